@@ -425,11 +425,6 @@ stop_init() {
 	wait_master "${2:-20}"
 }
 
-# The pids inside are others than out here: what matters is how many there are.
-inside() {
-	children_of "$INIT" | wc -l
-}
-
 zombies_inside() {
 	local pid n=0
 
@@ -501,7 +496,6 @@ END
 	need nsenter
 	web_conf
 	start_as_init
-	before=$(inside)
 	# As docker exec does: its orphans become children of PID 1, none of our workers.
 	nsenter -t "$INIT" -p -m sh -c 'sleep 1000 & sleep 1001 & for i in 1 2 3 4 5; do true & done' \
 		< /dev/null > /dev/null 2>&1 3>&-
@@ -517,7 +511,7 @@ END
 }
 
 strangers_are() {
-	[ $(($(inside) - before)) = "$1" ]
+	[ "$(pgrep -c -P "$INIT" -x sleep)" = "$1" ]
 }
 
 @test "X7 PID 1 ends when all its workers failed" {
