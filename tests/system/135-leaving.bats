@@ -366,3 +366,37 @@ END
 	log_has 'requests are still inside: the program gets its stop signal'
 	exec {client}>&-
 }
+
+@test "a libbrood worker that drains waits for a first request that a slow network loses twice" {
+	need python3 ss
+	slowlink -- true || skip "this machine allows no network namespace with a TUN device"
+	cat > "$T/silent.py" << 'END'
+import socket, subprocess, sys, time
+master = subprocess.Popen(["broodd", "-c", sys.argv[1]])
+def wait_for(command):
+    deadline = time.monotonic() + 20
+    while subprocess.run(command, shell=True, capture_output=True).returncode != 0:
+        assert time.monotonic() < deadline, command
+        time.sleep(0.02)
+try:
+    wait_for("brood status")
+    client = socket.create_connection(("10.77.0.2", 8080), timeout=60)
+    wait_for("ss -Htnp state established 'sport = :8080' | grep brood-hello")
+finally:
+    began = time.monotonic()
+    master.terminate()
+client.recv(1)
+print(int((time.monotonic() - began) * 1000))
+client.close()
+master.wait()
+END
+	write_conf << END
+[app:web]
+command = brood-hello
+workers = 1
+listen = 0.0.0.0:8080
+END
+	# Where a round trip can take 100 ms, such a request comes after nearly 3 s.
+	waited_ms=$(slowlink -d 50 -j 0 -l 0 -- python3 "$T/silent.py" "$CONF" 2>> "$LOG" 3>&-)
+	[ "$waited_ms" -ge 3000 ]
+}

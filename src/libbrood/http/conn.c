@@ -100,6 +100,8 @@ tcp_facts(const struct conn *c)
 	return info;
 }
 
+/* The round trips come on top of base_ms. A client repeats its request by its own estimate of the
+ * round-trip time, which can be three times the one measurement that a new connection has here. */
 static uint64_t
 drain_grace_ms(const struct conn *c, uint64_t base_ms)
 {
@@ -107,7 +109,7 @@ drain_grace_ms(const struct conn *c, uint64_t base_ms)
 
 	if (rounds > GRACE_MAX_MS)
 		rounds = GRACE_MAX_MS;
-	return rounds > base_ms ? rounds : base_ms;
+	return base_ms + rounds;
 }
 
 static uint64_t
