@@ -35,6 +35,7 @@
 #include "master/takeover.h"
 #include "sys/cred.h"
 #include "sys/deputy.h"
+#include "sys/lastmaster.h"
 #include "sys/listen.h"
 #include "sys/logservice.h"
 #include "sys/logwriter.h"
@@ -432,6 +433,24 @@ take_run_dir(struct loop_options *o, const char *name, struct err *fault, struct
 	return r;
 }
 
+/* Waits for a master of this name that is ending. Returns the descriptor of its record if its keeper hands
+ * that over meanwhile, or else a negative errno. */
+static int
+await_last_master(const struct rundir_places *p, const char *name)
+{
+	unsigned waited_ms = 0;
+
+	for (size_t i = 0; i < p->own; i++) {
+		while (lastmaster_is_ending(p->at[i], name)) {
+			int record_fd = heir_come(p, name);
+
+			if (record_fd >= 0 || !lastmaster_pause(&waited_ms))
+				return record_fd;
+		}
+	}
+	return -ENOENT;
+}
+
 static bool
 owns_terminal(const struct arguments *a)
 {
@@ -544,7 +563,7 @@ run(const struct arguments *a, struct loop_options *o, struct conf *conf)
 {
 	struct err e = {0}, fault;
 	char name[49];
-	int r;
+	int record_fd, r;
 
 	r = instance_name(a, conf, name, &e);
 	if (r < 0) {
@@ -553,15 +572,13 @@ run(const struct arguments *a, struct loop_options *o, struct conf *conf)
 		return EXIT_CONFIG;
 	}
 	rundir_find_places(conf->master.run_dir, &o->places);
-	r = take_run_dir(o, name, &fault, &e);
-	if (r == -EAGAIN) {
-		int record_fd = heir_come(&o->places, name);
-
-		if (record_fd >= 0) {
-			rundir_places_done(&o->places);
-			conf_unref(conf);
-			return take_over(record_fd, o);
-		}
+	record_fd = await_last_master(&o->places, name);
+	if (record_fd < 0 && (r = take_run_dir(o, name, &fault, &e)) == -EAGAIN)
+		record_fd = heir_come(&o->places, name);
+	if (record_fd >= 0) {
+		rundir_places_done(&o->places);
+		conf_unref(conf);
+		return take_over(record_fd, o);
 	}
 	if (r < 0) {
 		int code = r == -EACCES || r == -EPERM ? EXIT_PERMISSION : EXIT_CANNOT_CREATE;

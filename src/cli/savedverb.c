@@ -27,6 +27,7 @@
 #include "cli/startmaster.h"
 #include "cli/target.h"
 #include "ipc/printable.h"
+#include "sys/lastmaster.h"
 #include "sys/rundir.h"
 
 /* How long `start --all` waits for one instance, unless --timeout is given. The master goes on. */
@@ -356,6 +357,19 @@ start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
 	return code;
 }
 
+/* The control socket of a master that was killed a moment ago still takes connections. */
+static void
+await_killed(const struct cli *cli, const struct saved *s)
+{
+	if (s->file_run_dir)
+		lastmaster_await(s->file_run_dir, s->name);
+	else if (s->run_dir)
+		lastmaster_await(s->run_dir, s->name);
+	else
+		for (size_t i = 0; i < cli->places.own; i++)
+			lastmaster_await(cli->places.at[i], s->name);
+}
+
 /* Returns the saved instance that the command line names, unless its master runs, or that of an app
  * with this name. */
 static const struct saved *
@@ -366,6 +380,8 @@ find_resting(struct cli *cli, struct saved_list *l)
 
 	if (saved_list_scan(cli, l, &f) == 0)
 		s = savedverb_find(cli, l);
+	if (s)
+		await_killed(cli, s);
 	if (s && (savedverb_is_served(cli, s) ||
 	             find_running(cli, cli->args_len > 0 ? cli->args[0] : s->name)))
 		s = NULL;

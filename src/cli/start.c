@@ -3,8 +3,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -36,12 +34,10 @@
 #include "cli/startmaster.h"
 #include "cli/target.h"
 #include "ipc/printable.h"
+#include "sys/lastmaster.h"
 #include "sys/rundir.h"
 
-#define QUERY_MS     10000
-#define PID_SIZE     24
-#define LOCK_WAIT_MS 5000 /* for the helpers of a master that has ended */
-#define LOCK_LOOK_MS 10
+#define QUERY_MS 10000
 
 extern char **environ;
 
@@ -374,30 +370,12 @@ background(struct cli *cli, const char *const *args)
 	return code;
 }
 
-/* Reads the process id of the master from its lock file; "" if there is none. */
-static void
-read_pid(int fd, char pid[PID_SIZE])
-{
-	ssize_t n = pread(fd, pid, PID_SIZE - 1, 0);
-
-	pid[n > 0 ? n : 0] = '\0';
-	pid[strspn(pid, "0123456789")] = '\0';
-}
-
-/* Returns true if a master has the lock. A helper of one that has just ended may hold the lock for a moment
- * longer, and this function waits for that. */
+/* Returns true if a master has the lock. */
 static bool
 is_locked(int fd)
 {
-	char pid[PID_SIZE];
-
-	for (int waited_ms = 0; flock(fd, LOCK_SH | LOCK_NB) < 0; waited_ms += LOCK_LOOK_MS) {
-		read_pid(fd, pid);
-		if (!*pid || kill((pid_t)atol(pid), 0) == 0 || errno != ESRCH ||
-		    waited_ms >= LOCK_WAIT_MS)
-			return true;
-		(void)poll(NULL, 0, LOCK_LOOK_MS);
-	}
+	if (flock(fd, LOCK_SH | LOCK_NB) < 0)
+		return true;
 	(void)flock(fd, LOCK_UN);
 	return false;
 }
@@ -405,11 +383,12 @@ is_locked(int fd)
 static int
 explain_running(const struct cli *cli, const char *name, int fd)
 {
-	char pid[PID_SIZE];
+	int pid = rundir_lock_signer(fd);
 
-	read_pid(fd, pid);
-	cli_fail(cli, CLI_FAILED, "an instance named %s runs already%s%s%s", name,
-	    *pid ? " (pid " : "", pid, *pid ? ")" : "");
+	if (pid > 0)
+		cli_fail(cli, CLI_FAILED, "an instance named %s runs already (pid %d)", name, pid);
+	else
+		cli_fail(cli, CLI_FAILED, "an instance named %s runs already", name);
 	cli_hint(cli,
 	    "`brood status -i %s` shows it, `brood restart -i %s` runs it again, for instance with new "
 	    "code, `brood shutdown -i %s` ends it; to run a second one beside it: brood %s %s NAME ...",
@@ -428,6 +407,7 @@ lock_start(const struct cli *cli, const char *name, int *ret_fd)
 	struct str path = {0};
 	int fd, code = CLI_OK;
 
+	lastmaster_await(cli->run_dir, name);
 	str_addf(&path, "%s/%s.lock", cli->run_dir, name);
 	fd = open(str_text(&path), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)

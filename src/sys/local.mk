@@ -24,6 +24,8 @@ src_sys_libsys_la_SOURCES = \
 	src/sys/holder.c \
 	src/sys/holder.h \
 	src/sys/inherit.c \
+	src/sys/lastmaster.c \
+	src/sys/lastmaster.h \
 	src/sys/listen.c \
 	src/sys/listen.h \
 	src/sys/logfeed.c \

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 #include <limits.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -305,10 +306,20 @@ children_by_list(pid_t *pids, size_t max)
 	return read_pids(path, pids, max);
 }
 
-/* State and parent of a process by /proc/PID/stat. The name in parentheses is chosen by the process
- * and may hold anything, so the fields are counted from its last ')'. */
+/* PF_EXITING and PF_SIGNALED of the kernel, which no header exports. */
+#define TASK_EXITING  0x004u
+#define TASK_SIGNALED 0x400u
+
+struct stat_line {
+	char state;
+	pid_t parent;
+	unsigned flags;
+};
+
+/* Reads /proc/PID/stat. The name in parentheses is chosen by the process and may hold anything, so
+ * the fields are counted from its last ')'. */
 static bool
-read_stat(const char *pid, char *ret_state, pid_t *ret_parent)
+read_stat(const char *pid, struct stat_line *ret)
 {
 	char path[64], text[512];
 	const char *after;
@@ -317,16 +328,22 @@ read_stat(const char *pid, char *ret_state, pid_t *ret_parent)
 	if (proc_read_small(path, text, sizeof(text)) <= 0)
 		return false;
 	after = strrchr(text, ')');
-	return after && sscanf(after + 1, " %c %d", ret_state, ret_parent) == 2;
+	return after && sscanf(after + 1, " %c %d %*d %*d %*d %*d %u", &ret->state, &ret->parent,
+	                    &ret->flags) == 3;
+}
+
+static bool
+is_dead(const struct stat_line *st)
+{
+	return st->state == 'Z' || st->state == 'X';
 }
 
 static pid_t
 parent_of(const char *pid)
 {
-	pid_t parent;
-	char state;
+	struct stat_line st;
 
-	return read_stat(pid, &state, &parent) ? parent : -1;
+	return read_stat(pid, &st) ? st.parent : -1;
 }
 
 pid_t
@@ -356,25 +373,47 @@ proc_each(void (*fn)(void *arg, pid_t pid), void *arg)
 bool
 proc_has_ended(pid_t pid)
 {
-	char name[24], state;
-	pid_t parent;
+	struct stat_line st;
+	char name[24];
 
 	(void)snprintf(name, sizeof(name), "%d", (int)pid);
-	return !read_stat(name, &state, &parent) || state == 'Z' || state == 'X';
+	return !read_stat(name, &st) || is_dead(&st);
+}
+
+/* Returns true if the signal is in the set that follows label in /proc/PID/status. */
+static bool
+status_has_signal(pid_t pid, const char *label, int signal)
+{
+	char path[64], text[4096];
+	const char *line;
+	uint64_t set;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+	if (proc_read_small(path, text, sizeof(text)) <= 0)
+		return false;
+	line = strstr(text, label);
+	return line && sscanf(line + strlen(label), "%" SCNx64, &set) == 1 &&
+	       (set >> (signal - 1) & 1);
+}
+
+bool
+proc_is_dying(pid_t pid)
+{
+	struct stat_line st;
+	char name[24];
+
+	(void)snprintf(name, sizeof(name), "%d", (int)pid);
+	if (!read_stat(name, &st) || is_dead(&st))
+		return false;
+	/* A killed process gets the flags only when it runs again. */
+	return (st.flags & (TASK_EXITING | TASK_SIGNALED)) ||
+	       status_has_signal(pid, "\nShdPnd:", SIGKILL);
 }
 
 bool
 proc_has_handler(pid_t pid, int signal)
 {
-	char path[64], text[4096];
-	const char *line;
-	uint64_t caught;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return false;
-	line = strstr(text, "\nSigCgt:");
-	return line && sscanf(line + 8, "%" SCNx64, &caught) == 1 && (caught >> (signal - 1) & 1);
+	return status_has_signal(pid, "\nSigCgt:", signal);
 }
 
 static int

@@ -38,6 +38,9 @@ pid_t proc_parent(pid_t pid);
 bool proc_is_piped(pid_t writer, pid_t reader);
 /* Whether process pid is a zombie, or not there. */
 bool proc_has_ended(pid_t pid);
+/* Returns true if process pid was killed or is exiting, and is no zombie yet: it may still hold its locks
+ * and sockets. Returns false, too, if that can't be seen. */
+bool proc_is_dying(pid_t pid);
 /* Returns true if process pid has a handler for the signal. Returns false, too, if that can't be seen. */
 bool proc_has_handler(pid_t pid, int signal);
 /* Whether the environment that process pid was started with has exactly "name=value".

@@ -291,16 +291,25 @@ rundir_make_for_sockets(const char *dir, struct err *e)
 	return rundir_make(sub, 0711, e);
 }
 
-/* The number in the lock file is for people only; nobody ever signals it (X2). */
+pid_t
+rundir_lock_signer(int lock_fd)
+{
+	char text[16] = "";
+	ssize_t got = pread(lock_fd, text, sizeof(text) - 1, 0);
+	uint64_t pid;
+
+	text[got > 0 ? strspn(text, "0123456789") : 0] = '\0';
+	return units_parse_uint(text, INT_MAX, &pid) == 0 ? (pid_t)pid : 0;
+}
+
 static int
 lock_held(int fd, const char *name, struct err *e)
 {
-	char text[16] = "";
-	ssize_t got = pread(fd, text, sizeof(text) - 1, 0);
+	pid_t pid = rundir_lock_signer(fd);
 
-	text[got > 0 ? strspn(text, "0123456789") : 0] = '\0';
-	return err_set(e, -EAGAIN, "%s is running already%s%s%s", name, text[0] ? " (pid " : "",
-	    text, text[0] ? ")" : "");
+	if (pid == 0)
+		return err_set(e, -EAGAIN, "%s is running already", name);
+	return err_set(e, -EAGAIN, "%s is running already (pid %d)", name, (int)pid);
 }
 
 void

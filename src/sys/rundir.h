@@ -49,6 +49,8 @@ int rundir_make_for_sockets(const char *dir, struct err *e);
 int rundir_lock(const char *dir, const char *name, struct err *e);
 /* Writes the number of this process into a lock that it got from another one. */
 void rundir_sign_lock(int lock_fd);
+/* Returns the pid in a lock file, or 0 if there is none. It may be stale or forged: never signal it (X2). */
+pid_t rundir_lock_signer(int lock_fd);
 /* Returns true if dir has its directory for sockets, and DIR/NAME.lock is the file that lock_fd holds.
  * If it is another file or none, another master can take the name. */
 bool rundir_is_whole(const char *dir, const char *name, int lock_fd);

@@ -192,3 +192,53 @@ END
 	start_master
 	stop_master
 }
+
+# Kills a master, and holds it where it still has its locks and sockets. TERM to UNDEAD lets it end.
+kill_slowly() {
+	spawn undead "$1"
+	UNDEAD=$SPAWNED
+	retry_until 20 grep -q "^TracerPid:[[:space:]]*$UNDEAD\$" "/proc/$1/status"
+	kill -KILL "$1"
+}
+
+# Succeeds if the process has slept 20 times, as it does while it waits for the last master, or has given up.
+waits_or_ended() {
+	ended "$1" || awk '/^voluntary_ctxt_switches/ { exit $2 < 20 }' "/proc/$1/status"
+}
+
+@test "M1 a master that starts while the killed one is still ending waits for it" {
+	write_conf << END
+[app:web]
+command = badworker
+workers = 1
+listen = 127.0.0.1:$PORT
+orphans = leave
+END
+	start_master
+	kill_slowly "$MASTER"
+	launch_master
+	retry_until 20 waits_or_ended "$MASTER"
+	kill -TERM "$UNDEAD"
+	retry_until 20 master_settled
+	[ "$(ctl pid)" = "$MASTER" ]
+	answers
+	stop_master
+}
+
+@test "M1 brood start NAME waits for a killed master that is still ending" {
+	write_conf << END
+[app:web]
+command = badworker
+workers = 1
+listen = 127.0.0.1:$PORT
+orphans = leave
+END
+	brood start -c "$CONF" 3>&-
+	kill_slowly "$(ctl pid)"
+	spawn brood start "$NAME"
+	retry_until 20 waits_or_ended "$SPAWNED"
+	kill -TERM "$UNDEAD"
+	wait "$SPAWNED"
+	answers
+	ctl shutdown
+}

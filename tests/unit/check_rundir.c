@@ -11,6 +11,7 @@
 #include "base/err.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "sys/lastmaster.h"
 #include "sys/namehold.h"
 #include "sys/notify.h"
 #include "sys/rundir.h"
@@ -279,6 +280,56 @@ START_TEST(m1_lock_goes_with_a_killed_master)
 }
 END_TEST
 
+START_TEST(m1_lock_is_free_after_the_wait_for_a_killed_master)
+{
+	int fd = rundir_lock(test_dir, "web", &err);
+	pid_t master = fork();
+
+	if (master == 0) {
+		rundir_sign_lock(fd);
+		(void)pause();
+	}
+	wait_until(rundir_lock_signer(fd) == master);
+	fd_close(&fd);
+	ck_assert(!lastmaster_is_ending(test_dir, "web"));
+	(void)kill(master, SIGKILL);
+	lastmaster_await(test_dir, "web");
+	fd = rundir_lock(test_dir, "web", &err);
+	ck_assert_int_ge(fd, 0);
+	fd_close(&fd);
+	ck_assert_int_eq(waitpid(master, NULL, 0), master);
+}
+END_TEST
+
+START_TEST(m1_dead_master_is_ending_while_another_process_has_its_lock)
+{
+	int fd = rundir_lock(test_dir, "web", &err);
+	pid_t master = fork();
+	siginfo_t info;
+
+	if (master == 0) {
+		rundir_sign_lock(fd);
+		_exit(0);
+	}
+	ck_assert_int_eq(waitid(P_PID, (id_t)master, &info, WEXITED | WNOWAIT), 0);
+	ck_assert(lastmaster_is_ending(test_dir, "web"));
+	ck_assert_int_eq(waitpid(master, NULL, 0), master);
+	ck_assert(lastmaster_is_ending(test_dir, "web"));
+	fd_close(&fd);
+	ck_assert(!lastmaster_is_ending(test_dir, "web"));
+	ck_assert(!lastmaster_is_ending(test_dir, "other"));
+}
+END_TEST
+
+START_TEST(the_wait_for_a_killed_master_has_an_end)
+{
+	unsigned waited_ms = LASTMASTER_WAIT_MS - 1;
+
+	ck_assert(lastmaster_pause(&waited_ms));
+	ck_assert(!lastmaster_pause(&waited_ms));
+}
+END_TEST
+
 START_TEST(x1_lock_is_no_symlink_no_hard_link_no_foreign_file)
 {
 	ck_assert_int_eq(symlink("target", in_dir("a.lock")), 0);
@@ -429,6 +480,9 @@ main(void)
 	tcase_add_test(t, lock_is_free_while_others_look_whether_it_is_held);
 	tcase_add_test(t, a_forgotten_instance_leaves_no_lock_file);
 	tcase_add_test(t, m1_lock_goes_with_a_killed_master);
+	tcase_add_test(t, m1_lock_is_free_after_the_wait_for_a_killed_master);
+	tcase_add_test(t, m1_dead_master_is_ending_while_another_process_has_its_lock);
+	tcase_add_test(t, the_wait_for_a_killed_master_has_an_end);
 	tcase_add_test(t, x1_lock_is_no_symlink_no_hard_link_no_foreign_file);
 	tcase_add_test(t, x2_junk_in_the_lock_file_is_no_pid);
 	tcase_add_test(t, k1_control_socket_is_private_from_the_start);
