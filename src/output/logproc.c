@@ -25,7 +25,7 @@
 #include "sys/logwriter.h"
 #include "sys/spawn.h"
 
-/* The first workers start meanwhile. On a small machine they would share a CPU with the writer. */
+/* The first worker starts meanwhile. On a small machine it would share a CPU with the writer. */
 #define FIRST_START_MS 10
 #define PAUSE_MIN_MS   1000
 #define PAUSE_MAX_MS   60000
@@ -301,6 +301,17 @@ logproc_start(struct sink *s, struct logproc **ret, struct err *e)
 	(void)uv_timer_start(&p->timer, on_timer, FIRST_START_MS, 0);
 	*ret = p;
 	return 0;
+}
+
+void
+logproc_start_now(struct logproc *p)
+{
+	struct err e;
+
+	if (p->input < 0 || logproc_fork(p, p->input, &e) < 0)
+		return; /* the timer tries again, and reports a failure */
+	fd_close(&p->input);
+	(void)uv_timer_stop(&p->timer);
 }
 
 void

@@ -17,6 +17,8 @@ struct sink;
 /* Attaches s to a pipe, from which a writer reads that starts 10 ms later. If s->path is NULL, the writer
  * copies to the master's descriptor s->standard. Returns 0, or a negative errno with e. */
 int logproc_start(struct sink *s, struct logproc **ret, struct err *e);
+/* Starts that writer at once, if it has not started yet. */
+void logproc_start_now(struct logproc *p);
 void logproc_reopen(struct logproc *p);
 /* Starts another writer in place of the running one, since s->rotation has changed. */
 void logproc_replace(struct logproc *p);

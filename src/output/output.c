@@ -260,6 +260,12 @@ output_reconfigure(struct output *o, const struct conf *conf)
 }
 
 void
+output_start_writers(struct output *o)
+{
+	sink_set_start_writers(&o->set);
+}
+
+void
 output_reopen(struct output *o)
 {
 	sink_set_reopen(&o->set);

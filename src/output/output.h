@@ -90,6 +90,9 @@ json_t *output_save_lines(const struct output *o);
 void output_load_lines(struct output *o, const json_t *list);
 /* Applies the log settings of another configuration to the master's own log. */
 void output_reconfigure(struct output *o, const struct conf *conf);
+/* Call this after the start of a worker. New log writers let one worker go first, and start now: further
+ * workers could use up the limit of processes, and then no log would say so (F1). */
+void output_start_writers(struct output *o);
 /* Opens all log files again by name. */
 void output_reopen(struct output *o);
 

@@ -492,6 +492,14 @@ sink_set_rotation(struct sink *s, const struct rotation *rotation)
 }
 
 void
+sink_set_start_writers(struct sink_set *set)
+{
+	for (struct sink *s = set->sinks; s; s = s->next)
+		if (s->proc)
+			logproc_start_now(s->proc);
+}
+
+void
 sink_set_reopen(struct sink_set *set)
 {
 	for (struct sink *s = set->sinks; s; s = s->next)

@@ -105,6 +105,8 @@ void sink_detach(struct sink *s);
 /* For logproc, after its process has ended: frees s if nobody refers to it. Returns true if it did. */
 bool sink_is_over(struct sink *s);
 
+/* Starts the log writers that wait for their first start. */
+void sink_set_start_writers(struct sink_set *set);
 /* Opens all files again by name. */
 void sink_set_reopen(struct sink_set *set);
 /* Writes what the sinks accept at once. */

@@ -383,6 +383,7 @@ start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, cons
 		proc_close(p);
 	} else {
 		*ret_pid = child.pid;
+		output_start_writers(l->output);
 	}
 	return r;
 }

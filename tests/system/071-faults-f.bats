@@ -105,6 +105,21 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+@test "F1 the first workers use up the limit of processes: the log says so" {
+	own_user
+	write_conf << END
+[app:job]
+command = sleep 1000
+workers = 10
+listen = none
+END
+	spawn setpriv --reuid "$USER_ID" --regid 65534 --clear-groups prlimit --nproc=6: broodd -c "$CONF"
+	MASTER=$SPAWNED
+	log_has 'could not be started: fork: .*raise the limit of processes'
+	stop_master
+	[ "$MASTER_EXIT" = 0 ]
+}
+
 # Lowers the master's limit so that so many descriptors can still be had.
 leave_descriptors() {
 	local fd=0 free=0
