@@ -296,6 +296,7 @@ log_overflow = drop
 END
 	start_master
 	retry_until 20 counter_above 0 log_lines 10000
+	log_has 'web\.log.*No space left'
 	answers
 	ctl reload
 	[ "$(stat -c %s "$T/small/web.log")" -le 65536 ]

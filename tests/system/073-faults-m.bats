@@ -179,11 +179,11 @@ command = sleep 54321
 workers = 1
 listen = none
 END
-	strace -f -qq -o /dev/null -e trace=prctl -e inject=prctl:delay_enter=500000 \
+	strace -f -qq -o /dev/null -e trace=prctl -e inject=prctl:delay_enter=1000000 \
 		"$(type -P broodd)" -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
 	PIDS+=("$!")
-	retry_until 60 logged ' brood [^ ]+, pid [0-9]+,'
-	master=$(sed -nE 's/.* brood [^ ]+, pid ([0-9]+),.*/\1/p' "$LOG")
+	retry_until 60 test -s "$RUN_DIR/$NAME.lock"
+	master=$(< "$RUN_DIR/$NAME.lock")
 	# Until exec the child has the title of the master.
 	has_child() { worker=$(pgrep -P "$master" -f '^broodd: master'); }
 	retry_until 60 has_child

@@ -304,6 +304,6 @@ END
 	old=$(worker 0)
 	say 0 "{\"brood\":\"replace\",\"reason\":\"$(printf 'long %.0s' {1..5000})\"}"
 	retry_until 20 serves_anew 0 "$old"
-	[ "$(awk '{ if (length($0) > n) n = length($0) } END { print n }' "$LOG")" -lt 1200 ]
 	stop_master
+	[ "$(awk '{ if (length($0) > n) n = length($0) } END { print n }' "$LOG")" -lt 1200 ]
 }
