@@ -51,9 +51,20 @@ serves_until_stopped() {
 	[[ $output == *'user = no-such-user-here: no such user'* ]]
 }
 
+# A child of bash can lose a signal that comes before exec. The pauses of retry_until are longer than a start.
+await_exec() {
+	local - deadline=$((SECONDS + 20))
+
+	set +T
+	while [[ /proc/$1/exe -ef /proc/$$/exe ]]; do
+		((SECONDS < deadline)) || return 1
+	done
+}
+
 @test "brood run: a signal that comes while it starts ends it" {
 	for delay in 0 0.001 0.002 0.004; do
 		spawn brood run -i shop -l "127.0.0.1:$PORT" -- brood-hello
+		await_exec "$SPAWNED"
 		sleep "$delay"
 		kill -TERM "$SPAWNED"
 		retry_until 20 ended "$SPAWNED"
