@@ -40,6 +40,7 @@ struct service {
 	enum logservice kind;
 	const char *path;
 	int fd; /* -1: not connected */
+	bool is_stream; /* the socket is SOCK_STREAM */
 	uint64_t retry_us; /* no attempt to connect before */
 	uint64_t lost; /* lines that the daemon has not been told of */
 	bool is_down; /* the last line was lost */
@@ -68,7 +69,7 @@ logservice_from_string(const char *name)
 /* ---- the socket */
 
 static int
-service_connect(struct service *s)
+service_connect_as(struct service *s, int type)
 {
 	struct sockaddr_un address = {.sun_family = AF_UNIX};
 	int size = SEND_BUFFER, error;
@@ -76,14 +77,26 @@ service_connect(struct service *s)
 	if (strlen(s->path) >= sizeof(address.sun_path))
 		return -ENAMETOOLONG;
 	memcpy(address.sun_path, s->path, strlen(s->path) + 1);
-	s->fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	s->fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (s->fd < 0)
 		return -errno;
+	s->is_stream = type == SOCK_STREAM;
 	(void)setsockopt(s->fd, SOL_SOCKET, SO_SNDBUF, &size, sizeof(size));
 	if (connect(s->fd, (struct sockaddr *)&address, sizeof(address)) == 0)
 		return 0;
 	error = -errno;
 	fd_close(&s->fd);
+	return error;
+}
+
+/* Falls back to a stream socket, as syslog(3) does. */
+static int
+service_connect(struct service *s)
+{
+	int error = service_connect_as(s, SOCK_DGRAM);
+
+	if (error == -EPROTOTYPE && s->kind == LOGSERVICE_SYSLOG)
+		error = service_connect_as(s, SOCK_STREAM);
 	return error;
 }
 
@@ -94,8 +107,13 @@ service_send(struct service *s)
 	struct pollfd p = {.fd = s->fd, .events = POLLOUT};
 	uint64_t end_us = clock_now_us() + PATIENCE_MS * 1000;
 
-	while (send(s->fd, s->datagram.data, s->datagram.len, MSG_NOSIGNAL) < 0) {
-		if (errno == EINTR)
+	for (size_t done = 0; done < s->datagram.len;) {
+		ssize_t n =
+		    send(s->fd, s->datagram.data + done, s->datagram.len - done, MSG_NOSIGNAL);
+
+		if (n > 0)
+			done += (size_t)n;
+		if (n >= 0 || errno == EINTR)
 			continue;
 		if (errno != EAGAIN && errno != ENOBUFS)
 			return -errno;
@@ -123,6 +141,9 @@ make_syslog(
 	str_addf(
 	    &s->datagram, "<%d>%s %s[%" PRId32 "]: ", DAEMON | priority, stamp, r->app, r->pid);
 	str_add_n(&s->datagram, text, len);
+	/* On a stream, syslog(3) ends each message with a NUL byte. */
+	if (s->is_stream)
+		str_add_n(&s->datagram, "", 1);
 }
 
 /* MESSAGE comes with its length, as a text may that contains newlines. */
@@ -210,7 +231,7 @@ send_line(struct service *s, const struct logrecord *r, int priority, const char
 
 	if (was_connected || clock_now_us() >= s->retry_us)
 		error = try_line(s, r, priority, text, len);
-	if (error == -ECONNREFUSED && was_connected) {
+	if ((error == -ECONNREFUSED || error == -EPIPE || error == -ECONNRESET) && was_connected) {
 		/* The daemon was started again, and has another socket at the same path. */
 		fd_close(&s->fd);
 		error = try_line(s, r, priority, text, len);

@@ -1,5 +1,5 @@
 /*
- * logservice: the log writer that sends lines to syslog or to the journal of systemd, a datagram for each.
+ * logservice: the log writer that sends lines to syslog or to the journal of systemd, one message for each.
  */
 #ifndef BROOD_SYS_LOGSERVICE_H
 #define BROOD_SYS_LOGSERVICE_H

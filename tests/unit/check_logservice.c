@@ -105,6 +105,26 @@ START_TEST(syslog_gets_a_datagram_for_each_line)
 }
 END_TEST
 
+START_TEST(syslog_works_on_a_stream_socket_and_reconnects)
+{
+	struct sockaddr_un address = {.sun_family = AF_UNIX};
+	int server = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+
+	(void)snprintf(address.sun_path, sizeof(address.sun_path), "%s", in_dir("socket"));
+	ck_assert_int_eq(bind(server, (struct sockaddr *)&address, sizeof(address)), 0);
+	ck_assert_int_eq(listen(server, 1), 0);
+	start_writer(LOGSERVICE_SYSLOG);
+	for (int i = 0; i < 2; i++) {
+		say("hello\n");
+		daemon_fd = accept(server, NULL, NULL);
+		ck_assert_ptr_nonnull(strstr(hear(), " web[812]: hello."));
+		fd_close(&daemon_fd);
+	}
+	end_writer();
+	fd_close(&server);
+}
+END_TEST
+
 START_TEST(a_level_in_angle_brackets_is_text)
 {
 	const char *text;
@@ -172,6 +192,7 @@ main(void)
 	TCase *t = tcase_create("logservice");
 
 	tcase_add_test(t, syslog_gets_a_datagram_for_each_line);
+	tcase_add_test(t, syslog_works_on_a_stream_socket_and_reconnects);
 	tcase_add_test(t, a_level_in_angle_brackets_is_text);
 	tcase_add_test(t, the_journal_gets_fields);
 	tcase_add_test(t, a_missing_daemon_is_told_once_and_found_again);
