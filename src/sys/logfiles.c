@@ -89,6 +89,24 @@ shift(struct logfiles *f)
 	f->at++;
 }
 
+int
+logfiles_create(int dir, const char *name, int flags, const struct stat *model)
+{
+	int fd = openat(dir, name, flags | O_CREAT | O_EXCL, 0600);
+	mode_t mode = model->st_mode & 0666;
+
+	if (fd < 0)
+		return -1;
+	if (fchown(fd, model->st_uid, model->st_gid) < 0) {
+		mode |= S_IRUSR | S_IWUSR;
+		/* The group bits must not grant access to a different group. */
+		if (fchown(fd, (uid_t)-1, model->st_gid) < 0)
+			mode &= ~(mode_t)S_IRWXG;
+	}
+	(void)fchmod(fd, mode); /* some file systems have no modes */
+	return fd;
+}
+
 /* Starts gzip from the file `in` to PATH.gz. Where there is no gzip, the file stays plain. */
 static void
 start_gzip(struct logfiles *f, int in)
@@ -103,11 +121,11 @@ start_gzip(struct logfiles *f, int in)
 
 	make_part_name(name, f);
 	(void)unlink(name);
-	out = open(name, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0640);
-	if (out < 0 || fstat(in, &st) < 0) {
-		fd_close(&out);
+	if (fstat(in, &st) < 0)
 		return;
-	}
+	out = logfiles_create(AT_FDCWD, name, O_WRONLY | O_CLOEXEC, &st);
+	if (out < 0)
+		return;
 	(void)sigemptyset(&none);
 	(void)sigfillset(&all);
 	(void)posix_spawnattr_init(&attr);
@@ -165,11 +183,11 @@ logfiles_turn(struct logfiles *f, int fd, bool compress, struct err *e)
 }
 
 bool
-logfiles_drop_oldest(struct logfiles *f)
+logfiles_drop_oldest(struct logfiles *f, unsigned spare)
 {
 	unsigned n = count(f);
 
-	if (n == 0)
+	if (n <= spare)
 		return false;
 	if (n == f->at)
 		logfiles_done(f);

@@ -12,6 +12,7 @@
 #include <sys/types.h>
 
 struct err;
+struct stat;
 
 struct logfiles {
 	const char
@@ -27,8 +28,11 @@ struct logfiles {
  * PATH is another file by now, somebody else has put it aside, and nothing is done. Afterwards the
  * caller opens PATH anew. 0, or a negative errno with e: PATH is then where it was. */
 int logfiles_turn(struct logfiles *f, int fd, bool compress, struct err *e);
-/* Removes the oldest full file. False if there is none. */
-bool logfiles_drop_oldest(struct logfiles *f);
+/* Removes the oldest rotated file. Returns false if there are no more than `spare` of them. */
+bool logfiles_drop_oldest(struct logfiles *f, unsigned spare);
+/* Creates a file as openat() with O_CREAT | O_EXCL does, and gives it the mode, owner and group of model, as far as
+ * this process is allowed to. Returns the descriptor, or -1 with errno set. */
+int logfiles_create(int dir, const char *name, int flags, const struct stat *model);
 /* Call this after SIGCHLD: a compressed file takes the place of the plain one. */
 void logfiles_on_child(struct logfiles *f);
 /* Ends gzip, if it runs; the file stays as it was. */

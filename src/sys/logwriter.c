@@ -34,6 +34,7 @@
 #define OUT_BYTES      32768 /* so much is written at once; ROTATION_BYTES_MIN is larger */
 #define COMPLAINT_US   (60 * UINT64_C(1000000))
 #define TURN_PAUSE_US  (60 * UINT64_C(1000000)) /* after a file that could not be put aside */
+#define MOVED_GRACE_US UINT64_C(1000000)
 
 struct writer {
 	const char *path;
@@ -48,6 +49,9 @@ struct writer {
 	uint64_t lost; /* lines since the disk last took one */
 	int lost_error;
 	uint64_t complained_us; /* of losses; 0 = never */
+	uint64_t removed_us; /* when the removal of old files was last reported; 0 = never */
+	uint64_t missing_us; /* since when path has not led to the open file; 0 = it does */
+	bool reported_missing; /* the failure to open path again was reported */
 	struct logfeed feed;
 	enum logrecord_form form; /* of the last record */
 	struct str out; /* lines in their form that were not written yet */
@@ -142,17 +146,20 @@ check_file(int fd, const char *path, struct err *e)
 }
 
 /* O_NONBLOCK is for what should not be there: opening a FIFO would wait for its reader. It means
- * nothing to a regular file. moves: the process goes to the directory of the file. */
+ * nothing to a regular file. moves: the process goes to the directory of the file. model: if not NULL,
+ * a new file gets its mode and owner. */
 static int
-open_log(const char *path, int create, bool moves, struct err *e)
+open_log(const char *path, int create, bool moves, const struct stat *model, struct err *e)
 {
-	const char *slash = strrchr(path, '/');
+	const int flags = O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
+	const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
 	int dir = open_parent(path, e), error, fd;
 
 	if (dir < 0)
 		return dir;
-	fd = openat(dir, slash ? slash + 1 : path,
-	    O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY | O_NONBLOCK | create, 0640);
+	fd = model ? logfiles_create(dir, name, flags, model) : -1;
+	if (fd < 0)
+		fd = openat(dir, name, flags | create, 0640);
 	if (fd >= 0 && moves && fchdir(dir) < 0)
 		fd_close(&fd);
 	error = fd < 0 ? -errno : 0;
@@ -170,7 +177,7 @@ open_log(const char *path, int create, bool moves, struct err *e)
 int
 logwriter_check(const char *path, struct err *e)
 {
-	int fd = open_log(path, O_CREAT, false, e);
+	int fd = open_log(path, O_CREAT, false, NULL, e);
 
 	if (fd < 0)
 		return fd;
@@ -188,7 +195,7 @@ logwriter_test(const char *path, struct err *e)
 		return fd;
 	fd_close(&fd);
 	if (access(path, F_OK) == 0) {
-		fd = open_log(path, 0, false, e);
+		fd = open_log(path, 0, false, NULL, e);
 		r = fd < 0 ? fd : 0;
 		fd_close(&fd);
 		return r;
@@ -211,7 +218,11 @@ may_heal(int error)
 static int
 writer_open(const struct writer *w, struct err *e)
 {
-	return strcmp(w->path, "-") == 0 ? STDOUT_FILENO : open_log(w->path, O_CREAT, true, e);
+	struct stat old;
+
+	if (strcmp(w->path, "-") == 0)
+		return STDOUT_FILENO;
+	return open_log(w->path, O_CREAT, true, fstat(w->fd, &old) == 0 ? &old : NULL, e);
 }
 
 /* Goes on in another file. Its period is that of its last line. */
@@ -227,6 +238,8 @@ writer_use(struct writer *w, int fd)
 	w->torn = w->midline = false;
 	w->size = 0;
 	w->period_end_s = 0;
+	w->missing_us = 0;
+	w->reported_missing = false;
 	if (fstat(fd, &st) == 0 && st.st_size > 0) {
 		w->size = (uint64_t)st.st_size;
 		w->period_end_s = rotation_period_end(w->rotation.period, st.st_mtim.tv_sec);
@@ -245,13 +258,47 @@ writer_reopen(struct writer *w)
 		writer_use(w, fd);
 }
 
+/* Opens the path again if the file was deleted, moved or replaced. A moved file still holds its lines, so it stays
+ * in use for a moment: logrotate creates the new file itself, and fails if one is already there. */
+static void
+writer_follow_path(struct writer *w)
+{
+	uint64_t now_us = clock_now_us();
+	struct stat ours, there;
+	struct err e;
+	bool exists;
+	int fd;
+
+	if (strcmp(w->path, "-") == 0 || w->midline || fstat(w->fd, &ours) < 0)
+		return;
+	exists = lstat(w->path, &there) == 0;
+	if (exists && there.st_dev == ours.st_dev && there.st_ino == ours.st_ino)
+		return;
+	if (w->missing_us == 0)
+		w->missing_us = now_us;
+	if (!exists && ours.st_nlink > 0 && now_us - w->missing_us < MOVED_GRACE_US)
+		return;
+	fd = writer_open(w, &e);
+	if (fd < 0) {
+		if (!w->reported_missing)
+			logfeed_complain(&e);
+		w->reported_missing = true;
+		return;
+	}
+	writer_use(w, fd);
+	if (!exists && ours.st_nlink == 0) {
+		(void)err_set(&e, 0, "%s was deleted; continuing in a new file", w->path);
+		logfeed_complain(&e);
+	}
+}
+
 /* Puts the file aside and begins a new one. When that fails, the old one goes on for a while. */
 static void
-writer_turn(struct writer *w, bool compress)
+writer_turn(struct writer *w)
 {
 	struct err e;
 
-	if (logfiles_turn(&w->files, w->fd, compress, &e) < 0) {
+	if (logfiles_turn(&w->files, w->fd, w->rotation.compress, &e) < 0) {
 		logfeed_complain(&e);
 		w->turn_after_us = clock_now_us() + TURN_PAUSE_US;
 		return;
@@ -271,22 +318,29 @@ writer_turn_if_due(struct writer *w, size_t n)
 		return;
 	if (w->size > 0 && (is_full || now_s >= w->period_end_s) &&
 	    (w->turn_after_us == 0 || clock_now_us() >= w->turn_after_us))
-		writer_turn(w, w->rotation.compress);
+		writer_turn(w);
 	if (w->size == 0)
 		w->period_end_s = rotation_period_end(w->rotation.period, now_s);
 }
 
-/* The disk is full. The oldest file goes first; when there is none, the current one becomes it. */
+/* Removes the oldest rotated file if the disk is full. The file with the latest lines is never removed: that is the
+ * current one, or PATH.1 right after a rotation. */
 static bool
 writer_make_room(struct writer *w, int error)
 {
-	if ((error != -ENOSPC && error != -EDQUOT) || !rotation_is_on(&w->rotation))
+	uint64_t now_us = clock_now_us();
+	struct err e;
+
+	if ((error != -ENOSPC && error != -EDQUOT) || !rotation_is_on(&w->rotation) ||
+	    !logfiles_drop_oldest(&w->files, w->size == 0 ? 1 : 0))
 		return false;
-	if (logfiles_drop_oldest(&w->files))
-		return true;
-	if (w->size > 0 && !w->midline && w->turn_after_us == 0)
-		writer_turn(w, false);
-	return false;
+	if (w->removed_us == 0 || now_us - w->removed_us >= COMPLAINT_US) {
+		w->removed_us = now_us;
+		(void)err_set(&e, error, "%s: %s: removing the oldest rotated files to make room",
+		    w->path, strerror(-error));
+		logfeed_complain(&e);
+	}
+	return true;
 }
 
 /* 0 or a negative errno; *ret_done bytes are in the file either way. */
@@ -381,6 +435,8 @@ count_lost(struct writer *w, int error)
 static void
 write_lines(struct writer *w, const char *bytes, size_t len)
 {
+	if (len > 0)
+		writer_follow_path(w);
 	while (len > 0) {
 		size_t n = w->lost > 0 || w->torn ? line_length(bytes, len) : len, done = 0;
 		int error;
@@ -483,12 +539,19 @@ int
 logwriter_main(const char *path, const struct rotation *rotation)
 {
 	static struct writer w = {.fd = -1};
+	static char full[2 * PATH_MAX];
+	char cwd[PATH_MAX];
 	sigset_t waiting;
 	struct err e;
 	int fd;
 
 	proc_be_patient(true);
 	writer_signals(&waiting);
+	/* open_log() changes the directory, after which a relative path would lead elsewhere. */
+	if (path[0] != '/' && strcmp(path, "-") != 0 && getcwd(cwd, sizeof(cwd))) {
+		(void)snprintf(full, sizeof(full), "%s/%s", cwd, path);
+		path = full;
+	}
 	w.path = path;
 	w.files.path =
 	    strrchr(path, '/') ? strrchr(path, '/') + 1 : path; /* open_log() goes there */

@@ -25,7 +25,8 @@ int logwriter_test(const char *path, struct err *e);
  * anew without blocking.
  *
  * When the file is full (base/rotation.h), it is put aside and a new one begun, between two lines.
- * Where the disk is full, the oldest of the full files make room. */
+ * The new file gets the mode, owner and group of the old one. If the disk is full, the oldest rotated
+ * files are removed, but never the current one. A file that was moved or deleted is created again. */
 int logwriter_main(const char *path, const struct rotation *rotation);
 
 #endif

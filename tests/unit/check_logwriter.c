@@ -335,17 +335,94 @@ START_TEST(somebody_else_may_rotate_too)
 	wait_until(log_is("first\n"));
 	ck_assert_int_eq(rename(log_path, in_dir("web.log.old")), 0);
 	write_file(log_path, "theirs\n", 0640);
-	say_lines(0);
+	say("web 0\n");
 	ck_assert_int_eq(end_writer(), 0);
 	ck_assert_int_eq(strncmp(read_file(in_dir("web.log")), "theirs\nweb ", 11), 0);
 	ck_assert(!is_there("web.log.1"));
 }
 END_TEST
 
-/* With many small files, with compressed ones, and with a limit that the disk never reaches. */
-static const uint64_t bytes_of_disk_test[] = {100000, 100000, 50000000};
+static void
+assert_like_the_first_file(const char *name, mode_t mode)
+{
+	struct stat st;
 
-/* A disk of 1 MB takes 10 MB of lines, and has the newest. */
+	ck_assert_int_eq(stat(in_dir(name), &st), 0);
+	ck_assert_uint_eq(st.st_mode & 0777, mode);
+	ck_assert_uint_eq(st.st_uid, geteuid() == 0 ? NOBODY : geteuid());
+	ck_assert_uint_eq(st.st_gid, geteuid() == 0 ? NOBODY : getegid());
+}
+
+START_TEST(rotation_keeps_mode_owner_and_group)
+{
+	const mode_t mode = _i == 0 ? 0600 : 0664;
+
+	rotation = (struct rotation){.bytes = 100000, .keep = 9, .compress = true};
+	write_file(in_dir("web.log"), "", 0600);
+	ck_assert_int_eq(chmod(in_dir("web.log"), mode), 0);
+	if (geteuid() == 0)
+		ck_assert_int_eq(chown(in_dir("web.log"), NOBODY, NOBODY), 0);
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	say("one more\n");
+	wait_until(is_there("web.log.1.gz"));
+	ck_assert_int_eq(end_writer(), 0);
+	assert_like_the_first_file("web.log", mode);
+	assert_like_the_first_file("web.log.1.gz", mode);
+}
+END_TEST
+
+START_TEST(deleted_file_is_created_again_without_losing_a_line)
+{
+	start_writer(RLIM_INFINITY);
+	say("one\n");
+	wait_until(log_is("one\n"));
+	ck_assert_int_eq(unlink(log_path), 0);
+	say("two\n");
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert(log_is("two\n"));
+	ck_assert_ptr_nonnull(strstr(read_file(in_dir("complaints")), "was deleted"));
+}
+END_TEST
+
+START_TEST(moved_file_is_created_again)
+{
+	start_writer(RLIM_INFINITY);
+	say("one\n");
+	wait_until(log_is("one\n"));
+	ck_assert_int_eq(rename(log_path, in_dir("moved.log")), 0);
+	wait_until((say("more\n"), is_there("web.log")));
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_int_eq(strncmp(read_file(in_dir("web.log")), "more\n", 5), 0);
+}
+END_TEST
+
+/* _i: 0 = the latest lines are in the current file, 1 = the next line rotates it. */
+START_TEST(full_disk_keeps_the_latest_lines)
+{
+	static const char block[4096];
+	int fd;
+
+	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
+	    mount("tmpfs", test_dir, "tmpfs", 0, "size=256k,mode=700") < 0)
+		return;
+	rotation = (struct rotation){.bytes = _i == 0 ? 50000000 : 100000, .keep = 9};
+	start_writer(RLIM_INFINITY);
+	say_lines(0);
+	settle();
+	fd = open(in_dir("filler"), O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
+	while (write(fd, block, sizeof(block)) > 0)
+		;
+	fd_close(&fd);
+	say_lines(1000);
+	ck_assert_int_eq(end_writer(), 0);
+	ck_assert_int_eq(
+	    strncmp(read_file(in_dir(_i == 0 ? "web.log" : "web.log.1")), "web 0 x", 7), 0);
+	(void)umount2(test_dir, MNT_DETACH);
+}
+END_TEST
+
+/* A disk of 1 MB takes 10 MB of lines, and has the newest. _i: 1 = with compression. */
 START_TEST(old_files_make_room_on_a_full_disk)
 {
 	char end[14] = "";
@@ -355,7 +432,7 @@ START_TEST(old_files_make_room_on_a_full_disk)
 	    mount("tmpfs", test_dir, "tmpfs", 0, "size=1m,mode=700") < 0)
 		return;
 	rotation =
-	    (struct rotation){.bytes = bytes_of_disk_test[_i], .keep = 1000, .compress = _i == 1};
+	    (struct rotation){.bytes = 100000, .keep = 1000, .compress = _i == 1};
 	start_writer(RLIM_INFINITY);
 	for (unsigned i = 0; i < 100; i++)
 		say_lines(i * 1000);
@@ -488,7 +565,11 @@ main(void)
 	tcase_add_test(t, a_file_of_yesterday_is_put_aside);
 	tcase_add_test(t, full_files_become_small);
 	tcase_add_test(t, somebody_else_may_rotate_too);
-	tcase_add_loop_test(t, old_files_make_room_on_a_full_disk, 0, 3);
+	tcase_add_loop_test(t, old_files_make_room_on_a_full_disk, 0, 2);
+	tcase_add_loop_test(t, full_disk_keeps_the_latest_lines, 0, 2);
+	tcase_add_loop_test(t, rotation_keeps_mode_owner_and_group, 0, 2);
+	tcase_add_test(t, deleted_file_is_created_again_without_losing_a_line);
+	tcase_add_test(t, moved_file_is_created_again);
 	tcase_add_test(t, dash_copies_to_standard_output);
 	tcase_add_test(t, records_get_their_form);
 	tcase_add_test(t, path_that_cannot_be_opened_ends_the_start);
