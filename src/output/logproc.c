@@ -36,7 +36,7 @@ struct logproc {
 	struct sink *sink; /* NULL after logproc_close() */
 	struct sink_set *set;
 	pid_t pid; /* 0: not running */
-	int input; /* the writer that starts first will read here; -1 afterwards */
+	int input; /* the next writer will read here; -1 if there is no such pipe */
 	bool is_last; /* started when the master ended */
 	int status_fd; /* reports why the exec failed */
 	uint64_t started_us;
@@ -59,6 +59,31 @@ logproc_name(const struct logproc *p)
 	return p->sink->standard == 1 ? "standard output" : "standard error";
 }
 
+static int
+open_pipe(int ret[2], struct err *e)
+{
+	int err = pipe2(ret, O_CLOEXEC) < 0 ? -errno : fd_set_nonblocking(ret[1], true);
+
+	if (err == 0)
+		return 0;
+	fd_close(&ret[0]);
+	fd_close(&ret[1]);
+	return err_set(e, err, "log writer: %s", strerror(-err));
+}
+
+/* Opens the pipe of the next writer, in which lines wait until it starts. Returns false if that fails. */
+static bool
+hold_lines(struct logproc *p)
+{
+	int pipe_fds[2] = {-1, -1};
+
+	if (open_pipe(pipe_fds, NULL) < 0)
+		return false;
+	p->input = pipe_fds[0];
+	sink_attach(p->sink, pipe_fds[1]);
+	return true;
+}
+
 /* Called when p's process has ended: logs the reason and schedules the next start. */
 static void
 on_exit_of_writer(void *arg, pid_t pid, int wait_status)
@@ -70,7 +95,10 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 	(void)pid;
 	fd_close(&p->status_fd);
 	p->pid = 0;
-	sink_detach(p->sink);
+	sink_forget_logged(p->sink);
+	/* A writer that exits by itself cannot open its file. Workers must not wait until someone fixes that. */
+	if (!WIFSIGNALED(wait_status) || p->sink->refs == 0 || !hold_lines(p))
+		sink_detach(p->sink);
 	if (sink_is_over(p->sink))
 		return;
 	if (clock_now_us() - p->started_us > PAUSE_MAX_MS * UINT64_C(1000))
@@ -149,18 +177,6 @@ logproc_fork(struct logproc *p, int input, struct err *e)
 }
 
 static int
-open_pipe(int ret[2], struct err *e)
-{
-	int err = pipe2(ret, O_CLOEXEC) < 0 ? -errno : fd_set_nonblocking(ret[1], true);
-
-	if (err == 0)
-		return 0;
-	fd_close(&ret[0]);
-	fd_close(&ret[1]);
-	return err_set(e, err, "log writer: %s", strerror(-err));
-}
-
-static int
 logproc_launch(struct logproc *p, struct err *e)
 {
 	int pipe_fds[2] = {-1, -1}, err = open_pipe(pipe_fds, e);
@@ -195,15 +211,16 @@ logproc_replace(struct logproc *p)
 	p->set->host->forget_child(p->set->host->arg, p->pid);
 	fd_close(&p->status_fd);
 	p->pid = 0;
+	sink_forget_sent(p->sink);
 	if (logproc_launch(p, &e) == 0)
 		return;
 	sink_detach(p->sink);
 	try_later(p, &e);
 }
 
-/* Starts the first writer. Its pipe may have lines in it, and keeps them for the next try. */
+/* Starts a writer on p->input. That pipe may have lines in it, and keeps them for the next try. */
 static void
-start_first(struct logproc *p)
+start_waiting(struct logproc *p)
 {
 	struct err e;
 
@@ -222,7 +239,7 @@ on_timer(uv_timer_t *timer)
 	if (p->pid > 0)
 		logproc_reopen(p); /* this writer may be younger than the one that was to reopen */
 	else if (p->input >= 0)
-		start_first(p);
+		start_waiting(p);
 	else if (logproc_launch(p, &e) < 0)
 		try_later(p, &e);
 }

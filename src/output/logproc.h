@@ -1,8 +1,9 @@
 /*
  * logproc: the process that writes for a sink whose descriptor may block. It is this program again,
  * started with --log-writer, at the read end of a pipe (sys/logwriter.h). A writer that dies is
- * started again after a pause of 1 s, which doubles up to 60 s. Lines that arrive meanwhile are
- * lost; the caller of sink_put() counts them.
+ * started again after a pause of 1 s, which doubles up to 60 s. If it was killed, lines wait for
+ * the next one. If it exited because it cannot open its file, they are dropped, and the caller of
+ * sink_put() counts them.
  */
 #ifndef BROOD_OUTPUT_LOGPROC_H
 #define BROOD_OUTPUT_LOGPROC_H

@@ -455,6 +455,7 @@ output_is_settled(const struct output *o)
 void
 output_settle(struct output *o)
 {
+	sink_set_start_writers(&o->set); /* a pipe without a reader would not survive the exec */
 	sink_set_flush(&o->set);
 }
 

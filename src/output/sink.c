@@ -11,7 +11,6 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -23,7 +22,7 @@
 #include "output/output.h"
 #include "output/sink.h"
 
-#define QUEUE_KEEP_BYTES 16384 /* an empty queue frees its memory if it is larger than this */
+#define QUEUE_KEEP_BYTES 16384 /* a nearly empty queue shrinks if it is larger than this */
 #define DRAIN_LOOK_MS    20 /* between two looks at the pipes of log writers, which nothing reports */
 
 static size_t
@@ -99,8 +98,7 @@ sink_attach(struct sink *s, int fd)
 	fd_close(&s->fd);
 	s->fd = fd;
 	s->is_wide = false;
-	/* The rest of a record would be nonsense to the new writer. It gets the whole again; the writer
-	 * before has not used a record that is incomplete. */
+	/* The new writer starts with the first line or record that the previous one did not finish. */
 	if (s->proc)
 		s->head = s->begin;
 	sink_flush(s);
@@ -119,15 +117,16 @@ sink_detach(struct sink *s)
 		s->set->on_room(s->set->arg, s);
 }
 
-/* Closes a descriptor that failed. Without a log writer the queue is freed, since the sink never
- * accepts a line again; otherwise the next log writer continues with it. */
+/* Handles a descriptor that failed. The sink never accepts a line again, unless it has a log writer: then lines
+ * collect in the queue until logproc learns of the writer's death. */
 static void
 sink_break(struct sink *s)
 {
-	if (!s->proc) {
-		str_free(&s->queue);
-		s->head = s->begin = 0;
-	}
+	sink_drop_poll(s);
+	if (s->proc)
+		return;
+	str_free(&s->queue);
+	s->head = 0;
 	sink_detach(s);
 }
 
@@ -196,32 +195,59 @@ sink_write(struct sink *s, const char *data, size_t len)
 	return n < 0 ? -errno : n;
 }
 
-/* Removes the written bytes from the queue, but keeps a record for a log writer until it is written as a
- * whole. The remaining bytes are moved only if they are fewer than the removed ones. */
+/* Moves s->begin past the lines and records that end at or before the offset `done` of the queue. */
 static void
-sink_compact(struct sink *s)
+sink_advance(struct sink *s, size_t done)
 {
-	size_t done = s->head;
-
-	while (s->proc && s->begin < s->head) {
+	while (s->begin < done) {
 		size_t next = s->begin + logrecord_item_length(
 		                             s->queue.data + s->begin, s->queue.len - s->begin);
 
-		if (next > s->head)
+		if (next > done)
 			break;
 		s->begin = next;
 	}
+}
+
+void
+sink_forget_sent(struct sink *s)
+{
+	sink_advance(s, s->head);
+}
+
+void
+sink_forget_logged(struct sink *s)
+{
+	int in_pipe;
+
+	if (s->begin < s->head && ioctl(s->fd, FIONREAD, &in_pipe) == 0 &&
+	    (size_t)in_pipe <= s->head)
+		sink_advance(s, s->head - (size_t)in_pipe);
+}
+
+/* Removes the written bytes from the queue. For a log writer, they stay until it has taken them out of the pipe. The
+ * remaining bytes are moved only if they are fewer than the removed ones. */
+static void
+sink_compact(struct sink *s)
+{
+	struct str small = {0};
+	size_t done;
+
 	if (s->proc)
-		done = s->begin;
-	if (done == s->queue.len) {
-		str_reset(&s->queue);
-		s->head = s->begin = 0;
-		if (s->queue.cap > QUEUE_KEEP_BYTES)
-			str_free(&s->queue);
-	} else if (done > s->queue.len / 2) {
-		str_consume(&s->queue, done);
-		s->head -= done;
-		s->begin = 0;
+		sink_forget_logged(s);
+	done = s->proc ? s->begin : s->head;
+	if (done <= s->queue.len / 2)
+		return;
+	str_consume(&s->queue, done);
+	s->head -= done;
+	s->begin = 0;
+	if (s->queue.cap <= QUEUE_KEEP_BYTES || s->queue.len > QUEUE_KEEP_BYTES / 4)
+		return;
+	if (s->queue.len > 0)
+		str_add_n(&small, s->queue.data, s->queue.len);
+	if (!str_failed(&small)) {
+		str_free(&s->queue);
+		s->queue = small;
 	}
 }
 
@@ -303,40 +329,20 @@ bool
 sink_put_record(
     struct sink *s, enum sink_giver giver, const struct logrecord *head, const char *bytes)
 {
-	size_t queued = sink_queued(s), before = s->queue.len, len = sizeof(*head) + head->len;
-	struct iovec pieces[3] = {{queued > 0 ? s->queue.data + s->head : NULL, queued},
-	    {(void *)(uintptr_t)head, sizeof(*head)}, {(void *)(uintptr_t)bytes, head->len}};
-	ssize_t n;
+	size_t before = s->queue.len;
 
-	if (!sink_has_room(s, giver, len))
+	if (!sink_has_room(s, giver, sizeof(*head) + head->len))
 		return false;
 	if (!s->is_wide) {
 		s->is_wide = true;
 		(void)fcntl(s->fd, F_SETPIPE_SZ, SINK_PIPE_BYTES);
 	}
-	n = writev(s->fd, pieces, 3);
-	if (n == (ssize_t)(queued + len)) {
-		s->head = s->queue.len;
-		sink_compact(s);
-		return true;
-	}
 	str_add_n(&s->queue, (const char *)head, sizeof(*head));
-	str_add_n(&s->queue, bytes, head->len);
-	if (str_failed(&s->queue)) {
-		s->queue.len = before;
-		s->queue.failed = false;
-		/* The writer ends with its input, and does not use the part that it got. */
-		if (n > (ssize_t)queued)
-			sink_break(s);
-		else if (n > 0)
-			s->head += (size_t)n;
-		return false;
-	}
-	if (n > 0)
-		s->head += (size_t)n;
-	if (sink_queued(s) >= SINK_QUEUE_BYTES)
-		s->full = true;
-	return true;
+	if (!str_failed(&s->queue) && sink_put(s, giver, bytes, head->len))
+		return true;
+	s->queue.len = before;
+	s->queue.failed = false;
+	return false;
 }
 
 static struct sink *

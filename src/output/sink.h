@@ -58,8 +58,8 @@ struct sink {
 	bool is_wide;			/* the pipe to the log writer has SINK_PIPE_BYTES, if it may */
 	struct str queue;
 	size_t head;			/* written bytes at the beginning of queue */
-	size_t begin;			/* with a log writer: the first line or record that is not
-					 * written as a whole begins here */
+	size_t begin;			/* with a log writer: the first line or record that it may
+					 * not have logged yet begins here */
 	uv_poll_t *poll;		/* NULL unless the sink waits for room */
 	struct logproc *proc;		/* log writer; NULL = the master writes itself */
 };
@@ -91,8 +91,7 @@ void sink_set_rotation(struct sink *s, const struct rotation *rotation);
 
 /* Appends a line with its newline, or a record if s->takes_records. Returns false if the sink refuses it. */
 bool sink_put(struct sink *s, enum sink_giver giver, const char *line, size_t len);
-/* The same for a record whose head->len bytes are elsewhere. It is only copied if the log writer does not
- * take it at once. */
+/* The same for a record whose head->len bytes are elsewhere. */
 bool sink_put_record(
     struct sink *s, enum sink_giver giver, const struct logrecord *head, const char *bytes);
 /* Writes as much as possible without blocking. Call this after a batch of sink_put(). */
@@ -102,6 +101,10 @@ void sink_flush(struct sink *s);
  * it; the descriptor before, if there is one, is closed. sink_detach() closes it after the log writer has ended. */
 void sink_attach(struct sink *s, int fd);
 void sink_detach(struct sink *s);
+/* For logproc, before it calls one of these two: decide what the next writer gets again. sink_forget_logged() is
+ * for a dead writer, and keeps what is left in its pipe. sink_forget_sent() is for one that will read to the end. */
+void sink_forget_logged(struct sink *s);
+void sink_forget_sent(struct sink *s);
 /* For logproc, after its process has ended: frees s if nobody refers to it. Returns true if it did. */
 bool sink_is_over(struct sink *s);
 

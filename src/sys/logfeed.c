@@ -4,6 +4,7 @@
 #include "sys/logfeed.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
@@ -40,17 +41,51 @@ make_room(struct logfeed *f)
 	return true;
 }
 
+/* Reads like read(), but leaves the bytes in the input pipe. */
+static ssize_t
+peek_input(struct logfeed *f, char *buf, size_t size)
+{
+	ssize_t got = -1;
+
+	if (!f->has_scratch)
+		f->has_scratch = pipe2(f->scratch, O_CLOEXEC) == 0;
+	if (f->has_scratch)
+		got = tee(STDIN_FILENO, f->scratch[1], size, SPLICE_F_NONBLOCK);
+	if (got < 0)
+		return read(STDIN_FILENO, buf, size);
+	if (got > 0)
+		got = read(f->scratch[0], buf, (size_t)got);
+	f->peeked = got > 0 ? (size_t)got : 0;
+	return got;
+}
+
+/* Removes the bytes of the last peek from the pipe. They are the last ones in the buffer, so reading them to the same
+ * place changes nothing. */
+static void
+consume_input(struct logfeed *f)
+{
+	while (f->peeked > 0) {
+		ssize_t got = read(STDIN_FILENO, f->buf + f->len - f->peeked, f->peeked);
+
+		if (got > 0)
+			f->peeked -= (size_t)got;
+		else if (got == 0 || errno != EINTR)
+			f->peeked = 0;
+	}
+}
+
 bool
 logfeed_read(struct logfeed *f, const sigset_t *waiting)
 {
 	struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
 	ssize_t got;
 
+	consume_input(f);
 	if (!make_room(f))
 		return false;
 	if (ppoll(&input, 1, NULL, waiting) < 0)
 		return true;
-	got = read(STDIN_FILENO, f->buf + f->len, f->cap - f->len);
+	got = peek_input(f, f->buf + f->len, f->cap - f->len);
 	if (got > 0)
 		f->len += (size_t)got;
 	return got > 0 || (got < 0 && (errno == EINTR || errno == EAGAIN));
@@ -99,6 +134,10 @@ logfeed_take(struct logfeed *f, bool ended, struct logfeed_item *ret)
 void
 logfeed_done(struct logfeed *f)
 {
+	if (f->has_scratch) {
+		fd_close(&f->scratch[0]);
+		fd_close(&f->scratch[1]);
+	}
 	mem_free(f->buf);
 	*f = (struct logfeed){0};
 }

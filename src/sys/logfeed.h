@@ -19,6 +19,9 @@ struct err;
 struct logfeed {
 	char *buf;
 	size_t at, len, cap; /* buf[at..len) was not taken */
+	size_t peeked; /* bytes at the end of buf that are still in the input pipe */
+	bool has_scratch;
+	int scratch[2]; /* the pipe that tee(2) copies to */
 };
 
 enum logfeed_kind { LOGFEED_NOTHING, LOGFEED_TEXT, LOGFEED_RECORD };
@@ -30,7 +33,10 @@ struct logfeed_item {
 };
 
 /* Waits for input and reads once. waiting: the signals that are blocked meanwhile; one of the others ends the
- * wait. Returns false at the end of the input. */
+ * wait. Returns false at the end of the input.
+ *
+ * The bytes stay in the pipe until the next call, so write them out before that. If this process is killed, the
+ * master sends whatever is still in the pipe to the next one. */
 bool logfeed_read(struct logfeed *f, const sigset_t *waiting);
 /* Takes the next whole record, or whole lines of text. A line that is longer than LOGFEED_TEXT_MAX comes in
  * pieces. ended: there is no more input, so that text without a newline is taken, too. */

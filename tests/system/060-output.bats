@@ -255,20 +255,44 @@ knows_last_words() {
 	[[ $(ctl why web.0) == *"the last thing I saw"* ]]
 }
 
-@test "a log writer that is killed comes back" {
+@test "no line is lost when a busy log writer is killed" {
 	write_conf << END
 [app:web]
-command = badworker --no-listen --flood-out 50
+command = sh -c 'seq 10; while [ ! -e go ]; do sleep 0.1; done; seq 11 400000; exec sleep 1000'
+directory = $T
+workers = 1
+ready = delay:10ms
 log = file:$T/web.log
 END
 	start_master
-	retry_until 20 test -s "$T/web.log"
-	for pid in $(cat "/proc/$MASTER/task/$MASTER/children"); do
-		tr '\0' ' ' < "/proc/$pid/cmdline" | grep -q "^broodd: log writer $T/web.log" && kill -KILL "$pid"
+	retry_until 20 counted_to 10
+	for pid in $(< "/proc/$MASTER/task/$MASTER/children"); do
+		[[ $(tr '\0' ' ' < "/proc/$pid/cmdline") != "broodd: log writer $T/web.log"* ]] || writer=$pid
 	done
+	: > "$T/go"
+	retry_until 20 file_has "$T/web.log" ' out 11$'
+	kill -KILL "$writer"
 	retry_until 20 logged 'writer of .*web\.log ended'
-	retry_until 20 file_has "$T/web.log" 'web\.0 lost [0-9]* line'
+	retry_until 20 counted_to 400000
 	stop_master
+	# The lines that the writer was working on may appear twice.
+	diff <(whole_log | sort -nu) <(seq 400000)
+}
+
+@test "a log with a relative path is rotated" {
+	mkdir "$T/logs"
+	write_conf << END
+[app:web]
+command = sh -c 'seq 10000; exec sleep 1000'
+workers = 1
+ready = delay:10ms
+log = file:logs/web.log
+log_rotate = 100K
+END
+	start_master
+	retry_until 20 file_has "$T/logs/web.log" ' out 10000$'
+	stop_master
+	run ! logged 'No such file'
 }
 
 @test "a log that cannot be opened is an error at the start" {

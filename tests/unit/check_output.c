@@ -603,11 +603,12 @@ START_TEST(who_follows_a_storm_without_a_log_gets_each_line)
 }
 END_TEST
 
-START_TEST(a_dead_writer_is_started_again)
+START_TEST(a_killed_writer_loses_no_line)
 {
 	char path[64];
-	int fds[2];
+	int fds[2], status;
 	struct output_source *s;
+	const char *text;
 	pid_t first;
 
 	(void)snprintf(path, sizeof(path), "%s/web.log", dir);
@@ -615,14 +616,18 @@ START_TEST(a_dead_writer_is_started_again)
 	s = open_worker(0, 100, fds);
 	turn_until(helper.pid > 0);
 	first = helper.pid;
+	ck_assert_int_eq(kill(first, SIGSTOP), 0);
+	ck_assert_int_eq(waitpid(first, &status, WUNTRACED), first);
+	say(fds[0], "in the pipe\n");
+	turn_until(counters(s).lines == 1);
 	ck_assert_int_eq(kill(first, SIGKILL), 0);
 	turn_until(helper.pid != first);
-	say(fds[0], "lost\n");
-	turn_until(counters(s).dropped == 1);
+	say(fds[0], "in the pause\n");
 	turn_until(helper.pid > 0);
-	say(fds[0], "after\n");
-	turn_until(strstr(slurp_file(path), "after") != NULL);
-	ck_assert_ptr_nonnull(strstr(slurp_file(path), "Z web.0 lost 1 line\n"));
+	turn_until(strstr(slurp_file(path), "in the pause") != NULL);
+	text = strstr(slurp_file(path), " out in the pipe\n");
+	ck_assert(text && strstr(text, " out in the pause\n"));
+	ck_assert_uint_eq(counters(s).dropped, 0);
 	finish();
 	ck_assert_int_eq(waitpid(helper.pid, NULL, 0), helper.pid);
 	ck_assert_int_eq(unlink(path), 0);
@@ -664,15 +669,17 @@ START_TEST(lines_lost_without_a_writer_are_reported_after_the_worker_has_ended)
 	char path[64];
 	int fds[2];
 	struct output_source *s;
-	pid_t first;
 
 	(void)snprintf(path, sizeof(path), "%s/web.log", dir);
 	start(LOG_TO_FILE, path);
+	/* The first writer cannot open this, and exits. */
+	ck_assert_int_eq(unlink(path), 0);
+	ck_assert_int_eq(mkdir(path, 0700), 0);
 	s = open_worker(0, 100, fds);
-	turn_until(helper.pid > 0);
-	first = helper.pid;
-	ck_assert_int_eq(kill(first, SIGKILL), 0);
-	turn_until(helper.pid != first);
+	output_start_writers(output);
+	ck_assert_int_gt(helper.pid, 0);
+	turn_until(helper.pid == 0);
+	ck_assert_int_eq(rmdir(path), 0);
 	say(fds[0], "lost\n");
 	close(fds[0]);
 	close(fds[1]);
@@ -978,7 +985,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, files_are_written_by_a_process);
 	tcase_add_test(tc, of_a_storm_the_file_has_each_line_and_the_ring_the_last_ones);
 	tcase_add_test(tc, who_follows_a_storm_without_a_log_gets_each_line);
-	tcase_add_test(tc, a_dead_writer_is_started_again);
+	tcase_add_test(tc, a_killed_writer_loses_no_line);
 	tcase_add_test(tc, lines_lost_without_a_writer_are_reported_after_the_worker_has_ended);
 	tcase_add_test(tc, lines_are_written_though_the_master_ends_at_once);
 	tcase_add_loop_test(tc, F6_a_first_writer_that_cannot_start_loses_no_line, 0, 2);
