@@ -39,6 +39,7 @@
 #include "base/mem.h"
 #include "base/str.h"
 #include "base/units.h"
+#include "core/appkind.h"
 #include "core/cluster.h"
 #include "launch/prepared.h"
 #include "loop/loop.h"
@@ -103,7 +104,8 @@ take_aim(const struct probe *p, struct aim *ret)
 	*ret = (struct aim){.worker = w, .conf = w->generation->conf};
 	for (size_t i = 0; i < la->listeners_len && !ret->listener; i++)
 		if (la->listeners[i]->kind == LISTEN_TCP &&
-		    la->listeners[i]->shape == LISTENER_STEERED)
+		    la->listeners[i]->shape == LISTENER_STEERED &&
+		    (la->listeners[i] != la->offer || !appkind_ignores_offer(w)))
 			ret->listener = la->listeners[i];
 	return true;
 }
@@ -624,6 +626,16 @@ is_too_early(const struct probe *p, const struct aim *aim)
 	       clock_now_us() - p->began_us < LISTEN_WAIT_MS * 1000;
 }
 
+/* Returns true if `ready` asks for a connection to a port that the program has yet to open. */
+static bool
+awaits_port(const struct probe *p, const struct aim *aim)
+{
+	const struct launch *la = aim->worker->generation->launch;
+
+	return !aim->listener && la->may_steer && !p->fn && aim->worker->state == WORKER_STARTING &&
+	       (aim->conf->ready == READY_TCP || aim->conf->ready == READY_HTTP);
+}
+
 static void
 dial(struct probe *p)
 {
@@ -649,6 +661,10 @@ dial(struct probe *p)
 		p->dialled_us = clock_now_us();
 		p->look_ms = 1;
 		watch(p);
+		return;
+	}
+	if (awaits_port(p, &aim)) {
+		fail(p, "it is not listening on a TCP port");
 		return;
 	}
 	r = aim.listener ? dial_worker(p, &aim) : -EOPNOTSUPP;

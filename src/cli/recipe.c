@@ -265,19 +265,17 @@ add_key(struct str *out, const char *key, const char *value)
 	str_add_char(out, '\n');
 }
 
-/* Returns true if --set has a key that has a meaning only for an app with an address. A command that asks the program
- * finds it by itself. */
+/* Returns true if --set says that the program only works with a socket that is open before it
+ * starts. Such a program cannot use a port of its own, so an offer would not be enough. */
 static bool
-sets_service(const struct recipe *r)
+needs_listen(const struct recipe *r)
 {
-	static const char *const keys[] = {"balance", "take", "compat", "ready", "drain", "probe"};
+	static const char *const sets[] = {"take=stdin", "take=bind", "balance=dispatch",
+	    "compat=einhorn", "compat=server-starter", NULL};
 
-	for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++) {
-		const char *value = find_set(r, keys[i]);
-
-		if (value && !word_begins(value, "exec:"))
+	for (size_t i = 0; i < r->set_len; i++)
+		if (word_is(r->set[i], sets))
 			return true;
-	}
 	return false;
 }
 
@@ -303,7 +301,7 @@ add_service(struct str *out, const struct recipe *r)
 
 	for (size_t i = 0; i < r->listen_len; i++)
 		add_key(out, "listen", r->listen[i]);
-	if (!has_address && !none && !nodes && (r->hello || sets_service(r))) {
+	if (!has_address && !none && !nodes && (r->hello || needs_listen(r))) {
 		add_key(out, "listen", "127.0.0.1:8080");
 		has_address = true;
 	}

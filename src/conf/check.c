@@ -95,6 +95,16 @@ count_listeners(const struct conf_app *app, enum conf_listen_kind kind)
 	return n;
 }
 
+/* Returns true if the app has a TCP address, or can get one from `offer` or from its program. */
+static bool
+may_serve_tcp(const struct conf_app *app)
+{
+	if (count_listeners(app, LISTEN_TCP) > 0 || may_ask_itself(app))
+		return true;
+	return app->listen_len == 0 && !app->listen_none && !app->schedule.text &&
+	       (app->take == TAKE_AUTO || app->offer);
+}
+
 /* even is the default, and so says nothing about what there is to listen on. */
 static void
 check_listeners(struct load *l, const struct raw_section *s)
@@ -104,7 +114,7 @@ check_listeners(struct load *l, const struct raw_section *s)
 
 	if ((app->balance == BALANCE_KERNEL || app->balance == BALANCE_STICKY ||
 	        app->balance == BALANCE_CPU) &&
-	    tcp == 0 && !may_ask_itself(app))
+	    !may_serve_tcp(app))
 		load_error(l, place_of_key(l, s, "balance"),
 		    "balance = %s is for TCP, and [%s] has no "
 		    "TCP address; write balance = shared",
@@ -158,7 +168,7 @@ check_addressable(struct load *l, const struct raw_section *s)
 	    {app->probe_path != NULL, "probe", "http:/path"},
 	    {app->drain == DRAIN_QUIET, "drain", "quiet"}};
 
-	if (steered && (count_listeners(app, LISTEN_TCP) > 0 || may_ask_itself(app)))
+	if (steered && may_serve_tcp(app))
 		return;
 	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
 		if (users[i].wanted)

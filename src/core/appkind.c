@@ -46,7 +46,7 @@ kind_of(const struct worker *w)
 		return KIND_SHARES;
 	/* Earlier workers accepted on the offered socket, so this one was not tested; or workers
 	 * share one socket, and a test can't tell which of them accepts. */
-	if (g->offered && (w->app->kind == KIND_SHARES || !g->steered))
+	if (g->offered && (w->app->kind == KIND_SHARES || (!g->steered && !w->listens)))
 		return KIND_SHARES;
 	if (g->node)
 		return w->listens ? KIND_SHARES : KIND_JOB;
@@ -144,6 +144,12 @@ appkind_is_settled(const struct worker *w)
 
 	return !g->offered || !g->steered || g->node || w->app->kind == KIND_SHARES || w->takes ||
 	       w->speaks || w->judged;
+}
+
+bool
+appkind_ignores_offer(const struct worker *w)
+{
+	return w->listens && w->judged && !w->takes;
 }
 
 bool

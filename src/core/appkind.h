@@ -27,6 +27,9 @@ const char *appkind_missing(const struct worker *w);
 /* Returns true if the master knows whether the worker accepts on the offered socket, or need not
  * know. */
 bool appkind_is_settled(const struct worker *w);
+/* Returns true if the worker listens on a port of its own and did not accept on the offered socket
+ * in time. Probes then go to its own port. */
+bool appkind_ignores_offer(const struct worker *w);
 /* Returns true if the old process of a slot has to end before one of generation g starts there. */
 bool appkind_needs_vacancy(const struct app *a, const struct generation *g);
 /* Returns true if nothing has shown that the program of generation g serves a port. */

@@ -71,6 +71,13 @@ probe_of(enum conf_ready ready)
 	}
 }
 
+/* Returns true if `ready` asks for a connection to the worker. */
+static bool
+is_probed_by_connection(const struct worker *w)
+{
+	return w->generation->conf->ready == READY_TCP || w->generation->conf->ready == READY_HTTP;
+}
+
 /* An Einhorn program that acknowledged once always does so. It may accept connections long before
  * that, so a test connection proves nothing. */
 static bool
@@ -236,7 +243,8 @@ become_ready(struct worker *w, enum ready_by by)
 	w->app->tells_ready = by <= READY_BY_LISTENING;
 	w->announced = by < READY_BY_LISTENING;
 	w->listens |= by == READY_BY_LISTENING;
-	w->takes |= by == READY_BY_CHANNEL || by == READY_BY_ACCEPT || by == READY_BY_HTTP;
+	w->takes |= by == READY_BY_CHANNEL ||
+	            ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->listens);
 	timer_drop(&c->timers, &w->check);
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
@@ -337,11 +345,21 @@ ready_await(struct worker *w)
 		    c->now_us + (reports ? CORE_ALIVE_READY_MS : CORE_TEST_AFTER_MS) * 1000);
 }
 
+/* Restarts the probe of `ready = tcp` or `http`, because the socket to connect to has changed. */
+static void
+restart_probe(struct worker *w)
+{
+	if (w->probing && is_probed_by_connection(w))
+		worker_probe(w, probe_of(w->generation->conf->ready));
+}
+
 void
 ready_end_test(struct worker *w)
 {
-	if (w->state != WORKER_STARTING || w->slot->spare ||
-	    w->generation->conf->ready != READY_AUTO)
+	if (w->state != WORKER_STARTING || w->slot->spare)
+		return;
+	restart_probe(w);
+	if (w->generation->conf->ready != READY_AUTO)
 		return;
 	timer_drop(&w->app->core->timers, &w->check);
 	if (w->probing)
@@ -403,7 +421,8 @@ ready_on_tested(struct worker *w, const struct event *ev)
 		return;
 	}
 	w->accepted = true;
-	w->takes |= w->generation->offered || w->generation->conf->listen_len > 0;
+	w->takes |= (w->generation->offered && !appkind_ignores_offer(w)) ||
+	            w->generation->conf->listen_len > 0;
 	if (w->said != 0)
 		ready_recall(w);
 	if (w->state != WORKER_STARTING)
@@ -428,6 +447,8 @@ ready_on_inherited(struct worker *w)
 void
 ready_on_listens(struct worker *w, const char *address, bool no_offer)
 {
+	bool is_first = !w->listens;
+
 	if (no_offer && w->generation->offered) {
 		/* Stop the test connections: the program's own socket would accept them now. A probe that `ready`
 		 * asks for begins again, with that socket. */
@@ -443,8 +464,13 @@ ready_on_listens(struct worker *w, const char *address, bool no_offer)
 		return;
 	if (accepts_ready_by(w, READY_BY_LISTENING))
 		on_sign(w, READY_BY_LISTENING);
+	else if (is_probed_by_connection(w) && !appkind_is_settled(w))
+		on_sign(w, READY_BY_LISTENING); /* only starts the deadline for the offer */
 	else
 		ready_recall(w);
+	if (is_first && w->state == WORKER_STARTING && w->generation->conf->listen_len == 0 &&
+	    !w->generation->offered)
+		restart_probe(w);
 }
 
 void
@@ -495,6 +521,7 @@ goes_on(struct worker *w)
 	if (w->said != 0 && !appkind_is_settled(w)) {
 		w->judged = true;
 		arm_since_start(w, w->generation->conf->ready_timeout_ms);
+		restart_probe(w);
 		ready_recall(w);
 		return true;
 	}
@@ -505,7 +532,11 @@ goes_on(struct worker *w)
 		if (w->state != WORKER_STARTING)
 			return true;
 	}
-	return appkind_missing(w) && extend_to_timeout(w);
+	/* The delay is over, so the worker is ready as soon as it listens. */
+	if (w->generation->conf->ready == READY_DELAY && appkind_missing(w))
+		w->said |= 1u << READY_BY_TIME;
+	return (appkind_missing(w) || (w->probing && is_probed_by_connection(w) && w->said != 0)) &&
+	       extend_to_timeout(w);
 }
 
 static void

@@ -224,6 +224,7 @@ static void
 on_bind(const struct inquiry *q, struct claim_answer *ret)
 {
 	const struct sockaddr *address = (const struct sockaddr *)&q->word->address;
+	struct listener *ls = NULL;
 	struct node_query query;
 	struct err e = {{0}};
 	size_t i = 0;
@@ -250,6 +251,8 @@ on_bind(const struct inquiry *q, struct claim_answer *ret)
 		/* No second socket can be bound beside the listening one, which does not share its
 		 * port: give the program the listening socket now. */
 		give_listener(q, q->la->listeners[i], named, ret);
+	} else if (is_served_by_app(q) && asked_open(q->l, q->la, &query, &ls, &e) == 0) {
+		give_listener(q, ls, false, ret);
 	} else {
 		ret->error = -r;
 		explain_refusal(q, r, &e);

@@ -68,6 +68,7 @@ plain_system_tests = \
 	tests/system/221-monitoring.bats \
 	tests/system/222-page.bats \
 	tests/system/230-hosts.bats \
+	tests/system/212-own-port-keys.bats \
 	tests/system/160-node-preload.bats \
 	tests/system/151-exercise.bats
 # Programs of other people, by their recipes in contrib.

@@ -267,7 +267,7 @@ START_TEST(node_says_itself_where_it_listens)
 		size_t listen;
 		bool offer;
 	} programs[] = {{by_name, NULL, 0, false}, {by_line, NULL, 0, false},
-	    {other, NULL, 0, true}, {other, node, 0, false}, {by_name, fds, 1, false}};
+	    {other, NULL, 0, true}, {other, node, 0, false}, {by_name, fds, 0, true}};
 
 	for (size_t i = 0; i < sizeof(programs) / sizeof(programs[0]); i++) {
 		struct recipe r = recipe_of(programs[i].argv);
@@ -314,15 +314,16 @@ END_TEST
 
 START_TEST(without_an_address_loopback_8080_is_offered)
 {
-	static const char *const command[] = {"ready=exec:pg_isready"};
+	static const char *const command[] = {NULL, "ready=exec:pg_isready", "ready=http:/healthz",
+	    "probe=http:/healthz", "drain=self", "drain=quiet", "balance=sticky", "compat=pm2"};
 	char *argv[] = {"server", NULL};
 
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < sizeof(command) / sizeof(*command); i++) {
 		struct recipe r = recipe_of(argv);
 		struct conf *c;
 
-		r.set = command;
-		r.set_len = i;
+		r.set = &command[i];
+		r.set_len = i > 0;
 		c = through(&r);
 		ck_assert_uint_eq(c->apps[0]->listen_len, 0);
 		ck_assert_str_eq(c->apps[0]->offer->key, "tcp:127.0.0.1:8080");
@@ -367,10 +368,10 @@ START_TEST(gunicorn_with_an_address_is_offered_none)
 }
 END_TEST
 
-/* Without a command it is brood-hello, whose address is known; and some keys are about an address. */
+/* Without a command it is brood-hello, whose address is known; and some values need an open socket. */
 START_TEST(hello_and_keys_about_an_address_listen_on_loopback_8080)
 {
-	static const char *const sets[] = {"balance=sticky", "ready=http:/healthz"};
+	static const char *const sets[] = {"balance=dispatch", "take=stdin"};
 	char *argv[] = {"server", NULL};
 
 	for (size_t i = 0; i < 3; i++) {

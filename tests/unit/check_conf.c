@@ -340,8 +340,8 @@ static const struct fault faults[] = {
         "b.conf:4:11: balance = kernel is for TCP, and [app:web] has no TCP address"},
     {"sticky without TCP", APP "listen = unix:/x\nbalance = sticky\n",
         "b.conf:4:11: balance = sticky is for TCP, and [app:web] has no TCP address"},
-    {"cpu without TCP", APP "balance = cpu\n",
-        "b.conf:3:11: balance = cpu is for TCP, and [app:we"},
+    {"cpu without TCP", APP "listen = none\nbalance = cpu\n",
+        "b.conf:4:11: balance = cpu is for TCP, and [app:we"},
     {"dispatch without connections", APP "listen = udp:*:53\nbalance = dispatch\n",
         "b.conf:4:11: balance = dispatch hands over connections, and [app:web] has no address that "
         "takes any; add a listen, TCP or UNIX\n"},
