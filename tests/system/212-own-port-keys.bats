@@ -63,14 +63,14 @@ try_setting() {
 
 # try_all SETTING...: writes one line for each to the file "results".
 try_all() {
-	local settings=("$@") lanes=() lane i port
+	local settings=("$@") lanes=() lane i own
 
 	for ((lane = 0; lane < LANES; lane++)); do
 		free_port
-		port=$PORT
+		own=$PORT
 		free_port
 		for ((i = lane; i < $#; i += LANES)); do
-			echo "${settings[i]}: $(try_setting "k$i" "$port" "$PORT" "${settings[i]}")"
+			echo "${settings[i]}: $(try_setting "k$i" "$own" "$PORT" "${settings[i]}")"
 		done >> results 3>&- &
 		lanes+=("$!")
 	done
