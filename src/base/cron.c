@@ -8,6 +8,7 @@
 #include "base/cron.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 #include <strings.h>
 
@@ -92,7 +93,8 @@ take_part(const struct field *f, const char **at, uint64_t *bits)
 		}
 	}
 	if (**at == '/') {
-		const struct field steps = {.min = 1, .max = f->max};
+		/* A step of 60 minutes or 24 hours is a common way to say "once". */
+		const struct field steps = {.min = 1, .max = f->max - f->min + 1};
 
 		(*at)++;
 		if (!is_range || !take_value(&steps, at, &step))
@@ -114,6 +116,10 @@ parse_field(const struct field *f, const char **at, uint64_t *bits, struct err *
 		    "the %s is missing; write minute, hour, day of the month, month and day of the "
 		    "week, such as 0 3 * * *",
 		    f->name);
+	if (f == fields && strncmp(begin, "*/", 2) == 0 && strtoul(begin + 2, NULL, 10) > 60)
+		return err_set(e, -EINVAL,
+		    "the step of \"%.*s\" is longer than an hour; for that interval, write every %.*sm",
+		    len, begin, (int)strspn(begin + 2, "0123456789"), begin + 2);
 	do {
 		if (!take_part(f, at, bits))
 			return err_set(e, -EINVAL,
@@ -154,7 +160,12 @@ take_zone(const char *text, struct cron *ret)
 	static const char allowed[] =
 	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_+-/";
 	size_t len = strspn(text, allowed);
+	const char *at = text;
+	unsigned day;
 
+	/* "MON-FRI" is a sixth field. */
+	if (take_value(&fields[FIELDS - 1], &at, &day) && (*at == '\0' || *at == '-'))
+		return false;
 	if (text[len] != '\0' || len >= sizeof(ret->zone) ||
 	    (len > 0 && (*text < 'A' || *text > 'Z')))
 		return false;
@@ -194,13 +205,41 @@ parse_fields(const char *text, struct cron *ret, struct err *e)
 	return 0;
 }
 
+/* Explains a schedule with more than five fields, and leaves e alone for any other. */
+static void
+explain_extra_fields(const char *text, struct err *e)
+{
+	size_t first = strcspn(text, " \t");
+	const char *rest = text + first + strspn(text + first, " \t"), *sixth = text;
+	struct cron ignored;
+
+	for (size_t i = 0; i < FIELDS; i++) {
+		sixth += strcspn(sixth, " \t");
+		sixth += strspn(sixth, " \t");
+	}
+	if (parse_fields(rest, &ignored, NULL) == 0)
+		(void)err_set(e, -EINVAL,
+		    "six fields are one too many; if the first is seconds, as in node-cron, PM2 and "
+		    "Spring, write %s%s",
+		    rest, strspn(text, "0") == first ? "" : " (which runs at second 0 only)");
+	else if (*sixth != '\0' && strchr("0123456789*?", *sixth))
+		(void)err_set(e, -EINVAL,
+		    "too many fields; write minute, hour, day of the month, month and day of the "
+		    "week, without seconds or a year");
+}
+
 int
 cron_parse(const char *text, struct cron *ret, struct err *e)
 {
 	if (strncmp(text, "every ", 6) == 0)
 		return parse_every(text + 6, ret, e);
-	if (text[0] != '@')
-		return parse_fields(text, ret, e);
+	if (text[0] != '@') {
+		int r = parse_fields(text, ret, e);
+
+		if (r < 0)
+			explain_extra_fields(text, e);
+		return r;
+	}
 	for (size_t i = 0; i < sizeof(nicknames) / sizeof(nicknames[0]); i++) {
 		size_t len = strlen(nicknames[i].name);
 

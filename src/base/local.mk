@@ -39,6 +39,8 @@ src_base_libbase_la_SOURCES = \
 	src/base/quote.h \
 	src/base/rotation.c \
 	src/base/rotation.h \
+	src/base/secret.c \
+	src/base/secret.h \
 	src/base/str.c \
 	src/base/str.h \
 	src/base/units.c \

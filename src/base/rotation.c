@@ -7,6 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/units.h"
 
@@ -16,31 +17,28 @@
 static const char *const periods[] = {
     [ROTATION_HOURLY] = "hourly", [ROTATION_DAILY] = "daily", [ROTATION_WEEKLY] = "weekly"};
 
+/* Takes a period, or appends the word to the size, which may be two words: "50 MB". */
 static int
-parse_word(const char *word, struct rotation *r)
+parse_word(const char *word, struct rotation *r, char size[WORDS_MAX])
 {
-	int error;
+	size_t len = strlen(size);
 
 	for (int i = ROTATION_HOURLY; i <= ROTATION_WEEKLY; i++) {
-		if (strcmp(word, periods[i]) != 0)
+		if (strcasecmp(word, periods[i]) != 0)
 			continue;
 		if (r->period != ROTATION_NO_PERIOD)
 			return -EINVAL;
 		r->period = (enum rotation_period)i;
 		return 0;
 	}
-	if (r->bytes > 0)
-		return -EINVAL;
-	error = units_parse_size(word, &r->bytes);
-	if (error == 0 && r->bytes < ROTATION_BYTES_MIN)
-		error = -ERANGE;
-	return error;
+	(void)snprintf(size + len, WORDS_MAX - len, "%s%s", len > 0 ? " " : "", word);
+	return 0;
 }
 
 int
 rotation_parse(const char *text, struct rotation *ret)
 {
-	char copy[WORDS_MAX], *rest = copy, *word;
+	char copy[WORDS_MAX], size[WORDS_MAX] = "", *rest = copy, *word;
 	struct rotation r = *ret;
 	int error = 0;
 
@@ -53,7 +51,11 @@ rotation_parse(const char *text, struct rotation *ret)
 		(void)snprintf(copy, sizeof(copy), "%s", text);
 		while (error == 0 && (word = strsep(&rest, " \t,")))
 			if (word[0] != '\0')
-				error = parse_word(word, &r);
+				error = parse_word(word, &r, size);
+		if (error == 0 && size[0] != '\0')
+			error = units_parse_size(size, &r.bytes);
+		if (error == 0 && size[0] != '\0' && r.bytes < ROTATION_BYTES_MIN)
+			error = -ERANGE;
 		if (error == 0 && r.bytes == 0 && r.period == ROTATION_NO_PERIOD)
 			error = -EINVAL;
 	}

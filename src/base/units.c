@@ -1,9 +1,10 @@
 /*
  * units: numbers with units, names of signals, and which names may become part of a path. Must
- * not guess: what is not exactly in the language is refused.
+ * not guess: an ambiguous spelling is refused.
  */
 #include "base/units.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
@@ -20,6 +21,14 @@ struct unit {
 
 static const struct unit durations[] = {{"h", 3600000}, {"m", 60000}, {"s", 1000}, {"ms", 1}};
 static const struct unit sizes[] = {{"G", 1 << 30}, {"M", 1 << 20}, {"K", 1 << 10}, {"", 1}};
+
+/* All spellings of the units, largest first. */
+static const struct unit duration_names[] = {{"w week weeks", 604800000}, {"d day days", 86400000},
+    {"h hr hrs hour hours", 3600000}, {"m min mins minute minutes", 60000},
+    {"s sec secs second seconds", 1000}, {"ms msec millisecond milliseconds", 1}, {NULL, 0}};
+static const struct unit size_names[] = {{"t tb ti tib", UINT64_C(1) << 40},
+    {"g gb gi gib", 1 << 30}, {"m mb mi mib", 1 << 20}, {"k kb ki kib", 1 << 10},
+    {"b byte bytes", 1}, {NULL, 0}};
 
 static const struct {
 	int number;
@@ -83,26 +92,86 @@ read_digits(const char **text, uint64_t *ret)
 	return over ? -ERANGE : 0;
 }
 
-/* A bare number counts in units of `bare`. */
-static int
-parse_with_unit(const char *text, const struct unit *units, size_t n, uint64_t bare, uint64_t *ret)
+/* Reads the letters at *text. Returns the factor of that unit, or 0 if there is no such unit. */
+static uint64_t
+read_unit(const char **text, const struct unit *units)
 {
-	uint64_t value = 0, factor = 0;
-	int r = read_digits(&text, &value);
+	const char *word = *text;
+	size_t len = 0, n;
+
+	while (isalpha((unsigned char)word[len]))
+		len++;
+	*text += len;
+	/* To systemd, "5M" is five months. */
+	if (units == duration_names && len == 1 && *word == 'M')
+		return 0;
+	for (; units->suffix; units++) {
+		for (const char *name = units->suffix; *name; name += n + (name[n] == ' ')) {
+			n = strcspn(name, " ");
+			if (n == len && strncasecmp(name, word, len) == 0)
+				return units->factor;
+		}
+	}
+	return 0;
+}
+
+/* Reads a number with a unit, such as "1.5 GB". A fraction is rounded down, but not to 0. */
+static int
+read_term(const char **text, const struct unit *units, uint64_t *ret, uint64_t *ret_factor)
+{
+	uint64_t whole = 0, part = 0, factor;
+	int r = read_digits(text, &whole);
+	const char *fraction = NULL;
+	size_t digits = 0;
 
 	if (r == -EINVAL)
 		return r;
-	if (*text == '\0')
-		factor = bare;
-	for (size_t i = 0; i < n && factor == 0; i++) {
-		if (strcmp(text, units[i].suffix) == 0)
-			factor = units[i].factor;
+	if (**text == '.') {
+		fraction = *text + 1;
+		digits = strspn(fraction, "0123456789");
+		*text = fraction + digits;
 	}
-	if (factor == 0)
+	*text += strspn(*text, " \t");
+	factor = read_unit(text, units);
+	if (factor == 0 || (fraction && digits == 0))
 		return -EINVAL;
-	if (r || value > UINT64_MAX / factor)
+	for (size_t i = digits; i > 0; i--)
+		part = (part + (uint64_t)(fraction[i - 1] - '0') * factor) / 10;
+	if (r || whole > (UINT64_MAX - part) / factor)
 		return -ERANGE;
-	*ret = value * factor;
+	if (fraction && whole + part == 0 && strspn(fraction, "0") < digits)
+		return -ERANGE;
+	*ret = whole * factor + part;
+	*ret_factor = factor;
+	return 0;
+}
+
+/* A bare number counts in units of `bare`. Durations may have several terms with descending units. */
+static int
+parse_with_unit(const char *text, const struct unit *units, uint64_t bare, uint64_t *ret)
+{
+	uint64_t sum = 0, term = 0, factor = 0, previous = UINT64_MAX;
+	int r = units_parse_uint(text, UINT64_MAX / bare, &sum);
+
+	if (r == 0)
+		*ret = sum * bare;
+	if (r != -EINVAL)
+		return r;
+	for (;;) {
+		r = read_term(&text, units, &term, &factor);
+		if (r < 0)
+			return r;
+		if (factor >= previous)
+			return -EINVAL;
+		if (term > UINT64_MAX - sum)
+			return -ERANGE;
+		sum += term;
+		if (*text == '\0')
+			break;
+		previous = units == duration_names ? factor : 0;
+		text += strspn(text, " \t");
+	}
+	*ret = sum;
 	return 0;
 }
 
@@ -119,13 +188,13 @@ format_exact(uint64_t value, const struct unit *units, size_t n, char *buf, size
 int
 units_parse_duration_ms(const char *text, uint64_t *ret_ms)
 {
-	return parse_with_unit(text, durations, 4, 1000, ret_ms);
+	return parse_with_unit(text, duration_names, 1000, ret_ms);
 }
 
 int
 units_parse_size(const char *text, uint64_t *ret_bytes)
 {
-	return parse_with_unit(text, sizes, 4, 1, ret_bytes);
+	return parse_with_unit(text, size_names, 1, ret_bytes);
 }
 
 int

@@ -1,6 +1,6 @@
 /*
  * units: the little languages of configuration values, and names of signals. Strict: the whole
- * text must match, no leading zeros, no sign, no overflow, no spaces (C2, T3).
+ * text must match, no leading zeros, no sign, no overflow (C2, T3).
  */
 #ifndef BROOD_BASE_UNITS_H
 #define BROOD_BASE_UNITS_H
@@ -9,10 +9,11 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* "500ms" "30s" "5m" "2h", a bare number is seconds ("0" included). Result in milliseconds.
+/* "500ms" "30s" "1.5h" "7d" "1h30m" "2 min"; a bare number is seconds ("0" included). Result in milliseconds.
  * 0 or -EINVAL, -ERANGE. */
 int units_parse_duration_ms(const char *text, uint64_t *ret_ms);
-/* "64K" "512M" "2G", a bare number is bytes. 0 or -EINVAL, -ERANGE. */
+/* "64K" "512m" "512 MB" "1.5GiB", all powers of 1024; a bare number is bytes.
+ * 0 or -EINVAL, -ERANGE. */
 int units_parse_size(const char *text, uint64_t *ret_bytes);
 /* Decimal without sign. 0 or -EINVAL, -ERANGE. */
 int units_parse_uint(const char *text, uint64_t max, uint64_t *ret);

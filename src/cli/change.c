@@ -435,7 +435,8 @@ is_scale(const char *text)
 {
 	uint64_t n;
 
-	return units_parse_uint(text + (*text == '+' || *text == '-'), 1000000, &n) == 0;
+	return strcmp(text, "max") == 0 || strcmp(text, "auto") == 0 ||
+	       units_parse_uint(text + (*text == '+' || *text == '-'), 1000000, &n) == 0;
 }
 
 int
@@ -447,7 +448,7 @@ cmd_scale(struct cli *cli)
 	const json_t *only;
 
 	if (!is_scale(count))
-		return cli_fail(cli, CLI_USAGE, "scale to N, +N or -N, not \"%s\"", count);
+		return cli_fail(cli, CLI_USAGE, "scale to N, +N, -N or max, not \"%s\"", count);
 	ch.app = cli->args[0];
 	if (cli->args_len == 1) {
 		if (instance_get_status(&cli->instance, 0, &f) < 0) {

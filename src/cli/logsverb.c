@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/clock.h"
 #include "base/colour.h"
@@ -367,11 +368,12 @@ static int
 set_level(const struct cli *cli, int *ret)
 {
 	/* Python's word, and that of many libraries. */
-	const char *level = cli->level && strcmp(cli->level, "warning") == 0 ? "warn" : cli->level;
+	const char *level =
+	    cli->level && strcasecmp(cli->level, "warning") == 0 ? "warn" : cli->level;
 
 	*ret = -1;
 	for (int i = 0; level && i < LOG_LEVEL_MAX; i++)
-		if (strcmp(level, log_level_to_string((enum log_level)i)) == 0)
+		if (strcasecmp(level, log_level_to_string((enum log_level)i)) == 0)
 			*ret = i;
 	if (cli->level && *ret < 0)
 		return cli_fail(cli, CLI_USAGE, "--level is error, warn, info or debug, not \"%s\"",

@@ -14,6 +14,16 @@
 
 #define DAY_MS UINT64_C(86400000)
 
+/* strptime() accepts February 30, which timegm() and mktime() then turn into a day in March. */
+static bool
+is_real_date(const struct tm *tm)
+{
+	struct tm date = {.tm_year = tm->tm_year, .tm_mon = tm->tm_mon, .tm_mday = tm->tm_mday};
+
+	(void)timegm(&date);
+	return date.tm_mday == tm->tm_mday;
+}
+
 int
 when_parse(const char *text, uint64_t *ret_ms)
 {
@@ -22,7 +32,7 @@ when_parse(const char *text, uint64_t *ret_ms)
 	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
 	time_t t;
 
-	if (!rest || (*rest != 'Z' && sscanf(rest, ".%3uZ", &ms) != 1))
+	if (!rest || !is_real_date(&tm) || (*rest != 'Z' && sscanf(rest, ".%3uZ", &ms) != 1))
 		return -EINVAL;
 	t = timegm(&tm);
 	if (t < 0)
@@ -51,23 +61,13 @@ shorten_age(const char *text, char *buf, size_t size)
 	(void)snprintf(buf, size, "%.*s%.*s", (int)digits, text, (int)len, text + at);
 }
 
-/* A duration, with days as well. */
 static bool
 parse_age(const char *given, uint64_t *ret_ms)
 {
-	char number[16], text[32];
-	size_t len;
-	uint64_t days;
+	char text[32];
 
 	shorten_age(given, text, sizeof(text));
-	len = strlen(text);
-	if (len < 2 || len > sizeof(number) || text[len - 1] != 'd')
-		return units_parse_duration_ms(text, ret_ms) == 0;
-	(void)snprintf(number, sizeof(number), "%.*s", (int)len - 1, text);
-	if (units_parse_uint(number, 100000, &days) < 0)
-		return false;
-	*ret_ms = days * DAY_MS;
-	return true;
+	return units_parse_duration_ms(text, ret_ms) == 0;
 }
 
 /* Reads text in one of n formats. Returns false if it has none of them. */
@@ -81,7 +81,7 @@ parse_as(
 		*ret = *base;
 		end = strptime(text, formats[i], ret);
 		if (end && *end == '\0')
-			return true;
+			return is_real_date(ret);
 	}
 	return false;
 }

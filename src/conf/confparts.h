@@ -180,11 +180,17 @@ bool listen_overlaps(const struct conf_listen *a, const struct conf_listen *b);
  * for a shell. */
 bool hint_is_comment(const char *value);
 void hint_warn_of_shell(struct load *l, const struct raw_entry *e);
+/* Warns if a path or name that was accepted seems to end in a comment. */
+void hint_warn_of_comment(const struct value *v);
 
 /* expand.c: ${VAR}, ${VAR:-x}, $$. 0, -EINVAL with the reason in e and *ret_at, or -ENOMEM. */
 int expand_variables(
     const char *text, char *const *environ, struct str *out, size_t *ret_at, struct err *e);
 const char *environ_get(char *const *environ, const char *name, size_t len);
+/* Keeps the values of the variables in text out of later messages (base/secret.h). */
+void hide_variables(struct load *l, const char *text);
+/* Returns true if message contains part of the value of a variable in text. */
+bool quotes_variable(const struct load *l, const char *text, const char *message);
 
 /* env.c */
 int env_set(struct conf_app *app, const char *name, const char *value); /* 0, -ENOMEM, -E2BIG */

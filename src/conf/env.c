@@ -1,6 +1,9 @@
 /*
  * env: variables of workers, from env_file and [env:NAME]. Must not add any of its own; what a
  * worker finds besides is the business of who starts it.
+ *
+ * Messages never quote a value, or any text of an environment file: what looks like a name there may be a line
+ * of a private key.
  */
 #include <errno.h>
 #include <string.h>
@@ -77,15 +80,9 @@ static void
 warn_of_comment(
     struct load *l, const struct place *at, const char *name, const char *text, const char *remedy)
 {
-	const char *sign = strstr(text, " #");
-
-	if (!sign)
-		sign = strstr(text, "\t#");
-	if (sign)
-		load_warning(l, at,
-		    "%s: \"%.40s\" is part of the value, as there are no comments behind values; "
-		    "%s",
-		    name, sign + 1, remedy);
+	if (strstr(text, " #") || strstr(text, "\t#"))
+		load_warning(l, at, "%s%s\"#\" and the text after it are part of the value; %s",
+		    name ? name : "", name ? ": " : "", remedy);
 }
 
 static bool
@@ -130,19 +127,17 @@ take_file_line(const struct value *v, const struct place *at, char *line)
 		r = quote_split(text, &argv, &argc, &bad);
 		if (r == -EINVAL || (r == 0 && argc != 1)) {
 			load_error(v->load, at,
-			    "%s: the quoted value does not end where the line does; dotenv = reads "
-			    "files with comments behind values, and values of several lines",
-			    line);
+			    "the quoted value does not end where the line does; dotenv = reads "
+			    "files with comments behind values, and values of several lines");
 			mem_free(argv);
 			return 0;
 		}
 		text = argv ? argv[0] : "";
 	} else
-		warn_of_comment(v->load, at, line, text, "dotenv = reads files that have them");
+		warn_of_comment(v->load, at, NULL, text, "use dotenv = for a file with such comments");
 	if (r == 0 && !is_utf8(text))
 		load_warning(v->load, at,
-		    "%s: the value is not UTF-8, and passed on byte by byte; save the file as UTF-8",
-		    line);
+		    "the value is not UTF-8, and passed on byte by byte; save the file as UTF-8");
 	if (r == 0)
 		r = set_verbatim(v, at, line, text, strlen(text));
 	mem_free(argv);
@@ -220,8 +215,7 @@ take_dotenv(const struct value *v, const struct source_file *file, char *data, s
 			r = set_verbatim(
 			    v, &at, str_text(&d.name), str_text(&d.value), d.value.len);
 		if (d.why)
-			load_warning(v->load, &at, "%s%s%s%s", str_text(&d.name),
-			    d.name.len ? ": " : "", d.why,
+			load_warning(v->load, &at, "%s%s", d.why,
 			    item == DOTENV_BAD ? "; the line is left out" : "");
 	}
 	r = dotenv_failed(&d) ? -ENOMEM : r;
@@ -320,6 +314,9 @@ env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *ent
 		load_error(l, &entry->at, "%s is set twice; remove one", entry->key);
 		return;
 	}
+	/* This is the only variable that messages quote. */
+	if (strcmp(entry->key, "PATH") == 0)
+		hide_variables(l, entry->value);
 	r = take_value(l, entry, &value);
 	if (r == 0)
 		r = env_set(app, entry->key, str_text(&value));

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "base/secret.h"
 #include "base/str.h"
 #include "conf/confparts.h"
 
@@ -56,9 +57,12 @@ insert(struct load *l, const struct place *at, char *text)
 __attribute__((format(printf, 2, 0))) static char *
 make_line(const struct place *at, const char *fmt, va_list ap)
 {
-	struct str text = {0}, line = {0};
+	struct str plain = {0}, text = {0}, line = {0};
 
-	str_vaddf(&text, fmt, ap);
+	str_vaddf(&plain, fmt, ap);
+	secret_mask(str_text(&plain), &text);
+	text.failed |= str_failed(&plain);
+	str_free(&plain);
 	/* Under a label is a file that nobody wrote: its lines mean nothing to anybody. */
 	if (at->line > 0 && !(at->file->path && strcmp(at->file->label, at->file->path) != 0))
 		str_addf(&line, "%s:%u:%u: ", at->file->label, at->line, at->col);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "base/err.h"
+#include "base/secret.h"
 #include "base/str.h"
 #include "conf/confparts.h"
 
@@ -85,6 +86,42 @@ expand_variables(
 		}
 	}
 	return str_failed(out) ? -ENOMEM : 0;
+}
+
+/* Finds the next ${NAME} from *at on that is set. Returns its value, or NULL; *at is then at its name. */
+static const char *
+next_variable(const char **at, char *const *environ)
+{
+	const char *value = NULL;
+
+	while (!value && (*at = strchr(*at, '$'))) {
+		const char next = (*at)[1];
+
+		*at += next == '$' || next == '{' ? 2 : 1;
+		if (next == '{')
+			value = environ_get(environ, *at, name_length(*at));
+	}
+	return value;
+}
+
+void
+hide_variables(struct load *l, const char *text)
+{
+	const char *value;
+
+	while ((value = next_variable(&text, l->src->environ)))
+		l->no_memory |= secret_add(text, name_length(text), value) < 0;
+}
+
+bool
+quotes_variable(const struct load *l, const char *text, const char *message)
+{
+	const char *value;
+
+	while ((value = next_variable(&text, l->src->environ)))
+		if (secret_is_quoted(value, message))
+			return true;
+	return false;
 }
 
 void

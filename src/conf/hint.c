@@ -64,6 +64,24 @@ hint_is_comment(const char *value)
 	return find_comment(value) != NULL;
 }
 
+void
+hint_warn_of_comment(const struct value *v)
+{
+	const struct key_type *type = v->key->type;
+	const char *comment = find_comment(v->entry->value);
+	struct place at = v->entry->value_at;
+
+	/* Text under a label was generated from a command line, where a shell has removed any comment. */
+	if (!comment || v->load->src->label ||
+	    (type != &type_text && type != &type_path && type != &type_listen &&
+	        type != &type_log && type != &type_patterns))
+		return;
+	at.col += (unsigned)(comment + 1 - v->entry->value);
+	load_warning(v->load, &at,
+	    "%s: \"%.40s\" is part of the value; if it is a comment, move it to its own line",
+	    v->key->name, comment + 1);
+}
+
 bool
 conf_add_hint(const char *value, struct str *out)
 {

@@ -116,6 +116,7 @@ include_files(struct load *l, const struct raw_entry *entry)
 		    entry->value, INCLUDE_DEPTH_MAX);
 		return;
 	}
+	hide_variables(l, entry->value);
 	r = expand_variables(entry->value, l->src->environ, &path, &at, &e);
 	if (r == -ENOMEM)
 		l->no_memory = true;

@@ -92,6 +92,9 @@ tidy(const struct value *v, struct str *text)
 	if (text->len == 0)
 		return value_error(v, "has no value; remove the line to keep the default");
 	for (size_t i = 0; i < text->len; i += n) {
+		/* Lines that are pasted from a crontab have tabs between their fields. */
+		if (text->data[i] == '\t' && v->key->type == &type_times)
+			text->data[i] = ' ';
 		n = utf8_sequence(text->data + i, text->len - i);
 		if (n == 0 || (unsigned char)text->data[i] < 0x20 || text->data[i] == 0x7F)
 			return value_error(
@@ -109,6 +112,9 @@ parse_value(struct value *v)
 	size_t at;
 	int r = 0;
 
+	/* Addresses are public: status shows them, and so does ss(8). */
+	if (v->key->type != &type_listen && v->key->type != &type_offer)
+		hide_variables(v->load, v->entry->value);
 	if (v->key->raw)
 		str_add(&text, v->entry->value);
 	else
@@ -123,6 +129,8 @@ parse_value(struct value *v)
 		v->text = text.data;
 		r = v->key->type->parse(v);
 	}
+	if (r == 0)
+		hint_warn_of_comment(v);
 	if (r == -ENOMEM)
 		v->load->no_memory = true;
 	str_free(&text);

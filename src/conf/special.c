@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/stat.h>
 
 #include "base/err.h"
@@ -144,7 +145,7 @@ parse_workers(const struct value *v)
 	char sign = '+';
 
 	app->workers_detect = strcmp(text, "detect") == 0;
-	if (app->workers_detect)
+	if (app->workers_detect || strcasecmp(text, "max") == 0)
 		text = "auto";
 	app->workers_most = 0;
 	if (strncmp(text, "auto", 4) != 0) {
@@ -464,17 +465,27 @@ print_probe(const struct key *key, const void *base, struct str *out)
 	add_words(out, app->probe_argv);
 }
 
+static bool
+is_any_of(const char *text, const char *const *words)
+{
+	while (*words && strcasecmp(text, *words) != 0)
+		words++;
+	return *words != NULL;
+}
+
 /* Patterns are words like those of a command. Only their language is checked, not what they mean. */
 static int
 parse_patterns(const struct value *v)
 {
+	static const char *const yes[] = {"yes", "true", "on", NULL};
+	static const char *const no[] = {"none", "no", "false", "off", NULL};
 	struct conf_app *app = v->base;
 	char **patterns = NULL;
 	size_t len = 0, at = 0;
 	int r = 0;
 
-	if (strcmp(v->text, "none") != 0)
-		r = quote_split(v->text, &patterns, &len, &at);
+	if (!is_any_of(v->text, no))
+		r = quote_split(is_any_of(v->text, yes) ? "auto" : v->text, &patterns, &len, &at);
 	if (r == -EINVAL)
 		return value_error(v, "at character %zu: a quote that does not end", at + 1);
 	if (r == 0 && patterns && (len == 0 || len > CONF_PATTERNS_MAX)) {

@@ -10,6 +10,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 
 #include "base/mem.h"
 #include "base/str.h"
@@ -58,6 +59,13 @@ value_error(const struct value *v, const char *fmt, ...)
 	va_end(ap);
 	if (v->entry)
 		at = v->entry->value_at;
+	/* A parser may quote any part of a value, which secret_mask() would not recognize. */
+	if (v->entry && v->key->type != &type_env_file && v->key->type != &type_dotenv &&
+	    quotes_variable(v->load, shown, str_text(&text))) {
+		str_reset(&text);
+		str_addf(&text, "the expanded value is not a valid %s; see brood.conf(5)",
+		    v->key->type->name);
+	}
 	explain(v, shown, &text);
 	if (str_failed(&text))
 		v->load->no_memory = true;
@@ -135,8 +143,8 @@ parse_bool(const struct value *v)
 	                                                            "no", "false", "off"};
 
 	for (size_t i = 0; i < 3; i++) {
-		if (strcmp(v->text, yes[i]) == 0 || strcmp(v->text, no[i]) == 0) {
-			*(bool *)field(v) = strcmp(v->text, yes[i]) == 0;
+		if (strcasecmp(v->text, yes[i]) == 0 || strcasecmp(v->text, no[i]) == 0) {
+			*(bool *)field(v) = strcasecmp(v->text, yes[i]) == 0;
 			return 0;
 		}
 	}
@@ -331,7 +339,7 @@ parse_choice(const struct value *v)
 	size_t n;
 
 	for (n = 0; v->key->choices[n]; n++) {
-		if (strcmp(v->text, v->key->choices[n]) == 0) {
+		if (strcasecmp(v->text, v->key->choices[n]) == 0) {
 			*(int *)field(v) = (int)n;
 			return 0;
 		}

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/colour.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "control/client.h"
 #include "core/cluster.h"
 #include "ctl/journal.h"
@@ -280,18 +281,24 @@ follow_tell_lost(struct client *c)
 
 /* Returns the log files of the apps, for clients that want older lines than the master has. */
 static json_t *
-files_to_json(struct loop *l, const char *only)
+files_to_json(const struct client *c, const char *only)
 {
+	struct loop *l = c->control->loop;
 	json_t *files = json_array();
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		char *path = only[0] == '\0' || strcmp(only, a->name) == 0
 		                 ? output_app_file(l->output, a->name)
 		                 : NULL;
+		struct str masked = {0};
 
-		if (path)
+		/* The path may contain an expanded variable. */
+		if (path && c->role < CTL_ROLE_ADMIN)
+			secret_mask(path, &masked);
+		if (path && (c->role == CTL_ROLE_ADMIN || strcmp(path, str_text(&masked)) == 0))
 			(void)json_array_append_new(files,
 			    json_pack("{s:s, s:o}", "app", a->name, "path", json_shown(path)));
+		str_free(&masked);
 		mem_free(path);
 	}
 	return files;
@@ -310,7 +317,7 @@ follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	if (id)
 		rpc_add_result(&c->out, id,
 		    json_pack("{s:I, s:o}", "lines", (json_int_t)sent, "files",
-		        files_to_json(l, plan->app)));
+		        files_to_json(c, plan->app)));
 	if (!plan->follow)
 		return;
 	follow_start(&c->logs, plan);

@@ -15,6 +15,8 @@
 #include "base/clock.h"
 #include "base/err.h"
 #include "base/mem.h"
+#include "base/secret.h"
+#include "base/words.h"
 #include "conf/conf.h"
 #include "control/client.h"
 #include "control/control.h"
@@ -29,9 +31,44 @@
 #include "sys/proc.h"
 #include "sys/spawn.h"
 
+static bool
+must_mask(const struct client *c)
+{
+	return c->role < CTL_ROLE_ADMIN && secret_names()->len > 0;
+}
+
+/* Hides expanded variables in the members of a result that can quote the configuration. */
+static void
+mask_result(json_t *v)
+{
+	static const char *const quoting[] = {"message", "program", "reason", "text", NULL};
+	const char *name;
+	json_t *member;
+	size_t i;
+
+	json_array_foreach(v, i, member)
+	{
+		mask_result(member);
+	}
+	json_object_foreach(v, name, member)
+	{
+		struct str masked = {0};
+
+		mask_result(member);
+		if (!json_is_string(member) || !word_is(name, quoting))
+			continue;
+		secret_mask(json_string_value(member), &masked);
+		if (json_string_set(member, str_text(&masked)) < 0)
+			(void)json_string_set(member, "");
+		str_free(&masked);
+	}
+}
+
 static void
 answer(struct client *c, const json_t *id, json_t *result)
 {
+	if (must_mask(c))
+		mask_result(result);
 	if (id)
 		rpc_add_result(&c->out, id, result);
 	else
@@ -48,10 +85,17 @@ answer_text(struct client *c, const json_t *id, const char *key, const char *tex
 static void
 answer_error(struct client *c, const json_t *id, int code, const char *message, json_t *data)
 {
+	struct str masked = {0};
+
+	if (must_mask(c)) {
+		secret_mask(message, &masked);
+		message = str_text(&masked);
+	}
 	if (id)
 		rpc_add_error(&c->out, id, code, message, data);
 	else
 		json_decref(data);
+	str_free(&masked);
 }
 
 static void on_reply(struct loop *l, void *arg, const struct action *reply);
@@ -555,6 +599,8 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 	case CTL_ANSWER:
 		if (plan->result)
 			answer(c, id, plan->result);
+		else if (must_mask(c))
+			answer(c, id, json_loads(str_text(&plan->text), 0, NULL));
 		else if (id)
 			rpc_add_result_text(&c->out, id, &plan->text);
 		plan->result = NULL;

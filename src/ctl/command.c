@@ -161,8 +161,15 @@ plan_status(struct call *call)
 static void
 plan_describe(struct call *call)
 {
-	if (call_take_app(call, true))
-		plan_answer(call, ctl_describe_json(call->ctx, call->app->name));
+	json_t *app;
+
+	if (!call_take_app(call, true))
+		return;
+	app = ctl_describe_json(call->ctx, call->app->name);
+	/* The settings have their variables expanded, so they need the same role as `config`. */
+	if (call->role < CTL_ROLE_ADMIN)
+		(void)json_object_clear(json_object_get(app, "config"));
+	plan_answer(call, app);
 }
 
 static void

@@ -241,6 +241,10 @@ call_take_workers(struct call *call, unsigned present, unsigned *ret)
 		return call_refuse(
 		    call, RPC_INVALID_PARAMS, "workers: must be N, \"+N\" or \"-N\"");
 	text = json_string_value(v);
+	if (strcmp(text, "max") == 0 || strcmp(text, "auto") == 0) {
+		*ret = call->ctx->cpus < CONF_WORKERS_MAX ? call->ctx->cpus : CONF_WORKERS_MAX;
+		return true;
+	}
 	if (units_parse_uint(text + (*text == '+' || *text == '-'), CONF_WORKERS_MAX, &n) < 0)
 		return call_refuse(call, RPC_USAGE,
 		    "workers: \"%s\" is not N, +N or -N with N up to %d", call_shown(text, buf),

@@ -8,7 +8,10 @@
 #include <string.h>
 
 #include "base/clock.h"
+#include "base/secret.h"
+#include "base/str.h"
 #include "base/units.h"
+#include "base/words.h"
 #include "loop/loop.h"
 
 static const char level_letters[LOG_LEVEL_MAX] = {
@@ -51,12 +54,18 @@ void
 tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
     const char *fmt, ...)
 {
+	struct str masked = {0};
 	char text[1024];
 	va_list ap;
 
 	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
 	va_end(ap);
+	if (secret_names()->len > 0) {
+		secret_mask(text, &masked);
+		snprintf(text, sizeof(text), "%s", str_text(&masked));
+		str_free(&masked);
+	}
 	log_write(level, event, who, "%s", text);
 	if (level != LOG_LEVEL_DEBUG)
 		record(l, level, event, who, text);

@@ -17,7 +17,9 @@
 #include "base/err.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "base/str.h"
+#include "base/words.h"
 #include "conf/conf.h"
 #include "control/control.h"
 #include "core/succession.h"
@@ -131,11 +133,15 @@ save_master(const struct loop *l, enum record_kind kind)
 	    o->keep_trying, "umask", (int)o->umask, "nofile", (json_int_t)spawn_get_nofile(),
 	    "watchdog_us", (json_int_t)o->watchdog_us, "started_ms",
 	    (json_int_t)l->ctl.started_wall_ms, "started_us", (json_int_t)l->ctl.started_us);
+	json_t *secrets = json_array();
 
 	(void)json_object_set_new(m, "pid", json_integer(getpid()));
 	(void)json_object_set_new(m, "keep_orphans", json_boolean(o->keep_orphans));
 	(void)json_object_set_new(m, "killed", json_boolean(kind == RECORD_KEPT));
 	(void)json_object_set_new(m, "stops", json_boolean(l->core->shutdown != SHUTDOWN_NONE));
+	for (size_t i = 0; i < secret_names()->len; i++)
+		(void)json_array_append_new(secrets, fields_text(secret_names()->items[i]));
+	(void)json_object_set_new(m, "secret_names", secrets);
 	put_source(m, &o->source);
 	put_text(m, "run_dir", o->run_dir);
 	put_text(m, "directory", o->directory);

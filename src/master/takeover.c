@@ -5,6 +5,7 @@
 #include "master/takeover.h"
 
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "balance/dispatch.h"
@@ -12,6 +13,7 @@
 #include "base/err.h"
 #include "base/fd.h"
 #include "base/mem.h"
+#include "base/secret.h"
 #include "control/control.h"
 #include "core/cluster.h"
 #include "core/succession.h"
@@ -65,6 +67,19 @@ fill_options(const json_t *m, struct loop_options *o)
 	spawn_set_nofile((uint64_t)json_integer_value(json_object_get(m, "nofile")));
 }
 
+/* The configurations in the record are already expanded, so loading them names no variables. */
+static void
+restore_secrets(const json_t *names)
+{
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+		const char *value = name ? secure_getenv(name) : NULL;
+
+		if (value)
+			(void)secret_add(name, strlen(name), value);
+	}
+}
+
 int
 takeover_begin(int fd, struct loop_options *o, struct conf **ret, struct err *e)
 {
@@ -83,6 +98,7 @@ takeover_begin(int fd, struct loop_options *o, struct conf **ret, struct err *e)
 		return r;
 	}
 	o->inherited = record;
+	restore_secrets(json_object_get(json_object_get(record, "master"), "secret_names"));
 	fill_options(json_object_get(record, "master"), o);
 	return 0;
 }

@@ -45,6 +45,7 @@ system_tests = \
 	tests/system/162-node-channel.bats \
 	tests/system/060-output.bats \
 	tests/system/065-control.bats \
+	tests/system/067-secrets.bats \
 	tests/system/066-rundir.bats \
 	tests/system/075-faults-t.bats \
 	tests/system/135-leaving.bats \

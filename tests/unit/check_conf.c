@@ -167,7 +167,7 @@ static const struct fault faults[] = {
     {"T3 49 days", APP "stop_timeout = 4294968s\n",
         "b.conf:3:16: stop_timeout = 4294968s: out of range"},
     {"T3 zero", APP "ready_timeout = 0\n", "b.conf:3:17: ready_timeout = 0: out of range"},
-    {"C2 size", APP "message_max = 64KB\n", "b.conf:3:15: message_max = 64KB: write a size"},
+    {"C2 size", APP "message_max = 64KX\n", "b.conf:3:15: message_max = 64KX: write a size"},
     {"C2 size range", APP "message_max = 17M\n",
         "b.conf:3:15: message_max = 17M: out of range; it may be 1K to 16M\n"},
     {"C2 bool", APP "inherit_env = maybe\n", "b.conf:3:15: inherit_env = maybe: write yes or no\n"},
@@ -800,7 +800,7 @@ START_TEST(dotenv_is_read_as_others_read_it)
 
 	write_text(".env", "\xEF\xBB\xBF" "A = 1 # c\r\nwhat is this\r\nB=\"x\ny\"\r\nC=50%%\n");
 	assert_warnings(APP "dotenv = .env\n[env:web]\nA = own\n",
-	    ".env:2:1: what: there is no NAME=VALUE in this line; the line is left out\n");
+	    ".env:2:1: there is no NAME=VALUE in this line; the line is left out\n");
 	app = conf->apps[0];
 	ck_assert_uint_eq(app->env_len, 3);
 	ck_assert_str_eq(app->env[0].value, "own");
@@ -825,14 +825,41 @@ START_TEST(values_with_comments_or_quotes_are_kept_with_a_warning)
 {
 	write_text("w.env", "A=abc #1\nB='x #1'\n");
 	assert_warnings(APP "env_file = w.env\n[env:web]\nC = x # y\nD = 'x'\nE = x#y\nF = \"x # y\"\n",
-	    "w.env:1:1: A: \"#1\" is part of the value, as there are no comments behind values; "
-	    "dotenv = reads files that have them\n"
-	    "b.conf:5:5: C: \"# y\" is part of the value, as there are no comments behind values; "
+	    "w.env:1:1: \"#\" and the text after it are part of the value; "
+	    "use dotenv = for a file with such comments\n"
+	    "b.conf:5:5: C: \"#\" and the text after it are part of the value; "
 	    "write the comment above it, or the variable into a file that dotenv = names\n"
 	    "b.conf:6:5: D: the single quotes are part of the value; write it without them, or the "
 	    "variable into a file that dotenv = names\n");
 	ck_assert_str_eq(conf->apps[0]->env[0].value, "abc #1");
 	ck_assert_str_eq(conf->apps[0]->env[3].value, "'x'");
+}
+END_TEST
+
+START_TEST(a_comment_after_a_path_is_reported)
+{
+	assert_warnings(APP "log = file:/var/log/web.log # output\n",
+	    "b.conf:3:29: log: \"# output\" is part of the value; if it is a comment, move it to "
+	    "its own line\n");
+}
+END_TEST
+
+START_TEST(values_are_accepted_as_people_type_them)
+{
+	const struct conf_app *app;
+
+	assert_warnings(APP "max_memory = 1.5 GB\nmax_lifetime = 7d\nstop_timeout = 1m30s\n"
+	                    "log_rotate = 50 MB daily\nwatch = true\nworkers = max\n"
+	                    "autostart = False\nrestart_at = 0\t3\t* * *\nrestart = Always\n",
+	    "");
+	app = conf->apps[0];
+	ck_assert_uint_eq(app->max_memory, 1536 << 20);
+	ck_assert_uint_eq(app->max_lifetime_ms, 7 * 86400000);
+	ck_assert_uint_eq(app->stop_timeout_ms, 90000);
+	ck_assert_uint_eq(app->log_rotation.bytes, 50 << 20);
+	ck_assert_str_eq(app->watch[0], "auto");
+	ck_assert(app->workers_auto && !app->autostart);
+	ck_assert_str_eq(app->restart_at.text, "0 3 * * *");
 }
 END_TEST
 
@@ -1201,6 +1228,8 @@ main(void)
 	    env_file_comes_first_and_is_taken_as_it_is, env_file_with_a_fault_is_named,
 	    faults_of_two_env_files_are_not_mixed,
 	    an_address_of_the_page_that_an_app_has_is_warned_of, dotenv_is_read_as_others_read_it,
+	    a_comment_after_a_path_is_reported,
+	    values_are_accepted_as_people_type_them,
 	    a_dotenv_file_in_utf16_is_named, values_with_comments_or_quotes_are_kept_with_a_warning,
 	    a_command_for_a_shell_is_warned_of, a_missing_program_is_explained,
 	    f6_memory_ends_anywhere_in_includes_and_env_files, everything_unset_has_its_default,

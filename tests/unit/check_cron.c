@@ -174,7 +174,9 @@ START_TEST(wrong_schedules_are_explained)
 	    {"1x * * * *", "no minute"}, {"0 3 * * * backup", "\"backup\" follows"},
 	    {"0 0 31 2 *", "no month has that day"}, {"@reboot", "@daily"},
 	    {"every 90s", "whole minutes"}, {"every 0m", "whole minutes"},
-	    {"every day", "whole minutes"}};
+	    {"every day", "whole minutes"}, {"0 0 3 * * *", "Spring, write 0 3 * * *"},
+	    {"0 0 3 * * MON-FRI", "write 0 3 * * MON-FRI"}, {"*/10 * * * * *", "second 0 only"},
+	    {"0 3 * * ? 2027", "too many fields"}, {"*/90 * * * *", "write every 90m"}};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct cron c;
@@ -187,10 +189,21 @@ START_TEST(wrong_schedules_are_explained)
 }
 END_TEST
 
+START_TEST(a_step_may_span_its_whole_field)
+{
+	struct cron c;
+
+	ck_assert_int_eq(cron_parse("*/60 */24 * * *", &c, NULL), 0);
+	ck_assert_uint_eq(c.minutes, 1);
+	ck_assert_uint_eq(c.hours, 1);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
 	tcase_add_test(t, fields_name_times);
+	tcase_add_test(t, a_step_may_span_its_whole_field);
 	tcase_add_test(t, day_of_month_or_of_week);
 	tcase_add_test(t, names_and_intervals);
 	tcase_add_test(t, time_zone_stands_at_the_end);

@@ -2,6 +2,7 @@
 #include <check.h>
 #include <errno.h>
 #include <signal.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -22,14 +23,24 @@ static const struct {
     {"08", -EINVAL, 0},
     {"-1", -EINVAL, 0},
     {"+1", -EINVAL, 0},
-    {"1 s", -EINVAL, 0},
+    {"1 s", 0, 1000},
     {" 1s", -EINVAL, 0},
     {"1s ", -EINVAL, 0},
-    {"1sec", -EINVAL, 0},
+    {"1sec", 0, 1000},
     {"s", -EINVAL, 0},
-    {"1.5s", -EINVAL, 0},
-    {"1d", -EINVAL, 0},
-    {"1S", -EINVAL, 0},
+    {"1.5s", 0, 1500},
+    {"7d", 0, 604800000},
+    {"1S", 0, 1000},
+    {"1h30m", 0, 5400000},
+    {"1 hour 30 min", 0, 5400000},
+    {"0.1s", 0, 100},
+    {"5M", -EINVAL, 0},
+    {"1h30", -EINVAL, 0},
+    {"30m1h", -EINVAL, 0},
+    {"1m1m", -EINVAL, 0},
+    {"1.s", -EINVAL, 0},
+    {"1,5s", -EINVAL, 0},
+    {"0.1ms", -ERANGE, 0},
     {"18446744073709551615ms", 0, UINT64_MAX},
     {"18446744073709551616ms", -ERANGE, 0},
     {"18446744073709551615h", -ERANGE, 0},
@@ -56,8 +67,14 @@ static const struct {
     {"512M", 0, 512u << 20},
     {"2G", 0, UINT64_C(2) << 30},
     {"17", 0, 17},
-    {"64k", -EINVAL, 0},
-    {"64KB", -EINVAL, 0},
+    {"512m", 0, 512u << 20},
+    {"512MB", 0, 512u << 20},
+    {"512 MiB", 0, 512u << 20},
+    {"1.5G", 0, 1536u << 20},
+    {"1.1K", 0, 1126},
+    {"1.5", -EINVAL, 0},
+    {"1,5G", -EINVAL, 0},
+    {"1G512M", -EINVAL, 0},
     {"K", -EINVAL, 0},
     {"01K", -EINVAL, 0},
     {"99999999999G", -ERANGE, 0},
@@ -97,6 +114,12 @@ START_TEST(formats_parse_back)
 		units_format_duration_ms(value, buf, sizeof(buf));
 		ck_assert_int_eq(units_parse_duration_ms(buf, &back), 0);
 		ck_assert_uint_eq(back, value);
+		value %= UINT64_C(1) << 40;
+		(void)snprintf(buf, sizeof(buf), "%llum%u.%03us", (unsigned long long)value / 60000,
+		    (unsigned)(value / 1000 % 60), (unsigned)(value % 1000));
+		ck_assert_int_eq(units_parse_duration_ms(buf, &back), 0);
+		ck_assert_uint_eq(back, value);
+		value = seed >> (seed % 60);
 		units_format_size(value, buf, sizeof(buf));
 		ck_assert_int_eq(units_parse_size(buf, &back), 0);
 		ck_assert_uint_eq(back, value);
