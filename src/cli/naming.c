@@ -31,12 +31,13 @@ struct subject {
 	char *text; /* owned */
 	bool is_path; /* else the name of a package or of one of its scripts */
 	char part[NAMING_SIZE]; /* of the application, such as "worker", or "" */
-	bool keeps_accents; /* so that the name gets dashes for them */
+	bool is_legacy; /* accents become dashes, and generic names such as "entry" are kept */
 	bool failed; /* no memory */
 };
 
 static void find_subject(
     struct subject *s, char *const argv[], const char *directory, unsigned depth);
+static void take_package(struct subject *s, char *const argv[], const char *directory);
 
 static void
 set(struct subject *s, const char *text, bool is_path)
@@ -252,6 +253,15 @@ take_runner(struct subject *s, const struct runner *r, char *const argv[], const
 
 	if (r->verb && (!argv[i] || strcmp(argv[i], r->verb) != 0))
 		return;
+	/* Bun's verb is optional. It may be followed by a script of package.json. */
+	if (!s->is_legacy && strcmp(r->name, "bun") == 0 && argv[i] &&
+	    strcmp(argv[i], "run") == 0) {
+		i = skip_options(argv, i + 1, r->values);
+		if (argv[i] && !strpbrk(argv[i], "./")) {
+			take_package(s, argv, directory);
+			return;
+		}
+	}
 	if (r->verb)
 		i = skip_options(argv, i + 1, r->values);
 	while (strcmp(r->name, "env") == 0 && argv[i] && strchr(argv[i], '='))
@@ -342,12 +352,17 @@ cut_ending(char *name)
 /* Returns true if the directory's name does not describe the program in it, as with parts of a
  * source tree, releases and roots. */
 static bool
-is_dull(const char *directory)
+is_dull(const struct subject *s, const char *directory)
 {
 	static const char *const names[] = {"app", "apps", "bin", "build", "cmd", "current", "dist",
 	    "home", "lib", "opt", "out", "release", "releases", "root", "server", "src", "srv",
 	    "tmp", "usr", "var", "www", NULL};
+	/* Entry points and output directories of Astro, Next.js, Nuxt, Flask and others. */
+	static const char *const generic[] = {
+	    ".next", ".output", "entry", "run", "standalone", NULL};
 
+	if (!s->is_legacy && word_is(directory, generic))
+		return true;
 	return word_is(directory, names) || strspn(directory, "0123456789-_.") == strlen(directory);
 }
 
@@ -364,7 +379,7 @@ naming_from_text(const char *text, char buf[NAMING_SIZE])
 static void
 name_text(const struct subject *s, const char *text, char buf[NAMING_SIZE])
 {
-	if (s->keeps_accents)
+	if (s->is_legacy)
 		recipe_name_from_command(text, buf, NAMING_SIZE);
 	else
 		naming_from_text(text, buf);
@@ -379,7 +394,7 @@ name_by_directory(const struct subject *s, char *path, char buf[NAMING_SIZE])
 
 	while ((slash = strrchr(path, '/')) && slash > path) {
 		*slash = '\0';
-		if (!is_dull(path_base(path))) {
+		if (!is_dull(s, path_base(path))) {
 			name_text(s, path, buf);
 			return;
 		}
@@ -397,7 +412,7 @@ name_path(const struct subject *s, const char *directory, char buf[NAMING_SIZE])
 		return;
 	cut_ending(path);
 	name_text(s, path, buf);
-	if (word_is(path_base(path), common) || is_dull(path_base(path)))
+	if (word_is(path_base(path), common) || is_dull(s, path_base(path)))
 		name_by_directory(s, path, buf);
 	mem_free(path);
 }
@@ -434,7 +449,7 @@ naming_from_command(char *const argv[], const char *directory, char buf[NAMING_S
 void
 naming_with_dashes(char *const argv[], const char *directory, char buf[NAMING_SIZE])
 {
-	struct subject s = {.keeps_accents = true};
+	struct subject s = {.is_legacy = true};
 
 	name_command(&s, argv, directory, buf);
 }
