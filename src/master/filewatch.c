@@ -1,20 +1,27 @@
 /*
  * filewatch: see the header. A helper ends when the master closes the pipe to its standard input, or
  * dies. Its reports come through a second pipe, one line for each burst of saves.
+ *
+ * An app that writes one of its source files at startup would reload forever. inotify does not say who wrote a file,
+ * and a person may save while workers start, too. So after a few such saves in a row, the reload is only delayed until
+ * the file has been left alone for a while. If it is written again right after each of those reloads, the app is doing
+ * it, and such saves are ignored from then on.
  */
 #include "master/filewatch.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 #include <utlist.h>
 #include <uv.h>
 
+#include "base/clock.h"
 #include "base/err.h"
 #include "base/fd.h"
+#include "base/fnv.h"
 #include "base/log.h"
 #include "base/mem.h"
 #include "core/cluster.h"
@@ -28,6 +35,20 @@
 #include "sys/watcher.h"
 
 #define PATTERNS_MAX 64
+#define SUSPECTS_MAX 8
+#define STARTUP_US \
+	UINT64_C(1000000) /* a worker counts as starting for this long after it is ready */
+#define ECHOES_DELAY  3 /* saves during startup, in a row, after which reloads are delayed */
+#define ECHOES_IGNORE 6 /* and after which they are ignored */
+#define DELAY_MS      2000
+#define DELAY_WARN_MS 10000 /* the file has not been left alone for this long */
+
+/* A report of the helper that arrived while workers were starting. */
+struct suspect {
+	uint64_t hash; /* of its text */
+	unsigned echoes; /* how many times in a row */
+	bool warned;
+};
 
 struct filewatch {
 	struct loop *loop;
@@ -35,25 +56,32 @@ struct filewatch {
 	char app[49];
 	struct conf *conf; /* a reference; it has the patterns */
 	char *const *patterns;
-	dev_t dev; /* of the directory that is watched: a link may lead elsewhere after a release */
-	ino_t ino;
+	char directory[2 * PATH_MAX]; /* absolute */
 	pid_t helper; /* 0 = has ended */
 	int hold; /* the helper ends when this is closed */
 	int reports;
 	uv_poll_t poll;
 	char line[WATCHER_LINE_MAX]; /* what has come of the next line */
 	size_t len;
+	struct suspect suspects[SUSPECTS_MAX];
+	unsigned next_suspect; /* the entry to reuse */
+	uv_timer_t delay;
+	char delayed[WATCHER_LINE_MAX]; /* the report that waits for that timer; "" = none */
+	uint64_t delayed_ms; /* since when, by uv_now() */
+	unsigned handles; /* that libuv has not closed yet */
 };
 
 /* --- reports -------------------------------------------------------------------------------- */
 
 static void
-on_saved(struct filewatch *w, const char *what)
+reload(struct filewatch *w, const char *what)
 {
 	const struct log_who who = {.app = w->app, .slot = -1};
 	const struct app *a = core_find_app(w->loop->core, w->app);
 	struct err e;
 
+	w->delayed[0] = '\0';
+	(void)uv_timer_stop(&w->delay);
 	if (!a || a->wanted != APP_RUN || !a->generation ||
 	    w->loop->core->shutdown != SHUTDOWN_NONE)
 		return;
@@ -61,6 +89,87 @@ on_saved(struct filewatch *w, const char *what)
 	err_clear(&e);
 	if (configure_renew(w->loop, a->generation->launch, &e) < 0)
 		tell(w->loop, LOG_LEVEL_ERROR, "watch_failed", &who, "%s", e.text);
+}
+
+static void
+on_delay_over(uv_timer_t *timer)
+{
+	struct filewatch *w = timer->data;
+	char what[WATCHER_LINE_MAX];
+
+	memcpy(what, w->delayed, sizeof(what));
+	reload(w, what);
+}
+
+static bool
+is_starting(const struct filewatch *w)
+{
+	const struct app *a = core_find_app(w->loop->core, w->app);
+	uint64_t now_us = clock_now_us();
+
+	for (unsigned i = 0; a && i < a->slots_len; i++) {
+		const struct worker *current = a->slots[i]->current;
+
+		if (a->slots[i]->next || (current && (current->ready_us == 0 ||
+		                                         now_us < current->ready_us + STARTUP_US)))
+			return true;
+	}
+	return false;
+}
+
+static struct suspect *
+find_suspect(struct filewatch *w, const char *what)
+{
+	uint64_t hash = fnv_add(FNV_BEGIN, what, strlen(what));
+	struct suspect *s;
+
+	for (s = w->suspects; s < w->suspects + SUSPECTS_MAX; s++)
+		if (s->hash == hash)
+			return s;
+	s = &w->suspects[w->next_suspect++ % SUSPECTS_MAX];
+	*s = (struct suspect){.hash = hash};
+	return s;
+}
+
+static void
+warn_of_loop(struct filewatch *w, struct suspect *s, const char *what)
+{
+	const struct log_who who = {.app = w->app, .slot = -1};
+
+	if (!s->warned)
+		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who,
+		    "not reloading for %s: the app seems to keep rewriting it; exclude it with a "
+		    "watch pattern such as !%.*s",
+		    what, (int)(strstr(what, " and others") ? strcspn(what, " ") : strlen(what)),
+		    what);
+	s->warned = true;
+}
+
+static void
+on_saved(struct filewatch *w, const char *what)
+{
+	struct suspect *s = find_suspect(w, what);
+	uint64_t now_ms = uv_now(&w->loop->uv);
+
+	if (strcmp(what, w->delayed) == 0) {
+		if (now_ms - w->delayed_ms >= DELAY_WARN_MS)
+			warn_of_loop(w, s, what);
+		(void)uv_timer_start(&w->delay, on_delay_over, DELAY_MS, 0);
+		return;
+	}
+	if (!is_starting(w))
+		*s = (struct suspect){.hash = s->hash};
+	else if (s->echoes < ECHOES_IGNORE)
+		s->echoes++;
+	if (s->echoes < ECHOES_DELAY) {
+		reload(w, what);
+	} else if (s->echoes < ECHOES_IGNORE) {
+		(void)snprintf(w->delayed, sizeof(w->delayed), "%s", what);
+		w->delayed_ms = now_ms;
+		(void)uv_timer_start(&w->delay, on_delay_over, DELAY_MS, 0);
+	} else {
+		warn_of_loop(w, s, what);
+	}
 }
 
 static void
@@ -79,6 +188,8 @@ on_closed(uv_handle_t *h)
 {
 	struct filewatch *w = h->data;
 
+	if (--w->handles > 0)
+		return;
 	conf_unref(w->conf);
 	mem_free(w);
 }
@@ -90,6 +201,7 @@ end_watch(struct filewatch *w)
 	if (w->helper > 0)
 		procs_forget_helper(w->loop, w->helper);
 	uv_close((uv_handle_t *)&w->poll, on_closed);
+	uv_close((uv_handle_t *)&w->delay, on_closed);
 	fd_close(&w->hold);
 	fd_close(&w->reports);
 }
@@ -189,7 +301,9 @@ open_helper(struct filewatch *w, const char *directory)
 	}
 	w->hold = in[1];
 	w->reports = out[0];
-	w->poll.data = w;
+	(void)uv_timer_init(&w->loop->uv, &w->delay); /* cannot fail */
+	w->poll.data = w->delay.data = w;
+	w->handles = 2;
 	(void)uv_poll_start(&w->poll, UV_READABLE, on_reports); /* cannot fail with a callback */
 	return 0;
 }
@@ -215,8 +329,7 @@ find_watch(const struct loop *l, const char *app)
 }
 
 static int
-start_watch(struct loop *l, struct conf *conf, const struct conf_app *app, const char *directory,
-    const struct stat *st)
+start_watch(struct loop *l, struct conf *conf, const struct conf_app *app, const char *directory)
 {
 	struct filewatch *w = mem_calloc(1, sizeof(*w));
 	int r;
@@ -224,8 +337,7 @@ start_watch(struct loop *l, struct conf *conf, const struct conf_app *app, const
 	if (!w)
 		return -ENOMEM;
 	w->loop = l;
-	w->dev = st->st_dev;
-	w->ino = st->st_ino;
+	(void)snprintf(w->directory, sizeof(w->directory), "%s", directory);
 	w->patterns = app->watch;
 	(void)snprintf(w->app, sizeof(w->app), "%s", app->name);
 	r = open_helper(w, directory);
@@ -242,18 +354,19 @@ void
 filewatch_follow(struct loop *l, struct conf *conf, const struct conf_app *app)
 {
 	const struct log_who who = {.app = app->name, .slot = -1};
-	const char *directory = app->directory ? app->directory : ".";
+	const char *given = app->directory ? app->directory : ".";
 	struct filewatch *w = find_watch(l, app->name);
-	struct stat st = {0};
-	int r = app->watch && stat(directory, &st) < 0 ? -errno : 0;
+	char cwd[PATH_MAX] = "", directory[2 * PATH_MAX];
+	int r = app->watch && *given != '/' && !getcwd(cwd, sizeof(cwd)) ? -errno : 0;
 
-	if (w && app->watch && r == 0 && w->dev == st.st_dev && w->ino == st.st_ino &&
+	(void)snprintf(directory, sizeof(directory), "%s%s%s", cwd, *cwd ? "/" : "", given);
+	if (w && app->watch && r == 0 && strcmp(w->directory, directory) == 0 &&
 	    same_patterns(w->patterns, app->watch))
 		return;
 	if (w)
 		end_watch(w);
 	if (app->watch && r == 0)
-		r = start_watch(l, conf, app, directory, &st);
+		r = start_watch(l, conf, app, directory);
 	if (r < 0)
 		tell(l, LOG_LEVEL_WARN, "watch_limited", &who, "files are not watched: %s: %s",
 		    directory, strerror(-r));

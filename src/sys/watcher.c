@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/inotify.h>
 #include <sys/stat.h>
@@ -38,6 +39,8 @@ struct watched {
 
 struct watcher {
 	int fd;
+	int path_fd; /* inotify instance for the directories above the top */
+	const char *top; /* absolute */
 	char *const *patterns;
 	struct watched *dirs;
 	bool is_full; /* the kernel gives no more watches */
@@ -200,6 +203,37 @@ watch_tree(struct watcher *w, const char *directory, bool is_new)
 		(void)closedir(dir);
 }
 
+static void
+watch_ancestors(const struct watcher *w, const char *path)
+{
+	char parent[PATH_MAX];
+
+	for (const char *slash = path; (slash = strchr(slash, '/')); slash++) {
+		(void)snprintf(parent, sizeof(parent), "%.*s", (int)(slash + 1 - path), path);
+		(void)inotify_add_watch(w->path_fd, parent, IN_CREATE | IN_MOVED_TO | IN_ONLYDIR);
+	}
+}
+
+/* Moves to the directory that the path of the top leads to now. A build may have removed and created it again, or
+ * swapped it or a symbolic link above it. */
+static void
+follow_top(struct watcher *w)
+{
+	char real[PATH_MAX];
+	struct stat here, there;
+
+	watch_ancestors(w, w->top);
+	if (!realpath(w->top, real))
+		return;
+	watch_ancestors(w, real);
+	/* The working directory pins the old inode, so the new one cannot have the same number. */
+	if (stat(".", &here) < 0 || stat(real, &there) < 0 ||
+	    (here.st_dev == there.st_dev && here.st_ino == there.st_ino) || chdir(real) < 0)
+		return;
+	forget_tree(w, "");
+	watch_tree(w, "", true);
+}
+
 /* --- events ---------------------------------------------------------------------------------- */
 
 /* The kernel had no room for all events: nobody knows which files or directories are new. */
@@ -298,12 +332,14 @@ ignore_signals(void)
 int
 watcher_main(const char *directory, char *const *patterns)
 {
-	struct watcher w = {.patterns = patterns};
-	struct pollfd fds[2] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}};
+	struct watcher w = {.patterns = patterns, .top = directory};
+	struct pollfd fds[3] = {
+	    {.fd = STDIN_FILENO, .events = POLLIN}, {.events = POLLIN}, {.events = POLLIN}};
 	char text[PATH_MAX + 100];
 
 	ignore_signals();
-	w.fd = fds[1].fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	w.path_fd = fds[2].fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	w.fd = fds[1].fd = w.path_fd < 0 ? -1 : inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
 	if (w.fd < 0 || chdir(directory) < 0) {
 		(void)snprintf(text, sizeof(text), "%s: %s%s", w.fd < 0 ? "inotify" : directory,
 		    strerror(errno),
@@ -312,15 +348,19 @@ watcher_main(const char *directory, char *const *patterns)
 		return 1;
 	}
 	watch_tree(&w, "", false);
+	follow_top(&w);
 	while (fds[0].revents == 0) {
-		int n = poll(fds, 2, left_ms(&w));
+		int n = poll(fds, 3, left_ms(&w));
 
 		if (n > 0 && fds[1].revents != 0)
 			read_events(&w);
+		if (n > 0 && fds[2].revents != 0 && read(w.path_fd, text, sizeof(text)) > 0)
+			follow_top(&w);
 		if (w.saves > 0 && left_ms(&w) == 0)
 			report(&w);
 	}
 	forget_tree(&w, "");
 	fd_close(&w.fd);
+	fd_close(&w.path_fd);
 	return 0;
 }

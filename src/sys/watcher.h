@@ -15,7 +15,8 @@
 #define WATCHER_WARNING 'W'
 
 /* Body of the process: watches the files below `directory` that patterns mean (base/pathmatch.h), and
- * writes one line to descriptor 1 for each burst of saves. Symbolic links are not followed. Ends with
+ * writes one line to descriptor 1 for each burst of saves. Symbolic links below it are not followed.
+ * `directory` is absolute; if it is replaced, the files in the new one count as saved. Ends with
  * the end of descriptor 0, and returns the exit code. */
 int watcher_main(const char *directory, char *const *patterns);
 

@@ -102,3 +102,29 @@ saved() {
 	save shown.py 'TEXT = "two"'
 	retry_until 20 logged 'serves two'
 }
+
+@test "the watch follows a directory that is rebuilt or swapped" {
+	watched auto
+	cp -r site next
+	echo 'TEXT = "swapped"' > next/shown.py
+	mv site old
+	mv next site
+	retry_until 20 logged 'serves swapped'
+	rm -r site
+	mkdir site
+	cp old/app.py site
+	save shown.py 'TEXT = "rebuilt"'
+	retry_until 20 logged 'serves rebuilt'
+	save shown.py 'TEXT = "saved"'
+	retry_until 20 logged 'serves saved'
+	stop_master
+}
+
+@test "an app that rewrites its source at each start stops reloading, with a warning" {
+	watched auto
+	save shown.py $'import time\nopen("made.py", "w").write("# generated")\ntime.sleep(0.3)\nTEXT = "two"'
+	retry_until 60 logged 'not reloading for made\.py: .* !made\.py'
+	save shown.py 'TEXT = "three"'
+	retry_until 20 logged 'serves three'
+	stop_master
+}
