@@ -4,6 +4,7 @@
  */
 #include "cli/promtext.h"
 
+#include <math.h>
 #include <string.h>
 
 #include "base/str.h"
@@ -41,6 +42,9 @@ static const struct family families[] = {
         IN_WORKER, "cpu_ms", 0.001},
     {"worker_resident_memory_bytes", "gauge", "Memory of the worker with its descendants.",
         IN_WORKER, "rss_bytes", 1},
+    {"worker_proportional_memory_bytes", "gauge",
+        "Memory of the worker with its descendants, with shared pages divided among their users.",
+        IN_WORKER, "memory_bytes", 1},
     {"worker_messages_received_total", "counter", "Messages of the worker.", IN_WORKER,
         "messages_in", 1},
     {"worker_messages_sent_total", "counter", "Messages to the worker.", IN_WORKER, "messages_out",
@@ -157,24 +161,56 @@ add_family(struct str *out, const struct family *f, const json_t *apps)
 	}
 }
 
+/* Returns the worker's part of a counter. It is NAN if the CPU time of a process could not be read, which happens
+ * between its exit and the master's report of it. */
+static double
+count_of_worker(const struct family *f, const json_t *worker)
+{
+	const json_t *value = json_object_get(
+	    f->place == IN_BEAT ? json_object_get(worker, "beat") : worker, f->member);
+
+	if (!value && f->place == IN_WORKER && number_of(worker, "pid") > 0)
+		return NAN;
+	return json_number_value(value);
+}
+
+/* Includes the workers that are starting or draining. slots: those of an app, or its spares. */
+static double
+count_of_slots(const struct family *f, const json_t *slots)
+{
+	const json_t *slot, *leaving;
+	double sum = 0;
+	size_t i, k;
+
+	json_array_foreach(slots, i, slot)
+	{
+		sum += count_of_worker(f, json_object_get(slot, "worker")) +
+		       count_of_worker(f, json_object_get(slot, "next"));
+		json_array_foreach(json_object_get(slot, "leaving"), k, leaving)
+		{
+			sum += count_of_worker(f, leaving);
+		}
+	}
+	return sum;
+}
+
+/* An incomplete sum is left out: Prometheus would take the drop for a counter reset. */
 static void
 add_sum(struct str *out, const struct family *f, const json_t *apps)
 {
-	const json_t *app, *slot;
-	size_t i, k;
+	const json_t *app;
+	size_t i;
 
 	add_family_head(out, f);
 	json_array_foreach(apps, i, app)
 	{
 		double sum =
-		    json_number_value(json_object_get(json_object_get(app, "ended"), f->member));
+		    json_number_value(json_object_get(json_object_get(app, "ended"), f->member)) +
+		    count_of_slots(f, json_object_get(app, "slots")) +
+		    count_of_slots(f, json_object_get(app, "spares"));
 
-		json_array_foreach(json_object_get(app, "slots"), k, slot)
-		{
-			sum += json_number_value(
-			    json_object_get(place_in_slot(slot, f->place), f->member));
-		}
-		add_sample(out, f->name, app, -1, sum * f->scale);
+		if (!isnan(sum))
+			add_sample(out, f->name, app, -1, sum * f->scale);
 	}
 }
 
@@ -291,22 +327,24 @@ skip_value(const char *text)
 	return text + (*text == '"');
 }
 
-/* labels: "kind="mail",app="own"". A value may look like a label. */
-static bool
-has_label(const char *labels, const char *name)
+/* Appends a worker's labels (kind="mail",app="own"), each followed by a comma. Its own "app" becomes
+ * "exported_app", as Prometheus renames a conflicting label; so does one that already has such a name. */
+static void
+add_labels(struct str *out, const char *labels)
 {
-	size_t len = strlen(name);
+	static const char prefix[] = "exported_";
 
 	while (*labels) {
-		size_t n = strcspn(labels, "=");
+		const char *name = labels, *end = labels + strcspn(labels, "=");
 
-		if (n == len && memcmp(labels, name, len) == 0)
-			return true;
-		labels += n + (labels[n] == '=');
-		labels = *labels == '"' ? skip_value(labels) : labels + strcspn(labels, ",");
-		labels += *labels == ',';
+		while (strncmp(name, prefix, strlen(prefix)) == 0)
+			name += strlen(prefix);
+		end += *end == '=';
+		end = *end == '"' ? skip_value(end) : end + strcspn(end, ",");
+		str_addf(out, "%s%.*s,", strncmp(name, "app=", 4) == 0 ? prefix : "",
+		    (int)(end - labels), labels);
+		labels = end + (*end == ',');
 	}
-	return false;
 }
 
 /* All samples of the metric `name`, of all apps that give it the same type. */
@@ -328,12 +366,11 @@ add_reported(struct str *out, const json_t *apps, const char *name, const char *
 			if (strcmp(str_text(&other), name) != 0 ||
 			    strcmp(text_of(metric, "type"), type) != 0)
 				continue;
-			str_addf(out, "%s{%s", name, labels);
-			if (!has_label(labels, "app")) {
-				str_addf(out, "%sapp=\"", *labels ? "," : "");
-				add_quoted(out, text_of(app, "name"));
-				str_add_char(out, '"');
-			}
+			str_addf(out, "%s{", name);
+			add_labels(out, labels);
+			str_add(out, "app=\"");
+			add_quoted(out, text_of(app, "name"));
+			str_add_char(out, '"');
 			str_addf(
 			    out, "} %.15g\n", json_number_value(json_object_get(metric, "value")));
 		}

@@ -42,6 +42,7 @@
 #include "process/einhorn.h"
 #include "process/foreign.h"
 #include "process/groups.h"
+#include "process/mark.h"
 #include "process/oomwatch.h"
 #include "process/orphans.h"
 #include "process/processes.h"
@@ -601,10 +602,20 @@ reap_other(struct loop *l, pid_t pid)
 {
 	struct helper *h = find_helper(l->process->all, pid);
 	const struct log_who who = {.slot = -1, .pid = pid};
+	struct rusage usage;
+	struct mark m;
 	int status = 0;
+	bool is_of_app = !h && mark_read(l, pid, &m) && m.is_of_instance;
 
-	if (waitpid(pid, &status, 0) != pid)
+	if (wait4(pid, &status, 0, &usage) != pid)
 		return; /* cannot happen, as in reap_worker() */
+	/* Its CPU time counted for its worker while that was its parent, and the app's total must not fall. */
+	if (is_of_app && core_find_app(l->core, m.app)) {
+		const struct worker_sums sums = {
+		    .cpu_ms = (timeval_us(&usage.ru_utime) + timeval_us(&usage.ru_stime)) / 1000};
+
+		metrics_add_sums(l->metrics, m.app, &sums);
+	}
 	if (!h) {
 		l->process->all->strays++;
 		log_debug("stray_reaped", &who, "a process that was left to us ended");

@@ -91,6 +91,19 @@ END
 	retry_until 20 has_last_words
 }
 
+@test "a scheduled job that failed does not make readyz fail" {
+	http_conf $'[app:report]\ncommand = false\nschedule = 0 3 1 1 *'
+	start_master_unready
+	retry_until 20 is 200 /readyz
+	run ! ctl run-now report
+	retry_until 20 shows_failed_job
+	is 200 /readyz
+}
+
+shows_failed_job() {
+	is 200 /status.json && [[ $(jq -r '.apps[1].state' "$T/body") == @(failed|exited) ]]
+}
+
 names_broken() {
 	is 503 /readyz && [ "$(cat "$T/body")" = "broken: failed, 0 of 1 workers are ready" ]
 }

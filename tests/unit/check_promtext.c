@@ -22,7 +22,10 @@ static const char state[] =
     "   {\"slot\": 0, \"state\": \"serving\", \"restarts\": 1, \"queue\": {\"now\": 5, \"limit\": 128},"
     "    \"worker\": {\"uptime_ms\": 60000, \"cpu_ms\": 1500, \"rss_bytes\": 3000000, \"generation\": 4,"
     "     \"beat\": {\"lag_us\": 250, \"conns\": 12, \"requests\": 900, \"busy\": 0.25}}},"
-    "   {\"slot\": 1, \"state\": \"backoff\", \"restarts\": 0, \"queue\": null, \"worker\": null}]},"
+    "   {\"slot\": 1, \"state\": \"backoff\", \"restarts\": 0, \"queue\": null, \"worker\": null,"
+    "    \"next\": {\"pid\": 7, \"cpu_ms\": 0, \"beat\": {\"requests\": 3}},"
+    "    \"leaving\": [{\"pid\": 8, \"cpu_ms\": 1000, \"beat\": {\"requests\": 20}}]}]},"
+    " {\"name\": \"exiting\", \"slots\": [{\"slot\": 0, \"leaving\": [{\"pid\": 6}]}]},"
     " {\"name\": \"a\\\"\\\\b\", \"last_success\": \"2026-01-01T00:01:00.000Z\", \"workers\": 0, \"slots\": [], \"metrics\": ["
     "   {\"name\": \"jobs_total\", \"type\": \"counter\", \"labels\": \"\", \"value\": 1}]}]}";
 
@@ -46,15 +49,15 @@ static const char *const lines[] = {
     "brood_worker_loop_lag_seconds{app=\"web\",slot=\"0\"} 0.00025",
     "brood_worker_requests_total{app=\"web\",slot=\"0\"} 900",
     "brood_worker_loop_busy_ratio{app=\"web\",slot=\"0\"} 0.25",
-    "brood_requests_total{app=\"web\"} 1000",
-    "brood_cpu_seconds_total{app=\"web\"} 2",
+    "brood_requests_total{app=\"web\"} 1023",
+    "brood_cpu_seconds_total{app=\"web\"} 3",
     "brood_workers_desired{app=\"a\\\"\\\\b\"} 0",
     "brood_app_last_success_time_seconds{app=\"a\\\"\\\\b\"} 1767225660",
     "# TYPE jobs_total counter",
     "jobs_total{kind=\"mail\",app=\"web\"} 7",
     "jobs_total{app=\"a\\\"\\\\b\"} 1",
-    "depth{app=\"own\"} 0.5",
-    "hits{_app=\"x\",addr=\"/?app=1\",app=\"own\"} 3",
+    "depth{exported_app=\"own\",app=\"web\"} 0.5",
+    "hits{_app=\"x\",addr=\"/?app=1\",exported_app=\"own\",app=\"web\"} 3",
     "misses{addr=\"\\\",app=1\",app=\"web\"} 4",
 };
 
@@ -98,6 +101,7 @@ START_TEST(what_is_not_known_is_left_out)
 	ck_assert_ptr_null(strstr(str_text(&text), "generation{app=\"web\",slot=\"1\"}"));
 	ck_assert_ptr_null(strstr(str_text(&text), "queue_length{app=\"web\",slot=\"1\"}"));
 	ck_assert_ptr_null(strstr(str_text(&text), "99"));
+	ck_assert_ptr_null(strstr(str_text(&text), "cpu_seconds_total{app=\"exiting\""));
 	str_free(&text);
 }
 END_TEST
