@@ -147,6 +147,15 @@ add_process(pid_t pid, struct family_usage *u, pid_t *ret_parent, unsigned *ret_
 	return true;
 }
 
+/* Reading the proportional size walks the page tables, so it is done only for members of a family. */
+static uint64_t
+memory_of(pid_t pid)
+{
+	uint64_t bytes = proc_pss_bytes(pid);
+
+	return bytes > 0 ? bytes : proc_rss_bytes(pid);
+}
+
 /* Adds all descendants of a process, by the lists of children. */
 static void
 add_descendants(struct family *f, unsigned threads)
@@ -157,6 +166,8 @@ add_descendants(struct family *f, unsigned threads)
 	for (int at = 0; at < n; at++) {
 		if (at > 0 && !add_process(pids[at], &f->usage, &parent, &threads))
 			continue;
+		if (at > 0)
+			f->usage.memory_bytes += memory_of(pids[at]);
 		more = proc_children_of(pids[at], threads, pids + n, (size_t)(FAMILY_MAX - n));
 		n += more > 0 ? more : 0;
 	}
@@ -236,6 +247,8 @@ read_families(void *arg)
 		struct family *one = &f->items[i];
 
 		one->is_there = add_process(one->pid, &one->usage, &one->parent, &threads);
+		if (one->is_there && i < f->asked)
+			one->usage.memory_bytes = memory_of(one->pid);
 		if (one->is_there && !f->by_parents)
 			add_descendants(one, threads);
 	}
@@ -261,6 +274,7 @@ join_families(struct families *f)
 		if (head) {
 			head->usage.ticks += others[i].usage.ticks;
 			head->usage.pages += others[i].usage.pages;
+			head->usage.memory_bytes += memory_of(others[i].pid);
 		}
 	}
 }

@@ -16,6 +16,8 @@ struct family_usage {
 	uint64_t
 	    ticks; /* of sysconf(_SC_CLK_TCK): CPU time so far, with that of descendants that were waited for */
 	uint64_t pages; /* of sysconf(_SC_PAGESIZE): resident memory */
+	uint64_t
+	    memory_bytes; /* proportional set size; the resident size where that is not readable */
 };
 
 /* Returns an empty set, or NULL without memory. All other functions take NULL for an empty set. */

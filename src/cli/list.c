@@ -21,9 +21,9 @@ struct sum {
 	json_int_t restarts;
 	json_int_t uptime_ms; /* of the worker that has served longest */
 	double cpu; /* percent of one CPU, on average since the start of each worker */
-	json_int_t cpu_ms, rss_bytes;
+	json_int_t cpu_ms, rss_bytes, memory_bytes;
 	bool runs; /* there is a worker */
-	bool has_usage; /* cpu, cpu_ms and rss_bytes are known */
+	bool has_usage; /* CPU and memory are known */
 };
 
 static void
@@ -36,6 +36,7 @@ add_worker(struct sum *sum, const json_t *worker)
 	sum->has_usage = true;
 	sum->cpu_ms += cpu_ms;
 	sum->rss_bytes += number_of(worker, "rss_bytes");
+	sum->memory_bytes += number_of(worker, "memory_bytes");
 	if (uptime_ms > 0)
 		sum->cpu += 100 * (double)cpu_ms / (double)uptime_ms;
 }
@@ -190,7 +191,7 @@ add_app(struct table *tb, const struct wanted *want, const struct instance *in, 
 		table_addf(tb, sum.cpu < 10 ? "%.1f%%" : "%.0f%%", sum.cpu);
 	else
 		table_add(tb, "");
-	table_add(tb, usage_memory_text((uint64_t)sum.rss_bytes, buf));
+	table_add(tb, usage_memory_text((uint64_t)sum.memory_bytes, buf));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -315,6 +316,7 @@ app_to_json(const struct instance *in, const json_t *app)
 		(void)json_object_set_new(o, "cpu_percent", json_real(sum.cpu));
 		(void)json_object_set_new(o, "cpu_ms", json_integer(sum.cpu_ms));
 		(void)json_object_set_new(o, "rss_bytes", json_integer(sum.rss_bytes));
+		(void)json_object_set_new(o, "memory_bytes", json_integer(sum.memory_bytes));
 	}
 	return o;
 }

@@ -159,7 +159,7 @@ add_worker(struct table *tb, bool ways, const char *app, const json_t *slot, con
 	table_add_number(tb, has, number_of(worker, "generation"));
 	table_add(tb, has ? age_text((uint64_t)number_of(worker, "uptime_ms"), buf) : "");
 	table_add_number(tb, !*mark, number_of(slot, "restarts"));
-	table_add(tb, usage_memory_text((uint64_t)number_of(worker, "rss_bytes"), buf));
+	table_add(tb, usage_memory_text((uint64_t)number_of(worker, "memory_bytes"), buf));
 	add_beat(tb, worker);
 	if (ways && !*mark)
 		cli_add_ways(tb, slot);

@@ -12,9 +12,13 @@
 #include "cli/instance.h"
 #include "cli/member.h"
 #include "cli/ownports.h"
+#include "sys/proc.h"
+
+#define CHILDREN_MAX 8192
 
 struct workers {
 	json_t **items;
+	pid_t *pids; /* of the items, once all are added */
 	size_t len, max;
 };
 
@@ -85,6 +89,60 @@ tell_worker(json_t *worker, const struct family_usage *u)
 	(void)json_object_set_new(
 	    worker, "cpu_ms", json_integer(ticks * 1000 / sysconf(_SC_CLK_TCK)));
 	(void)json_object_set_new(worker, "rss_bytes", json_integer(pages * sysconf(_SC_PAGESIZE)));
+	(void)json_object_set_new(
+	    worker, "memory_bytes", json_integer((json_int_t)u->memory_bytes));
+}
+
+static void
+add_to_member(json_t *worker, const char *name, uint64_t n)
+{
+	json_t *member = json_object_get(worker, name);
+
+	(void)json_integer_set(member, json_integer_value(member) + (json_int_t)n);
+}
+
+/* Returns the worker that a child of a master descends from, or NULL. They have the same tag (sys/spawn.h). */
+static json_t *
+find_owner(const struct workers *all, pid_t child)
+{
+	uint64_t tag = proc_tag(child);
+
+	for (size_t i = 0; tag > UINT32_MAX && i < all->len; i++)
+		if (proc_tag(all->pids[i]) == tag)
+			return all->items[i];
+	return NULL;
+}
+
+/* Adds the memory of processes that were re-parented to a master to their workers. */
+static void
+add_orphans(const struct workers *all, const struct instance *in)
+{
+	pid_t children[CHILDREN_MAX];
+	int n = proc_children_of((pid_t)number_of(in->status, "pid"), 1, children, CHILDREN_MAX);
+
+	for (int i = 0; i < n; i++) {
+		const struct family_usage *u;
+		struct families *orphan;
+		json_t *owner;
+		size_t k = 0;
+
+		while (k < all->len && all->pids[k] != children[i])
+			k++;
+		owner = k == all->len ? find_owner(all, children[i]) : NULL;
+		if (!owner)
+			continue;
+		orphan = families_new();
+		families_add(orphan, children[i]);
+		families_begin(orphan);
+		families_finish(orphan);
+		u = families_get(orphan, children[i]);
+		if (u) {
+			add_to_member(
+			    owner, "rss_bytes", u->pages * (uint64_t)sysconf(_SC_PAGESIZE));
+			add_to_member(owner, "memory_bytes", u->memory_bytes);
+		}
+		families_free(orphan);
+	}
 }
 
 void
@@ -115,6 +173,13 @@ usage_add(const struct instance *items, size_t len, struct families *ahead)
 			tell_worker(all.items[i], u);
 	}
 	families_free(others);
+	all.pids = mem_calloc(all.len + 1, sizeof(*all.pids));
+	for (size_t i = 0; all.pids && i < all.len; i++)
+		all.pids[i] = (pid_t)number_of(all.items[i], "pid");
+	for (size_t i = 0; all.pids && i < len; i++)
+		if (usage_is_visible(&items[i]))
+			add_orphans(&all, &items[i]);
+	mem_free(all.pids);
 	mem_free(all.items);
 	ownports_add(items, len);
 }

@@ -11,8 +11,9 @@
 struct families;
 struct instance;
 
-/* Adds the members cpu_ms (CPU time so far) and rss_bytes (resident memory) to each worker object in the status
- * of items[0..len). Both count the worker with its living descendants; cpu_ms also has those that ended and were
+/* Adds the members cpu_ms (CPU time so far), rss_bytes (resident memory) and memory_bytes (the same with shared
+ * pages divided among their users) to each worker object in the status of items[0..len). They count the
+ * worker with its living descendants. The memory includes its orphans; cpu_ms also has those that ended and were
  * waited for. Adds nothing where the pids of the master are not pids of this process: in another pid namespace
  * they would be those of other processes. Also does what ownports_add() does. ahead: instance_list.families, or
  * NULL. */

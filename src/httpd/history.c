@@ -152,8 +152,8 @@ take_worker(struct counters *before, const json_t *worker, uint64_t elapsed_ms, 
 	double lag = (double)number_of(beat, "lag_us") / 1000;
 
 	s->has_beat |= json_is_object(beat);
-	s->has_usage |= json_object_get(worker, "rss_bytes") != NULL;
-	s->memory += (double)number_of(worker, "rss_bytes");
+	s->has_usage |= json_object_get(worker, "memory_bytes") != NULL;
+	s->memory += (double)number_of(worker, "memory_bytes");
 	s->lag = lag > s->lag ? lag : s->lag;
 	/* A process that started since then began at zero. Another one did most of its work before. */
 	if (now.pid != before->pid && (uint64_t)number_of(worker, "uptime_ms") <= elapsed_ms)

@@ -290,7 +290,7 @@ function drawRow(row, {slot, worker, state, note, restarts}) {
 	put(2, w.pid || null, String);
 	put(3, w.uptime_ms, duration);
 	put(4, restarts, String);
-	put(5, w.rss_bytes, bytes);
+	put(5, w.memory_bytes, bytes);
 	put(6, w.cpu_ms, duration);
 	put(7, beat.conns, count);
 	put(8, beat.lag_us, (us) => count(us / 1000) + " ms");

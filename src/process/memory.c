@@ -1,5 +1,6 @@
 /*
- * memory: see the header. The memory of a worker is that of its process and all descendants. The
+ * memory: see the header. The memory of a worker is that of its process and all descendants,
+ * including those that were re-parented to the master. The
  * resident set is quick to read, but counts a page once for each process that shares it, so it is an
  * upper bound: while it is below the limit nothing more is read. Only above it the kernel is asked for
  * the proportional set size. For that it walks through all pages of the process, which takes a tenth of
@@ -10,12 +11,15 @@
  */
 #include "process/memory.h"
 
+#include <unistd.h>
 #include <uv.h>
 
 #include "base/clock.h"
 #include "base/mem.h"
 #include "core/cluster.h"
 #include "loop/loop.h"
+#include "process/mark.h"
+#include "process/process.h"
 #include "process/processes.h"
 #include "sys/proc.h"
 
@@ -24,6 +28,8 @@
 #define SECOND_LOOK_MS \
 	1000 /* after the first one at a worker, which does not tell how fast it grows */
 #define DESCENDANTS_MAX 1024
+#define CHILDREN_MAX    8192
+#define ORPHANS_MAX     256
 #define STACK_BYTES     (256 * 1024)
 /* A measurement is followed by a rest of so many times its processor time. On a busy machine it takes much longer
  * than that, and nobody would look at the memory for minutes. */
@@ -35,6 +41,12 @@ struct subject {
 	pid_t pid;
 	uint64_t limit, bytes;
 	uint64_t next_bytes; /* at the next look, if it grows on */
+};
+
+/* A child of the master that descends from a worker. */
+struct orphan {
+	worker_id worker;
+	pid_t pid;
 };
 
 /* The memory of a worker at the last look. */
@@ -58,10 +70,12 @@ struct memory {
 	uint64_t rest_until_us;
 	struct subject *subjects; /* the thread's while it runs */
 	size_t len, cap;
+	struct orphan orphans[ORPHANS_MAX]; /* the same */
+	size_t orphans_len;
 };
 
 static uint64_t
-add_up(pid_t pid, uint64_t (*bytes_of)(pid_t pid))
+add_up_tree(pid_t pid, uint64_t (*bytes_of)(pid_t pid))
 {
 	pid_t pids[DESCENDANTS_MAX];
 	int n = proc_descendants(pid, pids, DESCENDANTS_MAX);
@@ -69,6 +83,17 @@ add_up(pid_t pid, uint64_t (*bytes_of)(pid_t pid))
 
 	for (int i = 0; i < n; i++)
 		sum += bytes_of(pids[i]);
+	return sum;
+}
+
+static uint64_t
+add_up(const struct memory *m, const struct subject *s, uint64_t (*bytes_of)(pid_t pid))
+{
+	uint64_t sum = add_up_tree(s->pid, bytes_of);
+
+	for (size_t i = 0; i < m->orphans_len; i++)
+		if (m->orphans[i].worker == s->worker)
+			sum += add_up_tree(m->orphans[i].pid, bytes_of);
 	return sum;
 }
 
@@ -96,9 +121,9 @@ measure_all(void *arg)
 	for (size_t i = 0; i < m->len; i++) {
 		struct subject *s = &m->subjects[i];
 
-		s->bytes = add_up(s->pid, proc_rss_bytes);
+		s->bytes = add_up(m, s, proc_rss_bytes);
 		if (is_near_limit(s))
-			s->bytes = add_up(s->pid, exact_bytes);
+			s->bytes = add_up(m, s, exact_bytes);
 	}
 	m->cost_us = clock_cpu_us(); /* the thread does nothing else */
 	(void)uv_async_send(&m->ready); /* cannot fail before the handle is closed */
@@ -271,6 +296,39 @@ add_subject(struct memory *m, const struct worker *w)
 	return true;
 }
 
+/* Returns the measured worker that a child of the master descends from, or 0. */
+static worker_id
+find_owner(const struct memory *m, pid_t pid)
+{
+	pid_t session = getsid(pid);
+	struct mark mark;
+
+	if (!mark_read(m->loop, pid, &mark) || !mark.is_of_instance)
+		mark.worker = 0;
+	for (size_t i = 0; i < m->len; i++)
+		if (m->subjects[i].pid == session || m->subjects[i].worker == mark.worker)
+			return m->subjects[i].worker;
+	return 0;
+}
+
+static void
+find_orphans(struct memory *m)
+{
+	static pid_t children[CHILDREN_MAX]; /* used only during this call, by the loop's thread */
+	int n = m->len > 0 ? proc_children(children, CHILDREN_MAX) : 0;
+
+	m->orphans_len = 0;
+	for (int i = 0; i < n && m->orphans_len < ORPHANS_MAX; i++) {
+		struct orphan o = {.pid = children[i]};
+
+		if (procs_is_worker(m->loop, o.pid) || procs_is_helper(m->loop, o.pid))
+			continue;
+		o.worker = find_owner(m, o.pid);
+		if (o.worker != 0)
+			m->orphans[m->orphans_len++] = o;
+	}
+}
+
 /* Returns true if some worker may be near its limit, or if there are too many to look at here. */
 static bool
 needs_thread(struct memory *m)
@@ -278,7 +336,7 @@ needs_thread(struct memory *m)
 	bool any = m->len > FEW_WORKERS;
 
 	for (size_t i = 0; i < m->len && !any; i++) {
-		m->subjects[i].bytes = add_up(m->subjects[i].pid, proc_rss_bytes);
+		m->subjects[i].bytes = add_up(m, &m->subjects[i], proc_rss_bytes);
 		any = is_near_limit(&m->subjects[i]);
 	}
 	return any;
@@ -302,6 +360,7 @@ memory_measure(struct loop *l)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next)
 		if (!add_subject(m, w))
 			break; /* the others are measured next time */
+	find_orphans(m);
 	if (needs_thread(m))
 		m->runs = uv_thread_create_ex(&m->thread, &options, measure_all, m) == 0;
 	else

@@ -98,7 +98,7 @@ column_write(enum column column, const struct top_row *r, char *buf, size_t size
 			(void)snprintf(buf, size, "%.1f", r->cpu);
 		break;
 	case COLUMN_MEMORY:
-		(void)snprintf(buf, size, "%s", usage_memory_text(r->rss_bytes, memory));
+		(void)snprintf(buf, size, "%s", usage_memory_text(r->memory_bytes, memory));
 		break;
 	case COLUMN_REQUESTS:
 		if (reports)

@@ -51,7 +51,7 @@ add_worker(const struct top_model *m, struct top_row *row, const json_t *worker,
 		return;
 	if (ms > 0)
 		row->cpu += 100 * (double)(now.cpu_ms - (before ? before->cpu_ms : 0)) / ms;
-	row->rss_bytes += (uint64_t)number_of(worker, "rss_bytes");
+	row->memory_bytes += (uint64_t)number_of(worker, "memory_bytes");
 	if (number_of(worker, "uptime_ms") > row->uptime_ms)
 		row->uptime_ms = number_of(worker, "uptime_ms");
 	if (json_is_object(beat)) {
@@ -85,7 +85,7 @@ compare(const void *a, const void *b, void *arg)
 	const struct top_model *m = arg;
 	double by[TOP_ORDER_MAX] = {
 	    [TOP_BY_CPU] = y->cpu - x->cpu,
-	    [TOP_BY_MEMORY] = (double)y->rss_bytes - (double)x->rss_bytes,
+	    [TOP_BY_MEMORY] = (double)y->memory_bytes - (double)x->memory_bytes,
 	    [TOP_BY_RESTARTS] = (double)(y->restarts - x->restarts),
 	    [TOP_BY_REQUESTS] = y->requests - x->requests,
 	};
@@ -154,7 +154,7 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 		m->rows[m->len++] = row;
 	for (i = first; i < m->len; i++) {
 		m->cpu += m->rows[i].cpu;
-		m->rss_bytes += m->rows[i].rss_bytes;
+		m->memory_bytes += m->rows[i].memory_bytes;
 	}
 }
 
@@ -192,7 +192,7 @@ top_model_take(struct top_model *m, const struct instance_list *l, uint64_t now_
 	next = mem_calloc(workers, sizeof(*next));
 	m->len = 0;
 	m->cpu = 0;
-	m->rss_bytes = 0;
+	m->memory_bytes = 0;
 	m->apps = m->in_trouble = 0;
 	str_reset(&m->note);
 	str_reset(&m->troubled);

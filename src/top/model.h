@@ -30,7 +30,7 @@ struct top_row {
 	bool has_queue; /* the kernel tells how many connections wait */
 	pid_t pid;
 	double cpu; /* percent of one CPU since the last look; at the first one since the start */
-	uint64_t rss_bytes;
+	uint64_t memory_bytes;
 	long long ready, workers, restarts, connections, queue, lag_us, uptime_ms;
 	double requests; /* in a second; negative: the program does not say */
 };
@@ -45,7 +45,7 @@ struct top_model {
 	char filter[64]; /* part of a name; "" = all */
 	struct str note; /* of instances that do not answer */
 	double cpu; /* of all that are shown */
-	uint64_t rss_bytes;
+	uint64_t memory_bytes;
 	unsigned apps, in_trouble;
 	struct str troubled; /* the names of those in trouble */
 	struct top_seen *seen; /* counters of the last look */

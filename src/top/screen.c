@@ -116,7 +116,7 @@ draw_head(const struct top_model *m, const struct columns *c)
 	put("brood top");
 	(void)attroff(A_BOLD);
 	put("  %u app%s, CPU %.0f %%, memory %s", m->apps, m->apps == 1 ? "" : "s", m->cpu,
-	    m->rss_bytes > 0 ? usage_memory_text(m->rss_bytes, memory) : "0");
+	    m->memory_bytes > 0 ? usage_memory_text(m->memory_bytes, memory) : "0");
 	if (m->in_trouble > 0) {
 		(void)attron(COLOR_PAIR(TINT_BAD) | A_BOLD);
 		put("  %u in trouble: ", m->in_trouble);

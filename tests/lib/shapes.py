@@ -54,7 +54,7 @@ WORKER = {
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
     # of brood status; the protocol has neither
-    "cpu_ms?": COUNT, "rss_bytes?": COUNT,
+    "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT,
 }
 SLOT_HEAD = {
     "slot": COUNT, "state": SLOT_STATE, "reason": TEXT, "since_ms": COUNT, "restarts": COUNT,
@@ -116,7 +116,7 @@ INSTANCE = Or(
 LISTED = {
     "name": TEXT, "instance": TEXT, "state": Or(APP["state"], one_of("stopped")), "ready": COUNT, "workers": COUNT,
     "addresses": List(TEXT), "no_port": BOOL, "restarts": COUNT, "uptime_ms": maybe(COUNT),
-    "cpu_percent?": NUMBER, "cpu_ms?": COUNT, "rss_bytes?": COUNT,
+    "cpu_percent?": NUMBER, "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT,
 }
 
 PLAN = List({"app": TEXT, "action": one_of("keep start reload remove"), "why": TEXT})

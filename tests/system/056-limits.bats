@@ -107,3 +107,39 @@ END
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
+
+@test "max_memory and the list count a worker's orphans" {
+	write_conf << END
+[app:web]
+command = sh -c '(setsid badworker --no-listen --memory 80 &); exec sleep 1000'
+workers = 1
+max_memory = 60M
+[app:shown]
+command = sh -c '(setsid badworker --no-listen --memory 80 &); exec sleep 1000'
+workers = 1
+END
+	start_master
+	retry_until 60 logged 'web\.0 .*uses [0-9]+M of memory \(max_memory = 60M\)'
+	retry_until 20 member_above '.apps[1].memory_bytes' $((80 << 20))
+	stop_master
+}
+
+member_above() {
+	[ "$(json_of "$1" ls)" -gt "$2" ]
+}
+
+@test "the memory that is shown counts shared pages once" {
+	need python3
+	cat > app.py << 'END'
+import os, time
+pages = b"x" * (50 << 20)
+os.fork() and os.fork() and os.fork()
+time.sleep(1000)
+END
+	write_conf <<< $'[app:web]\ncommand = python3 app.py\nworkers = 1\nlisten = none'
+	start_master
+	retry_until 20 member_above '.apps[0].rss_bytes' $((200 << 20))
+	run ! member_above '.apps[0].memory_bytes' $((100 << 20))
+	[[ $(ctl ls) =~ \ [5-9][0-9]M ]]
+	stop_master
+}

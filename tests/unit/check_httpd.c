@@ -97,7 +97,7 @@ add(uint64_t now_ms, int pid, int uptime_ms, int requests, int cpu_ms, int rss)
 	json_t *status = json_pack(
 	    "{s:[{s:s, s:[{s:{s:i}, s:{s:i, s:i, s:i, s:i, s:{s:i, s:i}}}]}]}", "apps", "name",
 	    "web", "slots", "queue", "now", 3, "worker", "pid", pid, "uptime_ms", uptime_ms,
-	    "cpu_ms", cpu_ms, "rss_bytes", rss, "beat", "requests", requests, "lag_us", 1500);
+	    "cpu_ms", cpu_ms, "memory_bytes", rss, "beat", "requests", requests, "lag_us", 1500);
 
 	ck_assert_ptr_nonnull(status);
 	history_add(history, status, now_ms);

@@ -39,11 +39,11 @@ look(uint64_t now_us, int web_ms, int requests)
 	    "{\"apps\": ["
 	    "{\"name\": \"web\", \"state\": \"ready\", \"ready\": 1, \"workers\": 1, \"slots\": [{"
 	    "\"slot\": 0, \"state\": \"serving\", \"restarts\": 2, \"queue\": {\"now\": 3}, \"worker\": {"
-	    "\"pid\": 10, \"cpu_ms\": %d, \"uptime_ms\": 10000, \"rss_bytes\": 1000, \"beat\": {"
+	    "\"pid\": 10, \"cpu_ms\": %d, \"uptime_ms\": 10000, \"memory_bytes\": 1000, \"beat\": {"
 	    "\"requests\": %d, \"conns\": 7, \"lag_us\": 1500}}}]},"
 	    "{\"name\": \"bot\", \"state\": \"failed\", \"ready\": 0, \"workers\": 1, \"slots\": [{"
 	    "\"slot\": 0, \"state\": \"serving\", \"restarts\": 0, \"worker\": {"
-	    "\"pid\": 11, \"cpu_ms\": 100, \"uptime_ms\": 10000, \"rss_bytes\": 5000}}]}]}",
+	    "\"pid\": 11, \"cpu_ms\": 100, \"uptime_ms\": 10000, \"memory_bytes\": 5000}}]}]}",
 	    web_ms, requests);
 	json_decref(instance.status);
 	instance.status = json_loads(text, 0, NULL);
@@ -66,7 +66,7 @@ START_TEST(rates_are_those_since_the_last_look)
 	ck_assert_int_eq(web->queue, 3);
 	ck_assert_int_eq(web->connections, 7);
 	ck_assert(model.rows[1].requests < 0); /* it does not say */
-	ck_assert_uint_eq(model.rss_bytes, 6000);
+	ck_assert_uint_eq(model.memory_bytes, 6000);
 	ck_assert_uint_eq(model.in_trouble, 1);
 	ck_assert_str_eq(str_text(&model.troubled), "bot");
 }
