@@ -208,7 +208,7 @@ dive_and_sleep(void *arg)
 __attribute__((noinline)) static int
 sleep_below(void *arg)
 {
-	char room[66000];
+	char room[72 * 1024];
 
 	(void)arg;
 	room[0] = 0;
@@ -274,9 +274,10 @@ static const struct overflow overflows[] = {
     {STACK_GUARD_TABLE, dive_and_end, 70000, false},
     {STACK_GUARD_TABLE, dive_and_sleep, 200000, false},
     {STACK_GUARD_PAGE, dive_and_end, 70000, false},
+    {STACK_GUARD_TABLE, sleep_below, 0, false},
     {STACK_GUARD_PAGE, sleep_below, 0, false},
-    {STACK_BARE, dive_and_end, 70000, false},
-    {STACK_BARE, dive_and_sleep, 70000, false},
+    {STACK_BARE, dive_and_end, 140000, false},
+    {STACK_BARE, dive_and_sleep, 140000, false},
     {STACK_BARE, sleep_below, 0, false},
     {STACK_GUARD_TABLE, dive_and_end, 400000, true},
     {STACK_GUARD_PAGE, dive_and_sleep, 400000, true},
@@ -295,10 +296,7 @@ START_TEST(an_overflow_is_noticed)
 		return;
 	ck_assert(WIFSIGNALED(status));
 	ck_assert_int_eq(WTERMSIG(status), o->guard == STACK_BARE ? SIGABRT : SIGSEGV);
-	/* Without -fstack-clash-protection one big frame can reach over the guard. */
-	if (o->guard == STACK_BARE || o->fn != sleep_below)
-		ck_assert_msg(
-		    strstr(text, "has overflowed its stack (64 KiB") != NULL, "%.500s", text);
+	ck_assert_msg(strstr(text, "has overflowed its stack (64 KiB") != NULL, "%.500s", text);
 }
 END_TEST
 

@@ -7,14 +7,6 @@
 #include <stdlib.h>
 #include <string.h>
 
-#ifdef CONTEXT_ASAN
-#include <sanitizer/asan_interface.h>
-#include <sanitizer/common_interface_defs.h>
-#endif
-#ifdef CONTEXT_TSAN
-#include <sanitizer/tsan_interface.h>
-#endif
-
 /* --- the instructions ------------------------------------------------------------------------ */
 
 /*
@@ -26,7 +18,6 @@
  * context_entry is said to have no caller, so that a walk ends there.
  */
 #ifndef CONTEXT_UCONTEXT
-void context_swap(void **ret_sp, void *to_sp);
 void context_entry(void);
 
 #define FUNCTION(name)                             \
@@ -188,42 +179,36 @@ context_is_supported(void)
 
 /* --- what a sanitizer has to know ------------------------------------------------------------ */
 
-#ifdef CONTEXT_ASAN
 /* Who switches: where he goes to learns from it whose stack he left. */
 static _Thread_local struct context *came_from;
-#endif
 
-/* Nobody comes back to from: its fake stack goes. */
-static void
+/* Nobody comes back to from: its fake stack goes. This is inlined because ThreadSanitizer would count
+ * the return from it against the call stack of the other fiber. */
+static inline __attribute__((always_inline)) void
 tell_switch(struct context *from, struct context *to, bool for_ever)
 {
-	(void)from;
-	(void)to;
-	(void)for_ever;
-#ifdef CONTEXT_ASAN
-	came_from = from;
-	__sanitizer_start_switch_fiber(for_ever ? NULL : &from->fake_stack, to->low, to->size);
-#endif
-#ifdef CONTEXT_TSAN
-	from->fiber = __tsan_get_current_fiber();
-	__tsan_switch_to_fiber(to->fiber, 0);
-#endif
+	if (asan_start_switch != NULL) {
+		came_from = from;
+		asan_start_switch(for_ever ? NULL : &from->fake_stack, to->low, to->size);
+	}
+	if (tsan_switch_to_fiber != NULL) {
+		from->fiber = tsan_current_fiber();
+		tsan_switch_to_fiber(to->fiber, 0);
+	}
 }
 
 /* The thread's own stack is known only from having come from there. It is a function of its own, since
  * the context may have been left in another thread. */
-__attribute__((unused, noinline)) static void
+__attribute__((noinline)) static void
 tell_arrival(struct context *here)
 {
-	(void)here;
-#ifdef CONTEXT_ASAN
-	__sanitizer_finish_switch_fiber(here->fake_stack, &came_from->low, &came_from->size);
-#endif
+	if (asan_finish_switch != NULL)
+		asan_finish_switch(here->fake_stack, &came_from->low, &came_from->size);
 }
 
 /* --- switching ------------------------------------------------------------------------------- */
 
-static void
+static inline __attribute__((always_inline)) void
 swap(struct context *from, struct context *to)
 {
 #ifdef CONTEXT_UCONTEXT
@@ -233,16 +218,14 @@ swap(struct context *from, struct context *to)
 #endif
 }
 
-#if defined(CONTEXT_UCONTEXT) || defined(CONTEXT_ASAN) || defined(CONTEXT_TSAN)
 void
-context_switch(struct context *from, struct context *to)
+context_switch_slow(struct context *from, struct context *to)
 {
 	context_switch_exceptions(from, to);
 	tell_switch(from, to, false);
 	swap(from, to);
 	tell_arrival(from);
 }
-#endif
 
 void
 context_leave(struct context *from, struct context *to)
@@ -255,7 +238,6 @@ context_leave(struct context *from, struct context *to)
 
 /* --- made and freed -------------------------------------------------------------------------- */
 
-#if defined(CONTEXT_ASAN) || defined(CONTEXT_UCONTEXT)
 static void
 begin(void *arg)
 {
@@ -265,7 +247,6 @@ begin(void *arg)
 	c->fn(c->arg);
 	abort();
 }
-#endif
 
 #ifdef CONTEXT_UCONTEXT
 /* makecontext() hands on ints only. */
@@ -302,32 +283,22 @@ prepare(struct context *c, void *low, size_t size, context_fn *fn, void *arg)
 void
 context_make(struct context *c, void *low, size_t size, context_fn *fn, void *arg)
 {
-	memset(c, 0, sizeof *c);
-#if defined(CONTEXT_ASAN) || defined(CONTEXT_UCONTEXT)
-	c->fn = fn;
-	c->arg = arg;
-#endif
-#ifdef CONTEXT_ASAN
-	c->low = low;
-	c->size = size;
-#endif
-#if defined(CONTEXT_UCONTEXT)
+	*c = (struct context){.fn = fn, .arg = arg, .low = low, .size = size};
+#ifdef CONTEXT_UCONTEXT
 	prepare(c, low, size);
-#elif defined(CONTEXT_ASAN)
-	prepare(c, low, size, begin, c);
 #else
-	prepare(c, low, size, fn, arg);
+	if (sanitizer_is_present())
+		prepare(c, low, size, begin, c);
+	else
+		prepare(c, low, size, fn, arg);
 #endif
-#ifdef CONTEXT_TSAN
-	c->fiber = __tsan_create_fiber(0);
-#endif
+	if (tsan_create_fiber != NULL)
+		c->fiber = tsan_create_fiber(0);
 }
 
 void
 context_free(struct context *c)
 {
-	(void)c;
-#ifdef CONTEXT_TSAN
-	__tsan_destroy_fiber(c->fiber);
-#endif
+	if (tsan_destroy_fiber != NULL)
+		tsan_destroy_fiber(c->fiber);
 }

@@ -24,6 +24,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "runtime/sanitizer.h"
+
 #if defined(__has_feature)
 #if __has_feature(address_sanitizer)
 #define CONTEXT_ASAN 1
@@ -76,18 +78,12 @@ struct context {
 #else
 	void *sp;
 #endif
-#if defined(CONTEXT_ASAN) || defined(CONTEXT_UCONTEXT)
 	context_fn *fn;
 	void *arg;
-#endif
-#ifdef CONTEXT_ASAN
-	const void *low;
+	const void *low; /* these three are for AddressSanitizer */
 	size_t size;
 	void *fake_stack;
-#endif
-#ifdef CONTEXT_TSAN
-	void *fiber;
-#endif
+	void *fiber; /* for ThreadSanitizer */
 };
 
 bool context_is_supported(void);
@@ -108,20 +104,24 @@ context_switch_exceptions(struct context *from, const struct context *to)
 	*now = to->exceptions;
 }
 
+void context_swap(void **ret_sp, void *to_sp);
+void context_switch_slow(struct context *from, struct context *to);
+
 /* Saves where we are in from and goes on where to was left; returns when somebody switches to from.
  * The plain case is the bare instructions. */
-#if !defined(CONTEXT_UCONTEXT) && !defined(CONTEXT_ASAN) && !defined(CONTEXT_TSAN)
-void context_swap(void **ret_sp, void *to_sp);
-
 static inline void
 context_switch(struct context *from, struct context *to)
 {
-	context_switch_exceptions(from, to);
-	context_swap(&from->sp, to->sp);
-}
-#else
-void context_switch(struct context *from, struct context *to);
+#ifndef CONTEXT_UCONTEXT
+	if (!sanitizer_is_present()) {
+		context_switch_exceptions(from, to);
+		context_swap(&from->sp, to->sp);
+		return;
+	}
 #endif
+	context_switch_slow(from, to);
+}
+
 /* The same, for ever: from is never gone back to. */
 void context_leave(struct context *from, struct context *to) __attribute__((noreturn));
 

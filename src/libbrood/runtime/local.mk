@@ -29,6 +29,7 @@ src_libbrood_runtime_libruntime_la_SOURCES = \
 	src/libbrood/runtime/port.c \
 	src/libbrood/runtime/port.h \
 	src/libbrood/runtime/readfile.c \
+	src/libbrood/runtime/sanitizer.h \
 	src/libbrood/runtime/sched.c \
 	src/libbrood/runtime/stack.c \
 	src/libbrood/runtime/stack.h \

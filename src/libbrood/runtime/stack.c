@@ -3,8 +3,8 @@
  *
  * A chunk is one mapping, cut into slots of one size. A slot is in use, warm (free, with its memory,
  * in a list that is in that memory), or cold (free, a bit in the chunk; its memory was given back).
- * A chunk of which all slots are cold goes. In a slot, from below: the guard page, unless it is
- * bare; the stack; the words that tell of an overflow of the slot above.
+ * A chunk of which all slots are cold goes. In a slot, from below: the guard, which is ordinary memory
+ * if it is bare; the stack; the words that tell of an overflow of the slot above.
  */
 #include "runtime/stack.h"
 
@@ -22,12 +22,8 @@
 #include <utlist.h>
 
 #include "base/mem.h"
-#include "runtime/context.h"
+#include "runtime/sanitizer.h"
 
-#ifdef CONTEXT_ASAN
-#include <sanitizer/asan_interface.h>
-#include <sanitizer/lsan_interface.h>
-#endif
 #if defined(__has_include)
 #if __has_include(<valgrind/valgrind.h>)
 #include <valgrind/valgrind.h>
@@ -42,11 +38,8 @@
 #define MADV_GUARD_INSTALL 102
 #endif
 
-#if defined(CONTEXT_ASAN) || defined(CONTEXT_TSAN)
-#define DEFAULT_SHIFT 18 /* a sanitizer's frames are bigger */
-#else
-#define DEFAULT_SHIFT 16
-#endif
+#define DEFAULT_SHIFT   16
+#define SANITIZED_SHIFT 18 /* a sanitizer's frames are bigger */
 #define CHUNK_BYTES ((size_t)1 << 20)
 #define WARM_BYTES  ((size_t)4 << 20) /* of addresses, in each class */
 
@@ -130,15 +123,11 @@ max_pages(void)
 static bool
 guard_in_table(char *page)
 {
-#ifdef CONTEXT_ASAN
 	/* The leak checker reads what /proc/self/maps says can be read. */
-	(void)page;
-	return false;
-#else
-	if (atomic_load_explicit(&guards.first, memory_order_relaxed) != STACK_GUARD_TABLE)
+	if (lsan_add_roots != NULL ||
+	    atomic_load_explicit(&guards.first, memory_order_relaxed) != STACK_GUARD_TABLE)
 		return false;
-	return madvise(page, page_bytes(), MADV_GUARD_INSTALL) == 0;
-#endif
+	return madvise(page, STACK_GUARD_BYTES, MADV_GUARD_INSTALL) == 0;
 }
 
 static bool
@@ -147,18 +136,24 @@ guard_by_page(char *page, bool is_needed)
 	long n = atomic_fetch_add(&guards.n, 1);
 
 	if (is_needed || (n < max_pages() && atomic_load(&guards.first) <= STACK_GUARD_PAGE)) {
-		if (mprotect(page, page_bytes(), PROT_NONE) == 0)
+		if (mprotect(page, STACK_GUARD_BYTES, PROT_NONE) == 0)
 			return true;
 	}
 	(void)atomic_fetch_sub(&guards.n, 1);
 	return false;
 }
 
+static size_t
+slot_bytes(const struct stack_chunk *c)
+{
+	return STACK_GUARD_BYTES + ((size_t)1 << c->shift);
+}
+
 /* False: it has none. */
 static bool
 guard(struct stack_chunk *c, unsigned slot, bool is_needed)
 {
-	char *page = c->base + ((size_t)slot << c->shift);
+	char *page = c->base + slot * slot_bytes(c);
 	uint64_t bit = UINT64_C(1) << slot;
 
 	if ((c->guarded & bit) != 0)
@@ -190,7 +185,7 @@ all_slots(const struct stack_chunk *c)
 static size_t
 chunk_bytes(const struct stack_chunk *c)
 {
-	return (size_t)c->n_slots << c->shift;
+	return c->n_slots * slot_bytes(c);
 }
 
 static char *
@@ -212,15 +207,14 @@ unmap(struct stack_chunk *c)
 {
 	size_t bytes = chunk_bytes(c);
 
-#ifdef CONTEXT_ASAN
-	__asan_unpoison_memory_region(c->base, bytes);
-	__lsan_unregister_root_region(c->base, bytes);
-#endif
+	if (asan_unpoison != NULL)
+		asan_unpoison(c->base, bytes);
+	if (lsan_remove_roots != NULL)
+		lsan_remove_roots(c->base, bytes);
 	if (munmap(c->base, bytes) == 0)
 		return true;
-#ifdef CONTEXT_ASAN
-	__lsan_register_root_region(c->base, bytes);
-#endif
+	if (lsan_add_roots != NULL)
+		lsan_add_roots(c->base, bytes);
 	return false;
 }
 
@@ -244,9 +238,8 @@ chunk_new(struct stacks *s, unsigned shift)
 		mem_free(c);
 		return NULL;
 	}
-#ifdef CONTEXT_ASAN
-	__lsan_register_root_region(c->base, chunk_bytes(c));
-#endif
+	if (lsan_add_roots != NULL)
+		lsan_add_roots(c->base, chunk_bytes(c));
 	s->bytes += chunk_bytes(c);
 	DL_APPEND(s->classes[shift - STACK_SHIFT_MIN].with_room, c);
 	return c;
@@ -274,7 +267,7 @@ chunk_free(struct stacks *s, struct stack_chunk *c)
 static uint64_t *
 canary_of(const struct stack *st)
 {
-	return (uint64_t *)(void *)(st->low - CANARY_BYTES);
+	return (uint64_t *)(void *)(st->low - STACK_GUARD_BYTES - CANARY_BYTES);
 }
 
 static void
@@ -317,7 +310,7 @@ stack_report_overflow(const struct stack *st, const void *fn)
 	name_function(fn, name, sizeof name);
 	n = snprintf(text, sizeof text,
 	    "brood: the task of %s has overflowed its stack (%zu KiB, %p to %p): pass a bigger size "
-	    "to brood_go()\n",
+	    "to brood_go() or brood_spawn()\n",
 	    name, (size_t)1 << (st->chunk->shift - 10), (void *)st->low, (void *)st->top);
 	if (n > 0 && write(STDERR_FILENO, text, (size_t)n) < 0)
 		return; /* nobody can be told */
@@ -338,7 +331,7 @@ stack_is_guard(const struct stack *st, const void *address)
 {
 	const char *a = address;
 
-	return !st->is_bare && a < st->low && a >= st->low - page_bytes();
+	return !st->is_bare && a < st->low && a >= st->low - STACK_GUARD_BYTES;
 }
 
 /* --- taken and put back ---------------------------------------------------------------------- */
@@ -349,7 +342,7 @@ shift_for(size_t size)
 	int shift = STACK_SHIFT_MIN;
 
 	if (size == 0)
-		size = (size_t)1 << DEFAULT_SHIFT;
+		size = (size_t)1 << (sanitizer_is_present() ? SANITIZED_SHIFT : DEFAULT_SHIFT);
 	if (size < 4 * page_bytes())
 		size = 4 * page_bytes();
 	while (shift <= STACK_SHIFT_MAX && ((size_t)1 << shift) < size)
@@ -361,7 +354,7 @@ shift_for(size_t size)
 static unsigned
 slot_of(const struct stack *st)
 {
-	return (unsigned)((size_t)(st->top - 1 - st->chunk->base) >> st->chunk->shift);
+	return (unsigned)((size_t)(st->top - 1 - st->chunk->base) / slot_bytes(st->chunk));
 }
 
 static void
@@ -370,13 +363,13 @@ take_cold(struct stacks *s, struct stack_chunk *c, struct stack *ret)
 	unsigned slot = (unsigned)__builtin_ctzll(c->cold);
 	uint64_t bit = UINT64_C(1) << slot;
 	bool has_guard = guard(c, slot, false);
-	char *base = c->base + ((size_t)slot << c->shift);
+	char *base = c->base + slot * slot_bytes(c);
 
 	c->cold &= ~bit;
 	if (c->cold == 0)
 		DL_DELETE(s->classes[c->shift - STACK_SHIFT_MIN].with_room, c);
-	ret->low = has_guard ? base + page_bytes() : base;
-	ret->top = base + ((size_t)1 << c->shift) - CANARY_BYTES;
+	ret->low = base + STACK_GUARD_BYTES;
+	ret->top = base + slot_bytes(c) - CANARY_BYTES;
 	ret->chunk = c;
 	ret->is_bare = !has_guard;
 	if (ret->is_bare) {
@@ -436,9 +429,8 @@ stack_put(struct stacks *s, const struct stack *st)
 	struct stack_warm *warm = (struct stack_warm *)(void *)st->top - 1;
 	struct stack gone = *st;
 
-#ifdef CONTEXT_ASAN
-	__asan_unpoison_memory_region(gone.low, (size_t)(gone.top - gone.low));
-#endif
+	if (asan_unpoison != NULL)
+		asan_unpoison(gone.low, (size_t)(gone.top - gone.low));
 	s->n_bare -= gone.is_bare;
 	if (class->n_warm >= WARM_BYTES >> gone.chunk->shift) {
 		give_back(s, &gone);

@@ -5,14 +5,14 @@
  * Overflow never goes unnoticed. Below each stack is a guard that ends the process by SIGSEGV; there
  * are three kinds, the first that can be had is taken:
  *   - a guard in the page table (MADV_GUARD_INSTALL, Linux 6.13), which costs nothing;
- *   - a page without access, which costs two of the mappings that a process may have
+ *   - pages without access, which cost two of the mappings that a process may have
  *     (vm.max_map_count, 65530 where nobody changed it): with three quarters of them taken,
  *   - bare: words between it and its lower neighbour, looked at each time the task stops running
  *     (stack_check()). It comes later than a guard, and reports by abort() with a message.
- * Stacks are cut from mappings of 1 MiB, so that the mappings are few; the lowest of each has always
+ * Several stacks share a mapping, so that the mappings are few; the lowest of each has always
  * a guard, so that no overflow leaves the stacks.
  *
- * The size that is asked for is in addresses, guard and the task itself included, rounded up to a
+ * The size that is asked for is in addresses, the task itself included but not the guard, rounded up to a
  * power of two.
  */
 #ifndef BROOD_RUNTIME_STACK_H
@@ -21,6 +21,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
+
+/* A frame up to this size cannot skip the guard. Larger ones rely on -fstack-clash-protection, which
+ * itself assumes a guard of 64 KiB on AArch64. */
+#define STACK_GUARD_BYTES ((size_t)64 << 10)
 
 struct stack_chunk;
 
