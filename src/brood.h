@@ -23,6 +23,8 @@
 #ifndef BROOD_H
 #define BROOD_H
 
+#include <errno.h>
+#include <poll.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -36,6 +38,12 @@ extern "C" {
 struct uv_loop_s;
 
 const char *brood_version(void);
+
+/* The C library lets the compiler reuse the address of errno within a function, but a task of a scheduler
+ * may resume on another thread. This definition looks the address up each time. */
+int *brood_errno_location(void);
+#undef errno
+#define errno (*brood_errno_location())
 
 /* --- the loop: timers, pending, idle and prepare, poll, check, close ------------------------- */
 
@@ -123,6 +131,9 @@ int brood_port_move(struct brood_port *port, void *data, size_t len, void (*free
  * keeps brood_run() from returning for as long as something may come. */
 void brood_port_listen(struct brood_port *port, brood_message_fn *fn, void *arg);
 void brood_port_close(struct brood_port *port);
+/* Whether it keeps brood_run() from returning, as it does at first. The same for threads and children. */
+void brood_port_ref(struct brood_port *port);
+void brood_port_unref(struct brood_port *port);
 struct brood_loop *brood_port_loop(const struct brood_port *port);
 
 /* A thread with a loop of its own. fn runs there first, then the loop; the thread ends when that
@@ -138,6 +149,9 @@ struct brood_thread *brood_thread_start(struct brood_loop *loop, brood_thread_fn
 struct brood_port *brood_thread_port(struct brood_thread *thread);
 /* Its loop ends after the callback that runs there now; on_exit comes as always, with code 1. */
 void brood_thread_terminate(struct brood_thread *thread);
+/* These apply to its port too. */
+void brood_thread_ref(struct brood_thread *thread);
+void brood_thread_unref(struct brood_thread *thread);
 
 /* A child is gone after on_exit. SIGCHLD is the loop's. brood_loop_free() lets children go on. */
 struct brood_child;
@@ -155,6 +169,8 @@ pid_t brood_child_pid(const struct brood_child *child);
 /* Our end of a pipe or socket, yours to close, nonblocking; once. -1: none. */
 int brood_child_take_fd(struct brood_child *child, int which);
 int brood_child_kill(struct brood_child *child, int signo);
+void brood_child_ref(struct brood_child *child);
+void brood_child_unref(struct brood_child *child);
 
 /* JSON values to and from another process, one a line, by a stream socket: to a child that has the other
  * end as BROOD_CHILD_SOCKET, or in the child to its parent. */
@@ -199,6 +215,9 @@ ssize_t brood_recv_from(int fd, void *data, size_t len, struct sockaddr *ret_add
 ssize_t brood_send_to(int fd, const void *data, size_t len, const struct sockaddr *addr, socklen_t addr_len);
 int brood_accept(int fd);
 int brood_connect(int fd, const struct sockaddr *addr, socklen_t len);
+/* Waits until fd is ready for POLLIN, POLLOUT or either, and returns revents as poll(2) does. ms is as for
+ * brood_select(). fd keeps its mode, and its owner may close it with close(2) afterward. */
+int brood_poll(int fd, int events, int64_t ms);
 /* Closes what tasks have waited on; whoever waits on it gets -EBADF. Needs no task. */
 int brood_close(struct brood_loop *loop, int fd);
 int brood_offload_wait(brood_work_fn *work, void *arg);
@@ -222,17 +241,21 @@ int brood_settle(struct brood_task *const *tasks, size_t n, int *ret_results);
 
 /* --- tasks on several threads ----------------------------------------------------------------- */
 
-/* Tasks that no loop of the program's own holds together: as many run at the same time as there are
- * threads, and one that computes or blocks for more than 10 ms delays no other. They share data by channels
- * or under locks, and may go on in another thread after each wait.
- *
- * They may call what tasks may call, with NULL for their loop. */
+/* A scheduler runs tasks in parallel. An idle thread steals runnable tasks from a busy one, and a task that
+ * computes or blocks for more than 10 ms does not delay the others. A task may resume on another thread
+ * after any call that can wait. Descriptors and timers belong to the scheduler, so any of its tasks may
+ * use them. In these tasks, a NULL loop means the scheduler's. */
 struct brood_sched;
 struct brood_sched *brood_sched_new(unsigned threads); /* 0: one for each processor */
 /* From any thread, also from these tasks: fn runs soon. */
 int brood_go_on(struct brood_sched *sched, brood_task_fn *fn, void *arg);
+/* The same with a stack size (0: 64 KiB) and a handle to join, detach or cancel. sched NULL: the calling
+ * task's. Any thread may cancel or detach the task, and a thread without a loop may join it. */
+struct brood_task *brood_spawn(struct brood_sched *sched, size_t stack, brood_task_fn *fn, void *arg);
+/* The scheduler's loop, which any thread may pass to brood_close(), brood_http_new() and the timers. */
+struct brood_loop *brood_sched_loop(struct brood_sched *sched);
 /* Sleeps until all tasks have ended, and frees it. Returns 0 or the first error of a task. -EPERM: the
- * calling thread has a loop. */
+ * calling thread has a loop. -EDEADLK: all tasks were waiting for each other, and were canceled. */
 int brood_sched_join(struct brood_sched *sched);
 
 /* --- channels between tasks, callbacks and threads --------------------------------------------- */
@@ -249,6 +272,8 @@ struct brood_chan;
 struct brood_chan *brood_chan_new(size_t n);
 /* 0, or why nothing was sent; -EPIPE: the channel is closed. */
 int brood_chan_send(struct brood_chan *chan, void *value);
+/* Never waits, so a canceled task may call it too. -EAGAIN: the channel is full. */
+int brood_chan_try_send(struct brood_chan *chan, void *value);
 /* 0, or why nothing was received; -EPIPE: the channel is closed, and empty. */
 int brood_chan_recv(struct brood_chan *chan, void **ret_value);
 /* Sends fail from now on, those that wait included. Receivers get what is left, then -EPIPE. */
@@ -256,6 +281,11 @@ void brood_chan_close(struct brood_chan *chan);
 /* Closes and frees the channel, but not the values that are left in it. No thread may use the channel
  * any more; the receiver of the last value may free it at once. */
 void brood_chan_free(struct brood_chan *chan);
+
+/* Receive-only channels that deliver one value after ms milliseconds and then close, or one every ms
+ * milliseconds. The value is the number of periods since the last one. Free them with brood_chan_free(). */
+struct brood_chan *brood_chan_after(uint64_t ms);
+struct brood_chan *brood_chan_ticker(uint64_t ms);
 
 enum brood_op { BROOD_RECV, BROOD_SEND };
 struct brood_case {
@@ -267,6 +297,23 @@ struct brood_case {
 /* Does one of the cases, a random one where several can be done, and returns its place. It waits for
  * ms milliseconds at most (-ETIMEDOUT); 0: not at all (-EAGAIN); -1: without an end. */
 int brood_select(struct brood_case *cases, size_t n, int64_t ms);
+
+/* A mutex that a task may hold while it waits. Locking waits and fails as brood_chan_send() does.
+ * Unlocking never waits; -EPERM: it was not locked. */
+struct brood_mutex;
+struct brood_mutex *brood_mutex_new(void);
+int brood_mutex_lock(struct brood_mutex *mutex);
+int brood_mutex_unlock(struct brood_mutex *mutex);
+void brood_mutex_free(struct brood_mutex *mutex);
+
+/* A wait group counts unfinished work. brood_group_wait() waits until the count is 0, and fails as
+ * brood_chan_recv() does. -EINVAL: the count would become negative. */
+struct brood_group;
+struct brood_group *brood_group_new(void);
+int brood_group_add(struct brood_group *group, int n);
+int brood_group_done(struct brood_group *group);
+int brood_group_wait(struct brood_group *group);
+void brood_group_free(struct brood_group *group);
 
 /* --- being a worker --------------------------------------------------------------------------- */
 
@@ -412,7 +459,11 @@ struct brood_fetch_options {
 	size_t body_max;	/* of the response; 0: 16 MiB */
 	unsigned ms;		/* for all of it; 0: 30 s */
 	bool is_stream;		/* brood_response_read() reads the body, of any length */
-	void *reserved[4];	/* NULL */
+	/* Produces the request body in place of body, as read(2) would but with a negative errno. It runs in a
+	 * task and may wait. body_len is the total length, or 0 to send it chunked. */
+	ssize_t (*read_body)(void *data, size_t len, void *arg);
+	void *read_body_arg;
+	void *reserved[2];	/* NULL */
 };
 /* Sends a request to "http://HOST[:PORT]/PATH" and waits for the response, so only a task may call it.
  * There is no TLS: -EPROTONOSUPPORT. Returns 0 for each response, whatever its status. Connections are kept
@@ -439,6 +490,9 @@ struct brood_service {
 	    void *data);
 };
 int brood_serve(const struct brood_service *s);
+/* The same, but each request runs in a task of a scheduler with this many threads; 0: one for each
+ * processor. A handler that computes or blocks does not delay other requests. */
+int brood_serve_threads(const struct brood_service *s, unsigned threads);
 /* Serves with n workers; 0: one for each processor. Without a master, it executes brood(1) in place of this
  * program, which then begins anew as each worker. So call it early. */
 int brood_serve_workers(const struct brood_service *s, unsigned n);

@@ -74,6 +74,6 @@ lib_LTLIBRARIES = libbrood.la
 libbrood_la_SOURCES =
 libbrood_la_LIBADD = $(SERVICE_LIBS)
 libbrood_la_LDFLAGS = $(HARDEN_LDFLAGS:-pie=) $(SANITIZE_CFLAGS) $(COVERAGE_CFLAGS) \
-	-version-info 1:0:1 -no-undefined -Wl,--version-script=$(srcdir)/src/libbrood.map
+	-version-info 2:0:2 -no-undefined -Wl,--version-script=$(srcdir)/src/libbrood.map
 EXTRA_libbrood_la_DEPENDENCIES = src/libbrood.map
 EXTRA_DIST += src/libbrood.map

@@ -480,6 +480,20 @@ START_TEST(without_descriptors_none_is_started)
 }
 END_TEST
 
+START_TEST(an_unreferenced_child_lets_the_loop_end)
+{
+	struct end e;
+
+	start_shell(&e, "read line", P, N, N);
+	brood_child_unref(e.child);
+	ck_assert_int_eq(brood_run(loop), 0);
+	ck_assert_uint_eq(e.n, 0);
+	brood_child_ref(e.child);
+	ck_assert_int_eq(brood_child_kill(e.child, SIGKILL), 0);
+	run_to_end(&e);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -497,6 +511,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, many_leave_nothing_behind);
 	tcase_add_test(tc, sixteen_at_a_time);
 	tcase_add_test(tc, threads_have_children_of_their_own);
+	tcase_add_test(tc, an_unreferenced_child_lets_the_loop_end);
 	tcase_add_test(tc, it_outlives_its_loop);
 	tcase_add_test(tc, without_memory_none_is_started);
 	tcase_add_test(tc, without_descriptors_none_is_started);

@@ -398,7 +398,9 @@ static const struct {
     {OK "\r\n01234567890123456789012345678901234567890123456789", -EMSGSIZE, NULL, true, 2},
     {"HTTP/1.1 101 Switching\r\nUpgrade: a\r\nConnection: Upgrade\r\n\r\n", -EPROTO, NULL, true, 2},
     {"HTTP/2.0 200 OK\r\n\r\n", -EBADMSG, NULL, true, 2},
-    {OK "A: b\r\n c\r\nContent-Length: 0\r\n\r\n", -EBADMSG, NULL, true, 2},
+    {OK "A: b\r\n c\r\nContent-Length:\r\n\t1\r\n\r\na", 200, "a", false, 1},
+    {OK " A: b\r\nContent-Length: 0\r\n\r\n", -EBADMSG, NULL, true, 2},
+    {OK "Content-Length: 1\r\n 2\r\n\r\n", -EBADMSG, NULL, true, 2},
     {"SSH-2.0-OpenSSH\r\n\r\n", -EBADMSG, NULL, true, 2},
     {"HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\nx\r\n", -EBADMSG, NULL, true, 2},
     {"", -ECONNRESET, NULL, true, 2},
@@ -602,6 +604,72 @@ START_TEST(lack_of_memory_is_an_error)
 }
 END_TEST
 
+static int
+read_folded(void *arg)
+{
+	struct brood_response *r;
+
+	(void)arg;
+	ck_assert_int_eq(brood_fetch(url_of("/"), NULL, &r), 0);
+	ck_assert_str_eq(brood_response_header(r, "A"), "one two three");
+	ck_assert_str_eq(brood_response_body(r, NULL), "a\r\n b");
+	brood_response_free(r);
+	return 0;
+}
+
+START_TEST(a_folded_header_is_joined_with_spaces)
+{
+	said = OK "A: one\r\n two\r\n\tthree\r\nContent-Length: 5\r\n\r\na\r\n b";
+	ck_assert_int_eq(run_task(read_folded), 0);
+}
+END_TEST
+
+/* Yields the text a byte at a time, and an error at '!'. */
+static ssize_t
+trickle(void *data, size_t len, void *arg)
+{
+	const char **text = arg;
+
+	ck_assert_uint_gt(len, 0);
+	ck_assert_int_eq(brood_yield(), 0);
+	if (**text == '\0' || **text == '!')
+		return **text == '!' ? -EIO : 0;
+	*(char *)data = *(*text)++;
+	return 1;
+}
+
+static int
+stream_bodies(void *arg)
+{
+	const char *text = "chunks";
+	struct brood_fetch_options o = {.read_body = trickle, .read_body_arg = &text};
+	struct brood_response *r;
+
+	(void)arg;
+	expect("/echo", &o, 200, "POST /echo chunks");
+	expect("/echo", &o, 200, "POST /echo ");
+	text = "length";
+	o.body_len = 6;
+	expect("/echo", &o, 200, "POST /echo length");
+	ck_assert_uint_eq(n_accepted, 1);
+	text = "short";
+	ck_assert_int_eq(brood_fetch(url_of("/echo"), &o, &r), -EMSGSIZE);
+	text = "fail!";
+	o.body_len = 0;
+	ck_assert_int_eq(brood_fetch(url_of("/echo"), &o, &r), -EIO);
+	o.body = text;
+	ck_assert_int_eq(brood_fetch(url_of("/echo"), &o, &r), -EINVAL);
+	return 0;
+}
+
+START_TEST(a_request_body_may_be_a_stream)
+{
+	ck_assert_int_eq(run_task(stream_bodies), 0);
+	/* The server has not taken an incomplete body for a whole one. */
+	ck_assert_uint_eq(b.n_served, 3);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -616,6 +684,8 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_connection_that_was_closed_is_replaced);
 	tcase_add_test(tc, addresses_are_taken_apart);
 	tcase_add_test(tc, a_request_that_cannot_be_is_an_error);
+	tcase_add_test(tc, a_folded_header_is_joined_with_spaces);
+	tcase_add_test(tc, a_request_body_may_be_a_stream);
 	tcase_add_test(tc, a_name_is_looked_up);
 	tcase_add_test(tc, lack_of_memory_is_an_error);
 }

@@ -403,6 +403,20 @@ send_late(struct brood_loop *l, void *arg)
 	ck_assert_int_eq(brood_port_send(a, "late", 4), 0);
 }
 
+START_TEST(an_unreferenced_port_lets_the_loop_end)
+{
+	reset();
+	brood_port_listen(b, note_once, said);
+	brood_port_unref(b);
+	ck_assert_int_eq(brood_run(loop), 0);
+	ck_assert_str_eq(said, "");
+	brood_port_ref(b);
+	brood_unref(loop, brood_set_timeout(loop, 5, send_late, NULL));
+	ck_assert_int_eq(brood_run(loop), 0);
+	ck_assert_str_eq(said, "late ");
+}
+END_TEST
+
 START_TEST(who_listens_stays)
 {
 	brood_id timer = brood_set_timeout(loop, 20, send_late, NULL);
@@ -817,6 +831,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_stopped_loop_hears_the_rest_when_it_runs_again);
 	tcase_add_test(tc, who_does_not_listen_does_not_stay);
 	tcase_add_test(tc, who_listens_stays);
+	tcase_add_test(tc, an_unreferenced_port_lets_the_loop_end);
 	tcase_add_test(tc, the_end_of_the_other_side_lets_it_go);
 	tcase_add_test(tc, what_was_sent_before_the_end_is_heard);
 	tcase_add_test(tc, what_nobody_heard_is_freed);

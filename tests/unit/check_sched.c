@@ -65,11 +65,14 @@ begin_others(void *arg)
 
 START_TEST(every_task_runs)
 {
+	int n =
+	    tsan_create_fiber != NULL ? 20 : 200; /* It takes a millisecond to create a fiber. */
+
 	open_sched((unsigned)_i);
-	for (int i = 0; i < 200; i++)
+	for (int i = 0; i < n; i++)
 		go(begin_others, NULL);
 	ck_assert_int_eq(brood_sched_join(sched), 0);
-	ck_assert_int_eq(atomic_load(&n_done), 200 * 101);
+	ck_assert_int_eq(atomic_load(&n_done), n * 101);
 }
 END_TEST
 

@@ -874,6 +874,37 @@ START_TEST(without_a_thread_none_is_started)
 END_TEST
 
 static void
+ignore_message(struct brood_port *port, struct brood_message *m, void *arg)
+{
+	(void)port;
+	(void)m;
+	(void)arg;
+}
+
+static int
+listen_forever(struct brood_loop *l, struct brood_port *parent, void *arg)
+{
+	(void)l;
+	brood_port_listen(parent, ignore_message, arg);
+	return 0;
+}
+
+START_TEST(an_unreferenced_thread_lets_the_loop_end)
+{
+	struct story s = {0};
+
+	start(&s, listen_forever);
+	brood_port_listen(brood_thread_port(s.thread), ignore_message, NULL);
+	brood_thread_unref(s.thread);
+	ck_assert_int_eq(brood_run(loop), 0);
+	ck_assert_uint_eq(s.exits, 0);
+	brood_thread_ref(s.thread);
+	brood_thread_terminate(s.thread);
+	run_to_end(&s);
+}
+END_TEST
+
+static void
 add_tests(TCase *tc)
 {
 	tcase_add_loop_test(tc, its_code_and_its_error_come_back, 0, sizeof ends / sizeof ends[0]);
@@ -881,6 +912,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, an_error_that_nobody_asked_for_is_the_parents);
 	tcase_add_test(tc, a_long_error_is_cut);
 	tcase_add_test(tc, they_talk);
+	tcase_add_test(tc, an_unreferenced_thread_lets_the_loop_end);
 	tcase_add_test(tc, last_words_are_heard_before_its_end);
 	tcase_add_test(tc, its_end_does_not_wait_for_who_does_not_listen);
 	tcase_add_test(tc, what_is_not_heard_is_freed);

@@ -9,7 +9,10 @@ runtime_checks = \
 	tests/unit/check_pool \
 	tests/unit/check_port \
 	tests/unit/check_sched \
+	tests/unit/check_service_threads \
 	tests/unit/check_stack \
+	tests/unit/check_steal \
+	tests/unit/check_sync \
 	tests/unit/check_task \
 	tests/unit/check_thread \
 	tests/unit/check_turn \
@@ -21,7 +24,10 @@ tests_unit_check_offload_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_pool_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_port_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_sched_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
+tests_unit_check_service_threads_LDADD = $(SERVICE_LIBS) $(CHECK_LIBS)
 tests_unit_check_stack_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
+tests_unit_check_steal_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
+tests_unit_check_sync_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_task_LDADD = $(RUNTIME_LIBS) -lm $(CHECK_LIBS)
 tests_unit_check_thread_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)
 tests_unit_check_turn_LDADD = $(RUNTIME_LIBS) $(CHECK_LIBS)

@@ -30,6 +30,7 @@
 #define GRACE_ROUNDS   15 /* round trips: enough for a request lost twice */
 #define RECHECK_MS     50
 #define ASKING_MS      100
+#define PROBE_MS       500
 /* A request counts as forgotten so many times idle_ms after its client has left: 5 minutes by default. */
 #define FORGOTTEN_IDLES 4
 #define STREAM_MAX      65536
@@ -86,6 +87,15 @@ is_silent(const struct conn *c)
 	return wants_body(c) && !c->request->parse.wants_continue;
 }
 
+/* The client may have left a streamed answer; see conn.h. */
+static bool
+wants_probe(const struct conn *c)
+{
+	const struct brood_request *r = c->request;
+
+	return c->has_ended && c->out == NULL && r->has_body && r->is_chunked && !r->is_probed;
+}
+
 /* --- time ------------------------------------------------------------------------------------ */
 
 static struct tcp_info
@@ -128,6 +138,8 @@ state_timeout_ms(const struct conn *c)
 	case CONN_BUSY:
 		if (c->out != NULL)
 			return BLOCKED_MS;
+		if (wants_probe(c))
+			return PROBE_MS;
 		return is_silent(c) ? o->idle_ms : WHEEL_NEVER;
 	case CONN_BLOCKED:
 		return BLOCKED_MS;
@@ -171,9 +183,11 @@ set_poll(struct conn *c)
 	else if (is_receiving(c))
 		mask = wants_body(c) ? UV_READABLE : 0;
 	else if (c->state == CONN_BUSY && !c->is_parked)
-		mask &= UV_READABLE;
+		mask = UV_READABLE;
+	else if (c->state == CONN_BUSY && c->has_ended)
+		mask = c->request->has_begun ? UV_PRIORITIZED : 0; /* to hear only of a reset */
 	else if (c->state == CONN_BUSY)
-		mask = c->request->handler != NULL && !c->has_ended ? UV_DISCONNECT : 0;
+		mask = c->request->handler != NULL ? UV_DISCONNECT : 0;
 	else
 		mask = UV_READABLE;
 	if (mask == c->mask)
@@ -320,7 +334,8 @@ settle(struct conn *c)
 			linger(c);
 		return;
 	}
-	if (to != c->state || c->has_answered || c->out != NULL)
+	if (to != c->state || c->has_answered || c->out != NULL ||
+	    (to == CONN_BUSY && wants_probe(c)))
 		set_state(c, to);
 	c->has_answered = false;
 	if (c->rest != NULL && to != CONN_BUSY && to != CONN_BLOCKED)
@@ -505,6 +520,28 @@ refuse(struct conn *c, int status)
 
 /* --- requests -------------------------------------------------------------------------------- */
 
+static void
+attach_handler(struct handler *h)
+{
+	struct brood_request *r = h->request;
+	IN_SERVER(r->http);
+
+	r->handler = h;
+	if (r->is_canceled)
+		request_cancel_task(r);
+	if (r->conn->state == CONN_BUSY && r->conn->is_parked)
+		set_poll(r->conn);
+}
+
+static void
+detach_handler(struct handler *h)
+{
+	IN_LIBRARY;
+
+	if (h->request != NULL)
+		request_leave_task(h->request);
+}
+
 static int
 run_in_task(void *arg)
 {
@@ -512,11 +549,10 @@ run_in_task(void *arg)
 	const struct brood_http_options *o = &r->http->options;
 	struct handler h = {.task = brood_self(), .request = r};
 
-	r->handler = &h;
+	attach_handler(&h);
 	task_name((void (*)(void))o->on_request);
 	o->on_request(r, o->data);
-	if (h.request != NULL)
-		request_leave_task(h.request);
+	detach_handler(&h);
 	return 0;
 }
 
@@ -536,7 +572,11 @@ hand_out(struct conn *c)
 		return;
 	}
 	c->asked_ms = brood_now(c->http->loop);
-	task = brood_go(c->http->loop, 0, run_in_task, r);
+	/* brood_go() would wait for the task, and so let other threads at the server's buffers. */
+	if (c->http->sched != NULL)
+		task = brood_spawn(c->http->sched, 0, run_in_task, r);
+	else
+		task = brood_go(c->http->loop, 0, run_in_task, r);
 	if (task != NULL) {
 		brood_detach(task);
 		c->ended_early = is_busy(c) && conn_is_gone(c);
@@ -672,6 +712,8 @@ static void
 note_end(struct conn *c)
 {
 	c->has_ended = true;
+	if (wants_probe(c))
+		set_due(c, PROBE_MS);
 	if (!c->request->has_begun && !c->http->has_told_unanswered)
 		set_due(c, (uint64_t)c->http->options.idle_ms * FORGOTTEN_IDLES);
 	if (!c->ended_early && !c->request->has_begun &&
@@ -769,7 +811,7 @@ on_poll(uv_poll_t *poll, int status, int events)
 	struct brood_loop *loop = c->http->loop;
 
 	brood_enter(loop);
-	if (status < 0)
+	if (status < 0 || (events & UV_PRIORITIZED) != 0)
 		conn_close(c);
 	else if (c->out != NULL && ((events & UV_WRITABLE) != 0 || !wants_body(c)))
 		write_rest(c);
@@ -872,6 +914,12 @@ conn_on_due(struct wheel_node *node)
 			set_due(c, RECHECK_MS);
 		return;
 	case CONN_BUSY:
+		if (wants_probe(c)) {
+			c->request->is_probed = true;
+			if (out_write(c, "0", 1) == 0)
+				(void)conn_push(c);
+			return;
+		}
 		if (c->out == NULL && !is_silent(c)) {
 			tell_unanswered(c);
 			return;

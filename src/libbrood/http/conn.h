@@ -25,6 +25,10 @@
  * task of its request is cancelled. But some clients (nc -N, socat) close their side right behind the
  * request and still read; so a close within ASKING_MS of the request cancels nothing.
  *
+ * Once the answer has begun, only a write tells a closed connection from a half-closed one. So if a
+ * chunked answer stays quiet after the client's FIN, we send a leading zero of the next chunk size. It
+ * does not change the answer, and a client that has left replies with a reset.
+ *
  * How a connection ends without losing a request: the last answer says "Connection: close", then
  * our side is shut down and the peer's bytes are thrown away until it closes, since a close with
  * unread bytes would reset the connection and take the answer with it. An idle one is closed only

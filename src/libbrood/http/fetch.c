@@ -1,8 +1,8 @@
 /*
  * fetch: brood_fetch(), the client's side of HTTP/1.1, as straight-line code in the task that calls it.
  *
- * A short request leaves in one write. A long one is written by a task of its own while this one reads,
- * since a server may answer before it has read all, and then reads no more.
+ * A short request leaves in one write. A long or streamed one is written by a task of its own while this
+ * one reads, since a server may answer before it has read all, and then reads no more.
  *
  * A server may close a kept connection at the moment when the next request is sent on it. If it has not
  * answered a byte then, a request that may be repeated goes to another connection (RFC 9110, 9.2.2).
@@ -10,6 +10,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <string.h>
 #include <strings.h>
 #include <sys/socket.h>
@@ -30,6 +31,8 @@
 #define SHORT_MAX   16384 /* a request that fits into the socket's buffer */
 #define READ_MAX    8192
 #define ADDRESS_MAX 8
+#define PIECE_MAX   16384 /* of a streamed request body */
+#define SIZE_LINE   6 /* of a chunk: four hex digits and CRLF */
 
 struct brood_response {
 	struct brood_loop *loop;
@@ -49,7 +52,9 @@ struct request {
 	struct url url;
 	struct str text; /* the head, and a short body */
 	const char *body; /* a long one */
-	size_t body_len;
+	size_t body_len; /* with read_body, 0 means chunked */
+	ssize_t (*read_body)(void *data, size_t len, void *arg);
+	void *read_body_arg;
 	bool is_repeatable;
 };
 
@@ -105,7 +110,9 @@ write_head(struct request *q, const char *method, const struct brood_fetch_optio
 	    q->url.target_len == 0 || *q->url.target != '/' ? "/" : "", (int)q->url.target_len,
 	    q->url.target);
 	r = add_headers(q, o);
-	if (o->body_len > 0 || is_one_of(with_body, method, strlen(method)))
+	if (o->read_body != NULL && o->body_len == 0)
+		str_add(&q->text, "Transfer-Encoding: chunked\r\n");
+	else if (o->body_len > 0 || is_one_of(with_body, method, strlen(method)))
 		str_addf(&q->text, "Content-Length: %zu\r\n", o->body_len);
 	str_add(&q->text, "\r\n");
 	return r;
@@ -116,16 +123,20 @@ write_request(struct request *q, const char *url, const struct brood_fetch_optio
 {
 	static const char *const repeatable[] = {
 	    "GET", "HEAD", "OPTIONS", "TRACE", "PUT", "DELETE", NULL};
-	const char *method = o->method != NULL ? o->method : o->body_len > 0 ? "POST" : "GET";
+	bool has_body = o->body_len > 0 || o->read_body != NULL;
+	const char *method = o->method != NULL ? o->method : has_body ? "POST" : "GET";
 	int r = url_parse(url, &q->url);
 
 	if (r < 0)
 		return r;
-	if (!parse_is_token(method, strlen(method)) || strcmp(method, "CONNECT") == 0)
+	if (!parse_is_token(method, strlen(method)) || strcmp(method, "CONNECT") == 0 ||
+	    (o->read_body != NULL && o->body != NULL))
 		return -EINVAL;
-	q->is_repeatable = is_one_of(repeatable, method, strlen(method));
+	q->read_body = o->read_body;
+	q->read_body_arg = o->read_body_arg;
+	q->is_repeatable = o->read_body == NULL && is_one_of(repeatable, method, strlen(method));
 	r = write_head(q, method, o);
-	if (q->text.len + o->body_len <= SHORT_MAX) {
+	if (o->read_body == NULL && q->text.len + o->body_len <= SHORT_MAX) {
 		str_add_n(&q->text, o->body, o->body_len);
 	} else {
 		q->body = o->body;
@@ -143,7 +154,7 @@ connect_one(struct brood_task *t, const struct sockaddr_storage *a, bool is_last
 	uint64_t deadline_ms;
 
 	if (fd < 0)
-		return -task_errno();
+		return -errno;
 	deadline_ms = task_limit(t, is_last ? 0 : CONNECT_MS);
 	r = brood_connect(fd, (const struct sockaddr *)a, sizeof *a);
 	task_set_deadline(t, deadline_ms);
@@ -262,17 +273,73 @@ struct upload {
 	const struct request *request;
 	int fd;
 	bool is_over;
+	int error; /* why the program's body could not be sent */
 };
+
+/* Returns the number of bytes, 0 at the end of the body, or a negative errno. */
+static ssize_t
+read_piece(const struct request *q, char *piece, size_t sent)
+{
+	size_t left = q->body_len > 0 ? q->body_len - sent : PIECE_MAX;
+	size_t room = left < PIECE_MAX ? left : PIECE_MAX;
+	struct brood_sched *sched;
+	ssize_t n;
+
+	if (room == 0)
+		return 0;
+	sched = sched_swap_lock(NULL);
+	n = q->read_body(piece, room, q->read_body_arg);
+	(void)sched_swap_lock(sched);
+	return n > (ssize_t)room || (n == 0 && q->body_len > 0) ? -EMSGSIZE : n;
+}
+
+/* piece has room for the size line before it, and for CRLF after it. */
+static ssize_t
+write_chunk(int fd, char *piece, size_t len)
+{
+	char line[SIZE_LINE + 1];
+	size_t line_len = (size_t)snprintf(line, sizeof line, "%hx\r\n", (unsigned short)len);
+
+	memcpy(piece - line_len, line, line_len);
+	piece[len] = '\r';
+	piece[len + 1] = '\n';
+	return brood_write(fd, piece - line_len, line_len + len + 2);
+}
+
+/* If the body fails, shutdown(2) ends the wait for a response, and the server sees an incomplete request. */
+static ssize_t
+send_stream(struct upload *u)
+{
+	char *buffer = mem_alloc(SIZE_LINE + PIECE_MAX + 2);
+	ssize_t n = buffer != NULL ? 1 : -ENOMEM, written = 0;
+
+	for (size_t sent = 0; n > 0 && written >= 0; sent += (size_t)n) {
+		n = read_piece(u->request, buffer + SIZE_LINE, sent);
+		if (n >= 0 && u->request->body_len == 0)
+			written = write_chunk(u->fd, buffer + SIZE_LINE, (size_t)n);
+		else if (n > 0)
+			written = brood_write(u->fd, buffer + SIZE_LINE, (size_t)n);
+	}
+	mem_free(buffer);
+	/* The writer is canceled when the response does not need the rest of the body. */
+	if (n < 0 && brood_self()->error == 0) {
+		u->error = (int)n;
+		(void)shutdown(u->fd, SHUT_RDWR);
+	}
+	return n < 0 ? n : written;
+}
 
 static int
 send_long(void *arg)
 {
+	IN_LIBRARY;
 	struct upload *u = arg;
 	const struct request *q = u->request;
 	ssize_t n = brood_write(u->fd, q->text.data, q->text.len);
 
 	if (n >= 0)
-		n = brood_write(u->fd, q->body, q->body_len);
+		n = q->read_body != NULL ? send_stream(u)
+		                         : brood_write(u->fd, q->body, q->body_len);
 	u->is_over = n >= 0;
 	return 0; /* The response says what became of it. */
 }
@@ -281,6 +348,7 @@ send_long(void *arg)
 static int
 read_ahead(void *arg)
 {
+	IN_LIBRARY;
 	struct brood_response *r = arg;
 	int result = 0;
 
@@ -310,7 +378,7 @@ exchange_long(struct brood_response *r, const struct request *q)
 	int result;
 
 	if (writer == NULL)
-		return -task_errno();
+		return -errno;
 	result = read_response(r);
 	if (result == 0 && r->is_stream) {
 		result = wait_until_sent(r, writer);
@@ -320,7 +388,7 @@ exchange_long(struct brood_response *r, const struct request *q)
 	}
 	if (!u.is_over)
 		r->has_more = true; /* The server waits for the rest of the request. */
-	return result;
+	return u.error < 0 ? u.error : result;
 }
 
 static int
@@ -330,7 +398,7 @@ exchange(struct brood_response *r, const struct request *q)
 
 	begin_response(r);
 	r->has_read = r->has_more = false;
-	if (q->body_len > 0)
+	if (q->body_len > 0 || q->read_body != NULL)
 		return exchange_long(r, q);
 	n = brood_write(r->fd, q->text.data, q->text.len);
 	return n < 0 ? (int)n : read_response(r);
@@ -487,7 +555,8 @@ brood_response_read(struct brood_response *r, void *data, size_t len)
 void
 brood_response_free(struct brood_response *r)
 {
-	IN_LIBRARY;
+	IN_SCHED(r != NULL && r->fd >= 0 ? r->loop->sched : NULL);
+
 	if (r == NULL)
 		return;
 	leave_connection(r, false);

@@ -442,7 +442,7 @@ start(struct parse *p, llhttp_type_t type, const llhttp_settings_t *s,
 	p->head_bytes = 0;
 	p->raw_bytes = 0;
 	p->status = 0;
-	p->hosts = p->codings = 0;
+	p->hosts = p->codings = p->n_held = 0;
 	p->begun = p->complete = p->in_trailer = p->keep_alive = false;
 	p->is_head = p->is_http10 = p->wants_continue = false;
 	p->is_at_body = p->is_stream = false;
@@ -577,8 +577,8 @@ ends_bare_trailer(const struct parse *p, const char *data, const char *end)
 	       byte_before(p, data, end - 1) != '\r';
 }
 
-enum parse_event
-parse_feed(struct parse *p, const char *data, size_t len, size_t *ret_used)
+static enum parse_event
+feed(struct parse *p, const char *data, size_t len, size_t *ret_used)
 {
 	llhttp_errno_t e;
 	const char *pos;
@@ -621,6 +621,56 @@ parse_feed(struct parse *p, const char *data, size_t len, size_t *ret_used)
 		return PARSE_BAD;
 	}
 	return PARSE_MORE;
+}
+
+static enum parse_event
+feed_held(struct parse *p)
+{
+	size_t n = p->n_held, used;
+
+	p->n_held = 0;
+	return n > 0 ? feed(p, p->held, n, &used) : PARSE_MORE;
+}
+
+/* A client must replace obs-fold with a space (RFC 9112 5.2), and llhttp 9 refuses it. So each line end
+ * is held back until the next byte shows whether the header continues. Takes at least one byte. */
+static enum parse_event
+feed_unfolded(struct parse *p, const char *data, size_t len, size_t *ret_used)
+{
+	bool is_line_start = p->n_held > 0 && p->held[p->n_held - 1] == '\n';
+	enum parse_event event;
+	size_t n = 0;
+
+	*ret_used = 1;
+	if (*data == '\r' || *data == '\n') {
+		bool ends_head = *data == '\n' && memchr(p->held, '\n', p->n_held) != NULL;
+
+		p->held[p->n_held++] = *data;
+		return ends_head || p->n_held == sizeof p->held ? feed_held(p) : PARSE_MORE;
+	}
+	if (is_line_start && is_blank(*data) && p->n_headers > 0) {
+		p->held[0] = ' ';
+		p->n_held = 1;
+		return feed_held(p);
+	}
+	while (n < len && data[n] != '\r' && data[n] != '\n')
+		n++;
+	event = feed_held(p);
+	return event == PARSE_MORE ? feed(p, data, n, ret_used) : event;
+}
+
+enum parse_event
+parse_feed(struct parse *p, const char *data, size_t len, size_t *ret_used)
+{
+	enum parse_event event = PARSE_MORE;
+	size_t used;
+
+	if (p->parser.type != HTTP_RESPONSE)
+		return feed(p, data, len, ret_used);
+	for (*ret_used = 0; event == PARSE_MORE && *ret_used < len; *ret_used += used)
+		event = (parse_has_head(p) ? feed : feed_unfolded)(
+		    p, data + *ret_used, len - *ret_used, &used);
+	return event;
 }
 
 bool

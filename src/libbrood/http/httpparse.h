@@ -64,6 +64,8 @@ struct parse {
 	uint8_t hosts, codings; /* how many such headers; 2: or more */
 	enum parse_line line;
 	bool is_folded; /* a header goes on in a second line */
+	char held[4]; /* line ends of a response's head that llhttp has not seen yet */
+	uint8_t n_held;
 	bool ends_bare; /* the head ends with LF and not with CR LF */
 	char last; /* byte of the read before this one */
 	bool is_unknown_method; /* text gets the rest of the request line */

@@ -35,13 +35,14 @@ request_take(struct brood_http *http)
 	r->body_error = 0;
 	r->handler = NULL;
 	r->is_handed = r->has_begun = r->is_chunked = r->has_body = r->may_write = false;
-	r->has_length = false;
+	r->has_length = r->is_canceled = r->is_probed = false;
 	return r;
 }
 
 void
 request_cancel_task(struct brood_request *r)
 {
+	r->is_canceled = true;
 	if (r->handler != NULL)
 		brood_cancel(r->handler->task);
 }
@@ -112,6 +113,8 @@ brood_request_header_at(
 const char *
 brood_request_client(const struct brood_request *r)
 {
+	IN_SERVER(r->http);
+
 	return conn_client(r->conn);
 }
 
@@ -134,6 +137,8 @@ brood_request_loop(const struct brood_request *r)
 bool
 brood_request_is_gone(const struct brood_request *r)
 {
+	IN_SERVER(r->http);
+
 	return conn_is_gone(r->conn);
 }
 

@@ -34,6 +34,8 @@ struct brood_request {
 	int body_error; /* why no more of the body will come; 0: it may */
 	struct handler *handler; /* NULL: not in a task, or the task has ended */
 	bool is_handed; /* to the handler */
+	bool is_canceled; /* the client has left; on a scheduler the task may not have started yet */
+	bool is_probed; /* the leading zero of the next chunk size has been sent */
 	bool has_begun; /* the answer */
 	bool is_chunked;
 	bool has_body; /* bytes of a body belong into the answer */

@@ -211,6 +211,7 @@ is_ours(const char *name, size_t len)
 int
 brood_respond_header(struct brood_request *r, const char *name, const char *value)
 {
+	IN_SERVER(r->http);
 	size_t name_len = strlen(name), value_len = value != NULL ? strlen(value) : 0;
 	char *p;
 
@@ -262,6 +263,7 @@ give_up(struct brood_request *r)
 int
 brood_respond(struct brood_request *r, int status, const char *type, const void *body, size_t len)
 {
+	IN_SERVER(r->http);
 	struct conn *c = r->conn;
 	bool has_body = status_has_body(status);
 	int result;
@@ -284,6 +286,8 @@ brood_respond(struct brood_request *r, int status, const char *type, const void 
 int
 brood_respond_length(struct brood_request *r, uint64_t len)
 {
+	IN_SERVER(r->http);
+
 	if (r->has_begun)
 		return -EINVAL;
 	r->has_length = true;
@@ -295,6 +299,7 @@ int
 brood_respond_begin(
     struct brood_request *r, int status, const char *type, brood_request_fn *on_room, void *arg)
 {
+	IN_SERVER(r->http);
 	enum framing framing = FRAMED_BY_CHUNKS;
 	struct conn *c = r->conn;
 	int result;
@@ -332,6 +337,7 @@ write_piece(struct brood_request *r, const void *data, size_t len)
 	};
 	int result;
 
+	r->is_probed = false;
 	if (r->is_chunked)
 		result = out_writev(r->conn, parts, 3);
 	else
@@ -342,6 +348,7 @@ write_piece(struct brood_request *r, const void *data, size_t len)
 int
 brood_respond_write(struct brood_request *r, const void *data, size_t len)
 {
+	IN_SERVER(r->http);
 	struct conn *c = r->conn;
 
 	if (!r->has_begun || (!r->may_write && len > 0))
@@ -349,7 +356,7 @@ brood_respond_write(struct brood_request *r, const void *data, size_t len)
 	if (r->has_length && len > r->left)
 		return -EMSGSIZE;
 	while (!conn_is_closing(c) && conn_is_full(c)) {
-		int result = waiter_wait(&r->room);
+		int result = waiter_wait(&r->room, r->http->loop);
 
 		if (result < 0)
 			return result;
@@ -365,12 +372,15 @@ brood_respond_write(struct brood_request *r, const void *data, size_t len)
 void
 brood_respond_abort(struct brood_request *r)
 {
+	IN_SERVER(r->http);
+
 	conn_abort(r->conn);
 }
 
 int
 brood_respond_end(struct brood_request *r)
 {
+	IN_SERVER(r->http);
 	struct conn *c = r->conn;
 	int result;
 

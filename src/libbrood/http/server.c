@@ -52,6 +52,7 @@ set_options(struct brood_http *http, const struct brood_http_options *o)
 struct brood_http *
 brood_http_new(struct brood_loop *loop, const struct brood_http_options *o)
 {
+	IN_LOOP(loop);
 	struct brood_http *http;
 
 	if (o->on_request == NULL) {
@@ -64,6 +65,7 @@ brood_http_new(struct brood_loop *loop, const struct brood_http_options *o)
 		return NULL;
 	}
 	http->loop = loop;
+	http->sched = loop->sched;
 	set_options(http, o);
 	/* Neither can fail. */
 	(void)wheel_open(&http->wheel, loop, conn_on_due);
@@ -77,6 +79,8 @@ brood_http_new(struct brood_loop *loop, const struct brood_http_options *o)
 void
 brood_http_set_body_max(struct brood_http *http, size_t bytes)
 {
+	IN_SERVER(http);
+
 	http->limits.body_max = bytes > 0 ? bytes : BODY_MAX_DEFAULT;
 }
 
@@ -104,6 +108,7 @@ on_resume_closed(uv_handle_t *handle)
 void
 brood_http_free(struct brood_http *http)
 {
+	IN_SCHED(http != NULL ? http->sched : NULL);
 	struct brood_request *r;
 
 	if (http == NULL)
@@ -162,6 +167,7 @@ server_forget(struct brood_http *http)
 int
 brood_http_serve(struct brood_http *http, int fd)
 {
+	IN_SERVER(http);
 	int r = conn_open(http, fd);
 
 	if (r < 0)
@@ -172,6 +178,8 @@ brood_http_serve(struct brood_http *http, int fd)
 void
 brood_http_drain(struct brood_http *http)
 {
+	IN_SERVER(http);
+
 	if (http->is_draining)
 		return;
 	http->is_draining = true;

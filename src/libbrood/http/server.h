@@ -14,16 +14,21 @@
 #include "brood.h"
 #include "http/httpparse.h"
 #include "http/wheel.h"
+#include "runtime/phases.h"
 
 #define HTTP_IN_MAX   16384 /* one read */
 #define HTTP_OUT_MAX  32768 /* what is gathered before it is written */
 #define HTTP_DATE_LEN 29
+
+/* The first declaration of each public function that changes a server or one of its requests. */
+#define IN_SERVER(http) IN_SCHED((http)->sched)
 
 struct conn;
 struct rest;
 
 struct brood_http {
 	struct brood_loop *loop;
+	struct brood_sched *sched; /* that of the loop, or NULL */
 	struct brood_http_options options; /* the defaults filled in */
 	struct parse_limits limits;
 	bool (*streams)(const struct brood_request *r, void *arg); /* NULL: no request does */

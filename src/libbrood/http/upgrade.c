@@ -9,6 +9,7 @@
 #include "http/conn.h"
 #include "http/httprequest.h"
 #include "http/respond.h"
+#include "http/server.h"
 
 /* A client has to wait for the 101 before it sends anything in the new protocol (RFC 9110, 7.8). The
  * server may have read earlier bytes already, and the new owner would miss them. */
@@ -25,6 +26,7 @@ can_take(const struct brood_request *r, const char *protocol)
 int
 brood_request_take_fd(struct brood_request *r, const char *protocol)
 {
+	IN_SERVER(r->http);
 	struct conn *c = r->conn;
 	int result = 0;
 

@@ -14,6 +14,8 @@ void
 brood_http_stream(
     struct brood_http *http, bool (*fn)(const struct brood_request *r, void *arg), void *arg)
 {
+	IN_SERVER(http);
+
 	http->streams = fn;
 	http->streams_arg = arg;
 	http->limits.stops_at_body = fn != NULL;
@@ -22,6 +24,8 @@ brood_http_stream(
 void
 brood_request_on_body(struct brood_request *r, brood_request_fn *fn, void *arg)
 {
+	IN_SERVER(r->http);
+
 	r->body.fn = fn;
 	r->body.arg = arg;
 }
@@ -41,6 +45,7 @@ ask_for_body(struct brood_request *r)
 ssize_t
 brood_request_read(struct brood_request *r, void *data, size_t len)
 {
+	IN_SERVER(r->http);
 	int result = 0;
 
 	while (result == 0) {
@@ -53,7 +58,7 @@ brood_request_read(struct brood_request *r, void *data, size_t len)
 		ask_for_body(r);
 		if (r->body_error != 0 || conn_is_closing(r->conn))
 			return r->body_error != 0 ? r->body_error : -EPIPE;
-		result = waiter_wait(&r->body);
+		result = waiter_wait(&r->body, r->http->loop);
 	}
 	return result;
 }

@@ -25,10 +25,10 @@ stop_waiting(struct brood_task *t)
 }
 
 int
-waiter_wait(struct waiter *w)
+waiter_wait(struct waiter *w, const struct brood_loop *loop)
 {
 	struct waiting me = {.is_listed = true};
-	int r = w->fn == NULL ? task_begin_wait(&me.task) : -EPERM;
+	int r = w->fn == NULL && loop_of_caller() == loop ? task_begin_wait(&me.task) : -EPERM;
 
 	if (r == -EPERM) {
 		w->is_due = true;

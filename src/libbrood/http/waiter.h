@@ -16,8 +16,9 @@ struct waiter {
 	bool is_due; /* fn is to be called */
 };
 
-/* Returns 0 after waiter_tell(); -EAGAIN when fn will be called; or why the task may not wait. */
-int waiter_wait(struct waiter *w);
+/* Returns 0 after waiter_tell(); -EAGAIN when fn will be called; or why the task may not wait. Only
+ * tasks of loop, which is the server's, can wait. */
+int waiter_wait(struct waiter *w, const struct brood_loop *loop);
 /* Lets the handler try again: there is room or more of the body, or there will never be. fn may answer r, so r and w may be gone
  * afterwards. */
 void waiter_tell(struct waiter *w, struct brood_request *r);

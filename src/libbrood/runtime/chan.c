@@ -12,13 +12,19 @@
  * thread is told by the same means; a thread without a loop waits under a lock of its own. After the
  * lock of the wait is free, the other side touches neither wait nor links: they are on the stack of
  * the one who waits.
+ *
+ * A timer channel has no timer of its own. A receive compares its due time with the clock, and a wait
+ * for it times out then and tries again. So it belongs to no loop, and costs nothing while nobody waits.
  */
+#include "runtime/chan.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <stdint.h>
 #include <utlist.h>
 
 #include "base/mem.h"
+#include "runtime/deadlock.h"
 #include "runtime/task.h"
 
 #define FEW            8 /* links on the stack */
@@ -41,11 +47,15 @@ struct chan_wait {
 	struct link *done; /* under the lock: the link that has ended the wait */
 	uv_mutex_t own_lock; /* of a thread */
 	uv_cond_t is_done;
+	bool is_sleeper; /* counted by deadlock_count_sleepers() */
 };
 
 struct brood_chan {
 	uv_mutex_t lock;
 	bool is_closed;
+	int counter; /* of chan_add_to_counter() */
+	uint64_t due_ns; /* of a timer channel, by uv_hrtime(); 0: it is none */
+	uint64_t period_ns; /* 0: it fires once */
 	struct link *waiting[2]; /* by enum brood_op, in the order in which they came */
 	size_t size, first, n;
 	void *values[];
@@ -58,14 +68,16 @@ is_here(const struct chan_wait *w)
 {
 	uv_thread_t here = uv_thread_self();
 
-	if (w->task->loop->is_passed_on)
-		return w->task->loop == loop_here();
+	if (w->task->loop->sched != NULL)
+		return w->task->loop->sched == sched_locked();
 	return uv_thread_equal(&w->thread, &here) != 0;
 }
 
 static void
 wake(struct chan_wait *w)
 {
+	if (w->is_sleeper)
+		deadlock_count_sleepers(-1);
 	if (w->task == NULL)
 		uv_cond_signal(&w->is_done);
 	else if (is_here(w))
@@ -126,12 +138,42 @@ take(struct brood_chan *ch)
 	return value;
 }
 
+static void
+close_locked(struct brood_chan *ch)
+{
+	void *value;
+
+	ch->is_closed = true;
+	while (meet(ch, BROOD_SEND, &value, -EPIPE))
+		;
+	value = NULL;
+	while (meet(ch, BROOD_RECV, &value, -EPIPE))
+		;
+}
+
+/* Receives the number of periods that have elapsed. False: the timer is not due. */
+static bool
+try_timer(struct brood_chan *ch, struct brood_case *c)
+{
+	uint64_t now_ns = uv_hrtime(), periods = 1;
+
+	if (now_ns < ch->due_ns)
+		return false;
+	if (ch->period_ns > 0)
+		periods += (now_ns - ch->due_ns) / ch->period_ns;
+	else
+		close_locked(ch);
+	ch->due_ns += periods * ch->period_ns;
+	c->value = (void *)(uintptr_t)periods;
+	return true;
+}
+
 /* try_send() and try_recv() return false when the case would have to wait. */
 static bool
 try_send(struct brood_chan *ch, struct brood_case *c)
 {
-	c->result = ch->is_closed ? -EPIPE : 0;
-	if (ch->is_closed || meet(ch, BROOD_RECV, &c->value, 0))
+	c->result = ch->is_closed || ch->due_ns != 0 ? -EPIPE : 0;
+	if (c->result < 0 || meet(ch, BROOD_RECV, &c->value, 0))
 		return true;
 	if (ch->n == ch->size)
 		return false;
@@ -155,7 +197,7 @@ try_recv(struct brood_chan *ch, struct brood_case *c)
 	if (meet(ch, BROOD_SEND, &c->value, 0))
 		return true;
 	if (!ch->is_closed)
-		return false;
+		return ch->due_ns != 0 && try_timer(ch, c);
 	c->value = NULL;
 	c->result = -EPIPE;
 	return true;
@@ -202,8 +244,9 @@ unlock_all(struct chan_wait *w)
 			uv_mutex_unlock(&w->links[i].c->chan->lock);
 }
 
-/* Begins with a random case, so that a busy channel keeps none of the others waiting. */
-static int
+/* Begins with a random case, so that a busy channel keeps none of the others waiting. It is not
+ * inlined, because the caller may resume on a thread whose seed is elsewhere. */
+static __attribute__((noinline)) int
 try_all(struct brood_case *cases, size_t n)
 {
 	static _Thread_local uint64_t seed;
@@ -320,6 +363,8 @@ give_way(struct brood_task *t)
 	struct tasks *ts = t->loop->tasks;
 	int r;
 
+	if (t->loop->sched != NULL)
+		return sched_should_yield() ? brood_yield() : 0;
 	if (ts->chan_turn != t->loop->stats.turns) {
 		ts->chan_turn = t->loop->stats.turns;
 		ts->chan_calls = 0;
@@ -376,7 +421,7 @@ wait_in_thread(struct chan_wait *w, int64_t ms)
 
 /* Under the locks of all channels: from now on the other side may end the wait. */
 static int
-begin_wait(struct chan_wait *w)
+begin_wait(struct chan_wait *w, int64_t ms)
 {
 	int r = w->task == NULL ? open_own_lock(w) : 0;
 
@@ -384,29 +429,73 @@ begin_wait(struct chan_wait *w)
 		return r;
 	w->lock = w->task != NULL ? &w->task->loop->posted_lock : &w->own_lock;
 	w->thread = uv_thread_self();
+	w->is_sleeper = w->task == NULL && ms < 0;
+	if (w->is_sleeper)
+		deadlock_count_sleepers(1);
 	queue_all(w);
 	return 0;
+}
+
+/* Returns the milliseconds until end_ns, rounded up, and at least 1. */
+static int64_t
+ms_until(uint64_t end_ns)
+{
+	uint64_t now_ns = uv_hrtime();
+
+	return end_ns > now_ns ? (int64_t)((end_ns - now_ns + 999999) / 1000000) : 1;
+}
+
+static uint64_t
+ms_to_ns(uint64_t ms)
+{
+	return (ms < MS_MAX ? ms : MS_MAX) * 1000000;
+}
+
+/* Returns when the first timer channel is due, or UINT64_MAX. */
+static uint64_t
+first_due_ns(const struct chan_wait *w)
+{
+	uint64_t first_ns = UINT64_MAX;
+
+	for (size_t i = 0; i < w->n_links; i++) {
+		uint64_t due_ns = w->links[i].c->chan->due_ns;
+
+		if (due_ns != 0 && due_ns < first_ns)
+			first_ns = due_ns;
+	}
+	return first_ns;
 }
 
 static int
 select_with(struct link *links, struct brood_case *cases, size_t n, int64_t ms)
 {
 	struct chan_wait w = {.task = brood_self(), .links = links};
+	uint64_t end_ns = ms > 0 ? uv_hrtime() + ms_to_ns((uint64_t)ms) : UINT64_MAX, due_ns;
 	int r;
 
 	sort_links(&w, cases, n);
-	lock_all(&w);
-	r = try_all(cases, n);
-	if (r >= 0 || ms == 0) {
+	for (;;) {
+		lock_all(&w);
+		r = try_all(cases, n);
+		if (r >= 0 || ms == 0) {
+			unlock_all(&w);
+			return r;
+		}
+		due_ns = first_due_ns(&w);
+		if (due_ns < end_ns)
+			ms = ms_until(due_ns);
+		r = begin_wait(&w, ms);
 		unlock_all(&w);
-		return r;
+		if (r < 0)
+			return r;
+		r = w.task != NULL ? wait_in_task(&w, ms) : wait_in_thread(&w, ms);
+		if (w.done != NULL)
+			return (int)(w.done->c - cases);
+		if (r != -ETIMEDOUT || due_ns >= end_ns ||
+		    (w.task != NULL && w.task->interrupted != 0))
+			return r;
+		ms = end_ns != UINT64_MAX ? ms_until(end_ns) : -1;
 	}
-	r = begin_wait(&w);
-	unlock_all(&w);
-	if (r < 0)
-		return r;
-	r = w.task != NULL ? wait_in_task(&w, ms) : wait_in_thread(&w, ms);
-	return w.done != NULL ? (int)(w.done->c - cases) : r;
 }
 
 int
@@ -448,6 +537,15 @@ brood_chan_send(struct brood_chan *ch, void *value)
 }
 
 int
+brood_chan_try_send(struct brood_chan *ch, void *value)
+{
+	struct brood_case c = {.chan = ch, .value = value, .op = BROOD_SEND};
+	int r = ch != NULL ? brood_select(&c, 1, 0) : -EINVAL;
+
+	return r < 0 ? r : c.result;
+}
+
+int
 brood_chan_recv(struct brood_chan *ch, void **ret_value)
 {
 	struct brood_case c = {.chan = ch, .op = BROOD_RECV};
@@ -464,16 +562,29 @@ void
 brood_chan_close(struct brood_chan *ch)
 {
 	IN_LIBRARY;
-	void *value;
 
 	uv_mutex_lock(&ch->lock);
-	ch->is_closed = true;
-	while (meet(ch, BROOD_SEND, &value, -EPIPE))
-		;
-	value = NULL;
-	while (meet(ch, BROOD_RECV, &value, -EPIPE))
-		;
+	close_locked(ch);
 	uv_mutex_unlock(&ch->lock);
+}
+
+int
+chan_add_to_counter(struct brood_chan *ch, int delta)
+{
+	IN_LIBRARY;
+	int sum;
+	bool is_valid;
+
+	uv_mutex_lock(&ch->lock);
+	is_valid = !__builtin_add_overflow(ch->counter, delta, &sum) && sum >= 0;
+	if (is_valid) {
+		ch->counter = sum;
+		ch->is_closed = false;
+		if (sum == 0)
+			close_locked(ch);
+	}
+	uv_mutex_unlock(&ch->lock);
+	return is_valid ? 0 : -EINVAL;
 }
 
 struct brood_chan *
@@ -492,6 +603,27 @@ brood_chan_new(size_t n)
 		return NULL;
 	}
 	ch->size = n;
+	return ch;
+}
+
+struct brood_chan *
+brood_chan_after(uint64_t ms)
+{
+	struct brood_chan *ch = brood_chan_new(0);
+
+	if (ch != NULL)
+		ch->due_ns = uv_hrtime() + ms_to_ns(ms);
+	return ch;
+}
+
+struct brood_chan *
+brood_chan_ticker(uint64_t ms)
+{
+	uint64_t period_ms = ms > 0 ? ms : 1;
+	struct brood_chan *ch = brood_chan_after(period_ms);
+
+	if (ch != NULL)
+		ch->period_ns = ms_to_ns(period_ms);
 	return ch;
 }
 

@@ -210,8 +210,10 @@ struct brood_child *
 brood_child_start(struct brood_loop *loop, const struct brood_child_options *o)
 {
 	struct brood_child *c = NULL;
-	int r = is_valid(o) ? need_children(loop) : -EINVAL;
+	int r = is_valid(o) ? loop_require_single_thread(&loop) : -EINVAL;
 
+	if (r == 0)
+		r = need_children(loop);
 	if (r == 0) {
 		c = mem_calloc(1, sizeof *c);
 		r = c != NULL ? 0 : -ENOMEM;
@@ -253,4 +255,16 @@ int
 brood_child_kill(struct brood_child *c, int signo)
 {
 	return uv_process_kill(&c->process, signo);
+}
+
+void
+brood_child_ref(struct brood_child *c)
+{
+	uv_ref((uv_handle_t *)&c->process);
+}
+
+void
+brood_child_unref(struct brood_child *c)
+{
+	uv_unref((uv_handle_t *)&c->process);
 }

@@ -97,6 +97,7 @@ put(struct immediates *m, struct immediate *i)
 brood_id
 brood_set_immediate(struct brood_loop *loop, brood_fn *fn, void *arg)
 {
+	IN_LOOP(loop);
 	struct immediates *m = &loop->immediates;
 	struct immediate *i = get(m);
 

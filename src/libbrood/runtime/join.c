@@ -6,13 +6,16 @@
 #include <errno.h>
 #include <limits.h>
 
+#include "runtime/deadlock.h"
+#include "runtime/lock.h"
 #include "runtime/task.h"
 
 enum join_kind { JOIN_EACH, JOIN_ALL, JOIN_ANY, JOIN_RACE };
 
 struct join {
 	enum join_kind kind;
-	struct brood_task *joiner;
+	struct brood_task *joiner; /* NULL: a thread without a loop sleeps on parker */
+	struct parker parker;
 	struct brood_task *const *tasks; /* NULL among them: brood_go() had no memory for it */
 	size_t n;
 	size_t left; /* not ended */
@@ -79,8 +82,14 @@ join_ended(struct join *j, struct brood_task *t)
 {
 	if (note(j, t))
 		cut(j);
-	if (--j->left == 0)
+	if (--j->left > 0)
+		return;
+	if (j->joiner != NULL) {
 		task_wake(j->joiner, 0);
+	} else {
+		deadlock_count_sleepers(-1);
+		parker_wake(&j->parker);
+	}
 }
 
 /* --- waiting --------------------------------------------------------------------------------- */
@@ -92,9 +101,11 @@ check(const struct join *j, const struct brood_task *t)
 		return 0;
 	if (t == j->joiner)
 		return -EDEADLK;
+	if (t->loop != j->joiner->loop)
+		return -EINVAL;
 	if (t->joined_by != NULL)
 		return -EBUSY;
-	return t->is_detached || t->loop != j->joiner->loop ? -EINVAL : 0;
+	return t->is_detached ? -EINVAL : 0;
 }
 
 /* All of them or none. */
@@ -159,7 +170,7 @@ wait_for_all(struct join *j, int error)
 	if (j->left > 0) {
 		t->wait.join = j;
 		r = task_wait(t, error < 0 ? NULL : stop_join);
-	} else if (error == 0) {
+	} else if (error == 0 && t->loop->sched == NULL) {
 		task_pass(t);
 	}
 	return error < 0 ? error : r;
@@ -191,11 +202,28 @@ join(struct join *j, int *ret_interrupted)
 
 /* --- brood.h --------------------------------------------------------------------------------- */
 
+static void
+sleep_until_ended(struct brood_task *t)
+{
+	struct join j = {.kind = JOIN_EACH, .tasks = &t, .n = 1, .left = 1};
+
+	t->joined_by = &j;
+	deadlock_count_sleepers(1);
+	while (j.left > 0)
+		sched_sleep(t->loop->sched, &j.parker, -1);
+	t->joined_by = NULL;
+}
+
 static int
 join_outside(struct brood_task *t)
 {
+	struct brood_sched *sched = t != NULL ? t->loop->sched : NULL;
+	IN_SCHED(sched);
 	int result;
 
+	if (sched != NULL && t->state != TASK_ENDED && t->joined_by == NULL && !t->is_detached &&
+	    !loop_is_here())
+		sleep_until_ended(t);
 	if (t == NULL || t->state != TASK_ENDED || t->joined_by != NULL)
 		return t == NULL ? -ENOMEM : -EPERM;
 	task_adopt(t);

@@ -58,6 +58,14 @@ offload_stats(struct brood_loop *loop, struct brood_loop_stats *ret)
 	uv_mutex_unlock(&os->lock);
 }
 
+bool
+offload_is_idle_handle(const struct brood_loop *loop, const uv_handle_t *handle)
+{
+	const struct offloads *os = loop->offloads;
+
+	return os != NULL && handle == (const uv_handle_t *)&os->wake && os->list == NULL;
+}
+
 /* --- in the pool ----------------------------------------------------------------------------- */
 
 static void
@@ -269,6 +277,7 @@ begin(struct brood_loop *loop, struct offload *o)
 brood_id
 brood_offload(struct brood_loop *loop, brood_work_fn *work, brood_done_fn *done, void *arg)
 {
+	IN_LOOP(loop);
 	struct offload *o;
 	brood_id id = 0;
 	int r = work != NULL ? need_offloads(loop) : -EINVAL;
@@ -300,6 +309,7 @@ brood_offload(struct brood_loop *loop, brood_work_fn *work, brood_done_fn *done,
 int
 brood_offload_cancel(struct brood_loop *loop, brood_id id)
 {
+	IN_LOOP(loop);
 	struct offload *o = ids_find(&loop->ids, id, ID_OFFLOAD);
 
 	return o != NULL ? cancel(o) : -ESRCH;

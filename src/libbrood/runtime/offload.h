@@ -4,9 +4,13 @@
 #ifndef BROOD_RUNTIME_OFFLOAD_H
 #define BROOD_RUNTIME_OFFLOAD_H
 
+#include <uv.h>
+
 #include "brood.h"
 
 /* Fills in what brood_loop_stats() says of offloads. */
 void offload_stats(struct brood_loop *loop, struct brood_loop_stats *ret);
+/* True if handle is the one by which the pool wakes loop, and loop has no work there. */
+bool offload_is_idle_handle(const struct brood_loop *loop, const uv_handle_t *handle);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "base/mem.h"
+#include "runtime/deadlock.h"
 #include "runtime/offload.h"
 #include "runtime/task.h"
 
@@ -63,6 +64,9 @@ brood_loop_new(void)
 	(void)uv_prepare_init(&loop->uv, &loop->prepare);
 	(void)uv_prepare_start(&loop->prepare, on_prepare);
 	uv_unref((uv_handle_t *)&loop->prepare);
+	(void)uv_timer_init(&loop->uv, &loop->deadlock_timer);
+	uv_unref((uv_handle_t *)&loop->deadlock_timer);
+	loop->deadlock_timer.data = loop;
 	loop->uv.data = loop->prepare.data = loop->wake.data = loop;
 	timers_init(loop);
 	immediates_init(loop);
@@ -86,7 +90,7 @@ brood_loop_free(struct brood_loop *loop)
 {
 	struct loop_end *end;
 
-	if (loop == NULL)
+	if (loop == NULL || loop->sched != NULL)
 		return;
 	loop->is_ending = true;
 	while ((end = loop->ends) != NULL) {
@@ -110,7 +114,7 @@ brood_loop_free(struct brood_loop *loop)
 	mem_free(loop);
 }
 
-struct brood_loop *
+__attribute__((noinline)) struct brood_loop *
 loop_here(void)
 {
 	return here;
@@ -119,7 +123,25 @@ loop_here(void)
 bool
 loop_is_here(void)
 {
-	return here != NULL;
+	return loop_here() != NULL;
+}
+
+struct brood_loop *
+loop_of_caller(void)
+{
+	const struct brood_task *t = brood_self();
+
+	return t != NULL ? t->loop : loop_here();
+}
+
+int
+loop_require_single_thread(struct brood_loop **loop)
+{
+	if (*loop == NULL)
+		*loop = loop_of_caller();
+	if (*loop == NULL)
+		return -EINVAL;
+	return (*loop)->sched == NULL ? 0 : -ENOTSUP;
 }
 
 void
@@ -150,13 +172,22 @@ loop_not_at_end(struct brood_loop *loop, struct loop_end *end)
 struct uv_loop_s *
 brood_uv(struct brood_loop *loop)
 {
+	if (loop == NULL)
+		loop = loop_of_caller();
+	if (loop->sched != NULL && loop->sched != sched_locked()) {
+		errno = ENOTSUP;
+		return NULL;
+	}
 	return &loop->uv;
 }
 
 uint64_t
 brood_now(const struct brood_loop *loop)
 {
-	return uv_now(&loop->uv);
+	IN_LOOP(loop);
+
+	/* A scheduler's tasks run outside of any turn. */
+	return loop->sched != NULL ? loop_clock_ms(brood_sched_loop(loop->sched)) : uv_now(&loop->uv);
 }
 
 uint64_t
@@ -171,12 +202,16 @@ loop_clock_ms(struct brood_loop *loop)
 int
 brood_next_tick(struct brood_loop *loop, brood_fn *fn, void *arg)
 {
+	IN_LOOP(loop);
+
 	return jobs_add(&loop->ticks, fn, arg);
 }
 
 int
 brood_microtask(struct brood_loop *loop, brood_fn *fn, void *arg)
 {
+	IN_LOOP(loop);
+
 	return jobs_add(&loop->microtasks, fn, arg);
 }
 
@@ -241,12 +276,16 @@ loop_run_queues(struct brood_loop *loop)
 void
 brood_enter(struct brood_loop *loop)
 {
+	IN_LOOP(loop);
+
 	loop->depth++;
 }
 
 void
 brood_leave(struct brood_loop *loop)
 {
+	IN_LOOP(loop);
+
 	if (loop->depth == 1)
 		loop_run_queues(loop);
 	loop->depth--;
@@ -283,6 +322,8 @@ on_prepare(uv_prepare_t *prepare)
 
 	loop->stats.turns++;
 	end_turn(loop);
+	if (loop->sched == NULL)
+		deadlock_watch(loop);
 }
 
 /* uv_backend_timeout() is 0 while libuv has watchers that its epoll set does not know yet: the next
@@ -323,8 +364,10 @@ loop_set_sleep(struct brood_loop *loop, loop_sleep_fn *sleep, void *arg)
 int
 brood_run(struct brood_loop *loop)
 {
-	int code;
+	int code = loop_require_single_thread(&loop);
 
+	if (code < 0)
+		return code;
 	brood_enter(loop);
 	brood_leave(loop);
 	while (!loop->is_stopped && uv_loop_alive(&loop->uv))
@@ -340,6 +383,10 @@ brood_run(struct brood_loop *loop)
 void
 brood_stop(struct brood_loop *loop, int code)
 {
+	IN_LOOP(loop);
+
+	if (loop->sched != NULL)
+		return;
 	loop->is_stopped = true;
 	loop->code = code;
 	uv_stop(&loop->uv);
@@ -350,6 +397,7 @@ brood_stop(struct brood_loop *loop, int code)
 void
 brood_clear(struct brood_loop *loop, brood_id id)
 {
+	IN_LOOP(loop);
 	void *what;
 
 	if ((what = ids_find(&loop->ids, id, ID_TIMER)) != NULL)
@@ -361,6 +409,7 @@ brood_clear(struct brood_loop *loop, brood_id id)
 bool
 brood_refresh(struct brood_loop *loop, brood_id id)
 {
+	IN_LOOP(loop);
 	struct timer *t = ids_find(&loop->ids, id, ID_TIMER);
 
 	return t != NULL && timers_refresh(loop, t);
@@ -369,6 +418,7 @@ brood_refresh(struct brood_loop *loop, brood_id id)
 static void
 set_ref(struct brood_loop *loop, brood_id id, bool on)
 {
+	IN_LOOP(loop);
 	void *what;
 
 	if ((what = ids_find(&loop->ids, id, ID_TIMER)) != NULL)
@@ -396,6 +446,8 @@ brood_post(struct brood_loop *loop, brood_fn *fn, void *arg)
 {
 	int r;
 
+	if (loop == NULL)
+		loop = loop_of_caller();
 	uv_mutex_lock(&loop->posted_lock);
 	r = jobs_add(&loop->posted, fn, arg);
 	uv_mutex_unlock(&loop->posted_lock);
@@ -452,6 +504,8 @@ void
 brood_on_error(struct brood_loop *loop,
     void (*fn)(struct brood_loop *loop, int error, const char *what, void *arg), void *arg)
 {
+	IN_LOOP(loop);
+
 	loop->on_error = fn;
 	loop->on_error_arg = arg;
 }
@@ -459,6 +513,8 @@ brood_on_error(struct brood_loop *loop,
 void
 brood_raise(struct brood_loop *loop, int error, const char *what)
 {
+	IN_LOOP(loop);
+
 	if (loop->on_error != NULL) {
 		loop->on_error(loop, error, what, loop->on_error_arg);
 		return;
@@ -503,6 +559,8 @@ loop_look(struct brood_loop *loop, struct brood_loop_stats *ret)
 void
 brood_loop_stats(struct brood_loop *loop, struct brood_loop_stats *ret)
 {
+	IN_LOOP(loop);
+
 	loop_look(loop, ret);
 	loop->load.stats_lag_us = 0;
 }

@@ -9,8 +9,9 @@
  *   offload.c, pool.c  work in a pool of threads
  *   leavable.c, readfile.c, lookup.c  tasks wait for such work, for files and for host names
  *   port.c, thread.c  loops in other threads, lines to them
- *   chan.c       channels between tasks and threads
- *   sched.c, place.h  tasks on several threads
+ *   chan.c, sync.c  channels between tasks and threads; mutexes and wait groups
+ *   sched.c, runqueue.c, lock.c  tasks on several threads
+ *   deadlock.c   detects that no task can ever run again
  *   child.c      child processes
  *   task.c, wait.c, stack.c, context.h  tasks: when they run, what they wait for, where
  *   overflow.c   a message when a task's stack was too small
@@ -29,6 +30,7 @@
 #include "runtime/ids.h"
 #include "runtime/immediates.h"
 #include "runtime/jobs.h"
+#include "runtime/sched.h"
 #include "runtime/timers.h"
 
 struct children;
@@ -83,7 +85,9 @@ struct brood_loop {
 
 	struct loop_end *ends;
 	bool is_ending;		/* being freed: nothing may be begun */
-	bool is_passed_on; /* from thread to thread, by sched.c */
+	struct brood_sched *sched; /* NULL: one thread runs the loop */
+	uv_timer_t deadlock_timer;
+	int deadlock_delay_ms;
 	struct offloads *offloads; /* these are NULL until there is one */
 	struct threads *threads;
 	struct children *children;
@@ -91,6 +95,18 @@ struct brood_loop {
 	struct kept_conns *kept_conns; /* of brood_fetch() */
 	struct brood_task *main_task; /* until it has ended */
 };
+
+/* Returns the loop of the calling task, or else that of the calling thread, or NULL. */
+struct brood_loop *loop_of_caller(void);
+
+/* The first declaration of each public function that takes a loop. It replaces a NULL loop with the
+ * caller's, and holds the lock of the loop's scheduler, if there is one, until the function returns. */
+#define IN_LOOP(loop) IN_SCHED(((loop) != NULL ? (loop) : ((loop) = loop_of_caller()))->sched)
+
+/* For objects that are freed when they end, and so could vanish under a task of a scheduler. Replaces a
+ * NULL *loop with the caller's, and returns 0, -EINVAL if there is none, or -ENOTSUP if it is a
+ * scheduler's. */
+int loop_require_single_thread(struct brood_loop **loop);
 
 /* Takes libuv's place in sleeping from the next turn on; sleep NULL: gives it back. */
 void loop_set_sleep(struct brood_loop *loop, loop_sleep_fn *sleep, void *arg);

@@ -24,6 +24,8 @@
 #include <utlist.h>
 #include <uv.h>
 
+#include "runtime/deadlock.h"
+
 #include "brood.h"
 
 #define MIN_DEFAULT 4 /* as libuv's pool */
@@ -193,6 +195,15 @@ take_out(struct pool_work *w)
 	pool.n_queued--;
 }
 
+/* An idle thread of the pool cannot resolve a deadlock. */
+static void
+sleep_until(uv_cond_t *condition)
+{
+	deadlock_count_sleepers(1);
+	uv_cond_wait(condition, &pool.lock);
+	deadlock_count_sleepers(-1);
+}
+
 /* Waits for work. NULL: the pool does not need this thread any more. */
 static struct pool_work *
 take_work(void)
@@ -204,7 +215,7 @@ take_work(void)
 		if (pool.n_threads > pool.max || pool.is_ending)
 			return NULL;
 		if (pool.n_threads <= pool.min)
-			uv_cond_wait(&pool.has_work, &pool.lock);
+			sleep_until(&pool.has_work);
 		else if (is_idle)
 			return NULL;
 		else
@@ -320,7 +331,7 @@ run_watcher(void *arg)
 		if (wait_ns > 0)
 			(void)uv_cond_timedwait(&pool.has_delay, &pool.lock, wait_ns);
 		else
-			uv_cond_wait(&pool.has_delay, &pool.lock);
+			sleep_until(&pool.has_delay);
 	}
 	pool.has_watcher = false;
 	leave();

@@ -35,6 +35,7 @@ struct brood_port {
 	void *arg;
 	struct queue batch; /* taken from waiting */
 	bool is_closed;
+	bool is_unref;
 	uv_async_t wake;
 	/* Under the lock. */
 	struct queue waiting;
@@ -148,7 +149,7 @@ settle_ref(struct brood_port *p)
 	uv_mutex_lock(&p->line->lock);
 	is_alive = other_end(p)->is_open || p->waiting.first != NULL;
 	uv_mutex_unlock(&p->line->lock);
-	if (p->fn != NULL && (is_alive || p->batch.first != NULL))
+	if (p->fn != NULL && !p->is_unref && (is_alive || p->batch.first != NULL))
 		uv_ref((uv_handle_t *)&p->wake);
 	else
 		uv_unref((uv_handle_t *)&p->wake);
@@ -212,6 +213,20 @@ brood_port_listen(struct brood_port *p, brood_message_fn *fn, void *arg)
 	p->is_listening = fn != NULL;
 	uv_mutex_unlock(&p->line->lock);
 	ask_for_another_turn(p);
+	settle_ref(p);
+}
+
+void
+brood_port_ref(struct brood_port *p)
+{
+	p->is_unref = false;
+	settle_ref(p);
+}
+
+void
+brood_port_unref(struct brood_port *p)
+{
+	p->is_unref = true;
 	settle_ref(p);
 }
 

@@ -1,567 +1,638 @@
 /*
- * sched: tasks on several threads, by brood_sched_new() and brood_go_on().
+ * sched: the work-stealing scheduler. runtime/sched.h explains the lock.
  *
- * There is one place (runtime/place.h) for each of the threads that were asked for: a loop with a stack of
- * its own, so that any thread can go on with it. New tasks wait in one queue. A place that has nothing to
- * do takes some of them, which stay there: their descriptors and timers belong to the loop.
+ * Each thread, called a carrier, has a run queue. A task that becomes runnable goes to the queue of the
+ * carrier that woke it, and a carrier without work steals from the others. At most n_threads carriers
+ * run tasks at a time. While fewer do, one idle carrier is the poller: it sleeps on the loop's epoll
+ * descriptor, and is the only one that is woken for new work. When it starts a task, it recruits the
+ * next poller from the parked carriers. While all are busy, they poll between tasks.
  *
- * The threads are carriers: each runs one place, or a task that has lost its place, or is spare. A watcher
- * looks every 5 ms. Where the same piece of the program's code has run since the last look, a spare
- * carrier, or a new one, takes the place. So a task that computes or blocks delays no other for long.
+ * C code cannot be preempted, so a monitor thread ticks every 5 ms while tasks run. At the first tick a
+ * task's time slice is over, and it yields at its next channel or I/O call. At the second it counts as
+ * stuck: its carrier gives up its queue and no longer counts toward n_threads, so another takes over.
  */
+#include "runtime/sched.h"
+
 #include <errno.h>
-#include <string.h>
+#include <poll.h>
+#include <stdio.h>
+#include <utlist.h>
 #include <uv.h>
 
 #include "base/mem.h"
-#include "runtime/context.h"
+#include "runtime/deadlock.h"
+#include "runtime/lock.h"
 #include "runtime/overflow.h"
 #include "runtime/phases.h"
-#include "runtime/place.h"
-#include "runtime/stack.h"
 #include "runtime/task.h"
 
-#define LOOK_NS     UINT64_C(5000000)
+#define TICK_MS     5
 #define THREADS_MAX 1024
-#define SPARES_MAX  128 /* carriers besides one for each place */
-#define LOOP_STACK  ((size_t)512 << 10)
-#define JOBS_A_TURN 64
-#define RETRY_MS    10 /* until there may be memory for a stack */
+#define SPARES_MAX  128 /* carriers in addition to n_threads */
+#define POLL_EVERY  64 /* tasks that a carrier runs while there is no poller */
+#define JOB_EVERY   8 /* tasks, so that started tasks cannot starve queued jobs */
+#define RETRY_MS    10 /* after there was no memory for a stack */
+#define SPIN_NS     3000 /* before a second attempt to steal */
+#define NAP_NS      50000 /* between further attempts */
 
-struct new_task {
-	struct brood_sched *sched;
+/* A task of brood_go_on() that has no stack yet. */
+struct job_node {
 	brood_task_fn *fn;
 	void *arg;
-	struct new_task *next;
+	struct job_node *prev, *next;
 };
 
-struct seat {
-	struct place place; /* the first member */
-	struct brood_loop *loop;
-	struct context context; /* of the loop */
-	struct stack stack;
-	uv_async_t wake; /* there may be jobs, or the end */
-	struct new_task *share; /* taken from the queue, and not begun yet */
-	bool is_idle; /* under the lock: wake has to be sent for a new job */
-	unsigned seen; /* the watcher's: turn at the last look */
+enum carrier_state {
+	CARRIER_IDLE,
+	CARRIER_RUNNING,
+	CARRIER_OVERDUE, /* its task has seen one tick */
+	CARRIER_STUCK, /* two ticks */
 };
 
 struct carrier {
 	struct brood_sched *sched;
-	struct context native;
-	struct seat *seat; /* under the lock: to be run */
-	struct brood_task *leaving; /* goes back to its loop */
+	enum carrier_state state;
+	struct brood_task *task; /* valid unless it is idle */
+	struct runqueue queue;
+	unsigned n_runs;
+	bool has_spun;
+	bool is_parked;
+	struct parker parker;
 	uv_thread_t thread;
-	uv_cond_t wake;
-	struct carrier *next_spare, *next;
+	struct carrier *next, *next_parked;
+};
+
+enum poller_state {
+	POLLER_NONE,
+	POLLER_ASLEEP, /* until poller_due_ms */
+	POLLER_AWAKE, /* it will look for work soon without being woken */
 };
 
 struct brood_sched {
-	uv_mutex_t lock;
-	uv_cond_t look; /* for the watcher */
-	uv_cond_t all_ended;
-	uv_thread_t watcher;
-	atomic_bool is_watching;
-	atomic_bool is_ending;
-	int error; /* the first */
-	size_t n_tasks; /* that have not ended, queued ones included */
-	struct new_task *first, *last;
-	size_t n_queued;
-	struct carrier *carriers, *spares;
+	struct lock lock;
+	struct brood_loop *loop;
+	unsigned n_threads;
+	unsigned n_running; /* carriers that are running or overdue */
 	unsigned n_carriers;
-	struct stacks stacks; /* of the loops */
-	unsigned n_seats, next_seat;
-	struct seat seats[];
+	struct carrier *carriers, *parked;
+	unsigned n_waking; /* carriers that were started or unparked, and will look for work */
+	struct runqueue shared; /* tasks that no carrier owns */
+	struct job_node *jobs;
+	bool is_out_of_stacks;
+
+	enum poller_state poller;
+	uint64_t poller_due_ms; /* on the loop's clock */
+	bool has_seen_work; /* tasks were queued since the poller last slept */
+	bool is_polling; /* uv_run() is in progress */
+
+	uv_thread_t monitor;
+	struct parker monitor_parker;
+	bool has_monitor, is_ticking;
+	unsigned n_deadlocks;
+
+	struct parker *joiner; /* sleeps until there are no tasks */
+	brood_fn *on_empty;
+	void *on_empty_arg;
+	bool is_ending;
+	int error; /* the first */
 };
 
-/* --- results --------------------------------------------------------------------------------- */
+/* Functions that tasks call and that use these are noinline. Otherwise the compiler could keep the
+ * address of the variable across a switch to another thread. */
+static _Thread_local struct brood_sched *locked;
+static _Thread_local struct carrier *carrier;
 
-static void
-note_error(struct brood_sched *s, int error)
-{
-	uv_mutex_lock(&s->lock);
-	if (s->error == 0)
-		s->error = error;
-	uv_mutex_unlock(&s->lock);
-}
+/* --- the lock, and waking the poller --------------------------------------------------------- */
 
-static void
-on_error(struct brood_loop *loop, int error, const char *what, void *arg)
-{
-	(void)loop;
-	(void)what;
-	note_error(arg, error < 0 ? error : -EIO);
-}
-
-void
-place_task_begun(struct place *p)
-{
-	uv_mutex_lock(&p->sched->lock);
-	p->sched->n_tasks++;
-	uv_mutex_unlock(&p->sched->lock);
-}
-
-void
-place_task_ended(struct place *p)
-{
-	struct brood_sched *s = p->sched;
-
-	uv_mutex_lock(&s->lock);
-	if (--s->n_tasks == 0)
-		uv_cond_signal(&s->all_ended);
-	uv_mutex_unlock(&s->lock);
-}
-
-/* --- new tasks ------------------------------------------------------------------------------- */
-
+/* Returns the milliseconds until the loop has something to do, or -1. */
 static int
-run_job(void *arg)
+loop_timeout_ms(struct brood_loop *loop)
 {
-	struct new_task job = *(struct new_task *)arg;
-	int result;
-
-	mem_free(arg);
-	task_name((void (*)(void))job.fn);
-	result = job.fn(job.arg);
-	if (result < 0)
-		note_error(job.sched, result);
-	return 0;
-}
-
-/* Takes its share of the queue: tasks that were begun together often talk to each other, which is
- * cheaper in one loop. NULL: none is left, and the seat is idle. */
-static struct new_task *
-take_share(struct seat *seat)
-{
-	struct brood_sched *s = seat->place.sched;
-	struct new_task *first, *last = NULL;
-	size_t n;
-
-	uv_mutex_lock(&s->lock);
-	first = s->first;
-	n = s->n_queued / (2 * s->n_seats) + 1;
-	for (; n > 0 && s->first != NULL; n--) {
-		last = s->first;
-		s->first = last->next;
-		s->n_queued--;
-	}
-	if (last != NULL)
-		last->next = NULL;
-	if (s->first == NULL)
-		s->last = NULL;
-	seat->is_idle = first == NULL;
-	uv_mutex_unlock(&s->lock);
-	return first;
-}
-
-static struct new_task *
-take_job(struct seat *seat)
-{
-	struct new_task *j = seat->share != NULL ? seat->share : take_share(seat);
-
-	seat->share = j != NULL ? j->next : NULL;
-	return j;
+	if (loop->ticks.n > 0 || loop->microtasks.n > 0)
+		return 0;
+	/* This is also 0 while libuv has descriptors to add to its epoll set. */
+	return uv_backend_timeout(&loop->uv);
 }
 
 static void
-send_wake(struct brood_loop *loop, void *arg)
+wake_poller(struct brood_sched *s)
 {
-	struct seat *seat = arg;
-
-	(void)loop;
-	(void)uv_async_send(&seat->wake);
+	if (s->poller != POLLER_ASLEEP)
+		return;
+	s->poller = POLLER_AWAKE;
+	(void)uv_async_send(&s->loop->wake);
 }
 
-/* Without memory for a stack the job waits until others have ended. */
-static bool
-start_job(struct seat *seat, struct new_task *j)
+/* The holder may have added a timer or a descriptor that the poller does not know about. */
+static void
+unlock(struct brood_sched *s)
 {
-	if (task_go_in(&seat->place, seat->loop, run_job, j))
-		return true;
-	j->next = seat->share;
-	seat->share = j;
-	if (brood_set_timeout(seat->loop, RETRY_MS, send_wake, seat) == 0)
-		(void)uv_async_send(&seat->wake);
-	return false;
+	int ms = s->poller == POLLER_ASLEEP ? loop_timeout_ms(s->loop) : -1;
+
+	if (ms == 0 || (ms > 0 && uv_now(&s->loop->uv) + (uint64_t)ms < s->poller_due_ms))
+		wake_poller(s);
+	lock_release(&s->lock);
 }
+
+__attribute__((noinline)) struct brood_sched *
+sched_swap_lock(struct brood_sched *s)
+{
+	struct brood_sched *before = locked;
+
+	if (before == s)
+		return before;
+	locked = s;
+	if (before != NULL)
+		unlock(before);
+	if (s != NULL)
+		lock_acquire(&s->lock);
+	return before;
+}
+
+__attribute__((noinline)) struct brood_sched *
+sched_locked(void)
+{
+	return locked;
+}
+
+void
+sched_sleep(struct brood_sched *s, struct parker *p, int ms)
+{
+	unlock(s);
+	parker_sleep(p, ms);
+	lock_acquire(&s->lock);
+}
+
+/* --- new work -------------------------------------------------------------------------------- */
 
 static void
-on_wake(uv_async_t *wake)
+announce_work(struct brood_sched *s)
 {
-	struct seat *seat = wake->data;
-	struct brood_loop *loop = seat->loop;
-	unsigned n = 0;
-	struct new_task *j;
-
-	brood_enter(loop);
-	if (seat->place.sched->is_ending)
-		brood_stop(loop, 0);
-	while (n < JOBS_A_TURN && (j = take_job(seat)) != NULL && start_job(seat, j)) {
-		loop_run_queues(loop);
-		n++;
-	}
-	/* The loop's other tasks have their turn before the rest. */
-	if (n == JOBS_A_TURN)
-		(void)uv_async_send(wake);
-	brood_leave(loop);
+	s->has_seen_work = true;
+	wake_poller(s);
 }
 
-static struct seat *
-take_idle(struct brood_sched *s)
+__attribute__((noinline)) void
+sched_push(struct brood_sched *s, struct brood_task *t, enum runqueue_slot slot)
 {
-	for (unsigned i = 0; i < s->n_seats; i++) {
-		struct seat *seat = &s->seats[(s->next_seat + i) % s->n_seats];
+	struct carrier *c = carrier;
+	bool is_own = c != NULL && c->sched == s && c->state != CARRIER_STUCK;
 
-		if (!seat->is_idle)
-			continue;
-		seat->is_idle = false;
-		s->next_seat = (s->next_seat + i + 1) % s->n_seats;
-		return seat;
-	}
-	return NULL;
+	runqueue_push(is_own ? &c->queue : &s->shared, t, slot);
+	announce_work(s);
+}
+
+__attribute__((noinline)) bool
+sched_should_yield(void)
+{
+	return carrier->state != CARRIER_RUNNING;
 }
 
 int
 brood_go_on(struct brood_sched *s, brood_task_fn *fn, void *arg)
 {
-	struct new_task *j;
-	struct seat *seat;
+	struct job_node *j = fn != NULL ? mem_alloc(sizeof *j) : NULL;
+	IN_SCHED(s);
 
-	if (fn == NULL)
-		return -EINVAL;
-	j = mem_alloc(sizeof *j);
 	if (j == NULL)
-		return -ENOMEM;
-	*j = (struct new_task){.sched = s, .fn = fn, .arg = arg};
-	uv_mutex_lock(&s->lock);
-	if (s->last != NULL)
-		s->last->next = j;
-	else
-		s->first = j;
-	s->last = j;
-	s->n_queued++;
-	s->n_tasks++;
-	seat = take_idle(s);
-	if (seat != NULL)
-		(void)uv_async_send(&seat->wake);
-	uv_mutex_unlock(&s->lock);
+		return fn != NULL ? -ENOMEM : -EINVAL;
+	*j = (struct job_node){.fn = fn, .arg = arg};
+	DL_APPEND(s->jobs, j);
+	announce_work(s);
 	return 0;
+}
+
+static void
+on_retry(struct brood_loop *loop, void *arg)
+{
+	(void)arg;
+	loop->sched->is_out_of_stacks = false;
+}
+
+/* Without memory for a stack, jobs stay queued until other tasks have ended. */
+static struct brood_task *
+start_job(struct brood_sched *s)
+{
+	struct job_node *j = s->jobs;
+	struct brood_task *t;
+
+	if (j == NULL || s->is_out_of_stacks)
+		return NULL;
+	t = task_new(s->loop, 0, j->fn, j->arg);
+	if (t == NULL) {
+		s->is_out_of_stacks = brood_set_timeout(s->loop, RETRY_MS, on_retry, NULL) != 0;
+		s->has_seen_work = true;
+		return NULL;
+	}
+	t->is_detached = true;
+	DL_DELETE(s->jobs, j);
+	mem_free(j);
+	return t;
+}
+
+/* --- results --------------------------------------------------------------------------------- */
+
+static void
+on_error(struct brood_loop *loop, int error, const char *what, void *arg)
+{
+	struct brood_sched *s = arg;
+
+	(void)loop;
+	(void)what;
+	if (s->error == 0)
+		s->error = error < 0 ? error : -EIO;
+}
+
+static bool
+is_empty(const struct brood_sched *s)
+{
+	return s->loop->stats.tasks_alive == 0 && s->jobs == NULL;
+}
+
+static void
+announce_if_empty(struct brood_sched *s)
+{
+	brood_fn *fn = s->on_empty;
+
+	if (!is_empty(s))
+		return;
+	if (s->joiner != NULL)
+		parker_wake(s->joiner);
+	s->on_empty = NULL;
+	if (fn != NULL)
+		fn(s->loop, s->on_empty_arg);
+}
+
+void
+sched_when_empty(struct brood_sched *s, brood_fn *fn, void *arg)
+{
+	IN_SCHED(s);
+
+	s->on_empty = fn;
+	s->on_empty_arg = arg;
+	announce_if_empty(s);
 }
 
 /* --- carriers -------------------------------------------------------------------------------- */
 
-static _Thread_local struct carrier *carrier;
+static void run_carrier(void *arg);
 
-/* A function of its own: a caller may go on in another thread, where the variable is elsewhere. */
-static __attribute__((noinline)) struct carrier *
-carrier_here(void)
+static int
+start_carrier(struct brood_sched *s)
 {
-	__asm__ volatile("");
-	return carrier;
-}
+	struct carrier *c = mem_calloc(1, sizeof *c);
+	int r;
 
-/* The loop, on its own stack. */
-static void
-run_seat(void *arg)
-{
-	struct seat *seat = arg;
-
-	(void)brood_run(seat->loop);
-	context_leave(&seat->context, &carrier_here()->native);
-}
-
-void
-place_return(struct brood_task *t)
-{
-	struct carrier *c = carrier_here();
-
-	c->leaving = t;
-	context_switch(&t->context, &c->native);
-}
-
-/* Only here is the task off its stack, so that its loop may resume it. */
-static void
-hand_over(struct brood_task *t)
-{
-	uv_mutex_t *lock = &t->loop->posted_lock;
-
-	uv_mutex_lock(lock);
-	task_wake_outside(t);
-	uv_mutex_unlock(lock);
-}
-
-/* Runs the loop until it ends, or until another thread has it and the task that ran here goes back. */
-static void
-carry(struct carrier *c, struct seat *seat)
-{
-	struct brood_task *t;
-
-	loop_move_here(seat->loop);
-	context_switch(&c->native, seat->place.back);
-	(void)task_set_here(NULL);
-	t = c->leaving;
-	c->leaving = NULL;
-	if (t != NULL) {
-		loop_move_here(NULL);
-		hand_over(t);
-	} else {
-		brood_loop_free(seat->loop); /* brood_run() has returned. */
+	if (c == NULL)
+		return -ENOMEM;
+	c->sched = s;
+	r = uv_thread_create(&c->thread, run_carrier, c);
+	if (r < 0) {
+		mem_free(c);
+		return r;
 	}
+	LL_PREPEND(s->carriers, c);
+	s->n_carriers++;
+	s->n_waking++;
+	return 0;
 }
 
-static struct seat *
-wait_for_seat(struct carrier *c)
+static void
+unpark_one(struct brood_sched *s)
+{
+	struct carrier *c = s->parked;
+
+	s->parked = c->next_parked;
+	s->n_waking++;
+	c->is_parked = false;
+	parker_wake(&c->parker);
+}
+
+/* Makes sure that a carrier looks for work if another task may run. */
+static void
+recruit_poller(struct brood_sched *s)
+{
+	if (s->poller != POLLER_NONE || s->n_waking > 0 || s->n_running >= s->n_threads)
+		return;
+	if (s->parked != NULL)
+		unpark_one(s);
+	else if (s->n_carriers < s->n_threads + SPARES_MAX && !s->is_ending)
+		(void)start_carrier(s); /* The monitor tries again. */
+}
+
+static void
+give_up_queue(struct carrier *c)
+{
+	if (runqueue_is_empty(&c->queue))
+		return;
+	runqueue_take_all(&c->sched->shared, &c->queue);
+	announce_work(c->sched);
+}
+
+static void
+park(struct carrier *c)
 {
 	struct brood_sched *s = c->sched;
-	struct seat *seat;
 
-	uv_mutex_lock(&s->lock);
-	if (c->seat == NULL && !s->is_ending) {
-		c->next_spare = s->spares;
-		s->spares = c;
+	give_up_queue(c);
+	c->is_parked = true;
+	c->next_parked = s->parked;
+	s->parked = c;
+	while (c->is_parked)
+		sched_sleep(s, &c->parker, -1);
+	s->n_waking--;
+}
+
+/* Runs the callbacks that are due. One of them may release the lock to enter another scheduler. */
+static void
+poll_loop(struct brood_sched *s)
+{
+	if (s->is_polling)
+		return;
+	s->is_polling = true;
+	loop_run_queues(s->loop);
+	(void)uv_run(&s->loop->uv, UV_RUN_NOWAIT);
+	s->is_polling = false;
+}
+
+static struct brood_task *
+steal(struct carrier *thief)
+{
+	struct brood_sched *s = thief->sched;
+	struct carrier *c = thief;
+	struct brood_task *t = NULL;
+
+	while (t == NULL && (c = c->next != NULL ? c->next : s->carriers) != thief) {
+		t = runqueue_steal(&c->queue);
+		s->has_seen_work |= !runqueue_is_empty(&c->queue);
 	}
-	while (c->seat == NULL && !s->is_ending)
-		uv_cond_wait(&c->wake, &s->lock);
-	seat = c->seat;
-	c->seat = NULL;
-	uv_mutex_unlock(&s->lock);
-	return seat;
+	return t;
+}
+
+static struct brood_task *
+next_task(struct carrier *c)
+{
+	struct brood_sched *s = c->sched;
+	struct brood_task *t = c->n_runs % JOB_EVERY == 0 ? start_job(s) : NULL;
+
+	runqueue_take_all(&c->queue, &s->shared);
+	if (t == NULL)
+		t = runqueue_pop(&c->queue);
+	if (t == NULL)
+		t = start_job(s);
+	return t != NULL ? t : steal(c);
+}
+
+static void
+run_task(struct carrier *c, struct brood_task *t)
+{
+	struct brood_sched *s = c->sched;
+	bool was_long;
+
+	c->task = t;
+	c->state = CARRIER_RUNNING;
+	c->has_spun = false;
+	s->n_running++;
+	recruit_poller(s);
+	if (!runqueue_is_empty(&c->queue))
+		announce_work(s);
+	if (!s->is_ticking) {
+		s->is_ticking = true;
+		parker_wake(&s->monitor_parker);
+	}
+	task_run(t);
+	was_long = c->state != CARRIER_RUNNING;
+	s->n_running -= c->state != CARRIER_STUCK;
+	c->state = CARRIER_IDLE;
+	announce_if_empty(s);
+	if (was_long)
+		runqueue_promote(&c->queue);
+	if ((++c->n_runs % POLL_EVERY == 0 || was_long) && s->poller == POLLER_NONE)
+		poll_loop(s);
+}
+
+/* A busy carrier has queued tasks, but none could be stolen yet. Spinning once is enough to tell whether
+ * it is switching quickly. If it is, the poller takes short naps, which spare that carrier a system call
+ * for each task that it wakes. */
+static void
+spin(struct brood_sched *s)
+{
+	uint64_t end_ns = uv_hrtime() + SPIN_NS;
+
+	s->poller = POLLER_AWAKE;
+	lock_release(&s->lock);
+	while (uv_hrtime() < end_ns)
+		continue;
+	lock_acquire(&s->lock);
+}
+
+static void
+sleep_on_loop(struct brood_sched *s)
+{
+	struct pollfd events = {.fd = uv_backend_fd(&s->loop->uv), .events = POLLIN};
+	uint64_t now_ms = loop_clock_ms(s->loop), began_ns = uv_hrtime();
+	int ms = loop_timeout_ms(s->loop);
+	bool is_nap = (s->has_seen_work && ms != 0) || s->is_polling;
+
+	s->has_seen_work = false;
+	s->poller = is_nap || ms == 0 ? POLLER_AWAKE : POLLER_ASLEEP;
+	s->poller_due_ms = ms < 0 ? UINT64_MAX : now_ms + (uint64_t)ms;
+	lock_release(&s->lock);
+	if (is_nap)
+		(void)ppoll(&events, 1, &(struct timespec){.tv_nsec = NAP_NS}, NULL);
+	else
+		(void)poll(&events, 1, ms);
+	lock_acquire(&s->lock);
+	s->loop->load.slept_ns += uv_hrtime() - began_ns;
+}
+
+static void
+be_poller(struct carrier *c)
+{
+	struct brood_sched *s = c->sched;
+
+	c->has_spun = !c->has_spun && s->has_seen_work && s->n_running > 0;
+	if (c->has_spun)
+		spin(s);
+	else
+		sleep_on_loop(s);
+	s->poller = POLLER_NONE;
+	if (!c->has_spun)
+		poll_loop(s);
 }
 
 static void
 run_carrier(void *arg)
 {
 	struct carrier *c = arg;
-	struct seat *seat;
+	struct brood_sched *s = c->sched;
 	void *watch = overflow_watch(NULL);
 
 	carrier = c;
-	while ((seat = wait_for_seat(c)) != NULL)
-		carry(c, seat);
+	(void)sched_swap_lock(s);
+	s->n_waking--;
+	loop_move_here(s->loop);
+	while (!s->is_ending) {
+		bool may_run = s->n_running < s->n_threads;
+		struct brood_task *t = may_run ? next_task(c) : NULL;
+
+		if (t != NULL)
+			run_task(c, t);
+		else if (may_run && s->poller == POLLER_NONE)
+			be_poller(c);
+		else
+			park(c);
+	}
+	(void)sched_swap_lock(NULL);
 	overflow_unwatch(watch);
 }
 
-/* Under the lock, once there are other threads. seat may be NULL. */
-static struct carrier *
-start_carrier(struct brood_sched *s, struct seat *seat)
-{
-	struct carrier *c = mem_calloc(1, sizeof *c);
+/* --- the monitor ----------------------------------------------------------------------------- */
 
-	if (c == NULL)
-		return NULL;
-	c->sched = s;
-	c->seat = seat;
-	if (uv_cond_init(&c->wake) < 0) {
-		mem_free(c);
-		return NULL;
-	}
-	if (uv_thread_create(&c->thread, run_carrier, c) < 0) {
-		uv_cond_destroy(&c->wake);
-		mem_free(c);
-		return NULL;
-	}
-	c->next = s->carriers;
-	s->carriers = c;
-	s->n_carriers++;
-	return c;
-}
-
-/* --- the watcher ----------------------------------------------------------------------------- */
-
-/* Under the lock. turn: the number that was seen twice. */
-static void
-take_place(struct brood_sched *s, struct seat *seat, unsigned turn)
-{
-	struct carrier *c = s->spares;
-
-	if (c == NULL && s->n_carriers < s->n_seats + SPARES_MAX) {
-		/* The new thread becomes a spare one when it gets the lock: the next look finds it. */
-		(void)start_carrier(s, NULL);
-		return;
-	}
-	if (c == NULL || !atomic_compare_exchange_strong(&seat->place.turn, &turn, turn + 1))
-		return;
-	s->spares = c->next_spare;
-	c->seat = seat;
-	uv_cond_signal(&c->wake);
-}
-
-/* Under the lock. False: nothing has run since the last look. */
+/* Returns true if a task is still running or stuck. */
 static bool
-look(struct brood_sched *s)
-{
-	bool is_busy = false;
-
-	for (unsigned i = 0; i < s->n_seats; i++) {
-		struct seat *seat = &s->seats[i];
-		unsigned turn = atomic_load(&seat->place.turn);
-
-		is_busy |= turn != seat->seen || (turn & 1) != 0;
-		if (turn == seat->seen && (turn & 1) != 0)
-			take_place(s, seat, turn);
-		seat->seen = turn;
-	}
-	return is_busy;
-}
-
-static void
-run_watcher(void *arg)
-{
-	struct brood_sched *s = arg;
-
-	uv_mutex_lock(&s->lock);
-	while (!s->is_ending) {
-		if (look(s)) {
-			(void)uv_cond_timedwait(&s->look, &s->lock, LOOK_NS);
-			continue;
-		}
-		atomic_store(&s->is_watching, false);
-		/* A task that began before the store did not wake the watcher. */
-		if (!look(s))
-			uv_cond_wait(&s->look, &s->lock);
-		atomic_store(&s->is_watching, true);
-	}
-	uv_mutex_unlock(&s->lock);
-}
-
-void
-place_note_work(struct place *p)
-{
-	struct brood_sched *s = p->sched;
-
-	if (atomic_load(&s->is_watching))
-		return;
-	uv_mutex_lock(&s->lock);
-	atomic_store(&s->is_watching, true);
-	uv_cond_signal(&s->look);
-	uv_mutex_unlock(&s->lock);
-}
-
-/* --- made and freed -------------------------------------------------------------------------- */
-
-static int
-open_seat(struct brood_sched *s, struct seat *seat)
-{
-	int r = stack_get(&s->stacks, LOOP_STACK, &seat->stack);
-
-	if (r < 0)
-		return r;
-	seat->loop = brood_loop_new();
-	if (seat->loop == NULL) {
-		r = -errno;
-		stack_put(&s->stacks, &seat->stack);
-		return r;
-	}
-	seat->loop->is_passed_on = true;
-	brood_on_error(seat->loop, on_error, s);
-	(void)uv_async_init(brood_uv(seat->loop), &seat->wake, on_wake);
-	seat->wake.data = seat;
-	seat->is_idle = true;
-	seat->place.sched = s;
-	context_make(&seat->context, seat->stack.low, (size_t)(seat->stack.top - seat->stack.low),
-	    run_seat, seat);
-	seat->place.back = &seat->context;
-	return 0;
-}
-
-/* The loops are freed already. */
-static void
-close_seats(struct brood_sched *s)
-{
-	for (unsigned i = 0; i < s->n_seats; i++) {
-		context_free(&s->seats[i].context);
-		stack_put(&s->stacks, &s->seats[i].stack);
-	}
-	stacks_done(&s->stacks);
-}
-
-static void
-free_sched(struct brood_sched *s)
+tick(struct brood_sched *s)
 {
 	struct carrier *c;
+	bool is_busy = false;
 
-	close_seats(s);
-	while ((c = s->carriers) != NULL) {
-		s->carriers = c->next;
-		uv_cond_destroy(&c->wake);
-		mem_free(c);
+	LL_FOREACH (s->carriers, c) {
+		if (c->state == CARRIER_OVERDUE) {
+			c->state = CARRIER_STUCK;
+			s->n_running--;
+			task_release_starter(c->task);
+			give_up_queue(c);
+		} else if (c->state == CARRIER_RUNNING) {
+			c->state = CARRIER_OVERDUE;
+		}
+		is_busy |= c->state != CARRIER_IDLE || !runqueue_is_empty(&c->queue);
 	}
-	uv_cond_destroy(&s->all_ended);
-	uv_cond_destroy(&s->look);
-	uv_mutex_destroy(&s->lock);
-	mem_free(s);
+	recruit_poller(s);
+	return is_busy || !runqueue_is_empty(&s->shared) || s->jobs != NULL;
 }
 
-/* Ends all threads. Where a loop got none, it is freed here. */
+/* Cancellation lets the tasks clean up. Tasks that join each other stay blocked even then, and the second
+ * detection makes brood_sched_join() give up on them. */
 static void
-end_threads(struct brood_sched *s, bool has_watcher)
+break_deadlock(struct brood_sched *s)
 {
-	uv_mutex_lock(&s->lock);
-	s->is_ending = true;
-	uv_cond_signal(&s->look);
-	for (unsigned i = 0; i < s->n_seats; i++)
-		(void)uv_async_send(&s->seats[i].wake);
-	for (struct carrier *c = s->carriers; c != NULL; c = c->next)
-		uv_cond_signal(&c->wake);
-	uv_mutex_unlock(&s->lock);
-	if (has_watcher)
-		(void)uv_thread_join(&s->watcher);
-	for (struct carrier *c = s->carriers; c != NULL; c = c->next)
-		(void)uv_thread_join(&c->thread);
+	if (s->n_deadlocks++ == 0)
+		(void)fprintf(stderr, "brood: %s\n", DEADLOCK_TEXT);
+	on_error(s->loop, -EDEADLK, DEADLOCK_TEXT, s);
+	tasks_cancel(s->loop);
+	if (s->joiner != NULL)
+		parker_wake(s->joiner);
 }
 
-static int
-open_locks(struct brood_sched *s)
+static void
+run_monitor(void *arg)
 {
-	int r = uv_mutex_init(&s->lock);
+	struct brood_sched *s = arg;
+	IN_SCHED(s);
+	uint64_t due_ms = 0;
+	int idle_ms = 0;
 
-	if (r < 0)
-		return r;
-	r = uv_cond_init(&s->look);
-	if (r == 0) {
-		r = uv_cond_init(&s->all_ended);
-		if (r == 0)
-			return 0;
-		uv_cond_destroy(&s->look);
+	while (!s->is_ending) {
+		uint64_t now_ms = uv_hrtime() / 1000000;
+		bool is_busy;
+
+		if (s->is_ticking) {
+			idle_ms = 0;
+			if (due_ms == 0)
+				due_ms = now_ms + TICK_MS;
+			if (now_ms < due_ms) {
+				sched_sleep(s, &s->monitor_parker, (int)(due_ms - now_ms));
+				continue;
+			}
+		}
+		due_ms = 0;
+		is_busy = tick(s);
+		s->is_ticking = s->n_running > 0 || (is_busy && s->poller == POLLER_NONE);
+		if (s->is_ticking)
+			continue;
+		if (!is_busy && idle_ms > 0 && deadlock_is_certain(s->loop, s->n_carriers + 1))
+			break_deadlock(s);
+		idle_ms = deadlock_next_delay_ms(idle_ms);
+		sched_sleep(s, &s->monitor_parker, is_empty(s) ? -1 : idle_ms);
 	}
-	uv_mutex_destroy(&s->lock);
-	return r;
+}
+
+/* --- creation and shutdown ------------------------------------------------------------------- */
+
+static void
+stop_threads(struct brood_sched *s)
+{
+	IN_SCHED(s);
+
+	s->is_ending = true;
+	parker_wake(&s->monitor_parker);
+	wake_poller(s);
+	while (s->parked != NULL)
+		unpark_one(s);
+}
+
+/* Returns the first error. */
+static int
+sched_free(struct brood_sched *s)
+{
+	struct carrier *c, *next;
+	int error;
+
+	stop_threads(s);
+	if (s->has_monitor)
+		(void)uv_thread_join(&s->monitor);
+	LL_FOREACH (s->carriers, c)
+		(void)uv_thread_join(&c->thread);
+	LL_FOREACH_SAFE (s->carriers, c, next)
+		mem_free(c);
+	s->loop->sched = NULL;
+	tasks_raise_unjoined(s->loop);
+	brood_loop_free(s->loop);
+	error = s->error;
+	mem_free(s);
+	return error;
 }
 
 static int
 start_threads(struct brood_sched *s)
 {
-	unsigned n = 0;
+	IN_SCHED(s);
 	int r = 0;
 
-	uv_mutex_lock(&s->lock);
-	while (n < s->n_seats && start_carrier(s, &s->seats[n]) != NULL)
-		n++;
-	uv_mutex_unlock(&s->lock);
-	atomic_store(&s->is_watching, true);
-	r = n == s->n_seats ? uv_thread_create(&s->watcher, run_watcher, s) : -EAGAIN;
+	/* The loop must count as alive, or uv_run() would not poll. */
+	loop_expect(s->loop);
+	while (r == 0 && s->n_carriers < s->n_threads)
+		r = start_carrier(s);
 	if (r == 0)
-		return 0;
-	end_threads(s, false);
-	for (; n < s->n_seats; n++)
-		brood_loop_free(s->seats[n].loop);
+		r = uv_thread_create(&s->monitor, run_monitor, s);
+	s->has_monitor = r == 0;
 	return r;
 }
 
-/* The loops are not the calling thread's. */
 static int
-open_seats(struct brood_sched *s, unsigned n)
+sched_open(unsigned n_threads, struct brood_sched **ret)
 {
-	struct brood_loop *before = loop_here();
-	int r = 0;
+	struct brood_loop *own_loop = loop_here();
+	struct brood_sched *s = mem_calloc(1, sizeof *s);
+	int r;
 
-	while (r == 0 && s->n_seats < n) {
-		r = open_seat(s, &s->seats[s->n_seats]);
-		s->n_seats += r == 0;
+	if (s == NULL)
+		return -ENOMEM;
+	s->n_threads = n_threads;
+	s->loop = brood_loop_new();
+	loop_move_here(own_loop);
+	if (s->loop == NULL) {
+		r = errno;
+		mem_free(s);
+		return r > 0 ? -r : -ENOMEM;
 	}
-	loop_move_here(before);
-	for (unsigned i = 0; r < 0 && i < s->n_seats; i++)
-		brood_loop_free(s->seats[i].loop);
+	brood_on_error(s->loop, on_error, s);
+	s->loop->sched = s;
+	r = tasks_of(s->loop) != NULL ? start_threads(s) : -ENOMEM;
+	if (r < 0)
+		(void)sched_free(s);
+	else
+		*ret = s;
 	return r;
 }
 
@@ -569,42 +640,51 @@ struct brood_sched *
 brood_sched_new(unsigned threads)
 {
 	unsigned n = threads > 0 ? threads : uv_available_parallelism();
-	struct brood_sched *s;
-	int r = n <= THREADS_MAX && context_is_supported() ? -ENOMEM : -EINVAL;
+	struct brood_sched *s = NULL;
+	int r = n <= THREADS_MAX && context_is_supported() ? sched_open(n, &s) : -EINVAL;
 
-	s = r == -ENOMEM ? mem_calloc(1, sizeof *s + n * sizeof s->seats[0]) : NULL;
-	if (s != NULL) {
-		r = open_locks(s);
-		if (r < 0) {
-			mem_free(s);
-			s = NULL;
-		}
-	}
-	if (s != NULL) {
-		r = open_seats(s, n);
-		if (r == 0)
-			r = start_threads(s);
-		if (r == 0)
-			return s;
-		free_sched(s);
-	}
-	errno = -r;
-	return NULL;
+	if (r < 0)
+		errno = -r;
+	return s;
+}
+
+struct brood_loop *
+brood_sched_loop(struct brood_sched *s)
+{
+	return s->loop;
+}
+
+/* Waits until there are no tasks, for at most ms milliseconds unless ms is negative. */
+static bool
+wait_until_empty(struct brood_sched *s, int ms)
+{
+	IN_SCHED(s);
+	uint64_t end_ms = loop_clock_ms(s->loop) + (uint64_t)ms;
+	struct parker parker = {0};
+
+	s->joiner = &parker;
+	while (!is_empty(s) && s->n_deadlocks < 2 && (ms < 0 || loop_clock_ms(s->loop) < end_ms))
+		sched_sleep(s, &parker, ms < 0 ? -1 : (int)(end_ms - uv_now(&s->loop->uv)));
+	s->joiner = NULL;
+	return is_empty(s);
+}
+
+bool
+sched_cancel_all(struct brood_sched *s, int ms)
+{
+	IN_SCHED(s);
+
+	tasks_cancel(s->loop);
+	return wait_until_empty(s, ms);
 }
 
 int
 brood_sched_join(struct brood_sched *s)
 {
-	int error;
-
 	if (brood_self() != NULL || loop_is_here())
 		return -EPERM;
-	uv_mutex_lock(&s->lock);
-	while (s->n_tasks > 0)
-		uv_cond_wait(&s->all_ended, &s->lock);
-	error = s->error;
-	uv_mutex_unlock(&s->lock);
-	end_threads(s, true);
-	free_sched(s);
-	return error;
+	deadlock_count_sleepers(1);
+	(void)wait_until_empty(s, -1);
+	deadlock_count_sleepers(-1);
+	return sched_free(s);
 }

@@ -11,14 +11,15 @@
 #include "base/mem.h"
 #include "runtime/join.h"
 #include "runtime/overflow.h"
-#include "runtime/place.h"
 
 /* A task that is cancelled by the end of its loop and goes on waiting is given up after so many
  * waits that failed: it is in a loop that looks at no error. */
 #define REFUSALS_MAX 200
+#define LONG_AGO_MS  1
 
 static _Thread_local struct brood_task *current;
 
+static void interrupt(struct brood_task *t, int error);
 static void on_idle(uv_idle_t *idle);
 static void tasks_end(struct brood_loop *loop, void *arg);
 
@@ -41,8 +42,8 @@ tasks_of(struct brood_loop *loop)
 	ts->loop = loop;
 	(void)uv_idle_init(&loop->uv, &ts->idle);
 	ts->idle.data = ts;
-	/* overflow.c watches one thread, and this loop may have another soon. */
-	ts->watch = loop->is_passed_on ? NULL : overflow_watch(ts);
+	/* overflow.c watches one thread, and a scheduler has several. */
+	ts->watch = loop->sched != NULL ? NULL : overflow_watch(ts);
 	loop_at_end(loop, &ts->end, tasks_end, ts);
 	loop->tasks = ts;
 	return ts;
@@ -107,7 +108,6 @@ static void
 look_at_orphans(struct brood_loop *loop, void *arg)
 {
 	struct tasks *ts = loop->tasks;
-	struct brood_task *t;
 
 	(void)arg;
 	if (ts == NULL)
@@ -117,7 +117,15 @@ look_at_orphans(struct brood_loop *loop, void *arg)
 		return;
 	}
 	ts->is_looking = false;
-	while ((t = ts->orphans) != NULL) {
+	tasks_raise_unjoined(loop);
+}
+
+void
+tasks_raise_unjoined(struct brood_loop *loop)
+{
+	struct brood_task *t;
+
+	while (loop->tasks != NULL && (t = loop->tasks->orphans) != NULL) {
 		task_adopt(t);
 		raise_error(t, "task that nobody joins");
 	}
@@ -129,7 +137,7 @@ orphan(struct brood_task *t)
 	struct tasks *ts = t->loop->tasks;
 
 	DL_APPEND2(ts->orphans, t, prev_orphan, next_orphan);
-	if (ts->is_looking)
+	if (ts->is_looking || t->loop->sched != NULL)
 		return;
 	ts->is_looking = true;
 	look_later(ts);
@@ -159,7 +167,6 @@ static void
 end_task(struct brood_task *t)
 {
 	struct brood_loop *loop = t->loop;
-	struct place *place = t->place;
 
 	loop->stats.tasks_alive--;
 	if (t->deadline != 0)
@@ -174,81 +181,54 @@ end_task(struct brood_task *t)
 	} else if (has_failed(t) && !t->is_told && !loop->tasks->is_ending) {
 		orphan(t);
 	}
-	if (place != NULL)
-		place_task_ended(place);
-}
-
-/* --- in the library, and in the program's code ----------------------------------------------- */
-
-/* Functions of their own, since the compiler may keep the address of a variable of the thread, and a
- * task may go on in another one. */
-__attribute__((noinline)) struct brood_task *
-task_set_here(struct brood_task *t)
-{
-	struct brood_task *before = current;
-
-	__asm__ volatile("");
-	current = t;
-	return before;
-}
-
-__attribute__((noinline)) int
-task_errno(void)
-{
-	__asm__ volatile("");
-	return errno;
-}
-
-__attribute__((noinline)) struct brood_task *
-task_enter_library(void)
-{
-	struct brood_task *t = current;
-	unsigned slice;
-
-	__asm__ volatile("");
-	if (t == NULL || t->place == NULL)
-		return NULL;
-	if (t->inside++ > 0)
-		return t;
-	slice = t->slice;
-	if (!atomic_compare_exchange_strong(&t->place->turn, &slice, slice + 1))
-		place_return(t);
-	return t;
-}
-
-void
-task_leave_library(struct brood_task *const *entered)
-{
-	struct brood_task *t = *entered;
-
-	if (t == NULL || --t->inside > 0)
-		return;
-	t->slice = atomic_fetch_add(&t->place->turn, 1) + 1;
-	place_note_work(t->place);
 }
 
 /* --- running --------------------------------------------------------------------------------- */
 
-/* Until it waits or has ended. */
-static void
-run(struct brood_task *t)
+/* These are never inlined: the compiler may keep the address of a thread-local variable, but a task may
+ * resume on another thread. The asm statements keep it from deducing that they are pure. */
+__attribute__((noinline)) struct brood_task *
+brood_self(void)
 {
-	struct context here, *outer_back = NULL;
-	struct brood_task *outer;
-	struct place *p = t->place;
+	__asm__ volatile("");
+	return current;
+}
+
+__attribute__((noinline)) struct brood_sched *
+task_current_sched(void)
+{
+	__asm__ volatile("");
+	return current != NULL ? current->loop->sched : NULL;
+}
+
+__attribute__((noinline)) int *
+brood_errno_location(void)
+{
+	__asm__ volatile("");
+	return __errno_location();
+}
+
+void
+task_release_starter(struct brood_task *t)
+{
+	if (t->starter != NULL)
+		task_wake(t->starter, 0);
+	t->starter = NULL;
+}
+
+/* This returns on the thread that called it: on a scheduler only carriers do, on their own stacks. */
+void
+task_run(struct brood_task *t)
+{
+	struct brood_task *outer = current;
+	struct context here;
 
 	t->back = &here;
 	t->state = TASK_RUNNING;
-	if (p != NULL) {
-		outer_back = p->back;
-		p->back = &here;
-	}
-	outer = task_set_here(t);
+	current = t;
 	context_switch(&here, &t->context);
-	(void)task_set_here(outer);
-	if (p != NULL)
-		p->back = outer_back;
-	/* Running: another thread has taken the loop, and the task will come back to it. */
+	current = outer;
+	task_release_starter(t);
 	if (t->state == TASK_ENDED)
 		end_task(t);
 }
@@ -260,17 +240,27 @@ suspend(struct brood_task *t, enum task_state state)
 	t->state = state;
 	t->quick = 0;
 	stack_check(&t->stack, (const void *)(uintptr_t)t->fn);
-	context_switch(&t->context, t->back);
+	if (t->loop->sched == NULL) {
+		context_switch(&t->context, t->back);
+	} else {
+		int error = errno; /* It follows the task to its next thread. */
+
+		context_switch(&t->context, t->back);
+		errno = error;
+	}
 }
 
 static void
 run_fn(void *arg)
 {
-	struct brood_task *t = arg, *const in_place = t->place != NULL ? t : NULL;
+	struct brood_task *t = arg;
+	struct brood_sched *sched = t->loop->sched;
 
-	task_leave_library(&in_place);
+	if (sched != NULL)
+		(void)sched_swap_lock(NULL);
 	t->result = t->fn(t->arg);
-	(void)task_enter_library();
+	if (sched != NULL)
+		(void)sched_swap_lock(sched);
 	stack_check(&t->stack, (const void *)(uintptr_t)t->fn);
 	t->state = TASK_ENDED;
 	context_leave(&t->context, t->back);
@@ -281,7 +271,13 @@ task_wait(struct brood_task *t, wait_stop_fn *stop)
 {
 	t->stop = stop;
 	t->interrupted = 0;
-	suspend(t, TASK_WAITING);
+	t->state = TASK_WAITING;
+	/* Either may have come since task_begin_wait(), while t yielded or did not hold the lock. */
+	if (t->error != 0)
+		interrupt(t, t->error);
+	else if (t->deadline_ms == LONG_AGO_MS)
+		interrupt(t, -ETIMEDOUT);
+	suspend(t, t->state);
 	return t->interrupted != 0 ? t->interrupted : t->woken_with;
 }
 
@@ -296,7 +292,7 @@ run_woken(struct brood_loop *loop, void *arg)
 	if (t == NULL)
 		return;
 	ts->woken = t->next_woken;
-	run(t);
+	task_run(t);
 }
 
 static void
@@ -304,6 +300,10 @@ queue(struct brood_task *t)
 {
 	struct tasks *ts = t->loop->tasks;
 
+	if (t->loop->sched != NULL) {
+		sched_push(t->loop->sched, t, RUNQUEUE_LAST);
+		return;
+	}
 	t->next_woken = NULL;
 	if (ts->woken != NULL)
 		ts->last_woken->next_woken = t;
@@ -383,7 +383,7 @@ place(const struct stack *stack)
 	    struct brood_task *)(void *)(stack->top - ((sizeof(struct brood_task) + 63) & ~63u));
 }
 
-static struct brood_task *
+struct brood_task *
 task_new(struct brood_loop *loop, size_t size, brood_task_fn *fn, void *arg)
 {
 	struct tasks *ts = tasks_of(loop);
@@ -416,55 +416,71 @@ task_new(struct brood_loop *loop, size_t size, brood_task_fn *fn, void *arg)
 }
 
 static void
-put_in(struct brood_task *t, struct place *p)
+start_on_sched(struct brood_task *t, struct brood_task *outer)
 {
-	t->place = p;
-	t->inside = 1;
+	/* A callback must not run t: if t never waited, the loop would be lost to all threads. */
+	if (outer == NULL || outer->loop != t->loop) {
+		sched_push(t->loop->sched, t, RUNQUEUE_LAST);
+		return;
+	}
+	sched_push(t->loop->sched, t, RUNQUEUE_FIRST);
+	t->starter = outer;
+	(void)task_wait(outer, NULL);
+}
+
+static struct brood_task *
+go(struct brood_loop *loop, size_t stack, brood_task_fn *fn, void *arg, struct brood_task *outer)
+{
+	IN_SCHED(loop->sched);
+	struct brood_task *t = task_new(loop, stack, fn, arg);
+
+	if (t != NULL && loop->sched != NULL)
+		start_on_sched(t, outer);
+	else if (t != NULL)
+		task_run(t);
+	return t;
 }
 
 struct brood_task *
 brood_go(struct brood_loop *loop, size_t stack, brood_task_fn *fn, void *arg)
 {
-	IN_LIBRARY;
-	struct brood_task *outer = brood_self(), *t;
+	struct brood_task *outer = brood_self();
 
-	if (loop == NULL && outer == NULL) {
+	if (loop == NULL && outer != NULL)
+		loop = outer->loop;
+	if (loop == NULL && sched_locked() != NULL)
+		loop = brood_sched_loop(sched_locked());
+	if (loop != NULL)
+		return go(loop, stack, fn, arg, outer);
+	errno = EINVAL;
+	return NULL;
+}
+
+struct brood_task *
+brood_spawn(struct brood_sched *sched, size_t stack, brood_task_fn *fn, void *arg)
+{
+	struct brood_sched *own = task_current_sched(), *s = sched != NULL ? sched : own;
+	IN_SCHED(s);
+	struct brood_task *t;
+
+	if (s == NULL) {
 		errno = EINVAL;
 		return NULL;
 	}
-	if (loop == NULL)
-		loop = outer->loop;
-	t = task_new(loop, stack, fn, arg);
-	if (t == NULL)
-		return NULL;
-	if (outer != NULL && outer->loop == loop && outer->place != NULL) {
-		put_in(t, outer->place);
-		place_task_begun(t->place);
-	}
-	run(t);
+	t = task_new(brood_sched_loop(s), stack, fn, arg);
+	if (t != NULL)
+		sched_push(s, t, s == own ? RUNQUEUE_SPAWNED : RUNQUEUE_LAST);
 	return t;
-}
-
-bool
-task_go_in(struct place *p, struct brood_loop *loop, brood_task_fn *fn, void *arg)
-{
-	struct brood_task *t = task_new(loop, 0, fn, arg);
-
-	if (t == NULL)
-		return false;
-	put_in(t, p);
-	t->is_detached = true;
-	run(t);
-	return true;
 }
 
 struct brood_task *
 brood_main(struct brood_loop *loop, brood_task_fn *fn, void *arg)
 {
 	struct brood_task *t;
+	int r = loop_require_single_thread(&loop);
 
-	if (loop->main_task != NULL) {
-		errno = EBUSY;
+	if (r < 0 || loop->main_task != NULL) {
+		errno = r < 0 ? -r : EBUSY;
 		return NULL;
 	}
 	t = task_new(loop, 0, fn, arg);
@@ -472,14 +488,8 @@ brood_main(struct brood_loop *loop, brood_task_fn *fn, void *arg)
 		return NULL;
 	t->is_main = true;
 	loop->main_task = t;
-	run(t);
+	task_run(t);
 	return t;
-}
-
-struct brood_task *
-brood_self(void)
-{
-	return current;
 }
 
 void
@@ -492,7 +502,7 @@ task_name(void (*fn)(void))
 void
 brood_detach(struct brood_task *t)
 {
-	IN_LIBRARY;
+	IN_SCHED(t != NULL ? t->loop->sched : NULL);
 
 	if (t == NULL || t->joined_by != NULL)
 		return;
@@ -519,12 +529,21 @@ interrupt(struct brood_task *t, int error)
 void
 brood_cancel(struct brood_task *t)
 {
-	IN_LIBRARY;
+	IN_SCHED(t != NULL ? t->loop->sched : NULL);
 
 	if (t == NULL || t->state == TASK_ENDED || t->error != 0)
 		return;
 	t->error = -ECANCELED;
 	interrupt(t, -ECANCELED);
+}
+
+void
+tasks_cancel(struct brood_loop *loop)
+{
+	struct brood_task *t;
+
+	DL_FOREACH (loop->tasks->all, t)
+		brood_cancel(t);
 }
 
 static void
@@ -534,7 +553,7 @@ on_deadline(struct brood_loop *loop, void *arg)
 
 	(void)loop;
 	t->deadline = 0;
-	t->deadline_ms = 1; /* long ago */
+	t->deadline_ms = LONG_AGO_MS;
 	interrupt(t, -ETIMEDOUT);
 }
 
@@ -572,7 +591,7 @@ brood_deadline(uint64_t ms)
 static int
 check_deadline(struct brood_task *t)
 {
-	uint64_t now = uv_now(&t->loop->uv);
+	uint64_t now = brood_now(t->loop);
 
 	if (t->deadline_ms <= now)
 		return -ETIMEDOUT;
@@ -584,7 +603,7 @@ check_deadline(struct brood_task *t)
 int
 task_begin_wait(struct brood_task **ret)
 {
-	struct brood_task *t = current;
+	struct brood_task *t = brood_self();
 
 	if (t == NULL)
 		return -EPERM;
@@ -616,8 +635,7 @@ end_all(struct tasks *ts)
 	struct brood_task *t;
 	bool all = true;
 
-	DL_FOREACH (ts->all, t)
-		brood_cancel(t);
+	tasks_cancel(ts->loop);
 	while (ts->woken != NULL)
 		run_woken(ts->loop, NULL);
 	DL_FOREACH (ts->all, t)

@@ -21,6 +21,9 @@
  * An error that nobody joins for is raised once ticks and microtasks are done, as with a promise in
  * Node. That of a detached task or the main task is raised at once, but not that a task which was
  * cancelled says so (-ECANCELED).
+ *
+ * On a scheduler (runtime/sched.h) a woken task goes to a run queue instead of a microtask, and an error
+ * that nobody joins for is raised when the scheduler ends.
  */
 #ifndef BROOD_RUNTIME_TASK_H
 #define BROOD_RUNTIME_TASK_H
@@ -38,7 +41,6 @@
 struct chan_wait;
 struct join;
 struct leavable;
-struct place;
 struct watch;
 
 enum task_state { TASK_RUNNING, TASK_WAITING, TASK_WOKEN, TASK_ENDED, TASK_STATE_MAX };
@@ -63,9 +65,7 @@ struct brood_task {
 	uint64_t deadline_ms; /* of the loop's clock; 0: none */
 	brood_id deadline; /* its timer, set by the first wait */
 
-	struct place *place; /* NULL: only one thread runs the loop */
-	unsigned slice; /* the place's number since the program's code runs */
-	unsigned inside; /* calls of the library, each within the one before */
+	struct brood_task *starter; /* on a scheduler: waits in brood_go() for this task's first wait */
 
 	wait_stop_fn *stop;
 	union {
@@ -107,21 +107,22 @@ struct tasks {
 /* NULL with errno: no memory, or the loop is being freed. */
 struct tasks *tasks_of(struct brood_loop *loop);
 
-/* The first declaration of each function of brood.h that a task may call and that touches the loop. Without
- * it another thread could run the loop meanwhile, see runtime/place.h. */
-#define IN_LIBRARY                                                                                 \
-	__attribute__((cleanup(task_leave_library), unused)) struct brood_task *const in_library = \
-	    task_enter_library()
-struct brood_task *task_enter_library(void);
-void task_leave_library(struct brood_task *const *entered);
-/* errno of the thread that runs the task now. After a wait the compiler may still have the address of the
- * one before. */
-int task_errno(void);
+/* The first declaration of each function of brood.h that works on the calling task. On a scheduler it holds
+ * the lock until the function returns. */
+#define IN_LIBRARY IN_SCHED(task_current_sched())
+/* Returns the scheduler of the calling task, or NULL. */
+struct brood_sched *task_current_sched(void);
 
-/* Starts a task of brood_go_on(), whose errors are fn's matter. False: no memory. */
-bool task_go_in(struct place *p, struct brood_loop *loop, brood_task_fn *fn, void *arg);
-/* Sets which task the calling thread runs; returns the one before. */
-struct brood_task *task_set_here(struct brood_task *t);
+/* Creates a task that has not run yet. stack is in bytes; 0: the default. NULL with errno on failure. */
+struct brood_task *task_new(struct brood_loop *loop, size_t stack, brood_task_fn *fn, void *arg);
+/* Runs t until it waits or ends. t may have been freed when this returns. */
+void task_run(struct brood_task *t);
+/* Lets the task that started t with brood_go() continue, if it is still waiting for that. */
+void task_release_starter(struct brood_task *t);
+/* Cancels all tasks of loop. */
+void tasks_cancel(struct brood_loop *loop);
+/* Raises the errors of the tasks that have ended and were never joined. */
+void tasks_raise_unjoined(struct brood_loop *loop);
 
 /* Messages about the stack of the calling task name fn, which its own function calls. Outside of tasks this does
  * nothing. */
@@ -136,7 +137,7 @@ uint64_t task_limit(struct brood_task *t, uint64_t ms);
 void task_set_deadline(struct brood_task *t, uint64_t deadline_ms);
 /* Waits; returns why it was interrupted, or what it was woken with. */
 int task_wait(struct brood_task *t, wait_stop_fn *stop);
-/* Waits until the microtasks that are queued now are done. */
+/* Waits until the microtasks that are queued now are done; on a scheduler, the tasks of its run queue. */
 void task_pass(struct brood_task *t);
 /* What it waits for is there. */
 void task_wake(struct brood_task *t, int result);
@@ -155,5 +156,7 @@ void task_adopt(struct brood_task *t);
 
 /* wait.c's part of the end of a loop. */
 void watches_done(struct tasks *ts);
+/* True if handle watches a descriptor for which no task is waiting. */
+bool watch_is_idle_handle(const uv_handle_t *handle);
 
 #endif

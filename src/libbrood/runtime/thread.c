@@ -281,8 +281,10 @@ brood_thread_start(
     struct brood_loop *loop, brood_thread_fn *fn, brood_thread_exit_fn *on_exit, void *arg)
 {
 	struct brood_thread *t = NULL;
-	int r = fn != NULL ? need_threads(loop) : -EINVAL;
+	int r = fn != NULL ? loop_require_single_thread(&loop) : -EINVAL;
 
+	if (r == 0)
+		r = need_threads(loop);
 	if (r == 0) {
 		t = mem_calloc(1, sizeof *t);
 		r = t != NULL ? 0 : -ENOMEM;
@@ -315,4 +317,20 @@ brood_thread_terminate(struct brood_thread *t)
 	if (t->can_stop)
 		(void)uv_async_send(&t->stop);
 	uv_mutex_unlock(&t->lock);
+}
+
+void
+brood_thread_ref(struct brood_thread *t)
+{
+	uv_ref((uv_handle_t *)&t->ended);
+	if (t->outer != NULL)
+		brood_port_ref(t->outer);
+}
+
+void
+brood_thread_unref(struct brood_thread *t)
+{
+	uv_unref((uv_handle_t *)&t->ended);
+	if (t->outer != NULL)
+		brood_port_unref(t->outer);
 }

@@ -234,6 +234,7 @@ put(struct timers *s, struct timer *t)
 static brood_id
 set_timer(struct brood_loop *loop, uint64_t ms, bool repeats, brood_fn *fn, void *arg)
 {
+	IN_LOOP(loop);
 	struct timers *s = &loop->timers;
 	struct timer *t = get(s);
 

@@ -10,10 +10,20 @@
  *
  * A task that never had to wait for a while gives way for a turn: a peer that is fast can't starve
  * the loop (libuv has the same bound for its streams).
+ *
+ * On a scheduler the system calls run without the lock. brood_close() then leaves close(2) to the last
+ * call in progress, so that none of them can hit a new descriptor with the same number.
+ *
+ * O_NONBLOCK is shared with every process that has the same open file, so standard input, output and
+ * error keep their mode. If they are blocking, poll(2) comes before each read(2) and write(2).
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
 #include <pthread.h>
 #include <signal.h>
+#include <stdatomic.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -35,8 +45,12 @@ struct watch {
 	int fd;
 	struct brood_task *waiting[2];
 	int armed; /* events that poll is started for */
+	unsigned n_calls; /* system calls in progress without the scheduler's lock */
 	bool has_poll;
-	bool is_no_socket;
+	bool is_kept; /* until brood_close(); otherwise only brood_poll() is using it */
+	bool is_blocking;
+	bool is_closed; /* by brood_close(), while n_calls was not 0 */
+	atomic_bool is_no_socket;
 };
 
 /* --- time and turns -------------------------------------------------------------------------- */
@@ -77,6 +91,10 @@ brood_yield(void)
 
 	if (r < 0)
 		return r;
+	if (t->loop->sched != NULL) {
+		task_pass(t);
+		return task_begin_wait(&t);
+	}
 	t->wait.id = brood_set_immediate(t->loop, on_id, t);
 	return t->wait.id != 0 ? task_wait(t, stop_id) : -ENOMEM;
 }
@@ -166,9 +184,7 @@ watch_new(struct tasks *ts, int fd, struct watch **ret)
 
 	if (fd < 0)
 		return -EBADF;
-	r = fd_set_nonblocking(fd, true);
-	if (r == 0)
-		r = reserve(ts, fd);
+	r = fcntl(fd, F_GETFL) < 0 ? -errno : reserve(ts, fd);
 	if (r < 0)
 		return r;
 	w = mem_calloc(1, sizeof *w);
@@ -272,43 +288,65 @@ stop_watch(struct brood_task *t)
 	return true;
 }
 
+bool
+watch_is_idle_handle(const uv_handle_t *handle)
+{
+	return handle->type == UV_POLL && ((const uv_poll_t *)handle)->poll_cb == on_poll &&
+	       wanted(handle->data) == 0;
+}
+
+static bool
+is_blocking(int fd)
+{
+	return (fcntl(fd, F_GETFL) & O_NONBLOCK) == 0;
+}
+
 static int
 open_poll(struct watch *w)
 {
+	bool was_blocking;
 	int r;
 
 	if (w->has_poll)
 		return 0;
+	was_blocking = w->is_kept ? w->is_blocking : is_blocking(w->fd);
 	r = uv_poll_init(&w->tasks->loop->uv, &w->poll, w->fd);
 	if (r < 0)
 		return r;
+	/* uv_poll_init() has set O_NONBLOCK. */
+	if (was_blocking)
+		(void)fd_set_nonblocking(w->fd, false);
 	w->poll.data = w;
 	w->has_poll = true;
 	return 0;
 }
 
-/* 0: it is worth another try. */
-static int
-watch_wait(struct watch *w, enum direction d, struct brood_task *t)
+static void
+set_waiting(struct watch *w, int events, struct brood_task *t)
 {
-	int r = open_poll(w);
+	for (enum direction d = READING; d <= WRITING; d++)
+		if ((events & events_of[d]) != 0)
+			w->waiting[d] = t;
+	set_ref(w);
+}
+
+/* events: UV_READABLE, UV_WRITABLE or both. 0: it is worth another try. -EBADF: w is gone. */
+static int
+watch_wait(struct watch *w, int events, struct brood_task *t)
+{
+	int r = (wanted(w) & events) == 0 ? open_poll(w) : -EBUSY;
 
 	if (r < 0)
 		return r;
-	w->waiting[d] = t;
-	if ((w->armed & events_of[d]) == 0)
-		r = rearm(w);
-	if (r < 0)
-		w->waiting[d] = NULL;
-	set_ref(w);
-	if (r < 0)
-		return r;
+	set_waiting(w, events, t);
 	t->wait.watch = w;
-	r = task_wait(t, stop_watch);
-	if (t->wait.watch != NULL) {
-		w->waiting[d] = NULL;
-		set_ref(w);
-	}
+	if ((w->armed & events) != events)
+		r = rearm(w);
+	if (r == 0)
+		r = task_wait(t, stop_watch);
+	if (t->wait.watch == NULL)
+		return r < 0 ? r : -EBADF;
+	set_waiting(w, events, NULL);
 	return r;
 }
 
@@ -319,38 +357,112 @@ struct io {
 	struct brood_task *task;
 	struct watch *watch;
 	enum direction direction;
+	bool is_blocking;
 };
 
 static int
-begin(struct io *io, int fd, enum direction d)
+begin_turn(struct brood_task **ret)
 {
-	int r = task_begin_wait(&io->task);
+	int r = task_begin_wait(ret);
 
-	if (r == 0 && ++io->task->quick > QUICK_MAX) {
-		r = brood_yield();
-		if (r == -ENOMEM)
-			r = 0;
-	}
 	if (r < 0)
 		return r;
-	io->direction = d;
-	io->watch = find(io->task->loop->tasks, fd);
-	if (io->watch == NULL)
-		return watch_new(io->task->loop->tasks, fd, &io->watch);
-	return io->watch->waiting[d] == NULL ? 0 : -EBUSY;
+	if (++(*ret)->quick > QUICK_MAX || ((*ret)->loop->sched != NULL && sched_should_yield()))
+		r = brood_yield();
+	return r == -ENOMEM ? 0 : r;
 }
 
-/* What to do about the errno of a call that failed: 0: try again. */
 static int
-after_error(struct io *io)
+find_or_add(struct tasks *ts, int fd, struct watch **ret)
 {
-	int error = task_errno();
+	*ret = find(ts, fd);
+	return *ret != NULL ? 0 : watch_new(ts, fd, ret);
+}
 
-	if (error == EINTR)
+/* may_block: the caller can cope with a standard descriptor that stays blocking. */
+static int
+begin(struct io *io, int fd, enum direction d, bool may_block)
+{
+	struct watch *w;
+	int r = begin_turn(&io->task);
+
+	if (r == 0)
+		r = find_or_add(io->task->loop->tasks, fd, &w);
+	if (r < 0)
+		return r;
+	if (!w->is_kept || (w->is_blocking && !may_block)) {
+		w->is_blocking = may_block && fd <= STDERR_FILENO && is_blocking(fd);
+		r = w->is_blocking ? 0 : fd_set_nonblocking(fd, true);
+		w->is_kept = true;
+	}
+	io->watch = w;
+	io->direction = d;
+	io->is_blocking = w->is_blocking;
+	return w->waiting[d] == NULL ? r : -EBUSY;
+}
+
+static int
+close_fd(int fd)
+{
+	/* EINTR: it is closed all the same. */
+	return close(fd) == 0 || errno == EINTR ? 0 : -errno;
+}
+
+/* enter_kernel() and leave_kernel() go around each system call on the descriptor. */
+static void
+enter_kernel(struct io *io)
+{
+	io->watch->n_calls++;
+	if (io->task->loop->sched != NULL)
+		(void)sched_swap_lock(NULL);
+}
+
+/* Takes the result of the call and returns it, with a negative errno in place of -1. If the descriptor
+ * was closed meanwhile, io->watch becomes NULL. */
+static ssize_t
+leave_kernel(struct io *io, ssize_t n)
+{
+	struct watch *w = io->watch;
+	ssize_t r = n >= 0 ? n : -errno;
+
+	if (io->task->loop->sched != NULL)
+		(void)sched_swap_lock(io->task->loop->sched);
+	w->n_calls--;
+	if (!w->is_closed)
+		return r;
+	io->watch = NULL;
+	if (w->n_calls == 0) {
+		int fd = w->fd;
+
+		watch_free(w);
+		(void)close_fd(fd);
+	}
+	return r;
+}
+
+/* What to do about a call that failed: 0: try again. */
+static int
+after_error(struct io *io, ssize_t error)
+{
+	if (io->watch == NULL)
+		return -EBADF;
+	if (error == -EINTR)
 		return 0;
-	if (error == EAGAIN || error == EWOULDBLOCK)
-		return watch_wait(io->watch, io->direction, io->task);
-	return -error;
+	if (error == -EAGAIN || error == -EWOULDBLOCK)
+		return watch_wait(io->watch, events_of[io->direction], io->task);
+	return (int)error;
+}
+
+/* True, with errno set to EAGAIN, if the descriptor is blocking and not ready. */
+static bool
+would_block(const struct io *io)
+{
+	struct pollfd p = {.fd = io->watch->fd, .events = io->direction == READING ? POLLIN : POLLOUT};
+
+	if (!io->is_blocking || poll(&p, 1, 0) > 0)
+		return false;
+	errno = EAGAIN;
+	return true;
 }
 
 ssize_t
@@ -358,14 +470,15 @@ brood_read(int fd, void *data, size_t len)
 {
 	IN_LIBRARY;
 	struct io io;
-	int r = begin(&io, fd, READING);
+	int r = begin(&io, fd, READING, true);
 	ssize_t n;
 
 	while (r == 0) {
-		n = read(fd, data, len);
+		enter_kernel(&io);
+		n = leave_kernel(&io, would_block(&io) ? -1 : read(fd, data, len));
 		if (n >= 0)
 			return n;
-		r = after_error(&io);
+		r = after_error(&io, n);
 	}
 	return r;
 }
@@ -393,18 +506,22 @@ write_without_signal(int fd, const void *data, size_t len)
 	return n;
 }
 
-static __attribute__((noinline)) ssize_t
-write_some(struct watch *w, const void *data, size_t len)
+static ssize_t
+write_some(const struct io *io, const void *data, size_t len)
 {
+	struct watch *w = io->watch;
 	ssize_t n;
 
 	if (!w->is_no_socket) {
-		n = send(w->fd, data, len, MSG_NOSIGNAL);
+		n = send(w->fd, data, len, MSG_NOSIGNAL | MSG_DONTWAIT);
 		if (n >= 0 || errno != ENOTSOCK)
 			return n;
 		w->is_no_socket = true;
 	}
-	return write_without_signal(w->fd, data, len);
+	if (would_block(io))
+		return -1;
+	/* POLLOUT promises room in a pipe for no more than this. */
+	return write_without_signal(w->fd, data, io->is_blocking && len > PIPE_BUF ? PIPE_BUF : len);
 }
 
 ssize_t
@@ -412,16 +529,19 @@ brood_write(int fd, const void *data, size_t len)
 {
 	IN_LIBRARY;
 	struct io io;
-	int r = begin(&io, fd, WRITING);
+	int r = begin(&io, fd, WRITING, true);
 	size_t done = 0;
 	ssize_t n;
 
 	while (r == 0 && done < len) {
-		n = write_some(io.watch, (const char *)data + done, len - done);
+		if (io.watch == NULL)
+			return -EBADF;
+		enter_kernel(&io);
+		n = leave_kernel(&io, write_some(&io, (const char *)data + done, len - done));
 		if (n >= 0)
 			done += (size_t)n;
 		else
-			r = after_error(&io);
+			r = after_error(&io, n);
 	}
 	return r < 0 ? r : (ssize_t)done;
 }
@@ -434,17 +554,18 @@ brood_recv_from(int fd, void *data, size_t len, struct sockaddr *ret_addr, sockl
 	struct iovec part = {.iov_base = data, .iov_len = len};
 	struct msghdr m = {.msg_iov = &part, .msg_iovlen = 1, .msg_name = ret_addr};
 	struct io io;
-	int r = begin(&io, fd, READING);
+	int r = begin(&io, fd, READING, true);
 	ssize_t n;
 
 	while (r == 0) {
 		m.msg_namelen = ret_addr != NULL ? *addr_len : 0;
-		n = recvmsg(fd, &m, 0);
+		enter_kernel(&io);
+		n = leave_kernel(&io, recvmsg(fd, &m, MSG_DONTWAIT));
 		if (n >= 0 && ret_addr != NULL)
 			*addr_len = m.msg_namelen;
 		if (n >= 0)
 			return (m.msg_flags & MSG_TRUNC) == 0 ? n : -EMSGSIZE;
-		r = after_error(&io);
+		r = after_error(&io, n);
 	}
 	return r;
 }
@@ -454,14 +575,15 @@ brood_send_to(int fd, const void *data, size_t len, const struct sockaddr *addr,
 {
 	IN_LIBRARY;
 	struct io io;
-	int r = begin(&io, fd, WRITING);
+	int r = begin(&io, fd, WRITING, true);
 	ssize_t n;
 
 	while (r == 0) {
-		n = sendto(fd, data, len, MSG_NOSIGNAL, addr, addr_len);
+		enter_kernel(&io);
+		n = leave_kernel(&io, sendto(fd, data, len, MSG_NOSIGNAL | MSG_DONTWAIT, addr, addr_len));
 		if (n >= 0)
 			return n;
-		r = after_error(&io);
+		r = after_error(&io, n);
 	}
 	return r;
 }
@@ -471,15 +593,16 @@ brood_accept(int fd)
 {
 	IN_LIBRARY;
 	struct io io;
-	int r = begin(&io, fd, READING);
+	int r = begin(&io, fd, READING, false);
 	int conn;
 
 	while (r == 0) {
-		conn = accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC);
+		enter_kernel(&io);
+		conn = (int)leave_kernel(&io, accept4(fd, NULL, NULL, SOCK_NONBLOCK | SOCK_CLOEXEC));
 		if (conn >= 0)
 			return conn;
 		/* One that left while it was queued: the next. */
-		r = task_errno() == ECONNABORTED ? 0 : after_error(&io);
+		r = after_error(&io, conn == -ECONNABORTED ? -EINTR : conn);
 	}
 	return r;
 }
@@ -487,14 +610,14 @@ brood_accept(int fd)
 static int
 connect_result(struct io *io)
 {
-	int r = watch_wait(io->watch, WRITING, io->task);
+	int r = watch_wait(io->watch, UV_WRITABLE, io->task);
 	int error = 0;
 	socklen_t len = sizeof error;
 
 	if (r < 0)
 		return r;
 	if (getsockopt(io->watch->fd, SOL_SOCKET, SO_ERROR, &error, &len) < 0)
-		return -task_errno();
+		return -errno;
 	return -error;
 }
 
@@ -506,12 +629,12 @@ brood_connect(int fd, const struct sockaddr *addr, socklen_t len)
 	int r;
 
 	do {
-		r = begin(&io, fd, WRITING);
+		r = begin(&io, fd, WRITING, false);
 		if (r < 0)
 			return r;
 		if (connect(fd, addr, len) == 0)
 			return 0;
-		r = -task_errno();
+		r = -errno;
 		if (r == -EINPROGRESS || r == -EINTR)
 			return connect_result(&io);
 		/* The backlog of a UNIX socket is full: nothing tells when it no longer is. */
@@ -519,6 +642,53 @@ brood_connect(int fd, const struct sockaddr *addr, socklen_t len)
 			r = brood_sleep(BACKLOG_MS);
 	} while (r == 0);
 	return r;
+}
+
+/* Another library owns the descriptor and will close it with close(2), so no watch may stay behind. */
+static int
+poll_once(struct brood_task *t, int fd, int events)
+{
+	struct tasks *ts = t->loop->tasks;
+	struct watch *w;
+	int r = find_or_add(ts, fd, &w);
+
+	if (r < 0)
+		return r;
+	t->wait.watch = w;
+	r = watch_wait(w,
+	    ((events & POLLIN) != 0 ? UV_READABLE : 0) | ((events & POLLOUT) != 0 ? UV_WRITABLE : 0), t);
+	if (t->wait.watch != NULL && !w->is_kept && wanted(w) == 0) {
+		ts->watches[fd] = NULL;
+		watch_free(w);
+	}
+	return r;
+}
+
+int
+brood_poll(int fd, int events, int64_t ms)
+{
+	IN_LIBRARY;
+	struct pollfd p = {.fd = fd, .events = (short)events};
+	struct brood_task *t;
+	uint64_t deadline_ms;
+	int r = begin_turn(&t);
+
+	if (r < 0)
+		return r;
+	if (fd < 0)
+		return -EBADF;
+	if (events == 0 || (events & ~(POLLIN | POLLOUT)) != 0)
+		return -EINVAL;
+	deadline_ms = task_limit(t, ms > 0 && ms < INT64_MAX / 2 ? (uint64_t)ms : 0);
+	while (r == 0 && poll(&p, 1, 0) <= 0) {
+		r = ms != 0 ? task_begin_wait(&t) : -EAGAIN;
+		if (r == 0)
+			r = poll_once(t, fd, events);
+	}
+	task_set_deadline(t, deadline_ms);
+	if (r < 0)
+		return r;
+	return (p.revents & POLLNVAL) == 0 ? p.revents : -EBADF;
 }
 
 /* One that was woken already must not try again either: the number may be another's by then. */
@@ -539,20 +709,22 @@ dismiss(struct watch *w, enum direction d)
 int
 brood_close(struct brood_loop *loop, int fd)
 {
-	IN_LIBRARY;
-	struct watch *w;
+	struct brood_loop *owner = loop != NULL ? loop : loop_of_caller();
+	IN_SCHED(owner != NULL ? owner->sched : NULL);
+	struct watch *w = owner != NULL && owner->tasks != NULL ? find(owner->tasks, fd) : NULL;
 
-	if (loop == NULL && brood_self() != NULL)
-		loop = brood_self()->loop;
-	w = loop != NULL && loop->tasks != NULL ? find(loop->tasks, fd) : NULL;
-	if (w != NULL) {
-		loop->tasks->watches[fd] = NULL;
-		dismiss(w, READING);
-		dismiss(w, WRITING);
-		watch_free(w);
+	if (w == NULL)
+		return close_fd(fd);
+	owner->tasks->watches[fd] = NULL;
+	dismiss(w, READING);
+	dismiss(w, WRITING);
+	if (w->n_calls > 0) {
+		w->waiting[READING] = w->waiting[WRITING] = NULL;
+		w->is_closed = true;
+		return 0;
 	}
-	/* EINTR: it is closed all the same. */
-	return close(fd) == 0 || errno == EINTR ? 0 : -errno;
+	watch_free(w);
+	return close_fd(fd);
 }
 
 /* The descriptors are not ours. */

@@ -228,9 +228,9 @@ struct brood_json *
 brood_json_open(struct brood_loop *loop, int fd, brood_json_fn *fn, void *arg)
 {
 	struct brood_json *j = mem_calloc(1, sizeof *j);
-	int r = -ENOMEM;
+	int r = j != NULL ? loop_require_single_thread(&loop) : -ENOMEM;
 
-	if (j != NULL) {
+	if (r == 0) {
 		*j = (struct brood_json){.loop = loop, .fd = fd, .fn = fn, .arg = arg};
 		r = open_link(j);
 	}

@@ -540,10 +540,10 @@ brood_worker_open(struct brood_loop *loop, const struct brood_worker_options *o,
 {
 	static const struct brood_worker_options none = {0};
 	struct brood_worker *w;
-	int r;
+	int r = loop_require_single_thread(&loop);
 
-	if (atomic_flag_test_and_set(&is_taken)) {
-		errno = EBUSY;
+	if (r < 0 || atomic_flag_test_and_set(&is_taken)) {
+		errno = r < 0 ? -r : EBUSY;
 		return NULL;
 	}
 	w = new_worker(loop, h, data, &r);

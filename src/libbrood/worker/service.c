@@ -1,20 +1,34 @@
 /*
- * service: brood_serve(), a worker that serves HTTP: loop, worker and HTTP put together. It stands on
- * brood.h alone and is compiled into the library itself, since the room knows nothing of HTTP.
+ * service: brood_serve() and brood_serve_threads(), a worker that serves HTTP: loop, worker and HTTP put
+ * together. It is compiled into the library itself, since the room knows nothing of HTTP.
+ *
+ * With threads, the HTTP server lives on the scheduler's loop, while the worker stays on the calling
+ * thread's, where no handler can delay its heartbeats or a drain. The server's callbacks then leave
+ * their news in atomics and wake that loop.
  */
 #include <errno.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <string.h>
 #include <sysexits.h>
 
+#include "base/mem.h"
 #include "brood.h"
 #include "runtime/task.h"
 
+#define CANCEL_GRACE_MS 1000
+
 struct service {
-	const struct brood_service *options;
+	struct brood_service options;
 	struct brood_loop *loop;
 	struct brood_http *http;
 	struct brood_worker *worker; /* NULL: closed; answers may still come, for nobody */
+
+	struct brood_sched *sched; /* NULL: handlers run in loop, and the rest is unused */
+	uv_async_t news;
+	atomic_int n_served, n_closed, error;
+	atomic_bool is_done;
+	bool is_closing; /* under the scheduler's lock: news must not be sent */
 };
 
 static void
@@ -42,8 +56,55 @@ on_request(struct brood_request *r, void *data)
 {
 	struct service *s = data;
 
-	task_name((void (*)(void))s->options->on_request);
-	s->options->on_request(r, s->options->data);
+	task_name((void (*)(void))s->options.on_request);
+	s->options.on_request(r, s->options.data);
+}
+
+static void
+on_news(uv_async_t *news)
+{
+	struct service *s = news->data;
+	int n_closed = atomic_exchange(&s->n_closed, 0), error = atomic_exchange(&s->error, 0);
+
+	if (s->worker == NULL)
+		return;
+	brood_enter(s->loop);
+	brood_worker_served(s->worker, atomic_exchange(&s->n_served, 0));
+	if (n_closed > 0)
+		brood_worker_closed(s->worker, n_closed);
+	if (error != 0)
+		brood_raise(s->loop, error, "task of the scheduler");
+	if (atomic_exchange(&s->is_done, false))
+		brood_worker_done(s->worker);
+	brood_leave(s->loop);
+}
+
+static void
+send_news(struct service *s)
+{
+	if (!s->is_closing)
+		(void)uv_async_send(&s->news);
+}
+
+static void
+on_sched_error(struct brood_loop *loop, int error, const char *what, void *arg)
+{
+	struct service *s = arg;
+
+	(void)loop;
+	(void)what;
+	atomic_store(&s->error, error);
+	send_news(s);
+}
+
+static void
+on_tasks_ended(struct brood_loop *loop, void *arg)
+{
+	struct service *s = arg;
+
+	(void)loop;
+	atomic_store(&s->is_done, true);
+	send_news(s);
 }
 
 static void
@@ -51,8 +112,12 @@ on_served(int n, void *data)
 {
 	struct service *s = data;
 
-	if (s->worker != NULL)
+	if (s->sched != NULL) {
+		if (atomic_fetch_add(&s->n_served, n) == 0)
+			send_news(s);
+	} else if (s->worker != NULL) {
 		brood_worker_served(s->worker, n);
+	}
 }
 
 static void
@@ -60,8 +125,12 @@ on_closed(int n, void *data)
 {
 	struct service *s = data;
 
-	if (s->worker != NULL)
+	if (s->sched != NULL) {
+		(void)atomic_fetch_add(&s->n_closed, n);
+		send_news(s);
+	} else if (s->worker != NULL) {
 		brood_worker_closed(s->worker, n);
+	}
 }
 
 static void
@@ -69,7 +138,9 @@ on_drained(void *data)
 {
 	struct service *s = data;
 
-	if (s->worker != NULL)
+	if (s->sched != NULL)
+		sched_when_empty(s->sched, on_tasks_ended, s);
+	else if (s->worker != NULL)
 		brood_worker_done(s->worker);
 }
 
@@ -84,19 +155,35 @@ open_service(struct service *s)
 	    .on_closed = on_closed,
 	    .on_drained = on_drained,
 	    .data = s,
-	    .in_tasks = s->options->in_tasks,
+	    .in_tasks = s->options.in_tasks,
 	};
 	const struct brood_worker_options worker = {
-	    .host = s->options->host, .port = s->options->port, .not_ready = true};
+	    .host = s->options.host, .port = s->options.port, .not_ready = true};
 
 	s->loop = brood_loop_new();
 	if (s->loop == NULL)
 		return -errno;
-	s->http = brood_http_new(s->loop, &http);
+	if (s->sched != NULL) {
+		/* This cannot fail: each loop has a handle of this kind already. */
+		(void)uv_async_init(brood_uv(s->loop), &s->news, on_news);
+		uv_unref((uv_handle_t *)&s->news);
+		s->news.data = s;
+		brood_on_error(brood_sched_loop(s->sched), on_sched_error, s);
+	}
+	s->http = brood_http_new(s->sched != NULL ? brood_sched_loop(s->sched) : s->loop, &http);
 	if (s->http == NULL)
 		return -errno;
 	s->worker = brood_worker_open(s->loop, &worker, &handlers, s);
 	return s->worker != NULL ? 0 : -errno;
+}
+
+static void
+close_http(struct service *s)
+{
+	IN_SCHED(s->sched);
+
+	s->is_closing = true;
+	brood_http_free(s->http);
 }
 
 /* Connections that the deadline found open end here, while the worker can still be told. */
@@ -105,7 +192,7 @@ close_service(struct service *s)
 {
 	struct brood_worker *w = s->worker;
 
-	brood_http_free(s->http);
+	close_http(s);
 	s->worker = NULL;
 	brood_worker_close(w);
 	brood_loop_free(s->loop);
@@ -114,7 +201,7 @@ close_service(struct service *s)
 static int
 run_service(struct service *s)
 {
-	const struct brood_service *o = s->options;
+	const struct brood_service *o = &s->options;
 	int code = 0;
 
 	if (o->on_start != NULL)
@@ -134,13 +221,41 @@ tell_failure(const struct brood_service *o, int error)
 	return error == -EINVAL ? EX_USAGE : EX_OSERR;
 }
 
+static int
+serve(struct service *s)
+{
+	int r = open_service(s);
+	int code = r < 0 ? tell_failure(&s->options, r) : run_service(s);
+
+	close_service(s);
+	return code;
+}
+
 int
 brood_serve(const struct brood_service *options)
 {
-	struct service s = {.options = options};
-	int r = open_service(&s), code;
+	return serve(&(struct service){.options = *options});
+}
 
-	code = r < 0 ? tell_failure(options, r) : run_service(&s);
-	close_service(&s);
+int
+brood_serve_threads(const struct brood_service *options, unsigned threads)
+{
+	struct service *s = mem_calloc(1, sizeof *s);
+	int code;
+
+	if (s == NULL)
+		return tell_failure(options, -ENOMEM);
+	s->options = *options;
+	s->options.in_tasks = true;
+	s->sched = brood_sched_new(threads);
+	if (s->sched == NULL) {
+		code = tell_failure(options, -errno);
+		mem_free(s);
+		return code;
+	}
+	code = serve(s);
+	/* A handler that never returns cannot be stopped. It keeps the scheduler and s until exit(3). */
+	if (sched_cancel_all(s->sched, CANCEL_GRACE_MS) && brood_sched_join(s->sched) != -EPERM)
+		mem_free(s);
 	return code;
 }

@@ -1,0 +1,32 @@
+/*
+ * runtime/lock: the two futex(2) primitives of the scheduler.
+ *
+ * A scheduler's lock stays held across a stack switch. ThreadSanitizer treats each stack as a thread
+ * and would report a pthread mutex as unlocked by the wrong owner, so this lock has no owner.
+ */
+#ifndef BROOD_RUNTIME_LOCK_H
+#define BROOD_RUNTIME_LOCK_H
+
+#include <stdatomic.h>
+#include <stdint.h>
+
+/* All zero is unlocked. It is not recursive, and neither function changes errno. */
+struct lock {
+	atomic_int state;
+};
+
+void lock_acquire(struct lock *l);
+void lock_release(struct lock *l);
+
+/* Lets one thread sleep until another wakes it. All zero is the initial state. It does not order memory
+ * accesses: the sleeper takes a lock and rechecks its condition. */
+struct parker {
+	atomic_int is_woken;
+};
+
+/* Sleeps for at most ms milliseconds, or without a limit if ms is negative. Returns at once if
+ * parker_wake() was called since the last sleep, and may also return early for a signal. */
+void parker_sleep(struct parker *p, int ms);
+void parker_wake(struct parker *p);
+
+#endif
