@@ -1,8 +1,9 @@
 # Long runs, not part of "make check": soak loads and kills, bench measures.
 # Both scripts print what they did and exit non-zero when a promise was not kept.
-check_PROGRAMS += tests/bench/binder tests/bench/floor tests/bench/hammer tests/bench/load tests/bench/plain_worker \
+check_PROGRAMS += tests/bench/binder tests/bench/floor tests/bench/hammer tests/bench/load tests/bench/ping tests/bench/plain_worker \
 	tests/bench/serial_worker tests/bench/sleeper tests/bench/take_worker tests/bench/threads tests/bench/turns
 tests_bench_load_LDADD = -lm
+tests_bench_ping_LDADD = $(SERVICE_LIBS)
 tests_bench_threads_LDADD = $(RUNTIME_LIBS)
 tests_bench_turns_LDADD = $(RUNTIME_LIBS)
 tests_bench_plain_worker_SOURCES = tests/bench/plain_worker.c tests/bench/block.h \
@@ -12,7 +13,7 @@ tests_bench_take_worker_SOURCES = tests/bench/take_worker.c tests/bench/block.h
 TESTS += tests/bench/load.tap
 EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stall tests/bench/runtime \
 	tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
-	tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/peers tests/bench/answer.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
+	tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
 	tests/soak/run tests/lib/cluster.bash
 
 soak: all $(check_PROGRAMS)

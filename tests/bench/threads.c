@@ -14,6 +14,11 @@
 #define STEPS      200000000 /* of a computation */
 #define TICK_MS    10
 #define TICK_STEPS 300000000
+#define WORKERS    4
+#define JOBS       400
+#define JOB_STEPS  50000 /* about 0.1 ms; a job takes 1 to 50 times as long */
+#define DEPTH      14 /* of the fork-join */
+#define LEAF_STEPS 5000 /* about 10 us; a leaf takes 1 to 4 times as long */
 
 static struct brood_sched *sched;
 static struct brood_chan *ring[RING];
@@ -101,6 +106,64 @@ compute_beside(void *arg)
 	return r;
 }
 
+/* A chain of dependent operations, which C and Go compile to the same speed. */
+static int
+churn(uint64_t steps)
+{
+	uint64_t x = steps;
+
+	while (steps-- > 0)
+		x = (x ^ x >> 29) * 6364136223846793005U + 1;
+	return x == 0 ? -1 : 0;
+}
+
+static int
+take_jobs(void *jobs)
+{
+	void *steps;
+	int r = 0;
+
+	while (r == 0 && brood_chan_recv(jobs, &steps) == 0)
+		r = churn((uintptr_t)steps);
+	return r;
+}
+
+/* Most jobs are short and a few are long. */
+static int
+run_pool(void *arg)
+{
+	struct brood_chan *jobs = brood_chan_new(0);
+	struct brood_task *workers[WORKERS];
+	int r;
+
+	(void)arg;
+	for (int i = 0; i < WORKERS; i++)
+		workers[i] = brood_spawn(NULL, 0, take_jobs, jobs);
+	for (uintptr_t i = 0; i < JOBS; i++) {
+		uintptr_t size = i * 37 % 50;
+
+		(void)brood_chan_send(jobs, (void *)((1 + size * size / 49) * JOB_STEPS));
+	}
+	brood_chan_close(jobs);
+	r = brood_all(workers, WORKERS);
+	brood_chan_free(jobs);
+	return r;
+}
+
+/* The nodes of the tree are numbered as in a heap. */
+static int
+fork_join(void *arg)
+{
+	uintptr_t node = (uintptr_t)arg;
+	struct brood_task *halves[2];
+
+	if (node >= 1U << DEPTH)
+		return churn((1 + node % 4) * LEAF_STEPS);
+	halves[0] = brood_spawn(NULL, 0, fork_join, (void *)(2 * node));
+	halves[1] = brood_spawn(NULL, 0, fork_join, (void *)(2 * node + 1));
+	return brood_all(halves, 2);
+}
+
 /* Milliseconds until n tasks have ended. */
 static double
 run(unsigned threads, unsigned n, brood_task_fn *fn, void *arg)
@@ -141,6 +204,8 @@ main(void)
 	report("task", run(0, 1, begin_many, NULL) * 1e6 / MANY);
 	report("hop", run_ring() * 1e6 / HOPS);
 	report("speedup", 2 * run(1, 1, compute, &steps) / run(2, 2, compute, &steps));
+	report("pool", run(2, 1, run_pool, NULL));
+	report("forkjoin", run(2, 1, fork_join, (void *)1));
 	sched = brood_sched_new(1);
 	(void)brood_go_on(sched, tick, NULL);
 	(void)brood_go_on(sched, compute_beside, &tick_steps);

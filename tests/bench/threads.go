@@ -15,6 +15,11 @@ const (
 	steps     = 200000000
 	tickSteps = 300000000
 	tick      = 10 * time.Millisecond
+	workers   = 4
+	jobs      = 400
+	jobSteps  = 50000
+	depth     = 14
+	leafSteps = 5000
 )
 
 var sum float64
@@ -44,6 +49,56 @@ func computeOn(n int) float64 {
 	}
 	wait.Wait()
 	return float64(time.Since(began))
+}
+
+func churn(steps uint64) {
+	x := steps
+	for ; steps > 0; steps-- {
+		x = (x^x>>29)*6364136223846793005 + 1
+	}
+	if x == 0 {
+		sum = 1
+	}
+}
+
+func runPool() {
+	var wait sync.WaitGroup
+
+	queue := make(chan uint64)
+	wait.Add(workers)
+	for i := 0; i < workers; i++ {
+		go func() {
+			for steps := range queue {
+				churn(steps)
+			}
+			wait.Done()
+		}()
+	}
+	for i := uint64(0); i < jobs; i++ {
+		size := i * 37 % 50
+		queue <- (1 + size*size/49) * jobSteps
+	}
+	close(queue)
+	wait.Wait()
+}
+
+func forkJoin(node uint64) {
+	if node >= 1<<depth {
+		churn((1 + node%4) * leafSteps)
+		return
+	}
+	var wait sync.WaitGroup
+
+	wait.Add(2)
+	go func() { forkJoin(2 * node); wait.Done() }()
+	go func() { forkJoin(2*node + 1); wait.Done() }()
+	wait.Wait()
+}
+
+func milliseconds(fn func()) float64 {
+	began := time.Now()
+	fn()
+	return float64(time.Since(began)) / float64(time.Millisecond)
 }
 
 func main() {
@@ -83,6 +138,10 @@ func main() {
 
 	one := computeOn(1)
 	report("speedup", 2*one/computeOn(2))
+
+	runtime.GOMAXPROCS(2)
+	report("pool", milliseconds(runPool))
+	report("forkjoin", milliseconds(func() { forkJoin(1) }))
 
 	runtime.GOMAXPROCS(1)
 	latest := time.Duration(0)
