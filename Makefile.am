@@ -69,7 +69,8 @@ list-dist:
 
 # The flags of the preprocessor, one a line, for tests/lint/run.
 list-flags:
-	@printf '%s\n' -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) $(LLHTTP_CFLAGS) -I$(top_srcdir)/tests/lib
+	@printf '%s\n' -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) $(LLHTTP_CFLAGS) -I$(top_srcdir)/tests/lib \
+		$$($(PKG_CONFIG) --silence-errors --cflags libpq)
 
 # Reports, for people.
 coverage:

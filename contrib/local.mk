@@ -162,7 +162,7 @@ contrib_examples_upload_LDADD = libbrood.la
 contrib_examples_upload_LDFLAGS = $(AM_LDFLAGS) -no-install
 contrib_examples_tick_LDADD = libbrood.la
 contrib_examples_tick_LDFLAGS = $(AM_LDFLAGS) -no-install
-EXTRA_DIST += contrib/examples/README
+EXTRA_DIST += contrib/examples/README contrib/examples/postgres/query.c
 
 # As brood-hello: workers that a master stops do not look for leaks.
 contrib_examples_chat_SOURCES = contrib/examples/chat.c

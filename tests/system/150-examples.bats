@@ -215,6 +215,35 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	end_by_hand
 }
 
+@test "postgres/query.c shares a pool of connections to a real server" {
+	local as_user=()
+
+	PATH=$PATH:$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -n 1)
+	need initdb postgres pg_isready pg_config
+	# shellcheck disable=SC2046,SC2086 # these are several words
+	$CC $BUILD_CFLAGS -Wall -Wextra -Werror -I"$top_srcdir/src" -o "$T/query" \
+		"$top_srcdir/contrib/examples/postgres/query.c" "$top_builddir/.libs/libbrood.so" \
+		-Wl,-rpath,"$top_builddir/.libs" $(pkg-config --cflags --libs libpq)
+	run -1 "$T/query" "host=$T/none"
+	[[ $output == *"No such file or directory"* ]]
+
+	# The server refuses to run as root.
+	chmod 0755 "$T"
+	mkdir "$T/pg"
+	if [ "$(id -u)" = 0 ]; then
+		chown 65534:65534 "$T/pg"
+		as_user=(setpriv --reuid 65534 --regid 65534 --clear-groups)
+	fi
+	"${as_user[@]}" initdb -D "$T/pg/data" -U brood -A trust --no-sync > "$T/initdb.log"
+	spawn "${as_user[@]}" postgres -D "$T/pg/data" -k "$T/pg" -h '' -F -c log_connections=on
+	retry_until 60 pg_isready -q -h "$T/pg" -U brood -d template1
+	run -0 "$T/query" "host=$T/pg user=brood dbname=postgres"
+	[ "$output" = "the squares of 1 to 200 add up to 2686700" ]
+	[ "$(grep -c 'connection authorized: user=brood database=postgres' "$LOG")" = 8 ]
+	kill -INT "$SPAWNED"
+	wait "$SPAWNED"
+}
+
 @test "cluster under a master is a worker like others" {
 	cluster cluster "listen = 127.0.0.1:$PORT"
 	[[ $(get /) == "worker "* ]]
