@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/ioctl.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 void
@@ -87,4 +88,24 @@ fd_count_open(void)
 	}
 	(void)closedir(dir);
 	return n - 1; /* Less the one that was reading. */
+}
+
+void
+fd_set_cloexec_from(int first)
+{
+	DIR *dir = opendir("/proc/self/fd");
+	const struct dirent *e;
+
+	if (!dir) {
+		for (long fd = first, end = sysconf(_SC_OPEN_MAX); fd < end && fd < 65536; fd++)
+			(void)fd_set_cloexec((int)fd, true);
+		return;
+	}
+	while ((e = readdir(dir))) {
+		int fd = (int)strtol(e->d_name, NULL, 10);
+
+		if (fd >= first)
+			(void)fd_set_cloexec(fd, true);
+	}
+	(void)closedir(dir);
 }

@@ -12,6 +12,8 @@
 void fd_close(int *fd);
 int fd_set_nonblocking(int fd, bool on);
 int fd_set_cloexec(int fd, bool on);
+/* Marks all descriptors from `first` on close-on-exec. Not async-signal-safe. */
+void fd_set_cloexec_from(int first);
 /* Opens /dev/null on each of 0, 1, 2 that is closed, so that no later descriptor lands there
  * and receives what was meant for a terminal (X6). */
 int fd_ensure_standard(void);

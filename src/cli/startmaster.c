@@ -22,6 +22,7 @@
 #include "cli/member.h"
 #include "cli/ownports.h"
 #include "cli/progress.h"
+#include "ipc/foreign.h"
 #include "ipc/frame.h"
 
 #define READY_LINE_MAX (1024 * 1024)
@@ -192,6 +193,24 @@ struct launch {
 	int interrupts;
 };
 
+/* Removes the variables that tie a process to the CI job or the worker that `brood start` runs in. */
+static void
+drop_callers_variables(void)
+{
+	static const char *const of_worker[] = {"BROOD_CHANNEL_FD", "BROOD_BIND", "BROOD_APP",
+	    "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID",
+	    "LISTEN_FDNAMES"};
+	char **kept = environ;
+
+	if (getenv("BROOD_CHANNEL_FD"))
+		for (size_t i = 0; i < sizeof(of_worker) / sizeof(*of_worker); i++)
+			(void)unsetenv(of_worker[i]);
+	for (char **e = environ; *e; e++)
+		if (!foreign_is_variable(*e, strcspn(*e, "=")))
+			*kept++ = *e;
+	*kept = NULL;
+}
+
 /* In the child, between fork and exec. */
 static void
 become_broodd(char **argv, int err_fd)
@@ -199,6 +218,7 @@ become_broodd(char **argv, int err_fd)
 	int null_fd = open("/dev/null", O_RDWR);
 
 	(void)setsid();
+	drop_callers_variables();
 	interrupt_done();
 	if (null_fd < 0 || dup2(null_fd, 0) < 0 || dup2(null_fd, 1) < 0 || dup2(err_fd, 2) < 0)
 		_exit(CLI_SYSTEM);
@@ -234,6 +254,7 @@ start_child(struct launch *l, char **argv)
 	(void)fflush(stdout);
 	l->pid = fork();
 	if (l->pid == 0) {
+		fd_set_cloexec_from(3); /* such as the lock of flock(1) around a deploy script */
 		(void)fd_set_cloexec(ready[1], false);
 		become_broodd(argv, err[1]);
 	}

@@ -27,6 +27,13 @@ static const char *const names[] = {
     "GUNICORN_FD",
     "GUNICORN_PID",
     "NGINX",
+    /* CI runners kill every process that has these when the job ends */
+    "RUNNER_TRACKING_ID",
+    "VSTS_PROCESS_LOOKUP_ID",
+    "JENKINS_NODE_COOKIE",
+    "JENKINS_SERVER_COOKIE",
+    "HUDSON_COOKIE",
+    "HUDSON_SERVER_COOKIE",
 };
 
 static const char *const prefixes[] = {

@@ -10,6 +10,7 @@
 #include "base/fnv.h"
 #include "base/mem.h"
 #include "base/units.h"
+#include "base/words.h"
 #include "conf/conf.h"
 #include "core/cluster.h"
 #include "loop/loop.h"
@@ -133,4 +134,39 @@ mark_read(const struct loop *l, pid_t pid, struct mark *ret)
 	ret->worker = groups_find(l, pid, ret->app);
 	ret->is_of_instance = ret->worker != 0;
 	return ret->worker != 0 || read_environment(l, pid, ret) || read_tag(l, pid, ret);
+}
+
+/* `brood run` becomes a master without executing another file, but all masters set their title. */
+bool
+mark_is_master(pid_t pid)
+{
+	char path[40], title[256];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+	return proc_read_small(path, title, sizeof(title)) > 0 &&
+	       (word_begins(title, "broodd: ") || strcmp(path_base(title), "broodd") == 0);
+}
+
+/* A master opens its sockets before it sets its title. */
+static bool
+is_brood(pid_t pid)
+{
+	char path[40], name[32] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/comm", (int)pid);
+	return proc_read_small(path, name, sizeof(name)) > 0 && strcmp(name, "brood\n") == 0;
+}
+
+/* A master drops the tag that it inherited, and gives its workers tags of their own. */
+bool
+mark_is_nested(pid_t pid, pid_t worker)
+{
+	uint64_t tag, workers_tag;
+
+	if (mark_is_master(pid))
+		return true;
+	tag = proc_tag(pid);
+	workers_tag = proc_tag(worker);
+	return workers_tag >= SPAWN_TAG_LEAST && tag != workers_tag &&
+	       (tag >= SPAWN_TAG_LEAST || is_brood(pid));
 }

@@ -26,6 +26,11 @@ struct mark {
  * environment can't be read. */
 bool mark_read(const struct loop *l, pid_t pid, struct mark *ret);
 
+/* Returns true if process pid is a master of its own, or one of the helpers that a master starts. */
+bool mark_is_master(pid_t pid);
+/* Returns true if process pid, a descendant of that worker, is another master or belongs to one. */
+bool mark_is_nested(pid_t pid, pid_t worker);
+
 /* Returns the tag for the processes of a worker of that app. */
 uint64_t mark_tag(const struct loop *l, const char *app, worker_id worker);
 

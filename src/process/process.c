@@ -498,7 +498,7 @@ tell_core(struct proc *p)
 	 * the loop has to look at other things between two starts. */
 	if (ps->dead_len == 1 && ps->queue)
 		start_next(p->loop);
-	if (ev.exited.left == 0)
+	if (ev.exited.left == 0 && !strays_has_tasks(p))
 		proc_close(p);
 	else
 		stop_serving(p);

@@ -15,6 +15,7 @@
 
 #include "base/log.h"
 #include "base/mem.h"
+#include "core/cluster.h"
 #include "loop/loop.h"
 #include "loop/tell.h"
 #include "process/mark.h"
@@ -37,6 +38,7 @@ struct stray {
 struct remains {
 	struct proc *proc;
 	struct stray *strays;
+	bool are_tasks; /* of a scheduled job: they may finish, and the core does not wait for them */
 	int signal, first_signal; /* for the strays, also those found later; 0 = none yet */
 	struct remains *prev, *next; /* in l->process->remains */
 };
@@ -126,13 +128,42 @@ strays_count(const struct proc *p, bool *ret_any_lives)
 	unsigned n = 0;
 
 	*ret_any_lives = false;
-	if (!p->remains)
+	if (!p->remains || p->remains->are_tasks)
 		return 0;
 	LL_FOREACH (p->remains->strays, s) {
 		n++;
 		*ret_any_lives |= !is_zombie(s->pid);
 	}
 	return n;
+}
+
+bool
+strays_has_tasks(const struct proc *p)
+{
+	return p->remains && p->remains->are_tasks && p->remains->strays;
+}
+
+static bool
+is_scheduled(const struct loop *l, const char *app)
+{
+	const struct app *a = core_find_app(l->core, app);
+
+	return a && a->generation && schedule_is_set(a->generation) && a->wanted == APP_RUN &&
+	       l->core->shutdown == SHUTDOWN_NONE;
+}
+
+void
+strays_stop_tasks(struct loop *l)
+{
+	struct remains *r;
+
+	DL_FOREACH (l->process->remains, r) {
+		const struct app *a = r->are_tasks ? core_find_app(l->core, r->proc->app) : NULL;
+
+		if (r->are_tasks && !is_scheduled(l, r->proc->app))
+			strays_signal(
+			    r->proc, a && a->generation ? a->generation->conf->stop_signal : SIGKILL);
+	}
 }
 
 static void
@@ -165,10 +196,12 @@ drop_unseen(struct remains *r)
 static void
 add_remains(struct loop *l, struct proc *p)
 {
+	const struct worker *w = core_find_worker(l->core, p->worker);
 	struct remains *r = mem_calloc(1, sizeof(*r));
 
 	if (!r)
 		return; /* sort_out() kills the processes that it left behind */
+	r->are_tasks = w && w->cause == CAUSE_NONE && p->end.signal == 0 && is_scheduled(l, p->app);
 	r->proc = p;
 	p->remains = r;
 	DL_APPEND(l->process->remains, r);
@@ -238,6 +271,13 @@ lives(struct loop *l, const struct mark *m)
 	return m->worker ? p && !p->ended : procs_is_worker(l, m->pid);
 }
 
+/* Returns true for a master that `brood start` has put into the background, from within a worker. */
+static bool
+is_independent(struct loop *l, pid_t pid)
+{
+	return getsid(pid) == pid && !procs_is_worker(l, pid) && mark_is_master(pid);
+}
+
 /* Decides about a child that the master did not start. An ended worker left the child behind if the
  * child is in the worker's session or has its environment. Processes that a living worker put into
  * the background are left alone. A child that has ended counts until it is reaped, because it may
@@ -249,7 +289,7 @@ sort_out(struct loop *l, pid_t pid)
 	const struct log_who who = {.slot = -1, .pid = pid};
 	struct mark m;
 
-	if (!r && (is_zombie(pid) || !mark_read(l, pid, &m)))
+	if (!r && (is_zombie(pid) || is_independent(l, pid) || !mark_read(l, pid, &m)))
 		return;
 	if (!r)
 		r = find_remains(l, m.pid, m.worker);
@@ -257,7 +297,8 @@ sort_out(struct loop *l, pid_t pid)
 		return; /* the master may not signal it */
 	if (r)
 		add_stray(r, pid);
-	else if ((m.worker || m.pid) && !lives(l, &m) && kill(pid, SIGKILL) == 0)
+	else if ((m.worker || m.pid) && !lives(l, &m) && !is_scheduled(l, m.app) &&
+	         kill(pid, SIGKILL) == 0)
 		tell(l, LOG_LEVEL_WARN, "stray_killed", &who,
 		    "left behind by a worker of %s: killed", m.app);
 }
@@ -296,7 +337,7 @@ is_ours_to_kill(struct loop *l, pid_t pid)
 {
 	struct mark m;
 
-	if (procs_is_helper(l, pid))
+	if (procs_is_helper(l, pid) || is_independent(l, pid))
 		return false;
 	return getpid() != 1 || procs_is_worker(l, pid) || mark_read(l, pid, &m);
 }

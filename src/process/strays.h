@@ -24,6 +24,11 @@ void strays_look(struct loop *l, struct proc *const *dead, unsigned dead_len);
 /* Returns how many processes an ended worker left behind, as the last search found them, without
  * their own children. *ret_any_lives is true if one of them has not ended meanwhile. */
 unsigned strays_count(const struct proc *p, bool *ret_any_lives);
+/* Returns true if p is a run of a scheduled job that has exited and left background tasks running.
+ * As under cron, they may finish. strays_count() does not include them. */
+bool strays_has_tasks(const struct proc *p);
+/* Signals the background tasks of jobs that have been stopped or removed. */
+void strays_stop_tasks(struct loop *l);
 /* Performs ACTION_SIGNAL for a worker whose process has ended: each process that it left behind
  * gets the signal once, also those that are found later. */
 void strays_signal(struct proc *p, int signal);
