@@ -6,6 +6,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "core/appkind.h"
 #include "core/cluster.h"
 #include "launch/launch.h"
 #include "launch/prepared.h"
@@ -115,6 +116,29 @@ fill_targets(struct loop *l, const struct app *a, const struct listener *ls, uin
 	return n;
 }
 
+/* Adds the seats of starting workers that listen at an address which is new to the app. Before it
+ * gets ready, a program may have to connect there, for instance to a helper that it has started. */
+static unsigned
+fill_new_targets(struct loop *l, const struct app *a, const struct listener *ls, uint16_t *targets)
+{
+	unsigned n = 0;
+
+	if (appkind_remembers(a, ls->key))
+		return 0;
+	for (const struct worker *w = l->core->workers; w && n < CONF_WORKERS_MAX; w = w->by_id.next) {
+		const struct proc *p =
+		    w->app == a && w->state == WORKER_STARTING ? procs_find(l, w->id) : NULL;
+		unsigned place;
+
+		if (!p || !claims_has(p, ls) || !was_asked_for(w->generation->launch, ls))
+			continue;
+		place = listener_index(ls, worker_home(w), w->seat);
+		if (place != LISTENER_NOWHERE)
+			targets[n++] = (uint16_t)place;
+	}
+	return n;
+}
+
 /* Where neighbours share their sockets, each place comes twice. Then one of the two is enough, and makes a
  * shorter program. Returns the new length. */
 static unsigned
@@ -157,6 +181,8 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 	int r;
 
 	ls->partial = a->steer.mode == STEER_SERVE && len < a->steer.len;
+	if (len == 0 && (len = fill_new_targets(l, a, ls, targets)) > 0)
+		ls->partial = true;
 	len = halve(targets, len);
 	if (len == 0) {
 		r = listener_open_plug(ls, slots_len > 0 ? slots[0] : 0);

@@ -8,6 +8,7 @@
  * program wants it and taken away only when it really calls accept() and wants to wait. Where both
  * meet on one socket (a rollout from one kind to the other) the flag stays, and who waits polls.
  */
+#include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -251,6 +252,25 @@ take_listener(struct bind_listener *l, int fd, const struct bind_address *asked,
 	return 0;
 }
 
+/* Servers bind localhost as both 127.0.0.1 and ::1, and the configuration often names just one. */
+static void
+warn_of_other_host(const struct bind_address *asked)
+{
+	char host[INET6_ADDRSTRLEN], port[SHIM_PORT_TEXT], address[sizeof(host) + sizeof(port) + 3];
+	bool v4 = asked->families == BIND_V4, is_named = false;
+	char *end;
+
+	for (size_t i = 0; i < shim.len; i++)
+		is_named |= shim.l[i].at.kind == BIND_TCP && shim.l[i].at.port == asked->port;
+	if (!is_named || asked->kind != BIND_TCP ||
+	    !inet_ntop(v4 ? AF_INET : AF_INET6, asked->host, host, sizeof(host)))
+		return;
+	end = stpcpy(stpcpy(stpcpy(address, v4 ? "" : "["), host), v4 ? ":" : "]:");
+	(void)stpcpy(end, shim_port_text(asked->port, port));
+	shim_say("bind() to", address,
+	    "only one worker at a time can bind this address; add it to listen to share it");
+}
+
 static int
 try_bind(int fd, const struct sockaddr *sa, socklen_t len)
 {
@@ -262,7 +282,10 @@ try_bind(int fd, const struct sockaddr *sa, socklen_t len)
 	if (!find_asked(fd, sa, len, &asked))
 		return 1;
 	l = find_listener(&asked, fd);
-	return l ? take_listener(l, fd, &asked, sa, len) : 1;
+	if (l)
+		return take_listener(l, fd, &asked, sa, len);
+	warn_of_other_host(&asked);
+	return 1;
 }
 
 int

@@ -265,16 +265,17 @@ copy_option(int from, int to, int level, int name)
 
 /* One that was never set stays the kernel's to size. The kernel tells twice what it was told. */
 static void
-copy_buffer(int from, int fresh, int to, int name)
+copy_buffer(int from, int fresh, int to, int level, int name)
 {
 	union value wanted, usual;
 	socklen_t len;
 
-	if (!read_option(from, SOL_SOCKET, name, &wanted, &len) ||
-	    !read_option(fresh, SOL_SOCKET, name, &usual, &len) || wanted.number == usual.number)
+	if (!read_option(from, level, name, &wanted, &len) ||
+	    !read_option(fresh, level, name, &usual, &len) || wanted.number == usual.number)
 		return;
-	wanted.number /= 2;
-	(void)real()->setsockopt(to, SOL_SOCKET, name, &wanted.number, sizeof(wanted.number));
+	if (level == SOL_SOCKET)
+		wanted.number /= 2;
+	(void)real()->setsockopt(to, level, name, &wanted.number, sizeof(wanted.number));
 }
 
 static void
@@ -289,8 +290,10 @@ copy_buffers(int from, int to)
 	fresh = real()->socket(domain, type | SOCK_CLOEXEC, 0);
 	if (fresh < 0)
 		return;
-	copy_buffer(from, fresh, to, SO_RCVBUF);
-	copy_buffer(from, fresh, to, SO_SNDBUF);
+	copy_buffer(from, fresh, to, SOL_SOCKET, SO_RCVBUF);
+	copy_buffer(from, fresh, to, SOL_SOCKET, SO_SNDBUF);
+	copy_buffer(from, fresh, to, IPPROTO_TCP, TCP_MAXSEG);
+	copy_buffer(from, fresh, to, IPPROTO_TCP, TCP_WINDOW_CLAMP);
 	(void)real()->close(fresh);
 }
 
@@ -306,6 +309,7 @@ swap_options(int from, int to)
 	    {SOL_SOCKET, SO_SNDTIMEO},
 	    {SOL_SOCKET, SO_RCVLOWAT},
 	    {SOL_SOCKET, SO_PRIORITY},
+	    {SOL_SOCKET, SO_MARK},
 	    {SOL_SOCKET, SO_OOBINLINE},
 	    {SOL_SOCKET, SO_BROADCAST},
 	    {SOL_SOCKET, SO_PASSCRED},
@@ -324,6 +328,8 @@ swap_options(int from, int to)
 	    {IPPROTO_TCP, TCP_FASTOPEN},
 	    {IPPROTO_IP, IP_TOS},
 	    {IPPROTO_IP, IP_TTL},
+	    {IPPROTO_IP, IP_MINTTL},
+	    {IPPROTO_IP, IP_FREEBIND},
 	    {IPPROTO_IP, IP_PKTINFO},
 	    {IPPROTO_IP, IP_RECVTOS},
 	    {IPPROTO_IPV6, IPV6_TCLASS},

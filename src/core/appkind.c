@@ -104,12 +104,36 @@ appkind_settle(struct worker *w)
 	s->at_number = w->number;
 }
 
+static void
+remove_address(struct addresses *at, const char *address)
+{
+	for (unsigned i = 0; i < at->len; i++) {
+		if (strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
+			continue;
+		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
+		return;
+	}
+}
+
+/* A worker that is starting has not replaced the addresses of its slot yet. */
+static void
+forget_address(struct worker *w, const char *address)
+{
+	remove_address(&w->at, address);
+	if (worker_serves(w) && w->slot->current == w)
+		remove_address(&w->slot->at, address);
+}
+
 void
 appkind_listens(struct worker *w, const char *address)
 {
 	const struct core *c = w->app->core;
 	uint64_t timeout_us = w->generation->conf->ready_timeout_ms * 1000;
 
+	if (address && address[0] == ADDRESS_GONE) {
+		forget_address(w, address + 1);
+		return;
+	}
 	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
 	 * there, too, and could not do so in time. */
 	if (address && c->now_us <= w->start_us + timeout_us)
@@ -117,6 +141,15 @@ appkind_listens(struct worker *w, const char *address)
 	w->listens = true;
 	if (worker_serves(w))
 		appkind_settle(w);
+}
+
+bool
+appkind_remembers(const struct app *a, const char *address)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (has_address(&a->slots[i]->at, address))
+			return true;
+	return false;
 }
 
 const char *
@@ -127,9 +160,9 @@ appkind_missing(const struct worker *w)
 	bool may_move = (g->may_move && s->at_generation != g->number) ||
 	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
 
-	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted))
+	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted) || schedule_is_set(g))
 		return NULL;
-	if (may_move)
+	if (may_move || has_address(&s->at, ADDRESS_UNSHARED))
 		return w->listens ? NULL : s->at.text[0];
 	for (unsigned i = 0; i < s->at.len; i++)
 		if (!has_address(&w->at, s->at.text[i]))
@@ -157,6 +190,8 @@ appkind_needs_vacancy(const struct app *a, const struct generation *g)
 {
 	if (schedule_is_set(g))
 		return true; /* a job never runs twice at a time */
+	if (appkind_remembers(a, ADDRESS_UNSHARED))
+		return true;
 	switch (g->conf->handover) {
 	case HANDOVER_AFTER:
 		return true;

@@ -15,6 +15,8 @@ struct worker;
 void appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
+/* Returns true if the next worker of some slot is expected to listen at `address`. */
+bool appkind_remembers(const struct app *a, const char *address);
 /* Updates the kind of the app, and the addresses where the slot's next worker has to listen. Call
  * this when a worker becomes ready, and when a ready worker begins to listen. */
 void appkind_settle(struct worker *w);

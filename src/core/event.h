@@ -24,6 +24,12 @@ typedef uint32_t worker_id;
 /* Names one request of an operator; chosen by the loop; 0 = nobody waits for the answer. */
 typedef uint32_t request_id;
 
+/* Stands for the address in EVENT_LISTENS if only one process at a time can listen there. */
+#define ADDRESS_UNSHARED "a port that cannot be shared"
+
+/* Precedes the address in EVENT_LISTENS if the program has closed it, or only a helper uses it. */
+#define ADDRESS_GONE '-'
+
 enum event_kind {
 	EVENT_TIME, /* nothing else has happened: deadlines are looked at, by this event only */
 	EVENT_CLOCK, /* the time of day: core_next_alarm() has come, or somebody set the clock */

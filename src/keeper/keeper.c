@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <signal.h>
+#include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
 
@@ -50,6 +51,8 @@ watch(int fd, uint32_t worker)
 static uint16_t
 port_of(const struct keeper_word *question)
 {
+	if (question->call.kind != TRAP_BIND)
+		return 0;
 	return ntohs(((const struct sockaddr_in *)(const void *)&question->address)->sin_port);
 }
 
@@ -86,18 +89,31 @@ take_call(int trap_fd, uint32_t worker)
 
 	if (trap_receive(trap_fd, &word.call) < 0)
 		return; /* the caller is gone */
-	if (word.call.kind == TRAP_BIND)
+	if (word.call.kind != TRAP_LISTEN)
 		(void)trap_read_address(&word.call, &word.address, &word.address_len);
 	family = word.address.ss_family;
 	while (w < k.waiting + WAITING_MAX && w->trap_fd > 0)
 		w++;
-	if (w == k.waiting + WAITING_MAX ||
-	    (word.address_len > 0 && family != AF_INET && family != AF_INET6)) {
+	if (w == k.waiting + WAITING_MAX || (word.call.kind == TRAP_BIND && word.address_len > 0 &&
+	                                        family != AF_INET && family != AF_INET6)) {
 		(void)trap_continue(trap_fd, word.call.id);
 		return;
 	}
 	*w = (struct waiting){.trap_fd = trap_fd, .question = word};
 	ask(w);
+}
+
+/* Puts fd in the place of the program's descriptor and its duplicates. Returns 0 or an errno. */
+static int
+place_socket(int trap_fd, const struct keeper_word *answer, int fd)
+{
+	const struct trap_call *call = &answer->call;
+	int r = 0;
+
+	for (int i = 0; i < answer->number && i < KEEPER_DUPLICATES_MAX && r == 0; i++)
+		r = trap_place(trap_fd, call->id, fd, answer->duplicates[i].number,
+		    answer->duplicates[i].cloexec);
+	return -(r < 0 ? r : trap_place(trap_fd, call->id, fd, call->fd, answer->cloexec));
 }
 
 static void
@@ -113,7 +129,7 @@ take_answer(const struct keeper_word *answer, int fd)
 		    w->question.worker != answer->worker)
 			continue;
 		if (fd >= 0) {
-			error = -trap_place(w->trap_fd, call->id, fd, call->fd, answer->cloexec);
+			error = place_socket(w->trap_fd, answer, fd);
 			k.is_served[port] = port != 0;
 		}
 		finish(w, error);
@@ -173,6 +189,9 @@ take_word(const struct keeper_word *word, int fd)
 	} else if (fd >= 0) {
 		(void)close(fd);
 	}
+	/* What outlives the master, such as a master that a worker started, may have its ports. */
+	if (word->kind == KEEPER_END && word->number == KEEPER_END_FINAL)
+		memset(k.is_served, 0, sizeof(k.is_served));
 	/* The master is told that all is forgotten, or why a child has sent no descriptor. */
 	if (word->kind == KEEPER_END || (word->kind == KEEPER_REGISTER && fd < 0))
 		(void)keeper_send(KEEPER_SOCKET, word, -1);

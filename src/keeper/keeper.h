@@ -29,6 +29,9 @@
 #define KEEPER_DOOR_MS  60000 /* so long it waits at the door, then it starts a master itself */
 #define KEEPER_FDS_MAX  65536 /* descriptors with higher numbers are not held */
 
+#define KEEPER_DUPLICATES_MAX 16
+#define KEEPER_END_FINAL      1 /* the `number` of KEEPER_END when the master exits */
+
 enum keeper_word_kind {
 	KEEPER_REGISTER, /* child: my calls come from this descriptor; without one: `error` is why */
 	KEEPER_QUESTION, /* keeper */
@@ -42,17 +45,28 @@ enum keeper_word_kind {
 	KEEPER_WORD_MAX,
 };
 
+struct keeper_duplicate {
+	int32_t number;
+	uint32_t cloexec;
+};
+
+/* The keeper survives an upgrade of the master, so the size and the offsets must not change. */
 struct keeper_word {
 	uint32_t kind;
 	uint32_t worker; /* whose: the master's number for it */
 	int32_t error; /* REGISTER, ANSWER: positive errno; KEEPER_CONTINUE */
 	uint32_t cloexec; /* ANSWER: so is the descriptor */
-	int32_t
-	    number; /* HOLD, DROP: in the master; RECORD: of its end of the socket to the keeper */
+	/* HOLD, DROP: in the master; RECORD: of its end of the socket to the keeper; ANSWER: how
+	 * many duplicates there are */
+	int32_t number;
 	struct trap_call call;
-	/* QUESTION about a bind(): its address; 0 bytes if the keeper may not read it. */
+	/* QUESTION: what trap_read_address() returns; 0 bytes if the keeper may not read it. */
 	uint32_t address_len;
-	struct sockaddr_storage address;
+	union {
+		struct sockaddr_storage address;
+		/* ANSWER: the descriptor takes the place of these, too. */
+		struct keeper_duplicate duplicates[KEEPER_DUPLICATES_MAX];
+	};
 };
 
 /* Sends one word and a descriptor (-1 = none), which the caller still has to close.

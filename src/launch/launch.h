@@ -89,6 +89,12 @@ void launch_withdraw_offer(struct loop *l, struct launch *launch);
 /* A worker binds host (as in struct conf_listen) and port. If this is the address of `offer`, the
  * worker gets that socket; if only the port is the same, the socket is shut down. */
 void launch_claim_offer(struct loop *l, struct launch *launch, const char *host, uint16_t port);
+/* Reopens the i-th listener, whose host is `*`, for one address family (listener_narrow()). No
+ * worker may be using it. If that fails, it stays as it is. */
+void launch_narrow_listener(struct loop *l, struct launch *launch, size_t i, const char *host);
+/* Puts listener `first` ahead of `second`, which a worker asked for. Probes use the first one. */
+void launch_prefer_listener(
+    struct launch *launch, const struct listener *first, const struct listener *second);
 /* Returns true if the workers speak the protocol of Node's cluster. */
 bool launch_is_node(const struct launch *launch);
 /* Returns true if the master intercepts bind() and listen() of the workers. */

@@ -361,6 +361,47 @@ launch_drop_listener(struct loop *l, struct launch *la, struct listener *ls)
 	listener_put(&l->launches->listeners, ls);
 }
 
+void
+launch_narrow_listener(struct loop *l, struct launch *la, size_t i, const char *host)
+{
+	struct listener *ls = la->listeners[i];
+
+	monitor_remove(l, ls);
+	/* After a failure the monitor makes the old sockets listen again. */
+	(void)listener_narrow(&l->launches->listeners, ls, la->listen[i], host);
+	monitor_add(l, ls, la->app->name);
+	l->balancer->steer(l, ls);
+	l->balancer->reopen_queues(l, la->app->name);
+}
+
+static size_t
+index_of(const struct launch *la, const struct listener *ls)
+{
+	size_t i = 0;
+
+	while (i < la->listeners_len && la->listeners[i] != ls)
+		i++;
+	return i;
+}
+
+void
+launch_prefer_listener(
+    struct launch *la, const struct listener *first, const struct listener *second)
+{
+	size_t i = index_of(la, first), k = index_of(la, second);
+	const struct conf_listen *conf;
+	struct listener *ls;
+
+	if (i == la->listeners_len || k >= i || k < la->app->listen_len)
+		return;
+	conf = la->listen[i];
+	ls = la->listeners[i];
+	la->listen[i] = la->listen[k];
+	la->listeners[i] = la->listeners[k];
+	la->listen[k] = conf;
+	la->listeners[k] = ls;
+}
+
 bool
 launches_serve(const struct loop *l, const char *app, const struct listener *ls)
 {

@@ -358,6 +358,26 @@ is_v6only(int fd)
 	return getsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, &len) == 0 && only != 0;
 }
 
+int
+listener_domain(const struct listener *ls)
+{
+	int domain = AF_UNSPEC;
+	socklen_t len = sizeof(domain);
+
+	(void)getsockopt(ls->fds[0], SOL_SOCKET, SO_DOMAIN, &domain, &len);
+	return domain;
+}
+
+const char *
+listener_host(const struct listener *ls, const struct conf_listen *conf)
+{
+	if (conf->kind != LISTEN_TCP || strcmp(conf->host, "*") != 0)
+		return conf->host;
+	if (listener_domain(ls) == AF_INET)
+		return "0.0.0.0";
+	return is_v6only(ls->fds[0]) ? "::" : conf->host;
+}
+
 /* Fills the map of places of a new group. Its program sends all connections to the first one until the core says
  * which seats serve. */
 static void
@@ -391,6 +411,46 @@ open_sockets(struct listener_table *t, struct listener *ls, const struct listen_
 	ls->len = count;
 	if (ls->shape == LISTENER_STEERED)
 		begin_steering(ls);
+	return 0;
+}
+
+int
+listener_narrow(
+    struct listener_table *t, struct listener *ls, const struct conf_listen *conf, const char *host)
+{
+	struct listener fresh = {.shape = ls->shape};
+	struct listen_spec spec;
+	int r = make_spec(conf, ls->nonblocking, &spec, NULL);
+
+	if (r < 0)
+		return r;
+	spec.host = host;
+	spec.port = ls->port;
+	spec.steered = ls->shape == LISTENER_STEERED;
+	if (ls->plug[0] >= 0)
+		listener_left_group(ls, LISTENER_PLUG);
+	close_socket(ls, &ls->plug[0]);
+	fd_close(&ls->plug[1]);
+	for (unsigned i = 0; i < ls->len; i++)
+		(void)shutdown(ls->fds[i], SHUT_RDWR);
+	r = open_sockets(t, &fresh, &spec, listener_slots(ls), NULL);
+	if (r < 0) {
+		mem_free(fresh.fds);
+		mem_free(fresh.places);
+		return r;
+	}
+	for (unsigned i = 0; i < ls->len; i++)
+		fd_close(&ls->fds[i]);
+	mem_free(ls->fds);
+	mem_free(ls->places);
+	ls->fds = fresh.fds;
+	ls->places = fresh.places;
+	ls->len = fresh.len;
+	ls->cap = fresh.cap;
+	ls->base = fresh.base;
+	ls->members = fresh.members;
+	ls->program = fresh.program;
+	ls->v6only = fresh.v6only;
 	return 0;
 }
 
@@ -511,6 +571,13 @@ listener_get(struct listener_table *t, const struct conf_app *app, const struct 
 	struct listener *ls = listener_find(t, conf->key);
 	int r;
 
+	/* The workers keep the old socket, which no client can reach any longer. */
+	if (ls && ls->refs > 0 && listener_has_lost_file(ls)) {
+		r = listener_give_up(ls, e);
+		if (r < 0)
+			return r;
+		ls = NULL;
+	}
 	if (!ls) {
 		r = open_new(t, app, conf, nonblocking, workers, &ls, e);
 		if (r < 0)
@@ -586,6 +653,7 @@ listener_grow(struct listener *ls, const struct conf_listen *conf, unsigned work
 	r = make_spec(conf, ls->nonblocking, &spec, e);
 	if (r < 0)
 		return r;
+	spec.host = listener_host(ls, conf);
 	if (ls->shape == LISTENER_STEERED)
 		return grow_steered(ls, &spec, workers, e);
 	/* A socket that was opened alone is in no group yet. The kernel makes the group when the
@@ -633,6 +701,7 @@ static const struct field listener_fields[] = {
     OF("nonblocking", nonblocking, FIELD_BOOL, 0),
     OF("inherited", inherited, FIELD_BOOL, 0),
     OF("offered", offered, FIELD_BOOL, 0),
+    OF("is_transient", is_transient, FIELD_BOOL, 0),
     OF("backlog", backlog, FIELD_INT, 0),
     OF("port", port, FIELD_UINT, UINT16_MAX),
     OF("partial", partial, FIELD_BOOL, 0),

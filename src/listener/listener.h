@@ -73,6 +73,7 @@ struct listener {
 	bool inherited;			/* from the service manager, so the master never removes
 					 * its file */
 	bool offered; /* for programs that may open another one by themselves */
+	bool is_transient; /* a program closed it, or only a helper uses it (process/claims.h) */
 	int backlog;
 	uint16_t port;
 	int *fds;
@@ -140,6 +141,15 @@ int listener_give_up(struct listener *ls, struct err *e);
 int listener_grow(struct listener *ls, const struct conf_listen *conf, unsigned workers,
     struct err *e);
 void listener_shrink(struct listener *ls, unsigned workers);
+/* Replaces the sockets of `*`, which take both address families, by sockets on host, "0.0.0.0" or
+ * "::". Connections that are waiting are reset. Returns 0, or a negative errno; the old sockets are
+ * then shut down, and have to listen again. */
+int listener_narrow(
+    struct listener_table *t, struct listener *ls, const struct conf_listen *conf, const char *host);
+/* Returns the host that the sockets are bound to: conf->host, unless they were narrowed. */
+const char *listener_host(const struct listener *ls, const struct conf_listen *conf);
+/* Returns the address family of the sockets. */
+int listener_domain(const struct listener *ls);
 /* Returns the socket for a seat of a slot (seat 0 if the listener has no twin sockets). */
 int listener_fd(const struct listener *ls, unsigned slot, unsigned seat);
 /* Makes the socket of that seat blocking or non-blocking, as configured, because a worker that had

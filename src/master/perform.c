@@ -38,9 +38,11 @@
 #include "output/output.h"
 #include "process/busy.h"
 #include "process/channel.h"
+#include "process/claims.h"
 #include "process/load.h"
 #include "process/memory.h"
 #include "process/process.h"
+#include "process/strays.h"
 
 static void
 verify(struct loop *l, const struct action *a)
@@ -142,6 +144,14 @@ bury(struct loop *l, const struct action *a)
 	advice_on_input(l, &o);
 }
 
+static bool
+is_stall(const struct loop *l, const struct action *a)
+{
+	const struct worker *w = core_find_worker(l->core, a->worker);
+
+	return w && w->state == WORKER_STALLED;
+}
+
 static void
 do_action(struct loop *l, const struct action *a)
 {
@@ -238,6 +248,8 @@ do_action(struct loop *l, const struct action *a)
 		queues_settle(l, a->app);
 		steering_on_transition(l, a->app);
 		sharing_on_transition(l, a);
+		if (is_stall(l, a))
+			claims_on_stall(l, a->worker);
 		dispatch_settle(l);
 		break;
 	case ACTION_NOTE:
@@ -261,6 +273,7 @@ do_action(struct loop *l, const struct action *a)
 	case ACTION_REPLY:
 		/* An operation on many workers leaves holes in the heap. */
 		heap_trim();
+		strays_stop_tasks(l);
 		manager_on_reply(l, a);
 		replies_deliver(l, a);
 		break;

@@ -21,6 +21,7 @@
 #include "base/hash.h"
 #include "base/mem.h"
 #include "base/words.h"
+#include "core/appkind.h"
 #include "core/cluster.h"
 #include "ipc/fields.h"
 #include "launch/launch.h"
@@ -344,19 +345,6 @@ servers_settle(struct loop *l, const struct proc *p, const struct listener *list
 	}
 }
 
-/* Returns true if a slot of the app remembers the address, since its next worker will want to
- * listen there. */
-static bool
-is_remembered(const struct app *a, const struct listener *ls)
-{
-	for (unsigned i = 0; a && i < a->slots_len; i++)
-		for (unsigned k = 0; k < a->slots[i]->at.len; k++)
-			if (strncmp(a->slots[i]->at.text[k], ls->key,
-			        sizeof(a->slots[i]->at.text[k]) - 1) == 0)
-				return true;
-	return false;
-}
-
 void
 servers_slot_gone(struct loop *l, const char *app)
 {
@@ -368,7 +356,8 @@ servers_slot_gone(struct loop *l, const char *app)
 			continue;
 		/* Go backwards: the last listener takes the place of a dropped one. */
 		for (size_t i = la->listeners_len; i-- > la->app->listen_len;)
-			if (!is_open(l, la, la->listeners[i]) && !is_remembered(a, la->listeners[i]))
+			if (!is_open(l, la, la->listeners[i]) &&
+			    !(a && appkind_remembers(a, la->listeners[i]->key)))
 				launch_drop_listener(l, la, la->listeners[i]);
 	}
 }

@@ -11,6 +11,7 @@
 #include "launch/launch.h"
 #include "loop/loop.h"
 #include "output/output.h"
+#include "process/bindings.h"
 #include "process/channel.h"
 #include "process/claims.h"
 #include "process/einhorn.h"
@@ -67,6 +68,8 @@ adopted_save(const struct proc *p)
 	if (p->output)
 		output_source_save(p->output, o);
 	(void)json_object_set_new(o, "claims", claims_save(p));
+	if (p->bindings)
+		(void)json_object_set_new(o, "bindings", bindings_save(p));
 	if (p->node)
 		(void)json_object_set_new(o, "node", p->loop->protocol->save(p->node));
 	return o;
@@ -88,6 +91,7 @@ open_parts(struct proc *p, struct launch *la, const json_t *o)
 		p->output =
 		    output_source_load(p->loop->output, conf, p->slot, p->generation, p->pid, o);
 	claims_load(p->loop, p, json_object_get(o, "claims"));
+	bindings_load(p, json_object_get(o, "bindings"));
 }
 
 int

@@ -1,12 +1,10 @@
 /*
- * claims: decides which socket a worker's program gets when it calls bind() and listen() itself
- * (take = auto).
+ * claims: the listeners that each worker's program listens on (take = auto), and how long the master
+ * keeps those that no `listen` names.
  *
- * At bind() the program gets a socket that is bound to the address and does not listen, so that a
- * client that only binds its source port can still connect. At listen() the listening socket of the
- * worker's slot replaces that socket. The rules of brood.conf(5), PROGRAMS THAT BIND, say which
- * address means which listener. If the app has no `listen` of its own, the master opens the address
- * that the program asks for. All other calls of the program go to the kernel unchanged.
+ * A claim ends with its worker, or when the program is found to have closed the socket. A port that
+ * only a helper process listens on is shared like any other, but the next worker need not open it.
+ * A helper is a descendant of a process of the worker that listens, too.
  */
 #ifndef BROOD_PROCESS_CLAIMS_H
 #define BROOD_PROCESS_CLAIMS_H
@@ -14,33 +12,44 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 #include "core/event.h"
 
-struct keeper_word;
 struct listener;
 struct loop;
 struct proc;
 
-/* The result of an intercepted call. */
-struct claim_answer {
-	int error; /* positive errno, 0 or KEEPER_CONTINUE */
-	int fd; /* takes the place of the program's descriptor; -1 = none */
-	bool is_ours; /* fd was opened for this answer; the caller closes it after sending */
-	bool cloexec;
+struct claim {
+	struct listener *listener;
+	bool named; /* by the configuration */
+	bool inherited; /* the program bound nothing: the worker got the socket at its start */
+	pid_t pid; /* the process that listens; 0 = not known */
+	int number; /* its descriptor, where the search for the socket starts */
+	bool is_helpers;
+	bool settled; /* the core was told */
+	struct claim *next;
 };
 
-/* Answers one question of the keeper. ret stays unchanged if the kernel shall perform the call. */
-void claims_decide(struct loop *l, const struct keeper_word *question, struct claim_answer *ret);
-/* Tells the core and the steering about a new claim; call this after the answer was sent. */
+/* Adds a copy of claim to p, or updates the claim that p has on that listener. Without memory the
+ * worker counts as not listening. */
+void claims_add(struct proc *p, const struct claim *claim);
+/* Tells the core and the steering about a new claim; call this after the call was answered. */
 void claims_settle(struct loop *l, worker_id worker);
+/* Ends the worker's claims on ports that its program has closed, except `port`, which it is
+ * binding again. Closes the listeners that nobody needs any longer. */
+void claims_release_closed(struct loop *l, worker_id worker, uint16_t port);
+/* Does the same for all ports of all workers. */
+void claims_review(struct loop *l);
+/* Connections are waiting for the worker. The reason may be that it has closed one of its ports. */
+void claims_on_stall(struct loop *l, worker_id worker);
 
 /* Returns true if the program of p has called listen() at the address of ls. */
 bool claims_has(const struct proc *p, const struct listener *ls);
 /* For another master: the claims as a list, which claims_load() gives to the same worker. */
 json_t *claims_save(const struct proc *p);
 void claims_load(struct loop *l, struct proc *p, const json_t *list);
-/* Frees the claims of a process that has ended. */
+/* Frees the claims and bindings of a process that has ended. */
 void claims_free(struct proc *p);
 
 #endif

@@ -18,6 +18,7 @@
 #include "launch/launch.h"
 #include "loop/loop.h"
 #include "loop/tell.h"
+#include "process/bindcall.h"
 #include "process/claims.h"
 #include "process/process.h"
 #include "process/processes.h"
@@ -25,10 +26,15 @@
 
 #define WORDS_A_TURN 64
 #define FAREWELL_MS  1000
+/* After a listen(), the master checks twice whether the port was only opened for a moment. */
+#define REVIEW_MS       500
+#define REVIEW_AGAIN_MS 1500
 
 struct interception {
 	struct loop *loop;
 	uv_poll_t poll;
+	uv_timer_t review;
+	int reviews_left;
 	int socket; /* the master's end */
 	int keepers_end; /* -1 from the keeper's start on */
 	pid_t keeper; /* 0 = has ended, or is no child */
@@ -50,6 +56,7 @@ tell_refused(struct interception *x, const struct keeper_word *word)
 	if (x->told)
 		return;
 	x->told = true;
+	trap_give_up(error);
 	launch_lose_interception(x->loop);
 	tell(x->loop, LOG_LEVEL_WARN, "interception_refused", NULL,
 	    "bind() of workers can't be intercepted here (%s): programs that bind for themselves "
@@ -60,21 +67,47 @@ tell_refused(struct interception *x, const struct keeper_word *word)
 static void
 answer(struct interception *x, const struct keeper_word *question)
 {
-	struct keeper_word word = {
-	    .kind = KEEPER_ANSWER, .worker = question->worker, .call = question->call};
-	struct claim_answer a = {.error = KEEPER_CONTINUE, .fd = -1};
+	struct bindcall_answer a;
 	int r;
 
-	claims_decide(x->loop, question, &a);
-	word.error = a.error;
-	word.cloexec = a.cloexec;
-	r = keeper_send(x->socket, &word, a.fd);
+	bindcall_decide(x->loop, question, &a);
+	r = keeper_send(x->socket, &a.word, a.fd);
 	if (r < 0)
 		log_warn("interception_failed", NULL, "keeper: %s: a worker waits in bind()",
 		    strerror(-r));
 	if (a.is_ours)
 		fd_close(&a.fd);
-	claims_settle(x->loop, question->worker);
+	bindcall_finish(x->loop, &a);
+}
+
+static void
+on_review(uv_timer_t *timer)
+{
+	struct interception *x = timer->data;
+
+	if (x->reviews_left-- > 0)
+		(void)uv_timer_start(timer, on_review, REVIEW_AGAIN_MS, 0); /* cannot fail */
+	claims_review(x->loop);
+}
+
+void
+interception_review_soon(struct loop *l)
+{
+	struct interception *x = l->process->interception;
+
+	if (!x)
+		return;
+	x->reviews_left = 1;
+	if (uv_is_active((uv_handle_t *)&x->review))
+		return;
+	uv_update_time(&l->uv); /* timers count from the loop's cached time */
+	(void)uv_timer_start(&x->review, on_review, REVIEW_MS, 0); /* cannot fail */
+}
+
+static void
+on_timer_closed(uv_handle_t *h)
+{
+	mem_free(h->data);
 }
 
 static void
@@ -82,7 +115,7 @@ on_closed(uv_handle_t *h)
 {
 	struct interception *x = h->data;
 
-	mem_free(x);
+	uv_close((uv_handle_t *)&x->review, on_timer_closed);
 }
 
 /* Forgets the keeper; the next worker starts a new one. */
@@ -92,6 +125,7 @@ lose_keeper(struct interception *x)
 	x->loop->process->interception = NULL;
 	if (x->keeper > 0 && x->loop->process->all)
 		procs_forget_helper(x->loop, x->keeper);
+	(void)uv_timer_stop(&x->review);
 	uv_close((uv_handle_t *)&x->poll, on_closed);
 	fd_close(&x->socket);
 	fd_close(&x->keepers_end);
@@ -174,7 +208,8 @@ serve_keeper(struct loop *l, struct interception *x)
 		mem_free(x);
 		return r;
 	}
-	x->poll.data = x;
+	(void)uv_timer_init(&l->uv, &x->review); /* cannot fail */
+	x->poll.data = x->review.data = x;
 	x->number = ++l->process->keepers;
 	(void)uv_poll_start(&x->poll, UV_READABLE, on_words); /* cannot fail with a callback */
 	l->process->interception = x;
@@ -282,6 +317,7 @@ interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *spec)
 	}
 	registration = (struct keeper_word){.kind = KEEPER_REGISTER, .worker = worker};
 	spec->hand_over = keeper_register;
+	spec->traps_options = !trap_may_copy();
 	spec->hand_over_socket = l->process->interception->socket;
 	spec->hand_over_word = &registration;
 	spec->hand_over_len = sizeof(registration);
@@ -292,7 +328,7 @@ interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *spec)
 static void
 say_farewell(const struct interception *x)
 {
-	struct keeper_word word = {.kind = KEEPER_END};
+	struct keeper_word word = {.kind = KEEPER_END, .number = KEEPER_END_FINAL};
 	struct pollfd p = {.fd = x->socket, .events = POLLIN};
 	int fd, r = keeper_send(x->socket, &word, -1);
 

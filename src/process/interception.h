@@ -1,7 +1,7 @@
 /*
  * interception: the master's side of the keeper (keeper/keeper.h). It starts the keeper, gives each
  * worker's child the socket to register with, and answers the keeper's questions about bind() and
- * listen() as process/claims.h decides.
+ * listen() as process/bindcall.h decides.
  */
 #ifndef BROOD_PROCESS_INTERCEPTION_H
 #define BROOD_PROCESS_INTERCEPTION_H
@@ -20,6 +20,8 @@ void interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *s
 /* To be called when that worker has been started, or could not be: starts the keeper, if none runs. The worker comes
  * first, because it has more to do before its first call of bind(), which waits for the keeper. */
 void interception_follow(struct loop *l);
+/* Has claims_review() called a couple of times within the next seconds. */
+void interception_review_soon(struct loop *l);
 /* Starts the keeper, if none runs. Returns a number that no other keeper of this master had, or a negative errno. */
 int interception_start(struct loop *l);
 /* Returns the descriptor of the connection to the keeper, or -1 if none runs. */

@@ -5,6 +5,10 @@ src_process_libprocess_la_SOURCES = \
 	src/process/adopted.h \
 	src/process/appcommand.c \
 	src/process/appcommand.h \
+	src/process/bindcall.c \
+	src/process/bindcall.h \
+	src/process/bindings.c \
+	src/process/bindings.h \
 	src/process/busy.c \
 	src/process/busy.h \
 	src/process/channel.c \
@@ -38,6 +42,8 @@ src_process_libprocess_la_SOURCES = \
 	src/process/protocol.h \
 	src/process/ready.c \
 	src/process/ready.h \
+	src/process/sockusers.c \
+	src/process/sockusers.h \
 	src/process/spawner.c \
 	src/process/spawner.h \
 	src/process/processes.h \

@@ -20,6 +20,7 @@
 
 struct loop;
 struct err;
+struct binding;
 struct channel;
 struct claim;
 struct node;
@@ -48,6 +49,7 @@ struct proc {
 	struct channel *channel;	/* NULL when closed */
 	struct node *node;		/* NULL unless it belongs to Node's cluster */
 	struct claim *claims;		/* listeners that its program bound itself: claims.h */
+	struct binding *bindings; /* sockets that its program is setting up: bindings.h */
 	int oom_watch; /* oomwatch.c: of its control group; 0 = none */
 	struct readiness *readiness;
 	struct output_source *output;

@@ -404,29 +404,25 @@ look_pidfd_getfd(struct feature *f)
 		;
 }
 
-/* Installs the trap in a child, because a process can't remove it again. The child's exit code is
- * the errno. */
 static void
 look_trap(struct feature *f)
 {
-	int status = 0;
-	pid_t pid = fork();
+	struct trap_support s;
 
-	if (pid == 0) {
-		int r = prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) < 0 ? -errno : trap_install();
-
-		_exit(r < 0 ? -r : 0);
-	}
-	while (pid > 0 && waitpid(pid, &status, 0) < 0 && errno == EINTR)
-		;
-	if (pid < 0)
-		say(f, FEATURE_UNKNOWN, "no child to try it with: %s", strerror(errno));
-	else if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
-		say(f, FEATURE_YES, "bind() and listen() of workers can be intercepted");
-	else if (WIFEXITED(status) && WEXITSTATUS(status) == EBUSY)
+	trap_try(&s);
+	if (s.error == -EBUSY)
 		say(f, FEATURE_NO, "another program intercepts calls of this one already");
+	else if (s.error < 0 && strcmp(s.step, "fork") == 0)
+		say(f, FEATURE_UNKNOWN, "no child to try it with: %s", strerror(-s.error));
+	else if (s.error < 0)
+		say_error(f, s.step, -s.error);
+	else if (s.copy_error < 0)
+		say(f, FEATURE_YES,
+		    "intercepted a bind() in a test process, but without pidfd_getfd (%s): see "
+		    "Containers in brood.conf(5)",
+		    strerror(-s.copy_error));
 	else
-		say_error(f, "seccomp", WIFEXITED(status) ? WEXITSTATUS(status) : EPERM);
+		say(f, FEATURE_YES, "intercepted a bind() in a test process and replaced its socket");
 }
 
 static void

@@ -16,26 +16,50 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-enum trap_kind { TRAP_BIND, TRAP_LISTEN };
+enum trap_kind { TRAP_BIND, TRAP_LISTEN, TRAP_OPTION };
+
+/* The options of setsockopt() that can be trapped. They matter to a listening socket, and servers do
+ * not set them on each connection, where a trap would slow them down. */
+#define TRAP_OPTIONS 11
+extern const struct trap_option {
+	int level, name;
+} trap_options[TRAP_OPTIONS];
 
 struct trap_call {
 	enum trap_kind kind;
 	uint64_t id; /* names the call to the descriptor it came from */
 	pid_t thread; /* who called; 0 = a process of another PID namespace */
 	int fd; /* the first argument */
-	uint64_t address; /* BIND: where the address is in the memory of thread */
+	uint64_t
+	    address; /* BIND: where the address is in the memory of thread; OPTION: the value */
 	socklen_t address_len;
+	unsigned option; /* OPTION: an index into trap_options[] */
 };
 
-/* Checks that children of this process can be trapped, and their sockets replaced. Returns 0;
- * -EPERM, -ENOSYS or -EINVAL if the kernel or a container's profile forbids it; -EACCES if it needs
- * no_new_privs, which the children will not have, or, with other_user, CAP_SYS_PTRACE. */
-int trap_check(bool no_new_privs, bool other_user);
+/* What trap_try() has found. */
+struct trap_support {
+	int error; /* 0, or the negative errno of `step` */
+	const char *step; /* the system call that failed */
+	int copy_error; /* the same for pidfd_getfd(), without which interception is limited */
+};
 
-/* Traps the calling process; async-signal-safe, for a child before its exec. Returns the descriptor
- * that receives its calls, close-on-exec, or a negative errno: -EACCES without no_new_privs and
- * CAP_SYS_ADMIN, -EBUSY if the process is trapped already. */
-int trap_install(void);
+/* Traps a call in a child, and tries everything that intercepting it takes. -EBUSY means that
+ * another supervisor is trapping the calls of this process. */
+void trap_try(struct trap_support *ret);
+/* Checks that children of this process can be trapped, and their sockets replaced. Returns 0; the
+ * error of trap_try(), which runs at most once; or -EACCES if it needs no_new_privs, which the
+ * children will not have, or, with other_user, CAP_SYS_PTRACE. */
+int trap_check(bool no_new_privs, bool other_user);
+/* Returns true if this process may copy the descriptors of its children (pidfd_getfd()). */
+bool trap_may_copy(void);
+/* Makes trap_check() fail from now on with this positive errno, which a child has run into. */
+void trap_give_up(int error);
+
+/* Traps the calling process; async-signal-safe, for a child before its exec. with_options adds the
+ * calls in trap_options[]. Returns the descriptor that receives its calls, close-on-exec, or a
+ * negative errno: -EACCES without no_new_privs and CAP_SYS_ADMIN, -EBUSY if the process is trapped
+ * already. */
+int trap_install(bool with_options);
 
 /* Receives the next trapped call, without waiting; use it when the descriptor is readable. Returns
  * 0, -ENOENT if the caller was killed or interrupted meanwhile, or another negative errno. */
@@ -50,7 +74,7 @@ int trap_answer(int trap_fd, uint64_t id, int error); /* 0 = success, else a pos
  * call still waits for its answer. */
 int trap_place(int trap_fd, uint64_t id, int from, int number, bool cloexec);
 
-/* Copies the address of a bind(). Call this only once, because other threads of the program may
+/* Copies the address of a bind() or the value of an option. Call this only once, because other threads of the program may
  * change the address. Returns 0, -EPERM if this process may not read the caller's memory, -EINVAL
  * for no address, or -EFAULT. */
 int trap_read_address(

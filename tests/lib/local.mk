@@ -38,6 +38,9 @@ tests_lib_badworker_SOURCES = \
 # A program that knows nothing of brood and dies at once when it is told to end.
 check_PROGRAMS += tests/lib/unaware
 
+# Random socket calls, and seccomp filters to run a master under.
+check_PROGRAMS += tests/lib/socketwalk tests/lib/confine
+
 # Keeps a process from ending, as one that hangs in the kernel.
 check_PROGRAMS += tests/lib/undead
 

@@ -9,7 +9,7 @@ RATE=100 # new connections a second: what slow servers answer beside other tests
 setup() {
 	common_setup
 	plain_build_only
-	export PYTHONDONTWRITEBYTECODE=1 GOCACHE=$T/go GOFLAGS=-buildvcs=false
+	export PYTHONDONTWRITEBYTECODE=1 GOCACHE=$BATS_FILE_TMPDIR/go GOFLAGS=-buildvcs=false
 	cat > "$T/app.py" << 'END'
 async def app(scope, receive, send):
     if scope["type"] == "http":
@@ -65,6 +65,16 @@ lives_under_load() {
 	cp "$top_srcdir/tests/bench/answer.go" "$T/answer.go"
 	CGO_ENABLED=0 go build -o "$T/answer" "$T/answer.go"
 	run_two "$T/answer" "$PORT"
+	lives_under_load
+}
+
+@test "a static Go program in a container that refuses pidfd_getfd()" {
+	need go
+	cp "$top_srcdir/tests/bench/answer.go" "$T/answer.go"
+	CGO_ENABLED=0 go build -o "$T/answer" "$T/answer.go"
+	NAME=two
+	spawn confine container brood run -i two -a web -n 2 -l "127.0.0.1:$PORT" -- "$T/answer" "$PORT"
+	retry_until 60 ready_is 2
 	lives_under_load
 }
 

@@ -51,6 +51,8 @@ system_tests = \
 	tests/system/135-leaving.bats \
 	tests/system/220-httpd.bats \
 	tests/system/210-intercept.bats \
+	tests/system/213-transparent.bats \
+	tests/system/214-surroundings.bats \
 	tests/system/073-faults-m.bats \
 	tests/system/001-smoke.bats
 # Real Node workers of several versions.
@@ -97,6 +99,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/saved \
 	tests/node/app.mjs \
 	tests/node/preload.test.cjs \
+	tests/system/programs/asio_server.cc \
 	tests/system/programs/binds.py \
 	tests/system/programs/cluster.js \
 	tests/system/programs/early.py \

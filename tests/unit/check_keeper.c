@@ -125,7 +125,7 @@ start_program(const uint16_t *ports, bool listens)
 	if (program > 0)
 		return;
 	(void)prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL);
-	trap_fd = trap_install();
+	trap_fd = trap_install(false);
 	if (trap_fd < 0 || keeper_send(master, &word, trap_fd) < 0)
 		_exit(1);
 	(void)close(trap_fd);
@@ -218,7 +218,7 @@ START_TEST(program_gets_the_masters_socket)
 	ck_assert_int_eq(listen(ours, 16), 0);
 	start_program(ports, true);
 	q = next_question();
-	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, &s), 0);
+	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, true, &s), 0);
 	ck_assert(s.domain == AF_INET && s.type == SOCK_STREAM && !s.listens && !s.cloexec);
 	/* Another socket listens on the port. Only a bind() without SO_REUSEPORT finds that out. */
 	ck_assert_int_eq(
@@ -227,15 +227,15 @@ START_TEST(program_gets_the_masters_socket)
 	ck_assert_int_eq(
 	    progsock_reserve(&s, (struct sockaddr *)&q.address, q.address_len, false, &reserved),
 	    0);
-	progsock_copy_settings(&s, reserved);
+	progsock_copy_settings(&s, reserved, false);
 	progsock_done(&s);
 	answer(&q, 0, reserved);
 	(void)close(reserved);
 	q = next_question();
 	ck_assert_int_eq(q.call.kind, TRAP_LISTEN);
-	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, &s), 0);
+	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, true, &s), 0);
 	ck_assert_uint_eq(((struct sockaddr_in *)(void *)&s.address)->sin_port, htons(ports[0]));
-	progsock_copy_settings(&s, ours);
+	progsock_copy_settings(&s, ours, true);
 	progsock_done(&s);
 	answer(&q, 0, ours);
 	ck_assert_int_eq(outcome_of_call().listens, 1);

@@ -1,0 +1,16 @@
+/*
+ * sockusers: finds out whether any process of a worker still has a socket open.
+ */
+#ifndef BROOD_PROCESS_SOCKUSERS_H
+#define BROOD_PROCESS_SOCKUSERS_H
+
+#include <sys/types.h>
+
+struct loop;
+
+/* Searches the worker, its descendants and all daemonized descendants of workers for the socket with
+ * that inode, starting at descriptor *number of process *pid. Returns 1 and updates both if it is
+ * found, 0 if no process has it, or a negative errno if that is not certain. */
+int sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *number);
+
+#endif

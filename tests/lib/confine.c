@@ -1,0 +1,41 @@
+/*
+ * confine: runs a command under a seccomp filter like those that brood meets in the field.
+ *
+ *	confine container COMMAND...	pidfd_getfd() fails with EPERM, as in Docker and containerd
+ *	confine listener COMMAND...	the filter has a listener already, as in WSL 2
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/filter.h>
+#include <linux/seccomp.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+int
+main(int argc, char **argv)
+{
+	int listens = argc > 2 && strcmp(argv[1], "listener") == 0;
+	struct sock_filter code[] = {
+	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pidfd_getfd, 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, listens ? SECCOMP_RET_ALLOW : SECCOMP_RET_ERRNO | EPERM),
+	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
+	};
+	struct sock_fprog program = {sizeof(code) / sizeof(*code), code};
+	long fd = -1;
+
+	if (argc < 3)
+		return 64;
+	if (prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) == 0)
+		fd = syscall(SYS_seccomp, SECCOMP_SET_MODE_FILTER,
+		    listens ? SECCOMP_FILTER_FLAG_NEW_LISTENER : 0UL, &program);
+	/* The filter has its listener for as long as the descriptor is open. */
+	if (fd >= 0 && (!listens || fcntl((int)fd, F_SETFD, 0) == 0))
+		(void)execvp(argv[2], argv + 2);
+	perror("confine");
+	return 125;
+}

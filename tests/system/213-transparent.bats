@@ -1,0 +1,266 @@
+# A program that binds its own sockets cannot tell that brood intercepts the calls.
+
+load ../lib/common
+load ../lib/state
+load ../lib/binds
+
+SEEDS=${WALK_SEEDS:-60}
+
+# app_conf COMMAND [TEXT]
+app_conf() {
+	write_conf << END
+[app:web]
+command = $1
+workers = ${WORKERS:-1}
+stop_timeout = 10s
+${2:-}
+END
+}
+
+# confine_masters KIND: masters run under that filter of tests/lib/confine.c from now on.
+confine_masters() {
+	mkdir "$T/bin"
+	printf '#!/bin/sh\nexec confine %s %s "$@"\n' "$1" "$(command -v broodd)" > "$T/bin/broodd"
+	chmod +x "$T/bin/broodd"
+	PATH=$T/bin:$PATH
+}
+
+three_ports() {
+	A=$PORT
+	free_port
+	B=$PORT
+	free_port
+	C=$PORT
+}
+
+# Prints the listen lines for all addresses of socketwalk.
+walk_addresses() {
+	printf 'listen = %s\n' "127.0.0.1:$A" "*:$B"
+	! grep -qs . /proc/net/if_inet6 || printf 'listen = %s\n' "[::1]:$A" "*:$C"
+}
+
+# walks_alike PROFILE [TEXT]: the transcripts with and without brood are equal.
+walks_alike() {
+	local walk="socketwalk $1 1 $SEEDS $A $B $C"
+
+	$walk > alone
+	grep -q 'accept=ok same_client=1' alone
+	grep -q 'epoll=0x[1-9]' alone
+	grep -q 'bind=Address .*in use' alone
+	app_conf "sh -c '$walk > $T/part; mv $T/part $T/under; exec sleep 600'" "ready = delay:1ms
+stall_after = 10s
+${2:-}"
+	start_master
+	retry_until 120 test -e under
+	diff alone under | head -20
+	cmp alone under
+}
+
+is_free() {
+	python3 -c 'import socket, sys; socket.socket().bind(("127.0.0.1", int(sys.argv[1])))' "$1" 2> /dev/null
+}
+
+addresses_are() {
+	[ "$(app | jq '.listeners | length')" = "$1" ]
+}
+
+@test "random socket calls return the same as without brood: ports of the program's own" {
+	three_ports
+	walks_alike seccomp
+}
+
+@test "random socket calls return the same as without brood: configured addresses" {
+	three_ports
+	walks_alike seccomp "$(walk_addresses)"
+}
+
+@test "random socket calls return the same as without brood: pidfd_getfd() refused" {
+	three_ports
+	confine_masters container
+	walks_alike container
+}
+
+@test "random socket calls return the same as without brood: take = bind" {
+	plain_build_only
+	three_ports
+	walks_alike module "take = bind
+$(walk_addresses)"
+}
+
+@test "an Asio server serves and reloads under load" {
+	plain_build_only
+	need c++
+	c++ -std=c++17 -pthread -o server "$BATS_TEST_DIRNAME/programs/asio_server.cc"
+	WORKERS=2 app_conf "$T/server $PORT"
+	lives_well
+}
+
+@test "in a container, two workers share the port and reload without loss" {
+	confine_masters container
+	WORKERS=2 app_conf "python3 $BINDS threads 127.0.0.1 $PORT"
+	lives_well
+	run confine container brood doctor
+	[[ $output == *"bind-interception"*"without pidfd_getfd"* ]]
+}
+
+@test "below another seccomp listener, the module serves the start and every reload" {
+	confine_masters listener
+	WORKERS=2 app_conf "python3 $BINDS threads 127.0.0.1 $PORT" "listen = 127.0.0.1:$PORT"
+	lives_well
+	run confine listener brood doctor
+	[[ $output == *"another program intercepts"* ]]
+}
+
+@test "with listen = *, a program that binds both families gets one socket of each" {
+	WORKERS=2 app_conf "python3 $BINDS loop :$PORT" "listen = *:$PORT"
+	start_master
+	retry_until 20 ready_is 2
+	for _ in 1 2; do
+		[[ $(get /) == *"client 127.0.0.1" ]]
+		[[ $(curl -sSg -m 20 "http://[::1]:$PORT/") == *"client ::1" ]]
+		run -0 ctl reload
+	done
+}
+
+@test "a socket that is bound to a device is left alone, and its worker is replaced in sequence" {
+	cat > app.py << 'END'
+import os, socket, sys
+s = socket.socket()
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+s.setsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, b"lo\0")
+s.bind(("127.0.0.1", int(sys.argv[1])))
+s.listen()
+device = s.getsockopt(socket.SOL_SOCKET, socket.SO_BINDTODEVICE, 16).rstrip(b"\0")
+while True:
+    with s.accept()[0] as c:
+        c.recv(4096)
+        c.sendall(b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\n" + device)
+END
+	app_conf "python3 $T/app.py $PORT"
+	start_master
+	retry_until 20 answers
+	before=$(pids)
+	run -0 ctl reload
+	[ "$(pids)" != "$before" ]
+	[ "$(get /)" = lo ]
+	log_has 'cannot be shared between workers \(SO_BINDTODEVICE\)'
+	log_count_is 'cannot be shared between workers' 1
+	expect_in_log 'cannot be shared'
+}
+
+@test "a port in another network namespace is not opened on the host" {
+	need_root
+	need unshare
+	unshare -n true || skip "no network namespaces"
+	cat > app.py << 'END'
+import socket, sys, time
+s = socket.socket()
+s.bind(("0.0.0.0", int(sys.argv[1])))
+s.listen()
+print("listening", flush=True)
+time.sleep(600)
+END
+	app_conf "unshare -n python3 $T/app.py $PORT"
+	start_master
+	log_has listening
+	is_free "$PORT"
+}
+
+@test "a port that the program has closed is released, and the next worker need not open it" {
+	local main=$PORT
+
+	free_port
+	cat > app.py << 'END'
+import os, runpy, socket, sys
+if not os.path.exists("once"):
+    with socket.create_server(("127.0.0.1", int(sys.argv[-1]))):
+        open("once", "w").close()
+sys.argv.pop()
+runpy.run_path(sys.argv.pop(1))
+END
+	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main $PORT" "directory = $T"
+	start_master
+	retry_until 20 serves "$main"
+	retry_until 20 is_free "$PORT"
+	run -0 ctl reload
+	serves "$main"
+}
+
+@test "the port of a helper process is reachable while its worker starts, and is not required again" {
+	local main=$PORT
+
+	cat > app.py << 'END'
+import runpy, subprocess, sys, time, urllib.request
+port = open("helper_port").read().strip()
+subprocess.Popen([sys.executable, sys.argv[1], "threads", "127.0.0.1", port])
+while True:
+    try:
+        urllib.request.urlopen("http://127.0.0.1:" + port).read()
+        break
+    except OSError:
+        time.sleep(0.05)
+runpy.run_path(sys.argv.pop(1))
+END
+	free_port
+	echo "$PORT" > helper_port
+	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main" "directory = $T
+ready_timeout = 20s"
+	start_master
+	retry_until 20 serves "$main"
+	free_port
+	echo "$PORT" > helper_port
+	run -0 ctl reload
+	serves "$main"
+	retry_until 20 left_all
+	free_port
+	echo "$PORT" > helper_port
+	killed=$(pids)
+	kill -KILL "$killed"
+	retry_until 20 eval '[ "$(pids)" != "$killed" ] && ready_is 1'
+	serves "$main"
+	retry_until 20 addresses_are 2
+	expect_in_log 'KILL|left behind'
+}
+
+@test "a program between bind() and listen() gets its socket from an upgraded master" {
+	cat > app.py << 'END'
+import os, socket, sys, time
+first = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+s = socket.socket()
+s.bind(("127.0.0.1", int(sys.argv[2])))
+open("bound", "w").close()
+while not os.path.exists("go"):
+    time.sleep(0.02)
+s.listen()
+time.sleep(600)
+END
+	three_ports
+	confine_masters container
+	app_conf "python3 $T/app.py $A $B" "directory = $T
+ready = listening"
+	start_master
+	retry_until 20 test -e bound
+	run -0 ctl upgrade
+	touch go
+	retry_until 20 addresses_are 2
+}
+
+@test "a port that is closed much later is released when a client waits there" {
+	local main=$PORT
+
+	free_port
+	cat > app.py << 'END'
+import runpy, signal, socket, sys
+extra = socket.create_server(("127.0.0.1", int(sys.argv.pop())))
+signal.signal(signal.SIGUSR1, lambda *_: extra.close())
+runpy.run_path(sys.argv.pop(1))
+END
+	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main $PORT"
+	start_master
+	retry_until 20 serves "$main"
+	addresses_are 2
+	kill -USR1 "$(pids)"
+	retry_until 30 eval "curl -s -m 1 http://127.0.0.1:$PORT/; [ \$? = 7 ]"
+	serves "$main"
+	expect_in_log 'stall|blocked'
+}

@@ -1,0 +1,80 @@
+# The process around the program: what a master takes from its caller, and what a job may leave behind.
+
+load ../lib/common
+load ../lib/state
+
+has_variable() {
+	tr '\0' '\n' < "/proc/$1/environ" | grep -q "^$2="
+}
+
+@test "a background master keeps neither the lock nor the job markers of its caller" {
+	need flock
+	NAME=bot
+	RUNNER_TRACKING_ID=17 JENKINS_NODE_COOKIE=17 KEPT=1 flock deploy.lock \
+		brood start -a bot -l none --set ready=delay:50ms -- sleep 600
+	flock -n deploy.lock true
+	has_variable "$(pids bot)" KEPT
+	for pid in "$(ctl pid)" $(pgrep -P "$(ctl pid)"); do
+		run ! has_variable "$pid" RUNNER_TRACKING_ID
+		run ! has_variable "$pid" JENKINS_NODE_COOKIE
+	done
+	ctl shutdown
+}
+
+@test "a master that a worker starts has its own sockets, and outlives that worker and its master" {
+	cat > deploy.sh << END
+export BROOD_RUN_DIR=$BROOD_RUN_DIR BROOD_STATE_DIR=$BROOD_STATE_DIR
+[ -e deployed ] || brood start -a site -n 2 -l 127.0.0.1:$PORT -- brood-hello
+touch deployed
+exec sleep 600
+END
+	brood start -a hook --set ready=delay:50ms -l none -- sh deploy.sh
+	retry_until 30 test -e deployed
+	NAME=site
+	before=$(pids site)
+	[ "$(brood status hook --json | jq '.apps[0].listeners | length')" = 0 ]
+	brood restart hook
+	brood shutdown -i hook
+	unchanged "$before" site
+	ctl reload
+	answers
+	ctl shutdown
+}
+
+@test "a scheduled job leaves its background tasks running until the job is stopped" {
+	cat > tick.sh << 'END'
+(until [ -e go ]; do sleep 0.05; done; echo finished; touch "finished.$$") &
+sleep 600 &
+echo $! >> sleepers
+END
+	write_conf << END
+[app:tick]
+command = sh tick.sh
+directory = $T
+schedule = 0 3 1 1 *
+END
+	start_master_unready
+	run -0 ctl run-now tick
+	run -0 ctl run-now tick
+	touch go
+	retry_until 20 eval '[ "$(ls finished.* | wc -l)" = 2 ]' 2> /dev/null
+	log_has 'finished$'
+	mapfile -t sleepers < sleepers
+	kill -0 "${sleepers[@]}"
+	run -0 ctl stop tick
+	retry_until 20 eval "! kill -0 ${sleepers[0]} && ! kill -0 ${sleepers[1]}" 2> /dev/null
+}
+
+@test "a reload brings back the deleted file of a UNIX listener at once" {
+	write_conf << END
+[app:web]
+command = brood-hello
+listen = unix:$T/web.sock
+workers = 1
+END
+	start_master
+	rm web.sock
+	run -0 ctl reload
+	curl -sSf -m 20 --unix-socket web.sock http://localhost/
+	expect_in_log 'was removed'
+}
