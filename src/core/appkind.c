@@ -160,7 +160,7 @@ appkind_missing(const struct worker *w)
 	bool may_move = (g->may_move && s->at_generation != g->number) ||
 	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
 
-	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted) || schedule_is_set(g))
+	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted))
 		return NULL;
 	if (may_move || has_address(&s->at, ADDRESS_UNSHARED))
 		return w->listens ? NULL : s->at.text[0];
