@@ -41,6 +41,10 @@
 #define BIND_FDS_MAX       (1 << 20) /* above these addresses are not translated */
 #define BIND_DUPS_MAX      32        /* of one socket, in one process */
 
+/* listen() with this backlog asks the master whether any process of the worker has bound a trapped path.
+ * It fails with ENOTCONN if none has. */
+#define BIND_ASK_BACKLOG (-0x62726f6f)
+
 /* --- match.c -------------------------------------------------------------------------------- */
 
 enum bind_kind { BIND_TCP, BIND_UDP, BIND_UNIX, BIND_CHANNEL };
@@ -61,6 +65,7 @@ struct bind_listener {
 	struct bind_address at;
 	uint16_t as;		/* port by which the program asks for it, too; 0 = none */
 	int fd;			/* ours, not the program's; -1 = lost */
+	bool trapped;		/* UNIX: the master intercepts its bind(); only the file is protected here */
 	bool claimed;		/* somebody of this worker has bound it */
 	/* Of this process and its listening socket: */
 	struct bind_address asked; /* by the program's bind() */
@@ -73,7 +78,7 @@ struct bind_listener {
 
 /* BROOD_BIND: "NNNN=tcp:HOST:PORT[?as=PORT]", "NNNN=udp:...", "NNNN=unix:PATH", "NNNN=channel",
  * separated by semicolons. NNNN is a descriptor, written with as many digits as it may come to have;
- * "+" instead of "=": claimed. In paths, %XX is a byte. Returns how many, or -1: not ours to read. */
+ * "0=trapped:unix:PATH" has no descriptor. "+" instead of "=": claimed. In paths, %XX is a byte. Returns how many, or -1: not ours to read. */
 int bind_parse(const char *text, struct bind_listener *ret, size_t max);
 /* Whether clients of one could be clients of the other: two that no system gives to two sockets. */
 bool bind_overlap(const struct bind_address *a, const struct bind_address *b);

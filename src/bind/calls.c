@@ -283,7 +283,7 @@ try_bind(int fd, const struct sockaddr *sa, socklen_t len)
 		return 1;
 	l = find_listener(&asked, fd);
 	if (l)
-		return take_listener(l, fd, &asked, sa, len);
+		return l->trapped ? 1 : take_listener(l, fd, &asked, sa, len);
 	warn_of_other_host(&asked);
 	return 1;
 }
@@ -341,7 +341,7 @@ shim_listen(int fd, int backlog)
 		return 0;
 	}
 	r = real()->listen(fd, backlog);
-	if (r == 0 && shim.active) {
+	if (r == 0 && shim.active && !shim.l[0].trapped) {
 		notice_other(fd);
 		errno = saved;
 	}
@@ -378,6 +378,17 @@ leave_shared(const struct bind_listener *l, int fd)
 	(void)real()->close(own);
 }
 
+static bool
+is_unbound_in_worker(void)
+{
+	int fd = real()->socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+	bool is_unbound = fd >= 0 && real()->listen(fd, BIND_ASK_BACKLOG) != 0 && errno == ENOTCONN;
+
+	if (fd >= 0)
+		(void)real()->close(fd);
+	return is_unbound;
+}
+
 /* Programs look whether somebody serves at their path before they remove it and bind. It is the
  * master who does, for them, so nobody serves there until one of this worker has bound it. */
 int
@@ -397,7 +408,8 @@ shim_connect(int fd, const struct sockaddr *sa, socklen_t len)
 	if (shim.has_unix && sa && len > sizeof(sa->sa_family) && sa->sa_family == AF_UNIX &&
 	    sockaddr_to_address(sa, len, BIND_UNIX, false, &asked)) {
 		l = files_listener(AT_FDCWD, asked.path);
-		if (l && !l->claimed && option(fd, SOL_SOCKET, SO_TYPE) == SOCK_STREAM) {
+		if (l && !l->claimed && option(fd, SOL_SOCKET, SO_TYPE) == SOCK_STREAM &&
+		    (!l->trapped || is_unbound_in_worker())) {
 			errno = ECONNREFUSED;
 			return -1;
 		}

@@ -138,6 +138,12 @@ take_entry(const char *text, size_t len, struct bind_listener *l)
 	l->claimed = text[digits] == '+';
 	text += digits + 1;
 	len -= digits + 1;
+	l->trapped = len > 8 && memcmp(text, "trapped:", 8) == 0;
+	if (l->trapped) {
+		l->fd = -1;
+		text += 8;
+		len -= 8;
+	}
 	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
 		size_t word = strlen(kinds[i].word);
 

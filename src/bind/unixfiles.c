@@ -88,32 +88,41 @@ shim_remove(const char *path)
 	return files_listener(AT_FDCWD, path) ? 0 : real()->remove(path);
 }
 
+/* The file of a trapped path has the mode and owner that the program gives it. */
+static bool
+is_configured(int at, const char *path)
+{
+	const struct bind_listener *l = files_listener(at, path);
+
+	return l && !l->trapped;
+}
+
 int
 shim_chmod(const char *path, mode_t mode)
 {
-	return files_listener(AT_FDCWD, path) ? 0 : real()->chmod(path, mode);
+	return is_configured(AT_FDCWD, path) ? 0 : real()->chmod(path, mode);
 }
 
 int
 shim_fchmodat(int at, const char *path, mode_t mode, int flags)
 {
-	return files_listener(at, path) ? 0 : real()->fchmodat(at, path, mode, flags);
+	return is_configured(at, path) ? 0 : real()->fchmodat(at, path, mode, flags);
 }
 
 int
 shim_chown(const char *path, uid_t uid, gid_t gid)
 {
-	return files_listener(AT_FDCWD, path) ? 0 : real()->chown(path, uid, gid);
+	return is_configured(AT_FDCWD, path) ? 0 : real()->chown(path, uid, gid);
 }
 
 int
 shim_lchown(const char *path, uid_t uid, gid_t gid)
 {
-	return files_listener(AT_FDCWD, path) ? 0 : real()->lchown(path, uid, gid);
+	return is_configured(AT_FDCWD, path) ? 0 : real()->lchown(path, uid, gid);
 }
 
 int
 shim_fchownat(int at, const char *path, uid_t uid, gid_t gid, int flags)
 {
-	return files_listener(at, path) ? 0 : real()->fchownat(at, path, uid, gid, flags);
+	return is_configured(at, path) ? 0 : real()->fchownat(at, path, uid, gid, flags);
 }

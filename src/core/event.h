@@ -27,6 +27,8 @@ typedef uint32_t request_id;
 /* Stands for the address in EVENT_LISTENS if only one process at a time can listen there. */
 #define ADDRESS_UNSHARED "a port that cannot be shared"
 
+/* Stands for any UNIX socket: its path may be in the directory of a release, and change with that. */
+#define ADDRESS_UNIX "a UNIX socket"
 /* Precedes the address in EVENT_LISTENS if the program has closed it, or only a helper uses it. */
 #define ADDRESS_GONE '-'
 

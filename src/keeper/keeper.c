@@ -1,6 +1,6 @@
 /*
  * keeper: see the header. While a master lives, the master decides about all calls for TCP and UDP
- * ports. The kernel performs calls for other addresses at once.
+ * ports and for UNIX paths. The kernel performs calls for other addresses at once.
  */
 #include "keeper/keeper.h"
 
@@ -9,6 +9,7 @@
 #include <signal.h>
 #include <string.h>
 #include <sys/epoll.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 #include "base/clock.h"
@@ -51,7 +52,7 @@ watch(int fd, uint32_t worker)
 static uint16_t
 port_of(const struct keeper_word *question)
 {
-	if (question->call.kind != TRAP_BIND)
+	if (question->call.kind != TRAP_BIND || question->address.ss_family == AF_UNIX)
 		return 0;
 	return ntohs(((const struct sockaddr_in *)(const void *)&question->address)->sin_port);
 }
@@ -80,22 +81,32 @@ ask(struct waiting *w)
 		finish(w, KEEPER_CONTINUE);
 }
 
+/* Returns true for a bind() to an address that no listener of the master can have. */
+static bool
+is_other_address(const struct keeper_word *word)
+{
+	const struct sockaddr_un *un = (const struct sockaddr_un *)(const void *)&word->address;
+
+	if (word->call.kind != TRAP_BIND || word->address_len == 0)
+		return false;
+	if (un->sun_family == AF_UNIX)
+		return un->sun_path[0] == '\0';
+	return un->sun_family != AF_INET && un->sun_family != AF_INET6;
+}
+
 static void
 take_call(int trap_fd, uint32_t worker)
 {
 	struct keeper_word word = {.kind = KEEPER_QUESTION, .worker = worker};
 	struct waiting *w = k.waiting;
-	sa_family_t family;
 
 	if (trap_receive(trap_fd, &word.call) < 0)
 		return; /* the caller is gone */
 	if (word.call.kind != TRAP_LISTEN)
 		(void)trap_read_address(&word.call, &word.address, &word.address_len);
-	family = word.address.ss_family;
 	while (w < k.waiting + WAITING_MAX && w->trap_fd > 0)
 		w++;
-	if (w == k.waiting + WAITING_MAX || (word.call.kind == TRAP_BIND && word.address_len > 0 &&
-	                                        family != AF_INET && family != AF_INET6)) {
+	if (w == k.waiting + WAITING_MAX || is_other_address(&word)) {
 		(void)trap_continue(trap_fd, word.call.id);
 		return;
 	}

@@ -105,7 +105,7 @@ bool launch_outlives_master(const struct loop *l, const struct conf_app *app);
  * the module of `take = bind` use that instead. */
 void launch_lose_interception(struct loop *l);
 /* Returns the path of a UNIX listener whose file was removed, so that no client reaches it, or
- * NULL. */
+ * NULL. Files that have a spare link are restored instead. */
 const char *launch_lost_file(const struct launch *launch);
 /* Gives up such listeners: the next launch_prepare() opens new ones. Returns 0, or a negative errno
  * with a text if a directory cannot be made again. */

@@ -305,7 +305,8 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	int r;
 
 	for (size_t i = 0; i < n; i++) {
-		if (strcmp(la->listen[i]->key, conf->key) != 0)
+		if (strcmp(la->listen[i]->key, conf->key) != 0 ||
+		    (la->listeners[i]->is_lost && la->listeners[i]->has_spare_link))
 			continue;
 		*ret = la->listeners[i];
 		return 0;
@@ -457,9 +458,11 @@ launch_close_slots(struct loop *l, const char *app, unsigned workers)
 const char *
 launch_lost_file(const struct launch *la)
 {
-	for (size_t i = 0; i < la->listeners_len; i++)
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		listener_restore_file(la->listeners[i]);
 		if (listener_has_lost_file(la->listeners[i]))
 			return la->listeners[i]->path;
+	}
 	return NULL;
 }
 

@@ -49,6 +49,8 @@ close_socket(const struct listener *ls, int *fd)
 static void
 listener_free(struct listener_table *t, struct listener *ls)
 {
+	if (ls->has_spare_link && ls->len > 0)
+		(void)listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_REMOVE);
 	if (ls->path && !ls->inherited && ls->len > 0)
 		listen_unlink(ls->path, ls->fds[0]);
 	for (unsigned i = 0; i < ls->len; i++)
@@ -519,6 +521,69 @@ listener_has_lost_file(const struct listener *ls)
 	       !listen_has_file(ls->path, ls->fds[0]);
 }
 
+void
+listener_add_spare_link(struct listener *ls)
+{
+	ls->has_spare_link = listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_ADD) == 0;
+}
+
+void
+listener_restore_file(const struct listener *ls)
+{
+	if (ls->has_spare_link && !ls->is_lost && listener_has_lost_file(ls))
+		(void)listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_RESTORE);
+}
+
+int
+listener_rebind(
+    struct listener *ls, const struct conf_listen *conf, const struct listener_file *file)
+{
+	struct listen_spec spec;
+	int fd = -1, r = make_spec(conf, ls->nonblocking, &spec, NULL);
+
+	if (r < 0)
+		return r;
+	/* A later launch is compared with the configuration, not with what the program did. */
+	ls->mode = spec.mode;
+	ls->uid = spec.uid;
+	ls->gid = spec.gid;
+	spec.mode = (int)file->mode;
+	spec.uid = file->uid;
+	spec.gid = file->gid;
+	r = reserve(ls, 1);
+	if (r == 0)
+		r = listen_open(&spec, 1, &fd, NULL, NULL);
+	if (r < 0)
+		return r;
+	if (ls->len > 0) {
+		listen_forget_file(ls->fds[0]);
+		close_socket(ls, &ls->fds[0]);
+	}
+	ls->fds[0] = fd;
+	ls->len = 1;
+	note_directory(ls);
+	listener_add_spare_link(ls);
+	return 0;
+}
+
+struct listener *
+listener_open_unix(struct listener_table *t, const struct conf_listen *conf, bool nonblocking,
+    const struct listener_file *file)
+{
+	struct listener *ls = listener_new(t, conf->key, LISTEN_UNIX);
+
+	if (!ls)
+		return NULL;
+	ls->path = mem_strdup(conf->path);
+	ls->nonblocking = nonblocking;
+	ls->backlog = conf->backlog;
+	ls->refs = 1;
+	if (ls->path && listener_rebind(ls, conf, file) == 0)
+		return ls;
+	listener_free(t, ls);
+	return NULL;
+}
+
 int
 listener_give_up(struct listener *ls, struct err *e)
 {
@@ -571,6 +636,8 @@ listener_get(struct listener_table *t, const struct conf_app *app, const struct 
 	struct listener *ls = listener_find(t, conf->key);
 	int r;
 
+	if (ls)
+		listener_restore_file(ls);
 	/* The workers keep the old socket, which no client can reach any longer. */
 	if (ls && ls->refs > 0 && listener_has_lost_file(ls)) {
 		r = listener_give_up(ls, e);
@@ -686,6 +753,7 @@ listener_shrink(struct listener *ls, unsigned workers)
 
 static const struct field listener_fields[] = {
     OF("is_lost", is_lost, FIELD_BOOL, 0),
+    OF("has_spare_link", has_spare_link, FIELD_BOOL, 0),
     OF("directory_mode", directory_mode, FIELD_UINT, 07777),
     OF("directory_uid", directory_uid, FIELD_UINT, UINT32_MAX),
     OF("directory_gid", directory_gid, FIELD_UINT, UINT32_MAX),

@@ -49,6 +49,7 @@ struct listener {
 	char *key;
 	char *path;			/* UNIX */
 	bool is_lost;			/* UNIX: its file is gone, so new launches do not use it */
+	bool has_spare_link; /* UNIX: the file has a second name, from which it can be restored */
 	mode_t directory_mode;		/* of the directory of path when the socket was opened */
 	uid_t directory_uid;
 	gid_t directory_gid;
@@ -131,6 +132,23 @@ int listener_load(struct listener_table *t, const json_t *o, struct err *e);
 struct listener *listener_find(const struct listener_table *t, const char *key);
 /* UNIX: returns true if somebody removed the file of the socket, or put another in its place. */
 bool listener_has_lost_file(const struct listener *ls);
+/* The mode and owner that a program has given to the file of its socket. -1 = the master's. */
+struct listener_file {
+	mode_t mode;
+	uid_t uid;
+	gid_t gid;
+};
+/* UNIX: opens a listener for conf with such a file and a spare link. Returns a reference, or NULL. */
+struct listener *listener_open_unix(struct listener_table *t, const struct conf_listen *conf,
+    bool nonblocking, const struct listener_file *file);
+/* UNIX: the same for a listener that has lost its file, and that no worker is using. Returns 0 or a
+ * negative errno. */
+int listener_rebind(
+    struct listener *ls, const struct conf_listen *conf, const struct listener_file *file);
+/* UNIX: links the file to .NAME.brood in the same directory, if the file system allows it. */
+void listener_add_spare_link(struct listener *ls);
+/* UNIX: restores the file from its spare link, if it has one and the path does not lead to it. */
+void listener_restore_file(const struct listener *ls);
 /* Makes the next listener_get() of the address open a new socket, and makes the directory again if it
  * is missing. Workers keep the old socket. Returns 0, or a negative errno with a text. */
 int listener_give_up(struct listener *ls, struct err *e);

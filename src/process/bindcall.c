@@ -28,6 +28,7 @@
 #include "process/inspector.h"
 #include "process/mark.h"
 #include "process/process.h"
+#include "process/unixserver.h"
 #include "sys/holder.h"
 #include "sys/progsock.h"
 
@@ -201,7 +202,8 @@ give_listener(const struct inquiry *q, struct listener *ls, bool named, struct b
 
 	if (!replace_socket(q, fd, !ls->inherited, ret))
 		return;
-	add_claim(q, ls, named, false);
+	if (ls->kind != LISTEN_UNIX || q->word->call.kind == TRAP_LISTEN)
+		add_claim(q, ls, named, false);
 	b = bindings_get(q->p, q->socket.pid, q->socket.number, inode_of(fd));
 	if (b) {
 		b->state = BINDING_LISTENING;
@@ -473,7 +475,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 		    (unsigned)q->asked.port, obstacle);
 	else if (!ls)
 		r = asked_open(q->l, q->la, &query, &ls, &e);
-	if (r == 0) {
+	if (r == 0 && ls) {
 		give_listener(q, ls, named, ret);
 		return;
 	}
@@ -487,16 +489,18 @@ on_listener_call(const struct inquiry *q, struct bindcall_answer *ret)
 {
 	for (size_t i = 0; i < q->la->listeners_len; i++) {
 		struct listener *ls = q->la->listeners[i];
+		bool is_bound;
 
 		if (inode_of(listener_fd(ls, worker_home(q->w), q->w->seat)) != q->socket.inode)
 			continue;
 		if (q->word->call.kind != TRAP_LISTEN || ls->kind == LISTEN_UDP)
 			return true;
-		/* The program uses a socket that the worker got at its start. */
-		if (launch_is_given(q->la, i) && !claims_has(q->p, ls))
-			add_claim(q, ls, i < q->la->app->listen_len, true);
+		is_bound = ls->kind == LISTEN_UNIX && bindings_find(q->p, q->socket.inode);
+		/* Otherwise the program uses a socket that the worker got at its start. */
+		if ((is_bound || launch_is_given(q->la, i)) && !claims_has(q->p, ls))
+			add_claim(q, ls, i < q->la->app->listen_len, !is_bound);
 		/* Ignore the call: it would only shorten the accept queue. */
-		if (ls->kind == LISTEN_TCP)
+		if (ls->kind == LISTEN_TCP || is_bound)
 			ret->word.error = 0;
 		return true;
 	}
@@ -587,13 +591,67 @@ on_option(const struct inquiry *q)
 		bindings_set_option(b, q->word->call.option, value);
 }
 
+static bool
+is_named(const struct launch *la, const struct listener *ls)
+{
+	for (size_t i = 0; i < la->app->listen_len; i++)
+		if (la->listeners[i] == ls)
+			return true;
+	return false;
+}
+
+static bool
+has_bound_path(const struct proc *p)
+{
+	const struct binding *b;
+
+	LL_FOREACH (p->bindings, b)
+		if (b->state == BINDING_LISTENING && b->at.kind == BIND_UNIX)
+			return true;
+	return false;
+}
+
+/* The kernel performs the first bind() to a path. The master takes over at listen(), when it is
+ * clear that this is a server. Later workers get the listening socket at bind(). */
+static void
+on_unix_call(struct inquiry *q, struct bindcall_answer *ret)
+{
+	const struct keeper_word *word = q->word;
+	struct listener *ls = NULL;
+
+	if (word->call.kind == TRAP_LISTEN && (int)word->call.address == BIND_ASK_BACKLOG) {
+		ret->word.error = has_bound_path(q->p) ? EISCONN : ENOTCONN;
+		return;
+	}
+	q->binding = bindings_get(q->p, q->socket.pid, q->socket.number, q->socket.inode);
+	if (!q->binding)
+		return;
+	if (word->call.kind == TRAP_BIND) {
+		if (!unixserver_resolve(q->socket.pid, (const struct sockaddr *)&word->address,
+		        word->address_len, &q->asked))
+			return;
+		q->binding->at = q->asked;
+		q->binding->state = BINDING_NATIVE;
+		if (!find_obstacle(q))
+			ls = unixserver_join(q->l, q->w, q->socket.pid, q->asked.path);
+	} else if (q->binding->at.kind == BIND_UNIX && !find_obstacle(q)) {
+		ls = unixserver_open(q->l, q->w, q->socket.pid, q->binding->at.path);
+	}
+	if (ls)
+		give_listener(q, ls, is_named(q->la, ls), ret);
+}
+
 static void
 on_call(struct inquiry *q, struct bindcall_answer *ret)
 {
 	struct node_query query;
 
-	if (on_listener_call(q, ret) || q->socket.listens || !is_tcp_or_udp(&q->socket) ||
+	if (on_listener_call(q, ret) || q->socket.listens ||
 	    mark_is_nested(q->socket.pid, q->p->pid))
+		return;
+	if (q->socket.domain == AF_UNIX && q->socket.type == SOCK_STREAM)
+		on_unix_call(q, ret);
+	if (!is_tcp_or_udp(&q->socket))
 		return;
 	q->binding = bindings_get(q->p, q->socket.pid, q->socket.number, q->socket.inode);
 	if (!q->binding)
@@ -634,6 +692,8 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	if (!q.w || !q.p)
 		return;
 	q.la = q.w->generation->launch;
+	if (q.la->app->schedule.text)
+		return; /* a job never runs twice, and its ports end with each run */
 	r = complete(&q, &word) ? 0 : -EPERM;
 	if (r == 0 && word.call.kind == TRAP_OPTION) {
 		on_option(&q);

@@ -80,6 +80,12 @@ is_asked(const struct claim *c)
 	return !c->named && !c->inherited;
 }
 
+static const char *
+address_of(const struct claim *c)
+{
+	return c->listener->kind == LISTEN_UNIX ? ADDRESS_UNIX : c->listener->key;
+}
+
 /* Tells the core that the slot's next worker need not listen at the address. */
 static void
 forget_address(struct loop *l, const struct proc *p, const struct claim *c)
@@ -88,7 +94,7 @@ forget_address(struct loop *l, const struct proc *p, const struct claim *c)
 	const struct event ev = {
 	    .kind = EVENT_LISTENS, .worker = p->worker, .listens = {.address = text}};
 
-	(void)snprintf(text, sizeof(text), "%c%s", ADDRESS_GONE, c->listener->key);
+	(void)snprintf(text, sizeof(text), "%c%s", ADDRESS_GONE, address_of(c));
 	c->listener->is_transient = true;
 	loop_step(l, &ev);
 }
@@ -141,7 +147,7 @@ claims_settle(struct loop *l, worker_id worker)
 	if (is_asked(c))
 		interception_review_soon(l);
 	ev.listens.named = c->named;
-	ev.listens.address = c->is_helpers ? NULL : c->listener->key;
+	ev.listens.address = c->is_helpers ? NULL : address_of(c);
 	ev.listens.inherited = c->inherited;
 	ev.listens.no_offer = !launch_is_offered(la);
 	l->balancer->steer(l, c->listener);
@@ -172,7 +178,8 @@ end_closed_claims(struct loop *l, const struct worker *w, uint16_t except)
 	if (!p->claims->next && worker_serves(w) && clock_now_us() - w->ready_us > SERVED_US)
 		return;
 	LL_FOREACH_SAFE (p->claims, c, next) {
-		if (!is_asked(c) || c->listener->port == except || !is_closed(l, w, c))
+		if (!is_asked(c) || (except != 0 && c->listener->port == except) ||
+		    !is_closed(l, w, c))
 			continue;
 		LL_DELETE(p->claims, c);
 		forget_address(l, p, c);

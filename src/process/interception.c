@@ -14,6 +14,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/mem.h"
+#include "core/cluster.h"
 #include "keeper/keeper.h"
 #include "launch/launch.h"
 #include "loop/loop.h"
@@ -22,6 +23,7 @@
 #include "process/claims.h"
 #include "process/process.h"
 #include "process/processes.h"
+#include "process/unixserver.h"
 #include "sys/spawn.h"
 
 #define WORDS_A_TURN 64
@@ -308,6 +310,7 @@ interception_load(struct loop *l, const json_t *o)
 void
 interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *spec)
 {
+	const struct worker *w = core_find_worker(l->core, worker);
 	int r = connect_keeper(l);
 
 	if (r < 0) {
@@ -321,6 +324,8 @@ interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *spec)
 	spec->hand_over_socket = l->process->interception->socket;
 	spec->hand_over_word = &registration;
 	spec->hand_over_len = sizeof(registration);
+	if (w)
+		unixserver_prepare(l, w->generation->launch, spec);
 }
 
 /* Waits until the keeper has closed what it held, or another master would find the addresses and the name in
@@ -343,6 +348,7 @@ say_farewell(const struct interception *x)
 void
 interception_done(struct loop *l)
 {
+	unixserver_done(l);
 	if (!l->process->interception)
 		return;
 	say_farewell(l->process->interception);

@@ -50,4 +50,6 @@ src_process_libprocess_la_SOURCES = \
 	src/process/strays.c \
 	src/process/strays.h \
 	src/process/throttle.c \
+	src/process/unixserver.c \
+	src/process/unixserver.h \
 	src/process/throttle.h

@@ -13,6 +13,7 @@ struct process_state {
 	struct busy *busy; /* busy.c; NULL until a watchdog needs it */
 	struct memory *memory; /* memory.c; NULL until a limit of memory needs it */
 	struct interception *interception; /* interception.c; NULL while no keeper runs */
+	struct unixserver *unixserver; /* unixserver.c; NULL until a program binds a path */
 	char *group; /* groups.c: where the workers' control groups are; NULL = not delegated */
 	bool limits_memory; /* the kernel counts and limits the memory of each of them */
 	struct oomwatch *oomwatch; /* oomwatch.c; NULL until a worker needs it */

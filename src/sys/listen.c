@@ -7,6 +7,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
@@ -500,20 +501,73 @@ listen_has_file(const char *path, int fd)
 }
 
 void
-listen_unlink(const char *path, int fd)
+listen_forget_file(int fd)
 {
-	struct stat st;
-
 	for (struct bound_file **at = &bound_files; *at; at = &(*at)->next) {
 		struct bound_file *b = *at;
 
 		if (b->fd != fd)
 			continue;
-		if (lstat(path, &st) == 0 && S_ISSOCK(st.st_mode) && st.st_dev == b->dev &&
-		    st.st_ino == b->ino)
-			(void)unlink(path);
 		*at = b->next;
 		mem_free(b);
 		return;
 	}
+}
+
+static bool
+is_file_of(int dir, const char *name, int fd)
+{
+	const struct bound_file *b = find_file(fd);
+	struct stat st;
+
+	return b && fstatat(dir, name, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(st.st_mode) &&
+	       st.st_dev == b->dev && st.st_ino == b->ino;
+}
+
+void
+listen_unlink(const char *path, int fd)
+{
+	if (is_file_of(AT_FDCWD, path, fd))
+		(void)unlink(path);
+	listen_forget_file(fd);
+}
+
+/* Links the file of fd from one name to another. A socket file that is in the way is removed. */
+static int
+link_file(int dir, const char *from, const char *to, int fd)
+{
+	struct stat st;
+
+	if (!is_file_of(dir, from, fd))
+		return -ENOENT;
+	if (fstatat(dir, to, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(st.st_mode))
+		(void)unlinkat(dir, to, 0);
+	return linkat(dir, from, dir, to, 0) == 0 ? 0 : -errno;
+}
+
+/* All calls go through one descriptor of the directory, so a swapped path cannot redirect them. */
+int
+listen_change_spare(const char *path, int fd, enum listen_spare change)
+{
+	const char *slash = strrchr(path, '/');
+	char directory[PATH_MAX], spare[NAME_MAX];
+	int dir, r = 0;
+
+	if (!slash)
+		return -EINVAL;
+	if (change == LISTEN_SPARE_RESTORE && unixsock_is_live(path, SOCK_STREAM))
+		return -EADDRINUSE;
+	(void)snprintf(directory, sizeof(directory), "%.*s", (int)(slash + 1 - path), path);
+	(void)snprintf(spare, sizeof(spare), ".%s.brood", slash + 1);
+	dir = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0)
+		return -errno;
+	if (change == LISTEN_SPARE_ADD)
+		r = link_file(dir, slash + 1, spare, fd);
+	else if (change == LISTEN_SPARE_RESTORE)
+		r = link_file(dir, spare, slash + 1, fd);
+	else if (is_file_of(dir, spare, fd) && unlinkat(dir, spare, 0) != 0)
+		r = -errno;
+	fd_close(&dir);
+	return r;
 }

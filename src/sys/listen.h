@@ -49,6 +49,13 @@ bool listen_is_taken(const char *host, uint16_t port);
 bool listen_has_file(const char *path, int fd);
 /* Removes the file of a UNIX listener if it is still the one that fd is bound to. */
 void listen_unlink(const char *path, int fd);
+/* Forgets the file of a UNIX listener without removing it. */
+void listen_forget_file(int fd);
+/* The spare link of DIR/NAME is DIR/.NAME.brood. */
+enum listen_spare { LISTEN_SPARE_ADD, LISTEN_SPARE_RESTORE, LISTEN_SPARE_REMOVE };
+/* Adds the spare link of the UNIX listener fd, restores path from it, or removes it. Only replaces a
+ * socket that nobody listens on. Returns 0 or a negative errno. */
+int listen_change_spare(const char *path, int fd, enum listen_spare change);
 /* For another master, which has the same descriptors: what the two functions above know the file by. Returns
  * false if fd has none. */
 bool listen_get_file(int fd, dev_t *ret_dev, ino_t *ret_ino);

@@ -31,7 +31,7 @@ struct trap_call {
 	pid_t thread; /* who called; 0 = a process of another PID namespace */
 	int fd; /* the first argument */
 	uint64_t
-	    address; /* BIND: where the address is in the memory of thread; OPTION: the value */
+	    address; /* BIND: where the address is in the memory of thread; OPTION: the value; LISTEN: the backlog */
 	socklen_t address_len;
 	unsigned option; /* OPTION: an index into trap_options[] */
 };

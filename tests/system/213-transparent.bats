@@ -264,3 +264,21 @@ END
 	serves "$main"
 	expect_in_log 'stall|blocked'
 }
+
+@test "each run of a scheduled job can listen on another port" {
+	cat > job.py << 'END'
+import socket
+port = int(open("port").read())
+with socket.create_server(("127.0.0.1", port)) as s, socket.create_connection(("127.0.0.1", port)):
+    s.accept()
+END
+	app_conf "python3 job.py" "directory = $T
+schedule = 0 3 1 1 *"
+	start_master_unready
+	for _ in 1 2; do
+		free_port
+		echo "$PORT" > port
+		run -0 ctl run-now web
+		addresses_are 0
+	done
+}

@@ -53,6 +53,7 @@ system_tests = \
 	tests/system/210-intercept.bats \
 	tests/system/213-transparent.bats \
 	tests/system/214-surroundings.bats \
+	tests/system/215-unix-servers.bats \
 	tests/system/073-faults-m.bats \
 	tests/system/001-smoke.bats
 # Real Node workers of several versions.

@@ -1,0 +1,165 @@
+# Programs that bind a UNIX socket themselves are servers.
+
+load ../lib/common
+load ../lib/state
+
+setup() {
+	common_setup
+	need python3
+	NAME=web
+	# Like php-fpm, it refuses to start if another server answers, and removes the file when it exits.
+	cat > app.py << 'END'
+import os, select, signal, socket, sys
+path = "app.sock"
+if socket.socket(socket.AF_UNIX).connect_ex(path) == 0 and os.path.exists("jealous"):
+    sys.exit("another server is listening")
+if os.path.exists(path):
+    os.unlink(path)
+s = socket.socket(socket.AF_UNIX)
+s.bind(path)
+os.chmod(path, 0o660)
+s.listen()
+s.setblocking(False)
+stop, wake = socket.socketpair()
+signal.signal(signal.SIGTERM, lambda *_: wake.send(b"x"))
+while stop not in select.select([s, stop], [], [])[0]:
+    try:
+        with s.accept()[0] as c:
+            if c.recv(4096):
+                c.sendall(b"HTTP/1.0 200 OK\r\n\r\n%d" % os.getpid())
+    except OSError:
+        pass
+if os.path.exists(path):
+    os.unlink(path)
+END
+}
+
+start_app() {
+	brood start -a web --set "offer=127.0.0.1:$PORT" "$@" -- python3 app.py
+}
+
+ask() {
+	curl -sSf -m 20 --unix-socket "$T/app.sock" http://localhost/
+}
+
+is_served() {
+	[[ " $(pids) " == *" $(ask) "* ]]
+}
+
+# Reloads while a client connects as fast as it can. Every request has to be answered.
+reloads_without_loss() {
+	rm -f started finished
+	python3 - << 'END' 3>&- &
+import os, socket, time
+while not os.path.exists("finished"):
+    with socket.socket(socket.AF_UNIX) as c:
+        c.connect("app.sock")
+        c.sendall(b"GET / HTTP/1.0\r\n\r\n")
+        assert b" 200 " in c.recv(4096)
+    open("started", "w").close()
+    time.sleep(0.001)
+END
+	client=$!
+	PIDS+=("$client")
+	retry_until 20 test -e started
+	ctl reload
+	retry_until 20 left_all
+	touch finished
+	wait "$client"
+}
+
+@test "reloads lose nothing, a broken release leaves the old one, and the file keeps its mode" {
+	touch jealous
+	start_app
+	is_served
+	[ "$(stat -c %a app.sock)" = 660 ]
+	# The first worker does remove the file when it exits.
+	ctl reload
+	retry_until 20 left_all
+	is_served
+	reloads_without_loss
+	before=$(pids)
+	sed -i '1i broken(' app.py
+	run ! ctl reload
+	[ "$(ask)" = "$before" ]
+	[ "$(stat -c %a app.sock)" = 660 ]
+	ctl shutdown
+	[ -z "$(find . -maxdepth 1 -type s)" ]
+	expect_in_log .
+}
+
+@test "a deleted socket file comes back, also after an upgrade and with its spare link gone" {
+	start_app
+	before=$(pids)
+	ctl upgrade
+	rm app.sock
+	retry_until 20 is_served
+	[ "$(pids)" = "$before" ]
+	rm app.sock .app.sock.brood
+	retry_until 30 is_served
+	retry_until 20 left_all
+	is_served
+	ctl shutdown
+	expect_in_log 'was removed'
+}
+
+@test "several workers share the socket, in a container too, and survive a killed master" {
+	confine container brood start -a web -n 2 --set "offer=127.0.0.1:$PORT" --set orphans=keep -- \
+		python3 app.py
+	retry_until 20 ready_is 2
+	ctl reload
+	retry_until 20 left_all
+	master=$(ctl pid)
+	kill -KILL "$master"
+	retry_until 20 eval 'pid=$(ctl pid) && [ "$pid" != "$master" ]'
+	reloads_without_loss
+	is_served
+	ctl shutdown
+	expect_in_log .
+}
+
+@test "a program that binds the path of listen gets the master's socket" {
+	start_app -n 1 -l "unix:$T/app.sock"
+	is_served
+	[ "$(stat -c %a app.sock)" = 660 ]
+	ctl reload
+	retry_until 20 left_all
+	reloads_without_loss
+	ctl shutdown
+}
+
+@test "private UNIX sockets of a job are left alone" {
+	cat > app.py << 'END'
+import os, socket, tempfile, time
+held = [socket.socket(socket.AF_UNIX) for _ in range(2)]
+for s, path in zip(held, ["%d.sock" % os.getpid(), tempfile.mkdtemp(dir=".") + "/control"]):
+    s.bind(path)
+    s.listen()
+open("listening", "w").close()
+time.sleep(600)
+END
+	start_app --set ready=delay:5s --no-wait
+	retry_until 20 test -e listening
+	[ -z "$(find . -name '*.brood')" ]
+	[ "$(app | jq '[.listeners[] | select(.offered | not)] | length')" = 0 ]
+	ctl shutdown
+}
+
+@test "gunicorn --bind unix: reloads without loss, and rejects a release that cannot be imported" {
+	plain_build_only
+	need gunicorn
+	cat > shop.py << 'END'
+def app(environ, start_response):
+    start_response("200 OK", [])
+    return [b"ok"]
+END
+	PYTHONDONTWRITEBYTECODE=1 brood start -a web -- gunicorn --bind "unix:$T/app.sock" shop:app
+	ctl reload
+	retry_until 20 left_all
+	reloads_without_loss
+	echo 'broken(' >> shop.py
+	run ! ctl reload
+	[ "$(ask)" = ok ]
+	ctl shutdown
+	expect_in_log .
+}
