@@ -608,6 +608,41 @@ START_TEST(a_deadlock_on_a_scheduler_is_reported)
 }
 END_TEST
 
+static int
+join_other(void *other)
+{
+	ck_assert_int_eq(brood_chan_recv(chan, NULL), -EPIPE);
+	return brood_join(*(struct brood_task **)other);
+}
+
+START_TEST(tasks_that_join_each_other_are_abandoned)
+{
+	FILE *f = capture_stderr();
+	struct brood_task *a, *b;
+
+	open_sched(2);
+	a = spawn(join_other, &b);
+	b = spawn(join_other, &a);
+	brood_chan_close(chan);
+	ck_assert_int_eq(brood_sched_join(sched), -EDEADLK);
+	expect_report(f);
+}
+END_TEST
+
+START_TEST(a_scheduler_keeps_working_after_deadlocks)
+{
+	FILE *f = capture_stderr();
+
+	open_sched(2);
+	for (int i = 0; i < 2; i++)
+		ck_assert_int_eq(brood_join(spawn(receive, NULL)), -ECANCELED);
+	ck_assert_int_eq(brood_go_on(sched, sleep_and_mark, NULL), 0);
+	ck_assert_int_eq(brood_sched_join(sched), -EDEADLK);
+	ck_assert(has_run);
+	expect_report(f);
+}
+END_TEST
+
 START_TEST(a_deadlock_on_a_loop_is_reported)
 {
 	FILE *f = capture_stderr();
@@ -674,6 +709,8 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, no_answer_is_lost_while_connections_move);
 #ifndef CONTEXT_TSAN
 	tcase_add_test(tc, a_deadlock_on_a_scheduler_is_reported);
+	tcase_add_test(tc, tasks_that_join_each_other_are_abandoned);
+	tcase_add_test(tc, a_scheduler_keeps_working_after_deadlocks);
 	tcase_add_test(tc, a_deadlock_on_a_loop_is_reported);
 #endif
 	tcase_add_loop_test(tc, a_late_sender_is_no_deadlock, 0, 4);

@@ -88,7 +88,8 @@ struct brood_sched {
 	uv_thread_t monitor;
 	struct parker monitor_parker;
 	bool has_monitor, is_ticking;
-	unsigned n_deadlocks;
+	bool has_reported_deadlock;
+	bool is_abandoned; /* the tasks that are left can never end */
 
 	struct parker *joiner; /* sleeps until there are no tasks */
 	brood_fn *on_empty;
@@ -511,16 +512,18 @@ tick(struct brood_sched *s)
 	return is_busy || !runqueue_is_empty(&s->shared) || s->jobs != NULL;
 }
 
-/* Cancellation lets the tasks clean up. Tasks that join each other stay blocked even then, and the second
- * detection makes brood_sched_join() give up on them. */
+/* Cancellation lets the tasks clean up. Tasks that join each other stay blocked even then, so
+ * brood_sched_join() gives up on them. */
 static void
 break_deadlock(struct brood_sched *s)
 {
-	if (s->n_deadlocks++ == 0)
+	if (!s->has_reported_deadlock)
 		(void)fprintf(stderr, "brood: %s\n", DEADLOCK_TEXT);
+	s->has_reported_deadlock = true;
 	on_error(s->loop, -EDEADLK, DEADLOCK_TEXT, s);
 	tasks_cancel(s->loop);
-	if (s->joiner != NULL)
+	s->is_abandoned = s->joiner != NULL && runqueue_is_empty(&s->shared);
+	if (s->is_abandoned)
 		parker_wake(s->joiner);
 }
 
@@ -663,7 +666,7 @@ wait_until_empty(struct brood_sched *s, int ms)
 	struct parker parker = {0};
 
 	s->joiner = &parker;
-	while (!is_empty(s) && s->n_deadlocks < 2 && (ms < 0 || loop_clock_ms(s->loop) < end_ms))
+	while (!is_empty(s) && !s->is_abandoned && (ms < 0 || loop_clock_ms(s->loop) < end_ms))
 		sched_sleep(s, &parker, ms < 0 ? -1 : (int)(end_ms - uv_now(&s->loop->uv)));
 	s->joiner = NULL;
 	return is_empty(s);
