@@ -33,6 +33,7 @@
 #include "master/record.h"
 #include "master/signals.h"
 #include "master/takeover.h"
+#include "sys/cgroup.h"
 #include "sys/cred.h"
 #include "sys/deputy.h"
 #include "sys/lastmaster.h"
@@ -708,6 +709,8 @@ broodd_main(int argc, char **argv)
 	signals_set_own(takes_over);
 	spawn_raise_nofile();
 	spawn_drop_tag(); /* `brood start` in a worker starts a master that outlives it */
+	if (a.background)
+		cgroup_leave_worker();
 	if (a.keeper_fd >= 0 && (a.record_fd = keeper_inherit(&a.keeper_fd, true)) < 0)
 		return EXIT_SYSTEM;
 	seed_json();

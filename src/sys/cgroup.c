@@ -243,3 +243,28 @@ cgroup_of(const char *dir, pid_t pid, char *ret, size_t size)
 	(void)snprintf(ret, size, "%.*s", (int)strcspn(path + len + 1, "/"), path + len + 1);
 	return true;
 }
+
+void
+cgroup_leave_worker(void)
+{
+	char path[PATH_MAX], dir[PATH_MAX + 32], *name;
+	const char *at;
+
+	name = read_path("self", path, sizeof(path)) ? strrchr(path, '/') : NULL;
+	at = name ? strrchr(name, '@') : NULL;
+	if (!at || at == strchr(name, '@') || at[1 + strspn(at + 1, "0123456789")] != '\0')
+		return;
+	*name = '\0';
+	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
+		int fd;
+
+		(void)snprintf(dir, sizeof(dir), "%s%s/cgroup.controllers", roots[i], path);
+		if (access(dir, F_OK) != 0)
+			continue;
+		*strrchr(dir, '/') = '\0';
+		fd = cgroup_make(dir, "detached");
+		if (fd >= 0)
+			(void)!write(fd, "0", 1);
+		fd_close(&fd);
+	}
+}

@@ -41,6 +41,10 @@ int cgroup_read_events(const char *dir, const char *name, struct cgroup_memory_e
 /* Lets the inotify instance fd report each change of that. Returns the number of the watch or a negative errno. */
 int cgroup_watch_events(int fd, const char *dir, const char *name);
 
+/* Moves this process out of the group of a worker (INSTANCE@APP@ID), if it is in one, into the group "detached" next
+ * to it. The worker's master would otherwise kill it together with the worker. */
+void cgroup_leave_worker(void);
+
 /* Gives the name of the group in dir that the process belongs to. Returns false if it is in none. */
 bool cgroup_of(const char *dir, pid_t pid, char *ret, size_t size);
 

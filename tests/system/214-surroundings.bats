@@ -3,6 +3,30 @@
 load ../lib/common
 load ../lib/state
 
+teardown() {
+	local code=0
+
+	common_teardown || code=1
+	[ -z "${CGROUP:-}" ] || retry_until 20 find "$CGROUP" -depth -type d -delete || code=1
+	return $code
+}
+
+# Sets CGROUP to a new delegated control group, in which a master gives each worker its own. Leaves
+# it empty where that is not allowed, as in most containers.
+delegate_cgroup() {
+	local root
+
+	for root in /sys/fs/cgroup /sys/fs/cgroup/unified; do
+		CGROUP=$root$(sed -n 's/^0:://p' /proc/self/cgroup)
+		[ -e "$CGROUP/cgroup.controllers" ] || continue
+		CGROUP=${CGROUP%/}/brood-test-$$
+		mkdir "$CGROUP" 2> /dev/null || break
+		python3 -c 'import os, sys; os.setxattr(sys.argv[1], "user.delegate", b"1")' "$CGROUP"
+		return
+	done
+	CGROUP=
+}
+
 has_variable() {
 	tr '\0' '\n' < "/proc/$1/environ" | grep -q "^$2="
 }
@@ -28,11 +52,16 @@ export BROOD_RUN_DIR=$BROOD_RUN_DIR BROOD_STATE_DIR=$BROOD_STATE_DIR
 touch deployed
 exec sleep 600
 END
-	brood start -a hook --set ready=delay:50ms -l none -- sh deploy.sh
+	delegate_cgroup
+	(
+		[ -z "$CGROUP" ] || echo "$BASHPID" > "$CGROUP/cgroup.procs"
+		brood start -a hook --set ready=delay:50ms -l none -- sh deploy.sh
+	)
 	retry_until 30 test -e deployed
 	NAME=site
 	before=$(pids site)
 	[ "$(brood status hook --json | jq '.apps[0].listeners | length')" = 0 ]
+	[ -z "$CGROUP" ] || grep -q '/hook@hook@' "/proc/$(brood pid hook)/cgroup"
 	brood restart hook
 	brood shutdown -i hook
 	unchanged "$before" site
