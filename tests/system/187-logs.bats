@@ -277,3 +277,19 @@ talker() {
 	kill "$SPAWNED"
 	wait "$SPAWNED" || true
 }
+
+@test "logs takes a level in capitals, and refuses a date that does not exist" {
+	write_conf << END
+[app:web]
+command = sh -c 'echo "ERROR no stock"; echo "INFO fine"; exec sleep 1000'
+workers = 1
+ready = delay:10ms
+END
+	start_master
+	log_has 'INFO fine'
+	run -0 ctl logs --level ERROR --since 1h30m
+	[[ $output == *"no stock"* && $output != *fine* ]]
+	run -64 ctl logs --since 2026-02-30
+	run -0 ctl logs --since 2024-02-29
+	stop_master
+}

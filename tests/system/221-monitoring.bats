@@ -53,3 +53,28 @@ END
 	value_is 'sum(brood_worker_up{app="web"})' 2
 	value_is 'up{job="brood"}' 1
 }
+
+# Succeeds when the app's CPU counter is there, and is at least $1 seconds.
+has_spent() {
+	ctl metrics | awk -v least="$1" '/^brood_cpu_seconds_total/ { ok = $2 >= least } END { exit !ok }'
+}
+
+@test "the CPU time of a process that outlives its worker stays in the app's counter" {
+	need python3
+	cat > app.py << 'END'
+import os, time
+while not os.path.exists("spent") and time.process_time() < 1:
+    pass
+open("spent", "w").close()
+time.sleep(1000)
+END
+	write_conf <<< $'[app:web]\ncommand = sh -c "python3 app.py; true"\nworkers = 1\nlisten = none'
+	start_master
+	retry_until 60 test -e spent
+	ctl stop web
+	retry_until 20 has_spent 0.95
+	ctl start web
+	ctl scale web max
+	[ "$(json_of '.apps[0].workers' status)" = "$(json_of .cpus status)" ]
+	stop_master
+}
