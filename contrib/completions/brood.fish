@@ -315,7 +315,7 @@ complete -c brood -n '__fish_seen_subcommand_from import' -l timeout -x -d 'wait
 complete -c brood -n '__fish_seen_subcommand_from import' -l output -s o -r -F -d 'write there, not to standard output'
 complete -c brood -n '__fish_seen_subcommand_from import' -l force -d 'replace a file that is there'
 complete -c brood -n '__fish_seen_subcommand_from import' -l env -x -d 'of PM2: take the variables of env_NAME, too'
-complete -c brood -n '__fish_seen_subcommand_from import' -a 'pm2 Procfile supervisord systemd' -F
+complete -c brood -n '__fish_seen_subcommand_from import' -a 'pm2 Procfile supervisord systemd crontab' -F
 complete -c brood -n __fish_use_subcommand -a ping -d 'ask whether the master answers'
 complete -c brood -n '__fish_seen_subcommand_from ping' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance that is meant, or is to be started'
 complete -c brood -n '__fish_seen_subcommand_from ping' -l run-dir -x -a '(__fish_complete_directories)' -d 'where the control sockets are (BROOD_RUN_DIR)'

@@ -117,7 +117,7 @@ static const char bash_tail[] = "\tesac\n"
                                 "\timport)\n"
                                 "\t\tif ((COMP_CWORD == verb_at + 1)); then\n"
                                 "\t\t\tmapfile -t COMPREPLY < <(compgen -W \"pm2 Procfile "
-                                "supervisord systemd\" -- \"$cur\")\n"
+                                "supervisord systemd crontab\" -- \"$cur\")\n"
                                 "\t\telse\n"
                                 "\t\t\tmapfile -t COMPREPLY < <(compgen -f -- \"$cur\")\n"
                                 "\t\tfi\n"
@@ -214,7 +214,7 @@ zsh_verb(FILE *f, const struct verb *v)
 	    [TARGET_COMMAND] = "'*::command:_normal'",
 	    [TARGET_APP_COMMAND] = "'1:app:{_brood_names apps}' '*::command:_normal'",
 	    [TARGET_VERB] = "'1:verb:{_brood_verbs}'",
-	    [TARGET_IMPORT] = "'1:format:(pm2 Procfile supervisord systemd)' '*:file:_files'",
+	    [TARGET_IMPORT] = "'1:format:(pm2 Procfile supervisord systemd crontab)' '*:file:_files'",
 	    [TARGET_FILE] = "'1:file:_files'",
 	};
 
@@ -336,7 +336,7 @@ fish_verb(FILE *f, const struct verb *v)
 		(void)fprintf(f, "complete -c brood -n '%s' -F\n", condition);
 	else if (v->target == TARGET_IMPORT)
 		(void)fprintf(f,
-		    "complete -c brood -n '%s' -a 'pm2 Procfile supervisord systemd' -F\n",
+		    "complete -c brood -n '%s' -a 'pm2 Procfile supervisord systemd crontab' -F\n",
 		    condition);
 	else if (v->target == TARGET_VERB) {
 		(void)fprintf(f, "complete -c brood -n '%s' -a '", condition);

@@ -29,12 +29,13 @@
 
 #define NODE_MS 10000 /* that node may take, without --timeout */
 
-enum format { FORMAT_PM2, FORMAT_PROCFILE, FORMAT_SUPERVISORD, FORMAT_SYSTEMD, FORMAT_MAX };
+enum format { FORMAT_PM2, FORMAT_PROCFILE, FORMAT_SUPERVISORD, FORMAT_SYSTEMD, FORMAT_CRONTAB, FORMAT_MAX };
 
 static const char *const formats[FORMAT_MAX] = {[FORMAT_PM2] = "pm2",
     [FORMAT_PROCFILE] = "Procfile",
     [FORMAT_SUPERVISORD] = "supervisord",
-    [FORMAT_SYSTEMD] = "systemd"};
+    [FORMAT_SYSTEMD] = "systemd",
+    [FORMAT_CRONTAB] = "crontab"};
 
 struct job {
 	struct cli *cli;
@@ -267,9 +268,12 @@ translate_text(struct job *j)
 	int code = read_text(j, &text), r = 0;
 
 	if (code == CLI_OK) {
-		r = j->format == FORMAT_PROCFILE
-		        ? import_procfile(&j->im, str_text(&text), text.len, &e)
-		        : import_supervisord(&j->im, str_text(&text), text.len, &e);
+		if (j->format == FORMAT_PROCFILE)
+			r = import_procfile(&j->im, str_text(&text), text.len, &e);
+		else if (j->format == FORMAT_CRONTAB)
+			r = import_crontab(&j->im, str_text(&text), text.len, &e);
+		else
+			r = import_supervisord(&j->im, str_text(&text), text.len, &e);
 		code = r < 0 ? refuse(j, r, &e) : CLI_OK;
 	}
 	str_free(&text);
@@ -511,6 +515,8 @@ static const struct {
     {".service", FORMAT_SYSTEMD, NULL},
     {".socket", FORMAT_SYSTEMD, NULL},
     {".timer", FORMAT_SYSTEMD, NULL},
+    {"crontab", FORMAT_CRONTAB, NULL},
+    {".cron", FORMAT_CRONTAB, NULL},
 };
 
 /* The user gave only a file, and no format. Returns false if its name tells nothing. */
@@ -552,10 +558,12 @@ find_format(struct job *j)
 	}
 	if (j->format == FORMAT_MAX) {
 		cli_fail(cli, CLI_USAGE,
-		    "import: \"%s\" is none of pm2, Procfile, supervisord, systemd", word);
+		    "import: \"%s\" is none of pm2, Procfile, supervisord, systemd, crontab", word);
 		cli_hint(cli, "usage: brood import [OPTION...] %s", cli->verb->arguments);
 		return CLI_USAGE;
 	}
+	if (cli->args_len < 2 && !file && j->format == FORMAT_CRONTAB)
+		return wrong(cli, "import: the file is missing; `crontab -l > FILE` saves your own");
 	if (cli->args_len < 2 && !file && j->format != FORMAT_PROCFILE)
 		return wrong(cli, "import: the file is missing");
 	if (cli->args_len > j->first + 1 && j->format != FORMAT_SYSTEMD) {

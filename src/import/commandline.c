@@ -117,6 +117,28 @@ import_log(struct import *im, const struct about *at, const char *from, const ch
 	str_free(&directory);
 }
 
+char *
+import_passwd_field(const struct import *im, const char *user, int n)
+{
+	const struct world *world = im->world;
+	struct str text = {0};
+	char *found = NULL, *rest, *line;
+
+	if (!world->read || world->read(world->arg, "/etc/passwd", &text) < 0)
+		str_reset(&text);
+	for (rest = text.data; !found && rest && (line = strsep(&rest, "\n"));) {
+		char *fields[7] = {0};
+
+		for (int i = 0; i < 7; i++)
+			fields[i] = strsep(&line, ":");
+		if (fields[6] && (strcmp(fields[0], user) == 0 || strcmp(fields[2], user) == 0) &&
+		    draft_is_text(fields[n], strlen(fields[n])))
+			found = mem_strdup(fields[n]);
+	}
+	str_free(&text);
+	return found;
+}
+
 void
 import_privileges(struct import *im, struct draft_app *app, bool is_restricted)
 {

@@ -627,6 +627,24 @@ draft_note(struct draft *d, const struct about *at, const char *remedy, const ch
 	str_free(&text);
 }
 
+bool
+draft_has_note(const struct draft *d, const struct draft_app *app, const char *key)
+{
+	for (size_t i = 0; i < d->notes_len; i++)
+		if (d->notes[i].app == app && d->notes[i].key && strcmp(d->notes[i].key, key) == 0)
+			return true;
+	return false;
+}
+
+bool
+draft_has_source(const struct draft_app *app, const char *text)
+{
+	for (size_t i = 0; app && i < app->lines_len; i++)
+		if (app->lines[i].from && strstr(app->lines[i].from, text))
+			return true;
+	return false;
+}
+
 /* --- rendering ----------------------------------------------------------------------------- */
 
 /* One comment, wrapped; lines after the first are indented by as much as asked. */

@@ -80,6 +80,11 @@ void draft_remark(struct draft *d, struct draft_app *app, const char *text);
 void draft_note(struct draft *d, const struct about *at, const char *remedy, const char *fmt, ...)
     __attribute__((format(printf, 4, 5)));
 
+/* Returns true if a note on the app is about that key of the source. */
+bool draft_has_note(const struct draft *d, const struct draft_app *app, const char *key);
+/* Returns true if the comment above one of the app's keys contains text. */
+bool draft_has_source(const struct draft_app *app, const char *text);
+
 /* Holes: the slot's number; ${name} (or ${name:-default}) of the master's environment. */
 void draft_add_slot(struct str *text);
 void draft_add_variable(struct str *text, const char *name, const char *fallback);

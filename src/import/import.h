@@ -57,6 +57,7 @@ struct import {
 /* 0; -EINVAL with the reason, "FILE:LINE:COLUMN: text" where the place is known; -ENOMEM. */
 int import_pm2(struct import *im, const json_t *root, struct err *e);
 int import_procfile(struct import *im, const char *text, size_t len, struct err *e);
+int import_crontab(struct import *im, const char *text, size_t len, struct err *e);
 int import_supervisord(struct import *im, const char *text, size_t len, struct err *e);
 /* files: services, or the sockets and timers of some, as paths or as names that systemd knows. It
  * reads them itself. Also another negative errno: one that is the only one cannot be read. */
@@ -92,6 +93,8 @@ int import_shell_line(struct import *im, const struct about *at, const char *fro
 char *import_find_in_path(const struct import *im, const char *name);
 /* Returns the kind of the first file of that name in PATH. */
 enum path_kind import_in_path(const struct import *im, const char *name);
+/* Returns field n, from 0, of the line of /etc/passwd for a user name or uid; mem_alloc. NULL: none, or no memory. */
+char *import_passwd_field(const struct import *im, const char *user, int n);
 /* log = file:PATH. */
 void import_log(struct import *im, const struct about *at, const char *from, const char *path);
 

@@ -4,6 +4,7 @@ src_import_libimport_la_SOURCES = \
 	src/import/bundler.c \
 	src/import/bundler.h \
 	src/import/commandline.c \
+	src/import/crontab.c \
 	src/import/draft.c \
 	src/import/draft.h \
 	src/import/import.h \

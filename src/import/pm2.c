@@ -13,6 +13,26 @@
 #include "base/mem.h"
 #include "base/words.h"
 
+/* Returns true if a key of the result names the member as its source, or a note is about it. */
+static bool
+is_accounted_for(struct pm2 *p, const struct pm2_key *k, const char *member)
+{
+	return draft_has_source(p->at.app, pm2_from(p, k->name, NULL, NULL)) ||
+	       draft_has_note(&p->im->draft, p->at.app, member) ||
+	       draft_has_note(&p->im->draft, p->at.app, k->name);
+}
+
+static void
+remark_irrelevant(struct pm2 *p, const struct pm2_key *k, const char *member)
+{
+	struct str text = {0};
+
+	str_addf(&text, "%s is not needed: %s.", member, k->text);
+	draft_remark(&p->im->draft, p->at.app, str_text(&text));
+	p->im->draft.failed |= str_failed(&text);
+	str_free(&text);
+}
+
 static void
 note_rest(struct pm2 *p)
 {
@@ -29,9 +49,16 @@ note_rest(struct pm2 *p)
 		if (!k && strncmp(member, "env_", 4) != 0)
 			NOTE(p, member, "look for a spelling mistake",
 			    "PM2 does not know this key either");
-		else if (k && k->how == HOW_NOTE && pm2_is_true(v) &&
-		         !(json_is_string(v) && strcmp(json_string_value(v), "0") == 0))
+		if (!k || !pm2_is_true(v) || (json_is_array(v) && json_array_size(v) == 0) ||
+		    (json_is_string(v) && strcmp(json_string_value(v), "0") == 0))
+			continue;
+		if (k->how == HOW_NOTE)
 			NOTE(p, member, k->remedy, "%s", k->text);
+		else if (k->how == HOW_MAYBE && !is_accounted_for(p, k, member))
+			NOTE(p, member, "check its value, or set the matching key of brood.conf(5)",
+			    "is left out: its value is not valid, or it has no effect with the other keys");
+		else if (k->how == HOW_IRRELEVANT && !p->is_dump) /* a dump has all defaults */
+			remark_irrelevant(p, k, member);
 	}
 }
 
@@ -125,9 +152,10 @@ fill_app(struct pm2 *p, const char *script)
 }
 
 static void
-take_app(struct import *im, const json_t *app, size_t index, const json_t *deploy_env)
+take_app(struct import *im, const json_t *app, size_t index, const json_t *deploy_env,
+    bool is_dump)
 {
-	struct pm2 p = {.im = im, .app = app, .deploy_env = deploy_env};
+	struct pm2 p = {.im = im, .app = app, .deploy_env = deploy_env, .is_dump = is_dump};
 	const char *script = json_is_object(app) ? pm2_get_text(&p, "script") : NULL;
 	char *name = json_is_object(app) ? make_name(&p, script) : NULL;
 	char place[32];
@@ -191,7 +219,7 @@ note_sections(struct import *im, const json_t *root)
 }
 
 static int
-import_apps(struct import *im, const json_t *root, struct err *e)
+import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 {
 	const json_t *apps = json_object_get(root, "apps"), *deploy, *app;
 	size_t i;
@@ -205,9 +233,9 @@ import_apps(struct import *im, const json_t *root, struct err *e)
 	                   json_object_get(json_object_get(root, "deploy"), im->environment), "env")
 	             : NULL;
 	if (json_is_array(apps)) {
-		json_array_foreach(apps, i, app) take_app(im, app, i, deploy);
+		json_array_foreach(apps, i, app) take_app(im, app, i, deploy, is_dump);
 	} else if (json_is_object(apps))
-		take_app(im, apps, 0, deploy);
+		take_app(im, apps, 0, deploy, is_dump);
 	if (im->environment)
 		note_environment(im, apps);
 	note_sections(im, root);
@@ -221,60 +249,56 @@ import_apps(struct import *im, const json_t *root, struct err *e)
 
 /* --- what `pm2 save` wrote ----------------------------------------------------------------- */
 
-/* Returns true if the variable is that of the shell where the user typed `pm2 start`, or PM2's own. */
+/* Returns true for a member of a dumped process that is not a setting. */
 static bool
-is_of_session(const struct import *im, const char *name, const json_t *value)
+is_derived(const json_t *process, const char *name)
 {
-	static const char *const begins[] = {
-	    "PM2_", "SSH_", "XDG_", "DBUS_", "SUDO_", "LESS", "LS_COLORS", "npm_"};
-	static const char *const names[] = {"unique_id", "PWD", "OLDPWD", "SHLVL", "TERM", "SHELL",
-	    "MAIL", "DISPLAY", "COLORTERM", "LOGNAME", "USER", "HOME", "_", NULL};
-	const char *here = import_variable(im, name);
+	/* What PM2 has observed of the running process. */
+	static const char *const state[] = {"status", "created_at", "restart_time",
+	    "unstable_restarts", "exit_code", "km_link", "vizion_running", "versioning", "version",
+	    "node_version", "unique_id", "prev_restart_delay", "pm_uptime", "pm_id", "pmx_module", NULL};
+	/* Settings that PM2 has already applied: to the name, to env, or to the pm_ paths. */
+	static const char *const applied[] = {"append_env_to_name", "filter_env", "port", "script",
+	    "cwd", "out_file", "error_file", "log_file", "pid_file", "instances", NULL};
+	const struct pm2_key *k = pm2_find_key(name);
 
-	for (size_t i = 0; i < sizeof(begins) / sizeof(begins[0]); i++)
-		if (strncmp(name, begins[i], strlen(begins[i])) == 0)
-			return true;
-	for (size_t i = 0; names[i]; i++)
-		if (strcmp(name, names[i]) == 0)
-			return true;
-	return !json_is_string(value) || (here && strcmp(here, json_string_value(value)) == 0);
+	if (word_is(name, state) || *name == '_' || word_begins(name, "axm_") ||
+	    word_begins(name, "env_") || (k && word_is(k->name, applied)))
+		return true;
+	if (k && strcmp(k->name, name) == 0)
+		return false;
+	/* PM2 copies the environment and the instance number to the top level. */
+	return json_object_get(json_object_get(process, "env"), name) ||
+	       !strpbrk(name, "abcdefghijklmnopqrstuvwxyz") ||
+	       word_is(name, (const char *const[]){
+	           json_string_value(json_object_get(process, "instance_var")), NULL});
 }
 
 /* One process of the dump, as an ecosystem file has it. */
 static json_t *
-read_process(const struct import *im, const json_t *process)
+read_process(const json_t *process)
 {
-	static const struct {
-		const char *from, *to;
-	} members[] = {{"pm_exec_path", "script"}, {"pm_cwd", "cwd"},
-	    {"pm_out_log_path", "out_file"}, {"pm_err_log_path", "error_file"}, {"name", NULL},
-	    {"args", NULL}, {"node_args", NULL}, {"exec_interpreter", NULL}, {"exec_mode", NULL},
-	    {"instance_var", NULL}, {"uid", NULL}, {"gid", NULL}, {"wait_ready", NULL},
-	    {"listen_timeout", NULL}, {"kill_timeout", NULL}, {"shutdown_with_message", NULL},
-	    {"autorestart", NULL}, {"stop_exit_codes", NULL}, {"max_restarts", NULL},
-	    {"min_uptime", NULL}, {"restart_delay", NULL}, {"exp_backoff_restart_delay", NULL},
-	    {"max_memory_restart", NULL}, {"watch", NULL}, {"ignore_watch", NULL},
-	    {"cron_restart", NULL}, {"treekill", NULL}};
+	static const char *const paths[][2] = {{"pm_exec_path", "script"}, {"pm_cwd", "cwd"},
+	    {"pm_out_log_path", "out_file"}, {"pm_err_log_path", "error_file"},
+	    {"pm_log_path", "log_file"}, {"pm_pid_path", "pid_file"}};
 	const char *status = json_string_value(json_object_get(process, "status")), *name;
-	json_t *app = json_object(), *env = json_object(), *value;
+	const size_t len = sizeof(paths) / sizeof(paths[0]);
+	json_t *app = json_object(), *value;
 	int r = 0;
 
-	for (size_t i = 0; i < sizeof(members) / sizeof(members[0]); i++) {
-		const char *text;
-
-		value = json_object_get(process, members[i].from);
-		text = json_string_value(value);
-		/* PM2 puts the output there if nobody names a file. */
-		if (value && !(text && strstr(text, "/.pm2/logs/")))
-			r |= json_object_set(
-			    app, members[i].to ? members[i].to : members[i].from, value);
-	}
-	json_object_foreach(json_object_get(process, "env"), name, value)
+	json_object_foreach((json_t *)process, name, value)
 	{
-		if (!is_of_session(im, name, value))
-			r |= json_object_set(env, name, value);
+		const char *text = json_string_value(value);
+		size_t i = 0;
+
+		while (i < len && strcmp(paths[i][0], name) != 0)
+			i++;
+		/* PM2 puts these files there if nobody names them. */
+		if (i < len && !(text && (strstr(text, "/.pm2/logs/") || strstr(text, "/.pm2/pids/"))))
+			r |= json_object_set(app, paths[i][1], value);
+		else if (i == len && !is_derived(process, name))
+			r |= json_object_set(app, name, value);
 	}
-	r |= json_object_set_new(app, "env", env);
 	r |= json_object_set_new(app, "instances", json_integer(1));
 	if (status && strcmp(status, "stopped") == 0)
 		r |= json_object_set_new(app, "autostart", json_false());
@@ -287,7 +311,7 @@ read_process(const struct import *im, const json_t *process)
 /* The dump has each process; those of one name are the instances of an app. Returns a new reference, NULL
  * without memory. */
 static json_t *
-read_dump(const struct import *im, const json_t *processes)
+read_dump(const json_t *processes)
 {
 	json_t *apps = json_array(), *app = NULL;
 	const json_t *process;
@@ -306,7 +330,7 @@ read_dump(const struct import *im, const json_t *processes)
 			json_t *n = json_object_get(app, "instances");
 
 			(void)json_integer_set(n, json_integer_value(n) + 1);
-		} else if (json_array_append_new(apps, read_process(im, process)) < 0) {
+		} else if (json_array_append_new(apps, read_process(process)) < 0) {
 			json_decref(apps);
 			return NULL;
 		}
@@ -320,11 +344,11 @@ int
 import_pm2(struct import *im, const json_t *root, struct err *e)
 {
 	if (json_object_get(json_array_get(root, 0), "pm_exec_path")) {
-		json_t *apps = read_dump(im, root);
-		int r = apps ? import_apps(im, apps, e) : -ENOMEM;
+		json_t *apps = read_dump(root);
+		int r = apps ? import_apps(im, apps, true, e) : -ENOMEM;
 
 		json_decref(apps);
 		return r;
 	}
-	return import_apps(im, root, e);
+	return import_apps(im, root, false, e);
 }

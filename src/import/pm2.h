@@ -13,13 +13,18 @@
 
 #define PM2_DAY_MS 86400000LL
 
-enum how { HOW_READ, HOW_SILENT, HOW_NOTE };
+enum how {
+	HOW_READ, /* always converted */
+	HOW_MAYBE, /* converted if its value and the other keys allow; otherwise it gets a general note */
+	HOW_IRRELEVANT, /* for the reason in text */
+	HOW_NOTE,
+};
 
 struct pm2_key {
 	const char *name;
 	const char *aliases[4]; /* beside its own form in camelCase */
 	enum how how;
-	const char *text, *remedy; /* HOW_NOTE */
+	const char *text, *remedy;
 };
 
 /* An app on its way. */
@@ -35,6 +40,7 @@ struct pm2 {
 	long instances; /* 0: auto; below: auto less so many */
 	long long min_uptime_ms;
 	bool failed_script;
+	bool is_dump; /* the app was saved by `pm2 save` */
 };
 
 #define NOTE(p, key_, remedy, ...)                                      \

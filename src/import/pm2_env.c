@@ -150,6 +150,61 @@ add_own(struct pm2 *p, const struct about *at, const struct references *refs, co
 	str_free(&value);
 }
 
+/* Returns true if the variable of a dump belongs to the login session that ran `pm2 start`, or to PM2 itself. */
+static bool
+is_of_session(const struct pm2 *p, const char *name)
+{
+	static const char *const prefixes[] = {
+	    "PM2_", "SSH_", "XDG_", "DBUS_", "SUDO_", "LESS", "LS_COLORS", "npm_"};
+	static const char *const names[] = {"unique_id", "PWD", "OLDPWD", "SHLVL", "TERM", "SHELL",
+	    "MAIL", "COLORTERM", "LOGNAME", "USER", "HOME", "_", NULL};
+
+	for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+		if (word_begins(name, prefixes[i]))
+			return true;
+	return word_is(name, names) || strcmp(name, p->at.name) == 0;
+}
+
+/* A dump has the whole environment of the shell. What is left out is listed by name. */
+static void
+add_dumped_variables(struct pm2 *p)
+{
+	struct about at = pm2_about(p, "env");
+	struct str text = {0}, session = {0}, same = {0};
+	const char *name;
+	json_t *v;
+
+	json_object_foreach((json_t *)pm2_get(p, "env"), name, v)
+	{
+		const char *here = import_variable(p->im, name);
+
+		str_reset(&text);
+		pm2_add_scalar(&text, v);
+		if (!draft_is_value(str_text(&text), text.len) ||
+		    !draft_is_text(name, strlen(name)))
+			NOTE(p, "env", "set it in the program",
+			    "%.100s has characters that cannot be used, and is left out", name);
+		else if (is_of_session(p, name))
+			str_addf(&session, "%s %s",
+			    session.len ? ""
+			                : "Variables of the login session or of PM2, left out:",
+			    name);
+		else if (here && strcmp(here, str_text(&text)) == 0)
+			str_addf(&same, " %s", name);
+		else if (pm2_is_given(v))
+			draft_env(&p->im->draft, &at, name, str_text(&text));
+	}
+	if (session.len > 0)
+		draft_remark(&p->im->draft, p->at.app, str_text(&session));
+	if (same.len > 0)
+		NOTE(p, "env", "start broodd where they are set, or write them into [env:NAME]",
+		    "left out because this shell has the same values:%s", str_text(&same));
+	p->im->draft.failed |= str_failed(&text) || str_failed(&session) || str_failed(&same);
+	str_free(&text);
+	str_free(&session);
+	str_free(&same);
+}
+
 static void
 add_variables(struct pm2 *p, const char *member, const json_t *object)
 {
@@ -287,7 +342,10 @@ pm2_add_environment(struct pm2 *p)
 	if (p->im->environment)
 		str_addf(&chosen, "env_%s", p->im->environment);
 	add_variables(p, "deploy", p->deploy_env);
-	add_variables(p, "env", pm2_get(p, "env"));
+	if (p->is_dump)
+		add_dumped_variables(p);
+	else
+		add_variables(p, "env", pm2_get(p, "env"));
 	if (pm2_get_number(p, "port", &port) && port > 0) {
 		struct about at = pm2_about(p, "port");
 		char buf[32];

@@ -253,8 +253,6 @@ pm2_add_workers(struct pm2 *p)
 		KEY(p, source, "workers", "auto");
 	else
 		KEY(p, source, "workers", "auto%ld", p->instances);
-	if (pm2_is_given(pm2_get(p, "autostart")) && !pm2_is_true(pm2_get(p, "autostart")))
-		KEY(p, pm2_from(p, "autostart", NULL, NULL), "autostart", "no");
 }
 
 void

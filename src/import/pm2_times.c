@@ -113,9 +113,25 @@ add_watch(struct pm2 *p)
 	str_free(&patterns);
 }
 
+/* PM2 starts a stopped app at the times of cron_restart. A job is stopped between its runs. */
+static void
+add_autostart(struct pm2 *p)
+{
+	const json_t *autostart = pm2_get(p, "autostart");
+
+	if (!pm2_is_given(autostart) || pm2_is_true(autostart) ||
+	    draft_has_key(p->at.app, "schedule"))
+		return;
+	KEY(p, pm2_from(p, "autostart", NULL, NULL), "autostart", "no");
+	if (draft_has_key(p->at.app, "restart_at"))
+		NOTE(p, "cron_restart", "for a job, replace restart_at and autostart with schedule",
+		    "does not start a stopped app in brood, as it does in PM2");
+}
+
 void
 pm2_add_times(struct pm2 *p)
 {
 	add_cron(p);
+	add_autostart(p);
 	add_watch(p);
 }

@@ -14,6 +14,37 @@
 #include "base/mem.h"
 #include "base/units.h"
 
+/* The keys of [supervisord] and [unix_http_server]. reason: why the key is irrelevant; NULL if it is converted, or has
+ * a note of its own. */
+static const struct {
+	const char *key, *reason;
+} global_keys[] = {{"logfile", NULL}, {"logfile_maxbytes", NULL}, {"logfile_backups", NULL},
+    {"loglevel", NULL}, {"identifier", NULL}, {"pidfile", NULL}, {"minprocs", NULL},
+    {"minfds", NULL}, {"umask", NULL}, {"user", NULL}, {"directory", NULL}, {"environment", NULL},
+    {"chmod", NULL}, {"chown", NULL}, {"username", NULL}, {"password", NULL},
+    {"nodaemon", "the command that starts brood chooses foreground or background"},
+    {"silent", "brood logs to one place only"},
+    {"childlogdir", "brood creates no temporary log files"},
+    {"nocleanup", "brood creates no temporary log files"},
+    {"strip_ansi", "brood removes colors from log files anyway"},
+    {"file", "brood finds its control socket by the name of the instance"}};
+
+static void
+note_unknown_keys(struct sup *s)
+{
+	const size_t len = sizeof(global_keys) / sizeof(global_keys[0]);
+
+	for (size_t i = 0; i < s->section->options_len; i++) {
+		const char *key = s->section->options[i].key;
+		size_t k = 0;
+
+		while (k < len && strcmp(global_keys[k].key, key) != 0)
+			k++;
+		if (k == len)
+			NOTE(s, key, "check its spelling", "is left out: brood does not know this key");
+	}
+}
+
 static void
 take_master(struct sup *s)
 {
@@ -50,6 +81,7 @@ take_master(struct sup *s)
 	if (sup_has(s, "minprocs"))
 		NOTE(s, "minprocs", "set the limit where broodd is started",
 		    "brood sets no such limit");
+	note_unknown_keys(s);
 	str_free(&text);
 }
 
@@ -73,6 +105,7 @@ take_control(struct sup *s)
 	if (sup_has(s, "username") || sup_has(s, "password"))
 		NOTE(s, "username", "control_group in [master]",
 		    "brood asks the kernel who is calling, and knows no passwords");
+	note_unknown_keys(s);
 	str_free(&owner);
 	str_free(&mode);
 }

@@ -11,7 +11,7 @@
 #include "base/mem.h"
 
 #define SERVICES_MAX 500
-#define AFTER_MAX    16
+#define AFTER_MAX    64 /* names that the key `after` takes */
 
 static const char *const system_places[] = {"/etc/systemd/system", "/run/systemd/system",
     "/usr/local/lib/systemd/system", "/usr/lib/systemd/system", "/lib/systemd/system", NULL};
@@ -108,17 +108,42 @@ add_all_drop_ins(
 	return r;
 }
 
-/* The socket or timer beside the service, of the same name. */
+/* The socket or timer beside the service, or the template that it is made of. */
 static int
 add_beside(struct sd *s, struct unit *u, const char *name, struct err *e)
 {
 	char *path = join(s, s->now->directory, name, "");
+	size_t first = u->lines_len;
+	struct str template = {0};
 	int r = add_file(s, u, path, e);
 
-	if (r == 0 && u->lines_len > 0)
+	if (r == 0 && u->lines_len == first && template_of(name, &template)) {
+		mem_free(path);
+		path = join(s, s->now->directory, str_text(&template), "");
+		r = add_file(s, u, path, e);
+	}
+	if (r == 0 && u->lines_len > first)
 		r = add_all_drop_ins(s, u, s->now->directory, name, e);
+	unit_apply_resets(u, first, "Socket", "Listen");
+	unit_apply_resets(u, first, "Timer", "On");
+	str_free(&template);
 	mem_free(path);
 	return r;
+}
+
+/* Appends the service that the Unit= or Service= of a timer or socket names. In a template, %i is the instance of
+ * the unit called name. */
+static void
+add_started_name(const struct unit_line *l, const char *name, struct str *out)
+{
+	const char *value = str_text(&l->value), *specifier = strstr(value, "@%i.");
+	const char *at = strchr(name, '@'), *dot = strrchr(name, '.');
+
+	if (specifier && at && dot > at)
+		str_addf(out, "%.*s%.*s%s", (int)(specifier - value), value, (int)(dot - at), at,
+		    specifier + strlen("@%i"));
+	else
+		str_add(out, value);
 }
 
 /* --- services ------------------------------------------------------------------------------ */
@@ -217,7 +242,10 @@ read_beside(struct sd *s, struct err *e)
 	r = add_beside(s, &v->timer, str_text(&name), e);
 	/* The timer may start another service. */
 	unit = unit_get(&v->timer, "Timer", "Unit");
-	if (unit && strcmp(str_text(&unit->value), v->name) != 0)
+	str_reset(&name);
+	if (unit)
+		add_started_name(unit, v->name, &name);
+	if (unit && strcmp(str_text(&name), v->name) != 0)
 		unit_free(&v->timer);
 	if (r == 0)
 		r = add_others(s, &v->timer, ".timer", "Timer", "Unit", e);
@@ -228,9 +256,15 @@ read_beside(struct sd *s, struct err *e)
 		str_addf(&name, "%s.socket", str_text(&stem));
 		words_add(&names, str_text(&name));
 	}
-	for (size_t i = 0; r == 0 && i < names.len; i++)
+	for (size_t i = 0; r == 0 && i < names.len; i++) {
+		size_t files = v->socket.files.len;
+
 		if (!strchr(names.items[i], '/'))
 			r = add_beside(s, &v->socket, names.items[i], e);
+		if (sockets && v->socket.files.len == files)
+			NOTE(s, sockets, "copy it beside the service, and import again",
+			    "%.100s was not found", names.items[i]);
+	}
 	if (r == 0 && !sockets)
 		r = add_others(s, &v->socket, ".socket", "Socket", "Service", e);
 	s->im->draft.failed |= str_failed(&stem) || str_failed(&name) || names.failed;
@@ -305,8 +339,19 @@ take_template(struct sd *s, const char *directory, const char *name, const char 
 	str_addf(&pattern, "%s/*.wants/%.*s?*.service", directory, (int)prefix, name);
 	if (world->glob && !str_failed(&pattern))
 		world->glob(world->arg, pattern.data, &links);
-	for (size_t i = 0; r == 0 && i < links.len; i++)
-		r = take_service(s, directory, path_base(links.items[i]), file, text, e);
+	/* Of a job, it is the timer that is enabled. */
+	str_reset(&pattern);
+	str_addf(&pattern, "%s/*.wants/%.*s?*.timer", directory, (int)prefix, name);
+	if (world->glob && !str_failed(&pattern))
+		world->glob(world->arg, pattern.data, &links);
+	for (size_t i = 0; r == 0 && i < links.len; i++) {
+		const char *link = path_base(links.items[i]);
+
+		str_reset(&pattern);
+		str_addf(&pattern, "%.*s.service", (int)(strrchr(link, '.') - link), link);
+		r = str_failed(&pattern) ? -ENOMEM
+		                         : take_service(s, directory, pattern.data, file, text, e);
+	}
 	if (links.len == 0) {
 		struct about at = {.file = file};
 
@@ -384,7 +429,7 @@ find_service(struct sd *s, const char *name, const struct str *text, struct str 
 		l = is_timer ? unit_get(&u, "Timer", "Unit") : unit_get(&u, "Socket", "Service");
 	str_reset(ret);
 	if (l && word_ends(str_text(&l->value), ".service") && !strchr(str_text(&l->value), '/'))
-		str_add(ret, str_text(&l->value));
+		add_started_name(l, name, ret);
 	else {
 		str_add_n(ret, name, (size_t)(strrchr(name, '.') - name));
 		str_add(ret, ".service");
@@ -515,6 +560,10 @@ take_order_line(
 		else if (k == s->services_len && !comes_before && !is_of_machine(names.items[w]) &&
 		         !is_own(v, names.items[w]) && !has_word(others, names.items[w]))
 			words_add(others, names.items[w]);
+		else if (k == s->services_len && comes_before && !is_of_machine(names.items[w]))
+			NOTE(s, l, "import that service, too",
+			    "%.100s does not wait for this app: brood does not start it",
+			    names.items[w]);
 	}
 	words_free(&names);
 }

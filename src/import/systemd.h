@@ -51,6 +51,9 @@ struct sd {
 /* --- values (systemd_value.c). A line is one of the service at hand, of its socket or its timer --- */
 
 struct about sd_about(const struct sd *s, const struct unit *u, const struct unit_line *l);
+/* Records that the result contains what the line says; l may be NULL. sd_from(), sd_expand() and sd_next_word() do
+ * this for their line. sd_note_left() reports every other key. */
+void sd_mark_converted(const struct unit_line *l);
 /* "KillSignal=INT", as it is written; good until the next call. */
 const char *sd_from(struct sd *s, const struct unit_line *l);
 /* The line of [Service] that counts, or NULL. */
@@ -125,7 +128,7 @@ void sd_join_lines(struct sd *s, const struct words *lines, struct str *out);
 void sd_add_service(struct sd *s);
 /* Ready, stop, restart, limits. */
 void sd_add_life(struct sd *s, bool is_job);
-/* Notes on each key that brood has no counterpart for. */
+/* Accounts for each key of the service, its sockets and its timers that was neither converted nor noted. */
 void sd_note_left(struct sd *s);
 
 /* --- sockets and timers (systemd_socket.c, systemd_timer.c) ---------------------------------------- */
@@ -137,7 +140,8 @@ bool sd_add_sockets(struct sd *s);
 bool sd_add_gunicorn_socket(
     struct sd *s, const struct command *c, const char *directory, const char *user);
 void sd_add_timer(struct sd *s);
-/* "Mon..Fri *-*-* 03:00" as brood's schedule. false: brood has no such times; *ret_why says why. */
+/* "Mon..Fri *-*-* 03:00" as brood's schedule. false: brood has no such times; *ret_why says why. Otherwise *ret_why
+ * says how the schedule differs, or is NULL. */
 bool sd_calendar(const char *text, struct str *out, const char **ret_why);
 
 #endif

@@ -108,8 +108,12 @@ pass_variables(struct sd *s)
 		for (size_t i = 0; i < w.len; i++) {
 			struct str value = {0};
 
-			if (!is_name(w.items[i], strlen(w.items[i])) ||
-			    find(&s->set.names, w.items[i]) < s->set.names.len)
+			if (!is_name(w.items[i], strlen(w.items[i]))) {
+				NOTE(s, l, "correct it", "\"%.100s\" is not a valid variable name",
+				    w.items[i]);
+				continue;
+			}
+			if (find(&s->set.names, w.items[i]) < s->set.names.len)
 				continue;
 			draft_add_variable(&value, w.items[i], "");
 			add(&s->in_files, w.items[i], "");
@@ -308,18 +312,14 @@ take_file(struct sd *s, const struct unit_line *l, const char *path, const struc
 }
 
 static void
-read_file(struct sd *s, const struct unit_line *l)
+read_file(struct sd *s, const struct unit_line *l, const char *path, bool optional)
 {
 	const struct world *world = s->im->world;
-	const char *path = str_text(&l->value);
-	bool optional = *path == '-';
-	struct str full = {0}, text = {0};
-	int r;
+	struct str text = {0};
+	int r = world->read ? world->read(world->arg, path, &text) : -ENOENT;
 
-	sd_expand(s, &s->now->unit, l, path + optional, &full);
-	r = world->read ? world->read(world->arg, str_text(&full), &text) : -ENOENT;
 	if (r == 0)
-		take_file(s, l, str_text(&full), &text);
+		take_file(s, l, path, &text);
 	else if (r == -ENOENT && optional)
 		draft_remark(&s->im->draft, s->at.app,
 		    "EnvironmentFile: the file is not there, as the \"-\" allows; env_file = FILE "
@@ -327,15 +327,39 @@ read_file(struct sd *s, const struct unit_line *l)
 	else if (r == -EACCES) {
 		struct about at = sd_about(s, &s->now->unit, l);
 
-		draft_text(&s->im->draft, &at, sd_from(s, l), "env_file", str_text(&full));
+		draft_text(&s->im->draft, &at, sd_from(s, l), "env_file", path);
 		NOTE(s, l, "import as root, who may read it",
-		    "you may not read %.200s, so nobody looked whether brood can", str_text(&full));
+		    "you may not read %.200s, so nobody looked whether brood can", path);
 	} else
 		NOTE(s, l, "write env_file = FILE when it is there", "%.200s cannot be read: %s",
-		    str_text(&full), strerror(-r));
+		    path, strerror(-r));
 	s->im->draft.failed |= str_failed(&text);
-	str_free(&full);
 	str_free(&text);
+}
+
+static void
+read_files(struct sd *s, const struct unit_line *l)
+{
+	const struct world *world = s->im->world;
+	bool optional = *str_text(&l->value) == '-';
+	struct words matches = {0};
+	struct str path = {0};
+
+	sd_expand(s, &s->now->unit, l, str_text(&l->value) + optional, &path);
+	if (!strpbrk(str_text(&path), "*?["))
+		read_file(s, l, str_text(&path), optional);
+	else {
+		if (world->glob)
+			world->glob(world->arg, str_text(&path), &matches);
+		NOTE(s, l, "import again when other files match it",
+		    "brood takes no patterns, so only the files that match now are used (%zu)",
+		    matches.len);
+	}
+	for (size_t i = 0; i < matches.len; i++)
+		read_file(s, l, matches.items[i], optional);
+	s->im->draft.failed |= matches.failed;
+	words_free(&matches);
+	str_free(&path);
 }
 
 void
@@ -346,7 +370,7 @@ sd_add_environment(struct sd *s)
 	read_settings(s);
 	pass_variables(s);
 	for (const struct unit_line *l = NULL; (l = unit_next(u, "Service", "EnvironmentFile", l));)
-		read_file(s, l);
+		read_files(s, l);
 	for (size_t i = 0; i < s->set.names.len && i < s->set.values.len; i++)
 		if (find(&s->in_files.names, s->set.names.items[i]) == s->in_files.names.len)
 			draft_env(

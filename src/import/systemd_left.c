@@ -1,16 +1,13 @@
 /*
- * systemd_left: the settings that brood has no key for. One note each, or one for all of a kind, says
- * what to do about them.
+ * systemd_left: accounts for every key that was not converted. The tables below declare it irrelevant, with the reason,
+ * or give the text of its note. A key that they do not list gets a general note, so none is dropped silently.
  */
 #include <string.h>
 
 #include "import/systemd.h"
 
-#define NAMES_MOST 4 /* in a note on several keys */
-
 enum kind {
-	KIND_READ, /* becomes a key elsewhere */
-	KIND_NOTHING, /* brood needs no such setting */
+	KIND_NOTHING, /* irrelevant, for the reason in text */
 	KIND_SANDBOX,
 	KIND_GROUP, /* of the control group */
 	KIND_LIMIT,
@@ -21,37 +18,37 @@ enum kind {
 
 struct row {
 	enum kind kind;
-	const char *keys; /* with blanks around each; one that ends in "*" is a beginning */
+	const char *
+	    keys; /* separated by spaces; KEY* is a prefix, and KEY=VALUE means only that value */
 	const char *text, *remedy;
 };
 
 static const struct row service_rows[] = {
-    {KIND_READ,
-        " Type ExecStart ExecStartPre ExecStop KillSignal KillMode TimeoutStartSec TimeoutStopSec "
-        "TimeoutSec TimeoutAbortSec WatchdogSignal WatchdogSec RuntimeMaxSec Restart RestartSec "
-        "StartLimitBurst StartLimitInterval StartLimitIntervalSec RestartPreventExitStatus "
-        "SuccessExitStatus Environment EnvironmentFile PassEnvironment WorkingDirectory User Group "
-        "DynamicUser UMask LimitNOFILE LimitCORE Nice OOMScoreAdjust CPUAffinity MemoryMax "
-        "MemoryLimit StandardOutput StandardError NoNewPrivileges PermissionsStartOnly "
-        "RuntimeDirectory* StateDirectory* CacheDirectory* LogsDirectory* "
-        "ConfigurationDirectory* Sockets ",
-        NULL, NULL},
     {KIND_NOTHING,
-        " PIDFile BusName GuessMainPID NotifyAccess RemainAfterExit NonBlocking SendSIGKILL "
-        "SyslogLevelPrefix SyslogLevel SyslogFacility SyslogIdentifier CPUAccounting "
-        "MemoryAccounting IOAccounting TasksAccounting BlockIOAccounting IPAccounting Slice "
-        "Delegate TTYPath TTYReset TTYVHangup TTYVTDisallocate UtmpIdentifier UtmpMode "
-        "IgnoreSIGPIPE CoredumpFilter LogRateLimit* FileDescriptorStore* ExitType "
-        "RestartMode OOMPolicy UnsetEnvironment TimerSlackNSec RestartKillSignal "
-        "FinalKillSignal RemoveIPC KeyringMode Personality ReloadSignal RestartSteps "
-        "TimeoutStartFailureMode TimeoutStopFailureMode StartupCPUWeight StartupIOWeight ",
-        NULL, NULL},
+        " Type=simple Type=exec Type=idle KillMode=mixed ExitType=main SendSIGKILL=yes "
+        "StandardInput=null StandardOutput=inherit StandardError=inherit StandardError=journal "
+        "MemoryMax=infinity MemoryLimit=infinity RuntimeMaxSec=infinity WatchdogSec=0 "
+        "TimeoutStartSec=0 TimeoutStartSec=infinity DynamicUser=no DynamicUser=false ",
+        "this is what brood does anyway", NULL},
+    {KIND_NOTHING, " PIDFile BusName GuessMainPID NotifyAccess ",
+        "brood knows the process that it started, and accepts its notifications", NULL},
+    {KIND_NOTHING, " PermissionsStartOnly ", "there is no ExecStartPre= that it applies to", NULL},
+    {KIND_NOTHING, " RemainAfterExit ", "brood shows a job that has succeeded as done", NULL},
+    {KIND_NOTHING, " SyslogIdentifier SyslogLevelPrefix ",
+        "lines are labeled with the app's name, and brood detects their level", NULL},
+    {KIND_NOTHING,
+        " CPUAccounting MemoryAccounting IOAccounting TasksAccounting BlockIOAccounting "
+        "IPAccounting ",
+        "it only collects statistics for systemctl", NULL},
+    {KIND_NOTHING, " LogRateLimit* ", "brood does not rate-limit output", NULL},
+    {KIND_OWN, " UnsetEnvironment ", "these variables are not removed",
+        "delete them from [env:NAME] and from the environment file"},
     {KIND_SANDBOX,
         " Protect* Private* Restrict* ReadWritePaths ReadOnlyPaths InaccessiblePaths ExecPaths "
         "NoExecPaths ReadWriteDirectories ReadOnlyDirectories InaccessibleDirectories "
         "TemporaryFileSystem BindPaths BindReadOnlyPaths RootDirectory* RootImage* RootHash* "
         "RootVerity MountAPIVFS MountImages MountFlags ExtensionImages ExtensionDirectories "
-        "ProcSubset LockPersonality MemoryDenyWriteExecute SystemCall* SecureBits "
+        "RemoveIPC KeyringMode ProcSubset LockPersonality MemoryDenyWriteExecute SystemCall* SecureBits "
         "CapabilityBoundingSet Capabilities SELinuxContext AppArmorProfile SmackProcessLabel "
         "NetworkNamespacePath IPCNamespacePath IPAddress* SocketBind* DeviceAllow DevicePolicy ",
         "brood has no sandbox for a program",
@@ -60,7 +57,7 @@ static const struct row service_rows[] = {
     {KIND_GROUP,
         " CPUQuota* CPUWeight CPUShares TasksMax MemoryHigh MemoryMin MemoryLow MemorySwapMax "
         "MemoryZSwapMax IOWeight IODeviceWeight IORead* IOWrite* BlockIO* AllowedCPUs "
-        "AllowedMemoryNodes ManagedOOM* DefaultMemory* ",
+        "AllowedMemoryNodes ManagedOOM* DefaultMemory* StartupCPUWeight StartupIOWeight Slice ",
         "brood sets no such limits for an app",
         "max_memory replaces a worker that grows, and cpu_affinity bounds its CPUs; or set the "
         "limits for brood.service, where they hold for all apps together"},
@@ -102,14 +99,12 @@ static const struct row service_rows[] = {
 };
 
 static const struct row unit_rows[] = {
-    {KIND_READ,
-        " Description After Before Requires Wants BindsTo StartLimitBurst StartLimitInterval "
-        "StartLimitIntervalSec ",
-        NULL, NULL},
+    {KIND_NOTHING, " Description Documentation SourcePath ", "it only describes the unit", NULL},
     {KIND_NOTHING,
-        " Documentation DefaultDependencies SourcePath CollectMode RefuseManualStart "
-        "RefuseManualStop OnFailureJobMode OnSuccessJobMode AllowIsolate IgnoreOnIsolate StopWhenUnneeded SurviveFinalKillSignal ",
-        NULL, NULL},
+        " DefaultDependencies CollectMode RefuseManualStart RefuseManualStop OnFailureJobMode "
+        "OnSuccessJobMode AllowIsolate IgnoreOnIsolate StopWhenUnneeded SurviveFinalKillSignal "
+        "Conflicts=shutdown.target ",
+        "it only tells systemd how to manage the unit", NULL},
     {KIND_OWN, " OnFailure OnSuccess ", "brood starts no other unit then",
         "a section [hook:NAME] with on = died failed starts a program, for a mail or an alert"},
     {KIND_OWN,
@@ -127,41 +122,94 @@ static const struct row unit_rows[] = {
         "a section [hook:NAME] with on = failed starts a program"},
 };
 
-/* Returns true if the list has the key. */
+/* [Socket] and [Timer] */
+static const struct row trigger_rows[] = {
+    {KIND_NOTHING, " Service Unit ", "the app includes its sockets and its schedule", NULL},
+    {KIND_NOTHING, " AccuracySec RemainAfterElapse ", "brood starts a job on time", NULL},
+    {KIND_NOTHING, " NoDelay=yes NoDelay=true BindIPv6Only=both BindIPv6Only=default ",
+        "this is what brood does anyway", NULL},
+    {KIND_OWN, " BindToDevice BindIPv6Only IPAddress* ",
+        "is left out, so the port may be reachable from more networks than before",
+        "write the address of that interface into listen, or use a firewall rule"},
+    {KIND_OWN, " OnUnitActiveSec OnUnitInactiveSec ", "an app has only one schedule",
+        "add an app with schedule = every DURATION"},
+};
+
+/* [Unit] of a socket or timer, before unit_rows */
+static const struct row trigger_unit_rows[] = {
+    {KIND_NOTHING, " After Before Requires Wants BindsTo PartOf ",
+        "sockets and schedules start and stop with the app", NULL},
+};
+
+static const struct row install_rows[] = {
+    {KIND_NOTHING, " * ", "`brood enable` starts the apps at boot", NULL},
+};
+
+/* Returns true if the list has the key of the line. */
 static bool
-has_key(const char *keys, const char *key)
+has_key(const char *keys, const struct unit_line *l)
 {
-	size_t len = strlen(key);
+	size_t len = strlen(l->key);
 
-	for (const char *at = keys; *at; at += strcspn(at, " ")) {
-		size_t n;
+	for (const char *at = keys + strspn(keys, " "); *at; at += strspn(at, " ")) {
+		size_t n = strcspn(at, " ");
 
-		at += strspn(at, " ");
-		n = strcspn(at, " ");
-		if (n > 0 && at[n - 1] == '*' ? strncmp(at, key, n - 1) == 0
-		                              : n == len && strncmp(at, key, n) == 0)
+		if (at[n - 1] == '*' && strncmp(at, l->key, n - 1) == 0)
 			return true;
+		if (n >= len && strncmp(at, l->key, len) == 0 &&
+		    (n == len ||
+		        (at[len] == '=' && n - len - 1 == l->value.len &&
+		            strncmp(at + len + 1, str_text(&l->value), l->value.len) == 0)))
+			return true;
+		at += n;
 	}
 	return false;
 }
 
 static const struct row *
-find_row(const struct row *rows, size_t len, const char *key)
+find_among(const struct row *rows, size_t len, const struct unit_line *l)
 {
 	for (size_t i = 0; i < len; i++)
-		if (has_key(rows[i].keys, key))
+		if (has_key(rows[i].keys, l))
 			return &rows[i];
 	return NULL;
 }
 
-/* Returns true if the key stands in a line before this one, too. */
-static bool
-is_repeated(const struct unit *u, const struct unit_line *l)
+#define FIND(rows, l) find_among(rows, sizeof(rows) / sizeof((rows)[0]), l)
+
+static const struct row *
+find_row(const struct sd *s, const struct unit *u, const struct unit_line *l)
 {
-	for (const struct unit_line *k = u->lines; k < l; k++)
-		if (strcmp(k->key, l->key) == 0 && strcmp(k->section, l->section) == 0)
-			return true;
-	return false;
+	bool is_service = u == &s->now->unit;
+	const struct row *row;
+
+	if (strcmp(l->section, "Install") == 0)
+		return install_rows;
+	if (strcmp(l->section, "Unit") == 0) {
+		row = is_service ? NULL : FIND(trigger_unit_rows, l);
+		return row ? row : FIND(unit_rows, l);
+	}
+	if (!is_service)
+		return FIND(trigger_rows, l);
+	return strcmp(l->section, "Service") == 0 ? FIND(service_rows, l) : NULL;
+}
+
+/* Returns true for the last line of a key that is set, but was neither converted nor noted. */
+static bool
+is_left(const struct sd *s, const struct unit *u, const struct unit_line *l)
+{
+	static const char *const order[] = {
+	    "After", "Before", "Requires", "Wants", "BindsTo", NULL};
+
+	/* systemd ignores X- keys and sections. The order is converted later, for all services together. */
+	if (unit_get(u, l->section, l->key) != l || word_begins(l->key, "X-") ||
+	    word_begins(l->section, "X-") ||
+	    (u == &s->now->unit && strcmp(l->section, "Unit") == 0 && word_is(l->key, order)))
+		return false;
+	for (const struct unit_line *k = NULL; (k = unit_next(u, l->section, l->key, k));)
+		if (k->is_converted)
+			return false;
+	return !draft_has_note(&s->im->draft, s->at.app, l->key);
 }
 
 /* One note for all keys of a kind: "PrivateTmp, ProtectSystem". */
@@ -172,20 +220,16 @@ note_kind(struct sd *s, const struct row *row)
 	const struct unit_line *first = NULL;
 	struct str names = {0};
 	struct about at;
-	size_t n = 0;
 
 	for (size_t i = 0; i < u->lines_len; i++) {
 		const struct unit_line *l = &u->lines[i];
 
-		if (strcmp(l->section, "Service") != 0 || !has_key(row->keys, l->key) ||
-		    is_repeated(u, l) || !sd_get(s, l->key))
+		if (strcmp(l->section, "Service") != 0 || !has_key(row->keys, l) ||
+		    !is_left(s, u, l))
 			continue;
 		first = first ? first : l;
-		if (n++ < NAMES_MOST)
-			str_addf(&names, "%s%s", names.len ? ", " : "", l->key);
+		str_addf(&names, "%s%s", names.len ? ", " : "", l->key);
 	}
-	if (n > NAMES_MOST)
-		str_addf(&names, " and %zu more", n - NAMES_MOST);
 	s->im->draft.failed |= str_failed(&names);
 	at = sd_about(s, u, first);
 	at.key = str_text(&names);
@@ -200,6 +244,7 @@ note_reload(struct sd *s)
 {
 	const struct unit_line *l = sd_get(s, "ExecReload");
 
+	sd_mark_converted(l);
 	if (l && strstr(str_text(&l->value), "HUP"))
 		draft_remark(&s->im->draft, s->at.app,
 		    "`brood reload` starts a new process, which reads its settings. `brood signal NAME "
@@ -211,40 +256,45 @@ note_reload(struct sd *s)
 }
 
 static void
-note_line(struct sd *s, const struct unit_line *l, const struct row *row)
+account_for_line(struct sd *s, const struct unit *u, const struct unit_line *l)
 {
+	const struct row *row = find_row(s, u, l);
+	struct about at = sd_about(s, u, l);
+	struct str remark = {0};
+
 	if (!row)
-		NOTE(s, l,
-		    "systemd.directives(7) says where it is explained, or it is a spelling mistake",
-		    "brood knows no such setting");
+		draft_note(&s->im->draft, &at,
+		    "see systemd.directives(7) for what it does, and check its spelling",
+		    "is left out: brood has no equivalent for it in this unit");
 	else if (row->kind == KIND_OWN)
-		NOTE(s, l, row->remedy, "%s", row->text);
+		draft_note(&s->im->draft, &at, row->remedy, "%s", row->text);
+	else if (row->kind == KIND_NOTHING) {
+		str_addf(&remark, "%s= is not needed: %s.", l->key, row->text);
+		draft_remark(&s->im->draft, s->at.app, str_text(&remark));
+		s->im->draft.failed |= str_failed(&remark);
+		str_free(&remark);
+	}
+}
+
+static void
+account_for_unit(struct sd *s, const struct unit *u)
+{
+	for (size_t i = 0; i < u->lines_len; i++)
+		if (is_left(s, u, &u->lines[i]))
+			account_for_line(s, u, &u->lines[i]);
+	for (size_t i = 0; i < u->bad.len; i++)
+		draft_note(&s->im->draft, &s->at, "correct it", "systemd ignores a line: %s",
+		    u->bad.items[i]);
 }
 
 void
 sd_note_left(struct sd *s)
 {
-	const size_t len = sizeof(service_rows) / sizeof(service_rows[0]);
-	const struct unit *u = &s->now->unit;
-
 	note_reload(s);
-	for (size_t i = 0; i < len; i++)
+	account_for_unit(s, &s->now->unit);
+	for (size_t i = 0; i < sizeof(service_rows) / sizeof(service_rows[0]); i++)
 		if (service_rows[i].kind > KIND_NOTHING && service_rows[i].kind < KIND_OWN)
 			note_kind(s, &service_rows[i]);
-	for (size_t i = 0; i < u->lines_len; i++) {
-		const struct unit_line *l = &u->lines[i];
-
-		if (is_repeated(u, l) || strcmp(l->key, "ExecReload") == 0 || l->value.len == 0 ||
-		    word_begins(l->key, "X-") ||
-		    strcmp(str_text(&l->value), "shutdown.target") == 0)
-			continue;
-		if (strcmp(l->section, "Service") == 0)
-			note_line(s, l, find_row(service_rows, len, l->key));
-		else if (strcmp(l->section, "Unit") == 0)
-			note_line(s, l,
-			    find_row(unit_rows, sizeof(unit_rows) / sizeof(unit_rows[0]), l->key));
-	}
-	for (size_t i = 0; i < u->bad.len; i++)
-		draft_note(&s->im->draft, &s->at, "correct it", "systemd ignores a line: %s",
-		    u->bad.items[i]);
+	account_for_unit(s, &s->now->socket);
+	account_for_unit(s, &s->now->timer);
 }

@@ -57,6 +57,8 @@ add_ready(struct sd *s, bool is_job)
 			(void)add_time(s, timeout, "timeout", DAY_MS);
 		return;
 	}
+	if (notifies)
+		sd_mark_converted(type);
 	/* gunicorn reports before it has loaded the application. */
 	if (notifies && start && !strstr(str_text(&start->value), "gunicorn"))
 		KEY(s, sd_from(s, type), "ready", "notify");
@@ -108,7 +110,8 @@ add_signal(struct sd *s, const struct unit_line *l, const char *ours, int sig)
 		NOTE(s, l, "write the signal by hand", "is no signal");
 }
 
-static void
+/* Returns true if ExecStop= became the stop signal, which it sends to the main process only. */
+static bool
 add_stop_command(struct sd *s)
 {
 	const struct unit_line *stop = sd_get(s, "ExecStop");
@@ -120,18 +123,22 @@ add_stop_command(struct sd *s)
 		NOTE(s, stop,
 		    "write stop_signal = SIGNAL if the program ends gracefully by another one than TERM",
 		    "brood stops a program by a signal, and runs no command for it");
+	return sig > 0 && !sd_get(s, "KillSignal");
 }
 
 static void
 add_stop(struct sd *s)
 {
 	const struct unit_line *signal = sd_get(s, "KillSignal"), *mode = sd_get(s, "KillMode"), *l;
+	bool main_only;
 
 	if (signal)
 		add_signal(s, signal, "stop_signal", signal_from_string(str_text(&signal->value)));
-	add_stop_command(s);
+	main_only = add_stop_command(s);
 	if (is(mode, "control-group"))
 		KEY(s, sd_from(s, mode), "stop_group", "yes");
+	else if (!mode && !main_only)
+		KEY(s, "KillMode=control-group is systemd's default", "stop_group", "yes");
 	else if (is(mode, "process") || is(mode, "none"))
 		NOTE(s, mode, "start what has to go on as an app of its own",
 		    "brood leaves no process of the program behind");
@@ -184,6 +191,22 @@ note_no_restart(struct sd *s)
 	    "is not set, so the program does not start again after a crash");
 }
 
+static void
+note_differences(struct sd *s, bool is_job, bool restarts)
+{
+	const struct unit_line *pre = sd_get(s, "ExecStartPre");
+	const struct unit_line *success = sd_get(s, "SuccessExitStatus");
+
+	if (pre && restarts && !s->clears && (!is_job || s->as_root.len > 0))
+		NOTE(s, pre,
+		    "if it must run before every start, put it into the command: sh -c 'PRE && exec "
+		    "PROGRAM'",
+		    "runs before the first start and before each reload, but not after a crash");
+	if (success && is_job)
+		NOTE(s, success, "wrap the command, as in sh -c 'JOB || [ $? = 1 ]'",
+		    "brood reports a job that exits with any code other than 0 as failed");
+}
+
 /* Writes after which exits the program starts again. */
 static void
 add_restart(struct sd *s, bool is_job)
@@ -223,8 +246,12 @@ add_restart(struct sd *s, bool is_job)
 	if (codes.len > 0 && strcmp(ours, "never") != 0)
 		KEY(s, "exit codes after which it does not start again", "no_restart_codes", "%s",
 		    str_text(&codes));
+	else if (codes.len > 0)
+		draft_remark(&s->im->draft, s->at.app,
+		    "Exit codes that prevent a restart are not needed: the app is never restarted.");
 	if (!l && !is_job && strcmp(ours, "never") == 0)
 		note_no_restart(s);
+	note_differences(s, is_job, strcmp(ours, "never") != 0);
 	s->im->draft.failed |= str_failed(&codes);
 	str_free(&codes);
 }
@@ -246,6 +273,8 @@ add_limit(struct sd *s, unsigned long long delay_ms)
 	interval = interval ? interval : sd_get(s, "StartLimitIntervalSec");
 	if (!burst && !interval)
 		return;
+	sd_mark_converted(burst);
+	sd_mark_converted(interval);
 	(void)sd_get_span(s, u, interval, 0, DAY_MS, &ms);
 	if (burst)
 		n = strtoull(str_text(&burst->value), NULL, 10);
@@ -268,6 +297,9 @@ add_delay(struct sd *s)
 
 	if (sd_get_span(s, &s->now->unit, l, DELAY_MS, DAY_MS, &ms)) {
 		KEY(s, sd_from(s, l), "restart_delay", "%s", import_duration(ms, buf));
+		/* Without this, brood replaces a worker that was ready at once. */
+		if (ms > DELAY_MS)
+			KEY(s, sd_from(s, l), "crash_burst", "0");
 		if (ms > DELAY_MAX_MS)
 			KEY(s, sd_from(s, l), "restart_delay_max", "%s", import_duration(ms, buf));
 	}
@@ -284,6 +316,9 @@ add_files_limit(struct sd *s)
 
 	if (!l)
 		return;
+	if (strchr(str_text(&l->value), ':'))
+		NOTE(s, l, "write the higher number if the program raises its own limit",
+		    "only the soft limit, before the colon, is converted");
 	if (word_begins(str_text(&l->value), "infinity"))
 		KEY(s, sd_from(s, l), "limit_nofile", "1048576+");
 	else {
@@ -410,6 +445,8 @@ sd_add_life(struct sd *s, bool is_job)
 		add_limit_of_time(s, "RuntimeMaxSec", "max_lifetime", 365 * DAY_MS);
 		add_limit_of_time(s, "WatchdogSec", "watchdog", DAY_MS);
 	}
+	if (sd_is_true(sd_get(s, "NonBlocking"), false) && draft_has_key(s->at.app, "listen"))
+		KEY(s, sd_from(s, sd_get(s, "NonBlocking")), "nonblocking", "yes");
 	add_files_limit(s);
 	add_sizes(s);
 	add_umask(s);

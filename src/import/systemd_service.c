@@ -13,29 +13,6 @@
 
 /* --- users --------------------------------------------------------------------------------- */
 
-/* Field n of the line of /etc/passwd whose first or third field is the user. */
-static char *
-find_in_passwd(const struct sd *s, const char *user, int n)
-{
-	const struct world *world = s->im->world;
-	struct str text = {0};
-	char *found = NULL, *rest, *line;
-
-	if (!world->read || world->read(world->arg, "/etc/passwd", &text) < 0)
-		str_reset(&text);
-	for (rest = text.data; !found && rest && (line = strsep(&rest, "\n"));) {
-		char *fields[7] = {0};
-
-		for (int i = 0; i < 7; i++)
-			fields[i] = strsep(&line, ":");
-		if (fields[6] && (strcmp(fields[0], user) == 0 || strcmp(fields[2], user) == 0) &&
-		    draft_is_text(fields[n], strlen(fields[n])))
-			found = mem_strdup(fields[n]);
-	}
-	str_free(&text);
-	return found;
-}
-
 /* The program's user: "" for that of the master. */
 static void
 read_user(struct sd *s, struct str *out)
@@ -145,6 +122,7 @@ make_directories(struct sd *s, const char *user)
 		}
 		s->im->draft.failed |= str_failed(&command) || str_failed(&all);
 		if (w.len > 0) {
+			sd_mark_converted(mode);
 			add_line(s, true, user, str_text(&command));
 			words_add(&s->set.names, kinds[i].variable);
 			words_add(&s->set.values, str_text(&all));
@@ -171,7 +149,7 @@ add_directory(struct sd *s, const char *user)
 	if (s->now->of_user)
 		str_add(&path, home ? home : "/");
 	else if (strcmp(text, "~") == 0) {
-		of_user = find_in_passwd(s, *user ? user : "root", 5);
+		of_user = import_passwd_field(s->im, *user ? user : "root", 5);
 		str_add(&path, of_user ? of_user : *user ? "/" : "/root");
 		if (*user && !of_user)
 			NOTE(s, l, "write directory = PATH", "the home of %.100s is not known here",
@@ -223,11 +201,19 @@ stay_in_front(struct sd *s, struct command *c)
 
 		if (start) {
 			/* "celery multi start w1" keeps one worker for each name in the background. */
+			const char *end, *options;
 			struct str line = {0};
 
 			str_add_n(&line, c->words.items[i], (size_t)(start - c->words.items[i]));
 			start += strlen(multi) + strspn(start + strlen(multi), " ");
-			str_addf(&line, " worker%s", start + strcspn(start, " "));
+			end = start + strcspn(start, " ");
+			options = strstr(end, " -") ? strstr(end, " -") : strchr(end, '\0');
+			if (options > end)
+				NOTE(s, c->line,
+				    "add an app for each of the other nodes, with -n NAME",
+				    "only one of the nodes %.*s is started", (int)(options - start),
+				    start);
+			str_addf(&line, " worker%s", options);
 			words_add(&w, str_text(&line));
 			w.failed |= str_failed(&line);
 			str_free(&line);
@@ -301,6 +287,7 @@ read_before(struct sd *s, const char *user)
 		bool clears = is_clearing(&c.items[i]);
 
 		s->clears |= clears;
+		sd_mark_converted(start_only);
 		add_script(s, &c.items[i],
 		    !clears && (c.items[i].is_privileged || sd_is_true(start_only, false)), user);
 	}
@@ -430,6 +417,10 @@ add_command(struct sd *s, struct commands *c, char **directory, bool is_job)
 		add_job(s, c);
 		return;
 	}
+	if (c->len > 1)
+		NOTE(s, c->items[1].line,
+		    "put an empty ExecStart= before a command that replaces another",
+		    "is left out: only Type=oneshot may have more than one command");
 	at = sd_about(s, &s->now->unit, c->items[0].line);
 	if (sd_get(s, "Type") && strcmp(str_text(&sd_get(s, "Type")->value), "forking") == 0)
 		stay_in_front(s, &c->items[0]);
@@ -515,6 +506,10 @@ add_output(struct sd *s)
 	else if (*to && strcmp(to, "inherit") != 0)
 		NOTE(s, out, "see log in brood.conf(5) for the places that there are",
 		    "brood does not write there");
+	if (file_of(err) && file && strcmp(file_of(err), file) == 0)
+		sd_mark_converted(err);
+	if (err && strcmp(str_text(&err->value), to) == 0)
+		sd_mark_converted(err);
 	if (file_of(err) && (!file || strcmp(file_of(err), file) != 0))
 		NOTE(s, err,
 		    "write log = file:PATH with log_lines = text, which labels the lines of both",
@@ -536,12 +531,34 @@ add_handover(struct sd *s, const struct command *c, const char *directory, const
 
 /* --- the whole ----------------------------------------------------------------------------- */
 
+/* The ExecStartPost= of a oneshot service runs after its last command, so it becomes part of the job. */
+static void
+add_post_commands(struct sd *s, bool is_oneshot, struct commands *c)
+{
+	const struct unit_line *post = sd_get(s, "ExecStartPost");
+	size_t first = c->len;
+
+	if (!post || first == 0)
+		return;
+	if (!is_oneshot) {
+		NOTE(s, post, "append it to the command, as in sh -c 'JOB && POST'",
+		    "is left out: brood runs no separate command when a job starts");
+		return;
+	}
+	sd_read_commands(s, "ExecStartPost", c);
+	for (size_t i = first; i < c->len; i++)
+		if (c->items[i].is_privileged != c->items[0].is_privileged)
+			NOTE(s, c->items[i].line, "run it with sudo, or as a job of its own",
+			    "runs as the same user as the rest of the job");
+}
+
 static void
 fill_app(struct sd *s)
 {
 	const struct unit_line *type = sd_get(s, "Type"), *l;
 	bool has_timer = s->now->timer.lines_len > 0;
-	bool is_job = has_timer || (type && strcmp(str_text(&type->value), "oneshot") == 0);
+	bool is_oneshot = type && strcmp(str_text(&type->value), "oneshot") == 0;
+	bool is_job = has_timer || is_oneshot;
 	struct commands commands = {0};
 	struct str user = {0};
 	char *directory;
@@ -562,6 +579,11 @@ fill_app(struct sd *s)
 	sd_add_environment(s);
 	read_before(s, str_text(&user));
 	sd_read_commands(s, "ExecStart", &commands);
+	if (is_job)
+		add_post_commands(s, is_oneshot, &commands);
+	if (is_oneshot)
+		sd_mark_converted(type);
+	sd_mark_converted(sd_get(s, "NoNewPrivileges"));
 	if (commands.len == 0)
 		NOTE(s, sd_get(s, "ExecStart"), "write the command",
 		    "cannot be used; /bin/false stands for it");

@@ -27,6 +27,13 @@ add_option(struct str *address, const char *name, const char *value)
 }
 
 static void
+copy_option(struct str *address, const char *name, const struct unit_line *l)
+{
+	add_option(address, name, str_text(&l->value));
+	sd_mark_converted(l);
+}
+
+static void
 add_unix_options(struct sd *s, struct str *address)
 {
 	const struct unit_line *mode = get(s, "SocketMode"), *user = get(s, "SocketUser");
@@ -36,10 +43,11 @@ add_unix_options(struct sd *s, struct str *address)
 
 	(void)snprintf(text, sizeof(text), "%04lo", bits & 0777);
 	add_option(address, "mode", text);
+	sd_mark_converted(mode);
 	if (user && !strpbrk(str_text(&user->value), odd))
-		add_option(address, "owner", str_text(&user->value));
+		copy_option(address, "owner", user);
 	if (group && !strpbrk(str_text(&group->value), odd))
-		add_option(address, "group", str_text(&group->value));
+		copy_option(address, "group", group);
 }
 
 /* "8000", "127.0.0.1:8000", "[::1]:8000" with its host checked. false: it is something else. */
@@ -93,9 +101,9 @@ read_address(struct sd *s, const struct unit_line *l, struct str *address)
 		good = add_host(str_text(&text), address);
 	}
 	if (good && backlog && units_parse_uint(str_text(&backlog->value), 65535, &n) == 0 && n > 0)
-		add_option(address, "backlog", str_text(&backlog->value));
+		copy_option(address, "backlog", backlog);
 	if (good && name && name_is_valid(str_text(&name->value)))
-		add_option(address, "name", str_text(&name->value));
+		copy_option(address, "name", name);
 	s->im->draft.failed |= str_failed(address);
 	str_free(&text);
 	return good;
@@ -183,6 +191,9 @@ sd_add_sockets(struct sd *s)
 			draft_note(&s->im->draft, &at, "let the program open it",
 			    "brood opens only stream sockets and UDP ports");
 	}
+	sd_mark_converted(accept);
+	if (n > 0 && is_stdin(s))
+		sd_mark_converted(sd_get(s, "StandardInput"));
 	if (n > 0)
 		KEY(s, "it finds its sockets as under systemd", "take",
 		    is_stdin(s) ? "stdin" : "fds");

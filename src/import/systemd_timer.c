@@ -27,6 +27,7 @@ add_weekdays(const char *text, size_t len, struct str *out)
 	    "sunday", "monday", "tuesday", "wednesday", "thursday", "friday", "saturday"};
 	const char *end = text + len;
 	bool range = false;
+	int previous = 0;
 
 	while (text < end) {
 		size_t n = strspn(text, "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ");
@@ -37,14 +38,17 @@ add_weekdays(const char *text, size_t len, struct str *out)
 			day++;
 		if (n < 3 || day == 7)
 			return false;
-		str_addf(out, "%s%d",
-		    range      ? "-"
-		    : out->len ? ","
-		               : "",
-		    range && day == 0 ? 7 : day);
+		if (!range || day != previous)
+			str_addf(out, "%s%d",
+			    range      ? "-"
+			    : out->len ? ","
+			               : "",
+			    range && day == 0 ? 7 : day);
 		text += n;
-		range = strncmp(text, "..", 2) == 0;
-		text += range ? 2 : *text == ',' && text < end;
+		previous = day;
+		/* systemd still accepts the older form "Mon-Fri". */
+		range = strncmp(text, "..", 2) == 0 || *text == '-';
+		text += *text == '.' && range ? 2 : range || (*text == ',' && text < end);
 	}
 	return out->len > 0 && !range;
 }
@@ -117,7 +121,7 @@ add_field(const char *text, size_t len, int least, int most, struct str *out)
 /* The fields of a time, as they stand in a schedule. */
 struct times {
 	struct str minute, hour, day, month, weekday;
-	const char *why; /* brood has no such times */
+	const char *why; /* brood has no such times, or they differ */
 };
 
 /* "*-*-01" or "12-24". */
@@ -144,7 +148,7 @@ read_date(const char *text, size_t len, struct times *t)
 	       add_field(day + 1, (size_t)(end - day - 1), 1, 31, &t->day);
 }
 
-/* "03:00" or "3:0:0". Seconds are dropped: a timer is a minute late by default, too. */
+/* "03:00" or "3:0:0". Seconds are dropped. */
 static bool
 read_time(const char *text, size_t len, struct times *t)
 {
@@ -157,6 +161,8 @@ read_time(const char *text, size_t len, struct times *t)
 		t->why = "it runs several times a minute";
 		return false;
 	}
+	if (second && (size_t)(end - second - 1) != strspn(second + 1, "0."))
+		t->why = "the seconds are left out: brood starts a job at the full minute";
 	return add_field(text, (size_t)(minute - text), 0, 23, &t->hour) &&
 	       add_field(
 	           minute + 1, (size_t)((second ? second : end) - minute - 1), 0, 59, &t->minute);
@@ -233,7 +239,7 @@ sd_calendar(const char *text, struct str *out, const char **ret_why)
 	good = good && cron_parse(str_text(&line), &cron, &e) == 0;
 	if (good)
 		str_add(out, str_text(&line));
-	*ret_why = t.why ? t.why : "it is no time that systemd.time(7) explains";
+	*ret_why = t.why || good ? t.why : "it is no time that systemd.time(7) explains";
 	out->failed |= str_failed(&line) || str_failed(&zone);
 	str_free(&t.minute);
 	str_free(&t.hour);
@@ -293,8 +299,10 @@ has_zone(struct sd *s, const struct str *times, const char **ret_why)
 		return true;
 	(void)snprintf(path, sizeof(path), "/usr/share/zoneinfo/%s", cron.zone);
 	kind = import_kind(s->im, path);
+	if (kind != PATH_NONE && kind != PATH_DIRECTORY)
+		return true;
 	*ret_why = "this machine does not know the time zone";
-	return kind != PATH_NONE && kind != PATH_DIRECTORY;
+	return false;
 }
 
 /* Adds the times of another schedule if the two differ in one field: 6:00 and 18:00. */
@@ -339,9 +347,13 @@ add_calendar(struct sd *s)
 	for (const struct unit_line *l = NULL; (l = unit_next(u, "Timer", "OnCalendar", l));) {
 		struct str text = {0}, more = {0};
 		const char *why;
+		bool good;
 
 		sd_expand(s, u, l, str_text(&l->value), &text);
-		if (!sd_calendar(str_text(&text), &more, &why) || !has_zone(s, &more, &why))
+		good = sd_calendar(str_text(&text), &more, &why) && has_zone(s, &more, &why);
+		if (good && why)
+			note(s, l, "put a sleep before the command if they matter", why);
+		if (!good)
 			note(s, l,
 			    "write schedule = TIMES with other times, or let the program check the day",
 			    why);
@@ -385,12 +397,12 @@ sd_add_timer(struct sd *s)
 			    "brood has no times that count from a start");
 		return;
 	}
-	/* Together with an interval it only says when the first run is. */
-	if (boot && has_calendar)
+	if (boot)
 		note(s, boot, "`brood run-now NAME` runs it at once",
 		    "the job does not run at the start, but only at the times of schedule");
 	if (sd_get_span(s, &s->now->timer, l, 0, DAY_MS, &ms) && ms > 0)
 		KEY(s, sd_from(s, l), "jitter", "%s", import_duration(ms, buf));
+	sd_mark_converted(persistent); /* without OnCalendar= it has no effect in systemd */
 	if (has_calendar && sd_is_true(persistent, false))
 		note(s, persistent, "`brood run-now NAME` makes up for a run",
 		    "brood makes up for times that passed while the machine slept, not for those that "

@@ -192,6 +192,25 @@ unit_add(struct unit *u, const char *file, const char *text, size_t len, struct 
 	return code;
 }
 
+void
+unit_apply_resets(struct unit *u, size_t first, const char *section, const char *prefix)
+{
+	bool is_reset = false;
+
+	for (size_t i = u->lines_len; i > first; i--) {
+		struct unit_line *l = &u->lines[i - 1];
+
+		if (strcmp(l->section, section) != 0 || !word_begins(l->key, prefix))
+			continue;
+		if (!is_reset) {
+			is_reset = l->value.len == 0;
+			continue;
+		}
+		free_line(l);
+		memmove(l, l + 1, (u->lines_len-- - i) * sizeof(*l));
+	}
+}
+
 bool
 unit_has_section(const struct unit *u, const char *section)
 {

@@ -18,6 +18,7 @@ struct unit_line {
 	struct str value; /* lines that go on are joined by a blank */
 	size_t file; /* of the unit's files */
 	unsigned line;
+	bool is_converted; /* see sd_mark_converted() */
 };
 
 struct unit {
@@ -30,6 +31,9 @@ struct unit {
 /* Adds the lines of a file. file is for messages. 0; -EINVAL with "FILE:LINE: text"; -ENOMEM. */
 int unit_add(struct unit *u, const char *file, const char *text, size_t len, struct err *e);
 void unit_free(struct unit *u);
+/* Applies the rule of [Socket] and [Timer] that an empty Listen...= or On...= resets all keys with that prefix: removes
+ * the lines before it. Lines before the index `first` belong to another unit, and stay. */
+void unit_apply_resets(struct unit *u, size_t first, const char *section, const char *prefix);
 bool unit_has_section(const struct unit *u, const char *section);
 
 /* The last line with that key, or NULL if there is none or it is empty, which resets the key. */

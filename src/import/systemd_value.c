@@ -22,9 +22,17 @@ sd_about(const struct sd *s, const struct unit *u, const struct unit_line *l)
 	return at;
 }
 
+void
+sd_mark_converted(const struct unit_line *l)
+{
+	if (l)
+		((struct unit_line *)(uintptr_t)l)->is_converted = true;
+}
+
 const char *
 sd_from(struct sd *s, const struct unit_line *l)
 {
+	sd_mark_converted(l);
 	str_reset(&s->from);
 	str_addf(&s->from, "%s=%.200s", l->key, str_text(&l->value));
 	s->im->draft.failed |= str_failed(&s->from);
@@ -194,6 +202,7 @@ void
 sd_expand(struct sd *s, const struct unit *u, const struct unit_line *l, const char *text,
     struct str *out)
 {
+	sd_mark_converted(l);
 	str_add(out, "");
 	for (; *text; text++) {
 		if (*text != '%' || !text[1]) {

@@ -1,6 +1,6 @@
 /*
  * fuzz_import: any bytes as the file of another supervisor; the first one says of which (j: a
- * literal for PM2, p: a Procfile, u: a unit of systemd, else supervisord). What is taken for one becomes a file that the
+ * literal for PM2, p: a Procfile, u: a unit of systemd, c: a crontab, else supervisord). What is taken for one becomes a file that the
  * master loads, and each note says what to do; what is refused is so in one line.
  */
 #include <errno.h>
@@ -149,6 +149,8 @@ translate(struct import *im, char format, const char *text, size_t len, struct e
 
 	if (format == 'p')
 		return import_procfile(im, text, len, e);
+	if (format == 'c')
+		return import_crontab(im, text, len, e);
 	if (format == 'u')
 		return translate_unit(im, text, e);
 	if (format != 'j')

@@ -66,6 +66,7 @@ plain_system_tests = \
 	tests/system/058-upgrade.bats tests/system/059-adoption.bats \
 	tests/system/150-examples.bats \
 	tests/system/180-import.bats \
+	tests/system/181-import-complete.bats \
 	tests/system/185-hooks.bats \
 	tests/system/186-saved.bats \
 	tests/system/187-logs.bats \
@@ -121,6 +122,9 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/wsgi.py
 
 # What brood-bind.so promises to programs; it speaks TAP itself. Without sanitizers, as programs are.
+check_PROGRAMS += tests/system/next_runs
+tests_system_next_runs_LDADD = $(BASE_LIBS)
+
 check_PROGRAMS += tests/system/bind_cases
 tests_system_bind_cases_SOURCES = tests/system/bind_cases.c $(test_ports)
 tests_system_bind_cases_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib

@@ -52,6 +52,7 @@ static const struct file files[] = {
     {"/usr/bin/python3", PATH_BINARY, ""},
     {"/srv/app/logs", PATH_DIRECTORY, NULL},
     {"/var/log", PATH_DIRECTORY, NULL},
+    {"/etc/passwd", PATH_TEXT, "ann:x:1000:1000::/home/ann:/bin/sh\n"},
     {"/srv/app/conf.d/a.conf", PATH_TEXT, "[program:a]\ncommand=/bin/a %(here)s\n"},
     {"/srv/app/conf.d/bad.conf", PATH_TEXT, "[program:b]\nwhat\n"},
 };
@@ -155,6 +156,8 @@ import(const char *format, const char *text, const char *environment)
 		json_decref(root);
 	} else if (strcmp(format, "Procfile") == 0)
 		r.code = import_procfile(&im, text, strlen(text), &r.e);
+	else if (strcmp(format, "crontab") == 0)
+		r.code = import_crontab(&im, text, strlen(text), &r.e);
 	else
 		r.code = import_supervisord(&im, text, strlen(text), &r.e);
 	if (r.code == 0)
@@ -733,7 +736,7 @@ static const struct {
     {"script: 'server.js', min_uptime: '2m'", "ready = delay:2m\nready_timeout = 3m"},
     {"script: 'server.js', min_uptime: '9999h'", "ready = delay:12h"},
     {"script: 'server.js', min_uptime: '5s', instances: 2", "note min_uptime\n!ready = delay:5s"},
-    {"script: 'server.js', listen_timeout: 8000", "!ready_timeout = 8s\nnotes 0"},
+    {"script: 'server.js', listen_timeout: 8000", "!ready_timeout = 8s\nnote listen_timeout"},
     {"script: 'server.js', instances: 2, listen_timeout: 8000",
         "ready_timeout = 8s\nready_assumed = yes\nnotes 0"},
     {"script: 'server.js', wait_ready: true, listenTimeout: 90000", "ready_timeout = 90s\nnotes 0"},
@@ -1225,12 +1228,37 @@ static const struct {
     {"pm2", "{apps: [{script: 'npm', args: 'start', name: 'a b', env: {A: 'x', B: '/home/me'}, instances: 2, "
             "out_file: 'logs/x', watch: true, increment_var: 'P', stop_exit_codes: [1]}, "
             "{script: 'node x | y', env_q: {}}], deploy: {a: 1}}"},
+    {"crontab", "A = 1\nMAILTO=x\n0 3 * * * ann cd a && b.sh%c\n@reboot d\n61 * * * * e\n"},
     {"Procfile", "web: cd a && A=1 node server.js $X\nw: x 'y'\nrelease: z\nno\n"},
     {"supervisord", "[include]\nfiles=conf.d/a.conf\n[supervisord]\nenvironment=A=\"1\"\n"
                     "logfile=/var/log/x\n[program:p]\ncommand=x %(ENV_HOME)s %(process_num)d\n"
                     "numprocs=2\nenvironment=B=\"2\"\nstdout_logfile=/var/log/y\n"
                     "[fcgi-program:f]\ncommand=y\nsocket=unix:///x\n"},
 };
+
+static const struct {
+	const char *text, *wanted;
+} crontabs[] = {
+    {"# nightly\n\n 0\t3 * * *\t/opt/backup.sh --all \r\n",
+        "[app:backup]\ncommand = /bin/sh -c \"/opt/backup.sh --all\"\ndirectory = /home/me\n"
+        "schedule = 0 3 * * *\nnotes 0"},
+    {"@hourly cd /srv && flock -n /run/a.lock php artisan schedule:run", "[app:artisan]\nschedule = @hourly"},
+    {"0 3 * * * ann report", "[app:report]\nuser = ann\ndirectory = /home/ann\ncommand = /bin/sh -c report"},
+    {"SHELL=/bin/bash\nA = ' b '\nHOME=/srv\n0 3 * * * x\nLATER=1",
+        "command = /bin/bash -c x\nA = \" b \"\ndirectory = /srv\n!LATER = 1"},
+    {"0 3 * * * date +\\%F", "command = /bin/sh -c \"date +%F\"\nnotes 0"},
+    {"0 3 * * * date +%F", "notes 1"},
+    {"MAILTO=ops\nRANDOM_DELAY=5\n0 3 * * * x", "note MAILTO\njitter = 5m"},
+    {"MAILTO=\"\"\n0 3 * * * x", "notes 0"},
+    {"@reboot x", "restart = never\nworkers = 1\nnotes 1"},
+    {"0 3 * * * x\n61 * * * * y\n0 4 * * *\nCRON_TZ=Mars/Base\n0 5 * * * z", "![app:y]\n![app:z]\nnotes 3"},
+};
+
+START_TEST(each_line_of_a_crontab_is_a_job_or_a_note)
+{
+	expect("crontab", crontabs[_i].text, NULL, crontabs[_i].wanted);
+}
+END_TEST
 
 START_TEST(processes_that_pm2_saved_are_apps)
 {
@@ -1244,6 +1272,16 @@ START_TEST(processes_that_pm2_saved_are_apps)
 	    NULL,
 	    "[app:api]\ndirectory = /srv/app\nworkers = 2\ntake = node\nPORT = 3000\n!PM2_HOME = /root/.pm2\n"
 	    "!SSH_TTY = /dev/pts/0\n[app:old]\nautostart = no\nnotes 0");
+	expect("pm2",
+	    "[{name: 'job', pm_exec_path: '/srv/app/server.js', status: 'stopped', autorestart: false, "
+	    "exec_mode: 'fork_mode', "
+	    "cron_restart: '0 3 * * *', pm_log_path: '/var/log/job.log', log_type: 'json', novel: 1, "
+	    "restart_time: 3, PORT: 3000, env: {PORT: 3000, CACHE: false, STAGE: 'prod'}}]",
+	    NULL,
+	    "schedule = 0 3 * * *\n!autostart = no\nlog = file:/var/log/job.log\nPORT = 3000\n"
+	    "CACHE = false\nnote env\nnote log_type\nnote novel\nnote cron_restart\nnotes 4");
+	expect("pm2", "{script: 'a.js', kill_timeout: 'soon', ignore_watch: ['x']}", NULL,
+	    "note kill_timeout\nnote ignore_watch");
 }
 END_TEST
 
@@ -1324,6 +1362,7 @@ add_formats(Suite *s)
 {
 	TCase *tc = tcase_create("formats");
 
+	LOOP(tc, each_line_of_a_crontab_is_a_job_or_a_note, crontabs);
 	LOOP(tc, each_key_of_pm2_has_its_place, pm2_apps);
 	tcase_add_test(tc, variables_of_the_shell_are_not_written_down);
 	tcase_add_test(tc, ecosystem_files_have_several_shapes);

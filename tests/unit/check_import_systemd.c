@@ -293,6 +293,17 @@ static const struct {
     {"ExecStart=/bin/x\nRestart=always\nExecReload=/bin/kill -HUP $MAINPID", "notes 0"},
     {"ExecStart=/bin/x\nExecReload=/bin/x reload", "note ExecReload"},
 
+    {"ExecStartPre=/bin/a\nExecStart=/bin/x\nRestart=always", "note ExecStartPre"},
+    {"Type=oneshot\nExecStart=/bin/a\nExecStartPost=/bin/b",
+        "command = sh -c \"/bin/a && exec /bin/b\"\nnotes 0"},
+
+    /* keys that are converted in other units, but not in this one */
+    {"Type=oneshot\nExecStart=/bin/a\nSuccessExitStatus=1\nRuntimeMaxSec=5",
+        "note SuccessExitStatus\nnote RuntimeMaxSec"},
+    {"Type=forking\nExecStart=/bin/sh -c 'celery multi start a b -l INFO'",
+        "command = celery worker -l INFO\nnote ExecStart"},
+    {"EnvironmentFile=-/etc/sh*\nExecStart=/bin/x", "env_file = /etc/shop\nnote EnvironmentFile"},
+
     /* types */
     {"Type=notify\nExecStart=/bin/x", "ready = notify\nready_timeout = 90s"},
     {"Type=notify\nTimeoutStartSec=5min 20s\nExecStart=/bin/x", "ready_timeout = 320s"},
@@ -311,18 +322,20 @@ static const struct {
     {"Type=oneshot\nExecStart=/bin/a ; /bin/b", "command = sh -c \"/bin/a && exec /bin/b\""},
 
     /* stop */
-    {"ExecStart=/bin/x", "stop_timeout = 90s\n!stop_group = yes"},
+    {"ExecStart=/bin/x", "stop_timeout = 90s\nstop_group = yes"},
+    {"ExecStart=/bin/x\nKillMode=mixed", "!stop_group = yes\n!note KillMode"},
     {"ExecStart=/bin/x\nKillSignal=SIGQUIT\nTimeoutStopSec=1h\nKillMode=control-group",
         "stop_signal = QUIT\nstop_timeout = 1h\nstop_group = yes"},
     {"ExecStart=/bin/x\nTimeoutSec=infinity", "stop_timeout = 24h\n!ready_timeout = 24h"},
-    {"ExecStart=/bin/x\nExecStop=/bin/kill -s QUIT $MAINPID", "stop_signal = QUIT"},
+    {"ExecStart=/bin/x\nExecStop=/bin/kill -s QUIT $MAINPID",
+        "stop_signal = QUIT\n!stop_group = yes"},
     {"ExecStart=/bin/x\nExecStop=/bin/x stop", "note ExecStop"},
     {"ExecStart=/bin/x\nKillMode=process", "note KillMode"},
 
     /* restart */
     {"ExecStart=/bin/x", "restart = never\nnote Restart"},
     {"ExecStart=/bin/x\nRestart=always\nRestartSec=5",
-        "restart = always\nrestart_delay = 5s\nnotes 0"},
+        "restart = always\nrestart_delay = 5s\ncrash_burst = 0\nnotes 0"},
     {"ExecStart=/bin/x\nRestart=on-abnormal", "restart = on-failure\nno_restart_codes = 1-255"},
     {"ExecStart=/bin/x\nRestart=on-failure\nSuccessExitStatus=143 SIGKILL",
         "no_restart_codes = 143\nnote SuccessExitStatus"},
@@ -438,6 +451,22 @@ static const struct {
     {"a.service",
         {{"/u/a.service", SERVICE}, {"/u/a.socket", "[Socket]\nListenStream=8000\nAccept=yes\n"}},
         "!listen = *:8000\nnote Accept"},
+    /* An empty Listen key resets the addresses of its own unit. */
+    {"a.service",
+        {{"/u/a.service", SERVICE "Sockets=b.socket a.socket\n"},
+            {"/u/b.socket", "[Socket]\nListenStream=82\n"},
+            {"/u/a.socket", "[Socket]\nListenStream=80\nListenDatagram=53\n"},
+            {"/u/a.socket.d/x.conf", "[Socket]\nListenStream=\nListenStream=127.0.0.1:81\n"}},
+        "listen = *:82\nlisten = 127.0.0.1:81\n!listen = *:80\n!listen = udp:*:53\nnotes 0"},
+    /* templates of timers, named or enabled */
+    {"w@main.timer",
+        {{"/u/w@.service", SERVICE},
+            {"/u/w@.timer", "[Timer]\nOnCalendar=daily\nUnit=w@%i.service\n"}},
+        "[app:w-main]\nschedule = 0 0 * * *"},
+    {"w@.timer",
+        {{"/u/w@.service", SERVICE}, {"/u/w@.timer", "[Timer]\nOnCalendar=daily\n"},
+            {"/u/timers.target.wants/w@main.timer", ""}},
+        "[app:w-main]\nschedule = 0 0 * * *"},
     /* timers */
     {"a.timer",
         {{"/u/a.service", "[Service]\nType=oneshot\nExecStart=/bin/x\nTimeoutStartSec=1h\n"},
@@ -446,7 +475,7 @@ static const struct {
     {"a.service",
         {{"/u/a.service", "[Service]\nExecStart=/bin/x\nRestart=always\n"},
             {"/u/a.timer", "[Timer]\nOnBootSec=5min\nOnUnitActiveSec=1h\nPersistent=true\n"}},
-        "schedule = every 1h\nrestart = never\nnotes 0"},
+        "schedule = every 1h\nrestart = never\nnote OnBootSec\nnotes 1"},
     {"a.service",
         {{"/u/a.service", "[Service]\nExecStart=/bin/x\n"},
             {"/u/a.timer", "[Timer]\nOnBootSec=5min\n"}},
@@ -547,6 +576,8 @@ static const struct {
     {"03:30", "30 3 * * *"},
     {"03:30 UTC", "30 3 * * * UTC"},
     {"Mon..Fri 9:5", "5 9 * * 1-5"},
+    {"Mon-Fri 22:10:00", "10 22 * * 1-5"},
+    {"Sun..Sun", "0 0 * * 0"},
     {"Sat,Sun 12-05 08:05:40", NULL},
     {"Fri..Sun,Wed 08:00", "0 8 * * 5-7,3"},
     {"monday, 17:48", "48 17 * * 1"},

@@ -1,0 +1,33 @@
+# import drops nothing silently: it is checked against systemd itself, and imported jobs are run.
+
+load ../lib/common
+
+against_systemd() {
+	need python3 systemd-analyze
+	python3 "$BATS_TEST_DIRNAME/import/against_systemd.py" "$@"
+}
+
+@test "every key that systemd knows is converted, declared irrelevant or noted" {
+	against_systemd keys /lib/systemd/systemd
+}
+
+@test "random timers run when systemd would run them, or have a note" {
+	against_systemd timers "$top_builddir/tests/system/next_runs"
+}
+
+@test "the jobs of a crontab get cron's shell, directory, variables and input" {
+	mkdir -p "$HOME"
+	cat > jobs.cron << 'END'
+GREETING = "hello there"
+0 3 1 1 *	echo "$GREETING" 100\% > greeting
+0 3 1 1 *	cat > letter # a comment%it's one%two
+END
+	brood import jobs.cron -o imported.conf
+	write_conf < imported.conf
+	start_master_unready
+	ctl run-now echo
+	ctl run-now cat
+	[ "$(< "$HOME/greeting")" = "hello there 100%" ]
+	[ "$(< "$HOME/letter")" = $'it\'s one\ntwo' ]
+	stop_master
+}
