@@ -85,7 +85,7 @@ bindings_replay(const struct binding *b, const struct progsock *s)
 
 		if (!(b->options_set >> i & 1))
 			continue;
-		/* It only matters whether there is a device, so loopback stands in for all. */
+		/* It only matters whether there is a device, so loopback is used for all. */
 		if (o->level == SOL_SOCKET && name == SO_BINDTODEVICE) {
 			name = SO_BINDTOIFINDEX;
 			value = value != 0;

@@ -181,13 +181,14 @@ progsock_done(struct progsock *s)
 const char *
 progsock_unshareable_option(const struct progsock *s)
 {
-	socklen_t filter_len = 0;
+	socklen_t filter_len = 0; /* asks for the length only */
+	char none;
 
 	if (progsock_option(s, SOL_SOCKET, SO_BINDTOIFINDEX) != 0)
 		return "SO_BINDTODEVICE";
 	if (progsock_option(s, IPPROTO_IP, IP_TRANSPARENT) != 0)
 		return "IP_TRANSPARENT";
-	if (getsockopt(s->fd, SOL_SOCKET, SO_GET_FILTER, NULL, &filter_len) == 0 && filter_len > 0)
+	if (getsockopt(s->fd, SOL_SOCKET, SO_GET_FILTER, &none, &filter_len) == 0 && filter_len > 0)
 		return "SO_ATTACH_FILTER";
 	return NULL;
 }

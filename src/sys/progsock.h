@@ -4,7 +4,7 @@
  *
  * Normally this works on a copy of the program's descriptor (pidfd_getfd(2)). Container profiles
  * refuse that call. The type and flags then come from /proc, and a new socket of the same type
- * stands in for the copy.
+ * (the stand-in) replaces the copy.
  */
 #ifndef BROOD_SYS_PROGSOCK_H
 #define BROOD_SYS_PROGSOCK_H
