@@ -193,24 +193,6 @@ struct launch {
 	int interrupts;
 };
 
-/* Removes the variables that tie a process to the CI job or the worker that `brood start` runs in. */
-static void
-drop_callers_variables(void)
-{
-	static const char *const of_worker[] = {"BROOD_CHANNEL_FD", "BROOD_BIND", "BROOD_APP",
-	    "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID",
-	    "LISTEN_FDNAMES"};
-	char **kept = environ;
-
-	if (getenv("BROOD_CHANNEL_FD"))
-		for (size_t i = 0; i < sizeof(of_worker) / sizeof(*of_worker); i++)
-			(void)unsetenv(of_worker[i]);
-	for (char **e = environ; *e; e++)
-		if (!foreign_is_variable(*e, strcspn(*e, "=")))
-			*kept++ = *e;
-	*kept = NULL;
-}
-
 /* In the child, between fork and exec. */
 static void
 become_broodd(char **argv, int err_fd)
@@ -218,7 +200,7 @@ become_broodd(char **argv, int err_fd)
 	int null_fd = open("/dev/null", O_RDWR);
 
 	(void)setsid();
-	drop_callers_variables();
+	foreign_drop_variables();
 	interrupt_done();
 	if (null_fd < 0 || dup2(null_fd, 0) < 0 || dup2(null_fd, 1) < 0 || dup2(err_fd, 2) < 0)
 		_exit(CLI_SYSTEM);

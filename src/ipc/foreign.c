@@ -4,7 +4,9 @@
  */
 #include "ipc/foreign.h"
 
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 static const char *const names[] = {
     /* Node's cluster, and PM2 */
@@ -53,4 +55,23 @@ foreign_is_variable(const char *name, size_t len)
 		    memcmp(prefixes[i], name, strlen(prefixes[i])) == 0)
 			return true;
 	return false;
+}
+
+void
+foreign_drop_variables(void)
+{
+	static const char *const of_worker[] = {"BROOD_CHANNEL_FD", "BROOD_BIND", "BROOD_APP",
+	    "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID",
+	    "LISTEN_FDNAMES"};
+	char **kept;
+
+	if (getenv("BROOD_CHANNEL_FD"))
+		for (size_t i = 0; i < sizeof(of_worker) / sizeof(*of_worker); i++)
+			(void)unsetenv(of_worker[i]);
+	kept = environ;
+	for (char **e = environ; e && *e; e++)
+		if (!foreign_is_variable(*e, strcspn(*e, "=")))
+			*kept++ = *e;
+	if (kept)
+		*kept = NULL;
 }

@@ -11,5 +11,7 @@
 /* Whether the variable of that name (len bytes) is not to be inherited. A configuration may set it: who
  * does knows why. */
 bool foreign_is_variable(const char *name, size_t len);
+/* Removes from the environment what ties this process to the CI job or the worker that started it. */
+void foreign_drop_variables(void);
 
 #endif

@@ -258,6 +258,14 @@ explain_refusal(const struct inquiry *q, int error, struct err *e)
 		err_set(e, error, "port %u: %s", port, strerror(-error));
 }
 
+static bool
+is_taken_in_worker(const struct inquiry *q)
+{
+	const struct conf_app *app = q->la->app;
+
+	return bindings_conflict(q->p, q->binding, 3 + (int)app->listen_len + (app->offer != NULL));
+}
+
 /* Returns why the program's socket cannot be replaced without its noticing, or NULL. */
 static const char *
 find_obstacle(struct inquiry *q)
@@ -382,7 +390,7 @@ on_bind(struct inquiry *q, struct bindcall_answer *ret)
 	q->binding->at = q->asked;
 	q->binding->reuse_address = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEADDR);
 	q->binding->reuse_port = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEPORT);
-	if (q->asked.kind == BIND_TCP && bindings_conflict(q->p, q->binding)) {
+	if (q->asked.kind == BIND_TCP && is_taken_in_worker(q)) {
 		q->binding->state = BINDING_UNBOUND;
 		ret->word.error = EADDRINUSE;
 		return;
@@ -459,7 +467,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 	/* A master that was killed may have bound the socket without leaving a record. */
 	if (q->binding->state != BINDING_RESERVED && !ls && !is_served_by_app(q))
 		return;
-	if (q->binding->state == BINDING_RESERVED && bindings_conflict(q->p, q->binding)) {
+	if (q->binding->state == BINDING_RESERVED && is_taken_in_worker(q)) {
 		ret->word.error = EADDRINUSE;
 		return;
 	}

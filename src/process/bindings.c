@@ -29,24 +29,24 @@ is_open(const struct binding *b)
 	return progsock_inode(b->pid, b->number) == b->inode;
 }
 
-/* Clients can go through many sockets while a server waits to call listen(), so theirs go first. */
+/* Drops closed sockets from the older half of a full list, or else its oldest entry. */
 static void
 make_room(struct proc *p)
 {
-	struct binding *b, *oldest = NULL, *oldest_other = NULL;
-	unsigned n = 0;
+	struct binding *b, *next;
+	unsigned len, i = 0, kept = 0;
 
-	LL_FOREACH (p->bindings, b) {
-		n++;
-		oldest = b;
-		if (b->state <= BINDING_NATIVE)
-			oldest_other = b;
-	}
-	if (n < BINDINGS_MAX)
+	LL_COUNT(p->bindings, b, len);
+	if (len < BINDINGS_MAX)
 		return;
-	b = oldest_other ? oldest_other : oldest;
-	LL_DELETE(p->bindings, b);
-	mem_free(b);
+	LL_FOREACH_SAFE (p->bindings, b, next) {
+		if (i++ < BINDINGS_MAX / 2 || (kept < BINDINGS_MAX - 1 && is_open(b))) {
+			kept++;
+			continue;
+		}
+		LL_DELETE(p->bindings, b);
+		mem_free(b);
+	}
 }
 
 struct binding *
@@ -95,9 +95,23 @@ bindings_replay(const struct binding *b, const struct progsock *s)
 	}
 }
 
+/* The program may have closed the descriptor of the call and kept a duplicate. */
+static bool
+has_duplicate(const struct binding *b, int first_own)
+{
+	const struct progsock s = {.pid = b->pid, .number = -1, .inode = b->inode, .fd = -1};
+	struct progsock_uses uses;
+
+	(void)progsock_find_uses(&s, &uses); /* what it finds before an error is still there */
+	for (unsigned i = 0; i < uses.duplicates_len; i++)
+		if (uses.duplicates[i].number >= first_own)
+			return true;
+	return false;
+}
+
 /* The rules are those of socket(7) for SO_REUSEADDR and SO_REUSEPORT. */
 bool
-bindings_conflict(const struct proc *p, const struct binding *b)
+bindings_conflict(const struct proc *p, const struct binding *b, int first_own)
 {
 	const struct binding *other;
 
@@ -107,7 +121,7 @@ bindings_conflict(const struct proc *p, const struct binding *b)
 			continue;
 		if (other->reuse_address && b->reuse_address && other->state != BINDING_LISTENING)
 			continue;
-		if (is_open(other))
+		if (is_open(other) || has_duplicate(other, first_own))
 			return true;
 	}
 	return false;

@@ -52,8 +52,8 @@ void bindings_set_option(struct binding *b, unsigned option, int value);
 /* Sets the recorded options on the stand-in for the program's socket. */
 void bindings_replay(const struct binding *b, const struct progsock *s);
 /* Returns true if the kernel would refuse to bind b, or to let it listen, because of another socket
- * that the worker still has open. */
-bool bindings_conflict(const struct proc *p, const struct binding *b);
+ * that the worker still has open. Descriptors below first_own were passed in by the master. */
+bool bindings_conflict(const struct proc *p, const struct binding *b, int first_own);
 
 /* For another master: the bound sockets as a list, which bindings_load() gives to the same worker. */
 json_t *bindings_save(const struct proc *p);

@@ -2,6 +2,7 @@
 
 load ../lib/common
 load ../lib/state
+load ../lib/binds
 
 teardown() {
 	local code=0
@@ -48,7 +49,7 @@ has_variable() {
 @test "a master that a worker starts has its own sockets, and outlives that worker and its master" {
 	cat > deploy.sh << END
 export BROOD_RUN_DIR=$BROOD_RUN_DIR BROOD_STATE_DIR=$BROOD_STATE_DIR
-[ -e deployed ] || brood start -a site -n 2 -l 127.0.0.1:$PORT -- brood-hello
+[ -e deployed ] || brood start -a site -n 2 -l 127.0.0.1:$PORT -- python3 $BINDS threads 127.0.0.1 $PORT
 touch deployed
 exec sleep 600
 END
