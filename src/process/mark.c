@@ -165,6 +165,8 @@ mark_is_nested(pid_t pid, pid_t worker)
 
 	if (mark_is_master(pid))
 		return true;
+	if (pid == worker)
+		return is_brood(pid);
 	tag = proc_tag(pid);
 	workers_tag = proc_tag(worker);
 	return workers_tag >= SPAWN_TAG_LEAST && tag != workers_tag &&

@@ -232,36 +232,52 @@ find_watches(const struct progsock *s, int set, struct progsock_uses *uses)
 	return r;
 }
 
+static int
+note_use(const struct progsock *s, int dir, const char *name, struct progsock_uses *uses)
+{
+	int number = (int)strtol(name, NULL, 10);
+	char link[40] = "";
+
+	if (name[0] == '.' || number == s->number ||
+	    readlinkat(dir, name, link, sizeof(link) - 1) < 0)
+		return 0;
+	if (strcmp(link, "anon_inode:[eventpoll]") == 0)
+		return find_watches(s, number, uses);
+	if (inode_of_link(link) != s->inode)
+		return 0;
+	if (uses->duplicates_len == PROGSOCK_NUMBERS_MAX)
+		return -E2BIG;
+	uses->duplicates[uses->duplicates_len++] =
+	    (struct progsock_number){number, read_flags(s->pid, number) & O_CLOEXEC};
+	return 0;
+}
+
+/* This runs for each trapped call, and the master would mmap() the large buffer of opendir(). On the
+ * 64-bit systems that can trap calls, struct dirent is what getdents64() returns. */
 int
 progsock_find_uses(const struct progsock *s, struct progsock_uses *ret)
 {
-	const struct dirent *e;
+	_Alignas(struct dirent) char buf[2048];
+	unsigned entries = 0;
 	char path[40];
-	int r = 0;
-	DIR *dir;
+	int dir, r = 0;
+	long len;
 
 	ret->duplicates_len = ret->watches_len = 0;
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)s->pid);
-	dir = opendir(path);
-	if (!dir)
+	dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0)
 		return -errno;
-	for (unsigned n = 0; r == 0 && n < ENTRIES_MAX && (e = readdir(dir)); n++) {
-		int number = (int)strtol(e->d_name, NULL, 10);
-		char link[40] = "";
+	while (r == 0 && entries < ENTRIES_MAX &&
+	       (len = syscall(SYS_getdents64, dir, buf, sizeof(buf) - sizeof(struct dirent))) > 0) {
+		for (long at = 0; r == 0 && at < len; entries++) {
+			const struct dirent *e = (const struct dirent *)(const void *)(buf + at);
 
-		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) < 0)
-			continue;
-		if (strcmp(link, "anon_inode:[eventpoll]") == 0)
-			r = find_watches(s, number, ret);
-		else if (inode_of_link(link) != s->inode || number == s->number)
-			continue;
-		else if (ret->duplicates_len == PROGSOCK_NUMBERS_MAX)
-			r = -E2BIG;
-		else
-			ret->duplicates[ret->duplicates_len++] = (struct progsock_number){
-			    number, read_flags(s->pid, number) & O_CLOEXEC};
+			r = note_use(s, dir, e->d_name, ret);
+			at += e->d_reclen;
+		}
 	}
-	(void)closedir(dir);
+	fd_close(&dir);
 	return r;
 }
 
