@@ -2,8 +2,8 @@
  * queues: see the header. backlog.c looks at the queues; this file decides when. Each app has a
  * mode:
  *
- *     off    the queues are not watched: the sockets are not steered and a worker is ready, or the
- *            app has no TCP listener
+ *     off    the queues are not watched: the sockets are not steered, a worker is ready and no
+ *            slot is backing off; or the app has no TCP or UNIX listener
  *     idle   all queues are empty: the loop polls the epoll set, and no timer runs
  *     fast   a tick every 1 ms: connections wait at a worker that accepts from its own socket alone
  *     slow   a tick every 20 ms: connections wait at workers that use the shared epoll set, so that
@@ -39,6 +39,8 @@
 #include "listener/monitor.h"
 #include "loop/loop.h"
 #include "loop/tell.h"
+#include "sys/ebpf.h"
+#include "sys/freeze.h"
 #include "sys/queue.h"
 
 #define FAST_US     1000
@@ -49,7 +51,7 @@
 #define STILL_TICKS 250 /* slow ticks without a change, before STILL_US */
 #define EMPTY_TICKS 2 /* ticks with empty queues, before idle mode */
 #define HURRY_TICKS 16 /* fast ticks after a change, since a redistribution may follow */
-#define READERS_MAX 16 /* workers that get the connections of one queue */
+#define READERS_MAX EBPF_READERS_MAX /* workers that get the connections of one queue */
 
 enum mode { MODE_OFF, MODE_IDLE, MODE_FAST, MODE_SLOW };
 
@@ -417,6 +419,19 @@ find_readers(const struct app *a, const struct listener *ls, unsigned slot, int 
 	return n;
 }
 
+/* Stops all processes that may accept from that seat. Returns 0 or a negative errno. */
+static int
+freeze_seat(struct freeze *f, const struct app *app, unsigned slot, unsigned seat)
+{
+	int r = 0;
+
+	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next)
+		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->ended &&
+		    worker_home(w) == slot && w->seat == seat)
+			r = freeze_add(f, w->pid);
+	return r;
+}
+
 /* Gives the queue of one socket to other workers. Returns true if it was tried. */
 static bool
 flush(struct loop *l, const struct action *a, const struct app *app, struct listener *ls,
@@ -425,13 +440,16 @@ flush(struct loop *l, const struct action *a, const struct app *app, struct list
 	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
 	int fd = listener_fd(ls, slot, a->seat), readers[READERS_MAX];
 	size_t n = find_readers(app, ls, slot, readers);
+	struct freeze frozen = {0};
 
 	if (n == 0 || queue_length(fd, &len, &limit) < 0 || len == 0)
 		return false;
 	while (ls->fds[i] != fd)
 		i++;
-	if (monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
+	if (freeze_seat(&frozen, app, slot, a->seat) == 0 &&
+	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
 		*moved += len;
+	freeze_end(&frozen);
 	return true;
 }
 
@@ -462,7 +480,7 @@ tell_redistributed(
 	else
 		tell(q->l, LOG_LEVEL_INFO, "queue_stuck", &who,
 		    "connections that wait at its socket stay there: net.ipv4.tcp_migrate_req is "
-		    "off");
+		    "off, and the master lacks CAP_BPF");
 }
 
 void
@@ -470,7 +488,7 @@ queues_redistribute(struct loop *l, const struct action *a)
 {
 	struct app_queues *q = find_settled(l, a->app);
 	const struct app *app = core_find_app(l->core, a->app);
-	bool can = queue_can_migrate(), tried = false, by_hand = false;
+	bool can = ebpf_can_migrate() || queue_can_migrate(), tried = false, by_hand = false;
 	unsigned moved = 0;
 
 	if (!q || !app || a->slot < 0 || (size_t)a->slot >= q->look.slots_len ||

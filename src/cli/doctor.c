@@ -196,9 +196,9 @@ migrate_remedy(const struct doctor *d)
 	if (d->features[FEATURE_SYSCTL_WRITABLE].answer == FEATURE_YES)
 		return "sockets = pairs in brood.conf(5), or sysctl -w net.ipv4.tcp_migrate_req=1 (Linux "
 		       "5.14 or later)";
-	return "sockets = pairs in brood.conf(5); or as root, in this network namespace: sysctl -w "
-	       "net.ipv4.tcp_migrate_req=1; for a container: --sysctl net.ipv4.tcp_migrate_req=1; or "
-	       "workers of tier T1 or T2";
+	return "as root, in this network namespace: sysctl -w net.ipv4.tcp_migrate_req=1; for a "
+	       "container: --sysctl net.ipv4.tcp_migrate_req=1; or CAP_BPF for the master; or sockets = "
+	       "pairs in brood.conf(5); or workers of tier T1 or T2";
 }
 
 /* A queue of the length that is asked for, or, where none is, one that takes a burst. */

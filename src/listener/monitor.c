@@ -36,6 +36,7 @@
 #include "loop/balancer.h"
 #include "loop/loop.h"
 #include "loop/tell.h"
+#include "sys/ebpf.h"
 #include "sys/queue.h"
 
 #define EVENTS_A_LOOK 64
@@ -276,17 +277,23 @@ int
 monitor_flush(struct loop *l, struct listener *ls, unsigned i, const int *readers,
     unsigned readers_len)
 {
-	int r = queue_flush(ls->fds[i], readers, readers_len, ls->backlog);
+	struct ebpf_migration migration = {.map = -1};
+	int r = 0;
 
-	if (ls->shape != LISTENER_STEERED)
+	if (ebpf_can_migrate())
+		r = ebpf_migration_begin(&migration, ls->fds[i], readers, readers_len);
+	if (r < 0)
 		return r;
+	r = queue_flush(ls->fds[i], readers, readers_len, ls->backlog);
 	/* If the socket could not listen again, the epoll set reports it in the next turn of the
 	 * loop. */
 	if (r == 0) {
 		listener_left_group(ls, i);
 		listener_joined_group(ls, i);
-		l->balancer->steer(l, ls);
 	}
+	ls->program = 0;
+	l->balancer->steer(l, ls);
+	ebpf_migration_end(&migration);
 	return r;
 }
 

@@ -17,9 +17,10 @@ int monitor_init(struct loop *l, struct err *e);
  * them, and a closed socket would stay in the epoll set and go on reporting (R12). */
 void monitor_add(struct loop *l, struct listener *ls, const char *app);
 void monitor_remove(struct loop *l, struct listener *ls);
-/* Moves the accept queue of ls->fds[i] to the readers with queue_flush(), without reporting that as
+/* For a steered listener: moves the accept queue of ls->fds[i] to the readers with queue_flush(), without reporting that as
  * a worker's shutdown(). New connections must already be steered elsewhere. This changes the order
- * of the group, so the listener is steered again. Returns 0 or a negative errno. */
+ * of the group, so the listener is steered again. Needs ebpf_can_migrate() or queue_can_migrate(), and
+ * nobody may accept from that socket meanwhile (sys/freeze.h). Returns 0 or a negative errno. */
 int monitor_flush(struct loop *l, struct listener *ls, unsigned i, const int *readers,
     unsigned readers_len);
 void monitor_done(struct loop *l);

@@ -19,6 +19,8 @@
 #include "base/fd.h"
 #include "sys/steer.h"
 
+#define SELECT_OR_MIGRATE 40 /* BPF_SK_REUSEPORT_SELECT_OR_MIGRATE, which older headers lack */
+
 #define EACH_MAX      2 /* instructions for a classic one */
 #define COUNT_MAX     18 /* and for the one that counts */
 #define RANDOM_NUMBER ((uint32_t)(SKF_AD_OFF + SKF_AD_RANDOM))
@@ -173,28 +175,29 @@ bpf(int command, union bpf_attr *attr)
 }
 
 static int
-make_counter(void)
+make_map(unsigned type, unsigned value_size, unsigned entries)
 {
 	union bpf_attr attr;
 
 	memset(&attr, 0, sizeof(attr));
-	attr.map_type = BPF_MAP_TYPE_ARRAY;
+	attr.map_type = type;
 	attr.key_size = sizeof(uint32_t);
-	attr.value_size = COUNT_SIZE;
-	attr.max_entries = 1;
+	attr.value_size = value_size;
+	attr.max_entries = entries;
 	return bpf(BPF_MAP_CREATE, &attr);
 }
 
 static int
-load(const struct translation *t)
+load(const struct bpf_insn *code, unsigned len, unsigned type, unsigned attach_type)
 {
 	static const char license[] = "ISC";
 	union bpf_attr attr;
 
 	memset(&attr, 0, sizeof(attr));
-	attr.prog_type = BPF_PROG_TYPE_SOCKET_FILTER;
-	attr.insns = (uint64_t)(uintptr_t)t->out;
-	attr.insn_cnt = t->len;
+	attr.prog_type = type;
+	attr.expected_attach_type = attach_type;
+	attr.insns = (uint64_t)(uintptr_t)code;
+	attr.insn_cnt = len;
 	attr.license = (uint64_t)(uintptr_t)license;
 	return bpf(BPF_PROG_LOAD, &attr);
 }
@@ -208,20 +211,26 @@ is_random(const struct sock_filter *code, unsigned len)
 	return false;
 }
 
+/* Attaches and closes a program. A negative errno in its place is passed on. */
 static int
-attach(int fd, struct translation *t, const struct sock_filter *code, unsigned len)
+attach_loaded(int fd, int program)
 {
-	int r = translate(t, code, len), program;
+	int r = 0;
 
-	if (r < 0)
-		return r;
-	program = load(t);
 	if (program < 0)
 		return program;
 	if (setsockopt(fd, SOL_SOCKET, SO_ATTACH_REUSEPORT_EBPF, &program, sizeof(program)) < 0)
 		r = -errno;
 	fd_close(&program);
 	return r;
+}
+
+static int
+attach(int fd, struct translation *t, const struct sock_filter *code, unsigned len)
+{
+	int r = translate(t, code, len);
+
+	return r < 0 ? r : attach_loaded(fd, load(t->out, t->len, BPF_PROG_TYPE_SOCKET_FILTER, 0));
 }
 
 int
@@ -240,7 +249,7 @@ ebpf_attach(int fd, const struct sock_filter *code, unsigned len)
 		 * the first one would get more than the others. */
 		if (getrandom(&t.start, sizeof(t.start), GRND_NONBLOCK) < 0)
 			t.start = 0;
-		t.counter = make_counter();
+		t.counter = make_map(BPF_MAP_TYPE_ARRAY, COUNT_SIZE, 1);
 		r = t.counter < 0 ? t.counter : 0;
 	}
 	if (r == 0)
@@ -267,4 +276,98 @@ ebpf_check(void)
 	        : ebpf_attach(fd, &first, 1);
 	fd_close(&fd);
 	return r;
+}
+
+/* --- moving a queue ------------------------------------------------------------------------- */
+
+/* key = random() % len; sk_select_reuseport(context, map, &key, 0); return SK_PASS; */
+static int
+load_selector(int map, unsigned len)
+{
+	const struct bpf_insn code[] = {
+	    {BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_6, BPF_REG_1, 0, 0},
+	    {BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_get_prandom_u32},
+	    {BPF_ALU | BPF_MOD | BPF_K, BPF_REG_0, 0, 0, (int32_t)len},
+	    {BPF_STX | BPF_W | BPF_MEM, BPF_REG_10, BPF_REG_0, -4, 0},
+	    {BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_1, BPF_REG_6, 0, 0},
+	    {BPF_LD | BPF_DW | BPF_IMM, BPF_REG_2, BPF_PSEUDO_MAP_FD, 0, map},
+	    {0, 0, 0, 0, 0}, /* the second half of that instruction */
+	    {BPF_ALU64 | BPF_MOV | BPF_X, BPF_REG_3, BPF_REG_10, 0, 0},
+	    {BPF_ALU64 | BPF_ADD | BPF_K, BPF_REG_3, 0, 0, -4},
+	    {BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_4, 0, 0, 0},
+	    {BPF_JMP | BPF_CALL, 0, 0, 0, BPF_FUNC_sk_select_reuseport},
+	    {BPF_ALU64 | BPF_MOV | BPF_K, BPF_REG_0, 0, 0, SK_PASS},
+	    {BPF_JMP | BPF_EXIT, 0, 0, 0, 0},
+	};
+
+	return load(
+	    code, sizeof(code) / sizeof(*code), BPF_PROG_TYPE_SK_REUSEPORT, SELECT_OR_MIGRATE);
+}
+
+static int
+make_socket_map(void)
+{
+	return make_map(BPF_MAP_TYPE_REUSEPORT_SOCKARRAY, sizeof(uint32_t), EBPF_READERS_MAX);
+}
+
+/* Stores *socket under key, or deletes the entry if socket is NULL. */
+static int
+set_entry(int map, uint32_t key, const int *socket)
+{
+	union bpf_attr attr;
+
+	memset(&attr, 0, sizeof(attr));
+	attr.map_fd = (uint32_t)map;
+	attr.key = (uint64_t)(uintptr_t)&key;
+	attr.value = (uint64_t)(uintptr_t)socket;
+	return bpf(socket ? BPF_MAP_UPDATE_ELEM : BPF_MAP_DELETE_ELEM, &attr);
+}
+
+int
+ebpf_migration_begin(struct ebpf_migration *ret, int fd, const int *readers, unsigned len)
+{
+	struct ebpf_migration m = {.map = make_socket_map()};
+	int r;
+
+	if (m.map < 0)
+		return m.map;
+	/* A socket that two workers share is listed twice, and the kernel takes it only once. */
+	for (unsigned i = 0; i < len; i++)
+		m.len += set_entry(m.map, m.len, &readers[i]) == 0;
+	r = m.len > 0 ? attach_loaded(fd, load_selector(m.map, m.len)) : -EINVAL;
+	if (r < 0)
+		ebpf_migration_end(&m);
+	else
+		*ret = m;
+	return r;
+}
+
+/* A socket can be in one map only, and the kernel frees a closed map later. */
+void
+ebpf_migration_end(struct ebpf_migration *m)
+{
+	while (m->len > 0)
+		(void)set_entry(m->map, --m->len, NULL); /* a closed socket has left by itself */
+	fd_close(&m->map);
+}
+
+/* Kernels before 5.14 accept any attach type for these programs, but lack the sysctl that came with
+ * migration. */
+bool
+ebpf_can_migrate(void)
+{
+	static enum { UNKNOWN, YES, NO } answer;
+	int map, program;
+
+	if (answer != UNKNOWN)
+		return answer == YES;
+	map = access("/proc/sys/net/ipv4/tcp_migrate_req", F_OK) == 0 ? make_socket_map() : -EPERM;
+	program = map < 0 ? map : load_selector(map, 1);
+	if (program != -EMFILE && program != -ENFILE && program != -ENOMEM)
+		answer = program >= 0 ? YES : NO;
+	if (program >= 0)
+		fd_close(&program);
+	if (map >= 0)
+		fd_close(&map);
+	return answer == YES;
 }

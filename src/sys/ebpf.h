@@ -13,6 +13,7 @@
 #define BROOD_SYS_EBPF_H
 
 #include <linux/filter.h>
+#include <stdbool.h>
 
 /* Attaches the classic program of len instructions to the SO_REUSEPORT group of fd, with a counter in the place of its
  * random number. Returns 0; -EPERM if the kernel does not allow it, and then without asking it again; -E2BIG for more
@@ -22,5 +23,23 @@ int ebpf_attach(int fd, const struct sock_filter *code, unsigned len);
 /* Returns 0 if ebpf_attach() works and may be relied on, or a negative errno. Before Linux 5.11 it may not be: programs
  * count as locked memory there, whose limit can be used up at any time. */
 int ebpf_check(void);
+
+#define EBPF_READERS_MAX 16
+
+/* The sockets that receive the connections of a group while a queue is being moved. */
+struct ebpf_migration {
+	int map; /* descriptor */
+	unsigned len;
+};
+
+/* Replaces the program of the group of fd with one that sends connections to the readers at random: new
+ * ones, and those in the queue of a member that is shut down, whatever net.ipv4.tcp_migrate_req says.
+ * readers: 1 to EBPF_READERS_MAX listening members of the group. Needs Linux 5.14. Returns 0, and then the
+ * caller attaches its own program again before it calls ebpf_migration_end(); or a negative errno, and then
+ * nothing has changed. */
+int ebpf_migration_begin(struct ebpf_migration *ret, int fd, const int *readers, unsigned len);
+void ebpf_migration_end(struct ebpf_migration *m);
+/* Returns true if the kernel loads such a program for this process. It is asked only once. */
+bool ebpf_can_migrate(void);
 
 #endif

@@ -188,7 +188,10 @@ look_tcp_migrate(struct feature *f)
 {
 	int error = read_number(MIGRATE, &f->value);
 
-	if (error == 0 && f->value && !queue_can_migrate())
+	if (error == 0 && ebpf_can_migrate())
+		say(f, FEATURE_YES, "net.ipv4.tcp_migrate_req is %d; eBPF moves queues either way",
+		    f->value != 0);
+	else if (error == 0 && f->value && !queue_can_migrate())
 		say(f, FEATURE_NO,
 		    "net.ipv4.tcp_migrate_req is 1, but SO_INCOMING_CPU, which says who "
 		    "gets a queue, is not heeded");

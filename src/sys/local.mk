@@ -21,6 +21,8 @@ src_sys_libsys_la_SOURCES = \
 	src/sys/eventloop.h \
 	src/sys/features.c \
 	src/sys/features.h \
+	src/sys/freeze.c \
+	src/sys/freeze.h \
 	src/sys/holder.c \
 	src/sys/holder.h \
 	src/sys/inherit.c \

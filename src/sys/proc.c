@@ -380,8 +380,9 @@ proc_has_ended(pid_t pid)
 	return !read_stat(name, &st) || is_dead(&st);
 }
 
-/* Returns true if the signal is in the set that follows label in /proc/PID/status. */
-static bool
+/* Returns 1 if the signal is in the set that follows label in /proc/PID/status, 0 if it is not, or -1 if that
+ * can't be read. */
+static int
 status_has_signal(pid_t pid, const char *label, int signal)
 {
 	char path[64], text[4096];
@@ -390,10 +391,21 @@ status_has_signal(pid_t pid, const char *label, int signal)
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
 	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return false;
+		return -1;
 	line = strstr(text, label);
-	return line && sscanf(line + strlen(label), "%" SCNx64, &set) == 1 &&
-	       (set >> (signal - 1) & 1);
+	if (!line || sscanf(line + strlen(label), "%" SCNx64, &set) != 1)
+		return -1;
+	return set >> (signal - 1) & 1;
+}
+
+bool
+proc_is_stopped(pid_t pid)
+{
+	struct stat_line st;
+	char name[24];
+
+	(void)snprintf(name, sizeof(name), "%d", (int)pid);
+	return read_stat(name, &st) && (st.state == 'T' || st.state == 't');
 }
 
 bool
@@ -407,13 +419,28 @@ proc_is_dying(pid_t pid)
 		return false;
 	/* A killed process gets the flags only when it runs again. */
 	return (st.flags & (TASK_EXITING | TASK_SIGNALED)) ||
-	       status_has_signal(pid, "\nShdPnd:", SIGKILL);
+	       status_has_signal(pid, "\nShdPnd:", SIGKILL) == 1;
 }
 
 bool
 proc_has_handler(pid_t pid, int signal)
 {
-	return status_has_signal(pid, "\nSigCgt:", signal);
+	return status_has_signal(pid, "\nSigCgt:", signal) == 1;
+}
+
+bool
+proc_has_default_action(pid_t pid, int signal)
+{
+	char path[64], function[64];
+
+	if (status_has_signal(pid, "\nSigCgt:", signal) != 0 ||
+	    status_has_signal(pid, "\nSigIgn:", signal) != 0 ||
+	    status_has_signal(pid, "\nSigBlk:", signal) != 0)
+		return false;
+	/* During sigwait() the kernel unblocks the signals that the thread is waiting for. */
+	(void)snprintf(path, sizeof(path), "/proc/%d/wchan", (int)pid);
+	return proc_read_small(path, function, sizeof(function)) <= 0 ||
+	       !strstr(function, "sigtimedwait");
 }
 
 static int

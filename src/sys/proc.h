@@ -43,6 +43,11 @@ bool proc_has_ended(pid_t pid);
 bool proc_is_dying(pid_t pid);
 /* Returns true if process pid has a handler for the signal. Returns false, too, if that can't be seen. */
 bool proc_has_handler(pid_t pid, int signal);
+/* Returns true if the signal is known to have its default effect on process pid: the process does not catch,
+ * ignore or block it (as for signalfd(2)), and is not waiting in sigwait(3). */
+bool proc_has_default_action(pid_t pid, int signal);
+/* Returns true if the main thread of process pid is stopped, by a signal or a debugger. */
+bool proc_is_stopped(pid_t pid);
 /* Whether the environment that process pid was started with has exactly "name=value".
  * 1, 0, or a negative errno (gone, not ours, no /proc). */
 int proc_environ_has(pid_t pid, const char *name, const char *value);

@@ -33,6 +33,14 @@ start_in_own_network() {
 }
 IN=()
 
+# A master that may not load eBPF, so that connections stay in the queue of a stalled worker.
+start_without_migration() {
+	mkdir "$T/bin"
+	printf '#!/bin/sh\nexec setpriv --bounding-set=-bpf,-sys_admin %s "$@"\n' "$top_builddir/broodd" > "$T/bin/broodd"
+	[ "$(id -u)" != 0 ] || chmod 0755 "$T/bin/broodd"
+	PATH=$T/bin:$PATH start_master
+}
+
 # One request; the worker that answered, or nothing: whoever came to one that is blocked.
 ask() {
 	"${IN[@]}" curl -s --max-time 5 "http://127.0.0.1:$PORT/"
@@ -112,7 +120,7 @@ is_served_by() {
 @test "R4 the queue of a stalled worker is given to the others, and only that" {
 	# Long, so that nobody is found stalled who only waits for the CPU.
 	web_conf 4 "stall_after = 200ms"
-	start_in_own_network 1
+	start_in_own_network 0 # eBPF needs no sysctl
 	pid=$(worker 1)
 	kill -STOP "$pid"
 	ask_until 20 is_stalled 1
@@ -207,7 +215,7 @@ waiting_are() {
 	COMMAND="$top_builddir/tests/lib/unaware"
 	web_conf 2 "[env:web]
 BLOCKING = 1"
-	start_master
+	start_without_migration
 	# It serves one at a time, and waits for what this one says.
 	python3 -c 'import os, socket, sys, time
 s = socket.create_connection(("127.0.0.1", int(sys.argv[1])), source_address=("127.98.0.1", 0))
@@ -240,7 +248,7 @@ something_waits() {
 	web_conf 2 "crash_burst = 0
 restart_delay = 1h
 restart_delay_max = 1h"
-	start_master
+	start_without_migration
 	pid=$(worker 1)
 	kill -STOP "$pid"
 	client_of_slot_1 waits
@@ -319,7 +327,7 @@ abort_timeout = 2s"
 @test "a stalled worker that leaves is not waited for longer than stop_timeout" {
 	COMMAND="$TOOLS_DIR/unaware" web_conf 2 "drain = quiet"
 	sed -i 's/^stop_timeout.*/stop_timeout = 1s/' "$CONF"
-	start_master
+	start_without_migration
 	pid=$(worker 1)
 	kill -STOP "$pid"
 	ask_until 20 is_stalled 1

@@ -281,7 +281,7 @@ mount --bind /proc/sys /proc/sys
 ip link set lo up
 if [ "$MIGRATE" = yes ]; then echo 1 > /proc/sys/net/ipv4/tcp_migrate_req; fi
 mount -o remount,ro,bind /proc/sys
-exec "$@"
+exec setpriv --bounding-set=-bpf,-sys_admin "$@"
 END
 	chmod +x "$T/contain"
 	export MIGRATE=no

@@ -124,6 +124,7 @@ START_TEST(migration_is_that_of_the_network)
 {
 	if (!own_network())
 		return;
+	forbid_syscall(SYS_bpf, EPERM);
 	ck_assert_int_eq(look(FEATURE_TCP_MIGRATE), FEATURE_NO);
 	ck_assert_uint_eq(f.value, 0);
 	has("is 0");

@@ -7,13 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <unistd.h>
 
 #include "ctl/command.h"
 #include "fakeloop.h"
 #include "balance/queues.h"
 #include "run_suite.h"
+#include "sys/ebpf.h"
 #include "sys/queue.h"
+#include "sys_support.h"
 
 static struct fake_loop f;
 
@@ -331,9 +334,12 @@ START_TEST(R4_a_rescued_queue_goes_to_workers_that_are_ready)
 	int clients[8];
 
 	fake_loop_done(&f);
-	fake_loop_own_network(true);
+	/* First by the sysctl, then by eBPF. */
+	if (_i == 0)
+		forbid_syscall(SYS_bpf, EPERM);
+	fake_loop_own_network(_i == 0);
 	fake_loop_init(&f, "127.0.0.1");
-	if (!queue_can_migrate())
+	if (!queue_can_migrate() && !ebpf_can_migrate())
 		return; /* not our network, or an old kernel */
 	stall_with(clients, 8);
 	queues_redistribute(&f.l, &rescue_2);
@@ -364,6 +370,7 @@ START_TEST(R4_a_queue_that_cannot_be_given_away_stays)
 	int clients[2];
 
 	fake_loop_done(&f);
+	forbid_syscall(SYS_bpf, EPERM);
 	fake_loop_own_network(false);
 	fake_loop_init(&f, "127.0.0.1");
 	if (queue_can_migrate())
@@ -404,7 +411,7 @@ add_tests(TCase *tcase)
 	tcase_add_test(tcase, unsteered_apps_are_watched_while_nobody_serves);
 	tcase_add_test(tcase, a_full_queue_without_a_worker_wakes_nobody);
 	tcase_add_test(tcase, an_app_may_go_while_its_queue_is_full);
-	tcase_add_test(tcase, R4_a_rescued_queue_goes_to_workers_that_are_ready);
+	tcase_add_loop_test(tcase, R4_a_rescued_queue_goes_to_workers_that_are_ready, 0, 2);
 	tcase_add_test(tcase, R4_a_queue_that_cannot_be_given_away_stays);
 }
 
