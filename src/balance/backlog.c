@@ -13,6 +13,7 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <unistd.h>
@@ -66,13 +67,13 @@ add_listeners(const struct launch *la, struct listener *ret[LOOKOUT_LISTENERS_MA
 
 		while (k < n && ret[k] != ls)
 			k++;
-		if (k == n && ls && ls->kind == LISTEN_TCP)
+		if (k == n && ls && ls->kind != LISTEN_UDP)
 			ret[n++] = ls;
 	}
 	return n;
 }
 
-/* Collects the TCP listeners of all generations of the app. */
+/* Collects the TCP and UNIX listeners of all generations of the app. */
 static size_t
 collect(const struct launch *launches, const char *app, struct listener *ret[LOOKOUT_LISTENERS_MAX])
 {
@@ -321,7 +322,7 @@ backlog_settle(struct backlog *o, const struct launch *launches, const struct ap
 		o->seats[i].is = 0;
 	mark_workers(o, a);
 	mark_targets(o, a);
-	if (o->looks_len == 0 || (!o->steered && somebody_serves(a)))
+	if (o->looks_len == 0 || (!o->steered && somebody_serves(a) && !app_is_backing_off(a)))
 		return false;
 	backlog_arm(o);
 	return true;
@@ -347,12 +348,24 @@ ask_set(struct backlog *o)
 	}
 }
 
+/* A UNIX socket tells only whether its queue is empty. */
+static int
+read_length(struct look *x)
+{
+	struct pollfd p = {.fd = x->fd, .events = POLLIN};
+	unsigned limit;
+	int r = queue_length(x->fd, &x->len, &limit);
+
+	if (r != -EOPNOTSUPP || poll(&p, 1, 0) < 0 || (p.revents & POLLHUP))
+		return r;
+	x->len = (p.revents & POLLIN) != 0;
+	return 0;
+}
+
 static void
 ask_socket(struct backlog *o, struct look *x)
 {
-	unsigned limit;
-
-	if (queue_length(x->fd, &x->len, &limit) < 0) {
+	if (read_length(x) < 0) {
 		x->len = 0;
 	} else if (x->hung) {
 		x->hung = false;

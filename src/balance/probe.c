@@ -585,17 +585,20 @@ awaits_clients(const struct worker *w)
 /* Returns true if the master shall not connect to a worker that starts, but look whether it waits for connections:
  * it shares its sockets with others, and any of them may accept the connection, or its program is new to the master,
  * and may serve one client only. With `offer` the master does connect: nothing else tells whether the program uses that
- * socket. */
+ * socket. Nor can every way of waiting be seen, so in the end it connects to a new program, too. */
 static bool
 is_to_be_watched(const struct probe *p, const struct aim *aim)
 {
 	const struct worker *w = aim->worker;
+	uint64_t age_ms = (clock_now_us() - p->began_us) / 1000;
 
 	if (p->kind != PROBE_ACCEPT || w->state != WORKER_STARTING ||
 	    aim->conf->ready != READY_AUTO)
 		return false;
 	return !aim->listener || w->covered ||
-	       (w->said != 0 && !w->app->ever_ready && !w->generation->offered);
+	       (w->said != 0 && !w->app->ever_ready &&
+	           (!w->generation->offered || appkind_ignores_offer(w)) &&
+	           age_ms < CORE_SHOW_MS && age_ms < aim->conf->ready_timeout_ms / 2);
 }
 
 static void
@@ -611,6 +614,8 @@ watch(struct probe *p)
 	r = awaits_clients(aim.worker);
 	if (r == 1)
 		finish(p, true, false, "waits for connections");
+	else if (!is_to_be_watched(p, &aim))
+		wait(p, 0, dial);
 	else if (r < 0 || clock_now_us() - p->began_us > aim.conf->ready_timeout_ms * 1000 / 2)
 		finish(p, false, true, "it can't be seen whether it waits for connections");
 	else

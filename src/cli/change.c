@@ -162,6 +162,19 @@ find_named_slot(const char *reason, char *buf, size_t size)
 	return buf;
 }
 
+/* Returns true if the last words of a new worker suggest that the old one was in its way. */
+static bool
+tells_of_conflict(const char *words)
+{
+	static const char *const signs[] = {" lock", ".lock", "flock", "lockfile", "already running",
+	    "pid file", "pidfile", "already in use", "EADDRINUSE", "temporarily unavailable"};
+
+	for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++)
+		if (strcasestr(words, signs[i]))
+			return true;
+	return false;
+}
+
 static int
 explain_failure(struct cli *cli, const struct change *ch, struct failure *f, const char *suspect)
 {
@@ -186,6 +199,9 @@ explain_failure(struct cli *cli, const struct change *ch, struct failure *f, con
 	if (ch->label)
 		add_label(f, ch->label);
 	cli_fail_with(cli, f);
+	if (strcmp(ch->method, "reload") == 0 && tells_of_conflict(str_text(&f->last_words)))
+		cli_hint(cli, "if the program cannot run twice, use `brood restart`, or set "
+		              "handover = after");
 	if (interrupt_pending() || f->exit_code == CLI_TIMEOUT)
 		cli_hint(cli, "`brood events%s -f` follows it, `brood status%s` shows where it is",
 		    with, with);

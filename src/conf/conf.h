@@ -64,7 +64,8 @@ enum conf_ready {
 	READY_LISTENING, /* it listens at an address of its own choice (take = node, bind) */
 	READY_MAX,
 };
-/* auto: quiet where the app is steered and the worker has not spoken brood, else self. */
+/* auto: self for a worker that uses the channel; else as quiet, but idle connections are closed only
+ * if the stop signal would kill the program. */
 enum conf_drain { DRAIN_AUTO, DRAIN_SELF, DRAIN_QUIET, DRAIN_MAX };
 enum conf_restart { RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER, RESTART_MAX };
 enum conf_overlap { OVERLAP_SKIP, OVERLAP_QUEUE, OVERLAP_REPLACE, OVERLAP_MAX };
@@ -91,6 +92,7 @@ enum conf_listen_kind { LISTEN_TCP, LISTEN_UNIX, LISTEN_UDP, LISTEN_KIND_MAX };
 #define CONF_PATTERNS_MAX 64
 #define CONF_AFTER_MAX 64
 #define CONF_RESTART_LIMIT_MAX 1000
+#define CONF_PROOF_MS          1000 /* without min_uptime */
 #define CONF_GENERATIONS_MAX   64
 
 /* One address that an app serves. */
@@ -192,6 +194,7 @@ struct conf_app {
 	unsigned crash_burst;
 	uint64_t crash_refill_ms;
 	uint64_t min_uptime_ms;		/* a death sooner after ready counts as a failed start */
+	uint64_t proof_ms; /* how long a new release has to stay up: min_uptime, or its fallback */
 	unsigned crash_limit;		/* deaths, before or after ready (0 = no limit) ... */
 	uint64_t crash_window_ms;	/* ... within this time */
 	uint64_t max_lifetime_ms;	/* limits of a worker, after which it is replaced; 0 = none */

@@ -442,6 +442,7 @@ parse_raw(struct load *l)
 			set_concurrency(l, &s[i]);
 		set_stop_signal(&s[i]);
 		set_job(&s[i]);
+		s[i].app->proof_ms = s[i].app->min_uptime_ms ? s[i].app->min_uptime_ms : CONF_PROOF_MS;
 		note_unset(&s[i]);
 		if (!s[i].app->argv && set_hello(l, s[i].app))
 			l->no_memory = true;

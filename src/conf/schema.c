@@ -207,7 +207,7 @@ const struct key schema[] = {
     {IN_APP(sockets), .name = "sockets", .type = &type_choice, .choices = sockets, .def = "auto",
 	.help = "With balance = even or cpu: whether each worker has a socket of its own (own), or two "
 		"neighbours share one (pairs), so that one of them takes what waits while the other is "
-		"blocked. auto means pairs for Node programs, otherwise own."},
+		"blocked. auto means own."},
     {IN_APP(take), .name = "take", .type = &type_choice, .choices = takes, .def = "auto",
 	.help = "How a worker gets its sockets: fds (from descriptor 3 on, LISTEN_FDS), stdin (the "
 		"first one as descriptor 0), node (its listen() asks the master, as in Node's "
@@ -242,10 +242,9 @@ const struct key schema[] = {
 	.help = "Whether a worker that is alive after ready_timeout counts as ready, although it has not "
 		"said so. With no its start has failed."},
     {IN_APP(drain), .name = "drain", .type = &type_choice, .choices = drains, .def = "auto",
-	.help = "How a leaving worker finishes its work: self (the program does it when it is asked) "
-		"or quiet (the master waits until no connection has an unfinished request). auto "
-		"means quiet for programs that never use their channel to the master, where it can "
-		"see the connections."},
+	.help = "What the master does before stop_signal. auto: it waits for requests in flight, and "
+		"closes idle connections unless the program handles the signal. quiet: it closes "
+		"them in any case. self: it leaves everything to the program."},
     {IN_APP(drain_delay_ms), .name = "drain_delay", .type = &type_duration, .max = DAY,
 	.def = "0s",
 	.help = "How long a leaving worker goes on accepting before it is told to stop."},
@@ -257,7 +256,7 @@ const struct key schema[] = {
 		"worker alone."},
     {IN_APP(stop_timeout_ms), .name = "stop_timeout", .type = &type_duration, .max = DAY,
 	.def = "30s",
-	.help = "How long a worker may take to end after stop_signal."},
+	.help = "How long a worker may take to stop. It gets stop_signal in the first half."},
     {IN_APP(abort_signal), .name = "abort_signal", .type = &type_signal, .def = "ABRT",
 	.help = "Signal to a worker that did not end in stop_timeout; ABRT leaves a core file."},
     {IN_APP(abort_timeout_ms), .name = "abort_timeout", .type = &type_duration, .max = DAY,
@@ -285,9 +284,9 @@ const struct key schema[] = {
 	.help = "Time after which one more such death is allowed without a pause."},
     {IN_APP(min_uptime_ms), .name = "min_uptime", .type = &type_duration, .max = DAY, .def = "0s",
 	.sample = "1s",
-	.help = "If a worker dies within this time after it was ready, the pause before the next "
-		"start grows as if it had never been ready: from restart_delay up to "
-		"restart_delay_max."},
+	.help = "A worker that dies within this time after it was ready counts as a failed start, "
+		"unless the app was serving clients. A reload waits this long (1s if 0) to see "
+		"whether the new release stays up."},
     {IN_APP(crash_limit), .name = "crash_limit", .type = &type_rate, .def = "none",
 	.help = "How many workers may die, before or after they were ready, within a time, until the "
 		"slot gives up, such as 5/10m; or none."},

@@ -28,6 +28,7 @@
 #include "loop/loop.h"
 #include "loop/replies.h"
 #include "process/channel.h"
+#include "process/process.h"
 #include "sys/proc.h"
 #include "sys/spawn.h"
 
@@ -150,24 +151,46 @@ waiter_new(struct client *c, const json_t *id, const char *app, size_t n)
 	return w;
 }
 
-/* Returns the last words of the worker that died last during this operation, or NULL. They explain
- * a failure better than the master can. */
+/* Returns the last words of a worker that the app has just given up on and that is still stopping,
+ * or NULL. The caller frees them. */
+static char *
+words_of_failed(struct loop *l, const struct app *a)
+{
+	char *words = NULL;
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		for (const struct worker *x = a->slots[i]->leaving; x && !words; x = x->next_leaving)
+			if (x->cause == CAUSE_READY_TIMEOUT || x->cause == CAUSE_WATCHDOG ||
+			    x->cause == CAUSE_ROLLOUT_FAILED)
+				words = procs_last_words(l, x->id);
+	return words;
+}
+
+/* Returns the last words of the worker that died last during this operation, else of one that has
+ * failed and is still alive, or NULL. They explain a failure better than the master can. */
 static json_t *
-failure_data(const struct loop *l, const struct waiter *w)
+failure_data(struct loop *l, const struct waiter *w)
 {
 	const struct obituary *newest = NULL;
+	char *living = NULL;
+	const char *words;
+	json_t *data = NULL;
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
-		const struct obituary *o = NULL;
+		const struct obituary *o;
 
-		if (w->app[0] == '\0' || strcmp(w->app, a->name) == 0)
-			o = journal_last_death(l->journal, a->name);
+		if (w->app[0] != '\0' && strcmp(w->app, a->name) != 0)
+			continue;
+		o = journal_last_death(l->journal, a->name);
+		living = living ? living : words_of_failed(l, a);
 		if (o && o->wall_ms >= w->since_ms && (!newest || o->wall_ms > newest->wall_ms))
 			newest = o;
 	}
-	if (!newest || !newest->last_words || newest->last_words[0] == '\0')
-		return NULL;
-	return json_pack("{s:o}", "last_words", json_shown(newest->last_words));
+	words = newest ? newest->last_words : living;
+	if (words && words[0] != '\0')
+		data = json_pack("{s:o}", "last_words", json_shown(words));
+	mem_free(living);
+	return data;
 }
 
 /* The text is empty if the operation had nothing to do. */

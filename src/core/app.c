@@ -113,6 +113,15 @@ app_count_done(const struct app *a)
 	return n;
 }
 
+bool
+app_is_backing_off(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->backoff.failed_run > 0 || a->slots[i]->backoff.crash_run > 0)
+			return true;
+	return false;
+}
+
 unsigned
 app_count_alive(const struct app *a)
 {
@@ -321,6 +330,8 @@ grow_shared(struct app *a)
 	    a->target_len, n);
 	app_set_target(a, n, a->generation);
 	app_start_slots(a, false, "the program shares its port");
+	if (a->ops && a->ops->running && a->ops->kind == OP_RELOAD && a->ops->failure[0] == '\0')
+		a->ops->starting = true; /* it waits for these workers, too */
 }
 
 unsigned

@@ -151,6 +151,25 @@ backoff_after_crash(
 	return doubled(conf->restart_delay_ms, b->crash_run++, ceiling_ms) * 1000;
 }
 
+uint64_t
+backoff_after_serving(struct backoff *b, const struct conf_app *conf, uint64_t now_us)
+{
+	b->crash_run = 0;
+	return backoff_after_crash(b, conf, now_us, 0);
+}
+
+uint64_t
+backoff_after_memory(struct backoff *b, const struct conf_app *conf, uint64_t ready_us)
+{
+	if (ready_us >= CORE_MEMORY_FORGET_MS * 1000ull) {
+		b->memory_run = 0;
+		return 0;
+	}
+	if (b->memory_run++ == 0)
+		return 0;
+	return doubled(CORE_MEMORY_DELAY_MS, b->memory_run - 2, conf->restart_delay_max_ms) * 1000;
+}
+
 static uint64_t
 after_failed_start(struct backoff *b, const struct conf_app *conf, uint32_t random)
 {

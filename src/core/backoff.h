@@ -8,6 +8,8 @@
  * of it as jitter; restart_limit of them within its window spend the budget.
  * A death within min_uptime after ready waits like one before ready, and does not count for
  * restart_limit. All deaths count for crash_limit.
+ * Neither delay grows while the app is serving clients: a request that crashes its worker must not
+ * take the other clients' workers away.
  */
 #ifndef BROOD_CORE_BACKOFF_H
 #define BROOD_CORE_BACKOFF_H
@@ -42,6 +44,7 @@ struct backoff {
 	unsigned crash_run; /* deaths after ready in a row without a token */
 	unsigned boot_run; /* deaths before ready in a row */
 	unsigned failed_run; /* the same, with those within min_uptime */
+	unsigned memory_run; /* workers in a row that soon outgrew max_memory */
 	struct boot_budget boot;
 };
 
@@ -64,6 +67,11 @@ uint64_t backoff_after_crash(
  * number. */
 uint64_t backoff_after_early_death(
     struct backoff *b, const struct conf_app *conf, uint64_t now_us, uint32_t random);
+/* The same for a worker that was serving clients: no delay with a token, else restart_delay. */
+uint64_t backoff_after_serving(struct backoff *b, const struct conf_app *conf, uint64_t now_us);
+/* A worker has outgrown max_memory after ready_us. Returns the delay before it is replaced, in
+ * microseconds: 0 unless its predecessor did so soon, too. */
+uint64_t backoff_after_memory(struct backoff *b, const struct conf_app *conf, uint64_t ready_us);
 /* A worker died before it was ready. random is any 32-bit number. *ret_spent: give up. */
 uint64_t backoff_after_boot_death(struct backoff *b, const struct conf_app *conf, uint64_t now_us,
     uint32_t random, bool *ret_spent);

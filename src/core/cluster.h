@@ -54,6 +54,7 @@ struct steer_seat {
 
 struct steer_table {
 	enum steer_mode mode;
+	enum conf_balance balance; /* how a seat is chosen */
 	struct steer_seat *seats; /* in order of slots */
 	unsigned len, cap;
 };
@@ -154,6 +155,7 @@ struct worker {
 	bool covered; /* STARTING: another worker would accept a test connection */
 	bool accepted; /* it accepted a test connection while it started */
 	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
+	bool excused; /* it can't be tested, so it need not accept a connection to be ready */
 	bool computes; /* STARTING: it used CORE_LOADING_MS of CPU time in the last second */
 	/* Why the last attempt of the probe failed, or "". */
 	char unready[WORKER_UNREADY_MAX];
@@ -188,6 +190,7 @@ struct worker {
 	char replace_reason[ACTION_TEXT_MAX]; /* or why it was ended, for a fault */
 	uint64_t asked_us; /* when it was first told to leave (drain or signal) */
 	bool waits; /* LEAVE_DELAY: until nobody else goes on using its socket */
+	bool standby; /* LEAVE_DELAY: it takes its slot back if the rollout fails (proof.c) */
 	bool hurries; /* LEAVE_QUIET: for CORE_LAST_REQUESTS_MS only */
 	bool written_off; /* survived KILL for CORE_KILL_WAIT_MS */
 };
@@ -220,6 +223,7 @@ struct slot {
 	struct addresses at; /* addresses where its next worker has to listen */
 	unsigned at_generation, at_number; /* of that worker */
 	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
+	unsigned queue_len[2]; /* at the last look */
 
 	/* When the next one starts (backoff.c) */
 	struct backoff backoff;
@@ -311,17 +315,24 @@ struct scaling {
 enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
 
 /* FORWARD: the new workers have to serve for a while before the rollout goes on, or is over. */
-enum hold { HOLD_NONE, HOLD_RUNS, HOLD_OVER };
+enum hold {
+	HOLD_NONE,
+	HOLD_PROOF, /* for proof_ms (proof.c) */
+	HOLD_RUNS, /* canary or probation */
+	HOLD_OVER,
+};
 
 struct rollout {
 	enum rollout_state state;
 	enum hold hold;
-	struct timer timer; /* HOLD_RUNS: its end */
+	struct timer timer; /* the end of the hold */
 	struct generation *to; /* FORWARD: new; BACK: kept to tell who must go back */
 	struct generation *from; /* what the app ran before */
 	unsigned old_len, new_len; /* slots before it, and when it is done */
+	bool announced; /* the old workers reported their readiness, so the new ones have to */
 	char reason[ACTION_TEXT_MAX]; /* why it failed */
 	uint64_t started_us; /* when the way forward or back began */
+	uint64_t ready_us; /* when the first new worker became ready; 0 = none has */
 };
 
 struct app {
@@ -369,6 +380,7 @@ struct app {
 	/* Sockets (steering.c, stall.c, pair.c) */
 	struct steer_table steer; /* as it was last given out */
 	bool steer_stale; /* something changed that it depends on */
+	uint64_t accepted_us; /* when a queue was last seen to get shorter; 0 = never */
 	bool held_off; /* until a worker is ready again */
 	bool shares; /* some worker has, or had, the socket of a neighbour (pair.c) */
 	/* All workers looked stalled at once: a queue may stand still for so long, if that is longer than stall_after. The
@@ -461,6 +473,8 @@ bool schedule_is_set(const struct generation *g);
 const struct app *app_waits_for(const struct app *a);
 /* Returns true if a start of the slot's worker has failed, and none has got ready since. */
 bool slot_is_failing(const struct slot *s);
+/* Returns true if restart delays of the app are growing, so that it matters whether it has clients. */
+bool app_is_backing_off(const struct app *a);
 /* Next deadline of a slot or its worker for people, 0 = none. */
 uint64_t slot_next_deadline(const struct slot *s);
 /* Returns true if the worker starts, and counts as ready when that deadline passes and it is still alive. */

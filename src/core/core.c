@@ -440,6 +440,7 @@ forgive_standstill(struct core *c)
 	stall_forgive(c, gap_us);
 	for (struct app *a = c->apps; a; a = a->next) {
 		a->rollout.started_us += gap_us;
+		a->rollout.ready_us += a->rollout.ready_us ? gap_us : 0;
 		a->first_us += gap_us;
 	}
 	act = action_push(c, ACTION_NOTE);

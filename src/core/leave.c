@@ -102,12 +102,22 @@ watch(struct worker *w, enum watch_kind kind)
 	action_push_worker(w, ACTION_WATCH)->watch.kind = kind;
 }
 
-/* Gives the worker what is left of stop_timeout, which began when the worker was cut off or asked to drain. */
+/* Returns when the worker gets its stop signal at the latest. stop_timeout began when it was cut off
+ * or asked to drain, and half of it is reserved for the signal handler. A worker that has agreed to
+ * drain by the channel needs no signal, and gets all of the time. */
+static uint64_t
+signal_due_us(const struct worker *w)
+{
+	uint64_t timeout_us = w->generation->conf->stop_timeout_ms * 1000;
+	bool has_agreed = w->step == LEAVE_AGREED && !w->generation->node;
+
+	return w->asked_us + (has_agreed ? timeout_us : timeout_us / 2);
+}
+
 static void
 arm_rest(struct worker *w)
 {
-	timer_arm(&w->app->core->timers, &w->timer,
-	    w->asked_us + w->generation->conf->stop_timeout_ms * 1000);
+	timer_arm(&w->app->core->timers, &w->timer, signal_due_us(w));
 }
 
 static void
@@ -207,8 +217,7 @@ step_quiet(struct worker *w, bool has_handler)
 	w->step = LEAVE_QUIET;
 	watch(w, WATCH_QUIET);
 	w->hurries = conf->drain == DRAIN_AUTO && conf->handover == HANDOVER_AFTER && has_handler &&
-	             w->listens && is_last(w) &&
-	             last_us < w->asked_us + conf->stop_timeout_ms * 1000;
+	             w->listens && is_last(w) && last_us < signal_due_us(w);
 	if (w->hurries)
 		worker_arm_ms(w, CORE_LAST_REQUESTS_MS);
 	else
@@ -246,6 +255,7 @@ arm_wait(struct worker *w)
 void
 leave_delay_over(struct worker *w)
 {
+	w->standby = false;
 	w->waits = pair_must_wait(w);
 	if (w->waits)
 		arm_wait(w);
@@ -266,6 +276,8 @@ leave_on_emptied(struct worker *w, bool has_handler)
 void
 leave_on_quiet(struct worker *w, bool unknown)
 {
+	if (w->step == LEAVE_AGREED && w->generation->node)
+		step_signal(w, "its HTTP requests are done");
 	if (w->step != LEAVE_QUIET)
 		return;
 	if (unknown)
@@ -438,6 +450,16 @@ worker_leave(struct worker *w, enum cause cause, const char *reason, bool with_d
 }
 
 void
+leave_stand_by(struct worker *w, const char *reason, uint64_t until_us)
+{
+	begin(w, CAUSE_RELOAD);
+	worker_set_state(w, WORKER_DRAINING, reason);
+	w->step = LEAVE_DELAY;
+	w->standby = true;
+	timer_arm(&w->app->core->timers, &w->timer, until_us);
+}
+
+void
 worker_hurry(struct worker *w, enum shutdown_mode mode)
 {
 	if (w->state == WORKER_IDLE || w->written_off)
@@ -489,7 +511,7 @@ leave_on_deadline(struct worker *w)
 		    w->step == LEAVE_CUT ? "connections still wait at its socket"
 		                         : "requests are still inside",
 		    w->hurries ? ": the program gets its stop signal, and can finish them"
-		               : " after its stop timeout");
+		               : " after half of stop_timeout");
 		if (w->has_epollset)
 			action_push_worker(w, ACTION_EPOLLSET_CUT);
 		step_signal(w, w->hurries ? w->reason : "drain deadline passed");
@@ -502,7 +524,8 @@ leave_on_deadline(struct worker *w)
 			step_signal(w, "has drained and lives on");
 			break;
 		}
-		note_worker(w, NOTE_STOP_ESCALATED, true, "has not finished draining in time");
+		note_worker(w, NOTE_STOP_ESCALATED, true, "has not finished draining %s",
+		    w->generation->node ? "after half of stop_timeout" : "in time");
 		step_signal(w, "drain deadline passed");
 		break;
 	case LEAVE_SIGNALLED:

@@ -5,6 +5,7 @@
 #define BROOD_CORE_LEAVE_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "core/event.h"
 #include "core/state.h"
@@ -15,6 +16,8 @@ struct worker;
 /* Takes the worker from its slot and begins to stop it. with_delay: it keeps accepting for drain_delay. A worker that
  * has no process yet may be freed at once, so the caller must not use w afterwards. */
 void worker_leave(struct worker *w, enum cause cause, const char *reason, bool with_delay);
+/* Takes a serving worker from its slot, and leaves it alone until until_us (proof.h). Then it drains. */
+void leave_stand_by(struct worker *w, const char *reason, uint64_t until_us);
 /* Takes the worker from its slot, which goes on without it, and ends it by force. with_core: by the abort signal
  * first, else by KILL. */
 void worker_abort(struct worker *w, enum cause cause, const char *reason, bool with_core);
@@ -49,7 +52,8 @@ void leave_on_stopping(struct worker *w);
 /* EVENT_EMPTIED: no connection waits at the worker's socket any more. has_handler: the program handles its stop
  * signal. */
 void leave_on_emptied(struct worker *w, bool has_handler);
-/* EVENT_QUIET: no connection has a request inside. unknown: the master can't find out, and does not wait. */
+/* EVENT_QUIET: no connection has a request inside, or a Node worker is ready for its stop signal. unknown: the
+ * master can't find out, and does not wait. */
 void leave_on_quiet(struct worker *w, bool unknown);
 /* The time for the present step is over. */
 void leave_on_deadline(struct worker *w);

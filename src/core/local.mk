@@ -20,6 +20,7 @@ src_core_libcore_la_SOURCES = \
 	src/core/opqueue.c src/core/opqueue.h \
 	src/core/order.c src/core/order.h \
 	src/core/pair.c src/core/pair.h \
+	src/core/proof.c src/core/proof.h \
 	src/core/queues.c src/core/queues.h \
 	src/core/random.c src/core/random.h \
 	src/core/ready.c src/core/ready.h \

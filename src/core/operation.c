@@ -381,6 +381,8 @@ operation_end(struct app *a, struct op *op)
 		/* How the last run went is no outcome of this operation. */
 		failed = false;
 		text_format(text, "%s: scheduled, generation %u", a->name, a->generation->number);
+	} else if (op->kind == OP_RELOAD && a->wanted == APP_RUN) {
+		failed |= app_count_ready(a) + app_count_done(a) < a->target_len;
 	} else if (op->kind == OP_STOP) {
 		failed = false;
 		note_app(a, NOTE_APP_STOPPED, false,

@@ -33,8 +33,7 @@ pair_is_wanted(const struct generation *g)
 {
 	const struct conf_app *conf = g->conf;
 
-	return (conf->sockets == SOCKETS_PAIRS || (conf->sockets == SOCKETS_AUTO && g->node)) &&
-	       g->steered && !g->epollsets &&
+	return conf->sockets == SOCKETS_PAIRS && g->steered && !g->epollsets &&
 	       (conf->balance == BALANCE_EVEN || conf->balance == BALANCE_CPU) &&
 	       conf->ready != READY_TCP && conf->ready != READY_HTTP && !conf->probe_path &&
 	       conf->watchdog_ms == 0 && conf->restart != RESTART_NEVER &&
@@ -312,7 +311,7 @@ advance_start(struct worker *w)
 		return;
 	}
 	if (w->generation->conf->ready != READY_AUTO || w->app->tells_ready || !pair_is_served(w) ||
-	    appkind_missing(w))
+	    appkind_missing(w) || ready_needs_report(w))
 		return;
 	due_us = w->start_us + (boot_us > 0 ? boot_us : CORE_ALIVE_READY_MS * 1000);
 	if (due_us < w->timer.due_us)

@@ -226,10 +226,15 @@ look_at_seat(struct app *a, const struct queue_sample *q)
 {
 	if (q->slot < a->slots_len && q->seat < 2) {
 		unsigned *looks = &a->slots[q->slot]->queued[q->seat];
+		unsigned *len = &a->slots[q->slot]->queue_len[q->seat];
 
 		*looks = q->len > 0 ? *looks + 1 : 0;
+		if (q->len < *len)
+			a->accepted_us = a->core->now_us;
+		*len = q->len;
 	}
-	look_at_workers(a, q);
+	if (a->generation->steered)
+		look_at_workers(a, q);
 }
 
 /* Sees to it that somebody takes what waits at that seat. */

@@ -94,11 +94,29 @@ will_listen(const struct worker *w)
 	return w->asked || w->app->tells_ready || w->generation->conf->listen_len > 0;
 }
 
+/* Returns true if the worker is to replace another one that serves. */
+static bool
+is_replacement(const struct worker *w)
+{
+	const struct rollout *r = &w->app->rollout;
+
+	return r->state == ROLLOUT_FORWARD && r->to == w->generation;
+}
+
+/* A port, or having stayed alive, says less than a report. Another command may be another program. */
+bool
+ready_needs_report(const struct worker *w)
+{
+	return w->generation->conf->ready == READY_AUTO && is_replacement(w) &&
+	       w->app->rollout.announced && !w->generation->may_move;
+}
+
 /* Returns true if the worker is expected to report its own readiness. */
 static bool
 will_say_so(const struct worker *w)
 {
-	return will_acknowledge(w) || (w->generation->node && will_listen(w));
+	return will_acknowledge(w) || ready_needs_report(w) ||
+	       (w->generation->node && will_listen(w));
 }
 
 /* Returns true if the master can test the worker with a connection to a socket of its own, and
@@ -112,21 +130,12 @@ is_testable(const struct worker *w)
 	       (g->conf->listen_len > 0 || g->offered || w->listens);
 }
 
-/* Returns true if the worker is to replace another one that serves. */
-static bool
-is_replacement(const struct worker *w)
-{
-	const struct rollout *r = &w->app->rollout;
-
-	return r->state == ROLLOUT_FORWARD && r->to == w->generation;
-}
-
 /* Returns true if the worker runs a release that has not served yet in this app or slot, and has not shown that it
  * accepts connections. */
 static bool
 is_on_trial(const struct worker *w)
 {
-	return w->generation->conf->ready == READY_AUTO && !w->accepted && !w->judged &&
+	return w->generation->conf->ready == READY_AUTO && !w->accepted && !w->excused &&
 	       (is_replacement(w) || !w->app->ever_ready);
 }
 
@@ -159,11 +168,12 @@ may_be_silent(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	if (appkind_missing(w) || g->epollsets || will_acknowledge(w))
+	if (appkind_missing(w) || g->epollsets || will_acknowledge(w) || ready_needs_report(w))
 		return false;
 	if (g->node)
 		return !will_listen(w);
-	return !is_testable(w) || (g->offered && w->app->kind != KIND_SHARES && !w->takes);
+	return !is_testable(w) ||
+	       (g->offered && w->app->kind != KIND_SHARES && !w->takes && !w->listens);
 }
 
 bool
@@ -280,10 +290,10 @@ on_sign(struct worker *w, enum ready_by by)
 	if (!appkind_is_settled(w)) {
 		if (first)
 			worker_arm_ms(w, CORE_TAKE_MS);
-	} else if (appkind_missing(w)) {
+	} else if (appkind_missing(w) || (ready_needs_report(w) && by >= READY_BY_LISTENING)) {
 		return;
 	} else if (must_accept(w, by)) {
-		if (is_replacement(w))
+		if (is_replacement(w) || is_testable(w))
 			arm_since_start(w, w->generation->conf->ready_timeout_ms);
 		else if (first)
 			worker_arm_ms(w, CORE_SHOW_MS);
@@ -345,12 +355,14 @@ ready_await(struct worker *w)
 		    c->now_us + (reports ? CORE_ALIVE_READY_MS : CORE_TEST_AFTER_MS) * 1000);
 }
 
-/* Restarts the probe of `ready = tcp` or `http`, because the socket to connect to has changed. */
+/* Restarts a probe by connection, because the socket to connect to has changed. */
 static void
 restart_probe(struct worker *w)
 {
 	if (w->probing && is_probed_by_connection(w))
 		worker_probe(w, probe_of(w->generation->conf->ready));
+	else if (w->probing && w->generation->conf->ready == READY_AUTO)
+		worker_probe(w, PROBE_ACCEPT);
 }
 
 void
@@ -358,9 +370,10 @@ ready_end_test(struct worker *w)
 {
 	if (w->state != WORKER_STARTING || w->slot->spare)
 		return;
-	restart_probe(w);
-	if (w->generation->conf->ready != READY_AUTO)
+	if (w->generation->conf->ready != READY_AUTO) {
+		restart_probe(w);
 		return;
+	}
 	timer_drop(&w->app->core->timers, &w->check);
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
@@ -390,6 +403,7 @@ ready_on_report(struct worker *w, enum ready_by by)
 	if (worker_serves(w)) {
 		/* Only the first report of readiness counts, but later ones show how the program
 		 * reports. */
+		w->announced |= by < READY_BY_LISTENING;
 		w->app->tells_ready |= by == READY_BY_LISTENING ||
 		                       (by == READY_BY_CHANNEL && conf->compat == COMPAT_EINHORN);
 		return;
@@ -410,7 +424,7 @@ ready_on_tested(struct worker *w, const struct event *ev)
 	if (ev->probed.unknown) {
 		note_worker(w, NOTE_READY_ASSUMED, false, "can't be tested (%s)",
 		    ev->probed.what ? ev->probed.what : "?");
-		w->judged = appkind_is_settled(w);
+		w->judged = w->excused = appkind_is_settled(w);
 		worker_arm_ms(w, CORE_ALIVE_READY_MS);
 		return;
 	}
@@ -526,10 +540,12 @@ goes_on(struct worker *w)
 		return true;
 	}
 	if (w->said != 0 && !is_replacement(w) && is_on_trial(w)) {
-		/* No old worker would be lost, so its report is enough. */
-		w->judged = true;
+		bool has_time = is_testable(w) && extend_to_timeout(w);
+
+		/* No old worker would be lost, so the report of one that can't be tested is enough. */
+		w->excused = !is_testable(w);
 		ready_recall(w);
-		if (w->state != WORKER_STARTING)
+		if (has_time || w->state != WORKER_STARTING)
 			return true;
 	}
 	/* The delay is over, so the worker is ready as soon as it listens. */
@@ -638,10 +654,14 @@ describe_lateness(const struct worker *w, char text[ACTION_TEXT_MAX])
 	text_format(text, "not ready within %s (ready = %s%s)%s%s", limit,
 	    conf_ready_to_string(conf->ready),
 	    conf->ready != READY_AUTO ? ""
+	    : ready_needs_report(w)   ? ": the old workers reported readiness, and it did not; "
+	                                "`brood restart` allows that"
 	    : w->generation->node     ? ": it did not listen"
 	    : will_acknowledge(w)     ? ": it acknowledged before, and did not now"
-	    : w->listens || w->takes  ? ": it listens, but accepted no connection"
-	                              : ": it said nothing and took no connection",
+	    : w->listens || w->takes
+	        ? ": it listens, but accepted no connection; if it never does, "
+	          "set ready = listening"
+	        : ": it said nothing and took no connection",
 	    w->unready[0] != '\0' ? ": " : "", w->unready);
 }
 

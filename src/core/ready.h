@@ -16,6 +16,8 @@
 
 struct worker;
 
+/* Returns true if only a report makes the worker ready, because those that it replaces sent one. */
+bool ready_needs_report(const struct worker *w);
 /* Sets the deadline of a worker that starts, and begins to test whether it is ready. */
 void ready_await(struct worker *w);
 /* Ends the test of a worker that starts, after its offered socket was shut down. If the worker has reported readiness

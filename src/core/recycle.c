@@ -21,6 +21,7 @@
 #include "core/appkind.h"
 #include "core/cluster.h"
 #include "core/leave.h"
+#include "core/proof.h"
 #include "core/random.h"
 #include "core/rollout.h"
 #include "core/slot.h"
@@ -193,7 +194,8 @@ look_at_memory(struct worker *w, const struct memory_sample *m)
 	           w->passed == LIMIT_NONE &&
 	           (m->bytes > conf->max_memory || passes_soon(m, conf->max_memory))) {
 		describe_memory(m->bytes, "max_memory", conf->max_memory, text);
-		pass(w, LIMIT_MEMORY, text);
+		if (!proof_refute(w, text))
+			pass(w, LIMIT_MEMORY, text);
 	}
 }
 
@@ -260,6 +262,27 @@ may_be_recycled(const struct slot *s)
 	       (!appkind_needs_vacancy(s->app, s->generation) || !other_comes_up(s));
 }
 
+/* If max_memory is less than the program needs, each new worker outgrows it at once. Replacing it gains nothing
+ * then, so the delays grow. */
+static uint64_t
+replacement_delay_us(struct worker *w)
+{
+	uint64_t ready_us = w->app->core->now_us - w->ready_us, delay_us;
+	char delay[32];
+
+	if (w->passed != LIMIT_MEMORY)
+		return 0;
+	delay_us = backoff_after_memory(&w->slot->backoff, w->generation->conf, ready_us);
+	if (delay_us == 0)
+		return 0;
+	units_format_age_ms(delay_us / 1000, delay, sizeof(delay));
+	note_worker(w, NOTE_LIMIT_PASSED, true,
+	    "%u workers in a row exceeded max_memory soon after they started; replacing this one in %s. "
+	    "Is max_memory too low?",
+	    w->slot->backoff.memory_run, delay);
+	return delay_us;
+}
+
 void
 recycle_advance(struct app *a)
 {
@@ -281,5 +304,6 @@ recycle_advance(struct app *a)
 	if (taken || !first)
 		return;
 	first->recycled = true;
-	worker_want_replacement(first->current, CAUSE_LIMIT, first->current->replace_reason, 0);
+	worker_want_replacement(first->current, CAUSE_LIMIT, first->current->replace_reason,
+	    replacement_delay_us(first->current));
 }

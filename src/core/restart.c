@@ -3,6 +3,8 @@
  */
 #include "core/restart.h"
 
+#include <signal.h>
+
 #include "base/units.h"
 #include "core/actionlist.h"
 #include "core/app.h"
@@ -11,6 +13,7 @@
 #include "core/death.h"
 #include "core/generation.h"
 #include "core/leave.h"
+#include "core/proof.h"
 #include "core/random.h"
 #include "core/rollout.h"
 #include "core/slot.h"
@@ -48,13 +51,31 @@ restart_is_over(const struct slot *s, const struct death *d)
 
 /* --- how long the slot waits ----------------------------------------------------------------- */
 
-/* Returns true if the worker died within min_uptime after it was ready. A worker that an operator killed, or
- * that asked to be replaced, does not count. */
+/* Returns true if the death says something about the program. It does not if an operator killed the worker, with
+ * `brood kill` or `kill -9`, or if the worker asked to be replaced. */
+static bool
+is_own_fault(const struct death *d)
+{
+	return d->end.cause != CAUSE_OPERATOR && d->end.cause != CAUSE_REQUEST &&
+	       !(d->end.cause == CAUSE_SIGNAL && d->end.signal == SIGKILL);
+}
+
+/* Returns true if the worker died within min_uptime after it was ready. */
 static bool
 died_early(const struct slot *s, const struct death *d)
 {
 	return d->end.was_ready && d->ready_for_us < s->generation->conf->min_uptime_ms * 1000 &&
-	       d->end.cause != CAUSE_OPERATOR && d->end.cause != CAUSE_REQUEST;
+	       is_own_fault(d);
+}
+
+/* Returns true if clients were being accepted while the worker was ready. The master sees only a sample of the
+ * connections, so those of all slots count. */
+static bool
+was_serving(const struct slot *s, const struct death *d)
+{
+	uint64_t accepted_us = s->app->accepted_us;
+
+	return accepted_us != 0 && accepted_us + d->ready_for_us >= s->app->core->now_us;
 }
 
 /* The pause before the next start after the death of a worker that was ready. */
@@ -64,6 +85,8 @@ delay_after_crash(struct slot *s, const struct death *d)
 	const struct conf_app *conf = s->generation->conf;
 	struct core *c = s->app->core;
 
+	if (was_serving(s, d))
+		return backoff_after_serving(&s->backoff, conf, c->now_us);
 	if (died_early(s, d))
 		return backoff_after_early_death(&s->backoff, conf, c->now_us, core_random(c));
 	return backoff_after_crash(&s->backoff, conf, c->now_us, d->ready_for_us);
@@ -183,6 +206,32 @@ describe_crash(const struct slot *s, const struct death *d, char text[ACTION_TEX
 		text_set(text, d->reason);
 }
 
+/* The current worker of the slot ran the release of a rollout, which fails now. */
+static void
+fail_release(struct slot *s, const struct death *d)
+{
+	char text[ACTION_TEXT_MAX];
+	struct death why = *d;
+
+	describe_crash(s, d, text);
+	why.reason = text;
+	slot_set_state(s, SLOT_FAILED, text);
+	fail_rollout(s, &why);
+}
+
+/* Returns true if a worker of a rollout's release has died while any death counts, or too soon. */
+static bool
+refutes_release(const struct slot *s, const struct death *d)
+{
+	const struct app *a = s->app;
+
+	if (a->rollout.state != ROLLOUT_FORWARD || d->generation != a->rollout.to || d->end.done ||
+	    s->next || d->end.cause == CAUSE_OPERATOR)
+		return false;
+	return proof_is_pending(a, d->generation) ||
+	       (is_own_fault(d) && d->ready_for_us < d->generation->conf->proof_ms * 1000);
+}
+
 /* The program of a rollout has crashed so soon or so often that there is a pause before its next start. With such
  * pauses in several slots the rollout might never end. Returns true if the rollout has taken the slot back. */
 static bool
@@ -197,8 +246,7 @@ fail_crashing_rollout(struct slot *s, const struct death *d)
 	describe_crash(s, d, text);
 	why.reason = text;
 	if (a->rollout.state == ROLLOUT_FORWARD && d->generation == a->rollout.to) {
-		slot_set_state(s, SLOT_FAILED, text);
-		fail_rollout(s, &why);
+		fail_release(s, d);
 		return true;
 	}
 	if (a->rollout.state == ROLLOUT_BACK && d->generation == s->generation && !s->before)
@@ -294,7 +342,7 @@ restart_by_policy(struct slot *s, const struct death *d)
 		slot_start(s, d->reason);
 	} else if (!fail_crashing_rollout(s, d)) {
 		describe_crash(s, d, text);
-		slot_back_off(s, line_up(s, delay_us), text);
+		slot_back_off(s, was_serving(s, d) ? delay_us : line_up(s, delay_us), text);
 	}
 }
 
@@ -350,10 +398,8 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 		slot_set_state(s, SLOT_RESTING, d->reason);
 		return;
 	}
-	if (rollout_is_held(a) && d->generation == a->rollout.to && !d->end.done && !s->next &&
-	    d->end.cause != CAUSE_OPERATOR) {
-		slot_set_state(s, SLOT_FAILED, d->reason);
-		fail_rollout(s, d);
+	if (refutes_release(s, d)) {
+		fail_release(s, d);
 		return;
 	}
 	if (take_over(s, d))

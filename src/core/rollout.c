@@ -13,8 +13,8 @@
  * notices. Slots already switched go back one by one to what they ran before, if its files are
  * still what they were; each new worker serves until its replacement is ready.
  *
- * A rollout may have to hold: after its first slots (canary), and when all slots have moved (probation).
- * Any death of a new worker in that time is a failure.
+ * A rollout may have to hold: after its first slots (canary), and when all slots have moved (proof_ms, then
+ * probation). Any sign of ill health in a new worker is a failure then (proof.c).
  *
  * slot->before is set exactly while a rollout may have to take that slot back.
  */
@@ -30,6 +30,7 @@
 #include "core/generation.h"
 #include "core/leave.h"
 #include "core/opqueue.h"
+#include "core/proof.h"
 #include "core/shortage.h"
 #include "core/slot.h"
 #include "core/steering.h"
@@ -58,6 +59,14 @@ set_state(struct app *a, enum rollout_state to)
 	else
 		note_app(a, NOTE_IGNORED, true, "refused rollout %s -> %s",
 		    rollout_state_to_string(a->rollout.state), rollout_state_to_string(to));
+}
+
+/* In development, clients such as a browser's event stream keep old workers alive, and each save has to be served
+ * all the same. */
+static unsigned
+max_generations(const struct generation *g)
+{
+	return g->conf->watch ? CONF_GENERATIONS_MAX : g->conf->max_generations;
 }
 
 /* --- counting ------------------------------------------------------------------------------ */
@@ -191,6 +200,7 @@ finish(struct app *a, struct generation *runs)
 	generation_assign(c, &a->generation, runs);
 	steer_touch(a); /* it may balance in another way */
 	forget_before(a);
+	proof_dismiss(a);
 	generation_assign(c, &a->rollout.to, NULL);
 	generation_assign(c, &a->rollout.from, NULL);
 	set_state(a, ROLLOUT_NONE);
@@ -246,14 +256,38 @@ remember_moved(struct app *a)
 {
 	const struct rollout *r = &a->rollout;
 
-	for (unsigned i = 0; i < a->target_len && r->from != r->to; i++)
-		if (a->slots[i]->generation == r->to)
-			generation_assign(a->core, &a->slots[i]->before, r->from);
+	for (unsigned i = 0; i < a->target_len && r->from != r->to; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->generation != r->to)
+			continue;
+		generation_assign(a->core, &s->before, r->from);
+		if (worker_serves(s->current))
+			proof_on_ready(s->current);
+	}
+}
+
+/* Returns true if the old workers have all reported their readiness themselves. */
+static bool
+have_announced(const struct app *a)
+{
+	bool any = false;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (worker_serves(w) && !w->announced)
+			return false;
+		any |= worker_serves(w);
+	}
+	return any;
 }
 
 static void
 begin_forward(struct app *a)
 {
+	a->rollout.ready_us = 0;
+	a->rollout.announced = have_announced(a);
 	set_state(a, ROLLOUT_FORWARD);
 	remember_moved(a);
 	a->rollout.started_us = a->core->now_us;
@@ -270,7 +304,7 @@ rollout_begin(struct app *a, struct generation *to, unsigned workers)
 	a->rollout.old_len = a->target_len;
 	a->rollout.reason[0] = '\0';
 	a->rollout.new_len = workers;
-	if (count_generations_of_leaving(a) + 2 > to->conf->max_generations) {
+	if (count_generations_of_leaving(a) + 2 > max_generations(to)) {
 		set_state(a, ROLLOUT_WAITING);
 		note_app(a, NOTE_ROLLOUT_WAITING, false,
 		    "older workers still drain: waiting for them (max_generations)");
@@ -388,16 +422,34 @@ has_proved_canary(struct app *a)
 {
 	struct generation *to = a->rollout.to;
 
-	if (to->canary == 0 || to->canary >= a->rollout.new_len) {
-		to->canary = 0;
+	if (to->canary > a->rollout.new_len)
+		to->canary = a->rollout.new_len;
+	if (to->canary == 0)
 		return true;
-	}
 	if (!move_first(a, to->canary) ||
 	    must_hold(a, to->hold_us, "has to serve in its first slots"))
 		return false;
 	to->canary = 0;
 	a->rollout.hold = HOLD_NONE;
 	return true;
+}
+
+/* All slots have moved. Returns true once the first new worker has been ready for proof_ms. */
+static bool
+has_proved_release(struct app *a)
+{
+	struct rollout *r = &a->rollout;
+	uint64_t due_us = proof_due_us(a);
+
+	if (r->hold == HOLD_RUNS || r->hold == HOLD_OVER)
+		return true; /* the probation has begun */
+	if (a->core->now_us >= due_us) {
+		r->hold = HOLD_NONE;
+		return true;
+	}
+	r->hold = HOLD_PROOF;
+	timer_arm(&a->core->timers, &r->timer, due_us);
+	return false;
 }
 
 static void
@@ -409,7 +461,7 @@ advance_forward(struct app *a)
 	if (a->rollout.state != ROLLOUT_FORWARD)
 		return;
 	make_room(a);
-	if (!has_proved_canary(a) || !move_first(a, a->rollout.new_len))
+	if (!has_proved_canary(a) || !move_first(a, a->rollout.new_len) || !has_proved_release(a))
 		return;
 	app_set_target(a, a->rollout.new_len, to);
 	if (must_hold(a, to->conf->probation_ms * 1000, "is on probation"))
@@ -467,6 +519,8 @@ withdraw(struct slot *s, struct generation *to)
 		end_again(s);
 		return false;
 	}
+	if (proof_reinstate(s))
+		return false;
 	if (s->state == SLOT_SERVING)
 		return true;
 	if (s->current)
@@ -623,7 +677,7 @@ rollout_advance(struct app *a)
 {
 	switch (a->rollout.state) {
 	case ROLLOUT_WAITING:
-		if (count_generations_of_leaving(a) + 2 > a->rollout.to->conf->max_generations)
+		if (count_generations_of_leaving(a) + 2 > max_generations(a->rollout.to))
 			return;
 		begin_forward(a);
 		advance_forward(a);

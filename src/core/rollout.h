@@ -26,8 +26,7 @@ void rollout_cancel(struct app *a, const char *reason);
 void rollout_take_back(struct app *a);
 /* Returns true if slots are moving, forward or back. */
 bool rollout_is_active(const struct app *a);
-/* Returns true if the new workers have to prove themselves at present: any death of one of them fails
- * the rollout. */
+/* Returns true during the hold of a canary, and during a probation. */
 bool rollout_is_held(const struct app *a);
 /* Another operation waits: the rollout goes on without a further proof, or is taken back if only its
  * first workers are there. */

@@ -15,6 +15,7 @@
 #include "core/generation.h"
 #include "core/leave.h"
 #include "core/pair.h"
+#include "core/proof.h"
 #include "core/shortage.h"
 #include "core/spare.h"
 #include "core/steering.h"
@@ -304,6 +305,7 @@ switch_over(struct slot *s)
 	enum cause cause = old->replace_cause != CAUSE_NONE && new->generation == old->generation
 	                       ? old->replace_cause
 	                       : CAUSE_RELOAD;
+	uint64_t standby_us = proof_standby_us(old, new);
 	char text[ACTION_TEXT_MAX];
 
 	s->next = NULL;
@@ -313,7 +315,10 @@ switch_over(struct slot *s)
 	/* The seat changes first, so that worker_leave() cuts the old worker off from the old seat. */
 	s->seat = new->seat;
 	s->back = new->back;
-	worker_leave(old, cause, text, false);
+	if (standby_us > 0)
+		leave_stand_by(old, text, standby_us);
+	else
+		worker_leave(old, cause, text, false);
 	s->current = new;
 	slot_adopt(s, new->generation);
 }
@@ -332,6 +337,7 @@ settle_early(struct slot *s)
 void
 slot_on_ready(struct slot *s, struct worker *w)
 {
+	proof_on_ready(w);
 	if (s->next == w)
 		switch_over(s);
 	/* A job has succeeded when it ends, and not when it has run for a while. */

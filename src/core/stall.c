@@ -14,6 +14,7 @@
 #include "core/actionlist.h"
 #include "core/cluster.h"
 #include "core/leave.h"
+#include "core/proof.h"
 #include "core/worker.h"
 
 #define NEVER           UINT64_MAX
@@ -338,6 +339,9 @@ on_health(struct worker *w, const struct event *ev)
 	w->probe_failures++;
 	note_worker(w, NOTE_PROBE_FAILED, true, "probe %s failed (%u of %u): %s", probe_name(conf),
 	    w->probe_failures, conf->probe_failures, what);
+	text_format(text, "probe %s failed: %s", probe_name(conf), what);
+	if (proof_refute(w, text))
+		return;
 	if (w->probe_failures < conf->probe_failures || w->replace_cause != CAUSE_NONE ||
 	    w->slot->current != w)
 		return;
@@ -355,7 +359,9 @@ stall_on_probed(struct worker *w, const struct event *ev)
 		return; /* the probe ended just before the worker was told to leave */
 	if (ev->probed.kind == PROBE_HEALTH && w->state == WORKER_READY) {
 		on_health(w, ev);
-	} else if (w->tried) {
+		return;
+	}
+	if (w->tried) {
 		arm_ping(w);
 		if (ev->probed.unknown)
 			w->tried = false;

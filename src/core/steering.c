@@ -164,6 +164,7 @@ static void
 fill(struct steer_table *t, const struct app *a)
 {
 	t->len = 0;
+	t->balance = a->generation->conf->balance;
 	t->mode = a->held_off ? STEER_HOLD : STEER_SERVE;
 	if (a->held_off)
 		return;
@@ -182,7 +183,7 @@ fill(struct steer_table *t, const struct app *a)
 static bool
 is_same(const struct steer_table *x, const struct steer_table *y)
 {
-	return x->mode == y->mode && x->len == y->len &&
+	return x->mode == y->mode && x->balance == y->balance && x->len == y->len &&
 	       (x->len == 0 || memcmp(x->seats, y->seats, x->len * sizeof(*x->seats)) == 0);
 }
 

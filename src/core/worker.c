@@ -15,6 +15,7 @@
 #include "core/leave.h"
 #include "core/oom.h"
 #include "core/pair.h"
+#include "core/proof.h"
 #include "core/ready.h"
 #include "core/recycle.h"
 #include "core/rollout.h"
@@ -170,7 +171,8 @@ on_replace(struct worker *w, enum cause cause, const char *reason, uint64_t afte
 	if (worker_serves(w) && cause != CAUSE_REQUEST && worker_runs_once(w)) {
 		note_worker(w, NOTE_IGNORED, false, "%s: a job that runs once goes on", reason);
 	} else if (worker_serves(w) && w->slot->current == w) {
-		worker_want_replacement(w, cause, reason, after_us);
+		if (cause != CAUSE_PROTOCOL || !proof_refute(w, reason))
+			worker_want_replacement(w, cause, reason, after_us);
 	} else if ((w->state == WORKER_STARTING || w->state == WORKER_PARKED) &&
 	           cause == CAUSE_PROTOCOL) {
 		ready_fail(w, cause, reason);
@@ -277,7 +279,7 @@ on_asked(struct worker *w)
 {
 	const struct conf_app *conf = w->generation->conf;
 
-	if (w->cause != CAUSE_NONE || w->pid == 0)
+	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
 		return;
 	if (w->slot->spare) {
 		w->asked = true;

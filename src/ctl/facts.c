@@ -91,6 +91,7 @@ static const struct field worker_fields[] = {
     WORKER("seat", seat, FIELD_UINT, 1),
     WORKER("back", back, FIELD_UINT, CONF_WORKERS_MAX),
     WORKER("waits", waits, FIELD_BOOL, 0),
+    WORKER("standby", standby, FIELD_BOOL, 0),
     WORKER("hurries", hurries, FIELD_BOOL, 0),
     WORKER("number", number, FIELD_UINT, UINT32_MAX),
     WORKER("promoted", promoted, FIELD_BOOL, 0),

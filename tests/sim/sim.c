@@ -57,6 +57,7 @@ struct launch {
 	bool adhoc; /* as the command line writes it: no address, but an offer */
 	bool offered, withdrawn, may_move;
 	bool released; /* its release command has ended well */
+	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	enum manner manner;
 	const char *address; /* where it listens, if it binds */
 	struct conf_app conf;
@@ -69,12 +70,14 @@ struct proc {
 	bool ended; /* itself, while something that it left behind lives */
 	bool speaks, unkillable;
 	bool ever_ready;
+	bool stood_by; /* before this step it was waiting for a new release to prove itself */
 	unsigned seat;
 	uint64_t stalls_from, stalls_to; /* takes nothing, answers no ping */
 	uint64_t word_us; /* says so often by itself that it is alive; 0 = never */
 	uint64_t said_us; /* when it last did; 0 = never did */
 	bool set_given, set_joined, set_cut;
 	bool emptied, quiet; /* what ACTION_WATCH was told */
+	bool stops; /* said that it drains by itself */
 	bool cut; /* ACTION_WATCH asked for it */
 	bool asked, answered; /* of Node: it called listen(), and was told to go on */
 	bool deaf; /* closed its channel */
@@ -179,6 +182,8 @@ struct sim {
 	int64_t time_run[APPS_MAX][64]; /* for which time of its schedule a slot's job ran last */
 	bool stood; /* the master stood still at some time of this life */
 	unsigned queue[APPS_MAX][SLOTS_MAX][2]; /* connections that wait at a seat */
+	unsigned queue_told[APPS_MAX][SLOTS_MAX][2]; /* as the core last heard */
+	uint64_t accepted_at[APPS_MAX]; /* when a queue last got shorter */
 	uint64_t traffic_to[APPS_MAX];
 	bool patient; /* the operator waits long, and restart_limit may be large */
 	bool limits, measures; /* apps may limit their workers; and some limits their memory */
@@ -379,6 +384,7 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	c->crash_burst = rnd(s, 6);
 	c->crash_refill_ms = 500 + rnd(s, 3000);
 	c->min_uptime_ms = chance(s, 40) ? 100 + rnd(s, 5000) : 0;
+	c->proof_ms = c->min_uptime_ms ? c->min_uptime_ms : rnd_aside(s, 2) * CONF_PROOF_MS;
 	c->crash_limit = c->restart_limit < 65 && chance(s, 25) ? 1 + rnd(s, CRASHES_MAX - 1) : 0;
 	c->crash_window_ms = 1000 + rnd(s, 60000);
 	c->max_surge = rnd(s, 3);
@@ -998,9 +1004,14 @@ judge_stop(struct sim *s, const struct proc *p, const struct action *a)
 	const struct worker *w = core_find_worker(s->core, p->worker);
 	const struct conf_app *conf = &p->launch->conf;
 
+	if (w && a->signal.signal == SIGTERM && w->step == LEAVE_SIGNALLED && !s->stood &&
+	    w->since_us == s->now &&
+	    !w->speaks && w->asked_us != 0 && w->cause != CAUSE_NONE && !p->deaf && !p->stops &&
+	    s->now > w->asked_us + conf->stop_timeout_ms * MS / 2)
+		wrong(s, "a stop signal comes with less than half of stop_timeout left");
 	if (!w || a->signal.signal != SIGTERM || w->cause == CAUSE_NONE ||
 	    w->step != LEAVE_SIGNALLED || !p->cut || s->core->shutdown >= SHUTDOWN_QUICK ||
-	    s->now >= w->asked_us + conf->stop_timeout_ms * MS)
+	    s->now >= w->asked_us + conf->stop_timeout_ms * MS / 2)
 		return;
 	if (!p->emptied)
 		wrong(s, "a stop signal while connections wait at the worker's seat");
@@ -1549,6 +1560,41 @@ judge_order(struct sim *s, const struct action *a, int app)
 	}
 }
 
+/* An old worker that is replaced before the new release has proved itself is left alone. */
+static void
+judge_standby(struct sim *s, const struct action *a)
+{
+	const struct worker *w = core_find_worker(s->core, a->worker);
+	struct launch *l = w ? w->generation->launch : NULL;
+	const struct launch *new;
+
+	if (l && a->transition.to == WORKER_READY && l->ready_at == 0)
+		l->ready_at = s->now;
+	if (a->transition.from == WORKER_DRAINING && a->transition.to == WORKER_READY) {
+		struct proc *p = &s->procs[find_proc(s, a->pid)];
+
+		p->said_us = p->said_us ? s->now : 0; /* its watchdog starts over */
+	}
+	if (!w || a->transition.to != WORKER_DRAINING || w->app->rollout.state != ROLLOUT_FORWARD ||
+	    w->generation != w->app->rollout.from || strncmp(a->text, "replaced by", 11) != 0)
+		return;
+	new = w->app->rollout.to->launch;
+	if (new->ready_at == s->now && new->conf.proof_ms > 0 && w->step != LEAVE_DELAY)
+		wrong(s, "an old worker drains before the new release has proved itself");
+}
+
+/* A rollout succeeds only when its first worker has been ready for proof_ms. */
+static void
+judge_done(struct sim *s, const struct action *a)
+{
+	const struct app *app = core_find_app(s->core, a->app);
+	const struct launch *l = app ? app->generation->launch : NULL;
+
+	if (l && app->generation->number == a->generation && !app->ops && l->ready_at != 0 &&
+	    app_count_ready(app) > 0 && s->now < l->ready_at + l->conf.proof_ms * MS)
+		wrong(s, "a rollout succeeds before its release has proved itself");
+}
+
 static void
 on_transition(struct sim *s, const struct action *a)
 {
@@ -1580,6 +1626,8 @@ on_transition(struct sim *s, const struct action *a)
 		s->gap[app][a->slot] = s->left_now[app][a->slot] = false;
 	if (a->transition.of_worker && a->transition.to == WORKER_STOPPING)
 		judge_silence(s, a);
+	if (a->transition.of_worker)
+		judge_standby(s, a);
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && a->transition.of_worker &&
 	    a->transition.to == WORKER_READY && a->transition.from == WORKER_STARTING)
 		judge_address(s, a, app);
@@ -1813,6 +1861,8 @@ perform(struct sim *s, const struct action *a)
 		s->cov->notes[a->note.kind]++;
 		s->cov->rollouts_done += a->note.kind == NOTE_ROLLOUT_DONE;
 		s->cov->rollouts_failed += a->note.kind == NOTE_ROLLOUT_FAILED;
+		if (a->note.kind == NOTE_ROLLOUT_DONE)
+			judge_done(s, a);
 		if (a->note.kind == NOTE_APP_STOPPED)
 			judge_gone(s, a);
 		if (a->note.kind == NOTE_PROCESS_KILLED)
@@ -2198,11 +2248,19 @@ note_crash(struct sim *s, const struct worker *w)
 		wrong(s, "more deaths than crash_limit allows");
 }
 
+/* Returns true if the app accepted clients while the worker was ready. */
+static bool
+has_served(struct sim *s, const struct worker *w)
+{
+	return w->ready_us != 0 && s->accepted_at[app_index(s, w->app->name)] >= w->ready_us;
+}
+
 /* A death within min_uptime, which waits like one before ready. */
 static bool
-dies_early(struct sim *s, const struct worker *w)
+dies_early(struct sim *s, const struct worker *w, const struct event *ev)
 {
-	return w->ready_us != 0 && w->operator_signal == 0 &&
+	return w->ready_us != 0 && w->operator_signal == 0 && ev->exited.end.signal != SIGKILL &&
+	       !has_served(s, w) &&
 	       s->now - w->ready_us < w->generation->conf->min_uptime_ms * MS;
 }
 
@@ -2224,7 +2282,7 @@ note_death(struct sim *s, const struct event *ev)
 			return;
 		if (!w->slot->spare)
 			note_crash(s, w);
-		if (w->ready_us != 0 && !dies_early(s, w))
+		if (w->ready_us != 0 && !dies_early(s, w, ev))
 			return;
 		watch->boot_death_at = s->now;
 		if (w->ready_us == 0)
@@ -2345,6 +2403,7 @@ note_watched(struct sim *s, const struct event *ev)
 	for (int i = 0; i < s->procs_len; i++) {
 		struct proc *p = &s->procs[i];
 
+		p->stops |= p->worker == ev->worker && ev->kind == EVENT_STOPPING;
 		p->emptied |= p->worker == ev->worker && (stops || ev->kind == EVENT_EMPTIED);
 		p->quiet |= p->worker == ev->worker && (stops || ev->kind == EVENT_QUIET);
 	}
@@ -2429,9 +2488,68 @@ direct_output(struct sim *s, const struct event *ev, bool accepted)
 	}
 }
 
+/* What has to hold after a step about one worker. */
+struct outlook {
+	const struct app *app; /* NULL: nothing */
+	const struct generation *refuted; /* its rollout has to fail */
+	uint64_t restart_by; /* the slot waits no longer than this; 0 = it may */
+	unsigned slot;
+};
+
+/* Before a step: a canary that is ill fails its rollout, and a worker that served is soon replaced. */
+static struct outlook
+look_ahead(struct sim *s, const struct event *ev)
+{
+	const struct worker *w = core_find_worker(s->core, ev->worker);
+	struct outlook o = {0};
+
+	for (int i = 0; i < s->procs_len; i++) {
+		const struct worker *x =
+		    s->procs[i].alive ? core_find_worker(s->core, s->procs[i].worker) : NULL;
+
+		s->procs[i].stood_by = x && x->standby && x->step == LEAVE_DELAY && !x->mute &&
+		                       x->generation == x->slot->before;
+	}
+	if (!w || w->slot->spare || w->slot->current != w || w->app->wanted != APP_RUN)
+		return o;
+	o = (struct outlook){.app = w->app, .slot = w->slot->index};
+	if (ev->kind == EVENT_PROBED && ev->probed.kind == PROBE_HEALTH && !ev->probed.ok &&
+	    !ev->probed.unknown && w->state == WORKER_READY && w->generation == w->app->rollout.to &&
+	    (w->app->rollout.hold == HOLD_RUNS || w->app->rollout.hold == HOLD_PROOF) &&
+	    w->app->rollout.state == ROLLOUT_FORWARD)
+		o.refuted = w->generation;
+	if (ev->kind == EVENT_EXITED && has_served(s, w) && w->app->accepted_us >= w->ready_us &&
+	    !w->app->ops && !schedule_is_set(w->generation))
+		o.restart_by = s->now + w->generation->conf->restart_delay_ms * MS;
+	return o;
+}
+
+static void
+judge_outlook(struct sim *s, const struct outlook *o)
+{
+	const struct slot *slot =
+	    o->restart_by > 0 && o->slot < o->app->slots_len ? o->app->slots[o->slot] : NULL;
+
+	if (o->refuted && o->app->rollout.state == ROLLOUT_FORWARD &&
+	    o->app->rollout.to == o->refuted && !s->failed_now[app_index(s, o->app->name)])
+		wrong(s, "a rollout goes on though one of its first workers failed a probe");
+	if (slot && slot->state == SLOT_BACKOFF && !slot->blocked &&
+	    !strstr(slot->reason, "out of memory") && slot->timer.due_us > o->restart_by)
+		wrong(s, "a slot that was serving clients waits long for its next worker");
+	for (int i = 0; i < s->procs_len; i++) {
+		const struct worker *w =
+		    s->procs[i].stood_by ? core_find_worker(s->core, s->procs[i].worker) : NULL;
+
+		if (w && w->cause == CAUSE_RELOAD && !w->app->ops && w->app->wanted == APP_RUN &&
+		    s->failed_now[app_index(s, w->app->name)] && w->slot->index < w->app->target_len)
+			wrong(s, "a rollout failed, and a worker on standby did not get its slot back");
+	}
+}
+
 static void
 step(struct sim *s, struct event *ev)
 {
+	struct outlook outlook = look_ahead(s, ev);
 	int rc, tries = 0;
 
 	if (s->stood_still)
@@ -2496,6 +2614,7 @@ step(struct sim *s, struct event *ev)
 		note_parked(s, ev->worker);
 	if (!s->ended) {
 		judge_taker(s);
+		judge_outlook(s, &outlook);
 		check_world(s);
 		check_silence(s);
 	}
@@ -2773,6 +2892,9 @@ look_at_queues(struct sim *s, const char *name)
 		for (unsigned k = 0; k < 2; k++) {
 			if (is_read(s, a, i, k) && chance(s, 90))
 				s->queue[app][i][k] = 0;
+			if (s->queue[app][i][k] < s->queue_told[app][i][k])
+				s->accepted_at[app] = s->now;
+			s->queue_told[app][i][k] = s->queue[app][i][k];
 			items[ev.queues.len++] = (struct queue_sample){
 			    .slot = i, .seat = k, .len = s->queue[app][i][k], .limit = 32};
 		}
@@ -3010,7 +3132,8 @@ wait_for_operations(struct sim *s)
 		return;
 	check_leaving(s);
 	for (const struct app *a = s->core->apps; a; a = a->next) {
-		if (!a->ops || may_last(a))
+		/* The load may have asked for fewer workers just now; check_leaving() bounds that. */
+		if (!a->ops || may_last(a) || (a->ops->automatic && !a->ops->next))
 			continue;
 		say(s, "%s: operation %d, %s, rollout %s", a->name, (int)a->ops->kind,
 		    a->ops->running ? "running" : "waiting",

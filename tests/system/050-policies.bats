@@ -280,7 +280,7 @@ max_unavailable = 1" --ready-delay 100
 }
 
 @test "a failure at slot 2 goes back: the old program in all slots, and none was missing" {
-	web 4 "" --only-slot 2 --from-generation 2 --say-err '"no such table"' --exit-before-ready 3
+	web 4 "min_uptime = 1ms" --only-slot 2 --from-generation 2 --say-err '"no such table"' --exit-before-ready 3
 	retry_until 20 app_is .ready 4
 	untouched=$(worker 3) kept=$(worker 2)
 	watch .ready
@@ -309,11 +309,12 @@ max_unavailable = 1" --ready-delay 100
 command = $T/program
 workers = 3
 listen = 127.0.0.1:$PORT
+min_uptime = 1ms
 END
 	start_master
 	retry_until 20 app_is .ready 3
 	old=$(worker 1)
-	printf '#!/bin/sh\n[ $BROOD_SLOT = 1 ] && exit 7\nexec badworker\n' > "$T/program"
+	printf '#!/bin/sh\n[ $BROOD_SLOT = 1 ] && sleep 0.1 && exit 7\nexec badworker\n' > "$T/program"
 	run -1 ctl reload
 	[[ $output == *"$T/program was changed in place"* ]]
 	[ "$(app '|[.slots[].worker.generation]|tojson')" = "[2,1,1]" ]

@@ -100,6 +100,7 @@ END
 	answers
 	as_own prlimit --nproc=1000: --pid "$MASTER"
 	retry_until 20 all_serve_anew "$before"
+	log_has 'generation 2 serves'
 	[ "$(of_app generation)" = 2 ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

@@ -59,7 +59,8 @@ one_socket() {
 }
 
 @test "neighbours share a socket, and each of them leaves it alone" {
-	KEYS="listen = 127.0.0.1:$PORT" node_web 2 "[[\"http\", $PORT]]"
+	KEYS="listen = 127.0.0.1:$PORT
+sockets = pairs" node_web 2 "[[\"http\", $PORT]]"
 	first=$(worker 0) second=$(worker 1)
 	one_socket
 	ctl drain web.0

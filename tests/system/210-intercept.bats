@@ -172,6 +172,7 @@ except OSError:
 time.sleep(3600)
 END
 	app_conf "python3 $T/late.py $PORT" "listen = 127.0.0.1:$PORT
+ready = listening
 orphans = keep"
 	sed -i 's/^workers = .*/workers = 1/' "$CONF"
 	touch go

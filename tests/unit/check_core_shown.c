@@ -181,7 +181,7 @@ START_TEST(program_that_listens_at_the_offer_keeps_it)
 END_TEST
 
 /* Nothing serves that it could replace. */
-START_TEST(first_program_that_listens_is_believed_in_the_end)
+START_TEST(first_program_that_listens_is_ready_when_it_accepts)
 {
 	struct event ev = {.kind = EVENT_LISTENS, .worker = 1};
 
@@ -193,6 +193,8 @@ START_TEST(first_program_that_listens_is_believed_in_the_end)
 	later(0);
 	ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_ACCEPT);
 	later(CORE_SHOW_MS * MS);
+	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
+	accepts(1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }
 END_TEST
@@ -293,6 +295,8 @@ START_TEST(program_that_binds_runs_once_and_loses_the_offer)
 	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
 	ck_assert_ptr_null(find(ACTION_WITHDRAW));
 	later(CORE_TAKE_MS * MS);
+	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
+	accepts(1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 	ck_assert_int_eq(core->apps->kind, KIND_BINDS);
 	ck_assert_ptr_nonnull(find(ACTION_WITHDRAW));
@@ -315,6 +319,7 @@ START_TEST(withdrawn_offer_ends_the_tests_of_the_others)
 	later(1);
 	listens(2, "tcp:*:3000");
 	later(CORE_TAKE_MS * MS - 1);
+	accepts(1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 	ck_assert_ptr_nonnull(find(ACTION_WITHDRAW));
 	end = find(ACTION_PROBE);
@@ -466,6 +471,7 @@ server_is_up(void)
 	spawned(1);
 	listens(1, "tcp:*:3000");
 	later(CORE_TAKE_MS * MS);
+	accepts(1);
 }
 
 START_TEST(new_worker_is_ready_when_it_listens_where_the_old_one_does)
@@ -685,7 +691,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, refused_replacement_of_a_job_waits_for_the_old_process);
 	tcase_add_test(t, sibling_that_says_it_is_ready_first_leaves_the_offer);
 	tcase_add_test(t, program_that_listens_at_the_offer_keeps_it);
-	tcase_add_test(t, first_program_that_listens_is_believed_in_the_end);
+	tcase_add_test(t, first_program_that_listens_is_ready_when_it_accepts);
 	tcase_add_test(t, silent_program_that_computes_gets_more_time);
 	tcase_add_test(t, silent_program_that_always_computes_is_a_job);
 	tcase_add_test(t, silent_program_that_computes_may_listen_late_beside_an_offer);

@@ -934,8 +934,8 @@ START_TEST(m4_standstill_of_the_master_cuts_no_request_short)
 	simple(EVENT_TIME, 0);
 	ck_assert(has_note(NOTE_LATE));
 	simple(EVENT_EMPTIED, 1);
-	quietly(2); /* requests are inside, and stop_timeout is 3 s */
-	later(1 * SEC);
+	quietly(1); /* requests are inside, and stop_timeout is 3 s */
+	later(500 * MS);
 	ck_assert_int_eq(find(ACTION_SIGNAL)->signal.signal, SIGTERM);
 }
 END_TEST

@@ -1,0 +1,44 @@
+/*
+ * proof: a release has to prove itself before the old workers are gone.
+ *
+ * Many bad releases listen first and die a moment later: the database refuses them, or a lock is
+ * taken. So a rollout is not over until its first new worker has been ready for proof_ms. Old
+ * workers that are replaced meanwhile stand by: they get no new connections, but stay alive, and
+ * take their slots back if the rollout fails. That works even if the old files were overwritten.
+ *
+ * Workers on standby use memory, so after CORE_STANDBY_MS only the last old worker is kept.
+ */
+#ifndef BROOD_CORE_PROOF_H
+#define BROOD_CORE_PROOF_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct app;
+struct generation;
+struct slot;
+struct worker;
+
+/* Notes that w is ready. The trial of a release begins with its first worker. */
+void proof_on_ready(const struct worker *w);
+/* Returns the time at which the release of a forward rollout has proved itself; 0 if no new worker
+ * has been ready. */
+uint64_t proof_due_us(const struct app *a);
+/* Returns until when `old` stands by, now that `new` is ready to take its slot; 0 if it does not. */
+uint64_t proof_standby_us(const struct worker *old, const struct worker *new);
+/* Returns true if any sign of ill health in a worker of g fails the rollout: during a canary or a
+ * probation, and until the release has proved itself. */
+bool proof_is_pending(const struct app *a, const struct generation *g);
+/* w serves, and shows a sign of ill health, which `reason` describes. Fails the rollout if its proof
+ * is pending, and returns true then: w may be leaving, and the caller does nothing more with it. */
+bool proof_refute(struct worker *w, const char *reason);
+
+/* Returns true if w is on standby. */
+bool proof_stands_by(const struct worker *w);
+/* The rollout has failed. Gives the slot back to its worker on standby, and stops the new one.
+ * Returns false, and changes nothing, if no worker stands by. */
+bool proof_reinstate(struct slot *s);
+/* The rollout is over: workers that still stand by begin to drain. */
+void proof_dismiss(struct app *a);
+
+#endif
