@@ -17,6 +17,7 @@
 #include <utlist.h>
 
 #include "balance/balance.h"
+#include "balance/wrapped.h"
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/mem.h"
@@ -34,9 +35,8 @@
 #define EMPTY_FOR_US   (10 * 1000)
 #define QUIET_LOOK_MS  5
 #define QUIET_LOOKS    2 /* quiet looks in a row, before the worker counts as quiet */
-#define CLOSING_LOOKS  4 /* after these the worker is stopped although idle connections remain */
+#define BUSY_US        (1000 * 1000) /* then idle connections are closed even if others are busy */
 #define CALM_US        (250 * 1000) /* so long connections are spared until a calm moment */
-#define FRESH_RTOS     5 /* a request may be lost, and lost again when it is sent again */
 #define COST_FACTOR    10 /* looks may take a tenth of the time */
 
 /* Handshakes that were under way at a listener when a worker began to leave. */
@@ -64,8 +64,8 @@ struct watch {
 	/* quiet */
 	struct quiet quiet;
 	unsigned quiet_looks;
-	uint64_t closing_us; /* since when idle connections are closed; 0 = they are not */
-	unsigned closing_looks; /* since none is spared */
+	uint64_t quiet_us; /* when the worker was first found quiet; 0 = not yet */
+	struct wrapped wrapped;
 };
 
 static void
@@ -288,53 +288,43 @@ look_whether_empty(struct watch *x, const struct worker *w)
 
 /* --- are there requests? -------------------------------------------------------------------- */
 
-/* Returns true if the worker has just accepted a connection on which no data has come yet. Its
- * client was sent here before new connections were steered elsewhere, and its request may still be
- * on its way. That normally takes one round trip. (On loopback it is too short to notice.) */
 static bool
 has_fresh(const struct quiet *q)
 {
-	for (size_t i = 0; i < q->seen_len; i++) {
-		const struct quiet_conn *c = &q->seen[i];
-
-		if (c->received == 0 && c->sent == 0 && c->heard_ms < FRESH_RTOS * c->rto_ms)
+	for (size_t i = 0; i < q->seen_len; i++)
+		if (quiet_is_fresh(&q->seen[i]))
 			return true;
-	}
 	return false;
 }
 
-/* Returns true if the program closes idle connections itself. A program that reports its readiness
- * knows that it is supervised, and does so. With take = bind the module sends that report, not the
- * program. */
 static bool
-closes_by_itself(const struct watch *x)
+has_spared(const struct quiet *q)
 {
-	const struct worker *w = core_find_worker(x->l->core, x->worker);
-	const struct launch *la = w ? w->generation->launch : NULL;
-
-	return la && w->announced && la->take != TAKE_BIND && !la->preloaded;
+	for (size_t i = 0; i < q->seen_len; i++)
+		if (q->seen[i].spared)
+			return true;
+	return false;
 }
 
-/* Returns true if the master should still wait for idle connections to close, once no request is
- * left. */
+/* Judges a finished look, and chooses which idle connections the next one closes. Returns true if
+ * the worker may get its stop signal. Under steady keep-alive load the connections are never idle
+ * all at once, so after BUSY_US each is closed as it becomes idle. */
 static bool
-has_closing(struct watch *x)
+is_drained(struct watch *x, int busy)
 {
-	bool is_left = false;
+	uint64_t now_us = clock_now_us();
+	bool was_closing = x->quiet.closes != CLOSING_NONE, is_quiet;
 
-	if (closes_by_itself(x))
-		return false;
-	if (x->closing_us == 0) {
-		x->closing_us = clock_now_us();
+	x->quiet_looks = busy == 0 && !has_fresh(&x->quiet) ? x->quiet_looks + 1 : 0;
+	is_quiet = x->quiet_looks >= QUIET_LOOKS;
+	if (is_quiet && x->quiet_us == 0)
+		x->quiet_us = now_us;
+	if (x->quiet_us > 0 && now_us - x->quiet_us >= CALM_US)
+		x->quiet.closes = CLOSING_ALL;
+	else if (is_quiet || now_us - x->began_us >= BUSY_US)
 		x->quiet.closes = CLOSING_CALM;
-		return x->quiet.seen_len > 0;
-	}
-	for (size_t i = 0; i < x->quiet.seen_len; i++) {
-		is_left |= x->quiet.seen[i].closing;
-		if (x->quiet.seen[i].spared)
-			return true;
-	}
-	return is_left && ++x->closing_looks < CLOSING_LOOKS;
+	return is_quiet && (x->quiet.seen_len == 0 || (was_closing && !has_spared(&x->quiet))) &&
+	       wrapped_is_drained(&x->wrapped);
 }
 
 static void
@@ -349,22 +339,28 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (is_tcp(la->listeners[i]))
 			ports[len++] = la->listeners[i]->port;
-	if (x->closing_us > 0 && !x->quiet.look && clock_now_us() - x->closing_us >= CALM_US)
-		x->quiet.closes = CLOSING_ALL;
 	busy = len > 0 ? quiet_look(&x->quiet, w->pid, ports, len, &cost_us) : 0;
 	if (busy < 0) {
 		finish(x, true);
 		return;
 	}
 	/* A look may take several calls, and only the last one has a result. */
-	if (!x->quiet.look)
-		x->quiet_looks = busy == 0 && !has_fresh(&x->quiet) ? x->quiet_looks + 1 : 0;
-	if (len == 0 || (!x->quiet.look && x->quiet_looks >= QUIET_LOOKS && !has_closing(x))) {
+	if (len == 0 || (!x->quiet.look && is_drained(x, busy))) {
 		finish(x, false);
 		return;
 	}
 	pause_ms = cost_us * COST_FACTOR / 1000 + 1;
 	look_again(x, pause_ms > QUIET_LOOK_MS ? pause_ms : QUIET_LOOK_MS);
+}
+
+static void
+begin_quiet(struct watch *x, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+
+	x->quiet.signal = la->app->drain == DRAIN_QUIET ? 0 : la->app->stop_signal;
+	if (la->wraps_node)
+		wrapped_drain(&x->wrapped, w->pid);
 }
 
 static void
@@ -395,6 +391,7 @@ on_timer(uv_timer_t *timer)
 void
 draining_begin(struct loop *l, const struct action *a)
 {
+	const struct worker *w = core_find_worker(l->core, a->worker);
 	struct proc *p = procs_find(l, a->worker);
 	struct watch *x;
 
@@ -413,6 +410,8 @@ draining_begin(struct loop *l, const struct action *a)
 	(void)uv_timer_init(&l->uv, &x->timer); /* cannot fail */
 	x->timer.data = x;
 	p->balance->watch = x;
+	if (w && w->pid > 0 && x->kind == WATCH_QUIET)
+		begin_quiet(x, w);
 	look_again(x, x->kind == WATCH_EMPTY ? EMPTY_FIRST_MS : 0);
 }
 

@@ -15,6 +15,8 @@ src_balance_libbalance_la_SOURCES = \
 	src/balance/doors.h \
 	src/balance/draining.c \
 	src/balance/draining.h \
+	src/balance/wrapped.c \
+	src/balance/wrapped.h \
 	src/balance/epollset.c \
 	src/balance/epollset.h \
 	src/balance/epollsets.c \

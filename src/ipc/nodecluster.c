@@ -29,6 +29,7 @@ static const char *const kind_names[NODE_KIND_MAX] = {
     [NODE_LISTENING] = "listening",
     [NODE_CLOSE] = "close",
     [NODE_LEAVES] = "exitedAfterDisconnect",
+    [NODE_DRAINED] = "drained",
     [NODE_REPLY] = "reply",
     [NODE_SOCKET_NOTIFY_CLOSE] = "NODE_SOCKET_NOTIFY_CLOSE",
     [NODE_SOCKET_GET_COUNT] = "NODE_SOCKET_GET_COUNT",
@@ -381,7 +382,7 @@ static enum node_kind
 kind_of_act(const char *act)
 {
 	static const enum node_kind acts[] = {
-	    NODE_ONLINE, NODE_QUERY, NODE_LISTENING, NODE_CLOSE, NODE_LEAVES};
+	    NODE_ONLINE, NODE_QUERY, NODE_LISTENING, NODE_CLOSE, NODE_LEAVES, NODE_DRAINED};
 
 	for (size_t i = 0; i < sizeof(acts) / sizeof(acts[0]); i++)
 		if (strcmp(act, kind_names[acts[i]]) == 0)
@@ -536,11 +537,13 @@ node_is_connection(const char *line, size_t len)
 }
 
 void
-node_add_disconnect(struct str *out, bool prefix, uint64_t seq)
+node_add_disconnect(struct str *out, bool prefix, uint64_t seq, int signal)
 {
 	begin(out, prefix);
-	str_addf(
-	    out, "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":%" PRIu64 "}\n", seq);
+	str_addf(out, "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":%" PRIu64, seq);
+	if (signal != 0)
+		str_addf(out, ",\"signal\":%d", signal);
+	str_add(out, "}\n");
 }
 
 void

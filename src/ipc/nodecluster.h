@@ -32,6 +32,7 @@ enum node_kind {
 	NODE_LISTENING,
 	NODE_CLOSE,
 	NODE_LEAVES, /* exitedAfterDisconnect */
+	NODE_DRAINED, /* from the preload script: its HTTP requests are done */
 	NODE_REPLY, /* to a connection of ours */
 	NODE_SOCKET_NOTIFY_CLOSE,
 	NODE_SOCKET_GET_COUNT,
@@ -111,7 +112,8 @@ void node_add_answer_plain(struct str *out, bool prefix, const struct node_answe
 void node_add_answer_error(struct str *out, bool prefix, const struct node_answer *a);
 /* Goes with the connection. */
 void node_add_connection(struct str *out, bool prefix, const char *key, uint64_t seq);
-void node_add_disconnect(struct str *out, bool prefix, uint64_t seq);
+/* signal: the stop signal that is still to come, for the preload script; or 0. */
+void node_add_disconnect(struct str *out, bool prefix, uint64_t seq, int signal);
 void node_add_ack(struct str *out, bool prefix, uint64_t ack, uint64_t seq);
 void node_add_handle_ack(struct str *out, bool prefix, bool arrived);
 void node_add_socket_count(struct str *out, bool prefix, const char *key);

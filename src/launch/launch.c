@@ -25,6 +25,7 @@
 #include "core/cluster.h"
 #include "launch/binder.h"
 #include "launch/libexec.h"
+#include "launch/nodewrap.h"
 #include "launch/prepared.h"
 #include "loop/loop.h"
 #include "output/output.h"
@@ -451,6 +452,17 @@ resolve_binding(struct launch *la)
 	la->preloaded = !la->intercepted && la->app->listen_len > 0 && binder_check(la, NULL) == 0;
 }
 
+/* Returns true if the command starts Node indirectly, and the master drains it. */
+static bool
+wraps_node(const struct launch *la)
+{
+	if (la->take == TAKE_NODE || !la->app->node_preload || la->app->drain == DRAIN_SELF ||
+	    la->app->listen_none || runs_to_its_end(la->app))
+		return false;
+	return la->direct.len > 0 || follow_is_wrapper(la->program) ||
+	       follow_is_wrapper(la->argv[0]) || nodewrap_is_likely(la->argv, la->program);
+}
+
 void
 launch_lose_interception(struct loop *l)
 {
@@ -571,8 +583,10 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 		environment_add_runtime(&la->env, la->argv, la->program);
 	if (r == 0 && la->env.failed)
 		r = err_set(e, -ENOMEM, "out of memory");
-	if (r == 0)
+	if (r == 0) {
 		resolve_binding(la);
+		la->wraps_node = wraps_node(la);
+	}
 	if (r == 0 && (r = pinned_init(&la->files, la->argv, la->program, la->directory)) < 0)
 		err_set(e, r, "out of memory");
 	for (size_t i = 0; i < app->env_len; i++) {

@@ -18,6 +18,8 @@ src_launch_liblaunch_la_SOURCES = \
 	src/launch/launch.h \
 	src/launch/libexec.c \
 	src/launch/libexec.h \
+	src/launch/nodewrap.c \
+	src/launch/nodewrap.h \
 	src/launch/pinned.c \
 	src/launch/pinned.h \
 	src/launch/prepared.h \

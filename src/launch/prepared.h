@@ -40,6 +40,7 @@ struct launch {
 					 * start its program directly; empty = none is known */
 	bool is_node_job;		/* a Node program that runs to its end: it has process.send(),
 					 * but is no worker of a cluster, which Node would keep alive */
+	bool wraps_node; /* a wrapper or shell starts Node, which gets the preload script */
 	bool intercepted;		/* the master intercepts bind() and listen() of its
 					 * workers */
 	bool preloaded;			/* not intercepted: workers get brood-bind.so as well as

@@ -266,10 +266,12 @@ add_to_list(struct scratch *s, const struct launch *la, const char *name, const 
 static bool
 has_early_permissions(const struct launch *la)
 {
-	for (size_t i = 1; la->argv[i] && la->argv[i][0] == '-'; i++)
-		if (strcmp(la->argv[i], "--experimental-permission") == 0)
+	static const char option[] = "--experimental-permission";
+
+	for (size_t i = 1; la->argv[i] && (la->wraps_node || la->argv[i][0] == '-'); i++)
+		if (strstr(la->argv[i], option))
 			return true;
-	return false;
+	return strstr(str_text(&la->direct), option) != NULL;
 }
 
 /* Adds the preload script for Node to NODE_OPTIONS, quoted as Node expects it. Node does not start
@@ -280,7 +282,8 @@ add_preload(struct scratch *s, const struct launch *la)
 	struct str path = {0}, word = {0};
 	const char *file;
 
-	if (la->take != TAKE_NODE || !la->app->node_preload || has_early_permissions(la))
+	if ((la->take != TAKE_NODE && !la->wraps_node) || !la->app->node_preload ||
+	    has_early_permissions(la))
 		return;
 	file = launch_libexec("node-preload.cjs", &path);
 	if (!str_failed(&path) && access(file, R_OK) != 0) {
@@ -295,6 +298,8 @@ add_preload(struct scratch *s, const struct launch *la)
 	}
 	str_add_char(&word, '"');
 	add_to_list(s, la, "NODE_OPTIONS", "", " ", str_text(&word));
+	if (la->wraps_node)
+		add_var(s, 0, "BROOD_NODE_WRAPPED=1");
 	if (str_failed(&path) || str_failed(&word))
 		s->own_vars[s->own_vars_len++] = NULL; /* shows as a failure */
 	str_free(&path);

@@ -743,6 +743,9 @@ take(struct node *n, const struct node_msg *m, unsigned *cost)
 	case NODE_LEAVES:
 		take_leaving(n, m);
 		break;
+	case NODE_DRAINED:
+		step(n, &(struct event){.kind = EVENT_QUIET});
+		break;
 	case NODE_REPLY:
 		expected = take_reply(n, m);
 		break;
@@ -777,12 +780,13 @@ node_take(struct node *n, enum frame_kind kind, const char **data, size_t *len, 
 
 /* --- drain and end -------------------------------------------------------------------------- */
 
+/* signal: the stop signal if the worker has not had it yet, else 0. */
 static void
-disconnect(struct node *n)
+disconnect(struct node *n, int signal)
 {
 	struct str line = {0};
 
-	node_add_disconnect(&line, n->bun, n->seq++);
+	node_add_disconnect(&line, n->bun, n->seq++, signal);
 	say(n, &line);
 	n->leaves = true;
 	settle_queries(n);
@@ -793,7 +797,7 @@ static void
 disconnect_if_released(struct node *n)
 {
 	if (n->released && !n->leaves && !n->ended && !n->servers.all)
-		disconnect(n);
+		disconnect(n, 0);
 }
 
 static void
@@ -806,7 +810,7 @@ node_drain(struct node *n)
 		node_add_user(&line, "\"shutdown\"", strlen("\"shutdown\""));
 		say(n, &line);
 	}
-	disconnect(n);
+	disconnect(n, w ? w->generation->conf->stop_signal : 0);
 }
 
 void

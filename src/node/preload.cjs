@@ -1,7 +1,6 @@
 /*
  * node-preload: lets a Node worker leave without an error for keep-alive clients. Node loads this
- * file before the app (NODE_OPTIONS="--require ..."). The protocol between worker and master does
- * not change.
+ * file before the app (NODE_OPTIONS="--require ...").
  *
  * A worker that is told to disconnect closes its servers, and since Node 20 it also closes idle
  * keep-alive connections at once. A client whose next request is already on its way gets a reset.
@@ -13,6 +12,12 @@
  *     received anything. (Node's timers for these end with the server. Its keepAliveTimeout still
  *     applies if it is shorter.)
  *   - HTTP/2 sessions are closed with GOAWAY.
+ *
+ *   - If the app handles its stop signal, the master is told to send it as soon as the HTTP requests
+ *     are done, and the process stays alive until it arrives.
+ *
+ * Behind a wrapper such as npm there is no channel. SIGURG then takes the place of the disconnect,
+ * and the servers stay open: see balance/wrapped.h.
  *
  * Nothing changes for a server that the app closes by itself, for one that the disconnect does not
  * close (listen({exclusive: true})), and for connections that were upgraded.
@@ -242,10 +247,37 @@ function sweep() {
 				socket.destroy();
 		}
 	}
+	checkDone();
+}
+
+function isEventStream(response) {
+	return /^content-type:\s*text\/event-stream/im.test(response?._header ?? '');
+}
+
+/* Returns true if a server has connections that end by themselves. WebSockets and event streams do
+ * not: the app ends them when it gets its signal. Upgraded sockets are not among connections(). */
+function hasRequests(server) {
+	const sockets = server.updateSettings === undefined ? connections(server) : null;
+
+	if (!sockets)
+		return server._connections > 0;
+	return sockets.some((socket) => !socket.destroyed && !isEventStream(answering(socket)));
+}
+
+let onDone = null;
+
+function checkDone() {
+	const done = onDone;
+
+	if (!done || [...draining.keys()].some(hasRequests))
+		return;
+	onDone = null;
+	done();
 }
 
 function onClosed(server) {
 	draining.delete(server);
+	attempt(checkDone);
 	if (draining.size > 0)
 		return;
 	clearInterval(timer);
@@ -274,7 +306,6 @@ function take(server) {
 		if (response && socket.parser?.incoming === response.req)
 			follow(response, socket);
 	}
-	attempt(sweep);
 	timer ??= setInterval(() => setImmediate(attempt, sweep), SWEEP_MS).unref();
 	return true;
 }
@@ -326,10 +357,57 @@ function replace(object, name, make) {
 	});
 }
 
+/* Called once all servers have been taken. Calls done, if there is one, when their requests are over. */
+function followRequests(done) {
+	onDone = done;
+	requestStart.subscribe(({response, socket, server}) => {
+		if (draining.has(server))
+			attempt(follow, response, socket);
+	});
+	sweep();
+}
+
+/* The app's signal handler is likely to close a server that the disconnect has closed already. Its
+ * callback must not get ERR_SERVER_NOT_RUNNING for that. */
+function allowClose(server) {
+	const close = server.close;
+
+	server.close = function (callback, ...rest) {
+		const forgive = (error) =>
+			error?.code === 'ERR_SERVER_NOT_RUNNING' ? callback() : callback(error);
+
+		server.close = close;
+		return close.call(this, typeof callback === 'function' ? forgive : callback, ...rest);
+	};
+}
+
+/* Without servers and channel, the process would exit before its handler has run. Returns the
+ * function that asks the master for the signal, or null if the app has no handler. */
+function awaitSignal(number) {
+	const {signals} = require('os').constants;
+	const name = Object.keys(signals).find((key) =>
+		signals[key] === number && process.listenerCount(key) > 0);
+	let arrived = false;
+	let hold;
+
+	if (name === undefined)
+		return null;
+	/* This listener is gone before those of the app run, some of which count listeners. */
+	process.prependOnceListener(name, () => {
+		arrived = true;
+		clearTimeout(hold);
+	});
+	process.once('disconnect', () => {
+		if (!arrived)
+			hold = setTimeout(() => {}, SIGNAL_MS);
+	});
+	return () => process.send({cmd: 'NODE_CLUSTER', act: 'drained'}, () => {});
+}
+
 /* Called when the worker is told to disconnect. Node's cluster module closes its servers right
  * after this, in the same turn, which tells them from others. Any later close() finds Node
  * unchanged. */
-function begin() {
+function begin(signal) {
 	const keepIdle = (closeIdle) => function (...args) {
 		return attempt(take, this) ? undefined : closeIdle.apply(this, args);
 	};
@@ -343,23 +421,30 @@ function begin() {
 	replace(require('net').Server.prototype, 'close', (close) => function (...args) {
 		attempt(take, this);
 		attempt(closeSessions, this);
+		process.nextTick(attempt, allowClose, this);
 		return close.apply(this, args);
 	});
-	requestStart.subscribe(({response, socket, server}) => {
-		if (draining.has(server))
-			attempt(follow, response, socket);
-	});
+	process.nextTick(attempt, followRequests, awaitSignal(signal));
 }
 
-/* Programs for PM2 clean up when SIGINT comes. The master sends the signal a second after the
- * disconnect, and without servers and channel the program would end before that. So a timer keeps
- * it alive. */
-function awaitSignal() {
-	if (!begun || process.env.exec_mode !== 'cluster_mode' || process.listenerCount('SIGINT') === 0)
-		return;
-	const hold = setTimeout(() => {}, SIGNAL_MS);
+/* Behind a wrapper, the master has steered new connections away already. */
+function beginWrapped() {
+	const {Server} = require('net');
 
-	process.once('SIGINT', () => clearTimeout(hold));
+	if (begun)
+		return;
+	begun = true;
+	for (const handle of process._getActiveHandles()) {
+		const server = handle instanceof Server ? handle : handle.server;
+
+		if (server instanceof Server && take(server))
+			attempt(closeSessions, server);
+	}
+	followRequests(() => process.off('SIGURG', onUrgent));
+}
+
+function onUrgent() {
+	attempt(beginWrapped);
 }
 
 function isClusterWorker() {
@@ -367,18 +452,29 @@ function isClusterWorker() {
 	    require('cluster').isWorker;
 }
 
+function watchAllSessions() {
+	serverSocket.subscribe((message) => attempt(watchSessions, message));
+}
+
 function main() {
+	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
+	if (process.env.BROOD_NODE_WRAPPED) {
+		if (!require('worker_threads').isMainThread)
+			return;
+		process.on('SIGURG', onUrgent);
+		watchAllSessions();
+		return;
+	}
 	cleanEnvironment();
 	if (!isClusterWorker())
 		return;
 	/* Run before the listener of the cluster module, which exists already. */
 	process.prependListener('internalMessage', (message) => {
 		if (message?.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')
-			attempt(begin);
+			attempt(begin, message.signal);
 	});
-	process.once('disconnect', () => attempt(awaitSignal));
 	if (parseInt(process.versions.node, 10) < 24)
-		serverSocket.subscribe((message) => attempt(watchSessions, message));
+		watchAllSessions();
 }
 
 /* Deno and Bun look like Node, but do this in ways of their own. */

@@ -44,6 +44,8 @@ src_process_libprocess_la_SOURCES = \
 	src/process/ready.h \
 	src/process/sockusers.c \
 	src/process/sockusers.h \
+	src/process/shellchild.c \
+	src/process/shellchild.h \
 	src/process/spawner.c \
 	src/process/spawner.h \
 	src/process/processes.h \

@@ -48,11 +48,13 @@
 #include "process/processes.h"
 #include "process/protocol.h"
 #include "process/ready.h"
+#include "process/shellchild.h"
 #include "process/spawner.h"
 #include "process/strays.h"
 #include "sys/cgroup.h"
 #include "sys/proc.h"
 #include "sys/spawn.h"
+#include "wrapper/unwrap.h"
 
 #define REAPS_A_TURN  64
 #define END_WAIT_MS   1000
@@ -430,6 +432,9 @@ procs_signal(struct loop *l, const struct action *a)
 		strays_signal(p, a->signal.signal);
 		return;
 	}
+	w = core_find_worker(l->core, a->worker);
+	if (w && w->step == LEAVE_SIGNALLED && a->signal.signal == SIGINT && !a->signal.group)
+		shellchild_interrupt(p->pid, follow_is_wrapper(w->generation->conf->argv[0]));
 	if (p->foreign) {
 		foreign_signal(p, a->signal.signal, a->signal.group);
 		if (a->signal.signal != SIGKILL)
@@ -444,7 +449,6 @@ procs_signal(struct loop *l, const struct action *a)
 	    kill(p->pid, a->signal.signal) < 0)
 		tell_refused(l, p, errno); /* if it has ended, SIGCHLD follows */
 	/* A stopped process would keep the stop signal for later (P8). */
-	w = core_find_worker(l->core, a->worker);
 	if (w && w->state == WORKER_STOPPING && a->signal.signal != SIGKILL)
 		(void)kill(a->signal.group ? -p->pid : p->pid, SIGCONT);
 }

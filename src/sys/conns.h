@@ -46,19 +46,28 @@ struct quiet_conn {
 	uint32_t unread, unsent; /* bytes that we did not read, that the network did not take yet */
 	uint32_t spoke_ms, heard_ms; /* ago; both count from its beginning at first, in 4 ms steps */
 	uint32_t rto_ms; /* after which what is lost is sent again, as far as this side knows */
+	uint32_t acked_ms; /* since the last acknowledgment arrived, with or without data */
+	uint32_t unacked; /* segments that were sent and are not acknowledged yet */
+	uint32_t bare_acks; /* segments without data that have arrived */
 	uint64_t sent, received; /* bytes since its beginning */
-	bool inside; /* the verdict */
-	bool guessed; /* it is "inside" only for want of a look before */
-	bool closing; /* a look has begun to close it */
+	bool inside; /* the verdict: a request is in flight */
+	bool guessed; /* it counts as in flight because the evidence is ambiguous */
+	bool streams; /* the worker seems to send its response in pieces */
+	bool closing; /* a look has closed it */
 	bool spared; /* a look may close it, and waits for a better moment */
 };
 
-/* Whether a request is inside: bytes unread or unsent (the rest of a long answer); or something
- * received and nothing sent since it began; or it heard after it last spoke. Equal times are
- * inside if bytes_received grew between two looks and bytes_sent did not, and stay so until
- * something changes; at the first look they are, by way of precaution. before is NULL then. Writes
- * the verdict into now. */
+#define QUIET_DOUBT_MS 1000 /* an ambiguous connection counts as busy until it is silent this long */
+
+/* Decides whether a request is in flight, and writes the verdict into now. That is so if bytes are
+ * unread or unsent, or if the client sent last. A connection whose order of events is unknown, or
+ * on which the worker keeps sending, counts as busy until it has been silent for QUIET_DOUBT_MS.
+ * before is the previous sample, or NULL. */
 void quiet_judge(struct quiet_conn *now, const struct quiet_conn *before);
+
+/* Returns true if no data has arrived yet on a new connection. Its request may still be on its way,
+ * which normally takes one round trip. */
+bool quiet_is_fresh(const struct quiet_conn *c);
 
 /* Returns true if the client of a connection without a request is hardly about to send one. To close
  * a connection takes a moment, and a request that the client sends within it is lost. Clients that
@@ -83,6 +92,9 @@ struct quiet {
 	size_t seen_len, seen_cap;
 	struct quiet_look *look; /* one that is not finished */
 	enum quiet_closing closes; /* the caller may change it between looks */
+	/* Connections are closed only if this signal would kill the process that holds them, and
+	 * its ancestors up to the worker. 0: they are closed in any case. */
+	int signal;
 };
 
 /* Looks. Returns the number of connections with a request inside, 0 = quiet, or a negative errno

@@ -40,23 +40,72 @@
 #define ASKS_MS    24
 #define IS_RARE_MS 200
 
-/* Only an equality leaves anything to the look before. */
+#define SLOW_ANSWER_MS 100 /* a response that was still being sent after this may be a stream */
+#define FRESH_RTOS     5 /* a request may be lost, and lost again when it is sent again */
+
+enum sender { SENDER_CLIENT, SENDER_WORKER, SENDER_UNKNOWN };
+
+/* Finds out who sent last if both did within one tick of the kernel's clock. A request also
+ * acknowledges the response before it, so the worker sent last if its data is unacknowledged or was
+ * acknowledged later. */
+static enum sender
+break_tie(const struct quiet_conn *now, const struct quiet_conn *before)
+{
+	bool was_busy;
+
+	if (now->unacked > 0 || now->acked_ms < now->heard_ms)
+		return SENDER_WORKER;
+	if (!before)
+		return SENDER_UNKNOWN;
+	was_busy = before->inside && !before->guessed;
+	if (now->sent == before->sent && now->received != before->received)
+		return SENDER_CLIENT;
+	if (now->sent == before->sent && before->guessed)
+		return SENDER_UNKNOWN;
+	if (now->sent == before->sent)
+		return was_busy ? SENDER_CLIENT : SENDER_WORKER;
+	if (now->received == before->received)
+		return SENDER_WORKER;
+	return !was_busy && now->bare_acks != before->bare_acks ? SENDER_WORKER : SENDER_UNKNOWN;
+}
+
+static enum sender
+last_sender(const struct quiet_conn *now, const struct quiet_conn *before)
+{
+	if (now->received == 0 || now->sent == 0)
+		return now->received > 0 ? SENDER_CLIENT : SENDER_WORKER;
+	if (now->heard_ms != now->spoke_ms)
+		return now->heard_ms < now->spoke_ms ? SENDER_CLIENT : SENDER_WORKER;
+	return break_tie(now, before);
+}
+
+/* Returns true if the worker has sent more than once since the last request. Without an earlier
+ * sample, a response that took long is all there is to go by. */
+static bool
+is_streaming(const struct quiet_conn *now, const struct quiet_conn *before)
+{
+	if (!before)
+		return now->sent > 0 && now->heard_ms >= (uint64_t)now->spoke_ms + SLOW_ANSWER_MS;
+	return now->received == before->received &&
+	       (before->streams || (now->sent != before->sent && !before->inside));
+}
+
 void
 quiet_judge(struct quiet_conn *now, const struct quiet_conn *before)
 {
-	now->guessed = false;
-	if (now->unread > 0 || now->unsent > 0)
-		now->inside = true;
-	else if (now->received == 0 || now->sent == 0)
-		now->inside = now->received > 0;
-	else if (now->heard_ms != now->spoke_ms)
-		now->inside = now->heard_ms < now->spoke_ms;
-	else if (!before)
-		now->inside = now->guessed = true;
-	else if (now->received == before->received && now->sent == before->sent)
-		now->inside = before->inside && !before->guessed;
-	else
-		now->inside = now->received > before->received && now->sent == before->sent;
+	enum sender last = last_sender(now, before);
+	bool is_busy = now->unread > 0 || now->unsent > 0 || last == SENDER_CLIENT;
+
+	now->streams = is_streaming(now, before);
+	now->guessed = !is_busy && (last == SENDER_UNKNOWN || now->streams) &&
+	               now->spoke_ms < QUIET_DOUBT_MS;
+	now->inside = is_busy || now->guessed;
+}
+
+bool
+quiet_is_fresh(const struct quiet_conn *c)
+{
+	return c->received == 0 && c->sent == 0 && c->heard_ms < FRESH_RTOS * c->rto_ms;
 }
 
 bool
@@ -80,6 +129,7 @@ struct quiet_look {
 	size_t pids_len, pids_at;
 	DIR *fds; /* of the process that is being looked at */
 	int pidfd; /* of it; -1 when it lets no copy be made */
+	bool may_close; /* its idle connections */
 
 	uint32_t *inodes; /* sockets to be found in the list */
 	size_t inodes_len, inodes_cap;
@@ -159,6 +209,9 @@ add_conn(struct quiet_look *k, uint32_t inode, const struct tcp_info *info, uint
 	    .unsent = info->tcpi_notsent_bytes,
 	    .spoke_ms = info->tcpi_last_data_sent,
 	    .heard_ms = info->tcpi_last_data_recv,
+	    .acked_ms = info->tcpi_last_ack_recv,
+	    .unacked = info->tcpi_unacked,
+	    .bare_acks = info->tcpi_segs_in - info->tcpi_data_segs_in,
 	    .rto_ms = info->tcpi_rto / 1000,
 	    .sent = info->tcpi_bytes_sent,
 	    .received = info->tcpi_bytes_received > end ? info->tcpi_bytes_received - end : 0,
@@ -211,28 +264,20 @@ has_port(const struct quiet_look *k, int fd)
 	return false;
 }
 
-/* Closes an idle connection in two steps. First the worker reads the end of its input and closes
- * the connection, as if the client had left; it can still answer a request that comes at this
- * moment. If the worker has not closed the connection by the next look, the master shuts down the
- * other direction, too, and the client sees that at once. */
+/* Shuts down both directions at once. With only the worker's input closed, the client would not
+ * notice, and could send a request that nobody reads. */
 static void
 close_idle(struct quiet_look *k, int fd)
 {
 	struct quiet_conn *c = &k->conns[k->conns_len - 1];
-	const struct quiet_conn *before = seen_before(k->quiet, c->inode);
 	int unread = 0;
 
-	if (c->inside || ioctl(fd, SIOCINQ, &unread) < 0 || unread > 0)
+	if (c->inside || quiet_is_fresh(c) || ioctl(fd, SIOCINQ, &unread) < 0 || unread > 0)
 		return;
-	if (before && before->closing) {
+	c->spared = k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c);
+	c->closing = !c->spared;
+	if (c->closing)
 		(void)shutdown(fd, SHUT_RDWR); /* over already is fine */
-	} else if (k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c)) {
-		c->spared = true;
-		return;
-	} else {
-		(void)shutdown(fd, SHUT_RD);
-	}
-	c->closing = true;
 }
 
 /* What is not TCP has no such information; what listens, no ioctl. */
@@ -252,7 +297,7 @@ look_at_copy(struct quiet_look *k, int fd, uint32_t inode)
 	if (ioctl(fd, SIOCINQ, &unread) < 0)
 		return 0;
 	error = add_conn(k, inode, &info, unread > 0 ? (uint32_t)unread : 0);
-	if (error == 0 && k->quiet->closes != CLOSING_NONE)
+	if (error == 0 && k->may_close)
 		close_idle(k, fd);
 	return error;
 }
@@ -362,6 +407,21 @@ look_at_list(struct quiet_look *k)
 
 /* --- the descriptors ----------------------------------------------------------------------- */
 
+/* A program that handles the signal ends its connections in its own way. So may the parent of the
+ * process that holds them, as in a prefork server. */
+static bool
+may_close_for(const struct quiet_look *k, pid_t pid)
+{
+	const struct quiet *q = k->quiet;
+
+	if (q->closes == CLOSING_NONE)
+		return false;
+	for (; q->signal != 0 && pid > 0; pid = pid == k->pids[0] ? 0 : proc_parent(pid))
+		if (!proc_has_default_action(pid, q->signal))
+			return false;
+	return pid >= 0;
+}
+
 /* A descendant that has ended holds nothing, though its directory may be there still, for root
  * alone; the worker itself ought not to have ended. */
 static int
@@ -371,6 +431,7 @@ open_process(struct quiet_look *k)
 	char path[64];
 	int error;
 
+	k->may_close = may_close_for(k, pid);
 	k->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
 	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
 	k->fds = opendir(path);

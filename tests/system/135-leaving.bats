@@ -311,6 +311,7 @@ END
 command = python3 $T/app.py
 workers = 2
 listen = 127.0.0.1:$PORT
+drain = quiet
 END
 	start_master
 	spawn python3 "$T/clients.py" "$PORT"
@@ -399,4 +400,10 @@ END
 	# Where a round trip can take 100 ms, such a request comes after nearly 3 s.
 	waited_ms=$(slowlink -d 50 -j 0 -l 0 -- python3 "$T/silent.py" "$CONF" 2>> "$LOG" 3>&-)
 	[ "$waited_ms" -ge 3000 ]
+}
+
+@test "INT reaches a program below sh -c, which would only wait for it" {
+	sed -i 's/SIGTERM/SIGINT/g' "$T/job.py"
+	printf '#!/bin/sh\nexec sh -c "python3 job.py below; true"\n' > "$T/start"
+	stops_well below 'stop_signal = INT'
 }

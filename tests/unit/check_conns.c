@@ -219,7 +219,20 @@ static const struct {
     {"asked again", {.received = 9, .sent = 9, .spoke_ms = 8, .heard_ms = 4}, {0}, true, true},
     {"equal at first sight", {.received = 9, .sent = 9}, {0}, true, true},
     {"equal, as before, which was a guess", {.received = 9, .sent = 9},
+        {.received = 9, .sent = 9, .inside = true, .guessed = true}, false, true},
+    {"a guess, silent for long", {.received = 9, .sent = 9, .spoke_ms = 1000, .heard_ms = 1000, .acked_ms = 1000},
         {.received = 9, .sent = 9, .inside = true, .guessed = true}, false, false},
+    {"equal, the answer is unacknowledged", {.received = 9, .sent = 9, .unacked = 1}, {0}, true, false},
+    {"equal, the answer was acknowledged later",
+        {.received = 9, .sent = 9, .spoke_ms = 40, .heard_ms = 40}, {0}, true, false},
+    {"equal, a whole exchange on an idle connection", {.received = 9, .sent = 9, .bare_acks = 1},
+        {.received = 8, .sent = 8}, false, false},
+    {"another piece of the answer", {.received = 9, .sent = 9, .heard_ms = 50},
+        {.received = 9, .sent = 8}, false, true},
+    {"a slow answer at first sight", {.received = 9, .sent = 9, .spoke_ms = 400, .heard_ms = 900}, {0},
+        true, true},
+    {"a stream that has ended", {.received = 9, .sent = 9, .spoke_ms = 1000, .heard_ms = 5000},
+        {.received = 9, .sent = 9, .streams = true, .inside = true, .guessed = true}, false, false},
     {"equal, as before, known to be inside", {.received = 9, .sent = 9},
         {.received = 9, .sent = 9, .inside = true}, false, true},
     {"equal, as before, known to be quiet", {.received = 9, .sent = 9}, {.received = 9, .sent = 9},
@@ -228,7 +241,7 @@ static const struct {
     {"equal, answered since", {.received = 9, .sent = 9},
         {.received = 9, .sent = 8, .inside = true}, false, false},
     {"equal, heard and answered since", {.received = 9, .sent = 9},
-        {.received = 8, .sent = 8, .inside = true}, false, false},
+        {.received = 8, .sent = 8, .inside = true}, false, true},
 };
 
 START_TEST(a_request_is_inside_when)
@@ -563,31 +576,38 @@ START_TEST(an_idle_connection_is_closed_in_a_calm_moment)
 	wait_until(look() == 0 && quiet.seen_len == 1 && quiet.seen[0].spoke_ms > 30);
 	quiet.closes = CLOSING_CALM;
 	ck_assert_int_eq(look(), 0);
-	if (quiet.seen[0].spoke_ms < 200) { /* or this test was held up */
-		ck_assert(quiet.seen[0].spared);
-		ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), -1);
-	}
-	pass_on(client, server, "GET");
-	pass_on(server, client, "200");
-	wait_until(look() == 0 && quiet.seen[0].closing);
-	/* First the server reads the end, then the client does. */
-	ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), 0);
-	ck_assert_int_eq(recv(client, text, sizeof(text), MSG_DONTWAIT), -1);
-	ck_assert_int_eq(look(), 0);
+	ck_assert(quiet.seen[0].spared != quiet_is_calm(&quiet.seen[0]));
+	ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), quiet.seen[0].spared ? -1 : 0);
+	wait_until(look() == 0 && quiet.seen_len == 0);
 	wait_until(recv(client, text, sizeof(text), MSG_DONTWAIT) == 0);
 	end_looks();
 }
 END_TEST
 
-START_TEST(all_idle_connections_are_closed_when_time_is_up)
+static void
+on_signal(int number)
+{
+	(void)number;
+}
+
+enum { SIGNAL_KILLS, SIGNAL_IS_CAUGHT, SIGNAL_IS_IGNORED, SIGNAL_IS_BLOCKED, SIGNAL_WAYS };
+
+START_TEST(all_idle_connections_are_closed_if_the_signal_would_kill)
 {
 	char text[4];
+	sigset_t set;
 
 	accept_one("127.0.0.1", "127.0.0.1");
+	pass_on(client, server, "GET");
+	pass_on(server, client, "200");
+	(void)signal(SIGUSR2, _i == SIGNAL_IS_CAUGHT ? on_signal : _i == SIGNAL_IS_IGNORED ? SIG_IGN : SIG_DFL);
+	(void)sigemptyset(&set);
+	(void)sigaddset(&set, SIGUSR2);
+	ck_assert_int_eq(sigprocmask(_i == SIGNAL_IS_BLOCKED ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL), 0);
+	quiet.signal = SIGUSR2;
 	quiet.closes = CLOSING_ALL;
-	ck_assert_int_eq(look(), 0);
-	ck_assert(quiet.seen[0].closing);
-	ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), 0);
+	wait_until(look() == 0);
+	ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), _i == SIGNAL_KILLS ? 0 : -1);
 	end_looks();
 }
 END_TEST
@@ -651,7 +671,7 @@ main(void)
 	tcase_add_test(t, what_may_not_be_seen_is_an_errno);
 	tcase_add_loop_test(t, many_connections_are_looked_at_in_slices, 0, 2);
 	tcase_add_test(t, an_idle_connection_is_closed_in_a_calm_moment);
-	tcase_add_test(t, all_idle_connections_are_closed_when_time_is_up);
+	tcase_add_loop_test(t, all_idle_connections_are_closed_if_the_signal_would_kill, 0, SIGNAL_WAYS);
 	tcase_add_test(t, f6_no_memory_is_an_errno);
 	return support_main("conns", t);
 }

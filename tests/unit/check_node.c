@@ -57,6 +57,7 @@ START_TEST(messages_are_told_apart)
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"listening\"}", NODE_LISTENING},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"close\",\"key\":\"k\",\"seq\":3}", NODE_CLOSE},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"exitedAfterDisconnect\",\"seq\":3}", NODE_LEAVES},
+	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"drained\"}", NODE_DRAINED},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"ack\":0,\"accepted\":true,\"seq\":1}", NODE_REPLY},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"tomorrow\",\"seq\":3}", NODE_IGNORED},
 	    {"{\"cmd\":\"NODE_CLUSTER\",\"act\":\"NODE_HANDLE_ACK\"}", NODE_IGNORED},
@@ -375,10 +376,13 @@ START_TEST(other_lines_are_nodes_own_bytes)
 	node_add_connection(&out, true, "k", 3);
 	ck_assert(node_is_connection(out.data, out.len));
 	ck_assert_int_eq(written()[0], 2);
-	node_add_disconnect(&out, false, 5);
+	node_add_disconnect(&out, false, 5, 0);
 	ck_assert(!node_is_connection(out.data, out.len));
 	ck_assert_str_eq(written(), "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":5}");
-	node_add_disconnect(&out, true, 5);
+	node_add_disconnect(&out, false, 5, 15);
+	ck_assert_str_eq(
+	    written(), "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":5,\"signal\":15}");
+	node_add_disconnect(&out, true, 5, 0);
 	ck_assert_str_eq(
 	    written(), "\x02{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":5}");
 	node_add_ack(&out, false, 0, 6);

@@ -4,6 +4,7 @@
  */
 #include <check.h>
 #include <poll.h>
+#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -175,6 +176,7 @@ START_TEST(an_idle_connection_is_closed)
 	ck_assert_int_eq(recv(taken, buf, sizeof(buf), 0), 3);
 	ck_assert_int_eq(send(taken, "200", 3, 0), 3);
 	ck_assert_int_eq(recv(client, buf, sizeof(buf), 0), 3);
+	(void)signal(SIGTERM, SIG_DFL); /* the worker is this process, where Check has a handler */
 	watch_worker(1, WATCH_QUIET);
 	comes_out(1, EVENT_QUIET);
 	ck_assert(!f.last.quiet.unknown);
