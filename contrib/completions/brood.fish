@@ -19,6 +19,7 @@ complete -c brood -n '__fish_seen_subcommand_from run' -l app -s a -x -d 'name o
 complete -c brood -n '__fish_seen_subcommand_from run' -l set -x -d 'a key of brood.conf(5); master.KEY for [master]'
 complete -c brood -n '__fish_seen_subcommand_from run' -l watch -d 'start new workers after a source file was saved'
 complete -c brood -n '__fish_seen_subcommand_from run' -l schedule -x -d 'run it to its end at times such as "0 3 * * *"'
+complete -c brood -n '__fish_seen_subcommand_from run' -l health -x -d 'HTTP health check, at startup and every 10s'
 complete -c brood -n '__fish_seen_subcommand_from run' -F
 complete -c brood -n __fish_use_subcommand -a start -d 'run a program in the background, or start a stopped app'
 complete -c brood -n '__fish_seen_subcommand_from start' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance that is meant, or is to be started'
@@ -35,6 +36,7 @@ complete -c brood -n '__fish_seen_subcommand_from start' -l app -s a -x -d 'name
 complete -c brood -n '__fish_seen_subcommand_from start' -l set -x -d 'a key of brood.conf(5); master.KEY for [master]'
 complete -c brood -n '__fish_seen_subcommand_from start' -l watch -d 'start new workers after a source file was saved'
 complete -c brood -n '__fish_seen_subcommand_from start' -l schedule -x -d 'run it to its end at times such as "0 3 * * *"'
+complete -c brood -n '__fish_seen_subcommand_from start' -l health -x -d 'HTTP health check, at startup and every 10s'
 complete -c brood -n '__fish_seen_subcommand_from start' -l all -d 'all saved instances; start: those that are enabled; upgrade: all that run'
 complete -c brood -n '__fish_seen_subcommand_from start' -a '(brood __complete apps 2>/dev/null)'
 complete -c brood -n __fish_use_subcommand -a ls -d 'all apps of all instances, a line each'

@@ -307,9 +307,6 @@ add_service(struct str *out, const struct recipe *r)
 	}
 	if (wants_dispatch(r))
 		add_key(out, "balance", "dispatch");
-	/* The workers of brood-hello help each other in another way. */
-	else if (has_address && !r->hello && !sets(r, "sockets"))
-		add_key(out, "sockets", "pairs");
 	if (has_address)
 		return;
 	if (!none && !nodes && !sets(r, "offer") && !gunicorn_names_address(r->argv))
@@ -318,6 +315,16 @@ add_service(struct str *out, const struct recipe *r)
 		add_key(out, "workers", none ? "1" : "detect");
 	if (!sets(r, "handover"))
 		add_key(out, "handover", "auto");
+}
+
+static void
+add_health(struct str *out, const struct recipe *r, const char *key)
+{
+	if (sets(r, key))
+		return;
+	str_addf(out, "%s = http:%s", key, r->health[0] == '/' ? "" : "/");
+	add_doubled(out, r->health, "$");
+	str_add_char(out, '\n');
 }
 
 static void
@@ -335,8 +342,10 @@ add_app(struct str *out, const struct recipe *r)
 		add_key(out, "watch", "auto");
 	if (r->schedule && !sets(r, "schedule"))
 		add_key(out, "schedule", r->schedule);
-	if (!sets(r, "min_uptime"))
-		add_key(out, "min_uptime", "1s");
+	if (r->health) {
+		add_health(out, r, "ready");
+		add_health(out, r, "probe");
+	}
 	add_service(out, r);
 	add_sets(out, r, false);
 }
@@ -366,6 +375,9 @@ recipe_add(struct str *out, const struct recipe *r, struct failure *f)
 		return failure_set(f, CLI_USAGE, "\"%s\" is no number of workers", r->workers);
 	if (r->schedule && strpbrk(r->schedule, "\r\n"))
 		return failure_set(f, CLI_USAGE, "a schedule has no line break in it");
+	if (r->health && (strpbrk(r->health, "\r\n") || strstr(r->health, "://")))
+		return failure_set(f, CLI_USAGE,
+		    "--health takes a path such as /healthz; brood connects to each worker itself");
 	str_addf(out, "# Made by %s.\n[master]\n", r->made_by);
 	add_key(out, "name", r->instance);
 	if (r->run_dir && !sets(r, "master.run_dir"))

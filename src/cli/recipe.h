@@ -21,6 +21,7 @@ struct recipe {
 	bool hello; /* argv runs brood-hello, which always gets an address */
 	bool watch; /* the key watch, and a master that stays when all workers have failed */
 	const char *schedule; /* NULL: it runs all the time */
+	const char *health; /* path for the keys ready and probe; NULL: none */
 	const char *workers; /* NULL: broodd's default */
 	const char *const *listen;
 	size_t listen_len;

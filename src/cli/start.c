@@ -60,7 +60,7 @@ static bool
 has_program_flags(const struct cli *cli)
 {
 	return cli->workers || cli->listen.len || cli->set.len || cli->app || cli->watch ||
-	       cli->schedule;
+	       cli->schedule || cli->health;
 }
 
 static int
@@ -194,6 +194,7 @@ prepare(struct program *p, struct cli *cli, const char *made_by)
 	    .hello = !has_command(cli),
 	    .watch = cli->watch,
 	    .schedule = cli->schedule,
+	    .health = cli->health,
 	    .workers = cli->workers,
 	    .listen = cli->listen.items,
 	    .listen_len = cli->listen.len,

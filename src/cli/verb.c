@@ -11,7 +11,7 @@
 #define WITH(id)   FLAG_BIT(FLAG_##id)
 #define WAITS      (WITH(TIMEOUT) | WITH(NO_WAIT))
 #define PROGRAM    (WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
-	               WITH(SCHEDULE))
+	               WITH(SCHEDULE) | WITH(HEALTH))
 #define ANY_NUMBER (~0u)
 
 static const struct flag flags[FLAG_MAX] = {
@@ -37,6 +37,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_ENV] = {0, "env", "NAME", "of PM2: take the variables of env_NAME, too"},
     [FLAG_WATCH] = {0, "watch", NULL, "start new workers after a source file was saved"},
     [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run it to its end at times such as \"0 3 * * *\""},
+    [FLAG_HEALTH] = {0, "health", "PATH", "HTTP health check, at startup and every 10s"},
     [FLAG_CANARY] = {0, "canary", "N",
         "replace N workers first, and the others if these go on well"},
     [FLAG_HOLD] = {0, "hold", "DURATION", "with --canary: for how long (default 1m)"},
