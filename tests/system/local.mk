@@ -49,6 +49,7 @@ system_tests = \
 	tests/system/066-rundir.bats \
 	tests/system/075-faults-t.bats \
 	tests/system/135-leaving.bats \
+	tests/system/137-proof.bats \
 	tests/system/220-httpd.bats \
 	tests/system/210-intercept.bats \
 	tests/system/213-transparent.bats \
@@ -61,6 +62,7 @@ EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conform
 	tests/node/module.mjs
 # What is built without sanitizers in any build, or has unit tests of each line.
 plain_system_tests = \
+	tests/system/136-versus-kill.bats \
 	tests/system/170-bind.bats \
 	tests/system/057-tutorial.bats \
 	tests/system/058-upgrade.bats tests/system/059-adoption.bats \
@@ -99,6 +101,7 @@ EXTRA_DIST += $(system_tests) $(plain_system_tests) $(recipe_tests)
 EXTRA_DIST += tests/lib/state.bash \
 	tests/system/import \
 	tests/system/saved \
+	tests/system/stopping \
 	tests/node/app.mjs \
 	tests/node/preload.test.cjs \
 	tests/system/programs/asio_server.cc \

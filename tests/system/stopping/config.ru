@@ -1,0 +1,11 @@
+# A response in two pieces, for Puma.
+run lambda { |env|
+  body = Enumerator.new do |out|
+    if env["PATH_INFO"] == "/stream"
+      out << "first"
+      sleep 2.5
+    end
+    out << "the end"
+  end
+  [200, {}, body]
+}
