@@ -8,6 +8,8 @@ http.createServer((req, res) => {
 	const block = /^\/block\?ms=(\d+)$/.exec(req.url);
 	const end = Date.now() + Number(block?.[1] ?? 0);
 
+	if (req.url === '/crash')
+		process.exit(1);
 	while (Date.now() < end)
 		;
 	res.setHeader('X-Worker', String(process.pid));
