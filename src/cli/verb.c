@@ -189,12 +189,13 @@ static const struct verb verbs[] = {
         "configuration (FILE, or the default file) and at running masters. Exit code: 0 if nothing\n"
         "essential is missing.",
         cmd_doctor, NEED_NOTHING, TARGET_FILE, WITH(CONFIG) | WITH(TIMEOUT), 0, 1, false},
-    {"import", NULL, "pm2|Procfile|supervisord|systemd FILE",
+    {"import", NULL, "pm2|Procfile|supervisord|systemd|crontab FILE",
         "make a brood.conf of another supervisor's file",
         "  pm2 FILE            an ecosystem file; those in JavaScript and YAML need node\n"
         "  Procfile [FILE]     ./Procfile unless given\n"
         "  supervisord FILE    its configuration, with the files that it includes\n"
         "  systemd FILE...     units of services, with their sockets and timers\n"
+        "  crontab FILE        cron jobs, as `crontab -l` prints them or from /etc/cron.d\n"
         "If the name of FILE tells what it is, FILE alone will do.\n"
         "Notes on standard error, and the same in comments, tell what has no counterpart and what\n"
         "to do instead.",
