@@ -149,6 +149,7 @@ struct conf_app {
 					 * a list "0-3,8" */
 	int oom_score_adj;		/* INT_MIN = inherited */
 	bool no_new_privs;
+	bool ignore_sigpipe;
 	enum conf_input input;		/* the key stdin */
 	/* workers = auto, auto*2, auto-1, N: count = auto ? cpus * mul + add : n, at least 1
 	 * (0 allowed when given as a plain number: a paused app). detect is auto, once the first

@@ -178,6 +178,8 @@ const struct key schema[] = {
 		"to 1000."},
     {IN_APP(no_new_privs), .name = "no_new_privs", .type = &type_bool, .def = "yes",
 	.help = "Whether set-user-id programs have no effect for workers."},
+    {IN_APP(ignore_sigpipe), .name = "ignore_sigpipe", .type = &type_bool, .def = "no",
+	.help = "Whether workers start with SIGPIPE ignored, as systemd services do."},
     {IN_APP(input), .name = "stdin", .type = &type_choice, .choices = inputs, .def = "empty",
 	.help = "What workers find on standard input: empty (it ends at once) or open (it never ends, "
 		"for programs that run until it does, such as bundlers that watch files)."},

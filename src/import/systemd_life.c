@@ -434,6 +434,15 @@ add_umask(struct sd *s)
 		NOTE(s, l, "write umask by hand", "is no octal number");
 }
 
+static void
+add_sigpipe(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "IgnoreSIGPIPE");
+
+	KEY(s, l ? sd_from(s, l) : "IgnoreSIGPIPE=yes is systemd's default", "ignore_sigpipe",
+	    sd_is_true(l, true) ? "yes" : "no");
+}
+
 void
 sd_add_life(struct sd *s, bool is_job)
 {
@@ -447,6 +456,7 @@ sd_add_life(struct sd *s, bool is_job)
 	}
 	if (sd_is_true(sd_get(s, "NonBlocking"), false) && draft_has_key(s->at.app, "listen"))
 		KEY(s, sd_from(s, sd_get(s, "NonBlocking")), "nonblocking", "yes");
+	add_sigpipe(s);
 	add_files_limit(s);
 	add_sizes(s);
 	add_umask(s);

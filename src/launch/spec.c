@@ -542,6 +542,7 @@ fill_limits(const struct loop *l, const struct launch *la, unsigned slot, struct
 	spec->nice = app->nice;
 	spec->oom_score_adj = app->oom_score_adj;
 	spec->no_new_privs = app->no_new_privs;
+	spec->ignore_sigpipe = app->ignore_sigpipe;
 	spec->death_signal = app->stop_signal;
 	spec->set_affinity = app->cpu_affinity != NULL;
 	if (spec->set_affinity)

@@ -421,6 +421,8 @@ child_prepare(struct plan *plan, int *stage)
 	*stage = SPAWN_STAGE_SIGNALS;
 	if ((error = child_reset_signals()) != 0)
 		return error;
+	if (spec->ignore_sigpipe)
+		(void)sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
 	*stage = SPAWN_STAGE_SESSION;
 	if (setsid() < 0)
 		return errno;

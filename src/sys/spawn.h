@@ -73,6 +73,7 @@ struct spawn_spec {
 	bool set_affinity;
 	cpu_set_t affinity;
 	bool no_new_privs;
+	bool ignore_sigpipe; /* the program starts with SIGPIPE ignored */
 	/* The caller stands still until the program is executed, and the child uses its memory instead of a copy,
 	 * which takes half the time. So what the child writes to listen_pid stays there. Without effect if
 	 * change_user is set. */

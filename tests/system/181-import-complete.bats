@@ -31,3 +31,14 @@ END
 	[ "$(< "$HOME/letter")" = $'it\'s one\ntwo' ]
 	stop_master
 }
+
+@test "a service starts with SIGPIPE ignored, unless its unit says otherwise" {
+	printf '[Service]\nType=oneshot\nExecStart=/bin/sh -c "kill -PIPE $$$$; touch %s/%%N"\n' "$T" > lives.service
+	cat lives.service - <<< IgnoreSIGPIPE=no > dies.service
+	brood import systemd ./lives.service ./dies.service -o imported.conf
+	write_conf < imported.conf
+	start_master_unready
+	retry_until 20 test -e lives
+	retry_until 20 logged 'dies\.0 .*SIGPIPE'
+	stop_master
+}
