@@ -123,9 +123,18 @@ is_second(char *const *env, char *const *entry, size_t name_len)
 	return false;
 }
 
+/* The master sets these from the account of `user`, and [env:] would override that. */
+static bool
+is_account_variable(const char *entry)
+{
+	return word_begins(entry, "HOME=") || word_begins(entry, "USER=") ||
+	       word_begins(entry, "LOGNAME=") || word_begins(entry, "SHELL=");
+}
+
 size_t
 recipe_add_env(struct str *out, const char *app, char *const *env)
 {
+	bool has_user = strstr(str_text(out), "\nuser = ") != NULL;
 	struct str line = {0};
 	size_t skipped = 0;
 
@@ -135,6 +144,8 @@ recipe_add_env(struct str *out, const char *app, char *const *env)
 		size_t len = eq ? (size_t)(eq - *e) : 0;
 
 		if (eq && (recipe_is_private_variable(*e, len) || is_second(env, e, len)))
+			continue;
+		if (has_user && is_account_variable(*e))
 			continue;
 		str_reset(&line);
 		if (eq && is_writable_name(*e, len)) {

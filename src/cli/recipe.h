@@ -34,6 +34,7 @@ struct recipe {
 /* Appends the INI text. 0, or -1 with f (a --set that is none, no memory). */
 int recipe_add(struct str *out, const struct recipe *r, struct failure *f);
 /* The section [env:APP] alone. Returns how many variables have names that cannot be written. */
+/* If the app in out has a `user`, HOME, USER, LOGNAME and SHELL are left out. */
 size_t recipe_add_env(struct str *out, const char *app, char *const *environ);
 /* Whether a variable is for one process only and must not reach workers (LISTEN_PID, ...). */
 bool recipe_is_private_variable(const char *name, size_t len);

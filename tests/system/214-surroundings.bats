@@ -108,3 +108,18 @@ END
 	curl -sSf -m 20 --unix-socket web.sock http://localhost/
 	expect_in_log 'was removed'
 }
+
+@test "brood start --set user= gives the worker that user's HOME, also after --update-env" {
+	need_root
+	open_to_all
+	NAME=bot
+	USER=root LOGNAME=root brood start -a bot -l none --set user=nobody --set ready=delay:50ms -- sleep 600
+	for _ in 1 2; do
+		environment=$(tr '\0' '\n' < "/proc/$(pids bot)/environ")
+		grep -qx "HOME=$(getent passwd nobody | cut -d: -f6)" <<< "$environment"
+		grep -qx USER=nobody <<< "$environment"
+		grep -qx LOGNAME=nobody <<< "$environment"
+		USER=root ctl reload --update-env
+	done
+	ctl shutdown
+}
