@@ -209,7 +209,10 @@ take_backlog(struct reading *r, const struct json_member *v)
 static void
 take_flags(struct reading *r, const struct json_member *v)
 {
-	r->m->query.v6only = read_int(v, 0) & 1;
+	int flags = read_int(v, 0);
+
+	r->m->query.v6only = flags & 1; /* UV_TCP_IPV6ONLY and UV_UDP_IPV6ONLY */
+	r->m->query.reuse_address = flags & 4; /* UV_UDP_REUSEADDR */
 }
 
 static void

@@ -60,6 +60,7 @@ struct node_query {
 	unsigned index;
 	int backlog; /* as asked for; NODE_BACKLOG where it is 0 or false */
 	bool v6only;
+	bool reuse_address; /* the option reuseAddr of a UDP socket */
 	bool readable_all, writable_all;
 	const char *data; /* JSON text inside the frame; NULL = none */
 	size_t data_len;

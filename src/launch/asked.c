@@ -215,8 +215,10 @@ asked_open(struct loop *l, struct launch *la, const struct node_query *q, struct
 	struct conf_listen *conf;
 	int r = prepare(l, la, q, &conf, e);
 
+	l->launches->listeners.reuses_address = q->reuse_address;
 	if (r == 0)
 		r = launch_add_listener(l, la, conf, ret, e);
+	l->launches->listeners.reuses_address = false;
 	conf_listen_free(conf);
 	return r;
 }

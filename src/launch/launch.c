@@ -405,6 +405,7 @@ resolve_take(struct launch *la, struct err *e)
 	struct trail trail = {.files = &files_of_system, .directory = la->directory};
 	struct str line = {0};
 	enum follow command;
+	bool is_eval;
 	int r = 0;
 
 	la->take = la->app->take;
@@ -415,6 +416,8 @@ resolve_take(struct launch *la, struct err *e)
 	if (la->take != TAKE_AUTO && la->take != TAKE_NODE)
 		return 0;
 	command = follow(&trail, la->argv, la->program);
+	is_eval = command == FOLLOW_NODE && nodewords_is_node(la->argv[0]) &&
+	          nodewords_is_bare_eval(la->argv);
 	if (la->take == TAKE_AUTO && command != FOLLOW_OTHER && runs_to_its_end(la->app)) {
 		la->take = TAKE_FDS;
 		la->is_node_job = command != FOLLOW_WRAPPER;
@@ -423,11 +426,15 @@ resolve_take(struct launch *la, struct err *e)
 	           wants_interception(la) && can_intercept(la))
 		la->take = TAKE_FDS;
 	else if (la->take == TAKE_AUTO)
-		la->take = command == FOLLOW_OTHER ? TAKE_FDS : TAKE_NODE;
+		la->take = command == FOLLOW_OTHER || is_eval ? TAKE_FDS : TAKE_NODE;
 	if (command == FOLLOW_WRAPPER)
 		follow_write_line(&trail, &line);
 	if (trail_failed(&trail) || str_failed(&line))
 		r = err_set(e, -ENOMEM, "out of memory");
+	else if (is_eval && la->take == TAKE_NODE)
+		r = err_set(e, -EINVAL,
+		    "take = node: Node does not run `node -e` as a cluster worker; remove take, or add "
+		    "an argument after the code");
 	else if (command == FOLLOW_WRAPPER && la->take == TAKE_NODE)
 		r = refuse_wrapper(la, str_text(&line), e);
 	else if (command == FOLLOW_WRAPPER) {

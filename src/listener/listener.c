@@ -489,6 +489,7 @@ open_new(struct listener_table *t, const struct conf_app *app, const struct conf
 		listener_free(t, ls);
 		return r;
 	}
+	spec.reuse_address = t->reuses_address;
 	ls->asked = shape_asked(app, conf);
 	ls->shape = shape;
 	spec.steered = ls->shape == LISTENER_STEERED;

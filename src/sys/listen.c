@@ -147,7 +147,7 @@ open_bound(const struct target *t, int *ret_fd)
 	fd = socket(t->address.any.sa_family, type, 0);
 	if (fd < 0)
 		return -errno;
-	if (!udp)
+	if (!udp || t->spec->reuse_address)
 		error = set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
 	if (error == 0 && t->group)
 		error = set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1);

@@ -24,6 +24,7 @@ struct listen_spec {
 	gid_t gid;
 	int backlog;			/* -1 = net.core.somaxconn */
 	bool nonblocking;
+	bool reuse_address; /* UDP: other programs may bind the address, too */
 	bool steered;			/* listen_open(): the group gets a program that names its first
 					 * member, before that listens */
 };

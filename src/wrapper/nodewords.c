@@ -34,6 +34,21 @@ nodewords_takes_value(const char *option)
 	return word_is(option, options);
 }
 
+bool
+nodewords_is_bare_eval(char *const argv[])
+{
+	static const char *const evals[] = {"-e", "--eval", "-p", "--print", "-pe", NULL};
+	bool has_code = false;
+	size_t i = 1;
+
+	for (; argv[i] && argv[i][0] == '-' && strcmp(argv[i], "--") != 0; i++) {
+		has_code |= word_is(argv[i], evals) || word_begins(argv[i], "--eval=");
+		if ((word_is(argv[i], evals) || nodewords_takes_value(argv[i])) && argv[i + 1])
+			i++;
+	}
+	return has_code && (!argv[i] || (strcmp(argv[i], "--") == 0 && !argv[i + 1]));
+}
+
 void
 nodewords_add_option(struct words *next, const struct words *w, size_t *i)
 {

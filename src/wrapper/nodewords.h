@@ -14,6 +14,9 @@ struct words;
 bool nodewords_is_node(const char *name);
 /* Whether that option takes the next word when there is no "=". */
 bool nodewords_takes_value(const char *option);
+/* Whether argv runs code from -e or -p without further arguments. Node only makes a process a cluster
+ * worker if it has process.argv[1]. */
+bool nodewords_is_bare_eval(char *const argv[]);
 /* Copies the option of node at *i, and its value if that is a word of its own. */
 void nodewords_add_option(struct words *next, const struct words *w, size_t *i);
 
