@@ -116,8 +116,8 @@ remove_address(struct addresses *at, const char *address)
 }
 
 /* A worker that is starting has not replaced the addresses of its slot yet. */
-static void
-forget_address(struct worker *w, const char *address)
+void
+appkind_forget(struct worker *w, const char *address)
 {
 	remove_address(&w->at, address);
 	if (worker_serves(w) && w->slot->current == w)
@@ -130,10 +130,6 @@ appkind_listens(struct worker *w, const char *address)
 	const struct core *c = w->app->core;
 	uint64_t timeout_us = w->generation->conf->ready_timeout_ms * 1000;
 
-	if (address && address[0] == ADDRESS_GONE) {
-		forget_address(w, address + 1);
-		return;
-	}
 	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
 	 * there, too, and could not do so in time. */
 	if (address && c->now_us <= w->start_us + timeout_us)
@@ -159,10 +155,14 @@ appkind_missing(const struct worker *w)
 	const struct slot *s = w->slot;
 	bool may_move = (g->may_move && s->at_generation != g->number) ||
 	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
+	bool is_restart = s->current == w && s->at_generation == g->number;
 
 	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted))
 		return NULL;
-	if (may_move || has_address(&s->at, ADDRESS_UNSHARED))
+	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
+	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
+		return NULL;
+	if (may_move || is_restart || has_address(&s->at, ADDRESS_UNSHARED))
 		return w->listens ? NULL : s->at.text[0];
 	for (unsigned i = 0; i < s->at.len; i++)
 		if (!has_address(&w->at, s->at.text[i]))

@@ -15,6 +15,8 @@ struct worker;
 void appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
+/* Records that the next worker of the slot need not listen at `address`. */
+void appkind_forget(struct worker *w, const char *address);
 /* Returns true if the next worker of some slot is expected to listen at `address`. */
 bool appkind_remembers(const struct app *a, const char *address);
 /* Updates the kind of the app, and the addresses where the slot's next worker has to listen. Call
@@ -24,7 +26,8 @@ void appkind_settle(struct worker *w);
  * program can have the address. */
 void appkind_advance(struct app *a);
 /* Returns an address where the previous worker of the slot listened and w does not, or NULL if
- * there is none. After a change of command or addresses, w may listen at any address instead. */
+ * there is none. After a crash, or a change of command or addresses, w may listen at any address
+ * instead. */
 const char *appkind_missing(const struct worker *w);
 /* Returns true if the master knows whether the worker accepts on the offered socket, or need not
  * know. */

@@ -29,8 +29,6 @@ typedef uint32_t request_id;
 
 /* Stands for any UNIX socket: its path may be in the directory of a release, and change with that. */
 #define ADDRESS_UNIX "a UNIX socket"
-/* Precedes the address in EVENT_LISTENS if the program has closed it, or only a helper uses it. */
-#define ADDRESS_GONE '-'
 
 enum event_kind {
 	EVENT_TIME, /* nothing else has happened: deadlines are looked at, by this event only */
@@ -246,6 +244,7 @@ struct event {
 			    *address; /* "tcp:*:8080", the same for each worker; NULL: unknown */
 			bool no_offer; /* the program bound the address of `offer`, or its port */
 			bool inherited; /* it listens on a socket that the master gave it */
+			bool forget; /* it has closed the address, or only a helper listens there */
 		} listens;
 		struct {
 			const struct queue_sample *items;

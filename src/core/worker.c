@@ -372,7 +372,9 @@ worker_on_event(struct worker *w, const struct event *ev)
 		on_asked(w);
 		break;
 	case EVENT_LISTENS:
-		if (ev->listens.inherited)
+		if (ev->listens.forget)
+			appkind_forget(w, ev->listens.address);
+		else if (ev->listens.inherited)
 			ready_on_inherited(w);
 		else
 			ready_on_listens(w, ev->listens.address, ev->listens.no_offer);

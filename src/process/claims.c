@@ -5,7 +5,6 @@
  */
 #include "process/claims.h"
 
-#include <stdio.h>
 #include <sys/stat.h>
 #include <utlist.h>
 
@@ -90,11 +89,12 @@ address_of(const struct claim *c)
 static void
 forget_address(struct loop *l, const struct proc *p, const struct claim *c)
 {
-	char text[160];
 	const struct event ev = {
-	    .kind = EVENT_LISTENS, .worker = p->worker, .listens = {.address = text}};
+	    .kind = EVENT_LISTENS,
+	    .worker = p->worker,
+	    .listens = {.address = address_of(c), .forget = true},
+	};
 
-	(void)snprintf(text, sizeof(text), "%c%s", ADDRESS_GONE, address_of(c));
 	c->listener->is_transient = true;
 	loop_step(l, &ev);
 }

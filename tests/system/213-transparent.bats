@@ -282,3 +282,51 @@ schedule = 0 3 1 1 *"
 		addresses_are 0
 	done
 }
+
+@test "node -e serves and reloads, and is refused with take = node" {
+	need node
+	app_conf "node -e \"require('http').createServer((q, r) => r.end('hi')).listen($PORT, '127.0.0.1')\"" \
+		"listen = 127.0.0.1:$PORT"
+	start_master
+	[ "$(get /)" = hi ]
+	run -0 ctl reload
+	[ "$(get /)" = hi ]
+	echo "take = node" >> "$CONF"
+	run -78 broodd -t -c "$CONF"
+	[[ $output == *"does not run \`node -e\` as a cluster worker"* ]]
+}
+
+@test "a Node program shares a UDP port with another program if it asks for reuseAddr" {
+	need node
+	spawn python3 -c 'import socket, sys, time
+s = socket.socket(type=socket.SOCK_DGRAM)
+s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+s.bind(("127.0.0.1", int(sys.argv[1])))
+open("taken", "w").close()
+time.sleep(600)' "$PORT"
+	retry_until 20 test -e taken
+	cat > app.js << END
+const bind = (reuseAddr, then) => require('dgram').createSocket({ type: 'udp4', reuseAddr })
+    .on('error', (e) => { console.log(reuseAddr, e.code); then(); })
+    .bind($PORT, '127.0.0.1', () => console.log(reuseAddr, 'bound'));
+bind(false, () => bind(true, () => {}));
+END
+	app_conf "node $T/app.js"
+	start_master
+	log_has 'false EADDRINUSE'
+	log_has 'true bound'
+	expect_in_log 'already in use'
+}
+
+@test "after a crash, a worker that listens on another port is ready" {
+	app_conf "sh -c 'exec python3 $BINDS threads 127.0.0.1 \$\$(cat $T/port)'"
+	echo "$PORT" > port
+	start_master
+	retry_until 20 serves
+	free_port
+	echo "$PORT" > port
+	kill -KILL "$(pids)"
+	retry_until 20 serves
+	retry_until 20 ready_is 1
+	expect_in_log KILL
+}
