@@ -18,7 +18,7 @@
 
 #define THREADS   2
 #define PINGS     500
-#define P99       (PINGS - PINGS / 100 - 1)
+#define RANK      (PINGS - PINGS / 100 - 1)
 #define PERIOD_NS 2000000LL
 
 static void
@@ -86,7 +86,7 @@ ask(int port)
 		took_ns[i] = clock_ns() - due_ns;
 	}
 	qsort(took_ns, PINGS, sizeof took_ns[0], compare);
-	p99_ns = took_ns[P99];
+	p99_ns = took_ns[RANK];
 	printf("ping %.2f\n", (double)p99_ns / 1e6);
 	return 0;
 }
