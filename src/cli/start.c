@@ -306,6 +306,26 @@ complete_command(struct cli *cli)
 	return code;
 }
 
+/* The user of a brood_serve_workers() program cannot pass -i, so the library offers a suffix for when
+ * another copy already has the name. */
+static void
+add_suffix_if_running(struct program *p, const struct cli *cli)
+{
+	const char *suffix = getenv("BROOD_INSTANCE_SUFFIX");
+	char name[NAMING_SIZE];
+	bool is_running = false;
+
+	if (!suffix)
+		return;
+	for (size_t i = 0; i < cli->places.own; i++)
+		is_running |= rundir_is_served(cli->places.at[i], p->instance);
+	if (is_running &&
+	    snprintf(name, sizeof(name), "%.40s-%s", p->instance, suffix) < (int)sizeof(name) &&
+	    name_is_valid(name))
+		(void)snprintf(p->instance, sizeof(p->instance), "%s", name);
+	(void)unsetenv("BROOD_INSTANCE_SUFFIX");
+}
+
 static int
 run_program(struct cli *cli)
 {
@@ -319,6 +339,7 @@ run_program(struct cli *cli)
 		return code;
 	code = prepare(&p, cli, "brood run");
 	if (code == CLI_OK) {
+		add_suffix_if_running(&p, cli);
 		p.recipe.inherit_env = true;
 		if (recipe_add(&text, &p.recipe, &f) < 0)
 			code = fail_with(cli, &f);

@@ -215,6 +215,23 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	end_by_hand
 }
 
+@test "a second copy of cluster serves another port" {
+	local first first_port=$PORT
+
+	PORT=$PORT spawn "$EXAMPLES/cluster" 1
+	first=$SPAWNED
+	retry_until 60 answers
+	NAME=cluster retry_until 60 all_ready
+	free_port
+	PORT=$PORT spawn "$EXAMPLES/cluster" 1
+	retry_until 60 answers
+	log_has "pid $SPAWNED, instance cluster-$PORT"
+	end_by_hand
+	PORT=$first_port SPAWNED=$first
+	answers
+	end_by_hand
+}
+
 @test "postgres/query.c shares a pool of connections to a real server" {
 	local as_user=()
 

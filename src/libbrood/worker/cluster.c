@@ -152,6 +152,7 @@ int
 brood_serve_workers(const struct brood_service *s, unsigned n)
 {
 	char self[PATH_MAX], brood[PATH_MAX], address[LISTENERS_ADDRESS_MAX], workers[16] = "auto";
+	char port[16];
 	ssize_t len;
 	int r;
 
@@ -173,7 +174,11 @@ brood_serve_workers(const struct brood_service *s, unsigned n)
 		    self, BINDIR);
 		return EX_UNAVAILABLE;
 	}
-	r = execute_brood(brood, self, workers, address);
+	/* brood(1) appends this to the instance name if another copy is running. */
+	(void)snprintf(port, sizeof port, "%d", s->port);
+	r = setenv("BROOD_INSTANCE_SUFFIX", port, 1) < 0 ? -errno : 0;
+	if (r == 0)
+		r = execute_brood(brood, self, workers, address);
 	(void)fprintf(stderr, "cannot execute %s: %s\n", brood, strerror(-r));
 	return EX_OSERR;
 }
