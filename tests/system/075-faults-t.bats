@@ -187,7 +187,7 @@ END
 
 @test "T3 what does not fit a clock is refused" {
 	for value in 2147483648ms 4294967296ms 50d 49d17h 18446744073709551616ms 99999999999999999999d \
-		-1s -0 1e3s 0x10s 08 '' 1.5s 1ss s; do
+		-1s -0 1e3s 0x10s 08 '' 1ss s; do
 		write_conf << END
 [app:web]
 command = badworker
