@@ -70,7 +70,7 @@ uint64_t backoff_after_early_death(
 /* The same for a worker that was serving clients: no delay with a token, else restart_delay. */
 uint64_t backoff_after_serving(struct backoff *b, const struct conf_app *conf, uint64_t now_us);
 /* A worker has outgrown max_memory after ready_us. Returns the delay before it is replaced, in
- * microseconds: 0 unless its predecessor did so soon, too. */
+ * microseconds: 0 unless its predecessor also reached the limit early. */
 uint64_t backoff_after_memory(struct backoff *b, const struct conf_app *conf, uint64_t ready_us);
 /* A worker died before it was ready. random is any 32-bit number. *ret_spent: give up. */
 uint64_t backoff_after_boot_death(struct backoff *b, const struct conf_app *conf, uint64_t now_us,

@@ -37,8 +37,8 @@ struct core;
 #define CORE_SHORTAGE_TRIES     5 /* then the first start may fail for want of descriptors */
 #define CORE_SHORTAGE_TELL_MS   60000 /* from one log line of an app about that to the next */
 #define CORE_CRASH_DELAY_MAX_MS 1000 /* ceiling of the delay between deaths after ready */
-#define CORE_CRASH_FORGET_MS    10000 /* ready for so long: crashes are forgotten */
-#define CORE_STANDBY_MS         1000 /* all old workers stand by for so long in a rollout */
+#define CORE_CRASH_FORGET_MS    10000 /* uptime after which crashes are forgotten */
+#define CORE_STANDBY_MS         1000 /* how long all old workers stand by in a rollout */
 #define CORE_MEMORY_FORGET_MS   60000 /* a worker that outgrows max_memory sooner is a warning sign */
 #define CORE_MEMORY_DELAY_MS    1000 /* first delay before such a worker is replaced */
 #define CORE_OFTEN_CRASHES      3 /* an app with so many within CORE_OFTEN_MS crashes often */

@@ -1,6 +1,6 @@
 /*
  * proof: decides how long a new release is on trial, and keeps old workers on standby meanwhile. A
- * worker on standby is a leaving worker in its first step, LEAVE_DELAY, with `standby` set.
+ * worker on standby is a draining worker in its first step, LEAVE_DELAY, with `standby` set.
  */
 #include "core/proof.h"
 
@@ -62,7 +62,7 @@ proof_standby_us(const struct worker *old, const struct worker *new)
 	until_us = proof_due_us(a);
 	if (!is_last_old(old) && uptime_us(a) > CORE_STANDBY_MS * 1000ull)
 		until_us = r->ready_us + CORE_STANDBY_MS * 1000ull;
-	/* A canary of all workers leaves no old one serving. */
+	/* If every worker is a canary, no old worker would be left to fall back on. */
 	if (r->to->canary > 0 && is_last_old(old) && until_us < now_us + r->to->hold_us)
 		until_us = now_us + r->to->hold_us;
 	return until_us > now_us ? until_us : 0;
