@@ -189,6 +189,7 @@ struct sim {
 	bool limits, measures; /* apps may limit their workers; and some limits their memory */
 	bool gap[APPS_MAX][64]; /* its worker left for a limit, before another served */
 	bool left_now[APPS_MAX][64]; /* a worker of it left for a limit, in this step */
+	bool proves; /* a release has to stay up for a while */
 	bool pairs; /* neighbours may share their sockets */
 	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */
 	bool quiet_since_rollout[APPS_MAX]; /* nothing died and nobody interfered */
@@ -384,7 +385,8 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	c->crash_burst = rnd(s, 6);
 	c->crash_refill_ms = 500 + rnd(s, 3000);
 	c->min_uptime_ms = chance(s, 40) ? 100 + rnd(s, 5000) : 0;
-	c->proof_ms = c->min_uptime_ms ? c->min_uptime_ms : rnd_aside(s, 2) * CONF_PROOF_MS;
+	if (s->proves)
+		c->proof_ms = c->min_uptime_ms ? c->min_uptime_ms : CONF_PROOF_MS;
 	c->crash_limit = c->restart_limit < 65 && chance(s, 25) ? 1 + rnd(s, CRASHES_MAX - 1) : 0;
 	c->crash_window_ms = 1000 + rnd(s, 60000);
 	c->max_surge = rnd(s, 3);
@@ -3480,6 +3482,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->short_of_memory = chance(s, 10);
 	s->room = seed % 10 == 7 ? 2 * s->apps + seed / 10 % 4 : 0;
 	s->pairs = seed % 3 == 1;
+	s->proves = seed % 7 < 3;
 	s->migrates = chance(s, 50);
 	s->limits = chance(s, 40);
 	for (unsigned i = 0; i < APPS_MAX; i++)
