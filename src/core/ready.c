@@ -278,6 +278,17 @@ arm_since_start(struct worker *w, uint64_t ms)
 	timer_arm(&c->timers, &w->timer, due_us > c->now_us ? due_us : c->now_us);
 }
 
+/* Returns the strongest sign of readiness so far. The worker must have given one. */
+static enum ready_by
+best_sign(const struct worker *w)
+{
+	unsigned by = 0;
+
+	while (!(w->said >> by & 1))
+		by++;
+	return (enum ready_by)by;
+}
+
 /* Handles a sign of readiness that `ready` accepts. The worker becomes ready once the master knows whether it accepts
  * on the offered socket, and once it listens where the slot's previous worker did. */
 static void
@@ -287,6 +298,8 @@ on_sign(struct worker *w, enum ready_by by)
 	bool first = w->said == 0;
 
 	w->said |= 1u << by;
+	if (ready_needs_report(w))
+		by = best_sign(w); /* the report may have come before the port */
 	if (!appkind_is_settled(w)) {
 		if (first)
 			worker_arm_ms(w, CORE_TAKE_MS);

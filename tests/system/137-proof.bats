@@ -152,3 +152,23 @@ serves() {
 	[ "$(json_of '.apps[0].deaths' status)" = 0 ]
 	ctl status --json | grep -Eq '"rescued": *[1-9]'
 }
+
+@test "a report of readiness counts when it comes just before the port" {
+	need node
+	cat > "$T/app.js" <<- 'END'
+		require('http').createServer((request, response) => response.end('ok'))
+			.listen(process.env.PORT, '127.0.0.1', () => process.send('ready'));
+	END
+	write_conf <<- END
+		[app:web]
+		command = node $T/app.js
+		workers = 1
+		ready_timeout = 1h
+		[env:web]
+		PORT = $PORT
+	END
+	start_master
+	retry_until 20 log_has 'ready after .* \(channel\)'
+	run -0 timeout 60 brood -i brood reload
+	stop_master
+}
