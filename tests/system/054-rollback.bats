@@ -64,11 +64,11 @@ begin() {
 @test "a release that crashes soon after it is ready does not replace the old one" {
 	begin
 	sed -i "s/^workers = .*/workers = 8/" "$CONF"
-	echo "min_uptime = 5m" >> "$CONF"
 	run -0 ctl reload
+	echo "min_uptime = 5m" >> "$CONF"
 	release broken 0.06 # long before the eighth worker is ready
 	deploy broken
-	run -1 ctl reload web
+	run -1 ctl reload
 	[[ $output == *"exit 3"* ]]
 	says one
 	run -0 ctl stop web
