@@ -55,7 +55,7 @@ listener_free(struct listener_table *t, struct listener *ls)
 		listen_unlink(ls->path, ls->fds[0]);
 	for (unsigned i = 0; i < ls->len; i++)
 		close_socket(ls, &ls->fds[i]);
-	fd_close(&ls->plug[0]);
+	close_socket(ls, &ls->plug[0]);
 	fd_close(&ls->plug[1]);
 	HASH_DEL(t->by_key, ls);
 	mem_free(ls->fds);

@@ -19,6 +19,7 @@
 #include "base/err.h"
 #include "base/fd.h"
 #include "listener/listener.h"
+#include "sys/listen.h"
 #include "sys/queue.h"
 
 #define NOBODY 65534
@@ -442,6 +443,22 @@ START_TEST(the_plug_is_found_in_the_first_place_after_an_upgrade)
 }
 END_TEST
 
+/* A child that was forked and has not called exec yet holds such a copy. */
+START_TEST(a_copy_of_the_plug_does_not_keep_the_port)
+{
+	struct listener *ls = get_steered(2);
+	uint16_t port = ls->port;
+	int copy;
+
+	ck_assert_int_eq(listener_open_plug(ls, 0), 0);
+	copy = dup(ls->plug[0]);
+	ck_assert_int_ge(copy, 0);
+	listener_put(&table, ls);
+	ck_assert(!listen_is_taken("127.0.0.1", port));
+	fd_close(&copy);
+}
+END_TEST
+
 /* A worker that holds the socket of a seat and ends. */
 static void
 live_and_die(int fd)
@@ -748,6 +765,7 @@ main(void)
 	tcase_add_test(tcase, R3_a_group_that_hung_up_as_a_whole_is_steered_again);
 	tcase_add_test(tcase, the_plug_has_a_place_of_its_own);
 	tcase_add_test(tcase, the_plug_is_found_in_the_first_place_after_an_upgrade);
+	tcase_add_test(tcase, a_copy_of_the_plug_does_not_keep_the_port);
 	tcase_add_test(tcase, R1_what_is_queued_survives_death_and_scaling);
 	tcase_add_test(tcase, R2_what_is_half_open_survives_death_and_scaling);
 	tcase_add_test(tcase, R13_a_seat_blocks_again_for_its_next_worker);
