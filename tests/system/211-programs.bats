@@ -44,10 +44,11 @@ lives_under_load() {
 	begin_load -d 0 -t 60000 -r 50
 	kill -KILL "$killed"
 	retry_until 60 healed "$killed"
+	answers
 	kill -TERM "$LOAD"
 	wait "$LOAD" || true
 	# one that it had just accepted, at the most
-	jq -e '.new.answered > 0 and .new.failed <= 1' "$T/load" > /dev/null || {
+	jq -e '.new.failed <= 1' "$T/load" > /dev/null || {
 		cat "$T/load"
 		return 1
 	}

@@ -533,12 +533,12 @@ START_TEST(program_may_move_when_its_configuration_says_so)
 	ck_assert_int_eq(current(0)->id, 1); /* it has to listen somewhere */
 	listens(2, "tcp:*:4000");
 	ck_assert_int_eq(current(0)->id, 2);
-	/* From now on that is where it listens. */
+	ck_assert_str_eq(core->apps->slots[0]->at.text[0], "tcp:*:4000");
+	/* After a crash no old worker is at stake, so any address will do. */
 	exited(2, 0, SIGSEGV);
 	spawned(3);
-	listens(3, "tcp:*:5000");
 	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-	listens(3, "tcp:*:4000");
+	listens(3, "tcp:*:5000");
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }
 END_TEST

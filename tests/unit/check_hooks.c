@@ -58,6 +58,7 @@ set_up(void)
 	(void)snprintf(variable, sizeof(variable), "HEARD=%s", heard);
 	ck_assert_int_eq(uv_loop_init(&loop.uv), 0);
 	loop.uv.data = &loop;
+	loop.options.name = "test";
 	loop.options.environ = environment;
 	loop.host = &host;
 	loop.conf = &conf;
