@@ -18,8 +18,8 @@ enum kind {
 
 struct row {
 	enum kind kind;
-	const char *
-	    keys; /* separated by spaces; KEY* is a prefix, and KEY=VALUE means only that value */
+	/* Separated by spaces. KEY* is a prefix, and KEY=VALUE means only that value. */
+	const char *keys;
 	const char *text, *remedy;
 };
 
