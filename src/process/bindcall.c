@@ -168,6 +168,7 @@ add_claim(const struct inquiry *q, struct listener *ls, bool named, bool inherit
 	    .inherited = inherited,
 	    .pid = q->socket.pid,
 	    .number = q->socket.number,
+	    .origin = q->socket.inode,
 	};
 
 	claims_add(q->p, &c);

@@ -23,6 +23,7 @@
 #include "process/process.h"
 #include "process/sockusers.h"
 #include "sys/proc.h"
+#include "sys/progsock.h"
 
 #define DEPTH_MAX 64
 #define SERVED_US 5000000
@@ -64,6 +65,7 @@ claims_add(struct proc *p, const struct claim *claim)
 	if (c) {
 		c->pid = claim->pid;
 		c->number = claim->number;
+		c->origin = claim->origin;
 		return;
 	}
 	c = mem_alloc(sizeof(*c));
@@ -161,6 +163,9 @@ is_closed(struct loop *l, const struct worker *w, struct claim *c)
 {
 	struct stat st;
 
+	/* The keeper has not yet put the listener in the place of the program's socket. */
+	if (c->origin != 0 && progsock_inode(c->pid, c->number) == c->origin)
+		return false;
 	return c->pid > 0 && fstat(listener_fd(c->listener, worker_home(w), w->seat), &st) == 0 &&
 	       sockusers_find(l, w->pid, st.st_ino, &c->pid, &c->number) == 0;
 }

@@ -26,6 +26,7 @@ struct claim {
 	bool inherited; /* the program bound nothing: the worker got the socket at its start */
 	pid_t pid; /* the process that listens; 0 = not known */
 	int number; /* its descriptor, where the search for the socket starts */
+	ino_t origin; /* of the socket at that descriptor when listen() was called; 0 = not known */
 	bool is_helpers;
 	bool settled; /* the core was told */
 	struct claim *next;

@@ -25,11 +25,20 @@ confine_masters() {
 	PATH=$T/bin:$PATH
 }
 
+# An earlier test may have left a connection in TIME-WAIT, which makes some binds fail.
+unused_port() {
+	free_port
+	while [ -n "$(ss -Htan "sport = :$PORT")" ]; do
+		free_port
+	done
+}
+
 three_ports() {
+	unused_port
 	A=$PORT
-	free_port
+	unused_port
 	B=$PORT
-	free_port
+	unused_port
 	C=$PORT
 }
 
@@ -329,4 +338,40 @@ END
 	retry_until 20 serves
 	retry_until 20 ready_is 1
 	expect_in_log KILL
+}
+
+serves_pid() {
+	[ "$(timeout 5 cat < "/dev/tcp/127.0.0.1/$PORT")" = "$1" ]
+}
+
+# The pauses only widen the race: the test passes however long they are.
+@test "a port does not count as closed while the keeper is still handing it over" {
+	local keeper worker
+
+	cat > app.py << 'END'
+import os, socket, sys, time
+server = socket.socket()
+server.bind(("127.0.0.1", int(sys.argv[1])))
+open("bound", "w").close()
+while not os.path.exists("go"):
+    time.sleep(0.01)
+server.listen()
+while True:
+    with server.accept()[0] as client:
+        client.sendall(b"%d" % os.getpid())
+END
+	app_conf "python3 $T/app.py $PORT" "directory = $T
+ready = delay:1ms"
+	start_master
+	retry_until 20 test -e bound
+	keeper=$(pgrep -P "$MASTER" -f 'broodd: keeper')
+	worker=$(slot_pid 0)
+	kill -STOP "$MASTER"
+	touch go
+	sleep 0.3 # the keeper forwards the call
+	kill -STOP "$keeper"
+	kill -CONT "$MASTER"
+	sleep 1 # the master answers, and checks for closed ports
+	kill -CONT "$keeper"
+	retry_until 20 serves_pid "$worker"
 }
