@@ -131,7 +131,7 @@ int brood_port_move(struct brood_port *port, void *data, size_t len, void (*free
  * keeps brood_run() from returning for as long as something may come. */
 void brood_port_listen(struct brood_port *port, brood_message_fn *fn, void *arg);
 void brood_port_close(struct brood_port *port);
-/* Whether it keeps brood_run() from returning, as it does at first. The same for threads and children. */
+/* A referenced port, thread or child keeps brood_run() from returning. All start out referenced. */
 void brood_port_ref(struct brood_port *port);
 void brood_port_unref(struct brood_port *port);
 struct brood_loop *brood_port_loop(const struct brood_port *port);

@@ -253,7 +253,7 @@ take_runner(struct subject *s, const struct runner *r, char *const argv[], const
 
 	if (r->verb && (!argv[i] || strcmp(argv[i], r->verb) != 0))
 		return;
-	/* Bun's verb is optional. It may be followed by a script of package.json. */
+	/* Bun's subcommand is optional. It may be followed by a script of package.json. */
 	if (!s->is_legacy && strcmp(r->name, "bun") == 0 && argv[i] &&
 	    strcmp(argv[i], "run") == 0) {
 		i = skip_options(argv, i + 1, r->values);

@@ -223,7 +223,7 @@ struct slot {
 	struct addresses at; /* addresses where its next worker has to listen */
 	unsigned at_generation, at_number; /* of that worker */
 	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
-	unsigned queue_len[2]; /* at the last look */
+	unsigned queue_len[2]; /* in the last sample */
 
 	/* When the next one starts (backoff.c) */
 	struct backoff backoff;

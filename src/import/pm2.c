@@ -253,7 +253,7 @@ import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 static bool
 is_derived(const json_t *process, const char *name)
 {
-	/* What PM2 has observed of the running process. */
+	/* Runtime state that PM2 recorded. */
 	static const char *const state[] = {"status", "created_at", "restart_time",
 	    "unstable_restarts", "exit_code", "km_link", "vizion_running", "versioning", "version",
 	    "node_version", "unique_id", "prev_restart_delay", "pm_uptime", "pm_id", "pmx_module", NULL};

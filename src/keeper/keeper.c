@@ -200,7 +200,7 @@ take_word(const struct keeper_word *word, int fd)
 	} else if (fd >= 0) {
 		(void)close(fd);
 	}
-	/* What outlives the master, such as a master that a worker started, may have its ports. */
+	/* Release the ports for processes that outlive the master, such as a nested master. */
 	if (word->kind == KEEPER_END && word->number == KEEPER_END_FINAL)
 		memset(k.is_served, 0, sizeof(k.is_served));
 	/* The master is told that all is forgotten, or why a child has sent no descriptor. */

@@ -53,8 +53,8 @@ struct quiet_conn {
 	bool inside; /* the verdict: a request is in flight */
 	bool guessed; /* it counts as in flight because the evidence is ambiguous */
 	bool streams; /* the worker seems to send its response in pieces */
-	bool closing; /* a look has closed it */
-	bool spared; /* a look may close it, and waits for a better moment */
+	bool closing; /* a scan has closed it */
+	bool spared; /* idle, but not a safe moment to close it */
 };
 
 #define QUIET_DOUBT_MS 1000 /* an ambiguous connection counts as busy until it is silent this long */

@@ -2535,7 +2535,7 @@ judge_outlook(struct sim *s, const struct outlook *o)
 
 	if (o->refuted && o->app->rollout.state == ROLLOUT_FORWARD &&
 	    o->app->rollout.to == o->refuted && !s->failed_now[app_index(s, o->app->name)])
-		wrong(s, "a rollout goes on though one of its first workers failed a probe");
+		wrong(s, "a rollout continues after one of its first workers failed a probe");
 	if (slot && slot->state == SLOT_BACKOFF && !slot->blocked &&
 	    !strstr(slot->reason, "out of memory") && slot->timer.due_us > o->restart_by)
 		wrong(s, "a slot that was serving clients waits long for its next worker");

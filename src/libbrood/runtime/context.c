@@ -182,7 +182,7 @@ context_is_supported(void)
 /* Who switches: where he goes to learns from it whose stack he left. */
 static _Thread_local struct context *came_from;
 
-/* Nobody comes back to from: its fake stack goes. This is inlined because ThreadSanitizer would count
+/* `from` never resumes, so its fake stack is freed. Inlined, because ThreadSanitizer would count
  * the return from it against the call stack of the other fiber. */
 static inline __attribute__((always_inline)) void
 tell_switch(struct context *from, struct context *to, bool for_ever)

@@ -107,7 +107,7 @@ context_switch_exceptions(struct context *from, const struct context *to)
 void context_swap(void **ret_sp, void *to_sp);
 void context_switch_slow(struct context *from, struct context *to);
 
-/* Saves where we are in from and goes on where to was left; returns when somebody switches to from.
+/* Saves the current context in `from` and resumes `to`. Returns when `from` is resumed.
  * The plain case is the bare instructions. */
 static inline void
 context_switch(struct context *from, struct context *to)

@@ -4,7 +4,7 @@
  * A chunk is one mapping, cut into slots of one size. A slot is in use, warm (free, with its memory,
  * in a list that is in that memory), or cold (free, a bit in the chunk; its memory was given back).
  * A chunk of which all slots are cold goes. In a slot, from below: the guard, which is ordinary memory
- * if it is bare; the stack; the words that tell of an overflow of the slot above.
+ * if it is bare; the stack; canary words that reveal an overflow of the slot above.
  */
 #include "runtime/stack.h"
 
