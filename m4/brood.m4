@@ -93,59 +93,9 @@ AC_DEFUN([BROOD_NEED_MODULE],[
 		[AC_MSG_ERROR([$2 not found by pkg-config: install $3])])
 ])
 
-dnl BROOD_TRY_STATIC(VARIABLE, TEXT, LIBRARIES, PROLOGUE, BODY): sets VARIABLE to yes or no: whether a program
-dnl can contain these libraries.
-AC_DEFUN([BROOD_TRY_STATIC],[
-	brood_save_CFLAGS=$CFLAGS
-	brood_save_LDFLAGS=$LDFLAGS
-	brood_save_LIBS=$LIBS
-	CFLAGS="$CFLAGS $HARDEN_CFLAGS $SANITIZE_CFLAGS $COVERAGE_CFLAGS $JANSSON_CFLAGS $UV_CFLAGS $INIH_CFLAGS"
-	LDFLAGS="$LDFLAGS -static-pie"
-	LIBS="$3"
-	AC_MSG_CHECKING([$2])
-	AC_LINK_IFELSE([AC_LANG_PROGRAM([$4],[$5])],[$1=yes],[$1=no])
-	AC_MSG_RESULT([$$1])
-	CFLAGS=$brood_save_CFLAGS
-	LDFLAGS=$brood_save_LDFLAGS
-	LIBS=$brood_save_LIBS
-])
-
-dnl CLI_PIE: how brood(1) is linked. People and scripts call it again and again, and the dynamic linker
-dnl would take a fifth of the time of `brood ls`. So it contains its libraries where that works: not with
-dnl the sanitizers, and not where only shared libraries are installed. Then it contains the master as well, for
-dnl `brood run`. broodd itself stays dynamic, because a static program can't ask LDAP or sssd for users.
-dnl libc.a has threads from glibc 2.34 on. Debian 12 calls the library libuv_a.a.
+dnl Packaging scripts may still pass --enable-static-cli or --disable-static-cli.
 AC_DEFUN([BROOD_STATIC_CLI],[
-	AC_ARG_ENABLE([static-cli],[AS_HELP_STRING([--disable-static-cli],
-		[link brood(1) with shared libraries, although it starts faster without])])
-	CLI_PIE=-pie
-	UV_STATIC_LIBS=
-	contains_master=no
-	AS_IF([test "x$enable_static_cli" != xno],[
-		BROOD_TRY_STATIC([contains_libraries],[whether brood can contain its libraries],
-			[$JANSSON_LIBS -lpthread],[[
-#include <jansson.h>
-#if defined(__GLIBC__) && !__GLIBC_PREREQ(2, 34)
-#error "libc.a has no threads"
-#endif
-			]],[[return json_null() == NULL;]])
-		AS_IF([test $contains_libraries = yes],[
-			CLI_PIE=-static-pie
-			for UV_STATIC_LIBS in "$UV_LIBS" "-luv_a -lpthread -ldl -lrt"; do
-				BROOD_TRY_STATIC([contains_master],[whether brood can contain the master, with $UV_STATIC_LIBS],
-					[$UV_STATIC_LIBS $INIH_LIBS],[[
-#include <ini.h>
-#include <uv.h>
-					]],[[return uv_loop_init(uv_default_loop()) + ini_parse("", NULL, NULL);]])
-				test $contains_master = no || break
-			done],
-			[test "x$enable_static_cli" = xyes],
-			[AC_MSG_ERROR([--enable-static-cli needs libc.a of glibc 2.34 or later, libjansson.a, and no sanitizer])])])
-	AS_IF([test $contains_master = yes],
-		[AC_DEFINE([CONTAINS_MASTER],[1],[Define to 1 if brood(1) contains the master.])])
-	AM_CONDITIONAL([CONTAINS_MASTER],[test $contains_master = yes])
-	AC_SUBST([CLI_PIE])
-	AC_SUBST([UV_STATIC_LIBS])
+	AC_ARG_ENABLE([static-cli],[AS_HELP_STRING([--disable-static-cli],[accepted for compatibility; has no effect])])
 ])
 
 dnl The HTTP parser: the library where there is one, else its C sources, which are all that Debian 12

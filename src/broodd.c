@@ -3,8 +3,6 @@
  * lock) and hands over to the loop. Before the first worker an error is one clear line and an exit code
  * of sysexits(3).
  */
-#include "broodd.h"
-
 #include <errno.h>
 #include <fcntl.h>
 #include <getopt.h>
@@ -543,22 +541,6 @@ check_record(void)
 	return r < 0 ? EXIT_SYSTEM : EXIT_DONE;
 }
 
-/* Returns true if the names of users or groups are to be looked up for conf. */
-static bool
-has_accounts(const struct conf *conf)
-{
-	bool found = conf->master.control_group != NULL;
-
-	for (size_t i = 0; i < conf->apps_len && !found; i++) {
-		const struct conf_app *app = conf->apps[i];
-
-		found = app->user || app->group;
-		for (size_t k = 0; k < app->listen_len && !found; k++)
-			found = app->listen[k].owner || app->listen[k].group;
-	}
-	return found;
-}
-
 static int
 run(const struct arguments *a, struct loop_options *o, struct conf *conf)
 {
@@ -676,7 +658,7 @@ seed_json(void)
 	json_object_seed(seed);
 }
 
-int
+static int
 broodd_main(int argc, char **argv)
 {
 	struct loop_options o = {.lock_fd = -1, .name_fd = -1};
@@ -699,10 +681,6 @@ broodd_main(int argc, char **argv)
 		code = load(&a, &o, &conf);
 		if (code >= 0)
 			return code;
-		if (!cred_can_look_up() && has_accounts(conf)) {
-			conf_unref(conf);
-			return BROODD_LACKS_ACCOUNTS;
-		}
 		keep_config_private(a.config);
 	}
 	o.umask = umask(027);
@@ -733,4 +711,18 @@ broodd_main(int argc, char **argv)
 	code = run(&a, &o, conf);
 	mem_free(directory);
 	return code;
+}
+
+int
+main(int argc, char **argv)
+{
+	static char *no_argv[] = {"broodd", NULL};
+
+	/* Before anything is opened, or a socket may land where a terminal was expected (X6). */
+	if (fd_ensure_standard() < 0)
+		return EXIT_SYSTEM;
+	if (argc < 1)
+		return broodd_main(1, no_argv);
+	proc_title_init(argc, argv);
+	return broodd_main(argc, argv);
 }

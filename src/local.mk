@@ -31,9 +31,6 @@ include src/hello/local.mk
 include src/httpd/local.mk
 include src/bind/local.mk
 
-# broodd(8) but for its main, for the programs that contain it.
-BROODD_SOURCES = src/broodd.c src/broodd.h
-
 # The libraries of each room with all that it stands on; a test takes one of these as its LDADD.
 BASE_LIBS = src/base/libbase.la
 CONF_LIBS = src/conf/libconf.la $(BASE_LIBS) $(INIH_LIBS)
@@ -58,13 +55,9 @@ NODE_LIBS = src/node/libnode.la $(PROCESS_LIBS)
 BALANCE_LIBS = src/balance/libbalance.la $(NODE_LIBS)
 CONTROL_LIBS = src/control/libcontrol.la $(BALANCE_LIBS)
 MASTER_LIBS = src/master/libmaster.la $(CONTROL_LIBS)
-# All of them, without the libraries of others.
-MASTER_ROOMS = src/master/libmaster.la src/control/libcontrol.la src/balance/libbalance.la \
-	src/node/libnode.la src/process/libprocess.la src/launch/liblaunch.la \
-	src/listener/liblistener.la $(LOOP_ROOMS)
 
 sbin_PROGRAMS += broodd
-broodd_SOURCES = src/main.c $(BROODD_SOURCES)
+broodd_SOURCES = src/broodd.c
 broodd_LDADD = $(MASTER_LIBS)
 
 # libbrood: its rooms, and of their symbols only those of brood.h. What changes in those goes into

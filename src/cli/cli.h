@@ -58,8 +58,6 @@ struct cli {
 	char started[64]; /* the instance that was started in the background; "": not known */
 	bool is_partly_started; /* its start has failed, but some of its workers serve */
 	uint64_t started_us;
-	bool contains_master; /* this program can become a master without another one */
-	char **master_argv; /* malloc: what broodd_main() gets when the verb has ended; NULL: nothing */
 };
 
 /* Parses argv into cli. 0, or an exit code >= 0 that was already explained on stderr, as *ret_exit

@@ -102,11 +102,4 @@ CLI_LIBS = $(CLI_ROOMS) $(JANSSON_LIBS) -lpthread
 
 bin_PROGRAMS += brood
 brood_SOURCES = src/cli/main.c
-brood_LDFLAGS = $(AM_LDFLAGS:-pie=$(CLI_PIE))
-if CONTAINS_MASTER
-brood_SOURCES += $(BROODD_SOURCES) src/noaccounts.c
-brood_LDFLAGS += -Wl,--wrap=getpwuid_r
-brood_LDADD = $(CLI_ROOMS) $(MASTER_ROOMS) $(UV_STATIC_LIBS) $(JANSSON_LIBS) $(INIH_LIBS) -lpthread
-else
 brood_LDADD = $(CLI_LIBS)
-endif

@@ -1,26 +1,20 @@
 /*
  * main of brood(1): parse, find the instance, call the handler, end with its code. The only
- * place of the program that ends it. Where the program contains the master, `brood run` goes on as that, and the
- * helper processes of such a master are this program under the name broodd.
+ * place of the program that ends it.
  */
-#include <locale.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
 
 #include "base/clock.h"
 #include "base/fd.h"
 #include "base/units.h"
-#include "broodd.h"
 #include "cli/alias.h"
 #include "cli/cli.h"
 #include "cli/commands.h"
 #include "cli/everywhere.h"
 #include "cli/interrupt.h"
 #include "cli/savedverb.h"
-#include "cli/startmaster.h"
-#include "sys/proc.h"
 
 /* What the instance is found by when there is no -i. */
 static const char *
@@ -112,41 +106,6 @@ die_by_signal(int sig)
 	(void)raise(sig);
 }
 
-#ifdef CONTAINS_MASTER
-
-static bool
-is_called_broodd(int argc, char *const *argv)
-{
-	return argc > 0 && strcmp(argv[0], "broodd") == 0;
-}
-
-static int
-be_broodd(int argc, char **argv)
-{
-	proc_title_init(argc, argv);
-	return broodd_main(argc, argv);
-}
-
-/* Goes on as the master that the verb asked for. argv: of this process; its memory takes the title. */
-static int
-become_master(struct cli *cli, int argc, char **argv)
-{
-	int n = 0, code;
-
-	while (cli->master_argv[n])
-		n++;
-	cli_done(cli);
-	interrupt_hand_over();
-	(void)setlocale(LC_ALL, "C");
-	proc_title_init(argc, argv);
-	code = broodd_main(n, cli->master_argv);
-	return code == BROODD_LACKS_ACCOUNTS
-	    ? launch_exec_broodd(cli, (const char *const *)cli->master_argv + 1)
-	    : code;
-}
-
-#endif
-
 int
 main(int argc, char **argv)
 {
@@ -154,22 +113,10 @@ main(int argc, char **argv)
 	int code;
 
 	(void)fd_ensure_standard();
-#ifdef CONTAINS_MASTER
-	if (is_called_broodd(argc, argv))
-		return be_broodd(argc, argv);
-#endif
 	interrupt_init();
-	if (cli_parse(&cli, argc, argv, &code) == 0) {
-#ifdef CONTAINS_MASTER
-		cli.contains_master = true;
-#endif
+	if (cli_parse(&cli, argc, argv, &code) == 0)
 		code =
 		    cli_finish_output(&cli, has_several_apps(&cli) ? run_in_turn(&cli) : run(&cli));
-	}
-#ifdef CONTAINS_MASTER
-	if (code == CLI_OK && cli.master_argv)
-		return become_master(&cli, argc, argv);
-#endif
 	if (interrupt_pending() && !cli.follow)
 		die_by_signal(interrupt_signal());
 	cli_done(&cli);

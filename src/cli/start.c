@@ -285,7 +285,7 @@ run_broodd(struct cli *cli, const char *const *args)
 	} else if (cli->config) {
 		code = launch_exec_broodd(cli, args);
 	} else {
-		code = launch_become_broodd(cli, args);
+		code = launch_exec_broodd(cli, args);
 	}
 	str_free(&text);
 	return code;

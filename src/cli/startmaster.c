@@ -132,27 +132,6 @@ launch_exec_broodd(const struct cli *cli, const char *const *args)
 }
 
 int
-launch_become_broodd(struct cli *cli, const char *const *args)
-{
-	const char *given = getenv("BROOD_BROODD");
-	size_t n = 0;
-
-	if (!cli->contains_master || (given && *given))
-		return launch_exec_broodd(cli, args);
-	while (args[n])
-		n++;
-	cli->master_argv = calloc(n + 2, sizeof(char *));
-	if (!cli->master_argv)
-		return cli_fail(cli, CLI_SYSTEM, "out of memory");
-	for (size_t i = 0; i <= n; i++) {
-		cli->master_argv[i] = strdup(i == 0 ? "broodd" : args[i - 1]);
-		if (!cli->master_argv[i])
-			return cli_fail(cli, CLI_SYSTEM, "out of memory");
-	}
-	return CLI_OK;
-}
-
-int
 launch_capture_broodd(const struct cli *cli, const char *const *args, struct str *ret)
 {
 	int out[2], status = 0;

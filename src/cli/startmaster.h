@@ -29,10 +29,6 @@ int launch_exec(const struct cli *cli, char *const *argv);
 int launch_exec_broodd(const struct cli *cli, const char *const *args);
 int launch_capture_broodd(const struct cli *cli, const char *const *args, struct str *ret);
 
-/* As launch_exec_broodd(), but a program that contains the master only prepares for it: cli->master_argv says what
- * the master gets, and 0 is returned. */
-int launch_become_broodd(struct cli *cli, const char *const *args);
-
 /* Starts broodd with argv and " --ready-fd N" in a session of its own and waits until it is
  * ready, showing progress. The exit code. */
 int launch_background(struct cli *cli, char **argv);

@@ -1,7 +1,5 @@
 /*
- * accounts: the lookups of cred.h, by the name service of the C library. They have a file of their own because a
- * program that contains its libraries cannot load the modules of that service, and links src/noaccounts.c
- * instead.
+ * accounts: the lookups of cred.h, by the name service of the C library.
  */
 #include <errno.h>
 #include <grp.h>
@@ -15,12 +13,6 @@
 /* (uid_t)-1 means "unchanged" to the kernel and must never come out of a name. */
 #define ID_MAX     ((uint64_t)UINT32_MAX - 1)
 #define BUFFER_MAX ((size_t)1 << 20)
-
-bool
-cred_can_look_up(void)
-{
-	return true;
-}
 
 /* Returns 0 if the name service answered, even if it knows no such entry: for that it has several errors, and
  * these vary by module. */

@@ -18,8 +18,6 @@ struct cred_user {
 	char *home, *shell, *name;	/* malloc or NULL */
 };
 
-/* Returns false if this program has no name service: the two lookups below fail then with -ENOSYS. */
-bool cred_can_look_up(void);
 /* user: name or number; group: name or number or NULL (the user's own). 0, -ENOENT (no such
  * user), -ESRCH (no such group), or why the name service could not look: -ENOMEM, -EMFILE, -ENFILE, -EIO. Free with
  * cred_user_free(). */

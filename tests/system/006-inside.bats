@@ -1,4 +1,4 @@
-# `brood run` where brood contains the master, and where it executes broodd: for the user both are the same.
+# `brood run` becomes the master: it executes broodd in its own process.
 
 load ../lib/common
 
