@@ -22,7 +22,7 @@ src_bind_brood_bind_la_LIBADD = -ldl
 
 # The rules by which an address means a listener; the master uses them as well.
 noinst_LTLIBRARIES += src/bind/libmatch.la
-src_bind_libmatch_la_SOURCES = src/bind/match.c src/bind/sockaddr.c
+src_bind_libmatch_la_SOURCES = src/bind/match.c src/bind/match.h src/bind/sockaddr.c
 
 # A module is found by its path; libtool's description of it is nobody's. Without that libtool would
 # not find the module either, to take it away.

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "bind/bind.h"
+#include "bind/match.h"
 
 /* A client that has an IPv6 address only is 0.0.0.0: programs that opened a socket of IPv4 have no
  * room for more, or close what they do not expect. */

@@ -86,7 +86,7 @@ pick_by_old_name(struct cli *cli, const char *name, bool is_instance, struct fai
 	size_t n = 0;
 	int r = -1;
 
-	if (instance_list_scan(cli, NULL, true, &l, &ignored) == 0)
+	if (instance_list_scan(cli_scope(cli), NULL, true, &l, &ignored) == 0)
 		for (size_t i = 0; i < l.len; i++)
 			if (is_meant(&l.items[i], name, is_instance)) {
 				found = &l.items[i];
@@ -154,7 +154,7 @@ static int
 pick(struct cli *cli, const char *target, struct failure *f)
 {
 	const char *name = cli->instance_name;
-	int r = instance_pick(cli, target, &cli->instance, f);
+	int r = instance_pick(cli_scope(cli), target, &cli->instance, f);
 
 	if (r < 0 && name && f->exit_code == CLI_NO_MASTER) {
 		r = pick_by_old_name(cli, name, true, f);

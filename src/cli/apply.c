@@ -197,7 +197,7 @@ find_by_file(struct cli *cli, const struct stat *file, struct failure *f)
 	struct instance *found = NULL;
 	int r = 0;
 
-	if (instance_list_scan(cli, NULL, true, &l, f) < 0)
+	if (instance_list_scan(cli_scope(cli), NULL, true, &l, f) < 0)
 		return -1;
 	for (size_t i = 0; i < l.len && r >= 0; i++) {
 		if (!runs_from(&l.items[i], file))
@@ -220,7 +220,7 @@ find_by_file(struct cli *cli, const struct stat *file, struct failure *f)
 static int
 find_by_name(struct cli *cli, const struct stat *file, struct failure *f)
 {
-	if (instance_pick(cli, NULL, &cli->instance, f) < 0) {
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, f) < 0) {
 		if (!file || f->exit_code != CLI_NO_MASTER)
 			return -1;
 		failure_done(f);

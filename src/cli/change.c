@@ -644,7 +644,7 @@ upgrade_one(struct cli *cli, const struct saved *s)
 	struct failure f = {0};
 	int code;
 
-	if (instance_pick(cli, NULL, &cli->instance, &f) == 0)
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0)
 		return upgrade(cli, s->name);
 	add_label(&f, s->name);
 	code = cli_fail_with(cli, &f);

@@ -456,6 +456,19 @@ cli_parse(struct cli *cli, int argc, char **argv, int *ret_exit)
 	return 0;
 }
 
+struct instance_scope
+cli_scope(const struct cli *cli)
+{
+	return (struct instance_scope){
+	    .places = &cli->places,
+	    .instance_name = cli->instance_name,
+	    .args = cli->args,
+	    .args_len = cli->args_len,
+	    .takes_app = cli->verb && cli->verb->target == TARGET_APP,
+	    .takes_all = cli->verb && verb_takes(cli->verb, FLAG_ALL),
+	};
+}
+
 void
 cli_done(struct cli *cli)
 {

@@ -585,7 +585,7 @@ look_at_masters(struct doctor *d)
 	int code;
 
 	if (cli->instance_name) {
-		if (instance_pick(cli, NULL, &cli->instance, &f) == 0 &&
+		if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0 &&
 		    instance_get_status(&cli->instance, 0, &f) == 0) {
 			look_at_status(d, cli->instance.status);
 			return CLI_OK;
@@ -594,7 +594,7 @@ look_at_masters(struct doctor *d)
 		failure_done(&f);
 		return code;
 	}
-	if (instance_list_scan(cli, NULL, true, &l, &f) < 0) {
+	if (instance_list_scan(cli_scope(cli), NULL, true, &l, &f) < 0) {
 		failure_done(&f);
 		return CLI_OK;
 	}

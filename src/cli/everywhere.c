@@ -135,7 +135,7 @@ everywhere_run(struct cli *cli, int *ret_code)
 
 	if (!action)
 		return false;
-	if (instance_list_scan(cli, cli->instance_name, true, &l, &ignored) < 0) {
+	if (instance_list_scan(cli_scope(cli), cli->instance_name, true, &l, &ignored) < 0) {
 		failure_done(&ignored);
 		return false;
 	}
@@ -195,7 +195,7 @@ everywhere_in_turn(struct cli *cli, errand_fn fn)
 	if (cli->instance_name)
 		return cli_fail(
 		    cli, CLI_USAGE, "%s takes --all or a name, not both", cli->verb->name);
-	if (instance_list_scan(cli, NULL, false, &running, &f) < 0) {
+	if (instance_list_scan(cli_scope(cli), NULL, false, &running, &f) < 0) {
 		code = cli_fail_with(cli, &f);
 		failure_done(&f);
 		return code;

@@ -444,7 +444,7 @@ explain_all(struct cli *cli, int *ret_code)
 
 	if (cli->verb->run != cmd_why || cli->args_len > 0 || cli->json)
 		return false;
-	if (instance_list_scan(cli, cli->instance_name, true, &l, &ignored) < 0) {
+	if (instance_list_scan(cli_scope(cli), cli->instance_name, true, &l, &ignored) < 0) {
 		failure_done(&ignored);
 		return false;
 	}

@@ -204,7 +204,7 @@ print_running(const struct cli *cli, const char *what)
 	const json_t *app;
 	bool apps = strcmp(what, "instances") != 0;
 
-	if (instance_list_scan(cli, cli->instance_name, apps, &l, &f) < 0) {
+	if (instance_list_scan(cli_scope(cli), cli->instance_name, apps, &l, &f) < 0) {
 		failure_done(&f);
 		return;
 	}

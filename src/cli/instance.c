@@ -13,9 +13,9 @@
 #include "base/clock.h"
 #include "base/mem.h"
 #include "base/units.h"
-#include "cli/cli.h"
 #include "cli/families.h"
 #include "cli/target.h"
+#include "sys/rundir.h"
 
 #define HELLO_MS 5000
 #define QUERY_MS 10000
@@ -251,15 +251,15 @@ add_if_allowed(struct instance_list *l, const char *run_dir, const char *name)
 /* Adds what the command line names in a directory that may not be listed: by -i, or by an app, which often has the
  * name of its instance. */
 static int
-scan_closed(const struct cli *cli, struct instance_list *l, const char *run_dir, const char *only)
+scan_closed(struct instance_scope scope, struct instance_list *l, const char *run_dir, const char *only)
 {
 	int r = 0;
 
 	l->closed = run_dir;
-	if (only || cli->instance_name)
-		return add_if_allowed(l, run_dir, only ? only : cli->instance_name);
-	for (size_t i = 0; r == 0 && i < cli->args_len; i++) {
-		char *app = target_split(NULL, cli->args[i], &(int){0});
+	if (only || scope.instance_name)
+		return add_if_allowed(l, run_dir, only ? only : scope.instance_name);
+	for (size_t i = 0; r == 0 && i < scope.args_len; i++) {
+		char *app = target_split(NULL, scope.args[i], &(int){0});
 
 		r = app ? add_if_allowed(l, run_dir, app) : -ENOMEM;
 		free(app);
@@ -268,7 +268,7 @@ scan_closed(const struct cli *cli, struct instance_list *l, const char *run_dir,
 }
 
 static int
-scan(const struct cli *cli, struct instance_list *l, const char *run_dir, const char *only,
+scan(struct instance_scope scope, struct instance_list *l, const char *run_dir, const char *only,
     struct failure *f)
 {
 	size_t before = l->len;
@@ -280,7 +280,7 @@ scan(const struct cli *cli, struct instance_list *l, const char *run_dir, const 
 	if (!dir && errno == ENOENT)
 		return 0;
 	if (!dir && errno == EACCES) {
-		if (scan_closed(cli, l, run_dir, only) < 0)
+		if (scan_closed(scope, l, run_dir, only) < 0)
 			return failure_set(f, CLI_SYSTEM, "out of memory");
 		if (l->len > before)
 			return 0;
@@ -336,20 +336,20 @@ instance_list_count(const struct instance_list *l, struct instance **ret_last)
 }
 
 static int
-scan_all(const struct cli *cli, const char *only, enum question question, struct instance_list *ret,
+scan_all(struct instance_scope scope, const char *only, enum question question, struct instance_list *ret,
     struct failure *f)
 {
 	struct instance_list l = {0};
 
 	*ret = l;
-	for (size_t i = 0; i < cli->places.len; i++) {
-		const char *dir = cli->places.at[i];
+	for (size_t i = 0; i < scope.places->len; i++) {
+		const char *dir = scope.places->at[i];
 		struct failure ignored = {0};
 
-		if (!cli->places.is_given && rundir_is_foreign(dir))
+		if (!scope.places->is_given && rundir_is_foreign(dir))
 			continue;
 		/* The other places may belong to somebody else. */
-		if (scan(cli, &l, dir, only, i == 0 ? f : &ignored) < 0 && i == 0) {
+		if (scan(scope, &l, dir, only, i == 0 ? f : &ignored) < 0 && i == 0) {
 			instance_list_done(&l);
 			return -1;
 		}
@@ -364,17 +364,17 @@ scan_all(const struct cli *cli, const char *only, enum question question, struct
 }
 
 int
-instance_list_scan(const struct cli *cli, const char *only, bool with_status,
+instance_list_scan(struct instance_scope scope, const char *only, bool with_status,
     struct instance_list *ret, struct failure *f)
 {
-	return scan_all(cli, only, with_status ? ASK_STATUS : ASK_NOTHING, ret, f);
+	return scan_all(scope, only, with_status ? ASK_STATUS : ASK_NOTHING, ret, f);
 }
 
 int
 instance_list_scan_briefly(
-    const struct cli *cli, bool rows, struct instance_list *ret, struct failure *f)
+    struct instance_scope scope, bool rows, struct instance_list *ret, struct failure *f)
 {
-	return scan_all(cli, NULL, rows ? ASK_ROWS : ASK_LIST, ret, f);
+	return scan_all(scope, NULL, rows ? ASK_ROWS : ASK_LIST, ret, f);
 }
 
 int
@@ -401,16 +401,16 @@ instance_get_status(struct instance *in, uint64_t deadline_us, struct failure *f
 
 /* Looks for the name in all places. A master that answers counts most, then one that exists. */
 static int
-find_by_name(const struct cli *cli, struct instance *ret)
+find_by_name(struct instance_scope scope, struct instance *ret)
 {
 	*ret = (struct instance){.state = INSTANCE_STALE};
-	for (size_t i = 0; i < cli->places.len && ret->state != INSTANCE_RUNNING; i++) {
-		const char *dir = cli->places.at[i];
+	for (size_t i = 0; i < scope.places->len && ret->state != INSTANCE_RUNNING; i++) {
+		const char *dir = scope.places->at[i];
 		struct instance in;
 
-		if (!cli->places.is_given && rundir_is_foreign(dir))
+		if (!scope.places->is_given && rundir_is_foreign(dir))
 			continue;
-		if (instance_connect(dir, cli->instance_name, &in) < 0) {
+		if (instance_connect(dir, scope.instance_name, &in) < 0) {
 			instance_done(ret);
 			return -ENOMEM;
 		}
@@ -426,14 +426,14 @@ find_by_name(const struct cli *cli, struct instance *ret)
 }
 
 static int
-pick_by_name(const struct cli *cli, struct instance *ret, struct failure *f)
+pick_by_name(struct instance_scope scope, struct instance *ret, struct failure *f)
 {
-	const char *name = cli->instance_name;
+	const char *name = scope.instance_name;
 	struct instance in;
 
 	if (!name_is_valid(name))
 		return failure_set(f, CLI_USAGE, "\"%s\" cannot be the name of an instance", name);
-	if (find_by_name(cli, &in) < 0)
+	if (find_by_name(scope, &in) < 0)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
 	if (in.state == INSTANCE_RUNNING) {
 		*ret = in;
@@ -526,7 +526,7 @@ explain_unknown(
 }
 
 static int
-pick_among(const struct cli *cli, struct instance_list *l, const char *target, size_t *which,
+pick_among(struct instance_scope scope, struct instance_list *l, const char *target, size_t *which,
     size_t n, struct instance *ret, struct failure *f)
 {
 	struct str names = {0};
@@ -552,8 +552,8 @@ pick_among(const struct cli *cli, struct instance_list *l, const char *target, s
 		failure_set(f, CLI_USAGE,
 		    "several instances could be meant: %s; say which with -i NAME%s%s",
 		    str_text(&names),
-		    !target && cli->verb->target == TARGET_APP ? ", or name an app" : "",
-		    !target && verb_takes(cli->verb, FLAG_ALL) ? ", or --all" : "");
+		    !target && scope.takes_app ? ", or name an app" : "",
+		    !target && scope.takes_all ? ", or --all" : "");
 	}
 fail:
 	str_free(&names);
@@ -561,15 +561,15 @@ fail:
 }
 
 int
-instance_pick(const struct cli *cli, const char *target, struct instance *ret, struct failure *f)
+instance_pick(struct instance_scope scope, const char *target, struct instance *ret, struct failure *f)
 {
 	struct instance_list l;
 	size_t *which, n = 0;
 	int r;
 
-	if (cli->instance_name)
-		return pick_by_name(cli, ret, f);
-	if (instance_list_scan(cli, NULL, false, &l, f) < 0)
+	if (scope.instance_name)
+		return pick_by_name(scope, ret, f);
+	if (instance_list_scan(scope, NULL, false, &l, f) < 0)
 		return -1;
 	which = calloc(l.len + 1, sizeof(*which));
 	for (size_t i = 0; which && i < l.len; i++)
@@ -580,7 +580,7 @@ instance_pick(const struct cli *cli, const char *target, struct instance *ret, s
 	else if (n == 0)
 		r = none_running(&l, f);
 	else
-		r = pick_among(cli, &l, target, which, n, ret, f);
+		r = pick_among(scope, &l, target, which, n, ret, f);
 	free(which);
 	instance_list_done(&l);
 	return r;

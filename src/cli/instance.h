@@ -10,8 +10,17 @@
 
 #include "cli/rpcclient.h"
 
-struct cli;
 struct families;
+struct rundir_places;
+
+/* Where to look for masters, and what the user said about which one is meant. Nothing here is owned. */
+struct instance_scope {
+	const struct rundir_places *places;
+	const char *instance_name; /* NULL: not given */
+	char *const *args; /* possible app names, tried in a run directory that cannot be listed */
+	size_t args_len;
+	bool takes_app, takes_all; /* what an error may suggest: naming an app, or --all */
+};
 
 enum instance_state {
 	INSTANCE_RUNNING,
@@ -25,7 +34,7 @@ enum instance_state {
 struct instance {
 	char *name;
 	char *socket;
-	const char *run_dir; /* that it is in; lives as long as the struct cli */
+	const char *run_dir; /* that it is in; lives as long as the scope's places */
 	enum instance_state state;
 	struct client *client; /* INSTANCE_RUNNING */
 	json_t *status; /* once asked for */
@@ -45,15 +54,15 @@ struct instance_list {
 
 const char *instance_state_to_string(enum instance_state s);
 
-/* All sockets in the places of cli, each connected, sorted by name; only: those of that name (NULL: any).
+/* All sockets in the places of scope, each connected, sorted by name; only: those of that name (NULL: any).
  * All masters are asked at once, so that one that is slow to answer delays no other. with_status: fills
  * in->status of those that run, too. 0, or -1 with f (a directory that is not there is an empty list). */
-int instance_list_scan(const struct cli *cli, const char *only, bool with_status,
+int instance_list_scan(struct instance_scope scope, const char *only, bool with_status,
     struct instance_list *ret, struct failure *f);
 /* The same for all instances, with a status that has only what list_print() shows or, with rows, what a table
  * of all workers shows: a fifth of it, and a fraction of the time. */
 int instance_list_scan_briefly(
-    const struct cli *cli, bool rows, struct instance_list *ret, struct failure *f);
+    struct instance_scope scope, bool rows, struct instance_list *ret, struct failure *f);
 /* Fills in->status of all masters that run, asking them at once. Those that do not answer become
  * INSTANCE_SILENT. */
 void instance_list_get_status(struct instance_list *l);
@@ -76,6 +85,6 @@ void instance_done(struct instance *in);
  * unique among the running), or because only one runs. target may be NULL. Moves it to *ret.
  * 0, or -1 with f. */
 int instance_pick(
-    const struct cli *cli, const char *target, struct instance *ret, struct failure *f);
+    struct instance_scope scope, const char *target, struct instance *ret, struct failure *f);
 
 #endif

@@ -403,7 +403,7 @@ cmd_ls(struct cli *cli)
 	int code = CLI_OK;
 
 	/* With -i it lists all as well: scripts may rely on it. */
-	if (instance_list_scan_briefly(cli, false, &l, &f) < 0) {
+	if (instance_list_scan_briefly(cli_scope(cli), false, &l, &f) < 0) {
 		code = cli->bare ? cli_say_what_to_do(cli) : cli_fail_with(cli, &f);
 		if (cli->bare)
 			cli_hint(cli, "%s", str_text(&f.text));

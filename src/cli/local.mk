@@ -77,6 +77,8 @@ src_cli_libcli_la_SOURCES = \
 	src/cli/savedverb.c \
 	src/cli/savedverb.h \
 	src/cli/show.c \
+	src/cli/sibling.c \
+	src/cli/sibling.h \
 	src/cli/start.c \
 	src/cli/start.h \
 	src/cli/stopped.c \

@@ -16,7 +16,6 @@
 #include "base/clock.h"
 #include "base/fd.h"
 #include "cli/interrupt.h"
-#include "cli/verb.h"
 #include "ipc/frame.h"
 #include "ipc/jsonload.h"
 #include "ipc/msg.h"

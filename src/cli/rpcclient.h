@@ -12,6 +12,20 @@
 
 #include "base/str.h"
 
+/* Exit codes of brood(1). Part of the interface: scripts test them. */
+enum cli_exit {
+	CLI_OK = 0,
+	CLI_FAILED = 1, /* refused or failed; `status`: degraded */
+	CLI_NOT_RUNNING = 3, /* `status` only, as the LSB has it */
+	CLI_USAGE = 64,
+	CLI_NO_MASTER = 69,
+	CLI_SYSTEM = 71,
+	CLI_BUSY = 75,
+	CLI_PERMISSION = 77,
+	CLI_CONFIG = 78,
+	CLI_TIMEOUT = 124,
+};
+
 /* Why something did not work, ready to be told. */
 struct failure {
 	int exit_code; /* enum cli_exit */

@@ -226,7 +226,7 @@ keep_if_it_runs(const struct cli *cli, const char *run_dir, const char *file)
 	if (!name_is_valid(name) || !rundir_is_served(run_dir, name))
 		return;
 	of_one.instance_name = name;
-	if (instance_pick(&of_one, NULL, &in, &f) == 0) {
+	if (instance_pick(cli_scope(&of_one), NULL, &in, &f) == 0) {
 		savedverb_keep_running(cli, &in, false);
 		instance_done(&in);
 	}
@@ -301,7 +301,7 @@ find_running(struct cli *cli, const char *name)
 {
 	struct failure f = {0};
 	struct instance in = {0};
-	bool found = instance_pick(cli, cli->args_len > 0 ? name : NULL, &in, &f) == 0 &&
+	bool found = instance_pick(cli_scope(cli), cli->args_len > 0 ? name : NULL, &in, &f) == 0 &&
 	             instance_get_status(&in, 0, &f) == 0 &&
 	             (strcmp(in.name, name) == 0 || target_find_app(in.status, name, NULL));
 
@@ -551,7 +551,7 @@ shutdown_one(struct cli *cli, const struct saved *s)
 	struct failure f = {0};
 
 	(void)s;
-	if (instance_pick(cli, NULL, &cli->instance, &f) < 0)
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
 		return fail_with(cli, &f);
 	return cmd_shutdown(cli);
 }
@@ -641,7 +641,7 @@ delete_one(struct cli *cli, const struct saved *s)
 {
 	struct failure f = {0};
 
-	if (savedverb_is_served(cli, s) && instance_pick(cli, NULL, &cli->instance, &f) < 0)
+	if (savedverb_is_served(cli, s) && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
 		return fail_with(cli, &f);
 	return delete_instance(cli, s->name, s);
 }

@@ -413,8 +413,8 @@ status_of_all(struct cli *cli, struct instance_list *l)
 	struct failure ignored = {0};
 	size_t n;
 
-	if ((cli->json ? instance_list_scan(cli, NULL, true, l, &ignored)
-	               : instance_list_scan_briefly(cli, true, l, &ignored)) < 0) {
+	if ((cli->json ? instance_list_scan(cli_scope(cli), NULL, true, l, &ignored)
+	               : instance_list_scan_briefly(cli_scope(cli), true, l, &ignored)) < 0) {
 		failure_done(&ignored);
 		return -1;
 	}
@@ -534,7 +534,7 @@ cmd_version(struct cli *cli)
 
 	if (!cli->json)
 		printf("brood %s\n", PACKAGE_VERSION);
-	if (instance_pick(cli, NULL, &cli->instance, &f) == 0)
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0)
 		hello = client_hello(cli->instance.client);
 	else if (cli->instance_name || f.exit_code == CLI_FAILED)
 		code = cli_fail_with(cli, &f);

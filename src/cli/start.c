@@ -282,8 +282,6 @@ run_broodd(struct cli *cli, const char *const *args)
 	if (code == CLI_CONFIG) {
 		(void)fd_write_all(STDERR_FILENO, str_text(&text), text.len);
 		(void)cli_fail_as_told(cli, code, &text);
-	} else if (cli->config) {
-		code = launch_exec_broodd(cli, args);
 	} else {
 		code = launch_exec_broodd(cli, args);
 	}
@@ -568,7 +566,7 @@ is_running_instance(const struct cli *cli, const char *name)
 	struct failure ignored = {0};
 	bool runs = false, is_app = false;
 
-	if (!cli->instance_name && instance_list_scan(cli, NULL, true, &l, &ignored) == 0) {
+	if (!cli->instance_name && instance_list_scan(cli_scope(cli), NULL, true, &l, &ignored) == 0) {
 		for (size_t i = 0; i < l.len; i++) {
 			const struct instance *in = &l.items[i];
 
@@ -817,7 +815,7 @@ cmd_config(struct cli *cli)
 
 	if (cli->config)
 		return ask_broodd(cli, "-T");
-	if (instance_pick(cli, NULL, &cli->instance, &f) < 0) {
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0) {
 		if (f.exit_code != CLI_NO_MASTER || cli->instance_name)
 			return fail_with(cli, &f);
 		failure_done(&f);

@@ -22,61 +22,19 @@
 #include "cli/member.h"
 #include "cli/ownports.h"
 #include "cli/progress.h"
+#include "cli/sibling.h"
 #include "ipc/foreign.h"
 #include "ipc/frame.h"
 
 #define READY_LINE_MAX (1024 * 1024)
 #define SAID_MAX       4096 /* of what broodd complains about, in an error document */
 
-static char *
-join(const char *dir, const char *rest)
-{
-	char *path = NULL;
-
-	return asprintf(&path, "%s/%s", dir, rest) < 0 ? NULL : path;
-}
-
-/* DIR/rest if it can be executed. */
-static char *
-try(const char *dir, const char *rest)
-{
-	char *path = join(dir, rest);
-
-	if (path && access(path, X_OK) == 0)
-		return path;
-	free(path);
-	return NULL;
-}
-
-/* An installation may be moved as a whole and a build tree may be run in place, so what lies
- * beside this program comes before what configure was told. */
-char *
-launch_find(const char *variable, const char *const *beside, const char *installed)
-{
-	const char *given = variable ? getenv(variable) : NULL;
-	char self[PATH_MAX];
-	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
-	char *found = NULL, *slash;
-
-	if (given && *given)
-		return strdup(given);
-	if (n > 0) {
-		self[n] = '\0';
-		slash = strrchr(self, '/');
-		if (slash)
-			*slash = '\0';
-		for (; !found && *beside; beside++)
-			found = try(self, *beside);
-	}
-	return found ? found : strdup(installed);
-}
-
 char *
 launch_find_broodd(void)
 {
 	static const char *const beside[] = {"../sbin/broodd", "broodd", NULL};
 
-	return launch_find("BROOD_BROODD", beside, SBINDIR "/broodd");
+	return sibling_find("BROOD_BROODD", beside, SBINDIR "/broodd");
 }
 
 char *
@@ -84,7 +42,7 @@ launch_find_hello(void)
 {
 	static const char *const beside[] = {"../libexec/brood/brood-hello", "brood-hello", NULL};
 
-	return launch_find("BROOD_HELLO", beside, PKGLIBEXECDIR "/brood-hello");
+	return sibling_find("BROOD_HELLO", beside, PKGLIBEXECDIR "/brood-hello");
 }
 
 const char *
@@ -434,7 +392,7 @@ hint_at_holder(const struct cli *cli, const char *text)
 	const json_t *app;
 	size_t i;
 
-	if (port > 0 && instance_list_scan(cli, NULL, true, &all, &ignored) == 0)
+	if (port > 0 && instance_list_scan(cli_scope(cli), NULL, true, &all, &ignored) == 0)
 		for (size_t k = 0; k < all.len; k++)
 			json_array_foreach(json_object_get(all.items[k].status, "apps"), i, app)
 			{
@@ -506,7 +464,7 @@ print_ready(struct launch *l)
 	}
 	if (name)
 		l->cli->instance_name = name;
-	if (name && instance_pick(l->cli, NULL, &l->cli->instance, &f) == 0 &&
+	if (name && instance_pick(cli_scope(l->cli), NULL, &l->cli->instance, &f) == 0 &&
 	    instance_get_status(&l->cli->instance, 0, &f) == 0) {
 		ownports_add(&l->cli->instance, 1);
 		json_array_foreach(json_object_get(l->cli->instance.status, "apps"), i, app)

@@ -10,9 +10,6 @@
 struct cli;
 struct str;
 
-/* Finds a program: what the environment's variable says (NULL: none), else the first of `beside` that can
- * be executed, relative to the directory of this program, else `installed`. malloc, or NULL. */
-char *launch_find(const char *variable, const char *const *beside, const char *installed);
 /* Where a program of brood is: *variable, beside this one, in the places of an installation.
  * malloc, or NULL. */
 char *launch_find_broodd(void);

@@ -269,7 +269,7 @@ add_all_running(struct stream *st)
 	struct instance_list l = {0};
 	bool ok = true;
 
-	if (instance_list_scan(st->cli, NULL, true, &l, &ignored) < 0)
+	if (instance_list_scan(cli_scope(st->cli), NULL, true, &l, &ignored) < 0)
 		failure_done(&ignored);
 	for (size_t i = 0; ok && i < l.len; i++)
 		if (l.items[i].state == INSTANCE_RUNNING)
@@ -299,7 +299,7 @@ add_target(struct stream *st, const char *target, bool is_only)
 	struct cli *cli = st->cli;
 	struct instance *in = &cli->instance;
 	struct failure f = {0};
-	int r = is_only ? alias_pick(cli, target, &f) : instance_pick(cli, target, in, &f);
+	int r = is_only ? alias_pick(cli, target, &f) : instance_pick(cli_scope(cli), target, in, &f);
 	int code = -1;
 
 	/* An old name was replaced. */
@@ -437,7 +437,7 @@ look_for_new(struct stream *st)
 	st->looked_us = now_us;
 	if (!may_have_new(st))
 		return;
-	if (instance_list_scan(st->cli, NULL, false, &l, &ignored) < 0)
+	if (instance_list_scan(cli_scope(st->cli), NULL, false, &l, &ignored) < 0)
 		failure_done(&ignored);
 	for (size_t i = 0; i < l.len; i++)
 		if (l.items[i].state == INSTANCE_RUNNING && !is_followed(st, &l.items[i]))

@@ -9,7 +9,7 @@
 #include "cli/cli.h"
 #include "cli/commands.h"
 #include "cli/interrupt.h"
-#include "cli/startmaster.h"
+#include "cli/sibling.h"
 
 int
 cmd_top(struct cli *cli)
@@ -21,7 +21,7 @@ cmd_top(struct cli *cli)
 
 	if (!cli->term.live || cli->json || !isatty(STDIN_FILENO))
 		return cmd_ls(cli);
-	path = launch_find(NULL, beside, PKGLIBEXECDIR "/brood-top");
+	path = sibling_find(NULL, beside, PKGLIBEXECDIR "/brood-top");
 	if (!path)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	if (cli->instance_name) {

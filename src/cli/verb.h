@@ -8,21 +8,9 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-struct cli;
+#include "cli/rpcclient.h"
 
-/* Exit codes of brood(1). Part of the interface: scripts test them. */
-enum cli_exit {
-	CLI_OK = 0,
-	CLI_FAILED = 1, /* refused or failed; `status`: degraded */
-	CLI_NOT_RUNNING = 3, /* `status` only, as the LSB has it */
-	CLI_USAGE = 64,
-	CLI_NO_MASTER = 69,
-	CLI_SYSTEM = 71,
-	CLI_BUSY = 75,
-	CLI_PERMISSION = 77,
-	CLI_CONFIG = 78,
-	CLI_TIMEOUT = 124,
-};
+struct cli;
 
 struct exit_info {
 	int code;

@@ -10,10 +10,10 @@
 
 #include "base/clock.h"
 #include "base/str.h"
-#include "cli/cli.h"
 #include "cli/instance.h"
 #include "cli/overview.h"
 #include "cli/rpcclient.h"
+#include "sys/rundir.h"
 
 #define ANSWER_MS 5000 /* for the master to answer */
 #define FRESH_MS  1000
@@ -34,7 +34,8 @@ struct asker {
 	struct str error; /* answer.error */
 
 	/* Of work(). */
-	struct cli cli; /* as if brood(1) was called with these options */
+	struct rundir_places places;
+	struct instance_scope scope;
 	struct instance instance;
 	int master_fd; /* -1: none, or instance.client has it */
 	bool with_reports;
@@ -52,8 +53,8 @@ asker_new(struct brood_loop *loop, const struct asker_options *o)
 	k->loop = loop;
 	k->options = *o;
 	k->master_fd = o->master_fd;
-	k->cli.instance_name = o->instance;
-	rundir_find_places(o->run_dir, &k->cli.places);
+	k->scope = (struct instance_scope){.places = &k->places, .instance_name = o->instance};
+	rundir_find_places(o->run_dir, &k->places);
 	return k;
 }
 
@@ -63,7 +64,7 @@ asker_free(struct asker *k)
 	if (!k)
 		return;
 	instance_done(&k->instance);
-	rundir_places_done(&k->cli.places);
+	rundir_places_done(&k->places);
 	failure_done(&k->failure);
 	json_decref(k->answer.status);
 	json_decref(k->found);
@@ -79,7 +80,7 @@ connect_to_master(struct asker *k, uint64_t deadline_us)
 	int fd = k->master_fd;
 
 	if (k->options.master_fd < 0)
-		return instance_pick(&k->cli, NULL, &k->instance, &k->failure);
+		return instance_pick(k->scope, NULL, &k->instance, &k->failure);
 	if (fd < 0)
 		return failure_set(
 		    &k->failure, CLI_NO_MASTER, "the master has closed the connection");

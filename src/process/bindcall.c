@@ -16,7 +16,7 @@
 #include "base/fd.h"
 #include "base/log.h"
 #include "base/str.h"
-#include "bind/bind.h"
+#include "bind/match.h"
 #include "core/cluster.h"
 #include "launch/asked.h"
 #include "launch/launch.h"

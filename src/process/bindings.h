@@ -13,7 +13,7 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-#include "bind/bind.h"
+#include "bind/match.h"
 #include "sys/trap.h"
 
 struct proc;

@@ -12,7 +12,7 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-#include "bind/bind.h"
+#include "bind/match.h"
 
 struct launch;
 struct listener;

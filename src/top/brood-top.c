@@ -1,6 +1,7 @@
 /*
  * brood-top: the program behind `brood top`, apart from brood so that no other verb has to load ncurses.
  */
+#include <getopt.h>
 #include <locale.h>
 #include <signal.h>
 #include <stdio.h>
@@ -10,21 +11,30 @@
 #include <unistd.h>
 
 #include "base/clock.h"
-#include "cli/cli.h"
-#include "cli/commands.h"
+#include "cli/instance.h"
 #include "cli/interrupt.h"
-#include "cli/startmaster.h"
+#include "cli/sibling.h"
+#include "cli/term.h"
 #include "cli/usage.h"
+#include "sys/rundir.h"
 #include "top/model.h"
 #include "top/screen.h"
 
 #define LOOK_MS 2000 /* from one look at the masters to the next */
 
+/* Prints text on stderr, escaped, and returns code. */
 static int
-look(const struct cli *cli, struct top_model *m, struct instance_list *l, struct failure *f)
+report_error(int code, const char *text)
+{
+	term_put_lines(stderr, "brood: ", text);
+	return code;
+}
+
+static int
+look(struct instance_scope scope, struct top_model *m, struct instance_list *l, struct failure *f)
 {
 	instance_list_done(l);
-	if (instance_list_scan(cli, cli->instance_name, true, l, f) < 0)
+	if (instance_list_scan(scope, scope.instance_name, true, l, f) < 0)
 		return -1;
 	usage_add(l->items, l->len, l->families);
 	if (top_model_take(m, l, clock_now_us()) < 0)
@@ -37,7 +47,7 @@ static void
 run_verb(const struct top_row *r, const char *const verb[3])
 {
 	static const char *const beside[] = {"../../bin/brood", "brood", NULL};
-	char *brood = launch_find(NULL, beside, BINDIR "/brood");
+	char *brood = sibling_find(NULL, beside, BINDIR "/brood");
 	/* In another run directory, an instance can have the same name. */
 	char *const argv[] = {(char *)"brood", (char *)"--run-dir", (char *)r->run_dir,
 	    (char *)"-i", (char *)r->instance, (char *)verb[0],
@@ -65,7 +75,7 @@ run_verb(const struct top_row *r, const char *const verb[3])
 }
 
 static int
-show(const struct cli *cli, struct top_model *m, struct instance_list *l)
+show(struct instance_scope scope, struct top_model *m, struct instance_list *l)
 {
 	static const char *const logs[] = {"logs", "-f", NULL};
 	static const char *const restart[] = {"restart", NULL, NULL};
@@ -79,7 +89,7 @@ show(const struct cli *cli, struct top_model *m, struct instance_list *l)
 		enum screen_wish wish;
 
 		if (now_us >= due_us) {
-			if (look(cli, m, l, &f) < 0)
+			if (look(scope, m, l, &f) < 0)
 				break;
 			due_us = now_us + LOOK_MS * 1000;
 		}
@@ -94,30 +104,28 @@ show(const struct cli *cli, struct top_model *m, struct instance_list *l)
 	}
 	screen_close();
 	if (f.exit_code != 0)
-		code = cli_fail_with(cli, &f);
+		code = report_error(f.exit_code, str_text(&f.text));
 	failure_done(&f);
 	return code;
 }
 
 /* Returns an exit code. */
 static int
-run(struct cli *cli)
+run(struct instance_scope scope)
 {
 	struct instance_list l = {0};
 	struct top_model m = {0};
 	int code;
 
-	if (cli->help) {
-		cli->verb = verb_find("top");
-		return cmd_help(cli);
-	}
 	if (!isatty(STDIN_FILENO))
-		return cli_fail(cli, CLI_USAGE,
-		    "its keys come from a terminal, and the input is none: use `brood ls`");
-	if (!screen_open())
-		return cli_fail(cli, CLI_USAGE, "this terminal can't show it: TERM is %s",
-		    getenv("TERM") ? getenv("TERM") : "not set");
-	code = show(cli, &m, &l);
+		return report_error(CLI_USAGE, "top needs a terminal as its input: use `brood ls`");
+	if (!screen_open()) {
+		(void)fputs("brood: cannot use this terminal: TERM is ", stderr);
+		term_put(stderr, getenv("TERM") ? getenv("TERM") : "not set");
+		(void)fputc('\n', stderr);
+		return CLI_USAGE;
+	}
+	code = show(scope, &m, &l);
 	top_model_done(&m);
 	instance_list_done(&l);
 	return code;
@@ -126,13 +134,28 @@ run(struct cli *cli)
 int
 main(int argc, char **argv)
 {
-	struct cli cli;
-	int code;
+	static const struct option options[] = {{"instance", required_argument, NULL, 'i'},
+	    {"run-dir", required_argument, NULL, 'r'}, {"help", no_argument, NULL, 'h'}, {0}};
+	struct rundir_places places;
+	struct instance_scope scope = {.places = &places};
+	const char *run_dir = getenv("BROOD_RUN_DIR");
+	int option, code;
 
+	while ((option = getopt_long(argc, argv, "hi:", options, NULL)) != -1) {
+		if (option == 'i') {
+			scope.instance_name = optarg;
+		} else if (option == 'r') {
+			run_dir = optarg;
+		} else {
+			(void)fputs("Usage: brood top [--instance NAME] [--run-dir DIR]\n",
+			    option == 'h' ? stdout : stderr);
+			return option == 'h' ? CLI_OK : CLI_USAGE;
+		}
+	}
 	(void)setlocale(LC_CTYPE, "");
 	interrupt_init();
-	if (cli_parse(&cli, argc, argv, &code) == 0)
-		code = cli_finish_output(&cli, run(&cli));
-	cli_done(&cli);
+	rundir_find_places(run_dir, &places);
+	code = run(scope);
+	rundir_places_done(&places);
 	return code;
 }
