@@ -39,7 +39,7 @@ include contrib/local.mk
 include tests/local.mk
 
 dist_doc_DATA = README NEWS COPYING
-EXTRA_DIST += HACKING src/README src/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
+EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
 	tests/portability/debian13 tests/portability/kernel tests/portability/kernel-inside \
 	tests/portability/kubernetes tests/portability/musl tests/portability/package \

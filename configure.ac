@@ -3,7 +3,7 @@ AC_PREREQ([2.71])
 AC_INIT([brood],[0.1.0])
 AC_CONFIG_AUX_DIR([build-aux])
 AC_CONFIG_MACRO_DIR([m4])
-AC_CONFIG_SRCDIR([src/core/core.h])
+AC_CONFIG_SRCDIR([src/broodd/core/core.h])
 AC_CONFIG_HEADERS([config.h])
 AM_INIT_AUTOMAKE([1.16 foreign subdir-objects tar-ustar dist-xz no-dist-gzip std-options
 	-Wall -Wno-portability])

@@ -4,7 +4,7 @@
 # released; after a change that is meant, with the version in src/local.mk gone up as libtool's
 # manual says:
 #
-#	CLANG=clang sh tests/drift/abi.sh src/brood.h > tests/drift/libbrood.abi
+#	CLANG=clang sh tests/drift/abi.sh src/libbrood/brood.h > tests/drift/libbrood.abi
 set -eu
 
 # One declaration a line.

@@ -2,8 +2,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "conf/conf.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
 
 int
 main(int argc, char **argv)

@@ -1,5 +1,5 @@
 # Drift tests: what is said twice must be the same. NAME.tap is sh, NAME.bats is bats.
-drift_tests = tests/drift/rooms.tap tests/drift/verbs.tap tests/drift/sample.tap \
+drift_tests = tests/drift/layers.tap tests/drift/verbs.tap tests/drift/sample.tap \
 	tests/drift/protocol.tap tests/drift/broodd.tap tests/drift/lint.tap tests/drift/libbrood.tap \
 	tests/drift/abi.tap tests/drift/faults.tap tests/drift/replaced.tap tests/drift/tarball.tap
 PLAIN_TESTS += $(drift_tests)

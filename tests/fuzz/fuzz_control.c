@@ -8,10 +8,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
+#include "lib/util/str.h"
 #include "fakecluster.h"
-#include "ipc/frame.h"
-#include "ipc/msg.h"
+#include "lib/proto/frame.h"
+#include "lib/proto/msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ipc/einhornline.h"
+#include "lib/proto/einhornline.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -7,7 +7,7 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "sys/elf.h"
+#include "lib/linux/elf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

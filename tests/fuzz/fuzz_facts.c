@@ -5,9 +5,9 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "base/err.h"
-#include "core/cluster.h"
-#include "ctl/facts.h"
+#include "lib/util/err.h"
+#include "broodd/core/cluster.h"
+#include "broodd/upgrade/facts.h"
 #include "fakecluster.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);

@@ -11,10 +11,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/str.h"
-#include "import/import.h"
-#include "conf/conf.h"
+#include "lib/util/err.h"
+#include "lib/util/str.h"
+#include "brood/import/import.h"
+#include "broodd/conf/conf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -4,7 +4,7 @@
 #include <stdint.h>
 #include <stdlib.h>
 
-#include "ipc/jsonload.h"
+#include "lib/proto/jsonload.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

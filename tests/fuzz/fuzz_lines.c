@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ipc/lines.h"
+#include "lib/proto/lines.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

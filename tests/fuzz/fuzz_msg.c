@@ -7,8 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "ipc/msg.h"
+#include "lib/util/str.h"
+#include "lib/proto/msg.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

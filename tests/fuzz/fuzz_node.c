@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "ipc/frame.h"
-#include "ipc/jsontext.h"
-#include "ipc/nodecluster.h"
+#include "lib/util/str.h"
+#include "lib/proto/frame.h"
+#include "lib/proto/jsontext.h"
+#include "lib/proto/nodecluster.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

@@ -16,7 +16,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/fd.h"
+#include "lib/util/fd.h"
 #include "brood.h"
 #include "sendfds.h"
 #include "worker/self.h"

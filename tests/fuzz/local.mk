@@ -4,7 +4,7 @@
 #
 # To add one: FUZZ_TARGETS += tests/fuzz/fuzz_NAME
 #             tests_fuzz_fuzz_NAME_SOURCES = tests/fuzz/fuzz_NAME.c $(fuzz_driver)
-#             tests_fuzz_fuzz_NAME_LDADD = $(IPC_LIBS)
+#             tests_fuzz_fuzz_NAME_LDADD = $(PROTO_LIBS)
 #             tests_fuzz_fuzz_NAME_LDFLAGS = $(fuzz_ldflags)
 FUZZ_TARGETS =
 FUZZ_SECONDS = 60
@@ -28,7 +28,7 @@ tests_fuzz_fuzz_dotenv_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_einhorn
 tests_fuzz_fuzz_einhorn_SOURCES = tests/fuzz/fuzz_einhorn.c $(fuzz_driver)
-tests_fuzz_fuzz_einhorn_LDADD = $(IPC_LIBS)
+tests_fuzz_fuzz_einhorn_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_einhorn_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_worker
@@ -51,38 +51,38 @@ tests_fuzz_fuzz_response_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_jsonload
 tests_fuzz_fuzz_jsonload_SOURCES = tests/fuzz/fuzz_jsonload.c $(fuzz_driver)
-tests_fuzz_fuzz_jsonload_LDADD = $(IPC_LIBS)
+tests_fuzz_fuzz_jsonload_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_jsonload_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_node
 tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c $(fuzz_driver)
-tests_fuzz_fuzz_node_LDADD = $(IPC_LIBS)
+tests_fuzz_fuzz_node_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_node_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_import
 tests_fuzz_fuzz_import_SOURCES = tests/fuzz/fuzz_import.c $(fuzz_driver)
-tests_fuzz_fuzz_import_LDADD = src/import/libimport.la src/wrapper/libwrapper.la $(CONF_LIBS) $(JANSSON_LIBS)
+tests_fuzz_fuzz_import_LDADD = $(IMPORT_LIBS) $(CONF_LIBS) $(JANSSON_LIBS)
 tests_fuzz_fuzz_import_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_frame tests/fuzz/fuzz_msg tests/fuzz/fuzz_lines tests/fuzz/fuzz_control
 tests_fuzz_fuzz_frame_SOURCES = tests/fuzz/fuzz_frame.c $(fuzz_driver)
-tests_fuzz_fuzz_frame_LDADD = $(IPC_LIBS)
+tests_fuzz_fuzz_frame_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_frame_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_fuzz_msg_SOURCES = tests/fuzz/fuzz_msg.c $(fuzz_driver)
-tests_fuzz_fuzz_msg_LDADD = $(IPC_LIBS)
+tests_fuzz_fuzz_msg_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_msg_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_fuzz_lines_SOURCES = tests/fuzz/fuzz_lines.c $(fuzz_driver)
-tests_fuzz_fuzz_lines_LDADD = $(IPC_LIBS)
+tests_fuzz_fuzz_lines_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_lines_LDFLAGS = $(fuzz_ldflags)
 tests_fuzz_fuzz_control_SOURCES = tests/fuzz/fuzz_control.c $(fakecluster) $(fuzz_driver)
 tests_fuzz_fuzz_control_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_fuzz_fuzz_control_LDADD = $(CTL_LIBS)
+tests_fuzz_fuzz_control_LDADD = $(API_LIBS)
 tests_fuzz_fuzz_control_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_facts
 tests_fuzz_fuzz_facts_SOURCES = tests/fuzz/fuzz_facts.c $(fakecluster) $(fuzz_driver)
 tests_fuzz_fuzz_facts_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_fuzz_fuzz_facts_LDADD = $(CTL_LIBS)
+tests_fuzz_fuzz_facts_LDADD = $(MASTER_LIBS)
 tests_fuzz_fuzz_facts_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_elf

@@ -349,9 +349,9 @@ open_to_all() {
 
 	chmod 0755 "$T"
 	setpriv --reuid 65534 --regid 65534 --clear-groups test -x "$from/broodd" && return 0
-	mkdir -p "$to/src/bind/.libs" "$to/tests/lib"
+	mkdir -p "$to/src/brood-bind/.libs" "$to/tests/lib"
 	cp "$from"/{brood,broodd,brood-hello} "$to/"
-	cp "$from/src/bind/.libs/brood-bind.so" "$to/src/bind/.libs/"
+	cp "$from/src/brood-bind/.libs/brood-bind.so" "$to/src/brood-bind/.libs/"
 	cp "$from"/tests/lib/{badworker,pick} "$to/tests/lib/"
 	top_builddir=$to PATH=$to:$to/tests/lib:$PATH
 }

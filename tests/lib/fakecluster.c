@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/clock.h"
+#include "lib/util/clock.h"
 
 static const struct worker_report *
 report(void *arg, worker_id worker)

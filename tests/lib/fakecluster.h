@@ -5,8 +5,8 @@
 #ifndef BROOD_TESTS_FAKECLUSTER_H
 #define BROOD_TESTS_FAKECLUSTER_H
 
-#include "core/cluster.h"
-#include "ctl/command.h"
+#include "broodd/core/cluster.h"
+#include "broodd/api/command.h"
 
 #define FAKE_APPS_MAX 4
 

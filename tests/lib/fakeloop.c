@@ -19,11 +19,11 @@
 #include <unistd.h>
 #include <utlist.h>
 
-#include "balance/queues.h"
-#include "base/clock.h"
-#include "base/err.h"
-#include "sys/queue.h"
-#include "sys/steer.h"
+#include "broodd/balance/queues.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/reuseport/queue.h"
+#include "lib/reuseport/steer.h"
 
 static struct fake_loop *the;
 

@@ -6,12 +6,12 @@
 #ifndef BROOD_TESTS_FAKELOOP_H
 #define BROOD_TESTS_FAKELOOP_H
 
-#include "balance/balance.h"
-#include "core/cluster.h"
-#include "launch/prepared.h"
-#include "loop/loop.h"
-#include "process/process.h"
-#include "process/processes.h"
+#include "broodd/balance/balance.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
 
 #define FAKE_SLOTS   4
 #define FAKE_LONG_MS 10000 /* nothing takes so long */

@@ -1,5 +1,5 @@
 /*
- * preload.test: src/node/preload.cjs under Node's own cluster module, which speaks the protocol that
+ * preload.test: src/broodd/compat/preload.cjs under Node's own cluster module, which speaks the protocol that
  * brood's master speaks. Runs the cases that are named, or all, at the same time, and says of each
  * "ok NAME", or "not ok NAME" and why. PRELOAD: the path of the preload; CERT, KEY: of what TLS
  * needs; ESM: of an app.

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "core/action.h"
-#include "core/state.h"
+#include "broodd/core/action.h"
+#include "broodd/core/state.h"
 #include "sim.h"
 
 /* Lives in which an invariant did not hold once, through a fault of the core or of the simulator. In the last one, a

@@ -4,6 +4,6 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c tests/sim/sim.c tests/sim/si
 tests_sim_check_sim_LDADD = $(CORE_LIBS)
 UNIT_TESTS += tests/sim/check_sim
 
-# Planted bugs: compiles src/core anew, a bug at a time.
+# Planted bugs: compiles src/broodd/core anew, a bug at a time.
 dist_check_SCRIPTS += tests/sim/bugs.tap
 PLAIN_TESTS += tests/sim/bugs.tap

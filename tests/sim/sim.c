@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "core/cluster.h"
-#include "core/succession.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/succession.h"
 
 #define APPS_MAX     3
 #define PROCS_MAX    4096
@@ -3495,7 +3495,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->rare = seed % 25 == 6;
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		s->tasks[i] |= s->rare && rnd_aside(s, 2) == 0;
-	/* Without memory for a long list, the core may lose actions, as core/actionlist.c says. */
+	/* Without memory for a long list, the core may lose actions, as broodd/core/actionlist.c says. */
 	if (s->rare && action_list_reserve(&s->actions, 4096) != 0)
 		wrong(s, "the simulator has no memory");
 	if (s->rare && rnd_aside(s, 3) == 0)

@@ -7,7 +7,7 @@ setup() {
 	common_setup
 	need python3
 	cp "$BATS_TEST_DIRNAME"/stopping/* "$T"
-	export BROOD_LIBEXEC_DIR=$top_builddir/src/node:$top_srcdir/src/node
+	export BROOD_LIBEXEC_DIR=$top_builddir/src/broodd/compat:$top_srcdir/src/broodd/compat
 	export PYTHONDONTWRITEBYTECODE=1
 }
 

@@ -238,7 +238,7 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	PATH=$PATH:$(printf '%s\n' /usr/lib/postgresql/*/bin | tail -n 1)
 	need initdb postgres pg_isready pg_config
 	# shellcheck disable=SC2046,SC2086 # these are several words
-	$CC $BUILD_CFLAGS -Wall -Wextra -Werror -I"$top_srcdir/src" -o "$T/query" \
+	$CC $BUILD_CFLAGS -Wall -Wextra -Werror -I"$top_srcdir/src/libbrood" -o "$T/query" \
 		"$top_srcdir/contrib/examples/postgres/query.c" "$top_builddir/.libs/libbrood.so" \
 		-Wl,-rpath,"$top_builddir/.libs" $(pkg-config --cflags --libs libpq)
 	run -1 "$T/query" "host=$T/none"

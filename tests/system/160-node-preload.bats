@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# src/node/preload.cjs: how Node workers leave. First under Node's own cluster module: the cases of
+# src/broodd/compat/preload.cjs: how Node workers leave. First under Node's own cluster module: the cases of
 # tests/node/preload.test.cjs, which run all at the same time, before the first test. Then with the
 # master; and which commands are Node.
 

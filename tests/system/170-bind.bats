@@ -5,7 +5,7 @@ load ../lib/common
 load ../lib/state
 load ../lib/binds
 
-MODULE=$top_builddir/src/bind/.libs/brood-bind.so
+MODULE=$top_builddir/src/brood-bind/.libs/brood-bind.so
 
 # app_conf COMMAND [TEXT]: two workers, on *:PORT unless TEXT has a listen
 app_conf() {

@@ -61,9 +61,9 @@ names_of() {
 	is 200 /
 	grep -q '<script src="page.js"' "$T/body"
 	is 200 /page.js
-	cmp "$T/body" "$top_srcdir/src/httpd/page.js"
+	cmp "$T/body" "$top_srcdir/src/brood-httpd/page.js"
 	is 200 /page.css
-	cmp "$T/body" "$top_srcdir/src/httpd/page.css"
+	cmp "$T/body" "$top_srcdir/src/brood-httpd/page.css"
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }

@@ -1308,7 +1308,7 @@ static void __attribute__((noreturn)) execute(
 	CHECK(setenv("BIND_PATH", file, 1) == 0);
 	if (!module) {
 		snprintf(
-		    value, sizeof(value), "%s/src/bind/.libs/brood-bind.so", build ? build : ".");
+		    value, sizeof(value), "%s/src/brood-bind/.libs/brood-bind.so", build ? build : ".");
 		module = value;
 	}
 	CHECK(access(module, R_OK) == 0 && setenv("LD_PRELOAD", module, 1) == 0);

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "base/cron.h"
+#include "lib/format/cron.h"
 
 static int64_t
 no_offset(int64_t t)

@@ -1,4 +1,4 @@
-# Unit tests of src/base: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/lib/util: a program a module; its source is tests/unit/check_MODULE.c.
 if HAVE_CHECK
 base_checks = \
 	tests/unit/check_cron \

@@ -9,10 +9,10 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "core/cluster.h"
-#include "loop/alarm.h"
-#include "loop/loop.h"
-#include "loop/step.h"
+#include "broodd/core/cluster.h"
+#include "broodd/loop/alarm.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/step.h"
 #include "run_suite.h"
 
 static struct loop loop;

@@ -7,14 +7,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/fd.h"
-#include "launch/prepared.h"
-#include "loop/loop.h"
-#include "process/appcommand.h"
-#include "process/process.h"
-#include "process/processes.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/appcommand.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
 #include "run_suite.h"
 
 static struct conf_app app = {.name = (char *)"web",

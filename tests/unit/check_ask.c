@@ -12,9 +12,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "control/client.h"
-#include "control/control.h"
+#include "lib/util/err.h"
+#include "broodd/control/client.h"
+#include "broodd/control/control.h"
 #include "fakeloop.h"
 #include "run_suite.h"
 

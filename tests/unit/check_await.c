@@ -14,7 +14,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "run_suite.h"
 #include "runtime/leavable.h"
 #include "task_support.h"

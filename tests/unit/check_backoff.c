@@ -4,8 +4,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "core/backoff.h"
-#include "core/core.h"
+#include "broodd/core/backoff.h"
+#include "broodd/core/core.h"
 
 #define SEC 1000000ull
 

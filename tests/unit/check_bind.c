@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/un.h>
 
-#include "bind/match.h"
+#include "lib/bindmatch/match.h"
 
 START_TEST(the_variable_is_read)
 {

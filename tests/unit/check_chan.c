@@ -10,7 +10,7 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "run_suite.h"
 #include "task_support.h"
 

@@ -3,9 +3,9 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "conf/conf.h"
-#include "ctl/changes.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
+#include "broodd/api/changes.h"
 #include "fakecluster.h"
 #include "run_suite.h"
 

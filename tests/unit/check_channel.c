@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/util/fd.h"
 #include "fakeloop.h"
-#include "process/channel.h"
+#include "broodd/worker/channel.h"
 #include "run_suite.h"
 
 #define MESSAGE_MAX 4096

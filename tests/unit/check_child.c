@@ -10,8 +10,8 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
 #include "runtime_support.h"
 
 enum { N = BROOD_CHILD_NULL, P = BROOD_CHILD_PIPE };

@@ -1,5 +1,5 @@
 /*
- * Tests of cli/families.c: a process counts with all its descendants, in whichever way they are found.
+ * Tests of lib/client/families.c: a process counts with all its descendants, in whichever way they are found.
  */
 #include <check.h>
 #include <signal.h>
@@ -11,7 +11,7 @@
 
 #include "run_suite.h"
 
-#include "cli/families.h"
+#include "lib/client/families.h"
 
 #define WEIGHT ((size_t)8 << 20) /* that each process of the large family has more than others */
 #define MANY   64 /* enough for the way that lists all processes */

@@ -4,9 +4,9 @@
 #include <check.h>
 #include <jansson.h>
 
-#include "base/str.h"
-#include "cli/list.h"
-#include "cli/usage.h"
+#include "lib/util/str.h"
+#include "brood/commands/list.h"
+#include "lib/client/usage.h"
 
 static const struct {
 	const char *app, *ports;

@@ -9,9 +9,9 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/str.h"
-#include "cli/needs.h"
-#include "conf/conf.h"
+#include "lib/util/str.h"
+#include "brood/commands/needs.h"
+#include "broodd/conf/conf.h"
 
 /* text as broodd -T would print it. */
 static void

@@ -9,9 +9,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "cli/recipe.h"
-#include "cli/verb.h"
-#include "conf/conf.h"
+#include "brood/start/recipe.h"
+#include "brood/verb.h"
+#include "broodd/conf/conf.h"
 
 static char dir[] = "/tmp/check_cli_recipe.XXXXXX";
 static char path[128];

@@ -7,10 +7,10 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "cli/cli.h"
-#include "cli/progress.h"
-#include "cli/target.h"
-#include "cli/when.h"
+#include "brood/cli.h"
+#include "brood/commands/progress.h"
+#include "lib/client/target.h"
+#include "lib/client/when.h"
 
 START_TEST(no_two_flags_of_a_verb_share_a_letter)
 {

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
+#include "lib/util/str.h"
 #include "fakecluster.h"
-#include "ipc/msg.h"
+#include "lib/proto/msg.h"
 
 static struct fake_cluster f;
 static struct ctl_plan plan;

@@ -15,9 +15,9 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/str.h"
-#include "conf/conf.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
 
 #define APP "[app:web]\ncommand = true\n"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "conf/confparts.h"
+#include "lib/util/err.h"
+#include "broodd/conf/confparts.h"
 
 static const struct {
 	const char *text, *key, *name;

@@ -10,10 +10,10 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/quote.h"
-#include "base/str.h"
-#include "conf/confparts.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/str.h"
+#include "broodd/conf/confparts.h"
 #include "seed.h"
 
 static char *const environment[] = {"HOME=/home/x", "WEB_CONCURRENCY=3", NULL};

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/conns.c. The worker that is looked at is this process, or a child of it; clients
+ * Tests of lib/reuseport/conns.c. The worker that is looked at is this process, or a child of it; clients
  * are here as well, but count for nothing, because their ports are others. A handshake is held
  * under way by a listener that waits for data (TCP_DEFER_ACCEPT).
  */
@@ -10,9 +10,9 @@
 #include <signal.h>
 #include <sys/syscall.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "net_support.h"
-#include "sys/conns.h"
+#include "lib/reuseport/conns.h"
 
 /* --- handshakes ---------------------------------------------------------------------------- */
 

@@ -18,19 +18,19 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/mem.h"
-#include "conf/conf.h"
-#include "control/client.h"
-#include "control/control.h"
-#include "ctl/changes.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "broodd/conf/conf.h"
+#include "broodd/control/client.h"
+#include "broodd/control/control.h"
+#include "broodd/api/changes.h"
 #include "fakecluster.h"
-#include "loop/loop.h"
-#include "loop/replies.h"
-#include "loop/tell.h"
-#include "output/source.h"
-#include "sys/logwriter.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/replies.h"
+#include "broodd/loop/tell.h"
+#include "broodd/output/source.h"
+#include "helpers/logwriter/logwriter.h"
 
 static char dir[] = "/tmp/check_control.XXXXXX";
 static char socket_path[64], log_path[64];

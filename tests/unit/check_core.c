@@ -7,7 +7,7 @@
 #include <signal.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "core_support.h"
 
 static void

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/cred.c against the users that every Debian has: root, daemon, nobody.
+ * Tests of lib/linux/cred.c against the users that every Debian has: root, daemon, nobody.
  */
 #include "sys_support.h"
 
@@ -7,9 +7,9 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
-#include "sys/cred.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/linux/cred.h"
 
 static bool
 has_group(const struct cred_user *u, gid_t gid)

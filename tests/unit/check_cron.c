@@ -9,8 +9,8 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/cron.h"
-#include "base/err.h"
+#include "lib/format/cron.h"
+#include "lib/util/err.h"
 #include "run_suite.h"
 
 #define SUMMER_BEGINS 1774746000 /* 2026-03-29 01:00 UTC */

@@ -1,13 +1,13 @@
 /*
- * Tests of sys/deputy.c: a child that the deputy forks finds what it would find as a child of spawn_process().
+ * Tests of helpers/forkserver/deputy.c: a child that the deputy forks finds what it would find as a child of spawn_process().
  */
 #include "sys_support.h"
 
 #include <limits.h>
 #include <sys/socket.h>
 
-#include "base/fd.h"
-#include "sys/deputy.h"
+#include "lib/util/fd.h"
+#include "helpers/forkserver/deputy.h"
 
 #define MANY_BYTES ((size_t)200 * 1024)
 

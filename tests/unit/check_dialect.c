@@ -9,11 +9,11 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
-#include "launch/dialect.h"
-#include "launch/launch.h"
-#include "launch/prepared.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "broodd/launch/dialect.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
 
 static struct conf_listen listens[] = {
     {.kind = LISTEN_TCP, .host = (char *)"127.0.0.1"},

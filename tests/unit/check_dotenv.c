@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/dotenv.h"
-#include "base/mem.h"
+#include "lib/format/dotenv.h"
+#include "lib/util/mem.h"
 #include "seed.h"
 
 /* "NAME<value>" of each pair, "NAME<value>?" where there is a doubt, "!LINE" of each line left out. */

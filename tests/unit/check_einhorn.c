@@ -1,11 +1,11 @@
 /*
- * Tests of ipc/einhornline.c: each way in which a client of Einhorn's is known to write its commands.
+ * Tests of lib/proto/einhornline.c: each way in which a client of Einhorn's is known to write its commands.
  */
 #include <check.h>
 #include <stdlib.h>
 #include <string.h>
 
-#include "ipc/einhornline.h"
+#include "lib/proto/einhornline.h"
 
 static enum einhorn_command
 decode(const char *line)

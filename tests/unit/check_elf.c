@@ -1,13 +1,13 @@
 /*
- * Tests of sys/elf.c: files made byte by byte, and the test's own program.
+ * Tests of lib/linux/elf.c: files made byte by byte, and the test's own program.
  */
 #include "sys_support.h"
 
 #include <elf.h>
 #include <link.h>
 
-#include "base/fd.h"
-#include "sys/elf.h"
+#include "lib/util/fd.h"
+#include "lib/linux/elf.h"
 
 #define LOADER "/lib64/ld-test.so.1"
 

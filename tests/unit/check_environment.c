@@ -4,7 +4,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "launch/environment.h"
+#include "broodd/launch/environment.h"
 
 static char *from[] = {
     "PATH=/bin",

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/eventloop.c: children that wait for a listening socket in each way.
+ * Tests of lib/linux/eventloop.c: children that wait for a listening socket in each way.
  */
 #include "sys_support.h"
 
@@ -10,7 +10,7 @@
 #include <sys/socket.h>
 
 #include "run_suite.h"
-#include "sys/eventloop.h"
+#include "lib/linux/eventloop.h"
 
 static int listening;
 static ino_t inode;

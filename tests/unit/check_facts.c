@@ -3,11 +3,11 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "ctl/facts.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "broodd/upgrade/facts.h"
 #include "fakecluster.h"
-#include "ipc/fields.h"
+#include "lib/proto/fields.h"
 #include "run_suite.h"
 
 static struct fake_cluster f;

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/features.c: what is there is found, what is taken away is missed, and nothing is
+ * Tests of brood/commands/features.c: what is there is found, what is taken away is missed, and nothing is
  * left behind. What can't be changed for a process is played by a filter of system calls, or by
  * files in a mount namespace of the test's own.
  */
@@ -11,8 +11,8 @@
 #include <sys/syscall.h>
 
 #include "net_support.h"
-#include "sys/features.h"
-#include "sys/proc.h"
+#include "brood/commands/features.h"
+#include "lib/linux/proc.h"
 
 static struct feature f;
 

@@ -8,7 +8,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "http/url.h"
 #include "httpbed.h"
 #include "ports.h"

@@ -2,8 +2,8 @@
 #include <check.h>
 #include <string.h>
 
-#include "base/filekind.h"
-#include "base/str.h"
+#include "lib/format/filekind.h"
+#include "lib/util/str.h"
 
 static const struct {
 	const char *path, *text, *advice; /* NULL: it is taken for a brood.conf */

@@ -4,11 +4,11 @@
  */
 #include <check.h>
 
-#include "base/mem.h"
-#include "base/quote.h"
-#include "base/str.h"
-#include "wrapper/filesystem.h"
-#include "wrapper/unwrap.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/str.h"
+#include "lib/cmdline/filesystem.h"
+#include "lib/cmdline/unwrap.h"
 #include "sys_support.h"
 
 #define NODE_SCRIPT "#!/usr/bin/env node\n"

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/str.h"
-#include "ipc/frame.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/proto/frame.h"
 
 /* Writes down what came, one frame a line, so that two runs can be compared. */
 struct notes {

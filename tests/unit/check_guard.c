@@ -14,17 +14,17 @@
 #include <unistd.h>
 #include <utlist.h>
 
-#include "balance/steering.h"
-#include "base/err.h"
-#include "base/fd.h"
-#include "core/cluster.h"
-#include "launch/prepared.h"
-#include "listener/listener.h"
-#include "listener/monitor.h"
-#include "loop/balancer.h"
-#include "loop/loop.h"
-#include "process/processes.h"
-#include "sys/queue.h"
+#include "broodd/balance/steering.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/listener/listener.h"
+#include "broodd/listener/monitor.h"
+#include "broodd/loop/balancer.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/processes.h"
+#include "lib/reuseport/queue.h"
 
 #define SLOTS 4
 

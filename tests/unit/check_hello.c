@@ -3,7 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "hello/route.h"
+#include "brood-hello/route.h"
 
 START_TEST(target_names_route_and_time)
 {

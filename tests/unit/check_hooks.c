@@ -10,14 +10,14 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "base/mem.h"
-#include "launch/prepared.h"
-#include "master/hooks.h"
-#include "master/master.h"
-#include "process/process.h"
-#include "process/processes.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/hooks.h"
+#include "broodd/master.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
 #include "run_suite.h"
 
 static char heard[] = "/tmp/check_hooks.XXXXXX";

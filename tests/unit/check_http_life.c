@@ -8,7 +8,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "http/wheel.h"
 #include "httpbed.h"
 

@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "httpd/history.h"
-#include "httpd/hosts.h"
+#include "brood-httpd/history.h"
+#include "brood-httpd/hosts.h"
 #include "run_suite.h"
 
 #define STEP HISTORY_STEP_MS

@@ -9,14 +9,14 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/words.h"
-#include "conf/conf.h"
-#include "import/draft.h"
-#include "import/import.h"
-#include "import/sections.h"
-#include "import/splitwords.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/words.h"
+#include "broodd/conf/conf.h"
+#include "brood/import/draft.h"
+#include "brood/import/import.h"
+#include "brood/import/sections.h"
+#include "brood/import/splitwords.h"
 
 static char *const some_env[] = {"HOME=/home/me", "PATH=/usr/bin", "STAGE=prod", NULL};
 

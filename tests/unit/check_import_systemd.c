@@ -11,11 +11,11 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "conf/conf.h"
-#include "import/import.h"
-#include "import/systemd.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "broodd/conf/conf.h"
+#include "brood/import/import.h"
+#include "brood/import/systemd.h"
 
 #define FILES_MAX 8
 

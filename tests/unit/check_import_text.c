@@ -9,12 +9,12 @@
 #include <sys/mman.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/mem.h"
-#include "base/str.h"
-#include "conf/conf.h"
-#include "import/draft.h"
-#include "import/import.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
+#include "brood/import/draft.h"
+#include "brood/import/import.h"
 #include "seed.h"
 
 #define PROGRAM "/bin/tool"

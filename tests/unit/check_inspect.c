@@ -5,8 +5,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "wrapper/inspect.h"
-#include "wrapper/python.h"
+#include "lib/cmdline/inspect.h"
+#include "lib/cmdline/python.h"
 
 static const struct {
 	const char *options;

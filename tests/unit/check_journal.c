@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "ctl/journal.h"
+#include "lib/util/mem.h"
+#include "broodd/api/journal.h"
 
 static struct journal *j;
 

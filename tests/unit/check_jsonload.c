@@ -7,7 +7,7 @@
 
 #include "run_suite.h"
 
-#include "ipc/jsonload.h"
+#include "lib/proto/jsonload.h"
 
 static void
 compare(const char *text, size_t len)

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "ipc/jsontext.h"
+#include "lib/util/str.h"
+#include "lib/proto/jsontext.h"
 
 static bool
 scan(const char *text)

@@ -1,5 +1,5 @@
 /*
- * Tests of src/keeper with src/sys/trap.c and progsock.c: a real keeper, a real program whose bind()
+ * Tests of src/keeper with src/lib/spawn/trap.c and progsock.c: a real keeper, a real program whose bind()
  * and listen() are trapped, and this process as the master.
  */
 #include <arpa/inet.h>
@@ -18,9 +18,9 @@
 #include "ports.h"
 #include "run_suite.h"
 
-#include "base/fd.h"
-#include "keeper/keeper.h"
-#include "sys/progsock.h"
+#include "lib/util/fd.h"
+#include "helpers/keeper/keeper.h"
+#include "lib/linux/progsock.h"
 
 #define WORKER         7
 #define DEADLINE       10000

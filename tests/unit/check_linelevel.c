@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/linelevel.h"
-#include "base/log.h"
+#include "lib/log/linelevel.h"
+#include "lib/log/log.h"
 
 #define NONE (-1)
 

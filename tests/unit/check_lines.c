@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/str.h"
-#include "ipc/lines.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/proto/lines.h"
 
 static void
 note_line(void *arg, const char *line, size_t len, bool partial)

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/listen.c and sys/inherit.c on loopback ports that the kernel picks.
+ * Tests of lib/reuseport/listen.c and lib/reuseport/inherit.c on loopback ports that the kernel picks.
  */
 #include "sys_support.h"
 
@@ -13,10 +13,10 @@
 
 #include "ports.h"
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "sys/listen.h"
-#include "sys/unixsock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/reuseport/listen.h"
+#include "lib/linux/unixsock.h"
 
 static struct err err;
 

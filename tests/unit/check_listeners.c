@@ -16,11 +16,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "listener/listener.h"
-#include "sys/listen.h"
-#include "sys/queue.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "broodd/listener/listener.h"
+#include "lib/reuseport/listen.h"
+#include "lib/reuseport/queue.h"
 
 #define NOBODY 65534
 

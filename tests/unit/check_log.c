@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/log.h"
-#include "base/mem.h"
-#include "base/str.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 
 static struct str lines;
 static int calls;

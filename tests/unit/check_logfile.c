@@ -15,12 +15,12 @@
 
 #include "run_suite.h"
 
-#include "base/clock.h"
-#include "base/log.h"
-#include "cli/logfile.h"
-#include "cli/logstore.h"
-#include "cli/target.h"
-#include "cli/when.h"
+#include "lib/util/clock.h"
+#include "lib/log/log.h"
+#include "brood/logs/logfile.h"
+#include "brood/logs/logstore.h"
+#include "lib/client/target.h"
+#include "lib/client/when.h"
 
 #define JSON                                                                            \
 	"{\"time\":\"2026-11-21T02:29:00.123Z\",\"app\":\"web\",\"slot\":2,\"pid\":12," \

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/logrecord.h"
-#include "base/str.h"
+#include "lib/log/logrecord.h"
+#include "lib/util/str.h"
 
 #define TIME "2026-11-21T02:29:00.123Z"
 

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/logservice.c: the real process, in a child, fed by a pipe. A socket of the test's own plays
+ * Tests of helpers/logwriter/logservice.c: the real process, in a child, fed by a pipe. A socket of the test's own plays
  * the daemon.
  */
 #include "sys_support.h"
@@ -7,9 +7,9 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "base/fd.h"
-#include "base/logrecord.h"
-#include "sys/logservice.h"
+#include "lib/util/fd.h"
+#include "lib/log/logrecord.h"
+#include "helpers/logwriter/logservice.h"
 
 static pid_t writer;
 static int feed, daemon_fd = -1;

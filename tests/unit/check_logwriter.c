@@ -1,5 +1,5 @@
 /*
- * Tests of sys/logwriter.c: the real process loop, in a child, fed by a pipe. A disk that is full
+ * Tests of helpers/logwriter/logwriter.c: the real process loop, in a child, fed by a pipe. A disk that is full
  * is played by a limit of file size (the child's own) and by a small tmpfs where we are root.
  */
 #include "sys_support.h"
@@ -10,11 +10,11 @@
 #include <sys/mount.h>
 #include <sys/resource.h>
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "base/logrecord.h"
-#include "base/rotation.h"
-#include "sys/logwriter.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/log/logrecord.h"
+#include "lib/log/rotation.h"
+#include "helpers/logwriter/logwriter.h"
 
 static struct err err;
 static pid_t writer;

@@ -6,8 +6,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "ctl/metrics.h"
+#include "lib/util/mem.h"
+#include "broodd/api/metrics.h"
 
 static struct metrics *m;
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "ipc/msg.h"
+#include "lib/util/str.h"
+#include "lib/proto/msg.h"
 
 static struct msg m;
 

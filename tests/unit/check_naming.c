@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/units.h"
-#include "cli/naming.h"
+#include "lib/util/units.h"
+#include "brood/start/naming.h"
 
 static const struct {
 	const char *command; /* words, with a blank between */

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "ipc/nodecluster.h"
+#include "lib/util/str.h"
+#include "lib/proto/nodecluster.h"
 
 static struct node_msg m;
 static char *frame; /* of its exact size, so that a sanitizer sees a read beyond it */

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/notify.c, both ends: what we tell a service manager, what workers tell us.
+ * Tests of lib/linux/notify.c, both ends: what we tell a service manager, what workers tell us.
  */
 #include "sys_support.h"
 
@@ -7,10 +7,10 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "base/fd.h"
+#include "lib/util/fd.h"
 #include "sendfds.h"
-#include "sys/notify.h"
-#include "sys/unixsock.h"
+#include "lib/linux/notify.h"
+#include "lib/linux/unixsock.h"
 
 static char received[8192];
 

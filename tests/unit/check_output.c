@@ -19,12 +19,12 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "base/colour.h"
-#include "base/err.h"
-#include "base/str.h"
-#include "conf/conf.h"
-#include "output/output.h"
-#include "sys/logwriter.h"
+#include "lib/util/colour.h"
+#include "lib/util/err.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
+#include "broodd/output/output.h"
+#include "helpers/logwriter/logwriter.h"
 
 static char dir[] = "/tmp/check_output.XXXXXX";
 static char *no_environ[] = {NULL};

@@ -5,9 +5,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/str.h"
-#include "ipc/outq.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/proto/outq.h"
 
 /* Room for n lines of 10 bytes with their headers: found by trying, not by knowing the header. */
 static size_t

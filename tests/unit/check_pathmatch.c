@@ -2,8 +2,8 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "base/pathmatch.h"
-#include "base/words.h"
+#include "lib/format/pathmatch.h"
+#include "lib/util/words.h"
 
 static const struct {
 	const char *patterns, *path;

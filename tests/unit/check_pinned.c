@@ -9,8 +9,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "launch/input.h"
-#include "launch/pinned.h"
+#include "broodd/launch/input.h"
+#include "broodd/launch/pinned.h"
 
 static char dir[64];
 static struct pinned pinned;

@@ -12,10 +12,10 @@
 #include <unistd.h>
 
 #include "fakeloop.h"
-#include "balance/probe.h"
-#include "balance/queues.h"
+#include "broodd/probe/probe.h"
+#include "broodd/balance/queues.h"
 #include "run_suite.h"
-#include "sys/queue.h"
+#include "lib/reuseport/queue.h"
 
 static struct fake_loop f;
 

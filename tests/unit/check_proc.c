@@ -1,5 +1,5 @@
 /*
- * Tests of sys/proc.c and sys/title.c. Quotas are played by a file system of our own over
+ * Tests of lib/linux/proc.c and lib/linux/title.c. Quotas are played by a file system of our own over
  * /sys/fs/cgroup and a file over /proc/self/cgroup, in a mount namespace, where we may.
  */
 #include "sys_support.h"
@@ -9,9 +9,9 @@
 #include <sys/mount.h>
 #include <sys/syscall.h>
 
-#include "base/mem.h"
-#include "base/fd.h"
-#include "sys/proc.h"
+#include "lib/util/mem.h"
+#include "lib/util/fd.h"
+#include "lib/linux/proc.h"
 
 static unsigned
 affinity(void)

@@ -3,8 +3,8 @@
 #include <jansson.h>
 #include <string.h>
 
-#include "base/str.h"
-#include "cli/promtext.h"
+#include "lib/util/str.h"
+#include "lib/client/promtext.h"
 
 static const char state[] =
     "{\"version\": \"1.2\", \"started\": \"2026-01-01T00:00:00.500Z\", \"apps\": ["

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/queue.c, on real sockets. Where a setting of the network matters, in a network of
+ * Tests of lib/reuseport/queue.c, on real sockets. Where a setting of the network matters, in a network of
  * the test's own.
  */
 #include "sys_support.h"
@@ -10,7 +10,7 @@
 #include <sys/un.h>
 
 #include "net_support.h"
-#include "sys/unixsock.h"
+#include "lib/linux/unixsock.h"
 
 #define MEMBERS 8
 

@@ -10,12 +10,12 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "ctl/command.h"
+#include "broodd/api/command.h"
 #include "fakeloop.h"
-#include "balance/queues.h"
+#include "broodd/balance/queues.h"
 #include "run_suite.h"
-#include "sys/ebpf.h"
-#include "sys/queue.h"
+#include "lib/reuseport/ebpf.h"
+#include "lib/reuseport/queue.h"
 #include "sys_support.h"
 
 static struct fake_loop f;

@@ -4,9 +4,9 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/quote.h"
-#include "base/str.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/str.h"
 
 static const struct {
 	const char *text;

@@ -7,9 +7,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "loop/loop.h"
-#include "process/process.h"
-#include "process/ready.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/ready.h"
 #include "run_suite.h"
 
 static struct loop loop;

@@ -18,9 +18,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "balance/epollset.h"
-#include "listener/listener.h"
-#include "process/channel.h"
+#include "broodd/balance/epollset.h"
+#include "broodd/listener/listener.h"
+#include "broodd/worker/channel.h"
 
 #define WORKERS_MAX 200
 #define PLACES_MAX  600

@@ -4,7 +4,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/rotation.h"
+#include "lib/log/rotation.h"
 
 static const struct {
 	const char *text;

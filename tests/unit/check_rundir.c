@@ -1,5 +1,5 @@
 /*
- * Tests of sys/rundir.c: directories, the lock of an instance, the control socket.
+ * Tests of lib/rundir/rundir.c: directories, the lock of an instance, the control socket.
  */
 #include "sys_support.h"
 
@@ -8,14 +8,14 @@
 #include <sys/socket.h>
 #include <sys/un.h>
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "base/mem.h"
-#include "sys/lastmaster.h"
-#include "sys/namehold.h"
-#include "sys/notify.h"
-#include "sys/rundir.h"
-#include "sys/unixsock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/rundir/lastmaster.h"
+#include "lib/rundir/namehold.h"
+#include "lib/linux/notify.h"
+#include "lib/rundir/rundir.h"
+#include "lib/linux/unixsock.h"
 
 static struct err err;
 

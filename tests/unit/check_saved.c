@@ -1,5 +1,5 @@
 /*
- * Tests of cli/saved.c: what is saved is found again, in this version's files and in those of the
+ * Tests of brood/start/saved.c: what is saved is found again, in this version's files and in those of the
  * first release; files that cannot be trusted or understood are named, and hide no other.
  */
 #include <errno.h>
@@ -12,10 +12,10 @@
 
 #include "run_suite.h"
 
-#include "cli/cli.h"
-#include "cli/recipe.h"
-#include "cli/saved.h"
-#include "conf/conf.h"
+#include "brood/cli.h"
+#include "brood/start/recipe.h"
+#include "brood/start/saved.h"
+#include "broodd/conf/conf.h"
 
 static char state[] = "/tmp/check_saved.XXXXXX";
 static struct saved_list list;

@@ -5,9 +5,9 @@
 #include <errno.h>
 #include <stdlib.h>
 
-#include "base/mem.h"
-#include "base/str.h"
-#include "wrapper/shell.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/cmdline/shell.h"
 
 /* words: plain; else "needs: script" with "+" where the shell becomes the program. */
 static const struct {

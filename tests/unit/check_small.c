@@ -7,10 +7,10 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/clock.h"
-#include "base/err.h"
-#include "base/fd.h"
-#include "base/mem.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
 
 START_TEST(an_error_gains_context_on_its_way_up)
 {

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/spawn.c: what a worker finds after exec, asked from the inside by /bin/sh and
+ * Tests of lib/spawn/spawn.c: what a worker finds after exec, asked from the inside by /bin/sh and
  * /bin/cat, and what the parent hears when exec does not happen.
  */
 #include "sys_support.h"
@@ -11,8 +11,8 @@
 #include <sys/resource.h>
 #include <sys/syscall.h>
 
-#include "base/fd.h"
-#include "sys/spawn.h"
+#include "lib/util/fd.h"
+#include "lib/spawn/spawn.h"
 
 static char *const no_env[] = {NULL};
 /* Does the parent stand still until exec? */

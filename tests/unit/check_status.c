@@ -7,9 +7,9 @@
 #include <string.h>
 #include <time.h>
 
-#include "base/str.h"
+#include "lib/util/str.h"
 #include "fakecluster.h"
-#include "ipc/msg.h"
+#include "lib/proto/msg.h"
 
 static struct fake_cluster f;
 

@@ -1,5 +1,5 @@
 /*
- * Tests of sys/steer.c and sys/swapsafe.c. What a program says is tried on packets of our own by a
+ * Tests of lib/reuseport/steer.c and lib/reuseport/swapsafe.c. What a program says is tried on packets of our own by a
  * small interpreter, against a model that searches lists; that the kernel takes the programs and
  * does what they say is tried on groups of real sockets.
  */
@@ -9,7 +9,7 @@
 #include <stdatomic.h>
 
 #include "net_support.h"
-#include "sys/ebpf.h"
+#include "lib/reuseport/ebpf.h"
 
 /* --- programs ------------------------------------------------------------------------------ */
 

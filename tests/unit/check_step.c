@@ -6,10 +6,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "core/cluster.h"
-#include "loop/loop.h"
-#include "loop/step.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/step.h"
 #include "run_suite.h"
 
 static struct loop loop;

@@ -3,8 +3,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/str.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 
 START_TEST(empty_string_has_a_text)
 {

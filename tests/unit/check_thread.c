@@ -11,8 +11,8 @@
 #include <sys/resource.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
 #include "runtime_support.h"
 
 /* --- what the parent hears ------------------------------------------------------------------- */

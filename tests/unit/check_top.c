@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "run_suite.h"
-#include "top/columns.h"
-#include "top/model.h"
+#include "brood-top/columns.h"
+#include "brood-top/model.h"
 
 #define SEC 1000000ull
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "run_suite.h"
 #include "runtime/phases.h"
 

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/units.h"
+#include "lib/util/units.h"
 
 static const struct {
 	const char *text;

@@ -14,7 +14,7 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "run_suite.h"
 #include "task_support.h"
 

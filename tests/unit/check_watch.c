@@ -10,9 +10,9 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/clock.h"
+#include "lib/util/clock.h"
 #include "fakeloop.h"
-#include "balance/draining.h"
+#include "broodd/balance/draining.h"
 #include "run_suite.h"
 
 static struct fake_loop f;

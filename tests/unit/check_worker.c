@@ -5,7 +5,7 @@
 #include <sys/resource.h>
 #include <sys/un.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 #include "worker/orders.h"
 

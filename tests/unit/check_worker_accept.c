@@ -10,7 +10,7 @@
 #include <jansson.h>
 #include <uv.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 
 static int listeners[300];
 static int clients[1000];

@@ -1,4 +1,4 @@
-# Unit tests of src/cli: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/brood: a program a module; its source is tests/unit/check_MODULE.c.
 if HAVE_CHECK
 cli_checks = tests/unit/check_cli_families tests/unit/check_cli_list tests/unit/check_cli_needs \
 	tests/unit/check_cli_recipe tests/unit/check_cli_verb \
@@ -20,7 +20,7 @@ tests_unit_check_naming_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_promtext_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_saved_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
 tests_unit_check_table_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
-tests_unit_check_top_LDADD = src/top/libtop.la $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_top_LDADD = src/brood-top/libtop.la $(CLI_LIBS) $(CHECK_LIBS)
 check_PROGRAMS += $(cli_checks)
 UNIT_TESTS += $(cli_checks)
 endif

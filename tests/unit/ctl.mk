@@ -1,4 +1,4 @@
-# Unit tests of src/ctl: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/broodd/api: a program a module; its source is tests/unit/check_MODULE.c.
 fakecluster = tests/lib/fakecluster.c tests/lib/fakecluster.h
 
 if HAVE_CHECK
@@ -8,16 +8,16 @@ check_PROGRAMS += $(ctl_checks)
 UNIT_TESTS += $(ctl_checks)
 tests_unit_check_changes_SOURCES = tests/unit/check_changes.c $(fakecluster)
 tests_unit_check_changes_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_unit_check_changes_LDADD = $(CTL_LIBS) $(CHECK_LIBS)
+tests_unit_check_changes_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_command_SOURCES = tests/unit/check_command.c $(fakecluster)
 tests_unit_check_command_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_unit_check_command_LDADD = $(CTL_LIBS) $(CHECK_LIBS)
+tests_unit_check_command_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_facts_SOURCES = tests/unit/check_facts.c $(fakecluster)
 tests_unit_check_facts_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_unit_check_facts_LDADD = $(CTL_LIBS) $(CHECK_LIBS)
-tests_unit_check_journal_LDADD = $(CTL_LIBS) $(CHECK_LIBS)
-tests_unit_check_metrics_LDADD = $(CTL_LIBS) $(CHECK_LIBS)
+tests_unit_check_facts_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
+tests_unit_check_journal_LDADD = $(API_LIBS) $(CHECK_LIBS)
+tests_unit_check_metrics_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_status_SOURCES = tests/unit/check_status.c $(fakecluster)
 tests_unit_check_status_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_unit_check_status_LDADD = $(CTL_LIBS) $(CHECK_LIBS)
+tests_unit_check_status_LDADD = $(API_LIBS) $(CHECK_LIBS)
 endif

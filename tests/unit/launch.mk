@@ -1,4 +1,4 @@
-# Unit tests of src/launch: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/broodd/launch: a program a module; its source is tests/unit/check_MODULE.c.
 if HAVE_CHECK
 launch_checks = tests/unit/check_pinned
 tests_unit_check_pinned_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)

@@ -1,4 +1,4 @@
-# Unit tests of src/loop: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/broodd/loop: a program a module; its source is tests/unit/check_MODULE.c.
 if HAVE_CHECK
 # loop_checks = tests/unit/check_MODULE ...
 # tests_unit_check_MODULE_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)

@@ -14,11 +14,11 @@
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
-#include "base/err.h"
-#include "base/fd.h"
-#include "sys/listen.h"
-#include "sys/queue.h"
-#include "sys/steer.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/reuseport/listen.h"
+#include "lib/reuseport/queue.h"
+#include "lib/reuseport/steer.h"
 
 /* A test that can't be made here says so; a machine for tests can make them all. */
 static inline bool

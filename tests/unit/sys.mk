@@ -1,4 +1,4 @@
-# Unit tests of src/sys: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/lib and src/helpers: a program a module; its source is tests/unit/check_MODULE.c.
 EXTRA_DIST += tests/unit/net_support.h tests/unit/sys_support.h
 if HAVE_CHECK
 sys_checks = \
@@ -21,15 +21,15 @@ check_PROGRAMS += $(sys_checks)
 UNIT_TESTS += $(sys_checks)
 tests_unit_check_conns_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_cred_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
-tests_unit_check_deputy_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
+tests_unit_check_deputy_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_elf_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_eventloop_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
-tests_unit_check_features_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
+tests_unit_check_features_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_listen_SOURCES = tests/unit/check_listen.c $(test_ports)
 tests_unit_check_listen_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_listen_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
-tests_unit_check_logservice_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
-tests_unit_check_logwriter_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
+tests_unit_check_logservice_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
+tests_unit_check_logwriter_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_notify_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_notify_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_proc_LDADD = $(SYS_LIBS) $(CHECK_LIBS)

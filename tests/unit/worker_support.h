@@ -20,7 +20,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/util/fd.h"
 #include "brood.h"
 #include "sendfds.h"
 

@@ -16,7 +16,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "http/httprequest.h"
 #include "http/out.h"
 #include "http/respond.h"

@@ -15,8 +15,8 @@
 #include <strings.h>
 #include <sys/socket.h>
 
-#include "base/mem.h"
-#include "base/str.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 #include "brood.h"
 #include "http/httpparse.h"
 #include "http/kept.h"

@@ -7,7 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 
 #define TEXT_FIRST    1024
 #define HEADERS_FIRST 16

@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "http/conn.h"
 #include "http/server.h"
 

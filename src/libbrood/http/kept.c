@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 
 #define KEPT_MAX 64

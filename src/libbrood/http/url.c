@@ -8,7 +8,7 @@
 #include <string.h>
 #include <strings.h>
 
-#include "base/units.h"
+#include "lib/util/units.h"
 
 #define HTTP_PORT 80
 

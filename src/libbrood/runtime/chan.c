@@ -23,7 +23,7 @@
 #include <stdint.h>
 #include <utlist.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/deadlock.h"
 #include "runtime/task.h"
 

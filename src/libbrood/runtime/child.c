@@ -15,8 +15,8 @@
 #include <unistd.h>
 #include <utlist.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 
 struct brood_child {

@@ -4,7 +4,7 @@
  */
 #include "runtime/ids.h"
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 
 #define FIRST_PLACES 64
 

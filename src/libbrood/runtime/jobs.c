@@ -6,7 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 
 #define FIRST_PLACES 64
 #define KEPT_PLACES  4096 /* a queue that was longer gives its memory back when it is empty */

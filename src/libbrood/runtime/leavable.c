@@ -6,7 +6,7 @@
 
 #include <errno.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/task.h"
 
 struct leavable {

@@ -1,7 +1,7 @@
 # libbrood's loop: phases, queues, timers, what is off the loop, tasks.
 noinst_LTLIBRARIES += src/libbrood/runtime/libruntime.la
 src_libbrood_runtime_libruntime_la_SOURCES = \
-	src/brood.h \
+	src/libbrood/brood.h \
 	src/libbrood/runtime/chan.c \
 	src/libbrood/runtime/chan.h \
 	src/libbrood/runtime/child.c \

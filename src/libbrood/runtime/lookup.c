@@ -9,7 +9,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/leavable.h"
 #include "runtime/task.h"
 

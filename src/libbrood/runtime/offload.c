@@ -11,7 +11,7 @@
 #include <errno.h>
 #include <utlist.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 #include "runtime/pool.h"
 

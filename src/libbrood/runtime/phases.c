@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/deadlock.h"
 #include "runtime/offload.h"
 #include "runtime/task.h"

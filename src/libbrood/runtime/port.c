@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 
 #define MESSAGES_A_TURN 256 /* then timers and the rest have theirs */

@@ -8,8 +8,8 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
 #include "brood.h"
 #include "runtime/leavable.h"
 #include "runtime/task.h"

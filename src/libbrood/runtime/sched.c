@@ -19,7 +19,7 @@
 #include <utlist.h>
 #include <uv.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/deadlock.h"
 #include "runtime/lock.h"
 #include "runtime/overflow.h"

@@ -21,7 +21,7 @@
 
 #include <utlist.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/sanitizer.h"
 
 #if defined(__has_include)

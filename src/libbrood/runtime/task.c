@@ -8,7 +8,7 @@
 
 #include <utlist.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/join.h"
 #include "runtime/overflow.h"
 

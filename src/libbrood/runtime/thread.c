@@ -16,7 +16,7 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 #include "runtime/port.h"
 

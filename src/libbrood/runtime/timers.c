@@ -7,8 +7,8 @@
 
 #include <errno.h>
 
-#include "base/hash.h"
-#include "base/mem.h"
+#include "lib/util/hash.h"
+#include "lib/util/mem.h"
 #include "runtime/phases.h"
 
 #define SPARE_MAX 256

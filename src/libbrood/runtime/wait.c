@@ -28,8 +28,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
 #include "runtime/task.h"
 
 #define QUICK_MAX    32 /* calls without a wait */

@@ -9,7 +9,7 @@
 #include <sys/resource.h>
 #include <sys/socket.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "worker/self.h"
 
 #define FDS_RESERVED   32

@@ -12,8 +12,8 @@
 #include <sysexits.h>
 #include <unistd.h>
 
-#include "base/mem.h"
-#include "base/str.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 #include "brood.h"
 #include "worker/listeners.h"
 

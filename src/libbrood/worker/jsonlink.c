@@ -14,12 +14,12 @@
 #include <sys/socket.h>
 #include <uv.h>
 
-#include "base/fd.h"
-#include "base/mem.h"
-#include "base/str.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 #include "brood.h"
-#include "ipc/frame.h"
-#include "ipc/jsontext.h"
+#include "lib/proto/frame.h"
+#include "lib/proto/jsontext.h"
 #include "runtime/phases.h"
 
 #define READ_MAX  16384

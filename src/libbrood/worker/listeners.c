@@ -14,8 +14,8 @@
 #include <sys/un.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/units.h"
+#include "lib/util/fd.h"
+#include "lib/util/units.h"
 
 #define DEFAULT_HOST "127.0.0.1"
 #define FIRST_FD     3

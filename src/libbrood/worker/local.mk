@@ -20,10 +20,10 @@ src_libbrood_worker_libworker_la_SOURCES = \
 	src/libbrood/worker/self.c \
 	src/libbrood/worker/self.h \
 	src/libbrood/worker/udp.c
-WORKER_LIBS = src/libbrood/worker/libworker.la src/libbrood/runtime/libruntime.la $(IPC_LIBS) $(UV_LIBS)
+WORKER_LIBS = src/libbrood/worker/libworker.la src/libbrood/runtime/libruntime.la $(PROTO_LIBS) $(UV_LIBS)
 
 # brood_serve() and brood_serve_workers() know http, too.
 noinst_LTLIBRARIES += src/libbrood/worker/libservice.la
 src_libbrood_worker_libservice_la_SOURCES = src/libbrood/worker/cluster.c src/libbrood/worker/service.c
 SERVICE_LIBS = src/libbrood/worker/libservice.la src/libbrood/worker/libworker.la src/libbrood/http/libhttp.la $(LLHTTP_LIBS) \
-	src/libbrood/runtime/libruntime.la $(IPC_LIBS) $(UV_LIBS)
+	src/libbrood/runtime/libruntime.la $(PROTO_LIBS) $(UV_LIBS)

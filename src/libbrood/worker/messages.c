@@ -8,7 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ipc/frame.h"
+#include "lib/proto/frame.h"
 #include "worker/orders.h"
 #include "worker/sdnotify.h"
 #include "worker/self.h"

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "ipc/frame.h"
+#include "lib/proto/frame.h"
 
 /* Times and ids beyond are no times and ids. */
 #define NUMBER_MAX (INT64_C(1) << 53)

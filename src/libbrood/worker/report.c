@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/str.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
 #include "runtime/phases.h"
 #include "worker/self.h"
 

@@ -10,8 +10,8 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "base/mem.h"
-#include "base/units.h"
+#include "lib/util/mem.h"
+#include "lib/util/units.h"
 #include "runtime/phases.h"
 #include "worker/sdnotify.h"
 

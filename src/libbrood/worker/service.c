@@ -12,7 +12,7 @@
 #include <string.h>
 #include <sysexits.h>
 
-#include "base/mem.h"
+#include "lib/util/mem.h"
 #include "brood.h"
 #include "runtime/task.h"
 

@@ -11,7 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "base/fd.h"
+#include "lib/util/fd.h"
 #include "worker/self.h"
 
 static const char line_take[] = "{\"brood\":\"take\"}\n";

@@ -4,7 +4,7 @@
  */
 #include <errno.h>
 
-#include "base/fd.h"
+#include "lib/util/fd.h"
 #include "brood.h"
 #include "worker/listeners.h"
 

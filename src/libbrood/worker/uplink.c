@@ -9,8 +9,8 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
-#include "base/fd.h"
-#include "base/units.h"
+#include "lib/util/fd.h"
+#include "lib/util/units.h"
 #include "worker/listeners.h"
 #include "worker/self.h"
 

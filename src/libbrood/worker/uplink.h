@@ -11,8 +11,8 @@
 #include <stddef.h>
 #include <uv.h>
 
-#include "base/str.h"
-#include "ipc/frame.h"
+#include "lib/util/str.h"
+#include "lib/proto/frame.h"
 
 #define CHANNEL_FDS_MAX   253 /* with one line */
 #define CHANNEL_IN_MAX    (17 * 1048576) /* message_max is at most 16 MiB */

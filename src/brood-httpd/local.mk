@@ -1,0 +1,31 @@
+# brood-httpd: the state of a master over HTTP. It is written on brood.h, and asks the master as brood(1)
+# does. All but brood-httpd.c is a library, so that the tests link what they try.
+noinst_LTLIBRARIES += src/brood-httpd/libhttpd.la
+src_brood_httpd_libhttpd_la_SOURCES = \
+	src/brood-httpd/asker.c \
+	src/brood-httpd/asker.h \
+	src/brood-httpd/assets.h \
+	src/brood-httpd/history.c \
+	src/brood-httpd/history.h \
+	src/brood-httpd/hosts.c \
+	src/brood-httpd/hosts.h \
+	src/brood-httpd/httpd.h \
+	src/brood-httpd/site.c
+nodist_src_brood_httpd_libhttpd_la_SOURCES = src/brood-httpd/assets.c
+
+# The page as arrays of bytes.
+httpd_assets = src/brood-httpd/page.html src/brood-httpd/page.css src/brood-httpd/page.js
+EXTRA_DIST += $(httpd_assets)
+CLEANFILES += src/brood-httpd/assets.c
+src/brood-httpd/assets.c: $(httpd_assets)
+	$(AM_V_GEN)$(MKDIR_P) src/brood-httpd && { echo '#include "brood-httpd/assets.h"'; \
+	for kind in html css js; do \
+		echo "const unsigned char asset_$$kind[] = {"; \
+		od -An -v -tu1 $(srcdir)/src/brood-httpd/page.$$kind | sed 's/  *\([0-9][0-9]*\)/\1,/g'; \
+		echo "};"; \
+		echo "const size_t asset_$${kind}_len = sizeof(asset_$$kind);"; \
+	done; } > $@.new && mv $@.new $@
+
+sbin_PROGRAMS += brood-httpd
+brood_httpd_SOURCES = src/brood-httpd/brood-httpd.c
+brood_httpd_LDADD = src/brood-httpd/libhttpd.la $(CLIENT_LIBS) $(SERVICE_LIBS) -lm

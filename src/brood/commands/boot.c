@@ -1,0 +1,582 @@
+/*
+ * boot: `brood enable` and `brood disable`. An instance is enabled by a file beside its saved
+ * configuration (saved.h). One unit of systemd runs `brood start --all` at boot, for root in the
+ * system's manager, for other users in their own. Where there is no systemd, the user is told what to
+ * put where.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/words.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/interrupt.h"
+#include "brood/start/saved.h"
+#include "brood/start/savedverb.h"
+#include "lib/proto/printable.h"
+#include "lib/rundir/rundir.h"
+
+#define UNIT       "brood.service"
+#define FIRST_LINE "# Made by `brood enable`; `brood disable` removes it.\n"
+
+/* ---- systemctl and loginctl */
+
+/* In the child. */
+static void
+exec_program(const char *const *argv, int out)
+{
+	char runtime[64];
+
+	interrupt_done();
+	(void)snprintf(runtime, sizeof(runtime), "/run/user/%u", (unsigned)geteuid());
+	/* After su or in a cron job the variable is missing, although the directory is there. */
+	if (geteuid() != 0 && access(runtime, X_OK) == 0)
+		(void)setenv("XDG_RUNTIME_DIR", runtime, 0);
+	(void)dup2(out, STDOUT_FILENO);
+	(void)dup2(out, STDERR_FILENO);
+	(void)execvp(argv[0], (char *const *)argv);
+	_exit(127);
+}
+
+/* Both outputs of the program are appended to out. Returns its exit code, 127 if it is not installed. */
+static int
+run_program(struct str *out, const char *const *argv)
+{
+	int fds[2], status = 0;
+	char buf[4096];
+	ssize_t n;
+	pid_t pid;
+
+	if (pipe2(fds, O_CLOEXEC) < 0)
+		return 127;
+	pid = fork();
+	if (pid == 0)
+		exec_program(argv, fds[1]);
+	fd_close(&fds[1]);
+	while (pid > 0 && ((n = read(fds[0], buf, sizeof(buf))) > 0 || (n < 0 && errno == EINTR)))
+		if (n > 0)
+			str_add_n(out, buf, (size_t)n);
+	fd_close(&fds[0]);
+	while (pid > 0 && waitpid(pid, &status, 0) < 0)
+		if (errno != EINTR)
+			return 127;
+	return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : 127;
+}
+
+/* Like run_program(), with --user unless root calls. */
+static int
+systemctl(struct str *out, const char *const *args)
+{
+	const char *argv[8] = {"systemctl"};
+	size_t n = 1;
+
+	if (geteuid() != 0)
+		argv[n++] = "--user";
+	for (; *args && n < 7; args++)
+		argv[n++] = *args;
+	return run_program(out, argv);
+}
+
+/* Finds where the service manager reads the units of its administrator: /etc/systemd/system, or
+ * $XDG_CONFIG_HOME/systemd/user as the manager knows it. Appends the unit's path to ret. Returns 0;
+ * -ENOENT without systemd; -EIO with its message in ret if it does not answer. */
+static int
+find_unit(struct str *ret)
+{
+	const char *const args[] = {"show", "--property=UnitPath", "--value", NULL};
+	const char *end = geteuid() == 0 ? "/systemd/system" : "/systemd/user";
+	struct str paths = {0};
+	char *word, *state = NULL;
+	int code = systemctl(&paths, args);
+
+	if (code != 0) {
+		str_add(ret, str_text(&paths));
+		str_free(&paths);
+		return code != 127 && access("/run/systemd/system", F_OK) == 0 ? -EIO : -ENOENT;
+	}
+	for (word = paths.data ? strtok_r(paths.data, " \n", &state) : NULL; word;
+	     word = strtok_r(NULL, " \n", &state))
+		if (word_ends(word, end) && !word_begins(word, "/run/")) {
+			str_addf(ret, "%s/" UNIT, word);
+			break;
+		}
+	str_free(&paths);
+	return ret->len > 0 ? 0 : -ENOENT;
+}
+
+/* ---- the unit */
+
+/* Appends text as one word of a unit. systemd expands no variable in the path of a program. */
+static void
+add_unit_word(struct str *out, const char *text)
+{
+	str_add_char(out, '"');
+	for (; *text; text++) {
+		if (*text == '"' || *text == '\\')
+			str_add_char(out, '\\');
+		else if (*text == '%')
+			str_add_char(out, '%');
+		str_add_char(out, *text);
+	}
+	str_add_char(out, '"');
+}
+
+static bool
+is_same_file(const char *path, const struct stat *wanted)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && st.st_dev == wanted->st_dev && st.st_ino == wanted->st_ino;
+}
+
+/* Appends the path of this program. One in PATH comes first, since it can be a link that leads to the
+ * next version, too. */
+static void
+add_own_path(struct str *out)
+{
+	const char *list = getenv("PATH");
+	char self[PATH_MAX];
+	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
+	struct stat st;
+
+	self[n > 0 ? n : 0] = '\0';
+	while (list && *list && stat("/proc/self/exe", &st) == 0) {
+		size_t len = strcspn(list, ":");
+		struct str path = {0};
+
+		str_addf(&path, "%.*s/brood", (int)len, list);
+		if (*list == '/' && !str_failed(&path) && is_same_file(path.data, &st)) {
+			str_add(out, path.data);
+			str_free(&path);
+			return;
+		}
+		str_free(&path);
+		list += len + (list[len] == ':');
+	}
+	str_add(out, *self ? self : BINDIR "/brood");
+}
+
+static void
+add_environment(struct str *out, const char *name, const char *value)
+{
+	struct str word = {0};
+
+	if (value && !strpbrk(value, "\r\n")) {
+		str_addf(&word, "%s=%s", name, value);
+		str_add(out, "Environment=");
+		add_unit_word(out, str_text(&word));
+		str_add_char(out, '\n');
+	}
+	out->failed |= str_failed(&word);
+	str_free(&word);
+}
+
+static void
+add_unit(struct str *out)
+{
+	char *state = rundir_state_default();
+	struct str self = {0};
+	bool root = geteuid() == 0;
+
+	add_own_path(&self);
+	str_add(out, FIRST_LINE "[Unit]\nDescription=programs started by brood\n"
+	                        "Documentation=man:brood(1)\n");
+	if (root)
+		str_add(out, "Wants=network-online.target\nAfter=network-online.target\n");
+	str_add(out, "\n[Service]\nType=oneshot\nRemainAfterExit=yes\n");
+	/* The manager need not have the variables of the shell. */
+	add_environment(out, "BROOD_STATE_DIR", state);
+	add_environment(out, "PATH", getenv("PATH"));
+	str_add(out, "# \"-\": if one program cannot start, the others stay.\nExecStart=-");
+	add_unit_word(out, str_text(&self));
+	str_add(out, " start --all\nExecStop=-");
+	add_unit_word(out, str_text(&self));
+	str_addf(out, " shutdown --all\nOOMPolicy=continue\n\n[Install]\nWantedBy=%s\n",
+	    root ? "multi-user.target" : "default.target");
+	out->failed |= !state || str_failed(&self);
+	str_free(&self);
+	mem_free(state);
+}
+
+/* Returns 1 if path is a unit that this program made, 0 if it does not exist, -1 if it is another's. */
+static int
+unit_is_ours(const char *path)
+{
+	char head[sizeof(FIRST_LINE)] = "";
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+	ssize_t n;
+
+	if (fd < 0)
+		return errno == ENOENT ? 0 : -1;
+	n = read(fd, head, sizeof(head) - 1);
+	fd_close(&fd);
+	return n > 0 && strcmp(head, FIRST_LINE) == 0 ? 1 : -1;
+}
+
+/* 0, or the exit code. */
+static int
+write_unit(const struct cli *cli, const char *path)
+{
+	struct str text = {0}, temp = {0}, dir = {0};
+	struct err e = {0};
+	int fd = -1, r;
+
+	add_unit(&text);
+	str_addf(&temp, "%s.%ld", path, (long)getpid());
+	str_add_n(&dir, path, strlen(path) - strlen("/" UNIT));
+	r = str_failed(&text) || str_failed(&temp) || str_failed(&dir)
+	        ? err_set(&e, -ENOMEM, "out of memory")
+	        : rundir_make(dir.data, 0755, &e);
+	if (r == 0) {
+		fd = open(temp.data, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
+		r = fd < 0 ? -errno : fd_write_all(fd, text.data, text.len);
+		fd_close(&fd);
+		if (r == 0 && rename(temp.data, path) < 0)
+			r = -errno;
+		if (r < 0) {
+			(void)unlink(temp.data);
+			(void)err_set(&e, r, "%s: %s", path, strerror(-r));
+		}
+	}
+	str_free(&text);
+	str_free(&temp);
+	str_free(&dir);
+	return r < 0 ? cli_fail(cli, r == -EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s", e.text)
+	             : CLI_OK;
+}
+
+/* Runs systemctl VERB [UNIT]. 0, or the exit code after telling what it said. */
+static int
+tell_systemd(const struct cli *cli, const char *verb, const char *unit)
+{
+	const char *const args[] = {verb, unit, NULL};
+	struct str out = {0};
+	int code = systemctl(&out, args);
+
+	if (code != 0) {
+		code = cli_fail(cli, CLI_SYSTEM, "systemctl %s%s%s failed:", verb, unit ? " " : "",
+		    unit ? unit : "");
+		term_put_lines(stderr, "       | ", str_text(&out));
+	}
+	str_free(&out);
+	return code;
+}
+
+/* ---- without systemd */
+
+/* Appends text as one word for a shell. In a crontab, "%" would end the line. */
+static void
+add_shell_word(struct str *out, const char *text, bool in_crontab)
+{
+	static const char plain[] =
+	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:@+,=-";
+	bool quoted = !*text || text[strspn(text, plain)];
+
+	str_add(out, quoted ? "'" : "");
+	for (; *text; text++) {
+		if (*text == '\'')
+			str_add(out, "'\\'");
+		else if (*text == '%' && in_crontab)
+			str_add_char(out, '\\');
+		str_add_char(out, *text);
+	}
+	str_add(out, quoted ? "'" : "");
+}
+
+/* cron need not have the variables of the shell. */
+static void
+add_cron_line(struct str *out)
+{
+	const char *path = getenv("PATH");
+	char *state = rundir_state_default();
+	struct str self = {0};
+
+	str_add(out, "@reboot BROOD_STATE_DIR=");
+	add_shell_word(out, state ? state : "", true);
+	if (path) {
+		str_add(out, " PATH=");
+		add_shell_word(out, path, true);
+	}
+	str_add_char(out, ' ');
+	add_own_path(&self);
+	add_shell_word(out, str_text(&self), true);
+	str_add(out, " start --all");
+	str_free(&self);
+	mem_free(state);
+}
+
+/* Appends what runs the instance in the foreground. */
+static void
+add_foreground(struct str *out, const struct saved *s)
+{
+	char **words;
+	size_t n, at;
+
+	if (s->is_file) {
+		str_add(out, "broodd -c ");
+		add_shell_word(out, s->command, false);
+		return;
+	}
+	str_add(out, "brood run --");
+	if (quote_split(s->command, &words, &n, &at) < 0)
+		return;
+	for (size_t i = 0; i < n; i++) {
+		str_add_char(out, ' ');
+		add_shell_word(out, words[i], false);
+	}
+	free(words);
+}
+
+static void
+explain_cron(const struct saved_list *l)
+{
+	struct str line = {0}, command = {0};
+
+	add_cron_line(&line);
+	if (l->len == 1 && l->items[0].command)
+		add_foreground(&command, &l->items[0]);
+	else
+		str_add(&command, "brood run -- COMMAND, or broodd -c FILE");
+	printf("There is no systemd here. With cron, add this line by `crontab -e`:\n  ");
+	term_put(stdout, str_text(&line));
+	printf("\nIn a container, its command runs the program itself:\n  ");
+	term_put(stdout, str_text(&command));
+	(void)putchar('\n');
+	str_free(&line);
+	str_free(&command);
+}
+
+/* ---- the verbs */
+
+static int
+fail_with(const struct cli *cli, struct failure *f)
+{
+	int code = cli_fail_with(cli, f);
+
+	failure_done(f);
+	return code;
+}
+
+/* Returns true if the command line means all instances. Users of PM2 type "startup systemd". */
+static bool
+means_all(const struct cli *cli, const struct saved_list *l)
+{
+	if (cli->instance_name)
+		return false;
+	return cli->args_len == 0 ||
+	       (strcmp(cli->args[0], "systemd") == 0 && !saved_list_find(l, "systemd"));
+}
+
+/* Fills ret with the instances that the command line names: all without a name. 0, or an exit code. */
+static int
+choose(const struct cli *cli, struct saved_list *ret)
+{
+	struct failure f = {0};
+	struct saved *named, one;
+
+	if (saved_list_scan(cli, ret, &f) < 0)
+		return fail_with(cli, &f);
+	if (means_all(cli, ret)) {
+		if (ret->len > 0)
+			return CLI_OK;
+		cli_fail(cli, CLI_FAILED, "nothing is saved yet");
+		cli_hint(cli, "what `brood start -- COMMAND` starts is saved by itself");
+		return CLI_FAILED;
+	}
+	named = savedverb_find(cli, ret);
+	if (!named) {
+		cli_fail(cli, CLI_FAILED, "\"%s\" is not saved",
+		    cli->args_len > 0 ? cli->args[0] : cli->instance_name);
+		cli_hint(cli, "only what `brood start` started is: `brood ls` lists it");
+		saved_list_done(ret);
+		return CLI_FAILED;
+	}
+	/* The named instance becomes the only item. */
+	one = *named;
+	*named = ret->items[0];
+	ret->items[0] = one;
+	while (ret->len > 1)
+		saved_done(&ret->items[--ret->len]);
+	return CLI_OK;
+}
+
+static int
+mark(const struct cli *cli, struct saved_list *l, bool on)
+{
+	struct failure f = {0};
+
+	for (size_t i = 0; i < l->len; i++) {
+		if (saved_enable(&l->items[i], on, &f) < 0)
+			return fail_with(cli, &f);
+		if (!cli->json)
+			printf(
+			    "%s: %s at boot\n", l->items[i].name, on ? "starts" : "does not start");
+	}
+	return CLI_OK;
+}
+
+/* Units of users run while the user is logged in, unless lingering is on. */
+static bool
+is_lingering(void)
+{
+	char uid[16];
+	const char *const argv[] = {
+	    "loginctl", "show-user", uid, "--property=Linger", "--value", NULL};
+	struct str said = {0};
+	bool yes;
+
+	(void)snprintf(uid, sizeof(uid), "%u", (unsigned)geteuid());
+	yes = run_program(&said, argv) == 0 && strncmp(str_text(&said), "yes", 3) == 0;
+	str_free(&said);
+	return yes;
+}
+
+static int
+unreachable(const struct cli *cli, const char *said)
+{
+	cli_fail(cli, CLI_SYSTEM, "the service manager does not answer: %.*s",
+	    (int)strcspn(said, "\n"), said);
+	if (geteuid() != 0)
+		cli_hint(cli,
+		    "`loginctl enable-linger` starts yours; then say `brood %s` once more",
+		    cli->verb->name);
+	return CLI_SYSTEM;
+}
+
+static int
+add_to_systemd(const struct cli *cli, const char *unit)
+{
+	int code;
+
+	if (unit_is_ours(unit) < 0) {
+		cli_fail(cli, CLI_FAILED, "%s is there already, and not made by brood", unit);
+		cli_hint(cli, "let a unit of your own run `brood start --all`");
+		return CLI_FAILED;
+	}
+	code = write_unit(cli, unit);
+	if (code == CLI_OK)
+		code = tell_systemd(cli, "daemon-reload", NULL);
+	if (code == CLI_OK)
+		code = tell_systemd(cli, "enable", UNIT);
+	if (code != CLI_OK)
+		return code;
+	if (!cli->json) {
+		printf("wrote ");
+		term_put(stdout, unit);
+		printf(" and enabled it in systemd\n");
+	}
+	if (geteuid() != 0 && !is_lingering())
+		cli_hint(cli,
+		    "To start at boot and not only when you log in: loginctl enable-linger $USER");
+	return CLI_OK;
+}
+
+static void
+print_result(const struct cli *cli, const struct saved_list *l, const char *unit)
+{
+	json_t *names = json_array(), *doc;
+
+	for (size_t i = 0; i < l->len; i++)
+		(void)json_array_append_new(names, json_shown(l->items[i].name));
+	doc = json_pack(
+	    "{s:o, s:o}", "instances", names, "unit", unit ? json_shown(unit) : json_null());
+	(void)cli_print_json(cli, doc, false);
+	json_decref(doc);
+}
+
+int
+cmd_enable(struct cli *cli)
+{
+	struct saved_list l;
+	struct str unit = {0};
+	int code, r;
+
+	savedverb_keep_all(cli);
+	code = choose(cli, &l);
+	if (code != CLI_OK)
+		return code;
+	code = mark(cli, &l, true);
+	r = code == CLI_OK ? find_unit(&unit) : 0;
+	if (r == -EIO)
+		code = unreachable(cli, str_text(&unit));
+	else if (code == CLI_OK && r == 0)
+		code = add_to_systemd(cli, unit.data);
+	else if (code == CLI_OK && !cli->json)
+		explain_cron(&l);
+	if (code == CLI_OK && cli->json)
+		print_result(cli, &l, r == 0 ? unit.data : NULL);
+	saved_list_done(&l);
+	str_free(&unit);
+	return code;
+}
+
+/* Returns true if any instance, in whatever run directory, is still enabled. */
+static bool
+is_any_enabled(void)
+{
+	struct failure f = {0};
+	struct saved_list l;
+	bool any = saved_list_read(&l, &f) < 0;
+
+	for (size_t i = 0; i < l.len; i++)
+		any |= l.items[i].enabled;
+	failure_done(&f);
+	saved_list_done(&l);
+	return any;
+}
+
+static int
+remove_from_systemd(const struct cli *cli, const char *unit)
+{
+	int code;
+
+	if (unit_is_ours(unit) != 1)
+		return CLI_OK;
+	code = tell_systemd(cli, "disable", UNIT);
+	if (code != CLI_OK)
+		return code;
+	if (unlink(unit) < 0)
+		return cli_fail(cli, errno == EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s: %s", unit,
+		    strerror(errno));
+	if (!cli->json) {
+		printf("removed ");
+		term_put(stdout, unit);
+		(void)putchar('\n');
+	}
+	return tell_systemd(cli, "daemon-reload", NULL);
+}
+
+int
+cmd_disable(struct cli *cli)
+{
+	struct saved_list l;
+	struct str unit = {0};
+	int code = choose(cli, &l), r = -ENOENT;
+
+	if (code != CLI_OK)
+		return code;
+	code = mark(cli, &l, false);
+	if (code == CLI_OK && !is_any_enabled()) {
+		r = find_unit(&unit);
+		if (r == 0)
+			code = remove_from_systemd(cli, unit.data);
+		else if (r == -EIO)
+			code = unreachable(cli, str_text(&unit));
+	}
+	if (code == CLI_OK && cli->json)
+		print_result(cli, &l, r == 0 ? unit.data : NULL);
+	saved_list_done(&l);
+	str_free(&unit);
+	return code;
+}

@@ -1,0 +1,659 @@
+/*
+ * change: verbs that make the master do something. Each waits for the outcome, shows how it
+ * goes, and says at the end what is there now, or why not and what to look at.
+ */
+#include <errno.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+#include "lib/util/units.h"
+#include "brood/commands/apply.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "brood/everywhere.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/client/overview.h"
+#include "lib/client/ownports.h"
+#include "brood/commands/progress.h"
+#include "brood/start/recipe.h"
+#include "brood/start/saved.h"
+#include "brood/start/savedverb.h"
+#include "brood/start/startmaster.h"
+#include "lib/client/target.h"
+#include "lib/proto/msg.h"
+#include "lib/proto/printable.h"
+
+#define QUERY_MS 10000
+
+struct change {
+	const char *method;
+	const char *app; /* NULL: all, or none in particular */
+	json_t *params; /* stolen */
+	bool waits; /* may take as long as workers take */
+	bool summary; /* ends with what is ready now */
+	/* Texts, or NULL: what stands before the result or the reason of a failure, and the reason if the
+	 * master does not know the method. */
+	const char *label, *unknown;
+};
+
+/* What the master sends while a change is under way. */
+struct course {
+	const struct cli *cli;
+	struct progress *progress;
+	json_t *plan; /* of `apply`; else NULL */
+};
+
+static bool
+on_progress(void *arg, const char *method, const json_t *params)
+{
+	struct course *c = arg;
+
+	if (strcmp(method, "progress") == 0) {
+		progress_show(c->progress, json_object_get(params, "event"));
+	} else if (strcmp(method, "plan") == 0 && !c->plan) {
+		c->plan = json_incref(json_object_get(params, "plan"));
+		apply_print_plan(c->cli, c->plan);
+	}
+	return true;
+}
+
+void
+cli_print_app(const struct cli *cli, const json_t *app)
+{
+	const struct term *t = &cli->term;
+	const char *name = json_string_value(json_object_get(app, "name"));
+	json_int_t ready = json_integer_value(json_object_get(app, "ready"));
+	json_int_t workers = json_integer_value(json_object_get(app, "workers"));
+	uint64_t took_ms = (clock_now_us() - cli->started_us) / 1000;
+	bool is_idle = overview_app_is_idle(app);
+	char age[32], count[64];
+
+	if (took_ms < 10000)
+		(void)snprintf(age, sizeof(age), "%u ms", (unsigned)took_ms);
+	else
+		units_format_age_ms(took_ms, age, sizeof(age));
+	if (is_idle)
+		(void)snprintf(count, sizeof(count), "%s", text_of(app, "state"));
+	else
+		(void)snprintf(
+		    count, sizeof(count), "%lld/%lld ready", (long long)ready, (long long)workers);
+	term_put(stdout, name ? name : "?");
+	printf(": %s%s%s, generation %lld%s (%s)\n",
+	    term_on(t->color, is_idle || ready >= workers ? TINT_GOOD : TINT_WARN), count,
+	    term_off(t->color), (long long)json_integer_value(json_object_get(app, "generation")),
+	    json_is_true(json_object_get(app, "no_port")) ? ", no port" : "", age);
+}
+
+/* plan: of `apply`, which shows only the apps that it changed; else NULL. */
+static void
+print_summary(struct cli *cli, const char *app, const json_t *plan)
+{
+	struct failure f = {0};
+	size_t i;
+	const json_t *a;
+
+	json_decref(cli->instance.status);
+	cli->instance.status = NULL;
+	if (instance_get_status(&cli->instance, 0, &f) < 0) {
+		/* The operation is done; that it cannot be shown is no failure of it. */
+		failure_done(&f);
+		return;
+	}
+	ownports_add(&cli->instance, 1);
+	json_array_foreach(json_object_get(cli->instance.status, "apps"), i, a)
+	{
+		const char *name = json_string_value(json_object_get(a, "name"));
+		if (plan ? apply_changes(plan, name) : !app || (name && strcmp(name, app) == 0))
+			cli_print_app(cli, a);
+	}
+}
+
+static void
+add_instance(const struct cli *cli, char *buf, size_t size)
+{
+	*buf = '\0';
+	if (cli->instance_name)
+		(void)snprintf(buf, size, " -i %s", cli->instance_name);
+}
+
+/* Puts the label before the reason, which stays the one of the master. */
+static void
+add_label(struct failure *f, const char *label)
+{
+	struct str reason = f->text;
+
+	f->text = (struct str){0};
+	str_addf(&f->text, "%s: %s", label, str_text(&reason));
+	str_free(&reason);
+}
+
+/* Returns false if the master has no such app: its name may be misspelt. */
+static bool
+has_app(struct cli *cli, const char *app)
+{
+	struct failure ignored = {0};
+	bool has = instance_get_status(&cli->instance, 0, &ignored) < 0 ||
+	           target_find_app(cli->instance.status, app, NULL);
+
+	failure_done(&ignored);
+	return has;
+}
+
+/* Returns the slot that the master's reason begins with, as in "web.2: exit 1", or NULL. Another slot may have failed
+ * after it. */
+static const char *
+find_named_slot(const char *reason, char *buf, size_t size)
+{
+	size_t len = strcspn(reason, ": ");
+	const char *dot = memrchr(reason, '.', len);
+
+	if (!dot || dot == reason || reason[len] != ':' || len >= size ||
+	    strspn(dot + 1, "0123456789") != (size_t)(reason + len - dot - 1) ||
+	    dot + 1 == reason + len)
+		return NULL;
+	(void)snprintf(buf, size, "%.*s", (int)len, reason);
+	return buf;
+}
+
+/* Returns true if the last words of a new worker suggest that the old one was in its way. */
+static bool
+tells_of_conflict(const char *words)
+{
+	static const char *const signs[] = {" lock", ".lock", "flock", "lockfile", "already running",
+	    "pid file", "pidfile", "already in use", "EADDRINUSE", "temporarily unavailable"};
+
+	for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++)
+		if (strcasestr(words, signs[i]))
+			return true;
+	return false;
+}
+
+static int
+explain_failure(struct cli *cli, const struct change *ch, struct failure *f, const char *suspect)
+{
+	char with[64], slot[64];
+	const char *named = find_named_slot(str_text(&f->text), slot, sizeof(slot));
+
+	suspect = named ? named : suspect;
+	add_instance(cli, with, sizeof(with));
+	if (interrupt_pending())
+		failure_set(f, CLI_FAILED, "interrupted; the %s goes on in the master", ch->method);
+	else if (f->exit_code == CLI_TIMEOUT)
+		failure_set(f, CLI_TIMEOUT, "time is up; the %s goes on in the master", ch->method);
+	else if (f->lost)
+		failure_set(f, CLI_NO_MASTER,
+		    "the connection to the master ended in the middle of the %s; how it went is "
+		    "not known",
+		    ch->method);
+	else if (f->rpc_code == RPC_METHOD_NOT_FOUND && ch->unknown) {
+		str_free(&f->text);
+		str_add(&f->text, ch->unknown);
+	}
+	if (ch->label)
+		add_label(f, ch->label);
+	cli_fail_with(cli, f);
+	if (strcmp(ch->method, "reload") == 0 && tells_of_conflict(str_text(&f->last_words)))
+		cli_hint(cli, "if the program cannot run twice, use `brood restart`, or set "
+		              "handover = after");
+	if (interrupt_pending() || f->exit_code == CLI_TIMEOUT)
+		cli_hint(cli, "`brood events%s -f` follows it, `brood status%s` shows where it is",
+		    with, with);
+	else if (f->exit_code == CLI_NO_MASTER)
+		cli_hint(cli, "`brood ls` tells whether the master is still there");
+	else if (f->exit_code == CLI_FAILED && ch->waits &&
+	         (suspect || (ch->app && has_app(cli, ch->app)))) {
+		const char *who = suspect ? suspect : ch->app;
+		cli_hint(cli, "`brood why%s %s` explains it, `brood logs%s %s` shows its output",
+		    with, who, with, who);
+	}
+	return f->exit_code;
+}
+
+static void
+print_result(struct cli *cli, const struct change *ch, const json_t *result, const json_t *plan)
+{
+	const char *message = json_string_value(json_object_get(result, "message"));
+
+	if (cli->json)
+		(void)cli_print_json(cli, result, false);
+	else if (ch->waits && cli->no_wait)
+		printf("%s accepted\n", ch->method);
+	else if (ch->summary)
+		print_summary(cli, ch->app, plan);
+	else if (message) {
+		if (ch->label)
+			printf("%s: ", ch->label);
+		term_put(stdout, message);
+		(void)putchar('\n');
+	}
+}
+
+/* Does it all. The exit code. */
+static int
+perform(struct cli *cli, const struct change *ch)
+{
+	struct course course = {.cli = cli, .progress = progress_new(cli)};
+	struct failure f = {0};
+	json_t *result;
+	int code = CLI_OK;
+
+	if (ch->app)
+		(void)json_object_set_new(ch->params, "app", json_shown(ch->app));
+	if (ch->waits)
+		(void)json_object_set_new(ch->params, "wait", json_boolean(!cli->no_wait));
+	client_on_notification(cli->instance.client, on_progress, &course);
+	client_on_wait(cli->instance.client, progress_idle, course.progress);
+	result = client_call(cli->instance.client, ch->method, ch->params,
+	    cli_deadline_us(cli, ch->waits && !cli->no_wait ? 0 : QUERY_MS), &f);
+	if (result)
+		print_result(cli, ch, result, course.plan);
+	else
+		code = explain_failure(cli, ch, &f, progress_suspect(course.progress));
+	json_decref(result);
+	json_decref(course.plan);
+	client_on_wait(cli->instance.client, NULL, NULL);
+	progress_free(course.progress);
+	failure_done(&f);
+	return code;
+}
+
+static const char *
+arg_or_null(const struct cli *cli, size_t i)
+{
+	return i < cli->args_len ? cli->args[i] : NULL;
+}
+
+static int
+refresh_environment(struct cli *cli, const char *app)
+{
+	struct failure f = {0};
+	int code = CLI_OK;
+	const char *config;
+
+	if (instance_get_status(&cli->instance, 0, &f) < 0)
+		goto fail;
+	config = json_string_value(json_object_get(cli->instance.status, "config"));
+	if (!json_is_true(json_object_get(client_hello(cli->instance.client), "adhoc"))) {
+		failure_set(&f, CLI_FAILED,
+		    "--update-env is for instances made by `brood start -- COMMAND`: %s runs from "
+		    "%s, and "
+		    "that says what the environment is",
+		    cli->instance.name, config ? config : "a configuration file");
+		goto fail;
+	}
+	if (recipe_update_env(cli->instance.run_dir, cli->instance.name, app, &f) == 0) {
+		savedverb_keep_running(cli, &cli->instance, true);
+		return CLI_OK;
+	}
+fail:
+	code = cli_fail_with(cli, &f);
+	failure_done(&f);
+	return code;
+}
+
+int
+cmd_reload(struct cli *cli)
+{
+	struct change ch = {
+	    .method = "reload", .app = arg_or_null(cli, 0), .waits = true, .summary = true};
+
+	if (cli->update_env) {
+		int code = refresh_environment(cli, ch.app);
+		if (code != CLI_OK)
+			return code;
+	}
+	ch.params = json_pack("{s:b}", "update_env", cli->update_env);
+	if (cli->canary > 0)
+		(void)json_object_set_new(
+		    ch.params, "canary", json_integer((json_int_t)cli->canary));
+	if (cli->hold_ms > 0)
+		(void)json_object_set_new(
+		    ch.params, "hold_ms", json_integer((json_int_t)cli->hold_ms));
+	return perform(cli, &ch);
+}
+
+int
+cmd_rollback(struct cli *cli)
+{
+	return perform(cli, &(struct change){.method = "rollback",
+	                        .app = cli->args[0],
+	                        .params = json_object(),
+	                        .waits = true,
+	                        .summary = true});
+}
+
+int
+apply_to_master(struct cli *cli)
+{
+	return perform(cli, &(struct change){.method = "apply",
+	                        .params = json_pack("{s:b}", "dry_run", cli->dry_run),
+	                        .waits = !cli->dry_run,
+	                        .summary = !cli->dry_run});
+}
+
+int
+cmd_restart(struct cli *cli)
+{
+	struct change ch = {.method = "restart",
+	    .app = arg_or_null(cli, 0),
+	    .params = json_object(),
+	    .waits = true,
+	    .summary = true};
+
+	if (!ch.app)
+		(void)json_object_set_new(ch.params, "all", json_true());
+	return perform(cli, &ch);
+}
+
+int
+cmd_start_app(struct cli *cli)
+{
+	return perform(cli, &(struct change){.method = "start",
+	                        .app = cli->args[0],
+	                        .params = json_object(),
+	                        .waits = true,
+	                        .summary = true});
+}
+
+int
+cmd_run_now(struct cli *cli)
+{
+	return perform(cli,
+	    &(struct change){
+	        .method = "run_now", .app = cli->args[0], .params = json_object(), .waits = true});
+}
+
+int
+cmd_stop(struct cli *cli)
+{
+	const json_t *hello = client_hello(cli->instance.client);
+
+	if (cli->args_len > 0)
+		return perform(cli, &(struct change){.method = "stop",
+		                        .app = cli->args[0],
+		                        .params = json_object(),
+		                        .waits = true});
+	if (json_is_true(json_object_get(hello, "adhoc")))
+		return cmd_shutdown(cli);
+	cli_fail(cli, CLI_USAGE, "stop which app?");
+	cli_hint(cli,
+	    "`brood stop APP` stops an app, `brood shutdown -i %s` the master with all of them",
+	    cli->instance.name);
+	return CLI_USAGE;
+}
+
+/* Until the process is gone its lock and its sockets may be there: `brood shutdown && brood
+ * start` shall work. Where its pid cannot be seen the closed connection has to do. */
+static void
+wait_for_end(const struct cli *cli, int pidfd)
+{
+	struct pollfd p = {.fd = pidfd, .events = POLLIN};
+	struct failure f = {0};
+
+	(void)client_follow(cli->instance.client, clock_now_us() + 5000000, &f);
+	failure_done(&f);
+	if (pidfd >= 0)
+		(void)poll(&p, 1, 5000);
+}
+
+static int
+shut_down(struct cli *cli)
+{
+	struct change ch = {.method = "shutdown", .params = json_object(), .waits = true};
+	struct client *client = cli->instance.client;
+	struct course course = {.cli = cli, .progress = progress_new(cli)};
+	struct failure f = {0};
+	pid_t pid = client_peer_pid(client);
+	int pidfd = pid > 0 ? (int)syscall(SYS_pidfd_open, pid, 0) : -1;
+	int code = CLI_OK;
+	json_t *result;
+
+	savedverb_keep_running(cli, &cli->instance, false);
+	(void)json_object_set_new(ch.params, "wait", json_boolean(!cli->no_wait));
+	client_on_notification(client, on_progress, &course);
+	client_on_wait(client, progress_idle, course.progress);
+	result = client_call(client, "shutdown", ch.params, cli_deadline_us(cli, 0), &f);
+	/* A master that ends before its answer is written has done what was asked. */
+	if (!result && f.lost)
+		result = json_pack("{s:s}", "message", "has ended");
+	if (!result)
+		code = explain_failure(cli, &ch, &f, NULL);
+	else if (!cli->no_wait)
+		wait_for_end(cli, pidfd);
+	if (result && cli->json)
+		(void)cli_print_json(cli, result, false);
+	else if (result)
+		printf("%s: %s\n", cli->instance.name,
+		    cli->no_wait ? "shutdown accepted" : "has ended");
+	fd_close(&pidfd);
+	json_decref(result);
+	client_on_wait(client, NULL, NULL);
+	progress_free(course.progress);
+	failure_done(&f);
+	return code;
+}
+
+int
+cmd_shutdown(struct cli *cli)
+{
+	return cli->all ? savedverb_shutdown_all(cli) : shut_down(cli);
+}
+
+static bool
+is_scale(const char *text)
+{
+	uint64_t n;
+
+	return strcmp(text, "max") == 0 || strcmp(text, "auto") == 0 ||
+	       units_parse_uint(text + (*text == '+' || *text == '-'), 1000000, &n) == 0;
+}
+
+int
+cmd_scale(struct cli *cli)
+{
+	const char *count = cli->args[cli->args_len - 1];
+	struct change ch = {.method = "scale", .waits = true, .summary = true};
+	struct failure f = {0};
+	const json_t *only;
+
+	if (!is_scale(count))
+		return cli_fail(cli, CLI_USAGE, "scale to N, +N, -N or max, not \"%s\"", count);
+	ch.app = cli->args[0];
+	if (cli->args_len == 1) {
+		if (instance_get_status(&cli->instance, 0, &f) < 0) {
+			int code = cli_fail_with(cli, &f);
+			failure_done(&f);
+			return code;
+		}
+		only = target_only_app(cli->instance.status);
+		ch.app = json_string_value(json_object_get(only, "name"));
+		if (!ch.app)
+			return cli_fail(
+			    cli, CLI_USAGE, "scale which app? `brood scale APP %s`", count);
+	}
+	/* print_summary() replaces the status that the name is part of. */
+	char *app = strdup(ch.app);
+	ch.app = app;
+	ch.params = json_pack("{s:o}", "workers", json_shown(count));
+	int code = perform(cli, &ch);
+	free(app);
+	return code;
+}
+
+/* Splits args[0] into app and slot, asking the master where the text alone does not tell. */
+char *
+cli_take_target(struct cli *cli, int *ret_slot)
+{
+	struct failure f = {0};
+
+	if (target_may_be_slot(cli->args[0]) && instance_get_status(&cli->instance, 0, &f) < 0)
+		failure_done(&f);
+	return target_split(cli->instance.status, cli->args[0], ret_slot);
+}
+
+/* A slot, or without one all of an app. */
+static int
+send_away(struct cli *cli, const char *method)
+{
+	struct change ch = {.method = method, .params = json_object(), .waits = true};
+	int slot = TARGET_ALL_SLOTS, code;
+	char *app = cli_take_target(cli, &slot);
+
+	ch.app = app ? app : "";
+	if (slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(ch.params, "slot", json_integer(slot));
+	code = perform(cli, &ch);
+	free(app);
+	return code;
+}
+
+int
+cmd_drain(struct cli *cli)
+{
+	return send_away(cli, "drain");
+}
+
+int
+cmd_resume(struct cli *cli)
+{
+	return send_away(cli, "resume");
+}
+
+int
+cmd_kill(struct cli *cli)
+{
+	struct change ch = {.method = "kill"};
+	char name[16];
+	int slot, code, sig = 0;
+	char *app;
+
+	if (cli->args_len > 1 && (sig = signal_from_string(cli->args[1])) < 0)
+		return cli_fail(cli, CLI_USAGE, "\"%s\" is not a signal", cli->args[1]);
+	app = cli_take_target(cli, &slot);
+	if (!app || slot == TARGET_ALL_SLOTS) {
+		free(app);
+		cli_fail(cli, CLI_USAGE, "kill wants one worker: APP.SLOT");
+		cli_hint(
+		    cli, "`brood signal %s SIGNAL` sends a signal to all of them", cli->args[0]);
+		return CLI_USAGE;
+	}
+	ch.app = app;
+	ch.params = json_pack(
+	    "{s:i, s:s}", "slot", slot, "signal", sig > 0 ? signal_to_string(sig, name) : "TERM");
+	code = perform(cli, &ch);
+	free(app);
+	return code;
+}
+
+int
+cmd_signal(struct cli *cli)
+{
+	char name[16];
+	int sig = signal_from_string(cli->args[1]);
+
+	if (sig <= 0)
+		return cli_fail(cli, CLI_USAGE, "\"%s\" is not a signal", cli->args[1]);
+	return perform(
+	    cli, &(struct change){.method = "signal",
+	             .app = cli->args[0],
+	             .params = json_pack("{s:s}", "signal", signal_to_string(sig, name))});
+}
+
+int
+cmd_send(struct cli *cli)
+{
+	struct failure f = {0};
+	json_error_t error;
+	json_t *data = json_loads(cli->args[1], JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error),
+	       *result;
+	int slot, code = CLI_OK;
+	char *app;
+
+	if (!data) {
+		cli_fail(cli, CLI_USAGE, "not JSON (column %d): %s", error.column, error.text);
+		cli_hint(cli, "a string wants its quotes: brood send %s '\"text\"'", cli->args[0]);
+		return CLI_USAGE;
+	}
+	app = cli_take_target(cli, &slot);
+	json_t *params = json_pack("{s:o, s:o}", "app", json_shown(app ? app : ""), "data", data);
+	if (slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(params, "slot", json_integer(slot));
+	free(app);
+	result =
+	    client_call(cli->instance.client, "send", params, cli_deadline_us(cli, QUERY_MS), &f);
+	if (!result)
+		code = cli_fail_with(cli, &f);
+	else if (cli->json)
+		(void)cli_print_json(cli, result, false);
+	else {
+		json_int_t n = json_integer_value(json_object_get(result, "delivered"));
+		printf("delivered to %lld worker%s\n", (long long)n, n == 1 ? "" : "s");
+		if (n == 0)
+			cli_hint(cli, "only workers that speak on their channel get messages: "
+			              "brood-protocol(7)");
+	}
+	json_decref(result);
+	failure_done(&f);
+	return code;
+}
+
+int
+cmd_reopen(struct cli *cli)
+{
+	return perform(cli, &(struct change){.method = "reopen", .params = json_object()});
+}
+
+/* Replaces the master of cli->instance. label: as in struct change. */
+static int
+upgrade(struct cli *cli, const char *label)
+{
+	char *found = launch_find_broodd(), *program = found ? realpath(found, NULL) : NULL;
+	const char *version = text_of(client_hello(cli->instance.client), "version");
+	struct str too_old = {0};
+	int code;
+
+	str_addf(&too_old,
+	    "the master is brood %s, which can't be replaced while it runs: it goes on, and is the "
+	    "installed version after its next start",
+	    version);
+	if (program)
+		code = perform(cli, &(struct change){.method = "upgrade",
+		                        .params = json_pack("{s:s}", "program", program),
+		                        .waits = true,
+		                        .label = label,
+		                        .unknown = str_text(&too_old)});
+	else
+		code =
+		    cli_fail(cli, CLI_SYSTEM, "%s: %s", found ? found : "broodd", strerror(errno));
+	str_free(&too_old);
+	free(found);
+	free(program);
+	return code;
+}
+
+static int
+upgrade_one(struct cli *cli, const struct saved *s)
+{
+	struct failure f = {0};
+	int code;
+
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0)
+		return upgrade(cli, s->name);
+	add_label(&f, s->name);
+	code = cli_fail_with(cli, &f);
+	failure_done(&f);
+	return code;
+}
+
+int
+cmd_upgrade(struct cli *cli)
+{
+	return cli->all ? everywhere_in_turn(cli, upgrade_one) : upgrade(cli, NULL);
+}

@@ -1,0 +1,159 @@
+/*
+ * execverb: a command in the surroundings of an app's workers. The master says what these are, and this process
+ * executes the command, so that the terminal and its signals stay with the caller.
+ */
+#include <errno.h>
+#include <grp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/proto/printable.h"
+
+#define QUERY_MS       5000
+#define EXIT_NOT_FOUND 127
+#define EXIT_NOT_RUN   126
+
+/* Returns the bytes that the characters of a text of the master stand for (malloc), or NULL. */
+static char *
+bytes_of(const json_t *text)
+{
+	const unsigned char *from = (const unsigned char *)json_string_value(text);
+	char *bytes = from ? malloc(strlen((const char *)from) + 1) : NULL, *to = bytes;
+
+	if (!bytes)
+		return NULL;
+	for (; *from; from++) {
+		/* A byte from 0x80 on is a character of two bytes. */
+		if (*from >= 0xc0 && from[1]) {
+			*to++ = (char)((from[0] & 3) << 6 | (from[1] & 0x3f));
+			from++;
+		} else {
+			*to++ = (char)*from;
+		}
+	}
+	*to = '\0';
+	return bytes;
+}
+
+/* Replaces the environment of this process by that of the workers, but for TERM. Returns false without memory. */
+static bool
+take_environment(const json_t *context)
+{
+	const char *term = getenv("TERM");
+	const json_t *var;
+	char *name, *value;
+	size_t i;
+	int r = 0;
+
+	(void)clearenv();
+	json_array_foreach(json_object_get(context, "environment"), i, var)
+	{
+		name = bytes_of(var);
+		value = name ? strchr(name, '=') : NULL;
+		if (value) {
+			*value++ = '\0';
+			r |= setenv(name, value, 1);
+		}
+		free(name);
+	}
+	return r == 0 && (!term || setenv("TERM", term, 1) == 0);
+}
+
+/* Becomes the user of the workers. Returns 0, or -1 with errno. */
+static int
+become(const json_t *user)
+{
+	uid_t uid = (uid_t)number_of(user, "uid");
+	gid_t gid = (gid_t)number_of(user, "gid");
+	const json_t *list = json_object_get(user, "groups");
+	size_t len = json_array_size(list);
+	gid_t *groups;
+	int r;
+
+	if (uid == geteuid() && (uid != 0 || gid == getegid()))
+		return 0;
+	groups = calloc(len + 1, sizeof(*groups));
+	if (!groups)
+		return -1;
+	for (size_t i = 0; i < len; i++)
+		groups[i] = (gid_t)json_integer_value(json_array_get(list, i));
+	r = setgroups(len, groups);
+	free(groups);
+	return r < 0 || setresgid(gid, gid, gid) < 0 || setresuid(uid, uid, uid) < 0 ? -1 : 0;
+}
+
+/* Puts this process into the surroundings of the workers. Returns CLI_OK, or another code after saying why. */
+static int
+enter(const struct cli *cli, const json_t *context)
+{
+	const json_t *user = json_object_get(context, "user");
+	char *directory = bytes_of(json_object_get(context, "directory"));
+	int code = CLI_OK;
+
+	if (!directory || !take_environment(context))
+		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
+	else if (become(user) < 0)
+		code = cli_fail(cli, CLI_PERMISSION, "the workers run as uid %lld: %s",
+		    (long long)number_of(user, "uid"), strerror(errno));
+	else if (chdir(directory) < 0)
+		code = cli_fail(cli, CLI_FAILED, "%s: %s", directory, strerror(errno));
+	free(directory);
+	(void)umask((mode_t)number_of(context, "umask"));
+	return code;
+}
+
+/* Returns only if the command can't be executed. */
+static int
+execute(const struct cli *cli, char *const *argv)
+{
+	const char *path = getenv("PATH");
+	int code;
+
+	interrupt_done();
+	(void)execvp(argv[0], argv);
+	code = errno == ENOENT ? EXIT_NOT_FOUND : EXIT_NOT_RUN;
+	cli_fail(cli, code, "%s: %s", argv[0], strerror(errno));
+	if (code == EXIT_NOT_FOUND && !strchr(argv[0], '/'))
+		cli_hint(cli, "the app looks for programs in PATH=%s", path ? path : "");
+	return code;
+}
+
+int
+cmd_exec(struct cli *cli)
+{
+	const char *own = getenv("SHELL");
+	char *shell[] = {(char *)(uintptr_t)(own && *own ? own : "/bin/sh"), NULL};
+	char **argv = cli->args + 1;
+	struct failure f = {0};
+	json_t *context;
+	int slot, code;
+	char *app = cli_take_target(cli, &slot);
+
+	if (!app)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	if (*argv && strcmp(*argv, "--") == 0)
+		argv++;
+	if (!*argv)
+		argv = shell;
+	context = client_call(cli->instance.client, "context",
+	    json_pack("{s:o}", "app", json_shown(app)), cli_deadline_us(cli, QUERY_MS), &f);
+	free(app);
+	if (context) {
+		code = enter(cli, context);
+		if (code == CLI_OK)
+			code = execute(cli, argv);
+	} else {
+		code = cli_fail_with(cli, &f);
+		failure_done(&f);
+	}
+	json_decref(context);
+	return code;
+}

@@ -1,0 +1,428 @@
+/*
+ * list: see the header. It prints what the masters answered and changes nothing.
+ */
+#include "brood/commands/list.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/instance.h"
+#include "lib/client/member.h"
+#include "lib/client/overview.h"
+#include "brood/start/stopped.h"
+#include "brood/table.h"
+#include "lib/client/usage.h"
+#include "lib/proto/printable.h"
+
+/* What the workers of an app add up to. */
+struct sum {
+	json_int_t restarts;
+	json_int_t uptime_ms; /* of the worker that has served longest */
+	double cpu; /* percent of one CPU, on average since the start of each worker */
+	json_int_t cpu_ms, rss_bytes, memory_bytes;
+	bool runs; /* there is a worker */
+	bool has_usage; /* CPU and memory are known */
+};
+
+static void
+add_worker(struct sum *sum, const json_t *worker)
+{
+	json_int_t cpu_ms = number_of(worker, "cpu_ms"), uptime_ms = number_of(worker, "uptime_ms");
+
+	if (!json_object_get(worker, "rss_bytes"))
+		return;
+	sum->has_usage = true;
+	sum->cpu_ms += cpu_ms;
+	sum->rss_bytes += number_of(worker, "rss_bytes");
+	sum->memory_bytes += number_of(worker, "memory_bytes");
+	if (uptime_ms > 0)
+		sum->cpu += 100 * (double)cpu_ms / (double)uptime_ms;
+}
+
+/* A slot, or a spare. */
+static void
+add_slot(struct sum *sum, const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker"), *leaving;
+	size_t i;
+
+	sum->restarts += number_of(slot, "restarts");
+	if (json_is_object(worker)) {
+		sum->runs = true;
+		if (number_of(worker, "uptime_ms") > sum->uptime_ms)
+			sum->uptime_ms = number_of(worker, "uptime_ms");
+	}
+	add_worker(sum, worker);
+	add_worker(sum, json_object_get(slot, "next"));
+	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)
+	{
+		add_worker(sum, leaving);
+	}
+}
+
+static struct sum
+sum_up(const json_t *app)
+{
+	struct sum sum = {0};
+	const json_t *slot;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		add_slot(&sum, slot);
+	}
+	json_array_foreach(json_object_get(app, "spares"), i, slot)
+	{
+		add_slot(&sum, slot);
+	}
+	return sum;
+}
+
+/* Returns the first reason why one of the slots has no worker that serves, or "". */
+static const char *
+find_trouble(const json_t *slots)
+{
+	const char *state, *reason = "";
+	const json_t *slot;
+	size_t i;
+
+	json_array_foreach(slots, i, slot)
+	{
+		state = text_of(slot, "state");
+		if (strcmp(state, "backoff") == 0 || strcmp(state, "failed") == 0 ||
+		    strcmp(state, "exited") == 0)
+			reason = text_of(slot, "reason");
+		if (*reason)
+			break;
+	}
+	return reason;
+}
+
+/* Returns what the list notes of an app, or "". */
+static const char *
+note_of(const json_t *app)
+{
+	const char *trouble;
+
+	if (overview_app_is_idle(app))
+		return "";
+	trouble = find_trouble(json_object_get(app, "slots"));
+	if (!*trouble)
+		trouble = find_trouble(json_object_get(app, "spares"));
+	return !*trouble && overview_app_crashes_often(app) ? "crashes often: see brood why"
+	                                                    : trouble;
+}
+
+/* Returns false if the program listens elsewhere, or has not taken an address that is only offered. */
+static bool
+is_served(const json_t *listener)
+{
+	return !json_object_get(listener, "unused_as") &&
+	       !json_is_true(json_object_get(listener, "offered"));
+}
+
+/* One place where the app serves. Returns false if a listener before it has the same port, or if the
+ * program does not listen there. */
+static bool
+port_text(const json_t *listeners, size_t at, char *buf, size_t size)
+{
+	const json_t *l = json_array_get(listeners, at);
+	json_int_t port = number_of(l, "port");
+
+	if (!is_served(l))
+		return false;
+	for (size_t i = 0; i < at; i++)
+		if (port > 0 && number_of(json_array_get(listeners, i), "port") == port)
+			return false;
+	if (port > 0)
+		(void)snprintf(buf, size, "%lld", (long long)port);
+	else
+		(void)snprintf(buf, size, "%s", text_of(l, "address"));
+	return true;
+}
+
+void
+list_add_ports(struct str *out, const json_t *app)
+{
+	const json_t *listeners = json_object_get(app, "listeners");
+	char text[256];
+	bool any = false;
+
+	if (json_is_true(json_object_get(app, "no_port"))) {
+		str_add(out, "no port");
+		return;
+	}
+	for (size_t i = 0; i < json_array_size(listeners); i++) {
+		if (!port_text(listeners, i, text, sizeof(text)))
+			continue;
+		str_addf(out, "%s%s", any ? "," : "", text);
+		any = true;
+	}
+}
+
+/* Columns that are shown only if a line has something to say there. */
+struct wanted {
+	bool instance, note;
+};
+
+static void
+add_app(struct table *tb, const struct wanted *want, const struct instance *in, const json_t *app)
+{
+	const char *state = text_of(app, "state");
+	struct sum sum = sum_up(app);
+	struct str ports = {0};
+	char buf[32];
+
+	list_add_ports(&ports, app);
+	table_add_row(tb);
+	table_add(tb, text_of(app, "name"));
+	table_add_tinted(tb, term_state_tint(state), state);
+	if (overview_app_is_idle(app))
+		table_add(tb, "");
+	else
+		table_addf(tb, "%lld/%lld", (long long)number_of(app, "ready"),
+		    (long long)number_of(app, "workers"));
+	table_add(tb, str_text(&ports));
+	table_add_number(tb, true, sum.restarts);
+	table_add(tb, sum.runs ? age_text(sum.uptime_ms, buf) : "");
+	if (sum.has_usage)
+		table_addf(tb, sum.cpu < 10 ? "%.1f%%" : "%.0f%%", sum.cpu);
+	else
+		table_add(tb, "");
+	table_add(tb, usage_memory_text((uint64_t)sum.memory_bytes, buf));
+	if (want->instance)
+		table_add(tb, in->name);
+	if (want->note)
+		table_add(tb, note_of(app));
+	str_free(&ports);
+}
+
+/* Returns the name that the list shows for an instance without a status. */
+static const char *
+name_of(const struct instance *in)
+{
+	return in->app ? in->app : in->name;
+}
+
+/* An instance without a master that answers. */
+static void
+add_silent(struct table *tb, const struct wanted *want, const struct instance *in)
+{
+	const char *state = instance_state_to_string(in->state);
+
+	table_add_row(tb);
+	table_add(tb, name_of(in));
+	table_add_tinted(tb, term_state_tint(state), state);
+	for (int i = 0; i < 6; i++)
+		table_add(tb, "");
+	if (want->instance)
+		table_add(tb, in->name);
+	if (want->note)
+		table_add(tb, in->state == INSTANCE_STALE
+		                  ? "no master listens here; the next start cleans up"
+		                  : str_text(&in->why.text));
+}
+
+static struct wanted
+find_wanted(const struct instance_list *l)
+{
+	struct wanted want = {0};
+	const json_t *app;
+	size_t k;
+
+	for (size_t i = 0; i < l->len; i++) {
+		const struct instance *in = &l->items[i];
+
+		if (!in->status) {
+			want.note = want.note || in->state != INSTANCE_STOPPED || in->why.text.len;
+			want.instance = want.instance || strcmp(name_of(in), in->name) != 0;
+		}
+		json_array_foreach(json_object_get(in->status, "apps"), k, app)
+		{
+			/* Most masters have one app, and its name. */
+			if (l->len > 1 && strcmp(text_of(app, "name"), in->name) != 0)
+				want.instance = true;
+			want.note = want.note || *note_of(app);
+		}
+	}
+	return want;
+}
+
+void
+list_print(const struct cli *cli, const struct instance_list *l)
+{
+	struct column columns[10] = {{"APP", false, false}, {"STATE", false, false},
+	    {"READY", true, false}, {"PORT", true, false}, {"RESTARTS", true, false},
+	    {"UPTIME", true, false}, {"CPU", true, false}, {"MEMORY", true, false}};
+	static const char *const spare[] = {"CPU", "RESTARTS", "UPTIME", "INSTANCE", NULL};
+	struct wanted want = find_wanted(l);
+	const json_t *app;
+	size_t n = 8, k;
+	struct table *tb;
+
+	if (want.instance)
+		columns[n++] = (struct column){"INSTANCE", false, false};
+	if (want.note)
+		columns[n++] = (struct column){"NOTE", false, true};
+	tb = table_new(&cli->term, columns, n);
+	table_set_spare(tb, spare);
+	for (size_t i = 0; i < l->len; i++) {
+		const struct instance *in = &l->items[i];
+
+		if (!in->status)
+			add_silent(tb, &want, in);
+		json_array_foreach(json_object_get(in->status, "apps"), k, app)
+		{
+			add_app(tb, &want, in, app);
+		}
+	}
+	table_print(tb);
+	cli_print_more(cli);
+}
+
+/* --- brood ls ------------------------------------------------------------------------------- */
+
+static json_t *
+app_to_json(const struct instance *in, const json_t *app)
+{
+	struct sum sum = sum_up(app);
+	json_t *o = json_object(), *addresses = json_array(), *l;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "listeners"), i, l)
+	{
+		struct str address = {0};
+
+		if (!is_served(l))
+			continue;
+		overview_add_address(&address, l);
+		(void)json_array_append_new(addresses, json_shown(str_text(&address)));
+		str_free(&address);
+	}
+	(void)json_object_set(o, "name", json_object_get(app, "name"));
+	(void)json_object_set_new(o, "instance", json_shown(in->name));
+	(void)json_object_set(o, "state", json_object_get(app, "state"));
+	(void)json_object_set(o, "ready", json_object_get(app, "ready"));
+	(void)json_object_set(o, "workers", json_object_get(app, "workers"));
+	(void)json_object_set_new(o, "addresses", addresses);
+	(void)json_object_set_new(
+	    o, "no_port", json_boolean(json_is_true(json_object_get(app, "no_port"))));
+	(void)json_object_set_new(o, "restarts", json_integer(sum.restarts));
+	(void)json_object_set_new(
+	    o, "uptime_ms", sum.runs ? json_integer(sum.uptime_ms) : json_null());
+	if (sum.has_usage) {
+		(void)json_object_set_new(o, "cpu_percent", json_real(sum.cpu));
+		(void)json_object_set_new(o, "cpu_ms", json_integer(sum.cpu_ms));
+		(void)json_object_set_new(o, "rss_bytes", json_integer(sum.rss_bytes));
+		(void)json_object_set_new(o, "memory_bytes", json_integer(sum.memory_bytes));
+	}
+	return o;
+}
+
+/* The same members for an app without a master. */
+static json_t *
+stopped_to_json(const struct instance *in)
+{
+	return json_pack("{s:o, s:o, s:s, s:i, s:i, s:[], s:b, s:i, s:n}", "name",
+	    json_shown(name_of(in)), "instance", json_shown(in->name), "state",
+	    instance_state_to_string(in->state), "ready", 0, "workers", 0, "addresses", "no_port",
+	    0, "restarts", 0, "uptime_ms");
+}
+
+static json_t *
+instance_to_json(const struct instance *in)
+{
+	json_int_t ready = 0, workers = 0;
+	const json_t *s = in->status, *app;
+	json_t *names;
+	size_t i;
+
+	if (!s)
+		return json_pack("{s:o, s:s, s:o, s:o*}", "name", json_shown(in->name), "state",
+		    instance_state_to_string(in->state), "socket", json_shown(in->socket),
+		    "message", in->why.text.len ? json_shown(str_text(&in->why.text)) : NULL);
+	names = json_array();
+	json_array_foreach(json_object_get(s, "apps"), i, app)
+	{
+		(void)json_array_append(names, json_object_get(app, "name"));
+		ready += number_of(app, "ready");
+		workers += number_of(app, "workers");
+	}
+	return json_pack("{s:o, s:s, s:o, s:I, s:s, s:o, s:I, s:I, s:I, s:s, s:O?}", "name",
+	    json_shown(in->name), "state", text_of(s, "state"), "socket", json_shown(in->socket),
+	    "pid", number_of(s, "pid"), "version", text_of(s, "version"), "apps", names, "ready",
+	    ready, "workers", workers, "uptime_ms", number_of(s, "uptime_ms"), "config",
+	    text_of(s, "config"), "adhoc", json_object_get(s, "adhoc"));
+}
+
+static void
+print_json(const struct cli *cli, const struct instance_list *l)
+{
+	json_t *instances = json_array(), *apps = json_array(), *doc, *app;
+	size_t k;
+
+	for (size_t i = 0; i < l->len; i++) {
+		const struct instance *in = &l->items[i];
+
+		(void)json_array_append_new(instances, instance_to_json(in));
+		if (in->app)
+			(void)json_array_append_new(apps, stopped_to_json(in));
+		json_array_foreach(json_object_get(in->status, "apps"), k, app)
+		{
+			(void)json_array_append_new(apps, app_to_json(in, app));
+		}
+	}
+	doc = json_pack("{s:o, s:o, s:o}", "run_dir", json_shown(cli->run_dir ? cli->run_dir : ""),
+	    "instances", instances, "apps", apps);
+	(void)cli_print_json(cli, doc, false);
+	json_decref(doc);
+}
+
+static void
+print_none(const struct cli *cli, const struct rundir_places *p, const char *closed)
+{
+	printf("no instances in ");
+	for (size_t i = 0; i < p->len; i++) {
+		printf("%s", i > 0 ? ", " : "");
+		term_put(stdout, p->at[i]);
+	}
+	(void)putchar('\n');
+	if (closed)
+		printf("%s may not be listed: for an instance there, add -i NAME\n", closed);
+	if (cli->term.live)
+		puts("start a program by `brood start -- COMMAND`");
+}
+
+int
+cmd_ls(struct cli *cli)
+{
+	struct instance_list l;
+	struct failure f = {0};
+	int code = CLI_OK;
+
+	/* With -i it lists all as well: scripts may rely on it. */
+	if (instance_list_scan_briefly(cli_scope(cli), false, &l, &f) < 0) {
+		code = cli->bare ? cli_say_what_to_do(cli) : cli_fail_with(cli, &f);
+		if (cli->bare)
+			cli_hint(cli, "%s", str_text(&f.text));
+		failure_done(&f);
+		return code;
+	}
+	usage_add(l.items, l.len, l.families);
+	stopped_add(cli, &l);
+	if (cli->bare && instance_list_count(&l, NULL) == 0 && !stopped_any(&l)) {
+		code = cli_say_what_to_do(cli);
+		if (l.closed)
+			cli_hint(cli, "%s may not be listed: for an instance there, add -i NAME",
+			    l.closed);
+	} else if (cli->json)
+		print_json(cli, &l);
+	else if (l.len == 0)
+		print_none(cli, &cli->places, l.closed);
+	else
+		list_print(cli, &l);
+	instance_list_done(&l);
+	return code;
+}

@@ -1,0 +1,21 @@
+# Commands that query or change a running master.
+src_brood_libcli_la_SOURCES += \
+	src/brood/commands/apply.c \
+	src/brood/commands/apply.h \
+	src/brood/commands/boot.c \
+	src/brood/commands/change.c \
+	src/brood/commands/doctor.c \
+	src/brood/commands/execverb.c \
+	src/brood/commands/explain.c \
+	src/brood/commands/features.c \
+	src/brood/commands/features.h \
+	src/brood/commands/list.c \
+	src/brood/commands/list.h \
+	src/brood/commands/metricsverb.c \
+	src/brood/commands/needs.c \
+	src/brood/commands/needs.h \
+	src/brood/commands/probeverb.c \
+	src/brood/commands/progress.c \
+	src/brood/commands/progress.h \
+	src/brood/commands/show.c \
+	src/brood/commands/topverb.c

@@ -1,0 +1,34 @@
+/*
+ * metricsverb: `metrics`: the state of a master for Prometheus.
+ */
+#include <stdio.h>
+
+#include "lib/util/clock.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/overview.h"
+#include "lib/client/promtext.h"
+
+#define QUERY_MS 10000
+
+int
+cmd_metrics(struct cli *cli)
+{
+	struct failure f = {0};
+	struct str out = {0};
+	int code;
+
+	if (overview_ask(&cli->instance, true, cli_deadline_us(cli, QUERY_MS), &f) < 0) {
+		code = cli_fail_with(cli, &f);
+		failure_done(&f);
+		return code;
+	}
+	if (cli->json) {
+		(void)cli_print_json(cli, cli->instance.status, false);
+		return CLI_OK;
+	}
+	promtext_add(&out, cli->instance.status, clock_wall_ms());
+	(void)fputs(str_text(&out), stdout);
+	str_free(&out);
+	return CLI_OK;
+}

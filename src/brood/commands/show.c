@@ -1,0 +1,637 @@
+/*
+ * show: what there is, in tables. Nothing here changes anything.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/units.h"
+#include "brood/alias.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "brood/commands/list.h"
+#include "lib/client/member.h"
+#include "lib/client/overview.h"
+#include "brood/start/stopped.h"
+#include "brood/table.h"
+#include "lib/client/target.h"
+#include "lib/client/usage.h"
+#include "lib/client/when.h"
+#include "lib/proto/printable.h"
+
+#define QUERY_MS 10000
+
+static int
+fail_with(const struct cli *cli, struct failure *f)
+{
+	int code = cli_fail_with(cli, f);
+
+	failure_done(f);
+	return code;
+}
+
+static json_t *
+call(struct cli *cli, const char *method, json_t *params, struct failure *f)
+{
+	return client_call(cli->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), f);
+}
+
+static void
+add_beat(struct table *tb, const json_t *worker)
+{
+	const json_t *beat = json_object_get(worker, "beat");
+
+	if (!json_is_object(beat)) {
+		table_add(tb, "");
+		table_add(tb, "");
+		return;
+	}
+	table_addf(tb, "%.1fms", (double)number_of(beat, "lag_us") / 1000);
+	table_addf(tb, "%lld", (long long)number_of(beat, "conns"));
+}
+
+/* What is worth saying of a slot: its worker's own words, or why it does not serve. */
+static void
+add_note(struct table *tb, const json_t *slot, const json_t *worker)
+{
+	struct str s = {0};
+	const json_t *next = json_object_get(slot, "next_ms");
+	const char *status = text_of(worker, "status"), *state = text_of(slot, "state");
+	char buf[32];
+
+	if (json_is_true(json_object_get(worker, "leader")))
+		str_add(&s, "leader");
+	if (strcmp(state, "serving") != 0)
+		str_addf(&s, "%s%s", s.len ? ", " : "", text_of(slot, "reason"));
+	if (strcmp(state, "backoff") == 0 && json_is_integer(next))
+		str_addf(&s, "; next try in %s", age_text((uint64_t)json_integer_value(next), buf));
+	if (strcmp(text_of(worker, "state"), "stalled") == 0)
+		str_addf(&s, "%s%s", s.len ? ", " : "", text_of(worker, "reason"));
+	if (*status)
+		str_addf(&s, "%s%s", s.len ? ", " : "", status);
+	table_add(tb, str_text(&s));
+	str_free(&s);
+}
+
+/* Columns of `status`. How connections find a slot is shown where there is room for it. */
+#define STATUS_ROOM 120
+static const struct column columns_before[] = {{"APP", false, false}, {"SLOT", true, false},
+    {"PID", true, false}, {"STATE", false, false}, {"GEN", true, false}, {"UPTIME", true, false},
+    {"RESTARTS", true, false}, {"RSS", true, false}, {"LAG", true, false}, {"CONNS", true, false}};
+static const struct column columns_ways[] = {{"TIER", false, false}, {"QUEUE", true, false},
+    {"TAKEN", true, false}, {"STALLS", true, false}};
+static const struct column columns_after[] = {{"STATUS", false, true}};
+#define LEN(array) (sizeof(array) / sizeof((array)[0]))
+
+static struct table *
+status_table(const struct term *t, bool ways)
+{
+	static const char *const spare[] = {
+	    "LAG", "CONNS", "GEN", "RSS", "PID", "RESTARTS", "UPTIME", NULL};
+	struct column all[LEN(columns_before) + LEN(columns_ways) + LEN(columns_after)];
+	size_t n = LEN(columns_before);
+	struct table *tb;
+
+	memcpy(all, columns_before, sizeof(columns_before));
+	if (ways) {
+		memcpy(all + n, columns_ways, sizeof(columns_ways));
+		n += LEN(columns_ways);
+	}
+	memcpy(all + n, columns_after, sizeof(columns_after));
+	tb = table_new(t, all, n + LEN(columns_after));
+	table_set_spare(tb, spare);
+	return tb;
+}
+
+/* Tier, what waits now and the most that ever did, connections that changed hands, stalls. */
+void
+cli_add_ways(struct table *tb, const json_t *slot)
+{
+	const json_t *queue = json_object_get(slot, "queue");
+
+	table_add(tb, text_of(slot, "tier"));
+	if (json_is_object(queue))
+		table_addf(tb, "%lld/%lld", (long long)number_of(queue, "now"),
+		    (long long)number_of(queue, "most"));
+	else
+		table_add(tb, "");
+	table_add_number(tb, true, number_of(slot, "taken_over"));
+	table_add_number(tb, true, number_of(slot, "stalls"));
+}
+
+bool
+cli_has_other_number(const json_t *slot, const json_t *worker)
+{
+	const json_t *number = json_object_get(worker, "number");
+
+	return json_is_integer(number) && json_integer_value(number) != number_of(slot, "slot");
+}
+
+void
+cli_add_slot_number(struct table *tb, const json_t *slot, const json_t *worker, const char *mark)
+{
+	long long at = number_of(slot, "slot");
+
+	if (strstr(mark, "spare") && json_is_object(worker))
+		table_addf(tb, "%s%lld", mark, (long long)number_of(worker, "number"));
+	else if (cli_has_other_number(slot, worker))
+		table_addf(
+		    tb, "%s%lld (as %lld)", mark, at, (long long)number_of(worker, "number"));
+	else
+		table_addf(tb, "%s%lld", mark, at);
+}
+
+static void
+add_worker(struct table *tb, bool ways, const char *app, const json_t *slot, const json_t *worker,
+    const char *state, const char *mark)
+{
+	bool has = json_is_object(worker);
+	char buf[32];
+
+	table_add_row(tb);
+	table_add(tb, app);
+	cli_add_slot_number(tb, slot, worker, mark);
+	table_add_number(tb, has && number_of(worker, "pid") > 0, number_of(worker, "pid"));
+	table_add_tinted(tb, term_state_tint(state), state);
+	table_add_number(tb, has, number_of(worker, "generation"));
+	table_add(tb, has ? age_text((uint64_t)number_of(worker, "uptime_ms"), buf) : "");
+	table_add_number(tb, !*mark, number_of(slot, "restarts"));
+	table_add(tb, usage_memory_text((uint64_t)number_of(worker, "memory_bytes"), buf));
+	add_beat(tb, worker);
+	if (ways && !*mark)
+		cli_add_ways(tb, slot);
+	for (size_t i = 0; ways && *mark && i < LEN(columns_ways); i++)
+		table_add(tb, "");
+	if (*mark)
+		table_add(tb, text_of(has ? worker : slot, "reason"));
+	else
+		add_note(tb, slot, worker);
+}
+
+/* A slot is a line, its coming and leaving workers a line each below it. */
+static void
+add_slot(struct table *tb, bool ways, const char *app, const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker"),
+	             *next = json_object_get(slot, "next");
+	const json_t *leaving;
+	const char *state = text_of(slot, "state");
+	size_t i;
+
+	/* "serving" is the slot's word; people look for "ready". */
+	if (strcmp(state, "serving") == 0)
+		state = json_is_object(worker) ? text_of(worker, "state") : "ready";
+	else if (json_is_true(json_object_get(slot, "drained")) && strcmp(state, "resting") == 0)
+		state = "drained";
+	add_worker(tb, ways, app, slot, worker, state, "");
+	if (json_is_object(next))
+		add_worker(tb, ways, app, slot, next, text_of(next, "state"), "+");
+	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)
+	{
+		add_worker(tb, ways, app, slot, leaving, text_of(leaving, "state"), "-");
+	}
+}
+
+static void
+add_spare(struct table *tb, bool ways, const char *app, const json_t *spare)
+{
+	const json_t *worker = json_object_get(spare, "worker"), *leaving;
+	size_t i;
+
+	if (strcmp(text_of(spare, "state"), "resting") != 0)
+		add_worker(tb, ways, app, spare, worker, text_of(spare, "state"), "spare ");
+	json_array_foreach(json_object_get(spare, "leaving"), i, leaving)
+	{
+		add_worker(tb, ways, app, spare, leaving, text_of(leaving, "state"), "-spare ");
+	}
+}
+
+/* The program listens elsewhere, or has not taken the address so far. */
+static void
+show_unused(const json_t *listener)
+{
+	if (json_is_true(json_object_get(listener, "offered")))
+		printf(" (offered)");
+	if (json_object_get(listener, "unused_as") == NULL)
+		return;
+	if (number_of(listener, "unused_as") > 0)
+		printf(" (unused: write ?as=%lld behind it)",
+		    (long long)number_of(listener, "unused_as"));
+	else
+		printf(" (unused)");
+}
+
+/* One socket for all, where the configuration asked for more and the kernel does not allow it. */
+static bool
+is_not_steered(const json_t *app, const json_t *listener)
+{
+	static const char *const steered[] = {"even", "sticky", "cpu"};
+	const char *balance = text_of(app, "balance");
+	bool wanted = false;
+
+	for (size_t i = 0; i < LEN(steered); i++)
+		wanted = wanted || strcmp(balance, steered[i]) == 0;
+	return wanted && strncmp(text_of(listener, "address"), "tcp:", 4) == 0 &&
+	       strcmp(text_of(listener, "shape"), "shared") == 0;
+}
+
+static void
+print_app_line(const struct cli *cli, const json_t *app)
+{
+	const struct term *t = &cli->term;
+	const char *state = text_of(app, "state"), *rollout = text_of(app, "rollout");
+	char next[32], last[32];
+	size_t i;
+	const json_t *l;
+
+	printf("%s", term_on(t->color, TINT_BOLD));
+	term_put(stdout, text_of(app, "name"));
+	printf("%s: %s", term_off(t->color), term_on(t->color, term_state_tint(state)));
+	term_put(stdout, state);
+	printf("%s", term_off(t->color));
+	if (!overview_app_is_idle(app))
+		printf(", %lld/%lld ready", (long long)number_of(app, "ready"),
+		    (long long)number_of(app, "workers"));
+	printf(", generation %lld", (long long)number_of(app, "generation"));
+	if (*text_of(app, "next_run")) {
+		when_format(text_of(app, "next_run"), next, sizeof(next));
+		printf(", next run %s", next);
+		if (*text_of(app, "last_success")) {
+			when_format(text_of(app, "last_success"), last, sizeof(last));
+			printf(", last success %s", last);
+		}
+	}
+	if (*text_of(app, "waits_for")) {
+		printf(", waits for ");
+		term_put(stdout, text_of(app, "waits_for"));
+	}
+	if (json_is_true(json_object_get(app, "releasing")))
+		printf(", runs its release command");
+	if (overview_app_crashes_often(app))
+		printf(", %scrashes often%s", term_on(t->color, TINT_WARN), term_off(t->color));
+	if (number_of(app, "leaving") > 0)
+		printf(", %lld leaving", (long long)number_of(app, "leaving"));
+	if (*rollout && strcmp(rollout, "none") != 0) {
+		printf(", rollout ");
+		term_put(stdout, rollout);
+	}
+	json_array_foreach(json_object_get(app, "listeners"), i, l)
+	{
+		struct str address = {0};
+
+		overview_add_address(&address, l);
+		printf("%s", i ? " " : ", on ");
+		term_put(stdout, str_text(&address));
+		str_free(&address);
+		if (is_not_steered(app, l))
+			printf(" (shared: see brood doctor)");
+		show_unused(l);
+	}
+	if (json_is_true(json_object_get(app, "no_port")))
+		printf(", no port");
+	else if (overview_app_holds_off(app))
+		printf(", %snew clients are held off%s", term_on(t->color, TINT_WARN),
+		    term_off(t->color));
+	(void)putchar('\n');
+}
+
+static void
+print_status(const struct cli *cli, const json_t *status)
+{
+	bool ways = term_has_room(&cli->term, STATUS_ROOM);
+	struct table *tb = status_table(&cli->term, ways);
+	const json_t *app, *slot;
+	size_t i, k;
+	bool any = false;
+	char buf[32];
+
+	printf("%s", term_on(cli->term.color, TINT_BOLD));
+	term_put(stdout, text_of(status, "name"));
+	printf("%s: pid %lld, up %s, brood ", term_off(cli->term.color),
+	    (long long)number_of(status, "pid"),
+	    age_text((uint64_t)number_of(status, "uptime_ms"), buf));
+	term_put(stdout, text_of(status, "version"));
+	printf(", ");
+	term_put(stdout, text_of(status, "config"));
+	printf("%s\n", strcmp(text_of(status, "state"), "stopping") == 0 ? ", stopping" : "");
+	json_array_foreach(json_object_get(status, "apps"), i, app)
+	{
+		print_app_line(cli, app);
+		json_array_foreach(json_object_get(app, "slots"), k, slot)
+		{
+			add_slot(tb, ways, text_of(app, "name"), slot);
+			any = true;
+		}
+		json_array_foreach(json_object_get(app, "spares"), k, slot)
+		{
+			add_spare(tb, ways, text_of(app, "name"), slot);
+		}
+	}
+	if (any)
+		(void)putchar('\n');
+	table_print(tb);
+	cli_print_more(cli);
+}
+
+static int
+status_code(const json_t *status)
+{
+	const json_t *app;
+	size_t i;
+
+	if (strcmp(text_of(status, "state"), "stopping") == 0)
+		return CLI_FAILED;
+	json_array_foreach(json_object_get(status, "apps"), i, app)
+	{
+		if (!overview_app_is_well(app))
+			return CLI_FAILED;
+	}
+	return CLI_OK;
+}
+
+/* No master answers: returns the reason. */
+static const char *
+why_none(const struct instance_list *l)
+{
+	for (size_t i = 0; i < l->len; i++)
+		if (l->items[i].state == INSTANCE_SILENT)
+			return str_text(&l->items[i].why.text);
+	return "no master is running";
+}
+
+/* One document of each master. code: the exit code. */
+static void
+print_all_json(const struct cli *cli, const struct instance_list *l, int code)
+{
+	json_t *all = json_array(), *doc = json_object();
+
+	/* Programs are told of an error if no master runs, also if some instances can be started. */
+	if (code == CLI_NOT_RUNNING)
+		(void)json_object_set_new(doc, "error",
+		    json_pack("{s:i, s:o, s:i}", "exit", code, "message", json_shown(why_none(l)),
+		        "code", 0));
+	for (size_t i = 0; i < l->len; i++)
+		if (l->items[i].status)
+			(void)json_array_append(all, l->items[i].status);
+	(void)json_object_set_new(doc, "instances", all);
+	(void)json_object_set_new(doc, "stopped", stopped_names(l));
+	(void)cli_print_json(cli, doc, false);
+	json_decref(doc);
+}
+
+/* A line for each app: several masters run, or none but some can be started. */
+static int
+show_all(const struct cli *cli, const struct instance_list *l)
+{
+	bool runs = instance_list_count(l, NULL) > 0;
+	int code = runs ? CLI_OK : CLI_NOT_RUNNING;
+
+	usage_add(l->items, l->len, l->families);
+	for (size_t i = 0; i < l->len; i++) {
+		const struct instance *in = &l->items[i];
+
+		if (in->status ? status_code(in->status) != CLI_OK
+		               : runs && in->state == INSTANCE_SILENT)
+			code = CLI_FAILED;
+	}
+	if (cli->json)
+		print_all_json(cli, l, code);
+	else
+		list_print(cli, l);
+	return code;
+}
+
+/* Fills l, and shows all apps unless exactly one master runs: returns the exit code. Else returns -1, with
+ * that master in cli->instance if there is one. */
+static int
+status_of_all(struct cli *cli, struct instance_list *l)
+{
+	struct instance *last = NULL;
+	struct failure ignored = {0};
+	size_t n;
+
+	if ((cli->json ? instance_list_scan(cli_scope(cli), NULL, true, l, &ignored)
+	               : instance_list_scan_briefly(cli_scope(cli), true, l, &ignored)) < 0) {
+		failure_done(&ignored);
+		return -1;
+	}
+	stopped_add(cli, l);
+	n = instance_list_count(l, &last);
+	if (n > 1 || (n == 0 && stopped_any(l)))
+		return show_all(cli, l);
+	if (last)
+		cli->instance = instance_take(last);
+	return -1;
+}
+
+/* Fills in cli->instance.status, of app alone if it is not NULL. */
+static int
+get_status(struct cli *cli, const char *app, struct failure *f)
+{
+	json_t *params;
+
+	if (!cli->instance.client && alias_pick(cli, app, f) < 0) {
+		if (f->exit_code == CLI_NO_MASTER)
+			f->exit_code = CLI_NOT_RUNNING;
+		return -1;
+	}
+	if (!app && cli->instance.status)
+		return 0;
+	params = json_object();
+	if (app)
+		(void)json_object_set_new(params, "app", json_shown(cli->args[0]));
+	/* People see a table. */
+	if (!cli->json)
+		(void)json_object_set_new(params, "rows", json_true());
+	json_decref(cli->instance.status);
+	cli->instance.status = call(cli, "status", params, f);
+	return cli->instance.status ? 0 : -1;
+}
+
+/* "stopped: bot, mails" below the slots of the only master that runs. */
+static void
+print_stopped(const struct instance_list *l)
+{
+	const char *before = "stopped: ";
+
+	for (size_t i = 0; i < l->len; i++) {
+		if (l->items[i].state != INSTANCE_STOPPED)
+			continue;
+		printf("%s%s", before, l->items[i].name);
+		before = ", ";
+	}
+	if (stopped_any(l))
+		(void)putchar('\n');
+}
+
+/* l: the other instances, if no app and no instance is named; else NULL. */
+static int
+status_of_one(struct cli *cli, const char *app, const struct instance_list *l)
+{
+	struct failure f = {0};
+
+	if (get_status(cli, app, &f) < 0)
+		return fail_with(cli, &f);
+	usage_add(&cli->instance, 1, l ? l->families : NULL);
+	if (cli->json) {
+		if (l)
+			(void)json_object_set_new(
+			    cli->instance.status, "stopped", stopped_names(l));
+		(void)cli_print_json(cli, cli->instance.status, false);
+	} else {
+		print_status(cli, cli->instance.status);
+		if (l)
+			print_stopped(l);
+	}
+	return status_code(cli->instance.status);
+}
+
+int
+cmd_status(struct cli *cli)
+{
+	struct instance_list all = {0};
+	int code;
+
+	if (cli->args_len > 0 || cli->instance_name)
+		return status_of_one(cli, cli->args_len > 0 ? cli->args[0] : NULL, NULL);
+	code = status_of_all(cli, &all);
+	if (code < 0)
+		code = status_of_one(cli, NULL, &all);
+	instance_list_done(&all);
+	return code;
+}
+
+int
+cmd_ping(struct cli *cli)
+{
+	uint64_t before = clock_now_us();
+	struct failure f = {0};
+	json_t *result = call(cli, "ping", json_object(), &f);
+
+	if (!result)
+		return fail_with(cli, &f);
+	if (cli->json)
+		(void)cli_print_json(cli, result, false);
+	else
+		printf("%s (pid %lld) answers in %.1f ms\n", cli->instance.name,
+		    (long long)number_of(client_hello(cli->instance.client), "pid"),
+		    (double)(clock_now_us() - before) / 1000);
+	json_decref(result);
+	return CLI_OK;
+}
+
+/* The program's own version is always to be had; a master is asked when it is clear which. */
+int
+cmd_version(struct cli *cli)
+{
+	struct failure f = {0};
+	json_t *v = json_pack("{s:s}", "brood", PACKAGE_VERSION);
+	const json_t *hello = NULL;
+	int code = CLI_OK;
+
+	if (!cli->json)
+		printf("brood %s\n", PACKAGE_VERSION);
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0)
+		hello = client_hello(cli->instance.client);
+	else if (cli->instance_name || f.exit_code == CLI_FAILED)
+		code = cli_fail_with(cli, &f);
+	if (hello && !cli->json) {
+		printf("broodd ");
+		term_put(stdout, text_of(hello, "version"));
+		printf(" (%s, pid %lld, protocol %lld)\n", cli->instance.name,
+		    (long long)number_of(hello, "pid"), (long long)number_of(hello, "protocol"));
+	}
+	if (hello)
+		(void)json_object_set(v, "master", (json_t *)hello);
+	if (cli->json && code == CLI_OK)
+		(void)cli_print_json(cli, v, false);
+	json_decref(v);
+	failure_done(&f);
+	return code;
+}
+
+/* The pids of the workers that the slots of an app have now; only that of `slot` if there is one. */
+static json_t *
+pids_of(const json_t *app, int only)
+{
+	json_t *pids = json_array();
+	const json_t *slot;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		json_int_t pid = number_of(json_object_get(slot, "worker"), "pid");
+
+		if (pid > 0 && (only == TARGET_ALL_SLOTS || number_of(slot, "slot") == only))
+			(void)json_array_append_new(pids, json_integer(pid));
+	}
+	return pids;
+}
+
+int
+cmd_pid(struct cli *cli)
+{
+	const char *target = cli->args_len > 0 ? cli->args[0] : NULL;
+	const json_t *app = NULL, *pid;
+	int slot = TARGET_ALL_SLOTS, code = CLI_OK;
+	struct failure f = {0};
+	json_t *pids, *doc;
+	size_t i;
+
+	if (instance_get_status(&cli->instance, cli_deadline_us(cli, QUERY_MS), &f) < 0)
+		return fail_with(cli, &f);
+	if (target && !(app = target_find_app(cli->instance.status, target, &slot)))
+		return cli_fail(cli, CLI_FAILED, "no app \"%s\" in %s", target, cli->instance.name);
+	pids = app ? pids_of(app, slot) : json_pack("[I]", number_of(cli->instance.status, "pid"));
+	if (json_array_size(pids) == 0)
+		code = cli_fail(cli, CLI_FAILED, "%s has no worker: `brood why %s` explains it",
+		    target, target);
+	else if (cli->json) {
+		doc = json_pack("{s:O}", "pids", pids);
+		(void)cli_print_json(cli, doc, false);
+		json_decref(doc);
+	} else {
+		json_array_foreach(pids, i, pid)
+		{
+			printf("%lld\n", (long long)json_integer_value(pid));
+		}
+	}
+	json_decref(pids);
+	return code;
+}
+
+int
+cmd_env(struct cli *cli)
+{
+	struct failure f = {0};
+	int slot;
+	char *app = cli_take_target(cli, &slot);
+	const char *name;
+	json_t *params, *result, *value;
+
+	if (!app || slot == TARGET_ALL_SLOTS) {
+		free(app);
+		return cli_fail(cli, CLI_USAGE, "env wants one worker: APP.SLOT");
+	}
+	params = json_pack("{s:o, s:i}", "app", json_shown(app), "slot", slot);
+	free(app);
+	result = call(cli, "env", params, &f);
+	if (!result)
+		return fail_with(cli, &f);
+	if (cli->json)
+		(void)cli_print_json(cli, result, false);
+	else {
+		json_object_foreach(json_object_get(result, "environment"), name, value)
+		{
+			term_put(stdout, name);
+			(void)putchar('=');
+			term_put(stdout, json_string_value(value) ? json_string_value(value) : "");
+			(void)putchar('\n');
+		}
+	}
+	json_decref(result);
+	return CLI_OK;
+}

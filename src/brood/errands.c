@@ -1,0 +1,133 @@
+/*
+ * errands: see the header.
+ */
+#include "brood/errands.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <sys/mman.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+#include "brood/cli.h"
+#include "lib/client/interrupt.h"
+#include "brood/start/saved.h"
+#include "brood/start/savedverb.h"
+#include "lib/proto/printable.h"
+#include "lib/rundir/rundir.h"
+
+struct errand {
+	pid_t pid;
+	int out; /* a memfd with what the child prints */
+};
+
+/* In the child. With --json only the standard output is part of the document. */
+static int
+do_errand(const struct cli *parent, const struct saved *s, errand_fn fn, int out)
+{
+	struct cli cli = *parent;
+	int code;
+
+	if (dup2(out, STDOUT_FILENO) < 0 || (!cli.json && dup2(out, STDERR_FILENO) < 0))
+		return CLI_SYSTEM;
+	cli.term.live = cli.all = false;
+	cli.documents = NULL;
+	cli.instance_name = s->name;
+	if (savedverb_is_elsewhere(s)) {
+		rundir_find_places(s->file_run_dir, &cli.places);
+		cli.run_dir = cli.places.at[0];
+	} else if (s->run_dir && !cli.places.is_given) {
+		(void)setenv("BROOD_RUN_DIR", s->run_dir, 1); /* for the master, too */
+		rundir_find_places(NULL, &cli.places);
+		cli.run_dir = cli.places.at[0];
+	} else if (s->file_run_dir && !cli.places.is_given) {
+		rundir_find_places(s->file_run_dir, &cli.places);
+		cli.run_dir = cli.places.at[0];
+	}
+	code = fn(&cli, s);
+	(void)fflush(stdout);
+	return code;
+}
+
+static void
+begin_errand(const struct cli *cli, const struct saved *s, errand_fn fn, struct errand *e)
+{
+	e->out = memfd_create("brood-output", MFD_CLOEXEC);
+	(void)fflush(stdout);
+	(void)fflush(stderr);
+	e->pid = e->out < 0 ? -1 : fork();
+	if (e->pid == 0)
+		_exit(do_errand(cli, s, fn, e->out));
+}
+
+static void
+add_output(struct str *out, int fd)
+{
+	char buf[4096];
+	off_t at = 0;
+	ssize_t n;
+
+	while ((n = pread(fd, buf, sizeof(buf), at)) > 0) {
+		str_add_n(out, buf, (size_t)n);
+		at += n;
+	}
+}
+
+/* Waits for the child and prints what it printed; with --json, adds it to results. The exit code. */
+static int
+end_errand(const struct saved *s, struct errand *e, json_t *results)
+{
+	struct str out = {0};
+	int status = 0, code = CLI_SYSTEM;
+
+	while (e->pid > 0 && waitpid(e->pid, &status, 0) < 0 && errno == EINTR)
+		;
+	if (e->pid > 0)
+		code = WIFEXITED(status) ? WEXITSTATUS(status) : CLI_FAILED;
+	if (e->out >= 0)
+		add_output(&out, e->out);
+	if (results)
+		(void)json_array_append_new(results,
+		    json_pack("{s:o, s:i, s:o?}", "name", json_shown(s->name), "exit", code,
+		        "result",
+		        json_loadb(str_text(&out), out.len, JSON_DISABLE_EOF_CHECK, NULL)));
+	else /* The child has escaped it. */
+		(void)fwrite(str_text(&out), 1, out.len, code == CLI_OK ? stdout : stderr);
+	fd_close(&e->out);
+	str_free(&out);
+	return code;
+}
+
+void
+errands_print_results(const struct cli *cli, json_t *results)
+{
+	json_t *doc = json_pack("{s:o}", "instances", results);
+
+	(void)cli_print_json(cli, doc, false);
+	json_decref(doc);
+}
+
+int
+errands_run(const struct cli *cli, const struct saved_list *l, errand_fn fn, bool in_turn)
+{
+	struct errand *errands = calloc(l->len + 1, sizeof(*errands));
+	json_t *results = cli->json ? json_array() : NULL;
+	int code = CLI_OK;
+
+	if (!errands)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	for (size_t i = 0; i < l->len && !in_turn; i++)
+		begin_errand(cli, &l->items[i], fn, &errands[i]);
+	for (size_t i = 0; i < l->len && !(in_turn && interrupt_pending()); i++) {
+		if (in_turn)
+			begin_errand(cli, &l->items[i], fn, &errands[i]);
+		if (end_errand(&l->items[i], &errands[i], results) != CLI_OK)
+			code = CLI_FAILED;
+	}
+	if (results)
+		errands_print_results(cli, results);
+	free(errands);
+	return code;
+}

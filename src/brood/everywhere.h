@@ -1,0 +1,22 @@
+/*
+ * everywhere: `brood stop all`, and start, restart and reload: every app of every master. start also
+ * starts the saved instances that do not run. `brood upgrade --all`: every master.
+ */
+#ifndef BROOD_CLI_EVERYWHERE_H
+#define BROOD_CLI_EVERYWHERE_H
+
+#include <stdbool.h>
+
+#include "brood/errands.h"
+
+/* Carries out one of these verbs with the argument "all", one master after the other. Sets *ret_code to the
+ * first exit code that is not 0. With -i only that instance counts. Returns false, and does nothing, if the
+ * command line has another verb or argument, if an app is called all, or if no master runs or can be
+ * started. */
+bool everywhere_run(struct cli *cli, int *ret_code);
+/* Runs fn for each master that runs in the run directories, one after the other. A master that does not answer
+ * is one of them, since fn then tells why; one that belongs to somebody else is not. Returns as errands_run(),
+ * and CLI_USAGE if the command line names an instance. */
+int everywhere_in_turn(struct cli *cli, errand_fn fn);
+
+#endif

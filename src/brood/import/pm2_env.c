@@ -1,0 +1,370 @@
+/*
+ * pm2_env: the environment of an app. An ecosystem file may take values from the environment of the
+ * user who imports it. The result refers to such variables by name and does not contain their
+ * values, which may be secrets.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "lib/util/words.h"
+#include "brood/import/pm2.h"
+
+#define SECRET_MIN 6 /* shorter values occur in other texts by chance */
+
+static bool
+is_word_char(char c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
+	       c == '_';
+}
+
+/* Returns true if text contains word as a whole word. */
+static bool
+has_word(const char *text, const char *word)
+{
+	size_t len = strlen(word);
+
+	for (const char *at = text; len > 0 && (at = strstr(at, word)); at++)
+		if ((at == text || !is_word_char(at[-1])) && !is_word_char(at[len]))
+			return true;
+	return false;
+}
+
+/* Copies the next word of text that may name a variable to name. Returns the text after it, or NULL
+ * at the end. */
+static const char *
+next_name(const char *text, char name[128])
+{
+	size_t len;
+
+	while (*text && !is_word_char(*text))
+		text++;
+	for (len = 0; is_word_char(text[len]); len++)
+		continue;
+	(void)snprintf(name, 128, "%.*s", len < 128 ? (int)len : 0, text);
+	return *text ? text + len : NULL;
+}
+
+/* Variables whose names the file contains, and whose values it takes from the environment. */
+struct references {
+	struct words names, values;
+};
+
+static void
+find_references(const struct pm2 *p, struct references *ret)
+{
+	const char *at = p->im->source, *value;
+	char name[128];
+
+	while (at && (at = next_name(at, name))) {
+		value =
+		    *name && !(*name >= '0' && *name <= '9') ? import_variable(p->im, name) : NULL;
+		if (!value || strlen(value) < SECRET_MIN || strstr(p->im->source, value))
+			continue;
+		words_add(&ret->names, name);
+		words_add(&ret->values, value);
+	}
+	p->im->draft.failed |= ret->names.failed || ret->values.failed;
+}
+
+static void
+references_done(struct references *r)
+{
+	words_free(&r->names);
+	words_free(&r->values);
+}
+
+/* "postgres://shop:s3cret@db" is "postgres://shop:${PW}@db" again. Returns whether there is such a part. */
+static bool
+add_with_references(const struct references *r, const char *text, struct str *out)
+{
+	bool any = false;
+
+	str_add(out, "");
+	while (*text) {
+		size_t i = 0, n = r->values.failed ? 0 : r->values.len;
+
+		while (i < n && strncmp(text, r->values.items[i], strlen(r->values.items[i])) != 0)
+			i++;
+		if (i < n && i < r->names.len) {
+			draft_add_variable(out, r->names.items[i], NULL);
+			text += strlen(r->values.items[i]);
+			any = true;
+		} else
+			str_add_char(out, *text++);
+	}
+	return any;
+}
+
+/* ...process.env, or NAME: process.env.NAME: it comes by inherit_env, and secrets stay where they are. */
+static bool
+is_of_shell(const struct pm2 *p, const char *name, const char *value)
+{
+	const char *own = import_variable(p->im, name);
+
+	return p->im->source && own && strcmp(own, value) == 0 &&
+	       !(has_word(p->im->source, name) && has_word(p->im->source, value));
+}
+
+/* Where the environment is not passed on: NAME = ${NAME:-}. */
+static void
+refer_to_shell(struct pm2 *p, const struct about *at, const char *name)
+{
+	struct str text = {0};
+
+	for (const char *c = name; *c; c++)
+		if (!is_word_char(*c))
+			return;
+	draft_add_variable(&text, name, "");
+	p->im->draft.failed |= str_failed(&text);
+	draft_env(&p->im->draft, at, name, str_text(&text));
+	str_free(&text);
+}
+
+static void
+note_of_shell(struct pm2 *p, const char *member, unsigned n, const char *example)
+{
+	if (n > 0)
+		NOTE(p, member, "start broodd where they are set, or write them into [env:NAME]",
+		    "%u variable%s of the environment that this import has (%.60s%s) %s not "
+		    "written down; "
+		    "brood passes its own on",
+		    n, n == 1 ? "" : "s", example, n == 1 ? "" : ", ...", n == 1 ? "is" : "are");
+}
+
+/* A variable of the file's own, which may have parts from the environment. */
+static void
+add_own(struct pm2 *p, const struct about *at, const struct references *refs, const char *name,
+    const char *text)
+{
+	struct str value = {0};
+
+	if (add_with_references(refs, text, &value))
+		draft_note(&p->im->draft, at, "start broodd where it is set, or write the value",
+		    "%.60s has a value of the environment that this import has; the file refers to "
+		    "it",
+		    name);
+	p->im->draft.failed |= str_failed(&value);
+	draft_env(&p->im->draft, at, name, str_text(&value));
+	str_free(&value);
+}
+
+/* Returns true if the variable of a dump belongs to the login session that ran `pm2 start`, or to PM2 itself. */
+static bool
+is_of_session(const struct pm2 *p, const char *name)
+{
+	static const char *const prefixes[] = {
+	    "PM2_", "SSH_", "XDG_", "DBUS_", "SUDO_", "LESS", "LS_COLORS", "npm_"};
+	static const char *const names[] = {"unique_id", "PWD", "OLDPWD", "SHLVL", "TERM", "SHELL",
+	    "MAIL", "COLORTERM", "LOGNAME", "USER", "HOME", "_", NULL};
+
+	for (size_t i = 0; i < sizeof(prefixes) / sizeof(prefixes[0]); i++)
+		if (word_begins(name, prefixes[i]))
+			return true;
+	return word_is(name, names) || strcmp(name, p->at.name) == 0;
+}
+
+/* A dump has the whole environment of the shell. What is left out is listed by name. */
+static void
+add_dumped_variables(struct pm2 *p)
+{
+	struct about at = pm2_about(p, "env");
+	struct str text = {0}, session = {0}, same = {0};
+	const char *name;
+	json_t *v;
+
+	json_object_foreach((json_t *)pm2_get(p, "env"), name, v)
+	{
+		const char *here = import_variable(p->im, name);
+
+		str_reset(&text);
+		pm2_add_scalar(&text, v);
+		if (!draft_is_value(str_text(&text), text.len) ||
+		    !draft_is_text(name, strlen(name)))
+			NOTE(p, "env", "set it in the program",
+			    "%.100s has characters that cannot be used, and is left out", name);
+		else if (is_of_session(p, name))
+			str_addf(&session, "%s %s",
+			    session.len ? ""
+			                : "Variables of the login session or of PM2, left out:",
+			    name);
+		else if (here && strcmp(here, str_text(&text)) == 0)
+			str_addf(&same, " %s", name);
+		else if (pm2_is_given(v))
+			draft_env(&p->im->draft, &at, name, str_text(&text));
+	}
+	if (session.len > 0)
+		draft_remark(&p->im->draft, p->at.app, str_text(&session));
+	if (same.len > 0)
+		NOTE(p, "env", "start broodd where they are set, or write them into [env:NAME]",
+		    "left out because this shell has the same values:%s", str_text(&same));
+	p->im->draft.failed |= str_failed(&text) || str_failed(&session) || str_failed(&same);
+	str_free(&text);
+	str_free(&session);
+	str_free(&same);
+}
+
+static void
+add_variables(struct pm2 *p, const char *member, const json_t *object)
+{
+	struct about at = pm2_about(p, member);
+	struct str text = {0};
+	const char *name, *example = NULL;
+	struct references refs = {0};
+	unsigned of_shell = 0;
+	json_t *v;
+
+	if (pm2_is_given(object) && !json_is_object(object)) {
+		NOTE(p, member, "write the variables into [env:NAME]", "is no object");
+		return;
+	}
+	find_references(p, &refs);
+	json_object_foreach((json_t *)object, name, v)
+	{
+		if (!pm2_is_given(v))
+			continue;
+		str_reset(&text);
+		str_add(&text, "");
+		pm2_add_scalar(&text, v);
+		if (is_of_shell(p, name, str_text(&text))) {
+			example = example ? example : name;
+			of_shell++;
+			if (pm2_is_true(pm2_get(p, "filter_env")))
+				refer_to_shell(p, &at, name);
+		} else if (draft_is_value(str_text(&text), text.len) &&
+		           draft_is_text(name, strlen(name)))
+			add_own(p, &at, &refs, name, str_text(&text));
+		else
+			NOTE(p, member, "set it in the program",
+			    "%.100s has characters that cannot be used, and is left out", name);
+	}
+	note_of_shell(p, member, of_shell, example);
+	references_done(&refs);
+	p->im->draft.failed |= str_failed(&text);
+	str_free(&text);
+}
+
+/* Returns the present value of a variable as a number, or 0 if it has none. */
+static long long
+number_of_variable(const struct pm2 *p, const char *name)
+{
+	const json_t *v = json_object_get(pm2_get(p, "env"), name);
+
+	if (strcmp(name, "PORT") == 0 && pm2_is_true(pm2_get(p, "port")))
+		v = pm2_get(p, "port");
+	if (p->im->environment) {
+		struct str member = {0};
+		const json_t *other;
+
+		str_addf(&member, "env_%s", p->im->environment);
+		other = json_object_get(json_object_get(p->app, str_text(&member)), name);
+		v = other ? other : v;
+		str_free(&member);
+	}
+	return pm2_whole(v, 0);
+}
+
+/* base + slot can be written where the last digit is the slot. */
+static void
+add_increment(struct pm2 *p)
+{
+	const char *name = pm2_get_text(p, "increment_var");
+	long long base = name ? number_of_variable(p, name) : 0;
+	struct about at = pm2_about(p, "increment_var");
+	struct str text = {0};
+
+	if (!name)
+		return;
+	if (base == 0)
+		draft_add_slot(&text);
+	else if (base > 0 && base % 10 == 0 && p->instances >= 1 && p->instances <= 10) {
+		str_addf(&text, "%lld", base / 10);
+		draft_add_slot(&text);
+	} else {
+		draft_note(&p->im->draft, &at,
+		    "let the program add BROOD_SLOT to it, or have one address for all workers",
+		    "%.60s is the same for all workers: %lld; brood.conf cannot add a slot to a "
+		    "number that does not end in 0, nor for more than ten workers or auto",
+		    name, base);
+		return;
+	}
+	draft_env(&p->im->draft, &at, name, str_text(&text));
+	p->im->draft.failed |= str_failed(&text);
+	str_free(&text);
+}
+
+static void
+add_instance_var(struct pm2 *p)
+{
+	const char *name = pm2_get_text(p, "instance_var");
+	struct about at = pm2_about(p, "instance_var");
+	struct str text = {0};
+
+	if (!name || strcmp(name, "NODE_APP_INSTANCE") == 0)
+		return;
+	draft_add_slot(&text);
+	draft_env(&p->im->draft, &at, name, str_text(&text));
+	/* Clear the default variable: users rename it because it disturbs some programs. */
+	draft_env(&p->im->draft, &at, "NODE_APP_INSTANCE", "");
+	p->im->draft.failed |= str_failed(&text);
+	str_free(&text);
+}
+
+static void
+add_inheritance(struct pm2 *p)
+{
+	const json_t *filter = pm2_get(p, "filter_env");
+
+	if (!pm2_is_true(filter)) {
+		KEY(p,
+		    "PM2 passes the environment of its shell on; \"no\" is safer, once [env] has "
+		    "all "
+		    "that is needed",
+		    "inherit_env", "yes");
+		return;
+	}
+	KEY(p, pm2_from(p, "filter_env", NULL, NULL), "inherit_env", "no");
+	if (!json_is_true(filter))
+		NOTE(p, "filter_env", "name what is missing as NAME = ${NAME} in [env]",
+		    "single variables cannot be kept out; only PATH, HOME, LANG and the like pass");
+}
+
+void
+pm2_add_environment(struct pm2 *p)
+{
+	const char *member;
+	struct str chosen = {0};
+	long long port;
+	json_t *v;
+
+	add_inheritance(p);
+	if (p->im->environment)
+		str_addf(&chosen, "env_%s", p->im->environment);
+	add_variables(p, "deploy", p->deploy_env);
+	if (p->is_dump)
+		add_dumped_variables(p);
+	else
+		add_variables(p, "env", pm2_get(p, "env"));
+	if (pm2_get_number(p, "port", &port) && port > 0) {
+		struct about at = pm2_about(p, "port");
+		char buf[32];
+
+		(void)snprintf(buf, sizeof(buf), "%lld", port);
+		draft_env(&p->im->draft, &at, "PORT", buf);
+	}
+	json_object_foreach((json_t *)p->app, member, v)
+	{
+		if (strncmp(member, "env_", 4) != 0 || pm2_find_key(member))
+			continue;
+		if (chosen.len && strcmp(member, chosen.data) == 0)
+			add_variables(p, member, v);
+		else
+			NOTE(p, member, "import again with --env and its name to have them",
+			    "these variables are not taken");
+	}
+	add_instance_var(p);
+	add_increment(p);
+	p->im->draft.failed |= str_failed(&chosen);
+	str_free(&chosen);
+}

@@ -1,0 +1,288 @@
+/*
+ * pm2_life: how long a start may take, how an app is stopped and started again, where its
+ * output goes.
+ */
+#include <ctype.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "lib/util/units.h"
+#include "brood/import/pm2.h"
+
+#define MIN_UPTIME_MS  1000 /* PM2's defaults */
+#define BACKOFF_MAX_MS 15000
+#define KILL_MS        1600
+#define LISTEN_MS      3000
+#define READY_MS       60000 /* brood's */
+#define DELAY_MS       100
+#define DELAY_MAX_MS   60000
+#define RESTARTS       16 /* PM2's max_restarts */
+#define MEMORY_LEAST   (UINT64_C(1) << 20) /* of the key max_memory */
+#define MEMORY_MOST    (UINT64_C(1) << 40)
+
+/* --- readiness, stopping, restarting ------------------------------------------------------- */
+
+/* 500, "500", "10s", "5m", "1h" -> milliseconds. */
+long long
+pm2_get_uptime(const struct pm2 *p)
+{
+	const char *text = json_string_value(pm2_get(p, "min_uptime"));
+	long long ms = MIN_UPTIME_MS;
+	uint64_t parsed;
+
+	if (pm2_get_number(p, "min_uptime", &ms))
+		return ms > 0 ? ms : MIN_UPTIME_MS;
+	if (text && units_parse_duration_ms(text, &parsed) == 0 && parsed > 0)
+		return parsed < (uint64_t)PM2_DAY_MS ? (long long)parsed : PM2_DAY_MS;
+	return MIN_UPTIME_MS;
+}
+
+/* PM2 waits so long for "ready", or for a listen() in cluster mode, and then goes on all the same. */
+static void
+add_listen_timeout(struct pm2 *p, bool waits)
+{
+	const char *source = pm2_from(p, "listen_timeout", NULL, NULL);
+	long long ms;
+
+	if (!pm2_get_number(p, "listen_timeout", &ms) || ms <= 0) {
+		if (!waits)
+			return;
+		ms = LISTEN_MS;
+		source = "listen_timeout: 3000 is PM2's default, after which it goes on";
+	}
+	if (!waits && !p->cluster)
+		return;
+	pm2_add_duration(p, source, "ready_timeout", ms);
+	KEY(p, source, "ready_assumed", "yes");
+}
+
+void
+pm2_add_ready(struct pm2 *p)
+{
+	bool waits = pm2_is_true(pm2_get(p, "wait_ready"));
+	char buf[32];
+
+	if (waits && (p->is_node || p->cluster))
+		KEY(p, pm2_from(p, "wait_ready", NULL, NULL), "ready", "channel");
+	else if (waits)
+		NOTE(p, "wait_ready", "see ready in brood.conf(5): notify or fd:N",
+		    "process.send() is Node's; this app counts as ready when it has lived for a "
+		    "while");
+	if (!draft_has_key(p->at.app, "ready") && !p->cluster &&
+	    (p->is_node || pm2_is_given(pm2_get(p, "min_uptime")))) {
+		const char *source = pm2_from(p, "min_uptime", NULL, NULL);
+
+		if (p->min_uptime_ms > PM2_DAY_MS / 2)
+			p->min_uptime_ms = PM2_DAY_MS / 2;
+		KEY(p, *source ? source : "min_uptime: 1000 is PM2's default", "ready", "delay:%s",
+		    import_duration((unsigned long long)p->min_uptime_ms, buf));
+		if (p->min_uptime_ms >= READY_MS)
+			pm2_add_duration(p, source, "ready_timeout", p->min_uptime_ms + READY_MS);
+	}
+	add_listen_timeout(p, waits && (p->is_node || p->cluster));
+}
+
+void
+pm2_add_stop(struct pm2 *p)
+{
+	long long ms;
+
+	if (pm2_get_number(p, "kill_timeout", &ms) && ms > 0)
+		pm2_add_duration(p, pm2_from(p, "kill_timeout", NULL, NULL), "stop_timeout", ms);
+	else if (!p->cluster) /* its port is closed all that time */
+		pm2_add_duration(p, "kill_timeout: 1600 is PM2's default", "stop_timeout", KILL_MS);
+	if (pm2_is_true(pm2_get(p, "shutdown_with_message")) && !p->is_node && !p->cluster)
+		NOTE(p, "shutdown_with_message", "handle SIGINT, or read the channel",
+		    "messages are for Node; this app gets only the signal");
+	if (!pm2_is_given(pm2_get(p, "treekill")) || pm2_is_true(pm2_get(p, "treekill")))
+		KEY(p, "treekill is PM2's default: all processes of the app get the signal",
+		    "stop_group", "yes");
+	else
+		NOTE(p, "treekill", "start what has to survive as an app of its own",
+		    "at the end brood kills what is left of a worker's processes");
+}
+
+static void
+add_exit_codes(struct pm2 *p)
+{
+	const json_t *v = pm2_get(p, "stop_exit_codes"), *item;
+	struct str list = {0};
+	size_t n = json_is_array(v) ? json_array_size(v) : pm2_is_given(v);
+
+	for (size_t i = 0; i < n; i++) {
+		long long code;
+
+		item = json_is_array(v) ? json_array_get(v, i) : v;
+		code = pm2_whole(item, -1);
+		if (code >= 0 && code <= 255)
+			str_addf(&list, "%s%lld", list.len ? "," : "", code);
+		else
+			NOTE(p, "stop_exit_codes", "write codes from 0 to 255",
+			    "has something that is no exit code");
+	}
+	if (list.len > 0)
+		KEY(p, pm2_from(p, "stop_exit_codes", NULL, NULL), "no_restart_codes", "%s",
+		    str_text(&list));
+	p->im->draft.failed |= str_failed(&list);
+	str_free(&list);
+}
+
+/* PM2 counts deaths within min_uptime of their start, and only until n times min_uptime are over: with a
+ * pause after each it hardly gets so far. */
+static bool
+gives_up(const struct pm2 *p, long long n, long long pause, long long pause_max)
+{
+	long long end = n < PM2_DAY_MS / p->min_uptime_ms ? n * p->min_uptime_ms : PM2_DAY_MS,
+	          at = 0;
+
+	if (n > IMPORT_RESTARTS_MAX)
+		return false;
+	for (long long i = 1; i < n && at < end; i++) {
+		at += pause;
+		pause = pause * 3 / 2 < pause_max ? pause * 3 / 2 : pause_max;
+	}
+	return at < end;
+}
+
+static void
+add_restart_limit(struct pm2 *p, bool waits, long long delay, long long delay_max)
+{
+	long long n = RESTARTS;
+	bool given = pm2_get_number(p, "max_restarts", &n) && n > 0;
+	const char *source = pm2_from(p, "max_restarts", "min_uptime", NULL);
+
+	if (!given && !waits) {
+		if (p->cluster && pm2_is_true(pm2_get(p, "min_uptime")))
+			NOTE(p, "min_uptime", "see restart_limit in brood.conf(5)",
+			    "brood counts the deaths before an app was ready, however soon they "
+			    "come");
+		return;
+	}
+	if (!given)
+		n = RESTARTS;
+	if (gives_up(p, n, waits ? delay : 0, waits ? delay_max : 0))
+		import_restart_limit(p->im, p->at.app, source, (unsigned)n,
+		    (unsigned long long)p->min_uptime_ms, (unsigned long long)delay,
+		    (unsigned long long)delay_max);
+	else
+		KEY(p, "PM2 never gives this one up", "restart_limit", "none");
+}
+
+/* "300M", "2G" or a number of bytes; PM2 takes small letters, too. */
+static void
+add_memory(struct pm2 *p)
+{
+	const json_t *v = pm2_get(p, "max_memory_restart");
+	const char *text = json_string_value(v);
+	char size[32];
+	uint64_t bytes = 0;
+
+	if (!pm2_is_true(v))
+		return;
+	if (text) {
+		(void)snprintf(size, sizeof(size), "%s", text);
+		for (char *c = size; *c; c++)
+			*c = (char)toupper((unsigned char)*c);
+		if (strlen(text) >= sizeof(size) || units_parse_size(size, &bytes) != 0)
+			bytes = 0;
+	} else if (pm2_whole(v, 0) > 0) {
+		bytes = (uint64_t)pm2_whole(v, 0);
+	}
+	units_format_size(bytes, size, sizeof(size));
+	if (bytes >= MEMORY_LEAST && bytes <= MEMORY_MOST)
+		KEY(p, pm2_from(p, "max_memory_restart", NULL, NULL), "max_memory", "%s", size);
+	else
+		NOTE(p, "max_memory_restart", "write max_memory = 600M, for instance",
+		    "is no size that a program can live with");
+}
+
+void
+pm2_add_restart(struct pm2 *p)
+{
+	long long delay = DELAY_MS, delay_max = DELAY_MAX_MS, ms;
+	bool waits = false;
+
+	if (pm2_is_given(pm2_get(p, "autorestart")) && !pm2_is_true(pm2_get(p, "autorestart")))
+		KEY(p, pm2_from(p, "autorestart", NULL, NULL), "restart", "never");
+	add_exit_codes(p);
+	if (pm2_get_number(p, "exp_backoff_restart_delay", &ms) && ms > 0) {
+		delay = ms < PM2_DAY_MS ? ms : PM2_DAY_MS;
+		delay_max = delay > BACKOFF_MAX_MS ? delay : BACKOFF_MAX_MS;
+		waits = true;
+	} else if (pm2_get_number(p, "restart_delay", &ms) && ms > 0) {
+		delay = delay_max = ms < PM2_DAY_MS ? ms : PM2_DAY_MS;
+		waits = true;
+	}
+	if (waits) {
+		const char *source =
+		    pm2_from(p, "exp_backoff_restart_delay", "restart_delay", NULL);
+
+		pm2_add_duration(p, source, "restart_delay", delay);
+		pm2_add_duration(p, source, "restart_delay_max", delay_max);
+		KEY(p, source, "crash_burst", "0"); /* also after one that was ready */
+	}
+	add_restart_limit(p, waits, delay, delay_max);
+	add_memory(p);
+}
+
+/* --- output -------------------------------------------------------------------------------- */
+
+static bool
+is_nowhere(const char *path)
+{
+	return path && (strcmp(path, "/dev/null") == 0 || strcmp(path, "NULL") == 0);
+}
+
+static bool
+is_standard(const char *path)
+{
+	return strncmp(path, "/dev/std", 8) == 0 || strncmp(path, "/dev/fd/", 8) == 0 ||
+	       strncmp(path, "/proc/self/fd/", 14) == 0;
+}
+
+static void
+log_to(struct pm2 *p, const char *name, const char *path)
+{
+	const char *home = import_variable(p->im, "HOME");
+	struct about at = pm2_about(p, name);
+	char *full;
+
+	if (is_standard(path))
+		return; /* inherit */
+	full = *path == '~' && home ? import_path(home, path + 1 + (path[1] == '/'))
+	                            : import_path(p->directory, path);
+	if (full)
+		import_log(p->im, &at, pm2_from(p, name, NULL, NULL), full);
+	p->im->draft.failed |= !full;
+	mem_free(full);
+}
+
+void
+pm2_add_log(struct pm2 *p)
+{
+	const char *both =
+	    json_is_string(pm2_get(p, "log_file")) ? pm2_get_text(p, "log_file") : NULL;
+	const char *out = pm2_get_text(p, "out_file"), *err = pm2_get_text(p, "error_file");
+
+	if (pm2_is_true(pm2_get(p, "disable_logs"))) {
+		KEY(p, pm2_from(p, "disable_logs", NULL, NULL), "log", "none");
+		return;
+	}
+	if (is_nowhere(out) && is_nowhere(err) && !both) {
+		KEY(p, pm2_from(p, "out_file", "error_file", NULL), "log", "none");
+		return;
+	}
+	out = is_nowhere(out) ? NULL : out;
+	err = is_nowhere(err) ? NULL : err;
+	if (both && !is_nowhere(both))
+		log_to(p, "log_file", both);
+	else if (out)
+		log_to(p, "out_file", out);
+	else if (err)
+		log_to(p, "error_file", err);
+	if (err && out && strcmp(err, out) != 0)
+		NOTE(p, "error_file",
+		    "take standard error apart by its label, or let the program do so",
+		    "brood writes both outputs of all workers to one file, labelled by slot");
+}

@@ -1,0 +1,137 @@
+/*
+ * pm2_times: when PM2 restarts an app that is well: at the times of cron_restart, and after a file has
+ * changed.
+ */
+#include <string.h>
+
+#include "lib/format/cron.h"
+#include "lib/util/err.h"
+#include "lib/util/quote.h"
+#include "brood/import/pm2.h"
+
+#define CRON_FIELDS 5
+
+/* PM2 allows a field for seconds in front of the others. Returns the text behind it; *ret_counts is true
+ * if it says more than 0. */
+static const char *
+skip_seconds(const char *text, bool *ret_counts)
+{
+	size_t fields = 0, first = strcspn(text, " \t");
+
+	for (const char *at = text; *at; at += strspn(at, " \t")) {
+		at += strcspn(at, " \t");
+		fields++;
+	}
+	*ret_counts = fields == CRON_FIELDS + 1 && strspn(text, "0") != first;
+	return fields == CRON_FIELDS + 1 ? text + first + strspn(text + first, " \t") : text;
+}
+
+static void
+add_cron(struct pm2 *p)
+{
+	const char *name, *text = json_string_value(pm2_get_named(p, "cron_restart", &name));
+	const json_t *again = pm2_get(p, "autorestart");
+	bool once = pm2_is_given(again) && !pm2_is_true(again) && !p->cluster;
+	struct err e = {0};
+	struct cron cron;
+	bool has_seconds;
+
+	if (!text || strcmp(text, "0") == 0 || !*text)
+		return;
+	text = skip_seconds(text + strspn(text, " \t"), &has_seconds);
+	if (cron_parse(text, &cron, &e) < 0) {
+		NOTE(p, name, "write the times as crontab(5) has them", "%s", e.text);
+		return;
+	}
+	if (has_seconds)
+		NOTE(p, name, "check the times: brood counts in minutes",
+		    "begins with seconds, which are left out");
+	if (once)
+		NOTE(p, name,
+		    "`brood run-now` runs it at once; for a server write restart_at in place of "
+		    "schedule",
+		    "is taken for a job, which runs at these times and not at the start");
+	draft_text(&p->im->draft, &p->at, pm2_from(p, name, once ? "autorestart" : NULL, NULL),
+	    once ? "schedule" : "restart_at", text);
+}
+
+/* Adds a path of PM2's as a pattern. Returns false if it is a regular expression. */
+static bool
+add_pattern(struct str *out, const char *prefix, const char *path)
+{
+	struct str word = {0};
+	size_t len;
+
+	while (strncmp(path, "./", 2) == 0)
+		path += 2;
+	len = strlen(path);
+	while (len > 0 && path[len - 1] == '/')
+		len--;
+	if (len == 0 || strpbrk(path, "\\^$|()") || *path == '/')
+		return false;
+	str_addf(&word, "%s%.*s", prefix, (int)len, path);
+	str_add(out, out->len > 0 ? " " : "");
+	quote_add_word(out, str_text(&word));
+	out->failed |= str_failed(&word);
+	str_free(&word);
+	return true;
+}
+
+static void
+add_patterns(struct pm2 *p, struct str *out, const char *prefix, const char *key)
+{
+	const json_t *list = pm2_get(p, key);
+	size_t n = json_is_array(list) ? json_array_size(list) : json_is_string(list);
+	unsigned left_out = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		const char *path =
+		    json_string_value(json_is_array(list) ? json_array_get(list, i) : list);
+
+		left_out += !path || !add_pattern(out, prefix, path);
+	}
+	if (left_out > 0)
+		NOTE(p, key, "write them as patterns, see watch in brood.conf(5)",
+		    "%u entries are no paths below the directory, or regular expressions",
+		    left_out);
+}
+
+static void
+add_watch(struct pm2 *p)
+{
+	const char *name;
+	const json_t *watch = pm2_get_named(p, "watch", &name);
+	struct str patterns = {0};
+
+	if (!pm2_is_true(watch))
+		return;
+	add_patterns(p, &patterns, "", "watch");
+	add_patterns(p, &patterns, "!", "ignore_watch");
+	draft_text(&p->im->draft, &p->at, pm2_from(p, "watch", "ignore_watch", NULL), "watch",
+	    patterns.len > 0 ? str_text(&patterns) : "auto");
+	p->im->draft.failed |= str_failed(&patterns);
+	str_free(&patterns);
+}
+
+/* PM2 starts a stopped app at the times of cron_restart. A job is stopped between its runs. */
+static void
+add_autostart(struct pm2 *p)
+{
+	const json_t *autostart = pm2_get(p, "autostart");
+
+	if (!pm2_is_given(autostart) || pm2_is_true(autostart) ||
+	    draft_has_key(p->at.app, "schedule"))
+		return;
+	KEY(p, pm2_from(p, "autostart", NULL, NULL), "autostart", "no");
+	if (draft_has_key(p->at.app, "restart_at"))
+		NOTE(p, "cron_restart", "for a job, replace restart_at and autostart with schedule",
+		    "does not start a stopped app in brood, as it does in PM2");
+}
+
+void
+pm2_add_times(struct pm2 *p)
+{
+	add_cron(p);
+	add_autostart(p);
+	add_watch(p);
+}

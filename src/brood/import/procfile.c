@@ -1,0 +1,410 @@
+/*
+ * procfile: Procfiles as of Heroku, read as foreman reads them: lines "name: command", all
+ * others passed over. A shell ran each command; here as few as can be are given to one.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/blank.h"
+#include "lib/format/dotenv.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/units.h"
+#include "brood/import/import.h"
+
+#define PORT_FIRST 5000 /* foreman's */
+#define PORT_STEP  100 /* from one process type to the next */
+
+struct procfile {
+	struct import *im;
+	char *dotenv; /* .env beside it, or NULL */
+	unsigned long port; /* PORT of that, or 0 */
+	unsigned types; /* process types so far */
+};
+
+/* What a line is: name and command are parts of it. */
+struct process {
+	char *name;
+	char *command;
+	unsigned line;
+};
+
+static size_t
+name_length(const char *line)
+{
+	size_t n = 0;
+
+	while ((line[n] >= 'a' && line[n] <= 'z') || (line[n] >= 'A' && line[n] <= 'Z') ||
+	       (line[n] >= '0' && line[n] <= '9') || line[n] == '_' || line[n] == '-')
+		n++;
+	return line[n] == ':' ? n : 0;
+}
+
+/* --- .env ---------------------------------------------------------------------------------- */
+
+/* Reads PORT from the .env file, and notes the lines that broodd will warn of. */
+static void
+look_at_env(struct procfile *pf, const char *path, const struct str *text)
+{
+	struct about at = {.file = path};
+	enum dotenv_item item;
+	struct dotenv d;
+	uint64_t port;
+
+	dotenv_init(&d, str_text(text), text->len);
+	while ((item = dotenv_next(&d)) != DOTENV_END) {
+		at.line = d.line;
+		if (item == DOTENV_BAD)
+			draft_note(&pf->im->draft, &at, "write NAME=VALUE, or make it a comment",
+			    "the line is left out: %s", d.why);
+		else if (strcmp(str_text(&d.name), "PORT") == 0 &&
+		         units_parse_uint(str_text(&d.value), 65535, &port) == 0)
+			pf->port = (unsigned long)port;
+	}
+	pf->im->draft.failed |= dotenv_failed(&d);
+	dotenv_done(&d);
+}
+
+static void
+find_env(struct procfile *pf)
+{
+	char *path = import_path(pf->im->directory, ".env");
+	const struct world *world = pf->im->world;
+	struct about at = {.file = path};
+	struct str text = {0};
+
+	if (path && world->read && world->read(world->arg, path, &text) == 0) {
+		const char *wide = text_wide_encoding(str_text(&text), text.len);
+
+		if (wide)
+			draft_note(&pf->im->draft, &at,
+			    "save it as UTF-8, or broodd will not start", "the file is text in %s",
+			    wide);
+		else
+			look_at_env(pf, path, &text);
+		pf->dotenv = path;
+		path = NULL;
+	}
+	pf->im->draft.failed |= str_failed(&text);
+	str_free(&text);
+	mem_free(path);
+}
+
+/* --- processes ----------------------------------------------------------------------------- */
+
+/* Programs that take their socket from LISTEN_FDS as they are. */
+static bool
+takes_fds(const char *program)
+{
+	static const char *const names[] = {"gunicorn", "brood-hello"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++)
+		if (strcmp(program, names[i]) == 0)
+			return true;
+	return false;
+}
+
+/* Returns the program that a wrapper such as "bundle exec" starts. */
+static const char *
+real_program(const struct program *program, const char *command)
+{
+	static const char *const servers[] = {"gunicorn", "uvicorn", "hypercorn"};
+
+	for (size_t i = 0; i < sizeof(servers) / sizeof(servers[0]); i++) {
+		const char *at = strstr(command, servers[i]);
+		size_t len = strlen(servers[i]);
+
+		if (at && (at == command || strchr(" /", at[-1])) &&
+		    (at[len] == '\0' || at[len] == ' '))
+			return servers[i];
+	}
+	return program->name;
+}
+
+static void
+add_take(
+    struct import *im, const struct about *at, const struct program *program, const char *command)
+{
+	const char *name = real_program(program, command);
+	struct about mine = *at;
+
+	mine.key = "listen";
+	if (program->is_node) {
+		draft_key(&im->draft, at->app, "Node: its own listen() asks brood", "take", "node");
+		return;
+	}
+	if (takes_fds(name)) {
+		draft_key(
+		    &im->draft, at->app, "it takes its socket from LISTEN_FDS", "take", "fds");
+		return;
+	}
+	draft_key(&im->draft, at->app,
+	    "for a program that opens PORT by itself, on the address above", "take", "bind");
+	if (strcmp(name, "uvicorn") == 0 || strcmp(name, "hypercorn") == 0)
+		draft_note(&im->draft, &mine,
+		    strcmp(name, "uvicorn") == 0
+		        ? "with --fd 3 in command, take = fds is better"
+		        : "with --bind fd://3 in command, take = fds is better",
+		    "%s opens its port by itself, and take = bind gives it brood's socket", name);
+	else
+		draft_note(&im->draft, &mine,
+		    "a program that takes LISTEN_FDS wants take = fds; a static one has to learn "
+		    "it",
+		    "PORT is opened by brood and has to reach the program: take = bind does that "
+		    "for "
+		    "one that is linked dynamically");
+}
+
+/* Adds the PORT that foreman sets: 5000, or the PORT of .env or of foreman's own environment, and
+ * 100 more for each process type above. A PORT in the line itself wins. */
+static void
+add_port(const struct procfile *pf, const struct draft_app *app, struct str *out)
+{
+	const char *own = draft_get_env(app, "PORT"), *now = import_variable(pf->im, "PORT");
+	unsigned long base = pf->port, more = PORT_STEP * (unsigned long)(pf->types - 1);
+	char first[16];
+	uint64_t port;
+
+	if (own && units_parse_uint(own, 65535, &port) == 0 && port > 0) {
+		str_addf(out, "%lu", (unsigned long)port);
+		return;
+	}
+	if (base == 0 && more == 0) {
+		(void)snprintf(first, sizeof(first), "%d", PORT_FIRST);
+		draft_add_variable(out, "PORT", first);
+		return;
+	}
+	if (base == 0 && now && units_parse_uint(now, 65535, &port) == 0)
+		base = (unsigned long)port;
+	str_addf(out, "%lu", (base ? base : PORT_FIRST) + more);
+}
+
+/* The program finds the PORT that foreman would give it. */
+static void
+set_port(const struct procfile *pf, const struct about *at)
+{
+	struct str port = {0};
+
+	add_port(pf, at->app, &port);
+	pf->im->draft.failed |= str_failed(&port);
+	if (!pf->im->draft.failed)
+		draft_env(&pf->im->draft, at, "PORT", port.data);
+	str_free(&port);
+}
+
+/* Where a server that is told so serves other machines. */
+static const char *
+find_host(const char *command)
+{
+	if (strstr(command, "[::]"))
+		return "*:";
+	return strstr(command, "0.0.0.0") ? "0.0.0.0:" : "127.0.0.1:";
+}
+
+/* "--workers 4", "-w4": how many processes a server starts by itself; 0 where it does not say. */
+static unsigned
+find_own_workers(const char *command)
+{
+	static const char *const options[] = {
+	    " --workers", " -w", " --processes", " --worker-processes"};
+	uint64_t n;
+
+	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++) {
+		const char *at = strstr(command, options[i]);
+		char number[8] = "";
+
+		if (!at)
+			continue;
+		at += strlen(options[i]);
+		at += *at == '=' || *at == ' ';
+		(void)snprintf(number, sizeof(number), "%.*s", (int)strspn(at, "0123456789"), at);
+		if (units_parse_uint(number, 4096, &n) == 0)
+			return (unsigned)n;
+	}
+	return 0;
+}
+
+static void
+add_web_workers(struct import *im, const struct about *at, const char *command)
+{
+	unsigned own = find_own_workers(command);
+
+	if (own > 1)
+		draft_key(&im->draft, at->app,
+		    "it starts workers of its own. With 1 in its command, workers = N here lets "
+		    "brood "
+		    "replace them one by one",
+		    "workers", "1");
+	else
+		draft_remark(&im->draft, at->app,
+		    "As many workers as there are CPUs, or WEB_CONCURRENCY; `workers = N` sets "
+		    "another number. A server that starts workers of its own should start one.");
+}
+
+/* The one process type that gets traffic. */
+static void
+add_web(
+    struct procfile *pf, const struct about *at, const struct program *program, const char *command)
+{
+	struct import *im = pf->im;
+	struct about mine = *at;
+	struct str address = {0};
+
+	mine.key = "listen";
+	str_add(&address, find_host(command));
+	add_port(pf, at->app, &address);
+	im->draft.failed |= str_failed(&address);
+	add_web_workers(im, at, command);
+	if (!im->draft.failed && draft_listen(&im->draft, &mine,
+	                             "PORT, which the program finds in its environment; *: in "
+	                             "place of 127.0.0.1: serves "
+	                             "other machines, too",
+	                             address.data))
+		add_take(im, at, program, command);
+	if (pf->types > 1)
+		set_port(pf, at);
+	str_free(&address);
+}
+
+static void
+add_other(struct procfile *pf, const struct about *at, const struct program *program)
+{
+	struct import *im = pf->im;
+	draft_key(&im->draft, at->app, "one of each, as foreman starts", "workers", "1");
+	import_handover(im, at->app);
+	draft_key(&im->draft, at->app, "it serves nobody who could tell that it is ready", "ready",
+	    "delay:1s");
+	/* As Node it would otherwise be a worker of a cluster. */
+	if (program->is_node)
+		draft_key(&im->draft, at->app, "a process of its own", "take", "fds");
+	set_port(pf, at);
+}
+
+static void
+take_process(struct procfile *pf, const struct process *process)
+{
+	struct import *im = pf->im;
+	struct about at = {.name = process->name, .line = process->line};
+	char *directory = mem_strdup(im->directory);
+	struct program program;
+	char from[64];
+
+	(void)snprintf(from, sizeof(from), "line %u", process->line);
+	im->draft.failed |= !directory;
+	at.app = directory ? draft_add_app(&im->draft, &at) : NULL;
+	if (at.app) {
+		at.key = "command";
+		draft_text(&im->draft, &at, "where the Procfile is", "directory", directory);
+		if (import_shell_line(im, &at, from, &directory, process->command, &program) < 0)
+			draft_key(&im->draft, at.app, from, "command", "/bin/false");
+		if (pf->dotenv)
+			draft_text(
+			    &im->draft, &at, ".env beside the Procfile", "dotenv", pf->dotenv);
+		draft_key(&im->draft, at.app,
+		    "foreman passes its own on; \"no\" is safer, once [env] or dotenv has all "
+		    "that is "
+		    "needed",
+		    "inherit_env", "yes");
+		if (strcmp(process->name, "web") == 0)
+			add_web(pf, &at, &program, process->command);
+		else
+			add_other(pf, &at, &program);
+		import_privileges(im, at.app, im->world->is_restricted);
+	}
+	mem_free(directory);
+}
+
+static void
+take_line(struct procfile *pf, char *line, unsigned number)
+{
+	struct process process = {.line = number};
+	struct about at = {.line = number};
+	size_t n = name_length(line);
+
+	if (n > 0) {
+		process.name = line;
+		line[n] = '\0';
+		at.name = line;
+		process.command = line + n + 1;
+		process.command +=
+		    blank_skip(process.command, strchr(process.command, '\0')) - process.command;
+	}
+	if (n > 0 && *process.command)
+		pf->types++;
+	if (n > 0 && strcmp(process.name, "release") == 0)
+		draft_note(&pf->im->draft, &at,
+		    "write its command as release = in the section of the app that needs it",
+		    "left out: release runs once for each release, and is no process to keep");
+	else if (n > 0 && *process.command)
+		take_process(pf, &process);
+	else if (line[strspn(line, " \t")] && line[strspn(line, " \t")] != '#')
+		draft_note(&pf->im->draft, &at, "write NAME: COMMAND",
+		    "passed over, as foreman does: the line is no \"name: command\"");
+}
+
+/* Joins a command that continues on the next line. foreman would run only the first line, with the
+ * "\" at its end. */
+static void
+join_lines(struct procfile *pf, char *line, char **rest, unsigned *number)
+{
+	struct about at = {.line = *number};
+	size_t n = strlen(line);
+
+	if (n == 0 || line[n - 1] != '\\' || name_length(line) == 0 || !*rest)
+		return;
+	draft_note(&pf->im->draft, &at, "write the command into one line of the Procfile, too",
+	    "goes on behind a backslash, which foreman does not read so; the lines are joined "
+	    "here");
+	while (n > 0 && line[n - 1] == '\\' && *rest) {
+		const char *next = strsep(rest, "\n");
+		size_t len = strlen(next);
+
+		(*number)++;
+		len = (size_t)(blank_trim(next, next + len) - next);
+		/* Both are parts of one text, and what is between them is not needed. */
+		line[n - 1] = ' ';
+		memmove(line + n, next, len);
+		n += len;
+		line[n] = '\0';
+	}
+}
+
+int
+import_procfile(struct import *im, const char *text, size_t len, struct err *e)
+{
+	struct procfile pf = {.im = im};
+	struct str all = {0};
+	unsigned number = 0, first;
+	char *rest, *line;
+
+	if (!draft_is_text(text, len))
+		return err_set(
+		    e, -EINVAL, "%s: is no text in UTF-8; save it as that", im->draft.file);
+	if (len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0) {
+		text += 3;
+		len -= 3;
+	}
+	str_add(&all, "");
+	str_add_n(&all, text, len);
+	im->draft.failed |= str_failed(&all);
+	find_env(&pf);
+	for (rest = all.data; !im->draft.failed && (line = strsep(&rest, "\n"));) {
+		size_t n = strlen(line);
+
+		number++;
+		line[blank_trim(line, line + n) - line] = '\0';
+		first = number;
+		join_lines(&pf, line, &rest, &number);
+		take_line(&pf, line, first);
+	}
+	str_free(&all);
+	mem_free(pf.dotenv);
+	if (im->draft.failed)
+		return -ENOMEM;
+	if (im->draft.apps_len > 0)
+		return 0;
+	return err_set(e, -EINVAL, "%s: has no line \"name: command\" to run: is it a Procfile?",
+	    im->draft.file);
+}

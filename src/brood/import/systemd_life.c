@@ -1,0 +1,466 @@
+/*
+ * systemd_life: how a service starts, stops and is started again, and what it may use.
+ */
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/units.h"
+#include "brood/import/systemd.h"
+
+#define DAY_MS       86400000ull
+#define START_MS     90000 /* systemd's defaults */
+#define STOP_MS      90000
+#define DELAY_MS     100
+#define LIMIT_MS     10000
+#define LIMIT_BURST  5
+#define DELAY_MAX_MS 60000 /* brood's restart_delay_max */
+#define MEMORY_LEAST (1024 * 1024)
+#define MEMORY_MOST  (1ull << 40)
+#define NOFILE_MOST  (1ull << 30)
+#define CODES_MAX    64
+
+static bool
+is(const struct unit_line *l, const char *value)
+{
+	return l && strcmp(str_text(&l->value), value) == 0;
+}
+
+/* Writes a time; 0 and infinity are most_ms. false: there is no such line. */
+static bool
+add_time(struct sd *s, const struct unit_line *l, const char *ours, unsigned long long most_ms)
+{
+	unsigned long long ms;
+	char buf[32];
+
+	if (!sd_get_span(s, &s->now->unit, l, 0, most_ms, &ms))
+		return false;
+	KEY(s, sd_from(s, l), ours, "%s", import_duration(ms ? ms : most_ms, buf));
+	return true;
+}
+
+/* --- ready --------------------------------------------------------------------------------- */
+
+static void
+add_ready(struct sd *s, bool is_job)
+{
+	const struct unit_line *type = sd_get(s, "Type"), *start = sd_get(s, "ExecStart");
+	const struct unit_line *timeout = sd_get(s, "TimeoutStartSec");
+	bool notifies = type && word_begins(str_text(&type->value), "notify");
+
+	if (!timeout)
+		timeout = sd_get(s, "TimeoutSec");
+	/* Only a program that reports may need for ever. */
+	if (!notifies && (is(timeout, "0") || is(timeout, "infinity")))
+		timeout = NULL;
+	if (is_job) {
+		if (draft_has_key(s->at.app, "schedule"))
+			(void)add_time(s, timeout, "timeout", DAY_MS);
+		return;
+	}
+	if (notifies)
+		sd_mark_converted(type);
+	/* gunicorn reports before it has loaded the application. */
+	if (notifies && start && !strstr(str_text(&start->value), "gunicorn"))
+		KEY(s, sd_from(s, type), "ready", "notify");
+	if (!add_time(s, timeout, "ready_timeout", DAY_MS) && notifies)
+		KEY(s, "TimeoutStartSec=90s is systemd's default", "ready_timeout", "90s");
+	if (is(type, "dbus"))
+		NOTE(s, type, "write ready = exec:COMMAND with a command that asks for the name",
+		    "brood does not look whether the program has its name on the bus");
+}
+
+/* --- stop ---------------------------------------------------------------------------------- */
+
+/* "kill -s QUIT $MAINPID" and the like are a signal; 0: something else. */
+static int
+find_signal(const char *command)
+{
+	const char *kill = strstr(command, "kill "), *at = strstr(command, "--retry ");
+	char name[16] = "";
+
+	/* start-stop-daemon --stop --retry QUIT/5 */
+	if (at) {
+		at += strlen("--retry ");
+		(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at, "/ "), at);
+		return signal_from_string(name) > 0 ? signal_from_string(name) : 0;
+	}
+	if (!kill || (!strstr(command, "MAINPID") && !strstr(command, "cat ")) ||
+	    strpbrk(command, ";|&"))
+		return 0;
+	at = kill + 5 + strspn(kill + 5, " ");
+	if (*at != '-')
+		return signal_from_string("TERM");
+	at++;
+	if (word_begins(at, "s ") || word_begins(at, "-signal ") || word_begins(at, "-signal="))
+		at += strcspn(at, " =") + 1;
+	else if (*at == 's' && at[1] >= 'A' && at[1] <= 'Z')
+		at++;
+	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(at, " "), at);
+	return signal_from_string(name) > 0 ? signal_from_string(name) : 0;
+}
+
+static void
+add_signal(struct sd *s, const struct unit_line *l, const char *ours, int sig)
+{
+	char buf[16];
+
+	if (sig > 0)
+		KEY(s, sd_from(s, l), ours, "%s", signal_to_string(sig, buf));
+	else
+		NOTE(s, l, "write the signal by hand", "is no signal");
+}
+
+/* Returns true if ExecStop= became the stop signal, which it sends to the main process only. */
+static bool
+add_stop_command(struct sd *s)
+{
+	const struct unit_line *stop = sd_get(s, "ExecStop");
+	int sig = stop ? find_signal(str_text(&stop->value)) : 0;
+
+	if (sig > 0 && !sd_get(s, "KillSignal"))
+		add_signal(s, stop, "stop_signal", sig);
+	else if (stop && sig == 0)
+		NOTE(s, stop,
+		    "write stop_signal = SIGNAL if the program ends gracefully by another one than TERM",
+		    "brood stops a program by a signal, and runs no command for it");
+	return sig > 0 && !sd_get(s, "KillSignal");
+}
+
+static void
+add_stop(struct sd *s)
+{
+	const struct unit_line *signal = sd_get(s, "KillSignal"), *mode = sd_get(s, "KillMode"), *l;
+	bool main_only;
+
+	if (signal)
+		add_signal(s, signal, "stop_signal", signal_from_string(str_text(&signal->value)));
+	main_only = add_stop_command(s);
+	if (is(mode, "control-group"))
+		KEY(s, sd_from(s, mode), "stop_group", "yes");
+	else if (!mode && !main_only)
+		KEY(s, "KillMode=control-group is systemd's default", "stop_group", "yes");
+	else if (is(mode, "process") || is(mode, "none"))
+		NOTE(s, mode, "start what has to go on as an app of its own",
+		    "brood leaves no process of the program behind");
+	l = sd_get(s, "TimeoutStopSec");
+	if (!add_time(s, l ? l : sd_get(s, "TimeoutSec"), "stop_timeout", DAY_MS))
+		KEY(s, "TimeoutStopSec=90s is systemd's default", "stop_timeout", "%ds",
+		    STOP_MS / 1000);
+	l = sd_get(s, "WatchdogSignal");
+	if (l)
+		add_signal(s, l, "abort_signal", signal_from_string(str_text(&l->value)));
+	(void)add_time(s, sd_get(s, "TimeoutAbortSec"), "abort_timeout", DAY_MS);
+}
+
+/* --- restart ------------------------------------------------------------------------------- */
+
+/* Appends the exit codes of a line. Names and signals are left out, and noted. */
+static void
+add_codes(struct sd *s, const char *key, struct str *out)
+{
+	const struct unit *u = &s->now->unit;
+	size_t n = 0;
+
+	for (const struct unit_line *l = NULL; (l = unit_next(u, "Service", key, l));) {
+		struct words w = {0};
+
+		(void)sd_words(s, u, l, &w);
+		for (size_t i = 0; i < w.len && n < CODES_MAX; i++) {
+			unsigned long code = strtoul(w.items[i], NULL, 10);
+
+			if (strspn(w.items[i], "0123456789") != strlen(w.items[i]) || code > 255)
+				NOTE(s, l, "write the number of an exit code into no_restart_codes",
+				    "\"%.40s\" is left out: brood knows exit codes by their number",
+				    w.items[i]);
+			else {
+				str_addf(out, "%s%lu", out->len ? "," : "", code);
+				n++;
+			}
+		}
+		words_free(&w);
+	}
+}
+
+static void
+note_no_restart(struct sd *s)
+{
+	struct about at = s->at;
+
+	at.key = "Restart";
+	draft_note(&s->im->draft, &at, "write restart = always for a server",
+	    "is not set, so the program does not start again after a crash");
+}
+
+static void
+note_differences(struct sd *s, bool is_job, bool restarts)
+{
+	const struct unit_line *pre = sd_get(s, "ExecStartPre");
+	const struct unit_line *success = sd_get(s, "SuccessExitStatus");
+
+	if (pre && restarts && !s->clears && (!is_job || s->as_root.len > 0))
+		NOTE(s, pre,
+		    "if it must run before every start, put it into the command: sh -c 'PRE && exec "
+		    "PROGRAM'",
+		    "runs before the first start and before each reload, but not after a crash");
+	if (success && is_job)
+		NOTE(s, success, "wrap the command, as in sh -c 'JOB || [ $? = 1 ]'",
+		    "brood reports a job that exits with any code other than 0 as failed");
+}
+
+/* Writes after which exits the program starts again. */
+static void
+add_restart(struct sd *s, bool is_job)
+{
+	const struct unit_line *l = sd_get(s, "Restart"), *start = sd_get(s, "ExecStart");
+	const char *how = l ? str_text(&l->value) : "no", *ours = "always";
+	const char *from = l ? sd_from(s, l) : "Restart=no is systemd's default";
+	struct str codes = {0};
+
+	add_codes(s, "RestartPreventExitStatus", &codes);
+	if (strcmp(how, "on-failure") == 0) {
+		ours = "on-failure";
+		add_codes(s, "SuccessExitStatus", &codes);
+		/* With "-", no exit code is a failure. */
+		if (start && word_begins(str_text(&start->value), "-")) {
+			str_reset(&codes);
+			str_add(&codes, "1-255");
+		}
+	} else if (strcmp(how, "on-abnormal") == 0 || strcmp(how, "on-abort") == 0 ||
+	           strcmp(how, "on-watchdog") == 0) {
+		ours = "on-failure";
+		str_reset(&codes);
+		str_add(&codes, "1-255");
+	} else if (strcmp(how, "no") == 0)
+		ours = "never";
+	else if (strcmp(how, "on-success") == 0)
+		NOTE(s, l, "write restart = never if a failure has to end it",
+		    "brood starts it again after a failure, too");
+	/* A socket unit starts its service again with the next connection. */
+	if (strcmp(ours, "never") == 0 && s->now->socket.lines_len > 0 && !is_job) {
+		ours = "always";
+		from = "the socket unit starts it again with the next connection";
+	}
+	if (is_job && strcmp(ours, "always") == 0)
+		ours = "never";
+	KEY(s, from, "restart", "%s", ours);
+	if (codes.len > 0 && strcmp(ours, "never") != 0)
+		KEY(s, "exit codes after which it does not start again", "no_restart_codes", "%s",
+		    str_text(&codes));
+	else if (codes.len > 0)
+		draft_remark(&s->im->draft, s->at.app,
+		    "Exit codes that prevent a restart are not needed: the app is never restarted.");
+	if (!l && !is_job && strcmp(ours, "never") == 0)
+		note_no_restart(s);
+	note_differences(s, is_job, strcmp(ours, "never") != 0);
+	s->im->draft.failed |= str_failed(&codes);
+	str_free(&codes);
+}
+
+/* StartLimitBurst=5 starts in StartLimitIntervalSec=10s, then systemd gives up. */
+static void
+add_limit(struct sd *s, unsigned long long delay_ms)
+{
+	const struct unit *u = &s->now->unit;
+	const struct unit_line *burst = unit_get(u, "Unit", "StartLimitBurst");
+	const struct unit_line *interval = unit_get(u, "Unit", "StartLimitIntervalSec");
+	unsigned long long ms = LIMIT_MS, n = LIMIT_BURST;
+	char buf[32];
+
+	/* The names of old units. */
+	burst = burst ? burst : sd_get(s, "StartLimitBurst");
+	interval = interval ? interval : unit_get(u, "Unit", "StartLimitInterval");
+	interval = interval ? interval : sd_get(s, "StartLimitInterval");
+	interval = interval ? interval : sd_get(s, "StartLimitIntervalSec");
+	if (!burst && !interval)
+		return;
+	sd_mark_converted(burst);
+	sd_mark_converted(interval);
+	(void)sd_get_span(s, u, interval, 0, DAY_MS, &ms);
+	if (burst)
+		n = strtoull(str_text(&burst->value), NULL, 10);
+	if (ms == 0 || n == 0 || n > IMPORT_RESTARTS_MAX || n * delay_ms > ms) {
+		KEY(s, "with these limits, systemd never gives up", "restart_limit", "none");
+		return;
+	}
+	import_restart_limit(s->im, s->at.app, sd_from(s, burst ? burst : interval), (unsigned)n, 0,
+	    delay_ms, DELAY_MAX_MS);
+	KEY(s, sd_from(s, burst ? burst : interval), "crash_limit", "%llu/%s", n,
+	    import_duration(ms, buf));
+}
+
+static void
+add_delay(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "RestartSec");
+	unsigned long long ms = DELAY_MS;
+	char buf[32];
+
+	if (sd_get_span(s, &s->now->unit, l, DELAY_MS, DAY_MS, &ms)) {
+		KEY(s, sd_from(s, l), "restart_delay", "%s", import_duration(ms, buf));
+		/* Without this, brood replaces a worker that was ready at once. */
+		if (ms > DELAY_MS)
+			KEY(s, sd_from(s, l), "crash_burst", "0");
+		if (ms > DELAY_MAX_MS)
+			KEY(s, sd_from(s, l), "restart_delay_max", "%s", import_duration(ms, buf));
+	}
+	add_limit(s, ms);
+}
+
+/* --- limits -------------------------------------------------------------------------------- */
+
+static void
+add_files_limit(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "LimitNOFILE");
+	unsigned long long n;
+
+	if (!l)
+		return;
+	if (strchr(str_text(&l->value), ':'))
+		NOTE(s, l, "write the higher number if the program raises its own limit",
+		    "only the soft limit, before the colon, is converted");
+	if (word_begins(str_text(&l->value), "infinity"))
+		KEY(s, sd_from(s, l), "limit_nofile", "1048576+");
+	else {
+		/* SOFT:HARD */
+		n = strtoull(str_text(&l->value), NULL, 10);
+		if (n >= 16 && n <= NOFILE_MOST)
+			KEY(s, sd_from(s, l), "limit_nofile", "%llu", n);
+		else
+			NOTE(s, l, "write limit_nofile = N", "is no number from 16 on");
+	}
+}
+
+static void
+add_sizes(struct sd *s)
+{
+	const struct unit_line *core = sd_get(s, "LimitCORE"), *memory = sd_get(s, "MemoryMax");
+	unsigned long long n;
+	char buf[32];
+
+	if (core && (is(core, "0") || sd_parse_size(str_text(&core->value), &n))) {
+		if (is(core, "infinity"))
+			KEY(s, sd_from(s, core), "limit_core", "unlimited");
+		else
+			KEY(s, sd_from(s, core), "limit_core", "%llu", is(core, "0") ? 0 : n);
+	} else if (core)
+		NOTE(s, core, "write limit_core = SIZE", "is no size that brood knows");
+	memory = memory ? memory : sd_get(s, "MemoryLimit");
+	if (!memory || is(memory, "infinity"))
+		return;
+	if (!sd_parse_size(str_text(&memory->value), &n) || n < MEMORY_LEAST || n > MEMORY_MOST) {
+		NOTE(s, memory, "write max_memory_hard = SIZE, such as 600M",
+		    "is no size from 1M to 1024G");
+		return;
+	}
+	units_format_size(n, buf, sizeof(buf));
+	KEY(s, sd_from(s, memory), "max_memory_hard", "%s", buf);
+}
+
+/* A time of a second at least; without a limit there is no key. */
+static void
+add_limit_of_time(struct sd *s, const char *key, const char *ours, unsigned long long most_ms)
+{
+	const struct unit_line *l = sd_get(s, key);
+	unsigned long long ms;
+	char buf[32];
+
+	if (is(l, "0") || is(l, "infinity") ||
+	    !sd_get_span(s, &s->now->unit, l, 1000, most_ms, &ms))
+		return;
+	KEY(s, sd_from(s, l), ours, "%s", import_duration(ms, buf));
+}
+
+static void
+add_number(struct sd *s, const char *key, const char *ours, long least, long most)
+{
+	const struct unit_line *l = sd_get(s, key);
+	char *end;
+	long n;
+
+	if (!l)
+		return;
+	n = strtol(str_text(&l->value), &end, 10);
+	if (*end || n < least || n > most)
+		NOTE(s, l, "write the number by hand", "is no number from %ld to %ld", least, most);
+	else
+		KEY(s, sd_from(s, l), ours, "%ld", n);
+}
+
+/* "0 2-3" is 0,2-3. */
+static void
+add_affinity(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "CPUAffinity");
+	const char *at = l ? str_text(&l->value) : "";
+	struct str list = {0};
+	bool good = true;
+
+	for (at += strspn(at, " ,"); *at && good; at += strspn(at, " ,")) {
+		size_t len = strcspn(at, " ,"), digits = strspn(at, "0123456789");
+		unsigned long first = strtoul(at, NULL, 10), last = first;
+
+		good = digits > 0 && digits <= 4;
+		if (good && at[digits] == '-') {
+			size_t more = strspn(at + digits + 1, "0123456789");
+
+			last = strtoul(at + digits + 1, NULL, 10);
+			good = more > 0 && more <= 4;
+			digits += 1 + more;
+		}
+		good = good && digits == len && first <= last && last < 1024;
+		if (good)
+			str_addf(&list, first == last ? "%s%lu" : "%s%lu-%lu", list.len ? "," : "",
+			    first, last);
+		at += len;
+	}
+	if (l && good && list.len > 0)
+		KEY(s, sd_from(s, l), "cpu_affinity", "%s", str_text(&list));
+	else if (l)
+		NOTE(s, l, "write cpu_affinity = LIST", "is no list of CPUs such as 0-3");
+	s->im->draft.failed |= str_failed(&list);
+	str_free(&list);
+}
+
+static void
+add_umask(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "UMask");
+	const char *text = l ? str_text(&l->value) : "";
+
+	if (l && strspn(text, "01234567") == strlen(text) && strlen(text) <= 4)
+		KEY(s, sd_from(s, l), "umask", "%04lo", strtoul(text, NULL, 8) & 0777);
+	else if (l)
+		NOTE(s, l, "write umask by hand", "is no octal number");
+}
+
+static void
+add_sigpipe(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "IgnoreSIGPIPE");
+
+	KEY(s, l ? sd_from(s, l) : "IgnoreSIGPIPE=yes is systemd's default", "ignore_sigpipe",
+	    sd_is_true(l, true) ? "yes" : "no");
+}
+
+void
+sd_add_life(struct sd *s, bool is_job)
+{
+	add_ready(s, is_job);
+	add_stop(s);
+	add_restart(s, is_job);
+	add_delay(s);
+	if (!is_job) {
+		add_limit_of_time(s, "RuntimeMaxSec", "max_lifetime", 365 * DAY_MS);
+		add_limit_of_time(s, "WatchdogSec", "watchdog", DAY_MS);
+	}
+	if (sd_is_true(sd_get(s, "NonBlocking"), false) && draft_has_key(s->at.app, "listen"))
+		KEY(s, sd_from(s, sd_get(s, "NonBlocking")), "nonblocking", "yes");
+	add_sigpipe(s);
+	add_files_limit(s);
+	add_sizes(s);
+	add_umask(s);
+	add_number(s, "Nice", "nice", -20, 19);
+	add_number(s, "OOMScoreAdjust", "oom_score_adj", -1000, 1000);
+	add_affinity(s);
+}

@@ -1,0 +1,645 @@
+/*
+ * systemd_service: the [Service] of a unit becomes an app: what it runs, where, and as whom. A
+ * job of its own does what root has to do before that, and the app waits for it.
+ */
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "brood/import/systemd.h"
+#include "lib/cmdline/nodewords.h"
+#include "lib/cmdline/shell.h"
+
+/* --- users --------------------------------------------------------------------------------- */
+
+/* The program's user: "" for that of the master. */
+static void
+read_user(struct sd *s, struct str *out)
+{
+	const struct unit_line *l = sd_get(s, "User");
+
+	str_add(out, "");
+	if (l)
+		sd_expand(s, &s->now->unit, l, str_text(&l->value), out);
+	else if (sd_is_true(sd_get(s, "DynamicUser"), false))
+		str_add(out, "nobody");
+	if (s->now->of_user || strcmp(str_text(out), "root") == 0 ||
+	    strcmp(str_text(out), "0") == 0)
+		str_reset(out);
+}
+
+static void
+copy_text(struct sd *s, const char *key, const char *ours)
+{
+	const struct unit_line *l = sd_get(s, key);
+	struct about at = sd_about(s, &s->now->unit, l);
+	struct str text = {0};
+
+	if (!l)
+		return;
+	sd_expand(s, &s->now->unit, l, str_text(&l->value), &text);
+	draft_text(&s->im->draft, &at, sd_from(s, l), ours, str_text(&text));
+	str_free(&text);
+}
+
+static void
+add_user(struct sd *s, const char *user, bool is_privileged)
+{
+	const struct unit_line *l = sd_get(s, "DynamicUser");
+
+	if (s->now->of_user)
+		return;
+	if (is_privileged && *user) {
+		NOTE(s, sd_get(s, "ExecStart"),
+		    "write user = NAME if it need not be root, or let the program change its user",
+		    "runs as root, as \"+\" or \"!\" before the program says");
+		return;
+	}
+	if (sd_is_true(l, false) && !sd_get(s, "User")) {
+		KEY(s, sd_from(s, l), "user", "nobody");
+		NOTE(s, l, "make a user for it with `useradd --system NAME`, and write user = NAME",
+		    "brood makes no users; nobody stands for it");
+	} else if (*user)
+		copy_text(s, "User", "user");
+	copy_text(s, "Group", "group");
+}
+
+/* --- directories --------------------------------------------------------------------------- */
+
+/* A line that has to run before the program: as its user, or as root. */
+static void
+add_line(struct sd *s, bool as_root, const char *user, const char *line)
+{
+	struct words *lines = as_root && *user ? &s->as_root : &s->before;
+
+	words_add(lines, line);
+	s->im->draft.failed |= lines->failed;
+}
+
+/* RuntimeDirectory=shop is /run/shop, which the program's user owns. */
+static void
+make_directories(struct sd *s, const char *user)
+{
+	static const struct {
+		const char *key, *mode, *base, *variable;
+	} kinds[] = {
+	    {"RuntimeDirectory", "RuntimeDirectoryMode", "%t", "RUNTIME_DIRECTORY"},
+	    {"StateDirectory", "StateDirectoryMode", "%S", "STATE_DIRECTORY"},
+	    {"CacheDirectory", "CacheDirectoryMode", "%C", "CACHE_DIRECTORY"},
+	    {"LogsDirectory", "LogsDirectoryMode", "%L", "LOGS_DIRECTORY"},
+	    {"ConfigurationDirectory", "ConfigurationDirectoryMode", "%E",
+	        "CONFIGURATION_DIRECTORY"},
+	};
+	const struct unit *u = &s->now->unit;
+
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
+		const struct unit_line *mode = sd_get(s, kinds[i].mode);
+		struct str command = {0}, all = {0}, base = {0};
+		struct words w = {0};
+		unsigned long bits = mode ? strtoul(str_text(&mode->value), NULL, 8) & 07777 : 0755;
+
+		for (const struct unit_line *l = NULL;
+		     (l = unit_next(u, "Service", kinds[i].key, l));)
+			(void)sd_words(s, u, l, &w);
+		sd_expand(s, u, NULL, kinds[i].base, &base);
+		str_addf(&command, "install -d -m %04lo", bits);
+		if (*user && i < 4) {
+			str_add(&command, " -o ");
+			sd_add_literal(&command, user);
+		}
+		for (size_t k = 0; k < w.len; k++) {
+			struct str path = {0};
+
+			/* "shop:link" has a symbolic link, too. */
+			str_addf(&path, "%s/%.*s", str_text(&base), (int)strcspn(w.items[k], ":"),
+			    w.items[k]);
+			str_addf(&all, "%s%s", k > 0 ? ":" : "", str_text(&path));
+			str_add_char(&command, ' ');
+			sd_add_literal(&command, str_text(&path));
+			s->im->draft.failed |= str_failed(&path);
+			str_free(&path);
+		}
+		s->im->draft.failed |= str_failed(&command) || str_failed(&all);
+		if (w.len > 0) {
+			sd_mark_converted(mode);
+			add_line(s, true, user, str_text(&command));
+			words_add(&s->set.names, kinds[i].variable);
+			words_add(&s->set.values, str_text(&all));
+		}
+		words_free(&w);
+		str_free(&command);
+		str_free(&all);
+		str_free(&base);
+	}
+}
+
+/* Where the program starts. mem_alloc; NULL without memory. */
+static char *
+add_directory(struct sd *s, const char *user)
+{
+	const struct unit_line *l = sd_get(s, "WorkingDirectory");
+	const char *text = l ? str_text(&l->value) : "", *home = import_variable(s->im, "HOME");
+	bool optional = *text == '-';
+	struct about at = sd_about(s, &s->now->unit, l);
+	struct str path = {0};
+	char *of_user = NULL, *full;
+
+	text += optional;
+	if (s->now->of_user)
+		str_add(&path, home ? home : "/");
+	else if (strcmp(text, "~") == 0) {
+		of_user = import_passwd_field(s->im, *user ? user : "root", 5);
+		str_add(&path, of_user ? of_user : *user ? "/" : "/root");
+		if (*user && !of_user)
+			NOTE(s, l, "write directory = PATH", "the home of %.100s is not known here",
+			    user);
+	} else
+		str_add(&path, "/");
+	if (*text && strcmp(text, "~") != 0) {
+		str_reset(&path);
+		sd_expand(s, &s->now->unit, l, text, &path);
+	}
+	s->im->draft.failed |= str_failed(&path);
+	full = import_path("/", str_text(&path));
+	if (full && optional && import_kind(s->im, full) != PATH_DIRECTORY) {
+		NOTE(s, l, "write directory = PATH when it is there",
+		    "%.200s is not there, as the \"-\" allows; / stands for it", full);
+		mem_free(full);
+		full = mem_strdup("/");
+	}
+	if (full)
+		draft_text(&s->im->draft, &at,
+		    l ? sd_from(s, l) : "the directory of services without WorkingDirectory=",
+		    "directory", full);
+	s->im->draft.failed |= !full;
+	mem_free(of_user);
+	str_free(&path);
+	return full;
+}
+
+/* --- programs that go to the background ------------------------------------------------------ */
+
+/* brood needs the process that it started. */
+static void
+stay_in_front(struct sd *s, struct command *c)
+{
+	static const char multi[] = " multi start ";
+	static const char *const dropped[] = {
+	    "--daemon", "--daemonize", "-daemon", "--background", "--detach", "--fork", NULL};
+	static const struct {
+		const char *program, *more[2];
+	} known[] = {{"nginx", {"-g", "daemon off;"}}, {"redis-server", {"--daemonize", "no"}},
+	    {"php-fpm", {"--nodaemonize"}}, {"apache2", {"-D", "FOREGROUND"}},
+	    {"httpd", {"-D", "FOREGROUND"}}, {"haproxy", {"-db"}}, {"sshd", {"-D"}},
+	    {"memcached", {NULL}}, {"gunicorn", {NULL}}, {"puma", {NULL}}};
+	struct words w = {0};
+	bool changed = false;
+
+	for (size_t i = 0; i < c->words.len; i++) {
+		const char *start = strstr(c->words.items[i], multi);
+
+		if (start) {
+			/* "celery multi start w1" keeps one worker for each name in the background. */
+			const char *end, *options;
+			struct str line = {0};
+
+			str_add_n(&line, c->words.items[i], (size_t)(start - c->words.items[i]));
+			start += strlen(multi) + strspn(start + strlen(multi), " ");
+			end = start + strcspn(start, " ");
+			options = strstr(end, " -") ? strstr(end, " -") : strchr(end, '\0');
+			if (options > end)
+				NOTE(s, c->line,
+				    "add an app for each of the other nodes, with -n NAME",
+				    "only one of the nodes %.*s is started", (int)(options - start),
+				    start);
+			str_addf(&line, " worker%s", options);
+			words_add(&w, str_text(&line));
+			w.failed |= str_failed(&line);
+			str_free(&line);
+			changed = true;
+		} else if (i > 0 && (word_is(c->words.items[i], dropped) ||
+		                        strstr(c->words.items[i], "daemon on;")))
+			changed = true;
+		else if (i + 1 < c->words.len && strcmp(c->words.items[i], "-g") == 0 &&
+		         strstr(c->words.items[i + 1], "daemon on;"))
+			changed = true;
+		else
+			words_add(&w, c->words.items[i]);
+	}
+	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
+		if (!word_begins(c->program, known[i].program))
+			continue;
+		for (size_t k = 0; k < 2 && known[i].more[k]; k++) {
+			words_add(&w, known[i].more[k]);
+			changed = true;
+		}
+	}
+	s->im->draft.failed |= w.failed;
+	words_free(&c->words);
+	c->words = w;
+	if (changed)
+		NOTE(s, sd_get(s, "Type"), "look at the command, and at the program's own settings",
+		    "brood needs the program in the foreground, so its options say that");
+	else
+		NOTE(s, sd_get(s, "Type"),
+		    "add its option for that to command, such as --foreground, or change its settings",
+		    "the program puts itself into the background, and brood needs it in the "
+		    "foreground");
+}
+
+/* --- commands ------------------------------------------------------------------------------ */
+
+/* The command as one of several lines of a shell. */
+static void
+add_script(struct sd *s, const struct command *c, bool as_root, const char *user)
+{
+	struct str line = {0};
+
+	str_addf(&line, c->may_fail ? "{ %s || :; }" : "%s", c->script);
+	s->im->draft.failed |= str_failed(&line);
+	add_line(s, as_root, user, str_text(&line));
+	str_free(&line);
+}
+
+/* Returns true for a command such as "docker rm -f shop". Before a reload it would end the program that
+ * still serves. */
+static bool
+is_clearing(const struct command *c)
+{
+	static const char *const always[] = {"kill", "pkill", "killall", "fuser", NULL};
+	static const char *const containers[] = {"docker", "podman", "nerdctl", NULL};
+	static const char *const verbs[] = {"kill", "rm", "stop", NULL};
+
+	return word_is(c->program, always) ||
+	       (word_is(c->program, containers) && c->words.len > 1 &&
+	           word_is(c->words.items[1], verbs));
+}
+
+static void
+read_before(struct sd *s, const char *user)
+{
+	const struct unit_line *start_only = sd_get(s, "PermissionsStartOnly");
+	struct commands c = {0};
+
+	sd_read_commands(s, "ExecStartPre", &c);
+	for (size_t i = 0; i < c.len; i++) {
+		bool clears = is_clearing(&c.items[i]);
+
+		s->clears |= clears;
+		sd_mark_converted(start_only);
+		add_script(s, &c.items[i],
+		    !clears && (c.items[i].is_privileged || sd_is_true(start_only, false)), user);
+	}
+	if (c.len == 1 && s->before.len == 1 && !c.items[0].may_fail)
+		words_add_from(&s->only, &c.items[0].words, 0);
+	sd_free_commands(&c);
+}
+
+/* sh -c "a && b", or a && exec b. */
+static void
+write_lines(struct sd *s, const struct unit_line *l, const char *key, const struct words *lines)
+{
+	struct about at = sd_about(s, &s->now->unit, l);
+	struct words w = {0};
+	struct str script = {0};
+
+	sd_join_lines(s, lines, &script);
+	if (lines == &s->before && s->only.len > 0)
+		words_add_from(&w, &s->only, 0);
+	else {
+		words_add(&w, "sh");
+		words_add(&w, "-c");
+		words_add(&w, str_text(&script));
+	}
+	draft_words(
+	    &s->im->draft, &at, l ? sd_from(s, l) : "directories that systemd makes", key, &w);
+	words_free(&w);
+	str_free(&script);
+}
+
+/* A job has no release: what comes before each run is a part of it. So is what clears the way for a
+ * server. */
+static void
+add_job(struct sd *s, const struct commands *c)
+{
+	struct words lines = {0};
+
+	words_add_from(&lines, &s->before, 0);
+	for (size_t i = 0; i < c->len; i++) {
+		struct str line = {0};
+
+		if (i + 1 == c->len && !c->items[i].may_fail)
+			str_add(&line, "exec ");
+		str_addf(&line, c->items[i].may_fail ? "{ %s || :; }" : "%s", c->items[i].script);
+		words_add(&lines, str_text(&line));
+		lines.failed |= str_failed(&line);
+		str_free(&line);
+	}
+	s->im->draft.failed |= lines.failed;
+	write_lines(s, c->items[0].line, "command", &lines);
+	words_free(&lines);
+}
+
+/* Puts exec before the last command of a shell's line, so that the shell becomes the program and brood's
+ * signals reach it. l was parsed from the line. */
+static void
+add_exec(struct sd *s, struct command *c, const struct shell_line *l)
+{
+	struct words w = {0};
+	struct str line = {0};
+
+	if (l->needs && l->directory.len > 0) {
+		str_add(&line, "cd ");
+		sd_add_literal(&line, l->directory.items[0]);
+		str_add(&line, " && ");
+	}
+	if (l->needs)
+		str_add(&line, l->script);
+	else
+		str_addf(&line,
+		    l->names.len + l->directory.len > 0 || word_begins(c->words.items[2], "exec ")
+		        ? "%s"
+		        : "exec %s",
+		    c->words.items[2]);
+	words_add(&w, c->words.items[0]);
+	words_add(&w, c->words.items[1]);
+	words_add(&w, str_text(&line));
+	s->im->draft.failed |= w.failed || str_failed(&line);
+	words_free(&c->words);
+	c->words = w;
+	str_free(&line);
+}
+
+/* A line for a shell needs none if a shell would only split it. Returns true if the command is written. */
+static bool
+take_shell_line(struct sd *s, struct command *c, char **directory)
+{
+	static const char *const shells[] = {"sh", "bash", "dash", NULL};
+	struct about at = sd_about(s, &s->now->unit, c->line);
+	struct shell_line l;
+	struct program program;
+	bool plain;
+	int r;
+
+	if (c->is_shell || c->words.len != 3 || !word_is(c->program, shells) ||
+	    *c->words.items[1] != '-' || !word_ends(c->words.items[1], "c"))
+		return false;
+	r = shell_line_parse(c->words.items[2], &l);
+	s->im->draft.failed |= r == -ENOMEM;
+	if (r < 0)
+		return false;
+	plain = !l.needs && l.words.len > 0 && strcmp(c->words.items[1], "-c") == 0;
+	if (!plain) {
+		const char *first = l.words.len > 0 ? l.words.items[0] : "";
+		const char *name = l.program ? l.program : first;
+		size_t len = l.program ? l.program_len : strlen(first);
+
+		add_exec(s, c, &l);
+		c->is_shell = true;
+		(void)snprintf(c->program, sizeof(c->program), "%.*s",
+		    len < sizeof(c->program) ? (int)len : 0, name);
+	}
+	shell_line_free(&l);
+	return plain && import_shell_line(s->im, &at, sd_from(s, c->line), directory,
+	                    c->words.items[2], &program) == 0;
+}
+
+static void
+add_command(struct sd *s, struct commands *c, char **directory, bool is_job)
+{
+	struct about at;
+	struct program program;
+
+	if (c->len == 0)
+		return;
+	if (s->clears || (is_job && (c->len > 1 || s->before.len > 0 || c->items[0].may_fail))) {
+		add_job(s, c);
+		return;
+	}
+	if (c->len > 1)
+		NOTE(s, c->items[1].line,
+		    "put an empty ExecStart= before a command that replaces another",
+		    "is left out: only Type=oneshot may have more than one command");
+	at = sd_about(s, &s->now->unit, c->items[0].line);
+	if (sd_get(s, "Type") && strcmp(str_text(&sd_get(s, "Type")->value), "forking") == 0)
+		stay_in_front(s, &c->items[0]);
+	if (!take_shell_line(s, &c->items[0], directory))
+		import_command(s->im, &at, sd_from(s, c->items[0].line), *directory,
+		    &c->items[0].words, &program);
+	if (c->items[0].is_shell && nodewords_is_node(path_base(c->items[0].program)) && !is_job)
+		KEY(s, "the shell becomes Node", "take", "node");
+	if (s->before.len > 0)
+		write_lines(s, sd_get(s, "ExecStartPre"), "release", &s->before);
+}
+
+/* A job that root runs before the program starts. */
+static void
+add_preparation(struct sd *s)
+{
+	struct about at = s->at;
+	struct draft_app *app = s->at.app;
+	struct str name = {0};
+
+	if (s->as_root.len == 0)
+		return;
+	str_addf(&name, "%.36s-prepare", draft_app_name(app));
+	at.name = str_text(&name);
+	s->at.app = draft_add_app(&s->im->draft, &at);
+	if (s->at.app) {
+		draft_remark(&s->im->draft, s->at.app,
+		    "What root does before the app above starts: systemd makes the directories of a "
+		    "unit, and runs some commands as root.");
+		write_lines(s, NULL, "command", &s->as_root);
+		KEY(s, NULL, "directory", "/");
+		KEY(s, NULL, "workers", "1");
+		KEY(s, NULL, "restart", "never");
+		s->now->preparation = s->at.app;
+	}
+	s->at.app = app;
+	str_free(&name);
+}
+
+/* --- output -------------------------------------------------------------------------------- */
+
+/* "append:/var/log/x" names a file. Returns its path, or NULL. */
+static const char *
+file_of(const struct unit_line *l)
+{
+	static const char *const kinds[] = {"file:", "append:", "truncate:"};
+
+	for (size_t i = 0; l && i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		if (word_begins(str_text(&l->value), kinds[i]))
+			return str_text(&l->value) + strlen(kinds[i]);
+	return NULL;
+}
+
+/* The journal knows the lines of an app by its name. */
+static void
+add_daemon(struct sd *s, const struct unit_line *out, const char *daemon)
+{
+	const struct unit_line *tag = sd_get(s, "SyslogIdentifier");
+
+	KEY(s, sd_from(s, out), "log", "%s", daemon);
+	if (tag && strcmp(str_text(&tag->value), draft_app_name(s->at.app)) != 0)
+		NOTE(s, tag, "write [app:NAME] with this name, or look for the name of the app",
+		    "the lines are tagged with the name of the app");
+}
+
+static void
+add_output(struct sd *s)
+{
+	const struct unit_line *out = sd_get(s, "StandardOutput"),
+	                       *err = sd_get(s, "StandardError");
+	const char *to = out ? str_text(&out->value) : "", *file = file_of(out);
+	struct about at = sd_about(s, &s->now->unit, out);
+	struct str path = {0};
+
+	if (file) {
+		sd_expand(s, &s->now->unit, out, file, &path);
+		import_log(s->im, &at, sd_from(s, out), str_text(&path));
+		KEY(s, "only what the program writes, as systemd has it", "log_lines", "raw");
+	} else if (word_begins(to, "journal") || word_begins(to, "syslog"))
+		add_daemon(s, out, *to == 'j' ? "journal" : "syslog");
+	else if (strcmp(to, "null") == 0)
+		KEY(s, sd_from(s, out), "log", "none");
+	else if (*to && strcmp(to, "inherit") != 0)
+		NOTE(s, out, "see log in brood.conf(5) for the places that there are",
+		    "brood does not write there");
+	if (file_of(err) && file && strcmp(file_of(err), file) == 0)
+		sd_mark_converted(err);
+	if (err && strcmp(str_text(&err->value), to) == 0)
+		sd_mark_converted(err);
+	if (file_of(err) && (!file || strcmp(file_of(err), file) != 0))
+		NOTE(s, err,
+		    "write log = file:PATH with log_lines = text, which labels the lines of both",
+		    "brood writes both outputs to one place");
+	str_free(&path);
+}
+
+/* Writes whether a reload ends the old process before or after the new one starts, for a server without a socket
+ * unit. */
+static void
+add_handover(struct sd *s, const struct command *c, const char *directory, const char *user)
+{
+	if (s->clears)
+		KEY(s, "its ExecStartPre ends the old process, so that has to be over before",
+		    "handover", "after");
+	else if (!sd_add_gunicorn_socket(s, c, directory, user))
+		import_handover(s->im, s->at.app);
+}
+
+/* --- the whole ----------------------------------------------------------------------------- */
+
+/* The ExecStartPost= of a oneshot service runs after its last command, so it becomes part of the job. */
+static void
+add_post_commands(struct sd *s, bool is_oneshot, struct commands *c)
+{
+	const struct unit_line *post = sd_get(s, "ExecStartPost");
+	size_t first = c->len;
+
+	if (!post || first == 0)
+		return;
+	if (!is_oneshot) {
+		NOTE(s, post, "append it to the command, as in sh -c 'JOB && POST'",
+		    "is left out: brood runs no separate command when a job starts");
+		return;
+	}
+	sd_read_commands(s, "ExecStartPost", c);
+	for (size_t i = first; i < c->len; i++)
+		if (c->items[i].is_privileged != c->items[0].is_privileged)
+			NOTE(s, c->items[i].line, "run it with sudo, or as a job of its own",
+			    "runs as the same user as the rest of the job");
+}
+
+static void
+fill_app(struct sd *s)
+{
+	const struct unit_line *type = sd_get(s, "Type"), *l;
+	bool has_timer = s->now->timer.lines_len > 0;
+	bool is_oneshot = type && strcmp(str_text(&type->value), "oneshot") == 0;
+	bool is_job = has_timer || is_oneshot;
+	struct commands commands = {0};
+	struct str user = {0};
+	char *directory;
+
+	l = unit_get(&s->now->unit, "Unit", "Description");
+	if (l) {
+		struct str text = {0};
+
+		sd_expand(s, &s->now->unit, l, str_text(&l->value), &text);
+		draft_remark(&s->im->draft, s->at.app, str_text(&text));
+		str_free(&text);
+	}
+	/* The place of the first key is kept. */
+	KEY(s, NULL, "command", "/bin/false");
+	read_user(s, &user);
+	directory = add_directory(s, str_text(&user));
+	make_directories(s, str_text(&user));
+	sd_add_environment(s);
+	read_before(s, str_text(&user));
+	sd_read_commands(s, "ExecStart", &commands);
+	if (is_job)
+		add_post_commands(s, is_oneshot, &commands);
+	if (is_oneshot)
+		sd_mark_converted(type);
+	sd_mark_converted(sd_get(s, "NoNewPrivileges"));
+	if (commands.len == 0)
+		NOTE(s, sd_get(s, "ExecStart"), "write the command",
+		    "cannot be used; /bin/false stands for it");
+	if (directory)
+		add_command(s, &commands, &directory, is_job);
+	add_user(s, str_text(&user), commands.len > 0 && commands.items[0].is_privileged);
+	if (!has_timer)
+		KEY(s, "one process, as systemd starts", "workers", "1");
+	if (has_timer)
+		sd_add_timer(s);
+	else if (!sd_add_sockets(s) && !is_job && directory && commands.len > 0)
+		add_handover(s, &commands.items[0], directory, str_text(&user));
+	sd_add_life(s, is_job);
+	if (!sd_is_true(sd_get(s, "NoNewPrivileges"), false))
+		import_privileges(s->im, s->at.app, s->now->of_user || s->im->world->is_restricted);
+	add_output(s);
+	sd_note_left(s);
+	add_preparation(s);
+	sd_free_commands(&commands);
+	mem_free(directory);
+	str_free(&user);
+}
+
+static void
+reset(struct sd *s)
+{
+	words_free(&s->set.names);
+	words_free(&s->set.values);
+	words_free(&s->in_files.names);
+	words_free(&s->in_files.values);
+	words_free(&s->as_root);
+	words_free(&s->before);
+	words_free(&s->only);
+	s->clears = false;
+}
+
+void
+sd_add_service(struct sd *s)
+{
+	struct service *v = s->now;
+	struct str name = {0};
+
+	str_add(&name, v->prefix);
+	if (*v->instance)
+		str_addf(&name, "-%s", v->instance);
+	s->im->draft.failed |= str_failed(&name);
+	s->at = (struct about){.file = v->file, .name = str_text(&name)};
+	if (!unit_next(&v->unit, "Service", "ExecStart", NULL))
+		draft_note(&s->im->draft, &s->at,
+		    "nothing has to be done if the unit is masked or only groups others",
+		    "left out: it has no ExecStart");
+	else
+		v->app = s->at.app = draft_add_app(&s->im->draft, &s->at);
+	if (v->app)
+		fill_app(s);
+	reset(s);
+	s->at = (struct about){0};
+	str_free(&name);
+}

@@ -1,0 +1,32 @@
+# brood(1), the CLI. All but main.c is a library, so that the tests can link it.
+noinst_LTLIBRARIES += src/brood/libcli.la
+src_brood_libcli_la_SOURCES = \
+	src/brood/alias.c \
+	src/brood/alias.h \
+	src/brood/cli.c \
+	src/brood/cli.h \
+	src/brood/commands.h \
+	src/brood/completion.c \
+	src/brood/completion.h \
+	src/brood/elsewhere.c \
+	src/brood/elsewhere.h \
+	src/brood/errands.c \
+	src/brood/errands.h \
+	src/brood/everywhere.c \
+	src/brood/everywhere.h \
+	src/brood/help.c \
+	src/brood/nofile.c \
+	src/brood/nofile.h \
+	src/brood/table.c \
+	src/brood/table.h \
+	src/brood/verb.c \
+	src/brood/verb.h
+
+include src/brood/commands/local.mk
+include src/brood/import/local.mk
+include src/brood/logs/local.mk
+include src/brood/start/local.mk
+
+bin_PROGRAMS += brood
+brood_SOURCES = src/brood/main.c
+brood_LDADD = $(CLI_LIBS)

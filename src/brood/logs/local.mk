@@ -1,0 +1,13 @@
+# brood logs and brood events.
+src_brood_libcli_la_SOURCES += \
+	src/brood/logs/logfile.c \
+	src/brood/logs/logfile.h \
+	src/brood/logs/logline.c \
+	src/brood/logs/logline.h \
+	src/brood/logs/logplace.c \
+	src/brood/logs/logplace.h \
+	src/brood/logs/logstore.c \
+	src/brood/logs/logstore.h \
+	src/brood/logs/logsverb.c \
+	src/brood/logs/stream.c \
+	src/brood/logs/stream.h

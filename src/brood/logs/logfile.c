@@ -1,0 +1,423 @@
+/*
+ * logfile: see the header.
+ *
+ * The search for the last lines goes back in windows. It counts the wanted lines in the last 64 KiB, then in
+ * the 128 KiB before them, and so on, until there are enough. Then the lines are read forwards. So a line is
+ * never kept in memory, and a compressed file, which can only be read forwards, is a single window.
+ */
+#include "brood/logs/logfile.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/client/interrupt.h"
+#include "brood/logs/logline.h"
+
+#define WINDOW_FIRST 65536
+#define WINDOW_MAX   (16 * 1024 * 1024)
+#define BUFFER_FIRST 65536
+#define BUFFER_MAX   (8 * 1024 * 1024) /* a longer line is read in pieces */
+#define OLDER_MAX    1000 /* log_keep has no higher number */
+#define MTIME_MS     10 /* the kernel's time of a file may be so much behind */
+
+extern char **environ;
+
+/* One of the files. */
+struct part {
+	int fd;
+	bool is_compressed;
+	dev_t dev;
+	ino_t ino;
+	char written[LOGLINE_TIME_LEN + 1]; /* no line in it is newer */
+	off_t end; /* lines that begin here or later do not count */
+};
+
+struct reader {
+	int fd;
+	pid_t gzip; /* 0: fd belongs to the part */
+	off_t line_at; /* where the next line begins */
+	off_t read_at; /* what is read next */
+	off_t end; /* of the part */
+	char *buf;
+	size_t cap, head, len; /* buf[head..len) is unread; behind cap is room for a terminator */
+};
+
+struct logfile {
+	char *path;
+	logfile_want_fn wants;
+	void *arg;
+	struct part *parts; /* the newest first */
+	size_t parts_len;
+	unsigned older; /* number of the file that comes next: PATH.1, ... */
+	size_t at; /* the part that is being read */
+	size_t skip; /* wanted lines before the first one */
+	struct reader reader;
+};
+
+/* ---- the lines of one part */
+
+static void
+reader_end(struct reader *r)
+{
+	if (r->gzip > 0) {
+		fd_close(&r->fd);
+		(void)kill(r->gzip, SIGKILL);
+		while (waitpid(r->gzip, NULL, 0) < 0 && errno == EINTR)
+			;
+	}
+	r->gzip = 0;
+	r->fd = -1;
+}
+
+/* Starts gzip, which reads the file from its beginning. If there is no gzip, the part has no lines. */
+static void
+start_gzip(struct reader *r, int file)
+{
+	char *argv[] = {"gzip", "-dc", NULL};
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attr;
+	int ends[2];
+	sigset_t all;
+
+	if (lseek(file, 0, SEEK_SET) < 0 || pipe2(ends, O_CLOEXEC) < 0)
+		return;
+	(void)sigfillset(&all);
+	(void)posix_spawnattr_init(&attr);
+	(void)posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGDEF);
+	(void)posix_spawnattr_setsigdefault(&attr, &all);
+	(void)posix_spawn_file_actions_init(&files);
+	(void)posix_spawn_file_actions_adddup2(&files, file, STDIN_FILENO);
+	(void)posix_spawn_file_actions_adddup2(&files, ends[1], STDOUT_FILENO);
+	(void)posix_spawn_file_actions_addopen(&files, STDERR_FILENO, "/dev/null", O_WRONLY, 0);
+	if (posix_spawnp(&r->gzip, "gzip", &files, &attr, argv, environ) == 0) {
+		r->fd = ends[0];
+	} else {
+		r->gzip = 0;
+		fd_close(&ends[0]);
+	}
+	fd_close(&ends[1]);
+	(void)posix_spawn_file_actions_destroy(&files);
+	(void)posix_spawnattr_destroy(&attr);
+}
+
+/* Reads more into the buffer. Returns false at the end, and when the user has pressed Ctrl-C. */
+static bool
+reader_fill(struct reader *r)
+{
+	ssize_t n;
+
+	if (r->fd < 0 || interrupt_pending())
+		return false;
+	if (r->head > 0) {
+		r->len -= r->head;
+		memmove(r->buf, r->buf + r->head, r->len);
+		r->head = 0;
+	}
+	if (r->len == r->cap) {
+		size_t cap = r->cap > 0 ? r->cap * 2 : BUFFER_FIRST;
+		char *buf = mem_realloc(r->buf, cap + 1);
+
+		if (!buf)
+			return false;
+		r->buf = buf;
+		r->cap = cap;
+	}
+	do {
+		n = r->gzip > 0 ? read(r->fd, r->buf + r->len, r->cap - r->len)
+		                : pread(r->fd, r->buf + r->len, r->cap - r->len, r->read_at);
+	} while (n < 0 && errno == EINTR);
+	if (n <= 0)
+		return false;
+	r->len += (size_t)n;
+	r->read_at += n;
+	return true;
+}
+
+/* Returns the next line, terminated, without its newline; NULL at the end. */
+static char *
+reader_line(struct reader *r, size_t *ret_len)
+{
+	char *line, *end = NULL;
+	size_t seen = 0;
+
+	if (r->line_at >= r->end)
+		return NULL;
+	for (;;) {
+		if (r->len - r->head > seen)
+			end = memchr(r->buf + r->head + seen, '\n', r->len - r->head - seen);
+		seen = r->len - r->head;
+		if (end || seen >= BUFFER_MAX || !reader_fill(r))
+			break;
+	}
+	if (!end && seen == 0)
+		return NULL;
+	line = r->buf + r->head;
+	*ret_len = end ? (size_t)(end - line) : seen;
+	line[*ret_len] = '\0';
+	r->head += *ret_len + (end != NULL);
+	r->line_at += (off_t)*ret_len + (end != NULL);
+	return line;
+}
+
+/* Begins with the first line that begins at `from` or later. */
+static void
+reader_begin(struct reader *r, const struct part *p, off_t from, off_t end)
+{
+	size_t ignored;
+
+	reader_end(r);
+	r->head = r->len = 0;
+	/* One byte earlier, the rest of the line before, or its newline, is the first line. */
+	r->line_at = r->read_at = from > 0 ? from - 1 : 0;
+	r->end = end;
+	if (p->is_compressed)
+		start_gzip(r, p->fd);
+	else
+		r->fd = p->fd;
+	if (from > 0)
+		(void)reader_line(r, &ignored);
+}
+
+/* ---- the parts */
+
+/* Takes the descriptor of a part. Returns 0, or a negative errno: -EEXIST if it is the part that was opened last.
+ * A log that is put aside meanwhile gets the number that is looked at next. */
+static int
+take_part(struct logfile *f, int fd, bool is_compressed)
+{
+	const struct part *last = f->parts_len > 0 ? &f->parts[f->parts_len - 1] : NULL;
+	struct part *parts, *p;
+	struct stat st;
+
+	if (fstat(fd, &st) < 0)
+		return -errno;
+	if (!S_ISREG(st.st_mode))
+		return -EINVAL;
+	if (last && last->dev == st.st_dev && last->ino == st.st_ino)
+		return -EEXIST;
+	parts = mem_realloc(f->parts, (f->parts_len + 1) * sizeof(*parts));
+	if (!parts)
+		return -ENOMEM;
+	f->parts = parts;
+	p = &parts[f->parts_len++];
+	*p = (struct part){.fd = fd,
+	    .is_compressed = is_compressed,
+	    .dev = st.st_dev,
+	    .ino = st.st_ino,
+	    .end = is_compressed ? INT64_MAX : st.st_size};
+	clock_format_wall(
+	    (uint64_t)st.st_mtim.tv_sec * 1000 + (uint64_t)st.st_mtim.tv_nsec / 1000000 + MTIME_MS,
+	    p->written);
+	return 0;
+}
+
+/* Opens a part. Returns as take_part(). */
+static int
+add_part(struct logfile *f, const char *name, bool is_compressed)
+{
+	int fd = open(name, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
+	int r = fd < 0 ? -errno : take_part(f, fd, is_compressed);
+
+	if (r < 0)
+		fd_close(&fd);
+	return r;
+}
+
+/* Adds the next older part. Returns false if there is none. */
+static bool
+add_older(struct logfile *f)
+{
+	char name[PATH_MAX + 16];
+	int r = -EEXIST;
+
+	while (r == -EEXIST && ++f->older <= OLDER_MAX) {
+		(void)snprintf(name, sizeof(name), "%s.%u", f->path, f->older);
+		r = add_part(f, name, false);
+		if (r == -ENOENT) {
+			(void)snprintf(name, sizeof(name), "%s.%u.gz", f->path, f->older);
+			r = add_part(f, name, true);
+		}
+	}
+	return r == 0;
+}
+
+int
+logfile_open(const char *path, logfile_want_fn wants, void *arg, struct logfile **ret)
+{
+	struct logfile *f = mem_calloc(1, sizeof(*f));
+	int r = -ENOMEM;
+
+	if (!f)
+		return r;
+	*f = (struct logfile){
+	    .path = mem_strdup(path), .wants = wants, .arg = arg, .reader = {.fd = -1}};
+	if (f->path)
+		r = add_part(f, path, false);
+	/* The log writer may have put the file aside, and not begun the next one yet. */
+	if (r == -ENOENT && add_older(f))
+		r = 0;
+	if (r < 0) {
+		logfile_close(f);
+		return r;
+	}
+	*ret = f;
+	return 0;
+}
+
+void
+logfile_close(struct logfile *f)
+{
+	if (!f)
+		return;
+	reader_end(&f->reader);
+	for (size_t i = 0; i < f->parts_len; i++)
+		fd_close(&f->parts[i].fd);
+	mem_free(f->reader.buf);
+	mem_free(f->parts);
+	mem_free(f->path);
+	mem_free(f);
+}
+
+/* ---- the search */
+
+/* Returns where the first line in [from, end) begins that has a time which is not before `least`, and that
+ * time; end if there is none. */
+static off_t
+find_line(struct logfile *f, const struct part *p, off_t from, off_t end, const char *least,
+    char ret_time[LOGLINE_TIME_LEN + 1])
+{
+	struct reader *r = &f->reader;
+	const char *line;
+	off_t at;
+	size_t len;
+
+	reader_begin(r, p, from, end);
+	do {
+		at = r->line_at;
+		line = reader_line(r, &len);
+	} while (line && (!logline_get_time(line, len, ret_time) || strcmp(ret_time, least) < 0));
+	return line ? at : end;
+}
+
+/* The same for the whole part, by halves. The times of a log only increase. */
+static off_t
+find_time(struct logfile *f, const struct part *p, const char *least)
+{
+	char time[LOGLINE_TIME_LEN + 1];
+	off_t low = 0, high = p->end;
+
+	while (high - low > WINDOW_FIRST) {
+		off_t middle = low + (high - low) / 2;
+		off_t at = find_line(f, p, middle, high, "", time);
+
+		if (at < high && strcmp(time, least) < 0)
+			low = at;
+		else
+			high = middle;
+	}
+	return find_line(f, p, low, p->end, least, time);
+}
+
+static size_t
+count_wanted(struct logfile *f, const struct part *p, off_t from, off_t end)
+{
+	size_t n = 0, len;
+	char *line;
+
+	reader_begin(&f->reader, p, from, end);
+	while ((line = reader_line(&f->reader, &len)))
+		n += f->wants(f->arg, line, len);
+	return n;
+}
+
+/* Goes back from the end of the part, but not beyond first, until there are n wanted lines. Returns how many
+ * there are from *ret_from on. */
+static size_t
+go_back(struct logfile *f, const struct part *p, off_t first, size_t n, off_t *ret_from)
+{
+	off_t end = p->end, window = p->is_compressed ? end : WINDOW_FIRST;
+	size_t found = 0;
+
+	*ret_from = end;
+	while (end > first && found < n) {
+		*ret_from = end - first > window ? end - window : first;
+		found += count_wanted(f, p, *ret_from, end);
+		end = *ret_from;
+		if (window < WINDOW_MAX)
+			window *= 2;
+	}
+	return found;
+}
+
+/* Applies the bounds to a part. Returns where the first line can be. */
+static off_t
+bound_part(struct logfile *f, struct part *p, const char *since, const char *until)
+{
+	char behind[LOGLINE_TIME_LEN + 2];
+
+	if (p->is_compressed)
+		return 0;
+	if (*until) {
+		/* With "~" behind it, the time sorts after itself and before the next millisecond. */
+		(void)snprintf(behind, sizeof(behind), "%s~", until);
+		p->end = find_time(f, p, behind);
+	}
+	return *since ? find_time(f, p, since) : 0;
+}
+
+size_t
+logfile_rewind(struct logfile *f, size_t most, const char *since, const char *until)
+{
+	size_t found = 0;
+	off_t from = f->parts[0].end, first = 0;
+
+	f->at = 0;
+	for (size_t i = 0; found < most && first == 0 && (i < f->parts_len || add_older(f)); i++) {
+		struct part *p = &f->parts[i];
+
+		if (*since && strcmp(p->written, since) < 0)
+			break;
+		first = bound_part(f, p, since, until);
+		if (most == SIZE_MAX)
+			from = first;
+		else
+			found += go_back(f, p, first, most - found, &from);
+		f->at = i;
+	}
+	f->skip = found > most ? found - most : 0;
+	reader_begin(&f->reader, &f->parts[f->at], from, f->parts[f->at].end);
+	return most == SIZE_MAX ? most : found - f->skip;
+}
+
+bool
+logfile_next(struct logfile *f)
+{
+	size_t len;
+	char *line;
+
+	for (;;) {
+		while ((line = reader_line(&f->reader, &len))) {
+			if (!f->wants(f->arg, line, len))
+				continue;
+			if (f->skip == 0)
+				return true;
+			f->skip--;
+		}
+		if (f->at == 0)
+			return false;
+		f->at--;
+		reader_begin(&f->reader, &f->parts[f->at], 0, f->parts[f->at].end);
+	}
+}

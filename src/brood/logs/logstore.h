@@ -1,0 +1,43 @@
+/*
+ * logstore: the lines in the log files of several apps, in the order of time.
+ */
+#ifndef BROOD_CLI_LOGSTORE_H
+#define BROOD_CLI_LOGSTORE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "brood/logs/logline.h"
+
+struct logstore;
+
+/* An app, and which of its lines to take from its file. All strings are copied. */
+struct logstore_app {
+	const char *instance;
+	const char *app; /* NULL: all apps that the file has */
+	int slot; /* TARGET_ALL_SLOTS: all */
+	const char *path;
+	bool is_raw; /* the lines do not say whose they are, as with log_lines = raw */
+	const char *until; /* the last time; the master has the lines after it. "": no limit */
+};
+
+/* filter: must outlive the store. Returns NULL if out of memory. */
+struct logstore *logstore_new(struct logfilter *filter);
+void logstore_free(struct logstore *s); /* NULL is fine */
+
+/* Opens the file unless the store has it already. Returns 0, or a negative errno. */
+int logstore_add(struct logstore *s, const struct logstore_app *app);
+/* Returns true if no file was added. */
+bool logstore_is_empty(const struct logstore *s);
+/* Returns true if two instances have an app of the same name. */
+bool logstore_has_twins(const struct logstore *s);
+
+/* Goes to the last `most` lines, SIZE_MAX: to the first one. Returns how many there are, but not with
+ * SIZE_MAX. */
+size_t logstore_rewind(struct logstore *s, size_t most);
+/* Returns the oldest line that was not taken yet, and its instance; NULL at the end. The line is valid until
+ * the call of logstore_take(), which goes on to the next one. */
+const struct logline *logstore_peek(const struct logstore *s, const char **ret_instance);
+void logstore_take(struct logstore *s);
+
+#endif

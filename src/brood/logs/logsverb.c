@@ -1,0 +1,434 @@
+/*
+ * logsverb: `brood logs`. A master remembers the last lines of its workers. Older lines come from the log
+ * files. So do all lines of a program whose master has ended.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/colour.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "brood/logs/logline.h"
+#include "brood/logs/logplace.h"
+#include "brood/logs/logstore.h"
+#include "lib/client/member.h"
+#include "brood/start/saved.h"
+#include "brood/logs/stream.h"
+#include "lib/client/target.h"
+#include "lib/client/when.h"
+#include "lib/proto/printable.h"
+
+struct logs {
+	struct stream st;
+	struct logfilter filter;
+	struct logstore *files;
+	uint64_t asked_ms; /* when the masters were asked */
+	size_t most; /* lines to begin with; SIZE_MAX: all since filter.since */
+	int width; /* widest "app.slot" so far, so that columns stay */
+};
+
+static struct logs *
+logs_of(const struct stream *st)
+{
+	return (struct logs *)(uintptr_t)st; /* its first member */
+}
+
+/* ---- one line */
+
+static void
+print_line(struct logs *l, const char *instance, const struct logline *line)
+{
+	const struct term *t = &l->st.cli->term;
+	char mark = line->is_partial ? '+' : '|'; /* the same marks as in the output of a master */
+	struct str who = {0}, text = {0};
+
+	if (l->st.names_instance)
+		str_addf(&who, "%s/", instance);
+	str_add_escaped(&who, line->app, strlen(line->app));
+	if (line->slot >= 0)
+		str_addf(&who, ".%d", line->slot);
+	if ((int)who.len > l->width)
+		l->width = (int)who.len;
+	colour_add(&text, line->text, strlen(line->text), t->color);
+	printf("%s%-*s %c%s ", term_on_name(t->color, line->app, line->slot), l->width,
+	    str_text(&who), line->is_lost ? '!' : mark, term_off(t->color));
+	printf("%s%s\n", str_text(&text), line->is_lost ? " lost" : "");
+	str_free(&who);
+	str_free(&text);
+}
+
+static void
+print_record(struct stream *st, const json_t *record)
+{
+	struct logline line;
+
+	logline_from_record(record, &line);
+	print_line(logs_of(st), text_of(record, "instance"), &line);
+}
+
+static bool
+wants(const struct stream *st, const json_t *record)
+{
+	struct logline line;
+
+	logline_from_record(record, &line);
+	return logfilter_passes(&logs_of(st)->filter, &line);
+}
+
+static void
+print_file_line(struct logs *l, const char *instance, const struct logline *line)
+{
+	json_t *record;
+
+	if (!l->st.cli->json) {
+		print_line(l, instance, line);
+		return;
+	}
+	if (line->is_lost)
+		return;
+	record = logline_to_json(line);
+	if (l->st.sources_len > 1)
+		(void)json_object_set_new(record, "instance", json_shown(instance));
+	stream_print(&l->st, record);
+	json_decref(record);
+}
+
+/* ---- lines of files */
+
+/* Sets the time until which the lines of an app are taken from its file. From then on the master has them. If
+ * it has forgotten lines before its first one, some of these can have the same time: then all lines of that
+ * time come from the file. */
+static void
+set_until(
+    const struct logs *l, const struct source *s, const char *app, char ret[LOGLINE_TIME_LEN + 1])
+{
+	const json_t *first = json_object_get(s->first, app ? app : "");
+	uint64_t ms = l->asked_ms;
+
+	*ret = '\0';
+	if (!s->in.client)
+		return;
+	if (first && (when_parse(text_of(first, "time"), &ms) < 0 || number_of(first, "seq") > 1))
+		ms++;
+	clock_format_wall(ms - 1, ret);
+}
+
+/* Drops the records of the master that set_until() leaves to the file. */
+static void
+drop_doubles(struct stream *st, const struct source *s, const char *app, const char *until)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < st->kept_len; i++) {
+		struct record *r = &st->kept[i];
+
+		if (r->from == s && strcmp(r->time, until) <= 0 &&
+		    strcmp(text_of(r->json, "app"), app) == 0)
+			json_decref(r->json);
+		else
+			st->kept[kept++] = *r;
+	}
+	st->kept_len = kept;
+}
+
+/* Returns an exit code: a file that cannot be read matters if the master cannot help out. */
+static int
+add_file(struct logs *l, struct source *s, const json_t *file)
+{
+	const struct cli *cli = l->st.cli;
+	const char *app = json_string_value(json_object_get(file, "app"));
+	const char *wanted = json_string_value(json_object_get(s->params, "app"));
+	const json_t *slot = json_object_get(s->params, "slot");
+	char until[LOGLINE_TIME_LEN + 1];
+	struct logstore_app row = {
+	    .instance = s->in.name,
+	    .app = app ? app : wanted,
+	    .slot = slot ? (int)json_integer_value(slot) : TARGET_ALL_SLOTS,
+	    .path = text_of(file, "path"),
+	    .is_raw = json_is_true(json_object_get(file, "raw")),
+	    .until = until,
+	};
+	int r;
+
+	if (app && wanted && strcmp(app, wanted) != 0)
+		return CLI_OK;
+	set_until(l, s, row.app, until);
+	r = logstore_add(l->files, &row);
+	if (r == 0 && *until && row.app)
+		drop_doubles(&l->st, s, row.app, until);
+	if (r == 0 || (r == -ENOENT && s->in.client))
+		return CLI_OK;
+	if (!s->in.client)
+		return cli_fail(cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED, "%s: %s", row.path,
+		    strerror(-r));
+	if (cli->has_lines || logfilter_is_on(&l->filter))
+		cli_hint(cli, "(%s: %s: the older lines are missing)", row.path, strerror(-r));
+	return CLI_OK;
+}
+
+static int
+add_files(struct logs *l)
+{
+	int code = CLI_OK, r;
+	const json_t *file;
+	size_t k;
+
+	for (size_t i = 0; i < l->st.sources_len; i++)
+		json_array_foreach(json_object_get(l->st.sources[i].result, "files"), k, file)
+		{
+			r = add_file(l, &l->st.sources[i], file);
+			code = code ? code : r;
+		}
+	l->st.names_instance = l->st.names_instance || logstore_has_twins(l->files);
+	return code;
+}
+
+/* Prints the lines of files and masters in the order of time, without the oldest ones. */
+static void
+merge(struct logs *l, size_t skip)
+{
+	struct stream *st = &l->st;
+	const struct logline *line;
+	const char *instance;
+
+	for (size_t i = 0; !st->failed;) {
+		line = logstore_peek(l->files, &instance);
+		if (!line && i == st->kept_len)
+			return;
+		if (line && (i == st->kept_len || strcmp(line->time, st->kept[i].time) <= 0)) {
+			if (skip == 0)
+				print_file_line(l, instance, line);
+			logstore_take(l->files);
+		} else {
+			if (skip == 0)
+				stream_print(st, st->kept[i].json);
+			i++;
+		}
+		skip -= skip > 0;
+		st->failed = st->failed || ferror(stdout);
+	}
+}
+
+/* Returns true if a master has skipped lines of a worker that writes very much. */
+static bool
+has_gap(const struct stream *st)
+{
+	const json_t *first;
+	const char *app;
+
+	for (size_t i = 0; i < st->sources_len; i++)
+		json_object_foreach(st->sources[i].first, app, first)
+		{
+			if (json_object_get(first, "skipped"))
+				return true;
+		}
+	return false;
+}
+
+static int
+print_history(struct stream *st)
+{
+	struct logs *l = logs_of(st);
+	size_t total, most = l->most;
+	int code = CLI_OK;
+
+	if (st->kept_len - st->new_len < most || (most > 0 && has_gap(st)))
+		code = add_files(l);
+	if (most == SIZE_MAX) {
+		(void)logstore_rewind(l->files, most);
+		merge(l, 0);
+		return code;
+	}
+	total = st->kept_len - st->new_len;
+	if (total < most)
+		total += logstore_rewind(l->files, most - total);
+	merge(l, total > most ? total - most : 0);
+	return code;
+}
+
+/* ---- programs that have ended */
+
+/* Splits what the user typed into app and slot, unless it is the name of the instance. Returns false if files
+ * are of other apps. */
+static bool
+choose_app(const char *instance, const char *target, const json_t *files, json_t *params)
+{
+	bool is_there = false;
+	const json_t *file;
+	const char *name;
+	char *app;
+	size_t i;
+	int slot;
+
+	if (!target || strcmp(target, instance) == 0)
+		return true;
+	app = target_split(NULL, target, &slot);
+	json_array_foreach(files, i, file)
+	{
+		name = json_string_value(json_object_get(file, "app"));
+		is_there = is_there || !name || (app && strcmp(name, app) == 0);
+	}
+	/* "web.1" can be slot 1 of an instance called web, whose app has another name. */
+	if (is_there && app)
+		(void)json_object_set_new(params, "app", json_shown(app));
+	else
+		is_there = app && strcmp(app, instance) == 0;
+	if (slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(params, "slot", json_integer(slot));
+	free(app);
+	return is_there;
+}
+
+/* Adds a source without a master; takes files. Returns as find_others() of struct stream. */
+static int
+add_ended(struct stream *st, const char *instance, const char *target, json_t *files)
+{
+	const struct cli *cli = st->cli;
+	json_t *params = json_object();
+	struct source *s = NULL;
+	int code = -1;
+
+	if (json_array_size(files) == 0) {
+		code = cli_fail(cli, CLI_NO_MASTER,
+		    "%s does not run, and what it wrote is in no file that its configuration names",
+		    instance);
+		cli_hint(cli, "log = file:PATH in [app:NAME] keeps it for later");
+	} else if (choose_app(instance, target, files, params)) {
+		s = stream_add_source(st);
+		code = s ? CLI_OK : cli_fail(cli, CLI_SYSTEM, "out of memory");
+	}
+	if (s) {
+		s->in.name = strdup(instance);
+		s->result = json_pack("{s:O}", "files", files);
+		(void)json_object_update(s->params, params);
+	}
+	json_decref(params);
+	json_decref(files);
+	return code;
+}
+
+static const struct saved *
+find_saved(const struct saved_list *all, const char *name)
+{
+	const struct saved *s = saved_list_find(all, name);
+	char *app;
+	int slot;
+
+	if (s || !target_may_be_slot(name))
+		return s;
+	app = target_split(NULL, name, &slot);
+	s = app ? saved_list_find(all, app) : NULL;
+	free(app);
+	return s;
+}
+
+static int
+find_ended(struct stream *st, const char *target)
+{
+	const char *name = st->cli->instance_name ? st->cli->instance_name : target;
+	struct saved_list all = {0};
+	struct failure ignored = {0};
+	const struct saved *s;
+	bool is_saved;
+	int code = -1;
+	char *path;
+
+	if (saved_list_scan(st->cli, &all, &ignored) < 0)
+		failure_done(&ignored);
+	s = name ? find_saved(&all, name) : NULL;
+	is_saved = s != NULL;
+	if (is_saved)
+		code = add_ended(st, s->name, target, logplace_of_saved(st->cli, s));
+	for (size_t i = 0; !name && i < all.len; i++) {
+		json_t *files = logplace_of_saved(st->cli, &all.items[i]);
+
+		if (json_array_size(files) > 0)
+			code = add_ended(st, all.items[i].name, NULL, files);
+		else
+			json_decref(files);
+	}
+	saved_list_done(&all);
+	/* A master that was started in another way leaves its log, too. */
+	path = name && !is_saved ? logplace_own_file(name) : NULL;
+	if (path)
+		code = add_ended(st, name, target, json_pack("[{s:o}]", "path", json_shown(path)));
+	mem_free(path);
+	return code;
+}
+
+/* ---- the command line */
+
+static int
+set_level(const struct cli *cli, int *ret)
+{
+	/* Python's word, and that of many libraries. */
+	const char *level =
+	    cli->level && strcasecmp(cli->level, "warning") == 0 ? "warn" : cli->level;
+
+	*ret = -1;
+	for (int i = 0; level && i < LOG_LEVEL_MAX; i++)
+		if (strcasecmp(level, log_level_to_string((enum log_level)i)) == 0)
+			*ret = i;
+	if (cli->level && *ret < 0)
+		return cli_fail(cli, CLI_USAGE, "--level is error, warn, info or debug, not \"%s\"",
+		    cli->level);
+	return CLI_OK;
+}
+
+static int
+set_pattern(const struct cli *cli, struct logfilter *f)
+{
+	char why[128];
+	int r;
+
+	if (!cli->pattern)
+		return CLI_OK;
+	term_use_locale();
+	r = regcomp(&f->pattern, cli->pattern, REG_EXTENDED | REG_NOSUB);
+	f->has_pattern = r == 0;
+	if (r == 0)
+		return CLI_OK;
+	(void)regerror(r, &f->pattern, why, sizeof(why));
+	return cli_fail(cli, CLI_USAGE, "--grep \"%s\": %s", cli->pattern, why);
+}
+
+int
+cmd_logs(struct cli *cli)
+{
+	struct logs l = {
+	    .st =
+	        {
+	            .cli = cli,
+	            .method = "logs",
+	            .notification = "log",
+	            .color = cli->term.color && !cli->json,
+	            .find_others = find_ended,
+	            .wants = wants,
+	            .print = print_record,
+	            .print_history = print_history,
+	        },
+	    .asked_ms = clock_wall_ms(),
+	};
+	int code = stream_read_period(cli, l.filter.since, l.filter.until);
+
+	if (code == CLI_OK)
+		code = set_level(cli, &l.filter.level);
+	if (code == CLI_OK)
+		code = set_pattern(cli, &l.filter);
+	if (code != CLI_OK)
+		return code;
+	l.most = cli->since && !cli->has_lines ? SIZE_MAX : (size_t)cli->lines;
+	l.st.lines = logfilter_is_on(&l.filter) && l.most > 0 ? STREAM_ALL : cli->lines;
+	l.files = logstore_new(&l.filter);
+	code = l.files ? stream_run(&l.st) : cli_fail(cli, CLI_SYSTEM, "out of memory");
+	logstore_free(l.files);
+	if (l.filter.has_pattern)
+		regfree(&l.filter.pattern);
+	return code;
+}

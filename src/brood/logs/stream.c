@@ -1,0 +1,647 @@
+/*
+ * stream: see the header; and `brood events`.
+ */
+#include "brood/logs/stream.h"
+
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "brood/alias.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "brood/commands/progress.h"
+#include "lib/client/target.h"
+#include "lib/client/when.h"
+#include "lib/proto/printable.h"
+
+#define HISTORY_MS   30000
+#define SUCCESSOR_MS 3000 /* the packaged unit of systemd starts another master after 500 ms */
+#define RETRY_MS     50
+#define LOOK_MS      500 /* between two looks for new masters */
+#define SETTLE_MS    3000 /* a new master answers within this time */
+
+/* ---- records */
+
+void
+stream_print(struct stream *st, const json_t *record)
+{
+	if (st->cli->json)
+		(void)cli_print_json(st->cli, record, true);
+	else
+		st->print(st, record);
+	/* New records are shown at once; history may go out in large pieces. */
+	if ((st->cli->follow && !st->keeps && fflush(stdout) != 0) || ferror(stdout))
+		st->failed = true;
+}
+
+/* We did not read fast enough: what is missing is said where it is missing. */
+static void
+print_lost(const struct stream *st, const json_t *params)
+{
+	if (strcmp(text_of(params, "what"), st->notification) != 0)
+		return;
+	(void)fflush(stdout);
+	(void)fprintf(stderr, "brood: %" JSON_INTEGER_FORMAT " lines lost\n",
+	    json_integer_value(json_object_get(params, "lines")));
+}
+
+/* Takes the record. Without memory it is missing in the output. */
+static void
+keep(struct stream *st, const struct source *source, json_t *record)
+{
+	if (st->kept_len == st->kept_cap) {
+		size_t cap = st->kept_cap > 0 ? st->kept_cap * 2 : 128;
+		struct record *kept = realloc(st->kept, cap * sizeof(*kept));
+
+		if (!kept) {
+			json_decref(record);
+			return;
+		}
+		st->kept = kept;
+		st->kept_cap = cap;
+	}
+	st->kept[st->kept_len] = (struct record){
+	    record, source, text_of(record, "time"), st->kept_len, source->received};
+	st->kept_len++;
+}
+
+static bool
+on_notification(void *arg, const char *method, const json_t *params)
+{
+	struct source *source = arg;
+	struct stream *st = source->st;
+	const char *app = text_of(params, "app");
+	json_t *record;
+
+	if (strcmp(method, "lost") == 0)
+		print_lost(st, params);
+	if (strcmp(method, st->notification) != 0)
+		return !st->failed;
+	if (source->resumes && strcmp(text_of(params, "time"), source->last) <= 0)
+		return !st->failed;
+	(void)snprintf(source->last, sizeof(source->last), "%s", text_of(params, "time"));
+	source->received++;
+	if (st->keeps &&
+	    (!json_object_get(source->first, app) || json_object_get(params, "skipped")))
+		(void)json_object_set(source->first, app, (json_t *)(uintptr_t)params);
+	if (st->wants && !st->wants(st, params))
+		return !st->failed;
+	record = (json_t *)(uintptr_t)params;
+	record = st->sources_len > 1 ? json_copy(record) : json_incref(record);
+	if (st->sources_len > 1)
+		(void)json_object_set_new(record, "instance", json_shown(source->in.name));
+	if (st->keeps) {
+		keep(st, source, record);
+	} else {
+		stream_print(st, record);
+		json_decref(record);
+	}
+	return !st->failed;
+}
+
+static int
+by_time(const void *a, const void *b)
+{
+	const struct record *x = a, *y = b;
+	int order = strcmp(x->time, y->time);
+
+	return order ? order : (x->at > y->at) - (x->at < y->at);
+}
+
+/* ---- requests */
+
+static bool
+ask(struct source *s, uint64_t lines, struct failure *f)
+{
+	const struct stream *st = s->st;
+	json_t *params = json_copy(s->params);
+
+	(void)json_object_set_new(params, "lines", json_integer((json_int_t)lines));
+	(void)json_object_set_new(params, "follow", json_boolean(st->cli->follow));
+	if (st->color)
+		(void)json_object_set_new(params, "color", json_true());
+	json_decref(s->first);
+	s->first = json_object();
+	client_on_notification(s->in.client, on_notification, s);
+	s->asked = client_ask(s->in.client, st->method, params, f);
+	return s->asked > 0;
+}
+
+/* Sends all requests, then reads the answers. Returns false with f if one fails. */
+static bool
+get_history(struct stream *st, struct failure *f)
+{
+	uint64_t deadline_us = cli_deadline_us(st->cli, HISTORY_MS);
+
+	st->keeps = true;
+	for (size_t i = 0; i < st->sources_len; i++)
+		if (st->sources[i].in.client && !ask(&st->sources[i], st->lines, f))
+			return false;
+	for (size_t i = 0; i < st->sources_len; i++) {
+		struct source *s = &st->sources[i];
+
+		if (s->in.client)
+			s->result =
+			    client_answer(s->in.client, s->asked, st->method, deadline_us, f);
+		if (s->in.client && !s->result)
+			return false;
+	}
+	for (size_t i = 0; i < st->kept_len; i++)
+		st->new_len += st->kept[i].number > number_of(st->kept[i].from->result, "lines");
+	if (st->sources_len > 1 && st->kept_len > 1)
+		qsort(st->kept, st->kept_len, sizeof(*st->kept), by_time);
+	return true;
+}
+
+static void
+forget_history(struct stream *st)
+{
+	for (size_t i = 0; i < st->kept_len; i++)
+		json_decref(st->kept[i].json);
+	free(st->kept);
+	st->kept = NULL;
+	st->kept_len = st->kept_cap = st->new_len = 0;
+	st->keeps = false;
+}
+
+static int
+fail(const struct stream *st, struct failure *f)
+{
+	/* Without an exit code, the reader of our output has gone, or the user has pressed Ctrl-C. */
+	int code = f->exit_code == CLI_OK ? CLI_OK : cli_fail_with(st->cli, f);
+
+	failure_done(f);
+	return code;
+}
+
+/* ---- sources */
+
+struct source *
+stream_add_source(struct stream *st)
+{
+	struct source *sources = realloc(st->sources, (st->sources_len + 1) * sizeof(*sources));
+
+	if (!sources)
+		return NULL;
+	st->sources = sources;
+	sources += st->sources_len++;
+	*sources = (struct source){.params = json_object()};
+	return sources;
+}
+
+static void
+forget_sources(struct stream *st)
+{
+	for (size_t i = 0; i < st->sources_len; i++) {
+		json_decref(st->sources[i].params);
+		json_decref(st->sources[i].result);
+		json_decref(st->sources[i].first);
+		instance_done(&st->sources[i].in);
+	}
+	free(st->sources);
+}
+
+/* Takes the instance over. Returns false without memory. */
+static bool
+add_running(struct stream *st, struct instance *in, const char *target)
+{
+	struct failure ignored = {0};
+	struct source *s = stream_add_source(st);
+	int slot;
+	char *app;
+
+	if (!s)
+		return false;
+	s->in = instance_take(in);
+	if (!target)
+		return true;
+	if (target_may_be_slot(target) && instance_get_status(&s->in, 0, &ignored) < 0)
+		failure_done(&ignored);
+	app = target_split(s->in.status, target, &slot);
+	if (app)
+		(void)json_object_set_new(s->params, "app", json_shown(app));
+	if (slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(s->params, "slot", json_integer(slot));
+	free(app);
+	return true;
+}
+
+/* Returns true if the source has a master that has not ended. */
+static bool
+is_open(const struct source *s)
+{
+	return s->in.client && !s->ended && !client_has_closed(s->in.client);
+}
+
+/* Returns true if two of the masters have an app of the same name. */
+static bool
+has_twins(const struct stream *st)
+{
+	json_t *seen = json_object();
+	const json_t *app;
+	bool twins = false;
+	size_t k;
+
+	for (size_t i = 0; i < st->sources_len; i++)
+		json_array_foreach(json_object_get(st->sources[i].in.status, "apps"), k, app)
+		{
+			if (!is_open(&st->sources[i]))
+				break;
+			twins = twins || json_object_get(seen, text_of(app, "name"));
+			(void)json_object_set_new(seen, text_of(app, "name"), json_true());
+		}
+	json_decref(seen);
+	return twins;
+}
+
+/* No app is named: adds all masters that run. Returns false without memory. */
+static bool
+add_all_running(struct stream *st)
+{
+	struct failure ignored = {0};
+	struct instance_list l = {0};
+	bool ok = true;
+
+	if (instance_list_scan(cli_scope(st->cli), NULL, true, &l, &ignored) < 0)
+		failure_done(&ignored);
+	for (size_t i = 0; ok && i < l.len; i++)
+		if (l.items[i].state == INSTANCE_RUNNING)
+			ok = add_running(st, &l.items[i], NULL);
+	instance_list_done(&l);
+	st->names_instance = has_twins(st);
+	return ok;
+}
+
+/* Returns true if the master has the app that target names, or does not say. */
+static bool
+has_target(struct instance *in, const char *target)
+{
+	struct failure ignored = {0};
+
+	if (!target || instance_get_status(in, 0, &ignored) < 0) {
+		failure_done(&ignored);
+		return true;
+	}
+	return target_find_app(in->status, target, NULL) != NULL;
+}
+
+/* Adds what one argument names. Several have a connection each, also if they have one master. */
+static int
+add_target(struct stream *st, const char *target, bool is_only)
+{
+	struct cli *cli = st->cli;
+	struct instance *in = &cli->instance;
+	struct failure f = {0};
+	int r = is_only ? alias_pick(cli, target, &f) : instance_pick(cli_scope(cli), target, in, &f);
+	int code = -1;
+
+	/* An old name was replaced. */
+	if (is_only && target)
+		target = cli->args[0];
+	if (st->find_others && (r < 0 || !has_target(in, target)))
+		code = st->find_others(st, target);
+	if (code >= 0) {
+		instance_done(in);
+		failure_done(&f);
+		return code;
+	}
+	if (r < 0)
+		return fail(st, &f);
+	return add_running(st, in, target) ? CLI_OK : cli_fail(cli, CLI_SYSTEM, "out of memory");
+}
+
+/* ---- what comes after the history */
+
+/* Waits for the master that takes over from one that was killed. A master that was shut down has removed its
+ * socket. Returns NULL if none comes. */
+static struct client *
+find_successor(const struct source *s)
+{
+	uint64_t until_us = clock_now_us() + SUCCESSOR_MS * 1000;
+	struct client *next = NULL;
+	struct failure ignored = {0};
+	int err;
+
+	while (!next && !interrupt_pending() && clock_now_us() < until_us &&
+	       access(s->in.socket, F_OK) == 0)
+		if (client_open(s->in.socket, until_us, &next, &err, &ignored) < 0) {
+			failure_done(&ignored);
+			(void)poll(NULL, 0, RETRY_MS);
+		}
+	return next;
+}
+
+/* The master of s has closed. Returns false if no other follows it. */
+static bool
+resume(struct source *s)
+{
+	struct client *next = find_successor(s);
+	struct failure ignored = {0};
+
+	if (!next)
+		return false;
+	client_close(s->in.client);
+	s->in.client = next;
+	client_watch(next, STDOUT_FILENO);
+	s->resumes = true;
+	json_decref(s->result);
+	s->result = ask(s, STREAM_ALL, &ignored) ? client_answer(next, s->asked, s->st->method,
+	                                               clock_now_us() + HISTORY_MS * 1000, &ignored)
+	                                         : NULL;
+	s->resumes = false;
+	failure_done(&ignored);
+	return s->result != NULL;
+}
+
+/* Goes on with the masters that follow those that have closed. */
+static void
+resume_all(struct stream *st)
+{
+	for (size_t i = 0; i < st->sources_len; i++) {
+		struct source *s = &st->sources[i];
+
+		if (s->in.client && !s->ended && client_has_closed(s->in.client))
+			s->ended = !resume(s);
+	}
+}
+
+/* Returns true if a run directory has changed since the last call, or a moment ago: a new master answers a little
+ * later than its socket is there. */
+static bool
+may_have_new(struct stream *st)
+{
+	const struct rundir_places *places = &st->cli->places;
+	uint64_t newest_ms = 0, ms;
+	struct stat found;
+	bool changed;
+
+	for (size_t i = 0; i < places->len; i++) {
+		if (stat(places->at[i], &found) < 0)
+			continue;
+		ms = (uint64_t)found.st_mtim.tv_sec * 1000 +
+		     (uint64_t)found.st_mtim.tv_nsec / 1000000;
+		newest_ms = ms > newest_ms ? ms : newest_ms;
+	}
+	changed = newest_ms != st->changed_ms || clock_wall_ms() < newest_ms + SETTLE_MS;
+	st->changed_ms = newest_ms;
+	return changed;
+}
+
+static bool
+is_followed(const struct stream *st, const struct instance *in)
+{
+	for (size_t i = 0; i < st->sources_len; i++)
+		if (is_open(&st->sources[i]) && strcmp(st->sources[i].in.socket, in->socket) == 0)
+			return true;
+	return false;
+}
+
+/* Follows a master that was started after this program, from its first line on. A master that does not answer is
+ * left out. */
+static void
+add_new(struct stream *st, struct instance *in)
+{
+	struct failure ignored = {0};
+
+	if (instance_get_status(in, 0, &ignored) == 0 && add_running(st, in, NULL)) {
+		/* The array of the sources may have moved. */
+		for (size_t i = 0; i < st->sources_len; i++) {
+			struct source *s = &st->sources[i];
+
+			s->st = st;
+			if (s->in.client)
+				client_on_notification(s->in.client, on_notification, s);
+		}
+		st->names_instance = has_twins(st);
+		(void)ask(&st->sources[st->sources_len - 1], STREAM_ALL, &ignored);
+	}
+	failure_done(&ignored);
+}
+
+static void
+look_for_new(struct stream *st)
+{
+	struct failure ignored = {0};
+	struct instance_list l = {0};
+	uint64_t now_us = clock_now_us();
+
+	if (now_us < st->looked_us + LOOK_MS * 1000)
+		return;
+	st->looked_us = now_us;
+	if (!may_have_new(st))
+		return;
+	if (instance_list_scan(cli_scope(st->cli), NULL, false, &l, &ignored) < 0)
+		failure_done(&ignored);
+	for (size_t i = 0; i < l.len; i++)
+		if (l.items[i].state == INSTANCE_RUNNING && !is_followed(st, &l.items[i]))
+			add_new(st, &l.items[i]);
+	instance_list_done(&l);
+}
+
+static size_t
+count_open(const struct stream *st)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < st->sources_len; i++)
+		n += is_open(&st->sources[i]);
+	return n;
+}
+
+/* Reads from all masters once. Returns as client_follow_some(). */
+static int
+follow_once(const struct stream *st, struct failure *f)
+{
+	struct client **clients = calloc(st->sources_len + 1, sizeof(struct client *));
+	size_t n = 0;
+	int r;
+
+	if (!clients)
+		return failure_set(f, CLI_SYSTEM, "out of memory");
+	for (size_t i = 0; i < st->sources_len; i++)
+		if (is_open(&st->sources[i]))
+			clients[n++] = st->sources[i].in.client;
+	r = client_follow_some(clients, n, STDOUT_FILENO, st->follows_all ? LOOK_MS : -1, f);
+	free(clients);
+	return r;
+}
+
+/* Goes on with what comes. On a terminal, a user who follows everything also sees the next app after the last
+ * master has ended. A script gets the end. */
+static int
+follow(struct stream *st)
+{
+	bool waits = st->follows_all && st->cli->term.live;
+	struct failure f = {0};
+	size_t open = count_open(st), before;
+	int r;
+
+	if (open == 0)
+		return cli_fail(
+		    st->cli, CLI_NO_MASTER, "it does not run: there is nothing to follow");
+	do {
+		before = open;
+		r = follow_once(st, &f);
+		if (r > 0)
+			resume_all(st);
+		if (r > 0 && st->follows_all)
+			look_for_new(st);
+		open = count_open(st);
+		if (r > 0 && open == 0 && before > 0)
+			cli_hint(st->cli,
+			    waits ? "(no master runs: waiting for the next one, until Ctrl-C)"
+			          : "(the master has ended: there is nothing more to follow)");
+	} while (r > 0 && (open > 0 || waits));
+	return r < 0 ? fail(st, &f) : CLI_OK;
+}
+
+static int
+print_all(struct stream *st)
+{
+	struct failure f = {0};
+	bool complete;
+	int code;
+
+	for (size_t i = 0; i < st->sources_len; i++) {
+		st->sources[i].st = st;
+		clock_format_wall(clock_wall_ms(), st->sources[i].last);
+		if (st->sources[i].in.client)
+			client_watch(st->sources[i].in.client, STDOUT_FILENO);
+	}
+	/* If one master fails, what the others had is shown all the same. */
+	complete = get_history(st, &f);
+	code = st->print_history(st);
+	if (fflush(stdout) != 0)
+		st->failed = true;
+	forget_history(st);
+	if (!complete)
+		code = fail(st, &f);
+	else if (code == CLI_OK && st->cli->follow && !st->failed)
+		code = follow(st);
+	return code;
+}
+
+int
+stream_run(struct stream *st)
+{
+	const struct cli *cli = st->cli;
+	int code = CLI_OK;
+
+	st->follows_all = cli->args_len == 0 && !cli->instance_name;
+	if (st->follows_all && !add_all_running(st))
+		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
+	if (cli->args_len == 0 && st->sources_len == 0 && code == CLI_OK)
+		code = add_target(st, NULL, true);
+	for (size_t i = 0; i < cli->args_len && code == CLI_OK; i++)
+		code = add_target(st, cli->args[i], cli->args_len == 1);
+	if (code == CLI_OK)
+		code = print_all(st);
+	forget_sources(st);
+	return code;
+}
+
+/* ---- events */
+
+static enum tint
+level_tint(const char *level)
+{
+	if (strcmp(level, "error") == 0)
+		return TINT_BAD;
+	return strcmp(level, "warn") == 0 ? TINT_WARN : TINT_NONE;
+}
+
+static void
+print_event(struct stream *st, const json_t *event)
+{
+	const struct term *t = &st->cli->term;
+	const char *level = text_of(event, "level");
+	struct str s = {0};
+	char clock[32];
+
+	when_format(text_of(event, "time"), clock, sizeof(clock));
+	if (st->names_instance)
+		str_addf(&s, "%s/", text_of(event, "instance"));
+	event_add_text(&s, event);
+	printf("%s%s%s %s%-5s%s ", term_on(t->color, TINT_DIM), clock, term_off(t->color),
+	    term_on(t->color, level_tint(level)), level, term_off(t->color));
+	term_put(stdout, str_text(&s));
+	(void)putchar('\n');
+	str_free(&s);
+}
+
+static bool
+is_in_period(const struct stream *st, const json_t *event)
+{
+	const char *time = text_of(event, "time");
+
+	return strcmp(time, st->since) >= 0 && (!*st->until || strcmp(time, st->until) <= 0);
+}
+
+/* Prints the newest events of all masters together, or all of the period. */
+static int
+print_events(struct stream *st)
+{
+	size_t have = st->kept_len - st->new_len, most = (size_t)st->cli->lines;
+
+	if (st->cli->since && !st->cli->has_lines)
+		most = have;
+	for (size_t i = have > most ? have - most : 0; i < st->kept_len && !st->failed; i++)
+		stream_print(st, st->kept[i].json);
+	return CLI_OK;
+}
+
+/* Reads the time that an option gives. since: the beginning of the period if this is its end, else "". */
+static int
+read_time(
+    const struct cli *cli, const char *option, const char *text, const char *since, char ret[])
+{
+	uint64_t ms, since_ms = 0;
+
+	*ret = '\0';
+	if (*since)
+		(void)when_parse(since, &since_ms);
+	if (text && when_parse_end(text, clock_wall_ms(), since_ms, &ms) < 0)
+		return cli_fail(cli, CLI_USAGE,
+		    "--%s is a duration like 10m, or a time like 14:30 or \"2026-11-21 14:30\", "
+		    "not \"%s\"",
+		    option, text);
+	if (text)
+		clock_format_wall(ms, ret);
+	return CLI_OK;
+}
+
+int
+stream_read_period(struct cli *cli, char ret_since[], char ret_until[])
+{
+	int code = read_time(cli, "since", cli->since, "", ret_since);
+
+	if (code == CLI_OK)
+		code = read_time(cli, "until", cli->until, ret_since, ret_until);
+	if (cli->until)
+		cli->follow = false;
+	return code;
+}
+
+int
+cmd_events(struct cli *cli)
+{
+	struct stream st = {
+	    .cli = cli,
+	    .method = "events",
+	    .notification = "event",
+	    .lines = cli->since || cli->until ? STREAM_ALL : cli->lines,
+	    .wants = is_in_period,
+	    .print = print_event,
+	    .print_history = print_events,
+	};
+	int code = stream_read_period(cli, st.since, st.until);
+
+	return code == CLI_OK ? stream_run(&st) : code;
+}

@@ -1,0 +1,22 @@
+# brood run, brood start and saved instances.
+src_brood_libcli_la_SOURCES += \
+	src/brood/start/gunicorn.c \
+	src/brood/start/gunicorn.h \
+	src/brood/start/naming.c \
+	src/brood/start/naming.h \
+	src/brood/start/program.c \
+	src/brood/start/program.h \
+	src/brood/start/pyapp.c \
+	src/brood/start/pyapp.h \
+	src/brood/start/recipe.c \
+	src/brood/start/recipe.h \
+	src/brood/start/saved.c \
+	src/brood/start/saved.h \
+	src/brood/start/savedverb.c \
+	src/brood/start/savedverb.h \
+	src/brood/start/start.c \
+	src/brood/start/start.h \
+	src/brood/start/startmaster.c \
+	src/brood/start/startmaster.h \
+	src/brood/start/stopped.c \
+	src/brood/start/stopped.h

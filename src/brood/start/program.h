@@ -1,0 +1,26 @@
+/*
+ * program: the command that a user means who leaves out the "--" before it, or the interpreter of a script, as
+ * PM2 allows: `brood start shop.js`, `brood start npm start`.
+ */
+#ifndef BROOD_CLI_PROGRAM_H
+#define BROOD_CLI_PROGRAM_H
+
+#include <stdbool.h>
+
+#include "lib/format/filekind.h"
+
+struct cli;
+struct str;
+
+/* Returns the path of the program that execvp() would execute (malloc), or NULL. */
+char *program_find(const char *command);
+/* Returns false if there is no such file, or nobody may read it. */
+bool program_look_at_file(const char *path, enum file_is *ret);
+/* Appends what the file is that stands where a program or an app belongs, and what to type. Returns false if it is
+ * no file, or an unknown one. */
+bool program_advise(const char *word, struct str *out);
+/* Makes cli->args a command that can be executed, and tells the user if that changes it: shop.js becomes
+ * node shop.js. Returns false if the first word names neither a program nor a script. */
+bool program_complete(struct cli *cli);
+
+#endif

@@ -1,0 +1,835 @@
+/*
+ * start: the verbs that execute broodd: run, start, check, config.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/cwd.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/format/filekind.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/units.h"
+#include "lib/util/words.h"
+#include "brood/alias.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/interrupt.h"
+#include "brood/start/naming.h"
+#include "brood/nofile.h"
+#include "brood/start/program.h"
+#include "brood/start/recipe.h"
+#include "brood/start/saved.h"
+#include "brood/start/savedverb.h"
+#include "brood/start/start.h"
+#include "brood/start/startmaster.h"
+#include "lib/client/target.h"
+#include "lib/proto/printable.h"
+#include "lib/rundir/lastmaster.h"
+#include "lib/rundir/rundir.h"
+
+#define QUERY_MS 10000
+
+extern char **environ;
+
+/* What a recipe points to. */
+struct program {
+	struct recipe recipe;
+	char *argv_hello[2];
+	char app[64];
+	char instance[64];
+	char *directory; /* as the user wrote it, without resolving a link to a release */
+};
+
+static bool
+has_command(const struct cli *cli)
+{
+	return cli->args_len > 0;
+}
+
+static bool
+has_program_flags(const struct cli *cli)
+{
+	return cli->workers || cli->listen.len || cli->set.len || cli->app || cli->watch ||
+	       cli->schedule || cli->health;
+}
+
+static int
+refuse_mixture(const struct cli *cli)
+{
+	cli_fail(cli, CLI_USAGE, "%s takes -c FILE or a command with its options, not both",
+	    cli->verb->name);
+	cli_hint(cli, "put the options into the file: brood.conf(5)");
+	return CLI_USAGE;
+}
+
+/* Lets `brood start brood.conf` mean `brood start -c brood.conf`, unless an app has that name. */
+static void
+take_config(struct cli *cli)
+{
+	enum file_is kind;
+
+	if (cli->args_len != 1 || cli->dashes || cli->config || !word_ends(cli->args[0], ".conf") ||
+	    access(cli->args[0], X_OK) == 0 || !program_look_at_file(cli->args[0], &kind) ||
+	    kind != FILE_IS_UNKNOWN || savedverb_knows(cli, cli->args[0]))
+		return;
+	cli->config = cli->args[0];
+	cli->args_len = cli->command_at = 0;
+}
+
+/* Without a command it is brood-hello, also where a brood.conf lies about: say so rather than
+ * guess. */
+static void
+mention_config(const struct cli *cli)
+{
+	if (!has_command(cli) && !has_program_flags(cli) && access("brood.conf", F_OK) == 0)
+		cli_hint(cli, "(this is brood-hello; `brood %s -c brood.conf` runs the file here)",
+		    cli->verb->name);
+}
+
+static bool
+is_saved(const struct cli *cli, const char *name)
+{
+	struct saved s;
+
+	if (saved_load(saved_run_dir(cli), name, &s) < 0)
+		return false;
+	saved_done(&s);
+	return true;
+}
+
+/* Names the app after its program, or as an instance that was saved when accents became dashes. */
+static void
+name_program(struct program *p, const struct cli *cli)
+{
+	char dashed[NAMING_SIZE];
+
+	naming_from_command(p->recipe.argv, p->directory, p->app);
+	naming_with_dashes(p->recipe.argv, p->directory, dashed);
+	if (strcmp(dashed, p->app) != 0 && !is_saved(cli, p->app) && is_saved(cli, dashed))
+		(void)snprintf(p->app, sizeof(p->app), "%s", dashed);
+}
+
+static int
+pick_names(struct program *p, const struct cli *cli)
+{
+	const char *app = cli->app, *instance = cli->instance_name;
+
+	if (app && !name_is_valid(app)) {
+		cli_fail(
+		    cli, CLI_USAGE, "\"%s\" cannot be the name of an app: A-Z a-z 0-9 _ . -", app);
+		naming_from_text(app, p->app);
+		cli_hint(cli, "for instance: -a %s", p->app);
+		return CLI_USAGE;
+	}
+	if (instance && !name_is_valid(instance))
+		return cli_fail(cli, CLI_USAGE,
+		    "\"%s\" cannot be the name of an instance: A-Z a-z 0-9 _ . -", instance);
+	if (app)
+		(void)snprintf(p->app, sizeof(p->app), "%s", app);
+	else
+		name_program(p, cli);
+	(void)snprintf(p->instance, sizeof(p->instance), "%s", instance ? instance : p->app);
+	return CLI_OK;
+}
+
+/* Returns true if the command may find another directory than that of the user, or files that are not there yet. */
+static bool
+changes_files(const struct cli *cli)
+{
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (word_begins(cli->set.items[i], "directory=") ||
+		    word_begins(cli->set.items[i], "release="))
+			return true;
+	return cli->watch || cli->schedule;
+}
+
+/* Refuses `node sever.js` at once. The program would die again and again for seconds. */
+static int
+check_script(const struct program *p, const struct cli *cli)
+{
+	const char *missing =
+	    changes_files(cli) ? NULL : naming_missing_script(p->recipe.argv, p->directory);
+
+	if (!missing)
+		return CLI_OK;
+	cli_fail(cli, CLI_FAILED, "%s would not find %s", p->recipe.argv[0], missing);
+	nofile_hint(cli, p->directory, missing);
+	return CLI_FAILED;
+}
+
+/* Fills p from the command line. An exit code. */
+static int
+prepare(struct program *p, struct cli *cli, const char *made_by)
+{
+	int code;
+
+	*p = (struct program){0};
+	p->directory = cwd_as_named(getenv("PWD"));
+	if (!p->directory)
+		return cli_fail(cli, CLI_SYSTEM, "the current directory: %s", strerror(errno));
+	if (has_command(cli) && !*cli->args[0])
+		return cli_fail(cli, CLI_USAGE, "the command is empty");
+	if (!has_command(cli)) {
+		p->argv_hello[0] = launch_find_hello();
+		if (!p->argv_hello[0])
+			return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	}
+	p->recipe = (struct recipe){
+	    .made_by = made_by,
+	    .instance = p->instance,
+	    .app = p->app,
+	    .run_dir = cli->places.is_given ? cli->run_dir : NULL,
+	    .directory = p->directory,
+	    .argv = has_command(cli) ? cli->args : p->argv_hello,
+	    .hello = !has_command(cli),
+	    .watch = cli->watch,
+	    .schedule = cli->schedule,
+	    .health = cli->health,
+	    .workers = cli->workers,
+	    .listen = cli->listen.items,
+	    .listen_len = cli->listen.len,
+	    .set = cli->set.items,
+	    .set_len = cli->set.len,
+	};
+	code = pick_names(p, cli);
+	return code == CLI_OK ? check_script(p, cli) : code;
+}
+
+static void
+program_done(struct program *p)
+{
+	free(p->argv_hello[0]);
+	mem_free(p->directory);
+}
+
+static int
+fail_with(const struct cli *cli, struct failure *f)
+{
+	int code = cli_fail_with(cli, f);
+
+	failure_done(f);
+	return code;
+}
+
+/* The configuration of `brood run` has no file: it lives in memory as long as the master does,
+ * and cannot be changed. */
+static int
+make_memfd(const struct cli *cli, const char *instance, const struct str *text)
+{
+	char name[80];
+	int fd, r;
+
+	(void)snprintf(name, sizeof(name), "brood-%s.conf", instance);
+	fd = memfd_create(name, MFD_ALLOW_SEALING);
+	if (fd < 0) {
+		cli_fail(cli, CLI_SYSTEM, "memfd_create: %s", strerror(errno));
+		return -1;
+	}
+	/* broodd refuses a file that others may write, and a memfd is born 0777. */
+	r = fchmod(fd, 0600) < 0 ? -errno : fd_write_all(fd, str_text(text), text->len);
+	if (r == 0 && lseek(fd, 0, SEEK_SET) < 0)
+		r = -errno;
+	if (r < 0) {
+		cli_fail(cli, CLI_SYSTEM, "writing the configuration: %s", strerror(-r));
+		fd_close(&fd);
+		return -1;
+	}
+	(void)fcntl(fd, F_ADD_SEALS, F_SEAL_WRITE | F_SEAL_GROW | F_SEAL_SHRINK | F_SEAL_SEAL);
+	return fd;
+}
+
+void
+start_forget_text(const char *run_dir, const char *name)
+{
+	struct str lock = {0}, conf = {0};
+	int fd;
+
+	str_addf(&lock, "%s/%s.lock", run_dir ? run_dir : "", name);
+	str_addf(&conf, "%s/%s.conf", run_dir ? run_dir : "", name);
+	fd = open(str_text(&lock), O_RDONLY | O_NOFOLLOW | O_CLOEXEC);
+	if (fd >= 0 && flock(fd, LOCK_SH | LOCK_NB) == 0)
+		(void)unlink(str_text(&conf));
+	fd_close(&fd);
+	str_free(&lock);
+	str_free(&conf);
+}
+
+/* Makes this process the master. The user of --json also gets errors as a document. broodd writes it, except for
+ * those of the configuration: with -T, another broodd reads that before. */
+static int
+run_broodd(struct cli *cli, const char *const *args)
+{
+	const char *look[8] = {"-T"}, *with_json[8] = {"--json"};
+	struct str text = {0};
+	int code = CLI_OK;
+
+	for (size_t n = 1; args[n - 1] && n < 7; n++)
+		look[n] = with_json[n] = args[n - 1];
+	if (cli->json) {
+		code = launch_capture_broodd(cli, look, &text);
+		args = with_json;
+	}
+	if (code == CLI_CONFIG) {
+		(void)fd_write_all(STDERR_FILENO, str_text(&text), text.len);
+		(void)cli_fail_as_told(cli, code, &text);
+	} else {
+		code = launch_exec_broodd(cli, args);
+	}
+	str_free(&text);
+	return code;
+}
+
+/* Completes a command without "--" before it. Returns CLI_OK, or another code after explaining a file that is no
+ * program. */
+static int
+complete_command(struct cli *cli)
+{
+	struct str advice = {0};
+	int code = CLI_OK;
+
+	if (has_command(cli) && !cli->dashes && !program_complete(cli) && cli->args_len == 1 &&
+	    program_advise(cli->args[0], &advice))
+		code = cli_fail(cli, CLI_USAGE, "%s", str_text(&advice));
+	str_free(&advice);
+	return code;
+}
+
+/* The user of a brood_serve_workers() program cannot pass -i, so the library offers a suffix for when
+ * another copy already has the name. */
+static void
+add_suffix_if_running(struct program *p, const struct cli *cli)
+{
+	const char *suffix = getenv("BROOD_INSTANCE_SUFFIX");
+	char name[NAMING_SIZE];
+	bool is_running = false;
+
+	if (!suffix)
+		return;
+	for (size_t i = 0; i < cli->places.own; i++)
+		is_running |= rundir_is_served(cli->places.at[i], p->instance);
+	if (is_running &&
+	    snprintf(name, sizeof(name), "%.40s-%s", p->instance, suffix) < (int)sizeof(name) &&
+	    name_is_valid(name))
+		(void)snprintf(p->instance, sizeof(p->instance), "%s", name);
+	(void)unsetenv("BROOD_INSTANCE_SUFFIX");
+}
+
+static int
+run_program(struct cli *cli)
+{
+	struct program p;
+	struct str text = {0};
+	struct failure f = {0};
+	char path[32];
+	int fd, code = complete_command(cli);
+
+	if (code != CLI_OK)
+		return code;
+	code = prepare(&p, cli, "brood run");
+	if (code == CLI_OK) {
+		add_suffix_if_running(&p, cli);
+		p.recipe.inherit_env = true;
+		if (recipe_add(&text, &p.recipe, &f) < 0)
+			code = fail_with(cli, &f);
+	}
+	if (code == CLI_OK) {
+		mention_config(cli);
+		savedverb_keep_killed(cli, p.instance);
+		start_forget_text(cli->run_dir, p.instance);
+		fd = make_memfd(cli, p.instance, &text);
+		(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
+		const char *args[] = {"--adhoc", "-i", p.instance, "-c", path, NULL};
+		code = fd < 0 ? CLI_SYSTEM : run_broodd(cli, args);
+	}
+	str_free(&text);
+	program_done(&p);
+	return code;
+}
+
+int
+cmd_run(struct cli *cli)
+{
+	const char *args[] = {"-c", NULL, NULL, NULL, NULL};
+
+	take_config(cli);
+	args[1] = cli->config;
+	if (!cli->config)
+		return run_program(cli);
+	if (has_command(cli) || has_program_flags(cli))
+		return refuse_mixture(cli);
+	if (cli->instance_name) {
+		args[2] = "-i";
+		args[3] = cli->instance_name;
+	}
+	return run_broodd(cli, args);
+}
+
+static int
+background(struct cli *cli, const char *const *args)
+{
+	char *argv[16] = {launch_find_broodd(), (char *)"--background", (char *)"--keep-orphans"};
+	size_t n = 3;
+	int code;
+
+	if (!argv[0])
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	for (; *args && n < 12; args++)
+		argv[n++] = (char *)*args;
+	code = launch_background(cli, argv);
+	free(argv[0]);
+	return code;
+}
+
+/* Returns true if a master has the lock. */
+static bool
+is_locked(int fd)
+{
+	if (flock(fd, LOCK_SH | LOCK_NB) < 0)
+		return true;
+	(void)flock(fd, LOCK_UN);
+	return false;
+}
+
+static int
+explain_running(const struct cli *cli, const char *name, int fd)
+{
+	int pid = rundir_lock_signer(fd);
+
+	if (pid > 0)
+		cli_fail(cli, CLI_FAILED, "an instance named %s runs already (pid %d)", name, pid);
+	else
+		cli_fail(cli, CLI_FAILED, "an instance named %s runs already", name);
+	cli_hint(cli,
+	    "`brood status -i %s` shows it, `brood restart -i %s` runs it again, for instance with new "
+	    "code, `brood shutdown -i %s` ends it; to run a second one beside it: brood %s %s NAME ...",
+	    name, name, name, cli->verb->name,
+	    has_command(cli) && !cli->instance_name ? "-a" : "-i");
+	return CLI_FAILED;
+}
+
+/* Two starts of one name must not write one file. The master's lock is flock() on NAME.lock; this
+ * one, which lasts while `brood start` does, is a record lock on the same file: the two kinds do
+ * not see each other. 0: *ret_fd holds it; else an exit code. */
+static int
+lock_start(const struct cli *cli, const char *name, int *ret_fd)
+{
+	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+	struct str path = {0};
+	int fd, code = CLI_OK;
+
+	lastmaster_await(cli->run_dir, name);
+	str_addf(&path, "%s/%s.lock", cli->run_dir, name);
+	fd = open(str_text(&path), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
+	if (fd < 0)
+		code = cli_fail(cli, errno == EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s: %s",
+		    str_text(&path), strerror(errno));
+	else if (fcntl(fd, F_OFD_SETLK, &lock) < 0)
+		code = cli_fail(cli, CLI_BUSY, "another `brood start` of %s is under way", name);
+	else if (is_locked(fd))
+		code = explain_running(cli, name, fd);
+	str_free(&path);
+	if (code != CLI_OK)
+		fd_close(&fd);
+	*ret_fd = fd;
+	return code;
+}
+
+/* Picks the same place as the master that is going to run there. */
+static int
+make_run_dir(struct cli *cli)
+{
+	struct err first, e;
+	int first_r = -ENOMEM, r;
+
+	(void)err_set(&first, first_r, "out of memory");
+	for (size_t i = 0; i < cli->places.own; i++) {
+		r = rundir_make_for_sockets(cli->places.at[i], &e);
+		if (r == 0) {
+			cli->run_dir = cli->places.at[i];
+			return CLI_OK;
+		}
+		if (i == 0) {
+			first_r = r;
+			first = e;
+		}
+	}
+	return cli_fail(cli, first_r == -EACCES || first_r == -EPERM ? CLI_PERMISSION : CLI_SYSTEM,
+	    "%s", first.text);
+}
+
+static void
+mention_skipped(const struct cli *cli, const char *app)
+{
+	struct str s = {0};
+	size_t n = recipe_add_env(&s, app, environ);
+
+	str_free(&s);
+	if (n > 0)
+		cli_hint(cli,
+		    "(%zu variable%s of the environment could not be passed on: odd name or over "
+		    "64 KiB)",
+		    n, n == 1 ? "" : "s");
+}
+
+int
+start_from_text(struct cli *cli, const char *instance, const struct str *text, bool keep_trying)
+{
+	struct failure f = {0};
+	struct str path = {0};
+	int lock_fd = -1, code = make_run_dir(cli);
+	bool has_failed;
+
+	if (code == CLI_OK)
+		code = lock_start(cli, instance, &lock_fd);
+	if (code != CLI_OK)
+		return code;
+	savedverb_keep_killed(cli, instance);
+	if (recipe_write(cli->run_dir, instance, text, &f) < 0)
+		code = fail_with(cli, &f);
+	str_addf(&path, "%s/%s.conf", cli->run_dir, instance);
+	if (code == CLI_OK) {
+		const char *args[] = {"--adhoc", "-i", instance, "-c", str_text(&path),
+		    keep_trying ? "--keep-trying" : NULL, NULL};
+		code = background(cli, args);
+	}
+	has_failed = code != CLI_OK && code != CLI_TIMEOUT && !cli->is_partly_started;
+	if (has_failed)
+		start_forget_text(cli->run_dir, instance);
+	(void)snprintf(cli->started, sizeof(cli->started), "%s", instance);
+	str_free(&path);
+	fd_close(&lock_fd);
+	/* The next start needs what a killed master left. */
+	if (has_failed && !rundir_has_socket(cli->run_dir, instance))
+		rundir_forget(cli->run_dir, instance);
+	return code;
+}
+
+static int
+start_program(struct cli *cli)
+{
+	struct program p;
+	struct str text = {0};
+	struct failure f = {0};
+	int code = prepare(&p, cli, "brood start; `brood reload --update-env` rewrites [env:]");
+
+	if (code == CLI_OK) {
+		/* All of it is in the file: with inherit_env a variable could never be taken away. */
+		p.recipe.environ = environ;
+		if (recipe_add(&text, &p.recipe, &f) < 0)
+			code = fail_with(cli, &f);
+	}
+	if (code == CLI_OK) {
+		mention_config(cli);
+		mention_skipped(cli, p.app);
+		code = start_from_text(cli, p.instance, &text, false);
+		if (code == CLI_OK || code == CLI_TIMEOUT || cli->is_partly_started)
+			savedverb_keep(cli, p.instance, &text);
+	}
+	str_free(&text);
+	program_done(&p);
+	return code;
+}
+
+/* Explains a word that is no app. */
+static void
+hint_at_file(const struct cli *cli, const char *word)
+{
+	struct str advice = {0};
+	char *cwd = NULL;
+
+	if (program_advise(word, &advice))
+		cli_hint(cli, "%s", str_text(&advice));
+	else if (strpbrk(word, "./") && !strchr(word, ' ') && access(word, F_OK) < 0 &&
+	         errno == ENOENT && (cwd = cwd_as_named(getenv("PWD"))))
+		nofile_hint(cli, cwd, word);
+	else
+		cli_hint(cli, "to start a program: brood start -- %s", word);
+	str_free(&advice);
+	mem_free(cwd);
+}
+
+/* Returns true if a master of that name runs, and none has an app of that name. */
+static bool
+is_running_instance(const struct cli *cli, const char *name)
+{
+	struct instance_list l;
+	struct failure ignored = {0};
+	bool runs = false, is_app = false;
+
+	if (!cli->instance_name && instance_list_scan(cli_scope(cli), NULL, true, &l, &ignored) == 0) {
+		for (size_t i = 0; i < l.len; i++) {
+			const struct instance *in = &l.items[i];
+
+			runs |= in->state == INSTANCE_RUNNING && strcmp(in->name, name) == 0;
+			is_app |= target_find_app(in->status, name, NULL) != NULL;
+		}
+		instance_list_done(&l);
+	}
+	failure_done(&ignored);
+	return runs && !is_app;
+}
+
+static int
+explain_instance(const struct cli *cli, const char *name)
+{
+	cli_fail(cli, CLI_FAILED, "%s runs already", name);
+	cli_hint(cli,
+	    "`brood status -i %s` shows its apps, `brood restart -i %s` stops and starts them, "
+	    "`brood reload -i %s` replaces their workers one by one",
+	    name, name, name);
+	cli_hint(cli, "`brood start -i %s APP` starts one that was stopped", name);
+	return CLI_FAILED;
+}
+
+/* Asks the master in cli->instance. If only one runs, it was picked without a look at its apps. */
+static int
+start_app_or_explain(struct cli *cli)
+{
+	struct failure ignored = {0};
+	bool is_app = instance_get_status(&cli->instance, 0, &ignored) < 0 ||
+	              target_find_app(cli->instance.status, cli->args[0], NULL);
+	int code;
+
+	failure_done(&ignored);
+	if (!is_app && is_running_instance(cli, cli->args[0]))
+		return explain_instance(cli, cli->args[0]);
+	code = cmd_start_app(cli);
+	if (code != CLI_OK && !is_app)
+		hint_at_file(cli, cli->args[0]);
+	return code;
+}
+
+/* For users who leave out the "--" before a command. */
+static void
+hint_at_command(const struct cli *cli)
+{
+	struct str command = {0};
+
+	for (size_t i = 0; i < cli->args_len; i++) {
+		str_add_char(&command, ' ');
+		quote_add_word(&command, cli->args[i]);
+	}
+	cli_hint(cli, "to start this program: brood start --%s", str_text(&command));
+	str_free(&command);
+}
+
+/* Returns true for `-i max` and `-i 4`, which is the number of workers for users of PM2. */
+static bool
+names_count(const struct cli *cli)
+{
+	const char *name = cli->instance_name;
+
+	return name && *name &&
+	       (strcmp(name, "max") == 0 || strspn(name, "0123456789") == strlen(name));
+}
+
+/* Explains "brood start app.js -i max". Returns false if the command line is no such one. */
+static bool
+explain_count(const struct cli *cli)
+{
+	const char *name = cli->instance_name, *file = cli->args[0];
+	struct str command = {0};
+
+	if (!names_count(cli) || access(file, F_OK) != 0)
+		return false;
+	str_add(&command, filekind_interpreter(file));
+	quote_add_word(&command, file);
+	cli_fail(cli, CLI_USAGE, "-i names an instance; the number of workers is -n");
+	if (strcmp(name, "max") == 0 || strcmp(name, "0") == 0)
+		cli_hint(
+		    cli, "a worker for each CPU: brood start -n auto -- %s", str_text(&command));
+	else
+		cli_hint(
+		    cli, "%s workers: brood start -n %s -- %s", name, name, str_text(&command));
+	str_free(&command);
+	return true;
+}
+
+/* Refuses options and further words behind the name of an app. Users of PM2 type "start npm -- start",
+ * so a command with "--" in its middle is repeated as it has to be. */
+static int
+refuse_more_than_app(const struct cli *cli)
+{
+	struct str command = {0};
+
+	for (size_t i = 0; cli->dashes && i < cli->args_len; i++) {
+		str_add(&command, i > 0 ? " " : "");
+		quote_add_word(&command, cli->args[i]);
+	}
+	cli_fail(cli, CLI_USAGE,
+	    "\"%s\" is read as the name of an app; `brood start %s-- %s` starts a program",
+	    cli->args[0], has_program_flags(cli) ? "OPTIONS " : "",
+	    command.len > 0 ? str_text(&command) : "COMMAND");
+	str_free(&command);
+	if (!cli->config && !has_program_flags(cli) && !cli->dashes)
+		hint_at_command(cli);
+	return CLI_USAGE;
+}
+
+static int
+wake_app(struct cli *cli)
+{
+	struct failure f = {0};
+	int code;
+
+	if (cli->config || has_program_flags(cli) || cli->dashes || cli->args_len > 1)
+		return refuse_more_than_app(cli);
+	code = savedverb_start(cli);
+	if (code >= 0)
+		return code;
+	if (alias_pick(cli, cli->args[0], &f) < 0) {
+		if (is_running_instance(cli, cli->args[0])) {
+			failure_done(&f);
+			return explain_instance(cli, cli->args[0]);
+		}
+		if (explain_count(cli)) {
+			failure_done(&f);
+			return CLI_USAGE;
+		}
+		code = fail_with(cli, &f);
+		hint_at_file(cli, cli->args[0]);
+		return code;
+	}
+	return start_app_or_explain(cli);
+}
+
+int
+start_from_file(struct cli *cli, const char *config, const char *instance)
+{
+	const char *args[] = {"-c", config, instance ? "-i" : NULL, instance, NULL};
+
+	return background(cli, args);
+}
+
+/* Lets `brood start shop.js` and `brood start npm start` mean a command, unless one of the first two words is the name
+ * of an app. A single word that names a program in PATH is more likely an app that is gone. */
+static void
+take_command(struct cli *cli)
+{
+	bool is_word = cli->args_len == 1 && !has_program_flags(cli) && !strchr(cli->args[0], '/');
+	char *program;
+
+	if (cli->command_at == 0 || cli->config || names_count(cli) ||
+	    (is_word && access(cli->args[0], F_OK) < 0) ||
+	    savedverb_knows(cli, cli->args[0]) ||
+	    (cli->args_len > 1 && !cli->dashes && savedverb_knows(cli, cli->args[1])))
+		return;
+	program = is_word ? program_find(cli->args[0]) : NULL;
+	if (!program && program_complete(cli))
+		cli->command_at = 0;
+	free(program);
+}
+
+int
+cmd_start(struct cli *cli)
+{
+	int code;
+
+	if (cli->all)
+		return savedverb_start_all(cli);
+	take_config(cli);
+	take_command(cli);
+	if (cli->command_at > 0)
+		return wake_app(cli);
+	if (!cli->config)
+		return start_program(cli);
+	if (has_command(cli) || has_program_flags(cli))
+		return refuse_mixture(cli);
+	code = start_from_file(cli, cli->config, cli->instance_name);
+	if (code == CLI_OK || code == CLI_TIMEOUT || cli->is_partly_started)
+		savedverb_keep_file(cli, cli->config);
+	return code;
+}
+
+static json_t *
+lines_to_json(const char *text)
+{
+	json_t *lines = json_array();
+
+	while (*text) {
+		size_t len = strcspn(text, "\n");
+		struct str safe = {0};
+		str_add_escaped(&safe, text, len);
+		(void)json_array_append_new(lines, json_string(str_text(&safe)));
+		str_free(&safe);
+		text += len;
+		text += *text == '\n';
+	}
+	return lines;
+}
+
+/* `broodd -t` or `-T` on a file. */
+static int
+ask_broodd(const struct cli *cli, const char *option)
+{
+	const char *args[] = {option, "-c", cli->config, NULL};
+	struct str text = {0};
+	int code;
+	json_t *v;
+
+	if (!cli->config)
+		args[1] = NULL;
+	if (!cli->json)
+		return launch_exec_broodd(cli, args);
+	code = launch_capture_broodd(cli, args, &text);
+	if (strcmp(option, "-T") == 0 && code == CLI_OK)
+		v = json_pack("{s:o}", "text", json_shown(str_text(&text)));
+	else
+		v = json_pack("{s:b, s:i, s:o}", "ok", code == CLI_OK, "exit", code, "messages",
+		    lines_to_json(str_text(&text)));
+	/* The user asked for the text of the file, and gets an error as from the other verbs. */
+	if (strcmp(option, "-T") == 0 && code != CLI_OK && text.len > 0) {
+		text.data[text.len - 1] = '\0'; /* the last newline */
+		(void)json_object_set_new(v, "error",
+		    json_pack("{s:i, s:o, s:i}", "exit", code, "message", json_shown(text.data),
+		        "code", 0));
+	}
+	(void)cli_print_json(cli, v, false);
+	json_decref(v);
+	str_free(&text);
+	return code;
+}
+
+int
+cmd_check(struct cli *cli)
+{
+	return ask_broodd(cli, "-t");
+}
+
+int
+cmd_config(struct cli *cli)
+{
+	struct failure f = {0};
+	const char *text;
+	json_t *result;
+
+	if (cli->config)
+		return ask_broodd(cli, "-T");
+	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0) {
+		if (f.exit_code != CLI_NO_MASTER || cli->instance_name)
+			return fail_with(cli, &f);
+		failure_done(&f);
+		return ask_broodd(cli, "-T");
+	}
+	result = client_call(
+	    cli->instance.client, "config", json_object(), cli_deadline_us(cli, QUERY_MS), &f);
+	if (!result)
+		return fail_with(cli, &f);
+	text = json_string_value(json_object_get(result, "text"));
+	if (cli->json)
+		(void)cli_print_json(cli, result, false);
+	else
+		term_put_lines(stdout, "", text ? text : "");
+	json_decref(result);
+	return CLI_OK;
+}

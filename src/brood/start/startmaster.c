@@ -1,0 +1,543 @@
+/*
+ * startmaster: broodd in this process (`brood run`) or behind it (`brood start`). It knows broodd's
+ * command line and the lines on --ready-fd, nothing of what a configuration says.
+ */
+#include "brood/start/startmaster.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+#include "brood/cli.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/client/ownports.h"
+#include "brood/commands/progress.h"
+#include "lib/client/sibling.h"
+#include "lib/proto/foreign.h"
+#include "lib/proto/frame.h"
+
+#define READY_LINE_MAX (1024 * 1024)
+#define SAID_MAX       4096 /* of what broodd complains about, in an error document */
+
+char *
+launch_find_broodd(void)
+{
+	static const char *const beside[] = {"../sbin/broodd", "broodd", NULL};
+
+	return sibling_find("BROOD_BROODD", beside, SBINDIR "/broodd");
+}
+
+char *
+launch_find_hello(void)
+{
+	static const char *const beside[] = {"../libexec/brood/brood-hello", "brood-hello", NULL};
+
+	return sibling_find("BROOD_HELLO", beside, PKGLIBEXECDIR "/brood-hello");
+}
+
+const char *
+launch_find_config(void)
+{
+	static const char *const places[] = {"./brood.conf", SYSCONFDIR "/brood/brood.conf"};
+
+	for (size_t i = 0; i < sizeof(places) / sizeof(*places); i++)
+		if (access(places[i], F_OK) == 0)
+			return places[i];
+	return NULL;
+}
+
+static int
+explain_exec(const struct cli *cli, const char *path, int err)
+{
+	cli_fail(cli, CLI_SYSTEM, "cannot execute %s: %s", path, strerror(err));
+	cli_hint(cli, "the variable BROOD_BROODD may name the program");
+	return CLI_SYSTEM;
+}
+
+int
+launch_exec(const struct cli *cli, char *const *argv)
+{
+	(void)fflush(stdout);
+	interrupt_hand_over();
+	(void)execv(argv[0], argv);
+	return explain_exec(cli, argv[0], errno);
+}
+
+int
+launch_exec_broodd(const struct cli *cli, const char *const *args)
+{
+	char *argv[12] = {launch_find_broodd()};
+	size_t n = 1;
+	int code;
+
+	if (!argv[0])
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	for (; *args && n < 11; args++)
+		argv[n++] = (char *)*args;
+	code = launch_exec(cli, argv);
+	free(argv[0]);
+	return code;
+}
+
+int
+launch_capture_broodd(const struct cli *cli, const char *const *args, struct str *ret)
+{
+	int out[2], status = 0;
+	char buf[4096];
+	ssize_t n;
+	pid_t pid;
+
+	if (pipe2(out, O_CLOEXEC) < 0)
+		return cli_fail(cli, CLI_SYSTEM, "pipe: %s", strerror(errno));
+	pid = fork();
+	if (pid == 0) {
+		(void)dup2(out[1], 1);
+		(void)dup2(out[1], 2);
+		_exit(launch_exec_broodd(cli, args));
+	}
+	fd_close(&out[1]);
+	while (pid > 0 && ((n = read(out[0], buf, sizeof(buf))) > 0 || (n < 0 && errno == EINTR)))
+		if (n > 0)
+			str_add_n(ret, buf, (size_t)n);
+	fd_close(&out[0]);
+	if (pid < 0 || waitpid(pid, &status, 0) < 0)
+		return cli_fail(cli, CLI_SYSTEM, "cannot start a process: %s", strerror(errno));
+	return WIFEXITED(status) ? WEXITSTATUS(status) : CLI_FAILED;
+}
+
+struct launch {
+	struct cli *cli;
+	pid_t pid;
+	int ready_fd, err_fd;
+	struct frame_reader reader;
+	struct progress *progress;
+	json_t *end; /* {"ready":...} or {"failed":...} */
+	json_t *elsewhere; /* the event "listener_unused", which says on which port the program listens; or NULL */
+	json_t *refused; /* the event "listen_failed", or NULL */
+	bool begun; /* it said something */
+	struct str said; /* what it wrote to its standard error, as far as the user wants JSON */
+	bool err_seen;
+	int interrupts;
+};
+
+/* In the child, between fork and exec. */
+static void
+become_broodd(char **argv, int err_fd)
+{
+	int null_fd = open("/dev/null", O_RDWR);
+
+	(void)setsid();
+	foreign_drop_variables();
+	interrupt_done();
+	if (null_fd < 0 || dup2(null_fd, 0) < 0 || dup2(null_fd, 1) < 0 || dup2(err_fd, 2) < 0)
+		_exit(CLI_SYSTEM);
+	if (null_fd > 2)
+		(void)close(null_fd);
+	(void)execv(argv[0], argv);
+	(void)dprintf(2, "brood: cannot execute %s: %s\n", argv[0], strerror(errno));
+	_exit(CLI_SYSTEM);
+}
+
+/* argv has room for three more: " --ready-fd N". 0 or negative errno. */
+static int
+start_child(struct launch *l, char **argv)
+{
+	int ready[2], err[2];
+	char number[16];
+	size_t n = 0;
+
+	if (pipe2(ready, O_CLOEXEC) < 0)
+		return -errno;
+	if (pipe2(err, O_CLOEXEC) < 0) {
+		int r = -errno;
+		fd_close(&ready[0]);
+		fd_close(&ready[1]);
+		return r;
+	}
+	while (argv[n])
+		n++;
+	(void)snprintf(number, sizeof(number), "%d", ready[1]);
+	argv[n] = (char *)"--ready-fd";
+	argv[n + 1] = number;
+	argv[n + 2] = NULL;
+	(void)fflush(stdout);
+	l->pid = fork();
+	if (l->pid == 0) {
+		fd_set_cloexec_from(3); /* such as the lock of flock(1) around a deploy script */
+		(void)fd_set_cloexec(ready[1], false);
+		become_broodd(argv, err[1]);
+	}
+	argv[n] = NULL;
+	fd_close(&ready[1]);
+	fd_close(&err[1]);
+	l->ready_fd = ready[0];
+	l->err_fd = err[0];
+	return l->pid < 0 ? -EAGAIN : 0;
+}
+
+static bool
+on_line(void *arg, enum frame_kind kind, const char *data, size_t len)
+{
+	struct launch *l = arg;
+	json_t *v = kind == FRAME_LINE ? json_loadb(data, len, 0, NULL) : NULL;
+
+	l->begun = true;
+	if (json_object_get(v, "event")) {
+		json_t *event = json_object_get(v, "event");
+
+		progress_show(l->progress, event);
+		if (!l->elsewhere && strcmp(text_of(event, "event"), "listener_unused") == 0)
+			l->elsewhere = json_incref(event);
+		if (!l->refused && strcmp(text_of(event, "event"), "listen_failed") == 0)
+			l->refused = json_incref(event);
+	}
+	if (!l->end && (json_object_get(v, "ready") || json_object_get(v, "failed")))
+		l->end = json_incref(v);
+	json_decref(v);
+	return true;
+}
+
+/* Passes on what broodd complains about, as it is: broodd has escaped it. */
+static void
+pass_stderr(struct launch *l)
+{
+	char buf[4096];
+	ssize_t n = read(l->err_fd, buf, sizeof(buf));
+
+	if (n > 0) {
+		l->err_seen = true;
+		if (l->cli->json && l->said.len < SAID_MAX)
+			str_add_n(&l->said, buf, (size_t)n);
+		(void)fflush(stdout);
+		(void)fd_write_all(STDERR_FILENO, buf, (size_t)n);
+	} else if (n == 0 || errno != EINTR)
+		fd_close(&l->err_fd);
+}
+
+static void
+read_ready(struct launch *l)
+{
+	char buf[8192];
+	ssize_t n = read(l->ready_fd, buf, sizeof(buf));
+
+	if (n > 0)
+		(void)frame_reader_feed(&l->reader, buf, (size_t)n, on_line, l);
+	else if (n == 0 || errno != EINTR)
+		fd_close(&l->ready_fd);
+}
+
+/* Ctrl-C while it starts means: do not start. A second one leaves it to end by itself. */
+static bool
+give_up(struct launch *l)
+{
+	if (l->interrupts == interrupt_pending())
+		return false;
+	l->interrupts = interrupt_pending();
+	if (l->interrupts > 1)
+		return true;
+	cli_hint(l->cli, "interrupted: stopping the master again");
+	(void)kill(l->pid, SIGTERM);
+	return false;
+}
+
+/* The longest wait of one poll(); the callers check the time and wait again. */
+#define WAIT_MAX_US 3600000000
+
+static int
+left_ms(uint64_t deadline_us)
+{
+	uint64_t now = clock_now_us();
+
+	if (!deadline_us)
+		return -1;
+	if (now >= deadline_us)
+		return 0;
+	return deadline_us - now > WAIT_MAX_US ? WAIT_MAX_US / 1000
+	                                       : (int)((deadline_us - now) / 1000 + 1);
+}
+
+/* Until the ready descriptor has said how it ends or is closed, and what broodd wrote before
+ * that has been shown. 0, or CLI_TIMEOUT or CLI_FAILED when we do not wait any longer. */
+static int
+wait_ready(struct launch *l)
+{
+	uint64_t deadline = cli_deadline_us(l->cli, 0);
+
+	while (l->ready_fd >= 0 && !l->end) {
+		struct pollfd fds[2] = {
+		    {.fd = l->ready_fd, .events = POLLIN}, {.fd = l->err_fd, .events = POLLIN}};
+		int idle_ms = progress_idle(l->progress), most_ms = left_ms(deadline);
+		bool may_talk = idle_ms >= 0 && (most_ms < 0 || idle_ms < most_ms);
+		int n = poll(fds, 2, may_talk ? idle_ms : most_ms);
+
+		if (give_up(l))
+			return CLI_FAILED;
+		if (n == 0 && !may_talk)
+			return CLI_TIMEOUT;
+		if (n <= 0)
+			continue;
+		if (fds[1].revents)
+			pass_stderr(l);
+		if (fds[0].revents)
+			read_ready(l);
+		if (l->begun && l->cli->no_wait)
+			return 0;
+	}
+	/* It may have complained just before it ended. */
+	while (l->err_fd >= 0) {
+		struct pollfd p = {.fd = l->err_fd, .events = POLLIN};
+		if (poll(&p, 1, l->end && json_object_get(l->end, "ready") ? 0 : 200) <= 0)
+			break;
+		pass_stderr(l);
+	}
+	return 0;
+}
+
+/* It ended, or is about to, without having said a word on the ready descriptor. */
+static int
+explain_death(struct launch *l)
+{
+	int status = 0;
+
+	while (waitpid(l->pid, &status, 0) < 0)
+		if (errno != EINTR || interrupt_pending() > 1)
+			return CLI_FAILED;
+	while (l->err_fd >= 0)
+		pass_stderr(l);
+	if (interrupt_pending())
+		return cli_fail(l->cli, CLI_FAILED, "interrupted; nothing was started");
+	if (WIFSIGNALED(status))
+		return cli_fail(l->cli, CLI_FAILED,
+		    "broodd was killed by signal %d before it was ready", WTERMSIG(status));
+	if (!l->err_seen || WEXITSTATUS(status) == 0)
+		return cli_fail(l->cli, WEXITSTATUS(status) ? WEXITSTATUS(status) : CLI_FAILED,
+		    "broodd ended with code %d before it was ready", WEXITSTATUS(status));
+	return cli_fail_as_told(l->cli, WEXITSTATUS(status), &l->said);
+}
+
+static bool
+has_address(const struct cli *cli)
+{
+	return cli->listen.len > 0 && strcmp(cli->listen.items[0], "none") != 0;
+}
+
+/* Explains `listen` and `take` when a program ran, but never served its address: it may use another port. */
+static void
+advise_on_address(const struct cli *cli)
+{
+	if (!has_address(cli))
+		return;
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (strncmp(cli->set.items[i], "take=", 5) == 0)
+			return;
+	cli_hint(cli,
+	    "the program has to serve %s; one without a port wants `-l none`, one that serves and is not "
+	    "found `--set take=bind`",
+	    cli->listen.items[0]);
+}
+
+/* A migration that is started like a server runs again and again. */
+static bool
+has_done_its_work(const json_t *end)
+{
+	const char *cause = json_string_value(json_object_get(end, "cause"));
+	const json_t *code = json_object_get(end, "exit_code");
+
+	return cause && strcmp(cause, "exit") == 0 && json_is_integer(code) &&
+	       json_integer_value(code) == 0;
+}
+
+/* Returns the port in "127.0.0.1:80: Address already in use" or "port 80: Address already in use", or 0. */
+static unsigned
+port_in_use(const char *text)
+{
+	const char *end = strstr(text, ": Address already in use"), *begin = end;
+
+	while (begin && begin > text && begin[-1] >= '0' && begin[-1] <= '9')
+		begin--;
+	return begin ? (unsigned)strtoul(begin, NULL, 10) : 0;
+}
+
+static bool
+has_port(const json_t *app, unsigned port)
+{
+	const json_t *listener;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "listeners"), i, listener)
+	{
+		if (number_of(listener, "port") == (json_int_t)port)
+			return true;
+	}
+	return false;
+}
+
+/* Explains which app of brood's has the port that text calls in use, if one has it. */
+static void
+hint_at_holder(const struct cli *cli, const char *text)
+{
+	unsigned port = port_in_use(text);
+	struct instance_list all = {0};
+	struct failure ignored = {0};
+	const json_t *app;
+	size_t i;
+
+	if (port > 0 && instance_list_scan(cli_scope(cli), NULL, true, &all, &ignored) == 0)
+		for (size_t k = 0; k < all.len; k++)
+			json_array_foreach(json_object_get(all.items[k].status, "apps"), i, app)
+			{
+				if (has_port(app, port))
+					cli_hint(cli,
+					    "port %u is that of %s, which brood runs: choose another, or end it by "
+					    "`brood shutdown -i %s`",
+					    port, text_of(app, "name"), all.items[k].name);
+			}
+	instance_list_done(&all);
+	failure_done(&ignored);
+}
+
+static int
+explain_failed(struct launch *l)
+{
+	struct failure f = {0};
+	int code = (int)json_integer_value(json_object_get(l->end, "failed"));
+	const char *message = json_string_value(json_object_get(l->end, "message"));
+	const char *words = json_string_value(json_object_get(l->end, "last_words"));
+	const char *name = json_string_value(json_object_get(l->end, "name"));
+	int status;
+
+	l->cli->is_partly_started = json_is_true(json_object_get(l->end, "goes_on"));
+	failure_set(&f, code > 0 && code < 256 ? code : CLI_FAILED, "%s: %s",
+	    l->cli->is_partly_started ? "not everything has started" : "not started",
+	    message ? message : "the master gave no reason");
+	if (words)
+		str_add(&f.last_words, words);
+	code = cli_fail_with(l->cli, &f);
+	failure_done(&f);
+	if (l->refused)
+		cli_hint(l->cli, "%s", text_of(l->refused, "text"));
+	if (l->cli->is_partly_started) {
+		(void)snprintf(l->cli->started, sizeof(l->cli->started), "%s", name ? name : "");
+		cli_hint(
+		    l->cli, "the rest goes on: `brood status` shows it, `brood shutdown` ends it");
+		return code;
+	}
+	hint_at_holder(l->cli, l->refused ? text_of(l->refused, "text") : message ? message : "");
+	if (l->elsewhere)
+		cli_hint(l->cli, "%s", text_of(l->elsewhere, "text"));
+	else if (has_done_its_work(l->end) && !has_address(l->cli))
+		cli_hint(l->cli,
+		    "the program ended without a fault, each time; one that does its work and ends wants "
+		    "`--set restart=never`, or --schedule");
+	else if (has_done_its_work(l->end) ||
+	         strcmp(text_of(l->end, "cause"), "ready_timeout") == 0)
+		advise_on_address(l->cli);
+	/* So that the same name can be started again as soon as we return. */
+	(void)waitpid(l->pid, &status, 0);
+	return code;
+}
+
+static void
+print_ready(struct launch *l)
+{
+	const char *name = json_string_value(json_object_get(l->end, "name"));
+	struct failure f = {0};
+	size_t i;
+	const json_t *app;
+
+	(void)snprintf(l->cli->started, sizeof(l->cli->started), "%s", name ? name : "");
+	if (l->cli->json) {
+		if (l->cli->plan)
+			(void)json_object_set(l->end, "plan", (json_t *)l->cli->plan);
+		(void)cli_print_json(l->cli, l->end, false);
+		return;
+	}
+	if (name)
+		l->cli->instance_name = name;
+	if (name && instance_pick(cli_scope(l->cli), NULL, &l->cli->instance, &f) == 0 &&
+	    instance_get_status(&l->cli->instance, 0, &f) == 0) {
+		ownports_add(&l->cli->instance, 1);
+		json_array_foreach(json_object_get(l->cli->instance.status, "apps"), i, app)
+		{
+			cli_print_app(l->cli, app);
+		}
+	} else {
+		term_put(stdout, name ? name : "brood");
+		printf(": ready (pid %lld)\n",
+		    (long long)json_integer_value(json_object_get(l->end, "pid")));
+	}
+	l->cli->instance_name = NULL;
+	failure_done(&f);
+}
+
+/* As the other verbs do with --no-wait. */
+static int
+print_accepted(const struct cli *cli)
+{
+	json_t *doc = cli->json ? json_pack("{s:b}", "accepted", 1) : NULL;
+
+	if (doc && cli->plan)
+		(void)json_object_set(doc, "plan", (json_t *)(uintptr_t)cli->plan);
+	if (doc)
+		(void)cli_print_json(cli, doc, false);
+	else
+		puts("start accepted");
+	json_decref(doc);
+	return CLI_OK;
+}
+
+static int
+conclude(struct launch *l, int waited)
+{
+	if (waited == CLI_TIMEOUT) {
+		cli_fail(l->cli, CLI_TIMEOUT, "time is up; the start goes on in the background");
+		if (l->refused)
+			cli_hint(l->cli, "%s", text_of(l->refused, "text"));
+		cli_hint(l->cli, "`brood status` shows where it is, `brood shutdown` ends it");
+		return CLI_TIMEOUT;
+	}
+	if (waited)
+		return cli_fail(l->cli, waited, "interrupted");
+	if (!l->end && l->begun && l->cli->no_wait)
+		return print_accepted(l->cli);
+	if (!l->end)
+		return explain_death(l);
+	if (json_object_get(l->end, "failed"))
+		return explain_failed(l);
+	print_ready(l);
+	return CLI_OK;
+}
+
+int
+launch_background(struct cli *cli, char **argv)
+{
+	struct launch l = {.cli = cli, .ready_fd = -1, .err_fd = -1};
+	int r, code;
+
+	frame_reader_init(&l.reader, READY_LINE_MAX);
+	l.progress = progress_new(cli);
+	r = start_child(&l, argv);
+	if (r < 0)
+		code = cli_fail(cli, CLI_SYSTEM, "cannot start a process: %s", strerror(-r));
+	else
+		code = conclude(&l, wait_ready(&l));
+	fd_close(&l.ready_fd);
+	fd_close(&l.err_fd);
+	frame_reader_done(&l.reader);
+	progress_free(l.progress);
+	str_free(&l.said);
+	json_decref(l.end);
+	json_decref(l.elsewhere);
+	json_decref(l.refused);
+	return code;
+}

@@ -1,0 +1,114 @@
+/*
+ * stopped: see the header.
+ */
+#include "brood/start/stopped.h"
+
+#include <string.h>
+
+#include "lib/util/units.h"
+#include "brood/cli.h"
+#include "brood/start/saved.h"
+#include "brood/start/savedverb.h"
+#include "lib/proto/printable.h"
+
+/* Returns true if a master of that name is there, whether it answers or not. */
+static bool
+has_master(const void *list, const char *name)
+{
+	const struct instance_list *l = list;
+	const struct instance *in = instance_list_find(l, name), *end = l->items + l->len;
+
+	for (; in && in < end && strcmp(in->name, name) == 0; in++)
+		if (in->state != INSTANCE_STALE)
+			return true;
+	return false;
+}
+
+static void
+add(const struct cli *cli, struct instance_list *l, size_t sorted_len, const struct saved *s)
+{
+	const struct instance_list sorted = {.items = l->items, .len = sorted_len};
+	struct instance *in = instance_list_find(&sorted, s->name);
+
+	/* A master that was killed left its socket. */
+	if (in)
+		failure_set(&in->why, CLI_NO_MASTER, "its master was killed");
+	else if (!cli->run_dir || instance_list_add(l, cli->run_dir, s->name) < 0)
+		return;
+	else
+		in = &l->items[l->len - 1];
+	in->state = INSTANCE_STOPPED;
+	in->app = s->app ? strdup(s->app) : NULL;
+	if (s->fault)
+		failure_set(&in->why, CLI_FAILED, "cannot be started again: %s", s->fault);
+}
+
+void
+stopped_add(const struct cli *cli, struct instance_list *l)
+{
+	struct failure ignored = {0};
+	struct saved_list saved;
+	size_t sorted_len = l->len;
+
+	if (saved_list_scan_others(cli, has_master, l, &saved, &ignored) == 0) {
+		for (size_t i = 0; i < saved.len; i++)
+			if (!savedverb_is_elsewhere(&saved.items[i]))
+				add(cli, l, sorted_len, &saved.items[i]);
+		instance_list_sort(l);
+		saved_list_done(&saved);
+	}
+	failure_done(&ignored);
+}
+
+bool
+stopped_any(const struct instance_list *l)
+{
+	for (size_t i = 0; i < l->len; i++)
+		if (l->items[i].state == INSTANCE_STOPPED)
+			return true;
+	return false;
+}
+
+json_t *
+stopped_names(const struct instance_list *l)
+{
+	json_t *names = json_array();
+
+	for (size_t i = 0; i < l->len; i++)
+		if (l->items[i].state == INSTANCE_STOPPED)
+			(void)json_array_append_new(names, json_shown(l->items[i].name));
+	return names;
+}
+
+bool
+stopped_has(const struct cli *cli, const char *name)
+{
+	struct saved s;
+	bool has = name_is_valid(name) && saved_load(saved_run_dir(cli), name, &s) == 0;
+
+	if (has) {
+		has = !savedverb_is_served(cli, &s) || savedverb_is_elsewhere(&s);
+		saved_done(&s);
+	}
+	return has;
+}
+
+void
+stopped_explain(const struct cli *cli, struct failure *f)
+{
+	struct failure ignored = {0};
+	struct saved_list l;
+	const struct saved *s;
+
+	if (saved_list_scan(cli, &l, &ignored) < 0) {
+		failure_done(&ignored);
+		return;
+	}
+	s = savedverb_find(cli, &l);
+	if (s && !savedverb_is_served(cli, s))
+		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
+		    s->name);
+	else if (s)
+		savedverb_explain_elsewhere(s, f);
+	saved_list_done(&l);
+}

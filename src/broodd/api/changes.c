@@ -1,0 +1,139 @@
+/*
+ * changes: see the header. An app is compared with the configuration that its workers have, not with
+ * the one that was last read: a rollout may have failed, and a reload of one app leaves the others.
+ */
+#include "broodd/api/changes.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/conf/conf.h"
+#include "broodd/core/cluster.h"
+#include "broodd/api/json.h"
+
+static const char *const kinds[CHANGE_KIND_MAX] = {
+    [CHANGE_KEEP] = "keep",
+    [CHANGE_START] = "start",
+    [CHANGE_RELOAD] = "reload",
+    [CHANGE_REMOVE] = "remove",
+};
+
+/* Returns true if a reload or restart of the app is not over. It may fail, so nobody knows which
+ * configuration the app will have. */
+static bool
+is_being_changed(const struct app *a)
+{
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (op->kind == OP_RELOAD || op->kind == OP_RESTART)
+			return true;
+	return false;
+}
+
+static bool
+has_failed(const struct app *a)
+{
+	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_FAILED)
+			return true;
+	return false;
+}
+
+/* Decides about an app that runs, or rests, and that the configuration has. */
+static void
+compare(const struct app *a, const struct conf_app *conf, struct app_change *ret)
+{
+	bool rests = a->wanted == APP_REST && !a->ops;
+
+	ret->kind = CHANGE_RELOAD;
+	if (!a->generation || conf_app_diff(a->generation->conf, conf, &ret->why) > 0) {
+		if (rests)
+			str_add(&ret->why, "; it stays stopped");
+	} else if (is_being_changed(a)) {
+		str_add(&ret->why, "another change of it is under way");
+	} else if (has_failed(a)) {
+		str_add(&ret->why, "it has failed");
+	} else {
+		ret->kind = CHANGE_KEEP;
+		if (rests)
+			str_add(&ret->why, conf->autostart ? "stopped by an operator" : "stopped");
+	}
+}
+
+int
+changes_make(const struct core *core, struct conf *conf, struct changes *ret)
+{
+	struct changes c = {.conf = conf};
+	size_t running = 0;
+
+	for (const struct app *a = core->apps; a; a = a->next)
+		running++;
+	c.items = mem_calloc(conf->apps_len + running + 1, sizeof(*c.items));
+	if (!c.items)
+		return -ENOMEM;
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const struct app *a = core_find_app(core, conf->apps[i]->name);
+		struct app_change *item = &c.items[c.len++];
+
+		item->app = conf->apps[i]->name;
+		item->kind = CHANGE_START;
+		if (a && a->wanted != APP_GO)
+			compare(a, conf->apps[i], item);
+		else
+			str_add(&item->why, conf->apps[i]->autostart
+			                        ? "not running"
+			                        : "not running; autostart = no leaves it stopped");
+	}
+	for (const struct app *a = core->apps; a; a = a->next) {
+		if (a->wanted == APP_GO || conf_find_app(conf, a->name))
+			continue;
+		c.items[c.len] = (struct app_change){.app = a->name, .kind = CHANGE_REMOVE};
+		str_add(&c.items[c.len++].why, "not in the configuration");
+	}
+	(void)conf_ref(conf);
+	*ret = c;
+	return 0;
+}
+
+void
+changes_done(struct changes *c)
+{
+	for (size_t i = 0; i < c->len; i++)
+		str_free(&c->items[i].why);
+	mem_free(c->items);
+	conf_unref(c->conf);
+	*c = (struct changes){0};
+}
+
+void
+changes_restrict(struct changes *c, const char *app)
+{
+	for (size_t i = 0; i < c->len; i++)
+		if (strcmp(c->items[i].app, app) != 0)
+			c->items[i].kind = CHANGE_KEEP;
+}
+
+enum change_kind
+changes_find(const struct changes *c, const char *app)
+{
+	for (size_t i = 0; i < c->len; i++)
+		if (strcmp(c->items[i].app, app) == 0)
+			return c->items[i].kind;
+	return CHANGE_KEEP;
+}
+
+json_t *
+changes_json(const struct changes *c)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < c->len; i++) {
+		json_t *o = json_object();
+
+		json_put_text(o, "app", c->items[i].app);
+		json_put_text(o, "action", kinds[c->items[i].kind]);
+		json_put_text(o, "why", str_text(&c->items[i].why));
+		(void)json_array_append_new(list, o);
+	}
+	return list;
+}

@@ -1,0 +1,48 @@
+/*
+ * changes: what has to be done so that the apps that run are those of a configuration. This is the
+ * plan of `brood apply`: it only reads the core, and whoever carries it out gives the core an event.
+ */
+#ifndef BROOD_CTL_CHANGES_H
+#define BROOD_CTL_CHANGES_H
+
+#include <jansson.h>
+#include <stddef.h>
+
+#include "lib/util/str.h"
+
+struct conf;
+struct core;
+
+enum change_kind {
+	CHANGE_KEEP, /* the app stays as it is */
+	CHANGE_START, /* it is not running */
+	CHANGE_RELOAD, /* it runs another configuration, or has failed */
+	CHANGE_REMOVE, /* the configuration does not have it */
+	CHANGE_KIND_MAX,
+};
+
+struct app_change {
+	const char *app; /* belongs to the core or to the configuration */
+	enum change_kind kind;
+	struct str why; /* "command, env"; empty if there is nothing to say */
+};
+
+/* Valid until the core gets its next event. */
+struct changes {
+	struct conf *conf; /* a reference */
+	struct app_change *items; /* apps of conf in its order, then those that it does not have */
+	size_t len;
+};
+
+/* Compares the apps of core with those of conf. An app that an operator stopped stays stopped.
+ * Returns 0, or -ENOMEM. Call changes_done() after success. */
+int changes_make(const struct core *core, struct conf *conf, struct changes *ret);
+void changes_done(struct changes *c);
+/* Turns what concerns other apps than this one into CHANGE_KEEP. */
+void changes_restrict(struct changes *c, const char *app);
+/* Returns the kind of change for that app; CHANGE_KEEP if nothing is known of it. */
+enum change_kind changes_find(const struct changes *c, const char *app);
+/* An array of {app, action, why}: see brood-protocol(7). A new reference, or NULL. */
+json_t *changes_json(const struct changes *c);
+
+#endif

@@ -1,0 +1,36 @@
+/*
+ * json: how this room puts things into JSON. A value that could not be made for lack of memory
+ * leaves its member out; nothing fails for it.
+ */
+#ifndef BROOD_CTL_JSON_H
+#define BROOD_CTL_JSON_H
+
+#include <jansson.h>
+#include <stdint.h>
+
+#include "lib/util/str.h"
+#include "lib/proto/printable.h"
+
+/* Sets a member; value is stolen, NULL is fine. */
+void json_put(json_t *object, const char *key, json_t *value);
+void json_put_text(json_t *object, const char *key, const char *text);
+void json_put_count(json_t *object, const char *key, uint64_t n);
+/* "2026-11-21T02:29:00.123Z" */
+json_t *json_wall_time(uint64_t wall_ms);
+/* A finite number: an integer where it is one. */
+json_t *json_plain_number(double value);
+
+/* The functions below write text, for answers with thousands of objects: trees take ten times as long. Each
+ * writes the comma before it where one belongs. key: a literal, or NULL in an array. */
+
+/* Opens an object with '{', an array with '['. json_write_close() takes '}' or ']'. */
+void json_write_open(struct str *out, const char *key, char bracket);
+void json_write_close(struct str *out, char bracket);
+void json_write_text(struct str *out, const char *key, const char *text);
+void json_write_count(struct str *out, const char *key, uint64_t n);
+void json_write_true(struct str *out, const char *key);
+/* The trees are given up. json_write_members() writes all members of an object. */
+void json_write_value(struct str *out, const char *key, json_t *value);
+void json_write_members(struct str *out, json_t *object);
+
+#endif

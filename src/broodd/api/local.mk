@@ -1,0 +1,16 @@
+# Control commands and the state of the core as JSON. No I/O.
+noinst_LTLIBRARIES += src/broodd/api/libapi.la
+src_broodd_api_libapi_la_SOURCES = \
+	src/broodd/api/changes.c \
+	src/broodd/api/changes.h \
+	src/broodd/api/command.c \
+	src/broodd/api/command.h \
+	src/broodd/api/journal.c \
+	src/broodd/api/journal.h \
+	src/broodd/api/json.c \
+	src/broodd/api/json.h \
+	src/broodd/api/metrics.c \
+	src/broodd/api/metrics.h \
+	src/broodd/api/params.c \
+	src/broodd/api/params.h \
+	src/broodd/api/status.c

@@ -1,0 +1,426 @@
+/*
+ * draining: see the header. There is no deadline here, because the core decides how long a worker
+ * may take to leave.
+ *
+ * An accept queue counts as empty when new connections are steered elsewhere, the queue has been
+ * empty for a while, and the handshakes that were under way at that moment are over. The last
+ * packet of such a handshake still arrives at this seat, one round trip later. (On loopback that is
+ * too short to notice.)
+ *
+ * The kernel does not tell to which seat a handshake belongs, so the master waits for those of
+ * other seats as well, which only takes longer. To list them takes milliseconds if there are many
+ * connections, so workers that leave at the same time share a list.
+ */
+#include "broodd/balance/draining.h"
+
+#include <string.h>
+#include <utlist.h>
+
+#include "broodd/balance/balance.h"
+#include "broodd/balance/wrapped.h"
+#include "lib/util/clock.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+#include "lib/reuseport/conns.h"
+#include "lib/linux/proc.h"
+#include "lib/reuseport/queue.h"
+
+#define STEERED_US     1000 /* after this time all new connections go elsewhere */
+#define EMPTY_FIRST_MS 2 /* STEERED_US, and timers may fire up to 1 ms early */
+#define EMPTY_LOOK_MS  2
+#define EMPTY_FOR_US   (10 * 1000)
+#define QUIET_LOOK_MS  5
+#define QUIET_LOOKS    2 /* quiet looks in a row, before the worker counts as quiet */
+#define BUSY_US        (1000 * 1000) /* then idle connections are closed even if others are busy */
+#define CALM_US        (250 * 1000) /* so long connections are spared until a calm moment */
+#define COST_FACTOR    10 /* looks may take a tenth of the time */
+
+/* Handshakes that were under way at a listener when a worker began to leave. */
+struct pending_handshakes {
+	const struct listener *ls; /* open as long as the worker of any watch lives */
+	struct handshakes list;
+	uint64_t noted_us, asked_us;
+	uint64_t cost_us; /* CPU time of the last call of handshakes_left() */
+	int left; /* how many were left then, or a negative errno */
+	unsigned refs;
+	struct pending_handshakes *prev, *next; /* in l->balance->handshakes */
+};
+
+struct watch {
+	struct loop *l;
+	uv_timer_t timer;
+	worker_id worker;
+	enum watch_kind kind;
+	uint64_t began_us;
+	/* empty */
+	bool noted;
+	/* For each listener; NULL: nothing to wait for. */
+	struct pending_handshakes *handshakes[CONF_LISTENERS_MAX];
+	uint64_t empty_us; /* since when the queue is empty; 0 = it is not */
+	/* quiet */
+	struct quiet quiet;
+	unsigned quiet_looks;
+	uint64_t quiet_us; /* when the worker was first found quiet; 0 = not yet */
+	struct wrapped wrapped;
+};
+
+static void
+on_closed(uv_handle_t *h)
+{
+	mem_free(h->data);
+}
+
+static void
+put_handshakes(struct loop *l, struct pending_handshakes *s)
+{
+	if (!s || --s->refs > 0)
+		return;
+	DL_DELETE(l->balance->handshakes, s);
+	handshakes_done(&s->list);
+	mem_free(s);
+}
+
+static void
+end(struct watch *x)
+{
+	struct proc *p = procs_find(x->l, x->worker);
+
+	if (p && p->balance->watch == x)
+		p->balance->watch = NULL;
+	for (size_t i = 0; i < CONF_LISTENERS_MAX; i++)
+		put_handshakes(x->l, x->handshakes[i]);
+	quiet_done(&x->quiet);
+	uv_close((uv_handle_t *)&x->timer, on_closed);
+}
+
+/* Ends the watch, which frees x, and tells the core. */
+static void
+finish(struct watch *x, bool unknown)
+{
+	const struct worker *w = core_find_worker(x->l->core, x->worker);
+	struct event ev = {.worker = x->worker};
+	struct loop *l = x->l;
+
+	if (x->kind == WATCH_EMPTY) {
+		ev.kind = EVENT_EMPTIED;
+		ev.emptied.has_handler =
+		    w && proc_has_handler(w->pid, w->generation->conf->stop_signal);
+	} else {
+		ev.kind = EVENT_QUIET;
+		ev.quiet.unknown = unknown;
+	}
+	/* End the watch first, because the core may start the next one. */
+	end(x);
+	loop_step(l, &ev);
+}
+
+static void on_timer(uv_timer_t *timer);
+
+static void
+look_again(struct watch *x, uint64_t ms)
+{
+	uv_update_time(&x->l->uv);
+	(void)uv_timer_start(&x->timer, on_timer, ms, 0); /* cannot fail with a callback */
+}
+
+static bool
+is_tcp(const struct listener *ls)
+{
+	return ls->kind == LISTEN_TCP;
+}
+
+/* --- is the accept queue empty? ------------------------------------------------------------- */
+
+/* Returns the worker's own socket at its i-th listener, or -1 if the listener is not steered. A
+ * socket that workers share does not get empty when one of them leaves. */
+static int
+seat_fd(const struct worker *w, size_t i)
+{
+	const struct launch *la = w->generation->launch;
+	const struct listener *ls = la->listeners[i];
+
+	if (!is_tcp(ls) || ls->shape != LISTENER_STEERED)
+		return -1;
+	return listener_fd(ls, worker_home(w), w->seat);
+}
+
+static size_t
+listeners_len(const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+
+	return la->listeners_len;
+}
+
+/* Logs once that the master can't list handshakes on this system. */
+static void
+cannot_tell(int r)
+{
+	static bool was_told;
+
+	if (!was_told)
+		log_debug("handshakes_unknown", NULL,
+		    "handshakes under way can't be told here (%s): leaving workers do not wait for "
+		    "them",
+		    strerror(-r));
+	was_told = true;
+}
+
+/* Returns the handshakes that are under way at ls. Another watch may have listed them already,
+ * which will do if it did so after new connections were steered away from this worker. */
+static struct pending_handshakes *
+get_handshakes(const struct watch *x, const struct listener *ls, int fd)
+{
+	struct loop *l = x->l;
+	struct pending_handshakes *s;
+
+	DL_FOREACH (l->balance->handshakes, s) {
+		if (s->ls != ls || s->noted_us < x->began_us + STEERED_US)
+			continue;
+		s->refs++;
+		return s;
+	}
+	s = mem_calloc(1, sizeof(*s));
+	if (!s)
+		return NULL;
+	s->ls = ls;
+	s->refs = 1;
+	s->noted_us = clock_now_us();
+	s->left = handshakes_note(fd, &s->list);
+	if (s->left < 0)
+		cannot_tell(s->left);
+	else
+		s->left = 1; /* or more, or none: are_left() reads the rest of the list */
+	DL_APPEND(l->balance->handshakes, s);
+	return s;
+}
+
+static void
+note_handshakes(struct watch *x, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+
+	x->noted = true;
+	for (size_t i = 0; i < listeners_len(w); i++) {
+		int fd = seat_fd(w, i);
+
+		if (fd >= 0)
+			x->handshakes[i] = get_handshakes(x, la->listeners[i], fd);
+	}
+}
+
+static bool
+are_left(struct pending_handshakes *s)
+{
+	uint64_t now_us = clock_now_us(), cpu_us = clock_cpu_us();
+
+	if (!s || s->left <= 0)
+		return false;
+	if (now_us - s->asked_us < EMPTY_LOOK_MS * 1000 ||
+	    now_us - s->asked_us < s->cost_us * COST_FACTOR)
+		return true;
+	s->asked_us = now_us;
+	s->left = handshakes_left(&s->list);
+	s->cost_us = clock_cpu_us() - cpu_us;
+	if (s->left < 0)
+		cannot_tell(s->left);
+	return s->left > 0;
+}
+
+static bool
+has_handshakes(const struct watch *x, const struct worker *w)
+{
+	for (size_t i = 0; i < listeners_len(w); i++)
+		if (are_left(x->handshakes[i]))
+			return true;
+	return false;
+}
+
+/* Returns true if the queue holds only connections that need not be served: the master's probes of
+ * a program that accepts none, and connections whose client has gone. */
+static bool
+holds_no_client(int fd)
+{
+	return conns_waiting(fd) == 0;
+}
+
+static bool
+is_empty(const struct worker *w)
+{
+	for (size_t i = 0; i < listeners_len(w); i++) {
+		int fd = seat_fd(w, i);
+		unsigned len = 0, limit;
+
+		if (fd >= 0 && queue_length(fd, &len, &limit) == 0 && len > 0 &&
+		    !holds_no_client(fd))
+			return false;
+	}
+	return true;
+}
+
+/* Looks at the queues again after the handshakes, because a handshake that has ended meanwhile has
+ * put its connection into a queue. */
+static void
+look_whether_empty(struct watch *x, const struct worker *w)
+{
+	uint64_t began_us = clock_now_us(), cpu_us = clock_cpu_us(), cost_ms;
+
+	if (!x->noted)
+		note_handshakes(x, w);
+	if (!is_empty(w)) {
+		x->empty_us = 0;
+	} else if (x->empty_us == 0) {
+		x->empty_us = began_us;
+	} else if (began_us - x->empty_us >= EMPTY_FOR_US && !has_handshakes(x, w)) {
+		if (is_empty(w)) {
+			finish(x, false);
+			return;
+		}
+		x->empty_us = 0;
+	}
+	cost_ms = (clock_cpu_us() - cpu_us) * COST_FACTOR / 1000;
+	look_again(x, cost_ms > EMPTY_LOOK_MS ? cost_ms : EMPTY_LOOK_MS);
+}
+
+/* --- are there requests? -------------------------------------------------------------------- */
+
+static bool
+has_fresh(const struct quiet *q)
+{
+	for (size_t i = 0; i < q->seen_len; i++)
+		if (quiet_is_fresh(&q->seen[i]))
+			return true;
+	return false;
+}
+
+static bool
+has_spared(const struct quiet *q)
+{
+	for (size_t i = 0; i < q->seen_len; i++)
+		if (q->seen[i].spared)
+			return true;
+	return false;
+}
+
+/* Judges a finished look, and chooses which idle connections the next one closes. Returns true if
+ * the worker may get its stop signal. Under steady keep-alive load the connections are never idle
+ * all at once, so after BUSY_US each is closed as it becomes idle. */
+static bool
+is_drained(struct watch *x, int busy)
+{
+	uint64_t now_us = clock_now_us();
+	bool was_closing = x->quiet.closes != CLOSING_NONE, is_quiet;
+
+	x->quiet_looks = busy == 0 && !has_fresh(&x->quiet) ? x->quiet_looks + 1 : 0;
+	is_quiet = x->quiet_looks >= QUIET_LOOKS;
+	if (is_quiet && x->quiet_us == 0)
+		x->quiet_us = now_us;
+	if (x->quiet_us > 0 && now_us - x->quiet_us >= CALM_US)
+		x->quiet.closes = CLOSING_ALL;
+	else if (is_quiet || now_us - x->began_us >= BUSY_US)
+		x->quiet.closes = CLOSING_CALM;
+	return is_quiet && (x->quiet.seen_len == 0 || (was_closing && !has_spared(&x->quiet))) &&
+	       wrapped_is_drained(&x->wrapped);
+}
+
+static void
+look_whether_quiet(struct watch *x, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	uint16_t ports[CONF_LISTENERS_MAX];
+	uint64_t cost_us = 0, pause_ms;
+	size_t len = 0;
+	int busy;
+
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (is_tcp(la->listeners[i]))
+			ports[len++] = la->listeners[i]->port;
+	busy = len > 0 ? quiet_look(&x->quiet, w->pid, ports, len, &cost_us) : 0;
+	if (busy < 0) {
+		finish(x, true);
+		return;
+	}
+	/* A look may take several calls, and only the last one has a result. */
+	if (len == 0 || (!x->quiet.look && is_drained(x, busy))) {
+		finish(x, false);
+		return;
+	}
+	pause_ms = cost_us * COST_FACTOR / 1000 + 1;
+	look_again(x, pause_ms > QUIET_LOOK_MS ? pause_ms : QUIET_LOOK_MS);
+}
+
+static void
+begin_quiet(struct watch *x, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+
+	x->quiet.signal = la->app->drain == DRAIN_QUIET ? 0 : la->app->stop_signal;
+	if (la->wraps_node)
+		wrapped_drain(&x->wrapped, w->pid);
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct watch *x = timer->data;
+	const struct worker *w = core_find_worker(x->l->core, x->worker);
+
+	if (!w || w->pid == 0) {
+		end(x);
+		return;
+	}
+	switch (x->kind) {
+	case WATCH_EMPTY:
+		look_whether_empty(x, w);
+		break;
+	case WATCH_QUIET:
+		look_whether_quiet(x, w);
+		break;
+	case WATCH_NONE:
+		end(x);
+		break;
+	}
+}
+
+/* --- begin and end -------------------------------------------------------------------------- */
+
+void
+draining_begin(struct loop *l, const struct action *a)
+{
+	const struct worker *w = core_find_worker(l->core, a->worker);
+	struct proc *p = procs_find(l, a->worker);
+	struct watch *x;
+
+	if (!p)
+		return; /* the worker has died, and the core gets that event */
+	draining_end(p);
+	if (a->watch.kind == WATCH_NONE)
+		return;
+	x = mem_calloc(1, sizeof(*x));
+	if (!x)
+		return; /* out of memory: the core goes on at its deadline */
+	x->l = l;
+	x->worker = a->worker;
+	x->kind = a->watch.kind;
+	x->began_us = clock_now_us();
+	(void)uv_timer_init(&l->uv, &x->timer); /* cannot fail */
+	x->timer.data = x;
+	p->balance->watch = x;
+	if (w && w->pid > 0 && x->kind == WATCH_QUIET)
+		begin_quiet(x, w);
+	look_again(x, x->kind == WATCH_EMPTY ? EMPTY_FIRST_MS : 0);
+}
+
+void
+draining_end(struct proc *p)
+{
+	struct watch *x = p->balance->watch;
+
+	p->balance->watch = NULL;
+	if (x)
+		end(x);
+}

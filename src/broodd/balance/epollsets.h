@@ -1,0 +1,42 @@
+/*
+ * epollsets: the shared epoll sets of the workers. A worker of libbrood waits in an epoll set that
+ * the master made. The set has the worker's own listening sockets first, and then those of its
+ * neighbours, all with EPOLLEXCLUSIVE, so that the kernel wakes the owner of a socket when it is
+ * idle, and a neighbour when it is not.
+ *
+ * Because the sets belong to the master, it can change them without the worker: it registers
+ * workers in a new order (R10), takes an old worker off all sockets (R21), and wakes another worker
+ * for a connection that nobody accepts (R9).
+ *
+ * This file performs the core's actions on the listeners of an app; epollset.c handles the sets.
+ */
+#ifndef BROOD_BALANCE_EPOLLSETS_H
+#define BROOD_BALANCE_EPOLLSETS_H
+
+#include <jansson.h>
+
+#include "broodd/core/event.h"
+
+struct loop;
+struct action;
+
+/* Perform ACTION_EPOLLSET_GIVE, ACTION_EPOLLSET_JOIN, ACTION_EPOLLSET_CUT and ACTION_KICK. */
+void epollsets_give(struct loop *l, const struct action *a);
+void epollsets_join(struct loop *l, const struct action *a);
+void epollsets_cut(struct loop *l, const struct action *a);
+void epollsets_kick(struct loop *l, const struct action *a);
+/* Call this first for ACTION_SPAWN. If the new worker may be any program, no other worker reads its
+ * seat from now on (R13). A socket that all workers share is set to blocking again if that is
+ * configured and no worker uses it. */
+void epollsets_before_spawn(struct loop *l, const struct action *a);
+/* The worker's process has ended, or could not be started. Closes the master's copy of its epoll
+ * set (R12), and wakes other workers for the connections that wait. */
+void epollsets_forget(struct loop *l, worker_id worker);
+/* Call this when listeners of app have got more sockets, which are then added to the sets. */
+void epollsets_on_growth(struct loop *l, const char *app);
+/* For another master: the sets of all apps. They are loaded when the core has its workers. */
+json_t *epollsets_save(const struct loop *l);
+void epollsets_load(struct loop *l, const json_t *list);
+void epollsets_done(struct loop *l);
+
+#endif

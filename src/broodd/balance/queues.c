@@ -1,0 +1,621 @@
+/*
+ * queues: see the header. backlog.c looks at the queues; this file decides when. Each app has a
+ * mode:
+ *
+ *     off    the queues are not watched: the sockets are not steered, a worker is ready and no
+ *            slot is backing off; or the app has no TCP or UNIX listener
+ *     idle   all queues are empty: the loop polls the epoll set, and no timer runs
+ *     fast   a tick every 1 ms: connections wait at a worker that accepts from its own socket alone
+ *     slow   a tick every 20 ms: connections wait at workers that use the shared epoll set, so that
+ *            neighbours accept them too, or nobody accepts them. The loop also polls the set if
+ *            other workers accept from their own socket alone. After five seconds without any
+ *            change (a worker is stopped, or a client left before it was accepted) the tick is
+ *            500 ms
+ *
+ * In fast mode the loop does not poll the set, so that a busy app costs one wake-up a tick and not
+ * one a connection.
+ *
+ * The tick is a timerfd, because libuv's timers count whole milliseconds and round up each time,
+ * and a worker counts as stalled after only three.
+ */
+#include "broodd/balance/queues.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/timerfd.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "broodd/balance/backlog.h"
+#include "broodd/balance/balance.h"
+#include "broodd/dispatch/redistribute.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/hash.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/listener/monitor.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "lib/reuseport/ebpf.h"
+#include "lib/linux/freeze.h"
+#include "lib/reuseport/queue.h"
+
+#define FAST_US     1000
+#define SLOW_US     20000
+#define STILL_US    500000
+/* The first tick after a stall. Handshakes that were under way have ended by then. */
+#define REDISTRIBUTE_US   300
+#define STILL_TICKS 250 /* slow ticks without a change, before STILL_US */
+#define EMPTY_TICKS 2 /* ticks with empty queues, before idle mode */
+#define HURRY_TICKS 16 /* fast ticks after a change, since a redistribution may follow */
+#define READERS_MAX EBPF_READERS_MAX /* workers that get the connections of one queue */
+
+enum mode { MODE_OFF, MODE_IDLE, MODE_FAST, MODE_SLOW };
+
+struct app_queues {
+	struct loop *l;
+	char app[49];
+	enum mode mode;
+	struct backlog look;
+	uv_poll_t poll; /* polls the epoll set of `look` */
+	int timer_fd;
+	long period_us; /* 0: the timer is off */
+	uv_poll_t timer;
+	unsigned handles;
+	bool stale;
+	unsigned ticks, empty_ticks, still_ticks;
+	uint64_t waiting; /* connections in the queues at the last look */
+	UT_hash_handle hh;
+};
+
+struct queues {
+	struct app_queues *by_app;
+	uv_prepare_t prepare; /* runs while an app is stale */
+	bool closed;
+};
+
+static void on_prepare(uv_prepare_t *h);
+static void on_poll(uv_poll_t *h, int status, int events);
+static void on_timer(uv_poll_t *timer, int status, int events);
+
+int
+queues_init(struct loop *l, struct err *e)
+{
+	struct queues *qs = mem_calloc(1, sizeof(*qs));
+
+	if (!qs)
+		return err_set(e, -ENOMEM, "out of memory");
+	(void)uv_prepare_init(&l->uv, &qs->prepare); /* cannot fail */
+	uv_unref((uv_handle_t *)&qs->prepare);
+	l->balance->queues = qs;
+	return 0;
+}
+
+/* --- one app -------------------------------------------------------------------------------- */
+
+static struct app_queues *
+find(struct loop *l, const char *app)
+{
+	struct app_queues *q = NULL;
+
+	if (l->balance->queues)
+		HASH_FIND(hh, l->balance->queues->by_app, app, strlen(app), q);
+	return q;
+}
+
+static void
+app_free(struct app_queues *q)
+{
+	backlog_done(&q->look);
+	fd_close(&q->timer_fd);
+	mem_free(q);
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct app_queues *q = h->data;
+
+	if (--q->handles == 0)
+		app_free(q);
+}
+
+static void
+close_handles(struct app_queues *q)
+{
+	uv_close((uv_handle_t *)&q->poll, on_closed);
+	uv_close((uv_handle_t *)&q->timer, on_closed);
+}
+
+static void
+app_close(struct app_queues *q)
+{
+	HASH_DEL(q->l->balance->queues->by_app, q);
+	q->mode = MODE_OFF;
+	close_handles(q);
+}
+
+static struct app_queues *
+app_new(struct loop *l, const char *app)
+{
+	struct app_queues *q = mem_calloc(1, sizeof(*q));
+
+	if (!q)
+		return NULL;
+	q->l = l;
+	snprintf(q->app, sizeof(q->app), "%s", app);
+	q->timer_fd = timerfd_create(CLOCK_MONOTONIC, TFD_NONBLOCK | TFD_CLOEXEC);
+	if (backlog_init(&q->look) < 0 || q->timer_fd < 0 ||
+	    uv_poll_init(&l->uv, &q->poll, q->look.epoll_fd) != 0) {
+		app_free(q);
+		return NULL;
+	}
+	q->poll.data = q->timer.data = q;
+	q->handles = 1;
+	if (uv_poll_init(&l->uv, &q->timer, q->timer_fd) != 0) {
+		uv_close((uv_handle_t *)&q->poll, on_closed);
+		return NULL;
+	}
+	q->handles = 2;
+	(void)uv_poll_start(&q->timer, UV_READABLE, on_timer); /* cannot fail, as below */
+	HASH_ADD_KEYPTR(hh, l->balance->queues->by_app, q->app, strlen(q->app), q);
+	if (q->hh.tbl)
+		return q;
+	close_handles(q);
+	return NULL;
+}
+
+/* Sets the next tick to first_us from now, and the following ones period_us apart. 0 stops the
+ * timer. */
+static void
+set_timer(struct app_queues *q, long first_us, long period_us)
+{
+	const struct itimerspec when = {
+	    .it_value = {.tv_nsec = first_us * 1000},
+	    .it_interval = {.tv_nsec = period_us * 1000},
+	};
+
+	q->period_us = period_us;
+	(void)timerfd_settime(q->timer_fd, 0, &when, NULL);
+}
+
+/* Returns false if nobody can take what waits. The first worker that starts makes the app stale. */
+static bool
+has_workers(const struct app_queues *q)
+{
+	const struct app *a = core_find_app(q->l->core, q->app);
+
+	return a && a->alive > 0;
+}
+
+static void
+set_mode(struct app_queues *q, enum mode mode)
+{
+	bool polls = mode == MODE_IDLE || (mode == MODE_SLOW && q->look.any_takes);
+	bool is_polled = uv_is_active((uv_handle_t *)&q->poll);
+	long period_us = SLOW_US;
+
+	if (mode == MODE_FAST)
+		period_us = FAST_US;
+	else if (mode != MODE_SLOW)
+		period_us = 0;
+	else if (q->still_ticks >= STILL_TICKS)
+		period_us = has_workers(q) ? STILL_US : 0;
+	q->mode = mode;
+	/* Neither call fails, because nobody else polls this descriptor. Either makes a system call, also in vain. */
+	if (polls && !is_polled)
+		(void)uv_poll_start(&q->poll, UV_READABLE, on_poll);
+	else if (!polls && is_polled)
+		(void)uv_poll_stop(&q->poll);
+	if (q->period_us != period_us)
+		set_timer(q, period_us, period_us);
+}
+
+static void
+settle(struct app_queues *q)
+{
+	const struct app *a = core_find_app(q->l->core, q->app);
+
+	q->stale = false;
+	if (!a) {
+		app_close(q);
+		return;
+	}
+	(void)uv_poll_stop(&q->poll); /* backlog_settle() may replace the set */
+	q->ticks = q->empty_ticks = q->still_ticks = 0;
+	if (!backlog_settle(&q->look, q->l->launches->all, a))
+		set_mode(q, MODE_OFF);
+	else
+		set_mode(q, q->look.any_takes ? MODE_FAST : MODE_SLOW);
+}
+
+static struct app_queues *
+find_settled(struct loop *l, const char *app)
+{
+	struct app_queues *q = find(l, app);
+
+	if (q && q->stale)
+		settle(q);
+	return find(l, app);
+}
+
+static void
+on_prepare(uv_prepare_t *h)
+{
+	struct loop *l = h->loop->data;
+	struct app_queues *q, *next;
+
+	(void)uv_prepare_stop(h);
+	HASH_ITER (hh, l->balance->queues->by_app, q, next)
+		if (q->stale)
+			settle(q);
+}
+
+static void
+make_stale(struct loop *l, const char *app, bool reopen)
+{
+	struct app_queues *q = find(l, app);
+
+	if (!l->balance->queues || l->balance->queues->closed)
+		return;
+	if (!q && core_find_app(l->core, app))
+		q = app_new(l, app);
+	if (!q)
+		return; /* the app is gone, or no memory: its queues are not watched */
+	q->stale = true;
+	q->look.reopen |= reopen;
+	(void)uv_prepare_start(&l->balance->queues->prepare, on_prepare); /* cannot fail with a callback */
+}
+
+void
+queues_settle(struct loop *l, const char *app)
+{
+	make_stale(l, app, false);
+}
+
+void
+queues_reopen(struct loop *l, const char *app)
+{
+	make_stale(l, app, true);
+}
+
+void
+queues_forget(struct loop *l, const char *app)
+{
+	struct app_queues *q = find(l, app);
+
+	if (q)
+		app_close(q);
+}
+
+void
+queues_done(struct loop *l)
+{
+	struct app_queues *q, *next;
+
+	if (!l->balance->queues)
+		return;
+	HASH_ITER (hh, l->balance->queues->by_app, q, next)
+		app_close(q);
+	l->balance->queues->closed = true;
+	uv_close((uv_handle_t *)&l->balance->queues->prepare, NULL);
+}
+
+void
+queues_free(struct loop *l)
+{
+	mem_free(l->balance->queues);
+	l->balance->queues = NULL;
+}
+
+/* --- the tick ------------------------------------------------------------------------------- */
+
+static enum mode
+next_mode(struct app_queues *q, uint64_t waiting, bool takes)
+{
+	bool any = waiting > 0;
+
+	q->ticks = takes ? 0 : q->ticks + 1;
+	q->empty_ticks = any ? 0 : q->empty_ticks + 1;
+	q->still_ticks = waiting == q->waiting ? q->still_ticks + 1 : 0;
+	q->waiting = waiting;
+	if (q->empty_ticks >= EMPTY_TICKS)
+		return MODE_IDLE;
+	if (!q->look.any_takes)
+		return MODE_SLOW;
+	return takes || !any || q->ticks < HURRY_TICKS ? MODE_FAST : MODE_SLOW;
+}
+
+/* The core redistributes the queue of a stalled worker at the next tick, and a whole tick is late
+ * for the clients. So the next tick comes sooner if a worker was found stalled in this step. */
+static void
+hurry(struct app_queues *q)
+{
+	const struct app *a = core_find_app(q->l->core, q->app);
+
+	for (unsigned i = 0; a && q->mode == MODE_FAST && i < a->slots_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w && w->state == WORKER_STALLED && w->stalled_us == q->l->core->now_us) {
+			set_timer(q, REDISTRIBUTE_US, FAST_US);
+			return;
+		}
+	}
+}
+
+static void
+tell_core(struct app_queues *q)
+{
+	const struct app *a = core_find_app(q->l->core, q->app);
+	struct event ev = {.kind = EVENT_QUEUES, .app = q->app};
+
+	ev.queues.items = q->look.samples;
+	ev.queues.len = a ? backlog_samples(&q->look, a->slots_len) : 0;
+	if (ev.queues.len == 0)
+		return;
+	loop_step(q->l, &ev);
+	hurry(q);
+}
+
+static void
+tick(struct app_queues *q)
+{
+	uint64_t waiting;
+	enum mode mode;
+	bool takes;
+
+	if (q->stale)
+		settle(q);
+	if (q->mode == MODE_OFF)
+		return;
+	waiting = backlog_look(&q->look, &takes);
+	mode = next_mode(q, waiting, takes);
+	if (mode != MODE_FAST)
+		backlog_arm(&q->look);
+	set_mode(q, mode);
+	tell_core(q); /* must be last, because the app may be removed in it */
+}
+
+static void
+on_timer(uv_poll_t *timer, int status, int events)
+{
+	struct app_queues *q = timer->data;
+	uint64_t times;
+
+	(void)status;
+	(void)events;
+	if (read(q->timer_fd, &times, sizeof(times)) == sizeof(times))
+		tick(q);
+}
+
+static void
+on_poll(uv_poll_t *h, int status, int events)
+{
+	struct app_queues *q = h->data;
+
+	(void)status;
+	(void)events;
+	q->empty_ticks = 0;
+	tick(q);
+}
+
+/* --- redistributing a queue ----------------------------------------------------------------- */
+
+static size_t
+find_readers(const struct app *a, const struct listener *ls, unsigned slot, int fds[READERS_MAX])
+{
+	size_t n = 0;
+
+	for (unsigned i = 1; i < a->slots_len + 1 && n < READERS_MAX; i++) {
+		const struct worker *w = a->slots[(slot + i) % a->slots_len]->current;
+
+		if (w && w->state == WORKER_READY && worker_home(w) != slot &&
+		    worker_home(w) < listener_slots(ls))
+			fds[n++] = listener_fd(ls, worker_home(w), w->seat);
+	}
+	return n;
+}
+
+/* Stops all processes that may accept from that seat. Returns 0 or a negative errno. */
+static int
+freeze_seat(struct freeze *f, const struct app *app, unsigned slot, unsigned seat)
+{
+	int r = 0;
+
+	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next)
+		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->ended &&
+		    worker_home(w) == slot && w->seat == seat)
+			r = freeze_add(f, w->pid);
+	return r;
+}
+
+/* Gives the queue of one socket to other workers. Returns true if it was tried. */
+static bool
+flush(struct loop *l, const struct action *a, const struct app *app, struct listener *ls,
+    unsigned *moved)
+{
+	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
+	int fd = listener_fd(ls, slot, a->seat), readers[READERS_MAX];
+	size_t n = find_readers(app, ls, slot, readers);
+	struct freeze frozen = {0};
+
+	if (n == 0 || queue_length(fd, &len, &limit) < 0 || len == 0)
+		return false;
+	while (ls->fds[i] != fd)
+		i++;
+	if (freeze_seat(&frozen, app, slot, a->seat) == 0 &&
+	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
+		*moved += len;
+	freeze_end(&frozen);
+	return true;
+}
+
+/* Logs a redistribution once for each stall, or once for connections that came late to a seat that
+ * nobody reads. */
+static void
+tell_redistributed(
+    struct app_queues *q, const struct action *a, const struct app *app, bool can, unsigned moved)
+{
+	const struct slot *s = (unsigned)a->slot < app->slots_len ? app->slots[a->slot] : NULL;
+	const struct worker *w = s && s->current && s->current->seat == a->seat ? s->current : NULL;
+	const struct log_who who = {
+	    .app = q->app,
+	    .slot = a->slot,
+	    .pid = w ? w->pid : 0,
+	    .generation = w ? w->generation->number : 0,
+	};
+	uint64_t now = s ? s->stalls + 1 : 1;
+
+	if (w && w->state == WORKER_STALLED && !w->told)
+		return; /* the log does not tell of short stalls */
+	if (q->look.slots[a->slot].told == now)
+		return;
+	q->look.slots[a->slot].told = now;
+	if (can)
+		tell(q->l, LOG_LEVEL_INFO, "queue_rescued", &who,
+		    "%u connections that waited at its socket were given to others", moved);
+	else
+		tell(q->l, LOG_LEVEL_INFO, "queue_stuck", &who,
+		    "connections that wait at its socket stay there: net.ipv4.tcp_migrate_req is "
+		    "off, and the master lacks CAP_BPF");
+}
+
+void
+queues_redistribute(struct loop *l, const struct action *a)
+{
+	struct app_queues *q = find_settled(l, a->app);
+	const struct app *app = core_find_app(l->core, a->app);
+	bool can = ebpf_can_migrate() || queue_can_migrate(), tried = false, by_hand = false;
+	unsigned moved = 0;
+
+	if (!q || !app || a->slot < 0 || (size_t)a->slot >= q->look.slots_len ||
+	    q->look.looks_len == 0)
+		return;
+	for (size_t i = 0; i < q->look.listeners_len; i++) {
+		struct listener *ls = q->look.listeners[i];
+
+		if (ls->shape != LISTENER_STEERED || (unsigned)a->slot >= listener_slots(ls))
+			continue;
+		if (redistribute_is_possible(l, a->app, ls)) {
+			moved += redistribute_seat(l, a->app, ls, (unsigned)a->slot, a->seat);
+			by_hand = true;
+		} else if (can) {
+			tried |= flush(l, a, app, ls, &moved);
+		}
+	}
+	if (tried || by_hand)
+		q->look.slots[a->slot].flushes++;
+	q->look.slots[a->slot].rescued += moved;
+	if ((!can && !by_hand) || moved > 0)
+		tell_redistributed(q, a, app, can || by_hand, moved);
+}
+
+void
+queues_redistributed(struct loop *l, const char *app, unsigned slot, unsigned count)
+{
+	struct app_queues *q = find(l, app);
+
+	if (!q || slot >= q->look.slots_len)
+		return;
+	q->look.slots[slot].rescued += count;
+	/* One of the connections may be a probe's, which then tries again. */
+	q->look.slots[slot].flushes++;
+}
+
+/* --- status and probes ---------------------------------------------------------------------- */
+
+static void
+add_queue(struct slot_queue *ret, unsigned *seat_len, int fd)
+{
+	unsigned len = 0, limit = 0;
+
+	if (queue_length(fd, &len, &limit) < 0)
+		return;
+	*seat_len += len;
+	if (limit > 0 && (ret->limit == 0 || limit < ret->limit))
+		ret->limit = limit;
+}
+
+bool
+queues_report(struct loop *l, const char *app, unsigned slot, struct slot_queue *ret)
+{
+	struct app_queues *q = find_settled(l, app);
+	unsigned lens[2] = {0, 0};
+	bool known = false;
+
+	*ret = (struct slot_queue){0};
+	if (!q || slot >= q->look.slots_len)
+		return false;
+	for (size_t i = 0; i < q->look.listeners_len; i++) {
+		const struct listener *ls = q->look.listeners[i];
+
+		if (ls->shape == LISTENER_ONE || slot >= listener_slots(ls))
+			continue;
+		known = true;
+		add_queue(ret, &lens[0], listener_fd(ls, slot, 0));
+		if (ls->shape == LISTENER_STEERED)
+			add_queue(ret, &lens[1], listener_fd(ls, slot, 1));
+	}
+	for (size_t i = 0; i < 2; i++)
+		ret->now += backlog_clients(&q->look.seats[2 * (size_t)slot + i], lens[i]);
+	if (ret->now > q->look.slots[slot].most)
+		q->look.slots[slot].most = ret->now;
+	ret->most = q->look.slots[slot].most;
+	ret->rescued = q->look.slots[slot].rescued;
+	return known;
+}
+
+static struct seat *
+find_seat(struct loop *l, const char *app, unsigned slot, unsigned seat)
+{
+	struct app_queues *q = find_settled(l, app);
+
+	return q && slot < q->look.slots_len ? &q->look.seats[2 * (size_t)slot + seat] : NULL;
+}
+
+void
+queues_own(struct loop *l, const char *app, unsigned slot, unsigned seat, int change)
+{
+	struct seat *s = find_seat(l, app, slot, seat);
+
+	if (s && change > 0)
+		s->own++;
+	else if (s && s->own > 0)
+		s->own--;
+}
+
+/* Returns how many connections wait at the steered sockets of a seat, the master's own included. */
+static unsigned
+count_waiting(const struct app_queues *q, unsigned slot, unsigned seat)
+{
+	unsigned sum = 0, len, limit;
+
+	for (size_t i = 0; i < q->look.listeners_len; i++) {
+		const struct listener *ls = q->look.listeners[i];
+
+		if (ls->shape == LISTENER_STEERED && slot < listener_slots(ls) &&
+		    queue_length(listener_fd(ls, slot, seat), &len, &limit) == 0)
+			sum += len;
+	}
+	return sum;
+}
+
+void
+queues_leave(struct loop *l, const char *app, unsigned slot, unsigned seat)
+{
+	struct seat *s = find_seat(l, app, slot, seat);
+
+	if (s && s->own + s->left < count_waiting(find(l, app), slot, seat))
+		s->left++;
+}
+
+uint64_t
+queues_flushes(struct loop *l, const char *app, unsigned slot)
+{
+	const struct app_queues *q = find(l, app);
+
+	return q && slot < q->look.slots_len ? q->look.slots[slot].flushes : 0;
+}

@@ -1,0 +1,274 @@
+/*
+ * steering: see the header.
+ */
+#include "broodd/balance/steering.h"
+
+#include <string.h>
+#include <utlist.h>
+
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "broodd/compat/node.h"
+#include "broodd/intercept/claims.h"
+#include "broodd/worker/process.h"
+
+static bool
+names(const struct launch *la, const struct listener *ls)
+{
+	for (size_t i = 0; la && i < la->listeners_len; i++)
+		if (la->listeners[i] == ls)
+			return true;
+	return false;
+}
+
+/* Returns the app whose workers get the connections of ls. When an address moves from one app to
+ * another, this is the new app as soon as the core has steered it. */
+static const struct app *
+find_owner(const struct loop *l, const struct listener *ls)
+{
+	const struct app *owner = NULL;
+	const struct launch *la;
+
+	DL_FOREACH (l->launches->all, la) {
+		const struct app *a = names(la, ls) ? core_find_app(l->core, la->app->name) : NULL;
+
+		if (a && a->steer.mode != STEER_NONE)
+			owner = a;
+	}
+	return owner;
+}
+
+/* Returns true if workers asked for the address, which the configuration does not name. */
+static bool
+was_asked_for(const struct launch *la, const struct listener *ls)
+{
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (la->listeners[i] == ls)
+			return !launch_is_given(la, i);
+	return false;
+}
+
+/* Returns true if worker w accepts on ls. Workers of Node, and programs that bind their own
+ * sockets, may each listen on other addresses, so each ready worker is asked for its own. */
+static bool
+has(struct loop *l, const struct worker *w, const struct listener *ls)
+{
+	const struct generation *g = w->generation;
+	const struct proc *p =
+	    (g->node || g->intercepted) && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
+
+	if (p && p->node)
+		return node_serves(p->node, ls);
+	if (p && was_asked_for(g->launch, ls))
+		return claims_has(p, ls);
+	return names(g->launch, ls);
+}
+
+struct address {
+	struct loop *loop;
+	const struct listener *listener;
+};
+
+static bool
+accepts(void *arg, const struct worker *w)
+{
+	const struct address *at = arg;
+
+	return w->step <= LEAVE_DELAY && has(at->loop, w, at->listener);
+}
+
+/* Returns true if ls is a listener of a worker at that seat, or of the one that will start there. Workers that
+ * share the seat may listen at different addresses. */
+static bool
+is_read(
+    struct loop *l, const struct app *a, const struct steer_seat *seat, const struct listener *ls)
+{
+	const struct worker *w = app_find_reader(a, seat->slot, seat->seat);
+	const struct generation *g = a->slots[seat->slot]->generation;
+	struct address at = {l, ls};
+
+	if (w && w->step <= LEAVE_DELAY)
+		return app_find_reader_that(a, seat->slot, seat->seat, accepts, &at) != NULL;
+	return g && names(g->launch, ls);
+}
+
+/* Writes the places of the seats that the core names to targets, which has room for
+ * CONF_WORKERS_MAX. Returns how many. */
+static unsigned
+fill_targets(struct loop *l, const struct app *a, const struct listener *ls, uint16_t *targets)
+{
+	unsigned n = 0;
+
+	if (a->steer.mode != STEER_SERVE)
+		return 0;
+	for (unsigned i = 0; i < a->steer.len && n < CONF_WORKERS_MAX; i++) {
+		const struct steer_seat *seat = &a->steer.seats[i];
+		unsigned place = listener_index(ls, seat->slot, seat->seat);
+
+		if (place != LISTENER_NOWHERE && seat->slot < a->slots_len &&
+		    is_read(l, a, seat, ls))
+			targets[n++] = (uint16_t)place;
+	}
+	return n;
+}
+
+/* Adds the seats of starting workers that listen at an address which is new to the app. Before it
+ * gets ready, a program may have to connect there, for instance to a helper that it has started. */
+static unsigned
+fill_new_targets(struct loop *l, const struct app *a, const struct listener *ls, uint16_t *targets)
+{
+	unsigned n = 0;
+
+	if (appkind_remembers(a, ls->key))
+		return 0;
+	for (const struct worker *w = l->core->workers; w && n < CONF_WORKERS_MAX; w = w->by_id.next) {
+		const struct proc *p =
+		    w->app == a && w->state == WORKER_STARTING ? procs_find(l, w->id) : NULL;
+		unsigned place;
+
+		if (!p || !claims_has(p, ls) || !was_asked_for(w->generation->launch, ls))
+			continue;
+		place = listener_index(ls, worker_home(w), w->seat);
+		if (place != LISTENER_NOWHERE)
+			targets[n++] = (uint16_t)place;
+	}
+	return n;
+}
+
+/* Where neighbours share their sockets, each place comes twice. Then one of the two is enough, and makes a
+ * shorter program. Returns the new length. */
+static unsigned
+halve(uint16_t *targets, unsigned len)
+{
+	for (unsigned i = 0; i < len; i += 2)
+		if (i + 1 == len || targets[i] != targets[i + 1])
+			return len;
+	for (unsigned i = 0; i < len / 2; i++)
+		targets[i] = targets[2 * i];
+	return len / 2;
+}
+
+/* Writes the place in use of each slot to slots. A slot whose socket is shut down gets the place of
+ * another one. Returns how many. */
+static unsigned
+fill_slots(const struct app *a, const struct listener *ls, const uint16_t *targets,
+    unsigned targets_len, uint16_t *slots)
+{
+	unsigned n = 0;
+
+	for (; n < a->slots_len && n < CONF_WORKERS_MAX; n++) {
+		unsigned place = listener_index(ls, slot_home(a->slots[n]), a->slots[n]->seat);
+
+		if (place == LISTENER_NOWHERE)
+			place = targets_len > 0 ? targets[0] : 0;
+		slots[n] = (uint16_t)place;
+	}
+	return n;
+}
+
+/* Steers ls without allocating memory. Workers are replaced even when memory is short, and
+ * connections must not go to a seat without a worker. */
+static int
+attach(struct loop *l, const struct app *a, struct listener *ls)
+{
+	uint16_t targets[CONF_WORKERS_MAX], slots[CONF_WORKERS_MAX];
+	unsigned len = fill_targets(l, a, ls, targets);
+	unsigned slots_len = fill_slots(a, ls, targets, len, slots);
+	int r;
+
+	ls->partial = a->steer.mode == STEER_SERVE && len < a->steer.len;
+	if (len == 0 && (len = fill_new_targets(l, a, ls, targets)) > 0)
+		ls->partial = true;
+	len = halve(targets, len);
+	if (len == 0) {
+		r = listener_open_plug(ls, slots_len > 0 ? slots[0] : 0);
+		if (r < 0)
+			return r;
+		targets[len++] = ls->plug_place;
+	}
+	return listener_steer(
+	    ls, a->generation->conf->balance, targets, len, slots, slots_len);
+}
+
+static bool
+has_process(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct slot *s = a->slots[i];
+
+		if ((s->current && s->current->pid > 0) || (s->next && s->next->pid > 0) ||
+		    s->leaving)
+			return true;
+	}
+	return false;
+}
+
+/* Returns true if the first slot will read the first seat of the group, to which a new group sends all connections. */
+static bool
+begins_at_first(const struct app *a, const struct listener *ls)
+{
+	return a->slots_len > 0 &&
+	       listener_index(ls, slot_home(a->slots[0]), a->slots[0]->seat) == 0;
+}
+
+static void
+steer(struct loop *l, const struct app *a, struct listener *ls)
+{
+	const struct log_who who = {.app = a->name, .slot = -1};
+	int r;
+
+	if (!a->generation)
+		return;
+	/* The kernel takes a while for a program, and the first worker shall not wait for that. Until then the
+	 * program that the listener began with sends all connections to the first seat. */
+	if (ls->program == LISTENER_FIRST_PROGRAM && a->steer.mode == STEER_SERVE &&
+	    !has_process(a) && begins_at_first(a, ls)) {
+		ls->partial = true;
+		return;
+	}
+	r = attach(l, a, ls);
+	if (r == 0)
+		return;
+	ls->partial = true; /* try again at the next event of the app */
+	tell(l, LOG_LEVEL_WARN, "steer_failed", &who,
+	    "%s: new connections go where they went before: %s", ls->key, strerror(-r));
+}
+
+static void
+steer_app(struct loop *l, const char *name, bool only_partial)
+{
+	const struct app *a = core_find_app(l->core, name);
+	struct listener *ls, *next;
+
+	if (!a)
+		return;
+	HASH_ITER (hh, l->launches->listeners.by_key, ls, next)
+		if (ls->shape == LISTENER_STEERED && (ls->partial || !only_partial) &&
+		    find_owner(l, ls) == a)
+			steer(l, a, ls);
+}
+
+void
+steering_apply(struct loop *l, const struct action *a)
+{
+	steer_app(l, a->app, false);
+}
+
+void
+steering_on_transition(struct loop *l, const char *app)
+{
+	steer_app(l, app, true);
+}
+
+void
+steering_listener(struct loop *l, struct listener *ls)
+{
+	const struct app *a = ls->shape == LISTENER_STEERED ? find_owner(l, ls) : NULL;
+
+	if (a)
+		steer(l, a, ls);
+}

@@ -1,0 +1,728 @@
+/*
+ * broodd: the master. This file reads the command line, prepares the process (signals, run directory,
+ * lock) and hands over to the loop. Before the first worker an error is one clear line and an exit code
+ * of sysexits(3).
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <getopt.h>
+#include <jansson.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/util/cwd.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/heap.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/util/units.h"
+#include "broodd/conf/conf.h"
+#include "helpers/keeper/keeper.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/upgrade/heir.h"
+#include "broodd/master.h"
+#include "broodd/upgrade/record.h"
+#include "broodd/signals.h"
+#include "broodd/upgrade/takeover.h"
+#include "lib/spawn/cgroup.h"
+#include "lib/linux/cred.h"
+#include "helpers/forkserver/deputy.h"
+#include "lib/rundir/lastmaster.h"
+#include "lib/reuseport/listen.h"
+#include "helpers/logwriter/logservice.h"
+#include "helpers/logwriter/logwriter.h"
+#include "lib/rundir/namehold.h"
+#include "lib/linux/notify.h"
+#include "lib/linux/proc.h"
+#include "lib/rundir/rundir.h"
+#include "lib/spawn/spawn.h"
+#include "helpers/watcher/watcher.h"
+
+#define SYSTEM_CONF SYSCONFDIR "/brood/brood.conf"
+#define LOCAL_CONF  "./brood.conf"
+
+enum exit_code {
+	EXIT_DONE = 0,
+	EXIT_USAGE = 64,
+	EXIT_SYSTEM = 71,
+	EXIT_CANNOT_CREATE = 73,
+	EXIT_PERMISSION = 77,
+	EXIT_CONFIG = 78,
+};
+
+enum task { TASK_RUN, TASK_TEST, TASK_DUMP };
+
+struct arguments {
+	enum task task;
+	const char *config, *instance, *log_writer;
+	struct rotation log_rotation; /* with log_writer */
+	enum logservice log_service;
+	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
+	char *const *patterns;
+	bool adhoc, background, keep_trying, keep_orphans, keeper, deputy, checks_record, json;
+	int keeper_fd; /* --succeed; -1 = none */
+	int record_fd; /* --take-over; -1 = none */
+	int ready_fd;
+	int exit_code; /* -1 = go on */
+};
+
+enum long_option {
+	OPTION_ADHOC = 256,
+	OPTION_BACKGROUND,
+	OPTION_KEEP_TRYING,
+	OPTION_KEEP_ORPHANS,
+	OPTION_JSON,
+	OPTION_READY_FD,
+	OPTION_LOG_WRITER,
+	OPTION_LOG_ROTATION,
+	OPTION_LOG_SERVICE,
+	OPTION_KEEPER,
+	OPTION_DEPUTY,
+	OPTION_WATCHER,
+	OPTION_CHECK_RECORD,
+	OPTION_TAKE_OVER,
+	OPTION_SUCCEED,
+	OPTION_LIST_SIGNALS
+};
+
+static const struct option options[] = {
+    {"config", required_argument, NULL, 'c'},
+    {"instance", required_argument, NULL, 'i'},
+    {"test", no_argument, NULL, 't'},
+    {"dump", no_argument, NULL, 'T'},
+    {"help", no_argument, NULL, 'h'},
+    {"version", no_argument, NULL, 'V'},
+    {"adhoc", no_argument, NULL, OPTION_ADHOC},
+    {"background", no_argument, NULL, OPTION_BACKGROUND},
+    {"keep-trying", no_argument, NULL, OPTION_KEEP_TRYING},
+    {"keep-orphans", no_argument, NULL, OPTION_KEEP_ORPHANS},
+    {"json", no_argument, NULL, OPTION_JSON},
+    {"ready-fd", required_argument, NULL, OPTION_READY_FD},
+    {"log-writer", required_argument, NULL, OPTION_LOG_WRITER},
+    {"log-rotation", required_argument, NULL, OPTION_LOG_ROTATION},
+    {"log-service", required_argument, NULL, OPTION_LOG_SERVICE},
+    {"keeper", no_argument, NULL, OPTION_KEEPER},
+    {"deputy", no_argument, NULL, OPTION_DEPUTY},
+    {"watcher", required_argument, NULL, OPTION_WATCHER},
+    {"check-record", no_argument, NULL, OPTION_CHECK_RECORD},
+    {"take-over", required_argument, NULL, OPTION_TAKE_OVER},
+    {"succeed", required_argument, NULL, OPTION_SUCCEED},
+    {"list-signals", no_argument, NULL, OPTION_LIST_SIGNALS},
+    {NULL, 0, NULL, 0},
+};
+
+static void
+print_help(FILE *out)
+{
+	fprintf(out,
+	    "usage: broodd [-c FILE] [-i NAME] [-t | -T]\n"
+	    "The master of a cluster of worker processes, in the foreground.\n"
+	    "  -c, --config FILE    configuration (default: " LOCAL_CONF ", then\n"
+	    "                       " SYSTEM_CONF ")\n"
+	    "  -i, --instance NAME  name of this instance (default: [master] name, then the\n"
+	    "                       base name of FILE)\n"
+	    "  -t, --test           check the configuration, list all errors, and end\n"
+	    "  -T, --dump           print what was understood, and end\n"
+	    "  -h, --help           this text\n"
+	    "  -V, --version        the version\n"
+	    "Signals:\n");
+	signals_print_help(out);
+	fprintf(out, "See broodd(8). To run a command without a configuration: brood run.\n");
+}
+
+static void
+parse_fd(struct arguments *a, const char *option, const char *text, int *ret)
+{
+	uint64_t fd;
+
+	if (units_parse_uint(text, 1 << 20, &fd) != 0 || fcntl((int)fd, F_GETFD) < 0) {
+		fprintf(stderr, "broodd: %s %s: no open descriptor\n", option, text);
+		a->exit_code = EXIT_USAGE;
+		return;
+	}
+	*ret = (int)fd;
+	(void)fd_set_cloexec(*ret, true); /* it is open, so this works */
+}
+
+static void
+take_option(struct arguments *a, int option)
+{
+	switch (option) {
+	case 'c':
+		a->config = optarg;
+		break;
+	case 'i':
+		a->instance = optarg;
+		break;
+	case 't':
+		a->task = TASK_TEST;
+		break;
+	case 'T':
+		a->task = TASK_DUMP;
+		break;
+	case 'h':
+		print_help(stdout);
+		a->exit_code = EXIT_DONE;
+		break;
+	case 'V':
+		printf("broodd %s\n", PACKAGE_VERSION);
+		a->exit_code = EXIT_DONE;
+		break;
+	case OPTION_ADHOC:
+		a->adhoc = true;
+		break;
+	case OPTION_BACKGROUND:
+		a->background = true;
+		break;
+	case OPTION_KEEP_TRYING:
+		a->keep_trying = true;
+		break;
+	case OPTION_KEEP_ORPHANS:
+		a->keep_orphans = true;
+		break;
+	case OPTION_JSON:
+		a->json = true;
+		break;
+	case OPTION_READY_FD:
+		parse_fd(a, "--ready-fd", optarg, &a->ready_fd);
+		break;
+	case OPTION_LOG_WRITER:
+		a->log_writer = optarg;
+		break;
+	case OPTION_LOG_ROTATION:
+		if (rotation_from_argument(optarg, &a->log_rotation) < 0)
+			a->exit_code = EXIT_USAGE;
+		break;
+	case OPTION_LOG_SERVICE:
+		a->log_service = logservice_from_string(optarg);
+		if (a->log_service == LOGSERVICE_NONE)
+			a->exit_code = EXIT_USAGE;
+		break;
+	case OPTION_KEEPER:
+		a->keeper = true;
+		break;
+	case OPTION_DEPUTY:
+		a->deputy = true;
+		break;
+	case OPTION_WATCHER:
+		a->watched = optarg;
+		break;
+	case OPTION_CHECK_RECORD:
+		a->checks_record = true;
+		break;
+	case OPTION_TAKE_OVER:
+		parse_fd(a, "--take-over", optarg, &a->record_fd);
+		break;
+	case OPTION_SUCCEED:
+		parse_fd(a, "--succeed", optarg, &a->keeper_fd);
+		break;
+	case OPTION_LIST_SIGNALS:
+		signals_print(stdout);
+		a->exit_code = EXIT_DONE;
+		break;
+	default:
+		fprintf(stderr, "broodd: try \"broodd --help\"\n");
+		a->exit_code = EXIT_USAGE;
+		break;
+	}
+}
+
+static struct arguments
+parse_arguments(int argc, char **argv)
+{
+	struct arguments a = {.ready_fd = -1, .record_fd = -1, .keeper_fd = -1, .exit_code = -1};
+	int option;
+
+	while (
+	    a.exit_code < 0 && (option = getopt_long(argc, argv, "c:i:tThV", options, NULL)) != -1)
+		take_option(&a, option);
+	a.patterns = argv + optind;
+	if (a.exit_code < 0 && !a.watched && optind < argc) {
+		fprintf(stderr,
+		    "broodd: unexpected argument \"%s\"; to run a command use "
+		    "\"brood run -- %s\"\n",
+		    argv[optind], argv[optind]);
+		a.exit_code = EXIT_USAGE;
+	}
+	if (a.exit_code < 0 && a.instance && !name_is_valid(a.instance)) {
+		fprintf(stderr, "broodd: --instance: a name is 1 to 48 of A-Z a-z 0-9 _ . -\n");
+		a.exit_code = EXIT_USAGE;
+	}
+	if (a.exit_code < 0 && !a.config) {
+		a.config = access(LOCAL_CONF, F_OK) == 0 ? LOCAL_CONF : SYSTEM_CONF;
+		if (!a.log_writer && !a.log_service && !a.keeper && !a.deputy && !a.watched &&
+		    !a.checks_record && a.record_fd < 0 && a.keeper_fd < 0 &&
+		    access(a.config, F_OK) != 0) {
+			fprintf(stderr, "broodd: no configuration: neither " LOCAL_CONF
+			                " nor " SYSTEM_CONF " is there; name one with -c FILE\n");
+			a.exit_code = EXIT_CONFIG;
+		}
+	}
+	return a;
+}
+
+/* --- configuration ------------------------------------------------------------------------- */
+
+static void
+print_errors(const struct conf_errors *errs, const char *prefix)
+{
+	for (size_t i = 0; i < errs->len; i++)
+		fprintf(stderr, "%s%s\n", prefix, errs->text[i]);
+	if (errs->dropped > 0)
+		fprintf(stderr, "and %zu more\n", errs->dropped);
+}
+
+/* The world behind the configuration: users, programs, directories. All errors are listed. */
+static int
+check_apps(const struct conf *conf)
+{
+	int code = EXIT_DONE;
+	struct err log;
+
+	err_clear(&log);
+	if (conf->master.log == LOG_TO_FILE && logwriter_test(conf->master.log_path, &log) < 0) {
+		fprintf(stderr, "%s: [master] log: %s\n", conf->path, log.text);
+		code = EXIT_CONFIG;
+	}
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		struct err e;
+
+		err_clear(&e);
+		if (launch_check(conf, conf->apps[i], geteuid() == 0, &e) == 0)
+			continue;
+		fprintf(stderr, "%s\n", e.text);
+		code = EXIT_CONFIG;
+	}
+	return code;
+}
+
+static int
+test_config(const struct conf *conf)
+{
+	int code = check_apps(conf);
+
+	if (code == EXIT_DONE)
+		printf("%s: ok, %zu app%s\n", conf->path, conf->apps_len,
+		    conf->apps_len == 1 ? "" : "s");
+	return code;
+}
+
+static int
+dump_config(const struct conf *conf)
+{
+	struct str text = {0};
+	int code = EXIT_SYSTEM;
+
+	conf_print(conf, true, false, &text);
+	if (!str_failed(&text) && fputs(str_text(&text), stdout) != EOF && fflush(stdout) == 0)
+		code = EXIT_DONE;
+	str_free(&text);
+	return code;
+}
+
+/* --- the instance -------------------------------------------------------------------------- */
+
+/* -i, else [master] name, else the file's base name without .conf. The instance of all.conf is called all.conf,
+ * since `brood stop all` stops every app of every instance. */
+static int
+instance_name(const struct arguments *a, const struct conf *conf, char name[49], struct err *e)
+{
+	const char *base = strrchr(a->config, '/');
+	size_t len;
+
+	if (a->instance || conf->master.name) {
+		snprintf(name, 49, "%s", a->instance ? a->instance : conf->master.name);
+		return 0;
+	}
+	base = base ? base + 1 : a->config;
+	len = strlen(base);
+	if (len > 5 && strcmp(base + len - 5, ".conf") == 0 && strcmp(base, "all.conf") != 0)
+		len -= 5;
+	if (len < 49) {
+		snprintf(name, 49, "%.*s", (int)len, base);
+		if (name_is_valid(name))
+			return 0;
+	}
+	return err_set(e, -EINVAL,
+	    "%s: the file's name makes no name for the instance; "
+	    "set [master] name or use -i NAME",
+	    a->config);
+}
+
+/* Takes the locks of the instance. Returns the one in dir, or a negative errno; -EAGAIN: the instance is
+ * running. */
+static int
+enter_run_dir(const char *dir, const char *name, int *ret_name_fd, struct err *e)
+{
+	int lock, r = rundir_make_for_sockets(dir, e);
+
+	if (r < 0)
+		return r;
+	lock = rundir_lock(dir, name, e);
+	if (lock >= 0 && (*ret_name_fd = namehold_take(dir, name, e)) == -EAGAIN) {
+		fd_close(&lock);
+		lock = -EAGAIN;
+	} else if (lock >= 0 && rundir_is_served(dir, name)) {
+		fd_close(&lock);
+		lock = err_set(e, -EAGAIN, "%s is running already (in %s)", name, dir);
+	}
+	if (lock == -EAGAIN) {
+		struct err why = *e;
+
+		return err_set(e, lock,
+		    "%.400s; see: brood -i %s status; to start another one give "
+		    "it a name with -i",
+		    why.text, name);
+	}
+	return lock;
+}
+
+/* Looks for the instance in the places that this master does not use: the last master of that name
+ * may have had another environment, or may have lost its run directory. */
+static int
+look_elsewhere(struct loop_options *o, const char *name, struct err *e)
+{
+	for (size_t i = 0; i < o->places.own; i++) {
+		const char *dir = o->places.at[i];
+
+		if (rundir_is_foreign(dir) || !rundir_has_socket(dir, name))
+			continue;
+		if (dir != o->run_dir && rundir_is_served(dir, name))
+			return err_set(e, -EAGAIN,
+			    "%s is running already (in %s); see: brood -i %s status; to start "
+			    "another one give it a name with -i",
+			    name, dir, name);
+		o->after_crash = true;
+	}
+	return 0;
+}
+
+/* Enters the first place that can be used. Workers serve without a run directory, too, so that its
+ * lack ends the start only if the user named it. fault gets the reason why the first place is not
+ * in use. */
+static int
+take_run_dir(struct loop_options *o, const char *name, struct err *fault, struct err *e)
+{
+	const struct rundir_places *p = &o->places;
+	int r = -ENOMEM;
+
+	err_set(e, r, "out of memory");
+	for (size_t i = 0; i < p->own && o->lock_fd < 0; i++) {
+		r = o->lock_fd = enter_run_dir(p->at[i], name, &o->name_fd, e);
+		if (r == -EAGAIN || (r < 0 && p->is_given))
+			return r;
+		o->run_dir = p->at[r < 0 ? 0 : i];
+		if (r < 0 && i == 0) {
+			*fault = *e;
+			o->run_dir_fault = fault->text;
+		}
+	}
+	if (p->own == 0)
+		return r;
+	r = look_elsewhere(o, name, e);
+	if (r == 0 && !o->after_crash)
+		rundir_clean_places(p, name);
+	return r;
+}
+
+/* Waits for a master of this name that is ending. Returns the descriptor of its record if its keeper hands
+ * that over meanwhile, or else a negative errno. */
+static int
+await_last_master(const struct rundir_places *p, const char *name)
+{
+	unsigned waited_ms = 0;
+
+	for (size_t i = 0; i < p->own; i++) {
+		while (lastmaster_is_ending(p->at[i], name)) {
+			int record_fd = heir_come(p, name);
+
+			if (record_fd >= 0 || !lastmaster_pause(&waited_ms))
+				return record_fd;
+		}
+	}
+	return -ENOENT;
+}
+
+static bool
+owns_terminal(const struct arguments *a)
+{
+	if (!a->adhoc || a->background)
+		return false;
+	for (int fd = 0; fd <= 2; fd++)
+		if (isatty(fd) && tcgetpgrp(fd) == getpgrp())
+			return true;
+	return false;
+}
+
+/* A descriptor that only the configuration is read from must not reach workers. */
+static void
+keep_config_private(const char *path)
+{
+	uint64_t fd;
+
+	if (strncmp(path, "/dev/fd/", 8) == 0 && units_parse_uint(path + 8, 1 << 20, &fd) == 0)
+		(void)fd_set_cloexec((int)fd, true); /* a bad one shows when it is read */
+}
+
+/* Who started us waits on ready_fd and has a terminal of its own. */
+static void
+leave_terminal(void)
+{
+	int null = open("/dev/null", O_RDWR | O_CLOEXEC);
+
+	for (int fd = 0; null >= 0 && fd <= 2; fd++)
+		(void)dup2(null, fd);
+	fd_close(&null);
+}
+
+/* Runs the master of an instance whose locks are held. */
+static int
+serve(struct loop_options *o, struct conf *conf)
+{
+	char title[80];
+	int code;
+
+	if (getpid() != 1 && proc_become_subreaper() < 0)
+		fprintf(
+		    stderr, "broodd: cannot become a subreaper: orphans of workers may escape\n");
+	snprintf(title, sizeof(title), "broodd: master %s", o->name);
+	proc_set_title(title);
+	code = loop_main(o, conf);
+	rundir_clean_places(&o->places, o->name);
+	rundir_places_done(&o->places);
+	fd_close(&o->name_fd);
+	return code;
+}
+
+/* Goes on with the workers of the program that was executed in this process before. */
+static int
+take_over(int record_fd, struct loop_options *o)
+{
+	struct conf *conf;
+	struct err e = {0};
+	int code;
+
+	if (takeover_begin(record_fd, o, &conf, &e) < 0) {
+		log_error("start_failed", NULL, "%s", e.text);
+		return EXIT_SYSTEM;
+	}
+	o->source.environ = environ;
+	o->source.check_owner = geteuid() == 0 && !o->adhoc;
+	rundir_find_places(conf->master.run_dir, &o->places);
+	for (size_t i = 0; i < o->places.own; i++)
+		if (strcmp(o->places.at[i], o->run_dir) == 0)
+			o->run_dir = o->places.at[i]; /* restore.c compares the pointers */
+	code = serve(o, conf);
+	json_decref((json_t *)(uintptr_t)o->inherited);
+	return code;
+}
+
+/* Checks the record in standard input, for a master that wants to be replaced by this program. The last line
+ * of standard error is the answer, since other programs end with status 0, too. */
+static int
+check_record(void)
+{
+	json_t *record;
+	struct err e = {0};
+	int r = record_read(STDIN_FILENO, &record, &e);
+
+	if (r == 0) {
+		r = record_check(record, &e);
+		json_decref(record);
+	}
+	fprintf(stderr, "%s\n", r < 0 ? e.text : RECORD_ACCEPTED);
+	return r < 0 ? EXIT_SYSTEM : EXIT_DONE;
+}
+
+static int
+run(const struct arguments *a, struct loop_options *o, struct conf *conf)
+{
+	struct err e = {0}, fault;
+	char name[49];
+	int record_fd, r;
+
+	r = instance_name(a, conf, name, &e);
+	if (r < 0) {
+		fprintf(stderr, "%s\n", e.text);
+		conf_unref(conf);
+		return EXIT_CONFIG;
+	}
+	rundir_find_places(conf->master.run_dir, &o->places);
+	record_fd = await_last_master(&o->places, name);
+	if (record_fd < 0 && (r = take_run_dir(o, name, &fault, &e)) == -EAGAIN)
+		record_fd = heir_come(&o->places, name);
+	if (record_fd >= 0) {
+		rundir_places_done(&o->places);
+		conf_unref(conf);
+		return take_over(record_fd, o);
+	}
+	if (r < 0) {
+		int code = r == -EACCES || r == -EPERM ? EXIT_PERMISSION : EXIT_CANNOT_CREATE;
+
+		fprintf(stderr, "broodd: %s\n", e.text);
+		if (a->json)
+			master_print_error(code, e.text);
+		rundir_places_done(&o->places);
+		conf_unref(conf);
+		return code;
+	}
+	o->name = name;
+	if (a->background)
+		leave_terminal();
+	return serve(o, conf);
+}
+
+/* Reads the configuration, and does all that broodd -t and -T do. Returns the exit code, or -1 if a master is to
+ * run with *ret_conf. */
+static int
+load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
+{
+	struct conf_errors errs = {0}, warnings = {0};
+	struct conf *conf = NULL;
+	int code, r;
+
+	o->source = (struct conf_source){
+	    .path = a->config,
+	    .label = a->adhoc ? "command line" : NULL,
+	    .environ = environ,
+	    .check_owner = geteuid() == 0 && !a->adhoc,
+	    .warnings = &warnings,
+	};
+	r = conf_load(&o->source, &conf, &errs);
+	o->source.warnings = NULL;
+	print_errors(&warnings, "warning: ");
+	print_errors(&errs, "");
+	conf_errors_free(&warnings);
+	conf_errors_free(&errs);
+	if (r == -ENOMEM)
+		fprintf(stderr, "broodd: out of memory\n");
+	if (r < 0)
+		return r == -ENOMEM ? EXIT_SYSTEM : EXIT_CONFIG;
+	if (a->task == TASK_RUN) {
+		*ret_conf = conf;
+		return -1;
+	}
+	code = a->task == TASK_TEST ? test_config(conf) : dump_config(conf);
+	conf_unref(conf);
+	return code;
+}
+
+/* Does the work of the helper processes that a master starts from its own program. Returns the exit code, or
+ * -1 if no helper was asked for. */
+static int
+help(const struct arguments *a)
+{
+	char title[PATH_MAX];
+
+	if (a->log_writer) {
+		(void)snprintf(title, sizeof(title), "broodd: log writer %s", a->log_writer);
+		proc_set_title(title);
+		return logwriter_main(a->log_writer, &a->log_rotation);
+	}
+	if (a->log_service) {
+		(void)snprintf(title, sizeof(title), "broodd: log writer %s",
+		    logservice_to_string(a->log_service));
+		proc_set_title(title);
+		return logservice_main(a->log_service);
+	}
+	if (a->keeper) {
+		proc_set_title("broodd: keeper");
+		return keeper_main();
+	}
+	if (a->deputy) {
+		proc_set_title("broodd: deputy");
+		return deputy_main(keeper_register);
+	}
+	if (a->watched) {
+		proc_set_title("broodd: watcher");
+		return watcher_main(a->watched, a->patterns);
+	}
+	return a->checks_record ? check_record() : -1;
+}
+
+/* By itself jansson reads /dev/urandom, which takes longer, and is not in each container. */
+static void
+seed_json(void)
+{
+	size_t seed = 0;
+
+	if (getrandom(&seed, sizeof(seed), GRND_NONBLOCK) != sizeof(seed))
+		seed = 0; /* jansson looks for one itself */
+	json_object_seed(seed);
+}
+
+static int
+broodd_main(int argc, char **argv)
+{
+	struct loop_options o = {.lock_fd = -1, .name_fd = -1};
+	struct arguments a;
+	struct conf *conf = NULL;
+	bool takes_over;
+	char *directory;
+	int code;
+
+	signals_hold_early();
+	a = parse_arguments(argc, argv);
+	takes_over = a.record_fd >= 0 || a.keeper_fd >= 0;
+	code = a.exit_code >= 0 ? a.exit_code : help(&a);
+	if (code >= 0)
+		return code;
+	/* What a large answer, a storm or a start of many took goes back to the system, from the
+	 * top of the heap or as a mapping of its own, and leaves no holes between small things. */
+	heap_keep_small();
+	if (!takes_over) {
+		code = load(&a, &o, &conf);
+		if (code >= 0)
+			return code;
+		keep_config_private(a.config);
+	}
+	o.umask = umask(027);
+	signals_set_own(takes_over);
+	spawn_raise_nofile();
+	spawn_drop_tag(); /* `brood start` in a worker starts a master that outlives it */
+	if (a.background)
+		cgroup_leave_worker();
+	if (a.keeper_fd >= 0 && (a.record_fd = keeper_inherit(&a.keeper_fd, true)) < 0)
+		return EXIT_SYSTEM;
+	seed_json();
+	o.watchdog_us = notify_manager_init();
+	o.inherited_fds = listen_inherited();
+	if (o.inherited_fds < 0)
+		o.inherited_fds = 0; /* they were meant for somebody else */
+	o.environ = environ;
+	if (takes_over)
+		return take_over(a.record_fd, &o);
+	o.source.environ = environ;
+	o.directory = directory = cwd_as_named(getenv("PWD"));
+	o.adhoc = a.adhoc;
+	o.background = a.background;
+	o.keep_trying = a.keep_trying;
+	o.keep_orphans = a.keep_orphans;
+	o.json = a.json;
+	o.ready_fd = a.ready_fd;
+	o.owns_terminal = owns_terminal(&a);
+	code = run(&a, &o, conf);
+	mem_free(directory);
+	return code;
+}
+
+int
+main(int argc, char **argv)
+{
+	static char *no_argv[] = {"broodd", NULL};
+
+	/* Before anything is opened, or a socket may land where a terminal was expected (X6). */
+	if (fd_ensure_standard() < 0)
+		return EXIT_SYSTEM;
+	if (argc < 1)
+		return broodd_main(1, no_argv);
+	proc_title_init(argc, argv);
+	return broodd_main(argc, argv);
+}

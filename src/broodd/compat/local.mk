@@ -1,0 +1,19 @@
+# The protocols of Node's cluster and of Einhorn. Linked as one layer with worker/.
+src_broodd_worker_libworker_la_SOURCES += \
+	src/broodd/compat/einhorn.c \
+	src/broodd/compat/einhorn.h \
+	src/broodd/compat/named.c \
+	src/broodd/compat/named.h \
+	src/broodd/compat/node.c \
+	src/broodd/compat/node.h \
+	src/broodd/compat/servers.c \
+	src/broodd/compat/servers.h
+
+# The script that is loaded into Node workers. The build directory has a copy under its installed
+# name, so that a master that is not installed finds it there.
+nodepreloaddir = $(pkglibexecdir)
+nodist_nodepreload_DATA = node-preload.cjs
+node-preload.cjs: src/broodd/compat/preload.cjs
+	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/preload.cjs $@
+EXTRA_DIST += src/broodd/compat/preload.cjs
+CLEANFILES += node-preload.cjs

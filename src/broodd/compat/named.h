@@ -1,0 +1,22 @@
+/*
+ * named: finds the listener of the configuration that a Node worker means when it calls listen().
+ * The master does not open such an address a second time.
+ */
+#ifndef BROOD_NODE_NAMED_H
+#define BROOD_NODE_NAMED_H
+
+#include "lib/proto/nodecluster.h"
+
+struct err;
+struct launch;
+struct listener;
+struct loop;
+struct server_set;
+
+/* Finds the listener of la's configuration that q means, or opens a new one. `set` holds the
+ * servers that the worker has already. Returns 0, or a negative errno that the program gets, with a
+ * text if there is more to say. */
+int named_listener(struct loop *l, struct launch *la, const struct server_set *set,
+    const struct node_query *q, struct listener **ret, struct err *e);
+
+#endif

@@ -1,0 +1,482 @@
+/*
+ * node-preload: lets a Node worker leave without an error for keep-alive clients. Node loads this
+ * file before the app (NODE_OPTIONS="--require ...").
+ *
+ * A worker that is told to disconnect closes its servers, and since Node 20 it also closes idle
+ * keep-alive connections at once. A client whose next request is already on its way gets a reset.
+ * So when the worker is told to disconnect, and not before, this file changes the following:
+ *
+ *   - Idle connections stay open. Each answer says "Connection: close", also to requests that are
+ *     under way. So a connection ends with an answer, when the client does not send.
+ *   - A connection without a request that has received nothing for 5 s is closed, also if it never
+ *     received anything. (Node's timers for these end with the server. Its keepAliveTimeout still
+ *     applies if it is shorter.)
+ *   - HTTP/2 sessions are closed with GOAWAY.
+ *
+ *   - If the app handles its stop signal, the master is told to send it as soon as the HTTP requests
+ *     are done, and the process stays alive until it arrives.
+ *
+ * Behind a wrapper such as npm there is no channel. SIGURG then takes the place of the disconnect,
+ * and the servers stay open: see broodd/balance/wrapped.h.
+ *
+ * Nothing changes for a server that the app closes by itself, for one that the disconnect does not
+ * close (listen({exclusive: true})), and for connections that were upgraded.
+ *
+ * Before the disconnect a request costs nothing: this file patches nothing, and watches only the
+ * first connection of each server up to Node 22, because it might speak HTTP/2. It tests the
+ * internals of Node that it uses. If they are not as expected, answers that are under way say
+ * keep-alive once more, and connections that never sent anything stay open.
+ */
+'use strict';
+
+const QUIET_MS = 5000;		/* the default of keepAliveTimeout */
+const SWEEP_MS = 500;
+const SIGNAL_MS = 3000;		/* the master sends its signal within this time */
+
+/* Calls f and ignores exceptions, because an error in this file must not harm the app. */
+function attempt(f, ...args) {
+	try {
+		return f(...args);
+	} catch {
+		return undefined;
+	}
+}
+
+/* Returns the words of NODE_OPTIONS, split as Node does it, with their positions. */
+function words(options) {
+	const found = [];
+	let word = null;
+	let quoted = false;
+
+	for (let i = 0; i < options.length; i++) {
+		const c = options[i];
+
+		if (c === ' ' && !quoted) {
+			word = null;
+			continue;
+		}
+		if (!word)
+			found.push(word = {text: '', from: i});
+		if (c === '"')
+			quoted = !quoted;
+		else
+			word.text += c === '\\' && quoted ? options[++i] : c;
+		word.to = i + 1;
+	}
+	return found;
+}
+
+function isThisFile(path) {
+	return path === __filename || path.endsWith('.cjs') &&
+	    attempt(require('fs').realpathSync, path) === __filename;
+}
+
+/* Returns the options without "--require THIS", which the app and its children must not see. */
+function withoutThis(options) {
+	const all = words(options);
+
+	for (let i = 0; i < all.length; i++) {
+		const [, glued] = /^(?:--require|-r)=(.*)$/s.exec(all[i].text) ?? [];
+		const apart = all[i].text === '--require' || all[i].text === '-r';
+		const path = apart ? all[i + 1]?.text : glued;
+		let from = all[i].from;
+		let to = (apart ? all[i + 1] : all[i])?.to;
+
+		if (path === undefined || !isThisFile(path))
+			continue;
+		if (from > 0)
+			from--;
+		else if (to < options.length)
+			to++;
+		return withoutThis(options.slice(0, from) + options.slice(to));
+	}
+	return options;
+}
+
+function cleanEnvironment() {
+	const options = process.env.NODE_OPTIONS;
+	const left = options && withoutThis(options);
+
+	if (left === options)
+		return;
+	if (left === '')
+		delete process.env.NODE_OPTIONS;
+	else
+		process.env.NODE_OPTIONS = left;
+}
+
+/* -- Internals of Node. */
+
+/* Returns the sockets of a server on which HTTP/1 is spoken, or null if Node does not tell. */
+function connections(server) {
+	for (const symbol of Object.getOwnPropertySymbols(server))
+		if (symbol.description === 'http.server.connections')
+			return server[symbol].all().map((parser) => parser.socket).filter(Boolean);
+	return null;
+}
+
+/* Returns the answer that is under way on a socket. */
+function answering(socket) {
+	return socket._httpMessage;
+}
+
+let works;
+
+/* Tests whether answering() works. If it does not, sweep() would close connections while a request
+ * is being answered. */
+function answeringWorks() {
+	if (works === undefined) {
+		const {ServerResponse} = require('http');
+		const response = new ServerResponse({method: 'GET'});
+		const socket = new (require('stream').PassThrough)();
+
+		works = false;
+		response.assignSocket(socket);
+		works = answering(socket) === response;
+	}
+	return works;
+}
+
+/* Returns true if the app has loaded the module. require() would load a module that the app does
+ * not use. */
+function loaded(name) {
+	const list = process.moduleLoadList;
+
+	return !Array.isArray(list) || list.includes('NativeModule ' + name);
+}
+
+/* -- Answers that close. */
+
+/* The last known answer on each socket. */
+const latest = new WeakMap();
+
+function hasBody(headers) {
+	return headers['transfer-encoding'] !== undefined || Number(headers['content-length']) > 0;
+}
+
+/* Returns true if the connection may end with this answer. Two kinds of answers must not end it.
+ * With pipelined requests, only the last answer may, since more requests can follow. And Node does
+ * not wait for the rest of a request's body when it closes: the client would get a reset while it
+ * still sends, and lose the answer. In both cases a later answer ends the connection. */
+function mayClose(response, socket) {
+	const request = response.req;
+
+	return response.socket === socket && latest.get(socket) === response &&
+	    (request.complete || !hasBody(request.headers));
+}
+
+function isConnection(name) {
+	return String(name).toLowerCase() === 'connection';
+}
+
+function isUpgrade(value) {
+	return /\bupgrade\b/i.test(String(value));
+}
+
+/* Returns the headers that were given to writeHead(), in the same form, with "Connection: close".
+ * Returns undefined if they must stay as they are. */
+function closingHeaders(headers) {
+	const array = Array.isArray(headers);
+	const pairs = array && Array.isArray(headers[0]);
+	let list = pairs ? headers : [];
+
+	if (array && !pairs)
+		for (let i = 0; i + 1 < headers.length; i += 2)
+			list.push([headers[i], headers[i + 1]]);
+	else if (!array)
+		list = Object.entries(headers ?? {});
+	if (list.some(([name, value]) => isConnection(name) && isUpgrade(value)))
+		return undefined;
+	list = list.filter(([name]) => !isConnection(name));
+	list.push(['Connection', 'close']);
+	if (pairs)
+		return list;
+	return array ? list.flat() : Object.fromEntries(list);
+}
+
+/* Returns the arguments of writeHead() with "Connection: close" among them. */
+function closing(response, socket, args) {
+	const reason = typeof args[1] === 'string';
+	const given = reason ? args[2] : args[1] ?? args[2];
+	let headers;
+
+	if (response.headersSent || Number(args[0]) === 101 || !mayClose(response, socket))
+		return args;
+	if (Array.isArray(given) && !Array.isArray(given[0]) && given.length % 2 !== 0)
+		return args;
+	if (!isUpgrade(response.getHeader('connection')))
+		headers = closingHeaders(given);
+	if (!headers)
+		return args;
+	return reason ? [args[0], args[1], headers] : [args[0], headers];
+}
+
+/* Makes an answer end its connection. Node calls writeHead() for every answer, however the app
+ * sends it. */
+function follow(response, socket) {
+	const writeHead = response.writeHead;
+
+	latest.set(socket, response);
+	response.writeHead = function (...args) {
+		return writeHead.apply(this, attempt(closing, this, socket, args) ?? args);
+	};
+}
+
+/* -- Servers that the disconnect closes. */
+
+const draining = new Map();		/* server -> time of the disconnect */
+const quiet = new WeakMap();		/* socket -> {bytes, since} */
+let timer = null;
+
+/* Closes connections that have been idle for QUIET_MS. It runs right after Node has read what has
+ * come, so that few requests can arrive in the moment of closing. */
+function sweep() {
+	const now = performance.now();
+
+	for (const [server, since] of draining) {
+		const sockets = answeringWorks() ? connections(server) : null;
+
+		if (!sockets && now - since >= QUIET_MS)
+			server.closeIdleConnections?.();
+		for (const socket of sockets ?? []) {
+			const last = quiet.get(socket);
+
+			if (!last || answering(socket) || last.bytes !== socket.bytesRead)
+				quiet.set(socket, {bytes: socket.bytesRead, since: now});
+			else if (now - last.since >= QUIET_MS)
+				socket.destroy();
+		}
+	}
+	checkDone();
+}
+
+function isEventStream(response) {
+	return /^content-type:\s*text\/event-stream/im.test(response?._header ?? '');
+}
+
+/* Returns true if a server has connections that end by themselves. WebSockets and event streams do
+ * not: the app ends them when it gets its signal. Upgraded sockets are not among connections(). */
+function hasRequests(server) {
+	const sockets = server.updateSettings === undefined ? connections(server) : null;
+
+	if (!sockets)
+		return server._connections > 0;
+	return sockets.some((socket) => !socket.destroyed && !isEventStream(answering(socket)));
+}
+
+let onDone = null;
+
+function checkDone() {
+	const done = onDone;
+
+	if (!done || [...draining.keys()].some(hasRequests))
+		return;
+	onDone = null;
+	done();
+}
+
+function onClosed(server) {
+	draining.delete(server);
+	attempt(checkDone);
+	if (draining.size > 0)
+		return;
+	clearInterval(timer);
+	timer = null;
+}
+
+/* Returns true if the server speaks HTTP. Servers for HTTP/2 may speak HTTP/1 as well. */
+function speaksHttp(server) {
+	return typeof server.closeIdleConnections === 'function' ||
+	    typeof server.updateSettings === 'function';
+}
+
+/* Begins to look after the connections of a server. Returns false if it does not speak HTTP. */
+function take(server) {
+	if (draining.has(server))
+		return true;
+	if (!speaksHttp(server))
+		return false;
+	draining.set(server, performance.now());
+	server.once('close', () => onClosed(server));
+	for (const socket of attempt(connections, server) ?? []) {
+		const response = answering(socket);
+
+		/* If pipelined requests follow, this answer is not the last, and the last can't be
+		 * reached. */
+		if (response && socket.parser?.incoming === response.req)
+			follow(response, socket);
+	}
+	timer ??= setInterval(() => setImmediate(attempt, sweep), SWEEP_MS).unref();
+	return true;
+}
+
+/* -- HTTP/2, up to Node 22. */
+
+const sessions = new WeakMap();		/* server -> its sessions */
+
+/* Called for the first connection of a server, to find out whether it speaks HTTP/2 and to know its
+ * sessions. Without TLS, the session of this first connection exists already, and no event tells of
+ * it, but the socket has it as a property. */
+function watchSessions({socket}) {
+	const server = socket.server;
+	const open = new Set();
+	const add = (session) => {
+		open.add(session);
+		session.once('close', () => open.delete(session));
+	};
+
+	if (server?.updateSettings === undefined || sessions.has(server))
+		return;
+	sessions.set(server, open);
+	server.on('session', add);
+	for (const key of Reflect.ownKeys(socket))
+		if (typeof socket[key]?.goaway === 'function')
+			add(socket[key]);
+}
+
+function closeSessions(server) {
+	for (const session of sessions.get(server) ?? [])
+		session.close();
+}
+
+/* -- The disconnect. */
+
+const diagnostics = require('diagnostics_channel');
+const requestStart = diagnostics.channel('http.server.request.start');
+const serverSocket = diagnostics.channel('net.server.socket');
+let begun = false;
+
+function replace(object, name, make) {
+	const original = object?.[name];
+
+	if (typeof original !== 'function')
+		return;
+	object[name] = make(original);
+	process.nextTick(() => {
+		object[name] = original;
+	});
+}
+
+/* Called once all servers have been taken. Calls done, if there is one, when their requests are over. */
+function followRequests(done) {
+	onDone = done;
+	requestStart.subscribe(({response, socket, server}) => {
+		if (draining.has(server))
+			attempt(follow, response, socket);
+	});
+	sweep();
+}
+
+/* The app's signal handler is likely to close a server that the disconnect has closed already. Its
+ * callback must not get ERR_SERVER_NOT_RUNNING for that. */
+function allowClose(server) {
+	const close = server.close;
+
+	server.close = function (callback, ...rest) {
+		const forgive = (error) =>
+			error?.code === 'ERR_SERVER_NOT_RUNNING' ? callback() : callback(error);
+
+		server.close = close;
+		return close.call(this, typeof callback === 'function' ? forgive : callback, ...rest);
+	};
+}
+
+/* Without servers and channel, the process would exit before its handler has run. Returns the
+ * function that asks the master for the signal, or null if the app has no handler. */
+function awaitSignal(number) {
+	const {signals} = require('os').constants;
+	const name = Object.keys(signals).find((key) =>
+		signals[key] === number && process.listenerCount(key) > 0);
+	let arrived = false;
+	let hold;
+
+	if (name === undefined)
+		return null;
+	/* This listener is gone before those of the app run, some of which count listeners. */
+	process.prependOnceListener(name, () => {
+		arrived = true;
+		clearTimeout(hold);
+	});
+	process.once('disconnect', () => {
+		if (!arrived)
+			hold = setTimeout(() => {}, SIGNAL_MS);
+	});
+	return () => process.send({cmd: 'NODE_CLUSTER', act: 'drained'}, () => {});
+}
+
+/* Called when the worker is told to disconnect. Node's cluster module closes its servers right
+ * after this, in the same turn, which tells them from others. Any later close() finds Node
+ * unchanged. */
+function begin(signal) {
+	const keepIdle = (closeIdle) => function (...args) {
+		return attempt(take, this) ? undefined : closeIdle.apply(this, args);
+	};
+
+	if (begun)
+		return;
+	begun = true;
+	for (const name of ['http', 'https'])
+		if (loaded(name))
+			replace(require(name).Server.prototype, 'closeIdleConnections', keepIdle);
+	replace(require('net').Server.prototype, 'close', (close) => function (...args) {
+		attempt(take, this);
+		attempt(closeSessions, this);
+		process.nextTick(attempt, allowClose, this);
+		return close.apply(this, args);
+	});
+	process.nextTick(attempt, followRequests, awaitSignal(signal));
+}
+
+/* Behind a wrapper, the master has steered new connections away already. */
+function beginWrapped() {
+	const {Server} = require('net');
+
+	if (begun)
+		return;
+	begun = true;
+	for (const handle of process._getActiveHandles()) {
+		const server = handle instanceof Server ? handle : handle.server;
+
+		if (server instanceof Server && take(server))
+			attempt(closeSessions, server);
+	}
+	followRequests(() => process.off('SIGURG', onUrgent));
+}
+
+function onUrgent() {
+	attempt(beginWrapped);
+}
+
+function isClusterWorker() {
+	return process.connected && require('worker_threads').isMainThread &&
+	    require('cluster').isWorker;
+}
+
+function watchAllSessions() {
+	serverSocket.subscribe((message) => attempt(watchSessions, message));
+}
+
+function main() {
+	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
+	if (process.env.BROOD_NODE_WRAPPED) {
+		if (!require('worker_threads').isMainThread)
+			return;
+		process.on('SIGURG', onUrgent);
+		watchAllSessions();
+		return;
+	}
+	cleanEnvironment();
+	if (!isClusterWorker())
+		return;
+	/* Run before the listener of the cluster module, which exists already. */
+	process.prependListener('internalMessage', (message) => {
+		if (message?.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')
+			attempt(begin, message.signal);
+	});
+	if (parseInt(process.versions.node, 10) < 24)
+		watchAllSessions();
+}
+
+/* Deno and Bun look like Node, but do this in ways of their own. */
+if (!process.versions.deno && !process.versions.bun)
+	attempt(main);

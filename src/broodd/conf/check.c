@@ -1,0 +1,513 @@
+/*
+ * check: what single values can't tell: which of them go together. Must not look at the system;
+ * users, programs and ports are looked at when a generation is prepared.
+ */
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/str.h"
+#include "lib/util/units.h"
+#include "lib/util/words.h"
+#include "broodd/conf/confparts.h"
+
+#define MEMORY_LEAST (1024 * 1024)
+
+const struct place *
+place_of_key(const struct load *l, const struct raw_section *s, const char *key)
+{
+	size_t entry = s->seen[schema_find(s->kind, key)];
+
+	return entry ? &l->raw.entries[entry - 1].value_at : &s->at;
+}
+
+static void
+check_rollout(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->max_surge + app->max_unavailable == 0)
+		load_error(l, place_of_key(l, s, "max_surge"),
+		    "max_surge = 0 and max_unavailable = 0: no "
+		    "rollout could take its first step; set one of them to 1");
+	if (app->restart_delay_ms > app->restart_delay_max_ms)
+		load_error(l, place_of_key(l, s, "restart_delay"),
+		    "restart_delay is longer than "
+		    "restart_delay_max; lower it or raise the other");
+}
+
+/* What it listens on is known when it asks. Whether a script is one of Node's shows when it is
+ * prepared; here its name has to do. */
+static bool
+may_ask_itself(const struct conf_app *app)
+{
+	static const char *const ends[] = {"node", "nodejs", ".js", ".mjs", ".cjs", ".ts"};
+	const char *name = app->argv && app->argv[0] ? app->argv[0] : "";
+	size_t len;
+
+	if (app->take != TAKE_AUTO || app->compat == COMPAT_EINHORN ||
+	    app->compat == COMPAT_SERVER_STARTER)
+		return app->take == TAKE_NODE;
+	name = path_base(name);
+	len = strlen(name);
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		size_t n = strlen(ends[i]);
+
+		if (ends[i][0] == '.' ? len > n && strcmp(name + len - n, ends[i]) == 0
+		                      : strcmp(name, ends[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Descriptors of a worker: 0 to 2, its listeners from 3 on, then what is left: the channel, and
+ * the one for readiness. */
+static void
+check_ready(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	int listeners = app->listen_len > 0 ? (int)app->listen_len : app->offer != NULL;
+	int first = 3 + (may_ask_itself(app) ? 1 : listeners);
+
+	if (app->ready == READY_DELAY && app->ready_delay_ms > app->ready_timeout_ms)
+		load_error(l, place_of_key(l, s, "ready"),
+		    "ready = delay is longer than ready_timeout; "
+		    "raise ready_timeout");
+	if (app->ready != READY_FD)
+		return;
+	if (app->ready_fd < 3)
+		load_error(l, place_of_key(l, s, "ready"),
+		    "ready = fd:%d: 0, 1 and 2 are the standard "
+		    "descriptors; write fd:%d",
+		    app->ready_fd, first);
+	else if (app->ready_fd < first)
+		load_error(l, place_of_key(l, s, "ready"),
+		    "ready = fd:%d: %s of the worker has that number; write fd:%d",
+		    app->ready_fd, may_ask_itself(app) ? "the channel" : "a listener", first);
+}
+
+static size_t
+count_listeners(const struct conf_app *app, enum conf_listen_kind kind)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < app->listen_len; i++)
+		n += app->listen[i].kind == kind;
+	return n;
+}
+
+/* Returns true if the app has a TCP address, or can get one from `offer` or from its program. */
+static bool
+may_serve_tcp(const struct conf_app *app)
+{
+	if (count_listeners(app, LISTEN_TCP) > 0 || may_ask_itself(app))
+		return true;
+	return app->listen_len == 0 && !app->listen_none && !app->schedule.text &&
+	       (app->take == TAKE_AUTO || app->offer);
+}
+
+/* even is the default, and so says nothing about what there is to listen on. */
+static void
+check_listeners(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	size_t tcp = count_listeners(app, LISTEN_TCP);
+
+	if ((app->balance == BALANCE_KERNEL || app->balance == BALANCE_STICKY ||
+	        app->balance == BALANCE_CPU) &&
+	    !may_serve_tcp(app))
+		load_error(l, place_of_key(l, s, "balance"),
+		    "balance = %s is for TCP, and [%s] has no "
+		    "TCP address; write balance = shared",
+		    conf_balance_to_string(app->balance), s->text);
+	if (app->balance == BALANCE_DISPATCH && tcp + count_listeners(app, LISTEN_UNIX) == 0 &&
+	    !may_ask_itself(app))
+		load_error(l, place_of_key(l, s, "balance"),
+		    "balance = dispatch hands over connections, and [%s] has no address that "
+		    "takes any; add a listen, TCP or UNIX",
+		    s->text);
+	if (app->take == TAKE_STDIN && app->listen_len == 0)
+		load_error(l, place_of_key(l, s, "take"),
+		    "take = stdin, but [%s] has no listen; add one", s->text);
+	else if (app->take == TAKE_STDIN && app->balance == BALANCE_DISPATCH)
+		load_error(l, place_of_key(l, s, "take"),
+		    "take = stdin, but with balance = dispatch workers get connections over their "
+		    "channel, and no listener; write take = fds");
+	if (app->take == TAKE_BIND && app->listen_len == 0)
+		load_error(l, place_of_key(l, s, "take"),
+		    "take = bind gives the program the sockets of listen, and [%s] has none; add the "
+		    "address that the program binds",
+		    s->text);
+	else if (app->take == TAKE_BIND && app->balance == BALANCE_DISPATCH)
+		load_error(l, place_of_key(l, s, "take"),
+		    "take = bind is for programs that accept for themselves, and with balance = "
+		    "dispatch the master does; write balance = even");
+}
+
+static void
+check_listen_none(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->listen_none && app->listen_len > 0)
+		load_error(l, place_of_key(l, s, "listen"),
+		    "listen = none, and [%s] has an address, too; remove one of the two", s->text);
+}
+
+/* What needs a connection of the master's own to one given worker. */
+static void
+check_addressable(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	bool steered = app->balance == BALANCE_EVEN || app->balance == BALANCE_STICKY ||
+	               app->balance == BALANCE_CPU;
+	const struct {
+		bool wanted;
+		const char *key, *value;
+	} users[] = {{app->ready == READY_TCP, "ready", "tcp"},
+	    {app->ready == READY_HTTP, "ready", "http:/path"},
+	    {app->probe_path != NULL, "probe", "http:/path"},
+	    {app->drain == DRAIN_QUIET, "drain", "quiet"}};
+
+	if (steered && may_serve_tcp(app))
+		return;
+	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
+		if (users[i].wanted)
+			load_error(l, place_of_key(l, s, users[i].key),
+			    "%s = %s needs a worker that can be addressed: balance = even, sticky "
+			    "or cpu and a TCP listen%s",
+			    users[i].key, users[i].value,
+			    steered && app->listen_len == 0
+			        ? "; add the program's port, such as listen = "
+			          "127.0.0.1:8000"
+			        : "");
+	}
+}
+
+/* Keys that are for programs of one kind. */
+static void
+check_kind(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->spares > 0 && app->take != TAKE_AUTO && app->take != TAKE_NODE)
+		load_error(l, place_of_key(l, s, "spares"),
+		    "spares are for take = node, whose workers ask before they listen; remove it");
+	if (app->compat == COMPAT_PM2 && app->take != TAKE_AUTO && app->take != TAKE_NODE &&
+	    app->take != TAKE_FDS)
+		load_error(l, place_of_key(l, s, "compat"),
+		    "compat = pm2 is for take = node or fds; remove one of the two");
+	if (app->take != TAKE_AUTO && app->take != TAKE_FDS && app->take != TAKE_STDIN &&
+	    (app->compat == COMPAT_EINHORN || app->compat == COMPAT_SERVER_STARTER))
+		load_error(l, place_of_key(l, s, "compat"),
+		    "compat = %s is for take = fds or stdin; remove one of the two",
+		    app->compat == COMPAT_EINHORN ? "einhorn" : "server-starter");
+}
+
+static void
+check_input(struct load *l, const struct raw_section *s)
+{
+	if (s->app->take == TAKE_STDIN && s->app->input == INPUT_OPEN)
+		load_error(l, place_of_key(l, s, "stdin"),
+		    "stdin = open, but with take = stdin standard input is the listener; remove one "
+		    "of the two");
+}
+
+static void
+check_stall(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->watchdog_ms > 0 && app->watchdog_ms <= app->stall_after_ms)
+		load_error(l, place_of_key(l, s, "watchdog"),
+		    "watchdog is no longer than stall_after; raise it, 10s for instance");
+}
+
+/* Returns true if the key was set to another value than its default, which broodd -T prints, too. */
+static bool
+is_changed(struct load *l, const struct raw_section *s, const char *name)
+{
+	const struct key *key = &schema[schema_find(SECTION_APP, name)];
+	struct str value = {0};
+	bool changed;
+
+	if (!s->seen[key - schema])
+		return false;
+	key->type->print(key, s->app, &value);
+	l->no_memory |= str_failed(&value);
+	changed = !str_failed(&value) && strcmp(str_text(&value), key->def) != 0;
+	str_free(&value);
+	return changed;
+}
+
+static void
+check_schedule(struct load *l, const struct raw_section *s)
+{
+	static const char *const keys[] = {"overlap", "timeout", "missed", "jitter"};
+	const struct conf_app *app = s->app;
+	size_t needless = app->schedule.text ? 0 : app->restart_at.text ? 2 : 4;
+
+	for (size_t i = 0; i < needless; i++)
+		if (is_changed(l, s, keys[i]))
+			load_error(l, place_of_key(l, s, keys[i]),
+			    "%s is for jobs with a schedule, and [%s] has none; add one, or remove %s",
+			    keys[i], s->text, keys[i]);
+	if (!app->schedule.text)
+		return;
+	if (app->listen_len > 0)
+		load_error(l, place_of_key(l, s, "listen"),
+		    "[%s] has a schedule, and a job that ends serves no address; remove one of the two",
+		    s->text);
+	if (app->restart == RESTART_ALWAYS)
+		load_error(l, place_of_key(l, s, "restart"),
+		    "restart = always would run a job with a schedule again and again; write never, or "
+		    "on-failure");
+	if (app->restart_at.text)
+		load_error(l, place_of_key(l, s, "restart_at"),
+		    "restart_at is for programs that run all the time, and [%s] has a schedule; remove "
+		    "one of the two",
+		    s->text);
+}
+
+static bool
+is_waited_for(const struct conf *conf, const char *name)
+{
+	for (size_t i = 0; i < conf->apps_len; i++)
+		for (char *const *first = conf->apps[i]->after; first && *first; first++)
+			if (strcmp(*first, name) == 0)
+				return true;
+	return false;
+}
+
+/* While a database reads its data or recovers from a crash, it refuses those that come after it. */
+static void
+warn_of_early_start(struct load *l, const struct raw_section *s)
+{
+	const struct known_server *known = known_server_find(s->app->argv);
+
+	if (known && known->ready && s->app->ready == READY_AUTO &&
+	    is_waited_for(l->conf, s->app->name))
+		load_warning(l, &s->at,
+		    "[%s] listens before it can answer, and then other apps start after it; write "
+		    "ready = exec:%s",
+		    s->text, known->ready);
+}
+
+/* Clients would find what they have saved only if they reach the same worker again. */
+static void
+warn_of_split_data(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	bool is_one = app->workers_detect ||
+	              (!app->workers_auto && app->workers_n <= 1 && app->workers_most == 0);
+
+	if (app->splits_data && !is_one)
+		load_warning(l, place_of_key(l, s, "workers"),
+		    "each worker of %s would have data of its own, behind one address; write workers = 1",
+		    known_server_find(app->argv)->name);
+}
+
+/* A job that ends runs once for each CPU by default, like a server. */
+static void
+warn_of_copies(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->restart == RESTART_NEVER && app->workers_unset && app->listen_len == 0 &&
+	    !app->schedule.text)
+		load_warning(l, place_of_key(l, s, "restart"),
+		    "[%s] runs once for each CPU; write workers = 1 if it must not run twice, as a "
+		    "migration, or else workers = auto",
+		    s->text);
+}
+
+static void
+check_range(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->workers_most > 0 && app->schedule.text)
+		load_error(l, place_of_key(l, s, "workers"),
+		    "a job with a schedule has a fixed number of workers; write workers = %u",
+		    app->workers_n);
+}
+
+static void
+check_release(struct load *l, const struct raw_section *s)
+{
+	if (!s->app->release && is_changed(l, s, "release_timeout"))
+		load_error(l, place_of_key(l, s, "release_timeout"),
+		    "release_timeout is for the command of release, and [%s] has none; remove it",
+		    s->text);
+}
+
+/* A number without a unit counts bytes, and no program gets by with few of them. */
+static void
+check_bytes(struct load *l, const struct raw_section *s, const char *key, size_t bytes)
+{
+	if (bytes > 0 && bytes < MEMORY_LEAST)
+		load_error(l, place_of_key(l, s, key),
+		    "%s = %zu: so many bytes are too few for a program; with a unit it is %zuM",
+		    key, bytes, bytes);
+}
+
+static void
+check_memory(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	check_bytes(l, s, "max_memory", app->max_memory);
+	check_bytes(l, s, "max_memory_hard", app->max_memory_hard);
+	if (app->max_memory_hard > 0 && app->max_memory_hard <= app->max_memory)
+		load_error(l, place_of_key(l, s, "max_memory_hard"),
+		    "max_memory_hard is no larger than max_memory, so that no worker could be replaced "
+		    "before it is killed; raise it");
+}
+
+/* "web.2" is slot 2 of web on the command line. */
+static void
+check_name(struct load *l, const struct raw_section *s)
+{
+	const char *name = s->app->name, *dot = strrchr(name, '.');
+	uint64_t slot;
+
+	if (!dot || units_parse_uint(dot + 1, CONF_WORKERS_MAX, &slot))
+		return;
+	for (size_t i = 0; i < l->conf->apps_len; i++) {
+		const char *other = l->conf->apps[i]->name;
+
+		if (strlen(other) == (size_t)(dot - name) &&
+		    strncmp(other, name, (size_t)(dot - name)) == 0)
+			load_error(l, &s->at,
+			    "[%s] could be taken for slot %s of [app:%s]; give it another "
+			    "name",
+			    s->text, dot + 1, other);
+	}
+}
+
+static bool
+writes_to(enum conf_log_kind kind, const char *path, const struct conf_app *app)
+{
+	return kind == LOG_TO_FILE && path && strcmp(path, app->log_path) == 0;
+}
+
+/* One process writes a file, whoever the lines are from, and it knows one rotation. */
+static void
+check_rotation(struct load *l, const struct raw_section *s)
+{
+	const struct conf_master *master = &l->conf->master;
+	const struct conf_app *app = s->app;
+	const char *other = NULL;
+
+	if (app->log != LOG_TO_FILE || !app->log_path)
+		return;
+	if (writes_to(master->log, master->log_path, app) &&
+	    !rotation_equal(&master->log_rotation, &app->log_rotation))
+		other = "master";
+	for (const struct raw_section *at = l->raw.sections; at < s; at++) {
+		if (at->kind == SECTION_APP && writes_to(at->app->log, at->app->log_path, app) &&
+		    !rotation_equal(&at->app->log_rotation, &app->log_rotation))
+			other = at->text;
+	}
+	if (other)
+		load_error(l, place_of_key(l, s, "log"),
+		    "[%s] writes to %s, too, but with another log_rotate, log_keep or log_compress: "
+		    "make them the same, or use two files",
+		    other, app->log_path);
+}
+
+static void
+check_hook(struct load *l, const struct raw_section *s)
+{
+	if (!s->seen[schema_find(SECTION_HOOK, "command")])
+		load_error(l, &s->at, "[%s] has no command, so there is nothing to run; add one", s->text);
+	if (!s->seen[schema_find(SECTION_HOOK, "on")])
+		load_error(l, &s->at, "[%s] does not say when it runs; add a line such as on = died failed",
+		    s->text);
+}
+
+/* Returns false for text with other characters than names have, such as a URL. */
+static bool
+are_hosts(const char *text)
+{
+	static const char allowed[] =
+	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789-._ ";
+
+	return text[strspn(text, allowed)] == '\0';
+}
+
+/* Warns if an app has the address of [http]. It is no error: the app serves there, and only the status page is
+ * missing. */
+static void
+warn_of_shared_address(struct load *l, const struct place *at, const struct conf_listen *http)
+{
+	for (size_t i = 0; i < l->conf->apps_len; i++) {
+		const struct conf_app *app = l->conf->apps[i];
+
+		for (size_t k = 0; k < app->listen_len; k++)
+			if (http->port != 0 && listen_overlaps(http, &app->listen[k]))
+				load_warning(l, at,
+				    "[app:%s] listens on %s, too, and only one of them can; give "
+				    "[http] another port",
+				    app->name, app->listen[k].text);
+	}
+}
+
+static void
+check_http(struct load *l, const struct raw_section *s)
+{
+	const struct conf_http *http = &l->conf->http;
+
+	if (!s->seen[schema_find(SECTION_HTTP, "listen")])
+		load_error(
+		    l, &s->at, "[http] has no address; add a line such as listen = 127.0.0.1:9180");
+	if (http->listen)
+		warn_of_shared_address(l, place_of_key(l, s, "listen"), http->listen);
+	if (http->hosts && !are_hosts(http->hosts))
+		load_error(l, place_of_key(l, s, "hosts"),
+		    "hosts = %.80s: write names such as status.example.com, without http:// and "
+		    "without a port",
+		    http->hosts);
+}
+
+void
+check_conf(struct load *l)
+{
+	const struct place whole = {.file = l->raw.files[0]};
+	size_t apps = 0;
+
+	for (size_t i = 0; i < l->raw.sections_len; i++) {
+		const struct raw_section *s = &l->raw.sections[i];
+
+		/* A section that could not be read was complained of, and meant to be one. */
+		apps += s->kind == SECTION_APP || s->kind == SECTION_BAD;
+		if (s->kind == SECTION_HOOK)
+			check_hook(l, s);
+		if (s->kind == SECTION_HTTP)
+			check_http(l, s);
+		if (s->kind != SECTION_APP)
+			continue;
+		check_name(l, s);
+		if (s->refused)
+			continue;
+		check_listeners(l, s);
+		check_listen_none(l, s);
+		check_addressable(l, s);
+		check_kind(l, s);
+		check_input(l, s);
+		check_schedule(l, s);
+		check_stall(l, s);
+		check_memory(l, s);
+		check_ready(l, s);
+		check_rollout(l, s);
+		check_rotation(l, s);
+		check_release(l, s);
+		check_range(l, s);
+		warn_of_copies(l, s);
+		warn_of_early_start(l, s);
+		warn_of_split_data(l, s);
+	}
+	check_order(l);
+	if (apps == 0)
+		load_error(
+		    l, &whole, "has no [app:NAME] section, so there is nothing to run; add one");
+}

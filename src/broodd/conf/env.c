@@ -1,0 +1,359 @@
+/*
+ * env: variables of workers, from env_file and [env:NAME]. Must not add any of its own; what a
+ * worker finds besides is the business of who starts it.
+ *
+ * Messages never quote a value, or any text of an environment file: what looks like a name there may be a line
+ * of a private key.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/blank.h"
+#include "lib/format/dotenv.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/str.h"
+#include "broodd/conf/confparts.h"
+
+bool
+env_name_is_valid(const char *name)
+{
+	if (*name == '\0')
+		return false;
+	for (; *name != '\0'; name++) {
+		if (*name <= ' ' || *name >= 0x7F || *name == '=')
+			return false;
+	}
+	return true;
+}
+
+int
+env_set(struct conf_app *app, const char *name, const char *value)
+{
+	struct conf_env *grown, *e;
+	char *copy;
+
+	for (size_t i = 0; i < app->env_len; i++) {
+		if (strcmp(app->env[i].name, name) == 0)
+			return set_text(&app->env[i].value, value);
+	}
+	if (app->env_len >= ENV_MAX)
+		return -E2BIG;
+	grown = mem_realloc(app->env, (app->env_len + 1) * sizeof(*grown));
+	if (!grown)
+		return -ENOMEM;
+	app->env = grown;
+	e = &app->env[app->env_len];
+	copy = mem_strdup(name);
+	e->value = mem_strdup(value);
+	if (!copy || !e->value) {
+		mem_free(copy);
+		mem_free(e->value);
+		return -ENOMEM;
+	}
+	e->name = copy;
+	app->env_len++;
+	return 0;
+}
+
+/* A value of a file is passed on as it is: % is doubled so that conf_expand_worker() gives it back. */
+static int
+set_verbatim(
+    const struct value *v, const struct place *at, const char *name, const char *text, size_t len)
+{
+	struct str value = {0};
+	int r;
+
+	for (size_t i = 0; i < len; i++)
+		str_add_n(&value, text[i] == '%' ? "%%" : text + i, text[i] == '%' ? 2 : 1);
+	r = str_failed(&value) ? -ENOMEM : env_set(v->base, name, str_text(&value));
+	if (r == -E2BIG)
+		load_error(v->load, at, "more than %d variables", ENV_MAX);
+	str_free(&value);
+	return r == -ENOMEM ? r : 0;
+}
+
+/* Warns of "KEY=value # comment", which has a comment only in .env files. Here the value keeps the
+ * whole text. */
+static void
+warn_of_comment(
+    struct load *l, const struct place *at, const char *name, const char *text, const char *remedy)
+{
+	if (strstr(text, " #") || strstr(text, "\t#"))
+		load_warning(l, at, "%s%s\"#\" and the text after it are part of the value; %s",
+		    name ? name : "", name ? ": " : "", remedy);
+}
+
+static bool
+is_utf8(const char *text)
+{
+	size_t len = strlen(text), n;
+
+	for (size_t i = 0; i < len; i += n) {
+		n = utf8_sequence(text + i, len - i);
+		if (n == 0)
+			return false;
+	}
+	return true;
+}
+
+/* Takes one line of an env_file: NAME=VALUE; the value may be in quotes. */
+static int
+take_file_line(const struct value *v, const struct place *at, char *line)
+{
+	char *equals, **argv = NULL;
+	const char *text;
+	size_t argc = 0, bad;
+	int r = 0;
+
+	line += blank_skip(line, line + strlen(line)) - line;
+	if (*line == '\0' || *line == '#')
+		return 0;
+	if (strncmp(line, "export ", 7) == 0)
+		line += 7 + strspn(line + 7, " \t");
+	equals = strchr(line, '=');
+	if (equals)
+		*equals = '\0';
+	if (!equals || !env_name_is_valid(line)) {
+		load_error(v->load, at, "%s",
+		    equals && equals > line && blank_trim(line, equals) < equals
+		        ? "a blank stands before the \"=\"; remove it, or name the file by dotenv ="
+		        : "no NAME=VALUE here; a comment begins with #");
+		return 0;
+	}
+	text = equals + 1;
+	if (*text == '"' || *text == '\'') {
+		r = quote_split(text, &argv, &argc, &bad);
+		if (r == -EINVAL || (r == 0 && argc != 1)) {
+			load_error(v->load, at,
+			    "the quoted value does not end where the line does; dotenv = reads "
+			    "files with comments behind values, and values of several lines");
+			mem_free(argv);
+			return 0;
+		}
+		text = argv ? argv[0] : "";
+	} else
+		warn_of_comment(v->load, at, NULL, text, "use dotenv = for a file with such comments");
+	if (r == 0 && !is_utf8(text))
+		load_warning(v->load, at,
+		    "the value is not UTF-8, and passed on byte by byte; save the file as UTF-8");
+	if (r == 0)
+		r = set_verbatim(v, at, line, text, strlen(text));
+	mem_free(argv);
+	return r;
+}
+
+static int
+take_file_lines(const struct value *v, const struct source_file *file, char *data, size_t len)
+{
+	struct place at = {.file = file, .line = 1, .col = 1};
+	char *line;
+	int r = 0;
+
+	if (memchr(data, '\0', len)) {
+		load_error(v->load, &at, "a NUL byte; this is no text file");
+		return 0;
+	}
+	/* Lines of an old Mac end with CR alone. */
+	if (!memchr(data, '\n', len))
+		for (char *c = data; (c = strchr(c, '\r'));)
+			*c = '\n';
+	for (; r == 0 && (line = strsep(&data, "\n")); at.line++) {
+		line[blank_trim(line, line + strlen(line)) - line] = '\0';
+		r = take_file_line(v, &at, line);
+	}
+	return r;
+}
+
+/* Reads the file that v names, and gives its text, which may be changed, to take. */
+static int
+load_file(const struct value *v, const char *path,
+    int (*take)(const struct value *v, const struct source_file *file, char *data, size_t len))
+{
+	char *full = path_beside(v->entry->at.file->path, path), *data = NULL;
+	const struct source_file *file = full ? load_add_file(v->load, full, NULL, NULL) : NULL;
+	struct err e = {0};
+	const char *wide;
+	size_t len;
+	int r;
+
+	mem_free(full);
+	if (!file)
+		return -ENOMEM;
+	r = file_read(file->path, v->load->src->check_owner, &data, &len, NULL, NULL, &e);
+	wide = r == 0 ? text_wide_encoding(data, len) : NULL;
+	if (wide)
+		(void)value_error(v, "%s is text in %s; save it as UTF-8", file->path, wide);
+	else if (r == 0)
+		r = take(v, file, data, len);
+	else if (r != -ENOMEM)
+		r = value_error(v, "%s %s", file->path, e.text);
+	mem_free(data);
+	return r;
+}
+
+int
+env_load_file(const struct value *v, const char *path)
+{
+	return load_file(v, path, take_file_lines);
+}
+
+/* A line that cannot be read costs that line and a warning. */
+static int
+take_dotenv(const struct value *v, const struct source_file *file, char *data, size_t len)
+{
+	struct place at = {.file = file, .col = 1};
+	enum dotenv_item item;
+	struct dotenv d;
+	int r = 0;
+
+	dotenv_init(&d, data, len);
+	while (r == 0 && !dotenv_failed(&d) && (item = dotenv_next(&d)) != DOTENV_END) {
+		at.line = d.line;
+		if (item == DOTENV_PAIR)
+			r = set_verbatim(
+			    v, &at, str_text(&d.name), str_text(&d.value), d.value.len);
+		if (d.why)
+			load_warning(v->load, &at, "%s%s", d.why,
+			    item == DOTENV_BAD ? "; the line is left out" : "");
+	}
+	r = dotenv_failed(&d) ? -ENOMEM : r;
+	dotenv_done(&d);
+	return r;
+}
+
+int
+env_load_dotenv(const struct value *v, const char *path)
+{
+	return load_file(v, path, take_dotenv);
+}
+
+/* Warns of comments and single quotes, which a shell or a .env file would remove. They become part
+ * of the value here. */
+static void
+warn_of_habits(struct load *l, const struct raw_entry *entry)
+{
+	size_t len = strlen(entry->value);
+
+	warn_of_comment(l, &entry->value_at, entry->key, entry->value,
+	    "write the comment above it, or the variable into a file that dotenv = names");
+	if (len >= 2 && entry->value[0] == '\'' && entry->value[len - 1] == '\'')
+		load_warning(l, &entry->value_at,
+		    "%s: the single quotes are part of the value; write it without them, or the "
+		    "variable into a file that dotenv = names",
+		    entry->key);
+}
+
+/* The value as written: raw to the end of the line, or one word in quotes. 0, -EINVAL said, or
+ * -ENOMEM. */
+static int
+take_value(struct load *l, const struct raw_entry *entry, struct str *out)
+{
+	const char *text = entry->value;
+	struct place at = entry->value_at;
+	char **argv = NULL;
+	size_t argc = 0, bad = 0;
+	struct err e = {0};
+	int r;
+
+	if (text[0] == '"') {
+		r = quote_split(text, &argv, &argc, &bad);
+		if (r == 0 && argc != 1) {
+			r = -EINVAL;
+			bad = strlen(text);
+		}
+		at.col += (unsigned)bad;
+		if (r == -EINVAL)
+			load_error(l, &at,
+			    "%s: the quoted value is not well formed; inside \"\" there are "
+			    "\\\" \\\\ \\n \\t \\r and \\xNN, and nothing stands behind it",
+			    entry->key);
+		if (r)
+			goto out;
+		text = argv[0];
+		bad = 0;
+	} else
+		warn_of_habits(l, entry);
+	r = expand_variables(text, l->src->environ, out, &bad, &e);
+	if (r == -EINVAL) {
+		at.col += (unsigned)bad;
+		load_error(l, &at, "%s: %s", entry->key, e.text);
+	}
+out:
+	mem_free(argv);
+	return r;
+}
+
+static bool
+is_twice(const struct load *l, const struct raw_entry *entry)
+{
+	const struct raw_entry *e;
+
+	/* Entries of one section follow each other, but for what an include brought. */
+	for (e = entry; e > l->raw.entries; e--) {
+		if (e[-1].section == entry->section && strcmp(e[-1].key, entry->key) == 0)
+			return true;
+		if (e[-1].section != entry->section)
+			break;
+	}
+	return false;
+}
+
+void
+env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *entry)
+{
+	struct str value = {0};
+	int r;
+
+	if (!env_name_is_valid(entry->key)) {
+		load_error(l, &entry->at, "\"%s\" is no name of a variable", entry->key);
+		return;
+	}
+	if (is_twice(l, entry)) {
+		load_error(l, &entry->at, "%s is set twice; remove one", entry->key);
+		return;
+	}
+	/* This is the only variable that messages quote. */
+	if (strcmp(entry->key, "PATH") == 0)
+		hide_variables(l, entry->value);
+	r = take_value(l, entry, &value);
+	if (r == 0)
+		r = env_set(app, entry->key, str_text(&value));
+	if (r == -E2BIG)
+		load_error(l, &entry->at, "%s: more than %d variables", entry->key, ENV_MAX);
+	if (r == -ENOMEM)
+		l->no_memory = true;
+	str_free(&value);
+}
+
+/* Whether value can stand as it is after "NAME = ". */
+static bool
+is_plain(const char *value)
+{
+	size_t len = strlen(value);
+
+	if (len == 0 || value[0] == '"' || len > LINE_MAX_BYTES / 2 ||
+	    blank_skip(value, value + len) > value || blank_trim(value, value + len) < value + len)
+		return false;
+	for (const char *c = value; *c != '\0'; c++) {
+		if ((unsigned char)*c < 0x20 || *c == 0x7F)
+			return false;
+	}
+	return is_utf8(value);
+}
+
+void
+env_add_value(struct str *out, const char *value)
+{
+	struct str escaped = {0};
+
+	add_dollar_escaped(&escaped, value);
+	if (str_failed(&escaped))
+		out->failed = true;
+	else if (is_plain(value))
+		str_add(out, str_text(&escaped));
+	else
+		quote_add_word(out, str_text(&escaped));
+	str_free(&escaped);
+}

@@ -1,0 +1,131 @@
+/*
+ * error: the list of what is wrong with a configuration. Must not stop anything: the operator
+ * gets all mistakes in one go.
+ */
+#include <stdarg.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "lib/util/secret.h"
+#include "lib/util/str.h"
+#include "broodd/conf/confparts.h"
+
+static bool
+is_before(const struct place *a, const struct place *b)
+{
+	return a->line != b->line ? a->line < b->line : a->col < b->col;
+}
+
+/* Behind the last one of the same file that is not further down, so that the list can be worked
+ * off from top to bottom, although lines, values and what they mean together are looked at one
+ * after the other. */
+static size_t
+position(const struct load *l, const struct place *at)
+{
+	size_t i = l->errs->len, begin;
+
+	while (i > 0 && l->said[i - 1].file != at->file)
+		i--;
+	if (i == 0)
+		return l->errs->len;
+	for (begin = i; begin > 0 && l->said[begin - 1].file == at->file; begin--) {
+		if (!is_before(at, &l->said[begin - 1]))
+			break;
+	}
+	return begin;
+}
+
+static int
+insert(struct load *l, const struct place *at, char *text)
+{
+	struct conf_errors *errs = l->errs;
+	char **grown = mem_realloc(errs->text, (errs->len + 1) * sizeof(*grown));
+	size_t i = position(l, at);
+
+	if (!grown)
+		return -1;
+	errs->text = grown;
+	memmove(&grown[i + 1], &grown[i], (errs->len - i) * sizeof(*grown));
+	memmove(&l->said[i + 1], &l->said[i], (errs->len - i) * sizeof(*l->said));
+	grown[i] = text;
+	l->said[i] = *at;
+	errs->len++;
+	return 0;
+}
+
+/* "FILE:LINE:COL: text"; NULL without memory. */
+__attribute__((format(printf, 2, 0))) static char *
+make_line(const struct place *at, const char *fmt, va_list ap)
+{
+	struct str plain = {0}, text = {0}, line = {0};
+
+	str_vaddf(&plain, fmt, ap);
+	secret_mask(str_text(&plain), &text);
+	text.failed |= str_failed(&plain);
+	str_free(&plain);
+	/* Under a label is a file that nobody wrote: its lines mean nothing to anybody. */
+	if (at->line > 0 && !(at->file->path && strcmp(at->file->label, at->file->path) != 0))
+		str_addf(&line, "%s:%u:%u: ", at->file->label, at->line, at->col);
+	else
+		str_addf(&line, "%s: ", at->file->label);
+	/* Text of the file may hold what moves a cursor. */
+	str_add_escaped(&line, str_text(&text), text.len);
+	if (str_failed(&text) || str_failed(&line))
+		str_free(&line);
+	str_free(&text);
+	return line.data;
+}
+
+void
+load_error(struct load *l, const struct place *at, const char *fmt, ...)
+{
+	char *line;
+	va_list ap;
+
+	if (l->errs->len >= ERRORS_MAX) {
+		l->errs->dropped++;
+		return;
+	}
+	va_start(ap, fmt);
+	line = make_line(at, fmt, ap);
+	va_end(ap);
+	if (!line || insert(l, at, line)) {
+		l->no_memory = true;
+		mem_free(line);
+	}
+}
+
+void
+load_warning(struct load *l, const struct place *at, const char *fmt, ...)
+{
+	struct conf_errors *to = l->src->warnings;
+	char *line, **grown;
+	va_list ap;
+
+	if (!to)
+		return;
+	if (to->len >= ERRORS_MAX) {
+		to->dropped++;
+		return;
+	}
+	va_start(ap, fmt);
+	line = make_line(at, fmt, ap);
+	va_end(ap);
+	grown = line ? mem_realloc(to->text, (to->len + 1) * sizeof(*grown)) : NULL;
+	if (!grown) {
+		l->no_memory = true;
+		mem_free(line);
+		return;
+	}
+	to->text = grown;
+	grown[to->len++] = line;
+}
+
+void
+conf_errors_free(struct conf_errors *errs)
+{
+	for (size_t i = 0; i < errs->len; i++)
+		mem_free(errs->text[i]);
+	mem_free(errs->text);
+	memset(errs, 0, sizeof(*errs));
+}

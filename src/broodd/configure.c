@@ -1,0 +1,687 @@
+/*
+ * configure: turns a configuration file into an event for the core. All errors are found before the
+ * core gets the event, so a wrong configuration does not affect the running workers.
+ */
+#include "broodd/configure.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <unistd.h>
+
+#include "lib/util/err.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/core/cluster.h"
+#include "broodd/api/changes.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/step.h"
+#include "broodd/loop/tell.h"
+#include "broodd/filewatch.h"
+#include "broodd/httpd.h"
+#include "broodd/manager.h"
+#include "broodd/output/output.h"
+#include "lib/linux/proc.h"
+#include "lib/spawn/spawn.h"
+
+#define FDS_OF_MASTER 128
+#define FDS_OF_WORKER 6
+#define START_PATIENCE_MS 8000 /* for `brood start -- COMMAND` if the program keeps dying */
+
+static const struct rollout_wish plain_rollout;
+
+/* Reports each error of the configuration in the log, and all of them in e, cut to its size. */
+static int
+config_refused(struct loop *l, int r, const struct conf_errors *errs, struct err *e)
+{
+	struct str all = {0};
+
+	for (size_t i = 0; i < errs->len; i++) {
+		tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", errs->text[i]);
+		str_addf(&all, "%s%s", i > 0 ? "; " : "", errs->text[i]);
+	}
+	err_set(e, r, "%s", errs->len > 0 ? str_text(&all) : strerror(-r));
+	str_free(&all);
+	return r;
+}
+
+static enum conf_exit_when
+exit_when_of(const struct loop *l, const struct conf *conf)
+{
+	/* A user who runs one program in the foreground or in a container must learn of its end, so
+	 * the master ends, too. */
+	bool alone = (l->options.adhoc && !l->options.background) || getpid() == 1;
+
+	if (!conf->master.exit_when_set && alone)
+		return EXIT_WHEN_ALL_FAILED;
+	return conf->master.exit_when;
+}
+
+/* Returns how many sockets the app needs. Steered TCP listeners have two for each slot, also for
+ * the slots that the app can add without opening more. */
+static uint64_t
+sockets_of(const struct loop *l, const struct core_target *t)
+{
+	uint64_t slots = t->workers > 2 * l->ctl.cpus ? t->workers : 2 * l->ctl.cpus, n = 0;
+
+	for (size_t i = 0; i < t->conf->listen_len; i++)
+		n += t->steered && t->conf->listen[i].kind == LISTEN_TCP ? 2 * slots : 1;
+	return n;
+}
+
+/* Warns at the start if the limit of descriptors is too low, and not only when a worker cannot be
+ * started (F2). */
+static void
+check_descriptors(struct loop *l, const struct core_target *targets, size_t len)
+{
+	struct rlimit limit;
+	uint64_t need = FDS_OF_MASTER;
+
+	for (size_t i = 0; i < len; i++) {
+		need += (uint64_t)(targets[i].workers + targets[i].conf->max_surge) * FDS_OF_WORKER +
+		        sockets_of(l, &targets[i]);
+		need += launch_sockets(targets[i].launch);
+	}
+	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < need)
+		tell(l, LOG_LEVEL_WARN, "descriptors_short", NULL,
+		    "about %llu descriptors are needed, the hard limit is %llu: some workers will "
+		    "have to wait",
+		    (unsigned long long)need, (unsigned long long)limit.rlim_cur);
+}
+
+/* Warns if workers get lower limits or another priority than the configuration says. */
+static void
+check_limits(struct loop *l, const struct conf_app *app)
+{
+	const struct log_who who = {.app = app->name, .slot = -1};
+	const uint64_t files = app->limit_nofile & ~CONF_LIMIT_LEAST, core = app->limit_core;
+	uint64_t fit = app->limit_nofile == CONF_LIMIT_NONE ? files : spawn_fit_nofile(files);
+
+	if (fit != files)
+		tell(l, LOG_LEVEL_WARN, "limit_lowered", &who,
+		    "limit_nofile = %llu is more than this machine allows: workers may open %llu "
+		    "descriptors; start broodd with a higher hard limit (ulimit -Hn, LimitNOFILE= of its "
+		    "unit, or --ulimit nofile=%llu of the container)",
+		    (unsigned long long)files, (unsigned long long)fit, (unsigned long long)files);
+	fit = core == CONF_LIMIT_NONE ? core : spawn_fit_core(core);
+	if (fit != core)
+		tell(l, LOG_LEVEL_WARN, "limit_lowered", &who,
+		    "limit_core is more than this machine allows: core files have at most %llu bytes; "
+		    "start broodd with a higher hard limit (ulimit -Hc, LimitCORE= of its unit, or "
+		    "--ulimit core=-1 of the container)",
+		    (unsigned long long)fit);
+	if (app->nice != INT_MIN && !spawn_may_set_nice(app->nice))
+		tell(l, LOG_LEVEL_WARN, "priority_refused", &who,
+		    "broodd has no right to set nice = %d, so workers keep its own: start it as root, in a "
+		    "container with --cap-add SYS_NICE",
+		    app->nice);
+	if (app->oom_score_adj != INT_MIN && !spawn_may_set_oom_score(app->oom_score_adj))
+		tell(l, LOG_LEVEL_WARN, "priority_refused", &who,
+		    "broodd has no right to set oom_score_adj = %d, so workers keep its own: start it as "
+		    "root, in a container with --cap-add SYS_RESOURCE",
+		    app->oom_score_adj);
+}
+
+static void
+free_targets(struct loop *l, struct core_target *targets, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		launch_free(l, targets[i].launch);
+	mem_free(targets);
+}
+
+/* Returns true if a variable of that name usually tells a program where to listen. */
+static bool
+names_address(const char *name)
+{
+	static const char *const ends[] = {"PORT", "HOST", "ADDR", "BIND", "LISTEN", "URL"};
+	size_t len = strlen(name);
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		size_t n = strlen(ends[i]);
+
+		if (len >= n && strcasecmp(name + len - n, ends[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool
+has_variable(const struct conf_app *app, const struct conf_env *env)
+{
+	for (size_t i = 0; i < app->env_len; i++)
+		if (strcmp(app->env[i].name, env->name) == 0)
+			return strcmp(app->env[i].value, env->value) == 0;
+	return false;
+}
+
+static bool
+has_addresses_of(const struct conf_app *a, const struct conf_app *b)
+{
+	for (size_t i = 0; i < b->env_len; i++)
+		if (names_address(b->env[i].name) && !has_variable(a, &b->env[i]))
+			return false;
+	return true;
+}
+
+/* Returns true if the new configuration changes a key or variable that decides where the program
+ * listens. */
+static bool
+may_move(const struct app *running, const struct conf_app *now)
+{
+	static const char *const keys[] = {"command", "directory", "listen", "take", "compat"};
+	const struct conf_app *before =
+	    running && running->generation ? running->generation->conf : now;
+	struct str diff = {0};
+	bool moves = !has_addresses_of(before, now) || !has_addresses_of(now, before);
+	char *rest, *key;
+
+	(void)conf_app_diff(before, now, &diff);
+	rest = diff.data;
+	while ((key = rest ? strsep(&rest, ", ") : NULL))
+		for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+			moves = moves || strcmp(key, keys[i]) == 0;
+	str_free(&diff);
+	return moves;
+}
+
+/* Returns true if the running generation has the same `listen` addresses, so that it can come back. */
+static bool
+has_same_listeners(const struct app *running, const struct conf_app *now)
+{
+	const struct conf_app *before =
+	    running && running->generation ? running->generation->conf : NULL;
+
+	if (!before || before->listen_len != now->listen_len)
+		return false;
+	for (size_t i = 0; i < now->listen_len; i++)
+		if (strcmp(before->listen[i].text, now->listen[i].text) != 0)
+			return false;
+	return true;
+}
+
+/* Returns true if the core keeps the number of workers that an operator chose. With balance = kernel,
+ * connections would go to further sockets, too. */
+static bool
+keeps_scale(const struct app *running, const struct conf_app *app, unsigned workers)
+{
+	return app->balance == BALANCE_KERNEL && running->scaled && running->generation &&
+	       running->generation->workers == workers;
+}
+
+/* Returns for how many slots the app needs sockets: also for those that an operator added, whose workers are still
+ * stopping, or, unless connections would go there at once, that it gets by an operation that waits. */
+static unsigned
+slots_of(const struct app *a, const struct conf_app *conf)
+{
+	unsigned n = a->slots_len;
+
+	for (const struct op *op = a->ops; op && conf->balance != BALANCE_KERNEL; op = op->next)
+		if (op->kind == OP_SCALE && op->workers > n)
+			n = op->workers;
+	return n;
+}
+
+/* facts: of launch_save(), if another master had the app; else NULL. */
+static int
+make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
+    const struct rollout_wish *wish, const json_t *facts, struct core_target *ret, struct err *e)
+{
+	const struct app *running = core_find_app(l->core, app->name);
+	unsigned workers = conf_app_workers(app, l->ctl.cpus), sockets = workers;
+	unsigned shared = app->workers_detect ? workers : 0;
+	struct launch *launch;
+	int r;
+
+	if (running && (slots_of(running, app) > sockets || keeps_scale(running, app, workers)))
+		sockets = slots_of(running, app);
+	if (app->workers_most > sockets && app->balance != BALANCE_KERNEL)
+		sockets = app->workers_most;
+	r = facts ? launch_load(l, conf, app, sockets, facts, &launch, e)
+	          : launch_prepare(l, conf, app, sockets, &launch, e);
+	if (r < 0)
+		return r;
+	*ret = (struct core_target){
+	    .conf = app,
+	    .launch = launch,
+	    .workers = shared ? 1 : workers,
+	    .rests = !app->autostart,
+	    .shared_workers = shared,
+	    .steered = launch_is_steered(launch),
+	    .offered = launch_is_offered(launch),
+	    .may_move = may_move(running, app),
+	    .same_ports = has_same_listeners(running, app),
+	    .most_workers = app->workers_most,
+	    .canary = wish->canary,
+	    .hold_ms = wish->hold_ms,
+	    .node = launch_is_node(launch),
+	    .intercepted = launch_is_intercepted(launch),
+	};
+	return 0;
+}
+
+/* With `brood start -- COMMAND` somebody waits for the outcome, and can mend the command. */
+static bool
+gives_up_start(const struct loop_options *o)
+{
+	return o->adhoc && o->background && !o->keep_trying;
+}
+
+/* Prepares the apps that changes name, or all without it. On failure nothing is prepared. */
+static int
+make_targets(struct loop *l, struct conf *conf, const struct changes *changes,
+    const struct rollout_wish *wish, struct core_target **ret, size_t *ret_len, struct err *e)
+{
+	struct core_target *targets = mem_calloc(conf->apps_len + 1, sizeof(*targets));
+	size_t n = 0;
+	int r = 0;
+
+	if (!targets)
+		return err_set(e, -ENOMEM, "out of memory");
+	for (size_t i = 0; i < conf->apps_len && r == 0; i++) {
+		if (changes && changes_find(changes, conf->apps[i]->name) == CHANGE_KEEP)
+			continue;
+		r = make_target(l, conf, conf->apps[i], wish, NULL, &targets[n], e);
+		if (r == 0)
+			n++;
+	}
+	if (r < 0) {
+		free_targets(l, targets, n);
+		output_drop_prepared(l->output);
+		return r;
+	}
+	*ret = targets;
+	*ret_len = n;
+	return 0;
+}
+
+/* Gives the core the apps of conf: all of them, or what the changes say. */
+static int
+configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
+    const struct rollout_wish *wish, request_id request, struct err *e)
+{
+	size_t kept_max = changes ? changes->len : 0, n = 0;
+	const char **kept = mem_calloc(kept_max + 1, sizeof(*kept));
+	struct event ev = {.kind = EVENT_CONFIGURE, .request = request};
+	struct core_target *targets = NULL;
+	int r;
+
+	if (!kept)
+		return err_set(e, -ENOMEM, "out of memory");
+	r = make_targets(l, conf, changes, wish, &targets, &n, e);
+	if (r < 0) {
+		mem_free(kept);
+		return r;
+	}
+	for (size_t i = 0; i < kept_max; i++)
+		if (changes->items[i].kind == CHANGE_KEEP)
+			kept[ev.configure.kept_len++] = changes->items[i].app;
+	check_descriptors(l, targets, n);
+	for (size_t i = 0; i < n; i++)
+		check_limits(l, targets[i].conf);
+	core_set_exit_when(l->core, exit_when_of(l, conf));
+	core_set_start_patience(l->core, gives_up_start(&l->options) ? START_PATIENCE_MS : 0);
+	core_set_awaited(l->core, l->options.background && !l->options.keep_trying);
+	ev.configure.targets = targets;
+	ev.configure.len = n;
+	ev.configure.kept = kept;
+	output_use_prepared(l->output);
+	r = step_now(l, &ev);
+	mem_free(kept);
+	if (r < 0) {
+		free_targets(l, targets, n);
+		return err_set(e, r, "out of memory");
+	}
+	for (size_t i = 0; i < n; i++)
+		filewatch_follow(l, conf, targets[i].conf);
+	filewatch_prune(l, conf);
+	mem_free(targets);
+	return 0;
+}
+
+/* Configures all apps, and makes conf the configuration in force. */
+static int
+configure_whole(struct loop *l, struct conf *conf, const struct rollout_wish *wish, request_id request,
+    struct err *e)
+{
+	int r = configure_apps(l, conf, NULL, wish, request, e);
+
+	if (r < 0)
+		return r;
+	if (l->conf != conf)
+		conf_unref(l->conf);
+	l->conf = conf;
+	return 0;
+}
+
+int
+configure_all(struct loop *l, struct conf *conf, request_id request, struct err *e)
+{
+	return configure_whole(l, conf, &plain_rollout, request, e);
+}
+
+/* Makes conf the configuration in force. */
+static void
+put_in_force(struct loop *l, struct conf *conf)
+{
+	(void)conf_ref(conf);
+	conf_unref(l->conf);
+	l->conf = conf;
+}
+
+static size_t
+count_others(const struct conf *conf, const char *app)
+{
+	return conf->apps_len - (conf_find_app(conf, app) != NULL);
+}
+
+/* Returns true if conf equals the configuration in force except for that app. */
+static bool
+others_are_the_same(const struct loop *l, const struct conf *conf, const char *app)
+{
+	bool same = count_others(conf, app) == count_others(l->conf, app);
+	struct str names = {0};
+
+	for (size_t i = 0; i < conf->apps_len && same; i++) {
+		const struct conf_app *old = conf_find_app(l->conf, conf->apps[i]->name);
+
+		if (strcmp(conf->apps[i]->name, app) != 0)
+			same = old && conf_app_diff(old, conf->apps[i], &names) == 0;
+	}
+	str_free(&names);
+	return same;
+}
+
+/* Starts an app that was added to the configuration, and leaves the others alone. */
+static int
+configure_new(
+    struct loop *l, struct conf *conf, const char *name, request_id request, struct err *e)
+{
+	struct changes changes;
+	int r = changes_make(l->core, conf, &changes);
+
+	if (r < 0)
+		return err_set(e, r, "out of memory");
+	changes_restrict(&changes, name);
+	r = configure_apps(l, conf, &changes, &plain_rollout, request, e);
+	changes_done(&changes);
+	return r;
+}
+
+/* Rolls out one app of conf, which need not be the configuration in force. */
+static int
+configure_one(struct loop *l, struct conf *conf, const char *name, const struct rollout_wish *wish,
+    request_id request, struct err *e)
+{
+	const struct conf_app *app = conf_find_app(conf, name);
+	const struct app *running = core_find_app(l->core, name);
+	struct event ev = {
+	    .kind = wish->restart ? EVENT_RESTART : EVENT_RELOAD,
+	    .request = request,
+	    .app = name,
+	};
+	int r;
+
+	if (!app)
+		return err_set(e, -EINVAL, "%s: no [app:%s] any more; `brood apply` removes it",
+		    conf->path, name);
+	if (!running || running->wanted == APP_GO) {
+		r = configure_new(l, conf, name, request, e);
+	} else {
+		r = make_target(l, conf, app, wish, NULL, &ev.target, e);
+		if (r < 0)
+			output_drop_prepared(l->output);
+		else
+			output_use_prepared(l->output);
+		if (r == 0 && (r = step_now(l, &ev)) < 0) {
+			launch_free(l, ev.target.launch);
+			(void)err_set(e, r, "out of memory");
+		}
+		if (r == 0)
+			filewatch_follow(l, conf, app);
+	}
+	return r;
+}
+
+int
+configure_renew(struct loop *l, struct launch *launch, struct err *e)
+{
+	struct conf *conf = conf_ref(launch_whole_conf(launch));
+	int r = launch_give_up_lost(launch, e);
+
+	if (r == 0)
+		r = configure_one(
+		    l, conf, launch_conf(launch)->name, &plain_rollout, loop_next_request(l), e);
+	conf_unref(conf);
+	return r;
+}
+
+/* Warns about changed keys that a running master cannot apply. */
+static void
+warn_unchangeable(struct loop *l, const struct conf *now)
+{
+	const struct conf_master *a = &l->conf->master, *b = &now->master;
+	const struct {
+		const char *key, *from, *to;
+	} fixed[] = {
+	    {"name", a->name, b->name},
+	    {"run_dir", a->run_dir, b->run_dir},
+	    {"control_group", a->control_group, b->control_group},
+	};
+
+	for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
+		if (strcmp(fixed[i].from ? fixed[i].from : "", fixed[i].to ? fixed[i].to : "") != 0)
+			tell(l, LOG_LEVEL_WARN, "config_ignored", NULL,
+			    "[master] %s takes effect when broodd is started again", fixed[i].key);
+}
+
+static int
+load_with_warnings(struct loop *l, struct conf **ret, struct conf_errors *errs)
+{
+	struct conf_source source = l->options.source;
+	struct conf_errors warnings = {0};
+	int r;
+
+	source.warnings = &warnings;
+	r = conf_load(&source, ret, errs);
+	for (size_t i = 0; i < warnings.len; i++)
+		tell(l, LOG_LEVEL_WARN, "config_warning", NULL, "%s", warnings.text[i]);
+	conf_errors_free(&warnings);
+	return r;
+}
+
+/* Turns faults that would end a start with exit status 78, 126 or 127 into -EINVAL: for a reload
+ * they mean that the configuration is not usable. */
+static int
+as_refusal(const struct loop *l, int r)
+{
+	int code = launch_exit_code(l);
+
+	return r != -ENOMEM && (code == 78 || code == 126 || code == 127) ? -EINVAL : r;
+}
+
+/* Enters the start directory again, because its path may contain a link to the current release. The
+ * configuration file and its relative paths then belong to the release that the link leads to
+ * now. */
+static void
+enter_directory(const struct loop *l)
+{
+	if (l->options.directory && chdir(l->options.directory) < 0)
+		log_debug("directory_gone", NULL, "%s: %s", l->options.directory, strerror(errno));
+}
+
+/* Reads the configuration file again. Returns 0 with a reference, -EINVAL if the file is wrong, or
+ * -ENOMEM. */
+static int
+read_file(struct loop *l, struct conf **ret, struct err *e)
+{
+	struct conf_errors errs = {0};
+	int r;
+
+	enter_directory(l);
+	r = load_with_warnings(l, ret, &errs);
+	if (r < 0)
+		r = config_refused(l, r, &errs, e) == -ENOMEM ? -ENOMEM : -EINVAL;
+	else
+		l->ctl.cpus = proc_usable_cpus();
+	conf_errors_free(&errs);
+	return r;
+}
+
+/* Applies what a new configuration says outside of the sections of apps. */
+static void
+follow_sections(struct loop *l)
+{
+	output_reconfigure(l->output, l->conf);
+	httpd_follow(l);
+}
+
+static int
+read_and_configure(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
+    struct err *e)
+{
+	struct conf *conf;
+	int r = read_file(l, &conf, e);
+
+	if (r < 0)
+		return r;
+	if (app && !core_find_app(l->core, app) && !conf_find_app(conf, app)) {
+		conf_unref(conf);
+		return err_set(e, -ENXIO, "no app %s", app);
+	}
+	if (app) {
+		r = configure_one(l, conf, app, wish, request, e);
+		if (r == 0 && others_are_the_same(l, conf, app))
+			put_in_force(l, conf);
+		conf_unref(conf);
+	} else {
+		warn_unchangeable(l, conf);
+		r = configure_whole(l, conf, wish, request, e);
+		if (r == 0)
+			follow_sections(l);
+		else
+			conf_unref(conf);
+	}
+	if (r == 0)
+		return 0;
+	tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
+	return as_refusal(l, r);
+}
+
+int
+configure_again(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
+    struct err *e)
+{
+	struct err own;
+	int r;
+
+	if (!e)
+		e = &own;
+	err_clear(e);
+	if (l->core->shutdown != SHUTDOWN_NONE)
+		return err_set(e, -ECANCELED, "the master is stopping");
+	if (request == 0)
+		request = loop_next_request(l);
+	manager_reloading(l, request);
+	r = read_and_configure(l, app, wish ? wish : &plain_rollout, request, e);
+	if (r < 0)
+		manager_reload_failed(l, request, e->text);
+	return r;
+}
+
+/* Checks users, programs and directories of the apps that would be started or rolled out. */
+static int
+check_changed(const struct changes *changes, struct err *e)
+{
+	const struct conf *conf = changes->conf;
+
+	for (size_t i = 0; i < conf->apps_len; i++)
+		if (changes_find(changes, conf->apps[i]->name) != CHANGE_KEEP &&
+		    launch_check(conf, conf->apps[i], geteuid() == 0, e) < 0)
+			return -EINVAL;
+	return 0;
+}
+
+int
+configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e)
+{
+	struct conf *conf;
+	int r;
+
+	err_clear(e);
+	if (l->core->shutdown != SHUTDOWN_NONE)
+		return err_set(e, -ECANCELED, "the master is stopping");
+	r = read_file(l, &conf, e);
+	if (r < 0)
+		return r;
+	r = changes_make(l->core, conf, ret);
+	conf_unref(conf);
+	if (r < 0)
+		return err_set(e, r, "out of memory");
+	if (check && (r = check_changed(ret, e)) < 0)
+		changes_done(ret);
+	return r;
+}
+
+int
+configure_apply(struct loop *l, const struct changes *changes, request_id request, struct err *e)
+{
+	int r;
+
+	if (request == 0)
+		request = loop_next_request(l);
+	manager_reloading(l, request);
+	warn_unchangeable(l, changes->conf);
+	r = configure_apps(l, changes->conf, changes, &plain_rollout, request, e);
+	if (r < 0) {
+		tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
+		manager_reload_failed(l, request, e->text);
+		return as_refusal(l, r);
+	}
+	put_in_force(l, changes->conf);
+	follow_sections(l);
+	return 0;
+}
+
+int
+configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e)
+{
+	const struct app *a = core_find_app(l->core, app);
+	int r;
+
+	if (!a || !a->generation)
+		return err_set(e, -ENOENT, "no app %s", app);
+	r = launch_open_slots(l, a->generation->launch, workers, e);
+	/* The operations before this one may bring other addresses. */
+	for (const struct op *op = a->ops; op && r == 0; op = op->next)
+		if (op->target)
+			r = launch_open_slots(l, op->target->launch, workers, e);
+	return r;
+}
+
+int
+configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
+    const json_t *facts, struct core_target *ret, struct err *e)
+{
+	return make_target(l, conf, app, &plain_rollout, facts, ret, e);
+}
+
+int
+configure_inherited(
+    struct loop *l, struct conf *conf, const struct core_target *targets, size_t n, struct err *e)
+{
+	const struct event ev = {
+	    .kind = EVENT_CONFIGURE, .configure = {.targets = targets, .len = n}};
+	int r;
+
+	core_set_exit_when(l->core, exit_when_of(l, conf));
+	r = step_now(l, &ev);
+	if (r < 0)
+		return err_set(e, r, "out of memory");
+	for (size_t i = 0; i < n; i++)
+		filewatch_follow(l, conf, targets[i].conf);
+	return 0;
+}

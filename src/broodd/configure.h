@@ -1,0 +1,54 @@
+/*
+ * configure: turns a configuration file into events of the core: at the first start, at a reload,
+ * when `brood apply` asks for the difference, and when an operator restarts or scales an app.
+ */
+#ifndef BROOD_MASTER_CONFIGURE_H
+#define BROOD_MASTER_CONFIGURE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+
+#include "broodd/conf/conf.h"
+#include "broodd/core/event.h"
+
+struct changes;
+struct err;
+struct launch;
+struct loop;
+struct rollout_wish;
+
+/* Starts all apps of conf, or none. Takes over the reference to conf on success. Returns 0, or a
+ * negative errno with e. */
+int configure_all(struct loop *l, struct conf *conf, request_id request, struct err *e);
+/* Reads the configuration again and rolls it out: all apps (EVENT_CONFIGURE) if app is NULL, else
+ * only that app (EVENT_RELOAD or EVENT_RESTART; one that is new is started).
+ * wish may be NULL for a plain rollout. The
+ * outcome comes as ACTION_REPLY to request. Returns 0, or a negative errno with e if nothing was
+ * changed. -EINVAL means that the configuration is wrong; e lists the errors. -ENXIO means that
+ * neither the master nor the configuration has that app. */
+int configure_again(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
+    struct err *e);
+/* Reads the configuration again and compares it with what runs. With `check` it also looks for the
+ * users, programs and directories of changed apps. Returns 0, and changes to be given to
+ * configure_apply() or changes_done() before the loop goes on; or a negative errno with e as
+ * configure_again() does. */
+int configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e);
+/* Carries out the changes: apps to be kept are left alone. Returns as configure_again() does. */
+int configure_apply(
+    struct loop *l, const struct changes *changes, request_id request, struct err *e);
+/* Rolls out the app of `launch` again with the configuration that it has, and opens listeners again
+ * that lost their socket file. Returns 0, or a negative errno with a text if nothing has changed. */
+int configure_renew(struct loop *l, struct launch *launch, struct err *e);
+/* Opens the sockets that the app needs for `workers` workers. Call this before the core gets
+ * EVENT_SCALE. Returns 0, or a negative errno with e. */
+int configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e);
+
+/* Makes the target of an app of another master. facts: its launch, from launch_save(). Returns 0 or a negative
+ * errno with e. */
+int configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
+    const json_t *facts, struct core_target *ret, struct err *e);
+/* Gives the core all these targets, with their workers in target.inherited. Returns 0 or a negative errno with e. */
+int configure_inherited(
+    struct loop *l, struct conf *conf, const struct core_target *targets, size_t n, struct err *e);
+
+#endif

@@ -1,0 +1,135 @@
+/*
+ * client: one connection to the control socket: reads frames, writes lines, and sets deadlines.
+ * request.c performs the requests, and follow.c sends logs and events to clients that follow them.
+ * Answers are appended to `out` and written once, at the end of the turn of the loop
+ * (client_touch()). Only client.c and control.c close clients. A closed client stays valid until
+ * the next turn.
+ */
+#ifndef BROOD_CONTROL_CLIENT_H
+#define BROOD_CONTROL_CLIENT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+#include <uv.h>
+
+#include "lib/util/str.h"
+#include "broodd/core/action.h"
+#include "broodd/core/event.h"
+#include "broodd/api/command.h"
+#include "lib/proto/frame.h"
+
+struct control_host;
+struct loop;
+
+#define CLIENTS_MAX          64
+#define CLIENT_OUT_BYTES     (4 * 1024 * 1024)	/* a client that leaves more unread is closed (K4).
+						 * The status of CONF_WORKERS_MAX workers fits */
+#define CLIENT_FOLLOW_BYTES  (512 * 1024)	/* with more unread, a follower loses lines */
+#define CLIENT_DEADLINE_MS   5000
+#define CLIENT_CHUNK_BYTES   16384
+
+/* A request that is answered when its operation ends; `restart` of all apps is one operation for
+ * each. */
+struct waiter {
+	struct waiter *next;
+	struct client *client;
+	json_t *id;			/* id of the request, owned */
+	json_t *changes;		/* `apply`: the plan, a reference; else NULL */
+	char app[49];			/* "" = all */
+	uint64_t since_ms;		/* wall clock; later deaths of workers explain a failure */
+	request_id *requests;		/* ids of the operations; 0 = that one has ended */
+	size_t len, pending;
+	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
+	char text[512];			/* as long as a struct err */
+};
+
+struct follow {
+	bool on;
+	char app[49];			/* "" = all */
+	int slot;			/* -1 = all */
+	bool color;			/* logs: lines keep their colours */
+	uint64_t lost;			/* lines that did not fit, not reported yet */
+	struct { /* logs: the first of them */
+		char app[49];
+		uint64_t seq, wall_ms;
+	} from;
+};
+
+struct client {
+	struct control *control;
+	struct client *prev, *next;
+	int fd;				/* -1 = closed */
+	uv_poll_t poll;
+	uv_timer_t deadline;		/* for finishing a request, or for reading the last answer */
+	unsigned handles;
+	enum ctl_role role;
+	uint64_t active_us;
+	struct frame_reader reader;
+	struct str out;
+	struct waiter *waiters;
+	struct ask *asks;		/* unanswered probes of workers: ask.c */
+	struct follow logs, events;
+	bool touched;			/* clients_flush() has to look at this client */
+	bool eof;			/* the client sends nothing more, but may wait for an answer */
+	bool ending;			/* close the client when out is written */
+};
+
+struct control {
+	struct loop *loop;
+	const struct control_host *host;
+	char *path;
+	gid_t gid;			/* group of operators; -1 = none */
+	int fd;				/* listening socket */
+	int spare_fd;			/* closed to free a descriptor for a client that is
+					 * turned away (F3) */
+	uv_poll_t *poll;		/* polls fd; both are replaced if the socket is made
+					 * again (K7) */
+	uv_timer_t retry;		/* accepts again after accept() had no descriptor */
+	uv_prepare_t flush;		/* calls clients_flush() before the loop sleeps */
+	dev_t dev;			/* device and inode of the socket file */
+	ino_t ino;
+	bool is_settled; /* the first socket is open */
+	bool is_lost;			/* the socket cannot be made, and the log has said so */
+	struct client *clients;
+	unsigned clients_len;
+	unsigned handles;
+	char chunk[CLIENT_CHUNK_BYTES];
+};
+
+/* Serves a new client with that role. Takes over fd, also on failure. Returns NULL without memory. */
+struct client *client_admit(struct control *ctl, int fd, enum ctl_role role);
+/* Processes bytes as if the client had sent them now. */
+void client_feed(struct client *c, const char *data, size_t len);
+/* Call this after something was appended to c->out, or when the client has nothing more to wait for. */
+void client_touch(struct client *c);
+/* Returns true if the client neither waits for an operation nor follows anything. control.c may
+ * close idle clients to make room for others. */
+bool client_is_idle(const struct client *c);
+void client_drop(struct client *c);
+/* Writes the answers of all touched clients, as far as that is possible without blocking. */
+void clients_flush(struct control *ctl);
+void control_handle_closed(struct control *ctl);
+
+/* request.c */
+void request_handle(struct client *c, const json_t *request);
+void request_progress(struct client *c, const struct journal_event *e, const json_t *event);
+void waiters_free(struct client *c);
+
+/* ask.c: asks a worker on behalf of c, which gets the answer later. Returns 0, or a negative errno
+ * with the reason. */
+int ask_begin(struct client *c, const struct ctl_plan *plan, const json_t *id, const char **ret_text);
+void asks_free(struct client *c);
+
+/* follow.c */
+void follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id);
+void follow_events(struct client *c, const struct ctl_plan *plan, const json_t *id);
+void follow_on_event(struct client *c, const struct journal_event *e, const json_t *event);
+/* When c has room again, reports how many lines it lost, and sends the newest of them that the master still has. */
+void follow_tell_lost(struct client *c);
+/* Subscribes to the lines of workers while any client follows them. */
+void follow_update_watch(struct control *ctl);
+
+#endif

@@ -1,0 +1,55 @@
+/*
+ * control: the control socket and its clients, which speak JSON-RPC 2.0 with one request in a line.
+ * Limits: 64 clients, 64 KiB for a request, 5 s to finish a request, 4 MiB of unread output. The
+ * role of a client is taken from SO_PEERCRED at accept, and checked for each request. An operation
+ * goes on if its client goes away (K5).
+ */
+#ifndef BROOD_CONTROL_CONTROL_H
+#define BROOD_CONTROL_CONTROL_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "broodd/core/action.h"
+#include "broodd/core/event.h"
+#include "broodd/api/journal.h"
+
+struct changes;
+struct err;
+struct loop;
+struct rollout_wish;
+
+/* Functions of src/master that carry out requests of clients: see broodd/configure.h. */
+struct control_host {
+	int (*reconfigure)(struct loop *l, const char *app, const struct rollout_wish *wish,
+	    request_id request, struct err *e);
+	int (*prepare_scale)(struct loop *l, const char *app, unsigned workers, struct err *e);
+	void (*reopen_logs)(struct loop *l);
+	int (*plan_changes)(struct loop *l, bool check, struct changes *ret, struct err *e);
+	int (*apply_changes)(struct loop *l, const struct changes *changes, request_id request,
+	    struct err *e);
+	int (*upgrade)(struct loop *l, const char *program, request_id request, struct err *e);
+};
+
+/* Listens on RUN_DIR/NAME.sock. Members of the group gid are operators; (gid_t)-1 admits only the
+ * owner and root. host must outlive the control socket. Returns 0, or a negative errno with e. A master that
+ * takes over from another one goes on without a socket, and control_check_socket() makes it. */
+int control_init(struct loop *l, const struct control_host *host, gid_t gid, struct err *e);
+void control_done(struct loop *l);
+/* For another master: the listening socket and the clients. control_init() takes over the socket if
+ * options.inherited has it, and control_load() the clients, when the master is ready to answer them. */
+json_t *control_save(const struct loop *l);
+void control_load(struct loop *l);
+/* Makes a connection for a process that the master starts, and that may only read the state. Returns
+ * the process's end, which the caller closes, or a negative errno. */
+int control_connect_reader(struct loop *l);
+/* Sends an event to clients that wait for an operation on its app, and to `events -f`. */
+void control_on_event(struct loop *l, const struct journal_event *e);
+/* Makes the socket again if its file in the run directory is gone or belongs to another socket
+ * (K7). Without a run directory it closes the socket. Returns 0 if the socket is unchanged or
+ * closed, 1 if it is new, or a negative errno. */
+int control_check_socket(struct loop *l);
+
+#endif

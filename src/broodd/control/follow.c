@@ -1,0 +1,376 @@
+/*
+ * follow: `logs` and `events`: sends stored lines and events, and with -f also new ones. A
+ * follower that reads too slowly loses lines and is told how many, so that the master's memory
+ * stays bounded.
+ */
+#include <stdlib.h>
+#include <stdio.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/colour.h"
+#include "lib/util/mem.h"
+#include "lib/util/secret.h"
+#include "broodd/control/client.h"
+#include "broodd/core/cluster.h"
+#include "broodd/api/journal.h"
+#include "lib/proto/lines.h"
+#include "lib/proto/msg.h"
+#include "lib/proto/printable.h"
+#include "broodd/loop/loop.h"
+#include "broodd/output/output.h"
+
+static bool
+follow_wants(const struct follow *f, const char *app, int slot)
+{
+	if (!f->on || (f->app[0] != '\0' && strcmp(f->app, app) != 0))
+		return false;
+	return f->slot < 0 || f->slot == slot;
+}
+
+static void
+follow_start(struct follow *f, const struct ctl_plan *plan)
+{
+	f->on = true;
+	f->slot = plan->slot;
+	f->color = plan->color;
+	(void)snprintf(f->app, sizeof(f->app), "%s", plan->app);
+}
+
+/* Appends a notification. Returns false if the client has too much unread. Takes over params. */
+static bool
+follow_add(struct client *c, const char *method, json_t *params)
+{
+	if (c->out.len > CLIENT_FOLLOW_BYTES) {
+		json_decref(params);
+		return false;
+	}
+	rpc_add_notification(&c->out, method, params);
+	client_touch(c);
+	return true;
+}
+
+static json_t *
+line_to_json(const char *app, const struct line_record *rec, bool color)
+{
+	struct str line = {0};
+	char time[25];
+	json_t *json;
+
+	clock_format_wall(rec->wall_ms, time);
+	colour_add(&line, rec->text, rec->len, color);
+	json = json_pack("{s:I, s:s, s:s, s:i, s:i, s:i, s:s, s:s, s:b}", "seq",
+	    (json_int_t)rec->seq, "time", time, "app", app, "slot", (int)rec->slot, "pid",
+	    (int)rec->pid, "generation", (int)rec->generation, "stream",
+	    rec->is_stderr ? "err" : "out", "line", str_text(&line), "partial", (int)rec->partial);
+	if (rec->skipped > 0)
+		(void)json_object_set_new(json, "skipped", json_integer(rec->skipped));
+	str_free(&line);
+	return json;
+}
+
+static void
+lose_line(struct follow *f, const char *app, const struct line_record *rec)
+{
+	if (f->lost++ > 0)
+		return;
+	(void)snprintf(f->from.app, sizeof(f->from.app), "%s", app);
+	f->from.seq = rec->seq;
+	f->from.wall_ms = rec->wall_ms;
+}
+
+/* Returns true if the follower has lost the line. Of other apps than that of the first lost line, it may be wrong
+ * about lines of the same millisecond, and takes them for sent. */
+static bool
+has_lost(const struct follow *f, const char *app, const struct line_record *rec)
+{
+	return strcmp(f->from.app, app) == 0 ? rec->seq >= f->from.seq
+	                                     : rec->wall_ms > f->from.wall_ms;
+}
+
+/* Sends a worker's line to all clients that follow it. The line is converted to JSON only once, or once
+ * with its colours and once without them. */
+static void
+on_line(void *arg, const char *app, const struct line_record *rec)
+{
+	struct control *ctl = arg;
+	json_t *lines[2] = {NULL, NULL}, **line;
+	struct client *c;
+
+	DL_FOREACH (ctl->clients, c) {
+		if (!follow_wants(&c->logs, app, (int)rec->slot))
+			continue;
+		if (c->logs.lost > 0 || c->out.len > CLIENT_FOLLOW_BYTES) {
+			lose_line(&c->logs, app, rec);
+			continue;
+		}
+		line = &lines[c->logs.color];
+		if (!*line)
+			*line = line_to_json(app, rec, c->logs.color);
+		if (!*line || !follow_add(c, "log", json_incref(*line)))
+			lose_line(&c->logs, app, rec);
+	}
+	json_decref(lines[0]);
+	json_decref(lines[1]);
+}
+
+void
+follow_update_watch(struct control *ctl)
+{
+	struct client *c;
+
+	DL_FOREACH (ctl->clients, c)
+		if (c->logs.on)
+			break;
+	if (ctl->loop->output)
+		output_watch(ctl->loop->output, c ? on_line : NULL, ctl);
+}
+
+void
+follow_on_event(struct client *c, const struct journal_event *e, const json_t *event)
+{
+	if (!follow_wants(&c->events, e->app, e->slot))
+		return;
+	if (c->events.lost > 0 || !follow_add(c, "event", json_incref((json_t *)event)))
+		c->events.lost++;
+}
+
+/* Collects the lines of several ring buffers, to sort them by time. */
+struct history {
+	struct history_line {
+		const char *app;
+		struct line_record rec; /* the text is in the ring buffer, which does not
+					 * change meanwhile */
+		/* The latest time of this line and of those before it in the ring buffer: somebody may
+		 * have put the clock back. */
+		uint64_t at_ms;
+	} * lines;
+	size_t len, cap;
+	const char *app; /* app of the ring buffer that is being read */
+	const struct follow *loser; /* collects only what this follower has lost; or NULL */
+};
+
+static bool
+history_add(void *arg, const struct line_record *rec)
+{
+	struct history *h = arg;
+	const struct history_line *last;
+	uint64_t at_ms = rec->wall_ms;
+
+	if (h->loser && !has_lost(h->loser, h->app, rec))
+		return true;
+	if (h->len == h->cap) {
+		size_t cap = h->cap > 0 ? h->cap * 2 : 64;
+		struct history_line *lines = mem_realloc(h->lines, cap * sizeof(*lines));
+
+		if (!lines)
+			return false;
+		h->lines = lines;
+		h->cap = cap;
+	}
+	last = h->len > 0 ? &h->lines[h->len - 1] : NULL;
+	if (last && last->app == h->app && last->at_ms > at_ms)
+		at_ms = last->at_ms;
+	h->lines[h->len++] = (struct history_line){.app = h->app, .rec = *rec, .at_ms = at_ms};
+	return true;
+}
+
+static void
+history_add_app(struct history *h, struct loop *l, const char *app, int slot, size_t n)
+{
+	struct line_ring *ring = output_ring(l->output, app);
+
+	if (!ring || n == 0)
+		return;
+	h->app = app;
+	line_ring_walk(ring, line_ring_tail_seq(ring, slot, n), slot, history_add, h);
+}
+
+/* Orders lines by time. Lines of one app keep the order of their ring buffer. */
+static int
+history_compare(const void *a, const void *b)
+{
+	const struct history_line *x = a, *y = b;
+
+	if (x->at_ms != y->at_ms)
+		return x->at_ms < y->at_ms ? -1 : 1;
+	if (x->app != y->app)
+		return strcmp(x->app, y->app);
+	return x->rec.seq < y->rec.seq ? -1 : x->rec.seq > y->rec.seq;
+}
+
+/* Collects the last n lines of an app, or of all apps if its name is "". */
+static void
+history_collect(struct history *h, struct loop *l, const char *only, int slot, size_t n)
+{
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (only[0] == '\0' || strcmp(only, a->name) == 0)
+			history_add_app(h, l, a->name, slot, n);
+	if (only[0] == '\0' && h->len > 1)
+		qsort(h->lines, h->len, sizeof(*h->lines), history_compare);
+}
+
+/* Appends the last n lines to out, or the newest ones that fit into `room` bytes. Returns their number. How long a
+ * line becomes shows only when it is written, so they are written from the end. */
+static size_t
+history_write(const struct history *h, size_t n, size_t room, bool color, struct str *out)
+{
+	size_t most = h->len < n ? h->len : n, sent = 0, end;
+	size_t *begins = mem_calloc(most + 1, sizeof(*begins));
+	struct str text = {0};
+
+	while (begins && !str_failed(&text) && sent < most && text.len <= room) {
+		const struct history_line *line = &h->lines[h->len - 1 - sent];
+		json_t *json = line_to_json(line->app, &line->rec, color);
+
+		begins[sent++] = text.len;
+		rpc_add_notification(&text, "log", json);
+		text.failed |= !json;
+	}
+	end = text.len;
+	for (size_t i = sent; i > 0; i--) {
+		str_add_n(out, text.data + begins[i - 1], end - begins[i - 1]);
+		end = begins[i - 1];
+	}
+	/* Without memory for the answer the connection is closed. */
+	out->failed |= !begins || str_failed(&text);
+	mem_free(begins);
+	str_free(&text);
+	return sent;
+}
+
+static void
+tell_lost(struct client *c, const char *what, uint64_t lines)
+{
+	if (lines > 0)
+		rpc_add_notification(&c->out, "lost",
+		    json_pack("{s:s, s:I}", "what", what, "lines", (json_int_t)lines));
+}
+
+/* Sends the newest of the lines that a follower has missed, as far as the master still has them. Otherwise it would
+ * not see the end of a burst before the next line comes. */
+static void
+catch_up(struct client *c)
+{
+	struct follow *f = &c->logs;
+	struct history h = {.loser = f};
+	struct str lines = {0};
+	size_t sent;
+
+	history_collect(&h, c->control->loop, f->app, f->slot, f->lost);
+	sent = history_write(&h, f->lost, CLIENT_FOLLOW_BYTES / 2, f->color, &lines);
+	tell_lost(c, "log", f->lost - sent);
+	str_add_n(&c->out, str_text(&lines), lines.len);
+	c->out.failed |= str_failed(&lines);
+	f->lost = 0;
+	str_free(&lines);
+	mem_free(h.lines);
+}
+
+void
+follow_tell_lost(struct client *c)
+{
+	if (c->out.len > CLIENT_FOLLOW_BYTES / 2)
+		return;
+	if (c->logs.lost > 0)
+		catch_up(c);
+	tell_lost(c, "event", c->events.lost);
+	c->events.lost = 0;
+}
+
+/* Returns the log files of the apps, for clients that want older lines than the master has. */
+static json_t *
+files_to_json(const struct client *c, const char *only)
+{
+	struct loop *l = c->control->loop;
+	json_t *files = json_array();
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		char *path = only[0] == '\0' || strcmp(only, a->name) == 0
+		                 ? output_app_file(l->output, a->name)
+		                 : NULL;
+		struct str masked = {0};
+
+		/* The path may contain an expanded variable. */
+		if (path && c->role < CTL_ROLE_ADMIN)
+			secret_mask(path, &masked);
+		if (path && (c->role == CTL_ROLE_ADMIN || strcmp(path, str_text(&masked)) == 0))
+			(void)json_array_append_new(files,
+			    json_pack("{s:s, s:o}", "app", a->name, "path", json_shown(path)));
+		str_free(&masked);
+		mem_free(path);
+	}
+	return files;
+}
+
+void
+follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct loop *l = c->control->loop;
+	struct history h = {0};
+	size_t n = (size_t)plan->lines, sent;
+
+	history_collect(&h, l, plan->app, plan->slot, n);
+	sent = history_write(&h, n, CLIENT_FOLLOW_BYTES, plan->color, &c->out);
+	mem_free(h.lines);
+	if (id)
+		rpc_add_result(&c->out, id,
+		    json_pack("{s:I, s:o}", "lines", (json_int_t)sent, "files",
+		        files_to_json(c, plan->app)));
+	if (!plan->follow)
+		return;
+	follow_start(&c->logs, plan);
+	follow_update_watch(c->control);
+}
+
+/* Finds the last n events that match the filter of a client. */
+struct event_walk {
+	struct client *client;
+	struct follow filter;
+	uint64_t count, skip, sent;
+};
+
+static bool
+event_count(void *arg, const struct journal_event *e)
+{
+	struct event_walk *w = arg;
+
+	w->count += follow_wants(&w->filter, e->app, e->slot);
+	return true;
+}
+
+static bool
+event_send(void *arg, const struct journal_event *e)
+{
+	struct event_walk *w = arg;
+	json_t *event;
+
+	if (!follow_wants(&w->filter, e->app, e->slot))
+		return true;
+	if (w->skip > 0) {
+		w->skip--;
+		return true;
+	}
+	event = journal_event_to_json(e);
+	if (!event || !follow_add(w->client, "event", event))
+		return false;
+	w->sent++;
+	return true;
+}
+
+void
+follow_events(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct journal *journal = c->control->loop->journal;
+	struct event_walk w = {.client = c};
+
+	follow_start(&w.filter, plan);
+	journal_walk_events(journal, 0, event_count, &w);
+	w.skip = w.count > plan->lines ? w.count - plan->lines : 0;
+	journal_walk_events(journal, 0, event_send, &w);
+	if (id)
+		rpc_add_result(&c->out, id, json_pack("{s:I}", "lines", (json_int_t)w.sent));
+	if (plan->follow)
+		follow_start(&c->events, plan);
+}

@@ -1,0 +1,10 @@
+# The control socket: clients, requests and followers.
+noinst_LTLIBRARIES += src/broodd/control/libcontrol.la
+src_broodd_control_libcontrol_la_SOURCES = \
+	src/broodd/control/ask.c \
+	src/broodd/control/client.c \
+	src/broodd/control/client.h \
+	src/broodd/control/control.c \
+	src/broodd/control/control.h \
+	src/broodd/control/follow.c \
+	src/broodd/control/request.c

@@ -1,0 +1,693 @@
+/*
+ * request: carries out the requests of clients. ctl turns a request into a plan, and this file
+ * performs the plan and answers. If that takes time, a waiter answers when the operation ends. The
+ * operation goes on if its client goes away (K5).
+ *
+ * A request without an id is a notification of JSON-RPC: it is performed and never answered.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+#include <utlist.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/secret.h"
+#include "lib/util/words.h"
+#include "broodd/conf/conf.h"
+#include "broodd/control/client.h"
+#include "broodd/control/control.h"
+#include "broodd/core/cluster.h"
+#include "broodd/api/changes.h"
+#include "lib/proto/msg.h"
+#include "lib/proto/printable.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/replies.h"
+#include "broodd/worker/channel.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/proc.h"
+#include "lib/spawn/spawn.h"
+
+static bool
+must_mask(const struct client *c)
+{
+	return c->role < CTL_ROLE_ADMIN && secret_names()->len > 0;
+}
+
+/* Hides expanded variables in the members of a result that can quote the configuration. */
+static void
+mask_result(json_t *v)
+{
+	static const char *const quoting[] = {"message", "program", "reason", "text", NULL};
+	const char *name;
+	json_t *member;
+	size_t i;
+
+	json_array_foreach(v, i, member)
+	{
+		mask_result(member);
+	}
+	json_object_foreach(v, name, member)
+	{
+		struct str masked = {0};
+
+		mask_result(member);
+		if (!json_is_string(member) || !word_is(name, quoting))
+			continue;
+		secret_mask(json_string_value(member), &masked);
+		if (json_string_set(member, str_text(&masked)) < 0)
+			(void)json_string_set(member, "");
+		str_free(&masked);
+	}
+}
+
+static void
+answer(struct client *c, const json_t *id, json_t *result)
+{
+	if (must_mask(c))
+		mask_result(result);
+	if (id)
+		rpc_add_result(&c->out, id, result);
+	else
+		json_decref(result);
+}
+
+static void
+answer_text(struct client *c, const json_t *id, const char *key, const char *text)
+{
+	answer(c, id, json_pack("{s:o}", key, json_shown(text)));
+}
+
+/* Takes over data. */
+static void
+answer_error(struct client *c, const json_t *id, int code, const char *message, json_t *data)
+{
+	struct str masked = {0};
+
+	if (must_mask(c)) {
+		secret_mask(message, &masked);
+		message = str_text(&masked);
+	}
+	if (id)
+		rpc_add_error(&c->out, id, code, message, data);
+	else
+		json_decref(data);
+	str_free(&masked);
+}
+
+static void on_reply(struct loop *l, void *arg, const struct action *reply);
+
+static void
+waiter_free(struct waiter *w)
+{
+	for (size_t i = 0; w->requests && i < w->len; i++)
+		replies_forget(w->client->control->loop, w->requests[i]);
+	json_decref(w->id);
+	json_decref(w->changes);
+	mem_free(w->requests);
+	mem_free(w);
+}
+
+void
+waiters_free(struct client *c)
+{
+	while (c->waiters) {
+		struct waiter *w = c->waiters;
+
+		LL_DELETE(c->waiters, w);
+		waiter_free(w);
+	}
+}
+
+/* Creates a waiter for n operations, with their request ids. Returns NULL if memory is short. */
+static struct waiter *
+waiter_new(struct client *c, const json_t *id, const char *app, size_t n)
+{
+	struct waiter *w = mem_calloc(1, sizeof(*w));
+	bool ok;
+
+	if (!w)
+		return NULL;
+	w->client = c;
+	w->requests = mem_calloc(n, sizeof(*w->requests));
+	w->id = json_deep_copy(id);
+	ok = w->requests && w->id;
+	w->len = w->pending = n;
+	for (size_t i = 0; ok && i < n; i++) {
+		w->requests[i] = replies_expect(c->control->loop, on_reply, w);
+		ok = w->requests[i] != 0;
+	}
+	if (!ok) {
+		waiter_free(w);
+		return NULL;
+	}
+	(void)snprintf(w->app, sizeof(w->app), "%s", app);
+	w->since_ms = clock_wall_ms();
+	LL_PREPEND(c->waiters, w);
+	return w;
+}
+
+/* Returns the last words of a worker that the app has just given up on and that is still stopping,
+ * or NULL. The caller frees them. */
+static char *
+words_of_failed(struct loop *l, const struct app *a)
+{
+	char *words = NULL;
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		for (const struct worker *x = a->slots[i]->leaving; x && !words; x = x->next_leaving)
+			if (x->cause == CAUSE_READY_TIMEOUT || x->cause == CAUSE_WATCHDOG ||
+			    x->cause == CAUSE_ROLLOUT_FAILED)
+				words = procs_last_words(l, x->id);
+	return words;
+}
+
+/* Returns the last words of the worker that died last during this operation, else of one that has
+ * failed and is still alive, or NULL. They explain a failure better than the master can. */
+static json_t *
+failure_data(struct loop *l, const struct waiter *w)
+{
+	const struct obituary *newest = NULL;
+	char *living = NULL;
+	const char *words;
+	json_t *data = NULL;
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		const struct obituary *o;
+
+		if (w->app[0] != '\0' && strcmp(w->app, a->name) != 0)
+			continue;
+		o = journal_last_death(l->journal, a->name);
+		living = living ? living : words_of_failed(l, a);
+		if (o && o->wall_ms >= w->since_ms && (!newest || o->wall_ms > newest->wall_ms))
+			newest = o;
+	}
+	words = newest ? newest->last_words : living;
+	if (words && words[0] != '\0')
+		data = json_pack("{s:o}", "last_words", json_shown(words));
+	mem_free(living);
+	return data;
+}
+
+/* The text is empty if the operation had nothing to do. */
+static json_t *
+result_of(const struct waiter *w)
+{
+	json_t *o = json_pack(
+	    "{s:o}", "message", json_shown(w->text[0] != '\0' ? w->text : "nothing to change"));
+
+	if (w->changes)
+		(void)json_object_set(o, "plan", w->changes);
+	return o;
+}
+
+static void
+waiter_answer(struct client *c, struct waiter *w)
+{
+	LL_DELETE(c->waiters, w);
+	if (w->code == REPLY_DONE)
+		answer(c, w->id, result_of(w));
+	else
+		answer_error(c, w->id, w->code == REPLY_BUSY ? RPC_BUSY : RPC_FAILED, w->text,
+		    w->code == REPLY_FAILED ? failure_data(c->control->loop, w) : NULL);
+	waiter_free(w);
+	client_touch(c);
+}
+
+/* Called when one operation of w has ended. The answer has the text of the first failure, or of the
+ * last operation if all succeeded. */
+static void
+waiter_settle(struct client *c, struct waiter *w, enum reply_code code, const char *text)
+{
+	if (w->code == REPLY_DONE) {
+		w->code = code;
+		(void)snprintf(w->text, sizeof(w->text), "%s", text);
+	}
+	if (--w->pending == 0)
+		waiter_answer(c, w);
+}
+
+static void
+on_reply(struct loop *l, void *arg, const struct action *reply)
+{
+	struct waiter *w = arg;
+
+	(void)l;
+	for (size_t i = 0; i < w->len; i++)
+		if (w->requests[i] == reply->reply.request)
+			w->requests[i] = 0;
+	waiter_settle(w->client, w, reply->reply.code, reply->text);
+}
+
+/* Sends an event as progress to the requests of c that wait for an operation on that app. */
+void
+request_progress(struct client *c, const struct journal_event *e, const json_t *event)
+{
+	struct waiter *w;
+
+	LL_FOREACH (c->waiters, w) {
+		if (w->app[0] != '\0' && e->app[0] != '\0' && strcmp(w->app, e->app) != 0)
+			continue;
+		if (c->out.len > CLIENT_FOLLOW_BYTES)
+			return;
+		rpc_add_notification(&c->out, "progress",
+		    json_pack("{s:O, s:O}", "id", w->id, "event", (json_t *)event));
+		client_touch(c);
+	}
+}
+
+static int
+code_of_errno(int err)
+{
+	switch (err) {
+	case -EINVAL:
+		return RPC_CONFIG;
+	case -EBUSY:
+	case -EAGAIN:
+		return RPC_BUSY;
+	case -EACCES:
+	case -EPERM:
+		return RPC_PERMISSION;
+	case -ENOMEM:
+	case -EMFILE:
+	case -ENFILE:
+		return RPC_SYSTEM;
+	default:
+		return RPC_FAILED;
+	}
+}
+
+/* Creates the waiter for the operation of plan; *ret is NULL if the client does not wait for it.
+ * Returns false if memory is short, after an error was sent. */
+static bool
+plan_waiter(struct client *c, const struct ctl_plan *plan, const json_t *id, struct waiter **ret)
+{
+	*ret = NULL;
+	if (!plan->wait || !id)
+		return true;
+	*ret = waiter_new(c, id, plan->app, 1);
+	if (!*ret)
+		answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
+	return *ret != NULL;
+}
+
+/* Answers a request whose operation could not start. */
+static void
+plan_failed(struct client *c, struct waiter *w, const json_t *id, int code, const char *message)
+{
+	if (w) {
+		LL_DELETE(c->waiters, w);
+		waiter_free(w);
+	}
+	answer_error(c, id, code, message, NULL);
+}
+
+static void
+plan_accepted(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	if (!plan->wait)
+		answer(c, id, json_pack("{s:b}", "accepted", 1));
+}
+
+static void
+do_event(struct client *c, struct ctl_plan *plan, const json_t *id)
+{
+	struct loop *l = c->control->loop;
+	struct event ev = plan->event;
+	struct waiter *w;
+	struct err e;
+	int err;
+
+	if (!plan_waiter(c, plan, id, &w))
+		return;
+	if (ev.kind == EVENT_SCALE) {
+		err = c->control->host->prepare_scale(l, plan->app, ev.scale.workers, &e);
+		if (err < 0) {
+			plan_failed(c, w, id, code_of_errno(err), e.text);
+			return;
+		}
+	}
+	ev.request = w ? w->requests[0] : 0;
+	loop_step(l, &ev);
+	plan_accepted(c, plan, id);
+}
+
+static void
+do_reconfigure(struct client *c, struct ctl_plan *plan, const json_t *id)
+{
+	const char *app = plan->app[0] != '\0' ? plan->app : NULL;
+	struct waiter *w;
+	struct err e;
+	int err;
+
+	if (!plan_waiter(c, plan, id, &w))
+		return;
+	err = c->control->host->reconfigure(
+	    c->control->loop, app, &plan->wish, w ? w->requests[0] : 0, &e);
+	if (err == -ENXIO && plan->is_new)
+		plan_failed(c, w, id, plan->code, plan->message);
+	else if (err < 0)
+		plan_failed(c, w, id, code_of_errno(err), e.text);
+	else
+		plan_accepted(c, plan, id);
+}
+
+/* Sends the plan before anything else happens, and carries it out. list: the changes as JSON. */
+static void
+carry_out(struct client *c, const struct ctl_plan *plan, const json_t *id,
+    const struct changes *changes, json_t *list)
+{
+	struct waiter *w;
+	struct err e;
+	int err;
+
+	if (!plan_waiter(c, plan, id, &w))
+		return;
+	if (w)
+		w->changes = json_incref(list);
+	err =
+	    c->control->host->apply_changes(c->control->loop, changes, w ? w->requests[0] : 0, &e);
+	if (err < 0)
+		plan_failed(c, w, id, code_of_errno(err), e.text);
+	else if (!plan->wait)
+		answer(c, id, json_pack("{s:b, s:O}", "accepted", 1, "plan", list));
+}
+
+/* After a success the new master answers: control_save() has the ids of the requests. */
+static void
+do_upgrade(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct waiter *w;
+	struct err e;
+	int err;
+
+	if (!plan_waiter(c, plan, id, &w))
+		return;
+	err = c->control->host->upgrade(c->control->loop, plan->path, w ? w->requests[0] : 0, &e);
+	if (err < 0)
+		plan_failed(c, w, id, code_of_errno(err), e.text);
+}
+
+static void
+do_apply(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct changes changes;
+	struct err e;
+	int err = c->control->host->plan_changes(c->control->loop, plan->dry_run, &changes, &e);
+	json_t *list;
+
+	if (err < 0) {
+		answer_error(c, id, code_of_errno(err), e.text, NULL);
+		return;
+	}
+	list = changes_json(&changes);
+	if (id)
+		rpc_add_notification(
+		    &c->out, "plan", json_pack("{s:O, s:O}", "id", id, "plan", list));
+	if (plan->dry_run)
+		answer(c, id, json_pack("{s:O}", "plan", list));
+	else
+		carry_out(c, plan, id, &changes, list);
+	json_decref(list);
+	changes_done(&changes);
+}
+
+/* Restarts one app, which is operation i of w (NULL = nobody waits). Returns false if the restart
+ * was refused; operation i has ended then. */
+static bool
+restart_one(struct client *c, struct waiter *w, const char *app, size_t i)
+{
+	const struct rollout_wish wish = {.restart = true};
+	request_id request = w ? w->requests[i] : 0;
+	struct err e;
+
+	if (c->control->host->reconfigure(c->control->loop, app, &wish, request, &e) == 0)
+		return true;
+	if (w) {
+		replies_forget(c->control->loop, request);
+		w->requests[i] = 0;
+		waiter_settle(c, w, REPLY_FAILED, e.text);
+	}
+	return false;
+}
+
+/* Copies the names of the apps that are not being removed. Returns NULL if memory is short. */
+static char (*copy_names(const struct core *core, size_t *ret_len))[49]
+{
+	char(*names)[49];
+	size_t n = 0;
+
+	for (const struct app *a = core->apps; a; a = a->next)
+		n += a->wanted != APP_GO;
+	names = mem_calloc(n + 1, sizeof(*names));
+	*ret_len = n;
+	for (const struct app *a = core->apps; names && a; a = a->next)
+		if (a->wanted != APP_GO)
+			(void)snprintf(names[*ret_len - n--], sizeof(*names), "%s", a->name);
+	return names;
+}
+
+/* Performs `restart` without an app, as one operation for each app. The names are copied first,
+ * because each restart may change the list of apps. */
+static void
+do_restart_all(struct client *c, struct ctl_plan *plan, const json_t *id)
+{
+	size_t n;
+	char(*names)[49] = copy_names(c->control->loop->core, &n);
+	struct waiter *w = NULL;
+
+	if (names && plan->wait && id && n > 0)
+		w = waiter_new(c, id, "", n);
+	if (!names || (plan->wait && id && n > 0 && !w)) {
+		mem_free(names);
+		answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
+		return;
+	}
+	/* The last operation that ends frees w, so w is not read after that. */
+	for (size_t i = 0; i < n; i++)
+		(void)restart_one(c, w, names[i], i);
+	mem_free(names);
+	if (n == 0 && plan->wait)
+		answer_text(c, id, "message", "there is no app");
+	plan_accepted(c, plan, id);
+}
+
+static void
+do_send(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	unsigned n =
+	    channel_send_message(c->control->loop, plan->app, plan->slot, -1, "brood", plan->data);
+
+	answer(c, id, json_pack("{s:i}", "delivered", (int)n));
+}
+
+/* Converts an environment as in /proc, where a NUL follows each "NAME=value". The last variable may
+ * be incomplete; it is left out then. */
+static json_t *
+env_to_json(const char *bytes, size_t len)
+{
+	json_t *env = json_object();
+
+	while (len > 0) {
+		size_t n = strnlen(bytes, len);
+		const char *eq = memchr(bytes, '=', n);
+
+		if (n == len)
+			break;
+		if (eq) {
+			char *name = strndup(bytes, (size_t)(eq - bytes));
+
+			if (name)
+				(void)json_object_set_new(env, name, json_shown(eq + 1));
+			free(name);
+		}
+		bytes += n + 1;
+		len -= n + 1;
+	}
+	return env;
+}
+
+static void
+do_env(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	const struct app *a = core_find_app(c->control->loop->core, plan->app);
+	const struct slot *s;
+	const struct worker *w = NULL;
+	char *bytes;
+	size_t len;
+	int err;
+
+	if (a && plan->slot >= 0 && (s = app_find_place(a, (unsigned)plan->slot)))
+		w = s->current;
+	if (!w || w->pid <= 0) {
+		answer_error(c, id, RPC_FAILED, "there is no process in that slot", NULL);
+		return;
+	}
+	err = proc_environ(w->pid, &bytes, &len);
+	if (err < 0) {
+		answer_error(c, id, code_of_errno(err), strerror(-err), NULL);
+		return;
+	}
+	answer(c, id,
+	    json_pack("{s:s, s:i, s:i, s:o}", "app", a->name, "slot", plan->slot, "pid",
+	        (int)w->pid, "environment", env_to_json(bytes, len)));
+	free(bytes);
+}
+
+/* Converts a variable of the environment, which may have any bytes, to text with a character for each byte. */
+static json_t *
+bytes_to_json(const char *bytes)
+{
+	struct str text = {0};
+	json_t *ret;
+
+	for (; *bytes; bytes++)
+		utf8_add(&text, (unsigned char)*bytes);
+	ret = str_failed(&text) ? NULL : json_string(str_text(&text));
+	str_free(&text);
+	return ret;
+}
+
+/* Returns whom the workers run as, which may be the user of this process. */
+static json_t *
+user_to_json(const struct spawn_spec *spec)
+{
+	int own_len = spec->change_user ? 0 : getgroups(0, NULL);
+	gid_t *own = own_len > 0 ? mem_calloc((size_t)own_len, sizeof(*own)) : NULL;
+	const gid_t *groups = own ? own : spec->groups;
+	int len = own ? getgroups(own_len, own) : spec->groups_len;
+	json_t *list = json_array();
+
+	for (int i = 0; i < len; i++)
+		(void)json_array_append_new(list, json_integer(groups[i]));
+	mem_free(own);
+	return json_pack("{s:I, s:I, s:o}", "uid",
+	    (json_int_t)(spec->change_user ? spec->uid : geteuid()), "gid",
+	    (json_int_t)(spec->change_user ? spec->gid : getegid()), "groups", list);
+}
+
+static void
+do_context(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct loop *l = c->control->loop;
+	const struct app *a = core_find_app(l->core, plan->app);
+	json_t *environment;
+	struct spawn_spec spec;
+	int err = launch_fill_context(l, a->generation->launch, a->generation->number, &spec);
+
+	if (err < 0) {
+		answer_error(c, id, code_of_errno(err), strerror(-err), NULL);
+		return;
+	}
+	environment = json_array();
+	for (char *const *var = spec.envp; *var; var++)
+		(void)json_array_append_new(environment, bytes_to_json(*var));
+	answer(c, id,
+	    json_pack("{s:s, s:o, s:i, s:o, s:o}", "app", a->name, "directory",
+	        bytes_to_json(spec.directory), "umask", spec.umask, "user", user_to_json(&spec),
+	        "environment", environment));
+}
+
+static void
+do_probe(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	const char *text;
+	int err = ask_begin(c, plan, id, &text);
+
+	if (err < 0)
+		answer_error(c, id, code_of_errno(err == -EINVAL ? -ENOENT : err), text, NULL);
+}
+
+static void
+do_config(struct client *c, const json_t *id)
+{
+	struct str text = {0};
+
+	conf_print(c->control->loop->conf, false, false, &text);
+	if (str_failed(&text))
+		answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
+	else
+		answer_text(c, id, "text", str_text(&text));
+	str_free(&text);
+}
+
+static void
+do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
+{
+	switch (plan->outcome) {
+	case CTL_ANSWER:
+		if (plan->result)
+			answer(c, id, plan->result);
+		else if (must_mask(c))
+			answer(c, id, json_loads(str_text(&plan->text), 0, NULL));
+		else if (id)
+			rpc_add_result_text(&c->out, id, &plan->text);
+		plan->result = NULL;
+		break;
+	case CTL_REFUSE:
+		answer_error(c, id, plan->code, plan->message, NULL);
+		break;
+	case CTL_EVENT:
+		do_event(c, plan, id);
+		break;
+	case CTL_RELOAD:
+		do_reconfigure(c, plan, id);
+		break;
+	case CTL_APPLY:
+		do_apply(c, plan, id);
+		break;
+	case CTL_RESTART:
+		if (plan->app[0] == '\0')
+			do_restart_all(c, plan, id);
+		else
+			do_reconfigure(c, plan, id);
+		break;
+	case CTL_LOGS:
+		follow_logs(c, plan, id);
+		break;
+	case CTL_EVENTS:
+		follow_events(c, plan, id);
+		break;
+	case CTL_SEND:
+		do_send(c, plan, id);
+		break;
+	case CTL_ENV:
+		do_env(c, plan, id);
+		break;
+	case CTL_CONTEXT:
+		do_context(c, plan, id);
+		break;
+	case CTL_CONFIG:
+		do_config(c, id);
+		break;
+	case CTL_REOPEN:
+		c->control->host->reopen_logs(c->control->loop);
+		answer_text(c, id, "message", "log files are reopened");
+		break;
+	case CTL_UPGRADE:
+		do_upgrade(c, plan, id);
+		break;
+	case CTL_PROBE:
+		do_probe(c, plan, id);
+		break;
+	}
+}
+
+void
+request_handle(struct client *c, const json_t *request)
+{
+	const json_t *id = json_object_get(request, "id");
+	struct ctl_plan plan;
+
+	ctl_dispatch(&c->control->loop->ctl, c->role, request, &plan);
+	/* An invalid request is answered even if it has no id. */
+	if (!id && plan.outcome == CTL_REFUSE && plan.code == RPC_INVALID_REQUEST)
+		id = json_null();
+	do_plan(c, &plan, id);
+	ctl_plan_done(&plan);
+	client_touch(c);
+}

@@ -1,0 +1,37 @@
+/*
+ * actionlist: adds to the actions of the present step, for the other files of the core.
+ */
+#ifndef BROOD_CORE_ACTIONLIST_H
+#define BROOD_CORE_ACTIONLIST_H
+
+#include <stdbool.h>
+
+#include "broodd/core/action.h"
+
+struct app;
+struct core;
+struct slot;
+struct worker;
+
+/* Returns true if the next action can't be lost for lack of memory. */
+bool action_has_room(struct core *c);
+/* The action_push functions add an action, which the caller fills before it adds another. They never return NULL. */
+struct action *action_push(struct core *c, enum action_kind kind);
+struct action *action_push_app(struct app *a, enum action_kind kind);
+struct action *action_push_slot(struct slot *s, enum action_kind kind);
+struct action *action_push_worker(struct worker *w, enum action_kind kind);
+/* Returns true if the action that was just added found no memory, so that nobody will perform it. */
+bool action_is_lost(const struct action *act);
+/* The note functions add ACTION_NOTE, a line for the log and an event. bad: something is wrong. */
+void note_app(struct app *a, enum note_kind kind, bool bad, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
+void note_slot(struct slot *s, enum note_kind kind, bool bad, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
+void note_worker(struct worker *w, enum note_kind kind, bool bad, const char *fmt, ...)
+    __attribute__((format(printf, 4, 5)));
+/* Texts that are too long are cut without an error: only people read them. */
+void text_set(char dst[ACTION_TEXT_MAX], const char *src);
+void text_format(char dst[ACTION_TEXT_MAX], const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+
+#endif

@@ -1,0 +1,391 @@
+/*
+ * app: see the header.
+ */
+#include "broodd/core/app.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/opqueue.h"
+#include "broodd/core/pair.h"
+#include "broodd/core/recycle.h"
+#include "broodd/core/release.h"
+#include "broodd/core/request.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/scaling.h"
+#include "broodd/core/schedule.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/spare.h"
+#include "broodd/core/steering.h"
+#include "broodd/core/worker.h"
+
+int
+app_reserve(struct app *a, unsigned slots)
+{
+	struct slot **grown;
+	uint8_t *seats;
+
+	if (slots <= a->slots_cap)
+		return 0;
+	seats = mem_realloc(a->last_seats, slots);
+	if (!seats)
+		return -ENOMEM;
+	memset(seats + a->slots_cap, 0, slots - a->slots_cap);
+	a->last_seats = seats;
+	grown = mem_realloc(a->slots, slots * sizeof(*grown));
+	if (!grown)
+		return -ENOMEM;
+	a->slots = grown;
+	a->slots_cap = slots;
+	return 0;
+}
+
+static unsigned
+most(unsigned a, unsigned b)
+{
+	return a > b ? a : b;
+}
+
+struct app *
+app_new(struct core *c, const struct core_target *t)
+{
+	struct app *a = slot_reserve_timers(c) == 0 ? mem_calloc(1, sizeof(*a)) : NULL;
+
+	if (!a)
+		return NULL;
+	a->core = c;
+	a->wanted = APP_REST;
+	timer_init(&a->alarm.timer, TIMER_APP, a);
+	timer_init(&a->rollout.timer, TIMER_HOLD, a);
+	timer_init(&a->scaling.timer, TIMER_LOAD, a);
+	(void)snprintf(a->name, sizeof(a->name), "%s", t->conf->name);
+	return a;
+}
+
+void
+app_free(struct app *a)
+{
+	timer_drop(&a->core->timers, &a->alarm.timer);
+	timer_drop(&a->core->timers, &a->rollout.timer);
+	timer_drop(&a->core->timers, &a->scaling.timer);
+	opqueue_done(a);
+	request_forget_all(&a->going, &a->going_len);
+	for (unsigned i = 0; i < a->slots_len; i++)
+		slot_free(a->slots[i]);
+	for (unsigned i = 0; i < a->spares_len; i++)
+		slot_free(a->spares[i]);
+	generation_unref(a->core, a->rollout.to);
+	generation_unref(a->core, a->rollout.from);
+	generation_unref(a->core, a->generation);
+	generation_unref(a->core, a->previous);
+	generation_unref(a->core, a->release.of);
+	mem_free(a->steer.seats);
+	mem_free(a->slots);
+	mem_free(a->last_seats);
+	mem_free(a->spares);
+	boot_budget_done(&a->boot);
+	mem_free(a);
+}
+
+unsigned
+app_count_ready(const struct app *a)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		n += a->slots[i]->state == SLOT_SERVING;
+	return n;
+}
+
+unsigned
+app_count_done(const struct app *a)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->target_len; i++)
+		n += slot_is_done(a->slots[i]);
+	return n;
+}
+
+bool
+app_is_backing_off(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->backoff.failed_run > 0 || a->slots[i]->backoff.crash_run > 0)
+			return true;
+	return false;
+}
+
+unsigned
+app_count_alive(const struct app *a)
+{
+	return a->alive;
+}
+
+unsigned
+app_count_leaving(const struct app *a)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
+			n += w->pid != 0;
+	return n;
+}
+
+static bool
+is_at(const struct slot *s, unsigned n)
+{
+	return s->current && s->current->number == n;
+}
+
+const struct slot *
+app_find_place(const struct app *a, unsigned n)
+{
+	if (n < a->slots_len)
+		return a->slots[n];
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (is_at(a->slots[i], n))
+			return a->slots[i];
+	for (unsigned i = 0; i < a->spares_len; i++)
+		if (is_at(a->spares[i], n))
+			return a->spares[i];
+	for (unsigned i = 0; i < a->spares_len; i++)
+		if (a->spares[i]->generation && a->spares[i]->index == n)
+			return a->spares[i];
+	return NULL;
+}
+
+const struct worker *
+app_find_number(const struct app *a, unsigned n)
+{
+	const struct worker *w = n < a->slots_len ? a->slots[n]->current : NULL;
+
+	if (w && w->number == n)
+		return w; /* as a rule */
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (is_at(a->slots[i], n))
+			return a->slots[i]->current;
+	return w;
+}
+
+void
+app_set_target(struct app *a, unsigned target_len, struct generation *g)
+{
+	unsigned len = a->slots_len < target_len ? a->slots_len : target_len;
+
+	/* A slot that was leaving is taken back with the generation that is wanted now. No rollout has to take it
+	 * back any more, even if one had moved it under another master. */
+	for (unsigned i = a->target_len; i < len; i++) {
+		slot_set_generation(a->slots[i], g);
+		generation_assign(a->core, &a->slots[i]->before, NULL);
+	}
+	while (a->slots_len < target_len && a->slots_len < a->slots_cap) {
+		struct slot *s = slot_new(a, a->slots_len, g);
+
+		if (!s) {
+			note_app(a, NOTE_SPAWN_WAITING, true,
+			    "out of memory: %u slots instead of %u", a->slots_len, target_len);
+			break;
+		}
+		s->seat = a->last_seats[s->index];
+		a->slots[a->slots_len++] = s;
+	}
+	a->target_len = target_len < a->slots_len ? target_len : a->slots_len;
+	spare_make_room(a, g);
+	steer_touch(a);
+	for (unsigned i = a->target_len; i < a->slots_len; i++) {
+		a->slots[i]->drained = false; /* if it comes back, it is a new slot */
+		slot_rest(a->slots[i], CAUSE_SCALE, "scaled down", true);
+	}
+}
+
+void
+app_note_asked(struct app *a, unsigned slots)
+{
+	a->asked_len = most(a->asked_len, slots);
+}
+
+/* Frees the slots beyond the target, the last one first, once they are empty. The master has opened sockets for
+ * the slots of all operations in the queue, and keeps them until the queue is empty. */
+static void
+trim(struct app *a)
+{
+	unsigned before = most(a->slots_len, a->asked_len), now;
+
+	while (a->slots_len > a->target_len && slot_is_empty(a->slots[a->slots_len - 1])) {
+		const struct slot *s = a->slots[--a->slots_len];
+
+		a->last_seats[s->index] = s->back == 0 ? (uint8_t)s->seat : 0;
+		slot_free(a->slots[a->slots_len]);
+	}
+	if (!a->ops)
+		a->asked_len = 0;
+	now = most(a->slots_len, a->asked_len);
+	if (now < before)
+		action_push_app(a, ACTION_SLOT_GONE)->slot_gone.slots = now;
+}
+
+static struct worker *
+find_leader(const struct app *a, enum worker_state state)
+{
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct worker *w = a->slots[i]->current;
+
+		if (w && w->state == state)
+			return w;
+	}
+	return NULL;
+}
+
+/* A stalled worker only where no other serves; who leads goes on leading when it stalls. */
+void
+app_elect(struct app *a)
+{
+	if (a->leader)
+		return;
+	a->leader = find_leader(a, WORKER_READY);
+	if (!a->leader)
+		a->leader = find_leader(a, WORKER_STALLED);
+	if (a->leader)
+		worker_tell_leader(a->leader, true);
+}
+
+void
+app_start_slots(struct app *a, bool retry, const char *reason)
+{
+	if (schedule_is_set(a->generation) || release_is_missing(a->generation))
+		return;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->drained || s->state == SLOT_STARTING || s->state == SLOT_SERVING ||
+		    (s->state != SLOT_RESTING && !retry))
+			continue;
+		slot_set_generation(s, a->generation);
+		/* Stopped and started by an operator, it may listen elsewhere. */
+		if (retry)
+			s->at.len = 0;
+		slot_start(s, reason);
+	}
+}
+
+void
+app_rest(
+    struct app *a, enum app_wanted wanted, enum cause cause, const char *reason, bool with_delay)
+{
+	rollout_cancel(a, reason);
+	a->wanted = wanted;
+	steer_touch(a);
+	for (unsigned i = 0; i < a->slots_len; i++)
+		slot_rest(a->slots[i], cause, reason, with_delay);
+	spare_rest_all(a, cause, reason);
+}
+
+bool
+app_lives(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (slot_lives(a->slots[i]))
+			return true;
+	for (unsigned i = 0; i < a->spares_len; i++)
+		if (slot_lives(a->spares[i]))
+			return true;
+	return a->release.of != NULL;
+}
+
+bool
+app_is_empty(const struct app *a)
+{
+	if (a->release.of)
+		return false;
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (!slot_is_empty(a->slots[i]))
+			return false;
+	for (unsigned i = 0; i < a->spares_len; i++)
+		if (!slot_is_empty(a->spares[i]))
+			return false;
+	return true;
+}
+
+/* Starts the other workers of `workers = detect` once the first one has shown that it shares its
+ * port. */
+static void
+grow_shared(struct app *a)
+{
+	const struct generation *g = a->generation;
+	unsigned n = g && a->kind == KIND_SHARES ? g->shared_workers : 0;
+
+	if (a->wanted != APP_RUN || a->scaled || a->rollout.state != ROLLOUT_NONE ||
+	    a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0 || a->target_len >= n ||
+	    a->slots_cap < n)
+		return;
+	note_app(a, NOTE_SCALED, false, "%u -> %u workers: the program shares its port",
+	    a->target_len, n);
+	app_set_target(a, n, a->generation);
+	app_start_slots(a, false, "the program shares its port");
+	if (a->ops && a->ops->running && a->ops->kind == OP_RELOAD && a->ops->failure[0] == '\0')
+		a->ops->starting = true; /* it waits for these workers, too */
+}
+
+unsigned
+app_scaled_to(const struct app *a)
+{
+	unsigned n = a->target_len;
+
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (op->kind == OP_SCALE)
+			n = op->workers;
+	return n;
+}
+
+void
+app_settle_slots(struct app *a)
+{
+	trim(a);
+	rollout_advance(a);
+	grow_shared(a);
+	app_elect(a);
+}
+
+/* Returns the generation that was configured last, without one that a rollout takes back. */
+static const struct generation *
+newest_wanted(const struct app *a)
+{
+	bool goes_back = a->rollout.state == ROLLOUT_VERIFYING || a->rollout.state == ROLLOUT_BACK;
+	const struct generation *g = a->generation;
+
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (op->target && (op != a->ops || !goes_back))
+			g = op->target;
+	return g;
+}
+
+void
+app_settle_output(struct app *a)
+{
+	const struct generation *g = newest_wanted(a);
+
+	if (!g || g->number == a->output_number)
+		return;
+	a->output_number = g->number;
+	action_push_app(a, ACTION_OUTPUT)->launch = g->launch;
+}
+
+void
+app_advance(struct app *a)
+{
+	appkind_advance(a); /* before an operation ends that reports the addresses */
+	opqueue_advance(a);
+	pair_advance(a);
+	schedule_advance(a);
+	scaling_advance(a);
+	recycle_advance(a);
+	spare_advance(a);
+}

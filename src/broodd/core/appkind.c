@@ -1,0 +1,218 @@
+/*
+ * appkind: decides from a worker's behaviour what kind of program the app runs, and remembers where
+ * each slot's worker listened, since the next worker has to listen there again.
+ *
+ *   accepts a connection of the master's, speaks on the channel, listens by Node's cluster   shares
+ *   listens at addresses that it bound itself                                                binds
+ *   does none of that and stays alive                                                        a job
+ *
+ * The last worker that became ready decides the kind of its app. Only programs that share use the
+ * socket of the key `offer`; for all others the master shuts that socket down. A program that does its work
+ * and ends before it is ready is a job, too.
+ */
+#include "broodd/core/appkind.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/ready.h"
+#include "broodd/core/worker.h"
+
+static bool
+has_address(const struct addresses *at, const char *address)
+{
+	for (unsigned i = 0; i < at->len; i++)
+		if (strncmp(at->text[i], address, sizeof(at->text[i]) - 1) == 0)
+			return true;
+	return false;
+}
+
+static void
+add_address(struct addresses *at, const char *address)
+{
+	if (at->len < ADDRESSES_MAX && !has_address(at, address))
+		(void)snprintf(at->text[at->len++], sizeof(at->text[0]), "%s", address);
+}
+
+static enum app_kind
+kind_of(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	if (w->takes || g->epollsets)
+		return KIND_SHARES;
+	/* Earlier workers accepted on the offered socket, so this one was not tested; or workers
+	 * share one socket, and a test can't tell which of them accepts. */
+	if (g->offered && (w->app->kind == KIND_SHARES || (!g->steered && !w->listens)))
+		return KIND_SHARES;
+	if (g->node)
+		return w->listens ? KIND_SHARES : KIND_JOB;
+	if (w->speaks)
+		return KIND_SHARES;
+	if (w->listens)
+		return KIND_BINDS;
+	return g->conf->listen_len > 0 ? KIND_SHARES : KIND_JOB;
+}
+
+void
+appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w)
+{
+	g->offered = false;
+	for (struct worker *other = a->core->workers; other; other = other->by_id.next)
+		if (other != w && other->generation == g)
+			ready_end_test(other);
+}
+
+/* Shuts the offered socket down, since no worker accepts there. */
+static void
+withdraw_offer(struct app *a, struct generation *g, const struct worker *w)
+{
+	action_push_app(a, ACTION_WITHDRAW)->launch = g->launch;
+	appkind_lose_offer(a, g, w);
+}
+
+void
+appkind_advance(struct app *a)
+{
+	struct generation *g = a->generation;
+
+	if (!g || !g->offered || a->kind == KIND_SHARES || a->target_len == 0 ||
+	    app_count_done(a) < a->target_len || !app_is_empty(a))
+		return;
+	a->kind = KIND_JOB;
+	withdraw_offer(a, g, NULL);
+}
+
+/* During a rollout, the first ready worker of the new program already decides the kind of the
+ * app. */
+void
+appkind_settle(struct worker *w)
+{
+	struct generation *g = w->generation;
+	struct slot *s = w->slot;
+
+	w->app->kind = kind_of(w);
+	if (g->offered && w->app->kind != KIND_SHARES)
+		withdraw_offer(w->app, g, w);
+	if (s->current != w)
+		return;
+	s->at = w->at;
+	s->at_generation = g->number;
+	s->at_number = w->number;
+}
+
+static void
+remove_address(struct addresses *at, const char *address)
+{
+	for (unsigned i = 0; i < at->len; i++) {
+		if (strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
+			continue;
+		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
+		return;
+	}
+}
+
+/* A worker that is starting has not replaced the addresses of its slot yet. */
+void
+appkind_forget(struct worker *w, const char *address)
+{
+	remove_address(&w->at, address);
+	if (worker_serves(w) && w->slot->current == w)
+		remove_address(&w->slot->at, address);
+}
+
+void
+appkind_listens(struct worker *w, const char *address)
+{
+	const struct core *c = w->app->core;
+	uint64_t timeout_us = w->generation->conf->ready_timeout_ms * 1000;
+
+	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
+	 * there, too, and could not do so in time. */
+	if (address && c->now_us <= w->start_us + timeout_us)
+		add_address(&w->at, address);
+	w->listens = true;
+	if (worker_serves(w))
+		appkind_settle(w);
+}
+
+bool
+appkind_remembers(const struct app *a, const char *address)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (has_address(&a->slots[i]->at, address))
+			return true;
+	return false;
+}
+
+const char *
+appkind_missing(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+	const struct slot *s = w->slot;
+	bool may_move = (g->may_move && s->at_generation != g->number) ||
+	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
+	bool is_restart = s->current == w && s->at_generation == g->number;
+
+	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted))
+		return NULL;
+	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
+	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
+		return NULL;
+	if (may_move || is_restart || has_address(&s->at, ADDRESS_UNSHARED))
+		return w->listens ? NULL : s->at.text[0];
+	for (unsigned i = 0; i < s->at.len; i++)
+		if (!has_address(&w->at, s->at.text[i]))
+			return s->at.text[i];
+	return NULL;
+}
+
+bool
+appkind_is_settled(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return !g->offered || !g->steered || g->node || w->app->kind == KIND_SHARES || w->takes ||
+	       w->speaks || w->judged;
+}
+
+bool
+appkind_ignores_offer(const struct worker *w)
+{
+	return w->listens && w->judged && !w->takes;
+}
+
+bool
+appkind_needs_vacancy(const struct app *a, const struct generation *g)
+{
+	if (schedule_is_set(g))
+		return true; /* a job never runs twice at a time */
+	if (appkind_remembers(a, ADDRESS_UNSHARED))
+		return true;
+	switch (g->conf->handover) {
+	case HANDOVER_AFTER:
+		return true;
+	case HANDOVER_AUTO:
+		return a->kind == KIND_JOB;
+	case HANDOVER_BESIDE:
+	case HANDOVER_MAX:
+		break;
+	}
+	return false;
+}
+
+bool
+appkind_is_job(const struct app *a, const struct generation *g)
+{
+	return schedule_is_set(g) ||
+	       (a->kind != KIND_SHARES && a->kind != KIND_BINDS && g->conf->listen_len == 0);
+}
+
+unsigned
+appkind_workers(const struct app *a, const struct generation *g)
+{
+	return a->kind == KIND_SHARES && g->shared_workers > 0 ? g->shared_workers : g->workers;
+}

@@ -1,0 +1,483 @@
+/*
+ * cluster: the structs of the core. Only files of the core write to them. Other folders read them, for instance
+ * src/ctl, which shows them.
+ *
+ * Three things are kept apart for each worker and slot: where it is (state), where it is wanted
+ * (app->wanted, app->target_len), and why (cause, reason).
+ */
+#ifndef BROOD_CORE_CLUSTER_H
+#define BROOD_CORE_CLUSTER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "lib/format/cron.h"
+#include "lib/util/hash.h"
+#include "broodd/conf/conf.h"
+#include "broodd/core/action.h"
+#include "broodd/core/backoff.h"
+#include "broodd/core/core.h"
+#include "broodd/core/event.h"
+#include "broodd/core/state.h"
+#include "broodd/core/timer.h"
+
+#define HISTORY_LEN 16
+
+/* One transition, remembered for `why`. */
+struct history_entry {
+	uint64_t at_us;
+	pid_t pid;
+	unsigned generation;
+	uint8_t of_worker; /* else of the slot */
+	uint8_t from, to;
+	uint8_t cause;
+	char reason[40]; /* cut: `why` shows the last one whole */
+};
+
+/*
+ * Where new connections go. A slot of a steered app has two seats, twin sockets of one group: a
+ * worker holds one of them, its replacement the other, so that a rollout can test the new one for
+ * real, switch at one instant, and cut the old one off with no help from it.
+ */
+enum steer_mode {
+	STEER_NONE, /* nothing was steered yet */
+	STEER_SERVE, /* to the seats of the table */
+	STEER_HOLD, /* held off: clients shall try again (the parked member) */
+};
+
+struct steer_seat {
+	uint16_t slot; /* worker_home() */
+	uint8_t seat;
+};
+
+struct steer_table {
+	enum steer_mode mode;
+	enum conf_balance balance; /* how a seat is chosen */
+	struct steer_seat *seats; /* in order of slots */
+	unsigned len, cap;
+};
+
+#define ADDRESSES_MAX      4 /* more are not remembered */
+#define WORKER_UNREADY_MAX 120
+
+/* Where a worker listens: addresses as in EVENT_LISTENS, cut. */
+struct addresses {
+	unsigned len;
+	char text[ADDRESSES_MAX][64];
+};
+
+/* The kind of program that an app runs, as its workers have shown (appkind.c). */
+enum app_kind {
+	KIND_UNKNOWN,
+	KIND_JOB, /* neither took a connection nor listened, and stays alive */
+	KIND_BINDS, /* listens at addresses that it bound itself */
+	KIND_SHARES, /* serves by the master's sockets: LISTEN_FDS, the channel, Node's cluster */
+	KIND_MAX,
+};
+
+/* The limits that a worker can pass, so that another takes its place (recycle.c). */
+enum limit {
+	LIMIT_NONE,
+	LIMIT_LIFETIME,
+	LIMIT_REQUESTS,
+	LIMIT_MEMORY,
+};
+
+/* Program, configuration and limits that workers of one number share. */
+struct generation {
+	unsigned number;
+	const struct conf_app *conf;
+	void *launch;
+	unsigned workers; /* slots that its configuration asks for */
+	unsigned shared_workers; /* as in core_target */
+	bool steered, node, intercepted, may_move; /* as in core_target */
+	bool offered; /* the socket of `offer` is open */
+	/* The longest time that a worker took until it accepted a test connection. */
+	uint64_t boot_us;
+	bool epollsets; /* shared ones: a worker asked for its set, and all will */
+	bool released; /* its command of the key `release` has ended well */
+	unsigned ports; /* generations with the same one listen at the same addresses */
+	unsigned most_workers; /* as in core_target */
+	unsigned canary; /* as in core_target; 0 when the others may follow */
+	uint64_t hold_us;
+	bool told_uncounted; /* the log says that max_requests has no effect */
+	bool told_copies; /* the log says that a program without a port runs several times */
+	unsigned refs; /* slots, workers, app, rollout, queued operations */
+};
+
+struct worker {
+	worker_id id;
+	UT_hash_handle by_id;
+	struct app *app;
+	struct slot *slot;
+	unsigned number; /* by which it knows itself: its slot's, or one that it got as a spare */
+	bool promoted; /* it was a spare, and is a slot's worker */
+	struct generation *generation;
+	enum worker_state state;
+	enum leave_step step;
+	enum cause cause; /* why it leaves; CAUSE_NONE while it does not */
+	char reason[ACTION_TEXT_MAX]; /* of the last transition */
+	uint64_t since_us; /* last transition */
+	struct timer timer; /* what it means depends on state and step */
+	struct worker *next_leaving; /* in slot->leaving */
+
+	/* Process (spawn.c, death.c) */
+	pid_t pid; /* 0 before SPAWNED */
+	bool spawning; /* ACTION_SPAWN is out and not answered */
+	unsigned spawn_failures; /* IDLE: how often the system has refused it a process */
+	int exec_error; /* EVENT_EXEC_FAILED: errno, else 0 */
+	bool exec_transient; /* and the next start may succeed */
+	uint64_t spawned_us;
+	uint64_t start_us; /* the same, later by the master's standstills since */
+	int operator_signal; /* last signal sent on an operator's word */
+	bool ended; /* its process is reaped; the processes that it left behind are being stopped */
+
+	/* Socket (pair.c, steering.c) */
+	unsigned seat; /* 0 or 1, of worker_home() */
+	unsigned back; /* so many slots before its own is the one whose sockets it has (pair.c) */
+	bool has_epollset; /* one that the master filled; it may hold sockets of other slots */
+	unsigned neighbours; /* as it asked: 0 = all (T2) */
+
+	/* Reports and behaviour of the program (worker.c, appkind.c) */
+	bool speaks; /* sent a control message */
+	bool mute; /* closed its channel */
+	bool leads;
+	bool asked, answered; /* Node: it called listen(); that may be answered */
+	bool listens; /* EVENT_LISTENS came */
+	struct addresses at; /* addresses where it began to listen within ready_timeout */
+	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
+
+	/* Starting (ready.c) */
+	unsigned said; /* bits of enum ready_by: reports of readiness that did not count yet */
+	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
+	bool covered; /* STARTING: another worker would accept a test connection */
+	bool accepted; /* it accepted a test connection while it started */
+	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
+	bool excused; /* it can't be tested, so it need not accept a connection to be ready */
+	bool computes; /* STARTING: it used CORE_LOADING_MS of CPU time in the last second */
+	/* Why the last attempt of the probe failed, or "". */
+	char unready[WORKER_UNREADY_MAX];
+	uint64_t ready_us; /* 0 = never was */
+
+	/* Probes and the watchdog (stall.c) */
+	struct timer check; /* STARTING: time for a test; READY: next ping; STALLED: the watchdog's
+			     * patience ends; both: it should have said that it is alive */
+	struct timer probe; /* READY: next health probe */
+	bool probing; /* ACTION_PROBE is out and not answered */
+	unsigned probe_failures; /* in a row */
+	unsigned queue_len; /* of its seat, when last looked at */
+	uint64_t queue_since_us; /* that queue has not got shorter since; 0 = it is empty */
+	uint64_t stalled_us; /* since when; 0 = it is not */
+	bool silent; /* STALLED because a ping was not answered, not for its queue */
+	bool told; /* this stall was told of, so its end is */
+	bool tried; /* READY: tested with a connection, because it used much CPU time */
+	bool pinged; /* and has not answered */
+	bool keeps_time; /* it says by itself that it is alive (WATCHDOG=1), and is not pinged */
+	uint64_t alive_us; /* when it last said so, or began to serve */
+	uint64_t interval_us; /* in which it says so; 0 = nobody waits for it */
+
+	/* Limits (recycle.c, oom.c) */
+	struct timer life; /* READY: ends_us, or the time to see whether it counts requests */
+	uint64_t most_requests, ends_us; /* max_requests and max_lifetime, with jitter; 0 = none */
+	enum limit passed; /* it serves until its slot has a turn to replace it */
+	bool overran; /* the master ended it for max_memory_hard, or for `timeout` of a job */
+	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
+
+	/* Replacement and end (worker.c, leave.c) */
+	enum cause replace_cause; /* READY: shall be replaced for this when the timer fires */
+	char replace_reason[ACTION_TEXT_MAX]; /* or why it was ended, for a fault */
+	uint64_t asked_us; /* when it was first told to leave (drain or signal) */
+	bool waits; /* LEAVE_DELAY: until nobody else goes on using its socket */
+	bool standby; /* LEAVE_DELAY: it takes its slot back if the rollout fails (proof.c) */
+	bool hurries; /* LEAVE_QUIET: for CORE_LAST_REQUESTS_MS only */
+	bool written_off; /* survived KILL for CORE_KILL_WAIT_MS */
+};
+
+struct slot {
+	struct app *app;
+	unsigned index; /* of a place for a spare: the number of its last one */
+	bool spare; /* it is such a place, in app->spares */
+	enum slot_state state;
+	char reason[ACTION_TEXT_MAX];
+	uint64_t since_us;
+	struct timer timer; /* SLOT_BACKOFF: next start */
+	bool drained; /* by an operator: wants no worker until resumed */
+	int last_code, last_signal; /* of the last death; -1, 0 = none */
+
+	/* Workers */
+	struct worker *current; /* idle, starting or ready */
+	struct worker *next; /* replacement on its way, while current serves */
+	struct worker *leaving; /* draining and stopping ones */
+
+	/* Generations (rollout.c) */
+	struct generation *generation; /* of its next fresh worker */
+	struct generation *before; /* what it ran before the rollout that switched it */
+	/* The slot had a job of `before` that had ended, and `restart` wanted no other. */
+	bool before_ended;
+	bool ended_as_job; /* SLOT_EXITED: its app was no server then; a rollout may change that */
+
+	/* Where they accept and listen (pair.c, appkind.c) */
+	unsigned seat, back; /* the one in use: of current, or of the last one */
+	struct addresses at; /* addresses where its next worker has to listen */
+	unsigned at_generation, at_number; /* of that worker */
+	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
+	unsigned queue_len[2]; /* in the last sample */
+
+	/* When the next one starts (backoff.c) */
+	struct backoff backoff;
+	bool blocked; /* SLOT_BACKOFF: waits until processes of its last worker have ended */
+	bool early; /* its worker was started before early_us, the end of a pause, since connections
+		     * waited at its socket; until then it gets no new ones */
+	uint64_t early_us;
+	uint64_t owed_us; /* when the spare is started that makes up for the one it took */
+	bool recycled; /* its worker is being replaced because of a limit */
+
+	/* For `brood why`, `brood status` and the log */
+	uint64_t restarts; /* unplanned, in the life of the app */
+	uint64_t stalls;
+	uint64_t stalls_untold; /* short ones since the log last told of a stall */
+	struct history_entry history[HISTORY_LEN];
+	unsigned history_at; /* count of entries ever; newest is (at - 1) % LEN */
+};
+
+enum op_kind {
+	OP_START,
+	OP_STOP,
+	OP_RESTART,
+	OP_RELOAD,
+	OP_RUN,
+	OP_ROLLBACK,
+	OP_SCALE,
+	OP_DRAIN,
+	OP_RESUME,
+	OP_KIND_MAX,
+};
+
+/* One operation on one app; the head of app->ops runs, the others wait. */
+struct op {
+	enum op_kind kind;
+	struct generation *target; /* RELOAD, RESTART, or NULL */
+	unsigned workers; /* SCALE */
+	int slot; /* DRAIN, RESUME: -1 = all */
+	bool running;
+	bool starting; /* START: of a restart; RELOAD: without a rollout; ROLLBACK: the rollout that
+			* it took back was under way */
+	bool automatic; /* SCALE: by the load */
+	bool told; /* START, RESTART: the log says which app it waits for */
+	struct request **requests; /* who waits for it */
+	size_t requests_len;
+	char reason[ACTION_TEXT_MAX]; /* SCALE by the load */
+	char failure[ACTION_TEXT_MAX]; /* "" while nothing failed */
+	struct op *next;
+};
+
+/* One operator's request: answered when all operations made for it are over. */
+struct request {
+	request_id id;
+	unsigned pending;
+	bool failed;
+	bool first_start; /* of the master: its failure ends the master */
+	char app[49]; /* whose failure it was, "" = none */
+	char text[ACTION_TEXT_MAX];
+	struct request *next; /* in core->unanswered */
+};
+
+/* When an app with one of the keys `schedule` and `restart_at` has its next time. */
+struct alarm {
+	struct cron cron; /* by which due_s was found */
+	int64_t due_s; /* in seconds since 1970; 0 = not known yet */
+	bool run_waits; /* a run is due, and begins when the last one is over */
+	uint64_t restart_us; /* `restart_at`: older workers are replaced; 0 = none */
+	struct timer timer; /* `timeout` of the run that ends first */
+};
+
+/* The command of the key `release` (release.c). */
+struct release {
+	struct generation *of; /* for which it runs; NULL = none does */
+	bool given_up; /* it was told to end */
+	uint64_t since_us;
+	unsigned failed; /* the generation whose command failed, until that is told; 0 = none */
+	char failure[ACTION_TEXT_MAX];
+};
+
+/* The load of an app whose number of workers follows the load (scaling.c). */
+struct scaling {
+	struct timer timer; /* the next look */
+	uint64_t since_us; /* the last one */
+	unsigned looks,
+	    full; /* at the queues since then; those that found connections at each worker */
+	unsigned busy, calm; /* periods in a row */
+	unsigned workers; /* in these periods; 0 = there was none */
+};
+
+enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
+
+/* FORWARD: the new workers have to serve for a while before the rollout goes on, or is over. */
+enum hold {
+	HOLD_NONE,
+	HOLD_PROOF, /* for proof_ms (proof.c) */
+	HOLD_RUNS, /* canary or probation */
+	HOLD_OVER,
+};
+
+struct rollout {
+	enum rollout_state state;
+	enum hold hold;
+	struct timer timer; /* the end of the hold */
+	struct generation *to; /* FORWARD: new; BACK: kept to tell who must go back */
+	struct generation *from; /* what the app ran before */
+	unsigned old_len, new_len; /* slots before it, and when it is done */
+	bool announced; /* the old workers reported their readiness, so the new ones have to */
+	char reason[ACTION_TEXT_MAX]; /* why it failed */
+	uint64_t started_us; /* when the way forward or back began */
+	uint64_t ready_us; /* when the first new worker became ready; 0 = none has */
+};
+
+struct app {
+	struct core *core;
+	struct app *next;
+	char name[49];
+	enum app_wanted wanted;
+
+	/* Generations */
+	struct generation *generation; /* what it runs, or was last told to run */
+	struct generation *previous; /* what it ran before the last rollout; NULL = no way back */
+	unsigned last_number; /* of the newest generation ever */
+	unsigned output_number; /* of the generation whose configuration says where the output goes;
+				 * 0 = the master has to be told */
+
+	/* Slots, and places for spares */
+	struct slot **slots; /* slots_len in use; those >= target_len are leaving */
+	unsigned slots_len, slots_cap;
+	uint8_t *last_seats; /* of slots that are gone, where clients may wait; slots_cap of them */
+	unsigned target_len; /* slots wanted */
+	unsigned asked_len; /* the most slots that operations asked for since the last SLOT_GONE */
+	bool scaled; /* by an operator: kept over reloads that do not change `workers` */
+	struct slot **spares; /* places for spares; those not wanted rest */
+	unsigned spares_len;
+
+	/* Operations and rollouts (opqueue.c, rollout.c, schedule.c, release.c, scaling.c) */
+	struct op *ops;
+	bool ordered; /* the head of its operations waits for other apps */
+	struct request **going; /* requests that wait for the app to be gone */
+	size_t going_len;
+	struct rollout rollout;
+	struct alarm alarm;
+	struct release release;
+	struct scaling scaling;
+	bool recycles; /* some worker has passed a limit, or some slot is being recycled */
+
+	/* Kind of the program, as its workers have shown (appkind.c) */
+	enum app_kind kind; /* decided by the last worker that became ready */
+	bool ever_ready; /* any worker of it, ever */
+	bool tells_ready; /* its last worker that got ready said so itself */
+	uint64_t first_us; /* its first worker was started */
+	struct boot_budget boot; /* deaths before the app was ever ready */
+	struct worker *leader;
+
+	/* Sockets (steering.c, stall.c, pair.c) */
+	struct steer_table steer; /* as it was last given out */
+	bool steer_stale; /* something changed that it depends on */
+	uint64_t accepted_us; /* when a queue was last seen to get shorter; 0 = never */
+	bool held_off; /* until a worker is ready again */
+	bool shares; /* some worker has, or had, the socket of a neighbour (pair.c) */
+	/* All workers looked stalled at once: a queue may stand still for so long, if that is longer than stall_after. The
+	 * limit is halved when it is due. */
+	uint64_t still_limit_us;
+	uint64_t still_limit_due_us;
+
+	/* Counters, and what the log has told */
+	unsigned alive; /* workers with a process, all generations */
+	uint64_t starts, deaths; /* counters since the master's start */
+	/* Deaths of workers that were not told to end, and had not done their work. */
+	uint64_t crashes;
+	struct crash_log crash_log; /* of the programs that the slots run now */
+	uint64_t short_told_us; /* last line of the log about a shortage; 0 = none */
+};
+
+/* Returns the slot whose sockets are in use: the slot's own, or those of a neighbour. */
+static inline unsigned
+slot_home(const struct slot *s)
+{
+	return s->index - s->back;
+}
+
+static inline unsigned
+worker_home(const struct worker *w)
+{
+	return w->slot->index - w->back;
+}
+
+struct core {
+	struct app *apps; /* in the order in which they came */
+	struct worker *workers; /* uthash by id */
+	worker_id last_worker;
+	unsigned alive; /* workers with a process */
+	struct timer_heap timers;
+	uint64_t now_us, last_step_us;
+	uint64_t rng;
+	bool knows_clock; /* EVENT_CLOCK came */
+	int64_t ahead_s; /* wall_s - boot_s of the last one */
+	enum conf_exit_when exit_when;
+	uint64_t start_patience_us; /* see core_set_start_patience() */
+	bool awaited; /* see core_set_awaited() */
+	enum shutdown_mode shutdown;
+	bool started; /* the first start is over */
+	uint64_t oom_kills; /* that explained the death of a worker */
+	/* By then the workers that EVENT_OOM_KILLS was about have ended, or live on (oom.c). */
+	struct timer oom;
+	struct timer measure; /* armed while a worker has a limit of memory */
+	unsigned pending_spawns; /* workers with `spawning` set */
+	unsigned written_off;
+	struct request **stopping; /* requests that wait for the end */
+	size_t stopping_len;
+	struct request *unanswered; /* settled when there was no memory for the answer */
+	bool failed_start;
+	bool exited; /* ACTION_EXIT was given */
+	int exit_code;
+	struct action_list *out; /* during a step */
+};
+
+unsigned app_count_ready(const struct app *a); /* slots that serve */
+/* How many workers the operators want: what the last `scale` says, even if it still waits for another operation. */
+unsigned app_scaled_to(const struct app *a);
+unsigned app_count_alive(const struct app *a); /* processes of all generations */
+unsigned app_count_leaving(const struct app *a);
+/* Returns a worker that accepts from that seat of slot `home`, or will when it has started; if there are
+ * several, the one that does it best: a ready one before one that leaves or is stalled. NULL if there is
+ * none. */
+const struct worker *app_find_reader(const struct app *a, unsigned home, unsigned seat);
+/* The same, of those for which fits() returns true. */
+const struct worker *app_find_reader_that(const struct app *a, unsigned home, unsigned seat,
+    bool (*fits)(void *arg, const struct worker *w), void *arg);
+/* Returns true if another process has the socket of w, too. */
+bool worker_has_company(const struct worker *w);
+struct app *core_find_app(const struct core *c, const char *name);
+/* Returns true if any slot of any app serves. */
+bool core_serves(const struct core *c);
+struct worker *core_find_worker(const struct core *c, worker_id id);
+/* Returns what operators mean by APP.N, or NULL: slot N, or if there are fewer slots, the slot or the spare's place of
+ * the worker that knows itself by N. */
+const struct slot *app_find_place(const struct app *a, unsigned n);
+/* Returns the worker that other workers mean by n, or NULL: the one that knows itself by n, else that of slot n. */
+const struct worker *app_find_number(const struct app *a, unsigned n);
+/* Returns true if the slot's last worker has done its work: its program serves no port, it ended with
+ * status 0, and `restart` wants no other. The slot counts as healthy, like one that serves. */
+bool slot_is_done(const struct slot *s);
+unsigned app_count_done(const struct app *a); /* wanted slots that are done */
+/* Returns true if the app runs at the times of the key `schedule` only; g may be NULL. */
+bool schedule_is_set(const struct generation *g);
+/* Returns the app that a has to wait for before it starts or restarts (key `after`), or NULL. */
+const struct app *app_waits_for(const struct app *a);
+/* Returns true if a start of the slot's worker has failed, and none has got ready since. */
+bool slot_is_failing(const struct slot *s);
+/* Returns true if restart delays of the app are growing, so that it matters whether it has clients. */
+bool app_is_backing_off(const struct app *a);
+/* Next deadline of a slot or its worker for people, 0 = none. */
+uint64_t slot_next_deadline(const struct slot *s);
+/* Returns true if the worker starts, and counts as ready when that deadline passes and it is still alive. */
+bool worker_is_ready_by_age(const struct worker *w);
+
+#endif

@@ -1,0 +1,674 @@
+/*
+ * core: takes one event, lets the file that it concerns decide, then lets every app advance. This
+ * file knows who is concerned and nothing of what is decided.
+ */
+#include "broodd/core/core.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "lib/util/units.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/oom.h"
+#include "broodd/core/operation.h"
+#include "broodd/core/opqueue.h"
+#include "broodd/core/order.h"
+#include "broodd/core/queues.h"
+#include "broodd/core/recycle.h"
+#include "broodd/core/release.h"
+#include "broodd/core/request.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/scaling.h"
+#include "broodd/core/schedule.h"
+#include "broodd/core/shutdown.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/stall.h"
+#include "broodd/core/steering.h"
+#include "broodd/core/succession.h"
+#include "broodd/core/worker.h"
+
+/* Room for the actions of an ordinary step; larger ones grow as they go. */
+#define STEP_ACTIONS    64
+#define ANSWER_AGAIN_US (100 * 1000) /* after there was no memory for an answer */
+
+struct core *
+core_new(uint64_t seed)
+{
+	struct core *c = mem_calloc(1, sizeof(*c));
+
+	if (!c)
+		return NULL;
+	c->rng = seed * 2 + 1;
+	timer_init(&c->measure, TIMER_MEASURE, c);
+	timer_init(&c->oom, TIMER_OOM, c);
+	return c;
+}
+
+void
+core_free(struct core *c)
+{
+	struct worker *w, *next_worker;
+	struct app *a, *next;
+
+	if (!c)
+		return;
+	c->out = NULL; /* nobody is left to take the cookies back */
+	HASH_ITER (by_id, c->workers, w, next_worker)
+		worker_free(w);
+	for (a = c->apps; a; a = next) {
+		next = a->next;
+		app_free(a);
+	}
+	request_forget_all(&c->stopping, &c->stopping_len);
+	while (c->unanswered) {
+		struct request *r = c->unanswered;
+
+		c->unanswered = r->next;
+		mem_free(r);
+	}
+	timer_heap_done(&c->timers);
+	mem_free(c);
+}
+
+void
+core_set_exit_when(struct core *c, enum conf_exit_when when)
+{
+	c->exit_when = when;
+}
+
+void
+core_set_start_patience(struct core *c, uint64_t ms)
+{
+	c->start_patience_us = ms * 1000;
+}
+
+void
+core_set_awaited(struct core *c, bool awaited)
+{
+	c->awaited = awaited;
+}
+
+struct app *
+core_find_app(const struct core *c, const char *name)
+{
+	for (struct app *a = c->apps; a; a = a->next)
+		if (strcmp(a->name, name) == 0)
+			return a;
+	return NULL;
+}
+
+bool
+core_serves(const struct core *c)
+{
+	const struct app *a = c->apps;
+
+	while (a && app_count_ready(a) == 0)
+		a = a->next;
+	return a != NULL;
+}
+
+struct worker *
+core_find_worker(const struct core *c, worker_id id)
+{
+	struct worker *w;
+
+	HASH_FIND(by_id, c->workers, &id, sizeof(id), w);
+	return w;
+}
+
+uint64_t
+core_next_deadline(const struct core *c)
+{
+	const struct timer *t = timer_heap_first(&c->timers);
+	uint64_t due_us = t ? t->due_us : CORE_NO_DEADLINE;
+
+	if (c->unanswered && due_us > c->last_step_us + ANSWER_AGAIN_US)
+		due_us = c->last_step_us + ANSWER_AGAIN_US;
+	return due_us;
+}
+
+/* --- a whole configuration ----------------------------------------------------------------- */
+
+static void
+drop_app(struct core *c, struct app *a)
+{
+	struct app **at = &c->apps;
+
+	while (*at != a)
+		at = &(*at)->next;
+	*at = a->next;
+	app_free(a);
+}
+
+static void
+append_app(struct core *c, struct app *a)
+{
+	struct app **at = &c->apps;
+
+	while (*at)
+		at = &(*at)->next;
+	*at = a;
+}
+
+/* Returns true if the new configuration has the app, changed or not. */
+static bool
+is_configured(const struct event *ev, const char *name)
+{
+	for (size_t i = 0; i < ev->configure.len; i++)
+		if (strcmp(ev->configure.targets[i].conf->name, name) == 0)
+			return true;
+	for (size_t i = 0; i < ev->configure.kept_len; i++)
+		if (strcmp(ev->configure.kept[i], name) == 0)
+			return true;
+	return false;
+}
+
+/* An app whose workers live already. */
+static void
+take_inherited(struct core *c, const struct core_target *t, struct request *r)
+{
+	struct app *a = app_new(c, t);
+
+	c->started = true;
+	if (a)
+		append_app(c, a);
+	if (a && inherit_app(a, t) == 0)
+		return;
+	r->pending++;
+	request_settle(c, r, true, "out of memory");
+}
+
+/* One app of a new configuration. Its launch is the core's from here on, whatever comes: where
+ * memory ends the request fails and the cookie goes back. */
+static void
+configure_app(struct core *c, const struct core_target *t, struct request *r)
+{
+	struct app *a = core_find_app(c, t->conf->name);
+	const struct op_args args = {.target = t, .workers = t->workers, .slot = -1};
+	enum op_kind kind = OP_RELOAD;
+	int rc = -ENOMEM;
+
+	if (t->inherited) {
+		take_inherited(c, t, r);
+		return;
+	}
+	if (!a) {
+		kind = t->rests ? OP_RELOAD : OP_START;
+		if ((a = app_new(c, t)))
+			append_app(c, a);
+	} else if (a->wanted == APP_GO) {
+		/* The app was being removed, and is wanted again. */
+		request_settle_all(c, &a->going, &a->going_len, true, "configured again");
+		kind = t->rests ? OP_RELOAD : OP_RESTART;
+		a->wanted = APP_REST;
+	}
+	if (a)
+		rc = opqueue_add(a, kind, &args, r);
+	if (rc != 0) {
+		if (a && !a->generation && !a->ops)
+			drop_app(c, a); /* new, and without what it should run */
+		action_push(c, ACTION_FORGET)->launch = t->launch;
+		r->pending++;
+		request_settle(
+		    c, r, true, rc == -EBUSY ? "too many operations wait" : "out of memory");
+	}
+}
+
+static void
+remove_app(struct app *a, struct request *r)
+{
+	app_rest(a, APP_GO, CAUSE_OPERATOR, "removed from the configuration", true);
+	opqueue_fail_all(a, "removed from the configuration");
+	release_end(a, false);
+	(void)request_add(&a->going, &a->going_len, r);
+}
+
+static int
+on_configure(struct core *c, const struct event *ev)
+{
+	struct request *r = request_new(ev->request);
+
+	if (!r)
+		return -ENOMEM;
+	r->first_start = !c->started && !c->apps;
+	/* Held open while operations are added, so that none of them can settle it early. */
+	r->pending = 1;
+	for (size_t i = 0; i < ev->configure.len; i++)
+		configure_app(c, &ev->configure.targets[i], r);
+	for (struct app *a = c->apps; a; a = a->next)
+		if (a->wanted != APP_GO && !is_configured(ev, a->name))
+			remove_app(a, r);
+	request_settle(c, r, false, "");
+	return 0;
+}
+
+/* --- one app ------------------------------------------------------------------------------- */
+
+static int
+on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind kind)
+{
+	bool with_target = kind == OP_RELOAD || kind == OP_RESTART;
+	const struct op_args args = {
+	    .target = with_target ? &ev->target : NULL,
+	    .workers = kind == OP_SCALE ? ev->scale.workers : a->target_len,
+	    .slot = kind == OP_DRAIN || kind == OP_RESUME ? ev->drain.slot : -1,
+	    .reason = kind == OP_SCALE ? ev->scale.reason : NULL,
+	    .under_way = kind == OP_ROLLBACK && a->rollout.state != ROLLOUT_NONE,
+	};
+	struct request *r = request_new(ev->request);
+	int rc;
+
+	if (!r)
+		return -ENOMEM;
+	memcpy(r->app, a->name, sizeof(r->app));
+	rc = opqueue_add(a, kind, &args, r);
+	if (rc != 0) {
+		mem_free(r);
+		if (rc != -EBUSY)
+			return rc;
+		if (with_target)
+			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
+		request_reply_now(
+		    c, ev->request, REPLY_BUSY, "%s: too many operations wait", a->name);
+	} else if (args.under_way) {
+		rollout_take_back(a);
+	}
+	return 0;
+}
+
+/* Returns the worker that people mean by the slot: if it has none, the last one that is leaving it. */
+static struct worker *
+worker_of(const struct slot *s)
+{
+	struct worker *w = s->current ? s->current : s->leaving;
+
+	return w && w->pid != 0 ? w : NULL;
+}
+
+static void
+on_kill(struct core *c, const struct event *ev, struct app *a)
+{
+	const struct slot *s = app_find_place(a, ev->kill.slot);
+	struct worker *w = s ? worker_of(s) : NULL;
+	struct action *act;
+	char name[16];
+
+	if (!w) {
+		request_reply_now(
+		    c, ev->request, REPLY_FAILED, "%s.%u has no worker", a->name, ev->kill.slot);
+		return;
+	}
+	w->operator_signal = ev->kill.signal;
+	act = action_push_worker(w, ACTION_SIGNAL);
+	act->signal.signal = ev->kill.signal;
+	/* The answer first: who waits for it has asked for no progress. */
+	request_reply_now(c, ev->request, REPLY_DONE, "sent SIG%s to %s.%u, pid %d",
+	    signal_to_string(ev->kill.signal, name), a->name, ev->kill.slot, (int)w->pid);
+	note_worker(w, NOTE_SIGNAL_SENT, false, "SIG%s sent on an operator's word",
+	    signal_to_string(ev->kill.signal, name));
+}
+
+static bool
+signal_current(const struct slot *s, int sig)
+{
+	struct worker *w = s->current;
+
+	if (!w || w->pid == 0)
+		return false;
+	w->operator_signal = sig;
+	action_push_worker(w, ACTION_SIGNAL)->signal.signal = sig;
+	return true;
+}
+
+static void
+on_signal(struct core *c, const struct event *ev, struct app *a)
+{
+	unsigned n = 0;
+	char name[16];
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		n += signal_current(a->slots[i], ev->signal.signal);
+	for (unsigned i = 0; i < a->spares_len; i++)
+		n += signal_current(a->spares[i], ev->signal.signal);
+	request_reply_now(c, ev->request, n > 0 ? REPLY_DONE : REPLY_FAILED,
+	    "sent SIG%s to %u worker%s of %s", signal_to_string(ev->signal.signal, name), n,
+	    n == 1 ? "" : "s", a->name);
+	if (n > 0)
+		note_app(a, NOTE_SIGNAL_SENT, false,
+		    "SIG%s sent to %u worker%s on an operator's word",
+		    signal_to_string(ev->signal.signal, name), n, n == 1 ? "" : "s");
+}
+
+/* DRAIN or RESUME of every app: one request, answered when all have done it. */
+static int
+on_drain_all(struct core *c, const struct event *ev)
+{
+	const struct op_args args = {.slot = -1};
+	enum op_kind kind = ev->kind == EVENT_DRAIN ? OP_DRAIN : OP_RESUME;
+	struct request *r = request_new(ev->request);
+
+	if (!r)
+		return -ENOMEM;
+	r->pending = 1;
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (a->wanted == APP_GO || opqueue_add(a, kind, &args, r) == 0)
+			continue;
+		r->pending++;
+		request_settle(c, r, true, "too many operations wait, or out of memory");
+	}
+	request_settle(c, r, false, "");
+	return 0;
+}
+
+static int
+on_operator_event(struct core *c, const struct event *ev)
+{
+	bool with_target = ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART;
+	struct app *a = ev->app ? core_find_app(c, ev->app) : NULL;
+
+	if (!ev->app && c->shutdown == SHUTDOWN_NONE &&
+	    (ev->kind == EVENT_DRAIN || ev->kind == EVENT_RESUME))
+		return on_drain_all(c, ev);
+	if (!a || a->wanted == APP_GO || c->shutdown != SHUTDOWN_NONE) {
+		if (with_target)
+			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
+		request_reply_now(c, ev->request, REPLY_FAILED, "%s",
+		    c->shutdown != SHUTDOWN_NONE ? "the master is stopping" : "no such app");
+		return 0;
+	}
+	switch (ev->kind) {
+	case EVENT_RELOAD:
+		return on_app_op(c, ev, a, OP_RELOAD);
+	case EVENT_RESTART:
+		return on_app_op(c, ev, a, OP_RESTART);
+	case EVENT_START:
+		return on_app_op(c, ev, a, OP_START);
+	case EVENT_STOP:
+		return on_app_op(c, ev, a, OP_STOP);
+	case EVENT_RUN:
+		return on_app_op(c, ev, a, OP_RUN);
+	case EVENT_ROLLBACK:
+		return on_app_op(c, ev, a, OP_ROLLBACK);
+	case EVENT_SCALE:
+		return on_app_op(c, ev, a, OP_SCALE);
+	case EVENT_DRAIN:
+		return on_app_op(c, ev, a, OP_DRAIN);
+	case EVENT_RESUME:
+		return on_app_op(c, ev, a, OP_RESUME);
+	case EVENT_KILL:
+		on_kill(c, ev, a);
+		return 0;
+	default:
+		on_signal(c, ev, a);
+		return 0;
+	}
+}
+
+static int
+on_shutdown(struct core *c, const struct event *ev)
+{
+	struct request *r = NULL;
+
+	if (ev->request != 0 && !(r = request_new(ev->request)))
+		return -ENOMEM;
+	shutdown_begin(c, ev->shutdown.mode, r);
+	return 0;
+}
+
+/* --- time ---------------------------------------------------------------------------------- */
+
+/* A deadline that is missed by far means that the master itself stood still (stopped, or with the
+ * whole machine). No worker could be heard in time, so all deadlines start again (M4). The
+ * standstill began at some time between the last step and the deadline. An idle master may have made
+ * no step for hours: at most CORE_FORGIVEN_MS of that time count. */
+static void
+forgive_standstill(struct core *c)
+{
+	const struct timer *first = timer_heap_first(&c->timers);
+	uint64_t gap_us = c->now_us - c->last_step_us, most_us;
+	struct action *act;
+
+	if (!first || first->due_us + CORE_LATE_MS * 1000ull >= c->now_us)
+		return;
+	most_us = c->now_us - first->due_us + CORE_FORGIVEN_MS * 1000ull;
+	if (gap_us > most_us)
+		gap_us = most_us;
+	timer_heap_shift(&c->timers, gap_us);
+	stall_forgive(c, gap_us);
+	for (struct app *a = c->apps; a; a = a->next) {
+		a->rollout.started_us += gap_us;
+		a->rollout.ready_us += a->rollout.ready_us ? gap_us : 0;
+		a->first_us += gap_us;
+	}
+	act = action_push(c, ACTION_NOTE);
+	act->note.kind = NOTE_LATE;
+	act->note.bad = true;
+	text_format(act->text, "the master stood still for up to %.1f s: all deadlines start again",
+	    (double)gap_us / 1e6);
+}
+
+static void
+fire_timers(struct core *c)
+{
+	struct timer *t;
+
+	while ((t = timer_heap_first(&c->timers)) && t->due_us <= c->now_us) {
+		timer_drop(&c->timers, t);
+		switch (t->kind) {
+		case TIMER_WORKER:
+			worker_on_timer(t->owner);
+			break;
+		case TIMER_CHECK:
+			stall_on_check(t->owner);
+			break;
+		case TIMER_APP:
+			schedule_on_timeout(t->owner);
+			break;
+		case TIMER_HOLD:
+			rollout_on_timer(t->owner);
+			break;
+		case TIMER_LOAD:
+			scaling_on_timer(t->owner);
+			break;
+		case TIMER_PROBE:
+			stall_on_probe_due(t->owner);
+			break;
+		case TIMER_LIFE:
+			recycle_on_life(t->owner);
+			break;
+		case TIMER_MEASURE:
+			recycle_on_measure_due(t->owner);
+			break;
+		case TIMER_OOM:
+			oom_on_due(t->owner);
+			break;
+		case TIMER_SLOT:
+			slot_on_timer(t->owner);
+			break;
+		}
+	}
+}
+
+/* --- the step ------------------------------------------------------------------------------ */
+
+/* An app that waits for another one is looked at again, since the other may have advanced after it. */
+static void
+advance_apps(struct core *c)
+{
+	bool any_began;
+
+	for (struct app *a = c->apps; a; a = a->next)
+		app_advance(a);
+	do {
+		any_began = false;
+		for (struct app *a = c->apps; a; a = a->next) {
+			if (!a->ordered)
+				continue;
+			app_advance(a);
+			any_began |= !a->ordered;
+		}
+	} while (any_began);
+	for (struct app *a = c->apps; a; a = a->next)
+		order_tell(a);
+}
+
+static void
+remove_gone_apps(struct core *c)
+{
+	struct app **at = &c->apps;
+	char text[ACTION_TEXT_MAX];
+
+	while (*at) {
+		struct app *a = *at;
+
+		if (a->wanted == APP_GO && !app_lives(a)) {
+			text_format(text, "%s is removed", a->name);
+			request_settle_all(c, &a->going, &a->going_len, false, text);
+		}
+		/* The memory of a process that survives KILL is still in use. */
+		if (a->wanted != APP_GO || !app_is_empty(a)) {
+			at = &a->next;
+			continue;
+		}
+		*at = a->next;
+		action_push_app(a, ACTION_APP_GONE);
+		app_free(a);
+	}
+}
+
+static void
+on_queues(struct app *a, const struct event *ev)
+{
+	scaling_on_queues(a, ev->queues.items, ev->queues.len);
+	queues_look(a, ev->queues.items, ev->queues.len);
+}
+
+static void
+on_verified(struct app *a, const struct event *ev)
+{
+	operation_on_verified(a, ev->verified.intact, ev->verified.what);
+	rollout_on_verified(a, ev->verified.intact, ev->verified.what);
+}
+
+static int
+take_event(struct core *c, const struct event *ev)
+{
+	struct worker *w;
+	struct app *a;
+
+	switch (ev->kind) {
+	case EVENT_TIME:
+		return 0;
+	case EVENT_CLOCK:
+		schedule_on_clock(c, ev);
+		return 0;
+	case EVENT_CONFIGURE:
+		if (c->shutdown == SHUTDOWN_NONE)
+			return on_configure(c, ev);
+		for (size_t i = 0; i < ev->configure.len; i++)
+			action_push(c, ACTION_FORGET)->launch = ev->configure.targets[i].launch;
+		request_reply_now(c, ev->request, REPLY_FAILED, "the master is stopping");
+		return 0;
+	case EVENT_RELOAD:
+	case EVENT_RESTART:
+	case EVENT_START:
+	case EVENT_STOP:
+	case EVENT_RUN:
+	case EVENT_ROLLBACK:
+	case EVENT_SCALE:
+	case EVENT_KILL:
+	case EVENT_SIGNAL:
+	case EVENT_DRAIN:
+	case EVENT_RESUME:
+		return on_operator_event(c, ev);
+	case EVENT_SHUTDOWN:
+		return on_shutdown(c, ev);
+	case EVENT_VERIFIED:
+		if (ev->app && (a = core_find_app(c, ev->app)))
+			on_verified(a, ev);
+		return 0;
+	case EVENT_LOAD:
+		if (ev->app && (a = core_find_app(c, ev->app)))
+			scaling_on_load(a, ev->load.busy_us);
+		return 0;
+	case EVENT_COMMAND_ENDED:
+		if (ev->app && (a = core_find_app(c, ev->app)))
+			release_on_ended(a, ev->command_ended.ok, ev->command_ended.what);
+		return 0;
+	case EVENT_QUEUES:
+		if (ev->app && (a = core_find_app(c, ev->app)))
+			on_queues(a, ev);
+		return 0;
+	case EVENT_MEMORY:
+		recycle_on_memory(c, ev->memory.items, ev->memory.len);
+		return 0;
+	case EVENT_SPAWNED:
+	case EVENT_SPAWN_FAILED:
+	case EVENT_EXEC_FAILED:
+	case EVENT_EXITED:
+	case EVENT_GONE:
+	case EVENT_READY:
+	case EVENT_SPOKE:
+	case EVENT_STOPPING:
+	case EVENT_REPLACE:
+	case EVENT_PROTOCOL_FAULT:
+	case EVENT_CHANNEL_CLOSED:
+	case EVENT_EXTEND:
+	case EVENT_EPOLLSET:
+	case EVENT_ALIVE:
+	case EVENT_INTERVAL:
+	case EVENT_TRIGGER:
+	case EVENT_ASKED:
+	case EVENT_LISTENS:
+	case EVENT_EMPTIED:
+	case EVENT_QUIET:
+	case EVENT_PROBED:
+	case EVENT_BUSY:
+	case EVENT_REQUESTS:
+	case EVENT_OOM_KILLS:
+		if ((w = core_find_worker(c, ev->worker)))
+			worker_on_event(w, ev);
+		return 0;
+	case EVENT_KIND_MAX:
+		break;
+	}
+	return -EINVAL;
+}
+
+int
+core_step(struct core *c, uint64_t now_us, const struct event *ev, struct action_list *out)
+{
+	int rc;
+
+	if (c->exited)
+		return 0;
+	rc = action_list_reserve(out, STEP_ACTIONS);
+	if (rc != 0)
+		return rc;
+	c->out = out;
+	c->now_us = now_us;
+	forgive_standstill(c);
+	c->last_step_us = now_us;
+	request_answer_late(c);
+	rc = take_event(c, ev);
+	/* Deadlines count only if no event is left: the loop may be late, and an event that waits in a socket may have
+	 * come in time (T2). Advancing may set deadlines that are due at once, so they are looked at again. */
+	do {
+		if (ev->kind == EVENT_TIME)
+			fire_timers(c);
+		advance_apps(c);
+	} while (ev->kind == EVENT_TIME && core_next_deadline(c) <= c->now_us);
+	remove_gone_apps(c);
+	shutdown_check_exit_when(c);
+	shutdown_in_order(c);
+	for (struct app *a = c->apps; a; a = a->next) {
+		steer_settle(a);
+		app_settle_output(a);
+	}
+	shutdown_advance(c);
+	c->out = NULL;
+	return rc;
+}

@@ -1,0 +1,103 @@
+/*
+ * core: the cluster's mind. An event and the time go in, actions come out; nothing else.
+ *
+ * Use: core_new(), then for each thing that happens core_step(); perform the actions; sleep
+ * until core_next_deadline() or the next happening. Single-threaded, never blocks, does not
+ * recurse. Memory for essential paths is taken when an app is configured; where memory ends all
+ * the same, a start waits and is tried again.
+ */
+#ifndef BROOD_CORE_CORE_H
+#define BROOD_CORE_CORE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "broodd/conf/conf.h"
+#include "broodd/core/action.h"
+#include "broodd/core/event.h"
+
+struct core;
+
+#define CORE_ALIVE_READY_MS 1000 /* a silent program counts as ready after this */
+#define CORE_LOADING_MS \
+	100 /* a silent program that uses so much CPU time in a second still loads */
+#define CORE_LOADING_MAX_MS 30000 /* after this, a program that always computes is a job */
+#define CORE_SHOW_MS        8000 /* a program that neither listened nor accepted is a job */
+#define CORE_TAKE_MS        1000 /* time for a ready worker to accept on the offered socket */
+#define CORE_TEST_AFTER_MS  20 /* a program that has said nothing by then is tested */
+#define CORE_LAST_REQUESTS_MS \
+	3000 /* for requests at the end of a server that handles its stop signal */
+#define CORE_QUICK_STOP_MS      5000 /* SHUTDOWN_QUICK: stop signal to KILL */
+#define CORE_KILL_WAIT_MS       5000 /* after KILL: then it is called unkillable */
+#define CORE_DRAIN_ACK_MS       1000 /* "drain" to "stopping", else the stop signal goes out */
+#define CORE_CHANNEL_GRACE_MS   5000 /* channel closed to being replaced */
+#define CORE_CHANNEL_END_MS     1000 /* channel closed at the end of a drain to the stop signal */
+#define CORE_SPAWN_RETRY_MS     1000 /* after a transient failure of fork */
+#define CORE_SHORTAGE_TRIES     5 /* then the first start may fail for want of descriptors */
+#define CORE_SHORTAGE_TELL_MS   60000 /* from one log line of an app about that to the next */
+#define CORE_CRASH_DELAY_MAX_MS 1000 /* ceiling of the delay between deaths after ready */
+#define CORE_CRASH_FORGET_MS    10000 /* uptime after which crashes are forgotten */
+#define CORE_STANDBY_MS         1000 /* how long all old workers stand by in a rollout */
+#define CORE_MEMORY_FORGET_MS   60000 /* a worker that outgrows max_memory sooner is a warning sign */
+#define CORE_MEMORY_DELAY_MS    1000 /* first delay before such a worker is replaced */
+#define CORE_OFTEN_CRASHES      3 /* an app with so many within CORE_OFTEN_MS crashes often */
+#define CORE_OFTEN_MS           300000
+#define CORE_LOAD_MS            5000 /* from one look at the load to the next (workers = 2-8) */
+#define CORE_LATE_MS            2000 /* a deadline missed by this much: we were stopped (M4) */
+#define CORE_FORGIVEN_MS \
+	60000 /* an idle master may have stood still for so much longer than it knows */
+#define CORE_HOLD_OFF_MS 500 /* nobody starts for so long: clients shall try again */
+#define CORE_ALL_STALLED_MS \
+	64 /* where all are slow, a queue stands still for at most this,
+				   or twice stall_after */
+#define CORE_ALL_STALLED_FORGET_MS 1000 /* then that time is halved */
+#define CORE_STALL_LONG_MS         1000 /* the log tells of a stall that lasts so long */
+#define CORE_MEASURE_MS            10000 /* between two measurements of memory */
+#define CORE_FIRST_MEASURE_MS      1000 /* from a worker's readiness */
+#define CORE_NEAR_LIMIT_PART       20 /* a worker within 1/20 of a limit is near it */
+#define CORE_OOM_WAIT_MS           3000 /* a process that the kernel has killed ends within this time */
+#define CORE_COUNT_MS \
+	10000 /* by then a program that counts its requests has spoken, and a server listens */
+#define CORE_NO_DEADLINE UINT64_MAX
+#define CORE_NO_ALARM    INT64_MAX
+
+/* seed: for jitter; any number. NULL without memory. */
+struct core *core_new(uint64_t seed);
+/* Frees the core with all that it knows. c may be NULL. */
+void core_free(struct core *c);
+/* Says when the master ends by itself. */
+void core_set_exit_when(struct core *c, enum conf_exit_when when);
+/* Limits the first start to ms. If workers still die before they are ready, their slots give up
+ * then, even if restart_limit allows more deaths. With 0, only restart_limit counts. */
+void core_set_start_patience(struct core *c, uint64_t ms);
+/* Says whether somebody waits for the outcome of the first start. Then an app that has never served gives up after as
+ * many deaths as restart_limit allows, no matter within which time, and a slot gives up if the master can't open enough
+ * descriptors for its worker. */
+void core_set_awaited(struct core *c, bool awaited);
+
+/* Takes one event at now_us (monotonic, never less than before) and appends actions to out.
+ * 0, or a negative errno when the event could not be taken (-ENOMEM: nothing changed, launch
+ * cookies of the event still belong to the caller). Requests always get exactly one
+ * ACTION_REPLY, now or later, unless an error is returned. */
+int core_step(struct core *c, uint64_t now_us, const struct event *ev, struct action_list *out);
+
+/* How far the first start is, as a service manager needs to know it. */
+enum start_stage {
+	START_UNDER_WAY, /* some worker starts for the first time: it gets ready or fails in time */
+	START_FAILING, /* nothing serves, and all that is left are further tries */
+	START_OVER, /* all apps serve, or have failed at least once beside one that serves */
+};
+enum start_stage core_start_stage(const struct core *c);
+
+/* When EVENT_TIME is next needed, or CORE_NO_DEADLINE. */
+uint64_t core_next_deadline(const struct core *c);
+
+/* The time of day at which EVENT_CLOCK is next needed, in seconds since 1970: 0 = at once, or
+ * CORE_NO_ALARM. It is needed, too, when somebody sets the clock. */
+int64_t core_next_alarm(const struct core *c);
+
+/* NULL when all is well, else which invariant does not hold. Cheap enough for every step. */
+const char *core_check(const struct core *c);
+
+#endif

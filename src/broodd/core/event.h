@@ -1,0 +1,285 @@
+/*
+ * event: everything that the core can be told. The core learns nothing in any other way: no
+ * system call, no clock, no file; each event carries the time.
+ *
+ * Pointers in an event are only read during core_step(), but for `launch` cookies, which the
+ * core keeps and gives back with ACTION_FORGET.
+ */
+#ifndef BROOD_CORE_EVENT_H
+#define BROOD_CORE_EVENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "lib/format/cron.h"
+#include "broodd/core/ending.h"
+
+struct conf_app;
+struct inherited_app;
+
+/* Names one worker for ever: never reused in the life of a master. 0 = none. */
+typedef uint32_t worker_id;
+/* Names one request of an operator; chosen by the loop; 0 = nobody waits for the answer. */
+typedef uint32_t request_id;
+
+/* Stands for the address in EVENT_LISTENS if only one process at a time can listen there. */
+#define ADDRESS_UNSHARED "a port that cannot be shared"
+
+/* Stands for any UNIX socket: its path may be in the directory of a release, and change with that. */
+#define ADDRESS_UNIX "a UNIX socket"
+
+enum event_kind {
+	EVENT_TIME, /* nothing else has happened: deadlines are looked at, by this event only */
+	EVENT_CLOCK, /* the time of day: core_next_alarm() has come, or somebody set the clock */
+	/* operators */
+	EVENT_CONFIGURE, /* a whole configuration: start, roll out, keep, remove */
+	EVENT_RELOAD, /* one app: roll out target */
+	EVENT_RESTART, /* one app: stop all, then start target */
+	EVENT_START, /* one app that rests */
+	EVENT_STOP, /* one app shall rest */
+	EVENT_RUN, /* one app: run the job now */
+	EVENT_ROLLBACK, /* one app: back to what ran before the last rollout */
+	EVENT_SCALE,
+	EVENT_KILL, /* one worker gets a signal */
+	EVENT_SIGNAL, /* all workers of an app get a signal */
+	EVENT_DRAIN, /* one slot, all of an app, or (app NULL) of every app: sockets stay */
+	EVENT_RESUME,
+	EVENT_SHUTDOWN,
+	/* outcomes of actions */
+	EVENT_SPAWNED,
+	EVENT_SPAWN_FAILED, /* no process came to be */
+	EVENT_EXEC_FAILED, /* a process came to be, and could not become the program;
+					 * always followed by EVENT_EXITED */
+	EVENT_EXITED, /* its process was reaped */
+	EVENT_GONE, /* all processes that it left behind (exited.left) have ended, too */
+	EVENT_VERIFIED,
+	EVENT_LOAD, /* outcome of ACTION_LOAD */
+	EVENT_COMMAND_ENDED, /* of ACTION_RUN_COMMAND; each gets one */
+	/* workers */
+	EVENT_READY,
+	EVENT_SPOKE, /* first control message: it understands brood */
+	EVENT_STOPPING, /* drains on its own, or agrees to */
+	EVENT_REPLACE, /* asks to be replaced */
+	EVENT_PROTOCOL_FAULT, /* its channel was closed for what it sent */
+	EVENT_CHANNEL_CLOSED, /* it closed the channel, having spoken brood on it */
+	EVENT_EXTEND, /* asked for more time (EXTEND_TIMEOUT_USEC) */
+	EVENT_EPOLLSET, /* asks for its epoll set */
+	EVENT_ALIVE, /* answered a ping, or said so by itself, as it will again (alive.unasked) */
+	EVENT_INTERVAL, /* in which it says so from now on (WATCHDOG_USEC) */
+	EVENT_TRIGGER, /* wants to be aborted (WATCHDOG=trigger) */
+	EVENT_ASKED, /* its listen() waits for ACTION_ANSWER (Node) */
+	EVENT_LISTENS, /* its program called listen() for a TCP address that it bound itself, or inherited */
+	/* sockets */
+	EVENT_QUEUES, /* a look at the accept queues of an app, while any is not empty */
+	EVENT_EMPTIED, /* outcome of ACTION_WATCH: nothing is queued or half-open at its seat */
+	EVENT_QUIET, /* outcome of ACTION_WATCH: no connection has a request inside */
+	EVENT_PROBED, /* outcome of ACTION_PROBE */
+	EVENT_BUSY, /* outcome of ACTION_BUSY */
+	/* limits */
+	EVENT_REQUESTS, /* the worker has served so many */
+	EVENT_MEMORY, /* outcome of ACTION_MEASURE: workers that use more than a limit of theirs */
+	EVENT_OOM_KILLS, /* the kernel has killed processes of the worker's group for want of memory */
+	EVENT_KIND_MAX,
+};
+
+/* How a worker became ready. */
+enum ready_by {
+	READY_BY_NOTIFY,
+	READY_BY_CHANNEL,
+	READY_BY_FD,
+	READY_BY_LISTENING, /* it listens, as far as it told us (Node) */
+	READY_BY_TIME,
+	READY_BY_ACCEPT, /* it took a connection of the master's */
+	READY_BY_HTTP, /* and answered it */
+	READY_BY_EXEC, /* a command that asked it ended with 0 */
+	READY_BY_MAX,
+};
+
+/* A connection of the master's to one worker, over its real listener, or a command that asks the worker. */
+enum probe_kind {
+	PROBE_NONE, /* ACTION_PROBE: give up what is under way */
+	PROBE_ACCEPT, /* tried until it is accepted */
+	PROBE_HTTP, /* tried until it is answered well (readiness) */
+	PROBE_HEALTH, /* tried once, within probe_timeout */
+	PROBE_READY, /* the command of `ready = exec:`, tried until it ends with 0 */
+	PROBE_KIND_MAX,
+};
+
+/* The accept queue of one seat (broodd/core/cluster.h). */
+struct queue_sample {
+	unsigned slot, seat;
+	unsigned len, limit;
+};
+
+/* The memory of a worker with its descendants; pages that processes share are divided among them. */
+struct memory_sample {
+	worker_id worker;
+	uint64_t bytes;
+	uint64_t next_bytes; /* at the next measurement, if it grows on as it did; at least bytes */
+};
+
+enum shutdown_mode {
+	SHUTDOWN_NONE,
+	SHUTDOWN_GRACEFUL, /* TERM: drain_delay, drain, stop */
+	SHUTDOWN_NO_DELAY, /* QUIT: the same without drain_delay */
+	SHUTDOWN_QUICK, /* INT: stop signal at once, KILL after QUICK_STOP_MS */
+	SHUTDOWN_NOW, /* second INT, TERM, QUIT: KILL */
+	SHUTDOWN_MODE_MAX,
+};
+
+/* The new configuration of an app, and how many workers it gets. */
+struct core_target {
+	const struct conf_app *conf; /* lives as long as launch */
+	void *launch; /* what the loop needs to spawn this generation */
+	unsigned workers;
+	bool rests; /* CONFIGURE: a new app waits for START */
+	bool steered; /* its listeners have twin sockets and a program that can be swapped */
+	bool node; /* its workers ask the master before they listen (Node's cluster) */
+	bool intercepted; /* the master sees bind() and listen() of its workers: EVENT_LISTENS */
+	bool offered; /* the socket of `offer` is open, until ACTION_WITHDRAW */
+	bool may_move; /* its command or addresses changed: it may listen elsewhere than before */
+	unsigned shared_workers; /* number of workers if the program shares its port; 0 = unset */
+	unsigned most_workers; /* as the load asks for: from workers to this; 0 = workers alone */
+	unsigned canary; /* so many slots go first; 0 = none does */
+	uint64_t hold_ms; /* and have to serve for so long before the others follow */
+	bool same_ports; /* it listens where the running generation does */
+	const struct inherited_app
+	    *inherited; /* CONFIGURE: its workers, which live already; or NULL */
+};
+
+struct event {
+	enum event_kind kind;
+	request_id request; /* operators' events */
+	const char *app; /* operators' events for one app */
+	worker_id worker; /* outcomes and workers' events */
+	union {
+		struct {
+			int64_t wall_s; /* seconds since 1970 */
+			int64_t boot_s; /* seconds since some moment, suspended ones counted */
+			/* Returns the first time of the schedule after `after`, in its time zone. */
+			int64_t (*next)(const struct cron *c, int64_t after);
+		} clock;
+		struct {
+			const struct core_target *targets;
+			size_t len;
+			const char *const *kept; /* names of apps that stay as they are */
+			size_t kept_len;
+		} configure;
+		struct core_target target; /* RELOAD, RESTART */
+		struct {
+			unsigned workers;
+			const char *reason; /* of ACTION_SCALE; NULL = an operator's word */
+		} scale;
+		struct {
+			uint64_t busy_us; /* processor time of the workers since the last one */
+		} load;
+		struct {
+			unsigned slot;
+			int signal;
+		} kill;
+		struct {
+			int slot; /* -1 = all */
+		} drain; /* DRAIN, RESUME */
+		struct {
+			int signal;
+		} signal;
+		struct {
+			enum shutdown_mode mode;
+		} shutdown;
+		struct {
+			pid_t pid;
+		} spawned;
+		struct {
+			int error; /* positive errno */
+			bool transient; /* time may heal it: not charged to anybody */
+			const char *what;
+		} spawn_failed;
+		struct {
+			int error;
+			bool transient; /* the next start may succeed */
+			const char *stage;
+		} exec_failed;
+		struct {
+			struct ending end; /* what the kernel said */
+			unsigned
+			    left; /* processes that it started and that are left: EVENT_GONE follows */
+			bool left_lives; /* one of these is no zombie */
+			/* If KILL ended it: how many processes the kernel has killed for want of memory, in
+			 * the worker's control group, or in the master's since the master started. */
+			uint64_t oom_kills;
+			bool oom_of_worker; /* the former */
+			bool oom_at_limit; /* the worker had reached max_memory_hard */
+		} exited;
+		struct {
+			bool intact;
+			const char *what; /* the file that changed */
+		} verified;
+		struct {
+			bool ok; /* with status 0 */
+			const char *what; /* "exit 1: no such table" */
+		} command_ended;
+		struct {
+			enum ready_by by;
+		} ready;
+		struct {
+			const char *reason;
+		} text; /* REPLACE, PROTOCOL_FAULT */
+		struct {
+			uint64_t us;
+		} extend;
+		struct {
+			bool unasked; /* WATCHDOG=1: its silence means something from now on */
+		} alive;
+		struct {
+			uint64_t us; /* 0 = it will say nothing any more */
+		} interval;
+		struct {
+			unsigned neighbours; /* whose listeners it reads, too; 0 = all */
+		} epollset;
+		struct {
+			bool named; /* the configuration names that address */
+			const char
+			    *address; /* "tcp:*:8080", the same for each worker; NULL: unknown */
+			bool no_offer; /* the program bound the address of `offer`, or its port */
+			bool inherited; /* it listens on a socket that the master gave it */
+			bool forget; /* it has closed the address, or only a helper listens there */
+		} listens;
+		struct {
+			const struct queue_sample *items;
+			size_t len;
+		} queues;
+		struct {
+			uint64_t n;
+		} requests;
+		struct {
+			const struct memory_sample *items;
+			size_t len;
+		} memory;
+		struct {
+			uint64_t n; /* since the worker was started */
+		} oom_kills;
+		struct {
+			bool has_handler; /* the program handles its stop signal */
+		} emptied;
+		struct {
+			bool unknown; /* it can't be told here: do not wait */
+		} quiet;
+		struct {
+			enum probe_kind kind;
+			bool ok;
+			bool unknown; /* the worker can't be addressed here */
+			/* An attempt failed for a new reason, and the next one follows. */
+			bool again;
+			const char *what; /* "503 Service Unavailable", "no answer within 5s" */
+		} probed;
+	};
+};
+
+const char *event_kind_to_string(enum event_kind kind);
+const char *ready_by_to_string(enum ready_by by);
+const char *probe_kind_to_string(enum probe_kind kind);
+const char *shutdown_mode_to_string(enum shutdown_mode mode);
+
+#endif

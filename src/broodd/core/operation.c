@@ -1,0 +1,393 @@
+/*
+ * operation: see the header.
+ */
+#include "broodd/core/operation.h"
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/opqueue.h"
+#include "broodd/core/release.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/schedule.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/spare.h"
+#include "broodd/core/steering.h"
+
+/* Returns true if the slot gave up, or a job that runs once ended with an error. */
+static bool
+has_failed(const struct slot *s)
+{
+	return s->state == SLOT_FAILED || (s->state == SLOT_EXITED && !slot_is_done(s) &&
+	                                      appkind_is_job(s->app, s->generation));
+}
+
+void
+operation_retry_failed(struct app *a)
+{
+	if (schedule_is_set(a->generation))
+		return;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->drained || !has_failed(s))
+			continue;
+		boot_budget_clear(&a->boot);
+		s->at.len = 0;
+		slot_start(s, "start");
+	}
+}
+
+/* Returns how many slots the app is to have with generation g. The number that an operator scaled to stays, unless
+ * the configuration says something new. */
+static unsigned
+workers_of(struct app *a, const struct generation *g)
+{
+	if (a->scaled && a->generation && g->workers == a->generation->workers)
+		return a->target_len;
+	if (a->target_len > g->workers && a->target_len <= g->most_workers)
+		return a->target_len; /* as the load asked for */
+	a->scaled = false;
+	return appkind_workers(a, g);
+}
+
+/* Makes g the generation of the app without a rollout. The way back stays open only if it leads to the same
+ * addresses: those of the generation before would be open for nobody. */
+static void
+take_generation(struct app *a, struct generation *g)
+{
+	struct generation *back = g == a->previous ? a->generation : a->previous;
+
+	generation_assign(a->core, &a->previous, back && back->ports == g->ports ? back : NULL);
+	generation_assign(a->core, &a->generation, g);
+	g->canary = 0; /* it was for this time */
+}
+
+void
+operation_take_target(struct app *a, struct generation *g)
+{
+	unsigned n = workers_of(a, g);
+
+	take_generation(a, g);
+	app_set_target(a, n, g);
+	for (unsigned i = 0; i < a->target_len; i++)
+		slot_set_generation(a->slots[i], g);
+}
+
+static void
+begin_start(struct app *a, const char *reason)
+{
+	a->wanted = APP_RUN;
+	for (unsigned i = 0; i < a->target_len && schedule_is_set(a->generation); i++)
+		if (a->slots[i]->state == SLOT_FAILED)
+			slot_set_state(a->slots[i], SLOT_RESTING, reason);
+	boot_budget_clear(&a->boot);
+	spare_retry(a);
+	app_start_slots(a, true, reason);
+}
+
+static void
+begin_scale(struct app *a, const struct op *op)
+{
+	bool splits_data =
+	    op->workers > 1 && op->workers > a->target_len && a->generation->conf->splits_data;
+
+	note_app(a, NOTE_SCALED, false, "%u -> %u workers%s%s%s", a->target_len, op->workers,
+	    op->automatic ? ": " : "", op->reason,
+	    splits_data ? ", each with data of its own: clients reach one or the other" : "");
+	a->scaled = !op->automatic;
+	app_set_target(a, op->workers, a->generation);
+	if (a->wanted == APP_RUN)
+		app_start_slots(a, false, "scaled up");
+}
+
+static bool
+op_concerns(const struct op *op, unsigned slot)
+{
+	return op->slot < 0 || (unsigned)op->slot == slot;
+}
+
+/* The sockets stay open, and new connections wait there. */
+static void
+begin_drain(struct app *a, const struct op *op)
+{
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->drained || !op_concerns(op, i))
+			continue;
+		s->drained = true;
+		note_slot(s, NOTE_DRAINED, false,
+		    "drained on an operator's word; `brood resume %s` brings it back", a->name);
+		slot_rest(s, CAUSE_OPERATOR, "drained on an operator's word", true);
+		/* New connections wait at the twin socket, so that the queue of the old one comes to an end. */
+		s->seat = slot_other_seat(s, s->generation);
+	}
+	steer_touch(a);
+}
+
+/* Slots that are started or rolled out anew are not drained any more. op: only the slots that it concerns. */
+static void
+forget_drained(struct app *a, const struct op *op)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (!s->drained || (op && !op_concerns(op, i)))
+			continue;
+		s->drained = false;
+		note_slot(s, NOTE_RESUMED, false, "not drained any more");
+	}
+}
+
+static void
+begin_resume(struct app *a, const struct op *op)
+{
+	forget_drained(a, op);
+	if (a->wanted == APP_RUN)
+		app_start_slots(a, false, "resumed");
+}
+
+static bool
+drained_slots_are_over(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (a->slots[i]->drained && slot_lives(a->slots[i]))
+			return false;
+	return true;
+}
+
+/* Takes over a configuration that has a schedule, or follows one that had. A run that goes on under
+ * the schedule before keeps its own until it ends. */
+static void
+reload_schedule(struct app *a, struct op *op)
+{
+	bool keeps = schedule_is_set(a->generation) && schedule_is_set(op->target);
+	unsigned n = workers_of(a, op->target);
+
+	for (unsigned i = 0; i < a->slots_len && !keeps; i++)
+		slot_rest(a->slots[i], CAUSE_RELOAD, "reload", true);
+	take_generation(a, op->target);
+	app_set_target(a, n, op->target);
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (!a->slots[i]->current)
+			slot_set_generation(a->slots[i], op->target);
+	op->starting = !schedule_is_set(op->target);
+	app_start_slots(a, true, "reload");
+}
+
+static void
+begin_reload(struct app *a, struct op *op)
+{
+	if (a->wanted != APP_RUN) {
+		operation_take_target(a, op->target);
+	} else if (release_is_missing(a->generation)) {
+		/* The app's first start has failed: there is no worker to replace, and no way back. */
+		operation_take_target(a, op->target);
+		begin_start(a, "reload");
+		op->starting = true;
+	} else if (schedule_is_set(a->generation) || schedule_is_set(op->target)) {
+		reload_schedule(a, op);
+	} else {
+		rollout_begin(a, op->target, workers_of(a, op->target));
+	}
+}
+
+static void
+begin_run(struct app *a)
+{
+	char text[ACTION_TEXT_MAX];
+
+	if (a->wanted != APP_RUN)
+		text_format(text, "%s is stopped: `brood start %s` comes first", a->name, a->name);
+	else if (schedule_runs(a))
+		text_format(text, "%s runs already", a->name);
+	else {
+		schedule_run(a, "run-now");
+		return;
+	}
+	opqueue_fail_head(a, text);
+}
+
+/* Asks whether the files of the generation before are still what they were. */
+static void
+begin_rollback(struct app *a, const struct op *op)
+{
+	struct action *act;
+
+	if (op->starting)
+		return;
+	if (!a->previous) {
+		opqueue_fail_head(a,
+		    "nothing to go back to: no rollout since the master started, or its addresses "
+		    "changed; `brood reload` takes over the configuration as it is now");
+		return;
+	}
+	app_note_asked(a, a->previous->workers);
+	act = action_push_app(a, ACTION_VERIFY);
+	act->launch = a->previous->launch;
+	act->verify.workers = a->previous->workers;
+}
+
+void
+operation_on_verified(struct app *a, bool intact, const char *what)
+{
+	struct op *op = a->ops;
+	char text[ACTION_TEXT_MAX];
+
+	if (!op || op->kind != OP_ROLLBACK || !op->running || op->starting || !a->previous)
+		return;
+	if (!intact) {
+		text_format(text, "%s was changed in place: there is nothing to go back to",
+		    what ? what : "a file");
+		opqueue_fail_head(a, text);
+		return;
+	}
+	/* From here on it is a reload, of what ran before. */
+	op->kind = OP_RELOAD;
+	op->running = false;
+	generation_assign(a->core, &op->target, a->previous);
+}
+
+void
+operation_begin(struct app *a, struct op *op)
+{
+	op->running = true;
+	if (op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD)
+		forget_drained(a, NULL);
+	switch (op->kind) {
+	case OP_START:
+		begin_start(a, op->starting ? "restart" : "start");
+		break;
+	case OP_STOP:
+	case OP_RESTART:
+		app_rest(a, APP_REST, CAUSE_OPERATOR,
+		    op->kind == OP_STOP ? "app stopped by an operator" : "restarted by an operator",
+		    true);
+		break;
+	case OP_RELOAD:
+		begin_reload(a, op);
+		break;
+	case OP_RUN:
+		begin_run(a);
+		break;
+	case OP_ROLLBACK:
+		begin_rollback(a, op);
+		break;
+	case OP_SCALE:
+		begin_scale(a, op);
+		break;
+	case OP_DRAIN:
+		begin_drain(a, op);
+		break;
+	case OP_RESUME:
+		begin_resume(a, op);
+		break;
+	case OP_KIND_MAX:
+		break;
+	}
+}
+
+/* Returns true if no wanted slot is about to start: each serves, has given up, or has ended. */
+static bool
+slots_settled(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
+			return false;
+	return true;
+}
+
+/* Fills text with the state of the slots. Returns true if one has failed. */
+static bool
+describe_slots(const struct app *a, char text[ACTION_TEXT_MAX])
+{
+	unsigned failed = 0, drained = 0, done = app_count_done(a);
+	const struct slot *first = NULL;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		drained += a->slots[i]->drained;
+		if (!has_failed(a->slots[i]))
+			continue;
+		failed++;
+		first = first ? first : a->slots[i];
+	}
+	if (failed > 0)
+		text_format(text, "%s: %u of %u slots failed: %s", a->name, failed, a->target_len,
+		    first->reason);
+	else if (a->wanted != APP_RUN)
+		text_format(text, "%s rests", a->name);
+	else if (drained > 0)
+		text_format(text, "%s: %u/%u ready, %u drained, generation %u", a->name,
+		    app_count_ready(a), a->target_len, drained, a->generation->number);
+	else if (done > 0)
+		text_format(text, "%s: %u/%u done, generation %u", a->name, done, a->target_len,
+		    a->generation->number);
+	else
+		text_format(text, "%s: %u/%u ready, generation %u", a->name, app_count_ready(a),
+		    a->target_len, a->generation->number);
+	return failed > 0;
+}
+
+/* Returns true if a slot that is not wanted any more still has a worker. */
+static bool
+surplus_lives(const struct app *a)
+{
+	for (unsigned i = a->target_len; i < a->slots_len; i++)
+		if (slot_lives(a->slots[i]))
+			return true;
+	return false;
+}
+
+bool
+operation_is_over(struct app *a, struct op *op)
+{
+	switch (op->kind) {
+	case OP_START:
+	case OP_RUN:
+		return slots_settled(a);
+	case OP_ROLLBACK:
+		return (op->starting && !a->release.of) || op->failure[0] != '\0';
+	case OP_SCALE:
+		return slots_settled(a) && !surplus_lives(a);
+	case OP_STOP:
+		return !app_lives(a);
+	case OP_RESTART:
+		return false; /* becomes a start when the app is empty */
+	case OP_RELOAD:
+		return a->rollout.state == ROLLOUT_NONE && (!op->starting || slots_settled(a));
+	case OP_DRAIN:
+		return drained_slots_are_over(a);
+	case OP_RESUME:
+		return slots_settled(a);
+	case OP_KIND_MAX:
+		break;
+	}
+	return true;
+}
+
+void
+operation_end(struct app *a, struct op *op)
+{
+	char text[ACTION_TEXT_MAX];
+	bool failed = describe_slots(a, text);
+
+	if (op->failure[0] != '\0') {
+		failed = true;
+		text_format(text, "%s", op->failure);
+	} else if (op->kind != OP_RUN && a->wanted == APP_RUN && schedule_is_set(a->generation)) {
+		/* How the last run went is no outcome of this operation. */
+		failed = false;
+		text_format(text, "%s: scheduled, generation %u", a->name, a->generation->number);
+	} else if (op->kind == OP_RELOAD && a->wanted == APP_RUN) {
+		failed |= app_count_ready(a) + app_count_done(a) < a->target_len;
+	} else if (op->kind == OP_STOP) {
+		failed = false;
+		note_app(a, NOTE_APP_STOPPED, false,
+		    "all workers are gone%s; `brood start %s` brings it back",
+		    app_is_empty(a) ? "" : ", but for those that survive KILL", a->name);
+	}
+	opqueue_end_head(a, failed, text);
+}

@@ -1,0 +1,454 @@
+/*
+ * opqueue: see the header. An operation that only waits for slots to come up (start, scale) makes room for the
+ * next one when that is needed. A rollout never does, since it ends by itself within its timeouts.
+ */
+#include "broodd/core/opqueue.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/operation.h"
+#include "broodd/core/order.h"
+#include "broodd/core/release.h"
+#include "broodd/core/request.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/shortage.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/spare.h"
+
+#define OPS_MAX 16
+
+static const char *const op_names[OP_KIND_MAX] = {
+    [OP_START] = "start",
+    [OP_STOP] = "stop",
+    [OP_RESTART] = "restart",
+    [OP_RELOAD] = "reload",
+    [OP_RUN] = "run-now",
+    [OP_ROLLBACK] = "rollback",
+    [OP_SCALE] = "scale",
+    [OP_DRAIN] = "drain",
+    [OP_RESUME] = "resume",
+};
+
+static void
+op_free(struct core *c, struct op *op)
+{
+	generation_unref(c, op->target);
+	request_forget_all(&op->requests, &op->requests_len);
+	mem_free(op);
+}
+
+static struct op *
+op_new(enum op_kind kind, struct generation *target, const struct op_args *args, struct request *r)
+{
+	struct op *op = mem_calloc(1, sizeof(*op));
+
+	if (!op)
+		return NULL;
+	if (r && request_add(&op->requests, &op->requests_len, r) != 0) {
+		mem_free(op);
+		return NULL;
+	}
+	op->kind = kind;
+	op->target = target;
+	op->workers = args->workers;
+	op->slot = args->slot;
+	op->automatic = args->reason != NULL;
+	op->starting = args->under_way;
+	if (args->reason)
+		text_set(op->reason, args->reason);
+	return op;
+}
+
+void
+opqueue_done(struct app *a)
+{
+	while (a->ops) {
+		struct op *op = a->ops;
+
+		a->ops = op->next;
+		op_free(a->core, op);
+	}
+}
+
+void
+opqueue_end_head(struct app *a, bool failed, const char *text)
+{
+	struct op *op = a->ops;
+
+	a->ops = op->next;
+	for (size_t i = 0; failed && i < op->requests_len; i++)
+		if (op->requests[i]->app[0] == '\0')
+			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
+	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
+	op_free(a->core, op);
+}
+
+void
+opqueue_fail_head(struct app *a, const char *reason)
+{
+	if (a->ops && a->ops->running)
+		text_set(a->ops->failure, reason);
+}
+
+void
+opqueue_fail_all(struct app *a, const char *reason)
+{
+	while (a->ops)
+		opqueue_end_head(a, true, reason);
+}
+
+/* Returns the operation that a new one of this kind may join, or NULL. This is the last one in the queue, unless it
+ * runs and may already have passed what the new one wants. */
+static struct op *
+find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, unsigned *ret_len)
+{
+	struct op *tail = a->ops;
+	unsigned len = tail != NULL;
+
+	for (; tail && tail->next; tail = tail->next)
+		len++;
+	*ret_tail = tail;
+	*ret_len = len;
+	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK)
+		return NULL;
+	if (tail->running && kind != OP_START && kind != OP_STOP)
+		return NULL;
+	return tail;
+}
+
+static int
+join(struct app *a, struct op *op, struct generation *target, const struct op_args *args,
+    struct request *r)
+{
+	if (r && request_add(&op->requests, &op->requests_len, r) != 0)
+		return -ENOMEM;
+	if (target) {
+		generation_unref(a->core, op->target);
+		op->target = target;
+	}
+	if (op->running && op->kind == OP_START)
+		operation_retry_failed(a);
+	/* The number that an operator asked for stands, whatever the load says. */
+	if (args->reason && !op->automatic)
+		return 0;
+	op->workers = args->workers;
+	op->automatic = args->reason != NULL;
+	text_set(op->reason, args->reason ? args->reason : "");
+	return 0;
+}
+
+int
+opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct request *r)
+{
+	const struct core_target *t = args->target;
+	struct generation *target = NULL;
+	struct op *tail, *op;
+	unsigned len;
+	int rc = 0;
+
+	app_note_asked(a, args->workers);
+	if (t) {
+		app_note_asked(a, t->workers);
+		app_note_asked(a, t->shared_workers);
+		a->output_number = 0; /* the output goes where t says, which may be refused here */
+	}
+	if (app_reserve(a, t ? t->workers : args->workers) != 0 ||
+	    (t && app_reserve(a, t->shared_workers) != 0) ||
+	    (t && app_reserve(a, t->most_workers) != 0) ||
+	    (t && t->node && spare_reserve(a, t->conf->spares) != 0))
+		return -ENOMEM;
+	if (t && !(target = generation_new(t, a->last_number + 1)))
+		return -ENOMEM;
+	if (t && t->same_ports && a->generation)
+		target->ports = a->generation->ports;
+	if ((op = find_joinable(a, kind, args->slot, &tail, &len))) {
+		rc = join(a, op, target, args, r);
+	} else if (len >= OPS_MAX) {
+		rc = -EBUSY;
+	} else if (!(op = op_new(kind, target, args, r))) {
+		rc = -ENOMEM;
+	} else {
+		if (tail)
+			tail->next = op;
+		else
+			a->ops = op;
+	}
+	if (rc != 0) {
+		mem_free(target); /* the launch stays the caller's */
+		return rc;
+	}
+	if (target)
+		a->output_number = a->last_number = target->number;
+	return 0;
+}
+
+/* --- giving way to the next operation ------------------------------------------------------- */
+
+/* Returns true if some slot waits for its next try, or for the system to give it a process. The head may take long to
+ * end then. */
+static bool
+some_slot_waits(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_BACKOFF || slot_is_short(a->slots[i]))
+			return true;
+	return false;
+}
+
+/* Returns true if the head, which runs, makes room for the next operation. It does so if it only waits for slots to
+ * come up, and the next one wants other slots. If the next one wants other workers in the same slots, the head makes
+ * room only if some slot has trouble to come up (S5). */
+static bool
+head_is_superseded(const struct app *a)
+{
+	const struct op *op = a->ops, *next = op->next;
+
+	if (!next || op->kind == OP_STOP || op->kind == OP_ROLLBACK ||
+	    (op->kind == OP_RELOAD && !op->starting) || op->kind == OP_DRAIN ||
+	    op->kind == OP_RESTART)
+		return false;
+	return next->kind == OP_STOP || next->kind == OP_RESTART || next->kind == OP_SCALE ||
+	       next->kind == OP_DRAIN || some_slot_waits(a);
+}
+
+/* The requests that waited for the head wait for the next operation from now on. If that is a stop, they fail, since
+ * the slots won't come up. */
+static void
+supersede_head(struct app *a)
+{
+	struct op *op = a->ops, *next = op->next;
+	size_t n = op->requests_len + next->requests_len;
+	struct request **all = NULL;
+	char text[ACTION_TEXT_MAX];
+
+	if (next->kind != OP_STOP)
+		all = mem_realloc(next->requests, (n ? n : 1) * sizeof(struct request *));
+	if (all) {
+		/* An operation that began under another master has no requests. */
+		if (op->requests_len > 0)
+			memcpy(all + next->requests_len, op->requests,
+			    op->requests_len * sizeof(struct request *));
+		next->requests = all;
+		next->requests_len = n;
+		op->requests_len = 0;
+	}
+	text_format(text, "superseded by %s", op_names[next->kind]);
+	opqueue_end_head(a, true, text);
+}
+
+/* --- before the head begins ----------------------------------------------------------------- */
+
+enum verdict { VERDICT_BEGIN, VERDICT_WAIT, VERDICT_REFUSE };
+
+/* Returns the generation whose workers the operation starts, or NULL if it starts none. */
+static struct generation *
+generation_to_start(const struct app *a, const struct op *op)
+{
+	switch (op->kind) {
+	case OP_START:
+		return a->generation;
+	case OP_RESTART:
+		return op->target;
+	case OP_RELOAD:
+		return a->wanted == APP_RUN ? op->target : NULL;
+	case OP_RUN:
+		return a->wanted == APP_RUN ? a->generation : NULL;
+	case OP_STOP:
+	case OP_ROLLBACK:
+	case OP_SCALE:
+	case OP_DRAIN:
+	case OP_RESUME:
+	case OP_KIND_MAX:
+		break;
+	}
+	return NULL;
+}
+
+/* A start waits for the apps that come first, unless some worker runs already. So does a restart, while the
+ * workers serve that it will stop: else the app would be down for as long as another one is. */
+static bool
+has_order(const struct app *a, const struct op *op)
+{
+	bool any = false;
+
+	for (unsigned i = 0; i < a->slots_len && !any; i++)
+		any = a->slots[i]->current != NULL;
+	return any ? op->kind == OP_RESTART : op->kind == OP_START;
+}
+
+/* The first workers of a generation wait for its release command, too. Fills text when it refuses the
+ * operation. */
+static enum verdict
+judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
+{
+	struct generation *g;
+	const struct app *other;
+	const char *failure;
+	enum order order = ORDER_UP;
+
+	if (op->kind == OP_START && op->target) {
+		operation_take_target(a, op->target);
+		generation_assign(a->core, &op->target, NULL);
+	}
+	g = generation_to_start(a, op);
+	if (has_order(a, op))
+		order = order_find(a, g, &other);
+	if (order == ORDER_FAILED) {
+		text_format(text, "%s comes after %s, which has failed%s", a->name, other->name,
+		    op->kind == OP_RESTART ? ": its workers go on as they are" : "");
+		return VERDICT_REFUSE;
+	}
+	a->ordered = order == ORDER_WAITS;
+	if (a->ordered)
+		return VERDICT_WAIT;
+	if (!release_is_missing(g))
+		return VERDICT_BEGIN;
+	failure = release_take_failure(a, g);
+	if (failure) {
+		text_set(text, failure);
+		return VERDICT_REFUSE;
+	}
+	if (!a->release.of)
+		release_begin(a, g);
+	return VERDICT_WAIT;
+}
+
+/* Ends the head, which can't begin. If that was a start, the slots of the app count as failed, not as resting. */
+static void
+refuse_head(struct app *a, const char *text)
+{
+	unsigned failed = 0;
+
+	if (a->ops->kind == OP_START)
+		a->wanted = APP_RUN;
+	for (unsigned i = 0; i < a->target_len && a->ops->kind == OP_START; i++)
+		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained) {
+			slot_set_state(a->slots[i], SLOT_FAILED, text);
+			failed++;
+		}
+	if (failed > 0)
+		note_app(a, NOTE_SLOT_FAILED, true, "not started: %s; `brood start %s` tries again",
+		    text, a->name);
+	opqueue_end_head(a, true, text);
+}
+
+/* A rollback takes back a reload or restart that waits for its release command, and ends the command. No worker of
+ * the new generation has started yet. */
+static void
+take_release_back(struct app *a)
+{
+	release_end(a, false);
+	a->ops->next->starting = true;
+	opqueue_end_head(a, true, ROLLOUT_TAKEN_BACK);
+}
+
+/* Returns true if the next operation brings another configuration of what the waiting head would start. */
+static bool
+head_is_outdated(const struct app *a)
+{
+	const struct op *op = a->ops, *next = op->next;
+
+	if (a->release.of || (next->kind != OP_RESTART && next->kind != OP_RELOAD))
+		return false;
+	/* A reload replaces all workers, too, so nobody needs the restart. */
+	return op->kind == OP_START || (op->kind == OP_RESTART && a->ordered);
+}
+
+/* A restart that waits for another app, perhaps for long, holds up no other operation, since the workers serve
+ * meanwhile. Returns false if the head is no such restart. */
+static bool
+give_up_restart(struct app *a)
+{
+	const struct op *op = a->ops;
+	const struct app *other = app_waits_for(a);
+	char text[ACTION_TEXT_MAX];
+
+	if (op->kind != OP_RESTART || !a->ordered || !other)
+		return false;
+	text_format(text, "%s was not restarted: it waited for %s when `%s` followed", a->name,
+	    other->name, op_names[op->next->kind]);
+	opqueue_end_head(a, true, text);
+	return true;
+}
+
+/* The head waits to begin. Returns true if it has made room for the next operation. */
+static bool
+yield_to_next(struct app *a)
+{
+	const struct op *op = a->ops;
+	struct op *next = op->next;
+
+	if (!next)
+		return false;
+	if (next->kind == OP_ROLLBACK && (op->kind == OP_RELOAD || op->kind == OP_RESTART)) {
+		take_release_back(a);
+		return true;
+	}
+	if (next->kind == OP_STOP)
+		release_end(a, false);
+	else if (!head_is_outdated(a))
+		return give_up_restart(a);
+	else if (op->kind == OP_START && next->kind == OP_RELOAD)
+		next->kind = OP_START;
+	supersede_head(a);
+	return true;
+}
+
+/* Begins the head, or ends it. Returns false if it waits. */
+static bool
+settle_head(struct app *a)
+{
+	char text[ACTION_TEXT_MAX];
+
+	switch (judge_head(a, a->ops, text)) {
+	case VERDICT_BEGIN:
+		operation_begin(a, a->ops);
+		return true;
+	case VERDICT_REFUSE:
+		refuse_head(a, text);
+		return true;
+	case VERDICT_WAIT:
+		break;
+	}
+	return yield_to_next(a);
+}
+
+void
+opqueue_advance(struct app *a)
+{
+	a->ordered = false;
+	for (;;) {
+		struct op *op = a->ops;
+
+		app_settle_slots(a);
+		if (!op)
+			return;
+		if (!op->running) {
+			if (settle_head(a))
+				continue;
+			return;
+		}
+		if (op->kind == OP_RESTART && !app_lives(a)) {
+			op->kind = OP_START;
+			op->starting = true;
+			op->running = false;
+			continue;
+		}
+		if (op->next && rollout_is_held(a)) {
+			rollout_end_hold(a);
+			continue;
+		}
+		if (operation_is_over(a, op))
+			operation_end(a, op);
+		else if (head_is_superseded(a))
+			supersede_head(a);
+		else
+			return;
+	}
+}

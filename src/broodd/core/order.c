@@ -1,0 +1,124 @@
+/*
+ * order: the key `after`. An app starts when the apps that it names are up, and stops before them. An
+ * app that nobody wants to run is not waited for. A restart waits before it stops the old workers.
+ */
+#include "broodd/core/order.h"
+
+#include <string.h>
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+
+/* Returns true if an operation that waits will start the app. */
+static bool
+is_coming(const struct app *a)
+{
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (op->kind == OP_START || op->kind == OP_RESTART)
+			return true;
+	return false;
+}
+
+/* Returns true if the worker of a serving slot is a job that ends, such as a migration: `restart` wants no other
+ * worker, and it only counts as ready because it has said nothing for a while. */
+static bool
+is_at_work(const struct slot *s)
+{
+	const struct worker *w = s->current;
+	const struct conf_app *conf = w ? w->generation->conf : NULL;
+
+	return conf && conf->restart == RESTART_NEVER && conf->ready == READY_AUTO &&
+	       !w->announced && appkind_is_job(s->app, w->generation);
+}
+
+/* A server is up when one of its workers serves, and a job that ends when it has done its work. */
+static enum order
+state_of(const struct app *a)
+{
+	unsigned ended = 0, done = 0;
+
+	if (a->wanted != APP_RUN)
+		return a->wanted == APP_REST && is_coming(a) ? ORDER_WAITS : ORDER_UP;
+	if (schedule_is_set(a->generation))
+		return ORDER_UP;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+		bool is_done = s->drained || slot_is_done(s);
+
+		if (s->state == SLOT_SERVING && !is_at_work(s))
+			return ORDER_UP;
+		done += is_done;
+		ended += is_done || s->state == SLOT_FAILED || s->state == SLOT_EXITED;
+	}
+	if (done == a->target_len)
+		return ORDER_UP;
+	return ended == a->target_len ? ORDER_FAILED : ORDER_WAITS;
+}
+
+enum order
+order_find(const struct app *a, const struct generation *g, const struct app **ret)
+{
+	char *const *names = g ? g->conf->after : NULL;
+	enum order worst = ORDER_UP;
+
+	*ret = NULL;
+	for (; names && *names; names++) {
+		const struct app *b = core_find_app(a->core, *names);
+		enum order state = b && b != a ? state_of(b) : ORDER_UP;
+
+		if (state <= worst)
+			continue;
+		worst = state;
+		*ret = b;
+	}
+	return worst;
+}
+
+const struct app *
+app_waits_for(const struct app *a)
+{
+	const struct op *op = a->ops;
+	const struct app *ret = NULL;
+
+	if (!op || op->running)
+		return NULL;
+	if (op->kind == OP_RESTART && a->wanted == APP_RUN)
+		(void)order_find(a, op->target, &ret);
+	else if (op->kind == OP_START && a->wanted != APP_RUN)
+		(void)order_find(a, a->generation, &ret);
+	return ret;
+}
+
+void
+order_tell(struct app *a)
+{
+	const struct app *other = a->ordered ? app_waits_for(a) : NULL;
+
+	if (!other || a->ops->told)
+		return;
+	a->ops->told = true;
+	note_app(a, NOTE_ORDER_WAITING, false, "%s when %s is up, as `after` says",
+	    a->wanted == APP_RUN ? "restarts" : "starts", other->name);
+}
+
+static bool
+comes_after(const struct app *a, const struct app *first)
+{
+	char *const *names = a->generation ? a->generation->conf->after : NULL;
+
+	for (; names && *names; names++)
+		if (strcmp(*names, first->name) == 0)
+			return true;
+	return false;
+}
+
+bool
+order_is_needed(const struct app *a)
+{
+	for (const struct app *b = a->core->apps; b; b = b->next)
+		if (b != a && comes_after(b, a) && (b->wanted == APP_RUN || app_lives(b)))
+			return true;
+	return false;
+}

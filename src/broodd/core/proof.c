@@ -1,0 +1,154 @@
+/*
+ * proof: decides how long a new release is on trial, and keeps old workers on standby meanwhile. A
+ * worker on standby is a draining worker in its first step, LEAVE_DELAY, with `standby` set.
+ */
+#include "broodd/core/proof.h"
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/leave.h"
+#include "broodd/core/recycle.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/stall.h"
+#include "broodd/core/worker.h"
+
+void
+proof_on_ready(const struct worker *w)
+{
+	struct rollout *r = &w->app->rollout;
+
+	if (r->state == ROLLOUT_FORWARD && w->generation == r->to && r->ready_us == 0)
+		r->ready_us = w->ready_us;
+}
+
+static uint64_t
+uptime_us(const struct app *a)
+{
+	return a->rollout.to->conf->proof_ms * 1000;
+}
+
+uint64_t
+proof_due_us(const struct app *a)
+{
+	return a->rollout.ready_us == 0 ? 0 : a->rollout.ready_us + uptime_us(a);
+}
+
+static bool
+is_last_old(const struct worker *old)
+{
+	const struct app *a = old->app;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w != old && worker_serves(w) && w->generation != a->rollout.to)
+			return false;
+	}
+	return true;
+}
+
+uint64_t
+proof_standby_us(const struct worker *old, const struct worker *new)
+{
+	const struct app *a = old->app;
+	const struct rollout *r = &a->rollout;
+	uint64_t now_us = a->core->now_us, until_us;
+
+	if (r->state != ROLLOUT_FORWARD || new->generation != r->to || old->generation == r->to ||
+	    !worker_serves(old))
+		return 0;
+	until_us = proof_due_us(a);
+	if (!is_last_old(old) && uptime_us(a) > CORE_STANDBY_MS * 1000ull)
+		until_us = r->ready_us + CORE_STANDBY_MS * 1000ull;
+	/* If every worker is a canary, no old worker would be left to fall back on. */
+	if (r->to->canary > 0 && is_last_old(old) && until_us < now_us + r->to->hold_us)
+		until_us = now_us + r->to->hold_us;
+	return until_us > now_us ? until_us : 0;
+}
+
+bool
+proof_is_pending(const struct app *a, const struct generation *g)
+{
+	const struct rollout *r = &a->rollout;
+
+	if (r->state != ROLLOUT_FORWARD || g != r->to)
+		return false;
+	return g->canary > 0 || g->conf->probation_ms > 0 || r->hold == HOLD_PROOF ||
+	       a->core->now_us < proof_due_us(a);
+}
+
+bool
+proof_refute(struct worker *w, const char *reason)
+{
+	char text[ACTION_TEXT_MAX];
+
+	if (!proof_is_pending(w->app, w->generation))
+		return false;
+	text_format(text, "%s.%u: %s", w->app->name, w->slot->index, reason);
+	rollout_fail(w->app, text);
+	return true;
+}
+
+/* --- standby --------------------------------------------------------------------------------- */
+
+bool
+proof_stands_by(const struct worker *w)
+{
+	return w->standby && w->step == LEAVE_DELAY;
+}
+
+static struct worker *
+find_standby(const struct slot *s)
+{
+	struct worker *w = s->leaving;
+
+	while (w && !proof_stands_by(w))
+		w = w->next_leaving;
+	return w;
+}
+
+bool
+proof_reinstate(struct slot *s)
+{
+	static const char reason[] = "ready again: the rollout failed";
+	struct worker *w = find_standby(s);
+
+	if (!w || w->generation != s->before || w->mute)
+		return false;
+	if (s->current)
+		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);
+	slot_adopt(s, s->before);
+	leave_unlink(w);
+	w->cause = CAUSE_NONE;
+	w->step = LEAVE_NONE;
+	w->standby = false;
+	s->current = w;
+	s->seat = w->seat;
+	s->back = w->back;
+	s->at = w->at;
+	s->at_generation = w->generation->number;
+	s->at_number = w->number;
+	worker_set_state(w, WORKER_READY, reason);
+	if (s->state != SLOT_SERVING)
+		slot_set_state(s, SLOT_STARTING, reason); /* the only way to serving */
+	slot_set_state(s, SLOT_SERVING, reason);
+	w->alive_us = s->app->core->now_us;
+	stall_begin(w);
+	recycle_begin(w);
+	if (w->replace_cause != CAUSE_NONE)
+		worker_arm_ms(w, CORE_SPAWN_RETRY_MS);
+	return true;
+}
+
+void
+proof_dismiss(struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		struct worker *w = find_standby(a->slots[i]);
+
+		if (w)
+			leave_delay_over(w);
+	}
+}

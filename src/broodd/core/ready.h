@@ -1,0 +1,45 @@
+/*
+ * ready: decides when a worker that starts counts as ready, or that its start has failed.
+ *
+ * Programs show that they are ready in many ways: by a report (NOTIFY_SOCKET, the channel, a descriptor), by
+ * listen(), or by accepting a connection with which the master tests them. The key `ready` says which one counts.
+ * With `ready = auto` the first one does, and a program that shows nothing counts as ready if it stays alive.
+ */
+#ifndef BROOD_CORE_READY_H
+#define BROOD_CORE_READY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "broodd/core/event.h"
+#include "broodd/core/state.h"
+
+struct worker;
+
+/* Returns true if only a report makes the worker ready, because those that it replaces sent one. */
+bool ready_needs_report(const struct worker *w);
+/* Sets the deadline of a worker that starts, and begins to test whether it is ready. */
+void ready_await(struct worker *w);
+/* Ends the test of a worker that starts, after its offered socket was shut down. If the worker has reported readiness
+ * already, its timer fires at once and takes the report. */
+void ready_end_test(struct worker *w);
+/* Handles earlier reports of readiness again, since they may count by now. */
+void ready_recall(struct worker *w);
+/* Ends a start that has failed while the process lives on: the process is stopped, and the slot goes on without it. */
+void ready_fail(struct worker *w, enum cause cause, const char *reason);
+
+/* EVENT_READY: the worker reports that it is ready. */
+void ready_on_report(struct worker *w, enum ready_by by);
+/* EVENT_PROBED, for a worker that starts. */
+void ready_on_tested(struct worker *w, const struct event *ev);
+/* EVENT_EXTEND: the worker asks for more time, in microseconds. */
+void ready_on_extend(struct worker *w, uint64_t us);
+/* EVENT_LISTENS: the program listens on a socket that it got from the master, so it will accept there. */
+void ready_on_inherited(struct worker *w);
+/* EVENT_LISTENS: the program listens on a socket that it bound itself, which is a sign of readiness. no_offer: it has
+ * taken the address of the offered socket, or its port. */
+void ready_on_listens(struct worker *w, const char *address, bool no_offer);
+/* The deadline of the start has passed. */
+void ready_on_deadline(struct worker *w);
+
+#endif

@@ -1,0 +1,87 @@
+/*
+ * release: the command of the key `release`, for instance the migration of a database. It runs once for
+ * each generation, before the first worker of that generation starts. The operation that wants such a
+ * worker waits at the head of the queue meanwhile, and the workers of the old generation go on.
+ */
+#include "broodd/core/release.h"
+
+#include "lib/util/units.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/generation.h"
+
+bool
+release_is_missing(const struct generation *g)
+{
+	return g && g->conf->release && !g->released;
+}
+
+bool
+release_any_runs(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->release.of)
+			return true;
+	return false;
+}
+
+void
+release_begin(struct app *a, struct generation *g)
+{
+	struct action *act = action_push_app(a, ACTION_RUN_COMMAND);
+
+	act->launch = g->launch;
+	act->generation = g->number;
+	a->release.of = generation_ref(g);
+	a->release.since_us = a->core->now_us;
+	a->release.given_up = false;
+	note_app(a, NOTE_RELEASE_STARTED, false, "generation %u: %s runs before its workers start",
+	    g->number, g->conf->release[0]);
+}
+
+void
+release_end(struct app *a, bool now)
+{
+	if (!a->release.of || (a->release.given_up && !now))
+		return;
+	a->release.given_up = true;
+	action_push_app(a, ACTION_END_COMMAND)->end_command.now = now;
+}
+
+void
+release_on_ended(struct app *a, bool ok, const char *what)
+{
+	struct generation *g = a->release.of;
+	char age[32];
+
+	if (!g)
+		return;
+	units_format_age_ms((a->core->now_us - a->release.since_us) / 1000, age, sizeof(age));
+	g->released = ok;
+	if (!ok && a->release.given_up) {
+		note_app(a, NOTE_RELEASE_FAILED, true, "%s was stopped after %s",
+		    g->conf->release[0], age);
+	} else if (ok) {
+		note_app(a, NOTE_RELEASE_DONE, false, "generation %u: %s has ended after %s",
+		    g->number, g->conf->release[0], age);
+	} else {
+		/* An operator who started several apps gets this text, too, so it names the app. */
+		text_format(
+		    a->release.failure, "%s: release = %s: %s", a->name, g->conf->release[0], what);
+		a->release.failed = g->number;
+		note_app(a, NOTE_RELEASE_FAILED, true,
+		    "release = %s: %s; no worker of generation %u is started", g->conf->release[0],
+		    what, g->number);
+	}
+	a->release.of = NULL;
+	generation_unref(a->core, g);
+}
+
+const char *
+release_take_failure(struct app *a, const struct generation *g)
+{
+	if (a->release.failed != g->number || a->release.of)
+		return NULL;
+	a->release.failed = 0;
+	return a->release.failure;
+}

@@ -1,0 +1,460 @@
+/*
+ * restart: see the header.
+ */
+#include "broodd/core/restart.h"
+
+#include <signal.h>
+
+#include "lib/util/units.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/death.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/leave.h"
+#include "broodd/core/proof.h"
+#include "broodd/core/random.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/spare.h"
+#include "broodd/core/worker.h"
+
+/* --- whether another worker is wanted -------------------------------------------------------- */
+
+bool
+restart_is_wanted(const struct conf_app *conf, const struct death *d)
+{
+	switch (conf->restart) {
+	case RESTART_ALWAYS:
+		return true;
+	case RESTART_ON_FAILURE:
+		return d->end.code != 0 || d->end.cause == CAUSE_REQUEST;
+	case RESTART_NEVER:
+		return d->end.cause == CAUSE_REQUEST || d->end.cause == CAUSE_SPAWN;
+	case RESTART_MAX:
+		break;
+	}
+	return true;
+}
+
+/* A server that ends is missed, whatever its exit status says. */
+bool
+restart_is_over(const struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = d->generation->conf;
+
+	return d->end.cause == CAUSE_EXIT && d->end.code == 0 && !d->end.daemonised && !s->spare &&
+	       appkind_is_job(s->app, d->generation) &&
+	       (conf->no_restart_codes[0] || !restart_is_wanted(conf, d));
+}
+
+/* --- how long the slot waits ----------------------------------------------------------------- */
+
+/* Returns true if the death says something about the program. It does not if an operator killed the worker, with
+ * `brood kill` or `kill -9`, or if the worker asked to be replaced. */
+static bool
+is_own_fault(const struct death *d)
+{
+	return d->end.cause != CAUSE_OPERATOR && d->end.cause != CAUSE_REQUEST &&
+	       !(d->end.cause == CAUSE_SIGNAL && d->end.signal == SIGKILL);
+}
+
+/* Returns true if the worker died within min_uptime after it was ready. */
+static bool
+died_early(const struct slot *s, const struct death *d)
+{
+	return d->end.was_ready && d->ready_for_us < s->generation->conf->min_uptime_ms * 1000 &&
+	       is_own_fault(d);
+}
+
+/* Returns true if clients were being accepted while the worker was ready. The master sees only a sample of the
+ * connections, so those of all slots count. */
+static bool
+was_serving(const struct slot *s, const struct death *d)
+{
+	uint64_t accepted_us = s->app->accepted_us;
+
+	return accepted_us != 0 && accepted_us + d->ready_for_us >= s->app->core->now_us;
+}
+
+/* The pause before the next start after the death of a worker that was ready. */
+static uint64_t
+delay_after_crash(struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = s->generation->conf;
+	struct core *c = s->app->core;
+
+	if (was_serving(s, d))
+		return backoff_after_serving(&s->backoff, conf, c->now_us);
+	if (died_early(s, d))
+		return backoff_after_early_death(&s->backoff, conf, c->now_us, core_random(c));
+	return backoff_after_crash(&s->backoff, conf, c->now_us, d->ready_for_us);
+}
+
+/* A spare that is started for this slot already counts as its last start, and so does a worker that was
+ * started early, at the time at which it was due: neither makes a crash loop faster. */
+static uint64_t
+line_up(const struct slot *s, uint64_t delay_us)
+{
+	uint64_t now_us = s->app->core->now_us;
+	uint64_t from_us = s->owed_us > s->early_us ? s->owed_us : s->early_us;
+
+	return delay_us > 0 && from_us > now_us ? from_us - now_us + delay_us : delay_us;
+}
+
+/* --- giving up ------------------------------------------------------------------------------- */
+
+static void
+give_up(struct slot *s, const char *reason)
+{
+	slot_set_state(s, SLOT_FAILED, reason);
+	if (schedule_is_set(s->generation))
+		note_slot(s, NOTE_SLOT_FAILED, true,
+		    "gave up: %s; `brood run-now %s` tries again before its next time", reason,
+		    s->app->name);
+	else
+		note_slot(s, NOTE_SLOT_FAILED, true,
+		    "gave up: %s; `brood reload` or `brood start` tries again", reason);
+}
+
+static void
+give_up_crashing(struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = s->generation->conf;
+	char text[ACTION_TEXT_MAX], window[32];
+
+	units_format_duration_ms(conf->crash_window_ms, window, sizeof(window));
+	text_format(text, "%u deaths within %s (crash_limit), last: %s", conf->crash_limit, window,
+	    d->reason);
+	give_up(s, text);
+}
+
+/* Returns true if what the program needs, such as a database, has had time to start. Many slots use up
+ * restart_limit in a moment. */
+static bool
+had_time(const struct app *a)
+{
+	return boot_budget_age_us(&a->boot, a->core->now_us) >= CORE_SHOW_MS * 1000ull;
+}
+
+/* Before any worker of the app was ever ready, its slots share one budget if somebody waits for the outcome: not a
+ * slot is at fault then but the program. If nobody waits, as at boot, each slot has restart_limit for itself. */
+static bool
+boot_budget_of_app_is_spent(struct app *a, const struct conf_app *conf)
+{
+	const struct core *c = a->core;
+	bool spent = !a->ever_ready && boot_budget_spend(&a->boot, conf, c->now_us);
+
+	return spent && (c->awaited || c->exit_when != EXIT_WHEN_NEVER) && had_time(a);
+}
+
+/* Returns true if the next try of the first start would begin after the time that
+ * core_set_start_patience() allows. */
+static bool
+is_too_late(const struct app *a, uint64_t delay_us)
+{
+	const struct core *c = a->core;
+
+	return c->start_patience_us > 0 && !c->started && !a->ever_ready &&
+	       c->now_us + delay_us > a->first_us + c->start_patience_us;
+}
+
+/* Returns true if this app has never served and has died restart_limit times, no matter within which time. The
+ * growing pauses leave room for the limit only if the program dies at once, or if several slots try. An operator
+ * who waits for the first start learns of the failure then. A master with exit_when ends if no other app has
+ * served. */
+static bool
+start_is_hopeless(const struct app *a, const struct conf_app *conf)
+{
+	const struct core *c = a->core;
+
+	if (c->started || conf->restart_limit == 0 || a->boot.len < conf->restart_limit ||
+	    !had_time(a))
+		return false;
+	if (c->awaited && !a->ever_ready)
+		return true;
+	if (c->exit_when == EXIT_WHEN_NEVER)
+		return false;
+	for (const struct app *other = c->apps; other; other = other->next)
+		if (other->ever_ready)
+			return false;
+	return true;
+}
+
+/* --- rollouts -------------------------------------------------------------------------------- */
+
+static void
+fail_rollout(struct slot *s, const struct death *d)
+{
+	char text[ACTION_TEXT_MAX];
+
+	text_format(text, "%s.%u: %s", s->app->name, s->index, d->reason);
+	rollout_fail(s->app, text);
+}
+
+/* Says after which time a worker died, if that was too early. */
+static void
+describe_crash(const struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
+{
+	char age[32];
+
+	units_format_age_ms(d->ready_for_us / 1000, age, sizeof(age));
+	if (died_early(s, d))
+		text_format(text, "%s, %s after it was ready (min_uptime)", d->reason, age);
+	else
+		text_set(text, d->reason);
+}
+
+/* The current worker of the slot ran the release of a rollout, which fails now. */
+static void
+fail_release(struct slot *s, const struct death *d)
+{
+	char text[ACTION_TEXT_MAX];
+	struct death why = *d;
+
+	describe_crash(s, d, text);
+	why.reason = text;
+	slot_set_state(s, SLOT_FAILED, text);
+	fail_rollout(s, &why);
+}
+
+/* Returns true if a worker of a rollout's release has died while any death counts, or too soon. */
+static bool
+refutes_release(const struct slot *s, const struct death *d)
+{
+	const struct app *a = s->app;
+
+	if (a->rollout.state != ROLLOUT_FORWARD || d->generation != a->rollout.to || d->end.done ||
+	    s->next || d->end.cause == CAUSE_OPERATOR)
+		return false;
+	return proof_is_pending(a, d->generation) ||
+	       (is_own_fault(d) && d->ready_for_us < d->generation->conf->proof_ms * 1000);
+}
+
+/* The program of a rollout has crashed so soon or so often that there is a pause before its next start. With such
+ * pauses in several slots the rollout might never end. Returns true if the rollout has taken the slot back. */
+static bool
+fail_crashing_rollout(struct slot *s, const struct death *d)
+{
+	struct app *a = s->app;
+	char text[ACTION_TEXT_MAX];
+	struct death why = *d;
+
+	if (!d->end.was_ready || d->end.cause == CAUSE_OPERATOR || d->end.cause == CAUSE_REQUEST)
+		return false;
+	describe_crash(s, d, text);
+	why.reason = text;
+	if (a->rollout.state == ROLLOUT_FORWARD && d->generation == a->rollout.to) {
+		fail_release(s, d);
+		return true;
+	}
+	if (a->rollout.state == ROLLOUT_BACK && d->generation == s->generation && !s->before)
+		fail_rollout(s, &why);
+	return false;
+}
+
+/* --- what comes next ------------------------------------------------------------------------- */
+
+/* A spare takes the place of a worker that served, at once and on the same socket; what the slot
+ * would have to wait for, the next spare waits for. */
+static bool
+take_over(struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = s->generation->conf;
+	struct core *c = s->app->core;
+	struct slot *place;
+	uint64_t delay_us;
+
+	if (!d->end.was_ready || d->permanent || !restart_is_wanted(conf, d))
+		return false;
+	if (backoff_is_over(&s->backoff, conf, c->now_us))
+		return false;
+	slot_pick_seat(s);
+	place = spare_take(s, d->reason);
+	if (!place)
+		return false;
+	s->restarts++;
+	delay_us = line_up(s, delay_after_crash(s, d));
+	s->owed_us = c->now_us + delay_us;
+	if (delay_us > 0)
+		slot_back_off(place, delay_us, d->reason);
+	return true;
+}
+
+/* A run of a job has failed. It is tried again restart_limit times, however long the tries take. */
+static void
+retry_run(struct slot *s, const struct death *d)
+{
+	struct core *c = s->app->core;
+	const struct conf_app *conf = s->generation->conf;
+	bool unused;
+	uint64_t delay_us =
+	    backoff_after_boot_death(&s->backoff, conf, c->now_us, core_random(c), &unused);
+	char text[ACTION_TEXT_MAX];
+
+	if (conf->restart_limit > 0 && s->backoff.boot_run >= conf->restart_limit) {
+		text_format(text, "%u tries failed (restart_limit), last: %s", conf->restart_limit,
+		    d->reason);
+		give_up(s, text);
+	} else if (delay_us == 0) {
+		slot_start(s, d->reason);
+	} else {
+		slot_back_off(s, delay_us, d->reason);
+	}
+}
+
+static void
+restart_by_policy(struct slot *s, const struct death *d)
+{
+	struct core *c = s->app->core;
+	const struct conf_app *conf = s->generation->conf;
+	uint64_t delay_us;
+	bool spent = false;
+	char text[ACTION_TEXT_MAX];
+
+	s->restarts++;
+	if (backoff_is_over(&s->backoff, conf, c->now_us)) {
+		give_up_crashing(s, d);
+		return;
+	}
+	if (schedule_is_set(s->generation)) {
+		retry_run(s, d);
+		return;
+	}
+	if (d->end.was_ready) {
+		delay_us = delay_after_crash(s, d);
+	} else {
+		delay_us =
+		    backoff_after_boot_death(&s->backoff, conf, c->now_us, core_random(c), &spent);
+		spent |= boot_budget_of_app_is_spent(s->app, conf);
+	}
+	if (spent) {
+		text_format(text, "%u deaths before ready within %us, last: %s",
+		    conf->restart_limit, (unsigned)(conf->restart_window_ms / 1000), d->reason);
+		give_up(s, text);
+	} else if (is_too_late(s->app, delay_us) || start_is_hopeless(s->app, conf)) {
+		text_format(text, "%llu deaths before ready within %us, last: %s",
+		    (unsigned long long)s->restarts,
+		    (unsigned)((c->now_us - s->app->first_us + 999999) / 1000000), d->reason);
+		give_up(s, text);
+	} else if (delay_us == 0) {
+		slot_start(s, d->reason);
+	} else if (!fail_crashing_rollout(s, d)) {
+		describe_crash(s, d, text);
+		slot_back_off(s, was_serving(s, d) ? delay_us : line_up(s, delay_us), text);
+	}
+}
+
+/* The current worker has ended while its replacement starts. */
+static void
+go_on_with_next(struct slot *s, const struct death *d)
+{
+	struct app *a = s->app;
+
+	if (d->end.done && s->next->generation == s->generation) {
+		/* No rollout asked for another run, and nothing is left to do. */
+		worker_leave(s->next, CAUSE_SCALE, "the work is done", false);
+		slot_set_state(s, SLOT_EXITED, d->reason);
+		return;
+	}
+	s->restarts++;
+	if ((s->next->seat != s->seat || s->next->back != s->back) &&
+	    !app_find_reader(a, slot_home(s), s->seat) && !s->next->generation->epollsets &&
+	    d->end.was_ready && !appkind_is_job(a, s->next->generation)) {
+		/* The replacement accepts from the other socket, so clients that wait at this one need a worker, too. */
+		struct generation *g = generation_ref(s->next->generation);
+
+		worker_leave(
+		    s->next, CAUSE_RELOAD, "starts anew in the place of the old worker", false);
+		slot_adopt(s, g);
+		generation_unref(a->core, g);
+		slot_start(s, d->reason);
+		return;
+	}
+	/* The replacement becomes the slot's worker, although it has the other socket: no better one can be started. A
+	 * spare that took over and did not get ready leaves the same choice. */
+	s->seat = s->next->seat;
+	s->back = s->next->back;
+	s->current = s->next;
+	s->next = NULL;
+	slot_adopt(s, s->current->generation);
+	slot_set_state(s, SLOT_STARTING, d->reason);
+}
+
+void
+restart_on_current_gone(struct slot *s, const struct death *d)
+{
+	struct app *a = s->app;
+
+	s->last_code = d->end.code;
+	s->last_signal = d->end.signal;
+	if (s->spare) {
+		spare_on_gone(s, d);
+		return;
+	}
+	app_elect(a);
+	if (!slot_is_wanted(s)) {
+		slot_set_state(s, SLOT_RESTING, d->reason);
+		return;
+	}
+	if (refutes_release(s, d)) {
+		fail_release(s, d);
+		return;
+	}
+	if (take_over(s, d))
+		return;
+	if (s->next) {
+		go_on_with_next(s, d);
+		return;
+	}
+	if (d->end.done) {
+		slot_set_state(s, SLOT_EXITED, d->reason);
+		return;
+	}
+	if (!d->end.was_ready && a->rollout.state == ROLLOUT_FORWARD &&
+	    d->generation == a->rollout.to) {
+		slot_set_state(s, SLOT_FAILED, d->reason);
+		fail_rollout(s, d);
+		return;
+	}
+	if (!d->end.was_ready && a->rollout.state == ROLLOUT_BACK &&
+	    d->generation == s->generation && !s->before)
+		fail_rollout(s, d);
+	if (d->permanent)
+		give_up(s, d->reason);
+	else if (!restart_is_wanted(s->generation->conf, d))
+		slot_set_state(s, SLOT_EXITED, d->reason);
+	else
+		restart_by_policy(s, d);
+}
+
+/* The replacement did its work before the old worker was told to go: nothing is left to run. */
+static void
+end_with_next(struct slot *s, const struct death *d)
+{
+	s->last_code = d->end.code;
+	s->last_signal = d->end.signal;
+	if (s->current)
+		worker_leave(s->current, CAUSE_RELOAD, "its replacement has done its work", false);
+	slot_adopt(s, d->generation);
+	slot_set_state(s, SLOT_EXITED, d->reason);
+}
+
+void
+restart_on_next_gone(struct slot *s, const struct death *d)
+{
+	const struct rollout *r = &s->app->rollout;
+
+	if ((r->state == ROLLOUT_FORWARD && d->generation == r->to) ||
+	    (r->state == ROLLOUT_BACK && d->generation == s->before)) {
+		if (d->end.done)
+			end_with_next(s, d);
+		else
+			fail_rollout(s, d);
+	} else if (s->current && s->current->replace_cause != CAUSE_NONE) {
+		/* The old one goes on; it is tried again when the worst delay has passed. */
+		worker_want_replacement(s->current, s->current->replace_cause,
+		    s->current->replace_reason, s->generation->conf->restart_delay_max_ms * 1000);
+	}
+}

@@ -1,0 +1,188 @@
+/*
+ * shutdown: the end of the master: asked for, or because nothing is left to do.
+ */
+#include "broodd/core/shutdown.h"
+
+#include "lib/util/mem.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/leave.h"
+#include "broodd/core/opqueue.h"
+#include "broodd/core/order.h"
+#include "broodd/core/release.h"
+#include "broodd/core/request.h"
+#include "broodd/core/rollout.h"
+
+static const int exit_system_error = 71; /* sysexits(3) EX_OSERR: a worker could not be ended */
+
+static void
+hurry_all(struct core *c, enum shutdown_mode mode)
+{
+	struct worker *w, *next;
+
+	HASH_ITER (by_id, c->workers, w, next)
+		worker_hurry(w, mode);
+}
+
+/* Ends what is under way in an app, which may go on for a while until its turn to stop comes. */
+static void
+end_changes(struct app *a)
+{
+	rollout_cancel(a, "the master is stopping");
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (a->slots[i]->next)
+			worker_leave(a->slots[i]->next, CAUSE_SHUTDOWN,
+			    "not needed, as the master is stopping", false);
+	opqueue_fail_all(a, "the master is stopping");
+}
+
+void
+shutdown_begin(struct core *c, enum shutdown_mode mode, struct request *r)
+{
+	bool first = c->shutdown == SHUTDOWN_NONE;
+	struct action *act;
+
+	if (r && request_add(&c->stopping, &c->stopping_len, r) != 0) {
+		request_reply_now(c, r->id, REPLY_BUSY, "out of memory");
+		mem_free(r);
+	}
+	if (mode <= c->shutdown)
+		return;
+	c->shutdown = mode;
+	act = action_push(c, ACTION_NOTE);
+	act->note.kind = NOTE_SHUTDOWN;
+	text_set(act->text, shutdown_mode_to_string(mode));
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (first)
+			end_changes(a);
+		release_end(a, mode >= SHUTDOWN_QUICK);
+	}
+	shutdown_in_order(c);
+	hurry_all(c, mode);
+}
+
+static void
+rest(struct app *a)
+{
+	app_rest(a, APP_REST, CAUSE_SHUTDOWN, "the master is stopping",
+	    a->core->shutdown == SHUTDOWN_GRACEFUL);
+}
+
+/* Stops the apps that no living one comes after. Returns true if there were any. */
+static bool
+rest_next(struct core *c)
+{
+	bool quickly = c->shutdown >= SHUTDOWN_QUICK, any = false;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (a->wanted != APP_RUN || (!quickly && order_is_needed(a)))
+			continue;
+		rest(a);
+		any = true;
+	}
+	return any;
+}
+
+/* An app that has no process left makes room for the next in the same step. */
+void
+shutdown_in_order(struct core *c)
+{
+	struct app *waits = NULL;
+	bool any_stops = false;
+
+	if (c->shutdown == SHUTDOWN_NONE)
+		return;
+	while (rest_next(c))
+		;
+	for (struct app *a = c->apps; a; a = a->next) {
+		any_stops |= a->wanted != APP_RUN && app_lives(a);
+		waits = a->wanted == APP_RUN ? a : waits;
+	}
+	/* After reloads of single apps each may come after the other. */
+	if (waits && !any_stops)
+		rest(waits);
+}
+
+void
+shutdown_advance(struct core *c)
+{
+	if (c->shutdown == SHUTDOWN_NONE || c->exited || c->pending_spawns > 0 ||
+	    c->alive > c->written_off || release_any_runs(c))
+		return;
+	for (struct app *a = c->apps; a; a = a->next)
+		request_settle_all(c, &a->going, &a->going_len, false, "");
+	request_settle_all(c, &c->stopping, &c->stopping_len, c->written_off > 0,
+	    c->written_off > 0 ? "some workers can't be killed" : "stopped");
+	if (c->unanswered)
+		return; /* until there is memory for the answers */
+	if (c->written_off > 0)
+		c->exit_code = exit_system_error;
+	c->exited = true;
+	action_push(c, ACTION_EXIT)->exit.code = c->exit_code;
+}
+
+/* Returns true if every slot that was to run has come to its end, and counts how they ended. */
+static bool
+all_ended(const struct core *c, unsigned *ret_failed, unsigned *ret_exited)
+{
+	*ret_failed = *ret_exited = 0;
+	for (const struct app *a = c->apps; a; a = a->next) {
+		if (a->ops || a->rollout.state != ROLLOUT_NONE ||
+		    (a->wanted == APP_RUN && schedule_is_set(a->generation)))
+			return false;
+		for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++) {
+			const struct slot *s = a->slots[i];
+
+			if (s->state == SLOT_FAILED)
+				++*ret_failed;
+			else if (s->state != SLOT_EXITED)
+				return false;
+			else if (s->last_code != 0)
+				++*ret_failed;
+			else
+				++*ret_exited;
+		}
+	}
+	return *ret_failed + *ret_exited > 0;
+}
+
+/* Returns true if all slots of some app gave up and no operation on that app is under way. */
+static bool
+any_app_failed(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next) {
+		unsigned failed = 0;
+
+		for (unsigned i = 0; i < a->target_len; i++)
+			failed += a->slots[i]->state == SLOT_FAILED;
+		if (a->wanted == APP_RUN && !a->ops && failed > 0 && failed == a->target_len)
+			return true;
+	}
+	return false;
+}
+
+void
+shutdown_check_exit_when(struct core *c)
+{
+	unsigned failed, exited;
+
+	if (c->shutdown != SHUTDOWN_NONE)
+		return;
+	if (c->failed_start) {
+		c->exit_code = 1;
+		shutdown_begin(c, SHUTDOWN_NO_DELAY, NULL);
+		return;
+	}
+	if (c->exit_when == EXIT_WHEN_ANY_FAILED) {
+		if (!any_app_failed(c))
+			return;
+		failed = 1;
+	} else if (c->exit_when == EXIT_WHEN_NEVER || !all_ended(c, &failed, &exited)) {
+		return;
+	}
+	if (c->exit_when == EXIT_WHEN_ALL_FAILED && exited > 0)
+		return;
+	c->exit_code = failed > 0 ? 1 : 0;
+	shutdown_begin(c, SHUTDOWN_NO_DELAY, NULL);
+}

@@ -1,0 +1,449 @@
+/*
+ * worker: see the header. This file has what all states share, and hands each event to the file that it concerns.
+ */
+#include "broodd/core/worker.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/core/actionlist.h"
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/death.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/leave.h"
+#include "broodd/core/oom.h"
+#include "broodd/core/pair.h"
+#include "broodd/core/proof.h"
+#include "broodd/core/ready.h"
+#include "broodd/core/recycle.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/slot.h"
+#include "broodd/core/spare.h"
+#include "broodd/core/spawn.h"
+#include "broodd/core/stall.h"
+#include "broodd/core/steering.h"
+
+void
+worker_arm_ms(struct worker *w, uint64_t ms)
+{
+	struct core *c = w->app->core;
+
+	timer_arm(&c->timers, &w->timer, c->now_us + ms * 1000);
+}
+
+bool
+worker_set_state(struct worker *w, enum worker_state to, const char *reason)
+{
+	struct core *c = w->app->core;
+	bool served = worker_serves(w), serves = to == WORKER_READY || to == WORKER_STALLED;
+	struct action *act;
+
+	if (!worker_state_is_legal(w->state, to)) {
+		note_worker(w, NOTE_IGNORED, true, "refused %s -> %s (%s)",
+		    worker_state_to_string(w->state), worker_state_to_string(to), reason);
+		return false;
+	}
+	/* Some workers stall all the time. The history keeps only the stalls that the log tells of. */
+	if (w->told || !served || !serves)
+		slot_remember(w->slot, true, (int)w->state, (int)to, w, w->cause, reason);
+	act = action_push_worker(w, ACTION_TRANSITION);
+	act->transition.of_worker = true;
+	act->transition.from = (int)w->state;
+	act->transition.to = (int)to;
+	text_set(act->text, reason);
+	w->state = to;
+	w->since_us = c->now_us;
+	text_set(w->reason, reason);
+	/* A replacement that is due stays due, whether the worker stalls or not. */
+	if (!served || !serves)
+		timer_drop(&c->timers, &w->timer);
+	if (to == WORKER_DEAD)
+		w->probing = false; /* the probe ends with the process */
+	if (!serves)
+		timer_drop(&c->timers, &w->check);
+	if (served && !serves) {
+		stall_end(w);
+		recycle_end(w);
+	}
+	steer_touch(w->app);
+	return true;
+}
+
+bool
+worker_serves(const struct worker *w)
+{
+	return w && (w->state == WORKER_READY || w->state == WORKER_STALLED);
+}
+
+/* A program that binds its own sockets gets no connections steered to it before it listens. */
+bool
+worker_is_steered(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return g->steered &&
+	       (!g->intercepted || g->conf->listen_len > 0 || g->offered || w->listens);
+}
+
+bool
+worker_runs_once(const struct worker *w)
+{
+	return w->generation->conf->restart == RESTART_NEVER &&
+	       appkind_is_job(w->app, w->generation);
+}
+
+void
+worker_probe(struct worker *w, enum probe_kind kind)
+{
+	w->probing = kind != PROBE_NONE;
+	action_push_worker(w, ACTION_PROBE)->probe.kind = kind;
+}
+
+struct worker *
+worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
+{
+	struct core *c = s->app->core;
+	struct worker *w;
+
+	if (slot_reserve_timers(c) != 0)
+		return NULL;
+	w = mem_calloc(1, sizeof(*w));
+	if (!w)
+		return NULL;
+	w->id = c->last_worker + 1;
+	HASH_ADD(by_id, c->workers, id, sizeof(w->id), w);
+	if (!w->by_id.tbl) {
+		mem_free(w);
+		return NULL;
+	}
+	c->last_worker++;
+	w->app = s->app;
+	w->slot = s;
+	w->generation = generation_ref(g);
+	w->since_us = w->spawned_us = w->start_us = c->now_us;
+	w->interval_us = g->conf->watchdog_ms * 1000;
+	timer_init(&w->timer, TIMER_WORKER, w);
+	timer_init(&w->check, TIMER_CHECK, w);
+	timer_init(&w->probe, TIMER_PROBE, w);
+	timer_init(&w->life, TIMER_LIFE, w);
+	w->seat = seat;
+	w->back = back;
+	s->app->shares |= back > 0;
+	w->number = spare_number(s, g);
+	if (s->app->starts++ == 0)
+		s->app->first_us = c->now_us;
+	spawn_request(w);
+	return w;
+}
+
+void
+worker_free(struct worker *w)
+{
+	struct core *c = w->app->core;
+
+	timer_drop(&c->timers, &w->timer);
+	timer_drop(&c->timers, &w->check);
+	timer_drop(&c->timers, &w->probe);
+	timer_drop(&c->timers, &w->life);
+	HASH_DELETE(by_id, c->workers, w);
+	generation_unref(c, w->generation);
+	mem_free(w);
+}
+
+/* --- events and deadlines ------------------------------------------------------------------ */
+
+void
+worker_want_replacement(struct worker *w, enum cause cause, const char *reason, uint64_t after_us)
+{
+	struct core *c = w->app->core;
+
+	w->replace_cause = cause;
+	text_set(w->replace_reason, reason);
+	timer_arm(&c->timers, &w->timer, c->now_us + after_us);
+}
+
+/* The worker asks for its replacement, or the master has a reason to replace it. */
+static void
+on_replace(struct worker *w, enum cause cause, const char *reason, uint64_t after_us)
+{
+	if (worker_serves(w) && cause != CAUSE_REQUEST && worker_runs_once(w)) {
+		note_worker(w, NOTE_IGNORED, false, "%s: a job that runs once goes on", reason);
+	} else if (worker_serves(w) && w->slot->current == w) {
+		if (cause != CAUSE_PROTOCOL || !proof_refute(w, reason))
+			worker_want_replacement(w, cause, reason, after_us);
+	} else if ((w->state == WORKER_STARTING || w->state == WORKER_PARKED) &&
+	           cause == CAUSE_PROTOCOL) {
+		ready_fail(w, cause, reason);
+	} else {
+		note_worker(w, NOTE_IGNORED, false, "%s, while %s: ignored", reason,
+		    worker_state_to_string(w->state));
+	}
+}
+
+static void
+on_replace_due(struct worker *w)
+{
+	struct slot *s = w->slot;
+	/* A rollout replaces the worker, unless it fails. */
+	bool has_to_wait = s->next || rollout_is_active(w->app);
+	char reason[ACTION_TEXT_MAX];
+
+	if (s->current != w)
+		return;
+	text_set(reason, w->replace_reason);
+	if (!has_to_wait && appkind_needs_vacancy(w->app, s->generation)) {
+		worker_leave(w, w->replace_cause, reason, false);
+		slot_start(s, reason);
+	} else if (has_to_wait || !slot_replace(s, s->generation)) {
+		worker_want_replacement(w, w->replace_cause, reason, CORE_SPAWN_RETRY_MS * 1000);
+	}
+}
+
+static void
+on_probed(struct worker *w, const struct event *ev)
+{
+	if (ev->probed.again) {
+		(void)snprintf(w->unready, sizeof(w->unready), "%s", ev->probed.what);
+		return;
+	}
+	w->probing = false;
+	if (w->state == WORKER_STARTING)
+		ready_on_tested(w, ev);
+	else
+		stall_on_probed(w, ev);
+}
+
+/* The worker knows itself that it is broken. If it is stopping already, nothing has to be done. */
+static void
+on_trigger(struct worker *w)
+{
+	static const char reason[] = "asked to be aborted (WATCHDOG=trigger)";
+
+	if (worker_serves(w))
+		stall_on_trigger(w, reason);
+	else if (w->state == WORKER_STARTING || w->state == WORKER_PARKED)
+		worker_abort(w, CAUSE_WATCHDOG, reason, true);
+	else if (w->state == WORKER_DRAINING)
+		leave_abort(w, reason, true);
+	else
+		note_worker(w, NOTE_IGNORED, false, "%s while %s: ignored", reason,
+		    worker_state_to_string(w->state));
+}
+
+static void
+on_spoke(struct worker *w)
+{
+	w->speaks = true;
+	if (w->leads)
+		worker_tell_leader(w, true);
+	if (w->state == WORKER_READY)
+		stall_begin(w);
+}
+
+/* The worker asks for its epoll set. A leaving worker gets none. */
+static void
+on_epollset(struct worker *w, unsigned neighbours)
+{
+	if (w->has_epollset || w->cause != CAUSE_NONE || w->pid == 0 || w->slot->spare) {
+		note_worker(w, NOTE_IGNORED, false, "asked for its epoll set %s: ignored",
+		    w->has_epollset  ? "again"
+		    : w->slot->spare ? "as a spare"
+		                     : "though it leaves");
+		return;
+	}
+	w->has_epollset = w->generation->epollsets = true;
+	pair_part(w);
+	w->neighbours = neighbours;
+	action_push_worker(w, ACTION_EPOLLSET_GIVE)->epollset.neighbours = neighbours;
+	if (w->state == WORKER_STARTING && w->generation->conf->ready == READY_AUTO)
+		worker_arm_ms(w, w->generation->conf->ready_timeout_ms);
+	if (worker_serves(w))
+		action_push_worker(w, ACTION_EPOLLSET_JOIN);
+}
+
+void
+worker_answer(struct worker *w)
+{
+	if (w->answered)
+		return;
+	w->answered = true;
+	action_push_worker(w, ACTION_ANSWER);
+}
+
+/* A Node worker has called listen(), so its report of readiness will follow: it gets the whole
+ * ready_timeout. */
+static void
+on_asked(struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
+		return;
+	if (w->slot->spare) {
+		w->asked = true;
+		spare_park(w);
+		return;
+	}
+	if (!w->asked && w->state == WORKER_STARTING && conf->ready == READY_AUTO)
+		worker_arm_ms(w, conf->ready_timeout_ms);
+	w->asked = true;
+	worker_answer(w);
+}
+
+/* A Node worker that drains closes its channel last. No connection keeps the process alive after
+ * that, so it gets only CORE_CHANNEL_END_MS to end. */
+static void
+on_channel_closed(struct worker *w)
+{
+	w->mute = true;
+	if (w->slot->spare && (w->state == WORKER_STARTING || w->state == WORKER_PARKED))
+		ready_fail(w, CAUSE_CHANNEL, "closed its channel: it can't be told to listen");
+	else if (worker_serves(w))
+		on_replace(w, CAUSE_CHANNEL, "closed its channel and lives on",
+		    CORE_CHANNEL_GRACE_MS * 1000ull);
+	else if (w->generation->node && w->state == WORKER_DRAINING && w->step == LEAVE_AGREED)
+		worker_arm_ms(w, CORE_CHANNEL_END_MS);
+}
+
+void
+worker_tell_leader(struct worker *w, bool leads)
+{
+	w->leads = leads;
+	if (w->speaks && w->pid != 0)
+		action_push_worker(w, ACTION_LEADER)->leader.leads = leads;
+}
+
+void
+worker_on_event(struct worker *w, const struct event *ev)
+{
+	switch (ev->kind) {
+	case EVENT_SPAWNED:
+		spawn_on_done(w, ev->spawned.pid);
+		break;
+	case EVENT_SPAWN_FAILED:
+		spawn_on_failed(w, ev);
+		break;
+	case EVENT_EXEC_FAILED:
+		spawn_on_exec_failed(w, ev);
+		break;
+	case EVENT_EXITED:
+		death_on_exited(w, ev);
+		break;
+	case EVENT_GONE:
+		death_on_gone(w);
+		break;
+	case EVENT_READY:
+		ready_on_report(w, ev->ready.by);
+		break;
+	case EVENT_SPOKE:
+		on_spoke(w);
+		break;
+	case EVENT_STOPPING:
+		leave_on_stopping(w);
+		break;
+	case EVENT_REPLACE:
+		on_replace(w, CAUSE_REQUEST,
+		    ev->text.reason && ev->text.reason[0] ? ev->text.reason : "it asked for it", 0);
+		break;
+	case EVENT_PROTOCOL_FAULT:
+		on_replace(w, CAUSE_PROTOCOL, ev->text.reason, 0);
+		break;
+	case EVENT_CHANNEL_CLOSED:
+		on_channel_closed(w);
+		break;
+	case EVENT_EXTEND:
+		ready_on_extend(w, ev->extend.us);
+		break;
+	case EVENT_EPOLLSET:
+		on_epollset(w, ev->epollset.neighbours);
+		break;
+	case EVENT_ALIVE:
+		stall_on_alive(w, ev->alive.unasked);
+		break;
+	case EVENT_INTERVAL:
+		stall_on_interval(w, ev->interval.us);
+		break;
+	case EVENT_TRIGGER:
+		on_trigger(w);
+		break;
+	case EVENT_ASKED:
+		on_asked(w);
+		break;
+	case EVENT_LISTENS:
+		if (ev->listens.forget)
+			appkind_forget(w, ev->listens.address);
+		else if (ev->listens.inherited)
+			ready_on_inherited(w);
+		else
+			ready_on_listens(w, ev->listens.address, ev->listens.no_offer);
+		break;
+	case EVENT_EMPTIED:
+		leave_on_emptied(w, ev->emptied.has_handler);
+		break;
+	case EVENT_QUIET:
+		leave_on_quiet(w, ev->quiet.unknown);
+		break;
+	case EVENT_PROBED:
+		on_probed(w, ev);
+		break;
+	case EVENT_BUSY:
+		w->computes = w->state == WORKER_STARTING;
+		stall_on_busy(w);
+		break;
+	case EVENT_OOM_KILLS:
+		oom_on_kills(w, ev->oom_kills.n);
+		break;
+	case EVENT_REQUESTS:
+		recycle_on_requests(w, ev->requests.n);
+		break;
+	case EVENT_TIME:
+	case EVENT_CLOCK:
+	case EVENT_CONFIGURE:
+	case EVENT_RELOAD:
+	case EVENT_RESTART:
+	case EVENT_START:
+	case EVENT_STOP:
+	case EVENT_RUN:
+	case EVENT_ROLLBACK:
+	case EVENT_LOAD:
+	case EVENT_COMMAND_ENDED:
+	case EVENT_SCALE:
+	case EVENT_KILL:
+	case EVENT_SIGNAL:
+	case EVENT_DRAIN:
+	case EVENT_RESUME:
+	case EVENT_SHUTDOWN:
+	case EVENT_VERIFIED:
+	case EVENT_QUEUES:
+	case EVENT_MEMORY:
+	case EVENT_KIND_MAX:
+		break;
+	}
+}
+
+void
+worker_on_timer(struct worker *w)
+{
+	switch (w->state) {
+	case WORKER_IDLE:
+		spawn_on_timer(w);
+		break;
+	case WORKER_STARTING:
+		ready_on_deadline(w);
+		break;
+	case WORKER_READY:
+	case WORKER_STALLED:
+		on_replace_due(w);
+		break;
+	case WORKER_DRAINING:
+	case WORKER_STOPPING:
+		leave_on_deadline(w);
+		break;
+	case WORKER_PARKED:
+	case WORKER_DEAD:
+	case WORKER_STATE_MAX:
+		break;
+	}
+}

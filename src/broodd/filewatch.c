@@ -1,0 +1,390 @@
+/*
+ * filewatch: see the header. A helper ends when the master closes the pipe to its standard input, or
+ * dies. Its reports come through a second pipe, one line for each burst of saves.
+ *
+ * An app that writes one of its source files at startup would reload forever. inotify does not say who wrote a file,
+ * and a person may save while workers start, too. So after a few such saves in a row, the reload is only delayed until
+ * the file has been left alone for a while. If it is written again right after each of those reloads, the app is doing
+ * it, and such saves are ignored from then on.
+ */
+#include "broodd/filewatch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <utlist.h>
+#include <uv.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/fnv.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "broodd/configure.h"
+#include "broodd/master.h"
+#include "broodd/worker/process.h"
+#include "lib/spawn/spawn.h"
+#include "helpers/watcher/watcher.h"
+
+#define PATTERNS_MAX 64
+#define SUSPECTS_MAX 8
+#define STARTUP_US \
+	UINT64_C(1000000) /* a worker counts as starting for this long after it is ready */
+#define ECHOES_DELAY  3 /* saves during startup, in a row, after which reloads are delayed */
+#define ECHOES_IGNORE 6 /* and after which they are ignored */
+#define DELAY_MS      2000
+#define DELAY_WARN_MS 10000 /* the file has not been left alone for this long */
+
+/* A report of the helper that arrived while workers were starting. */
+struct suspect {
+	uint64_t hash; /* of its text */
+	unsigned echoes; /* how many times in a row */
+	bool warned;
+};
+
+struct filewatch {
+	struct loop *loop;
+	struct filewatch *next;
+	char app[49];
+	struct conf *conf; /* a reference; it has the patterns */
+	char *const *patterns;
+	char directory[2 * PATH_MAX]; /* absolute */
+	pid_t helper; /* 0 = has ended */
+	int hold; /* the helper ends when this is closed */
+	int reports;
+	uv_poll_t poll;
+	char line[WATCHER_LINE_MAX]; /* what has come of the next line */
+	size_t len;
+	struct suspect suspects[SUSPECTS_MAX];
+	unsigned next_suspect; /* the entry to reuse */
+	uv_timer_t delay;
+	char delayed[WATCHER_LINE_MAX]; /* the report that waits for that timer; "" = none */
+	uint64_t delayed_ms; /* since when, by uv_now() */
+	unsigned handles; /* that libuv has not closed yet */
+};
+
+/* --- reports -------------------------------------------------------------------------------- */
+
+static void
+reload(struct filewatch *w, const char *what)
+{
+	const struct log_who who = {.app = w->app, .slot = -1};
+	const struct app *a = core_find_app(w->loop->core, w->app);
+	struct err e;
+
+	w->delayed[0] = '\0';
+	(void)uv_timer_stop(&w->delay);
+	if (!a || a->wanted != APP_RUN || !a->generation ||
+	    w->loop->core->shutdown != SHUTDOWN_NONE)
+		return;
+	tell(w->loop, LOG_LEVEL_INFO, "file_saved", &who, "%s: new workers start", what);
+	err_clear(&e);
+	if (configure_renew(w->loop, a->generation->launch, &e) < 0)
+		tell(w->loop, LOG_LEVEL_ERROR, "watch_failed", &who, "%s", e.text);
+}
+
+static void
+on_delay_over(uv_timer_t *timer)
+{
+	struct filewatch *w = timer->data;
+	char what[WATCHER_LINE_MAX];
+
+	memcpy(what, w->delayed, sizeof(what));
+	reload(w, what);
+}
+
+static bool
+is_starting(const struct filewatch *w)
+{
+	const struct app *a = core_find_app(w->loop->core, w->app);
+	uint64_t now_us = clock_now_us();
+
+	for (unsigned i = 0; a && i < a->slots_len; i++) {
+		const struct worker *current = a->slots[i]->current;
+
+		if (a->slots[i]->next || (current && (current->ready_us == 0 ||
+		                                         now_us < current->ready_us + STARTUP_US)))
+			return true;
+	}
+	return false;
+}
+
+static struct suspect *
+find_suspect(struct filewatch *w, const char *what)
+{
+	uint64_t hash = fnv_add(FNV_BEGIN, what, strlen(what));
+	struct suspect *s;
+
+	for (s = w->suspects; s < w->suspects + SUSPECTS_MAX; s++)
+		if (s->hash == hash)
+			return s;
+	s = &w->suspects[w->next_suspect++ % SUSPECTS_MAX];
+	*s = (struct suspect){.hash = hash};
+	return s;
+}
+
+static void
+warn_of_loop(struct filewatch *w, struct suspect *s, const char *what)
+{
+	const struct log_who who = {.app = w->app, .slot = -1};
+
+	if (!s->warned)
+		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who,
+		    "not reloading for %s: the app seems to keep rewriting it; exclude it with a "
+		    "watch pattern such as !%.*s",
+		    what, (int)(strstr(what, " and others") ? strcspn(what, " ") : strlen(what)),
+		    what);
+	s->warned = true;
+}
+
+static void
+on_saved(struct filewatch *w, const char *what)
+{
+	struct suspect *s = find_suspect(w, what);
+	uint64_t now_ms = uv_now(&w->loop->uv);
+
+	if (strcmp(what, w->delayed) == 0) {
+		if (now_ms - w->delayed_ms >= DELAY_WARN_MS)
+			warn_of_loop(w, s, what);
+		(void)uv_timer_start(&w->delay, on_delay_over, DELAY_MS, 0);
+		return;
+	}
+	if (!is_starting(w))
+		*s = (struct suspect){.hash = s->hash};
+	else if (s->echoes < ECHOES_IGNORE)
+		s->echoes++;
+	if (s->echoes < ECHOES_DELAY) {
+		reload(w, what);
+	} else if (s->echoes < ECHOES_IGNORE) {
+		(void)snprintf(w->delayed, sizeof(w->delayed), "%s", what);
+		w->delayed_ms = now_ms;
+		(void)uv_timer_start(&w->delay, on_delay_over, DELAY_MS, 0);
+	} else {
+		warn_of_loop(w, s, what);
+	}
+}
+
+static void
+take_line(struct filewatch *w, const char *line)
+{
+	const struct log_who who = {.app = w->app, .slot = -1};
+
+	if (*line == WATCHER_SAVED)
+		on_saved(w, line + 1);
+	else if (*line == WATCHER_WARNING)
+		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who, "%s", line + 1);
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct filewatch *w = h->data;
+
+	if (--w->handles > 0)
+		return;
+	conf_unref(w->conf);
+	mem_free(w);
+}
+
+static void
+end_watch(struct filewatch *w)
+{
+	LL_DELETE(w->loop->master->filewatches, w);
+	if (w->helper > 0)
+		procs_forget_helper(w->loop, w->helper);
+	uv_close((uv_handle_t *)&w->poll, on_closed);
+	uv_close((uv_handle_t *)&w->delay, on_closed);
+	fd_close(&w->hold);
+	fd_close(&w->reports);
+}
+
+/* Returns false when the helper has ended. */
+static bool
+read_reports(struct filewatch *w)
+{
+	ssize_t n = read(w->reports, w->line + w->len, sizeof(w->line) - w->len);
+
+	if (n < 0)
+		return errno == EAGAIN || errno == EINTR;
+	w->len += (size_t)n;
+	return n > 0;
+}
+
+static void
+on_reports(uv_poll_t *h, int status, int events)
+{
+	struct filewatch *w = h->data;
+	char *end;
+
+	(void)events;
+	if (status < 0 || !read_reports(w)) {
+		const struct log_who who = {.app = w->app, .slot = -1};
+
+		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who,
+		    "files are not watched until the next reload: the process for it has ended");
+		end_watch(w);
+		return;
+	}
+	while (w->reports >= 0 && (end = memchr(w->line, '\n', w->len))) {
+		char line[WATCHER_LINE_MAX];
+		size_t len = (size_t)(end - w->line);
+
+		memcpy(line, w->line, len);
+		line[len] = '\0';
+		w->len -= len + 1;
+		memmove(w->line, end + 1, w->len);
+		take_line(w, line);
+	}
+	if (w->len == sizeof(w->line))
+		w->len = 0; /* the helper writes no such line */
+}
+
+/* --- helpers -------------------------------------------------------------------------------- */
+
+static void
+on_helper_exit(void *arg, pid_t pid, int wait_status)
+{
+	struct filewatch *w = arg;
+
+	(void)pid;
+	(void)wait_status;
+	w->helper = 0; /* the end of its reports says the rest */
+}
+
+static int
+fork_helper(struct filewatch *w, const char *directory, int in, int out)
+{
+	char *argv[PATTERNS_MAX + 5] = {
+	    (char *)"broodd", (char *)"--watcher", (char *)directory, (char *)"--"};
+	const int fds[] = {in, out, launch_null_fd(w->loop)};
+	struct spawn_result result;
+	size_t n = 4;
+	int r;
+
+	for (size_t i = 0; i < PATTERNS_MAX && w->patterns[i]; i++)
+		argv[n++] = w->patterns[i];
+	r = spawn_helper(argv, w->loop->options.environ, fds, &result);
+	if (r < 0)
+		return r;
+	fd_close(&result.status_fd); /* a helper that fails to start closes its pipes */
+	r = procs_add_helper(w->loop, result.pid, on_helper_exit, w);
+	if (r == 0)
+		w->helper = result.pid;
+	return r;
+}
+
+/* Starts the helper, with a pipe to it and one from it. */
+static int
+open_helper(struct filewatch *w, const char *directory)
+{
+	int in[2] = {-1, -1}, out[2] = {-1, -1};
+	int r = pipe2(in, O_CLOEXEC) < 0 || pipe2(out, O_CLOEXEC) < 0 ? -errno : 0;
+
+	if (r == 0 && (r = fd_set_nonblocking(out[0], true)) == 0)
+		r = fork_helper(w, directory, in[0], out[1]);
+	fd_close(&in[0]);
+	fd_close(&out[1]);
+	if (r == 0 && (r = uv_poll_init(&w->loop->uv, &w->poll, out[0])) < 0 && w->helper > 0)
+		procs_forget_helper(w->loop, w->helper);
+	if (r < 0) {
+		fd_close(&in[1]);
+		fd_close(&out[0]);
+		return r;
+	}
+	w->hold = in[1];
+	w->reports = out[0];
+	(void)uv_timer_init(&w->loop->uv, &w->delay); /* cannot fail */
+	w->poll.data = w->delay.data = w;
+	w->handles = 2;
+	(void)uv_poll_start(&w->poll, UV_READABLE, on_reports); /* cannot fail with a callback */
+	return 0;
+}
+
+static bool
+same_patterns(char *const *a, char *const *b)
+{
+	for (; *a && *b; a++, b++)
+		if (strcmp(*a, *b) != 0)
+			return false;
+	return !*a && !*b;
+}
+
+static struct filewatch *
+find_watch(const struct loop *l, const char *app)
+{
+	struct filewatch *w;
+
+	LL_FOREACH (l->master->filewatches, w)
+		if (strcmp(w->app, app) == 0)
+			return w;
+	return NULL;
+}
+
+static int
+start_watch(struct loop *l, struct conf *conf, const struct conf_app *app, const char *directory)
+{
+	struct filewatch *w = mem_calloc(1, sizeof(*w));
+	int r;
+
+	if (!w)
+		return -ENOMEM;
+	w->loop = l;
+	(void)snprintf(w->directory, sizeof(w->directory), "%s", directory);
+	w->patterns = app->watch;
+	(void)snprintf(w->app, sizeof(w->app), "%s", app->name);
+	r = open_helper(w, directory);
+	if (r < 0) {
+		mem_free(w);
+		return r;
+	}
+	w->conf = conf_ref(conf);
+	LL_PREPEND(l->master->filewatches, w);
+	return 0;
+}
+
+void
+filewatch_follow(struct loop *l, struct conf *conf, const struct conf_app *app)
+{
+	const struct log_who who = {.app = app->name, .slot = -1};
+	const char *given = app->directory ? app->directory : ".";
+	struct filewatch *w = find_watch(l, app->name);
+	char cwd[PATH_MAX] = "", directory[2 * PATH_MAX];
+	int r = app->watch && *given != '/' && !getcwd(cwd, sizeof(cwd)) ? -errno : 0;
+
+	(void)snprintf(directory, sizeof(directory), "%s%s%s", cwd, *cwd ? "/" : "", given);
+	if (w && app->watch && r == 0 && strcmp(w->directory, directory) == 0 &&
+	    same_patterns(w->patterns, app->watch))
+		return;
+	if (w)
+		end_watch(w);
+	if (app->watch && r == 0)
+		r = start_watch(l, conf, app, directory);
+	if (r < 0)
+		tell(l, LOG_LEVEL_WARN, "watch_limited", &who, "files are not watched: %s: %s",
+		    directory, strerror(-r));
+}
+
+void
+filewatch_prune(struct loop *l, const struct conf *conf)
+{
+	struct filewatch *w, *next;
+
+	LL_FOREACH_SAFE (l->master->filewatches, w, next)
+		if (!conf_find_app(conf, w->app))
+			end_watch(w);
+}
+
+void
+filewatch_done(struct loop *l)
+{
+	while (l->master->filewatches)
+		end_watch(l->master->filewatches);
+}

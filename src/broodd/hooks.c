@@ -1,0 +1,320 @@
+/*
+ * hooks: see the header. Standard input and standard error are files in memory (memfile.h).
+ */
+#include "broodd/hooks.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
+#include "broodd/api/json.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "broodd/master.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/memfile.h"
+#include "lib/spawn/spawn.h"
+
+#define WAITING_BYTES_MAX (256 * 1024)
+#define SAID_BYTES_MAX    (16 * 1024)
+
+struct hook {
+	struct hook *next;
+	struct loop *loop;
+	char *name;
+	struct str lines; /* events for the next start */
+	unsigned lost; /* events that had no room */
+	pid_t pid; /* 0: not running */
+	int status_fd; /* reports why the exec failed */
+	int said_fd; /* standard error */
+	bool timed_out;
+	uint64_t started_ms; /* uv_now() of the last start; 0 = never */
+	uv_timer_t timer; /* for the next start, or for the timeout of a program that runs */
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static const struct conf_hook *
+conf_of(const struct hook *h)
+{
+	const struct conf *c = h->loop->conf;
+
+	for (size_t i = 0; i < c->hooks_len; i++)
+		if (strcmp(c->hooks[i]->name, h->name) == 0)
+			return c->hooks[i];
+	return NULL;
+}
+
+static bool
+is_event(const struct journal_event *e, const char *a, const char *b)
+{
+	return strcmp(e->event, a) == 0 || (b && strcmp(e->event, b) == 0);
+}
+
+/* Events about hooks are for people: a hook that fails must not call itself. */
+static bool
+is_wanted(const struct conf_hook *conf, const struct journal_event *e)
+{
+	bool happened[HOOK_ON_MAX] = {
+	    [HOOK_ON_DIED] = e->level != 'i' && is_event(e, "worker_exit", NULL),
+	    [HOOK_ON_FAILED] = is_event(e, "slot_failed", "start_failed"),
+	    [HOOK_ON_ROLLOUT_FAILED] = is_event(e, "rollout_failed", "rollout_back"),
+	    [HOOK_ON_ROLLOUT_DONE] = is_event(e, "rollout_done", NULL),
+	    [HOOK_ON_STALLED] = is_event(e, "stalled", "stranded"),
+	    [HOOK_ON_RECOVERED] = is_event(e, "recovered", NULL),
+	    [HOOK_ON_WARNING] = e->level != 'i',
+	};
+
+	if (is_event(e, "hook_failed", NULL))
+		return false;
+	for (int i = 0; i < HOOK_ON_MAX; i++)
+		if (happened[i] && (conf->on & 1U << i))
+			return true;
+	return false;
+}
+
+static struct hook *
+find_or_add(struct loop *l, const char *name)
+{
+	struct hook *h = l->master->hooks;
+
+	while (h && strcmp(h->name, name) != 0)
+		h = h->next;
+	if (h)
+		return h;
+	h = mem_calloc(1, sizeof(*h));
+	if (h)
+		h->name = mem_strdup(name);
+	if (!h || !h->name) {
+		mem_free(h);
+		return NULL;
+	}
+	h->loop = l;
+	h->status_fd = h->said_fd = -1;
+	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
+	h->timer.data = h;
+	h->next = l->master->hooks;
+	l->master->hooks = h;
+	return h;
+}
+
+/* Adds the members that a message to people needs: the event as one line that names the app, and the last words
+ * of a worker that ended. */
+static void
+add_words(const struct loop *l, const struct journal_event *e, json_t *object)
+{
+	const struct obituary *o = NULL;
+	struct str line = {0};
+
+	if (e->app[0] && e->slot >= 0)
+		str_addf(&line, "%s.%d: ", e->app, e->slot);
+	else if (e->app[0])
+		str_addf(&line, "%s: ", e->app);
+	str_add(&line, e->text);
+	json_put_text(object, "line", str_text(&line));
+	str_free(&line);
+	if (is_event(e, "worker_exit", NULL))
+		o = journal_obituary(l->journal, e->app, (unsigned)e->slot, 0);
+	if (o && o->pid == e->pid && o->last_words)
+		json_put_text(object, "last_words", o->last_words);
+}
+
+static void
+add_event(struct hook *h, const struct journal_event *e)
+{
+	json_t *object = journal_event_to_json(e);
+	char *text;
+
+	add_words(h->loop, e, object);
+	if (h->lost > 0 && h->lines.len == 0) {
+		json_put_count(object, "lost_before", h->lost);
+		h->lost = 0;
+	}
+	text = json_dumps(object, JSON_COMPACT);
+	json_decref(object);
+	if (text && h->lines.len + strlen(text) < WAITING_BYTES_MAX)
+		str_addf(&h->lines, "%s\n", text);
+	else
+		h->lost++;
+	if (str_failed(&h->lines)) {
+		h->lines.failed = false; /* it has the events before this one */
+		h->lost++;
+	}
+	free(text);
+}
+
+static void
+tell_failure(struct hook *h, const char *what, const char *said)
+{
+	tell(h->loop, LOG_LEVEL_WARN, "hook_failed", NULL, "hook %s: %s%s%s", h->name, what,
+	    said[0] ? ": " : "", said);
+}
+
+static void plan(struct hook *h);
+
+static void
+on_exit_of_hook(void *arg, pid_t pid, int wait_status)
+{
+	struct str said = {0}, what = {0};
+	struct hook *h = arg;
+
+	(void)pid;
+	(void)uv_timer_stop(&h->timer);
+	h->pid = 0;
+	memfile_add_last_line(h->said_fd, &said);
+	if (h->timed_out) {
+		tell_failure(h, "killed at its timeout", str_text(&said));
+	} else if (wait_status != 0) {
+		spawn_add_end(&what, h->status_fd, wait_status);
+		tell_failure(h, str_text(&what), str_text(&said));
+	}
+	str_free(&what);
+	str_free(&said);
+	fd_close(&h->status_fd);
+	fd_close(&h->said_fd);
+	plan(h);
+}
+
+/* Starts the program at path with fds as its descriptors 0, 1 and 2. */
+static int
+start_program(struct hook *h, const struct conf_hook *conf, const char *path, const int fds[3])
+{
+	const struct spawn_spec spec =
+	    spawn_plain(path, conf->argv, h->loop->options.environ, fds, 3);
+	struct spawn_result result;
+	int error = spawn_process(&spec, &result);
+
+	if (error < 0)
+		return error;
+	error = procs_add_helper(h->loop, result.pid, on_exit_of_hook, h);
+	if (error < 0) {
+		(void)kill(result.pid, SIGKILL); /* the master would not hear of its end */
+		fd_close(&result.status_fd);
+		return error;
+	}
+	h->pid = result.pid;
+	h->status_fd = result.status_fd;
+	return 0;
+}
+
+static void
+start(struct hook *h, const struct conf_hook *conf)
+{
+	int fds[3] = {-1, launch_null_fd(h->loop), -1}, error;
+	char *path = NULL;
+
+	error = spawn_resolve(conf->argv[0], NULL, getenv("PATH"), &path);
+	if (error == 0)
+		error = fds[0] = memfile_new("events", h->lines.data, h->lines.len, 0);
+	if (error >= 0)
+		error = fds[2] = memfile_new("said", "", 0, SAID_BYTES_MAX);
+	h->said_fd = fds[2];
+	h->timed_out = false;
+	h->started_ms = uv_now(&h->loop->uv);
+	if (error >= 0)
+		error = start_program(h, conf, path, fds);
+	str_free(&h->lines);
+	fd_close(&fds[0]);
+	free(path);
+	if (error < 0) {
+		fd_close(&h->said_fd);
+		tell_failure(h, conf->argv[0], strerror(-error));
+		return;
+	}
+	(void)uv_timer_start(&h->timer, on_timer, conf->timeout_ms, 0);
+}
+
+/* Sets the timer for the next start if something waits for it. Never starts at once: events are told
+ * while the master is in the middle of something. */
+static void
+plan(struct hook *h)
+{
+	const struct conf_hook *conf = conf_of(h);
+	uint64_t now_ms = uv_now(&h->loop->uv), due_ms;
+
+	if (h->pid > 0 || h->lines.len == 0 || !conf)
+		return;
+	due_ms = h->started_ms > 0 ? h->started_ms + conf->pause_ms : 0;
+	(void)uv_timer_start(&h->timer, on_timer, due_ms > now_ms ? due_ms - now_ms : 0, 0);
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct hook *h = timer->data;
+	const struct conf_hook *conf = conf_of(h);
+
+	/* The hook leads a session, so the signal also reaches the processes that it started. */
+	if (h->pid > 0)
+		h->timed_out = kill(-h->pid, SIGKILL) == 0;
+	else if (conf)
+		start(h, conf);
+	else
+		str_free(&h->lines); /* a reload removed the section */
+}
+
+void
+hooks_on_event(struct loop *l, const struct journal_event *e)
+{
+	for (size_t i = 0; l->conf && i < l->conf->hooks_len; i++) {
+		struct hook *h;
+
+		if (!is_wanted(l->conf->hooks[i], e))
+			continue;
+		h = find_or_add(l, l->conf->hooks[i]->name);
+		if (!h)
+			continue;
+		add_event(h, e);
+		plan(h);
+	}
+}
+
+static void
+on_closed(uv_handle_t *handle)
+{
+	struct hook *h = handle->data;
+
+	str_free(&h->lines);
+	mem_free(h->name);
+	mem_free(h);
+}
+
+/* Lets the program run on without the master. */
+static void
+leave(struct hook *h)
+{
+	if (h->pid > 0)
+		procs_forget_helper(h->loop, h->pid);
+	h->pid = 0;
+	fd_close(&h->status_fd);
+	fd_close(&h->said_fd);
+}
+
+void
+hooks_done(struct loop *l)
+{
+	struct hook *next;
+
+	for (struct hook *h = l->master->hooks; h; h = next) {
+		const struct conf_hook *conf = conf_of(h);
+
+		next = h->next;
+		leave(h);
+		/* Why the master ends is what people want to be told most of all. So the program starts also
+		 * while it still runs for earlier events. */
+		if (h->lines.len > 0 && conf)
+			start(h, conf);
+		leave(h);
+		uv_close((uv_handle_t *)&h->timer, on_closed);
+	}
+	l->master->hooks = NULL;
+}

@@ -1,0 +1,231 @@
+/*
+ * httpd: see the header. The process has nothing that could be lost, so it is killed when it is to end:
+ * its address is free at once.
+ */
+#include "broodd/httpd.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <time.h>
+
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
+#include "broodd/control/control.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/libexec.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "broodd/master.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/memfile.h"
+#include "lib/spawn/spawn.h"
+
+#define SAID_BYTES_MAX (16 * 1024)
+#define PAUSE_MIN_MS   1000
+#define PAUSE_MAX_MS   60000
+#define END_WAIT_MS    1000
+
+struct httpd {
+	struct loop *loop;
+	struct conf *conf; /* whose [http] the process has; NULL: there shall be none */
+	pid_t pid; /* 0: not running */
+	int status_fd; /* reports why the exec failed */
+	int said_fd; /* standard error */
+	bool replaced; /* it was killed to make room for the next */
+	uint64_t started_ms; /* uv_now() */
+	uint64_t pause_ms; /* before the next start after a death */
+	uv_timer_t timer;
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static bool
+is_same_text(const char *a, const char *b)
+{
+	return strcmp(a ? a : "", b ? b : "") == 0;
+}
+
+static bool
+is_same(const struct conf_http *a, const struct conf_http *b)
+{
+	return strcmp(a->listen->key, b->listen->key) == 0 && is_same_text(a->hosts, b->hosts) &&
+	       a->keep_history == b->keep_history;
+}
+
+/* Says that the process ended or could not start, and when the next one is started. */
+static void
+start_later(struct httpd *h, const char *what, const char *said)
+{
+	tell(h->loop, LOG_LEVEL_WARN, "http_exit", NULL, "brood-httpd: %s%s%s; again in %u s", what,
+	    said[0] ? ": " : "", said, (unsigned)(h->pause_ms / 1000));
+	(void)uv_timer_start(&h->timer, on_timer, h->pause_ms, 0);
+	h->pause_ms = h->pause_ms * 2 < PAUSE_MAX_MS ? h->pause_ms * 2 : PAUSE_MAX_MS;
+}
+
+static void
+tell_exit(struct httpd *h, int wait_status)
+{
+	struct str said = {0}, what = {0};
+
+	if (uv_now(&h->loop->uv) - h->started_ms > PAUSE_MAX_MS)
+		h->pause_ms = PAUSE_MIN_MS;
+	memfile_add_last_line(h->said_fd, &said);
+	spawn_add_end(&what, h->status_fd, wait_status);
+	start_later(h, str_text(&what), str_text(&said));
+	str_free(&what);
+	str_free(&said);
+}
+
+static void
+on_exit_of_httpd(void *arg, pid_t pid, int wait_status)
+{
+	struct httpd *h = arg;
+
+	(void)pid;
+	h->pid = 0;
+	if (h->replaced || !h->conf)
+		(void)uv_timer_start(&h->timer, on_timer, 0, 0);
+	else
+		tell_exit(h, wait_status);
+	h->replaced = false;
+	fd_close(&h->status_fd);
+	fd_close(&h->said_fd);
+}
+
+/* Starts the program at path with fds as its descriptors from 0 on; the last one leads to the master. */
+static int
+start_program(struct httpd *h, const char *path, const int fds[4])
+{
+	const struct conf_http *http = &h->conf->http;
+	const char *address = http->listen->key + strlen("tcp:");
+	char *argv[] = {"brood-httpd", "--master-fd", "3", "--listen", (char *)(uintptr_t)address,
+	    "--hosts", http->hosts ? http->hosts : "", http->keep_history ? "--keep-history" : NULL,
+	    NULL};
+	struct spawn_spec spec = spawn_plain(path, argv, h->loop->options.environ, fds, 4);
+	struct spawn_result result;
+	int error;
+
+	spec.no_new_privs = true;
+	spec.death_signal = SIGTERM;
+	error = spawn_process(&spec, &result);
+	if (error < 0)
+		return error;
+	error = procs_add_helper(h->loop, result.pid, on_exit_of_httpd, h);
+	if (error < 0) {
+		(void)kill(result.pid, SIGKILL); /* the master would not hear of its end */
+		fd_close(&result.status_fd);
+		return error;
+	}
+	h->pid = result.pid;
+	h->status_fd = result.status_fd;
+	h->started_ms = uv_now(&h->loop->uv);
+	return 0;
+}
+
+static void
+start(struct httpd *h)
+{
+	int null_fd = launch_null_fd(h->loop), master_fd = -1, error;
+	struct str path = {0};
+
+	error = h->said_fd = memfile_new("said", "", 0, SAID_BYTES_MAX);
+	if (error >= 0)
+		error = master_fd = control_connect_reader(h->loop);
+	if (error >= 0)
+		error = start_program(h, launch_libexec("brood-httpd", &path),
+		    (int[4]){null_fd, null_fd, h->said_fd, master_fd});
+	fd_close(&master_fd);
+	str_free(&path);
+	if (error < 0) {
+		fd_close(&h->said_fd);
+		start_later(h, "cannot start", strerror(-error));
+	}
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct httpd *h = timer->data;
+
+	if (h->conf && h->pid == 0)
+		start(h);
+}
+
+static struct httpd *
+httpd_new(struct loop *l)
+{
+	struct httpd *h = mem_calloc(1, sizeof(*h));
+
+	if (!h)
+		return NULL;
+	h->loop = l;
+	h->status_fd = h->said_fd = -1;
+	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
+	h->timer.data = h;
+	return h;
+}
+
+void
+httpd_follow(struct loop *l)
+{
+	const struct conf_http *http = &l->conf->http;
+	struct httpd *h = l->master->httpd;
+	bool has_changed;
+
+	if (!h && http->listen)
+		h = l->master->httpd = httpd_new(l);
+	if (!h || (!http->listen && !h->conf))
+		return;
+	has_changed = !http->listen || !h->conf || !is_same(http, &h->conf->http);
+	conf_unref(h->conf);
+	h->conf = http->listen ? conf_ref(l->conf) : NULL;
+	if (!has_changed)
+		return;
+	h->pause_ms = PAUSE_MIN_MS;
+	if (h->pid > 0)
+		h->replaced = kill(h->pid, SIGKILL) == 0;
+	else
+		(void)uv_timer_start(&h->timer, on_timer, 0, 0);
+}
+
+static void
+on_closed(uv_handle_t *handle)
+{
+	mem_free(handle->data);
+}
+
+/* A master that is started next wants the address. A short sleep is fine here, because this master has
+ * nothing else left to do. */
+static void
+kill_and_wait(pid_t pid)
+{
+	const struct timespec pause = {.tv_nsec = 1000 * 1000};
+
+	(void)kill(pid, SIGKILL);
+	for (int ms = 0; ms < END_WAIT_MS && waitpid(pid, NULL, WNOHANG) == 0; ms++)
+		(void)nanosleep(&pause, NULL);
+}
+
+void
+httpd_done(struct loop *l)
+{
+	struct httpd *h = l->master->httpd;
+
+	if (!h)
+		return;
+	l->master->httpd = NULL;
+	if (h->pid > 0) {
+		procs_forget_helper(l, h->pid);
+		kill_and_wait(h->pid);
+	}
+	conf_unref(h->conf);
+	fd_close(&h->status_fd);
+	fd_close(&h->said_fd);
+	uv_close((uv_handle_t *)&h->timer, on_closed);
+}

@@ -1,0 +1,736 @@
+/*
+ * bindcall: answers the trapped calls of workers. Whatever this file does not understand goes to the
+ * kernel unchanged, which also gives the program the kernel's error codes.
+ */
+#include "broodd/intercept/bindcall.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <netinet/in.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <utlist.h>
+
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/log/log.h"
+#include "lib/util/str.h"
+#include "lib/bindmatch/match.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/asked.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "broodd/intercept/bindings.h"
+#include "broodd/intercept/claims.h"
+#include "broodd/intercept/inspector.h"
+#include "broodd/worker/mark.h"
+#include "broodd/worker/process.h"
+#include "broodd/intercept/unixserver.h"
+#include "lib/linux/holder.h"
+#include "lib/linux/progsock.h"
+
+#ifndef IPPROTO_MPTCP
+#define IPPROTO_MPTCP 262
+#endif
+
+_Static_assert(PROGSOCK_NUMBERS_MAX <= KEEPER_DUPLICATES_MAX, "an answer holds all duplicates");
+
+/* A question of the keeper, with the worker and the socket that it is about. */
+struct inquiry {
+	struct loop *l;
+	struct proc *p;
+	const struct worker *w;
+	struct launch *la;
+	const struct keeper_word *word;
+	struct progsock socket;
+	struct progsock_uses uses;
+	struct binding *binding;
+	struct bind_address asked;
+};
+
+/* --- which listener an address means ---------------------------------------------------------- */
+
+static unsigned
+score(const struct conf_listen *conf, const struct listener *ls, const struct bind_address *asked)
+{
+	struct conf_listen actual = *conf;
+	struct bind_listener candidate;
+	struct str text = {0};
+	unsigned n = 0;
+
+	if (conf->kind == LISTEN_UNIX)
+		return 0;
+	actual.host = (char *)listener_host(ls, conf);
+	str_add(&text, "3=");
+	listen_add_address(&text, &actual, ls->port);
+	if (!str_failed(&text) && bind_parse(str_text(&text), &candidate, 1) == 1)
+		n = bind_score(&candidate, asked);
+	str_free(&text);
+	return n;
+}
+
+/* Finds the listener of la that matches the address best. Returns false if none matches. */
+static bool
+find(const struct launch *la, const struct bind_address *asked, size_t *ret)
+{
+	unsigned best = 0;
+
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		unsigned n = score(la->listen[i], la->listeners[i], asked);
+
+		if (n <= best)
+			continue;
+		best = n;
+		*ret = i;
+	}
+	return best > 0;
+}
+
+/* Returns true if any generation of the app has opened the address, so that the new one may use it,
+ * too. */
+static bool
+is_served_by_app(const struct inquiry *q)
+{
+	const struct launch *la;
+	size_t i;
+
+	DL_FOREACH (q->l->launches->all, la)
+		if (strcmp(la->app->name, q->la->app->name) == 0 && find(la, &q->asked, &i))
+			return true;
+	return false;
+}
+
+/* Turns the address into the query of a Node worker, since the same rules apply to both. */
+static void
+make_query(const struct inquiry *q, struct node_query *ret)
+{
+	*ret = (struct node_query){
+	    .type = NODE_ADDRESS_TCP,
+	    .port = q->asked.port,
+	    .fd = -1,
+	    .backlog = -1,
+	    .v6only = q->asked.families == BIND_V6,
+	};
+	/* inet_ntop() can't fail here: an address has at most 45 characters. */
+	(void)inet_ntop(q->asked.families == BIND_V4 ? AF_INET : AF_INET6, q->asked.host,
+	    ret->address, sizeof(ret->address));
+}
+
+static struct log_who
+who_of(const struct inquiry *q)
+{
+	return (struct log_who){
+	    .app = q->p->app,
+	    .slot = (int)q->p->slot,
+	    .pid = q->p->pid,
+	    .generation = q->p->generation,
+	};
+}
+
+static void
+tell_failure(const struct inquiry *q, const struct err *e)
+{
+	const struct log_who who = who_of(q);
+
+	if (e->text[0])
+		tell(q->l, LOG_LEVEL_WARN, "listen_failed", &who, "bind: %s", e->text);
+}
+
+/* Returns true the first time that it is called for a launch. */
+static bool
+should_warn(const struct inquiry *q)
+{
+	bool is_first = !q->la->told_bind;
+
+	q->la->told_bind = true;
+	return is_first;
+}
+
+/* --- answers ---------------------------------------------------------------------------------- */
+
+static ino_t
+inode_of(int fd)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 ? st.st_ino : 0;
+}
+
+static void
+add_claim(const struct inquiry *q, struct listener *ls, bool named, bool inherited)
+{
+	const struct claim c = {
+	    .listener = ls,
+	    .named = named,
+	    .inherited = inherited,
+	    .pid = q->socket.pid,
+	    .number = q->socket.number,
+	    .origin = q->socket.inode,
+	};
+
+	claims_add(q->p, &c);
+}
+
+/* Makes fd replace the program's socket. Returns false if the call fails instead. */
+static bool
+replace_socket(const struct inquiry *q, int fd, bool reset, struct bindcall_answer *ret)
+{
+	ret->word.error = -progsock_copy_watches(&q->socket, &q->uses, fd);
+	if (ret->word.error != 0)
+		return false;
+	progsock_copy_settings(&q->socket, fd, reset);
+	ret->fd = fd;
+	ret->word.cloexec = q->socket.cloexec;
+	for (unsigned i = 0; i < q->uses.duplicates_len; i++)
+		ret->word.duplicates[i] = (struct keeper_duplicate){
+		    q->uses.duplicates[i].number, q->uses.duplicates[i].cloexec};
+	ret->word.number = (int32_t)q->uses.duplicates_len;
+	return true;
+}
+
+/* Gives the program the listening socket of its worker's slot. The entry of the replaced socket
+ * stays, because other processes of the worker may have inherited that socket. */
+static void
+give_listener(const struct inquiry *q, struct listener *ls, bool named, struct bindcall_answer *ret)
+{
+	int fd = listener_fd(ls, worker_home(q->w), q->w->seat);
+	const struct binding replaced = *q->binding;
+	const struct log_who who = who_of(q);
+	struct binding *b;
+
+	if (!replace_socket(q, fd, !ls->inherited, ret))
+		return;
+	if (ls->kind != LISTEN_UNIX || q->word->call.kind == TRAP_LISTEN)
+		add_claim(q, ls, named, false);
+	b = bindings_get(q->p, q->socket.pid, q->socket.number, inode_of(fd));
+	if (b) {
+		b->state = BINDING_LISTENING;
+		b->origin = replaced.inode;
+		b->at = replaced.at;
+		b->reuse_address = replaced.reuse_address;
+		b->reuse_port = replaced.reuse_port;
+	}
+	if (q->socket.domain == AF_INET && listener_domain(ls) == AF_INET6 && should_warn(q))
+		tell(q->l, LOG_LEVEL_WARN, "socket_differs", &who,
+		    "the program opened an IPv4 socket for port %u but gets an IPv6 one, so it may "
+		    "see wrong client addresses; set listen = 0.0.0.0:%u",
+		    (unsigned)q->asked.port, (unsigned)ls->port);
+}
+
+/* Returns true if the program opens an address by itself that `listen` does not name. Two workers could not open
+ * the same one, so this is not for the port of an address of `listen`: servers that are to listen on localhost
+ * open both 127.0.0.1 and ::1. */
+static bool
+is_left_alone(const struct inquiry *q)
+{
+	const struct conf_app *app = q->la->app;
+
+	for (size_t i = 0; i < app->listen_len; i++)
+		if (app->listen[i].kind == LISTEN_TCP && q->la->listeners[i]->port == q->asked.port)
+			return false;
+	return app->listen_len > 0;
+}
+
+/* Explains why the program does not get the port, once for each launch of the app. Names the process that has it if
+ * nobody needs the master, because the search may take 50 ms. */
+static void
+explain_refusal(const struct inquiry *q, int error, struct err *e)
+{
+	unsigned port = q->asked.port;
+	char name[64];
+	pid_t pid;
+
+	if (e->text[0] || q->la->told_bind)
+		return;
+	q->la->told_bind = true;
+	if (error == -EACCES && port < 1024)
+		err_set(e, error,
+		    "port %u: %s: ports below 1024 need CAP_NET_BIND_SERVICE (or root): choose another port",
+		    port, strerror(-error));
+	else if (error == -EADDRINUSE && !core_serves(q->l->core) &&
+	         holder_find(q->asked.port, false, &pid, name) == 0)
+		err_set(e, error,
+		    "port %u: %s: process %d (%s) listens there: stop it or choose another port",
+		    port, strerror(-error), (int)pid, name);
+	else
+		err_set(e, error, "port %u: %s", port, strerror(-error));
+}
+
+static bool
+is_taken_in_worker(const struct inquiry *q)
+{
+	const struct conf_app *app = q->la->app;
+
+	return bindings_conflict(q->p, q->binding, 3 + (int)app->listen_len + (app->offer != NULL));
+}
+
+/* Returns why the program's socket cannot be replaced without its noticing, or NULL. */
+static const char *
+find_obstacle(struct inquiry *q)
+{
+	if (progsock_find_uses(&q->socket, &q->uses) < 0)
+		return "the master cannot track all descriptors of the socket";
+	if (q->uses.watches_len > 0 && q->socket.is_stand_in)
+		return "the socket is already in an epoll set, and pidfd_getfd() is not allowed here";
+	return NULL;
+}
+
+/* Returns what the master's own sockets cannot do for the program's bind(), or NULL. */
+static const char *
+find_unshareable(const struct inquiry *q)
+{
+	const unsigned char *host = q->asked.host;
+
+	if (q->asked.families == BIND_V6 && host[0] == 0xfe && (host[1] & 0xc0) == 0x80)
+		return "a link-local address";
+	return progsock_unshareable_option(&q->socket);
+}
+
+/* Lets the kernel perform the call. If the master has the address open, the call will fail. */
+static void
+leave_unshared(const struct inquiry *q, const char *obstacle, bool is_open)
+{
+	const struct log_who who = who_of(q);
+
+	q->binding->state = BINDING_UNSHARED;
+	q->binding->obstacle = obstacle;
+	if (is_open && should_warn(q))
+		tell(q->l, LOG_LEVEL_WARN, "listen_failed", &who,
+		    "bind: port %u cannot be shared with the program: %s; remove it from listen, and "
+		    "run one worker",
+		    (unsigned)q->asked.port, obstacle);
+}
+
+/* `*` is an IPv6 socket that also takes IPv4. A program that asks for one family gets just that,
+ * unless some worker is using the listener. Its other family can then be opened separately. */
+static void
+match_family(const struct inquiry *q, size_t i)
+{
+	struct listener *ls = q->la->listeners[i];
+	bool wants_v6_only = q->asked.any && q->asked.families == BIND_V6;
+
+	if ((q->socket.domain != AF_INET && !wants_v6_only) ||
+	    strcmp(listener_host(ls, q->la->listen[i]), "*") != 0 || ls->refs > 1 || ls->inherited)
+		return;
+	for (const struct worker *w = q->l->core->workers; w; w = w->by_id.next) {
+		const struct proc *p =
+		    w->generation->launch == q->la ? procs_find(q->l, w->id) : NULL;
+
+		if (p && (claims_has(p, ls) || w->takes))
+			return;
+	}
+	launch_narrow_listener(q->l, q->la, i, wants_v6_only ? "::" : "0.0.0.0");
+}
+
+/* Binds a new socket in place of the program's. Returns 0 or a negative errno. */
+static int
+reserve(const struct inquiry *q, bool exclusive, struct bindcall_answer *ret)
+{
+	const struct sockaddr *address = (const struct sockaddr *)&q->word->address;
+	int fd = -1,
+	    r = progsock_reserve(&q->socket, address, q->word->address_len, exclusive, &fd);
+
+	if (r < 0)
+		return r;
+	if (!replace_socket(q, fd, false, ret)) {
+		fd_close(&fd);
+		return 0;
+	}
+	ret->is_ours = true;
+	ret->bound_port = q->asked.port;
+	q->binding->inode = inode_of(fd);
+	q->binding->state = BINDING_RESERVED;
+	return 0;
+}
+
+/* i is the index of the listener for the address, if found. */
+static void
+bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *ret)
+{
+	bool named = found && i < q->la->app->listen_len, is_served = named || is_served_by_app(q);
+	struct listener *ls = found ? q->la->listeners[i] : NULL;
+	struct node_query query;
+	struct err e = {{0}};
+	int r = 0;
+
+	make_query(q, &query);
+	if (named)
+		match_family(q, i);
+	else
+		r = asked_check(q->l, q->la, &query, &e);
+	if (r == 0)
+		r = reserve(q, !is_served, ret);
+	if (r == 0)
+		return;
+	if (found || (is_served && asked_open(q->l, q->la, &query, &ls, &e) == 0)) {
+		/* No second socket can be bound beside the listening one, which does not share its
+		 * port: give the program the listening socket now. */
+		give_listener(q, ls, named, ret);
+	} else if (r == -EADDRNOTAVAIL) {
+		leave_unshared(q, "its address is not local", false); /* IP_FREEBIND allows that */
+	} else {
+		ret->word.error = -r;
+		explain_refusal(q, r, &e);
+		tell_failure(q, &e);
+	}
+}
+
+static void
+on_bind(struct inquiry *q, struct bindcall_answer *ret)
+{
+	const char *obstacle, *unshareable = find_unshareable(q);
+	const struct log_who who = who_of(q);
+	size_t i = 0;
+	bool found = find(q->la, &q->asked, &i), named = found && i < q->la->app->listen_len;
+
+	if (!named && (q->asked.kind == BIND_UDP || is_left_alone(q)))
+		return;
+	q->binding->at = q->asked;
+	q->binding->reuse_address = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEADDR);
+	q->binding->reuse_port = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEPORT);
+	if (q->asked.kind == BIND_TCP && is_taken_in_worker(q)) {
+		q->binding->state = BINDING_UNBOUND;
+		ret->word.error = EADDRINUSE;
+		return;
+	}
+	obstacle = find_obstacle(q);
+	if (obstacle || (unshareable && !named)) {
+		leave_unshared(q, obstacle ? obstacle : unshareable, named || is_served_by_app(q));
+		return;
+	}
+	if (unshareable && should_warn(q))
+		tell(q->l, LOG_LEVEL_WARN, "socket_differs", &who,
+		    "the program uses %s on port %u, which has no effect with listen = %s; remove "
+		    "that line to let the program open the port",
+		    unshareable, (unsigned)q->asked.port, q->la->listen[i]->text);
+	if (q->asked.kind == BIND_UDP)
+		give_listener(q, q->la->listeners[i], true, ret);
+	else
+		bind_tcp(q, found, i, ret);
+}
+
+/* The program listens on an address that is left to it. If no worker has ever served, it may know only this one:
+ * tells how it gets that of `listen` in its place. */
+static void
+advise_on_port(const struct inquiry *q)
+{
+	const struct log_who who = {.app = q->p->app, .slot = -1};
+	struct listener *ls = q->la->listeners[0];
+
+	if (q->w->app->ever_ready || ls->told_unused || q->asked.kind != BIND_TCP ||
+	    q->la->app->listen[0].kind != LISTEN_TCP || claims_has(q->p, ls))
+		return;
+	ls->told_unused = true;
+	tell(q->l, LOG_LEVEL_INFO, "listener_unused", &who,
+	    "listen = %s: the program listens on port %u; if that is where it serves, write ?as=%u behind "
+	    "the address",
+	    q->la->app->listen[0].text, (unsigned)q->asked.port, (unsigned)q->asked.port);
+}
+
+static void
+listen_unshared(const struct inquiry *q, struct bindcall_answer *ret)
+{
+	const struct log_who who = who_of(q);
+
+	ret->address = ADDRESS_UNSHARED;
+	if (q->binding->obstacle && !q->w->app->ever_ready && should_warn(q))
+		tell(q->l, LOG_LEVEL_WARN, "port_unshared", &who,
+		    "port %u cannot be shared between workers (%s): run one worker; a reload stops it "
+		    "before starting the new one",
+		    (unsigned)q->asked.port, q->binding->obstacle);
+}
+
+static void
+on_listen(struct inquiry *q, struct bindcall_answer *ret)
+{
+	struct listener *ls = NULL;
+	struct node_query query;
+	struct err e = {{0}};
+	const char *obstacle;
+	size_t i = 0;
+	bool named;
+	int r = 0;
+
+	if (find(q->la, &q->asked, &i))
+		ls = q->la->listeners[i];
+	named = ls && i < q->la->app->listen_len;
+	if (!ls && is_left_alone(q)) {
+		advise_on_port(q);
+		return;
+	}
+	if (q->binding->state == BINDING_UNSHARED) {
+		listen_unshared(q, ret);
+		return;
+	}
+	/* A master that was killed may have bound the socket without leaving a record. */
+	if (q->binding->state != BINDING_RESERVED && !ls && !is_served_by_app(q))
+		return;
+	if (q->binding->state == BINDING_RESERVED && is_taken_in_worker(q)) {
+		ret->word.error = EADDRINUSE;
+		return;
+	}
+	obstacle = find_obstacle(q);
+	if (obstacle && !ls && !is_served_by_app(q)) {
+		leave_unshared(q, obstacle, false);
+		listen_unshared(q, ret);
+		return;
+	}
+	make_query(q, &query);
+	if (obstacle)
+		r = err_set(&e, -EADDRINUSE, "port %u cannot be shared with the program: %s",
+		    (unsigned)q->asked.port, obstacle);
+	else if (!ls)
+		r = asked_open(q->l, q->la, &query, &ls, &e);
+	if (r == 0 && ls) {
+		give_listener(q, ls, named, ret);
+		return;
+	}
+	ret->word.error = -r;
+	tell_failure(q, &e);
+}
+
+/* Handles a call for one of the master's own listening sockets. Returns false if it is another. */
+static bool
+on_listener_call(const struct inquiry *q, struct bindcall_answer *ret)
+{
+	for (size_t i = 0; i < q->la->listeners_len; i++) {
+		struct listener *ls = q->la->listeners[i];
+		bool is_bound;
+
+		if (inode_of(listener_fd(ls, worker_home(q->w), q->w->seat)) != q->socket.inode)
+			continue;
+		if (q->word->call.kind != TRAP_LISTEN || ls->kind == LISTEN_UDP)
+			return true;
+		is_bound = ls->kind == LISTEN_UNIX && bindings_find(q->p, q->socket.inode);
+		/* Otherwise the program uses a socket that the worker got at its start. */
+		if ((is_bound || launch_is_given(q->la, i)) && !claims_has(q->p, ls))
+			add_claim(q, ls, i < q->la->app->listen_len, !is_bound);
+		/* Ignore the call: it would only shorten the accept queue. */
+		if (ls->kind == LISTEN_TCP || is_bound)
+			ret->word.error = 0;
+		return true;
+	}
+	return false;
+}
+
+/* Go opens its listening sockets with MPTCP where it can, and falls back to TCP where not. */
+static bool
+is_tcp_or_udp(const struct progsock *s)
+{
+	if (s->domain != AF_INET && s->domain != AF_INET6)
+		return false;
+	if (s->type == SOCK_STREAM)
+		return s->protocol == IPPROTO_TCP || s->protocol == IPPROTO_MPTCP;
+	return s->type == SOCK_DGRAM && s->protocol == IPPROTO_UDP;
+}
+
+static bool
+parse_address(const struct inquiry *q, const struct sockaddr_storage *address, socklen_t len,
+    struct bind_address *ret)
+{
+	return address->ss_family == q->socket.domain &&
+	       sockaddr_to_address((const struct sockaddr *)address, len,
+	           q->socket.type == SOCK_STREAM ? BIND_TCP : BIND_UDP,
+	           progsock_option(&q->socket, IPPROTO_IPV6, IPV6_V6ONLY), ret);
+}
+
+/* Fills q->asked with the address of the call: the argument of bind(), or the address that the
+ * socket is bound to. Returns false if there is no port, or if the kernel will refuse the call. */
+static bool
+find_address(struct inquiry *q)
+{
+	struct binding *b = q->binding;
+	bool is_bound =
+	    parse_address(q, &q->socket.address, q->socket.address_len, &q->asked) && q->asked.port;
+
+	if (q->socket.is_stand_in) {
+		is_bound = b->state != BINDING_UNBOUND;
+		q->asked = b->at;
+	}
+	if (q->word->call.kind == TRAP_LISTEN)
+		return is_bound && q->asked.port != 0 && q->asked.kind == BIND_TCP;
+	if (is_bound || !parse_address(q, &q->word->address, q->word->address_len, &q->asked))
+		return false;
+	/* Other calls can fail, and then the program may bind the socket again. */
+	if (q->asked.port == 0)
+		b->state = BINDING_NATIVE;
+	b->at = q->asked;
+	return q->asked.port != 0;
+}
+
+/* Reads the argument of the call from the worker's memory if the keeper could not. With
+ * kernel.yama.ptrace_scope = 1 only an ancestor may read it, and the keeper is none. The master
+ * reads it only if the worker runs as the same user, since memory that never arrives would block
+ * the master. */
+static bool
+complete(const struct inquiry *q, struct keeper_word *word)
+{
+	socklen_t len = 0;
+
+	if (word->call.kind == TRAP_LISTEN || word->address_len > 0)
+		return true;
+	if ((q->la->change_user && q->la->user.uid != geteuid()) ||
+	    trap_read_address(&word->call, &word->address, &len) < 0)
+		return false;
+	word->address_len = len;
+	return true;
+}
+
+/* Returns true if the call is for the port of Node's inspector, and the configuration does not name it. */
+static bool
+is_inspector(const struct inquiry *q)
+{
+	return q->asked.kind == BIND_TCP && q->la->app->listen_len == 0 &&
+	       inspector_has_port(q->word->call.thread, q->asked.port);
+}
+
+static void
+on_option(const struct inquiry *q)
+{
+	pid_t pid = progsock_process_of(q->word->call.thread);
+	ino_t inode = progsock_inode(pid, q->word->call.fd);
+	struct binding *b = inode ? bindings_get(q->p, pid, q->word->call.fd, inode) : NULL;
+	int value;
+
+	memcpy(&value, &q->word->address, sizeof(value));
+	if (b)
+		bindings_set_option(b, q->word->call.option, value);
+}
+
+static bool
+is_named(const struct launch *la, const struct listener *ls)
+{
+	for (size_t i = 0; i < la->app->listen_len; i++)
+		if (la->listeners[i] == ls)
+			return true;
+	return false;
+}
+
+static bool
+has_bound_path(const struct proc *p)
+{
+	const struct binding *b;
+
+	LL_FOREACH (p->bindings, b)
+		if (b->state == BINDING_LISTENING && b->at.kind == BIND_UNIX)
+			return true;
+	return false;
+}
+
+/* The kernel performs the first bind() to a path. The master takes over at listen(), when it is
+ * clear that this is a server. Later workers get the listening socket at bind(). */
+static void
+on_unix_call(struct inquiry *q, struct bindcall_answer *ret)
+{
+	const struct keeper_word *word = q->word;
+	struct listener *ls = NULL;
+
+	if (word->call.kind == TRAP_LISTEN && (int)word->call.address == BIND_ASK_BACKLOG) {
+		ret->word.error = has_bound_path(q->p) ? EISCONN : ENOTCONN;
+		return;
+	}
+	q->binding = bindings_get(q->p, q->socket.pid, q->socket.number, q->socket.inode);
+	if (!q->binding)
+		return;
+	if (word->call.kind == TRAP_BIND) {
+		if (!unixserver_resolve(q->socket.pid, (const struct sockaddr *)&word->address,
+		        word->address_len, &q->asked))
+			return;
+		q->binding->at = q->asked;
+		q->binding->state = BINDING_NATIVE;
+		if (!find_obstacle(q))
+			ls = unixserver_join(q->l, q->w, q->socket.pid, q->asked.path);
+	} else if (q->binding->at.kind == BIND_UNIX && !find_obstacle(q)) {
+		ls = unixserver_open(q->l, q->w, q->socket.pid, q->binding->at.path);
+	}
+	if (ls)
+		give_listener(q, ls, is_named(q->la, ls), ret);
+}
+
+static void
+on_call(struct inquiry *q, struct bindcall_answer *ret)
+{
+	struct node_query query;
+
+	if (on_listener_call(q, ret) || q->socket.listens ||
+	    mark_is_nested(q->socket.pid, q->p->pid))
+		return;
+	if (q->socket.domain == AF_UNIX && q->socket.type == SOCK_STREAM)
+		on_unix_call(q, ret);
+	if (!is_tcp_or_udp(&q->socket))
+		return;
+	q->binding = bindings_get(q->p, q->socket.pid, q->socket.number, q->socket.inode);
+	if (!q->binding)
+		return;
+	if (q->socket.is_stand_in)
+		bindings_replay(q->binding, &q->socket);
+	if (!find_address(q) || is_inspector(q))
+		return;
+	if (q->asked.kind == BIND_TCP) {
+		make_query(q, &query);
+		/* A socket that cannot be shared needs the offered port for itself. */
+		launch_claim_offer(q->l, q->la,
+		    q->la->offer && (find_unshareable(q) || find_obstacle(q)) ? "" : query.address,
+		    q->asked.port);
+	}
+	if (q->word->call.kind == TRAP_BIND)
+		on_bind(q, ret);
+	else
+		on_listen(q, ret);
+}
+
+void
+bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindcall_answer *ret)
+{
+	struct keeper_word word = *question;
+	struct inquiry q = {.l = l, .word = &word, .socket = {.fd = -1}};
+	int r;
+
+	*ret = (struct bindcall_answer){
+	    .word = {.kind = KEEPER_ANSWER,
+	        .worker = word.worker,
+	        .error = KEEPER_CONTINUE,
+	        .call = word.call},
+	    .fd = -1,
+	};
+	q.w = core_find_worker(l->core, word.worker);
+	q.p = procs_find(l, word.worker);
+	if (!q.w || !q.p)
+		return;
+	q.la = q.w->generation->launch;
+	if (q.la->app->schedule.text)
+		return; /* a job never runs twice, and its ports end with each run */
+	r = complete(&q, &word) ? 0 : -EPERM;
+	if (r == 0 && word.call.kind == TRAP_OPTION) {
+		on_option(&q);
+		return;
+	}
+	if (r == 0)
+		r = progsock_open(word.call.thread, word.call.fd, trap_may_copy(), &q.socket);
+	if (r == 0)
+		on_call(&q, ret);
+	else
+		log_debug("interception_failed", NULL, "%s: a call is left to the kernel: %s",
+		    q.p->app, strerror(-r));
+	progsock_done(&q.socket);
+}
+
+void
+bindcall_finish(struct loop *l, const struct bindcall_answer *answer)
+{
+	worker_id worker = answer->word.worker;
+	const struct worker *w = core_find_worker(l->core, worker);
+	struct event ev = {.kind = EVENT_LISTENS, .worker = worker};
+
+	if (w && answer->address) {
+		ev.listens.address = answer->address;
+		ev.listens.no_offer = !launch_is_offered(w->generation->launch);
+		loop_step(l, &ev);
+	}
+	claims_settle(l, worker);
+	if (answer->bound_port != 0)
+		claims_release_closed(l, worker, answer->bound_port);
+}

@@ -1,0 +1,48 @@
+/*
+ * inspector: see the header.
+ */
+#include "broodd/intercept/inspector.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "lib/linux/proc.h"
+#include "lib/cmdline/inspect.h"
+#include "lib/cmdline/nodewords.h"
+
+#define COMMAND_MAX 4096
+#define WORDS_MAX   64 /* Node's options come first */
+
+/* Splits the text of /proc/PID/cmdline, in which each word ends with a NUL. */
+static void
+split(char *text, size_t len, char *argv[WORDS_MAX + 1])
+{
+	size_t n = 0;
+
+	for (size_t at = 0; at < len && n < WORDS_MAX; at += strlen(text + at) + 1)
+		argv[n++] = text + at;
+	argv[n] = NULL;
+}
+
+bool
+inspector_has_port(pid_t thread, uint16_t port)
+{
+	char path[40], command[COMMAND_MAX], *argv[WORDS_MAX + 1], *env = NULL;
+	size_t env_len = 0;
+	struct inspect in;
+	ssize_t len;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)thread);
+	len = proc_read_small(path, command, sizeof(command));
+	if (len <= 0)
+		return false;
+	split(command, (size_t)len, argv);
+	if (!nodewords_is_node(argv[0]))
+		return false;
+	if (proc_environ(thread, &env, &env_len) == 0 && env_len > 0)
+		env[env_len - 1] = '\0';
+	inspect_read(proc_environ_find(env, env_len, "NODE_OPTIONS"), argv, &in);
+	mem_free(env);
+	return in.port == port;
+}

@@ -1,0 +1,111 @@
+/*
+ * sockusers: searches /proc/PID/fd. The search is bounded, because the master must not block.
+ */
+#include "broodd/intercept/sockusers.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broodd/worker/process.h"
+#include "lib/linux/proc.h"
+#include "lib/linux/progsock.h"
+
+#define PROCESSES_MAX 256
+#define CHILDREN_MAX  4096
+#define ENTRIES_MAX   2048
+
+struct search {
+	char link[40]; /* "socket:[INODE]" */
+	unsigned entries;
+	pid_t pid;
+	int number;
+};
+
+static int
+search_process(struct search *s, pid_t pid)
+{
+	const struct dirent *e;
+	char path[40];
+	int r = 0;
+	DIR *dir;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+	dir = opendir(path);
+	if (!dir)
+		return errno == ENOENT || proc_has_ended(pid) ? 0 : -EACCES;
+	while (r == 0 && (e = readdir(dir))) {
+		char link[40] = "";
+
+		if (e->d_name[0] == '.')
+			continue;
+		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) < 0 &&
+		    errno != ENOENT)
+			r = -errno;
+		/* io_uring can hold a file that has no descriptor. */
+		else if (++s->entries > ENTRIES_MAX || strcmp(link, "anon_inode:[io_uring]") == 0)
+			r = -E2BIG;
+		else
+			r = strcmp(link, s->link) == 0;
+		s->pid = pid;
+		s->number = (int)strtol(e->d_name, NULL, 10);
+	}
+	(void)closedir(dir);
+	return r;
+}
+
+/* Lists the children after searching the parent, so that a fork() in between hides nothing. */
+static int
+search_tree(struct search *s, pid_t root)
+{
+	pid_t pids[PROCESSES_MAX];
+	int r = search_process(s, root),
+	    n = r == 0 ? proc_descendants(root, pids, PROCESSES_MAX) : 0;
+
+	if (n < 0 || n >= PROCESSES_MAX)
+		return n < 0 ? n : -E2BIG;
+	for (int i = 0; i < n && r == 0; i++)
+		r = search_process(s, pids[i]);
+	return r;
+}
+
+static int
+search_all(struct loop *l, struct search *s, pid_t worker)
+{
+	static pid_t children[CHILDREN_MAX]; /* one thread uses it, and only during this call */
+	int r = search_tree(s, worker), n = r == 0 ? proc_children(children, CHILDREN_MAX) : 0;
+
+	if (n < 0 || n >= CHILDREN_MAX)
+		return n < 0 ? n : -E2BIG;
+	for (int i = 0; i < n && r == 0; i++)
+		if (!procs_is_worker(l, children[i]) && !procs_is_helper(l, children[i]))
+			r = search_tree(s, children[i]);
+	return r;
+}
+
+int
+sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *number)
+{
+	struct search s = {0};
+	int r = 0;
+
+	if (progsock_inode(*pid, *number) == inode)
+		return 1;
+	/* Daemons of an adopted worker are not the master's children, so they cannot be found. */
+	if (proc_parent(worker) != getpid() || !proc_is_subreaper())
+		return -ECHILD;
+	(void)snprintf(s.link, sizeof(s.link), "socket:[%llu]", (unsigned long long)inode);
+	/* Search twice, because dup2() or fork() can move the socket behind the first search. */
+	for (int round = 0; round < 2 && r == 0; round++) {
+		s.entries = 0;
+		r = search_all(l, &s, worker);
+	}
+	if (r == 1) {
+		*pid = s.pid;
+		*number = s.number;
+	}
+	return r;
+}

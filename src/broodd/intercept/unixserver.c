@@ -1,0 +1,421 @@
+/*
+ * unixserver: decides which UNIX sockets are an app's address, and protects their files. Programs
+ * also use UNIX sockets for private purposes, so in case of doubt a socket is left to the program.
+ */
+#include "broodd/intercept/unixserver.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <utlist.h>
+#include <uv.h>
+
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/worker.h"
+#include "broodd/launch/binder.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/libexec.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/balancer.h"
+#include "broodd/loop/loop.h"
+#include "broodd/intercept/claims.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
+#include "lib/linux/proc.h"
+#include "lib/spawn/spawn.h"
+
+#define WRAPPERS_MAX 8
+
+struct unixserver {
+	struct loop *loop;
+	int inotify_fd;
+	uv_poll_t poll;
+	struct str addresses, preload; /* the two variables of the last unixserver_prepare() */
+	char **envp;
+};
+
+/* --- restoring files -------------------------------------------------------------------------- */
+
+static bool
+is_changing_workers(const struct loop *l, const char *app)
+{
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next)
+		if (strcmp(w->app->name, app) == 0 && !worker_serves(w))
+			return true;
+	return false;
+}
+
+/* At other times the file is left to broodd/restore.c, which lets `rm -r` finish first. */
+static void
+on_link_count(uv_poll_t *poll, int status, int events)
+{
+	const struct unixserver *u = poll->data;
+	char ignored[4096];
+
+	(void)status;
+	(void)events;
+	(void)!read(u->inotify_fd, ignored, sizeof(ignored));
+	for (struct listener *ls = u->loop->launches->listeners.by_key; ls; ls = ls->hh.next)
+		if (ls->has_spare_link && is_changing_workers(u->loop, ls->app))
+			listener_restore_file(ls);
+}
+
+static struct unixserver *
+get_state(struct loop *l)
+{
+	struct unixserver *u = l->process->unixserver;
+
+	if (u)
+		return u;
+	u = mem_calloc(1, sizeof(*u));
+	if (!u)
+		return NULL;
+	u->loop = l;
+	u->inotify_fd = inotify_init1(IN_CLOEXEC | IN_NONBLOCK);
+	if (u->inotify_fd >= 0 && uv_poll_init(&l->uv, &u->poll, u->inotify_fd) < 0)
+		fd_close(&u->inotify_fd);
+	u->poll.data = u;
+	if (u->inotify_fd >= 0)
+		(void)uv_poll_start(&u->poll, UV_READABLE, on_link_count); /* cannot fail */
+	l->process->unixserver = u;
+	return u;
+}
+
+/* The watch is on the inode, and the kernel removes it with the last link. */
+static void
+watch_file(struct loop *l, const struct listener *ls)
+{
+	const struct unixserver *u = get_state(l);
+
+	listener_restore_file(ls);
+	if (u && u->inotify_fd >= 0)
+		(void)inotify_add_watch(u->inotify_fd, ls->path, IN_ATTRIB | IN_DONT_FOLLOW);
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	mem_free(h->data);
+}
+
+void
+unixserver_done(struct loop *l)
+{
+	struct unixserver *u = l->process->unixserver;
+
+	if (!u)
+		return;
+	l->process->unixserver = NULL;
+	str_free(&u->addresses);
+	str_free(&u->preload);
+	mem_free(u->envp);
+	if (u->inotify_fd < 0) {
+		mem_free(u);
+		return;
+	}
+	uv_close((uv_handle_t *)&u->poll, on_closed);
+	fd_close(&u->inotify_fd);
+}
+
+/* --- which sockets are addresses -------------------------------------------------------------- */
+
+static bool
+shares_with_master(pid_t pid, const char *entry)
+{
+	struct stat ours, theirs;
+	char path[48];
+
+	(void)snprintf(path, sizeof(path), "/proc/self/%s", entry);
+	if (stat(path, &ours) != 0)
+		return false;
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, entry);
+	return stat(path, &theirs) == 0 && ours.st_dev == theirs.st_dev &&
+	       ours.st_ino == theirs.st_ino;
+}
+
+bool
+unixserver_resolve(
+    pid_t pid, const struct sockaddr *address, socklen_t len, struct bind_address *ret)
+{
+	char link[40], cwd[PATH_MAX] = "";
+	struct bind_address given;
+
+	(void)snprintf(link, sizeof(link), "/proc/%d/cwd", (int)pid);
+	*ret = (struct bind_address){.kind = BIND_UNIX};
+	return address->sa_family == AF_UNIX &&
+	       sockaddr_to_address(address, len, BIND_UNIX, false, &given) &&
+	       shares_with_master(pid, "ns/mnt") && shares_with_master(pid, "root") &&
+	       readlink(link, cwd, sizeof(cwd) - 1) > 0 &&
+	       bind_plain_path(given.path, cwd, ret->path);
+}
+
+/* Returns true if pid is the worker, or was started by it through nothing but wrappers. */
+static bool
+is_main_program(const struct worker *w, pid_t pid)
+{
+	static const char *const wrappers[] = {"sh", "ash", "bash", "dash", "zsh", "busybox",
+	    "tini", "dumb-init", "timeout", "flock", "uv", "uvx", "go", "cargo", NULL};
+
+	for (int i = 0; i < WRAPPERS_MAX && pid > 1 && pid != w->pid; i++) {
+		char path[40], program[PATH_MAX] = "";
+
+		pid = proc_parent(pid);
+		(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
+		if (readlink(path, program, sizeof(program) - 1) < 0 ||
+		    !word_is(path_base(program), wrappers))
+			return false;
+	}
+	return pid == w->pid;
+}
+
+/* Returns true if a component of path looks as if it was made up for this process: it has the pid in
+ * it, or is a directory such as mkdtemp(3) makes, other than the app's own. */
+static bool
+is_temporary(const struct launch *la, pid_t pid, const char *path)
+{
+	char number[16], copy[BIND_PATH_MAX];
+	size_t len = strlen(la->directory);
+	const char *dir, *own = path;
+	struct stat st;
+
+	if (len > 1 && strncmp(path, la->directory, len) == 0 && path[len] == '/')
+		own = path + len;
+	(void)snprintf(number, sizeof(number), "%d", (int)pid);
+	for (const char *at = own; (at = strstr(at, number)); at++)
+		if (!strchr("0123456789", at[-1]) && strspn(at, "0123456789") == strlen(number))
+			return true;
+	(void)snprintf(copy, sizeof(copy), "%s", path);
+	dir = dirname(copy);
+	return strcmp(dir, la->directory) != 0 && stat(dir, &st) == 0 && (st.st_mode & 077) == 0;
+}
+
+static bool
+has_tcp_port(const struct loop *l, const char *app)
+{
+	const struct launch *la;
+
+	DL_FOREACH (l->launches->all, la)
+		for (size_t i = 0; strcmp(la->app->name, app) == 0 && i < la->listeners_len; i++)
+			if (la->listeners[i]->kind == LISTEN_TCP && la->listeners[i] != la->offer)
+				return true;
+	return false;
+}
+
+static bool
+is_address(const struct loop *l, const struct worker *w, pid_t pid, const char *path)
+{
+	const struct launch *la = w->generation->launch;
+	const struct conf_app *app = la->app;
+
+	return w->state == WORKER_STARTING && !w->takes && app->listen_len == 0 &&
+	       !app->listen_none && !app->schedule.text && app->handover != HANDOVER_AFTER &&
+	       !has_tcp_port(l, app->name) && is_main_program(w, pid) &&
+	       !is_temporary(la, pid, path);
+}
+
+/* --- listeners -------------------------------------------------------------------------------- */
+
+static struct conf_listen *
+make_conf(const char *path)
+{
+	struct conf_listen *conf = NULL;
+	struct str text = {0};
+	struct err e;
+
+	str_addf(&text, "unix:%s", path);
+	/* Another master will parse the text again, and "?" would start its options. */
+	if (!str_failed(&text) && !strchr(path, '?'))
+		conf = conf_listen_new(str_text(&text), &e);
+	str_free(&text);
+	return conf;
+}
+
+static mode_t
+default_mode(pid_t pid)
+{
+	char path[40], status[512];
+	const char *line;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
+	line =
+	    proc_read_small(path, status, sizeof(status)) > 0 ? strstr(status, "\nUmask:") : NULL;
+	return line ? 0777 & ~(mode_t)strtoul(line + strlen("\nUmask:"), NULL, 8) : 0700;
+}
+
+static bool
+is_in_use(struct loop *l, const struct listener *ls)
+{
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+		const struct proc *p = procs_find(l, w->id);
+
+		if (p && strcmp(w->app->name, ls->app) == 0 && (claims_has(p, ls) || w->takes))
+			return true;
+	}
+	return false;
+}
+
+/* A program that binds an address of `listen` has probably removed the master's file just now. */
+static struct listener *
+join_named(struct loop *l, const struct launch *la, size_t i, pid_t pid)
+{
+	const struct conf_listen *conf = la->listen[i];
+	struct listener *ls = la->listeners[i];
+	struct listener_file file = {
+	    conf->mode < 0 ? default_mode(pid) : (mode_t)conf->mode, ls->uid, ls->gid};
+
+	if (ls->has_spare_link || ls->inherited || ls->is_lost)
+		return ls->is_lost ? NULL : ls;
+	if (!listener_has_lost_file(ls)) {
+		listener_add_spare_link(ls);
+		return ls;
+	}
+	if (file.uid == (uid_t)-1 && la->change_user)
+		file.uid = la->user.uid;
+	if (file.gid == (gid_t)-1 && la->change_user)
+		file.gid = la->user.gid;
+	if (is_in_use(l, ls) || listener_rebind(ls, conf, &file) < 0)
+		return NULL;
+	l->balancer->reopen_queues(l, la->app->name);
+	return ls;
+}
+
+struct listener *
+unixserver_join(struct loop *l, const struct worker *w, pid_t pid, const char *path)
+{
+	struct launch *la = w->generation->launch;
+	struct conf_listen *conf = make_conf(path);
+	struct listener *ls = conf ? listener_find(&l->launches->listeners, conf->key) : NULL;
+	size_t i = 0;
+
+	while (i < la->app->listen_len && la->listeners[i] != ls)
+		i++;
+	if (ls && i < la->app->listen_len) {
+		ls = join_named(l, la, i, pid);
+	} else if (ls && ls->has_spare_link && launches_serve(l, la->app->name, ls)) {
+		listener_restore_file(ls);
+		if (listener_has_lost_file(ls) || launch_add_listener(l, la, conf, &ls, NULL) < 0)
+			ls = NULL;
+	} else {
+		ls = NULL;
+	}
+	conf_listen_free(conf);
+	if (ls && ls->has_spare_link)
+		watch_file(l, ls);
+	return ls;
+}
+
+/* Gives up the app's listener at that address, if it has one: both of its links are gone. Returns
+ * false if the address is another app's. */
+static bool
+make_way(struct loop *l, const struct launch *la, const struct conf_listen *conf)
+{
+	struct listener *old = listener_find(&l->launches->listeners, conf->key);
+
+	return !old || (launches_serve(l, la->app->name, old) && listener_give_up(old, NULL) == 0);
+}
+
+struct listener *
+unixserver_open(struct loop *l, const struct worker *w, pid_t pid, const char *path)
+{
+	struct launch *la = w->generation->launch;
+	uid_t uid = la->change_user ? la->user.uid : geteuid();
+	struct listener *ls = unixserver_join(l, w, pid, path), *opened = NULL;
+	struct conf_listen *conf;
+	struct stat st;
+
+	/* Another worker may have bound the same path at the same time, and got here first. */
+	if (ls || !is_address(l, w, pid, path))
+		return ls;
+	/* Or it has removed the file and is about to bind. Without the file, nothing shows that
+	 * another user may create one there. */
+	if (lstat(path, &st) != 0) {
+		if (uid != geteuid())
+			return NULL;
+		st = (struct stat){
+		    .st_mode = S_IFSOCK | default_mode(pid), .st_uid = uid, .st_gid = (gid_t)-1};
+	}
+	conf = S_ISSOCK(st.st_mode) && (st.st_uid == uid || uid == 0) ? make_conf(path) : NULL;
+	if (conf && make_way(l, la, conf)) {
+		const struct listener_file file = {st.st_mode & 0777, st.st_uid, st.st_gid};
+
+		opened = listener_open_unix(
+		    &l->launches->listeners, conf, launch_is_nonblocking(la), &file);
+	}
+	if (opened && launch_add_listener(l, la, conf, &ls, NULL) == 0)
+		watch_file(l, ls);
+	listener_put(&l->launches->listeners, opened);
+	conf_listen_free(conf);
+	return ls;
+}
+
+/* --- the module ------------------------------------------------------------------------------- */
+
+/* Adds the paths of the app that programs have bound, as entries of BROOD_BIND (brood-bind/bind.h). */
+static bool
+add_addresses(struct loop *l, const struct launch *la, struct str *out)
+{
+	unsigned n = 0;
+
+	for (struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next) {
+		const struct conf_listen conf = {.kind = LISTEN_UNIX, .path = ls->path};
+
+		if (!ls->has_spare_link || ls->is_lost || !launches_serve(l, la->app->name, ls))
+			continue;
+		watch_file(l, ls);
+		if (listener_has_lost_file(ls) || n == BIND_LISTENERS_MAX)
+			continue;
+		str_add(out, n++ > 0 ? ";0=trapped:" : "BROOD_BIND=0=trapped:");
+		listen_add_address(out, &conf, 0);
+	}
+	return n > 0 && !str_failed(out);
+}
+
+void
+unixserver_prepare(struct loop *l, const struct launch *la, struct spawn_spec *spec)
+{
+	struct str addresses = {0}, module = {0};
+	struct unixserver *u = NULL;
+	const char *theirs = "";
+	size_t n = 0;
+
+	if (add_addresses(l, la, &addresses) && binder_check(la, NULL) == 0)
+		u = get_state(l);
+	if (!u) {
+		str_free(&addresses);
+		return;
+	}
+	str_free(&u->addresses);
+	u->addresses = addresses;
+	while (spec->envp[n])
+		n++;
+	mem_free(u->envp);
+	u->envp = mem_calloc(n + 3, sizeof(*u->envp));
+	if (!u->envp)
+		return;
+	n = 0;
+	for (char *const *e = spec->envp; *e; e++)
+		if (word_begins(*e, "LD_PRELOAD="))
+			theirs = strchr(*e, '=') + 1;
+		else
+			u->envp[n++] = *e;
+	str_reset(&u->preload);
+	str_addf(&u->preload, "LD_PRELOAD=%s%s%s", theirs, *theirs ? ":" : "",
+	    launch_libexec("brood-bind.so", &module));
+	u->envp[n++] = u->addresses.data;
+	u->envp[n] = u->preload.data;
+	if (!str_failed(&u->preload) && !str_failed(&module))
+		spec->envp = u->envp;
+	str_free(&module);
+}

@@ -1,0 +1,81 @@
+/*
+ * advice: see the header.
+ */
+#include "broodd/launch/advice.h"
+
+#include <unistd.h>
+
+#include "lib/util/units.h"
+#include "broodd/core/cluster.h"
+#include "broodd/api/journal.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+
+#define EARLY_US       (60 * 1000000ULL) /* a program that reads its input to the end ends soon */
+#define DOCKER_STOP_MS 10000 /* from TERM to KILL, for the whole container */
+
+void
+advice_on_input(struct loop *l, const struct obituary *o)
+{
+	const struct app *app = core_find_app(l->core, o->app);
+	struct launch *la = app && app->generation ? app->generation->launch : NULL;
+	struct log_who who = {.app = o->app, .slot = (int)o->slot};
+
+	if (!la || la->told_input || o->end.expected || o->end.cause != CAUSE_EXIT ||
+	    o->end.code != 0 || o->end.daemonised || o->end.uptime_us > EARLY_US ||
+	    la->take == TAKE_STDIN || la->app->input == INPUT_OPEN ||
+	    la->app->restart != RESTART_ALWAYS)
+		return;
+	la->told_input = true;
+	tell(l, LOG_LEVEL_INFO, "input_empty", &who,
+	    "ended by itself without an error; one that has done its work then needs %s, and one that "
+	    "runs until its standard input ends, as bundlers do that watch files, %s",
+	    l->options.adhoc ? "--set restart=on-failure" : "restart = on-failure",
+	    l->options.adhoc ? "--set stdin=open" : "stdin = open");
+}
+
+void
+advice_on_primary(struct loop *l, const char *app, unsigned slot)
+{
+	const struct app *a = core_find_app(l->core, app);
+	struct launch *la = a && a->generation ? a->generation->launch : NULL;
+	const struct log_who who = {.app = app, .slot = (int)slot};
+
+	if (!la || la->told_primary)
+		return;
+	la->told_primary = true;
+	tell(l, LOG_LEVEL_INFO, "primary_missing", &who,
+	    "sends messages to the program's primary (cluster.isPrimary), which brood takes the place "
+	    "of: nobody reads them; %s passes them to the other workers, and %s runs the primary "
+	    "itself, which then forks its own workers",
+	    l->options.adhoc ? "--set relay=all" : "relay = all",
+	    l->options.adhoc ? "-n 1 --set take=bind" : "take = bind with workers = 1");
+}
+
+void
+advice_on_stop_time(struct loop *l, const struct conf *conf)
+{
+	const struct conf_app *slowest = NULL;
+	uint64_t ms, most_ms = DOCKER_STOP_MS;
+	struct log_who who = {.slot = -1};
+	char age[32];
+
+	if (getpid() != 1)
+		return;
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		ms = conf->apps[i]->drain_delay_ms + conf->apps[i]->stop_timeout_ms;
+		if (ms <= most_ms)
+			continue;
+		most_ms = ms;
+		slowest = conf->apps[i];
+	}
+	if (!slowest)
+		return;
+	who.app = slowest->name;
+	units_format_duration_ms(most_ms, age, sizeof(age));
+	tell(l, LOG_LEVEL_INFO, "stop_takes_long", &who,
+	    "workers may take %s to stop (stop_timeout), and `docker stop` kills the container after "
+	    "10s: run it with --stop-timeout %llu, or set stop_timeout below 10s",
+	    age, (unsigned long long)most_ms / 1000 + 5);
+}

@@ -1,0 +1,224 @@
+/*
+ * asked: see the header. The address is opened as a primary of Node's cluster opens it, with the
+ * kind of sockets that the app has.
+ */
+#include "broodd/launch/asked.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <utlist.h>
+
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+
+#define FILE_MODE    0777 /* mode of a UNIX socket's file, without the bits of the umask */
+#define READABLE_ALL 0444
+#define WRITABLE_ALL 0222
+
+/* Returns true if q asks for all addresses of IPv6 and IPv4. */
+static bool
+is_dual(const struct node_query *q)
+{
+	if (q->address[0] == '\0')
+		return q->type == NODE_ADDRESS_TCP || (q->type == NODE_ADDRESS_UDP6 && !q->v6only);
+	return strcmp(q->address, "::") == 0 && !q->v6only;
+}
+
+const char *
+asked_host(const struct node_query *q)
+{
+	if (is_dual(q))
+		return "*";
+	if (q->address[0])
+		return q->address;
+	return q->type == NODE_ADDRESS_UDP6 ? "::" : "0.0.0.0";
+}
+
+/* --- listen entries for requests ------------------------------------------------------------ */
+
+static int
+make_unix(const struct loop *l, const struct launch *la, const struct node_query *q,
+    struct conf_listen **ret)
+{
+	const char *base = strrchr(q->address, '/');
+	mode_t umask = la->app->umask >= 0 ? (mode_t)la->app->umask : l->options.umask;
+	struct conf_listen conf;
+	struct str key = {0};
+
+	str_addf(&key, "unix:%s%s", q->abstract ? "@" : "", q->address);
+	if (str_failed(&key))
+		return -ENOMEM;
+	conf = (struct conf_listen){
+	    .kind = LISTEN_UNIX,
+	    .key = key.data,
+	    .text = key.data,
+	    .path = key.data + strlen("unix:"),
+	    .name = base ? (char *)(uintptr_t)base + 1 : (char *)(uintptr_t)q->address,
+	    .mode = (int)((FILE_MODE & ~umask) | (q->readable_all ? READABLE_ALL : 0) |
+	                  (q->writable_all ? WRITABLE_ALL : 0)),
+	    .owner = la->app->user,
+	    .group = la->app->group,
+	    .backlog = q->backlog,
+	};
+	*ret = conf_listen_copy(&conf);
+	str_free(&key);
+	return *ret ? 0 : -ENOMEM;
+}
+
+static int
+make_inet(
+    const struct launch *la, const struct node_query *q, struct conf_listen **ret, struct err *e)
+{
+	const char *host = asked_host(q);
+	struct str text = {0}, key = {0};
+	int r = -ENOMEM;
+
+	*ret = NULL;
+	str_addf(&text, strchr(host, ':') ? "%s[%s]:%d" : "%s%s:%d",
+	    node_query_is_udp(q) ? "udp:" : "", host, q->port > 0 ? q->port : 0);
+	if (!str_failed(&text)) {
+		*ret = conf_listen_new(str_text(&text), e);
+		r = *ret ? 0 : -EINVAL;
+	}
+	str_free(&text);
+	if (r < 0)
+		return r;
+	(*ret)->backlog = q->backlog;
+	if ((*ret)->port > 0)
+		return 0;
+	/* The program asks for any port. All workers of the app get the same port for the same
+	 * server, so the key has the app and the index of the server. */
+	str_addf(&key, "%s#%s.%u", (*ret)->key, la->app->name, q->index);
+	mem_free((*ret)->text);
+	(*ret)->text = (*ret)->key; /* the text for log and status */
+	(*ret)->key = key.data;
+	if (!str_failed(&key))
+		return 0;
+	conf_listen_free(*ret);
+	*ret = NULL;
+	return -ENOMEM;
+}
+
+/* Returns true if another app has the address. Only generations of one app share addresses. */
+static bool
+is_anothers(const struct loop *l, const struct launch *la, const char *key)
+{
+	const struct launch *other;
+
+	DL_FOREACH (l->launches->all, other) {
+		if (strcmp(other->app->name, la->app->name) == 0)
+			continue;
+		for (size_t i = 0; i < other->listeners_len; i++)
+			if (strcmp(other->listen[i]->key, key) == 0)
+				return true;
+	}
+	return false;
+}
+
+static unsigned
+first_free_port(void)
+{
+	FILE *f = fopen("/proc/sys/net/ipv4/ip_unprivileged_port_start", "re");
+	unsigned port = 1024;
+
+	if (f && fscanf(f, "%u", &port) != 1)
+		port = 1024;
+	if (f)
+		(void)fclose(f);
+	return port;
+}
+
+static bool
+may_write(const struct cred_user *u, const struct stat *st)
+{
+	bool member = st->st_gid == u->gid;
+
+	if (st->st_uid == u->uid)
+		return st->st_mode & S_IWUSR;
+	for (int i = 0; i < u->groups_len; i++)
+		member = member || u->groups[i] == st->st_gid;
+	return st->st_mode & (member ? S_IWGRP : S_IWOTH);
+}
+
+/* Checks the rights of a worker that runs as another user than the master. It must not get an
+ * address from the master that it could not have opened itself. */
+static int
+check_rights(const struct launch *la, const struct node_query *q, struct err *e)
+{
+	char dir[NODE_ADDRESS_MAX];
+	struct stat st;
+
+	if (!la->change_user || la->user.uid == 0)
+		return 0;
+	if (q->type != NODE_ADDRESS_PATH) {
+		if (q->port <= 0 || (unsigned)q->port >= first_free_port())
+			return 0;
+		return err_set(e, -EACCES,
+		    "port %d: its user may not listen there: name it in the configuration, listen "
+		    "= *:%d",
+		    q->port, q->port);
+	}
+	memcpy(dir, q->address, sizeof(dir));
+	if (q->abstract || stat(dirname(dir), &st) != 0 || may_write(&la->user, &st))
+		return 0; /* without a directory, the later bind() reports that */
+	return err_set(e, -EACCES,
+	    "%s: its user may not write the directory: name it in the configuration, listen = "
+	    "unix:%s",
+	    q->address, q->address);
+}
+
+/* Turns q into a `listen` entry as the configuration would have it, if the program may have that
+ * address. The caller releases *ret with conf_listen_free(). */
+static int
+prepare(const struct loop *l, const struct launch *la, const struct node_query *q,
+    struct conf_listen **ret, struct err *e)
+{
+	int r = check_rights(la, q, e);
+
+	*ret = NULL;
+	if (r < 0)
+		return r;
+	if (q->type == NODE_ADDRESS_PATH)
+		r = q->address[0] ? make_unix(l, la, q, ret) : -EINVAL;
+	else
+		r = q->type == NODE_ADDRESS_TCP || node_query_is_udp(q) ? make_inet(la, q, ret, e)
+		                                                        : -EINVAL;
+	if (r == 0 && is_anothers(l, la, (*ret)->key)) {
+		r = err_set(e, -EADDRINUSE, "%s: another app listens there", (*ret)->text);
+		conf_listen_free(*ret);
+		*ret = NULL;
+	}
+	return r;
+}
+
+int
+asked_check(const struct loop *l, const struct launch *la, const struct node_query *q, struct err *e)
+{
+	struct conf_listen *conf;
+	int r = prepare(l, la, q, &conf, e);
+
+	conf_listen_free(conf);
+	return r;
+}
+
+int
+asked_open(struct loop *l, struct launch *la, const struct node_query *q, struct listener **ret,
+    struct err *e)
+{
+	struct conf_listen *conf;
+	int r = prepare(l, la, q, &conf, e);
+
+	l->launches->listeners.reuses_address = q->reuse_address;
+	if (r == 0)
+		r = launch_add_listener(l, la, conf, ret, e);
+	l->launches->listeners.reuses_address = false;
+	conf_listen_free(conf);
+	return r;
+}

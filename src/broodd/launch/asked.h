@@ -1,0 +1,26 @@
+/*
+ * asked: opens a listener at an address that a program asks for and the configuration does not
+ * name: a Node worker that calls listen(), or a program that binds its own socket.
+ */
+#ifndef BROOD_LAUNCH_ASKED_H
+#define BROOD_LAUNCH_ASKED_H
+
+#include "lib/proto/nodecluster.h"
+
+struct err;
+struct launch;
+struct listener;
+struct loop;
+
+/* Checks that la's program may have the address that q asks for, and that no other app has it.
+ * Opens nothing. Returns 0, or a negative errno with a text. */
+int asked_check(const struct loop *l, const struct launch *la, const struct node_query *q, struct err *e);
+/* Finds the listener of la for the address that q asks for, or opens it. Returns 0, or a negative
+ * errno that the program gets, with a text if there is more to say. */
+int asked_open(struct loop *l, struct launch *la, const struct node_query *q, struct listener **ret,
+    struct err *e);
+/* Returns the host of q as struct conf_listen has it: "*" for all addresses of both families. The
+ * text belongs to q, or is constant. */
+const char *asked_host(const struct node_query *q);
+
+#endif

@@ -1,0 +1,245 @@
+/*
+ * binder: see the header. The checks read files only, so the master reports errors before the first
+ * worker starts. Otherwise the loader would only warn on the worker's stderr, and start the program
+ * without brood-bind.so.
+ */
+#include "broodd/launch/binder.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdbool.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+#include <utlist.h>
+
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/str.h"
+#include "broodd/launch/environment.h"
+#include "broodd/launch/libexec.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "lib/linux/elf.h"
+#include "lib/linux/script.h"
+#include "lib/spawn/spawn.h"
+
+#define SCRIPTS_MAX 4 /* limit for scripts whose interpreter is a script, as in the kernel */
+
+static const char *
+base_name(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+
+	return slash ? slash + 1 : path;
+}
+
+static int
+read_head(const char *path, struct elf *ret)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC), r;
+
+	if (fd < 0)
+		return -errno;
+	r = elf_read(fd, ret);
+	fd_close(&fd);
+	return r;
+}
+
+/* --- one program ---------------------------------------------------------------------------- */
+
+/* Returns true if the program runs with other rights than the worker has, because it is
+ * set-user-id, set-group-id or has capabilities. The loader then ignores LD_PRELOAD. */
+static bool
+has_other_rights(const struct launch *la, const char *path)
+{
+	uid_t uid = la->change_user ? la->user.uid : geteuid();
+	gid_t gid = la->change_user ? la->user.gid : getegid();
+	struct stat st;
+
+	if (la->app->no_new_privs || stat(path, &st) != 0)
+		return false;
+	if (((st.st_mode & S_ISUID) && st.st_uid != uid) ||
+	    ((st.st_mode & (S_ISGID | S_IXGRP)) == (S_ISGID | S_IXGRP) && st.st_gid != gid))
+		return true;
+	return uid != 0 && getxattr(path, "security.capability", NULL, 0) > 0;
+}
+
+static int
+check_loaded(const struct launch *la, const char *path, const struct elf *elf, struct err *e)
+{
+	struct elf own;
+	bool known = read_head("/proc/self/exe", &own) == 1;
+
+	if (elf->is_foreign || (known && elf->machine != own.machine))
+		return err_set(e, -ENOEXEC,
+		    "%s is for another machine than broodd, so that take = bind cannot be loaded "
+		    "into it; use take = fds",
+		    path);
+	if (elf->is_go)
+		return err_set(e, -ENOEXEC,
+		    "%s is a Go program, which calls the system without libc, so that take = bind "
+		    "cannot reach its bind(); use take = fds and net.FileListener()",
+		    path);
+	if (!elf->is_dynamic)
+		return err_set(e, -ENOEXEC,
+		    "%s is statically linked, so that take = bind cannot reach its bind(); use "
+		    "take "
+		    "= fds, or one that is linked dynamically",
+		    path);
+	if (known && own.is_dynamic && strcmp(base_name(elf->loader), base_name(own.loader)) != 0)
+		return err_set(e, -ENOEXEC,
+		    "%s is for another C library (%s), so that take = bind cannot be loaded into "
+		    "it; use take = fds",
+		    path, elf->loader);
+	if (has_other_rights(la, path))
+		return err_set(e, -EPERM,
+		    "%s is set-user-id, set-group-id or has capabilities, so that nothing can be "
+		    "loaded into it; take these away (the master opens the port), or set "
+		    "no_new_privs = yes",
+		    path);
+	return 0;
+}
+
+/* --- scripts -------------------------------------------------------------------------------- */
+
+static int
+check_program(const struct launch *la, struct err *e)
+{
+	char *path = strdup(la->program);
+	struct script script;
+	struct elf elf;
+	int r = path ? 0 : -ENOMEM;
+
+	for (int i = 0; r == 0 && path && i < SCRIPTS_MAX; i++) {
+		char *next = NULL;
+
+		r = read_head(path, &elf);
+		if (r == 1) {
+			r = check_loaded(la, path, &elf, e);
+			free(path);
+			return r;
+		}
+		if (r == 0)
+			r = script_read(path, &script);
+		if (r == 1)
+			r = spawn_resolve(script.interpreter, la->directory,
+			    environment_get(&la->env, "PATH"), &next);
+		free(path);
+		path = next;
+	}
+	free(path);
+	/* A file that is neither a program nor a script fails when it is executed, and the log says
+	 * so then. */
+	return r < 0 ? err_set(e, r, "take = bind: it can't be looked at: %s", strerror(-r)) : 0;
+}
+
+/* --- the module ----------------------------------------------------------------------------- */
+
+static int
+check_module(const struct launch *la, struct err *e)
+{
+	struct str path = {0};
+	const char *name = launch_libexec("brood-bind.so", &path);
+	struct stat st;
+	int r = 0;
+
+	if (str_failed(&path))
+		r = err_set(e, -ENOMEM, "out of memory");
+	else if (stat(name, &st) != 0)
+		r = err_set(
+		    e, -errno, "take = bind: %s: %s; install brood again", name, strerror(errno));
+	else if (strpbrk(name, ": "))
+		r = err_set(e, -EINVAL,
+		    "take = bind: %s: the loader takes no path with a blank or a colon; install "
+		    "brood "
+		    "elsewhere",
+		    name);
+	else if (la->change_user && la->user.uid != 0 && st.st_uid != la->user.uid &&
+	         !(st.st_mode & S_IROTH))
+		r = err_set(e, -EACCES,
+		    "take = bind: %s cannot be read by the worker's user; chmod o+r it", name);
+	str_free(&path);
+	return r;
+}
+
+/* --- advice to use take = bind -------------------------------------------------------------- */
+
+/* Returns the launch from which new workers of the app are started. */
+static struct launch *
+newest_launch(struct loop *l, const char *app)
+{
+	struct launch *la, *newest = NULL;
+
+	DL_FOREACH (l->launches->all, la)
+		if (strcmp(la->app->name, app) == 0)
+			newest = la;
+	return newest;
+}
+
+/* Returns the port of a server of Node that did not get its address from the cluster, out of the
+ * properties that Node prints of its error: "code: 'EADDRINUSE', ... syscall: 'listen', ... port: 3000".
+ * In the cluster the system call is bind. Returns 0 if there is no such error. */
+static unsigned
+find_node_port(const char *last_words)
+{
+	const char *call = strstr(last_words, "syscall: 'listen'");
+	const char *text = call ? strstr(call, "port: ") : NULL;
+	unsigned port = 0;
+
+	if (!text || !strstr(last_words, "code: 'EADDRINUSE'"))
+		return 0;
+	return sscanf(text, "port: %5u", &port) == 1 ? port : 0;
+}
+
+/* Advises to share the port of a Node program that opens it without the cluster. */
+static void
+hint_at_sharing(
+    struct loop *l, struct launch *la, const struct log_who *who, const char *last_words)
+{
+	unsigned port = find_node_port(last_words);
+
+	if (port == 0 || la->app->listen_len > 0)
+		return;
+	la->told_bind = true;
+	tell(l, LOG_LEVEL_WARN, "binds_itself", who,
+	    "the program opens port %u without Node's cluster (exclusive, in a thread or in a child "
+	    "process), so only one process can have it; workers share it with %s*:%u%s",
+	    port, l->options.adhoc ? "-l \"" : "listen = ", port,
+	    l->options.adhoc ? "\" --set take=bind" : " and take = bind");
+}
+
+void
+binder_hint(struct loop *l, const char *app, const char *last_words)
+{
+	struct launch *la = newest_launch(l, app);
+	struct log_who who = {.app = app, .slot = -1};
+
+	if (!la || la->told_bind)
+		return;
+	if (la->take == TAKE_NODE)
+		hint_at_sharing(l, la, &who, last_words);
+	if (la->take != TAKE_FDS || la->intercepted || la->listeners_len == 0 ||
+	    (!strstr(last_words, "ddress already in use") && !strstr(last_words, "EADDRINUSE")))
+		return;
+	la->told_bind = true;
+	tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
+	    "the program binds its address itself, which the master has open for it: write take = "
+	    "bind, or let it take the socket from descriptor 3 (LISTEN_FDS)");
+}
+
+/* -------------------------------------------------------------------------------------------- */
+
+int
+binder_check(const struct launch *la, struct err *e)
+{
+	int r = check_program(la, e);
+
+	if (r < 0)
+		return err_wrap(e, r, "command = %s", la->argv[0]);
+	return check_module(la, e);
+}

@@ -1,0 +1,39 @@
+/*
+ * environment: the environment variables of workers. The part that all workers of a generation
+ * share is made once; each worker's own variables are added when it starts.
+ */
+#ifndef BROOD_LAUNCH_ENVIRONMENT_H
+#define BROOD_LAUNCH_ENVIRONMENT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "broodd/conf/conf.h"
+#include "lib/linux/cred.h"
+
+/* A NULL-terminated array of strings "NAME=value", each from malloc(). All zero is an empty
+ * environment. */
+struct environment {
+	char **vars;
+	size_t len, cap;
+	bool failed;			/* a call was out of memory; checked once, at the end */
+};
+
+void environment_done(struct environment *env);
+const char *environment_get(const struct environment *env, const char *name);
+/* Sets a variable, and replaces one of the same name. */
+void environment_set(struct environment *env, const char *name, const char *value);
+
+/* Makes the environment that all workers of the app share. `from` is the master's environment.
+ * Workers inherit it or get a clean one, and in both cases without the variables that were meant
+ * for the master (X5) or for the workers of another supervisor. Then come the variables of `user`
+ * (NULL = the master's user), and then those of the configuration. */
+int environment_make(const struct conf_app *conf, char *const *from, const struct cred_user *user,
+    struct environment *ret);
+/* Adds variables that the program's runtime needs under a supervisor, unless they are set already:
+ * PYTHONUNBUFFERED, without which Python buffers its output. program: the real path of argv[0]. */
+void environment_add_runtime(struct environment *env, char *const argv[], const char *program);
+/* Returns true if only brood may set this variable. */
+bool environment_is_reserved(const char *name);
+
+#endif

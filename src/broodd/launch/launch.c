@@ -1,0 +1,848 @@
+/*
+ * launch: see the header.
+ */
+#include "broodd/launch/launch.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <sched.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+#include <utlist.h>
+
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/format/filekind.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "lib/util/quote.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/binder.h"
+#include "broodd/launch/libexec.h"
+#include "broodd/launch/nodewrap.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/output/output.h"
+#include "helpers/logwriter/logwriter.h"
+#include "lib/spawn/trap.h"
+#include "lib/linux/unixsock.h"
+#include "lib/cmdline/filesystem.h"
+#include "lib/cmdline/nodewords.h"
+#include "lib/cmdline/package.h"
+#include "lib/cmdline/unwrap.h"
+
+static char *const embedded_argv[] = {PKGLIBEXECDIR "/brood-hello", NULL};
+
+int
+launch_init(struct loop *l, struct err *e)
+{
+	struct launch_table *t = mem_calloc(1, sizeof(*t));
+	struct err inherited = {0};
+	struct str cache = {0};
+	unsigned bad;
+
+	if (!t)
+		return err_set(e, -ENOMEM, "out of memory");
+	t->null_fd = open("/dev/null", O_RDWR | O_CLOEXEC);
+	if (t->null_fd < 0) {
+		mem_free(t);
+		return err_set(e, -errno, "/dev/null: %s", strerror(errno));
+	}
+	str_addf(&cache, "%s/.steer", l->options.run_dir);
+	/* Without this cache, each start tests the kernel. */
+	t->steer_cache = str_failed(&cache) ? NULL : cache.data;
+	t->listeners.steer_cache = t->steer_cache;
+	l->launches = t;
+	bad = listeners_adopt(&t->listeners, 3, l->options.inherited_fds, &inherited);
+	if (bad > 0)
+		log_warn("descriptor_refused", NULL, "%s (%u in all)", inherited.text, bad);
+	return 0;
+}
+
+int
+launch_null_fd(const struct loop *l)
+{
+	return l->launches->null_fd;
+}
+
+int
+launch_exit_code(const struct loop *l)
+{
+	return l->launches && l->launches->exit_code ? l->launches->exit_code : 71;
+}
+
+void
+launch_settle(struct loop *l)
+{
+	unsigned n = listeners_close_unused(&l->launches->listeners);
+
+	if (n > 0)
+		log_warn("descriptor_unused", NULL,
+		    "%u sockets of the service manager match no "
+		    "\"listen\" and were closed",
+		    n);
+}
+
+static void
+free_parts(struct launch *la)
+{
+	pinned_done(&la->files);
+	while (la->listeners_len > la->app->listen_len)
+		conf_listen_free((struct conf_listen *)la->listen[--la->listeners_len]);
+	mem_free(la->listeners);
+	mem_free(la->listen);
+	environment_done(&la->env);
+	if (la->change_user)
+		cred_user_free(&la->user);
+	free(la->program);
+	free(la->directory);
+	str_free(&la->direct);
+	conf_unref(la->conf);
+	mem_free(la);
+}
+
+/* Adds a hint to the message if value looks like a common mistake. Returns r. */
+static int
+explain(struct err *e, int r, const char *value)
+{
+	struct str hint = {0};
+	size_t len = strlen(e->text);
+
+	if (conf_add_hint(value, &hint))
+		(void)snprintf(e->text + len, sizeof(e->text) - len, " (%s)", str_text(&hint));
+	str_free(&hint);
+	return r;
+}
+
+/* Fails if the master lacks a right without which no worker can run as its user. */
+static int
+check_rights(const struct launch *la, struct err *e)
+{
+	struct str lacking = {0};
+	int r = 0;
+
+	if (la->user.uid != geteuid())
+		cred_add_lacking(&lacking, true);
+	if (lacking.len > 0)
+		r = err_set(
+		    e, -EPERM, "user = %s: the master lacks %s", la->app->user, str_text(&lacking));
+	str_free(&lacking);
+	return r;
+}
+
+static int
+find_user(struct launch *la, struct err *e)
+{
+	const struct conf_app *app = la->app;
+	char own[24];
+	const char *user = app->user;
+	int r;
+
+	if (!app->user && !app->group)
+		return 0;
+	if (!user) {
+		snprintf(own, sizeof(own), "%u", (unsigned)geteuid());
+		user = own;
+	}
+	r = cred_lookup(user, app->group, &la->user);
+	if (r == -ESRCH)
+		return explain(
+		    e, err_set(e, r, "group = %s: no such group", app->group), app->group);
+	if (r < 0)
+		return explain(e,
+		    err_set(
+		        e, r, "user = %s: %s", user, r == -ENOENT ? "no such user" : strerror(-r)),
+		    user);
+	if (geteuid() != 0 && la->user.uid != geteuid()) {
+		cred_user_free(&la->user);
+		return err_set(
+		    e, -EPERM, "user = %s: only root can run workers as another user", user);
+	}
+	la->change_user = true;
+	return check_rights(la, e);
+}
+
+/* found: where the directory was when another master looked, or NULL. */
+static int
+find_directory(struct launch *la, const char *found, struct err *e)
+{
+	const char *name = found ? found : la->app->directory ? la->app->directory : ".";
+	struct stat st;
+
+	la->directory = realpath(name, NULL);
+	if (!la->directory || stat(la->directory, &st) != 0)
+		return explain(
+		    e, err_set(e, -errno, "directory = %s: %s", name, strerror(errno)), name);
+	if (!S_ISDIR(st.st_mode))
+		return err_set(e, -ENOTDIR, "directory = %s: not a directory", name);
+	return 0;
+}
+
+/* X4: refuses files that root executes and anybody may change. In a sticky directory others may add
+ * files, but not replace ours. */
+static int
+check_owners(const struct launch *la, const char *program, struct err *e)
+{
+	char *parent = mem_strdup(program);
+	const char *const paths[] = {program, parent, la->directory};
+	int r = 0;
+
+	if (!parent)
+		return err_set(e, -ENOMEM, "out of memory");
+	if (strrchr(parent, '/') > parent)
+		*strrchr(parent, '/') = '\0';
+	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths) && r == 0; i++) {
+		struct stat st;
+
+		if (stat(paths[i], &st) != 0 || !(st.st_mode & S_IWOTH))
+			continue;
+		if (S_ISDIR(st.st_mode) && (st.st_mode & S_ISVTX))
+			continue;
+		r = err_set(e, -EPERM,
+		    "%s may be written by anybody: refused for root; chmod o-w it", paths[i]);
+	}
+	mem_free(parent);
+	return r;
+}
+
+/* Explains a command that is the name of a file in the working directory, as in "app.js". Returns false if there
+ * is no such file. */
+static bool
+add_file_hint(const struct launch *la, struct str *out)
+{
+	const char *name = la->argv[0];
+	struct str path = {0};
+	struct stat st;
+	bool is_file;
+
+	str_addf(&path, "%s/%s", la->directory, name);
+	is_file = !strchr(name, '/') && !str_failed(&path) && stat(path.data, &st) == 0 &&
+	          S_ISREG(st.st_mode);
+	str_free(&path);
+	if (is_file)
+		str_addf(out, "it is a file in the working directory: write command = %s%s",
+		    filekind_interpreter(name), name);
+	return is_file;
+}
+
+/* Explains a command that only scripts of package.json find, because npm adds node_modules/.bin to PATH. Returns
+ * false if no package has such a program. */
+static bool
+add_package_hint(const struct launch *la, struct str *out)
+{
+	const char *name = la->argv[0];
+	char *path = strchr(name, '/') ? NULL : package_find(&files_of_system, la->directory, name);
+
+	if (path)
+		str_addf(out, "it is a program in node_modules: write command = npx %s", name);
+	mem_free(path);
+	return path != NULL;
+}
+
+/* Explains a command whose file may be run by nobody, as scripts are that were just written. Returns false if the
+ * permission is missing elsewhere. */
+static bool
+add_mode_hint(const struct launch *la, struct str *out)
+{
+	const char *name = la->argv[0], *interpreter = filekind_interpreter(name);
+	struct str path = {0};
+	struct stat st;
+	bool is_plain;
+
+	str_addf(&path, "%s%s%s", *name == '/' ? "" : la->directory, *name == '/' ? "" : "/", name);
+	is_plain = strchr(name, '/') && !str_failed(&path) && stat(path.data, &st) == 0 &&
+	           S_ISREG(st.st_mode) && (st.st_mode & 0111) == 0;
+	str_free(&path);
+	if (is_plain)
+		str_addf(out, "the file is not executable: `chmod +x %s` makes it so%s%s%s", name,
+		    *interpreter ? ", or write command = " : "", interpreter,
+		    *interpreter ? name : "");
+	return is_plain;
+}
+
+static int
+find_program(struct launch *la, bool run_as_root, struct err *e)
+{
+	const char *path_list = environment_get(&la->env, "PATH"), *name = la->argv[0];
+	struct str hint = {0}, hello = {0};
+	int r;
+
+	/* The built-in worker moves with the installation. */
+	if (strcmp(name, embedded_argv[0]) == 0)
+		name = launch_libexec("brood-hello", &hello);
+	r = spawn_resolve(name, la->directory, path_list, &la->program);
+	str_free(&hello);
+	if (r == -ENOENT && la->argv == la->app->argv &&
+	    (conf_add_command_hint(la->app, &hint) || add_file_hint(la, &hint) ||
+	        add_package_hint(la, &hint))) {
+		(void)err_set(e, r, "command = %s: not found: %s", la->argv[0], str_text(&hint));
+		str_free(&hint);
+		return r;
+	}
+	if (r == -ENOENT)
+		return err_set(e, r, "command = %s: not found (%s %s)", la->argv[0],
+		    strchr(la->argv[0], '/') ? "directory" : "PATH",
+		    strchr(la->argv[0], '/') ? la->directory : path_list);
+	if (r == -EACCES && add_mode_hint(la, &hint)) {
+		(void)err_set(
+		    e, r, "command = %s: %s: %s", la->argv[0], strerror(-r), str_text(&hint));
+		str_free(&hint);
+		return r;
+	}
+	if (r < 0)
+		return err_set(e, r, "command = %s: %s", la->argv[0], strerror(-r));
+	return run_as_root ? check_owners(la, la->program, e) : 0;
+}
+
+/* Finds a further command of the app, which has to be there before it is needed. key is what stands before
+ * its name in the file. If the name depends on the slot, it shows when the command is run. */
+static int
+find_command(const struct launch *la, const char *key, char *const *argv, bool run_as_root, struct err *e)
+{
+	const char *path_list = environment_get(&la->env, "PATH"), *name = argv ? argv[0] : NULL;
+	char *program = NULL;
+	int r;
+
+	if (!name || strchr(name, '%'))
+		return 0;
+	r = spawn_resolve(name, la->directory, path_list, &program);
+	if (r == -ENOENT)
+		return err_set(e, r, "%s%s: not found (%s %s)", key, name,
+		    strchr(name, '/') ? "directory" : "PATH",
+		    strchr(name, '/') ? la->directory : path_list);
+	if (r < 0)
+		return err_set(e, r, "%s%s: %s", key, name, strerror(-r));
+	r = run_as_root ? check_owners(la, program, e) : 0;
+	free(program);
+	return r;
+}
+
+static int
+find_commands(const struct launch *la, bool run_as_root, struct err *e)
+{
+	int r = find_command(la, "release = ", la->app->release, run_as_root, e);
+
+	if (r == 0)
+		r = find_command(la, "ready = exec:", la->app->ready_argv, run_as_root, e);
+	return r < 0 ? r : find_command(la, "probe = exec:", la->app->probe_argv, run_as_root, e);
+}
+
+/* Returns true if the program is a brood itself, which opens its own groups of sockets and steers
+ * them. */
+static bool
+is_master(const struct launch *la)
+{
+	const char *name = path_base(la->program);
+
+	return strcmp(name, "broodd") == 0 || strcmp(name, "brood") == 0;
+}
+
+/* Returns true if the master intercepts bind() of workers that are not in Node's cluster, where the
+ * system allows it. */
+static bool
+wants_interception(const struct launch *la)
+{
+	return la->app->take == TAKE_AUTO && !is_master(la) &&
+	       la->app->balance != BALANCE_DISPATCH && la->app->compat != COMPAT_EINHORN &&
+	       la->app->compat != COMPAT_SERVER_STARTER;
+}
+
+static bool
+can_intercept(const struct launch *la)
+{
+	bool other_user = la->change_user && la->user.uid != geteuid();
+
+	return trap_check(la->app->no_new_privs, other_user) == 0;
+}
+
+/* Refuses a command like npm, which starts the app as a child of Node, and says what to write
+ * instead. */
+static int
+refuse_wrapper(const struct launch *la, const char *line, struct err *e)
+{
+	bool adhoc = la->conf->labelled; /* the user typed the command, and there is no file */
+	const char *known = adhoc ? " behind \"--\": " : ": command = ";
+	const char *unknown = adhoc ? ", or \"--set take=fds\" if that is not Node"
+	                            : ", or \"take = fds\" if that is not Node";
+	const char *name = path_base(la->argv[0]);
+	struct str command = {0};
+
+	for (size_t i = 0; la->argv[i]; i++) {
+		str_add(&command, i > 0 ? " " : "");
+		quote_add_word(&command, la->argv[i]);
+	}
+	err_set(e, -EINVAL,
+	    "command = %s: %s is a Node program itself and would take the worker's place in the "
+	    "cluster; write%s%s",
+	    str_text(&command), nodewords_is_node(name) ? "what starts the app" : name,
+	    *line ? known : " the command that it comes to", *line ? line : unknown);
+	str_free(&command);
+	return -EINVAL;
+}
+
+/* Returns true if the program is to do its work and end. */
+static bool
+runs_to_its_end(const struct conf_app *app)
+{
+	bool is_single = !app->workers_auto && !app->workers_detect && app->workers_n == 1 &&
+	                 app->workers_most == 0;
+
+	return app->schedule.text ||
+	       (app->restart == RESTART_NEVER && is_single && app->listen_len == 0 && !app->offer);
+}
+
+/* Replaces take = auto by what fits the command. A wrapper such as npm runs as it is where the
+ * master sees its descendants call bind(). */
+static int
+resolve_take(struct launch *la, struct err *e)
+{
+	struct trail trail = {.files = &files_of_system, .directory = la->directory};
+	struct str line = {0};
+	enum follow command;
+	bool is_eval;
+	int r = 0;
+
+	la->take = la->app->take;
+	/* Such a program was written to inherit its sockets, whatever interpreter runs it. */
+	if (la->take == TAKE_AUTO &&
+	    (la->app->compat == COMPAT_EINHORN || la->app->compat == COMPAT_SERVER_STARTER))
+		la->take = TAKE_FDS;
+	if (la->take != TAKE_AUTO && la->take != TAKE_NODE)
+		return 0;
+	command = follow(&trail, la->argv, la->program);
+	is_eval = command == FOLLOW_NODE && nodewords_is_node(la->argv[0]) &&
+	          nodewords_is_bare_eval(la->argv);
+	if (la->take == TAKE_AUTO && command != FOLLOW_OTHER && runs_to_its_end(la->app)) {
+		la->take = TAKE_FDS;
+		la->is_node_job = command != FOLLOW_WRAPPER;
+		command = FOLLOW_OTHER;
+	} else if (la->take == TAKE_AUTO && command == FOLLOW_WRAPPER && !trail.supervised &&
+	           wants_interception(la) && can_intercept(la))
+		la->take = TAKE_FDS;
+	else if (la->take == TAKE_AUTO)
+		la->take = command == FOLLOW_OTHER || is_eval ? TAKE_FDS : TAKE_NODE;
+	if (command == FOLLOW_WRAPPER)
+		follow_write_line(&trail, &line);
+	if (trail_failed(&trail) || str_failed(&line))
+		r = err_set(e, -ENOMEM, "out of memory");
+	else if (is_eval && la->take == TAKE_NODE)
+		r = err_set(e, -EINVAL,
+		    "take = node: Node does not run `node -e` as a cluster worker; remove take, or add "
+		    "an argument after the code");
+	else if (command == FOLLOW_WRAPPER && la->take == TAKE_NODE)
+		r = refuse_wrapper(la, str_text(&line), e);
+	else if (command == FOLLOW_WRAPPER) {
+		la->direct = line;
+		line = (struct str){0};
+	}
+	trail_done(&trail);
+	str_free(&line);
+	return r;
+}
+
+/* Decides how a program that binds its own sockets gets those of the master. With `take = auto`,
+ * workers get LISTEN_FDS, and the master also intercepts bind(): a program that uses LISTEN_FDS
+ * does not call it. If calls can't be intercepted, workers load the module of `take = bind`, if
+ * their program can load it. */
+static void
+resolve_binding(struct launch *la)
+{
+	if (la->take != TAKE_FDS || !wants_interception(la))
+		return;
+	la->intercepted = can_intercept(la);
+	la->preloaded = !la->intercepted && la->app->listen_len > 0 && binder_check(la, NULL) == 0;
+}
+
+/* Returns true if the command starts Node indirectly, and the master drains it. */
+static bool
+wraps_node(const struct launch *la)
+{
+	if (la->take == TAKE_NODE || !la->app->node_preload || la->app->drain == DRAIN_SELF ||
+	    la->app->listen_none || runs_to_its_end(la->app))
+		return false;
+	return la->direct.len > 0 || follow_is_wrapper(la->program) ||
+	       follow_is_wrapper(la->argv[0]) || nodewrap_is_likely(la->argv, la->program);
+}
+
+void
+launch_lose_interception(struct loop *l)
+{
+	struct launch *la;
+
+	DL_FOREACH (l->launches->all, la) {
+		la->preloaded = la->preloaded || (la->intercepted && la->app->listen_len > 0 &&
+		                                     binder_check(la, NULL) == 0);
+		la->intercepted = false;
+	}
+}
+
+static void
+parse_cpus(const char *text, const cpu_set_t *allowed, cpu_set_t *ret)
+{
+	cpu_set_t set;
+
+	CPU_ZERO(&set);
+	while (*text) {
+		char *end;
+		unsigned long from = strtoul(text, &end, 10), to = from;
+
+		if (*end == '-')
+			to = strtoul(end + 1, &end, 10);
+		for (unsigned long i = from; i <= to && i < CPU_SETSIZE; i++)
+			CPU_SET(i, &set);
+		text = *end == ',' ? end + 1 : "";
+	}
+	CPU_AND(ret, &set, allowed);
+}
+
+static int
+find_cpus(struct launch *la, struct err *e)
+{
+	const char *text = la->app->cpu_affinity;
+	cpu_set_t allowed;
+
+	if (!text)
+		return 0;
+	if (sched_getaffinity(0, sizeof(allowed), &allowed) != 0)
+		return err_set(e, -errno, "cpu_affinity: %s", strerror(errno));
+	if (strcmp(text, "auto") == 0)
+		la->cpus = allowed;
+	else
+		parse_cpus(text, &allowed, &la->cpus);
+	if (CPU_COUNT(&la->cpus) == 0)
+		return err_set(
+		    e, -EINVAL, "cpu_affinity = %s: none of these CPUs may be used here", text);
+	return 0;
+}
+
+/* Returns the exit code of broodd for an error in the configuration or outside it. */
+static int
+code_of(int r, int otherwise)
+{
+	return spawn_errno_is_transient(r) ? 71 : otherwise;
+}
+
+/* Finds what the command needs. */
+static int
+find_files(struct launch *la, bool run_as_root, int *ret_code, struct err *e)
+{
+	int r = find_program(la, run_as_root, e);
+
+	if (r == -ENOENT)
+		*ret_code = 127;
+	else if (r == -EACCES || r == -EISDIR || r == -ENOEXEC)
+		*ret_code = 126;
+	if (r == 0 && (r = find_commands(la, run_as_root, e)) < 0)
+		*ret_code = 78;
+	if (r == 0)
+		r = resolve_take(la, e);
+	if (r == 0 && la->take == TAKE_BIND)
+		r = binder_check(la, e);
+	return r;
+}
+
+/* Takes the same from the master before. New workers fail until the files are back. */
+static int
+take_past(struct launch *la, const struct launch_past *past, struct err *e)
+{
+	la->directory = strdup(past->directory);
+	la->program = strdup(past->program);
+	la->take = past->take;
+	return la->directory && la->program ? 0 : err_set(e, -ENOMEM, "out of memory");
+}
+
+/* Prepares everything but listeners and log files. *ret_code is the exit code for a failure. */
+static int
+prepare(struct conf *conf, const struct conf_app *app, const struct launch_past *past,
+    char *const *environ_from, bool run_as_root, struct launch **ret, int *ret_code, struct err *e)
+{
+	struct launch *la = mem_calloc(1, sizeof(*la));
+	int r;
+
+	*ret_code = 71;
+	if (!la)
+		return err_set(e, -ENOMEM, "out of memory");
+	la->conf = conf_ref(conf);
+	la->app = app;
+	la->argv = app->argv && app->argv[0] ? app->argv : embedded_argv;
+	*ret_code = 78;
+	r = find_user(la, e);
+	if (r == 0)
+		r = past && past->is_final ? take_past(la, past, e)
+		                           : find_directory(la, past ? past->directory : NULL, e);
+	if (r == 0)
+		r = find_cpus(la, e);
+	if (r == 0) {
+		r = environment_make(
+		    app, environ_from, la->change_user ? &la->user : NULL, &la->env);
+		if (r < 0)
+			err_set(e, r, "environment: %s", strerror(-r));
+	}
+	if (r == 0 && !la->program)
+		r = find_files(la, run_as_root, ret_code, e);
+	if (r == 0)
+		environment_add_runtime(&la->env, la->argv, la->program);
+	if (r == 0 && la->env.failed)
+		r = err_set(e, -ENOMEM, "out of memory");
+	if (r == 0) {
+		resolve_binding(la);
+		la->wraps_node = wraps_node(la);
+	}
+	if (r == 0 && (r = pinned_init(&la->files, la->argv, la->program, la->directory)) < 0)
+		err_set(e, r, "out of memory");
+	for (size_t i = 0; i < app->env_len; i++) {
+		la->own_port |= strcmp(app->env[i].name, "PORT") == 0;
+		la->own_instance |= strcmp(app->env[i].name, "NODE_APP_INSTANCE") == 0;
+	}
+	if (r < 0) {
+		*ret_code = code_of(r, *ret_code);
+		free_parts(la);
+		return r;
+	}
+	*ret = la;
+	return 0;
+}
+
+static int
+listener_exit_code(int r)
+{
+	if (r == -EACCES || r == -EPERM)
+		return 77;
+	if (r == -EINVAL || r == -ENOENT || r == -ESRCH)
+		return 78;
+	return code_of(r, 73);
+}
+
+/* Warns if the preload script for Node is missing. Workers then start without it. */
+static void
+tell_of_preload(const struct launch *la)
+{
+	struct str path = {0};
+	const char *file;
+
+	if (la->take != TAKE_NODE || !la->app->node_preload)
+		return;
+	file = launch_libexec("node-preload.cjs", &path);
+	if (access(file, R_OK) != 0)
+		log_warn("preload_missing", NULL,
+		    "app %s: node_preload = yes, but %s: %s; its keep-alive clients may lose a "
+		    "request when a worker drains",
+		    la->app->name, file, strerror(errno));
+	str_free(&path);
+}
+
+/* Names the shorter command if a wrapper such as npm stays as the parent of the program. A command of a package
+ * may be a wrapper, too, which nobody can know. */
+static void
+tell_of_wrapper(const struct launch *la)
+{
+	if (la->direct.len == 0 || strstr(str_text(&la->direct), "node_modules/"))
+		return;
+	log_info("wrapper_kept", NULL,
+	    "app %s: %s stays as the parent of the program; with less memory, and as a worker of Node's "
+	    "cluster, it runs by: %s",
+	    la->app->name, path_base(la->argv[0]), str_text(&la->direct));
+}
+
+/* Containers often drop these rights of root. Programs that speak the channel do well without some of them. */
+static void
+tell_of_rights(const struct launch *la)
+{
+	struct str lacking = {0};
+
+	if (!la->change_user || la->user.uid == geteuid())
+		return;
+	cred_add_lacking(&lacking, false);
+	if (lacking.len > 0)
+		log_warn("config_warning", NULL,
+		    "app %s: user = %s: to give these workers their sockets and to stop them, the master "
+		    "needs CAP_CHOWN and CAP_KILL; it lacks %s",
+		    la->app->name, la->app->user, str_text(&lacking));
+	str_free(&lacking);
+}
+
+int
+launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, unsigned workers,
+    struct launch **ret, struct err *e)
+{
+	struct launch *la = NULL;
+	struct str place = {0};
+	int code, r;
+
+	r = prepare(
+	    conf, app, l->launches->past, l->options.environ, geteuid() == 0, &la, &code, e);
+	if (r == 0) {
+		r = output_app_prepare(l->output, app, e);
+		code = code_of(r, 73);
+		if (r == 0) {
+			r = launch_get_listeners(l, la, workers, e);
+			code = listener_exit_code(r);
+		}
+		if (r < 0)
+			free_parts(la);
+	}
+	if (r < 0) {
+		l->launches->exit_code = code;
+		conf_add_place(conf, app, e->text, &place);
+		(void)err_wrap(e, r, "%s: app %s", str_text(&place), app->name);
+		str_free(&place);
+		return r;
+	}
+	DL_APPEND(l->launches->all, la);
+	launch_settle_listeners(l, la);
+	tell_of_preload(la);
+	tell_of_wrapper(la);
+	tell_of_rights(la);
+	*ret = la;
+	return 0;
+}
+
+/* Adds the error `part`, if r is one, to e as a line of its own. */
+static int
+gather(const struct launch *la, int r, const struct err *part, struct err *e, int so_far)
+{
+	size_t len = strlen(e->text);
+	struct str place = {0};
+
+	if (r == 0)
+		return so_far;
+	conf_add_place(la->conf, la->app, part->text, &place);
+	snprintf(e->text + len, sizeof(e->text) - len, "%s%s: app %s: %s", len > 0 ? "\n" : "",
+	    str_text(&place), la->app->name, part->text);
+	str_free(&place);
+	return r;
+}
+
+static int
+check_log(struct launch *la, struct err *e)
+{
+	int r = la->app->log == LOG_TO_FILE ? logwriter_test(la->app->log_path, e) : 0;
+
+	return r < 0 ? err_wrap(e, r, "log") : 0;
+}
+
+static int
+check_directory(struct launch *la, struct err *e)
+{
+	return find_directory(la, NULL, e);
+}
+
+/* Checks the directories of UNIX sockets. Ports are not checked, because a running master has them
+ * open. */
+static int
+check_sockets(struct launch *la, struct err *e)
+{
+	const struct conf_app *app = la->app;
+	int r = 0;
+
+	for (size_t i = 0; i < app->listen_len && r == 0; i++)
+		if (app->listen[i].kind == LISTEN_UNIX &&
+		    !unixsock_may_make_directory(app->listen[i].path))
+			r = unixsock_check_directory(app->listen[i].path, e);
+	return r < 0 ? err_wrap(e, r, "listen") : 0;
+}
+
+int
+launch_check(const struct conf *conf, const struct conf_app *app, bool run_as_root, struct err *e)
+{
+	struct launch *la = mem_calloc(1, sizeof(*la));
+	int (*const checks[])(struct launch *, struct err *) = {
+	    find_user,
+	    check_directory,
+	    find_cpus,
+	    check_log,
+	    check_sockets,
+	};
+	struct err part;
+	int r = 0;
+
+	if (!la)
+		return err_set(e, -ENOMEM, "out of memory");
+	err_clear(e);
+	/* This only changes the count of references, not the configuration. */
+	la->conf = conf_ref((struct conf *)conf);
+	la->app = app;
+	la->argv = app->argv && app->argv[0] ? app->argv : embedded_argv;
+	for (size_t i = 0; i < sizeof(checks) / sizeof(*checks); i++) {
+		err_clear(&part);
+		r = gather(la, checks[i](la, &part), &part, e, r);
+	}
+	err_clear(&part);
+	if (environment_make(app, environ, la->change_user ? &la->user : NULL, &la->env) < 0)
+		r = gather(la, -ENOMEM, &part, e, r);
+	else if (la->directory)
+		r = gather(la, find_program(la, run_as_root, &part), &part, e, r);
+	err_clear(&part);
+	if (la->directory)
+		r = gather(la, find_commands(la, run_as_root, &part), &part, e, r);
+	err_clear(&part);
+	if (la->program)
+		r = gather(la, resolve_take(la, &part), &part, e, r);
+	err_clear(&part);
+	if (la->program && app->take == TAKE_BIND)
+		r = gather(la, binder_check(la, &part), &part, e, r);
+	free_parts(la);
+	return r;
+}
+
+void
+launch_free(struct loop *l, struct launch *la)
+{
+	if (!la)
+		return;
+	launch_put_listeners(l, la);
+	DL_DELETE(l->launches->all, la);
+	free_parts(la);
+}
+
+const struct conf_app *
+launch_conf(const struct launch *la)
+{
+	return la->app;
+}
+
+struct conf *
+launch_whole_conf(const struct launch *la)
+{
+	return la->conf;
+}
+
+bool
+launch_user(const struct launch *la, uid_t *ret_uid, gid_t *ret_gid)
+{
+	if (la->change_user) {
+		*ret_uid = la->user.uid;
+		*ret_gid = la->user.gid;
+	}
+	return la->change_user;
+}
+
+int
+launch_verify(const struct launch *la, const char **ret_what)
+{
+	return pinned_is_intact(&la->files, ret_what);
+}
+
+void
+launch_done(struct loop *l)
+{
+	struct launch_table *t = l->launches;
+
+	if (!t)
+		return;
+	while (t->all)
+		launch_free(l, t->all);
+	listeners_done(&t->listeners);
+	scratch_reset(&t->scratch);
+	dialect_numbers_done(&t->numbers);
+	fd_close(&t->null_fd);
+	mem_free(t->steer_cache);
+	mem_free(t);
+	l->launches = NULL;
+}

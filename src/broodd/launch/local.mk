@@ -1,0 +1,26 @@
+# A configuration prepared for starting workers.
+noinst_LTLIBRARIES += src/broodd/launch/liblaunch.la
+src_broodd_launch_liblaunch_la_SOURCES = \
+	src/broodd/launch/advice.c \
+	src/broodd/launch/advice.h \
+	src/broodd/launch/asked.c \
+	src/broodd/launch/asked.h \
+	src/broodd/launch/binder.c \
+	src/broodd/launch/binder.h \
+	src/broodd/launch/dialect.c \
+	src/broodd/launch/dialect.h \
+	src/broodd/launch/environment.c \
+	src/broodd/launch/environment.h \
+	src/broodd/launch/input.c \
+	src/broodd/launch/input.h \
+	src/broodd/launch/launch.c \
+	src/broodd/launch/launch.h \
+	src/broodd/launch/libexec.c \
+	src/broodd/launch/libexec.h \
+	src/broodd/launch/nodewrap.c \
+	src/broodd/launch/nodewrap.h \
+	src/broodd/launch/pinned.c \
+	src/broodd/launch/pinned.h \
+	src/broodd/launch/prepared.h \
+	src/broodd/launch/sockets.c \
+	src/broodd/launch/spec.c

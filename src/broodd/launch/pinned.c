@@ -1,0 +1,183 @@
+/*
+ * pinned: see the header.
+ */
+#include "broodd/launch/pinned.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+#define NO_WORD ((size_t)-1)
+
+struct pinned_file {
+	size_t word; /* index in argv, or NO_WORD */
+	char *real; /* all links resolved */
+	/* The path with all links to its directory resolved, but not a link that is the file
+	 * itself: Python finds its virtual environment by the path of the link bin/python. */
+	char *beside;
+	dev_t dev;
+	ino_t ino;
+	off_t size;
+	struct timespec changed;
+};
+
+/* Returns path as seen from directory; the caller frees it. */
+static char *
+join(const char *directory, const char *path)
+{
+	struct str s = {0};
+
+	if (path[0] != '/')
+		str_addf(&s, "%s/", directory);
+	str_add(&s, path);
+	if (!str_failed(&s))
+		return s.data;
+	str_free(&s);
+	return NULL;
+}
+
+/* Returns the real path of the directory that path is in, followed by the last part of path. */
+static char *
+resolve_parent(const char *path)
+{
+	const char *name = strrchr(path, '/') + 1;
+	/* Leave out the slash at the end: with it, realpath() makes a system call that old
+	 * containers refuse. */
+	size_t len = name - path > 1 ? (size_t)(name - path) - 1 : 1;
+	char *parent = mem_strndup(path, len), *real, *joined = NULL;
+
+	real = parent ? realpath(parent, NULL) : NULL;
+	if (real)
+		joined = join(real, name);
+	free(real);
+	mem_free(parent);
+	return joined;
+}
+
+static bool
+is_same(const struct pinned_file *f, const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && st.st_dev == f->dev && st.st_ino == f->ino;
+}
+
+/* The program and the directory come first, and their paths have no links. */
+static bool
+is_real(const struct pinned *p, const char *path, size_t word)
+{
+	bool found = word == NO_WORD;
+
+	for (size_t i = 0; i < p->len && !found; i++)
+		found = p->files[i].word == NO_WORD && strcmp(p->files[i].real, path) == 0;
+	return found;
+}
+
+/* Remembers the file or directory at path, which is absolute. Ignores all other kinds of files. */
+static int
+add(struct pinned *p, const char *path, size_t word)
+{
+	struct pinned_file *f = &p->files[p->len];
+	bool real = is_real(p, path, word);
+	struct stat st;
+
+	if (stat(path, &st) != 0 || !(S_ISREG(st.st_mode) || S_ISDIR(st.st_mode)))
+		return 0;
+	*f = (struct pinned_file){.word = word, .dev = st.st_dev, .ino = st.st_ino};
+	/* Compare only the identity of a directory: its size and time change with the files in
+	 * it. */
+	if (S_ISREG(st.st_mode)) {
+		f->size = st.st_size;
+		f->changed = st.st_mtim;
+	}
+	p->len++;
+	f->real = real ? strdup(path) : realpath(path, NULL);
+	f->beside = real ? mem_strdup(path) : resolve_parent(path);
+	return f->real && f->beside ? 0 : -ENOMEM;
+}
+
+static int
+add_word(struct pinned *p, const char *text, size_t word)
+{
+	char *path = join(p->directory, text);
+	struct stat st;
+	int r = 0;
+
+	if (!path)
+		return -ENOMEM;
+	if (stat(path, &st) == 0 && S_ISREG(st.st_mode))
+		r = add(p, path, word);
+	mem_free(path);
+	return r;
+}
+
+int
+pinned_init(struct pinned *p, char *const argv[], const char *program, const char *directory)
+{
+	size_t n = 2;
+	int r;
+
+	while (argv[n - 2])
+		n++;
+	*p = (struct pinned){.directory = directory};
+	p->files = mem_calloc(n, sizeof(*p->files));
+	if (!p->files)
+		return -ENOMEM;
+	r = add(p, program, NO_WORD);
+	if (r == 0)
+		r = add(p, directory, NO_WORD);
+	for (size_t i = 0; r == 0 && argv[i]; i++)
+		if (i > 0 || strchr(argv[0], '/')) /* else the program was found in PATH */
+			r = add_word(p, argv[i], i);
+	return r;
+}
+
+void
+pinned_done(struct pinned *p)
+{
+	for (size_t i = 0; i < p->len; i++) {
+		free(p->files[i].real);
+		mem_free(p->files[i].beside);
+	}
+	mem_free(p->files);
+	*p = (struct pinned){0};
+}
+
+bool
+pinned_is_intact(const struct pinned *p, const char **ret_path)
+{
+	for (size_t i = 0; i < p->len; i++) {
+		const struct pinned_file *f = &p->files[i];
+		struct stat st;
+		bool same = stat(f->real, &st) == 0 && st.st_dev == f->dev && st.st_ino == f->ino;
+
+		if (same && S_ISREG(st.st_mode))
+			same = st.st_size == f->size && st.st_mtim.tv_sec == f->changed.tv_sec &&
+			       st.st_mtim.tv_nsec == f->changed.tv_nsec;
+		if (same)
+			continue;
+		*ret_path = f->real;
+		return false;
+	}
+	return true;
+}
+
+const char *
+pinned_word(const struct pinned *p, char *const argv[], size_t i)
+{
+	const struct pinned_file *f = p->files, *end = f + p->len;
+	const char *word = NULL;
+	char *path;
+
+	while (f < end && f->word != i)
+		f++;
+	path = f < end ? join(p->directory, argv[i]) : NULL;
+	if (path && !is_same(f, path))
+		word = is_same(f, f->beside) ? f->beside : is_same(f, f->real) ? f->real : NULL;
+	mem_free(path);
+	return word;
+}

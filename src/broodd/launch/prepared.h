@@ -1,0 +1,128 @@
+/*
+ * prepared: the struct of a launch, for the files that work with it. launch.c makes it, sockets.c
+ * gets its listeners, and spec.c spawns workers from it.
+ */
+#ifndef BROOD_LAUNCH_PREPARED_H
+#define BROOD_LAUNCH_PREPARED_H
+
+#include <sched.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "lib/util/str.h"
+#include "broodd/conf/conf.h"
+#include "broodd/launch/dialect.h"
+#include "broodd/launch/environment.h"
+#include "broodd/launch/pinned.h"
+#include "broodd/listener/listener.h"
+#include "lib/linux/cred.h"
+
+struct launch {
+	struct conf *conf;
+	const struct conf_app *app;
+	char *const *argv;		/* command of the app, or that of the embedded worker */
+	char *program;			/* real path */
+	char *directory;		/* real path */
+	bool change_user;
+	struct cred_user user;		/* valid with change_user */
+	struct environment env;
+	bool told_bind;			/* binder_hint() has logged its advice */
+	bool told_input;		/* advice_on_input() has logged its advice */
+	bool told_primary;		/* advice_on_primary() has logged its advice */
+	bool own_port, own_instance;	/* PORT, NODE_APP_INSTANCE named by the configuration */
+	cpu_set_t cpus;			/* cpu_affinity: the CPUs of the list, or those that auto
+					 * deals out */
+	struct pinned files;		/* program, directory and files of the command */
+	enum conf_take take;		/* never TAKE_AUTO */
+	struct str direct; /* the command is a wrapper such as npm, and this one would
+					 * start its program directly; empty = none is known */
+	bool is_node_job;		/* a Node program that runs to its end: it has process.send(),
+					 * but is no worker of a cluster, which Node would keep alive */
+	bool wraps_node; /* a wrapper or shell starts Node, which gets the preload script */
+	bool intercepted;		/* the master intercepts bind() and listen() of its
+					 * workers */
+	bool preloaded;			/* not intercepted: workers get brood-bind.so as well as
+					 * LISTEN_FDS */
+	bool may_steer;			/* NODE, intercepted: an address that a worker asks for
+					 * later will be steered */
+	/* The listeners of the workers: first those of the configuration (app->listen_len), then
+	 * those that workers asked for (NODE, intercepted). At most CONF_LISTENERS_MAX. */
+	const struct conf_listen **listen;
+	struct listener **listeners;
+	size_t listeners_len;
+	unsigned slots; /* balance = kernel: so many have a socket for this launch */
+	struct listener *offer;		/* one of them, from the key `offer`; NULL: nothing is
+					 * offered */
+	/* PORT in the environment of the workers; 0: none. It stays when the socket of `offer` is shut down, since
+	 * a program that reads it has to find the same port again. */
+	uint16_t port;
+	struct launch *prev, *next;
+};
+
+/* The memory of what launch_fill_spec() returns. It is valid until the next call. */
+struct scratch {
+	char **argv;
+	char *path;			/* of a command that is no worker; malloc() */
+	char **envp;
+	char **own_vars;		/* strings of envp that are made for one worker */
+	size_t own_vars_len;
+	int *fds;
+	int input_fd;			/* valid with has_input: the descriptor of fds that was
+					 * opened for this worker */
+	bool has_input;
+};
+
+/* The program and directory that another master found for a launch, whose workers may run although these files are
+ * gone by now. */
+struct launch_past {
+	const char *directory; /* NULL: it is found anew */
+	const char *program;
+	enum conf_take take;
+	bool is_final; /* nothing is looked for, since something is gone */
+};
+
+struct launch_table {
+	struct listener_table listeners;
+	struct launch *all;
+	struct scratch scratch;
+	int null_fd;
+	int exit_code;			/* exit code for the last failure */
+	char *steer_cache;		/* RUN_DIR/.steer */
+	struct dialect_numbers numbers;	/* numbers of slots, for PM2 */
+	bool told_shared;		/* it is logged that this system cannot steer */
+	bool takes_over; /* the listeners of another master are open, and no others are offered */
+	const struct launch_past *past; /* of the next launch, in the master before; NULL */
+};
+
+void scratch_reset(struct scratch *s);
+
+struct loop;
+struct err;
+/* Gets references to all listeners of la. On failure, listeners that have grown shrink again. */
+int launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct err *e);
+/* Monitors the listeners of la, and steers them. Call this when la is in the list of launches. */
+void launch_settle_listeners(struct loop *l, const struct launch *la);
+void launch_put_listeners(struct loop *l, const struct launch *la);
+/* Returns true if listeners[listener] comes from the key `listen` or `offer`, and not from the
+ * request of a worker. */
+bool launch_is_given(const struct launch *la, size_t listener);
+/* Returns true if a worker gets listeners[listener] as a descriptor; these descriptors are 3, 4,
+ * ... */
+bool launch_is_inherited(const struct launch *la, size_t listener);
+/* Returns true if sockets are non-blocking when a worker gets them. */
+bool launch_is_nonblocking(const struct launch *la);
+/* Adds a listener that a worker asked for; conf is copied. *ret is the listener that la already has
+ * for the address, or a new one, which is monitored and steered like the others of the app. Returns
+ * 0, or a negative errno with a text: -EADDRINUSE, -EACCES, -EADDRNOTAVAIL..., -EMFILE beyond
+ * CONF_LISTENERS_MAX. */
+int launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen *conf,
+    struct listener **ret, struct err *e);
+/* Drops a listener that no worker asks for any more, and closes it unless another launch uses it.
+ * Only for listeners of launch_add_listener(). */
+void launch_drop_listener(struct loop *l, struct launch *la, struct listener *ls);
+/* Returns true if any generation of the app has the listener, even an old one. */
+bool launches_serve(const struct loop *l, const char *app, const struct listener *ls);
+
+#endif

@@ -1,0 +1,530 @@
+/*
+ * sockets: the listeners of a launch. A launch gets all of them or none. They grow with the app,
+ * and are monitored and steered from the first moment on.
+ */
+#include <errno.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/listener/monitor.h"
+#include "broodd/loop/balancer.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+
+/* Logs once why sockets can't be steered, since the cause is the system and not the app. */
+static void
+tell_shared(struct loop *l, const char *why)
+{
+	if (l->launches->told_shared)
+		return;
+	l->launches->told_shared = true;
+	tell(l, LOG_LEVEL_WARN, "steering_unavailable", NULL,
+	    "%s: balance = even, sticky and cpu are one socket for all workers of an app", why);
+}
+
+bool
+launch_is_steered(const struct launch *la)
+{
+	bool steered = false;
+
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		if (la->listeners[i]->kind != LISTEN_TCP)
+			continue;
+		if (la->listeners[i]->shape != LISTENER_STEERED)
+			return false;
+		steered = true;
+	}
+	return steered || la->may_steer;
+}
+
+bool
+launch_is_node(const struct launch *la)
+{
+	return la->take == TAKE_NODE;
+}
+
+bool
+launch_is_intercepted(const struct launch *la)
+{
+	return la->intercepted;
+}
+
+bool
+launch_is_nonblocking(const struct launch *la)
+{
+	if (la->app->nonblocking != TRI_AUTO)
+		return la->app->nonblocking == TRI_YES;
+	return la->take == TAKE_NODE || la->take == TAKE_BIND;
+}
+
+/* Refuses an app that has steered and shared addresses, because nobody would steer the former. This
+ * happens if the addresses were opened earlier, for different apps. */
+static int
+check_shapes(const struct launch *la, struct err *e)
+{
+	for (size_t i = 0; i < la->listeners_len && !launch_is_steered(la); i++)
+		if (la->listeners[i]->shape == LISTENER_STEERED)
+			return err_set(e, -EINVAL,
+			    "listen = %s: it is open with sockets for each worker, and another "
+			    "address of the app with one for all; use other addresses, or stop "
+			    "broodd and start it again",
+			    la->listen[i]->text);
+	return 0;
+}
+
+bool
+launch_is_offered(const struct launch *la)
+{
+	return la->offer != NULL;
+}
+
+bool
+launch_is_given(const struct launch *la, size_t listener)
+{
+	return listener < la->app->listen_len || la->listeners[listener] == la->offer;
+}
+
+/* Returns true if an offered socket is useless, because the running program does not accept on
+ * it. */
+static bool
+is_offer_vain(const struct loop *l, const struct launch *la)
+{
+	const struct app *a = core_find_app(l->core, la->app->name);
+
+	return la->take != TAKE_FDS || (a && (a->kind == KIND_JOB || a->kind == KIND_BINDS));
+}
+
+/* Opens the socket of the key `offer`. The user did not ask for that address, so if it is taken,
+ * the app gets no socket and no error is logged. */
+static void
+open_offer(struct loop *l, struct launch *la, unsigned workers)
+{
+	const struct conf_listen *conf = la->app->offer;
+	struct listener_table *t = &l->launches->listeners;
+	struct listener *known;
+	struct conf_listen *copy;
+
+	if (!conf || la->app->listen_len > 0 || la->app->listen_none || is_offer_vain(l, la))
+		return;
+	known = listener_find(t, conf->key);
+	if (l->launches->takes_over && (!known || !known->offered))
+		return; /* the workers have shown that they don't need it */
+	if (!l->launches->takes_over && known && !launches_serve(l, la->app->name, known))
+		return; /* another app has it */
+	copy = conf_listen_copy(conf);
+	if (!copy || listener_get(t, la->app, copy, launch_is_nonblocking(la), workers, &la->offer,
+	                 NULL) < 0) {
+		conf_listen_free(copy);
+		return;
+	}
+	la->offer->offered = true;
+	la->listen[la->listeners_len] = copy;
+	la->listeners[la->listeners_len++] = la->offer;
+}
+
+/* Returns the port that the workers find in PORT, or 0 for no change of that variable. Workers of an earlier
+ * generation may have chosen their address by the port of an offered socket that is shut down since. New ones
+ * have to choose the same. But a port that the user set comes before one that is only offered. */
+static uint16_t
+choose_port(const struct loop *l, const struct launch *la)
+{
+	const struct conf_listen *offer = la->app->offer;
+	const struct launch *other;
+
+	for (size_t i = 0; i < la->app->listen_len; i++)
+		if (la->listen[i]->kind == LISTEN_TCP && la->listeners[i]->port != 0)
+			return la->listeners[i]->port;
+	if (!offer || la->app->listen_len > 0 || la->app->listen_none ||
+	    environment_get(&la->env, "PORT"))
+		return 0;
+	if (la->offer)
+		return la->offer->port;
+	DL_FOREACH (l->launches->all, other)
+		if (strcmp(other->app->name, la->app->name) == 0 && other->port != 0 &&
+		    other->app->listen_len == 0 && other->app->offer &&
+		    strcmp(other->app->offer->key, offer->key) == 0)
+			return other->port;
+	return 0;
+}
+
+void
+launch_withdraw_offer(struct loop *l, struct launch *la)
+{
+	struct listener *ls = la->offer;
+
+	la->offer = NULL;
+	if (ls)
+		launch_drop_listener(l, la, ls);
+}
+
+void
+launch_claim_offer(struct loop *l, struct launch *la, const char *host, uint16_t port)
+{
+	if (!la->offer || la->offer->port != port)
+		return;
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		if (la->listeners[i] != la->offer || strcmp(la->listen[i]->host, host) != 0)
+			continue;
+		la->offer->offered = false;
+		la->offer = NULL;
+		return;
+	}
+	launch_withdraw_offer(l, la);
+}
+
+/* An operator may have scaled the app before another master took it over. */
+static void
+take_over_slots(const struct loop *l, struct launch *la, const struct listener *ls)
+{
+	if (l->launches->takes_over && ls->shape == LISTENER_PER_SLOT)
+		la->slots = ls->len;
+}
+
+int
+launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct err *e)
+{
+	const struct conf_app *app = la->app;
+	struct listener_table *t = &l->launches->listeners;
+	unsigned before[CONF_LISTENERS_MAX];
+	size_t n = 0;
+	int r = 0;
+
+	la->listeners = mem_calloc(app->listen_len + 1, sizeof(struct listener *));
+	la->listen = mem_calloc(app->listen_len + 1, sizeof(struct conf_listen *));
+	if (!la->listeners || !la->listen)
+		return err_set(e, -ENOMEM, "out of memory");
+	t->cpus = l->ctl.cpus;
+	t->why_shared = NULL;
+	for (; n < app->listen_len && r == 0; n++) {
+		const struct listener *known = listener_find(t, app->listen[n].key);
+		bool keeps = l->launches->takes_over && known && known->shape == LISTENER_PER_SLOT;
+
+		before[n] = known ? known->len : 0;
+		la->listen[n] = &app->listen[n];
+		r = listener_get(t, app, la->listen[n], launch_is_nonblocking(la),
+		    keeps ? known->len : workers, &la->listeners[n], e);
+		if (r == 0 && t->why_shared)
+			tell_shared(l, t->why_shared);
+	}
+	if (r == 0) {
+		la->listeners_len = n;
+		la->may_steer =
+		    (la->take == TAKE_NODE || la->intercepted) && n == 0 &&
+		    listeners_may_steer(t, app, workers);
+		r = check_shapes(la, e);
+	}
+	if (r == 0) {
+		la->slots = workers;
+		for (size_t i = 0; i < n; i++)
+			take_over_slots(l, la, la->listeners[i]);
+		open_offer(l, la, workers);
+		la->port = choose_port(l, la);
+		return 0;
+	}
+	la->listeners_len = 0;
+	while (n-- > 0) {
+		struct listener *ls = la->listeners[n];
+
+		la->listeners[n] = NULL;
+		if (ls && before[n] > 0)
+			listener_shrink(ls, before[n]);
+		listener_put(t, ls);
+	}
+	return r;
+}
+
+void
+launch_settle_listeners(struct loop *l, const struct launch *la)
+{
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		monitor_add(l, la->listeners[i], la->app->name);
+		l->balancer->steer(l, la->listeners[i]);
+		if (la->listeners[i]->path)
+			l->host->restore_soon(l);
+	}
+	l->balancer->settle_queues(l, la->app->name);
+}
+
+static void
+close_slots(struct loop *l, const char *app, struct listener *ls, unsigned workers)
+{
+	if (ls->shape != LISTENER_PER_SLOT || ls->len <= workers)
+		return;
+	monitor_remove(l, ls);
+	listener_shrink(ls, workers);
+	monitor_add(l, ls, app);
+	l->balancer->reopen_queues(l, app);
+}
+
+/* Returns the largest number of slots that the app or another launch with this listener has. */
+static unsigned
+slots_of_others(const struct loop *l, const struct launch *la, const struct listener *ls)
+{
+	const struct app *a = l->core ? core_find_app(l->core, la->app->name) : NULL;
+	const struct launch *other;
+	unsigned slots = a && a->slots_len > 0 ? a->slots_len : 1;
+
+	DL_FOREACH (l->launches->all, other)
+		for (size_t i = 0; other != la && i < other->listeners_len; i++)
+			if (other->listeners[i] == ls && other->slots > slots)
+				slots = other->slots;
+	return slots;
+}
+
+void
+launch_put_listeners(struct loop *l, const struct launch *la)
+{
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		if (la->listeners[i]->refs == 1) {
+			monitor_remove(l, la->listeners[i]);
+			l->balancer->reopen_queues(l, la->app->name);
+		} else {
+			/* The kernel would go on to give connections to sockets that no worker has. */
+			close_slots(l, la->app->name, la->listeners[i],
+			    slots_of_others(l, la, la->listeners[i]));
+		}
+		listener_put(&l->launches->listeners, la->listeners[i]);
+	}
+}
+
+int
+launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen *conf,
+    struct listener **ret, struct err *e)
+{
+	struct listener_table *t = &l->launches->listeners;
+	const struct app *a = core_find_app(l->core, la->app->name);
+	const struct conf_listen **listen;
+	struct listener **listeners;
+	struct conf_listen *copy;
+	size_t n = la->listeners_len;
+	int r;
+
+	for (size_t i = 0; i < n; i++) {
+		if (strcmp(la->listen[i]->key, conf->key) != 0 ||
+		    (la->listeners[i]->is_lost && la->listeners[i]->has_spare_link))
+			continue;
+		*ret = la->listeners[i];
+		return 0;
+	}
+	if (n >= CONF_LISTENERS_MAX)
+		return err_set(e, -EMFILE, "listen = %s: an app has %d addresses at most",
+		    conf->text, CONF_LISTENERS_MAX);
+	listeners = mem_realloc(la->listeners, (n + 1) * sizeof(*listeners));
+	if (listeners)
+		la->listeners = listeners;
+	listen = mem_realloc(la->listen, (n + 1) * sizeof(*listen));
+	if (listen)
+		la->listen = listen;
+	copy = listeners && listen ? conf_listen_copy(conf) : NULL;
+	if (!copy)
+		return err_set(e, -ENOMEM, "out of memory");
+	t->cpus = l->ctl.cpus;
+	r = listener_get(t, la->app, copy, launch_is_nonblocking(la),
+	    a && a->slots_len > 0 ? a->slots_len : 1, &la->listeners[n], e);
+	if (r < 0) {
+		conf_listen_free(copy);
+		return r;
+	}
+	la->listen[n] = copy;
+	la->listeners_len++;
+	*ret = la->listeners[n];
+	take_over_slots(l, la, *ret);
+	monitor_add(l, *ret, la->app->name);
+	l->balancer->steer(l, *ret);
+	if ((*ret)->path)
+		l->host->restore_soon(l);
+	l->balancer->reopen_queues(l, la->app->name);
+	return 0;
+}
+
+void
+launch_drop_listener(struct loop *l, struct launch *la, struct listener *ls)
+{
+	size_t i = la->app->listen_len, last = la->listeners_len - 1;
+
+	while (i < la->listeners_len && la->listeners[i] != ls)
+		i++;
+	if (i >= la->listeners_len)
+		return;
+	if (ls->refs == 1) {
+		monitor_remove(l, ls);
+		l->balancer->reopen_queues(l, la->app->name);
+	}
+	conf_listen_free((struct conf_listen *)la->listen[i]);
+	la->listen[i] = la->listen[last];
+	la->listeners[i] = la->listeners[last];
+	la->listeners_len--;
+	listener_put(&l->launches->listeners, ls);
+}
+
+void
+launch_narrow_listener(struct loop *l, struct launch *la, size_t i, const char *host)
+{
+	struct listener *ls = la->listeners[i];
+
+	monitor_remove(l, ls);
+	/* After a failure the monitor makes the old sockets listen again. */
+	(void)listener_narrow(&l->launches->listeners, ls, la->listen[i], host);
+	monitor_add(l, ls, la->app->name);
+	l->balancer->steer(l, ls);
+	l->balancer->reopen_queues(l, la->app->name);
+}
+
+static size_t
+index_of(const struct launch *la, const struct listener *ls)
+{
+	size_t i = 0;
+
+	while (i < la->listeners_len && la->listeners[i] != ls)
+		i++;
+	return i;
+}
+
+void
+launch_prefer_listener(
+    struct launch *la, const struct listener *first, const struct listener *second)
+{
+	size_t i = index_of(la, first), k = index_of(la, second);
+	const struct conf_listen *conf;
+	struct listener *ls;
+
+	if (i == la->listeners_len || k >= i || k < la->app->listen_len)
+		return;
+	conf = la->listen[i];
+	ls = la->listeners[i];
+	la->listen[i] = la->listen[k];
+	la->listeners[i] = la->listeners[k];
+	la->listen[k] = conf;
+	la->listeners[k] = ls;
+}
+
+bool
+launches_serve(const struct loop *l, const char *app, const struct listener *ls)
+{
+	const struct launch *la;
+
+	DL_FOREACH (l->launches->all, la) {
+		if (strcmp(la->app->name, app) != 0)
+			continue;
+		for (size_t i = 0; i < la->listeners_len; i++)
+			if (la->listeners[i] == ls)
+				return true;
+	}
+	return false;
+}
+
+int
+launch_open_slots(struct loop *l, struct launch *la, unsigned workers, struct err *e)
+{
+	unsigned before[CONF_LISTENERS_MAX];
+
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		int r;
+
+		before[i] = la->listeners[i]->len;
+		r = listener_grow(la->listeners[i], la->listen[i], workers, e);
+		if (r == 0)
+			continue;
+		while (i-- > 0)
+			listener_shrink(la->listeners[i], before[i]);
+		return r;
+	}
+	if (la->slots < workers)
+		la->slots = workers;
+	launch_settle_listeners(l, la);
+	return 0;
+}
+
+void
+launch_close_slots(struct loop *l, const char *app, unsigned workers)
+{
+	struct launch *la;
+
+	DL_FOREACH (l->launches->all, la) {
+		if (strcmp(la->app->name, app) != 0)
+			continue;
+		if (la->slots > workers)
+			la->slots = workers;
+		for (size_t i = 0; i < la->listeners_len; i++)
+			close_slots(l, app, la->listeners[i], workers);
+	}
+}
+
+const char *
+launch_lost_file(const struct launch *la)
+{
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		listener_restore_file(la->listeners[i]);
+		if (listener_has_lost_file(la->listeners[i]))
+			return la->listeners[i]->path;
+	}
+	return NULL;
+}
+
+int
+launch_give_up_lost(struct launch *la, struct err *e)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < la->listeners_len && r == 0; i++)
+		if (listener_has_lost_file(la->listeners[i]))
+			r = listener_give_up(la->listeners[i], e);
+	return r;
+}
+
+void
+launch_each_file(const struct launch *la, void (*fn)(void *arg, const char *path), void *arg)
+{
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		const struct listener *ls = la->listeners[i];
+
+		if (ls->path && !ls->inherited && ls->path[0] != '@')
+			fn(arg, ls->path);
+	}
+}
+
+size_t
+launch_sockets(const struct launch *la)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < la->listeners_len; i++)
+		n += la->listeners[i]->len;
+	return n;
+}
+
+void
+launch_assert_modes(const struct launch *la, unsigned slot, unsigned seat)
+{
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (la->listeners[i]->shape == LISTENER_STEERED)
+			listener_assert_mode(la->listeners[i], slot, seat);
+}
+
+size_t
+launch_listeners(const struct app *app, struct listener_info *ret, size_t max)
+{
+	const struct launch *la = app->generation ? app->generation->launch : NULL;
+	size_t n = la ? la->listeners_len : 0;
+
+	for (size_t i = 0; i < n && i < max; i++) {
+		bool asked = !launch_is_given(la, i);
+		bool any_port = asked && la->listen[i]->kind != LISTEN_UNIX && la->listen[i]->port == 0;
+
+		ret[i] = (struct listener_info){
+		    .key = any_port ? la->listen[i]->text : la->listeners[i]->key,
+		    .name = la->listen[i]->name,
+		    .sockets = la->listeners[i]->len,
+		    .port = la->listeners[i]->port,
+		    .shape = listener_shape_to_string(la->listeners[i]->shape),
+		    .asked = asked,
+		    .offered = la->listeners[i] == la->offer && app->kind != KIND_SHARES,
+		};
+	}
+	return n;
+}

@@ -1,0 +1,696 @@
+/*
+ * spec: makes the arguments, variables, descriptors and limits of one worker from a launch. The
+ * result is valid until the next call.
+ */
+#include <errno.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/launch/dialect.h"
+#include "broodd/launch/input.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/libexec.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "lib/reuseport/listen.h"
+#include "lib/cmdline/inspect.h"
+
+#define INSPECT_ROUNDS 8 /* most ports that are tried for one worker's inspector */
+#define PID_ROOM    11 /* digits of a pid and the terminator */
+#define MESSAGE_MAX_DEFAULT 65536 /* what a worker without BROOD_MESSAGE_MAX goes by */
+#define WORKER_VARS 24 /* variables that tell workers of a generation apart */
+
+void
+scratch_reset(struct scratch *s)
+{
+	for (size_t i = 0; s->argv && s->argv[i]; i++)
+		free(s->argv[i]);
+	mem_free(s->argv);
+	free(s->path);
+	for (size_t i = 0; i < s->own_vars_len; i++)
+		mem_free(s->own_vars[i]);
+	mem_free(s->own_vars);
+	mem_free(s->envp);
+	mem_free(s->fds);
+	if (s->has_input)
+		fd_close(&s->input_fd);
+	*s = (struct scratch){0};
+}
+
+static int
+fill_argv(struct scratch *s, const struct launch *la, unsigned slot, unsigned generation)
+{
+	size_t n = 0;
+
+	while (la->argv[n])
+		n++;
+	s->argv = mem_calloc(n + 1, sizeof(*s->argv));
+	if (!s->argv)
+		return -ENOMEM;
+	for (size_t i = 0; i < n; i++) {
+		const char *pinned = pinned_word(&la->files, la->argv, i);
+
+		s->argv[i] = pinned ? mem_strdup(pinned)
+		                    : conf_expand_worker(la->argv[i], la->app->name, slot, generation);
+		if (!s->argv[i])
+			return -ENOMEM;
+	}
+	return 0;
+}
+
+/* With balance = dispatch, TCP and UNIX connections come over the channel, so the worker inherits
+ * only UDP sockets. Node workers inherit nothing, because they ask for each socket. */
+bool
+launch_is_inherited(const struct launch *la, size_t listener)
+{
+	if (la->take == TAKE_NODE || !launch_is_given(la, listener))
+		return false;
+	return la->app->balance != BALANCE_DISPATCH || la->listen[listener]->kind == LISTEN_UDP;
+}
+
+/* stdin = open */
+static int
+open_input(struct scratch *s)
+{
+	s->input_fd = input_open();
+	s->has_input = s->input_fd >= 0;
+	return s->input_fd;
+}
+
+/* The numbers that some descriptors have in the worker. */
+struct numbers {
+	int channel;
+	int bound; /* the first one that brood-bind.so gives to the program */
+};
+
+/* Fills the table of descriptors: 0 to 2, the slot's listeners, the channel, the descriptor for
+ * readiness. Numbers between the last two are filled with /dev/null. If the program gets both
+ * LISTEN_FDS and brood-bind.so, the listeners follow a second time. Returns 0 or a negative
+ * errno. */
+static int
+fill_fds(struct launch_table *t, const struct launch *la, const struct launch_worker *w, int *ret_len,
+    struct numbers *ret)
+{
+	size_t listeners = la->listeners_len;
+	int wanted = w->ready_fd >= 0 ? la->app->ready_fd : -1;
+	int *fds, n = 3;
+
+	fds = t->scratch.fds =
+	    mem_calloc(2 * listeners + 5 + (wanted > 0 ? (size_t)wanted : 0), sizeof(int));
+	if (!fds)
+		return -ENOMEM;
+	fds[0] = la->app->input == INPUT_OPEN ? open_input(&t->scratch) : t->null_fd;
+	if (fds[0] < 0)
+		return fds[0];
+	if (la->take == TAKE_STDIN && listeners > 0)
+		fds[0] = listener_fd(la->listeners[0], w->home, w->seat);
+	fds[1] = w->out_fd;
+	fds[2] = w->err_fd;
+	for (size_t i = 0; i < listeners; i++)
+		if (launch_is_inherited(la, i))
+			fds[n++] = listener_fd(la->listeners[i], w->home, w->seat);
+	/* When Node executes another program, it closes only low descriptors. So its channel comes
+	 * before the descriptor for readiness. */
+	if (n == wanted && la->take != TAKE_NODE)
+		fds[n++] = w->ready_fd;
+	ret->channel = n;
+	fds[n++] = w->channel_fd;
+	while (wanted >= n)
+		fds[n] = n == wanted ? w->ready_fd : t->null_fd, n++;
+	ret->bound = la->preloaded ? n : 3;
+	for (size_t i = 0; la->preloaded && i < listeners; i++)
+		fds[n++] = listener_fd(la->listeners[i], w->home, w->seat);
+	*ret_len = n;
+	return 0;
+}
+
+static void add_var(struct scratch *s, size_t room, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Adds a variable with `room` spare bytes behind the text. After a failure the string is missing,
+ * which fill_envp() notices. */
+static void
+add_var(struct scratch *s, size_t room, const char *fmt, ...)
+{
+	va_list ap;
+	int len;
+	char *text;
+
+	va_start(ap, fmt);
+	len = vsnprintf(NULL, 0, fmt, ap);
+	va_end(ap);
+	text = mem_calloc(1, (size_t)len + 1 + room);
+	if (text) {
+		va_start(ap, fmt);
+		vsnprintf(text, (size_t)len + 1, fmt, ap);
+		va_end(ap);
+	}
+	s->own_vars[s->own_vars_len++] = text;
+}
+
+/* Adds a variable into which the child writes its own pid. Returns NULL if there is no memory,
+ * which fill_envp() notices. */
+static char *
+add_pid_var(struct scratch *s, const char *name)
+{
+	add_var(s, PID_ROOM, "%s=", name);
+	return s->own_vars[s->own_vars_len - 1]
+	           ? s->own_vars[s->own_vars_len - 1] + strlen(name) + 1
+	           : NULL;
+}
+
+/* Returns true if workers get LISTEN_FDS. Node programs ask for their sockets on the channel, and
+ * with `take = bind` the program calls bind(). */
+static bool
+has_listen_vars(const struct launch *la)
+{
+	return la->take != TAKE_NODE && la->take != TAKE_BIND;
+}
+
+static void
+add_port(struct scratch *s, const struct launch *la)
+{
+	if (la->port != 0 && !la->own_port)
+		add_var(s, 0, "PORT=%u", (unsigned)la->port);
+}
+
+static void
+add_listener_vars(struct scratch *s, const struct launch *la, struct spawn_spec *spec)
+{
+	struct str names = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (launch_is_inherited(la, i))
+			str_addf(&names, "%s%s", n++ > 0 ? ":" : "", la->listen[i]->name);
+	if (has_listen_vars(la)) {
+		spec->listen_pid = add_pid_var(s, "LISTEN_PID");
+		add_var(s, 0, "LISTEN_FDS=%zu", n);
+		add_var(s, 0, "LISTEN_FDNAMES=%s", str_text(&names));
+	}
+	str_free(&names);
+	add_port(s, la);
+}
+
+/* Returns the variable of the configuration if its value may contain %(slot) and the like, else
+ * NULL. */
+static const struct conf_env *
+needs_expansion(const struct launch *la, const char *var)
+{
+	for (size_t i = 0; strchr(var, '%') && i < la->app->env_len; i++) {
+		const struct conf_env *c = &la->app->env[i];
+		size_t len = strlen(c->name);
+
+		if (strncmp(var, c->name, len) == 0 && var[len] == '=')
+			return strchr(c->value, '%') ? c : NULL;
+	}
+	return NULL;
+}
+
+static void
+add_expanded_vars(struct scratch *s, const struct launch *la, unsigned slot, unsigned generation)
+{
+	for (size_t i = 0; i < la->env.len; i++) {
+		const struct conf_env *c = needs_expansion(la, la->env.vars[i]);
+		char *value;
+
+		if (!c)
+			continue;
+		value = conf_expand_worker(c->value, la->app->name, slot, generation);
+		if (value)
+			add_var(s, 0, "%s=%s", c->name, value);
+		else
+			s->own_vars[s->own_vars_len++] = NULL;
+		free(value);
+	}
+}
+
+/* Returns the worker's own variable with the name of `var`, which ends at its "=", or NULL. */
+static char **
+find_own(const struct scratch *s, const char *var)
+{
+	size_t len = strcspn(var, "=");
+
+	for (size_t i = 0; i < s->own_vars_len; i++)
+		if (s->own_vars[i] && strncmp(s->own_vars[i], var, len) == 0 &&
+		    s->own_vars[i][len] == '=')
+			return &s->own_vars[i];
+	return NULL;
+}
+
+/* Adds our words to a variable that is a list. The configuration may have set a part of it, and
+ * ours go before or after that. */
+static void
+add_to_list(struct scratch *s, const struct launch *la, const char *name, const char *before,
+    const char *separator, const char *after)
+{
+	char **own = find_own(s, name), *old = own ? *own : NULL;
+	const char *theirs = old ? old + strlen(name) + 1 : environment_get(&la->env, name);
+
+	add_var(s, 0, "%s=%s%s%s%s", name, before, theirs ? theirs : "",
+	    theirs && theirs[0] ? separator : "", after);
+	if (!own)
+		return;
+	*own = s->own_vars[--s->own_vars_len];
+	mem_free(old);
+}
+
+/* Returns true if the program runs under the permission model of Node 20. It ends the worker because it may not
+ * read the file that NODE_OPTIONS names. Later versions read it. */
+static bool
+has_early_permissions(const struct launch *la)
+{
+	static const char option[] = "--experimental-permission";
+
+	for (size_t i = 1; la->argv[i] && (la->wraps_node || la->argv[i][0] == '-'); i++)
+		if (strstr(la->argv[i], option))
+			return true;
+	return strstr(str_text(&la->direct), option) != NULL;
+}
+
+/* Adds the preload script for Node to NODE_OPTIONS, quoted as Node expects it. Node does not start
+ * if it can't read a file that is named there, so the option is left out if the file is missing. */
+static void
+add_preload(struct scratch *s, const struct launch *la)
+{
+	struct str path = {0}, word = {0};
+	const char *file;
+
+	if ((la->take != TAKE_NODE && !la->wraps_node) || !la->app->node_preload ||
+	    has_early_permissions(la))
+		return;
+	file = launch_libexec("node-preload.cjs", &path);
+	if (!str_failed(&path) && access(file, R_OK) != 0) {
+		str_free(&path);
+		return;
+	}
+	str_add(&word, "--require=\"");
+	for (const char *c = file; *c; c++) {
+		if (*c == '"' || *c == '\\')
+			str_add_char(&word, '\\');
+		str_add_char(&word, *c);
+	}
+	str_add_char(&word, '"');
+	add_to_list(s, la, "NODE_OPTIONS", "", " ", str_text(&word));
+	if (la->wraps_node)
+		add_var(s, 0, "BROOD_NODE_WRAPPED=1");
+	if (str_failed(&path) || str_failed(&word))
+		s->own_vars[s->own_vars_len++] = NULL; /* shows as a failure */
+	str_free(&path);
+	str_free(&word);
+}
+
+/* Returns the port for a worker's inspector: the first free port of those for its slot, since a
+ * worker and its successor may run at the same time. */
+static unsigned
+pick_inspect_port(const struct inspect *in, const struct launch *la, const struct launch_worker *w)
+{
+	bool is_local = in->host[0] == '\0' || strcmp(in->host, "localhost") == 0;
+	const char *host = is_local ? "127.0.0.1" : in->host;
+	unsigned slots = w->workers + la->app->spares, port = 0;
+
+	if (slots <= w->slot)
+		slots = w->slot + 1;
+	for (unsigned round = 0; round < INSPECT_ROUNDS; round++) {
+		port = inspect_port(in->port, w->slot, slots, round);
+		if (!listen_is_taken(host, (uint16_t)port))
+			break;
+	}
+	return port;
+}
+
+static int
+insert_word(struct scratch *s, size_t at, char *word)
+{
+	size_t n = 0;
+	char **argv;
+
+	while (s->argv[n])
+		n++;
+	argv = word ? mem_realloc(s->argv, (n + 2) * sizeof(*argv)) : NULL;
+	if (!argv) {
+		mem_free(word);
+		return -ENOMEM;
+	}
+	memmove(argv + at + 1, argv + at, (n + 1 - at) * sizeof(*argv));
+	argv[at] = word;
+	s->argv = argv;
+	return 0;
+}
+
+/* Gives each worker its own inspector port for --inspect, counting up as Node's cluster does. */
+static int
+add_inspect(struct scratch *s, const struct launch *la, const struct launch_worker *w)
+{
+	char **own = find_own(s, "NODE_OPTIONS=");
+	const char *options = own ? strchr(*own, '=') + 1 : environment_get(&la->env, "NODE_OPTIONS");
+	struct str option = {0};
+	struct inspect in;
+	unsigned port;
+	int r = 0;
+
+	inspect_read(options, s->argv, &in);
+	if (!in.given || in.port == 0)
+		return 0;
+	port = pick_inspect_port(&in, la, w);
+	if (port == in.port)
+		return 0;
+	str_addf(&option, "--inspect-port=%u", port);
+	if (in.last > 0)
+		return insert_word(s, in.last + 1, option.data);
+	add_to_list(s, la, "NODE_OPTIONS", "", " ", str_text(&option));
+	r = str_failed(&option) ? -ENOMEM : 0;
+	str_free(&option);
+	return r;
+}
+
+/* Adds the list of addresses and descriptors for brood-bind.so (brood-bind/bind.h). All numbers have four
+ * digits, so that brood-bind.so can overwrite them. */
+static void
+add_binder(struct scratch *s, const struct launch *la, const struct numbers *numbers)
+{
+	struct str text = {0}, module = {0};
+	int fd = numbers->bound;
+
+	if (la->take != TAKE_BIND && !la->preloaded)
+		return;
+	for (size_t i = 0; i < la->listeners_len; i++) {
+		str_addf(&text, "%04d=", fd++);
+		listen_add_address(&text, la->listen[i], la->listeners[i]->port);
+		str_add_char(&text, ';');
+	}
+	str_addf(&text, "%04d=channel", numbers->channel);
+	add_var(s, 0, "BROOD_BIND=%s", str_text(&text));
+	(void)launch_libexec("brood-bind.so", &module);
+	str_add_char(&module, ':');
+	add_to_list(s, la, "LD_PRELOAD", str_text(&module), "", "");
+	if (str_failed(&text) || str_failed(&module))
+		s->own_vars[s->own_vars_len++] = NULL; /* shows as a failure */
+	str_free(&text);
+	str_free(&module);
+}
+
+static int
+fill_envp(struct scratch *s, const struct launch *la)
+{
+	size_t n = 0;
+
+	s->envp = mem_calloc(la->env.len + s->own_vars_len + 1, sizeof(*s->envp));
+	if (!s->envp)
+		return -ENOMEM;
+	for (size_t i = 0; i < s->own_vars_len; i++) {
+		if (!s->own_vars[i])
+			return -ENOMEM;
+		s->envp[n++] = s->own_vars[i];
+	}
+	for (size_t i = 0; i < la->env.len; i++)
+		if (!find_own(s, la->env.vars[i]))
+			s->envp[n++] = la->env.vars[i];
+	return 0;
+}
+
+static void
+add_app_vars(struct scratch *s, const struct launch *la, unsigned generation)
+{
+	add_var(s, 0, "BROOD_APP=%s", la->app->name);
+	add_var(s, 0, "BROOD_GENERATION=%u", generation);
+}
+
+static void
+add_number_vars(struct scratch *s, const struct launch *la, const struct launch_worker *w)
+{
+	add_var(s, 0, "BROOD_SLOT=%u", w->slot);
+	add_var(s, 0, "BROOD_WORKERS=%u", w->workers);
+	if (!la->own_instance)
+		add_var(s, 0, "NODE_APP_INSTANCE=%u", w->slot);
+}
+
+static void
+add_brood_vars(
+    struct scratch *s, const struct launch *la, const struct launch_worker *w, int channel)
+{
+	add_app_vars(s, la, w->generation);
+	add_number_vars(s, la, w);
+	add_var(s, 0, "BROOD_CHANNEL_FD=%d", channel);
+	if (la->app->balance == BALANCE_DISPATCH)
+		add_var(s, 0, "BROOD_DISPATCH=1");
+	if (la->app->message_max != MESSAGE_MAX_DEFAULT)
+		add_var(s, 0, "BROOD_MESSAGE_MAX=%zu", la->app->message_max);
+}
+
+static void
+add_notify_vars(struct scratch *s, const struct launch *la, const struct launch_worker *w,
+    struct spawn_spec *spec)
+{
+	uint64_t watchdog_ms = la->app->watchdog_ms;
+
+	if (!w->notify_path)
+		return;
+	add_var(s, 0, "NOTIFY_SOCKET=%s", w->notify_path);
+	if (watchdog_ms == 0)
+		return;
+	add_var(s, 0, "WATCHDOG_USEC=%llu", (unsigned long long)watchdog_ms * 1000);
+	spec->watchdog_pid = add_pid_var(s, "WATCHDOG_PID");
+}
+
+/* Adds the variables that Node's cluster gives to its workers. As there, an id is never used again.
+ * A program without NODE_UNIQUE_ID is not a cluster worker, but has process.send(), like PM2's
+ * programs in fork mode. */
+static void
+add_node_vars(struct scratch *s, const struct launch *la, unsigned worker, int channel)
+{
+	if (la->take != TAKE_NODE && la->app->compat != COMPAT_PM2 && !la->is_node_job)
+		return;
+	add_var(s, 0, "NODE_CHANNEL_FD=%d", channel);
+	add_var(s, 0, "NODE_CHANNEL_SERIALIZATION_MODE=json");
+	if (la->take == TAKE_NODE)
+		add_var(s, 0, "NODE_UNIQUE_ID=%u", worker);
+}
+
+static int
+add_dialect_vars(struct loop *l, const struct launch *la, const struct launch_worker *w, int channel)
+{
+	struct scratch *s = &l->launches->scratch;
+	struct environment vars = {0};
+	struct dialect d = {.launch = la, .worker = w, .argv = s->argv, .channel = channel};
+	int r = 0;
+
+	if (la->app->compat == COMPAT_PM2)
+		r = dialect_number(&l->launches->numbers, la->conf, l->ctl.cpus, la->app->name,
+		    w->slot, &d.number);
+	if (r == 0)
+		r = dialect_vars(&d, &vars);
+	for (size_t i = 0; r == 0 && i < vars.len; i++) {
+		s->own_vars[s->own_vars_len++] = vars.vars[i];
+		vars.vars[i] = NULL;
+	}
+	environment_done(&vars);
+	return r;
+}
+
+static cpu_set_t
+pick_cpus(const struct launch *la, unsigned slot)
+{
+	unsigned nth = slot % (unsigned)CPU_COUNT(&la->cpus);
+	cpu_set_t one;
+
+	if (strcmp(la->app->cpu_affinity, "auto") != 0)
+		return la->cpus;
+	CPU_ZERO(&one);
+	for (unsigned cpu = 0; cpu < CPU_SETSIZE; cpu++) {
+		if (!CPU_ISSET(cpu, &la->cpus) || nth-- > 0)
+			continue;
+		CPU_SET(cpu, &one);
+		break;
+	}
+	return one;
+}
+
+bool
+launch_outlives_master(const struct loop *l, const struct conf_app *app)
+{
+	return app->orphans == ORPHANS_KEEP ||
+	       (!app->orphans_set && l->options.keep_orphans);
+}
+
+static void
+fill_limits(const struct loop *l, const struct launch *la, unsigned slot, struct spawn_spec *spec)
+{
+	const struct conf_app *app = la->app;
+
+	spec->change_user = la->change_user;
+	if (la->change_user) {
+		spec->uid = la->user.uid;
+		spec->gid = la->user.gid;
+		spec->groups = la->user.groups;
+		spec->groups_len = la->user.groups_len;
+	}
+	/* The umask of the master is for its own files. Workers get that of the process which
+	 * started brood, as if they ran without it. */
+	spec->umask = app->umask >= 0 ? app->umask : (int)l->options.umask;
+	spec->nofile_is_least =
+	    app->limit_nofile != CONF_LIMIT_NONE && (app->limit_nofile & CONF_LIMIT_LEAST);
+	spec->limit_nofile =
+	    spec->nofile_is_least ? app->limit_nofile & ~CONF_LIMIT_LEAST : app->limit_nofile;
+	spec->limit_core = app->limit_core;
+	spec->nice = app->nice;
+	spec->oom_score_adj = app->oom_score_adj;
+	spec->no_new_privs = app->no_new_privs;
+	spec->ignore_sigpipe = app->ignore_sigpipe;
+	spec->death_signal = app->stop_signal;
+	spec->set_affinity = app->cpu_affinity != NULL;
+	if (spec->set_affinity)
+		spec->affinity = pick_cpus(la, slot);
+}
+
+static void
+use_scratch(const struct scratch *s, const struct launch *la, const char *program, struct spawn_spec *spec)
+{
+	spec->path = program;
+	spec->argv = s->argv;
+	spec->envp = s->envp;
+	spec->directory = la->directory;
+	spec->fds = s->fds;
+}
+
+int
+launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *w, struct spawn_spec *ret)
+{
+	struct scratch *s = &l->launches->scratch;
+	struct spawn_spec spec = {0};
+	struct numbers numbers;
+	int r;
+
+	scratch_reset(s);
+	r = fill_fds(l->launches, la, w, &spec.fds_len, &numbers);
+	if (r == 0)
+		r = fill_argv(s, la, w->slot, w->generation);
+	if (r < 0)
+		return r;
+	s->own_vars = mem_calloc(WORKER_VARS + DIALECT_VARS_MAX + la->app->env_len, sizeof(*s->own_vars));
+	if (!s->own_vars)
+		return -ENOMEM;
+	add_listener_vars(s, la, &spec);
+	add_brood_vars(s, la, w, numbers.channel);
+	add_notify_vars(s, la, w, &spec);
+	add_node_vars(s, la, w->worker, numbers.channel);
+	r = add_dialect_vars(l, la, w, numbers.channel);
+	if (r < 0)
+		return r;
+	add_expanded_vars(s, la, w->slot, w->generation);
+	r = add_inspect(s, la, w);
+	if (r < 0)
+		return r;
+	add_preload(s, la);
+	add_binder(s, la, &numbers);
+	r = fill_envp(s, la);
+	if (r < 0)
+		return r;
+	fill_limits(l, la, w->slot, &spec);
+	if (launch_outlives_master(l, la->app))
+		spec.death_signal = 0;
+	use_scratch(s, la, la->program, &spec);
+	*ret = spec;
+	return 0;
+}
+
+static int
+copy_argv(struct scratch *s, const struct launch *la, char *const *argv, const struct launch_worker *w)
+{
+	size_t n = 0;
+
+	while (argv[n])
+		n++;
+	s->argv = mem_calloc(n + 1, sizeof(*s->argv));
+	for (size_t i = 0; s->argv && i < n; i++) {
+		s->argv[i] = conf_expand_worker(argv[i], la->app->name, w->slot, w->generation);
+		if (!s->argv[i])
+			return -ENOMEM;
+	}
+	return s->argv ? 0 : -ENOMEM;
+}
+
+/* Fills *ret, but for arguments and descriptors, for a command that is no worker; is_for_worker: but for one. */
+static int
+fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, bool is_for_worker,
+    struct spawn_spec *ret)
+{
+	struct scratch *s = &l->launches->scratch;
+	int r;
+
+	*ret = (struct spawn_spec){0};
+	scratch_reset(s);
+	s->own_vars = mem_calloc(WORKER_VARS + la->app->env_len, sizeof(*s->own_vars));
+	if (!s->own_vars)
+		return -ENOMEM;
+	add_app_vars(s, la, w->generation);
+	if (is_for_worker) {
+		add_number_vars(s, la, w);
+		add_port(s, la);
+	}
+	add_expanded_vars(s, la, w->slot, w->generation);
+	r = fill_envp(s, la);
+	if (r < 0)
+		return r;
+	fill_limits(l, la, w->slot, ret);
+	use_scratch(s, la, NULL, ret);
+	return 0;
+}
+
+static int
+fill_command(struct loop *l, struct launch *la, char *const *argv, const struct launch_worker *w,
+    bool is_for_worker, struct spawn_spec *ret)
+{
+	struct scratch *s = &l->launches->scratch;
+	struct spawn_spec spec;
+	int r = fill_context(l, la, w, is_for_worker, &spec);
+
+	if (r == 0)
+		r = copy_argv(s, la, argv, w);
+	if (r == 0)
+		r = spawn_resolve(
+		    s->argv[0], la->directory, environment_get(&la->env, "PATH"), &s->path);
+	if (r < 0)
+		return r;
+	s->fds = mem_calloc(3, sizeof(int));
+	if (!s->fds)
+		return -ENOMEM;
+	s->fds[0] = l->launches->null_fd;
+	s->fds[1] = w->out_fd;
+	s->fds[2] = w->err_fd;
+	use_scratch(s, la, s->path, &spec);
+	spec.fds_len = 3;
+	*ret = spec;
+	return 0;
+}
+
+int
+launch_fill_command(struct loop *l, struct launch *la, char *const *argv, unsigned generation,
+    int out_fd, int err_fd, struct spawn_spec *ret)
+{
+	const struct launch_worker w = {
+	    .generation = generation, .out_fd = out_fd, .err_fd = err_fd};
+
+	return fill_command(l, la, argv, &w, false, ret);
+}
+
+int
+launch_fill_probe(struct loop *l, struct launch *la, char *const *argv,
+    const struct launch_worker *w, struct spawn_spec *ret)
+{
+	return fill_command(l, la, argv, w, true, ret);
+}
+
+int
+launch_fill_context(struct loop *l, struct launch *la, unsigned generation, struct spawn_spec *ret)
+{
+	const struct launch_worker w = {.generation = generation};
+
+	return fill_context(l, la, &w, false, ret);
+}

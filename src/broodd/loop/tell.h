@@ -1,0 +1,27 @@
+/*
+ * tell: reports an event of the master to everybody at once: the log, the journal, control clients
+ * that follow events, and the process that waits for the start.
+ */
+#ifndef BROOD_LOOP_TELL_H
+#define BROOD_LOOP_TELL_H
+
+#include <sys/types.h>
+
+#include "lib/log/log.h"
+#include "broodd/core/action.h"
+
+struct loop;
+struct obituary;
+
+/* Reports an event. event is a name from broodd(8). who is NULL if the event is about the whole
+ * cluster. Events at LOG_LEVEL_DEBUG go to the log only. */
+void tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
+    const char *fmt, ...) __attribute__((format(printf, 5, 6)));
+
+/* ACTION_TRANSITION and ACTION_NOTE are performed here. */
+void tell_transition(struct loop *l, const struct action *a);
+void tell_note(struct loop *l, const struct action *a);
+/* Reports o and adds it to the journal, which takes over o->last_words. */
+void tell_obituary(struct loop *l, struct obituary *o);
+
+#endif

@@ -1,0 +1,490 @@
+/*
+ * master: see the header. This file creates the parts of the master in the right order, and frees
+ * them in reverse.
+ */
+#include "broodd/master.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broodd/balance/balance.h"
+#include "broodd/balance/queues.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/log/log.h"
+#include "lib/util/str.h"
+#include "broodd/control/control.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/core.h"
+#include "lib/proto/printable.h"
+#include "broodd/launch/advice.h"
+#include "broodd/launch/launch.h"
+#include "broodd/listener/monitor.h"
+#include "broodd/loop/alarm.h"
+#include "broodd/loop/replies.h"
+#include "broodd/loop/step.h"
+#include "broodd/loop/tell.h"
+#include "broodd/loop/watchers.h"
+#include "broodd/configure.h"
+#include "broodd/filewatch.h"
+#include "broodd/upgrade/heir.h"
+#include "broodd/hooks.h"
+#include "broodd/httpd.h"
+#include "broodd/manager.h"
+#include "broodd/perform.h"
+#include "broodd/releases.h"
+#include "broodd/restore.h"
+#include "broodd/signals.h"
+#include "broodd/starter.h"
+#include "broodd/upgrade/takeover.h"
+#include "broodd/upgrade/upgrade.h"
+#include "broodd/compat/node.h"
+#include "broodd/compat/servers.h"
+#include "broodd/output/output.h"
+#include "broodd/worker/busy.h"
+#include "broodd/worker/forking.h"
+#include "broodd/intercept/interception.h"
+#include "broodd/worker/memory.h"
+#include "broodd/worker/orphans.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
+#include "lib/linux/cred.h"
+#include "lib/linux/proc.h"
+#include "lib/spawn/spawn.h"
+
+#define CLOSE_TURNS 1000
+
+void
+master_reopen_logs(struct loop *l)
+{
+	output_reopen(l->output);
+	tell(l, LOG_LEVEL_INFO, "logs_reopened", NULL, "log files are opened again");
+}
+
+/* --- life ---------------------------------------------------------------------------------- */
+
+static size_t
+list_listeners(void *arg, const struct app *app, struct listener_info *ret, size_t max)
+{
+	size_t n = launch_listeners(app, ret, max);
+
+	servers_mark_unused(arg, app, ret, n < max ? n : max);
+	return n;
+}
+
+static bool
+report_queue(void *arg, const char *app, unsigned slot, struct slot_queue *ret)
+{
+	return queues_report(arg, app, slot, ret);
+}
+
+static void
+fill_context(struct loop *l)
+{
+	const struct conf_source *source = &l->options.source;
+
+	l->ctl = (struct ctl_context){
+	    .core = l->core,
+	    .journal = l->journal,
+	    .metrics = l->metrics,
+	    .name = l->options.name,
+	    .version = PACKAGE_VERSION,
+	    .config_path = source->label ? source->label : source->path,
+	    .directory = l->options.directory,
+	    .run_dir = l->options.run_dir,
+	    .pid = getpid(),
+	    .adhoc = l->options.adhoc,
+	    .keep_orphans = l->options.keep_orphans,
+	    .started_wall_ms = clock_wall_ms(),
+	    .started_us = clock_now_us(),
+	    .cpus = proc_usable_cpus(),
+	    .arg = l,
+	    .report = procs_report,
+	    .listeners = list_listeners,
+	    .queue = report_queue,
+	};
+}
+
+static int
+init_core(struct loop *l, struct err *e)
+{
+	l->core = core_new(clock_now_us() ^ (uint64_t)getpid() << 32);
+	l->journal = journal_new();
+	l->metrics = metrics_new();
+	if (!l->core || !l->journal || !l->metrics || step_init(l) < 0)
+		return err_set(e, -ENOMEM, "out of memory");
+	fill_context(l);
+	return 0;
+}
+
+/* --- calls from src/output --- */
+
+static int
+add_child(void *arg, pid_t pid, output_child_fn fn, void *fn_arg)
+{
+	return procs_add_helper(arg, pid, fn, fn_arg);
+}
+
+static void
+forget_child(void *arg, pid_t pid)
+{
+	procs_forget_helper(arg, pid);
+}
+
+static void
+complain(void *arg, const char *text)
+{
+	tell(arg, LOG_LEVEL_WARN, "log_writer", NULL, "%s", text);
+}
+
+static int
+open_output(struct loop *l, const struct conf *conf, struct err *e)
+{
+	const struct output_host host = {
+	    .uv = &l->uv,
+	    .name = l->options.name,
+	    .background = l->options.background,
+	    .environ = l->options.environ,
+	    .takes_over = l->options.inherited != NULL,
+	    .arg = l,
+	    .add_child = add_child,
+	    .forget_child = forget_child,
+	    .complain = complain,
+	};
+
+	return output_new(&host, conf, &l->output, e);
+}
+
+static const struct control_host control_host = {
+    .reconfigure = configure_again,
+    .prepare_scale = configure_scale,
+    .reopen_logs = master_reopen_logs,
+    .plan_changes = configure_plan,
+    .apply_changes = configure_apply,
+    .upgrade = upgrade_begin,
+};
+
+static int
+open_control(struct loop *l, const struct conf *conf, struct err *e)
+{
+	const char *group = conf->master.control_group;
+	gid_t gid = (gid_t)-1;
+	int r;
+
+	if (group && (r = cred_lookup_group(group, &gid)) < 0)
+		return err_set(e, r, "%s: control_group = %s: %s", conf->path, group,
+		    r == -ESRCH ? "no such group" : strerror(-r));
+	return control_init(l, &control_host, gid, e);
+}
+
+/* Creates all parts of the master. On failure *ret_code is the exit status for it. */
+static int
+init_all(struct loop *l, const struct conf *conf, int *ret_code, struct err *e)
+{
+	int r;
+
+	*ret_code = 71;
+	/* Install the signal handlers first: the default action of a signal would end the master
+	 * without cleaning up. */
+	r = signals_init(l, e);
+	/* `brood start` learns of all later errors. */
+	if (r == 0 && (r = starter_init(l, l->options.ready_fd)) < 0)
+		err_set(e, r, "--ready-fd %d: %s", l->options.ready_fd, strerror(-r));
+	if (r == 0)
+		r = init_core(l, e);
+	if (r == 0)
+		r = launch_init(l, e);
+	if (r == 0 && l->options.inherited)
+		r = takeover_sockets(l, e);
+	if (r == 0)
+		r = monitor_init(l, e);
+	if (r == 0)
+		r = procs_init(l, e);
+	if (r == 0)
+		r = balance_init(l, e);
+	if (r == 0)
+		r = servers_init(l, e);
+	if (r < 0)
+		return r;
+	*ret_code = 73;
+	r = open_output(l, conf, e);
+	if (r == 0 && l->options.after_crash)
+		orphans_end(l);
+	if (r == 0)
+		r = open_control(l, conf, e);
+	if (r < 0) {
+		if (spawn_errno_is_transient(r))
+			*ret_code = 71;
+		else if (r == -EACCES || r == -EPERM)
+			*ret_code = 77;
+		else if (r == -ENOENT || r == -ESRCH)
+			*ret_code = 78;
+		return r;
+	}
+	*ret_code = 71;
+	r = restore_init(l);
+	if (r < 0)
+		return err_set(e, r, "out of memory");
+	r = manager_init(l, l->options.watchdog_us);
+	if (r < 0)
+		err_set(e, r, "service manager: %s", strerror(-r));
+	return r;
+}
+
+/* Reports if the control socket is not in the first place for the run directory, or which functions
+ * are missing without one. */
+static void
+tell_run_dir(struct loop *l)
+{
+	const struct loop_options *o = &l->options;
+
+	if (!o->run_dir_fault)
+		return;
+	if (o->lock_fd >= 0)
+		tell(l, LOG_LEVEL_INFO, "run_dir_moved", NULL,
+		    "%s; the run directory is %s instead, where `brood` finds this master",
+		    o->run_dir_fault, o->run_dir);
+	else
+		tell(l, LOG_LEVEL_WARN, "run_dir_lost", NULL,
+		    "%s; no other run directory can be used: the apps run, but `brood` cannot "
+		    "reach this master, and workers get no NOTIFY_SOCKET; mount a directory that "
+		    "only uid %u may write, and name it in BROOD_RUN_DIR",
+		    o->run_dir_fault, (unsigned)geteuid());
+}
+
+/* Returns how the worker ended that died unexpectedly last, to explain a start that failed; NULL: none did.
+ * It looks at the app that the reply names, or at the first app whose worker said something. */
+static const struct obituary *
+last_death(struct loop *l, const char *app)
+{
+	const struct obituary *o;
+
+	if (app[0])
+		return journal_last_death(l->journal, app);
+	for (size_t i = 0; i < l->conf->apps_len; i++) {
+		o = journal_last_death(l->journal, l->conf->apps[i]->name);
+		if (o && o->last_words)
+			return o;
+	}
+	return NULL;
+}
+
+/* Appends an address: "127.0.0.1:8080", "udp:[::1]:53", "unix:/run/web.sock". Port 0 is replaced by
+ * the port that the kernel chose. */
+static void
+add_address(struct str *text, const struct listener_info *info)
+{
+	const char *key = strncmp(info->key, "tcp:", 4) == 0 ? info->key + 4 : info->key;
+	const char *colon = strrchr(key, ':');
+
+	if (info->port != 0 && colon && strcmp(colon, ":0") == 0)
+		str_addf(text, "%.*s:%u", (int)(colon - key), key, (unsigned)info->port);
+	else
+		str_add(text, key);
+}
+
+/* Reports the addresses of each app after the first start. */
+static void
+tell_serving(struct loop *l)
+{
+	for (size_t i = 0; i < l->conf->apps_len; i++) {
+		const char *app = l->conf->apps[i]->name;
+		struct listener_info infos[CONF_LISTENERS_MAX];
+		const struct app *a = core_find_app(l->core, app);
+		size_t n = a ? launch_listeners(a, infos, CONF_LISTENERS_MAX) : 0;
+		const struct log_who who = {.app = app, .slot = -1};
+		struct str text = {0};
+
+		for (size_t k = 0; k < n && k < CONF_LISTENERS_MAX; k++) {
+			str_add(&text, k ? ", " : "serves ");
+			add_address(&text, &infos[k]);
+		}
+		if (n > 0 && !str_failed(&text))
+			tell(l, LOG_LEVEL_INFO, "app_serving", &who, "%s", str_text(&text));
+		str_free(&text);
+	}
+}
+
+/* Reports the outcome of the first start. */
+static void
+on_started(struct loop *l, void *arg, const struct action *reply)
+{
+	(void)arg;
+	if (reply->reply.code == REPLY_DONE) {
+		tell_serving(l);
+		starter_on_ready(l);
+		return;
+	}
+	/* A start that the operator stopped has not failed. */
+	if (l->core->shutdown == SHUTDOWN_NONE || l->core->failed_start)
+		tell(l, LOG_LEVEL_ERROR, "start_failed", NULL, "%s", reply->text);
+	starter_on_failed(l, 1, reply->text, last_death(l, reply->app),
+	    l->core->shutdown == SHUTDOWN_NONE && !l->core->failed_start);
+}
+
+void
+master_print_error(int code, const char *message)
+{
+	json_t *document = json_error_document(code, message, 0, NULL);
+
+	if (document && json_dumpf(document, stdout, JSON_INDENT(2)) == 0)
+		(void)putchar('\n');
+	json_decref(document);
+}
+
+static int
+first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
+{
+	request_id request;
+	int r;
+
+	tell(l, LOG_LEVEL_INFO, "master_started", NULL, "brood %s, pid %d, instance %s, %s",
+	    PACKAGE_VERSION, (int)getpid(), l->options.name, l->ctl.config_path);
+	tell_run_dir(l);
+	advice_on_stop_time(l, conf);
+	request = replies_expect(l, on_started, NULL);
+	if (request == 0)
+		return err_set(e, -ENOMEM, "out of memory");
+	r = configure_all(l, conf, request, e);
+	if (r < 0) {
+		*ret_code = launch_exit_code(l);
+		/* 126 and 127 are for users who typed the command, as in a shell. For a
+		 * configuration file the status is 78. */
+		if (!l->options.adhoc && (*ret_code == 126 || *ret_code == 127))
+			*ret_code = 78;
+		return r;
+	}
+	launch_settle(l);
+	restore_soon(l);
+	httpd_follow(l);
+	return 0;
+}
+
+static void
+close_loop(struct loop *l)
+{
+	/* All owners have closed their handles. The loop still has to run their close callbacks,
+	 * and to wait for pipes of workers that other processes hold open (bounded by
+	 * output_source_close()). */
+	for (int i = 0; i < CLOSE_TURNS && uv_loop_alive(&l->uv); i++)
+		(void)uv_run(&l->uv, UV_RUN_NOWAIT);
+	if (uv_loop_close(&l->uv) != 0)
+		log_debug("loop_busy", NULL, "handles were left open at the end");
+}
+
+/* Frees what init_all() created, in reverse order. Each part may be missing. */
+static void
+finish(struct loop *l)
+{
+	signals_done(l);
+	upgrade_done(l);
+	filewatch_done(l);
+	manager_done(l);
+	heir_done(l);
+	restore_done(l);
+	starter_done(l);
+	hooks_done(l);
+	releases_done(l);
+	httpd_done(l);
+	if (l->control)
+		control_done(l);
+	interception_done(l);
+	forking_done(l);
+	procs_done(l);
+	balance_done(l);
+	core_free(l->core);
+	l->core = NULL; /* launches look for their apps */
+	monitor_done(l);
+	servers_done(l);
+	busy_done(l);
+	memory_done(l);
+	launch_done(l);
+	output_free(l->output);
+	alarm_done(l);
+	uv_close((uv_handle_t *)&l->timer, NULL);
+	close_loop(l);
+	procs_free(l);
+	balance_free(l);
+	journal_free(l->journal);
+	metrics_free(l->metrics);
+	action_list_done(&l->actions);
+	replies_done(l);
+	step_done(l);
+	conf_unref(l->conf);
+}
+
+/* --- calls from src/loop --- */
+
+static void
+on_event(struct loop *l, const struct journal_event *e)
+{
+	starter_on_event(l, e);
+	hooks_on_event(l, e);
+	if (l->control)
+		control_on_event(l, e);
+}
+
+static void
+on_step(struct loop *l)
+{
+	manager_touch(l);
+	heir_settle(l);
+}
+
+static const struct loop_host loop_host = {
+    .perform = perform,
+    .on_step = on_step,
+    .on_event = on_event,
+    .restore_run_dir = restore_run_dir,
+    .restore_soon = restore_soon,
+};
+
+int
+loop_main(const struct loop_options *options, struct conf *conf)
+{
+	struct process_state process = {0};
+	struct balance balance = {0};
+	struct master master = {0};
+	struct loop l = {
+	    .options = *options,
+	    .conf = conf,
+	    .process = &process,
+	    .balance = &balance,
+	    .master = &master,
+	    .host = &loop_host,
+	    .balancer = &balance_calls,
+	    .protocol = &node_protocol,
+	};
+	struct err e = {0};
+	int code = 71, r;
+
+	watchers_init();
+	r = uv_loop_init(&l.uv);
+	if (r < 0) {
+		log_error("start_failed", NULL, "event loop: %s", strerror(-r));
+		conf_unref(conf);
+		return code;
+	}
+	l.uv.data = &l;
+	(void)uv_timer_init(&l.uv, &l.timer); /* cannot fail */
+	r = init_all(&l, conf, &code, &e);
+	if (r == 0 && !l.ending && !options->inherited)
+		heir_init(&l);
+	if (r == 0 && !l.ending)
+		r = options->inherited ? takeover_apps(&l, &e) : first_start(&l, conf, &code, &e);
+	if (r < 0) {
+		log_error("start_failed", NULL, "%s", e.text);
+		starter_on_failed(&l, code, e.text, NULL, false);
+		if (options->json)
+			master_print_error(code, e.text);
+		l.exit_code = code;
+	} else {
+		while (!l.ending && uv_run(&l.uv, UV_RUN_DEFAULT) != 0)
+			;
+		tell(&l, LOG_LEVEL_INFO, "master_stopped", NULL, "exit code %d", l.exit_code);
+	}
+	finish(&l);
+	return l.exit_code;
+}

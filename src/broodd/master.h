@@ -1,0 +1,42 @@
+/*
+ * master: creates the state of all folders, gives the lower ones the functions of higher ones that
+ * they call, and runs the event loop until the core ends the master.
+ *
+ * An event begins as a callback of libuv, and loop_step() (src/loop) hands it to the core. The core
+ * answers with actions, which perform.c turns into function calls.
+ */
+#ifndef BROOD_MASTER_MASTER_H
+#define BROOD_MASTER_MASTER_H
+
+#include "broodd/loop/loop.h"
+
+struct filewatch;
+struct running_release;
+struct heir;
+struct httpd;
+struct upgrade;
+
+struct master {
+	struct signals *signals; /* signals.c */
+	struct manager *manager; /* manager.c */
+	struct starter *starter; /* starter.c */
+	struct restore *restore; /* restore.c */
+	struct hook *hooks; /* hooks.c */
+	struct running_release *releases; /* releases.c: a list */
+	struct httpd *httpd; /* httpd.c */
+	struct heir *heir; /* heir.c */
+	struct filewatch *filewatches; /* filewatch.c: a list */
+	struct upgrade *upgrade; /* upgrade.c: the one under way */
+};
+
+/* Runs a master with conf until it ends, and takes over the reference to conf. Returns the exit
+ * status. */
+int loop_main(const struct loop_options *options, struct conf *conf);
+
+/* Prints to standard output why no worker can be started, as the document of `brood --json`. code: the exit status. */
+void master_print_error(int code, const char *message);
+
+/* Reopens log files (USR1, `brood reopen`). */
+void master_reopen_logs(struct loop *l);
+
+#endif

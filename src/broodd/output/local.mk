@@ -1,0 +1,11 @@
+# Reads the output of workers and passes it to the log writer.
+noinst_LTLIBRARIES += src/broodd/output/liboutput.la
+src_broodd_output_liboutput_la_SOURCES = \
+	src/broodd/output/logproc.c \
+	src/broodd/output/logproc.h \
+	src/broodd/output/output.c \
+	src/broodd/output/output.h \
+	src/broodd/output/sink.c \
+	src/broodd/output/sink.h \
+	src/broodd/output/source.c \
+	src/broodd/output/source.h

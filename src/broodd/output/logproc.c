@@ -1,0 +1,394 @@
+/*
+ * logproc: runs log writers as children of the master, and starts them again when they die. An
+ * error of a log writer, such as a full disk, becomes an event of the master, since nobody could
+ * read it in the log. The master must not wait for a log writer while workers run: log writers
+ * exist because a disk may be slow.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <string.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "lib/log/rotation.h"
+#include "broodd/output/logproc.h"
+#include "broodd/output/output.h"
+#include "broodd/output/sink.h"
+#include "helpers/logwriter/logwriter.h"
+#include "lib/spawn/spawn.h"
+
+/* The first worker starts meanwhile. On a small machine it would share a CPU with the writer. */
+#define FIRST_START_MS 10
+#define PAUSE_MIN_MS   1000
+#define PAUSE_MAX_MS   60000
+/* A writer younger than this may not have its handler for SIGUSR1 yet, and the signal would kill it. */
+#define REOPEN_AGE_MS 1000
+
+struct logproc {
+	struct sink *sink; /* NULL after logproc_close() */
+	struct sink_set *set;
+	pid_t pid; /* 0: not running */
+	int input; /* the next writer will read here; -1 if there is no such pipe */
+	bool is_last; /* started when the master ended */
+	int status_fd; /* reports why the exec failed */
+	uint64_t started_us;
+	uint64_t pause_ms; /* before the next start */
+	uv_timer_t timer; /* for the next start, or for a reopening that had to wait */
+	int complaints[2]; /* a pipe; its write end is descriptor 2 of each writer */
+	uv_poll_t poll; /* of the read end */
+	unsigned handles; /* open handles of libuv */
+};
+
+static void on_timer(uv_timer_t *timer);
+
+static const char *
+logproc_name(const struct logproc *p)
+{
+	if (p->sink->path)
+		return p->sink->path;
+	if (p->sink->service)
+		return logservice_to_string(p->sink->service);
+	return p->sink->standard == 1 ? "standard output" : "standard error";
+}
+
+static int
+open_pipe(int ret[2], struct err *e)
+{
+	int err = pipe2(ret, O_CLOEXEC) < 0 ? -errno : fd_set_nonblocking(ret[1], true);
+
+	if (err == 0)
+		return 0;
+	fd_close(&ret[0]);
+	fd_close(&ret[1]);
+	return err_set(e, err, "log writer: %s", strerror(-err));
+}
+
+/* Opens the pipe of the next writer, in which lines wait until it starts. Returns false if that fails. */
+static bool
+hold_lines(struct logproc *p)
+{
+	int pipe_fds[2] = {-1, -1};
+
+	if (open_pipe(pipe_fds, NULL) < 0)
+		return false;
+	p->input = pipe_fds[0];
+	sink_attach(p->sink, pipe_fds[1]);
+	return true;
+}
+
+/* Called when p's process has ended: logs the reason and schedules the next start. */
+static void
+on_exit_of_writer(void *arg, pid_t pid, int wait_status)
+{
+	struct logproc *p = arg;
+	struct spawn_failure failure = {0};
+	bool failed = spawn_read_status(p->status_fd, &failure) < 0;
+
+	(void)pid;
+	fd_close(&p->status_fd);
+	p->pid = 0;
+	sink_forget_logged(p->sink);
+	/* A writer that exits by itself cannot open its file. Workers must not wait until someone fixes that. */
+	if (!WIFSIGNALED(wait_status) || p->sink->refs == 0 || !hold_lines(p))
+		sink_detach(p->sink);
+	if (sink_is_over(p->sink))
+		return;
+	if (clock_now_us() - p->started_us > PAUSE_MAX_MS * UINT64_C(1000))
+		p->pause_ms = PAUSE_MIN_MS;
+	if (failed)
+		log_warn("log_writer_exit", NULL, "writer of %s could not %s: %s", logproc_name(p),
+		    spawn_stage_to_string(failure.stage), strerror(failure.error));
+	else
+		log_warn("log_writer_exit", NULL, "writer of %s ended (%s %d); again in %u s",
+		    logproc_name(p), WIFSIGNALED(wait_status) ? "signal" : "exit",
+		    WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status),
+		    (unsigned)(p->pause_ms / 1000));
+	(void)uv_timer_start(&p->timer, on_timer, p->pause_ms, 0);
+	p->pause_ms = p->pause_ms * 2 < PAUSE_MAX_MS ? p->pause_ms * 2 : PAUSE_MAX_MS;
+}
+
+/* The writer sends each complaint with one write(), so a read never ends inside a line. */
+static void
+on_complaint(uv_poll_t *poll, int status, int events)
+{
+	struct logproc *p = poll->data;
+	const struct output_host *host = p->set->host;
+	char text[1024], *rest = text, *line;
+	ssize_t got = status < 0 ? 0 : read(p->complaints[0], text, sizeof(text) - 1);
+
+	(void)events;
+	if (got <= 0)
+		return;
+	text[got] = '\0';
+	while ((line = strsep(&rest, "\n")))
+		if (line[0] != '\0')
+			host->complain(host->arg, line);
+}
+
+/* Starts the writer, which will read from input. Returns 0, or a negative errno with e. */
+static int
+logproc_spawn(const struct logproc *p, int input, struct spawn_result *ret, struct err *e)
+{
+	char rotation[ROTATION_ARGUMENT_MAX];
+	char *to_file[] = {"broodd", "--log-writer", p->sink->path ? p->sink->path : "-",
+	    "--log-rotation", rotation, NULL};
+	char *to_service[] = {"broodd", "--log-service",
+	    (char *)(uintptr_t)logservice_to_string(p->sink->service), NULL};
+	int null_fd = open("/dev/null", O_WRONLY | O_CLOEXEC);
+	int standard = p->sink->standard;
+	const int fds[3] = {input, standard > 0 ? standard : null_fd, p->complaints[1]};
+	int err = null_fd < 0 ? -errno : 0;
+
+	rotation_to_argument(&p->sink->rotation, rotation);
+	if (err == 0)
+		err = spawn_helper(
+		    p->sink->service ? to_service : to_file, p->set->host->environ, fds, ret);
+	fd_close(&null_fd);
+	return err < 0 ? err_set(e, err, "log writer: %s", strerror(-err)) : 0;
+}
+
+static int
+logproc_fork(struct logproc *p, int input, struct err *e)
+{
+	const struct output_host *host = p->set->host;
+	struct spawn_result result;
+	int err = logproc_spawn(p, input, &result, e);
+
+	if (err < 0)
+		return err;
+	err = host->add_child(host->arg, result.pid, on_exit_of_writer, p);
+	if (err < 0) {
+		(void)kill(result.pid, SIGKILL); /* the next writer may get the same input */
+		fd_close(&result.status_fd);
+		return err_set(e, err, "log writer: %s", strerror(-err));
+	}
+	p->pid = result.pid;
+	p->status_fd = result.status_fd;
+	p->started_us = clock_now_us();
+	return 0;
+}
+
+static int
+logproc_launch(struct logproc *p, struct err *e)
+{
+	int pipe_fds[2] = {-1, -1}, err = open_pipe(pipe_fds, e);
+
+	if (err < 0)
+		return err;
+	err = logproc_fork(p, pipe_fds[0], e);
+	fd_close(&pipe_fds[0]);
+	if (err < 0)
+		fd_close(&pipe_fds[1]);
+	else
+		sink_attach(p->sink, pipe_fds[1]);
+	return err;
+}
+
+/* Called when the writer could not be started. */
+static void
+try_later(struct logproc *p, const struct err *e)
+{
+	log_warn("log_writer_exit", NULL, "%s: %s", logproc_name(p), e->text);
+	(void)uv_timer_start(&p->timer, on_timer, p->pause_ms, 0);
+}
+
+/* The writer before ends with its input, after its last lines; nobody needs to hear of it. */
+void
+logproc_replace(struct logproc *p)
+{
+	struct err e;
+
+	if (p->pid == 0)
+		return; /* the next start has the new settings */
+	p->set->host->forget_child(p->set->host->arg, p->pid);
+	fd_close(&p->status_fd);
+	p->pid = 0;
+	sink_forget_sent(p->sink);
+	if (logproc_launch(p, &e) == 0)
+		return;
+	sink_detach(p->sink);
+	try_later(p, &e);
+}
+
+/* Starts a writer on p->input. That pipe may have lines in it, and keeps them for the next try. */
+static void
+start_waiting(struct logproc *p)
+{
+	struct err e;
+
+	if (logproc_fork(p, p->input, &e) == 0)
+		fd_close(&p->input);
+	else
+		try_later(p, &e);
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct logproc *p = timer->data;
+	struct err e;
+
+	if (p->pid > 0)
+		logproc_reopen(p); /* this writer may be younger than the one that was to reopen */
+	else if (p->input >= 0)
+		start_waiting(p);
+	else if (logproc_launch(p, &e) < 0)
+		try_later(p, &e);
+}
+
+static void
+logproc_free(struct logproc *p)
+{
+	fd_close(&p->input);
+	fd_close(&p->complaints[0]);
+	fd_close(&p->complaints[1]);
+	mem_free(p);
+}
+
+static void
+on_handle_closed(uv_handle_t *handle)
+{
+	struct logproc *p = handle->data;
+	struct sink_set *set = p->set;
+
+	if (--p->handles == 0)
+		logproc_free(p);
+	sink_set_handle_closed(set);
+}
+
+static void
+handle_opened(struct logproc *p, uv_handle_t *handle)
+{
+	handle->data = p;
+	p->handles++;
+	p->set->handles++;
+}
+
+/* Afterwards p is freed when its handles are closed. */
+static void
+open_handles(struct logproc *p)
+{
+	uv_loop_t *loop = p->set->host->uv;
+
+	(void)uv_timer_init(loop, &p->timer);
+	handle_opened(p, (uv_handle_t *)&p->timer);
+	if (uv_poll_init(loop, &p->poll, p->complaints[0]) < 0)
+		return; /* out of memory: the writer runs, but its complaints are not read */
+	handle_opened(p, (uv_handle_t *)&p->poll);
+	(void)uv_poll_start(&p->poll, UV_READABLE, on_complaint);
+}
+
+int
+logproc_start(struct sink *s, struct logproc **ret, struct err *e)
+{
+	struct logproc *p;
+	int pipe_fds[2] = {-1, -1};
+	/* A writer that cannot open its file says so, and ends. */
+	int err = s->path && !s->set->host->takes_over ? logwriter_check(s->path, e) : 0;
+
+	if (err < 0)
+		return err;
+	p = mem_calloc(1, sizeof(*p));
+	if (!p)
+		return err_set(e, -ENOMEM, "out of memory");
+	p->sink = s;
+	p->set = s->set;
+	p->status_fd = p->input = -1;
+	p->pause_ms = PAUSE_MIN_MS;
+	p->complaints[0] = p->complaints[1] = -1;
+	if (pipe2(p->complaints, O_CLOEXEC) < 0 || fd_set_nonblocking(p->complaints[0], true) < 0)
+		err = err_set(e, -errno, "log writer: %s", strerror(errno));
+	else
+		err = open_pipe(pipe_fds, e);
+	if (err < 0) {
+		logproc_free(p);
+		return err;
+	}
+	p->input = pipe_fds[0];
+	sink_attach(s, pipe_fds[1]);
+	open_handles(p);
+	(void)uv_timer_start(&p->timer, on_timer, FIRST_START_MS, 0);
+	*ret = p;
+	return 0;
+}
+
+void
+logproc_start_now(struct logproc *p)
+{
+	struct err e;
+
+	if (p->input < 0 || logproc_fork(p, p->input, &e) < 0)
+		return; /* the timer tries again, and reports a failure */
+	fd_close(&p->input);
+	(void)uv_timer_stop(&p->timer);
+}
+
+void
+logproc_reopen(struct logproc *p)
+{
+	uint64_t age_ms = (clock_now_us() - p->started_us) / 1000;
+
+	if (p->pid == 0)
+		return;
+	if (age_ms < REOPEN_AGE_MS)
+		(void)uv_timer_start(&p->timer, on_timer, REOPEN_AGE_MS - age_ms, 0);
+	else
+		(void)kill(p->pid, SIGUSR1);
+}
+
+bool
+logproc_is_running(const struct logproc *p)
+{
+	return p->pid > 0 || p->input >= 0;
+}
+
+void
+logproc_start_last(struct logproc *p)
+{
+	struct spawn_result result;
+	struct err e;
+
+	if (p->input < 0)
+		return;
+	if (logproc_spawn(p, p->input, &result, &e) == 0) {
+		p->pid = result.pid;
+		p->status_fd = result.status_fd;
+		p->is_last = true;
+	}
+	fd_close(&p->input);
+}
+
+void
+logproc_wait(const struct logproc *p, uint64_t end_us)
+{
+	uint64_t now_us = clock_now_us();
+	struct pollfd ended = {.fd = -1, .events = POLLIN};
+
+	if (p->pid == 0 || (getpid() != 1 && !p->is_last))
+		return;
+	ended.fd = (int)syscall(SYS_pidfd_open, p->pid, 0);
+	while (ended.fd >= 0 && now_us < end_us &&
+	       poll(&ended, 1, (int)((end_us - now_us) / 1000) + 1) < 0 && errno == EINTR)
+		now_us = clock_now_us();
+	fd_close(&ended.fd);
+}
+
+void
+logproc_close(struct logproc *p)
+{
+	if (p->pid > 0)
+		p->set->host->forget_child(p->set->host->arg, p->pid);
+	fd_close(&p->status_fd);
+	p->sink = NULL;
+	if (p->handles > 1)
+		uv_close((uv_handle_t *)&p->poll, on_handle_closed);
+	uv_close((uv_handle_t *)&p->timer, on_handle_closed);
+}

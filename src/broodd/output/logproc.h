@@ -1,0 +1,39 @@
+/*
+ * logproc: the process that writes for a sink whose descriptor may block. It is this program again,
+ * started with --log-writer, at the read end of a pipe (helpers/logwriter/logwriter.h). A writer that dies is
+ * started again after a pause of 1 s, which doubles up to 60 s. If it was killed, lines wait for
+ * the next one. If it exited because it cannot open its file, they are dropped, and the caller of
+ * sink_put() counts them.
+ */
+#ifndef BROOD_OUTPUT_LOGPROC_H
+#define BROOD_OUTPUT_LOGPROC_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct err;
+struct logproc;
+struct sink;
+
+/* Attaches s to a pipe, from which a writer reads that starts 10 ms later. If s->path is NULL, the writer
+ * copies to the master's descriptor s->standard. Returns 0, or a negative errno with e. */
+int logproc_start(struct sink *s, struct logproc **ret, struct err *e);
+/* Starts that writer at once, if it has not started yet. */
+void logproc_start_now(struct logproc *p);
+void logproc_reopen(struct logproc *p);
+/* Starts another writer in place of the running one, since s->rotation has changed. */
+void logproc_replace(struct logproc *p);
+/* Returns true if a writer runs, or will read what s has written. */
+bool logproc_is_running(const struct logproc *p);
+/* Call this when the master ends: starts the writer if it has not started yet. A master that can't start its
+ * workers ends so early, and the lines say why. */
+void logproc_start_last(struct logproc *p);
+/* As process 1, and after logproc_start_last(), waits until the writer has ended, but not longer than until
+ * end_us of clock_now_us(). The caller has closed the writer's input, at whose end the writer exits. When
+ * process 1 ends, the kernel kills all other processes of the container, and the lines in their pipes are
+ * lost. */
+void logproc_wait(const struct logproc *p, uint64_t end_us);
+/* Frees p when libuv has closed its handles. The process ends by itself, after its last lines. */
+void logproc_close(struct logproc *p);
+
+#endif

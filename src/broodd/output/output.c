@@ -1,0 +1,553 @@
+/*
+ * output: chooses the sinks of the apps and of the master's own log, and frees them. source.c reads
+ * the workers' streams, and sink.c writes the lines.
+ */
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "broodd/conf/conf.h"
+#include "lib/proto/fields.h"
+#include "broodd/output/output.h"
+#include "broodd/output/source.h"
+#include "lib/rundir/rundir.h"
+
+#define LAST_LINES_MS   2000 /* at the end: for sinks that accept nothing, and for log writers */
+#define LAST_LINES_MOST 5000 /* the same for sinks that accept lines slowly */
+#define STUCK_WRITER_MS 200 /* for log writers if the sinks have used up the time */
+#define LINES_PASSED_ON 1000 /* of each app, to another master */
+
+/* The path STATE_DIR/NAME.log: `log = inherit` means this file when the master runs in the
+ * background. */
+static int
+state_log_path(struct output *o, const char **ret, struct err *e)
+{
+	char *dir;
+	size_t size;
+	int err;
+
+	*ret = o->state_log;
+	if (o->state_log)
+		return 0;
+	dir = rundir_state_default();
+	if (!dir)
+		return err_set(e, -ENOENT, "no state directory: set HOME or XDG_STATE_HOME");
+	err = rundir_make(dir, 0700, e);
+	if (err == 0) {
+		size = strlen(dir) + strlen(o->host.name) + sizeof("/.log");
+		o->state_log = mem_alloc(size);
+		if (o->state_log)
+			(void)snprintf(o->state_log, size, "%s/%s.log", dir, o->host.name);
+		else
+			err = err_set(e, -ENOMEM, "out of memory");
+	}
+	*ret = o->state_log;
+	free(dir);
+	if (err < 0 && e) {
+		const struct err why = *e;
+
+		err_set(e, err,
+		    "%s: the log needs a directory: let HOME or BROOD_STATE_DIR name one that this user may write",
+		    why.text);
+	}
+	return err;
+}
+
+/* Returns the rotation of the file that the lines go to under this setting. r: of a file that the setting
+ * names. */
+static struct rotation
+rotation_of(const struct output *o, enum conf_log_kind kind, const struct rotation *r)
+{
+	return rotation_settle(kind == LOG_TO_FILE ? r : &o->rotation, kind != LOG_TO_FILE);
+}
+
+/* Opens the sink for standard descriptor fd under this setting. *ret is NULL if the lines are
+ * discarded. r: as above. has_form: the lines get another form than text. */
+static int
+open_sink(struct output *o, enum conf_log_kind kind, const char *path, const struct rotation *r,
+    int fd, bool has_form, struct sink **ret, struct err *e)
+{
+	struct rotation rotation = rotation_of(o, kind, r);
+	int err;
+
+	*ret = NULL;
+	if (kind == LOG_TO_NONE)
+		return 0;
+	if (kind == LOG_TO_SYSLOG || kind == LOG_TO_JOURNAL)
+		return sink_open_service(&o->set,
+		    kind == LOG_TO_SYSLOG ? LOGSERVICE_SYSLOG : LOGSERVICE_JOURNAL, ret, e);
+	if (kind != LOG_TO_FILE && !o->host.background)
+		return sink_open_standard(&o->set, fd, has_form, ret, e);
+	if (kind != LOG_TO_FILE) {
+		err = state_log_path(o, &path, e);
+		if (err < 0)
+			return err;
+	}
+	return sink_open_file(&o->set, path, &rotation, ret, e);
+}
+
+/* Writes a line of the master's own log. The master never waits for the sink. */
+static void
+on_log_line(void *arg, enum log_level level, const char *line, size_t len)
+{
+	struct output *o = arg;
+
+	(void)level;
+	if (!o->master)
+		return;
+	if (!sink_put(o->master, SINK_GIVER_MASTER, line, len))
+		o->master_lost++;
+	sink_flush(o->master);
+}
+
+static void
+on_room(void *arg, struct sink *s)
+{
+	struct output *o = arg;
+	uint64_t lost = o->master_lost;
+
+	if (s == o->master && lost > 0 && s->fd >= 0) {
+		o->master_lost = 0;
+		log_warn("log_lines_lost", NULL, "%llu lines of this log were lost",
+		    (unsigned long long)lost);
+	}
+	sources_resume(o, s);
+	/* The sources may have reported lost lines. */
+	sink_flush(s);
+}
+
+/* Returns true if the sink is the stream to the journal that systemd made for this service. The
+ * variable JOURNAL_STREAM identifies that stream, since standard error may have been redirected
+ * before the master was started. */
+static bool
+is_journal(const struct sink *s)
+{
+	const char *stream = getenv("JOURNAL_STREAM");
+	char text[48];
+
+	if (!s || !stream || s->standard == 0)
+		return false;
+	(void)snprintf(text, sizeof(text), "%ju:%ju", (uintmax_t)s->dev, (uintmax_t)s->ino);
+	return strcmp(stream, text) == 0;
+}
+
+static void
+set_master_log(struct output *o, const struct conf *conf, struct sink *sink)
+{
+	struct sink *old = o->master;
+	struct rotation rotation;
+
+	log_set_level(conf->master.log_level);
+	log_set_format(conf->master.log_format);
+	log_set_terminal(sink && sink->is_terminal);
+	log_set_priorities(is_journal(sink));
+	o->master = sink;
+	rotation = rotation_of(o, conf->master.log, &o->rotation);
+	sink_set_rotation(sink, &rotation);
+	log_set_sink(on_log_line, o);
+	sink_unref(old);
+}
+
+static void
+app_free(struct output_app *a)
+{
+	for (int i = 0; i < 2; i++) {
+		sink_unref(a->sinks[i]);
+		sink_unref(a->next_sinks[i]);
+	}
+	line_ring_free(a->ring);
+	mem_free(a);
+}
+
+/* Frees everything after libuv has closed the last handle. */
+static void
+on_all_closed(void *arg)
+{
+	struct output *o = arg;
+	struct output_app *next;
+
+	for (struct output_app *a = o->apps; a; a = next) {
+		next = a->next;
+		line_ring_free(a->ring);
+		mem_free(a);
+	}
+	str_free(&o->line);
+	str_free(&o->batch);
+	mem_free(o->state_log);
+	mem_free(o);
+}
+
+int
+output_new(
+    const struct output_host *host, const struct conf *conf, struct output **ret, struct err *e)
+{
+	struct output *o = mem_calloc(1, sizeof(*o));
+	const char *no_colour = getenv("NO_COLOR");
+	const char *term = getenv("TERM");
+	struct sink *sink;
+	int err;
+
+	if (!o)
+		return err_set(e, -ENOMEM, "out of memory");
+	o->host = *host;
+	o->no_colour = (no_colour && no_colour[0] != '\0') || (term && strcmp(term, "dumb") == 0);
+	o->set = (struct sink_set){
+	    .host = &o->host,
+	    .on_room = on_room,
+	    .on_closed = on_all_closed,
+	    .arg = o,
+	};
+	(void)uv_timer_init(o->host.uv, &o->rest);
+	o->rest.data = o;
+	o->set.handles++;
+	o->rotation = conf->master.log_rotation;
+	err =
+	    open_sink(o, conf->master.log, conf->master.log_path, &o->rotation, 2, false, &sink, e);
+	if (err < 0) {
+		output_free(o);
+		return err_wrap(e, err, "log");
+	}
+	set_master_log(o, conf, sink);
+	*ret = o;
+	return 0;
+}
+
+static void
+on_rest_closed(uv_handle_t *handle)
+{
+	struct output *o = handle->data;
+
+	sink_set_handle_closed(&o->set);
+}
+
+void
+output_free(struct output *o)
+{
+	bool written;
+
+	if (!o)
+		return;
+	sources_close_all(o);
+	o->watch = NULL;
+	written = sink_set_drain(&o->set, LAST_LINES_MS, LAST_LINES_MOST);
+	log_set_sink(NULL, NULL);
+	o->master = NULL;
+	for (struct output_app *a = o->apps; a; a = a->next)
+		a->sinks[0] = a->sinks[1] = a->next_sinks[0] = a->next_sinks[1] = NULL;
+	uv_close((uv_handle_t *)&o->rest, on_rest_closed);
+	sink_set_done(&o->set, written ? LAST_LINES_MS : STUCK_WRITER_MS);
+}
+
+void
+output_reconfigure(struct output *o, const struct conf *conf)
+{
+	struct sink *sink;
+	struct err e;
+
+	o->rotation = conf->master.log_rotation;
+	if (open_sink(o, conf->master.log, conf->master.log_path, &o->rotation, 2, false, &sink,
+	        &e) < 0) {
+		log_error("log_refused", NULL, "the log stays where it is: %s", e.text);
+		return;
+	}
+	set_master_log(o, conf, sink);
+}
+
+void
+output_start_writers(struct output *o)
+{
+	sink_set_start_writers(&o->set);
+}
+
+void
+output_reopen(struct output *o)
+{
+	sink_set_reopen(&o->set);
+}
+
+static struct output_app *
+find_app(const struct output *o, const char *name)
+{
+	struct output_app *a = o->apps;
+
+	while (a && strcmp(a->name, name) != 0)
+		a = a->next;
+	return a;
+}
+
+static struct output_app *
+add_app(struct output *o, const char *name)
+{
+	struct output_app *a = mem_calloc(1, sizeof(*a));
+
+	if (!a)
+		return NULL;
+	a->ring = line_ring_new(OUTPUT_RING_BYTES);
+	if (!a->ring) {
+		mem_free(a);
+		return NULL;
+	}
+	(void)snprintf(a->name, sizeof(a->name), "%s", name);
+	a->gone = true;
+	a->next = o->apps;
+	o->apps = a;
+	return a;
+}
+
+static void
+remove_app(struct output *o, struct output_app *app)
+{
+	struct output_app **at = &o->apps;
+
+	while (*at != app)
+		at = &(*at)->next;
+	*at = app->next;
+	app_free(app);
+}
+
+/* Closes what was prepared for an app, and frees an app that exists only for that. */
+static void
+drop_prepared(struct output *o, struct output_app *a)
+{
+	a->is_prepared = false;
+	for (int i = 0; i < 2; i++) {
+		sink_unref(a->next_sinks[i]);
+		a->next_sinks[i] = NULL;
+	}
+	if (a->gone && a->sources == 0)
+		remove_app(o, a);
+}
+
+int
+output_app_prepare(struct output *o, const struct conf_app *conf, struct err *e)
+{
+	struct output_app *a = find_app(o, conf->name);
+	struct sink *sinks[2] = {NULL, NULL};
+	int err = 0;
+
+	if (!a)
+		a = add_app(o, conf->name);
+	if (!a)
+		return err_set(e, -ENOMEM, "out of memory");
+	for (int i = 0; i < 2 && err == 0; i++)
+		err = open_sink(o, conf->log, conf->log_path, &conf->log_rotation, i + 1,
+		    conf->log_lines != LOGRECORD_TEXT, &sinks[i], e);
+	for (int i = 0; i < 2; i++) {
+		sink_unref(a->next_sinks[i]);
+		a->next_sinks[i] = sinks[i];
+	}
+	if (err < 0) {
+		drop_prepared(o, a);
+		return err_wrap(e, err, "log");
+	}
+	a->is_prepared = true;
+	a->next_form = conf->log_lines;
+	a->next_rotation = rotation_of(o, conf->log, &conf->log_rotation);
+	return 0;
+}
+
+void
+output_use_prepared(struct output *o)
+{
+	struct sink *old;
+
+	for (struct output_app *a = o->apps; a; a = a->next) {
+		if (!a->is_prepared)
+			continue;
+		a->gone = false;
+		a->form = a->next_form;
+		for (int i = 0; i < 2; i++) {
+			old = a->sinks[i];
+			a->sinks[i] = a->next_sinks[i];
+			a->next_sinks[i] = old;
+			sink_set_rotation(a->sinks[i], &a->next_rotation);
+		}
+	}
+	/* Resume before the old sinks are released: streams that waited for them continue with the
+	 * new ones. */
+	sources_resume(o, NULL);
+	output_drop_prepared(o);
+}
+
+void
+output_drop_prepared(struct output *o)
+{
+	struct output_app *next;
+
+	for (struct output_app *a = o->apps; a; a = next) {
+		next = a->next;
+		if (a->is_prepared)
+			drop_prepared(o, a);
+	}
+}
+
+void
+output_app_unref(struct output *o, struct output_app *app)
+{
+	if (--app->sources == 0 && app->gone)
+		remove_app(o, app);
+}
+
+void
+output_app_gone(struct output *o, const char *app)
+{
+	struct output_app *a = find_app(o, app);
+
+	if (!a)
+		return;
+	a->gone = true;
+	if (a->sources == 0)
+		remove_app(o, a);
+}
+
+struct line_ring *
+output_ring(const struct output *o, const char *app)
+{
+	const struct output_app *a = find_app(o, app);
+
+	return a ? a->ring : NULL;
+}
+
+char *
+output_app_file(const struct output *o, const char *app)
+{
+	const struct output_app *a = find_app(o, app);
+	const char *path = a && a->sinks[0] && a->form != LOGRECORD_RAW ? a->sinks[0]->path : NULL;
+	char *directory, *full = NULL;
+	size_t size;
+
+	if (!path || path[0] == '/')
+		return path ? mem_strdup(path) : NULL;
+	/* The log writer opens it from where the master is. */
+	directory = getcwd(NULL, 0);
+	size = directory ? strlen(directory) + strlen(path) + 2 : 0;
+	full = size > 0 ? mem_alloc(size) : NULL;
+	if (full)
+		(void)snprintf(full, size, "%s/%s", directory, path);
+	free(directory);
+	return full;
+}
+
+void
+output_watch(struct output *o, output_watch_fn fn, void *arg)
+{
+	o->watch = fn;
+	o->watch_arg = arg;
+}
+
+/* --- another master ------------------------------------------------------------------------- */
+
+bool
+output_is_settled(const struct output *o)
+{
+	for (const struct sink *s = o->set.sinks; s; s = s->next)
+		if (s->fd >= 0 && s->queue.len > s->head)
+			return false;
+	return true;
+}
+
+void
+output_settle(struct output *o)
+{
+	sink_set_start_writers(&o->set); /* a pipe without a reader would not survive the exec */
+	sink_set_flush(&o->set);
+}
+
+void
+output_taken_over(struct output *o)
+{
+	o->host.takes_over = false;
+}
+
+#define LINE(name, member, kind, most) FIELD_OF(struct line_record, name, member, kind, most)
+
+static const struct field line_fields[] = {
+    LINE("seq", seq, FIELD_UINT, UINT64_MAX),
+    LINE("wall_ms", wall_ms, FIELD_UINT, UINT64_MAX),
+    LINE("slot", slot, FIELD_UINT, UINT32_MAX),
+    LINE("generation", generation, FIELD_UINT, UINT32_MAX),
+    LINE("pid", pid, FIELD_INT, 0),
+    LINE("is_stderr", is_stderr, FIELD_BOOL, 0),
+    LINE("partial", partial, FIELD_BOOL, 0),
+    LINE("skipped", skipped, FIELD_UINT, UINT32_MAX),
+};
+
+#define LINE_FIELDS (sizeof(line_fields) / sizeof(*line_fields))
+
+static bool
+save_line(void *arg, const struct line_record *rec)
+{
+	/* A master that reads the record may refuse a text with a NUL. */
+	bool has_nul = memchr(rec->text, '\0', rec->len) != NULL;
+	json_t *o = json_object(), *text = has_nul ? NULL : json_stringn(rec->text, rec->len);
+
+	fields_save(o, line_fields, LINE_FIELDS, rec);
+	if (text)
+		(void)json_object_set_new(o, "text", text);
+	else
+		fields_save_bytes(o, "bytes", rec->text, rec->len);
+	(void)json_array_append_new(arg, o);
+	return true;
+}
+
+json_t *
+output_save_lines(const struct output *o)
+{
+	json_t *list = json_array();
+
+	for (const struct output_app *a = o->apps; a; a = a->next) {
+		json_t *lines = json_array();
+
+		line_ring_walk(a->ring, line_ring_tail_seq(a->ring, -1, LINES_PASSED_ON), -1,
+		    save_line, lines);
+		(void)json_array_append_new(
+		    list, json_pack("{s:s, s:o}", "app", a->name, "lines", lines));
+	}
+	return list;
+}
+
+static void
+load_line(struct line_ring *ring, const json_t *o)
+{
+	const json_t *text = json_object_get(o, "text");
+	struct line_record rec = {0};
+	char *bytes = NULL;
+
+	rec.text = text ? json_string_value(text) : "";
+	rec.len = (uint32_t)json_string_length(text);
+	if (!text) {
+		rec.len = (uint32_t)fields_load_bytes(o, "bytes", &bytes);
+		rec.text = bytes ? bytes : "";
+	}
+	if (!fields_load(o, line_fields, LINE_FIELDS, &rec)) {
+		if (rec.seq > rec.skipped)
+			line_ring_count_from(ring, rec.seq - rec.skipped - 1);
+		(void)line_ring_push(ring, &rec);
+	}
+	mem_free(bytes);
+}
+
+void
+output_load_lines(struct output *o, const json_t *list)
+{
+	const json_t *item, *line;
+	size_t i, k;
+
+	json_array_foreach(list, i, item)
+	{
+		const char *name = json_string_value(json_object_get(item, "app"));
+		struct output_app *a = name ? find_app(o, name) : NULL;
+
+		json_array_foreach(json_object_get(item, "lines"), k, line)
+		{
+			if (a)
+				load_line(a->ring, line);
+		}
+	}
+}

@@ -1,0 +1,845 @@
+/*
+ * source: reads the output of workers. A line is kept in the app's ring buffer, shown to clients
+ * that follow the log, and put into the sink of its stream. A worker cannot forge the prefix of a
+ * line, because everything that it wrote is escaped and comes after the prefix.
+ *
+ * To be fair to all workers (L1), the master reads at most SOURCE_TURN_BYTES from a stream in one
+ * turn of the loop, and less if many streams have data. It keeps only unfinished lines in memory
+ * (lib/proto/lines.h).
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <string.h>
+#include <unistd.h>
+#include <utlist.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/colour.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "broodd/conf/conf.h"
+#include "lib/proto/fields.h"
+#include "broodd/output/source.h"
+
+struct stream {
+	struct output_source *source;
+	uv_poll_t poll;
+	int fd; /* -1 = closed */
+	bool is_stderr;
+	bool paused; /* reading stops until its sink has room */
+	uint64_t second, second_bytes; /* read in this second of the wall clock */
+	bool is_storm; /* more than SOURCE_STORM_BYTES in this second, and nobody reads along */
+	bool is_wide; /* the pipe has SINK_PIPE_BYTES */
+	bool rests; /* in a storm: reading goes on when output.rest is over */
+	uint32_t skipped; /* lines since the last one that is in the ring */
+	struct line_splitter splitter;
+	uint64_t lost; /* lost lines, not reported yet */
+};
+
+struct output_source {
+	struct output *output;
+	struct output_app *app;
+	struct output_source *prev, *next;
+	struct stream streams[2];
+	uv_timer_t linger;
+	unsigned handles;
+	unsigned slot, generation;
+	pid_t pid;
+	enum conf_overflow overflow;
+	bool closing;
+	uint64_t lines, bytes, dropped;
+};
+
+static void on_readable(uv_poll_t *poll, int status, int events);
+
+static struct sink *
+stream_sink(const struct stream *st)
+{
+	return st->source->app->sinks[st->is_stderr];
+}
+
+static bool
+stream_must_wait(const struct stream *st)
+{
+	const struct sink *sink = stream_sink(st);
+
+	return sink && sink->full && st->source->overflow == OVERFLOW_BLOCK;
+}
+
+/* Begins a line for a terminal or a pipe with its prefix. */
+static void
+add_prefix(struct stream *st, const struct sink *sink, char mark)
+{
+	static const char *const colours[] = {
+	    "36", "33", "32", "35", "34", "96", "93", "92", "95", "94"};
+	const struct output_source *s = st->source;
+	struct output *o = s->output;
+
+	str_reset(&o->line);
+	if (sink->is_terminal && !o->no_colour)
+		str_addf(&o->line, "\033[%sm%s.%u %c\033[0m ",
+		    colours[s->slot % (sizeof(colours) / sizeof(colours[0]))], s->app->name,
+		    s->slot, mark);
+	else
+		str_addf(&o->line, "%s.%u %c ", s->app->name, s->slot, mark);
+}
+
+/* Makes the head of a record for a log writer. `bytes` bytes follow it. */
+static struct logrecord
+make_head(const struct stream *st, uint64_t lost, size_t bytes, bool partial)
+{
+	const struct output_source *s = st->source;
+	struct logrecord head;
+
+	memset(&head, 0, sizeof(head)); /* with the gaps, since all bytes are sent */
+	head.mark = LOGRECORD_MARK;
+	head.is_stderr = st->is_stderr;
+	head.is_partial = partial;
+	head.form = (uint8_t)s->app->form;
+	memcpy(head.app, s->app->name, sizeof(head.app));
+	head.slot = s->slot;
+	head.pid = s->pid;
+	head.len = (uint32_t)bytes;
+	head.lost = lost;
+	head.wall_ms = s->output->wall_ms;
+	return head;
+}
+
+/* Writes it to the beginning of record. */
+static void
+set_head(const struct stream *st, struct str *record, uint64_t lost, size_t bytes, bool partial)
+{
+	struct logrecord head = make_head(st, lost, bytes, partial);
+
+	if (record->len == 0)
+		str_add_n(record, (const char *)&head, sizeof(head));
+	else
+		memcpy(record->data, &head, sizeof(head));
+}
+
+static enum sink_giver
+stream_giver(const struct stream *st)
+{
+	return st->source->overflow == OVERFLOW_DROP ? SINK_GIVER_DROP : SINK_GIVER_BLOCK;
+}
+
+/* Gives a line or record to the sink, and empties it. */
+static bool
+stream_put(const struct stream *st, struct sink *sink, struct str *line)
+{
+	bool taken = !str_failed(line) && sink_put(sink, stream_giver(st), line->data, line->len);
+
+	if (str_failed(line))
+		str_free(line);
+	else
+		str_reset(line);
+	return taken;
+}
+
+static void
+stream_tell_lost(struct stream *st, struct sink *sink)
+{
+	struct str *line = &st->source->output->line;
+
+	if (st->lost == 0)
+		return;
+	str_reset(line);
+	if (sink->takes_records) {
+		set_head(st, line, st->lost, 0, false);
+	} else {
+		add_prefix(st, sink, '!');
+		str_addf(line, "%llu line%s lost\n", (unsigned long long)st->lost,
+		    st->lost == 1 ? "" : "s");
+	}
+	if (stream_put(st, sink, line))
+		st->lost = 0;
+}
+
+/* Returns true if lost lines are not reported yet, and the sink may take the report later. */
+static bool
+stream_owes_report(const struct stream *st)
+{
+	const struct sink *sink = stream_sink(st);
+
+	return st->lost > 0 && sink && (sink->fd >= 0 || sink->proc);
+}
+
+static void
+count_lost(struct stream *st, uint64_t lines)
+{
+	st->lost += lines;
+	st->source->dropped += lines;
+}
+
+/* Gives the lines that stream_to_sink() has collected to the log writer. */
+static void
+stream_end_batch(struct stream *st, bool partial)
+{
+	struct output *o = st->source->output;
+	uint64_t lines = o->batch_lines;
+	struct sink *sink = stream_sink(st);
+
+	o->batch_lines = 0;
+	if (lines == 0 || !sink)
+		return;
+	stream_tell_lost(st, sink);
+	if (!str_failed(&o->batch))
+		set_head(st, &o->batch, 0, o->batch.len - sizeof(struct logrecord), partial);
+	if (!stream_put(st, sink, &o->batch))
+		count_lost(st, lines);
+}
+
+/* Lines for a log writer are collected: stream_feed() sends them in one record. */
+static void
+stream_to_batch(struct stream *st, const struct line_record *rec)
+{
+	struct output *o = st->source->output;
+
+	if (rec->partial)
+		stream_end_batch(st, false);
+	if (o->batch_lines == 0) {
+		str_reset(&o->batch);
+		set_head(st, &o->batch, 0, 0, false);
+	}
+	str_add_n(&o->batch, rec->text, rec->len);
+	if (!rec->partial)
+		str_add_char(&o->batch, '\n');
+	o->batch_lines++;
+	if (rec->partial || o->batch.len > SOURCE_BATCH_BYTES)
+		stream_end_batch(st, rec->partial);
+}
+
+static void
+stream_to_sink(struct stream *st, const struct line_record *rec)
+{
+	struct sink *sink = stream_sink(st);
+	struct output *o = st->source->output;
+
+	if (!sink)
+		return;
+	if (sink->takes_records) {
+		stream_to_batch(st, rec);
+		return;
+	}
+	stream_tell_lost(st, sink);
+	add_prefix(st, sink, rec->partial ? '+' : '|');
+	colour_add(&o->line, rec->text, rec->len, sink->is_terminal && !o->no_colour);
+	str_add_char(&o->line, '\n');
+	if (!stream_put(st, sink, &o->line))
+		count_lost(st, 1);
+}
+
+static void
+on_line(void *arg, const char *line, size_t len, bool partial)
+{
+	struct stream *st = arg;
+	struct output_source *s = st->source;
+	struct output *o = s->output;
+	struct line_record rec = {
+	    .wall_ms = o->wall_ms,
+	    .slot = s->slot,
+	    .generation = s->generation,
+	    .pid = s->pid,
+	    .is_stderr = st->is_stderr,
+	    .partial = partial,
+	    .skipped = st->skipped,
+	    .len = (uint32_t)len,
+	    .text = line,
+	};
+
+	s->lines++;
+	s->bytes += len;
+	if (line_ring_push(s->app->ring, &rec) == 0) {
+		st->skipped = 0;
+		rec.seq = line_ring_last_seq(s->app->ring);
+		if (o->watch)
+			o->watch(o->watch_arg, s->app->name, &rec);
+	}
+	stream_to_sink(st, &rec);
+}
+
+/* Cuts data into lines. The sink gets them at once. */
+static void
+stream_feed(struct stream *st, const char *data, size_t n)
+{
+	line_splitter_feed(&st->splitter, data, n, on_line, st);
+	stream_end_batch(st, false);
+}
+
+/* The same with what is left of the last line. */
+static void
+stream_finish(struct stream *st)
+{
+	line_splitter_finish(&st->splitter, on_line, st);
+	stream_end_batch(st, false);
+}
+
+static void
+source_free_if_closed(struct output_source *s)
+{
+	struct output *o = s->output;
+
+	if (s->handles > 0)
+		return;
+	line_splitter_done(&s->streams[0].splitter);
+	line_splitter_done(&s->streams[1].splitter);
+	DL_DELETE(o->sources, s);
+	output_app_unref(o, s->app);
+	mem_free(s);
+}
+
+static void
+on_handle_closed(uv_handle_t *handle)
+{
+	struct output_source *s = handle->data;
+	struct sink_set *set = &s->output->set;
+
+	s->handles--;
+	source_free_if_closed(s);
+	sink_set_handle_closed(set);
+}
+
+static void
+source_close_handle(struct output_source *s, uv_handle_t *handle)
+{
+	handle->data = s;
+	uv_close(handle, on_handle_closed);
+}
+
+/* Returns true if the streams are closed, and the source exists only to report lost lines. */
+static bool
+source_is_at_end(const struct output_source *s)
+{
+	return s->closing && s->streams[0].fd < 0 && s->streams[1].fd < 0 &&
+	       !uv_is_closing((const uv_handle_t *)&s->linger);
+}
+
+/* Adds the lost lines of s to those of an ended worker of the same slot whose report waits. So however many workers
+ * end while a sink takes nothing, at most one source a slot waits. */
+static void
+source_pass_on_lost(struct output_source *s)
+{
+	struct output_source *other;
+
+	DL_FOREACH (s->output->sources, other) {
+		if (other == s || other->app != s->app || other->slot != s->slot ||
+		    !source_is_at_end(other))
+			continue;
+		for (int i = 0; i < 2; i++) {
+			other->streams[i].lost += s->streams[i].lost;
+			s->streams[i].lost = 0;
+		}
+	}
+}
+
+/* Closes the source if its streams are closed and its lost lines are reported. */
+static void
+source_end(struct output_source *s)
+{
+	if (!source_is_at_end(s))
+		return;
+	source_pass_on_lost(s);
+	if (!stream_owes_report(&s->streams[0]) && !stream_owes_report(&s->streams[1]))
+		source_close_handle(s, (uv_handle_t *)&s->linger);
+}
+
+/* Closes a stream that is at its end, or that the master stops reading. libuv must not poll a
+ * closed descriptor, which would keep the loop busy (L3). */
+static void
+stream_close(struct stream *st)
+{
+	struct output_source *s = st->source;
+
+	if (st->fd < 0)
+		return;
+	stream_finish(st);
+	source_close_handle(s, (uv_handle_t *)&st->poll);
+	fd_close(&st->fd);
+	source_end(s);
+}
+
+/* Counts n bytes. Returns how many came in this second. */
+static uint64_t
+stream_count(struct stream *st, size_t n)
+{
+	uint64_t second = st->source->output->wall_ms / 1000;
+
+	if (second != st->second) {
+		st->second = second;
+		st->second_bytes = 0;
+	}
+	st->second_bytes += n;
+	return st->second_bytes;
+}
+
+/* Counts the lines in [at, end). Returns false if one is longer than max. */
+static bool
+count_lines(const char *at, const char *end, size_t max, uint32_t *ret)
+{
+	const char *next;
+
+	for (*ret = 0; at < end; at = next, ++*ret) {
+		next = (const char *)memchr(at, '\n', (size_t)(end - at)) + 1;
+		if ((size_t)(next - at) > max)
+			return false;
+	}
+	return true;
+}
+
+/* Keeps only the last lines of a buffer in the ring, which in a storm would forget the others at once. The log
+ * writer gets all lines, and cuts the buffer into lines itself. If there is none, they are dropped. */
+static void
+stream_skim(struct stream *st, const char *data, size_t n)
+{
+	const char *begin = memchr(data, '\n', n), *end = NULL;
+	struct sink *sink = stream_sink(st);
+	struct logrecord head;
+	uint32_t lines;
+
+	if (n > SOURCE_SKIM_BYTES)
+		end = memchr(data + n - SOURCE_SKIM_BYTES, '\n', SOURCE_SKIM_BYTES);
+	if (!end || begin >= end || !count_lines(begin + 1, end + 1, st->splitter.max, &lines)) {
+		stream_feed(st, data, n);
+		return;
+	}
+	begin++;
+	end++;
+	stream_feed(st, data, (size_t)(begin - data));
+	st->source->lines += lines;
+	st->source->bytes += (uint64_t)(end - begin) - lines;
+	st->skipped += lines;
+	if (sink) {
+		stream_tell_lost(st, sink);
+		head = make_head(st, 0, (size_t)(end - begin), false);
+		if (!sink_put_record(sink, stream_giver(st), &head, begin))
+			count_lost(st, lines);
+		sink_flush(sink);
+	} else {
+		st->source->dropped += lines;
+	}
+	stream_feed(st, end, (size_t)(data + n - end));
+}
+
+/* Returns true if lines in a storm need not be looked at one by one: nobody follows them, and no line gets a
+ * prefix here. */
+static bool
+stream_can_skim(const struct stream *st)
+{
+	const struct sink *sink = stream_sink(st);
+
+	return !st->source->output->watch && (!sink || sink->takes_records);
+}
+
+/* Reads at most `budget` bytes. With `all` it continues even if the sink is full. Returns false if
+ * the stream is at its end or broken. */
+static bool
+stream_read(struct stream *st, size_t budget, bool all)
+{
+	struct output *o = st->source->output;
+	size_t most = st->is_storm ? SOURCE_STORM_CHUNK : SOURCE_CHUNK_BYTES;
+	ssize_t n;
+
+	o->wall_ms = clock_wall_ms();
+	while (budget > 0) {
+		n = read(st->fd, o->chunk, budget < most ? budget : most);
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return errno == EAGAIN;
+		if (n == 0)
+			return false;
+		st->is_storm =
+		    stream_count(st, (size_t)n) > SOURCE_STORM_BYTES && stream_can_skim(st);
+		if (st->is_storm)
+			stream_skim(st, o->chunk, (size_t)n);
+		else
+			stream_feed(st, o->chunk, (size_t)n);
+		budget -= (size_t)n;
+		if (!all && stream_must_wait(st))
+			break;
+	}
+	return true;
+}
+
+/* Lets the output of a storm collect in the pipe for a while. Otherwise the master would wake up for each write
+ * of the worker. Without a large pipe the worker would have to wait. */
+static void
+stream_rest(struct stream *st)
+{
+	struct output *o = st->source->output;
+
+	if (!st->is_wide) {
+		if (fcntl(st->fd, F_SETPIPE_SZ, SINK_PIPE_BYTES) < SINK_PIPE_BYTES)
+			return;
+		st->is_wide = true;
+	}
+	st->rests = true;
+	(void)uv_poll_stop(&st->poll);
+	if (!uv_is_active((uv_handle_t *)&o->rest))
+		(void)uv_timer_start(&o->rest, sources_on_rest_over, SOURCE_REST_MS, 0);
+}
+
+void
+sources_on_rest_over(uv_timer_t *timer)
+{
+	const struct output *o = timer->data;
+	struct output_source *s;
+
+	DL_FOREACH (o->sources, s) {
+		for (int i = 0; i < 2; i++) {
+			struct stream *st = &s->streams[i];
+
+			if (st->fd >= 0 && st->rests)
+				(void)uv_poll_start(&st->poll, UV_READABLE, on_readable);
+			st->rests = false;
+		}
+	}
+}
+
+/* Returns how much to read from one stream in this turn. With many active streams it is less, so
+ * that a turn stays short. */
+static size_t
+turn_budget(const struct stream *st)
+{
+	struct output *o = st->source->output;
+	uint64_t now_ms = uv_now(o->host.uv);
+	size_t share;
+
+	if (now_ms != o->turn_ms) {
+		o->turn_ms = now_ms;
+		o->last_streams = o->turn_streams;
+		o->turn_streams = 0;
+	}
+	o->turn_streams++;
+	share = SOURCE_ALL_BYTES / (o->last_streams > 0 ? o->last_streams : 1);
+	if (st->is_storm)
+		return share;
+	if (share > SOURCE_TURN_BYTES)
+		return SOURCE_TURN_BYTES;
+	return share > SOURCE_CHUNK_BYTES / 2 ? share : SOURCE_CHUNK_BYTES / 2;
+}
+
+static void
+on_readable(uv_poll_t *poll, int status, int events)
+{
+	struct stream *st = poll->data;
+	struct sink *sink = stream_sink(st);
+
+	(void)events;
+	if (status == 0 && stream_must_wait(st)) {
+		st->paused = true;
+		(void)uv_poll_stop(poll);
+		return;
+	}
+	if (!stream_read(st, turn_budget(st), false) || status < 0)
+		stream_close(st);
+	else if (st->is_storm)
+		stream_rest(st);
+	if (sink)
+		sink_flush(sink);
+}
+
+static void
+stream_resume(struct stream *st)
+{
+	if (st->fd < 0 || !st->paused || stream_must_wait(st))
+		return;
+	st->paused = false;
+	(void)uv_poll_start(&st->poll, UV_READABLE, on_readable);
+}
+
+void
+sources_resume(struct output *o, const struct sink *sink)
+{
+	struct output_source *s;
+
+	o->wall_ms = clock_wall_ms();
+	DL_FOREACH (o->sources, s) {
+		for (int i = 0; i < 2; i++) {
+			struct stream *st = &s->streams[i];
+			struct sink *own = stream_sink(st);
+
+			if (sink && own != sink)
+				continue;
+			if (own)
+				stream_tell_lost(st, own);
+			stream_resume(st);
+		}
+		source_end(s);
+	}
+}
+
+static void
+stream_open(struct stream *st, int fd, size_t line_max)
+{
+	struct output *o = st->source->output;
+
+	line_splitter_init(&st->splitter, line_max);
+	st->fd = fd;
+	if (fd < 0)
+		return;
+	if (uv_poll_init(o->host.uv, &st->poll, fd) < 0) {
+		fd_close(&st->fd);
+		return;
+	}
+	st->poll.data = st;
+	st->source->handles++;
+	o->set.handles++;
+	(void)uv_poll_start(&st->poll, UV_READABLE, on_readable);
+}
+
+static struct output_app *
+find_app(const struct output *o, const struct conf_app *conf)
+{
+	struct output_app *a = o->apps;
+
+	while (a && strcmp(a->name, conf->name) != 0)
+		a = a->next;
+	return a;
+}
+
+struct output_source *
+output_source_open(struct output *o, const struct conf_app *conf, unsigned slot,
+    unsigned generation, pid_t pid, int out_fd, int err_fd)
+{
+	struct output_app *app = find_app(o, conf);
+	struct output_source *s = app ? mem_calloc(1, sizeof(*s)) : NULL;
+
+	if (!s) {
+		fd_close(&out_fd);
+		fd_close(&err_fd);
+		return NULL;
+	}
+	s->output = o;
+	s->app = app;
+	s->slot = slot;
+	s->generation = generation;
+	s->pid = pid;
+	s->overflow = conf->log_overflow;
+	s->streams[0].source = s->streams[1].source = s;
+	s->streams[1].is_stderr = true;
+	app->sources++;
+	DL_APPEND(o->sources, s);
+	(void)uv_timer_init(o->host.uv, &s->linger);
+	s->handles = 1;
+	o->set.handles++;
+	stream_open(&s->streams[0], out_fd, conf->log_line_max);
+	stream_open(&s->streams[1], err_fd, conf->log_line_max);
+	return s;
+}
+
+void
+output_source_drain(struct output_source *s)
+{
+	for (int i = 0; i < 2; i++) {
+		struct stream *st = &s->streams[i];
+		struct sink *sink = stream_sink(st);
+
+		if (st->fd < 0)
+			continue;
+		if (!stream_read(st, SOURCE_DRAIN_BYTES, true))
+			stream_close(st);
+		else
+			stream_finish(st);
+		if (sink)
+			sink_flush(sink);
+	}
+}
+
+static void
+on_linger_over(uv_timer_t *timer)
+{
+	struct output_source *s = timer->data;
+
+	stream_close(&s->streams[0]);
+	stream_close(&s->streams[1]);
+}
+
+void
+output_source_close(struct output_source *s)
+{
+	s->closing = true;
+	if (s->streams[0].fd < 0 && s->streams[1].fd < 0) {
+		source_end(s);
+		return;
+	}
+	/* Other processes still hold the pipes (P13): read their output for a while. */
+	s->linger.data = s;
+	(void)uv_timer_start(&s->linger, on_linger_over, SOURCE_LINGER_MS, 0);
+}
+
+void
+sources_close_all(struct output *o)
+{
+	struct output_source *s;
+
+	o->wall_ms = clock_wall_ms();
+	DL_FOREACH (o->sources, s) {
+		s->closing = true;
+		stream_close(&s->streams[0]);
+		stream_close(&s->streams[1]);
+		if (!uv_is_closing((uv_handle_t *)&s->linger))
+			source_close_handle(s, (uv_handle_t *)&s->linger);
+	}
+}
+
+void
+output_source_counters(const struct output_source *s, struct output_counters *ret)
+{
+	*ret = (struct output_counters){
+	    .lines = s->lines,
+	    .bytes = s->bytes,
+	    .dropped = s->dropped,
+	};
+}
+
+/* A longer stack trace is abridged to this number of frames: most languages name the error above the frames. */
+#define FRAMES_SHOWN 3
+
+/* Finds the last lines of one process in a ring buffer that other workers of the app fill, too. */
+struct words {
+	pid_t pid;
+	bool is_stderr;
+	bool is_abridged;
+	size_t count[2]; /* lines of stdout and stderr, counted in the first walk */
+	size_t shown; /* lines of is_stderr that an abridged text has, counted in the second walk */
+	size_t frames; /* lines of the current stack trace so far */
+	size_t skip; /* lines to skip in the last walk */
+	struct str *out;
+};
+
+/* Returns true for a line of a stack trace as Java, .NET, Node and Ruby print it. */
+static bool
+is_frame(const char *text, size_t len)
+{
+	static const char *const words[] = {"at ", "from ", "--- End of ", "... "};
+	size_t i = 0;
+
+	while (i < len && (text[i] == ' ' || text[i] == '\t'))
+		i++;
+	for (size_t k = 0; k < sizeof(words) / sizeof(*words); k++)
+		if (len - i > strlen(words[k]) &&
+		    strncmp(text + i, words[k], strlen(words[k])) == 0)
+			return i > 0 || k == 2;
+	return false;
+}
+
+/* Returns true if the line is to be shown. *ret_dots: dots stand in its place. */
+static bool
+is_shown(struct words *w, const struct line_record *rec, bool *ret_dots)
+{
+	*ret_dots = false;
+	if (rec->pid != w->pid || rec->is_stderr != w->is_stderr)
+		return false;
+	w->frames = w->is_abridged && is_frame(rec->text, rec->len) ? w->frames + 1 : 0;
+	*ret_dots = w->frames == FRAMES_SHOWN + 1;
+	return w->frames <= FRAMES_SHOWN + 1;
+}
+
+static bool
+words_count(void *arg, const struct line_record *rec)
+{
+	struct words *w = arg;
+
+	if (rec->pid == w->pid)
+		w->count[rec->is_stderr]++;
+	return true;
+}
+
+static bool
+words_count_shown(void *arg, const struct line_record *rec)
+{
+	struct words *w = arg;
+	bool dots;
+
+	w->shown += is_shown(w, rec, &dots);
+	return true;
+}
+
+static bool
+words_add(void *arg, const struct line_record *rec)
+{
+	struct words *w = arg;
+	bool dots;
+
+	if (!is_shown(w, rec, &dots))
+		return true;
+	if (w->skip > 0) {
+		w->skip--;
+		return true;
+	}
+	if (dots)
+		str_add(w->out, "    ...");
+	else
+		colour_add(w->out, rec->text, rec->len, false);
+	str_add_char(w->out, '\n');
+	return true;
+}
+
+void
+output_source_last_words(const struct output_source *s, size_t n, struct str *out)
+{
+	struct words w = {.pid = s->pid, .out = out};
+
+	line_ring_walk(s->app->ring, 0, (int)s->slot, words_count, &w);
+	w.is_stderr = w.count[1] > 0;
+	w.is_abridged = w.count[w.is_stderr] > n;
+	line_ring_walk(s->app->ring, 0, (int)s->slot, words_count_shown, &w);
+	w.skip = w.shown > n ? w.shown - n : 0;
+	w.frames = 0;
+	line_ring_walk(s->app->ring, 0, (int)s->slot, words_add, &w);
+}
+
+/* --- another master ------------------------------------------------------------------------ */
+
+static const struct field source_fields[] = {
+    FIELD_OF(struct output_source, "lines", lines, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct output_source, "bytes", bytes, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct output_source, "dropped", dropped, FIELD_UINT, UINT64_MAX),
+};
+
+#define SOURCE_FIELDS (sizeof(source_fields) / sizeof(*source_fields))
+
+static const char *const stream_names[2][2] = {{"out_fd", "out_unread"}, {"err_fd", "err_unread"}};
+
+void
+output_source_save(const struct output_source *s, json_t *o)
+{
+	fields_save(o, source_fields, SOURCE_FIELDS, s);
+	for (int i = 0; i < 2; i++) {
+		const struct stream *st = &s->streams[i];
+
+		if (st->fd < 0)
+			continue;
+		(void)json_object_set_new(o, stream_names[i][0], json_integer(st->fd));
+		fields_save_bytes(o, stream_names[i][1], st->splitter.buf, st->splitter.len);
+	}
+}
+
+struct output_source *
+output_source_load(struct output *o, const struct conf_app *conf, unsigned slot,
+    unsigned generation, pid_t pid, const json_t *from)
+{
+	struct output_source *s;
+	int fds[2];
+
+	for (int i = 0; i < 2; i++) {
+		const json_t *fd = json_object_get(from, stream_names[i][0]);
+
+		fds[i] = fd ? (int)json_integer_value(fd) : -1;
+	}
+	s = output_source_open(o, conf, slot, generation, pid, fds[0], fds[1]);
+	if (!s)
+		return NULL;
+	(void)fields_load(from, source_fields, SOURCE_FIELDS, s);
+	for (int i = 0; i < 2; i++) {
+		struct stream *st = &s->streams[i];
+		char *bytes;
+		size_t len = fields_load_bytes(from, stream_names[i][1], &bytes);
+
+		if (len > 0)
+			line_splitter_feed(&st->splitter, bytes, len, on_line, st);
+		mem_free(bytes);
+	}
+	return s;
+}

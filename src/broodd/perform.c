@@ -1,0 +1,295 @@
+/*
+ * perform: see the header. There is one case for each action, in the order of the enum, and no
+ * default, so that the compiler reports a missing one.
+ */
+#include "broodd/perform.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broodd/dispatch/dispatch.h"
+#include "broodd/balance/draining.h"
+#include "broodd/balance/epollsets.h"
+#include "broodd/probe/probe.h"
+#include "broodd/balance/queues.h"
+#include "broodd/balance/sharing.h"
+#include "broodd/balance/steering.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/heap.h"
+#include "lib/util/str.h"
+#include "broodd/control/control.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/advice.h"
+#include "broodd/launch/binder.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/replies.h"
+#include "broodd/loop/tell.h"
+#include "broodd/configure.h"
+#include "broodd/upgrade/heir.h"
+#include "broodd/manager.h"
+#include "broodd/master.h"
+#include "broodd/releases.h"
+#include "broodd/signals.h"
+#include "broodd/starter.h"
+#include "broodd/compat/node.h"
+#include "broodd/compat/servers.h"
+#include "broodd/output/output.h"
+#include "broodd/worker/busy.h"
+#include "broodd/worker/channel.h"
+#include "broodd/intercept/claims.h"
+#include "broodd/worker/load.h"
+#include "broodd/worker/memory.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/strays.h"
+
+static void
+verify(struct loop *l, const struct action *a)
+{
+	const char *what = NULL;
+	bool intact = launch_verify(a->launch, &what) == 1;
+	const struct event ev = {
+	    .kind = EVENT_VERIFIED,
+	    .app = a->app,
+	    .worker = a->worker,
+	    .verified = {.intact = intact, .what = what},
+	};
+	struct err e;
+
+	/* The sockets of its slots may have been closed. If one cannot be opened again, workers share one. */
+	if (intact && a->verify.workers > 0)
+		(void)launch_open_slots(l, a->launch, a->verify.workers, &e);
+	loop_step(l, &ev);
+}
+
+/* The load asks for another number of workers. Their sockets come first. */
+static void
+scale(struct loop *l, const struct action *a)
+{
+	const struct event ev = {
+	    .kind = EVENT_SCALE,
+	    .app = a->app,
+	    .scale = {.workers = a->scale.workers, .reason = a->text},
+	};
+	const struct log_who who = {.app = a->app, .slot = -1};
+	struct err e;
+
+	if (configure_scale(l, a->app, a->scale.workers, &e) == 0)
+		loop_step(l, &ev);
+	else
+		tell(l, LOG_LEVEL_WARN, "scale_failed", &who, "%s", e.text);
+}
+
+/* The sinks of an app follow its newest configuration. This brings those of another one back. */
+static void
+redirect_output(struct loop *l, const struct action *a)
+{
+	const struct log_who who = {.app = a->app, .slot = -1};
+	struct err e;
+
+	err_clear(&e);
+	if (output_app_prepare(l->output, launch_conf(a->launch), &e) == 0)
+		output_use_prepared(l->output);
+	else
+		tell(l, LOG_LEVEL_WARN, "log_refused", &who, "the output stays where it is: %s",
+		    e.text);
+}
+
+static void
+forget_app(struct loop *l, const char *app)
+{
+	journal_forget_app(l->journal, app);
+	metrics_forget_app(l->metrics, app);
+	output_app_gone(l->output, app);
+	queues_forget(l, app);
+	servers_forget(l, app);
+}
+
+/* The counters of an app go on when a worker has ended. */
+static void
+add_sums(struct loop *l, const struct action *a)
+{
+	const struct worker_report *r = procs_report(l, a->worker);
+	struct worker_sums sums = {.cpu_ms = (a->obituary.user_us + a->obituary.system_us) / 1000,
+	    .done_ms = a->obituary.done ? clock_wall_ms() : 0};
+
+	if (r) {
+		sums.requests = r->requests;
+		sums.log_lines = r->log_lines;
+		sums.log_bytes = r->log_bytes;
+	}
+	metrics_add_sums(l->metrics, a->app, &sums);
+}
+
+static void
+bury(struct loop *l, const struct action *a)
+{
+	struct obituary o = {
+	    .wall_ms = clock_wall_ms(),
+	    .slot = a->slot < 0 ? 0 : (unsigned)a->slot,
+	    .pid = a->pid,
+	    .generation = a->generation,
+	    .end = a->obituary,
+	};
+
+	snprintf(o.app, sizeof(o.app), "%s", a->app);
+	snprintf(o.reason, sizeof(o.reason), "%s", a->text);
+	o.last_words = procs_last_words(l, a->worker);
+	add_sums(l, a);
+	metrics_worker_gone(l->metrics, a->app, a->worker);
+	if (!o.end.was_ready && o.last_words)
+		binder_hint(l, o.app, o.last_words);
+	tell_obituary(l, &o); /* the journal owns o.last_words afterwards */
+	advice_on_input(l, &o);
+}
+
+static bool
+is_stall(const struct loop *l, const struct action *a)
+{
+	const struct worker *w = core_find_worker(l->core, a->worker);
+
+	return w && w->state == WORKER_STALLED;
+}
+
+static void
+do_action(struct loop *l, const struct action *a)
+{
+	struct proc *p;
+
+	switch (a->kind) {
+	case ACTION_SPAWN:
+		epollsets_before_spawn(l, a);
+		procs_spawn(l, a);
+		break;
+	case ACTION_SIGNAL:
+		procs_signal(l, a);
+		break;
+	case ACTION_DRAIN:
+		dispatch_leaves(l, a->worker);
+		p = procs_find(l, a->worker);
+		if (p)
+			channel_send_drain(p->channel, a->drain.deadline_ms);
+		break;
+	case ACTION_RELEASE:
+		p = procs_find(l, a->worker);
+		if (p && p->node)
+			node_release(p->node);
+		break;
+	case ACTION_ANSWER:
+		p = procs_find(l, a->worker);
+		if (p && p->node)
+			node_answer(p->node);
+		break;
+	case ACTION_PING:
+		p = procs_find(l, a->worker);
+		if (p)
+			channel_send_ping(p->channel);
+		break;
+	case ACTION_LEADER:
+		p = procs_find(l, a->worker);
+		if (p)
+			channel_send_leader(p->channel, a->leader.leads);
+		break;
+	case ACTION_VERIFY:
+		verify(l, a);
+		break;
+	case ACTION_FORGET:
+		launch_free(l, a->launch);
+		dispatch_settle(l);
+		break;
+	case ACTION_SLOT_GONE:
+		launch_close_slots(l, a->app, a->slot_gone.slots);
+		servers_slot_gone(l, a->app);
+		break;
+	case ACTION_APP_GONE:
+		forget_app(l, a->app);
+		break;
+	case ACTION_OUTPUT:
+		redirect_output(l, a);
+		break;
+	case ACTION_STEER:
+		steering_apply(l, a);
+		queues_settle(l, a->app);
+		break;
+	case ACTION_EPOLLSET_GIVE:
+		epollsets_give(l, a);
+		break;
+	case ACTION_EPOLLSET_JOIN:
+		epollsets_join(l, a);
+		queues_settle(l, a->app);
+		break;
+	case ACTION_EPOLLSET_CUT:
+		epollsets_cut(l, a);
+		break;
+	case ACTION_KICK:
+		epollsets_kick(l, a);
+		break;
+	case ACTION_REDISTRIBUTE:
+		queues_redistribute(l, a);
+		break;
+	case ACTION_WATCH:
+		draining_begin(l, a);
+		break;
+	case ACTION_BUSY:
+		busy_watch(l, a);
+		break;
+	case ACTION_MEASURE:
+		memory_measure(l);
+		break;
+	case ACTION_WITHDRAW:
+		launch_withdraw_offer(l, a->launch);
+		break;
+	case ACTION_PROBE:
+		probe_begin(l, a);
+		break;
+	case ACTION_TRANSITION:
+		tell_transition(l, a);
+		queues_settle(l, a->app);
+		steering_on_transition(l, a->app);
+		sharing_on_transition(l, a);
+		if (is_stall(l, a))
+			claims_on_stall(l, a->worker);
+		dispatch_settle(l);
+		break;
+	case ACTION_NOTE:
+		tell_note(l, a);
+		break;
+	case ACTION_LOAD:
+		load_measure(l, a);
+		break;
+	case ACTION_SCALE:
+		scale(l, a);
+		break;
+	case ACTION_RUN_COMMAND:
+		releases_run(l, a);
+		break;
+	case ACTION_END_COMMAND:
+		releases_end(l, a);
+		break;
+	case ACTION_OBITUARY:
+		bury(l, a);
+		break;
+	case ACTION_REPLY:
+		/* An operation on many workers leaves holes in the heap. */
+		heap_trim();
+		strays_stop_tasks(l);
+		manager_on_reply(l, a);
+		replies_deliver(l, a);
+		break;
+	case ACTION_EXIT:
+		l->ending = true;
+		l->exit_code = a->exit.code;
+		uv_stop(&l->uv);
+		break;
+	case ACTION_KIND_MAX:
+		break;
+	}
+}
+
+void
+perform(struct loop *l, const struct action *a)
+{
+	do_action(l, a);
+	heir_note(l, a);
+}

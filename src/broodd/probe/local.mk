@@ -1,0 +1,8 @@
+# Health checks. Linked as one layer with balance/.
+src_broodd_balance_libbalance_la_SOURCES += \
+	src/broodd/probe/dial.c \
+	src/broodd/probe/dial.h \
+	src/broodd/probe/probe.c \
+	src/broodd/probe/probe.h \
+	src/broodd/probe/program.c \
+	src/broodd/probe/program.h

@@ -1,0 +1,792 @@
+/*
+ * probe: see the header.
+ *
+ * PROBE_ACCEPT finds out whether a worker accepts connections, although the program may send
+ * nothing. A connection counts as accepted when the worker answers or closes it, or when it is
+ * established and the accept queue of its socket is empty. The master sends no request and ends its
+ * side at once, so that even a program which serves one connection at a time is done with it
+ * quickly. If clients wait in the queue behind the probe, the queue does not get empty, and only an
+ * answer or the end of the connection shows that it was accepted.
+ *
+ * An empty queue can mislead:
+ *   - The last packet of the handshake may still be on its way. So the master looks twice, unless
+ *     it has seen the connection in the queue before.
+ *   - The queue may have been given to other workers (queues_redistribute()). The master notices that by
+ *     queues_flushes(), and connects again.
+ *   - The queue may have been full, and the connection not established. The master connects again
+ *     when the queue is empty.
+ *   - With TCP_DEFER_ACCEPT the kernel hides a connection until data comes. The end of the master's
+ *     side counts as data, so the program gets the probe like any client.
+ *
+ * While the probe's connection waits in the queue, queues.c does not count it as a client's.
+ *
+ * Where a connection proves nothing or may do harm, PROBE_ACCEPT looks at the processes of the worker.
+ */
+#include "broodd/probe/probe.h"
+
+#include <ctype.h>
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+
+#include "broodd/balance/balance.h"
+#include "broodd/dispatch/deliver.h"
+#include "broodd/probe/dial.h"
+#include "broodd/probe/program.h"
+#include "broodd/balance/queues.h"
+#include "lib/util/clock.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/util/units.h"
+#include "broodd/core/appkind.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/eventloop.h"
+#include "lib/reuseport/queue.h"
+
+#define LOOK_STALLED_MS  16 /* first pause between looks at a stalled worker's queue */
+#define LOOK_LONGEST_MS  1000 /* the longest pause */
+#define LOOK_SHORT_MS    50 /* for a starting worker in its first second */
+#define LOOK_LATER_MS    250 /* for a starting worker in the next ten seconds */
+#define LOOK_TWICE_MS    4 /* between the two looks if the connection was never seen in the queue */
+#define REDIAL_AFTER_US  (250 * 1000) /* if the queue is empty, but no connection established */
+#define RETRY_ACCEPT_MS  10
+#define RETRY_ACCEPT_MAX 250
+#define RETRY_HTTP_MS    100
+#define RETRY_HTTP_MAX   1000
+#define WHAT_MAX         200
+#define LISTEN_WAIT_MS   250 /* at most, before the first run of a readiness command */
+
+struct probe {
+	struct loop *l;
+	uv_timer_t timer;
+	void (*on_time)(struct probe *p); /* runs when the timer fires */
+	worker_id worker;
+	enum probe_kind kind;
+	struct dial *dial; /* NULL between two attempts */
+	struct delivery delivery; /* how the connection reaches the worker */
+	struct program *program; /* of an exec: command, in place of a connection */
+	char *path; /* NULL: the path of the configuration */
+	probe_fn fn; /* of probe_start(); NULL if the core asked for the probe */
+	void *arg;
+	uint64_t timeout_ms;
+	uint64_t began_us, dialled_us, connected_us;
+	uint64_t retry_ms, look_ms; /* the next pauses */
+	uint64_t flushes; /* queues_flushes() when the master connected */
+	bool counted; /* queues.c knows that one of the connections in the queue is the probe's */
+	bool seen; /* the connection was seen in the queue */
+	bool taken; /* a worker has accepted the connection */
+	bool empty; /* the queue was empty at the last look */
+	char said[WHAT_MAX]; /* result of the last attempt */
+};
+
+/* The target of an attempt. listener is NULL if the worker can't be addressed. */
+struct aim {
+	const struct worker *worker;
+	const struct conf_app *conf;
+	const struct listener *listener;
+};
+
+/* Finds the worker, its configuration and its steered listener. Returns false if the worker is
+ * gone. */
+static bool
+take_aim(const struct probe *p, struct aim *ret)
+{
+	const struct worker *w = core_find_worker(p->l->core, p->worker);
+	const struct launch *la = w ? w->generation->launch : NULL;
+
+	if (!w || w->pid == 0 || !la)
+		return false;
+	*ret = (struct aim){.worker = w, .conf = w->generation->conf};
+	for (size_t i = 0; i < la->listeners_len && !ret->listener; i++)
+		if (la->listeners[i]->kind == LISTEN_TCP &&
+		    la->listeners[i]->shape == LISTENER_STEERED &&
+		    (la->listeners[i] != la->offer || !appkind_ignores_offer(w)))
+			ret->listener = la->listeners[i];
+	return true;
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct probe *p = timer->data;
+
+	p->on_time(p);
+}
+
+static void
+wait(struct probe *p, uint64_t ms, void (*then)(struct probe *p))
+{
+	p->on_time = then;
+	uv_update_time(&p->l->uv); /* timers count from the loop's cached time */
+	(void)uv_timer_start(&p->timer, on_timer, ms, 0); /* cannot fail with a callback */
+}
+
+/* --- end of an attempt, end of the probe ---------------------------------------------------- */
+
+static void
+count(struct probe *p, bool on)
+{
+	const struct worker *w = core_find_worker(p->l->core, p->worker);
+
+	if (w && on != p->counted && p->kind != PROBE_HEALTH)
+		queues_own(p->l, w->app->name, worker_home(w), w->seat, on ? 1 : -1);
+	p->counted = on;
+}
+
+/* A connection that nobody has accepted stays in the queue when the master closes it. Without an answer to its request,
+ * the master does not know whether a worker has accepted it. */
+static void
+leave_queue(struct probe *p)
+{
+	const struct worker *w = core_find_worker(p->l->core, p->worker);
+
+	if (w && p->dial && p->connected_us && !p->taken && !p->delivery.by_channel)
+		queues_leave(p->l, w->app->name, p->delivery.slot, p->delivery.seat);
+}
+
+static void
+hang_up(struct probe *p)
+{
+	count(p, false);
+	leave_queue(p);
+	dial_close(p->dial);
+	program_close(p->program);
+	p->dial = NULL;
+	p->program = NULL;
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct probe *p = h->data;
+
+	mem_free(p->path);
+	mem_free(p);
+}
+
+static void
+end(struct probe *p)
+{
+	struct proc *proc = procs_find(p->l, p->worker);
+
+	if (proc && proc->balance->probe == p)
+		proc->balance->probe = NULL;
+	hang_up(p);
+	uv_close((uv_handle_t *)&p->timer, on_closed);
+}
+
+/* Ends the probe and tells the core its outcome. */
+static void
+finish(struct probe *p, bool ok, bool unknown, const char *what)
+{
+	const struct event ev = {
+	    .kind = EVENT_PROBED,
+	    .worker = p->worker,
+	    .probed = {.kind = p->kind, .ok = ok, .unknown = unknown, .what = what},
+	};
+	struct loop *l = p->l;
+
+	/* End the probe first, because the core may start another one. */
+	end(p);
+	loop_step(l, &ev);
+}
+
+static void
+finish_request(struct probe *p, int status, const char *line)
+{
+	struct probe_result result = {.ok = status != 0, .status = status};
+	uint64_t now_us = clock_now_us();
+
+	snprintf(result.line, sizeof(result.line), "%s", line);
+	if (p->connected_us)
+		result.connect_us = p->connected_us - p->began_us;
+	if (status)
+		result.answer_us = now_us - p->began_us;
+	p->fn(p->arg, &result);
+	end(p);
+}
+
+static void dial(struct probe *p);
+
+static void
+dial_again(struct probe *p)
+{
+	uint64_t max = p->kind == PROBE_ACCEPT ? RETRY_ACCEPT_MAX : RETRY_HTTP_MAX;
+	uint64_t pause = p->retry_ms;
+
+	hang_up(p);
+	p->retry_ms = pause * 2 < max ? pause * 2 : max;
+	wait(p, pause, dial);
+}
+
+/* Logs what a start waits for, once for each new reason. Returns true if the reason is new. */
+static bool
+say(struct probe *p, const char *what)
+{
+	const struct worker *w = core_find_worker(p->l->core, p->worker);
+	const struct log_who who = {
+	    .app = w ? w->app->name : NULL,
+	    .slot = w ? (int)w->slot->index : -1,
+	    .pid = w ? w->pid : 0,
+	    .generation = w ? w->generation->number : 0,
+	};
+
+	if (strncmp(p->said, what, sizeof(p->said) - 1) == 0)
+		return false;
+	snprintf(p->said, sizeof(p->said), "%s", what);
+	tell(p->l, LOG_LEVEL_INFO, "probe_again", &who, "not ready yet: %s", what);
+	return true;
+}
+
+/* Tells the core why the worker is not ready yet. The core may end the probe, so the caller must not use p
+ * afterwards. */
+static void
+report_reason(struct probe *p)
+{
+	char what[WHAT_MAX];
+	const struct event ev = {
+	    .kind = EVENT_PROBED,
+	    .worker = p->worker,
+	    .probed = {.kind = p->kind, .again = true, .what = what},
+	};
+
+	(void)snprintf(what, sizeof(what), "%s", p->said);
+	loop_step(p->l, &ev);
+}
+
+/* An attempt has failed. Connects again if this kind of probe does so, or reports the failure. */
+static void
+fail(struct probe *p, const char *what)
+{
+	bool is_new;
+
+	if (p->fn) {
+		finish_request(p, 0, what);
+		return;
+	}
+	switch (p->kind) {
+	case PROBE_HTTP:
+	case PROBE_READY:
+		is_new = say(p, what);
+		dial_again(p);
+		if (is_new)
+			report_reason(p);
+		break;
+	case PROBE_HEALTH:
+		finish(p, false, false, what);
+		break;
+	case PROBE_ACCEPT:
+	case PROBE_NONE:
+	case PROBE_KIND_MAX:
+		dial_again(p);
+		break;
+	}
+}
+
+/* --- whether it was accepted ---------------------------------------------------------------- */
+
+static uint64_t
+flushes(const struct probe *p, const struct worker *w)
+{
+	return queues_flushes(p->l, w->app->name, worker_home(w));
+}
+
+static void look(struct probe *p);
+
+static uint64_t
+next_look_ms(struct probe *p, const struct worker *w)
+{
+	uint64_t age_us = clock_now_us() - p->dialled_us, ms = p->look_ms;
+
+	if (w->state == WORKER_STALLED) {
+		p->look_ms = ms * 2 < LOOK_LONGEST_MS ? ms * 2 : LOOK_LONGEST_MS;
+		return ms;
+	}
+	if (age_us > 10 * 1000 * 1000)
+		return LOOK_LONGEST_MS;
+	if (age_us > 1000 * 1000)
+		return LOOK_LATER_MS;
+	p->look_ms = ms * 2 < LOOK_SHORT_MS ? ms * 2 : LOOK_SHORT_MS;
+	return ms;
+}
+
+/* The worker sent something or closed the connection, so it was accepted. If the queue was given to
+ * other workers meanwhile, one of them may have accepted it, and look() connects again. */
+static void
+on_sign(struct probe *p)
+{
+	struct aim aim;
+
+	if (take_aim(p, &aim) && aim.listener && flushes(p, aim.worker) == p->flushes)
+		finish(p, true, false, "accepted");
+	else
+		look(p);
+}
+
+static void
+look(struct probe *p)
+{
+	unsigned len = 0, limit;
+	bool was_empty = p->empty;
+	struct aim aim;
+
+	if (!take_aim(p, &aim)) {
+		end(p); /* proc_close() follows */
+		return;
+	}
+	if (!aim.listener) {
+		finish(p, false, true, "it has closed its server");
+		return;
+	}
+	if (flushes(p, aim.worker) != p->flushes ||
+	    queue_length(listener_fd(aim.listener, worker_home(aim.worker), aim.worker->seat), &len,
+	        &limit) < 0) {
+		dial_again(p);
+		return;
+	}
+	p->empty = len == 0;
+	p->seen |= len > 0;
+	if (!p->connected_us) {
+		if (p->empty && clock_now_us() - p->dialled_us > REDIAL_AFTER_US) {
+			dial_again(p);
+			return;
+		}
+		p->empty = false;
+	} else if (p->empty && (p->seen || was_empty)) {
+		p->taken = true;
+		finish(p, true, false, "accepted");
+		return;
+	}
+	wait(p, p->empty ? LOOK_TWICE_MS : next_look_ms(p, aim.worker), look);
+}
+
+/* --- the answer ----------------------------------------------------------------------------- */
+
+/* Returns the status of a status line, 503 for "HTTP/1.1 503 Service Unavailable", and where the
+ * number begins. Returns 0 if this is no status line. */
+static int
+parse_status(const char *line, size_t len, size_t *ret_at)
+{
+	static const char prefix[] = "HTTP/";
+	size_t at = sizeof(prefix) - 1;
+
+	if (len < at || memcmp(line, prefix, at) != 0)
+		return 0;
+	while (at < len && line[at] != ' ')
+		at++;
+	while (at < len && line[at] == ' ')
+		at++;
+	for (size_t i = at; i < at + 3; i++)
+		if (i >= len || !isdigit((unsigned char)line[i]))
+			return 0;
+	if (line[at] == '0' || (at + 3 < len && line[at + 3] != ' ' && line[at + 3] != '\r'))
+		return 0;
+	*ret_at = at;
+	return (line[at] - '0') * 100 + (line[at + 1] - '0') * 10 + line[at + 2] - '0';
+}
+
+static void
+escape(const char *text, size_t len, char out[WHAT_MAX])
+{
+	struct str s = {0};
+
+	while (len > 0 && text[len - 1] == '\r')
+		len--;
+	str_add_escaped(&s, text, len);
+	snprintf(out, WHAT_MAX, "%s", str_text(&s));
+	str_free(&s);
+}
+
+static const char *
+path_of(const struct probe *p, const struct conf_app *conf)
+{
+	const char *path = p->kind == PROBE_HTTP ? conf->ready_path : conf->probe_path;
+
+	if (p->path)
+		return p->path;
+	return path ? path : "/";
+}
+
+/* Some frameworks serve only the names of their site. */
+static void
+add_host_hint(const struct probe *p, const struct aim *aim, int status, char what[WHAT_MAX])
+{
+	size_t len = strlen(what);
+
+	if (status == 400 && strncmp(path_of(p, aim->conf), "//", 2) != 0)
+		snprintf(what + len, WHAT_MAX - len,
+		    "; if it serves only the name of its site, write http://NAME/PATH");
+}
+
+static void
+judge(struct probe *p, const char *line, size_t len)
+{
+	struct aim aim;
+	char what[WHAT_MAX];
+	size_t at = 0;
+	int status = parse_status(line, len, &at);
+
+	if (!take_aim(p, &aim)) {
+		fail(p, "the worker is gone");
+	} else if (flushes(p, aim.worker) != p->flushes) {
+		fail(p, "it did not take the connection, which was given to another worker");
+	} else if (len == 0) {
+		fail(p, "closed without an answer");
+	} else if (status == 0) {
+		fail(p, "it did not answer in HTTP");
+	} else {
+		escape(line + (p->fn ? 0 : at), len - (p->fn ? 0 : at), what);
+		if (p->fn) {
+			finish_request(p, status, what);
+		} else if (status < 200 || status > 399) {
+			add_host_hint(p, &aim, status, what);
+			fail(p, what);
+		} else {
+			finish(p, true, false, what);
+		}
+	}
+}
+
+static void
+error_text(const struct probe *p, int error, char out[WHAT_MAX])
+{
+	char limit[32];
+
+	if (error != -ETIMEDOUT) {
+		snprintf(out, WHAT_MAX, "%s", strerror(-error));
+		return;
+	}
+	units_format_duration_ms(p->timeout_ms, limit, sizeof(limit));
+	snprintf(
+	    out, WHAT_MAX, "no %s within %s", p->connected_us ? "answer" : "connection", limit);
+}
+
+static void
+on_connected(struct probe *p)
+{
+	struct aim aim;
+	int r;
+
+	p->connected_us = clock_now_us();
+	if (p->kind == PROBE_ACCEPT)
+		look(p);
+	if (!p->delivery.by_channel)
+		return;
+	r = take_aim(p, &aim) ? deliver_now(p->l, aim.worker, aim.listener, &p->delivery) : -ESRCH;
+	if (r < 0)
+		fail(p, strerror(-r));
+}
+
+static void
+on_dial(void *arg, enum dial_step step, const char *line, size_t len, int error)
+{
+	struct probe *p = arg;
+	char what[WHAT_MAX];
+
+	p->taken = step == DIAL_ANSWERED || (step == DIAL_FAILED && error != -ETIMEDOUT);
+	switch (step) {
+	case DIAL_CONNECTED:
+		on_connected(p);
+		break;
+	case DIAL_ANSWERED:
+		if (p->kind != PROBE_ACCEPT)
+			judge(p, line, len);
+		else
+			on_sign(p);
+		break;
+	case DIAL_FAILED:
+		error_text(p, error, what);
+		fail(p, what);
+		break;
+	}
+}
+
+/* --- connecting ----------------------------------------------------------------------------- */
+
+static int
+dial_worker(struct probe *p, const struct aim *aim)
+{
+	const struct worker *w = aim->worker;
+	const char *path = p->kind == PROBE_ACCEPT ? NULL : path_of(p, aim->conf);
+
+	if (!p->timeout_ms)
+		p->timeout_ms = aim->conf->probe_timeout_ms;
+	p->dialled_us = clock_now_us();
+	p->connected_us = 0;
+	p->seen = p->empty = p->taken = false;
+	p->look_ms = w->state == WORKER_STALLED ? LOOK_STALLED_MS : 1;
+	p->flushes = flushes(p, w);
+	p->delivery = (struct delivery){worker_home(w), w->seat, false};
+	if (p->kind == PROBE_HEALTH)
+		p->delivery = deliver_to(w);
+	return dial_open(&p->l->uv, aim->listener, p->delivery.slot, p->delivery.seat, path,
+	    path ? p->timeout_ms : 0, on_dial, p, &p->dial);
+}
+
+/* The master could not connect, or not start a program: it lacks descriptors, ports or processes, or
+ * another probe uses the only source port. */
+static void
+could_not_dial(struct probe *p, int r)
+{
+	bool is_late = clock_now_us() - p->began_us > p->timeout_ms * 1000;
+
+	if ((p->fn || p->kind == PROBE_HEALTH) && is_late)
+		fail(p, strerror(-r));
+	else
+		dial_again(p);
+}
+
+static void
+on_program(void *arg, bool ok, const char *what)
+{
+	struct probe *p = arg;
+
+	if (ok)
+		finish(p, true, false, what);
+	else
+		fail(p, what);
+}
+
+static void
+run_program(struct probe *p, const struct conf_app *conf)
+{
+	char *const *argv = p->kind == PROBE_READY ? conf->ready_argv : conf->probe_argv;
+	int r;
+
+	p->timeout_ms = conf->probe_timeout_ms;
+	r = program_start(p->l, p->worker, argv, p->timeout_ms, on_program, p, &p->program);
+	if (r < 0)
+		could_not_dial(p, r);
+}
+
+/* Returns 1 if a process of the worker waits for connections at one of its sockets, 0 if none does, or a negative
+ * errno if the master can't find out. */
+static int
+awaits_clients(const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	int r = -EOPNOTSUPP;
+
+	for (size_t i = 0; i < la->listeners_len && r != 1; i++) {
+		int fd = listener_fd(la->listeners[i], worker_home(w), w->seat);
+		struct stat st;
+
+		if (fd >= 0 && fstat(fd, &st) == 0)
+			r = eventloop_awaits(w->pid, st.st_ino);
+	}
+	return r;
+}
+
+/* Returns true if the master shall not connect to a worker that starts, but look whether it waits for connections:
+ * it shares its sockets with others, and any of them may accept the connection, or its program is new to the master,
+ * and may serve one client only. With `offer` the master does connect: nothing else tells whether the program uses that
+ * socket. Nor can every way of waiting be seen, so in the end it connects to a new program, too. */
+static bool
+is_to_be_watched(const struct probe *p, const struct aim *aim)
+{
+	const struct worker *w = aim->worker;
+	uint64_t age_ms = (clock_now_us() - p->began_us) / 1000;
+
+	if (p->kind != PROBE_ACCEPT || w->state != WORKER_STARTING ||
+	    aim->conf->ready != READY_AUTO)
+		return false;
+	return !aim->listener || w->covered ||
+	       (w->said != 0 && !w->app->ever_ready &&
+	           (!w->generation->offered || appkind_ignores_offer(w)) &&
+	           age_ms < CORE_SHOW_MS && age_ms < aim->conf->ready_timeout_ms / 2);
+}
+
+static void
+watch(struct probe *p)
+{
+	struct aim aim;
+	int r;
+
+	if (!take_aim(p, &aim)) {
+		end(p); /* proc_close() follows */
+		return;
+	}
+	r = awaits_clients(aim.worker);
+	if (r == 1)
+		finish(p, true, false, "waits for connections");
+	else if (!is_to_be_watched(p, &aim))
+		wait(p, 0, dial);
+	else if (r < 0 || clock_now_us() - p->began_us > aim.conf->ready_timeout_ms * 1000 / 2)
+		finish(p, false, true, "it can't be seen whether it waits for connections");
+	else
+		wait(p, next_look_ms(p, aim.worker), watch);
+}
+
+/* A connection that comes before the program listens may be lost, and its client tries again only after a
+ * second. */
+static bool
+is_too_early(const struct probe *p, const struct aim *aim)
+{
+	return p->kind == PROBE_READY && !aim->worker->listens &&
+	       clock_now_us() - p->began_us < LISTEN_WAIT_MS * 1000;
+}
+
+/* Returns true if `ready` asks for a connection to a port that the program has yet to open. */
+static bool
+awaits_port(const struct probe *p, const struct aim *aim)
+{
+	const struct launch *la = aim->worker->generation->launch;
+
+	return !aim->listener && la->may_steer && !p->fn && aim->worker->state == WORKER_STARTING &&
+	       (aim->conf->ready == READY_TCP || aim->conf->ready == READY_HTTP);
+}
+
+static void
+dial(struct probe *p)
+{
+	struct aim aim;
+	int r;
+
+	if (!take_aim(p, &aim)) {
+		if (p->fn)
+			finish_request(p, 0, "the worker is gone");
+		else
+			end(p);
+		return;
+	}
+	if (is_too_early(p, &aim)) {
+		wait(p, RETRY_ACCEPT_MS, dial);
+		return;
+	}
+	if (p->kind == PROBE_READY || (p->kind == PROBE_HEALTH && !p->fn && aim.conf->probe_argv)) {
+		run_program(p, aim.conf);
+		return;
+	}
+	if (is_to_be_watched(p, &aim)) {
+		p->dialled_us = clock_now_us();
+		p->look_ms = 1;
+		watch(p);
+		return;
+	}
+	if (awaits_port(p, &aim)) {
+		fail(p, "it is not listening on a TCP port");
+		return;
+	}
+	r = aim.listener ? dial_worker(p, &aim) : -EOPNOTSUPP;
+	if (r == -EOPNOTSUPP || r == -ERANGE) {
+		if (p->fn)
+			finish_request(p, 0, "cannot be addressed");
+		else
+			finish(p, false, true, "cannot be addressed");
+	} else if (r < 0) {
+		could_not_dial(p, r);
+	} else {
+		count(p, true);
+		if (p->kind == PROBE_ACCEPT)
+			wait(p, p->look_ms + 1, look);
+	}
+}
+
+static struct probe *
+probe_new(struct loop *l, worker_id worker, enum probe_kind kind)
+{
+	struct probe *p = mem_calloc(1, sizeof(*p));
+
+	if (!p)
+		return NULL;
+	p->l = l;
+	p->worker = worker;
+	p->kind = kind;
+	p->retry_ms = kind == PROBE_ACCEPT ? RETRY_ACCEPT_MS : RETRY_HTTP_MS;
+	p->began_us = clock_now_us();
+	(void)uv_timer_init(&l->uv, &p->timer); /* cannot fail */
+	p->timer.data = p;
+	return p;
+}
+
+void
+probe_begin(struct loop *l, const struct action *a)
+{
+	struct proc *proc = procs_find(l, a->worker);
+
+	if (!proc)
+		return; /* the worker has died, and the core gets that event */
+	probe_end(proc);
+	if (a->probe.kind == PROBE_NONE)
+		return;
+	proc->balance->probe = probe_new(l, a->worker, a->probe.kind);
+	if (!proc->balance->probe) {
+		const struct event ev = {
+		    .kind = EVENT_PROBED,
+		    .worker = a->worker,
+		    .probed = {.kind = a->probe.kind, .unknown = true, .what = "out of memory"},
+		};
+
+		loop_step(l, &ev);
+		return;
+	}
+	/* Connect after this step of the core, because the same list of actions may still steer the
+	 * listener. */
+	wait(proc->balance->probe, 0, dial);
+}
+
+void
+probe_end(struct proc *proc)
+{
+	struct probe *p = proc->balance->probe;
+
+	proc->balance->probe = NULL;
+	if (p)
+		end(p);
+}
+
+/* --- for operators -------------------------------------------------------------------------- */
+
+static struct probe *
+refuse(int error, const char *text, int *ret_error, const char **ret_text)
+{
+	*ret_error = error;
+	*ret_text = text;
+	return NULL;
+}
+
+struct probe *
+probe_start(struct loop *l, const char *app, unsigned slot, const char *path, uint64_t timeout_ms,
+    probe_fn fn, void *arg, int *ret_error, const char **ret_text)
+{
+	const struct app *a = core_find_app(l->core, app);
+	const struct slot *s = a && slot < a->slots_len ? a->slots[slot] : NULL;
+	const struct worker *w = s && s->current && s->current->pid ? s->current : NULL;
+	struct probe *p;
+	struct aim aim;
+
+	if (!s)
+		return refuse(-ENOENT, "no such slot", ret_error, ret_text);
+	if (!w)
+		return refuse(-ESRCH, "no worker in that slot", ret_error, ret_text);
+	p = probe_new(l, w->id, PROBE_HEALTH);
+	if (!p)
+		return refuse(-ENOMEM, "out of memory", ret_error, ret_text);
+	p->fn = fn;
+	p->arg = arg;
+	p->timeout_ms = timeout_ms;
+	p->path = path ? mem_strdup(path) : NULL;
+	if (path && !p->path) {
+		end(p);
+		return refuse(-ENOMEM, "out of memory", ret_error, ret_text);
+	}
+	if (!take_aim(p, &aim) || !aim.listener) {
+		end(p);
+		return refuse(-EOPNOTSUPP,
+		    "its workers share one socket, or have no TCP listener: none can be addressed",
+		    ret_error, ret_text);
+	}
+	wait(p, 0, dial);
+	return p;
+}
+
+void
+probe_cancel(struct probe *p)
+{
+	end(p);
+}

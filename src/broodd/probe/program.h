@@ -1,0 +1,28 @@
+/*
+ * program: runs the command of `ready = exec:` or `probe = exec:` once, for one worker: with its environment,
+ * as its user and in its directory, but without its sockets and its channel.
+ */
+#ifndef BROOD_BALANCE_PROGRAM_H
+#define BROOD_BALANCE_PROGRAM_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "broodd/core/event.h"
+
+struct loop;
+struct program;
+
+/* ok: the exit status was 0. Otherwise `what` says how the program ended, with the last line that it
+ * wrote: "exit 69: no nodes replied". */
+typedef void (*program_fn)(void *arg, bool ok, const char *what);
+
+/* Starts the command argv for the worker, which must have a process. After timeout_ms the program and its
+ * process group are killed. Calls fn once, later. Returns 0 or a negative errno. */
+int program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t timeout_ms,
+    program_fn fn, void *arg, struct program **ret);
+/* Kills the program if it still runs; fn is not called any more. The owner must call this in all cases,
+ * also after fn. NULL is allowed. */
+void program_close(struct program *p);
+
+#endif

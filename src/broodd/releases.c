@@ -1,0 +1,93 @@
+/*
+ * releases: see the header.
+ */
+#include "broodd/releases.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/core/action.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/master.h"
+#include "broodd/worker/appcommand.h"
+
+struct running_release {
+	struct running_release *next;
+	struct loop *loop;
+	struct app_command *command;
+	char app[49];
+};
+
+static void
+report(struct loop *l, const char *app, bool ok, const char *what)
+{
+	const struct event ev = {
+	    .kind = EVENT_COMMAND_ENDED,
+	    .app = app,
+	    .command_ended = {.ok = ok, .what = what},
+	};
+
+	loop_step(l, &ev);
+}
+
+static void
+on_end(void *arg, bool ok, const char *what)
+{
+	struct running_release *r = arg, **at = &r->loop->master->releases;
+
+	while (*at != r)
+		at = &(*at)->next;
+	*at = r->next;
+	report(r->loop, r->app, ok, what);
+	mem_free(r);
+}
+
+void
+releases_run(struct loop *l, const struct action *a)
+{
+	const struct conf_app *conf = launch_conf(a->launch);
+	struct running_release *r = mem_calloc(1, sizeof(*r));
+	const struct app_command_spec spec = {
+	    .launch = a->launch,
+	    .argv = conf->release,
+	    .generation = a->generation,
+	    .timeout_ms = conf->release_timeout_ms,
+	    .on_end = on_end,
+	    .arg = r,
+	};
+
+	if (r)
+		r->command = app_command_start(l, &spec);
+	if (!r || !r->command) {
+		mem_free(r);
+		report(l, a->app, false, "out of memory");
+		return;
+	}
+	r->loop = l;
+	(void)snprintf(r->app, sizeof(r->app), "%s", a->app);
+	r->next = l->master->releases;
+	l->master->releases = r;
+}
+
+void
+releases_end(struct loop *l, const struct action *a)
+{
+	for (struct running_release *r = l->master->releases; r; r = r->next)
+		if (strcmp(r->app, a->app) == 0)
+			app_command_end(r->command, a->end_command.now);
+}
+
+void
+releases_done(struct loop *l)
+{
+	struct running_release *next;
+
+	for (struct running_release *r = l->master->releases; r; r = next) {
+		next = r->next;
+		app_command_drop(r->command);
+		mem_free(r);
+	}
+	l->master->releases = NULL;
+}

@@ -1,0 +1,379 @@
+/*
+ * signals: see the header.
+ */
+#include "broodd/signals.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/units.h"
+#include "broodd/control/control.h"
+#include "broodd/core/cluster.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/replies.h"
+#include "broodd/loop/tell.h"
+#include "broodd/configure.h"
+#include "broodd/master.h"
+#include "broodd/restore.h"
+#include "broodd/upgrade/upgrade.h"
+#include "broodd/worker/process.h"
+#include "lib/spawn/spawn.h"
+
+enum signal_action {
+	SIGNAL_RELOAD,
+	SIGNAL_REOPEN,
+	SIGNAL_UPGRADE,
+	SIGNAL_STOP,
+	SIGNAL_STOP_NO_DELAY,
+	SIGNAL_STOP_QUICK,
+	SIGNAL_SCALE_UP,
+	SIGNAL_SCALE_DOWN,
+	SIGNAL_DRAIN,
+	SIGNAL_CHILD,
+	SIGNAL_IGNORE,
+	SIGNAL_ACTION_MAX,
+};
+
+static const struct signal_row {
+	int number;
+	enum signal_action action;
+	enum signal_action on_terminal; /* the same for a `brood run` that owns its terminal */
+	const char *name; /* of the action */
+	const char *verb; /* of brood(1), "-" = none */
+	const char *help;
+} rows[] = {
+    {SIGHUP, SIGNAL_RELOAD, SIGNAL_STOP, "reload", "reload",
+        "read the configuration again and roll out; as TERM under a brood run that owns its "
+        "terminal"},
+    {SIGUSR1, SIGNAL_REOPEN, SIGNAL_REOPEN, "reopen", "reopen", "open log files again"},
+    {SIGUSR2, SIGNAL_UPGRADE, SIGNAL_UPGRADE, "upgrade", "upgrade",
+        "execute the program of the master anew, as a package has installed it; workers serve on"},
+    {SIGTERM, SIGNAL_STOP, SIGNAL_STOP, "stop", "shutdown",
+        "stop gracefully: drain_delay, drain, stop signal; a second one kills now"},
+    {SIGQUIT, SIGNAL_STOP_NO_DELAY, SIGNAL_STOP_NO_DELAY, "stop", "shutdown",
+        "as TERM without drain_delay; a second one kills now"},
+    {SIGINT, SIGNAL_STOP_QUICK, SIGNAL_STOP_QUICK, "quick-stop", "-",
+        "stop quickly: stop signal at once, KILL after 5 s; a second one kills now"},
+    {SIGTTIN, SIGNAL_SCALE_UP, SIGNAL_IGNORE, "scale-up", "scale",
+        "one worker more in every app; ignored by a brood run that owns its terminal"},
+    {SIGTTOU, SIGNAL_SCALE_DOWN, SIGNAL_IGNORE, "scale-down", "scale",
+        "one worker less in every app, at least one; ignored by a brood run that owns its "
+        "terminal"},
+    {SIGWINCH, SIGNAL_DRAIN, SIGNAL_IGNORE, "drain", "drain",
+        "drain all workers, keep sockets and master; ignored by a brood run that owns its "
+        "terminal"},
+    {SIGCHLD, SIGNAL_CHILD, SIGNAL_CHILD, "reap", "-", "a process ended"},
+    {SIGPIPE, SIGNAL_IGNORE, SIGNAL_IGNORE, "ignore", "-", "ignored"},
+    {SIGXFSZ, SIGNAL_IGNORE, SIGNAL_IGNORE, "ignore", "-", "ignored"},
+};
+
+#define ECHO_US (50 * 1000)
+
+#define ROWS (sizeof(rows) / sizeof(*rows))
+
+struct signals {
+	uv_signal_t handles[ROWS];
+	unsigned open; /* number of open handles */
+	int ended_by; /* the last stop signal; 0 = none */
+	uint64_t ended_us;
+	request_id reload; /* the reload that a signal started; 0 = none */
+	bool reload_again; /* another reload follows, since HUP came meanwhile (S4) */
+};
+
+static bool
+is_stop(enum signal_action action)
+{
+	return action == SIGNAL_STOP || action == SIGNAL_STOP_NO_DELAY ||
+	       action == SIGNAL_STOP_QUICK;
+}
+
+void
+signals_hold_early(void)
+{
+	sigset_t own;
+
+	if (getpid() != 1)
+		return;
+	sigemptyset(&own);
+	for (size_t i = 0; i < ROWS; i++)
+		(void)sigaddset(&own, rows[i].number);
+	(void)sigprocmask(SIG_BLOCK, &own, NULL);
+}
+
+void
+signals_set_own(bool has_workers)
+{
+	sigset_t early, own;
+
+	/* Signals that the previous program handled have their default action after exec; only
+	 * ignored ones have to be reset. */
+	for (int i = 1; i <= SIGRTMAX; i++) {
+		struct sigaction sa;
+
+		if (sigaction(i, NULL, &sa) == 0 && sa.sa_handler == SIG_IGN)
+			(void)signal(i, SIG_DFL);
+	}
+	(void)signal(SIGPIPE, SIG_IGN);
+	(void)signal(SIGXFSZ, SIG_IGN);
+	/* Block all signals but the stop signals until their handlers are installed (S5). A stop
+	 * signal may end the process at once, because nothing has been created yet. Process 1 blocks
+	 * stop signals, too: the kernel drops those that it neither handles nor blocks. So does a master that
+	 * has workers already. */
+	sigemptyset(&early);
+	sigemptyset(&own);
+	for (size_t i = 0; i < ROWS; i++) {
+		if (!is_stop(rows[i].action) || getpid() == 1 || has_workers)
+			(void)sigaddset(&early, rows[i].number);
+		(void)sigaddset(&own, rows[i].number);
+	}
+	(void)sigprocmask(SIG_SETMASK, &early, NULL);
+	spawn_set_signals(&own);
+}
+
+static void
+on_reloaded(struct loop *l, void *arg, const struct action *reply)
+{
+	struct signals *s = arg;
+	bool done = reply->reply.code == REPLY_DONE;
+
+	s->reload = 0;
+	if (s->reload_again) {
+		s->reload_again = false;
+		/* Do not reload here, because a step is running. The signal's handler runs in the
+		 * next turn. */
+		(void)raise(SIGHUP);
+	}
+	tell(l, done ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR, done ? "config_reloaded" : "reload_failed",
+	    NULL, "%s", reply->text);
+}
+
+static void
+reload(struct loop *l)
+{
+	struct signals *s = l->master->signals;
+	request_id request;
+	struct err e;
+
+	if (s->reload != 0) {
+		s->reload_again = true;
+		return;
+	}
+	/* Set s->reload first, because the reply may come before configure_again() returns. */
+	request = s->reload = replies_expect(l, on_reloaded, s);
+	/* configure_again() has logged the errors. */
+	if (configure_again(l, NULL, NULL, request, &e) < 0 && s->reload == request) {
+		replies_forget(l, request);
+		s->reload = 0;
+	}
+}
+
+static void
+stop(struct loop *l, int number, enum shutdown_mode mode)
+{
+	struct event ev = {.kind = EVENT_SHUTDOWN};
+	struct signals *s = l->master->signals;
+	uint64_t now_us = clock_now_us();
+
+	/* Ignore the same signal if it comes again at once: timeout(1) and similar programs send a
+	 * signal to the process and then to its group, so the master gets it twice. Only a real
+	 * second request kills the workers. */
+	if (s->ended_by == number && now_us - s->ended_us < ECHO_US)
+		return;
+	ev.shutdown.mode = s->ended_by ? SHUTDOWN_NOW : mode;
+	s->ended_by = number;
+	s->ended_us = now_us;
+	loop_step(l, &ev);
+}
+
+static void
+scale_one(struct loop *l, const char *app, unsigned workers)
+{
+	struct event ev = {.kind = EVENT_SCALE, .app = app};
+	struct err e;
+	const struct log_who who = {.app = app, .slot = -1};
+
+	if (workers < 1 || workers > CONF_WORKERS_MAX)
+		return;
+	if (configure_scale(l, app, workers, &e) < 0) {
+		tell(l, LOG_LEVEL_ERROR, "scale_failed", &who, "%s", e.text);
+		return;
+	}
+	ev.scale.workers = workers;
+	loop_step(l, &ev);
+}
+
+static void
+scale_all(struct loop *l, int by)
+{
+	/* A step may remove an app from the list, so the next one is looked up by position. */
+	for (unsigned at = 0;; at++) {
+		const struct app *a = l->core->apps;
+		char name[sizeof(a->name)];
+
+		for (unsigned i = 0; a && i < at; i++)
+			a = a->next;
+		if (!a)
+			return;
+		memcpy(name, a->name, sizeof(name));
+		if (a->wanted == APP_RUN)
+			scale_one(l, name, (unsigned)((int)app_scaled_to(a) + by));
+	}
+}
+
+static void
+drain_all(struct loop *l)
+{
+	struct event ev = {.kind = EVENT_DRAIN, .drain = {.slot = -1}};
+
+	loop_step(l, &ev);
+}
+
+static void
+upgrade(struct loop *l)
+{
+	struct err e;
+
+	if (upgrade_begin(l, NULL, 0, &e) < 0)
+		tell(l, LOG_LEVEL_ERROR, "upgrade_failed", NULL, "%s", e.text);
+}
+
+static void
+act(struct loop *l, const struct signal_row *row, enum signal_action action)
+{
+	switch (action) {
+	case SIGNAL_RELOAD:
+		reload(l);
+		break;
+	case SIGNAL_REOPEN:
+		master_reopen_logs(l);
+		break;
+	case SIGNAL_UPGRADE:
+		upgrade(l);
+		break;
+	case SIGNAL_STOP:
+		stop(l, row->number, SHUTDOWN_GRACEFUL);
+		break;
+	case SIGNAL_STOP_NO_DELAY:
+		stop(l, row->number, SHUTDOWN_NO_DELAY);
+		break;
+	case SIGNAL_STOP_QUICK:
+		stop(l, row->number, SHUTDOWN_QUICK);
+		break;
+	case SIGNAL_SCALE_UP:
+		scale_all(l, 1);
+		break;
+	case SIGNAL_SCALE_DOWN:
+		scale_all(l, -1);
+		break;
+	case SIGNAL_DRAIN:
+		drain_all(l);
+		break;
+	case SIGNAL_CHILD:
+		procs_on_child(l);
+		break;
+	case SIGNAL_IGNORE:
+	case SIGNAL_ACTION_MAX:
+		break;
+	}
+}
+
+static enum signal_action
+action_of(const struct loop *l, const struct signal_row *row)
+{
+	return l->options.owns_terminal ? row->on_terminal : row->action;
+}
+
+static void
+on_signal(uv_signal_t *h, int number)
+{
+	struct loop *l = h->loop->data;
+
+	for (size_t i = 0; i < ROWS && !l->ending; i++) {
+		if (rows[i].number != number)
+			continue;
+		if (number != SIGCHLD)
+			restore_run_dir(l);
+		act(l, &rows[i], action_of(l, &rows[i]));
+		return;
+	}
+}
+
+int
+signals_init(struct loop *l, struct err *e)
+{
+	struct signals *s = mem_calloc(1, sizeof(*s));
+	sigset_t none;
+	int r = 0;
+
+	if (!s)
+		return err_set(e, -ENOMEM, "out of memory");
+	l->master->signals = s;
+	for (size_t i = 0; i < ROWS && r == 0; i++) {
+		if (action_of(l, &rows[i]) == SIGNAL_IGNORE) {
+			(void)signal(rows[i].number, SIG_IGN);
+			continue;
+		}
+		r = uv_signal_init(&l->uv, &s->handles[i]);
+		if (r < 0)
+			break;
+		s->handles[i].data = s;
+		s->open++;
+		r = uv_signal_start(&s->handles[i], on_signal, rows[i].number);
+	}
+	sigemptyset(&none);
+	(void)sigprocmask(SIG_SETMASK, &none, NULL);
+	return r < 0 ? err_set(e, r, "signal handlers: %s", strerror(-r)) : 0;
+}
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct signals *s = h->data;
+
+	if (--s->open == 0)
+		mem_free(s);
+}
+
+void
+signals_done(struct loop *l)
+{
+	struct signals *s = l->master->signals;
+
+	if (!s)
+		return;
+	l->master->signals = NULL;
+	replies_forget(l, s->reload);
+	for (size_t i = 0; i < ROWS; i++)
+		if (s->handles[i].data)
+			uv_close((uv_handle_t *)&s->handles[i], on_closed);
+	/* libuv has restored the default actions. Ignore signals until the master has ended, which
+	 * takes a limited time, so that it is not interrupted while it cleans up. */
+	for (size_t i = 0; i < ROWS; i++)
+		if (rows[i].number != SIGCHLD)
+			(void)signal(rows[i].number, SIG_IGN);
+}
+
+void
+signals_print(FILE *out)
+{
+	char name[16];
+
+	for (size_t i = 0; i < ROWS; i++)
+		(void)fprintf(out, "%s\t%s\t%s\t%s\n", signal_to_string(rows[i].number, name),
+		    rows[i].name, rows[i].verb, rows[i].help);
+}
+
+void
+signals_print_help(FILE *out)
+{
+	char name[16];
+
+	for (size_t i = 0; i < ROWS; i++)
+		(void)fprintf(
+		    out, "  %-7s%s\n", signal_to_string(rows[i].number, name), rows[i].help);
+}

@@ -1,0 +1,199 @@
+/*
+ * starter: see the header. Each line is a JSON object: any number of {"event":{...}}, then one with
+ * "ready" or "failed".
+ */
+#include "broodd/starter.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/proto/outq.h"
+#include "lib/proto/printable.h"
+#include "broodd/loop/loop.h"
+#include "broodd/master.h"
+
+#define STARTER_QUEUE_BYTES (64 * 1024)
+
+struct starter {
+	uv_poll_t poll;
+	struct outq queue;
+	int fd;
+	bool finished; /* the result is queued */
+	bool closing;
+};
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct starter *s = h->data;
+
+	outq_done(&s->queue);
+	mem_free(s);
+}
+
+static void
+starter_close(struct loop *l)
+{
+	struct starter *s = l->master->starter;
+
+	l->master->starter = NULL;
+	s->closing = true;
+	uv_close((uv_handle_t *)&s->poll, on_closed);
+	fd_close(&s->fd);
+}
+
+/* Writes as much as possible without blocking. Returns false if nobody reads any more. */
+static bool
+flush(struct starter *s)
+{
+	const char *data;
+	size_t len;
+
+	while ((len = outq_peek(&s->queue, &data)) > 0) {
+		ssize_t n = write(s->fd, data, len);
+
+		if (n < 0 && errno == EINTR)
+			continue;
+		if (n < 0)
+			return errno == EAGAIN || errno == EWOULDBLOCK;
+		outq_advance(&s->queue, (size_t)n);
+	}
+	return true;
+}
+
+static void on_writable(uv_poll_t *h, int status, int events);
+
+static void
+go_on(struct loop *l)
+{
+	struct starter *s = l->master->starter;
+
+	if (!flush(s) || (outq_is_empty(&s->queue) && s->finished))
+		starter_close(l);
+	else if (outq_is_empty(&s->queue))
+		(void)uv_poll_stop(&s->poll);
+	else if (uv_poll_start(&s->poll, UV_WRITABLE, on_writable) != 0)
+		starter_close(l);
+}
+
+static void
+on_writable(uv_poll_t *h, int status, int events)
+{
+	(void)events;
+	if (status < 0)
+		starter_close(h->loop->data);
+	else
+		go_on(h->loop->data);
+}
+
+int
+starter_init(struct loop *l, int fd)
+{
+	struct starter *s;
+	int r;
+
+	if (fd < 0)
+		return 0;
+	s = mem_calloc(1, sizeof(*s));
+	if (!s)
+		return -ENOMEM;
+	r = fd_set_nonblocking(fd, true);
+	if (r == 0)
+		r = uv_poll_init(&l->uv, &s->poll, fd);
+	if (r < 0) {
+		mem_free(s);
+		return r;
+	}
+	s->poll.data = s;
+	s->fd = fd;
+	outq_init(&s->queue, STARTER_QUEUE_BYTES);
+	l->master->starter = s;
+	return 0;
+}
+
+/* Sends object as a line, and takes it over. */
+static void
+put(struct loop *l, json_t *object, bool droppable)
+{
+	char *text = object ? json_dumps(object, JSON_COMPACT) : NULL;
+	struct str line = {0};
+
+	json_decref(object);
+	if (!text)
+		return;
+	str_addf(&line, "%s\n", text);
+	free(text);
+	if (!str_failed(&line))
+		(void)outq_push(
+		    &l->master->starter->queue, line.data, line.len, droppable); /* may fail */
+	str_free(&line);
+	go_on(l);
+}
+
+static json_t *
+failure_to_json(int code, const char *message, const struct obituary *death)
+{
+	json_t *o = json_pack("{s:i, s:o}", "failed", code, "message", json_shown(message));
+
+	if (o && death)
+		(void)json_object_set_new(
+		    o, "cause", json_string(cause_to_string(death->end.cause)));
+	if (o && death)
+		(void)json_object_set_new(o, "exit_code", json_integer(death->end.code));
+	if (o && death && death->last_words)
+		(void)json_object_set_new(o, "last_words", json_shown(death->last_words));
+	return o;
+}
+
+void
+starter_on_event(struct loop *l, const struct journal_event *e)
+{
+	if (l->master->starter && !l->master->starter->finished)
+		put(l, json_pack("{s:o}", "event", journal_event_to_json(e)), true);
+}
+
+void
+starter_on_ready(struct loop *l)
+{
+	if (!l->master->starter || l->master->starter->finished)
+		return;
+	l->master->starter->finished = true;
+	put(l,
+	    json_pack("{s:b, s:i, s:s}", "ready", 1, "pid", (int)getpid(), "name", l->options.name),
+	    false);
+}
+
+void
+starter_on_failed(
+    struct loop *l, int code, const char *message, const struct obituary *death, bool goes_on)
+{
+	json_t *result;
+
+	if (!l->master->starter || l->master->starter->finished)
+		return;
+	l->master->starter->finished = true;
+	result = failure_to_json(code, message, death);
+	if (result && goes_on) {
+		(void)json_object_set_new(result, "goes_on", json_true());
+		(void)json_object_set_new(result, "name", json_shown(l->options.name));
+	}
+	put(l, result, false);
+}
+
+void
+starter_done(struct loop *l)
+{
+	if (!l->master->starter)
+		return;
+	/* If the result is still queued, write it now. The reader waits for nothing else, so a
+	 * blocking write is short. */
+	if (fd_set_nonblocking(l->master->starter->fd, false) == 0 && l->master->starter->finished)
+		(void)flush(l->master->starter);
+	starter_close(l);
+}

@@ -1,0 +1,140 @@
+/*
+ * handdown: launches pass from one master to another (launch.h). The listening sockets stay open, and the
+ * workers of an old launch go on with the addresses that they asked for.
+ */
+#include <errno.h>
+#include <string.h>
+#include <utlist.h>
+
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/proto/fields.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+
+json_t *
+launches_save(const struct loop *l)
+{
+	const struct launch_table *t = l->launches;
+	json_t *listeners = json_array(), *numbers = json_array();
+
+	for (const struct listener *ls = t->listeners.by_key; ls; ls = ls->hh.next)
+		(void)json_array_append_new(listeners, listener_save(ls));
+	for (size_t i = 0; i < t->numbers.len; i++)
+		(void)json_array_append_new(
+		    numbers, json_pack("{s:s, s:i}", "app", t->numbers.items[i].app, "slot",
+		                 (int)t->numbers.items[i].slot));
+	return json_pack("{s:o, s:o}", "listeners", listeners, "numbers", numbers);
+}
+
+int
+launches_load(struct loop *l, const json_t *o, struct err *e)
+{
+	struct launch_table *t = l->launches;
+	const json_t *item;
+	size_t i;
+	int r = 0;
+
+	t->takes_over = true;
+	json_array_foreach(json_object_get(o, "listeners"), i, item)
+	{
+		r = listener_load(&t->listeners, item, e);
+		if (r < 0)
+			return r;
+	}
+	json_array_foreach(json_object_get(o, "numbers"), i, item)
+	{
+		const char *app = json_string_value(json_object_get(item, "app"));
+
+		if (app)
+			(void)dialect_number_add(&t->numbers, app,
+			    (unsigned)json_integer_value(json_object_get(item, "slot")));
+	}
+	return 0;
+}
+
+void
+launches_settle(struct loop *l)
+{
+	l->launches->takes_over = false;
+	(void)listeners_close_unused(&l->launches->listeners);
+}
+
+json_t *
+launch_save(const struct launch *la)
+{
+	json_t *asked = json_array();
+
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (!launch_is_given(la, i))
+			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
+	return json_pack("{s:o, s:o, s:i, s:o, s:i}", "directory", fields_text(la->directory),
+	    "program", fields_text(la->program), "take", (int)la->take, "asked", asked, "port",
+	    (int)la->port);
+}
+
+/* Opens an address that workers asked for, which is open. */
+static void
+ask_again(struct loop *l, struct launch *la, const char *text)
+{
+	struct conf_listen *conf;
+	struct listener *ls;
+	struct err e;
+
+	conf = text ? conf_listen_new(text, &e) : NULL;
+	if (conf && launch_add_listener(l, la, conf, &ls, &e) < 0)
+		log_warn("listener_lost", NULL, "%s: %s", text, e.text);
+	conf_listen_free(conf);
+}
+
+static bool
+has_launch(const struct loop *l, const char *app)
+{
+	const struct launch *la;
+
+	DL_FOREACH (l->launches->all, la)
+		if (strcmp(la->app->name, app) == 0)
+			return true;
+	return false;
+}
+
+int
+launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsigned workers,
+    const json_t *o, struct launch **ret, struct err *e)
+{
+	json_int_t take = json_integer_value(json_object_get(o, "take"));
+	struct launch_past past = {
+	    .directory = json_string_value(json_object_get(o, "directory")),
+	    .program = json_string_value(json_object_get(o, "program")),
+	    .take = take > TAKE_AUTO && take < TAKE_MAX ? (enum conf_take)take : TAKE_FDS,
+	};
+	const char *directory = past.directory;
+	const json_t *text;
+	size_t i;
+	int r;
+
+	l->launches->past = &past;
+	r = launch_prepare(l, conf, app, workers, ret, e);
+	/* The directory of an old release may be gone, although its workers live. */
+	if (r < 0 && directory) {
+		past.directory = NULL;
+		r = launch_prepare(l, conf, app, workers, ret, e);
+	}
+	/* The first launch of an app is that of its running generation, which the app cannot do without. */
+	if (r < 0 && directory && past.program && !has_launch(l, app->name)) {
+		past.directory = directory;
+		past.is_final = true;
+		r = launch_prepare(l, conf, app, workers, ret, e);
+	}
+	l->launches->past = NULL;
+	if (r < 0)
+		return r;
+	if ((*ret)->port == 0)
+		(*ret)->port = (uint16_t)json_integer_value(json_object_get(o, "port"));
+	json_array_foreach(json_object_get(o, "asked"), i, text)
+	{
+		ask_again(l, *ret, json_string_value(text));
+	}
+	return 0;
+}

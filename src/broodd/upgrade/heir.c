@@ -1,0 +1,430 @@
+/*
+ * heir: see the header. A word for each descriptor that is new since the last record goes to the keeper, then the
+ * record, then a word for each that is not needed any more: so each record has all that belongs to it.
+ *
+ * A descriptor is the same as before if its number and its inode are. Epoll sets and the like share one inode, and are
+ * sent each time. Connections of clients are never sent, since a copy would keep them open.
+ */
+#include "broodd/upgrade/heir.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "lib/proto/fields.h"
+#include "helpers/keeper/keeper.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/master.h"
+#include "broodd/upgrade/record.h"
+#include "broodd/worker/foreign.h"
+#include "broodd/intercept/interception.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/notify.h"
+#include "lib/linux/unixsock.h"
+
+#define SEND_WAIT_MS 10 /* for room in the keeper's socket */
+#define PAUSE_MIN_MS 1 /* the successor of a worker that died is started first */
+#define PAUSE_MAX_MS 1000
+
+/* The pause after a renewal grows with the square of what that took, from 0.5 ms after 1 ms to 0.8 s after 40 ms: a
+ * few workers are recorded at once, and a thousand cost little while they start. */
+#define PAUSE_US(cost_us) ((cost_us) * (cost_us) / 2000)
+#define CHEAP_US          3000 /* a record that costs no more is renewed at once when a worker takes over */
+
+/* A number for which the keeper may hold a descriptor. */
+struct holding {
+	dev_t device;
+	ino_t inode;
+	bool is_held, is_needed;
+};
+
+struct heir {
+	struct loop *loop;
+	uv_timer_t timer;
+	struct holding *holdings; /* by number */
+	int len;
+	int keeper; /* the one that has all that; 0 = none */
+	bool has_door;
+	bool is_touched, is_urgent;
+	uint64_t cost_us; /* CPU time of the last renewal */
+	uint64_t next_us; /* before that, a renewal has to wait, unless it is urgent */
+	dev_t anonymous_device; /* the inode that epoll sets and others share */
+	ino_t anonymous_inode;
+};
+
+/* --- the door ------------------------------------------------------------------------------- */
+
+static void
+door_path(const char *run_dir, const char *name, char *ret, size_t size)
+{
+	(void)snprintf(ret, size, "%s/n/%s.door", run_dir, name);
+}
+
+static int
+open_door(const struct loop *l)
+{
+	char path[PATH_MAX];
+	const struct unixsock_spec spec = {.path = path,
+	    .type = SOCK_SEQPACKET | SOCK_NONBLOCK,
+	    .mode = 0600,
+	    .uid = (uid_t)-1,
+	    .gid = (gid_t)-1};
+	int fd;
+
+	door_path(l->options.run_dir, l->options.name, path, sizeof(path));
+	(void)unlink(path); /* that of the master before */
+	fd = unixsock_bind(&spec, NULL);
+	if (fd >= 0 && listen(fd, 1) < 0)
+		fd_close(&fd);
+	return fd;
+}
+
+static int
+knock(const char *run_dir, const char *name)
+{
+	char path[PATH_MAX];
+	struct sockaddr_un address;
+	int fd, r;
+
+	door_path(run_dir, name, path, sizeof(path));
+	r = unixsock_address(path, &address);
+	if (r < 0)
+		return r;
+	fd = socket(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0);
+	if (fd < 0)
+		return -errno;
+	r = connect(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 ? -errno : 0;
+	if (r == 0)
+		r = keeper_inherit(&fd, false);
+	if (r < 0)
+		fd_close(&fd);
+	return r;
+}
+
+int
+heir_come(const struct rundir_places *places, const char *name)
+{
+	int r = -ENOENT;
+
+	for (size_t i = 0; i < places->own && r < 0 && r != -EBUSY; i++)
+		if (!rundir_is_foreign(places->at[i]))
+			r = knock(places->at[i], name);
+	return r;
+}
+
+/* --- words ---------------------------------------------------------------------------------- */
+
+static int
+say(const struct heir *h, enum keeper_word_kind kind, int number, int fd)
+{
+	const struct keeper_word word = {.kind = kind, .number = number};
+	struct pollfd p = {.fd = interception_socket(h->loop), .events = POLLOUT};
+	int r;
+
+	while ((r = keeper_send(p.fd, &word, fd)) == -EAGAIN)
+		if (poll(&p, 1, SEND_WAIT_MS) <= 0)
+			break;
+	return r;
+}
+
+/* Like say(); fd is closed. */
+static void
+give(const struct heir *h, enum keeper_word_kind kind, int number, int fd)
+{
+	if (fd >= 0)
+		(void)say(h, kind, number, fd); /* a keeper that has ended shows later */
+	fd_close(&fd);
+}
+
+static bool
+is_connection(int fd, const struct stat *st)
+{
+	struct sockaddr_storage peer;
+	socklen_t len = sizeof(peer);
+
+	return S_ISSOCK(st->st_mode) && getpeername(fd, (struct sockaddr *)&peer, &len) == 0 &&
+	       peer.ss_family != AF_UNIX;
+}
+
+static struct holding *
+holding_of(struct heir *h, int fd)
+{
+	int len = h->len;
+	struct holding *grown;
+
+	if (fd < 0 || fd >= KEEPER_FDS_MAX)
+		return NULL;
+	while (len <= fd)
+		len = len ? 2 * len : 64;
+	if (len > h->len) {
+		grown = mem_realloc(h->holdings, (size_t)len * sizeof(*grown));
+		if (!grown)
+			return NULL;
+		memset(grown + h->len, 0, (size_t)(len - h->len) * sizeof(*grown));
+		h->holdings = grown;
+		h->len = len;
+	}
+	return &h->holdings[fd];
+}
+
+/* The next master needs the descriptor. */
+static void
+need(void *arg, int fd)
+{
+	struct heir *h = arg;
+	/* A copy of the way to the keeper would keep that open. */
+	struct holding *x = fd == interception_socket(h->loop) ? NULL : holding_of(h, fd);
+	struct stat st;
+
+	if (!x || fstat(fd, &st) < 0)
+		return;
+	x->is_needed = true;
+	if (x->is_held && x->device == st.st_dev && x->inode == st.st_ino &&
+	    (st.st_dev != h->anonymous_device || st.st_ino != h->anonymous_inode))
+		return;
+	x->is_held = !is_connection(fd, &st) && say(h, KEEPER_HOLD, fd, fd) == 0;
+	x->device = st.st_dev;
+	x->inode = st.st_ino;
+}
+
+/* The keeper may hold a descriptor of the master before under this number. */
+static void
+mark_held(void *arg, int fd)
+{
+	struct holding *x = holding_of(arg, fd);
+
+	if (x)
+		x->is_held = true;
+}
+
+static void
+drop_others(struct heir *h)
+{
+	for (int fd = 0; fd < h->len; fd++) {
+		struct holding *x = &h->holdings[fd];
+
+		if (x->is_held && !x->is_needed)
+			x->is_held = say(h, KEEPER_DROP, fd, -1) < 0;
+		x->is_needed = false;
+	}
+}
+
+/* --- the record ----------------------------------------------------------------------------- */
+
+static bool
+is_wanted(const struct loop *l)
+{
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (a->generation && launch_outlives_master(l, a->generation->conf))
+			return true;
+	return false;
+}
+
+/* The keeper holds nothing of this master: it has forgotten all, or is another one. */
+static void
+forget_holdings(struct heir *h)
+{
+	if (h->len > 0)
+		memset(h->holdings, 0, (size_t)h->len * sizeof(*h->holdings));
+	h->has_door = false;
+}
+
+/* Makes the keeper ready. Returns false if there is none. */
+static bool
+meet_keeper(struct heir *h)
+{
+	struct loop *l = h->loop;
+	int keeper = interception_start(l);
+	bool stops = l->core->shutdown != SHUTDOWN_NONE;
+
+	if (keeper < 0) {
+		log_debug("heir", NULL, "keeper: %s", strerror(-keeper));
+		return false;
+	}
+	if (keeper != h->keeper) {
+		if (h->keeper != 0)
+			forget_holdings(h);
+		else if (!record_is_of_killed(l->options.inherited))
+			(void)say(
+			    h, KEEPER_END, 0, -1); /* it may hold things of the program before */
+		h->keeper = keeper;
+		give(h, KEEPER_PROGRAM, 0, open("/proc/self/exe", O_PATH | O_CLOEXEC));
+	}
+	/* A service manager that stops the master starts no other. */
+	if (!h->has_door && !stops && notify_manager_present() && l->options.lock_fd >= 0) {
+		h->has_door = true;
+		give(h, KEEPER_DOOR, 0, open_door(l));
+	} else if (h->has_door && stops) {
+		h->has_door = false;
+		(void)say(h, KEEPER_DOOR, 0, -1);
+	}
+	return true;
+}
+
+static void
+renew(struct heir *h)
+{
+	struct loop *l = h->loop;
+	uint64_t begun_us = clock_cpu_us();
+	json_t *record;
+
+	h->is_touched = h->is_urgent = false;
+	if (!is_wanted(l)) {
+		if (h->keeper != 0 && interception_socket(l) >= 0)
+			(void)say(h, KEEPER_END, 0, -1);
+		if (h->keeper != 0)
+			forget_holdings(h);
+		h->keeper = 0;
+		return;
+	}
+	if (!meet_keeper(h))
+		return;
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+		struct proc *p = procs_find(l, w->id);
+
+		if (p)
+			foreign_prepare(p);
+	}
+	record = record_save(l, RECORD_KEPT);
+	for (int fd = 0; fd <= STDERR_FILENO; fd++)
+		need(h, fd);
+	fields_each_fd(record, need, h);
+	give(h, KEEPER_RECORD, interception_socket(l), record_write(record));
+	json_decref(record);
+	drop_others(h);
+	h->cost_us = clock_cpu_us() - begun_us;
+	h->next_us = clock_now_us() + PAUSE_US(h->cost_us);
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct heir *h = timer->data;
+
+	if (h->is_touched)
+		renew(h);
+}
+
+static bool
+is_news(const struct action *a)
+{
+	switch (a->kind) {
+	case ACTION_TRANSITION:
+		/* Short stalls may come and go often, and the next master finds them by itself. */
+		return !a->transition.of_worker ||
+		       (a->transition.from != WORKER_STALLED && a->transition.to != WORKER_STALLED);
+	case ACTION_REPLY:
+	case ACTION_FORGET:
+	case ACTION_SLOT_GONE:
+	case ACTION_APP_GONE:
+	case ACTION_LEADER:
+	case ACTION_EPOLLSET_GIVE:
+	case ACTION_EPOLLSET_JOIN:
+	case ACTION_EPOLLSET_CUT:
+	case ACTION_REDISTRIBUTE:
+	case ACTION_ANSWER:
+	case ACTION_WITHDRAW:
+		return true;
+	default:
+		return false;
+	}
+}
+
+/* A worker that serves begins to leave, mostly because another one has taken over. With an older record, the next
+ * master would stop the new worker, which has requests inside, and keep the old one, which ends. */
+static bool
+is_takeover(const struct action *a)
+{
+	return a->kind == ACTION_TRANSITION && a->transition.of_worker &&
+	       a->transition.to == WORKER_DRAINING;
+}
+
+void
+heir_note(struct loop *l, const struct action *a)
+{
+	struct heir *h = l->master->heir;
+
+	if (!h || !is_news(a))
+		return;
+	h->is_touched = true;
+	/* When an operator has the answer, the addresses of a stopped app shall be free. */
+	h->is_urgent |= a->kind == ACTION_REPLY || (is_takeover(a) && h->cost_us <= CHEAP_US);
+}
+
+void
+heir_settle(struct loop *l)
+{
+	struct heir *h = l->master->heir;
+	uint64_t now_us, pause_ms;
+
+	if (!h || !h->is_touched || l->ending)
+		return;
+	if (h->is_urgent) {
+		renew(h);
+		return;
+	}
+	if (uv_is_active((uv_handle_t *)&h->timer))
+		return;
+	now_us = clock_now_us();
+	pause_ms = h->next_us > now_us ? (h->next_us - now_us) / 1000 : 0;
+	if (pause_ms < PAUSE_MIN_MS)
+		pause_ms = PAUSE_MIN_MS;
+	uv_update_time(&l->uv);
+	(void)uv_timer_start(
+	    &h->timer, on_timer, pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS, 0);
+}
+
+/* --- life ----------------------------------------------------------------------------------- */
+
+void
+heir_init(struct loop *l)
+{
+	struct heir *h = mem_calloc(1, sizeof(*h));
+	struct stat st;
+
+	if (!h)
+		return; /* the next master starts anew */
+	h->loop = l;
+	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
+	h->timer.data = h;
+	if (fstat(uv_backend_fd(&l->uv), &st) == 0) {
+		h->anonymous_device = st.st_dev;
+		h->anonymous_inode = st.st_ino;
+	}
+	if (record_is_of_killed(l->options.inherited))
+		fields_each_fd(l->options.inherited, mark_held, h);
+	l->master->heir = h;
+	h->is_touched = l->options.inherited != NULL;
+	heir_settle(l);
+}
+
+static void
+on_closed(uv_handle_t *handle)
+{
+	struct heir *h = handle->data;
+
+	mem_free(h->holdings);
+	mem_free(h);
+}
+
+void
+heir_done(struct loop *l)
+{
+	struct heir *h = l->master->heir;
+
+	if (!h)
+		return;
+	l->master->heir = NULL;
+	uv_close((uv_handle_t *)&h->timer, on_closed);
+}

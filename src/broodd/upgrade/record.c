@@ -1,0 +1,389 @@
+/*
+ * record: see the header.
+ */
+#include "broodd/upgrade/record.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broodd/dispatch/dispatch.h"
+#include "broodd/balance/epollsets.h"
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/secret.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+#include "broodd/conf/conf.h"
+#include "broodd/control/control.h"
+#include "broodd/core/succession.h"
+#include "broodd/upgrade/facts.h"
+#include "lib/proto/fields.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/compat/servers.h"
+#include "broodd/output/output.h"
+#include "broodd/worker/adopted.h"
+#include "broodd/intercept/interception.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/memfile.h"
+#include "lib/linux/notify.h"
+#include "lib/spawn/spawn.h"
+
+/* --- configurations ------------------------------------------------------------------------- */
+
+/* The configurations of a record, each once. */
+struct confs {
+	json_t *list;
+	const struct conf **seen; /* in the order of the list */
+	size_t len;
+};
+
+/* Returns the index of conf in the record, which gets it if it is new. */
+static json_t *
+index_of(struct confs *all, const struct conf *conf)
+{
+	const struct conf **seen;
+	struct str text = {0};
+
+	for (size_t i = 0; i < all->len; i++)
+		if (all->seen[i] == conf)
+			return json_integer((json_int_t)i);
+	seen = mem_realloc(all->seen, (all->len + 1) * sizeof(*seen));
+	if (!seen)
+		return NULL;
+	all->seen = seen;
+	seen[all->len++] = conf;
+	conf_print(conf, false, true, &text);
+	(void)json_array_append_new(
+	    all->list, json_pack("{s:o, s:o}", "name", fields_text(conf->path), "text",
+	                   fields_text(str_text(&text))));
+	str_free(&text);
+	return json_integer((json_int_t)all->len - 1);
+}
+
+int
+record_load_conf(const json_t *record, const json_t *index, struct conf **ret, struct err *e)
+{
+	const json_t *o =
+	    json_array_get(json_object_get(record, "confs"), (size_t)json_integer_value(index));
+	const char *text = json_string_value(json_object_get(o, "text"));
+	const char *name = json_string_value(json_object_get(o, "name"));
+	struct conf_errors errs = {0};
+	struct conf_source source = {.label = name};
+	char *no_environ[] = {NULL}, path[32];
+	int fd, r;
+
+	if (!text || !name)
+		return err_set(e, -EINVAL, "a configuration is missing");
+	fd = memfile_new("conf", text, strlen(text), 0);
+	if (fd < 0)
+		return err_set(e, fd, "a configuration: %s", strerror(-fd));
+	(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
+	source.path = path;
+	source.environ = no_environ;
+	r = conf_load(&source, ret, &errs);
+	if (r < 0)
+		(void)err_set(e, r, "%s", errs.len > 0 ? errs.text[0] : strerror(-r));
+	conf_errors_free(&errs);
+	fd_close(&fd);
+	return r;
+}
+
+/* --- saving --------------------------------------------------------------------------------- */
+
+static void
+put_text(json_t *o, const char *name, const char *text)
+{
+	if (text)
+		(void)json_object_set_new(o, name, fields_text(text));
+}
+
+/* A configuration that came through a descriptor is read again from there. */
+static void
+put_source(json_t *o, const struct conf_source *source)
+{
+	int fd;
+
+	put_text(o, "config", source->path);
+	put_text(o, "label", source->label);
+	if (sscanf(source->path, "/dev/fd/%d", &fd) == 1)
+		(void)json_object_set_new(o, "config_fd", json_integer(fd));
+}
+
+bool
+record_is_of_killed(const json_t *record)
+{
+	return json_is_true(json_object_get(json_object_get(record, "master"), "killed"));
+}
+
+static json_t *
+save_master(const struct loop *l, enum record_kind kind)
+{
+	const struct loop_options *o = &l->options;
+	json_t *m = json_pack("{s:s, s:i, s:i, s:b, s:b, s:b, s:b, s:i, s:I, s:I, s:I, s:I}",
+	    "name", o->name, "lock_fd", o->lock_fd, "name_fd", o->name_fd, "owns_terminal",
+	    o->owns_terminal, "adhoc", o->adhoc, "background", o->background, "keep_trying",
+	    o->keep_trying, "umask", (int)o->umask, "nofile", (json_int_t)spawn_get_nofile(),
+	    "watchdog_us", (json_int_t)o->watchdog_us, "started_ms",
+	    (json_int_t)l->ctl.started_wall_ms, "started_us", (json_int_t)l->ctl.started_us);
+	json_t *secrets = json_array();
+
+	(void)json_object_set_new(m, "pid", json_integer(getpid()));
+	(void)json_object_set_new(m, "keep_orphans", json_boolean(o->keep_orphans));
+	(void)json_object_set_new(m, "killed", json_boolean(kind == RECORD_KEPT));
+	(void)json_object_set_new(m, "stops", json_boolean(l->core->shutdown != SHUTDOWN_NONE));
+	for (size_t i = 0; i < secret_names()->len; i++)
+		(void)json_array_append_new(secrets, fields_text(secret_names()->items[i]));
+	(void)json_object_set_new(m, "secret_names", secrets);
+	put_source(m, &o->source);
+	put_text(m, "run_dir", o->run_dir);
+	put_text(m, "directory", o->directory);
+	return m;
+}
+
+static json_t *
+save_processes(struct loop *l, enum record_kind kind, const struct inherited_app *x)
+{
+	static const char *const passing[] = {
+	    "channel_unread", "channel_unsent", "out_unread", "err_unread"};
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < x->workers_len; i++) {
+		const struct proc *p = procs_find(l, x->workers[i].it.id);
+		json_t *o = p ? adopted_save(p) : json_object();
+
+		for (size_t k = 0; kind == RECORD_KEPT && k < sizeof(passing) / sizeof(*passing);
+		     k++)
+			(void)json_object_del(o, passing[k]); /* -1: it is not there */
+		(void)json_array_append_new(list, o);
+	}
+	return list;
+}
+
+struct generation_list {
+	json_t *list;
+	struct confs *confs;
+};
+
+/* Adds a generation to the list, unless it is there. */
+static void
+add_generation(void *arg, const struct generation *g)
+{
+	const struct generation_list *all = arg;
+	const json_t *o;
+	json_t *launch;
+	size_t i;
+
+	json_array_foreach(all->list, i, o)
+	{
+		if (json_integer_value(json_object_get(o, "number")) == (json_int_t)g->number)
+			return;
+	}
+	launch = launch_save(g->launch);
+	(void)json_object_set_new(launch, "number", json_integer(g->number));
+	(void)json_object_set_new(launch, "released", json_boolean(g->released));
+	(void)json_object_set_new(
+	    launch, "conf", index_of(all->confs, launch_whole_conf(g->launch)));
+	(void)json_array_append_new(all->list, launch);
+}
+
+/* The generation of the app is the first of the list. */
+static json_t *
+save_generations(const struct app *a, struct confs *confs)
+{
+	struct generation_list all = {json_array(), confs};
+
+	inherited_each_generation(a, add_generation, &all);
+	return all.list;
+}
+
+static json_t *
+save_apps(struct loop *l, enum record_kind kind, struct confs *confs)
+{
+	json_t *list = json_array();
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		struct inherited_app x;
+		int r = inherited_describe(a, &x);
+		json_t *o;
+
+		if (r == -ENOENT)
+			continue;
+		if (r < 0) {
+			json_decref(list);
+			return NULL;
+		}
+		o = facts_save_app(&x);
+		(void)json_object_set_new(o, "generations", save_generations(a, confs));
+		(void)json_object_set_new(o, "processes", save_processes(l, kind, &x));
+		(void)json_array_append_new(list, o);
+		inherited_done(&x);
+	}
+	return list;
+}
+
+/* Adds the parts that only a master in the same process can use. */
+static void
+add_passing(struct loop *l, json_t *record)
+{
+	(void)json_object_set_new(record, "dispatch", dispatch_save(l));
+	(void)json_object_set_new(record, "journal", facts_save_journal(l->journal, l->core));
+	(void)json_object_set_new(record, "lines", output_save_lines(l->output));
+}
+
+/* The keeper gets no connections, and for the next master their numbers would be those of other
+ * descriptors. */
+static void
+forget_connections(json_t *record)
+{
+	const json_t *launches = json_object_get(record, "launches");
+	json_t *listener;
+	size_t i;
+
+	(void)json_object_del(json_object_get(record, "control"), "clients");
+	json_array_foreach(json_object_get(launches, "listeners"), i, listener)
+	{
+		/* This connection fills the queue of the hold-off socket, and stays there when our end is closed. */
+		(void)json_array_set_new(json_object_get(listener, "plug_fd"), 1, json_integer(-1));
+	}
+}
+
+json_t *
+record_save(struct loop *l, enum record_kind kind)
+{
+	struct confs confs = {.list = json_array()};
+	json_t *apps = save_apps(l, kind, &confs), *conf = index_of(&confs, l->conf);
+	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}",
+	    "brood_record", RECORD_VERSION, "version", PACKAGE_VERSION, "master",
+	    save_master(l, kind), "confs", confs.list, "conf", conf, "launches", launches_save(l),
+	    "apps", apps, "node_data", servers_save_data(l), "epollsets", epollsets_save(l),
+	    "control", control_save(l), "metrics", facts_save_metrics(l->metrics, l->core),
+	    "keeper", interception_save(l));
+
+	mem_free(confs.seen);
+	if (record && kind == RECORD_PASSED) {
+		add_passing(l, record);
+	} else if (record) {
+		(void)json_object_set_new(record, "dispatch", dispatch_save_takers(l));
+		forget_connections(record);
+		(void)json_object_del(
+		    json_object_get(record, "keeper"), "pid"); /* no child of another */
+	}
+	return record;
+}
+
+int
+record_write(const json_t *record)
+{
+	char *text = json_dumps(record, JSON_COMPACT);
+	int fd = text ? memfile_new("record", text, strlen(text), 0) : -ENOMEM;
+
+	free(text);
+	return fd;
+}
+
+/* --- reading -------------------------------------------------------------------------------- */
+
+int
+record_read(int fd, json_t **ret, struct err *e)
+{
+	json_error_t error;
+	struct stat st;
+	void *text;
+
+	if (fstat(fd, &st) < 0)
+		return err_set(e, -errno, "the record: %s", strerror(errno));
+	if (st.st_size <= 0 || (uint64_t)st.st_size > RECORD_BYTES_MAX)
+		return err_set(e, -EINVAL, "the record has %lld bytes", (long long)st.st_size);
+	/* json_loadfd() would read byte by byte. */
+	text = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
+	if (text == MAP_FAILED)
+		return err_set(e, -errno, "the record: %s", strerror(errno));
+	/* Earlier masters wrote lines of workers with a NUL as they are. */
+	*ret =
+	    json_loadb(text, (size_t)st.st_size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+	(void)munmap(text, (size_t)st.st_size);
+	if (!*ret)
+		return err_set(e, -EINVAL, "the record: %s", error.text);
+	fields_restore_texts(*ret);
+	if (json_is_integer(json_object_get(*ret, "brood_record")))
+		return 0;
+	json_decref(*ret);
+	return err_set(e, -EINVAL, "this is no record of a master");
+}
+
+/* Lets a core try to take over the app. */
+static int
+try_app(const struct conf *conf, const struct inherited_app *x, struct err *e)
+{
+	const struct core_target target = {
+	    .conf = conf_find_app(conf, x->it.name), .workers = 1, .inherited = x};
+	const char *bad = inherited_try(&target, 1, clock_now_us());
+
+	return bad ? err_set(e, -EINVAL, "app %s: %s", x->it.name, bad) : 0;
+}
+
+static int
+check_app(const json_t *record, const json_t *o, struct err *e)
+{
+	const json_t *generations = json_object_get(o, "generations"), *g;
+	struct inherited_app x;
+	size_t i;
+	int r = facts_load_app(o, &x, e);
+
+	if (r < 0)
+		return r;
+	if (json_array_size(json_object_get(o, "processes")) != x.workers_len ||
+	    json_array_size(generations) == 0)
+		r = err_set(e, -EINVAL, "app %s: processes or generations are missing", x.it.name);
+	json_array_foreach(generations, i, g)
+	{
+		struct conf *conf;
+
+		if (r == 0 &&
+		    (r = record_load_conf(record, json_object_get(g, "conf"), &conf, e)) == 0) {
+			if (!conf_find_app(conf, x.it.name))
+				r = err_set(e, -EINVAL, "app %s has no configuration", x.it.name);
+			else if (i == 0)
+				r = try_app(conf, &x, e);
+			conf_unref(conf);
+		}
+	}
+	inherited_done(&x);
+	return r;
+}
+
+int
+record_check(const json_t *record, struct err *e)
+{
+	json_int_t version = json_integer_value(json_object_get(record, "brood_record"));
+	const json_t *o;
+	struct conf *conf;
+	size_t i;
+	int r;
+
+	if (version < 1 || version > RECORD_VERSION)
+		return err_set(e, -EINVAL,
+		    "brood %s takes over records up to version %d, and this one has version %lld",
+		    PACKAGE_VERSION, RECORD_VERSION, (long long)version);
+	if (!json_is_string(json_object_get(json_object_get(record, "master"), "name")))
+		return err_set(e, -EINVAL, "the name of the master is missing");
+	r = record_load_conf(record, json_object_get(record, "conf"), &conf, e);
+	if (r < 0)
+		return r;
+	conf_unref(conf);
+	json_array_foreach(json_object_get(record, "apps"), i, o)
+	{
+		r = check_app(record, o, e);
+		if (r < 0)
+			return r;
+	}
+	return 0;
+}

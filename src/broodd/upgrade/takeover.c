@@ -1,0 +1,306 @@
+/*
+ * takeover: see the header. The order matters: the sockets are known before the launches that use them, the
+ * processes before the core, whose first actions are about them, and clients come last.
+ */
+#include "broodd/upgrade/takeover.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broodd/dispatch/dispatch.h"
+#include "broodd/balance/epollsets.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/secret.h"
+#include "broodd/control/control.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/succession.h"
+#include "broodd/upgrade/facts.h"
+#include "lib/proto/fields.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/tell.h"
+#include "broodd/configure.h"
+#include "broodd/upgrade/heir.h"
+#include "broodd/httpd.h"
+#include "broodd/upgrade/record.h"
+#include "broodd/restore.h"
+#include "broodd/compat/servers.h"
+#include "broodd/output/output.h"
+#include "broodd/worker/adopted.h"
+#include "broodd/intercept/interception.h"
+#include "broodd/worker/orphans.h"
+#include "broodd/worker/process.h"
+#include "lib/spawn/spawn.h"
+
+/* A master that was killed may have started so many workers after its last record. */
+#define LATER_WORKERS 4096
+
+/* --- options -------------------------------------------------------------------------------- */
+
+static void
+keep_private(void *arg, int fd)
+{
+	(void)arg;
+	(void)fd_set_cloexec(fd, true);
+}
+
+static void
+fill_options(const json_t *m, struct loop_options *o)
+{
+	o->source.path = json_string_value(json_object_get(m, "config"));
+	o->source.label = json_string_value(json_object_get(m, "label"));
+	o->name = json_string_value(json_object_get(m, "name"));
+	o->run_dir = json_string_value(json_object_get(m, "run_dir"));
+	o->directory = json_string_value(json_object_get(m, "directory"));
+	o->owns_terminal = json_is_true(json_object_get(m, "owns_terminal"));
+	o->adhoc = json_is_true(json_object_get(m, "adhoc"));
+	o->background = json_is_true(json_object_get(m, "background"));
+	o->keep_orphans = json_is_true(json_object_get(m, "keep_orphans"));
+	o->keep_trying = json_is_true(json_object_get(m, "keep_trying"));
+	o->ready_fd = -1;
+	o->lock_fd = (int)json_integer_value(json_object_get(m, "lock_fd"));
+	o->name_fd = (int)json_integer_value(json_object_get(m, "name_fd"));
+	o->umask = (mode_t)json_integer_value(json_object_get(m, "umask"));
+	o->watchdog_us = (uint64_t)json_integer_value(json_object_get(m, "watchdog_us"));
+	spawn_set_nofile((uint64_t)json_integer_value(json_object_get(m, "nofile")));
+}
+
+/* The configurations in the record are already expanded, so loading them names no variables. */
+static void
+restore_secrets(const json_t *names)
+{
+	for (size_t i = 0; i < json_array_size(names); i++) {
+		const char *name = json_string_value(json_array_get(names, i));
+		const char *value = name ? secure_getenv(name) : NULL;
+
+		if (value)
+			(void)secret_add(name, strlen(name), value);
+	}
+}
+
+int
+takeover_begin(int fd, struct loop_options *o, struct conf **ret, struct err *e)
+{
+	json_t *record = NULL;
+	int r = record_read(fd, &record, e);
+
+	fd_close(&fd);
+	if (r < 0)
+		return r;
+	fields_each_fd(record, keep_private, NULL);
+	r = record_check(record, e);
+	if (r == 0)
+		r = record_load_conf(record, json_object_get(record, "conf"), ret, e);
+	if (r < 0) {
+		json_decref(record);
+		return r;
+	}
+	o->inherited = record;
+	restore_secrets(json_object_get(json_object_get(record, "master"), "secret_names"));
+	fill_options(json_object_get(record, "master"), o);
+	return 0;
+}
+
+/* --- apps ----------------------------------------------------------------------------------- */
+
+/* One app with all generations that its workers have. */
+struct estate {
+	struct inherited_app app;
+	struct core_target target;
+	struct inherited_generation *others;
+	struct core_target *targets; /* of these */
+};
+
+static void
+estate_done(struct estate *x)
+{
+	inherited_done(&x->app);
+	mem_free(x->others);
+	mem_free(x->targets);
+}
+
+static int
+load_generation(
+    struct loop *l, const char *app, const json_t *facts, struct core_target *ret, struct err *e)
+{
+	struct conf *conf;
+	int r = record_load_conf(l->options.inherited, json_object_get(facts, "conf"), &conf, e);
+
+	if (r < 0)
+		return r;
+	r = configure_inherited_target(l, conf, conf_find_app(conf, app), facts, ret, e);
+	conf_unref(conf); /* the launch has a reference */
+	return r;
+}
+
+/* A generation that can't be prepared any more, because a file of an old release is gone, is left out: its
+ * workers get the generation of the app. */
+static void
+load_others(struct loop *l, struct estate *x, const json_t *generations)
+{
+	size_t n = json_array_size(generations), i;
+	const json_t *facts;
+	struct err e;
+
+	x->others = mem_calloc(n + 1, sizeof(*x->others));
+	x->targets = mem_calloc(n + 1, sizeof(*x->targets));
+	json_array_foreach(generations, i, facts)
+	{
+		struct core_target *t = x->targets ? &x->targets[x->app.others_len] : NULL;
+
+		if (i == 0 || !x->others || !t)
+			continue;
+		if (load_generation(l, x->app.it.name, facts, t, &e) < 0) {
+			log_debug("generation_gone", NULL, "%s", e.text);
+			continue;
+		}
+		x->others[x->app.others_len++] = (struct inherited_generation){
+		    .number = (unsigned)json_integer_value(json_object_get(facts, "number")),
+		    .released = json_is_true(json_object_get(facts, "released")),
+		    .target = t,
+		};
+	}
+	x->app.others = x->others;
+}
+
+static struct launch *
+launch_of(const struct estate *x, const struct inherited_worker *w)
+{
+	for (size_t i = 0; i < x->app.others_len; i++)
+		if (x->others[i].number == w->generation)
+			return x->others[i].target->launch;
+	return x->target.launch;
+}
+
+static int
+load_processes(struct loop *l, const struct estate *x, const json_t *processes, struct err *e)
+{
+	bool is_child = !record_is_of_killed(l->options.inherited);
+	int r = 0;
+
+	for (size_t i = 0; i < x->app.workers_len && r == 0; i++) {
+		const struct inherited_worker *w = &x->app.workers[i];
+
+		r = adopted_load(l, w->it.id, w->it.pid, launch_of(x, w), is_child,
+		    json_array_get(processes, i));
+	}
+	return r < 0 ? err_set(e, r, "app %s: %s", x->app.it.name, strerror(-r)) : 0;
+}
+
+static int
+load_app(struct loop *l, const json_t *facts, struct estate *x, struct err *e)
+{
+	const json_t *generations = json_object_get(facts, "generations");
+	int r = facts_load_app(facts, &x->app, e);
+
+	if (r < 0)
+		return r;
+	if (record_is_of_killed(l->options.inherited))
+		x->app.last_worker += LATER_WORKERS;
+	r = load_generation(l, x->app.it.name, json_array_get(generations, 0), &x->target, e);
+	if (r < 0)
+		return r;
+	output_use_prepared(l->output);
+	load_others(l, x, generations);
+	output_drop_prepared(l->output); /* old workers write where the new ones do */
+	x->target.inherited = &x->app;
+	return load_processes(l, x, json_object_get(facts, "processes"), e);
+}
+
+/* Loads all apps, and gives them to the core together. */
+static int
+load_apps(struct loop *l, const json_t *list, struct err *e)
+{
+	size_t n = json_array_size(list);
+	struct estate *apps = mem_calloc(n + 1, sizeof(*apps));
+	struct core_target *targets = mem_calloc(n + 1, sizeof(*targets));
+	int r = 0;
+
+	if (!apps || !targets) {
+		mem_free(apps);
+		mem_free(targets);
+		return err_set(e, -ENOMEM, "out of memory");
+	}
+	for (size_t i = 0; i < n && r == 0; i++) {
+		r = load_app(l, json_array_get(list, i), &apps[i], e);
+		targets[i] = apps[i].target;
+	}
+	if (r == 0)
+		r = configure_inherited(l, l->conf, targets, n, e);
+	for (size_t i = 0; i < n; i++)
+		estate_done(&apps[i]);
+	mem_free(apps);
+	mem_free(targets);
+	return r;
+}
+
+int
+takeover_sockets(struct loop *l, struct err *e)
+{
+	const json_t *record = l->options.inherited, *m = json_object_get(record, "master");
+
+	l->ctl.started_wall_ms = (uint64_t)json_integer_value(json_object_get(m, "started_ms"));
+	l->ctl.started_us = (uint64_t)json_integer_value(json_object_get(m, "started_us"));
+	facts_load_journal(json_object_get(record, "journal"), l->journal);
+	facts_load_metrics(json_object_get(record, "metrics"), l->metrics);
+	return launches_load(l, json_object_get(record, "launches"), e);
+}
+
+static void
+tell_succession(struct loop *l, const json_t *record)
+{
+	const char *version = json_string_value(json_object_get(record, "version"));
+	const json_t *m = json_object_get(record, "master");
+
+	if (record_is_of_killed(record))
+		tell(l, LOG_LEVEL_WARN, "master_adopts", NULL,
+		    "the master with pid %d was killed; pid %d goes on with its %u workers",
+		    (int)json_integer_value(json_object_get(m, "pid")), (int)l->ctl.pid,
+		    l->core->alive);
+	else
+		tell(l, LOG_LEVEL_INFO, "master_replaced", NULL,
+		    "brood %s has taken over from brood %s, pid %d", PACKAGE_VERSION, version,
+		    (int)l->ctl.pid);
+}
+
+/* Ends what a killed master had begun after its last record, and the stop that it was at. */
+static void
+clean_up(struct loop *l, const json_t *record)
+{
+	struct event ev = {.kind = EVENT_SHUTDOWN, .shutdown = {.mode = SHUTDOWN_GRACEFUL}};
+
+	rundir_sign_lock(l->options.lock_fd);
+	orphans_stop(l);
+	if (json_is_true(json_object_get(json_object_get(record, "master"), "stops")))
+		loop_step(l, &ev);
+}
+
+int
+takeover_apps(struct loop *l, struct err *e)
+{
+	const json_t *record = l->options.inherited;
+	int r;
+
+	servers_load_data(l, json_object_get(record, "node_data"));
+	interception_load(l, json_object_get(record, "keeper"));
+	r = load_apps(l, json_object_get(record, "apps"), e);
+	if (r < 0)
+		return r;
+	launches_settle(l);
+	output_taken_over(l->output);
+	output_load_lines(l->output, json_object_get(record, "lines"));
+	epollsets_load(l, json_object_get(record, "epollsets"));
+	dispatch_load(l, json_object_get(record, "dispatch"));
+	tell_succession(l, record);
+	httpd_follow(l);
+	restore_soon(l);
+	control_load(l);
+	heir_init(l);
+	if (record_is_of_killed(record))
+		clean_up(l, record);
+	/* No signal tells of processes that ended meanwhile. */
+	procs_on_child(l);
+	return 0;
+}

@@ -1,0 +1,315 @@
+/*
+ * upgrade: see the header.
+ */
+#include "broodd/upgrade/upgrade.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/succession.h"
+#include "lib/proto/fields.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/replies.h"
+#include "broodd/loop/tell.h"
+#include "broodd/httpd.h"
+#include "broodd/master.h"
+#include "broodd/upgrade/record.h"
+#include "broodd/output/output.h"
+#include "broodd/worker/adopted.h"
+#include "broodd/worker/process.h"
+#include "lib/linux/memfile.h"
+#include "lib/linux/notify.h"
+#include "lib/linux/proc.h"
+#include "lib/spawn/spawn.h"
+
+#define CHECK_MS  10000 /* time for the new program to check the record */
+#define LOOK_MS   5 /* between two looks at whether the master is busy */
+#define TELL_MS   1000 /* then the log says what the upgrade waits for */
+#define WAIT_MS   (10 * 60 * 1000) /* then it gives up */
+#define SETTLE_MS 1000 /* for messages that are under way to a worker */
+#define SAID_MAX  (16 * 1024)
+
+struct upgrade {
+	struct loop *loop;
+	char *program;
+	request_id request;
+	pid_t checker; /* the new program, while it checks the record; 0 = none */
+	int status_fd, said_fd;
+	uint64_t since_us; /* when the record was found good */
+	uint64_t calm_us; /* since when no operation is under way; 0 = one is */
+	bool told;
+	uv_timer_t timer;
+};
+
+extern char **environ;
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct upgrade *u = h->data;
+
+	mem_free(u->program);
+	mem_free(u);
+}
+
+static void
+end(struct upgrade *u)
+{
+	u->loop->master->upgrade = NULL;
+	if (u->checker > 0) {
+		procs_forget_helper(u->loop, u->checker);
+		(void)kill(u->checker, SIGKILL);
+	}
+	fd_close(&u->status_fd);
+	fd_close(&u->said_fd);
+	uv_close((uv_handle_t *)&u->timer, on_closed);
+}
+
+static void
+fail(struct upgrade *u, const char *why)
+{
+	struct loop *l = u->loop;
+	struct action reply = {
+	    .kind = ACTION_REPLY, .reply = {.request = u->request, .code = REPLY_FAILED}};
+
+	tell(l, LOG_LEVEL_ERROR, "upgrade_failed", NULL, "%s: %s; the master goes on as it is",
+	    u->program, why);
+	(void)snprintf(reply.text, sizeof(reply.text), "%s: %s", u->program, why);
+	end(u);
+	replies_deliver(l, &reply);
+}
+
+/* --- replacing the program ------------------------------------------------------------------ */
+
+static void
+let_through(void *arg, int fd)
+{
+	(void)arg;
+	(void)fd_set_cloexec(fd, false);
+}
+
+static void
+keep_private(void *arg, int fd)
+{
+	(void)arg;
+	(void)fd_set_cloexec(fd, true);
+}
+
+/* Executes the program. Returns only if that fails, with a negative errno; the master is as before then. */
+static int
+replace_program(struct upgrade *u, const json_t *record)
+{
+	struct loop *l = u->loop;
+	int fd = record_write(record), r;
+	char number[16], *argv[] = {"broodd", "--take-over", number, NULL};
+	sigset_t all, before;
+
+	if (fd < 0)
+		return fd;
+	(void)snprintf(number, sizeof(number), "%d", fd);
+	/* The new program finds signals that come meanwhile when it has its handlers. */
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, &before);
+	fields_each_fd(record, let_through, NULL);
+	let_through(NULL, fd);
+	notify_manager_hand_over(l->options.watchdog_us);
+	(void)execve(u->program, argv, environ);
+	r = -errno;
+	(void)notify_manager_init();
+	fields_each_fd(record, keep_private, NULL);
+	(void)sigprocmask(SIG_SETMASK, &before, NULL);
+	fd_close(&fd);
+	return r;
+}
+
+static void
+become_new(struct upgrade *u)
+{
+	struct loop *l = u->loop;
+	json_t *record;
+	int r;
+
+	httpd_done(l); /* the new master starts another, which needs the address */
+	output_settle(l->output);
+	record = record_save(l, RECORD_PASSED);
+	r = record ? replace_program(u, record) : -ENOMEM;
+	json_decref(record);
+	httpd_follow(l);
+	fail(u, strerror(-r));
+}
+
+/* --- waiting -------------------------------------------------------------------------------- */
+
+static bool
+is_settled(const struct loop *l)
+{
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+		const struct proc *p = procs_find((struct loop *)(uintptr_t)l, w->id);
+
+		if (p && !adopted_is_settled(p))
+			return false;
+	}
+	return output_is_settled(l->output);
+}
+
+static void
+tell_waiting(struct upgrade *u, const char *why)
+{
+	if (u->told || clock_now_us() - u->since_us < TELL_MS * 1000)
+		return;
+	u->told = true;
+	tell(u->loop, LOG_LEVEL_INFO, "upgrade_waits", NULL, "the upgrade waits: %s", why);
+}
+
+static void
+on_look(uv_timer_t *timer)
+{
+	struct upgrade *u = timer->data;
+	uint64_t now_us = clock_now_us();
+	const char *why = core_why_busy(u->loop->core);
+	char text[256];
+
+	if (why) {
+		u->calm_us = 0;
+		tell_waiting(u, why);
+		if (now_us - u->since_us < WAIT_MS * 1000ull)
+			return;
+		(void)snprintf(text, sizeof(text), "%s for too long", why);
+		fail(u, text);
+		return;
+	}
+	if (u->calm_us == 0)
+		u->calm_us = now_us;
+	if (is_settled(u->loop) || now_us - u->calm_us > SETTLE_MS * 1000)
+		become_new(u);
+}
+
+/* --- checking ------------------------------------------------------------------------------- */
+
+static void
+on_check_late(uv_timer_t *timer)
+{
+	fail(timer->data, "it did not check the record within 10 s");
+}
+
+static void
+on_checked(void *arg, pid_t pid, int wait_status)
+{
+	struct upgrade *u = arg;
+	struct str why = {0}, said = {0};
+
+	(void)pid;
+	u->checker = 0;
+	memfile_add_last_line(u->said_fd, &said);
+	if (wait_status == 0 && strcmp(str_text(&said), RECORD_ACCEPTED) == 0) {
+		u->since_us = clock_now_us();
+		(void)uv_timer_start(&u->timer, on_look, 0, LOOK_MS);
+		str_free(&said);
+		return;
+	}
+	if (wait_status == 0 || (WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 64))
+		str_add(&why, "it is no broodd that can take over from another");
+	else if (said.len > 0)
+		str_add(&why, str_text(&said));
+	else
+		spawn_add_end(&why, u->status_fd, wait_status);
+	fail(u, str_text(&why));
+	str_free(&why);
+	str_free(&said);
+}
+
+static int
+start_check(struct upgrade *u)
+{
+	struct loop *l = u->loop;
+	char *argv[] = {"broodd", "--check-record", NULL};
+	json_t *record = record_save(l, RECORD_PASSED);
+	int fd = record ? record_write(record) : -ENOMEM, r = fd;
+	struct spawn_result result;
+
+	json_decref(record);
+	if (r >= 0)
+		r = u->said_fd = memfile_new("said", "", 0, SAID_MAX);
+	if (r >= 0) {
+		const int fds[] = {fd, launch_null_fd(l), u->said_fd};
+		const struct spawn_spec spec =
+		    spawn_plain(u->program, argv, l->options.environ, fds, 3);
+
+		r = spawn_process(&spec, &result);
+	}
+	fd_close(&fd);
+	if (r < 0)
+		return r;
+	u->checker = result.pid;
+	u->status_fd = result.status_fd;
+	return procs_add_helper(l, result.pid, on_checked, u);
+}
+
+/* Returns the path from which this program was started, which may have another file by now. */
+static char *
+own_path(void)
+{
+	static const char deleted[] = " (deleted)";
+	char path[PATH_MAX];
+	ssize_t n = readlink("/proc/self/exe", path, sizeof(path) - 1);
+	size_t cut = sizeof(deleted) - 1;
+
+	if (n <= 0)
+		return NULL;
+	path[n] = '\0';
+	if ((size_t)n > cut && strcmp(path + n - cut, deleted) == 0)
+		path[(size_t)n - cut] = '\0';
+	return mem_strdup(path);
+}
+
+int
+upgrade_begin(struct loop *l, const char *program, request_id request, struct err *e)
+{
+	struct upgrade *u;
+	int r;
+
+	if (l->master->upgrade)
+		return err_set(e, -EBUSY, "an upgrade is under way already");
+	if (l->core->shutdown != SHUTDOWN_NONE)
+		return err_set(e, -ECANCELED, "the master is stopping");
+	if (program && program[0] != '/')
+		return err_set(e, -EINVAL, "%s: not an absolute path", program);
+	u = mem_calloc(1, sizeof(*u));
+	if (!u)
+		return err_set(e, -ENOMEM, "out of memory");
+	u->loop = l;
+	u->request = request;
+	u->status_fd = u->said_fd = -1;
+	u->program = program ? mem_strdup(program) : own_path();
+	(void)uv_timer_init(&l->uv, &u->timer); /* cannot fail */
+	u->timer.data = u;
+	l->master->upgrade = u;
+	r = !u->program ? -ENOMEM : access(u->program, X_OK) < 0 ? -errno : start_check(u);
+	if (r < 0) {
+		(void)err_set(e, r, "%s: %s", u->program ? u->program : "broodd", strerror(-r));
+		end(u);
+		return r;
+	}
+	(void)uv_timer_start(&u->timer, on_check_late, CHECK_MS, 0);
+	return 0;
+}
+
+void
+upgrade_done(struct loop *l)
+{
+	if (l->master->upgrade)
+		end(l->master->upgrade);
+}

@@ -1,0 +1,119 @@
+/*
+ * adopted: see the header.
+ */
+#include "broodd/worker/adopted.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/proto/fields.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/output/output.h"
+#include "broodd/intercept/bindings.h"
+#include "broodd/worker/channel.h"
+#include "broodd/intercept/claims.h"
+#include "broodd/compat/einhorn.h"
+#include "broodd/worker/foreign.h"
+#include "broodd/worker/groups.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/protocol.h"
+#include "broodd/worker/ready.h"
+
+#define OF(name, member, kind, most) FIELD_OF(struct proc, name, member, kind, most)
+#define REPORT(name, member)         OF(name, report.member, FIELD_UINT, UINT64_MAX)
+
+static const struct field proc_fields[] = {
+    OF("app", app, FIELD_TEXT, 0),
+    OF("slot", slot, FIELD_UINT, UINT32_MAX),
+    OF("generation", generation, FIELD_UINT, UINT32_MAX),
+    OF("cpu_us", cpu_us, FIELD_UINT, UINT64_MAX),
+    OF("channel_inode", channel_inode, FIELD_UINT, UINT64_MAX),
+    OF("status", report.status, FIELD_TEXT, 0),
+    OF("has_beat", report.has_beat, FIELD_BOOL, 0),
+    REPORT("beat_us", beat_us),
+    REPORT("lag_us", lag_us),
+    REPORT("conns", conns),
+    REPORT("requests", requests),
+    REPORT("stolen", stolen),
+    REPORT("messages_in", messages_in),
+    REPORT("messages_out", messages_out),
+    REPORT("messages_skipped", messages_skipped),
+    REPORT("faults", faults),
+};
+
+#define PROC_FIELDS (sizeof(proc_fields) / sizeof(*proc_fields))
+
+bool
+adopted_is_settled(const struct proc *p)
+{
+	return channel_is_settled(p->channel) &&
+	       (!p->node || p->loop->protocol->is_settled(p->node));
+}
+
+json_t *
+adopted_save(const struct proc *p)
+{
+	json_t *o = json_object();
+
+	fields_save(o, proc_fields, PROC_FIELDS, p);
+	(void)json_object_set_new(o, "channel_number", json_integer(p->channel_number));
+	if (p->notify_path)
+		(void)json_object_set_new(o, "notify_path", fields_text(p->notify_path));
+	foreign_save(p, o);
+	channel_save(p->channel, o);
+	readiness_save(p->readiness, o);
+	einhorn_save(p->einhorn, o);
+	if (p->output)
+		output_source_save(p->output, o);
+	(void)json_object_set_new(o, "claims", claims_save(p));
+	if (p->bindings)
+		(void)json_object_set_new(o, "bindings", bindings_save(p));
+	if (p->node)
+		(void)json_object_set_new(o, "node", p->loop->protocol->save(p->node));
+	return o;
+}
+
+/* Opens the connections to the worker. The worker goes on without one that fails. */
+static void
+open_parts(struct proc *p, struct launch *la, const json_t *o)
+{
+	const struct conf_app *conf = launch_conf(la);
+	const json_t *node = json_object_get(o, "node");
+
+	p->readiness = readiness_load(p, o);
+	(void)einhorn_load(p, o, &p->einhorn);
+	if (node && (p->node = p->loop->protocol->open(p)))
+		p->loop->protocol->load(p->node, node);
+	p->channel = channel_load(p, o, conf->message_max);
+	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
+		p->output =
+		    output_source_load(p->loop->output, conf, p->slot, p->generation, p->pid, o);
+	claims_load(p->loop, p, json_object_get(o, "claims"));
+	bindings_load(p, json_object_get(o, "bindings"));
+}
+
+int
+adopted_load(
+    struct loop *l, worker_id worker, pid_t pid, struct launch *la, bool is_child, const json_t *o)
+{
+	const char *path = json_string_value(json_object_get(o, "notify_path"));
+	struct proc *p = proc_new(l, worker);
+	int r;
+
+	if (!p)
+		return -ENOMEM;
+	(void)fields_load(o, proc_fields, PROC_FIELDS, p);
+	p->channel_number = (int)json_integer_value(json_object_get(o, "channel_number"));
+	p->notify_path = path ? strdup(path) : NULL;
+	proc_born(p, pid, -1);
+	r = p->by_pid.tbl ? foreign_load(p, o, is_child) : -ENOMEM;
+	if (r < 0) {
+		proc_close(p);
+		return r;
+	}
+	groups_set_memory(p, launch_conf(la));
+	open_parts(p, la, o);
+	return 0;
+}

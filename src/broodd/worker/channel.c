@@ -1,0 +1,974 @@
+/*
+ * channel: see the header.
+ *
+ * One turn of the loop reads at most one portion. Each frame costs tokens, and a long frame costs
+ * more, so that neither many small frames nor a few large ones block the master (W4). ipc/msg
+ * copies the content of messages into plain fields; the text itself is not kept.
+ *
+ * With workers of Node's cluster, the protocol of src/node gets each frame first. It leaves the
+ * frames that the program itself sent, and these are processed like those of any other worker.
+ *
+ * Descriptors are sent with the first byte of their line, so that the worker knows which line they
+ * belong to. If the line can be sent at once, the caller's descriptors are sent; they are
+ * duplicated only if the line has to wait.
+ */
+#include "broodd/worker/channel.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <linux/sockios.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <sys/socket.h>
+#include <sys/types.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/util/units.h"
+#include "broodd/core/cluster.h"
+#include "lib/proto/fields.h"
+#include "lib/proto/frame.h"
+#include "lib/proto/msg.h"
+#include "lib/proto/nodecluster.h"
+#include "lib/proto/outq.h"
+#include "broodd/launch/advice.h"
+#include "broodd/loop/balancer.h"
+#include "broodd/loop/loop.h"
+#include "broodd/compat/einhorn.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/protocol.h"
+#include "broodd/worker/throttle.h"
+
+#define CHANNEL_READ_BYTES   (16 * 1024)
+#define CHANNEL_DRAIN_READS  32
+#define CHANNEL_TOKEN_BYTES  4096 /* a frame costs one token, and one more for each 4 KiB */
+#define CHANNEL_CONTROL_HEAD "{\"brood\""
+#define CHANNEL_FDS_MAX      8192 /* most descriptors that may wait for one worker */
+#define CHANNEL_RETRY_MS     20
+#define CHANNEL_TAKE_FDS     16 /* descriptors in one read; the kernel closes any others */
+
+/* Descriptors that are sent with one line. */
+struct parcel {
+	unsigned *waiting; /* sum over all parcels of the channel */
+	unsigned len;
+	bool copied; /* fds are duplicates, which release_parcel() closes */
+	int fds[];
+};
+
+struct channel {
+	struct throttle throttle;
+	uv_poll_t poll;
+	struct proc *proc;
+	int fd;
+	int polled; /* events that `poll` waits for; 0 = it is stopped */
+	struct frame_reader reader;
+	size_t message_max;
+	struct outq queue;
+	uv_timer_t retry; /* sends again after the kernel refused descriptors */
+	unsigned waiting_fds;
+	bool speaks;
+	bool paused; /* out of tokens: the master does not read the channel */
+	bool ended; /* the worker closed its end */
+	bool closed;
+	bool has_ring; /* sockets of the shared epoll set were sent */
+	unsigned handles;
+	unsigned cost; /* in tokens, of the frames of this read */
+	uint64_t last_ping;
+};
+
+static void on_poll(uv_poll_t *h, int status, int events);
+
+static void
+on_closed(uv_handle_t *h)
+{
+	struct channel *c = h->data;
+
+	if (--c->handles > 0)
+		return;
+	frame_reader_done(&c->reader);
+	outq_done(&c->queue);
+	mem_free(c);
+}
+
+/* Polls for the events that the channel waits for. */
+static void
+arm(struct channel *c)
+{
+	int events = 0;
+
+	if (c->closed || c->ended)
+		return;
+	if (!c->paused)
+		events |= UV_READABLE;
+	if (!outq_is_empty(&c->queue) && !uv_is_active((uv_handle_t *)&c->retry))
+		events |= UV_WRITABLE;
+	if (events == c->polled)
+		return; /* libuv would register the descriptor again, at two system calls a message */
+	c->polled = events;
+	if (events)
+		(void)uv_poll_start(&c->poll, events, on_poll); /* epoll_ctl is done later */
+	else
+		(void)uv_poll_stop(&c->poll);
+}
+
+static void
+on_refilled(void *arg)
+{
+	struct channel *c = arg;
+
+	c->paused = false;
+	arm(c);
+}
+
+static ssize_t
+send_parcel(int fd, const char *data, size_t len, const struct parcel *parcel)
+{
+	union {
+		struct cmsghdr head; /* for its alignment */
+		char bytes[CMSG_SPACE(sizeof(int) * CHANNEL_PARCEL_MAX)];
+	} control;
+	struct iovec part = {.iov_base = (void *)(uintptr_t)data, .iov_len = len};
+	struct msghdr m = {.msg_iov = &part, .msg_iovlen = 1, .msg_control = &control};
+	struct cmsghdr *head;
+
+	memset(&control, 0, sizeof(control));
+	m.msg_controllen = CMSG_SPACE(sizeof(int) * parcel->len);
+	head = CMSG_FIRSTHDR(&m);
+	head->cmsg_level = SOL_SOCKET;
+	head->cmsg_type = SCM_RIGHTS;
+	head->cmsg_len = CMSG_LEN(sizeof(int) * parcel->len);
+	memcpy(CMSG_DATA(head), parcel->fds, sizeof(int) * parcel->len);
+	return sendmsg(fd, &m, MSG_DONTWAIT | MSG_NOSIGNAL);
+}
+
+static void on_retry(uv_timer_t *h);
+
+/* Writes as much as possible without blocking. Returns false if the worker takes no more data: then nothing waits for it
+ * any longer, since a socket that fails is always writable and would keep the loop busy. The worker may still send. */
+static bool
+flush(struct channel *c)
+{
+	const char *data;
+	size_t len;
+
+	while (!c->closed && (len = outq_peek(&c->queue, &data)) > 0) {
+		const struct parcel *parcel = outq_rider(&c->queue);
+		ssize_t n = parcel ? send_parcel(c->fd, data, len, parcel)
+		                   : send(c->fd, data, len, MSG_DONTWAIT | MSG_NOSIGNAL);
+
+		if (n >= 0) {
+			outq_advance(&c->queue, (size_t)n);
+		} else if (errno == EAGAIN) {
+			break; /* on_poll() goes on */
+		} else if (errno == ETOOMANYREFS || errno == ENOBUFS || errno == ENOMEM) {
+			/* The kernel has too many descriptors in transit, or no memory. No event tells when
+			 * that is over. */
+			(void)uv_timer_start(&c->retry, on_retry, CHANNEL_RETRY_MS, 0);
+			break;
+		} else if (errno != EINTR) {
+			outq_done(&c->queue);
+			return false;
+		}
+	}
+	return true;
+}
+
+static void
+on_retry(uv_timer_t *h)
+{
+	struct channel *c = h->data;
+
+	(void)flush(c);
+	arm(c);
+}
+
+static bool
+push(struct channel *c, struct str *line, bool droppable)
+{
+	int r = -ENOMEM;
+	bool is_kept;
+
+	if (!str_failed(line) && !c->closed && !c->ended)
+		r = outq_push(&c->queue, line->data, line->len, droppable);
+	str_free(line);
+	if (r < 0)
+		return false;
+	is_kept = flush(c);
+	arm(c);
+	return is_kept;
+}
+
+static void
+release_parcel(void *arg)
+{
+	struct parcel *p = arg;
+
+	*p->waiting -= p->len;
+	for (unsigned i = 0; p->copied && i < p->len; i++)
+		fd_close(&p->fds[i]);
+	mem_free(p);
+}
+
+/* Duplicates the descriptors of a line that has to wait, because the caller may close its own. */
+static int
+copy_parcel(struct parcel *p)
+{
+	for (unsigned i = 0; i < p->len; i++) {
+		int fd = fcntl(p->fds[i], F_DUPFD_CLOEXEC, 3);
+		int r = -errno;
+
+		if (fd < 0) {
+			while (i-- > 0)
+				fd_close(&p->fds[i]);
+			return r;
+		}
+		p->fds[i] = fd;
+	}
+	p->copied = true;
+	return 0;
+}
+
+/* Sends a control line with descriptors, which stay the caller's. With `now` it fails if the line
+ * would have to wait for the worker to read, so that the caller can choose another worker. */
+static int
+push_parcel(struct channel *c, struct str *line, const int *fds, unsigned n, bool now)
+{
+	size_t size = sizeof(struct parcel) + n * sizeof(*fds);
+	struct parcel *p, *left;
+	int r = 0;
+
+	if (!c || c->closed || c->ended)
+		r = -ENOTCONN;
+	else if (n > CHANNEL_PARCEL_MAX || c->waiting_fds + n > CHANNEL_FDS_MAX)
+		r = -ENOBUFS;
+	else if (now && !outq_is_empty(&c->queue))
+		r = -EAGAIN;
+	p = r == 0 && !str_failed(line) ? mem_calloc(1, size) : NULL;
+	if (!p) {
+		str_free(line);
+		return r < 0 ? r : -ENOMEM;
+	}
+	p->waiting = &c->waiting_fds;
+	c->waiting_fds += p->len = n;
+	memcpy(p->fds, fds, n * sizeof(*fds));
+	r = outq_push_rider(&c->queue, line->data, line->len, p, release_parcel);
+	str_free(line);
+	if (r < 0)
+		return r;
+	if (!flush(c))
+		r = -ENOTCONN;
+	left = outq_last_rider(&c->queue);
+	if (left)
+		r = now ? -EAGAIN : copy_parcel(left);
+	if (r < 0)
+		outq_take_back(&c->queue);
+	arm(c);
+	return r;
+}
+
+bool
+channel_send_line(struct channel *c, struct str *line, bool droppable)
+{
+	if (c)
+		return push(c, line, droppable);
+	str_free(line);
+	return false;
+}
+
+int
+channel_send_handle(struct channel *c, const struct str *line, int fd)
+{
+	struct str copy = {0};
+
+	str_add_n(&copy, line->data, line->len);
+	return push_parcel(c, &copy, &fd, 1, false);
+}
+
+static void
+step(struct channel *c, enum event_kind kind, const char *reason)
+{
+	struct event ev = {.kind = kind, .worker = c->proc->worker};
+
+	if (reason)
+		ev.text.reason = reason;
+	loop_step(c->proc->loop, &ev);
+}
+
+static void
+fault(struct channel *c, const char *why)
+{
+	struct proc *p = c->proc;
+
+	p->report.faults++;
+	p->channel = NULL;
+	channel_close(c);
+	if (p->node)
+		p->loop->protocol->end(p->node);
+	/* The channel is closed, but c is not freed before libuv has closed its handles. */
+	step(c, EVENT_PROTOCOL_FAULT, why);
+}
+
+/* The worker has sent its first control message. It uses brood's protocol, so the master may send
+ * it messages from now on. */
+static void
+greet(struct channel *c)
+{
+	struct proc *p = c->proc;
+	const struct worker *w = core_find_worker(p->loop->core, p->worker);
+	struct str line = {0};
+
+	c->speaks = true;
+	msg_add_hello(&line, p->app, p->slot, p->generation, w && w->leads);
+	(void)push(c, &line, false); /* out of memory: the worker gets no greeting */
+	step(c, EVENT_SPOKE, NULL);
+}
+
+static void
+take_ready(struct channel *c)
+{
+	struct proc *p = c->proc;
+	const struct event ev = {
+	    .kind = EVENT_READY,
+	    .worker = p->worker,
+	    .ready = {.by = READY_BY_CHANNEL},
+	};
+
+	loop_step(p->loop, &ev);
+}
+
+static void
+take_ring(struct proc *p, const struct msg *m)
+{
+	const struct event ev = {
+	    .kind = EVENT_EPOLLSET,
+	    .worker = p->worker,
+	    .epollset = {.neighbours = m->neighbours},
+	};
+
+	loop_step(p->loop, &ev);
+}
+
+static void
+note_beat(struct worker_report *r, const struct msg *m)
+{
+	r->has_beat = true;
+	r->beat_us = clock_now_us();
+	if (m->has_lag)
+		r->lag_us = m->lag_us;
+	if (m->has_busy)
+		r->busy = m->busy;
+	if (m->has_conns)
+		r->conns = m->conns;
+	if (m->has_requests)
+		r->requests = m->requests;
+	if (m->has_stolen)
+		r->stolen = m->stolen;
+}
+
+/* The core learns how many requests the worker has served only when they reach its limit. */
+static void
+take_beat(struct proc *p, const struct msg *m)
+{
+	const struct worker *w =
+	    m->has_requests ? core_find_worker(p->loop->core, p->worker) : NULL;
+	const struct event ev = {
+	    .kind = EVENT_REQUESTS,
+	    .worker = p->worker,
+	    .requests = {.n = m->requests},
+	};
+
+	note_beat(&p->report, m);
+	if (w && w->most_requests > 0 && m->requests >= w->most_requests)
+		loop_step(p->loop, &ev);
+}
+
+/* Finds the workers that a message is for: "web.2", "web.*", "web" or "leader". Messages stay
+ * inside the sender's app, since app names are no secret and another app's workers may run as
+ * another user. *ret_slot = -1 means all workers except *ret_not_slot. */
+static bool
+find_target(const struct proc *p, const char *to, int *ret_slot, int *ret_not_slot)
+{
+	const struct app *a = core_find_app(p->loop->core, p->app);
+	size_t len = strlen(p->app);
+	uint64_t slot;
+
+	*ret_slot = *ret_not_slot = -1;
+	if (strcmp(to, "leader") == 0) {
+		if (a && a->leader)
+			*ret_slot = (int)a->leader->number;
+		return *ret_slot >= 0;
+	}
+	if (strncmp(to, p->app, len) != 0)
+		return false;
+	if (to[len] == '\0' || strcmp(to + len, ".*") == 0) {
+		*ret_not_slot = (int)p->slot;
+		return true;
+	}
+	if (to[len] != '.' || units_parse_uint(to + len + 1, CONF_WORKERS_MAX, &slot) != 0)
+		return false;
+	*ret_slot = (int)slot;
+	return true;
+}
+
+static void
+take_send(struct proc *p, const struct msg *m)
+{
+	int slot, not_slot;
+	char from[64];
+
+	snprintf(from, sizeof(from), "%s.%u", p->app, p->slot);
+	if (!find_target(p, m->to, &slot, &not_slot))
+		return;
+	if (!p->node || p->loop->protocol->send_fd(p->node, slot, not_slot, from, m->data) < 0)
+		(void)channel_send_message(p->loop, p->app, slot, not_slot, from, m->data);
+}
+
+static void
+take(struct channel *c, const struct msg *m)
+{
+	struct proc *p = c->proc;
+
+	switch (m->kind) {
+	case MSG_APPLICATION:
+		p->report.messages_skipped++;
+		if (p->node)
+			advice_on_primary(p->loop, p->app, p->slot);
+		break;
+	case MSG_READY:
+	case MSG_READY_BARE:
+		take_ready(c);
+		break;
+	case MSG_BEAT:
+		take_beat(p, m);
+		break;
+	case MSG_STATUS:
+		snprintf(p->report.status, sizeof(p->report.status), "%s", m->text);
+		break;
+	case MSG_METRIC:
+		if (!metrics_report(p->loop->metrics, p->app, p->worker, m->metric_name,
+		        m->metric_type, m->metric_labels, m->metric_value))
+			p->report.messages_skipped++;
+		break;
+	case MSG_SEND:
+		take_send(p, m);
+		break;
+	case MSG_REPLACE:
+		step(c, EVENT_REPLACE, m->text);
+		break;
+	case MSG_STOPPING:
+		step(c, EVENT_STOPPING, NULL);
+		break;
+	case MSG_PONG:
+		p->loop->balancer->awake(p->loop, p);
+		step(c, EVENT_ALIVE, NULL);
+		break;
+	case MSG_RING:
+		take_ring(p, m);
+		break;
+	case MSG_TAKE:
+		/* This message comes once for each connection and costs nothing. */
+		if (p->loop->balancer->take(p->loop, p))
+			c->cost--;
+		else
+			p->report.messages_skipped++;
+		break;
+	case MSG_UNKNOWN:
+		p->report.messages_skipped++;
+		break;
+	case MSG_FAULT:
+		fault(c, m->text);
+		break;
+	case MSG_KIND_MAX:
+		break;
+	}
+}
+
+static bool
+is_control(const struct msg *m)
+{
+	return m->kind != MSG_APPLICATION && m->kind != MSG_READY_BARE && m->kind != MSG_FAULT;
+}
+
+static bool
+send_copy(struct channel *c, const char *data, size_t len)
+{
+	struct str copy = {0};
+
+	str_add_n(&copy, data, len);
+	return push(c, &copy, true);
+}
+
+/* Returns true if the worker accepts messages: it has sent a message of brood's protocol, or it
+ * belongs to Node's cluster, where programs have an event for messages. */
+static bool
+takes_messages(const struct proc *p)
+{
+	return p && p->channel && !p->channel->ended && (p->channel->speaks || p->node);
+}
+
+/* Forwards a message to all other workers of the app if relay = all. Draining workers get it, too,
+ * because they still have clients. Only valid JSON is forwarded: anything else would end a Node
+ * process. Returns false if the message is not forwarded. */
+static bool
+relay(struct proc *p, const char *data, size_t len)
+{
+	const struct worker *w, *next, *from = core_find_worker(p->loop->core, p->worker);
+	struct str line = {0};
+	struct node_msg m;
+
+	if (!from || from->generation->conf->relay != RELAY_ALL)
+		return false;
+	node_decode(data, len, false, &m);
+	if (m.kind != NODE_USER || !m.well_formed)
+		return false;
+	node_add_user(&line, data, len);
+	HASH_ITER (by_id, p->loop->core->workers, w, next) {
+		struct proc *to = w->app == from->app && w != from ? procs_find(p->loop, w->id)
+		                                                   : NULL;
+
+		if (takes_messages(to) && !str_failed(&line) &&
+		    send_copy(to->channel, line.data, line.len))
+			to->report.messages_out++;
+	}
+	str_free(&line);
+	return true;
+}
+
+static void
+take_frame(struct channel *c, enum frame_kind kind, const char *data, size_t len)
+{
+	struct msg m;
+
+	if (kind == FRAME_TOO_LONG || len > c->message_max) {
+		if (len >= strlen(CHANNEL_CONTROL_HEAD) &&
+		    memcmp(data, CHANNEL_CONTROL_HEAD, strlen(CHANNEL_CONTROL_HEAD)) == 0)
+			fault(c, "control message longer than message_max");
+		else
+			c->proc->report.messages_skipped++;
+		return;
+	}
+	msg_decode(data, len, &m);
+	if (is_control(&m) && !c->speaks)
+		greet(c);
+	if (!c->closed && !(m.kind == MSG_APPLICATION &&
+	                      (einhorn_take(c->proc, data, len) || relay(c->proc, data, len))))
+		take(c, &m);
+	msg_done(&m);
+}
+
+static bool
+on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
+{
+	struct channel *c = arg;
+	const struct protocol *protocol = c->proc->loop->protocol;
+	struct node *node = c->proc->node;
+	unsigned cost = 1 + (unsigned)(len / CHANNEL_TOKEN_BYTES);
+
+	c->proc->report.messages_in++;
+	if (!node || !protocol->take(node, kind, &data, &len, &cost))
+		take_frame(c, kind, data, len);
+	if (node)
+		protocol->drop_fd(node);
+	c->cost += cost;
+	return !c->closed;
+}
+
+/* The worker closed its end of the channel. An unfinished frame is counted, but is no reason to
+ * close the channel as after other faults: a worker that is being killed leaves one, too, and its
+ * exit is about to be reported. The core gives the worker a grace period. */
+static void
+take_end(struct channel *c)
+{
+	bool cut = c->reader.len > 0;
+
+	c->ended = true;
+	(void)uv_poll_stop(&c->poll);
+	if (cut)
+		c->proc->report.faults++;
+	if (c->proc->node)
+		c->proc->loop->protocol->end(c->proc->node);
+	if (c->speaks || c->proc->node)
+		step(c, EVENT_CHANNEL_CLOSED, NULL);
+}
+
+/* Reads from the channel. Only workers of Node's cluster send descriptors; those of other workers
+ * are not received. */
+static ssize_t
+receive(struct channel *c, char *buf, size_t size)
+{
+	union {
+		struct cmsghdr head; /* for its alignment */
+		char bytes[CMSG_SPACE(sizeof(int) * CHANNEL_TAKE_FDS)];
+	} control;
+	struct iovec part = {.iov_base = buf, .iov_len = size};
+	struct msghdr m = {.msg_iov = &part,
+	    .msg_iovlen = 1,
+	    .msg_control = &control,
+	    .msg_controllen = sizeof(control)};
+	ssize_t n;
+
+	if (!c->proc->node)
+		return recv(c->fd, buf, size, MSG_DONTWAIT);
+	n = recvmsg(c->fd, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+	for (struct cmsghdr *h = n >= 0 ? CMSG_FIRSTHDR(&m) : NULL; h; h = CMSG_NXTHDR(&m, h)) {
+		size_t len = (h->cmsg_len - CMSG_LEN(0)) / sizeof(int);
+
+		for (size_t i = 0; h->cmsg_type == SCM_RIGHTS && i < len; i++) {
+			int fd;
+
+			memcpy(&fd, CMSG_DATA(h) + i * sizeof(fd), sizeof(fd));
+			c->proc->loop->protocol->add_fd(c->proc->node, fd);
+		}
+	}
+	return n;
+}
+
+/* Reads one portion. Returns false if there is no more data, or if the channel is closed. */
+static bool
+read_once(struct channel *c)
+{
+	static char buf[CHANNEL_READ_BYTES]; /* one thread uses it, and only during this call */
+	ssize_t n;
+
+	do {
+		n = receive(c, buf, sizeof(buf));
+	} while (n < 0 && errno == EINTR);
+	if (n < 0 && (errno == EAGAIN || errno == EWOULDBLOCK))
+		return false;
+	if (n <= 0) {
+		take_end(c);
+		return false;
+	}
+	c->cost = 0;
+	(void)frame_reader_feed(
+	    &c->reader, buf, (size_t)n, on_frame, c); /* -ENOMEM: one line lost */
+	return !c->closed;
+}
+
+static void
+on_poll(uv_poll_t *h, int status, int events)
+{
+	struct channel *c = h->data;
+
+	if (status < 0) {
+		take_end(c);
+		return;
+	}
+	if (events & UV_WRITABLE)
+		(void)flush(c);
+	if ((events & UV_READABLE) && read_once(c) && !throttle_take(&c->throttle, c->cost))
+		c->paused = true;
+	arm(c);
+}
+
+struct channel *
+channel_open(struct proc *p, int fd, size_t message_max)
+{
+	struct channel *c = mem_calloc(1, sizeof(*c));
+	size_t frame_max = message_max;
+
+	if (!c || uv_poll_init(&p->loop->uv, &c->poll, fd) < 0) {
+		mem_free(c);
+		fd_close(&fd);
+		return NULL;
+	}
+	c->proc = p;
+	c->fd = fd;
+	c->message_max = message_max;
+	if (p->node && frame_max < p->loop->protocol->frame_max)
+		frame_max = p->loop->protocol->frame_max;
+	frame_reader_init(&c->reader, frame_max);
+	outq_init(&c->queue, CHANNEL_QUEUE_BYTES + (message_max > CHANNEL_QUEUE_BYTES ? message_max : 0));
+	(void)throttle_init(&c->throttle, &p->loop->uv, on_refilled, c); /* cannot fail */
+	(void)uv_timer_init(&p->loop->uv, &c->retry); /* cannot fail */
+	c->poll.data = c->throttle.timer.data = c->retry.data = c;
+	c->handles = 3;
+	arm(c);
+	return c;
+}
+
+void
+channel_drain(struct channel *c)
+{
+	if (!c || c->ended)
+		return;
+	for (int i = 0; i < CHANNEL_DRAIN_READS && !c->closed; i++)
+		if (!read_once(c))
+			break;
+}
+
+void
+channel_close(struct channel *c)
+{
+	if (!c || c->closed)
+		return;
+	c->closed = true;
+	uv_close((uv_handle_t *)&c->poll, on_closed);
+	throttle_close(&c->throttle, on_closed);
+	uv_close((uv_handle_t *)&c->retry, on_closed);
+	fd_close(&c->fd);
+}
+
+void
+channel_send_drain(struct channel *c, uint64_t deadline_ms)
+{
+	struct str line = {0};
+
+	if (c && c->speaks) {
+		msg_add_drain(&line, deadline_ms);
+		(void)push(c, &line, false); /* out of memory: the core's deadline remains */
+	}
+	if (c && c->proc->node)
+		c->proc->loop->protocol->drain(c->proc->node);
+}
+
+void
+channel_send_leader(struct channel *c, bool leads)
+{
+	struct str line = {0};
+
+	if (!c || !c->speaks)
+		return;
+	msg_add_leader(&line, leads);
+	(void)push(c, &line, false);
+}
+
+void
+channel_send_ping(struct channel *c)
+{
+	struct str line = {0};
+
+	if (!c || !c->speaks)
+		return;
+	msg_add_ping(&line, ++c->last_ping);
+	(void)push(c, &line, false); /* out of memory: the worker will seem not to answer */
+}
+
+int
+channel_send_ring(struct channel *c, const struct channel_ring *ring)
+{
+	struct str line = {0};
+
+	if (!c || !c->speaks)
+		return -ENOTCONN;
+	c->has_ring = true;
+	msg_add_ring(&line, ring->names, ring->names_len, ring->own, ring->own_len, ring->more);
+	return push_parcel(c, &line, ring->fds, ring->fds_len, false);
+}
+
+int
+channel_send_connection(struct channel *c, const char *listener, int fd)
+{
+	struct str line = {0};
+
+	if (!c || !c->speaks)
+		return -ENOTCONN;
+	msg_add_connection(&line, listener);
+	return push_parcel(c, &line, &fd, 1, true);
+}
+
+bool
+channel_has_unread(const struct channel *c)
+{
+	int n = 0;
+
+	return ioctl(c->fd, SIOCOUTQ, &n) == 0 && n > 0;
+}
+
+/* Reads back a part of the data that the worker has not read. The kernel returns a descriptor at
+ * the end of a part. Returns false when nothing is left. */
+static bool
+read_back(int worker_end, char *to, size_t room, size_t *len, int *fds, int *ret_n)
+{
+	union {
+		struct cmsghdr head; /* for its alignment */
+		char bytes[CMSG_SPACE(sizeof(int))];
+	} control;
+	struct iovec part = {.iov_base = to + *len, .iov_len = room - *len};
+	struct msghdr m = {.msg_iov = &part,
+	    .msg_iovlen = 1,
+	    .msg_control = &control,
+	    .msg_controllen = sizeof(control)};
+	ssize_t n = recvmsg(worker_end, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
+	struct cmsghdr *head = n > 0 ? CMSG_FIRSTHDR(&m) : NULL;
+
+	if (n <= 0)
+		return false;
+	*len += (size_t)n;
+	if (head && head->cmsg_level == SOL_SOCKET && head->cmsg_type == SCM_RIGHTS)
+		memcpy(&fds[(*ret_n)++], CMSG_DATA(head), sizeof(*fds));
+	return *len < room && *ret_n < CHANNEL_RECLAIM_MAX;
+}
+
+/* Removes the first line that a descriptor came with. The text may begin with the rest of a line that
+ * the worker has partly read. */
+static size_t
+cut_connection(char *text, size_t len)
+{
+	static const char head[] = "{\"brood\":\"connection\"";
+	char *line = text, *end;
+
+	while ((end = memchr(line, '\n', len - (size_t)(line - text)))) {
+		size_t size = (size_t)(++end - line);
+
+		if ((size >= sizeof(head) && memcmp(line, head, sizeof(head) - 1) == 0) ||
+		    node_is_connection(line, size)) {
+			memmove(line, end, len - (size_t)(end - text));
+			return len - size;
+		}
+		line = end;
+	}
+	return len;
+}
+
+/* Reads back all data that the worker has not read, and sends it again without the connections. The
+ * order is kept even if the worker wakes up meanwhile, because only the master writes to the
+ * channel, and it writes nothing in between. */
+int
+channel_reclaim(struct channel *c, int worker_end, int fds[CHANNEL_RECLAIM_MAX])
+{
+	const struct protocol *protocol = c->proc->loop->protocol;
+	int unread = 0, n = 0;
+	size_t len = 0;
+	char *text;
+
+	if (!outq_is_empty(&c->queue) || c->has_ring || ioctl(worker_end, SIOCINQ, &unread) != 0)
+		return -EBUSY;
+	if (c->proc->node && !protocol->may_reclaim(c->proc->node)) {
+		protocol->reclaim_waiting(c->proc->node);
+		return -EBUSY;
+	}
+	if (unread <= 0)
+		return 0;
+	text = mem_alloc((size_t)unread);
+	if (!text)
+		return -ENOMEM;
+	while (read_back(worker_end, text, (size_t)unread, &len, fds, &n))
+		;
+	for (int i = 0; i < n; i++)
+		len = cut_connection(text, len);
+	/* If memory is short, the worker loses messages. The connections are more important. */
+	(void)outq_push(&c->queue, text, len, false);
+	mem_free(text);
+	(void)flush(c);
+	if (n > 0 && c->proc->node)
+		protocol->reclaimed(c->proc->node);
+	else if (n > 0)
+		channel_send_ping(c);
+	arm(c);
+	return n;
+}
+
+bool
+channel_is_addressed(const struct worker *w, int slot, int not_slot)
+{
+	if (slot >= 0)
+		return w && app_find_number(w->app, (unsigned)slot) == w;
+	return w && (int)w->number != not_slot;
+}
+
+static bool
+send_to_worker(struct loop *l, const struct worker *w, const struct str *line)
+{
+	struct proc *p = procs_find(l, w->id);
+
+	if (!takes_messages(p) || !send_copy(p->channel, line->data, line->len))
+		return false;
+	p->report.messages_out++;
+	return true;
+}
+
+unsigned
+channel_send_message(
+    struct loop *l, const char *app, int slot, int not_slot, const char *from, const json_t *data)
+{
+	const struct app *a = core_find_app(l->core, app);
+	struct str line = {0};
+	unsigned sent = 0;
+
+	if (!a)
+		return 0;
+	msg_add_message(&line, from, data);
+	for (unsigned i = 0; i < a->slots_len && !str_failed(&line); i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (channel_is_addressed(w, slot, not_slot))
+			sent += send_to_worker(l, w, &line);
+	}
+	str_free(&line);
+	return sent;
+}
+
+uint64_t
+channel_dropped(const struct channel *c)
+{
+	return c ? c->queue.dropped : 0;
+}
+
+/* --- another master ------------------------------------------------------------------------ */
+
+static const struct field channel_fields[] = {
+    FIELD_OF(struct channel, "speaks", speaks, FIELD_BOOL, 0),
+    FIELD_OF(struct channel, "channel_ended", ended, FIELD_BOOL, 0),
+    FIELD_OF(struct channel, "has_ring", has_ring, FIELD_BOOL, 0),
+    FIELD_OF(struct channel, "last_ping", last_ping, FIELD_UINT, UINT64_MAX),
+};
+
+#define CHANNEL_FIELDS (sizeof(channel_fields) / sizeof(*channel_fields))
+
+static void
+add_unsent(void *arg, const char *data, size_t len)
+{
+	str_add_n(arg, data, len);
+}
+
+bool
+channel_is_settled(const struct channel *c)
+{
+	return !c || c->ended || c->waiting_fds == 0;
+}
+
+void
+channel_save(const struct channel *c, json_t *o)
+{
+	struct str unsent = {0};
+
+	if (!c || c->closed)
+		return;
+	outq_walk(&c->queue, add_unsent, &unsent);
+	(void)json_object_set_new(o, "channel_fd", json_integer(c->fd));
+	fields_save(o, channel_fields, CHANNEL_FIELDS, c);
+	fields_save_bytes(o, "channel_unread", c->reader.buf, c->reader.len);
+	if (!str_failed(&unsent))
+		fields_save_bytes(o, "channel_unsent", unsent.data, unsent.len);
+	str_free(&unsent);
+}
+
+struct channel *
+channel_load(struct proc *p, const json_t *o, size_t message_max)
+{
+	const json_t *fd = json_object_get(o, "channel_fd");
+	struct channel *c = fd ? channel_open(p, (int)json_integer_value(fd), message_max) : NULL;
+	char *bytes;
+	size_t len;
+
+	if (!c)
+		return NULL;
+	(void)fields_load(o, channel_fields, CHANNEL_FIELDS, c);
+	len = fields_load_bytes(o, "channel_unread", &bytes);
+	if (len > 0)
+		(void)frame_reader_feed(&c->reader, bytes, len, on_frame, c);
+	mem_free(bytes);
+	len = fields_load_bytes(o, "channel_unsent", &bytes);
+	if (len > 0)
+		(void)outq_push(&c->queue, bytes, len, false);
+	mem_free(bytes);
+	if (c->ended)
+		(void)uv_poll_stop(&c->poll);
+	arm(c);
+	return c;
+}

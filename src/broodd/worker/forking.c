@@ -1,0 +1,107 @@
+/*
+ * forking: see the header.
+ */
+#include "broodd/worker/forking.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "lib/util/fd.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
+#include "helpers/forkserver/deputy.h"
+
+/* A master with so many descriptors has a deputy: about 30 workers. Below, the start of a deputy and the detour cost
+ * more than they save. */
+#define DEPUTY_FROM 256
+
+struct deputy {
+	struct loop *loop;
+	int socket; /* -1 = it has failed once, and the master forks by itself */
+	pid_t pid; /* 0 = has ended */
+};
+
+/* New descriptors get the lowest free numbers, so the highest number says how many there are. */
+static bool
+has_many(const struct spawn_spec *spec)
+{
+	for (int i = 0; i < spec->fds_len; i++)
+		if (spec->fds[i] >= DEPUTY_FROM)
+			return true;
+	return false;
+}
+
+static void
+on_deputy_exit(void *arg, pid_t pid, int wait_status)
+{
+	struct deputy *d = arg;
+
+	(void)pid;
+	(void)wait_status;
+	d->pid = 0; /* the next order finds a closed socket */
+}
+
+static struct deputy *
+appoint(struct loop *l)
+{
+	char *argv[] = {"broodd", "--deputy", NULL};
+	struct deputy *d = mem_calloc(1, sizeof(*d));
+	int ends[2];
+
+	if (!d)
+		return NULL;
+	*d = (struct deputy){.loop = l, .socket = -1};
+	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0) {
+		d->socket = ends[0];
+		d->pid = procs_start_helper(l, argv, ends[1], on_deputy_exit, d);
+		if (d->pid < 0)
+			fd_close(&d->socket);
+		fd_close(&ends[1]);
+	}
+	return d;
+}
+
+/* Returns true if the deputy has started the process. */
+static bool
+is_done_by(struct deputy *d, const struct spawn_spec *spec, struct spawn_result *ret)
+{
+	int r = deputy_spawn(d->socket, spec, ret);
+
+	if (r < 0 && r != -E2BIG && !spawn_errno_is_transient(r)) {
+		log_warn("deputy_lost", NULL,
+		    "the process that forks for the master does not answer (%s): the master forks "
+		    "by itself",
+		    strerror(-r));
+		fd_close(&d->socket);
+	}
+	return r == 0;
+}
+
+int
+forking_start(struct loop *l, const struct spawn_spec *spec, struct spawn_result *ret)
+{
+	if (!l->process->deputy && has_many(spec))
+		l->process->deputy = appoint(l);
+	if (l->process->deputy && l->process->deputy->socket >= 0 &&
+	    is_done_by(l->process->deputy, spec, ret))
+		return 0;
+	return spawn_process(spec, ret);
+}
+
+void
+forking_done(struct loop *l)
+{
+	struct deputy *d = l->process->deputy;
+
+	if (!d)
+		return;
+	if (d->pid > 0)
+		procs_forget_helper(l, d->pid);
+	fd_close(&d->socket); /* this ends the process */
+	mem_free(d);
+	l->process->deputy = NULL;
+}

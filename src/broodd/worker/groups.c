@@ -1,0 +1,164 @@
+/*
+ * groups: see the header. A group is called INSTANCE@APP@ID. So a master knows the groups of another one that had the
+ * same name.
+ */
+#include "broodd/worker/groups.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/log/log.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/oomwatch.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
+#include "lib/spawn/cgroup.h"
+#include "lib/spawn/spawn.h"
+
+#define NAME_ROOM 128 /* two names of 48 bytes and a number */
+
+void
+groups_init(struct loop *l)
+{
+	int r;
+
+	l->process->group = cgroup_find();
+	if (!l->process->group)
+		return;
+	r = cgroup_enable_memory(l->process->group);
+	l->process->limits_memory = l->ctl.limits_memory = r == 0;
+	log_debug("control_group", NULL, "%s: memory of workers: %s", l->process->group,
+	    r < 0 ? strerror(-r) : "limited by the kernel");
+}
+
+/* Killed processes may have needed a moment, so that some groups could not be removed at once. */
+static void
+remove_all(const struct loop *l)
+{
+	size_t len = strlen(l->options.name);
+	DIR *dir = opendir(l->process->group);
+	struct dirent *entry;
+
+	while (dir && (entry = readdir(dir)))
+		if (strncmp(entry->d_name, l->options.name, len) == 0 && entry->d_name[len] == '@')
+			(void)cgroup_remove(l->process->group, entry->d_name);
+	if (dir)
+		(void)closedir(dir);
+}
+
+void
+groups_done(struct loop *l)
+{
+	if (l->process->group)
+		remove_all(l);
+	free(l->process->group);
+	l->process->group = NULL;
+}
+
+static void
+name_of(const struct proc *p, char ret[NAME_ROOM])
+{
+	(void)snprintf(ret, NAME_ROOM, "%s@%s@%u", p->loop->options.name, p->app, p->worker);
+}
+
+void
+groups_prepare(struct proc *p, const struct conf_app *conf, struct spawn_spec *spec)
+{
+	char name[NAME_ROOM];
+	int fd;
+
+	if (!p->loop->process->group)
+		return;
+	name_of(p, name);
+	fd = cgroup_make(p->loop->process->group, name);
+	if (fd < 0) {
+		log_debug("control_group", NULL, "%s: %s", name, strerror(-fd));
+		return;
+	}
+	spec->group_fd = fd;
+	groups_set_memory(p, conf);
+}
+
+void
+groups_set_memory(struct proc *p, const struct conf_app *conf)
+{
+	char name[NAME_ROOM];
+	int r;
+
+	if (!p->loop->process->limits_memory)
+		return;
+	/* At its own limit a group reports much, and the kernel never kills only a part of it. */
+	if (conf->max_memory_hard == 0) {
+		oomwatch_add(p);
+		return;
+	}
+	name_of(p, name);
+	r = cgroup_limit_memory(p->loop->process->group, name, conf->max_memory_hard);
+	if (r < 0)
+		log_debug("control_group", NULL, "%s: memory.max: %s", name, strerror(-r));
+}
+
+bool
+groups_read_memory(const struct proc *p, struct cgroup_memory_events *ret)
+{
+	char name[NAME_ROOM];
+
+	name_of(p, name);
+	return p->loop->process->limits_memory &&
+	       cgroup_read_events(p->loop->process->group, name, ret) == 0;
+}
+
+int
+groups_watch_memory(const struct proc *p, int inotify_fd)
+{
+	char name[NAME_ROOM];
+
+	name_of(p, name);
+	return cgroup_watch_events(inotify_fd, p->loop->process->group, name);
+}
+
+void
+groups_kill(const struct proc *p)
+{
+	char name[NAME_ROOM];
+
+	name_of(p, name);
+	if (p->loop->process->group)
+		(void)cgroup_kill(
+		    p->loop->process->group, name); /* the signal goes to the process group, too */
+}
+
+void
+groups_close(struct proc *p)
+{
+	const char *dir = p->loop->process->group;
+	char name[NAME_ROOM];
+
+	oomwatch_remove(p);
+	name_of(p, name);
+	if (!dir || cgroup_remove(dir, name) != -EBUSY)
+		return;
+	(void)cgroup_kill(dir, name);
+	(void)cgroup_remove(dir, name);
+}
+
+worker_id
+groups_find(const struct loop *l, pid_t pid, char *ret_app)
+{
+	size_t len = strlen(l->options.name);
+	char name[NAME_ROOM], *app, *id;
+
+	if (!l->process->group || !cgroup_of(l->process->group, pid, name, sizeof(name)) ||
+	    strncmp(name, l->options.name, len) != 0 || name[len] != '@')
+		return 0;
+	app = name + len + 1;
+	id = strchr(app, '@');
+	if (!id)
+		return 0;
+	*id = '\0';
+	(void)snprintf(ret_app, 49, "%s", app);
+	return (worker_id)strtoul(id + 1, NULL, 10);
+}

@@ -1,0 +1,37 @@
+/*
+ * mark: finds the worker that a process descends from: by its control group, where each worker has one of its own
+ * (groups.h), by the environment that the process was started with, or by its tag (lib/spawn/spawn.h). All processes that a
+ * worker starts inherit both. But programs that give themselves a title in the list of processes, such as nginx,
+ * write it over their environment.
+ */
+#ifndef BROOD_PROCESS_MARK_H
+#define BROOD_PROCESS_MARK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "broodd/core/event.h"
+
+struct loop;
+
+struct mark {
+	worker_id worker; /* 0 = not known */
+	pid_t pid; /* of the worker; 0 = not known */
+	char app[49];
+	bool is_of_instance; /* its master had this one's name and run directory */
+};
+
+/* Returns true if process pid descends from a worker of any master. Returns false, too, if its
+ * environment can't be read. */
+bool mark_read(const struct loop *l, pid_t pid, struct mark *ret);
+
+/* Returns true if process pid is a master of its own, or one of the helpers that a master starts. */
+bool mark_is_master(pid_t pid);
+/* Returns true if process pid, a descendant of that worker, is another master or belongs to one. */
+bool mark_is_nested(pid_t pid, pid_t worker);
+
+/* Returns the tag for the processes of a worker of that app. */
+uint64_t mark_tag(const struct loop *l, const char *app, worker_id worker);
+
+#endif

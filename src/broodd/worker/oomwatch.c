@@ -1,0 +1,124 @@
+/*
+ * oomwatch: see the header.
+ */
+#include "broodd/worker/oomwatch.h"
+
+#include <errno.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <unistd.h>
+#include <uv.h>
+
+#include "lib/util/fd.h"
+#include "lib/log/log.h"
+#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/groups.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
+#include "lib/spawn/cgroup.h"
+
+#define EVENTS_A_TURN 64
+
+struct oomwatch {
+	struct loop *loop;
+	uv_poll_t poll;
+	int fd; /* of inotify */
+};
+
+static void
+look_at(struct loop *l, int watch)
+{
+	struct event ev = {.kind = EVENT_OOM_KILLS};
+	struct cgroup_memory_events seen;
+
+	for (const struct worker *w = l->core->workers; w && ev.worker == 0; w = w->by_id.next) {
+		const struct proc *p = procs_find(l, w->id);
+
+		if (!p || p->oom_watch != watch || !groups_read_memory(p, &seen))
+			continue;
+		ev.worker = w->id;
+		ev.oom_kills.n = seen.kills;
+	}
+	if (ev.oom_kills.n > 0)
+		loop_step(l, &ev);
+}
+
+static void
+on_readable(uv_poll_t *poll, int status, int events)
+{
+	/* inotify puts no file name behind an event for a watched file. */
+	struct inotify_event changed[EVENTS_A_TURN];
+	struct oomwatch *o = poll->data;
+	ssize_t n = read(o->fd, changed, sizeof(changed));
+
+	(void)status;
+	(void)events;
+	for (ssize_t i = 0; i < n / (ssize_t)sizeof(*changed); i++)
+		if (changed[i].mask & IN_MODIFY)
+			look_at(o->loop, changed[i].wd);
+}
+
+static void
+on_closed(uv_handle_t *handle)
+{
+	mem_free(handle->data);
+}
+
+/* Returns l->process->oomwatch, which the first worker needs, or NULL. */
+static struct oomwatch *
+get(struct loop *l)
+{
+	struct oomwatch *o = l->process->oomwatch;
+
+	if (o)
+		return o;
+	o = mem_calloc(1, sizeof(*o));
+	if (!o)
+		return NULL;
+	o->loop = l;
+	o->fd = inotify_init1(IN_NONBLOCK | IN_CLOEXEC);
+	if (o->fd < 0 || uv_poll_init(&l->uv, &o->poll, o->fd) != 0) {
+		log_debug("control_group", NULL, "inotify: %s", strerror(errno));
+		fd_close(&o->fd);
+		mem_free(o);
+		return NULL;
+	}
+	o->poll.data = o;
+	(void)uv_poll_start(&o->poll, UV_READABLE, on_readable); /* cannot fail with a callback */
+	l->process->oomwatch = o;
+	return o;
+}
+
+void
+oomwatch_add(struct proc *p)
+{
+	struct oomwatch *o = get(p->loop);
+	int watch = o ? groups_watch_memory(p, o->fd) : 0;
+
+	if (watch > 0)
+		p->oom_watch = watch;
+}
+
+void
+oomwatch_remove(struct proc *p)
+{
+	const struct oomwatch *o = p->loop->process->oomwatch;
+
+	if (o && p->oom_watch > 0)
+		(void)inotify_rm_watch(o->fd, p->oom_watch);
+	p->oom_watch = 0;
+}
+
+void
+oomwatch_done(struct loop *l)
+{
+	struct oomwatch *o = l->process->oomwatch;
+
+	if (!o)
+		return;
+	l->process->oomwatch = NULL;
+	uv_close((uv_handle_t *)&o->poll, on_closed);
+	fd_close(&o->fd);
+}

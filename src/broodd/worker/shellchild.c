@@ -1,0 +1,52 @@
+/*
+ * shellchild: recognizes `sh -c` by its command line in /proc, and signals its children.
+ */
+#include "broodd/worker/shellchild.h"
+
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/words.h"
+#include "lib/linux/proc.h"
+
+#define CHILDREN_MAX 16
+
+/* A trap may forward the signal, and some programs take a second one as a request to exit at once. */
+static bool
+is_plain_shell(pid_t pid)
+{
+	static const char *const shells[] = {"sh", "dash", "ash", "bash", NULL};
+	char path[64], line[4096];
+	size_t name_size;
+	ssize_t len;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
+	len = proc_read_small(path, line, sizeof(line));
+	if (len <= 0)
+		return false;
+	name_size = strlen(line) + 1;
+	return name_size + sizeof("-c") < (size_t)len && word_is(path_base(line), shells) &&
+	       strcmp(line + name_size, "-c") == 0 &&
+	       !strstr(line + name_size + sizeof("-c"), "trap");
+}
+
+static void
+interrupt_children(pid_t shell)
+{
+	pid_t children[CHILDREN_MAX];
+	int n = is_plain_shell(shell) ? proc_children_of(shell, 0, children, CHILDREN_MAX) : 0;
+
+	for (int i = 0; i < n; i++)
+		(void)kill(children[i], SIGINT); /* it may have exited */
+}
+
+void
+shellchild_interrupt(pid_t pid, bool is_wrapper)
+{
+	pid_t shells[CHILDREN_MAX] = {pid};
+	int n = is_wrapper ? proc_children_of(pid, 0, shells, CHILDREN_MAX) : 1;
+
+	for (int i = 0; i < n; i++)
+		interrupt_children(shells[i]);
+}

@@ -1,0 +1,20 @@
+# Processes that broodd starts from its own binary.
+noinst_LTLIBRARIES += src/helpers/libhelpers.la
+src_helpers_libhelpers_la_SOURCES = \
+	src/helpers/forkserver/deputy.c \
+	src/helpers/forkserver/deputy.h \
+	src/helpers/keeper/estate.c \
+	src/helpers/keeper/inherit.c \
+	src/helpers/keeper/keeper.c \
+	src/helpers/keeper/keeper.h \
+	src/helpers/keeper/wire.c \
+	src/helpers/logwriter/logfeed.c \
+	src/helpers/logwriter/logfeed.h \
+	src/helpers/logwriter/logfiles.c \
+	src/helpers/logwriter/logfiles.h \
+	src/helpers/logwriter/logservice.c \
+	src/helpers/logwriter/logservice.h \
+	src/helpers/logwriter/logwriter.c \
+	src/helpers/logwriter/logwriter.h \
+	src/helpers/watcher/watcher.c \
+	src/helpers/watcher/watcher.h

@@ -1,0 +1,251 @@
+/*
+ * logfiles: see logfiles.h. The user of the app may own the directory, and could plant a link under
+ * any name that is used here. So no function follows a link, and new files are created, never opened.
+ */
+#include "helpers/logwriter/logfiles.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <signal.h>
+#include <spawn.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+
+#define NAME_SIZE (PATH_MAX + 16)
+#define GZIP_NICE 10
+
+extern char **environ;
+
+/* PATH.7 or PATH.7.gz. */
+static void
+make_name(char name[NAME_SIZE], const struct logfiles *f, unsigned number, bool compressed)
+{
+	(void)snprintf(name, NAME_SIZE, "%s.%u%s", f->path, number, compressed ? ".gz" : "");
+}
+
+/* gzip writes to this name. The file gets a number when it is complete. */
+static void
+make_part_name(char name[NAME_SIZE], const struct logfiles *f)
+{
+	(void)snprintf(name, NAME_SIZE, "%s.gz.part", f->path);
+}
+
+static bool
+exists(const struct logfiles *f, unsigned number)
+{
+	char plain[NAME_SIZE], compressed[NAME_SIZE];
+
+	make_name(plain, f, number, false);
+	make_name(compressed, f, number, true);
+	return access(plain, F_OK) == 0 || access(compressed, F_OK) == 0;
+}
+
+/* Up to the first gap: a file behind one stays until the gap is filled. */
+static unsigned
+count(const struct logfiles *f)
+{
+	unsigned n = 0;
+
+	while (exists(f, n + 1))
+		n++;
+	return n;
+}
+
+static void
+remove_number(const struct logfiles *f, unsigned number)
+{
+	char name[NAME_SIZE];
+
+	for (int compressed = 0; compressed < 2; compressed++) {
+		make_name(name, f, number, compressed);
+		(void)unlink(name);
+	}
+}
+
+/* Makes room for a new PATH.1. */
+static void
+shift(struct logfiles *f)
+{
+	char from[NAME_SIZE], to[NAME_SIZE];
+	unsigned n = count(f);
+
+	for (; n > 0 && n >= f->keep; n--)
+		remove_number(f, n);
+	for (; n > 0; n--) {
+		for (int compressed = 0; compressed < 2; compressed++) {
+			make_name(from, f, n, compressed);
+			make_name(to, f, n + 1, compressed);
+			(void)rename(from, to);
+		}
+	}
+	f->at++;
+}
+
+int
+logfiles_create(int dir, const char *name, int flags, const struct stat *model)
+{
+	int fd = openat(dir, name, flags | O_CREAT | O_EXCL, 0600);
+	mode_t mode = model->st_mode & 0666;
+
+	if (fd < 0)
+		return -1;
+	if (fchown(fd, model->st_uid, model->st_gid) < 0) {
+		mode |= S_IRUSR | S_IWUSR;
+		/* The group bits must not grant access to a different group. */
+		if (fchown(fd, (uid_t)-1, model->st_gid) < 0)
+			mode &= ~(mode_t)S_IRWXG;
+	}
+	(void)fchmod(fd, mode); /* some file systems have no modes */
+	return fd;
+}
+
+/* Starts gzip from the file `in` to PATH.gz. Where there is no gzip, the file stays plain. */
+static void
+start_gzip(struct logfiles *f, int in)
+{
+	char *argv[] = {"gzip", "-c", NULL};
+	posix_spawn_file_actions_t files;
+	posix_spawnattr_t attr;
+	char name[NAME_SIZE];
+	sigset_t none, all;
+	struct stat st;
+	int out;
+
+	make_part_name(name, f);
+	(void)unlink(name);
+	if (fstat(in, &st) < 0)
+		return;
+	out = logfiles_create(AT_FDCWD, name, O_WRONLY | O_CLOEXEC, &st);
+	if (out < 0)
+		return;
+	(void)sigemptyset(&none);
+	(void)sigfillset(&all);
+	(void)posix_spawnattr_init(&attr);
+	(void)posix_spawnattr_setflags(&attr, POSIX_SPAWN_SETSIGMASK | POSIX_SPAWN_SETSIGDEF);
+	(void)posix_spawnattr_setsigmask(&attr, &none);
+	(void)posix_spawnattr_setsigdefault(&attr, &all);
+	(void)posix_spawn_file_actions_init(&files);
+	(void)posix_spawn_file_actions_adddup2(&files, in, STDIN_FILENO);
+	(void)posix_spawn_file_actions_adddup2(&files, out, STDOUT_FILENO);
+	if (posix_spawnp(&f->gzip, "gzip", &files, &attr, argv, environ) != 0) {
+		f->gzip = 0;
+		(void)unlink(name);
+	} else {
+		f->at = 1;
+		f->ino = st.st_ino;
+		(void)setpriority(PRIO_PROCESS, (id_t)f->gzip, GZIP_NICE);
+	}
+	(void)posix_spawn_file_actions_destroy(&files);
+	(void)posix_spawnattr_destroy(&attr);
+	fd_close(&out);
+}
+
+/* Opens what fd writes to for reading. -1 if path is another file, or none, by now. */
+static int
+open_same(const char *path, int fd)
+{
+	int in = open(path, O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_CLOEXEC);
+	struct stat ours, there;
+
+	if (in >= 0 && (fstat(fd, &ours) < 0 || fstat(in, &there) < 0 ||
+	                   ours.st_dev != there.st_dev || ours.st_ino != there.st_ino))
+		fd_close(&in);
+	return in;
+}
+
+int
+logfiles_turn(struct logfiles *f, int fd, bool compress, struct err *e)
+{
+	int in = open_same(f->path, fd), error = 0;
+	char name[NAME_SIZE];
+
+	if (in < 0)
+		return 0;
+	shift(f);
+	make_name(name, f, 1, false);
+	if (f->keep == 0 ? unlink(f->path) < 0 : rename(f->path, name) < 0) {
+		error = -errno;
+		(void)err_set(
+		    e, error, "%s: cannot be put aside as %s: %s", f->path, name, strerror(-error));
+	} else if (compress && f->keep > 0 && f->gzip == 0) {
+		start_gzip(f, in);
+	}
+	fd_close(&in);
+	return error;
+}
+
+bool
+logfiles_drop_oldest(struct logfiles *f, unsigned spare)
+{
+	unsigned n = count(f);
+
+	if (n <= spare)
+		return false;
+	if (n == f->at)
+		logfiles_done(f);
+	remove_number(f, n);
+	return true;
+}
+
+/* The compressed file keeps the time of the plain one, which may have been removed meanwhile. */
+static void
+take_compressed(const struct logfiles *f)
+{
+	char from[NAME_SIZE], plain[NAME_SIZE], to[NAME_SIZE];
+	struct stat st;
+
+	make_part_name(from, f);
+	make_name(plain, f, f->at, false);
+	make_name(to, f, f->at, true);
+	if (stat(plain, &st) < 0 || st.st_ino != f->ino) {
+		(void)unlink(from);
+		return;
+	}
+	(void)utimensat(
+	    AT_FDCWD, from, (struct timespec[2]){st.st_atim, st.st_mtim}, AT_SYMLINK_NOFOLLOW);
+	if (rename(from, to) == 0)
+		(void)unlink(plain);
+}
+
+static void
+drop_compressed(const struct logfiles *f)
+{
+	char name[NAME_SIZE];
+
+	make_part_name(name, f);
+	(void)unlink(name);
+}
+
+void
+logfiles_on_child(struct logfiles *f)
+{
+	int status;
+
+	if (f->gzip == 0 || waitpid(f->gzip, &status, WNOHANG) != f->gzip)
+		return;
+	f->gzip = 0;
+	if (WIFEXITED(status) && WEXITSTATUS(status) == 0)
+		take_compressed(f);
+	else
+		drop_compressed(f);
+}
+
+void
+logfiles_done(struct logfiles *f)
+{
+	if (f->gzip == 0)
+		return;
+	(void)kill(f->gzip, SIGKILL);
+	while (waitpid(f->gzip, NULL, 0) < 0 && errno == EINTR)
+		;
+	f->gzip = 0;
+	drop_compressed(f);
+}

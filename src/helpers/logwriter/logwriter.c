@@ -1,0 +1,589 @@
+/*
+ * logwriter: see logwriter.h. One process, one file. It waits for the disk so
+ * that nobody else has to, and it outlives the master by as long as it takes to write the last
+ * words: no death signal, no reaction to TERM, the end is the end of its input.
+ */
+#include "helpers/logwriter/logwriter.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <libgen.h>
+#include <limits.h>
+#include <linux/openat2.h>
+#include <poll.h>
+#include <signal.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <unistd.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/err.h"
+#include "lib/util/fd.h"
+#include "lib/log/rotation.h"
+#include "lib/util/str.h"
+#include "helpers/logwriter/logfeed.h"
+#include "helpers/logwriter/logfiles.h"
+#include "lib/linux/proc.h"
+
+#define EXIT_CANTCREAT 73
+#define OUT_BYTES      32768 /* so much is written at once; ROTATION_BYTES_MIN is larger */
+#define COMPLAINT_US   (60 * UINT64_C(1000000))
+#define TURN_PAUSE_US  (60 * UINT64_C(1000000)) /* after a file that could not be put aside */
+#define MOVED_GRACE_US UINT64_C(1000000)
+
+struct writer {
+	const char *path;
+	int fd; /* -1 = could not be opened yet */
+	bool torn; /* the file ends in the middle of a line, and the rest is lost */
+	bool midline; /* the same, and the rest comes */
+	struct rotation rotation;
+	struct logfiles files;
+	uint64_t size; /* of the file */
+	int64_t period_end_s; /* when the file's hour, day or week is over */
+	uint64_t turn_after_us; /* no attempt before; 0 = at any time */
+	uint64_t lost; /* lines since the disk last took one */
+	int lost_error;
+	uint64_t complained_us; /* of losses; 0 = never */
+	uint64_t removed_us; /* when the removal of old files was last reported; 0 = never */
+	uint64_t missing_us; /* since when path has not led to the open file; 0 = it does */
+	bool reported_missing; /* the failure to open path again was reported */
+	struct logfeed feed;
+	enum logrecord_form form; /* of the last record */
+	struct str out; /* lines in their form that were not written yet */
+};
+
+static volatile sig_atomic_t reopen_noted, child_noted;
+
+static bool
+others_may_write(const struct stat *st)
+{
+	return st->st_uid != 0 || (st->st_mode & S_IWOTH) ||
+	       ((st->st_mode & S_IWGRP) && st->st_gid != 0);
+}
+
+/* Returns true if only root can change where the path dir leads to. Changes dir. */
+static bool
+only_root_leads(char *dir)
+{
+	struct stat entry, st;
+	bool is_root;
+
+	do {
+		is_root = strcmp(dir, "/") == 0;
+		if (lstat(dir, &entry) < 0 || entry.st_uid != 0 || stat(dir, &st) < 0 ||
+		    (others_may_write(&st) && !(st.st_uid == 0 && (st.st_mode & S_ISVTX))))
+			return false;
+		dir = dirname(dir);
+	} while (!is_root && *dir == '/');
+	return is_root;
+}
+
+/* Opens the directory of path. The user of the app may own it, and could make a link of it that leads
+ * root to another one. So root follows only links that nobody else can change. */
+static int
+open_parent(const char *path, struct err *e)
+{
+	struct open_how how = {
+	    .flags = O_PATH | O_DIRECTORY | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+	char copy[PATH_MAX];
+	bool has_link, is_unknown; /* kernels before 5.6 do not tell */
+	struct stat st;
+	char *dir;
+	int fd;
+
+	if (strlen(path) >= sizeof(copy))
+		return err_set(e, -ENAMETOOLONG, "%s: %s", path, strerror(ENAMETOOLONG));
+	memcpy(copy, path, strlen(path) + 1);
+	dir = dirname(copy);
+	fd = (int)syscall(__NR_openat2, AT_FDCWD, dir, &how, sizeof(how));
+	has_link = fd < 0 && errno == ELOOP;
+	is_unknown = fd < 0 && errno != ELOOP;
+	if (fd < 0)
+		fd = open(dir, (int)how.flags);
+	if (fd < 0 || fstat(fd, &st) < 0) {
+		int error = errno;
+
+		fd_close(&fd);
+		return err_set(e, -error, "%s: %s: make the directory first", dir, strerror(error));
+	}
+	if (geteuid() != 0)
+		return fd;
+	if ((st.st_mode & S_IWOTH) || (is_unknown && others_may_write(&st)))
+		(void)err_set(e, -EPERM,
+		    "%s: others may write this directory, so root opens no log in it: "
+		    "use another one, such as /var/log",
+		    dir);
+	else if (has_link && !only_root_leads(dir))
+		(void)err_set(e, -EPERM,
+		    "%s: others may change a link in this path, so root opens no log there: "
+		    "write the path without links",
+		    path);
+	else
+		return fd;
+	fd_close(&fd);
+	return -EPERM;
+}
+
+static int
+check_file(int fd, const char *path, struct err *e)
+{
+	struct stat st;
+
+	if (fstat(fd, &st) < 0)
+		return err_set(e, -errno, "%s: %s", path, strerror(errno));
+	if (!S_ISREG(st.st_mode))
+		return err_set(e, -EINVAL, "%s: is not a regular file", path);
+	if (st.st_nlink > 1)
+		return err_set(e, -EPERM, "%s: has a second name (hard link): remove one", path);
+	if (geteuid() != 0 && st.st_uid != geteuid() && st.st_uid != 0)
+		return err_set(e, -EPERM, "%s: belongs to uid %u", path, (unsigned)st.st_uid);
+	return 0;
+}
+
+/* O_NONBLOCK is for what should not be there: opening a FIFO would wait for its reader. It means
+ * nothing to a regular file. moves: the process goes to the directory of the file. model: if not NULL,
+ * a new file gets its mode and owner. */
+static int
+open_log(const char *path, int create, bool moves, const struct stat *model, struct err *e)
+{
+	const int flags = O_WRONLY | O_APPEND | O_NOFOLLOW | O_CLOEXEC | O_NOCTTY | O_NONBLOCK;
+	const char *slash = strrchr(path, '/'), *name = slash ? slash + 1 : path;
+	int dir = open_parent(path, e), error, fd;
+
+	if (dir < 0)
+		return dir;
+	fd = model ? logfiles_create(dir, name, flags, model) : -1;
+	if (fd < 0)
+		fd = openat(dir, name, flags | create, 0640);
+	if (fd >= 0 && moves && fchdir(dir) < 0)
+		fd_close(&fd);
+	error = fd < 0 ? -errno : 0;
+	fd_close(&dir);
+	if (fd < 0)
+		return err_set(e, error, "%s: %s", path,
+		    error == -ELOOP ? "is a symbolic link, which logs do not follow"
+		                    : strerror(-error));
+	error = check_file(fd, path, e);
+	if (error < 0)
+		fd_close(&fd);
+	return error < 0 ? error : fd;
+}
+
+int
+logwriter_check(const char *path, struct err *e)
+{
+	int fd = open_log(path, O_CREAT, false, NULL, e);
+
+	if (fd < 0)
+		return fd;
+	fd_close(&fd);
+	return 0;
+}
+
+int
+logwriter_test(const char *path, struct err *e)
+{
+	char copy[PATH_MAX];
+	int fd = open_parent(path, e), r;
+
+	if (fd < 0)
+		return fd;
+	fd_close(&fd);
+	if (access(path, F_OK) == 0) {
+		fd = open_log(path, 0, false, NULL, e);
+		r = fd < 0 ? fd : 0;
+		fd_close(&fd);
+		return r;
+	}
+	(void)snprintf(copy, sizeof(copy), "%s", path);
+	if (access(dirname(copy), W_OK | X_OK) < 0)
+		return err_set(e, -errno, "%s: %s", path, strerror(errno));
+	return 0;
+}
+
+/* Lack of room or a sick disk may pass; the rest needs a person, so it ends the start. */
+static bool
+may_heal(int error)
+{
+	return error == -ENOSPC || error == -EDQUOT || error == -EIO || error == -EROFS ||
+	       error == -EMFILE || error == -ENFILE || error == -ENOMEM;
+}
+
+/* "-" stands for descriptor 1, which was opened by whoever started the master. */
+static int
+writer_open(const struct writer *w, struct err *e)
+{
+	struct stat old;
+
+	if (strcmp(w->path, "-") == 0)
+		return STDOUT_FILENO;
+	return open_log(w->path, O_CREAT, true, fstat(w->fd, &old) == 0 ? &old : NULL, e);
+}
+
+/* Goes on in another file. Its period is that of its last line. */
+static void
+writer_use(struct writer *w, int fd)
+{
+	struct stat st;
+
+	if (fd == w->fd)
+		return;
+	fd_close(&w->fd);
+	w->fd = fd;
+	w->torn = w->midline = false;
+	w->size = 0;
+	w->period_end_s = 0;
+	w->missing_us = 0;
+	w->reported_missing = false;
+	if (fstat(fd, &st) == 0 && st.st_size > 0) {
+		w->size = (uint64_t)st.st_size;
+		w->period_end_s = rotation_period_end(w->rotation.period, st.st_mtim.tv_sec);
+	}
+}
+
+static void
+writer_reopen(struct writer *w)
+{
+	struct err e;
+	int fd = writer_open(w, &e);
+
+	if (fd < 0)
+		logfeed_complain(&e);
+	else
+		writer_use(w, fd);
+}
+
+/* Opens the path again if the file was deleted, moved or replaced. A moved file still holds its lines, so it stays
+ * in use for a moment: logrotate creates the new file itself, and fails if one is already there. */
+static void
+writer_follow_path(struct writer *w)
+{
+	uint64_t now_us = clock_now_us();
+	struct stat ours, there;
+	struct err e;
+	bool exists;
+	int fd;
+
+	if (strcmp(w->path, "-") == 0 || w->midline || fstat(w->fd, &ours) < 0)
+		return;
+	exists = lstat(w->path, &there) == 0;
+	if (exists && there.st_dev == ours.st_dev && there.st_ino == ours.st_ino)
+		return;
+	if (w->missing_us == 0)
+		w->missing_us = now_us;
+	if (!exists && ours.st_nlink > 0 && now_us - w->missing_us < MOVED_GRACE_US)
+		return;
+	fd = writer_open(w, &e);
+	if (fd < 0) {
+		if (!w->reported_missing)
+			logfeed_complain(&e);
+		w->reported_missing = true;
+		return;
+	}
+	writer_use(w, fd);
+	if (!exists && ours.st_nlink == 0) {
+		(void)err_set(&e, 0, "%s was deleted; continuing in a new file", w->path);
+		logfeed_complain(&e);
+	}
+}
+
+/* Puts the file aside and begins a new one. When that fails, the old one goes on for a while. */
+static void
+writer_turn(struct writer *w)
+{
+	struct err e;
+
+	if (logfiles_turn(&w->files, w->fd, w->rotation.compress, &e) < 0) {
+		logfeed_complain(&e);
+		w->turn_after_us = clock_now_us() + TURN_PAUSE_US;
+		return;
+	}
+	w->turn_after_us = 0;
+	writer_reopen(w);
+}
+
+/* Before n more bytes: is the file full, or its period over? */
+static void
+writer_turn_if_due(struct writer *w, size_t n)
+{
+	int64_t now_s = (int64_t)(clock_wall_ms() / 1000);
+	bool is_full = w->rotation.bytes > 0 && w->size + n > w->rotation.bytes;
+
+	if (!rotation_is_on(&w->rotation) || w->fd < 0 || w->midline)
+		return;
+	if (w->size > 0 && (is_full || now_s >= w->period_end_s) &&
+	    (w->turn_after_us == 0 || clock_now_us() >= w->turn_after_us))
+		writer_turn(w);
+	if (w->size == 0)
+		w->period_end_s = rotation_period_end(w->rotation.period, now_s);
+}
+
+/* Removes the oldest rotated file if the disk is full. The file with the latest lines is never removed: that is the
+ * current one, or PATH.1 right after a rotation. */
+static bool
+writer_make_room(struct writer *w, int error)
+{
+	uint64_t now_us = clock_now_us();
+	struct err e;
+
+	if ((error != -ENOSPC && error != -EDQUOT) || !rotation_is_on(&w->rotation) ||
+	    !logfiles_drop_oldest(&w->files, w->size == 0 ? 1 : 0))
+		return false;
+	if (w->removed_us == 0 || now_us - w->removed_us >= COMPLAINT_US) {
+		w->removed_us = now_us;
+		(void)err_set(&e, error, "%s: %s: removing the oldest rotated files to make room",
+		    w->path, strerror(-error));
+		logfeed_complain(&e);
+	}
+	return true;
+}
+
+/* 0 or a negative errno; *ret_done bytes are in the file either way. */
+static int
+write_bytes(struct writer *w, const char *bytes, size_t len, size_t *ret_done)
+{
+	*ret_done = 0;
+	if (w->fd < 0) {
+		int fd = writer_open(w, NULL);
+
+		if (fd < 0)
+			return fd;
+		writer_use(w, fd);
+	}
+	while (*ret_done < len) {
+		ssize_t got = write(w->fd, bytes + *ret_done, len - *ret_done);
+		int error = got < 0 ? -errno : -EIO;
+
+		if (got > 0) {
+			*ret_done += (size_t)got;
+			w->size += (size_t)got;
+		} else if (error == -EAGAIN) {
+			(void)poll(&(struct pollfd){.fd = w->fd, .events = POLLOUT}, 1, -1);
+		} else if (error != -EINTR && !writer_make_room(w, error)) {
+			return error;
+		}
+	}
+	return 0;
+}
+
+/* What was lost is said before the next line that fits, and a line that was cut short is ended
+ * first, so that the file stays a file of lines. */
+static int
+say_lost(struct writer *w)
+{
+	char text[256], stamp[25];
+	size_t done;
+	int len, error;
+
+	if (w->torn) {
+		error = write_bytes(w, "\n", 1, &done);
+		if (error < 0)
+			return error;
+		w->torn = false;
+	}
+	if (w->lost == 0)
+		return 0;
+	clock_format_wall(clock_wall_ms(), stamp);
+	len = snprintf(text, sizeof(text),
+	    w->form == LOGRECORD_JSON
+	        ? "{\"time\":\"%s\",\"stream\":\"lost\",\"message\":\"%" PRIu64 " line%s: %s\"}\n"
+	        : "%s warn log writer: %" PRIu64 " line%s lost: %s\n",
+	    stamp, w->lost, w->lost == 1 ? "" : "s", strerror(w->lost_error));
+	error = write_bytes(w, text, (size_t)len, &done);
+	if (error == 0)
+		w->lost = 0;
+	else
+		w->torn = done > 0;
+	return error;
+}
+
+/* Length of the first line of bytes[0..len), newline included; len when there is no newline. */
+static size_t
+line_length(const char *bytes, size_t len)
+{
+	const char *end = memchr(bytes, '\n', len);
+
+	return end ? (size_t)(end - bytes) + 1 : len;
+}
+
+/* The first loss is said where it can be read: what a full disk costs stands in no log. On one
+ * that takes a line now and then it is not said each time. */
+static void
+count_lost(struct writer *w, int error)
+{
+	uint64_t now_us = clock_now_us();
+	struct err e;
+
+	w->lost_error = -error;
+	if (w->lost++ > 0 || (w->complained_us > 0 && now_us - w->complained_us < COMPLAINT_US))
+		return;
+	w->complained_us = now_us;
+	(void)err_set(&e, error,
+	    "%s: %s: lines are lost until that is mended; workers go on. Make room, or let log "
+	    "point elsewhere and reload",
+	    w->path, strerror(-error));
+	logfeed_complain(&e);
+}
+
+/* All at once while the disk is well; line by line after it has refused something, so that each
+ * line is a new attempt and each that fails is counted. */
+static void
+write_lines(struct writer *w, const char *bytes, size_t len)
+{
+	if (len > 0)
+		writer_follow_path(w);
+	while (len > 0) {
+		size_t n = w->lost > 0 || w->torn ? line_length(bytes, len) : len, done = 0;
+		int error;
+
+		writer_turn_if_due(w, n);
+		error = say_lost(w);
+		if (error == 0)
+			error = write_bytes(w, bytes, n, &done);
+		w->midline = error == 0 && bytes[n - 1] != '\n';
+		if (error < 0) {
+			size_t line = 0;
+
+			/* The line in which it stopped is lost; those before it are written. */
+			while (line + line_length(bytes + line, n - line) <= done)
+				line += line_length(bytes + line, n - line);
+			/* A new file may have begun. */
+			w->torn = (w->torn || done > line) && w->size > 0;
+			n = line + line_length(bytes + line, n - line);
+			count_lost(w, error);
+		}
+		bytes += n;
+		len -= n;
+	}
+}
+
+/* Writes the lines that have got their form. */
+static void
+writer_flush(struct writer *w)
+{
+	write_lines(w, str_text(&w->out), w->out.len);
+	str_reset(&w->out);
+}
+
+/* Gives the lines of a record their form. A new file can begin between two parts of OUT_BYTES. */
+static void
+writer_add(struct writer *w, const struct logfeed_item *item)
+{
+	const char *at = item->bytes;
+	size_t left = item->len;
+
+	w->form = (enum logrecord_form)item->record.form;
+	if (item->record.lost > 0)
+		logrecord_add_lost(&w->out, &item->record);
+	while (left > 0) {
+		logrecord_add_lines(&w->out, &item->record, &at, &left, OUT_BYTES);
+		if (w->out.len >= OUT_BYTES)
+			writer_flush(w);
+	}
+}
+
+/* Writes everything that was read and is whole. ended: there is no more. */
+static void
+writer_take(struct writer *w, bool ended)
+{
+	struct logfeed_item item;
+	enum logfeed_kind kind;
+
+	while ((kind = logfeed_take(&w->feed, ended, &item)) != LOGFEED_NOTHING) {
+		if (kind == LOGFEED_RECORD) {
+			writer_add(w, &item);
+			continue;
+		}
+		writer_flush(w);
+		write_lines(w, item.bytes, item.len);
+	}
+	writer_flush(w);
+}
+
+static void
+note_signal(int sig)
+{
+	if (sig == SIGUSR1)
+		reopen_noted = 1;
+	else
+		child_noted = 1;
+}
+
+/* USR1 and CHLD stay blocked but for the wait in ppoll(), so that none falls between the look at the
+ * flag and the sleep. XFSZ would kill where a limit of file size should only cost lines. */
+static void
+writer_signals(sigset_t *ret_waiting)
+{
+	struct sigaction action = {.sa_handler = SIG_IGN};
+	sigset_t noted;
+
+	logfeed_ignore_signals();
+	(void)sigaction(SIGXFSZ, &action, NULL);
+	action.sa_handler = note_signal;
+	(void)sigaction(SIGUSR1, &action, NULL);
+	(void)sigaction(SIGCHLD, &action, NULL);
+	(void)sigemptyset(&noted);
+	(void)sigaddset(&noted, SIGUSR1);
+	(void)sigaddset(&noted, SIGCHLD);
+	(void)sigprocmask(SIG_BLOCK, &noted, ret_waiting);
+	(void)sigdelset(ret_waiting, SIGUSR1);
+	(void)sigdelset(ret_waiting, SIGCHLD);
+}
+
+int
+logwriter_main(const char *path, const struct rotation *rotation)
+{
+	static struct writer w = {.fd = -1};
+	static char full[2 * PATH_MAX];
+	char cwd[PATH_MAX];
+	sigset_t waiting;
+	struct err e;
+	int fd;
+
+	proc_be_patient(true);
+	writer_signals(&waiting);
+	/* open_log() changes the directory, after which a relative path would lead elsewhere. */
+	if (path[0] != '/' && strcmp(path, "-") != 0 && getcwd(cwd, sizeof(cwd))) {
+		(void)snprintf(full, sizeof(full), "%s/%s", cwd, path);
+		path = full;
+	}
+	w.path = path;
+	w.files.path =
+	    strrchr(path, '/') ? strrchr(path, '/') + 1 : path; /* open_log() goes there */
+	if (strcmp(path, "-") != 0)
+		w.rotation = *rotation;
+	w.files.keep = w.rotation.keep;
+	fd = writer_open(&w, &e);
+	if (fd < 0)
+		logfeed_complain(&e);
+	if (fd < 0 && !may_heal(fd))
+		return EXIT_CANTCREAT;
+	if (fd >= 0)
+		writer_use(&w, fd);
+	while (logfeed_read(&w.feed, &waiting)) {
+		if (reopen_noted) {
+			reopen_noted = 0;
+			writer_reopen(&w);
+		}
+		if (child_noted) {
+			child_noted = 0;
+			logfiles_on_child(&w.files);
+		}
+		writer_take(&w, false);
+	}
+	writer_take(&w, true);
+	/* A last line without a newline gets one from say_lost(), which also says what is missing, should
+	 * the disk take it now. */
+	w.torn = w.torn || (w.midline && w.lost == 0);
+	(void)say_lost(&w);
+	logfeed_done(&w.feed);
+	str_free(&w.out);
+	logfiles_done(&w.files);
+	fd_close(&w.fd);
+	return 0;
+}

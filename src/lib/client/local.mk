@@ -1,0 +1,28 @@
+# Finds masters and queries them over the control socket.
+noinst_LTLIBRARIES += src/lib/client/libclient.la
+src_lib_client_libclient_la_SOURCES = \
+	src/lib/client/families.c \
+	src/lib/client/families.h \
+	src/lib/client/instance.c \
+	src/lib/client/instance.h \
+	src/lib/client/interrupt.c \
+	src/lib/client/interrupt.h \
+	src/lib/client/member.h \
+	src/lib/client/overview.c \
+	src/lib/client/overview.h \
+	src/lib/client/ownports.c \
+	src/lib/client/ownports.h \
+	src/lib/client/promtext.c \
+	src/lib/client/promtext.h \
+	src/lib/client/rpcclient.c \
+	src/lib/client/rpcclient.h \
+	src/lib/client/sibling.c \
+	src/lib/client/sibling.h \
+	src/lib/client/target.c \
+	src/lib/client/target.h \
+	src/lib/client/term.c \
+	src/lib/client/term.h \
+	src/lib/client/usage.c \
+	src/lib/client/usage.h \
+	src/lib/client/when.c \
+	src/lib/client/when.h

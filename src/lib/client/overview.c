@@ -1,0 +1,96 @@
+/*
+ * overview: see the header.
+ */
+#include "lib/client/overview.h"
+
+#include <string.h>
+
+#include "lib/util/str.h"
+#include "lib/client/instance.h"
+#include "lib/client/member.h"
+#include "lib/client/usage.h"
+
+/* Adds what only the answer to `describe` has. An app that the master does not know any more was
+ * removed since it answered `status`. */
+static int
+add_reports(struct client *client, json_t *app, uint64_t deadline_us, struct failure *f)
+{
+	static const char *const members[] = {"metrics", "last_deaths"};
+	json_t *about = client_call(client, "describe",
+	    json_pack("{s:O}", "app", json_object_get(app, "name")), deadline_us, f);
+
+	if (!about && f->rpc_code == 0)
+		return -1;
+	if (!about)
+		failure_done(f);
+	for (size_t i = 0; i < sizeof(members) / sizeof(*members); i++)
+		(void)json_object_set(app, members[i], json_object_get(about, members[i]));
+	json_decref(about);
+	return 0;
+}
+
+int
+overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struct failure *f)
+{
+	json_t *app;
+	size_t i;
+
+	json_decref(in->status);
+	in->status = NULL;
+	if (instance_get_status(in, deadline_us, f) < 0)
+		return -1;
+	json_array_foreach(json_object_get(in->status, "apps"), i, app)
+	{
+		if (with_reports && add_reports(in->client, app, deadline_us, f) < 0)
+			return -1;
+	}
+	usage_add(in, 1, NULL);
+	return 0;
+}
+
+bool
+overview_app_is_idle(const json_t *app)
+{
+	const char *state = text_of(app, "state");
+
+	return strcmp(state, "done") == 0 || strcmp(state, "scheduled") == 0;
+}
+
+bool
+overview_app_is_well(const json_t *app)
+{
+	const char *state = text_of(app, "state");
+
+	return overview_app_is_idle(app) || strcmp(state, "ready") == 0 ||
+	       strcmp(state, "resting") == 0 || strcmp(state, "drained") == 0 ||
+	       (strcmp(state, "reloading") == 0 &&
+	           number_of(app, "ready") + number_of(app, "done") >= number_of(app, "workers"));
+}
+
+bool
+overview_app_crashes_often(const json_t *app)
+{
+	return json_is_true(json_object_get(app, "crashes_often"));
+}
+
+bool
+overview_app_holds_off(const json_t *app)
+{
+	const char *steering = json_string_value(json_object_get(app, "steering"));
+
+	return steering && strcmp(steering, "hold") == 0 &&
+	       json_array_size(json_object_get(app, "listeners")) > 0;
+}
+
+void
+overview_add_address(struct str *out, const json_t *listener)
+{
+	const char *address = text_of(listener, "address");
+	json_int_t port = number_of(listener, "port");
+	size_t len = strlen(address);
+
+	if (port > 0 && len > 2 && strcmp(address + len - 2, ":0") == 0)
+		str_addf(out, "%.*s%lld", (int)len - 1, address, (long long)port);
+	else
+		str_add(out, address);
+}

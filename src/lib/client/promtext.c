@@ -1,0 +1,420 @@
+/*
+ * promtext: see promtext.h. A table names the metrics; all samples of one stand together, as the
+ * format demands.
+ */
+#include "lib/client/promtext.h"
+
+#include <math.h>
+#include <string.h>
+
+#include "lib/util/str.h"
+#include "lib/client/member.h"
+#include "lib/client/when.h"
+
+#define PREFIX "brood_"
+
+/* Where a value is: in an app, in a slot, in the worker of a slot, or in what that worker reports. */
+enum place { IN_APP, IN_SLOT, IN_QUEUE, IN_WORKER, IN_BEAT };
+
+struct family {
+	const char *name, *type, *help;
+	enum place place;
+	const char *member;
+	double scale;
+};
+
+static const struct family families[] = {
+    {"workers_desired", "gauge", "Workers that the app shall have.", IN_APP, "workers", 1},
+    {"app_generation", "gauge", "Counts the configurations that the app was started with.", IN_APP,
+        "generation", 1},
+    {"worker_starts_total", "counter", "Workers that were started.", IN_APP, "starts", 1},
+    {"worker_deaths_total", "counter", "Workers that ended without being told to.", IN_APP,
+        "crashes", 1},
+    {"worker_restarts_total", "counter", "Times that the worker of a slot died and was replaced.",
+        IN_SLOT, "restarts", 1},
+    {"worker_stalls_total", "counter", "Times that the worker of a slot took no connections.",
+        IN_SLOT, "stalls", 1},
+    {"listen_queue_length", "gauge", "Connections that wait at the sockets of a slot.", IN_QUEUE,
+        "now", 1},
+    {"listen_queue_limit", "gauge", "Connections that can wait there.", IN_QUEUE, "limit", 1},
+    {"worker_generation", "gauge", "Generation of the worker.", IN_WORKER, "generation", 1},
+    {"worker_cpu_seconds_total", "counter", "CPU time of the worker with its descendants.",
+        IN_WORKER, "cpu_ms", 0.001},
+    {"worker_resident_memory_bytes", "gauge", "Memory of the worker with its descendants.",
+        IN_WORKER, "rss_bytes", 1},
+    {"worker_proportional_memory_bytes", "gauge",
+        "Memory of the worker with its descendants, with shared pages divided among their users.",
+        IN_WORKER, "memory_bytes", 1},
+    {"worker_messages_received_total", "counter", "Messages of the worker.", IN_WORKER,
+        "messages_in", 1},
+    {"worker_messages_sent_total", "counter", "Messages to the worker.", IN_WORKER, "messages_out",
+        1},
+    {"log_lines_total", "counter", "Lines that the worker wrote.", IN_WORKER, "log_lines", 1},
+    {"log_bytes_total", "counter", "Bytes that the worker wrote.", IN_WORKER, "log_bytes", 1},
+    {"log_lines_dropped_total", "counter", "Lines of the worker that were lost.", IN_WORKER,
+        "log_dropped", 1},
+    {"worker_loop_lag_seconds", "gauge", "How late the event loop of the worker is.", IN_BEAT,
+        "lag_us", 0.000001},
+    {"worker_loop_busy_ratio", "gauge",
+        "Part of the time that the event loop of the worker is busy.", IN_BEAT, "busy", 1},
+    {"worker_requests_total", "counter", "Requests that the worker answered.", IN_BEAT, "requests",
+        1},
+    {"worker_connections", "gauge", "Connections that the worker has.", IN_BEAT, "conns", 1},
+};
+
+/* Counters of an app: what its workers have done, those included that have ended. */
+static const struct family sums[] = {
+    {"requests_total", "counter", "Requests that the workers of the app answered.", IN_BEAT,
+        "requests", 1},
+    {"cpu_seconds_total", "counter", "CPU time of the workers of the app.", IN_WORKER, "cpu_ms",
+        0.001},
+    {"app_log_lines_total", "counter", "Lines that the workers of the app wrote.", IN_WORKER,
+        "log_lines", 1},
+    {"app_log_bytes_total", "counter", "Bytes that the workers of the app wrote.", IN_WORKER,
+        "log_bytes", 1},
+};
+
+static void
+add_head(struct str *out, const char *name, const char *type, const char *help)
+{
+	str_addf(out, "# HELP %s %s\n# TYPE %s %s\n", name, help, name, type);
+}
+
+/* The escapes of a label's value. */
+static void
+add_quoted(struct str *out, const char *text)
+{
+	for (; *text; text++) {
+		if (*text == '\n')
+			str_add(out, "\\n");
+		else if (*text == '"' || *text == '\\')
+			str_addf(out, "\\%c", *text);
+		else
+			str_add_char(out, *text);
+	}
+}
+
+/* "brood_NAME{app="web",slot="0"}"; without a slot where it is negative. */
+static void
+add_sample(struct str *out, const char *name, const json_t *app, json_int_t slot, double value)
+{
+	str_addf(out, PREFIX "%s{app=\"", name);
+	add_quoted(out, text_of(app, "name"));
+	if (slot >= 0)
+		str_addf(out, "\",slot=\"%lld", (long long)slot);
+	str_addf(out, "\"} %.15g\n", value);
+}
+
+static const json_t *
+place_in_slot(const json_t *slot, enum place place)
+{
+	const json_t *worker = json_object_get(slot, "worker");
+
+	switch (place) {
+	case IN_QUEUE:
+		return json_object_get(slot, "queue");
+	case IN_WORKER:
+		return worker;
+	case IN_BEAT:
+		return json_object_get(worker, "beat");
+	default:
+		return slot;
+	}
+}
+
+/* A value that is not there, as that of a worker that does not live, makes no sample. */
+static void
+add_value(struct str *out, const struct family *f, const json_t *app, json_int_t slot,
+    const json_t *place)
+{
+	const json_t *value = json_object_get(place, f->member);
+
+	if (json_is_number(value))
+		add_sample(out, f->name, app, slot, json_number_value(value) * f->scale);
+}
+
+static void
+add_family_head(struct str *out, const struct family *f)
+{
+	str_addf(out, "# HELP " PREFIX "%s %s\n# TYPE " PREFIX "%s %s\n", f->name, f->help, f->name,
+	    f->type);
+}
+
+static void
+add_family(struct str *out, const struct family *f, const json_t *apps)
+{
+	const json_t *app, *slot;
+	size_t i, k;
+
+	add_family_head(out, f);
+	json_array_foreach(apps, i, app)
+	{
+		if (f->place == IN_APP) {
+			add_value(out, f, app, -1, app);
+			continue;
+		}
+		json_array_foreach(json_object_get(app, "slots"), k, slot)
+		{
+			add_value(
+			    out, f, app, number_of(slot, "slot"), place_in_slot(slot, f->place));
+		}
+	}
+}
+
+/* Returns the worker's part of a counter. It is NAN if the CPU time of a process could not be read, which happens
+ * between its exit and the master's report of it. */
+static double
+count_of_worker(const struct family *f, const json_t *worker)
+{
+	const json_t *value = json_object_get(
+	    f->place == IN_BEAT ? json_object_get(worker, "beat") : worker, f->member);
+
+	if (!value && f->place == IN_WORKER && number_of(worker, "pid") > 0)
+		return NAN;
+	return json_number_value(value);
+}
+
+/* Includes the workers that are starting or draining. slots: those of an app, or its spares. */
+static double
+count_of_slots(const struct family *f, const json_t *slots)
+{
+	const json_t *slot, *leaving;
+	double sum = 0;
+	size_t i, k;
+
+	json_array_foreach(slots, i, slot)
+	{
+		sum += count_of_worker(f, json_object_get(slot, "worker")) +
+		       count_of_worker(f, json_object_get(slot, "next"));
+		json_array_foreach(json_object_get(slot, "leaving"), k, leaving)
+		{
+			sum += count_of_worker(f, leaving);
+		}
+	}
+	return sum;
+}
+
+/* An incomplete sum is left out: Prometheus would take the drop for a counter reset. */
+static void
+add_sum(struct str *out, const struct family *f, const json_t *apps)
+{
+	const json_t *app;
+	size_t i;
+
+	add_family_head(out, f);
+	json_array_foreach(apps, i, app)
+	{
+		double sum =
+		    json_number_value(json_object_get(json_object_get(app, "ended"), f->member)) +
+		    count_of_slots(f, json_object_get(app, "slots")) +
+		    count_of_slots(f, json_object_get(app, "spares"));
+
+		if (!isnan(sum))
+			add_sample(out, f->name, app, -1, sum * f->scale);
+	}
+}
+
+static void
+add_master(struct str *out, const json_t *status)
+{
+	uint64_t started_ms;
+
+	add_head(out, PREFIX "build_info", "gauge", "The version of the master.");
+	str_add(out, PREFIX "build_info{version=\"");
+	add_quoted(out, text_of(status, "version"));
+	str_add(out, "\"} 1\n");
+	if (when_parse(text_of(status, "started"), &started_ms) < 0)
+		return;
+	add_head(out, PREFIX "start_time_seconds", "gauge", "When the master started, since 1970.");
+	str_addf(out, PREFIX "start_time_seconds %.3f\n", (double)started_ms / 1000);
+}
+
+/* Every state has its sample, so that an alert finds a zero where nobody is in it. */
+static void
+add_workers(struct str *out, const json_t *apps)
+{
+	static const char *const states[] = {
+	    "starting", "serving", "backoff", "failed", "exited", "resting", "draining"};
+	const json_t *app, *slot;
+	size_t i, k;
+
+	add_head(
+	    out, PREFIX "workers", "gauge", "Slots of an app by state, and workers that drain.");
+	json_array_foreach(apps, i, app)
+	{
+		for (size_t s = 0; s < sizeof(states) / sizeof(states[0]); s++) {
+			json_int_t n = s == 6 ? number_of(app, "leaving") : 0;
+
+			json_array_foreach(json_object_get(app, "slots"), k, slot)
+			{
+				n += strcmp(text_of(slot, "state"), states[s]) == 0;
+			}
+			str_add(out, PREFIX "workers{app=\"");
+			add_quoted(out, text_of(app, "name"));
+			str_addf(out, "\",state=\"%s\"} %lld\n", states[s], (long long)n);
+		}
+	}
+}
+
+static void
+add_times(struct str *out, const json_t *apps, uint64_t now_ms)
+{
+	const json_t *app, *slot;
+	size_t i, k;
+
+	add_head(out, PREFIX "worker_up", "gauge", "Whether the slot serves.");
+	json_array_foreach(apps, i, app)
+	{
+		json_array_foreach(json_object_get(app, "slots"), k, slot)
+		{
+			add_sample(out, "worker_up", app, number_of(slot, "slot"),
+			    strcmp(text_of(slot, "state"), "serving") == 0);
+		}
+	}
+	add_head(out, PREFIX "worker_start_time_seconds", "gauge",
+	    "When the worker started, since 1970.");
+	json_array_foreach(apps, i, app)
+	{
+		json_array_foreach(json_object_get(app, "slots"), k, slot)
+		{
+			const json_t *worker = json_object_get(slot, "worker");
+			uint64_t began_s =
+			    (now_ms - (uint64_t)number_of(worker, "uptime_ms") + 500) / 1000;
+
+			if (json_is_object(worker))
+				add_sample(out, "worker_start_time_seconds", app,
+				    number_of(slot, "slot"), (double)began_s);
+		}
+	}
+}
+
+/* An alert compares it with the time, so that it also finds a job that does not run any more. */
+static void
+add_successes(struct str *out, const json_t *apps)
+{
+	const json_t *app;
+	uint64_t last_ms;
+	size_t i;
+
+	add_head(out, PREFIX "app_last_success_time_seconds", "gauge",
+	    "When a worker last ended because its job was done, since 1970.");
+	json_array_foreach(apps, i, app)
+	{
+		if (when_parse(text_of(app, "last_success"), &last_ms) == 0)
+			add_sample(
+			    out, "app_last_success_time_seconds", app, -1, (double)last_ms / 1000);
+	}
+}
+
+/* What the workers themselves report. A counter's name ends in _total. */
+static void
+metric_name(struct str *out, const json_t *metric)
+{
+	const char *name = text_of(metric, "name"), *end = strrchr(name, '_');
+
+	str_reset(out);
+	str_add(out, name);
+	if (strcmp(text_of(metric, "type"), "counter") == 0 && (!end || strcmp(end, "_total") != 0))
+		str_add(out, "_total");
+}
+
+/* Returns what follows the value that begins with the quote at text. */
+static const char *
+skip_value(const char *text)
+{
+	for (text++; *text && *text != '"'; text++)
+		text += *text == '\\' && text[1];
+	return text + (*text == '"');
+}
+
+/* Appends a worker's labels (kind="mail",app="own"), each followed by a comma. Its own "app" becomes
+ * "exported_app", as Prometheus renames a conflicting label; so does one that already has such a name. */
+static void
+add_labels(struct str *out, const char *labels)
+{
+	static const char prefix[] = "exported_";
+
+	while (*labels) {
+		const char *name = labels, *end = labels + strcspn(labels, "=");
+
+		while (strncmp(name, prefix, strlen(prefix)) == 0)
+			name += strlen(prefix);
+		end += *end == '=';
+		end = *end == '"' ? skip_value(end) : end + strcspn(end, ",");
+		str_addf(out, "%s%.*s,", strncmp(name, "app=", 4) == 0 ? prefix : "",
+		    (int)(end - labels), labels);
+		labels = end + (*end == ',');
+	}
+}
+
+/* All samples of the metric `name`, of all apps that give it the same type. */
+static void
+add_reported(struct str *out, const json_t *apps, const char *name, const char *type)
+{
+	const json_t *app, *metric;
+	struct str other = {0};
+	size_t i, k;
+
+	add_head(out, name, type, "Reported by workers.");
+	json_array_foreach(apps, i, app)
+	{
+		json_array_foreach(json_object_get(app, "metrics"), k, metric)
+		{
+			const char *labels = text_of(metric, "labels");
+
+			metric_name(&other, metric);
+			if (strcmp(str_text(&other), name) != 0 ||
+			    strcmp(text_of(metric, "type"), type) != 0)
+				continue;
+			str_addf(out, "%s{", name);
+			add_labels(out, labels);
+			str_add(out, "app=\"");
+			add_quoted(out, text_of(app, "name"));
+			str_add_char(out, '"');
+			str_addf(
+			    out, "} %.15g\n", json_number_value(json_object_get(metric, "value")));
+		}
+	}
+	str_free(&other);
+}
+
+/* Each name once: in the order in which the apps have them. The names of brood are taken. */
+static void
+add_all_reported(struct str *out, const json_t *apps)
+{
+	json_t *seen = json_object();
+	const json_t *app, *metric;
+	struct str name = {0};
+	size_t i, k;
+
+	json_array_foreach(apps, i, app)
+	{
+		json_array_foreach(json_object_get(app, "metrics"), k, metric)
+		{
+			metric_name(&name, metric);
+			if (strncmp(str_text(&name), PREFIX, strlen(PREFIX)) == 0 ||
+			    json_object_get(seen, str_text(&name)))
+				continue;
+			(void)json_object_set_new(seen, str_text(&name), json_true());
+			add_reported(out, apps, str_text(&name), text_of(metric, "type"));
+		}
+	}
+	str_free(&name);
+	json_decref(seen);
+}
+
+void
+promtext_add(struct str *out, const json_t *status, uint64_t now_ms)
+{
+	const json_t *apps = json_object_get(status, "apps");
+
+	add_master(out, status);
+	add_workers(out, apps);
+	add_times(out, apps, now_ms);
+	add_successes(out, apps);
+	for (size_t i = 0; i < sizeof(families) / sizeof(families[0]); i++)
+		add_family(out, &families[i], apps);
+	for (size_t i = 0; i < sizeof(sums) / sizeof(sums[0]); i++)
+		add_sum(out, &sums[i], apps);
+	add_all_reported(out, apps);
+}

@@ -1,0 +1,198 @@
+/*
+ * term: colour and escaping.
+ */
+#include "lib/client/term.h"
+
+#include <langinfo.h>
+#include <locale.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/ioctl.h>
+#include <unistd.h>
+
+#include "lib/util/str.h"
+
+static const char *const tints[TINT_MAX] = {
+    [TINT_NONE] = "",
+    [TINT_GOOD] = "\033[32m",
+    [TINT_WARN] = "\033[33m",
+    [TINT_BAD] = "\033[31m",
+    [TINT_DIM] = "\033[2m",
+    [TINT_BOLD] = "\033[1m",
+};
+
+static bool
+wants_color(enum term_color_mode mode, int fd)
+{
+	const char *no_color = getenv("NO_COLOR"), *name = getenv("TERM");
+
+	if (mode != TERM_COLOR_AUTO)
+		return mode == TERM_COLOR_ALWAYS;
+	return isatty(fd) && !(no_color && *no_color) && name && strcmp(name, "dumb") != 0;
+}
+
+void
+term_init(struct term *t, enum term_color_mode mode)
+{
+	const char *name = getenv("TERM");
+	struct winsize size;
+
+	*t = (struct term){.width = 80, .height = 24};
+	t->color = wants_color(mode, STDOUT_FILENO);
+	t->color_err = wants_color(mode, STDERR_FILENO);
+	t->live = isatty(STDOUT_FILENO) && name && strcmp(name, "dumb") != 0;
+	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 && size.ws_row > 0) {
+		t->width = size.ws_col;
+		t->height = size.ws_row;
+	}
+}
+
+/* Servers often lack the locale that ssh(1) passes on. Its characters are those of C.UTF-8 all the same.
+ * All texts are UTF-8, so in a locale with other characters only ASCII can be shown. For these, the C library
+ * would also load a module, which fits a program that contains another version of it only by chance. */
+static void
+set_locale(void)
+{
+	const char *name = getenv("LC_ALL");
+
+	if (setlocale(LC_CTYPE, "")) {
+		if (strcmp(nl_langinfo(CODESET), "UTF-8") != 0)
+			(void)setlocale(LC_CTYPE, "C");
+		return;
+	}
+	if (!name || !*name)
+		name = getenv("LC_CTYPE");
+	if (!name || !*name)
+		name = getenv("LANG");
+	if (name && (strcasestr(name, ".utf-8") || strcasestr(name, ".utf8")))
+		(void)setlocale(LC_CTYPE, "C.UTF-8");
+}
+
+void
+term_use_locale(void)
+{
+	static bool is_set;
+
+	if (!is_set)
+		set_locale();
+	is_set = true;
+}
+
+const char *
+term_on(bool color, enum tint tint)
+{
+	return color ? tints[tint] : "";
+}
+
+const char *
+term_off(bool color)
+{
+	return color ? "\033[0m" : "";
+}
+
+const char *
+term_on_name(bool color, const char *name, int slot)
+{
+	static const char *const palette[] = {
+	    "\033[36m", "\033[35m", "\033[34m", "\033[32m", "\033[33m", "\033[96m"};
+	unsigned h = (unsigned)slot;
+
+	for (; *name; name++)
+		h = h * 31 + (unsigned char)*name;
+	return color ? palette[h % (sizeof(palette) / sizeof(palette[0]))] : "";
+}
+
+void
+term_put_n(FILE *f, const char *text, size_t len)
+{
+	struct str s = {0};
+
+	str_add_escaped(&s, text, len);
+	if (s.len)
+		(void)fwrite(s.data, 1, s.len, f);
+	str_free(&s);
+}
+
+void
+term_put(FILE *f, const char *text)
+{
+	term_put_n(f, text, strlen(text));
+}
+
+void
+term_put_lines(FILE *f, const char *prefix, const char *text)
+{
+	while (*text) {
+		size_t len = strcspn(text, "\n");
+		(void)fputs(prefix, f);
+		term_put_n(f, text, len);
+		(void)putc('\n', f);
+		text += len;
+		text += *text == '\n';
+	}
+}
+
+void
+term_add_cut(struct str *out, const char *text, size_t width)
+{
+	struct str s = {0};
+	size_t at = 0, columns = 0;
+
+	str_add_escaped(&s, text, strlen(text));
+	/* A column for each code point is not exact for wide ones; a line that is cut too late would
+	 * wrap, so the caller leaves some room. */
+	while (at < s.len && columns < width) {
+		size_t n = utf8_sequence(s.data + at, s.len - at);
+		at += n ? n : 1;
+		columns++;
+	}
+	str_add_n(out, str_text(&s), at);
+	str_free(&s);
+}
+
+enum tint
+term_state_tint(const char *state)
+{
+	static const struct {
+		const char *state;
+		enum tint tint;
+	} meanings[] = {
+	    {"ready", TINT_GOOD},
+	    {"serving", TINT_GOOD},
+	    {"parked", TINT_GOOD},
+	    {"running", TINT_GOOD},
+	    {"ok", TINT_GOOD},
+	    {"limited", TINT_WARN},
+	    {"missing", TINT_BAD},
+	    {"starting", TINT_WARN},
+	    {"idle", TINT_WARN},
+	    {"reloading", TINT_WARN},
+	    {"draining", TINT_WARN},
+	    {"stopping", TINT_WARN},
+	    {"degraded", TINT_WARN},
+	    {"stalled", TINT_BAD},
+	    {"drained", TINT_DIM},
+	    {"backoff", TINT_BAD},
+	    {"failed", TINT_BAD},
+	    {"dead", TINT_BAD},
+	    {"stale", TINT_BAD},
+	    {"silent", TINT_BAD},
+	    {"denied", TINT_BAD},
+	    {"resting", TINT_DIM},
+	    {"exited", TINT_DIM},
+	    {"stopped", TINT_DIM},
+	    {"done", TINT_GOOD},
+	    {"scheduled", TINT_GOOD},
+	};
+
+	for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++)
+		if (strcmp(meanings[i].state, state) == 0)
+			return meanings[i].tint;
+	return TINT_NONE;
+}
+
+bool
+term_has_room(const struct term *t, unsigned columns)
+{
+	return !t->live || t->width >= columns;
+}

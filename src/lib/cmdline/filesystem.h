@@ -1,0 +1,12 @@
+/*
+ * filesystem: the files of this machine. Apart from appfiles.c, so that who has a world of his own links
+ * nothing that looks at the system.
+ */
+#ifndef BROOD_WRAPPER_FILESYSTEM_H
+#define BROOD_WRAPPER_FILESYSTEM_H
+
+#include "lib/cmdline/appfiles.h"
+
+extern const struct files files_of_system;
+
+#endif

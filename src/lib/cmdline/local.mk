@@ -1,0 +1,25 @@
+# Resolves npm, shell and other wrapper commands to the program that they run.
+noinst_LTLIBRARIES += src/lib/cmdline/libcmdline.la
+src_lib_cmdline_libcmdline_la_SOURCES = \
+	src/lib/cmdline/appfiles.c \
+	src/lib/cmdline/appfiles.h \
+	src/lib/cmdline/filesystem.c \
+	src/lib/cmdline/filesystem.h \
+	src/lib/cmdline/inspect.c \
+	src/lib/cmdline/inspect.h \
+	src/lib/cmdline/nodewords.c \
+	src/lib/cmdline/nodewords.h \
+	src/lib/cmdline/package.c \
+	src/lib/cmdline/package.h \
+	src/lib/cmdline/python.c \
+	src/lib/cmdline/python.h \
+	src/lib/cmdline/run.c \
+	src/lib/cmdline/run.h \
+	src/lib/cmdline/shell.c \
+	src/lib/cmdline/shell.h \
+	src/lib/cmdline/trail.c \
+	src/lib/cmdline/trail.h \
+	src/lib/cmdline/unwrap.c \
+	src/lib/cmdline/unwrap.h \
+	src/lib/cmdline/wrappers.c \
+	src/lib/cmdline/wrappers.h

@@ -1,0 +1,47 @@
+/*
+ * dotenv: the language of .env files, as dotenv, docker compose and foreman read it. Where these three
+ * disagree, a value keeps what one of them would keep. The reader is a pure function of the text.
+ *
+ *   # comment
+ *   export NAME = value            # a comment begins at a "#" behind a blank
+ *   NAME="first\nsecond"           double quotes know \n \r \t \" \\ and \$
+ *   NAME='as it is' NAME=`as it is`
+ *
+ * A value in quotes may go on over several lines. Variables are not expanded: ${NAME} stays as it
+ * is.
+ */
+#ifndef BROOD_BASE_DOTENV_H
+#define BROOD_BASE_DOTENV_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "lib/util/str.h"
+
+enum dotenv_item {
+	DOTENV_END,
+	DOTENV_PAIR, /* name and value */
+	DOTENV_BAD, /* the line is invalid, for the reason in why */
+};
+
+struct dotenv {
+	const char *at, *end; /* the rest of the text, which the caller owns */
+	unsigned next_line;
+	bool failed;
+	/* the last item: */
+	unsigned line; /* where it begins, from 1 */
+	struct str name, value;
+	const char *why; /* DOTENV_BAD; of a pair: a doubt about its value, or NULL */
+};
+
+/* The text may hold any bytes. dotenv_done() frees what was read. */
+void dotenv_init(struct dotenv *d, const char *text, size_t len);
+/* The next pair or line that cannot be read. Check dotenv_failed() at the end. */
+enum dotenv_item dotenv_next(struct dotenv *d);
+bool dotenv_failed(const struct dotenv *d); /* no memory */
+void dotenv_done(struct dotenv *d);
+
+/* "UTF-16" or "UTF-32" if that is what the text is, else NULL. */
+const char *text_wide_encoding(const char *text, size_t len);
+
+#endif

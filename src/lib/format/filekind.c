@@ -1,0 +1,133 @@
+/*
+ * filekind: recognises programs and the files of other supervisors by their names, or by lines that
+ * only they have. It must never take a brood.conf for one of them, even if the brood.conf has
+ * mistakes.
+ */
+#include "lib/format/filekind.h"
+
+#include <string.h>
+
+#include "lib/util/quote.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+
+static bool
+ends_in_one_of(const char *name, const char *const *ends)
+{
+	for (; *ends; ends++)
+		if (word_ends(name, *ends))
+			return true;
+	return false;
+}
+
+/* Returns true if a line begins with `begin`, after blanks. */
+static bool
+has_line(const char *text, size_t len, const char *begin)
+{
+	size_t n = strlen(begin);
+
+	for (const char *at = text, *end = text + len; at < end;) {
+		const char *newline = memchr(at, '\n', (size_t)(end - at));
+
+		while (at < end && words_is_blank(*at) && *at != '\n')
+			at++;
+		if ((size_t)(end - at) >= n && memcmp(at, begin, n) == 0)
+			return true;
+		at = newline ? newline + 1 : end;
+	}
+	return false;
+}
+
+static bool
+mentions(const char *text, size_t len, const char *word)
+{
+	return memmem(text, len, word, strlen(word)) != NULL;
+}
+
+static bool
+is_brood_conf(const char *text, size_t len)
+{
+	return has_line(text, len, "[app:") || has_line(text, len, "[master]") ||
+	       has_line(text, len, "include");
+}
+
+enum file_is
+filekind_guess(const char *path, const char *text, size_t len)
+{
+	static const char *const scripts[] = {
+	    ".js", ".cjs", ".mjs", ".ts", ".py", ".rb", ".sh", ".pl", ".php", NULL};
+	static const char *const data[] = {".js", ".cjs", ".mjs", ".json", ".yml", ".yaml", NULL};
+	const char *name = path_base(path);
+
+	if (is_brood_conf(text, len))
+		return FILE_IS_UNKNOWN;
+	if (has_line(text, len, "[program:") || has_line(text, len, "[supervisord]"))
+		return FILE_IS_SUPERVISORD;
+	if (has_line(text, len, "[Service]") || has_line(text, len, "[Timer]") ||
+	    has_line(text, len, "[Socket]"))
+		return FILE_IS_UNIT;
+	if (ends_in_one_of(name, data) &&
+	    (mentions(name, strlen(name), "ecosystem") ||
+	        (mentions(text, len, "apps") && mentions(text, len, "script"))))
+		return FILE_IS_PM2;
+	if (strcmp(name, "package.json") == 0)
+		return FILE_IS_PACKAGE;
+	if (word_ends(name, "compose.yml") || word_ends(name, "compose.yaml") ||
+	    has_line(text, len, "services:"))
+		return FILE_IS_COMPOSE;
+	if (strncmp(name, "Procfile", 8) == 0 || has_line(text, len, "web:"))
+		return FILE_IS_PROCFILE;
+	if (ends_in_one_of(name, scripts) || (len >= 2 && memcmp(text, "#!", 2) == 0) ||
+	    (len >= 4 && memcmp(text, "\177ELF", 4) == 0))
+		return FILE_IS_PROGRAM;
+	return FILE_IS_UNKNOWN;
+}
+
+const char *
+filekind_interpreter(const char *path)
+{
+	static const char *const known[][2] = {{".js", "node "}, {".cjs", "node "},
+	    {".mjs", "node "}, {".ts", "npx tsx "}, {".py", "python3 "}, {".rb", "ruby "},
+	    {".sh", "sh "}, {".pl", "perl "}, {".php", "php "}};
+
+	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++)
+		if (word_ends(path, known[i][0]))
+			return known[i][1];
+	return strchr(path, '/') ? "" : "./";
+}
+
+bool
+filekind_advise(enum file_is kind, const char *path, struct str *out)
+{
+	static const struct {
+		const char *what, *format;
+	} rows[] = {[FILE_IS_PM2] = {"an ecosystem file of PM2", "pm2"},
+	    [FILE_IS_PROCFILE] = {"a Procfile", "Procfile"},
+	    [FILE_IS_SUPERVISORD] = {"a configuration of supervisord", "supervisord"},
+	    [FILE_IS_UNIT] = {"a unit of systemd", "systemd"}};
+
+	if (kind == FILE_IS_UNKNOWN)
+		return false;
+	if (kind == FILE_IS_COMPOSE) {
+		str_add(out,
+		    "is a file of docker compose, which brood does not read; `man brood`, COMING FROM "
+		    "ELSEWHERE, has the keys of brood.conf for its own");
+		return true;
+	}
+	if (kind == FILE_IS_PACKAGE) {
+		str_add(out,
+		    "describes a package of Node; `brood start -- npm start` runs its start script");
+		return true;
+	}
+	if (kind == FILE_IS_PROGRAM) {
+		str_addf(out, "is a program; `brood start -- %s", filekind_interpreter(path));
+		quote_add_word(out, path);
+		str_add(out, "` starts it");
+		return true;
+	}
+	str_addf(out, "is %s; `brood import %s ", rows[kind].what, rows[kind].format);
+	quote_add_word(out, path);
+	str_add(out,
+	    " -o brood.conf` makes a configuration of it, `brood start -c brood.conf` starts that");
+	return true;
+}

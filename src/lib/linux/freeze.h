@@ -1,0 +1,28 @@
+/*
+ * freeze: keeps processes from running for a fraction of a millisecond, with SIGSTOP and SIGCONT.
+ *
+ * While the master moves an accept queue (lib/reuseport/queue.h), the socket is not listening. A process that
+ * called accept(2) at that moment would get EINVAL, which most servers treat as fatal.
+ */
+#ifndef BROOD_SYS_FREEZE_H
+#define BROOD_SYS_FREEZE_H
+
+#include <stddef.h>
+#include <sys/types.h>
+
+#define FREEZE_MAX 128
+
+/* The processes that were stopped, parents first. All zero is empty. */
+struct freeze {
+	pid_t pids[FREEZE_MAX];
+	size_t len;
+};
+
+/* Stops process pid and its descendants, and waits until they have stopped, for at most 2 ms.
+ * The caller, and processes that are stopped already, are left alone. Returns 0; -EAGAIN if one is still running;
+ * -E2BIG for more than FREEZE_MAX; or another negative errno. Call freeze_end() in any case. */
+int freeze_add(struct freeze *f, pid_t pid);
+/* Lets the stopped processes continue. f is empty afterwards. */
+void freeze_end(struct freeze *f);
+
+#endif

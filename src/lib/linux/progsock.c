@@ -1,0 +1,474 @@
+/*
+ * progsock: reads a trapped program's socket through /proc and pidfd_getfd(), and carries its
+ * options and epoll registrations over to another socket.
+ */
+#include "lib/linux/progsock.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
+#include <sys/stat.h>
+#include <sys/syscall.h>
+#include <sys/wait.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+
+/* Limits the time that the master spends on a process with many connections. */
+#define ENTRIES_MAX 4096
+
+/* Returns the number in the first line of a /proc file that starts with name, or `otherwise`. */
+static unsigned
+read_field(const char *path, const char *name, int base, unsigned otherwise)
+{
+	FILE *f = fopen(path, "re");
+	unsigned value = otherwise;
+	char line[128];
+
+	while (f && fgets(line, sizeof(line), f)) {
+		if (strncmp(line, name, strlen(name)) != 0)
+			continue;
+		value = (unsigned)strtoul(line + strlen(name), NULL, base);
+		break;
+	}
+	if (f)
+		(void)fclose(f);
+	return value;
+}
+
+pid_t
+progsock_process_of(pid_t thread)
+{
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)thread);
+	return (pid_t)read_field(path, "Tgid:", 10, (unsigned)-1);
+}
+
+static unsigned
+read_flags(pid_t pid, int number)
+{
+	char path[60];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", (int)pid, number);
+	return read_field(path, "flags:", 8, O_CLOEXEC);
+}
+
+static ino_t
+inode_of_link(const char *link)
+{
+	return strncmp(link, "socket:[", 8) == 0 ? (ino_t)strtoull(link + 8, NULL, 10) : 0;
+}
+
+/* Unlike stat(), readlink() never waits for the file system of some other descriptor. */
+ino_t
+progsock_inode(pid_t pid, int number)
+{
+	char path[60], link[40] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, number);
+	return readlink(path, link, sizeof(link) - 1) > 0 ? inode_of_link(link) : 0;
+}
+
+int
+progsock_option(const struct progsock *s, int level, int name)
+{
+	int value = 0;
+	socklen_t len = sizeof(value);
+
+	return getsockopt(s->fd, level, name, &value, &len) == 0 ? value : 0;
+}
+
+static int
+copy_descriptor(pid_t pid, int number)
+{
+	int pidfd = (int)syscall(SYS_pidfd_open, pid, 0), fd;
+
+	if (pidfd < 0)
+		return -errno;
+	fd = (int)syscall(SYS_pidfd_getfd, pidfd, number, 0);
+	if (fd < 0)
+		fd = -errno;
+	fd_close(&pidfd);
+	return fd;
+}
+
+/* sockfs names the protocol of each socket in an extended attribute. */
+static int
+open_stand_in(const struct progsock *s, unsigned flags)
+{
+	static const struct {
+		const char *name;
+		int domain, type;
+	} kinds[] = {
+	    {"TCP", AF_INET, SOCK_STREAM}, {"TCPv6", AF_INET6, SOCK_STREAM},
+	    {"MPTCP", AF_INET, SOCK_STREAM}, {"MPTCPv6", AF_INET6, SOCK_STREAM},
+	    {"UDP", AF_INET, SOCK_DGRAM}, {"UDPv6", AF_INET6, SOCK_DGRAM},
+	    {"UNIX-STREAM", AF_UNIX, SOCK_STREAM}, /* since Linux 5.15 */
+	};
+	int extra = SOCK_CLOEXEC | (flags & O_NONBLOCK ? SOCK_NONBLOCK : 0), fd;
+	char path[60], name[32] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)s->pid, s->number);
+	if (getxattr(path, "system.sockprotoname", name, sizeof(name) - 1) < 0)
+		return -errno;
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(*kinds); i++) {
+		if (strcmp(name, kinds[i].name) != 0)
+			continue;
+		fd = socket(kinds[i].domain, kinds[i].type | extra, 0);
+		return fd < 0 ? -errno : fd;
+	}
+	return -EPROTONOSUPPORT;
+}
+
+static bool
+is_in_other_network(pid_t thread)
+{
+	struct stat ours, theirs;
+	char path[40];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/ns/net", (int)thread);
+	return stat("/proc/self/ns/net", &ours) == 0 && stat(path, &theirs) == 0 &&
+	       ours.st_ino != theirs.st_ino;
+}
+
+int
+progsock_open(pid_t thread, int number, bool may_copy, struct progsock *ret)
+{
+	struct progsock s = {.number = number, .is_stand_in = !may_copy};
+	unsigned flags;
+
+	s.pid = thread > 0 ? progsock_process_of(thread) : -1;
+	if (s.pid <= 0)
+		return -ESRCH;
+	if (is_in_other_network(thread))
+		return -EXDEV;
+	errno = ENOTSOCK;
+	s.inode = progsock_inode(s.pid, number);
+	if (s.inode == 0)
+		return -errno;
+	flags = read_flags(s.pid, number);
+	s.fd = may_copy ? copy_descriptor(s.pid, number) : open_stand_in(&s, flags);
+	if (s.fd < 0)
+		return s.fd;
+	s.cloexec = flags & O_CLOEXEC;
+	s.domain = progsock_option(&s, SOL_SOCKET, SO_DOMAIN);
+	s.type = progsock_option(&s, SOL_SOCKET, SO_TYPE);
+	s.protocol = progsock_option(&s, SOL_SOCKET, SO_PROTOCOL);
+	s.listens = progsock_option(&s, SOL_SOCKET, SO_ACCEPTCONN) != 0;
+	s.address_len = sizeof(s.address);
+	if (getsockname(s.fd, (struct sockaddr *)&s.address, &s.address_len) != 0)
+		s.address_len = 0;
+	*ret = s;
+	return 0;
+}
+
+void
+progsock_done(struct progsock *s)
+{
+	fd_close(&s->fd);
+}
+
+/* These select which packets reach a socket. In a SO_REUSEPORT group, all members would need them,
+ * and they would lock out the master's own test connections. */
+const char *
+progsock_unshareable_option(const struct progsock *s)
+{
+	socklen_t filter_len = 0; /* asks for the length only */
+	char none;
+
+	if (progsock_option(s, SOL_SOCKET, SO_BINDTOIFINDEX) != 0)
+		return "SO_BINDTODEVICE";
+	if (progsock_option(s, IPPROTO_IP, IP_TRANSPARENT) != 0)
+		return "IP_TRANSPARENT";
+	if (getsockopt(s->fd, SOL_SOCKET, SO_GET_FILTER, &none, &filter_len) == 0 && filter_len > 0)
+		return "SO_ATTACH_FILTER";
+	return NULL;
+}
+
+/* --- duplicates and epoll sets ---------------------------------------------------------------- */
+
+static uint64_t
+field_of(const char *line, const char *name, int base)
+{
+	const char *at = strstr(line, name);
+
+	return at ? strtoull(at + strlen(name), NULL, base) : 0;
+}
+
+/* A registration is a line such as "tfd: 5 events: 19 data: 5  pos:0 ino:61af sdev:7". */
+static int
+find_watches(const struct progsock *s, int set, struct progsock_uses *uses)
+{
+	char path[60], line[160];
+	int r = 0;
+	FILE *f;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", (int)s->pid, set);
+	f = fopen(path, "re");
+	if (!f)
+		return errno == ENOENT ? 0 : -errno;
+	while (r == 0 && fgets(line, sizeof(line), f)) {
+		if (strncmp(line, "tfd:", 4) != 0 || field_of(line, " ino:", 16) != s->inode)
+			continue;
+		if (uses->watches_len == PROGSOCK_WATCHES_MAX)
+			r = -E2BIG;
+		else
+			uses->watches[uses->watches_len++] = (struct progsock_watch){
+			    .set = set,
+			    .number = (int)field_of(line, "tfd:", 10),
+			    .events = (uint32_t)field_of(line, "events:", 16),
+			    .data = field_of(line, "data:", 16),
+			};
+	}
+	(void)fclose(f);
+	return r;
+}
+
+static int
+note_use(const struct progsock *s, int dir, const char *name, struct progsock_uses *uses)
+{
+	int number = (int)strtol(name, NULL, 10);
+	char link[40] = "";
+
+	if (name[0] == '.' || number == s->number ||
+	    readlinkat(dir, name, link, sizeof(link) - 1) < 0)
+		return 0;
+	if (strcmp(link, "anon_inode:[eventpoll]") == 0)
+		return find_watches(s, number, uses);
+	if (inode_of_link(link) != s->inode)
+		return 0;
+	if (uses->duplicates_len == PROGSOCK_NUMBERS_MAX)
+		return -E2BIG;
+	uses->duplicates[uses->duplicates_len++] =
+	    (struct progsock_number){number, read_flags(s->pid, number) & O_CLOEXEC};
+	return 0;
+}
+
+/* This runs for each trapped call, and the master would mmap() the large buffer of opendir(). On the
+ * 64-bit systems that can trap calls, struct dirent is what getdents64() returns. */
+int
+progsock_find_uses(const struct progsock *s, struct progsock_uses *ret)
+{
+	_Alignas(struct dirent) char buf[2048];
+	unsigned entries = 0;
+	char path[40];
+	int dir, r = 0;
+	long len;
+
+	ret->duplicates_len = ret->watches_len = 0;
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)s->pid);
+	dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (dir < 0)
+		return -errno;
+	while (r == 0 && entries < ENTRIES_MAX &&
+	       (len = syscall(SYS_getdents64, dir, buf, sizeof(buf) - sizeof(struct dirent))) > 0) {
+		for (long at = 0; r == 0 && at < len; entries++) {
+			const struct dirent *e = (const struct dirent *)(const void *)(buf + at);
+
+			r = note_use(s, dir, e->d_name, ret);
+			at += e->d_reclen;
+		}
+	}
+	fd_close(&dir);
+	return r;
+}
+
+/* Runs in a child. Returns 0 or an errno. */
+static int
+add_watch(int set, const struct progsock_watch *w, int socket)
+{
+	struct epoll_event ev = {.events = w->events, .data.u64 = w->data};
+
+	if (set == w->number)
+		set = dup(set);
+	if (set < 0 || dup2(socket, w->number) < 0)
+		return errno;
+	return epoll_ctl(set, EPOLL_CTL_ADD, w->number, &ev) == 0 || errno == EEXIST ? 0 : errno;
+}
+
+/* epoll identifies a registration by file and descriptor number, so the socket needs the program's
+ * number here, or the program could not modify or delete it. A child has that number to spare. */
+static int
+copy_watch(const struct progsock *s, const struct progsock_watch *w, int to)
+{
+	int set = copy_descriptor(s->pid, w->set), status = 0, r;
+	pid_t child;
+
+	if (set < 0)
+		return set;
+	child = fork();
+	if (child == 0)
+		_exit(add_watch(set, w, to));
+	r = child < 0 ? -errno : 0;
+	fd_close(&set);
+	while (r == 0 && waitpid(child, &status, 0) < 0)
+		r = errno == EINTR ? 0 : -errno;
+	if (r < 0)
+		return r;
+	return WIFEXITED(status) ? -WEXITSTATUS(status) : -EINTR;
+}
+
+int
+progsock_copy_watches(const struct progsock *s, const struct progsock_uses *uses, int to)
+{
+	int r = 0;
+
+	for (unsigned i = 0; i < uses->watches_len && r == 0; i++)
+		r = copy_watch(s, &uses->watches[i], to);
+	return r;
+}
+
+/* --- options ---------------------------------------------------------------------------------- */
+
+enum copy_rule {
+	COPY_ALWAYS,
+	COPY_IF_SET, /* writing the default back would turn off what the kernel or brood chose */
+	COPY_HALVED, /* the same, and getsockopt() returns twice the value that was set */
+};
+
+static const struct option {
+	int level, name;
+	enum copy_rule rule;
+} options[] = {
+    {IPPROTO_IP, IP_TOS, COPY_ALWAYS}, /* first, because it also sets SO_PRIORITY */
+    {IPPROTO_IP, IP_TTL, COPY_IF_SET},
+    {IPPROTO_IP, IP_MINTTL, COPY_ALWAYS},
+    {IPPROTO_IP, IP_FREEBIND, COPY_ALWAYS},
+    {IPPROTO_IP, IP_MTU_DISCOVER, COPY_ALWAYS},
+    {IPPROTO_IP, IP_PKTINFO, COPY_ALWAYS},
+    {IPPROTO_IP, IP_RECVERR, COPY_ALWAYS},
+    {IPPROTO_IP, IP_RECVTOS, COPY_ALWAYS},
+    {IPPROTO_IP, IP_RECVTTL, COPY_ALWAYS},
+    {IPPROTO_IPV6, IPV6_TCLASS, COPY_ALWAYS},
+    {IPPROTO_IPV6, IPV6_UNICAST_HOPS, COPY_IF_SET},
+    {IPPROTO_IPV6, IPV6_MTU_DISCOVER, COPY_ALWAYS},
+    {IPPROTO_IPV6, IPV6_RECVPKTINFO, COPY_ALWAYS},
+    {IPPROTO_IPV6, IPV6_RECVERR, COPY_ALWAYS},
+    {IPPROTO_IPV6, IPV6_RECVTCLASS, COPY_ALWAYS},
+    {SOL_SOCKET, SO_BROADCAST, COPY_ALWAYS},
+    {SOL_SOCKET, SO_BUSY_POLL, COPY_ALWAYS},
+    {SOL_SOCKET, SO_DONTROUTE, COPY_ALWAYS},
+    {SOL_SOCKET, SO_KEEPALIVE, COPY_ALWAYS},
+    {SOL_SOCKET, SO_LINGER, COPY_ALWAYS},
+    {SOL_SOCKET, SO_MARK, COPY_ALWAYS},
+    {SOL_SOCKET, SO_MAX_PACING_RATE, COPY_ALWAYS},
+    {SOL_SOCKET, SO_OOBINLINE, COPY_ALWAYS},
+    {SOL_SOCKET, SO_PASSCRED, COPY_ALWAYS},
+    {SOL_SOCKET, SO_PRIORITY, COPY_ALWAYS},
+    {SOL_SOCKET, SO_RCVBUF, COPY_HALVED},
+    {SOL_SOCKET, SO_RCVLOWAT, COPY_ALWAYS},
+    {SOL_SOCKET, SO_RCVTIMEO, COPY_ALWAYS},
+    {SOL_SOCKET, SO_SNDBUF, COPY_HALVED},
+    {SOL_SOCKET, SO_SNDTIMEO, COPY_ALWAYS},
+    {SOL_SOCKET, SO_TIMESTAMP, COPY_ALWAYS},
+    {SOL_SOCKET, SO_TIMESTAMPNS, COPY_IF_SET},
+    {SOL_SOCKET, SO_ZEROCOPY, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_CONGESTION, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_CORK, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_DEFER_ACCEPT, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_FASTOPEN, COPY_IF_SET},
+    {IPPROTO_TCP, TCP_KEEPCNT, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_KEEPIDLE, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_KEEPINTVL, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_LINGER2, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_MAXSEG, COPY_IF_SET},
+    {IPPROTO_TCP, TCP_NODELAY, COPY_IF_SET},
+    {IPPROTO_TCP, TCP_NOTSENT_LOWAT, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_SAVE_SYN, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_SYNCNT, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_USER_TIMEOUT, COPY_ALWAYS},
+    {IPPROTO_TCP, TCP_WINDOW_CLAMP, COPY_IF_SET},
+};
+
+union value {
+	int number;
+	char bytes[32];
+};
+
+/* Returns the length of the value, or 0 if the socket has no such option. */
+static socklen_t
+read_option(int fd, const struct option *o, union value *ret)
+{
+	socklen_t len = sizeof(*ret);
+
+	memset(ret, 0, sizeof(*ret));
+	return getsockopt(fd, o->level, o->name, ret->bytes, &len) == 0 ? len : 0;
+}
+
+static bool
+has_value(int fd, const struct option *o, const union value *v)
+{
+	union value present;
+
+	return read_option(fd, o, &present) == 0 ||
+	       memcmp(present.bytes, v->bytes, sizeof(v->bytes)) == 0;
+}
+
+void
+progsock_copy_settings(const struct progsock *s, int to, bool reset)
+{
+	int fresh = socket(s->domain, s->type | SOCK_CLOEXEC, s->protocol);
+	int flags = fcntl(s->fd, F_GETFL);
+
+	if (flags >= 0)
+		(void)fd_set_nonblocking(to, (flags & O_NONBLOCK) != 0); /* ours: cannot fail */
+	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
+		const struct option *o = &options[i];
+		union value v;
+		socklen_t len = read_option(s->fd, o, &v);
+
+		if (len == 0 || has_value(to, o, &v) ||
+		    ((!reset || o->rule != COPY_ALWAYS) && has_value(fresh, o, &v)))
+			continue;
+		if (o->rule == COPY_HALVED)
+			v.number /= 2;
+		/* A program cannot have set an option that its master may not set (SO_MARK). */
+		(void)setsockopt(to, o->level, o->name, v.bytes, len);
+	}
+	fd_close(&fresh);
+}
+
+/* --- reserving an address --------------------------------------------------------------------- */
+
+static int
+open_bound(const struct progsock *s, const struct sockaddr *address, socklen_t len, bool shared,
+    int *ret_fd)
+{
+	int fd = socket(s->domain, s->type | SOCK_CLOEXEC, 0), one = 1, r = 0;
+	int only = progsock_option(s, IPPROTO_IPV6, IPV6_V6ONLY);
+
+	if (fd < 0)
+		return -errno;
+	if (setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof(one)) != 0 ||
+	    (shared && setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &one, sizeof(one)) != 0) ||
+	    (s->domain == AF_INET6 &&
+	        setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &only, sizeof(only)) != 0) ||
+	    bind(fd, address, len) != 0)
+		r = -errno;
+	if (r < 0)
+		fd_close(&fd);
+	else
+		*ret_fd = fd;
+	return r;
+}
+
+int
+progsock_reserve(const struct progsock *s, const struct sockaddr *address, socklen_t len,
+    bool exclusive, int *ret_fd)
+{
+	/* With SO_REUSEPORT the kernel lets any socket of the same user share the port, even one of
+	 * another master. A first bind() without SO_REUSEPORT finds out whether a socket listens
+	 * there. */
+	int probe = -1, r = exclusive ? open_bound(s, address, len, false, &probe) : 0;
+
+	fd_close(&probe);
+	return r < 0 ? r : open_bound(s, address, len, true, ret_fd);
+}

@@ -1,0 +1,192 @@
+/*
+ * linelevel: see the header.
+ */
+#include "lib/log/linelevel.h"
+
+#include <stdbool.h>
+#include <string.h>
+#include <strings.h>
+
+#include "lib/util/colour.h"
+#include "lib/log/log.h"
+
+#define HEAD_BYTES 128 /* a level further back is a word of the text */
+
+static const struct {
+	const char *word;
+	enum log_level level;
+} words[] = {
+    {"error", LOG_LEVEL_ERROR},
+    {"err", LOG_LEVEL_ERROR},
+    {"fatal", LOG_LEVEL_ERROR},
+    {"critical", LOG_LEVEL_ERROR},
+    {"crit", LOG_LEVEL_ERROR},
+    {"severe", LOG_LEVEL_ERROR},
+    {"panic", LOG_LEVEL_ERROR},
+    {"alert", LOG_LEVEL_ERROR},
+    {"emerg", LOG_LEVEL_ERROR},
+    {"emergency", LOG_LEVEL_ERROR},
+    {"warn", LOG_LEVEL_WARN},
+    {"warning", LOG_LEVEL_WARN},
+    {"info", LOG_LEVEL_INFO},
+    {"notice", LOG_LEVEL_INFO},
+    {"debug", LOG_LEVEL_DEBUG},
+    {"trace", LOG_LEVEL_DEBUG},
+    {"verbose", LOG_LEVEL_DEBUG},
+};
+
+static bool
+is_letter(char c)
+{
+	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z');
+}
+
+static int
+level_of_word(const char *word, size_t len)
+{
+	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
+		if (strlen(words[i].word) == len && strncasecmp(words[i].word, word, len) == 0)
+			return (int)words[i].level;
+	return -1;
+}
+
+/* Returns true if the word stands where programs put a level. before, after: the characters beside it,
+ * or blanks. */
+static bool
+is_in_place(const char *word, size_t len, char before, char after, bool is_first)
+{
+	bool capitals = true;
+
+	for (size_t i = 0; i < len; i++)
+		capitals = capitals && word[i] <= 'Z';
+	if (capitals)
+		return strchr(" \t[(<|=\":", before) && strchr(" \t])>|:,\"!", after);
+	return (before == '[' && after == ']') || before == '=' || (is_first && after == ':');
+}
+
+/* The value behind "level": or "severity": in a line of JSON. */
+static int
+level_of_json(const char *text, size_t len)
+{
+	static const char *const names[] = {"\"level\":", "\"severity\":"};
+
+	for (size_t i = 0; i < sizeof(names) / sizeof(names[0]); i++) {
+		const char *at = memmem(text, len, names[i], strlen(names[i]));
+		const char *end = text + len;
+		size_t n = 0;
+
+		if (!at)
+			continue;
+		at += strlen(names[i]);
+		while (at < end && (*at == ' ' || *at == '"'))
+			at++;
+		if (end - at >= 2 && at[0] >= '1' && at[0] <= '6' && at[1] == '0')
+			return at[0] >= '5'   ? LOG_LEVEL_ERROR
+			       : at[0] == '4' ? LOG_LEVEL_WARN
+			       : at[0] == '3' ? LOG_LEVEL_INFO
+			                      : LOG_LEVEL_DEBUG;
+		while (at + n < end && is_letter(at[n]))
+			n++;
+		return level_of_word(at, n);
+	}
+	return -1;
+}
+
+int
+linelevel_find(const char *text, size_t len)
+{
+	static const enum log_level priorities[] = {LOG_LEVEL_ERROR, LOG_LEVEL_ERROR,
+	    LOG_LEVEL_ERROR, LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_INFO,
+	    LOG_LEVEL_DEBUG};
+	const char *end = text + len, *head = len < HEAD_BYTES ? end : text + HEAD_BYTES;
+	bool is_first = true; /* nothing but colours was before */
+	char before = ' ';
+	size_t n;
+
+	if (len >= 3 && text[0] == '<' && text[1] >= '0' && text[1] <= '7' && text[2] == '>')
+		return (int)priorities[text[1] - '0'];
+	if (len > 0 && text[0] == '{')
+		return level_of_json(text, len);
+	for (const char *at = text; at < head; at += n) {
+		const char *behind;
+		int level;
+
+		n = colour_length(at, (size_t)(end - at));
+		if (n > 0)
+			continue;
+		while (at + n < end && is_letter(at[n]))
+			n++;
+		level = n > 0 ? level_of_word(at, n) : -1;
+		behind = at + n;
+		behind += colour_length(behind, (size_t)(end - behind));
+		if (level >= 0 &&
+		    is_in_place(at, n, before, behind < end ? *behind : ' ', is_first))
+			return level;
+		n += n == 0;
+		before = at[n - 1];
+		is_first = false;
+	}
+	return -1;
+}
+
+static bool
+begins(const char *text, size_t len, const char *with)
+{
+	return len >= strlen(with) && memcmp(text, with, strlen(with)) == 0;
+}
+
+/* Returns true for "java.lang.IllegalStateException: text", with which a traceback begins or ends. */
+static bool
+names_exception(const char *text, size_t len)
+{
+	static const char *const kinds[] = {"Error", "Exception"};
+	size_t n = 0;
+
+	while (n < len &&
+	       (is_letter(text[n]) || (text[n] >= '0' && text[n] <= '9') || strchr("._$", text[n])))
+		n++;
+	if (n < len && text[n] != ':')
+		return false;
+	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
+		if (n >= strlen(kinds[i]) &&
+		    begins(text + n - strlen(kinds[i]), strlen(kinds[i]), kinds[i]))
+			return true;
+	return false;
+}
+
+/* Returns true for the lines between two tracebacks, of which one error has caused the other. */
+static bool
+links_tracebacks(const char *text, size_t len)
+{
+	return begins(text, len, "During handling of the above exception") ||
+	       begins(text, len, "The above exception was the direct cause") ||
+	       begins(text, len, "Caused by: ");
+}
+
+int
+linelevel_next(struct linelevel_run *run, const char *text, size_t len)
+{
+	bool was_indented = run->is_indented, belongs;
+	int level;
+
+	run->is_indented = len > 0 && (text[0] == ' ' || text[0] == '\t');
+	if (run->is_open && run->in_traceback && run->is_indented)
+		return run->level; /* code, which may name any level */
+	if (begins(text, len, "Traceback (most recent call last):")) {
+		*run = (struct linelevel_run){
+		    .level = LOG_LEVEL_ERROR, .is_open = true, .in_traceback = true};
+		return run->level;
+	}
+	level = linelevel_find(text, len);
+	belongs = len == 0 || run->is_indented || was_indented || names_exception(text, len) ||
+	          links_tracebacks(text, len);
+	run->in_traceback = false;
+	if (level >= 0) {
+		run->level = level;
+		run->is_open = true;
+		run->is_indented = false;
+	} else if (!belongs) {
+		run->is_open = false;
+	}
+	return run->is_open ? run->level : -1;
+}

@@ -1,0 +1,134 @@
+/*
+ * logrecord: see the header.
+ */
+#include "lib/log/logrecord.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/clock.h"
+#include "lib/util/colour.h"
+#include "lib/util/str.h"
+
+#define PREFIX_SIZE 256
+
+size_t
+logrecord_item_length(const char *bytes, size_t len)
+{
+	struct logrecord r;
+	const char *end;
+
+	if (len > 0 && bytes[0] == LOGRECORD_MARK) {
+		if (len < sizeof(r))
+			return sizeof(r);
+		memcpy(&r, bytes, sizeof(r));
+		return sizeof(r) + r.len;
+	}
+	end = memchr(bytes, '\n', len);
+	return end ? (size_t)(end - bytes) + 1 : len;
+}
+
+bool
+logrecord_take_line(const char **at, size_t *left, const char **ret_line, size_t *ret_len)
+{
+	const char *end;
+	size_t n;
+
+	if (*left == 0)
+		return false;
+	end = memchr(*at, '\n', *left);
+	n = end ? (size_t)(end - *at) : *left;
+	*ret_line = *at;
+	*ret_len = end && n > 0 && end[-1] == '\r' ? n - 1 : n;
+	n += end != NULL;
+	*at += n;
+	*left -= n;
+	return true;
+}
+
+/* Writes what stands before the text of each line. Returns its length. */
+static size_t
+make_prefix(const struct logrecord *r, const char *stream, char prefix[PREFIX_SIZE])
+{
+	char time[25];
+	int n;
+
+	clock_format_wall(r->wall_ms, time);
+	if (r->form == LOGRECORD_JSON)
+		n = snprintf(prefix, PREFIX_SIZE,
+		    "{\"time\":\"%s\",\"app\":\"%s\",\"slot\":%" PRIu32 ",\"pid\":%" PRId32
+		    ",\"stream\":\"%s\",\"message\":\"",
+		    time, r->app, r->slot, r->pid, stream);
+	else
+		n = snprintf(prefix, PREFIX_SIZE, "%s %s.%" PRIu32 " %s%s ", time, r->app, r->slot,
+		    stream, r->is_partial ? "+" : "");
+	return (size_t)n;
+}
+
+/* Appends text that is printable, as colour_add() makes it, as part of a JSON string. */
+static void
+add_json(struct str *out, const char *text, size_t len)
+{
+	size_t run = 0;
+
+	for (size_t i = 0; i < len; i++) {
+		if (text[i] != '"' && text[i] != '\\' && text[i] != '\t')
+			continue;
+		str_add_n(out, text + run, i - run);
+		str_add_char(out, '\\');
+		run = i;
+		if (text[i] == '\t') {
+			str_add_char(out, 't');
+			run++;
+		}
+	}
+	str_add_n(out, text + run, len - run);
+}
+
+static void
+add_json_line(struct str *out, const struct logrecord *r, const char *line, size_t len)
+{
+	struct str text = {0};
+
+	colour_add(&text, line, len, false);
+	add_json(out, str_text(&text), text.len);
+	str_add(out, r->is_partial ? "\",\"partial\":true}\n" : "\"}\n");
+	str_free(&text);
+}
+
+void
+logrecord_add_lines(
+    struct str *out, const struct logrecord *r, const char **at, size_t *left, size_t most)
+{
+	char prefix[PREFIX_SIZE];
+	size_t prefix_len = make_prefix(r, r->is_stderr ? "err" : "out", prefix), len;
+	const char *line;
+
+	while (out->len < most && logrecord_take_line(at, left, &line, &len)) {
+		if (r->form == LOGRECORD_RAW) {
+			str_add_n(out, line, len);
+			str_add(out, r->is_partial ? "" : "\n");
+			continue;
+		}
+		str_add_n(out, prefix, prefix_len);
+		if (r->form == LOGRECORD_JSON) {
+			add_json_line(out, r, line, len);
+		} else {
+			colour_add(out, line, len, false);
+			str_add_char(out, '\n');
+		}
+	}
+}
+
+void
+logrecord_add_lost(struct str *out, const struct logrecord *r)
+{
+	char prefix[PREFIX_SIZE];
+
+	if (r->form == LOGRECORD_RAW)
+		return;
+	str_add_n(out, prefix, make_prefix(r, "lost", prefix));
+	str_addf(out, "%" PRIu64 " line%s%s\n", r->lost, r->lost == 1 ? "" : "s",
+	    r->form == LOGRECORD_JSON ? "\"}" : "");
+}

@@ -1,0 +1,26 @@
+# Framing and messages between processes.
+noinst_LTLIBRARIES += src/lib/proto/libproto.la
+src_lib_proto_libproto_la_SOURCES = \
+	src/lib/proto/einhornline.c \
+	src/lib/proto/einhornline.h \
+	src/lib/proto/encode.c \
+	src/lib/proto/fields.c \
+	src/lib/proto/fields.h \
+	src/lib/proto/foreign.c \
+	src/lib/proto/foreign.h \
+	src/lib/proto/frame.c \
+	src/lib/proto/frame.h \
+	src/lib/proto/jsonload.c \
+	src/lib/proto/jsonload.h \
+	src/lib/proto/jsontext.c \
+	src/lib/proto/jsontext.h \
+	src/lib/proto/lines.c \
+	src/lib/proto/lines.h \
+	src/lib/proto/msg.c \
+	src/lib/proto/msg.h \
+	src/lib/proto/nodecluster.c \
+	src/lib/proto/nodecluster.h \
+	src/lib/proto/outq.c \
+	src/lib/proto/outq.h \
+	src/lib/proto/printable.c \
+	src/lib/proto/printable.h

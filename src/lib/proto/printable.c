@@ -1,0 +1,42 @@
+/*
+ * printable: see the header.
+ */
+#include "lib/proto/printable.h"
+
+#include <string.h>
+
+#include "lib/util/str.h"
+
+json_t *
+json_shown(const char *text)
+{
+	json_t *v = json_string(text);
+	struct str s = {0};
+
+	if (v != NULL)
+		return v;
+	str_add_escaped(&s, text, strlen(text));
+	v = json_string(str_text(&s));
+	str_free(&s);
+	return v;
+}
+
+json_t *
+json_error_document(int exit_code, const char *message, int code, const char *last_words)
+{
+	struct str safe = {0};
+	json_t *document;
+
+	/* The user may have typed bytes that are not UTF-8, but JSON must be. Each error of a list has its line. */
+	for (size_t len = strcspn(message, "\n"); *message; len = strcspn(message, "\n")) {
+		str_add_escaped(&safe, message, len);
+		message += len;
+		if (*message == '\n' && *++message)
+			str_add_char(&safe, '\n');
+	}
+	document = json_pack("{s:{s:i, s:s, s:i, s:s*}}", "error", "exit", exit_code, "message",
+	    str_text(&safe), "code", code, "last_words",
+	    last_words && *last_words ? last_words : NULL);
+	str_free(&safe);
+	return document;
+}

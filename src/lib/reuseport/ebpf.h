@@ -1,0 +1,45 @@
+/*
+ * ebpf: attaches a steering program (lib/reuseport/steer.h) as one of eBPF, which can do two things more than a classic one:
+ *
+ * It remembers a number, so the targets are chosen in turn instead of at random, and two connections that arrive
+ * together meet two workers.
+ *
+ * And the kernel never frees it while it runs. A classic one it frees at once when another takes its place, unless it
+ * has the fix of CVE-2026-52910.
+ *
+ * The kernel loads eBPF only for a process with CAP_BPF, or for anybody where kernel.unprivileged_bpf_disabled is 0.
+ */
+#ifndef BROOD_SYS_EBPF_H
+#define BROOD_SYS_EBPF_H
+
+#include <linux/filter.h>
+#include <stdbool.h>
+
+/* Attaches the classic program of len instructions to the SO_REUSEPORT group of fd, with a counter in the place of its
+ * random number. Returns 0; -EPERM if the kernel does not allow it, and then without asking it again; -E2BIG for more
+ * than STEER_PROGRAM_MAX instructions; -EINVAL for an instruction that steer.c does not use; or another negative
+ * errno. After an error the group still has the program that it had. Only one thread at a time may call it. */
+int ebpf_attach(int fd, const struct sock_filter *code, unsigned len);
+/* Returns 0 if ebpf_attach() works and may be relied on, or a negative errno. Before Linux 5.11 it may not be: programs
+ * count as locked memory there, whose limit can be used up at any time. */
+int ebpf_check(void);
+
+#define EBPF_READERS_MAX 16
+
+/* The sockets that receive the connections of a group while a queue is being moved. */
+struct ebpf_migration {
+	int map; /* descriptor */
+	unsigned len;
+};
+
+/* Replaces the program of the group of fd with one that sends connections to the readers at random: new
+ * ones, and those in the queue of a member that is shut down, whatever net.ipv4.tcp_migrate_req says.
+ * readers: 1 to EBPF_READERS_MAX listening members of the group. Needs Linux 5.14. Returns 0, and then the
+ * caller attaches its own program again before it calls ebpf_migration_end(); or a negative errno, and then
+ * nothing has changed. */
+int ebpf_migration_begin(struct ebpf_migration *ret, int fd, const int *readers, unsigned len);
+void ebpf_migration_end(struct ebpf_migration *m);
+/* Returns true if the kernel loads such a program for this process. It is asked only once. */
+bool ebpf_can_migrate(void);
+
+#endif

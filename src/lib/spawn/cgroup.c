@@ -1,0 +1,270 @@
+/*
+ * cgroup: see the header.
+ */
+#include "lib/spawn/cgroup.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/inotify.h>
+#include <sys/stat.h>
+#include <sys/xattr.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+#include "lib/linux/proc.h"
+
+#define SUBGROUP "broodd" /* for the master itself, where it makes one */
+
+/* Where version 2 is mounted: alone, or beside version 1. */
+static const char *const roots[] = {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"};
+
+/* Gives the path of a process's group below the root. */
+static bool
+read_path(const char *pid, char *ret, size_t size)
+{
+	char file[64], text[PATH_MAX + 512];
+	const char *at;
+
+	(void)snprintf(file, sizeof(file), "/proc/%.20s/cgroup", pid);
+	if (proc_read_small(file, text, sizeof(text)) <= 0)
+		return false;
+	at = strncmp(text, "0::", 3) == 0 ? text : strstr(text, "\n0::");
+	if (!at)
+		return false;
+	at = strchr(at, '/');
+	if (!at)
+		return false;
+	(void)snprintf(ret, size, "%.*s", (int)strcspn(at, "\n"), at);
+	return true;
+}
+
+/* Returns the part of dir that /proc/PID/cgroup has; "" for the root. */
+static const char *
+below_root(const char *dir)
+{
+	for (size_t i = sizeof(roots) / sizeof(*roots); i-- > 0;) {
+		size_t len = strlen(roots[i]);
+
+		if (strncmp(dir, roots[i], len) == 0 && (dir[len] == '/' || !dir[len]))
+			return dir + len;
+	}
+	return dir;
+}
+
+static bool
+is_delegated(const char *dir)
+{
+	char value = '0';
+
+	return (getxattr(dir, "trusted.delegate", &value, 1) == 1 ||
+	           getxattr(dir, "user.delegate", &value, 1) == 1) &&
+	       value == '1' && access(dir, W_OK) == 0;
+}
+
+static int
+open_file(const char *dir, const char *name, const char *file)
+{
+	char path[2 * PATH_MAX];
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "%s/%s/%s", dir, name, file);
+	fd = open(path, O_WRONLY | O_CLOEXEC);
+	if (fd < 0)
+		return -errno;
+	return fd;
+}
+
+/* Returns 0 or a negative errno. */
+static int
+write_file(const char *dir, const char *name, const char *file, const char *text)
+{
+	int fd = open_file(dir, name, file), r;
+
+	if (fd < 0)
+		return fd;
+	r = write(fd, text, strlen(text)) < 0 ? -errno : 0;
+	fd_close(&fd);
+	return r;
+}
+
+int
+cgroup_make(const char *dir, const char *name)
+{
+	char path[2 * PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+	if (mkdir(path, 0755) < 0 && errno != EEXIST)
+		return -errno;
+	return open_file(dir, name, "cgroup.procs");
+}
+
+/* The groups of a container belong to its process 1, unless they are mounted read-only. Its highest group looks like
+ * the root, but has a type. */
+static bool
+is_of_container(const char *dir)
+{
+	char path[2 * PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/cgroup.type", dir);
+	return getpid() == 1 && below_root(dir)[0] == '\0' && access(path, F_OK) == 0 &&
+	       access(dir, W_OK) == 0;
+}
+
+static bool
+move_to(const char *dir, const char *name)
+{
+	int fd = cgroup_make(dir, name);
+	bool moved = fd >= 0 && write(fd, "0", 1) == 1;
+
+	fd_close(&fd);
+	return moved;
+}
+
+/* Takes the last name from dir if it can be that of a subgroup for the master. Units of systemd have a dot in theirs. */
+static bool
+go_up(char *dir)
+{
+	char *name = strrchr(dir, '/');
+
+	if (below_root(dir)[0] == '\0' || strchr(name, '.'))
+		return false;
+	*name = '\0';
+	return true;
+}
+
+char *
+cgroup_find(void)
+{
+	char own[PATH_MAX], dir[2 * PATH_MAX];
+
+	if (!read_path("self", own, sizeof(own)))
+		return NULL;
+	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
+		(void)snprintf(dir, sizeof(dir), "%s%s", roots[i], own[1] ? own : "");
+		if (is_delegated(dir) || (is_of_container(dir) && move_to(dir, SUBGROUP)) ||
+		    (go_up(dir) && (is_delegated(dir) || is_of_container(dir))))
+			return strdup(dir);
+	}
+	return NULL;
+}
+
+int
+cgroup_enable_memory(const char *dir)
+{
+	return write_file(dir, ".", "cgroup.subtree_control", "+memory");
+}
+
+int
+cgroup_limit_memory(const char *dir, const char *name, uint64_t bytes)
+{
+	char text[24];
+
+	(void)snprintf(text, sizeof(text), "%" PRIu64, bytes);
+	(void)write_file(dir, name, "memory.swap.max", "0"); /* not there without swap */
+	(void)write_file(dir, name, "memory.oom.group", "1");
+	return write_file(dir, name, "memory.max", text);
+}
+
+int
+cgroup_kill(const char *dir, const char *name)
+{
+	return write_file(dir, name, "cgroup.kill", "1");
+}
+
+int
+cgroup_remove(const char *dir, const char *name)
+{
+	char path[2 * PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s", dir, name);
+	return rmdir(path) < 0 ? -errno : 0;
+}
+
+/* Returns the number behind the key, which begins a line, or 0. */
+static uint64_t
+number_of(const char *text, const char *key)
+{
+	size_t len = strlen(key);
+
+	for (; text; text = strchr(text, '\n') ? strchr(text, '\n') + 1 : NULL)
+		if (strncmp(text, key, len) == 0 && text[len] == ' ')
+			return strtoull(text + len, NULL, 10);
+	return 0;
+}
+
+static void
+events_path(const char *dir, const char *name, char ret[2 * PATH_MAX])
+{
+	(void)snprintf(ret, 2 * PATH_MAX, "%s/%s/memory.events", dir, name);
+}
+
+int
+cgroup_read_events(const char *dir, const char *name, struct cgroup_memory_events *ret)
+{
+	char path[2 * PATH_MAX], text[512];
+	ssize_t n;
+
+	events_path(dir, name, path);
+	n = proc_read_small(path, text, sizeof(text));
+	if (n < 0)
+		return (int)n;
+	ret->at_limit = number_of(text, "oom");
+	ret->kills = number_of(text, "oom_kill");
+	return 0;
+}
+
+int
+cgroup_watch_events(int fd, const char *dir, const char *name)
+{
+	char path[2 * PATH_MAX];
+	int r;
+
+	events_path(dir, name, path);
+	r = inotify_add_watch(fd, path, IN_MODIFY);
+	return r < 0 ? -errno : r;
+}
+
+bool
+cgroup_of(const char *dir, pid_t pid, char *ret, size_t size)
+{
+	const char *above = below_root(dir);
+	size_t len = strlen(above);
+	char path[PATH_MAX], number[24];
+
+	(void)snprintf(number, sizeof(number), "%d", (int)pid);
+	if (!read_path(number, path, sizeof(path)) || strncmp(path, above, len) != 0 ||
+	    path[len] != '/')
+		return false;
+	(void)snprintf(ret, size, "%.*s", (int)strcspn(path + len + 1, "/"), path + len + 1);
+	return true;
+}
+
+void
+cgroup_leave_worker(void)
+{
+	char path[PATH_MAX], dir[PATH_MAX + 32], *name;
+	const char *at;
+
+	name = read_path("self", path, sizeof(path)) ? strrchr(path, '/') : NULL;
+	at = name ? strrchr(name, '@') : NULL;
+	if (!at || at == strchr(name, '@') || at[1 + strspn(at + 1, "0123456789")] != '\0')
+		return;
+	*name = '\0';
+	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
+		int fd;
+
+		(void)snprintf(dir, sizeof(dir), "%s%s/cgroup.controllers", roots[i], path);
+		if (access(dir, F_OK) != 0)
+			continue;
+		*strrchr(dir, '/') = '\0';
+		fd = cgroup_make(dir, "detached");
+		if (fd >= 0)
+			(void)!write(fd, "0", 1);
+		fd_close(&fd);
+	}
+}
