@@ -162,7 +162,7 @@ everywhere_run(struct cli *cli, int *ret_code)
 		code = code ? code : r;
 	}
 	if (results)
-		errands_print_results(cli, results);
+		fanout_print_results(cli, results);
 	instance_list_done(&l);
 	*ret_code = code;
 	return true;
@@ -185,7 +185,7 @@ find_masters(const struct instance_list *running)
 }
 
 int
-everywhere_in_turn(struct cli *cli, errand_fn fn)
+everywhere_in_turn(struct cli *cli, fanout_job_fn fn)
 {
 	struct instance_list running;
 	struct failure f = {0};
@@ -204,7 +204,7 @@ everywhere_in_turn(struct cli *cli, errand_fn fn)
 	if (!l.items)
 		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
 	else
-		code = errands_run(cli, &l, fn, true);
+		code = fanout_run(cli, &l, fn, true);
 	if (l.items && l.len == 0 && !cli->json)
 		puts("no master is running");
 	free(l.items);

@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "brood/errands.h"
+#include "brood/fanout.h"
 
 /* Carries out one of these verbs with the argument "all", one master after the other. Sets *ret_code to the
  * first exit code that is not 0. With -i only that instance counts. Returns false, and does nothing, if the
@@ -15,8 +15,8 @@
  * started. */
 bool everywhere_run(struct cli *cli, int *ret_code);
 /* Runs fn for each master that runs in the run directories, one after the other. A master that does not answer
- * is one of them, since fn then tells why; one that belongs to somebody else is not. Returns as errands_run(),
+ * is one of them, since fn then tells why; one that belongs to somebody else is not. Returns as fanout_run(),
  * and CLI_USAGE if the command line names an instance. */
-int everywhere_in_turn(struct cli *cli, errand_fn fn);
+int everywhere_in_turn(struct cli *cli, fanout_job_fn fn);
 
 #endif

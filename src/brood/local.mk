@@ -10,8 +10,8 @@ src_brood_libcli_la_SOURCES = \
 	src/brood/completion.h \
 	src/brood/elsewhere.c \
 	src/brood/elsewhere.h \
-	src/brood/errands.c \
-	src/brood/errands.h \
+	src/brood/fanout.c \
+	src/brood/fanout.h \
 	src/brood/everywhere.c \
 	src/brood/everywhere.h \
 	src/brood/help.c \

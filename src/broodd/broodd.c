@@ -26,14 +26,14 @@
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
-#include "broodd/upgrade/heir.h"
+#include "broodd/upgrade/recovery.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/signals.h"
 #include "broodd/upgrade/takeover.h"
 #include "lib/spawn/cgroup.h"
 #include "lib/linux/cred.h"
-#include "helpers/forkserver/deputy.h"
+#include "helpers/forkserver/forkserver.h"
 #include "lib/rundir/lastmaster.h"
 #include "lib/reuseport/listen.h"
 #include "helpers/logwriter/logservice.h"
@@ -66,7 +66,7 @@ struct arguments {
 	enum logservice log_service;
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
 	char *const *patterns;
-	bool adhoc, background, keep_trying, keep_orphans, keeper, deputy, checks_record, json;
+	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -84,7 +84,7 @@ enum long_option {
 	OPTION_LOG_ROTATION,
 	OPTION_LOG_SERVICE,
 	OPTION_KEEPER,
-	OPTION_DEPUTY,
+	OPTION_FORKSERVER,
 	OPTION_WATCHER,
 	OPTION_CHECK_RECORD,
 	OPTION_TAKE_OVER,
@@ -109,7 +109,7 @@ static const struct option options[] = {
     {"log-rotation", required_argument, NULL, OPTION_LOG_ROTATION},
     {"log-service", required_argument, NULL, OPTION_LOG_SERVICE},
     {"keeper", no_argument, NULL, OPTION_KEEPER},
-    {"deputy", no_argument, NULL, OPTION_DEPUTY},
+    {"deputy", no_argument, NULL, OPTION_FORKSERVER},
     {"watcher", required_argument, NULL, OPTION_WATCHER},
     {"check-record", no_argument, NULL, OPTION_CHECK_RECORD},
     {"take-over", required_argument, NULL, OPTION_TAKE_OVER},
@@ -208,8 +208,8 @@ take_option(struct arguments *a, int option)
 	case OPTION_KEEPER:
 		a->keeper = true;
 		break;
-	case OPTION_DEPUTY:
-		a->deputy = true;
+	case OPTION_FORKSERVER:
+		a->forkserver = true;
 		break;
 	case OPTION_WATCHER:
 		a->watched = optarg;
@@ -257,7 +257,7 @@ parse_arguments(int argc, char **argv)
 	}
 	if (a.exit_code < 0 && !a.config) {
 		a.config = access(LOCAL_CONF, F_OK) == 0 ? LOCAL_CONF : SYSTEM_CONF;
-		if (!a.log_writer && !a.log_service && !a.keeper && !a.deputy && !a.watched &&
+		if (!a.log_writer && !a.log_service && !a.keeper && !a.forkserver && !a.watched &&
 		    !a.checks_record && a.record_fd < 0 && a.keeper_fd < 0 &&
 		    access(a.config, F_OK) != 0) {
 			fprintf(stderr, "broodd: no configuration: neither " LOCAL_CONF
@@ -441,7 +441,7 @@ await_last_master(const struct rundir_places *p, const char *name)
 
 	for (size_t i = 0; i < p->own; i++) {
 		while (lastmaster_is_ending(p->at[i], name)) {
-			int record_fd = heir_come(p, name);
+			int record_fd = recovery_fetch_record(p, name);
 
 			if (record_fd >= 0 || !lastmaster_pause(&waited_ms))
 				return record_fd;
@@ -557,7 +557,7 @@ run(const struct arguments *a, struct loop_options *o, struct conf *conf)
 	rundir_find_places(conf->master.run_dir, &o->places);
 	record_fd = await_last_master(&o->places, name);
 	if (record_fd < 0 && (r = take_run_dir(o, name, &fault, &e)) == -EAGAIN)
-		record_fd = heir_come(&o->places, name);
+		record_fd = recovery_fetch_record(&o->places, name);
 	if (record_fd >= 0) {
 		rundir_places_done(&o->places);
 		conf_unref(conf);
@@ -636,9 +636,9 @@ help(const struct arguments *a)
 		proc_set_title("broodd: keeper");
 		return keeper_main();
 	}
-	if (a->deputy) {
+	if (a->forkserver) {
 		proc_set_title("broodd: deputy");
-		return deputy_main(keeper_register);
+		return forkserver_main(keeper_register);
 	}
 	if (a->watched) {
 		proc_set_title("broodd: watcher");

@@ -225,10 +225,10 @@ slots_of(const struct app *a, const struct conf_app *conf)
 	return n;
 }
 
-/* facts: of launch_save(), if another master had the app; else NULL. */
+/* saved: of launch_save(), if another master had the app; else NULL. */
 static int
 make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
-    const struct rollout_wish *wish, const json_t *facts, struct core_target *ret, struct err *e)
+    const struct rollout_wish *wish, const json_t *saved, struct core_target *ret, struct err *e)
 {
 	const struct app *running = core_find_app(l->core, app->name);
 	unsigned workers = conf_app_workers(app, l->ctl.cpus), sockets = workers;
@@ -240,7 +240,7 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 		sockets = slots_of(running, app);
 	if (app->workers_most > sockets && app->balance != BALANCE_KERNEL)
 		sockets = app->workers_most;
-	r = facts ? launch_load(l, conf, app, sockets, facts, &launch, e)
+	r = saved ? launch_load(l, conf, app, sockets, saved, &launch, e)
 	          : launch_prepare(l, conf, app, sockets, &launch, e);
 	if (r < 0)
 		return r;
@@ -664,9 +664,9 @@ configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e
 
 int
 configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
-    const json_t *facts, struct core_target *ret, struct err *e)
+    const json_t *saved, struct core_target *ret, struct err *e)
 {
-	return make_target(l, conf, app, &plain_rollout, facts, ret, e);
+	return make_target(l, conf, app, &plain_rollout, saved, ret, e);
 }
 
 int

@@ -43,10 +43,10 @@ int configure_renew(struct loop *l, struct launch *launch, struct err *e);
  * EVENT_SCALE. Returns 0, or a negative errno with e. */
 int configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e);
 
-/* Makes the target of an app of another master. facts: its launch, from launch_save(). Returns 0 or a negative
+/* Makes the target of an app of another master. saved: its launch, from launch_save(). Returns 0 or a negative
  * errno with e. */
 int configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
-    const json_t *facts, struct core_target *ret, struct err *e);
+    const json_t *saved, struct core_target *ret, struct err *e);
 /* Gives the core all these targets, with their workers in target.inherited. Returns 0 or a negative errno with e. */
 int configure_inherited(
     struct loop *l, struct conf *conf, const struct core_target *targets, size_t n, struct err *e);

@@ -29,7 +29,7 @@
 #include "broodd/loop/watchers.h"
 #include "broodd/configure.h"
 #include "broodd/filewatch.h"
-#include "broodd/upgrade/heir.h"
+#include "broodd/upgrade/recovery.h"
 #include "broodd/hooks.h"
 #include "broodd/httpd.h"
 #include "broodd/manager.h"
@@ -382,7 +382,7 @@ finish(struct loop *l)
 	upgrade_done(l);
 	filewatch_done(l);
 	manager_done(l);
-	heir_done(l);
+	recovery_done(l);
 	restore_done(l);
 	starter_done(l);
 	hooks_done(l);
@@ -430,7 +430,7 @@ static void
 on_step(struct loop *l)
 {
 	manager_touch(l);
-	heir_settle(l);
+	recovery_settle(l);
 }
 
 static const struct loop_host loop_host = {
@@ -471,7 +471,7 @@ loop_main(const struct loop_options *options, struct conf *conf)
 	(void)uv_timer_init(&l.uv, &l.timer); /* cannot fail */
 	r = init_all(&l, conf, &code, &e);
 	if (r == 0 && !l.ending && !options->inherited)
-		heir_init(&l);
+		recovery_init(&l);
 	if (r == 0 && !l.ending)
 		r = options->inherited ? takeover_apps(&l, &e) : first_start(&l, conf, &code, &e);
 	if (r < 0) {

@@ -12,7 +12,7 @@
 
 struct filewatch;
 struct running_release;
-struct heir;
+struct recovery;
 struct httpd;
 struct upgrade;
 
@@ -24,7 +24,7 @@ struct master {
 	struct hook *hooks; /* hooks.c */
 	struct running_release *releases; /* releases.c: a list */
 	struct httpd *httpd; /* httpd.c */
-	struct heir *heir; /* heir.c */
+	struct recovery *recovery; /* recovery.c */
 	struct filewatch *filewatches; /* filewatch.c: a list */
 	struct upgrade *upgrade; /* upgrade.c: the one under way */
 };

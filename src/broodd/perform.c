@@ -27,7 +27,7 @@
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
-#include "broodd/upgrade/heir.h"
+#include "broodd/upgrade/recovery.h"
 #include "broodd/manager.h"
 #include "broodd/master.h"
 #include "broodd/releases.h"
@@ -38,7 +38,7 @@
 #include "broodd/output/output.h"
 #include "broodd/worker/busy.h"
 #include "broodd/worker/channel.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
 #include "broodd/worker/process.h"
@@ -249,7 +249,7 @@ do_action(struct loop *l, const struct action *a)
 		steering_on_transition(l, a->app);
 		sharing_on_transition(l, a);
 		if (is_stall(l, a))
-			claims_on_stall(l, a->worker);
+			leases_on_stall(l, a->worker);
 		dispatch_settle(l);
 		break;
 	case ACTION_NOTE:
@@ -291,5 +291,5 @@ void
 perform(struct loop *l, const struct action *a)
 {
 	do_action(l, a);
-	heir_note(l, a);
+	recovery_note(l, a);
 }

@@ -1,9 +1,9 @@
 # Processes that broodd starts from its own binary.
 noinst_LTLIBRARIES += src/helpers/libhelpers.la
 src_helpers_libhelpers_la_SOURCES = \
-	src/helpers/forkserver/deputy.c \
-	src/helpers/forkserver/deputy.h \
-	src/helpers/keeper/estate.c \
+	src/helpers/forkserver/forkserver.c \
+	src/helpers/forkserver/forkserver.h \
+	src/helpers/keeper/fdstore.c \
 	src/helpers/keeper/inherit.c \
 	src/helpers/keeper/keeper.c \
 	src/helpers/keeper/keeper.h \

@@ -79,11 +79,11 @@ tests_fuzz_fuzz_control_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_fuzz_fuzz_control_LDADD = $(API_LIBS)
 tests_fuzz_fuzz_control_LDFLAGS = $(fuzz_ldflags)
 
-FUZZ_TARGETS += tests/fuzz/fuzz_facts
-tests_fuzz_fuzz_facts_SOURCES = tests/fuzz/fuzz_facts.c $(fakecluster) $(fuzz_driver)
-tests_fuzz_fuzz_facts_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_fuzz_fuzz_facts_LDADD = $(MASTER_LIBS)
-tests_fuzz_fuzz_facts_LDFLAGS = $(fuzz_ldflags)
+FUZZ_TARGETS += tests/fuzz/fuzz_snapshot_json
+tests_fuzz_fuzz_snapshot_json_SOURCES = tests/fuzz/fuzz_snapshot_json.c $(fakecluster) $(fuzz_driver)
+tests_fuzz_fuzz_snapshot_json_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
+tests_fuzz_fuzz_snapshot_json_LDADD = $(MASTER_LIBS)
+tests_fuzz_fuzz_snapshot_json_LDFLAGS = $(fuzz_ldflags)
 
 FUZZ_TARGETS += tests/fuzz/fuzz_elf
 tests_fuzz_fuzz_elf_SOURCES = tests/fuzz/fuzz_elf.c $(fuzz_driver)

@@ -13,7 +13,7 @@
 
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/succession.h"
+#include "broodd/core/snapshot.h"
 
 #define APPS_MAX     3
 #define PROCS_MAX    4096
@@ -3263,7 +3263,7 @@ target_of(const struct generation *g)
 }
 
 /* What the new core gets of an app. */
-struct estate {
+struct fdstore {
 	struct inherited_app app;
 	struct inherited_generation others[LAUNCHES_MAX];
 	struct core_target targets[LAUNCHES_MAX];
@@ -3273,7 +3273,7 @@ struct estate {
 static void
 add_generation(void *arg, const struct generation *g)
 {
-	struct estate *e = arg;
+	struct fdstore *e = arg;
 	size_t n = e->app.others_len;
 
 	if (!e->own.conf)
@@ -3289,10 +3289,10 @@ add_generation(void *arg, const struct generation *g)
 }
 
 /* Describes the app for the new core, which gets its launches as well. */
-static struct estate *
+static struct fdstore *
 pass_on(struct sim *s, const struct app *a, bool killed, struct core_target *t)
 {
-	struct estate *e = calloc(1, sizeof(*e));
+	struct fdstore *e = calloc(1, sizeof(*e));
 
 	if (inherited_describe(a, &e->app) != 0 || inherited_check(&e->app))
 		wrong(s, "an app can't be described");
@@ -3317,7 +3317,7 @@ keep_launch(struct sim *s, const struct core_target *t, bool released)
 }
 
 static void
-keep_launches(struct sim *s, const struct estate *e, const struct core_target *t)
+keep_launches(struct sim *s, const struct fdstore *e, const struct core_target *t)
 {
 	keep_launch(s, t, e->app.released);
 	for (size_t i = 0; i < e->app.others_len; i++)
@@ -3341,7 +3341,7 @@ compare(struct sim *s, const struct inherited_app *x)
 }
 
 static const struct worker *
-find_inherited(struct estate *const *apps, size_t len, worker_id worker)
+find_inherited(struct fdstore *const *apps, size_t len, worker_id worker)
 {
 	for (size_t i = 0; i < len; i++)
 		for (size_t k = 0; k < apps[i]->app.workers_len; k++)
@@ -3353,7 +3353,7 @@ find_inherited(struct estate *const *apps, size_t len, worker_id worker)
 /* The new master ends processes that it knows nothing of, and notices which of its workers ended before it
  * came. Nobody waits for answers of the old one. */
 static void
-clean_up(struct sim *s, struct estate *const *apps, size_t len)
+clean_up(struct sim *s, struct fdstore *const *apps, size_t len)
 {
 	for (int i = 0; i < s->procs_len; i++) {
 		struct proc *p = &s->procs[i];
@@ -3413,7 +3413,7 @@ clean_up(struct sim *s, struct estate *const *apps, size_t len)
 static void
 succeed(struct sim *s, uint64_t seed, bool killed)
 {
-	struct estate *apps[APPS_MAX];
+	struct fdstore *apps[APPS_MAX];
 	struct core_target targets[APPS_MAX];
 	struct event ev = {.kind = EVENT_CONFIGURE};
 	enum conf_exit_when exit_when = s->core->exit_when;

@@ -208,7 +208,7 @@ START_TEST(dead_worker_is_followed_by_one_on_the_same_seat)
 }
 END_TEST
 
-START_TEST(worker_that_dies_while_its_replacement_boots_has_an_heir_on_its_seat)
+START_TEST(worker_that_dies_while_its_replacement_boots_has_a_successor_on_its_seat)
 {
 	app_is_up(1);
 	configure(1, 1);
@@ -996,7 +996,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, leading_out_is_bounded_by_stop_timeout);
 	tcase_add_test(t, drain_self_needs_no_quiet);
 	tcase_add_test(t, dead_worker_is_followed_by_one_on_the_same_seat);
-	tcase_add_test(t, worker_that_dies_while_its_replacement_boots_has_an_heir_on_its_seat);
+	tcase_add_test(t, worker_that_dies_while_its_replacement_boots_has_a_successor_on_its_seat);
 	tcase_add_test(t, r10_r21_ring_joins_before_the_old_worker_is_cut);
 	tcase_add_test(t, on_the_ring_nobody_is_ready_before_he_says_so);
 	tcase_add_test(t, last_worker_on_the_ring_empties_the_queue_itself);

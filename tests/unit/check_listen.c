@@ -552,7 +552,7 @@ END_TEST
 
 START_TEST(an_abstract_name_has_its_exact_length)
 {
-	char name[64];
+	char name[64] = "";
 	struct listen_spec spec = unix_at(name);
 	struct sockaddr_un a = {.sun_family = AF_UNIX};
 	socklen_t len = sizeof(a);
@@ -585,7 +585,7 @@ END_TEST
 
 START_TEST(the_last_missing_directory_is_made)
 {
-	char deep[PATH_MAX], path[PATH_MAX];
+	char deep[PATH_MAX], path[PATH_MAX] = "";
 	struct listen_spec spec = unix_at(path);
 	mode_t old = umask(077);
 	struct stat st;
@@ -608,7 +608,7 @@ END_TEST
 
 START_TEST(k6_long_path_is_refused_clearly)
 {
-	char path[200];
+	char path[200] = "";
 	struct listen_spec spec = unix_at(path);
 	int fd;
 

@@ -4,7 +4,7 @@ if HAVE_CHECK
 sys_checks = \
 	tests/unit/check_conns \
 	tests/unit/check_cred \
-	tests/unit/check_deputy \
+	tests/unit/check_forkserver \
 	tests/unit/check_elf \
 	tests/unit/check_eventloop \
 	tests/unit/check_features \
@@ -21,7 +21,7 @@ check_PROGRAMS += $(sys_checks)
 UNIT_TESTS += $(sys_checks)
 tests_unit_check_conns_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_cred_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
-tests_unit_check_deputy_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
+tests_unit_check_forkserver_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_elf_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_eventloop_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_features_LDADD = $(CLI_LIBS) $(CHECK_LIBS)

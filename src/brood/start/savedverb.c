@@ -19,7 +19,7 @@
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
-#include "brood/errands.h"
+#include "brood/fanout.h"
 #include "lib/client/interrupt.h"
 #include "brood/logs/logplace.h"
 #include "brood/start/saved.h"
@@ -454,7 +454,7 @@ keep_chosen(const struct cli *cli, struct saved_list *l, choice_fn choice)
 
 /* Does fn for all that choice takes. Without a run directory that the user named, those in any. */
 static int
-for_all(struct cli *cli, choice_fn choice, errand_fn fn, const char *none)
+for_all(struct cli *cli, choice_fn choice, fanout_job_fn fn, const char *none)
 {
 	struct failure f = {0};
 	struct saved_list l;
@@ -468,7 +468,7 @@ for_all(struct cli *cli, choice_fn choice, errand_fn fn, const char *none)
 	keep_chosen(cli, &l, choice);
 	if (l.len == 0 && !cli->json)
 		puts(none);
-	code = l.len > 0 || cli->json ? errands_run(cli, &l, fn, false) : CLI_OK;
+	code = l.len > 0 || cli->json ? fanout_run(cli, &l, fn, false) : CLI_OK;
 	saved_list_done(&l);
 	return code;
 }
@@ -532,7 +532,7 @@ savedverb_start_stopped(struct cli *cli)
 	if (!saved_list_find(&l, "all")) {
 		keep_chosen(cli, &l, is_stopped);
 		if (l.len > 0)
-			code = errands_run(cli, &l, start_again, false);
+			code = fanout_run(cli, &l, start_again, false);
 	}
 	saved_list_done(&l);
 	return code;
@@ -641,7 +641,8 @@ delete_one(struct cli *cli, const struct saved *s)
 {
 	struct failure f = {0};
 
-	if (savedverb_is_served(cli, s) && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
+	if (savedverb_is_served(cli, s) &&
+	    instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
 		return fail_with(cli, &f);
 	return delete_instance(cli, s->name, s);
 }

@@ -13,7 +13,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/compat/node.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/worker/process.h"
 
 static bool
@@ -64,7 +64,7 @@ has(struct loop *l, const struct worker *w, const struct listener *ls)
 	if (p && p->node)
 		return node_serves(p->node, ls);
 	if (p && was_asked_for(g->launch, ls))
-		return claims_has(p, ls);
+		return leases_has(p, ls);
 	return names(g->launch, ls);
 }
 
@@ -130,7 +130,7 @@ fill_new_targets(struct loop *l, const struct app *a, const struct listener *ls,
 		    w->app == a && w->state == WORKER_STARTING ? procs_find(l, w->id) : NULL;
 		unsigned place;
 
-		if (!p || !claims_has(p, ls) || !was_asked_for(w->generation->launch, ls))
+		if (!p || !leases_has(p, ls) || !was_asked_for(w->generation->launch, ls))
 			continue;
 		place = listener_index(ls, worker_home(w), w->seat);
 		if (place != LISTENER_NOWHERE)

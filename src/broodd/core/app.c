@@ -16,13 +16,13 @@
 #include "broodd/core/pair.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/release.h"
-#include "broodd/core/request.h"
+#include "broodd/core/oprequest.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/scaling.h"
 #include "broodd/core/schedule.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 int

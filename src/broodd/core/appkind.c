@@ -18,7 +18,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 #include "broodd/core/worker.h"
 
 static bool

@@ -23,7 +23,7 @@
 #include "broodd/core/pair.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/slot.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 void
@@ -230,7 +230,7 @@ step_quiet(struct worker *w, bool has_handler)
 static void
 step_cut(struct worker *w)
 {
-	bool has_heirs = w->has_epollset ? epollset_has_other(w) : pair_has_heir(w);
+	bool has_heirs = w->has_epollset ? epollset_has_other(w) : pair_has_successor(w);
 
 	steer_touch(w->app);
 	if (w->has_epollset && (has_heirs || !worker_is_steered(w)))

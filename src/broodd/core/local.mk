@@ -35,18 +35,18 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/pair.h \
 	src/broodd/core/proof.c \
 	src/broodd/core/proof.h \
-	src/broodd/core/queues.c \
-	src/broodd/core/queues.h \
+	src/broodd/core/acceptqueue.c \
+	src/broodd/core/acceptqueue.h \
 	src/broodd/core/random.c \
 	src/broodd/core/random.h \
-	src/broodd/core/ready.c \
-	src/broodd/core/ready.h \
+	src/broodd/core/readiness.c \
+	src/broodd/core/readiness.h \
 	src/broodd/core/recycle.c \
 	src/broodd/core/recycle.h \
 	src/broodd/core/release.c \
 	src/broodd/core/release.h \
-	src/broodd/core/request.c \
-	src/broodd/core/request.h \
+	src/broodd/core/oprequest.c \
+	src/broodd/core/oprequest.h \
 	src/broodd/core/restart.c \
 	src/broodd/core/restart.h \
 	src/broodd/core/rollout.c \
@@ -69,10 +69,10 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/stall.c \
 	src/broodd/core/stall.h \
 	src/broodd/core/state.h \
-	src/broodd/core/steering.c \
-	src/broodd/core/steering.h \
-	src/broodd/core/succession.c \
-	src/broodd/core/succession.h \
+	src/broodd/core/steeringset.c \
+	src/broodd/core/steeringset.h \
+	src/broodd/core/snapshot.c \
+	src/broodd/core/snapshot.h \
 	src/broodd/core/timer.c \
 	src/broodd/core/timer.h \
 	src/broodd/core/worker.c \

@@ -14,7 +14,7 @@
 #include "broodd/core/schedule.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 
 /* Returns true if the slot gave up, or a job that runs once ended with an error. */
 static bool

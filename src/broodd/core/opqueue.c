@@ -15,7 +15,7 @@
 #include "broodd/core/operation.h"
 #include "broodd/core/order.h"
 #include "broodd/core/release.h"
-#include "broodd/core/request.h"
+#include "broodd/core/oprequest.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"

@@ -20,9 +20,9 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/leave.h"
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 #include "broodd/core/rollout.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 #define REACH     8 /* a worker's home is less than so many slots before its own */
@@ -328,7 +328,7 @@ pair_must_wait(const struct worker *w)
 }
 
 bool
-pair_has_heir(const struct worker *w)
+pair_has_successor(const struct worker *w)
 {
 	return w->app->shares && closes_servers(w) && pair_is_served(w);
 }

@@ -22,7 +22,7 @@ bool pair_covers(const struct worker *w);
 /* Returns true if another worker serves at the socket of w. */
 bool pair_is_served(const struct worker *w);
 /* Returns true if w stops accepting when it is asked, and another worker takes what waits at its socket. */
-bool pair_has_heir(const struct worker *w);
+bool pair_has_successor(const struct worker *w);
 /* Returns true if w, which is to leave, has to serve on, because others go on using its socket. */
 bool pair_must_wait(const struct worker *w);
 /* Looks at starting workers that can't be tested, and at leaving ones that wait for others. */

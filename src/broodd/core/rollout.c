@@ -33,7 +33,7 @@
 #include "broodd/core/proof.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 bool

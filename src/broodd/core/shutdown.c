@@ -11,7 +11,7 @@
 #include "broodd/core/opqueue.h"
 #include "broodd/core/order.h"
 #include "broodd/core/release.h"
-#include "broodd/core/request.h"
+#include "broodd/core/oprequest.h"
 #include "broodd/core/rollout.h"
 
 static const int exit_system_error = 71; /* sysexits(3) EX_OSERR: a worker could not be ended */

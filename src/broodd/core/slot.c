@@ -18,7 +18,7 @@
 #include "broodd/core/proof.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/spare.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 #define TIMERS_OF_APP 3

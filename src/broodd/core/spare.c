@@ -28,7 +28,7 @@
 #include "broodd/core/death.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/random.h"
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 #include "broodd/core/restart.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"

@@ -13,7 +13,7 @@
 #include "broodd/core/death.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"

@@ -16,14 +16,14 @@
 #include "broodd/core/oom.h"
 #include "broodd/core/pair.h"
 #include "broodd/core/proof.h"
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
 #include "broodd/core/spawn.h"
 #include "broodd/core/stall.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 
 void
 worker_arm_ms(struct worker *w, uint64_t ms)

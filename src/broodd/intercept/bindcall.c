@@ -24,7 +24,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/intercept/bindings.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/intercept/inspector.h"
 #include "broodd/worker/mark.h"
 #include "broodd/worker/process.h"
@@ -171,7 +171,7 @@ add_claim(const struct inquiry *q, struct listener *ls, bool named, bool inherit
 	    .origin = q->socket.inode,
 	};
 
-	claims_add(q->p, &c);
+	leases_add(q->p, &c);
 }
 
 /* Makes fd replace the program's socket. Returns false if the call fails instead. */
@@ -319,7 +319,7 @@ match_family(const struct inquiry *q, size_t i)
 		const struct proc *p =
 		    w->generation->launch == q->la ? procs_find(q->l, w->id) : NULL;
 
-		if (p && (claims_has(p, ls) || w->takes))
+		if (p && (leases_has(p, ls) || w->takes))
 			return;
 	}
 	launch_narrow_listener(q->l, q->la, i, wants_v6_only ? "::" : "0.0.0.0");
@@ -421,7 +421,7 @@ advise_on_port(const struct inquiry *q)
 	struct listener *ls = q->la->listeners[0];
 
 	if (q->w->app->ever_ready || ls->told_unused || q->asked.kind != BIND_TCP ||
-	    q->la->app->listen[0].kind != LISTEN_TCP || claims_has(q->p, ls))
+	    q->la->app->listen[0].kind != LISTEN_TCP || leases_has(q->p, ls))
 		return;
 	ls->told_unused = true;
 	tell(q->l, LOG_LEVEL_INFO, "listener_unused", &who,
@@ -506,7 +506,7 @@ on_listener_call(const struct inquiry *q, struct bindcall_answer *ret)
 			return true;
 		is_bound = ls->kind == LISTEN_UNIX && bindings_find(q->p, q->socket.inode);
 		/* Otherwise the program uses a socket that the worker got at its start. */
-		if ((is_bound || launch_is_given(q->la, i)) && !claims_has(q->p, ls))
+		if ((is_bound || launch_is_given(q->la, i)) && !leases_has(q->p, ls))
 			add_claim(q, ls, i < q->la->app->listen_len, !is_bound);
 		/* Ignore the call: it would only shorten the accept queue. */
 		if (ls->kind == LISTEN_TCP || is_bound)
@@ -730,7 +730,7 @@ bindcall_finish(struct loop *l, const struct bindcall_answer *answer)
 		ev.listens.no_offer = !launch_is_offered(w->generation->launch);
 		loop_step(l, &ev);
 	}
-	claims_settle(l, worker);
+	leases_settle(l, worker);
 	if (answer->bound_port != 0)
-		claims_release_closed(l, worker, answer->bound_port);
+		leases_release_closed(l, worker, answer->bound_port);
 }

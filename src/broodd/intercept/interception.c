@@ -20,7 +20,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/intercept/bindcall.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "broodd/intercept/unixserver.h"
@@ -89,7 +89,7 @@ on_review(uv_timer_t *timer)
 
 	if (x->reviews_left-- > 0)
 		(void)uv_timer_start(timer, on_review, REVIEW_AGAIN_MS, 0); /* cannot fail */
-	claims_review(x->loop);
+	leases_review(x->loop);
 }
 
 void

@@ -20,7 +20,7 @@ void interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *s
 /* To be called when that worker has been started, or could not be: starts the keeper, if none runs. The worker comes
  * first, because it has more to do before its first call of bind(), which waits for the keeper. */
 void interception_follow(struct loop *l);
-/* Has claims_review() called a couple of times within the next seconds. */
+/* Has leases_review() called a couple of times within the next seconds. */
 void interception_review_soon(struct loop *l);
 /* Starts the keeper, if none runs. Returns a number that no other keeper of this master had, or a negative errno. */
 int interception_start(struct loop *l);

@@ -4,8 +4,8 @@ src_broodd_worker_libworker_la_SOURCES += \
 	src/broodd/intercept/bindcall.h \
 	src/broodd/intercept/bindings.c \
 	src/broodd/intercept/bindings.h \
-	src/broodd/intercept/claims.c \
-	src/broodd/intercept/claims.h \
+	src/broodd/intercept/leases.c \
+	src/broodd/intercept/leases.h \
 	src/broodd/intercept/inspector.c \
 	src/broodd/intercept/inspector.h \
 	src/broodd/intercept/interception.c \

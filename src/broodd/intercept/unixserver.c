@@ -30,7 +30,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/proc.h"
@@ -260,7 +260,7 @@ is_in_use(struct loop *l, const struct listener *ls)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = procs_find(l, w->id);
 
-		if (p && strcmp(w->app->name, ls->app) == 0 && (claims_has(p, ls) || w->takes))
+		if (p && strcmp(w->app->name, ls->app) == 0 && (leases_has(p, ls) || w->takes))
 			return true;
 	}
 	return false;

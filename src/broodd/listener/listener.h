@@ -74,7 +74,7 @@ struct listener {
 	bool inherited;			/* from the service manager, so the master never removes
 					 * its file */
 	bool offered; /* for programs that may open another one by themselves */
-	bool is_transient; /* a program closed it, or only a helper uses it (broodd/intercept/claims.h) */
+	bool is_transient; /* a program closed it, or only a helper uses it (broodd/intercept/leases.h) */
 	int backlog;
 	uint16_t port;
 	int *fds;

@@ -1,10 +1,10 @@
 # Snapshot, re-exec and crash recovery. Linked as one layer with the top of broodd/.
 src_broodd_libmaster_la_SOURCES += \
-	src/broodd/upgrade/facts.c \
-	src/broodd/upgrade/facts.h \
-	src/broodd/upgrade/handdown.c \
-	src/broodd/upgrade/heir.c \
-	src/broodd/upgrade/heir.h \
+	src/broodd/upgrade/snapshot_json.c \
+	src/broodd/upgrade/snapshot_json.h \
+	src/broodd/upgrade/snapshot_launch.c \
+	src/broodd/upgrade/recovery.c \
+	src/broodd/upgrade/recovery.h \
 	src/broodd/upgrade/record.c \
 	src/broodd/upgrade/record.h \
 	src/broodd/upgrade/takeover.c \

@@ -22,8 +22,8 @@
 #include "lib/util/words.h"
 #include "broodd/conf/conf.h"
 #include "broodd/control/control.h"
-#include "broodd/core/succession.h"
-#include "broodd/upgrade/facts.h"
+#include "broodd/core/snapshot.h"
+#include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
@@ -220,7 +220,7 @@ save_apps(struct loop *l, enum record_kind kind, struct confs *confs)
 			json_decref(list);
 			return NULL;
 		}
-		o = facts_save_app(&x);
+		o = snapshot_json_save_app(&x);
 		(void)json_object_set_new(o, "generations", save_generations(a, confs));
 		(void)json_object_set_new(o, "processes", save_processes(l, kind, &x));
 		(void)json_array_append_new(list, o);
@@ -234,7 +234,8 @@ static void
 add_passing(struct loop *l, json_t *record)
 {
 	(void)json_object_set_new(record, "dispatch", dispatch_save(l));
-	(void)json_object_set_new(record, "journal", facts_save_journal(l->journal, l->core));
+	(void)json_object_set_new(
+	    record, "journal", snapshot_json_save_journal(l->journal, l->core));
 	(void)json_object_set_new(record, "lines", output_save_lines(l->output));
 }
 
@@ -264,7 +265,7 @@ record_save(struct loop *l, enum record_kind kind)
 	    "brood_record", RECORD_VERSION, "version", PACKAGE_VERSION, "master",
 	    save_master(l, kind), "confs", confs.list, "conf", conf, "launches", launches_save(l),
 	    "apps", apps, "node_data", servers_save_data(l), "epollsets", epollsets_save(l),
-	    "control", control_save(l), "metrics", facts_save_metrics(l->metrics, l->core),
+	    "control", control_save(l), "metrics", snapshot_json_save_metrics(l->metrics, l->core),
 	    "keeper", interception_save(l));
 
 	mem_free(confs.seen);
@@ -336,7 +337,7 @@ check_app(const json_t *record, const json_t *o, struct err *e)
 	const json_t *generations = json_object_get(o, "generations"), *g;
 	struct inherited_app x;
 	size_t i;
-	int r = facts_load_app(o, &x, e);
+	int r = snapshot_json_load_app(o, &x, e);
 
 	if (r < 0)
 		return r;

@@ -16,13 +16,13 @@
 #include "lib/util/secret.h"
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/succession.h"
-#include "broodd/upgrade/facts.h"
+#include "broodd/core/snapshot.h"
+#include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
-#include "broodd/upgrade/heir.h"
+#include "broodd/upgrade/recovery.h"
 #include "broodd/httpd.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/restore.h"
@@ -106,7 +106,7 @@ takeover_begin(int fd, struct loop_options *o, struct conf **ret, struct err *e)
 /* --- apps ----------------------------------------------------------------------------------- */
 
 /* One app with all generations that its workers have. */
-struct estate {
+struct restored_app {
 	struct inherited_app app;
 	struct core_target target;
 	struct inherited_generation *others;
@@ -114,7 +114,7 @@ struct estate {
 };
 
 static void
-estate_done(struct estate *x)
+restored_app_done(struct restored_app *x)
 {
 	inherited_done(&x->app);
 	mem_free(x->others);
@@ -123,14 +123,14 @@ estate_done(struct estate *x)
 
 static int
 load_generation(
-    struct loop *l, const char *app, const json_t *facts, struct core_target *ret, struct err *e)
+    struct loop *l, const char *app, const json_t *saved, struct core_target *ret, struct err *e)
 {
 	struct conf *conf;
-	int r = record_load_conf(l->options.inherited, json_object_get(facts, "conf"), &conf, e);
+	int r = record_load_conf(l->options.inherited, json_object_get(saved, "conf"), &conf, e);
 
 	if (r < 0)
 		return r;
-	r = configure_inherited_target(l, conf, conf_find_app(conf, app), facts, ret, e);
+	r = configure_inherited_target(l, conf, conf_find_app(conf, app), saved, ret, e);
 	conf_unref(conf); /* the launch has a reference */
 	return r;
 }
@@ -138,27 +138,27 @@ load_generation(
 /* A generation that can't be prepared any more, because a file of an old release is gone, is left out: its
  * workers get the generation of the app. */
 static void
-load_others(struct loop *l, struct estate *x, const json_t *generations)
+load_others(struct loop *l, struct restored_app *x, const json_t *generations)
 {
 	size_t n = json_array_size(generations), i;
-	const json_t *facts;
+	const json_t *saved;
 	struct err e;
 
 	x->others = mem_calloc(n + 1, sizeof(*x->others));
 	x->targets = mem_calloc(n + 1, sizeof(*x->targets));
-	json_array_foreach(generations, i, facts)
+	json_array_foreach(generations, i, saved)
 	{
 		struct core_target *t = x->targets ? &x->targets[x->app.others_len] : NULL;
 
 		if (i == 0 || !x->others || !t)
 			continue;
-		if (load_generation(l, x->app.it.name, facts, t, &e) < 0) {
+		if (load_generation(l, x->app.it.name, saved, t, &e) < 0) {
 			log_debug("generation_gone", NULL, "%s", e.text);
 			continue;
 		}
 		x->others[x->app.others_len++] = (struct inherited_generation){
-		    .number = (unsigned)json_integer_value(json_object_get(facts, "number")),
-		    .released = json_is_true(json_object_get(facts, "released")),
+		    .number = (unsigned)json_integer_value(json_object_get(saved, "number")),
+		    .released = json_is_true(json_object_get(saved, "released")),
 		    .target = t,
 		};
 	}
@@ -166,7 +166,7 @@ load_others(struct loop *l, struct estate *x, const json_t *generations)
 }
 
 static struct launch *
-launch_of(const struct estate *x, const struct inherited_worker *w)
+launch_of(const struct restored_app *x, const struct inherited_worker *w)
 {
 	for (size_t i = 0; i < x->app.others_len; i++)
 		if (x->others[i].number == w->generation)
@@ -175,7 +175,7 @@ launch_of(const struct estate *x, const struct inherited_worker *w)
 }
 
 static int
-load_processes(struct loop *l, const struct estate *x, const json_t *processes, struct err *e)
+load_processes(struct loop *l, const struct restored_app *x, const json_t *processes, struct err *e)
 {
 	bool is_child = !record_is_of_killed(l->options.inherited);
 	int r = 0;
@@ -190,10 +190,10 @@ load_processes(struct loop *l, const struct estate *x, const json_t *processes, 
 }
 
 static int
-load_app(struct loop *l, const json_t *facts, struct estate *x, struct err *e)
+load_app(struct loop *l, const json_t *saved, struct restored_app *x, struct err *e)
 {
-	const json_t *generations = json_object_get(facts, "generations");
-	int r = facts_load_app(facts, &x->app, e);
+	const json_t *generations = json_object_get(saved, "generations");
+	int r = snapshot_json_load_app(saved, &x->app, e);
 
 	if (r < 0)
 		return r;
@@ -206,7 +206,7 @@ load_app(struct loop *l, const json_t *facts, struct estate *x, struct err *e)
 	load_others(l, x, generations);
 	output_drop_prepared(l->output); /* old workers write where the new ones do */
 	x->target.inherited = &x->app;
-	return load_processes(l, x, json_object_get(facts, "processes"), e);
+	return load_processes(l, x, json_object_get(saved, "processes"), e);
 }
 
 /* Loads all apps, and gives them to the core together. */
@@ -214,7 +214,7 @@ static int
 load_apps(struct loop *l, const json_t *list, struct err *e)
 {
 	size_t n = json_array_size(list);
-	struct estate *apps = mem_calloc(n + 1, sizeof(*apps));
+	struct restored_app *apps = mem_calloc(n + 1, sizeof(*apps));
 	struct core_target *targets = mem_calloc(n + 1, sizeof(*targets));
 	int r = 0;
 
@@ -230,7 +230,7 @@ load_apps(struct loop *l, const json_t *list, struct err *e)
 	if (r == 0)
 		r = configure_inherited(l, l->conf, targets, n, e);
 	for (size_t i = 0; i < n; i++)
-		estate_done(&apps[i]);
+		restored_app_done(&apps[i]);
 	mem_free(apps);
 	mem_free(targets);
 	return r;
@@ -243,13 +243,13 @@ takeover_sockets(struct loop *l, struct err *e)
 
 	l->ctl.started_wall_ms = (uint64_t)json_integer_value(json_object_get(m, "started_ms"));
 	l->ctl.started_us = (uint64_t)json_integer_value(json_object_get(m, "started_us"));
-	facts_load_journal(json_object_get(record, "journal"), l->journal);
-	facts_load_metrics(json_object_get(record, "metrics"), l->metrics);
+	snapshot_json_load_journal(json_object_get(record, "journal"), l->journal);
+	snapshot_json_load_metrics(json_object_get(record, "metrics"), l->metrics);
 	return launches_load(l, json_object_get(record, "launches"), e);
 }
 
 static void
-tell_succession(struct loop *l, const json_t *record)
+tell_takeover(struct loop *l, const json_t *record)
 {
 	const char *version = json_string_value(json_object_get(record, "version"));
 	const json_t *m = json_object_get(record, "master");
@@ -293,11 +293,11 @@ takeover_apps(struct loop *l, struct err *e)
 	output_load_lines(l->output, json_object_get(record, "lines"));
 	epollsets_load(l, json_object_get(record, "epollsets"));
 	dispatch_load(l, json_object_get(record, "dispatch"));
-	tell_succession(l, record);
+	tell_takeover(l, record);
 	httpd_follow(l);
 	restore_soon(l);
 	control_load(l);
-	heir_init(l);
+	recovery_init(l);
 	if (record_is_of_killed(record))
 		clean_up(l, record);
 	/* No signal tells of processes that ended meanwhile. */

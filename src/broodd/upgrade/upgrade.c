@@ -18,7 +18,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/succession.h"
+#include "broodd/core/snapshot.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"

@@ -13,7 +13,7 @@
 #include "broodd/output/output.h"
 #include "broodd/intercept/bindings.h"
 #include "broodd/worker/channel.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/worker/foreign.h"
 #include "broodd/worker/groups.h"
@@ -67,7 +67,7 @@ adopted_save(const struct proc *p)
 	einhorn_save(p->einhorn, o);
 	if (p->output)
 		output_source_save(p->output, o);
-	(void)json_object_set_new(o, "claims", claims_save(p));
+	(void)json_object_set_new(o, "claims", leases_save(p));
 	if (p->bindings)
 		(void)json_object_set_new(o, "bindings", bindings_save(p));
 	if (p->node)
@@ -90,7 +90,7 @@ open_parts(struct proc *p, struct launch *la, const json_t *o)
 	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
 		p->output =
 		    output_source_load(p->loop->output, conf, p->slot, p->generation, p->pid, o);
-	claims_load(p->loop, p, json_object_get(o, "claims"));
+	leases_load(p->loop, p, json_object_get(o, "claims"));
 	bindings_load(p, json_object_get(o, "bindings"));
 }
 

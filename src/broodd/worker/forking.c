@@ -13,13 +13,13 @@
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
-#include "helpers/forkserver/deputy.h"
+#include "helpers/forkserver/forkserver.h"
 
-/* A master with so many descriptors has a deputy: about 30 workers. Below, the start of a deputy and the detour cost
+/* A master with so many descriptors has a fork server: about 30 workers. Below, the start of a fork server and the detour cost
  * more than they save. */
-#define DEPUTY_FROM 256
+#define FORKSERVER_FROM 256
 
-struct deputy {
+struct forkserver {
 	struct loop *loop;
 	int socket; /* -1 = it has failed once, and the master forks by itself */
 	pid_t pid; /* 0 = has ended */
@@ -30,34 +30,34 @@ static bool
 has_many(const struct spawn_spec *spec)
 {
 	for (int i = 0; i < spec->fds_len; i++)
-		if (spec->fds[i] >= DEPUTY_FROM)
+		if (spec->fds[i] >= FORKSERVER_FROM)
 			return true;
 	return false;
 }
 
 static void
-on_deputy_exit(void *arg, pid_t pid, int wait_status)
+on_forkserver_exit(void *arg, pid_t pid, int wait_status)
 {
-	struct deputy *d = arg;
+	struct forkserver *d = arg;
 
 	(void)pid;
 	(void)wait_status;
 	d->pid = 0; /* the next order finds a closed socket */
 }
 
-static struct deputy *
+static struct forkserver *
 appoint(struct loop *l)
 {
 	char *argv[] = {"broodd", "--deputy", NULL};
-	struct deputy *d = mem_calloc(1, sizeof(*d));
+	struct forkserver *d = mem_calloc(1, sizeof(*d));
 	int ends[2];
 
 	if (!d)
 		return NULL;
-	*d = (struct deputy){.loop = l, .socket = -1};
+	*d = (struct forkserver){.loop = l, .socket = -1};
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0) {
 		d->socket = ends[0];
-		d->pid = procs_start_helper(l, argv, ends[1], on_deputy_exit, d);
+		d->pid = procs_start_helper(l, argv, ends[1], on_forkserver_exit, d);
 		if (d->pid < 0)
 			fd_close(&d->socket);
 		fd_close(&ends[1]);
@@ -65,11 +65,11 @@ appoint(struct loop *l)
 	return d;
 }
 
-/* Returns true if the deputy has started the process. */
+/* Returns true if the fork server has started the process. */
 static bool
-is_done_by(struct deputy *d, const struct spawn_spec *spec, struct spawn_result *ret)
+is_done_by(struct forkserver *d, const struct spawn_spec *spec, struct spawn_result *ret)
 {
-	int r = deputy_spawn(d->socket, spec, ret);
+	int r = forkserver_spawn(d->socket, spec, ret);
 
 	if (r < 0 && r != -E2BIG && !spawn_errno_is_transient(r)) {
 		log_warn("deputy_lost", NULL,
@@ -84,10 +84,10 @@ is_done_by(struct deputy *d, const struct spawn_spec *spec, struct spawn_result 
 int
 forking_start(struct loop *l, const struct spawn_spec *spec, struct spawn_result *ret)
 {
-	if (!l->process->deputy && has_many(spec))
-		l->process->deputy = appoint(l);
-	if (l->process->deputy && l->process->deputy->socket >= 0 &&
-	    is_done_by(l->process->deputy, spec, ret))
+	if (!l->process->forkserver && has_many(spec))
+		l->process->forkserver = appoint(l);
+	if (l->process->forkserver && l->process->forkserver->socket >= 0 &&
+	    is_done_by(l->process->forkserver, spec, ret))
 		return 0;
 	return spawn_process(spec, ret);
 }
@@ -95,7 +95,7 @@ forking_start(struct loop *l, const struct spawn_spec *spec, struct spawn_result
 void
 forking_done(struct loop *l)
 {
-	struct deputy *d = l->process->deputy;
+	struct forkserver *d = l->process->forkserver;
 
 	if (!d)
 		return;
@@ -103,5 +103,5 @@ forking_done(struct loop *l)
 		procs_forget_helper(l, d->pid);
 	fd_close(&d->socket); /* this ends the process */
 	mem_free(d);
-	l->process->deputy = NULL;
+	l->process->forkserver = NULL;
 }

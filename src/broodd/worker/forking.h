@@ -1,6 +1,6 @@
 /*
- * forking: starts the processes of workers: by a fork of the master or, once that has many descriptors, by a deputy
- * (helpers/forkserver/deputy.h), which is started when the first worker needs it and ends with the master.
+ * forking: starts the processes of workers: by a fork of the master or, once that has many descriptors, by a fork server
+ * (helpers/forkserver/forkserver.h), which is started when the first worker needs it and ends with the master.
  */
 #ifndef BROOD_PROCESS_FORKING_H
 #define BROOD_PROCESS_FORKING_H

@@ -38,7 +38,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/channel.h"
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/worker/foreign.h"
 #include "broodd/worker/groups.h"
@@ -308,7 +308,7 @@ proc_close(struct proc *p)
 	HASH_DELETE(by_worker, ps->by_worker, p);
 	if (p->pid > 0 && !p->ended)
 		HASH_DELETE(by_pid, ps->by_pid, p);
-	claims_free(p);
+	leases_free(p);
 	channel_close(p->channel);
 	if (p->node)
 		p->loop->protocol->free(p->node);

@@ -18,7 +18,7 @@ struct process_state {
 	bool limits_memory; /* the kernel counts and limits the memory of each of them */
 	struct oomwatch *oomwatch; /* oomwatch.c; NULL until a worker needs it */
 	int keepers; /* interception.c: how many there were */
-	struct deputy *deputy; /* forking.c; NULL while the master is small */
+	struct forkserver *forkserver; /* forking.c; NULL while the master is small */
 	struct orphan_search *orphans; /* orphans.c; NULL while none runs */
 };
 

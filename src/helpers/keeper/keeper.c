@@ -181,8 +181,8 @@ static void
 lose_master(void)
 {
 	(void)epoll_ctl(k.epoll_fd, EPOLL_CTL_DEL, KEEPER_SOCKET, NULL);
-	take_master(estate_door() > 0 ? -1 : estate_start_master());
-	if (estate_door() > 0)
+	take_master(fdstore_listener() > 0 ? -1 : fdstore_start_master());
+	if (fdstore_listener() > 0)
 		k.start_at_us = clock_now_us() + KEEPER_DOOR_MS * 1000;
 }
 
@@ -192,9 +192,9 @@ take_word(const struct keeper_word *word, int fd)
 	if (word->kind == KEEPER_ANSWER) {
 		take_answer(word, fd);
 	} else if (word->kind != KEEPER_REGISTER) {
-		estate_take(word, fd);
-		if (word->kind == KEEPER_DOOR && estate_door() > 0)
-			(void)watch(estate_door(), 0);
+		fdstore_take(word, fd);
+		if (word->kind == KEEPER_DOOR && fdstore_listener() > 0)
+			(void)watch(fdstore_listener(), 0);
 	} else if (fd >= 0 && watch(fd, word->worker)) {
 		k.traps++;
 	} else if (fd >= 0) {
@@ -226,13 +226,13 @@ static void
 look_at_door(void)
 {
 	const struct keeper_word busy = {.kind = KEEPER_END};
-	int fd = accept4(estate_door(), NULL, NULL, SOCK_CLOEXEC);
+	int fd = accept4(fdstore_listener(), NULL, NULL, SOCK_CLOEXEC);
 
 	if (fd < 0)
 		return;
 	if (k.has_master)
 		take_words(); /* it may have died just now */
-	if (!k.has_master && estate_hand_over(fd) == 0) {
+	if (!k.has_master && fdstore_hand_over(fd) == 0) {
 		take_master(fd);
 		return;
 	}
@@ -248,7 +248,7 @@ do_what_is_due(void)
 	int wait_ms = -1;
 
 	if (k.start_at_us != 0 && k.start_at_us <= now_us)
-		take_master(estate_start_master());
+		take_master(fdstore_start_master());
 	for (struct waiting *w = k.waiting; w < k.waiting + WAITING_MAX; w++) {
 		if (w->trap_fd == 0 || w->hold_until_us == 0)
 			continue;
@@ -273,7 +273,7 @@ keeper_main(void)
 	if (k.epoll_fd < 0)
 		return 71;
 	k.has_master = watch(KEEPER_SOCKET, 0);
-	while (k.has_master || k.traps > 0 || estate_is_complete()) {
+	while (k.has_master || k.traps > 0 || fdstore_is_complete()) {
 		int n = epoll_wait(k.epoll_fd, ready, EVENTS_A_TURN, do_what_is_due());
 
 		for (int i = 0; i < n; i++) {
@@ -281,7 +281,7 @@ keeper_main(void)
 
 			if (fd == KEEPER_SOCKET)
 				continue;
-			if (fd == estate_door())
+			if (fd == fdstore_listener())
 				look_at_door();
 			else if (ready[i].events & EPOLLIN)
 				take_call(fd, (uint32_t)(ready[i].data.u64 >> 32));

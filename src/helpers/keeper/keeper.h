@@ -91,16 +91,16 @@ int keeper_inherit(int *socket, bool with_standard);
  * all workers have ended. */
 int keeper_main(void);
 
-/* estate.c, for keeper.c: the descriptors that are held. */
-void estate_take(const struct keeper_word *word, int fd); /* HOLD to END; takes over fd */
-bool estate_is_complete(void); /* a master could go on with it */
+/* fdstore.c, for keeper.c: the descriptors that are held. */
+void fdstore_take(const struct keeper_word *word, int fd); /* HOLD to END; takes over fd */
+bool fdstore_is_complete(void); /* a master could go on with it */
 /* Returns the descriptor of the door, or 0. */
-int estate_door(void);
+int fdstore_listener(void);
 /* Starts a master with all that is held. Returns the keeper's end of a new socket to it. If that fails, or has
  * been necessary too often, forgets all and returns -1. */
-int estate_start_master(void);
+int fdstore_start_master(void);
 /* Gives all that is held to a master that came to the door. Returns 0 or a negative errno. */
-int estate_hand_over(int socket);
-void estate_forget(void);
+int fdstore_hand_over(int socket);
+void fdstore_forget(void);
 
 #endif

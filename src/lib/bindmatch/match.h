@@ -28,26 +28,26 @@ enum bind_kind { BIND_TCP, BIND_UDP, BIND_UNIX, BIND_CHANNEL };
 
 struct bind_address {
 	enum bind_kind kind;
-	unsigned families;	/* whose clients come: BIND_V4, BIND_V6, or both of the wildcard */
-	bool any;		/* the wildcard address */
-	unsigned char host[16];	/* unless it is: 4 or 16 bytes, the rest 0 */
+	unsigned families; /* whose clients come: BIND_V4, BIND_V6, or both of the wildcard */
+	bool any; /* the wildcard address */
+	unsigned char host[16]; /* unless it is: 4 or 16 bytes, the rest 0 */
 	uint16_t port;
 	char path[BIND_PATH_MAX]; /* UNIX, absolute */
 };
 
 struct bind_listener {
 	struct bind_address at;
-	uint16_t as;		/* port by which the program asks for it, too; 0 = none */
-	int fd;			/* ours, not the program's; -1 = lost */
-	bool trapped;		/* UNIX: the master intercepts its bind(); only the file is protected here */
-	bool claimed;		/* somebody of this worker has bound it */
+	uint16_t as; /* port by which the program asks for it, too; 0 = none */
+	int fd; /* ours, not the program's; -1 = lost */
+	bool trapped; /* UNIX: the master intercepts its bind(); only the file is protected here */
+	bool claimed; /* somebody of this worker has bound it */
 	/* Of this process and its listening socket: */
 	struct bind_address asked; /* by the program's bind() */
-	pid_t claimer;		/* the process that called it */
-	bool blocks;		/* the program believes that accept() waits */
-	bool undecided;		/* and may still say otherwise: the socket has not been told */
-	int waiting;		/* threads in accept() */
-	bool shut;		/* by the program, and really */
+	pid_t claimer; /* the process that called it */
+	bool blocks; /* the program believes that accept() waits */
+	bool undecided; /* and may still say otherwise: the socket has not been told */
+	int waiting; /* threads in accept() */
+	bool shut; /* by the program, and really */
 };
 
 /* BROOD_BIND: "NNNN=tcp:HOST:PORT[?as=PORT]", "NNNN=udp:...", "NNNN=unix:PATH", "NNNN=channel",
@@ -70,8 +70,8 @@ enum bind_mind { MIND_SAME, MIND_V4, MIND_V6 };
 /* sa as a program of that mind would see it. Returns its length. */
 socklen_t sockaddr_translate(enum bind_mind mind, struct sockaddr_storage *sa, socklen_t len);
 /* As the kernel hands addresses out: no more than *len bytes, and *len is what there was. */
-void sockaddr_give(const struct sockaddr_storage *from, socklen_t from_len, struct sockaddr *to,
-    socklen_t *len);
+void sockaddr_give(
+    const struct sockaddr_storage *from, socklen_t from_len, struct sockaddr *to, socklen_t *len);
 /* False: no address that could be configured. v6only as of the socket. */
 bool sockaddr_to_address(const struct sockaddr *sa, socklen_t len, enum bind_kind kind, bool v6only,
     struct bind_address *ret);

@@ -135,10 +135,10 @@ void spawn_set_signals(const sigset_t *changed);
  * signals across the fork; the child sees none of the parent's handlers run. */
 int spawn_process(const struct spawn_spec *spec, struct spawn_result *ret);
 
-/* For helpers/forkserver/deputy.c: the pipe behind spawn_result.status_fd, whose end [1] belongs to the child. Returns 0 or a
+/* For helpers/forkserver/forkserver.c: the pipe behind spawn_result.status_fd, whose end [1] belongs to the child. Returns 0 or a
  * negative errno. */
 int spawn_open_status(int ret[2]);
-/* For helpers/forkserver/deputy.c: starts the child as a child of this process's parent. Returns its pid or a negative errno. */
+/* For helpers/forkserver/forkserver.c: starts the child as a child of this process's parent. Returns its pid or a negative errno. */
 pid_t spawn_sibling(const struct spawn_spec *spec, int status_fd);
 
 /* Returns what starts a program that inherits everything but its descriptors: fds[] become 0 to fds_len - 1. */

@@ -1,8 +1,8 @@
 /*
- * queues: see the header. The stall limit says for how long a queue may stand still. It rises while all workers are
+ * acceptqueue: see the header. The stall limit says for how long a queue may stand still. It rises while all workers are
  * slow, since the machine or the load is the cause then, and no worker is better than another (R7).
  */
-#include "broodd/core/queues.h"
+#include "broodd/core/acceptqueue.h"
 
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
@@ -10,7 +10,7 @@
 #include "broodd/core/pair.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/stall.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 #define REDISTRIBUTE_LOOKS \

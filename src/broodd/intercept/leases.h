@@ -1,13 +1,13 @@
 /*
- * claims: the listeners that each worker's program listens on (take = auto), and how long the master
+ * leases: the listeners that each worker's program listens on (take = auto), and how long the master
  * keeps those that no `listen` names.
  *
  * A claim ends with its worker, or when the program is found to have closed the socket. A port that
  * only a helper process listens on is shared like any other, but the next worker need not open it.
  * A helper is a descendant of a process of the worker that listens, too.
  */
-#ifndef BROOD_PROCESS_CLAIMS_H
-#define BROOD_PROCESS_CLAIMS_H
+#ifndef BROOD_PROCESS_LEASES_H
+#define BROOD_PROCESS_LEASES_H
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -34,23 +34,23 @@ struct claim {
 
 /* Adds a copy of claim to p, or updates the claim that p has on that listener. Without memory the
  * worker counts as not listening. */
-void claims_add(struct proc *p, const struct claim *claim);
+void leases_add(struct proc *p, const struct claim *claim);
 /* Tells the core and the steering about a new claim; call this after the call was answered. */
-void claims_settle(struct loop *l, worker_id worker);
+void leases_settle(struct loop *l, worker_id worker);
 /* Ends the worker's claims on ports that its program has closed, except `port`, which it is
  * binding again. Closes the listeners that nobody needs any longer. */
-void claims_release_closed(struct loop *l, worker_id worker, uint16_t port);
+void leases_release_closed(struct loop *l, worker_id worker, uint16_t port);
 /* Does the same for all ports of all workers. */
-void claims_review(struct loop *l);
+void leases_review(struct loop *l);
 /* Connections are waiting for the worker. The reason may be that it has closed one of its ports. */
-void claims_on_stall(struct loop *l, worker_id worker);
+void leases_on_stall(struct loop *l, worker_id worker);
 
 /* Returns true if the program of p has called listen() at the address of ls. */
-bool claims_has(const struct proc *p, const struct listener *ls);
-/* For another master: the claims as a list, which claims_load() gives to the same worker. */
-json_t *claims_save(const struct proc *p);
-void claims_load(struct loop *l, struct proc *p, const json_t *list);
+bool leases_has(const struct proc *p, const struct listener *ls);
+/* For another master: the claims as a list, which leases_load() gives to the same worker. */
+json_t *leases_save(const struct proc *p);
+void leases_load(struct loop *l, struct proc *p, const json_t *list);
 /* Frees the claims and bindings of a process that has ended. */
-void claims_free(struct proc *p);
+void leases_free(struct proc *p);
 
 #endif

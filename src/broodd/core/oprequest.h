@@ -1,8 +1,8 @@
 /*
- * request: the requests of operators, which wait until operations are over.
+ * oprequest: the requests of operators, which wait until operations are over.
  */
-#ifndef BROOD_CORE_REQUEST_H
-#define BROOD_CORE_REQUEST_H
+#ifndef BROOD_CORE_OPREQUEST_H
+#define BROOD_CORE_OPREQUEST_H
 
 #include <stdbool.h>
 #include <stddef.h>

@@ -1,9 +1,9 @@
 /*
- * queues: looks at the accept queues of an app. A queue that does not get shorter shows a stalled worker. Connections
+ * acceptqueue: looks at the accept queues of an app. A queue that does not get shorter shows a stalled worker. Connections
  * that wait where nobody reads are given to others.
  */
-#ifndef BROOD_CORE_QUEUES_H
-#define BROOD_CORE_QUEUES_H
+#ifndef BROOD_CORE_ACCEPTQUEUE_H
+#define BROOD_CORE_ACCEPTQUEUE_H
 
 #include <stddef.h>
 

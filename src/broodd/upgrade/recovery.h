@@ -1,12 +1,12 @@
 /*
- * heir: prepares for the death of this master. While an app has `orphans = keep`, the keeper (helpers/keeper/keeper.h) holds a
+ * recovery: prepares for the death of this master. While an app has `orphans = keep`, the keeper (helpers/keeper/keeper.h) holds a
  * record of the master (record.h) with copies of its descriptors. When the master is killed, another one goes on with
  * them, while the workers serve: the keeper starts it, or a service manager does, and it comes to the keeper's door.
  *
  * The record is renewed after each change that the next master has to know of. An idle master renews nothing.
  */
-#ifndef BROOD_MASTER_HEIR_H
-#define BROOD_MASTER_HEIR_H
+#ifndef BROOD_MASTER_RECOVERY_H
+#define BROOD_MASTER_RECOVERY_H
 
 #include "broodd/core/action.h"
 #include "lib/rundir/rundir.h"
@@ -14,17 +14,17 @@
 struct loop;
 
 /* Call this before the first start, or when all that another master has left is taken over. */
-void heir_init(struct loop *l);
+void recovery_init(struct loop *l);
 /* Call this after each action that the master has performed, ... */
-void heir_note(struct loop *l, const struct action *a);
+void recovery_note(struct loop *l, const struct action *a);
 /* ... and when an event and all its actions have been processed. */
-void heir_settle(struct loop *l);
+void recovery_settle(struct loop *l);
 /* interception_done() follows, which lets the keeper forget everything. */
-void heir_done(struct loop *l);
+void recovery_done(struct loop *l);
 
 /* For a master that starts and finds the name of its instance in use: asks the keeper behind the door of the instance
  * for what it holds. All descriptors then have the numbers that the record says, whatever had those before. Returns
  * the descriptor of the record, -EBUSY if a master lives, or another negative errno if there is no keeper. */
-int heir_come(const struct rundir_places *places, const char *name);
+int recovery_fetch_record(const struct rundir_places *places, const char *name);
 
 #endif

@@ -1,13 +1,13 @@
 /*
- * succession: how workers pass from one core to another, when the master is replaced by another version of
+ * snapshot: how workers pass from one core to another, when the master is replaced by another version of
  * itself, or was killed. The old core describes each app, and the new core gets the descriptions with its
  * first EVENT_CONFIGURE (core_target.inherited). Starts, restarts and rollouts that were under way begin again.
  *
  * A description consists of the structs of cluster.h. Only their plain members count: numbers, flags,
  * texts, and the time at which a timer is due. Pointers in them mean nothing.
  */
-#ifndef BROOD_CORE_SUCCESSION_H
-#define BROOD_CORE_SUCCESSION_H
+#ifndef BROOD_CORE_SNAPSHOT_H
+#define BROOD_CORE_SNAPSHOT_H
 
 #include <stddef.h>
 

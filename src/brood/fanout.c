@@ -1,7 +1,7 @@
 /*
- * errands: see the header.
+ * fanout: see the header.
  */
-#include "brood/errands.h"
+#include "brood/fanout.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -18,14 +18,14 @@
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
-struct errand {
+struct fanout_job {
 	pid_t pid;
 	int out; /* a memfd with what the child prints */
 };
 
 /* In the child. With --json only the standard output is part of the document. */
 static int
-do_errand(const struct cli *parent, const struct saved *s, errand_fn fn, int out)
+do_fanout_job(const struct cli *parent, const struct saved *s, fanout_job_fn fn, int out)
 {
 	struct cli cli = *parent;
 	int code;
@@ -52,14 +52,15 @@ do_errand(const struct cli *parent, const struct saved *s, errand_fn fn, int out
 }
 
 static void
-begin_errand(const struct cli *cli, const struct saved *s, errand_fn fn, struct errand *e)
+begin_fanout_job(
+    const struct cli *cli, const struct saved *s, fanout_job_fn fn, struct fanout_job *e)
 {
 	e->out = memfd_create("brood-output", MFD_CLOEXEC);
 	(void)fflush(stdout);
 	(void)fflush(stderr);
 	e->pid = e->out < 0 ? -1 : fork();
 	if (e->pid == 0)
-		_exit(do_errand(cli, s, fn, e->out));
+		_exit(do_fanout_job(cli, s, fn, e->out));
 }
 
 static void
@@ -77,7 +78,7 @@ add_output(struct str *out, int fd)
 
 /* Waits for the child and prints what it printed; with --json, adds it to results. The exit code. */
 static int
-end_errand(const struct saved *s, struct errand *e, json_t *results)
+end_fanout_job(const struct saved *s, struct fanout_job *e, json_t *results)
 {
 	struct str out = {0};
 	int status = 0, code = CLI_SYSTEM;
@@ -101,7 +102,7 @@ end_errand(const struct saved *s, struct errand *e, json_t *results)
 }
 
 void
-errands_print_results(const struct cli *cli, json_t *results)
+fanout_print_results(const struct cli *cli, json_t *results)
 {
 	json_t *doc = json_pack("{s:o}", "instances", results);
 
@@ -110,24 +111,24 @@ errands_print_results(const struct cli *cli, json_t *results)
 }
 
 int
-errands_run(const struct cli *cli, const struct saved_list *l, errand_fn fn, bool in_turn)
+fanout_run(const struct cli *cli, const struct saved_list *l, fanout_job_fn fn, bool in_turn)
 {
-	struct errand *errands = calloc(l->len + 1, sizeof(*errands));
+	struct fanout_job *fanout = calloc(l->len + 1, sizeof(*fanout));
 	json_t *results = cli->json ? json_array() : NULL;
 	int code = CLI_OK;
 
-	if (!errands)
+	if (!fanout)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	for (size_t i = 0; i < l->len && !in_turn; i++)
-		begin_errand(cli, &l->items[i], fn, &errands[i]);
+		begin_fanout_job(cli, &l->items[i], fn, &fanout[i]);
 	for (size_t i = 0; i < l->len && !(in_turn && interrupt_pending()); i++) {
 		if (in_turn)
-			begin_errand(cli, &l->items[i], fn, &errands[i]);
-		if (end_errand(&l->items[i], &errands[i], results) != CLI_OK)
+			begin_fanout_job(cli, &l->items[i], fn, &fanout[i]);
+		if (end_fanout_job(&l->items[i], &fanout[i], results) != CLI_OK)
 			code = CLI_FAILED;
 	}
 	if (results)
-		errands_print_results(cli, results);
-	free(errands);
+		fanout_print_results(cli, results);
+	free(fanout);
 	return code;
 }

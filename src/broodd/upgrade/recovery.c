@@ -1,11 +1,11 @@
 /*
- * heir: see the header. A word for each descriptor that is new since the last record goes to the keeper, then the
+ * recovery: see the header. A word for each descriptor that is new since the last record goes to the keeper, then the
  * record, then a word for each that is not needed any more: so each record has all that belongs to it.
  *
  * A descriptor is the same as before if its number and its inode are. Epoll sets and the like share one inode, and are
  * sent each time. Connections of clients are never sent, since a copy would keep them open.
  */
-#include "broodd/upgrade/heir.h"
+#include "broodd/upgrade/recovery.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -49,7 +49,7 @@ struct holding {
 	bool is_held, is_needed;
 };
 
-struct heir {
+struct recovery {
 	struct loop *loop;
 	uv_timer_t timer;
 	struct holding *holdings; /* by number */
@@ -113,7 +113,7 @@ knock(const char *run_dir, const char *name)
 }
 
 int
-heir_come(const struct rundir_places *places, const char *name)
+recovery_fetch_record(const struct rundir_places *places, const char *name)
 {
 	int r = -ENOENT;
 
@@ -126,7 +126,7 @@ heir_come(const struct rundir_places *places, const char *name)
 /* --- words ---------------------------------------------------------------------------------- */
 
 static int
-say(const struct heir *h, enum keeper_word_kind kind, int number, int fd)
+say(const struct recovery *h, enum keeper_word_kind kind, int number, int fd)
 {
 	const struct keeper_word word = {.kind = kind, .number = number};
 	struct pollfd p = {.fd = interception_socket(h->loop), .events = POLLOUT};
@@ -140,7 +140,7 @@ say(const struct heir *h, enum keeper_word_kind kind, int number, int fd)
 
 /* Like say(); fd is closed. */
 static void
-give(const struct heir *h, enum keeper_word_kind kind, int number, int fd)
+give(const struct recovery *h, enum keeper_word_kind kind, int number, int fd)
 {
 	if (fd >= 0)
 		(void)say(h, kind, number, fd); /* a keeper that has ended shows later */
@@ -158,7 +158,7 @@ is_connection(int fd, const struct stat *st)
 }
 
 static struct holding *
-holding_of(struct heir *h, int fd)
+holding_of(struct recovery *h, int fd)
 {
 	int len = h->len;
 	struct holding *grown;
@@ -182,7 +182,7 @@ holding_of(struct heir *h, int fd)
 static void
 need(void *arg, int fd)
 {
-	struct heir *h = arg;
+	struct recovery *h = arg;
 	/* A copy of the way to the keeper would keep that open. */
 	struct holding *x = fd == interception_socket(h->loop) ? NULL : holding_of(h, fd);
 	struct stat st;
@@ -209,7 +209,7 @@ mark_held(void *arg, int fd)
 }
 
 static void
-drop_others(struct heir *h)
+drop_others(struct recovery *h)
 {
 	for (int fd = 0; fd < h->len; fd++) {
 		struct holding *x = &h->holdings[fd];
@@ -233,7 +233,7 @@ is_wanted(const struct loop *l)
 
 /* The keeper holds nothing of this master: it has forgotten all, or is another one. */
 static void
-forget_holdings(struct heir *h)
+forget_holdings(struct recovery *h)
 {
 	if (h->len > 0)
 		memset(h->holdings, 0, (size_t)h->len * sizeof(*h->holdings));
@@ -242,14 +242,14 @@ forget_holdings(struct heir *h)
 
 /* Makes the keeper ready. Returns false if there is none. */
 static bool
-meet_keeper(struct heir *h)
+meet_keeper(struct recovery *h)
 {
 	struct loop *l = h->loop;
 	int keeper = interception_start(l);
 	bool stops = l->core->shutdown != SHUTDOWN_NONE;
 
 	if (keeper < 0) {
-		log_debug("heir", NULL, "keeper: %s", strerror(-keeper));
+		log_debug("recovery", NULL, "keeper: %s", strerror(-keeper));
 		return false;
 	}
 	if (keeper != h->keeper) {
@@ -273,7 +273,7 @@ meet_keeper(struct heir *h)
 }
 
 static void
-renew(struct heir *h)
+renew(struct recovery *h)
 {
 	struct loop *l = h->loop;
 	uint64_t begun_us = clock_cpu_us();
@@ -310,7 +310,7 @@ renew(struct heir *h)
 static void
 on_timer(uv_timer_t *timer)
 {
-	struct heir *h = timer->data;
+	struct recovery *h = timer->data;
 
 	if (h->is_touched)
 		renew(h);
@@ -351,9 +351,9 @@ is_takeover(const struct action *a)
 }
 
 void
-heir_note(struct loop *l, const struct action *a)
+recovery_note(struct loop *l, const struct action *a)
 {
-	struct heir *h = l->master->heir;
+	struct recovery *h = l->master->recovery;
 
 	if (!h || !is_news(a))
 		return;
@@ -363,9 +363,9 @@ heir_note(struct loop *l, const struct action *a)
 }
 
 void
-heir_settle(struct loop *l)
+recovery_settle(struct loop *l)
 {
-	struct heir *h = l->master->heir;
+	struct recovery *h = l->master->recovery;
 	uint64_t now_us, pause_ms;
 
 	if (!h || !h->is_touched || l->ending)
@@ -388,9 +388,9 @@ heir_settle(struct loop *l)
 /* --- life ----------------------------------------------------------------------------------- */
 
 void
-heir_init(struct loop *l)
+recovery_init(struct loop *l)
 {
-	struct heir *h = mem_calloc(1, sizeof(*h));
+	struct recovery *h = mem_calloc(1, sizeof(*h));
 	struct stat st;
 
 	if (!h)
@@ -404,27 +404,27 @@ heir_init(struct loop *l)
 	}
 	if (record_is_of_killed(l->options.inherited))
 		fields_each_fd(l->options.inherited, mark_held, h);
-	l->master->heir = h;
+	l->master->recovery = h;
 	h->is_touched = l->options.inherited != NULL;
-	heir_settle(l);
+	recovery_settle(l);
 }
 
 static void
 on_closed(uv_handle_t *handle)
 {
-	struct heir *h = handle->data;
+	struct recovery *h = handle->data;
 
 	mem_free(h->holdings);
 	mem_free(h);
 }
 
 void
-heir_done(struct loop *l)
+recovery_done(struct loop *l)
 {
-	struct heir *h = l->master->heir;
+	struct recovery *h = l->master->recovery;
 
 	if (!h)
 		return;
-	l->master->heir = NULL;
+	l->master->recovery = NULL;
 	uv_close((uv_handle_t *)&h->timer, on_closed);
 }

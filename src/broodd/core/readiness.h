@@ -1,12 +1,12 @@
 /*
- * ready: decides when a worker that starts counts as ready, or that its start has failed.
+ * readiness: decides when a worker that starts counts as ready, or that its start has failed.
  *
  * Programs show that they are ready in many ways: by a report (NOTIFY_SOCKET, the channel, a descriptor), by
  * listen(), or by accepting a connection with which the master tests them. The key `ready` says which one counts.
  * With `ready = auto` the first one does, and a program that shows nothing counts as ready if it stays alive.
  */
-#ifndef BROOD_CORE_READY_H
-#define BROOD_CORE_READY_H
+#ifndef BROOD_CORE_READINESS_H
+#define BROOD_CORE_READINESS_H
 
 #include <stdbool.h>
 #include <stdint.h>

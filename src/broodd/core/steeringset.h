@@ -1,8 +1,8 @@
 /*
- * steering: decides which sockets get new connections.
+ * steeringset: decides which sockets get new connections.
  */
-#ifndef BROOD_CORE_STEERING_H
-#define BROOD_CORE_STEERING_H
+#ifndef BROOD_CORE_STEERINGSET_H
+#define BROOD_CORE_STEERINGSET_H
 
 #include <stdbool.h>
 

@@ -1,5 +1,5 @@
 /*
- * Tests of helpers/forkserver/deputy.c: a child that the deputy forks finds what it would find as a child of spawn_process().
+ * Tests of helpers/forkserver/forkserver.c: a child that the fork server forks finds what it would find as a child of spawn_process().
  */
 #include "sys_support.h"
 
@@ -7,12 +7,12 @@
 #include <sys/socket.h>
 
 #include "lib/util/fd.h"
-#include "helpers/forkserver/deputy.h"
+#include "helpers/forkserver/forkserver.h"
 
 #define MANY_BYTES ((size_t)200 * 1024)
 
-static int to_deputy;
-static pid_t deputy;
+static int to_forkserver;
+static pid_t forkserver;
 
 /* Stands for the keeper's word: the child sends it where it is told to. */
 struct word {
@@ -34,16 +34,16 @@ appoint(void)
 	int ends[2];
 
 	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), 0);
-	deputy = fork();
-	ck_assert_int_ge(deputy, 0);
-	if (deputy == 0) {
-		(void)dup2(ends[1], DEPUTY_SOCKET);
+	forkserver = fork();
+	ck_assert_int_ge(forkserver, 0);
+	if (forkserver == 0) {
+		(void)dup2(ends[1], FORKSERVER_SOCKET);
 		for (int fd = 3; fd < 64; fd++)
 			(void)close(fd);
-		_exit(deputy_main(pass_on));
+		_exit(forkserver_main(pass_on));
 	}
 	(void)close(ends[1]);
-	to_deputy = ends[0];
+	to_forkserver = ends[0];
 }
 
 static void
@@ -51,17 +51,17 @@ dismiss(void)
 {
 	int status;
 
-	fd_close(&to_deputy);
-	ck_assert_int_eq(waitpid(deputy, &status, 0), deputy);
+	fd_close(&to_forkserver);
+	ck_assert_int_eq(waitpid(forkserver, &status, 0), forkserver);
 	ck_assert_int_eq(status, 0);
 }
 
 /* Returns what the child writes to its descriptor 1, which fds has room for. */
 static const char *
-output_of(struct spawn_spec spec, int *fds, bool by_deputy)
+output_of(struct spawn_spec spec, int *fds, bool by_forkserver)
 {
 	static char texts[2][8192];
-	char *text = texts[by_deputy];
+	char *text = texts[by_forkserver];
 	struct spawn_result r;
 	struct spawn_failure failure;
 	struct pollfd p = {.events = POLLIN};
@@ -73,7 +73,8 @@ output_of(struct spawn_spec spec, int *fds, bool by_deputy)
 	fds[1] = out[1];
 	spec.fds = fds;
 	ck_assert_int_eq(
-	    by_deputy ? deputy_spawn(to_deputy, &spec, &r) : spawn_process(&spec, &r), 0);
+	    by_forkserver ? forkserver_spawn(to_forkserver, &spec, &r) : spawn_process(&spec, &r),
+	    0);
 	fd_close(&out[1]);
 	while ((n = read(out[0], text + len, sizeof(texts[0]) - 1 - len)) > 0)
 		len += (size_t)n;
@@ -162,7 +163,7 @@ START_TEST(child_reports_why_it_has_no_program)
 	struct spawn_result r;
 	int status;
 
-	ck_assert_int_eq(deputy_spawn(to_deputy, &spec, &r), 0);
+	ck_assert_int_eq(forkserver_spawn(to_forkserver, &spec, &r), 0);
 	ck_assert_int_eq(waitpid(r.pid, &status, 0), r.pid);
 	ck_assert_int_eq(spawn_read_status(r.status_fd, &failure), -1);
 	ck_assert_int_eq(failure.stage, SPAWN_STAGE_EXEC);
@@ -180,32 +181,32 @@ START_TEST(what_is_too_large_is_refused_and_the_next_one_works)
 	struct spawn_result r;
 
 	memset(large, 'x', sizeof(large) - 1);
-	ck_assert_int_eq(deputy_spawn(to_deputy, &spec, &r), -E2BIG);
+	ck_assert_int_eq(forkserver_spawn(to_forkserver, &spec, &r), -E2BIG);
 	ck_assert_int_eq(fd_count_open(), before);
 	envp[0] = NULL;
-	ck_assert_int_eq(deputy_spawn(to_deputy, &spec, &r), 0);
+	ck_assert_int_eq(forkserver_spawn(to_forkserver, &spec, &r), 0);
 	ck_assert_int_eq(waitpid(r.pid, NULL, 0), r.pid);
 	fd_close(&r.status_fd);
 }
 END_TEST
 
-START_TEST(dead_deputy_is_noticed)
+START_TEST(dead_forkserver_is_noticed)
 {
 	char *argv[] = {"true", NULL}, *envp[] = {NULL};
 	const struct spawn_spec spec = spawn_plain("/bin/true", argv, envp, NULL, 0);
 	const int before = fd_count_open();
 	struct spawn_result r;
 
-	ck_assert_int_eq(kill(deputy, SIGKILL), 0);
-	ck_assert_int_eq(waitpid(deputy, NULL, 0), deputy);
-	ck_assert_int_eq(deputy_spawn(to_deputy, &spec, &r), -EPIPE);
+	ck_assert_int_eq(kill(forkserver, SIGKILL), 0);
+	ck_assert_int_eq(waitpid(forkserver, NULL, 0), forkserver);
+	ck_assert_int_eq(forkserver_spawn(to_forkserver, &spec, &r), -EPIPE);
 	ck_assert_int_eq(fd_count_open(), before);
-	fd_close(&to_deputy);
+	fd_close(&to_forkserver);
 	appoint(); /* for dismiss() */
 }
 END_TEST
 
-START_TEST(late_deputy_leaves_no_child)
+START_TEST(late_forkserver_leaves_no_child)
 {
 	char *argv[] = {"sleep", "1000", NULL}, *envp[] = {NULL};
 	const struct spawn_spec spec = spawn_plain("/bin/sleep", argv, envp, NULL, 0);
@@ -213,11 +214,11 @@ START_TEST(late_deputy_leaves_no_child)
 	int status;
 	pid_t child;
 
-	ck_assert_int_eq(kill(deputy, SIGSTOP), 0);
-	ck_assert_int_eq(deputy_spawn(to_deputy, &spec, &r), -ETIMEDOUT);
-	fd_close(&to_deputy);
-	ck_assert_int_eq(kill(deputy, SIGCONT), 0);
-	ck_assert_int_eq(waitpid(deputy, NULL, 0), deputy);
+	ck_assert_int_eq(kill(forkserver, SIGSTOP), 0);
+	ck_assert_int_eq(forkserver_spawn(to_forkserver, &spec, &r), -ETIMEDOUT);
+	fd_close(&to_forkserver);
+	ck_assert_int_eq(kill(forkserver, SIGCONT), 0);
+	ck_assert_int_eq(waitpid(forkserver, NULL, 0), forkserver);
 	child = waitpid(-1, &status, 0); /* it is ours */
 	ck_assert_int_gt(child, 0);
 	ck_assert(WIFSIGNALED(status) && WTERMSIG(status) == SIGKILL);
@@ -234,8 +235,8 @@ main(void)
 	tcase_add_test(t, word_reaches_its_receiver);
 	tcase_add_test(t, child_reports_why_it_has_no_program);
 	tcase_add_test(t, what_is_too_large_is_refused_and_the_next_one_works);
-	tcase_add_test(t, dead_deputy_is_noticed);
-	tcase_add_test(t, late_deputy_leaves_no_child);
+	tcase_add_test(t, dead_forkserver_is_noticed);
+	tcase_add_test(t, late_forkserver_leaves_no_child);
 	tcase_add_checked_fixture(t, appoint, dismiss);
 	return support_main("deputy", t);
 }

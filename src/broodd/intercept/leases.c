@@ -1,9 +1,9 @@
 /*
- * claims: tracks which worker listens where. The kernel does not report close() on a socket that the
+ * leases: tracks which worker listens where. The kernel does not report close() on a socket that the
  * master holds, too, so the master searches the worker's descriptors in /proc. If any of them cannot
  * be read, the port counts as open.
  */
-#include "broodd/intercept/claims.h"
+#include "broodd/intercept/leases.h"
 
 #include <sys/stat.h>
 #include <utlist.h>
@@ -38,13 +38,13 @@ find_claim(const struct proc *p, const struct listener *ls)
 }
 
 bool
-claims_has(const struct proc *p, const struct listener *ls)
+leases_has(const struct proc *p, const struct listener *ls)
 {
 	return find_claim(p, ls) != NULL;
 }
 
 void
-claims_free(struct proc *p)
+leases_free(struct proc *p)
 {
 	bindings_free(p);
 	while (p->claims) {
@@ -58,7 +58,7 @@ claims_free(struct proc *p)
 }
 
 void
-claims_add(struct proc *p, const struct claim *claim)
+leases_add(struct proc *p, const struct claim *claim)
 {
 	struct claim *c = find_claim(p, claim->listener);
 
@@ -132,7 +132,7 @@ mark_helpers(struct loop *l, struct proc *p, struct launch *la, struct claim *ad
 }
 
 void
-claims_settle(struct loop *l, worker_id worker)
+leases_settle(struct loop *l, worker_id worker)
 {
 	struct proc *p = procs_find(l, worker);
 	struct event ev = {.kind = EVENT_LISTENS, .worker = worker};
@@ -201,7 +201,7 @@ is_needed(struct loop *l, const struct launch *la, const struct listener *ls)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = w->generation->launch == la ? procs_find(l, w->id) : NULL;
 
-		if (p && claims_has(p, ls))
+		if (p && leases_has(p, ls))
 			return true;
 	}
 	return a && appkind_remembers(a, ls->key);
@@ -224,7 +224,7 @@ drop_unneeded(struct loop *l, struct launch *la)
 }
 
 void
-claims_release_closed(struct loop *l, worker_id worker, uint16_t port)
+leases_release_closed(struct loop *l, worker_id worker, uint16_t port)
 {
 	const struct worker *w = core_find_worker(l->core, worker);
 
@@ -235,7 +235,7 @@ claims_release_closed(struct loop *l, worker_id worker, uint16_t port)
 }
 
 void
-claims_on_stall(struct loop *l, worker_id worker)
+leases_on_stall(struct loop *l, worker_id worker)
 {
 	const struct proc *p = procs_find(l, worker);
 
@@ -244,7 +244,7 @@ claims_on_stall(struct loop *l, worker_id worker)
 }
 
 void
-claims_review(struct loop *l)
+leases_review(struct loop *l)
 {
 	struct launch *la;
 
@@ -268,7 +268,7 @@ static const struct field claim_fields[] = {
 #define CLAIM_FIELDS (sizeof(claim_fields) / sizeof(*claim_fields))
 
 json_t *
-claims_save(const struct proc *p)
+leases_save(const struct proc *p)
 {
 	json_t *list = json_array();
 	const struct claim *c;
@@ -284,7 +284,7 @@ claims_save(const struct proc *p)
 }
 
 void
-claims_load(struct loop *l, struct proc *p, const json_t *list)
+leases_load(struct loop *l, struct proc *p, const json_t *list)
 {
 	const json_t *o;
 	size_t i;

@@ -1,8 +1,8 @@
 /*
- * request: who waits for an answer. A request may hang on several operations (a reload of all
+ * oprequest: who waits for an answer. A request may hang on several operations (a reload of all
  * apps); it is answered once, when the last of them is over, with the first failure's words.
  */
-#include "broodd/core/request.h"
+#include "broodd/core/oprequest.h"
 
 #include <errno.h>
 #include <stdarg.h>

@@ -1,9 +1,9 @@
 /*
- * errands: a verb with --all does the same for many instances. Each gets a child process of its own, so that
+ * fanout: a verb with --all does the same for many instances. Each gets a child process of its own, so that
  * one that hangs or fails holds up no other, and the output of two never mixes.
  */
-#ifndef BROOD_CLI_ERRANDS_H
-#define BROOD_CLI_ERRANDS_H
+#ifndef BROOD_CLI_FANOUT_H
+#define BROOD_CLI_FANOUT_H
 
 #include <jansson.h>
 #include <stdbool.h>
@@ -14,15 +14,15 @@ struct saved_list;
 
 /* Does the work for one instance, in a child process. cli is as if the user had typed the verb without --all,
  * with -i and the run directory of s. Returns an exit code. */
-typedef int (*errand_fn)(struct cli *cli, const struct saved *s);
+typedef int (*fanout_job_fn)(struct cli *cli, const struct saved *s);
 
 /* Runs fn for each instance of l, side by side, or in_turn: one after the other, until the user interrupts
  * it. Prints what each one prints, in the order of l; with --json one document, brood(1) has its form. An
  * instance needs its name and run_dir, and what fn reads. Returns CLI_OK if fn does so for all, CLI_SYSTEM
  * without memory, else CLI_FAILED. */
-int errands_run(const struct cli *cli, const struct saved_list *l, errand_fn fn, bool in_turn);
-/* Prints the document of errands_run(). results: an array with an object for each instance, which this function
+int fanout_run(const struct cli *cli, const struct saved_list *l, fanout_job_fn fn, bool in_turn);
+/* Prints the document of fanout_run(). results: an array with an object for each instance, which this function
  * takes. */
-void errands_print_results(const struct cli *cli, json_t *results);
+void fanout_print_results(const struct cli *cli, json_t *results);
 
 #endif

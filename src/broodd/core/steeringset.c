@@ -1,5 +1,5 @@
 /*
- * steering: which seats get new connections. The table follows from the states of workers and slots
+ * steeringset: which seats get new connections. The table follows from the states of workers and slots
  * and is settled once, at the end of a step; what follows from it is the loop's.
  *
  *   some worker is ready          the seats of the ready ones; not those that started early, only for
@@ -10,7 +10,7 @@
  *
  * A sticky app keeps its clients with their slots, whatever becomes of the workers.
  */
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 
 #include <string.h>
 

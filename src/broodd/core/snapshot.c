@@ -1,11 +1,11 @@
 /*
- * succession: see the header. The new core takes a worker in the state that it had, and starts again what
+ * snapshot: see the header. The new core takes a worker in the state that it had, and starts again what
  * belongs to that state: deadlines, probes, and the actions that the old master had under way for it.
  *
  * The new core does not get the history of slots, the account of earlier deaths, and the way back to the
  * generation before.
  */
-#include "broodd/core/succession.h"
+#include "broodd/core/snapshot.h"
 
 #include <errno.h>
 #include <string.h>
@@ -17,13 +17,13 @@
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/opqueue.h"
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/release.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
 #include "broodd/core/stall.h"
-#include "broodd/core/steering.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
 /* --- describing ----------------------------------------------------------------------------- */

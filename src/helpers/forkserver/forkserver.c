@@ -1,8 +1,8 @@
 /*
- * deputy: see the header. An order is one struct order, the word that hands over the trap, the numbers of the child's
+ * forkserver: see the header. An order is one struct order, the word that hands over the trap, the numbers of the child's
  * descriptors, its groups, and then all strings, each with its terminator.
  */
-#include "helpers/forkserver/deputy.h"
+#include "helpers/forkserver/forkserver.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -21,7 +21,7 @@
 #define PID_ROOM       11 /* behind "LISTEN_PID=": see spawn.h */
 
 struct order {
-	struct spawn_spec spec; /* its pointers mean nothing to the deputy */
+	struct spawn_spec spec; /* its pointers mean nothing to the fork server */
 	uint64_t nofile; /* spawn_get_nofile() of the master */
 	int argc, envc;
 	int listen_pid, watchdog_pid; /* where they are in the strings; -1 = NULL */
@@ -167,7 +167,7 @@ ask(int socket, const struct spawn_spec *spec, int status_fd)
 }
 
 int
-deputy_spawn(int socket, const struct spawn_spec *spec, struct spawn_result *ret)
+forkserver_spawn(int socket, const struct spawn_spec *spec, struct spawn_result *ret)
 {
 	int status[2], r;
 
@@ -184,7 +184,7 @@ deputy_spawn(int socket, const struct spawn_spec *spec, struct spawn_result *ret
 	return 0;
 }
 
-/* --- the deputy's part ---------------------------------------------------------------------- */
+/* --- the fork server's part ---------------------------------------------------------------------- */
 
 /* Returns the length of the order, 0 if the master has closed the socket, or a negative errno. */
 static ssize_t
@@ -202,7 +202,7 @@ receive(char *data, struct cargo *cargo)
 	ssize_t n;
 
 	do {
-		n = recvmsg(DEPUTY_SOCKET, &m, MSG_CMSG_CLOEXEC);
+		n = recvmsg(FORKSERVER_SOCKET, &m, MSG_CMSG_CLOEXEC);
 	} while (n < 0 && errno == EINTR);
 	head = n > 0 ? CMSG_FIRSTHDR(&m) : NULL;
 	cargo->len = 0;
@@ -279,7 +279,7 @@ carry_out(char *data, const struct cargo *cargo, spawn_hand_over_fn hand_over)
 }
 
 int
-deputy_main(spawn_hand_over_fn hand_over)
+forkserver_main(spawn_hand_over_fn hand_over)
 {
 	static char data[ORDER_MAX] __attribute__((aligned(16)));
 	struct cargo cargo;
@@ -292,7 +292,7 @@ deputy_main(spawn_hand_over_fn hand_over)
 
 		for (int i = 0; i < cargo.len; i++)
 			(void)close(cargo.fds[i]);
-		if (send(DEPUTY_SOCKET, &answer, sizeof(answer), MSG_NOSIGNAL) < 0) {
+		if (send(FORKSERVER_SOCKET, &answer, sizeof(answer), MSG_NOSIGNAL) < 0) {
 			/* The master has not waited, and starts the same worker by itself. */
 			if (answer > 0)
 				(void)kill(answer, SIGKILL);

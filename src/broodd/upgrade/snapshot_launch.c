@@ -1,5 +1,5 @@
 /*
- * handdown: launches pass from one master to another (launch.h). The listening sockets stay open, and the
+ * snapshot_launch: launches pass from one master to another (launch.h). The listening sockets stay open, and the
  * workers of an old launch go on with the addresses that they asked for.
  */
 #include <errno.h>

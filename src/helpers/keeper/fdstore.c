@@ -1,5 +1,5 @@
 /*
- * estate: the part of keeper.h that holds descriptors for the next master.
+ * fdstore: the part of keeper.h that holds descriptors for the next master.
  */
 #include <errno.h>
 #include <signal.h>
@@ -22,7 +22,7 @@ static struct {
 	int socket_number; /* of the master's end of the keeper's socket */
 	unsigned starts, failures;
 	uint64_t first_start_us;
-} estate;
+} fdstore;
 
 /* Puts fd into a place, and closes what was there. -1 stands for no descriptor. */
 static void
@@ -34,56 +34,56 @@ put(int *place, int fd)
 }
 
 void
-estate_forget(void)
+fdstore_forget(void)
 {
 	for (int i = 0; i < KEEPER_FDS_MAX; i++)
-		if (estate.held[i] > 0)
-			put(&estate.held[i], -1);
+		if (fdstore.held[i] > 0)
+			put(&fdstore.held[i], -1);
 	for (int i = 0; i < KEEPER_WORD_MAX; i++)
-		put(&estate.others[i], -1);
+		put(&fdstore.others[i], -1);
 }
 
 void
-estate_take(const struct keeper_word *word, int fd)
+fdstore_take(const struct keeper_word *word, int fd)
 {
 	if (word->kind == KEEPER_END)
-		estate_forget();
+		fdstore_forget();
 	if (word->kind == KEEPER_RECORD) {
-		estate.socket_number = word->number;
-		estate.failures = 0;
+		fdstore.socket_number = word->number;
+		fdstore.failures = 0;
 	}
 	if (word->kind != KEEPER_HOLD && word->kind != KEEPER_DROP)
-		put(&estate.others[word->kind], fd);
+		put(&fdstore.others[word->kind], fd);
 	else if (word->number >= 0 && word->number < KEEPER_FDS_MAX)
-		put(&estate.held[word->number], fd);
+		put(&fdstore.held[word->number], fd);
 	else
 		fd_close(&fd);
 }
 
 bool
-estate_is_complete(void)
+fdstore_is_complete(void)
 {
-	return estate.others[KEEPER_RECORD] > 0;
+	return fdstore.others[KEEPER_RECORD] > 0;
 }
 
 int
-estate_door(void)
+fdstore_listener(void)
 {
-	return estate.others[KEEPER_DOOR];
+	return fdstore.others[KEEPER_DOOR];
 }
 
 int
-estate_hand_over(int socket)
+fdstore_hand_over(int socket)
 {
 	struct keeper_word word = {.kind = KEEPER_HOLD};
 	int r = 0;
 
 	for (; word.number < KEEPER_FDS_MAX && r == 0; word.number++)
-		if (estate.held[word.number] > 0)
-			r = keeper_send(socket, &word, estate.held[word.number]);
+		if (fdstore.held[word.number] > 0)
+			r = keeper_send(socket, &word, fdstore.held[word.number]);
 	word.kind = KEEPER_RECORD;
-	word.number = estate.socket_number;
-	return r < 0 ? r : keeper_send(socket, &word, estate.others[KEEPER_RECORD]);
+	word.number = fdstore.socket_number;
+	return r < 0 ? r : keeper_send(socket, &word, fdstore.others[KEEPER_RECORD]);
 }
 
 /* Replaces this process, a child of the keeper, by the master. execveat() would need /dev/fd, which some systems
@@ -94,7 +94,7 @@ become_master(int socket)
 	char number[16], path[32], *argv[] = {"broodd", "--succeed", number, NULL};
 
 	(void)snprintf(number, sizeof(number), "%d", socket);
-	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", estate.others[KEEPER_PROGRAM]);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fdstore.others[KEEPER_PROGRAM]);
 	(void)signal(SIGCHLD, SIG_DFL);
 	proc_be_patient(false);
 	if (setsid() >= 0 && fd_set_cloexec(socket, false) == 0)
@@ -103,26 +103,26 @@ become_master(int socket)
 }
 
 int
-estate_start_master(void)
+fdstore_start_master(void)
 {
 	uint64_t now_us = clock_now_us();
 	int ends[2] = {-1, -1};
 	pid_t pid = -1;
 
-	if (now_us - estate.first_start_us > STARTS_US) {
-		estate.starts = 0;
-		estate.first_start_us = now_us;
+	if (now_us - fdstore.first_start_us > STARTS_US) {
+		fdstore.starts = 0;
+		fdstore.first_start_us = now_us;
 	}
-	if (estate_is_complete() && estate.others[KEEPER_PROGRAM] > 0 &&
-	    estate.starts++ < STARTS_MAX && estate.failures++ < FAILURES_MAX &&
+	if (fdstore_is_complete() && fdstore.others[KEEPER_PROGRAM] > 0 &&
+	    fdstore.starts++ < STARTS_MAX && fdstore.failures++ < FAILURES_MAX &&
 	    socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0)
 		pid = fork();
 	if (pid == 0)
 		become_master(ends[1]);
 	fd_close(&ends[1]);
-	if (pid > 0 && estate_hand_over(ends[0]) == 0)
+	if (pid > 0 && fdstore_hand_over(ends[0]) == 0)
 		return ends[0];
 	fd_close(&ends[0]);
-	estate_forget();
+	fdstore_forget();
 	return -1;
 }

@@ -1,11 +1,11 @@
 /*
- * ready: see the header. The first part has the rules: which reports and tests count for a program, and when its
+ * readiness: see the header. The first part has the rules: which reports and tests count for a program, and when its
  * silence does. They read the worker and change nothing. The rest applies them when something happens.
  *
  * A report may come before it counts, for instance from a spare that has no slot yet. It is kept in worker->said,
  * and ready_recall() looks at it again.
  */
-#include "broodd/core/ready.h"
+#include "broodd/core/readiness.h"
 
 #include <string.h>
 

@@ -5,7 +5,7 @@
 
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
-#include "broodd/upgrade/facts.h"
+#include "broodd/upgrade/snapshot_json.h"
 #include "fakecluster.h"
 #include "lib/proto/fields.h"
 #include "run_suite.h"
@@ -42,7 +42,7 @@ describe(void)
 	char *text;
 
 	ck_assert_int_eq(inherited_describe(f.core->apps, &own), 0);
-	facts = facts_save_app(&own);
+	facts = snapshot_json_save_app(&own);
 	inherited_done(&own);
 	text = json_dumps(facts, JSON_COMPACT);
 	json_decref(facts);
@@ -57,7 +57,7 @@ START_TEST(app_comes_back_whole)
 	const struct worker *w = f.core->apps->slots[1]->current;
 	json_t *facts = describe(), *again;
 
-	ck_assert_int_eq(facts_load_app(facts, &x, &e), 0);
+	ck_assert_int_eq(snapshot_json_load_app(facts, &x, &e), 0);
 	ck_assert_str_eq(x.it.name, "web");
 	ck_assert_uint_eq(x.it.slots_len, 3);
 	ck_assert_uint_eq(x.workers_len, 3);
@@ -66,7 +66,7 @@ START_TEST(app_comes_back_whole)
 	ck_assert_uint_eq(x.workers[1].it.id, w->id);
 	ck_assert_int_eq(x.workers[1].it.pid, w->pid);
 	ck_assert_uint_eq(x.workers[1].it.ready_us, w->ready_us);
-	again = facts_save_app(&x);
+	again = snapshot_json_save_app(&x);
 	ck_assert(json_equal(facts, again));
 	json_decref(again);
 	json_decref(facts);
@@ -80,7 +80,7 @@ is_refused(void (*change)(json_t *facts), const char *what)
 	json_t *facts = describe();
 
 	change(facts);
-	ck_assert_int_lt(facts_load_app(facts, &x, &e), 0);
+	ck_assert_int_lt(snapshot_json_load_app(facts, &x, &e), 0);
 	ck_assert_msg(strstr(e.text, what), "%s", e.text);
 	json_decref(facts);
 }
@@ -157,8 +157,8 @@ START_TEST(events_and_deaths_come_back)
 	journal_add_event(f.journal, &event);
 	death.last_words = mem_strdup("no such table\n");
 	journal_add_obituary(f.journal, &death);
-	facts = facts_save_journal(f.journal, f.core);
-	facts_load_journal(facts, other);
+	facts = snapshot_json_save_journal(f.journal, f.core);
+	snapshot_json_load_journal(facts, other);
 	json_decref(facts);
 	ck_assert_uint_eq(journal_last_seq(other), journal_last_seq(f.journal));
 	ck_assert_ptr_nonnull(journal_obituary(other, "web", 1, 0));
@@ -176,8 +176,8 @@ START_TEST(events_keep_their_numbers_though_older_ones_are_forgotten)
 
 	for (int i = 0; i < 2 * JOURNAL_EVENTS_MAX; i++)
 		journal_add_event(f.journal, &event);
-	facts = facts_save_journal(f.journal, f.core);
-	facts_load_journal(facts, other);
+	facts = snapshot_json_save_journal(f.journal, f.core);
+	snapshot_json_load_journal(facts, other);
 	json_decref(facts);
 	ck_assert_uint_eq(journal_last_seq(other), journal_last_seq(f.journal));
 	journal_free(other);
@@ -192,8 +192,8 @@ START_TEST(counters_go_on)
 
 	metrics_add_sums(f.metrics, "web", &sums);
 	ck_assert(metrics_report(f.metrics, "web", 1, "orders_total", "counter", "", 5));
-	facts = facts_save_metrics(f.metrics, f.core);
-	facts_load_metrics(facts, other);
+	facts = snapshot_json_save_metrics(f.metrics, f.core);
+	snapshot_json_load_metrics(facts, other);
 	json_decref(facts);
 	ck_assert_uint_eq(metrics_get_sums(other, "web").requests, 100);
 	series = metrics_to_json(other, "web");

@@ -1,5 +1,5 @@
 /*
- * fuzz_facts: the description of an app, as another master left it. A core can take whatever is accepted, and
+ * fuzz_snapshot_json: the description of an app, as another master left it. A core can take whatever is accepted, and
  * says whether its invariants hold.
  */
 #include <jansson.h>
@@ -7,7 +7,7 @@
 
 #include "lib/util/err.h"
 #include "broodd/core/cluster.h"
-#include "broodd/upgrade/facts.h"
+#include "broodd/upgrade/snapshot_json.h"
 #include "fakecluster.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
@@ -17,7 +17,7 @@ static struct fake_cluster before; /* for its configuration */
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
-	json_t *facts = json_loadb((const char *)data, size, JSON_REJECT_DUPLICATES, NULL);
+	json_t *saved = json_loadb((const char *)data, size, JSON_REJECT_DUPLICATES, NULL);
 	struct inherited_app x;
 	struct err e;
 
@@ -25,13 +25,13 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 		fake_cluster_init(&before);
 		fake_cluster_add(&before, "web", 1);
 	}
-	if (json_is_object(facts) && facts_load_app(facts, &x, &e) == 0) {
+	if (json_is_object(saved) && snapshot_json_load_app(saved, &x, &e) == 0) {
 		const struct core_target target = {
 		    .conf = &before.conf[0], .workers = 1, .inherited = &x};
 
 		(void)inherited_try(&target, 1, 1000000000);
 		inherited_done(&x);
 	}
-	json_decref(facts);
+	json_decref(saved);
 	return 0;
 }

@@ -1,7 +1,7 @@
 /*
- * facts: see the header.
+ * snapshot_json: see the header.
  */
-#include "broodd/upgrade/facts.h"
+#include "broodd/upgrade/snapshot_json.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -151,7 +151,7 @@ load_addresses(const json_t *object, struct addresses *ret)
 /* --- apps ----------------------------------------------------------------------------------- */
 
 json_t *
-facts_save_app(const struct inherited_app *x)
+snapshot_json_save_app(const struct inherited_app *x)
 {
 	json_t *app = json_object(), *slots = json_array(), *workers = json_array(), *o;
 
@@ -219,23 +219,23 @@ load_workers(const json_t *list, struct inherited_app *x)
 }
 
 static const char *
-load_parts(const json_t *facts, struct inherited_app *x)
+load_parts(const json_t *saved, struct inherited_app *x)
 {
-	const char *bad = load_places(json_object_get(facts, "places"), x);
+	const char *bad = load_places(json_object_get(saved, "places"), x);
 
-	bad = bad ? bad : load_workers(json_object_get(facts, "workers"), x);
+	bad = bad ? bad : load_workers(json_object_get(saved, "workers"), x);
 	return bad ? bad : inherited_check(x);
 }
 
 int
-facts_load_app(const json_t *facts, struct inherited_app *ret, struct err *e)
+snapshot_json_load_app(const json_t *saved, struct inherited_app *ret, struct err *e)
 {
-	size_t workers = json_array_size(json_object_get(facts, "workers")), slots;
+	size_t workers = json_array_size(json_object_get(saved, "workers")), slots;
 	const char *bad;
 
 	*ret = (struct inherited_app){0};
-	bad = fields_load(facts, app_fields, LEN(app_fields), &ret->it);
-	bad = bad ? bad : fields_load(facts, generation_fields, LEN(generation_fields), ret);
+	bad = fields_load(saved, app_fields, LEN(app_fields), &ret->it);
+	bad = bad ? bad : fields_load(saved, generation_fields, LEN(generation_fields), ret);
 	if (bad || ret->it.name[0] == '\0')
 		return err_set(e, -EINVAL, "an app: %s", bad ? bad : "name");
 	slots = (size_t)ret->it.slots_len + ret->it.spares_len;
@@ -246,7 +246,7 @@ facts_load_app(const json_t *facts, struct inherited_app *ret, struct err *e)
 		inherited_done(ret);
 		return err_set(e, -ENOMEM, "out of memory");
 	}
-	bad = load_parts(facts, ret);
+	bad = load_parts(saved, ret);
 	if (!bad)
 		return 0;
 	inherited_done(ret);
@@ -318,7 +318,7 @@ save_deaths(json_t *list, const struct journal *j, const char *app, unsigned slo
 }
 
 json_t *
-facts_save_journal(const struct journal *j, const struct core *core)
+snapshot_json_save_journal(const struct journal *j, const struct core *core)
 {
 	json_t *o = json_object(), *events = json_array(), *deaths = json_array();
 
@@ -357,16 +357,16 @@ load_death(const json_t *o, struct journal *j)
 }
 
 void
-facts_load_journal(const json_t *facts, struct journal *j)
+snapshot_json_load_journal(const json_t *saved, struct journal *j)
 {
 	const json_t *o;
 	size_t i;
 
-	json_array_foreach(json_object_get(facts, "events"), i, o)
+	json_array_foreach(json_object_get(saved, "events"), i, o)
 	{
 		load_event(o, j);
 	}
-	json_array_foreach(json_object_get(facts, "deaths"), i, o)
+	json_array_foreach(json_object_get(saved, "deaths"), i, o)
 	{
 		load_death(o, j);
 	}
@@ -385,7 +385,7 @@ static const struct field sums_fields[] = {
 };
 
 json_t *
-facts_save_metrics(const struct metrics *m, const struct core *core)
+snapshot_json_save_metrics(const struct metrics *m, const struct core *core)
 {
 	json_t *list = json_array();
 
@@ -415,12 +415,12 @@ load_counter(const json_t *o, struct metrics *m, const char *app)
 }
 
 void
-facts_load_metrics(const json_t *facts, struct metrics *m)
+snapshot_json_load_metrics(const json_t *saved, struct metrics *m)
 {
 	const json_t *o, *series;
 	size_t i, k;
 
-	json_array_foreach(facts, i, o)
+	json_array_foreach(saved, i, o)
 	{
 		const char *app = json_string_value(json_object_get(o, "app"));
 		struct worker_sums sums = {0};
