@@ -1,8 +1,24 @@
 # The simulator: whole lives of a cluster on a virtual clock. Its program is tests/sim/check_sim.
 check_PROGRAMS += tests/sim/check_sim
-tests_sim_check_sim_SOURCES = tests/sim/check_sim.c tests/sim/sim.c tests/sim/sim.h
+tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
+	tests/sim/action_rules.c tests/sim/action_rules.h \
+	tests/sim/actions.c tests/sim/actions.h \
+	tests/sim/configs.c tests/sim/configs.h \
+	tests/sim/liveness.c tests/sim/liveness.h \
+	tests/sim/observer.c tests/sim/observer.h \
+	tests/sim/operator.c tests/sim/operator.h \
+	tests/sim/programs.c tests/sim/programs.h \
+	tests/sim/sim.c tests/sim/sim.h \
+	tests/sim/state_rules.c tests/sim/state_rules.h \
+	tests/sim/step.c tests/sim/step.h \
+	tests/sim/takeover.c tests/sim/takeover.h \
+	tests/sim/timeline.c tests/sim/timeline.h \
+	tests/sim/traffic.c tests/sim/traffic.h \
+	tests/sim/wallclock.c tests/sim/wallclock.h \
+	tests/sim/world.c tests/sim/world.h
 tests_sim_check_sim_LDADD = $(CORE_LIBS)
 UNIT_TESTS += tests/sim/check_sim
+EXTRA_DIST += tests/sim/README
 
 # Planted bugs: compiles src/broodd/core anew, a bug at a time.
 dist_check_SCRIPTS += tests/sim/bugs.tap

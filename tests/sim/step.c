@@ -1,0 +1,210 @@
+/*
+ * One step: gives the core an event, performs its actions, and checks the outcome.
+ */
+#include "step.h"
+
+#include <errno.h>
+#include <limits.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "actions.h"
+#include "observer.h"
+#include "state_rules.h"
+
+static bool
+is_final(const struct event *ev, const struct conf_app *conf)
+{
+	return ev->exited.end.code == 42 || ev->exited.left_lives ||
+	       conf->restart == RESTART_NEVER ||
+	       (conf->restart == RESTART_ON_FAILURE && ev->exited.end.code == 0);
+}
+
+/* Before a worker dies that served, and a spare is there. */
+static void
+expect_taker(struct sim *s, const struct event *ev)
+{
+	const struct worker *w = core_find_worker(s->core, ev->worker);
+	const struct slot *t = w ? w->slot : NULL;
+	const struct worker *spare;
+
+	if (!w || t->spare || t->current != w || w->ready_us == 0 || w->pid == 0 ||
+	    w->app->wanted != APP_RUN || t->index >= w->app->target_len || t->drained ||
+	    (t->next && is_final(ev, w->generation->conf)) ||
+	    backoff_is_over(&t->backoff, w->generation->conf, s->now)) /* crash_limit */
+		return;
+	for (unsigned i = 0; i < w->app->spares_len; i++) {
+		spare = w->app->spares[i]->current;
+		if (spare && spare->state == WORKER_PARKED && spare->generation == w->generation)
+			s->taker = (struct worker_watch){w->app->name, t->index, t->seat,
+			    w->generation->number, is_final(ev, spare->generation->conf), false};
+	}
+	for (w = t->leaving; w; w = w->next_leaving)
+		s->taker.read |= w->seat == t->seat && w->state == WORKER_DRAINING;
+}
+
+static void
+judge_taker(struct sim *s)
+{
+	const struct app *a = s->taker.app ? core_find_app(s->core, s->taker.app) : NULL;
+	const struct worker *w;
+
+	if (!a || s->taker.slot >= a->target_len)
+		return; /* the same step removed the slot, to make room in a shortage */
+	w = s->taker.slot < a->slots_len ? a->slots[s->taker.slot]->current : NULL;
+	if (s->taker.final) {
+		/* A run of a schedule may have waited for the end of the last one. */
+		if (w && w->promoted && !is_asked_for(w->slot->reason))
+			wrong(s, "a spare took the place of one that nobody shall follow");
+		return;
+	}
+	if (!w || !w->promoted || w->generation->number != s->taker.generation)
+		wrong(s, "a spare was there, and did not take the place of one that died");
+	else if (w->seat != s->taker.seat && !s->taker.read && !a->shares)
+		/* Where neighbours share sockets, it joins one, and the master gives away what is left. */
+		wrong(s, "a spare took over, but not what waits at the socket");
+	s->cov->spares_took++;
+	s->cov->spares_took_beside_next += w && w->slot->next;
+}
+
+/* Returns true if a rollout has told the worker to go: it may have waited for memory, and goes on. */
+static bool
+is_replaced(const struct sim *s, worker_id worker)
+{
+	const struct worker *w = core_find_worker(s->core, worker);
+
+	return w && w->cause == CAUSE_RELOAD;
+}
+
+/* Before a step: a canary that is ill fails its rollout, and a worker that served is soon replaced. */
+static struct outlook
+look_ahead(struct sim *s, const struct event *ev)
+{
+	const struct worker *w = core_find_worker(s->core, ev->worker);
+	struct outlook o = {0};
+
+	for (int i = 0; i < s->procs_len; i++) {
+		const struct worker *x =
+		    s->procs[i].alive ? core_find_worker(s->core, s->procs[i].worker) : NULL;
+
+		s->procs[i].stood_by = x && x->standby && x->step == LEAVE_DELAY && !x->mute &&
+		                       x->generation == x->slot->before;
+	}
+	if (!w || w->slot->spare || w->slot->current != w || w->app->wanted != APP_RUN)
+		return o;
+	o = (struct outlook){.app = w->app, .slot = w->slot->index};
+	if (ev->kind == EVENT_PROBED && ev->probed.kind == PROBE_HEALTH && !ev->probed.ok &&
+	    !ev->probed.unknown && w->state == WORKER_READY &&
+	    w->generation == w->app->rollout.to &&
+	    (w->app->rollout.hold == HOLD_RUNS || w->app->rollout.hold == HOLD_PROOF) &&
+	    w->app->rollout.state == ROLLOUT_FORWARD)
+		o.refuted = w->generation;
+	if (ev->kind == EVENT_EXITED && has_served(s, w) && w->app->accepted_us >= w->ready_us &&
+	    !w->app->ops && !schedule_is_set(w->generation))
+		o.restart_by = s->now + w->generation->conf->restart_delay_ms * MS;
+	return o;
+}
+
+static void
+judge_outlook(struct sim *s, const struct outlook *o)
+{
+	const struct slot *slot =
+	    o->restart_by > 0 && o->slot < o->app->slots_len ? o->app->slots[o->slot] : NULL;
+
+	if (o->refuted && o->app->rollout.state == ROLLOUT_FORWARD &&
+	    o->app->rollout.to == o->refuted && !s->failed_now[app_index(s, o->app->name)])
+		wrong(s, "a rollout continues after one of its first workers failed a probe");
+	if (slot && slot->state == SLOT_BACKOFF && !slot->blocked &&
+	    !strstr(slot->reason, "out of memory") && slot->timer.due_us > o->restart_by)
+		wrong(s, "a slot that was serving clients waits long for its next worker");
+	for (int i = 0; i < s->procs_len; i++) {
+		const struct worker *w =
+		    s->procs[i].stood_by ? core_find_worker(s->core, s->procs[i].worker) : NULL;
+
+		if (w && w->cause == CAUSE_RELOAD && !w->app->ops && w->app->wanted == APP_RUN &&
+		    s->failed_now[app_index(s, w->app->name)] &&
+		    w->slot->index < w->app->target_len)
+			wrong(s,
+			    "a rollout failed, and a worker on standby did not get its slot back");
+	}
+}
+
+void
+step(struct sim *s, struct event *ev)
+{
+	struct outlook outlook = look_ahead(s, ev);
+	int rc, tries = 0;
+
+	if (s->stood_still)
+		forgive_silence(s);
+	s->stepped_at = s->now;
+	if ((ev->kind == EVENT_ALIVE && ev->alive.unasked) || ev->kind == EVENT_INTERVAL)
+		note_word(s, ev);
+
+	say(s, "%s %s w%u r%u", event_kind_to_string(ev->kind), ev->app ? ev->app : "", ev->worker,
+	    ev->request);
+	s->taker.app = NULL;
+	memset(s->left_now, 0, sizeof(s->left_now));
+	s->event = ev->kind;
+	if (ev->kind == EVENT_ASKED || ev->kind == EVENT_CHANNEL_CLOSED ||
+	    (ev->kind == EVENT_LISTENS && !ev->listens.inherited))
+		note_listen(s, ev);
+	if (ev->kind == EVENT_EXITED) {
+		note_death(s, ev);
+		expect_taker(s, ev);
+	}
+	if (ev->kind == EVENT_EMPTIED || ev->kind == EVENT_QUIET || ev->kind == EVENT_STOPPING)
+		note_watched(s, ev);
+	note_jobs(s, ev);
+	s->actions.len = 0;
+	direct_output(s, ev, true);
+	if (!s->calm && chance(s, s->short_of_memory ? 30 : 1))
+		mem_fail_at(1 + rnd(s, 4), 1 + rnd(s, 3));
+	/* A reload that begins, and finds no memory for some of its workers. */
+	if (s->rare && !s->calm && ev->kind == EVENT_RELOAD)
+		mem_fail_at(4 + rnd_aside(s, 6), 1 + rnd_aside(s, 2));
+	if (s->rare && !s->calm && rnd_aside(s, 300) == 0)
+		s->famine_to = s->now + rnd_aside(s, 5000) * MS;
+	if (!s->calm && s->now < s->famine_to)
+		mem_fail_at(1, ULONG_MAX);
+	do {
+		rc = core_step(s->core, s->now, ev, &s->actions);
+		mem_fail_at(0, 0);
+	} while (rc == -ENOMEM && ev->request == 0 && tries++ < 3 && ev->kind != EVENT_CONFIGURE &&
+	         ev->kind != EVENT_RELOAD && ev->kind != EVENT_RESTART);
+	if (rc != 0 && (ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART))
+		cookie(s, ev->target.launch)->live = false;
+	if (rc != 0 && ev->kind == EVENT_CONFIGURE)
+		for (size_t i = 0; i < ev->configure.len; i++)
+			cookie(s, ev->configure.targets[i].launch)->live = false;
+	if (rc != 0)
+		direct_output(s, ev, false);
+	if (rc != 0 && ev->request != 0)
+		s->answered[ev->request % REQUESTS_MAX] = true; /* the caller was told */
+	s->cov->steps++;
+	for (size_t i = 0; i < s->actions.len; i++) {
+		forgive_started(s, &s->actions.items[i]);
+		forget_runs(s, &s->actions.items[i]);
+	}
+	for (size_t i = 0; i < s->actions.len; i++) {
+		struct action a = s->actions.items[i];
+
+		if (s->stood_still && a.kind == ACTION_SIGNAL && !is_replaced(s, a.worker))
+			wrong(s, "workers pay for a standstill of the master");
+		perform(s, &a);
+	}
+	if (ev->kind == EVENT_ASKED)
+		note_parked(s, ev->worker);
+	if (!s->ended) {
+		judge_taker(s);
+		judge_outlook(s, &outlook);
+		check_world(s);
+		check_silence(s);
+	}
+	if (ev->kind == EVENT_VERIFIED && !ev->verified.intact && !s->ended) {
+		const struct app *a = core_find_app(s->core, ev->app);
+
+		if (a && a->rollout.state == ROLLOUT_BACK)
+			wrong(s, "a rollout goes back to files that were changed in place");
+	}
+}

@@ -1,0 +1,279 @@
+/*
+ * The state of one simulation, its random numbers, and its agenda of future events. Every other
+ * file of the simulator builds on this one.
+ */
+#ifndef BROOD_TESTS_SIM_WORLD_H
+#define BROOD_TESTS_SIM_WORLD_H
+
+#include "broodd/core/cluster.h"
+#include "sim.h"
+
+#define APPS_MAX     3
+#define PROCS_MAX    4096
+#define REQUESTS_MAX 512
+#define LAUNCHES_MAX 512
+#define AGENDA_MAX   16384
+#define SLOTS_MAX    16
+#define SPARES_MAX   3
+#define DEATHS_MAX   112
+#define CRASHES_MAX  8 /* more than any crash_limit here */
+#define MS           1000ull
+#define SEC          1000000ull
+
+/* How the workers of one generation behave. */
+enum temper {
+	TEMPER_GOOD,
+	TEMPER_CRASHES_AT_BOOT,
+	TEMPER_NEVER_READY,
+	TEMPER_FLAKY, /* dies now and then after ready */
+	TEMPER_NOT_FOUND,
+	TEMPER_STUBBORN, /* ignores the stop signal, often the abort signal too */
+	TEMPER_QUITS, /* exits 0 after a while */
+	TEMPER_PERMANENT, /* exits with a code that forbids a restart */
+	TEMPER_DAEMON,
+	TEMPER_ONE_BAD_SLOT, /* crashes at boot in one slot only */
+	TEMPER_WORKS, /* does its work and ends, sometimes with an error */
+	TEMPER_MAX,
+};
+
+/* How a program opens its port if the configuration names none. */
+enum manner { MANNER_TAKES, MANNER_BINDS, MANNER_JOB, MANNER_MAX };
+
+/* A launch cookie: what the loop would keep for a generation. */
+struct launch {
+	bool live; /* given to the core and not given back */
+	unsigned index;
+	enum temper temper;
+	unsigned bad_slot; /* TEMPER_ONE_BAD_SLOT */
+	bool intact;
+	bool node; /* its workers ask before they listen */
+	bool adhoc; /* as the command line writes it: no address, but an offer */
+	bool offered, withdrawn, may_move;
+	bool released; /* its release command has ended well */
+	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
+	enum manner manner;
+	const char *address; /* where it listens, if it binds */
+	struct conf_app conf;
+};
+
+struct proc {
+	worker_id worker;
+	pid_t pid;
+	bool alive; /* or something that it left behind */
+	bool ended; /* itself, while something that it left behind lives */
+	bool speaks, unkillable;
+	bool ever_ready;
+	bool stood_by; /* before this step it was waiting for a new release to prove itself */
+	unsigned seat;
+	uint64_t stalls_from, stalls_to; /* takes nothing, answers no ping */
+	uint64_t word_us; /* says so often by itself that it is alive; 0 = never */
+	uint64_t said_us; /* when it last did; 0 = never did */
+	bool set_given, set_joined, set_cut;
+	bool emptied, quiet; /* what ACTION_WATCH was told */
+	bool stops; /* said that it drains by itself */
+	bool cut; /* ACTION_WATCH asked for it */
+	bool asked, answered; /* of Node: it called listen(), and was told to go on */
+	bool deaf; /* closed its channel */
+	bool robbed; /* the kernel has killed processes that it had started, or will */
+	bool listens, listens_late; /* EVENT_LISTENS was told; after ready_timeout */
+	bool late; /* says that it is ready in other ways, too, but only when it listens */
+	char app[49];
+	unsigned slot; /* of a spare: its number */
+	unsigned number;
+	struct launch *launch;
+};
+
+struct planned {
+	uint64_t at;
+	uint64_t order; /* keeps what was planned first first */
+	struct event ev;
+	int proc; /* index of a process that must still be alive, or -1 */
+};
+
+/* What is known about a slot from outside, to judge restarts by. */
+struct slot_watch {
+	uint64_t boot_death_at; /* 0 = none since an operator acted */
+	uint64_t least_delay_us;
+	unsigned generation;
+	uint64_t deaths[DEATHS_MAX]; /* before ready, of this generation, in a row */
+	unsigned deaths_len;
+};
+
+/* The last deaths of a slot's workers, before and after they were ready. */
+struct crash_watch {
+	uint64_t at[CRASHES_MAX];
+	unsigned len;
+	unsigned generation;
+};
+
+/* When the pause ends in which a slot was started early. */
+struct early_watch {
+	uint64_t to_us;
+	unsigned generation;
+};
+
+/* A slot whose job had ended before a rollout: the rollout may run it once. */
+struct run_watch {
+	bool had_ended; /* before this step */
+	bool once; /* and a rollout has begun since */
+	bool ran; /* in that rollout */
+	bool served; /* its app was a server when it ended */
+};
+
+/* A slot whose worker is about to die while a spare is parked. */
+struct worker_watch {
+	const char *app; /* NULL: nobody */
+	unsigned slot, seat;
+	unsigned generation;
+	bool final; /* its worker's end is one that no other follows */
+	bool read; /* one that is led out still takes what comes to that seat */
+};
+
+/* The release command of an app. */
+struct command_watch {
+	struct launch *of; /* NULL: none runs */
+	worker_id number; /* of the event that ends it */
+};
+
+struct sim {
+	uint64_t rng, aside_rng, now, order;
+	uint64_t oom_kills; /* as the kernel counts them */
+	struct core *core;
+	struct action_list actions;
+	struct planned *agenda;
+	size_t agenda_len;
+	struct proc *procs;
+	int procs_len;
+	struct launch *launches[LAUNCHES_MAX];
+	unsigned launches_len;
+	request_id asked, answered_count;
+	bool answered[REQUESTS_MAX];
+	struct slot_watch watch[APPS_MAX][64];
+	struct slot_watch spare_watch[APPS_MAX][SPARES_MAX]; /* by place */
+	struct crash_watch crashes[APPS_MAX][64];
+	struct early_watch early[APPS_MAX][64];
+	const char *names[APPS_MAX];
+	unsigned apps;
+	struct sim_coverage *cov;
+	FILE *log;
+	const char *wrong;
+	bool ended;
+	int exit_code;
+	bool steered[APPS_MAX], node[APPS_MAX];
+	struct worker_watch taker; /* who must be a slot's worker after this step */
+	bool tasks[APPS_MAX]; /* it mostly runs programs that do their work and end */
+	struct run_watch runs[APPS_MAX][64];
+	bool done_now; /* this step is about a job that has done its work */
+	enum event_kind event; /* of this step */
+	struct command_watch commands[APPS_MAX];
+	const struct launch *output[APPS_MAX]; /* whose configuration says where the output goes */
+	worker_id last_command;
+	bool empty_before[APPS_MAX]; /* the app had no worker before this step */
+	bool job_before[APPS_MAX]; /* it was known for a job before this step */
+	int64_t ahead_us; /* the wall clock is ahead of `now` */
+	uint64_t slept_us; /* the machine was suspended for so long */
+	int64_t time_run[APPS_MAX][64]; /* for which time of its schedule a slot's job ran last */
+	bool stood; /* the master stood still at some time of this life */
+	unsigned queue[APPS_MAX][SLOTS_MAX][2]; /* connections that wait at a seat */
+	unsigned queue_told[APPS_MAX][SLOTS_MAX][2]; /* as the core last heard */
+	uint64_t accepted_at[APPS_MAX]; /* when a queue last got shorter */
+	uint64_t traffic_to[APPS_MAX];
+	bool patient; /* the operator waits long, and restart_limit may be large */
+	bool limits, measures; /* apps may limit their workers; and some limits their memory */
+	bool gap[APPS_MAX][64]; /* its worker left for a limit, before another served */
+	bool left_now[APPS_MAX][64]; /* a worker of it left for a limit, in this step */
+	bool proves; /* a release has to stay up for a while */
+	bool pairs; /* neighbours may share their sockets */
+	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */
+	bool quiet_since_rollout[APPS_MAX]; /* nothing died and nobody interfered */
+	bool disturbed[APPS_MAX]; /* in this step */
+	unsigned ready_at_start[APPS_MAX], ready_before[APPS_MAX];
+	bool began_now[APPS_MAX],
+	    failed_now[APPS_MAX]; /* a rollout began, or failed, in this step */
+	bool fewer_now[APPS_MAX]; /* slots were taken away in this step */
+	bool answered_now; /* an operation ended in this step */
+	bool starts_before[APPS_MAX]; /* the operation "start" ran before this step */
+	enum rollout_state rollout_before[APPS_MAX];
+	unsigned listened_in[APPS_MAX][64]; /* the generation of that worker */
+	const char
+	    *listened[APPS_MAX][64]; /* where a slot's last ready worker did; NULL: nowhere */
+	unsigned entries[APPS_MAX][64]; /* in the history of each slot */
+	uint64_t stop_bound_us;
+	bool short_of_memory; /* a life in which allocations fail often */
+	bool stood_still; /* this step comes after a standstill */
+	uint64_t stepped_at;
+	bool calm; /* no faults of memory or fork any more */
+	bool rare; /* a life in which rare things happen, too: its other draws are its own */
+	uint64_t famine_to; /* there is no memory at all until then */
+	unsigned room; /* processes that the system has room for; 0 = for all */
+};
+
+/* Fails the simulation. Only the first failure is kept; `what` must be a static string, and is
+ * returned. */
+const char *wrong(struct sim *s, const char *what);
+
+/* Writes a line with the virtual time to the log, if there is one. */
+void say(struct sim *s, const char *fmt, ...);
+
+/* Returns a random number from 0 to n - 1. */
+uint32_t rnd(struct sim *s, uint32_t n);
+
+/* Returns true with the given probability. */
+bool chance(struct sim *s, uint32_t percent);
+
+/* Like rnd(), but from a second sequence, so that a new draw does not change what existing seeds
+ * do. */
+uint32_t rnd_aside(struct sim *s, uint32_t n);
+
+/* Schedules an event in_us from now. It is dropped if process `proc` (an index, or -1 for none)
+ * is gone by then. */
+void plan(struct sim *s, uint64_t in_us, const struct event *ev, int proc);
+
+/* Removes and returns the earliest entry of the agenda, which must not be empty. */
+struct planned take_first(struct sim *s);
+
+/* Returns the index of the app with this name, or -1. */
+int app_index(struct sim *s, const char *name);
+
+/* Returns an event about a worker, with all other members zero. */
+struct event event_of(enum event_kind kind, worker_id w);
+
+/* Notes that the app may now lack ready workers for a reason other than a rollout. */
+void disturb(struct sim *s, int app);
+
+/* Returns the index of the process with this pid, or -1. */
+int find_proc(struct sim *s, pid_t pid);
+
+/* Returns the launch behind a cookie. If there is none, fails the simulation and returns NULL. */
+struct launch *cookie(struct sim *s, void *p);
+
+/* Returns the restart record of the worker's slot or spare place, or NULL if it has none. */
+struct slot_watch *watch_of(struct sim *s, const struct worker *w);
+
+/* Returns the running process that an action is about. If there is none, fails the simulation
+ * with `otherwise` and returns NULL. */
+struct proc *proc_of(struct sim *s, const struct action *a, const char *otherwise);
+
+/* Returns true if the process is blocked right now. */
+bool is_stalled(const struct sim *s, const struct proc *p);
+
+/* Returns the time at which the worker's next watchdog message is overdue, or UINT64_MAX. */
+uint64_t late_from(const struct proc *p, const struct worker *w);
+
+/* Returns true if an operation has ended in this step, and the next one may have begun. */
+bool has_answered(const struct sim *s);
+
+/* Returns true if the exit record shows a death that the master did not ask for, before the work
+ * was done. */
+bool died_by_itself(const struct action *a);
+
+/* Returns true if a slot that starts for this reason ignores its back-off. */
+bool is_asked_for(const char *reason);
+
+/* Returns a new request id, or 0 when they are used up. */
+request_id next_request(struct sim *s);
+
+/* Forgets all recorded deaths, after something that resets the back-off. */
+void forgive_all(struct sim *s);
+
+#endif
