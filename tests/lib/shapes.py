@@ -116,6 +116,7 @@ INSTANCE = Or(
 LISTED = {
     "name": TEXT, "instance": TEXT, "state": Or(APP["state"], one_of("stopped")), "ready": COUNT, "workers": COUNT,
     "addresses": List(TEXT), "no_port": BOOL, "restarts": COUNT, "uptime_ms": maybe(COUNT),
+    "boot": BOOL,
     "cpu_percent?": NUMBER, "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT,
 }
 

@@ -108,7 +108,7 @@ shape() {
 	for verb in "" ls status; do
 		# shellcheck disable=SC2086
 		run -0 brood $verb
-		[ "$(row web)" = "web stopped" ]
+		[ "$(row web)" = "web stopped no" ]
 		[[ $(row api) == "api ready 1/1 "* ]]
 	done
 	run -0 brood ls --json
@@ -137,8 +137,8 @@ shape() {
 	# None runs. A master that was killed, with its keeper, has left its socket.
 	kill_master api
 	run -0 brood
-	[ "$(row api)" = "api stopped its master was killed" ]
-	[ "$(row web)" = "web stopped" ]
+	[ "$(row api)" = "api stopped no its master was killed" ]
+	[ "$(row web)" = "web stopped no" ]
 	run -3 brood status
 	run -3 brood status --json
 	shape statuses
@@ -539,4 +539,20 @@ is_ready() {
 	run -1 brood restart -i shop wbe
 	[[ $output == *'did you mean "web"'* && $output != *"brood logs"* ]]
 	run -0 brood delete --all
+}
+
+@test "ls shows which apps start at boot" {
+	begin web
+	begin api
+	printf '[app:%s]\ncommand = sleep 600\nlisten = none\nworkers = 1\n' queue spare > shop.conf
+	echo 'autostart = no' >> shop.conf
+	brood start -c shop.conf
+	brood enable
+	brood disable api
+	brood shutdown -i web
+	run -0 brood ls
+	[[ ${lines[0]} == *BOOT* ]]
+	[ "$(row web)" = "web stopped yes web" ]
+	[[ $(row api) == *" no api" && $(row queue) == *" yes shop" && $(row spare) == *" no shop" ]]
+	[ "$(brood ls --json | jq -c '[.apps[] | select(.boot).name]')" = '["queue","web"]' ]
 }

@@ -11,6 +11,7 @@
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
+#include "brood/start/saved.h"
 #include "brood/start/stopped.h"
 #include "brood/table.h"
 #include "lib/client/usage.h"
@@ -162,13 +163,32 @@ list_add_ports(struct str *out, const json_t *app)
 	}
 }
 
+/* Returns whether `brood enable` starts an app at boot. app is NULL for a stopped instance. */
+static enum saved_boot
+boot_of(const struct cli *cli, const struct instance *in, const json_t *app)
+{
+	enum saved_boot boot = saved_get_boot(saved_run_dir(cli), in->name);
+
+	if (boot == SAVED_ENABLED && json_is_true(json_object_get(app, "no_autostart")))
+		return SAVED_DISABLED;
+	return boot;
+}
+
+/* The cell stays empty for an instance that is not saved: it may have a unit of its own. */
+static void
+add_boot(struct table *tb, enum saved_boot boot)
+{
+	table_add(tb, boot == SAVED_NOT ? "" : boot == SAVED_ENABLED ? "yes" : "no");
+}
+
 /* Columns that are shown only if a line has something to say there. */
 struct wanted {
-	bool instance, note;
+	bool boot, instance, note;
 };
 
 static void
-add_app(struct table *tb, const struct wanted *want, const struct instance *in, const json_t *app)
+add_app(const struct cli *cli, struct table *tb, const struct wanted *want,
+    const struct instance *in, const json_t *app)
 {
 	const char *state = text_of(app, "state");
 	struct sum sum = sum_up(app);
@@ -192,6 +212,8 @@ add_app(struct table *tb, const struct wanted *want, const struct instance *in, 
 	else
 		table_add(tb, "");
 	table_add(tb, usage_memory_text((uint64_t)sum.memory_bytes, buf));
+	if (want->boot)
+		add_boot(tb, boot_of(cli, in, app));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -208,7 +230,8 @@ name_of(const struct instance *in)
 
 /* An instance without a master that answers. */
 static void
-add_silent(struct table *tb, const struct wanted *want, const struct instance *in)
+add_silent(
+    const struct cli *cli, struct table *tb, const struct wanted *want, const struct instance *in)
 {
 	const char *state = instance_state_to_string(in->state);
 
@@ -217,6 +240,8 @@ add_silent(struct table *tb, const struct wanted *want, const struct instance *i
 	table_add_tinted(tb, term_state_tint(state), state);
 	for (int i = 0; i < 6; i++)
 		table_add(tb, "");
+	if (want->boot)
+		add_boot(tb, boot_of(cli, in, NULL));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -226,7 +251,7 @@ add_silent(struct table *tb, const struct wanted *want, const struct instance *i
 }
 
 static struct wanted
-find_wanted(const struct instance_list *l)
+find_wanted(const struct cli *cli, const struct instance_list *l)
 {
 	struct wanted want = {0};
 	const json_t *app;
@@ -235,6 +260,7 @@ find_wanted(const struct instance_list *l)
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 
+		want.boot = want.boot || boot_of(cli, in, NULL) != SAVED_NOT;
 		if (!in->status) {
 			want.note = want.note || in->state != INSTANCE_STOPPED || in->why.text.len;
 			want.instance = want.instance || strcmp(name_of(in), in->name) != 0;
@@ -253,15 +279,17 @@ find_wanted(const struct instance_list *l)
 void
 list_print(const struct cli *cli, const struct instance_list *l)
 {
-	struct column columns[10] = {{"APP", false, false}, {"STATE", false, false},
+	struct column columns[11] = {{"APP", false, false}, {"STATE", false, false},
 	    {"READY", true, false}, {"PORT", true, false}, {"RESTARTS", true, false},
 	    {"UPTIME", true, false}, {"CPU", true, false}, {"MEMORY", true, false}};
-	static const char *const spare[] = {"CPU", "RESTARTS", "UPTIME", "INSTANCE", NULL};
-	struct wanted want = find_wanted(l);
+	static const char *const spare[] = {"CPU", "RESTARTS", "UPTIME", "BOOT", "INSTANCE", NULL};
+	struct wanted want = find_wanted(cli, l);
 	const json_t *app;
 	size_t n = 8, k;
 	struct table *tb;
 
+	if (want.boot)
+		columns[n++] = (struct column){"BOOT", false, false};
 	if (want.instance)
 		columns[n++] = (struct column){"INSTANCE", false, false};
 	if (want.note)
@@ -272,10 +300,10 @@ list_print(const struct cli *cli, const struct instance_list *l)
 		const struct instance *in = &l->items[i];
 
 		if (!in->status)
-			add_silent(tb, &want, in);
+			add_silent(cli, tb, &want, in);
 		json_array_foreach(json_object_get(in->status, "apps"), k, app)
 		{
-			add_app(tb, &want, in, app);
+			add_app(cli, tb, &want, in, app);
 		}
 	}
 	table_print(tb);
@@ -285,7 +313,7 @@ list_print(const struct cli *cli, const struct instance_list *l)
 /* --- brood ls ------------------------------------------------------------------------------- */
 
 static json_t *
-app_to_json(const struct instance *in, const json_t *app)
+app_to_json(const struct cli *cli, const struct instance *in, const json_t *app)
 {
 	struct sum sum = sum_up(app);
 	json_t *o = json_object(), *addresses = json_array(), *l;
@@ -309,6 +337,7 @@ app_to_json(const struct instance *in, const json_t *app)
 	(void)json_object_set_new(o, "addresses", addresses);
 	(void)json_object_set_new(
 	    o, "no_port", json_boolean(json_is_true(json_object_get(app, "no_port"))));
+	(void)json_object_set_new(o, "boot", json_boolean(boot_of(cli, in, app) == SAVED_ENABLED));
 	(void)json_object_set_new(o, "restarts", json_integer(sum.restarts));
 	(void)json_object_set_new(
 	    o, "uptime_ms", sum.runs ? json_integer(sum.uptime_ms) : json_null());
@@ -323,12 +352,12 @@ app_to_json(const struct instance *in, const json_t *app)
 
 /* The same members for an app without a master. */
 static json_t *
-stopped_to_json(const struct instance *in)
+stopped_to_json(const struct cli *cli, const struct instance *in)
 {
-	return json_pack("{s:o, s:o, s:s, s:i, s:i, s:[], s:b, s:i, s:n}", "name",
+	return json_pack("{s:o, s:o, s:s, s:i, s:i, s:[], s:b, s:i, s:n, s:b}", "name",
 	    json_shown(name_of(in)), "instance", json_shown(in->name), "state",
 	    instance_state_to_string(in->state), "ready", 0, "workers", 0, "addresses", "no_port",
-	    0, "restarts", 0, "uptime_ms");
+	    0, "restarts", 0, "uptime_ms", "boot", boot_of(cli, in, NULL) == SAVED_ENABLED);
 }
 
 static json_t *
@@ -368,10 +397,10 @@ print_json(const struct cli *cli, const struct instance_list *l)
 
 		(void)json_array_append_new(instances, instance_to_json(in));
 		if (in->app)
-			(void)json_array_append_new(apps, stopped_to_json(in));
+			(void)json_array_append_new(apps, stopped_to_json(cli, in));
 		json_array_foreach(json_object_get(in->status, "apps"), k, app)
 		{
-			(void)json_array_append_new(apps, app_to_json(in, app));
+			(void)json_array_append_new(apps, app_to_json(cli, in, app));
 		}
 	}
 	doc = json_pack("{s:o, s:o, s:o}", "run_dir", json_shown(cli->run_dir ? cli->run_dir : ""),

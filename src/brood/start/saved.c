@@ -286,6 +286,26 @@ saved_load(const char *run_dir, const char *name, struct saved *ret)
 	return r;
 }
 
+static bool
+has_file(const char *run_dir, const char *name, const char *suffix)
+{
+	struct str path = {0};
+	bool found = add_stem(&path, run_dir, name) == 0;
+
+	str_add(&path, suffix);
+	found = found && access(str_text(&path), F_OK) == 0;
+	str_free(&path);
+	return found;
+}
+
+enum saved_boot
+saved_get_boot(const char *run_dir, const char *name)
+{
+	if (!has_file(run_dir, name, CONF))
+		return SAVED_NOT;
+	return has_file(run_dir, name, ENABLED) ? SAVED_ENABLED : SAVED_DISABLED;
+}
+
 /* Says which of the saved instances are read. */
 struct choice {
 	bool any_run_dir;

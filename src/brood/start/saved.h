@@ -67,6 +67,11 @@ const char *saved_run_dir(const struct cli *cli);
 int saved_load(const char *run_dir, const char *name, struct saved *ret);
 void saved_done(struct saved *s);
 
+enum saved_boot { SAVED_NOT, SAVED_DISABLED, SAVED_ENABLED };
+
+/* Returns whether an instance is saved and starts at boot, without reading its file. */
+enum saved_boot saved_get_boot(const char *run_dir, const char *name);
+
 /* Saves an instance, replacing what was saved of it. An enabled instance stays enabled. text: the
  * configuration as recipe_add() makes it. file: the absolute path of a configuration file, and
  * directory the one that broodd starts in; neither has a line break in it, or a blank at its end.

@@ -554,6 +554,8 @@ write_listed_app(
 		json_write_true(out, "no_port");
 	if (crashes_often(a, now_us))
 		json_write_true(out, "crashes_often");
+	if (a->generation != NULL && !a->generation->conf->autostart)
+		json_write_true(out, "no_autostart");
 }
 
 static void
