@@ -68,7 +68,7 @@ sockets_of(const struct loop *l, const struct core_target *t)
 	uint64_t slots = t->workers > 2 * l->ctl.cpus ? t->workers : 2 * l->ctl.cpus, n = 0;
 
 	for (size_t i = 0; i < t->conf->listen_len; i++)
-		n += t->steered && t->conf->listen[i].kind == LISTEN_TCP ? 2 * slots : 1;
+		n += t->plan.addressable && t->conf->listen[i].kind == LISTEN_TCP ? 2 * slots : 1;
 	return n;
 }
 
@@ -208,8 +208,8 @@ has_same_listeners(const struct app *running, const struct conf_app *now)
 static bool
 keeps_scale(const struct app *running, const struct conf_app *app, unsigned workers)
 {
-	return app->balance == BALANCE_KERNEL && running->scaled && running->generation &&
-	       running->generation->workers == workers;
+	return socket_plan_topology(app) == TOPOLOGY_HASHED && running->scaled &&
+	       running->generation && running->generation->workers == workers;
 }
 
 /* Returns for how many slots the app needs sockets: also for those that an operator added, whose workers are still
@@ -219,7 +219,8 @@ slots_of(const struct app *a, const struct conf_app *conf)
 {
 	unsigned n = a->slots_len;
 
-	for (const struct op *op = a->ops; op && conf->balance != BALANCE_KERNEL; op = op->next)
+	for (const struct op *op = a->ops; op && socket_plan_topology(conf) != TOPOLOGY_HASHED;
+	     op = op->next)
 		if (op->kind == OP_SCALE && op->workers > n)
 			n = op->workers;
 	return n;
@@ -238,7 +239,7 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 
 	if (running && (slots_of(running, app) > sockets || keeps_scale(running, app, workers)))
 		sockets = slots_of(running, app);
-	if (app->workers_most > sockets && app->balance != BALANCE_KERNEL)
+	if (app->workers_most > sockets && socket_plan_topology(app) != TOPOLOGY_HASHED)
 		sockets = app->workers_most;
 	r = saved ? launch_load(l, conf, app, sockets, saved, &launch, e)
 	          : launch_prepare(l, conf, app, sockets, &launch, e);
@@ -250,15 +251,13 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	    .workers = shared ? 1 : workers,
 	    .rests = !app->autostart,
 	    .shared_workers = shared,
-	    .steered = launch_is_steered(launch),
+	    .plan = *launch_plan(launch),
 	    .offered = launch_is_offered(launch),
 	    .may_move = may_move(running, app),
 	    .same_ports = has_same_listeners(running, app),
 	    .most_workers = app->workers_most,
 	    .canary = wish->canary,
 	    .hold_ms = wish->hold_ms,
-	    .node = launch_is_node(launch),
-	    .intercepted = launch_is_intercepted(launch),
 	};
 	return 0;
 }

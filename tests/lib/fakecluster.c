@@ -147,7 +147,9 @@ fake_cluster_start(struct fake_cluster *f)
 		targets[i] = (struct core_target){.conf = &f->conf[i],
 		    .launch = &f->conf[i],
 		    .workers = f->conf[i].workers_n,
-		    .node = f->conf[i].spares > 0};
+		    .plan = socket_plan_resolve(
+		        &f->conf[i], &(struct socket_context){
+		                         .take = f->conf[i].spares > 0 ? TAKE_NODE : TAKE_FDS})};
 	ev.configure.targets = targets;
 	ev.configure.len = f->apps;
 	fake_cluster_step(f, &ev);

@@ -72,7 +72,7 @@ steer_again(struct fake_loop *f)
 		    (uint16_t)listener_index(f->ls, f->targets[i].slot, f->targets[i].seat);
 	for (unsigned i = 0; i < FAKE_SLOTS; i++)
 		slots[i] = (uint16_t)listener_index(f->ls, i, f->slots[i].seat);
-	ck_assert_int_eq(listener_steer(f->ls, BALANCE_EVEN, targets, n, slots, FAKE_SLOTS), 0);
+	ck_assert_int_eq(listener_steer(f->ls, AFFINITY_NONE, targets, n, slots, FAKE_SLOTS), 0);
 }
 
 static void
@@ -158,7 +158,7 @@ fake_loop_init(struct fake_loop *f, const char *address)
 	f->app.steer =
 	    (struct steer_table){.mode = STEER_SERVE, .seats = f->targets, .len = FAKE_SLOTS};
 	f->generation = (struct generation){
-	    .number = 1, .conf = &f->conf, .launch = &f->launch, .steered = true};
+	    .number = 1, .conf = &f->conf, .launch = &f->launch, .plan.addressable = true};
 	ck_assert_int_eq(uv_loop_init(&f->l.uv), 0);
 	f->l.uv.data = &f->l;
 	f->l.core = &f->core;
@@ -318,7 +318,7 @@ fake_loop_connect_client(struct fake_loop *f, unsigned slot, unsigned seat)
 
 	to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 	ck_assert_int_ge(fd, 0);
-	ck_assert_int_eq(listener_steer(f->ls, BALANCE_EVEN, &place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(f->ls, AFFINITY_NONE, &place, 1, NULL, 0), 0);
 	ck_assert_int_eq(connect(fd, (struct sockaddr *)&to, sizeof(to)), 0);
 	steer_again(f);
 	return fd;

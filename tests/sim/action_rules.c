@@ -24,7 +24,7 @@ judge_early(struct sim *s, const struct worker *started)
 	struct early_watch *w = &s->early[app_index(s, started->app->name)][slot->index % 64];
 	bool others = false;
 
-	if (started->spawn_failures > 0)
+	if (started->spawn.failures > 0)
 		return;
 	if (w->generation == started->generation->number && s->now < w->to_us)
 		wrong(s, "a slot is started early twice in one pause");
@@ -94,7 +94,8 @@ judge_room(struct sim *s, const struct action *a)
 
 	for (const struct worker *old = w->slot->current == w ? w->slot->leaving : NULL; old;
 	     old = old->next_leaving)
-		if (old->ended && !old->written_off && !old->generation->node &&
+		if (old->drain.leftovers_only && !old->drain.written_off &&
+		    !old->generation->plan.asks_to_listen &&
 		    old->generation->conf->listen_len == 0 && !old->listens && !old->takes)
 			wrong(s, "a worker is started beside what the last one left behind");
 }
@@ -108,7 +109,7 @@ judge_vacancy(struct sim *s, const struct action *a, const struct launch *l)
 	                 s->job_before[app_index(s, a->app)]);
 
 	for (const struct worker *x = w->slot->leaving; alone && x; x = x->next_leaving)
-		if (x->id < w->id && !x->written_off)
+		if (x->id < w->id && !x->drain.written_off)
 			wrong(s, "a worker starts before the old process of its slot has ended");
 }
 
@@ -147,7 +148,7 @@ judge_time(struct sim *s, const struct action *a, const struct launch *l)
 		return;
 	/* After an operation, a run that overlapped, or a lack of memory or processes, a start may come
 	 * when the next time has passed, too. */
-	if (s->event != EVENT_CLOCK || core_find_worker(s->core, a->worker)->spawn_failures > 0 ||
+	if (s->event != EVENT_CLOCK || core_find_worker(s->core, a->worker)->spawn.failures > 0 ||
 	    strcmp(core_find_worker(s->core, a->worker)->slot->reason, "next try") == 0)
 		time = 0;
 	else if (*last == time)
@@ -162,12 +163,13 @@ judge_stop(struct sim *s, const struct proc *p, const struct action *a)
 	const struct conf_app *conf = &p->launch->conf;
 
 	if (w && a->signal.signal == SIGTERM && w->step == LEAVE_SIGNALLED && !s->stood &&
-	    w->since_us == s->now && !w->speaks && w->asked_us != 0 && w->cause != CAUSE_NONE &&
-	    !p->deaf && !p->stops && s->now > w->asked_us + conf->stop_timeout_ms * MS / 2)
+	    w->since_us == s->now && !w->speaks && w->drain.started_us != 0 &&
+	    w->cause != CAUSE_NONE && !p->deaf && !p->stops &&
+	    s->now > w->drain.started_us + conf->stop_timeout_ms * MS / 2)
 		wrong(s, "a stop signal comes with less than half of stop_timeout left");
 	if (!w || a->signal.signal != SIGTERM || w->cause == CAUSE_NONE ||
 	    w->step != LEAVE_SIGNALLED || !p->cut || s->core->shutdown >= SHUTDOWN_QUICK ||
-	    s->now >= w->asked_us + conf->stop_timeout_ms * MS / 2)
+	    s->now >= w->drain.started_us + conf->stop_timeout_ms * MS / 2)
 		return;
 	if (!p->emptied)
 		wrong(s, "a stop signal while connections wait at the worker's seat");
@@ -183,7 +185,7 @@ judge_cut(struct sim *s, const struct worker *w)
 	uint64_t wait_us = 2 * w->generation->conf->ready_timeout_ms * MS;
 
 	if (s->core->shutdown != SHUTDOWN_NONE || w->generation->epollsets ||
-	    (w->generation->node && !w->mute))
+	    (w->generation->plan.stops_accepting && !w->mute))
 		return;
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		const struct worker *other = a->slots[i]->current;

@@ -196,6 +196,19 @@ launch_new(struct sim *s, const char *name)
 	return l;
 }
 
+/* The core has to cope with interception for any program, so this ignores the keys that rule it out. */
+static struct socket_plan
+plan_of(const struct launch *l, bool steered)
+{
+	const struct socket_context ctx = {
+	    .take = l->node ? TAKE_NODE : TAKE_FDS, .can_steer = steered};
+	struct socket_plan plan = socket_plan_resolve(&l->conf, &ctx);
+
+	plan.intercepted = l->adhoc;
+	plan.picks_addresses |= l->adhoc;
+	return plan;
+}
+
 bool
 fill_target(struct sim *s, struct core_target *t, const char *name)
 {
@@ -206,9 +219,7 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 		return false;
 	*t = (struct core_target){.launch = l, .conf = &l->conf};
 	t->workers = chance(s, 90) ? 1 + rnd(s, 5) : 0;
-	t->steered = app >= 0 && s->steered[app];
-	t->node = l->node;
-	t->intercepted = l->adhoc;
+	t->plan = plan_of(l, app >= 0 && s->steered[app]);
 	t->may_move = l->may_move;
 	t->offered = l->offered = l->offered && l->adhoc;
 	t->same_ports = chance(s, 80);

@@ -34,7 +34,7 @@ static bool
 waits_for_room(const struct app *a)
 {
 	for (unsigned i = 0; a && i < a->slots_len; i++)
-		if (a->slots[i]->current && a->slots[i]->current->spawn_failures > 0)
+		if (a->slots[i]->current && a->slots[i]->current->spawn.failures > 0)
 			return true;
 	return false;
 }

@@ -139,7 +139,7 @@ check_generations(struct sim *s, const struct app *a)
 		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving) {
 			bool known =
 			    w->generation == a->rollout.from || w->generation == a->rollout.to ||
-			    w->written_off ||
+			    w->drain.written_off ||
 			    w->pid == 0 || /* its start was asked for, and is not answered */
 			    w->since_us == s->now; /* told just now */
 

@@ -985,7 +985,7 @@ all_spawns_are_out(void)
 	unsigned waiting = 0;
 
 	for (const struct worker *w = core->workers; w; w = w->by_id.next)
-		waiting += w->spawning;
+		waiting += w->spawn.pending;
 	return waiting == count(ACTION_SPAWN) && waiting == core->pending_spawns;
 }
 

@@ -55,7 +55,7 @@ END_TEST
 
 START_TEST(end_of_a_job_holds_nobody_off)
 {
-	configure_as((struct core_target){.workers = 1, .steered = true}, 0, 7);
+	configure_as((struct core_target){.workers = 1, .plan = plan_for(STEERED)}, 0, 7);
 	spawned(1);
 	exited(1, 0, 0);
 	ck_assert(slot_is_done(core->apps->slots[0]));

@@ -20,7 +20,7 @@ setup(void)
 static void
 configure(unsigned workers, int cookie)
 {
-	const struct core_target t = {.workers = workers, .steered = true};
+	const struct core_target t = {.workers = workers, .plan = plan_for(STEERED)};
 
 	configure_as(t, cookie, (request_id)cookie + 1);
 }
@@ -240,7 +240,7 @@ START_TEST(worker_that_shares_its_socket_leaves_alone_if_its_successor_waits_for
 	job.handover = HANDOVER_AUTO;
 	job.max_unavailable = 1;
 	reload.target = (struct core_target){
-	    .conf = &job, .launch = &cookies[1], .workers = 2, .steered = true};
+	    .conf = &job, .launch = &cookies[1], .workers = 2, .plan = plan_of(&job, STEERED)};
 	take(&reload);
 	ck_assert_uint_eq(count(ACTION_SPAWN), 2);
 	ck_assert_int_eq(core_find_worker(core, 2)->state, WORKER_DRAINING);

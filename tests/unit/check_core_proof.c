@@ -10,7 +10,7 @@ static void
 configure(int cookie, unsigned canary)
 {
 	const struct core_target target = {
-	    .workers = workers, .steered = true, .canary = canary, .hold_ms = 5000};
+	    .workers = workers, .plan = plan_for(STEERED), .canary = canary, .hold_ms = 5000};
 
 	configure_as(target, cookie, (request_id)cookie + 1);
 }

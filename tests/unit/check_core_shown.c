@@ -24,8 +24,7 @@ configure_offered(int cookie, unsigned shared)
 {
 	const struct core_target t = {.workers = 1,
 	    .shared_workers = shared,
-	    .steered = true,
-	    .intercepted = true,
+	    .plan = plan_for(STEERED | INTERCEPTED),
 	    .offered = cookie == 0};
 
 	configure_as(t, cookie, (request_id)cookie + 1);
@@ -120,7 +119,7 @@ END_TEST
  * that the new program is a job. */
 START_TEST(refused_replacement_of_a_job_waits_for_the_old_process)
 {
-	const struct core_target t = {.workers = 2, .steered = true, .intercepted = true};
+	const struct core_target t = {.workers = 2, .plan = plan_for(STEERED | INTERCEPTED)};
 	struct event refused = {.kind = EVENT_SPAWN_FAILED, .worker = 3};
 
 	conf.max_surge = 2;
@@ -202,7 +201,7 @@ END_TEST
 /* It may listen when it has loaded what it serves. */
 START_TEST(silent_program_that_computes_gets_more_time)
 {
-	struct core_target t = {.workers = 1, .intercepted = true};
+	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED)};
 
 	conf.offer = NULL;
 	conf.handover = HANDOVER_BESIDE;
@@ -223,7 +222,7 @@ END_TEST
 
 START_TEST(silent_program_that_always_computes_is_a_job)
 {
-	struct core_target t = {.workers = 1, .intercepted = true};
+	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED)};
 
 	conf.offer = NULL;
 	conf.handover = HANDOVER_BESIDE;
@@ -308,7 +307,7 @@ END_TEST
 START_TEST(withdrawn_offer_ends_the_tests_of_the_others)
 {
 	const struct core_target t = {
-	    .workers = 3, .steered = true, .intercepted = true, .offered = true};
+	    .workers = 3, .plan = plan_for(STEERED | INTERCEPTED), .offered = true};
 	const struct action *end;
 
 	configure_as(t, 0, 1);
@@ -355,7 +354,7 @@ END_TEST
 START_TEST(offered_port_that_one_worker_binds_is_no_test_for_the_others)
 {
 	const struct core_target t = {
-	    .workers = 2, .steered = true, .intercepted = true, .offered = true};
+	    .workers = 2, .plan = plan_for(STEERED | INTERCEPTED), .offered = true};
 	struct event ev = {.kind = EVENT_LISTENS, .worker = 2};
 
 	configure_as(t, 0, 1);
@@ -524,7 +523,7 @@ END_TEST
 
 START_TEST(program_may_move_when_its_configuration_says_so)
 {
-	struct core_target t = {.workers = 1, .intercepted = true, .may_move = true};
+	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED), .may_move = true};
 
 	server_is_up();
 	configure_as(t, 1, 2);
@@ -632,7 +631,7 @@ all_die(void)
 /* Eight workers use up ten deaths in a moment, but a database may need some seconds to start. */
 START_TEST(many_workers_do_not_shorten_the_wait_for_a_database)
 {
-	const struct core_target t = {.workers = 8, .steered = true, .intercepted = true};
+	const struct core_target t = {.workers = 8, .plan = plan_for(STEERED | INTERCEPTED)};
 	uint64_t began = now, lasted = 0;
 
 	core_set_awaited(core, _i == 1);

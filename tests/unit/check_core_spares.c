@@ -23,7 +23,7 @@ setup(void)
 static void
 configure(unsigned workers, int cookie)
 {
-	const struct core_target t = {.workers = workers, .steered = true, .node = true};
+	const struct core_target t = {.workers = workers, .plan = plan_for(STEERED | NODE)};
 
 	configure_as(t, cookie, (request_id)cookie + 1);
 }
@@ -510,7 +510,7 @@ END_TEST
 START_TEST(f6_places_that_find_no_memory_refuse_the_app)
 {
 	struct core_target t = {
-	    .conf = &conf, .launch = &cookies[0], .workers = 1, .steered = true, .node = true};
+	    .conf = &conf, .launch = &cookies[0], .workers = 1, .plan = plan_for(STEERED | NODE)};
 	struct event ev = {.kind = EVENT_CONFIGURE, .request = 1};
 	int n;
 

@@ -25,7 +25,7 @@ setup(void)
 static void
 configure(unsigned workers, int cookie)
 {
-	const struct core_target t = {.workers = workers, .steered = true};
+	const struct core_target t = {.workers = workers, .plan = plan_for(STEERED)};
 
 	configure_as(t, cookie, (request_id)cookie + 1);
 }

@@ -46,7 +46,7 @@ setup(void)
 	}
 	app = (struct conf_app){.name = (char *)"web", .listen = listens, .listen_len = 5};
 	la = (struct launch){.app = &app,
-	    .take = TAKE_FDS,
+	    .plan.inherits = true,
 	    .program = (char *)"/usr/bin/node",
 	    .directory = (char *)"/srv/app",
 	    .listen = pointers,
@@ -124,7 +124,7 @@ END_TEST
 /* Of the master that accepts itself a worker inherits datagram sockets only. */
 START_TEST(what_is_not_inherited_is_not_named)
 {
-	app.balance = BALANCE_DISPATCH;
+	la.plan.topology = TOPOLOGY_DISPATCHED;
 	app.compat = COMPAT_EINHORN;
 	make(node);
 	ck_assert_str_eq(get("EINHORN_FD_COUNT"), "1");
@@ -181,7 +181,7 @@ START_TEST(pm2_tells_who_and_what)
 	ck_assert_str_eq(get("restart_time"), "9");
 	ck_assert_msg(is_uuid(get("unique_id")), "%s", get("unique_id"));
 	snprintf(first, sizeof(first), "%s", get("unique_id"));
-	la.take = TAKE_NODE;
+	la.plan = (struct socket_plan){.delivery = DELIVERY_NODE_CLUSTER};
 	make(node);
 	ck_assert_str_eq(get("exec_mode"), "cluster_mode");
 	ck_assert_str_ne(get("unique_id"), first);

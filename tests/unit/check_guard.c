@@ -95,8 +95,10 @@ set_up(void)
 	for (unsigned i = 0; i < SLOTS; i++)
 		add_worker(i);
 	for (unsigned i = 0; i < 2; i++)
-		generations[i] = (struct generation){
-		    .number = i + 1, .conf = &conf, .launch = &launches[i], .steered = true};
+		generations[i] = (struct generation){.number = i + 1,
+		    .conf = &conf,
+		    .launch = &launches[i],
+		    .plan.addressable = true};
 	conf = (struct conf_app){.name = app.name, .nonblocking = TRI_YES, .listen_len = 1};
 	conf.listen = &address;
 	address = (struct conf_listen){

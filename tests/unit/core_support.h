@@ -72,6 +72,28 @@ simple(enum event_kind kind, worker_id w)
 	take(&ev);
 }
 
+enum { STEERED = 1, NODE = 2, INTERCEPTED = 4 };
+
+/* Returns the app's socket plan, given what its program and the machine allow (flags above). */
+static inline struct socket_plan
+plan_of(const struct conf_app *app, unsigned flags)
+{
+	const struct socket_context ctx = {
+	    .take = flags & NODE ? TAKE_NODE : TAKE_FDS,
+	    .can_intercept = flags & INTERCEPTED,
+	    .can_steer = flags & STEERED,
+	};
+
+	return socket_plan_resolve(app, &ctx);
+}
+
+/* The same for `conf`, whose keys must be set by now. */
+static inline struct socket_plan
+plan_for(unsigned flags)
+{
+	return plan_of(&conf, flags);
+}
+
 /* The configuration has this app and no other; target: what it has beside conf and its launch. */
 static inline void
 configure_as(struct core_target target, int cookie, request_id request)

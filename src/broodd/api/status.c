@@ -211,7 +211,7 @@ static bool
 is_stuck(const struct worker *w, uint64_t now_us)
 {
 	return w != NULL && w->state == WORKER_STALLED &&
-	       age_ms(now_us, w->stalled_us) >= CORE_STALL_LONG_MS;
+	       age_ms(now_us, w->serving.stalled_us) >= CORE_STALL_LONG_MS;
 }
 
 static unsigned
@@ -323,7 +323,7 @@ has_no_port(const struct app *a)
 	const struct generation *g = a->generation;
 
 	return g != NULL && a->kind == KIND_JOB &&
-	       (g->node || g->intercepted || g->conf->listen_none);
+	       (g->plan.picks_addresses || g->conf->listen_none);
 }
 
 static const char *
@@ -845,7 +845,7 @@ add_failure(struct str *line, const struct app *a)
 			s = a->slots[i];
 	if (!s)
 		return;
-	if (s->current && s->current->spawn_failures > 0)
+	if (s->current && s->current->spawn.failures > 0)
 		str_addf(line, " (%s)", s->current->reason);
 	else if (s->last_signal != 0)
 		str_addf(line, " (fails: SIG%s)", signal_to_string(s->last_signal, name));

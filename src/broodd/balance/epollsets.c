@@ -105,7 +105,7 @@ describe(const struct worker *w, struct epollset_source *sources)
 	    .slot = w->slot->index,
 	    .seat = w->seat,
 	    .neighbours = w->neighbours,
-	    .own_slot_only = la->app->balance == BALANCE_STICKY,
+	    .own_slot_only = la->plan.affinity == AFFINITY_CLIENT,
 	    .sources = sources,
 	};
 

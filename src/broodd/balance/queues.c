@@ -339,7 +339,8 @@ hurry(struct app_queues *q)
 	for (unsigned i = 0; a && q->mode == MODE_FAST && i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (w && w->state == WORKER_STALLED && w->stalled_us == q->l->core->now_us) {
+		if (w && w->state == WORKER_STALLED &&
+		    w->serving.stalled_us == q->l->core->now_us) {
 			set_timer(q, REDISTRIBUTE_US, FAST_US);
 			return;
 		}
@@ -426,7 +427,7 @@ freeze_seat(struct freeze *f, const struct app *app, unsigned slot, unsigned sea
 	int r = 0;
 
 	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next)
-		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->ended &&
+		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->drain.leftovers_only &&
 		    worker_home(w) == slot && w->seat == seat)
 			r = freeze_add(f, w->pid);
 	return r;
@@ -469,7 +470,7 @@ tell_redistributed(
 	};
 	uint64_t now = s ? s->stalls + 1 : 1;
 
-	if (w && w->state == WORKER_STALLED && !w->told)
+	if (w && w->state == WORKER_STALLED && !w->serving.stall_logged)
 		return; /* the log does not tell of short stalls */
 	if (q->look.slots[a->slot].told == now)
 		return;

@@ -59,7 +59,7 @@ has(struct loop *l, const struct worker *w, const struct listener *ls)
 {
 	const struct generation *g = w->generation;
 	const struct proc *p =
-	    (g->node || g->intercepted) && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
+	    g->plan.picks_addresses && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
 
 	if (p && p->node)
 		return node_serves(p->node, ls);
@@ -190,8 +190,7 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 			return r;
 		targets[len++] = ls->plug_place;
 	}
-	return listener_steer(
-	    ls, a->generation->conf->balance, targets, len, slots, slots_len);
+	return listener_steer(ls, a->generation->plan.affinity, targets, len, slots, slots_len);
 }
 
 static bool

@@ -54,7 +54,7 @@ einhorn_take(struct proc *p, const char *line, size_t len)
 	const struct worker *w = core_find_worker(p->loop->core, p->worker);
 	struct event ev = {.worker = p->worker};
 
-	if (!w || w->generation->conf->compat != COMPAT_EINHORN)
+	if (!w || !w->generation->plan.acks_startup)
 		return false;
 	switch (einhorn_decode(line, len)) {
 	case EINHORN_ACK:

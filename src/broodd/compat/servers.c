@@ -252,8 +252,8 @@ servers_open(struct loop *l, struct proc *p, struct server_set *set, const struc
 		return r;
 	}
 	ret->fd = listener_fd(ret->listener, worker_home(w), w->seat);
-	ret->plain =
-	    w->generation->conf->balance == BALANCE_DISPATCH && ret->listener->kind != LISTEN_UDP;
+	ret->plain = w->generation->plan.topology == TOPOLOGY_DISPATCHED &&
+	             ret->listener->kind != LISTEN_UDP;
 	ret->any_port = q->port > 0 && ret->listener->port != q->port;
 	if (ret->plain)
 		fill_name(q, ret);
@@ -352,7 +352,7 @@ servers_slot_gone(struct loop *l, const char *app)
 	struct launch *la;
 
 	DL_FOREACH (l->launches->all, la) {
-		if (la->take != TAKE_NODE || strcmp(la->app->name, app) != 0)
+		if (la->plan.delivery != DELIVERY_NODE_CLUSTER || strcmp(la->app->name, app) != 0)
 			continue;
 		/* Go backwards: the last listener takes the place of a dropped one. */
 		for (size_t i = la->listeners_len; i-- > la->app->listen_len;)
@@ -372,7 +372,8 @@ is_unused(struct loop *l, const struct launch *la, size_t i, uint16_t *ret_as)
 	bool elsewhere = false;
 
 	*ret_as = 0;
-	if (la->take != TAKE_NODE || i >= la->app->listen_len || is_open(l, la, la->listeners[i]))
+	if (la->plan.delivery != DELIVERY_NODE_CLUSTER || i >= la->app->listen_len ||
+	    is_open(l, la, la->listeners[i]))
 		return false;
 	for (size_t k = la->app->listen_len; k < la->listeners_len; k++) {
 		if (!is_open(l, la, la->listeners[k]))
@@ -425,7 +426,8 @@ on_timer(uv_timer_t *h)
 
 	DL_FOREACH (s->loop->launches->all, la) {
 		a = core_find_app(s->loop->core, la->app->name);
-		if (la->take == TAKE_NODE && a && a->generation && a->generation->launch == la)
+		if (la->plan.delivery == DELIVERY_NODE_CLUSTER && a && a->generation &&
+		    a->generation->launch == la)
 			tell_unused(s->loop, la);
 	}
 }

@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/conf/socketplan.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
@@ -44,8 +45,7 @@ may_ask_itself(const struct conf_app *app)
 	const char *name = app->argv && app->argv[0] ? app->argv[0] : "";
 	size_t len;
 
-	if (app->take != TAKE_AUTO || app->compat == COMPAT_EINHORN ||
-	    app->compat == COMPAT_SERVER_STARTER)
+	if (socket_plan_take(app) != TAKE_AUTO)
 		return app->take == TAKE_NODE;
 	name = path_base(name);
 	len = strlen(name);
@@ -158,8 +158,7 @@ static void
 check_addressable(struct load *l, const struct raw_section *s)
 {
 	const struct conf_app *app = s->app;
-	bool steered = app->balance == BALANCE_EVEN || app->balance == BALANCE_STICKY ||
-	               app->balance == BALANCE_CPU;
+	bool steered = socket_plan_wants_steering(app);
 	const struct {
 		bool wanted;
 		const char *key, *value;

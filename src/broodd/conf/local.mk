@@ -20,5 +20,7 @@ src_broodd_conf_libconf_la_SOURCES = \
 	src/broodd/conf/print.c \
 	src/broodd/conf/reader.c \
 	src/broodd/conf/schema.c \
+	src/broodd/conf/socketplan.c \
+	src/broodd/conf/socketplan.h \
 	src/broodd/conf/special.c \
 	src/broodd/conf/value.c

@@ -46,7 +46,8 @@ still_limit_us(const struct worker *w)
 static uint64_t
 still_us(const struct worker *w)
 {
-	return w->queue_since_us != 0 ? w->app->core->now_us - w->queue_since_us : 0;
+	return w->serving.queue_since_us != 0 ? w->app->core->now_us - w->serving.queue_since_us
+	                                      : 0;
 }
 
 /* All workers are this slow now, so the stall limit rises, and the stalled ones that are below it recover. A worker
@@ -68,12 +69,12 @@ allow_more(struct worker *last)
 	a->still_limit_due_us = a->core->now_us + CORE_ALL_STALLED_FORGET_MS * 1000;
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		struct worker *w = a->slots[i]->current;
-		uint64_t since_us = w ? w->queue_since_us : 0;
+		uint64_t since_us = w ? w->serving.queue_since_us : 0;
 
-		if (!w || w->state != WORKER_STALLED || w->silent || still_us(w) >= us)
+		if (!w || w->state != WORKER_STALLED || w->serving.missed_ping || still_us(w) >= us)
 			continue;
 		stall_recover(w, "all workers looked stalled, so none is:");
-		w->queue_since_us = since_us; /* the queue may still stand still */
+		w->serving.queue_since_us = since_us; /* the queue may still stand still */
 	}
 }
 
@@ -94,7 +95,7 @@ allow_less(struct app *a)
 static bool
 is_sticky(const struct app *a)
 {
-	return a->generation->conf->balance == BALANCE_STICKY;
+	return a->generation->plan.affinity == AFFINITY_CLIENT;
 }
 
 /* Finds out whether the worker is stalled: its queue is not empty, and has not got shorter within the limit. */
@@ -103,17 +104,17 @@ look_at_own(struct worker *w, unsigned len)
 {
 	struct core *c = w->app->core;
 	char limit[32], text[ACTION_TEXT_MAX];
-	unsigned before = w->queue_len;
+	unsigned before = w->serving.queue_len;
 
-	w->queue_len = len;
+	w->serving.queue_len = len;
 	if (w->state == WORKER_STALLED)
 		return; /* the master gives away what waits there */
 	if (len == 0) {
-		w->queue_since_us = 0;
+		w->serving.queue_since_us = 0;
 		return;
 	}
-	if (w->queue_since_us == 0 || len < before) {
-		w->queue_since_us = c->now_us;
+	if (w->serving.queue_since_us == 0 || len < before) {
+		w->serving.queue_since_us = c->now_us;
 		return;
 	}
 	if (w->state != WORKER_READY || is_sticky(w->app) || still_us(w) < still_limit_us(w))
@@ -233,7 +234,7 @@ look_at_seat(struct app *a, const struct queue_sample *q)
 			a->accepted_us = a->core->now_us;
 		*len = q->len;
 	}
-	if (a->generation->steered)
+	if (a->generation->plan.addressable)
 		look_at_workers(a, q);
 }
 
@@ -243,7 +244,8 @@ help_seat(struct app *a, const struct queue_sample *q)
 {
 	struct slot *s = q->slot < a->slots_len ? a->slots[q->slot] : NULL;
 	const struct worker *reader = s && q->seat < 2 ? reader_of(a, q) : NULL;
-	bool is_left = (!reader || reader->state == WORKER_STALLED) && a->generation->steered;
+	bool is_left =
+	    (!reader || reader->state == WORKER_STALLED) && a->generation->plan.addressable;
 	/* A parked seat has no slot that could count: it is always the second look. */
 	unsigned looks = s && q->seat < 2 ? s->queued[q->seat] : 2;
 
@@ -253,8 +255,8 @@ help_seat(struct app *a, const struct queue_sample *q)
 		kick(a, q->slot, q->seat, looks - 1);
 	} else if (is_left && somebody_takes(a) && !is_sticky(a) && !is_steered_to(a, q) &&
 	           (looks == 2 || looks % REDISTRIBUTE_LOOKS == 0 ||
-	               (reader && reader->stalled_us != 0 &&
-	                   a->core->now_us - reader->stalled_us < NEW_STALL_US))) {
+	               (reader && reader->serving.stalled_us != 0 &&
+	                   a->core->now_us - reader->serving.stalled_us < NEW_STALL_US))) {
 		redistribute(a, q->slot, q->seat);
 	} else if (s && !reader) {
 		/* The connections still wait after an attempt to give them away. */

@@ -19,7 +19,7 @@ enum action_kind {
 	ACTION_SIGNAL, /* signal to the worker, or to its process group; after EVENT_EXITED to what
 			* it left behind */
 	ACTION_DRAIN, /* "drain" over the channel */
-	ACTION_RELEASE, /* Node, beside its stop signal: its channel may end when it has no server left */
+	ACTION_RELEASE, /* plan.stops_accepting, with the stop signal: its channel may end when it has no server left */
 	ACTION_ANSWER, /* its listen() may be answered, now and from now on: by its slot and seat */
 	ACTION_PING, /* "ping" over the channel -> ALIVE */
 	ACTION_LEADER, /* tell the worker whether it leads */

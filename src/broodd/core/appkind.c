@@ -2,7 +2,7 @@
  * appkind: decides from a worker's behaviour what kind of program the app runs, and remembers where
  * each slot's worker listened, since the next worker has to listen there again.
  *
- *   accepts a connection of the master's, speaks on the channel, listens by Node's cluster   shares
+ *   accepts a connection of the master's, speaks on the channel, asks the master to listen   shares
  *   listens at addresses that it bound itself                                                binds
  *   does none of that and stays alive                                                        a job
  *
@@ -46,9 +46,9 @@ kind_of(const struct worker *w)
 		return KIND_SHARES;
 	/* Earlier workers accepted on the offered socket, so this one was not tested; or workers
 	 * share one socket, and a test can't tell which of them accepts. */
-	if (g->offered && (w->app->kind == KIND_SHARES || (!g->steered && !w->listens)))
+	if (g->offered && (w->app->kind == KIND_SHARES || (!g->plan.addressable && !w->listens)))
 		return KIND_SHARES;
-	if (g->node)
+	if (g->plan.asks_to_listen)
 		return w->listens ? KIND_SHARES : KIND_JOB;
 	if (w->speaks)
 		return KIND_SHARES;
@@ -157,7 +157,7 @@ appkind_missing(const struct worker *w)
 	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
 	bool is_restart = s->current == w && s->at_generation == g->number;
 
-	if (s->spare || s->at.len == 0 || (!g->node && !g->intercepted))
+	if (s->spare || s->at.len == 0 || !g->plan.picks_addresses)
 		return NULL;
 	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
@@ -175,8 +175,8 @@ appkind_is_settled(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return !g->offered || !g->steered || g->node || w->app->kind == KIND_SHARES || w->takes ||
-	       w->speaks || w->judged;
+	return !g->offered || !g->plan.addressable || g->plan.asks_to_listen ||
+	       w->app->kind == KIND_SHARES || w->takes || w->speaks || w->judged;
 }
 
 bool

@@ -54,7 +54,7 @@ struct steer_seat {
 
 struct steer_table {
 	enum steer_mode mode;
-	enum conf_balance balance; /* how a seat is chosen */
+	enum socket_affinity affinity; /* how a seat is chosen */
 	struct steer_seat *seats; /* in order of slots */
 	unsigned len, cap;
 };
@@ -73,7 +73,7 @@ enum app_kind {
 	KIND_UNKNOWN,
 	KIND_JOB, /* neither took a connection nor listened, and stays alive */
 	KIND_BINDS, /* listens at addresses that it bound itself */
-	KIND_SHARES, /* serves by the master's sockets: LISTEN_FDS, the channel, Node's cluster */
+	KIND_SHARES, /* serves by the master's sockets: inherited, or asked for on the channel */
 	KIND_MAX,
 };
 
@@ -92,7 +92,8 @@ struct generation {
 	void *launch;
 	unsigned workers; /* slots that its configuration asks for */
 	unsigned shared_workers; /* as in core_target */
-	bool steered, node, intercepted, may_move; /* as in core_target */
+	struct socket_plan plan;
+	bool may_move; /* as in core_target */
 	bool offered; /* the socket of `offer` is open */
 	/* The longest time that a worker took until it accepted a test connection. */
 	uint64_t boot_us;
@@ -107,6 +108,55 @@ struct generation {
 	unsigned refs; /* slots, workers, app, rollout, queued operations */
 };
 
+/*
+ * The state of a worker that matters in only one phase of its life. Each struct is zero until its
+ * phase begins. They do not form a union: the exit record reads them after the phase is over, and a
+ * worker on standby can go back to serving.
+ */
+
+/* IDLE, until the program has been executed (spawn.c, shortage.c). */
+struct worker_spawn {
+	bool pending; /* ACTION_SPAWN is out and not answered */
+	unsigned failures; /* how often the system has refused to create the process */
+	int exec_error; /* errno of EVENT_EXEC_FAILED, or 0 */
+	bool exec_transient; /* the next start may succeed despite exec_error */
+};
+
+/* STARTING and PARKED (ready.c). */
+struct worker_startup {
+	unsigned signs; /* bits of enum ready_by: signs of readiness that have not counted yet */
+	bool covered; /* another worker on its socket would accept the test connection */
+	bool accepted; /* it has accepted a test connection */
+	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
+	bool cpu_busy; /* it used CORE_LOADING_MS of CPU time in the last second */
+	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
+};
+
+/* READY and STALLED (stall.c, queues.c, recycle.c). */
+struct worker_serving {
+	unsigned probe_failures; /* consecutive failed health checks */
+	unsigned queue_len; /* of its accept queue, in the last sample */
+	uint64_t queue_since_us; /* since when the queue has not become shorter; 0 = it is empty */
+	bool ping_pending; /* READY: it has not answered the last ping yet */
+	bool cpu_probe_pending; /* READY: it is being tested because of its CPU usage */
+	uint64_t stalled_us; /* STALLED: since when; otherwise 0 */
+	bool missed_ping; /* STALLED: the evidence is an unanswered ping, not its queue */
+	bool stall_logged; /* STALLED: the stall was logged, so its end will be too */
+	uint64_t max_requests, expires_us; /* max_requests and max_lifetime with jitter, or 0 */
+	enum limit exceeded; /* it keeps serving until it is its slot's turn to replace it */
+};
+
+/* DRAINING and STOPPING (leave.c). */
+struct worker_drain {
+	uint64_t started_us; /* when stop_timeout began */
+	bool waits_for_peers; /* LEAVE_DELAY: until the others on its socket drain too */
+	bool standby; /* LEAVE_DELAY: it takes its slot back if the rollout fails (proof.c) */
+	bool short_wait; /* LEAVE_QUIET: the step lasts only CORE_LAST_REQUESTS_MS */
+	bool
+	    leftovers_only; /* its process was reaped, and its leftover processes are being stopped */
+	bool written_off; /* it has survived SIGKILL for CORE_KILL_WAIT_MS */
+};
+
 struct worker {
 	worker_id id;
 	UT_hash_handle by_id;
@@ -114,25 +164,36 @@ struct worker {
 	struct slot *slot;
 	unsigned number; /* by which it knows itself: its slot's, or one that it got as a spare */
 	bool promoted; /* it was a spare, and is a slot's worker */
+	bool leads;
 	struct generation *generation;
 	enum worker_state state;
-	enum leave_step step;
+	enum leave_step step; /* within DRAINING and STOPPING; otherwise LEAVE_NONE */
 	enum cause cause; /* why it leaves; CAUSE_NONE while it does not */
 	char reason[ACTION_TEXT_MAX]; /* of the last transition */
 	uint64_t since_us; /* last transition */
-	struct timer timer; /* what it means depends on state and step */
 	struct worker *next_leaving; /* in slot->leaving */
 
-	/* Process (spawn.c, death.c) */
+	/* Phases */
+	struct worker_spawn spawn;
+	struct worker_startup startup;
+	struct worker_serving serving;
+	struct worker_drain drain;
+
+	/* Deadlines */
+	struct timer timer; /* what it means depends on state and step */
+	struct timer check; /* STARTING: time for a test; READY: next ping; STALLED: the watchdog's
+			     * patience ends; both: it should have said that it is alive */
+	struct timer probe; /* READY: next health probe */
+	struct timer life; /* READY: expires_us, or the time to see whether it counts requests */
+	bool probing; /* ACTION_PROBE is out and not answered */
+
+	/* Process (spawn.c, death.c, oom.c) */
 	pid_t pid; /* 0 before SPAWNED */
-	bool spawning; /* ACTION_SPAWN is out and not answered */
-	unsigned spawn_failures; /* IDLE: how often the system has refused it a process */
-	int exec_error; /* EVENT_EXEC_FAILED: errno, else 0 */
-	bool exec_transient; /* and the next start may succeed */
 	uint64_t spawned_us;
 	uint64_t start_us; /* the same, later by the master's standstills since */
+	uint64_t ready_us; /* 0 = never was */
 	int operator_signal; /* last signal sent on an operator's word */
-	bool ended; /* its process is reaped; the processes that it left behind are being stopped */
+	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
 
 	/* Socket (pair.c, steering.c) */
 	unsigned seat; /* 0 or 1, of worker_home() */
@@ -140,59 +201,23 @@ struct worker {
 	bool has_epollset; /* one that the master filled; it may hold sockets of other slots */
 	unsigned neighbours; /* as it asked: 0 = all (T2) */
 
-	/* Reports and behaviour of the program (worker.c, appkind.c) */
+	/* What the program has shown, which stays true in later phases (worker.c, appkind.c) */
 	bool speaks; /* sent a control message */
 	bool mute; /* closed its channel */
-	bool leads;
-	bool asked, answered; /* Node: it called listen(); that may be answered */
+	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
+	bool asked, answered; /* it called listen() (plan.asks_to_listen); that may be answered */
 	bool listens; /* EVENT_LISTENS came */
 	struct addresses at; /* addresses where it began to listen within ready_timeout */
 	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
-
-	/* Starting (ready.c) */
-	unsigned said; /* bits of enum ready_by: reports of readiness that did not count yet */
-	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
-	bool covered; /* STARTING: another worker would accept a test connection */
-	bool accepted; /* it accepted a test connection while it started */
 	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
-	bool excused; /* it can't be tested, so it need not accept a connection to be ready */
-	bool computes; /* STARTING: it used CORE_LOADING_MS of CPU time in the last second */
-	/* Why the last attempt of the probe failed, or "". */
-	char unready[WORKER_UNREADY_MAX];
-	uint64_t ready_us; /* 0 = never was */
-
-	/* Probes and the watchdog (stall.c) */
-	struct timer check; /* STARTING: time for a test; READY: next ping; STALLED: the watchdog's
-			     * patience ends; both: it should have said that it is alive */
-	struct timer probe; /* READY: next health probe */
-	bool probing; /* ACTION_PROBE is out and not answered */
-	unsigned probe_failures; /* in a row */
-	unsigned queue_len; /* of its seat, when last looked at */
-	uint64_t queue_since_us; /* that queue has not got shorter since; 0 = it is empty */
-	uint64_t stalled_us; /* since when; 0 = it is not */
-	bool silent; /* STALLED because a ping was not answered, not for its queue */
-	bool told; /* this stall was told of, so its end is */
-	bool tried; /* READY: tested with a connection, because it used much CPU time */
-	bool pinged; /* and has not answered */
 	bool keeps_time; /* it says by itself that it is alive (WATCHDOG=1), and is not pinged */
 	uint64_t alive_us; /* when it last said so, or began to serve */
 	uint64_t interval_us; /* in which it says so; 0 = nobody waits for it */
 
-	/* Limits (recycle.c, oom.c) */
-	struct timer life; /* READY: ends_us, or the time to see whether it counts requests */
-	uint64_t most_requests, ends_us; /* max_requests and max_lifetime, with jitter; 0 = none */
-	enum limit passed; /* it serves until its slot has a turn to replace it */
-	bool overran; /* the master ended it for max_memory_hard, or for `timeout` of a job */
-	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
-
-	/* Replacement and end (worker.c, leave.c) */
+	/* Why it is replaced or ended, for the exit record (worker.c, recycle.c) */
 	enum cause replace_cause; /* READY: shall be replaced for this when the timer fires */
 	char replace_reason[ACTION_TEXT_MAX]; /* or why it was ended, for a fault */
-	uint64_t asked_us; /* when it was first told to leave (drain or signal) */
-	bool waits; /* LEAVE_DELAY: until nobody else goes on using its socket */
-	bool standby; /* LEAVE_DELAY: it takes its slot back if the rollout fails (proof.c) */
-	bool hurries; /* LEAVE_QUIET: for CORE_LAST_REQUESTS_MS only */
-	bool written_off; /* survived KILL for CORE_KILL_WAIT_MS */
+	bool overran; /* the master ended it for max_memory_hard, or for `timeout` of a job */
 };
 
 struct slot {
@@ -429,7 +454,7 @@ struct core {
 	/* By then the workers that EVENT_OOM_KILLS was about have ended, or live on (oom.c). */
 	struct timer oom;
 	struct timer measure; /* armed while a worker has a limit of memory */
-	unsigned pending_spawns; /* workers with `spawning` set */
+	unsigned pending_spawns; /* workers with spawn.pending set */
 	unsigned written_off;
 	struct request **stopping; /* requests that wait for the end */
 	size_t stopping_len;

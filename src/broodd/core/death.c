@@ -71,7 +71,7 @@ cause_of_death(const struct worker *w, const struct death *d)
 {
 	if (w->cause != CAUSE_NONE)
 		return w->cause;
-	if (w->exec_error != 0)
+	if (w->spawn.exec_error != 0)
 		return CAUSE_EXEC;
 	if (d->oom)
 		return CAUSE_OOM;
@@ -88,7 +88,7 @@ describe_death(const struct worker *w, const struct death *d, char text[ACTION_T
 	char name[16], limit[32];
 
 	units_format_size(w->generation->conf->max_memory_hard, limit, sizeof(limit));
-	if (w->exec_error != 0)
+	if (w->spawn.exec_error != 0)
 		text_set(text, w->reason);
 	else if (d->at_limit)
 		text_format(
@@ -170,8 +170,8 @@ is_permanent(const struct worker *w, const struct death *d)
 	const struct conf_app *conf = w->generation->conf;
 	int code = d->end.code;
 
-	if (w->exec_error != 0)
-		return !w->exec_transient;
+	if (w->spawn.exec_error != 0)
+		return !w->spawn.exec_transient;
 	if (d->end.daemonised)
 		return true;
 	if (code < 0 || code > 255)
@@ -188,7 +188,7 @@ bury(struct worker *w, const char *reason)
 
 	c->alive--;
 	w->app->alive--;
-	if (w->written_off)
+	if (w->drain.written_off)
 		c->written_off--;
 	worker_set_state(w, WORKER_DEAD, reason);
 	worker_free(w);
@@ -199,7 +199,7 @@ death_on_gone(struct worker *w)
 {
 	struct slot *s = w->slot;
 
-	if (!w->ended)
+	if (!w->drain.leftovers_only)
 		return;
 	leave_unlink(w);
 	bury(w, "what it had left behind is gone");
@@ -213,7 +213,7 @@ death_on_exited(struct worker *w, const struct event *ev)
 	char text[ACTION_TEXT_MAX];
 	struct death d;
 
-	if (w->pid == 0 || w->ended)
+	if (w->pid == 0 || w->drain.leftovers_only)
 		return;
 	d = death_of(w, CAUSE_NONE, "");
 	d.end = ev->exited.end;

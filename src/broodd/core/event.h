@@ -13,6 +13,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "broodd/conf/socketplan.h"
 #include "lib/format/cron.h"
 #include "broodd/core/ending.h"
 
@@ -69,7 +70,7 @@ enum event_kind {
 	EVENT_ALIVE, /* answered a ping, or said so by itself, as it will again (alive.unasked) */
 	EVENT_INTERVAL, /* in which it says so from now on (WATCHDOG_USEC) */
 	EVENT_TRIGGER, /* wants to be aborted (WATCHDOG=trigger) */
-	EVENT_ASKED, /* its listen() waits for ACTION_ANSWER (Node) */
+	EVENT_ASKED, /* its listen() waits for ACTION_ANSWER (plan.asks_to_listen) */
 	EVENT_LISTENS, /* its program called listen() for a TCP address that it bound itself, or inherited */
 	/* sockets */
 	EVENT_QUEUES, /* a look at the accept queues of an app, while any is not empty */
@@ -89,7 +90,7 @@ enum ready_by {
 	READY_BY_NOTIFY,
 	READY_BY_CHANNEL,
 	READY_BY_FD,
-	READY_BY_LISTENING, /* it listens, as far as it told us (Node) */
+	READY_BY_LISTENING, /* it listens, as far as it told us */
 	READY_BY_TIME,
 	READY_BY_ACCEPT, /* it took a connection of the master's */
 	READY_BY_HTTP, /* and answered it */
@@ -135,9 +136,8 @@ struct core_target {
 	void *launch; /* what the loop needs to spawn this generation */
 	unsigned workers;
 	bool rests; /* CONFIGURE: a new app waits for START */
-	bool steered; /* its listeners have twin sockets and a program that can be swapped */
-	bool node; /* its workers ask the master before they listen (Node's cluster) */
-	bool intercepted; /* the master sees bind() and listen() of its workers: EVENT_LISTENS */
+	struct socket_plan plan; /* how its workers get their sockets, and what they can do */
+	bool intercepted; /* for check_step.c only; use the plan */
 	bool offered; /* the socket of `offer` is open, until ACTION_WITHDRAW */
 	bool may_move; /* its command or addresses changed: it may listen elsewhere than before */
 	unsigned shared_workers; /* number of workers if the program shares its port; 0 = unset */

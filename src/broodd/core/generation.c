@@ -19,9 +19,8 @@ generation_new(const struct core_target *t, unsigned number)
 	g->conf = t->conf;
 	g->launch = t->launch;
 	g->workers = t->workers;
-	g->steered = t->steered;
-	g->intercepted = t->intercepted;
-	g->node = t->node;
+	g->plan = t->plan;
+	g->plan.intercepted |= t->intercepted;
 	g->offered = t->offered;
 	g->may_move = t->may_move;
 	g->shared_workers = t->shared_workers;

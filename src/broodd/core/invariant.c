@@ -18,10 +18,10 @@ check_leaving(const struct slot *s)
 		if (w->cause == CAUSE_NONE)
 			return "a worker leaves without a cause";
 		if (w->state == WORKER_IDLE
-		        ? !w->spawning
+		        ? !w->spawn.pending
 		        : w->state != WORKER_DRAINING && w->state != WORKER_STOPPING)
 			return "a leaving worker neither drains nor stops";
-		if (w->state != WORKER_IDLE && !w->written_off && !timer_is_armed(&w->timer))
+		if (w->state != WORKER_IDLE && !w->drain.written_off && !timer_is_armed(&w->timer))
 			return "a leaving worker has no deadline: its stop might never end";
 		if (w->state == WORKER_STOPPING && w->step < LEAVE_SIGNALLED)
 			return "a stopping worker got no signal";
@@ -49,7 +49,7 @@ check_current(const struct slot *s)
 	case SLOT_SERVING:
 		if (!worker_serves(w))
 			return "a serving slot has no ready worker";
-		if ((w->state == WORKER_STALLED) != (w->stalled_us != 0))
+		if ((w->state == WORKER_STALLED) != (w->serving.stalled_us != 0))
 			return "a worker is stalled without a beginning, or the reverse";
 		if (w->replace_cause != CAUSE_NONE && !s->next && !timer_is_armed(&w->timer))
 			return "a worker shall be replaced, and nothing will do it";
@@ -57,7 +57,7 @@ check_current(const struct slot *s)
 	case SLOT_STARTING:
 		if (!w || (w->state != WORKER_IDLE && w->state != WORKER_STARTING))
 			return "a starting slot has no starting worker";
-		if (!w->spawning && !timer_is_armed(&w->timer))
+		if (!w->spawn.pending && !timer_is_armed(&w->timer))
 			return "a starting worker has no deadline";
 		return NULL;
 	case SLOT_BACKOFF:
@@ -88,7 +88,7 @@ check_slot(const struct slot *s)
 		return "a replacement is on its way where nothing serves";
 	if (w && w->state != WORKER_IDLE && w->state != WORKER_STARTING)
 		return "a replacement is neither idle nor starting";
-	if (w && !w->spawning && !timer_is_armed(&w->timer))
+	if (w && !w->spawn.pending && !timer_is_armed(&w->timer))
 		return "a replacement has no deadline";
 	if (!slot_is_wanted(s) && s->state != SLOT_RESTING)
 		return "a slot that is not wanted does not rest";
@@ -126,7 +126,7 @@ check_spare(const struct slot *place)
 		return "a spare is parked and its place does not know it, or the reverse";
 	if (w->state != WORKER_PARKED && w->state != WORKER_IDLE && w->state != WORKER_STARTING)
 		return "a spare does what only a slot's worker does";
-	if (w->state != WORKER_PARKED && !w->spawning && !timer_is_armed(&w->timer))
+	if (w->state != WORKER_PARKED && !w->spawn.pending && !timer_is_armed(&w->timer))
 		return "a starting spare has no deadline";
 	if (w->answered || w->leads || w->has_epollset || w->probing || w->promoted)
 		return "a spare is treated like a slot's worker";
@@ -233,7 +233,7 @@ check_steering(const struct app *a)
 	const struct steer_table *t = &a->steer;
 	bool any = false;
 
-	if (!a->generation || !a->generation->steered || a->steer_stale)
+	if (!a->generation || !a->generation->plan.addressable || a->steer_stale)
 		return NULL;
 	if (t->mode == STEER_SERVE && t->len == 0 && a->slots_len > 0)
 		return "new connections are steered to nobody";
@@ -249,7 +249,7 @@ check_steering(const struct app *a)
 		if (t->mode != STEER_SERVE || (!table_has(t, w) && !is_spared(a->slots[i])))
 			return "a ready worker gets no connections";
 	}
-	if (!any || a->generation->conf->balance == BALANCE_STICKY)
+	if (!any || a->generation->plan.affinity == AFFINITY_CLIENT)
 		return NULL;
 	for (unsigned i = 0; i < t->len; i++) {
 		const struct worker *w = app_find_reader(a, t->seats[i].slot, t->seats[i].seat);

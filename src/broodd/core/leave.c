@@ -109,9 +109,9 @@ static uint64_t
 signal_due_us(const struct worker *w)
 {
 	uint64_t timeout_us = w->generation->conf->stop_timeout_ms * 1000;
-	bool has_agreed = w->step == LEAVE_AGREED && !w->generation->node;
+	bool has_agreed = w->step == LEAVE_AGREED && !w->generation->plan.stops_accepting;
 
-	return w->asked_us + (has_agreed ? timeout_us : timeout_us / 2);
+	return w->drain.started_us + (has_agreed ? timeout_us : timeout_us / 2);
 }
 
 static void
@@ -124,7 +124,7 @@ static void
 agree(struct worker *w)
 {
 	if (w->step < LEAVE_CUT)
-		w->asked_us = w->app->core->now_us;
+		w->drain.started_us = w->app->core->now_us;
 	if (is_watched(w))
 		watch(w, WATCH_NONE);
 	w->step = LEAVE_AGREED;
@@ -138,23 +138,23 @@ step_signal(struct worker *w, const char *reason)
 {
 	struct core *c = w->app->core;
 	const struct conf_app *conf = w->generation->conf;
-	bool watched = !w->ended && is_watched(w);
-	bool released =
-	    w->mute || w->ended || w->step == LEAVE_AGREED; /* needs no ACTION_RELEASE */
+	bool watched = !w->drain.leftovers_only && is_watched(w);
+	bool released = w->mute || w->drain.leftovers_only ||
+	                w->step == LEAVE_AGREED; /* needs no ACTION_RELEASE */
 	uint64_t due_us, least_us = c->now_us + conf->abort_timeout_ms * 1000;
 
 	if (!worker_set_state(w, WORKER_STOPPING, reason))
 		return;
 	if (w->step < LEAVE_CUT)
-		w->asked_us = c->now_us;
+		w->drain.started_us = c->now_us;
 	if (watched)
 		watch(w, WATCH_NONE);
 	w->step = LEAVE_SIGNALLED;
 	send_signal(w, conf->stop_signal, conf->stop_group);
-	if (w->generation->node && !released)
+	if (w->generation->plan.stops_accepting && !released)
 		action_push_worker(w, ACTION_RELEASE);
-	due_us = w->asked_us + conf->stop_timeout_ms * 1000;
-	if (w->asked_us != c->now_us && due_us < least_us)
+	due_us = w->drain.started_us + conf->stop_timeout_ms * 1000;
+	if (w->drain.started_us != c->now_us && due_us < least_us)
 		due_us = least_us;
 	if (c->shutdown >= SHUTDOWN_QUICK && due_us > c->now_us + CORE_QUICK_STOP_MS * 1000)
 		due_us = c->now_us + CORE_QUICK_STOP_MS * 1000;
@@ -168,17 +168,17 @@ step_ask(struct worker *w)
 	const struct conf_app *conf = w->generation->conf;
 	bool quickly = w->app->core->shutdown >= SHUTDOWN_QUICK;
 
-	/* A quick stop skips the request to drain: Node closes the servers on that request, and a
-	 * program that closes them on its stop signal, too, would fail. */
-	if (w->mute || (w->generation->node ? quickly : !w->speaks)) {
+	/* A quick stop skips the request to drain if that makes the worker close its servers: a
+	 * program that closes them again on its stop signal would fail. */
+	if (w->mute || (w->generation->plan.stops_accepting ? quickly : !w->speaks)) {
 		step_signal(w, w->reason);
 		return;
 	}
 	if (w->step < LEAVE_CUT)
-		w->asked_us = w->app->core->now_us;
+		w->drain.started_us = w->app->core->now_us;
 	w->step = LEAVE_ASKED;
 	action_push_worker(w, ACTION_DRAIN)->drain.deadline_ms = conf->stop_timeout_ms;
-	if (w->generation->node) {
+	if (w->generation->plan.stops_accepting) {
 		agree(w); /* it has no word for that, and no choice */
 		return;
 	}
@@ -210,15 +210,15 @@ step_quiet(struct worker *w, bool has_handler)
 	uint64_t last_us = w->app->core->now_us + CORE_LAST_REQUESTS_MS * 1000ull;
 
 	if (conf->drain == DRAIN_SELF ||
-	    (conf->drain == DRAIN_AUTO && (w->speaks || w->generation->node))) {
+	    (conf->drain == DRAIN_AUTO && (w->speaks || w->generation->plan.stops_accepting))) {
 		step_ask(w);
 		return;
 	}
 	w->step = LEAVE_QUIET;
 	watch(w, WATCH_QUIET);
-	w->hurries = conf->drain == DRAIN_AUTO && conf->handover == HANDOVER_AFTER && has_handler &&
-	             w->listens && is_last(w) && last_us < signal_due_us(w);
-	if (w->hurries)
+	w->drain.short_wait = conf->drain == DRAIN_AUTO && conf->handover == HANDOVER_AFTER &&
+	                      has_handler && w->listens && is_last(w) && last_us < signal_due_us(w);
+	if (w->drain.short_wait)
 		worker_arm_ms(w, CORE_LAST_REQUESTS_MS);
 	else
 		arm_rest(w);
@@ -240,7 +240,7 @@ step_cut(struct worker *w)
 		return;
 	}
 	w->step = LEAVE_CUT;
-	w->asked_us = w->app->core->now_us;
+	w->drain.started_us = w->app->core->now_us;
 	watch(w, WATCH_EMPTY);
 	arm_rest(w);
 }
@@ -255,9 +255,9 @@ arm_wait(struct worker *w)
 void
 leave_delay_over(struct worker *w)
 {
-	w->standby = false;
-	w->waits = pair_must_wait(w);
-	if (w->waits)
+	w->drain.standby = false;
+	w->drain.waits_for_peers = pair_must_wait(w);
+	if (w->drain.waits_for_peers)
 		arm_wait(w);
 	else
 		step_cut(w);
@@ -276,7 +276,7 @@ leave_on_emptied(struct worker *w, bool has_handler)
 void
 leave_on_quiet(struct worker *w, bool unknown)
 {
-	if (w->step == LEAVE_AGREED && w->generation->node)
+	if (w->step == LEAVE_AGREED && w->generation->plan.stops_accepting)
 		step_signal(w, "its HTTP requests are done");
 	if (w->step != LEAVE_QUIET)
 		return;
@@ -317,7 +317,7 @@ leave_on_stopping(struct worker *w)
 void
 leave_left_behind(struct worker *w, unsigned left, const char *reason)
 {
-	w->ended = true;
+	w->drain.leftovers_only = true;
 	w->speaks = w->has_epollset = w->probing = false;
 	link_leaving(w);
 	if (w->step < LEAVE_KILLED)
@@ -339,11 +339,12 @@ leave_blocks(const struct slot *s)
 	for (const struct worker *w = s->leaving; w; w = w->next_leaving) {
 		const struct generation *g = w->generation;
 
-		if (w->written_off)
+		if (w->drain.written_off)
 			continue;
 		if (!s->spare && appkind_needs_vacancy(s->app, s->generation))
 			return true;
-		if (w->ended && g->conf->listen_len == 0 && !g->node && !w->listens && !w->takes)
+		if (w->drain.leftovers_only && g->conf->listen_len == 0 &&
+		    !g->plan.asks_to_listen && !w->listens && !w->takes)
 			return true;
 	}
 	return false;
@@ -381,7 +382,7 @@ leave_abort(struct worker *w, const char *reason, bool with_core)
 		watch(w, WATCH_NONE);
 	if (w->has_epollset)
 		action_push_worker(w, ACTION_EPOLLSET_CUT);
-	w->asked_us = w->app->core->now_us;
+	w->drain.started_us = w->app->core->now_us;
 	if (conf->abort_timeout_ms == 0 || !with_core) {
 		leave_kill(w);
 	} else {
@@ -409,7 +410,7 @@ leave_idle(struct worker *w)
 	struct core *c = w->app->core;
 
 	timer_drop(&c->timers, &w->timer);
-	if (w->spawning)
+	if (w->spawn.pending)
 		return; /* SPAWNED or SPAWN_FAILED will find the cause set */
 	if (worker_set_state(w, WORKER_DEAD, w->reason)) {
 		leave_unlink(w);
@@ -455,14 +456,14 @@ leave_stand_by(struct worker *w, const char *reason, uint64_t until_us)
 	begin(w, CAUSE_RELOAD);
 	worker_set_state(w, WORKER_DRAINING, reason);
 	w->step = LEAVE_DELAY;
-	w->standby = true;
+	w->drain.standby = true;
 	timer_arm(&w->app->core->timers, &w->timer, until_us);
 }
 
 void
 worker_hurry(struct worker *w, enum shutdown_mode mode)
 {
-	if (w->state == WORKER_IDLE || w->written_off)
+	if (w->state == WORKER_IDLE || w->drain.written_off)
 		return;
 	if (mode == SHUTDOWN_NOW) {
 		if (w->state == WORKER_DRAINING)
@@ -498,7 +499,7 @@ leave_on_deadline(struct worker *w)
 {
 	switch (w->step) {
 	case LEAVE_DELAY:
-		if (!w->waits)
+		if (!w->drain.waits_for_peers)
 			leave_delay_over(w);
 		else if (rollout_is_active(w->app) && !holds_up_slot(w))
 			arm_wait(w); /* the rollout replaces the others */
@@ -507,25 +508,25 @@ leave_on_deadline(struct worker *w)
 		break;
 	case LEAVE_CUT:
 	case LEAVE_QUIET:
-		note_worker(w, NOTE_STRANDED, !w->hurries, "%s%s",
+		note_worker(w, NOTE_STRANDED, !w->drain.short_wait, "%s%s",
 		    w->step == LEAVE_CUT ? "connections still wait at its socket"
 		                         : "requests are still inside",
-		    w->hurries ? ": the program gets its stop signal, and can finish them"
-		               : " after half of stop_timeout");
+		    w->drain.short_wait ? ": the program gets its stop signal, and can finish them"
+		                        : " after half of stop_timeout");
 		if (w->has_epollset)
 			action_push_worker(w, ACTION_EPOLLSET_CUT);
-		step_signal(w, w->hurries ? w->reason : "drain deadline passed");
+		step_signal(w, w->drain.short_wait ? w->reason : "drain deadline passed");
 		break;
 	case LEAVE_ASKED:
 		step_signal(w, "did not answer the request to drain");
 		break;
 	case LEAVE_AGREED:
-		if (w->mute && w->generation->node) {
+		if (w->mute && w->generation->plan.stops_accepting) {
 			step_signal(w, "has drained and lives on");
 			break;
 		}
 		note_worker(w, NOTE_STOP_ESCALATED, true, "has not finished draining %s",
-		    w->generation->node ? "after half of stop_timeout" : "in time");
+		    w->generation->plan.stops_accepting ? "after half of stop_timeout" : "in time");
 		step_signal(w, "drain deadline passed");
 		break;
 	case LEAVE_SIGNALLED:
@@ -536,7 +537,7 @@ leave_on_deadline(struct worker *w)
 		leave_kill(w);
 		break;
 	case LEAVE_KILLED:
-		w->written_off = true;
+		w->drain.written_off = true;
 		w->app->core->written_off++;
 		note_worker(w, NOTE_UNKILLABLE, true,
 		    "survives KILL (in the kernel, state D?): not waited for any more");

@@ -52,7 +52,7 @@ void leave_on_stopping(struct worker *w);
 /* EVENT_EMPTIED: no connection waits at the worker's socket any more. has_handler: the program handles its stop
  * signal. */
 void leave_on_emptied(struct worker *w, bool has_handler);
-/* EVENT_QUIET: no connection has a request inside, or a Node worker is ready for its stop signal. unknown: the
+/* EVENT_QUIET: no connection has a request inside, or a worker that has closed its servers is done. unknown: the
  * master can't find out, and does not wait. */
 void leave_on_quiet(struct worker *w, bool unknown);
 /* The time for the present step is over. */

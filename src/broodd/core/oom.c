@@ -34,7 +34,7 @@ oom_on_kills(struct worker *w, uint64_t kills)
 {
 	struct core *c = w->app->core;
 
-	if (w->ended || kills <= w->oom_seen)
+	if (w->drain.leftovers_only || kills <= w->oom_seen)
 		return;
 	w->oom_seen = kills;
 	if (!timer_is_armed(&c->oom))
@@ -45,7 +45,7 @@ void
 oom_on_due(struct core *c)
 {
 	for (struct worker *w = c->workers; w; w = w->by_id.next)
-		if (!w->ended)
+		if (!w->drain.leftovers_only)
 			tell_lost_process(w);
 }
 

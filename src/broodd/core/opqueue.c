@@ -161,7 +161,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 	if (app_reserve(a, t ? t->workers : args->workers) != 0 ||
 	    (t && app_reserve(a, t->shared_workers) != 0) ||
 	    (t && app_reserve(a, t->most_workers) != 0) ||
-	    (t && t->node && spare_reserve(a, t->conf->spares) != 0))
+	    (t && t->plan.asks_to_listen && spare_reserve(a, t->conf->spares) != 0))
 		return -ENOMEM;
 	if (t && !(target = generation_new(t, a->last_number + 1)))
 		return -ENOMEM;

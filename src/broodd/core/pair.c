@@ -7,9 +7,9 @@
  * dead, the other takes what comes. With an odd number of workers, the last three have one home.
  *
  * A worker may leave a socket only together with all that use it. Otherwise it would take connections until
- * the stop signal comes, and some programs end at once then. So it goes on serving (LEAVE_DELAY with `waits`)
+ * the stop signal comes, and some programs end at once then. So it goes on serving (LEAVE_DELAY with `waits_for_peers`)
  * until the others have been replaced by workers at the other seat: by the rollout that runs, or one after
- * the other by pair_advance(). Node programs close their servers when they are asked, so each of them can
+ * the other by pair_advance(). A worker that stops accepting when it is asked can
  * leave alone, and its successor can have the same socket.
  *
  * The master tests a starting worker with a connection only if no other worker can accept it. Otherwise the
@@ -31,13 +31,7 @@
 bool
 pair_is_wanted(const struct generation *g)
 {
-	const struct conf_app *conf = g->conf;
-
-	return conf->sockets == SOCKETS_PAIRS && g->steered && !g->epollsets &&
-	       (conf->balance == BALANCE_EVEN || conf->balance == BALANCE_CPU) &&
-	       conf->ready != READY_TCP && conf->ready != READY_HTTP && !conf->probe_path &&
-	       conf->watchdog_ms == 0 && conf->restart != RESTART_NEVER &&
-	       conf->handover != HANDOVER_AFTER && !schedule_is_set(g);
+	return g->plan.topology == TOPOLOGY_PAIRED && !g->epollsets;
 }
 
 /* --- who uses a socket ---------------------------------------------------------------------- */
@@ -60,14 +54,14 @@ pair_end(const struct app *a, unsigned home)
 static bool
 closes_servers(const struct worker *w)
 {
-	return w->generation->node && !w->mute;
+	return w->generation->plan.stops_accepting && !w->mute;
 }
 
 /* Returns true if the worker takes new connections, and nobody has told it to stop that soon. */
 static bool
 stays(const struct worker *w)
 {
-	return w->cause == CAUSE_NONE || (w->step == LEAVE_DELAY && !w->waits);
+	return w->cause == CAUSE_NONE || (w->step == LEAVE_DELAY && !w->drain.waits_for_peers);
 }
 
 /* Returns the number of workers other than w at that socket that stay, or, with `any`, that accept there. */
@@ -272,7 +266,7 @@ pair_covers(const struct worker *w)
 {
 	const struct app *a = w->app;
 
-	if (w->generation->node || !pair_is_wanted(w->generation))
+	if (w->generation->plan.asks_to_listen || !pair_is_wanted(w->generation))
 		return false;
 	for (unsigned i = worker_home(w); i < pair_end(a, worker_home(w)); i++) {
 		const struct worker *const others[] = {a->slots[i]->current, a->slots[i]->next};
@@ -281,7 +275,8 @@ pair_covers(const struct worker *w)
 			const struct worker *x = others[k];
 
 			if (x != w && has_socket(x, worker_home(w), w->seat) &&
-			    (worker_serves(x) || (x->state == WORKER_STARTING && !x->covered)))
+			    (worker_serves(x) ||
+			        (x->state == WORKER_STARTING && !x->startup.covered)))
 				return true;
 		}
 	}
@@ -304,7 +299,7 @@ advance_start(struct worker *w)
 	struct core *c = w->app->core;
 	uint64_t boot_us = 2 * w->generation->boot_us, due_us;
 
-	if (w->state != WORKER_STARTING || !w->covered)
+	if (w->state != WORKER_STARTING || !w->startup.covered)
 		return;
 	if (!pair_covers(w)) {
 		ready_await(w);
@@ -367,7 +362,7 @@ pair_advance(struct app *a)
 		if (s->next)
 			advance_start(s->next);
 		for (struct worker *w = s->leaving; w; w = w->next_leaving) {
-			if (!w->waits || w->step != LEAVE_DELAY)
+			if (!w->drain.waits_for_peers || w->step != LEAVE_DELAY)
 				continue;
 			if (pair_must_wait(w))
 				replace_others(w);

@@ -96,7 +96,7 @@ proof_refute(struct worker *w, const char *reason)
 bool
 proof_stands_by(const struct worker *w)
 {
-	return w->standby && w->step == LEAVE_DELAY;
+	return w->drain.standby && w->step == LEAVE_DELAY;
 }
 
 static struct worker *
@@ -123,7 +123,7 @@ proof_reinstate(struct slot *s)
 	leave_unlink(w);
 	w->cause = CAUSE_NONE;
 	w->step = LEAVE_NONE;
-	w->standby = false;
+	w->drain.standby = false;
 	s->current = w;
 	s->seat = w->seat;
 	s->back = w->back;

@@ -2,7 +2,7 @@
  * readiness: see the header. The first part has the rules: which reports and tests count for a program, and when its
  * silence does. They read the worker and change nothing. The rest applies them when something happens.
  *
- * A report may come before it counts, for instance from a spare that has no slot yet. It is kept in worker->said,
+ * A report may come before it counts, for instance from a spare that has no slot yet. It is kept in startup.signs,
  * and ready_recall() looks at it again.
  */
 #include "broodd/core/readiness.h"
@@ -78,15 +78,15 @@ is_probed_by_connection(const struct worker *w)
 	return w->generation->conf->ready == READY_TCP || w->generation->conf->ready == READY_HTTP;
 }
 
-/* An Einhorn program that acknowledged once always does so. It may accept connections long before
+/* A program that acknowledged its start once always does so. It may accept connections long before
  * that, so a test connection proves nothing. */
 static bool
 will_acknowledge(const struct worker *w)
 {
-	return w->generation->conf->compat == COMPAT_EINHORN && w->app->tells_ready;
+	return w->generation->plan.acks_startup && w->app->tells_ready;
 }
 
-/* Returns true if a Node worker is expected to listen. Without an address in the configuration,
+/* Returns true if a worker that asks before it listens is expected to listen. Without an address in the configuration,
  * only its call of listen() or an earlier worker shows that. */
 static bool
 will_listen(const struct worker *w)
@@ -116,7 +116,7 @@ static bool
 will_say_so(const struct worker *w)
 {
 	return will_acknowledge(w) || ready_needs_report(w) ||
-	       (w->generation->node && will_listen(w));
+	       (w->generation->plan.asks_to_listen && will_listen(w));
 }
 
 /* Returns true if the master can test the worker with a connection to a socket of its own, and
@@ -126,7 +126,8 @@ is_testable(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return g->steered && !g->node && !g->epollsets && !w->covered && !will_acknowledge(w) &&
+	return g->plan.addressable && !g->plan.asks_to_listen && !g->epollsets &&
+	       !w->startup.covered && !will_acknowledge(w) &&
 	       (g->conf->listen_len > 0 || g->offered || w->listens);
 }
 
@@ -135,8 +136,8 @@ is_testable(const struct worker *w)
 static bool
 is_on_trial(const struct worker *w)
 {
-	return w->generation->conf->ready == READY_AUTO && !w->accepted && !w->excused &&
-	       (is_replacement(w) || !w->app->ever_ready);
+	return w->generation->conf->ready == READY_AUTO && !w->startup.accepted &&
+	       !w->startup.untestable && (is_replacement(w) || !w->app->ever_ready);
 }
 
 /* Returns true if the master has to look at the processes of the worker, because others use its sockets, too, and a
@@ -146,9 +147,11 @@ must_be_seen(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return is_on_trial(w) && g->conf->listen_len > 0 && (!g->steered || w->covered) &&
-	       (w->said != 0 || (is_replacement(w) && !w->covered)) && !g->node && !g->epollsets &&
-	       g->conf->balance != BALANCE_DISPATCH && !will_acknowledge(w);
+	return is_on_trial(w) && g->conf->listen_len > 0 &&
+	       (!g->plan.addressable || w->startup.covered) &&
+	       (w->startup.signs != 0 || (is_replacement(w) && !w->startup.covered)) &&
+	       !g->plan.asks_to_listen && !g->epollsets &&
+	       g->plan.topology != TOPOLOGY_DISPATCHED && !will_acknowledge(w);
 }
 
 /* Returns true if the worker has to accept a connection before its report of readiness counts. Some programs listen
@@ -170,7 +173,7 @@ may_be_silent(const struct worker *w)
 
 	if (appkind_missing(w) || g->epollsets || will_acknowledge(w) || ready_needs_report(w))
 		return false;
-	if (g->node)
+	if (g->plan.asks_to_listen)
 		return !will_listen(w);
 	return !is_testable(w) ||
 	       (g->offered && w->app->kind != KIND_SHARES && !w->takes && !w->listens);
@@ -182,8 +185,8 @@ worker_is_ready_by_age(const struct worker *w)
 	if (!w || w->state != WORKER_STARTING || w->slot->spare)
 		return false;
 	return w->generation->conf->ready == READY_DELAY ||
-	       (w->generation->conf->ready == READY_AUTO && w->said == 0 && !w->covered &&
-	           may_be_silent(w));
+	       (w->generation->conf->ready == READY_AUTO && w->startup.signs == 0 &&
+	           !w->startup.covered && may_be_silent(w));
 }
 
 /* Returns how long a silent worker has to be alive before it counts as ready. Programs that may
@@ -193,7 +196,7 @@ silence_ms(const struct worker *w)
 {
 	const struct conf_app *conf = w->generation->conf;
 	enum app_kind kind = w->app->kind;
-	bool may_listen = w->generation->node || conf->offer || kind == KIND_BINDS ||
+	bool may_listen = w->generation->plan.asks_to_listen || conf->offer || kind == KIND_BINDS ||
 	                  conf->handover == HANDOVER_AUTO;
 	uint64_t most_ms =
 	    conf->ready_timeout_ms < CORE_SHOW_MS ? conf->ready_timeout_ms : CORE_SHOW_MS;
@@ -213,7 +216,7 @@ may_load(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return g->conf->ready == READY_AUTO && g->intercepted && g->conf->listen_len == 0 &&
+	return g->conf->ready == READY_AUTO && g->plan.intercepted && g->conf->listen_len == 0 &&
 	       !g->conf->listen_none && w->app->kind == KIND_UNKNOWN;
 }
 
@@ -224,7 +227,7 @@ is_loading(const struct worker *w)
 	uint64_t timeout_ms = w->generation->conf->ready_timeout_ms;
 	uint64_t most_ms = timeout_ms < CORE_LOADING_MAX_MS ? timeout_ms : CORE_LOADING_MAX_MS;
 
-	return w->computes && w->app->core->now_us < w->start_us + most_ms * 1000;
+	return w->startup.cpu_busy && w->app->core->now_us < w->start_us + most_ms * 1000;
 }
 
 /* --- becoming ready -------------------------------------------------------------------------- */
@@ -284,7 +287,7 @@ best_sign(const struct worker *w)
 {
 	unsigned by = 0;
 
-	while (!(w->said >> by & 1))
+	while (!(w->startup.signs >> by & 1))
 		by++;
 	return (enum ready_by)by;
 }
@@ -295,9 +298,9 @@ static void
 on_sign(struct worker *w, enum ready_by by)
 {
 	struct core *c = w->app->core;
-	bool first = w->said == 0;
+	bool first = w->startup.signs == 0;
 
-	w->said |= 1u << by;
+	w->startup.signs |= 1u << by;
 	if (ready_needs_report(w))
 		by = best_sign(w); /* the report may have come before the port */
 	if (!appkind_is_settled(w)) {
@@ -321,7 +324,7 @@ void
 ready_recall(struct worker *w)
 {
 	for (unsigned by = 0; by < READY_BY_MAX && w->state == WORKER_STARTING; by++)
-		if ((w->said >> by & 1) && accepts_ready_by(w, (enum ready_by)by))
+		if ((w->startup.signs >> by & 1) && accepts_ready_by(w, (enum ready_by)by))
 			on_sign(w, (enum ready_by)by);
 }
 
@@ -331,7 +334,7 @@ ready_recall(struct worker *w)
 static void
 watch_loading(struct worker *w, uint64_t ms)
 {
-	w->computes = false;
+	w->startup.cpu_busy = false;
 	if (may_load(w))
 		action_push_worker(w, ACTION_BUSY)->busy.ms =
 		    (unsigned)(ms * CORE_LOADING_MS / CORE_ALIVE_READY_MS);
@@ -351,8 +354,8 @@ ready_await(struct worker *w)
 		worker_arm_ms(w, conf->ready_timeout_ms);
 		return;
 	}
-	w->covered = pair_covers(w);
-	if (conf->ready == READY_AUTO && may_be_silent(w) && !w->covered) {
+	w->startup.covered = pair_covers(w);
+	if (conf->ready == READY_AUTO && may_be_silent(w) && !w->startup.covered) {
 		worker_arm_ms(w, silence_ms(w));
 		watch_loading(w, silence_ms(w));
 	} else if (conf->ready == READY_DELAY) {
@@ -390,7 +393,7 @@ ready_end_test(struct worker *w)
 	timer_drop(&w->app->core->timers, &w->check);
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
-	if (w->said != 0)
+	if (w->startup.signs != 0)
 		worker_arm_ms(w, 0);
 }
 
@@ -411,18 +414,16 @@ ignore_report(struct worker *w, enum ready_by by)
 void
 ready_on_report(struct worker *w, enum ready_by by)
 {
-	const struct conf_app *conf = w->generation->conf;
-
 	if (worker_serves(w)) {
 		/* Only the first report of readiness counts, but later ones show how the program
 		 * reports. */
 		w->announced |= by < READY_BY_LISTENING;
 		w->app->tells_ready |= by == READY_BY_LISTENING ||
-		                       (by == READY_BY_CHANNEL && conf->compat == COMPAT_EINHORN);
+		                       (by == READY_BY_CHANNEL && w->generation->plan.acks_startup);
 		return;
 	}
 	if (w->slot->spare && w->cause == CAUSE_NONE && by < READY_BY_LISTENING) {
-		w->said |= 1u << by; /* counts when it has a slot */
+		w->startup.signs |= 1u << by; /* counts when it has a slot */
 		return;
 	}
 	if (w->state != WORKER_STARTING || w->slot->spare || !accepts_ready_by(w, by))
@@ -437,7 +438,7 @@ ready_on_tested(struct worker *w, const struct event *ev)
 	if (ev->probed.unknown) {
 		note_worker(w, NOTE_READY_ASSUMED, false, "can't be tested (%s)",
 		    ev->probed.what ? ev->probed.what : "?");
-		w->judged = w->excused = appkind_is_settled(w);
+		w->judged = w->startup.untestable = appkind_is_settled(w);
 		worker_arm_ms(w, CORE_ALIVE_READY_MS);
 		return;
 	}
@@ -447,10 +448,10 @@ ready_on_tested(struct worker *w, const struct event *ev)
 		on_sign(w, READY_BY_EXEC);
 		return;
 	}
-	w->accepted = true;
+	w->startup.accepted = true;
 	w->takes |= (w->generation->offered && !appkind_ignores_offer(w)) ||
 	            w->generation->conf->listen_len > 0;
-	if (w->said != 0)
+	if (w->startup.signs != 0)
 		ready_recall(w);
 	if (w->state != WORKER_STARTING)
 		return;
@@ -545,26 +546,27 @@ extend_to_timeout(struct worker *w)
 static bool
 goes_on(struct worker *w)
 {
-	if (w->said != 0 && !appkind_is_settled(w)) {
+	if (w->startup.signs != 0 && !appkind_is_settled(w)) {
 		w->judged = true;
 		arm_since_start(w, w->generation->conf->ready_timeout_ms);
 		restart_probe(w);
 		ready_recall(w);
 		return true;
 	}
-	if (w->said != 0 && !is_replacement(w) && is_on_trial(w)) {
+	if (w->startup.signs != 0 && !is_replacement(w) && is_on_trial(w)) {
 		bool has_time = is_testable(w) && extend_to_timeout(w);
 
 		/* No old worker would be lost, so the report of one that can't be tested is enough. */
-		w->excused = !is_testable(w);
+		w->startup.untestable = !is_testable(w);
 		ready_recall(w);
 		if (has_time || w->state != WORKER_STARTING)
 			return true;
 	}
 	/* The delay is over, so the worker is ready as soon as it listens. */
 	if (w->generation->conf->ready == READY_DELAY && appkind_missing(w))
-		w->said |= 1u << READY_BY_TIME;
-	return (appkind_missing(w) || (w->probing && is_probed_by_connection(w) && w->said != 0)) &&
+		w->startup.signs |= 1u << READY_BY_TIME;
+	return (appkind_missing(w) ||
+	           (w->probing && is_probed_by_connection(w) && w->startup.signs != 0)) &&
 	       extend_to_timeout(w);
 }
 
@@ -589,7 +591,7 @@ accept_silence(struct worker *w)
 	/* Another worker may have shown meanwhile that the program reports readiness. */
 	if (will_say_so(w) && extend_to_timeout(w))
 		return true;
-	if (w->covered && !pair_is_served(w))
+	if (w->startup.covered && !pair_is_served(w))
 		return false;
 	if (!may_be_silent(w) &&
 	    (w->probing || timer_is_armed(&w->check) || w->generation->epollsets || will_say_so(w)))
@@ -599,7 +601,7 @@ accept_silence(struct worker *w)
 		watch_loading(w, CORE_ALIVE_READY_MS);
 		return true;
 	}
-	if (!w->covered && !schedule_is_set(w->generation))
+	if (!w->startup.covered && !schedule_is_set(w->generation))
 		tell_silence(w);
 	become_ready(w, READY_BY_TIME);
 	return true;
@@ -669,13 +671,13 @@ describe_lateness(const struct worker *w, char text[ACTION_TEXT_MAX])
 	    conf->ready != READY_AUTO ? ""
 	    : ready_needs_report(w)   ? ": the old workers reported readiness, and it did not; "
 	                                "`brood restart` allows that"
-	    : w->generation->node     ? ": it did not listen"
-	    : will_acknowledge(w)     ? ": it acknowledged before, and did not now"
+	    : w->generation->plan.asks_to_listen ? ": it did not listen"
+	    : will_acknowledge(w)                ? ": it acknowledged before, and did not now"
 	    : w->listens || w->takes
 	        ? ": it listens, but accepted no connection; if it never does, "
 	          "set ready = listening"
 	        : ": it said nothing and took no connection",
-	    w->unready[0] != '\0' ? ": " : "", w->unready);
+	    w->startup.probe_error[0] != '\0' ? ": " : "", w->startup.probe_error);
 }
 
 void

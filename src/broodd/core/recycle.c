@@ -68,9 +68,9 @@ static void
 arm_life(struct worker *w)
 {
 	struct core *c = w->app->core;
-	uint64_t count_us = w->ready_us + CORE_COUNT_MS * 1000ull, due_us = w->ends_us;
+	uint64_t count_us = w->ready_us + CORE_COUNT_MS * 1000ull, due_us = w->serving.expires_us;
 
-	if ((w->most_requests > 0 || runs_in_copies(w)) && c->now_us < count_us &&
+	if ((w->serving.max_requests > 0 || runs_in_copies(w)) && c->now_us < count_us &&
 	    (due_us == 0 || count_us < due_us))
 		due_us = count_us;
 	if (due_us != 0)
@@ -89,10 +89,10 @@ recycle_begin(struct worker *w)
 	if (conf->listen_none && runs_in_copies(w))
 		tell_copies(w);
 	/* A worker that was taken over from another core has its limits already. */
-	if (is_replaced && conf->max_lifetime_ms > 0 && w->ends_us == 0)
-		w->ends_us = c->now_us + with_jitter(c, conf->max_lifetime_ms * 1000);
-	if (is_replaced && conf->max_requests > 0 && w->most_requests == 0)
-		w->most_requests = with_jitter(c, conf->max_requests);
+	if (is_replaced && conf->max_lifetime_ms > 0 && w->serving.expires_us == 0)
+		w->serving.expires_us = c->now_us + with_jitter(c, conf->max_lifetime_ms * 1000);
+	if (is_replaced && conf->max_requests > 0 && w->serving.max_requests == 0)
+		w->serving.max_requests = with_jitter(c, conf->max_requests);
 	arm_life(w);
 }
 
@@ -100,7 +100,7 @@ void
 recycle_end(struct worker *w)
 {
 	timer_drop(&w->app->core->timers, &w->life);
-	w->passed = LIMIT_NONE;
+	w->serving.exceeded = LIMIT_NONE;
 }
 
 /* --- passing a limit ----------------------------------------------------------------------- */
@@ -109,7 +109,7 @@ recycle_end(struct worker *w)
 static void
 pass(struct worker *w, enum limit limit, const char *text)
 {
-	w->passed = limit;
+	w->serving.exceeded = limit;
 	w->app->recycles = true;
 	timer_drop(&w->app->core->timers, &w->life);
 	/* For switch_over() and the obituary; another cause may come first and take its place. */
@@ -133,12 +133,12 @@ recycle_on_life(struct worker *w)
 	const struct core *c = w->app->core;
 	char age[32], limit[32], text[ACTION_TEXT_MAX];
 
-	if (w->most_requests > 0 && !w->speaks && !w->generation->told_uncounted &&
+	if (w->serving.max_requests > 0 && !w->speaks && !w->generation->told_uncounted &&
 	    c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
 		tell_uncounted(w);
 	if (runs_in_copies(w) && c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
 		tell_copies(w);
-	if (w->ends_us == 0 || c->now_us < w->ends_us) {
+	if (w->serving.expires_us == 0 || c->now_us < w->serving.expires_us) {
 		arm_life(w);
 		return;
 	}
@@ -153,8 +153,8 @@ recycle_on_requests(struct worker *w, uint64_t n)
 {
 	char text[ACTION_TEXT_MAX];
 
-	if (!worker_serves(w) || w->passed != LIMIT_NONE || w->most_requests == 0 ||
-	    n < w->most_requests)
+	if (!worker_serves(w) || w->serving.exceeded != LIMIT_NONE ||
+	    w->serving.max_requests == 0 || n < w->serving.max_requests)
 		return;
 	text_format(text, "has served %" PRIu64 " requests (max_requests = %u)", n,
 	    w->generation->conf->max_requests);
@@ -191,7 +191,7 @@ look_at_memory(struct worker *w, const struct memory_sample *m)
 		w->overran = true;
 		worker_abort(w, CAUSE_LIMIT, text, false);
 	} else if (conf->max_memory > 0 && conf->restart != RESTART_NEVER &&
-	           w->passed == LIMIT_NONE &&
+	           w->serving.exceeded == LIMIT_NONE &&
 	           (m->bytes > conf->max_memory || passes_soon(m, conf->max_memory))) {
 		describe_memory(m->bytes, "max_memory", conf->max_memory, text);
 		if (!proof_refute(w, text))
@@ -257,7 +257,7 @@ may_be_recycled(const struct slot *s)
 {
 	const struct worker *w = s->current;
 
-	return s->state == SLOT_SERVING && w && !s->next && w->passed != LIMIT_NONE &&
+	return s->state == SLOT_SERVING && w && !s->next && w->serving.exceeded != LIMIT_NONE &&
 	       w->replace_cause == CAUSE_NONE &&
 	       (!appkind_needs_vacancy(s->app, s->generation) || !other_comes_up(s));
 }
@@ -270,7 +270,7 @@ replacement_delay_us(struct worker *w)
 	uint64_t ready_us = w->app->core->now_us - w->ready_us, delay_us;
 	char delay[32];
 
-	if (w->passed != LIMIT_MEMORY)
+	if (w->serving.exceeded != LIMIT_MEMORY)
 		return 0;
 	delay_us = backoff_after_memory(&w->slot->backoff, w->generation->conf, ready_us);
 	if (delay_us == 0)
@@ -296,7 +296,7 @@ recycle_advance(struct app *a)
 
 		s->recycled = has_turn(s);
 		taken |= s->recycled;
-		waits |= s->current && s->current->passed != LIMIT_NONE;
+		waits |= s->current && s->current->serving.exceeded != LIMIT_NONE;
 		if (!first && may_be_recycled(s))
 			first = s;
 	}

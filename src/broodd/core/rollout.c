@@ -80,7 +80,7 @@ count_generations_of_leaving(const struct app *a)
 
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving) {
-			bool known = w->generation == a->generation || w->written_off;
+			bool known = w->generation == a->generation || w->drain.written_off;
 
 			for (unsigned k = 0; k < n && !known; k++)
 				known = seen[k] == w->generation;

@@ -46,13 +46,13 @@ shortage_is_lasting(const struct worker *w, int error)
 	const struct core *c = w->app->core;
 
 	return error == EMFILE && c->awaited && !c->started &&
-	       w->spawn_failures >= CORE_SHORTAGE_TRIES && !may_free_descriptors(c);
+	       w->spawn.failures >= CORE_SHORTAGE_TRIES && !may_free_descriptors(c);
 }
 
 bool
 slot_is_short(const struct slot *s)
 {
-	return s->current && s->current->spawn_failures > 0;
+	return s->current && s->current->spawn.failures > 0;
 }
 
 bool
@@ -60,7 +60,7 @@ app_is_short(const struct app *a)
 {
 	for (unsigned i = 0; i < a->slots_len; i++)
 		if (slot_is_short(a->slots[i]) ||
-		    (a->slots[i]->next && a->slots[i]->next->spawn_failures > 0))
+		    (a->slots[i]->next && a->slots[i]->next->spawn.failures > 0))
 			return true;
 	return false;
 }
@@ -71,9 +71,9 @@ shortage_on_refusal(struct worker *w, const char *text, int error)
 	struct app *a = w->app;
 	uint64_t now_us = a->core->now_us;
 
-	w->spawn_failures++;
+	w->spawn.failures++;
 	text_format(w->reason, "%s (tried %u time%s); %s, or run fewer workers", text,
-	    w->spawn_failures, w->spawn_failures == 1 ? "" : "s", remedy_for(error));
+	    w->spawn.failures, w->spawn.failures == 1 ? "" : "s", remedy_for(error));
 	if (w->slot->current == w)
 		text_set(w->slot->reason, w->reason);
 	worker_arm_ms(w, CORE_SPAWN_RETRY_MS);

@@ -83,7 +83,7 @@ slot_lives(const struct slot *s)
 	if (s->current || s->next)
 		return true;
 	for (const struct worker *w = s->leaving; w; w = w->next_leaving)
-		if (!w->written_off)
+		if (!w->drain.written_off)
 			return true;
 	return false;
 }
@@ -187,7 +187,7 @@ slot_adopt(struct slot *s, struct generation *g)
 unsigned
 slot_other_seat(const struct slot *s, const struct generation *g)
 {
-	return g->steered ? s->seat ^ 1 : s->seat;
+	return g->plan.addressable ? s->seat ^ 1 : s->seat;
 }
 
 /* Returns true if the slot uses the socket of a neighbour, or shall. */

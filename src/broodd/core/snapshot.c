@@ -34,10 +34,10 @@ find_busy(const struct slot *s)
 {
 	if (s->next)
 		return s->next;
-	if (s->current && s->current->spawning)
+	if (s->current && s->current->spawn.pending)
 		return s->current;
 	for (const struct worker *w = s->leaving; w; w = w->next_leaving)
-		if (w->spawning || (w->ended && !w->written_off))
+		if (w->spawn.pending || (w->drain.leftovers_only && !w->drain.written_off))
 			return w;
 	return NULL;
 }
@@ -158,7 +158,7 @@ describe_worker(
 	struct inherited_worker *to = &x->workers[x->workers_len];
 	bool spare = at >= x->it.slots_len;
 
-	if (!w || w->pid == 0 || (w->ended && !w->written_off))
+	if (!w || w->pid == 0 || (w->drain.leftovers_only && !w->drain.written_off))
 		return;
 	to->it = *w;
 	to->place = place;
@@ -336,7 +336,7 @@ resume_leaving(struct worker *w, const struct timer *due)
 {
 	struct core *c = w->app->core;
 
-	if (w->written_off) {
+	if (w->drain.written_off) {
 		c->written_off++;
 		return;
 	}
@@ -354,7 +354,7 @@ resume_serving(struct worker *w, const struct timer *due)
 	w->state = WORKER_READY; /* if it is stalled, its queue shows that again */
 	stall_begin(w);
 	recycle_begin(w);
-	if (w->passed != LIMIT_NONE)
+	if (w->serving.exceeded != LIMIT_NONE)
 		w->app->recycles = true;
 	if (w->replace_cause != CAUSE_NONE)
 		timer_arm(&c->timers, &w->timer, due_of(c, due));
@@ -416,8 +416,9 @@ take_worker(struct slot *s, const struct inherited_worker *from, struct generati
 	w->app = a;
 	w->slot = s;
 	w->next_leaving = NULL;
-	w->spawning = w->probing = w->pinged = w->tried = w->told = w->silent = false;
-	w->stalled_us = 0;
+	w->spawn.pending = w->probing = w->serving.ping_pending = w->serving.cpu_probe_pending =
+	    w->serving.stall_logged = w->serving.missed_ping = false;
+	w->serving.stalled_us = 0;
 	w->start_us = w->spawned_us;
 	w->alive_us = c->now_us; /* nobody has listened for a moment */
 	timer_init(&w->timer, TIMER_WORKER, w);
@@ -510,7 +511,7 @@ take_slot(struct slot *s, const struct slot *from)
 static int
 reserve_for(struct app *a, const struct core_target *t)
 {
-	unsigned spares = t->node ? t->conf->spares : 0;
+	unsigned spares = t->plan.asks_to_listen ? t->conf->spares : 0;
 
 	return app_reserve(a, t->workers) != 0 || app_reserve(a, t->shared_workers) != 0 ||
 	               app_reserve(a, t->most_workers) != 0 || spare_reserve(a, spares) != 0

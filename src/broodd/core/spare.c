@@ -1,5 +1,5 @@
 /*
- * spare: workers of Node's that have booted and wait with their listen(), so that a slot whose worker
+ * spare: workers that have booted and wait with their listen(), so that a slot whose worker
  * dies is served again at once.
  *
  * A spare lives in a place: a struct slot of its own array, which serves nobody. It is parked when it
@@ -82,7 +82,7 @@ spare_number(const struct slot *s, const struct generation *g)
 {
 	unsigned number = s->spare ? s->app->slots_len : s->index;
 
-	if (!g->node || s->app->spares_len == 0 || !is_taken(s, g, number))
+	if (!g->plan.asks_to_listen || s->app->spares_len == 0 || !is_taken(s, g, number))
 		return number;
 	for (number = s->app->slots_len; is_taken(s, g, number); number++)
 		;
@@ -239,7 +239,7 @@ count_wanted(const struct app *a)
 {
 	bool any = false;
 
-	if (a->wanted != APP_RUN || !a->generation || !a->generation->node)
+	if (a->wanted != APP_RUN || !a->generation || !a->generation->plan.asks_to_listen)
 		return 0;
 	for (unsigned i = 0; i < a->target_len && !any; i++) {
 		enum slot_state state = a->slots[i]->state;

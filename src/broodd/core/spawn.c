@@ -28,11 +28,11 @@ spawn_request(struct worker *w)
 		worker_arm_ms(w, CORE_SPAWN_RETRY_MS); /* spawn_on_timer() */
 		return;
 	}
-	w->spawning = true;
+	w->spawn.pending = true;
 	w->app->core->pending_spawns++;
 	act->launch = w->generation->launch;
 	act->spawn.number = w->number;
-	act->spawn.alone = w->generation->steered && !w->slot->spare &&
+	act->spawn.alone = w->generation->plan.addressable && !w->slot->spare &&
 	                   (!w->generation->epollsets || w->generation->conf->ready == READY_TCP ||
 	                       w->generation->conf->ready == READY_HTTP);
 }
@@ -63,7 +63,7 @@ spawn_on_timer(struct worker *w)
 static void
 spawn_answered(struct worker *w)
 {
-	w->spawning = false;
+	w->spawn.pending = false;
 	w->app->core->pending_spawns--;
 }
 
@@ -72,13 +72,13 @@ spawn_on_done(struct worker *w, pid_t pid)
 {
 	struct core *c = w->app->core;
 
-	if (!w->spawning)
+	if (!w->spawn.pending)
 		return;
 	spawn_answered(w);
 	w->pid = pid;
 	if (slot_is_short(w->slot))
 		text_set(w->slot->reason, "started after a shortage");
-	w->spawn_failures = 0;
+	w->spawn.failures = 0;
 	w->spawned_us = w->start_us = c->now_us;
 	c->alive++;
 	w->app->alive++;
@@ -86,7 +86,7 @@ spawn_on_done(struct worker *w, pid_t pid)
 		/* The worker is not wanted any more. It has served nobody, so the master kills it. */
 		worker_set_state(w, WORKER_STARTING, w->reason);
 		worker_set_state(w, WORKER_STOPPING, "not wanted any more");
-		w->asked_us = c->now_us;
+		w->drain.started_us = c->now_us;
 		leave_kill(w);
 		return;
 	}
@@ -115,7 +115,7 @@ static bool
 holds_up_rollout(const struct worker *w)
 {
 	const struct app *a = w->app;
-	uint64_t waited_ms = (uint64_t)w->spawn_failures * CORE_SPAWN_RETRY_MS;
+	uint64_t waited_ms = (uint64_t)w->spawn.failures * CORE_SPAWN_RETRY_MS;
 
 	if (waited_ms < w->generation->conf->ready_timeout_ms)
 		return false;
@@ -129,7 +129,7 @@ spawn_on_failed(struct worker *w, const struct event *ev)
 	char text[ACTION_TEXT_MAX];
 	bool is_lasting;
 
-	if (!w->spawning)
+	if (!w->spawn.pending)
 		return;
 	spawn_answered(w);
 	if (w->cause != CAUSE_NONE) {
@@ -165,8 +165,8 @@ spawn_on_exec_failed(struct worker *w, const struct event *ev)
 {
 	char text[ACTION_TEXT_MAX];
 
-	w->exec_error = ev->exec_failed.error;
-	w->exec_transient = ev->exec_failed.transient;
+	w->spawn.exec_error = ev->exec_failed.error;
+	w->spawn.exec_transient = ev->exec_failed.transient;
 	text_format(text, "could not %s: %s%s", ev->exec_failed.stage,
 	    strerror(ev->exec_failed.error),
 	    exec_remedy(ev->exec_failed.stage, ev->exec_failed.error));

@@ -47,7 +47,7 @@ arm_ping(struct worker *w)
 	uint64_t ms = w->generation->conf->watchdog_ms;
 	bool asked = ms > 0 && w->speaks && silent_from_us(w) == NEVER;
 
-	w->pinged = false;
+	w->serving.ping_pending = false;
 	arm_check(w, asked ? w->app->core->now_us + (ms / 2 + 1) * 1000 : NEVER);
 }
 
@@ -57,14 +57,14 @@ is_watched_by_cpu(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return g->conf->watchdog_ms > 0 && g->steered && !w->speaks && !w->has_epollset &&
+	return g->conf->watchdog_ms > 0 && g->plan.addressable && !w->speaks && !w->has_epollset &&
 	       silent_from_us(w) == NEVER && (w->takes || w->listens || g->conf->listen_len > 0);
 }
 
 static void
 watch_cpu(struct worker *w)
 {
-	w->tried = false;
+	w->serving.cpu_probe_pending = false;
 	if (is_watched_by_cpu(w))
 		action_push_worker(w, ACTION_BUSY)->busy.ms =
 		    w->generation->conf->watchdog_ms / 2 + 1;
@@ -79,7 +79,7 @@ stall_on_busy(struct worker *w)
 		watch_cpu(w);
 		return;
 	}
-	w->tried = true;
+	w->serving.cpu_probe_pending = true;
 	worker_probe(w, PROBE_ACCEPT);
 	arm_check(w, w->app->core->now_us + CORE_STALL_LONG_MS * 1000);
 }
@@ -105,8 +105,8 @@ arm_probe(struct worker *w)
 void
 stall_begin(struct worker *w)
 {
-	w->queue_since_us = w->stalled_us = 0;
-	w->queue_len = 0;
+	w->serving.queue_since_us = w->serving.stalled_us = 0;
+	w->serving.queue_len = 0;
 	arm_ping(w);
 	arm_probe(w);
 	watch_cpu(w);
@@ -119,7 +119,7 @@ stall_end(struct worker *w)
 
 	timer_drop(&c->timers, &w->check);
 	timer_drop(&c->timers, &w->probe);
-	w->stalled_us = 0;
+	w->serving.stalled_us = 0;
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
 }
@@ -133,7 +133,7 @@ tell_stalled(struct worker *w, const char *reason)
 {
 	struct slot *s = w->slot;
 
-	w->told = true;
+	w->serving.stall_logged = true;
 	if (s->stalls_untold > 0)
 		note_worker(w, NOTE_STALLED, true, "%s (%llu shorter stalls before)", reason,
 		    (unsigned long long)s->stalls_untold);
@@ -148,7 +148,7 @@ patience_ms(const struct worker *w)
 {
 	uint64_t ms = w->generation->conf->watchdog_ms;
 
-	return w->silent ? ms - ms / 2 : ms;
+	return w->serving.missed_ping ? ms - ms / 2 : ms;
 }
 
 static void
@@ -156,9 +156,9 @@ arm_patience(struct worker *w)
 {
 	uint64_t ms = patience_ms(w);
 
-	if (!w->told && (ms == 0 || ms > CORE_STALL_LONG_MS))
+	if (!w->serving.stall_logged && (ms == 0 || ms > CORE_STALL_LONG_MS))
 		ms = CORE_STALL_LONG_MS;
-	arm_check(w, ms > 0 ? w->stalled_us + ms * 1000 : NEVER);
+	arm_check(w, ms > 0 ? w->serving.stalled_us + ms * 1000 : NEVER);
 }
 
 void
@@ -167,14 +167,14 @@ stall_mark(struct worker *w, bool silent, const char *reason)
 	struct core *c = w->app->core;
 
 	/* A worker that answers no ping has been silent for long already. */
-	w->told = silent;
+	w->serving.stall_logged = silent;
 	if (!worker_set_state(w, WORKER_STALLED, reason))
 		return;
-	if (w->told)
+	if (w->serving.stall_logged)
 		tell_stalled(w, reason);
 	w->slot->stalls++;
-	w->silent = silent;
-	w->stalled_us = c->now_us;
+	w->serving.missed_ping = silent;
+	w->serving.stalled_us = c->now_us;
 	if (!silent)
 		worker_probe(w, PROBE_ACCEPT);
 	arm_patience(w);
@@ -186,19 +186,19 @@ stall_recover(struct worker *w, const char *how)
 	struct core *c = w->app->core;
 	char age[32], text[ACTION_TEXT_MAX];
 
-	units_format_age_ms((c->now_us - w->stalled_us) / 1000, age, sizeof(age));
+	units_format_age_ms((c->now_us - w->serving.stalled_us) / 1000, age, sizeof(age));
 	text_format(text, "%s after %s", how, age);
 	if (!worker_set_state(w, WORKER_READY, text))
 		return;
-	if (w->told)
+	if (w->serving.stall_logged)
 		note_worker(w, NOTE_RECOVERED, false, "%s", text);
 	else
 		w->slot->stalls_untold++;
-	w->told = false;
+	w->serving.stall_logged = false;
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
-	w->stalled_us = w->queue_since_us = 0;
-	w->queue_len = 0;
+	w->serving.stalled_us = w->serving.queue_since_us = 0;
+	w->serving.queue_len = 0;
 	arm_ping(w);
 	watch_cpu(w);
 	if (!timer_is_armed(&w->probe))
@@ -214,14 +214,14 @@ stall_on_alive(struct worker *w, bool unasked)
 		w->keeps_time = true;
 		w->alive_us = w->app->core->now_us;
 	}
-	if (w->state == WORKER_STALLED && w->silent)
+	if (w->state == WORKER_STALLED && w->serving.missed_ping)
 		stall_recover(w, "answered again");
 	else if (w->state == WORKER_STALLED)
 		arm_patience(w);
 	else if (w->state == WORKER_READY && silent_from_us(w) != NEVER)
 		arm_ping(w);
 	else if (w->state == WORKER_READY)
-		w->pinged = false;
+		w->serving.ping_pending = false;
 }
 
 void
@@ -261,9 +261,9 @@ stall_forgive(struct core *c, uint64_t gap_us)
 	for (struct worker *w = c->workers; w; w = w->by_id.next) {
 		w->alive_us += gap_us;
 		w->start_us += gap_us;
-		w->asked_us += w->asked_us ? gap_us : 0;
-		w->stalled_us += w->stalled_us ? gap_us : 0;
-		w->queue_since_us += w->queue_since_us ? gap_us : 0;
+		w->drain.started_us += w->drain.started_us ? gap_us : 0;
+		w->serving.stalled_us += w->serving.stalled_us ? gap_us : 0;
+		w->serving.queue_since_us += w->serving.queue_since_us ? gap_us : 0;
 	}
 }
 
@@ -272,7 +272,7 @@ is_out_of_patience(const struct worker *w)
 {
 	uint64_t ms = patience_ms(w);
 
-	return ms > 0 && w->app->core->now_us >= w->stalled_us + ms * 1000;
+	return ms > 0 && w->app->core->now_us >= w->serving.stalled_us + ms * 1000;
 }
 
 void
@@ -287,12 +287,12 @@ stall_on_check(struct worker *w)
 		units_format_age_ms(w->interval_us / 1000, limit, sizeof(limit));
 		text_format(text, "has not said WATCHDOG=1 for %s (watchdog)", limit);
 		give_up(w, text);
-	} else if (w->state == WORKER_READY && w->tried) {
-		w->tried = false;
+	} else if (w->state == WORKER_READY && w->serving.cpu_probe_pending) {
+		w->serving.cpu_probe_pending = false;
 		stall_mark(w, false, "computes, and has taken no connection for 1s");
-	} else if (w->state == WORKER_READY && !w->pinged) {
+	} else if (w->state == WORKER_READY && !w->serving.ping_pending) {
 		arm_ping(w);
-		w->pinged = true;
+		w->serving.ping_pending = true;
 		action_push_worker(w, ACTION_PING);
 	} else if (w->state == WORKER_READY) {
 		units_format_age_ms(watchdog_ms / 2, limit, sizeof(limit));
@@ -304,7 +304,7 @@ stall_on_check(struct worker *w)
 	} else if (w->state == WORKER_STALLED) {
 		units_format_age_ms(watchdog_ms, limit, sizeof(limit));
 		text_format(text, "%s for %s (watchdog)",
-		    w->silent ? "answered no ping" : "took no connection", limit);
+		    w->serving.missed_ping ? "answered no ping" : "took no connection", limit);
 		give_up(w, text);
 	}
 }
@@ -333,22 +333,22 @@ on_health(struct worker *w, const struct event *ev)
 	}
 	arm_probe(w);
 	if (ev->probed.ok) {
-		w->probe_failures = 0;
+		w->serving.probe_failures = 0;
 		return;
 	}
-	w->probe_failures++;
+	w->serving.probe_failures++;
 	note_worker(w, NOTE_PROBE_FAILED, true, "probe %s failed (%u of %u): %s", probe_name(conf),
-	    w->probe_failures, conf->probe_failures, what);
+	    w->serving.probe_failures, conf->probe_failures, what);
 	text_format(text, "probe %s failed: %s", probe_name(conf), what);
 	if (proof_refute(w, text))
 		return;
-	if (w->probe_failures < conf->probe_failures || w->replace_cause != CAUSE_NONE ||
+	if (w->serving.probe_failures < conf->probe_failures || w->replace_cause != CAUSE_NONE ||
 	    w->slot->current != w)
 		return;
 	if (worker_runs_once(w))
 		return;
-	text_format(
-	    text, "probe %s failed %u times: %s", probe_name(conf), w->probe_failures, what);
+	text_format(text, "probe %s failed %u times: %s", probe_name(conf),
+	    w->serving.probe_failures, what);
 	worker_want_replacement(w, CAUSE_PROBE, text, 0);
 }
 
@@ -361,14 +361,14 @@ stall_on_probed(struct worker *w, const struct event *ev)
 		on_health(w, ev);
 		return;
 	}
-	if (w->tried) {
+	if (w->serving.cpu_probe_pending) {
 		arm_ping(w);
 		if (ev->probed.unknown)
-			w->tried = false;
+			w->serving.cpu_probe_pending = false;
 		else
 			watch_cpu(w);
 	}
-	if (ev->probed.kind != PROBE_ACCEPT || w->state != WORKER_STALLED || w->silent)
+	if (ev->probed.kind != PROBE_ACCEPT || w->state != WORKER_STALLED || w->serving.missed_ping)
 		return;
 	if (ev->probed.ok)
 		stall_recover(w, "takes connections again");

@@ -164,11 +164,11 @@ static void
 fill(struct steer_table *t, const struct app *a)
 {
 	t->len = 0;
-	t->balance = a->generation->conf->balance;
+	t->affinity = a->generation->plan.affinity;
 	t->mode = a->held_off ? STEER_HOLD : STEER_SERVE;
 	if (a->held_off)
 		return;
-	if (a->generation->conf->balance == BALANCE_STICKY)
+	if (a->generation->plan.affinity == AFFINITY_CLIENT)
 		add_waiting(t, a, false);
 	if (t->len == 0)
 		add_serving(t, a, WORKER_READY, !somebody_takes_new(a));
@@ -183,7 +183,7 @@ fill(struct steer_table *t, const struct app *a)
 static bool
 is_same(const struct steer_table *x, const struct steer_table *y)
 {
-	return x->mode == y->mode && x->balance == y->balance && x->len == y->len &&
+	return x->mode == y->mode && x->affinity == y->affinity && x->len == y->len &&
 	       (x->len == 0 || memcmp(x->seats, y->seats, x->len * sizeof(*x->seats)) == 0);
 }
 
@@ -192,7 +192,7 @@ steer_settle(struct app *a)
 {
 	struct steer_table t = {0};
 
-	if (!a->steer_stale || !a->generation || !a->generation->steered)
+	if (!a->steer_stale || !a->generation || !a->generation->plan.addressable)
 		return;
 	settle_held_off(a);
 	t.cap = a->slots_len ? a->slots_len : 1;

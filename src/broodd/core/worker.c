@@ -46,7 +46,7 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 		return false;
 	}
 	/* Some workers stall all the time. The history keeps only the stalls that the log tells of. */
-	if (w->told || !served || !serves)
+	if (w->serving.stall_logged || !served || !serves)
 		slot_remember(w->slot, true, (int)w->state, (int)to, w, w->cause, reason);
 	act = action_push_worker(w, ACTION_TRANSITION);
 	act->transition.of_worker = true;
@@ -83,8 +83,8 @@ worker_is_steered(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	return g->steered &&
-	       (!g->intercepted || g->conf->listen_len > 0 || g->offered || w->listens);
+	return g->plan.addressable &&
+	       (!g->plan.intercepted || g->conf->listen_len > 0 || g->offered || w->listens);
 }
 
 bool
@@ -205,7 +205,8 @@ static void
 on_probed(struct worker *w, const struct event *ev)
 {
 	if (ev->probed.again) {
-		(void)snprintf(w->unready, sizeof(w->unready), "%s", ev->probed.what);
+		(void)snprintf(
+		    w->startup.probe_error, sizeof(w->startup.probe_error), "%s", ev->probed.what);
 		return;
 	}
 	w->probing = false;
@@ -272,7 +273,7 @@ worker_answer(struct worker *w)
 	action_push_worker(w, ACTION_ANSWER);
 }
 
-/* A Node worker has called listen(), so its report of readiness will follow: it gets the whole
+/* The worker has asked to listen, so its report of readiness will follow: it gets the whole
  * ready_timeout. */
 static void
 on_asked(struct worker *w)
@@ -292,7 +293,7 @@ on_asked(struct worker *w)
 	worker_answer(w);
 }
 
-/* A Node worker that drains closes its channel last. No connection keeps the process alive after
+/* A worker that stops accepting on request closes its channel last. No connection keeps the process alive after
  * that, so it gets only CORE_CHANNEL_END_MS to end. */
 static void
 on_channel_closed(struct worker *w)
@@ -303,7 +304,8 @@ on_channel_closed(struct worker *w)
 	else if (worker_serves(w))
 		on_replace(w, CAUSE_CHANNEL, "closed its channel and lives on",
 		    CORE_CHANNEL_GRACE_MS * 1000ull);
-	else if (w->generation->node && w->state == WORKER_DRAINING && w->step == LEAVE_AGREED)
+	else if (w->generation->plan.stops_accepting && w->state == WORKER_DRAINING &&
+	         w->step == LEAVE_AGREED)
 		worker_arm_ms(w, CORE_CHANNEL_END_MS);
 }
 
@@ -389,7 +391,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		on_probed(w, ev);
 		break;
 	case EVENT_BUSY:
-		w->computes = w->state == WORKER_STARTING;
+		w->startup.cpu_busy = w->state == WORKER_STARTING;
 		stall_on_busy(w);
 		break;
 	case EVENT_OOM_KILLS:

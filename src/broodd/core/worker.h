@@ -55,7 +55,7 @@ void worker_want_replacement(
 void worker_probe(struct worker *w, enum probe_kind kind);
 /* Tells the worker whether it leads. */
 void worker_tell_leader(struct worker *w, bool leads);
-/* Lets the listen() of a Node worker return. */
+/* Lets the listen() of a worker return that has asked for permission (EVENT_ASKED). */
 void worker_answer(struct worker *w);
 
 /* Handles an event about the worker, which may be freed then. */

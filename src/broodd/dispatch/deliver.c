@@ -18,7 +18,7 @@ deliver_to(const struct worker *w)
 	struct delivery d = {worker_home(w), w->seat, false};
 	unsigned slot = w->slot->index;
 
-	if (!w->generation->node || !worker_has_company(w))
+	if (!w->generation->plan.takes_handoff || !worker_has_company(w))
 		return d;
 	for (unsigned seat = 0; seat < 2 && !d.by_channel; seat++)
 		if (!app_find_reader(w->app, slot, seat))

@@ -296,7 +296,7 @@ is_wanted(void *arg, const char *app, const struct listener *ls, bool *ret_nonbl
 	const struct worker *w = p ? core_find_worker(d->loop->core, p->worker) : NULL;
 
 	if (w)
-		*ret_nonblocking = launch_is_nonblocking(w->generation->launch);
+		*ret_nonblocking = w->generation->plan.nonblocking;
 	return w != NULL;
 }
 
@@ -351,7 +351,7 @@ dispatch_take(struct loop *l, struct proc *p)
 	const struct worker *w = core_find_worker(l->core, p->worker);
 	struct dispatch *d = l->balance->dispatch;
 
-	if (!d || !w || w->generation->conf->balance != BALANCE_DISPATCH)
+	if (!d || !w || w->generation->plan.topology != TOPOLOGY_DISPATCHED)
 		return false;
 	if (p->balance->taker.waits) {
 		make_doors(d, p); /* a Node worker may listen at a further address */

@@ -251,7 +251,7 @@ leases_review(struct loop *l)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next)
 		end_closed_claims(l, w, 0);
 	DL_FOREACH (l->launches->all, la)
-		if (la->intercepted)
+		if (la->plan.intercepted)
 			drop_unneeded(l, la);
 }
 

@@ -24,7 +24,7 @@ advice_on_input(struct loop *l, const struct obituary *o)
 
 	if (!la || la->told_input || o->end.expected || o->end.cause != CAUSE_EXIT ||
 	    o->end.code != 0 || o->end.daemonised || o->end.uptime_us > EARLY_US ||
-	    la->take == TAKE_STDIN || la->app->input == INPUT_OPEN ||
+	    la->plan.delivery == DELIVERY_STDIN || la->app->input == INPUT_OPEN ||
 	    la->app->restart != RESTART_ALWAYS)
 		return;
 	la->told_input = true;

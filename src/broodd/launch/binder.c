@@ -221,9 +221,9 @@ binder_hint(struct loop *l, const char *app, const char *last_words)
 
 	if (!la || la->told_bind)
 		return;
-	if (la->take == TAKE_NODE)
+	if (la->plan.delivery == DELIVERY_NODE_CLUSTER)
 		hint_at_sharing(l, la, &who, last_words);
-	if (la->take != TAKE_FDS || la->intercepted || la->listeners_len == 0 ||
+	if (la->context.take != TAKE_FDS || la->plan.intercepted || la->listeners_len == 0 ||
 	    (!strstr(last_words, "ddress already in use") && !strstr(last_words, "EADDRINUSE")))
 		return;
 	la->told_bind = true;

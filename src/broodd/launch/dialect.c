@@ -278,7 +278,8 @@ set_pm2(const struct dialect *d, struct environment *ret)
 	set(d, ret, "pm_id", "%u", d->number);
 	set(d, ret, "name", "%s", d->launch->app->name);
 	set(d, ret, "namespace", "default");
-	set(d, ret, "exec_mode", "%s", d->launch->take == TAKE_NODE ? "cluster_mode" : "fork_mode");
+	set(d, ret, "exec_mode", "%s",
+	    d->launch->plan.delivery == DELIVERY_NODE_CLUSTER ? "cluster_mode" : "fork_mode");
 	set(d, ret, "instances", "%u", w->workers);
 	set(d, ret, "pm_exec_path", "%s", str_text(&script));
 	set(d, ret, "pm_cwd", "%s", d->launch->directory);

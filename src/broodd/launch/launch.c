@@ -348,9 +348,7 @@ is_master(const struct launch *la)
 static bool
 wants_interception(const struct launch *la)
 {
-	return la->app->take == TAKE_AUTO && !is_master(la) &&
-	       la->app->balance != BALANCE_DISPATCH && la->app->compat != COMPAT_EINHORN &&
-	       la->app->compat != COMPAT_SERVER_STARTER;
+	return socket_plan_wants_interception(la->app) && !is_master(la);
 }
 
 static bool
@@ -359,6 +357,12 @@ can_intercept(const struct launch *la)
 	bool other_user = la->change_user && la->user.uid != geteuid();
 
 	return trap_check(la->app->no_new_privs, other_user) == 0;
+}
+
+static bool
+can_preload(const struct launch *la)
+{
+	return la->app->listen_len > 0 && binder_check(la, NULL) == 0;
 }
 
 /* Refuses a command like npm, which starts the app as a child of Node, and says what to write
@@ -408,34 +412,30 @@ resolve_take(struct launch *la, struct err *e)
 	bool is_eval;
 	int r = 0;
 
-	la->take = la->app->take;
-	/* Such a program was written to inherit its sockets, whatever interpreter runs it. */
-	if (la->take == TAKE_AUTO &&
-	    (la->app->compat == COMPAT_EINHORN || la->app->compat == COMPAT_SERVER_STARTER))
-		la->take = TAKE_FDS;
-	if (la->take != TAKE_AUTO && la->take != TAKE_NODE)
+	la->context.take = socket_plan_take(la->app);
+	if (la->context.take != TAKE_AUTO && la->context.take != TAKE_NODE)
 		return 0;
 	command = follow(&trail, la->argv, la->program);
 	is_eval = command == FOLLOW_NODE && nodewords_is_node(la->argv[0]) &&
 	          nodewords_is_bare_eval(la->argv);
-	if (la->take == TAKE_AUTO && command != FOLLOW_OTHER && runs_to_its_end(la->app)) {
-		la->take = TAKE_FDS;
+	if (la->context.take == TAKE_AUTO && command != FOLLOW_OTHER && runs_to_its_end(la->app)) {
+		la->context.take = TAKE_FDS;
 		la->is_node_job = command != FOLLOW_WRAPPER;
 		command = FOLLOW_OTHER;
-	} else if (la->take == TAKE_AUTO && command == FOLLOW_WRAPPER && !trail.supervised &&
-	           wants_interception(la) && can_intercept(la))
-		la->take = TAKE_FDS;
-	else if (la->take == TAKE_AUTO)
-		la->take = command == FOLLOW_OTHER || is_eval ? TAKE_FDS : TAKE_NODE;
+	} else if (la->context.take == TAKE_AUTO && command == FOLLOW_WRAPPER &&
+	           !trail.supervised && wants_interception(la) && can_intercept(la))
+		la->context.take = TAKE_FDS;
+	else if (la->context.take == TAKE_AUTO)
+		la->context.take = command == FOLLOW_OTHER || is_eval ? TAKE_FDS : TAKE_NODE;
 	if (command == FOLLOW_WRAPPER)
 		follow_write_line(&trail, &line);
 	if (trail_failed(&trail) || str_failed(&line))
 		r = err_set(e, -ENOMEM, "out of memory");
-	else if (is_eval && la->take == TAKE_NODE)
+	else if (is_eval && la->context.take == TAKE_NODE)
 		r = err_set(e, -EINVAL,
 		    "take = node: Node does not run `node -e` as a cluster worker; remove take, or add "
 		    "an argument after the code");
-	else if (command == FOLLOW_WRAPPER && la->take == TAKE_NODE)
+	else if (command == FOLLOW_WRAPPER && la->context.take == TAKE_NODE)
 		r = refuse_wrapper(la, str_text(&line), e);
 	else if (command == FOLLOW_WRAPPER) {
 		la->direct = line;
@@ -446,25 +446,26 @@ resolve_take(struct launch *la, struct err *e)
 	return r;
 }
 
-/* Decides how a program that binds its own sockets gets those of the master. With `take = auto`,
- * workers get LISTEN_FDS, and the master also intercepts bind(): a program that uses LISTEN_FDS
- * does not call it. If calls can't be intercepted, workers load the module of `take = bind`, if
- * their program can load it. */
+/* Finds out how a program that calls bind() itself can get the master's sockets, and resolves the
+ * plan. brood-bind.so is only the fallback, so the program is inspected only if that is needed. */
 static void
 resolve_binding(struct launch *la)
 {
-	if (la->take != TAKE_FDS || !wants_interception(la))
-		return;
-	la->intercepted = can_intercept(la);
-	la->preloaded = !la->intercepted && la->app->listen_len > 0 && binder_check(la, NULL) == 0;
+	struct socket_context *ctx = &la->context;
+
+	if (ctx->take == TAKE_FDS && wants_interception(la)) {
+		ctx->can_intercept = can_intercept(la);
+		ctx->can_preload = !ctx->can_intercept && can_preload(la);
+	}
+	launch_resolve_plan(la);
 }
 
 /* Returns true if the command starts Node indirectly, and the master drains it. */
 static bool
 wraps_node(const struct launch *la)
 {
-	if (la->take == TAKE_NODE || !la->app->node_preload || la->app->drain == DRAIN_SELF ||
-	    la->app->listen_none || runs_to_its_end(la->app))
+	if (la->plan.delivery == DELIVERY_NODE_CLUSTER || !la->app->node_preload ||
+	    la->app->drain == DRAIN_SELF || la->app->listen_none || runs_to_its_end(la->app))
 		return false;
 	return la->direct.len > 0 || follow_is_wrapper(la->program) ||
 	       follow_is_wrapper(la->argv[0]) || nodewrap_is_likely(la->argv, la->program);
@@ -476,9 +477,11 @@ launch_lose_interception(struct loop *l)
 	struct launch *la;
 
 	DL_FOREACH (l->launches->all, la) {
-		la->preloaded = la->preloaded || (la->intercepted && la->app->listen_len > 0 &&
-		                                     binder_check(la, NULL) == 0);
-		la->intercepted = false;
+		if (!la->plan.intercepted)
+			continue;
+		la->context.can_intercept = false;
+		la->context.can_preload = can_preload(la);
+		launch_resolve_plan(la);
 	}
 }
 
@@ -542,7 +545,7 @@ find_files(struct launch *la, bool run_as_root, int *ret_code, struct err *e)
 		*ret_code = 78;
 	if (r == 0)
 		r = resolve_take(la, e);
-	if (r == 0 && la->take == TAKE_BIND)
+	if (r == 0 && la->context.take == TAKE_BIND)
 		r = binder_check(la, e);
 	return r;
 }
@@ -553,7 +556,7 @@ take_past(struct launch *la, const struct launch_past *past, struct err *e)
 {
 	la->directory = strdup(past->directory);
 	la->program = strdup(past->program);
-	la->take = past->take;
+	la->context.take = past->take;
 	return la->directory && la->program ? 0 : err_set(e, -ENOMEM, "out of memory");
 }
 
@@ -626,7 +629,7 @@ tell_of_preload(const struct launch *la)
 	struct str path = {0};
 	const char *file;
 
-	if (la->take != TAKE_NODE || !la->app->node_preload)
+	if (la->plan.delivery != DELIVERY_NODE_CLUSTER || !la->app->node_preload)
 		return;
 	file = launch_libexec("node-preload.cjs", &path);
 	if (access(file, R_OK) != 0)

@@ -77,9 +77,11 @@ int launch_fill_probe(struct loop *l, struct launch *launch, char *const *argv,
 /* The same without a program, arguments and descriptors, for a command that somebody else starts. */
 int launch_fill_context(
     struct loop *l, struct launch *launch, unsigned generation, struct spawn_spec *ret);
-/* Returns true if the app's workers have seats: it has TCP listeners, all of them steered, or a
- * worker may ask for one later (Node, intercepted). */
-bool launch_is_steered(const struct launch *launch);
+/* Returns how the workers get their sockets. The plan lives as long as the launch, and only
+ * launch_lose_interception() changes it. */
+const struct socket_plan *launch_plan(const struct launch *launch);
+#define launch_is_node(launch)        (launch_plan(launch)->asks_to_listen)
+#define launch_is_intercepted(launch) (launch_plan(launch)->intercepted)
 /* Returns true if the socket of the key `offer` is open for the workers of `launch`. */
 bool launch_is_offered(const struct launch *launch);
 /* Shuts down the socket of the key `offer`, because no worker accepts on it. This also ends the
@@ -95,10 +97,6 @@ void launch_narrow_listener(struct loop *l, struct launch *launch, size_t i, con
 /* Puts listener `first` ahead of `second`, which a worker asked for. Probes use the first one. */
 void launch_prefer_listener(
     struct launch *launch, const struct listener *first, const struct listener *second);
-/* Returns true if the workers speak the protocol of Node's cluster. */
-bool launch_is_node(const struct launch *launch);
-/* Returns true if the master intercepts bind() and listen() of the workers. */
-bool launch_is_intercepted(const struct launch *launch);
 /* Returns true if the workers go on when the master is killed (key `orphans`). */
 bool launch_outlives_master(const struct loop *l, const struct conf_app *app);
 /* Stops the interception for all launches, because it failed for one worker. Programs that can load

@@ -11,6 +11,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "broodd/conf/socketplan.h"
 #include "lib/util/str.h"
 #include "broodd/conf/conf.h"
 #include "broodd/launch/dialect.h"
@@ -35,20 +36,17 @@ struct launch {
 	cpu_set_t cpus;			/* cpu_affinity: the CPUs of the list, or those that auto
 					 * deals out */
 	struct pinned files;		/* program, directory and files of the command */
-	enum conf_take take;		/* never TAKE_AUTO */
+	struct socket_context context; /* its `take` is never TAKE_AUTO */
+	struct socket_plan plan; /* resolved from app and context */
 	struct str direct; /* the command is a wrapper such as npm, and this one would
 					 * start its program directly; empty = none is known */
 	bool is_node_job;		/* a Node program that runs to its end: it has process.send(),
 					 * but is no worker of a cluster, which Node would keep alive */
 	bool wraps_node; /* a wrapper or shell starts Node, which gets the preload script */
-	bool intercepted;		/* the master intercepts bind() and listen() of its
-					 * workers */
-	bool preloaded;			/* not intercepted: workers get brood-bind.so as well as
-					 * LISTEN_FDS */
-	bool may_steer;			/* NODE, intercepted: an address that a worker asks for
+	bool may_steer; /* plan.picks_addresses: an address that a worker asks for
 					 * later will be steered */
 	/* The listeners of the workers: first those of the configuration (app->listen_len), then
-	 * those that workers asked for (NODE, intercepted). At most CONF_LISTENERS_MAX. */
+	 * those that workers asked for (plan.picks_addresses). At most CONF_LISTENERS_MAX. */
 	const struct conf_listen **listen;
 	struct listener **listeners;
 	size_t listeners_len;
@@ -111,8 +109,9 @@ bool launch_is_given(const struct launch *la, size_t listener);
 /* Returns true if a worker gets listeners[listener] as a descriptor; these descriptors are 3, 4,
  * ... */
 bool launch_is_inherited(const struct launch *la, size_t listener);
-/* Returns true if sockets are non-blocking when a worker gets them. */
-bool launch_is_nonblocking(const struct launch *la);
+/* Resolves la->plan. Call this when la->context or the shape of the listeners has changed. */
+void launch_resolve_plan(struct launch *la);
+#define launch_is_nonblocking(la) ((la)->plan.nonblocking)
 /* Adds a listener that a worker asked for; conf is copied. *ret is the listener that la already has
  * for the address, or a new one, which is monitored and steered like the others of the app. Returns
  * 0, or a negative errno with a text: -EADDRINUSE, -EACCES, -EADDRNOTAVAIL..., -EMFILE beyond

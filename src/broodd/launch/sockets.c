@@ -27,8 +27,10 @@ tell_shared(struct loop *l, const char *why)
 	    "%s: balance = even, sticky and cpu are one socket for all workers of an app", why);
 }
 
-bool
-launch_is_steered(const struct launch *la)
+/* Returns true if the launch has TCP listeners and all are steered, or if the one that a worker may ask
+ * for later will be. */
+static bool
+is_steered(const struct launch *la)
 {
 	bool steered = false;
 
@@ -42,24 +44,17 @@ launch_is_steered(const struct launch *la)
 	return steered || la->may_steer;
 }
 
-bool
-launch_is_node(const struct launch *la)
+void
+launch_resolve_plan(struct launch *la)
 {
-	return la->take == TAKE_NODE;
+	la->context.can_steer = is_steered(la);
+	la->plan = socket_plan_resolve(la->app, &la->context);
 }
 
-bool
-launch_is_intercepted(const struct launch *la)
+const struct socket_plan *
+launch_plan(const struct launch *la)
 {
-	return la->intercepted;
-}
-
-bool
-launch_is_nonblocking(const struct launch *la)
-{
-	if (la->app->nonblocking != TRI_AUTO)
-		return la->app->nonblocking == TRI_YES;
-	return la->take == TAKE_NODE || la->take == TAKE_BIND;
+	return &la->plan;
 }
 
 /* Refuses an app that has steered and shared addresses, because nobody would steer the former. This
@@ -67,7 +62,7 @@ launch_is_nonblocking(const struct launch *la)
 static int
 check_shapes(const struct launch *la, struct err *e)
 {
-	for (size_t i = 0; i < la->listeners_len && !launch_is_steered(la); i++)
+	for (size_t i = 0; i < la->listeners_len && !is_steered(la); i++)
 		if (la->listeners[i]->shape == LISTENER_STEERED)
 			return err_set(e, -EINVAL,
 			    "listen = %s: it is open with sockets for each worker, and another "
@@ -96,7 +91,8 @@ is_offer_vain(const struct loop *l, const struct launch *la)
 {
 	const struct app *a = core_find_app(l->core, la->app->name);
 
-	return la->take != TAKE_FDS || (a && (a->kind == KIND_JOB || a->kind == KIND_BINDS));
+	return la->context.take != TAKE_FDS ||
+	       (a && (a->kind == KIND_JOB || a->kind == KIND_BINDS));
 }
 
 /* Opens the socket of the key `offer`. The user did not ask for that address, so if it is taken,
@@ -117,8 +113,8 @@ open_offer(struct loop *l, struct launch *la, unsigned workers)
 	if (!l->launches->takes_over && known && !launches_serve(l, la->app->name, known))
 		return; /* another app has it */
 	copy = conf_listen_copy(conf);
-	if (!copy || listener_get(t, la->app, copy, launch_is_nonblocking(la), workers, &la->offer,
-	                 NULL) < 0) {
+	if (!copy ||
+	    listener_get(t, la->app, copy, la->plan.nonblocking, workers, &la->offer, NULL) < 0) {
 		conf_listen_free(copy);
 		return;
 	}
@@ -206,7 +202,7 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 
 		before[n] = known ? known->len : 0;
 		la->listen[n] = &app->listen[n];
-		r = listener_get(t, app, la->listen[n], launch_is_nonblocking(la),
+		r = listener_get(t, app, la->listen[n], la->plan.nonblocking,
 		    keeps ? known->len : workers, &la->listeners[n], e);
 		if (r == 0 && t->why_shared)
 			tell_shared(l, t->why_shared);
@@ -214,8 +210,7 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 	if (r == 0) {
 		la->listeners_len = n;
 		la->may_steer =
-		    (la->take == TAKE_NODE || la->intercepted) && n == 0 &&
-		    listeners_may_steer(t, app, workers);
+		    la->plan.picks_addresses && n == 0 && listeners_may_steer(t, app, workers);
 		r = check_shapes(la, e);
 	}
 	if (r == 0) {
@@ -223,6 +218,7 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 		for (size_t i = 0; i < n; i++)
 			take_over_slots(l, la, la->listeners[i]);
 		open_offer(l, la, workers);
+		launch_resolve_plan(la);
 		la->port = choose_port(l, la);
 		return 0;
 	}
@@ -324,7 +320,7 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	if (!copy)
 		return err_set(e, -ENOMEM, "out of memory");
 	t->cpus = l->ctl.cpus;
-	r = listener_get(t, la->app, copy, launch_is_nonblocking(la),
+	r = listener_get(t, la->app, copy, la->plan.nonblocking,
 	    a && a->slots_len > 0 ? a->slots_len : 1, &la->listeners[n], e);
 	if (r < 0) {
 		conf_listen_free(copy);

@@ -69,9 +69,9 @@ fill_argv(struct scratch *s, const struct launch *la, unsigned slot, unsigned ge
 bool
 launch_is_inherited(const struct launch *la, size_t listener)
 {
-	if (la->take == TAKE_NODE || !launch_is_given(la, listener))
+	if (!la->plan.inherits || !launch_is_given(la, listener))
 		return false;
-	return la->app->balance != BALANCE_DISPATCH || la->listen[listener]->kind == LISTEN_UDP;
+	return la->plan.topology != TOPOLOGY_DISPATCHED || la->listen[listener]->kind == LISTEN_UDP;
 }
 
 /* stdin = open */
@@ -99,6 +99,7 @@ fill_fds(struct launch_table *t, const struct launch *la, const struct launch_wo
 {
 	size_t listeners = la->listeners_len;
 	int wanted = w->ready_fd >= 0 ? la->app->ready_fd : -1;
+	bool twice = la->plan.listen_fds && la->plan.preloads;
 	int *fds, n = 3;
 
 	fds = t->scratch.fds =
@@ -108,7 +109,7 @@ fill_fds(struct launch_table *t, const struct launch *la, const struct launch_wo
 	fds[0] = la->app->input == INPUT_OPEN ? open_input(&t->scratch) : t->null_fd;
 	if (fds[0] < 0)
 		return fds[0];
-	if (la->take == TAKE_STDIN && listeners > 0)
+	if (la->plan.delivery == DELIVERY_STDIN && listeners > 0)
 		fds[0] = listener_fd(la->listeners[0], w->home, w->seat);
 	fds[1] = w->out_fd;
 	fds[2] = w->err_fd;
@@ -117,14 +118,14 @@ fill_fds(struct launch_table *t, const struct launch *la, const struct launch_wo
 			fds[n++] = listener_fd(la->listeners[i], w->home, w->seat);
 	/* When Node executes another program, it closes only low descriptors. So its channel comes
 	 * before the descriptor for readiness. */
-	if (n == wanted && la->take != TAKE_NODE)
+	if (n == wanted && la->plan.delivery != DELIVERY_NODE_CLUSTER)
 		fds[n++] = w->ready_fd;
 	ret->channel = n;
 	fds[n++] = w->channel_fd;
 	while (wanted >= n)
 		fds[n] = n == wanted ? w->ready_fd : t->null_fd, n++;
-	ret->bound = la->preloaded ? n : 3;
-	for (size_t i = 0; la->preloaded && i < listeners; i++)
+	ret->bound = twice ? n : 3;
+	for (size_t i = 0; twice && i < listeners; i++)
 		fds[n++] = listener_fd(la->listeners[i], w->home, w->seat);
 	*ret_len = n;
 	return 0;
@@ -165,14 +166,6 @@ add_pid_var(struct scratch *s, const char *name)
 	           : NULL;
 }
 
-/* Returns true if workers get LISTEN_FDS. Node programs ask for their sockets on the channel, and
- * with `take = bind` the program calls bind(). */
-static bool
-has_listen_vars(const struct launch *la)
-{
-	return la->take != TAKE_NODE && la->take != TAKE_BIND;
-}
-
 static void
 add_port(struct scratch *s, const struct launch *la)
 {
@@ -189,7 +182,7 @@ add_listener_vars(struct scratch *s, const struct launch *la, struct spawn_spec 
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (launch_is_inherited(la, i))
 			str_addf(&names, "%s%s", n++ > 0 ? ":" : "", la->listen[i]->name);
-	if (has_listen_vars(la)) {
+	if (la->plan.listen_fds) {
 		spec->listen_pid = add_pid_var(s, "LISTEN_PID");
 		add_var(s, 0, "LISTEN_FDS=%zu", n);
 		add_var(s, 0, "LISTEN_FDNAMES=%s", str_text(&names));
@@ -282,8 +275,8 @@ add_preload(struct scratch *s, const struct launch *la)
 	struct str path = {0}, word = {0};
 	const char *file;
 
-	if ((la->take != TAKE_NODE && !la->wraps_node) || !la->app->node_preload ||
-	    has_early_permissions(la))
+	if ((la->plan.delivery != DELIVERY_NODE_CLUSTER && !la->wraps_node) ||
+	    !la->app->node_preload || has_early_permissions(la))
 		return;
 	file = launch_libexec("node-preload.cjs", &path);
 	if (!str_failed(&path) && access(file, R_OK) != 0) {
@@ -378,7 +371,7 @@ add_binder(struct scratch *s, const struct launch *la, const struct numbers *num
 	struct str text = {0}, module = {0};
 	int fd = numbers->bound;
 
-	if (la->take != TAKE_BIND && !la->preloaded)
+	if (!la->plan.preloads)
 		return;
 	for (size_t i = 0; i < la->listeners_len; i++) {
 		str_addf(&text, "%04d=", fd++);
@@ -438,7 +431,7 @@ add_brood_vars(
 	add_app_vars(s, la, w->generation);
 	add_number_vars(s, la, w);
 	add_var(s, 0, "BROOD_CHANNEL_FD=%d", channel);
-	if (la->app->balance == BALANCE_DISPATCH)
+	if (la->plan.topology == TOPOLOGY_DISPATCHED)
 		add_var(s, 0, "BROOD_DISPATCH=1");
 	if (la->app->message_max != MESSAGE_MAX_DEFAULT)
 		add_var(s, 0, "BROOD_MESSAGE_MAX=%zu", la->app->message_max);
@@ -465,11 +458,12 @@ add_notify_vars(struct scratch *s, const struct launch *la, const struct launch_
 static void
 add_node_vars(struct scratch *s, const struct launch *la, unsigned worker, int channel)
 {
-	if (la->take != TAKE_NODE && la->app->compat != COMPAT_PM2 && !la->is_node_job)
+	if (la->plan.delivery != DELIVERY_NODE_CLUSTER && la->app->compat != COMPAT_PM2 &&
+	    !la->is_node_job)
 		return;
 	add_var(s, 0, "NODE_CHANNEL_FD=%d", channel);
 	add_var(s, 0, "NODE_CHANNEL_SERIALIZATION_MODE=json");
-	if (la->take == TAKE_NODE)
+	if (la->plan.delivery == DELIVERY_NODE_CLUSTER)
 		add_var(s, 0, "NODE_UNIQUE_ID=%u", worker);
 }
 

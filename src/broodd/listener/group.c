@@ -130,12 +130,12 @@ listener_open_plug(struct listener *ls, uint16_t now)
 }
 
 static enum steer_by
-steer_by(enum conf_balance balance)
+steer_by(enum socket_affinity affinity)
 {
-	switch (balance) {
-	case BALANCE_STICKY:
+	switch (affinity) {
+	case AFFINITY_CLIENT:
 		return STEER_BY_SOURCE;
-	case BALANCE_CPU:
+	case AFFINITY_CPU:
 		return STEER_BY_CPU;
 	default:
 		return STEER_BY_RANDOM;
@@ -161,11 +161,11 @@ identify(const struct steer_spec *spec)
 }
 
 int
-listener_steer(struct listener *ls, enum conf_balance balance, const uint16_t *targets,
+listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_t *targets,
     unsigned targets_len, const uint16_t *slots, unsigned slots_len)
 {
 	struct steer_spec spec = {
-	    .by = steer_by(balance),
+	    .by = steer_by(affinity),
 	    .targets = targets,
 	    .targets_len = targets_len,
 	    .slots = slots,

@@ -255,12 +255,11 @@ shape_asked(const struct conf_app *app, const struct conf_listen *conf)
 {
 	if (conf->kind != LISTEN_TCP)
 		return LISTENER_ONE;
-	switch (app->balance) {
-	case BALANCE_KERNEL:
+	switch (socket_plan_topology(app)) {
+	case TOPOLOGY_HASHED:
 		return LISTENER_PER_SLOT;
-	case BALANCE_EVEN:
-	case BALANCE_STICKY:
-	case BALANCE_CPU:
+	case TOPOLOGY_STEERED:
+	case TOPOLOGY_PAIRED:
 		return LISTENER_STEERED;
 	default:
 		return LISTENER_ONE;

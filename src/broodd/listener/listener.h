@@ -30,6 +30,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "broodd/conf/socketplan.h"
 #include "lib/util/hash.h"
 #include "broodd/conf/conf.h"
 #include "lib/reuseport/steer.h"
@@ -198,7 +199,7 @@ int listener_open_plug(struct listener *ls, uint16_t now);
  * which are places in the group; slots[i] is the place of slot i in use, for connections that the
  * master opens to one slot. If the program would be too long, it covers fewer of them. Returns 0 or a
  * negative errno. */
-int listener_steer(struct listener *ls, enum conf_balance balance, const uint16_t *targets,
+int listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_t *targets,
     unsigned targets_len, const uint16_t *slots, unsigned slots_len);
 
 /* Adds the address of conf in the form that brood-bind.so reads, "tcp:127.0.0.1:8080?as=3000".

@@ -595,10 +595,10 @@ is_to_be_watched(const struct probe *p, const struct aim *aim)
 	if (p->kind != PROBE_ACCEPT || w->state != WORKER_STARTING ||
 	    aim->conf->ready != READY_AUTO)
 		return false;
-	return !aim->listener || w->covered ||
-	       (w->said != 0 && !w->app->ever_ready &&
-	           (!w->generation->offered || appkind_ignores_offer(w)) &&
-	           age_ms < CORE_SHOW_MS && age_ms < aim->conf->ready_timeout_ms / 2);
+	return !aim->listener || w->startup.covered ||
+	       (w->startup.signs != 0 && !w->app->ever_ready &&
+	           (!w->generation->offered || appkind_ignores_offer(w)) && age_ms < CORE_SHOW_MS &&
+	           age_ms < aim->conf->ready_timeout_ms / 2);
 }
 
 static void

@@ -70,8 +70,8 @@ launch_save(const struct launch *la)
 		if (!launch_is_given(la, i))
 			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
 	return json_pack("{s:o, s:o, s:i, s:o, s:i}", "directory", fields_text(la->directory),
-	    "program", fields_text(la->program), "take", (int)la->take, "asked", asked, "port",
-	    (int)la->port);
+	    "program", fields_text(la->program), "take", (int)la->context.take, "asked", asked,
+	    "port", (int)la->port);
 }
 
 /* Opens an address that workers asked for, which is open. */
@@ -136,5 +136,6 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	{
 		ask_again(l, *ret, json_string_value(text));
 	}
+	launch_resolve_plan(*ret);
 	return 0;
 }

@@ -382,7 +382,7 @@ take_beat(struct proc *p, const struct msg *m)
 	};
 
 	note_beat(&p->report, m);
-	if (w && w->most_requests > 0 && m->requests >= w->most_requests)
+	if (w && w->serving.max_requests > 0 && m->requests >= w->serving.max_requests)
 		loop_step(p->loop, &ev);
 }
 
