@@ -14,6 +14,7 @@
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <utlist.h>
 #include <uv.h>
@@ -24,6 +25,7 @@
 #include "lib/util/fnv.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
+#include "lib/util/respawn.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
@@ -58,6 +60,8 @@ struct filewatch {
 	char *const *patterns;
 	char directory[2 * PATH_MAX]; /* absolute */
 	pid_t helper; /* 0 = has ended */
+	bool was_killed, has_closed; /* the helper; its reports have ended */
+	struct respawn respawn;
 	int hold; /* the helper ends when this is closed */
 	int reports;
 	uv_poll_t poll;
@@ -206,6 +210,41 @@ end_watch(struct filewatch *w)
 	fd_close(&w->reports);
 }
 
+static int start_watch(
+    struct loop *l, struct conf *conf, const struct conf_app *app, const char *directory);
+
+static void
+on_respawn(uv_timer_t *timer)
+{
+	struct filewatch *w = timer->data;
+	const struct log_who who = {.app = w->app, .slot = -1};
+	int r = start_watch(w->loop, w->conf, conf_find_app(w->conf, w->app), w->directory);
+
+	if (r == 0)
+		w->loop->master->filewatches->respawn = w->respawn;
+	else
+		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who,
+		    "files are not watched: %s: %s", w->directory, strerror(-r));
+	end_watch(w);
+}
+
+/* The helper has ended, and all of its reports have been read. One that exited by itself would do so again. */
+static void
+on_helper_gone(struct filewatch *w)
+{
+	const struct log_who who = {.app = w->app, .slot = -1};
+
+	tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who, "%s",
+	    w->was_killed
+	        ? "the file watcher was killed; starting a new one"
+	        : "files are not watched until the next reload: the file watcher has exited");
+	if (w->was_killed)
+		(void)uv_timer_start(
+		    &w->delay, on_respawn, respawn_delay_ms(&w->respawn, clock_now_us()), 0);
+	else
+		end_watch(w);
+}
+
 /* Returns false when the helper has ended. */
 static bool
 read_reports(struct filewatch *w)
@@ -226,11 +265,10 @@ on_reports(uv_poll_t *h, int status, int events)
 
 	(void)events;
 	if (status < 0 || !read_reports(w)) {
-		const struct log_who who = {.app = w->app, .slot = -1};
-
-		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who,
-		    "files are not watched until the next reload: the process for it has ended");
-		end_watch(w);
+		(void)uv_poll_stop(h);
+		w->has_closed = true;
+		if (w->helper == 0)
+			on_helper_gone(w);
 		return;
 	}
 	while (w->reports >= 0 && (end = memchr(w->line, '\n', w->len))) {
@@ -255,8 +293,10 @@ on_helper_exit(void *arg, pid_t pid, int wait_status)
 	struct filewatch *w = arg;
 
 	(void)pid;
-	(void)wait_status;
-	w->helper = 0; /* the end of its reports says the rest */
+	w->helper = 0;
+	w->was_killed = WIFSIGNALED(wait_status);
+	if (w->has_closed)
+		on_helper_gone(w);
 }
 
 static int

@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "lib/util/fd.h"
@@ -20,7 +19,9 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
-#include "broodd/worker/process.h"
+#include "broodd/upgrade/recovery.h"
+#include "broodd/worker/tracked.h"
+#include "lib/proto/fields.h"
 #include "lib/linux/memfile.h"
 #include "lib/spawn/spawn.h"
 
@@ -33,11 +34,11 @@ struct hook {
 	char *name;
 	struct str lines; /* events for the next start */
 	unsigned lost; /* events that had no room */
-	pid_t pid; /* 0: not running */
-	int status_fd; /* reports why the exec failed */
+	struct tracked *process; /* NULL: not running */
 	int said_fd; /* standard error */
 	bool timed_out;
 	uint64_t started_ms; /* uv_now() of the last start; 0 = never */
+	uint64_t timeout_ms; /* of the program that is running */
 	uv_timer_t timer; /* for the next start, or for the timeout of a program that runs */
 };
 
@@ -99,7 +100,7 @@ find_or_add(struct loop *l, const char *name)
 		return NULL;
 	}
 	h->loop = l;
-	h->status_fd = h->said_fd = -1;
+	h->said_fd = -1;
 	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
 	h->timer.data = h;
 	h->next = l->master->hooks;
@@ -161,49 +162,44 @@ tell_failure(struct hook *h, const char *what, const char *said)
 
 static void plan(struct hook *h);
 
+/* Forgets the program. If it is still running, it goes on without the master. */
 static void
-on_exit_of_hook(void *arg, pid_t pid, int wait_status)
+leave(struct hook *h)
+{
+	tracked_free(h->process);
+	h->process = NULL;
+	fd_close(&h->said_fd);
+}
+
+static void
+on_exit_of_hook(void *arg, int wait_status)
 {
 	struct str said = {0}, what = {0};
 	struct hook *h = arg;
 
-	(void)pid;
 	(void)uv_timer_stop(&h->timer);
-	h->pid = 0;
 	memfile_add_last_line(h->said_fd, &said);
 	if (h->timed_out) {
 		tell_failure(h, "killed at its timeout", str_text(&said));
 	} else if (wait_status != 0) {
-		spawn_add_end(&what, h->status_fd, wait_status);
+		tracked_add_end(h->process, wait_status, &what);
 		tell_failure(h, str_text(&what), str_text(&said));
 	}
 	str_free(&what);
 	str_free(&said);
-	fd_close(&h->status_fd);
-	fd_close(&h->said_fd);
+	leave(h);
 	plan(h);
+	recovery_touch(h->loop);
 }
 
 /* Starts the program at path with fds as its descriptors 0, 1 and 2. */
 static int
 start_program(struct hook *h, const struct conf_hook *conf, const char *path, const int fds[3])
 {
-	const struct spawn_spec spec =
-	    spawn_plain(path, conf->argv, h->loop->options.environ, fds, 3);
-	struct spawn_result result;
-	int error = spawn_process(&spec, &result);
+	struct spawn_spec spec = spawn_plain(path, conf->argv, h->loop->options.environ, fds, 3);
 
-	if (error < 0)
-		return error;
-	error = procs_add_helper(h->loop, result.pid, on_exit_of_hook, h);
-	if (error < 0) {
-		(void)kill(result.pid, SIGKILL); /* the master would not hear of its end */
-		fd_close(&result.status_fd);
-		return error;
-	}
-	h->pid = result.pid;
-	h->status_fd = result.status_fd;
-	return 0;
+	spec.is_gated = recovery_is_active(h->loop);
+	return tracked_start(h->loop, &spec, on_exit_of_hook, h, &h->process);
 }
 
 static void
@@ -230,6 +226,7 @@ start(struct hook *h, const struct conf_hook *conf)
 		tell_failure(h, conf->argv[0], strerror(-error));
 		return;
 	}
+	h->timeout_ms = conf->timeout_ms;
 	(void)uv_timer_start(&h->timer, on_timer, conf->timeout_ms, 0);
 }
 
@@ -241,7 +238,7 @@ plan(struct hook *h)
 	const struct conf_hook *conf = conf_of(h);
 	uint64_t now_ms = uv_now(&h->loop->uv), due_ms;
 
-	if (h->pid > 0 || h->lines.len == 0 || !conf)
+	if (h->process || h->lines.len == 0 || !conf)
 		return;
 	due_ms = h->started_ms > 0 ? h->started_ms + conf->pause_ms : 0;
 	(void)uv_timer_start(&h->timer, on_timer, due_ms > now_ms ? due_ms - now_ms : 0, 0);
@@ -254,12 +251,15 @@ on_timer(uv_timer_t *timer)
 	const struct conf_hook *conf = conf_of(h);
 
 	/* The hook leads a session, so the signal also reaches the processes that it started. */
-	if (h->pid > 0)
-		h->timed_out = kill(-h->pid, SIGKILL) == 0;
-	else if (conf)
+	if (h->process) {
+		h->timed_out = true;
+		tracked_signal(h->process, SIGKILL);
+	} else if (conf) {
 		start(h, conf);
-	else
+	} else {
 		str_free(&h->lines); /* a reload removed the section */
+	}
+	recovery_touch(h->loop);
 }
 
 void
@@ -275,8 +275,76 @@ hooks_on_event(struct loop *l, const struct journal_event *e)
 			continue;
 		add_event(h, e);
 		plan(h);
+		recovery_touch(l);
 	}
 }
+
+/* --- snapshot --------------------------------------------------------------------------------- */
+
+static const struct field hook_fields[] = {
+    FIELD_OF(struct hook, "lost", lost, FIELD_UINT, UINT32_MAX),
+    FIELD_OF(struct hook, "timed_out", timed_out, FIELD_BOOL, 0),
+    FIELD_OF(struct hook, "started_ms", started_ms, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct hook, "timeout_ms", timeout_ms, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct hook, "said_fd", said_fd, FIELD_INT, 0),
+};
+
+#define HOOK_FIELDS (sizeof(hook_fields) / sizeof(*hook_fields))
+
+json_t *
+hooks_save(const struct loop *l)
+{
+	json_t *list = json_array();
+
+	for (const struct hook *h = l->master->hooks; h; h = h->next) {
+		json_t *o = json_pack("{s:s, s:o, s:o*}", "name", h->name, "events",
+		    fields_text(str_text(&h->lines)), "process",
+		    h->process ? tracked_save(h->process) : NULL);
+
+		fields_save(o, hook_fields, HOOK_FIELDS, h);
+		(void)json_array_append_new(list, o);
+	}
+	return list;
+}
+
+static void
+load_hook(struct hook *h, const json_t *o, bool is_child)
+{
+	const char *events = json_string_value(json_object_get(o, "events"));
+	uint64_t now_ms = uv_now(&h->loop->uv), due_ms;
+
+	(void)fields_load(o, hook_fields, HOOK_FIELDS, h);
+	str_add(&h->lines, events ? events : "");
+	h->process =
+	    tracked_load(h->loop, json_object_get(o, "process"), is_child, on_exit_of_hook, h);
+	if (!h->process) {
+		leave(h);
+		plan(h);
+		return;
+	}
+	due_ms = h->started_ms + h->timeout_ms;
+	(void)uv_timer_start(
+	    &h->timer, on_timer, due_ms > now_ms ? due_ms - now_ms : TRACKED_OVERDUE_MS, 0);
+}
+
+void
+hooks_load(struct loop *l, const json_t *list, bool is_child)
+{
+	const json_t *o;
+	size_t i;
+
+	uv_update_time(&l->uv);
+	json_array_foreach(list, i, o)
+	{
+		const char *name = json_string_value(json_object_get(o, "name"));
+		struct hook *h = name ? find_or_add(l, name) : NULL;
+
+		if (h)
+			load_hook(h, o, is_child);
+	}
+}
+
+/* --- the end ---------------------------------------------------------------------------------- */
 
 static void
 on_closed(uv_handle_t *handle)
@@ -286,17 +354,6 @@ on_closed(uv_handle_t *handle)
 	str_free(&h->lines);
 	mem_free(h->name);
 	mem_free(h);
-}
-
-/* Lets the program run on without the master. */
-static void
-leave(struct hook *h)
-{
-	if (h->pid > 0)
-		procs_forget_helper(h->loop, h->pid);
-	h->pid = 0;
-	fd_close(&h->status_fd);
-	fd_close(&h->said_fd);
 }
 
 void

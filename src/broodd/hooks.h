@@ -6,11 +6,18 @@
 #ifndef BROOD_MASTER_HOOKS_H
 #define BROOD_MASTER_HOOKS_H
 
+#include <jansson.h>
+#include <stdbool.h>
+
 struct loop;
 struct journal_event;
 
 /* Gives the event to the hooks that want it. */
 void hooks_on_event(struct loop *l, const struct journal_event *e);
+/* Returns the queued events and the running programs for the snapshot, as a new reference. */
+json_t *hooks_save(const struct loop *l);
+/* Takes them over, with their pauses and timeouts. list may be NULL. is_child is as in tracked_load(). */
+void hooks_load(struct loop *l, const json_t *list, bool is_child);
 /* Starts those for which events wait. Hooks that run go on by themselves. */
 void hooks_done(struct loop *l);
 

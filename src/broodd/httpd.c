@@ -12,7 +12,9 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "lib/util/clock.h"
 #include "lib/util/fd.h"
+#include "lib/util/respawn.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/conf/conf.h"
@@ -39,7 +41,8 @@ struct httpd {
 	int said_fd; /* standard error */
 	bool replaced; /* it was killed to make room for the next */
 	uint64_t started_ms; /* uv_now() */
-	uint64_t pause_ms; /* before the next start after a death */
+	uint64_t pause_ms; /* before the next start after a failure */
+	struct respawn respawn;
 	uv_timer_t timer;
 };
 
@@ -60,11 +63,18 @@ is_same(const struct conf_http *a, const struct conf_http *b)
 
 /* Says that the process ended or could not start, and when the next one is started. */
 static void
-start_later(struct httpd *h, const char *what, const char *said)
+start_after(struct httpd *h, uint64_t pause_ms, const char *what, const char *said)
 {
 	tell(h->loop, LOG_LEVEL_WARN, "http_exit", NULL, "brood-httpd: %s%s%s; again in %u s", what,
-	    said[0] ? ": " : "", said, (unsigned)(h->pause_ms / 1000));
-	(void)uv_timer_start(&h->timer, on_timer, h->pause_ms, 0);
+	    said[0] ? ": " : "", said, (unsigned)(pause_ms / 1000));
+	(void)uv_timer_start(&h->timer, on_timer, pause_ms, 0);
+}
+
+/* For a process that gave up, for example because its address is in use. */
+static void
+start_later(struct httpd *h, const char *what, const char *said)
+{
+	start_after(h, h->pause_ms, what, said);
 	h->pause_ms = h->pause_ms * 2 < PAUSE_MAX_MS ? h->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
@@ -77,7 +87,11 @@ tell_exit(struct httpd *h, int wait_status)
 		h->pause_ms = PAUSE_MIN_MS;
 	memfile_add_last_line(h->said_fd, &said);
 	spawn_add_end(&what, h->status_fd, wait_status);
-	start_later(h, str_text(&what), str_text(&said));
+	if (WIFSIGNALED(wait_status))
+		start_after(h, respawn_delay_ms(&h->respawn, clock_now_us()), str_text(&what),
+		    str_text(&said));
+	else
+		start_later(h, str_text(&what), str_text(&said));
 	str_free(&what);
 	str_free(&said);
 }

@@ -164,6 +164,7 @@ static const struct control_host control_host = {
     .plan_changes = configure_plan,
     .apply_changes = configure_apply,
     .upgrade = upgrade_begin,
+    .before_writing = recovery_commit,
 };
 
 static int
@@ -427,9 +428,10 @@ on_event(struct loop *l, const struct journal_event *e)
 }
 
 static void
-on_step(struct loop *l)
+on_step(struct loop *l, const struct event *ev)
 {
 	manager_touch(l);
+	recovery_note_event(l, ev);
 	recovery_settle(l);
 }
 
@@ -439,6 +441,7 @@ static const struct loop_host loop_host = {
     .on_event = on_event,
     .restore_run_dir = restore_run_dir,
     .restore_soon = restore_soon,
+    .on_keeper_lost = recovery_on_keeper_lost,
 };
 
 int
@@ -470,8 +473,8 @@ loop_main(const struct loop_options *options, struct conf *conf)
 	l.uv.data = &l;
 	(void)uv_timer_init(&l.uv, &l.timer); /* cannot fail */
 	r = init_all(&l, conf, &code, &e);
-	if (r == 0 && !l.ending && !options->inherited)
-		recovery_init(&l);
+	if (r == 0 && !l.ending && !options->inherited && (r = recovery_init(&l)) < 0)
+		(void)err_set(&e, r, "out of memory");
 	if (r == 0 && !l.ending)
 		r = options->inherited ? takeover_apps(&l, &e) : first_start(&l, conf, &code, &e);
 	if (r < 0) {

@@ -11,6 +11,7 @@
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
+#include "broodd/upgrade/record.h"
 #include "broodd/worker/appcommand.h"
 
 struct running_release {
@@ -44,10 +45,29 @@ on_end(void *arg, bool ok, const char *what)
 	mem_free(r);
 }
 
+/* The record has its commands only during the takeover. Returns NULL if the previous master started none. */
+static const json_t *
+find_saved(const json_t *record, const char *app)
+{
+	const json_t *o;
+	size_t i;
+
+	json_array_foreach(json_object_get(record, "releases"), i, o)
+	{
+		const char *name = json_string_value(json_object_get(o, "release_of"));
+
+		if (name && strcmp(name, app) == 0)
+			return o;
+	}
+	return NULL;
+}
+
 void
 releases_run(struct loop *l, const struct action *a)
 {
 	const struct conf_app *conf = launch_conf(a->launch);
+	const json_t *record = l->options.inherited;
+	const json_t *saved = find_saved(record, a->app);
 	struct running_release *r = mem_calloc(1, sizeof(*r));
 	const struct app_command_spec spec = {
 	    .launch = a->launch,
@@ -58,7 +78,9 @@ releases_run(struct loop *l, const struct action *a)
 	    .arg = r,
 	};
 
-	if (r)
+	if (r && saved)
+		r->command = app_command_load(l, &spec, saved, !record_is_of_killed(record));
+	else if (r)
 		r->command = app_command_start(l, &spec);
 	if (!r || !r->command) {
 		mem_free(r);
@@ -77,6 +99,21 @@ releases_end(struct loop *l, const struct action *a)
 	for (struct running_release *r = l->master->releases; r; r = r->next)
 		if (strcmp(r->app, a->app) == 0)
 			app_command_end(r->command, a->end_command.now);
+}
+
+json_t *
+releases_save(const struct loop *l)
+{
+	json_t *list = json_array();
+
+	for (const struct running_release *r = l->master->releases; r; r = r->next) {
+		json_t *o = app_command_save(r->command);
+
+		if (o)
+			(void)json_object_set_new(o, "release_of", json_string(r->app));
+		(void)json_array_append_new(list, o);
+	}
+	return list;
 }
 
 void

@@ -367,3 +367,111 @@ END
 	answers
 	shut_down
 }
+
+other_keeper() {
+	local now
+
+	now=$(find_keeper) && [ "$now" != "$1" ] && keeper_knows web
+}
+
+@test "a keeper that is killed is replaced, and the next one recovers the master" {
+	web
+	retry_until 20 keeper_knows web
+	workers=$(ctl pid web)
+	for _ in 1 2 3; do
+		keeper=$(find_keeper)
+		kill -KILL "$keeper"
+		retry_until 20 other_keeper "$keeper"
+	done
+	replace_master
+	[ "$(ctl pid web)" = "$workers" ]
+	shut_down
+}
+
+# A program that notes its start, kills the master if $T/victim names one, and runs until $T/finish exists.
+write_task() {
+	cat > "$T/task" <<- END
+		#!/bin/sh
+		if read -r victim < $T/victim; then : > $T/victim; kill -KILL "\$victim"; fi
+		echo begin >> $T/steps
+		until [ -e $T/finish ]; do sleep 0.05; done
+		echo "still has its output"
+		echo end >> $T/steps
+	END
+	chmod +x "$T/task"
+	: > "$T/victim"
+}
+
+steps_are() {
+	[ "$(xargs < "$T/steps")" = "$*" ]
+}
+
+@test "kill -9 at the moment a job starts: the job runs once, to its end" {
+	write_task
+	web_conf
+	cat >> "$CONF" <<- END
+		[app:job]
+		command = $T/task
+		schedule = 0 3 1 1 *
+		orphans = keep
+	END
+	start_master
+	old=$(ctl pid)
+	echo "$old" > "$T/victim"
+	ctl run-now job || true
+	retry_until 20 other_master "$old"
+	touch "$T/finish"
+	retry_until 20 logged "still has its output"
+	shut_down
+	steps_are begin end
+}
+
+@test "kill -9 at the moment a release command starts: it runs once, to its end" {
+	write_task
+	web
+	old=$(ctl pid)
+	echo "$old" > "$T/victim"
+	web_conf "release = $T/task"
+	ctl reload || true
+	retry_until 20 other_master "$old"
+	touch "$T/finish"
+	retry_until 20 logged "still has its output"
+	# Before Linux 6.15, the exit status can be lost. The reload must fail then.
+	is_settled() { app_runs 2 || logged "exit status is unknown"; }
+	retry_until 20 is_settled
+	steps_are begin end
+	shut_down
+}
+
+@test "a hook keeps its queued events and its timeout through an upgrade and a kill -9" {
+	web "restart_delay = 10ms
+[hook:alert]
+on = died
+pause = 1ms
+timeout = 3s
+command = sh -c 'cat >> $T/alerts; [ -e $T/finish ] || exec sleep 1000'"
+	kill -KILL "$(ctl pid web.0)"
+	retry_until 20 test -s "$T/alerts"
+	kill -KILL "$(ctl pid web.1)"
+	retry_until 20 slot_is 1 .restarts 1
+	ctl upgrade
+	replace_master
+	touch "$T/finish"
+	retry_until 20 logged "hook alert: killed at its timeout"
+	retry_until 20 count_is 2 worker_exit "$T/alerts"
+	shut_down
+	count_is 2 worker_exit "$T/alerts"
+}
+
+@test "a file watcher that is killed is replaced" {
+	mkdir "$T/src"
+	web "directory = $T/src
+watch = *.js"
+	other_watcher() { watcher=$(pgrep -P "$MASTER" -f 'broodd.*watch') && [ "$watcher" != "$1" ]; }
+	retry_until 20 other_watcher 0
+	kill -KILL "$watcher"
+	retry_until 20 other_watcher "$watcher"
+	reloads() { date +%N > "$T/src/app.js" && sleep 0.3 && [ "$(app .generation)" != 1 ]; }
+	retry_until 20 reloads
+	shut_down
+}

@@ -145,7 +145,7 @@ has_last_words() {
 		[ "$(awk '$1 == "Uid:" { print $2, $3, $4 }' "/proc/$old/status")" = "65534 65534 65534" ]
 	fi
 	kill -KILL "$old"
-	retry_until 20 logged 'brood-httpd: signal 9; again in 1 s'
+	retry_until 20 logged 'brood-httpd: signal 9; again in 0 s'
 	retry_until 20 is 200 /livez
 	old=$HTTP
 	free_port

@@ -27,8 +27,9 @@ perform(struct loop *l, const struct action *a)
 }
 
 static void
-on_step(struct loop *l)
+on_step(struct loop *l, const struct event *ev)
 {
+	(void)ev;
 	(void)l;
 }
 

@@ -14,6 +14,7 @@
 #include "lib/util/mem.h"
 #include "broodd/control/client.h"
 #include "lib/proto/msg.h"
+#include "broodd/control/control.h"
 #include "broodd/loop/loop.h"
 
 #define OUT_KEEP_BYTES 4096 /* a larger buffer is freed when it is empty */
@@ -30,8 +31,12 @@ client_is_idle(const struct client *c)
 static void
 on_flush(uv_prepare_t *prepare)
 {
+	struct control *ctl = prepare->data;
+
+	if (ctl->host->before_writing)
+		ctl->host->before_writing(ctl->loop);
 	(void)uv_prepare_stop(prepare);
-	clients_flush(prepare->data);
+	clients_flush(ctl);
 }
 
 void

@@ -31,6 +31,8 @@ struct control_host {
 	int (*apply_changes)(struct loop *l, const struct changes *changes, request_id request,
 	    struct err *e);
 	int (*upgrade)(struct loop *l, const char *program, request_id request, struct err *e);
+	/* Called before queued output is written to the clients. May be NULL. */
+	void (*before_writing)(struct loop *l);
 };
 
 /* Listens on RUN_DIR/NAME.sock. Members of the group gid are operators; (gid_t)-1 admits only the

@@ -136,6 +136,7 @@ lose_keeper(struct interception *x)
 static void
 mourn_keeper(struct interception *x)
 {
+	x->loop->host->on_keeper_lost(x->loop);
 	tell(x->loop, LOG_LEVEL_WARN, "keeper_exit", NULL,
 	    "the keeper has ended: workers that run can't bind() any more; "
 	    "restart apps that do so late");

@@ -67,7 +67,7 @@ struct loop_host {
 	/* Performs one action of the core. */
 	void (*perform)(struct loop *l, const struct action *a);
 	/* Called when an event and all its actions have been processed. */
-	void (*on_step)(struct loop *l);
+	void (*on_step)(struct loop *l, const struct event *ev);
 	/* Called for each tell(). e has been added to the journal and is valid during the call. */
 	void (*on_event)(struct loop *l, const struct journal_event *e);
 	/* Recreates the run directory if somebody removed it: broodd/restore.h. */
@@ -75,6 +75,8 @@ struct loop_host {
 	/* A UNIX listener has a new socket file, or lost its file: checks all files a second from
 	 * now. */
 	void (*restore_soon)(struct loop *l);
+	/* The keeper process has ended. */
+	void (*on_keeper_lost)(struct loop *l);
 };
 
 struct loop {

@@ -124,12 +124,6 @@ point_to_own_text(struct queued *item)
 		*text = item->text;
 }
 
-static bool
-is_from_operator(enum event_kind kind)
-{
-	return kind >= EVENT_CONFIGURE && kind <= EVENT_SHUTDOWN;
-}
-
 /* The checks look at every slot, which takes too long after each event of a large app. They run in
  * sanitized builds, and with log_level = debug. */
 static bool
@@ -201,7 +195,7 @@ take_queue(struct loop *l)
 		struct queued item = queue_take(l->queue);
 
 		point_to_own_text(&item);
-		if (step_once(l, &item.ev) != -ENOMEM || is_from_operator(item.ev.kind))
+		if (step_once(l, &item.ev) != -ENOMEM || step_is_from_operator(item.ev.kind))
 			continue;
 		queue_event(l->queue, &item.ev);
 		break;
@@ -216,7 +210,7 @@ step_now(struct loop *l, const struct event *ev)
 	take_queue(l);
 	arm_timer(l);
 	alarm_arm(l);
-	l->host->on_step(l);
+	l->host->on_step(l, ev);
 	return r;
 }
 
@@ -245,7 +239,7 @@ take_event(struct loop *l, const struct event *ev)
 	r = step_now(l, ev);
 	if (r == 0)
 		return;
-	if (is_from_operator(ev->kind)) {
+	if (step_is_from_operator(ev->kind)) {
 		refuse(l, ev->request);
 	} else if (r == -ENOMEM) {
 		queue_event(l->queue, ev);

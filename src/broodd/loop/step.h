@@ -14,4 +14,10 @@ void step_done(struct loop *l);
  * core_step() for ev, so that the caller can free prepared generations that the core did not take. */
 int step_now(struct loop *l, const struct event *ev);
 
+static inline bool
+step_is_from_operator(enum event_kind kind)
+{
+	return kind >= EVENT_CONFIGURE && kind <= EVENT_SHUTDOWN;
+}
+
 #endif

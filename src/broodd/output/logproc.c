@@ -16,6 +16,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/respawn.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "lib/log/rotation.h"
@@ -39,6 +40,7 @@ struct logproc {
 	int input; /* the next writer will read here; -1 if there is no such pipe */
 	bool is_last; /* started when the master ended */
 	int status_fd; /* reports why the exec failed */
+	struct respawn respawn;
 	uint64_t started_us;
 	uint64_t pause_ms; /* before the next start */
 	uv_timer_t timer; /* for the next start, or for a reopening that had to wait */
@@ -91,6 +93,7 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 	struct logproc *p = arg;
 	struct spawn_failure failure = {0};
 	bool failed = spawn_read_status(p->status_fd, &failure) < 0;
+	uint64_t pause_ms;
 
 	(void)pid;
 	fd_close(&p->status_fd);
@@ -103,6 +106,8 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 		return;
 	if (clock_now_us() - p->started_us > PAUSE_MAX_MS * UINT64_C(1000))
 		p->pause_ms = PAUSE_MIN_MS;
+	pause_ms =
+	    WIFSIGNALED(wait_status) ? respawn_delay_ms(&p->respawn, clock_now_us()) : p->pause_ms;
 	if (failed)
 		log_warn("log_writer_exit", NULL, "writer of %s could not %s: %s", logproc_name(p),
 		    spawn_stage_to_string(failure.stage), strerror(failure.error));
@@ -110,8 +115,8 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 		log_warn("log_writer_exit", NULL, "writer of %s ended (%s %d); again in %u s",
 		    logproc_name(p), WIFSIGNALED(wait_status) ? "signal" : "exit",
 		    WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status),
-		    (unsigned)(p->pause_ms / 1000));
-	(void)uv_timer_start(&p->timer, on_timer, p->pause_ms, 0);
+		    (unsigned)(pause_ms / 1000));
+	(void)uv_timer_start(&p->timer, on_timer, pause_ms, 0);
 	p->pause_ms = p->pause_ms * 2 < PAUSE_MAX_MS ? p->pause_ms * 2 : PAUSE_MAX_MS;
 }
 

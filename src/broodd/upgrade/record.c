@@ -25,7 +25,9 @@
 #include "broodd/core/snapshot.h"
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
+#include "broodd/hooks.h"
 #include "broodd/launch/launch.h"
+#include "broodd/releases.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/servers.h"
 #include "broodd/output/output.h"
@@ -148,20 +150,42 @@ save_master(const struct loop *l, enum record_kind kind)
 	return m;
 }
 
-static json_t *
-save_processes(struct loop *l, enum record_kind kind, const struct inherited_app *x)
+/* A running master will have passed these bytes on by the time the record is needed. */
+static void
+forget_unsent(json_t *process)
 {
 	static const char *const passing[] = {
 	    "channel_unread", "channel_unsent", "out_unread", "err_unread"};
+
+	for (size_t i = 0; i < sizeof(passing) / sizeof(*passing); i++)
+		(void)json_object_del(process, passing[i]); /* -1: it is not there */
+}
+
+static json_t *
+save_releases(const struct loop *l, enum record_kind kind)
+{
+	json_t *list = releases_save(l), *o;
+	size_t i;
+
+	json_array_foreach(list, i, o)
+	{
+		if (kind == RECORD_KEPT)
+			forget_unsent(o);
+	}
+	return list;
+}
+
+static json_t *
+save_processes(struct loop *l, enum record_kind kind, const struct inherited_app *x)
+{
 	json_t *list = json_array();
 
 	for (size_t i = 0; i < x->workers_len; i++) {
 		const struct proc *p = procs_find(l, x->workers[i].it.id);
 		json_t *o = p ? adopted_save(p) : json_object();
 
-		for (size_t k = 0; kind == RECORD_KEPT && k < sizeof(passing) / sizeof(*passing);
-		     k++)
-			(void)json_object_del(o, passing[k]); /* -1: it is not there */
+		if (kind == RECORD_KEPT)
+			forget_unsent(o);
 		(void)json_array_append_new(list, o);
 	}
 	return list;
@@ -269,6 +293,8 @@ record_save(struct loop *l, enum record_kind kind)
 	    "keeper", interception_save(l));
 
 	mem_free(confs.seen);
+	(void)json_object_set_new(record, "hooks", hooks_save(l));
+	(void)json_object_set_new(record, "releases", save_releases(l, kind));
 	if (record && kind == RECORD_PASSED) {
 		add_passing(l, record);
 	} else if (record) {

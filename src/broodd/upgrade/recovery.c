@@ -25,9 +25,12 @@
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
+#include "broodd/loop/step.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/worker/foreign.h"
+#include "broodd/worker/tracked.h"
+#include "lib/util/respawn.h"
 #include "broodd/intercept/interception.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/notify.h"
@@ -57,6 +60,8 @@ struct recovery {
 	int keeper; /* the one that has all that; 0 = none */
 	bool has_door;
 	bool is_touched, is_urgent;
+	bool is_promised; /* a client may be about to hear of a change that is in no record yet */
+	struct respawn respawn; /* of the keeper */
 	uint64_t cost_us; /* CPU time of the last renewal */
 	uint64_t next_us; /* before that, a renewal has to wait, unless it is urgent */
 	dev_t anonymous_device; /* the inode that epoll sets and others share */
@@ -250,6 +255,7 @@ meet_keeper(struct recovery *h)
 
 	if (keeper < 0) {
 		log_debug("recovery", NULL, "keeper: %s", strerror(-keeper));
+		recovery_on_keeper_lost(l);
 		return false;
 	}
 	if (keeper != h->keeper) {
@@ -273,13 +279,12 @@ meet_keeper(struct recovery *h)
 }
 
 static void
-renew(struct recovery *h)
+send_record(struct recovery *h)
 {
 	struct loop *l = h->loop;
 	uint64_t begun_us = clock_cpu_us();
 	json_t *record;
 
-	h->is_touched = h->is_urgent = false;
 	if (!is_wanted(l)) {
 		if (h->keeper != 0 && interception_socket(l) >= 0)
 			(void)say(h, KEEPER_END, 0, -1);
@@ -308,12 +313,48 @@ renew(struct recovery *h)
 }
 
 static void
+open_gates(struct loop *l)
+{
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+		struct proc *p = procs_find(l, w->id);
+
+		if (p)
+			foreign_open_gate(p);
+	}
+	tracked_open_gates(l);
+}
+
+/* The gates also open if the keeper did not get the record: a job must not depend on the keeper. */
+static void
+renew(struct recovery *h)
+{
+	h->is_touched = h->is_urgent = h->is_promised = false;
+	send_record(h);
+	open_gates(h->loop);
+}
+
+static void
 on_timer(uv_timer_t *timer)
 {
 	struct recovery *h = timer->data;
 
 	if (h->is_touched)
 		renew(h);
+}
+
+static void
+schedule(struct recovery *h)
+{
+	uint64_t now_us = clock_now_us();
+	uint64_t pause_ms = h->next_us > now_us ? (h->next_us - now_us) / 1000 : 0;
+
+	if (h->loop->ending || uv_is_active((uv_handle_t *)&h->timer))
+		return;
+	if (pause_ms < PAUSE_MIN_MS)
+		pause_ms = PAUSE_MIN_MS;
+	uv_update_time(&h->loop->uv);
+	(void)uv_timer_start(
+	    &h->timer, on_timer, pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS, 0);
 }
 
 static bool
@@ -325,6 +366,7 @@ is_news(const struct action *a)
 		return !a->transition.of_worker ||
 		       (a->transition.from != WORKER_STALLED && a->transition.to != WORKER_STALLED);
 	case ACTION_REPLY:
+	case ACTION_RUN_COMMAND:
 	case ACTION_FORGET:
 	case ACTION_SLOT_GONE:
 	case ACTION_APP_GONE:
@@ -359,42 +401,80 @@ recovery_note(struct loop *l, const struct action *a)
 		return;
 	h->is_touched = true;
 	/* When an operator has the answer, the addresses of a stopped app shall be free. */
-	h->is_urgent |= a->kind == ACTION_REPLY || (is_takeover(a) && h->cost_us <= CHEAP_US);
+	h->is_promised |= a->kind == ACTION_REPLY;
+	h->is_urgent |= is_takeover(a) && h->cost_us <= CHEAP_US;
+}
+
+void
+recovery_note_event(struct loop *l, const struct event *ev)
+{
+	struct recovery *h = l->master->recovery;
+
+	if (!h)
+		return;
+	/* A queued operation and the time of a job's next run change without any action. */
+	h->is_touched |= step_is_from_operator(ev->kind) || ev->kind == EVENT_CLOCK;
+	h->is_promised |= step_is_from_operator(ev->kind);
+}
+
+void
+recovery_touch(struct loop *l)
+{
+	if (!l->master->recovery)
+		return;
+	l->master->recovery->is_touched = true;
+	schedule(l->master->recovery);
+}
+
+void
+recovery_commit(struct loop *l)
+{
+	struct recovery *h = l->master->recovery;
+
+	if (h && h->is_promised && !l->ending)
+		renew(h);
+}
+
+bool
+recovery_is_active(const struct loop *l)
+{
+	return l->master->recovery && l->master->recovery->keeper != 0;
+}
+
+void
+recovery_on_keeper_lost(struct loop *l)
+{
+	struct recovery *h = l->master->recovery;
+
+	if (!h)
+		return;
+	h->next_us = clock_now_us() + respawn_delay_ms(&h->respawn, clock_now_us()) * 1000;
+	recovery_touch(l);
 }
 
 void
 recovery_settle(struct loop *l)
 {
 	struct recovery *h = l->master->recovery;
-	uint64_t now_us, pause_ms;
 
 	if (!h || !h->is_touched || l->ending)
 		return;
-	if (h->is_urgent) {
+	if (h->is_urgent)
 		renew(h);
-		return;
-	}
-	if (uv_is_active((uv_handle_t *)&h->timer))
-		return;
-	now_us = clock_now_us();
-	pause_ms = h->next_us > now_us ? (h->next_us - now_us) / 1000 : 0;
-	if (pause_ms < PAUSE_MIN_MS)
-		pause_ms = PAUSE_MIN_MS;
-	uv_update_time(&l->uv);
-	(void)uv_timer_start(
-	    &h->timer, on_timer, pause_ms < PAUSE_MAX_MS ? pause_ms : PAUSE_MAX_MS, 0);
+	else
+		schedule(h);
 }
 
 /* --- life ----------------------------------------------------------------------------------- */
 
-void
+int
 recovery_init(struct loop *l)
 {
 	struct recovery *h = mem_calloc(1, sizeof(*h));
 	struct stat st;
 
 	if (!h)
-		return; /* the next master starts anew */
+		return -ENOMEM;
 	h->loop = l;
 	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
 	h->timer.data = h;
@@ -407,6 +487,7 @@ recovery_init(struct loop *l)
 	l->master->recovery = h;
 	h->is_touched = l->options.inherited != NULL;
 	recovery_settle(l);
+	return 0;
 }
 
 static void
@@ -426,5 +507,6 @@ recovery_done(struct loop *l)
 	if (!h)
 		return;
 	l->master->recovery = NULL;
+	open_gates(l);
 	uv_close((uv_handle_t *)&h->timer, on_closed);
 }

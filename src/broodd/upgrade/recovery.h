@@ -4,6 +4,8 @@
  * them, while the workers serve: the keeper starts it, or a service manager does, and it comes to the keeper's door.
  *
  * The record is renewed after each change that the next master has to know of. An idle master renews nothing.
+ * Two things wait for it, so that it is written ahead: replies to clients, and the programs of jobs, release commands
+ * and hooks, which are forked but held at a gate (spawn_spec.is_gated) until a record has their pids.
  */
 #ifndef BROOD_MASTER_RECOVERY_H
 #define BROOD_MASTER_RECOVERY_H
@@ -13,12 +15,22 @@
 
 struct loop;
 
-/* Call this before the first start, or when all that another master has left is taken over. */
-void recovery_init(struct loop *l);
+/* Call this before the first start, or when all that another master has left is taken over. Returns 0 or
+ * -ENOMEM. */
+int recovery_init(struct loop *l);
 /* Call this after each action that the master has performed, ... */
 void recovery_note(struct loop *l, const struct action *a);
 /* ... and when an event and all its actions have been processed. */
+void recovery_note_event(struct loop *l, const struct event *ev);
 void recovery_settle(struct loop *l);
+/* Schedules a renewal, for a change outside the core. */
+void recovery_touch(struct loop *l);
+/* Renews the record now if it lacks what an operator asked for. Call this before writing to clients. */
+void recovery_commit(struct loop *l);
+/* Returns true while a keeper is being sent records. */
+bool recovery_is_active(const struct loop *l);
+/* Replaces the keeper, if any app needs one. */
+void recovery_on_keeper_lost(struct loop *l);
 /* interception_done() follows, which lets the keeper forget everything. */
 void recovery_done(struct loop *l);
 

@@ -12,6 +12,7 @@
 #include "broodd/balance/epollsets.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/heap.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "broodd/control/control.h"
@@ -23,6 +24,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
+#include "broodd/hooks.h"
 #include "broodd/httpd.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/restore.h"
@@ -277,12 +279,24 @@ clean_up(struct loop *l, const json_t *record)
 		loop_step(l, &ev);
 }
 
+/* Frees all of the record but the part that the options point into. */
+static void
+shed_record(json_t *record)
+{
+	json_t *master = json_incref(json_object_get(record, "master"));
+
+	(void)json_object_clear(record);
+	(void)json_object_set_new(record, "master", master);
+	heap_trim();
+}
+
 int
 takeover_apps(struct loop *l, struct err *e)
 {
 	const json_t *record = l->options.inherited;
 	int r;
 
+	hooks_load(l, json_object_get(record, "hooks"), !record_is_of_killed(record));
 	servers_load_data(l, json_object_get(record, "node_data"));
 	interception_load(l, json_object_get(record, "keeper"));
 	r = load_apps(l, json_object_get(record, "apps"), e);
@@ -297,9 +311,11 @@ takeover_apps(struct loop *l, struct err *e)
 	httpd_follow(l);
 	restore_soon(l);
 	control_load(l);
-	recovery_init(l);
+	if (recovery_init(l) < 0)
+		return err_set(e, -ENOMEM, "out of memory");
 	if (record_is_of_killed(record))
 		clean_up(l, record);
+	shed_record((json_t *)(uintptr_t)record);
 	/* No signal tells of processes that ended meanwhile. */
 	procs_on_child(l);
 	return 0;

@@ -29,6 +29,7 @@ static const struct field proc_fields[] = {
     OF("slot", slot, FIELD_UINT, UINT32_MAX),
     OF("generation", generation, FIELD_UINT, UINT32_MAX),
     OF("cpu_us", cpu_us, FIELD_UINT, UINT64_MAX),
+    OF("gated", is_gated, FIELD_BOOL, 0),
     OF("channel_inode", channel_inode, FIELD_UINT, UINT64_MAX),
     OF("status", report.status, FIELD_TEXT, 0),
     OF("has_beat", report.has_beat, FIELD_BOOL, 0),
@@ -115,5 +116,6 @@ adopted_load(
 	}
 	groups_set_memory(p, launch_conf(la));
 	open_parts(p, la, o);
+	foreign_open_gate(p);
 	return 0;
 }

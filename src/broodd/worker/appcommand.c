@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -19,7 +18,8 @@
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
-#include "broodd/worker/process.h"
+#include "broodd/worker/tracked.h"
+#include "lib/proto/fields.h"
 #include "lib/spawn/spawn.h"
 
 #define KILL_AFTER_MS 5000
@@ -28,15 +28,28 @@ struct app_command {
 	struct loop *loop;
 	app_command_fn on_end;
 	void *arg;
-	pid_t pid; /* 0: it was not started, or has ended */
-	int status_fd; /* reports why the exec failed */
+	struct tracked *process; /* NULL: it could not be started */
 	struct output_source *output; /* NULL with log = pass */
+	unsigned generation;
 	uint64_t timeout_ms;
+	uint64_t due_ms; /* of the timer, as uv_now() counts */
 	bool told; /* TERM was sent */
 	bool late; /* because its time was over */
 	char failure[128]; /* why it was not started */
 	uv_timer_t timer; /* reports that, or ends what takes too long */
 };
+
+#define OF(name, member, kind, most) FIELD_OF(struct app_command, name, member, kind, most)
+
+static const struct field command_fields[] = {
+    OF("generation", generation, FIELD_UINT, UINT32_MAX),
+    OF("timeout_ms", timeout_ms, FIELD_UINT, UINT64_MAX),
+    OF("due_ms", due_ms, FIELD_UINT, UINT64_MAX),
+    OF("told", told, FIELD_BOOL, 0),
+    OF("late", late, FIELD_BOOL, 0),
+};
+
+#define COMMAND_FIELDS (sizeof(command_fields) / sizeof(*command_fields))
 
 static void
 on_closed(uv_handle_t *timer)
@@ -49,7 +62,7 @@ dispose(struct app_command *c)
 {
 	if (c->output)
 		output_source_close(c->output);
-	fd_close(&c->status_fd);
+	tracked_free(c->process);
 	uv_close((uv_handle_t *)&c->timer, on_closed);
 }
 
@@ -75,19 +88,17 @@ add_last_words(struct app_command *c, struct str *out)
 }
 
 static void
-on_exit_of_command(void *arg, pid_t pid, int wait_status)
+on_exit_of_command(void *arg, int wait_status)
 {
 	struct app_command *c = arg;
 	struct str what = {0};
 	char age[32];
 
-	(void)pid;
-	c->pid = 0;
 	units_format_duration_ms(c->timeout_ms, age, sizeof(age));
 	if (c->late)
 		str_addf(&what, "stopped after %s", age);
 	else if (wait_status != 0)
-		spawn_add_end(&what, c->status_fd, wait_status);
+		tracked_add_end(c->process, wait_status, &what);
 	add_last_words(c, &what);
 	finish(c, wait_status == 0, str_text(&what));
 	str_free(&what);
@@ -98,7 +109,7 @@ on_timer(uv_timer_t *timer)
 {
 	struct app_command *c = timer->data;
 
-	if (c->pid == 0) {
+	if (!c->process) {
 		finish(c, false, c->failure);
 		return;
 	}
@@ -106,32 +117,29 @@ on_timer(uv_timer_t *timer)
 	app_command_end(c, c->told);
 }
 
-/* The command leads a session, so the signal also reaches the processes that it started. Right after its fork it
- * has neither a session nor such processes. */
 static void
-send_signal(pid_t pid, int signal)
+arm_timer(struct app_command *c, uint64_t ms)
 {
-	if (kill(-pid, signal) < 0)
-		(void)kill(pid, signal);
+	uv_update_time(&c->loop->uv); /* timers count from the loop's cached time */
+	c->due_ms = uv_now(&c->loop->uv) + ms;
+	(void)uv_timer_start(&c->timer, on_timer, ms, 0);
 }
 
 void
 app_command_end(struct app_command *c, bool now)
 {
-	if (c->pid == 0)
+	if (!c->process || (c->told && !now))
 		return;
 	c->told = true;
-	send_signal(c->pid, now ? SIGKILL : SIGTERM);
-	(void)uv_timer_start(&c->timer, on_timer, KILL_AFTER_MS, 0);
+	tracked_signal(c->process, now ? SIGKILL : SIGTERM);
+	arm_timer(c, KILL_AFTER_MS);
 }
 
 void
 app_command_drop(struct app_command *c)
 {
-	if (c->pid > 0) {
-		procs_forget_helper(c->loop, c->pid);
-		send_signal(c->pid, SIGKILL);
-	}
+	if (c->process)
+		tracked_signal(c->process, SIGKILL);
 	dispose(c);
 }
 
@@ -153,26 +161,21 @@ start(struct app_command *c, const struct app_command_spec *spec)
 	int out[2] = {-1, -1}, err[2] = {-1, -1};
 	bool passes = conf->log == LOG_TO_PASS;
 	struct spawn_spec child;
-	struct spawn_result result;
 	int r = passes ? 0 : open_pipes(out, err);
 
 	if (r == 0)
 		r = launch_fill_command(c->loop, spec->launch, spec->argv, spec->generation,
 		    passes ? STDOUT_FILENO : out[1], passes ? STDERR_FILENO : err[1], &child);
-	if (r == 0)
-		r = spawn_process(&child, &result);
-	if (r == 0) {
-		c->pid = result.pid;
-		c->status_fd = result.status_fd;
-		r = procs_add_helper(c->loop, c->pid, on_exit_of_command, c);
+	if (r == 0 && launch_outlives_master(c->loop, conf)) {
+		child.death_signal = 0;
+		child.is_gated = true;
 	}
+	if (r == 0)
+		r = tracked_start(c->loop, &child, on_exit_of_command, c, &c->process);
 	if (r == 0 && !passes) {
-		c->output = output_source_open(
-		    c->loop->output, conf, 0, spec->generation, c->pid, out[0], err[0]);
+		c->output = output_source_open(c->loop->output, conf, 0, spec->generation,
+		    tracked_pid(c->process), out[0], err[0]);
 		out[0] = err[0] = -1; /* it closes them also if it fails */
-	} else if (r < 0 && c->pid > 0) {
-		send_signal(c->pid, SIGKILL); /* nobody would hear of its end */
-		c->pid = 0;
 	}
 	fd_close(&out[0]);
 	fd_close(&out[1]);
@@ -181,25 +184,71 @@ start(struct app_command *c, const struct app_command_spec *spec)
 	return r;
 }
 
-struct app_command *
-app_command_start(struct loop *l, const struct app_command_spec *spec)
+static struct app_command *
+command_new(struct loop *l, app_command_fn on_end, void *arg)
 {
 	struct app_command *c = mem_calloc(1, sizeof(*c));
-	int r;
 
 	if (!c)
 		return NULL;
 	c->loop = l;
-	c->on_end = spec->on_end;
-	c->arg = spec->arg;
-	c->timeout_ms = spec->timeout_ms;
-	c->status_fd = -1;
+	c->on_end = on_end;
+	c->arg = arg;
 	(void)uv_timer_init(&l->uv, &c->timer); /* cannot fail */
 	c->timer.data = c;
+	return c;
+}
+
+struct app_command *
+app_command_start(struct loop *l, const struct app_command_spec *spec)
+{
+	struct app_command *c = command_new(l, spec->on_end, spec->arg);
+	int r;
+
+	if (!c)
+		return NULL;
+	c->generation = spec->generation;
+	c->timeout_ms = spec->timeout_ms;
 	r = start(c, spec);
 	if (r < 0)
 		(void)snprintf(c->failure, sizeof(c->failure), "%s", strerror(-r));
-	uv_update_time(&l->uv); /* timers count from the loop's cached time */
-	(void)uv_timer_start(&c->timer, on_timer, r < 0 ? 0 : spec->timeout_ms, 0);
+	arm_timer(c, r < 0 ? 0 : spec->timeout_ms);
+	return c;
+}
+
+json_t *
+app_command_save(const struct app_command *c)
+{
+	json_t *o = c->process ? json_pack("{s:o}", "process", tracked_save(c->process)) : NULL;
+
+	if (o)
+		fields_save(o, command_fields, COMMAND_FIELDS, c);
+	if (o && c->output)
+		output_source_save(c->output, o);
+	return o;
+}
+
+struct app_command *
+app_command_load(
+    struct loop *l, const struct app_command_spec *spec, const json_t *o, bool is_child)
+{
+	struct app_command *c = command_new(l, spec->on_end, spec->arg);
+	uint64_t now_ms;
+
+	if (!c)
+		return NULL;
+	(void)fields_load(o, command_fields, COMMAND_FIELDS, c);
+	c->process =
+	    tracked_load(l, json_object_get(o, "process"), is_child, on_exit_of_command, c);
+	if (!c->process) {
+		(void)snprintf(c->failure, sizeof(c->failure), "lost when the master was replaced");
+		c->due_ms = 0;
+	}
+	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
+		c->output = output_source_load(l->output, launch_conf(spec->launch), 0,
+		    c->generation, c->process ? tracked_pid(c->process) : 0, o);
+	uv_update_time(&l->uv);
+	now_ms = uv_now(&l->uv);
+	arm_timer(c, c->due_ms > now_ms ? c->due_ms - now_ms : TRACKED_OVERDUE_MS);
 	return c;
 }

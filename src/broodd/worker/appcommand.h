@@ -6,6 +6,7 @@
 #ifndef BROOD_PROCESS_APPCOMMAND_H
 #define BROOD_PROCESS_APPCOMMAND_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -29,6 +30,12 @@ struct app_command_spec {
 
 /* Returns NULL without memory. All other failures are reported by on_end. */
 struct app_command *app_command_start(struct loop *l, const struct app_command_spec *spec);
+/* Returns a new reference for the snapshot, or NULL if the command has no process. */
+json_t *app_command_save(const struct app_command *c);
+/* Like app_command_start(), but takes over the command that another master saved in o, with the time it has left.
+ * is_child is as in tracked_load(). */
+struct app_command *app_command_load(
+    struct loop *l, const struct app_command_spec *spec, const json_t *o, bool is_child);
 /* Sends TERM to the command and all processes of its session, and KILL after 5 seconds; with `now` KILL
  * at once. */
 void app_command_end(struct app_command *c, bool now);

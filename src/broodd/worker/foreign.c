@@ -13,6 +13,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/pidfd.h"
+#include "lib/spawn/spawn.h"
 
 struct foreign {
 	struct proc *proc;
@@ -25,6 +26,16 @@ foreign_prepare(struct proc *p)
 {
 	if (p->pid_fd < 0 && p->pid > 0 && !p->ended)
 		p->pid_fd = pidfd_open_process(p->pid);
+}
+
+void
+foreign_open_gate(struct proc *p)
+{
+	if (p->is_gated && p->foreign)
+		foreign_signal(p, SPAWN_GATE_SIGNAL, false);
+	else if (p->is_gated && p->pid > 0 && !p->ended)
+		(void)kill(p->pid, SPAWN_GATE_SIGNAL);
+	p->is_gated = false;
 }
 
 void

@@ -15,6 +15,8 @@ struct proc;
 /* Opens the pidfd of a worker, by which another master recognises the process. Does nothing if it is open, or if
  * the process has ended. */
 void foreign_prepare(struct proc *p);
+/* Lets a gated process (spawn_spec.is_gated) execute its program. Call this once the next master would know about it. */
+void foreign_open_gate(struct proc *p);
 /* Adds what another master needs. It calls foreign_load(), which watches the process if it is no child
  * (is_child). Returns 0 or a negative errno. */
 void foreign_save(const struct proc *p, json_t *o);

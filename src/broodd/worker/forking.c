@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/wait.h>
 
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
@@ -41,8 +42,10 @@ on_forkserver_exit(void *arg, pid_t pid, int wait_status)
 	struct forkserver *d = arg;
 
 	(void)pid;
-	(void)wait_status;
-	d->pid = 0; /* the next order finds a closed socket */
+	d->pid = 0;
+	/* The next start replaces a fork server that was killed. One that gave up would do so again. */
+	if (WIFSIGNALED(wait_status))
+		forking_done(d->loop);
 }
 
 static struct forkserver *

@@ -38,4 +38,6 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/strays.c \
 	src/broodd/worker/strays.h \
 	src/broodd/worker/throttle.c \
-	src/broodd/worker/throttle.h
+	src/broodd/worker/throttle.h \
+	src/broodd/worker/tracked.c \
+	src/broodd/worker/tracked.h

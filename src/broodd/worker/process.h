@@ -44,6 +44,7 @@ struct proc {
 	uint64_t cpu_us;		/* load.c: processor time that it had used at the last look */
 	int pid_fd; /* foreign.c: -1 = not opened */
 	struct foreign *foreign; /* NULL for a child of this master */
+	bool is_gated; /* it waits for foreign_open_gate() */
 	int status_fd;
 	uv_poll_t status;		/* polls status_fd until exec has worked or failed */
 	struct channel *channel;	/* NULL when closed */

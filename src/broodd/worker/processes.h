@@ -20,6 +20,7 @@ struct process_state {
 	int keepers; /* interception.c: how many there were */
 	struct forkserver *forkserver; /* forking.c; NULL while the master is small */
 	struct orphan_search *orphans; /* orphans.c; NULL while none runs */
+	struct tracked *tracked; /* tracked.c: a list */
 };
 
 #endif

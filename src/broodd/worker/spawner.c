@@ -340,6 +340,14 @@ adopt_child(
 	}
 }
 
+/* A server that the next master does not know about is simply replaced, but a job would be cut off and run again. */
+static bool
+must_run_once(const struct loop *l, const struct conf_app *conf)
+{
+	return (conf->schedule.text || conf->restart == RESTART_NEVER) &&
+	       launch_outlives_master(l, conf);
+}
+
 int
 start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, const char **ret_what)
 {
@@ -361,7 +369,9 @@ start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, cons
 	if (r == 0) {
 		*ret_what = "fork";
 		groups_prepare(p, launch_conf(q->launch), &spec);
-		spec.holds_caller = !core_serves(l->core); /* nobody needs the master */
+		spec.is_gated = p->is_gated = must_run_once(l, launch_conf(q->launch));
+		/* While no app is serving, nobody needs the master. */
+		spec.holds_caller = !spec.is_gated && !core_serves(l->core);
 		r = forking_start(l, &spec, &child);
 		if (spec.holds_caller)
 			(void)sched_yield(); /* the new worker goes first */

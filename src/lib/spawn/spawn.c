@@ -31,6 +31,7 @@
 
 #define SIGNAL_LAST  64
 #define SIGNAL_GLIBC 32 /* this one and the next are glibc's own */
+#define GATE_BIT     (UINT64_C(1) << (SPAWN_GATE_SIGNAL - 1))
 
 /* What the parent works out for the child beyond the specification itself. */
 struct plan {
@@ -158,14 +159,15 @@ spawn_set_signals(const sigset_t *changed)
 }
 
 /* The raw call, because glibc's sigaction() refuses 32 and 33, which a launcher may have left
- * ignored as well. A kernel sigaction of zeros is SIG_DFL on every architecture. */
+ * ignored as well. A kernel sigaction of zeros is SIG_DFL on every architecture. signals: bit 0
+ * is signal 1. */
 static int
-child_reset_signals(void)
+child_reset_signals(uint64_t signals)
 {
 	unsigned long zeros[16] = {0};
 
 	for (int sig = 1; sig <= SIGNAL_LAST; sig++) {
-		if (sig == SIGKILL || sig == SIGSTOP || !(changed_signals >> (sig - 1) & 1))
+		if (sig == SIGKILL || sig == SIGSTOP || !(signals >> (sig - 1) & 1))
 			continue;
 		if (syscall(SYS_rt_sigaction, sig, zeros, NULL, (size_t)SIGNAL_LAST / 8) < 0)
 			return errno;
@@ -328,10 +330,10 @@ child_write_pid(char *at)
 	*at = '\0';
 }
 
-/* Marks everything from first on in /proc/self/fd close-on-exec. Marking, not closing, leaves
- * the directory that is being read in peace. Returns 0 or an errno. */
+/* Closes everything from first on that /proc/self/fd lists. Close-on-exec would be too late for a
+ * gated child, whose copy of a socket would hide the master's death. Returns 0 or an errno. */
 static int
-child_mark_listed(unsigned first)
+child_close_listed(unsigned first)
 {
 	union {
 		struct dirent64 entry;
@@ -350,8 +352,8 @@ child_mark_listed(unsigned first)
 
 			for (; *digit >= '0' && *digit <= '9'; digit++)
 				fd = fd * 10 + (unsigned)(*digit - '0');
-			if (*digit == '\0' && fd >= first)
-				(void)fcntl((int)fd, F_SETFD, FD_CLOEXEC);
+			if (*digit == '\0' && fd >= first && (int)fd != dir)
+				(void)close((int)fd);
 			at += entry->d_reclen;
 		}
 	}
@@ -367,12 +369,12 @@ child_close_from(unsigned first)
 
 	if (syscall(SYS_close_range, first, ~0U, 0U) == 0)
 		return 0;
-	if (child_mark_listed(first) == 0)
+	if (child_close_listed(first) == 0)
 		return 0;
 	if (getrlimit(RLIMIT_NOFILE, &limit) < 0)
 		return errno;
 	for (rlim_t fd = first; fd < limit.rlim_cur; fd++)
-		(void)fcntl((int)fd, F_SETFD, FD_CLOEXEC);
+		(void)close((int)fd);
 	return 0;
 }
 
@@ -419,7 +421,8 @@ child_prepare(struct plan *plan, int *stage)
 	int error;
 
 	*stage = SPAWN_STAGE_SIGNALS;
-	if ((error = child_reset_signals()) != 0)
+	/* Resetting the gate's signal would discard it if it is already pending. */
+	if ((error = child_reset_signals(changed_signals & ~(spec->is_gated ? GATE_BIT : 0))) != 0)
 		return error;
 	if (spec->ignore_sigpipe)
 		(void)sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
@@ -487,11 +490,30 @@ child_drop(struct plan *plan, int *stage)
 	return child_lower_nofile(spec);
 }
 
+/* All signals have been blocked since the fork, so one that arrived early is still pending. */
+static int
+child_await_gate(void)
+{
+	const struct timespec limit = {.tv_sec = SPAWN_GATE_S};
+	sigset_t gate;
+
+	(void)sigemptyset(&gate);
+	(void)sigaddset(&gate, SPAWN_GATE_SIGNAL);
+	while (sigtimedwait(&gate, NULL, &limit) < 0)
+		if (errno != EINTR)
+			return ETIMEDOUT;
+	return child_reset_signals(changed_signals & GATE_BIT);
+}
+
 static int
 child_exec(const struct spawn_spec *spec, int *stage)
 {
 	sigset_t none;
+	int error;
 
+	*stage = SPAWN_STAGE_PARENT;
+	if (spec->is_gated && (error = child_await_gate()) != 0)
+		return error;
 	if (spec->listen_pid)
 		child_write_pid(spec->listen_pid);
 	if (spec->watchdog_pid)

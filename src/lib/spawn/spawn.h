@@ -47,6 +47,11 @@ enum spawn_stage {
  * years, the limit has no effect. */
 #define SPAWN_TAG_LEAST (UINT64_C(1) << 62)
 
+/* Opens the gate of a child (spawn_spec.is_gated). It is harmless once the program is running, so it can be sent
+ * again when in doubt. */
+#define SPAWN_GATE_SIGNAL SIGCONT
+#define SPAWN_GATE_S      120
+
 typedef int (*spawn_hand_over_fn)(int socket, void *word, int trap_fd);
 
 struct spawn_spec {
@@ -78,6 +83,9 @@ struct spawn_spec {
 	 * which takes half the time. So what the child writes to listen_pid stays there. Without effect if
 	 * change_user is set. */
 	bool holds_caller;
+	/* The child waits for SPAWN_GATE_SIGNAL just before execve(), and fails with ETIMEDOUT after SPAWN_GATE_S.
+	 * Must not be combined with holds_caller. */
+	bool is_gated;
 	int death_signal;		/* PR_SET_PDEATHSIG, 0 = none */
 	/* If this is set, bind() and listen() of the child are trapped (lib/spawn/trap.h). The function
 	 * passes on trap_fd, the descriptor that receives the calls, or a negative errno if they

@@ -24,6 +24,7 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/mem.h \
 	src/lib/util/quote.c \
 	src/lib/util/quote.h \
+	src/lib/util/respawn.h \
 	src/lib/util/secret.c \
 	src/lib/util/secret.h \
 	src/lib/util/str.c \

@@ -1,0 +1,203 @@
+/*
+ * tracked: one-shot child processes that outlive the master. SIGCHLD reports the end of this master's own children,
+ * and a pidfd reports the end of those that a killed master started.
+ */
+#include "broodd/worker/tracked.h"
+
+#include <errno.h>
+#include <signal.h>
+#include <utlist.h>
+#include <uv.h>
+
+#include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
+#include "lib/linux/pidfd.h"
+#include "lib/spawn/spawn.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+struct tracked {
+	struct tracked *prev, *next;
+	struct loop *loop;
+	tracked_fn on_end;
+	void *arg;
+	pid_t pid;
+	int pid_fd; /* negative if the kernel refused one */
+	int status_fd; /* reports why the exec failed */
+	bool is_gated, has_ended;
+	bool is_foreign; /* not our child; poll watches pid_fd */
+	uv_poll_t poll;
+};
+
+static struct tracked *
+tracked_new(struct loop *l, tracked_fn fn, void *arg)
+{
+	struct tracked *t = mem_calloc(1, sizeof(*t));
+
+	if (!t)
+		return NULL;
+	*t = (struct tracked){.loop = l, .on_end = fn, .arg = arg, .pid_fd = -1, .status_fd = -1};
+	DL_APPEND(l->process->tracked, t);
+	return t;
+}
+
+static void
+on_child_exit(void *arg, pid_t pid, int wait_status)
+{
+	struct tracked *t = arg;
+
+	(void)pid;
+	t->has_ended = true;
+	t->on_end(t->arg, wait_status);
+}
+
+static void
+on_foreign_exit(uv_poll_t *poll, int status, int events)
+{
+	struct tracked *t = poll->data;
+
+	(void)status;
+	(void)events;
+	(void)uv_poll_stop(poll);
+	on_child_exit(t, t->pid, pidfd_wait_status(t->pid_fd, t->pid));
+}
+
+int
+tracked_start(
+    struct loop *l, const struct spawn_spec *spec, tracked_fn fn, void *arg, struct tracked **ret)
+{
+	struct tracked *t = tracked_new(l, fn, arg);
+	struct spawn_result child;
+	int r = t ? spawn_process(spec, &child) : -ENOMEM;
+
+	if (r == 0) {
+		t->pid = child.pid;
+		t->status_fd = child.status_fd;
+		t->pid_fd = pidfd_open_process(child.pid);
+		t->is_gated = spec->is_gated;
+		r = procs_add_helper(l, child.pid, on_child_exit, t);
+		if (r < 0)
+			tracked_signal(t, SIGKILL); /* nobody would hear of its end */
+	}
+	if (r < 0)
+		tracked_free(t);
+	else
+		*ret = t;
+	return r;
+}
+
+static void
+on_closed(uv_handle_t *handle)
+{
+	mem_free(handle->data);
+}
+
+void
+tracked_free(struct tracked *t)
+{
+	if (!t)
+		return;
+	DL_DELETE(t->loop->process->tracked, t);
+	if (t->is_foreign)
+		uv_close((uv_handle_t *)&t->poll, on_closed);
+	else if (!t->has_ended)
+		procs_forget_helper(t->loop, t->pid);
+	fd_close(&t->pid_fd);
+	fd_close(&t->status_fd);
+	if (!t->is_foreign)
+		mem_free(t);
+}
+
+pid_t
+tracked_pid(const struct tracked *t)
+{
+	return t->pid;
+}
+
+/* The pid of a process that is not our child can be reused as soon as it has ended. */
+static bool
+is_alive(const struct tracked *t)
+{
+	return !t->has_ended && !(t->is_foreign && pidfd_has_ended(t->pid_fd));
+}
+
+/* Right after the fork, the process does not lead its own group yet. */
+void
+tracked_signal(const struct tracked *t, int signal)
+{
+	if (is_alive(t) && kill(-t->pid, signal) < 0)
+		(void)kill(t->pid, signal);
+}
+
+void
+tracked_add_end(const struct tracked *t, int wait_status, struct str *out)
+{
+	if (wait_status < 0)
+		str_add(
+		    out, "its exit status is unknown because the master was killed while it ran");
+	else
+		spawn_add_end(out, t->status_fd, wait_status);
+}
+
+static void
+open_gate(struct tracked *t)
+{
+	if (t->is_gated && is_alive(t))
+		(void)kill(t->pid, SPAWN_GATE_SIGNAL);
+	t->is_gated = false;
+}
+
+void
+tracked_open_gates(struct loop *l)
+{
+	struct tracked *t;
+
+	DL_FOREACH (l->process->tracked, t)
+		open_gate(t);
+}
+
+json_t *
+tracked_save(const struct tracked *t)
+{
+	return json_pack("{s:i, s:i, s:i, s:b, s:b}", "pid", (int)t->pid, "process_fd", t->pid_fd,
+	    "status_fd", t->status_fd, "gated", t->is_gated, "foreign", t->is_foreign);
+}
+
+static int
+watch_foreign(struct tracked *t)
+{
+	int r = t->pid_fd < 0 ? -EBADF : uv_poll_init(&t->loop->uv, &t->poll, t->pid_fd);
+
+	if (r < 0)
+		return r;
+	t->is_foreign = true;
+	t->poll.data = t;
+	return uv_poll_start(&t->poll, UV_READABLE, on_foreign_exit);
+}
+
+struct tracked *
+tracked_load(struct loop *l, const json_t *o, bool is_child, tracked_fn fn, void *arg)
+{
+	json_int_t pid = json_integer_value(json_object_get(o, "pid"));
+	struct tracked *t = pid > 1 ? tracked_new(l, fn, arg) : NULL;
+	int r;
+
+	if (!t)
+		return NULL;
+	t->pid = (pid_t)pid;
+	t->pid_fd = (int)json_integer_value(json_object_get(o, "process_fd"));
+	t->status_fd = (int)json_integer_value(json_object_get(o, "status_fd"));
+	t->is_gated = json_is_true(json_object_get(o, "gated"));
+	if (is_child && !json_is_true(json_object_get(o, "foreign")))
+		r = procs_add_helper(l, t->pid, on_child_exit, t);
+	else
+		r = watch_foreign(t);
+	if (r < 0) {
+		tracked_free(t);
+		return NULL;
+	}
+	open_gate(t);
+	return t;
+}

@@ -1,0 +1,46 @@
+/*
+ * tracked: a one-shot child process, such as a hook or a release command, that the next master keeps track of after an
+ * upgrade or a crash. A gated process (spawn_spec.is_gated) runs exactly once: it does not execute its program until a
+ * snapshot with its pid has reached the keeper.
+ */
+#ifndef BROOD_WORKER_TRACKED_H
+#define BROOD_WORKER_TRACKED_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <sys/types.h>
+
+/* The wait before acting on a timeout that expired while there was no master: the process may have ended in time. */
+#define TRACKED_OVERDUE_MS 100
+
+struct loop;
+struct spawn_spec;
+struct str;
+struct tracked;
+
+/* Called once, when the process has ended, and never from within a function of this file. wait_status is as in
+ * wait(2), or -1 if it is unknown: before Linux 6.15, the kernel reliably reports it only to the parent. The callback
+ * may call tracked_free(). */
+typedef void (*tracked_fn)(void *arg, int wait_status);
+
+/* Starts a process. Returns 0 with *ret, which the caller frees with tracked_free(), or a negative errno. */
+int tracked_start(
+    struct loop *l, const struct spawn_spec *spec, tracked_fn fn, void *arg, struct tracked **ret);
+/* Stops tracking the process, which keeps running. t may be NULL. */
+void tracked_free(struct tracked *t);
+pid_t tracked_pid(const struct tracked *t);
+/* Signals the process and its process group, unless it has ended. */
+void tracked_signal(const struct tracked *t, int signal);
+/* Appends how the process ended: "exit 1", "signal 9", why it could not start, or that this is unknown. */
+void tracked_add_end(const struct tracked *t, int wait_status, struct str *out);
+/* Lets all gated processes execute their programs. */
+void tracked_open_gates(struct loop *l);
+
+/* Returns a new reference for the snapshot, or NULL if memory is short. */
+json_t *tracked_save(const struct tracked *t);
+/* Resumes tracking. is_child is false if the master that wrote o was killed. Returns NULL if o is NULL or invalid,
+ * or if memory is short. */
+struct tracked *tracked_load(
+    struct loop *l, const json_t *o, bool is_child, tracked_fn fn, void *arg);
+
+#endif
