@@ -1,11 +1,34 @@
 /*
- * leave: how a worker is brought to its end: asked, told, aborted, killed, each with a deadline.
+ * The rules for draining and stopping. A worker goes down this table and skips the steps that do not
+ * apply to it. Only a worker on standby can go back (proof.c).
  *
- *   delay -> cut -> quiet -> asked -> agreed -> signalled -> aborted -> killed
+ *   step       applies if                  the master      ends when          or after
+ *   ---------  --------------------------  --------------  -----------------  -------------------
+ *   delay      it was serving              lets it accept  no peer needs it   (1)
+ *   cut        it is steered, and no other steers clients  its accept queue   stop_timeout / 2
+ *              worker takes its queue      away from it    is empty
+ *   quiet      it was cut, and (2)         watches its     no request is in   stop_timeout / 2 (3)
+ *                                          connections     flight
+ *   asked      it uses its channel, or     asks it to      it acknowledges    CORE_DRAIN_ACK_MS
+ *              stops_accepting (4)         drain
+ *   agreed     it acknowledged, or drains  waits           it exits           stop_timeout
+ *              on its own
+ *              stops_accepting             waits           its requests are   stop_timeout / 2 (5)
+ *                                                          done
+ *   signalled  it is still alive           stop_signal     it exits           stop_timeout (6)
+ *   aborted    abort_timeout > 0 (4)       abort_signal    it exits           abort_timeout
+ *   killed     it is still alive           SIGKILL         it exits           CORE_KILL_WAIT_MS
  *
- * Steps are skipped (a worker that does not speak brood is never asked; cut and quiet are for those
- * that the master steers), never taken back. The bound of a stop is the sum of one worker's
- * deadlines, since all leave side by side. slot.c decides what becomes of the slot.
+ *   (1) It first waits out drain_delay or its standby, then for the peers on its socket (pair.c).
+ *   (2) drain = quiet; or drain = auto, and it neither uses its channel nor stops_accepting.
+ *   (3) Or CORE_LAST_REQUESTS_MS; see step_quiet().
+ *   (4) Not in a quick shutdown.
+ *   (5) Or CORE_CHANNEL_END_MS after it has closed its channel.
+ *   (6) At least abort_timeout if it drained first; at most CORE_QUICK_STOP_MS in a quick shutdown.
+ *
+ * stop_timeout counts from the end of `delay`. A missed deadline in the steps from `cut` to `agreed`
+ * leads straight to `signalled`, where a worker that is still starting begins. The watchdog begins at
+ * `aborted`. All workers drain in parallel, so one worker's deadlines bound the whole stop.
  *
  * Only the worker's process gets the stop signal: a server that has processes of its own ends them
  * when their work is done. But a shell that waits for its child dies of the signal at once and

@@ -1,9 +1,37 @@
 /*
- * readiness: see the header. The first part has the rules: which reports and tests count for a program, and when its
- * silence does. They read the worker and change nothing. The rest applies them when something happens.
+ * The rules for readiness. A sign is a report (NOTIFY_SOCKET, the channel, a descriptor), a listen(),
+ * or an accepted test connection. The first row that matches a starting worker applies:
  *
- * A report may come before it counts, for instance from a spare that has no slot yet. It is kept in startup.signs,
- * and ready_recall() looks at it again.
+ *   worker                             ready on              deadline       and then
+ *   ---------------------------------  --------------------  -------------  --------------------
+ *   a spare                            nothing; it parks     ready_timeout  fails
+ *   ready = notify, channel or fd      that report           ready_timeout  fails
+ *   ready = listening                  listen(), the channel ready_timeout  fails
+ *   ready = tcp, http or exec          its probe (1)         ready_timeout  fails (2)
+ *   ready = delay                      nothing               the delay      is ready
+ *   ready = auto, and it
+ *     replaces workers that reported   a report              ready_timeout  fails
+ *     has an epoll set                 any sign              ready_timeout  fails
+ *     will_acknowledge()               a report, listen()    ready_timeout  fails
+ *     asks_to_listen, will_listen()    any sign              ready_timeout  fails
+ *     shares a neighbor's socket       a report, listen()    pair.c         is ready if that serves
+ *     is_testable() (3)                any sign              ready_timeout  fails (2)
+ *     is anything else                 any sign              silence_ms()   is ready (4)
+ *
+ *   (1) Or any report, if it has an epoll set: such a worker accepts nothing before it is ready.
+ *   (2) If the probe turns out to be impossible, it is ready CORE_ALIVE_READY_MS later.
+ *   (3) Unless its only socket is the offered one, and nothing shows that the program wants that.
+ *   (4) It gets more time while it keeps using the CPU (is_loading()).
+ *
+ * ready_assumed = yes turns "fails" into "is ready", except for a spare or a missing address.
+ *
+ * A sign is held back in startup.signs, and ready_recall() considers it again, while
+ *   - the worker is a spare without a slot,
+ *   - it is not yet known whether the program accepts on the offered socket (appkind_is_settled()),
+ *   - the worker lacks an address that its predecessor listened on (appkind_missing()), or
+ *   - a new release has yet to accept a connection (must_accept()).
+ *
+ * The first part of this file has the predicates, which change nothing. The rest applies them.
  */
 #include "broodd/core/readiness.h"
 
