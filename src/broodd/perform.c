@@ -7,12 +7,10 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/draining.h"
-#include "broodd/balance/epollsets.h"
 #include "broodd/probe/probe.h"
 #include "broodd/balance/queues.h"
-#include "broodd/balance/sharing.h"
+#include "broodd/balance/rescue.h"
 #include "broodd/balance/steering.h"
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
@@ -159,14 +157,12 @@ do_action(struct loop *l, const struct action *a)
 
 	switch (a->kind) {
 	case ACTION_SPAWN:
-		epollsets_before_spawn(l, a);
 		procs_spawn(l, a);
 		break;
 	case ACTION_SIGNAL:
 		procs_signal(l, a);
 		break;
 	case ACTION_DRAIN:
-		dispatch_leaves(l, a->worker);
 		p = procs_find(l, a->worker);
 		if (p)
 			channel_send_drain(p->channel, a->drain.deadline_ms);
@@ -196,7 +192,6 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_FORGET:
 		launch_free(l, a->launch);
-		dispatch_settle(l);
 		break;
 	case ACTION_SLOT_GONE:
 		launch_close_slots(l, a->app, a->slot_gone.slots);
@@ -212,19 +207,13 @@ do_action(struct loop *l, const struct action *a)
 		steering_apply(l, a);
 		queues_settle(l, a->app);
 		break;
-	case ACTION_EPOLLSET_GIVE:
-		epollsets_give(l, a);
-		break;
 	case ACTION_EPOLLSET_JOIN:
-		epollsets_join(l, a);
 		queues_settle(l, a->app);
 		break;
+	case ACTION_EPOLLSET_GIVE:
 	case ACTION_EPOLLSET_CUT:
-		epollsets_cut(l, a);
-		break;
 	case ACTION_KICK:
-		epollsets_kick(l, a);
-		break;
+		break; /* rescue_after_action() does the work */
 	case ACTION_REDISTRIBUTE:
 		queues_redistribute(l, a);
 		break;
@@ -247,10 +236,8 @@ do_action(struct loop *l, const struct action *a)
 		tell_transition(l, a);
 		queues_settle(l, a->app);
 		steering_on_transition(l, a->app);
-		sharing_on_transition(l, a);
 		if (is_stall(l, a))
 			leases_on_stall(l, a->worker);
-		dispatch_settle(l);
 		break;
 	case ACTION_NOTE:
 		tell_note(l, a);
@@ -290,6 +277,8 @@ do_action(struct loop *l, const struct action *a)
 void
 perform(struct loop *l, const struct action *a)
 {
+	rescue_before_action(l, a);
 	do_action(l, a);
+	rescue_after_action(l, a);
 	recovery_note(l, a);
 }

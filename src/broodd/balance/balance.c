@@ -5,11 +5,9 @@
 
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/draining.h"
-#include "broodd/balance/epollsets.h"
 #include "broodd/probe/probe.h"
 #include "broodd/balance/queues.h"
-#include "broodd/dispatch/redistribute.h"
-#include "broodd/balance/sharing.h"
+#include "broodd/balance/rescue.h"
 #include "broodd/balance/steering.h"
 #include "lib/util/mem.h"
 #include "broodd/worker/process.h"
@@ -27,8 +25,7 @@ join(struct proc *p)
 static void
 forget(struct loop *l, struct proc *p)
 {
-	dispatch_forget(l, p);
-	epollsets_forget(l, p->worker);
+	rescue_forget(l, p);
 	draining_end(p);
 	probe_end(p);
 }
@@ -59,22 +56,13 @@ balance_init(struct loop *l, struct err *e)
 {
 	int r = queues_init(l, e);
 
-	if (r == 0)
-		r = dispatch_init(l, e);
-	if (r == 0)
-		r = redistribute_init(l, e);
-	if (r == 0)
-		r = sharing_init(l, e);
-	return r;
+	return r == 0 ? rescue_init(l, e) : r;
 }
 
 void
 balance_done(struct loop *l)
 {
-	epollsets_done(l);
-	dispatch_done(l);
-	redistribute_done(l);
-	sharing_done(l);
+	rescue_done(l);
 	queues_done(l);
 }
 

@@ -116,7 +116,7 @@ describe(const struct worker *w, struct epollset_source *sources)
 	return who;
 }
 
-void
+static void
 epollsets_give(struct loop *l, const struct action *a)
 {
 	const struct worker *w = core_find_worker(l->core, a->worker);
@@ -133,7 +133,7 @@ epollsets_give(struct loop *l, const struct action *a)
 	complain(l, a, epollset_give(r->group, &who, width_of(l, a->app)));
 }
 
-void
+static void
 epollsets_join(struct loop *l, const struct action *a)
 {
 	struct epollsets *r = find(l, a->app);
@@ -142,7 +142,7 @@ epollsets_join(struct loop *l, const struct action *a)
 		complain(l, a, epollset_join(r->group, a->worker, width_of(l, a->app)));
 }
 
-void
+static void
 epollsets_cut(struct loop *l, const struct action *a)
 {
 	struct epollsets *r = find(l, a->app);
@@ -151,7 +151,7 @@ epollsets_cut(struct loop *l, const struct action *a)
 		epollset_cut(r->group, a->worker);
 }
 
-void
+static void
 epollsets_kick(struct loop *l, const struct action *a)
 {
 	struct epollsets *r = find(l, a->app);
@@ -176,7 +176,8 @@ settle_shared(struct loop *l, const struct action *a, const struct epollsets *r)
 			listener_assert_mode(la->listeners[i], 0, 0);
 }
 
-void
+/* If the new worker may be any program, no other worker reads its socket from now on (R13). */
+static void
 epollsets_before_spawn(struct loop *l, const struct action *a)
 {
 	struct epollsets *r = a->spawn.alone ? find_or_make(l, a->app) : find(l, a->app);
@@ -189,9 +190,12 @@ epollsets_before_spawn(struct loop *l, const struct action *a)
 	settle_shared(l, a, r);
 }
 
-void
-epollsets_forget(struct loop *l, worker_id worker)
+/* Closes the master's copy of the worker's epoll set (R12), and wakes other workers for the connections
+ * that wait. */
+static void
+epollsets_forget(struct loop *l, struct proc *ended)
 {
+	worker_id worker = ended->worker;
 	struct proc *p = procs_find(l, worker);
 	struct epollsets *r = p ? find(l, p->app) : NULL;
 
@@ -212,7 +216,7 @@ epollsets_on_growth(struct loop *l, const char *app)
 		(void)epollset_settle(r->group, width_of(l, app)); /* as above */
 }
 
-void
+static void
 epollsets_done(struct loop *l)
 {
 	struct epollsets *r, *next;
@@ -220,6 +224,33 @@ epollsets_done(struct loop *l)
 	HASH_ITER (hh, l->balance->epollsets, r, next)
 		epollsets_free(l, r);
 }
+
+static void
+epollsets_before_action(struct loop *l, const struct action *a)
+{
+	if (a->kind == ACTION_SPAWN)
+		epollsets_before_spawn(l, a);
+}
+
+static void
+epollsets_after_action(struct loop *l, const struct action *a)
+{
+	if (a->kind == ACTION_EPOLLSET_GIVE)
+		epollsets_give(l, a);
+	else if (a->kind == ACTION_EPOLLSET_JOIN)
+		epollsets_join(l, a);
+	else if (a->kind == ACTION_EPOLLSET_CUT)
+		epollsets_cut(l, a);
+	else if (a->kind == ACTION_KICK)
+		epollsets_kick(l, a);
+}
+
+const struct rescue_method epollsets_rescue = {
+    .done = epollsets_done,
+    .before_action = epollsets_before_action,
+    .after_action = epollsets_after_action,
+    .forget = epollsets_forget,
+};
 
 /* --- another master ------------------------------------------------------------------------- */
 

@@ -15,28 +15,15 @@
 
 #include <jansson.h>
 
-#include "broodd/core/event.h"
+#include "broodd/balance/rescue.h"
 
-struct loop;
-struct action;
+/* Performs ACTION_EPOLLSET_GIVE, ACTION_EPOLLSET_JOIN, ACTION_EPOLLSET_CUT and ACTION_KICK. */
+extern const struct rescue_method epollsets_rescue;
 
-/* Perform ACTION_EPOLLSET_GIVE, ACTION_EPOLLSET_JOIN, ACTION_EPOLLSET_CUT and ACTION_KICK. */
-void epollsets_give(struct loop *l, const struct action *a);
-void epollsets_join(struct loop *l, const struct action *a);
-void epollsets_cut(struct loop *l, const struct action *a);
-void epollsets_kick(struct loop *l, const struct action *a);
-/* Call this first for ACTION_SPAWN. If the new worker may be any program, no other worker reads its
- * seat from now on (R13). A socket that all workers share is set to blocking again if that is
- * configured and no worker uses it. */
-void epollsets_before_spawn(struct loop *l, const struct action *a);
-/* The worker's process has ended, or could not be started. Closes the master's copy of its epoll
- * set (R12), and wakes other workers for the connections that wait. */
-void epollsets_forget(struct loop *l, worker_id worker);
 /* Call this when listeners of app have got more sockets, which are then added to the sets. */
 void epollsets_on_growth(struct loop *l, const char *app);
 /* For another master: the sets of all apps. They are loaded when the core has its workers. */
 json_t *epollsets_save(const struct loop *l);
 void epollsets_load(struct loop *l, const json_t *list);
-void epollsets_done(struct loop *l);
 
 #endif

@@ -11,8 +11,12 @@ src_broodd_balance_libbalance_la_SOURCES = \
 	src/broodd/balance/epollset.h \
 	src/broodd/balance/epollsets.c \
 	src/broodd/balance/epollsets.h \
+	src/broodd/balance/migrate.c \
+	src/broodd/balance/migrate.h \
 	src/broodd/balance/queues.c \
 	src/broodd/balance/queues.h \
+	src/broodd/balance/rescue.c \
+	src/broodd/balance/rescue.h \
 	src/broodd/balance/sharing.c \
 	src/broodd/balance/sharing.h \
 	src/broodd/balance/steering.c \

@@ -29,18 +29,16 @@
 
 #include "broodd/balance/backlog.h"
 #include "broodd/balance/balance.h"
-#include "broodd/dispatch/redistribute.h"
+#include "broodd/balance/migrate.h"
+#include "broodd/balance/rescue.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
-#include "broodd/listener/monitor.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
-#include "lib/reuseport/ebpf.h"
-#include "lib/linux/freeze.h"
 #include "lib/reuseport/queue.h"
 
 #define FAST_US     1000
@@ -51,7 +49,6 @@
 #define STILL_TICKS 250 /* slow ticks without a change, before STILL_US */
 #define EMPTY_TICKS 2 /* ticks with empty queues, before idle mode */
 #define HURRY_TICKS 16 /* fast ticks after a change, since a redistribution may follow */
-#define READERS_MAX EBPF_READERS_MAX /* workers that get the connections of one queue */
 
 enum mode { MODE_OFF, MODE_IDLE, MODE_FAST, MODE_SLOW };
 
@@ -405,55 +402,6 @@ on_poll(uv_poll_t *h, int status, int events)
 
 /* --- redistributing a queue ----------------------------------------------------------------- */
 
-static size_t
-find_readers(const struct app *a, const struct listener *ls, unsigned slot, int fds[READERS_MAX])
-{
-	size_t n = 0;
-
-	for (unsigned i = 1; i < a->slots_len + 1 && n < READERS_MAX; i++) {
-		const struct worker *w = a->slots[(slot + i) % a->slots_len]->current;
-
-		if (w && w->state == WORKER_READY && worker_home(w) != slot &&
-		    worker_home(w) < listener_slots(ls))
-			fds[n++] = listener_fd(ls, worker_home(w), w->seat);
-	}
-	return n;
-}
-
-/* Stops all processes that may accept from that seat. Returns 0 or a negative errno. */
-static int
-freeze_seat(struct freeze *f, const struct app *app, unsigned slot, unsigned seat)
-{
-	int r = 0;
-
-	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next)
-		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->drain.leftovers_only &&
-		    worker_home(w) == slot && w->seat == seat)
-			r = freeze_add(f, w->pid);
-	return r;
-}
-
-/* Gives the queue of one socket to other workers. Returns true if it was tried. */
-static bool
-flush(struct loop *l, const struct action *a, const struct app *app, struct listener *ls,
-    unsigned *moved)
-{
-	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
-	int fd = listener_fd(ls, slot, a->seat), readers[READERS_MAX];
-	size_t n = find_readers(app, ls, slot, readers);
-	struct freeze frozen = {0};
-
-	if (n == 0 || queue_length(fd, &len, &limit) < 0 || len == 0)
-		return false;
-	while (ls->fds[i] != fd)
-		i++;
-	if (freeze_seat(&frozen, app, slot, a->seat) == 0 &&
-	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
-		*moved += len;
-	freeze_end(&frozen);
-	return true;
-}
-
 /* Logs a redistribution once for each stall, or once for connections that came late to a seat that
  * nobody reads. */
 static void
@@ -489,7 +437,7 @@ queues_redistribute(struct loop *l, const struct action *a)
 {
 	struct app_queues *q = find_settled(l, a->app);
 	const struct app *app = core_find_app(l->core, a->app);
-	bool can = ebpf_can_migrate() || queue_can_migrate(), tried = false, by_hand = false;
+	bool can = migrate_is_available(), tried = false;
 	unsigned moved = 0;
 
 	if (!q || !app || a->slot < 0 || (size_t)a->slot >= q->look.slots_len ||
@@ -497,21 +445,19 @@ queues_redistribute(struct loop *l, const struct action *a)
 		return;
 	for (size_t i = 0; i < q->look.listeners_len; i++) {
 		struct listener *ls = q->look.listeners[i];
+		enum requeue_result result;
 
 		if (ls->shape != LISTENER_STEERED || (unsigned)a->slot >= listener_slots(ls))
 			continue;
-		if (redistribute_is_possible(l, a->app, ls)) {
-			moved += redistribute_seat(l, a->app, ls, (unsigned)a->slot, a->seat);
-			by_hand = true;
-		} else if (can) {
-			tried |= flush(l, a, app, ls, &moved);
-		}
+		result = rescue_requeue(l, a, ls, &moved);
+		can |= result != REQUEUE_UNAVAILABLE;
+		tried |= result == REQUEUE_ATTEMPTED;
 	}
-	if (tried || by_hand)
+	if (tried)
 		q->look.slots[a->slot].flushes++;
 	q->look.slots[a->slot].rescued += moved;
-	if ((!can && !by_hand) || moved > 0)
-		tell_redistributed(q, a, app, can || by_hand, moved);
+	if (!can || moved > 0)
+		tell_redistributed(q, a, app, can, moved);
 }
 
 void

@@ -26,7 +26,7 @@ struct sharing {
 	unsigned looks; /* that are left */
 };
 
-int
+static int
 sharing_init(struct loop *l, struct err *e)
 {
 	struct sharing *x = mem_calloc(1, sizeof(*x));
@@ -46,7 +46,7 @@ on_closed(uv_handle_t *h)
 	mem_free(h->data);
 }
 
-void
+static void
 sharing_done(struct loop *l)
 {
 	if (l->balance->sharing)
@@ -127,13 +127,14 @@ on_timer(uv_timer_t *timer)
 }
 
 /* Looks at a worker that has become ready, and when a worker starts, at the one that serves its socket. */
-void
-sharing_on_transition(struct loop *l, const struct action *a)
+static void
+sharing_after_action(struct loop *l, const struct action *a)
 {
 	struct sharing *x = l->balance->sharing;
-	const struct worker *w = core_find_worker(l->core, a->worker);
+	bool is_transition = a->kind == ACTION_TRANSITION && a->transition.of_worker;
+	const struct worker *w = is_transition ? core_find_worker(l->core, a->worker) : NULL;
 
-	if (!a->transition.of_worker || !w || !w->app->shares || w->slot->spare ||
+	if (!w || !w->app->shares || w->slot->spare ||
 	    (a->transition.to != WORKER_STARTING && a->transition.from != WORKER_STARTING) ||
 	    !worker_has_company(w))
 		return;
@@ -145,3 +146,9 @@ sharing_on_transition(struct loop *l, const struct action *a)
 	uv_update_time(&l->uv); /* timers count from the loop's cached time */
 	(void)uv_timer_start(&x->timer, on_timer, PAUSE_MS, 0); /* cannot fail with a callback */
 }
+
+const struct rescue_method sharing_rescue = {
+    .init = sharing_init,
+    .done = sharing_done,
+    .after_action = sharing_after_action,
+};

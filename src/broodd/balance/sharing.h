@@ -11,14 +11,8 @@
 #ifndef BROOD_BALANCE_SHARING_H
 #define BROOD_BALANCE_SHARING_H
 
-struct loop;
-struct action;
-struct err;
+#include "broodd/balance/rescue.h"
 
-/* Returns 0, or a negative errno with a text. */
-int sharing_init(struct loop *l, struct err *e);
-/* Call this for each ACTION_TRANSITION. */
-void sharing_on_transition(struct loop *l, const struct action *a);
-void sharing_done(struct loop *l);
+extern const struct rescue_method sharing_rescue;
 
 #endif

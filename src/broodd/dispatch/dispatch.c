@@ -300,7 +300,27 @@ is_wanted(void *arg, const char *app, const struct listener *ls, bool *ret_nonbl
 	return w != NULL;
 }
 
-int
+static void
+on_again_closed(uv_handle_t *h)
+{
+	mem_free(h->data);
+}
+
+static void
+dispatch_done(struct loop *l)
+{
+	struct dispatch *d = l->balance->dispatch;
+
+	if (!d)
+		return;
+	l->balance->dispatch = NULL;
+	unassigned_free(&d->unassigned);
+	doors_free(d->doors);
+	reclaim_free(d->reclaim);
+	uv_close((uv_handle_t *)&d->again, on_again_closed);
+}
+
+static int
 dispatch_init(struct loop *l, struct err *e)
 {
 	struct dispatch *d = mem_calloc(1, sizeof(*d));
@@ -321,26 +341,6 @@ dispatch_init(struct loop *l, struct err *e)
 		return 0;
 	dispatch_done(l);
 	return err_set(e, -ENOMEM, "out of memory");
-}
-
-static void
-on_again_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-void
-dispatch_done(struct loop *l)
-{
-	struct dispatch *d = l->balance->dispatch;
-
-	if (!d)
-		return;
-	l->balance->dispatch = NULL;
-	unassigned_free(&d->unassigned);
-	doors_free(d->doors);
-	reclaim_free(d->reclaim);
-	uv_close((uv_handle_t *)&d->again, on_again_closed);
 }
 
 /* --- calls from other files ----------------------------------------------------------------- */
@@ -396,7 +396,7 @@ dispatch_leaves(struct loop *l, worker_id worker)
 	settle(l->balance->dispatch);
 }
 
-void
+static void
 dispatch_forget(struct loop *l, struct proc *p)
 {
 	if (!l->balance->dispatch)
@@ -423,6 +423,28 @@ dispatch_settle(struct loop *l)
 	unassigned_sift(&d->unassigned, is_nobodys, l);
 	settle(d);
 }
+
+static void
+dispatch_before_action(struct loop *l, const struct action *a)
+{
+	if (a->kind == ACTION_DRAIN)
+		dispatch_leaves(l, a->worker);
+}
+
+static void
+dispatch_after_action(struct loop *l, const struct action *a)
+{
+	if (a->kind == ACTION_TRANSITION || a->kind == ACTION_FORGET)
+		dispatch_settle(l);
+}
+
+const struct rescue_method dispatch_rescue = {
+    .init = dispatch_init,
+    .done = dispatch_done,
+    .before_action = dispatch_before_action,
+    .after_action = dispatch_after_action,
+    .forget = dispatch_forget,
+};
 
 /* --- another master ------------------------------------------------------------------------- */
 

@@ -11,10 +11,10 @@
 #include <jansson.h>
 #include <stdbool.h>
 
+#include "broodd/balance/rescue.h"
 #include "broodd/core/event.h"
 
 struct loop;
-struct err;
 struct proc;
 struct balance_worker;
 
@@ -26,7 +26,8 @@ struct taker {
 	struct balance_worker *prev, *next;
 };
 
-int dispatch_init(struct loop *l, struct err *e);
+extern const struct rescue_method dispatch_rescue;
+
 /* The worker asks for one more connection. Returns false, and changes nothing, if it has asked
  * before and got none since, or if its app uses another balance. */
 bool dispatch_take(struct loop *l, struct proc *p);
@@ -36,8 +37,6 @@ void dispatch_asleep(struct proc *p);
 void dispatch_awake(struct loop *l, struct proc *p);
 /* The worker drains: it gets no more connections. */
 void dispatch_leaves(struct loop *l, worker_id worker);
-/* The worker's process has ended. */
-void dispatch_forget(struct loop *l, struct proc *p);
 /* Call this when a worker has changed its state, when an app has changed its listeners, or when an
  * app is gone. The call is cheap. */
 void dispatch_settle(struct loop *l);
@@ -48,6 +47,5 @@ json_t *dispatch_save(const struct loop *l);
  * know which of them wait. */
 json_t *dispatch_save_takers(struct loop *l);
 void dispatch_load(struct loop *l, const json_t *o);
-void dispatch_done(struct loop *l);
 
 #endif

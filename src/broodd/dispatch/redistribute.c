@@ -98,7 +98,9 @@ pick(const struct redistribution *r, const char *app, const struct listener *ls)
 	return NULL;
 }
 
-bool
+/* Returns true if a worker of the app would take connections for that listener, now or once it has
+ * taken those it was given. */
+static bool
 redistribute_is_possible(struct loop *l, const char *app, const struct listener *ls)
 {
 	const struct app *a = core_find_app(l->core, app);
@@ -248,7 +250,10 @@ find_source(const struct redistribution *r, const char *app, const struct listen
 	return NULL;
 }
 
-unsigned
+/* Gives the connections that wait at that seat to other workers, now and as these take them, until
+ * the queue is empty. Returns how many went at once. The later ones are reported to
+ * queues_redistributed(). */
+static unsigned
 redistribute_seat(
     struct loop *l, const char *app, const struct listener *ls, unsigned slot, unsigned seat)
 {
@@ -271,6 +276,15 @@ redistribute_seat(
 	if (empty)
 		drop_source(r, s);
 	return n;
+}
+
+static enum requeue_result
+redistribute_requeue(struct loop *l, const struct action *a, struct listener *ls, unsigned *moved)
+{
+	if (!redistribute_is_possible(l, a->app, ls))
+		return REQUEUE_UNAVAILABLE;
+	*moved += redistribute_seat(l, a->app, ls, (unsigned)a->slot, a->seat);
+	return REQUEUE_ATTEMPTED;
 }
 
 /* --- the worker's reply --------------------------------------------------------------------- */
@@ -311,7 +325,28 @@ on_returned(void *arg, struct proc *p, int fd)
 
 /* --- init and done -------------------------------------------------------------------------- */
 
-int
+static void
+on_again_closed(uv_handle_t *h)
+{
+	mem_free(h->data);
+}
+
+static void
+redistribute_done(struct loop *l)
+{
+	struct redistribution *r = l->balance->redistribution;
+
+	if (!r)
+		return;
+	l->balance->redistribution = NULL;
+	unassigned_free(&r->unassigned);
+	while (r->sources)
+		drop_source(r, r->sources);
+	reclaim_free(r->reclaim);
+	uv_close((uv_handle_t *)&r->again, on_again_closed);
+}
+
+static int
 redistribute_init(struct loop *l, struct err *e)
 {
 	struct redistribution *r = mem_calloc(1, sizeof(*r));
@@ -332,23 +367,8 @@ redistribute_init(struct loop *l, struct err *e)
 	return err_set(e, -ENOMEM, "out of memory");
 }
 
-static void
-on_again_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-void
-redistribute_done(struct loop *l)
-{
-	struct redistribution *r = l->balance->redistribution;
-
-	if (!r)
-		return;
-	l->balance->redistribution = NULL;
-	unassigned_free(&r->unassigned);
-	while (r->sources)
-		drop_source(r, r->sources);
-	reclaim_free(r->reclaim);
-	uv_close((uv_handle_t *)&r->again, on_again_closed);
-}
+const struct rescue_method redistribute_rescue = {
+    .init = redistribute_init,
+    .done = redistribute_done,
+    .requeue = redistribute_requeue,
+};

@@ -7,21 +7,8 @@
 #ifndef BROOD_BALANCE_REDISTRIBUTE_H
 #define BROOD_BALANCE_REDISTRIBUTE_H
 
-#include <stdbool.h>
+#include "broodd/balance/rescue.h"
 
-struct err;
-struct listener;
-struct loop;
-
-int redistribute_init(struct loop *l, struct err *e);
-/* Returns true if a worker of the app would take connections for that listener, now or once it has
- * taken those it was given. */
-bool redistribute_is_possible(struct loop *l, const char *app, const struct listener *ls);
-/* Gives the connections that wait at that seat to other workers, now and as these take them, until
- * the queue is empty. Returns how many went at once. The later ones are reported to
- * queues_redistributed(). */
-unsigned redistribute_seat(
-    struct loop *l, const char *app, const struct listener *ls, unsigned slot, unsigned seat);
-void redistribute_done(struct loop *l);
+extern const struct rescue_method redistribute_rescue;
 
 #endif

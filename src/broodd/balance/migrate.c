@@ -1,0 +1,73 @@
+/*
+ * Moves an accept queue inside the kernel. The processes that accept from the socket are frozen
+ * meanwhile, because it has to be shut down for a moment, and their accept() would fail.
+ */
+#include "broodd/balance/migrate.h"
+
+#include "broodd/core/cluster.h"
+#include "broodd/listener/listener.h"
+#include "broodd/listener/monitor.h"
+#include "broodd/loop/loop.h"
+#include "lib/linux/freeze.h"
+#include "lib/reuseport/ebpf.h"
+#include "lib/reuseport/queue.h"
+
+bool
+migrate_is_available(void)
+{
+	return ebpf_can_migrate() || queue_can_migrate();
+}
+
+/* Fills fds with the sockets of ready workers in other slots, and returns their number. */
+static size_t
+find_readers(
+    const struct app *a, const struct listener *ls, unsigned slot, int fds[EBPF_READERS_MAX])
+{
+	size_t n = 0;
+
+	for (unsigned i = 1; i < a->slots_len + 1 && n < EBPF_READERS_MAX; i++) {
+		const struct worker *w = a->slots[(slot + i) % a->slots_len]->current;
+
+		if (w && w->state == WORKER_READY && worker_home(w) != slot &&
+		    worker_home(w) < listener_slots(ls))
+			fds[n++] = listener_fd(ls, worker_home(w), w->seat);
+	}
+	return n;
+}
+
+/* Stops all processes that may accept from that seat. Returns 0 or a negative errno. */
+static int
+freeze_seat(struct freeze *f, const struct app *app, unsigned slot, unsigned seat)
+{
+	int r = 0;
+
+	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next)
+		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->drain.leftovers_only &&
+		    worker_home(w) == slot && w->seat == seat)
+			r = freeze_add(f, w->pid);
+	return r;
+}
+
+static enum requeue_result
+migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, unsigned *moved)
+{
+	const struct app *app = core_find_app(l->core, a->app);
+	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
+	int fd = listener_fd(ls, slot, a->seat), readers[EBPF_READERS_MAX];
+	size_t n = find_readers(app, ls, slot, readers);
+	struct freeze frozen = {0};
+
+	if (!migrate_is_available())
+		return REQUEUE_UNAVAILABLE;
+	if (n == 0 || queue_length(fd, &len, &limit) < 0 || len == 0)
+		return REQUEUE_SKIPPED;
+	while (ls->fds[i] != fd)
+		i++;
+	if (freeze_seat(&frozen, app, slot, a->seat) == 0 &&
+	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
+		*moved += len;
+	freeze_end(&frozen);
+	return REQUEUE_ATTEMPTED;
+}
+
+const struct rescue_method migrate_rescue = {.requeue = migrate_requeue};
