@@ -57,7 +57,7 @@ enum exit_code {
 	EXIT_CONFIG = 78,
 };
 
-enum task { TASK_RUN, TASK_TEST, TASK_DUMP };
+enum task { TASK_RUN, TASK_TEST, TASK_DUMP, TASK_DUMP_SECRETS };
 
 struct arguments {
 	enum task task;
@@ -67,6 +67,7 @@ struct arguments {
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
+	bool stops_orphans;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -79,6 +80,8 @@ enum long_option {
 	OPTION_KEEP_TRYING,
 	OPTION_KEEP_ORPHANS,
 	OPTION_JSON,
+	OPTION_STOP_ORPHANS,
+	OPTION_DUMP_SECRETS,
 	OPTION_READY_FD,
 	OPTION_LOG_WRITER,
 	OPTION_LOG_ROTATION,
@@ -103,6 +106,8 @@ static const struct option options[] = {
     {"background", no_argument, NULL, OPTION_BACKGROUND},
     {"keep-trying", no_argument, NULL, OPTION_KEEP_TRYING},
     {"keep-orphans", no_argument, NULL, OPTION_KEEP_ORPHANS},
+    {"dump-secrets", no_argument, NULL, OPTION_DUMP_SECRETS},
+    {"stop-orphans", no_argument, NULL, OPTION_STOP_ORPHANS},
     {"json", no_argument, NULL, OPTION_JSON},
     {"ready-fd", required_argument, NULL, OPTION_READY_FD},
     {"log-writer", required_argument, NULL, OPTION_LOG_WRITER},
@@ -186,6 +191,12 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_KEEP_ORPHANS:
 		a->keep_orphans = true;
+		break;
+	case OPTION_DUMP_SECRETS:
+		a->task = TASK_DUMP_SECRETS;
+		break;
+	case OPTION_STOP_ORPHANS:
+		a->stops_orphans = true;
 		break;
 	case OPTION_JSON:
 		a->json = true;
@@ -315,12 +326,12 @@ test_config(const struct conf *conf)
 }
 
 static int
-dump_config(const struct conf *conf)
+dump_config(const struct conf *conf, bool with_secrets)
 {
 	struct str text = {0};
 	int code = EXIT_SYSTEM;
 
-	conf_print(conf, true, false, &text);
+	conf_print(conf, true, with_secrets, &text);
 	if (!str_failed(&text) && fputs(str_text(&text), stdout) != EOF && fflush(stdout) == 0)
 		code = EXIT_DONE;
 	str_free(&text);
@@ -555,8 +566,9 @@ run(const struct arguments *a, struct loop_options *o, struct conf *conf)
 		return EXIT_CONFIG;
 	}
 	rundir_find_places(conf->master.run_dir, &o->places);
-	record_fd = await_last_master(&o->places, name);
-	if (record_fd < 0 && (r = take_run_dir(o, name, &fault, &e)) == -EAGAIN)
+	record_fd = a->stops_orphans ? -ENOENT : await_last_master(&o->places, name);
+	if (record_fd < 0 && (r = take_run_dir(o, name, &fault, &e)) == -EAGAIN &&
+	    !a->stops_orphans)
 		record_fd = recovery_fetch_record(&o->places, name);
 	if (record_fd >= 0) {
 		rundir_places_done(&o->places);
@@ -609,7 +621,8 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 		*ret_conf = conf;
 		return -1;
 	}
-	code = a->task == TASK_TEST ? test_config(conf) : dump_config(conf);
+	code = a->task == TASK_TEST ? test_config(conf)
+	                            : dump_config(conf, a->task == TASK_DUMP_SECRETS);
 	conf_unref(conf);
 	return code;
 }
@@ -706,6 +719,7 @@ broodd_main(int argc, char **argv)
 	o.keep_trying = a.keep_trying;
 	o.keep_orphans = a.keep_orphans;
 	o.json = a.json;
+	o.only_stops_orphans = a.stops_orphans;
 	o.ready_fd = a.ready_fd;
 	o.owns_terminal = owns_terminal(&a);
 	code = run(&a, &o, conf);

@@ -213,6 +213,11 @@ init_all(struct loop *l, const struct conf *conf, int *ret_code, struct err *e)
 	r = open_output(l, conf, e);
 	if (r == 0 && l->options.after_crash)
 		orphans_end(l);
+	if (r == 0 && l->options.only_stops_orphans) {
+		l->exit_code = l->ending; /* a signal interrupted it */
+		l->ending = true;
+		return 0;
+	}
 	if (r == 0)
 		r = open_control(l, conf, e);
 	if (r < 0) {

@@ -103,6 +103,7 @@ static const struct verb {
     {"reopen", CTL_ROLE_OPERATOR, "{}", CTL_REOPEN},
     {"upgrade", CTL_ROLE_ADMIN, "{\"program\":\"/sbin/broodd\"}", CTL_UPGRADE},
     {"config", CTL_ROLE_ADMIN, "{}", CTL_CONFIG},
+    {"source", CTL_ROLE_ADMIN, "{}", CTL_SOURCE},
 };
 
 #define VERBS (sizeof(verbs) / sizeof(verbs[0]))

@@ -444,6 +444,12 @@ plan_config(struct call *call)
 	call->plan->outcome = CTL_CONFIG;
 }
 
+static void
+plan_source(struct call *call)
+{
+	call->plan->outcome = CTL_SOURCE;
+}
+
 #define READER   CTL_ROLE_READER
 #define OPERATOR CTL_ROLE_OPERATOR
 #define ADMIN    CTL_ROLE_ADMIN
@@ -485,6 +491,7 @@ static const struct row table[] = {
     {{"upgrade", ADMIN, "program?", "replace the master's program while the workers serve"},
         plan_upgrade},
     {{"config", ADMIN, "", "the configuration in force"}, plan_config},
+    {{"source", ADMIN, "", "what is needed to start this instance again"}, plan_source},
 };
 
 #define METHODS (sizeof(table) / sizeof(table[0]))

@@ -96,6 +96,7 @@ enum ctl_outcome {
 	CTL_SEND, /* message to workers */
 	CTL_ENV, /* environment of a worker: read /proc */
 	CTL_CONTEXT, /* what a command needs to run as the workers of an app do */
+	CTL_SOURCE, /* what the instance was started from, with secrets */
 	CTL_CONFIG, /* the configuration in force as text, secrets hidden */
 	CTL_REOPEN,
 	CTL_UPGRADE, /* replace the program of the master by plan.path */

@@ -278,6 +278,7 @@ struct conf {
 	unsigned refs;
 	char *path;			/* as given to conf_load(), or the label */
 	bool labelled;			/* it is a label: lines mean nothing to anybody */
+	char *source;			/* labelled: the text of the file, or NULL if it is not known */
 	struct conf_master master;
 	struct conf_app **apps;		/* in the order of the file */
 	size_t apps_len;

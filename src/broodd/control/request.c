@@ -22,6 +22,7 @@
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
+#include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 #include "broodd/launch/launch.h"
@@ -615,6 +616,39 @@ do_config(struct client *c, const json_t *id)
 	str_free(&text);
 }
 
+static const char *
+source_state(const struct core *core)
+{
+	bool has_failed = false;
+
+	for (const struct app *a = core->apps; a; a = a->next) {
+		if (a->ops)
+			return "busy";
+		for (unsigned i = 0; i < a->slots_len && !a->ever_ready; i++)
+			has_failed = has_failed || a->slots[i]->state == SLOT_FAILED ||
+			             a->slots[i]->state == SLOT_BACKOFF;
+	}
+	return has_failed || core->shutdown != SHUTDOWN_NONE ? "failed" : "settled";
+}
+
+/* An instance made from a command line has one app. Its generation changes only when a rollout has
+ * succeeded, unlike the configuration in force. */
+static void
+do_source(struct client *c, const json_t *id)
+{
+	const struct loop *l = c->control->loop;
+	const struct app *a = l->core->apps;
+	json_t *environment = json_array(), *text = NULL;
+
+	for (char *const *variable = l->options.environ; variable && *variable; variable++)
+		(void)json_array_append_new(environment, fields_text(*variable));
+	if (l->options.adhoc && a && a->generation)
+		text = fields_text(launch_whole_conf(a->generation->launch)->source);
+	answer(c, id,
+	    json_pack("{s:s, s:b, s:o, s:o*}", "state", source_state(l->core), "background",
+	        l->options.background, "environment", environment, "text", text));
+}
+
 static void
 do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 {
@@ -660,6 +694,9 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		break;
 	case CTL_CONTEXT:
 		do_context(c, plan, id);
+		break;
+	case CTL_SOURCE:
+		do_source(c, id);
 		break;
 	case CTL_CONFIG:
 		do_config(c, id);

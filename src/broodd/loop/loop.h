@@ -53,6 +53,7 @@ struct loop_options {
 	int ready_fd;			/* `brood start` reads the outcome here; -1 = nobody */
 	int lock_fd;			/* instance lock; -1 = no run directory can be used */
 	int name_fd; /* the lock that no removal of files takes away; -1 = none */
+	bool only_stops_orphans; /* exit after stopping what a killed master left */
 	bool after_crash;		/* the last master was killed and left its sockets */
 	mode_t umask;			/* that broodd was started with; workers get it */
 	char **environ;			/* the master's environment, cleaned */
