@@ -137,6 +137,9 @@ class Client:
                 "config": config, "run_dir": os.path.dirname(PATH), "state": "running",
                 "cpus": 2, "apps": wanted}
 
+    def help(self, request, params):
+        return {"methods": [{"name": "reload", "params": "app?, wait?, update_env?"}]}
+
     def ping(self, request, params):
         return {"pong": True}
 

@@ -16,6 +16,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/client/interrupt.h"
+#include "lib/client/member.h"
 #include "lib/proto/frame.h"
 #include "lib/proto/jsonload.h"
 #include "lib/proto/msg.h"
@@ -313,13 +314,81 @@ client_answer(
 	return result;
 }
 
-json_t *
-client_call(
+static json_t *
+call_unchecked(
     struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f)
 {
 	json_int_t id = send_request(c, method, params, deadline_us, f);
 
 	return id > 0 ? client_answer(c, id, method, deadline_us, f) : NULL;
+}
+
+/* Returns true if list, such as "app?, wait?", has the name. */
+static bool
+lists_param(const char *list, const char *name)
+{
+	for (size_t len; *list; list += len + strspn(list + len, "?, ")) {
+		len = strcspn(list, "?, ");
+		if (len == strlen(name) && memcmp(list, name, len) == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns the first parameter that is in use and that a master knowing those in list would ignore. */
+static const char *
+find_ignored_param(json_t *params, const char *list)
+{
+	/* Known since the first release, or only a matter of presentation. */
+	static const char safe[] = "app, slot, wait, update_env, workers, all, signal, data, path, "
+	                           "timeout_ms, lines, follow, brief, rows, color";
+	const char *name;
+	json_t *value;
+
+	json_object_foreach(params, name, value)
+	{
+		if (!json_is_false(value) && !lists_param(safe, name) && !lists_param(list, name))
+			return name;
+	}
+	return NULL;
+}
+
+/* A master ignores parameters that it does not know, so newer ones are looked up in its help. */
+static int
+check_params(
+    struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f)
+{
+	const char *ignored = NULL;
+	json_t *help, *row;
+	size_t i;
+
+	if (!find_ignored_param(params, ""))
+		return 0;
+	help = call_unchecked(c, "help", json_object(), deadline_us, f);
+	if (!help)
+		return -1;
+	json_array_foreach(json_object_get(help, "methods"), i, row)
+	{
+		if (strcmp(text_of(row, "name"), method) == 0)
+			ignored = find_ignored_param(params, text_of(row, "params"));
+	}
+	json_decref(help);
+	if (!ignored)
+		return 0;
+	failure_set(f, CLI_FAILED, "the running master is too old for \"%s\"; restart it first",
+	    ignored);
+	f->rpc_code = RPC_INVALID_PARAMS;
+	return -1;
+}
+
+json_t *
+client_call(
+    struct client *c, const char *method, json_t *params, uint64_t deadline_us, struct failure *f)
+{
+	if (check_params(c, method, params, deadline_us, f) == 0)
+		return call_unchecked(c, method, params, deadline_us, f);
+	json_decref(params);
+	return NULL;
 }
 
 int
