@@ -145,6 +145,7 @@ start_master(struct cli *cli)
 		cli->plan = plan = plan_of_text(str_text(&text));
 		apply_print_plan(cli, plan);
 		if (!cli->dry_run) {
+			cli->command_at = 0; /* FILE has moved to cli->config */
 			code = cmd_start(cli);
 		} else if (cli->json) {
 			json_t *result = json_pack("{s:O}", "plan", plan);
