@@ -55,7 +55,8 @@ static const struct loop_host host = {.perform = perform, .on_step = on_step};
 static void
 set_up(void)
 {
-	const struct core_target target = {.conf = &conf, .workers = 1, .intercepted = true};
+	const struct core_target target = {
+	    .conf = &conf, .workers = 1, .plan = {.intercepted = true, .picks_addresses = true}};
 	const struct event ev = {
 	    .kind = EVENT_CONFIGURE, .configure = {.targets = &target, .len = 1}};
 

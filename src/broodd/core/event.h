@@ -137,7 +137,6 @@ struct core_target {
 	unsigned workers;
 	bool rests; /* CONFIGURE: a new app waits for START */
 	struct socket_plan plan; /* how its workers get their sockets, and what they can do */
-	bool intercepted; /* for check_step.c only; use the plan */
 	bool offered; /* the socket of `offer` is open, until ACTION_WITHDRAW */
 	bool may_move; /* its command or addresses changed: it may listen elsewhere than before */
 	unsigned shared_workers; /* number of workers if the program shares its port; 0 = unset */

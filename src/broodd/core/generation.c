@@ -20,7 +20,6 @@ generation_new(const struct core_target *t, unsigned number)
 	g->launch = t->launch;
 	g->workers = t->workers;
 	g->plan = t->plan;
-	g->plan.intercepted |= t->intercepted;
 	g->offered = t->offered;
 	g->may_move = t->may_move;
 	g->shared_workers = t->shared_workers;

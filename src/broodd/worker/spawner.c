@@ -185,7 +185,7 @@ open_einhorn(struct loop *l, struct proc *p, const struct start_request *q, cons
 	gid_t gid = (gid_t)-1;
 	char *path;
 
-	if (launch_conf(q->launch)->compat != COMPAT_EINHORN || l->options.lock_fd < 0)
+	if (!launch_plan(q->launch)->acks_startup || l->options.lock_fd < 0)
 		return 0;
 	*ret_what = "EINHORN_SOCK_PATH";
 	path = socket_path(l, q, ".e");
@@ -307,7 +307,7 @@ prepare(struct loop *l, struct proc *p, const struct start_request *q, struct en
 		return r;
 	spec->tag = mark_tag(l, q->app, q->worker);
 	note_channel(p, spec, x->channel[1]);
-	if (launch_is_intercepted(q->launch))
+	if (launch_plan(q->launch)->intercepted)
 		interception_prepare(l, q->worker, spec);
 	*ret_what = "event loop";
 	channel = x->channel[0];
@@ -315,10 +315,10 @@ prepare(struct loop *l, struct proc *p, const struct start_request *q, struct en
 	line = x->line[0];
 	x->channel[0] = x->notify = x->line[0] = -1;
 	p->readiness = readiness_open(p, notify, line);
-	if (launch_is_node(q->launch))
+	if (launch_plan(q->launch)->asks_to_listen)
 		p->node = l->protocol->open(p);
 	p->channel = channel_open(p, channel, conf->message_max);
-	if (launch_is_node(q->launch) && !p->node)
+	if (launch_plan(q->launch)->asks_to_listen && !p->node)
 		return -ENOMEM;
 	return p->readiness && p->channel ? 0 : -ENOMEM;
 }
