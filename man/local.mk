@@ -1,5 +1,5 @@
 # The manuals, written by hand in mdoc.
-dist_man_MANS += \
+manuals = \
 	man/brood.1 \
 	man/brood.conf.5 \
 	man/broodd.8 \
@@ -9,5 +9,9 @@ dist_man_MANS += \
 	man/brood-from-pm2.7 \
 	man/brood-from-supervisord.7 \
 	man/brood-glossary.7 \
+	man/brood-howto.7 \
+	man/brood-import.7 \
+	man/brood-internals.7 \
 	man/brood-protocol.7 \
 	man/brood-tutorial.7
+dist_man_MANS += $(manuals)

@@ -2,6 +2,7 @@
 # page. A test file loads it after common.bash.
 #
 #	follow_page NAME.7	all commands of man/NAME.7, one after the other, in this shell
+#	follow_page NAME.md	the same for the "console" blocks of a Markdown file
 #
 # In the page, a command stands in a literal display behind "$ ", together with the lines of its
 # here-document. Below it stands what it prints:
@@ -31,7 +32,7 @@ page_split() {
 		elif [[ $line =~ ^(\ +)\$\ (.+)$ ]]; then
 			margin=${BASH_REMATCH[1]} n=$((n + 1))
 			PAGE_COMMANDS[n]=${BASH_REMATCH[2]} PAGE_PRINTS[n]=""
-			[[ $line =~ \<\<\ ([A-Z]+)$ ]] && end=${BASH_REMATCH[1]}
+			[[ $line =~ \<\<\ \'?([A-Z]+)\'?$ ]] && end=${BASH_REMATCH[1]}
 		elif [ -n "$margin" ] && [[ $line == "$margin"* ]]; then
 			PAGE_PRINTS[n]+=${line#"$margin"}$'\n'
 		elif [ -n "$line" ]; then
@@ -99,11 +100,19 @@ page_type() {
 	fi
 }
 
+# page_text PAGE: a manual as it is displayed, or the "console" blocks of a Markdown file
+page_text() {
+	# shellcheck disable=SC2016 # Markdown's backquotes
+	case $1 in
+	*.md) sed -n '/^```console$/,/^```$/{/^```/!s/^/    /;p}' "$top_srcdir/$1" ;;
+	*) "${MANDOC:-mandoc}" -T ascii "$top_srcdir/man/$1" | sed 's/.\x08//g' ;;
+	esac
+}
+
 follow_page() {
 	local i
 
-	page_split < <("${MANDOC:-mandoc}" -T ascii "$top_srcdir/man/$1" |
-		sed -e 's/.\x08//g' -e "s/\b8080\b/$PORT/g")
+	page_split < <(page_text "$1" | sed "s/\b8080\b/$PORT/g")
 	[ "${#PAGE_COMMANDS[@]}" -gt 0 ] || return 1
 	for i in "${!PAGE_COMMANDS[@]}"; do
 		page_type "${PAGE_COMMANDS[i]}" "${PAGE_PRINTS[i]}" && continue

@@ -36,3 +36,35 @@ teardown() {
 @test "brood-deploy(7)" {
 	follow_page brood-deploy.7
 }
+
+# The recipes use ports 80 and 443, sudo and sysctl. They run as an ordinary user in private network and mount
+# namespaces, so that none of this reaches the machine.
+enter_sandbox() {
+	open_to_all
+	chown -R 65534:65534 "$HOME"
+	export BROOD_RUN_DIR=$HOME/run BROOD_STATE_DIR=$HOME/state XDG_CONFIG_HOME=$HOME/config
+	spawn unshare --net --mount sh -ec 'ip link set lo up
+		mount -t tmpfs tmpfs /var/lib/nginx; mount -t tmpfs tmpfs /var/log/nginx
+		touch "$0"; exec sleep 1000' "$T/sandbox"
+	retry_until 20 test -e "$T/sandbox"
+	local enter="nsenter -t $SPAWNED --net --mount --wd=$HOME" program
+
+	cat > "$T/bin/sudo" <<- END
+		#!/bin/sh
+		exec $enter env BROOD_RUN_DIR=$RUN_DIR BROOD_STATE_DIR=$T/state "\$@"
+	END
+	chmod +x "$T/bin/sudo"
+	AS_USER="$enter setpriv --reuid 65534 --regid 65534 --clear-groups"
+	for program in brood curl node; do
+		eval "$program() { \$AS_USER $program \"\$@\"; }"
+	done
+}
+
+@test "brood-howto(7)" {
+	need_root
+	need caddy nginx gunicorn openssl unshare nsenter setpriv ip sysctl
+	export PATH=$T/bin:$top_builddir:/usr/sbin:/usr/bin:/sbin:/bin:$PATH NODE_PATH=/usr/share/nodejs
+	[ -d $NODE_PATH/ws ] || need node-ws
+	enter_sandbox
+	follow_page brood-howto.7
+}
