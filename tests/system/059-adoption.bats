@@ -475,3 +475,19 @@ watch = *.js"
 	retry_until 20 reloads
 	shut_down
 }
+
+@test "kill -9 during a canary's hold: the other workers wait, and a canary that dies fails the rollout" {
+	web
+	other=$(worker 1)
+	ctl reload --canary 1 --hold 10m --no-wait
+	retry_until 20 keeper_knows hold_until_us
+	replace_master
+	retry_until 20 count_is 2 "generation 2 .* for [0-9]*m" "$LOG"
+	[ "$(worker 1)" = "$other" ]
+	kill -KILL "$(worker 0)"
+	has_failed() { ctl events --json | grep -q rollout_failed; }
+	retry_until 20 has_failed
+	retry_until 20 app_runs 1
+	[ "$(worker 1)" = "$other" ]
+	shut_down
+}

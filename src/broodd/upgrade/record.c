@@ -70,11 +70,9 @@ index_of(struct confs *all, const struct conf *conf)
 	return json_integer((json_int_t)all->len - 1);
 }
 
-int
-record_load_conf(const json_t *record, const json_t *index, struct conf **ret, struct err *e)
+static int
+parse_conf(const json_t *o, struct conf **ret, struct err *e)
 {
-	const json_t *o =
-	    json_array_get(json_object_get(record, "confs"), (size_t)json_integer_value(index));
 	const char *text = json_string_value(json_object_get(o, "text"));
 	const char *name = json_string_value(json_object_get(o, "name"));
 	struct conf_errors errs = {0};
@@ -96,6 +94,47 @@ record_load_conf(const json_t *record, const json_t *index, struct conf **ret, s
 	conf_errors_free(&errs);
 	fd_close(&fd);
 	return r;
+}
+
+int
+record_load_conf(struct record_confs *all, const json_t *index, struct conf **ret, struct err *e)
+{
+	const json_t *list = json_object_get(all->record, "confs");
+	size_t i = (size_t)json_integer_value(index);
+	int r;
+
+	if (i >= json_array_size(list))
+		return err_set(e, -EINVAL, "a configuration is missing");
+	if (!all->parsed)
+		all->parsed = mem_calloc(json_array_size(list), sizeof(struct conf *));
+	if (!all->parsed)
+		return err_set(e, -ENOMEM, "out of memory");
+	if (!all->parsed[i] && (r = parse_conf(json_array_get(list, i), &all->parsed[i], e)) < 0)
+		return r;
+	*ret = all->parsed[i];
+	return 0;
+}
+
+void
+record_share_conf(struct record_confs *all, struct conf *in_force)
+{
+	size_t i = (size_t)json_integer_value(json_object_get(all->record, "conf"));
+	size_t len = json_array_size(json_object_get(all->record, "confs"));
+
+	all->parsed = i < len ? mem_calloc(len, sizeof(struct conf *)) : NULL;
+	if (all->parsed)
+		all->parsed[i] = conf_ref(in_force);
+}
+
+void
+record_confs_done(struct record_confs *all)
+{
+	size_t len = json_array_size(json_object_get(all->record, "confs"));
+
+	for (size_t i = 0; all->parsed && i < len; i++)
+		conf_unref(all->parsed[i]);
+	mem_free(all->parsed);
+	all->parsed = NULL;
 }
 
 /* --- saving --------------------------------------------------------------------------------- */
@@ -194,7 +233,18 @@ save_processes(struct loop *l, enum record_kind kind, const struct inherited_app
 struct generation_list {
 	json_t *list;
 	struct confs *confs;
+	const struct rollout *rollout;
 };
+
+static void
+save_canary(json_t *o, const struct generation *g, const struct rollout *r)
+{
+	(void)json_object_set_new(o, "canary", json_integer(g->canary));
+	(void)json_object_set_new(o, "hold_us", json_integer((json_int_t)g->hold_us));
+	if (r->to == g && r->hold == HOLD_RUNS)
+		(void)json_object_set_new(
+		    o, "hold_until_us", json_integer((json_int_t)r->timer.due_us));
+}
 
 /* Adds a generation to the list, unless it is there. */
 static void
@@ -215,6 +265,8 @@ add_generation(void *arg, const struct generation *g)
 	(void)json_object_set_new(launch, "released", json_boolean(g->released));
 	(void)json_object_set_new(
 	    launch, "conf", index_of(all->confs, launch_whole_conf(g->launch)));
+	if (g->canary > 0)
+		save_canary(launch, g, all->rollout);
 	(void)json_array_append_new(all->list, launch);
 }
 
@@ -222,7 +274,7 @@ add_generation(void *arg, const struct generation *g)
 static json_t *
 save_generations(const struct app *a, struct confs *confs)
 {
-	struct generation_list all = {json_array(), confs};
+	struct generation_list all = {json_array(), confs, &a->rollout};
 
 	inherited_each_generation(a, add_generation, &all);
 	return all.list;
@@ -327,7 +379,7 @@ record_read(int fd, json_t **ret, struct err *e)
 
 	if (fstat(fd, &st) < 0)
 		return err_set(e, -errno, "the record: %s", strerror(errno));
-	if (st.st_size <= 0 || (uint64_t)st.st_size > RECORD_BYTES_MAX)
+	if (st.st_size <= 0)
 		return err_set(e, -EINVAL, "the record has %lld bytes", (long long)st.st_size);
 	/* json_loadfd() would read byte by byte. */
 	text = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
@@ -358,7 +410,7 @@ try_app(const struct conf *conf, const struct inherited_app *x, struct err *e)
 }
 
 static int
-check_app(const json_t *record, const json_t *o, struct err *e)
+check_app(struct record_confs *confs, const json_t *o, struct err *e)
 {
 	const json_t *generations = json_object_get(o, "generations"), *g;
 	struct inherited_app x;
@@ -375,12 +427,11 @@ check_app(const json_t *record, const json_t *o, struct err *e)
 		struct conf *conf;
 
 		if (r == 0 &&
-		    (r = record_load_conf(record, json_object_get(g, "conf"), &conf, e)) == 0) {
+		    (r = record_load_conf(confs, json_object_get(g, "conf"), &conf, e)) == 0) {
 			if (!conf_find_app(conf, x.it.name))
 				r = err_set(e, -EINVAL, "app %s has no configuration", x.it.name);
 			else if (i == 0)
 				r = try_app(conf, &x, e);
-			conf_unref(conf);
 		}
 	}
 	inherited_done(&x);
@@ -388,11 +439,12 @@ check_app(const json_t *record, const json_t *o, struct err *e)
 }
 
 int
-record_check(const json_t *record, struct err *e)
+record_open(const json_t *record, struct conf **ret, struct err *e)
 {
 	json_int_t version = json_integer_value(json_object_get(record, "brood_record"));
+	struct record_confs confs = {.record = record};
 	const json_t *o;
-	struct conf *conf;
+	struct conf *conf = NULL;
 	size_t i;
 	int r;
 
@@ -402,15 +454,20 @@ record_check(const json_t *record, struct err *e)
 		    PACKAGE_VERSION, RECORD_VERSION, (long long)version);
 	if (!json_is_string(json_object_get(json_object_get(record, "master"), "name")))
 		return err_set(e, -EINVAL, "the name of the master is missing");
-	r = record_load_conf(record, json_object_get(record, "conf"), &conf, e);
-	if (r < 0)
-		return r;
-	conf_unref(conf);
+	r = record_load_conf(&confs, json_object_get(record, "conf"), &conf, e);
 	json_array_foreach(json_object_get(record, "apps"), i, o)
 	{
-		r = check_app(record, o, e);
-		if (r < 0)
-			return r;
+		if (r == 0)
+			r = check_app(&confs, o, e);
 	}
-	return 0;
+	if (r == 0 && ret)
+		*ret = conf_ref(conf);
+	record_confs_done(&confs);
+	return r;
+}
+
+int
+record_check(const json_t *record, struct err *e)
+{
+	return record_open(record, NULL, e);
 }

@@ -13,9 +13,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#define RECORD_VERSION   1
-#define RECORD_ACCEPTED  "takes over" /* what `broodd --check-record` says to a good one */
-#define RECORD_BYTES_MAX ((size_t)512 << 20)
+#define RECORD_VERSION  1
+#define RECORD_ACCEPTED "takes over" /* what `broodd --check-record` says to a good one */
 
 struct conf;
 struct err;
@@ -39,7 +38,20 @@ int record_read(int fd, json_t **ret, struct err *e);
 /* Checks a record as a whole, as far as that is possible without its descriptors. Returns 0, or a negative errno
  * with a text. */
 int record_check(const json_t *record, struct err *e);
-/* Returns 0 with a reference to one of the configurations of a record, or a negative errno with a text. */
-int record_load_conf(const json_t *record, const json_t *index, struct conf **ret, struct err *e);
+/* Like record_check(), and returns a reference to the configuration in force, unless ret is NULL. */
+int record_open(const json_t *record, struct conf **ret, struct err *e);
+
+/* The configurations of a record, each parsed at most once however many apps use it. Initialize only `record`. */
+struct record_confs {
+	const json_t *record;
+	struct conf **parsed;
+};
+
+/* Supplies the configuration that record_open() returned. Call this before record_load_conf(). */
+void record_share_conf(struct record_confs *all, struct conf *in_force);
+/* Returns 0 with a configuration that is valid until record_confs_done(), or a negative errno with a text. */
+int record_load_conf(
+    struct record_confs *all, const json_t *index, struct conf **ret, struct err *e);
+void record_confs_done(struct record_confs *all);
 
 #endif

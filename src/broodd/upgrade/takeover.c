@@ -10,6 +10,7 @@
 
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/epollsets.h"
+#include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/heap.h"
@@ -38,6 +39,7 @@
 
 /* A master that was killed may have started so many workers after its last record. */
 #define LATER_WORKERS 4096
+#define HOLD_GRACE_MS 100
 
 /* --- options -------------------------------------------------------------------------------- */
 
@@ -92,9 +94,7 @@ takeover_begin(int fd, struct loop_options *o, struct conf **ret, struct err *e)
 	if (r < 0)
 		return r;
 	fields_each_fd(record, keep_private, NULL);
-	r = record_check(record, e);
-	if (r == 0)
-		r = record_load_conf(record, json_object_get(record, "conf"), ret, e);
+	r = record_open(record, ret, e);
 	if (r < 0) {
 		json_decref(record);
 		return r;
@@ -124,23 +124,35 @@ restored_app_done(struct restored_app *x)
 }
 
 static int
-load_generation(
-    struct loop *l, const char *app, const json_t *saved, struct core_target *ret, struct err *e)
+load_generation(struct loop *l, struct record_confs *confs, const char *app, const json_t *saved,
+    struct core_target *ret, struct err *e)
 {
 	struct conf *conf;
-	int r = record_load_conf(l->options.inherited, json_object_get(saved, "conf"), &conf, e);
+	int r = record_load_conf(confs, json_object_get(saved, "conf"), &conf, e);
 
 	if (r < 0)
 		return r;
-	r = configure_inherited_target(l, conf, conf_find_app(conf, app), saved, ret, e);
-	conf_unref(conf); /* the launch has a reference */
-	return r;
+	return configure_inherited_target(l, conf, conf_find_app(conf, app), saved, ret, e);
+}
+
+/* The hold goes on for the time it has left, but always long enough to notice a canary that died meanwhile. */
+static void
+load_canary(const json_t *saved, struct core_target *t)
+{
+	uint64_t until_us = (uint64_t)json_integer_value(json_object_get(saved, "hold_until_us"));
+	uint64_t now_us = clock_now_us();
+
+	t->canary = (unsigned)json_integer_value(json_object_get(saved, "canary"));
+	t->hold_ms = (uint64_t)json_integer_value(json_object_get(saved, "hold_us")) / 1000;
+	if (until_us > 0)
+		t->hold_ms = HOLD_GRACE_MS + (until_us > now_us ? (until_us - now_us) / 1000 : 0);
 }
 
 /* A generation that can't be prepared any more, because a file of an old release is gone, is left out: its
  * workers get the generation of the app. */
 static void
-load_others(struct loop *l, struct restored_app *x, const json_t *generations)
+load_others(
+    struct loop *l, struct record_confs *confs, struct restored_app *x, const json_t *generations)
 {
 	size_t n = json_array_size(generations), i;
 	const json_t *saved;
@@ -154,10 +166,11 @@ load_others(struct loop *l, struct restored_app *x, const json_t *generations)
 
 		if (i == 0 || !x->others || !t)
 			continue;
-		if (load_generation(l, x->app.it.name, saved, t, &e) < 0) {
+		if (load_generation(l, confs, x->app.it.name, saved, t, &e) < 0) {
 			log_debug("generation_gone", NULL, "%s", e.text);
 			continue;
 		}
+		load_canary(saved, t);
 		x->others[x->app.others_len++] = (struct inherited_generation){
 		    .number = (unsigned)json_integer_value(json_object_get(saved, "number")),
 		    .released = json_is_true(json_object_get(saved, "released")),
@@ -192,7 +205,8 @@ load_processes(struct loop *l, const struct restored_app *x, const json_t *proce
 }
 
 static int
-load_app(struct loop *l, const json_t *saved, struct restored_app *x, struct err *e)
+load_app(struct loop *l, struct record_confs *confs, const json_t *saved, struct restored_app *x,
+    struct err *e)
 {
 	const json_t *generations = json_object_get(saved, "generations");
 	int r = snapshot_json_load_app(saved, &x->app, e);
@@ -201,11 +215,12 @@ load_app(struct loop *l, const json_t *saved, struct restored_app *x, struct err
 		return r;
 	if (record_is_of_killed(l->options.inherited))
 		x->app.last_worker += LATER_WORKERS;
-	r = load_generation(l, x->app.it.name, json_array_get(generations, 0), &x->target, e);
+	r = load_generation(
+	    l, confs, x->app.it.name, json_array_get(generations, 0), &x->target, e);
 	if (r < 0)
 		return r;
 	output_use_prepared(l->output);
-	load_others(l, x, generations);
+	load_others(l, confs, x, generations);
 	output_drop_prepared(l->output); /* old workers write where the new ones do */
 	x->target.inherited = &x->app;
 	return load_processes(l, x, json_object_get(saved, "processes"), e);
@@ -215,6 +230,7 @@ load_app(struct loop *l, const json_t *saved, struct restored_app *x, struct err
 static int
 load_apps(struct loop *l, const json_t *list, struct err *e)
 {
+	struct record_confs confs = {.record = l->options.inherited};
 	size_t n = json_array_size(list);
 	struct restored_app *apps = mem_calloc(n + 1, sizeof(*apps));
 	struct core_target *targets = mem_calloc(n + 1, sizeof(*targets));
@@ -225,10 +241,12 @@ load_apps(struct loop *l, const json_t *list, struct err *e)
 		mem_free(targets);
 		return err_set(e, -ENOMEM, "out of memory");
 	}
+	record_share_conf(&confs, l->conf);
 	for (size_t i = 0; i < n && r == 0; i++) {
-		r = load_app(l, json_array_get(list, i), &apps[i], e);
+		r = load_app(l, &confs, json_array_get(list, i), &apps[i], e);
 		targets[i] = apps[i].target;
 	}
+	record_confs_done(&confs);
 	if (r == 0)
 		r = configure_inherited(l, l->conf, targets, n, e);
 	for (size_t i = 0; i < n; i++)
