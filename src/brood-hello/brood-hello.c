@@ -37,27 +37,28 @@ static struct brood_http_options http_options;
 static void
 print_help(void)
 {
-	fputs(
-	    "usage: brood-hello [-l ADDRESS]...\n"
-	    "\n"
-	    "The default worker of brood: a small HTTP/1.1 service. Under a master it serves the\n"
-	    "listeners it is given (LISTEN_FDS); run by hand it binds for itself.\n"
-	    "\n"
-	    "  -l, --listen ADDRESS  HOST:PORT, [V6]:PORT, *:PORT, PORT or unix:/PATH; "
-	    "repeatable;\n"
-	    "                        default 127.0.0.1:8080, or the port that PORT names\n"
-	    "  -h, --help            this text\n"
-	    "  -V, --version         the version\n"
-	    "\n"
-	    "Paths: /  /io?ms=N  /cpu?ms=N  /cpu-offload?ms=N&by=offload|thread  /crash\n"
-	    "/healthz\n"
-	    "TERM and INT drain: what is under way is finished, then it exits 0; a second INT\n"
-	    "exits at once.\n"
-	    "\n"
-	    "environment: PORT, BROOD_HELLO_IDLE_MS (500: how long a drain waits for idle\n"
-	    "connections), BROOD_HELLO_DRAIN_MS (30000: the most a drain takes),\n"
-	    "BROOD_HELLO_HEADER_MS (10000: time for a request to come in),\n"
-	    "BROOD_RING (yes; no: accepts from its own sockets only)\n",
+	fputs("usage: brood-hello [-l ADDRESS]...\n"
+	      "\n"
+	      "A small HTTP/1.1 server, and brood's default worker. Under a master it serves\n"
+	      "the sockets it is given (LISTEN_FDS); otherwise it opens its own.\n"
+	      "\n"
+	      "  -l, --listen ADDRESS  HOST:PORT, [V6]:PORT, *:PORT, PORT or unix:/PATH;\n"
+	      "                        repeatable (default: 127.0.0.1 on $PORT or 8080)\n"
+	      "  -h, --help            show this help\n"
+	      "  -V, --version         show the version\n"
+	      "\n"
+	      "Paths: /  /io?ms=N  /cpu?ms=N  /cpu-offload?ms=N&by=offload|thread  /crash\n"
+	      "       /healthz\n"
+	      "\n"
+	      "On TERM or INT it finishes requests in flight and exits 0. A second INT exits\n"
+	      "immediately.\n"
+	      "\n"
+	      "Environment:\n"
+	      "  PORT                   the default port\n"
+	      "  BROOD_HELLO_IDLE_MS    how long a drain waits for idle connections (500)\n"
+	      "  BROOD_HELLO_DRAIN_MS   maximum duration of a drain (30000)\n"
+	      "  BROOD_HELLO_HEADER_MS  timeout for receiving a request (10000)\n"
+	      "  BROOD_RING             no: accept only from this worker's sockets (yes)\n",
 	    stdout);
 }
 
@@ -91,8 +92,8 @@ env_ms(const char *name, unsigned fallback)
 	unsigned value = fallback;
 
 	if (text != NULL && !parse_number(text, TIME_MAX_MS, &value))
-		fprintf(stderr, "brood-hello: %s=%s is no number of milliseconds, using %u\n", name,
-		    text, fallback);
+		fprintf(stderr, "brood-hello: %s=%s is not a number of milliseconds; using %u\n",
+		    name, text, fallback);
 	return value;
 }
 
@@ -206,8 +207,7 @@ finish(struct hello *h, int code)
 	struct door *next;
 
 	if (h->conns > 0 && brood_worker_is_draining(w))
-		fprintf(stderr, "brood-hello: drain deadline passed, closing %u connections\n",
-		    h->conns);
+		fprintf(stderr, "brood-hello: drain timed out, closing %u connections\n", h->conns);
 	answer_drop_jobs(h);
 	if (h->jobs != NULL)
 		_exit(code);
@@ -275,7 +275,7 @@ choose_addresses(void)
 		return 0;
 	}
 	if (port != NULL && !parse_number(port, 65535, &number))
-		return fail(EX_USAGE, "PORT", "no port number");
+		return fail(EX_USAGE, "PORT", "not a valid port number");
 	(void)snprintf(own, sizeof own, "127.0.0.1:%s", port != NULL ? port : DEFAULT_PORT);
 	addresses[n_addresses++] = own;
 	return 0;
@@ -306,7 +306,7 @@ cannot_open(int error)
 	const char *what = getenv("LISTEN_FDS") != NULL ? "LISTEN_FDS" : addresses[n_addresses - 1];
 
 	if (error == EINVAL && getenv("LISTEN_FDS") == NULL)
-		return fail(EX_USAGE, what, "no address like HOST:PORT, *:PORT or unix:/PATH");
+		return fail(EX_USAGE, what, "expected HOST:PORT, *:PORT or unix:/PATH");
 	return fail(
 	    error == EINVAL || error == ENOTSOCK ? EX_USAGE : EX_OSERR, what, strerror(error));
 }
@@ -331,7 +331,7 @@ start(struct hello *h)
 	};
 	h->loop = brood_loop_new();
 	if (h->loop == NULL)
-		return fail(EX_OSERR, "cannot make the event loop", strerror(errno));
+		return fail(EX_OSERR, "cannot create the event loop", strerror(errno));
 	h->pid = getpid();
 	h->started_ms = brood_now(h->loop);
 	h->worker = brood_worker_open(h->loop, &options, &handlers, h);

@@ -120,13 +120,14 @@ static const char page_head[] =
     "</style></head><body>\n";
 
 static const char page_tail[] =
-    "<p>Load the page again: another worker may answer. Meanwhile, in a terminal:</p>\n"
-    "<pre>brood status          who runs, and how long\n"
-    "brood reload          replace every worker, lose no request\n"
-    "brood kill %s.%s  see it come back\n"
-    "brood logs -f         what they say</pre>\n"
-    "<p>Also here: /io?ms=100, /cpu?ms=100, /cpu-offload?ms=100, /crash, /healthz; this "
-    "page as JSON with Accept: application/json.</p>\n</body></html>\n";
+    "<p>Refresh the page and another worker may answer. Then try these in a terminal:</p>\n"
+    "<pre>brood status          list the workers\n"
+    "brood reload          replace them with zero downtime\n"
+    "brood kill %s.%s  watch it restart\n"
+    "brood logs -f         follow their output</pre>\n"
+    "<p>Other paths: /io?ms=100, /cpu?ms=100, /cpu-offload?ms=100, /crash, /healthz. For JSON, "
+    "send Accept: application/json.</p>\n"
+    "</body></html>\n";
 
 /* "3 h 12 min", as a person would say it. */
 static void
@@ -158,8 +159,8 @@ page_html(const struct facts *f, char buf[PAGE_MAX])
 	    "<dt>pid</dt><dd>%d</dd>\n<dt>up for</dt><dd>%s</dd>\n"
 	    "<dt>requests</dt><dd>%" PRIu64 "</dd>\n<dt>connections</dt><dd>%u</dd>\n</dl>\n",
 	    page_head, app, number_or(f->slot, "0", slot),
-	    f->slot < 0 ? "This worker runs alone, without a master."
-	                : "One of a cluster of workers behind this address.",
+	    f->slot < 0 ? "This worker is running on its own, without a master."
+	                : "One of several workers serving this address.",
 	    app, number_or(f->slot, "none", slot), number_or(f->generation, "none", generation),
 	    (int)f->pid, uptime, f->requests, f->connections);
 	n += snprintf(buf + n, PAGE_MAX - (size_t)n, page_tail, app, number_or(f->slot, "0", slot));

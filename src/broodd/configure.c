@@ -87,8 +87,8 @@ check_descriptors(struct loop *l, const struct core_target *targets, size_t len)
 	}
 	if (getrlimit(RLIMIT_NOFILE, &limit) == 0 && limit.rlim_cur < need)
 		tell(l, LOG_LEVEL_WARN, "descriptors_short", NULL,
-		    "about %llu descriptors are needed, the hard limit is %llu: some workers will "
-		    "have to wait",
+		    "about %llu file descriptors are needed, but the hard limit is %llu; some "
+		    "workers will have to wait",
 		    (unsigned long long)need, (unsigned long long)limit.rlim_cur);
 }
 
@@ -102,26 +102,26 @@ check_limits(struct loop *l, const struct conf_app *app)
 
 	if (fit != files)
 		tell(l, LOG_LEVEL_WARN, "limit_lowered", &who,
-		    "limit_nofile = %llu is more than this machine allows: workers may open %llu "
-		    "descriptors; start broodd with a higher hard limit (ulimit -Hn, LimitNOFILE= of its "
-		    "unit, or --ulimit nofile=%llu of the container)",
+		    "limit_nofile = %llu exceeds the hard limit, so workers get %llu; start broodd "
+		    "with a higher limit (ulimit -Hn, LimitNOFILE= in its unit, or --ulimit "
+		    "nofile=%llu for a container)",
 		    (unsigned long long)files, (unsigned long long)fit, (unsigned long long)files);
 	fit = core == CONF_LIMIT_NONE ? core : spawn_fit_core(core);
 	if (fit != core)
 		tell(l, LOG_LEVEL_WARN, "limit_lowered", &who,
-		    "limit_core is more than this machine allows: core files have at most %llu bytes; "
-		    "start broodd with a higher hard limit (ulimit -Hc, LimitCORE= of its unit, or "
-		    "--ulimit core=-1 of the container)",
+		    "limit_core exceeds the hard limit, so core files are limited to %llu bytes; "
+		    "start broodd with a higher limit (ulimit -Hc, LimitCORE= in its unit, or "
+		    "--ulimit core=-1 for a container)",
 		    (unsigned long long)fit);
 	if (app->nice != INT_MIN && !spawn_may_set_nice(app->nice))
 		tell(l, LOG_LEVEL_WARN, "priority_refused", &who,
-		    "broodd has no right to set nice = %d, so workers keep its own: start it as root, in a "
-		    "container with --cap-add SYS_NICE",
+		    "not permitted to set nice = %d, so workers inherit the master's value; run "
+		    "broodd as root (in a container, add --cap-add SYS_NICE)",
 		    app->nice);
 	if (app->oom_score_adj != INT_MIN && !spawn_may_set_oom_score(app->oom_score_adj))
 		tell(l, LOG_LEVEL_WARN, "priority_refused", &who,
-		    "broodd has no right to set oom_score_adj = %d, so workers keep its own: start it as "
-		    "root, in a container with --cap-add SYS_RESOURCE",
+		    "not permitted to set oom_score_adj = %d, so workers inherit the master's "
+		    "value; run broodd as root (in a container, add --cap-add SYS_RESOURCE)",
 		    app->oom_score_adj);
 }
 
@@ -425,7 +425,8 @@ configure_one(struct loop *l, struct conf *conf, const char *name, const struct 
 	int r;
 
 	if (!app)
-		return err_set(e, -EINVAL, "%s: no [app:%s] any more; `brood apply` removes it",
+		return err_set(e, -EINVAL,
+		    "%s: [app:%s] no longer exists; run `brood apply` to remove the app",
 		    conf->path, name);
 	if (!running || running->wanted == APP_GO) {
 		r = configure_new(l, conf, name, request, e);
@@ -474,7 +475,7 @@ warn_unchangeable(struct loop *l, const struct conf *now)
 	for (size_t i = 0; i < sizeof(fixed) / sizeof(*fixed); i++)
 		if (strcmp(fixed[i].from ? fixed[i].from : "", fixed[i].to ? fixed[i].to : "") != 0)
 			tell(l, LOG_LEVEL_WARN, "config_ignored", NULL,
-			    "[master] %s takes effect when broodd is started again", fixed[i].key);
+			    "[master] %s takes effect the next time broodd starts", fixed[i].key);
 }
 
 static int

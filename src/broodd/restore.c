@@ -205,10 +205,10 @@ enter(struct loop *l, const char *dir, int lock_fd)
 	l->master->restore->has_told = false;
 	if (has_moved)
 		tell(l, LOG_LEVEL_WARN, "run_dir_moved", NULL,
-		    "the run directory is %s now; `brood` finds this master there", dir);
+		    "the run directory is now %s (`brood` will find it)", dir);
 	else
-		tell(l, LOG_LEVEL_WARN, "run_dir_restored", NULL, "%s was gone and is made anew",
-		    dir);
+		tell(l, LOG_LEVEL_WARN, "run_dir_restored", NULL,
+		    "%s was deleted and has been recreated", dir);
 }
 
 /* Gives up the run directory and reports why. e is about the first place that cannot be used. */
@@ -221,13 +221,13 @@ leave(struct loop *l, const struct err *e, bool is_taken)
 	l->master->restore->has_told = true;
 	if (is_taken)
 		tell(l, LOG_LEVEL_ERROR, "name_taken", NULL,
-		    "%s: another master took the name while the lock file was gone: `brood` "
-		    "reaches that one; end this one with: kill %d",
+		    "%s: another master took this name after the lock file was deleted, so `brood` "
+		    "now reaches that one; to stop this one, run: kill %d",
 		    e->text, (int)l->ctl.pid);
 	else
 		tell(l, LOG_LEVEL_ERROR, "run_dir_lost", NULL,
-		    "%s: `brood` cannot reach this master, and workers get no NOTIFY_SOCKET, until "
-		    "the directory can be made",
+		    "%s: until the directory can be created, `brood` cannot reach this master and "
+		    "workers get no NOTIFY_SOCKET",
 		    e->text);
 }
 
@@ -285,7 +285,7 @@ look_at_run_dir(struct loop *l)
 	case 1:
 		if (c == CONDITION_WHOLE)
 			tell(l, LOG_LEVEL_WARN, "control_restored", NULL,
-			    "control socket: %s/%s.sock was gone and is made anew",
+			    "control socket: %s/%s.sock was deleted and has been recreated",
 			    l->options.run_dir, l->options.name);
 		return worse(c, CONDITION_REPAIRED);
 	default:
@@ -315,12 +315,12 @@ renew_listeners(struct restore *r, const struct app *a, const char *path)
 		r->renewed_us = clock_now_us();
 		err_clear(&r->told);
 		tell(r->loop, LOG_LEVEL_WARN, "listener_restored", &who,
-		    "%s was removed: new workers open it again", path);
+		    "%s was removed; new workers will recreate it", path);
 		return;
 	}
 	if (strcmp(e.text, r->told.text) != 0)
 		tell(r->loop, LOG_LEVEL_ERROR, "listener_lost", &who,
-		    "%s was removed, and cannot be opened again: %s", path, e.text);
+		    "%s was removed and cannot be recreated: %s", path, e.text);
 	r->told = e;
 }
 

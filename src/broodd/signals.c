@@ -48,26 +48,24 @@ static const struct signal_row {
 	const char *help;
 } rows[] = {
     {SIGHUP, SIGNAL_RELOAD, SIGNAL_STOP, "reload", "reload",
-        "read the configuration again and roll out; as TERM under a brood run that owns its "
-        "terminal"},
-    {SIGUSR1, SIGNAL_REOPEN, SIGNAL_REOPEN, "reopen", "reopen", "open log files again"},
+        "reload; same as TERM under brood run in a terminal"},
+    {SIGUSR1, SIGNAL_REOPEN, SIGNAL_REOPEN, "reopen", "reopen", "reopen log files"},
     {SIGUSR2, SIGNAL_UPGRADE, SIGNAL_UPGRADE, "upgrade", "upgrade",
-        "execute the program of the master anew, as a package has installed it; workers serve on"},
+        "upgrade the master to the installed version; workers keep running"},
     {SIGTERM, SIGNAL_STOP, SIGNAL_STOP, "stop", "shutdown",
-        "stop gracefully: drain_delay, drain, stop signal; a second one kills now"},
+        "stop gracefully (drain_delay, drain, stop signal); repeat to kill"},
     {SIGQUIT, SIGNAL_STOP_NO_DELAY, SIGNAL_STOP_NO_DELAY, "stop", "shutdown",
-        "as TERM without drain_delay; a second one kills now"},
+        "like TERM, but without drain_delay; repeat to kill"},
     {SIGINT, SIGNAL_STOP_QUICK, SIGNAL_STOP_QUICK, "quick-stop", "-",
-        "stop quickly: stop signal at once, KILL after 5 s; a second one kills now"},
+        "stop quickly (stop signal now, KILL after 5 s); repeat to kill"},
     {SIGTTIN, SIGNAL_SCALE_UP, SIGNAL_IGNORE, "scale-up", "scale",
-        "one worker more in every app; ignored by a brood run that owns its terminal"},
+        "add one worker to every app; ignored under brood run in a terminal"},
     {SIGTTOU, SIGNAL_SCALE_DOWN, SIGNAL_IGNORE, "scale-down", "scale",
-        "one worker less in every app, at least one; ignored by a brood run that owns its "
+        "remove one worker from every app, keeping at least one; ignored under brood run in a "
         "terminal"},
     {SIGWINCH, SIGNAL_DRAIN, SIGNAL_IGNORE, "drain", "drain",
-        "drain all workers, keep sockets and master; ignored by a brood run that owns its "
-        "terminal"},
-    {SIGCHLD, SIGNAL_CHILD, SIGNAL_CHILD, "reap", "-", "a process ended"},
+        "drain all workers but keep the sockets; ignored under brood run in a terminal"},
+    {SIGCHLD, SIGNAL_CHILD, SIGNAL_CHILD, "reap", "-", "a child process exited"},
     {SIGPIPE, SIGNAL_IGNORE, SIGNAL_IGNORE, "ignore", "-", "ignored"},
     {SIGXFSZ, SIGNAL_IGNORE, SIGNAL_IGNORE, "ignore", "-", "ignored"},
 };

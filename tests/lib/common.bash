@@ -287,7 +287,7 @@ log_count_is() {
 }
 
 log_is_calm() {
-	! grep -E -- "${1:- (warn|error)}" "$LOG" | grep -v 'takes no connection: '
+	! grep -E -- "${1:- (warn|error)}" "$LOG" | grep -v 'not accepting connections: '
 }
 
 expect_in_log() {

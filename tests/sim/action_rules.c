@@ -45,13 +45,13 @@ judge_restart(struct sim *s, const struct action *a)
 	const struct worker *started = core_find_worker(s->core, a->worker);
 	struct slot_watch *w = watch_of(s, started);
 
-	if (strcmp(started->slot->reason, "connections wait at its socket") == 0) {
+	if (strcmp(started->slot->reason, "connections are queued") == 0) {
 		judge_early(s, started);
 		return;
 	}
 
 	/* A start for this reason was due before, or an operator asked for it. */
-	if (!w || strcmp(started->slot->reason, "its last worker is gone") == 0)
+	if (!w || strcmp(started->slot->reason, "the previous worker has exited") == 0)
 		return;
 	if (w->generation != a->generation)
 		w->deaths_len = 0; /* another program: a clean sheet */
@@ -149,7 +149,7 @@ judge_time(struct sim *s, const struct action *a, const struct launch *l)
 	/* After an operation, a run that overlapped, or a lack of memory or processes, a start may come
 	 * when the next time has passed, too. */
 	if (s->event != EVENT_CLOCK || core_find_worker(s->core, a->worker)->spawn.failures > 0 ||
-	    strcmp(core_find_worker(s->core, a->worker)->slot->reason, "next try") == 0)
+	    strcmp(core_find_worker(s->core, a->worker)->slot->reason, "retrying") == 0)
 		time = 0;
 	else if (*last == time)
 		wrong(s, "a job runs twice for one time of its schedule");

@@ -169,7 +169,7 @@ expect_statuses() {
 @test "bad options and a port in use are told and end it" {
 	run -64 brood-hello --nonsense
 	run -64 brood-hello -l example.org:80
-	[[ $output == *"no address"* ]]
+	[[ $output == *"expected HOST:PORT"* ]]
 	start_hello
 	run -71 brood-hello -l "127.0.0.1:$PORT"
 	[[ $output == *"127.0.0.1:$PORT: Address already in use"* ]]
@@ -275,7 +275,7 @@ hold() {
 	retry_until 20 ended "$SPAWNED"
 	wait "$SPAWNED"
 	wait
-	log_has 'drain deadline passed, closing 1 connection'
+	log_has 'drain timed out, closing 1 connection'
 }
 
 @test "what is computed off the loop holds nobody up" {

@@ -91,7 +91,7 @@ END
 	start_manager
 	launch_master
 	retry_until 20 heard 'READY=1'
-	retry_until 20 heard 'STATUS=web 1/1 ready, jobs 0/1 ready \(fails: exit 3\)'
+	retry_until 20 heard 'STATUS=web 1/1 ready, jobs 0/1 ready \(failing: exit 3\)'
 	answers
 	stop_master
 	heard_times READY=1 1

@@ -199,7 +199,7 @@ fails() {
 @test "stop APP and start APP: the app rests, the master stays" {
 	both
 	run -0 ctl stop web
-	[[ $output == *"web rests"* ]]
+	[[ $output == *"web: stopped"* ]]
 	[ "$(app .state)" = resting ]
 	run -0 ctl status
 	json message stop web
@@ -265,7 +265,7 @@ fails() {
 	json message kill web.1 9
 	retry_until 20 serves_anew 1 "$old"
 	# What an operator did is in the log and among the events.
-	log_has "web\.1 pid $old: SIGKILL sent on an operator's word"
+	log_has "web\.1 pid $old: SIGKILL sent by an operator"
 	log_has "web\.1 pid $old: killed by SIGKILL \(after .*, operator\)"
 	[ "$(event_count signal_sent)" = 3 ]
 	run -0 ctl signal web CONT

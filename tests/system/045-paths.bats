@@ -191,7 +191,7 @@ workers = 1
 ready = delay:1s
 END
 	start_master
-	retry_until 20 logged 'input ends.* stdin = open'
+	retry_until 20 logged 'stdin closes.* stdin = open'
 	echo 'stdin = open' >> "$CONF"
 	ctl reload
 	retry_until 20 logged 'its input is open'

@@ -151,7 +151,7 @@ plan() {
 	[[ $output == *"keep"*"jobs: stopped by an operator"*"nothing to change"* ]]
 	sed -i 's/--no-listen/--no-listen --say hello/' "$CONF"
 	run -0 brood apply -c "$CONF"
-	[[ $output == *"jobs: command; it stays stopped"* ]]
+	[[ $output == *"jobs: command; it remains stopped"* ]]
 	[ "$(json_of '.apps[1].state' status)" = resting ]
 	run -0 ctl start jobs
 	[ "$(plan -c "$CONF")" = "web keep, jobs keep" ]

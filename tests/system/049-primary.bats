@@ -33,9 +33,9 @@ web() {
 
 @test "messages to a primary that does not run are named once, with what to set" {
 	web 'workers = 2'
-	retry_until 20 logged 'messages to the program.s primary .*relay = all.*take = bind with workers = 1'
+	retry_until 20 logged 'messages to the cluster primary .*relay = all.*take = bind with workers = 1'
 	retry_until 20 have_sent 2
-	log_count_is 'messages to the program.s primary' 1
+	log_count_is 'messages to the cluster primary' 1
 }
 
 # have_sent N: so many workers have sent a message that nobody took

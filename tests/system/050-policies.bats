@@ -316,7 +316,7 @@ END
 	old=$(worker 1)
 	printf '#!/bin/sh\n[ $BROOD_SLOT = 1 ] && sleep 0.1 && exit 7\nexec badworker\n' > "$T/program"
 	run -1 ctl reload
-	[[ $output == *"$T/program was changed in place"* ]]
+	[[ $output == *"$T/program was modified in place"* ]]
 	[ "$(app '|[.slots[].worker.generation]|tojson')" = "[2,1,1]" ]
 	[ "$(worker 1)" = "$old" ]
 	[ "$(app .ready)" = 3 ]

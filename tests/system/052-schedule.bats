@@ -101,7 +101,7 @@ bot_was_replaced() {
 	NAME=job
 	run -0 ctl run-now job
 	run -1 ctl run-now job
-	[[ $output == *"job runs already"* ]]
+	[[ $output == *"job is already running"* ]]
 	run -0 ctl stop job
 	run -1 ctl run-now job
 	[[ $output == *"job is stopped"*"brood start job"* ]]
@@ -167,7 +167,7 @@ has_warned() {
 }
 
 has_given_up() {
-	[[ $(ctl why job) == *"3 tries failed (restart_limit), last: exit 4"* ]]
+	[[ $(ctl why job) == *"3 attempts failed (restart_limit), last: exit 4"* ]]
 }
 
 @test "a schedule has its own time zone, and others keep that of the master" {

@@ -49,7 +49,7 @@ begin() {
 @test "rollback goes back to the release before, and forth again" {
 	begin
 	run -1 ctl rollback web
-	[[ $output == *"nothing to go back to"* ]]
+	[[ $output == *"nothing to roll back to"* ]]
 	release two
 	deploy two
 	run -0 ctl reload
@@ -130,7 +130,7 @@ has_workers() {
 	says one
 	run -1 timeout 20 bash -c "exec 6<> /dev/tcp/127.0.0.1/$old" # a client that hung would get 124
 	run -1 ctl rollback web
-	[[ $output == *"nothing to go back to"* ]]
+	[[ $output == *"nothing to roll back to"* ]]
 	stop_master
 }
 

@@ -38,11 +38,11 @@ why_has() {
 	web "crash_limit = 3/10m" --exit-after-ready 3 --after 10
 	retry_until 20 slot_is 0 .state failed
 	[ "$(app .deaths)" = 3 ]
-	log_has 'gave up: 3 deaths within 10m \(crash_limit\), last: exit 3'
+	log_has 'gave up: 3 crashes within 10m \(crash_limit\), last: exit 3'
 	run -1 ctl status
-	[[ $output == *"3 deaths within 10m (crash_limit)"* ]]
+	[[ $output == *"3 crashes within 10m (crash_limit)"* ]]
 	run -0 ctl why web
-	[[ $output == *"3 deaths within 10m (crash_limit)"* && $output == *"the master has given up"* ]]
+	[[ $output == *"3 crashes within 10m (crash_limit)"* && $output == *"the master has given up"* ]]
 	ctl start web
 	retry_until 20 app_is .deaths 6
 	stop_master
@@ -69,7 +69,7 @@ END
 		retry_until 60 logged "web\.$i .*exit 0: has served [0-9]+ requests \(max_requests = 50\)"
 	done
 	for i in 0 1; do
-		retry_until 60 logged "api\.$i .*exit 0: has served for [0-9.]+m?s \(max_lifetime = 1s\)"
+		retry_until 60 logged "api\.$i .*exit 0: has been running for [0-9.]+m?s \(max_lifetime = 1s\)"
 	done
 	kill -TERM "$load"
 	wait "$load"
@@ -99,11 +99,11 @@ workers = 1
 max_requests = 5
 END
 	start_master
-	retry_until 60 logged 'web\.0 .*uses [0-9]+M of memory \(max_memory = 60M\)'
-	retry_until 60 logged 'big\.0 .*killed by SIGKILL: uses [0-9]+M of memory \(max_memory_hard = 60M\)'
+	retry_until 60 logged 'web\.0 .*using [0-9]+M of memory \(max_memory = 60M\)'
+	retry_until 60 logged 'big\.0 .*killed by SIGKILL: using [0-9]+M of memory \(max_memory_hard = 60M\)'
 	retry_until 60 logged 'mute\.0 .*max_requests has no effect'
 	run -0 ctl why big
-	[[ $output == *"cause: limit (killed by SIGKILL: uses "* ]]
+	[[ $output == *"cause: limit (killed by SIGKILL: using "* ]]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -119,7 +119,7 @@ command = sh -c '(setsid badworker --no-listen --memory 80 &); exec sleep 1000'
 workers = 1
 END
 	start_master
-	retry_until 60 logged 'web\.0 .*uses [0-9]+M of memory \(max_memory = 60M\)'
+	retry_until 60 logged 'web\.0 .*using [0-9]+M of memory \(max_memory = 60M\)'
 	retry_until 20 member_above '.apps[1].memory_bytes' $((80 << 20))
 	stop_master
 }

@@ -297,7 +297,7 @@ END
 	ctl upgrade > "$T/upgrade" 2>&1 3>&- &
 	upgrade=$!
 	PIDS+=("$upgrade")
-	log_has 'the upgrade waits: an operation is under way'
+	log_has 'upgrade postponed: an operation is in progress'
 	touch "$T/go"
 	wait "$upgrade"
 	wait "$reload"
@@ -315,7 +315,7 @@ refused() {
 @test "S8: a program that can't take over is refused, and the old master goes on" {
 	web
 	pid=$(ctl pid)
-	refused "$(type -P true)" "it is no broodd that can take over"
+	refused "$(type -P true)" "it is not a broodd that supports live upgrades"
 	refused "$(type -P false)" "exit 1"
 	printf '#!/bin/sh\nkill -SEGV $$\n' > "$T/crashes"
 	printf '#!/bin/sh\necho "the record is not for me" >&2\nexit 71\n' > "$T/refuses"
@@ -325,7 +325,7 @@ refused() {
 	refused "$T/crashes" "signal 11"
 	refused "$T/refuses" "the record is not for me"
 	refused "$T/text" "Permission denied" 77
-	refused "$T/hangs" "did not check the record within 10 s"
+	refused "$T/hangs" "did not verify the snapshot within 10 s"
 	run -0 ctl upgrade
 	stop_master
 }

@@ -281,7 +281,7 @@ END
 	rm "$RUN_DIR/$NAME.sock"
 	kill -USR1 "$MASTER"
 	retry_until 20 ctl ping
-	log_has 'made anew'
+	log_has 'has been recreated'
 	stop_master
 }
 

@@ -59,8 +59,8 @@ END
 	[ "$status" = 73 ]
 	[[ "$output" = *"running already (pid $first)"* ]]
 	ctl reload
-	log_has 'was gone and is made anew'
-	expect_in_log 'was gone and is made anew'
+	log_has 'was deleted and has been recreated'
+	expect_in_log 'was deleted and has been recreated'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 	[ ! -e "$RUN_DIR/$NAME.sock" ]
@@ -81,7 +81,7 @@ END
 	[ "$status" = 73 ]
 	[[ "$output" = *"running already (pid $first)"* ]]
 	retry_until 20 ctl ping
-	expect_in_log 'was gone and is made anew|stood still'
+	expect_in_log 'was deleted and has been recreated|was suspended'
 	stop_master
 }
 
@@ -98,7 +98,7 @@ END
 	retry_until 20 worker_is_not "$pid"
 	retry_until 20 answers
 	[[ "$(tr '\0' '\n' < "/proc/$(first_worker)/environ")" = *"NOTIFY_SOCKET=$RUN_DIR/n/"* ]]
-	expect_in_log 'was gone and is made anew|killed|SIGKILL'
+	expect_in_log 'was deleted and has been recreated|killed|SIGKILL'
 	stop_master
 }
 
@@ -158,7 +158,7 @@ END
 	retry_until 20 is_socket "$T/user/brood/$NAME.sock"
 	mv "$T/user" "$T/gone" # all at once: the master still makes sockets there
 	retry_until 20 "${stranger[@]}" brood -i "$NAME" ping
-	log_has "the run directory is /tmp/brood-$STRANGER now"
+	log_has "the run directory is now /tmp/brood-$STRANGER"
 	expect_in_log 'the run directory is'
 	stop_master
 	rm -rf "/tmp/brood-$STRANGER"

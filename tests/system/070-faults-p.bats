@@ -121,7 +121,7 @@ END
 	[[ $output == *"no database"* ]]
 	[[ $output == *"exit 3"* ]]
 	start_master || true
-	retry_until 20 logged 'web\.0: gave up: .*deaths before ready.*exit 3'
+	retry_until 20 logged 'web\.0: gave up: .*failed starts.*exit 3'
 	log_has 'web\.[01]: next start in (4[0-9]|50)ms'
 	[ "$(grep -c 'starting: started' "$LOG")" -le 12 ]
 	[ -n "$MASTER_EXIT" ] || wait_master
@@ -295,8 +295,8 @@ END
 absent,78,not found
 plain,78,Permission denied
 loop,78,Too many levels of symbolic links
-noexec,1,could not exec.*: Exec format error; a script needs a first line
-interpreter,1,could not exec.*: No such file or directory; the interpreter that the file names is missing
+noexec,1,could not exec.*: Exec format error; a script must start with a line
+interpreter,1,could not exec.*: No such file or directory; the script's interpreter is missing
 busy,1,could not exec.*: Text file busy
 private,1,could not exec.*: Permission denied,user = nobody
 END
@@ -360,7 +360,7 @@ END
 	log_has 'web\.0.* aborting it'
 	log_has 'web\.0.* still there: KILL'
 	log_has 'web\.0.*killed by SIGKILL'
-	log_has 'gave up: 2 deaths before ready'
+	log_has 'gave up: 2 failed starts'
 }
 
 @test "P8 a stopped worker gets the stop signal and goes on to end" {
@@ -466,8 +466,8 @@ END
 	launch_master
 	wait_master
 	[ "$MASTER_EXIT" = 1 ]
-	log_has 'put itself into the background; make it run in the foreground'
-	run ! logged 'ended by itself'
+	log_has 'the program daemonized; make it run in the foreground'
+	run ! logged 'exited on its own with code 0'
 	log_has 'ended and left 1 process behind: stopping it'
 	retry_until 20 log_count_is 'starting: started' 1
 	retry_until 20 nothing_left
@@ -490,7 +490,7 @@ END
 	retry_until 20 logged 'web\.0 .*ready after'
 	: > "$T/go"
 	retry_until 20 slot_is 0 failed
-	log_has 'gave up: .*put itself into the background; make it run in the foreground'
+	log_has 'gave up: .*the program daemonized; make it run in the foreground'
 	retry_until 20 log_count_is 'starting: started' 1
 	stop_master
 }
@@ -511,7 +511,7 @@ END
 	launch_master
 	wait_master
 	[ "$MASTER_EXIT" = 1 ]
-	log_has 'gave up: .*put itself into the background; make it run in the foreground'
+	log_has 'gave up: .*the program daemonized; make it run in the foreground'
 	retry_until 20 log_count_is 'starting: started' 1
 	ended "$(cat "$T/child")"
 }
@@ -682,7 +682,7 @@ END
 	[ "$(of_death 0 .cause)" = channel ] || retry_until 20 logged "pid $old: exit 0 .*channel"
 	# who never spoke on it may do with it what it likes
 	[ "$(json_of '.apps[1].slots[0].worker.pid' status)" = "$silent" ]
-	log_has 'closed its channel and lives on'
+	log_has 'closed its channel but is still running'
 	stop_master
 }
 

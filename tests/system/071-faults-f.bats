@@ -116,7 +116,7 @@ listen = none
 END
 	spawn setpriv --reuid "$USER_ID" --regid 65534 --clear-groups prlimit --nproc=6: broodd -c "$CONF"
 	MASTER=$SPAWNED
-	log_has 'could not be started: fork: .*raise the limit of processes'
+	log_has 'could not be started: fork: .*raise the process limit'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -171,8 +171,8 @@ END
 	prlimit --nofile=60:60 broodd -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
 	MASTER=$!
 	PIDS+=("$MASTER")
-	retry_until 20 logged 'warn: about [0-9]+ descriptors are needed, the hard limit is 60'
-	log_has 'limit_nofile = 1073741824 is more than this machine allows: workers may open 60 '
+	retry_until 20 logged 'warn: about [0-9]+ file descriptors are needed, but the hard limit is 60'
+	log_has 'limit_nofile = 1073741824 exceeds the hard limit, so workers get 60 '
 	retry_until 20 logged 'could not be started: .*Too many open files'
 	some_serve() { logged 'web\.3 pid [0-9]+: ready'; }
 	retry_until 20 some_serve
@@ -201,15 +201,15 @@ END
 	need node
 	echo "require('http').createServer().listen($PORT, '127.0.0.1')" > "$T/api.js"
 	run ! prlimit --nofile=48:48 brood start -a api -n 6 --timeout 10s -- node "$T/api.js" 3>&-
-	[[ $output == *$'\n       listen: '*"Too many open files: raise the limit of open files"* ]]
+	[[ $output == *$'\n       listen: '*"Too many open files: raise the open file limit"* ]]
 	run -0 brood why api
-	[[ $output == *"the master refused its address: listen: "*"raise the limit of open files"* ]]
+	[[ $output == *"the master refused its address: listen: "*"raise the open file limit"* ]]
 	brood shutdown
 }
 
 @test "F2 brood start ends if the master can open no descriptors for its workers" {
 	run -1 prlimit --nofile=36:36 brood start -a api -n 2 -l "127.0.0.1:$PORT" -- badworker 3>&-
-	[[ $output == *"not started: api: "*"Too many open files (tried 5 times); raise the master's limit"* ]]
+	[[ $output == *"not started: api: "*"Too many open files (tried 5 times); raise the master's open file limit"* ]]
 }
 
 @test "F2 a reload or a scale to fewer workers ends a shortage, and why tells the cause" {

@@ -313,7 +313,7 @@ generation_is_above() {
 	web_conf --exit-before-ready 3 --from-generation 2 --if-file "$T/bad"
 	start_master
 	kill -HUP "$MASTER"
-	retry_until 20 logged 'generation before goes on in all slots'
+	retry_until 20 logged 'the previous version is still running'
 	retry_until 20 app_is rollout none
 	app_is ready 1
 	rm "$T/bad"

@@ -127,7 +127,7 @@ END
 	pause 600 "$MASTER"
 	retry_until 20 app_is 0 ready 2
 	app_is 0 deaths 0
-	log_has 'master stood still'
+	log_has 'master was suspended'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }

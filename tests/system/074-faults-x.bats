@@ -48,18 +48,18 @@ fails_with() {
 	rm "$RUN_DIR"
 	mv "$T/real" "$RUN_DIR"
 	chmod 0777 "$RUN_DIR"
-	fails_with 77 'run: others may write this directory'
+	fails_with 77 'run: the directory is writable by others'
 	chmod 0711 "$RUN_DIR"
 	mkdir -m 0777 "$T/open"
 	sed -i "s|^run_dir = .*|run_dir = $T/open/run|" "$CONF"
-	fails_with 77 'open/?: everybody may write this directory'
+	fails_with 77 'open/?: the directory'
 }
 
 @test "X1 a run directory of somebody else is refused" {
 	need_root
 	web_conf
 	chown 65534 "$RUN_DIR"
-	fails_with 77 'run: belongs to uid 65534'
+	fails_with 77 'run: is owned by uid 65534'
 	chown 0 "$RUN_DIR"
 }
 
@@ -70,10 +70,10 @@ fails_with() {
 	fails_with 73 'brood.lock: is a symbolic link: remove it'
 	rm "$RUN_DIR/brood.lock"
 	ln "$T/victim" "$RUN_DIR/brood.lock"
-	fails_with 77 'brood.lock: is not a plain file of ours'
+	fails_with 77 'brood.lock: is not a regular file owned by this user'
 	rm "$RUN_DIR/brood.lock"
 	mkfifo "$RUN_DIR/brood.lock"
-	fails_with 77 'brood.lock: is not a plain file of ours'
+	fails_with 77 'brood.lock: is not a regular file owned by this user'
 	rm "$RUN_DIR/brood.lock"
 	[ "$(cat "$T/victim")" = precious ]
 }
@@ -107,12 +107,12 @@ fails_with() {
 	rm "$T/logs/web.log"
 	echo precious > "$T/victim"
 	ln "$T/victim" "$T/logs/web.log"
-	fails_with 73 'web.log: has a second name'
+	fails_with 73 'web.log: has more than one hard link'
 	[ "$(cat "$T/victim")" = precious ]
 	rm "$T/logs/web.log"
 	if [ "$(id -u)" = 0 ]; then
 		chmod 0777 "$T/logs"
-		fails_with 73 'logs: others may write this directory'
+		fails_with 73 'logs: refusing to log as root in a directory that others can write to'
 	fi
 }
 
@@ -255,11 +255,11 @@ listen = 127.0.0.1:$PORT
 END
 	for mode in 0666 0664; do
 		chmod $mode "$CONF"
-		fails_with 78 'may be written by others'
+		fails_with 78 'is writable by others'
 	done
 	chmod 0644 "$CONF"
 	chown 65534 "$CONF"
-	fails_with 78 'belongs to user 65534'
+	fails_with 78 'is owned by user 65534'
 	chown 0 "$CONF"
 	chmod 0777 "$T/bin"
 	fails_with 78 'bin may be written by anybody'
@@ -275,7 +275,7 @@ END
 	# Nor at a reload, and what runs goes on.
 	chmod 0666 "$CONF"
 	run ! ctl reload
-	[[ $output == *"may be written by others"* ]]
+	[[ $output == *"is writable by others"* ]]
 	app_is generation 1
 	answers
 	stop_master
@@ -601,7 +601,7 @@ END
 	ctl status --json > /dev/null
 	# One warning for each thing that is missing, and the death.
 	retry_until 20 log_count_is ' warn: /proc: ' 1
-	retry_until 20 log_count_is ' warn: the kernel shows neither ' $((1 - steers))
+	retry_until 20 log_count_is ' warn: neither ' $((1 - steers))
 	retry_until 20 has_warned $((3 - steers))
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -609,7 +609,7 @@ END
 
 # has_warned TIMES: but of workers that waited for the CPU
 has_warned() {
-	[ "$(grep -E ' (warn|error)' "$LOG" | grep -vc 'takes no connection: ')" = "$1" ]
+	[ "$(grep -E ' (warn|error)' "$LOG" | grep -vc 'not accepting connections: ')" = "$1" ]
 }
 
 @test "X7 a seccomp filter that refuses what it does not know" {

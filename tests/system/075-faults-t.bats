@@ -63,7 +63,7 @@ END
 	log_has '^2038-01-19T'
 	rm "$T/bad"
 	retry_until 20 app_is ready 1
-	logged '^2038-01-19T.*master stood still' && return 1
+	logged '^2038-01-19T.*master was suspended' && return 1
 	echo -400d > "$T/clock"
 	ctl reload
 	app_is generation 2

@@ -215,7 +215,7 @@ END
 	say 0 '{"brood":"metric","name":"n","type":"counter","value":-3}'
 	say 0 '{"brood":"metric","name":"n","type":"counter","value":1e308}'
 	say 0 '{"brood":"metric","name":"n","type":"counter","value":1e308}'
-	say 0 '{"brood":"metric","name":"not a name","type":"counter","value":1}'
+	say 0 '{"brood":"metric","name":"not a valid instance name","type":"counter","value":1}'
 	say 0 '{"brood":"send","to":"web.1","data":3}'
 	retry_until 20 heard 1 '"data":3'
 	run ! heard 1 '"data":2'
@@ -253,7 +253,7 @@ END
 	retry_until 20 serves_anew 0 "$old"
 	[ "$(app .ready)" = 2 ]
 	[ "$(app .starts)" = 3 ]
-	log_has 'it asked for it, while draining: ignored'
+	log_has 'requested by the worker, while draining: ignored'
 	stop_master
 }
 

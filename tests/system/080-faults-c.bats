@@ -42,7 +42,7 @@ all_say() {
 	rm "$CONF"
 	all_say 78 "brood.conf: .*No such file"
 	mkdir "$CONF"
-	all_say 78 "brood.conf: is a directory; name a regular file"
+	all_say 78 "brood.conf: is a directory; expected a regular file"
 	rmdir "$CONF"
 	mkfifo "$CONF"
 	all_say 78 "brood.conf: .*regular file"

@@ -164,7 +164,7 @@ listen = 127.0.0.1:80
 END
 	sed -i "s,^run_dir.*,run_dir = $T/nobody," "$CONF"
 	chmod 0644 "$CONF"
-	low="brood.conf:8:10: app web: listen: 127.0.0.1:80: Permission denied: ports below 1024 need"
+	low="brood.conf:8:10: app web: listen: 127.0.0.1:80: Permission denied: ports below 1024 require root or"
 	MASTER=$$
 	refused 77 "$low CAP_NET_BIND_SERVICE" unshare -n setpriv --reuid 65534 --regid 65534 \
 		--clear-groups broodd -c "$CONF"
@@ -186,7 +186,7 @@ END
 @test "N3 an address that is not ours is refused, at start and at reload" {
 	for address in 192.0.2.1 '[2001:db8::1]'; do
 		web_conf "listen = $address:$PORT"
-		refused 73 "${address/#[/\\[}:$PORT: .*(no interface of this machine|no IPv6)" \
+		refused 73 "${address/#[/\\[}:$PORT: .*(no network interface|IPv6 is not available)" \
 			broodd -c "$CONF"
 	done
 	web_conf "listen = 127.0.0.1:$PORT"
@@ -194,7 +194,7 @@ END
 	before=$(pids)
 	web_conf "listen = 127.0.0.1:$PORT
 listen = 192.0.2.1:$PORT"
-	refused 1 "192.0.2.1:$PORT: .*no interface of this machine has that address" ctl reload
+	refused 1 "192.0.2.1:$PORT: .*no network interface has that address" ctl reload
 	unchanged "$before"
 	stop_master
 }
@@ -232,7 +232,7 @@ no_v6="echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6"
 	in_net curl -s -o /dev/null "http://127.0.0.1:$PORT/"
 	before=$(pids)
 	web_conf "listen = [::1]:$PORT"
-	refused 1 "\[::1\]:$PORT: .*(no interface|no IPv6)" ctl reload
+	refused 1 "\[::1\]:$PORT: .*(no network interface|IPv6 is not available)" ctl reload
 	[ "$(pids)" = "$before" ]
 	stop_master
 	launch_in_own_net "$no_v6"
@@ -267,7 +267,7 @@ v6_call() {
 	ctl shutdown
 	retry_until 20 ended "$MASTER"
 	web_conf "listen = [::1]:$PORT"
-	refused 73 "\[::1\]:$PORT: .*this machine has no IPv6: use an IPv4 address" \
+	refused 73 "\[::1\]:$PORT: .*IPv6 is not available; use an IPv4 address" \
 		strace -o "$T/calls" -e trace=socket -e "$inject" broodd -c "$CONF"
 }
 
@@ -309,7 +309,7 @@ END
 	[ "$(app_field .leaving)" = 3 ]
 	# a third generation waits until the first one is gone (max_generations)
 	ctl reload
-	log_has 'web: .*still drain: waiting for them \(max_generations\)'
+	log_has 'web: .*to finish draining \(max_generations\)'
 	ready_is 3
 	nothing_lost
 	retry_until 20 nobody_leaves
@@ -350,9 +350,9 @@ END
 	retry_until 20 nobody_leaves
 	[ "$(sort -u "$T/spoken")" = "$old" ]
 	log_has "web\.0 pid $old: still there after its stop timeout \(stop_timeout = .*\): aborting it"
-	log_has "web\.0 pid $old: killed by SIGABRT: it had not ended within stop_timeout = "
+	log_has "web\.0 pid $old: killed by SIGABRT: it did not exit within stop_timeout = "
 	run ctl why web.0
-	[[ $output == *"reload (killed by SIGABRT: it had not ended within stop_timeout = "*"); used "* ]]
+	[[ $output == *"reload (killed by SIGABRT: it did not exit within stop_timeout = "*"); used "* ]]
 	# one that ends in time is not cut
 	begin_long
 	old=$(slot_pid 0)
@@ -535,7 +535,7 @@ listen = unix:$T/sockets/b?mode=0660&owner=nobody&group=$(id -gn nobody)"
 	start_master
 	before=$(pids)
 	unix_get "$T/socket"
-	refused 73 "$T/socket: a running process listens there: stop it or choose another path" \
+	refused 73 "$T/socket: another process is listening on it; stop it or choose another path" \
 		broodd -i other -c "$CONF"
 	unix_get "$T/socket"
 	[ "$(pids)" = "$before" ]
@@ -559,7 +559,7 @@ listen = unix:$T/sockets/b?mode=0660&owner=nobody&group=$(id -gn nobody)"
 	rmdir "$T/socket"
 	python3 -c "import socket; socket.socket(socket.AF_UNIX).bind('$T/socket')"
 	chown 65534 "$T/socket"
-	refused 77 "$T/socket: a socket of uid 65534 is there" broodd -c "$CONF"
+	refused 77 "$T/socket: a socket owned by uid 65534 already exists" broodd -c "$CONF"
 	[ -S "$T/socket" ]
 	rm "$T/socket"
 	# put in the place of ours while we run

@@ -96,13 +96,13 @@ ends_well() {
 
 @test "a directory as configuration" {
 	for command in "broodd -t" broodd "brood check" "brood run" "brood start"; do
-		refused 78 "$T: is a directory; name a regular file" $command -c "$T"
+		refused 78 "$T: is a directory; expected a regular file" $command -c "$T"
 		one_line
 	done
 	running
 	mv "$CONF" "$T/kept"
 	mkdir "$CONF"
-	refused 78 "brood.conf: is a directory; name a regular file" ctl reload
+	refused 78 "brood.conf: is a directory; expected a regular file" ctl reload
 	one_line
 	ends_well
 }
@@ -113,16 +113,16 @@ ends_well() {
 		-e "/workers/{r $T/more" -e 'd}' "$T/good" > "$CONF"
 	cp "$CONF" "$T/good"
 	: > "$T/bad"
-	refused 1 "not started: web: 2 of 2 slots failed: 4 deaths before ready.*: exit 3" \
+	refused 1 "not started: web: 2 of 2 slots failed: 4 failed starts.*: exit 3" \
 		brood start -c "$CONF"
 	[[ $output == *"last words:"*"nodatabase"* ]]
-	refused 1 "error: web: 2 of 2 slots failed: 4 deaths before ready.*: exit 3" \
+	refused 1 "error: web: 2 of 2 slots failed: 4 failed starts.*: exit 3" \
 		brood run -c "$CONF"
 	[[ $output == *"web.0 | nodatabase"* ]]
 	rm "$T/bad"
 	running
 	: > "$T/bad"
-	refused 1 "brood: web.0: exit 3; generation before goes on in all slots" ctl reload
+	refused 1 "brood: web.0: exit 3; the previous version is still running" ctl reload
 	[[ $output == *"last words:"*"nodatabase"* ]]
 	[[ $output == *"brood why"*"web.0"* ]]
 	ends_well
@@ -160,10 +160,10 @@ END
 	retry_until 20 master_settled
 	[ -z "$MASTER_EXIT" ]
 	before=$(pids)
-	said="log writer: $T/small/web.log: No space left on device: lines are lost.*Make room, or let log"
+	said="log writer: $T/small/web.log: No space left on device: dropping log lines.*Free up space, or change log"
 	retry_until 20 logged "warn: $said"
 	ctl events --json | grep -q '"event": *"log_writer"'
-	retry_until 20 log_count_is 'lines are lost' 1
+	retry_until 20 log_count_is 'dropping log lines' 1
 	unchanged "$before"
 	# the workers are not held up, and reloads work
 	lines=$(app | jq '[.slots[].worker.log_lines] | add')
@@ -235,5 +235,5 @@ END
 	run -64 brood start -a "my shop" -- sleep 1000
 	[[ $output == *"for instance: -a my-shop"* ]]
 	BROOD_STATE_DIR=/dev/null/brood run ! brood start -l none -- sleep 1000
-	[[ $output == *"let HOME or BROOD_STATE_DIR name one that this user may write"* ]]
+	[[ $output == *"; set HOME or BROOD_STATE_DIR to a writable directory"* ]]
 }

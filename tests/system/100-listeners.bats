@@ -259,7 +259,7 @@ DEFER = 1"
 	# in an order that is not theirs
 	for slot in 2 0 3; do
 		from "$slot" /shut
-		retry_until 20 logged "web\.$slot.*shut it down; it listens again"
+		retry_until 20 logged "web\.$slot.*shut down the socket; listening again"
 		every_slot_answers 4
 	done
 	[ "$(who_answers 60)" = "0 1 2 3 " ]
@@ -268,9 +268,9 @@ DEFER = 1"
 	ctl scale web $((SLOTS + 5))
 	retry_until 20 every_slot_answers $((SLOTS + 5))
 	from 1 /shut
-	retry_until 20 logged "web\.1.*shut it down; it listens again"
+	retry_until 20 logged "web\.1.*shut down the socket; listening again"
 	from $((SLOTS + 4)) /shut
-	retry_until 20 logged "web\.$((SLOTS + 4)).*shut it down; it listens again"
+	retry_until 20 logged "web\.$((SLOTS + 4)).*shut down the socket; listening again"
 	every_slot_answers $((SLOTS + 5))
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -303,7 +303,7 @@ DEFER = 1"
 			get /shut
 			retry_until 20 sockets_are "$listening"
 		done
-		retry_until 20 logged "warn.* web.*tcp:127.0.0.1:$PORT: a worker shut it down; it listens"
+		retry_until 20 logged "warn.* web.*tcp:127.0.0.1:$PORT: a worker shut down the socket; listening"
 		for i in {1..20}; do
 			get / > /dev/null
 		done
@@ -322,8 +322,8 @@ DEFER = 1"
 		from 1 / > /dev/null
 	done
 	retry_until 20 every_slot_answers 2
-	retry_until 20 logged 'web\.0 pid [0-9]+: tcp:.*shut it down; it listens again \([0-9]+ times'
-	run ! logged 'web\.1 pid [0-9]+: tcp:.*shut it down'
+	retry_until 20 logged 'web\.0 pid [0-9]+: tcp:.*shut down the socket; listening again \([0-9]+ times'
+	run ! logged 'web\.1 pid [0-9]+: tcp:.*shut down'
 	stop_master
 }
 
@@ -469,7 +469,7 @@ ready_timeout = 20s"
 	seat_conf 3
 	start_master
 	[ "$(count_sockets)" = 1 ]
-	log_has 'warn: BROOD_STEER_SWAP=no says so: balance = even, sticky and cpu are one socket'
+	log_has 'warn: disabled by BROOD_STEER_SWAP=no: balance = even, sticky and cpu are one socket'
 	retry_until 20 log_count_is 'are one socket' 1
 	[ "$(app_field '.listeners[0].shape')" = shared ]
 	ctl reload
@@ -547,7 +547,7 @@ END
 	log_is_calm
 	get / > /dev/null
 	get /shut
-	retry_until 20 logged 'web: tcp:.* a worker shut it down; it listens again'
+	retry_until 20 logged 'web: tcp:.* a worker shut down the socket; listening again'
 	get / > /dev/null
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

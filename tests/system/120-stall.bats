@@ -91,7 +91,7 @@ is_served_by() {
 	kill -STOP "$pid"
 	ask_until 20 is_stalled 1
 	[ "$(slot 1 .stalls)" -ge 1 ]
-	[[ $(slot 1 .worker.reason) == "takes no connection: "* ]]
+	[[ $(slot 1 .worker.reason) == "not accepting connections: "* ]]
 	run ctl status # exits with 1 when the stall has lasted for a second
 	[[ $output == *" stalled "* ]]
 	# Others may only have waited for the CPU.
@@ -298,7 +298,7 @@ restart_delay_max = 1h"
 	[ "$(death 1 .cause)" = watchdog ]
 	[[ $(death 1 .signal) == *ABRT ]]
 	run -0 ctl why web.1
-	[[ $output == *"took no connection for 1.0s (watchdog)"* ]]
+	[[ $output == *"did not accept connections for 1.0s (watchdog)"* ]]
 	# Whoever waited at its socket is served by its successor.
 	all_answered
 	[ "$(slot 0 .worker.state)" = ready ]

@@ -119,7 +119,7 @@ ready_timeout = 8s
 ready = http:/healthz
 END
 	start_master_unready
-	log_has 'not ready yet: 400 .*write http://NAME/PATH'
+	log_has 'not ready yet: 400 .*use http://NAME/PATH'
 	sed -i 's,http:/healthz,http://shop.example.com/healthz,' "$CONF"
 	ctl reload
 	[[ $(slot 0 .worker.reason) == *"(http)" ]]
@@ -165,11 +165,11 @@ probe_failures = 3"
 	wait "$load"
 	[ "$(jq .new.failed "$T/load.json")" = 0 ]
 	[ "$(event_count probe_failed)" -ge 3 ]
-	log_has 'probe /healthz failed \(3 of 3\): 500 Internal Server Error'
+	log_has 'health check /healthz failed \(3 of 3\): 500 Internal Server Error'
 	json_of '.slots[0].obituaries[].cause' why web.1 | grep -qx probe
 	run -0 ctl why web.1
 	[[ $output == *"cause: probe"* ]]
-	log_has 'web\.1 .* replaced by pid [0-9]+ .*: probe /healthz failed 3 times: 500 Internal Server Error'
+	log_has 'web\.1 .* replaced by pid [0-9]+ .*: health check /healthz failed 3 times: 500 Internal Server Error'
 	[ "$(worker 0)" = "$other" ]
 	stop_master
 }
@@ -183,7 +183,7 @@ probe_failures = 1000"
 	: > "$T/be/mute.0"
 	: > "$T/be/rude.1"
 	retry_until 20 logged 'web\.0 .*failed \([0-9]+ of 1000\): no answer within 900ms'
-	retry_until 20 logged 'web\.1 .*failed \([0-9]+ of 1000\): it did not answer in HTTP'
+	retry_until 20 logged 'web\.1 .*failed \([0-9]+ of 1000\): the response is not HTTP'
 	rm "$T/be/mute.0" "$T/be/rude.1"
 	# One good answer and the count begins anew.
 	well() {
@@ -274,7 +274,7 @@ probe = http:/healthz
 probe_interval = 100ms"
 	export BROOD_STEER_SWAP=no
 	start_master
-	retry_until 20 logged 'not probed: cannot be addressed'
+	retry_until 20 logged 'health check skipped: cannot be addressed'
 	sleep 0.5
 	[ "$(event_count probe_failed)" -le 2 ]
 	[ "$(requests /healthz 0)" = 0 ]

@@ -64,7 +64,7 @@ sleeper_is_gone() {
 @test "a command that hangs is killed with what it started" {
 	web_conf 1 "sleep 1000 & echo \$! > $T/part; mv $T/part $T/sleeper; wait" "probe_timeout = 300ms"
 	start_master
-	retry_until 20 logged 'probe sh failed \(1 of 3\): no end within 300ms'
+	retry_until 20 logged 'health check sh failed \(1 of 3\): timed out after 300ms'
 	retry_until 20 sleeper_is_gone
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -129,7 +129,7 @@ END
 	start_master
 	answers
 	run -0 ctl reload
-	log_has 'nobody serves: new clients are held off'
+	log_has 'no worker is ready; holding off new clients'
 	answers
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

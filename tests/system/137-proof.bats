@@ -91,7 +91,7 @@ serves() {
 	echo sick > "$T/release"
 	touch "$T/worse"
 	run -1 ctl reload --canary 1 --hold 1m
-	[[ $output == *"probe /health failed: 503"* ]]
+	[[ $output == *"health check /health failed: 503"* ]]
 	[ "$(pids 1)" = "$before" ]
 	serves good
 }

@@ -235,7 +235,7 @@ answered_by_all() {
 	END
 	expect_in_log 'EADDRINUSE|exit 1|without Node.s cluster'
 	start_master
-	retry_until 20 logged "workers share it with listen = \*:$PORT and take = bind"
+	retry_until 20 logged "to share it, use listen = \*:$PORT and take = bind"
 	stop_master
 	sed -i "s/^command.*/&\nlisten = *:$PORT\ntake = bind/" "$CONF"
 	start_master

@@ -154,7 +154,7 @@ passed_by() {
 @test "who waits at a worker that hangs is served by others, and so is who comes later" {
 	KEYS="listen = 127.0.0.1:$PORT
 watchdog = 3s" node_web 4 "[[\"http\",$PORT]]"
-	expect_in_log 'takes no connection|did not|stalled|watchdog|ABRT|SIG|exit|signal'
+	expect_in_log 'not accepting connections|did not|stalled|watchdog|ABRT|SIG|exit|signal'
 	curl -sS --max-time 60 "http://127.0.0.1:$PORT/hang" > /dev/null 2>&1 3>&- &
 	PIDS+=("$!")
 	retry_until 20 passed_by
@@ -167,7 +167,7 @@ watchdog = 3s" node_web 4 "[[\"http\",$PORT]]"
 
 @test "connections that wait at a killed worker are nobody's loss" {
 	KEYS="listen = 127.0.0.1:$PORT" node_web 2 "[[\"http\",$PORT]]"
-	expect_in_log 'signal|SIGKILL|takes no connection'
+	expect_in_log 'signal|SIGKILL|not accepting connections'
 	# One after the other: what is inside the killed may be lost, and that is one each time.
 	stdbuf -oL curl -s --max-time 60 -H 'Connection: close' -o /dev/null -w '%{http_code}\n' \
 		"http://127.0.0.1:$PORT/id?[1-2000]" > "$T/codes" 2> /dev/null 3>&- &

@@ -136,7 +136,7 @@ both_serve() {
 	KEYS="listen = 127.0.0.1:$PORT
 sockets = own
 watchdog = 0" web 3 serve "$PORT"
-	expect_in_log 'takes no connection'
+	expect_in_log 'not accepting connections'
 	touch stalled.1
 	ask 60
 	[ "$(wc -l < "$T/answers")" = 60 ]

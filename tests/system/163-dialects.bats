@@ -63,8 +63,8 @@ all_serve() {
 	notify 0 "WATCHDOG=1" "WATCHDOG=1" # the second one counts
 	retry_until 20 died_of 0 "$pid" watchdog
 	[[ "$(death 0 .text)" == *SIGABRT* ]]
-	log_has 'warn web\.0 .*: has not said WATCHDOG=1 for 2.0s'
-	silent=$(grep -E 'warn web\.0 .*: has not said WATCHDOG=1 for 2.0s' "$LOG" | head -n 1 | cut -d ' ' -f 1)
+	log_has 'warn web\.0 .*: has not sent WATCHDOG=1 for 2.0s'
+	silent=$(grep -E 'warn web\.0 .*: has not sent WATCHDOG=1 for 2.0s' "$LOG" | head -n 1 | cut -d ' ' -f 1)
 	[ "$(date -d "$silent" +%s%3N)" -ge $((from + 2300)) ]
 	retry_until 20 all_serve
 	[ "$(worker 1)" = "$other" ]
@@ -84,7 +84,7 @@ all_serve() {
 	pid=$(worker 1)
 	notify 1 "WATCHDOG_USEC=200000"
 	retry_until 20 died_of 1 "$pid" watchdog
-	log_has "web\.1 .*has not said WATCHDOG=1 for 200ms"
+	log_has "web\.1 .*has not sent WATCHDOG=1 for 200ms"
 	retry_until 20 all_serve
 	stop_master
 }

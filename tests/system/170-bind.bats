@@ -192,13 +192,13 @@ refuses() {
 	# what root executes must not be another's
 	${CC:-cc} -o "$T/dynamic" "$T/x.c"
 	chmod u+s "$T/dynamic"
-	refuses "$T/dynamic" "is set-user-id" "user = nobody
+	refuses "$T/dynamic" "is setuid" "user = nobody
 no_new_privs = no"
 	# the loader of another libc
 	${CC:-cc} -Wl,--dynamic-linker=/lib/ld-other-x.so.1 -o "$T/other" "$T/x.c"
-	refuses "$T/other" "for another C library \(/lib/ld-other-x.so.1\)"
+	refuses "$T/other" "uses a different C library \(/lib/ld-other-x.so.1\)"
 	# of another machine: the field in the head
 	cp "$T/static" "$T/foreign"
 	printf '\377\377' | dd of="$T/foreign" bs=1 seek=18 conv=notrunc status=none
-	refuses "$T/foreign" "is for another machine"
+	refuses "$T/foreign" "is built for a different architecture"
 }

@@ -218,7 +218,7 @@ END
 	[ "$(stat -c %a out.conf)" = 600 ]
 	echo mine > mine.conf
 	run -1 brood import Procfile -o mine.conf
-	[[ $output == *"mine.conf is there already"*"--force replaces it" ]]
+	[[ $output == *"mine.conf is there already"*"use --force to overwrite it" ]]
 	[ "$(cat mine.conf)" = mine ]
 	ln mine.conf other
 	brood import Procfile -o mine.conf --force
@@ -244,14 +244,14 @@ END
 	run -78 brood import supervisord a.conf
 	[[ $output == *'a.conf:2:1: no "key = value" in this line' ]]
 	run -78 brood import Procfile a.json
-	[[ $output == *"a.json: has no line \"name: command\" to run: is it a Procfile?" ]]
+	[[ $output == *"a.json: no \"name: command\" line found; is it a Procfile?" ]]
 	run -78 brood import supervisord a.json
 	head -c 1100000 /dev/zero > big.json
 	run -78 brood import pm2 big.json
 	[[ $output == *"is larger than 1 MiB" ]]
 	printf 'web: x\n' | iconv -t UTF-16 > wide
 	run -78 brood import Procfile wide
-	[[ $output == *"wide: is text in UTF-16; save it as UTF-8" ]]
+	[[ $output == *"wide: is encoded in UTF-16; save it as UTF-8" ]]
 	printf '# old Mac\rweb: x\r' > mac
 	brood import Procfile mac | grep -qx "command = x"
 	run -64 brood import what --json
@@ -447,7 +447,7 @@ END
 	brood import supervisord "$FILES/supervisord.conf" > "$T/named" 2> /dev/null
 	cmp "$T/alone" "$T/named"
 	run -64 brood import docker-compose.yml
-	[[ $output == *"docker-compose.yml is a file of docker compose, which brood does not read"* ]]
+	[[ $output == *"docker-compose.yml is a Docker Compose file, which brood cannot read"* ]]
 	printf '[Service]\nExecStart=/bin/true\n' > shop.service
 	brood import shop.service > "$T/alone" 2> /dev/null
 	brood import systemd shop.service > "$T/named" 2> /dev/null

@@ -138,7 +138,7 @@ END
 	start_master
 	printf '[hook:tell]\non = dead\ncommand = cat\n' >> "$CONF"
 	run -78 ctl reload
-	[[ $output == *"write died, failed"* ]]
+	[[ $output == *"expected died, failed"* ]]
 	hook_conf "[hook:tell]
 on = died rollout-done
 command = sh -c 'cat >> $T/told'

@@ -92,7 +92,7 @@ END
 	install -m 0644 "$BINDS" "$T/binds.py"
 	app_conf "/usr/bin/python3 $T/binds.py threads 127.0.0.1 80" "user = nobody"
 	launch_master
-	log_has 'its user may not listen there: name it in the configuration'
+	log_has 'the app'\''s user is not permitted to listen on it; set'
 	expect_in_log '.'
 }
 

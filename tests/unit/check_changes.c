@@ -116,7 +116,7 @@ START_TEST(what_an_operator_stopped_stays_stopped)
 	fake_cluster_step(&f, &exited);
 	ck_assert_str_eq(compare(), "web keep, api keep (stopped by an operator)");
 	apps[1].workers_n = 2;
-	ck_assert_str_eq(compare(), "web keep, api reload (workers; it stays stopped)");
+	ck_assert_str_eq(compare(), "web keep, api reload (workers; it remains stopped)");
 }
 END_TEST
 
@@ -139,7 +139,7 @@ END_TEST
 START_TEST(an_unfinished_reload_is_no_equality)
 {
 	operate(EVENT_RELOAD, "web");
-	ck_assert_str_eq(compare(), "web reload (another change of it is under way), api keep");
+	ck_assert_str_eq(compare(), "web reload (another change is in progress), api keep");
 }
 END_TEST
 

@@ -116,7 +116,8 @@ static const struct fault faults[] = {
     {"C2 unknown key", APP "wrokers = 2\n",
         "b.conf:3:1: unknown key wrokers in [app:web]; did you mean workers?"},
     {"C2 a time zone", APP "timezone = Europe/Berlin\n",
-        "b.conf:3:1: unknown key timezone in [app:web]; a time zone stands behind the times: schedule = "},
+        "b.conf:3:1: unknown key timezone in [app:web]; a time zone stands behind the times: "
+        "schedule = "},
     {"C2 unknown key, far from all", APP "xyzzy = 2\n",
         "b.conf:3:1: unknown key xyzzy in [app:web]; brood.conf(5) lists all keys"},
     {"C2 another program's word", APP "instances = 2\n",
@@ -137,7 +138,8 @@ static const struct fault faults[] = {
     {"C2 unknown section", APP "[mster]\n",
         "b.conf:3:2: unknown section [mster]; did you mean [master]?\n"},
     {"C2 unknown section", APP "[server]\n",
-        "b.conf:3:2: unknown section [server]; there are [master], [app:NAME], [env:NAME], [hook:NAME] and [http]\n"},
+        "b.conf:3:2: unknown section [server]; there are [master], [app:NAME], [env:NAME], "
+        "[hook:NAME] and [http]\n"},
     {"C2 key before any section", "workers = 1\n" APP,
         "b.conf:1:1: workers stands before any section"},
     {"C2 leading zero", APP "workers = 08\n", "b.conf:3:11: workers = 08: write auto"},
@@ -149,38 +151,40 @@ static const struct fault faults[] = {
     {"C2 auto", APP "workers = auto/2\n", "b.conf:3:11: workers = auto/2: write auto"},
     {"C2 auto", APP "workers = auto*99999999999999999999\n", "b.conf:3:11: workers = auto*9999"},
     {"C2 unit", APP "stop_timeout = 5x\n",
-        "b.conf:3:16: stop_timeout = 5x: write a duration such as 500ms, 30s, 5m or 2h\n"},
+        "b.conf:3:16: stop_timeout = 5x: expected a duration such as 500ms, 30s, 5m or 2h\n"},
     {"C2 comment behind a value", APP "stop_timeout = 5s ; five\n",
-        "b.conf:3:16: stop_timeout = 5s ; five: write a duration such as 500ms, 30s, 5m or 2h (a "
-        "comment stands on its own line)\n"},
+        "b.conf:3:16: stop_timeout = 5s ; five: expected a duration such as 500ms, 30s, 5m or 2h "
+        "(a comment stands alone on its line)\n"},
     {"a comment behind a number of workers", APP "workers = 4 ; four\n",
         "b.conf:3:11: workers = 4 ; four: write auto, auto*2, "},
     {"quotes around a value", APP "workers = \"4\"\n",
-        "b.conf:3:11: workers = \"4\": the quotes are part of the value: write 4\n"},
+        "b.conf:3:11: workers = \"4\": the quotes are part of the value; use 4\n"},
     {"a home directory as a shell has it", APP "env_file = ~/web.env\n",
-        "b.conf:3:12: env_file = ~/web.env: ~ stands for nothing here: write ${HOME}/web.env\n"},
+        "b.conf:3:12: env_file = ~/web.env: ~ is not expanded; write ${HOME}/web.env\n"},
     {"a variable as a shell has it", APP "listen = 127.0.0.1:$PORT\n",
-        "b.conf:3:10: listen = 127.0.0.1:$PORT: a variable has braces: write 127.0.0.1:${PORT}\n"},
+        "b.conf:3:10: listen = 127.0.0.1:$PORT: variables need braces; use 127.0.0.1:${PORT}\n"},
     {"a no-break space", APP "workers = 4\xC2\xA0\x32\n", "b.conf:3:11: workers = 4"},
     {"C2 overflow", APP "stop_timeout = 99999999999999999999s\n",
-        "b.conf:3:16: stop_timeout = 99999999999999999999s: out of range; it may be 0s to 24h\n"},
+        "b.conf:3:16: stop_timeout = 99999999999999999999s: out of range; must be from 0s to "
+        "24h\n"},
     {"T3 49 days", APP "stop_timeout = 4294968s\n",
         "b.conf:3:16: stop_timeout = 4294968s: out of range"},
     {"T3 zero", APP "ready_timeout = 0\n", "b.conf:3:17: ready_timeout = 0: out of range"},
     {"C2 size", APP "message_max = 64KX\n", "b.conf:3:15: message_max = 64KX: write a size"},
     {"C2 size range", APP "message_max = 17M\n",
-        "b.conf:3:15: message_max = 17M: out of range; it may be 1K to 16M\n"},
-    {"C2 bool", APP "inherit_env = maybe\n", "b.conf:3:15: inherit_env = maybe: write yes or no\n"},
+        "b.conf:3:15: message_max = 17M: out of range; must be from 1K to 16M\n"},
+    {"C2 bool", APP "inherit_env = maybe\n",
+        "b.conf:3:15: inherit_env = maybe: expected yes or no\n"},
     {"C2 choice", APP "restart = alway\n",
-        "b.conf:3:11: restart = alway: did you mean always? It may be always, on-failure or "
+        "b.conf:3:11: restart = alway: did you mean always? Expected always, on-failure or "
         "never\n"},
     {"C2 no balance", APP "balance = evn\n",
-        "b.conf:3:11: balance = evn: did you mean even? It may be shared, kernel, even, sticky, "
+        "b.conf:3:11: balance = evn: did you mean even? Expected shared, kernel, even, sticky, "
         "cpu or dispatch\n"},
     {"C2 no sockets", APP "sockets = pair\n",
-        "b.conf:3:11: sockets = pair: did you mean pairs? It may be auto, own or pairs\n"},
+        "b.conf:3:11: sockets = pair: did you mean pairs? Expected auto, own or pairs\n"},
     {"C2 no take", APP "take = nod\n",
-        "b.conf:3:8: take = nod: did you mean node? It may be auto, fds, stdin, node or bind\n"},
+        "b.conf:3:8: take = nod: did you mean node? Expected auto, fds, stdin, node or bind\n"},
     {"C2 no readiness", APP "ready = listen\n",
         "b.conf:3:9: ready = listen: write auto, notify, channel, fd:N, delay:DURATION, tcp, "
         "http:/PATH, exec:COMMAND or listening\n"},
@@ -199,9 +203,11 @@ static const struct fault faults[] = {
         "b.conf:3:9: ready = http://127.0.0.1/: write http: and a path, such as http:/healthz; "
         "the address is the app's own\n"},
     {"C2 ready with an address and a port", APP "ready = http://localhost:8080/x\n",
-        "b.conf:3:9: ready = http://localhost:8080/x: write http: and a path, such as http:/healthz"},
+        "b.conf:3:9: ready = http://localhost:8080/x: write http: and a path, such as "
+        "http:/healthz"},
     {"C2 ready with a name and no path", APP "ready = http://shop.example.com\n",
-        "b.conf:3:9: ready = http://shop.example.com: write http: and a path, such as http:/healthz"},
+        "b.conf:3:9: ready = http://shop.example.com: write http: and a path, such as "
+        "http:/healthz"},
     {"C2 ready with a space", APP "ready = http:/a b\n",
         "b.conf:3:9: ready = http:/a b: at character 8: not allowed in a path; write it as %XX\n"},
     {"C2 probe", APP "probe = tcp\n",
@@ -212,22 +218,26 @@ static const struct fault faults[] = {
     {"C2 probe", APP "probe = http:healthz\n",
         "b.conf:3:9: probe = http:healthz: write http: and a path"},
     {"C2 probe_failures", APP "probe_failures = 0\n",
-        "b.conf:3:18: probe_failures = 0: out of range; it may be 1 to 1000\n"},
+        "b.conf:3:18: probe_failures = 0: out of range; must be from 1 to 1000\n"},
     {"C2 stall_after", APP "stall_after = 11s\n",
-        "b.conf:3:15: stall_after = 11s: out of range; it may be 1ms to 10s\n"},
+        "b.conf:3:15: stall_after = 11s: out of range; must be from 1ms to 10s\n"},
     {"C2 stall_after", APP "stall_after = 0\n", "b.conf:3:15: stall_after = 0: out of range"},
     {"C2 drain", APP "drain = quite\n",
-        "b.conf:3:9: drain = quite: did you mean quiet? It may be auto, self or quiet\n"},
-    {"C2 signal", APP "stop_signal = FOO\n", "b.conf:3:15: stop_signal = FOO: no signal"},
+        "b.conf:3:9: drain = quite: did you mean quiet? Expected auto, self or quiet\n"},
+    {"C2 signal", APP "stop_signal = FOO\n", "b.conf:3:15: stop_signal = FOO: unknown signal"},
     {"C2 signal that ends nothing", APP "stop_signal = CONT\n",
-        "b.conf:3:15: stop_signal = CONT: this signal ends no program"},
-    {"C2 octal", APP "umask = 8\n", "b.conf:3:9: umask = 8: write an octal mask"},
+        "b.conf:3:15: stop_signal = CONT: this signal does not terminate a program"},
+    {"C2 octal", APP "umask = 8\n", "b.conf:3:9: umask = 8: expected an octal mask"},
     {"C2 octal", APP "umask = 1777\n", "b.conf:3:9: umask = 1777: out of range"},
-    {"C2 nice", APP "nice = -21\n", "b.conf:3:8: nice = -21: out of range; it may be -20 to 19\n"},
+    {"C2 nice", APP "nice = -21\n",
+        "b.conf:3:8: nice = -21: out of range; must be from -20 to 19\n"},
     {"C2 nice", APP "nice = 20\n", "b.conf:3:8: nice = 20: out of range"},
-    {"C2 exit codes", APP "no_restart_codes = 256\n", "b.conf:3:20: no_restart_codes = 256: write"},
-    {"C2 exit codes", APP "no_restart_codes = 5-3\n", "b.conf:3:20: no_restart_codes = 5-3: write"},
-    {"C2 CPUs", APP "cpu_affinity = 0-\n", "b.conf:3:16: cpu_affinity = 0-: write auto, or CPUs"},
+    {"C2 exit codes", APP "no_restart_codes = 256\n",
+        "b.conf:3:20: no_restart_codes = 256: expected"},
+    {"C2 exit codes", APP "no_restart_codes = 5-3\n",
+        "b.conf:3:20: no_restart_codes = 5-3: expected"},
+    {"C2 CPUs", APP "cpu_affinity = 0-\n",
+        "b.conf:3:16: cpu_affinity = 0-: expected auto, or a CPU list"},
     {"C2 rate", APP "restart_limit = 10\n",
         "b.conf:3:17: restart_limit = 10: write none, or N/DURATION such as 10/60s"},
     {"C2 rate", APP "restart_limit = 0/1s\n", "b.conf:3:17: restart_limit = 0/1s: write none"},
@@ -236,12 +246,12 @@ static const struct fault faults[] = {
     {"C2 log", APP "log = sysloog\n",
         "b.conf:3:7: log = sysloog: write inherit, pass, none, syslog, journal or file:PATH\n"},
     {"C2 log_lines", APP "log_lines = xml\n",
-        "b.conf:3:13: log_lines = xml: write text, json or raw\n"},
+        "b.conf:3:13: log_lines = xml: expected text, json or raw\n"},
     {"C2 log of the master", "[master]\nlog = pass\n" APP,
         "b.conf:2:7: log = pass: write inherit, none or file:PATH\n"},
     {"C2 name", "[master]\nname = a/b\n" APP, "b.conf:2:8: name = a/b: no name; use 1 to 48"},
     {"C2 path", "[master]\nrun_dir = x\n" APP,
-        "b.conf:2:11: run_dir = x: the path must be absolute; write /x\n"},
+        "b.conf:2:11: run_dir = x: the path must be absolute; use /x\n"},
     {"C2 no value", APP "user =\n", "b.conf:3:7: user = : has no value; remove the line"},
     {"C2 no value", APP "user = ${EMPTY}\n", "b.conf:3:8: user = ${EMPTY}: has no value"},
     {"C2 value with a newline", APP "directory = ${NL}\n",
@@ -249,7 +259,7 @@ static const struct fault faults[] = {
     {"C2 name of an app", "[app:a/b]\n",
         "b.conf:1:2: [app:a/b]: \"a/b\" is no name; use 1 to 48 of A-Z a-z 0-9 _ . -\n"},
     {"C2 name of an app", "[app:..]\n", "b.conf:1:2: [app:..]: \"..\" is no name"},
-    {"C2 name of an app", "[app]\n", "b.conf:1:2: [app] names no app; write [app:NAME]\n"},
+    {"C2 name of an app", "[app]\n", "b.conf:1:2: [app] names no app; rename [app:NAME]\n"},
     {"C2 name of an app", "[app:]\n", "b.conf:1:2: [app:]: \"\" is no name"},
     {"C2 all are listed, top to bottom", "[master]\nnmae = x\n" APP "workers = x\n  y\nnice = z\n",
         "b.conf:2:1: unknown key nmae in [master]; did you mean name?\n"
@@ -258,7 +268,7 @@ static const struct fault faults[] = {
         "b.conf:6:1: the line is indented; a value can't go on in a second line: move this one to "
         "the "
         "left or join it to the one before\n"
-        "b.conf:7:8: nice = z: write a number such as 5 or -5\n"},
+        "b.conf:7:8: nice = z: expected a number such as 5 or -5\n"},
     {"C3 duplicate key", APP "workers = 1\nworkers = 1\n",
         "b.conf:4:1: workers is set already, in line 3; remove one of the two\n"},
     {"C3 duplicate app", APP APP, "b.conf:3:2: [app:web] again: it began at b.conf:1;"},
@@ -293,12 +303,13 @@ static const struct fault faults[] = {
     {"C4 no program", "[app:web]\ncommand = ''\n",
         "b.conf:2:11: command = '': the program's name is empty\n"},
     {"C4 variable not set", "[app:web]\ncommand = a ${NOPE}\n",
-        "b.conf:2:11: command = a ${NOPE}: NOPE is not set in the environment; set it, write "
-        "${NOPE:-default}, or $${NOPE} for the characters themselves\n"},
+        "b.conf:2:11: command = a ${NOPE}: NOPE is not set in the environment; set it, use "
+        "${NOPE:-default}, or use $${NOPE} for the literal text\n"},
     {"C4 variable that does not end", APP "user = ${HOME\n",
-        "b.conf:3:8: user = ${HOME: ${ begins a variable"},
-    {"C4 variable with no name", APP "user = ${}\n", "b.conf:3:8: user = ${}: ${ begins"},
-    {"C4 variable with a strange name", APP "user = ${a-b}\n", "b.conf:3:8: user = ${a-b}: ${ b"},
+        "b.conf:3:8: user = ${HOME: malformed variable"},
+    {"C4 variable with no name", APP "user = ${}\n", "b.conf:3:8: user = ${}: malformed variable"},
+    {"C4 variable with a strange name", APP "user = ${a-b}\n",
+        "b.conf:3:8: user = ${a-b}: malformed variable"},
     {"C4 quoted variable", APP "[env:web]\nA = \"x\n",
         "b.conf:4:5: A: the quoted value is not well formed"},
     {"C4 quoted variable", APP "[env:web]\nA = \"x\" y\n",
@@ -367,45 +378,50 @@ static const struct fault faults[] = {
     {"watchdog that barks first", APP "watchdog = 3ms\n",
         "b.conf:3:12: watchdog is no longer than stall_after; raise it, 10s for instance\n"},
     {"times that are none", APP "schedule = 0 25 * * *\n",
-        "b.conf:3:12: schedule = 0 25 * * *: \"25\" is no hour; write *, a number from 0 to 23, a "},
+        "b.conf:3:12: schedule = 0 25 * * *: \"25\" is not a valid hour; expected *, a number from "
+        "0 to 23, a "},
     {"times that are none, and keys that need times",
         APP "schedule = 0 3 * * mo\noverlap = queue\n",
-        "b.conf:3:12: schedule = 0 3 * * mo: \"mo\" is no day of the week; write *, a number from 0 "
+        "b.conf:3:12: schedule = 0 3 * * mo: \"mo\" is not a valid day of the week; expected *, a "
+        "number from 0 "
         "to 7, "
         "a name such as mon, a range such as 0-7, */2, or a list of these\n"},
     {"time zone that is none", APP "schedule = 0 3 * * * Europe/Nowhere\n",
-        "b.conf:3:12: schedule = 0 3 * * * Europe/Nowhere: this machine knows no time zone Europe/Nowhere"},
+        "b.conf:3:12: schedule = 0 3 * * * Europe/Nowhere: this machine knows no time zone "
+        "Europe/Nowhere"},
     {"overlap without a schedule", APP "overlap = queue\n",
         "b.conf:3:11: overlap is for jobs with a schedule, and [app:web] has none; add one, or "},
     {"job that serves", APP "schedule = @daily\nlisten = *:1\n",
-        "b.conf:4:10: [app:web] has a schedule, and a job that ends serves no address; remove one "},
+        "b.conf:4:10: [app:web] has a schedule, and a job that ends serves no address; remove "
+        "one "},
     {"job that never ends", APP "schedule = @daily\nrestart = always\n",
         "b.conf:4:11: restart = always would run a job with a schedule again and again; write "},
     {"two schedules", APP "schedule = @daily\nrestart_at = @weekly\n",
         "b.conf:4:14: restart_at is for programs that run all the time, and [app:web] has a "},
     {"unknown app", APP "after = db\n",
-        "b.conf:3:9: there is no [app:db]; write the name of one, or none\n"},
+        "b.conf:3:9: there is no [app:db]; expected an app name or none\n"},
     {"circle", APP "after = b\n[app:a]\nafter = web\n[app:b]\nafter = a\n",
-        "b.conf:3:9: web after b, b after a, a after web, so none of them could start first; remove "
-        "one\n"},
+        "b.conf:3:9: web after b, b after a, a after web, so none of them can start first; remove "
+        "one dependency\n"},
     {"app after itself", APP "after = web\n",
-        "b.conf:3:9: web after web, so none of them could start first; remove one\n"},
+        "b.conf:3:9: web after web, so none of them can start first; remove one dependency\n"},
     {"time for no command", APP "release_timeout = 1m\n",
-        "b.conf:3:19: release_timeout is for the command of release, and [app:web] has none; remove "},
+        "b.conf:3:19: release_timeout is for the command of release, and [app:web] has none; "
+        "remove "},
     {"stdin without a listener", APP "take = stdin\n",
         "b.conf:3:8: take = stdin, but [app:web] has no listen; add one\n"},
     {"delays", APP "restart_delay = 2m\n", "b.conf:3:17: restart_delay is longer than"},
     {"name like a slot", APP "[app:web.2]\n",
         "b.conf:3:2: [app:web.2] could be taken for slot 2 of [app:web]; give it another name\n"},
     {"C8 included file missing", "include = x.conf\n" APP,
-        "b.conf:1:11: include: x.conf can't be read: No such file or directory\n"},
+        "b.conf:1:11: include: x.conf cannot be read: No such file or directory\n"},
     {"C8 include loop", "include = b.conf\n" APP,
         "b.conf:1:11: include: b.conf includes itself in a loop; remove one of the two\n"},
     {"C8 include in an app", APP "include = x\n", "b.conf:3:1: include does not belong into"},
-    {"C8 include of nothing", "include =\n" APP, "b.conf:1:10: include names no file"},
+    {"C8 include of nothing", "include =\n" APP, "b.conf:1:10: include needs a path"},
     {"C8 include of a directory", "include = .\n" APP, "b.conf:1:11: include: . is a directory"},
     {"env_file missing", APP "env_file = x.env\n",
-        "b.conf:3:12: env_file = x.env: x.env can't be read: No such file or directory\n"},
+        "b.conf:3:12: env_file = x.env: x.env cannot be read: No such file or directory\n"},
 };
 
 START_TEST(fault_is_named_with_place_and_remedy)
@@ -418,7 +434,7 @@ START_TEST(files_in_other_encodings_are_named)
 {
 	static const char wide[] = "\xFF\xFE[\0a\0]\0\n\0";
 
-	assert_refused(wide, sizeof(wide) - 1, "b.conf: is text in UTF-16; save it as UTF-8\n");
+	assert_refused(wide, sizeof(wide) - 1, "b.conf: is encoded in UTF-16; save it as UTF-8\n");
 	conf_errors_free(&errs);
 	assert_refused("[app:web]\rworkers = 1\r", 22, "b.conf: has lines that end with CR alone");
 }
@@ -539,20 +555,20 @@ END_TEST
 START_TEST(c1_what_is_no_file_is_refused)
 {
 	ck_assert_int_eq(load(), -ENOENT);
-	ck_assert_str_eq(errs.text[0], "b.conf: can't be read: No such file or directory");
+	ck_assert_str_eq(errs.text[0], "b.conf: cannot be read: No such file or directory");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(mkdir("b.conf", 0700), 0);
 	ck_assert_int_eq(load(), -EISDIR);
-	ck_assert_str_eq(errs.text[0], "b.conf: is a directory; name a regular file");
+	ck_assert_str_eq(errs.text[0], "b.conf: is a directory; expected a regular file");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(rmdir("b.conf"), 0);
 	ck_assert_int_eq(mkfifo("b.conf", 0600), 0);
 	ck_assert_int_eq(load(), -EINVAL);
-	ck_assert_str_eq(errs.text[0], "b.conf: is a pipe; name a regular file");
+	ck_assert_str_eq(errs.text[0], "b.conf: is a pipe; expected a regular file");
 	conf_errors_free(&errs);
 	source.path = "/dev/null";
 	ck_assert_int_eq(load(), -EINVAL);
-	ck_assert_str_eq(errs.text[0], "/dev/null: is a device; name a regular file");
+	ck_assert_str_eq(errs.text[0], "/dev/null: is a device; expected a regular file");
 	ck_assert_ptr_null(conf);
 }
 END_TEST
@@ -565,13 +581,14 @@ START_TEST(c1_unreadable_empty_and_huge_files_are_refused)
 	conf_errors_free(&errs);
 	ck_assert_int_eq(truncate("b.conf", 1 << 30), 0);
 	ck_assert_int_eq(load(), -EFBIG);
-	ck_assert_str_eq(errs.text[0], "b.conf: is larger than 1 MiB; that is no configuration");
+	ck_assert_str_eq(
+	    errs.text[0], "b.conf: is larger than 1 MiB, the limit for a configuration file");
 	conf_errors_free(&errs);
 	if (geteuid() == 0)
 		return;
 	ck_assert_int_eq(chmod("b.conf", 0), 0);
 	ck_assert_int_eq(load(), -EACCES);
-	ck_assert_str_eq(errs.text[0], "b.conf: can't be read: Permission denied");
+	ck_assert_str_eq(errs.text[0], "b.conf: cannot be read: Permission denied");
 }
 END_TEST
 
@@ -591,19 +608,20 @@ START_TEST(x4_a_file_that_others_may_write_is_refused)
 	ck_assert_int_eq(chmod("b.conf", 0620), 0);
 	ck_assert_int_eq(load(), -EPERM);
 	ck_assert_str_eq(
-	    errs.text[0], "b.conf: may be written by others (mode 0620); chmod go-w b.conf");
+	    errs.text[0], "b.conf: is writable by others (mode 0620); run chmod go-w b.conf");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(chmod("b.conf", 0600), 0);
 	ck_assert_int_eq(chmod(".", 0770), 0);
 	ck_assert_int_eq(load(), -EPERM);
-	ck_assert_str_eq(errs.text[0], "b.conf: others may write to its directory; chmod go-w .");
+	ck_assert_str_eq(
+	    errs.text[0], "b.conf: its directory is writable by others; run chmod go-w .");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(chmod(".", 0700), 0);
 	if (geteuid() != 0)
 		return;
 	ck_assert_int_eq(chown("b.conf", 12345, -1), 0);
 	ck_assert_int_eq(load(), -EPERM);
-	ck_assert_int_eq(strncmp(errs.text[0], "b.conf: belongs to user 12345; chown it", 39), 0);
+	ck_assert_int_eq(strncmp(errs.text[0], "b.conf: is owned by user 12345; chown it", 39), 0);
 }
 END_TEST
 
@@ -684,7 +702,7 @@ START_TEST(c8_depth_is_limited)
 		write_text(name, text);
 	}
 	assert_refused("include = 0.conf\n" APP, 41,
-	    "7.conf:1:11: include = 8.conf: more than 8 files deep\n");
+	    "7.conf:1:11: include = 8.conf: nested more than 8 levels deep\n");
 }
 END_TEST
 
@@ -800,7 +818,7 @@ START_TEST(dotenv_is_read_as_others_read_it)
 
 	write_text(".env", "\xEF\xBB\xBF" "A = 1 # c\r\nwhat is this\r\nB=\"x\ny\"\r\nC=50%%\n");
 	assert_warnings(APP "dotenv = .env\n[env:web]\nA = own\n",
-	    ".env:2:1: there is no NAME=VALUE in this line; the line is left out\n");
+	    ".env:2:1: expected NAME=VALUE; the line is left out\n");
 	app = conf->apps[0];
 	ck_assert_uint_eq(app->env_len, 3);
 	ck_assert_str_eq(app->env[0].value, "own");
@@ -869,16 +887,15 @@ START_TEST(a_command_for_a_shell_is_warned_of)
 	static const struct {
 		const char *command, *said;
 	} rows[] = {
-	    {"a > b.log",
-	        "b.conf:2:13: command: the program gets \">\" as an argument, since there is "
-	        "no shell; to have one, write command = sh -c \"a > b.log\"; if it is "
-	        "meant, put it in quotes\n"},
-	    {"a 2>&1", "b.conf:2:13: command: the program gets \"2>&1\""},
-	    {"a 'x' && b", "b.conf:2:17: command: the program gets \"&&\""},
-	    {"a # the first",
-	        "b.conf:2:13: command: the program gets \"# the first\" as arguments; a "
-	        "comment stands on its own line\n"},
-	    {"[ \"a\", \"b\" ]", "b.conf:2:11: command: brackets and commas"},
+	    {"a > b.log", "b.conf:2:13: command: \">\" is passed as an argument because there is "
+	                  "no shell; for a shell, use command = sh -c \"a > b.log\"; to pass it "
+	                  "literally, put it in quotes\n"},
+	    {"a 2>&1", "b.conf:2:13: command: \"2>&1\""},
+	    {"a 'x' && b", "b.conf:2:17: command: \"&&\""},
+	    {"a # the first", "b.conf:2:13: command: \"# the first\" is passed to the program as "
+	                      "arguments; move a comment to its own line\n"},
+	    {"[ \"a\", \"b\" ]",
+	        "b.conf:2:11: command: list syntax is not supported, so brackets and commas"},
 	    {"a\xC2\xA0"
 	     "b",
 	        "b.conf:2:12: command: a no-break space"},
@@ -914,26 +931,29 @@ START_TEST(a_missing_program_is_explained)
 	static const struct {
 		const char *command, *said;
 	} rows[] = {
-	    {"cd /srv && npm start", "cd is for a shell, and there is none: write directory = /srv "
-	                             "and command = npm start"},
+	    {"cd /srv && npm start",
+	        "cd needs a shell, and commands run without one; use directory = /srv "
+	        "and command = npm start"},
 	    {"source venv/bin/activate && gunicorn shop.wsgi -w 2",
-	        "a virtual environment needs no activation: write command = venv/bin/gunicorn "
+	        "a virtual environment does not need to be activated; use command = "
+	        "venv/bin/gunicorn "
 	        "shop.wsgi -w 2"},
-	    {". /srv/venv/bin/activate",
-	        "a virtual environment needs no activation: write command = /srv/venv/bin/PROGRAM"},
-	    {"source venv/bin/activate &&",
-	        "a virtual environment needs no activation: write command = venv/bin/PROGRAM"},
+	    {". /srv/venv/bin/activate", "a virtual environment does not need to be activated; use "
+	                                 "command = /srv/venv/bin/PROGRAM"},
+	    {"source venv/bin/activate &&", "a virtual environment does not need to be activated; "
+	                                    "use command = venv/bin/PROGRAM"},
 	    {"cd /srv && . venv/bin/activate && exec python x.py",
-	        "cd is for a shell, and there is none: write directory = /srv and command = "
+	        "cd needs a shell, and commands run without one; use directory = /srv and command "
+	        "= "
 	        "venv/bin/python x.py"},
 	    {"source settings && node x.js",
-	        "source is for a shell: write command = bash -c 'COMMANDS'"},
-	    {"A=b node x.js",
-	        "NAME=value before a command is for a shell: write A = b into [env:web], "
-	        "and command = node x.js"},
-	    {"exec node x.js", "exec is for a shell, and there is none: write command = node x.js"},
-	    {"\"node x.js\"", "the quotes make it one word: write command = node x.js"},
-	    {"~/x y", "~ stands for nothing here: write ${HOME}/x"},
+	        "source needs a shell; use command = bash -c 'COMMANDS'"},
+	    {"A=b node x.js", "NAME=value before a command needs a shell; put A = b in [env:web], "
+	                      "and command = node x.js"},
+	    {"exec node x.js",
+	        "exec needs a shell, and commands run without one; use command = node x.js"},
+	    {"\"node x.js\"", "the quotes make it a single word; use command = node x.js"},
+	    {"~/x y", "~ is not expanded; write ${HOME}/x"},
 	    {"node x.js", ""},
 	};
 

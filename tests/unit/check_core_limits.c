@@ -84,7 +84,7 @@ START_TEST(crash_limit_gives_up_a_slot_until_an_operator_acts)
 	}
 	exited(4, 3, 0);
 	ck_assert_int_eq(slot(0)->state, SLOT_FAILED);
-	ck_assert_str_eq(slot(0)->reason, "3 deaths within 10m (crash_limit), last: exit 3");
+	ck_assert_str_eq(slot(0)->reason, "3 crashes within 10m (crash_limit), last: exit 3");
 	ck_assert(has_note(NOTE_SLOT_FAILED));
 	ck_assert_int_eq(slot(1)->state, SLOT_SERVING);
 	take(&ev);
@@ -183,7 +183,7 @@ START_TEST(large_worker_is_replaced_and_a_huge_one_killed)
 	exited(1, 0, SIGKILL);
 	ck_assert_int_eq(find(ACTION_OBITUARY)->obituary.cause, CAUSE_LIMIT);
 	ck_assert_str_eq(find(ACTION_OBITUARY)->text,
-	    "killed by SIGKILL: uses 2048M of memory (max_memory_hard = 1G)");
+	    "killed by SIGKILL: using 2048M of memory (max_memory_hard = 1G)");
 }
 END_TEST
 
@@ -232,12 +232,12 @@ START_TEST(worker_that_loses_a_process_to_the_kernel_is_reported_once)
 	ck_assert_uint_eq(actions.len, 0); /* it may be the worker itself, which ends in a moment */
 	later(3 * SEC);
 	ck_assert(has_note(NOTE_PROCESS_KILLED));
-	ck_assert_ptr_nonnull(strstr(find(ACTION_NOTE)->text, "killed 2 processes"));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_NOTE)->text, "killed 2 child processes"));
 	ck_assert_uint_eq(core_next_deadline(core), CORE_NO_DEADLINE);
 	kernel_killed(1, 3);
 	exited(1, 1, 0); /* it can't go on without that process */
 	ck_assert(has_note(NOTE_PROCESS_KILLED));
-	ck_assert_ptr_nonnull(strstr(find(ACTION_NOTE)->text, "killed 1 process "));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_NOTE)->text, "killed 1 child process "));
 }
 END_TEST
 

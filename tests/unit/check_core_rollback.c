@@ -226,8 +226,8 @@ START_TEST(rollout_fails_if_a_new_worker_dies_within_min_uptime)
 	ck_assert(has_note(NOTE_ROLLOUT_FAILED));
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
 	ck_assert_str_eq(find(ACTION_REPLY)->text,
-	    "web.0: exit 1, 100ms after it was ready (min_uptime); generation before goes on in all "
-	    "slots");
+	    "web.0: exit 1, 100ms after it was ready (min_uptime); the "
+	    "previous version is still running");
 	ck_assert_uint_eq(find(ACTION_SPAWN)->generation, 1);
 }
 END_TEST
@@ -295,8 +295,8 @@ START_TEST(rollback_needs_the_old_files)
 	operate(EVENT_ROLLBACK, 9);
 	is_intact(false);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
-	ck_assert_str_eq(find(ACTION_REPLY)->text,
-	    "app.js was changed in place: there is nothing to go back to");
+	ck_assert_str_eq(
+	    find(ACTION_REPLY)->text, "cannot roll back: app.js was modified in place");
 }
 END_TEST
 

@@ -237,7 +237,7 @@ START_TEST(failed_run_is_tried_again_until_its_limit)
 	ck_assert_uint_eq(count_tries(1), 3);
 	ck_assert_int_eq(core->apps->slots[0]->state, SLOT_FAILED);
 	ck_assert_str_eq(
-	    core->apps->slots[0]->reason, "3 tries failed (restart_limit), last: exit 4");
+	    core->apps->slots[0]->reason, "3 attempts failed (restart_limit), last: exit 4");
 	/* The next run has as many. */
 	tell_time(12 * PERIOD);
 	ck_assert_uint_eq(count_tries(4), 3);
@@ -278,7 +278,7 @@ START_TEST(run_now_runs_a_job_that_does_not_run)
 	later(1 * SEC);
 	is_said(REPLY_DONE, "web: 1/1 ready, generation 1");
 	operate(EVENT_RUN, 10);
-	is_said(REPLY_FAILED, "web runs already");
+	is_said(REPLY_FAILED, "web is already running");
 	ck_assert_uint_eq(core->apps->starts, 3);
 }
 END_TEST
@@ -289,7 +289,7 @@ START_TEST(stopped_job_does_not_run)
 	operate(EVENT_STOP, 7);
 	ck_assert_int_eq(core_next_alarm(core), CORE_NO_ALARM);
 	operate(EVENT_RUN, 8);
-	is_said(REPLY_FAILED, "web is stopped: `brood start web` comes first");
+	is_said(REPLY_FAILED, "web is stopped; run `brood start web` first");
 	operate(EVENT_START, 9);
 	is_said(REPLY_DONE, "web: scheduled, generation 1");
 	ck_assert_int_eq(core_next_alarm(core), 0);

@@ -455,7 +455,8 @@ START_TEST(job_whose_new_release_dies_goes_back)
 	spawned(2);
 	exited(2, 1, 0);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
-	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "generation before starts again"));
+	ck_assert_ptr_nonnull(
+	    strstr(find(ACTION_REPLY)->text, "restarting the previous version's command with"));
 	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
 	ck_assert_uint_eq(find(ACTION_SPAWN)->generation, 1);
 }
@@ -607,7 +608,7 @@ START_TEST(first_start_ends_after_restart_limit)
 		ck_assert_ptr_nonnull(find(ACTION_SPAWN));
 	}
 	ck_assert_ptr_nonnull(find(ACTION_EXIT));
-	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "10 deaths before ready within"));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "10 failed starts within"));
 }
 END_TEST
 

@@ -305,7 +305,7 @@ START_TEST(stalls_are_told_when_they_last_with_the_count_of_short_ones)
 	ck_assert(has_note(NOTE_STALLED));
 	for (note = actions.items; note->kind != ACTION_NOTE; note++)
 		;
-	ck_assert_ptr_nonnull(strstr(note->text, "(2 shorter stalls before)"));
+	ck_assert_ptr_nonnull(strstr(note->text, "(after 2 shorter stalls)"));
 	probed(1, PROBE_ACCEPT, true);
 	ck_assert(has_note(NOTE_RECOVERED));
 }

@@ -167,16 +167,16 @@ START_TEST(wrong_schedules_are_explained)
 	static const struct {
 		const char *text, *said;
 	} cases[] = {{"", "minute is missing"}, {"0 3 * *", "day of the week is missing"},
-	    {"60 * * * *", "no minute"}, {"* 24 * * *", "no hour"},
-	    {"* * 0 * *", "no day of the month"}, {"* * * foo *", "no month"},
-	    {"* * * * 8", "no day of the week"}, {"5/15 * * * *", "no minute"},
-	    {"9-5 * * * *", "no minute"}, {"1, * * * *", "no minute"}, {"*/0 * * * *", "no minute"},
-	    {"1x * * * *", "no minute"}, {"0 3 * * * backup", "\"backup\" follows"},
-	    {"0 0 31 2 *", "no month has that day"}, {"@reboot", "@daily"},
-	    {"every 90s", "whole minutes"}, {"every 0m", "whole minutes"},
-	    {"every day", "whole minutes"}, {"0 0 3 * * *", "Spring, write 0 3 * * *"},
-	    {"0 0 3 * * MON-FRI", "write 0 3 * * MON-FRI"}, {"*/10 * * * * *", "second 0 only"},
-	    {"0 3 * * ? 2027", "too many fields"}, {"*/90 * * * *", "write every 90m"}};
+	    {"60 * * * *", "not a valid minute"}, {"* 24 * * *", "not a valid hour"},
+	    {"* * 0 * *", "not a valid day of the month"}, {"* * * foo *", "not a valid month"},
+	    {"* * * * 8", "not a valid day of the week"}, {"5/15 * * * *", "not a valid minute"},
+	    {"9-5 * * * *", "not a valid minute"}, {"1, * * * *", "not a valid minute"},
+	    {"*/0 * * * *", "not a valid minute"}, {"1x * * * *", "not a valid minute"},
+	    {"0 3 * * * backup", "unexpected \"backup\""}, {"0 0 31 2 *", "no month has that day"},
+	    {"@reboot", "@daily"}, {"every 90s", "whole minutes"}, {"every 0m", "whole minutes"},
+	    {"every day", "whole minutes"}, {"0 0 3 * * *", "Spring, use 0 3 * * *"},
+	    {"0 0 3 * * MON-FRI", "use 0 3 * * MON-FRI"}, {"*/10 * * * * *", "second 0 only"},
+	    {"0 3 * * ? 2027", "too many fields"}, {"*/90 * * * *", "use every 90m instead"}};
 
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		struct cron c;

@@ -220,9 +220,9 @@ START_TEST(scripts_are_followed)
 	        "\"shell\":\"node a.js && node b.js\",\"glob\":\"node *.js\","
 	        "\"var\":\"node \\\"$X\\\"\",\"py\":\"gunicorn app\",\"none\":\"\","
 	        "\"odd\":\"node 'x\",\"number\":7,\"only\":\"A=1\"");
-	comes_to("npm start", "node server.js --flag (the script prestart is to be run before)");
+	comes_to("npm start", "node server.js --flag (the script prestart must be run first)");
 	comes_to("npm start -- --port 1",
-	    "node server.js --flag --port 1 (the script prestart is to be run before)");
+	    "node server.js --flag --port 1 (the script prestart must be run first)");
 	comes_to("pnpm start", "node server.js --flag");
 	comes_to("npm run prod",
 	    "node \"my server.js\" (with NODE_ENV = production, A = b c under [env:APP])");

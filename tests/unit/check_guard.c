@@ -273,7 +273,7 @@ START_TEST(R8_who_was_shut_down_listens_again_and_is_named)
 	turn();
 	ck_assert(listens(listener_fd(ls, 2, 1)));
 	ck_assert_uint_eq(ls->hangups, 1);
-	ck_assert_ptr_nonnull(strstr(told, "listener_shut: tcp:here: a worker shut it down"));
+	ck_assert_ptr_nonnull(strstr(told, "listener_shut: tcp:here: a worker shut down"));
 	ck_assert_str_eq(who_was_told, "web.2 pid 102");
 	goes_where_the_table_says();
 	every_seat_is_in_its_place();

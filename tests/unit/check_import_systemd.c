@@ -541,8 +541,8 @@ static const struct {
     {"a.service", {{"/u/a.service", "[app:x]\ncommand=x\n"}}, -EINVAL,
         "a.service: has no section [Service]: is it a unit of systemd?"},
     {"a.service", {{"/u/a.service", "[Service]\nType=oneshot\n"}}, -EINVAL,
-        "a.service: left out: it has no ExecStart; nothing has to be done if the unit is masked or "
-        "only groups others"},
+        "a.service: skipped: it has no ExecStart; no action needed if the unit is masked or only "
+        "groups others"},
     {"a.service", {{"/u/a.service", "[Service]\nExecStart=\xff\n"}}, -EINVAL,
         "a.service:2: the line has control characters, or is not UTF-8"},
 };

@@ -194,7 +194,7 @@ START_TEST(R26_joining_as_another_user_says_why_not)
 	ck_assert_int_eq(seteuid(NOBODY), 0);
 	ck_assert_int_eq(listen_append(&spec, (uint16_t)port, &fd, &err), -EADDRINUSE);
 	ck_assert_int_eq(seteuid(0), 0);
-	ck_assert_ptr_nonnull(strstr(err.text, "opened by another user than 65534"));
+	ck_assert_ptr_nonnull(strstr(err.text, "uid 65534 cannot add sockets"));
 	ck_assert_int_eq(fd, -1);
 	close_all(fds, 2);
 }
@@ -298,7 +298,7 @@ START_TEST(names_are_refused_without_asking_dns)
 
 	ck_assert_int_eq(listen_open(&spec, 1, &fd, NULL, &err), -EINVAL);
 	ck_assert_ptr_nonnull(strstr(err.text, "localhost:80"));
-	ck_assert_ptr_nonnull(strstr(err.text, "as a number"));
+	ck_assert_ptr_nonnull(strstr(err.text, "use a numeric address"));
 }
 END_TEST
 
@@ -328,7 +328,7 @@ START_TEST(n1_taken_port_names_the_holder)
 	if (strstr(err.text, pid_text))
 		ck_assert_ptr_nonnull(strstr(err.text, "check_listen"));
 	else
-		ck_assert_ptr_nonnull(strstr(err.text, "another process listens there"));
+		ck_assert_ptr_nonnull(strstr(err.text, "another process is listening on it"));
 	ck_assert_ptr_nonnull(strstr(err.text, "stop it or choose another port"));
 	(void)kill(holder, SIGKILL);
 	(void)waitpid(holder, NULL, 0);
@@ -406,7 +406,7 @@ START_TEST(n3_foreign_address_says_so)
 
 	ck_assert_int_eq(listen_open(&spec, 1, &fd, NULL, &err), -EADDRNOTAVAIL);
 	ck_assert_ptr_nonnull(strstr(err.text, "192.0.2.1:8080: "));
-	ck_assert_ptr_nonnull(strstr(err.text, "no interface"));
+	ck_assert_ptr_nonnull(strstr(err.text, "no network interface"));
 }
 END_TEST
 
@@ -505,7 +505,7 @@ START_TEST(n6_stale_socket_of_the_configured_owner_is_replaced)
 	}
 	spec.uid = (uid_t)-1;
 	ck_assert_int_eq(listen_open(&spec, 1, &fd, NULL, &err), -EPERM);
-	ck_assert_ptr_nonnull(strstr(err.text, "a socket of uid 65534 is there"));
+	ck_assert_ptr_nonnull(strstr(err.text, "a socket owned by uid 65534 already exists"));
 }
 END_TEST
 
@@ -516,7 +516,7 @@ START_TEST(n6_live_socket_is_left_alone)
 
 	(void)must_open(&spec, 1, &fd);
 	ck_assert_int_eq(listen_open(&spec, 1, &again, NULL, &err), -EADDRINUSE);
-	ck_assert_ptr_nonnull(strstr(err.text, "a running process listens there"));
+	ck_assert_ptr_nonnull(strstr(err.text, "another process is listening on it"));
 	client = connect_unix(spec.path);
 	ck_assert_int_ge(client, 0);
 	fd_close(&client);
@@ -616,7 +616,7 @@ START_TEST(k6_long_path_is_refused_clearly)
 	path[0] = '/';
 	path[sizeof(path) - 1] = '\0';
 	ck_assert_int_eq(listen_open(&spec, 1, &fd, NULL, &err), -ENAMETOOLONG);
-	ck_assert_ptr_nonnull(strstr(err.text, "at most 107 bytes"));
+	ck_assert_ptr_nonnull(strstr(err.text, "limited to 107 bytes"));
 }
 END_TEST
 
@@ -751,7 +751,7 @@ START_TEST(n3_star_falls_back_to_ipv4)
 	spec.port = (uint16_t)port;
 	ck_assert_int_eq(listen_open(&spec, 2, fds, NULL, &err), -EADDRINUSE);
 	ck_assert_int_eq(listen_open(&v6, 1, fds, NULL, &err), -EAFNOSUPPORT);
-	ck_assert_ptr_nonnull(strstr(err.text, "this machine has no IPv6"));
+	ck_assert_ptr_nonnull(strstr(err.text, "IPv6 is not available"));
 }
 END_TEST
 

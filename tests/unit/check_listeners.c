@@ -608,7 +608,7 @@ START_TEST(R26_a_group_of_another_user_does_not_grow_and_says_so)
 	ls = get_steered(2);
 	ck_assert_int_eq(seteuid(NOBODY), 0);
 	ck_assert_int_eq(listener_grow(ls, &address, 4, &e), -EADDRINUSE);
-	ck_assert_ptr_nonnull(strstr(e.text, "another user than 65534"));
+	ck_assert_ptr_nonnull(strstr(e.text, "uid 65534 cannot add sockets"));
 	ck_assert_int_eq(seteuid(0), 0);
 	ck_assert_uint_eq(ls->len, 4);
 	every_seat_is_in_its_place(ls);

@@ -526,7 +526,7 @@ START_TEST(x1_root_writes_where_nobody_can_lead_it_elsewhere)
 		return;
 	ck_assert_int_eq(chmod(test_dir, 01777), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("web.log"), &err), -EPERM);
-	ck_assert_ptr_nonnull(strstr(err.text, "root opens no log in it"));
+	ck_assert_ptr_nonnull(strstr(err.text, "refusing to log as root in a directory"));
 	ck_assert_int_eq(chmod(test_dir, 0755), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("web.log"), &err), 0);
 	ck_assert_int_eq(mkdir(in_dir("logs"), 0755), 0);
@@ -543,7 +543,7 @@ START_TEST(x1_root_writes_where_nobody_can_lead_it_elsewhere)
 	ck_assert_int_eq(logwriter_check(in_dir("logs/web.log"), &err), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("link/web.log"), &err), -EPERM);
 	ck_assert_int_eq(logwriter_test(in_dir("link/other.log"), &err), -EPERM);
-	ck_assert_ptr_nonnull(strstr(err.text, "without links"));
+	ck_assert_ptr_nonnull(strstr(err.text, "use the real path"));
 }
 END_TEST
 

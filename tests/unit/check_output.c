@@ -481,7 +481,7 @@ START_TEST(F7_what_a_full_disk_costs_is_told_once)
 	(void)open_worker(0, 100, fds);
 	say(fds[0], "too much for it\n");
 	turn_until(last_told[0] != '\0');
-	ck_assert_ptr_nonnull(strstr(last_told, "full.log: File too large: lines are lost"));
+	ck_assert_ptr_nonnull(strstr(last_told, "full.log: File too large: dropping log lines"));
 	last_told[0] = '\0';
 	say(fds[0], "and more\n");
 	for (int i = 0; i < 20; i++) {

@@ -350,16 +350,16 @@ static const struct {
     {"HTTP/1.0 399\r\n\r\n", "399", true},
     {"HTTP/1.1 301 \r\nLocation: /\r\n\r\n", "301 ", true},
     {"HTTP/1.1 400 Bad Request\n",
-        "400 Bad Request; if it serves only the name of its site, write http://NAME/PATH", false},
+        "400 Bad Request; if it requires a specific Host header, use http://NAME/PATH", false},
     {"HTTP/1.1 199 x\r\n", "199 x", false},
     {"HTTP/1.1 200 \033[2Jred\r\n", "200 \\x1B[2Jred", true},
-    {"HTTP/1.1 2000 OK\r\n", "it did not answer in HTTP", false},
-    {"HTTP/1.1 020 OK\r\n", "it did not answer in HTTP", false},
-    {"HTTP/1.1 20\r\n", "it did not answer in HTTP", false},
-    {"HTTP/1.1\r\n", "it did not answer in HTTP", false},
-    {"SSH-2.0-OpenSSH_9\r\n", "it did not answer in HTTP", false},
-    {"\r\n", "it did not answer in HTTP", false},
-    {"", "closed without an answer", false},
+    {"HTTP/1.1 2000 OK\r\n", "the response is not HTTP", false},
+    {"HTTP/1.1 020 OK\r\n", "the response is not HTTP", false},
+    {"HTTP/1.1 20\r\n", "the response is not HTTP", false},
+    {"HTTP/1.1\r\n", "the response is not HTTP", false},
+    {"SSH-2.0-OpenSSH_9\r\n", "the response is not HTTP", false},
+    {"\r\n", "the response is not HTTP", false},
+    {"", "connection closed without a response", false},
 };
 
 START_TEST(status_lines_are_read_strictly)
@@ -397,9 +397,10 @@ START_TEST(readiness_is_asked_until_it_is_well)
 	ck_assert_uint_eq(served, 4);
 	ck_assert_ptr_eq(strstr(asked, "GET /ready HTTP/1.1\r\n"), asked);
 	/* Each other answer is told, and only once. */
-	ck_assert_str_eq(f.told, "probe_again: not ready yet: 503 Starting"
-	                         "probe_again: not ready yet: closed without an answer");
-	ck_assert_str_eq(f.unready, "closed without an answer");
+	ck_assert_str_eq(f.told,
+	    "probe_again: not ready yet: 503 Starting"
+	    "probe_again: not ready yet: connection closed without a response");
+	ck_assert_str_eq(f.unready, "connection closed without a response");
 }
 END_TEST
 

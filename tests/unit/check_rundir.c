@@ -185,7 +185,7 @@ START_TEST(x1_fallback_in_a_shared_directory_is_checked)
 		return;
 	ck_assert_int_eq(chown(in_dir("brood-7"), NOBODY, NOBODY), 0);
 	ck_assert_int_eq(rundir_make(in_dir("brood-7"), 0700, &err), -EPERM);
-	ck_assert_ptr_nonnull(strstr(err.text, "belongs to uid 65534"));
+	ck_assert_ptr_nonnull(strstr(err.text, "is owned by uid 65534"));
 }
 END_TEST
 
@@ -404,7 +404,7 @@ START_TEST(k6_long_path_names_the_key)
 	path[0] = '/';
 	path[199] = '\0';
 	ck_assert_int_eq(rundir_control_socket(path, (gid_t)-1, &err), -ENAMETOOLONG);
-	ck_assert_ptr_nonnull(strstr(err.text, "at most 107 bytes: set run_dir to a shorter path"));
+	ck_assert_ptr_nonnull(strstr(err.text, "limited to 107 bytes: set run_dir to a shorter path"));
 }
 END_TEST
 

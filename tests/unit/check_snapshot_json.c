@@ -135,8 +135,8 @@ forget_name(json_t *facts)
 
 START_TEST(wrong_facts_are_refused)
 {
-	is_refused(drop_worker, "a slot lacks its worker");
-	is_refused(double_worker, "a worker is there twice");
+	is_refused(drop_worker, "a slot has no worker");
+	is_refused(double_worker, "a worker is listed twice");
 	is_refused(take_init, "a worker has no process");
 	is_refused(leave_slots, "a worker is in no slot");
 	is_refused(invent_state, "state");

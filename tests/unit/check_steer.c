@@ -681,11 +681,11 @@ START_TEST(r5_the_environment_answers)
 	ck_assert_int_eq(setenv("BROOD_STEER_SWAP", "no", 1), 0);
 	ck_assert(!steer_swap_is_safe(name));
 	ck_assert_int_eq(steer_swap_look(), 0);
-	ck_assert_str_eq(steer_swap_reason(), "BROOD_STEER_SWAP=no says so");
+	ck_assert_str_eq(steer_swap_reason(), "disabled by BROOD_STEER_SWAP=no");
 	ck_assert_int_eq(setenv("BROOD_STEER_SWAP", "yes", 1), 0);
 	ck_assert(steer_swap_is_safe(name));
 	ck_assert_int_eq(steer_swap_look(), 1);
-	ck_assert_str_eq(steer_swap_reason(), "BROOD_STEER_SWAP=yes says so");
+	ck_assert_str_eq(steer_swap_reason(), "forced by BROOD_STEER_SWAP=yes");
 	/* What was said is no verdict on the kernel. */
 	ck_assert_int_eq(access(name, F_OK), -1);
 }

@@ -110,8 +110,8 @@ import_log(struct import *im, const struct about *at, const char *from, const ch
 	if (!im->draft.failed) {
 		draft_text(&im->draft, at, from, "log", value.data);
 		if (import_kind(im, directory.data) != PATH_DIRECTORY)
-			draft_note(&im->draft, at, "make it: brood does not",
-			    "the directory %s is not there", directory.data);
+			draft_note(&im->draft, at, "create it; brood will not",
+			    "the directory %s does not exist", directory.data);
 	}
 	str_free(&value);
 	str_free(&directory);
@@ -144,12 +144,13 @@ import_privileges(struct import *im, struct draft_app *app, bool is_restricted)
 {
 	if (is_restricted && draft_has_key(app, "handover") && !draft_has_key(app, "take"))
 		draft_key(&im->draft, app,
-		    "a server keeps its port in a reload; with \"no\", sudo and ping work in it, but a "
-		    "reload ends its old process before the new one starts",
+		    "reloads have no downtime; \"no\" allows sudo and ping, but a reload then "
+		    "stops the old process before starting the new one",
 		    "no_new_privs", "yes");
 	else
 		draft_key(&im->draft, app,
-		    "sudo, ping and sendmail work, as they did; \"yes\" is safer where they are not needed",
+		    "sudo, ping and sendmail keep working; \"yes\" is safer if you do not need "
+		    "them",
 		    "no_new_privs", "no");
 }
 
@@ -157,8 +158,8 @@ void
 import_handover(struct import *im, struct draft_app *app)
 {
 	draft_key(&im->draft, app,
-	    "its old process ends before the new one starts, but that of a server serves until the "
-	    "new one is ready",
+	    "the old process stops before the new one starts, except that a server keeps serving "
+	    "until the new one is ready",
 	    "handover", "auto");
 }
 
@@ -254,13 +255,12 @@ find_program(
 static void
 note_lost(struct import *im, const struct about *at, const struct trail *t)
 {
-	draft_note(&im->draft, at, "write what it starts as command, and leave take out",
-	    "%.40s starts the program as a child of its own, so that its workers cannot share a "
-	    "port, "
-	    "and what it starts could not be found: %s",
+	draft_note(&im->draft, at, "set command to the program that it starts, and remove take",
+	    "%.40s runs the program as a child, so workers cannot share a port, and the program "
+	    "could not be determined: %s",
 	    t->words.len > 0 ? path_base(t->words.items[0]) : "it", t->why);
-	draft_key(&im->draft, at->app, "it starts Node as a child, and is no worker of its cluster",
-	    "take", "fds");
+	draft_key(&im->draft, at->app,
+	    "it runs Node.js as a child, so it cannot be a cluster worker", "take", "fds");
 }
 
 static void
@@ -288,15 +288,15 @@ take_trail(struct import *im, const struct about *at, struct trail *t, struct wo
 	if (t->watches)
 		draft_note(&im->draft, at,
 		    "run `brood reload` after a change, or keep this line for development",
-		    "restarts on changes of files are left out");
+		    "restarting on file changes is not imported");
 	program = w->items[0];
 	if (!strchr(program, '/') && import_in_path(im, program) == PATH_NONE) {
 		struct about mine = *at;
 
 		mine.key = "command";
 		draft_note(&im->draft, &mine,
-		    "install the packages and import again, or write its path",
-		    "%.100s is not in node_modules/.bin, nor in PATH", program);
+		    "install the packages and import again, or use the full path",
+		    "%.100s was not found in node_modules/.bin or PATH", program);
 	}
 }
 
@@ -340,8 +340,8 @@ add_command(
 {
 	draft_command(&im->draft, at, from, w);
 	if (bundler_needs_input(w))
-		draft_key(&im->draft, at->app, "it watches until its standard input ends", "stdin",
-		    "open");
+		draft_key(&im->draft, at->app, "it keeps watching until standard input closes",
+		    "stdin", "open");
 }
 
 void
@@ -373,7 +373,7 @@ set_directory(struct import *im, const struct about *at, char **directory, const
 		return;
 	mem_free(*directory);
 	*directory = path;
-	draft_text(&im->draft, at, "cd in front of the command", "directory", path);
+	draft_text(&im->draft, at, "the cd before the command", "directory", path);
 }
 
 static void
@@ -403,13 +403,14 @@ give_to_shell(struct import *im, const struct about *at, const char *from, struc
 	words_free(&w);
 	if (l->is_exec)
 		draft_note(&im->draft, at,
-		    "nothing has to be done; a plain line starts faster, and needs no /bin/sh",
-		    "has %s, so a shell reads the line and then becomes the program", l->needs);
+		    "no action needed; a plain command starts faster and does not need /bin/sh",
+		    "contains %s, so it runs through a shell, which then execs the program",
+		    l->needs);
 	else
 		draft_note(&im->draft, at,
-		    "put the line into a script whose last line is `exec PROGRAM`",
-		    "has %s: a shell stays between brood and the program, and gets the signals and "
-		    "sockets that are meant for it",
+		    "move the line to a script that ends with `exec PROGRAM`",
+		    "contains %s, so a shell stays between brood and the program and receives its "
+		    "signals and sockets",
 		    l->needs);
 	shell_program(l, ret);
 }
@@ -425,7 +426,7 @@ import_shell_line(struct import *im, const struct about *at, const char *from, c
 	*ret = (struct program){0};
 	mine.key = "command";
 	if (r == -EINVAL) {
-		draft_note(&im->draft, &mine, "correct the line", "a quote in it does not end");
+		draft_note(&im->draft, &mine, "fix the line", "has an unterminated quote");
 		return r;
 	}
 	if (r < 0) {

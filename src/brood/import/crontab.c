@@ -64,7 +64,7 @@ take_assignment(struct crontab *c, char *line)
 	if (strcmp(line, "MAILTO") == 0 && *value)
 		draft_note(&c->im->draft, &at,
 		    "add a [hook:NAME] section with on = died and a command such as mail(1)",
-		    "brood sends no mail: the output of a job goes to the log");
+		    "brood does not send mail; a job's output goes to the log");
 	words_add(&c->names, line);
 	words_add(&c->values, value);
 	c->im->draft.failed |= c->names.failed || c->values.failed;
@@ -96,8 +96,8 @@ take_schedule(struct crontab *c, char **at, struct str *out)
 			r = err_set(&e, -EINVAL, "unknown time zone %s", cron.zone);
 	}
 	if (r < 0)
-		draft_note(&c->im->draft, &c->at, "correct the line, and import again",
-		    "left out: %s", e.text);
+		draft_note(
+		    &c->im->draft, &c->at, "fix the line and import again", "left out: %s", e.text);
 	return r == 0;
 }
 
@@ -189,7 +189,7 @@ add_command(struct crontab *c, const char *command)
 
 	if (add_script(command, &script))
 		draft_note(&c->im->draft, &c->at,
-		    "if a percent sign was meant, write \\% in the crontab and import again",
+		    "for a literal percent sign, use \\% in the crontab and import again",
 		    "as in cron, the text after %% is the standard input of the command");
 	words_add(&w, shell ? shell : "/bin/sh");
 	words_add(&w, "-c");
@@ -210,8 +210,8 @@ add_identity(struct crontab *c, const char *user)
 		home = user ? of_user : import_variable(c->im, "HOME");
 	if (!home)
 		draft_note(&c->im->draft, &c->at, "set directory to the user's home directory",
-		    "the home directory is not known here, so the job starts in /");
-	draft_text(&c->im->draft, &c->at, "cron starts a job in the home directory", "directory",
+		    "the home directory is unknown, so the job starts in /");
+	draft_text(&c->im->draft, &c->at, "cron starts jobs in the home directory", "directory",
 	    home ? home : "/");
 	if (user)
 		draft_text(&c->im->draft, &c->at, NULL, "user", user);
@@ -233,9 +233,9 @@ add_times(struct crontab *c, const char *schedule)
 		return;
 	}
 	draft_text(d, &c->at, NULL, "schedule", schedule);
-	draft_key(d, c->at.app, "cron would start a second run beside one that is not finished",
+	draft_key(d, c->at.app, "cron would start a second run while the first is still running",
 	    "overlap", "queue");
-	draft_key(d, c->at.app, "cron does not make up for missed runs", "missed", "skip");
+	draft_key(d, c->at.app, "cron does not catch up on missed runs", "missed", "skip");
 	if (delay && units_parse_uint(delay, DAY_MINUTES, &minutes) == 0)
 		draft_key(d, c->at.app, "RANDOM_DELAY", "jitter", "%um", (unsigned)minutes);
 	else if (delay)
@@ -252,7 +252,7 @@ take_job(struct crontab *c, char *line)
 	const char *user = is_valid ? take_user(c, &line) : NULL;
 
 	if (is_valid && !*line)
-		draft_note(d, &c->at, "add the command", "left out: the line has no command");
+		draft_note(d, &c->at, "add the command", "skipped: the line has no command");
 	else if (is_valid) {
 		choose_name(line, &name);
 		c->at.name = str_text(&name);
@@ -262,8 +262,8 @@ take_job(struct crontab *c, char *line)
 		add_command(c, line);
 		add_identity(c, user);
 		add_times(c, str_text(&schedule));
-		draft_key(
-		    d, c->at.app, "a stop reaches the shell and its children", "stop_group", "yes");
+		draft_key(d, c->at.app, "the stop signal reaches the shell and its children",
+		    "stop_group", "yes");
 		import_privileges(c->im, c->at.app, false);
 		for (size_t i = 0; i < c->values.len && !d->failed; i++)
 			draft_env(d, &c->at, c->names.items[i], c->values.items[i]);
@@ -288,7 +288,7 @@ take_line(struct crontab *c, const struct draft_lines *l)
 	if (line && len > 0 && *line != '#') {
 		if (!draft_is_text(l->line, len))
 			draft_note(&c->im->draft, &c->at, "save the file as UTF-8",
-			    "left out: the line has control characters, or is not UTF-8");
+			    "skipped: the line contains control characters or invalid UTF-8");
 		else if (!take_assignment(c, line))
 			take_job(c, line);
 	}

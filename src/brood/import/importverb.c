@@ -201,7 +201,7 @@ read_text(struct job *j, struct str *ret)
 
 	if (wide)
 		return cli_fail(
-		    j->cli, CLI_CONFIG, "%s: is text in %s; save it as UTF-8", j->file, wide);
+		    j->cli, CLI_CONFIG, "%s: is encoded in %s; save it as UTF-8", j->file, wide);
 	if (r == 0) {
 		mend_breaks(ret);
 		return CLI_OK;
@@ -209,7 +209,7 @@ read_text(struct job *j, struct str *ret)
 	if (r == -EFBIG)
 		return cli_fail(j->cli, CLI_CONFIG, "%s: is larger than 1 MiB", j->file);
 	return cli_fail(j->cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED, "%s: %s", j->file,
-	    r == -EINVAL ? "is no regular file" : strerror(-r));
+	    r == -EINVAL ? "is not a regular file" : strerror(-r));
 }
 
 static int
@@ -421,8 +421,8 @@ static int
 write_refused(const struct job *j, int code)
 {
 	if (code == -EEXIST) {
-		cli_fail(j->cli, CLI_FAILED, "%s is there already", j->cli->output);
-		cli_hint(j->cli, "--force replaces it");
+		cli_fail(j->cli, CLI_FAILED, "%s already exists", j->cli->output);
+		cli_hint(j->cli, "use --force to overwrite it");
 		return CLI_FAILED;
 	}
 	return cli_fail(j->cli, code == -EACCES || code == -EPERM ? CLI_PERMISSION : CLI_FAILED,
@@ -466,7 +466,7 @@ put(struct job *j)
 
 	if (r == -E2BIG)
 		return cli_fail(j->cli, CLI_FAILED,
-		    "%s: what comes of it is larger than 1 MiB; import it in parts", j->file);
+		    "%s: the result is larger than 1 MiB; import it in parts", j->file);
 	if (r < 0)
 		return cli_fail(j->cli, CLI_SYSTEM, "out of memory");
 	if (j->cli->output)
@@ -510,8 +510,8 @@ static const struct {
     {".config.js", FORMAT_PM2, NULL},
     {".config.cjs", FORMAT_PM2, NULL},
     {".config.mjs", FORMAT_PM2, NULL},
-    {"compose.yml", FORMAT_MAX, "docker compose"},
-    {"compose.yaml", FORMAT_MAX, "docker compose"},
+    {"compose.yml", FORMAT_MAX, "Docker Compose"},
+    {"compose.yaml", FORMAT_MAX, "Docker Compose"},
     {".service", FORMAT_SYSTEMD, NULL},
     {".socket", FORMAT_SYSTEMD, NULL},
     {".timer", FORMAT_SYSTEMD, NULL},
@@ -549,33 +549,34 @@ find_format(struct job *j)
 		file = word;
 	j->first = file ? 0 : 1;
 	if (other) {
-		cli_fail(cli, CLI_USAGE, "import: %s is a file of %s, which brood does not read",
-		    word, other);
-		cli_hint(cli,
-		    "`man brood`, COMING FROM ELSEWHERE, has the keys of brood.conf for those of %s",
+		cli_fail(cli, CLI_USAGE, "import: %s is a %s file, which brood cannot read", word,
 		    other);
+		cli_hint(cli, "see brood(1) for the brood.conf equivalents of %s settings", other);
 		return CLI_USAGE;
 	}
 	if (j->format == FORMAT_MAX) {
 		cli_fail(cli, CLI_USAGE,
-		    "import: \"%s\" is none of pm2, Procfile, supervisord, systemd, crontab", word);
+		    "import: unknown format \"%s\"; expected pm2, Procfile, supervisord, systemd "
+		    "or crontab",
+		    word);
 		cli_hint(cli, "usage: brood import [OPTION...] %s", cli->verb->arguments);
 		return CLI_USAGE;
 	}
 	if (cli->args_len < 2 && !file && j->format == FORMAT_CRONTAB)
-		return wrong(cli, "import: the file is missing; `crontab -l > FILE` saves your own");
+		return wrong(
+		    cli, "import: missing file name; save your crontab with `crontab -l > FILE`");
 	if (cli->args_len < 2 && !file && j->format != FORMAT_PROCFILE)
-		return wrong(cli, "import: the file is missing");
+		return wrong(cli, "import: missing file name");
 	if (cli->args_len > j->first + 1 && j->format != FORMAT_SYSTEMD) {
-		cli_fail(cli, CLI_USAGE, "import: \"%s\" is one argument too many",
-		    cli->args[j->first + 1]);
+		cli_fail(
+		    cli, CLI_USAGE, "import: unexpected argument \"%s\"", cli->args[j->first + 1]);
 		cli_hint(cli, "usage: brood import [OPTION...] %s", cli->verb->arguments);
 		return CLI_USAGE;
 	}
 	if (cli->environment && j->format != FORMAT_PM2)
-		return wrong(cli, "import: --env is for pm2");
+		return wrong(cli, "import: --env applies only to pm2");
 	if (cli->force && !cli->output)
-		return wrong(cli, "import: --force is for -o");
+		return wrong(cli, "import: --force requires -o");
 	j->file = file ? file : cli->args_len > 1 ? cli->args[1] : "Procfile";
 	return CLI_OK;
 }

@@ -165,7 +165,7 @@ string(struct reader *r, struct str *out)
 		if (*here == '\n' && quote != '`')
 			break;
 		if (quote == '`' && *here == '$' && r->end - here > 1 && here[1] == '{')
-			return fail(r, "${ } in a template has to be evaluated");
+			return fail(r, "${ } in a template literal cannot be evaluated");
 		if (*here == '\0')
 			return fail(r, "a NUL byte; this is no text file");
 		r->at++;
@@ -173,12 +173,12 @@ string(struct reader *r, struct str *out)
 			str_add_char(out, *here);
 		else if (!read_escape(r, out)) {
 			r->at = here;
-			return fail(r, "an escape that cannot be used in a configuration");
+			return fail(r, "unsupported escape sequence");
 		}
 	}
 	if (r->at >= r->end || *r->at != quote) {
 		r->at = begin;
-		return fail(r, "the string does not end");
+		return fail(r, "unterminated string");
 	}
 	r->at++;
 	return true;
@@ -195,7 +195,7 @@ string_value(struct reader *r)
 		v = json_stringn(str_text(&s), s.len);
 		if (!v) {
 			r->at = begin;
-			(void)fail(r, "the string is not UTF-8");
+			(void)fail(r, "the string is not valid UTF-8");
 		}
 	}
 	r->no_memory |= str_failed(&s);
@@ -225,7 +225,7 @@ number(struct reader *r)
 	d = strtod(buf, &end);
 	if (n == 0 || *end || !isfinite(d)) {
 		r->at = begin;
-		return fail(r, "no number");
+		return fail(r, "invalid number");
 	}
 	/* Not floor(), which is in a library of its own. */
 	if (fabs(d) < 1e15 && d == (double)(json_int_t)d)
@@ -252,8 +252,8 @@ word(struct reader *r)
 		return json_null();
 	r->at = begin;
 	return fail(r,
-	    "\"%.*s\" is code, not data; PM2 evaluates a .json, brood asks node only for *.js: "
-	    "rename it to ecosystem.config.js, with \"module.exports =\" in front",
+	    "\"%.*s\" is code, not data; unlike PM2, brood evaluates only *.js files: rename it to "
+	    "ecosystem.config.js and add \"module.exports =\" at the top",
 	    n > 40 ? 40 : (int)n, begin);
 }
 
@@ -276,8 +276,8 @@ separator(struct reader *r, char close, bool *ret_end)
 		return true;
 	}
 	if (r->at >= r->end)
-		return fail(r, "the file ends before the \"%c\" that closes this", close);
-	return fail(r, "\",\" or \"%c\" is expected here", close);
+		return fail(r, "unexpected end of file; missing \"%c\"", close);
+	return fail(r, "expected \",\" or \"%c\"", close);
 }
 
 static json_t *
@@ -310,7 +310,7 @@ key(struct reader *r, struct str *out)
 	while (r->at < r->end && is_name_char(*r->at, false))
 		str_add_char(out, *r->at++);
 	if (out->len == 0)
-		return fail(r, "a key is expected here");
+		return fail(r, "expected a key");
 	return true;
 }
 
@@ -326,7 +326,7 @@ member(struct reader *r, json_t *object)
 	r->no_memory |= str_failed(&name);
 	skip(r);
 	if (ok && peek(r) != ':')
-		ok = fail(r, "\":\" is expected behind the key");
+		ok = fail(r, "expected \":\" after the key");
 	if (ok) {
 		r->at++;
 		v = value(r);
@@ -334,7 +334,7 @@ member(struct reader *r, json_t *object)
 	}
 	if (ok && json_object_set_new(object, str_text(&name), v) < 0) {
 		r->at = begin;
-		ok = fail(r, "the key is not UTF-8");
+		ok = fail(r, "the key is not valid UTF-8");
 	}
 	str_free(&name);
 	return ok;
@@ -370,7 +370,7 @@ value(struct reader *r)
 	if (r->depth >= DEPTH_MAX)
 		return fail(r, "nested too deeply");
 	if (c == '\0' && r->at >= r->end)
-		return fail(r, "the file ends where a value is expected");
+		return fail(r, "unexpected end of file; expected a value");
 	r->depth++;
 	if (c == '{')
 		v = object(r);
@@ -383,7 +383,7 @@ value(struct reader *r)
 	else if (is_name_char(c, true))
 		v = word(r);
 	else
-		v = fail(r, "no value begins with this character");
+		v = fail(r, "unexpected character; expected a value");
 	r->depth--;
 	return v;
 }
@@ -400,7 +400,7 @@ import_literal(const char *file, const char *text, size_t len, json_t **ret, str
 	if (v) {
 		skip(&r);
 		if (r.at < r.end) {
-			(void)fail(&r, "something stands behind the end of the data");
+			(void)fail(&r, "unexpected text after the data");
 			json_decref(v);
 			v = NULL;
 		}

@@ -40,17 +40,17 @@ add_cron(struct pm2 *p)
 		return;
 	text = skip_seconds(text + strspn(text, " \t"), &has_seconds);
 	if (cron_parse(text, &cron, &e) < 0) {
-		NOTE(p, name, "write the times as crontab(5) has them", "%s", e.text);
+		NOTE(p, name, "use crontab(5) syntax", "%s", e.text);
 		return;
 	}
 	if (has_seconds)
-		NOTE(p, name, "check the times: brood counts in minutes",
-		    "begins with seconds, which are left out");
+		NOTE(p, name, "check the schedule; brood's resolution is one minute",
+		    "starts with a seconds field, which was dropped");
 	if (once)
 		NOTE(p, name,
-		    "`brood run-now` runs it at once; for a server write restart_at in place of "
-		    "schedule",
-		    "is taken for a job, which runs at these times and not at the start");
+		    "use `brood run-now` to run it immediately; for a server, replace schedule "
+		    "with restart_at",
+		    "was imported as a job, which runs on this schedule and not at startup");
 	draft_text(&p->im->draft, &p->at, pm2_from(p, name, once ? "autorestart" : NULL, NULL),
 	    once ? "schedule" : "restart_at", text);
 }
@@ -91,9 +91,8 @@ add_patterns(struct pm2 *p, struct str *out, const char *prefix, const char *key
 		left_out += !path || !add_pattern(out, prefix, path);
 	}
 	if (left_out > 0)
-		NOTE(p, key, "write them as patterns, see watch in brood.conf(5)",
-		    "%u entries are no paths below the directory, or regular expressions",
-		    left_out);
+		NOTE(p, key, "rewrite them as patterns; see watch in brood.conf(5)",
+		    "%u entries are regular expressions or are outside the directory", left_out);
 }
 
 static void
@@ -125,7 +124,7 @@ add_autostart(struct pm2 *p)
 	KEY(p, pm2_from(p, "autostart", NULL, NULL), "autostart", "no");
 	if (draft_has_key(p->at.app, "restart_at"))
 		NOTE(p, "cron_restart", "for a job, replace restart_at and autostart with schedule",
-		    "does not start a stopped app in brood, as it does in PM2");
+		    "does not start a stopped app in brood, unlike in PM2");
 }
 
 void

@@ -57,8 +57,8 @@ look_at_env(struct procfile *pf, const char *path, const struct str *text)
 	while ((item = dotenv_next(&d)) != DOTENV_END) {
 		at.line = d.line;
 		if (item == DOTENV_BAD)
-			draft_note(&pf->im->draft, &at, "write NAME=VALUE, or make it a comment",
-			    "the line is left out: %s", d.why);
+			draft_note(&pf->im->draft, &at, "use NAME=VALUE, or comment it out",
+			    "skipped this line: %s", d.why);
 		else if (strcmp(str_text(&d.name), "PORT") == 0 &&
 		         units_parse_uint(str_text(&d.value), 65535, &port) == 0)
 			pf->port = (unsigned long)port;
@@ -80,8 +80,8 @@ find_env(struct procfile *pf)
 
 		if (wide)
 			draft_note(&pf->im->draft, &at,
-			    "save it as UTF-8, or broodd will not start", "the file is text in %s",
-			    wide);
+			    "save it as UTF-8, or broodd will not start",
+			    "the file is encoded in %s", wide);
 		else
 			look_at_env(pf, path, &text);
 		pf->dotenv = path;
@@ -136,25 +136,22 @@ add_take(
 		return;
 	}
 	if (takes_fds(name)) {
-		draft_key(
-		    &im->draft, at->app, "it takes its socket from LISTEN_FDS", "take", "fds");
+		draft_key(&im->draft, at->app, "it gets its socket from LISTEN_FDS", "take", "fds");
 		return;
 	}
-	draft_key(&im->draft, at->app,
-	    "for a program that opens PORT by itself, on the address above", "take", "bind");
+	draft_key(&im->draft, at->app, "for a program that opens PORT itself, on the address above",
+	    "take", "bind");
 	if (strcmp(name, "uvicorn") == 0 || strcmp(name, "hypercorn") == 0)
 		draft_note(&im->draft, &mine,
 		    strcmp(name, "uvicorn") == 0
 		        ? "with --fd 3 in command, take = fds is better"
 		        : "with --bind fd://3 in command, take = fds is better",
-		    "%s opens its port by itself, and take = bind gives it brood's socket", name);
+		    "%s opens its own port, and take = bind gives it brood's socket instead", name);
 	else
 		draft_note(&im->draft, &mine,
-		    "a program that takes LISTEN_FDS wants take = fds; a static one has to learn "
-		    "it",
-		    "PORT is opened by brood and has to reach the program: take = bind does that "
-		    "for "
-		    "one that is linked dynamically");
+		    "use take = fds if the program supports LISTEN_FDS; a static binary must "
+		    "support it",
+		    "brood opens PORT, and take = bind passes it to a dynamically linked program");
 }
 
 /* Adds the PORT that foreman sets: 5000, or the PORT of .env or of foreman's own environment, and
@@ -233,14 +230,13 @@ add_web_workers(struct import *im, const struct about *at, const char *command)
 
 	if (own > 1)
 		draft_key(&im->draft, at->app,
-		    "it starts workers of its own. With 1 in its command, workers = N here lets "
-		    "brood "
-		    "replace them one by one",
+		    "it starts its own workers. Use 1 in its command and workers = N here, so that "
+		    "brood can replace them one at a time",
 		    "workers", "1");
 	else
 		draft_remark(&im->draft, at->app,
-		    "As many workers as there are CPUs, or WEB_CONCURRENCY; `workers = N` sets "
-		    "another number. A server that starts workers of its own should start one.");
+		    "One worker per CPU, or WEB_CONCURRENCY; set `workers = N` to change that. A "
+		    "server that forks its own workers should start only one.");
 }
 
 /* The one process type that gets traffic. */
@@ -258,9 +254,8 @@ add_web(
 	im->draft.failed |= str_failed(&address);
 	add_web_workers(im, at, command);
 	if (!im->draft.failed && draft_listen(&im->draft, &mine,
-	                             "PORT, which the program finds in its environment; *: in "
-	                             "place of 127.0.0.1: serves "
-	                             "other machines, too",
+	                             "the program reads PORT from its environment; replace "
+	                             "127.0.0.1: with *: to serve other machines too",
 	                             address.data))
 		add_take(im, at, program, command);
 	if (pf->types > 1)
@@ -272,13 +267,13 @@ static void
 add_other(struct procfile *pf, const struct about *at, const struct program *program)
 {
 	struct import *im = pf->im;
-	draft_key(&im->draft, at->app, "one of each, as foreman starts", "workers", "1");
+	draft_key(&im->draft, at->app, "one of each, as in foreman", "workers", "1");
 	import_handover(im, at->app);
-	draft_key(&im->draft, at->app, "it serves nobody who could tell that it is ready", "ready",
-	    "delay:1s");
+	draft_key(&im->draft, at->app, "it is not a server, so its readiness cannot be checked",
+	    "ready", "delay:1s");
 	/* As Node it would otherwise be a worker of a cluster. */
 	if (program->is_node)
-		draft_key(&im->draft, at->app, "a process of its own", "take", "fds");
+		draft_key(&im->draft, at->app, "a standalone process", "take", "fds");
 	set_port(pf, at);
 }
 
@@ -296,16 +291,16 @@ take_process(struct procfile *pf, const struct process *process)
 	at.app = directory ? draft_add_app(&im->draft, &at) : NULL;
 	if (at.app) {
 		at.key = "command";
-		draft_text(&im->draft, &at, "where the Procfile is", "directory", directory);
+		draft_text(
+		    &im->draft, &at, "the directory of the Procfile", "directory", directory);
 		if (import_shell_line(im, &at, from, &directory, process->command, &program) < 0)
 			draft_key(&im->draft, at.app, from, "command", "/bin/false");
 		if (pf->dotenv)
 			draft_text(
-			    &im->draft, &at, ".env beside the Procfile", "dotenv", pf->dotenv);
+			    &im->draft, &at, "the .env next to the Procfile", "dotenv", pf->dotenv);
 		draft_key(&im->draft, at.app,
-		    "foreman passes its own on; \"no\" is safer, once [env] or dotenv has all "
-		    "that is "
-		    "needed",
+		    "foreman passes on its environment; \"no\" is safer once [env] or dotenv lists "
+		    "everything the app needs",
 		    "inherit_env", "yes");
 		if (strcmp(process->name, "web") == 0)
 			add_web(pf, &at, &program, process->command);
@@ -335,13 +330,13 @@ take_line(struct procfile *pf, char *line, unsigned number)
 		pf->types++;
 	if (n > 0 && strcmp(process.name, "release") == 0)
 		draft_note(&pf->im->draft, &at,
-		    "write its command as release = in the section of the app that needs it",
-		    "left out: release runs once for each release, and is no process to keep");
+		    "add its command as release = to the app that needs it",
+		    "skipped: release runs once per release and is not a long-running process");
 	else if (n > 0 && *process.command)
 		take_process(pf, &process);
 	else if (line[strspn(line, " \t")] && line[strspn(line, " \t")] != '#')
-		draft_note(&pf->im->draft, &at, "write NAME: COMMAND",
-		    "passed over, as foreman does: the line is no \"name: command\"");
+		draft_note(&pf->im->draft, &at, "use NAME: COMMAND",
+		    "skipped, as in foreman: the line is not \"name: command\"");
 }
 
 /* Joins a command that continues on the next line. foreman would run only the first line, with the
@@ -354,9 +349,8 @@ join_lines(struct procfile *pf, char *line, char **rest, unsigned *number)
 
 	if (n == 0 || line[n - 1] != '\\' || name_length(line) == 0 || !*rest)
 		return;
-	draft_note(&pf->im->draft, &at, "write the command into one line of the Procfile, too",
-	    "goes on behind a backslash, which foreman does not read so; the lines are joined "
-	    "here");
+	draft_note(&pf->im->draft, &at, "join the lines in the Procfile too",
+	    "continues after a backslash, which foreman does not support; the lines were joined");
 	while (n > 0 && line[n - 1] == '\\' && *rest) {
 		const char *next = strsep(rest, "\n");
 		size_t len = strlen(next);
@@ -381,7 +375,7 @@ import_procfile(struct import *im, const char *text, size_t len, struct err *e)
 
 	if (!draft_is_text(text, len))
 		return err_set(
-		    e, -EINVAL, "%s: is no text in UTF-8; save it as that", im->draft.file);
+		    e, -EINVAL, "%s: is not valid UTF-8; save it as UTF-8", im->draft.file);
 	if (len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0) {
 		text += 3;
 		len -= 3;
@@ -405,6 +399,6 @@ import_procfile(struct import *im, const char *text, size_t len, struct err *e)
 		return -ENOMEM;
 	if (im->draft.apps_len > 0)
 		return 0;
-	return err_set(e, -EINVAL, "%s: has no line \"name: command\" to run: is it a Procfile?",
-	    im->draft.file);
+	return err_set(
+	    e, -EINVAL, "%s: no \"name: command\" line found; is it a Procfile?", im->draft.file);
 }

@@ -31,7 +31,7 @@ static const struct row service_rows[] = {
         "TimeoutStartSec=0 TimeoutStartSec=infinity DynamicUser=no DynamicUser=false ",
         "this is what brood does anyway", NULL},
     {KIND_NOTHING, " PIDFile BusName GuessMainPID NotifyAccess ",
-        "brood knows the process that it started, and accepts its notifications", NULL},
+        "brood tracks the process that it started, and accepts its notifications", NULL},
     {KIND_NOTHING, " PermissionsStartOnly ", "there is no ExecStartPre= that it applies to", NULL},
     {KIND_NOTHING, " RemainAfterExit ", "brood shows a job that has succeeded as done", NULL},
     {KIND_NOTHING, " SyslogIdentifier SyslogLevelPrefix ",
@@ -51,51 +51,52 @@ static const struct row service_rows[] = {
         "RemoveIPC KeyringMode ProcSubset LockPersonality MemoryDenyWriteExecute SystemCall* SecureBits "
         "CapabilityBoundingSet Capabilities SELinuxContext AppArmorProfile SmackProcessLabel "
         "NetworkNamespacePath IPCNamespacePath IPAddress* SocketBind* DeviceAllow DevicePolicy ",
-        "brood has no sandbox for a program",
-        "leave a program that needs one to systemd, or set the same for brood.service, where "
-        "it holds for all apps"},
+        "sandbox settings are not imported",
+        "keep the program under systemd, or apply the same settings to brood.service, where they "
+        "affect all apps"},
     {KIND_GROUP,
         " CPUQuota* CPUWeight CPUShares TasksMax MemoryHigh MemoryMin MemoryLow MemorySwapMax "
         "MemoryZSwapMax IOWeight IODeviceWeight IORead* IOWrite* BlockIO* AllowedCPUs "
         "AllowedMemoryNodes ManagedOOM* DefaultMemory* StartupCPUWeight StartupIOWeight Slice ",
-        "brood sets no such limits for an app",
-        "max_memory replaces a worker that grows, and cpu_affinity bounds its CPUs; or set the "
-        "limits for brood.service, where they hold for all apps together"},
+        "these resource limits are not imported",
+        "use max_memory and cpu_affinity, or set the limits on brood.service, where they apply to "
+        "all apps together"},
     {KIND_LIMIT,
         " LimitCPU LimitFSIZE LimitDATA LimitSTACK LimitRSS LimitAS LimitNPROC LimitMEMLOCK "
         "LimitLOCKS LimitSIGPENDING LimitMSGQUEUE LimitNICE LimitRTPRIO LimitRTTIME ",
-        "brood sets only the limits of open files and of core files",
-        "put `prlimit` with these limits in front of the command"},
+        "brood limits only open files and core dumps",
+        "prefix the command with `prlimit` and these limits"},
     {KIND_SCHEDULING, " CPUScheduling* IOScheduling* NUMAPolicy NUMAMask ",
         "brood sets only nice and cpu_affinity",
-        "put `chrt`, `ionice` or `numactl` in front of the command"},
-    {KIND_OWN, " AmbientCapabilities ", "brood gives a program no capabilities",
-        "for a port below 1024 write listen = *:PORT, which brood opens as root; for others use "
+        "prefix the command with `chrt`, `ionice` or `numactl`"},
+    {KIND_OWN, " AmbientCapabilities ", "brood does not grant capabilities",
+        "for a port below 1024, set listen = *:PORT, which brood opens as root; otherwise use "
         "setcap(8) on the program"},
-    {KIND_OWN, " SupplementaryGroups ", "the program has the groups of its user",
+    {KIND_OWN, " SupplementaryGroups ", "the program gets only its user's groups",
         "add the user to them with `usermod -a -G GROUP USER`"},
-    {KIND_OWN, " ExecStartPost ", "brood runs no command after a start",
-        "a section [hook:NAME] with on = rollout-done starts one after each reload"},
-    {KIND_OWN, " ExecStopPost ", "brood runs no command after a stop",
-        "a section [hook:NAME] with on = died starts one when a worker dies"},
-    {KIND_OWN, " ExecCondition ", "brood checks no condition before a start",
-        "put the check into a script that then executes the program"},
-    {KIND_OWN, " RestartForceExitStatus ", "brood has no exit codes that always restart",
-        "write restart = always, and the others into no_restart_codes"},
-    {KIND_OWN, " SendSIGHUP ", "brood sends only stop_signal", "let the program end by that"},
-    {KIND_OWN, " PAMName ", "brood opens no session of PAM",
-        "leave a program that needs one to systemd"},
+    {KIND_OWN, " ExecStartPost ", "brood does not run commands after a start",
+        "add a [hook:NAME] section with on = rollout-done to run one after each reload"},
+    {KIND_OWN, " ExecStopPost ", "brood does not run commands after a stop",
+        "add a [hook:NAME] section with on = died to run one when a worker dies"},
+    {KIND_OWN, " ExecCondition ", "brood does not check conditions before a start",
+        "move the check to a script that then execs the program"},
+    {KIND_OWN, " RestartForceExitStatus ", "brood cannot force a restart for specific exit codes",
+        "set restart = always, and list the other codes in no_restart_codes"},
+    {KIND_OWN, " SendSIGHUP ", "brood sends only stop_signal",
+        "make the program exit on that signal"},
+    {KIND_OWN, " PAMName ", "brood does not open a PAM session",
+        "keep the program under systemd if it needs one"},
     {KIND_OWN, " LoadCredential* SetCredential* ImportCredential ",
-        "brood hands out no credentials",
-        "let the program read a file that only its user may read, or write env_file = FILE"},
-    {KIND_OWN, " StandardInput* ", "the standard input of a program is empty",
-        "write stdin = open if it must not end, or let a script feed the program"},
+        "brood does not pass credentials",
+        "have the program read a file that only its user can read, or set env_file = FILE"},
+    {KIND_OWN, " StandardInput* ", "the program's standard input is empty",
+        "set stdin = open to keep it open, or feed the program from a script"},
     {KIND_OWN, " ExecSearchPath ", "brood looks for programs in PATH",
-        "write the path of the program, or set PATH in [env:NAME]"},
-    {KIND_OWN, " RuntimeRandomizedExtraSec ", "max_lifetime has a random part of a tenth",
-        "nothing has to be done"},
+        "use the program's full path, or set PATH in [env:NAME]"},
+    {KIND_OWN, " RuntimeRandomizedExtraSec ", "max_lifetime already varies by a tenth",
+        "no action needed"},
     {KIND_OWN, " LogLevelMax LogExtraFields LogNamespace LogFilterPatterns ",
-        "brood does not sort the output by these", "`brood logs --level` shows only some lines"},
+        "brood does not filter output by these settings", "filter with `brood logs --level`"},
 };
 
 static const struct row unit_rows[] = {
@@ -105,21 +106,21 @@ static const struct row unit_rows[] = {
         "OnSuccessJobMode AllowIsolate IgnoreOnIsolate StopWhenUnneeded SurviveFinalKillSignal "
         "Conflicts=shutdown.target ",
         "it only tells systemd how to manage the unit", NULL},
-    {KIND_OWN, " OnFailure OnSuccess ", "brood starts no other unit then",
-        "a section [hook:NAME] with on = died failed starts a program, for a mail or an alert"},
+    {KIND_OWN, " OnFailure OnSuccess ", "brood does not start other units",
+        "add a [hook:NAME] section with on = died failed to send mail or an alert"},
     {KIND_OWN,
         " PartOf PropagatesReloadTo ReloadPropagatedFrom PropagatesStopTo Upholds Requisite ",
-        "a restart of one app does not touch others",
-        "`brood restart` takes several names, and \"all\""},
-    {KIND_OWN, " Conflicts ", "brood does not stop an app for another one",
-        "`brood stop NAME` does it by hand"},
-    {KIND_OWN, " Condition* Assert* ", "brood checks no conditions",
-        "leave the app out where they do not hold, or write autostart = no"},
+        "restarting one app does not affect others",
+        "`brood restart` accepts several names, or \"all\""},
+    {KIND_OWN, " Conflicts ", "brood does not stop conflicting apps",
+        "stop it manually with `brood stop NAME`"},
+    {KIND_OWN, " Condition* Assert* ", "brood does not check conditions",
+        "omit the app on machines where they are not met, or set autostart = no"},
     {KIND_OWN, " RequiresMountsFor WantsMountsFor ", "brood does not wait for mounts",
-        "write the same with `systemctl edit brood`, after `brood enable`"},
+        "after `brood enable`, add the same setting with `systemctl edit brood`"},
     {KIND_OWN, " StartLimitAction FailureAction SuccessAction JobTimeout* RebootArgument ",
-        "brood does nothing to the machine",
-        "a section [hook:NAME] with on = failed starts a program"},
+        "brood never reboots or powers off the machine",
+        "add a [hook:NAME] section with on = failed to run a program"},
 };
 
 /* [Socket] and [Timer] */
@@ -129,8 +130,8 @@ static const struct row trigger_rows[] = {
     {KIND_NOTHING, " NoDelay=yes NoDelay=true BindIPv6Only=both BindIPv6Only=default ",
         "this is what brood does anyway", NULL},
     {KIND_OWN, " BindToDevice BindIPv6Only IPAddress* ",
-        "is left out, so the port may be reachable from more networks than before",
-        "write the address of that interface into listen, or use a firewall rule"},
+        "was skipped, so the port may be reachable from more networks than before",
+        "set listen to that interface's address, or use a firewall rule"},
     {KIND_OWN, " OnUnitActiveSec OnUnitInactiveSec ", "an app has only one schedule",
         "add an app with schedule = every DURATION"},
 };
@@ -250,9 +251,9 @@ note_reload(struct sd *s)
 		    "`brood reload` starts a new process, which reads its settings. `brood signal NAME "
 		    "HUP` sends the signal that systemctl reload sent.");
 	else if (l)
-		NOTE(s, l,
-		    "run the command by hand where the program has to do more than start anew",
-		    "`brood reload` starts a new process instead, which serves before the old one ends");
+		NOTE(s, l, "run the command manually if a restart is not enough",
+		    "`brood reload` starts a new process instead, and stops the old one once it is "
+		    "ready");
 }
 
 static void
@@ -265,7 +266,7 @@ account_for_line(struct sd *s, const struct unit *u, const struct unit_line *l)
 	if (!row)
 		draft_note(&s->im->draft, &at,
 		    "see systemd.directives(7) for what it does, and check its spelling",
-		    "is left out: brood has no equivalent for it in this unit");
+		    "was skipped: brood has no equivalent for it in this unit");
 	else if (row->kind == KIND_OWN)
 		draft_note(&s->im->draft, &at, row->remedy, "%s", row->text);
 	else if (row->kind == KIND_NOTHING) {

@@ -65,8 +65,8 @@ add_ready(struct sd *s, bool is_job)
 	if (!add_time(s, timeout, "ready_timeout", DAY_MS) && notifies)
 		KEY(s, "TimeoutStartSec=90s is systemd's default", "ready_timeout", "90s");
 	if (is(type, "dbus"))
-		NOTE(s, type, "write ready = exec:COMMAND with a command that asks for the name",
-		    "brood does not look whether the program has its name on the bus");
+		NOTE(s, type, "set ready = exec:COMMAND with a command that checks for the name",
+		    "brood does not check whether the program has acquired its D-Bus name");
 }
 
 /* --- stop ---------------------------------------------------------------------------------- */
@@ -107,7 +107,7 @@ add_signal(struct sd *s, const struct unit_line *l, const char *ours, int sig)
 	if (sig > 0)
 		KEY(s, sd_from(s, l), ours, "%s", signal_to_string(sig, buf));
 	else
-		NOTE(s, l, "write the signal by hand", "is no signal");
+		NOTE(s, l, "set the signal manually", "is not a valid signal");
 }
 
 /* Returns true if ExecStop= became the stop signal, which it sends to the main process only. */
@@ -121,8 +121,9 @@ add_stop_command(struct sd *s)
 		add_signal(s, stop, "stop_signal", sig);
 	else if (stop && sig == 0)
 		NOTE(s, stop,
-		    "write stop_signal = SIGNAL if the program ends gracefully by another one than TERM",
-		    "brood stops a program by a signal, and runs no command for it");
+		    "set stop_signal = SIGNAL if the program shuts down gracefully on a signal "
+		    "other than TERM",
+		    "brood stops programs with a signal, not a command");
 	return sig > 0 && !sd_get(s, "KillSignal");
 }
 
@@ -140,8 +141,8 @@ add_stop(struct sd *s)
 	else if (!mode && !main_only)
 		KEY(s, "KillMode=control-group is systemd's default", "stop_group", "yes");
 	else if (is(mode, "process") || is(mode, "none"))
-		NOTE(s, mode, "start what has to go on as an app of its own",
-		    "brood leaves no process of the program behind");
+		NOTE(s, mode, "run anything that must survive as a separate app",
+		    "brood stops all of the program's processes");
 	l = sd_get(s, "TimeoutStopSec");
 	if (!add_time(s, l ? l : sd_get(s, "TimeoutSec"), "stop_timeout", DAY_MS))
 		KEY(s, "TimeoutStopSec=90s is systemd's default", "stop_timeout", "%ds",
@@ -169,8 +170,8 @@ add_codes(struct sd *s, const char *key, struct str *out)
 			unsigned long code = strtoul(w.items[i], NULL, 10);
 
 			if (strspn(w.items[i], "0123456789") != strlen(w.items[i]) || code > 255)
-				NOTE(s, l, "write the number of an exit code into no_restart_codes",
-				    "\"%.40s\" is left out: brood knows exit codes by their number",
+				NOTE(s, l, "add the numeric exit code to no_restart_codes",
+				    "\"%.40s\" was skipped: brood supports only numeric exit codes",
 				    w.items[i]);
 			else {
 				str_addf(out, "%s%lu", out->len ? "," : "", code);
@@ -187,8 +188,8 @@ note_no_restart(struct sd *s)
 	struct about at = s->at;
 
 	at.key = "Restart";
-	draft_note(&s->im->draft, &at, "write restart = always for a server",
-	    "is not set, so the program does not start again after a crash");
+	draft_note(&s->im->draft, &at, "set restart = always for a server",
+	    "is not set, so the program is not restarted after a crash");
 }
 
 static void
@@ -199,7 +200,7 @@ note_differences(struct sd *s, bool is_job, bool restarts)
 
 	if (pre && restarts && !s->clears && (!is_job || s->as_root.len > 0))
 		NOTE(s, pre,
-		    "if it must run before every start, put it into the command: sh -c 'PRE && exec "
+		    "if it must run before every start, add it to the command: sh -c 'PRE && exec "
 		    "PROGRAM'",
 		    "runs before the first start and before each reload, but not after a crash");
 	if (success && is_job)
@@ -233,18 +234,18 @@ add_restart(struct sd *s, bool is_job)
 	} else if (strcmp(how, "no") == 0)
 		ours = "never";
 	else if (strcmp(how, "on-success") == 0)
-		NOTE(s, l, "write restart = never if a failure has to end it",
-		    "brood starts it again after a failure, too");
+		NOTE(s, l, "set restart = never if it must stay down after a failure",
+		    "brood also restarts it after a failure");
 	/* A socket unit starts its service again with the next connection. */
 	if (strcmp(ours, "never") == 0 && s->now->socket.lines_len > 0 && !is_job) {
 		ours = "always";
-		from = "the socket unit starts it again with the next connection";
+		from = "the socket unit restarts it on the next connection";
 	}
 	if (is_job && strcmp(ours, "always") == 0)
 		ours = "never";
 	KEY(s, from, "restart", "%s", ours);
 	if (codes.len > 0 && strcmp(ours, "never") != 0)
-		KEY(s, "exit codes after which it does not start again", "no_restart_codes", "%s",
+		KEY(s, "exit codes that prevent a restart", "no_restart_codes", "%s",
 		    str_text(&codes));
 	else if (codes.len > 0)
 		draft_remark(&s->im->draft, s->at.app,
@@ -317,7 +318,7 @@ add_files_limit(struct sd *s)
 	if (!l)
 		return;
 	if (strchr(str_text(&l->value), ':'))
-		NOTE(s, l, "write the higher number if the program raises its own limit",
+		NOTE(s, l, "use the higher number if the program raises its own limit",
 		    "only the soft limit, before the colon, is converted");
 	if (word_begins(str_text(&l->value), "infinity"))
 		KEY(s, sd_from(s, l), "limit_nofile", "1048576+");
@@ -327,7 +328,7 @@ add_files_limit(struct sd *s)
 		if (n >= 16 && n <= NOFILE_MOST)
 			KEY(s, sd_from(s, l), "limit_nofile", "%llu", n);
 		else
-			NOTE(s, l, "write limit_nofile = N", "is no number from 16 on");
+			NOTE(s, l, "set limit_nofile = N", "is not a number of at least 16");
 	}
 }
 
@@ -344,13 +345,13 @@ add_sizes(struct sd *s)
 		else
 			KEY(s, sd_from(s, core), "limit_core", "%llu", is(core, "0") ? 0 : n);
 	} else if (core)
-		NOTE(s, core, "write limit_core = SIZE", "is no size that brood knows");
+		NOTE(s, core, "set limit_core = SIZE", "is not a valid size");
 	memory = memory ? memory : sd_get(s, "MemoryLimit");
 	if (!memory || is(memory, "infinity"))
 		return;
 	if (!sd_parse_size(str_text(&memory->value), &n) || n < MEMORY_LEAST || n > MEMORY_MOST) {
-		NOTE(s, memory, "write max_memory_hard = SIZE, such as 600M",
-		    "is no size from 1M to 1024G");
+		NOTE(s, memory, "set max_memory_hard = SIZE, such as 600M",
+		    "is not a size from 1M to 1024G");
 		return;
 	}
 	units_format_size(n, buf, sizeof(buf));
@@ -382,7 +383,8 @@ add_number(struct sd *s, const char *key, const char *ours, long least, long mos
 		return;
 	n = strtol(str_text(&l->value), &end, 10);
 	if (*end || n < least || n > most)
-		NOTE(s, l, "write the number by hand", "is no number from %ld to %ld", least, most);
+		NOTE(s, l, "set the number manually", "is not a number from %ld to %ld", least,
+		    most);
 	else
 		KEY(s, sd_from(s, l), ours, "%ld", n);
 }
@@ -417,7 +419,7 @@ add_affinity(struct sd *s)
 	if (l && good && list.len > 0)
 		KEY(s, sd_from(s, l), "cpu_affinity", "%s", str_text(&list));
 	else if (l)
-		NOTE(s, l, "write cpu_affinity = LIST", "is no list of CPUs such as 0-3");
+		NOTE(s, l, "set cpu_affinity = LIST", "is not a CPU list such as 0-3");
 	s->im->draft.failed |= str_failed(&list);
 	str_free(&list);
 }

@@ -52,14 +52,14 @@ add_user(struct sd *s, const char *user, bool is_privileged)
 		return;
 	if (is_privileged && *user) {
 		NOTE(s, sd_get(s, "ExecStart"),
-		    "write user = NAME if it need not be root, or let the program change its user",
-		    "runs as root, as \"+\" or \"!\" before the program says");
+		    "set user = NAME if it does not need root, or have the program drop privileges",
+		    "runs as root because of the \"+\" or \"!\" prefix");
 		return;
 	}
 	if (sd_is_true(l, false) && !sd_get(s, "User")) {
 		KEY(s, sd_from(s, l), "user", "nobody");
-		NOTE(s, l, "make a user for it with `useradd --system NAME`, and write user = NAME",
-		    "brood makes no users; nobody stands for it");
+		NOTE(s, l, "create a user with `useradd --system NAME`, and set user = NAME",
+		    "brood does not create users; using the user nobody instead");
 	} else if (*user)
 		copy_text(s, "User", "user");
 	copy_text(s, "Group", "group");
@@ -152,8 +152,8 @@ add_directory(struct sd *s, const char *user)
 		of_user = import_passwd_field(s->im, *user ? user : "root", 5);
 		str_add(&path, of_user ? of_user : *user ? "/" : "/root");
 		if (*user && !of_user)
-			NOTE(s, l, "write directory = PATH", "the home of %.100s is not known here",
-			    user);
+			NOTE(s, l, "set directory = PATH",
+			    "the home directory of %.100s is unknown", user);
 	} else
 		str_add(&path, "/");
 	if (*text && strcmp(text, "~") != 0) {
@@ -163,15 +163,15 @@ add_directory(struct sd *s, const char *user)
 	s->im->draft.failed |= str_failed(&path);
 	full = import_path("/", str_text(&path));
 	if (full && optional && import_kind(s->im, full) != PATH_DIRECTORY) {
-		NOTE(s, l, "write directory = PATH when it is there",
-		    "%.200s is not there, as the \"-\" allows; / stands for it", full);
+		NOTE(s, l, "set directory = PATH once it exists",
+		    "the optional directory %.200s does not exist; using / instead", full);
 		mem_free(full);
 		full = mem_strdup("/");
 	}
 	if (full)
 		draft_text(&s->im->draft, &at,
-		    l ? sd_from(s, l) : "the directory of services without WorkingDirectory=",
-		    "directory", full);
+		    l ? sd_from(s, l) : "systemd's default without WorkingDirectory=", "directory",
+		    full);
 	s->im->draft.failed |= !full;
 	mem_free(of_user);
 	str_free(&path);
@@ -239,13 +239,13 @@ stay_in_front(struct sd *s, struct command *c)
 	words_free(&c->words);
 	c->words = w;
 	if (changed)
-		NOTE(s, sd_get(s, "Type"), "look at the command, and at the program's own settings",
-		    "brood needs the program in the foreground, so its options say that");
+		NOTE(s, sd_get(s, "Type"), "check the command and the program's own settings",
+		    "the options were changed to keep the program in the foreground");
 	else
 		NOTE(s, sd_get(s, "Type"),
-		    "add its option for that to command, such as --foreground, or change its settings",
-		    "the program puts itself into the background, and brood needs it in the "
-		    "foreground");
+		    "add an option such as --foreground to command, or change the program's "
+		    "settings",
+		    "the program daemonizes, but brood needs it in the foreground");
 }
 
 /* --- commands ------------------------------------------------------------------------------ */
@@ -313,7 +313,7 @@ write_lines(struct sd *s, const struct unit_line *l, const char *key, const stru
 		words_add(&w, str_text(&script));
 	}
 	draft_words(
-	    &s->im->draft, &at, l ? sd_from(s, l) : "directories that systemd makes", key, &w);
+	    &s->im->draft, &at, l ? sd_from(s, l) : "directories that systemd creates", key, &w);
 	words_free(&w);
 	str_free(&script);
 }
@@ -420,7 +420,7 @@ add_command(struct sd *s, struct commands *c, char **directory, bool is_job)
 	if (c->len > 1)
 		NOTE(s, c->items[1].line,
 		    "put an empty ExecStart= before a command that replaces another",
-		    "is left out: only Type=oneshot may have more than one command");
+		    "was skipped: only Type=oneshot may have more than one command");
 	at = sd_about(s, &s->now->unit, c->items[0].line);
 	if (sd_get(s, "Type") && strcmp(str_text(&sd_get(s, "Type")->value), "forking") == 0)
 		stay_in_front(s, &c->items[0]);
@@ -428,7 +428,7 @@ add_command(struct sd *s, struct commands *c, char **directory, bool is_job)
 		import_command(s->im, &at, sd_from(s, c->items[0].line), *directory,
 		    &c->items[0].words, &program);
 	if (c->items[0].is_shell && nodewords_is_node(path_base(c->items[0].program)) && !is_job)
-		KEY(s, "the shell becomes Node", "take", "node");
+		KEY(s, "the shell execs Node.js", "take", "node");
 	if (s->before.len > 0)
 		write_lines(s, sd_get(s, "ExecStartPre"), "release", &s->before);
 }
@@ -448,8 +448,8 @@ add_preparation(struct sd *s)
 	s->at.app = draft_add_app(&s->im->draft, &at);
 	if (s->at.app) {
 		draft_remark(&s->im->draft, s->at.app,
-		    "What root does before the app above starts: systemd makes the directories of a "
-		    "unit, and runs some commands as root.");
+		    "Setup that runs as root before the app above starts: systemd creates a unit's "
+		    "directories and runs some commands as root.");
 		write_lines(s, NULL, "command", &s->as_root);
 		KEY(s, NULL, "directory", "/");
 		KEY(s, NULL, "workers", "1");
@@ -482,8 +482,8 @@ add_daemon(struct sd *s, const struct unit_line *out, const char *daemon)
 
 	KEY(s, sd_from(s, out), "log", "%s", daemon);
 	if (tag && strcmp(str_text(&tag->value), draft_app_name(s->at.app)) != 0)
-		NOTE(s, tag, "write [app:NAME] with this name, or look for the name of the app",
-		    "the lines are tagged with the name of the app");
+		NOTE(s, tag, "rename [app:NAME] to this name, or search the log for the app's name",
+		    "log lines are tagged with the app's name");
 }
 
 static void
@@ -498,21 +498,20 @@ add_output(struct sd *s)
 	if (file) {
 		sd_expand(s, &s->now->unit, out, file, &path);
 		import_log(s->im, &at, sd_from(s, out), str_text(&path));
-		KEY(s, "only what the program writes, as systemd has it", "log_lines", "raw");
+		KEY(s, "the program's output without a prefix, as in systemd", "log_lines", "raw");
 	} else if (word_begins(to, "journal") || word_begins(to, "syslog"))
 		add_daemon(s, out, *to == 'j' ? "journal" : "syslog");
 	else if (strcmp(to, "null") == 0)
 		KEY(s, sd_from(s, out), "log", "none");
 	else if (*to && strcmp(to, "inherit") != 0)
-		NOTE(s, out, "see log in brood.conf(5) for the places that there are",
-		    "brood does not write there");
+		NOTE(s, out, "see log in brood.conf(5) for the supported destinations",
+		    "brood does not support this destination");
 	if (file_of(err) && file && strcmp(file_of(err), file) == 0)
 		sd_mark_converted(err);
 	if (err && strcmp(str_text(&err->value), to) == 0)
 		sd_mark_converted(err);
 	if (file_of(err) && (!file || strcmp(file_of(err), file) != 0))
-		NOTE(s, err,
-		    "write log = file:PATH with log_lines = text, which labels the lines of both",
+		NOTE(s, err, "set log = file:PATH and log_lines = text, which labels both streams",
 		    "brood writes both outputs to one place");
 	str_free(&path);
 }
@@ -523,7 +522,7 @@ static void
 add_handover(struct sd *s, const struct command *c, const char *directory, const char *user)
 {
 	if (s->clears)
-		KEY(s, "its ExecStartPre ends the old process, so that has to be over before",
+		KEY(s, "its ExecStartPre stops the old process, so that must exit first",
 		    "handover", "after");
 	else if (!sd_add_gunicorn_socket(s, c, directory, user))
 		import_handover(s->im, s->at.app);
@@ -542,13 +541,13 @@ add_post_commands(struct sd *s, bool is_oneshot, struct commands *c)
 		return;
 	if (!is_oneshot) {
 		NOTE(s, post, "append it to the command, as in sh -c 'JOB && POST'",
-		    "is left out: brood runs no separate command when a job starts");
+		    "was skipped: brood runs no separate command when a job starts");
 		return;
 	}
 	sd_read_commands(s, "ExecStartPost", c);
 	for (size_t i = first; i < c->len; i++)
 		if (c->items[i].is_privileged != c->items[0].is_privileged)
-			NOTE(s, c->items[i].line, "run it with sudo, or as a job of its own",
+			NOTE(s, c->items[i].line, "run it with sudo, or as a separate job",
 			    "runs as the same user as the rest of the job");
 }
 
@@ -585,13 +584,13 @@ fill_app(struct sd *s)
 		sd_mark_converted(type);
 	sd_mark_converted(sd_get(s, "NoNewPrivileges"));
 	if (commands.len == 0)
-		NOTE(s, sd_get(s, "ExecStart"), "write the command",
-		    "cannot be used; /bin/false stands for it");
+		NOTE(s, sd_get(s, "ExecStart"), "set the command",
+		    "cannot be used; using /bin/false as a placeholder");
 	if (directory)
 		add_command(s, &commands, &directory, is_job);
 	add_user(s, str_text(&user), commands.len > 0 && commands.items[0].is_privileged);
 	if (!has_timer)
-		KEY(s, "one process, as systemd starts", "workers", "1");
+		KEY(s, "one process, as in systemd", "workers", "1");
 	if (has_timer)
 		sd_add_timer(s);
 	else if (!sd_add_sockets(s) && !is_job && directory && commands.len > 0)
@@ -633,8 +632,8 @@ sd_add_service(struct sd *s)
 	s->at = (struct about){.file = v->file, .name = str_text(&name)};
 	if (!unit_next(&v->unit, "Service", "ExecStart", NULL))
 		draft_note(&s->im->draft, &s->at,
-		    "nothing has to be done if the unit is masked or only groups others",
-		    "left out: it has no ExecStart");
+		    "no action needed if the unit is masked or only groups others",
+		    "skipped: it has no ExecStart");
 	else
 		v->app = s->at.app = draft_add_app(&s->im->draft, &s->at);
 	if (v->app)

@@ -125,9 +125,9 @@ check_directory(struct sd *s, const struct about *at, const char *path)
 	if (!s->im->draft.failed && (import_kind(s->im, directory.data) != PATH_DIRECTORY ||
 	                                (made && strstr(made, directory.data) && slash > path + 4)))
 		draft_note(&s->im->draft, at,
-		    "let the machine make it at each boot: a line `d DIRECTORY 0755` in "
-		    "/etc/tmpfiles.d/brood.conf, and `systemd-tmpfiles --create` for now",
-		    "brood does not make the directory %s, and cannot start without it",
+		    "to create it at every boot, add `d DIRECTORY 0755` to "
+		    "/etc/tmpfiles.d/brood.conf, then run `systemd-tmpfiles --create`",
+		    "brood does not create the directory %s, and cannot start without it",
 		    directory.data);
 	str_free(&directory);
 }
@@ -141,8 +141,8 @@ add_address(struct sd *s, const struct unit_line *l)
 
 	if (!read_address(s, l, &address))
 		draft_note(&s->im->draft, &at,
-		    "write an address as brood.conf(5) has them, such as unix:/run/shop.sock",
-		    "brood does not listen there");
+		    "use an address format from brood.conf(5), such as unix:/run/shop.sock",
+		    "brood cannot listen on this address");
 	else if (!s->im->draft.failed)
 		added = draft_listen(&s->im->draft, &at, sd_from(s, l), str_text(&address));
 	if (added && *str_text(&l->value) == '/')
@@ -174,8 +174,8 @@ sd_add_sockets(struct sd *s)
 		struct about at = sd_about(s, u, accept);
 
 		draft_note(&s->im->draft, &at,
-		    "leave it to systemd, or let a program such as socat accept",
-		    "brood starts no process for each connection");
+		    "leave it to systemd, or accept connections with a program such as socat",
+		    "brood does not start a process per connection");
 		return false;
 	}
 	for (size_t i = 0; i < u->lines_len; i++) {
@@ -188,14 +188,14 @@ sd_add_sockets(struct sd *s)
 		if (word_is(l->key, known))
 			n += add_address(s, l);
 		else
-			draft_note(&s->im->draft, &at, "let the program open it",
+			draft_note(&s->im->draft, &at, "have the program open it",
 			    "brood opens only stream sockets and UDP ports");
 	}
 	sd_mark_converted(accept);
 	if (n > 0 && is_stdin(s))
 		sd_mark_converted(sd_get(s, "StandardInput"));
 	if (n > 0)
-		KEY(s, "it finds its sockets as under systemd", "take",
+		KEY(s, "it gets its sockets the same way as under systemd", "take",
 		    is_stdin(s) ? "stdin" : "fds");
 	return n > 0;
 }
@@ -245,14 +245,13 @@ sd_add_gunicorn_socket(
 		if (group && !s->now->of_user && !strpbrk(str_text(&group->value), odd))
 			add_option(&address, "group", str_text(&group->value));
 		s->im->draft.failed |= str_failed(&address);
-		added =
-		    !s->im->draft.failed && draft_listen(&s->im->draft, &at,
-		                                "its --bind, so that the old process serves until "
-		                                "the new one is ready",
-		                                address.data);
+		added = !s->im->draft.failed && draft_listen(&s->im->draft, &at,
+		                                    "from its --bind, so that the old process "
+		                                    "keeps serving until the new one is ready",
+		                                    address.data);
 	}
 	if (added) {
-		KEY(s, "gunicorn takes the socket, and leaves --bind alone", "take", "fds");
+		KEY(s, "gunicorn uses the inherited socket and ignores --bind", "take", "fds");
 		check_directory(s, &at, path);
 	}
 	mem_free(path);

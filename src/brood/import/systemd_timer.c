@@ -158,11 +158,11 @@ read_time(const char *text, size_t len, struct times *t)
 		return false;
 	second = memchr(minute + 1, ':', (size_t)(end - minute - 1));
 	if (second && (size_t)(end - second - 1) != strspn(second + 1, "0123456789.")) {
-		t->why = "it runs several times a minute";
+		t->why = "it runs more than once a minute";
 		return false;
 	}
 	if (second && (size_t)(end - second - 1) != strspn(second + 1, "0."))
-		t->why = "the seconds are left out: brood starts a job at the full minute";
+		t->why = "the seconds were dropped: brood starts jobs on the minute";
 	return add_field(text, (size_t)(minute - text), 0, 23, &t->hour) &&
 	       add_field(
 	           minute + 1, (size_t)((second ? second : end) - minute - 1), 0, 59, &t->minute);
@@ -230,7 +230,7 @@ sd_calendar(const char *text, struct str *out, const char **ret_why)
 
 	/* crontab(5) takes one of the two, systemd both. */
 	if (good && t.weekday.len > 0 && t.day.len > 0 && str_text(&t.day)[0] != '*') {
-		t.why = "both the weekday and the day of the month have to match";
+		t.why = "both the weekday and the day of the month must match";
 		good = false;
 	}
 	str_addf(&line, "%s %s %s %s %s%s%s", field_text(&t.minute, "0"), field_text(&t.hour, "0"),
@@ -239,7 +239,7 @@ sd_calendar(const char *text, struct str *out, const char **ret_why)
 	good = good && cron_parse(str_text(&line), &cron, &e) == 0;
 	if (good)
 		str_add(out, str_text(&line));
-	*ret_why = t.why || good ? t.why : "it is no time that systemd.time(7) explains";
+	*ret_why = t.why || good ? t.why : "it is not valid systemd.time(7) syntax";
 	out->failed |= str_failed(&line) || str_failed(&zone);
 	str_free(&t.minute);
 	str_free(&t.hour);
@@ -279,8 +279,8 @@ add_interval(struct sd *s)
 	if (!sd_get_span(s, &s->now->timer, l, 0, 365 * DAY_MS, &ms))
 		return false;
 	if (ms % MINUTE_MS != 0)
-		note(s, l, "let the program repeat its work if that is too seldom",
-		    "brood counts in whole minutes");
+		note(s, l, "have the program loop if that is not often enough",
+		    "brood's resolution is one minute");
 	ms = ms < MINUTE_MS ? MINUTE_MS : ms - ms % MINUTE_MS;
 	KEY(s, sd_from(s, l), "schedule", "every %s", import_duration(ms, buf));
 	return true;
@@ -301,7 +301,7 @@ has_zone(struct sd *s, const struct str *times, const char **ret_why)
 	kind = import_kind(s->im, path);
 	if (kind != PATH_NONE && kind != PATH_DIRECTORY)
 		return true;
-	*ret_why = "this machine does not know the time zone";
+	*ret_why = "the time zone is unknown on this machine";
 	return false;
 }
 
@@ -352,17 +352,18 @@ add_calendar(struct sd *s)
 		sd_expand(s, u, l, str_text(&l->value), &text);
 		good = sd_calendar(str_text(&text), &more, &why) && has_zone(s, &more, &why);
 		if (good && why)
-			note(s, l, "put a sleep before the command if they matter", why);
+			note(s, l, "add a sleep before the command if they matter", why);
 		if (!good)
 			note(s, l,
-			    "write schedule = TIMES with other times, or let the program check the day",
+			    "set schedule = TIMES to different times, or have the program check "
+			    "the day",
 			    why);
 		else if (!first) {
 			first = l;
 			str_add(&times, str_text(&more));
 		} else if (!join_times(&times, str_text(&more)))
 			note(s, l, "add an app for these times",
-			    "an app has one schedule, which cannot hold these times, too");
+			    "an app has only one schedule, and these times do not fit in it");
 		s->im->draft.failed |= str_failed(&more);
 		str_free(&text);
 		str_free(&more);
@@ -387,24 +388,25 @@ sd_add_timer(struct sd *s)
 	boot = boot ? boot : get(s, "OnActiveSec");
 	has_calendar = add_calendar(s);
 	if (!has_calendar && !add_interval(s)) {
-		KEY(s, "it has no times that brood knows; `brood start NAME` runs it", "autostart",
-		    "no");
-		KEY(s, "it has no times that brood knows; `brood start NAME` runs it", "workers",
-		    "1");
+		KEY(s, "it has no schedule that brood supports; run it with `brood start NAME`",
+		    "autostart", "no");
+		KEY(s, "it has no schedule that brood supports; run it with `brood start NAME`",
+		    "workers", "1");
 		if (!unit_next(&s->now->timer, "Timer", "OnCalendar", NULL))
 			note(s, boot,
-			    "write schedule = TIMES, or remove autostart = no to run it at each start",
-			    "brood has no times that count from a start");
+			    "set schedule = TIMES, or remove autostart = no to run it at every "
+			    "start",
+			    "brood does not support times relative to startup");
 		return;
 	}
 	if (boot)
-		note(s, boot, "`brood run-now NAME` runs it at once",
-		    "the job does not run at the start, but only at the times of schedule");
+		note(s, boot, "use `brood run-now NAME` to run it immediately",
+		    "the job runs only on its schedule, not at startup");
 	if (sd_get_span(s, &s->now->timer, l, 0, DAY_MS, &ms) && ms > 0)
 		KEY(s, sd_from(s, l), "jitter", "%s", import_duration(ms, buf));
 	sd_mark_converted(persistent); /* without OnCalendar= it has no effect in systemd */
 	if (has_calendar && sd_is_true(persistent, false))
-		note(s, persistent, "`brood run-now NAME` makes up for a run",
-		    "brood makes up for times that passed while the machine slept, not for those that "
-		    "passed while it was off");
+		note(s, persistent, "use `brood run-now NAME` to catch up",
+		    "brood catches up on runs missed while the machine was suspended, but not "
+		    "while it was off");
 }

@@ -218,8 +218,8 @@ sd_expand(struct sd *s, const struct unit *u, const struct unit_line *l, const c
 			struct about at = sd_about(s, u, l);
 
 			draft_note(&s->im->draft, &at,
-			    "write what it stands for; `systemctl show` has the value",
-			    "has the specifier %%%c, which is not known here", *text);
+			    "replace it with its value, which `systemctl show` prints",
+			    "uses the unsupported specifier %%%c", *text);
 		}
 	}
 	s->im->draft.failed |= str_failed(out);
@@ -304,7 +304,7 @@ refuse_word(struct sd *s, const struct unit *u, const struct unit_line *l, const
 {
 	struct about at = sd_about(s, u, l);
 
-	draft_note(&s->im->draft, &at, "correct the line", "%s", why);
+	draft_note(&s->im->draft, &at, "fix the line", "%s", why);
 	return WORD_BAD;
 }
 
@@ -329,11 +329,11 @@ sd_next_word(
 	}
 	if (!read_word(at, &raw))
 		kind =
-		    refuse_word(s, u, l, "a quote in it does not end, so systemd ignores the line");
+		    refuse_word(s, u, l, "has an unterminated quote, so systemd ignores the line");
 	else
 		sd_expand(s, u, l, str_text(&raw), out);
 	if (kind == WORD_TEXT && !draft_is_value(str_text(out), out->len))
-		kind = refuse_word(s, u, l, "has bytes that brood.conf cannot hold");
+		kind = refuse_word(s, u, l, "contains bytes that are not valid in brood.conf");
 	s->im->draft.failed |= str_failed(&raw) || str_failed(out);
 	str_free(&raw);
 	return kind;
@@ -409,8 +409,8 @@ sd_get_span(struct sd *s, const struct unit *u, const struct unit_line *l,
 	if (!sd_parse_span(str_text(&l->value), &ms)) {
 		struct about at = sd_about(s, u, l);
 
-		draft_note(&s->im->draft, &at, "write a time such as 30s or 5min",
-		    "is no time span, so systemd ignores the line");
+		draft_note(&s->im->draft, &at, "use a time such as 30s or 5min",
+		    "is not a valid time span, so systemd ignores the line");
 		return false;
 	}
 	*ret_ms = ms < least_ms ? least_ms : ms > most_ms ? most_ms : ms;

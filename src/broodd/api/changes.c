@@ -48,9 +48,9 @@ compare(const struct app *a, const struct conf_app *conf, struct app_change *ret
 	ret->kind = CHANGE_RELOAD;
 	if (!a->generation || conf_app_diff(a->generation->conf, conf, &ret->why) > 0) {
 		if (rests)
-			str_add(&ret->why, "; it stays stopped");
+			str_add(&ret->why, "; it remains stopped");
 	} else if (is_being_changed(a)) {
-		str_add(&ret->why, "another change of it is under way");
+		str_add(&ret->why, "another change is in progress");
 	} else if (has_failed(a)) {
 		str_add(&ret->why, "it has failed");
 	} else {

@@ -304,13 +304,15 @@ call_take_canary(struct call *call, struct rollout_wish *ret)
 
 	if ((canary && !json_is_integer(canary)) || (hold && !json_is_integer(hold)))
 		return call_refuse(
-		    call, RPC_INVALID_PARAMS, "canary and hold_ms: must be whole numbers");
+		    call, RPC_INVALID_PARAMS, "canary and hold_ms: must be integers");
 	if (hold && !canary)
-		return call_refuse(call, RPC_USAGE, "hold_ms is for a rollout with canary");
+		return call_refuse(call, RPC_USAGE, "hold_ms requires canary");
 	if (canary && (json_integer_value(canary) < 1 || json_integer_value(canary) > CONF_WORKERS_MAX))
-		return call_refuse(call, RPC_USAGE, "canary: must be 1 to %d", CONF_WORKERS_MAX);
+		return call_refuse(
+		    call, RPC_USAGE, "canary: must be between 1 and %d", CONF_WORKERS_MAX);
 	if (hold && (json_integer_value(hold) < 1 || json_integer_value(hold) > HOLD_MAX_MS))
-		return call_refuse(call, RPC_USAGE, "hold_ms: must be 1 to %d", HOLD_MAX_MS);
+		return call_refuse(
+		    call, RPC_USAGE, "hold_ms: must be between 1 and %d", HOLD_MAX_MS);
 	ret->canary = canary ? (unsigned)json_integer_value(canary) : 0;
 	ret->hold_ms = hold ? (uint64_t)json_integer_value(hold) : canary ? HOLD_MS : 0;
 	return true;

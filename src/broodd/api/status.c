@@ -848,9 +848,9 @@ add_failure(struct str *line, const struct app *a)
 	if (s->current && s->current->spawn.failures > 0)
 		str_addf(line, " (%s)", s->current->reason);
 	else if (s->last_signal != 0)
-		str_addf(line, " (fails: SIG%s)", signal_to_string(s->last_signal, name));
+		str_addf(line, " (failing: SIG%s)", signal_to_string(s->last_signal, name));
 	else if (s->last_code >= 0)
-		str_addf(line, " (fails: exit %d)", s->last_code);
+		str_addf(line, " (failing: exit %d)", s->last_code);
 	else
 		str_add(line, " (fails)");
 }

@@ -164,8 +164,8 @@ cannot_tell(int r)
 
 	if (!was_told)
 		log_debug("handshakes_unknown", NULL,
-		    "handshakes under way can't be told here (%s): leaving workers do not wait for "
-		    "them",
+		    "cannot detect TCP handshakes in progress (%s); draining workers will not wait "
+		    "for them",
 		    strerror(-r));
 	was_told = true;
 }

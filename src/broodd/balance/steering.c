@@ -233,8 +233,8 @@ steer(struct loop *l, const struct app *a, struct listener *ls)
 	if (r == 0)
 		return;
 	ls->partial = true; /* try again at the next event of the app */
-	tell(l, LOG_LEVEL_WARN, "steer_failed", &who,
-	    "%s: new connections go where they went before: %s", ls->key, strerror(-r));
+	tell(l, LOG_LEVEL_WARN, "steer_failed", &who, "%s: cannot update connection steering: %s",
+	    ls->key, strerror(-r));
 }
 
 static void

@@ -233,7 +233,7 @@ servers_open(struct loop *l, struct proc *p, struct server_set *set, const struc
 
 	*ret = (struct server_answer){.data = q->data, .data_len = q->data_len};
 	if (w && is_held(set, q))
-		r = err_set(e, -EADDRINUSE, "%s: this worker listens there already", q->key);
+		r = err_set(e, -EADDRINUSE, "%s: this worker is already listening there", q->key);
 	else if (w)
 		r = named_listener(l, w->generation->launch, set, q, &ret->listener, e);
 	if (r == 0)
@@ -407,12 +407,12 @@ tell_unused(struct loop *l, const struct launch *la)
 		la->listeners[i]->told_unused = true;
 		if (as == 0)
 			tell(l, LOG_LEVEL_WARN, "listener_unused", &who,
-			    "listen = %s: no worker listens there, but elsewhere",
+			    "listen = %s is unused: the workers listen on other addresses",
 			    la->listen[i]->text);
 		else
 			tell(l, LOG_LEVEL_WARN, "listener_unused", &who,
-			    "listen = %s: no worker listens there, but on port %u: "
-			    "write ?as=%u behind the address",
+			    "listen = %s is unused: the workers listen on port %u; append ?as=%u "
+			    "to the address",
 			    la->listen[i]->text, (unsigned)as, (unsigned)as);
 	}
 }

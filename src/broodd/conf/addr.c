@@ -53,17 +53,17 @@ take_host(const char *host, struct conf_listen *l, struct err *e)
 	}
 	if (inet_pton(AF_INET6, host, bytes) == 1)
 		return err_set(
-		    e, -EINVAL, "an IPv6 address stands in brackets: write [%s]:PORT", host);
+		    e, -EINVAL, "IPv6 addresses must be in brackets; use [%s]:PORT", host);
 	return err_set(e, -EINVAL,
-	    "\"%s\" is no numeric address; names are not looked up: write "
-	    "127.0.0.1:PORT, [::1]:PORT or *:PORT",
+	    "\"%s\" is not an IP address, and host names are not resolved; use 127.0.0.1:PORT, "
+	    "[::1]:PORT or *:PORT",
 	    host);
 }
 
 static int
 refuse_port(const char *text, struct err *e)
 {
-	return err_set(e, -EINVAL, "\"%s\" is no port; ports go from 0 to 65535", text);
+	return err_set(e, -EINVAL, "\"%s\" is not a valid port (0 to 65535)", text);
 }
 
 static int
@@ -80,22 +80,22 @@ take_inet(char *text, struct conf_listen *l, struct err *e)
 	if (hint_is_comment(text))
 		blank = NULL;
 	if (blank && strpbrk(blank, ":."))
-		return err_set(e, -EINVAL,
-		    "more than one address: repeat the line, listen = ADDRESS, for each of them");
+		return err_set(
+		    e, -EINVAL, "more than one address; repeat the listen = ADDRESS line for each");
 	if (blank && !colon)
-		return err_set(e, -EINVAL, "a colon stands before the port: write %s%.*s:%s", kind,
+		return err_set(e, -EINVAL, "missing ':' before the port; use %s%.*s:%s", kind,
 		    (int)(blank - text), text, blank + strspn(blank, " \t,"));
 	if (colon == text || (!colon && units_parse_uint(text, UINT16_MAX, &port) == 0))
 		return err_set(e, -EINVAL,
-		    "an address is missing: write %s*:%s for all addresses or "
-		    "%s127.0.0.1:%s for this machine only",
+		    "missing address; use %s*:%s for all interfaces or %s127.0.0.1:%s for this "
+		    "machine only",
 		    kind, text + (colon == text), kind, text + (colon == text));
 	if (*text && text[strspn(text, "0123456789")] == '\0')
 		return refuse_port(text, e);
 	if (!colon || (text[0] == '[' && colon[-1] != ']'))
-		return err_set(e, -EINVAL, "a port is missing: write %s%s:8080", kind, text);
+		return err_set(e, -EINVAL, "missing port; use %s%s:8080", kind, text);
 	if (text[0] != '[' && strchr(text, ':') != colon)
-		return err_set(e, -EINVAL, "an IPv6 address stands in brackets: write [::1]:8080");
+		return err_set(e, -EINVAL, "IPv6 addresses must be in brackets, as in [::1]:8080");
 	if (units_parse_uint(colon + 1, UINT16_MAX, &port))
 		return refuse_port(colon + 1, e);
 	*colon = '\0';
@@ -117,16 +117,16 @@ take_unix(const char *path, struct conf_listen *l, struct err *e)
 
 	if (path[0] == '@')
 		return err_set(e, -EINVAL,
-		    "abstract sockets have no permissions and are not "
-		    "supported; write unix:/path");
+		    "abstract sockets are not supported because they have no permissions; use "
+		    "unix:/path");
 	if (path[0] != '/')
-		return err_set(e, -EINVAL, "the path must be absolute: write unix:/run/%s",
+		return err_set(e, -EINVAL, "the path must be absolute; use unix:/run/%s",
 		    path[0] ? path : "web.sock");
 	if (path[len - 1] == '/')
-		return err_set(
-		    e, -EINVAL, "the path names a directory; write unix:%sweb.sock", path);
+		return err_set(e, -EINVAL, "the path is a directory; use unix:%sweb.sock", path);
 	if (len >= sizeof(((struct sockaddr_un *)NULL)->sun_path))
-		return err_set(e, -EINVAL, "the path has %zu bytes; a socket's may have 107", len);
+		return err_set(
+		    e, -EINVAL, "the path is %zu bytes long; the limit for a socket is 107", len);
 	str_addf(&key, "unix:%s", path);
 	l->key = key.data;
 	return str_failed(&key) ? -ENOMEM : set_text(&l->path, path);
@@ -138,7 +138,8 @@ take_mode(const char *value, struct conf_listen *l, struct err *e)
 	size_t digits = strspn(value, "01234567");
 
 	if (value[digits] != '\0' || digits < 3 || digits > 4 || (digits == 4 && value[0] != '0'))
-		return err_set(e, -EINVAL, "mode=%s is no file mode; write mode=0660", value);
+		return err_set(e, -EINVAL,
+		    "mode=%s is not a valid file mode; use a value such as mode=0660", value);
 	l->mode = 0;
 	for (; *value != '\0'; value++)
 		l->mode = l->mode * 8 + (*value - '0');
@@ -151,10 +152,10 @@ take_as(const char *value, struct conf_listen *l, struct err *e)
 	uint64_t port;
 
 	if (l->kind == LISTEN_UNIX)
-		return err_set(e, -EINVAL, "as is for ports; remove it");
+		return err_set(e, -EINVAL, "the as option applies only to ports; remove it");
 	if (units_parse_uint(value, UINT16_MAX, &port) || port == 0)
 		return err_set(e, -EINVAL,
-		    "as=%s: write the port that the program asks for, such as as=3000", value);
+		    "as=%s: expected the port that the program asks for, such as as=3000", value);
 	l->as = (uint16_t)port;
 	return 0;
 }
@@ -167,27 +168,28 @@ take_option(const char *name, const char *value, struct conf_listen *l, struct e
 	uint64_t number;
 
 	if (*value == '\0')
-		return err_set(e, -EINVAL, "%s has no value; write ?%s=VALUE", name, name);
+		return err_set(e, -EINVAL, "%s has no value; use ?%s=VALUE", name, name);
 	if (strcmp(name, "backlog") == 0) {
 		if (units_parse_uint(value, BACKLOG_MAX, &number) || number == 0)
-			return err_set(e, -EINVAL, "backlog=%s: write a number from 1 to %d", value,
-			    BACKLOG_MAX);
+			return err_set(e, -EINVAL, "backlog=%s: expected a number from 1 to %d",
+			    value, BACKLOG_MAX);
 		l->backlog = (int)number;
 		return 0;
 	}
 	if (strcmp(name, "name") == 0)
 		return name_is_valid(value)
 		           ? set_text(&l->name, value)
-		           : err_set(
-		                 e, -EINVAL, "name=%s: use 1 to 48 of A-Z a-z 0-9 _ . -", value);
+		           : err_set(e, -EINVAL,
+		                 "name=%s: use 1 to 48 characters from A-Z a-z 0-9 _ . -", value);
 	if (strcmp(name, "as") == 0)
 		return take_as(value, l, e);
 	if (strcmp(name, "mode") && strcmp(name, "owner") && strcmp(name, "group"))
 		return err_set(e, -EINVAL, "unknown option %s%s%s%s", name,
-		    near ? "; did you mean " : "; there are backlog, name, as, mode, owner and group",
+		    near ? "; did you mean "
+		         : "; valid options are backlog, name, as, mode, owner and group",
 		    near ? near : "", near ? "?" : "");
 	if (l->kind != LISTEN_UNIX)
-		return err_set(e, -EINVAL, "%s is for unix: only; remove it", name);
+		return err_set(e, -EINVAL, "%s applies only to unix: addresses; remove it", name);
 	if (strcmp(name, "mode") == 0)
 		return take_mode(value, l, e);
 	return set_text(strcmp(name, "owner") == 0 ? &l->owner : &l->group, value);
@@ -202,8 +204,8 @@ take_options(char *options, struct conf_listen *l, struct err *e)
 	while ((at = strsep(&options, "&"))) {
 		equals = strchr(at, '=');
 		if (!equals)
-			return err_set(
-			    e, -EINVAL, "\"%s\" is no option; write ?name=value&name=value", at);
+			return err_set(e, -EINVAL,
+			    "\"%s\" is not a valid option; use ?name=value&name=value", at);
 		*equals = '\0';
 		r = take_option(at, equals + 1, l, e);
 		if (r)
@@ -245,8 +247,8 @@ refuse_url(const char *text, struct err *e)
 
 	if (port)
 		len = (int)(port - host);
-	return err_set(e, -EINVAL, "an address, not a URL: write %.*s%.*s", is_numeric ? len : 1,
-	    is_numeric ? host : "*", port ? port_len : 4,
+	return err_set(e, -EINVAL, "expected an address, not a URL; use %.*s%.*s",
+	    is_numeric ? len : 1, is_numeric ? host : "*", port ? port_len : 4,
 	    port                              ? port
 	    : strncmp(text, "https:", 6) == 0 ? ":443"
 	                                      : ":80");
@@ -267,7 +269,7 @@ parse_copy(char *text, struct conf_listen *l, struct err *e)
 		l->kind = LISTEN_UDP;
 		r = take_inet(text + 4, l, e);
 	} else if (text[0] == '/') {
-		r = err_set(e, -EINVAL, "write unix:%s", text);
+		r = err_set(e, -EINVAL, "use unix:%s", text);
 	} else if (strstr(text, "://")) {
 		r = refuse_url(text, e);
 	} else {

@@ -50,7 +50,8 @@ complain_of_circle(struct load *l, const struct place *at, const struct path *p,
 	for (; i < p->len; i++)
 		str_addf(&text, "%s after %s, ", p->conf->apps[p->apps[i]]->name,
 		    p->conf->apps[i + 1 < p->len ? p->apps[i + 1] : app]->name);
-	load_error(l, at, "%sso none of them could start first; remove one", str_text(&text));
+	load_error(
+	    l, at, "%sso none of them can start first; remove one dependency", str_text(&text));
 	str_free(&text);
 }
 
@@ -87,7 +88,7 @@ check_names(struct load *l, const struct raw_section *s)
 		if (find(l->conf, s->app->after[i]) < l->conf->apps_len)
 			continue;
 		load_error(l, place_of_key(l, s, "after"),
-		    "there is no [app:%s]; write the name of one, or none", s->app->after[i]);
+		    "there is no [app:%s]; expected an app name or none", s->app->after[i]);
 		good = false;
 	}
 	return good;

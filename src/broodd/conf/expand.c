@@ -42,8 +42,7 @@ expand_one(const char *text, char *const *environ, struct str *out, struct err *
 	close = strchr(rest, '}');
 	if (!close || len == 0 || (*rest != '}' && strncmp(rest, ":-", 2) != 0)) {
 		(void)err_set(e, -EINVAL,
-		    "${ begins a variable: write ${NAME} or ${NAME:-default}, "
-		    "or $${ for the characters themselves");
+		    "malformed variable; use ${NAME} or ${NAME:-default}, or $${ for a literal ${");
 		return 0;
 	}
 	value = environ_get(environ, name, len);
@@ -53,8 +52,8 @@ expand_one(const char *text, char *const *environ, struct str *out, struct err *
 		str_add(out, value);
 	} else {
 		(void)err_set(e, -EINVAL,
-		    "%.*s is not set in the environment; set it, write "
-		    "${%.*s:-default}, or $${%.*s} for the characters themselves",
+		    "%.*s is not set in the environment; set it, use ${%.*s:-default}, or use "
+		    "$${%.*s} for the literal text",
 		    (int)len, name, (int)len, name, (int)len, name);
 		return 0;
 	}

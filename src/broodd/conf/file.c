@@ -46,7 +46,7 @@ kind_to_string(mode_t mode)
 	case S_IFBLK:
 		return "a device";
 	default:
-		return "no regular file";
+		return "not a regular file";
 	}
 }
 
@@ -55,9 +55,10 @@ check_kind(const struct stat *st, struct err *e)
 {
 	if (!S_ISREG(st->st_mode))
 		return err_set(e, S_ISDIR(st->st_mode) ? -EISDIR : -EINVAL,
-		    "is %s; name a regular file", kind_to_string(st->st_mode));
+		    "is %s; expected a regular file", kind_to_string(st->st_mode));
 	if (st->st_size > FILE_SIZE_MAX)
-		return err_set(e, -EFBIG, "is larger than 1 MiB; that is no configuration");
+		return err_set(
+		    e, -EFBIG, "is larger than 1 MiB, the limit for a configuration file");
 	return 0;
 }
 
@@ -76,12 +77,13 @@ check_directory(const char *path, struct err *e)
 	else
 		dir[slash == path ? 1 : slash - path] = '\0';
 	if (stat(dir, &st) == -1)
-		r = err_set(e, -errno, "its directory can't be looked at: %s", strerror(errno));
+		r = err_set(e, -errno, "cannot access its directory: %s", strerror(errno));
 	else if ((st.st_mode & 022) && !(st.st_mode & S_ISVTX))
-		r = err_set(e, -EPERM, "others may write to its directory; chmod go-w %s", dir);
-	else if (st.st_uid != 0 && st.st_uid != geteuid())
 		r = err_set(
-		    e, -EPERM, "its directory belongs to user %ju; chown it", (uintmax_t)st.st_uid);
+		    e, -EPERM, "its directory is writable by others; run chmod go-w %s", dir);
+	else if (st.st_uid != 0 && st.st_uid != geteuid())
+		r = err_set(e, -EPERM, "its directory is owned by user %ju; fix it with chown",
+		    (uintmax_t)st.st_uid);
 	mem_free(dir);
 	return r;
 }
@@ -92,11 +94,10 @@ check_trust(const char *path, const struct stat *st, struct err *e)
 {
 	if (st->st_uid != 0 && st->st_uid != geteuid())
 		return err_set(e, -EPERM,
-		    "belongs to user %ju; chown it to root or to the user "
-		    "that brood runs as",
+		    "is owned by user %ju; chown it to root or to the user that brood runs as",
 		    (uintmax_t)st->st_uid);
 	if (st->st_mode & 022)
-		return err_set(e, -EPERM, "may be written by others (mode %04o); chmod go-w %s",
+		return err_set(e, -EPERM, "is writable by others (mode %04o); run chmod go-w %s",
 		    (unsigned)st->st_mode & 07777, path);
 	return check_directory(path, e);
 }
@@ -113,7 +114,7 @@ open_path(const char *path, int *ret_fd, struct err *e)
 	else
 		fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
 	if (fd == -1)
-		return err_set(e, -errno, "can't be read: %s", strerror(errno));
+		return err_set(e, -errno, "cannot be read: %s", strerror(errno));
 	*ret_fd = fd;
 	return 0;
 }
@@ -131,7 +132,7 @@ read_whole(int fd, const struct stat *before, char *data, struct err *e)
 		if (n == -1 && errno == EINTR)
 			continue;
 		if (n == -1)
-			return err_set(e, -errno, "can't be read: %s", strerror(errno));
+			return err_set(e, -errno, "cannot be read: %s", strerror(errno));
 		len += (size_t)n;
 		if (n == 0 || len > size)
 			break;
@@ -139,7 +140,7 @@ read_whole(int fd, const struct stat *before, char *data, struct err *e)
 	if (len != size || fstat(fd, &after) == -1 || after.st_size != before->st_size ||
 	    after.st_mtim.tv_sec != before->st_mtim.tv_sec ||
 	    after.st_mtim.tv_nsec != before->st_mtim.tv_nsec)
-		return err_set(e, -EAGAIN, "was changed while it was read; try again");
+		return err_set(e, -EAGAIN, "changed while it was being read; try again");
 	data[len] = '\0';
 	return 0;
 }
@@ -155,7 +156,7 @@ file_read(const char *path, bool check_owner, char **ret_data, size_t *ret_len, 
 	r = open_path(path, &fd, e);
 	if (r)
 		return r;
-	r = fstat(fd, &st) == -1 ? err_set(e, -errno, "can't be read: %s", strerror(errno))
+	r = fstat(fd, &st) == -1 ? err_set(e, -errno, "cannot be read: %s", strerror(errno))
 	                         : check_kind(&st, e);
 	/* A memory file has no name and mode 0777: only who has the descriptor can write it. */
 	if (r == 0 && check_owner && st.st_nlink > 0)

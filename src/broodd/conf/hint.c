@@ -90,19 +90,19 @@ conf_add_hint(const char *value, struct str *out)
 
 	if (at) {
 		str_addf(
-		    out, "a comment stands on its own line: write %.*s", (int)(at - value), value);
+		    out, "a comment stands alone on its line; use %.*s", (int)(at - value), value);
 	} else if (find_odd_blank(value)) {
-		str_add(out, "a no-break space is part of it: type an ordinary one, or none");
+		str_add(out, "the value contains a no-break space; replace or remove it");
 	} else if (len >= 2 && (value[0] == '"' || value[0] == '\'') &&
 	           value[len - 1] == value[0]) {
 		str_addf(
-		    out, "the quotes are part of the value: write %.*s", (int)len - 2, value + 1);
+		    out, "the quotes are part of the value; use %.*s", (int)len - 2, value + 1);
 	} else if (value[0] == '~' && (value[1] == '\0' || value[1] == '/')) {
-		str_addf(out, "~ stands for nothing here: write ${HOME}%s", value + 1);
+		str_addf(out, "~ is not expanded; write ${HOME}%s", value + 1);
 	} else if ((at = find_variable(value))) {
 		len = name_length(at + 1);
-		str_addf(out, "a variable has braces: write %.*s${%.*s}%s", (int)(at - value),
-		    value, (int)len, at + 1, at + 1 + len);
+		str_addf(out, "variables need braces; use %.*s${%.*s}%s", (int)(at - value), value,
+		    (int)len, at + 1, at + 1 + len);
 	} else {
 		return false;
 	}
@@ -170,7 +170,7 @@ add_directory_hint(char *const *argv, struct str *out)
 {
 	bool goes_on = argv[1] && is_and(argv[2]) && argv[3];
 
-	str_addf(out, "cd is for a shell, and there is none: write directory = %s",
+	str_addf(out, "cd needs a shell, and commands run without one; use directory = %s",
 	    argv[1] ? argv[1] : "/path");
 	if (goes_on) {
 		str_add(out, " and command = ");
@@ -192,7 +192,7 @@ conf_add_command_hint(const struct conf_app *app, struct str *out)
 	}
 	if (len > 0 && argv[0][len] == '=') {
 		str_addf(out,
-		    "NAME=value before a command is for a shell: write %.*s = %s into [env:%s]",
+		    "NAME=value before a command needs a shell; put %.*s = %s in [env:%s]",
 		    (int)len, argv[0], argv[0] + len + 1, app->name);
 		if (argv[1]) {
 			str_add(out, ", and command = ");
@@ -201,24 +201,24 @@ conf_add_command_hint(const struct conf_app *app, struct str *out)
 		return true;
 	}
 	if (strcmp(argv[0], "exec") == 0 && argv[1]) {
-		str_add(out, "exec is for a shell, and there is none: write command = ");
+		str_add(out, "exec needs a shell, and commands run without one; use command = ");
 		add_words(out, argv + 1);
 		return true;
 	}
 	if (is_activation(argv)) {
-		str_add(out, "a virtual environment needs no activation: write command = ");
+		str_add(out, "a virtual environment does not need to be activated; use command = ");
 		add_command(out, argv);
 		return true;
 	}
 	for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++) {
 		if (strcmp(argv[0], words[i]) == 0) {
-			str_addf(out, "%s is for a shell: write command = %s -c 'COMMANDS'",
-			    words[i], shell_for(argv));
+			str_addf(out, "%s needs a shell; use command = %s -c 'COMMANDS'", words[i],
+			    shell_for(argv));
 			return true;
 		}
 	}
 	if (!argv[1] && strchr(argv[0], ' ')) {
-		str_addf(out, "the quotes make it one word: write command = %s", argv[0]);
+		str_addf(out, "the quotes make it a single word; use command = %s", argv[0]);
 		return true;
 	}
 	return conf_add_hint(argv[0], out);
@@ -265,8 +265,8 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 
 	if (text[0] == '[' && strchr("\"'", text[1 + strspn(text + 1, " \t")])) {
 		load_warning(l, &at,
-		    "command: brackets and commas are part of the words here; write the words of "
-		    "this list with blanks between them");
+		    "command: list syntax is not supported, so brackets and commas become part of "
+		    "the arguments; separate arguments with spaces");
 		return;
 	}
 	/* No program has such a name, and conf_add_command_hint() says what to write. */
@@ -279,8 +279,8 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 			continue;
 		if (*word == '#') {
 			load_warning(l, &at,
-			    "command: the program gets \"%.40s\" as arguments; a comment stands on its "
-			    "own line",
+			    "command: \"%.40s\" is passed to the program as arguments; move a "
+			    "comment to its own line",
 			    word);
 			return;
 		}
@@ -288,8 +288,8 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 			continue;
 		quote_add_word(&quoted, text);
 		load_warning(l, &at,
-		    "command: the program gets \"%.*s\" as an argument, since there is no shell; to "
-		    "have one, write command = %s -c %s; if it is meant, put it in quotes",
+		    "command: \"%.*s\" is passed as an argument because there is no shell; for a "
+		    "shell, use command = %s -c %s; to pass it literally, put it in quotes",
 		    (int)(end - word), word, strstr(text, "source ") ? "bash" : "sh",
 		    str_text(&quoted));
 		str_free(&quoted);
@@ -298,7 +298,7 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 	word = find_odd_blank(text);
 	if (word) {
 		at.col = e->value_at.col + (unsigned)(word - text);
-		load_warning(
-		    l, &at, "command: a no-break space does not part words; type an ordinary one");
+		load_warning(l, &at,
+		    "command: a no-break space does not separate arguments; use a regular space");
 	}
 }

@@ -80,7 +80,7 @@ include_pattern(struct load *l, const struct raw_entry *entry, const char *patte
 		l->no_memory = true;
 	else if (r == GLOB_ABORTED)
 		load_error(
-		    l, &entry->value_at, "include = %s: the directory can't be read", entry->value);
+		    l, &entry->value_at, "include = %s: cannot read the directory", entry->value);
 	if (r == 0) {
 		/* In the order of bytes whatever the locale: the order of apps is seen. */
 		qsort(found.gl_pathv, found.gl_pathc, sizeof(*found.gl_pathv), by_bytes);
@@ -112,7 +112,7 @@ include_files(struct load *l, const struct raw_entry *entry)
 	int r;
 
 	if (entry->at.file->depth >= INCLUDE_DEPTH_MAX) {
-		load_error(l, &entry->value_at, "include = %s: more than %d files deep",
+		load_error(l, &entry->value_at, "include = %s: nested more than %d levels deep",
 		    entry->value, INCLUDE_DEPTH_MAX);
 		return;
 	}
@@ -124,7 +124,7 @@ include_files(struct load *l, const struct raw_entry *entry)
 		load_error(l, &entry->value_at, "include = %s: %s", entry->value, e.text);
 	else if (path.len == 0)
 		load_error(
-		    l, &entry->value_at, "include names no file; write include = conf.d/*.conf");
+		    l, &entry->value_at, "include needs a path, such as include = conf.d/*.conf");
 	else if (strpbrk(path.data, GLOB_CHARS))
 		include_pattern(l, entry, path.data);
 	else

@@ -78,7 +78,7 @@ parse_codes(const struct value *v)
 		r = each_range(v->text, 255, take_codes, codes);
 	if (r == -EINVAL)
 		return value_error(
-		    v, "write none, or exit codes such as 0,3,64-78; they go from 0 to 255");
+		    v, "expected none, or exit codes from 0 to 255 such as 0,3,64-78");
 	if (r == 0)
 		memcpy(app->no_restart_codes, codes, sizeof(codes));
 	return r;
@@ -122,7 +122,7 @@ parse_affinity(const struct value *v)
 	if (strcmp(v->text, "auto") != 0)
 		r = each_range(v->text, CPUS_MAX - 1, take_nothing, NULL);
 	if (r == -EINVAL)
-		return value_error(v, "write auto, or CPUs such as 0-3,8");
+		return value_error(v, "expected auto, or a CPU list such as 0-3,8");
 	return r ? r : set_text(&app->cpu_affinity, v->text);
 }
 

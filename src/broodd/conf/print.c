@@ -156,39 +156,35 @@ sample_keys(enum section_kind section, struct str *out)
 void
 conf_print_sample(struct str *out)
 {
-	add_comment(out,
-	    "brood.conf: sample configuration of broodd(8). brood.conf(5) explains all of "
-	    "it.");
+	add_comment(
+	    out, "brood.conf: sample configuration for broodd(8). See brood.conf(5) for details.");
 	str_add(out, "#\n");
-	add_comment(out,
-	    "A line that begins with # or ; is a comment; there are none behind a value. "
-	    "A key that is commented out shows its default, or an example where it has none. Times "
-	    "are "
-	    "500ms, 30s, 5m, 2h; sizes 512K, 64M, 2G. ${VAR} and ${VAR:-default} are taken from "
-	    "the "
-	    "environment when the file is loaded, $$ is a dollar; %(slot), %(app) and "
-	    "%(generation) in "
-	    "a command or a variable are filled in when a worker starts.");
+	add_comment(
+	    out, "Lines that start with # or ; are comments; inline comments are not supported. A "
+	         "commented-out key shows its default, or an example if it has none. Durations "
+	         "look like 500ms, 30s, 5m or 2h, and sizes like 512K, 64M or 2G. ${VAR} and "
+	         "${VAR:-default} expand to environment variables when the file is loaded; $$ is a "
+	         "literal dollar sign. In a command or variable, %(slot), %(app) and %(generation) "
+	         "expand when a worker starts.");
 	str_add(out, "#\n");
-	add_comment(out,
-	    "Check it with \"broodd -t\", see what was understood with \"broodd -T\", apply "
-	    "it with \"brood reload\".");
+	add_comment(out, "Check this file with \"broodd -t\", print the effective settings with "
+	                 "\"broodd -T\", and apply it with \"brood reload\".");
 	str_add(out, "\n[master]\n");
 	sample_keys(SECTION_MASTER, out);
 	str_add(out, "\n");
-	add_comment(out, "One section for each app. This one runs the built-in hello.");
+	add_comment(out, "Each app has its own section. This one runs the built-in demo server.");
 	str_add(out, "[app:hello]\n");
 	sample_keys(SECTION_APP, out);
 	str_add(out, "\n");
-	add_comment(out,
-	    "Further variables for the workers of the app of that name. A value in double "
-	    "quotes may hold \\n, \\t, \\\" and \\\\.");
+	add_comment(out, "Environment variables for the app of the same name. Double-quoted values "
+	                 "may contain \\n, \\t, \\\" and \\\\.");
 	str_add(out, "#[env:hello]\n#GREETING = hello from slot %(slot)\n\n");
-	add_comment(out, "A program that is told what happens. There may be several.");
+	add_comment(out, "A hook runs a command on certain events, for example to send an alert. "
+	                 "You can define several.");
 	str_add(out, "#[hook:tell]\n");
 	sample_keys(SECTION_HOOK, out);
 	str_add(out, "\n");
-	add_comment(out, "A page that shows what runs, and numbers for programs that watch it.");
+	add_comment(out, "The status page, Prometheus metrics and health check endpoints.");
 	str_add(out, "#[http]\n");
 	sample_keys(SECTION_HTTP, out);
 }

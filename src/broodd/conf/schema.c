@@ -104,324 +104,328 @@ static const char *const hook_events[] = {[HOOK_ON_DIED] = "died",
 const struct key schema[] = {
     {.section = SECTION_MASTER, .name = "include", .type = &type_include, .repeats = true,
 	.raw = true, .sample = "conf.d/*.conf",
-	.help = "More files, read at this place in the order of their names. A path is relative to "
-		"this file. Also allowed before the first section. Repeats."},
+	.help = "Read more configuration files here, in name order. Paths are relative to this "
+		"file. May be repeated, and may appear before the first section."},
     {IN_MASTER(name), .name = "name", .type = &type_name, .fixed = true, .sample = "brood",
-	.help = "Name of this instance, as in \"brood -i NAME status\". Without it the file's name "
-		"less \".conf\"."},
+	.help = "Name of this instance, as in \"brood -i NAME status\". Defaults to the file "
+		"name without \".conf\"."},
     {IN_MASTER(run_dir), .name = "run_dir", .type = &type_path, .fixed = true,
 	.sample = "/run/brood",
-	.help = "Directory of the control socket and the lock. Without it /run/brood for root and "
-		"$XDG_RUNTIME_DIR/brood for others."},
+	.help = "Directory for the control socket and lock file. Defaults to /run/brood for root "
+		"and $XDG_RUNTIME_DIR/brood for other users."},
     {IN_MASTER(control_group), .name = "control_group", .type = &type_text, .fixed = true,
 	.sample = "adm",
-	.help = "Group whose members may control this instance, except for \"brood env\", config, "
-		"kill and upgrade. Without it only root and the owner may."},
+	.help = "Group whose members may control this instance, except for \"brood env\", "
+		"config, kill and upgrade. By default only root and the owner have access."},
     {.section = SECTION_MASTER, .name = "log", .type = &type_log, .def = "inherit",
-	.help = "Where the master's own words go: inherit (standard error), none or file:PATH."},
+	.help = "Destination of the master's log: inherit (standard error), none or file:PATH."},
     {IN_MASTER(log_rotation), .name = "log_rotate", .type = &type_rotation, .def = "auto",
-	.help = "When a log file is put aside and a new one begun: at a size (50M), hourly, daily, "
-		"weekly, at both (50M daily), or no. auto: 50M for the file that brood chooses in "
-		"the background, no for others."},
+	.help = "Log rotation: by size (50M), by time (hourly, daily or weekly), both (50M "
+		"daily), or no. auto rotates the default log file of a background master at 50M, "
+		"and no other files."},
     {IN_MASTER(log_rotation.keep), .name = "log_keep", .type = &type_count, .max = ROTATION_KEEP_MAX,
 	.def = "10",
-	.help = "How many full log files are kept."},
+	.help = "Number of rotated log files to keep."},
     {IN_MASTER(log_rotation.compress), .name = "log_compress", .type = &type_bool, .def = "yes",
-	.help = "Whether gzip makes full log files small."},
+	.help = "Compress rotated log files with gzip."},
     {IN_MASTER(log_level), .name = "log_level", .type = &type_choice, .choices = log_levels,
-	.def = "info", .help = "The least important lines to write: error, warn, info or debug."},
+	.def = "info", .help = "Minimum level to log: error, warn, info or debug."},
     {IN_MASTER(log_format), .name = "log_format", .type = &type_choice, .choices = log_formats,
-	.def = "text", .help = "text for people, logfmt or json for machines."},
+	.def = "text", .help = "Format of the master's log: text, logfmt or json."},
     {IN_MASTER(exit_when), .name = "exit_when", .type = &type_choice, .choices = exit_whens,
 	.def = "never",
-	.help = "When the master ends by itself: never, all-failed (each slot gave up), any-failed "
-		"(each slot of one app did) or all-exited. Under \"brood run\" and as PID 1 the default is "
-		"all-failed."},
+	.help = "When the master exits on its own: never, all-failed (every slot gave up), "
+		"any-failed (every slot of one app gave up) or all-exited. Defaults to "
+		"all-failed under \"brood run\" and as PID 1."},
 
     {IN_APP(argv), .name = "command", .type = &type_argv, .raw = true,
 	.sample = "/usr/bin/node server.js --port %(slot)",
-	.help = "Program and arguments, quoted as in a shell but never given to one. Without it the "
-		"built-in brood-hello."},
+	.help = "Program and arguments. Shell quoting works, but no shell is run. Defaults to "
+		"the built-in brood-hello."},
     {IN_APP(directory), .name = "directory", .type = &type_text, .sample = "/srv/web",
-	.help = "Working directory of the workers. Without it the master's own."},
+	.help = "Working directory of the workers. Defaults to the master's."},
     {IN_APP(inherit_env), .name = "inherit_env", .type = &type_bool, .def = "no",
-	.help = "Whether workers get the whole environment of the master. With no they get PATH, "
-		"HOME, LANG, TZ and the like, and what this file names."},
+	.help = "Pass the master's entire environment to the workers. With no, they get only "
+		"basics such as PATH, HOME, LANG and TZ, plus the variables set in this file."},
     {.section = SECTION_APP, .name = "env_file", .type = &type_env_file, .sample = "web.env",
-	.help = "File of NAME=VALUE lines for the workers' environment, read at each load. A path "
-		"is relative to this file. Variables of [env:NAME] win."},
+	.help = "File of NAME=VALUE environment variables, reread on every reload. The path is "
+		"relative to this file. Variables in [env:NAME] take precedence."},
     {.section = SECTION_APP, .name = "dotenv", .type = &type_dotenv, .sample = ".env",
-	.help = "The same for a file as dotenv, docker compose and foreman have it: with comments "
-		"behind values, blanks around \"=\", and quotes that may go on over several lines."},
+	.help = "Like env_file, but in the .env format of dotenv, Docker Compose and foreman, "
+		"which allows inline comments, spaces around \"=\" and multiline quoted values."},
     {IN_APP(user), .name = "user", .type = &type_text, .sample = "www-data",
-	.help = "User that workers run as. Without it the master's own; only root can change it."},
+	.help = "User to run the workers as (requires root). Defaults to the master's user."},
     {IN_APP(group), .name = "group", .type = &type_text, .sample = "www-data",
-	.help = "Group that workers run as. Without it the user's own."},
+	.help = "Group to run the workers as. Defaults to the user's primary group."},
     {IN_APP(umask), .name = "umask", .type = &type_octal, .sample = "0027",
-	.help = "File mode mask of the workers, octal. Without it the master's own."},
+	.help = "File mode creation mask of the workers, in octal. Defaults to the master's."},
     {IN_APP(limit_nofile), .name = "limit_nofile", .type = &type_limit, .min = 16,
 	.max = UINT64_C(1) << 30, .sample = "65536",
-	.help = "How many descriptors a worker may have open; 65536+ raises the master's own limit to "
-		"that and never lowers it. Without it the master's own limit."},
+	.help = "Maximum number of open files per worker. 65536+ means at least 65536: a higher "
+		"inherited limit is kept. Defaults to the master's limit."},
     {IN_APP(limit_core), .name = "limit_core", .type = &type_bytes, .min = 0,
 	.max = UINT64_C(1) << 50, .sample = "unlimited",
-	.help = "How large a worker's core file may get; 0 for none, or unlimited. Without it the "
-		"master's own limit."},
+	.help = "Maximum size of a worker's core dump: a size, 0 to disable, or unlimited. "
+		"Defaults to the master's limit."},
     {IN_APP(nice), .name = "nice", .type = &type_integer, .min = 20, .max = 19, .sample = "5",
-	.help = "Scheduling priority of the workers, from -20 (first) to 19 (last)."},
+	.help = "Scheduling priority of the workers, from -20 (highest) to 19 (lowest)."},
     {IN_APP(cpu_affinity), .name = "cpu_affinity", .type = &type_affinity, .sample = "auto",
-	.help = "CPUs that workers may use: auto (one for each slot, in turn) or a list such as "
-		"0-3,8. Without it the master's own."},
+	.help = "CPUs the workers may run on: auto (one per slot, round-robin) or a list such as "
+		"0-3,8. Defaults to the master's."},
     {IN_APP(oom_score_adj), .name = "oom_score_adj", .type = &type_integer, .min = 1000,
 	.max = 1000, .sample = "100",
-	.help = "How likely the kernel is to kill a worker when memory runs out, from -1000 (never) "
-		"to 1000."},
+	.help = "How likely the kernel's OOM killer is to choose a worker, from -1000 (never) to "
+		"1000."},
     {IN_APP(no_new_privs), .name = "no_new_privs", .type = &type_bool, .def = "yes",
-	.help = "Whether set-user-id programs have no effect for workers."},
+	.help = "Prevent workers from gaining privileges through setuid programs such as sudo."},
     {IN_APP(ignore_sigpipe), .name = "ignore_sigpipe", .type = &type_bool, .def = "no",
-	.help = "Whether workers start with SIGPIPE ignored, as systemd services do."},
+	.help = "Start workers with SIGPIPE ignored, as systemd does."},
     {IN_APP(input), .name = "stdin", .type = &type_choice, .choices = inputs, .def = "empty",
-	.help = "What workers find on standard input: empty (it ends at once) or open (it never ends, "
-		"for programs that run until it does, such as bundlers that watch files)."},
+	.help = "The workers' standard input: empty (immediate end of file) or open (never "
+		"closes, for programs that exit when it does, such as bundlers in watch mode)."},
     {.section = SECTION_APP, .name = "workers", .type = &type_workers, .def = "auto",
-	.help = "Number of workers: auto (as many as there are CPUs to use), auto*2, auto-1 or a "
-		"number. 0 pauses the app. detect is auto for a program that takes its sockets from "
-		"brood, and 1 for any other. 2-8 follows the load. Without it the number in the "
-		"variable WEB_CONCURRENCY, if that is set."},
+	.help = "Number of workers: a number, auto (one per available CPU), auto*2 or auto-1. 0 "
+		"pauses the app. A range such as 2-8 scales with the load. detect means auto if "
+		"the program gets its sockets from brood, and 1 otherwise. If this key is not "
+		"set, WEB_CONCURRENCY is used when present."},
     {IN_APP(autostart), .name = "autostart", .type = &type_bool, .def = "yes",
-	.help = "Whether the workers start with the master. With no the app is stopped until "
-		"`brood start APP`."},
+	.help = "Start the app when the master starts. With no, it stays stopped until `brood "
+		"start APP`."},
     {.section = SECTION_APP, .name = "listen", .type = &type_listen, .repeats = true,
 	.sample = "127.0.0.1:8080",
-	.help = "Address to serve: HOST:PORT, [V6]:PORT, *:PORT (all addresses, IPv4 and IPv6), "
-		"unix:/PATH?mode=0660&owner=USER&group=GROUP or udp:HOST:PORT; with ?backlog=N, "
-		"?name=NAME and ?as=PORT (the port that the program itself asks for). Repeats. none: "
-		"the app serves no address."},
+	.help = "Address to listen on: HOST:PORT, [V6]:PORT, *:PORT (all interfaces, IPv4 and "
+		"IPv6), unix:/PATH?mode=0660&owner=USER&group=GROUP, udp:HOST:PORT, or none. "
+		"Options: ?backlog=N, ?name=NAME and ?as=PORT (the port that the program asks "
+		"for). May be repeated."},
     {IN_APP(offer), .name = "offer", .type = &type_offer, .sample = "127.0.0.1:8080",
-	.help = "TCP address that is opened if it is free, and closed again if the program does not "
-		"take it (LISTEN_FDS). Only for apps without listen."},
+	.help = "TCP address to offer the program (LISTEN_FDS) if it is free. It is closed if "
+		"the program does not use it. Only for apps without listen."},
     {IN_APP(balance), .name = "balance", .type = &type_choice, .choices = balances, .def = "even",
 	.fixed = true,
-	.help = "How TCP connections are spread over the workers: even (in turn over those that "
-		"serve), sticky (by the client's address), cpu (by the CPU that got the packet), "
-		"kernel (the kernel's hash; see brood.conf(5) for its price), shared (one socket for "
-		"all) or dispatch (the master accepts and hands over)."},
+	.help = "Load balancing of TCP connections: even (round-robin over ready workers), "
+		"sticky (by client address), cpu (by the CPU that received the packet), kernel "
+		"(the kernel's hash; see brood.conf(5) for its drawbacks), shared (one socket "
+		"for all workers) or dispatch (the master accepts connections and passes them "
+		"on)."},
     {IN_APP(sockets), .name = "sockets", .type = &type_choice, .choices = sockets, .def = "auto",
-	.help = "With balance = even or cpu: whether each worker has a socket of its own (own), or two "
-		"neighbours share one (pairs), so that one of them takes what waits while the other is "
-		"blocked. auto means own."},
+	.help = "With balance = even or cpu: own gives each worker its own socket; pairs makes "
+		"two workers share one, so that either can accept while the other is blocked. "
+		"auto means own."},
     {IN_APP(take), .name = "take", .type = &type_choice, .choices = takes, .def = "auto",
-	.help = "How a worker gets its sockets: fds (from descriptor 3 on, LISTEN_FDS), stdin (the "
-		"first one as descriptor 0), node (its listen() asks the master, as in Node's "
-		"cluster) or bind (its own bind() gets the slot's socket). auto means node for "
-		"programs of Node's, else fds."},
+	.help = "How a worker gets its sockets: fds (inherited from descriptor 3 up, "
+		"LISTEN_FDS), stdin (the first socket as descriptor 0), node (through the "
+		"Node.js cluster protocol) or bind (its bind() call is intercepted). auto means "
+		"node for Node.js apps, and fds otherwise."},
     {IN_APP(nonblocking), .name = "nonblocking", .type = &type_choice, .choices = tristates,
 	.def = "auto", .fixed = true,
-	.help = "Whether the sockets are non-blocking when a worker gets them. auto means yes for "
-		"take = node and bind, else no."},
+	.help = "Pass the sockets to workers in non-blocking mode. auto means yes for take = "
+		"node and bind, and no otherwise."},
     {IN_APP(compat), .name = "compat", .type = &type_choice, .choices = compats, .def = "none",
-	.help = "The other master that the program was written for: pm2, einhorn, server-starter or "
-		"none. The program gets the variables and messages of that master."},
+	.help = "Emulate the environment variables and messages of another process manager: pm2, "
+		"einhorn, server-starter or none."},
     {IN_APP(relay), .name = "relay", .type = &type_choice, .choices = relays, .def = "none",
-	.help = "Which messages of a worker go on to the others of the app: none, or all that are "
-		"not for the master (as the cluster adapter of socket.io expects)."},
+	.help = "Which messages to relay from a worker to the app's other workers: none, or all "
+		"that are not addressed to the master (as the Socket.IO cluster adapter expects)."},
     {IN_APP(node_preload), .name = "node_preload", .type = &type_bool, .def = "yes",
-	.help = "With take = node: whether a small script of brood is loaded first, which ends "
-		"keep-alive connections by an answer when a worker drains."},
+	.help = "With take = node: preload a small script that closes keep-alive connections "
+		"gracefully when a worker drains."},
     {IN_APP(spares), .name = "spares", .type = &type_count, .max = CONF_WORKERS_MAX, .def = "0",
-	.help = "With take = node: how many additional workers wait, already started, to take the "
-		"place of one that dies."},
+	.help = "With take = node: number of standby workers to keep booted, ready to replace "
+		"one that crashes."},
     {.section = SECTION_APP, .name = "ready", .type = &type_ready, .def = "auto",
-	.help = "How a worker says that it is ready: notify (READY=1 to NOTIFY_SOCKET), channel, "
-		"fd:N (a line on descriptor N), delay:DURATION, tcp (it accepts a connection), "
-		"http:/PATH (it answers a request), exec:COMMAND (a command that asks it ends with 0, "
-		"such as exec:pg_isready), listening (take = node or bind: it has called listen()), or "
-		"auto: the first of notify, channel and listening, else it accepts a connection, or is "
-		"alive for a second."},
+	.help = "How to tell that a worker is ready: notify (it sends READY=1 to NOTIFY_SOCKET), "
+		"channel, fd:N (it writes a line to descriptor N), delay:DURATION, tcp (it "
+		"accepts a connection), http:/PATH (it answers a request), exec:COMMAND (a "
+		"command such as exec:pg_isready exits 0), listening (it calls listen(), with "
+		"take = node or bind), or auto. auto accepts notify, channel or listening, and "
+		"falls back to an accepted connection or one second of uptime."},
     {IN_APP(ready_timeout_ms), .name = "ready_timeout", .type = &type_duration, .min = 1 * MS,
-	.max = DAY, .def = "1m", .help = "How long a worker may take until it is ready."},
+	.max = DAY, .def = "1m", .help = "How long a worker may take to become ready."},
     {IN_APP(ready_assumed), .name = "ready_assumed", .type = &type_bool, .def = "no",
-	.help = "Whether a worker that is alive after ready_timeout counts as ready, although it has not "
-		"said so. With no its start has failed."},
+	.help = "Treat a worker as ready if it is still running after ready_timeout. With no, "
+		"its start fails."},
     {IN_APP(drain), .name = "drain", .type = &type_choice, .choices = drains, .def = "auto",
 	.help = "What the master does before stop_signal. auto: it waits for requests in flight, and "
 		"closes idle connections unless the program handles the signal. quiet: it closes "
 		"them in any case. self: it leaves everything to the program."},
     {IN_APP(drain_delay_ms), .name = "drain_delay", .type = &type_duration, .max = DAY,
 	.def = "0s",
-	.help = "How long a leaving worker goes on accepting before it is told to stop."},
+	.help = "How long a worker keeps accepting connections before it starts to drain."},
     {IN_APP(stop_signal), .name = "stop_signal", .type = &type_signal, .def = "TERM",
-	.help = "Signal that asks a worker to end. With compat = pm2 INT, with einhorn USR2, for "
-		"postgres INT."},
+	.help = "Signal that asks a worker to stop. Defaults to INT with compat = pm2 and for "
+		"postgres, and to USR2 with compat = einhorn."},
     {IN_APP(stop_group), .name = "stop_group", .type = &type_bool, .def = "no",
-	.help = "Whether that signal goes to all processes of the worker's process group, or to the "
-		"worker alone."},
+	.help = "Send the stop signal to the worker's entire process group instead of only the "
+		"worker."},
     {IN_APP(stop_timeout_ms), .name = "stop_timeout", .type = &type_duration, .max = DAY,
 	.def = "30s",
-	.help = "How long a worker may take to stop. It gets stop_signal in the first half."},
+	.help = "How long a worker may take to stop. stop_signal is sent within the first half "
+		"of this time."},
     {IN_APP(abort_signal), .name = "abort_signal", .type = &type_signal, .def = "ABRT",
-	.help = "Signal to a worker that did not end in stop_timeout; ABRT leaves a core file."},
+	.help = "Signal for a worker that is still running after stop_timeout. ABRT produces a "
+		"core dump."},
     {IN_APP(abort_timeout_ms), .name = "abort_timeout", .type = &type_duration, .max = DAY,
-	.def = "2s", .help = "Time for the core file; then KILL."},
+	.def = "2s", .help = "How long to wait for the core dump before sending KILL."},
     {IN_APP(restart), .name = "restart", .type = &type_choice, .choices = restarts,
 	.def = "always",
-	.help = "Which workers that ended by themselves are replaced: always, on-failure (a signal "
-		"or an exit code other than 0) or never."},
+	.help = "When to restart a worker that exits on its own: always, on-failure (after a "
+		"signal or a nonzero exit code) or never."},
     {IN_APP(no_restart_codes), .name = "no_restart_codes", .type = &type_codes, .def = "none",
-	.help = "Exit codes after which a worker is not replaced: a list such as 0,64-78."},
+	.help = "Exit codes that prevent a restart, such as 0,64-78."},
     {IN_APP(restart_delay_ms), .name = "restart_delay", .type = &type_duration, .min = 1 * MS,
 	.max = DAY, .def = "100ms",
-	.help = "First pause before a worker that died is started again; it doubles each time."},
+	.help = "Initial delay before restarting a crashed worker. It doubles after each crash."},
     {IN_APP(restart_delay_max_ms), .name = "restart_delay_max", .type = &type_duration,
 	.min = 1 * MS, .max = DAY, .def = "1m",
-	.help = "The longest pause after a worker died before it was ready."},
+	.help = "Maximum delay before restarting a worker that crashed during startup."},
     {.section = SECTION_APP, .name = "restart_limit", .type = &type_rate, .def = "10/1m",
-	.help = "How many workers may die before they are ready, within a time, until the slot gives "
-		"up; or none."},
+	.help = "Give up on a slot after this many failed starts within this period "
+		"(N/DURATION), or none."},
     {IN_APP(crash_burst), .name = "crash_burst", .type = &type_count, .max = 1000, .def = "5",
-	.help = "How many workers that were ready may die until there is a pause before the next "
-		"start."},
+	.help = "How many ready workers may crash before restarts are delayed."},
     {IN_APP(crash_refill_ms), .name = "crash_refill", .type = &type_duration, .min = 1 * MS,
 	.max = DAY, .def = "2s",
-	.help = "Time after which one more such death is allowed without a pause."},
+	.help = "Interval at which one more crash is allowed without a delay."},
     {IN_APP(min_uptime_ms), .name = "min_uptime", .type = &type_duration, .max = DAY, .def = "0s",
 	.sample = "1s",
 	.help = "A worker that dies within this time after it was ready counts as a failed start, "
 		"unless the app was serving clients. A reload waits this long (1s if 0) to see "
 		"whether the new release stays up."},
     {IN_APP(crash_limit), .name = "crash_limit", .type = &type_rate, .def = "none",
-	.help = "How many workers may die, before or after they were ready, within a time, until the "
-		"slot gives up, such as 5/10m; or none."},
+	.help = "Give up on a slot after this many crashes within this period, during startup or "
+		"later (such as 5/10m), or none."},
     {IN_APP(max_lifetime_ms), .name = "max_lifetime", .type = &type_duration, .max = 365 * DAY,
 	.def = "0s",
-	.help = "How long a worker may serve until a new one replaces it, one slot after the other. "
-		"The old one serves until the new one is ready. 0 means that there is no limit."},
+	.help = "Replace workers after this much uptime, one at a time. The old worker keeps "
+		"serving until the new one is ready. 0 means no limit."},
     {IN_APP(max_requests), .name = "max_requests", .type = &type_count, .max = 1000000000,
 	.def = "0",
-	.help = "How many requests a worker may serve until it is replaced in the same way, if the "
-		"program reports them. 0 means that there is no limit."},
+	.help = "Replace a worker gracefully after this many requests, if the program reports "
+		"them. 0 means no limit."},
     {IN_APP(max_memory), .name = "max_memory", .type = &type_size, .max = UINT64_C(1) << 40,
 	.def = "0",
-	.help = "How much memory a worker, with all processes that it has started, may use until it "
-		"is replaced in the same way, such as 600M. 0 means that there is no limit."},
+	.help = "Memory limit for a worker and its child processes, such as 600M. A worker that "
+		"exceeds it is replaced gracefully. 0 means no limit."},
     {IN_APP(max_memory_hard), .name = "max_memory_hard", .type = &type_size,
 	.max = UINT64_C(1) << 40, .def = "0",
-	.help = "A worker that uses more memory than this is killed at once. 0 means that there is "
-		"no limit."},
+	.help = "Hard memory limit: a worker that exceeds it is killed immediately. 0 means no "
+		"limit."},
     {IN_APP(schedule), .name = "schedule", .type = &type_times, .def = "none",
-	.help = "Times at which a job runs, to its end: minute, hour, day of the month, month and day "
-		"of the week, as in crontab(5), such as 0 3 * * *; @hourly, @daily, @weekly, @monthly "
-		"or @yearly; every 15m; or none."},
+	.help = "Run the app as a cron job: five crontab(5) fields such as 0 3 * * *; @hourly, "
+		"@daily, @weekly, @monthly or @yearly; an interval such as every 15m; or none."},
     {IN_APP(overlap), .name = "overlap", .type = &type_choice, .choices = overlaps, .def = "skip",
-	.help = "What happens when the time comes while the last run goes on: skip, queue (it runs "
-		"afterwards) or replace (the last run is stopped first)."},
+	.help = "What to do if the previous run is still in progress: skip, queue (run "
+		"afterward) or replace (stop the previous run first)."},
     {IN_APP(missed), .name = "missed", .type = &type_choice, .choices = misseds, .def = "run",
-	.help = "What happens when a time has passed while the machine was suspended: run (once) or "
+	.help = "What to do about runs missed while the machine was suspended: run (once) or "
 		"skip."},
     {IN_APP(jitter_ms), .name = "jitter", .type = &type_duration, .max = DAY, .def = "0s",
-	.help = "A random delay of up to this time, so that not all machines begin at once."},
+	.help = "Delay each run by a random time up to this value, so that machines do not all "
+		"start at once."},
     {IN_APP(timeout_ms), .name = "timeout", .type = &type_duration, .max = 366 * DAY, .def = "0s",
-	.help = "How long a run may take until it is stopped. 0 means for ever."},
+	.help = "Stop a run that takes longer than this. 0 means no limit."},
     {IN_APP(restart_at), .name = "restart_at", .type = &type_times, .def = "none",
-	.help = "Times at which each worker is replaced by a new one, as schedule has them; or none."},
+	.help = "Replace all workers at these times (same syntax as schedule), or none."},
     {IN_APP(after), .name = "after", .type = &type_names, .def = "none",
-	.help = "Apps that come first: this one starts when each of them is ready or done, and stops "
-		"before them. Several names; or none."},
+	.help = "Apps that this one depends on, or none. It starts once they are all ready or "
+		"done, and stops before them."},
     {IN_APP(release), .name = "release", .type = &type_argv, .raw = true,
 	.sample = "python3 manage.py migrate",
-	.help = "A command that runs once before the first start and before each rollout, such as the "
-		"migration of a database. If it fails, the workers that run stay."},
+	.help = "Command to run once before the first start and before each rollout, such as a "
+		"database migration. If it fails, the current workers keep running."},
     {IN_APP(release_timeout_ms), .name = "release_timeout", .type = &type_duration, .min = 1 * MS,
 	.max = 7 * DAY, .def = "10m",
-	.help = "When that command has run for so long, it is stopped, and has failed."},
+	.help = "Stop the release command and treat it as failed if it takes longer than this."},
     {IN_APP(max_surge), .name = "max_surge", .type = &type_count, .max = CONF_WORKERS_MAX,
-	.def = "1", .help = "How many workers more than usual there may be during a rollout."},
+	.def = "1", .help = "Maximum number of extra workers during a rollout."},
     {IN_APP(max_unavailable), .name = "max_unavailable", .type = &type_count,
 	.max = CONF_WORKERS_MAX, .def = "0",
-	.help = "How many workers less than usual may be ready during a rollout."},
+	.help = "Maximum number of workers that may be unavailable during a rollout."},
     {IN_APP(probation_ms), .name = "probation", .type = &type_duration, .max = 7 * DAY, .def = "0s",
-	.help = "How long the workers of a rollout have to serve until it has succeeded. If one of them "
-		"dies before that, the old ones come back."},
+	.help = "How long new workers must stay healthy before a rollout succeeds. A failure "
+		"during this time rolls it back."},
     {IN_APP(handover), .name = "handover", .type = &type_choice, .choices = handovers,
 	.def = "beside",
-	.help = "When a worker that is replaced goes: beside (it serves until the new one is ready), "
-		"after (its process has ended before the new one starts) or auto (after, for "
-		"programs that serve no port). For databases after."},
+	.help = "When the old worker stops: beside (once the new one is ready), after (before "
+		"the new one starts) or auto (after, for programs that serve no port). Use after "
+		"for databases."},
     {IN_APP(max_generations), .name = "max_generations", .type = &type_count, .min = 2,
 	.max = CONF_GENERATIONS_MAX, .def = "2",
-	.help = "How many generations may run at a time. A rollout that would make one more waits "
-		"until the oldest has ended."},
+	.help = "Maximum number of generations running at once. Further rollouts wait until the "
+		"oldest has exited."},
     {.section = SECTION_APP, .name = "watch", .type = &type_patterns, .def = "none",
-	.help = "Files below the app's directory after whose change new workers start: auto (source "
-		"code of interpreted languages), or patterns such as *.py templates !dist; or none."},
+	.help = "Reload when these files in the app's directory change: auto (source files of "
+		"interpreted languages), patterns such as *.py templates !dist, or none."},
     {IN_APP(stall_after_ms), .name = "stall_after", .type = &type_duration, .min = 1 * MS,
 	.max = 10 * SECONDS, .def = "3ms",
-	.help = "How long connections may wait for a worker that takes none, until new ones go to "
+	.help = "How long a worker may leave connections queued before new ones are sent to "
 		"other workers."},
     {IN_APP(watchdog_ms), .name = "watchdog", .type = &type_duration, .max = DAY, .def = "0s",
-	.help = "How long a worker may take no connections though some wait, or leave the master's "
-		"pings unanswered, until it is replaced by force. 0 means that there is no limit."},
+	.help = "Forcibly replace a worker that ignores queued connections or the master's pings "
+		"for this long. 0 means no limit."},
     {.section = SECTION_APP, .name = "probe", .type = &type_probe, .def = "none",
-	.help = "A health probe of each ready worker: http:/PATH, answered well by a status of 200 "
-		"to 399; exec:COMMAND, which ends with 0 if the worker is well; or none."},
+	.help = "Health check for each ready worker: http:/PATH (healthy if the status is 200 to "
+		"399), exec:COMMAND (healthy if it exits 0), or none."},
     {IN_APP(probe_interval_ms), .name = "probe_interval", .type = &type_duration,
 	.min = 100 * MS, .max = DAY, .def = "10s",
-	.help = "Time between two health probes of a worker."},
+	.help = "Interval between health checks of a worker."},
     {IN_APP(probe_timeout_ms), .name = "probe_timeout", .type = &type_duration, .min = 1 * MS,
 	.max = 3600 * SECONDS, .def = "5s",
-	.help = "How long the answer to a health probe may take."},
+	.help = "Timeout for a single health check."},
     {IN_APP(probe_failures), .name = "probe_failures", .type = &type_count, .min = 1, .max = 1000,
 	.def = "3",
-	.help = "After how many failed health probes in a row a worker is replaced, gracefully."},
+	.help = "Replace a worker gracefully after this many consecutive failed health checks."},
     {IN_APP(message_max), .name = "message_max", .type = &type_size, .min = KIB,
-	.max = 16 * KIB * KIB, .def = "64K", .help = "The longest message on a worker's channel."},
+	.max = 16 * KIB * KIB, .def = "64K", .help = "Maximum size of a message on a worker's channel."},
     {IN_APP(orphans), .name = "orphans", .type = &type_choice, .choices = orphans, .def = "leave",
-	.help = "What workers do when the master is killed: leave, or keep serving until another master "
-		"has taken them over. Without it keep under \"brood start\" and the packaged unit."},
+	.help = "What workers do if the master is killed: leave (shut down) or keep (keep "
+		"serving until a new master takes over). Defaults to keep under \"brood start\" "
+		"and the packaged systemd unit."},
     {.section = SECTION_APP, .name = "log", .type = &type_log, .def = "inherit",
-	.help = "Where the workers' output goes: inherit (to the master's, line by line), pass (the "
-		"master's descriptors themselves; nothing for \"brood logs\"), none, syslog, journal or "
-		"file:PATH."},
+	.help = "Destination of the workers' output: inherit (the master's output, line by "
+		"line), pass (the master's descriptors directly, bypassing \"brood logs\"), "
+		"none, syslog, journal or file:PATH."},
     {IN_APP(log_lines), .name = "log_lines", .type = &type_choice, .choices = log_forms,
 	.def = "text",
-	.help = "Form of a line: text (behind time, app and slot), json (an object) or raw (only what "
-		"the worker wrote)."},
+	.help = "Format of log lines: text (prefixed with the time, app and slot), json (one "
+		"object per line) or raw (unchanged)."},
     {IN_APP(log_rotation), .name = "log_rotate", .type = &type_rotation, .def = "auto",
-	.help = "When a log file is put aside and a new one begun: at a size (50M), hourly, daily, "
-		"weekly, at both (50M daily), or no. auto: 50M for the file that brood chooses in "
-		"the background, no for others."},
+	.help = "Log rotation: by size (50M), by time (hourly, daily or weekly), both (50M "
+		"daily), or no. auto rotates the default log file of a background master at 50M, "
+		"and no other files."},
     {IN_APP(log_rotation.keep), .name = "log_keep", .type = &type_count, .max = ROTATION_KEEP_MAX,
 	.def = "10",
-	.help = "How many full log files are kept."},
+	.help = "Number of rotated log files to keep."},
     {IN_APP(log_rotation.compress), .name = "log_compress", .type = &type_bool, .def = "yes",
-	.help = "Whether gzip makes full log files small."},
+	.help = "Compress rotated log files with gzip."},
     {IN_APP(log_line_max), .name = "log_line_max", .type = &type_size, .min = 128,
-	.max = 1024 * KIB, .def = "16K", .help = "Longer lines of output are split and marked."},
+	.max = 1024 * KIB, .def = "16K", .help = "Maximum length of a log line. Longer lines are split and marked."},
     {IN_APP(log_overflow), .name = "log_overflow", .type = &type_choice, .choices = overflows,
 	.def = "block",
-	.help = "What happens to a worker that writes faster than its output is taken: block (it "
-		"waits) or drop (lines are lost and counted)."},
+	.help = "What to do when a worker writes faster than its output can be logged: block "
+		"(the worker waits) or drop (lines are discarded and counted)."},
     {IN_HOOK(on), .name = "on", .type = &type_choices, .choices = hook_events,
 	.sample = "died failed rollout-failed",
-	.help = "When it runs: died (a worker ended unexpectedly), failed (a slot was given up), "
-		"rollout-failed, rollout-done, stalled, recovered, or warning (all that `brood "
-		"events` marks as one). Several words."},
+	.help = "Events that trigger the hook, separated by spaces: died (a worker exited "
+		"unexpectedly), failed (a slot gave up), rollout-failed, rollout-done, stalled, "
+		"recovered, or warning (every warning in `brood events`)."},
     {IN_HOOK(argv), .name = "command", .type = &type_argv, .raw = true,
 	.sample = "mail -s trouble you@example.com",
-	.help = "The program. It reads the events from standard input, a line of JSON each."},
+	.help = "Command to run. It receives the events on standard input, one JSON object per "
+		"line."},
     {IN_HOOK(pause_ms), .name = "pause", .type = &type_duration, .max = DAY, .def = "10s",
-	.help = "Time from one start to the next, at least; the events of that time come together."},
+	.help = "Minimum interval between runs. Events that occur in between are batched."},
     {IN_HOOK(timeout_ms), .name = "timeout", .type = &type_duration, .min = 100 * MS, .max = DAY,
-	.def = "30s", .help = "When it has run for so long, it is killed."},
+	.def = "30s", .help = "Kill the command if it runs longer than this."},
     {IN_HTTP(listen), .name = "listen", .type = &type_offer, .sample = "127.0.0.1:9180",
-	.help = "TCP address of the page. There are also /metrics for Prometheus, /livez, /readyz "
-		"and /status.json."},
+	.help = "TCP address of the status page. It also serves /metrics for Prometheus, /livez, "
+		"/readyz and /status.json."},
     {IN_HTTP(hosts), .name = "hosts", .type = &type_text, .sample = "status.example.com",
-	.help = "Names by which clients may ask for it, separated by spaces. IP addresses, "
-		"localhost and the name of this machine always work."},
+	.help = "Host names that clients may use, separated by spaces. IP addresses, localhost "
+		"and this machine's name are always allowed."},
     {IN_HTTP(keep_history), .name = "keep_history", .type = &type_bool, .def = "no",
-	.help = "Whether the last hour is always there to be plotted. With no it begins when "
-		"somebody opens the page, and an idle master is left alone."},
+	.help = "Always record the last hour for the plots. With no, recording starts when "
+		"someone opens the page, so an idle master is never woken."},
 };
 /* clang-format on */
 const size_t schema_len = sizeof(schema) / sizeof(schema[0]);

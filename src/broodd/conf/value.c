@@ -34,7 +34,7 @@ explain(const struct value *v, const char *shown, struct str *text)
 	struct str hint = {0};
 
 	if (v->entry && hint_is_comment(shown)) {
-		str_add(text, " (a comment stands on its own line)");
+		str_add(text, " (a comment stands alone on its line)");
 	} else if (v->entry && !v->key->raw && conf_add_hint(shown, &hint)) {
 		str_reset(text);
 		str_add(text, str_text(&hint));
@@ -96,7 +96,7 @@ range_error(const struct value *v, void (*format)(uint64_t, char *, size_t))
 
 	format(v->key->min, least, sizeof(least));
 	format(v->key->max, most, sizeof(most));
-	return value_error(v, "out of range; it may be %s to %s", least, most);
+	return value_error(v, "out of range; must be from %s to %s", least, most);
 }
 
 static void
@@ -124,7 +124,8 @@ static int
 parse_name(const struct value *v)
 {
 	if (!name_is_valid(v->text))
-		return value_error(v, "no name; use 1 to 48 of A-Z a-z 0-9 _ . -");
+		return value_error(
+		    v, "not a valid name; use 1 to 48 characters from A-Z a-z 0-9 _ . -");
 	return parse_text(v);
 }
 
@@ -132,7 +133,7 @@ static int
 parse_path(const struct value *v)
 {
 	if (v->text[0] != '/')
-		return value_error(v, "the path must be absolute; write /%s", v->text);
+		return value_error(v, "the path must be absolute; use /%s", v->text);
 	return parse_text(v);
 }
 
@@ -148,7 +149,7 @@ parse_bool(const struct value *v)
 			return 0;
 		}
 	}
-	return value_error(v, "write yes or no");
+	return value_error(v, "expected yes or no");
 }
 
 static void
@@ -166,7 +167,7 @@ parse_ranged(const struct value *v, int (*parse)(const char *, uint64_t *),
 	int r = parse(v->text, &value);
 
 	if (r == -EINVAL)
-		return value_error(v, "write %s", example);
+		return value_error(v, "expected %s", example);
 	if (r || value < v->key->min || value > v->key->max)
 		return range_error(v, format);
 	*ret = value;
@@ -205,9 +206,9 @@ parse_integer(const struct value *v)
 	int r = units_parse_uint(v->text + negative, INT_MAX, &value);
 
 	if (r == -EINVAL || (negative && value == 0))
-		return value_error(v, "write a number such as 5 or -5");
+		return value_error(v, "expected a number such as 5 or -5");
 	if (r || value > (negative ? v->key->min : v->key->max))
-		return value_error(v, "out of range; it may be -%" PRIu64 " to %" PRIu64,
+		return value_error(v, "out of range; must be from -%" PRIu64 " to %" PRIu64,
 		    v->key->min, v->key->max);
 	*(int *)field(v) = negative ? -(int)value : (int)value;
 	return 0;
@@ -297,7 +298,7 @@ parse_limit(const struct value *v)
 		return -ENOMEM;
 	plain.text = number;
 	r = parse_ranged(&plain, parse_plain_uint, format_uint,
-	    "a number such as 65536, or 65536+ for no less than that", field(v));
+	    "a number such as 65536, or 65536+ for at least that many", field(v));
 	if (r == 0 && least)
 		*(uint64_t *)field(v) |= CONF_LIMIT_LEAST;
 	mem_free(number);
@@ -326,9 +327,9 @@ choice_error(const struct value *v, size_t n)
 	if (str_failed(&list))
 		r = -ENOMEM;
 	else if (near)
-		r = value_error(v, "did you mean %s? It may be %s", near, str_text(&list));
+		r = value_error(v, "did you mean %s? Expected %s", near, str_text(&list));
 	else
-		r = value_error(v, "write %s", str_text(&list));
+		r = value_error(v, "expected %s", str_text(&list));
 	str_free(&list);
 	return r;
 }
@@ -395,11 +396,11 @@ parse_octal(const struct value *v)
 	int mask = 0;
 
 	if (v->text[digits] != '\0' || digits < 3 || digits > 4)
-		return value_error(v, "write an octal mask such as 022 or 0027");
+		return value_error(v, "expected an octal mask such as 022 or 0027");
 	for (const char *c = v->text; *c != '\0'; c++)
 		mask = mask * 8 + (*c - '0');
 	if (mask > 0777)
-		return value_error(v, "out of range; it may be 000 to 0777");
+		return value_error(v, "out of range; must be from 000 to 0777");
 	*(int *)field(v) = mask;
 	return 0;
 }
@@ -420,10 +421,10 @@ parse_signal(const struct value *v)
 
 	if (sig < 0)
 		return value_error(
-		    v, "no signal; write a name or number such as TERM, QUIT or RTMIN+3");
+		    v, "unknown signal; expected a name or number such as TERM, QUIT or RTMIN+3");
 	if (sig == SIGSTOP || sig == SIGCONT || sig == SIGCHLD)
 		return value_error(
-		    v, "this signal ends no program; write one that does, such as TERM");
+		    v, "this signal does not terminate a program; use one that does, such as TERM");
 	*(int *)field(v) = sig;
 	return 0;
 }

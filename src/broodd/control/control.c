@@ -130,8 +130,7 @@ turn_away(struct control *ctl, int error)
 
 	fd_close(&ctl->spare_fd);
 	fd = accept4(ctl->fd, NULL, NULL, SOCK_CLOEXEC);
-	log_warn("control_refused", NULL, "control socket: %s: a client was turned away",
-	    strerror(error));
+	log_warn("control_refused", NULL, "control socket: %s: rejected a client", strerror(error));
 	if (fd < 0) {
 		(void)uv_poll_stop(ctl->poll);
 		(void)uv_timer_start(&ctl->retry, on_retry, RETRY_MS, 0);

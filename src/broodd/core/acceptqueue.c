@@ -73,7 +73,7 @@ allow_more(struct worker *last)
 
 		if (!w || w->state != WORKER_STALLED || w->serving.missed_ping || still_us(w) >= us)
 			continue;
-		stall_recover(w, "all workers looked stalled, so none is:");
+		stall_recover(w, "all workers appeared stalled, so none is treated as stalled:");
 		w->serving.queue_since_us = since_us; /* the queue may still stand still */
 	}
 }
@@ -124,7 +124,7 @@ look_at_own(struct worker *w, unsigned len)
 		return;
 	}
 	units_format_age_ms(still_us(w) / 1000, limit, sizeof(limit));
-	text_format(text, "takes no connection: %u wait for %s", len, limit);
+	text_format(text, "not accepting connections: %u queued for %s", len, limit);
 	stall_mark(w, false, text);
 }
 
@@ -279,8 +279,8 @@ look_at_fullness(struct app *a, const struct queue_sample *items, size_t len)
 		a->held_off = true;
 		steer_touch(a);
 		note_app(a, NOTE_HELD_OFF, true,
-		    "nobody serves and %u connections wait: new clients are held off, so that "
-		    "they try again",
+		    "no worker is ready and %u connections are queued; holding off new clients so "
+		    "that they retry",
 		    items[i].len);
 		return;
 	}

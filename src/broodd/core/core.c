@@ -201,7 +201,7 @@ configure_app(struct core *c, const struct core_target *t, struct request *r)
 			append_app(c, a);
 	} else if (a->wanted == APP_GO) {
 		/* The app was being removed, and is wanted again. */
-		request_settle_all(c, &a->going, &a->going_len, true, "configured again");
+		request_settle_all(c, &a->going, &a->going_len, true, "configuration changed");
 		kind = t->rests ? OP_RELOAD : OP_RESTART;
 		a->wanted = APP_REST;
 	}
@@ -213,7 +213,7 @@ configure_app(struct core *c, const struct core_target *t, struct request *r)
 		action_push(c, ACTION_FORGET)->launch = t->launch;
 		r->pending++;
 		request_settle(
-		    c, r, true, rc == -EBUSY ? "too many operations wait" : "out of memory");
+		    c, r, true, rc == -EBUSY ? "too many pending operations" : "out of memory");
 	}
 }
 
@@ -272,7 +272,7 @@ on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind ki
 		if (with_target)
 			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
 		request_reply_now(
-		    c, ev->request, REPLY_BUSY, "%s: too many operations wait", a->name);
+		    c, ev->request, REPLY_BUSY, "%s: too many pending operations", a->name);
 	} else if (args.under_way) {
 		rollout_take_back(a);
 	}
@@ -307,7 +307,7 @@ on_kill(struct core *c, const struct event *ev, struct app *a)
 	/* The answer first: who waits for it has asked for no progress. */
 	request_reply_now(c, ev->request, REPLY_DONE, "sent SIG%s to %s.%u, pid %d",
 	    signal_to_string(ev->kill.signal, name), a->name, ev->kill.slot, (int)w->pid);
-	note_worker(w, NOTE_SIGNAL_SENT, false, "SIG%s sent on an operator's word",
+	note_worker(w, NOTE_SIGNAL_SENT, false, "SIG%s sent by an operator",
 	    signal_to_string(ev->kill.signal, name));
 }
 
@@ -337,8 +337,7 @@ on_signal(struct core *c, const struct event *ev, struct app *a)
 	    "sent SIG%s to %u worker%s of %s", signal_to_string(ev->signal.signal, name), n,
 	    n == 1 ? "" : "s", a->name);
 	if (n > 0)
-		note_app(a, NOTE_SIGNAL_SENT, false,
-		    "SIG%s sent to %u worker%s on an operator's word",
+		note_app(a, NOTE_SIGNAL_SENT, false, "SIG%s sent to %u worker%s by an operator",
 		    signal_to_string(ev->signal.signal, name), n, n == 1 ? "" : "s");
 }
 
@@ -357,7 +356,7 @@ on_drain_all(struct core *c, const struct event *ev)
 		if (a->wanted == APP_GO || opqueue_add(a, kind, &args, r) == 0)
 			continue;
 		r->pending++;
-		request_settle(c, r, true, "too many operations wait, or out of memory");
+		request_settle(c, r, true, "too many pending operations, or out of memory");
 	}
 	request_settle(c, r, false, "");
 	return 0;
@@ -446,7 +445,7 @@ forgive_standstill(struct core *c)
 	act = action_push(c, ACTION_NOTE);
 	act->note.kind = NOTE_LATE;
 	act->note.bad = true;
-	text_format(act->text, "the master stood still for up to %.1f s: all deadlines start again",
+	text_format(act->text, "the master was suspended for up to %.1f s; restarting all timeouts",
 	    (double)gap_us / 1e6);
 }
 
@@ -525,7 +524,7 @@ remove_gone_apps(struct core *c)
 		struct app *a = *at;
 
 		if (a->wanted == APP_GO && !app_lives(a)) {
-			text_format(text, "%s is removed", a->name);
+			text_format(text, "%s was removed", a->name);
 			request_settle_all(c, &a->going, &a->going_len, false, text);
 		}
 		/* The memory of a process that survives KILL is still in use. */

@@ -100,15 +100,14 @@ describe_death(const struct worker *w, const struct death *d, char text[ACTION_T
 		    d->end.core_dumped ? " (core dumped)" : "");
 	else if (d->end.daemonised)
 		text_format(text,
-		    "exit %d, leaving a child behind: it put itself into the background; "
-		    "make it run in the foreground",
+		    "exit %d, but a child is still running: the program daemonized; make it run in "
+		    "the foreground",
 		    d->end.code);
 	else if (w->cause == CAUSE_PROTOCOL || left_for_fault(w))
-		text_format(
-		    text, "exit %d, its channel was closed: %s", d->end.code, w->replace_reason);
+		text_format(text, "exit %d after its channel was closed: %s", d->end.code,
+		    w->replace_reason);
 	else if (d->end.code < 0)
-		text_set(text,
-		    "ended; its exit status is not known, since another master had started it");
+		text_set(text, "exited with an unknown status (started by a previous master)");
 	else
 		text_format(text, "exit %d", d->end.code);
 }
@@ -142,7 +141,7 @@ describe_end(const struct worker *w, const struct death *d, char text[ACTION_TEX
 	if (ended_late(w, d)) {
 		units_format_duration_ms(
 		    w->generation->conf->stop_timeout_ms, limit, sizeof(limit));
-		text_format(text, "%s: it had not ended within stop_timeout = %s", how, limit);
+		text_format(text, "%s: it did not exit within stop_timeout = %s", how, limit);
 		return;
 	}
 	if (w->cause == CAUSE_LIMIT || (ended_for_fault(w) && !strstr(how, w->replace_reason)))
@@ -202,7 +201,7 @@ death_on_gone(struct worker *w)
 	if (!w->drain.leftovers_only)
 		return;
 	leave_unlink(w);
-	bury(w, "what it had left behind is gone");
+	bury(w, "its leftover processes have exited");
 	slot_on_left_gone(s);
 }
 

@@ -23,9 +23,9 @@ tell_lost_process(struct worker *w)
 		return;
 	w->oom_kills = w->oom_seen;
 	note_worker(w, NOTE_PROCESS_KILLED, true,
-	    "out of memory: the kernel has killed %" PRIu64
-	    " process%s that the worker had started; give the service, container or machine more memory, "
-	    "or start fewer of them at a time",
+	    "out of memory: the kernel killed %" PRIu64
+	    " child process%s of this worker; give the service, container or machine more memory, "
+	    "or run fewer at a time",
 	    n, n == 1 ? "" : "es");
 }
 

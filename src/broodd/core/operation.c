@@ -96,7 +96,7 @@ begin_scale(struct app *a, const struct op *op)
 
 	note_app(a, NOTE_SCALED, false, "%u -> %u workers%s%s%s", a->target_len, op->workers,
 	    op->automatic ? ": " : "", op->reason,
-	    splits_data ? ", each with data of its own: clients reach one or the other" : "");
+	    splits_data ? ", each with its own data, so clients will see different data" : "");
 	a->scaled = !op->automatic;
 	app_set_target(a, op->workers, a->generation);
 	if (a->wanted == APP_RUN)
@@ -120,8 +120,8 @@ begin_drain(struct app *a, const struct op *op)
 			continue;
 		s->drained = true;
 		note_slot(s, NOTE_DRAINED, false,
-		    "drained on an operator's word; `brood resume %s` brings it back", a->name);
-		slot_rest(s, CAUSE_OPERATOR, "drained on an operator's word", true);
+		    "drained by an operator; run `brood resume %s` to undo", a->name);
+		slot_rest(s, CAUSE_OPERATOR, "drained by an operator", true);
 		/* New connections wait at the twin socket, so that the queue of the old one comes to an end. */
 		s->seat = slot_other_seat(s, s->generation);
 	}
@@ -138,7 +138,7 @@ forget_drained(struct app *a, const struct op *op)
 		if (!s->drained || (op && !op_concerns(op, i)))
 			continue;
 		s->drained = false;
-		note_slot(s, NOTE_RESUMED, false, "not drained any more");
+		note_slot(s, NOTE_RESUMED, false, "no longer drained");
 	}
 }
 
@@ -201,9 +201,9 @@ begin_run(struct app *a)
 	char text[ACTION_TEXT_MAX];
 
 	if (a->wanted != APP_RUN)
-		text_format(text, "%s is stopped: `brood start %s` comes first", a->name, a->name);
+		text_format(text, "%s is stopped; run `brood start %s` first", a->name, a->name);
 	else if (schedule_runs(a))
-		text_format(text, "%s runs already", a->name);
+		text_format(text, "%s is already running", a->name);
 	else {
 		schedule_run(a, "run-now");
 		return;
@@ -220,9 +220,9 @@ begin_rollback(struct app *a, const struct op *op)
 	if (op->starting)
 		return;
 	if (!a->previous) {
-		opqueue_fail_head(a,
-		    "nothing to go back to: no rollout since the master started, or its addresses "
-		    "changed; `brood reload` takes over the configuration as it is now");
+		opqueue_fail_head(a, "nothing to roll back to: there has been no rollout since the "
+		                     "master started, or the addresses changed; run `brood reload` "
+		                     "to load the current configuration");
 		return;
 	}
 	app_note_asked(a, a->previous->workers);
@@ -240,8 +240,8 @@ operation_on_verified(struct app *a, bool intact, const char *what)
 	if (!op || op->kind != OP_ROLLBACK || !op->running || op->starting || !a->previous)
 		return;
 	if (!intact) {
-		text_format(text, "%s was changed in place: there is nothing to go back to",
-		    what ? what : "a file");
+		text_format(
+		    text, "cannot roll back: %s was modified in place", what ? what : "a file");
 		opqueue_fail_head(a, text);
 		return;
 	}
@@ -318,7 +318,7 @@ describe_slots(const struct app *a, char text[ACTION_TEXT_MAX])
 		text_format(text, "%s: %u of %u slots failed: %s", a->name, failed, a->target_len,
 		    first->reason);
 	else if (a->wanted != APP_RUN)
-		text_format(text, "%s rests", a->name);
+		text_format(text, "%s: stopped", a->name);
 	else if (drained > 0)
 		text_format(text, "%s: %u/%u ready, %u drained, generation %u", a->name,
 		    app_count_ready(a), a->target_len, drained, a->generation->number);
@@ -386,8 +386,8 @@ operation_end(struct app *a, struct op *op)
 	} else if (op->kind == OP_STOP) {
 		failed = false;
 		note_app(a, NOTE_APP_STOPPED, false,
-		    "all workers are gone%s; `brood start %s` brings it back",
-		    app_is_empty(a) ? "" : ", but for those that survive KILL", a->name);
+		    "all workers have stopped%s; run `brood start %s` to start them again",
+		    app_is_empty(a) ? "" : ", except those that survived SIGKILL", a->name);
 	}
 	opqueue_end_head(a, failed, text);
 }

@@ -99,7 +99,7 @@ order_tell(struct app *a)
 	if (!other || a->ops->told)
 		return;
 	a->ops->told = true;
-	note_app(a, NOTE_ORDER_WAITING, false, "%s when %s is up, as `after` says",
+	note_app(a, NOTE_ORDER_WAITING, false, "%s once %s is up (see `after`)",
 	    a->wanted == APP_RUN ? "restarts" : "starts", other->name);
 }
 

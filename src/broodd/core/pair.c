@@ -348,7 +348,7 @@ replace_others(const struct worker *w)
 	}
 	if (first)
 		worker_want_replacement(
-		    first, CAUSE_REQUEST, "a worker that shares its socket leaves", 0);
+		    first, CAUSE_REQUEST, "a worker that shares its socket is draining", 0);
 }
 
 void

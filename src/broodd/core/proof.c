@@ -112,7 +112,7 @@ find_standby(const struct slot *s)
 bool
 proof_reinstate(struct slot *s)
 {
-	static const char reason[] = "ready again: the rollout failed";
+	static const char reason[] = "back in service: the rollout failed";
 	struct worker *w = find_standby(s);
 
 	if (!w || w->generation != s->before || w->mute)

@@ -57,8 +57,8 @@ tell_copies(struct worker *w)
 {
 	w->generation->told_copies = true;
 	note_app(w->app, NOTE_COPIES, true,
-	    "%u copies of the program run, one for each CPU, and it serves no port: write workers = 1 if "
-	    "it must not run twice, or else workers = auto",
+	    "running %u copies (one per CPU) of a program that serves no port; set workers = 1 if "
+	    "only one may run, or workers = auto to confirm",
 	    w->app->target_len);
 }
 
@@ -115,7 +115,7 @@ pass(struct worker *w, enum limit limit, const char *text)
 	/* For switch_over() and the obituary; another cause may come first and take its place. */
 	if (w->replace_cause == CAUSE_NONE)
 		text_set(w->replace_reason, text);
-	note_worker(w, NOTE_LIMIT_PASSED, false, "%s: another takes its place", text);
+	note_worker(w, NOTE_LIMIT_PASSED, false, "%s; replacing it", text);
 }
 
 static void
@@ -123,8 +123,8 @@ tell_uncounted(struct worker *w)
 {
 	w->generation->told_uncounted = true;
 	note_worker(w, NOTE_UNCOUNTED, true,
-	    "max_requests has no effect: the program does not tell how many requests it has served (a "
-	    "beat on its channel, see brood-protocol(7))");
+	    "max_requests has no effect: the program does not report its request count (see beat "
+	    "in brood-protocol(7))");
 }
 
 void
@@ -144,7 +144,7 @@ recycle_on_life(struct worker *w)
 	}
 	units_format_age_ms((c->now_us - w->ready_us) / 1000, age, sizeof(age));
 	units_format_duration_ms(w->generation->conf->max_lifetime_ms, limit, sizeof(limit));
-	text_format(text, "has served for %s (max_lifetime = %s)", age, limit);
+	text_format(text, "has been running for %s (max_lifetime = %s)", age, limit);
 	pass(w, LIMIT_LIFETIME, text);
 }
 
@@ -170,7 +170,7 @@ describe_memory(uint64_t bytes, const char *key, uint64_t limit, char text[ACTIO
 	char most[32];
 
 	units_format_size(limit, most, sizeof(most));
-	text_format(text, "uses %" PRIu64 "M of memory (%s = %s)", bytes >> 20, key, most);
+	text_format(text, "using %" PRIu64 "M of memory (%s = %s)", bytes >> 20, key, most);
 }
 
 static bool

@@ -111,11 +111,11 @@ give_up(struct slot *s, const char *reason)
 	slot_set_state(s, SLOT_FAILED, reason);
 	if (schedule_is_set(s->generation))
 		note_slot(s, NOTE_SLOT_FAILED, true,
-		    "gave up: %s; `brood run-now %s` tries again before its next time", reason,
-		    s->app->name);
+		    "gave up: %s; run `brood run-now %s` to retry before the next scheduled run",
+		    reason, s->app->name);
 	else
 		note_slot(s, NOTE_SLOT_FAILED, true,
-		    "gave up: %s; `brood reload` or `brood start` tries again", reason);
+		    "gave up: %s; run `brood reload` or `brood start` to retry", reason);
 }
 
 static void
@@ -125,7 +125,7 @@ give_up_crashing(struct slot *s, const struct death *d)
 	char text[ACTION_TEXT_MAX], window[32];
 
 	units_format_duration_ms(conf->crash_window_ms, window, sizeof(window));
-	text_format(text, "%u deaths within %s (crash_limit), last: %s", conf->crash_limit, window,
+	text_format(text, "%u crashes within %s (crash_limit), last: %s", conf->crash_limit, window,
 	    d->reason);
 	give_up(s, text);
 }
@@ -294,8 +294,8 @@ retry_run(struct slot *s, const struct death *d)
 	char text[ACTION_TEXT_MAX];
 
 	if (conf->restart_limit > 0 && s->backoff.boot_run >= conf->restart_limit) {
-		text_format(text, "%u tries failed (restart_limit), last: %s", conf->restart_limit,
-		    d->reason);
+		text_format(text, "%u attempts failed (restart_limit), last: %s",
+		    conf->restart_limit, d->reason);
 		give_up(s, text);
 	} else if (delay_us == 0) {
 		slot_start(s, d->reason);
@@ -330,11 +330,11 @@ restart_by_policy(struct slot *s, const struct death *d)
 		spent |= boot_budget_of_app_is_spent(s->app, conf);
 	}
 	if (spent) {
-		text_format(text, "%u deaths before ready within %us, last: %s",
-		    conf->restart_limit, (unsigned)(conf->restart_window_ms / 1000), d->reason);
+		text_format(text, "%u failed starts within %us, last: %s", conf->restart_limit,
+		    (unsigned)(conf->restart_window_ms / 1000), d->reason);
 		give_up(s, text);
 	} else if (is_too_late(s->app, delay_us) || start_is_hopeless(s->app, conf)) {
-		text_format(text, "%llu deaths before ready within %us, last: %s",
+		text_format(text, "%llu failed starts within %us, last: %s",
 		    (unsigned long long)s->restarts,
 		    (unsigned)((c->now_us - s->app->first_us + 999999) / 1000000), d->reason);
 		give_up(s, text);
@@ -354,7 +354,7 @@ go_on_with_next(struct slot *s, const struct death *d)
 
 	if (d->end.done && s->next->generation == s->generation) {
 		/* No rollout asked for another run, and nothing is left to do. */
-		worker_leave(s->next, CAUSE_SCALE, "the work is done", false);
+		worker_leave(s->next, CAUSE_SCALE, "finished its work", false);
 		slot_set_state(s, SLOT_EXITED, d->reason);
 		return;
 	}
@@ -365,8 +365,7 @@ go_on_with_next(struct slot *s, const struct death *d)
 		/* The replacement accepts from the other socket, so clients that wait at this one need a worker, too. */
 		struct generation *g = generation_ref(s->next->generation);
 
-		worker_leave(
-		    s->next, CAUSE_RELOAD, "starts anew in the place of the old worker", false);
+		worker_leave(s->next, CAUSE_RELOAD, "restarting in place of the old worker", false);
 		slot_adopt(s, g);
 		generation_unref(a->core, g);
 		slot_start(s, d->reason);
@@ -436,7 +435,7 @@ end_with_next(struct slot *s, const struct death *d)
 	s->last_code = d->end.code;
 	s->last_signal = d->end.signal;
 	if (s->current)
-		worker_leave(s->current, CAUSE_RELOAD, "its replacement has done its work", false);
+		worker_leave(s->current, CAUSE_RELOAD, "its replacement finished its work", false);
 	slot_adopt(s, d->generation);
 	slot_set_state(s, SLOT_EXITED, d->reason);
 }

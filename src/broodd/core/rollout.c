@@ -156,7 +156,7 @@ replace_or_retry(struct slot *s, struct generation *g)
 	if (slot_replace(s, g))
 		return true;
 	if (!timer_is_armed(&s->timer)) {
-		note_slot(s, NOTE_SPAWN_WAITING, true, "out of memory; trying again in %d ms",
+		note_slot(s, NOTE_SPAWN_WAITING, true, "out of memory; retrying in %d ms",
 		    CORE_SPAWN_RETRY_MS);
 		timer_arm(&c->timers, &s->timer, c->now_us + CORE_SPAWN_RETRY_MS * 1000);
 	}
@@ -216,7 +216,7 @@ finish_done(struct app *a)
 	generation_assign(a->core, &a->generation, a->rollout.to); /* the note is about this one */
 	note_app(a, NOTE_ROLLOUT_DONE, false, "generation %u %s in all %u slots after %s",
 	    a->rollout.to->number,
-	    a->target_len > 0 && app_count_done(a) == a->target_len ? "has done its work"
+	    a->target_len > 0 && app_count_done(a) == a->target_len ? "finished its work"
 	                                                            : "serves",
 	    a->target_len, age);
 	generation_assign(a->core, &a->previous, can_return ? a->rollout.from : NULL);
@@ -307,7 +307,7 @@ rollout_begin(struct app *a, struct generation *to, unsigned workers)
 	if (count_generations_of_leaving(a) + 2 > max_generations(to)) {
 		set_state(a, ROLLOUT_WAITING);
 		note_app(a, NOTE_ROLLOUT_WAITING, false,
-		    "older workers still drain: waiting for them (max_generations)");
+		    "waiting for older workers to finish draining (max_generations)");
 		return;
 	}
 	begin_forward(a);
@@ -323,7 +323,7 @@ grow(struct app *a)
 		return;
 	app_set_target(a, r->new_len, r->to);
 	if (r->new_len > a->target_len)
-		rollout_fail(a, "out of memory for more slots");
+		rollout_fail(a, "out of memory while adding slots");
 }
 
 /* The slots beyond new_len stop at the end of a rollout. Where the system refuses processes, they stop
@@ -426,8 +426,7 @@ has_proved_canary(struct app *a)
 		to->canary = a->rollout.new_len;
 	if (to->canary == 0)
 		return true;
-	if (!move_first(a, to->canary) ||
-	    must_hold(a, to->hold_us, "has to serve in its first slots"))
+	if (!move_first(a, to->canary) || must_hold(a, to->hold_us, "is running as a canary"))
 		return false;
 	to->canary = 0;
 	a->rollout.hold = HOLD_NONE;
@@ -483,7 +482,7 @@ rollout_end_hold(struct app *a)
 	a->rollout.hold = HOLD_OVER;
 	if (a->rollout.to->canary > 0)
 		rollout_fail(
-		    a, "another operation followed before its first workers had proved themselves");
+		    a, "interrupted by another operation before the new workers had proved stable");
 }
 
 /* --- failure and the way back -------------------------------------------------------------- */
@@ -527,7 +526,7 @@ withdraw(struct slot *s, struct generation *to)
 		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);
 	slot_set_generation(s, s->before);
 	generation_assign(s->app->core, &s->before, NULL);
-	slot_start(s, "back to the generation before");
+	slot_start(s, "rolling back to the previous version");
 	return false;
 }
 
@@ -537,7 +536,7 @@ start_resting(struct app *a)
 {
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained)
-			slot_start(a->slots[i], "back to the generation before");
+			slot_start(a->slots[i], "rolling back to the previous version");
 }
 
 /* Returns true if the old process of some slot had to end before the new one started, so that the slot has none. */
@@ -568,9 +567,10 @@ fail_forward(struct app *a, const char *reason)
 		app_set_target(a, a->rollout.old_len, a->rollout.from);
 	start_resting(a);
 	if (switched == 0) {
-		finish_failed(a, has_vacancy(a)
-		                     ? "generation before starts again, from the files as they are"
-		                     : "generation before goes on in all slots");
+		finish_failed(
+		    a, has_vacancy(a)
+		           ? "restarting the previous version's command with the files now on disk"
+		           : "the previous version is still running");
 		return;
 	}
 	action_push_app(a, ACTION_VERIFY)->launch = a->rollout.from->launch;
@@ -584,7 +584,7 @@ rollout_fail(struct app *a, const char *reason)
 	} else if (a->rollout.state == ROLLOUT_BACK) {
 		char text[ACTION_TEXT_MAX];
 
-		text_format(text, "going back failed too (%s)", reason);
+		text_format(text, "the rollback also failed (%s)", reason);
 		for (unsigned i = 0; i < a->target_len; i++)
 			if (a->slots[i]->next)
 				worker_leave(a->slots[i]->next, CAUSE_ROLLOUT_FAILED, text, false);
@@ -612,7 +612,7 @@ give_up_back(struct app *a)
 	char text[ACTION_TEXT_MAX];
 
 	if (app_is_short(a) && a->core->now_us - a->rollout.started_us > limit_us) {
-		rollout_fail(a, "the system refuses its workers a process");
+		rollout_fail(a, "the system cannot create more processes");
 		return;
 	}
 	for (unsigned i = 0; i < a->target_len; i++) {
@@ -645,10 +645,11 @@ advance_back(struct app *a)
 			continue;
 		if (in_flight >= limit)
 			return;
-		in_flight += move_slot(s, s->before, limits, "back to the generation before");
+		in_flight +=
+		    move_slot(s, s->before, limits, "rolling back to the previous version");
 	}
 	if (!any && in_flight == 0)
-		finish_failed(a, "all slots went back to the generation before");
+		finish_failed(a, "rolled back to the previous version");
 	else if (in_flight == 0)
 		give_up_back(a);
 }
@@ -661,14 +662,16 @@ rollout_on_verified(struct app *a, bool intact, const char *what)
 	if (a->rollout.state != ROLLOUT_VERIFYING)
 		return;
 	if (!intact) {
-		text_format(text, "%s was changed in place: switched slots stay as they are",
+		text_format(text,
+		    "cannot roll back: %s was modified in place; updated workers keep running the "
+		    "new version",
 		    what ? what : "a file");
 		finish_failed(a, text);
 		return;
 	}
 	set_state(a, ROLLOUT_BACK);
 	a->rollout.started_us = a->core->now_us;
-	note_app(a, NOTE_ROLLOUT_BACK, true, "going back to generation %u: %s",
+	note_app(a, NOTE_ROLLOUT_BACK, true, "rolling back to generation %u: %s",
 	    a->rollout.from->number, a->rollout.reason);
 }
 

@@ -21,7 +21,7 @@ void rollout_on_verified(struct app *a, bool intact, const char *what);
  * removed. */
 void rollout_cancel(struct app *a, const char *reason);
 /* The reason with which a reload or restart fails when an operator goes back to the generation before. */
-#define ROLLOUT_TAKEN_BACK "taken back by an operator"
+#define ROLLOUT_TAKEN_BACK "rolled back by an operator"
 /* An operator wants what ran before the rollout. */
 void rollout_take_back(struct app *a);
 /* Returns true if slots are moving, forward or back. */

@@ -74,11 +74,11 @@ judge(struct app *a, unsigned percent, bool queued)
 	s->busy = percent >= BUSY_PERCENT || queued ? s->busy + 1 : 0;
 	s->calm = n > 1 && !queued && percent * n / (n - 1) < CALM_PERCENT ? s->calm + 1 : 0;
 	if (s->busy >= BUSY_PERIODS && n < g->most_workers) {
-		text_format(text, "they were busy for %u %% of the time%s", percent,
-		    queued ? ", and connections waited" : "");
+		text_format(text, "workers were busy %u%% of the time%s", percent,
+		    queued ? ", and connections were queued" : "");
 		ask_for(a, in_range(g, n + step), text);
 	} else if (s->calm >= CALM_PERIODS && n > g->workers) {
-		text_format(text, "they were busy for %u %% of the time", percent);
+		text_format(text, "workers were busy %u%% of the time", percent);
 		ask_for(a, in_range(g, n - 1), text);
 	}
 }

@@ -107,7 +107,7 @@ begin_run(struct app *a)
 		switch (a->generation->conf->overlap) {
 		case OVERLAP_SKIP:
 			note_app(a, NOTE_RUN_SKIPPED, true,
-			    "not run: the last run has not ended (overlap = skip)");
+			    "not run: the previous run is still in progress (overlap = skip)");
 			return;
 		case OVERLAP_REPLACE:
 			for (unsigned i = 0; i < a->slots_len; i++)
@@ -176,7 +176,8 @@ look_at_clock(struct app *a, const struct cron *cron, int64_t set_s, const struc
 	if (late_s > LATE_S && conf->missed == MISSED_SKIP) {
 		units_format_age_ms((uint64_t)late_s * 1000, age, sizeof(age));
 		note_app(a, NOTE_RUN_SKIPPED, true,
-		    "missed its time by %s, as the machine or the master stood still (missed = skip)",
+		    "missed its scheduled time by %s because the machine or the master was "
+		    "suspended (missed = skip)",
 		    age);
 	} else if (conf->schedule.text) {
 		begin_run(a);
@@ -294,7 +295,7 @@ schedule_advance(struct app *a)
 		a->alarm.run_waits = false;
 	} else if (a->alarm.run_waits && !a->ops && !schedule_runs(a)) {
 		a->alarm.run_waits = false;
-		schedule_run(a, "its time has come");
+		schedule_run(a, "scheduled run");
 	}
 	if (cron_of(a))
 		advance_restart(a);

@@ -20,13 +20,13 @@ remedy_for(int error)
 {
 	switch (error) {
 	case EMFILE:
-		return "raise the master's limit of open files (ulimit -Hn, LimitNOFILE=)";
+		return "raise the master's open file limit (ulimit -Hn, LimitNOFILE=)";
 	case ENFILE:
 		return "raise fs.file-max";
 	case EAGAIN:
-		return "raise the limit of processes (ulimit -u, pids.max, TasksMax=)";
+		return "raise the process limit (ulimit -u, pids.max, TasksMax=)";
 	default:
-		return "free memory";
+		return "free up memory";
 	}
 }
 
@@ -81,6 +81,5 @@ shortage_on_refusal(struct worker *w, const char *text, int error)
 		return;
 	a->short_told_us = now_us;
 	note_worker(w, NOTE_SPAWN_WAITING, true,
-	    "%s; %s, or run fewer workers. The master tries again each second", text,
-	    remedy_for(error));
+	    "%s; %s, or run fewer workers. Retrying every second", text, remedy_for(error));
 }

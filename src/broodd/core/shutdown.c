@@ -33,7 +33,7 @@ end_changes(struct app *a)
 	for (unsigned i = 0; i < a->slots_len; i++)
 		if (a->slots[i]->next)
 			worker_leave(a->slots[i]->next, CAUSE_SHUTDOWN,
-			    "not needed, as the master is stopping", false);
+			    "canceled because the master is stopping", false);
 	opqueue_fail_all(a, "the master is stopping");
 }
 
@@ -113,7 +113,7 @@ shutdown_advance(struct core *c)
 	for (struct app *a = c->apps; a; a = a->next)
 		request_settle_all(c, &a->going, &a->going_len, false, "");
 	request_settle_all(c, &c->stopping, &c->stopping_len, c->written_off > 0,
-	    c->written_off > 0 ? "some workers can't be killed" : "stopped");
+	    c->written_off > 0 ? "some workers cannot be killed" : "stopped");
 	if (c->unanswered)
 		return; /* until there is memory for the answers */
 	if (c->written_off > 0)

@@ -241,8 +241,8 @@ slot_start(struct slot *s, const char *reason)
 
 	s->blocked = leave_blocks(s);
 	if (s->blocked) {
-		slot_set_state(s, SLOT_BACKOFF,
-		    "waits until its last worker is gone with all that it had started");
+		slot_set_state(
+		    s, SLOT_BACKOFF, "waiting for the previous worker and its children to exit");
 		timer_arm(&s->app->core->timers, &s->timer,
 		    s->app->core->now_us + CORE_SPAWN_RETRY_MS * 1000);
 		return;
@@ -360,7 +360,7 @@ void
 slot_on_left_gone(struct slot *s)
 {
 	if (s->state == SLOT_BACKOFF && s->blocked && !leave_blocks(s))
-		slot_start(s, "its last worker is gone");
+		slot_start(s, "the previous worker has exited");
 }
 
 bool
@@ -385,16 +385,16 @@ slot_on_waiting(struct slot *s, unsigned seat)
 		return;
 	s->early_us = s->timer.due_us;
 	s->early = true;
-	slot_start(s, "connections wait at its socket");
+	slot_start(s, "connections are queued");
 }
 
 void
 slot_on_timer(struct slot *s)
 {
 	if (s->state == SLOT_BACKOFF && s->spare) {
-		slot_set_state(s, SLOT_RESTING, "next try"); /* when the app has time for it */
+		slot_set_state(s, SLOT_RESTING, "retrying"); /* when the app has time for it */
 	} else if (s->state == SLOT_BACKOFF) {
-		slot_start(s, "next try");
+		slot_start(s, "retrying");
 	} else if (s->state == SLOT_SERVING) {
 		settle_early(s);
 		steer_touch(s->app);

@@ -46,11 +46,11 @@ static const char *
 why_app_is_busy(const struct app *a)
 {
 	if (a->ops || a->rollout.state != ROLLOUT_NONE)
-		return "an operation is under way";
+		return "an operation is in progress";
 	if (a->wanted == APP_GO)
 		return "an app is being removed";
 	if (a->release.of)
-		return "a release command runs";
+		return "a release command is running";
 	for (unsigned i = 0; i < a->slots_len; i++)
 		if (find_busy(a->slots[i]))
 			return "a worker is being replaced or started";
@@ -66,7 +66,7 @@ core_why_busy(const struct core *c)
 	if (c->shutdown != SHUTDOWN_NONE)
 		return "the master is stopping";
 	if (!c->started)
-		return "the first start is not over";
+		return "startup has not finished";
 	for (const struct app *a = c->apps; a; a = a->next) {
 		const char *why = why_app_is_busy(a);
 
@@ -293,10 +293,10 @@ check_worker(const struct inherited_app *x, const struct inherited_worker *w)
 	if (w->it.back > w->slot || (w->spare && w->it.back > 0))
 		return "a worker has no socket";
 	if (!fits_place(x, w, &x->slots[w->slot + (w->spare ? x->it.slots_len : 0)]))
-		return "a worker is not what its slot says";
+		return "a worker does not match its slot";
 	for (const struct inherited_worker *other = x->workers; other < w; other++)
 		if (other->it.id == w->it.id || other->it.pid == w->it.pid)
-			return "a worker is there twice";
+			return "a worker is listed twice";
 	return NULL;
 }
 
@@ -306,7 +306,7 @@ inherited_check(const struct inherited_app *x)
 	const char *bad;
 
 	if (x->generation == 0 || x->it.last_number < x->generation || x->it.last_number < x->to)
-		return "an app runs no generation";
+		return "an app has no generation";
 	if (x->it.slots_len > 2 * CONF_WORKERS_MAX || x->it.spares_len > CONF_WORKERS_MAX ||
 	    x->it.target_len > x->it.slots_len || x->it.target_len > CONF_WORKERS_MAX)
 		return "an app has too many slots";
@@ -315,7 +315,7 @@ inherited_check(const struct inherited_app *x)
 			return bad;
 	for (unsigned i = 0; i < x->it.slots_len + x->it.spares_len; i++) {
 		if (!is_complete(x, i))
-			return "a slot lacks its worker, or has two";
+			return "a slot has no worker, or two";
 		if (x->slots[i].back > i)
 			return "a slot has no socket";
 	}

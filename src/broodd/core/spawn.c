@@ -48,10 +48,10 @@ spawn_on_timer(struct worker *w)
 	if (s->next == w && appkind_needs_vacancy(w->app, g) && g != s->generation &&
 	    rollout_is_active(w->app)) {
 		/* The rollout moves the slot when its limits allow that the old worker ends first. */
-		worker_leave(w, CAUSE_RELOAD, "its program runs only once", false);
+		worker_leave(w, CAUSE_RELOAD, "only one copy of the program can run", false);
 	} else if (s->next == w && appkind_needs_vacancy(w->app, g)) {
 		generation_ref(g); /* w is gone before the next worker starts */
-		slot_start_over(s, g, CAUSE_RELOAD, "its program runs only once");
+		slot_start_over(s, g, CAUSE_RELOAD, "only one copy of the program can run");
 		generation_unref(s->app->core, g);
 	} else if (s->current == w && leave_blocks(s)) {
 		worker_arm_ms(w, CORE_SPAWN_RETRY_MS);
@@ -77,7 +77,7 @@ spawn_on_done(struct worker *w, pid_t pid)
 	spawn_answered(w);
 	w->pid = pid;
 	if (slot_is_short(w->slot))
-		text_set(w->slot->reason, "started after a shortage");
+		text_set(w->slot->reason, "started after a resource shortage");
 	w->spawn.failures = 0;
 	w->spawned_us = w->start_us = c->now_us;
 	c->alive++;
@@ -154,9 +154,9 @@ exec_remedy(const char *stage, int error)
 {
 	if (strcmp(stage, "exec") != 0)
 		return "";
-	return error == ENOEXEC ? "; a script needs a first line such as #!/bin/sh"
+	return error == ENOEXEC ? "; a script must start with a line such as #!/bin/sh"
 	       : error == ENOENT
-	           ? "; the interpreter that the file names is missing, or its lines end as on Windows"
+	           ? "; the script's interpreter is missing, or the file has Windows line endings"
 	           : "";
 }
 

@@ -135,7 +135,7 @@ tell_stalled(struct worker *w, const char *reason)
 
 	w->serving.stall_logged = true;
 	if (s->stalls_untold > 0)
-		note_worker(w, NOTE_STALLED, true, "%s (%llu shorter stalls before)", reason,
+		note_worker(w, NOTE_STALLED, true, "%s (after %llu shorter stalls)", reason,
 		    (unsigned long long)s->stalls_untold);
 	else
 		note_worker(w, NOTE_STALLED, true, "%s", reason);
@@ -215,7 +215,7 @@ stall_on_alive(struct worker *w, bool unasked)
 		w->alive_us = w->app->core->now_us;
 	}
 	if (w->state == WORKER_STALLED && w->serving.missed_ping)
-		stall_recover(w, "answered again");
+		stall_recover(w, "responding again");
 	else if (w->state == WORKER_STALLED)
 		arm_patience(w);
 	else if (w->state == WORKER_READY && silent_from_us(w) != NEVER)
@@ -285,11 +285,11 @@ stall_on_check(struct worker *w)
 		worker_probe(w, PROBE_ACCEPT);
 	} else if (w->app->core->now_us >= silent_from_us(w)) {
 		units_format_age_ms(w->interval_us / 1000, limit, sizeof(limit));
-		text_format(text, "has not said WATCHDOG=1 for %s (watchdog)", limit);
+		text_format(text, "has not sent WATCHDOG=1 for %s (watchdog)", limit);
 		give_up(w, text);
 	} else if (w->state == WORKER_READY && w->serving.cpu_probe_pending) {
 		w->serving.cpu_probe_pending = false;
-		stall_mark(w, false, "computes, and has taken no connection for 1s");
+		stall_mark(w, false, "is using the CPU and has not accepted a connection for 1s");
 	} else if (w->state == WORKER_READY && !w->serving.ping_pending) {
 		arm_ping(w);
 		w->serving.ping_pending = true;
@@ -304,7 +304,8 @@ stall_on_check(struct worker *w)
 	} else if (w->state == WORKER_STALLED) {
 		units_format_age_ms(watchdog_ms, limit, sizeof(limit));
 		text_format(text, "%s for %s (watchdog)",
-		    w->serving.missed_ping ? "answered no ping" : "took no connection", limit);
+		    w->serving.missed_ping ? "did not answer pings" : "did not accept connections",
+		    limit);
 		give_up(w, text);
 	}
 }
@@ -328,7 +329,7 @@ on_health(struct worker *w, const struct event *ev)
 	char text[ACTION_TEXT_MAX];
 
 	if (ev->probed.unknown) {
-		note_worker(w, NOTE_PROBE_FAILED, true, "not probed: %s", what);
+		note_worker(w, NOTE_PROBE_FAILED, true, "health check skipped: %s", what);
 		return;
 	}
 	arm_probe(w);
@@ -337,9 +338,9 @@ on_health(struct worker *w, const struct event *ev)
 		return;
 	}
 	w->serving.probe_failures++;
-	note_worker(w, NOTE_PROBE_FAILED, true, "probe %s failed (%u of %u): %s", probe_name(conf),
-	    w->serving.probe_failures, conf->probe_failures, what);
-	text_format(text, "probe %s failed: %s", probe_name(conf), what);
+	note_worker(w, NOTE_PROBE_FAILED, true, "health check %s failed (%u of %u): %s",
+	    probe_name(conf), w->serving.probe_failures, conf->probe_failures, what);
+	text_format(text, "health check %s failed: %s", probe_name(conf), what);
 	if (proof_refute(w, text))
 		return;
 	if (w->serving.probe_failures < conf->probe_failures || w->replace_cause != CAUSE_NONE ||
@@ -347,7 +348,7 @@ on_health(struct worker *w, const struct event *ev)
 		return;
 	if (worker_runs_once(w))
 		return;
-	text_format(text, "probe %s failed %u times: %s", probe_name(conf),
+	text_format(text, "health check %s failed %u times: %s", probe_name(conf),
 	    w->serving.probe_failures, what);
 	worker_want_replacement(w, CAUSE_PROBE, text, 0);
 }
@@ -371,7 +372,7 @@ stall_on_probed(struct worker *w, const struct event *ev)
 	if (ev->probed.kind != PROBE_ACCEPT || w->state != WORKER_STALLED || w->serving.missed_ping)
 		return;
 	if (ev->probed.ok)
-		stall_recover(w, "takes connections again");
+		stall_recover(w, "accepting connections again");
 	else if (ev->probed.unknown) /* nothing else would end the stall */
-		stall_recover(w, "can't be tested, and gets connections again");
+		stall_recover(w, "cannot be probed; sending it connections again");
 }

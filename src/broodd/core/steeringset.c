@@ -112,7 +112,7 @@ settle_held_off(struct app *a)
 	if (a->held_off && !before && a->wanted == APP_RUN && a->kind != KIND_JOB &&
 	    may_have_clients(a) && a->core->shutdown == SHUTDOWN_NONE)
 		note_app(a, NOTE_HELD_OFF, true,
-		    "nobody serves: new clients are held off, so that they try again");
+		    "no worker is ready; holding off new clients so that they retry");
 }
 
 static void

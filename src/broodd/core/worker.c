@@ -169,7 +169,7 @@ static void
 on_replace(struct worker *w, enum cause cause, const char *reason, uint64_t after_us)
 {
 	if (worker_serves(w) && cause != CAUSE_REQUEST && worker_runs_once(w)) {
-		note_worker(w, NOTE_IGNORED, false, "%s: a job that runs once goes on", reason);
+		note_worker(w, NOTE_IGNORED, false, "%s: leaving the one-off job running", reason);
 	} else if (worker_serves(w) && w->slot->current == w) {
 		if (cause != CAUSE_PROTOCOL || !proof_refute(w, reason))
 			worker_want_replacement(w, cause, reason, after_us);
@@ -251,7 +251,7 @@ on_epollset(struct worker *w, unsigned neighbours)
 		note_worker(w, NOTE_IGNORED, false, "asked for its epoll set %s: ignored",
 		    w->has_epollset  ? "again"
 		    : w->slot->spare ? "as a spare"
-		                     : "though it leaves");
+		                     : "while draining");
 		return;
 	}
 	w->has_epollset = w->generation->epollsets = true;
@@ -300,9 +300,9 @@ on_channel_closed(struct worker *w)
 {
 	w->mute = true;
 	if (w->slot->spare && (w->state == WORKER_STARTING || w->state == WORKER_PARKED))
-		ready_fail(w, CAUSE_CHANNEL, "closed its channel: it can't be told to listen");
+		ready_fail(w, CAUSE_CHANNEL, "closed its channel, so it cannot be told to listen");
 	else if (worker_serves(w))
-		on_replace(w, CAUSE_CHANNEL, "closed its channel and lives on",
+		on_replace(w, CAUSE_CHANNEL, "closed its channel but is still running",
 		    CORE_CHANNEL_GRACE_MS * 1000ull);
 	else if (w->generation->plan.stops_accepting && w->state == WORKER_DRAINING &&
 	         w->step == LEAVE_AGREED)
@@ -347,7 +347,9 @@ worker_on_event(struct worker *w, const struct event *ev)
 		break;
 	case EVENT_REPLACE:
 		on_replace(w, CAUSE_REQUEST,
-		    ev->text.reason && ev->text.reason[0] ? ev->text.reason : "it asked for it", 0);
+		    ev->text.reason && ev->text.reason[0] ? ev->text.reason
+		                                          : "requested by the worker",
+		    0);
 		break;
 	case EVENT_PROTOCOL_FAULT:
 		on_replace(w, CAUSE_PROTOCOL, ev->text.reason, 0);

@@ -61,7 +61,7 @@ pause_all(struct doors *d, int error)
 {
 	if (!d->complained)
 		tell(d->loop, LOG_LEVEL_WARN, "accept_waits", NULL,
-		    "connections are not accepted for the moment: %s", strerror(error));
+		    "temporarily unable to accept connections: %s", strerror(error));
 	d->complained = true;
 	uv_update_time(&d->loop->uv); /* timers count from the loop's cached time */
 	(void)uv_timer_start(&d->pause, on_pause_over, PAUSE_MS, 0); /* cannot fail */

@@ -29,8 +29,8 @@ advice_on_input(struct loop *l, const struct obituary *o)
 		return;
 	la->told_input = true;
 	tell(l, LOG_LEVEL_INFO, "input_empty", &who,
-	    "ended by itself without an error; one that has done its work then needs %s, and one that "
-	    "runs until its standard input ends, as bundlers do that watch files, %s",
+	    "exited on its own with code 0; for a one-off task, use %s; for a program that exits "
+	    "when stdin closes (such as a bundler in watch mode), use %s",
 	    l->options.adhoc ? "--set restart=on-failure" : "restart = on-failure",
 	    l->options.adhoc ? "--set stdin=open" : "stdin = open");
 }
@@ -46,9 +46,9 @@ advice_on_primary(struct loop *l, const char *app, unsigned slot)
 		return;
 	la->told_primary = true;
 	tell(l, LOG_LEVEL_INFO, "primary_missing", &who,
-	    "sends messages to the program's primary (cluster.isPrimary), which brood takes the place "
-	    "of: nobody reads them; %s passes them to the other workers, and %s runs the primary "
-	    "itself, which then forks its own workers",
+	    "is sending messages to the cluster primary (cluster.isPrimary), but brood replaces "
+	    "the primary, so nobody reads them; use %s to relay them to the other workers, or %s "
+	    "to run the program's own primary",
 	    l->options.adhoc ? "--set relay=all" : "relay = all",
 	    l->options.adhoc ? "-n 1 --set take=bind" : "take = bind with workers = 1");
 }
@@ -75,7 +75,7 @@ advice_on_stop_time(struct loop *l, const struct conf *conf)
 	who.app = slowest->name;
 	units_format_duration_ms(most_ms, age, sizeof(age));
 	tell(l, LOG_LEVEL_INFO, "stop_takes_long", &who,
-	    "workers may take %s to stop (stop_timeout), and `docker stop` kills the container after "
-	    "10s: run it with --stop-timeout %llu, or set stop_timeout below 10s",
+	    "workers may take %s to stop (stop_timeout), but `docker stop` kills the container "
+	    "after 10s; run it with --stop-timeout %llu, or set stop_timeout below 10s",
 	    age, (unsigned long long)most_ms / 1000 + 5);
 }

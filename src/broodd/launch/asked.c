@@ -161,16 +161,16 @@ check_rights(const struct launch *la, const struct node_query *q, struct err *e)
 		if (q->port <= 0 || (unsigned)q->port >= first_free_port())
 			return 0;
 		return err_set(e, -EACCES,
-		    "port %d: its user may not listen there: name it in the configuration, listen "
-		    "= *:%d",
+		    "port %d: the app's user is not permitted to listen on it; set listen = *:%d "
+		    "so that the master opens it",
 		    q->port, q->port);
 	}
 	memcpy(dir, q->address, sizeof(dir));
 	if (q->abstract || stat(dirname(dir), &st) != 0 || may_write(&la->user, &st))
 		return 0; /* without a directory, the later bind() reports that */
 	return err_set(e, -EACCES,
-	    "%s: its user may not write the directory: name it in the configuration, listen = "
-	    "unix:%s",
+	    "%s: the app's user cannot write to the directory; set listen = unix:%s so that the "
+	    "master opens it",
 	    q->address, q->address);
 }
 
@@ -191,7 +191,7 @@ prepare(const struct loop *l, const struct launch *la, const struct node_query *
 		r = q->type == NODE_ADDRESS_TCP || node_query_is_udp(q) ? make_inet(la, q, ret, e)
 		                                                        : -EINVAL;
 	if (r == 0 && is_anothers(l, la, (*ret)->key)) {
-		r = err_set(e, -EADDRINUSE, "%s: another app listens there", (*ret)->text);
+		r = err_set(e, -EADDRINUSE, "%s: already in use by another app", (*ret)->text);
 		conf_listen_free(*ret);
 		*ret = NULL;
 	}

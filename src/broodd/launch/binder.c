@@ -77,30 +77,28 @@ check_loaded(const struct launch *la, const char *path, const struct elf *elf, s
 
 	if (elf->is_foreign || (known && elf->machine != own.machine))
 		return err_set(e, -ENOEXEC,
-		    "%s is for another machine than broodd, so that take = bind cannot be loaded "
-		    "into it; use take = fds",
+		    "%s is built for a different architecture than broodd, so take = bind cannot "
+		    "work; use take = fds",
 		    path);
 	if (elf->is_go)
 		return err_set(e, -ENOEXEC,
-		    "%s is a Go program, which calls the system without libc, so that take = bind "
-		    "cannot reach its bind(); use take = fds and net.FileListener()",
+		    "%s is a Go program, which bypasses libc, so take = bind cannot intercept its "
+		    "bind(); use take = fds and net.FileListener()",
 		    path);
 	if (!elf->is_dynamic)
 		return err_set(e, -ENOEXEC,
-		    "%s is statically linked, so that take = bind cannot reach its bind(); use "
-		    "take "
-		    "= fds, or one that is linked dynamically",
+		    "%s is statically linked, so take = bind cannot intercept its bind(); use take "
+		    "= fds or a dynamically linked build",
 		    path);
 	if (known && own.is_dynamic && strcmp(base_name(elf->loader), base_name(own.loader)) != 0)
 		return err_set(e, -ENOEXEC,
-		    "%s is for another C library (%s), so that take = bind cannot be loaded into "
-		    "it; use take = fds",
+		    "%s uses a different C library (%s), so take = bind cannot work; use take = "
+		    "fds",
 		    path, elf->loader);
 	if (has_other_rights(la, path))
 		return err_set(e, -EPERM,
-		    "%s is set-user-id, set-group-id or has capabilities, so that nothing can be "
-		    "loaded into it; take these away (the master opens the port), or set "
-		    "no_new_privs = yes",
+		    "%s is setuid, setgid or has file capabilities, so take = bind cannot work; "
+		    "remove them (the master opens the port), or set no_new_privs = yes",
 		    path);
 	return 0;
 }
@@ -135,7 +133,8 @@ check_program(const struct launch *la, struct err *e)
 	free(path);
 	/* A file that is neither a program nor a script fails when it is executed, and the log says
 	 * so then. */
-	return r < 0 ? err_set(e, r, "take = bind: it can't be looked at: %s", strerror(-r)) : 0;
+	return r < 0 ? err_set(e, r, "take = bind: cannot inspect the program: %s", strerror(-r))
+	             : 0;
 }
 
 /* --- the module ----------------------------------------------------------------------------- */
@@ -152,17 +151,17 @@ check_module(const struct launch *la, struct err *e)
 		r = err_set(e, -ENOMEM, "out of memory");
 	else if (stat(name, &st) != 0)
 		r = err_set(
-		    e, -errno, "take = bind: %s: %s; install brood again", name, strerror(errno));
+		    e, -errno, "take = bind: %s: %s; reinstall brood", name, strerror(errno));
 	else if (strpbrk(name, ": "))
 		r = err_set(e, -EINVAL,
-		    "take = bind: %s: the loader takes no path with a blank or a colon; install "
-		    "brood "
-		    "elsewhere",
+		    "take = bind: %s: LD_PRELOAD paths cannot contain a space or colon; install "
+		    "brood elsewhere",
 		    name);
 	else if (la->change_user && la->user.uid != 0 && st.st_uid != la->user.uid &&
 	         !(st.st_mode & S_IROTH))
 		r = err_set(e, -EACCES,
-		    "take = bind: %s cannot be read by the worker's user; chmod o+r it", name);
+		    "take = bind: %s is not readable by the worker's user; fix it with chmod o+r",
+		    name);
 	str_free(&path);
 	return r;
 }
@@ -207,8 +206,8 @@ hint_at_sharing(
 		return;
 	la->told_bind = true;
 	tell(l, LOG_LEVEL_WARN, "binds_itself", who,
-	    "the program opens port %u without Node's cluster (exclusive, in a thread or in a child "
-	    "process), so only one process can have it; workers share it with %s*:%u%s",
+	    "the program opens port %u outside the Node.js cluster (exclusive, or in a thread or "
+	    "child process), so only one process can use it; to share it, use %s*:%u%s",
 	    port, l->options.adhoc ? "-l \"" : "listen = ", port,
 	    l->options.adhoc ? "\" --set take=bind" : " and take = bind");
 }
@@ -228,8 +227,8 @@ binder_hint(struct loop *l, const char *app, const char *last_words)
 		return;
 	la->told_bind = true;
 	tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
-	    "the program binds its address itself, which the master has open for it: write take = "
-	    "bind, or let it take the socket from descriptor 3 (LISTEN_FDS)");
+	    "the program tries to bind an address that the master already has open; set take = "
+	    "bind, or have it use the socket on descriptor 3 (LISTEN_FDS)");
 }
 
 /* -------------------------------------------------------------------------------------------- */

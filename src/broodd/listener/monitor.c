@@ -145,12 +145,13 @@ tell_shut(struct loop *l, struct watched *w, const char *error)
 		return;
 	if (error)
 		tell(l, LOG_LEVEL_ERROR, "listener_lost", &who,
-		    "%s: a worker shut it down, and it cannot listen again: %s; tried every second",
+		    "%s: a worker shut down the socket, and it cannot be reopened: %s; retrying "
+		    "every second",
 		    w->ls->key, error);
 	else
 		tell(l, LOG_LEVEL_WARN, "listener_shut", &who,
-		    "%s: a worker shut it down; it listens again (%llu times so far)", w->ls->key,
-		    (unsigned long long)w->ls->hangups);
+		    "%s: a worker shut down the socket; listening again (%llu times so far)",
+		    w->ls->key, (unsigned long long)w->ls->hangups);
 }
 
 /* --- hanging up ----------------------------------------------------------------------------- */

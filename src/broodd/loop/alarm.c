@@ -112,7 +112,8 @@ open_alarm(struct loop *l)
 		fd_close(&a->fd);
 		if (!l->alarm)
 			log_error("no_schedule", NULL,
-			    "no schedule works until a timer can be opened: %s", strerror(-r));
+			    "scheduled jobs will not run until a timer can be created: %s",
+			    strerror(-r));
 	}
 	l->alarm = a;
 }

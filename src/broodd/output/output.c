@@ -53,7 +53,7 @@ state_log_path(struct output *o, const char **ret, struct err *e)
 		const struct err why = *e;
 
 		err_set(e, err,
-		    "%s: the log needs a directory: let HOME or BROOD_STATE_DIR name one that this user may write",
+		    "%s: no log directory; set HOME or BROOD_STATE_DIR to a writable directory",
 		    why.text);
 	}
 	return err;
@@ -114,8 +114,8 @@ on_room(void *arg, struct sink *s)
 
 	if (s == o->master && lost > 0 && s->fd >= 0) {
 		o->master_lost = 0;
-		log_warn("log_lines_lost", NULL, "%llu lines of this log were lost",
-		    (unsigned long long)lost);
+		log_warn(
+		    "log_lines_lost", NULL, "%llu log lines were lost", (unsigned long long)lost);
 	}
 	sources_resume(o, s);
 	/* The sources may have reported lost lines. */
@@ -253,7 +253,7 @@ output_reconfigure(struct output *o, const struct conf *conf)
 	o->rotation = conf->master.log_rotation;
 	if (open_sink(o, conf->master.log, conf->master.log_path, &o->rotation, 2, false, &sink,
 	        &e) < 0) {
-		log_error("log_refused", NULL, "the log stays where it is: %s", e.text);
+		log_error("log_refused", NULL, "keeping the current log destination: %s", e.text);
 		return;
 	}
 	set_master_log(o, conf, sink);

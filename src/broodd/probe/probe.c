@@ -420,7 +420,7 @@ add_host_hint(const struct probe *p, const struct aim *aim, int status, char wha
 
 	if (status == 400 && strncmp(path_of(p, aim->conf), "//", 2) != 0)
 		snprintf(what + len, WHAT_MAX - len,
-		    "; if it serves only the name of its site, write http://NAME/PATH");
+		    "; if it requires a specific Host header, use http://NAME/PATH");
 }
 
 static void
@@ -434,11 +434,11 @@ judge(struct probe *p, const char *line, size_t len)
 	if (!take_aim(p, &aim)) {
 		fail(p, "the worker is gone");
 	} else if (flushes(p, aim.worker) != p->flushes) {
-		fail(p, "it did not take the connection, which was given to another worker");
+		fail(p, "it did not accept the connection, which went to another worker");
 	} else if (len == 0) {
-		fail(p, "closed without an answer");
+		fail(p, "connection closed without a response");
 	} else if (status == 0) {
-		fail(p, "it did not answer in HTTP");
+		fail(p, "the response is not HTTP");
 	} else {
 		escape(line + (p->fn ? 0 : at), len - (p->fn ? 0 : at), what);
 		if (p->fn) {
@@ -613,11 +613,11 @@ watch(struct probe *p)
 	}
 	r = awaits_clients(aim.worker);
 	if (r == 1)
-		finish(p, true, false, "waits for connections");
+		finish(p, true, false, "waiting for connections");
 	else if (!is_to_be_watched(p, &aim))
 		wait(p, 0, dial);
 	else if (r < 0 || clock_now_us() - p->began_us > aim.conf->ready_timeout_ms * 1000 / 2)
-		finish(p, false, true, "it can't be seen whether it waits for connections");
+		finish(p, false, true, "cannot tell whether it is waiting for connections");
 	else
 		wait(p, next_look_ms(p, aim.worker), watch);
 }
@@ -778,7 +778,8 @@ probe_start(struct loop *l, const char *app, unsigned slot, const char *path, ui
 	if (!take_aim(p, &aim) || !aim.listener) {
 		end(p);
 		return refuse(-EOPNOTSUPP,
-		    "its workers share one socket, or have no TCP listener: none can be addressed",
+		    "cannot reach an individual worker: they share one socket or have no TCP "
+		    "listener",
 		    ret_error, ret_text);
 	}
 	wait(p, 0, dial);

@@ -68,7 +68,7 @@ describe_end(const struct program *p, int wait_status, struct str *out)
 	}
 	if (p->timed_out) {
 		units_format_duration_ms(p->timeout_ms, name, sizeof(name));
-		str_addf(out, "no end within %s", name);
+		str_addf(out, "timed out after %s", name);
 	} else if (WIFSIGNALED(wait_status)) {
 		str_addf(out, "killed by SIG%s", signal_to_string(WTERMSIG(wait_status), name));
 	} else {

@@ -85,7 +85,7 @@ fail(struct upgrade *u, const char *why)
 	struct action reply = {
 	    .kind = ACTION_REPLY, .reply = {.request = u->request, .code = REPLY_FAILED}};
 
-	tell(l, LOG_LEVEL_ERROR, "upgrade_failed", NULL, "%s: %s; the master goes on as it is",
+	tell(l, LOG_LEVEL_ERROR, "upgrade_failed", NULL, "%s: %s; the current master keeps running",
 	    u->program, why);
 	(void)snprintf(reply.text, sizeof(reply.text), "%s: %s", u->program, why);
 	end(u);
@@ -171,7 +171,7 @@ tell_waiting(struct upgrade *u, const char *why)
 	if (u->told || clock_now_us() - u->since_us < TELL_MS * 1000)
 		return;
 	u->told = true;
-	tell(u->loop, LOG_LEVEL_INFO, "upgrade_waits", NULL, "the upgrade waits: %s", why);
+	tell(u->loop, LOG_LEVEL_INFO, "upgrade_waits", NULL, "upgrade postponed: %s", why);
 }
 
 static void
@@ -187,7 +187,7 @@ on_look(uv_timer_t *timer)
 		tell_waiting(u, why);
 		if (now_us - u->since_us < WAIT_MS * 1000ull)
 			return;
-		(void)snprintf(text, sizeof(text), "%s for too long", why);
+		(void)snprintf(text, sizeof(text), "timed out waiting: %s", why);
 		fail(u, text);
 		return;
 	}
@@ -202,7 +202,7 @@ on_look(uv_timer_t *timer)
 static void
 on_check_late(uv_timer_t *timer)
 {
-	fail(timer->data, "it did not check the record within 10 s");
+	fail(timer->data, "it did not verify the snapshot within 10 s");
 }
 
 static void
@@ -221,7 +221,7 @@ on_checked(void *arg, pid_t pid, int wait_status)
 		return;
 	}
 	if (wait_status == 0 || (WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 64))
-		str_add(&why, "it is no broodd that can take over from another");
+		str_add(&why, "it is not a broodd that supports live upgrades");
 	else if (said.len > 0)
 		str_add(&why, str_text(&said));
 	else
@@ -282,7 +282,7 @@ upgrade_begin(struct loop *l, const char *program, request_id request, struct er
 	int r;
 
 	if (l->master->upgrade)
-		return err_set(e, -EBUSY, "an upgrade is under way already");
+		return err_set(e, -EBUSY, "an upgrade is already in progress");
 	if (l->core->shutdown != SHUTDOWN_NONE)
 		return err_set(e, -ECANCELED, "the master is stopping");
 	if (program && program[0] != '/')

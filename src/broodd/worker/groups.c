@@ -30,7 +30,7 @@ groups_init(struct loop *l)
 		return;
 	r = cgroup_enable_memory(l->process->group);
 	l->process->limits_memory = l->ctl.limits_memory = r == 0;
-	log_debug("control_group", NULL, "%s: memory of workers: %s", l->process->group,
+	log_debug("control_group", NULL, "%s: worker memory: %s", l->process->group,
 	    r < 0 ? strerror(-r) : "limited by the kernel");
 }
 

@@ -79,7 +79,8 @@ can_be_ended(struct orphan_search *x, pid_t pid, const struct orphan *o)
 		return true;
 	if (x->unkillable != pid)
 		tell(x->l, LOG_LEVEL_WARN, "unkillable", &who,
-		    "left behind by the last master, survives KILL: it is not waited for");
+		    "left over from the previous master and still running after SIGKILL; no longer "
+		    "waiting for it");
 	x->unkillable = pid;
 	return false;
 }

@@ -51,7 +51,7 @@ strays_init(void)
 
 	if (n < 0)
 		log_warn("strays_unseen", NULL,
-		    "/proc: %s: what workers leave behind in sessions of their own is not found",
+		    "/proc: %s: cannot find leftover processes that started their own session",
 		    strerror(-n));
 	return n >= 0 && proc_is_subreaper();
 }
@@ -299,8 +299,8 @@ sort_out(struct loop *l, pid_t pid)
 		add_stray(r, pid);
 	else if ((m.worker || m.pid) && !lives(l, &m) && !is_scheduled(l, m.app) &&
 	         kill(pid, SIGKILL) == 0)
-		tell(l, LOG_LEVEL_WARN, "stray_killed", &who,
-		    "left behind by a worker of %s: killed", m.app);
+		tell(l, LOG_LEVEL_WARN, "stray_killed", &who, "killed a leftover process of %s",
+		    m.app);
 }
 
 void

@@ -174,7 +174,7 @@ logfiles_turn(struct logfiles *f, int fd, bool compress, struct err *e)
 	if (f->keep == 0 ? unlink(f->path) < 0 : rename(f->path, name) < 0) {
 		error = -errno;
 		(void)err_set(
-		    e, error, "%s: cannot be put aside as %s: %s", f->path, name, strerror(-error));
+		    e, error, "%s: cannot be rotated to %s: %s", f->path, name, strerror(-error));
 	} else if (compress && f->keep > 0 && f->gzip == 0) {
 		start_gzip(f, in);
 	}

@@ -199,8 +199,8 @@ count_lost(struct service *s, int error)
 		return;
 	s->complained_us = now_us;
 	(void)err_set(&e, error,
-	    "%s: %s: %s: lines are lost until a daemon reads them; workers go on", names[s->kind],
-	    s->path, strerror(-error));
+	    "%s: %s: %s: dropping log lines until a daemon is listening; workers are not affected",
+	    names[s->kind], s->path, strerror(-error));
 	logfeed_complain(&e);
 }
 

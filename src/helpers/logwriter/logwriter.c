@@ -115,13 +115,13 @@ open_parent(const char *path, struct err *e)
 		return fd;
 	if ((st.st_mode & S_IWOTH) || (is_unknown && others_may_write(&st)))
 		(void)err_set(e, -EPERM,
-		    "%s: others may write this directory, so root opens no log in it: "
-		    "use another one, such as /var/log",
+		    "%s: refusing to log as root in a directory that others can write to; use one "
+		    "such as /var/log",
 		    dir);
 	else if (has_link && !only_root_leads(dir))
 		(void)err_set(e, -EPERM,
-		    "%s: others may change a link in this path, so root opens no log there: "
-		    "write the path without links",
+		    "%s: refusing to log as root through a symbolic link that others can change; "
+		    "use the real path",
 		    path);
 	else
 		return fd;
@@ -139,9 +139,10 @@ check_file(int fd, const char *path, struct err *e)
 	if (!S_ISREG(st.st_mode))
 		return err_set(e, -EINVAL, "%s: is not a regular file", path);
 	if (st.st_nlink > 1)
-		return err_set(e, -EPERM, "%s: has a second name (hard link): remove one", path);
+		return err_set(
+		    e, -EPERM, "%s: has more than one hard link; remove the others", path);
 	if (geteuid() != 0 && st.st_uid != geteuid() && st.st_uid != 0)
-		return err_set(e, -EPERM, "%s: belongs to uid %u", path, (unsigned)st.st_uid);
+		return err_set(e, -EPERM, "%s: is owned by uid %u", path, (unsigned)st.st_uid);
 	return 0;
 }
 
@@ -166,7 +167,7 @@ open_log(const char *path, int create, bool moves, const struct stat *model, str
 	fd_close(&dir);
 	if (fd < 0)
 		return err_set(e, error, "%s: %s", path,
-		    error == -ELOOP ? "is a symbolic link, which logs do not follow"
+		    error == -ELOOP ? "is a symbolic link, which is not allowed for a log file"
 		                    : strerror(-error));
 	error = check_file(fd, path, e);
 	if (error < 0)
@@ -424,8 +425,8 @@ count_lost(struct writer *w, int error)
 		return;
 	w->complained_us = now_us;
 	(void)err_set(&e, error,
-	    "%s: %s: lines are lost until that is mended; workers go on. Make room, or let log "
-	    "point elsewhere and reload",
+	    "%s: %s: dropping log lines until this is fixed; workers are not affected. Free up "
+	    "space, or change log and reload",
 	    w->path, strerror(-error));
 	logfeed_complain(&e);
 }

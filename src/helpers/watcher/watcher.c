@@ -99,9 +99,9 @@ tell_full(struct watcher *w)
 	fd_close(&fd);
 	w->is_full = true;
 	(void)snprintf(text, sizeof(text),
-	    "%u directories are watched, and the kernel allows no more (fs.inotify.max_user_watches is "
-	    "%s for all programs of this user): `sysctl fs.inotify.max_user_watches=524288` allows more, "
-	    "a pattern such as !data leaves directories out",
+	    "reached the inotify limit after %u directories (fs.inotify.max_user_watches is %s per "
+	    "user); raise it with `sysctl fs.inotify.max_user_watches=524288`, or exclude "
+	    "directories with a pattern such as !data",
 	    HASH_COUNT(w->dirs), limit);
 	say(WATCHER_WARNING, text);
 }

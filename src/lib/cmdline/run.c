@@ -21,7 +21,7 @@ run_add_arguments(struct trail *t, const struct habits *h, struct words *next, s
 			return true;
 		}
 		if (w->items[i][0] == '-' && !(h && h->hands_on)) {
-			t->why = "its options are not understood";
+			t->why = "its options are not recognized";
 			return false;
 		}
 		words_add(next, w->items[i]);
@@ -54,7 +54,7 @@ run_script(
 	if (text) {
 		good = trail_add_line(t, next, text);
 	} else {
-		t->why = "package.json has no such script, or is not there";
+		t->why = "package.json is missing or has no such script";
 		good = h && h->starts_server && strcmp(name, "start") == 0 &&
 		       files_has(t->files, t->directory, "server.js");
 		words_add(next, "node");

@@ -38,7 +38,7 @@ dollar(const char *p)
 	return NULL;
 }
 
-static const char pattern[] = "a pattern of file names";
+static const char pattern[] = "a file name pattern";
 
 /* A pattern counts least: the value of a variable may have one. */
 static void
@@ -61,7 +61,7 @@ scan_double_quoted(struct scan *s)
 		else if (*p == '$')
 			note_expansion(s, dollar(p));
 		else if (*p == '`')
-			note_expansion(s, "a command in backquotes");
+			note_expansion(s, "a command in backticks");
 		str_add_char(&s->word, *p);
 	}
 	return -EINVAL;
@@ -118,7 +118,7 @@ scan_part(struct scan *s, bool first)
 			return scan_substitution(s, *s->at, *s->at == '(' ? ')' : '}');
 		return 0;
 	case '`':
-		note_expansion(s, "a command in backquotes");
+		note_expansion(s, "a command in backticks");
 		str_add_char(&s->word, c);
 		return scan_substitution(s, '`', '`');
 	case '*':
@@ -210,7 +210,7 @@ scan_operator(struct scan *s)
 			break;
 		}
 		s->background = true;
-		next_command(s, "& (in the background)");
+		next_command(s, "& (a background job)");
 		break;
 	case ';':
 		next_command(s, ";");
@@ -250,7 +250,7 @@ take_word(struct scan *s, struct shell_line *l)
 		need(s, "a compound command");
 		s->compound = true;
 	} else if (is_first && word_is(word, builtins))
-		need(s, "a command of the shell itself");
+		need(s, "a shell builtin");
 	s->at_start = false;
 	words_add_n(&l->words, word, s->word.len);
 }

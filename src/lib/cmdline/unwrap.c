@@ -160,7 +160,7 @@ step_script(struct trail *t, struct words *next)
 	words_add(next, path ? shown(t, path) : "");
 	words_add_from(next, &t->words, 1);
 	mem_free(path);
-	return good ? STEP_ON : trail_lose(t, "what it starts is no script of Node");
+	return good ? STEP_ON : trail_lose(t, "it does not start a Node.js script");
 }
 
 static enum step
@@ -242,9 +242,9 @@ follow(struct trail *t, char *const argv[], const char *program)
 		s = walk(t);
 	t->lost = s != STEP_END || trail_failed(t);
 	if (s == STEP_ON)
-		t->why = "there is no end to what starts what";
+		t->why = "the scripts call each other in a loop";
 	else if (!t->why)
-		t->why = "its command line is not understood";
+		t->why = "its command line is not recognized";
 	return kind;
 }
 
@@ -263,7 +263,7 @@ follow_write_line(const struct trail *t, struct str *ret)
 	str_add(ret, t->names.len > 0 ? " under [env:APP])" : "");
 	for (size_t i = 0; i < t->before.len; i++)
 		str_addf(ret, "%s%s", i > 0 ? ", " : " (the script ", t->before.items[i]);
-	str_add(ret, t->before.len > 0 ? " is to be run before)" : "");
+	str_add(ret, t->before.len > 0 ? " must be run first)" : "");
 }
 
 bool

@@ -11,13 +11,13 @@
 #include "lib/cmdline/nodewords.h"
 #include "lib/cmdline/package.h"
 
-static const char its_options[] = "its options are not understood";
+static const char its_options[] = "its options are not recognized";
 
 static enum step
 step_lost(struct trail *t, const struct wrapper *l, struct words *next)
 {
 	(void)l, (void)next;
-	return trail_lose(t, "its command line is not understood");
+	return trail_lose(t, "its command line is not recognized");
 }
 
 /* Options that change where it looks or what it runs, and so can't be passed over. */
@@ -103,7 +103,7 @@ step_npm(struct trail *t, const struct wrapper *l, struct words *next)
 		return run_script(t, l->habits, w->items[i], i + 1, next);
 	/* Else a later step looks closer. */
 	if (t->as_found && !finds_program(t, w->items[i]))
-		return trail_lose(t, "package.json has no such script, or is not there");
+		return trail_lose(t, "package.json is missing or has no such script");
 	words_add_from(next, w, i);
 	return STEP_ON;
 }
@@ -125,7 +125,7 @@ add_app(struct trail *t, struct words *next, const struct words *options, const 
 	if (!name || name[0] == '-')
 		return trail_lose(t, its_options);
 	if (!is_known && !is_typed)
-		return trail_lose(t, "what it starts is no script of Node");
+		return trail_lose(t, "it does not start a Node.js script");
 	words_add(next, "node");
 	if (is_typed) {
 		words_add(next, "--require");
@@ -149,7 +149,7 @@ run_main(struct trail *t, const struct wrapper *l, struct words *next)
 		name = "index.js";
 	words_add(next, "node");
 	words_add(next, name ? name : "");
-	t->why = "package.json does not say what it starts, or is not there";
+	t->why = "package.json is missing or does not say what to start";
 	if (name && !word_is_text(name))
 		name = NULL;
 	mem_free(given);
@@ -333,7 +333,7 @@ step_nest(struct trail *t, const struct wrapper *l, struct words *next)
 	words_add(next, "dist/main.js");
 	for (size_t i = 2; i < w->len; i++)
 		t->watches |= word_is(w->items[i], watch);
-	t->why = "it is not \"start\", or dist/main.js is not there";
+	t->why = "it is not \"start\", or dist/main.js is missing";
 	return w->len > 1 && strcmp(w->items[1], "start") == 0 &&
 	               files_has(t->files, t->directory, "dist/main.js")
 	           ? STEP_ON

@@ -113,18 +113,18 @@ parse_field(const struct field *f, const char **at, uint64_t *bits, struct err *
 
 	if (*begin == '\0')
 		return err_set(e, -EINVAL,
-		    "the %s is missing; write minute, hour, day of the month, month and day of the "
-		    "week, such as 0 3 * * *",
+		    "the %s is missing; expected minute, hour, day of the month, month and day of "
+		    "the week, such as 0 3 * * *",
 		    f->name);
 	if (f == fields && strncmp(begin, "*/", 2) == 0 && strtoul(begin + 2, NULL, 10) > 60)
 		return err_set(e, -EINVAL,
-		    "the step of \"%.*s\" is longer than an hour; for that interval, write every %.*sm",
-		    len, begin, (int)strspn(begin + 2, "0123456789"), begin + 2);
+		    "the step in \"%.*s\" is longer than an hour; use every %.*sm instead", len,
+		    begin, (int)strspn(begin + 2, "0123456789"), begin + 2);
 	do {
 		if (!take_part(f, at, bits))
 			return err_set(e, -EINVAL,
-			    "\"%.*s\" is no %s; write *, a number from %u to %u%s, a range such as "
-			    "%u-%u, */2, or a list of these",
+			    "\"%.*s\" is not a valid %s; expected *, a number from %u to %u%s, a "
+			    "range such as %u-%u, */2, or a list of these",
 			    len, begin, f->name, f->min, f->max,
 			    !f->words      ? ""
 			    : f->max == 12 ? ", a name such as jan"
@@ -132,7 +132,7 @@ parse_field(const struct field *f, const char **at, uint64_t *bits, struct err *
 			    f->min, f->max);
 	} while (**at == ',' && (*at)++);
 	if (**at != '\0' && **at != ' ' && **at != '\t')
-		return err_set(e, -EINVAL, "\"%.*s\" is no %s", len, begin, f->name);
+		return err_set(e, -EINVAL, "\"%.*s\" is not a valid %s", len, begin, f->name);
 	*at += strspn(*at, " \t");
 	return 0;
 }
@@ -145,8 +145,8 @@ parse_every(const char *text, struct cron *ret, struct err *e)
 	text += strspn(text, " \t");
 	if (units_parse_duration_ms(text, &ms) || ms == 0 || ms % (MINUTE * 1000) != 0 ||
 	    ms / 1000 > EVERY_MAX)
-		return err_set(
-		    e, -EINVAL, "write every and whole minutes or hours, such as every 15m");
+		return err_set(e, -EINVAL,
+		    "expected an interval in whole minutes or hours, such as every 15m");
 	*ret = (struct cron){.every_s = (int64_t)(ms / 1000)};
 	return 0;
 }
@@ -197,8 +197,8 @@ parse_fields(const char *text, struct cron *ret, struct err *e)
 	    .follows_clock = any[0] || any[1]};
 	if (!take_zone(at, ret))
 		return err_set(e, -EINVAL,
-		    "\"%s\" follows the five fields; remove it, or write a time zone such as "
-		    "Europe/Berlin",
+		    "unexpected \"%s\" after the five fields; only a time zone such as "
+		    "Europe/Berlin may follow",
 		    at);
 	if (next_local(ret, 0) == NEVER)
 		return err_set(e, -EINVAL, "no month has that day");
@@ -219,13 +219,13 @@ explain_extra_fields(const char *text, struct err *e)
 	}
 	if (parse_fields(rest, &ignored, NULL) == 0)
 		(void)err_set(e, -EINVAL,
-		    "six fields are one too many; if the first is seconds, as in node-cron, PM2 and "
-		    "Spring, write %s%s",
+		    "expected five fields, not six; if the first is seconds, as in node-cron, PM2 "
+		    "and Spring, use %s%s",
 		    rest, strspn(text, "0") == first ? "" : " (which runs at second 0 only)");
 	else if (*sixth != '\0' && strchr("0123456789*?", *sixth))
 		(void)err_set(e, -EINVAL,
-		    "too many fields; write minute, hour, day of the month, month and day of the "
-		    "week, without seconds or a year");
+		    "too many fields; expected minute, hour, day of the month, month and day of "
+		    "the week, without seconds or a year");
 }
 
 int
@@ -253,7 +253,7 @@ cron_parse(const char *text, struct cron *ret, struct err *e)
 		    nicknames[i].name);
 	}
 	return err_set(
-	    e, -EINVAL, "write @hourly, @daily, @weekly, @monthly, @yearly, or five fields");
+	    e, -EINVAL, "expected @hourly, @daily, @weekly, @monthly, @yearly, or five fields");
 }
 
 /* --- the calendar -------------------------------------------------------------------------- */

@@ -102,7 +102,7 @@ take_plain(struct dotenv *d, const char *text, const char *end)
 		return;
 	}
 	if (text < end && is_quote(*text))
-		d->why = "the quotes are part of the value, since something stands behind them";
+		d->why = "the quotes are part of the value because text follows them";
 	str_add_n(&d->value, text, (size_t)(end - text));
 }
 
@@ -129,7 +129,7 @@ take_value(struct dotenv *d, const char *text, bool *ret_good)
 	close = closing_quote(begin, d->end);
 	if (!close) {
 		*ret_good = false;
-		d->why = "the quote at the beginning of the value does not end";
+		d->why = "missing closing quote";
 		return end;
 	}
 	if (is_rest_empty(close + 1, line_end(close, d->end))) {
@@ -195,18 +195,18 @@ take_line(struct dotenv *d, const char *text, const char *end)
 		next = take_value(d, value, &good);
 	} else {
 		next = end;
-		d->why = "there is no NAME=VALUE in this line";
+		d->why = "expected NAME=VALUE";
 	}
 	if (memchr(text, '\0', (size_t)(next - text))) {
 		good = false;
-		d->why = "there is a NUL byte in it";
+		d->why = "the line contains a NUL byte";
 	}
 	if (good && !d->why && !is_utf8(&d->value))
 		d->why =
 		    "the value is not UTF-8, and passed on byte by byte; save the file as UTF-8";
 	if (good && !d->why && has_variable(d, value, end))
-		d->why = "${NAME} is not expanded; single quotes around the value say that this is "
-		         "right";
+		d->why =
+		    "${NAME} is not expanded; if that is intended, put the value in single quotes";
 	d->failed |= str_failed(&d->name) || str_failed(&d->value);
 	for (const char *p = d->at; p < next; p++)
 		d->next_line += is_break(p, d->end);

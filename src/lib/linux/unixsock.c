@@ -73,7 +73,7 @@ unixsock_check_directory(const char *path, struct err *e)
 	}
 	if ((st.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH)
 		return err_set(
-		    e, -EPERM, "%s: everybody may write this directory: chmod o-w it", dir);
+		    e, -EPERM, "%s: the directory is world-writable; fix it with chmod o-w", dir);
 	return 0;
 }
 
@@ -116,11 +116,11 @@ remove_stale(const struct unixsock_spec *spec, const struct sockaddr_un *address
 		                          : "a file");
 	if (st.st_uid != geteuid() && (spec->uid == (uid_t)-1 || st.st_uid != spec->uid))
 		return err_set(e, -EPERM,
-		    "%s: a socket of uid %u is there: remove it or choose another path", spec->path,
-		    (unsigned)st.st_uid);
+		    "%s: a socket owned by uid %u already exists; remove it or choose another path",
+		    spec->path, (unsigned)st.st_uid);
 	if (spec->test_live && is_live(address, spec->type & (SOCK_STREAM | SOCK_DGRAM)))
 		return err_set(e, -EADDRINUSE,
-		    "%s: a running process listens there: stop it or choose another path",
+		    "%s: another process is listening on it; stop it or choose another path",
 		    spec->path);
 	if (unlink(spec->path) < 0 && errno != ENOENT)
 		return err_set(
@@ -146,7 +146,7 @@ unixsock_bind(const struct unixsock_spec *spec, struct err *e)
 
 	error = unixsock_address(spec->path, &address);
 	if (error < 0)
-		return err_set(e, error, "%s: the path of a socket has at most %zu bytes%s%s",
+		return err_set(e, error, "%s: a socket path is limited to %zu bytes%s%s",
 		    spec->path, sizeof(address.sun_path) - 1, spec->long_hint ? ": " : "",
 		    spec->long_hint ? spec->long_hint : "");
 	if (spec->make_directory && unixsock_may_make_directory(spec->path))
@@ -169,8 +169,9 @@ unixsock_bind(const struct unixsock_spec *spec, struct err *e)
 		error = -errno;
 		(void)unlink(spec->path);
 		fd_close(&fd);
-		return err_set(e, error, "%s: cannot give the socket to uid %d, gid %d: %s",
-		    spec->path, (int)spec->uid, (int)spec->gid, strerror(-error));
+		return err_set(e, error,
+		    "%s: cannot change the socket's owner to uid %d, gid %d: %s", spec->path,
+		    (int)spec->uid, (int)spec->gid, strerror(-error));
 	}
 	return fd;
 }

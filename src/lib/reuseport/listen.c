@@ -277,13 +277,13 @@ say_in_use(const struct listen_spec *spec, const char *label, struct err *e)
 
 	if (holder_find(spec->port, spec->type == LISTEN_TYPE_UDP, &pid, name) < 0)
 		return err_set(e, -EADDRINUSE,
-		    "%s: %s: another process listens there: stop it or choose another port", label,
-		    strerror(EADDRINUSE));
+		    "%s: %s: another process is listening on it; stop it or choose another port",
+		    label, strerror(EADDRINUSE));
 	if (pid == getpid())
-		return err_set(e, -EADDRINUSE, "%s: %s: this process listens there already", label,
-		    strerror(EADDRINUSE));
+		return err_set(e, -EADDRINUSE, "%s: %s: this process is already listening on it",
+		    label, strerror(EADDRINUSE));
 	return err_set(e, -EADDRINUSE,
-	    "%s: %s: process %d (%s) listens there: stop it or choose another port", label,
+	    "%s: %s: process %d (%s) is listening on it; stop it or choose another port", label,
 	    strerror(EADDRINUSE), (int)pid, name);
 }
 
@@ -302,25 +302,24 @@ say_why(const struct listen_spec *spec, uint16_t port, int error, struct err *e)
 		return say_in_use(spec, label, e);
 	case -EACCES:
 	case -EPERM:
-		remedy = port > 0 && port < 1024 ? ": ports below 1024 need CAP_NET_BIND_SERVICE "
-		                                   "(or root): choose another port"
-		                                 : ": a security policy forbids it";
+		remedy = port > 0 && port < 1024 ? ": ports below 1024 require root or "
+		                                   "CAP_NET_BIND_SERVICE; choose another port"
+		                                 : ": denied by a security policy";
 		break;
 	case -EADDRNOTAVAIL:
-		remedy =
-		    ": no interface of this machine has that address: choose another, or * for all";
+		remedy = ": no network interface has that address; choose another, or * for all";
 		break;
 	case -EAFNOSUPPORT:
-		remedy = ": this machine has no IPv6: use an IPv4 address or *";
+		remedy = ": IPv6 is not available; use an IPv4 address or *";
 		break;
 	case -EINVAL:
-		remedy = ": write the address as a number (127.0.0.1, [::1]) or *";
+		remedy = ": use a numeric address (127.0.0.1, [::1]) or *";
 		break;
 	case -EMFILE:
-		remedy = ": raise the limit of open files (LimitNOFILE=, ulimit -n)";
+		remedy = ": raise the open file limit (LimitNOFILE=, ulimit -n)";
 		break;
 	case -ENOTSUP:
-		remedy = ": steering programs are forbidden here";
+		remedy = ": BPF steering programs are not permitted on this system";
 		break;
 	default:
 		remedy = "";
@@ -338,8 +337,8 @@ say_why_not_joined(const struct listen_spec *spec, uint16_t port, int error, str
 		return say_why(spec, port, error, e);
 	target_label(spec, port, label);
 	return err_set(e, error,
-	    "%s: %s: its sockets were opened by another user than %u, who cannot add any: "
-	    "stop broodd and start it again",
+	    "%s: %s: uid %u cannot add sockets to an address opened by another user; restart "
+	    "broodd",
 	    label, strerror(EADDRINUSE), (unsigned)geteuid());
 }
 
@@ -446,7 +445,7 @@ listen_open(
 	int error;
 
 	if (count == 0 || (count > 1 && spec->type != LISTEN_TYPE_TCP))
-		return err_set(e, -EINVAL, "only TCP listeners can be groups");
+		return err_set(e, -EINVAL, "only TCP listeners can form SO_REUSEPORT groups");
 	for (unsigned i = 0; i < count; i++)
 		fds[i] = -1;
 	if (spec->type == LISTEN_TYPE_UNIX) {
@@ -475,7 +474,7 @@ listen_append(const struct listen_spec *spec, uint16_t port, int *ret_fd, struct
 	int fd = -1, error;
 
 	if (spec->type != LISTEN_TYPE_TCP)
-		return err_set(e, -EINVAL, "only TCP listeners can be groups");
+		return err_set(e, -EINVAL, "only TCP listeners can form SO_REUSEPORT groups");
 	error = target_init(&target, spec, true);
 	if (error == 0) {
 		target_set_port(&target, port);

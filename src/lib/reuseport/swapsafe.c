@@ -38,15 +38,14 @@ static const struct {
 	int answer;
 	const char *reason;
 } verdicts[VERDICT_MAX] = {
-    [VERDICT_OPEN] = {-ENOENT, "nobody looked"},
-    [VERDICT_SAFE_BTF] = {1, "the kernel has the fix of CVE-2026-52910 (" SYMBOL " in its BTF)"},
+    [VERDICT_OPEN] = {-ENOENT, "not checked"},
+    [VERDICT_SAFE_BTF] = {1, "the kernel has the fix for CVE-2026-52910 (" SYMBOL " in its BTF)"},
     [VERDICT_SAFE_KALLSYMS] = {1,
-        "the kernel has the fix of CVE-2026-52910 (" SYMBOL " in /proc/kallsyms)"},
-    [VERDICT_SAFE_SAID] = {1, "BROOD_STEER_SWAP=yes says so"},
-    [VERDICT_UNSAFE] = {0, "the kernel lacks the fix of CVE-2026-52910 (no " SYMBOL ")"},
-    [VERDICT_UNSAFE_SAID] = {0, "BROOD_STEER_SWAP=no says so"},
-    [VERDICT_HIDDEN] = {-ENOENT,
-        "the kernel shows neither /sys/kernel/btf/vmlinux nor /proc/kallsyms"},
+        "the kernel has the fix for CVE-2026-52910 (" SYMBOL " in /proc/kallsyms)"},
+    [VERDICT_SAFE_SAID] = {1, "forced by BROOD_STEER_SWAP=yes"},
+    [VERDICT_UNSAFE] = {0, "the kernel lacks the fix for CVE-2026-52910 (no " SYMBOL ")"},
+    [VERDICT_UNSAFE_SAID] = {0, "disabled by BROOD_STEER_SWAP=no"},
+    [VERDICT_HIDDEN] = {-ENOENT, "neither /sys/kernel/btf/vmlinux nor /proc/kallsyms is readable"},
 };
 
 static enum verdict found;

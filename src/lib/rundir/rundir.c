@@ -209,8 +209,8 @@ parent_is_shared(const char *dir, bool *ret, struct err *e)
 	if (stat(parent, &st) < 0)
 		return err_set(e, -errno, "%s: %s", parent, strerror(errno));
 	if ((st.st_mode & (S_IWOTH | S_ISVTX)) == S_IWOTH)
-		return err_set(
-		    e, -EPERM, "%s: everybody may write this directory: chmod o-w it", parent);
+		return err_set(e, -EPERM,
+		    "%s: the directory is world-writable; fix it with chmod o-w", parent);
 	*ret = st.st_mode & S_IWOTH;
 	return 0;
 }
@@ -225,16 +225,17 @@ check_directory(int fd, const char *dir, mode_t mode, bool made, bool shared, st
 	if (fstat(fd, &st) < 0)
 		return err_set(e, -errno, "%s: %s", dir, strerror(errno));
 	if (st.st_uid != geteuid() && (shared || st.st_uid != 0))
-		return err_set(e, -EPERM, "%s: belongs to uid %u: remove it or set another run_dir",
-		    dir, (unsigned)st.st_uid);
+		return err_set(e, -EPERM,
+		    "%s: is owned by uid %u; remove it or set another run_dir", dir,
+		    (unsigned)st.st_uid);
 	if (made) {
 		if (fchmod(fd, mode) < 0)
 			return err_set(e, -errno, "%s: %s", dir, strerror(errno));
 		return 0;
 	}
 	if (st.st_mode & (S_IWGRP | S_IWOTH))
-		return err_set(
-		    e, -EPERM, "%s: others may write this directory: chmod go-w it", dir);
+		return err_set(e, -EPERM,
+		    "%s: the directory is writable by others; fix it with chmod go-w", dir);
 	return 0;
 }
 
@@ -351,7 +352,8 @@ lock_take(int fd, const char *path, const char *name, struct err *e)
 	if (st.st_nlink == 0)
 		return -ESTALE;
 	if (!S_ISREG(st.st_mode) || st.st_nlink != 1 || st.st_uid != geteuid())
-		return err_set(e, -EPERM, "%s: is not a plain file of ours: remove it", path);
+		return err_set(
+		    e, -EPERM, "%s: is not a regular file owned by this user; remove it", path);
 	r = lock_exclusively(fd);
 	if (r < 0)
 		return r == -EAGAIN ? lock_held(fd, name, e)
@@ -387,8 +389,7 @@ rundir_lock(const char *dir, const char *name, struct err *e)
 	int r;
 
 	if (!name_is_valid(name))
-		return err_set(
-		    e, -EINVAL, "not a name for an instance: use letters, digits, . _ -");
+		return err_set(e, -EINVAL, "not a valid instance name; use letters, digits, . _ -");
 	if ((size_t)snprintf(path, sizeof(path), "%s/%s.lock", dir, name) >= sizeof(path))
 		return err_set(e, -ENAMETOOLONG, "%s: %s", dir, strerror(ENAMETOOLONG));
 	while ((r = lock_open(path, name, e)) == -ESTALE)

@@ -879,8 +879,8 @@ tell_unanswered(struct conn *c)
 		len++;
 	c->http->has_told_unanswered = true;
 	(void)fprintf(stderr,
-	    "unanswered request: %s %.*s: its client has left long ago. The program has to answer "
-	    "each request\n",
+	    "unanswered request: %s %.*s: the client disconnected long ago; the program must "
+	    "respond to every request\n",
 	    parse_method(&c->request->parse), len, path);
 }
 

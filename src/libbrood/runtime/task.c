@@ -127,7 +127,7 @@ tasks_raise_unjoined(struct brood_loop *loop)
 
 	while (loop->tasks != NULL && (t = loop->tasks->orphans) != NULL) {
 		task_adopt(t);
-		raise_error(t, "task that nobody joins");
+		raise_error(t, "unjoined task");
 	}
 }
 

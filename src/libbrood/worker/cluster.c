@@ -169,8 +169,7 @@ brood_serve_workers(const struct brood_service *s, unsigned n)
 	self[len > 0 ? len : 0] = '\0';
 	if (!find_brood(self, brood)) {
 		(void)fprintf(stderr,
-		    "cannot start workers: the program brood is missing. It is not beside %s, not in "
-		    "PATH, and not in %s\n",
+		    "cannot start workers: brood was not found next to %s, in PATH, or in %s\n",
 		    self, BINDIR);
 		return EX_UNAVAILABLE;
 	}

@@ -108,7 +108,7 @@ settle(struct brood_worker *w)
 	(void)uv_timer_stop(&w->patience);
 	r = begin_serving(w);
 	if (r < 0)
-		brood_raise(w->loop, r, "worker: the listeners cannot be watched");
+		brood_raise(w->loop, r, "worker: cannot poll the listeners");
 }
 
 static void
@@ -129,7 +129,7 @@ brood_worker_ready(struct brood_worker *w)
 	w->is_program_ready = true;
 	r = begin_serving(w);
 	if (r < 0)
-		brood_raise(w->loop, r, "worker: the listeners cannot be watched");
+		brood_raise(w->loop, r, "worker: cannot poll the listeners");
 }
 
 /* --- the end --------------------------------------------------------------------------------- */

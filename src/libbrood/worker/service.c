@@ -73,7 +73,7 @@ on_news(uv_async_t *news)
 	if (n_closed > 0)
 		brood_worker_closed(s->worker, n_closed);
 	if (error != 0)
-		brood_raise(s->loop, error, "task of the scheduler");
+		brood_raise(s->loop, error, "scheduler task");
 	if (atomic_exchange(&s->is_done, false))
 		brood_worker_done(s->worker);
 	brood_leave(s->loop);
