@@ -536,10 +536,10 @@ say_table(struct sim *s, const struct action *a)
 
 	if (!s->log || !app)
 		return;
-	fprintf(s->log, "%s:", app->steer.mode == STEER_HOLD ? " held off" : "           to");
+	(void)fprintf(s->log, "%s:", app->steer.mode == STEER_HOLD ? " held off" : "           to");
 	for (unsigned i = 0; i < app->steer.len; i++)
-		fprintf(s->log, " %u.%u", app->steer.seats[i].slot, app->steer.seats[i].seat);
-	fputc('\n', s->log);
+		(void)fprintf(s->log, " %u.%u", app->steer.seats[i].slot, app->steer.seats[i].seat);
+	(void)fputc('\n', s->log);
 }
 
 void

@@ -46,7 +46,7 @@ is_way_out(struct sim *s, enum event_kind kind)
 {
 	const uint64_t bound =
 	    300 * SEC; /* what was asked for before fails or ends by its timeouts */
-	request_id asked[APPS_MAX];
+	request_id asked[APPS_MAX] = {0};
 
 	for (unsigned i = 0; i < s->apps; i++)
 		asked[i] = ask_for_one(s, (int)i, kind);

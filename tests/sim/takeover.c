@@ -134,6 +134,7 @@ static const struct worker *
 find_inherited(struct handover *const *apps, size_t len, worker_id worker)
 {
 	for (size_t i = 0; i < len; i++)
+		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): succeed() fills len entries */
 		for (size_t k = 0; k < apps[i]->app.workers_len; k++)
 			if (apps[i]->app.workers[k].it.id == worker)
 				return &apps[i]->app.workers[k].it;

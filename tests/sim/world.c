@@ -21,11 +21,11 @@ say(struct sim *s, const char *fmt, ...)
 
 	if (!s->log)
 		return;
-	fprintf(s->log, "%10.3f ", (double)s->now / 1e3);
+	(void)fprintf(s->log, "%10.3f ", (double)s->now / 1e3);
 	va_start(ap, fmt);
-	vfprintf(s->log, fmt, ap);
+	(void)vfprintf(s->log, fmt, ap);
 	va_end(ap);
-	fputc('\n', s->log);
+	(void)fputc('\n', s->log);
 }
 
 uint32_t
