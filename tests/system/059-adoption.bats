@@ -491,3 +491,34 @@ watch = *.js"
 	[ "$(worker 1)" = "$other" ]
 	shut_down
 }
+
+@test "a variable longer than a line of the configuration survives an upgrade and a kill -9" {
+	printf 'BUNDLE=%070000d\n' 7 > "$T/big.env"
+	web "env_file = $T/big.env"
+	ctl upgrade
+	replace_master
+	old=$(worker 0)
+	kill -KILL "$old"
+	retry_until 20 serves_anew 0 "$old"
+	tr '\0' '\n' < "/proc/$(worker 0)/environ" | grep ^BUNDLE= | cmp - "$T/big.env"
+	shut_down
+}
+
+@test "the next master keeps starting the release that ran, wherever its link leads now" {
+	for release in a b; do
+		mkdir "$T/$release"
+		printf '#!/bin/sh\necho %s >> %s/steps\nexec brood-hello\n' "$release" "$T" > "$T/$release/app"
+		chmod +x "$T/$release/app"
+	done
+	ln -s a "$T/current"
+	web_conf
+	sed -i "s|^command = .*|command = $T/current/app|" "$CONF"
+	start_master
+	ln -sfn b "$T/current"
+	replace_master
+	old=$(worker 0)
+	kill -KILL "$old"
+	retry_until 20 serves_anew 0 "$old"
+	steps_are a a a
+	shut_down
+}

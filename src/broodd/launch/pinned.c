@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/proto/fields.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 
@@ -180,4 +181,57 @@ pinned_word(const struct pinned *p, char *const argv[], size_t i)
 		word = is_same(f, f->beside) ? f->beside : is_same(f, f->real) ? f->real : NULL;
 	mem_free(path);
 	return word;
+}
+
+json_t *
+pinned_save(const struct pinned *p)
+{
+	json_t *list = json_array();
+
+	for (const struct pinned_file *f = p->files; f < p->files + p->len; f++)
+		(void)json_array_append_new(
+		    list, json_pack("[o, o, i, I, I, I, I, I]", fields_text(f->real),
+		              fields_text(f->beside), f->word == NO_WORD ? -1 : (int)f->word,
+		              (json_int_t)f->dev, (json_int_t)f->ino, (json_int_t)f->size,
+		              (json_int_t)f->changed.tv_sec, (json_int_t)f->changed.tv_nsec));
+	return list;
+}
+
+static int
+load_file(struct pinned_file *f, const json_t *saved)
+{
+	const char *real = json_string_value(json_array_get(saved, 0));
+	const char *beside = json_string_value(json_array_get(saved, 1));
+	json_int_t word = json_integer_value(json_array_get(saved, 2));
+
+	if (!real || !beside)
+		return -EINVAL;
+	f->real = strdup(real);
+	f->beside = mem_strdup(beside);
+	f->word = word < 0 ? NO_WORD : (size_t)word;
+	f->dev = (dev_t)json_integer_value(json_array_get(saved, 3));
+	f->ino = (ino_t)json_integer_value(json_array_get(saved, 4));
+	f->size = (off_t)json_integer_value(json_array_get(saved, 5));
+	f->changed.tv_sec = (time_t)json_integer_value(json_array_get(saved, 6));
+	f->changed.tv_nsec = (long)json_integer_value(json_array_get(saved, 7));
+	return f->real && f->beside ? 0 : -ENOMEM;
+}
+
+int
+pinned_load(struct pinned *p, const json_t *list)
+{
+	size_t len = json_array_size(list);
+	struct pinned loaded = {.directory = p->directory};
+	int r;
+
+	if (len == 0)
+		return -EINVAL;
+	loaded.files = mem_calloc(len, sizeof(*loaded.files));
+	r = loaded.files ? 0 : -ENOMEM;
+	for (; r == 0 && loaded.len < len; loaded.len++)
+		r = load_file(&loaded.files[loaded.len], json_array_get(list, loaded.len));
+	pinned_done(r == 0 ? p : &loaded);
+	if (r == 0)
+		*p = loaded;
+	return r;
 }

@@ -8,6 +8,7 @@
 #ifndef BROOD_LAUNCH_PINNED_H
 #define BROOD_LAUNCH_PINNED_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 
@@ -32,5 +33,10 @@ bool pinned_is_intact(const struct pinned *p, const char **ret_path);
 /* Returns the path that a worker gets instead of argv[i] if argv[i] leads to another file now.
  * Returns NULL if the worker gets argv[i] itself. The path lives as long as p. */
 const char *pinned_word(const struct pinned *p, char *const argv[], size_t i);
+
+/* Returns the files for the snapshot, as a new reference. */
+json_t *pinned_save(const struct pinned *p);
+/* Replaces the files of p with those that another master saved. Returns 0, or -EINVAL or -ENOMEM with p unchanged. */
+int pinned_load(struct pinned *p, const json_t *list);
 
 #endif

@@ -21,6 +21,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "broodd/conf/conf.h"
+#include "broodd/conf/confparts.h"
 #include "broodd/control/control.h"
 #include "broodd/core/snapshot.h"
 #include "broodd/upgrade/snapshot_json.h"
@@ -47,6 +48,83 @@ struct confs {
 	size_t len;
 };
 
+/* Returns true if the text is within the parser's limits. Variables from env_file and dotenv are not subject to those
+ * limits until they are printed. */
+static bool
+is_parsable(const struct str *text)
+{
+	size_t sections = 0, len;
+
+	for (const char *line = str_text(text); *line; line += len + (line[len] == '\n')) {
+		len = strcspn(line, "\n");
+		sections += *line == '[';
+		if (len > LINE_MAX_BYTES)
+			return false;
+	}
+	return sections <= SECTIONS_MAX && text->len <= FILE_SIZE_MAX;
+}
+
+/* Returns an array of names and values, alternating. */
+static json_t *
+save_env(const struct conf_app *app)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < app->env_len; i++) {
+		(void)json_array_append_new(list, fields_text(app->env[i].name));
+		(void)json_array_append_new(list, fields_text(app->env[i].value));
+	}
+	return list;
+}
+
+/* Saves the variables next to the text. The member "text" is absent, so that a version that would miss the variables
+ * refuses the record. Returns NULL if memory is short. */
+static json_t *
+save_conf_in_parts(const struct conf *conf)
+{
+	struct conf_app *apps = mem_calloc(conf->apps_len, sizeof(*apps));
+	struct conf bare = *conf;
+	struct str text = {0};
+	json_t *o = NULL;
+
+	bare.apps = mem_calloc(conf->apps_len, sizeof(struct conf_app *));
+	if (apps && bare.apps) {
+		json_t *envs = json_array();
+
+		for (size_t i = 0; i < conf->apps_len; i++) {
+			apps[i] = *conf->apps[i];
+			apps[i].env_len = 0;
+			bare.apps[i] = &apps[i];
+			(void)json_array_append_new(envs, save_env(conf->apps[i]));
+		}
+		conf_print(&bare, false, true, &text);
+		o = json_pack("{s:o, s:o, s:o}", "name", fields_text(conf->path), "keys",
+		    fields_text(str_text(&text)), "envs", envs);
+	}
+	str_free(&text);
+	mem_free(bare.apps);
+	mem_free(apps);
+	return o;
+}
+
+static int
+load_envs(const json_t *envs, struct conf *conf)
+{
+	int r = 0;
+
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const json_t *list = json_array_get(envs, i);
+
+		for (size_t k = 0; k < json_array_size(list) && r == 0; k += 2) {
+			const char *name = json_string_value(json_array_get(list, k));
+			const char *value = json_string_value(json_array_get(list, k + 1));
+
+			r = name && value ? env_set(conf->apps[i], name, value) : -EINVAL;
+		}
+	}
+	return r;
+}
+
 /* Returns the index of conf in the record, which gets it if it is new. */
 static json_t *
 index_of(struct confs *all, const struct conf *conf)
@@ -64,8 +142,9 @@ index_of(struct confs *all, const struct conf *conf)
 	seen[all->len++] = conf;
 	conf_print(conf, false, true, &text);
 	(void)json_array_append_new(
-	    all->list, json_pack("{s:o, s:o}", "name", fields_text(conf->path), "text",
-	                   fields_text(str_text(&text))));
+	    all->list, is_parsable(&text) ? json_pack("{s:o, s:o}", "name", fields_text(conf->path),
+	                                        "text", fields_text(str_text(&text)))
+	                                  : save_conf_in_parts(conf));
 	str_free(&text);
 	return json_integer((json_int_t)all->len - 1);
 }
@@ -73,7 +152,8 @@ index_of(struct confs *all, const struct conf *conf)
 static int
 parse_conf(const json_t *o, struct conf **ret, struct err *e)
 {
-	const char *text = json_string_value(json_object_get(o, "text"));
+	const json_t *envs = json_object_get(o, "envs");
+	const char *text = json_string_value(json_object_get(o, envs ? "keys" : "text"));
 	const char *name = json_string_value(json_object_get(o, "name"));
 	struct conf_errors errs = {0};
 	struct conf_source source = {.label = name};
@@ -91,6 +171,8 @@ parse_conf(const json_t *o, struct conf **ret, struct err *e)
 	r = conf_load(&source, ret, &errs);
 	if (r < 0)
 		(void)err_set(e, r, "%s", errs.len > 0 ? errs.text[0] : strerror(-r));
+	if (r == 0 && (r = load_envs(envs, *ret)) < 0)
+		(void)err_set(e, r, "the variables of %s: %s", name, strerror(-r));
 	conf_errors_free(&errs);
 	fd_close(&fd);
 	return r;

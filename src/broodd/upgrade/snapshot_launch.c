@@ -3,7 +3,9 @@
  * workers of an old launch go on with the addresses that they asked for.
  */
 #include <errno.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 #include <utlist.h>
 
 #include "lib/util/err.h"
@@ -69,9 +71,9 @@ launch_save(const struct launch *la)
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (!launch_is_given(la, i))
 			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
-	return json_pack("{s:o, s:o, s:i, s:o, s:i}", "directory", fields_text(la->directory),
-	    "program", fields_text(la->program), "take", (int)la->context.take, "asked", asked,
-	    "port", (int)la->port);
+	return json_pack("{s:o, s:o, s:o, s:i, s:o, s:i}", "files", pinned_save(&la->files),
+	    "directory", fields_text(la->directory), "program", fields_text(la->program), "take",
+	    (int)la->context.take, "asked", asked, "port", (int)la->port);
 }
 
 /* Opens an address that workers asked for, which is open. */
@@ -97,6 +99,23 @@ has_launch(const struct loop *l, const char *app)
 		if (strcmp(la->app->name, app) == 0)
 			return true;
 	return false;
+}
+
+/* A link to the release may lead elsewhere by now, and files may have been edited. The generation must keep running
+ * what it ran, and a rollout must not go back to it as if nothing had changed. Older records list no files. */
+static void
+keep_release(struct launch *la, const json_t *o)
+{
+	const char *saved = json_string_value(json_object_get(o, "program"));
+	char *program;
+
+	if (!saved || pinned_load(&la->files, json_object_get(o, "files")) < 0)
+		return;
+	program = access(saved, X_OK) == 0 ? strdup(saved) : NULL;
+	if (program) {
+		free(la->program);
+		la->program = program;
+	}
 }
 
 int
@@ -130,6 +149,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	l->launches->past = NULL;
 	if (r < 0)
 		return r;
+	keep_release(*ret, o);
 	if ((*ret)->port == 0)
 		(*ret)->port = (uint16_t)json_integer_value(json_object_get(o, "port"));
 	json_array_foreach(json_object_get(o, "asked"), i, text)
