@@ -128,18 +128,19 @@ print_help(FILE *out)
 {
 	fprintf(out,
 	    "usage: broodd [-c FILE] [-i NAME] [-t | -T]\n"
-	    "The master of a cluster of worker processes, in the foreground.\n"
+	    "Run the brood master process in the foreground.\n"
 	    "  -c, --config FILE    configuration (default: " LOCAL_CONF ", then\n"
 	    "                       " SYSTEM_CONF ")\n"
 	    "  -i, --instance NAME  name of this instance (default: [master] name, then the\n"
 	    "                       base name of FILE)\n"
-	    "  -t, --test           check the configuration, list all errors, and end\n"
-	    "  -T, --dump           print what was understood, and end\n"
-	    "  -h, --help           this text\n"
-	    "  -V, --version        the version\n"
+	    "  -t, --test           check the configuration, list all errors, and exit\n"
+	    "  -T, --dump           print the effective configuration and exit\n"
+	    "  -h, --help           show this help\n"
+	    "  -V, --version        show the version\n"
 	    "Signals:\n");
 	signals_print_help(out);
-	fprintf(out, "See broodd(8). To run a command without a configuration: brood run.\n");
+	fprintf(
+	    out, "See broodd(8). To run a command without a configuration file, use brood run.\n");
 }
 
 static void
@@ -148,7 +149,7 @@ parse_fd(struct arguments *a, const char *option, const char *text, int *ret)
 	uint64_t fd;
 
 	if (units_parse_uint(text, 1 << 20, &fd) != 0 || fcntl((int)fd, F_GETFD) < 0) {
-		fprintf(stderr, "broodd: %s %s: no open descriptor\n", option, text);
+		fprintf(stderr, "broodd: %s %s: not an open file descriptor\n", option, text);
 		a->exit_code = EXIT_USAGE;
 		return;
 	}
@@ -263,7 +264,8 @@ parse_arguments(int argc, char **argv)
 		a.exit_code = EXIT_USAGE;
 	}
 	if (a.exit_code < 0 && a.instance && !name_is_valid(a.instance)) {
-		fprintf(stderr, "broodd: --instance: a name is 1 to 48 of A-Z a-z 0-9 _ . -\n");
+		fprintf(stderr, "broodd: --instance: a name must be 1 to 48 characters from A-Z "
+		                "a-z 0-9 _ . -\n");
 		a.exit_code = EXIT_USAGE;
 	}
 	if (a.exit_code < 0 && !a.config) {
@@ -271,8 +273,8 @@ parse_arguments(int argc, char **argv)
 		if (!a.log_writer && !a.log_service && !a.keeper && !a.forkserver && !a.watched &&
 		    !a.checks_record && a.record_fd < 0 && a.keeper_fd < 0 &&
 		    access(a.config, F_OK) != 0) {
-			fprintf(stderr, "broodd: no configuration: neither " LOCAL_CONF
-			                " nor " SYSTEM_CONF " is there; name one with -c FILE\n");
+			fprintf(stderr, "broodd: no configuration file found: neither " LOCAL_CONF
+			                " nor " SYSTEM_CONF " exists; specify one with -c FILE\n");
 			a.exit_code = EXIT_CONFIG;
 		}
 	}
@@ -362,8 +364,7 @@ instance_name(const struct arguments *a, const struct conf *conf, char name[49],
 			return 0;
 	}
 	return err_set(e, -EINVAL,
-	    "%s: the file's name makes no name for the instance; "
-	    "set [master] name or use -i NAME",
+	    "%s: the file name is not a valid instance name; set [master] name or use -i NAME",
 	    a->config);
 }
 
@@ -388,8 +389,8 @@ enter_run_dir(const char *dir, const char *name, int *ret_name_fd, struct err *e
 		struct err why = *e;
 
 		return err_set(e, lock,
-		    "%.400s; see: brood -i %s status; to start another one give "
-		    "it a name with -i",
+		    "%.400s; see `brood -i %s status`, or use -i to start another under a "
+		    "different name",
 		    why.text, name);
 	}
 	return lock;
@@ -501,8 +502,8 @@ serve(struct loop_options *o, struct conf *conf)
 	int code;
 
 	if (getpid() != 1 && proc_become_subreaper() < 0)
-		fprintf(
-		    stderr, "broodd: cannot become a subreaper: orphans of workers may escape\n");
+		fprintf(stderr, "broodd: cannot become a subreaper: orphaned processes may not be "
+		                "cleaned up\n");
 	snprintf(title, sizeof(title), "broodd: master %s", o->name);
 	proc_set_title(title);
 	code = loop_main(o, conf);

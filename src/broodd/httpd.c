@@ -65,8 +65,8 @@ is_same(const struct conf_http *a, const struct conf_http *b)
 static void
 start_after(struct httpd *h, uint64_t pause_ms, const char *what, const char *said)
 {
-	tell(h->loop, LOG_LEVEL_WARN, "http_exit", NULL, "brood-httpd: %s%s%s; again in %u s", what,
-	    said[0] ? ": " : "", said, (unsigned)(pause_ms / 1000));
+	tell(h->loop, LOG_LEVEL_WARN, "http_exit", NULL, "brood-httpd: %s%s%s; restarting in %u s",
+	    what, said[0] ? ": " : "", said, (unsigned)(pause_ms / 1000));
 	(void)uv_timer_start(&h->timer, on_timer, pause_ms, 0);
 }
 

@@ -60,7 +60,7 @@ void
 master_reopen_logs(struct loop *l)
 {
 	output_reopen(l->output);
-	tell(l, LOG_LEVEL_INFO, "logs_reopened", NULL, "log files are opened again");
+	tell(l, LOG_LEVEL_INFO, "logs_reopened", NULL, "log files reopened");
 }
 
 /* --- life ---------------------------------------------------------------------------------- */
@@ -250,13 +250,13 @@ tell_run_dir(struct loop *l)
 		return;
 	if (o->lock_fd >= 0)
 		tell(l, LOG_LEVEL_INFO, "run_dir_moved", NULL,
-		    "%s; the run directory is %s instead, where `brood` finds this master",
+		    "%s; using %s as the run directory instead (`brood` will find it)",
 		    o->run_dir_fault, o->run_dir);
 	else
 		tell(l, LOG_LEVEL_WARN, "run_dir_lost", NULL,
-		    "%s; no other run directory can be used: the apps run, but `brood` cannot "
-		    "reach this master, and workers get no NOTIFY_SOCKET; mount a directory that "
-		    "only uid %u may write, and name it in BROOD_RUN_DIR",
+		    "%s; no usable run directory: apps will run, but `brood` cannot reach this "
+		    "master and workers get no NOTIFY_SOCKET; set BROOD_RUN_DIR to a directory "
+		    "writable only by uid %u",
 		    o->run_dir_fault, (unsigned)geteuid());
 }
 
@@ -377,7 +377,7 @@ close_loop(struct loop *l)
 	for (int i = 0; i < CLOSE_TURNS && uv_loop_alive(&l->uv); i++)
 		(void)uv_run(&l->uv, UV_RUN_NOWAIT);
 	if (uv_loop_close(&l->uv) != 0)
-		log_debug("loop_busy", NULL, "handles were left open at the end");
+		log_debug("loop_busy", NULL, "handles were still open at exit");
 }
 
 /* Frees what init_all() created, in reverse order. Each part may be missing. */

@@ -90,8 +90,8 @@ redirect_output(struct loop *l, const struct action *a)
 	if (output_app_prepare(l->output, launch_conf(a->launch), &e) == 0)
 		output_use_prepared(l->output);
 	else
-		tell(l, LOG_LEVEL_WARN, "log_refused", &who, "the output stays where it is: %s",
-		    e.text);
+		tell(l, LOG_LEVEL_WARN, "log_refused", &who,
+		    "keeping the current log destination: %s", e.text);
 }
 
 static void

@@ -142,7 +142,7 @@ END
 	web_conf
 	start_master
 	printf '{"jsonrpc":' | raw 30 > "$T/answer"
-	grep -q 'not finished' "$T/answer"
+	grep -q 'not complete' "$T/answer"
 	tail -n 1 "$T/answer" | grep -q EOF
 	stop_master
 }

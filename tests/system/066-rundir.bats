@@ -159,7 +159,7 @@ END
 	mv "$T/user" "$T/gone" # all at once: the master still makes sockets there
 	retry_until 20 "${stranger[@]}" brood -i "$NAME" ping
 	log_has "the run directory is now /tmp/brood-$STRANGER"
-	expect_in_log 'the run directory is'
+	expect_in_log 'the run directory (is now|instead)'
 	stop_master
 	rm -rf "/tmp/brood-$STRANGER"
 }
@@ -193,11 +193,11 @@ END
 	open_to_all
 	free_conf
 	SEALED="/tmp /dev/shm /run" start_sealed
-	log_has 'no other run directory can be used: the apps run, but `brood` cannot reach'
-	log_count_is 'no other run directory' 1
+	log_has 'no usable run directory: apps will run, but `brood` cannot reach'
+	log_count_is 'no usable run directory' 1
 	kill -HUP "$MASTER"
 	log_has 'generation 2 serves'
-	expect_in_log 'no other run directory'
+	expect_in_log 'no usable run directory'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -209,7 +209,7 @@ END
 	open_to_all
 	free_conf
 	SEALED="/tmp /run" start_sealed "XDG_RUNTIME_DIR=$T/empty"
-	log_has "the run directory is /dev/shm/brood-$STRANGER instead"
+	log_has "using /dev/shm/brood-$STRANGER as the run directory instead"
 	nsenter -t "$MASTER" -m "${stranger[@]}" brood -i "$NAME" reload
 	stop_master
 	rm -rf "/dev/shm/brood-$STRANGER"

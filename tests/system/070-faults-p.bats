@@ -358,7 +358,7 @@ END
 	[ "$MASTER_EXIT" = 1 ]
 	log_has 'web\.0.* not ready within'
 	log_has 'web\.0.* aborting it'
-	log_has 'web\.0.* still there: KILL'
+	log_has 'web\.0.* still running; sending SIGKILL'
 	log_has 'web\.0.*killed by SIGKILL'
 	log_has 'gave up: 2 failed starts'
 }
@@ -407,9 +407,9 @@ END
 	measure_stop
 	in_ms 750 15000
 	[ "$MASTER_EXIT" = 0 ]
-	retry_until 20 log_count_is 'still there: KILL' 4
+	retry_until 20 log_count_is 'still running; sending SIGKILL' 4
 	# One after the other would be: abort, KILL, abort, KILL.
-	[ "$(grep -Eo 'aborting it|still there: KILL' "$LOG" | uniq | wc -l)" = 2 ]
+	[ "$(grep -Eo 'aborting it|still running; sending SIGKILL' "$LOG" | uniq | wc -l)" = 2 ]
 }
 
 @test "P9 the abort signal gives time for a core, and no KILL follows when it works" {
@@ -706,11 +706,11 @@ END
 	kill -KILL "$(worker 59)"
 	retry_until 20 log_has 'web\.59 .*killed by SIGKILL'
 	retry_until 20 all_are_children
-	run ! logged 'forks by itself'
+	run ! logged 'will fork workers itself'
 	kill -KILL "$deputy"
 	retry_until 20 ended "$deputy"
 	kill -KILL "$(worker 58)"
-	log_has 'warn: .* does not answer .*: the master forks by itself'
+	log_has 'warn: .* is not responding .*; the master will fork workers itself'
 	retry_until 20 all_are_children
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

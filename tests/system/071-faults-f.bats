@@ -172,7 +172,7 @@ END
 	MASTER=$!
 	PIDS+=("$MASTER")
 	retry_until 20 logged 'warn: about [0-9]+ file descriptors are needed, but the hard limit is 60'
-	log_has 'limit_nofile = 1073741824 exceeds the hard limit, so workers get 60 '
+	log_has 'limit_nofile = 1073741824 exceeds the hard limit, so workers get 60;'
 	retry_until 20 logged 'could not be started: .*Too many open files'
 	some_serve() { logged 'web\.3 pid [0-9]+: ready'; }
 	retry_until 20 some_serve

@@ -280,7 +280,7 @@ all_signals_work() {
 	retry_until 20 app_is workers 1
 	retry_until 20 app_is leaving 0
 	kill -USR1 "$MASTER"
-	retry_until 20 logged 'log files are opened again'
+	retry_until 20 logged 'log files reopened'
 	kill -USR2 "$MASTER"
 	retry_until 20 logged 'has taken over from brood'
 	pid=$(worker_pid 0)

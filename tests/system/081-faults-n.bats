@@ -349,7 +349,7 @@ END
 	retry_until 20 ended "$TALK"
 	retry_until 20 nobody_leaves
 	[ "$(sort -u "$T/spoken")" = "$old" ]
-	log_has "web\.0 pid $old: still there after its stop timeout \(stop_timeout = .*\): aborting it"
+	log_has "web\.0 pid $old: still running after stop_timeout = .*; aborting it"
 	log_has "web\.0 pid $old: killed by SIGABRT: it did not exit within stop_timeout = "
 	run ctl why web.0
 	[[ $output == *"reload (killed by SIGABRT: it did not exit within stop_timeout = "*"); used "* ]]

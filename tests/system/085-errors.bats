@@ -181,7 +181,7 @@ END
 
 @test "a second start of the same instance" {
 	running
-	said="brood is running already \(pid $MASTER\); see: brood -i brood status;.* a name with -i"
+	said="brood is running already \(pid $MASTER\); see .brood -i brood status.,.* a different name"
 	for command in broodd "brood run" "brood start"; do
 		refused 73 "$said" $command -c "$CONF"
 		one_line

@@ -31,11 +31,11 @@ died_of_probe() {
 	old=$(worker 1)
 	other=$(worker 0)
 	: > "$T/sick.1"
-	retry_until 20 logged 'web\.1 .*probe sh failed \(3 of 3\): exit 4: no node replied'
+	retry_until 20 logged 'web\.1 .*health check sh failed \(3 of 3\): exit 4: no node replied'
 	rm "$T/sick.1"
 	retry_until 20 serves_anew 1 "$old"
 	retry_until 20 died_of_probe 1
-	log_has 'web\.1 .*probe sh failed 3 times: exit 4: no node replied'
+	log_has 'web\.1 .*health check sh failed 3 times: exit 4: no node replied'
 	[ "$(worker 0)" = "$other" ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

@@ -115,8 +115,8 @@ END
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 	logged 'jobs\.0 .*left 1 process behind'
-	logged 'jobs\.0 .*still there: KILL'
-	expect_in_log 'still there'
+	logged 'jobs\.0 .*still running; sending SIGKILL'
+	expect_in_log 'still running'
 }
 
 @test "after a crash the port is free before the next worker opens it" {
@@ -166,12 +166,12 @@ END
 	wait_master
 	start_master_unready
 	retry_until 20 log_count_is 'web\.0 .*starting: started' 2
-	log_has 'the last master was killed'
+	log_has 'the previous master was killed'
 	said "a finished"
 	[ "$(grep -cx "a was asked" "$T/said")" = 1 ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
-	expect_in_log 'the last master was killed'
+	expect_in_log 'the previous master was killed'
 }
 
 @test "after the death of a master, a process without its environment gets the stop signal of its app" {
@@ -198,7 +198,7 @@ END
 	[ -e "$T/told" ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
-	expect_in_log 'the last master was killed'
+	expect_in_log 'the previous master was killed'
 }
 
 # As a program does that deploys others.
@@ -364,7 +364,7 @@ END
 	stop_master 60
 	[ "$MASTER_EXIT" = 0 ]
 	[ -e "$T/saved" ]
-	log_has 'requests are still inside: the program gets its stop signal'
+	log_has 'requests are still in flight; sending the stop signal so that the program'
 	exec {client}>&-
 }
 

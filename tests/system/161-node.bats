@@ -148,7 +148,7 @@ sockets = pairs" node_web 2 "[[\"http\", $PORT]]"
 passed_by() {
 	ask 25
 	[ "$(wc -l < "$T/answers")" = 25 ]
-	logged 'connections that waited at its socket were given to others'
+	logged 'connections to other workers'
 }
 
 @test "who waits at a worker that hangs is served by others, and so is who comes later" {

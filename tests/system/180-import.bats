@@ -218,7 +218,7 @@ END
 	[ "$(stat -c %a out.conf)" = 600 ]
 	echo mine > mine.conf
 	run -1 brood import Procfile -o mine.conf
-	[[ $output == *"mine.conf is there already"*"use --force to overwrite it" ]]
+	[[ $output == *"mine.conf already exists"*"use --force to overwrite it" ]]
 	[ "$(cat mine.conf)" = mine ]
 	ln mine.conf other
 	brood import Procfile -o mine.conf --force
@@ -453,7 +453,7 @@ END
 	brood import systemd shop.service > "$T/named" 2> /dev/null
 	cmp "$T/alone" "$T/named"
 	run -64 brood import supervisord a.conf b.conf
-	[[ $output == *'"b.conf" is one argument too many'* ]]
+	[[ $output == *'unexpected argument "b.conf"'* ]]
 	run -1 brood import none.service
 	[[ $output == *"none.service: No such file or directory"* ]]
 }

@@ -147,7 +147,8 @@ START_TEST(a_role_is_checked_before_parameters)
 {
 	ask_text(
 	    CTL_ROLE_OPERATOR, "{\"jsonrpc\":\"2.0\",\"method\":\"kill\",\"params\":{\"app\":5}}");
-	assert_refused(RPC_PERMISSION, "kill: needs the role admin; this connection has operator");
+	assert_refused(
+	    RPC_PERMISSION, "kill: requires the admin role; this connection has operator");
 }
 END_TEST
 
@@ -162,7 +163,7 @@ START_TEST(k3_what_is_no_request_is_refused)
 	ask_text(CTL_ROLE_ADMIN, "{\"jsonrpc\":\"2.0\",\"method\":1}");
 	assert_refused(RPC_INVALID_REQUEST, "method: must be a string");
 	ask_text(CTL_ROLE_ADMIN, "{\"jsonrpc\":\"2.0\",\"method\":\"ping\",\"id\":[]}");
-	assert_refused(RPC_INVALID_REQUEST, "id: must be a string or a whole number");
+	assert_refused(RPC_INVALID_REQUEST, "id: must be a string or an integer");
 	ask_text(CTL_ROLE_ADMIN, "{\"jsonrpc\":\"2.0\",\"method\":\"ping\",\"params\":[]}");
 	assert_refused(RPC_INVALID_PARAMS, "params: must be an object");
 }
@@ -171,9 +172,10 @@ END_TEST
 START_TEST(k3_unknown_methods_name_the_nearest)
 {
 	ask("staus", "{}");
-	assert_refused(RPC_METHOD_NOT_FOUND, "no method \"staus\": did you mean \"status\"?");
+	assert_refused(RPC_METHOD_NOT_FOUND, "unknown method \"staus\"; did you mean \"status\"?");
 	ask("x\\u001b[31m", "{}");
-	assert_refused(RPC_METHOD_NOT_FOUND, "no method \"x\\x1B[31m\": \"help\" lists them");
+	assert_refused(
+	    RPC_METHOD_NOT_FOUND, "unknown method \"x\\x1B[31m\"; call \"help\" for a list");
 	ck_assert_ptr_null(plan.method);
 }
 END_TEST
@@ -185,7 +187,7 @@ START_TEST(unknown_apps_name_what_there_is)
 	ask("stop", "{\"app\":\"backend\"}");
 	assert_refused(RPC_FAILED, "no app \"backend\": there are web, api, none");
 	ask("stop", "{}");
-	assert_refused(RPC_INVALID_PARAMS, "app: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "app: required");
 	ask("stop", "{\"app\":7}");
 	assert_refused(RPC_INVALID_PARAMS, "app: must be a string");
 }
@@ -216,11 +218,11 @@ START_TEST(unknown_slots_name_what_there_is)
 	ask("why", "{\"app\":\"none\",\"slot\":0}");
 	assert_refused(RPC_FAILED, "none: has no workers");
 	ask("why", "{\"app\":\"web\",\"slot\":\"0\"}");
-	assert_refused(RPC_INVALID_PARAMS, "slot: must be a whole number");
+	assert_refused(RPC_INVALID_PARAMS, "slot: must be an integer");
 	ask("logs", "{\"slot\":0}");
-	assert_refused(RPC_INVALID_PARAMS, "slot: needs app, too");
+	assert_refused(RPC_INVALID_PARAMS, "slot: requires app");
 	ask("env", "{\"app\":\"web\"}");
-	assert_refused(RPC_INVALID_PARAMS, "slot: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "slot: required");
 }
 END_TEST
 
@@ -242,7 +244,7 @@ START_TEST(spares_go_by_their_numbers)
 	ask("env", "{\"app\":\"web\",\"slot\":1}");
 	ck_assert_int_eq(plan.outcome, CTL_ENV);
 	ask("drain", "{\"app\":\"web\",\"slot\":1}");
-	assert_refused(RPC_FAILED, "web.1 is no slot, but the number of a spare");
+	assert_refused(RPC_FAILED, "web.1 is a spare, not a slot");
 	ask("why", "{\"app\":\"web\",\"slot\":2}");
 	assert_refused(RPC_FAILED, "no slot 2 in \"web\": it has only 0");
 	/* Also when it serves a slot. */
@@ -278,13 +280,13 @@ START_TEST(signals_have_names_or_numbers)
 	ask("signal", "{\"app\":\"web\",\"signal\":\"SIGHUP\"}");
 	ck_assert_int_eq(plan.event.signal.signal, SIGHUP);
 	ask("signal", "{\"app\":\"web\",\"signal\":\"FOO\"}");
-	assert_refused(RPC_USAGE, "signal: no signal \"FOO\"");
+	assert_refused(RPC_USAGE, "signal: unknown signal \"FOO\"");
 	ask("signal", "{\"app\":\"web\",\"signal\":0}");
-	assert_refused(RPC_USAGE, "signal: no signal \"0\"");
+	assert_refused(RPC_USAGE, "signal: unknown signal \"0\"");
 	ask("signal", "{\"app\":\"web\",\"signal\":-9}");
-	assert_refused(RPC_USAGE, "signal: no signal \"-9\"");
+	assert_refused(RPC_USAGE, "signal: unknown signal \"-9\"");
 	ask("signal", "{\"app\":\"web\"}");
-	assert_refused(RPC_INVALID_PARAMS, "signal: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "signal: required");
 }
 END_TEST
 
@@ -304,7 +306,7 @@ START_TEST(drain_and_resume_are_for_a_slot_or_for_all)
 	ask("drain", "{\"app\":\"web\",\"slot\":4}");
 	assert_refused(RPC_FAILED, "no slot 4 in \"web\": it has 0 to 3");
 	ask("resume", "{}");
-	assert_refused(RPC_INVALID_PARAMS, "app: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "app: required");
 }
 END_TEST
 
@@ -328,11 +330,11 @@ START_TEST(probe_asks_for_what_the_app_is_asked_for)
 	ck_assert_str_eq(plan.path, "/x?y=%20");
 	ck_assert_uint_eq(plan.timeout_ms, 20);
 	ask("probe", "{\"app\":\"web\"}");
-	assert_refused(RPC_INVALID_PARAMS, "slot: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "slot: required");
 	ask("probe", "{\"app\":\"web\",\"slot\":2,\"timeout_ms\":0}");
-	assert_refused(RPC_USAGE, "timeout_ms: must be 1 to 3600000");
+	assert_refused(RPC_USAGE, "timeout_ms: must be between 1 and 3600000");
 	ask("probe", "{\"app\":\"web\",\"slot\":2,\"timeout_ms\":\"5s\"}");
-	assert_refused(RPC_INVALID_PARAMS, "timeout_ms: must be a whole number");
+	assert_refused(RPC_INVALID_PARAMS, "timeout_ms: must be an integer");
 	ask("probe", "{\"app\":\"web\",\"slot\":2,\"path\":7}");
 	assert_refused(RPC_INVALID_PARAMS, "path: must be a string");
 }
@@ -349,7 +351,7 @@ START_TEST(probe_takes_no_path_that_is_more_than_a_path)
 	ask("probe", str_text(&s));
 	str_free(&s);
 	assert_refused(RPC_USAGE,
-	    "path: must begin with a slash, and hold printable ASCII without blanks only");
+	    "path: must start with a slash and contain only printable ASCII without spaces");
 }
 END_TEST
 
@@ -375,13 +377,13 @@ START_TEST(workers_are_counts_or_steps)
 	ask("scale", "{\"app\":\"web\",\"workers\":\"+4093\"}");
 	assert_refused(RPC_USAGE, "workers: 4+4093 is more than 4096");
 	ask("scale", "{\"app\":\"web\",\"workers\":-1}");
-	assert_refused(RPC_USAGE, "workers: must be 0 to 4096");
+	assert_refused(RPC_USAGE, "workers: must be between 0 and 4096");
 	ask("scale", "{\"app\":\"web\",\"workers\":\"four\"}");
 	assert_refused(RPC_USAGE, "workers: \"four\" is not N, +N or -N with N up to 4096");
 	ask("scale", "{\"app\":\"web\",\"workers\":1.5}");
 	assert_refused(RPC_INVALID_PARAMS, "workers: must be N, \"+N\" or \"-N\"");
 	ask("scale", "{\"app\":\"web\"}");
-	assert_refused(RPC_INVALID_PARAMS, "workers: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "workers: required");
 }
 END_TEST
 
@@ -425,9 +427,9 @@ START_TEST(logs_and_events_have_a_history)
 	ck_assert_int_eq(plan.slot, 1);
 	ck_assert(plan.follow);
 	ask("events", "{\"lines\":-1}");
-	assert_refused(RPC_INVALID_PARAMS, "lines: must be 0 to 1000000");
+	assert_refused(RPC_INVALID_PARAMS, "lines: must be between 0 and 1000000");
 	ask("events", "{\"lines\":\"5\"}");
-	assert_refused(RPC_INVALID_PARAMS, "lines: must be a whole number");
+	assert_refused(RPC_INVALID_PARAMS, "lines: must be an integer");
 }
 END_TEST
 
@@ -437,7 +439,7 @@ START_TEST(send_passes_data_on)
 	ck_assert_int_eq(plan.slot, 3);
 	ck_assert_int_eq(json_object_size(plan.data), 1);
 	ask("send", "{\"app\":\"web\"}");
-	assert_refused(RPC_INVALID_PARAMS, "data: is missing");
+	assert_refused(RPC_INVALID_PARAMS, "data: required");
 }
 END_TEST
 
@@ -448,7 +450,7 @@ START_TEST(k8_hello_tells_both_sides)
 	ck_assert_str_eq(json_string_value(json_object_get(plan.result, "role")), "admin");
 	ck_assert_str_eq(json_string_value(json_object_get(plan.result, "name")), "test");
 	ask("hello", "{\"version\":0}");
-	assert_refused(RPC_INVALID_PARAMS, "version: must be a whole number from 1 on");
+	assert_refused(RPC_INVALID_PARAMS, "version: must be a positive integer");
 }
 END_TEST
 

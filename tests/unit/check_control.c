@@ -506,14 +506,14 @@ START_TEST(K2_a_request_must_end)
 	fd = dial();
 	got = "";
 	/* 70 bytes take 7 s or more. The limit of 5 s counts from the first one. */
-	for (int i = 0; i < 70 && !has(got, "not finished"); i++) {
+	for (int i = 0; i < 70 && !has(got, "not complete"); i++) {
 		(void)send(fd, "x", 1, MSG_NOSIGNAL);
 		usleep(100000);
 		turn();
 		if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0)
 			got = hear(fd);
 	}
-	ck_assert(has(got, "not finished"));
+	ck_assert(has(got, "not complete"));
 	ck_assert_str_eq(hear(fd), "EOF");
 	finish();
 }

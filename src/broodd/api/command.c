@@ -88,7 +88,7 @@ plan_hello(struct call *call)
 	json_t *o;
 
 	if (version != NULL && (!json_is_integer(version) || json_integer_value(version) < 1)) {
-		call_refuse(call, RPC_INVALID_PARAMS, "version: must be a whole number from 1 on");
+		call_refuse(call, RPC_INVALID_PARAMS, "version: must be a positive integer");
 		return;
 	}
 	o = json_object();
@@ -293,8 +293,8 @@ plan_away(struct call *call, enum event_kind kind)
 	    !call_take_bool(call, "wait", true, &call->plan->wait))
 		return;
 	if (call->plan->slot >= (int)call->app->slots_len) {
-		call_refuse(call, RPC_FAILED, "%s.%d is no slot, but the number of a spare",
-		    call->app->name, call->plan->slot);
+		call_refuse(call, RPC_FAILED, "%s.%d is a spare, not a slot", call->app->name,
+		    call->plan->slot);
 		return;
 	}
 	plan_event(call, kind);
@@ -369,7 +369,7 @@ plan_send(struct call *call)
 	if (!call_take_app(call, true) || !call_take_slot(call, false))
 		return;
 	if (data == NULL) {
-		call_refuse(call, RPC_INVALID_PARAMS, "data: is missing");
+		call_refuse(call, RPC_INVALID_PARAMS, "data: required");
 		return;
 	}
 	call->plan->outcome = CTL_SEND;
@@ -431,7 +431,7 @@ plan_upgrade(struct call *call)
 
 	call->plan->wait = true;
 	if (program && !json_is_string(program)) {
-		call_refuse(call, RPC_INVALID_PARAMS, "program: must be the path of a broodd");
+		call_refuse(call, RPC_INVALID_PARAMS, "program: must be the path to broodd");
 		return;
 	}
 	call->plan->path = program ? json_string_value(program) : NULL;
@@ -456,41 +456,45 @@ plan_source(struct call *call)
 
 static const struct row table[] = {
     {{"hello", READER, "version?, client?", "exchange protocol versions"}, plan_hello},
-    {{"ping", READER, "", "does the master answer"}, plan_ping},
-    {{"version", READER, "", "version of the master"}, plan_version},
-    {{"help", READER, "", "this list"}, plan_help},
-    {{"status", READER, "app?, brief?, rows?", "state of all apps and workers"}, plan_status},
-    {{"describe", READER, "app", "one app with settings, metrics, last deaths"}, plan_describe},
-    {{"why", OPERATOR, "app, slot?", "what happened to a slot, and how its workers ended"},
-        plan_why},
+    {{"ping", READER, "", "check that the master responds"}, plan_ping},
+    {{"version", READER, "", "show the master's version"}, plan_version},
+    {{"help", READER, "", "list all methods"}, plan_help},
+    {{"status", READER, "app?, brief?, rows?", "show the state of all apps and workers"},
+        plan_status},
+    {{"describe", READER, "app", "show an app's settings, metrics and recent exits"},
+        plan_describe},
+    {{"why", OPERATOR, "app, slot?", "show a slot's history and how its workers exited"}, plan_why},
     {{"reload", OPERATOR, "app?, wait?, update_env?, canary?, hold_ms?",
-         "read the configuration, roll out"},
+         "reread the configuration and replace the workers"},
         plan_reload},
-    {{"apply", OPERATOR, "wait?, dry_run?", "read the configuration, change only what differs"},
+    {{"apply", OPERATOR, "wait?, dry_run?", "reread the configuration and apply only the changes"},
         plan_apply},
     {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},
-    {{"start", OPERATOR, "app, wait?", "start an app that rests"}, plan_start},
-    {{"stop", OPERATOR, "app, wait?", "let an app rest"}, plan_stop},
-    {{"rollback", OPERATOR, "app, wait?", "back to what ran before the last rollout"},
-        plan_rollback},
-    {{"run_now", OPERATOR, "app, wait?", "run a job at once"}, plan_run_now},
-    {{"shutdown", OPERATOR, "wait?", "end the master and all workers"}, plan_shutdown},
-    {{"scale", OPERATOR, "app, workers, wait?", "N, +N or -N workers"}, plan_scale},
-    {{"drain", OPERATOR, "app, slot?, wait?", "take workers away, keep their sockets"}, plan_drain},
-    {{"resume", OPERATOR, "app, slot?, wait?", "end what drain began"}, plan_resume},
-    {{"probe", OPERATOR, "app, slot, path?, timeout_ms?", "ask one worker over its socket"},
+    {{"start", OPERATOR, "app, wait?", "start a stopped app"}, plan_start},
+    {{"stop", OPERATOR, "app, wait?", "stop an app"}, plan_stop},
+    {{"rollback", OPERATOR, "app, wait?", "roll back the last rollout"}, plan_rollback},
+    {{"run_now", OPERATOR, "app, wait?", "run a job now"}, plan_run_now},
+    {{"shutdown", OPERATOR, "wait?", "stop the master and all workers"}, plan_shutdown},
+    {{"scale", OPERATOR, "app, workers, wait?", "set the number of workers: N, +N or -N"},
+        plan_scale},
+    {{"drain", OPERATOR, "app, slot?, wait?", "stop workers but keep their sockets open"},
+        plan_drain},
+    {{"resume", OPERATOR, "app, slot?, wait?", "undo a drain"}, plan_resume},
+    {{"probe", OPERATOR, "app, slot, path?, timeout_ms?", "send a request to one worker"},
         plan_probe},
-    {{"kill", ADMIN, "app, slot, signal?", "signal to one worker"}, plan_kill},
-    {{"signal", OPERATOR, "app, signal", "signal to all workers of an app"}, plan_signal},
-    {{"send", OPERATOR, "app, slot?, data", "message to workers"}, plan_send},
-    {{"env", ADMIN, "app, slot", "environment of a worker"}, plan_env},
-    {{"context", ADMIN, "app", "what a command needs to run as the workers do"}, plan_context},
-    {{"logs", OPERATOR, "app?, slot?, lines?, follow?, color?", "output of workers"}, plan_logs},
-    {{"events", OPERATOR, "lines?, follow?, app?", "what happened"}, plan_events},
+    {{"kill", ADMIN, "app, slot, signal?", "send a signal to one worker"}, plan_kill},
+    {{"signal", OPERATOR, "app, signal", "send a signal to all workers of an app"}, plan_signal},
+    {{"send", OPERATOR, "app, slot?, data", "send a message to workers"}, plan_send},
+    {{"env", ADMIN, "app, slot", "show a worker's environment"}, plan_env},
+    {{"context", ADMIN, "app", "show what is needed to run a command in an app's environment"},
+        plan_context},
+    {{"logs", OPERATOR, "app?, slot?, lines?, follow?, color?", "show the workers' output"},
+        plan_logs},
+    {{"events", OPERATOR, "lines?, follow?, app?", "show recent events"}, plan_events},
     {{"reopen", OPERATOR, "", "reopen log files"}, plan_reopen},
-    {{"upgrade", ADMIN, "program?", "replace the master's program while the workers serve"},
+    {{"upgrade", ADMIN, "program?", "upgrade the master without stopping the workers"},
         plan_upgrade},
-    {{"config", ADMIN, "", "the configuration in force"}, plan_config},
+    {{"config", ADMIN, "", "show the active configuration"}, plan_config},
     {{"source", ADMIN, "", "what is needed to start this instance again"}, plan_source},
 };
 
@@ -527,11 +531,11 @@ find_method(struct call *call, const char *name)
 	}
 	nearest = str_nearest(name, names, METHODS);
 	if (nearest != NULL)
-		call_refuse(call, RPC_METHOD_NOT_FOUND, "no method \"%s\": did you mean \"%s\"?",
-		    call_shown(name, buf), nearest);
+		call_refuse(call, RPC_METHOD_NOT_FOUND,
+		    "unknown method \"%s\"; did you mean \"%s\"?", call_shown(name, buf), nearest);
 	else
-		call_refuse(call, RPC_METHOD_NOT_FOUND, "no method \"%s\": \"help\" lists them",
-		    call_shown(name, buf));
+		call_refuse(call, RPC_METHOD_NOT_FOUND,
+		    "unknown method \"%s\"; call \"help\" for a list", call_shown(name, buf));
 	return NULL;
 }
 
@@ -550,8 +554,7 @@ check_shape(struct call *call, const json_t *request)
 	if (!json_is_string(json_object_get(request, "method")))
 		return call_refuse(call, RPC_INVALID_REQUEST, "method: must be a string");
 	if (id != NULL && !json_is_integer(id) && !json_is_string(id) && !json_is_null(id))
-		return call_refuse(
-		    call, RPC_INVALID_REQUEST, "id: must be a string or a whole number");
+		return call_refuse(call, RPC_INVALID_REQUEST, "id: must be a string or an integer");
 	if (params != NULL && !json_is_null(params) && !json_is_object(params))
 		return call_refuse(call, RPC_INVALID_PARAMS, "params: must be an object");
 	call->params = json_is_object(params) ? params : NULL;
@@ -575,8 +578,9 @@ ctl_dispatch(
 		return;
 	ret->method = &row->method;
 	if (role < row->method.role)
-		call_refuse(&call, RPC_PERMISSION, "%s: needs the role %s; this connection has %s",
-		    row->method.name, role_name(row->method.role), role_name(role));
+		call_refuse(&call, RPC_PERMISSION,
+		    "%s: requires the %s role; this connection has %s", row->method.name,
+		    role_name(row->method.role), role_name(role));
 	else
 		row->plan(&call);
 }

@@ -99,11 +99,12 @@ call_take_lines(struct call *call)
 	json_int_t n = LINES_DEFAULT;
 
 	if (v != NULL && !json_is_integer(v))
-		return call_refuse(call, RPC_INVALID_PARAMS, "lines: must be a whole number");
+		return call_refuse(call, RPC_INVALID_PARAMS, "lines: must be an integer");
 	if (v != NULL)
 		n = json_integer_value(v);
 	if (n < 0 || n > LINES_MAX)
-		return call_refuse(call, RPC_INVALID_PARAMS, "lines: must be 0 to %d", LINES_MAX);
+		return call_refuse(
+		    call, RPC_INVALID_PARAMS, "lines: must be between 0 and %d", LINES_MAX);
 	call->plan->lines = (uint64_t)n;
 	return true;
 }
@@ -142,7 +143,7 @@ call_take_app(struct call *call, bool required)
 	const json_t *v = call_param(call, "app");
 
 	if (v == NULL && required)
-		return call_refuse(call, RPC_INVALID_PARAMS, "app: is missing");
+		return call_refuse(call, RPC_INVALID_PARAMS, "app: required");
 	if (v == NULL)
 		return true;
 	if (!json_is_string(v))
@@ -174,13 +175,13 @@ call_take_slot(struct call *call, bool required)
 	const struct app *a = call->app;
 
 	if (v == NULL && required)
-		return call_refuse(call, RPC_INVALID_PARAMS, "slot: is missing");
+		return call_refuse(call, RPC_INVALID_PARAMS, "slot: required");
 	if (v == NULL)
 		return true;
 	if (a == NULL)
-		return call_refuse(call, RPC_INVALID_PARAMS, "slot: needs app, too");
+		return call_refuse(call, RPC_INVALID_PARAMS, "slot: requires app");
 	if (!json_is_integer(v))
-		return call_refuse(call, RPC_INVALID_PARAMS, "slot: must be a whole number");
+		return call_refuse(call, RPC_INVALID_PARAMS, "slot: must be an integer");
 	if (a->slots_len == 0)
 		return call_refuse(call, RPC_FAILED, "%s: has no workers", a->name);
 	if (json_integer_value(v) < 0 || json_integer_value(v) > CONF_WORKERS_MAX ||
@@ -209,11 +210,11 @@ call_take_signal(struct call *call, const char *standard, int *ret)
 		text = json_string_value(v);
 	}
 	if (text == NULL)
-		return call_refuse(call, RPC_INVALID_PARAMS, "signal: is missing");
+		return call_refuse(call, RPC_INVALID_PARAMS, "signal: required");
 	*ret = signal_from_string(text);
 	if (*ret <= 0)
 		return call_refuse(
-		    call, RPC_USAGE, "signal: no signal \"%s\"", call_shown(text, buf));
+		    call, RPC_USAGE, "signal: unknown signal \"%s\"", call_shown(text, buf));
 	return true;
 }
 
@@ -227,13 +228,13 @@ call_take_workers(struct call *call, unsigned present, unsigned *ret)
 	uint64_t n;
 
 	if (v == NULL)
-		return call_refuse(call, RPC_INVALID_PARAMS, "workers: is missing");
+		return call_refuse(call, RPC_INVALID_PARAMS, "workers: required");
 	if (json_is_integer(v)) {
 		json_int_t count = json_integer_value(v);
 
 		if (count < 0 || count > CONF_WORKERS_MAX)
 			return call_refuse(
-			    call, RPC_USAGE, "workers: must be 0 to %d", CONF_WORKERS_MAX);
+			    call, RPC_USAGE, "workers: must be between 0 and %d", CONF_WORKERS_MAX);
 		*ret = (unsigned)count;
 		return true;
 	}
@@ -276,7 +277,8 @@ call_take_path(struct call *call, const char *standard)
 		n++;
 	if (path[0] != '/' || path[n] != '\0')
 		return call_refuse(call, RPC_USAGE,
-		    "path: must begin with a slash, and hold printable ASCII without blanks only");
+		    "path: must start with a slash and contain only printable ASCII without "
+		    "spaces");
 	if (n > PATH_LEN_MAX)
 		return call_refuse(
 		    call, RPC_USAGE, "path: is longer than %d characters", PATH_LEN_MAX);
@@ -290,9 +292,10 @@ call_take_timeout(struct call *call, uint64_t standard_ms)
 	const json_t *v = call_param(call, "timeout_ms");
 
 	if (v != NULL && !json_is_integer(v))
-		return call_refuse(call, RPC_INVALID_PARAMS, "timeout_ms: must be a whole number");
+		return call_refuse(call, RPC_INVALID_PARAMS, "timeout_ms: must be an integer");
 	if (v != NULL && (json_integer_value(v) < 1 || json_integer_value(v) > TIMEOUT_MAX))
-		return call_refuse(call, RPC_USAGE, "timeout_ms: must be 1 to %d", TIMEOUT_MAX);
+		return call_refuse(
+		    call, RPC_USAGE, "timeout_ms: must be between 1 and %d", TIMEOUT_MAX);
 	call->plan->timeout_ms = v != NULL ? (uint64_t)json_integer_value(v) : standard_ms;
 	return true;
 }

@@ -91,8 +91,8 @@ complain(struct loop *l, const struct action *a, int r)
 	};
 
 	if (r < 0)
-		tell(l, LOG_LEVEL_WARN, "ring_incomplete", &who,
-		    "its epoll set is not what it should be: %s", strerror(-r));
+		tell(l, LOG_LEVEL_WARN, "ring_incomplete", &who, "its epoll set is invalid: %s",
+		    strerror(-r));
 }
 
 /* Describes w for its set, with room for CONF_LISTENERS_MAX sources. */
@@ -286,8 +286,8 @@ load_members(struct loop *l, struct epollset_group *g, const json_t *members)
 		}
 		if (r < 0)
 			log_warn("ring_incomplete", NULL,
-			    "worker %u has an epoll set that this master can't change: %s",
-			    (unsigned)id, strerror(-r));
+			    "cannot modify the epoll set of worker %u: %s", (unsigned)id,
+			    strerror(-r));
 	}
 }
 

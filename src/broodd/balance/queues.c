@@ -425,11 +425,11 @@ tell_redistributed(
 	q->look.slots[a->slot].told = now;
 	if (can)
 		tell(q->l, LOG_LEVEL_INFO, "queue_rescued", &who,
-		    "%u connections that waited at its socket were given to others", moved);
+		    "moved %u queued connections to other workers", moved);
 	else
 		tell(q->l, LOG_LEVEL_INFO, "queue_stuck", &who,
-		    "connections that wait at its socket stay there: net.ipv4.tcp_migrate_req is "
-		    "off, and the master lacks CAP_BPF");
+		    "cannot move its queued connections: net.ipv4.tcp_migrate_req is off, and the "
+		    "master lacks CAP_BPF");
 }
 
 void

@@ -88,8 +88,8 @@ on_deadline(uv_timer_t *timer)
 		client_drop(c);
 		return;
 	}
-	rpc_add_error(
-	    &c->out, json_null(), RPC_INVALID_REQUEST, "the request was not finished in 5 s", NULL);
+	rpc_add_error(&c->out, json_null(), RPC_INVALID_REQUEST,
+	    "the request was not complete after 5 s", NULL);
 	c->ending = true;
 	client_touch(c);
 }
@@ -121,7 +121,7 @@ on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 	}
 	request = json_loadb(data, len, JSON_REJECT_DUPLICATES, NULL);
 	if (!request) {
-		client_end_with(c, RPC_PARSE_ERROR, "the line is no JSON object");
+		client_end_with(c, RPC_PARSE_ERROR, "the line is not a JSON object");
 		return false;
 	}
 	request_handle(c, request);

@@ -473,7 +473,7 @@ do_restart_all(struct client *c, struct ctl_plan *plan, const json_t *id)
 		(void)restart_one(c, w, names[i], i);
 	mem_free(names);
 	if (n == 0 && plan->wait)
-		answer_text(c, id, "message", "there is no app");
+		answer_text(c, id, "message", "there are no apps");
 	plan_accepted(c, plan, id);
 }
 
@@ -703,7 +703,7 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		break;
 	case CTL_REOPEN:
 		c->control->host->reopen_logs(c->control->loop);
-		answer_text(c, id, "message", "log files are reopened");
+		answer_text(c, id, "message", "log files reopened");
 		break;
 	case CTL_UPGRADE:
 		do_upgrade(c, plan, id);

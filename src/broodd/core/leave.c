@@ -305,7 +305,7 @@ leave_on_quiet(struct worker *w, bool unknown)
 		return;
 	if (unknown)
 		note_worker(w, NOTE_STRANDED, false,
-		    "whether a request is inside can't be told here: it gets its stop signal");
+		    "cannot detect in-flight requests on this system; sending the stop signal");
 	step_ask(w);
 }
 
@@ -321,7 +321,8 @@ leave_on_stopping(struct worker *w)
 	if (w->state == WORKER_STOPPING)
 		return; /* the answer of many programs to the stop signal */
 	if (!worker_serves(w) || w->slot->current != w) {
-		note_worker(w, NOTE_IGNORED, false, "said it was stopping while %s: ignored",
+		note_worker(w, NOTE_IGNORED, false,
+		    "reported that it was stopping while %s: ignored",
 		    worker_state_to_string(w->state));
 		return;
 	}
@@ -380,13 +381,13 @@ step_abort(struct worker *w)
 	char limit[32];
 
 	if (conf->abort_timeout_ms == 0 || w->app->core->shutdown >= SHUTDOWN_QUICK) {
-		note_worker(w, NOTE_STOP_ESCALATED, true, "still there: KILL");
+		note_worker(w, NOTE_STOP_ESCALATED, true, "still running; sending SIGKILL");
 		leave_kill(w);
 		return;
 	}
 	units_format_duration_ms(conf->stop_timeout_ms, limit, sizeof(limit));
 	note_worker(w, NOTE_STOP_ESCALATED, true,
-	    "still there after its stop timeout (stop_timeout = %s): aborting it", limit);
+	    "still running after stop_timeout = %s; aborting it", limit);
 	w->step = LEAVE_ABORTED;
 	send_signal(w, conf->abort_signal, false);
 	worker_arm_ms(w, conf->abort_timeout_ms);
@@ -490,12 +491,12 @@ worker_hurry(struct worker *w, enum shutdown_mode mode)
 		return;
 	if (mode == SHUTDOWN_NOW) {
 		if (w->state == WORKER_DRAINING)
-			worker_set_state(w, WORKER_STOPPING, "killed: told to stop now");
+			worker_set_state(w, WORKER_STOPPING, "killed: immediate stop requested");
 		if (w->step < LEAVE_KILLED)
 			leave_kill(w);
 	} else if (mode == SHUTDOWN_QUICK) {
 		if (w->state == WORKER_DRAINING)
-			step_signal(w, "told to stop quickly");
+			step_signal(w, "quick stop requested");
 		else if (w->step == LEAVE_SIGNALLED || w->step == LEAVE_ABORTED) {
 			uint64_t due_us = w->app->core->now_us + CORE_QUICK_STOP_MS * 1000;
 
@@ -532,31 +533,32 @@ leave_on_deadline(struct worker *w)
 	case LEAVE_CUT:
 	case LEAVE_QUIET:
 		note_worker(w, NOTE_STRANDED, !w->drain.short_wait, "%s%s",
-		    w->step == LEAVE_CUT ? "connections still wait at its socket"
-		                         : "requests are still inside",
-		    w->drain.short_wait ? ": the program gets its stop signal, and can finish them"
-		                        : " after half of stop_timeout");
+		    w->step == LEAVE_CUT ? "connections are still queued"
+		                         : "requests are still in flight",
+		    w->drain.short_wait
+		        ? "; sending the stop signal so that the program can finish them"
+		        : " after half of stop_timeout");
 		if (w->has_epollset)
 			action_push_worker(w, ACTION_EPOLLSET_CUT);
-		step_signal(w, w->drain.short_wait ? w->reason : "drain deadline passed");
+		step_signal(w, w->drain.short_wait ? w->reason : "drain timed out");
 		break;
 	case LEAVE_ASKED:
-		step_signal(w, "did not answer the request to drain");
+		step_signal(w, "did not answer the drain request");
 		break;
 	case LEAVE_AGREED:
 		if (w->mute && w->generation->plan.stops_accepting) {
-			step_signal(w, "has drained and lives on");
+			step_signal(w, "drained but is still running");
 			break;
 		}
 		note_worker(w, NOTE_STOP_ESCALATED, true, "has not finished draining %s",
 		    w->generation->plan.stops_accepting ? "after half of stop_timeout" : "in time");
-		step_signal(w, "drain deadline passed");
+		step_signal(w, "drain timed out");
 		break;
 	case LEAVE_SIGNALLED:
 		step_abort(w);
 		break;
 	case LEAVE_ABORTED:
-		note_worker(w, NOTE_STOP_ESCALATED, true, "still there: KILL");
+		note_worker(w, NOTE_STOP_ESCALATED, true, "still running; sending SIGKILL");
 		leave_kill(w);
 		break;
 	case LEAVE_KILLED:

@@ -76,8 +76,7 @@ is_done_by(struct forkserver *d, const struct spawn_spec *spec, struct spawn_res
 
 	if (r < 0 && r != -E2BIG && !spawn_errno_is_transient(r)) {
 		log_warn("deputy_lost", NULL,
-		    "the process that forks for the master does not answer (%s): the master forks "
-		    "by itself",
+		    "the fork server is not responding (%s); the master will fork workers itself",
 		    strerror(-r));
 		fd_close(&d->socket);
 	}

@@ -212,9 +212,7 @@ orphans_end(struct loop *l)
 	look(x);
 	if (l->process->orphans)
 		tell(l, LOG_LEVEL_WARN, "orphans_found", NULL,
-		    "the last master was killed; processes of its workers are left (%u): stopping "
-		    "them",
-		    x->len);
+		    "the previous master was killed; stopping its leftover processes (%u)", x->len);
 	while (l->process->orphans && !l->ending)
 		(void)uv_run(&l->uv, UV_RUN_ONCE);
 	orphans_done(l);

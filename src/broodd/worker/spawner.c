@@ -167,7 +167,7 @@ open_notify(struct loop *l, struct proc *p, const struct start_request *q, struc
 		return fd;
 	if (fd == -ENAMETOOLONG)
 		tell(l, LOG_LEVEL_WARN, "notify_socket_missing", NULL,
-		    "%s is too long for a socket's address: workers get no NOTIFY_SOCKET",
+		    "%s is too long for a socket path; workers get no NOTIFY_SOCKET",
 		    l->options.run_dir);
 	else if (fd != -ENOENT)
 		return fd;
@@ -191,7 +191,7 @@ open_einhorn(struct loop *l, struct proc *p, const struct start_request *q, cons
 	path = socket_path(l, q, ".e");
 	if (!path) {
 		tell(l, LOG_LEVEL_WARN, "notify_socket_missing", NULL,
-		    "%s is too long for a socket's address: workers get no EINHORN_SOCK_PATH",
+		    "%s is too long for a socket path; workers get no EINHORN_SOCK_PATH",
 		    l->options.run_dir);
 		return 0;
 	}

@@ -24,53 +24,49 @@ struct family {
 };
 
 static const struct family families[] = {
-    {"workers_desired", "gauge", "Workers that the app shall have.", IN_APP, "workers", 1},
-    {"app_generation", "gauge", "Counts the configurations that the app was started with.", IN_APP,
-        "generation", 1},
-    {"worker_starts_total", "counter", "Workers that were started.", IN_APP, "starts", 1},
-    {"worker_deaths_total", "counter", "Workers that ended without being told to.", IN_APP,
+    {"workers_desired", "gauge", "Desired number of workers.", IN_APP, "workers", 1},
+    {"app_generation", "gauge", "Current generation of the app.", IN_APP, "generation", 1},
+    {"worker_starts_total", "counter", "Number of workers started.", IN_APP, "starts", 1},
+    {"worker_deaths_total", "counter", "Number of workers that exited unexpectedly.", IN_APP,
         "crashes", 1},
-    {"worker_restarts_total", "counter", "Times that the worker of a slot died and was replaced.",
+    {"worker_restarts_total", "counter", "Number of times the slot's worker died and was replaced.",
         IN_SLOT, "restarts", 1},
-    {"worker_stalls_total", "counter", "Times that the worker of a slot took no connections.",
-        IN_SLOT, "stalls", 1},
-    {"listen_queue_length", "gauge", "Connections that wait at the sockets of a slot.", IN_QUEUE,
-        "now", 1},
-    {"listen_queue_limit", "gauge", "Connections that can wait there.", IN_QUEUE, "limit", 1},
+    {"worker_stalls_total", "counter",
+        "Number of times the slot's worker stopped accepting connections.", IN_SLOT, "stalls", 1},
+    {"listen_queue_length", "gauge", "Connections queued on the slot's sockets.", IN_QUEUE, "now",
+        1},
+    {"listen_queue_limit", "gauge", "Capacity of the slot's accept queues.", IN_QUEUE, "limit", 1},
     {"worker_generation", "gauge", "Generation of the worker.", IN_WORKER, "generation", 1},
-    {"worker_cpu_seconds_total", "counter", "CPU time of the worker with its descendants.",
+    {"worker_cpu_seconds_total", "counter", "CPU time of the worker and its descendants.",
         IN_WORKER, "cpu_ms", 0.001},
-    {"worker_resident_memory_bytes", "gauge", "Memory of the worker with its descendants.",
+    {"worker_resident_memory_bytes", "gauge", "Resident memory of the worker and its descendants.",
         IN_WORKER, "rss_bytes", 1},
     {"worker_proportional_memory_bytes", "gauge",
-        "Memory of the worker with its descendants, with shared pages divided among their users.",
-        IN_WORKER, "memory_bytes", 1},
-    {"worker_messages_received_total", "counter", "Messages of the worker.", IN_WORKER,
-        "messages_in", 1},
-    {"worker_messages_sent_total", "counter", "Messages to the worker.", IN_WORKER, "messages_out",
+        "Proportional set size (PSS) of the worker and its descendants.", IN_WORKER, "memory_bytes",
         1},
+    {"worker_messages_received_total", "counter", "Messages received from the worker.", IN_WORKER,
+        "messages_in", 1},
+    {"worker_messages_sent_total", "counter", "Messages sent to the worker.", IN_WORKER,
+        "messages_out", 1},
     {"log_lines_total", "counter", "Lines that the worker wrote.", IN_WORKER, "log_lines", 1},
     {"log_bytes_total", "counter", "Bytes that the worker wrote.", IN_WORKER, "log_bytes", 1},
-    {"log_lines_dropped_total", "counter", "Lines of the worker that were lost.", IN_WORKER,
-        "log_dropped", 1},
-    {"worker_loop_lag_seconds", "gauge", "How late the event loop of the worker is.", IN_BEAT,
-        "lag_us", 0.000001},
-    {"worker_loop_busy_ratio", "gauge",
-        "Part of the time that the event loop of the worker is busy.", IN_BEAT, "busy", 1},
-    {"worker_requests_total", "counter", "Requests that the worker answered.", IN_BEAT, "requests",
+    {"log_lines_dropped_total", "counter", "Lines of the worker's output that were dropped.",
+        IN_WORKER, "log_dropped", 1},
+    {"worker_loop_lag_seconds", "gauge", "Event loop lag of the worker.", IN_BEAT, "lag_us",
+        0.000001},
+    {"worker_loop_busy_ratio", "gauge", "Event loop utilization of the worker.", IN_BEAT, "busy",
         1},
-    {"worker_connections", "gauge", "Connections that the worker has.", IN_BEAT, "conns", 1},
+    {"worker_requests_total", "counter", "Requests served by the worker.", IN_BEAT, "requests", 1},
+    {"worker_connections", "gauge", "Open connections of the worker.", IN_BEAT, "conns", 1},
 };
 
 /* Counters of an app: what its workers have done, those included that have ended. */
 static const struct family sums[] = {
-    {"requests_total", "counter", "Requests that the workers of the app answered.", IN_BEAT,
-        "requests", 1},
-    {"cpu_seconds_total", "counter", "CPU time of the workers of the app.", IN_WORKER, "cpu_ms",
-        0.001},
-    {"app_log_lines_total", "counter", "Lines that the workers of the app wrote.", IN_WORKER,
+    {"requests_total", "counter", "Requests served by the app's workers.", IN_BEAT, "requests", 1},
+    {"cpu_seconds_total", "counter", "CPU time of the app's workers.", IN_WORKER, "cpu_ms", 0.001},
+    {"app_log_lines_total", "counter", "Lines that the app's workers wrote.", IN_WORKER,
         "log_lines", 1},
-    {"app_log_bytes_total", "counter", "Bytes that the workers of the app wrote.", IN_WORKER,
+    {"app_log_bytes_total", "counter", "Bytes that the app's workers wrote.", IN_WORKER,
         "log_bytes", 1},
 };
 
@@ -225,7 +221,8 @@ add_master(struct str *out, const json_t *status)
 	str_add(out, "\"} 1\n");
 	if (when_parse(text_of(status, "started"), &started_ms) < 0)
 		return;
-	add_head(out, PREFIX "start_time_seconds", "gauge", "When the master started, since 1970.");
+	add_head(out, PREFIX "start_time_seconds", "gauge",
+	    "Start time of the master, in seconds since the Unix epoch.");
 	str_addf(out, PREFIX "start_time_seconds %.3f\n", (double)started_ms / 1000);
 }
 
@@ -239,7 +236,7 @@ add_workers(struct str *out, const json_t *apps)
 	size_t i, k;
 
 	add_head(
-	    out, PREFIX "workers", "gauge", "Slots of an app by state, and workers that drain.");
+	    out, PREFIX "workers", "gauge", "Number of slots by state, and of draining workers.");
 	json_array_foreach(apps, i, app)
 	{
 		for (size_t s = 0; s < sizeof(states) / sizeof(states[0]); s++) {
@@ -262,7 +259,7 @@ add_times(struct str *out, const json_t *apps, uint64_t now_ms)
 	const json_t *app, *slot;
 	size_t i, k;
 
-	add_head(out, PREFIX "worker_up", "gauge", "Whether the slot serves.");
+	add_head(out, PREFIX "worker_up", "gauge", "Whether the slot is serving.");
 	json_array_foreach(apps, i, app)
 	{
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
@@ -272,7 +269,7 @@ add_times(struct str *out, const json_t *apps, uint64_t now_ms)
 		}
 	}
 	add_head(out, PREFIX "worker_start_time_seconds", "gauge",
-	    "When the worker started, since 1970.");
+	    "Start time of the worker, in seconds since the Unix epoch.");
 	json_array_foreach(apps, i, app)
 	{
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
@@ -297,7 +294,7 @@ add_successes(struct str *out, const json_t *apps)
 	size_t i;
 
 	add_head(out, PREFIX "app_last_success_time_seconds", "gauge",
-	    "When a worker last ended because its job was done, since 1970.");
+	    "Time of the job's last successful run, in seconds since the Unix epoch.");
 	json_array_foreach(apps, i, app)
 	{
 		if (when_parse(text_of(app, "last_success"), &last_ms) == 0)
