@@ -12,7 +12,8 @@ base_checks = \
 	tests/unit/check_rotation \
 	tests/unit/check_small \
 	tests/unit/check_str \
-	tests/unit/check_units
+	tests/unit/check_units \
+	tests/unit/check_util
 tests_unit_check_cron_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_dotenv_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_filekind_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
@@ -25,6 +26,7 @@ tests_unit_check_rotation_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_small_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_str_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_units_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
+tests_unit_check_util_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 check_PROGRAMS += $(base_checks)
 UNIT_TESTS += $(base_checks)
 endif

@@ -1,0 +1,38 @@
+/*
+ * jsonwrite: writes compact JSON directly into a string, which is much faster than building a
+ * jansson tree first. rpc_add_value() uses it for existing trees. Running out of memory
+ * sets str_failed().
+ */
+#ifndef BROOD_LIB_UTIL_JSONWRITE_H
+#define BROOD_LIB_UTIL_JSONWRITE_H
+
+#include <stddef.h>
+#include <stdint.h>
+
+struct str;
+
+enum json_escaping {
+	JSON_ESCAPE_REQUIRED, /* only what RFC 8259 requires; other bytes are copied unchecked */
+	JSON_ESCAPE_PRINTABLE, /* also DEL and C1 controls; invalid UTF-8 becomes U+FFFD */
+};
+
+/* Appends the contents of a JSON string, without quotes. */
+void json_add_escaped(struct str *out, const char *text, size_t len, enum json_escaping how);
+/* Appends a JSON string with its quotes, using JSON_ESCAPE_REQUIRED. */
+void json_add_string(struct str *out, const char *text, size_t len);
+
+/* Each function below writes one member or element, preceded by a comma unless out is empty or
+ * ends with an opening bracket. key is a literal that needs no escaping, or NULL in an array. */
+
+/* Writes only the key; the caller appends the value. */
+void json_write_key(struct str *out, const char *key);
+/* bracket is '{' or '[' for opening, '}' or ']' for closing. */
+void json_write_open(struct str *out, const char *key, char bracket);
+void json_write_close(struct str *out, char bracket);
+/* Text that is not valid UTF-8 goes through str_add_escaped() first. */
+void json_write_text(struct str *out, const char *key, const char *text);
+/* n is capped at INT64_MAX, the largest integer that jansson reads. */
+void json_write_count(struct str *out, const char *key, uint64_t n);
+void json_write_true(struct str *out, const char *key);
+
+#endif

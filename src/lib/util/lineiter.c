@@ -1,0 +1,43 @@
+/*
+ * lineiter: finds line boundaries.
+ */
+#include "lib/util/lineiter.h"
+
+#include <string.h>
+
+struct line_iter
+line_iter_of(const char *text, size_t len)
+{
+	return (struct line_iter){.rest = text, .rest_len = len};
+}
+
+struct line_iter
+line_iter_of_string(const char *text)
+{
+	return line_iter_of(text, strlen(text));
+}
+
+struct line_iter
+line_iter_of_file(const char *text, size_t len)
+{
+	if (len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0)
+		return line_iter_of(text + 3, len - 3);
+	return line_iter_of(text, len);
+}
+
+bool
+line_iter_next(struct line_iter *l)
+{
+	const char *newline;
+
+	if (l->rest_len == 0)
+		return false;
+	newline = memchr(l->rest, '\n', l->rest_len);
+	l->text = l->rest;
+	l->len = newline ? (size_t)(newline - l->text) : l->rest_len;
+	l->has_newline = newline != NULL;
+	l->number++;
+	l->rest += l->len + l->has_newline;
+	l->rest_len -= l->len + l->has_newline;
+	return true;
+}

@@ -1,0 +1,32 @@
+/*
+ * lineiter: splits text in memory into lines, without copying or changing it.
+ *
+ *	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
+ *		use(l.text, l.len);
+ *
+ * A line ends at an LF or at the end of the text. A final LF does not start another line.
+ */
+#ifndef BROOD_LIB_UTIL_LINEITER_H
+#define BROOD_LIB_UTIL_LINEITER_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct line_iter {
+	const char *text; /* the current line; not NUL-terminated */
+	size_t len; /* without the LF, but with a CR before it */
+	bool has_newline; /* false only for an unterminated last line */
+	unsigned number; /* from 1 */
+	const char *rest; /* what follows the current line and its LF */
+	size_t rest_len;
+};
+
+/* The text must outlive the iterator. It may contain NUL bytes, and may be NULL if len is 0. */
+struct line_iter line_iter_of(const char *text, size_t len);
+struct line_iter line_iter_of_string(const char *text);
+/* Like line_iter_of(), but skips a UTF-8 byte order mark. */
+struct line_iter line_iter_of_file(const char *text, size_t len);
+/* Advances to the next line. Returns false if there is none. */
+bool line_iter_next(struct line_iter *l);
+
+#endif
