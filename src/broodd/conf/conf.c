@@ -10,22 +10,6 @@
 #include "lib/util/str.h"
 #include "broodd/conf/confparts.h"
 
-int
-grow(void *items, size_t *cap, size_t len, size_t size)
-{
-	size_t wanted = *cap ? *cap * 2 : 16;
-	void **array = items, *grown;
-
-	if (len < *cap)
-		return 0;
-	grown = mem_realloc(*array, wanted * size);
-	if (!grown)
-		return -ENOMEM;
-	*array = grown;
-	*cap = wanted;
-	return 0;
-}
-
 void
 conf_app_free(struct conf_app *app)
 {

@@ -3,8 +3,8 @@
  * outside src/conf includes it.
  *
  * The way of a file: file.c reads it in one go; reader.c cuts it into lines, refuses what is no
- * text, and feeds inih with short stand-ins; parse.c collects what inih calls back for into
- * struct raw and then turns that into structs with the schema's types; check.c looks across
+ * text, and has inih parse the rest into struct raw;
+ * parse.c turns that into structs with the schema's types; check.c looks across
  * fields. Each step goes on after an error, so that all of them are listed.
  */
 #ifndef BROOD_CONF_CONFPARTS_H
@@ -223,8 +223,5 @@ void check_order(struct load *l);
 /* conf.c */
 void conf_app_free(struct conf_app *app);
 void conf_hook_free(struct conf_hook *hook); /* NULL is fine */
-
-/* Room for one more of size in *items. 0 or -ENOMEM. */
-int grow(void *items, size_t *cap, size_t len, size_t size);
 
 #endif

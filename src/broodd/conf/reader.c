@@ -1,35 +1,39 @@
 /*
- * reader: lines of a file on their way to inih.
+ * reader: turns configuration files into struct raw. inih parses each line into a section, or a key
+ * and a value. This file counts lines, checks bytes, and works around what is fixed when inih is
+ * built:
  *
- * inih cuts lines at about 200 bytes and goes on with the rest as if it were a line of its own,
- * cuts names of sections, takes " ;" for a comment and ":" for a separator, and joins indented
- * lines to the one before. So it never sees a line of the file: this reader knows line and
- * column, refuses what is no plain line, notes the true text in struct raw and hands inih a
- * stand-in, "[3]" for the section noted as number 3 and "key=1f" for the entry noted as 0x1f.
- * What inih says about order and belonging comes back to the handler with these numbers.
- * Must not interpret values.
+ * - Lines are limited to about 200 bytes and section names to 49. The overflow is held back and
+ *   appended to what inih returns.
+ * - " ;" starts a comment and ":" may replace "=". Both are ordinary text here, so they are
+ *   swapped for bytes that cannot occur in UTF-8, and swapped back afterward.
+ *
+ * Values are not interpreted here; see parse.c.
  */
+#include <ctype.h>
 #include <errno.h>
 #include <ini.h>
-#include <inttypes.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/blank.h"
 #include "lib/format/dotenv.h"
 #include "lib/util/err.h"
 #include "lib/format/filekind.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/conf/confparts.h"
 
-struct reader {
-	struct load *load;
-	const struct source_file *file;
-	const char *at, *end; /* what is left */
-	unsigned line;
+#define INIH_SECTION_MAX 50 /* with the '[' */
+#define HIDDEN_SEMICOLON '\xFE'
+#define HIDDEN_COLON     '\xFF'
+
+struct span {
+	const char *text;
+	size_t len;
 };
 
 /* One line without its end. */
@@ -38,23 +42,6 @@ struct line {
 	size_t len;
 	struct place at;
 };
-
-static bool
-next_line(struct reader *r, struct line *ret)
-{
-	const char *newline;
-
-	if (r->at == r->end)
-		return false;
-	newline = memchr(r->at, '\n', (size_t)(r->end - r->at));
-	ret->text = r->at;
-	ret->len = (size_t)((newline ? newline : r->end) - r->at);
-	r->at = newline ? newline + 1 : r->end;
-	if (ret->len > 0 && ret->text[ret->len - 1] == '\r')
-		ret->len--;
-	ret->at = (struct place){.file = r->file, .line = ++r->line, .col = 1};
-	return true;
-}
 
 /* Bytes that no line may have; true when there are none. */
 static bool
@@ -186,7 +173,7 @@ note_section(struct load *l, const struct place *at, const char *name, size_t le
 	struct raw *raw = &l->raw;
 	struct raw_section *s;
 
-	if (grow(&raw->sections, &raw->sections_cap, raw->sections_len, sizeof(*raw->sections)))
+	if (ARRAY_RESERVE(raw->sections, raw->sections_cap, raw->sections_len + 1) < 0)
 		return -ENOMEM;
 	s = &raw->sections[raw->sections_len];
 	memset(s, 0, sizeof(*s));
@@ -203,166 +190,229 @@ note_section(struct load *l, const struct place *at, const char *name, size_t le
 	return 0;
 }
 
-/* 1: noted; 0: nothing to hand on; -ENOMEM. */
-static int
-take_section(struct load *l, const struct line *line)
+/* Each line costs a call of ini_parse_stream(), because inih reports only the first bad line of a
+ * stream. */
+struct parsed_line {
+	const struct line *line;
+	size_t *section; /* the current one in this file: an index, or SECTION_TOP */
+	const char *delimiter; /* the first ']' of a section header, or the first '=' */
+	/* What did not fit into inih's buffers, from before and after the delimiter. */
+	struct span name_overflow, value_overflow;
+	unsigned reads;
+	bool is_set; /* inih has called the handler */
+	struct str name, value; /* name: of the section or the key */
+};
+
+static bool
+is_header(const struct line *line)
 {
-	const char *close = memchr(line->text, ']', line->len), *rest;
-	struct place at = line->at;
-	size_t len = (size_t)(blank_trim(line->text, line->text + line->len) - line->text);
-	bool good = true;
+	return line->text[0] == '[';
+}
+
+/* Copies up to room bytes of [text, end) to out, and returns how many. A cut never follows a blank,
+ * which inih would trim. */
+static size_t
+copy_part(char *out, size_t room, const char *text, const char *end, struct span *ret_overflow)
+{
+	const char *cut = (size_t)(end - text) <= room ? end : blank_trim(text, text + room);
+
+	memcpy(out, text, (size_t)(cut - text));
+	*ret_overflow = (struct span){cut, (size_t)(end - cut)};
+	return (size_t)(cut - text);
+}
+
+/* Copies the line to inih's buffer, and hides the bytes that are special to inih but not to brood. */
+static void
+copy_line(struct parsed_line *p, char *buf, size_t size)
+{
+	const char *text = p->line->text, *end = text + p->line->len;
+	size_t room = size - sizeof("=\n"), name_len, len;
+	bool header = is_header(p->line);
+
+	len = name_len = copy_part(buf, header && room > INIH_SECTION_MAX ? INIH_SECTION_MAX : room,
+	    text, p->delimiter ? p->delimiter : end, &p->name_overflow);
+	if (p->delimiter) {
+		buf[len++] = *p->delimiter;
+		len += copy_part(
+		    buf + len, room - name_len, p->delimiter + 1, end, &p->value_overflow);
+	}
+	for (size_t i = 0; i < len; i++) {
+		if (buf[i] == ';' && i > 0 && isspace((unsigned char)buf[i - 1]))
+			buf[i] = HIDDEN_SEMICOLON;
+		else if (buf[i] == ':' && !header && i < name_len)
+			buf[i] = HIDDEN_COLON;
+	}
+	memcpy(buf + len, "\n", sizeof("\n"));
+}
+
+/* inih reports a section only along with an entry, so an empty entry follows each header. */
+static char *
+on_read(char *buf, int size, void *stream)
+{
+	struct parsed_line *p = stream;
+
+	if (++p->reads == 1)
+		copy_line(p, buf, (size_t)size);
+	else if (p->reads == 2 && is_header(p->line))
+		memcpy(buf, "=\n", sizeof("=\n"));
+	else
+		return NULL;
+	return buf;
+}
+
+/* Undoes what copy_line() did to a name or value. */
+static void
+restore(struct str *out, const char *text, struct span overflow)
+{
+	str_add(out, text);
+	for (size_t i = 0; i < out->len; i++)
+		if (out->data[i] == HIDDEN_SEMICOLON || out->data[i] == HIDDEN_COLON)
+			out->data[i] = out->data[i] == HIDDEN_COLON ? ':' : ';';
+	if (overflow.len > 0)
+		str_add_n(out, overflow.text, overflow.len);
+}
+
+static int
+on_entry(void *user, const char *section, const char *name, const char *value)
+{
+	struct parsed_line *p = user;
+
+	if (!name) /* INI_CALL_HANDLER_ON_NEW_SECTION */
+		return 1;
+	if (!value) /* INI_ALLOW_NO_VALUE */
+		return 0;
+	p->is_set = true;
+	restore(&p->name, is_header(p->line) ? section : name, p->name_overflow);
+	restore(&p->value, value, p->value_overflow);
+	return 1;
+}
+
+/* A header is well-formed if inih found its ']'. inih ignores text after that, so it is checked here.
+ * Returns 0 or -ENOMEM. */
+static int
+take_section(struct load *l, const struct parsed_line *p, bool is_well_formed)
+{
+	const char *name = str_text(&p->name), *end = p->line->text + p->line->len;
+	struct place at = p->line->at, rest_at = at;
 
 	at.col = 2;
 	if (l->raw.sections_len >= SECTIONS_MAX) {
 		load_error(l, &at, "more than %d sections", SECTIONS_MAX);
 		return 0;
 	}
-	if (!close) {
-		load_error(l, &line->at, "the section's name does not end; write a ] behind it");
-		good = false;
-		close = line->text + 1;
+	*p->section = l->raw.sections_len;
+	if (!is_well_formed) {
+		load_error(l, &p->line->at, "the section's name does not end; write a ] behind it");
+	} else if (blank_skip(p->delimiter + 1, end) < end) {
+		rest_at.col = (unsigned)(p->delimiter - p->line->text) + 2;
+		load_error(l, &rest_at,
+		    "text behind the section's name; a comment stands on its own line");
+	} else if (p->name.len == 0 || p->name.len > SECTION_LEN_MAX) {
+		complain_of_name(l, &at, name, p->name.len);
+	} else {
+		return note_section(l, &at, name, p->name.len, true);
 	}
-	rest = close + 1;
-	if (good && rest < line->text + len) {
-		at.col = (unsigned)(rest - line->text) + 1;
-		load_error(
-		    l, &at, "text behind the section's name; a comment stands on its own line");
-		good = false;
-	}
-	at.col = 2;
-	len = (size_t)(close - line->text - 1);
-	if (good && (len == 0 || len > SECTION_LEN_MAX)) {
-		complain_of_name(l, &at, line->text + 1, len);
-		good = false;
-		len = 0;
-	}
-	return note_section(l, &at, line->text + 1, len, good) ? -ENOMEM : 1;
+	return note_section(l, &at, "", 0, false);
 }
 
-static int
-note_entry(
-    struct load *l, const struct line *line, size_t key_len, size_t value_at, size_t value_len)
+/* inih trims only ASCII blanks. Text pasted from the web may have others, such as U+00A0. */
+static char *
+copy_trimmed(const struct str *s)
 {
+	const char *end = str_text(s) + s->len, *text = blank_skip(str_text(s), end);
+
+	return mem_strndup(text, (size_t)(blank_trim(text, end) - text));
+}
+
+/* An include is followed at once, so that its contents take its place. Returns 0 or -ENOMEM. */
+static int
+take_entry(struct load *l, const struct parsed_line *p)
+{
+	const char *text = p->line->text;
 	struct raw *raw = &l->raw;
-	struct raw_entry *e;
+	struct raw_entry e = {.section = *p->section, .at = p->line->at, .value_at = p->line->at};
 
-	if (grow(&raw->entries, &raw->entries_cap, raw->entries_len, sizeof(*raw->entries)))
-		return -ENOMEM;
-	e = &raw->entries[raw->entries_len];
-	memset(e, 0, sizeof(*e));
-	e->section = SECTION_TOP;
-	e->at = e->value_at = line->at;
-	e->value_at.col = (unsigned)value_at + 1;
-	e->key = mem_strndup(line->text, key_len);
-	e->value = mem_strndup(line->text + value_at, value_len);
-	if (!e->key || !e->value) {
-		mem_free(e->key);
-		mem_free(e->value);
+	e.value_at.col = (unsigned)(blank_skip(p->delimiter + 1, text + p->line->len) - text) + 1;
+	e.key = copy_trimmed(&p->name);
+	e.value = copy_trimmed(&p->value);
+	if (!e.key || !e.value ||
+	    ARRAY_RESERVE(raw->entries, raw->entries_cap, raw->entries_len + 1) < 0) {
+		mem_free(e.key);
+		mem_free(e.value);
 		return -ENOMEM;
 	}
-	raw->entries_len++;
-	return 1;
+	raw->entries[raw->entries_len++] = e;
+	if (!l->no_memory && strcmp(e.key, "include") == 0 &&
+	    (e.section == SECTION_TOP || raw->sections[e.section].kind == SECTION_MASTER))
+		include_files(l, &e);
+	return 0;
 }
 
-/* 1: noted; 0: nothing to hand on; -ENOMEM. */
+/* status: the result of ini_parse_stream(). Returns 0 or -ENOMEM. */
 static int
-take_entry(struct load *l, const struct line *line)
+take_parsed(struct load *l, const struct parsed_line *p, int status, bool is_indented)
 {
-	const char *equals = memchr(line->text, '=', line->len), *colon;
-	const char *end = line->text + line->len, *value;
-	size_t key_len;
+	const struct line *line = p->line;
 
-	if (!equals) {
-		colon = memchr(line->text, ':', line->len);
-		load_error(l, &line->at,
-		    colon ? "no \"=\" in this line; write \"key = value\", with = "
-		            "and not :"
-		          : "no \"=\" in this line; write \"key = value\"");
-		return 0;
-	}
-	key_len = (size_t)(blank_trim(line->text, equals) - line->text);
-	value = blank_skip(equals + 1, end);
-	end = blank_trim(value, end);
-	if (key_len == 0) {
-		load_error(l, &line->at, "no key before the \"=\"");
-		return 0;
-	}
-	return note_entry(l, line, key_len, (size_t)(value - line->text), (size_t)(end - value));
-}
-
-static bool
-is_comment(const struct line *line)
-{
-	const char *end = line->text + line->len, *text = blank_skip(line->text, end);
-
-	return text == end || *text == '#' || *text == ';';
-}
-
-/* A section whose line is indented is read all the same, so that no error says that it is missing. */
-static int
-take_line(struct load *l, struct line *line)
-{
-	size_t blanks;
-
-	if (!check_bytes(l, line) || is_comment(line))
-		return 0;
-	blanks = (size_t)(blank_skip(line->text, line->text + line->len) - line->text);
-	if (blanks > 0) {
+	if (status < 0 || str_failed(&p->name) || str_failed(&p->value))
+		return -ENOMEM;
+	if (status == 0 && !p->is_set)
+		return 0; /* a comment */
+	if (is_indented)
 		load_error(l, &line->at,
 		    "the line is indented; a value can't go on in a second line: "
 		    "move this one to the left or join it to the one before");
-		line->text += blanks;
-		line->len -= blanks;
-		if (line->text[0] != '[')
-			return 0;
-	}
-	return line->text[0] == '[' ? take_section(l, line) : take_entry(l, line);
+	/* An indented header still counts, so that no error says that the section is missing. */
+	if (is_header(line))
+		return take_section(l, p, status == 0);
+	if (is_indented)
+		return 0;
+	if (status != 0)
+		load_error(l, &line->at, "no \"=\" in this line; write \"key = value\"%s",
+		    memchr(line->text, ':', line->len) ? ", with = and not :" : "");
+	else if (p->name.len == 0)
+		load_error(l, &line->at, "no key before the \"=\"");
+	else
+		return take_entry(l, p);
+	return 0;
 }
 
-/* inih asks for a line. */
-static char *
-on_read(char *buf, int size, void *stream)
+static void
+parse_line(struct load *l, size_t *section, struct line line)
 {
-	struct reader *r = stream;
-	struct load *l = r->load;
-	struct line line;
-	int taken;
+	const char *end = line.text + line.len, *text = blank_skip(line.text, end);
+	struct parsed_line p = {.line = &line, .section = section};
+	bool is_indented = text > line.text;
+	int status;
 
-	while (!l->no_memory && next_line(r, &line)) {
-		taken = take_line(l, &line);
-		if (taken < 0)
-			l->no_memory = true;
-		if (taken <= 0)
-			continue;
-		if (line.text[0] == '[')
-			(void)snprintf(buf, (size_t)size, "[%zx]\n", l->raw.sections_len - 1);
-		else
-			(void)snprintf(buf, (size_t)size, "key=%zx\n", l->raw.entries_len - 1);
-		return buf;
-	}
-	return NULL;
+	if (text == end)
+		return;
+	line.text = text;
+	line.len = (size_t)(end - text);
+	p.delimiter = memchr(text, is_header(&line) ? ']' : '=', line.len);
+	status = ini_parse_stream(on_read, &p, on_entry, &p);
+	if (take_parsed(l, &p, status, is_indented) < 0)
+		l->no_memory = true;
+	str_free(&p.name);
+	str_free(&p.value);
 }
 
-/* inih found an entry. An include is followed at once, so that what it brings stands where it
- * stood. */
-static int
-on_entry(void *user, const char *section, const char *name, const char *value)
+static void
+parse_text(struct load *l, const struct source_file *file, const char *data, size_t len)
 {
-	struct reader *r = user;
-	struct load *l = r->load;
-	struct raw_entry *e = &l->raw.entries[strtoul(value, NULL, 16)];
-	struct raw_entry copy;
+	size_t section = SECTION_TOP;
 
-	(void)name;
-	if (section[0] != '\0')
-		e->section = strtoul(section, NULL, 16);
-	if (l->no_memory || strcmp(e->key, "include") != 0)
-		return 1;
-	if (e->section == SECTION_TOP || l->raw.sections[e->section].kind == SECTION_MASTER) {
-		copy = *e; /* The array moves while others are read. */
-		include_files(l, &copy);
+	for (struct line_iter i = line_iter_of_file(data, len);
+	     !l->no_memory && line_iter_next(&i);) {
+		const struct line line = {
+		    .text = i.text,
+		    .len = i.len - (i.len > 0 && i.text[i.len - 1] == '\r'),
+		    .at = {.file = file, .line = i.number, .col = 1},
+		};
+
+		if (check_bytes(l, &line))
+			parse_line(l, &section, line);
 	}
-	return 1;
 }
 
 struct source_file *
@@ -371,7 +421,7 @@ load_add_file(struct load *l, const char *path, const char *label, const struct 
 	struct raw *raw = &l->raw;
 	struct source_file *f;
 
-	if (grow(&raw->files, &raw->files_cap, raw->files_len, sizeof(*raw->files)))
+	if (ARRAY_RESERVE(raw->files, raw->files_cap, raw->files_len + 1) < 0)
 		return NULL;
 	f = mem_calloc(1, sizeof(*f));
 	if (!f)
@@ -453,7 +503,6 @@ reader_load_file(struct load *l, const char *path, const char *label,
     const struct source_file *parent, const struct place *from)
 {
 	struct source_file *file = load_add_file(l, path, label, parent);
-	struct reader r = {.load = l, .file = file};
 	struct err e = {0};
 	char *data;
 	size_t len;
@@ -474,14 +523,8 @@ reader_load_file(struct load *l, const char *path, const char *label,
 	}
 	if (code)
 		return read_error(l, file, from, code, &e);
-	if (!from || !was_read(l, file, from)) {
-		r.at = data;
-		r.end = data + len;
-		if (len >= 3 && memcmp(data, "\xEF\xBB\xBF", 3) == 0)
-			r.at += 3;
-		if (ini_parse_stream(on_read, &r, on_entry, &r) == -2)
-			l->no_memory = true;
-	}
+	if (!from || !was_read(l, file, from))
+		parse_text(l, file, data, len);
 	mem_free(data);
 	return l->no_memory ? -ENOMEM : 0;
 }
