@@ -38,12 +38,12 @@ find_processes(const json_t *app, pid_t ret[PROCESSES_MAX])
 }
 
 static void
-look_at_app(json_t *app)
+look_at_app(json_t *app, struct holder_table *table)
 {
 	struct holder_place places[PLACES_MAX];
 	pid_t pids[PROCESSES_MAX];
 	json_t *listeners = json_object_get(app, "listeners");
-	size_t n = holder_places(pids, find_processes(app, pids), places, PLACES_MAX);
+	size_t n = holder_places(table, pids, find_processes(app, pids), places, PLACES_MAX);
 
 	if (n == 0)
 		return;
@@ -63,6 +63,7 @@ void
 ownports_add(const struct instance *items, size_t len)
 {
 	uint64_t give_up_us = clock_now_us() + LOOK_MAX_US;
+	struct holder_table table = {0};
 	json_t *app;
 	size_t i;
 
@@ -73,7 +74,8 @@ ownports_add(const struct instance *items, size_t len)
 		{
 			if (json_is_true(json_object_get(app, "no_port")) &&
 			    clock_now_us() < give_up_us)
-				look_at_app(app);
+				look_at_app(app, &table);
 		}
 	}
+	holder_table_done(&table);
 }

@@ -5,145 +5,23 @@
 #include "lib/linux/holder.h"
 
 #include <arpa/inet.h>
-#include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
-#include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 
 #define SEARCH_MAX_US 50000
-#define INODES_MAX    64
 #define STATE_LISTEN  0x0a
 #define STATE_BOUND   0x07 /* of a UDP socket */
 
-struct search {
-	unsigned long inodes[INODES_MAX];
-	size_t n;
-	uint64_t give_up_us;
-};
-
-/* Lines are "sl local:port remote:port st tx:rx tr:when retrnsmt uid timeout inode ...", in hex
- * up to the state. */
-static void
-add_inodes(struct search *search, const char *table, uint16_t port, unsigned wanted_state)
-{
-	FILE *f = fopen(table, "re");
-	char line[512];
-
-	if (!f)
-		return;
-	while (search->n < INODES_MAX && fgets(line, sizeof(line), f)) {
-		unsigned local, state;
-		unsigned long inode;
-
-		if (sscanf(line,
-		        " %*d: %*[0-9A-Fa-f]:%x %*[0-9A-Fa-f]:%*x %x %*x:%*x %*x:%*x %*x %*u %*d "
-		        "%lu",
-		        &local, &state, &inode) != 3)
-			continue; /* the headings */
-		/* Connections follow, of which there may be hundreds of thousands. */
-		if (wanted_state == STATE_LISTEN && state != STATE_LISTEN)
-			break;
-		if (local == port && state == wanted_state && inode != 0)
-			search->inodes[search->n++] = inode;
-	}
-	(void)fclose(f);
-}
-
-static bool
-link_is_wanted(const struct search *search, const char *target)
-{
-	unsigned long inode;
-
-	if (sscanf(target, "socket:[%lu]", &inode) != 1)
-		return false;
-	for (size_t i = 0; i < search->n; i++)
-		if (search->inodes[i] == inode)
-			return true;
-	return false;
-}
-
-static bool
-process_has(const struct search *search, const char *pid)
-{
-	char path[64], target[64];
-	struct dirent *entry;
-	bool found = false;
-	DIR *dir;
-
-	(void)snprintf(path, sizeof(path), "/proc/%.20s/fd", pid);
-	dir = opendir(path);
-	if (!dir)
-		return false;
-	while (!found && (entry = readdir(dir)) && clock_now_us() < search->give_up_us) {
-		ssize_t len = readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1);
-
-		target[len > 0 ? len : 0] = '\0';
-		found = link_is_wanted(search, target);
-	}
-	(void)closedir(dir);
-	return found;
-}
-
-/* A process chooses its own name, so it is escaped like any foreign text. */
-static void
-read_name(pid_t pid, char name[64])
-{
-	char path[64], comm[32] = "";
-	struct str escaped = {0};
-	FILE *f;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/comm", (int)pid);
-	f = fopen(path, "re");
-	if (f) {
-		if (fgets(comm, sizeof(comm), f))
-			comm[strcspn(comm, "\n")] = '\0';
-		(void)fclose(f);
-	}
-	str_add_escaped(&escaped, comm, strlen(comm));
-	(void)snprintf(name, 64, "%.63s", str_text(&escaped));
-	str_free(&escaped);
-}
-
-int
-holder_find(uint16_t port, bool udp, pid_t *ret_pid, char name[64])
-{
-	struct search search = {.give_up_us = clock_now_us() + SEARCH_MAX_US};
-	const unsigned state = udp ? STATE_BOUND : STATE_LISTEN;
-	int result = -ENOENT;
-	struct dirent *entry;
-	DIR *proc;
-
-	add_inodes(&search, udp ? "/proc/net/udp" : "/proc/net/tcp", port, state);
-	add_inodes(&search, udp ? "/proc/net/udp6" : "/proc/net/tcp6", port, state);
-	proc = search.n > 0 ? opendir("/proc") : NULL;
-	if (!proc)
-		return -ENOENT;
-	while (result < 0 && (entry = readdir(proc)) && clock_now_us() < search.give_up_us) {
-		if (!isdigit((unsigned char)entry->d_name[0]) ||
-		    !process_has(&search, entry->d_name))
-			continue;
-		*ret_pid = (pid_t)strtol(entry->d_name, NULL, 10);
-		read_name(*ret_pid, name);
-		result = 0;
-	}
-	(void)closedir(proc);
-	return result;
-}
-
-/* --- where processes listen ------------------------------------------------------------------- */
-
-#define LISTENERS_MAX 1024
-
-struct socket_place {
-	unsigned long inode;
+struct holder_socket {
+	ino_t inode;
 	struct holder_place place;
 };
 
@@ -168,44 +46,103 @@ set_place(struct holder_place *p, const char *words, unsigned port)
 	    is_any ? "*" : text, port);
 }
 
-/* Reads the listening sockets in the network of a process. The kernel lists them before all others. Returns the
- * new number of items in all. */
-static size_t
-add_listening(struct socket_place *all, size_t len, pid_t pid, const char *table)
+/* Adds the sockets in a file such as "net/tcp" that have the wanted state and port (0 = any). Lines are
+ * "sl local:port remote:port st tx:rx tr:when retrnsmt uid timeout inode ...", in hex up to the state. */
+static void
+add_sockets(struct holder_table *t, pid_t pid, const char *name, unsigned wanted_state,
+    uint16_t wanted_port)
 {
-	char path[64], line[512], words[33];
-	unsigned port, state;
-	unsigned long inode;
-	FILE *f;
+	struct procfs file;
+	const char *line;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/net/%s", (int)pid, table);
-	f = fopen(path, "re");
-	if (!f || !fgets(line, sizeof(line), f))
-		line[0] = '\0'; /* the headings */
-	while (f && len < LISTENERS_MAX && fgets(line, sizeof(line), f) &&
-	       sscanf(line,
-	           " %*d: %32[0-9A-Fa-f]:%x %*[0-9A-Fa-f]:%*x %x %*x:%*x %*x:%*x %*x %*u %*d %lu",
-	           words, &port, &state, &inode) == 4 &&
-	       state == STATE_LISTEN) {
-		all[len].inode = inode;
-		set_place(&all[len++].place, words, port);
+	(void)procfs_open(&file, pid, name);
+	while ((line = procfs_next_line(&file))) {
+		unsigned port, state;
+		unsigned long inode;
+		char words[33];
+
+		if (sscanf(line,
+		        " %*d: %32[0-9A-Fa-f]:%x %*[0-9A-Fa-f]:%*x %x %*x:%*x %*x:%*x %*x %*u %*d %lu",
+		        words, &port, &state, &inode) != 4)
+			continue; /* the headings */
+		/* Connections follow, of which there may be hundreds of thousands. */
+		if (wanted_state == STATE_LISTEN && state != STATE_LISTEN)
+			break;
+		if (state != wanted_state || inode == 0 ||
+		    (wanted_port != 0 && port != wanted_port))
+			continue;
+		if (ARRAY_RESERVE(t->sockets, t->cap, t->len + 1) < 0)
+			break;
+		t->sockets[t->len].inode = inode;
+		set_place(&t->sockets[t->len++].place, words, port);
 	}
-	if (f)
-		(void)fclose(f);
-	return len;
+	procfs_close(&file);
 }
 
-static const struct holder_place *
-find_place(const struct socket_place *all, size_t len, const char *target)
+void
+holder_table_done(struct holder_table *table)
 {
-	unsigned long inode;
+	mem_free(table->sockets);
+	*table = (struct holder_table){0};
+}
 
-	if (sscanf(target, "socket:[%lu]", &inode) != 1)
-		return NULL;
-	for (size_t i = 0; i < len; i++)
-		if (all[i].inode == inode)
-			return &all[i].place;
+/* Returns the address of the next descriptor in fds that is a socket in the table, or NULL. */
+static const struct holder_place *
+next_place(const struct holder_table *t, struct procfs *fds, uint64_t give_up_us)
+{
+	char link[PROCFS_LINK_SIZE];
+	int fd;
+
+	while ((fd = procfs_next_entry(fds)) >= 0 && clock_now_us() < give_up_us) {
+		ino_t inode = procfs_fd_link(fds, fd, link) == 0 ? procfs_socket_inode(link) : 0;
+
+		for (size_t i = 0; inode != 0 && i < t->len; i++)
+			if (t->sockets[i].inode == inode)
+				return &t->sockets[i].place;
+	}
 	return NULL;
+}
+
+/* A process chooses its own name, so it is escaped like any foreign text. */
+static void
+read_name(pid_t pid, char name[64])
+{
+	struct str escaped = {0};
+	char comm[32];
+
+	(void)procfs_read(pid, "comm", comm, sizeof(comm));
+	str_add_escaped(&escaped, comm, strcspn(comm, "\n"));
+	(void)snprintf(name, 64, "%.63s", str_text(&escaped));
+	str_free(&escaped);
+}
+
+int
+holder_find(uint16_t port, bool udp, pid_t *ret_pid, char name[64])
+{
+	const uint64_t give_up_us = clock_now_us() + SEARCH_MAX_US;
+	const unsigned state = udp ? STATE_BOUND : STATE_LISTEN;
+	struct holder_table table = {0};
+	struct procfs all, fds;
+	int pid, result = -ENOENT;
+
+	if (port == 0)
+		return -ENOENT;
+	add_sockets(&table, PROCFS_SELF, udp ? "net/udp" : "net/tcp", state, port);
+	add_sockets(&table, PROCFS_SELF, udp ? "net/udp6" : "net/tcp6", state, port);
+	(void)procfs_open(&all, PROCFS_ROOT, "");
+	while (result < 0 && table.len > 0 && (pid = procfs_next_entry(&all)) >= 0 &&
+	       clock_now_us() < give_up_us) {
+		(void)procfs_open(&fds, pid, "fd");
+		if (next_place(&table, &fds, give_up_us)) {
+			*ret_pid = pid;
+			read_name(pid, name);
+			result = 0;
+		}
+		procfs_close(&fds);
+	}
+	procfs_close(&all);
+	holder_table_done(&table);
+	return result;
 }
 
 static bool
@@ -218,36 +155,32 @@ has_port(const struct holder_place *places, size_t len, uint16_t port)
 }
 
 size_t
-holder_places(const pid_t *pids, size_t len, struct holder_place *ret, size_t max)
+holder_places(
+    struct holder_table *table, const pid_t *pids, size_t len, struct holder_place *ret, size_t max)
 {
-	uint64_t give_up_us = clock_now_us() + SEARCH_MAX_US;
-	size_t found = 0, all_len = 0;
-	struct socket_place *all = len > 0 ? mem_calloc(LISTENERS_MAX, sizeof(*all)) : NULL;
+	const uint64_t give_up_us = clock_now_us() + SEARCH_MAX_US;
+	char network[sizeof(table->network)];
+	size_t found = 0;
 
-	if (!all)
+	if (len == 0)
 		return 0;
-	all_len = add_listening(all, all_len, pids[0], "tcp");
-	all_len = add_listening(all, all_len, pids[0], "tcp6");
-	for (size_t i = 0; i < len && all_len > 0 && clock_now_us() < give_up_us; i++) {
-		char path[64], target[64];
-		struct dirent *entry;
-		DIR *dir;
-
-		(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pids[i]);
-		dir = opendir(path);
-		while (dir && found < max && (entry = readdir(dir))) {
-			ssize_t n =
-			    readlinkat(dirfd(dir), entry->d_name, target, sizeof(target) - 1);
-			const struct holder_place *place;
-
-			target[n > 0 ? n : 0] = '\0';
-			place = find_place(all, all_len, target);
-			if (place && !has_port(ret, found, place->port))
-				ret[found++] = *place;
-		}
-		if (dir)
-			(void)closedir(dir);
+	/* Reading these files walks the kernel's hash table of all connections. */
+	if (procfs_readlink(pids[0], "ns/net", network, sizeof(network)) < 0 ||
+	    strcmp(network, table->network) != 0) {
+		holder_table_done(table);
+		memcpy(table->network, network, sizeof(network));
+		add_sockets(table, pids[0], "net/tcp", STATE_LISTEN, 0);
+		add_sockets(table, pids[0], "net/tcp6", STATE_LISTEN, 0);
 	}
-	mem_free(all);
+	for (size_t i = 0; i < len && table->len > 0; i++) {
+		const struct holder_place *place;
+		struct procfs fds;
+
+		(void)procfs_open(&fds, pids[i], "fd");
+		while (found < max && (place = next_place(table, &fds, give_up_us)))
+			if (!has_port(ret, found, place->port))
+				ret[found++] = *place;
+		procfs_close(&fds);
+	}
 	return found;
 }

@@ -20,7 +20,18 @@ struct holder_place {
 	char address[48]; /* "127.0.0.1:80", "[::1]:80", "*:80" */
 };
 
-/* Finds the TCP ports on which the processes listen, each once. Returns how many are in ret. */
-size_t holder_places(const pid_t *pids, size_t len, struct holder_place *ret, size_t max);
+/* The listening TCP sockets of one network namespace, read once for many calls of holder_places().
+ * Starts zeroed. */
+struct holder_table {
+	char network[32]; /* "net:[4026531840]"; empty = not read yet */
+	struct holder_socket *sockets;
+	size_t len, cap;
+};
+
+/* Finds the TCP ports on which the processes listen, each once. Returns how many are in ret. Reads
+ * the table again only if pids[0] is in another network namespace than the last time. */
+size_t holder_places(
+    struct holder_table *table, const pid_t *pids, size_t len, struct holder_place *ret, size_t max);
+void holder_table_done(struct holder_table *table);
 
 #endif
