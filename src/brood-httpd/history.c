@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "lib/client/member.h"
+#include "lib/util/array.h"
 
 /* After a longer pause, nobody can say when the increase of a counter was. */
 #define GAP_MS (3 * HISTORY_STEP_MS)
@@ -120,15 +121,11 @@ add_app(struct history *h, const char *name)
 static bool
 reserve(struct app *a, size_t len)
 {
-	struct counters *slots;
-
 	if (len <= a->slots_len)
 		return true;
-	slots = realloc(a->slots, len * sizeof(*slots));
-	if (!slots)
+	if (ARRAY_RESIZE(a->slots, len) < 0)
 		return false;
-	memset(slots + a->slots_len, 0, (len - a->slots_len) * sizeof(*slots));
-	a->slots = slots;
+	memset(a->slots + a->slots_len, 0, (len - a->slots_len) * sizeof(*a->slots));
 	a->slots_len = len;
 	return true;
 }

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/proto/msg.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -121,14 +122,13 @@ starter_init(struct loop *l, int fd)
 static void
 put(struct loop *l, json_t *object, bool droppable)
 {
-	char *text = object ? json_dumps(object, JSON_COMPACT) : NULL;
 	struct str line = {0};
 
-	json_decref(object);
-	if (!text)
+	if (!object)
 		return;
-	str_addf(&line, "%s\n", text);
-	free(text);
+	rpc_add_value(&line, object);
+	str_add_char(&line, '\n');
+	json_decref(object);
 	if (!str_failed(&line))
 		(void)outq_push(
 		    &l->master->starter->queue, line.data, line.len, droppable); /* may fail */

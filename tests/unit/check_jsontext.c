@@ -3,6 +3,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 #include "lib/proto/jsontext.h"
 
@@ -85,7 +86,7 @@ START_TEST(strings_are_quoted)
 {
 	struct str s = {0};
 
-	json_text_add_string(&s, "a\"\\\n\x01\xc3\xa9", 7);
+	json_add_string(&s, "a\"\\\n\x01\xc3\xa9", 7);
 	ck_assert_str_eq(str_text(&s), "\"a\\\"\\\\\\n\\u0001\xc3\xa9\"");
 	ck_assert(scan(str_text(&s)));
 	str_free(&s);

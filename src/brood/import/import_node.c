@@ -7,17 +7,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
-#include <signal.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/util/clock.h"
-#include "lib/util/fd.h"
+#include "lib/client/capture.h"
 #include "brood/import/import.h"
-#include "lib/client/interrupt.h"
 #include "brood/verb.h"
 
 #define COMPLAINT_MAX 2000
@@ -87,138 +82,28 @@ static const char read_yaml[] =
         "if (!yaml) process.exit(3);"
         "try { put(yaml.load(fs.readFileSync(file, 'utf8'))); } catch (e) { fail(e); }";
 
-struct ask {
-	pid_t pid;
-	int result_fd, err_fd;
-	struct str complaint;
-	const char *stopped; /* why it was */
-	int code; /* exit code for that, 0: CLI_FAILED */
-};
-
-/* In the child, between fork and exec. result and err are above 3. */
-static void
-become_node(const char *code, const char *path, int result, int err)
+static int
+exec_node(const void *argv)
 {
-	const char *argv[] = {"node", "-e", code, path, NULL};
 	int null_fd = open("/dev/null", O_RDWR);
 
-	(void)setpgid(0, 0);
-	interrupt_done();
-	(void)signal(SIGPIPE, SIG_DFL);
-	/* dup2() onto 3 clears close-on-exec. */
-	if (null_fd < 0 || dup2(null_fd, 0) < 0 || dup2(null_fd, 1) < 0 || dup2(err, 2) < 0 ||
-	    dup2(result, RESULT_FD) < 0)
-		_exit(EXIT_NO_NODE);
-	(void)execvp("node", (char *const *)argv);
-	_exit(EXIT_NO_NODE);
-}
-
-/* A pipe whose ends are above what the child rearranges. */
-static int
-make_pipe(int ret[2])
-{
-	int fds[2];
-
-	if (pipe2(fds, O_CLOEXEC) < 0)
-		return -errno;
-	for (int i = 0; i < 2; i++) {
-		ret[i] = fcntl(fds[i], F_DUPFD_CLOEXEC, 10);
-		(void)close(fds[i]);
-	}
-	if (ret[0] >= 0 && ret[1] >= 0)
-		return 0;
-	fd_close(&ret[0]);
-	fd_close(&ret[1]);
-	return -EMFILE;
+	if (null_fd >= 0 && dup2(null_fd, 0) >= 0 && dup2(null_fd, 1) >= 0)
+		(void)execvp("node", (char *const *)argv);
+	return EXIT_NO_NODE;
 }
 
 static int
-start(struct ask *a, const char *code, const char *path)
+explain(const struct str *complaint, const char *path, bool yaml, int code, struct failure *f)
 {
-	int result[2] = {-1, -1}, err[2] = {-1, -1};
-	int r = make_pipe(result);
-
-	if (r == 0)
-		r = make_pipe(err);
-	if (r == 0) {
-		a->pid = fork();
-		if (a->pid == 0)
-			become_node(code, path, result[1], err[1]);
-		r = a->pid < 0 ? -errno : 0;
-	}
-	fd_close(&result[1]);
-	fd_close(&err[1]);
-	a->result_fd = result[0];
-	a->err_fd = err[0];
-	return r;
-}
-
-/* Reads what is there; false at the end. What goes beyond most is dropped. */
-static bool
-read_some(int fd, struct str *to, size_t most)
-{
-	char buf[16384];
-	ssize_t n = read(fd, buf, sizeof(buf));
-
-	if (n > 0 && to->len < most)
-		str_add_n(to, buf, (size_t)n < most - to->len ? (size_t)n : most - to->len);
-	return n > 0 || (n < 0 && (errno == EINTR || errno == EAGAIN));
-}
-
-/* Until the result has ended, which is when node has. */
-static void
-listen_to(struct ask *a, uint64_t end, struct str *result)
-{
-	while (a->result_fd >= 0 && !a->stopped) {
-		struct pollfd fds[] = {{a->result_fd, POLLIN, 0}, {a->err_fd, POLLIN, 0}};
-		uint64_t now = clock_now_us();
-
-		if (now >= end) {
-			a->stopped = "its time is up; --timeout gives it more";
-			a->code = CLI_TIMEOUT;
-			break;
-		}
-		if (interrupt_pending()) {
-			a->stopped = "interrupted";
-			break;
-		}
-		if (poll(fds, 2, (int)((end - now) / 1000) + 1) < 0)
-			continue;
-		if (fds[1].revents && !read_some(a->err_fd, &a->complaint, COMPLAINT_MAX))
-			fd_close(&a->err_fd);
-		if (fds[0].revents && !read_some(a->result_fd, result, IMPORT_FILE_MAX + 1))
-			fd_close(&a->result_fd);
-		if (result->len > IMPORT_FILE_MAX)
-			a->stopped = "what it exports is larger than 1 MiB";
-	}
-}
-
-/* Ends whatever is left of it. The exit code, or -1. */
-static int
-finish(struct ask *a)
-{
-	int status = 0;
-
-	if (a->stopped)
-		(void)kill(-a->pid, SIGKILL);
-	while (waitpid(a->pid, &status, 0) < 0 && errno == EINTR)
-		continue;
-	/* Processes that the file started, as far as they stayed with it. */
-	(void)kill(-a->pid, SIGKILL);
-	while (a->err_fd >= 0) {
-		struct pollfd fd = {a->err_fd, POLLIN, 0};
-
-		if (poll(&fd, 1, 0) <= 0 || !read_some(a->err_fd, &a->complaint, COMPLAINT_MAX))
-			fd_close(&a->err_fd);
-	}
-	return WIFEXITED(status) ? WEXITSTATUS(status) : -1;
-}
-
-static int
-explain(const struct ask *a, const char *path, bool yaml, int code, struct failure *f)
-{
-	if (a->stopped)
-		return failure_set(f, a->code ? a->code : CLI_FAILED, "%s: %s", path, a->stopped);
+	if (code == -ETIMEDOUT)
+		return failure_set(
+		    f, CLI_TIMEOUT, "%s: its time is up; --timeout gives it more", path);
+	if (code == -EINTR)
+		return failure_set(f, CLI_FAILED, "%s: interrupted", path);
+	if (code == -EFBIG)
+		return failure_set(f, CLI_FAILED, "%s: what it exports is larger than 1 MiB", path);
+	if (code < 0)
+		return failure_set(f, CLI_SYSTEM, "cannot start node: %s", strerror(-code));
 	if (code == EXIT_NO_NODE)
 		return failure_set(f, CLI_FAILED,
 		    "%s: node is needed to read this file, and is not in PATH; where it is, make "
@@ -232,33 +117,29 @@ explain(const struct ask *a, const char *path, bool yaml, int code, struct failu
 		    "JSON of it: npx js-yaml %s > ecosystem.json",
 		    path, path);
 	failure_set(f, CLI_CONFIG, "%s: %s", path,
-	    a->complaint.len > 0 ? "node could not read it"
-	                         : "it ended node before anything was exported");
-	str_add(&f->last_words, str_text(&a->complaint));
+	    complaint->len > 0 ? "node could not read it"
+	                       : "it ended node before anything was exported");
+	str_add(&f->last_words, str_text(complaint));
 	return -1;
 }
 
 int
 import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret, struct failure *f)
 {
-	struct ask a = {.result_fd = -1, .err_fd = -1};
-	struct str result = {0};
-	json_error_t e;
-	int code, r = start(&a, yaml ? read_yaml : read_module, path);
+	const char *argv[] = {"node", "-e", yaml ? read_yaml : read_module, path, NULL};
+	struct str result = {0}, complaint = {0};
+	const struct capture node = {
+	    .run = exec_node,
+	    .arg = argv,
+	    .result = {CAPTURE_FD(RESULT_FD), &result, IMPORT_FILE_MAX},
+	    .diagnostics = {CAPTURE_FD(STDERR_FILENO), &complaint, COMPLAINT_MAX},
+	    .deadline_us = deadline_us,
+	};
+	int r, code = capture_run(&node);
 
-	if (r < 0)
-		r = failure_set(f, CLI_SYSTEM, "cannot start node: %s", strerror(-r));
-	else {
-		listen_to(&a, deadline_us, &result);
-		code = finish(&a);
-		*ret = a.stopped || code != 0
-		           ? NULL
-		           : json_loadb(str_text(&result), result.len, JSON_DECODE_ANY, &e);
-		r = *ret ? 0 : explain(&a, path, yaml, code, f);
-	}
-	fd_close(&a.result_fd);
-	fd_close(&a.err_fd);
+	*ret = code == 0 ? json_loadb(str_text(&result), result.len, JSON_DECODE_ANY, NULL) : NULL;
+	r = *ret ? 0 : explain(&complaint, path, yaml, code, f);
 	str_free(&result);
-	str_free(&a.complaint);
+	str_free(&complaint);
 	return r;
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/blank.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
@@ -75,7 +76,7 @@ ini_free(struct ini *ini)
 static struct ini_section *
 new_section(struct reader *r, const char *name, size_t len)
 {
-	struct ini_section *s = mem_calloc(1, sizeof(*s)), **grown;
+	struct ini_section *s = mem_calloc(1, sizeof(*s));
 
 	if (!s)
 		return NULL;
@@ -83,14 +84,12 @@ new_section(struct reader *r, const char *name, size_t len)
 	s->file = mem_strdup(r->file);
 	s->here = mem_strdup(r->here);
 	s->line = r->line;
-	grown = mem_realloc(r->ini->sections, (r->ini->sections_len + 1) * sizeof(*grown));
-	if (grown)
-		r->ini->sections = grown;
-	if (!grown || !s->name || !s->file || !s->here) {
+	if (!s->name || !s->file || !s->here ||
+	    ARRAY_RESIZE(r->ini->sections, r->ini->sections_len + 1) < 0) {
 		free_section(s);
 		return NULL;
 	}
-	grown[r->ini->sections_len++] = s;
+	r->ini->sections[r->ini->sections_len++] = s;
 	return s;
 }
 
@@ -122,7 +121,7 @@ set_option(struct reader *r, const char *key, size_t len)
 {
 	struct ini_section *s = r->section;
 	char *name = mem_strndup(key, len);
-	struct ini_option *o, *grown;
+	struct ini_option *o;
 
 	for (char *c = name; c && *c; c++)
 		if (*c >= 'A' && *c <= 'Z')
@@ -134,13 +133,11 @@ set_option(struct reader *r, const char *key, size_t len)
 			str_reset(&o->value);
 		return o;
 	}
-	grown = mem_realloc(s->options, (s->options_len + 1) * sizeof(*grown));
-	if (!grown) {
+	if (ARRAY_RESIZE(s->options, s->options_len + 1) < 0) {
 		mem_free(name);
 		return NULL;
 	}
-	s->options = grown;
-	o = &grown[s->options_len++];
+	o = &s->options[s->options_len++];
 	*o = (struct ini_option){.key = name};
 	return o;
 }

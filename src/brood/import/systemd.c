@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 
@@ -169,12 +170,10 @@ free_service(struct service *v)
 static struct service *
 new_service(struct sd *s, const char *directory, const char *name, const char *file)
 {
-	struct service **grown = mem_realloc(s->services, (s->services_len + 1) * sizeof(*grown));
-	struct service *v = mem_calloc(1, sizeof(*v));
+	struct service *v =
+	    ARRAY_RESIZE(s->services, s->services_len + 1) < 0 ? NULL : mem_calloc(1, sizeof(*v));
 	size_t stem = strlen(name) - strlen(".service"), at = strcspn(name, "@");
 
-	if (grown)
-		s->services = grown;
 	if (v) {
 		v->name = mem_strdup(name);
 		v->prefix = mem_strndup(name, at < stem ? at : stem);
@@ -184,7 +183,7 @@ new_service(struct sd *s, const char *directory, const char *name, const char *f
 		v->directory = mem_strdup(directory);
 		v->of_user = strstr(directory, "systemd/user") != NULL;
 	}
-	if (!grown || !v || !v->name || !v->prefix || !v->instance || !v->file || !v->directory) {
+	if (!v || !v->name || !v->prefix || !v->instance || !v->file || !v->directory) {
 		free_service(v);
 		s->im->draft.failed = true;
 		return NULL;

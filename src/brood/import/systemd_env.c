@@ -8,6 +8,7 @@
 #include "lib/util/blank.h"
 #include "lib/format/dotenv.h"
 #include "brood/import/systemd.h"
+#include "lib/util/lineiter.h"
 
 static size_t
 find(const struct words *names, const char *name)
@@ -240,15 +241,14 @@ is_plain_line(const char *line, size_t len)
 static bool
 fits_env_file(const char *text)
 {
-	while (*text) {
-		const char *line = text + strspn(text, " \t");
-		size_t len = strcspn(line, "\n"), rest = len;
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
+		const char *line = l.text + strspn(l.text, " \t");
+		size_t len = l.len - (size_t)(line - l.text);
 
 		while (len > 0 && words_is_blank(line[len - 1]))
 			len--;
 		if (!is_plain_line(line, len))
 			return false;
-		text = line + rest + (line[rest] == '\n');
 	}
 	return true;
 }

@@ -4,6 +4,7 @@
  */
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "brood/import/systemd.h"
 
@@ -271,7 +272,7 @@ read_line(struct sd *s, const struct unit_line *l, struct commands *ret)
 	enum sd_word last = WORD_SEMICOLON;
 
 	while (last == WORD_SEMICOLON) {
-		struct command c = {.line = l}, *grown;
+		struct command c = {.line = l};
 		struct expansion x = {.s = s, .line = l, .command = &c};
 		bool good = read_command(&x, &at, &last);
 
@@ -280,18 +281,14 @@ read_line(struct sd *s, const struct unit_line *l, struct commands *ret)
 		                       str_failed(&x.word) || str_failed(&x.quoted);
 		str_free(&x.word);
 		str_free(&x.quoted);
-		grown = good && !s->im->draft.failed
-		            ? mem_realloc(ret->items, (ret->len + 1) * sizeof(*grown))
-		            : NULL;
-		if (!grown) {
+		if (!good || s->im->draft.failed || ARRAY_RESIZE(ret->items, ret->len + 1) < 0) {
 			s->im->draft.failed |= good;
 			free_command(&c);
 			continue;
 		}
 		if (c.is_shell)
 			give_to_shell(s, &c);
-		ret->items = grown;
-		grown[ret->len++] = c;
+		ret->items[ret->len++] = c;
 	}
 }
 

@@ -6,6 +6,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "brood/import/draft.h"
@@ -84,7 +85,7 @@ take_key(struct reader *r, const char *text, const char *equals)
 {
 	struct unit *u = r->unit;
 	size_t key_len = (size_t)(equals - text);
-	struct unit_line *grown, *l;
+	struct unit_line *l;
 
 	if (u->lines_len >= LINES_MAX)
 		return err_set(
@@ -94,11 +95,9 @@ take_key(struct reader *r, const char *text, const char *equals)
 	do
 		equals++;
 	while (is_blank(*equals));
-	grown = mem_realloc(u->lines, (u->lines_len + 1) * sizeof(*grown));
-	if (!grown)
+	if (ARRAY_RESIZE(u->lines, u->lines_len + 1) < 0)
 		return -ENOMEM;
-	u->lines = grown;
-	l = &grown[u->lines_len++];
+	l = &u->lines[u->lines_len++];
 	*l = (struct unit_line){.section = mem_strdup(r->section),
 	    .key = mem_strndup(text, key_len),
 	    .file = u->files.len - 1,

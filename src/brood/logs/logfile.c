@@ -19,6 +19,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -198,7 +199,7 @@ static int
 take_part(struct logfile *f, int fd, bool is_compressed)
 {
 	const struct part *last = f->parts_len > 0 ? &f->parts[f->parts_len - 1] : NULL;
-	struct part *parts, *p;
+	struct part *p;
 	struct stat st;
 
 	if (fstat(fd, &st) < 0)
@@ -207,11 +208,9 @@ take_part(struct logfile *f, int fd, bool is_compressed)
 		return -EINVAL;
 	if (last && last->dev == st.st_dev && last->ino == st.st_ino)
 		return -EEXIST;
-	parts = mem_realloc(f->parts, (f->parts_len + 1) * sizeof(*parts));
-	if (!parts)
+	if (ARRAY_RESIZE(f->parts, f->parts_len + 1) < 0)
 		return -ENOMEM;
-	f->parts = parts;
-	p = &parts[f->parts_len++];
+	p = &f->parts[f->parts_len++];
 	*p = (struct part){.fd = fd,
 	    .is_compressed = is_compressed,
 	    .dev = st.st_dev,

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
@@ -77,23 +78,22 @@ read_places(json_t *places, const struct saved *s, const char *text, const char 
 {
 	char app[64] = "";
 
-	for (; *text; text += strcspn(text, "\n"), text += *text == '\n') {
-		size_t len = strcspn(text, "\n");
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
 		struct str path = {0};
 
-		if (*text == '[')
+		if (*l.text == '[')
 			*app = '\0';
-		if (word_begins(text, "[app:"))
-			(void)snprintf(app, sizeof(app), "%.*s", (int)(len - strlen("[app:]")),
-			    text + strlen("[app:"));
-		if (*app && word_begins(text, FILE_KEY))
-			add_path(&path, s, text + strlen(FILE_KEY), len - strlen(FILE_KEY));
-		else if (*app && word_begins(text, "log = inherit\n") && own)
+		if (word_begins(l.text, "[app:"))
+			(void)snprintf(app, sizeof(app), "%.*s", (int)(l.len - strlen("[app:]")),
+			    l.text + strlen("[app:"));
+		if (*app && word_begins(l.text, FILE_KEY))
+			add_path(&path, s, l.text + strlen(FILE_KEY), l.len - strlen(FILE_KEY));
+		else if (*app && word_begins(l.text, "log = inherit\n") && own)
 			str_add(&path, own);
 		if (path.len > 0 && !str_failed(&path))
 			add_place(places, app, path.data);
 		/* broodd prints log_lines behind log. */
-		if (*app && word_begins(text, "log_lines = raw\n"))
+		if (*app && word_begins(l.text, "log_lines = raw\n"))
 			mark_raw(places, app);
 		str_free(&path);
 	}

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "brood/logs/logfile.h"
 #include "lib/client/target.h"
@@ -130,11 +131,9 @@ logstore_add(struct logstore *s, const struct logstore_app *app)
 
 	if (!f)
 		return error;
-	c = mem_realloc(f->choices, (f->choices_len + 1) * sizeof(*c));
-	if (!c)
+	if (ARRAY_RESIZE(f->choices, f->choices_len + 1) < 0)
 		return -ENOMEM;
-	f->choices = c;
-	c += f->choices_len;
+	c = &f->choices[f->choices_len];
 	*c = (struct choice){.app = app->app ? mem_strdup(app->app) : NULL,
 	    .slot = app->slot,
 	    .is_raw = app->is_raw && app->app};

@@ -10,6 +10,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "brood/alias.h"
 #include "brood/cli.h"
@@ -56,16 +57,9 @@ print_lost(const struct stream *st, const json_t *params)
 static void
 keep(struct stream *st, const struct source *source, json_t *record)
 {
-	if (st->kept_len == st->kept_cap) {
-		size_t cap = st->kept_cap > 0 ? st->kept_cap * 2 : 128;
-		struct record *kept = realloc(st->kept, cap * sizeof(*kept));
-
-		if (!kept) {
-			json_decref(record);
-			return;
-		}
-		st->kept = kept;
-		st->kept_cap = cap;
+	if (ARRAY_RESERVE(st->kept, st->kept_cap, st->kept_len + 1) < 0) {
+		json_decref(record);
+		return;
 	}
 	st->kept[st->kept_len] = (struct record){
 	    record, source, text_of(record, "time"), st->kept_len, source->received};
@@ -186,14 +180,10 @@ fail(const struct stream *st, struct failure *f)
 struct source *
 stream_add_source(struct stream *st)
 {
-	struct source *sources = realloc(st->sources, (st->sources_len + 1) * sizeof(*sources));
-
-	if (!sources)
+	if (ARRAY_RESIZE(st->sources, st->sources_len + 1) < 0)
 		return NULL;
-	st->sources = sources;
-	sources += st->sources_len++;
-	*sources = (struct source){.params = json_object()};
-	return sources;
+	st->sources[st->sources_len] = (struct source){.params = json_object()};
+	return &st->sources[st->sources_len++];
 }
 
 static void

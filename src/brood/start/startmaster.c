@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/client/capture.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "brood/cli.h"
@@ -89,30 +90,30 @@ launch_exec_broodd(const struct cli *cli, const char *const *args)
 	return code;
 }
 
+struct broodd_call {
+	const struct cli *cli;
+	const char *const *args;
+};
+
+static int
+exec_captured(const void *arg)
+{
+	const struct broodd_call *call = arg;
+
+	return launch_exec_broodd(call->cli, call->args);
+}
+
 int
 launch_capture_broodd(const struct cli *cli, const char *const *args, struct str *ret)
 {
-	int out[2], status = 0;
-	char buf[4096];
-	ssize_t n;
-	pid_t pid;
+	const struct broodd_call call = {cli, args};
+	const struct capture c = {
+	    .run = exec_captured, .arg = &call, .result = {CAPTURE_OUTPUT, ret, 0}};
+	int code = capture_run(&c);
 
-	if (pipe2(out, O_CLOEXEC) < 0)
-		return cli_fail(cli, CLI_SYSTEM, "pipe: %s", strerror(errno));
-	pid = fork();
-	if (pid == 0) {
-		(void)dup2(out[1], 1);
-		(void)dup2(out[1], 2);
-		_exit(launch_exec_broodd(cli, args));
-	}
-	fd_close(&out[1]);
-	while (pid > 0 && ((n = read(out[0], buf, sizeof(buf))) > 0 || (n < 0 && errno == EINTR)))
-		if (n > 0)
-			str_add_n(ret, buf, (size_t)n);
-	fd_close(&out[0]);
-	if (pid < 0 || waitpid(pid, &status, 0) < 0)
-		return cli_fail(cli, CLI_SYSTEM, "cannot start a process: %s", strerror(errno));
-	return WIFEXITED(status) ? WEXITSTATUS(status) : CLI_FAILED;
+	if (code < 0)
+		return cli_fail(cli, CLI_SYSTEM, "cannot start a process: %s", strerror(-code));
+	return code == CAPTURE_KILLED ? CLI_FAILED : code;
 }
 
 struct launch {

@@ -10,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
@@ -271,12 +272,10 @@ slot_records_for(struct journal *j, const char *app, unsigned slot)
 	}
 	if (slot >= a->slots_len) {
 		size_t len = (size_t)slot + 1;
-		struct slot_records *slots = mem_realloc(a->slots, len * sizeof(*slots));
 
-		if (slots == NULL)
+		if (ARRAY_RESIZE(a->slots, len) < 0)
 			return NULL;
-		memset(slots + a->slots_len, 0, (len - a->slots_len) * sizeof(*slots));
-		a->slots = slots;
+		memset(a->slots + a->slots_len, 0, (len - a->slots_len) * sizeof(*a->slots));
 		a->slots_len = len;
 	}
 	return &a->slots[slot];

@@ -8,6 +8,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 #include "lib/proto/printable.h"
 
@@ -20,16 +21,8 @@ json_t *json_wall_time(uint64_t wall_ms);
 /* A finite number: an integer where it is one. */
 json_t *json_plain_number(double value);
 
-/* The functions below write text, for answers with thousands of objects: trees take ten times as long. Each
- * writes the comma before it where one belongs. key: a literal, or NULL in an array. */
-
-/* Opens an object with '{', an array with '['. json_write_close() takes '}' or ']'. */
-void json_write_open(struct str *out, const char *key, char bracket);
-void json_write_close(struct str *out, char bracket);
-void json_write_text(struct str *out, const char *key, const char *text);
-void json_write_count(struct str *out, const char *key, uint64_t n);
-void json_write_true(struct str *out, const char *key);
-/* The trees are given up. json_write_members() writes all members of an object. */
+/* These add trees to the text that jsonwrite.h writes, and give them up.
+ * json_write_members() writes all members of an object. */
 void json_write_value(struct str *out, const char *key, json_t *value);
 void json_write_members(struct str *out, json_t *object);
 

@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "broodd/api/json.h"
 
@@ -150,15 +151,8 @@ insert_series(struct app_metrics *a, size_t at, const char *name, const char *la
 
 	if (a->series_len == METRICS_SERIES_MAX || !type_agrees(a, at, name, is_gauge))
 		return NULL;
-	if (a->series_len == a->series_cap) {
-		size_t cap = a->series_cap > 0 ? a->series_cap * 2 : 8;
-
-		s = mem_realloc(a->series, cap * sizeof(*s));
-		if (s == NULL)
-			return NULL;
-		a->series = s;
-		a->series_cap = cap;
-	}
+	if (ARRAY_RESERVE(a->series, a->series_cap, a->series_len + 1) < 0)
+		return NULL;
 	text = mem_alloc(name_size + labels_size);
 	if (text == NULL)
 		return NULL;
@@ -194,15 +188,8 @@ set_gauge(struct series *s, worker_id worker, double value)
 	size_t at = find_value(s, worker);
 
 	if (at == s->values_len || s->values[at].worker != worker) {
-		if (s->values_len == s->values_cap) {
-			size_t cap = s->values_cap > 0 ? s->values_cap * 2 : 4;
-			struct gauge_value *values = mem_realloc(s->values, cap * sizeof(*values));
-
-			if (values == NULL)
-				return false;
-			s->values = values;
-			s->values_cap = cap;
-		}
+		if (ARRAY_RESERVE(s->values, s->values_cap, s->values_len + 1) < 0)
+			return false;
 		memmove(s->values + at + 1, s->values + at,
 		    (s->values_len - at) * sizeof(s->values[0]));
 		s->values_len++;

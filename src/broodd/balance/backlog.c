@@ -19,6 +19,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
@@ -100,26 +101,13 @@ is_same(const struct backlog *o, struct listener *const now[], size_t n)
 static int
 reserve_slots(struct backlog *o, size_t n)
 {
-	struct slot_count *slots;
-	struct queue_sample *samples;
-	struct seat *seats;
-
 	if (n <= o->slots_len)
 		return 0;
-	slots = mem_realloc(o->slots, n * sizeof(*slots));
-	if (!slots)
+	if (ARRAY_RESIZE(o->slots, n) < 0 || ARRAY_RESIZE(o->seats, 2 * n) < 0 ||
+	    ARRAY_RESIZE(o->samples, 2 * n) < 0)
 		return -ENOMEM;
-	o->slots = slots;
-	seats = mem_realloc(o->seats, 2 * n * sizeof(*seats));
-	if (!seats)
-		return -ENOMEM;
-	o->seats = seats;
-	samples = mem_realloc(o->samples, 2 * n * sizeof(*samples));
-	if (!samples)
-		return -ENOMEM;
-	o->samples = samples;
-	memset(slots + o->slots_len, 0, (n - o->slots_len) * sizeof(*slots));
-	memset(seats + 2 * o->slots_len, 0, 2 * (n - o->slots_len) * sizeof(*seats));
+	memset(o->slots + o->slots_len, 0, (n - o->slots_len) * sizeof(*o->slots));
+	memset(o->seats + 2 * o->slots_len, 0, 2 * (n - o->slots_len) * sizeof(*o->seats));
 	o->slots_len = n;
 	return 0;
 }
@@ -127,18 +115,7 @@ reserve_slots(struct backlog *o, size_t n)
 static int
 reserve_looks(struct backlog *o, size_t n)
 {
-	struct epoll_event *events;
-	struct look *looks;
-
-	looks = mem_realloc(o->looks, (n + 1) * sizeof(*looks));
-	if (!looks)
-		return -ENOMEM;
-	o->looks = looks;
-	events = mem_realloc(o->events, (n + 1) * sizeof(*events));
-	if (!events)
-		return -ENOMEM;
-	o->events = events;
-	return 0;
+	return ARRAY_RESIZE(o->looks, n + 1) < 0 ? -ENOMEM : ARRAY_RESIZE(o->events, n + 1);
 }
 
 /* If the kernel has no memory for the change, the socket does not wake the loop, and each look

@@ -16,6 +16,7 @@
 #include <unistd.h>
 #include <utlist.h>
 
+#include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/proto/fields.h"
@@ -109,17 +110,9 @@ epollset_group_is_idle(const struct epollset_group *g)
 static int
 reserve(struct epollset_group *g, unsigned n)
 {
-	struct member **slots;
-	worker_id *alone;
-
 	if (n > g->cap) {
-		slots = mem_realloc(g->slots, n * sizeof(*slots));
-		if (slots)
-			g->slots = slots;
-		alone = slots ? mem_realloc(g->alone, n * SEATS * sizeof(*alone)) : NULL;
-		if (!alone)
+		if (ARRAY_RESIZE(g->slots, n) < 0 || ARRAY_RESIZE(g->alone, (size_t)n * SEATS) < 0)
 			return -ENOMEM;
-		g->alone = alone;
 		g->cap = n;
 	}
 	for (; g->len < n; g->len++) {
@@ -343,19 +336,11 @@ static int
 add_place(struct member *m, const struct listener *ls, unsigned slot, unsigned seat)
 {
 	const struct place p = {.ls = ls, .slot = slot, .seat = (uint8_t)seat};
-	struct place *places;
 
 	if (find_place(m, &p))
 		return 0;
-	if (m->len == m->cap) {
-		size_t cap = m->cap ? m->cap * 2 : 16;
-
-		places = mem_realloc(m->places, cap * sizeof(*places));
-		if (!places)
-			return -ENOMEM;
-		m->places = places;
-		m->cap = cap;
-	}
+	if (ARRAY_RESERVE(m->places, m->cap, m->len + 1) < 0)
+		return -ENOMEM;
 	m->places[m->len++] = p;
 	return 0;
 }

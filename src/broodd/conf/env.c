@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/blank.h"
 #include "lib/format/dotenv.h"
 #include "lib/util/err.h"
@@ -31,7 +32,7 @@ env_name_is_valid(const char *name)
 int
 env_set(struct conf_app *app, const char *name, const char *value)
 {
-	struct conf_env *grown, *e;
+	struct conf_env *e;
 	char *copy;
 
 	for (size_t i = 0; i < app->env_len; i++) {
@@ -40,10 +41,8 @@ env_set(struct conf_app *app, const char *name, const char *value)
 	}
 	if (app->env_len >= ENV_MAX)
 		return -E2BIG;
-	grown = mem_realloc(app->env, (app->env_len + 1) * sizeof(*grown));
-	if (!grown)
+	if (ARRAY_RESIZE(app->env, app->env_len + 1) < 0)
 		return -ENOMEM;
-	app->env = grown;
 	e = &app->env[app->env_len];
 	copy = mem_strdup(name);
 	e->value = mem_strdup(value);

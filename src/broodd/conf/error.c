@@ -5,6 +5,7 @@
 #include <stdarg.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
@@ -39,15 +40,13 @@ static int
 insert(struct load *l, const struct place *at, char *text)
 {
 	struct conf_errors *errs = l->errs;
-	char **grown = mem_realloc(errs->text, (errs->len + 1) * sizeof(*grown));
 	size_t i = position(l, at);
 
-	if (!grown)
+	if (ARRAY_RESIZE(errs->text, errs->len + 1) < 0)
 		return -1;
-	errs->text = grown;
-	memmove(&grown[i + 1], &grown[i], (errs->len - i) * sizeof(*grown));
+	memmove(&errs->text[i + 1], &errs->text[i], (errs->len - i) * sizeof(*errs->text));
 	memmove(&l->said[i + 1], &l->said[i], (errs->len - i) * sizeof(*l->said));
-	grown[i] = text;
+	errs->text[i] = text;
 	l->said[i] = *at;
 	errs->len++;
 	return 0;
@@ -99,7 +98,7 @@ void
 load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 {
 	struct conf_errors *to = l->src->warnings;
-	char *line, **grown;
+	char *line;
 	va_list ap;
 
 	if (!to)
@@ -111,14 +110,12 @@ load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 	va_start(ap, fmt);
 	line = make_line(at, fmt, ap);
 	va_end(ap);
-	grown = line ? mem_realloc(to->text, (to->len + 1) * sizeof(*grown)) : NULL;
-	if (!grown) {
+	if (!line || ARRAY_RESIZE(to->text, to->len + 1) < 0) {
 		l->no_memory = true;
 		mem_free(line);
 		return;
 	}
-	to->text = grown;
-	grown[to->len++] = line;
+	to->text[to->len++] = line;
 }
 
 void

@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/blank.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
@@ -199,12 +200,10 @@ static void
 add_app(struct load *l, struct raw_section *s)
 {
 	struct conf *c = l->conf;
-	struct conf_app **grown, *app;
+	struct conf_app *app = NULL;
 
-	grown = mem_realloc(c->apps, (c->apps_len + 1) * sizeof(*grown));
-	if (grown)
-		c->apps = grown;
-	app = grown ? mem_calloc(1, sizeof(*app)) : NULL;
+	if (ARRAY_RESIZE(c->apps, c->apps_len + 1) == 0)
+		app = mem_calloc(1, sizeof(*app));
 	if (app)
 		app->name = mem_strdup(s->text + 4);
 	if (app) {
@@ -227,12 +226,10 @@ static void
 add_hook(struct load *l, struct raw_section *s)
 {
 	struct conf *c = l->conf;
-	struct conf_hook **grown, *hook;
+	struct conf_hook *hook = NULL;
 
-	grown = mem_realloc(c->hooks, (c->hooks_len + 1) * sizeof(*grown));
-	if (grown)
-		c->hooks = grown;
-	hook = grown ? mem_calloc(1, sizeof(*hook)) : NULL;
+	if (ARRAY_RESIZE(c->hooks, c->hooks_len + 1) == 0)
+		hook = mem_calloc(1, sizeof(*hook));
 	if (hook)
 		hook->name = mem_strdup(s->text + strlen("hook:"));
 	if (!hook || !hook->name) {

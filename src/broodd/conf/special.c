@@ -12,6 +12,7 @@
 #include <strings.h>
 #include <sys/stat.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
@@ -229,7 +230,7 @@ static int
 parse_listen(const struct value *v)
 {
 	struct conf_app *app = v->base;
-	struct conf_listen one, *grown;
+	struct conf_listen one;
 	struct err e = {0};
 	int r;
 
@@ -245,14 +246,11 @@ parse_listen(const struct value *v)
 	if (r)
 		return r;
 	r = check_overlap(v, &one);
+	if (r == 0)
+		r = ARRAY_RESIZE(app->listen, app->listen_len + 1);
 	if (r == 0) {
-		grown = mem_realloc(app->listen, (app->listen_len + 1) * sizeof(*grown));
-		if (grown) {
-			app->listen = grown;
-			app->listen[app->listen_len++] = one;
-			return 0;
-		}
-		r = -ENOMEM;
+		app->listen[app->listen_len++] = one;
+		return 0;
 	}
 	listen_done(&one);
 	return r;

@@ -8,6 +8,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/colour.h"
 #include "lib/util/mem.h"
@@ -160,15 +161,8 @@ history_add(void *arg, const struct line_record *rec)
 
 	if (h->loser && !has_lost(h->loser, h->app, rec))
 		return true;
-	if (h->len == h->cap) {
-		size_t cap = h->cap > 0 ? h->cap * 2 : 64;
-		struct history_line *lines = mem_realloc(h->lines, cap * sizeof(*lines));
-
-		if (!lines)
-			return false;
-		h->lines = lines;
-		h->cap = cap;
-	}
+	if (ARRAY_RESERVE(h->lines, h->cap, h->len + 1) < 0)
+		return false;
 	last = h->len > 0 ? &h->lines[h->len - 1] : NULL;
 	if (last && last->app == h->app && last->at_ms > at_ms)
 		at_ms = last->at_ms;

@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 
@@ -21,19 +22,7 @@
 int
 action_list_reserve(struct action_list *list, size_t n)
 {
-	size_t cap = list->cap ? list->cap : 32;
-	struct action *items;
-
-	if (list->len + n <= list->cap)
-		return 0;
-	while (cap < list->len + n)
-		cap *= 2;
-	items = mem_realloc(list->items, cap * sizeof(*items));
-	if (!items)
-		return -ENOMEM;
-	list->items = items;
-	list->cap = cap;
-	return 0;
+	return ARRAY_RESERVE(list->items, list->cap, list->len + n);
 }
 
 void

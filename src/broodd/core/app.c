@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/appkind.h"
@@ -28,20 +29,11 @@
 int
 app_reserve(struct app *a, unsigned slots)
 {
-	struct slot **grown;
-	uint8_t *seats;
-
 	if (slots <= a->slots_cap)
 		return 0;
-	seats = mem_realloc(a->last_seats, slots);
-	if (!seats)
+	if (ARRAY_RESIZE(a->last_seats, slots) < 0 || ARRAY_RESIZE(a->slots, slots) < 0)
 		return -ENOMEM;
-	memset(seats + a->slots_cap, 0, slots - a->slots_cap);
-	a->last_seats = seats;
-	grown = mem_realloc(a->slots, slots * sizeof(*grown));
-	if (!grown)
-		return -ENOMEM;
-	a->slots = grown;
+	memset(a->last_seats + a->slots_cap, 0, slots - a->slots_cap);
 	a->slots_cap = slots;
 	return 0;
 }

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
@@ -224,17 +225,13 @@ supersede_head(struct app *a)
 {
 	struct op *op = a->ops, *next = op->next;
 	size_t n = op->requests_len + next->requests_len;
-	struct request **all = NULL;
 	char text[ACTION_TEXT_MAX];
 
-	if (next->kind != OP_STOP)
-		all = mem_realloc(next->requests, (n ? n : 1) * sizeof(struct request *));
-	if (all) {
+	if (next->kind != OP_STOP && ARRAY_RESIZE(next->requests, n) == 0) {
 		/* An operation that began under another master has no requests. */
 		if (op->requests_len > 0)
-			memcpy(all + next->requests_len, op->requests,
+			memcpy(next->requests + next->requests_len, op->requests,
 			    op->requests_len * sizeof(struct request *));
-		next->requests = all;
 		next->requests_len = n;
 		op->requests_len = 0;
 	}

@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
@@ -26,12 +27,9 @@ request_new(request_id id)
 int
 request_add(struct request ***list, size_t *len, struct request *r)
 {
-	struct request **grown = mem_realloc(*list, (*len + 1) * sizeof(*grown));
-
-	if (!grown)
+	if (ARRAY_RESIZE(*list, *len + 1) < 0)
 		return -ENOMEM;
-	grown[(*len)++] = r;
-	*list = grown;
+	(*list)[(*len)++] = r;
 	r->pending++;
 	return 0;
 }

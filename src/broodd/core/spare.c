@@ -21,7 +21,7 @@
 
 #include <errno.h>
 
-#include "lib/util/mem.h"
+#include "lib/util/array.h"
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
@@ -36,14 +36,12 @@
 int
 spare_reserve(struct app *a, unsigned n)
 {
-	struct slot **grown, *place;
+	struct slot *place;
 
 	if (n <= a->spares_len)
 		return 0;
-	grown = mem_realloc(a->spares, n * sizeof(*grown));
-	if (!grown)
+	if (ARRAY_RESIZE(a->spares, n) < 0)
 		return -ENOMEM;
-	a->spares = grown;
 	while (a->spares_len < n) {
 		place = slot_new(a, 0, NULL);
 		if (!place)

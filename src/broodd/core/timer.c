@@ -6,24 +6,13 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 
 int
 timer_heap_reserve(struct timer_heap *h, size_t n)
 {
-	struct timer **items;
-	size_t cap = h->cap ? h->cap : 16;
-
-	if (n <= h->cap)
-		return 0;
-	while (cap < n)
-		cap *= 2;
-	items = mem_realloc(h->items, cap * sizeof(*items));
-	if (!items)
-		return -ENOMEM;
-	h->items = items;
-	h->cap = cap;
-	return 0;
+	return ARRAY_RESERVE(h->items, h->cap, n);
 }
 
 void

@@ -3,13 +3,13 @@
  */
 #include "broodd/intercept/inspector.h"
 
-#include <stdio.h>
 #include <string.h>
 
 #include "lib/util/mem.h"
 #include "lib/linux/proc.h"
 #include "lib/cmdline/inspect.h"
 #include "lib/cmdline/nodewords.h"
+#include "lib/util/procfs.h"
 
 #define COMMAND_MAX 4096
 #define WORDS_MAX   64 /* Node's options come first */
@@ -28,13 +28,12 @@ split(char *text, size_t len, char *argv[WORDS_MAX + 1])
 bool
 inspector_has_port(pid_t thread, uint16_t port)
 {
-	char path[40], command[COMMAND_MAX], *argv[WORDS_MAX + 1], *env = NULL;
+	char command[COMMAND_MAX], *argv[WORDS_MAX + 1], *env = NULL;
 	size_t env_len = 0;
 	struct inspect in;
 	ssize_t len;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)thread);
-	len = proc_read_small(path, command, sizeof(command));
+	len = procfs_read(thread, "cmdline", command, sizeof(command));
 	if (len <= 0)
 		return false;
 	split(command, (size_t)len, argv);

@@ -3,23 +3,21 @@
  */
 #include "broodd/intercept/sockusers.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "broodd/worker/process.h"
 #include "lib/linux/proc.h"
 #include "lib/linux/progsock.h"
+#include "lib/util/procfs.h"
 
 #define PROCESSES_MAX 256
 #define CHILDREN_MAX  4096
 #define ENTRIES_MAX   2048
 
 struct search {
-	char link[40]; /* "socket:[INODE]" */
+	ino_t inode;
 	unsigned entries;
 	pid_t pid;
 	int number;
@@ -28,32 +26,26 @@ struct search {
 static int
 search_process(struct search *s, pid_t pid)
 {
-	const struct dirent *e;
-	char path[40];
-	int r = 0;
-	DIR *dir;
+	struct procfs fds;
+	int fd, r = procfs_open(&fds, pid, "fd");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
-	dir = opendir(path);
-	if (!dir)
-		return errno == ENOENT || proc_has_ended(pid) ? 0 : -EACCES;
-	while (r == 0 && (e = readdir(dir))) {
-		char link[40] = "";
+	if (r < 0)
+		return r == -ENOENT || proc_has_ended(pid) ? 0 : -EACCES;
+	while (r == 0 && (fd = procfs_next_entry(&fds)) >= 0) {
+		char link[PROCFS_LINK_SIZE];
+		int error = procfs_fd_link(&fds, fd, link);
 
-		if (e->d_name[0] == '.')
-			continue;
-		if (readlinkat(dirfd(dir), e->d_name, link, sizeof(link) - 1) < 0 &&
-		    errno != ENOENT)
-			r = -errno;
+		if (error < 0 && error != -ENOENT)
+			r = error;
 		/* io_uring can hold a file that has no descriptor. */
 		else if (++s->entries > ENTRIES_MAX || strcmp(link, "anon_inode:[io_uring]") == 0)
 			r = -E2BIG;
 		else
-			r = strcmp(link, s->link) == 0;
+			r = s->inode != 0 && procfs_socket_inode(link) == s->inode;
 		s->pid = pid;
-		s->number = (int)strtol(e->d_name, NULL, 10);
+		s->number = fd;
 	}
-	(void)closedir(dir);
+	procfs_close(&fds);
 	return r;
 }
 
@@ -89,7 +81,7 @@ search_all(struct loop *l, struct search *s, pid_t worker)
 int
 sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *number)
 {
-	struct search s = {0};
+	struct search s = {.inode = inode};
 	int r = 0;
 
 	if (progsock_inode(*pid, *number) == inode)
@@ -97,7 +89,6 @@ sockusers_find(struct loop *l, pid_t worker, ino_t inode, pid_t *pid, int *numbe
 	/* Daemons of an adopted worker are not the master's children, so they cannot be found. */
 	if (proc_parent(worker) != getpid() || !proc_is_subreaper())
 		return -ECHILD;
-	(void)snprintf(s.link, sizeof(s.link), "socket:[%llu]", (unsigned long long)inode);
 	/* Search twice, because dup2() or fork() can move the socket behind the first search. */
 	for (int round = 0; round < 2 && r == 0; round++) {
 		s.entries = 0;

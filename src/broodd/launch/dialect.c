@@ -12,6 +12,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -25,17 +26,8 @@ int
 dialect_number_add(struct dialect_numbers *t, const char *app, unsigned slot)
 {
 	char *name = mem_strdup(app);
-	struct dialect_slot *items = t->items;
-	size_t cap = t->cap ? 2 * t->cap : 16;
 
-	if (name && t->len == t->cap) {
-		items = mem_realloc(items, cap * sizeof(*items));
-		if (items) {
-			t->items = items;
-			t->cap = cap;
-		}
-	}
-	if (!name || !items) {
+	if (!name || ARRAY_RESERVE(t->items, t->cap, t->len + 1) < 0) {
 		mem_free(name);
 		return -ENOMEM;
 	}

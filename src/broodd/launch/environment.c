@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/proto/foreign.h"
@@ -70,22 +71,6 @@ environment_get(const struct environment *env, const char *name)
 	return at ? *at + strlen(name) + 1 : NULL;
 }
 
-static bool
-grow(struct environment *env)
-{
-	size_t cap = env->cap ? env->cap * 2 : 32;
-	char **vars;
-
-	if (env->len + 1 < env->cap)
-		return true;
-	vars = mem_realloc(env->vars, cap * sizeof(*vars));
-	if (!vars)
-		return false;
-	env->vars = vars;
-	env->cap = cap;
-	return true;
-}
-
 void
 environment_set(struct environment *env, const char *name, const char *value)
 {
@@ -93,7 +78,7 @@ environment_set(struct environment *env, const char *name, const char *value)
 	char **at;
 
 	str_addf(&var, "%s=%s", name, value);
-	if (str_failed(&var) || !var.data || !grow(env)) {
+	if (str_failed(&var) || !var.data || ARRAY_RESERVE(env->vars, env->cap, env->len + 2) < 0) {
 		env->failed = true;
 		str_free(&var);
 		return;

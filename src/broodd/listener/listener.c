@@ -15,6 +15,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -93,19 +94,10 @@ listener_new(struct listener_table *t, const char *key, enum conf_listen_kind ki
 static int
 reserve(struct listener *ls, unsigned n)
 {
-	uint16_t *places;
-	int *fds;
-
 	if (n <= ls->cap)
 		return 0;
-	fds = mem_realloc(ls->fds, n * sizeof(*fds));
-	if (!fds)
+	if (ARRAY_RESIZE(ls->fds, n) < 0 || ARRAY_RESIZE(ls->places, n) < 0)
 		return -ENOMEM;
-	ls->fds = fds;
-	places = mem_realloc(ls->places, n * sizeof(*places));
-	if (!places)
-		return -ENOMEM;
-	ls->places = places;
 	ls->cap = n;
 	return 0;
 }

@@ -9,6 +9,7 @@
 
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "broodd/conf/conf.h"
@@ -140,10 +141,9 @@ mark_read(const struct loop *l, pid_t pid, struct mark *ret)
 bool
 mark_is_master(pid_t pid)
 {
-	char path[40], title[256];
+	char title[256];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
-	return proc_read_small(path, title, sizeof(title)) > 0 &&
+	return procfs_read(pid, "cmdline", title, sizeof(title)) > 0 &&
 	       (word_begins(title, "broodd: ") || strcmp(path_base(title), "broodd") == 0);
 }
 
@@ -151,10 +151,9 @@ mark_is_master(pid_t pid)
 static bool
 is_brood(pid_t pid)
 {
-	char path[40], name[32] = "";
+	char name[32] = "";
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/comm", (int)pid);
-	return proc_read_small(path, name, sizeof(name)) > 0 && strcmp(name, "brood\n") == 0;
+	return procfs_read(pid, "comm", name, sizeof(name)) > 0 && strcmp(name, "brood\n") == 0;
 }
 
 /* A master drops the tag that it inherited, and gives its workers tags of their own. */

@@ -14,6 +14,7 @@
 #include <unistd.h>
 #include <uv.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
@@ -277,21 +278,13 @@ add_subject(struct memory *m, const struct worker *w)
 {
 	const struct conf_app *conf = w->generation->conf;
 	uint64_t limit = conf->max_memory;
-	struct subject *grown;
 
 	if (limit == 0 || (conf->max_memory_hard > 0 && conf->max_memory_hard < limit))
 		limit = conf->max_memory_hard;
 	if (limit == 0 || w->pid == 0 || (w->state != WORKER_READY && w->state != WORKER_STALLED))
 		return true;
-	if (m->len == m->cap) {
-		size_t cap = m->cap ? 2 * m->cap : 8;
-
-		grown = mem_realloc(m->subjects, cap * sizeof(*grown));
-		if (!grown)
-			return false;
-		m->subjects = grown;
-		m->cap = cap;
-	}
+	if (ARRAY_RESERVE(m->subjects, m->cap, m->len + 1) < 0)
+		return false;
 	m->subjects[m->len++] = (struct subject){.worker = w->id, .pid = w->pid, .limit = limit};
 	return true;
 }

@@ -4,9 +4,9 @@
 #include "broodd/worker/shellchild.h"
 
 #include <signal.h>
-#include <stdio.h>
 #include <string.h>
 
+#include "lib/util/procfs.h"
 #include "lib/util/words.h"
 #include "lib/linux/proc.h"
 
@@ -17,12 +17,11 @@ static bool
 is_plain_shell(pid_t pid)
 {
 	static const char *const shells[] = {"sh", "dash", "ash", "bash", NULL};
-	char path[64], line[4096];
+	char line[4096];
 	size_t name_size;
 	ssize_t len;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/cmdline", (int)pid);
-	len = proc_read_small(path, line, sizeof(line));
+	len = procfs_read(pid, "cmdline", line, sizeof(line));
 	if (len <= 0)
 		return false;
 	name_size = strlen(line) + 1;

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -20,7 +21,6 @@ static bool
 make_room(struct logfeed *f)
 {
 	size_t want = LOGFEED_TEXT_MAX;
-	char *buf;
 
 	if (f->at > 0) {
 		f->len -= f->at;
@@ -33,10 +33,8 @@ make_room(struct logfeed *f)
 		want = LOGFEED_TEXT_MAX;
 	if (want <= f->cap)
 		return f->len < f->cap;
-	buf = mem_realloc(f->buf, want);
-	if (!buf)
+	if (ARRAY_RESIZE(f->buf, want) < 0)
 		return f->len < f->cap;
-	f->buf = buf;
 	f->cap = want;
 	return true;
 }

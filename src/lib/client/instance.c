@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
@@ -225,12 +226,8 @@ socket_name(const char *file, char *buf, size_t size)
 int
 instance_list_add(struct instance_list *l, const char *run_dir, const char *name)
 {
-	struct instance *items = realloc(l->items, (l->len + 1) * sizeof(*items));
-
-	if (!items)
-		return -ENOMEM;
-	l->items = items;
-	if (instance_init(&items[l->len], run_dir, name) < 0)
+	if (ARRAY_RESIZE(l->items, l->len + 1) < 0 ||
+	    instance_init(&l->items[l->len], run_dir, name) < 0)
 		return -ENOMEM;
 	l->len++;
 	return 0;

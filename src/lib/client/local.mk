@@ -1,6 +1,8 @@
 # Finds masters and queries them over the control socket.
 noinst_LTLIBRARIES += src/lib/client/libclient.la
 src_lib_client_libclient_la_SOURCES = \
+	src/lib/client/capture.c \
+	src/lib/client/capture.h \
 	src/lib/client/families.c \
 	src/lib/client/families.h \
 	src/lib/client/instance.c \

@@ -7,6 +7,7 @@
 
 #include <string.h>
 
+#include "lib/util/lineiter.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -26,14 +27,13 @@ has_line(const char *text, size_t len, const char *begin)
 {
 	size_t n = strlen(begin);
 
-	for (const char *at = text, *end = text + len; at < end;) {
-		const char *newline = memchr(at, '\n', (size_t)(end - at));
+	for (struct line_iter l = line_iter_of(text, len); line_iter_next(&l);) {
+		const char *at = l.text, *end = at + l.len;
 
-		while (at < end && words_is_blank(*at) && *at != '\n')
+		while (at < end && words_is_blank(*at))
 			at++;
 		if ((size_t)(end - at) >= n && memcmp(at, begin, n) == 0)
 			return true;
-		at = newline ? newline + 1 : end;
 	}
 	return false;
 }

@@ -6,6 +6,7 @@
 #include <pwd.h>
 #include <stdint.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "lib/linux/cred.h"
@@ -36,17 +37,15 @@ static int
 find_user(
     const char *name, uid_t uid, struct passwd *entry, struct passwd **ret_found, char **ret_buffer)
 {
-	char *buffer = NULL, *bigger;
+	char *buffer = NULL;
 	size_t size = 1024;
 	int error;
 
 	do {
-		bigger = mem_realloc(buffer, size);
-		if (!bigger) {
+		if (ARRAY_RESIZE(buffer, size) < 0) {
 			mem_free(buffer);
 			return -ENOMEM;
 		}
-		buffer = bigger;
 		error = name ? getpwnam_r(name, entry, buffer, size, ret_found)
 		             : getpwuid_r(uid, entry, buffer, size, ret_found);
 		size *= 2;
@@ -61,18 +60,16 @@ int
 cred_lookup_group(const char *group, gid_t *ret)
 {
 	struct group entry, *found = NULL;
-	char *buffer = NULL, *bigger;
+	char *buffer = NULL;
 	size_t size = 1024;
 	uint64_t number;
 	int error;
 
 	do {
-		bigger = mem_realloc(buffer, size);
-		if (!bigger) {
+		if (ARRAY_RESIZE(buffer, size) < 0) {
 			mem_free(buffer);
 			return -ENOMEM;
 		}
-		buffer = bigger;
 		error = getgrnam_r(group, &entry, buffer, size, &found);
 		size *= 2;
 	} while (error == ERANGE && size <= BUFFER_MAX);
@@ -96,11 +93,8 @@ take_groups(struct cred_user *u)
 	int room = 16;
 
 	for (;;) {
-		gid_t *bigger = mem_realloc(u->groups, (size_t)room * sizeof(gid_t));
-
-		if (!bigger)
+		if (ARRAY_RESIZE(u->groups, (size_t)room) < 0)
 			return -ENOMEM;
-		u->groups = bigger;
 		u->groups_len = room;
 		if (!u->name) {
 			u->groups[0] = u->gid;

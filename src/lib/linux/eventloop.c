@@ -3,7 +3,6 @@
  */
 #include "lib/linux/eventloop.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -17,12 +16,12 @@
 #include <unistd.h>
 
 #include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
 
 #define FDS_MAX    256 /* a program has few descriptors when it gets ready */
 #define SOCKET_MAX 8 /* numbers by which the program may know the socket */
 #define FAMILY_MAX 64 /* descendants of a worker that is looked at */
 #define TASKS_MAX  64 /* threads of a process */
-#define LINE_SIZE  256
 
 struct look {
 	pid_t pid;
@@ -35,47 +34,35 @@ struct look {
 
 /* A line of an epoll set has "ino:" with the inode of what it holds; older kernels lack it. */
 static void
-look_into_set(struct look *x, const char *number)
+look_into_set(struct look *x, int number)
 {
-	char path[64], line[LINE_SIZE];
-	const char *inode;
-	FILE *f;
+	const char *line, *inode;
+	struct procfs info;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%.20s", (int)x->pid, number);
-	f = fopen(path, "re");
-	while (f && !x->found && fgets(line, sizeof(line), f)) {
+	(void)procfs_open_fdinfo(&info, x->pid, number);
+	while (!x->found && (line = procfs_next_line(&info))) {
 		inode = strncmp(line, "tfd:", 4) == 0 ? strstr(line, " ino:") : NULL;
 		x->found = inode && strtoull(inode + 5, NULL, 16) == x->inode;
 	}
-	if (f)
-		(void)fclose(f);
+	procfs_close(&info);
 }
 
 static int
 look_at_descriptors(struct look *x)
 {
-	char path[64], what[64], wanted[64];
-	struct dirent *e;
-	ssize_t len;
-	DIR *dir;
+	char link[PROCFS_LINK_SIZE];
+	struct procfs fds;
+	int fd, r = procfs_open(&fds, x->pid, "fd");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)x->pid);
-	(void)snprintf(wanted, sizeof(wanted), "socket:[%llu]", (unsigned long long)x->inode);
-	dir = opendir(path);
-	if (!dir)
-		return -errno;
-	for (unsigned n = 0; n < FDS_MAX && !x->found && (e = readdir(dir)); n++) {
-		len = readlinkat(dirfd(dir), e->d_name, what, sizeof(what) - 1);
-		if (len < 0)
-			continue;
-		what[len] = '\0';
-		if (strcmp(what, "anon_inode:[eventpoll]") == 0)
-			look_into_set(x, e->d_name);
-		else if (strcmp(what, wanted) == 0 && x->numbers_len < SOCKET_MAX)
-			x->numbers[x->numbers_len++] = atoi(e->d_name);
+	for (unsigned n = 0; n < FDS_MAX && !x->found && (fd = procfs_next_entry(&fds)) >= 0; n++) {
+		(void)procfs_fd_link(&fds, fd, link);
+		if (strcmp(link, "anon_inode:[eventpoll]") == 0)
+			look_into_set(x, fd);
+		else if (procfs_socket_inode(link) == x->inode && x->numbers_len < SOCKET_MAX)
+			x->numbers[x->numbers_len++] = fd;
 	}
-	(void)closedir(dir);
-	return 0;
+	procfs_close(&fds);
+	return r;
 }
 
 static ssize_t
@@ -122,13 +109,13 @@ is_number_of_socket(const struct look *x, unsigned long long number)
 
 /* The file has the system call in which a thread waits, with its arguments: "7 0x7ffd52fa1a30 0x1 ...". */
 static void
-look_at_call(struct look *x, const char *path)
+look_at_call(struct look *x, const char *name)
 {
 	unsigned long long args[2];
 	char text[256];
 	long call;
 
-	if (proc_read_small(path, text, sizeof(text)) <= 0 ||
+	if (procfs_read(x->pid, name, text, sizeof(text)) <= 0 ||
 	    sscanf(text, "%ld %llx %llx", &call, &args[0], &args[1]) != 3)
 		return;
 #ifdef SYS_poll
@@ -151,21 +138,17 @@ look_at_call(struct look *x, const char *path)
 static void
 look_at_threads(struct look *x)
 {
-	char path[96];
-	struct dirent *e;
-	DIR *dir;
+	struct procfs tasks;
+	char name[32];
+	int thread;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)x->pid);
-	dir = opendir(path);
-	for (unsigned n = 0; dir && n < TASKS_MAX && !x->found && (e = readdir(dir)); n++) {
-		if (e->d_name[0] == '.')
-			continue;
-		(void)snprintf(
-		    path, sizeof(path), "/proc/%d/task/%.20s/syscall", (int)x->pid, e->d_name);
-		look_at_call(x, path);
+	(void)procfs_open(&tasks, x->pid, "task");
+	for (unsigned n = 0;
+	     n < TASKS_MAX && !x->found && (thread = procfs_next_entry(&tasks)) >= 0; n++) {
+		(void)snprintf(name, sizeof(name), "task/%d/syscall", thread);
+		look_at_call(x, name);
 	}
-	if (dir)
-		(void)closedir(dir);
+	procfs_close(&tasks);
 }
 
 int
@@ -173,11 +156,9 @@ eventloop_has(pid_t pid, ino_t inode)
 {
 	struct look x = {.pid = pid, .inode = inode};
 	int r = look_at_descriptors(&x);
-	char path[64];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/syscall", (int)pid);
 	if (r == 0 && !x.found && x.numbers_len > 0)
-		look_at_call(&x, path);
+		look_at_call(&x, "syscall");
 	return r < 0 ? r : x.found;
 }
 

@@ -16,6 +16,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/linux/unixsock.h"
@@ -216,12 +217,7 @@ notify_worker_read(int fd, struct notify_message *ret)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	memset(ret, 0, sizeof(*ret));
 	len = header.msg_flags & MSG_TRUNC ? 0 : (size_t)got;
-	for (size_t at = 0; at < len;) {
-		const char *end = memchr(bytes + at, '\n', len - at);
-		size_t n = end ? (size_t)(end - bytes) - at : len - at;
-
-		take_line(bytes + at, n, ret);
-		at += n + 1;
-	}
+	for (struct line_iter l = line_iter_of(bytes, len); line_iter_next(&l);)
+		take_line(l.text, l.len, ret);
 	return 1;
 }

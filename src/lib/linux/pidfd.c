@@ -7,14 +7,11 @@
 #include <poll.h>
 #include <signal.h>
 #include <stdint.h>
-#include <stdio.h>
-#include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
 
 /* struct pidfd_info of linux/pidfd.h, which old headers lack: the version of 64 bytes. */
 struct end_info {
@@ -23,9 +20,8 @@ struct end_info {
 	int32_t exit_code;
 };
 
-#define INFO_EXIT     (UINT64_C(1) << 3)
-#define INFO_GET      _IOWR(0xFF, 11, struct end_info)
-#define STATUS_FIELDS 49 /* in /proc/PID/stat, from the state to the exit code */
+#define INFO_EXIT (UINT64_C(1) << 3)
+#define INFO_GET  _IOWR(0xFF, 11, struct end_info)
 
 int
 pidfd_open_process(pid_t pid)
@@ -49,32 +45,12 @@ pidfd_signal(int fd, int signal)
 	return syscall(SYS_pidfd_send_signal, fd, signal, NULL, 0U) < 0 ? -errno : 0;
 }
 
-/* Returns the status of a zombie, or -1 if the process is none. */
-static int
-read_zombie(pid_t pid)
-{
-	char path[32], text[1024];
-	const char *at;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/stat", (int)pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return -1;
-	at = strrchr(text, ')'); /* the name in front may hold anything */
-	if (!at || at[1] != ' ' || at[2] != 'Z')
-		return -1;
-	at += 2;
-	for (int i = 0; at && i < STATUS_FIELDS; i++) {
-		at = strchr(at, ' ');
-		at = at ? at + 1 : NULL;
-	}
-	return at ? (int)strtol(at, NULL, 10) : -1;
-}
-
 int
 pidfd_wait_status(int fd, pid_t pid)
 {
 	struct end_info info = {.mask = INFO_EXIT};
-	int status = read_zombie(pid);
+	struct procfs_stat st;
+	int status = procfs_stat(pid, &st) == 0 && st.state == 'Z' ? st.wait_status : -1;
 
 	if (status < 0 && ioctl(fd, INFO_GET, &info) == 0 && (info.mask & INFO_EXIT))
 		status = info.exit_code;

@@ -5,7 +5,6 @@
 #include "lib/linux/proc.h"
 
 #include <ctype.h>
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
@@ -20,8 +19,11 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/fd.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 
 #define CGROUP_ROOT "/sys/fs/cgroup"
 #define ENVIRON_MAX ((size_t)8 << 20)
@@ -92,9 +94,9 @@ read_cgroups(char text[CGROUPS_SIZE])
 static int
 own_cgroup(const char *text, const char *controller, char *ret, size_t size)
 {
-	for (const char *line = text; *line; line += strcspn(line, "\n"), line += *line != '\0') {
-		size_t len = strcspn(line, "\n");
-		const char *list = memchr(line, ':', len), *path;
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
+		const char *line = l.text, *list = memchr(line, ':', l.len), *path;
+		size_t len = l.len;
 
 		list = list ? list + 1 : NULL;
 		path = list ? memchr(list, ':', len - (size_t)(list - line)) : NULL;
@@ -239,47 +241,34 @@ proc_is_subreaper(void)
 	           is_one);
 }
 
-/* Reads the link of a descriptor in /proc, such as "pipe:[4711]". */
-static bool
-read_fd_link(pid_t pid, int fd, char *ret, size_t size)
-{
-	char path[64];
-	ssize_t len;
-
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
-	len = readlink(path, ret, size - 1);
-	ret[len > 0 ? len : 0] = '\0';
-	return len > 0;
-}
-
 bool
 proc_is_piped(pid_t writer, pid_t reader)
 {
-	char in[64], out[64];
+	char in[PROCFS_LINK_SIZE], out[PROCFS_LINK_SIZE];
 
-	if (!read_fd_link(reader, 0, in, sizeof(in)) || strncmp(in, "pipe:", 5) != 0)
+	if (procfs_readlink(reader, "fd/0", in, sizeof(in)) < 0 || strncmp(in, "pipe:", 5) != 0)
 		return false;
-	for (int fd = 1; fd <= 2; fd++)
-		if (read_fd_link(writer, fd, out, sizeof(out)) && strcmp(in, out) == 0)
-			return true;
-	return false;
+	return (procfs_readlink(writer, "fd/1", out, sizeof(out)) > 0 && strcmp(in, out) == 0) ||
+	       (procfs_readlink(writer, "fd/2", out, sizeof(out)) > 0 && strcmp(in, out) == 0);
 }
 
-/* Numbers separated by blanks, however the reads cut them. */
+/* Reads the children of one thread: numbers separated by spaces, which a read may cut anywhere. */
 static int
-read_pids(const char *path, pid_t *pids, size_t max)
+children_of_thread(pid_t process, pid_t thread, pid_t *pids, size_t max)
 {
-	char buf[1024];
+	char name[32], buf[1024];
+	struct procfs list;
 	size_t n = 0;
 	pid_t pid = 0;
 	ssize_t got = sizeof(buf);
-	int fd;
+	int r;
 
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
+	(void)snprintf(name, sizeof(name), "task/%d/children", (int)thread);
+	r = procfs_open(&list, process, name);
+	if (r < 0)
+		return r;
 	/* The kernel fills the buffer unless the list ends. */
-	while (got == sizeof(buf) && (got = read(fd, buf, sizeof(buf))) > 0) {
+	while (got == sizeof(buf) && (got = read(list.fd, buf, sizeof(buf))) > 0) {
 		for (ssize_t i = 0; i < got; i++) {
 			if (isdigit((unsigned char)buf[i])) {
 				pid = pid * 10 + (buf[i] - '0');
@@ -290,94 +279,47 @@ read_pids(const char *path, pid_t *pids, size_t max)
 			pid = 0;
 		}
 	}
-	if (got < 0)
-		n = 0;
-	got = got < 0 ? -errno : (ssize_t)n;
-	fd_close(&fd);
-	return (int)got;
-}
-
-static int
-children_by_list(pid_t *pids, size_t max)
-{
-	char path[64];
-
-	(void)snprintf(path, sizeof(path), "/proc/self/task/%ld/children", syscall(SYS_gettid));
-	return read_pids(path, pids, max);
+	r = got < 0 ? -errno : (int)n;
+	procfs_close(&list);
+	return r;
 }
 
 /* PF_EXITING and PF_SIGNALED of the kernel, which no header exports. */
 #define TASK_EXITING  0x004u
 #define TASK_SIGNALED 0x400u
 
-struct stat_line {
-	char state;
-	pid_t parent;
-	unsigned flags;
-};
-
-/* Reads /proc/PID/stat. The name in parentheses is chosen by the process and may hold anything, so
- * the fields are counted from its last ')'. */
 static bool
-read_stat(const char *pid, struct stat_line *ret)
-{
-	char path[64], text[512];
-	const char *after;
-
-	(void)snprintf(path, sizeof(path), "/proc/%.20s/stat", pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return false;
-	after = strrchr(text, ')');
-	return after && sscanf(after + 1, " %c %d %*d %*d %*d %*d %u", &ret->state, &ret->parent,
-	                    &ret->flags) == 3;
-}
-
-static bool
-is_dead(const struct stat_line *st)
+is_dead(const struct procfs_stat *st)
 {
 	return st->state == 'Z' || st->state == 'X';
-}
-
-static pid_t
-parent_of(const char *pid)
-{
-	struct stat_line st;
-
-	return read_stat(pid, &st) ? st.parent : -1;
 }
 
 pid_t
 proc_parent(pid_t pid)
 {
-	char name[24];
+	struct procfs_stat st;
 
-	(void)snprintf(name, sizeof(name), "%d", (int)pid);
-	return parent_of(name);
+	return procfs_stat(pid, &st) == 0 ? st.parent : -1;
 }
 
 int
 proc_each(void (*fn)(void *arg, pid_t pid), void *arg)
 {
-	struct dirent *entry;
-	DIR *dir = opendir("/proc");
+	struct procfs all;
+	int pid, r = procfs_open(&all, PROCFS_ROOT, "");
 
-	if (!dir)
-		return -errno;
-	while ((entry = readdir(dir)))
-		if (isdigit((unsigned char)entry->d_name[0]))
-			fn(arg, (pid_t)strtol(entry->d_name, NULL, 10));
-	(void)closedir(dir);
-	return 0;
+	while ((pid = procfs_next_entry(&all)) >= 0)
+		fn(arg, pid);
+	procfs_close(&all);
+	return r;
 }
 
 bool
 proc_has_ended(pid_t pid)
 {
-	struct stat_line st;
-	char name[24];
+	struct procfs_stat st;
 
-	(void)snprintf(name, sizeof(name), "%d", (int)pid);
-	return !read_stat(name, &st) || is_dead(&st);
+	return procfs_stat(pid, &st) < 0 || is_dead(&st);
 }
 
 /* Returns 1 if the signal is in the set that follows label in /proc/PID/status, 0 if it is not, or -1 if that
@@ -385,89 +327,75 @@ proc_has_ended(pid_t pid)
 static int
 status_has_signal(pid_t pid, const char *label, int signal)
 {
-	char path[64], text[4096];
-	const char *line;
 	uint64_t set;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return -1;
-	line = strstr(text, label);
-	if (!line || sscanf(line + strlen(label), "%" SCNx64, &set) != 1)
-		return -1;
-	return set >> (signal - 1) & 1;
+	return procfs_field(pid, "status", label, 16, &set) < 0 ? -1
+	                                                        : (int)(set >> (signal - 1) & 1);
 }
 
 bool
 proc_is_stopped(pid_t pid)
 {
-	struct stat_line st;
-	char name[24];
+	struct procfs_stat st;
 
-	(void)snprintf(name, sizeof(name), "%d", (int)pid);
-	return read_stat(name, &st) && (st.state == 'T' || st.state == 't');
+	return procfs_stat(pid, &st) == 0 && (st.state == 'T' || st.state == 't');
 }
 
 bool
 proc_is_dying(pid_t pid)
 {
-	struct stat_line st;
-	char name[24];
+	struct procfs_stat st;
 
-	(void)snprintf(name, sizeof(name), "%d", (int)pid);
-	if (!read_stat(name, &st) || is_dead(&st))
+	if (procfs_stat(pid, &st) < 0 || is_dead(&st))
 		return false;
 	/* A killed process gets the flags only when it runs again. */
 	return (st.flags & (TASK_EXITING | TASK_SIGNALED)) ||
-	       status_has_signal(pid, "\nShdPnd:", SIGKILL) == 1;
+	       status_has_signal(pid, "ShdPnd:", SIGKILL) == 1;
 }
 
 bool
 proc_has_handler(pid_t pid, int signal)
 {
-	return status_has_signal(pid, "\nSigCgt:", signal) == 1;
+	return status_has_signal(pid, "SigCgt:", signal) == 1;
 }
 
 bool
 proc_has_default_action(pid_t pid, int signal)
 {
-	char path[64], function[64];
+	char function[64];
 
-	if (status_has_signal(pid, "\nSigCgt:", signal) != 0 ||
-	    status_has_signal(pid, "\nSigIgn:", signal) != 0 ||
-	    status_has_signal(pid, "\nSigBlk:", signal) != 0)
+	if (status_has_signal(pid, "SigCgt:", signal) != 0 ||
+	    status_has_signal(pid, "SigIgn:", signal) != 0 ||
+	    status_has_signal(pid, "SigBlk:", signal) != 0)
 		return false;
 	/* During sigwait() the kernel unblocks the signals that the thread is waiting for. */
-	(void)snprintf(path, sizeof(path), "/proc/%d/wchan", (int)pid);
-	return proc_read_small(path, function, sizeof(function)) <= 0 ||
+	return procfs_read(pid, "wchan", function, sizeof(function)) <= 0 ||
 	       !strstr(function, "sigtimedwait");
 }
 
 static int
 children_by_scan(pid_t parent, pid_t *pids, size_t max)
 {
-	DIR *dir = opendir("/proc");
-	struct dirent *entry;
-	bool any = false;
+	struct procfs all;
 	size_t n = 0;
+	int pid, r = procfs_open(&all, PROCFS_ROOT, "");
 
-	if (!dir)
-		return -errno;
-	while (n < max && (entry = readdir(dir))) {
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		any = true;
-		if (parent_of(entry->d_name) == parent)
-			pids[n++] = (pid_t)strtol(entry->d_name, NULL, 10);
+	if (r < 0)
+		return r;
+	r = -ENOENT; /* for an empty directory, which lacks even this process */
+	while (n < max && (pid = procfs_next_entry(&all)) >= 0) {
+		if (proc_parent(pid) == parent)
+			pids[n++] = pid;
+		r = (int)n;
 	}
-	(void)closedir(dir);
-	return any ? (int)n : -ENOENT; /* an empty directory where not even we are */
+	procfs_close(&all);
+	return r;
 }
 
 int
 proc_children(pid_t *pids, size_t max)
 {
-	int n = children_by_list(pids, max);
+	int n = children_of_thread(PROCFS_SELF, (pid_t)syscall(SYS_gettid), pids, max);
 
 	return n == -ENOENT ? children_by_scan(getpid(), pids, max) : n;
 }
@@ -476,25 +404,17 @@ proc_children(pid_t *pids, size_t max)
 static size_t
 children_of(pid_t pid, pid_t *pids, size_t max)
 {
-	char path[64], list[128];
-	struct dirent *entry;
+	struct procfs tasks;
 	size_t n = 0;
-	DIR *tasks;
-	int got;
+	int thread, got;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)pid);
-	tasks = opendir(path);
-	if (!tasks)
-		return 0;
-	while (n < max && (entry = readdir(tasks))) {
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		(void)snprintf(list, sizeof(list), "%s/%.20s/children", path, entry->d_name);
-		got = read_pids(list, pids + n, max - n);
+	(void)procfs_open(&tasks, pid, "task");
+	while (n < max && (thread = procfs_next_entry(&tasks)) >= 0) {
+		got = children_of_thread(pid, thread, pids + n, max - n);
 		if (got > 0)
 			n += (size_t)got;
 	}
-	(void)closedir(tasks);
+	procfs_close(&tasks);
 	return n;
 }
 
@@ -511,13 +431,8 @@ has_child_lists(void)
 int
 proc_children_of(pid_t pid, unsigned threads, pid_t *pids, size_t max)
 {
-	char path[64];
-	int n = -ENOENT;
+	int n = threads == 1 ? children_of_thread(pid, pid, pids, max) : -ENOENT;
 
-	if (threads == 1) {
-		(void)snprintf(path, sizeof(path), "/proc/%d/task/%d/children", (int)pid, (int)pid);
-		n = read_pids(path, pids, max);
-	}
 	if (n != -ENOENT)
 		return n;
 	return has_child_lists() ? (int)children_of(pid, pids, max)
@@ -528,50 +443,23 @@ struct kinship {
 	pid_t pid, parent;
 };
 
-/* All processes and their parents (malloc). The count, or a negative errno. */
-static ssize_t
-list_all(struct kinship **ret)
-{
-	struct kinship *all = NULL, *bigger;
-	size_t n = 0, cap = 0;
-	struct dirent *entry;
-	DIR *dir = opendir("/proc");
-
-	if (!dir)
-		return -errno;
-	while ((entry = readdir(dir))) {
-		if (!isdigit((unsigned char)entry->d_name[0]))
-			continue;
-		if (n == cap) {
-			cap = cap ? 2 * cap : 256;
-			bigger = mem_realloc(all, cap * sizeof(*all));
-			if (!bigger) {
-				mem_free(all);
-				(void)closedir(dir);
-				return -ENOMEM;
-			}
-			all = bigger;
-		}
-		all[n].pid = (pid_t)strtol(entry->d_name, NULL, 10);
-		all[n++].parent = parent_of(entry->d_name);
-	}
-	(void)closedir(dir);
-	*ret = all;
-	return (ssize_t)n;
-}
-
 /* A generation at a time: pids is also the list of those whose children are still to be found. */
 static int
 descendants_by_scan(pid_t pid, pid_t *pids, size_t max)
 {
 	struct kinship *all = NULL;
-	ssize_t len = list_all(&all);
-	size_t n = 0;
+	size_t n = 0, len = 0, cap = 0;
+	struct procfs dir;
+	int one, r = procfs_open(&dir, PROCFS_ROOT, "");
 
-	if (len < 0)
-		return (int)len;
-	for (size_t at = 0;; at++) {
-		for (ssize_t i = 0; i < len && n < max; i++)
+	while (r == 0 && (one = procfs_next_entry(&dir)) >= 0) {
+		r = ARRAY_RESERVE(all, cap, len + 1);
+		if (r == 0)
+			all[len++] = (struct kinship){one, proc_parent(one)};
+	}
+	procfs_close(&dir);
+	for (size_t at = 0; r == 0; at++) {
+		for (size_t i = 0; i < len && n < max; i++)
 			if (all[i].parent == pid)
 				pids[n++] = all[i].pid;
 		if (at == n)
@@ -579,7 +467,7 @@ descendants_by_scan(pid_t pid, pid_t *pids, size_t max)
 		pid = pids[at];
 	}
 	mem_free(all);
-	return (int)n;
+	return r < 0 ? r : (int)n;
 }
 
 int
@@ -610,33 +498,21 @@ proc_environ_find(const char *bytes, size_t len, const char *name)
 int
 proc_environ(pid_t pid, char **ret_bytes, size_t *ret_len)
 {
-	char path[64], *bytes = NULL;
-	size_t len = 0, size = 4096;
-	ssize_t got;
-	int fd, error = 0;
+	char *bytes = NULL;
+	size_t len = 0, cap = 0;
+	struct procfs file;
+	ssize_t got = 1;
+	int error = procfs_open(&file, pid, "environ");
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/environ", (int)pid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return -errno;
-	for (;;) {
-		char *bigger = size > ENVIRON_MAX ? NULL : mem_realloc(bytes, size);
-
-		if (!bigger) {
-			error = -ENOMEM;
-			break;
-		}
-		bytes = bigger;
-		got = read(fd, bytes + len, size - len);
-		if (got <= 0) {
-			error = got < 0 ? -errno : 0;
-			break;
-		}
-		len += (size_t)got;
-		if (len == size)
-			size *= 2;
+	while (error == 0 && got > 0 &&
+	       (error = ARRAY_RESERVE_UP_TO(bytes, cap, len + 4096, ENVIRON_MAX)) == 0) {
+		got = read(file.fd, bytes + len, cap - len);
+		if (got < 0)
+			error = -errno;
+		else
+			len += (size_t)got;
 	}
-	fd_close(&fd);
+	procfs_close(&file);
 	if (error < 0) {
 		mem_free(bytes);
 		return error;
@@ -671,26 +547,19 @@ proc_environ_has(pid_t pid, const char *name, const char *value)
 uint64_t
 proc_tag(pid_t pid)
 {
-	static const char title[] = "\nMax realtime timeout";
-	char path[64], text[4096];
-	const char *line;
 	uint64_t tag;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/limits", (int)pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return 0;
-	line = strstr(text, title);
-	return line && sscanf(line + sizeof(title) - 1, "%" SCNu64, &tag) == 1 ? tag : 0;
+	return procfs_field(pid, "limits", "Max realtime timeout", 10, &tag) == 0 ? tag : 0;
 }
 
 uint64_t
 proc_rss_bytes(pid_t pid)
 {
-	char path[64], text[128];
+	char text[128];
 	uint64_t pages;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/statm", (int)pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0 || sscanf(text, "%*u %" SCNu64, &pages) != 1)
+	if (procfs_read(pid, "statm", text, sizeof(text)) <= 0 ||
+	    sscanf(text, "%*u %" SCNu64, &pages) != 1)
 		return 0;
 	return pages * (uint64_t)sysconf(_SC_PAGESIZE);
 }
@@ -698,15 +567,9 @@ proc_rss_bytes(pid_t pid)
 uint64_t
 proc_pss_bytes(pid_t pid)
 {
-	char path[64], text[1024];
-	const char *line;
 	uint64_t kib;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/smaps_rollup", (int)pid);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return 0;
-	line = strstr(text, "\nPss:");
-	return line && sscanf(line + 5, "%" SCNu64, &kib) == 1 ? kib * 1024 : 0;
+	return procfs_field(pid, "smaps_rollup", "Pss:", 10, &kib) == 0 ? kib * 1024 : 0;
 }
 
 /* The number behind "oom_kill " at the start of a line. */

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
+#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 
 #define TEXT_MAX      2048 /* of one message; longer ones are cut and marked */
@@ -110,35 +111,11 @@ log_level_to_string(enum log_level level)
 	return (unsigned)level < LOG_LEVEL_MAX ? level_names[level] : "?";
 }
 
-/* For the inside of double quotes in logfmt and JSON alike. str_add_escaped() has no place
- * here: JSON wants \u00NN, and U+FFFD where bytes are no text. */
+/* For the inside of double quotes in logfmt and JSON alike. */
 static void
 add_quoted(struct str *s, const char *text)
 {
-	size_t left = strlen(text), n;
-
-	for (; left > 0; text += n, left -= n) {
-		unsigned char c = (unsigned char)*text;
-
-		n = utf8_sequence(text, left);
-		if (n == 0) {
-			str_add(s, "\xEF\xBF\xBD");
-			n = 1;
-		} else if (c == '"' || c == '\\') {
-			str_add_char(s, '\\');
-			str_add_char(s, (char)c);
-		} else if (c == '\n') {
-			str_add(s, "\\n");
-		} else if (c == '\t') {
-			str_add(s, "\\t");
-		} else if (c < 0x20 || c == 0x7F) {
-			str_addf(s, "\\u%04x", c);
-		} else if (c == 0xC2 && (unsigned char)text[1] < 0xA0) {
-			str_addf(s, "\\u%04x", (unsigned char)text[1]);
-		} else {
-			str_add_n(s, text, n);
-		}
-	}
+	json_add_escaped(s, text, strlen(text), JSON_ESCAPE_PRINTABLE);
 }
 
 static void

@@ -9,6 +9,8 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/colour.h"
+#include "lib/util/jsonwrite.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 
 #define PREFIX_SIZE 256
@@ -32,18 +34,14 @@ logrecord_item_length(const char *bytes, size_t len)
 bool
 logrecord_take_line(const char **at, size_t *left, const char **ret_line, size_t *ret_len)
 {
-	const char *end;
-	size_t n;
+	struct line_iter l = line_iter_of(*at, *left);
 
-	if (*left == 0)
+	if (!line_iter_next(&l))
 		return false;
-	end = memchr(*at, '\n', *left);
-	n = end ? (size_t)(end - *at) : *left;
-	*ret_line = *at;
-	*ret_len = end && n > 0 && end[-1] == '\r' ? n - 1 : n;
-	n += end != NULL;
-	*at += n;
-	*left -= n;
+	*ret_line = l.text;
+	*ret_len = l.len - (l.has_newline && l.len > 0 && l.text[l.len - 1] == '\r');
+	*at = l.rest;
+	*left = l.rest_len;
 	return true;
 }
 
@@ -66,33 +64,13 @@ make_prefix(const struct logrecord *r, const char *stream, char prefix[PREFIX_SI
 	return (size_t)n;
 }
 
-/* Appends text that is printable, as colour_add() makes it, as part of a JSON string. */
-static void
-add_json(struct str *out, const char *text, size_t len)
-{
-	size_t run = 0;
-
-	for (size_t i = 0; i < len; i++) {
-		if (text[i] != '"' && text[i] != '\\' && text[i] != '\t')
-			continue;
-		str_add_n(out, text + run, i - run);
-		str_add_char(out, '\\');
-		run = i;
-		if (text[i] == '\t') {
-			str_add_char(out, 't');
-			run++;
-		}
-	}
-	str_add_n(out, text + run, len - run);
-}
-
 static void
 add_json_line(struct str *out, const struct logrecord *r, const char *line, size_t len)
 {
 	struct str text = {0};
 
 	colour_add(&text, line, len, false);
-	add_json(out, str_text(&text), text.len);
+	json_add_escaped(out, str_text(&text), text.len, JSON_ESCAPE_REQUIRED);
 	str_add(out, r->is_partial ? "\",\"partial\":true}\n" : "\"}\n");
 	str_free(&text);
 }

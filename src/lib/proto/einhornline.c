@@ -8,6 +8,7 @@
 #include <stdbool.h>
 #include <string.h>
 
+#include "lib/util/lineiter.h"
 #include "lib/util/units.h"
 #include "lib/proto/jsontext.h"
 
@@ -102,15 +103,9 @@ find_in_yaml(struct piece text)
 {
 	struct piece command = {0};
 
-	while (text.len > 0) {
-		const char *end = memchr(text.at, '\n', text.len);
-		size_t len = end ? (size_t)(end - text.at) : text.len;
-
-		if (take_yaml_line((struct piece){text.at, len}, &command))
+	for (struct line_iter l = line_iter_of(text.at, text.len); line_iter_next(&l);)
+		if (take_yaml_line((struct piece){l.text, l.len}, &command))
 			break;
-		len += end != NULL;
-		text = (struct piece){text.at + len, text.len - len};
-	}
 	return command;
 }
 

@@ -6,8 +6,8 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
-#include "lib/proto/jsontext.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 
@@ -44,7 +44,7 @@ rpc_add_value(struct str *out, const json_t *v)
 			const char *key = json_object_iter_key(it);
 
 			str_add(out, comma);
-			json_text_add_string(out, key, strlen(key));
+			json_add_string(out, key, strlen(key));
 			str_add_char(out, ':');
 			rpc_add_value(out, json_object_iter_value(it));
 			comma = ",";
@@ -60,7 +60,7 @@ rpc_add_value(struct str *out, const json_t *v)
 		str_add_char(out, ']');
 		break;
 	case JSON_STRING:
-		json_text_add_string(out, json_string_value(v), json_string_length(v));
+		json_add_string(out, json_string_value(v), json_string_length(v));
 		break;
 	case JSON_INTEGER:
 		str_add_integer(out, json_integer_value(v));
@@ -163,7 +163,7 @@ msg_add_ring(struct str *out, const char *const *names, size_t n, const unsigned
 	str_addf(out, "{\"brood\":\"ring\",%s\"listeners\":[", more ? "\"more\":true," : "");
 	for (size_t i = 0; i < n; i++) {
 		str_add(out, i > 0 ? "," : "");
-		json_text_add_string(out, names[i], strlen(names[i]));
+		json_add_string(out, names[i], strlen(names[i]));
 	}
 	str_add(out, "],\"own\":[");
 	for (size_t i = 0; i < own_len; i++)
@@ -178,7 +178,7 @@ msg_add_connection(struct str *out, const char *listener)
 	size_t begin = out->len;
 
 	str_add(out, "{\"brood\":\"connection\",\"listener\":");
-	json_text_add_string(out, listener, strlen(listener));
+	json_add_string(out, listener, strlen(listener));
 	str_add_char(out, '}');
 	end_line(out, begin, true);
 }

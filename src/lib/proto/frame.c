@@ -9,12 +9,11 @@
 #include "lib/proto/frame.h"
 
 #include <errno.h>
-#include <stdint.h>
 #include <string.h>
 
+#include "lib/util/array.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
-
-#define FRAME_FIRST_CAP 512
 
 void
 frame_reader_init(struct frame_reader *r, size_t max)
@@ -38,27 +37,6 @@ frame_reader_done(struct frame_reader *r)
 	r->skipping = false;
 }
 
-/* Room for `need` bytes, need <= max. */
-static int
-reserve(struct frame_reader *r, size_t need)
-{
-	size_t cap = r->cap > 0 ? r->cap : FRAME_FIRST_CAP;
-	char *buf;
-
-	if (need <= r->cap)
-		return 0;
-	while (cap < need)
-		cap = cap > SIZE_MAX / 2 ? need : cap * 2;
-	if (cap > r->max)
-		cap = r->max;
-	buf = mem_realloc(r->buf, cap);
-	if (buf == NULL)
-		return -ENOMEM;
-	r->buf = buf;
-	r->cap = cap;
-	return 0;
-}
-
 /* Adds what belongs to the open line; true when that made it too long. What fits is kept all
  * the same, so that the report shows the same first bytes however the stream was cut. */
 static int
@@ -72,7 +50,7 @@ append(struct frame_reader *r, const char *data, size_t len, bool *ret_too_long)
 		take = r->max - r->len;
 	if (take == 0)
 		return 0;
-	rc = reserve(r, r->len + take);
+	rc = ARRAY_RESERVE_UP_TO(r->buf, r->cap, r->len + take, r->max);
 	if (rc < 0)
 		return rc;
 	memcpy(r->buf + r->len, data, take);
@@ -119,27 +97,21 @@ frame_reader_feed(struct frame_reader *r, const char *data, size_t len, frame_fn
 {
 	int failed = 0;
 
-	while (len > 0) {
-		const char *end = memchr(data, '\n', len);
-		size_t piece = end != NULL ? (size_t)(end - data) : len;
+	for (struct line_iter l = line_iter_of(data, len); line_iter_next(&l);) {
 		int more = 1;
 
 		if (r->skipping)
-			r->skipping = end == NULL;
-		else if (end != NULL && r->len == 0)
-			more = hand_on(r, data, piece, fn, arg);
+			r->skipping = !l.has_newline;
+		else if (l.has_newline && r->len == 0)
+			more = hand_on(r, l.text, l.len, fn, arg);
 		else
-			more = finish_line(r, data, piece, end != NULL, fn, arg);
+			more = finish_line(r, l.text, l.len, l.has_newline, fn, arg);
 		if (more == 0) {
 			frame_reader_done(r);
 			return -ECANCELED;
 		}
 		if (more < 0)
 			failed = more;
-		if (end != NULL)
-			piece++;
-		data += piece;
-		len -= piece;
 	}
 	return failed;
 }

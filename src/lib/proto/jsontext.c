@@ -7,8 +7,6 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "lib/util/str.h"
-
 struct scan {
 	const char *at, *end;
 	unsigned depth;
@@ -245,29 +243,4 @@ json_text_scan(const char *text, size_t len, json_member_fn fn, void *arg)
 	}
 	(void)next_byte(&s);
 	return !fault && s.at == s.end;
-}
-
-void
-json_text_add_string(struct str *out, const char *text, size_t len)
-{
-	str_add_char(out, '"');
-	while (len > 0) {
-		size_t plain = 0;
-
-		while (plain < len && text[plain] != '"' && text[plain] != '\\' &&
-		       (unsigned char)text[plain] >= 0x20)
-			plain++;
-		str_add_n(out, text, plain);
-		if (plain == len)
-			break;
-		if (text[plain] == '\n')
-			str_add(out, "\\n");
-		else if ((unsigned char)text[plain] < 0x20)
-			str_addf(out, "\\u%04x", (unsigned char)text[plain]);
-		else
-			str_addf(out, "\\%c", text[plain]);
-		text += plain + 1;
-		len -= plain + 1;
-	}
-	str_add_char(out, '"');
 }

@@ -8,9 +8,10 @@
 #include <errno.h>
 #include <string.h>
 
+#include "lib/util/array.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 
-#define SPLITTER_FIRST_CAP 256
 #define RING_FIRST_CAP     4096
 
 /*
@@ -31,26 +32,6 @@ line_splitter_done(struct line_splitter *s)
 	s->buf = NULL;
 	s->len = 0;
 	s->cap = 0;
-}
-
-static bool
-splitter_reserve(struct line_splitter *s, size_t need)
-{
-	size_t cap = s->cap > 0 ? s->cap : SPLITTER_FIRST_CAP;
-	char *buf;
-
-	if (need <= s->cap)
-		return true;
-	while (cap < need)
-		cap *= 2;
-	if (cap > s->max + 1)
-		cap = s->max + 1;
-	buf = mem_realloc(s->buf, cap);
-	if (buf == NULL)
-		return false;
-	s->buf = buf;
-	s->cap = cap;
-	return true;
 }
 
 /* Returns how many of the len bytes to take, so that no UTF-8 character is split. */
@@ -94,7 +75,7 @@ splitter_add(struct line_splitter *s, const char *data, size_t len, line_fn fn, 
 			n = 1;
 		else if (n > s->max - s->len)
 			n = s->max - s->len;
-		if (!splitter_reserve(s, s->len + n)) {
+		if (ARRAY_RESERVE_UP_TO(s->buf, s->cap, s->len + n, s->max + 1) < 0) {
 			/* Without memory nothing is lost: the line is cut where the memory ended. */
 			if (s->len > 0)
 				fn(arg, s->buf, s->len, true);
@@ -118,24 +99,16 @@ without_cr(const char *line, size_t len)
 void
 line_splitter_feed(struct line_splitter *s, const char *data, size_t len, line_fn fn, void *arg)
 {
-	while (len > 0) {
-		const char *end = memchr(data, '\n', len);
-		size_t piece = end != NULL ? (size_t)(end - data) : len;
-
-		if (end != NULL && s->len == 0 && without_cr(data, piece) <= s->max) {
-			fn(arg, data, without_cr(data, piece), false);
-		} else {
-			splitter_add(s, data, piece, fn, arg);
-			if (end != NULL) {
-				fn(arg, s->buf != NULL ? s->buf : "", without_cr(s->buf, s->len),
-				    false);
-				line_splitter_done(s);
-			}
+	for (struct line_iter l = line_iter_of(data, len); line_iter_next(&l);) {
+		if (l.has_newline && s->len == 0 && without_cr(l.text, l.len) <= s->max) {
+			fn(arg, l.text, without_cr(l.text, l.len), false);
+			continue;
 		}
-		if (end != NULL)
-			piece++;
-		data += piece;
-		len -= piece;
+		splitter_add(s, l.text, l.len, fn, arg);
+		if (l.has_newline) {
+			fn(arg, s->buf != NULL ? s->buf : "", without_cr(s->buf, s->len), false);
+			line_splitter_done(s);
+		}
 	}
 }
 

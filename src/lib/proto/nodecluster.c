@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 #include "lib/proto/jsontext.h"
 
@@ -475,7 +476,7 @@ static void
 add_key(struct str *out, const char *key)
 {
 	str_add(out, ",\"key\":");
-	json_text_add_string(out, key, strlen(key));
+	json_add_string(out, key, strlen(key));
 }
 
 static void
@@ -505,7 +506,7 @@ node_add_answer_plain(struct str *out, bool prefix, const struct node_answer *a)
 	add_ack_and_data(out, a);
 	if (a->address) {
 		str_add(out, ",\"sockname\":{\"address\":");
-		json_text_add_string(out, a->address, strlen(a->address));
+		json_add_string(out, a->address, strlen(a->address));
 		str_addf(out, ",\"family\":\"%s\",\"port\":%u}", a->family, (unsigned)a->port);
 	}
 	str_addf(out, ",\"seq\":%" PRIu64 "}\n", a->seq);
@@ -525,7 +526,7 @@ node_add_connection(struct str *out, bool prefix, const char *key, uint64_t seq)
 {
 	begin(out, prefix);
 	str_add(out, CONN_HEAD "\"key\":");
-	json_text_add_string(out, key, strlen(key));
+	json_add_string(out, key, strlen(key));
 	str_addf(out, ",\"seq\":%" PRIu64 "}}\n", seq);
 }
 
@@ -602,14 +603,14 @@ node_add_user_handle(
 {
 	begin(out, prefix);
 	str_add(out, HANDLE_HEAD "\"type\":");
-	json_text_add_string(out, handle->type, strlen(handle->type));
+	json_add_string(out, handle->type, strlen(handle->type));
 	str_add(out, ",\"msg\":");
 	str_add_n(out, text, len);
 	if (handle->key[0])
 		add_key(out, handle->key);
 	if (handle->dgram_type[0]) {
 		str_add(out, ",\"dgramType\":");
-		json_text_add_string(out, handle->dgram_type, strlen(handle->dgram_type));
+		json_add_string(out, handle->dgram_type, strlen(handle->dgram_type));
 	}
 	str_add(out, "}\n");
 }

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 
 json_t *
@@ -28,10 +29,9 @@ json_error_document(int exit_code, const char *message, int code, const char *la
 	json_t *document;
 
 	/* The user may have typed bytes that are not UTF-8, but JSON must be. Each error of a list has its line. */
-	for (size_t len = strcspn(message, "\n"); *message; len = strcspn(message, "\n")) {
-		str_add_escaped(&safe, message, len);
-		message += len;
-		if (*message == '\n' && *++message)
+	for (struct line_iter l = line_iter_of_string(message); line_iter_next(&l);) {
+		str_add_escaped(&safe, l.text, l.len);
+		if (l.rest_len > 0)
 			str_add_char(&safe, '\n');
 	}
 	document = json_pack("{s:{s:i, s:s, s:i, s:s*}}", "error", "exit", exit_code, "message",

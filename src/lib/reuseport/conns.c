@@ -11,6 +11,7 @@
 #include <sys/socket.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -114,17 +115,7 @@ list_free(struct handshakes *h)
 static int
 reserve_handshake(struct handshakes *h)
 {
-	size_t cap = h->cap ? 2 * h->cap : 64;
-	struct handshake *bigger;
-
-	if (h->len < h->cap)
-		return 0;
-	bigger = mem_realloc(h->items, cap * sizeof(*bigger));
-	if (!bigger)
-		return -ENOMEM;
-	h->items = bigger;
-	h->cap = cap;
-	return 0;
+	return ARRAY_RESERVE(h->items, h->cap, h->len + 1);
 }
 
 static int

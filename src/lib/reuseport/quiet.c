@@ -9,13 +9,11 @@
  * Of processes that let no copy be made only the sockets' inodes are kept, and their connections
  * are found in the list of all of the port (diag.h), at the price of that list.
  */
-#include <dirent.h>
 #include <errno.h>
 #include <linux/sockios.h>
 #include <linux/tcp.h> /* the long struct tcp_info; not together with <netinet/tcp.h> */
 #include <linux/rtnetlink.h>
 #include <netinet/in.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
@@ -23,13 +21,14 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "lib/util/units.h"
 #include "lib/reuseport/conns.h"
 #include "lib/reuseport/diag.h"
 #include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
 
 #define TREE_MAX    1024
 #define SLICE_US    1500
@@ -127,7 +126,7 @@ struct quiet_look {
 
 	pid_t pids[1 + TREE_MAX];
 	size_t pids_len, pids_at;
-	DIR *fds; /* of the process that is being looked at */
+	struct procfs fds; /* of the process that is being looked at */
 	int pidfd; /* of it; -1 when it lets no copy be made */
 	bool may_close; /* its idle connections */
 
@@ -148,8 +147,7 @@ look_free(struct quiet_look *k)
 {
 	if (!k)
 		return;
-	if (k->fds)
-		(void)closedir(k->fds);
+	procfs_close(&k->fds);
 	fd_close(&k->pidfd);
 	fd_close(&k->diag);
 	mem_free(k->inodes);
@@ -167,7 +165,7 @@ look_new(struct quiet *q, pid_t pid)
 		return -ENOMEM;
 	k->quiet = q;
 	k->family = AF_INET;
-	k->diag = k->pidfd = -1;
+	k->pidfd = k->diag = k->fds.fd = -1;
 	k->pids[0] = pid;
 	n = proc_descendants(pid, k->pids + 1, TREE_MAX);
 	if (n < 0) {
@@ -217,15 +215,8 @@ add_conn(struct quiet_look *k, uint32_t inode, const struct tcp_info *info, uint
 	    .received = info->tcpi_bytes_received > end ? info->tcpi_bytes_received - end : 0,
 	};
 
-	if (k->conns_len == k->conns_cap) {
-		size_t cap = k->conns_cap ? 2 * k->conns_cap : 32;
-		struct quiet_conn *bigger = mem_realloc(k->conns, cap * sizeof(*bigger));
-
-		if (!bigger)
-			return -ENOMEM;
-		k->conns = bigger;
-		k->conns_cap = cap;
-	}
+	if (ARRAY_RESERVE(k->conns, k->conns_cap, k->conns_len + 1) < 0)
+		return -ENOMEM;
 	quiet_judge(&c, seen_before(k->quiet, inode));
 	k->inside += c.inside;
 	k->conns[k->conns_len++] = c;
@@ -321,15 +312,8 @@ try_copy(struct quiet_look *k, int number, uint32_t inode)
 static int
 add_inode(struct quiet_look *k, uint32_t inode)
 {
-	if (k->inodes_len == k->inodes_cap) {
-		size_t cap = k->inodes_cap ? 2 * k->inodes_cap : 64;
-		uint32_t *bigger = mem_realloc(k->inodes, cap * sizeof(*bigger));
-
-		if (!bigger)
-			return -ENOMEM;
-		k->inodes = bigger;
-		k->inodes_cap = cap;
-	}
+	if (ARRAY_RESERVE(k->inodes, k->inodes_cap, k->inodes_len + 1) < 0)
+		return -ENOMEM;
 	k->inodes[k->inodes_len++] = inode;
 	return 0;
 }
@@ -428,40 +412,31 @@ static int
 open_process(struct quiet_look *k)
 {
 	pid_t pid = k->pids[k->pids_at];
-	char path[64];
 	int error;
 
 	k->may_close = may_close_for(k, pid);
 	k->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
-	k->fds = opendir(path);
-	if (k->fds)
+	error = procfs_open(&k->fds, pid, "fd");
+	if (error == 0)
 		return 0;
-	error = -errno;
 	if (proc_has_ended(pid))
 		return k->pids_at == 0 ? -ESRCH : 0;
 	return error;
 }
 
 static int
-look_at_fd(struct quiet_look *k, const char *name)
+look_at_fd(struct quiet_look *k, int fd)
 {
-	static const char prefix[] = "socket:[";
-	char target[64], *number = target + sizeof(prefix) - 1;
-	uint64_t inode;
-	ssize_t len = readlinkat(dirfd(k->fds), name, target, sizeof(target) - 1);
+	char link[PROCFS_LINK_SIZE];
+	ino_t inode;
 	int r = 1;
 
-	if (len <= 0)
-		return 0; /* closed meanwhile, or "." */
-	target[len] = '\0';
-	if (strncmp(target, prefix, sizeof(prefix) - 1) != 0)
-		return 0;
-	number[strcspn(number, "]")] = '\0';
-	if (units_parse_uint(number, UINT32_MAX, &inode) < 0)
+	(void)procfs_fd_link(&k->fds, fd, link); /* it may have been closed meanwhile */
+	inode = procfs_socket_inode(link);
+	if (inode == 0 || inode > UINT32_MAX)
 		return 0;
 	if (k->pidfd >= 0)
-		r = try_copy(k, (int)strtol(name, NULL, 10), (uint32_t)inode);
+		r = try_copy(k, fd, (uint32_t)inode);
 	if (r <= 0)
 		return r;
 	fd_close(&k->pidfd); /* not for the next one either */
@@ -484,19 +459,17 @@ end_of_fds(struct quiet_look *k)
 static int
 look_at_fds(struct quiet_look *k)
 {
-	int error = k->fds ? 0 : open_process(k);
-	struct dirent *entry;
+	int error = k->fds.fd >= 0 ? 0 : open_process(k);
 
-	for (int i = 0; error == 0 && i < FDS_A_SLICE && k->fds; i++) {
-		entry = readdir(k->fds);
-		if (entry) {
-			error = look_at_fd(k, entry->d_name);
-		} else {
-			(void)closedir(k->fds);
-			k->fds = NULL;
-		}
+	for (int i = 0; error == 0 && i < FDS_A_SLICE && k->fds.fd >= 0; i++) {
+		int fd = procfs_next_entry(&k->fds);
+
+		if (fd >= 0)
+			error = look_at_fd(k, fd);
+		else
+			procfs_close(&k->fds);
 	}
-	if (error == 0 && !k->fds) {
+	if (error == 0 && k->fds.fd < 0) {
 		fd_close(&k->pidfd);
 		if (++k->pids_at == k->pids_len)
 			error = end_of_fds(k);

@@ -17,6 +17,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/linux/proc.h"
+#include "lib/util/lineiter.h"
 
 #define SUBGROUP "broodd" /* for the master itself, where it makes one */
 
@@ -191,9 +192,9 @@ number_of(const char *text, const char *key)
 {
 	size_t len = strlen(key);
 
-	for (; text; text = strchr(text, '\n') ? strchr(text, '\n') + 1 : NULL)
-		if (strncmp(text, key, len) == 0 && text[len] == ' ')
-			return strtoull(text + len, NULL, 10);
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
+		if (strncmp(l.text, key, len) == 0 && l.text[len] == ' ')
+			return strtoull(l.text + len, NULL, 10);
 	return 0;
 }
 

@@ -2,8 +2,8 @@
  * fd: checked helpers for descriptors. Must not know what a descriptor is for.
  */
 #include "lib/util/fd.h"
+#include "lib/util/procfs.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <sys/ioctl.h>
@@ -76,36 +76,27 @@ fd_write_all(int fd, const void *data, size_t len)
 int
 fd_count_open(void)
 {
-	DIR *dir = opendir("/proc/self/fd");
-	struct dirent *entry;
-	int n = 0;
+	struct procfs fds;
+	int n = 0, r = procfs_open(&fds, PROCFS_SELF, "fd");
 
-	if (!dir)
-		return -errno;
-	while ((entry = readdir(dir))) {
-		if (entry->d_name[0] != '.')
-			n++;
-	}
-	(void)closedir(dir);
-	return n - 1; /* Less the one that was reading. */
+	while (procfs_next_entry(&fds) >= 0)
+		n++;
+	procfs_close(&fds);
+	return r < 0 ? r : n - 1; /* Less the one that was reading. */
 }
 
 void
 fd_set_cloexec_from(int first)
 {
-	DIR *dir = opendir("/proc/self/fd");
-	const struct dirent *e;
+	struct procfs fds;
 
-	if (!dir) {
+	if (procfs_open(&fds, PROCFS_SELF, "fd") < 0) {
 		for (long fd = first, end = sysconf(_SC_OPEN_MAX); fd < end && fd < 65536; fd++)
 			(void)fd_set_cloexec((int)fd, true);
 		return;
 	}
-	while ((e = readdir(dir))) {
-		int fd = (int)strtol(e->d_name, NULL, 10);
-
+	for (int fd; (fd = procfs_next_entry(&fds)) >= 0;)
 		if (fd >= first)
 			(void)fd_set_cloexec(fd, true);
-	}
-	(void)closedir(dir);
+	procfs_close(&fds);
 }

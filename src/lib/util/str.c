@@ -7,35 +7,18 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 
-#define FIRST_CAP   64
 #define NEAREST_MAX 64 /* longer words have no neighbours */
 
 static bool
 reserve(struct str *s, size_t more)
 {
-	size_t cap = s->cap ? s->cap : FIRST_CAP;
-	char *data;
-
-	if (s->failed)
-		return false;
-	if (more < s->cap - s->len)
-		return true;
-	if (more > SIZE_MAX / 4 || s->len > SIZE_MAX / 4) {
-		s->failed = true;
-		return false;
-	}
-	while (cap - s->len <= more)
-		cap *= 2;
-	data = mem_realloc(s->data, cap);
-	if (!data) {
-		s->failed = true;
-		return false;
-	}
-	s->data = data;
-	s->cap = cap;
-	return true;
+	if (!s->failed && more >= s->cap - s->len)
+		s->failed =
+		    more > SIZE_MAX / 4 || ARRAY_RESERVE(s->data, s->cap, s->len + more + 1) < 0;
+	return !s->failed;
 }
 
 void

@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 
 bool
@@ -25,17 +26,14 @@ words_free(struct words *w)
 static void
 insert(struct words *w, size_t at, char *word)
 {
-	char **grown = word ? mem_realloc(w->items, (w->len + 2) * sizeof(*grown)) : NULL;
-
-	if (!grown) {
+	if (!word || ARRAY_RESIZE(w->items, w->len + 2) < 0) {
 		mem_free(word);
 		w->failed = true;
 		return;
 	}
-	w->items = grown;
-	memmove(grown + at + 1, grown + at, (w->len - at) * sizeof(*grown));
-	grown[at] = word;
-	grown[++w->len] = NULL;
+	memmove(w->items + at + 1, w->items + at, (w->len - at) * sizeof(*w->items));
+	w->items[at] = word;
+	w->items[++w->len] = NULL;
 }
 
 void

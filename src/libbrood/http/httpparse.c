@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 
 #define TEXT_FIRST    1024
@@ -64,19 +65,8 @@ refuse(struct parse *p, int status)
 bool
 parse_reserve(char **data, size_t *cap, size_t len, size_t more, size_t first)
 {
-	size_t wanted = *cap > 0 ? *cap : first;
-	char *grown;
-
-	if (len + more <= *cap)
-		return true;
-	while (wanted < len + more)
-		wanted *= 2;
-	grown = mem_realloc(*data, wanted);
-	if (grown == NULL)
-		return false;
-	*data = grown;
-	*cap = wanted;
-	return true;
+	return len + more <= *cap ||
+	       ARRAY_RESERVE(*data, *cap, len + more > first ? len + more : first) == 0;
 }
 
 /* One byte more: text is there also when nothing was added. */
@@ -132,16 +122,9 @@ last_header(struct parse *p)
 static int
 add_header(struct parse *p)
 {
-	size_t cap = p->headers_cap > 0 ? p->headers_cap * 2 : HEADERS_FIRST;
-	struct parse_header *grown;
-
-	if (p->n_headers == p->headers_cap) {
-		grown = mem_realloc(p->headers, cap * sizeof *grown);
-		if (grown == NULL)
-			return refuse(p, 503);
-		p->headers = grown;
-		p->headers_cap = cap;
-	}
+	if (ARRAY_RESERVE(p->headers, p->headers_cap,
+	        p->n_headers < HEADERS_FIRST ? HEADERS_FIRST : p->n_headers + 1) < 0)
+		return refuse(p, 503);
 	p->headers[p->n_headers++] = (struct parse_header){.name = (uint32_t)p->text_len};
 	return 0;
 }

@@ -4,6 +4,7 @@
  */
 #include "runtime/ids.h"
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 
 #define FIRST_PLACES 64
@@ -19,19 +20,14 @@ static bool
 grow(struct ids *t)
 {
 	size_t cap = t->cap > 0 ? 2 * t->cap : FIRST_PLACES;
-	struct id_place *places;
 
-	if (cap > UINT32_MAX / 2)
-		return false;
-	places = mem_realloc(t->places, cap * sizeof *places);
-	if (places == NULL)
+	if (cap > UINT32_MAX / 2 || ARRAY_RESIZE(t->places, cap) < 0)
 		return false;
 	for (size_t i = t->cap; i < cap; i++)
-		places[i] = (struct id_place){
+		t->places[i] = (struct id_place){
 		    .next_free = i + 1 < cap ? (uint32_t)(i + 2) : 0,
 		};
 	t->free = (uint32_t)(t->cap + 1);
-	t->places = places;
 	t->cap = cap;
 	return true;
 }

@@ -12,10 +12,8 @@
 #include "runtime/pool.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <pthread.h>
 #include <stdatomic.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/syscall.h>
@@ -24,6 +22,7 @@
 #include <utlist.h>
 #include <uv.h>
 
+#include "lib/util/procfs.h"
 #include "runtime/deadlock.h"
 
 #include "brood.h"
@@ -255,21 +254,9 @@ run_thread(void *arg)
 static bool
 is_asleep(long tid)
 {
-	char text[256], path[64];
-	const char *state;
-	ssize_t n;
-	int fd;
+	struct procfs_stat st;
 
-	(void)snprintf(path, sizeof path, "/proc/self/task/%ld/stat", tid);
-	fd = open(path, O_RDONLY | O_CLOEXEC);
-	if (fd < 0)
-		return false;
-	n = read(fd, text, sizeof text - 1);
-	(void)close(fd);
-	text[n > 0 ? n : 0] = '\0';
-	/* The letter follows the thread's name, which is in parentheses and may have some itself. */
-	state = strrchr(text, ')');
-	return state != NULL && state[1] == ' ' && state[2] != 'R';
+	return procfs_stat_own_thread((pid_t)tid, &st) == 0 && st.state != 'R';
 }
 
 /* Leaves the lock while it reads. */

@@ -8,6 +8,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "brood.h"
@@ -36,11 +37,8 @@ free_file(void *arg)
 static int
 grow(struct file *f, size_t cap)
 {
-	char *data = cap > f->cap ? mem_realloc(f->data, cap) : NULL;
-
-	if (data == NULL)
+	if (cap <= f->cap || ARRAY_RESIZE(f->data, cap) < 0)
 		return -ENOMEM;
-	f->data = data;
 	f->cap = cap;
 	return 0;
 }

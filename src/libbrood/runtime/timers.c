@@ -7,6 +7,7 @@
 
 #include <errno.h>
 
+#include "lib/util/array.h"
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "runtime/phases.h"
@@ -96,17 +97,7 @@ sift_down(struct timers *s, struct timer_list *l)
 static bool
 reserve_heap(struct timers *s)
 {
-	size_t cap = s->cap > 0 ? 2 * s->cap : 16;
-	struct timer_list **heap;
-
-	if (s->n < s->cap)
-		return true;
-	heap = mem_realloc(s->heap, cap * sizeof(struct timer_list *));
-	if (heap == NULL)
-		return false;
-	s->heap = heap;
-	s->cap = cap;
-	return true;
+	return ARRAY_RESERVE(s->heap, s->cap, s->n + 1) == 0;
 }
 
 /* --- lists ----------------------------------------------------------------------------------- */

@@ -28,13 +28,13 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "runtime/task.h"
 
 #define QUICK_MAX    32 /* calls without a wait */
 #define BACKLOG_MS   5 /* until a full backlog of a UNIX socket is tried again */
-#define FIRST_PLACES 64
 
 enum direction { READING, WRITING };
 static const int events_of[] = {[READING] = UV_READABLE, [WRITING] = UV_WRITABLE};
@@ -158,20 +158,12 @@ find(const struct tasks *ts, int fd)
 static int
 reserve(struct tasks *ts, int fd)
 {
-	size_t n = ts->n_watches > 0 ? ts->n_watches : FIRST_PLACES;
-	struct watch **watches;
+	size_t old = ts->n_watches;
 
-	if ((size_t)fd < ts->n_watches)
-		return 0;
-	while (n <= (size_t)fd)
-		n *= 2;
-	watches = mem_realloc(ts->watches, n * sizeof(struct watch *));
-	if (watches == NULL)
+	if (ARRAY_RESERVE(ts->watches, ts->n_watches, (size_t)fd + 1) < 0)
 		return -ENOMEM;
-	for (size_t i = ts->n_watches; i < n; i++)
-		watches[i] = NULL;
-	ts->watches = watches;
-	ts->n_watches = n;
+	for (size_t i = old; i < ts->n_watches; i++)
+		ts->watches[i] = NULL;
 	return 0;
 }
 

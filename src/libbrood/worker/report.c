@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "runtime/phases.h"
@@ -199,10 +200,9 @@ add_series(struct report *r, enum brood_metric type, const char *name, const cha
 		return -EINVAL;
 	if (r->n == SERIES_MAX)
 		return -ENOSPC;
-	all = mem_realloc(r->series, (r->n + 1) * sizeof *all);
-	if (all == NULL)
+	if (ARRAY_RESIZE(r->series, r->n + 1) < 0)
 		return -ENOMEM;
-	r->series = all;
+	all = r->series;
 	e = fill_series(&all[r->n], type, name, given);
 	if (e < 0) {
 		free_series(&all[r->n]);

@@ -9,6 +9,7 @@
 #include <sys/epoll.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "runtime/phases.h"
 #include "worker/self.h"
@@ -56,13 +57,10 @@ take_set(struct ring *r, int *fds, size_t n, size_t *at)
 static struct ring_place *
 add_place(struct ring *r)
 {
-	struct ring_place **places = mem_realloc(r->places, (r->n + 1) * sizeof(*places));
 	struct ring_place *p = NULL;
 
-	if (places != NULL) {
-		r->places = places;
+	if (ARRAY_RESIZE(r->places, r->n + 1) == 0)
 		p = mem_calloc(1, sizeof *p);
-	}
 	if (p != NULL)
 		r->places[r->n++] = p;
 	return p;
