@@ -14,6 +14,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "brood/lastwords.h"
 #include "lib/util/clock.h"
 #include "lib/util/cwd.h"
 #include "lib/format/filekind.h"
@@ -25,6 +26,8 @@
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
+#define HINT_INDENT    "       " /* as wide as "brood: " */
+#define FAILURE_ROWS   8 /* left on the screen for an error, its hints and the prompt */
 #define MORE_WIDTH     72 /* of the line that cli_print_more() prints */
 #define TIMEOUT_MAX_MS (UINT64_C(3650) * 24 * 3600 * 1000) /* ten years, so that no sum wraps */
 
@@ -173,6 +176,20 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		return 0;
 	case FLAG_GREP:
 		cli->pattern = value;
+		return 0;
+	case FLAG_VARIABLE:
+		return list_add(&cli->variables, value);
+	case FLAG_ENV_FILE:
+		if (cli->env_file)
+			return cli_fail(cli, -1, "--env-file can be given only once");
+		cli->env_file = value;
+		return 0;
+	case FLAG_TIMESTAMPS:
+		cli->timestamps = true;
+		return 0;
+	case FLAG_VERBOSE:
+	case FLAG_ALL_COMMANDS:
+		cli->verbose = true;
 		return 0;
 	case FLAG_MAX:
 		break;
@@ -478,6 +495,7 @@ cli_done(struct cli *cli)
 	rundir_places_done(&cli->places);
 	free(cli->listen.items);
 	free(cli->set.items);
+	free(cli->variables.items);
 }
 
 uint64_t
@@ -488,21 +506,26 @@ cli_deadline_us(const struct cli *cli, uint64_t default_ms)
 	return default_ms ? clock_now_us() + default_ms * 1000 : 0;
 }
 
-/* What was printed before belongs above what comes now. */
+/* Prints each line of text to stderr, after anything that stdout has buffered. */
 static void
 err_line(const struct cli *cli, enum tint tint, const char *label, const char *text)
 {
-	(void)fflush(stdout);
-	(void)fprintf(stderr, "%s%s%s", term_on(cli->term.color_err, tint), label,
-	    term_off(cli->term.color_err));
-	/* A list of errors has a line for each; no other control character gets through. */
+	struct str line = {0}, out = {0};
+
+	term_add(&line, cli->term.color_err, tint, label);
 	while (*text) {
 		size_t len = strcspn(text, "\n");
-		term_put_n(stderr, text, len);
-		(void)putc('\n', stderr);
+
+		str_add_escaped(&line, text, len);
+		(void)term_add_wrapped(&out, str_text(&line), cli->term.err_width, HINT_INDENT);
+		str_reset(&line);
 		text += len;
 		text += *text == '\n';
 	}
+	(void)fflush(stdout);
+	(void)fputs(str_text(&out), stderr);
+	str_free(&line);
+	str_free(&out);
 }
 
 static void
@@ -565,7 +588,7 @@ cli_hint(const struct cli *cli, const char *fmt, ...)
 	va_start(ap, fmt);
 	str_vaddf(&s, fmt, ap);
 	va_end(ap);
-	err_line(cli, TINT_DIM, "       ", str_text(&s));
+	err_line(cli, TINT_DIM, HINT_INDENT, str_text(&s));
 	str_free(&s);
 }
 
@@ -577,8 +600,14 @@ cli_fail_with(const struct cli *cli, const struct failure *f)
 
 	err_line(cli, TINT_BAD, "brood: ", text);
 	if (f->last_words.len) {
+		const struct term *t = &cli->term;
+		struct str words = {0};
+
+		lastwords_add(&words, str_text(&f->last_words), HINT_INDENT "| ", t->err_width,
+		    t->err_height > FAILURE_ROWS ? t->err_height - FAILURE_ROWS : 0);
 		cli_hint(cli, "last words:");
-		term_put_lines(stderr, "       | ", str_text(&f->last_words));
+		(void)fputs(str_text(&words), stderr);
+		str_free(&words);
 	}
 	json_error(cli, code, f->rpc_code, text, str_text(&f->last_words));
 	return code;

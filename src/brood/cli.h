@@ -34,6 +34,9 @@ struct cli {
 	const char *workers;
 	const char *app;
 	struct string_list listen, set;
+	struct string_list variables; /* NAME=VALUE, from -e */
+	const char *env_file;
+	bool verbose, timestamps;
 	uint64_t timeout_ms; /* 0: none */
 	uint64_t lines;
 	bool has_lines; /* the user gave that number */
@@ -77,7 +80,11 @@ char *cli_take_target(struct cli *cli, int *ret_slot);
 /* "web: 4/4 ready, generation 8 (312 ms)", from an app object of a status result. */
 void cli_print_app(const struct cli *cli, const json_t *app);
 
+/* "web: 4/4 ready, generation 8, on *:8080": the state of an app in a status or describe result. */
+void cli_print_app_state(const struct cli *cli, const json_t *app);
+
 /* Four cells of a slot of a status result: tier, queue, taken over, stalls. */
+#define CLI_WAYS_CELLS 4
 void cli_add_ways(struct table *tb, const json_t *slot);
 /* Whether the worker knows itself by another number: it took the slot over as a spare. Its output is
  * labelled by that number, so people need to see both: "2 (as 5)". */

@@ -84,7 +84,7 @@ static const char bash_find[] =
     "\"$cur\")\n"
     "\t\treturn\n"
     "\t\t;;\n"
-    "\t-c | --config | -o | --output)\n"
+    "\t-c | --config | --env-file | -o | --output)\n"
     "\t\tmapfile -t COMPREPLY < <(compgen -f -- \"$cur\")\n"
     "\t\treturn\n"
     "\t\t;;\n"
@@ -172,6 +172,7 @@ zsh_action(enum flag_id id)
 	case FLAG_INSTANCE:
 		return "{_brood_names instances}";
 	case FLAG_CONFIG:
+	case FLAG_ENV_FILE:
 	case FLAG_OUTPUT:
 		return "_files";
 	case FLAG_RUN_DIR:
@@ -187,7 +188,7 @@ static void
 zsh_flag(FILE *f, enum flag_id id)
 {
 	const struct flag *flag = flag_info(id);
-	bool again = id == FLAG_LISTEN || id == FLAG_SET;
+	bool again = id == FLAG_LISTEN || id == FLAG_SET || id == FLAG_VARIABLE;
 
 	for (int form = flag->letter ? 0 : 1; form < 2; form++) {
 		(void)fprintf(f, " \\\n\t\t\t'%s", again ? "*" : "");
@@ -300,7 +301,7 @@ fish_flag(FILE *f, const char *condition, enum flag_id id)
 	(void)fprintf(f, "complete -c brood -n '%s' -l %s", condition, flag->name);
 	if (flag->letter)
 		(void)fprintf(f, " -s %c", flag->letter);
-	if (id == FLAG_CONFIG || id == FLAG_OUTPUT)
+	if (id == FLAG_CONFIG || id == FLAG_ENV_FILE || id == FLAG_OUTPUT)
 		(void)fprintf(f, " -r -F");
 	else if (id == FLAG_RUN_DIR)
 		(void)fprintf(f, " -x -a '(__fish_complete_directories)'");

@@ -94,6 +94,7 @@ elsewhere_option(const char *option)
 	static const char port[] =
 	    "most programs have a port of their own, which brood finds; -l names another: "
 	    "brood start -l 127.0.0.1:3000 -- COMMAND";
+	static const char variable[] = "to change a variable, run `brood reload -e NAME=VALUE APP`";
 	static const char background[] =
 	    "`brood start` runs in the background, `brood run` in this terminal";
 	static const struct {
@@ -104,9 +105,8 @@ elsewhere_option(const char *option)
 	    {"cron-restart", "brood start --set \"restart_at=0 4 * * *\" -- COMMAND"},
 	    {"max-memory-restart", "brood start --set max_memory=300M -- COMMAND"},
 	    {"update-env", "`brood reload --update-env` takes over the environment of this shell"},
-	    {"env", "a variable stands before brood: PORT=3000 brood start -- COMMAND; "
-	            "`brood import pm2 FILE --env NAME` takes those of env_NAME"},
-	    {"e", "a variable stands before brood: PORT=3000 brood start -- COMMAND"},
+	    {"env", variable},
+	    {"e", variable},
 	    {"port", port},
 	    {"p", port},
 	    {"bind", "-l names an address: brood start -l 127.0.0.1:3000 -- COMMAND"},

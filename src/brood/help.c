@@ -1,6 +1,7 @@
 /*
  * help: the tables of verb.c printed for people, for scripts, and for shells.
  */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -11,67 +12,156 @@
 #include "brood/elsewhere.h"
 #include "brood/start/stopped.h"
 #include "lib/client/target.h"
+#include "lib/util/words.h"
 
-#define VERB_WIDTH 24 /* of the verb with its arguments; longer ones have a line of their own */
+#define HELP_WIDTH 80
+
+/* `brood help` shows the everyday commands, which must fit on one screen. --all adds the rest. */
+static const struct group {
+	const char *title;
+	const char *everyday[8], *rest[8];
+} groups[] = {
+    {"Start and stop", {"start", "run", "stop", "restart", "delete", "enable"},
+        {"disable", "shutdown", "run-now", "exec"}},
+    {"Deploy", {"reload", "rollback", "scale", "apply"}, {"drain", "resume", "upgrade"}},
+    {"Inspect", {"ls", "status", "logs", "why", "describe", "top"},
+        {"events", "metrics", "probe", "pid", "env"}},
+    {"Configure", {NULL}, {"check", "config", "import", "doctor"}},
+};
+#define GROUPS_LEN (sizeof(groups) / sizeof(groups[0]))
+
+/* Unlike other output, help is wrapped in a pipe too: it is read through a pager. */
+static void
+print_wrapped(const struct term *t, struct str *line, int indent)
+{
+	struct term page = {.live = true, .width = t->width < HELP_WIDTH ? t->width : HELP_WIDTH};
+	char margin[HELP_WIDTH];
+
+	(void)snprintf(margin, sizeof(margin), "%*s", indent, "");
+	(void)term_print_line(&page, line, margin);
+}
 
 static void
-print_flags(const struct verb *v)
+print_paragraphs(const struct term *t, const char *text)
 {
-	for (int i = 0; i < FLAG_MAX; i++) {
-		const struct flag *f = flag_info((enum flag_id)i);
-		char left[64];
+	while (*text) {
+		size_t len = strcspn(text, "\n");
+		struct str line = {0};
 
-		if (!verb_takes(v, (enum flag_id)i))
-			continue;
-		(void)snprintf(left, sizeof(left), "%c%c%s --%s%s%s", f->letter ? '-' : ' ',
-		    f->letter ? f->letter : ' ', f->letter ? "," : " ", f->name,
-		    f->value ? " " : "", f->value ? f->value : "");
-		printf("  %-26s %s\n", left, f->help);
+		str_add_n(&line, text, len);
+		print_wrapped(t, &line, (int)strspn(text, " "));
+		text += len;
+		text += *text == '\n';
 	}
 }
 
 static void
-print_verb(const struct verb *v)
+print_entry(const struct term *t, const char *name, int name_width, const char *help)
 {
-	printf("usage: brood %s [OPTION...]%s%s\n\n%s.\n", v->name, *v->arguments ? " " : "",
-	    v->arguments, v->help);
+	struct str line = {0};
+
+	str_addf(&line, "  %-*s  %s", name_width, name, help);
+	print_wrapped(t, &line, name_width + 4);
+}
+
+static void
+print_flag(const struct term *t, enum flag_id id)
+{
+	const struct flag *f = flag_info(id);
+	char name[64];
+
+	(void)snprintf(name, sizeof(name), "%c%c%s --%s%s%s", f->letter ? '-' : ' ',
+	    f->letter ? f->letter : ' ', f->letter ? "," : " ", f->name, f->value ? " " : "",
+	    f->value ? f->value : "");
+	print_entry(t, name, 22, f->help);
+}
+
+static void
+print_verb(const struct term *t, const struct verb *v)
+{
+	struct str text = {0};
+
+	str_addf(&text, "usage: brood %s [OPTION...] %s\n\n%c%s.\n\n", v->name, v->arguments,
+	    toupper((unsigned char)v->help[0]), v->help + 1);
 	if (v->details)
-		printf("%s\n", v->details);
-	if (v->aliases) {
-		printf("\nalso called:");
-		for (const char *const *a = v->aliases; *a; a++)
-			printf(" %s", *a);
-		printf("\n");
+		str_addf(&text, "%s\n\n", v->details);
+	for (const char *const *a = v->aliases; a && *a; a++)
+		str_addf(
+		    &text, "%s%s%s", a == v->aliases ? "Aliases: " : "", *a, a[1] ? ", " : "\n\n");
+	print_paragraphs(t, str_text(&text));
+	str_reset(&text);
+	str_add(&text, "Common options:");
+	for (int i = 0; i < FLAG_MAX; i++) {
+		if (v->flags & FLAG_BIT(i))
+			print_flag(t, (enum flag_id)i);
+		else if (FLAGS_COMMON & FLAG_BIT(i))
+			str_addf(&text, " --%s", flag_info((enum flag_id)i)->name);
 	}
-	printf("\noptions:\n");
-	print_flags(v);
+	str_addf(&text, " (see `brood help --all`)");
+	printf("%s", v->flags ? "\n" : "");
+	print_wrapped(t, &text, 2);
 }
 
 static void
-print_overview(void)
+print_title(const struct term *t, const char *title, bool is_spaced)
+{
+	printf("%s%s%s%s\n", is_spaced ? "\n" : "", term_on(t->color, TINT_BOLD), title,
+	    term_off(t->color));
+}
+
+static void
+print_verbs(const struct term *t, const char *const *names)
+{
+	for (; *names; names++)
+		print_entry(t, *names, 9, verb_find(*names)->help);
+}
+
+static bool
+has_group(const struct verb *v)
+{
+	for (size_t i = 0; i < GROUPS_LEN; i++)
+		if (word_is(v->name, groups[i].everyday) || word_is(v->name, groups[i].rest))
+			return true;
+	return false;
+}
+
+static void
+print_overview(const struct term *t)
+{
+	print_paragraphs(
+	    t, "usage: brood COMMAND [OPTION...], for example: brood start -- node app.js");
+	for (size_t i = 0; i < GROUPS_LEN && groups[i].everyday[0]; i++) {
+		print_title(t, groups[i].title, false);
+		print_verbs(t, groups[i].everyday);
+	}
+	print_paragraphs(
+	    t, "\nMore: `brood help COMMAND`, `brood help --all`, `man brood-tutorial`");
+}
+
+static void
+print_all(const struct term *t)
 {
 	size_t n;
 	const struct verb *v = verb_table(&n);
 
-	printf("usage: brood VERB [OPTION...] [ARGUMENT...]\n\n"
-	       "Keeps many workers of a program behind one address, through crashes and reloads.\n"
-	       "Try: brood run -n 4 -l 127.0.0.1:8080 -- ./server\n\n");
-	for (size_t i = 0; i < n; i++) {
-		char left[80];
-		int len;
-
-		if (v[i].hidden)
-			continue;
-		len = snprintf(left, sizeof(left), "%s %s", v[i].name, v[i].arguments);
-		printf("  %-*s%s%*s%s\n", VERB_WIDTH, left, len > VERB_WIDTH ? "\n" : "",
-		    len > VERB_WIDTH ? VERB_WIDTH + 3 : 1, "", v[i].help);
+	print_paragraphs(t, "usage: brood COMMAND [OPTION...] [ARGUMENT...]\n\n"
+	                    "brood is a process manager for Linux with zero-downtime reloads.");
+	for (size_t i = 0; i < GROUPS_LEN; i++) {
+		print_title(t, groups[i].title, true);
+		print_verbs(t, groups[i].everyday);
+		print_verbs(t, groups[i].rest);
 	}
-	printf("\noptions of every verb:\n");
-	print_flags(NULL);
-	printf("\nLimits of memory, alerts by mail or chat, schedules and the status page are keys of\n"
-	       "brood.conf(5).\n"
-	       "\n`brood help VERB` tells all about one. New users begin with `man brood-tutorial`;\n"
-	       "the other manuals are brood(1), brood-deploy(7) and brood.conf(5).\n");
+	print_title(t, "Other commands", true);
+	for (size_t i = 0; i < n; i++)
+		if (!v[i].hidden && !has_group(&v[i]))
+			print_verbs(t, (const char *const[]){v[i].name, NULL});
+	print_title(t, "Common options", true);
+	for (int i = 0; i < FLAG_MAX; i++)
+		if (verb_takes(NULL, (enum flag_id)i))
+			print_flag(t, (enum flag_id)i);
+	print_paragraphs(t,
+	    "\n`brood help COMMAND` explains one command. Memory limits, health checks, alerts and the "
+	    "status page are set in brood.conf(5). To get started, see `man brood-tutorial`.");
 }
 
 /* One fact a line, words separated by tabs: what the drift test and scripts read. */
@@ -159,9 +249,11 @@ cmd_help(struct cli *cli)
 	else if (cli->json)
 		return print_json(cli);
 	else if (v)
-		print_verb(v);
+		print_verb(&cli->term, v);
+	else if (cli->verbose)
+		print_all(&cli->term);
 	else
-		print_overview();
+		print_overview(&cli->term);
 	return CLI_OK;
 }
 

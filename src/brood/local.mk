@@ -15,6 +15,8 @@ src_brood_libcli_la_SOURCES = \
 	src/brood/everywhere.c \
 	src/brood/everywhere.h \
 	src/brood/help.c \
+	src/brood/lastwords.c \
+	src/brood/lastwords.h \
 	src/brood/nofile.c \
 	src/brood/nofile.h \
 	src/brood/table.c \

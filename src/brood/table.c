@@ -207,6 +207,16 @@ fit_columns(const struct table *tb, size_t widths[COLUMNS_MAX], size_t gap)
 	return all;
 }
 
+static void
+hide_empty_columns(struct table *tb)
+{
+	for (size_t i = 1; i < tb->columns_len; i++) {
+		tb->is_hidden[i] = true;
+		for (size_t row = 1; row < tb->rows && tb->is_hidden[i]; row++)
+			tb->is_hidden[i] = tb->cells[row * tb->columns_len + i].len == 0;
+	}
+}
+
 /* Hides the next column that may go. Returns false if there is none. */
 static bool
 hide_column(struct table *tb)
@@ -298,6 +308,7 @@ table_print(struct table *tb)
 	if (!tb)
 		return;
 	if (!str_failed(&tb->text) && tb->rows > 1) {
+		hide_empty_columns(tb);
 		gap = choose_widths(tb, widths);
 		for (const struct cell *row = tb->cells, *end = row + tb->rows * tb->columns_len;
 		     row < end; row += tb->columns_len) {

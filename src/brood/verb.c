@@ -9,45 +9,50 @@
 #include "brood/commands.h"
 
 #define WITH(id)   FLAG_BIT(FLAG_##id)
-#define WAITS      (WITH(TIMEOUT) | WITH(NO_WAIT))
-#define PROGRAM    (WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
-	               WITH(SCHEDULE) | WITH(HEALTH))
+#define WAITS      (WITH(TIMEOUT) | WITH(NO_WAIT) | WITH(VERBOSE))
+#define PROGRAM                                                                              \
+	(WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
+	    WITH(SCHEDULE) | WITH(HEALTH) | WITH(VARIABLE) | WITH(ENV_FILE))
 #define ANY_NUMBER (~0u)
 
 static const struct flag flags[FLAG_MAX] = {
-    [FLAG_INSTANCE] = {'i', "instance", "NAME", "the instance that is meant, or is to be started"},
-    [FLAG_RUN_DIR] = {0, "run-dir", "DIR", "where the control sockets are (BROOD_RUN_DIR)"},
-    [FLAG_JSON] = {0, "json", NULL, "print JSON for programs"},
+    [FLAG_INSTANCE] = {'i', "instance", "NAME", "the instance to use or to start"},
+    [FLAG_RUN_DIR] = {0, "run-dir", "DIR", "directory of the control sockets (BROOD_RUN_DIR)"},
+    [FLAG_JSON] = {0, "json", NULL, "print JSON"},
     [FLAG_COLOR] = {0, "color", "WHEN", "auto, always or never"},
     [FLAG_HELP] = {'h', "help", NULL, "print help and exit"},
-    [FLAG_VERSION] = {'V', "version", NULL, "before the verb: print the version of brood and exit"},
-    [FLAG_TIMEOUT] = {0, "timeout", "DURATION", "wait no longer than that (30s, 5m); exit 124"},
-    [FLAG_NO_WAIT] = {0, "no-wait", NULL, "return as soon as the master has accepted it"},
-    [FLAG_CONFIG] = {'c', "config", "FILE", "the configuration file"},
+    [FLAG_VERSION] = {'V', "version", NULL, "print the version and exit"},
+    [FLAG_TIMEOUT] = {0, "timeout", "DURATION",
+        "stop waiting after this long (30s, 5m); exits 124"},
+    [FLAG_NO_WAIT] = {0, "no-wait", NULL, "return without waiting for the outcome"},
+    [FLAG_CONFIG] = {'c', "config", "FILE", "use this configuration file"},
     [FLAG_WORKERS] = {'n', "workers", "N", "number of workers, or auto"},
-    [FLAG_LISTEN] = {'l', "listen", "ADDRESS", "address to serve, or none; may be repeated"},
-    [FLAG_APP] = {'a', "app", "NAME", "name of the app (default: that of its script or program)"},
-    [FLAG_SET] = {0, "set", "KEY=VALUE", "a key of brood.conf(5); master.KEY for [master]"},
-    [FLAG_UPDATE_ENV] = {0, "update-env", NULL, "take over the environment of this shell"},
-    [FLAG_FOLLOW] = {'f', "follow", NULL, "go on with what comes, until Ctrl-C"},
-    [FLAG_LINES] = {'n', "lines", "N", "begin with the last N (default 100)"},
-    [FLAG_NAMES] = {0, "names", NULL, "the bare tables, for scripts"},
-    [FLAG_OUTPUT] = {'o', "output", "FILE", "write there, not to standard output"},
-    [FLAG_FORCE] = {0, "force", NULL, "replace a file that is there"},
-    [FLAG_ENV] = {0, "env", "NAME", "of PM2: take the variables of env_NAME, too"},
-    [FLAG_WATCH] = {0, "watch", NULL, "start new workers after a source file was saved"},
-    [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run it to its end at times such as \"0 3 * * *\""},
+    [FLAG_LISTEN] = {'l', "listen", "ADDRESS", "address to listen on, or none; repeatable"},
+    [FLAG_APP] = {'a', "app", "NAME", "name the app (default: after its script)"},
+    [FLAG_SET] = {0, "set", "KEY=VALUE", "set a brood.conf(5) key; master.KEY for [master]"},
+    [FLAG_UPDATE_ENV] = {0, "update-env", NULL, "give the app this shell's environment"},
+    [FLAG_FOLLOW] = {'f', "follow", NULL, "keep printing new lines until Ctrl-C"},
+    [FLAG_LINES] = {'n', "lines", "N", "start with the last N lines (default 100)"},
+    [FLAG_NAMES] = {0, "names", NULL, "list commands and options for scripts"},
+    [FLAG_OUTPUT] = {'o', "output", "FILE", "write to FILE instead of standard output"},
+    [FLAG_FORCE] = {0, "force", NULL, "overwrite an existing file"},
+    [FLAG_ENV] = {0, "env", "NAME", "PM2: also import the variables in env_NAME"},
+    [FLAG_WATCH] = {0, "watch", NULL, "reload whenever a source file changes"},
+    [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run as a cron job, such as \"0 3 * * *\""},
     [FLAG_HEALTH] = {0, "health", "PATH", "HTTP health check, at startup and every 10s"},
-    [FLAG_CANARY] = {0, "canary", "N",
-        "replace N workers first, and the others if these go on well"},
-    [FLAG_HOLD] = {0, "hold", "DURATION", "with --canary: for how long (default 1m)"},
-    [FLAG_DRY_RUN] = {0, "dry-run", NULL, "print the plan and change nothing"},
-    [FLAG_ALL] = {0, "all", NULL,
-        "all saved instances; start: those that are enabled; upgrade: all that run"},
-    [FLAG_SINCE] = {0, "since", "TIME", "from then on: 10m, 14:30, \"2026-11-21 14:30\""},
-    [FLAG_UNTIL] = {0, "until", "TIME", "nothing later than that"},
-    [FLAG_LEVEL] = {0, "level", "LEVEL", "lines that say error, or also warn, info, debug"},
-    [FLAG_GREP] = {0, "grep", "PATTERN", "lines that match this extended regular expression"},
+    [FLAG_CANARY] = {0, "canary", "N", "replace N workers first, the rest if all goes well"},
+    [FLAG_HOLD] = {0, "hold", "DURATION", "how long to watch the canary (default 1m)"},
+    [FLAG_DRY_RUN] = {0, "dry-run", NULL, "print the plan without changing anything"},
+    [FLAG_ALL] = {0, "all", NULL, "all saved instances (start: the enabled ones)"},
+    [FLAG_SINCE] = {0, "since", "TIME", "start at TIME: 10m, 14:30, \"2026-11-21 14:30\""},
+    [FLAG_UNTIL] = {0, "until", "TIME", "stop at TIME"},
+    [FLAG_LEVEL] = {0, "level", "LEVEL", "only this level or worse: error, warn, info, debug"},
+    [FLAG_GREP] = {0, "grep", "PATTERN", "only lines matching an extended regular expression"},
+    [FLAG_TIMESTAMPS] = {'t', "timestamps", NULL, "show timestamps (the default on a terminal)"},
+    [FLAG_VARIABLE] = {'e', "env", "NAME=VALUE", "set an environment variable; repeatable"},
+    [FLAG_ENV_FILE] = {0, "env-file", "FILE", "read environment variables from a .env file"},
+    [FLAG_ALL_COMMANDS] = {0, "all", NULL, "list every command"},
+    [FLAG_VERBOSE] = {'v', "verbose", NULL, "show more detail"},
 };
 
 static const char *const ps[] = {"ps", NULL};
@@ -57,178 +62,187 @@ static const char *const show[] = {"show", NULL};
 static const char *const startup[] = {"startup", "save", NULL};
 
 static const struct verb verbs[] = {
-    {"run", NULL, "[--] [COMMAND [ARG...]]", "run copies of a program in the foreground",
-        "Keeps N workers of COMMAND behind one address until Ctrl-C. Without COMMAND the program\n"
-        "is brood-hello. Without -l the program may open a port of its own, take 127.0.0.1:8080\n"
-        "from LISTEN_FDS, or serve no port. Without -n a program that can share its port gets a\n"
-        "worker for each CPU, and any other program runs once. With -c FILE brood runs what the\n"
-        "file describes. Workers get the environment and the directory of the caller.",
+    {"run", NULL, "[--] [COMMAND [ARG...]]", "run a program in the foreground",
+        "Runs COMMAND as one or more workers until you press Ctrl-C. brood finds the port that "
+        "the program opens; -l sets one. A program that can share its port gets one worker per "
+        "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
+        "With -c, runs the apps in FILE. Without COMMAND, runs a demo server.",
         cmd_run, NEED_NOTHING, TARGET_COMMAND, PROGRAM, 0, ANY_NUMBER, false},
     {"start", NULL, "[APP... | [--] [COMMAND [ARG...]]]",
         "run a program in the background, or start a stopped app",
-        "`start -- COMMAND` and `start -c FILE` return when the workers are ready, or say why\n"
-        "they are not. `start APP` starts an app that was stopped, or whose master has ended.\n"
-        "`start all` does so for all apps, and `start --all` starts what `brood enable` has\n"
-        "chosen, as at boot.",
+        "  brood start -- node app.js    start a program\n"
+        "  brood start -c brood.conf     start the apps in a file\n"
+        "  brood start APP               start a stopped app again (`all`: every app)\n"
+        "  brood start --all             start all enabled apps, as at boot\n\n"
+        "Waits until the workers are ready, or reports why they failed.",
         cmd_start, NEED_NOTHING, TARGET_APP, PROGRAM | WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
-    {"ls", list, "", "all apps of all instances, a line each",
-        "CPU is an average since the start of each worker. CPU and MEMORY include all processes\n"
-        "that the workers started. `brood` alone does the same.",
+    {"ls", list, "", "list all apps",
+        "CPU is the average since each worker started. CPU and MEMORY include the workers' "
+        "child processes. `brood` without a command does the same.",
         cmd_ls, NEED_NOTHING, TARGET_NONE, 0, 0, 0, false},
-    {"status", ps, "[APP]", "apps, slots and workers at a glance",
-        "If several masters run and none is named, it prints a line for each app, as `brood ls`\n"
-        "does. Exit code: 0 if all apps are well, 1 if one is not, 3 if no master runs.",
-        cmd_status, NEED_NOTHING, TARGET_APP, WITH(TIMEOUT), 0, 1, false},
-    {"top", NULL, "", "all apps of all instances, live",
-        "Shows processor time, memory, requests, connections and queues every two seconds. Keys\n"
-        "sort and filter the apps, follow the log of one and restart it; `q` ends the view. In a\n"
-        "pipe this is the same as `brood ls`.",
+    {"status", ps, "[APP]", "show an app's workers",
+        "With several instances and no APP, prints one line per app, like `brood ls`. Exits "
+        "with 0 if all apps are healthy, 1 if one is not, and 3 if no master is running.",
+        cmd_status, NEED_NOTHING, TARGET_APP, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+    {"top", NULL, "", "watch all apps live",
+        "Shows CPU, memory, requests, connections and queues, updated every two seconds. You "
+        "can sort and filter the apps, follow an app's log, or restart it. Press `q` to quit. "
+        "In a pipe, this is the same as `brood ls`.",
         cmd_top, NEED_NOTHING, TARGET_NONE, 0, 0, 0, false},
-    {"apply", NULL, "[FILE]", "make what runs equal to the configuration file",
-        "Starts the apps that are new in the file, rolls out those that changed, and removes those\n"
-        "that it does not have; the others keep their workers. Prints the plan first. Without FILE\n"
-        "it takes the file of the instance -i, or ./brood.conf, or the system's file. If no master\n"
-        "runs from the file, brood starts one in the background.",
+    {"apply", NULL, "[FILE]", "bring the running apps in line with a configuration file",
+        "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
+        "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
+        "instance named by -i, then ./brood.conf, then the system-wide file. If no master is "
+        "running it, one is started in the background.",
         cmd_apply, NEED_NOTHING, TARGET_FILE, WITH(CONFIG) | WITH(DRY_RUN) | WAITS, 0, 1, false},
-    {"reload", NULL, "[APP...]", "replace each worker by a new one, losing no connection",
-        "Reads the configuration again and replaces the workers, even if nothing has changed. If\n"
-        "a new worker does not become ready, the old ones go on, and brood prints the reason. An\n"
-        "APP that is new in the configuration is started. APP `all`: every app of every instance.",
-        cmd_reload, NEED_MASTER, TARGET_APP, WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD),
-        0, ARGS_IN_TURN, false},
-    {"rollback", NULL, "APP", "go back to what ran before the last rollout",
-        "Takes back a rollout that is under way, or rolls out the configuration and the files of the\n"
-        "generation before. For that, each release needs a directory of its own: files that were\n"
-        "changed in place are gone.",
-        cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
-    {"restart", NULL, "[APP...]", "stop the workers and start them again",
-        "For programs that cannot run twice at a time. Connections wait in the queue meanwhile;\n"
-        "with `brood reload` they do not. Without APP: every app. APP `all`: every app of every\n"
+    {"reload", NULL, "[APP...]", "replace the workers with zero downtime",
+        "Rereads the configuration and replaces every worker, even if nothing has changed. If "
+        "a new worker fails to start, the old ones keep running and brood prints the reason. "
+        "An APP that is new in the configuration is started. Use `all` for every app in every "
         "instance.",
+        cmd_reload, NEED_MASTER, TARGET_APP,
+        WITH(VARIABLE) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0, ARGS_IN_TURN,
+        false},
+    {"rollback", NULL, "APP", "go back to the previous release",
+        "Cancels a reload in progress, or redeploys the previous configuration and files. Each "
+        "release needs its own directory: files that were changed in place cannot be restored.",
+        cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
+    {"restart", NULL, "[APP...]", "stop the workers, then start new ones",
+        "Use this for programs that cannot run twice at once. New connections wait in the "
+        "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "
+        "restarts every app in the instance. Use `all` for every app in every instance.",
         cmd_restart, NEED_MASTER, TARGET_APP, WAITS, 0, ARGS_IN_TURN, false},
-    {"run-now", NULL, "APP", "run a job at once",
-        "For a job with a schedule, or one that is done. Returns when the job has run for a second,\n"
-        "or has ended; exit code 1 if it failed or runs already.",
+    {"run-now", NULL, "APP", "run a job immediately",
+        "Runs a scheduled job, or repeats one that has finished. Returns once the job has run "
+        "for a second or has exited. Exits with 1 if the job failed or is already running.",
         cmd_run_now, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
-    {"stop", NULL, "[APP...]", "stop an app; the master stays",
-        "Without APP, and only for an instance made by `brood run` or `brood start --`, the same\n"
-        "as shutdown. APP `all`: every app of every instance.",
+    {"stop", NULL, "[APP...]", "stop an app",
+        "The master keeps running. For an instance created by `brood run` or `brood start --`, "
+        "leaving out APP is the same as `brood shutdown`. Use `all` for every app in every "
+        "instance.",
         cmd_stop, NEED_MASTER, TARGET_APP, WAITS, 0, ARGS_IN_TURN, false},
-    {"shutdown", NULL, "", "stop all apps and the master", NULL, cmd_shutdown, NEED_MASTER,
-        TARGET_NONE, WAITS | WITH(ALL), 0, 0, false},
-    {"delete", NULL, "[APP...]", "stop what brood start started, and forget it",
-        "Until then `brood start APP` can start it again. Logs and configuration files stay.",
+    {"shutdown", NULL, "", "stop an instance's apps and its master", NULL, cmd_shutdown,
+        NEED_MASTER, TARGET_NONE, WAITS | WITH(ALL), 0, 0, false},
+    {"delete", NULL, "[APP...]", "stop an app and remove it from the list",
+        "Applies to apps created by `brood start`. Logs and configuration files are kept.",
         cmd_delete, NEED_NOTHING, TARGET_APP, WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
-    {"enable", startup, "[APP]", "start it at boot",
-        "Without APP: everything that `brood start` has started. brood writes a unit for systemd,\n"
-        "for root one of the system and for others one of the user. Without systemd it prints a\n"
-        "line for cron.",
+    {"enable", startup, "[APP]", "start an app at boot",
+        "Without APP, enables everything that `brood start` has started. brood installs a "
+        "systemd unit: a system unit for root, a user unit for anyone else. Without systemd, "
+        "it prints a crontab line.",
         cmd_enable, NEED_NOTHING, TARGET_APP, 0, 0, 1, false},
-    {"disable", NULL, "[APP]", "do not start it at boot", NULL, cmd_disable, NEED_NOTHING,
+    {"disable", NULL, "[APP]", "stop starting an app at boot", NULL, cmd_disable, NEED_NOTHING,
         TARGET_APP, 0, 0, 1, false},
     {"scale", NULL, "[APP] N|+N|-N", "change the number of workers",
-        "APP may be left out when the instance has only one.", cmd_scale, NEED_MASTER, TARGET_APP,
+        "APP is optional if the instance has only one app.", cmd_scale, NEED_MASTER, TARGET_APP,
         WAITS, 1, 2, false},
-    {"drain", NULL, "APP[.SLOT]", "take workers away, keep their sockets",
-        "The workers leave gracefully. New connections go to the other slots, or wait, until\n"
-        "resume, or a reload, restart or start of the app.",
+    {"drain", NULL, "APP[.SLOT]", "take workers out of service, keeping the port open",
+        "The workers finish their requests and exit. New connections go to the other slots, or "
+        "wait, until you resume, reload, restart or start the app.",
         cmd_drain, NEED_MASTER, TARGET_SLOT, WAITS, 1, 1, false},
-    {"resume", NULL, "APP[.SLOT]", "bring back what drain took away", NULL, cmd_resume, NEED_MASTER,
-        TARGET_SLOT, WAITS, 1, 1, false},
-    {"probe", NULL, "APP.SLOT [PATH]", "send one worker a request, over its own socket",
-        "Asks for PATH by HTTP, and prints how long the worker took to accept and to answer.\n"
-        "Without PATH it takes that of the keys `probe` or `ready` of the app, or /. Exit code: 0\n"
-        "for a status of 200 to 399.",
+    {"resume", NULL, "APP[.SLOT]", "put drained workers back into service", NULL, cmd_resume,
+        NEED_MASTER, TARGET_SLOT, WAITS, 1, 1, false},
+    {"probe", NULL, "APP.SLOT [PATH]", "send an HTTP request to one worker",
+        "Requests PATH and prints how long the worker took to accept the connection and to "
+        "respond. PATH defaults to the app's `probe` or `ready` path, or /. Exits with 0 for a "
+        "status from 200 to 399.",
         cmd_probe, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 1, 2, false},
-    {"kill", NULL, "APP.SLOT [SIGNAL]", "send a worker a signal, TERM unless given",
-        "If the worker ends, the master replaces it.", cmd_kill, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT),
-        1, 2, false},
-    {"signal", NULL, "APP SIGNAL", "send a signal to each worker of an app",
-        "SIGNAL is a name, such as HUP, or a number.", cmd_signal, NEED_MASTER, TARGET_APP, WITH(TIMEOUT), 2, 2, false},
-    {"logs", tail, "[APP[.SLOT]...]", "what the workers wrote",
-        "Without APP it prints the lines of all apps of all instances. Older lines come from the\n"
-        "log files, and so do all lines of an APP whose master has ended.",
+    {"kill", NULL, "APP.SLOT [SIGNAL]", "send a signal to one worker (default: TERM)",
+        "If the worker exits, the master replaces it.", cmd_kill, NEED_MASTER, TARGET_SLOT,
+        WITH(TIMEOUT), 1, 2, false},
+    {"signal", NULL, "APP SIGNAL", "send a signal to all workers of an app",
+        "SIGNAL is a name, such as HUP, or a number.", cmd_signal, NEED_MASTER, TARGET_APP,
+        WITH(TIMEOUT), 2, 2, false},
+    {"logs", tail, "[APP[.SLOT]...]", "show an app's output",
+        "Without APP, shows the output of all apps. Older lines are read from the log files, "
+        "which also works for an app that is no longer running.",
         cmd_logs, NEED_NOTHING, TARGET_SLOT,
-        WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) | WITH(LEVEL) | WITH(GREP), 0,
-        ANY_NUMBER, false},
-    {"events", NULL, "[APP...]", "what happened: starts, deaths, rollouts",
-        "Without APP it prints the events of all apps of all instances.", cmd_events, NEED_NOTHING, TARGET_APP,
+        WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) | WITH(LEVEL) |
+            WITH(GREP),
+        0, ANY_NUMBER, false},
+    {"events", NULL, "[APP...]", "show starts, crashes and reloads",
+        "Without APP, shows the events of all apps.", cmd_events, NEED_NOTHING, TARGET_APP,
         WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL), 0, ANY_NUMBER, false},
-    {"why", NULL, "[APP[.SLOT]]", "explain the state of a slot, and its last deaths",
-        "Prints what happened, when and why, the last words of the worker, and what comes next.\n"
-        "Without APP it sums up all apps.",
-        cmd_why, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 0, 1, false},
-    {"describe", show, "[APP]", "all about an app: configuration, workers, metrics, deaths",
-        "APP may be left out when the instance has only one.", cmd_describe, NEED_MASTER, TARGET_APP, WITH(TIMEOUT), 0, 1, false},
-    {"metrics", NULL, "", "numbers of all apps for Prometheus",
-        "In its text format, for the textfile collector of node_exporter for instance.",
-        cmd_metrics, NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"send", NULL, "APP[.SLOT] JSON", "send a message to workers over their channel",
-        "Only workers that use their channel get it: see brood-protocol(7).", cmd_send, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 2, 2, false},
-    {"pid", NULL, "[APP[.SLOT]]", "process ids of workers, or of the master",
-        "Prints one id a line: those of all workers of APP, or that of one slot. Without APP it is\n"
-        "that of the master.",
-        cmd_pid, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 0, 1, false},
-    {"env", NULL, "APP.SLOT", "environment of a running worker", NULL, cmd_env, NEED_MASTER,
+    {"why", NULL, "[APP[.SLOT]]", "explain why a worker crashed or is not running",
+        "Shows the state of the workers, the latest crash with the worker's last words (the "
+        "end of its standard error), and what happens next. --verbose adds every recorded exit "
+        "and state change. Without APP, summarizes all apps.",
+        cmd_why, NEED_MASTER, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+    {"describe", show, "[APP]", "show an app's command, address, log file and settings",
+        "--verbose adds every setting, the sockets and each slot's counters. APP is optional "
+        "if the instance has only one app.",
+        cmd_describe, NEED_MASTER, TARGET_APP, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+    {"metrics", NULL, "", "print metrics for Prometheus",
+        "Uses the text format, which suits node_exporter's textfile collector.", cmd_metrics,
+        NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
+    {"send", NULL, "APP[.SLOT] JSON", "send a JSON message to workers",
+        "Only workers that use the control channel receive it; see brood-protocol(7).", cmd_send,
+        NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 2, 2, false},
+    {"pid", NULL, "[APP[.SLOT]]", "print the PIDs of workers, or of the master",
+        "Prints one PID per line. Without APP, prints the master's PID.", cmd_pid, NEED_MASTER,
+        TARGET_SLOT, WITH(TIMEOUT), 0, 1, false},
+    {"env", NULL, "APP.SLOT", "print a worker's environment variables", NULL, cmd_env, NEED_MASTER,
         TARGET_SLOT, WITH(TIMEOUT), 1, 1, false},
-    {"exec", NULL, "APP [COMMAND [ARG...]]", "run a command in the surroundings of an app",
-        "A console, a migration or a test, in this terminal, with the environment, directory, user\n"
-        "and umask of the workers of APP: `brood exec shop -- rails console`. Without COMMAND: a shell.\n"
-        "Exit code: that of the command; 127 if it is not found.",
+    {"exec", NULL, "APP [COMMAND [ARG...]]", "run a command in an app's environment",
+        "Runs a console, a migration or a test in this terminal, with the app's environment, "
+        "directory, user and umask: `brood exec shop -- rails console`. Without COMMAND, "
+        "starts a shell. Exits with the command's exit code, or 127 if the command is not "
+        "found.",
         cmd_exec, NEED_MASTER, TARGET_APP_COMMAND, WITH(TIMEOUT), 1, ANY_NUMBER, false},
-    {"check", NULL, "[FILE]", "check a configuration file (broodd -t)",
-        "Without FILE: ./brood.conf, then the system's file.", cmd_check, NEED_NOTHING, TARGET_FILE,
-        WITH(CONFIG), 0, 1, false},
-    {"config", NULL, "[FILE]", "print the configuration in force, or a file as understood",
-        "With FILE it prints the file as `broodd -T` understands it, with all defaults. Without\n"
-        "FILE it prints what is in force in the running master and is no default. If no master\n"
-        "runs, FILE is the default file.",
+    {"check", NULL, "[FILE]", "check a configuration file for errors",
+        "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_NOTHING,
+        TARGET_FILE, WITH(CONFIG), 0, 1, false},
+    {"config", NULL, "[FILE]", "print the effective configuration",
+        "With FILE, prints that file as brood understands it, including all defaults. Without "
+        "FILE, prints the running master's settings that differ from the defaults, or the "
+        "default file if no master is running.",
         cmd_config, NEED_NOTHING, TARGET_FILE, WITH(CONFIG) | WITH(TIMEOUT), 0, 1, false},
-    {"doctor", NULL, "[FILE]", "what this machine allows, and what it costs where it does not",
-        "Looks at the kernel, limits and privileges of the shell it is called from, at the\n"
-        "configuration (FILE, or the default file) and at running masters. Exit code: 0 if nothing\n"
-        "essential is missing.",
-        cmd_doctor, NEED_NOTHING, TARGET_FILE, WITH(CONFIG) | WITH(TIMEOUT), 0, 1, false},
+    {"doctor", NULL, "[FILE]", "check this system for problems",
+        "Checks the kernel, this shell's limits and privileges, the configuration (FILE or the "
+        "default file) and any running masters. --verbose lists every check. Exits with 0 "
+        "unless something essential is missing.",
+        cmd_doctor, NEED_NOTHING, TARGET_FILE, WITH(VERBOSE) | WITH(CONFIG) | WITH(TIMEOUT), 0, 1,
+        false},
     {"import", NULL, "pm2|Procfile|supervisord|systemd|crontab FILE",
-        "make a brood.conf of another supervisor's file",
-        "  pm2 FILE            an ecosystem file; those in JavaScript and YAML need node\n"
-        "  Procfile [FILE]     ./Procfile unless given\n"
-        "  supervisord FILE    its configuration, with the files that it includes\n"
-        "  systemd FILE...     units of services, with their sockets and timers\n"
-        "  crontab FILE        cron jobs, as `crontab -l` prints them or from /etc/cron.d\n"
-        "If the name of FILE tells what it is, FILE alone will do.\n"
-        "Notes on standard error, and the same in comments, tell what has no counterpart and what\n"
-        "to do instead.",
+        "convert another process manager's file to a brood.conf",
+        "  pm2 FILE          an ecosystem file (JavaScript and YAML need Node.js)\n"
+        "  Procfile [FILE]   ./Procfile by default\n"
+        "  supervisord FILE  a configuration and the files it includes\n"
+        "  systemd FILE...   service units, with their sockets and timers\n"
+        "  crontab FILE      the output of `crontab -l`, or a file in /etc/cron.d\n\n"
+        "The format is optional if the file's name makes it clear. Settings that have no "
+        "equivalent are reported on standard error and in comments.",
         cmd_import, NEED_NOTHING, TARGET_IMPORT,
         WITH(OUTPUT) | WITH(FORCE) | WITH(ENV) | WITH(TIMEOUT), 1, ANY_NUMBER, false},
-    {"ping", NULL, "", "ask whether the master answers", NULL, cmd_ping, NEED_MASTER, TARGET_NONE,
-        WITH(TIMEOUT), 0, 0, false},
-    {"version", NULL, "", "versions of brood and of the running master", NULL, cmd_version,
+    {"ping", NULL, "", "check that the master is responding", NULL, cmd_ping, NEED_MASTER,
+        TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
+    {"version", NULL, "", "print the versions of brood and the running master", NULL, cmd_version,
         NEED_NOTHING, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"upgrade", NULL, "", "replace the master by the installed version, while workers serve",
-        "The new broodd is the one that belongs to this brood, or that BROOD_BROODD names. It first\n"
-        "checks whether it can take over; if not, the master goes on as it is.",
+    {"upgrade", NULL, "", "upgrade the master without stopping the workers",
+        "Switches to the broodd that was installed with this brood, or the one named by "
+        "BROOD_BROODD. The new binary first checks that it can take over; if it cannot, the "
+        "old master keeps running.",
         cmd_upgrade, NEED_MASTER, TARGET_NONE, WITH(TIMEOUT) | WITH(ALL), 0, 0, false},
-    {"reopen", NULL, "", "open log files again, after they were moved away", NULL, cmd_reopen,
+    {"reopen", NULL, "", "reopen the log files, after external log rotation", NULL, cmd_reopen,
         NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"help", NULL, "[VERB]", "this list, or all about a verb", NULL, cmd_help, NEED_NOTHING,
-        TARGET_VERB, WITH(NAMES), 0, 1, false},
+    {"help", NULL, "[COMMAND]", "show this list, or the help for one command", NULL, cmd_help,
+        NEED_NOTHING, TARGET_VERB, WITH(ALL_COMMANDS) | WITH(NAMES), 0, 1, false},
     {"__complete", NULL, "bash|zsh|fish|apps|slots|instances", "for shell completions", NULL,
         cmd_complete, NEED_NOTHING, TARGET_NONE, 0, 1, 1, true},
 };
 #define VERBS_LEN (sizeof(verbs) / sizeof(verbs[0]))
 
 static const struct exit_info exits[] = {
-    {CLI_OK, "done; status: all ready"},
-    {CLI_FAILED, "refused or failed; status: degraded"},
+    {CLI_OK, "success; status: all apps are healthy"},
+    {CLI_FAILED, "the operation failed; status: an app is unhealthy"},
     {CLI_NOT_RUNNING, "status: not running"},
-    {CLI_USAGE, "wrong use of the command line"},
-    {CLI_NO_MASTER, "no master runs, or it does not answer"},
-    {CLI_SYSTEM, "the system refused something"},
+    {CLI_USAGE, "invalid command line"},
+    {CLI_NO_MASTER, "no master is running, or it is not responding"},
+    {CLI_SYSTEM, "a system call failed"},
     {CLI_BUSY, "busy, try again"},
     {CLI_PERMISSION, "permission denied"},
-    {CLI_CONFIG, "the configuration is wrong"},
-    {CLI_TIMEOUT, "--timeout passed"},
+    {CLI_CONFIG, "invalid configuration"},
+    {CLI_TIMEOUT, "--timeout expired"},
 };
 
 const struct verb *
@@ -277,7 +291,7 @@ verb_nearest(const char *name)
 bool
 verb_takes(const struct verb *v, enum flag_id id)
 {
-	unsigned mask = FLAGS_COMMON | (v ? v->flags : FLAG_BIT(FLAG_VERSION));
+	uint64_t mask = FLAGS_COMMON | (v ? v->flags : FLAG_BIT(FLAG_VERSION));
 
 	return mask & FLAG_BIT(id);
 }
@@ -292,7 +306,7 @@ flag_info(enum flag_id id)
 static const struct {
 	const char *name;
 	enum flag_id id;
-} synonyms[] = {{"name", FLAG_APP}, {"instances", FLAG_WORKERS}};
+} synonyms[] = {{"name", FLAG_APP}, {"instances", FLAG_WORKERS}, {"timestamp", FLAG_TIMESTAMPS}};
 
 int
 flag_find(const struct verb *v, const char *name, size_t len)

@@ -7,6 +7,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <stdint.h>
 
 #include "lib/client/rpcclient.h"
 
@@ -30,6 +31,8 @@ enum flag_id {
 	FLAG_WORKERS,
 	FLAG_LISTEN,
 	FLAG_APP,
+	FLAG_VARIABLE,
+	FLAG_ENV_FILE,
 	FLAG_SET,
 	FLAG_UPDATE_ENV,
 	FLAG_FOLLOW,
@@ -49,9 +52,12 @@ enum flag_id {
 	FLAG_UNTIL,
 	FLAG_LEVEL,
 	FLAG_GREP,
+	FLAG_TIMESTAMPS,
+	FLAG_ALL_COMMANDS,
+	FLAG_VERBOSE,
 	FLAG_MAX,
 };
-#define FLAG_BIT(id) (1u << (id))
+#define FLAG_BIT(id) (UINT64_C(1) << (id))
 
 struct flag {
 	char letter; /* 0: long form only */
@@ -86,11 +92,11 @@ struct verb {
 	const char *const *aliases; /* NULL-terminated, or NULL */
 	const char *arguments;
 	const char *help; /* one line */
-	const char *details; /* paragraph for `brood help VERB`, or NULL */
+	const char *details; /* for `brood help VERB`, which wraps it; or NULL */
 	int (*run)(struct cli *cli);
 	enum verb_need need;
 	enum verb_target target;
-	unsigned flags; /* FLAG_BIT()s beyond FLAGS_COMMON */
+	uint64_t flags; /* FLAG_BIT()s beyond FLAGS_COMMON */
 	unsigned args_min, args_max;
 	bool hidden;
 };

@@ -155,7 +155,7 @@ one_leader() {
 	settle 1 0
 	[ "$(metric jobs_total)" = 5 ]
 	[ "$(metric queue)" = 8 ]
-	ctl describe web | grep -q 'jobs_total{kind="mail"} 5$'
+	ctl describe -v web | grep -q 'jobs_total{kind="mail"} 5$'
 
 	# A gauge goes with its worker, a counter stays; a rollout changes nothing about that.
 	old=$(worker 0)
@@ -184,7 +184,7 @@ one_leader() {
 	retry_until 20 slot_is 0 .worker.status "warming up"
 	[ "$(slot 0 '.worker.beat|del(.age_ms)|tojson')" = '{"lag_us":1200,"busy":0.31,"conns":17,"requests":9120,"stolen":0}' ]
 	[ "$(slot 0 '.worker.beat.age_ms < 5000')" = true ]
-	run -0 ctl status
+	run -0 ctl status -v
 	[[ $output =~ web\ +0\ +[0-9]+\ +ready\ +1\ .*1\.2ms\ +17\ +T0\ .*leader,\ warming\ up ]]
 	# A later one has the last word, in its own members.
 	say 0 '{"brood":"beat","conns":3}

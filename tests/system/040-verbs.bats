@@ -63,9 +63,9 @@ fails() {
 	json status status web
 	[ "$(jq '.apps|length' "$T/json")" = 1 ]
 	json status ps
-	run -0 ctl status
+	run -0 ctl status -v
 	[[ $output == *"brood: pid $MASTER, up "*", brood 0."* ]]
-	[[ $output == *"web: ready, 2/2 ready, generation 1, on tcp:127.0.0.1:$PORT"* ]]
+	[[ $output == *"web: 2/2 ready, generation 1, on 127.0.0.1:$PORT"* ]]
 	[[ $output =~ jobs\ +0\ +[0-9]+\ +ready\ +1 ]]
 
 	json describe describe web
@@ -75,8 +75,8 @@ fails() {
 	ctl metrics --json | jq -e '.apps[0].metrics | type == "array"' > /dev/null
 	[ "$(jq -r '.config.workers' "$T/json")" = 2 ]
 	run ! grep -q blue "$T/json"
-	run -0 ctl describe web
-	[[ $output == *"Listeners"*"tcp:127.0.0.1:$PORT"*"http"*"Slots"*"Configuration"*"ready "*"channel"* ]]
+	run -0 ctl describe -v web
+	[[ $output == *"Settings"*"ready "*"channel"*"Listeners"*"tcp:127.0.0.1:$PORT"*"http"*"Slots"* ]]
 	fails 1 "no app" describe nobody
 
 	json why why web
@@ -531,7 +531,7 @@ END
 	[ "$(brood -i one status --json | pick .name) $(brood status -i two --json | pick .name)" = "one two" ]
 	[ "$(brood ls --json | jq -r '[.instances[].name]|sort|join(" ")')" = "one two" ]
 	run -0 brood status alone
-	[[ $output == *"alone: ready"* ]]
+	[[ $output == *"alone: "[0-9]*" ready"* ]]
 	run -0 brood kill alone.0 CONT
 	retry_until 20 brood status
 	for verb in "status web" "reload web" ping shutdown "why web.0"; do
@@ -546,7 +546,7 @@ END
 	run -0 brood reload alone
 	run -0 brood -i one shutdown
 	# Now there is no doubt any more.
-	run -0 brood status web
+	run -0 brood status -v web
 	[[ $output == *"two: pid"* ]]
 	brood shutdown
 }

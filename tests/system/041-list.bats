@@ -83,7 +83,7 @@ END
 
 	# An app that is named has its slots, wherever it runs.
 	run -0 brood status web
-	[[ $output == *"web: ready, 2/2 ready"*"SLOT"* ]]
+	[[ $output == *"web: 2/2 ready"*"SLOT"* ]]
 	[[ $output != *queue* ]]
 }
 
@@ -99,8 +99,8 @@ END
 	port=$(brood status --json | jq '.. | .port? // empty')
 	[ "$port" -gt 0 ]
 	[ "$(brood ls --json | jq -r '.apps[0].addresses[0]')" = "tcp:127.0.0.1:$port" ]
-	[[ $(brood -i main status) == *" on tcp:127.0.0.1:$port"* ]]
-	[[ $(brood describe web) == *" tcp:127.0.0.1:$port "* ]]
+	[[ $(brood -i main status) == *" on 127.0.0.1:$port"* ]]
+	[[ $(brood describe -v web) == *" tcp:127.0.0.1:$port "* ]]
 }
 
 @test "a worker that keeps failing: the exit code of status, and the reason in its line" {
@@ -131,10 +131,10 @@ END
 	retry_until 20 bot_died
 	run -0 brood why
 	[[ ${lines[0]} == "bot.0 is "* ]]
-	[[ ${lines[1]} == "  last death "*"killed by SIGKILL" ]]
-	[ "${lines[2]}" = "nothing to explain: web, queue" ]
+	[[ ${lines[1]} == "  last crash "*"killed by SIGKILL" ]]
+	[ "${lines[2]}" = "no problems: web, queue" ]
 	run -0 brood why -i main
-	[ "${lines[0]}" = "nothing to explain: web, queue" ]
+	[ "${lines[0]}" = "no problems: web, queue" ]
 	run -64 brood why --json
 }
 
@@ -161,7 +161,7 @@ END
 	[ "$(json_of '.apps[0].crashes_often' status)" = true ]
 	run -0 brood
 	[[ $(line shaky) == "shaky ready 1/1 "*"crashes often: see brood why" ]]
-	[[ $(brood status shaky) == *"shaky: ready, 1/1 ready, "*", crashes often"* ]]
+	[[ $(brood status shaky) == *"shaky: 1/1 ready, "*", crashes often"* ]]
 	# A new program deserves another look.
 	run -0 ctl reload
 	[ "$(json_of '.apps[0].crashes_often' status)" = false ]
@@ -457,7 +457,7 @@ END
 	run -0 brood ls
 	[[ $(line gate | cut -d ' ' -f 4 | tr , '\n' | sort -n | xargs) == $(printf '%s\n' "$port" "$child" | sort -n | xargs) ]]
 	run -0 brood status gate
-	[[ $output == *"tcp:127.0.0.1:$port"* && $output != *"no port"* ]]
+	[[ $output == *"127.0.0.1:$port"* && $output != *"no port"* ]]
 	run -0 brood status gate --json
 	shape status
 	run -0 brood ls --json
@@ -482,6 +482,6 @@ END
 	run -0 brood
 	[[ $output != *"$PORT"* ]]
 	run brood status quiet
-	[[ $output == *"on tcp:127.0.0.1:$PORT (offered)"* ]]
+	[[ $output == *"on 127.0.0.1:$PORT (offered)"* ]]
 	stop_master
 }

@@ -31,13 +31,13 @@ refuses() {
 }
 
 why_has() {
-	ctl why 2> /dev/null | grep -q "$1"
+	ctl why -v 2> /dev/null | grep -q "$1"
 }
 
 @test "a program that serves no port is a job: ready, once, and nothing answers at the offer" {
 	brood start -a queue --set offer="127.0.0.1:$PORT" -- sleep 1000 > out &
 	NAME=queue
-	retry_until 20 why_has "counts as ready when it listens, or in"
+	retry_until 20 why_has "counts as ready once it listens, or in"
 	wait $!
 	grep -q 'waiting for queue.0 to open a port; .*`-l none`' out
 	grep -q "queue: 1/1 ready" out

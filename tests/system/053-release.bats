@@ -56,7 +56,7 @@ write_program() {
 	start_master_unready
 	retry_until 20 grep -q "db.0.*: ready after" log
 	run ctl status
-	[[ $output == *"web: "*"waits for db"* ]]
+	[[ $output == *"web: "*"waiting for db"* ]]
 	touch migrated
 	retry_until 20 grep -q "web.0.*: ready after" log
 	[ "$(head -n 1 diary)" = "db is done" ]

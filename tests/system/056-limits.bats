@@ -31,7 +31,7 @@ restart_delay = 50ms" --exit-after-ready 3 --after 10
 }
 
 why_has() {
-	[[ $(ctl why web) == *"$1"* ]]
+	[[ $(ctl why -v web) == *"$1"* ]]
 }
 
 @test "crash_limit: a program that crashes too often is given up, and it is said" {
@@ -42,7 +42,7 @@ why_has() {
 	run -1 ctl status
 	[[ $output == *"3 crashes within 10m (crash_limit)"* ]]
 	run -0 ctl why web
-	[[ $output == *"3 crashes within 10m (crash_limit)"* && $output == *"the master has given up"* ]]
+	[[ $output == *"3 crashes within 10m (crash_limit)"* && $output == *"The master has given up"* ]]
 	ctl start web
 	retry_until 20 app_is .deaths 6
 	stop_master

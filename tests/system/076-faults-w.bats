@@ -58,7 +58,7 @@ fault() {
 	[ "$(worker 0)" = "$other" ]
 	# It leaves at once, so that the replacement that was on its way starts anew in its place.
 	[ "$(death_of 1 "$old" '[.cause, .code]|map(tostring)|join(" ")')" = "protocol 0" ]
-	ctl why web.1 > "$T/why"
+	ctl why -v web.1 > "$T/why"
 	grep -q "$1" "$T/why" || {
 		cat "$T/why"
 		return 1

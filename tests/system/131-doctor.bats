@@ -76,21 +76,21 @@ setup() {
 }
 
 @test "for people each line has its verdict, and what is not ok its price and its remedy" {
-	run -0 brood doctor
-	[[ ${lines[0]} == "Linux $(uname -r) "*"as uid $(id -u) "* ]]
-	[ "$(grep -Ec '^(ok|limited|missing) +[a-z-]+ +[^ ]' <<< "$output")" -ge 18 ]
+	run -0 brood doctor -v
+	[[ ${lines[0]} == "Linux $(uname -r) "*"as uid $(id -u)" ]]
+	[ "$(grep -Ec '^(ok|limited|missing) +[a-z-]+: [^ ]' <<< "$output")" -ge 18 ]
 	# a line that is none of these is blank, the first, the last, or advice
 	[ "$(grep -Evc '^(ok|limited|missing) |^ +|^$|^Linux |essential is missing$' <<< "$output")" = 0 ]
-	[ "$(grep -Ec '^(limited|missing) ' <<< "$output")" = "$(grep -c '^ *costs: ' <<< "$output")" ]
+	[ "$(grep -Ec '^(limited|missing) ' <<< "$output")" = "$(grep -c '^ *effect: ' <<< "$output")" ]
 	[[ $output == *"; nothing essential is missing" ]]
 	# colour only on a terminal
 	[[ $output != *$'\e'* ]]
-	run -0 brood doctor --color=always
+	run -0 brood doctor -v --color=always
 	[[ $output == *$'\e[32mok'* ]]
 	need script
-	script -qec "brood doctor" "$T/typescript" > /dev/null < /dev/null
+	script -qec "brood doctor -v" "$T/typescript" > /dev/null < /dev/null
 	grep -q $'\e\[32mok' "$T/typescript"
-	NO_COLOR=1 script -qec "brood doctor" "$T/typescript" > /dev/null < /dev/null
+	NO_COLOR=1 script -qec "brood doctor -v" "$T/typescript" > /dev/null < /dev/null
 	run ! grep -q $'\e\[32m' "$T/typescript"
 }
 
@@ -183,14 +183,14 @@ setup() {
 	doctor
 	is_sound
 	answer_is steer-swap limited
-	[[ $(found steer-swap cost) == *"are one shared socket"* ]]
+	[[ $(found steer-swap cost) == *"one shared socket"* ]]
 	web_conf
 	start_master
 	[ "$(app | jq -r '[.balance, .steering, .listeners[0].shape] | join(" ")')" = "even none shared" ]
 	log_has 'one socket for all workers'
 	[ "$(get /healthz)" = ok ]
 	run -0 ctl status
-	[[ $output == *"tcp:127.0.0.1:$PORT (shared: see brood doctor)"* ]]
+	[[ $output == *"127.0.0.1:$PORT (shared: see brood doctor)"* ]]
 	unset BROOD_STEER_SWAP
 	# this shell is allowed more than the master was: the master is told of all the same
 	doctor

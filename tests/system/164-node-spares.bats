@@ -54,7 +54,7 @@ spare_died() {
 	ctl status | grep -F '1 (as 2)'
 	log_has '^web\.2 \| 0 '
 	ctl logs web.2 | grep -q ' 0 '
-	ctl why web.1 | grep -F 'it knows itself as web.2'
+	ctl why web.1 | grep -F 'a former spare that logs as web.2'
 	# Another one follows.
 	retry_until 30 parked 1
 	[ "$(spare .slot)" = 3 ]
@@ -119,5 +119,5 @@ END
 	start_master
 	retry_until 30 app_is .ready 1
 	retry_until 30 app_is '.spares[0].state' failed
-	ctl why web.1 | grep -F 'a spare that did not listen within 1s'
+	ctl why -v web.1 | grep -F 'a spare that did not listen within 1s'
 }

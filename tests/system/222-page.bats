@@ -33,7 +33,7 @@ END
 	retry_until 20 answers "$HTTP"
 	retry_until 20 is_given_up
 	ctl reload web
-	[[ $(ctl describe web) == *", starts 8, deaths 0 so far"* ]]
+	[[ $(ctl describe web) == *" 8 started, 0 crashed"* ]]
 	rm -rf "$PICTURES"
 	mkdir -p "$PICTURES"
 	TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" "$PICTURES" \

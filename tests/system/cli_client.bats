@@ -160,26 +160,22 @@ json() {
 	fake
 	run brood status
 	[ "$status" -eq 0 ]
-	[[ $output == *"web: ready, 2/2 ready"* ]]
+	[[ $output == *"web: 2/2 ready"* ]]
 	FAKE_STATE=degraded fake normal bad
 	run brood ps -i bad
 	[ "$status" -eq 1 ]
 	[[ $output == *"next try in 1.2s"* ]]
 }
 
-@test "status: what waits and who took over, where there is room" {
+@test "status: what waits and who took over, with --verbose" {
 	fake
 	run -0 brood status
+	[[ $output != *TIER* ]]
+	run -0 brood status -v
 	[[ $output == *"TIER  QUEUE  TAKEN  STALLS"* ]]
 	[[ $output =~ web\ +1\ .*T2\ +3/41\ +5\ +2\ +warm ]]
 	# one socket where several were asked for
-	[[ $output == *"on tcp:127.0.0.1:8080 (shared: see brood doctor)"* ]]
-	need script
-	for width in 80:0 119:0 120:1 200:1; do
-		n=$(TERM=xterm script -qec "stty cols ${width%:*} rows 24; brood status" /dev/null < /dev/null |
-			grep -c TIER || true)
-		[ "$n" = "${width#*:}" ]
-	done
+	[[ $output == *"on 127.0.0.1:8080 (shared: see brood doctor)"* ]]
 }
 
 @test "status and ls fit a narrow terminal" {
@@ -273,7 +269,7 @@ json() {
 
 @test "progress and a last line on success; reason, last words and a hint on failure" {
 	fake
-	run brood reload
+	run brood reload -v
 	[ "$status" -eq 0 ]
 	[[ ${lines[0]} == "web.0: starting"* ]]
 	[[ ${lines[-1]} =~ ^"web: 2/2 ready, generation 7 ("[0-9]+" ms)"$ ]]
@@ -301,7 +297,7 @@ json() {
 
 @test "foreign text cannot move the cursor or forge a line" {
 	fake evil
-	for verb in status "status --color=always" "describe web" "why web.1" "logs" events "env web.1" reload version doctor; do
+	for verb in status "status --color=always" "describe web" "describe -v web" "why web.1" "why -v web.1" "logs" events "env web.1" reload version doctor; do
 		run brood $verb
 		echo "$verb: $output"
 		[[ $verb == *always ]] || [[ $output != *$'\e'* ]]

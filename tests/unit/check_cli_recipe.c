@@ -446,6 +446,46 @@ START_TEST(the_file_is_private_and_replaced_at_one_blow)
 }
 END_TEST
 
+static int
+update_env(const char *instance, const char *app, struct failure *f)
+{
+	return recipe_update_env(
+	    &(struct recipe){.run_dir = dir, .instance = instance, .app = app, .environ = environ},
+	    f);
+}
+
+START_TEST(given_variables_override_the_environment_and_outlast_updates)
+{
+	char *argv[] = {"server", NULL}, *env[] = {"MODE=shell", "MOD=other", NULL};
+	const char *const given[] = {"MODE=first", "MODE=$a \"b\"\n# Set with -e:\n", "EMPTY="};
+	const char *const later[] = {"EMPTY=full", "MOD=given"};
+	struct recipe r = recipe_of(argv);
+	struct failure f = {0};
+	struct conf *c;
+
+	r.environ = env;
+	r.variables = given;
+	r.variables_len = 3;
+	c = through(&r);
+	ck_assert_str_eq(find_env(c->apps[0], "MODE"), given[1] + strlen("MODE="));
+	ck_assert_str_eq(find_env(c->apps[0], "MOD"), "other");
+	ck_assert_str_eq(find_env(c->apps[0], "EMPTY"), "");
+	conf_unref(c);
+	ck_assert_int_eq(setenv("MODE", "new shell", 1), 0);
+	ck_assert_int_eq(setenv("FRESH", "1", 1), 0);
+	ck_assert_int_eq(update_env("web", NULL, &f), 0);
+	r = (struct recipe){
+	    .run_dir = dir, .instance = "web", .variables = later, .variables_len = 2};
+	ck_assert_int_eq(recipe_update_env(&r, &f), 0);
+	c = load();
+	ck_assert_str_eq(find_env(c->apps[0], "MODE"), given[1] + strlen("MODE="));
+	ck_assert_str_eq(find_env(c->apps[0], "MOD"), "given");
+	ck_assert_str_eq(find_env(c->apps[0], "EMPTY"), "full");
+	ck_assert_str_eq(find_env(c->apps[0], "FRESH"), "1");
+	conf_unref(c);
+}
+END_TEST
+
 START_TEST(update_env_replaces_variables_and_keeps_the_rest)
 {
 	char *argv[] = {"server", "[env:not a section]", NULL},
@@ -459,15 +499,15 @@ START_TEST(update_env_replaces_variables_and_keeps_the_rest)
 	ck_assert_int_eq(setenv("BOTH", "new\nline", 1), 0);
 	ck_assert_int_eq(unsetenv("OLD"), 0);
 	for (int i = 0; i < 3; i++)
-		ck_assert_int_eq(recipe_update_env(dir, "web", i ? "web" : NULL, &f), 0);
+		ck_assert_int_eq(update_env("web", i ? "web" : NULL, &f), 0);
 	c = load();
 	ck_assert_ptr_null(find_env(c->apps[0], "OLD"));
 	ck_assert_str_eq(find_env(c->apps[0], "BOTH"), "new\nline");
 	ck_assert_str_eq(c->apps[0]->argv[1], "[env:not a section]");
 	conf_unref(c);
-	ck_assert_int_eq(recipe_update_env(dir, "web", "api", &f), -1);
+	ck_assert_int_eq(update_env("web", "api", &f), -1);
 	ck_assert_int_eq(f.exit_code, CLI_USAGE);
-	ck_assert_int_eq(recipe_update_env(dir, "gone", NULL, &f), -1);
+	ck_assert_int_eq(update_env("gone", NULL, &f), -1);
 	ck_assert_int_eq(f.exit_code, CLI_FAILED);
 	failure_done(&f);
 }
@@ -478,7 +518,7 @@ START_TEST(a_link_in_place_of_the_file_is_not_followed)
 	struct failure f = {0};
 
 	ck_assert_int_eq(symlink("/etc/passwd", path), 0);
-	ck_assert_int_eq(recipe_update_env(dir, "web", NULL, &f), -1);
+	ck_assert_int_eq(update_env("web", NULL, &f), -1);
 	ck_assert_int_eq(f.exit_code, CLI_SYSTEM);
 	failure_done(&f);
 }
@@ -535,6 +575,7 @@ main(void)
 	tcase_add_test(t, node_says_itself_where_it_listens);
 	tcase_add_loop_test(t, a_set_that_could_open_a_section_is_refused, 0, 8);
 	tcase_add_test(t, the_file_is_private_and_replaced_at_one_blow);
+	tcase_add_test(t, given_variables_override_the_environment_and_outlast_updates);
 	tcase_add_test(t, update_env_replaces_variables_and_keeps_the_rest);
 	tcase_add_test(t, a_link_in_place_of_the_file_is_not_followed);
 	tcase_add_loop_test(t, names_come_from_commands, 0, 13);

@@ -9,6 +9,7 @@
 
 #include "brood/cli.h"
 #include "brood/commands/progress.h"
+#include "brood/lastwords.h"
 #include "lib/client/target.h"
 #include "lib/client/when.h"
 
@@ -176,17 +177,6 @@ START_TEST(who_is_taken_away_or_asked_is_one_argument)
 }
 END_TEST
 
-START_TEST(room_is_what_a_terminal_has)
-{
-	struct term pipe = {.width = 80}, narrow = {.live = true, .width = 119},
-	            wide = {.live = true, .width = 120};
-
-	ck_assert(term_has_room(&pipe, 120));
-	ck_assert(!term_has_room(&narrow, 120));
-	ck_assert(term_has_room(&wide, 120));
-}
-END_TEST
-
 START_TEST(targets_follow_the_names_that_exist)
 {
 	json_t *status = json_loads("{\"apps\":[{\"name\":\"web\"},{\"name\":\"v1.2\"}]}", 0, NULL);
@@ -261,6 +251,55 @@ START_TEST(a_cut_line_counts_characters_and_shows_controls)
 }
 END_TEST
 
+START_TEST(lines_wrap_at_spaces_and_keep_commands_and_paths_whole)
+{
+	static const struct {
+		const char *line, *wanted;
+		size_t rows;
+	} cases[] = {
+	    {"", "\n", 1},
+	    {"exactly twelve", "exactly\n  twelve\n", 2},
+	    {"twelve chars", "twelve chars\n", 1},
+	    {"\033[31mtwelve\033[0m chars", "\033[31mtwelve\033[0m chars\n", 1},
+	    {"run `brood ls` now", "run\n  `brood ls`\n  now\n", 3},
+	    {"see /a/very/long/path/name ok", "see\n  /a/very/long/path/name\n  ok\n", 4},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct str s = {0};
+
+		ck_assert_uint_eq(term_add_wrapped(&s, cases[i].line, 12, "  "), cases[i].rows);
+		ck_assert_str_eq(str_text(&s), cases[i].wanted);
+		str_free(&s);
+	}
+}
+END_TEST
+
+#define FRAMES " 1\n 2\n 3\n 4\n 5\n 6\n 7\n 8\n"
+
+START_TEST(last_words_keep_the_error_at_either_end_of_a_stack_trace)
+{
+	static const struct {
+		const char *words, *wanted;
+		unsigned rows;
+	} cases[] = {
+	    {"a\n\nb", "|a\n|\n|b\n", 0},
+	    {"Error\n" FRAMES "\nend\n", "|Error\n| 1\n| 2\n| 3\n|...\n| 7\n| 8\n|end\n", 8},
+	    {"old\nolder\nTraceback\n" FRAMES "Error\n",
+	        "|...\n|Traceback\n| 1\n| 2\n|...\n| 7\n| 8\n|Error\n", 8},
+	    {"a\nb\nc\nd\ne\nf\ng\n", "|...\n|c\n|d\n|e\n|f\n|g\n", 1},
+	};
+
+	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
+		struct str s = {0};
+
+		lastwords_add(&s, cases[i].words, "|", 80, cases[i].rows);
+		ck_assert_str_eq(str_text(&s), cases[i].wanted);
+		str_free(&s);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -279,11 +318,12 @@ main(void)
 	tcase_add_loop_test(t, wrong_use_is_64, 0, 13);
 	tcase_add_test(t, names_are_utf8_and_commands_any_bytes);
 	tcase_add_test(t, who_is_taken_away_or_asked_is_one_argument);
-	tcase_add_test(t, room_is_what_a_terminal_has);
 	tcase_add_test(t, targets_follow_the_names_that_exist);
 	tcase_add_test(t, times_are_read_strictly);
 	tcase_add_test(t, an_event_tells_who_what_and_which_process);
 	tcase_add_test(t, a_cut_line_counts_characters_and_shows_controls);
+	tcase_add_test(t, lines_wrap_at_spaces_and_keep_commands_and_paths_whole);
+	tcase_add_test(t, last_words_keep_the_error_at_either_end_of_a_stack_trace);
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);
 	srunner_run_all(runner, CK_ENV);

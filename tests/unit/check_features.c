@@ -226,7 +226,7 @@ START_TEST(what_is_hidden_is_unknown)
 		return;
 	ck_assert_int_eq(mount("none", "/sys/fs/cgroup", "tmpfs", 0, NULL), 0);
 	ck_assert_int_eq(look(FEATURE_CGROUP_SPAWN), FEATURE_NO);
-	has("no cgroup of version 2");
+	has("cgroup v2 is not mounted");
 	ck_assert_int_eq(look(FEATURE_CGROUP_KILL), FEATURE_NO);
 	if (access("/sys/kernel/btf", F_OK) == 0)
 		ck_assert_int_eq(mount("none", "/sys/kernel/btf", "tmpfs", 0, NULL), 0);

@@ -73,6 +73,15 @@ START_TEST(a_table_without_rows_prints_nothing)
 }
 END_TEST
 
+START_TEST(empty_columns_are_left_out)
+{
+	struct table *tb = new_table(&(struct term){.width = 80});
+
+	add_row(tb, "web", 0, "stopped", "");
+	expect(tb, "APP  STATE\nweb  stopped\n");
+}
+END_TEST
+
 START_TEST(foreign_text_moves_no_cursor)
 {
 	struct table *tb = new_table(&(struct term){.width = 80});
@@ -139,6 +148,7 @@ add_tests(TCase *tc)
 {
 	tcase_add_test(tc, columns_are_as_wide_as_their_texts);
 	tcase_add_test(tc, a_table_without_rows_prints_nothing);
+	tcase_add_test(tc, empty_columns_are_left_out);
 	tcase_add_test(tc, foreign_text_moves_no_cursor);
 	tcase_add_test(tc, a_narrow_terminal_cuts_the_column_that_may_be_cut);
 	tcase_add_test(tc, a_narrower_terminal_loses_columns);

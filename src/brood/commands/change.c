@@ -273,6 +273,14 @@ arg_or_null(const struct cli *cli, size_t i)
 static int
 refresh_environment(struct cli *cli, const char *app)
 {
+	const struct recipe recipe = {
+	    .run_dir = cli->instance.run_dir,
+	    .instance = cli->instance.name,
+	    .app = app,
+	    .environ = cli->update_env ? environ : NULL,
+	    .variables = cli->variables.items,
+	    .variables_len = cli->variables.len,
+	};
 	struct failure f = {0};
 	int code = CLI_OK;
 	const char *config;
@@ -282,13 +290,12 @@ refresh_environment(struct cli *cli, const char *app)
 	config = json_string_value(json_object_get(cli->instance.status, "config"));
 	if (!json_is_true(json_object_get(client_hello(cli->instance.client), "adhoc"))) {
 		failure_set(&f, CLI_FAILED,
-		    "--update-env is for instances made by `brood start -- COMMAND`: %s runs from "
-		    "%s, and "
-		    "that says what the environment is",
+		    "--update-env and -e only apply to apps from `brood start -- COMMAND`; set the "
+		    "variables for %s in %s",
 		    cli->instance.name, config ? config : "a configuration file");
 		goto fail;
 	}
-	if (recipe_update_env(cli->instance.run_dir, cli->instance.name, app, &f) == 0) {
+	if (recipe_update_env(&recipe, &f) == 0) {
 		savedverb_keep_running(cli, &cli->instance, true);
 		return CLI_OK;
 	}
@@ -304,7 +311,7 @@ cmd_reload(struct cli *cli)
 	struct change ch = {
 	    .method = "reload", .app = arg_or_null(cli, 0), .waits = true, .summary = true};
 
-	if (cli->update_env) {
+	if (cli->update_env || cli->variables.len > 0) {
 		int code = refresh_environment(cli, ch.app);
 		if (code != CLI_OK)
 			return code;

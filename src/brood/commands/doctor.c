@@ -28,7 +28,6 @@
 #include "lib/rundir/rundir.h"
 
 #define BACKLOG_LOW  1024
-#define NAME_COLUMNS 17
 
 /* With fewer bytes left, a disk may not take the text of an instance with its environment. */
 #define SPACE_LOW (128 * 1024)
@@ -49,6 +48,7 @@ struct finding {
 	char name[64];
 	enum verdict verdict;
 	bool essential;
+	bool is_minor; /* only --verbose shows it */
 	struct str found, cost, remedy;
 };
 
@@ -116,67 +116,60 @@ static const struct advice {
 	const char *cost, *remedy;
 } advices[] = {
     {FEATURE_EPOLL_EXCLUSIVE, VERDICT_MISSING, true,
-        "wait sets do not work: workers that ask for one get no connections",
-        "Linux 4.5 or later; a sandbox such as gVisor may not have it"},
+        "libbrood workers that share an epoll set get no connections",
+        "Linux 4.5 or later; sandboxes such as gVisor may lack it"},
     {FEATURE_REUSEPORT_CBPF, VERDICT_MISSING, false,
-        "balance = even, sticky and cpu are one shared socket, and no worker can be addressed: no "
-        "brood probe; ready = tcp and http are a second of being alive; drain = quiet is self",
-        "Linux 4.5 or later; a seccomp filter may forbid it"},
+        "workers use one shared socket, so `brood probe`, HTTP and TCP health checks "
+        "and drain = quiet are unavailable",
+        "Linux 4.5 or later; check that no seccomp filter blocks it"},
     {FEATURE_STEER_SWAP, VERDICT_LIMITED, false,
-        "balance = even, sticky and cpu are one shared socket, and no worker can be addressed: no "
-        "brood probe; ready = tcp and http are a second of being alive; drain = quiet is self",
-        "a kernel with the fix of CVE-2026-52910, or from Linux 5.11 on CAP_BPF for the master; and no "
-        "BROOD_STEER_SWAP=no"},
+        "workers use one shared socket, so `brood probe`, HTTP and TCP health checks "
+        "and drain = quiet are unavailable",
+        "update to a kernel that fixes CVE-2026-52910, or give the master CAP_BPF "
+        "(Linux 5.11 or later); unset BROOD_STEER_SWAP"},
     {FEATURE_EBPF_STEER, VERDICT_MISSING, false,
-        "balance = even chooses workers at random, so two connections that arrive together may meet "
-        "the same worker while others are idle",
-        "CAP_BPF for the master (AmbientCapabilities= in a unit); Node programs need none with "
-        "balance = dispatch in brood.conf(5)"},
+        "connections go to random workers instead of round-robin",
+        "give the master CAP_BPF (AmbientCapabilities= in its unit), or set balance = "
+        "dispatch for Node.js apps"},
     {FEATURE_PROBE_ADDRESS, VERDICT_MISSING, false,
-        "no worker can be addressed: no brood probe; ready = tcp and http are a second of being "
-        "alive",
-        "the loopback interface up, with 127.0.0.0/8 on it: ip link set lo up"},
+        "`brood probe` and HTTP and TCP health checks are unavailable",
+        "bring up the loopback interface: ip link set lo up"},
     {FEATURE_TCP_MIGRATE, VERDICT_LIMITED, false,
-        "connections that wait for a blocked worker of tier T0 are not given to others: they wait "
-        "until it is back, unless a neighbour shares its socket",
-        NULL},
+        "connections already queued for a blocked worker may have to wait for it", NULL},
     {FEATURE_SYSCTL_WRITABLE, VERDICT_LIMITED, false,
-        "nothing by itself: net.ipv4.tcp_migrate_req and net.core.somaxconn are set from outside "
-        "only",
-        "root and a writable /proc/sys; for a container, set them when it is made"},
+        "you cannot change net.ipv4.tcp_migrate_req or net.core.somaxconn from this shell",
+        "set them as root, or when creating the container"},
     {FEATURE_INET_DIAG, VERDICT_MISSING, false,
-        "a reload does not wait for handshakes that are under way; without pidfd-getfd drain = "
-        "quiet is self: a program that dies at once of its stop signal loses the requests inside",
-        "modprobe tcp_diag, or a kernel with CONFIG_INET_DIAG and CONFIG_INET_TCP_DIAG; a seccomp "
-        "filter may forbid netlink sockets"},
+        "a reload does not wait for TCP handshakes in progress; if pidfd-getfd is "
+        "missing too, a program without graceful shutdown loses its in-flight requests",
+        "modprobe tcp_diag, or a kernel with CONFIG_INET_DIAG and "
+        "CONFIG_INET_TCP_DIAG; check that no seccomp filter blocks netlink sockets"},
     {FEATURE_PIDFD_OPEN, VERDICT_MISSING, false,
-        "brood shutdown returns when the master has hung up, a moment before its process is gone",
-        "Linux 5.3 or later"},
-    {FEATURE_PIDFD_EXIT, VERDICT_MISSING, false, "nothing: the master reaps its children itself",
+        "`brood shutdown` may return just before the master has exited", "Linux 5.3 or later"},
+    {FEATURE_PIDFD_EXIT, VERDICT_MISSING, false, "none: the master reaps its children itself",
         "Linux 6.15 or later"},
     {FEATURE_PIDFD_GETFD, VERDICT_LIMITED, false,
-        "drain = quiet lists all connections of the machine, some 100 us for each thousand, each "
-        "time that it looks",
-        "Linux 5.6 or later; a seccomp filter may forbid it, for a container: CAP_SYS_PTRACE"},
-    {FEATURE_PEER_PIDFD, VERDICT_MISSING, false, "nothing: workers are known by their descriptors",
-        "Linux 6.5 or later"},
+        "draining scans all connections on the host, which takes about 100 us per thousand",
+        "Linux 5.6 or later; in a container, add CAP_SYS_PTRACE"},
+    {FEATURE_PEER_PIDFD, VERDICT_MISSING, false,
+        "none: workers are identified by their file descriptors", "Linux 6.5 or later"},
     {FEATURE_TRAP, VERDICT_LIMITED, false,
-        "a program that binds for itself gets its sockets from a module that is preloaded "
-        "(take = bind); programs that are linked statically do not",
-        "Linux 5.9 or later, and a seccomp profile that allows seccomp(); no brood around this one"},
+        "programs that open their own port share it through a preloaded library, which "
+        "statically linked programs cannot use",
+        "use Linux 5.9 or later with a profile that allows seccomp(), and do not run "
+        "brood inside another brood"},
     {FEATURE_CGROUP_SPAWN, VERDICT_MISSING, false,
-        "what a worker leaves behind is found by its session and its environment, not by a control "
-        "group of its own",
-        "a delegated control group (v2): Delegate=yes in a unit of systemd"},
-    {FEATURE_CGROUP_KILL, VERDICT_MISSING, false, "as above: it is killed process by process",
-        "Linux 5.14 or later, and the same"},
+        "a worker's leftover processes are found by session and environment instead of "
+        "by cgroup",
+        "run the master in a delegated cgroup v2 (Delegate=yes in its systemd unit)"},
+    {FEATURE_CGROUP_KILL, VERDICT_MISSING, false, "leftover processes are killed one by one",
+        "Linux 5.14 or later, and a delegated cgroup"},
     {FEATURE_CORE_DUMPS, VERDICT_LIMITED, false,
-        "a worker that is aborted, by watchdog or after stop_timeout, leaves no core file",
-        "limit_core = unlimited in brood.conf(5), below the hard limit (ulimit -Hc); where it goes "
-        "says kernel.core_pattern"},
-    {FEATURE_SYSTEMD, VERDICT_MISSING, false,
-        "nothing starts the master with the machine, or again if it is killed",
-        "`brood enable` prints a line for cron, which starts it with the machine"},
+        "workers aborted by the watchdog or after stop_timeout leave no core dump",
+        "set limit_core = unlimited, if the hard limit (ulimit -Hc) allows it; "
+        "kernel.core_pattern says where dumps go"},
+    {FEATURE_SYSTEMD, VERDICT_MISSING, false, "no service manager starts your apps at boot",
+        "`brood enable` prints a crontab line that does"},
 };
 
 static const struct advice *
@@ -188,17 +181,24 @@ find_advice(enum feature_id id)
 	return NULL;
 }
 
+/* brood works around these so well that most users need not hear about them. */
+static bool
+is_minor(enum feature_id id)
+{
+	return id == FEATURE_SYSCTL_WRITABLE || id == FEATURE_PIDFD_OPEN ||
+	       id == FEATURE_PIDFD_EXIT || id == FEATURE_PIDFD_GETFD || id == FEATURE_PEER_PIDFD ||
+	       id == FEATURE_CGROUP_SPAWN || id == FEATURE_CGROUP_KILL || id == FEATURE_CORE_DUMPS;
+}
+
 static const char *
 migrate_remedy(const struct doctor *d)
 {
 	if (d->features[FEATURE_TCP_MIGRATE].value == 1)
-		return "a newer kernel, or workers of tier T1 or T2";
+		return "use a newer kernel, or libbrood workers";
 	if (d->features[FEATURE_SYSCTL_WRITABLE].answer == FEATURE_YES)
-		return "sockets = pairs in brood.conf(5), or sysctl -w net.ipv4.tcp_migrate_req=1 (Linux "
-		       "5.14 or later)";
-	return "as root, in this network namespace: sysctl -w net.ipv4.tcp_migrate_req=1; for a "
-	       "container: --sysctl net.ipv4.tcp_migrate_req=1; or CAP_BPF for the master; or sockets = "
-	       "pairs in brood.conf(5); or workers of tier T1 or T2";
+		return "sysctl -w net.ipv4.tcp_migrate_req=1 (Linux 5.14 or later), or set sockets = pairs";
+	return "as root: sysctl -w net.ipv4.tcp_migrate_req=1; for a container: --sysctl "
+	       "net.ipv4.tcp_migrate_req=1; or set sockets = pairs";
 }
 
 /* A queue of the length that is asked for, or, where none is, one that takes a burst. */
@@ -210,20 +210,20 @@ judge_somaxconn(struct doctor *d, const struct needs *needs)
 
 	if (f->answer != FEATURE_YES) {
 		advise(add(d, PART_MACHINE, name, VERDICT_LIMITED, "%s", f->text), false,
-		    "how many connections may wait is not known", "");
+		    "the limit on queued connections is unknown", "");
 	} else if (needs && needs->backlog > f->value) {
 		advise(add(d, PART_MACHINE, name, VERDICT_LIMITED,
 		           "net.core.somaxconn is %" PRIu64 ", and a backlog of %" PRIu64
 		           " is configured for %s",
 		           f->value, needs->backlog, needs->backlog_app),
-		    false, "the kernel cuts the queue to the lower of both",
+		    false, "the kernel uses the lower of the two",
 		    "sysctl -w net.core.somaxconn=N, before the master starts");
 	} else if (f->value < BACKLOG_LOW) {
 		advise(add(d, PART_MACHINE, name, VERDICT_LIMITED, "net.core.somaxconn is %" PRIu64,
 		           f->value),
 		    false,
-		    "a burst of more new connections than that finds the queue full: clients try "
-		    "again after a second",
+		    "a larger burst of connections overflows the queue, and clients retry after a "
+		    "second",
 		    "sysctl -w net.core.somaxconn=4096, before the master starts");
 	} else {
 		(void)add(d, PART_MACHINE, name, VERDICT_OK, "%s", f->text);
@@ -239,21 +239,21 @@ judge_nofile(struct doctor *d, const struct needs *needs)
 
 	if (f->answer != FEATURE_YES) {
 		advise(add(d, PART_MACHINE, name, VERDICT_LIMITED, "%s", f->text), false,
-		    "whether it is enough is not known", "");
+		    "the limit on open files is unknown", "");
 	} else if (needs && needs->descriptors - needs->steered > f->most) {
 		advise(add(d, PART_MACHINE, name, VERDICT_MISSING,
 		           "the hard limit is %" PRIu64 ", and the configuration needs %" PRIu64
 		           " for %" PRIu64 " workers",
 		           f->most, needs->descriptors, needs->workers),
 		    true, "not all workers can be started",
-		    "LimitNOFILE= of a unit, ulimit -n, or fewer workers");
+		    "raise the limit (ulimit -n, or LimitNOFILE= in the unit), or run fewer workers");
 	} else if (needs && (needs->sockets > f->most / 2 || needs->descriptors > f->most)) {
 		advise(add(d, PART_MACHINE, name, VERDICT_LIMITED,
 		           "the hard limit is %" PRIu64
-		           ", and two sockets for each slot make %" PRIu64,
+		           ", and with two sockets per slot the configuration needs %" PRIu64,
 		           f->most, needs->descriptors),
-		    false, "balance = even, sticky and cpu are one shared socket",
-		    "LimitNOFILE= of a unit, ulimit -n, or fewer workers");
+		    false, "workers use one shared socket, so connections are not balanced",
+		    "raise the limit (ulimit -n, or LimitNOFILE= in the unit), or run fewer workers");
 	} else if (needs) {
 		(void)add(d, PART_MACHINE, name, VERDICT_OK,
 		    "%s; the configuration needs about %" PRIu64, f->text, needs->descriptors);
@@ -275,14 +275,14 @@ judge_feature(struct doctor *d, enum feature_id id)
 		(void)add(d, PART_MACHINE, feature_name(id), VERDICT_OK, "%s", f->text);
 	else if (id == FEATURE_STEER_SWAP && f->value == 1)
 		(void)add(d, PART_MACHINE, feature_name(id), VERDICT_OK,
-		    "%s, but programs of eBPF can be replaced", f->text);
+		    "%s, but eBPF programs can be replaced", f->text);
 	else if (f->answer == FEATURE_NO)
 		advise(add(d, PART_MACHINE, feature_name(id), a->verdict, "%s", f->text),
 		    a->essential, a->cost, remedy);
 	else
 		/* What can't be found out is no proof that it is missing. */
 		advise(add(d, PART_MACHINE, feature_name(id), VERDICT_LIMITED,
-		           "could not be found out: %s", f->text),
+		           "could not be checked: %s", f->text),
 		    false, a->cost, remedy);
 }
 
@@ -290,12 +290,16 @@ static void
 judge_machine(struct doctor *d, const struct needs *needs)
 {
 	for (int id = 0; id < FEATURE_MAX; id++) {
+		size_t at = d->len;
+
 		if (id == FEATURE_SOMAXCONN)
 			judge_somaxconn(d, needs);
 		else if (id == FEATURE_NOFILE)
 			judge_nofile(d, needs);
 		else
 			judge_feature(d, (enum feature_id)id);
+		if (d->len > at)
+			d->items[at].is_minor = is_minor((enum feature_id)id);
 	}
 }
 
@@ -347,15 +351,15 @@ judge_space(struct doctor *d, const char *name, const char *path, bool full_only
 	left = (uint64_t)fs.f_bavail * fs.f_frsize;
 	if (left < SPACE_LOW)
 		advise(add(d, PART_CONFIGURATION, name, VERDICT_MISSING,
-		           "%s: the disk is full, %" PRIu64 " KiB are left", path, left / 1024),
-		    essential, cost, "remove files there, or use another disk");
+		           "%s: the disk is full, with %" PRIu64 " KiB free", path, left / 1024),
+		    essential, cost, "delete some files, or use another disk");
 	else if (fs.f_files > 0 && fs.f_favail == 0)
 		advise(add(d, PART_CONFIGURATION, name, VERDICT_MISSING,
-		           "%s: the disk takes no further file (df -i)", path),
-		    essential, cost, "remove files there, or use another disk");
+		           "%s: the disk is out of inodes (df -i)", path),
+		    essential, cost, "delete some files, or use another disk");
 	else if (!full_only)
-		(void)add(d, PART_CONFIGURATION, name, VERDICT_OK, "%s: %" PRIu64 " MiB are left",
-		    path, left / 1024 / 1024);
+		(void)add(d, PART_CONFIGURATION, name, VERDICT_OK, "%s: %" PRIu64 " MiB free", path,
+		    left / 1024 / 1024);
 }
 
 static void
@@ -366,7 +370,7 @@ look_at_space(struct doctor *d)
 	judge_space(d, "run-directory", d->cli->places.len > 0 ? d->cli->places.at[0] : NULL, false,
 	    true, "no master can be started");
 	judge_space(d, "state-directory", state, false, false,
-	    "lines of logs are lost, and `brood start` cannot save an instance");
+	    "log lines are dropped, and `brood start` cannot save an instance");
 	mem_free(state);
 }
 
@@ -382,8 +386,8 @@ look_at_logs(struct doctor *d, const char *text)
 
 		if (word_begins(text, key) && text[strlen(key)] == '/') {
 			str_add_n(&path, text + strlen(key), len - strlen(key));
-			judge_space(
-			    d, "log", str_text(&path), true, false, "lines of this log are lost");
+			judge_space(d, "log", str_text(&path), true, false,
+			    "lines for this log are dropped");
 		}
 		str_free(&path);
 		text += len;
@@ -399,9 +403,9 @@ add_bad_config(struct doctor *d, const char *path, const char *said)
 	struct finding *f = add(d, PART_CONFIGURATION, "config", VERDICT_MISSING, "%.*s",
 	    (int)strcspn(said, "\n"), said);
 
-	advise(f, true, "broodd does not start with it", "");
+	advise(f, true, "brood refuses to start with this file", "");
 	if (f)
-		str_addf(&f->remedy, "brood check -c %s lists all that is wrong", path);
+		str_addf(&f->remedy, "brood check -c %s lists every error", path);
 }
 
 /* True: ret holds what the configuration at hand needs. */
@@ -443,7 +447,7 @@ look_for_broodd(struct doctor *d)
 		advise(add(d, PART_CONFIGURATION, "broodd", VERDICT_MISSING, "%s: %s",
 		           path ? path : "broodd", strerror(errno)),
 		    true, "no master can be started from here",
-		    "install brood, or let BROOD_BROODD name the program");
+		    "install brood, or set BROOD_BROODD to the path of broodd");
 	free(path);
 }
 
@@ -467,9 +471,10 @@ look_at_listener(struct doctor *d, const json_t *app, const json_t *listener)
 		    "balance = %s, but %s is one shared socket", balance,
 		    text_of(listener, "address"));
 		advise(f, false,
-		    "whoever is fastest takes most connections, and no worker can be addressed",
-		    "see steer-swap and nofile above, and the log: the master may have had less "
-		    "than this shell; a socket of a service manager stays one");
+		    "the fastest worker takes most connections, and workers cannot be probed "
+		    "individually",
+		    "check the master's log, since it may have lower limits or fewer privileges "
+		    "than this shell; a socket from systemd is always shared");
 	}
 }
 
@@ -494,10 +499,10 @@ look_at_queues(struct doctor *d, const json_t *app)
 	if (limit == 0 || most <= limit / 2)
 		return;
 	advise(add(d, PART_MASTER, text_of(app, "name"), VERDICT_LIMITED,
-	           "%lld connections waited at slot %lld at a time, and %lld may", (long long)most,
-	           (long long)at, (long long)limit),
-	    false, "beyond that number new ones are dropped, and clients try again after a second",
-	    "more workers, workers that block less, or a higher net.core.somaxconn and backlog");
+	           "up to %lld connections were queued at slot %lld, and the limit is %lld",
+	           (long long)most, (long long)at, (long long)limit),
+	    false, "above the limit, new connections are dropped and clients retry after a second",
+	    "add workers, make them block less, or raise net.core.somaxconn and backlog");
 }
 
 /* Says so if workers share their sockets with neighbours. */
@@ -514,7 +519,7 @@ look_at_pairs(struct doctor *d, const json_t *app)
 	}
 	if (share)
 		(void)add(d, PART_MASTER, text_of(app, "name"), VERDICT_OK,
-		    "neighbouring workers share a socket: while one is blocked, another takes what waits");
+		    "neighboring workers share a socket, so one accepts while the other is blocked");
 }
 
 static void
@@ -531,15 +536,16 @@ look_at_app(struct doctor *d, const json_t *app)
 	look_at_pairs(d, app);
 	if (overview_app_holds_off(app))
 		advise(add(d, PART_MASTER, text_of(app, "name"), VERDICT_LIMITED,
-		           "no worker serves, and new clients are held off"),
-		    false, "they try again, and get in when a worker is ready",
-		    "brood why tells why none is");
+		           "no worker is ready, and new clients are held off"),
+		    false, "clients keep retrying until a worker is ready",
+		    "run `brood why` to see the cause");
 }
 
 static void
 look_at_memory(struct doctor *d, const json_t *status)
 {
 	const char *name = text_of(status, "name");
+	size_t at = d->len;
 
 	if (json_is_true(json_object_get(status, "limits_memory")))
 		(void)add(d, PART_MASTER, "memory", VERDICT_OK,
@@ -548,10 +554,12 @@ look_at_memory(struct doctor *d, const json_t *status)
 		advise(add(d, PART_MASTER, "memory", VERDICT_MISSING,
 		           "%s: the master enforces max_memory_hard, not the kernel", name),
 		    false,
-		    "a worker that grows fast passes the limit for some seconds, and nothing says so "
-		    "if the kernel kills a process that a worker has started",
-		    "Delegate=yes and DelegateSubgroup=master in a unit of systemd 254 or later; see "
-		    "broodd(8)");
+		    "a fast-growing worker can exceed the limit for a few seconds, and OOM kills "
+		    "of its child processes go unreported",
+		    "set Delegate=yes and DelegateSubgroup=master in the unit (systemd 254 or "
+		    "later); see broodd(8)");
+	if (d->len > at)
+		d->items[at].is_minor = true;
 }
 
 static void
@@ -566,8 +574,8 @@ look_at_status(struct doctor *d, const json_t *status)
 	    strcmp(version, PACKAGE_VERSION) == 0 ? VERDICT_OK : VERDICT_LIMITED,
 	    "pid %lld, brood %s", (long long)number_of(status, "pid"), version);
 	advise(f, false,
-	    "this brood is " PACKAGE_VERSION ": one of both is of another installation",
-	    "start the master again, when it may be");
+	    "this brood is " PACKAGE_VERSION ", so the master is from another installation",
+	    "run `brood upgrade`");
 	look_at_memory(d, status);
 	json_array_foreach(json_object_get(status, "apps"), i, app)
 	{
@@ -607,29 +615,11 @@ look_at_masters(struct doctor *d)
 
 /* --- telling ------------------------------------------------------------------------------- */
 
-/* label and text, broken between words, below the texts of what was found. */
 static void
-print_wrapped(const struct term *t, const char *label, const char *text)
+print_advice(const struct term *t, const char *label, const struct str *text)
 {
-	size_t indent = 9 + NAME_COLUMNS + 1, width = t->live ? t->width : 100, column, word;
-
-	if (width > 100)
-		width = 100;
-	if (width < indent + 30)
-		width = indent + 30;
-	printf("%*s%s%s", (int)indent, "", term_on(t->color, TINT_DIM), label);
-	column = indent + strlen(label);
-	for (; *text; text += word + strspn(text + word, " ")) {
-		word = strcspn(text, " ");
-		if (column + 1 + word > width && column > indent + 2) {
-			printf("\n%*s", (int)indent + 1, "");
-			column = indent + 1;
-		}
-		(void)putchar(' ');
-		term_put_n(stdout, text, word);
-		column += word + 1;
-	}
-	printf("%s\n", term_off(t->color));
+	if (text->len > 0)
+		(void)term_printf(t, "          ", "  %-7s %s", label, str_text(text));
 }
 
 /* Returns true if one of the len findings before f has the same advice. */
@@ -644,25 +634,24 @@ is_advised(const struct finding *items, size_t len, const struct finding *f)
 	return false;
 }
 
-/* advised: the advice stands above. */
+/* advised: the same advice was printed above. */
 static void
 print_finding(const struct term *t, const struct finding *f, bool advised)
 {
 	const char *verdict = verdicts[f->verdict];
+	struct str line = {0};
 
-	printf(
-	    "%s%-8s%s ", term_on(t->color, term_state_tint(verdict)), verdict, term_off(t->color));
-	term_put(stdout, f->name);
-	printf(
-	    "%*s ", (int)(strlen(f->name) < NAME_COLUMNS ? NAME_COLUMNS - strlen(f->name) : 0), "");
-	term_put(stdout, str_text(&f->found));
-	printf("%s\n", f->essential ? " (essential)" : "");
+	term_add(&line, t->color, term_state_tint(verdict), verdict);
+	str_addf(&line, "%*s", (int)(strlen("limited   ") - strlen(verdict)), "");
+	term_add(&line, t->color, TINT_BOLD, f->name);
+	str_add(&line, ": ");
+	term_add(&line, false, TINT_NONE, str_text(&f->found));
+	str_add(&line, f->essential ? " (essential)" : "");
+	(void)term_print_line(t, &line, "          ");
 	if (advised)
 		return;
-	if (f->cost.len > 0)
-		print_wrapped(t, "costs:", str_text(&f->cost));
-	if (f->remedy.len > 0)
-		print_wrapped(t, "remedy:", str_text(&f->remedy));
+	print_advice(t, "effect:", &f->cost);
+	print_advice(t, "fix:", &f->remedy);
 }
 
 struct tally {
@@ -681,33 +670,42 @@ count(const struct doctor *d)
 	return t;
 }
 
-static bool
-has_part(const struct doctor *d, enum part part)
+/* Returns how many findings of a part were printed. */
+static unsigned
+print_part(const struct doctor *d, enum part part)
 {
-	for (size_t i = 0; i < d->len; i++)
-		if (d->items[i].part == part)
-			return true;
-	return false;
+	unsigned shown = 0;
+
+	for (size_t i = 0; i < d->len; i++) {
+		const struct finding *f = &d->items[i];
+
+		if (f->part != part ||
+		    (!d->cli->verbose && (f->verdict == VERDICT_OK || f->is_minor)))
+			continue;
+		print_finding(&d->cli->term, f, is_advised(d->items, i, f));
+		shown++;
+	}
+	return shown;
 }
 
 static void
 print_findings(const struct doctor *d, const struct tally *tally)
 {
 	const struct term *t = &d->cli->term;
+	unsigned shown = 0;
 	struct utsname u;
 
 	if (uname(&u) == 0)
-		printf("%s %s %s, %u CPU%s to use, as uid %u sees it in this shell\n", u.sysname,
+		(void)term_printf(t, "  ", "%s %s %s, %u CPU%s, checked as uid %u", u.sysname,
 		    u.release, u.machine, d->cpus, d->cpus == 1 ? "" : "s", (unsigned)geteuid());
-	for (int part = 0; part < PART_MAX; part++) {
-		printf("%s", has_part(d, (enum part)part) ? "\n" : "");
-		for (size_t i = 0; i < d->len; i++)
-			if (d->items[i].part == (enum part)part)
-				print_finding(
-				    t, &d->items[i], is_advised(d->items, i, &d->items[i]));
-	}
-	printf("\n%u ok, %u limited, %u missing; ", tally->of[VERDICT_OK],
-	    tally->of[VERDICT_LIMITED], tally->of[VERDICT_MISSING]);
+	for (int part = 0; part < PART_MAX; part++)
+		shown += print_part(d, (enum part)part);
+	if (d->cli->verbose)
+		printf("\n%u ok, %u limited, %u missing; ", tally->of[VERDICT_OK],
+		    tally->of[VERDICT_LIMITED], tally->of[VERDICT_MISSING]);
+	else
+		printf("\n%zu checks (--verbose lists them), %u finding%s; ", d->len, shown,
+		    shown == 1 ? "" : "s");
 	if (tally->essential)
 		printf("%s%u of them essential%s\n", term_on(t->color, TINT_BAD), tally->essential,
 		    term_off(t->color));

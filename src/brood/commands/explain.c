@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "brood/lastwords.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
@@ -21,57 +22,85 @@
 #define EVENTS_LINES \
 	500 /* of the latest events, to find why the master refused a worker its address */
 
+#define SLOTS_SHOWN  4 /* by `why` without --verbose */
+#define DEATH_PREFIX "  | "
+
 static void
 heading(const struct cli *cli, const char *text)
 {
 	printf("\n%s%s%s\n", term_on(cli->term.color, TINT_BOLD), text, term_off(cli->term.color));
 }
 
-/* One sentence for each state, with what is needed to read it. */
+static const char *
+state_of(const json_t *slot)
+{
+	const char *state = text_of(slot, "state");
+
+	if (strcmp(text_of(json_object_get(slot, "worker"), "state"), "stalled") == 0)
+		return "stalled";
+	if (json_is_true(json_object_get(slot, "drained")) && strcmp(state, "resting") == 0)
+		return "drained";
+	return state;
+}
+
+static bool
+is_serving(const json_t *slot)
+{
+	return strcmp(state_of(slot), "serving") == 0 || strcmp(state_of(slot), "parked") == 0;
+}
+
 static void
-print_state(const struct cli *cli, const char *app, const json_t *slot)
+add_state_phrase(struct str *out, bool color, const char *state)
+{
+	bool is_past = strcmp(state, "failed") == 0 || strcmp(state, "exited") == 0;
+	const char *label = strcmp(state, "backoff") == 0   ? "waiting to restart"
+	                    : strcmp(state, "resting") == 0 ? "not running"
+	                                                    : state;
+
+	str_add(out, is_past ? " has " : " is ");
+	term_add(out, color, term_state_tint(state), label);
+}
+
+/* Prints "web.0 is serving (for 12s, pid 812, generation 7, 1 restart)". Returns the number of rows. */
+static size_t
+print_state(const struct cli *cli, const char *app, const json_t *slot, bool with_reason)
 {
 	const struct term *t = &cli->term;
-	const char *state = text_of(slot, "state"), *reason = text_of(slot, "reason");
 	const json_t *worker = json_object_get(slot, "worker");
-	json_int_t restarts = number_of(slot, "restarts");
-	bool stalled = strcmp(text_of(worker, "state"), "stalled") == 0;
+	json_int_t restarts = number_of(slot, "restarts"), stalls = number_of(slot, "stalls");
+	bool stalled = strcmp(state_of(slot), "stalled") == 0;
+	const char *reason = text_of(stalled ? worker : slot, "reason");
+	struct str line = {0}, text = {0};
 	char buf[32];
 
-	if (stalled) {
-		state = "stalled";
-		reason = text_of(worker, "reason");
-	} else if (json_is_true(json_object_get(slot, "drained")) &&
-	           strcmp(state, "resting") == 0) {
-		state = "drained";
-	}
-	printf("%s", term_on(t->color, TINT_BOLD));
-	term_put(stdout, app);
-	printf(".%lld%s is %s", (long long)number_of(slot, "slot"), term_off(t->color),
-	    term_on(t->color, term_state_tint(state)));
-	term_put(stdout, state);
-	printf("%s", term_off(t->color));
-	/* How long the slot has served says nothing of that. */
+	str_addf(&text, "%s.%lld", app, (long long)number_of(slot, "slot"));
+	term_add(&line, t->color, TINT_BOLD, str_text(&text));
+	add_state_phrase(&line, t->color, state_of(slot));
+	str_reset(&text);
+	/* For a stalled worker, since_ms is how long the slot has been serving. */
 	if (!stalled)
-		printf(" for %s", age_text(number_of(slot, "since_ms"), buf));
-	if (json_is_object(worker) && number_of(worker, "pid") > 0)
-		printf(", pid %lld of generation %lld", (long long)number_of(worker, "pid"),
+		str_addf(&text, ", for %s", age_text(number_of(slot, "since_ms"), buf));
+	if (number_of(worker, "pid") > 0)
+		str_addf(&text, ", pid %lld, generation %lld", (long long)number_of(worker, "pid"),
 		    (long long)number_of(worker, "generation"));
-	if (cli_has_other_number(slot, worker)) {
-		printf(", once a spare: it knows itself as ");
-		term_put(stdout, app);
-		printf(".%lld", (long long)number_of(worker, "number"));
-	}
+	if (cli_has_other_number(slot, worker))
+		str_addf(&text, ", a former spare that logs as %s.%lld", app,
+		    (long long)number_of(worker, "number"));
 	if (restarts > 0)
-		printf(", after %lld restart%s", (long long)restarts, restarts == 1 ? "" : "s");
-	if (number_of(slot, "stalls") > 0)
-		printf(", stalled %lld time%s", (long long)number_of(slot, "stalls"),
-		    number_of(slot, "stalls") == 1 ? "" : "s");
-	if (*reason) {
-		printf(": ");
-		term_put(stdout, reason);
+		str_addf(&text, ", %lld restart%s", (long long)restarts, restarts == 1 ? "" : "s");
+	if (stalls > 0)
+		str_addf(&text, ", %lld stall%s", (long long)stalls, stalls == 1 ? "" : "s");
+	if (text.len > 0) {
+		str_add(&line, " (");
+		term_add(&line, false, TINT_NONE, str_text(&text) + strlen(", "));
+		str_add(&line, ")");
 	}
-	(void)putchar('\n');
+	if (with_reason && *reason) {
+		str_add(&line, ": ");
+		term_add(&line, false, TINT_NONE, reason);
+	}
+	str_free(&text);
+	return term_print_line(t, &line, "  ");
 }
 
 /* Returns true if the worker ended as it was told to, and the master did not have to force it. */
@@ -116,55 +145,66 @@ find_refusals(struct cli *cli, const char *app)
 	return refusals;
 }
 
+/* Appends "cause: probe (no answer within 2s)". */
 static void
-print_refusal(const json_t *refusals, const json_t *o)
+add_cause(struct str *out, const struct cli *cli, const json_t *o)
 {
-	char pid[24];
-	const char *text;
+	static const char *const obvious[] = {"exit", "signal", "none", NULL};
+	const char *cause = text_of(o, "cause");
+	const char *reason = text_of(o, *text_of(o, "reason") ? "reason" : "text");
+	enum tint tint = is_intended(o) ? TINT_NONE : TINT_BAD;
+	bool is_named = !word_is(cause, obvious);
+	char memory[32];
 
-	(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(o, "pid"));
-	text = text_of(refusals, pid);
-	if (*text) {
-		printf("    the master refused its address: ");
-		term_put(stdout, text);
-		(void)putchar('\n');
+	str_add(out, "  cause: ");
+	if (is_named) {
+		term_add(out, false, TINT_NONE, cause);
+		str_add(out, " (");
 	}
+	term_add(out, cli->term.color, tint, reason);
+	str_add(out, is_named ? ")" : "");
+	if (!cli->verbose)
+		return;
+	units_format_size(
+	    (uint64_t)number_of(o, "max_rss_bytes") >> 20 << 20, memory, sizeof(memory));
+	str_addf(out, "%s; used %.1f s of CPU and %s of memory",
+	    is_intended(o) ? ", as intended" : "",
+	    (double)(number_of(o, "user_ms") + number_of(o, "system_ms")) / 1000, memory);
 }
 
-/* "12s ago (02:29:00) pid 812 of generation 7: SIGKILL, 3m12s after it was started, ready" */
+/* Prints how a worker ended. rows_used: what other output needs of the screen, so that the last words
+ * are shortened to fit; 0: print them in full. */
 static void
-print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o)
+print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o, size_t rows_used)
 {
 	const struct term *t = &cli->term;
 	bool expected = json_is_true(json_object_get(o, "expected"));
-	const char *reason = text_of(o, "reason"), *words = text_of(o, "last_words");
-	char ago[48], clock[32], buf[32], mem[32];
+	bool shortens = t->live && rows_used > 0;
+	char ago[48], clock[32], buf[32], pid[24];
+	struct str line = {0};
 
 	when_format_ago(text_of(o, "time"), ago, sizeof(ago));
 	when_format(text_of(o, "time"), clock, sizeof(clock));
-	printf("  %s (%s) pid %lld of generation %lld: %s", ago, clock,
-	    (long long)number_of(o, "pid"), (long long)number_of(o, "generation"),
-	    term_on(t->color, expected ? TINT_NONE : TINT_BAD));
-	term_put(stdout, text_of(o, "text"));
-	printf("%s, after %s, %s\n", term_off(t->color), age_text(number_of(o, "uptime_ms"), buf),
-	    json_is_true(json_object_get(o, "was_ready")) ? "it had been ready"
-	                                                  : "before it was ready");
-	printf("    cause: ");
-	term_put(stdout, text_of(o, "cause"));
-	if (*reason) {
-		printf(" (");
-		term_put(stdout, reason);
-		printf(")");
-	}
-	units_format_size((uint64_t)number_of(o, "max_rss_bytes") >> 20 << 20, mem, sizeof(mem));
-	printf("%s; used %.1f s of CPU and %s of memory\n", is_intended(o) ? ", as intended" : "",
-	    (double)(number_of(o, "user_ms") + number_of(o, "system_ms")) / 1000, mem);
-	print_refusal(refusals, o);
-	if (*words) {
-		printf("    last words:\n");
-		term_put_lines(stdout, "      | ", words);
-	} else if (!expected)
-		printf("    it wrote nothing to its standard error\n");
+	(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(o, "pid"));
+	rows_used += term_printf(t, "  ", "%s.%lld %s %s (%s), %s after starting%s",
+	    text_of(o, "app"), (long long)number_of(o, "slot"), expected ? "exited" : "crashed",
+	    ago, clock, age_text(number_of(o, "uptime_ms"), buf),
+	    json_is_true(json_object_get(o, "was_ready")) || expected ? "" : ", never ready");
+	if (cli->verbose)
+		printf("  pid %s, generation %lld\n", pid, (long long)number_of(o, "generation"));
+	add_cause(&line, cli, o);
+	rows_used += term_print_line(t, &line, "    ");
+	if (*text_of(refusals, pid))
+		rows_used +=
+		    term_printf(t, "    ", "  the master refused its address: %s", text_of(refusals, pid));
+	if (!*text_of(o, "last_words") && !expected)
+		printf("  it wrote nothing to its standard error\n");
+	lastwords_add(&line, text_of(o, "last_words"), DEATH_PREFIX, t->live ? t->width : 0,
+	    !shortens               ? 0
+	    : t->height > rows_used ? t->height - (unsigned)rows_used
+	                            : 1);
+	(void)fputs(str_text(&line), stdout);
+	str_free(&line);
 }
 
 static void
@@ -179,105 +219,101 @@ print_obituaries(
 	heading(cli, title);
 	json_array_foreach(list, i, o)
 	{
-		print_obituary(cli, refusals, o);
+		print_obituary(cli, refusals, o, 0);
 	}
 }
 
-/* Prints what comes next for a job, or for a slot that waits for something else than its worker. Returns false if
- * neither is so. */
+/* Appends what happens next to a job, or to a slot that is waiting for something other than its worker.
+ * Returns false if the slot is neither. */
 static bool
-print_waits(const json_t *why, const char *state)
+add_wait(struct str *out, const json_t *why, const char *state)
 {
 	const char *app = text_of(why, "app"), *first = text_of(why, "waits_for");
-	bool is_resting = strcmp(state, "resting") == 0, runs = strcmp(state, "serving") == 0;
+	bool is_resting = strcmp(state, "resting") == 0, has_run = *text_of(why, "next_run");
 	char next[32];
 
-	if (runs && *text_of(why, "next_run")) {
-		when_format(text_of(why, "next_run"), next, sizeof(next));
-		printf("  It runs to its end. The next time of its schedule is %s.\n", next);
-		return true;
-	}
-	if (!is_resting && strcmp(state, "exited") != 0 && strcmp(state, "failed") != 0)
+	when_format(text_of(why, has_run ? "next_run" : "next_restart"), next, sizeof(next));
+	if (has_run && strcmp(state, "serving") == 0)
+		str_addf(out, "The job is running. Its next scheduled run is at %s.", next);
+	else if (!is_resting && strcmp(state, "exited") != 0 && strcmp(state, "failed") != 0)
 		return false;
-	if (is_resting && json_is_true(json_object_get(why, "releasing"))) {
-		printf("  Its first worker starts when the command of `release` has ended.\n");
-	} else if (is_resting && *first) {
-		printf("  Its first worker starts when %s is ready or done, as `after` says.\n",
-		    first);
-	} else if (*text_of(why, "next_run")) {
-		when_format(text_of(why, "next_run"), next, sizeof(next));
-		printf("  It runs next at %s. `brood run-now %s` runs it at once.\n", next, app);
-	} else if (!is_resting && *text_of(why, "next_restart")) {
-		when_format(text_of(why, "next_restart"), next, sizeof(next));
-		printf(
-		    "  Its next worker starts at %s, as `restart_at` says. `brood restart %s` starts "
-		    "it at once.\n",
-		    next, app);
-	} else {
+	else if (is_resting && json_is_true(json_object_get(why, "releasing")))
+		str_add(out, "It starts when its `release` command has finished.");
+	else if (is_resting && *first)
+		str_addf(out, "It starts when %s is ready or done (see `after`).", first);
+	else if (has_run)
+		str_addf(out, "It runs next at %s. `brood run-now %s` runs it now.", next, app);
+	else if (!is_resting && *text_of(why, "next_restart"))
+		str_addf(out,
+		    "It starts again at %s (`restart_at`). `brood restart %s` starts it now.", next,
+		    app);
+	else
 		return false;
-	}
 	return true;
 }
 
 static void
-print_next(const struct cli *cli, const json_t *why, const json_t *slot)
+add_start_outlook(struct str *out, const json_t *slot)
+{
+	char left[32];
+
+	(void)age_text(number_of(slot, "next_ms"), left);
+	if (!json_is_integer(json_object_get(slot, "next_ms")))
+		str_add(out, "brood is waiting for the worker to become ready.");
+	else if (number_of(json_object_get(slot, "worker"), "pid") == 0)
+		str_addf(out, "brood will try to start the worker again in %s.", left);
+	else if (json_is_true(json_object_get(slot, "ready_then")))
+		str_addf(out,
+		    "The worker counts as ready once it listens, or in %s if it is still running.",
+		    left);
+	else
+		str_addf(out, "The worker has %s left to become ready.", left);
+}
+
+/* Appends, escaped, what happens next to a slot and what the user can do. */
+static void
+add_outlook(struct str *out, const json_t *why, const json_t *slot)
 {
 	const char *state = text_of(slot, "state"), *app = text_of(why, "app");
-	const json_t *next = json_object_get(slot, "next_ms"),
-	             *worker = json_object_get(slot, "worker");
-	char buf[32] = "";
+	const json_t *next = json_object_get(slot, "next");
+	bool is_drained = json_is_true(json_object_get(slot, "drained"));
+	long long number = number_of(slot, "slot");
+	struct str s = {0};
+	char buf[32];
 
-	if (json_is_integer(next))
-		age_text(json_integer_value(next), buf);
-	heading(cli, "What comes next");
-	if (!json_is_true(json_object_get(slot, "drained")) && print_waits(why, state))
-		return;
-	if (strcmp(state, "backoff") == 0)
-		printf("  A new worker is started in %s.\n", *buf ? buf : "a moment");
+	if (!is_drained && add_wait(&s, why, state))
+		;
+	else if (strcmp(state, "backoff") == 0)
+		str_addf(
+		    &s, "A new worker starts in %s.", age_text(number_of(slot, "next_ms"), buf));
 	else if (strcmp(state, "failed") == 0)
-		printf(
-		    "  Nothing by itself: the master has given up, for the reason in the first line.\n"
-		    "  After the cause is removed, `brood reload %s` tries again.\n",
-		    app);
+		str_addf(
+		    &s, "The master has given up. Fix the cause, then run `brood reload %s`.", app);
 	else if (strcmp(state, "exited") == 0)
-		printf("  Nothing by itself: its worker ended and `restart` wants no other.\n"
-		       "  `brood restart %s` starts it again.\n",
+		str_addf(&s,
+		    "The `restart` setting leaves it stopped. `brood restart %s` starts it again.",
 		    app);
-	else if (json_is_true(json_object_get(slot, "drained")))
-		printf("  Nothing by itself: an operator drained it. `brood resume %s.%lld` ends "
-		       "that.\n",
-		    app, (long long)number_of(slot, "slot"));
+	else if (is_drained)
+		str_addf(&s, "It stays out of service until you run `brood resume %s.%lld`.", app,
+		    number);
 	else if (strcmp(state, "resting") == 0)
-		printf("  Nothing by itself: it wants no worker. `brood start %s` or `brood scale "
-		       "%s N`\n"
-		       "  wakes it.\n",
-		    app, app);
-	else if (strcmp(state, "starting") == 0 && *buf && number_of(worker, "pid") == 0)
-		printf("  The master tries to start its worker again in %s.\n", buf);
-	else if (strcmp(state, "starting") == 0 && *buf &&
-	         json_is_true(json_object_get(slot, "ready_then")))
-		printf(
-		    "  Its worker counts as ready when it listens, or in %s if it is still alive.\n",
-		    buf);
-	else if (strcmp(state, "starting") == 0 && *buf)
-		printf("  Its worker has %s left to become ready; then it is taken for failed.\n",
-		    buf);
+		str_addf(&s,
+		    "It stays stopped until you run `brood start %s` or `brood scale %s N`.", app,
+		    app);
 	else if (strcmp(state, "starting") == 0)
-		printf("  Its worker is expected to become ready.\n");
+		add_start_outlook(&s, slot);
 	else if (strcmp(state, "parked") == 0)
-		printf("  It takes the place of the next worker that dies.\n");
-	else if (json_is_object(json_object_get(slot, "next")))
-		printf("  Pid %lld of generation %lld is to take over when it is ready.\n",
-		    (long long)number_of(json_object_get(slot, "next"), "pid"),
-		    (long long)number_of(json_object_get(slot, "next"), "generation"));
-	else if (strcmp(text_of(worker, "state"), "stalled") == 0)
-		printf(
-		    "  New connections go round it until it takes one, or answers, again.\n"
-		    "  `brood kill %s.%lld KILL` has it replaced now; the key watchdog does so by itself.\n",
-		    app, (long long)number_of(slot, "slot"));
-	else
-		printf("  Nothing: it serves. If pid %lld dies, a new worker replaces it.\n",
-		    (long long)number_of(worker, "pid"));
+		str_add(&s, "It will replace the next worker that dies.");
+	else if (json_is_object(next))
+		str_addf(&s, "Pid %lld (generation %lld) takes over once it is ready.",
+		    (long long)number_of(next, "pid"), (long long)number_of(next, "generation"));
+	else if (strcmp(state_of(slot), "stalled") == 0)
+		str_addf(&s,
+		    "It gets no new connections until it responds again. `brood kill %s.%lld KILL` "
+		    "replaces it now; set `watchdog` to automate that.",
+		    app, number);
+	term_add(out, false, TINT_NONE, str_text(&s));
+	str_free(&s);
 }
 
 static void
@@ -286,6 +322,7 @@ print_history(const struct cli *cli, const json_t *history)
 	static const struct column columns[] = {{"  WHEN", true, false}, {"PID", true, false},
 	    {"GEN", true, false}, {"WHAT", false, false}, {"FROM", false, false},
 	    {"TO", false, false}, {"CAUSE", false, false}, {"REASON", false, true}};
+	static const char *const spare[] = {"FROM", "GEN", "CAUSE", NULL};
 	struct table *tb;
 	const json_t *h;
 	size_t i;
@@ -295,6 +332,7 @@ print_history(const struct cli *cli, const json_t *history)
 		return;
 	heading(cli, "History");
 	tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(columns[0]));
+	table_set_spare(tb, spare);
 	json_array_foreach(history, i, h)
 	{
 		const char *cause = text_of(h, "cause");
@@ -314,9 +352,14 @@ print_history(const struct cli *cli, const json_t *history)
 static void
 explain_slot(const struct cli *cli, const json_t *refusals, const json_t *why, const json_t *slot)
 {
-	print_state(cli, text_of(why, "app"), slot);
-	print_obituaries(cli, refusals, json_object_get(slot, "obituaries"), "What happened");
-	print_next(cli, why, slot);
+	struct str outlook = {0};
+
+	(void)print_state(cli, text_of(why, "app"), slot, true);
+	add_outlook(&outlook, why, slot);
+	if (outlook.len > 0)
+		(void)term_print_line(&cli->term, &outlook, "");
+	str_free(&outlook);
+	print_obituaries(cli, refusals, json_object_get(slot, "obituaries"), "Recent exits");
 	print_history(cli, json_object_get(slot, "history"));
 }
 
@@ -334,38 +377,119 @@ has_death(const json_t *slot)
 	return false;
 }
 
-/* Of a whole app the slots with a story are told in full, the others in a line. */
+/* Prints everything about the slots that have had trouble, and one line for each of the others. */
+static void
+print_why_in_full(const struct cli *cli, const json_t *refusals, const json_t *why)
+{
+	const json_t *slots = json_object_get(why, "slots"), *slot;
+	bool is_spaced = false;
+	size_t i;
+
+	json_array_foreach(slots, i, slot)
+	{
+		bool in_full = json_array_size(slots) == 1 || !is_serving(slot) || has_death(slot);
+
+		printf("%s", is_spaced || (in_full && i > 0) ? "\n" : "");
+		if (in_full)
+			explain_slot(cli, refusals, why, slot);
+		else
+			(void)print_state(cli, text_of(why, "app"), slot, true);
+		is_spaced = in_full;
+	}
+}
+
+/* Returns the exit that the user most likely wants explained, or NULL: the latest one that was not
+ * routine, or else the one that left the first slot empty. */
+static const json_t *
+find_main_exit(const json_t *slots)
+{
+	static const char *const routine[] = {
+	    "exit", "reload", "rollout_failed", "schedule", "scale", "operator", "shutdown", NULL};
+	const json_t *slot, *o, *found = NULL;
+	size_t i, k;
+
+	json_array_foreach(slots, i, slot)
+	{
+		json_array_foreach(json_object_get(slot, "obituaries"), k, o)
+		{
+			if ((!is_intended(o) || !word_is(text_of(o, "cause"), routine)) &&
+			    strcmp(text_of(o, "time"), text_of(found, "time")) > 0)
+				found = o;
+		}
+	}
+	slot = json_array_get(slots, 0);
+	return found || is_serving(slot) ? found
+	                                 : json_array_get(json_object_get(slot, "obituaries"), 0);
+}
+
+/* Prints the first few slots; the master lists those in trouble first. Returns the number of rows. */
+static size_t
+print_states(const struct cli *cli, const json_t *why)
+{
+	const json_t *slots = json_object_get(why, "slots"), *slot;
+	size_t all = json_array_size(slots) + (size_t)number_of(why, "omitted"), rows = 0, i;
+	size_t shown = all > SLOTS_SHOWN ? SLOTS_SHOWN - 1 : all;
+
+	json_array_foreach(slots, i, slot)
+	{
+		/* Slots that fail together would repeat one long reason. */
+		bool with_reason =
+		    !is_serving(slot) &&
+		    (i == 0 || strcmp(state_of(slot), "stalled") == 0 ||
+		        strcmp(state_of(slot), state_of(json_array_get(slots, i - 1))) != 0);
+
+		if (i < shown)
+			rows += print_state(cli, text_of(why, "app"), slot, with_reason);
+	}
+	if (all > shown)
+		rows += term_printf(&cli->term, "", "... and %zu more slots", all - shown);
+	return rows;
+}
+
+/* Prints one screen: the state, the latest crash with its last words, and what happens next. */
+static void
+print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *why)
+{
+	const struct term *t = &cli->term;
+	const json_t *slots = json_object_get(why, "slots"), *o = find_main_exit(slots);
+	/* Two more rows are for the command line and the next prompt. */
+	size_t rows = print_states(cli, why) + 2;
+	struct str outlook = {0}, end = {0};
+
+	if (json_array_size(slots) > 0)
+		add_outlook(&outlook, why, json_array_get(slots, 0));
+	if (!o && outlook.len == 0)
+		str_add(&outlook, "No recent crashes.");
+	if (o && t->live)
+		str_addf(&outlook, "%sAdd --verbose for the full history.", outlook.len ? " " : "");
+	if (outlook.len > 0) {
+		str_add_char(&end, '\n');
+		rows += 1 + term_add_wrapped(&end, str_text(&outlook), t->live ? t->width : 0, "");
+	}
+	if (o) {
+		(void)putchar('\n');
+		print_obituary(cli, refusals, o, rows + 1);
+	}
+	(void)fputs(str_text(&end), stdout);
+	str_free(&outlook);
+	str_free(&end);
+}
+
 static void
 print_why(struct cli *cli, const json_t *why)
 {
-	const json_t *slots = json_object_get(why, "slots"), *slot;
-	const char *name = text_of(why, "app"), *app;
-	struct str safe = {0};
-	json_t *refusals = find_refusals(cli, name);
-	size_t i;
+	json_t *refusals = find_refusals(cli, text_of(why, "app"));
 
-	str_add_escaped(&safe, name, strlen(name));
-	app = str_text(&safe);
-	json_array_foreach(slots, i, slot)
-	{
-		const char *state = text_of(slot, "state");
-		bool serves =
-		    (strcmp(state, "serving") == 0 || strcmp(state, "parked") == 0) &&
-		    strcmp(text_of(json_object_get(slot, "worker"), "state"), "stalled") != 0;
-		if (json_array_size(slots) == 1 || !serves || has_death(slot)) {
-			if (i > 0)
-				(void)putchar('\n');
-			explain_slot(cli, refusals, why, slot);
-		} else
-			print_state(cli, app, slot);
-	}
+	if (cli->verbose)
+		print_why_in_full(cli, refusals, why);
+	else
+		print_why_briefly(cli, refusals, why);
 	json_decref(refusals);
-	str_free(&safe);
 }
 
 /* Prints when and how a worker of the slot last ended without being told to. */
 static void
-print_last_death(const json_t *slot)
+print_last_death(const struct term *t, const json_t *slot)
 {
 	const json_t *o;
 	char ago[48], clock[32];
@@ -377,9 +501,8 @@ print_last_death(const json_t *slot)
 			continue;
 		when_format_ago(text_of(o, "time"), ago, sizeof(ago));
 		when_format(text_of(o, "time"), clock, sizeof(clock));
-		printf("  last death %s (%s): ", ago, clock);
-		term_put(stdout, text_of(o, *text_of(o, "reason") ? "reason" : "text"));
-		(void)putchar('\n');
+		(void)term_printf(t, "    ", "  last crash %s (%s): %s", ago, clock,
+		    text_of(o, *text_of(o, "reason") ? "reason" : "text"));
 		return;
 	}
 }
@@ -396,8 +519,8 @@ sum_up(const struct cli *cli, const json_t *why, bool is_well)
 	{
 		if (!has_death(slot) && (is_well || strcmp(text_of(slot, "state"), "serving") == 0))
 			continue;
-		print_state(cli, text_of(why, "app"), slot);
-		print_last_death(slot);
+		(void)print_state(cli, text_of(why, "app"), slot, !is_serving(slot));
+		print_last_death(&cli->term, slot);
 		any = true;
 	}
 	return any;
@@ -426,7 +549,7 @@ sum_up_master(struct cli *cli, struct instance *in, struct str *quiet)
 		}
 		if (!sum_up(cli, why, overview_app_is_well(app))) {
 			str_add(quiet, quiet->len > 0 ? ", " : "");
-			str_add_escaped(quiet, name, strlen(name));
+			str_add(quiet, name);
 		}
 		json_decref(why);
 	}
@@ -458,7 +581,7 @@ explain_all(struct cli *cli, int *ret_code)
 		*ret_code = *ret_code ? *ret_code : code;
 	}
 	if (quiet.len > 0)
-		printf("nothing to explain: %s\n", str_text(&quiet));
+		(void)term_printf(&cli->term, "  ", "no problems: %s", str_text(&quiet));
 	if (apps > 1)
 		puts("`brood why APP` has the details");
 	str_free(&quiet);
@@ -541,18 +664,10 @@ cmd_why(struct cli *cli)
 }
 
 static void
-print_pair(const char *key, const json_t *value)
+print_pair(const struct cli *cli, const char *key, const char *value)
 {
-	char *text = json_is_string(value) ? strdup(json_string_value(value))
-	                                   : json_dumps(value, JSON_ENCODE_ANY | JSON_COMPACT);
-	struct str name = {0};
-
-	str_add_escaped(&name, key, strlen(key));
-	printf("  %-20s ", str_text(&name));
-	str_free(&name);
-	term_put(stdout, text ? text : "");
-	(void)putchar('\n');
-	free(text);
+	if (*value)
+		(void)term_printf(&cli->term, "                       ", "  %-20s %s", key, value);
 }
 
 static void
@@ -581,7 +696,7 @@ print_listeners(const struct cli *cli, const json_t *list)
 		if (json_object_get(l, "unused_as") != NULL)
 			table_addf(tb, "%s, unused", text_of(l, "shape"));
 		else if (json_is_true(json_object_get(l, "asked")))
-			table_addf(tb, "%s, asked for by workers", text_of(l, "shape"));
+			table_addf(tb, "%s, opened by the app", text_of(l, "shape"));
 		else
 			table_add(tb, text_of(l, "shape"));
 	}
@@ -599,7 +714,7 @@ add_place(struct table *tb, const json_t *slot, const char *mark)
 	table_add_row(tb);
 	cli_add_slot_number(tb, slot, w, mark);
 	table_add_number(tb, has, number_of(w, "pid"));
-	table_add_tinted(tb, term_state_tint(state), state);
+	table_add_tinted(tb, term_state_tint(state), term_state_label(state));
 	table_add_number(tb, has, number_of(w, "generation"));
 	table_add(tb, has ? age_text(number_of(w, "uptime_ms"), buf) : "");
 	table_addf(tb, "%lld", (long long)number_of(slot, "restarts"));
@@ -663,7 +778,7 @@ print_metrics(const struct cli *cli, const json_t *metrics)
 
 	if (json_array_size(metrics) == 0)
 		return;
-	heading(cli, "Metrics of the workers, summed");
+	heading(cli, "Metrics (sum of all workers)");
 	json_array_foreach(metrics, i, m)
 	{
 		const char *labels = text_of(m, "labels");
@@ -678,34 +793,119 @@ print_metrics(const struct cli *cli, const json_t *metrics)
 	}
 }
 
-static void
-print_description(const struct cli *cli, const json_t *app)
+/* Sends a request whose failure only leaves a gap in the description. Returns the result or NULL. */
+static json_t *
+ask_optional(struct cli *cli, const char *method, json_t *params)
 {
-	const struct term *t = &cli->term;
-	const char *key, *state = text_of(app, "state");
-	/* The list of the last deaths has crashes alone. An older master does not count them. */
-	const char *deaths = json_object_get(app, "crashes") ? "crashes" : "deaths";
-	json_t *value;
+	struct failure ignored = {0};
+	json_t *result = client_call(
+	    cli->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &ignored);
 
-	printf("%s", term_on(t->color, TINT_BOLD));
-	term_put(stdout, text_of(app, "name"));
-	printf("%s: %s", term_off(t->color), term_on(t->color, term_state_tint(state)));
-	term_put(stdout, state);
-	printf("%s, %lld/%lld ready, generation %lld, starts %lld, deaths %lld so far\n",
-	    term_off(t->color), (long long)number_of(app, "ready"),
-	    (long long)number_of(app, "workers"), (long long)number_of(app, "generation"),
-	    (long long)number_of(app, "starts"), (long long)number_of(app, deaths));
+	failure_done(&ignored);
+	return result;
+}
+
+static void
+print_log_file(struct cli *cli, const json_t *app)
+{
+	json_t *logs = ask_optional(
+	    cli, "logs", json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0));
+	const char *path = text_of(json_array_get(json_object_get(logs, "files"), 0), "path");
+	const char *log = text_of(json_object_get(app, "config"), "log");
+
+	if (*path)
+		print_pair(cli, "log file", path);
+	else
+		print_pair(cli, "log", strcmp(log, "inherit") == 0 ? "same as the master's" : log);
+	json_decref(logs);
+}
+
+/* Returns true if the section that starts at text sets key. */
+static bool
+section_has_key(const char *text, const char *key)
+{
+	size_t len = strlen(key);
+
+	while (text && (text = strchr(text, '\n')) && *++text != '[')
+		if (strncmp(text, key, len) == 0 && text[len] == ' ')
+			return true;
+	return false;
+}
+
+/* Prints the settings that are not defaults, or all with --verbose. */
+static void
+print_settings(struct cli *cli, const json_t *app)
+{
+	static const char *const shown[] = {"command", "directory", NULL};
+	json_t *changed = cli->verbose ? NULL : ask_optional(cli, "config", json_object()), *value;
+	const char *key, *section, *title = "Settings";
+	char header[80];
+
+	(void)snprintf(header, sizeof(header), "[app:%s]\n", text_of(app, "name"));
+	section = strstr(text_of(changed, "text"), header);
+	json_object_foreach(json_object_get(app, "config"), key, value)
+	{
+		if (!json_is_string(value) || word_is(key, shown) ||
+		    (!cli->verbose && !section_has_key(section, key)))
+			continue;
+		if (title)
+			heading(cli, title);
+		title = NULL;
+		print_pair(cli, key, json_string_value(value));
+	}
+	json_decref(changed);
+}
+
+/* Prints "3m ago (14:02:11): exit 1" for each of the first n exit records. */
+static void
+print_exits(const struct cli *cli, const char *label, const json_t *list, size_t n)
+{
+	for (size_t i = 0; i < n && i < json_array_size(list); i++) {
+		const json_t *o = json_array_get(list, i);
+		char ago[48], clock[32], age[32];
+		struct str text = {0};
+
+		when_format_ago(text_of(o, "time"), ago, sizeof(ago));
+		when_format(text_of(o, "time"), clock, sizeof(clock));
+		str_addf(&text, "%s (%s): %s, after %s", ago, clock, text_of(o, "text"),
+		    age_text(number_of(o, "uptime_ms"), age));
+		print_pair(cli, i == 0 ? label : "", str_text(&text));
+		str_free(&text);
+	}
+}
+
+static void
+print_description(struct cli *cli, const json_t *app)
+{
+	const json_t *config = json_object_get(app, "config"),
+	             *runs = json_object_get(app, "last_runs");
+	/* An older master does not count crashes separately. */
+	json_int_t crashes = number_of(app, json_object_get(app, "crashes") ? "crashes" : "deaths");
+	struct failure ignored = {0};
+	char counts[64];
+
+	cli_print_app_state(cli, app);
+	print_pair(cli, "command", text_of(config, "command"));
+	print_pair(cli, "directory", text_of(config, "directory"));
+	print_log_file(cli, app);
+	if (instance_get_status(&cli->instance, 0, &ignored) == 0 &&
+	    !json_is_true(json_object_get(cli->instance.status, "adhoc")))
+		print_pair(cli, "configuration", text_of(cli->instance.status, "config"));
+	failure_done(&ignored);
+	(void)snprintf(counts, sizeof(counts), "%lld started, %lld crashed",
+	    (long long)number_of(app, "starts"), (long long)crashes);
+	print_pair(cli, "workers so far", counts);
+	print_exits(cli, "last runs", runs, json_array_size(runs));
+	if (json_array_size(runs) == 0)
+		print_exits(cli, "last crash", json_object_get(app, "last_deaths"), 1);
+	print_settings(cli, app);
+	if (!cli->verbose)
+		return;
 	print_listeners(cli, json_object_get(app, "listeners"));
 	print_workers(cli, app);
 	print_ways(cli, json_object_get(app, "slots"));
-	if (json_object_size(json_object_get(app, "config")) > 0)
-		heading(cli, "Configuration");
-	json_object_foreach(json_object_get(app, "config"), key, value)
-	{
-		print_pair(key, value);
-	}
 	print_metrics(cli, json_object_get(app, "metrics"));
-	print_obituaries(cli, NULL, json_object_get(app, "last_deaths"), "Last deaths");
+	print_obituaries(cli, NULL, json_object_get(app, "last_deaths"), "Recent crashes");
 }
 
 int

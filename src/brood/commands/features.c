@@ -100,7 +100,7 @@ look_epoll_exclusive(struct feature *f)
 	struct epoll_event e = {.events = EPOLLIN | EPOLLEXCLUSIVE};
 
 	if (set < 0 || target < 0)
-		say(f, FEATURE_UNKNOWN, "no descriptor to try it with: %s", strerror(errno));
+		say(f, FEATURE_UNKNOWN, "cannot open a test descriptor: %s", strerror(errno));
 	else if (epoll_ctl(set, EPOLL_CTL_ADD, target, &e) < 0)
 		say_error(f, "EPOLLEXCLUSIVE", errno);
 	else if (epoll_ctl(set, EPOLL_CTL_MOD, target, &e) == 0)
@@ -119,7 +119,7 @@ look_reuseport_cbpf(struct feature *f)
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1, error;
 
 	if (fd < 0) {
-		say(f, FEATURE_UNKNOWN, "no socket to try it with: %s", strerror(errno));
+		say(f, FEATURE_UNKNOWN, "cannot open a test socket: %s", strerror(errno));
 		return;
 	}
 	error = setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &one, sizeof(one)) < 0 ? -errno : 0;
@@ -150,16 +150,15 @@ look_ebpf_steer(struct feature *f)
 	int fd = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0), one = 1, r;
 
 	if (fd < 0 || setsockopt(fd, SOL_SOCKET, SO_REUSEPORT, &one, sizeof(one)) < 0) {
-		say(f, FEATURE_UNKNOWN, "no socket to try it with: %s", strerror(errno));
+		say(f, FEATURE_UNKNOWN, "cannot open a test socket: %s", strerror(errno));
 		fd_close(&fd);
 		return;
 	}
 	r = ebpf_attach(fd, code, (unsigned)steer_compile(&spec, code));
 	if (r == 0)
-		say(f, FEATURE_YES, "new connections can go to the workers in turn");
+		say(f, FEATURE_YES, "connections can be distributed round-robin");
 	else if (r == -EPERM)
-		say(f, FEATURE_NO,
-		    "a program that sends connections to the workers in turn needs CAP_BPF");
+		say(f, FEATURE_NO, "round-robin balancing needs CAP_BPF");
 	else
 		say_error(f, "an eBPF program for new connections", -r);
 	fd_close(&fd);
@@ -193,8 +192,8 @@ look_tcp_migrate(struct feature *f)
 		    f->value != 0);
 	else if (error == 0 && f->value && !queue_can_migrate())
 		say(f, FEATURE_NO,
-		    "net.ipv4.tcp_migrate_req is 1, but SO_INCOMING_CPU, which says who "
-		    "gets a queue, is not heeded");
+		    "net.ipv4.tcp_migrate_req is 1, but the kernel ignores SO_INCOMING_CPU when it "
+		    "moves a queue");
 	else if (error == 0)
 		say(f, f->value ? FEATURE_YES : FEATURE_NO, "net.ipv4.tcp_migrate_req is %d",
 		    f->value != 0);
@@ -214,7 +213,7 @@ look_sysctl_writable(struct feature *f)
 	else if (st.f_flag & ST_RDONLY)
 		say(f, FEATURE_NO, "/proc/sys is mounted read-only");
 	else if (access("/proc/sys/net/ipv4/ip_local_port_range", W_OK) == 0)
-		say(f, FEATURE_YES, "we may write /proc/sys/net/ipv4");
+		say(f, FEATURE_YES, "/proc/sys/net/ipv4 is writable");
 	else
 		say_error(f, "/proc/sys/net/ipv4", errno);
 }
@@ -297,7 +296,7 @@ look_cpu_quota(struct feature *f)
 		say(f, FEATURE_YES, "a quota leaves %llu of %llu CPUs",
 		    (unsigned long long)f->value, (unsigned long long)f->most);
 	else
-		say(f, FEATURE_NO, "no quota below our %llu CPUs", (unsigned long long)f->most);
+		say(f, FEATURE_NO, "no quota; %llu CPUs available", (unsigned long long)f->most);
 }
 
 /* A pattern that begins with | names a program, which gets the core whatever the limit of its
@@ -353,18 +352,18 @@ look_pidfd_exit(struct feature *f)
 	if (pid == 0)
 		_exit(7);
 	if (pid < 0) {
-		say(f, FEATURE_UNKNOWN, "no child to try it with: %s", strerror(errno));
+		say(f, FEATURE_UNKNOWN, "cannot start a test process: %s", strerror(errno));
 		return;
 	}
 	fd = pidfd_open_process(pid);
 	while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
 		;
 	if (fd < 0)
-		say(f, FEATURE_NO, "no pidfd to ask");
+		say(f, FEATURE_NO, "pidfds are unavailable");
 	else if (WEXITSTATUS(pidfd_wait_status(fd, pid)) != 7)
-		say(f, FEATURE_NO, "PIDFD_GET_INFO does not tell the exit code");
+		say(f, FEATURE_NO, "PIDFD_GET_INFO does not report the exit code");
 	else
-		say(f, FEATURE_YES, "PIDFD_GET_INFO tells the exit code");
+		say(f, FEATURE_YES, "PIDFD_GET_INFO reports the exit code");
 	fd_close(&fd);
 }
 
@@ -376,7 +375,7 @@ look_pidfd_getfd(struct feature *f)
 	pid_t pid = pipe2(ends, O_CLOEXEC) < 0 ? -1 : fork();
 
 	if (pid < 0) {
-		say(f, FEATURE_UNKNOWN, "no child to try it with: %s", strerror(errno));
+		say(f, FEATURE_UNKNOWN, "cannot start a test process: %s", strerror(errno));
 		fd_close(&ends[0]);
 		fd_close(&ends[1]);
 		return;
@@ -394,7 +393,7 @@ look_pidfd_getfd(struct feature *f)
 		copy = (int)syscall(SYS_pidfd_getfd, pidfd, ends[0], 0);
 	error = pidfd < 0 ? -pidfd : errno;
 	if (pidfd < 0)
-		say_error(f, "no pidfd to ask", error);
+		say_error(f, "pidfds are unavailable", error);
 	else if (copy < 0)
 		say_error(f, "pidfd_getfd", error);
 	else
@@ -414,9 +413,9 @@ look_trap(struct feature *f)
 
 	trap_try(&s);
 	if (s.error == -EBUSY)
-		say(f, FEATURE_NO, "another program intercepts calls of this one already");
+		say(f, FEATURE_NO, "another program intercepts this shell's system calls");
 	else if (s.error < 0 && strcmp(s.step, "fork") == 0)
-		say(f, FEATURE_UNKNOWN, "no child to try it with: %s", strerror(-s.error));
+		say(f, FEATURE_UNKNOWN, "cannot start a test process: %s", strerror(-s.error));
 	else if (s.error < 0)
 		say_error(f, s.step, -s.error);
 	else if (s.copy_error < 0)
@@ -435,7 +434,7 @@ look_peer_pidfd(struct feature *f)
 	socklen_t len = sizeof(pidfd);
 
 	if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) < 0) {
-		say(f, FEATURE_UNKNOWN, "no socket to try it with: %s", strerror(errno));
+		say(f, FEATURE_UNKNOWN, "cannot open a test socket: %s", strerror(errno));
 		return;
 	}
 	if (getsockopt(pair[0], SOL_SOCKET, SO_PEERPIDFD, &pidfd, &len) < 0)
@@ -487,7 +486,7 @@ make_cgroup(struct feature *f, char *path, size_t size)
 	char own[PATH_MAX], what[128];
 
 	if (find_cgroup(own, sizeof(own)) < 0) {
-		say(f, FEATURE_NO, "no cgroup of version 2 is mounted for us");
+		say(f, FEATURE_NO, "cgroup v2 is not mounted");
 		return false;
 	}
 	if ((size_t)snprintf(path, size, "%s/brood-doctor-%d", own, (int)getpid()) >= size) {
@@ -536,11 +535,11 @@ look_cgroup_spawn(struct feature *f)
 	if (pid == 0)
 		_exit(0);
 	if (pid < 0) {
-		say_error(f, "clone3 into a cgroup of ours", errno);
+		say_error(f, "clone3 into a delegated cgroup", errno);
 	} else {
 		while (waitpid(pid, NULL, 0) < 0 && errno == EINTR)
 			;
-		say(f, FEATURE_YES, "clone3 starts children in a cgroup of ours");
+		say(f, FEATURE_YES, "clone3 starts children in a delegated cgroup");
 	}
 	fd_close(&fd);
 	remove_cgroup(path);
@@ -573,9 +572,9 @@ look_systemd(struct feature *f)
 	if (notify)
 		say(f, FEATURE_YES, "NOTIFY_SOCKET is set: started by a service manager");
 	else if (booted)
-		say(f, FEATURE_YES, "systemd runs this machine; not started by it");
+		say(f, FEATURE_YES, "systemd is running");
 	else
-		say(f, FEATURE_NO, "systemd does not run this machine");
+		say(f, FEATURE_NO, "systemd is not running");
 }
 
 /* --- the table ----------------------------------------------------------------------------- */

@@ -11,6 +11,7 @@
 #include "lib/util/str.h"
 #include "brood/cli.h"
 #include "lib/client/member.h"
+#include "lib/util/words.h"
 
 #define LIVE_MAX    24
 #define AWAITED_MAX 64
@@ -133,12 +134,15 @@ draw_line(const struct progress *p, const struct live_line *line)
 {
 	const struct term *t = &p->cli->term;
 	struct str s = {0};
-	size_t room = t->width > strlen(line->who) + 8 ? t->width - strlen(line->who) - 8 : 8;
+	size_t width = 0;
 
-	term_add_cut(&s, line->text, room);
+	for (size_t i = 0; i < p->len; i++)
+		width = strlen(p->lines[i].who) > width ? strlen(p->lines[i].who) : width;
+	term_add_cut(&s, line->text, t->width > width + 8 ? t->width - width - 8 : 8);
 	printf("\r\033[K  %s", term_on(t->color, line->tint));
 	term_put(stdout, line->who);
-	printf("%s  %s\n", term_off(t->color), str_text(&s));
+	printf(
+	    "%s%*s  %s\n", term_off(t->color), (int)(width - strlen(line->who)), "", str_text(&s));
 	str_free(&s);
 }
 
@@ -201,34 +205,21 @@ show_slot(struct progress *p, const char *who, char *text, enum tint tint, const
 	draw_from(p, 0);
 }
 
-/* What concerns no slot is said once and scrolls away above the block. */
+/* Prints text above the live block, where it stays. */
 static void
-show_general(struct progress *p, const json_t *event)
-{
-	struct live_line line = {.tint = tint_of(event)};
-	struct str s = {0};
-
-	name_slot(event, line.who, sizeof(line.who));
-	add_what(&s, event);
-	line.text = s.data;
-	go_up(p->len);
-	if (line.text)
-		draw_line(p, &line);
-	draw_from(p, 0);
-	str_free(&s);
-}
-
-static void
-show_plain(const struct progress *p, const json_t *event)
+show_above(const struct progress *p, enum tint tint, const char *text)
 {
 	const struct term *t = &p->cli->term;
-	struct str s = {0};
+	struct str line = {0};
 
-	event_add_text(&s, event);
-	printf("%s", term_on(t->color, tint_of(event)));
-	term_put(stdout, str_text(&s));
-	printf("%s\n", term_off(t->color));
-	str_free(&s);
+	if (t->live) {
+		go_up(p->len);
+		printf("\r\033[J");
+		str_add(&line, "  ");
+	}
+	term_add(&line, t->color, tint, text);
+	(void)term_print_line(t, &line, "    ");
+	draw_from(p, 0);
 }
 
 /* --- what the operation waits for ------------------------------------------------------------ */
@@ -320,27 +311,37 @@ progress_idle(void *arg)
 		return (int)((p->heard_us + PATIENCE_US - now) / 1000 + 1);
 	p->has_said = true;
 	add_awaited(&text, p);
-	if (p->cli->term.live) {
-		go_up(p->len);
-		printf("\r\033[J  ");
-	}
-	printf("%s", term_on(p->cli->term.color, TINT_DIM));
-	term_put(stdout, str_text(&text));
-	printf("%s\n", term_off(p->cli->term.color));
-	if (p->cli->term.live)
-		draw_from(p, 0);
+	show_above(p, TINT_DIM, str_text(&text));
 	(void)fflush(stdout);
 	str_free(&text);
 	return -1;
 }
 
-/* Why a configuration was refused is the answer to the request itself; once is enough. */
+/* Returns true for an event that the final error message repeats. */
 static bool
-is_in_answer(const json_t *event)
+is_in_answer(const struct cli *cli, const json_t *event)
 {
 	const char *name = json_string_value(json_object_get(event, "event"));
 
+	/* Without an app's name, several rollouts can fail, and the answer gives only one reason. */
+	if (name && strcmp(name, "rollout_failed") == 0)
+		return cli->term.live && cli->verb->target == TARGET_APP && cli->args_len > 0;
 	return name && strcmp(name, "config_refused") == 0;
+}
+
+/* Returns true for the steps of an operation that is going well, which only --verbose shows. A terminal
+ * shows those of workers anyway, because the next step overwrites them. */
+static bool
+is_routine(const struct progress *p, const json_t *event)
+{
+	static const char *const of_apps[] = {"master_started", "rollout_started", "rollout_done",
+	    "app_stopped", "scaled", "shutdown", NULL};
+	static const char *const of_workers[] = {
+	    "worker_starting", "worker_draining", "worker_stopping", "worker_exit", NULL};
+	const char *name = text_of(event, "event");
+
+	return !p->cli->verbose && strcmp(text_of(event, "level"), "info") == 0 &&
+	       (word_is(name, of_apps) || (!p->cli->term.live && word_is(name, of_workers)));
 }
 
 void
@@ -359,14 +360,14 @@ progress_show(struct progress *p, const json_t *event)
 	p->has_said = false;
 	if (has_slot && (tint == TINT_BAD || tint == TINT_WARN))
 		(void)snprintf(p->suspect, sizeof(p->suspect), "%s", who);
-	if (p->cli->json || is_in_answer(event))
+	if (p->cli->json || is_in_answer(p->cli, event) || is_routine(p, event))
 		return;
-	if (!p->cli->term.live)
-		show_plain(p, event);
-	else if (!has_slot)
-		show_general(p, event);
-	else if (!is_old_news(p, who, event, tint)) {
-		add_what(&s, event);
+	if (!p->cli->term.live || !has_slot || p->cli->verbose) {
+		event_add_text(&s, event);
+		show_above(p, tint, str_text(&s));
+		str_free(&s);
+	} else if (!is_old_news(p, who, event, tint)) {
+		str_add(&s, text_of(event, *text_of(event, "text") ? "text" : "event"));
 		if (s.data)
 			show_slot(p, who, s.data, tint, event);
 	}

@@ -76,32 +76,28 @@ add_note(struct table *tb, const json_t *slot, const json_t *worker)
 	str_free(&s);
 }
 
-/* Columns of `status`. How connections find a slot is shown where there is room for it. */
-#define STATUS_ROOM 120
-static const struct column columns_before[] = {{"APP", false, false}, {"SLOT", true, false},
-    {"PID", true, false}, {"STATE", false, false}, {"GEN", true, false}, {"UPTIME", true, false},
-    {"RESTARTS", true, false}, {"RSS", true, false}, {"LAG", true, false}, {"CONNS", true, false}};
-static const struct column columns_ways[] = {{"TIER", false, false}, {"QUEUE", true, false},
-    {"TAKEN", true, false}, {"STALLS", true, false}};
-static const struct column columns_after[] = {{"STATUS", false, true}};
 #define LEN(array) (sizeof(array) / sizeof((array)[0]))
 
-static struct table *
-status_table(const struct term *t, bool ways)
-{
-	static const char *const spare[] = {
-	    "LAG", "CONNS", "GEN", "RSS", "PID", "RESTARTS", "UPTIME", NULL};
-	struct column all[LEN(columns_before) + LEN(columns_ways) + LEN(columns_after)];
-	size_t n = LEN(columns_before);
+/* The table of `status`. A column that is not wanted stays empty, and so is left out. */
+struct workers_table {
 	struct table *tb;
+	const json_t *app; /* whose rows are being added */
+	bool verbose;
+};
 
-	memcpy(all, columns_before, sizeof(columns_before));
-	if (ways) {
-		memcpy(all + n, columns_ways, sizeof(columns_ways));
-		n += LEN(columns_ways);
-	}
-	memcpy(all + n, columns_after, sizeof(columns_after));
-	tb = table_new(t, all, n + LEN(columns_after));
+static struct table *
+status_table(const struct term *t)
+{
+	static const struct column columns[] = {{"APP", false, false}, {"SLOT", true, false},
+	    {"PID", true, false}, {"STATE", false, false}, {"GEN", true, false},
+	    {"UPTIME", true, false}, {"RESTARTS", true, false}, {"MEMORY", true, false},
+	    {"LAG", true, false}, {"CONNS", true, false}, {"TIER", false, false},
+	    {"QUEUE", true, false}, {"TAKEN", true, false}, {"STALLS", true, false},
+	    {"STATUS", false, true}};
+	static const char *const spare[] = {"TAKEN", "TIER", "LAG", "CONNS", "STALLS", "QUEUE",
+	    "GEN", "MEMORY", "PID", "RESTARTS", "UPTIME", NULL};
+	struct table *tb = table_new(t, columns, LEN(columns));
+
 	table_set_spare(tb, spare);
 	return tb;
 }
@@ -145,25 +141,28 @@ cli_add_slot_number(struct table *tb, const json_t *slot, const json_t *worker, 
 }
 
 static void
-add_worker(struct table *tb, bool ways, const char *app, const json_t *slot, const json_t *worker,
+add_worker(const struct workers_table *wt, const json_t *slot, const json_t *worker,
     const char *state, const char *mark)
 {
-	bool has = json_is_object(worker);
+	bool has = json_is_object(worker), ways = wt->verbose && !*mark;
+	bool is_reloading = strcmp(text_of(wt->app, "state"), "reloading") == 0;
+	struct table *tb = wt->tb;
 	char buf[32];
 
 	table_add_row(tb);
-	table_add(tb, app);
+	table_add(tb, text_of(wt->app, "name"));
 	cli_add_slot_number(tb, slot, worker, mark);
 	table_add_number(tb, has && number_of(worker, "pid") > 0, number_of(worker, "pid"));
-	table_add_tinted(tb, term_state_tint(state), state);
-	table_add_number(tb, has, number_of(worker, "generation"));
+	table_add_tinted(tb, term_state_tint(state), term_state_label(state));
+	table_add_number(
+	    tb, has && (wt->verbose || is_reloading || *mark), number_of(worker, "generation"));
 	table_add(tb, has ? age_text((uint64_t)number_of(worker, "uptime_ms"), buf) : "");
 	table_add_number(tb, !*mark, number_of(slot, "restarts"));
 	table_add(tb, usage_memory_text((uint64_t)number_of(worker, "memory_bytes"), buf));
 	add_beat(tb, worker);
-	if (ways && !*mark)
+	if (ways)
 		cli_add_ways(tb, slot);
-	for (size_t i = 0; ways && *mark && i < LEN(columns_ways); i++)
+	for (size_t i = 0; !ways && i < CLI_WAYS_CELLS; i++)
 		table_add(tb, "");
 	if (*mark)
 		table_add(tb, text_of(has ? worker : slot, "reason"));
@@ -173,7 +172,7 @@ add_worker(struct table *tb, bool ways, const char *app, const json_t *slot, con
 
 /* A slot is a line, its coming and leaving workers a line each below it. */
 static void
-add_slot(struct table *tb, bool ways, const char *app, const json_t *slot)
+add_slot(const struct workers_table *wt, const json_t *slot)
 {
 	const json_t *worker = json_object_get(slot, "worker"),
 	             *next = json_object_get(slot, "next");
@@ -186,42 +185,29 @@ add_slot(struct table *tb, bool ways, const char *app, const json_t *slot)
 		state = json_is_object(worker) ? text_of(worker, "state") : "ready";
 	else if (json_is_true(json_object_get(slot, "drained")) && strcmp(state, "resting") == 0)
 		state = "drained";
-	add_worker(tb, ways, app, slot, worker, state, "");
+	else if (strcmp(state, "resting") == 0 && *text_of(wt->app, "next_run"))
+		state = "scheduled";
+	add_worker(wt, slot, worker, state, "");
 	if (json_is_object(next))
-		add_worker(tb, ways, app, slot, next, text_of(next, "state"), "+");
+		add_worker(wt, slot, next, text_of(next, "state"), "+");
 	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)
 	{
-		add_worker(tb, ways, app, slot, leaving, text_of(leaving, "state"), "-");
+		add_worker(wt, slot, leaving, text_of(leaving, "state"), "-");
 	}
 }
 
 static void
-add_spare(struct table *tb, bool ways, const char *app, const json_t *spare)
+add_spare(const struct workers_table *wt, const json_t *spare)
 {
 	const json_t *worker = json_object_get(spare, "worker"), *leaving;
 	size_t i;
 
 	if (strcmp(text_of(spare, "state"), "resting") != 0)
-		add_worker(tb, ways, app, spare, worker, text_of(spare, "state"), "spare ");
+		add_worker(wt, spare, worker, text_of(spare, "state"), "spare ");
 	json_array_foreach(json_object_get(spare, "leaving"), i, leaving)
 	{
-		add_worker(tb, ways, app, spare, leaving, text_of(leaving, "state"), "-spare ");
+		add_worker(wt, spare, leaving, text_of(leaving, "state"), "-spare ");
 	}
-}
-
-/* The program listens elsewhere, or has not taken the address so far. */
-static void
-show_unused(const json_t *listener)
-{
-	if (json_is_true(json_object_get(listener, "offered")))
-		printf(" (offered)");
-	if (json_object_get(listener, "unused_as") == NULL)
-		return;
-	if (number_of(listener, "unused_as") > 0)
-		printf(" (unused: write ?as=%lld behind it)",
-		    (long long)number_of(listener, "unused_as"));
-	else
-		printf(" (unused)");
 }
 
 /* One socket for all, where the configuration asked for more and the kernel does not allow it. */
@@ -239,100 +225,124 @@ is_not_steered(const json_t *app, const json_t *listener)
 }
 
 static void
-print_app_line(const struct cli *cli, const json_t *app)
+add_listener(struct str *out, const json_t *app, const json_t *listener)
+{
+	struct str address = {0};
+	const char *text;
+
+	overview_add_address(&address, listener);
+	text = str_text(&address);
+	term_add(out, false, TINT_NONE, strncmp(text, "tcp:", 4) == 0 ? text + 4 : text);
+	str_free(&address);
+	if (is_not_steered(app, listener))
+		str_add(out, " (shared: see brood doctor)");
+	if (json_is_true(json_object_get(listener, "offered")))
+		str_add(out, " (offered)");
+	if (number_of(listener, "unused_as") > 0)
+		str_addf(
+		    out, " (unused: append ?as=%lld)", (long long)number_of(listener, "unused_as"));
+	else if (json_object_get(listener, "unused_as"))
+		str_add(out, " (unused)");
+}
+
+/* Appends what the app is waiting for or in the middle of. */
+static void
+add_activity(struct str *out, const json_t *app)
+{
+	const char *rollout = text_of(app, "rollout");
+	const json_t *hold = json_object_get(app, "hold");
+	char buf[32];
+
+	if (*text_of(app, "next_run")) {
+		when_format(text_of(app, "next_run"), buf, sizeof(buf));
+		str_addf(out, ", next run %s", buf);
+		when_format(text_of(app, "last_success"), buf, sizeof(buf));
+		if (*text_of(app, "last_success"))
+			str_addf(out, ", last success %s", buf);
+	}
+	if (*text_of(app, "waits_for"))
+		str_addf(out, ", waiting for %s", text_of(app, "waits_for"));
+	if (json_is_true(json_object_get(app, "releasing")))
+		str_add(out, ", running its release command");
+	if (number_of(app, "leaving") > 0)
+		str_addf(out, ", %lld shutting down", (long long)number_of(app, "leaving"));
+	if (json_is_object(hold))
+		str_addf(out, ", %s for another %s", text_of(hold, "kind"),
+		    age_text(number_of(hold, "left_ms"), buf));
+	else if (strcmp(rollout, "back") == 0 || strcmp(rollout, "verifying") == 0)
+		str_add(out, ", rolling back");
+	else if (strcmp(rollout, "waiting") == 0)
+		str_add(out, ", waiting for older workers to exit");
+}
+
+void
+cli_print_app_state(const struct cli *cli, const json_t *app)
 {
 	const struct term *t = &cli->term;
-	const char *state = text_of(app, "state"), *rollout = text_of(app, "rollout");
-	char next[32], last[32];
-	size_t i;
+	const char *state = text_of(app, "state");
+	bool is_ready = strcmp(state, "ready") == 0;
+	struct str line = {0}, text = {0};
 	const json_t *l;
+	size_t i;
 
-	printf("%s", term_on(t->color, TINT_BOLD));
-	term_put(stdout, text_of(app, "name"));
-	printf("%s: %s", term_off(t->color), term_on(t->color, term_state_tint(state)));
-	term_put(stdout, state);
-	printf("%s", term_off(t->color));
+	term_add(&line, t->color, TINT_BOLD, text_of(app, "name"));
+	str_add(&line, ": ");
+	if (!is_ready)
+		str_add(&text, term_state_label(state));
 	if (!overview_app_is_idle(app))
-		printf(", %lld/%lld ready", (long long)number_of(app, "ready"),
-		    (long long)number_of(app, "workers"));
-	printf(", generation %lld", (long long)number_of(app, "generation"));
-	if (*text_of(app, "next_run")) {
-		when_format(text_of(app, "next_run"), next, sizeof(next));
-		printf(", next run %s", next);
-		if (*text_of(app, "last_success")) {
-			when_format(text_of(app, "last_success"), last, sizeof(last));
-			printf(", last success %s", last);
-		}
-	}
-	if (*text_of(app, "waits_for")) {
-		printf(", waits for ");
-		term_put(stdout, text_of(app, "waits_for"));
-	}
-	if (json_is_true(json_object_get(app, "releasing")))
-		printf(", runs its release command");
+		str_addf(&text, "%s%lld/%lld ready", is_ready ? "" : ", ",
+		    (long long)number_of(app, "ready"), (long long)number_of(app, "workers"));
+	term_add(&line, t->color, term_state_tint(state), str_text(&text));
+	str_addf(&line, ", generation %lld", (long long)number_of(app, "generation"));
+	str_reset(&text);
+	add_activity(&text, app);
+	term_add(&line, false, TINT_NONE, str_text(&text));
+	str_free(&text);
 	if (overview_app_crashes_often(app))
-		printf(", %scrashes often%s", term_on(t->color, TINT_WARN), term_off(t->color));
-	if (number_of(app, "leaving") > 0)
-		printf(", %lld leaving", (long long)number_of(app, "leaving"));
-	if (*rollout && strcmp(rollout, "none") != 0) {
-		printf(", rollout ");
-		term_put(stdout, rollout);
-	}
+		term_add(&line, t->color, TINT_WARN, ", crashes often");
 	json_array_foreach(json_object_get(app, "listeners"), i, l)
 	{
-		struct str address = {0};
-
-		overview_add_address(&address, l);
-		printf("%s", i ? " " : ", on ");
-		term_put(stdout, str_text(&address));
-		str_free(&address);
-		if (is_not_steered(app, l))
-			printf(" (shared: see brood doctor)");
-		show_unused(l);
+		str_add(&line, i ? " " : ", on ");
+		add_listener(&line, app, l);
 	}
 	if (json_is_true(json_object_get(app, "no_port")))
-		printf(", no port");
+		str_add(&line, ", no port");
 	else if (overview_app_holds_off(app))
-		printf(", %snew clients are held off%s", term_on(t->color, TINT_WARN),
-		    term_off(t->color));
-	(void)putchar('\n');
+		term_add(&line, t->color, TINT_WARN, ", new clients are held off");
+	(void)term_print_line(t, &line, "  ");
 }
 
 static void
 print_status(const struct cli *cli, const json_t *status)
 {
-	bool ways = term_has_room(&cli->term, STATUS_ROOM);
-	struct table *tb = status_table(&cli->term, ways);
+	struct workers_table wt = {.tb = status_table(&cli->term), .verbose = cli->verbose};
+	bool any = false, is_stopping = strcmp(text_of(status, "state"), "stopping") == 0;
 	const json_t *app, *slot;
 	size_t i, k;
-	bool any = false;
 	char buf[32];
 
-	printf("%s", term_on(cli->term.color, TINT_BOLD));
-	term_put(stdout, text_of(status, "name"));
-	printf("%s: pid %lld, up %s, brood ", term_off(cli->term.color),
-	    (long long)number_of(status, "pid"),
-	    age_text((uint64_t)number_of(status, "uptime_ms"), buf));
-	term_put(stdout, text_of(status, "version"));
-	printf(", ");
-	term_put(stdout, text_of(status, "config"));
-	printf("%s\n", strcmp(text_of(status, "state"), "stopping") == 0 ? ", stopping" : "");
+	if (cli->verbose || is_stopping || json_array_size(json_object_get(status, "apps")) == 0)
+		(void)term_printf(&cli->term, "  ", "%s: pid %lld, up %s, brood %s, %s%s",
+		    text_of(status, "name"), (long long)number_of(status, "pid"),
+		    age_text(number_of(status, "uptime_ms"), buf), text_of(status, "version"),
+		    text_of(status, "config"), is_stopping ? ", stopping" : "");
 	json_array_foreach(json_object_get(status, "apps"), i, app)
 	{
-		print_app_line(cli, app);
+		cli_print_app_state(cli, app);
+		wt.app = app;
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
 		{
-			add_slot(tb, ways, text_of(app, "name"), slot);
+			add_slot(&wt, slot);
 			any = true;
 		}
 		json_array_foreach(json_object_get(app, "spares"), k, slot)
 		{
-			add_spare(tb, ways, text_of(app, "name"), slot);
+			add_spare(&wt, slot);
 		}
 	}
 	if (any)
 		(void)putchar('\n');
-	table_print(tb);
+	table_print(wt.tb);
 	cli_print_more(cli);
 }
 

@@ -28,7 +28,8 @@
 #define FILE_MAX       (1024 * 1024)
 #define LINE_BYTES_MAX (64 * 1024) /* what broodd takes */
 
-extern char **environ;
+/* In [env:APP], separates the caller's environment from the variables that outlast --update-env. */
+#define GIVEN_MARK "# Set with -e:\n"
 
 /* ${VAR} and %(slot) shall not be seen in what the caller typed. */
 static void
@@ -131,37 +132,128 @@ is_account_variable(const char *entry)
 	       word_begins(entry, "LOGNAME=") || word_begins(entry, "SHELL=");
 }
 
-size_t
-recipe_add_env(struct str *out, const char *app, char *const *env)
+/* Appends NAME=VALUE as a line of [env:]. Returns false, appending nothing, if it cannot be written. */
+static bool
+add_variable(struct str *out, const char *entry)
 {
-	bool has_user = strstr(str_text(out), "\nuser = ") != NULL;
+	size_t len = strcspn(entry, "=");
 	struct str line = {0};
+	bool fits;
+
+	if (!entry[len] || !is_writable_name(entry, len))
+		return false;
+	str_addf(&line, "%.*s = ", (int)len, entry);
+	add_env_value(&line, entry + len + 1);
+	fits = line.len <= LINE_BYTES_MAX;
+	if (fits)
+		str_addf(out, "%s\n", str_text(&line));
+	out->failed |= str_failed(&line);
+	str_free(&line);
+	return fits;
+}
+
+/* Appends a line for each variable in env. Returns how many could not be written. */
+static size_t
+add_environ(struct str *out, char *const *env, bool has_user)
+{
 	size_t skipped = 0;
 
-	str_addf(out, "\n[env:%s]\n", app);
 	for (char *const *e = env; *e; e++) {
 		const char *eq = strchr(*e, '=');
 		size_t len = eq ? (size_t)(eq - *e) : 0;
 
 		if (eq && (recipe_is_private_variable(*e, len) || is_second(env, e, len)))
 			continue;
-		if (has_user && is_account_variable(*e))
-			continue;
-		str_reset(&line);
-		if (eq && is_writable_name(*e, len)) {
-			str_addf(&line, "%.*s = ", (int)len, *e);
-			add_env_value(&line, eq + 1);
-		}
-		if (line.len == 0 || line.len > LINE_BYTES_MAX) {
-			skipped++;
-			continue;
-		}
-		str_add(out, str_text(&line));
-		str_add_char(out, '\n');
+		if (!has_user || !is_account_variable(*e))
+			skipped += !add_variable(out, *e);
 	}
-	out->failed |= str_failed(&line);
-	str_free(&line);
 	return skipped;
+}
+
+static bool
+sets_user(const struct str *text)
+{
+	return strstr(str_text(text), "\nuser = ") != NULL;
+}
+
+size_t
+recipe_add_env(struct str *out, const char *app, char *const *env)
+{
+	str_addf(out, "\n[env:%s]\n", app);
+	return add_environ(out, env, sets_user(out));
+}
+
+static const char *
+next_line(const char *text)
+{
+	text += strcspn(text, "\n");
+	return text + (*text == '\n');
+}
+
+/* Appends the lines of [env:] in text, except for the variables that others defines. */
+static void
+add_unless_defined(struct str *out, const char *text, const struct str *others)
+{
+	for (; *text; text = next_line(text)) {
+		const char *other = str_text(others);
+		size_t len = strcspn(text, " \n") + 1;
+
+		while (*other && strncmp(other, text, len) != 0)
+			other = next_line(other);
+		if (!*other)
+			str_add_n(out, text, (size_t)(next_line(text) - text));
+	}
+}
+
+/* Appends the lines for -e. If a name is repeated, the last value wins. */
+static int
+add_given(struct str *out, const struct recipe *r, struct failure *f)
+{
+	struct str line = {0};
+	int result = 0;
+
+	for (size_t i = r->variables_len; result == 0 && i-- > 0; str_reset(&line)) {
+		const char *entry = r->variables[i];
+		int len = (int)strcspn(entry, "=");
+
+		if (!entry[len])
+			result =
+			    failure_set(f, CLI_USAGE, "-e expects NAME=VALUE, not \"%s\"", entry);
+		else if (!add_variable(&line, entry))
+			result = failure_set(f, CLI_USAGE,
+			    "-e \"%.*s\": the name is not valid, or the value is over 64 KiB", len,
+			    entry);
+		add_unless_defined(out, str_text(&line), out);
+		out->failed |= str_failed(&line);
+	}
+	str_free(&line);
+	return result;
+}
+
+/* Appends [env:APP]. old: the lines of the section that it replaces, or "". */
+static int
+add_env_section(
+    struct str *out, const struct recipe *r, const char *app, const char *old, struct failure *f)
+{
+	const char *mark = old;
+	struct str given = {0}, inherited = {0};
+	int result = add_given(&given, r, f);
+
+	while (*mark && !word_begins(mark, GIVEN_MARK))
+		mark = next_line(mark);
+	add_unless_defined(&given, next_line(mark), &given);
+	if (r->environ)
+		(void)add_environ(&inherited, r->environ, sets_user(out));
+	else
+		str_add_n(&inherited, old, (size_t)(mark - old));
+	str_addf(out, "\n[env:%s]\n", app);
+	add_unless_defined(out, str_text(&inherited), &given);
+	if (given.len > 0)
+		str_addf(out, GIVEN_MARK "%s", str_text(&given));
+	out->failed |= str_failed(&given) || str_failed(&inherited);
+	str_free(&given);
+	str_free(&inherited);
+	return result;
 }
 
 /* The value that --set gives key, NULL = none. */
@@ -339,6 +431,19 @@ add_health(struct str *out, const struct recipe *r, const char *key)
 }
 
 static void
+add_env_file(struct str *out, const struct recipe *r)
+{
+	struct str path = {0};
+
+	if (*r->env_file != '/')
+		str_addf(&path, "%s/", r->directory);
+	str_add(&path, r->env_file);
+	add_key(out, "dotenv", str_text(&path));
+	out->failed |= str_failed(&path);
+	str_free(&path);
+}
+
+static void
 add_app(struct str *out, const struct recipe *r)
 {
 	str_addf(out, "\n[app:%s]\n", r->app);
@@ -347,6 +452,8 @@ add_app(struct str *out, const struct recipe *r)
 		add_key(out, "directory", r->directory);
 	if (!sets(r, "inherit_env"))
 		add_key(out, "inherit_env", r->inherit_env ? "yes" : "no");
+	if (r->env_file)
+		add_env_file(out, r);
 	if (r->workers)
 		add_key(out, "workers", r->workers);
 	if (r->watch && !sets(r, "watch"))
@@ -389,6 +496,9 @@ recipe_add(struct str *out, const struct recipe *r, struct failure *f)
 	if (r->health && (strpbrk(r->health, "\r\n") || strstr(r->health, "://")))
 		return failure_set(f, CLI_USAGE,
 		    "--health takes a path such as /healthz; brood connects to each worker itself");
+	if (r->env_file && (strpbrk(r->env_file, "\r\n") || ends_in_blank(r->env_file)))
+		return failure_set(f, CLI_USAGE,
+		    "--env-file: the path must not contain a line break or end in a space");
 	str_addf(out, "# Made by %s.\n[master]\n", r->made_by);
 	add_key(out, "name", r->instance);
 	if (r->run_dir && !sets(r, "master.run_dir"))
@@ -397,8 +507,8 @@ recipe_add(struct str *out, const struct recipe *r, struct failure *f)
 		add_key(out, "exit_when", "never");
 	add_sets(out, r, true);
 	add_app(out, r);
-	if (r->environ)
-		(void)recipe_add_env(out, r->app, r->environ);
+	if ((r->environ || r->variables_len > 0) && add_env_section(out, r, r->app, "", f) < 0)
+		return -1;
 	return str_failed(out) ? failure_set(f, CLI_SYSTEM, "out of memory") : 0;
 }
 
@@ -493,10 +603,10 @@ read_file(const char *path, struct str *ret)
 	return str_failed(ret) ? -ENOMEM : (int)n;
 }
 
-/* Copies all lines but those of [env:...] and fills app (49 bytes) from [app:...]. The file is of
+/* Copies the lines of [env:...] to env and the others to out, and fills app (49 bytes) from [app:...]. The file is of
  * our own making, so that this is no parser: a line that starts a section is just that. */
 static void
-copy_without_env(struct str *out, const char *text, char app[49])
+split_off_env(struct str *out, struct str *env, const char *text, char app[49])
 {
 	bool skip = false;
 
@@ -511,6 +621,8 @@ copy_without_env(struct str *out, const char *text, char app[49])
 			(void)snprintf(app, 49, "%.*s", (int)(len - 6), text + 5);
 		if (!skip)
 			str_add_n(out, text, with_newline);
+		else if (*text != '[')
+			str_add_n(env, text, with_newline);
 		text += with_newline;
 	}
 	/* The blank line that stood before the section goes, too, or each update adds one. */
@@ -519,33 +631,33 @@ copy_without_env(struct str *out, const char *text, char app[49])
 }
 
 int
-recipe_update_env(const char *run_dir, const char *instance, const char *app, struct failure *f)
+recipe_update_env(const struct recipe *recipe, struct failure *f)
 {
-	struct str path = {0}, old = {0}, fresh = {0};
+	struct str path = {0}, old = {0}, env = {0}, fresh = {0};
+	const char *instance = recipe->instance, *app = recipe->app;
 	char found[49];
-	int r = conf_path(&path, run_dir, instance, "");
+	int r = conf_path(&path, recipe->run_dir, instance, "");
 
 	if (r == 0)
 		r = read_file(path.data, &old);
 	if (r == 0)
-		copy_without_env(&fresh, str_text(&old), found);
+		split_off_env(&fresh, &env, str_text(&old), found);
 	if (r == -ENOENT)
 		failure_set(f, CLI_FAILED,
-		    "--update-env: %s was made by `brood run`, and has the environment of that "
-		    "command",
+		    "cannot change the environment of %s, which was started by `brood run`",
 		    instance);
 	else if (r < 0)
 		failure_set(f, CLI_SYSTEM, "%s: %s", str_text(&path), strerror(-r));
 	else if (app && strcmp(app, found) != 0)
 		r = failure_set(
 		    f, CLI_USAGE, "%s has no app \"%s\", only \"%s\"", instance, app, found);
-	else {
-		(void)recipe_add_env(&fresh, found, environ);
-		r = str_failed(&fresh) ? failure_set(f, CLI_SYSTEM, "out of memory")
-		                       : recipe_write(run_dir, instance, &fresh, f);
-	}
+	else if ((r = add_env_section(&fresh, recipe, found, str_text(&env), f)) == 0)
+		r = str_failed(&fresh) || str_failed(&env)
+		        ? failure_set(f, CLI_SYSTEM, "out of memory")
+		        : recipe_write(recipe->run_dir, instance, &fresh, f);
 	str_free(&path);
 	str_free(&old);
+	str_free(&env);
 	str_free(&fresh);
 	return r < 0 ? -1 : 0;
 }

@@ -27,8 +27,11 @@ struct recipe {
 	size_t listen_len;
 	const char *const *set; /* KEY=VALUE, master.KEY=VALUE */
 	size_t set_len;
+	const char *const *variables; /* NAME=VALUE; they override environ */
+	size_t variables_len;
+	const char *env_file; /* for the key dotenv; NULL: none */
 	bool inherit_env;
-	char *const *environ; /* NULL: no [env:APP] */
+	char *const *environ; /* variables to copy into [env:APP]; may be NULL */
 };
 
 /* Appends the INI text. 0, or -1 with f (a --set that is none, no memory). */
@@ -45,9 +48,9 @@ void recipe_name_from_command(const char *command, char *buf, size_t size);
 /* Replaces RUN_DIR/NAME.conf by text, 0600, at one blow. */
 int recipe_write(
     const char *run_dir, const char *instance, const struct str *text, struct failure *f);
-/* Writes the section [env:APP] of RUN_DIR/NAME.conf anew from this process's environment.
- * app NULL: the one that is there. */
-int recipe_update_env(
-    const char *run_dir, const char *instance, const char *app, struct failure *f);
+/* Rewrites the section [env:APP] of RUN_DIR/NAME.conf. Uses only these members of r: run_dir, instance,
+ * app (NULL: the one in the file), environ (NULL: keep the old one) and variables. Variables that were
+ * set with -e earlier are kept unless r sets them again. Returns 0, or -1 with f. */
+int recipe_update_env(const struct recipe *r, struct failure *f);
 
 #endif

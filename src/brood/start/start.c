@@ -60,7 +60,7 @@ static bool
 has_program_flags(const struct cli *cli)
 {
 	return cli->workers || cli->listen.len || cli->set.len || cli->app || cli->watch ||
-	       cli->schedule || cli->health;
+	       cli->schedule || cli->health || cli->variables.len || cli->env_file;
 }
 
 static int
@@ -200,6 +200,9 @@ prepare(struct program *p, struct cli *cli, const char *made_by)
 	    .listen_len = cli->listen.len,
 	    .set = cli->set.items,
 	    .set_len = cli->set.len,
+	    .variables = cli->variables.items,
+	    .variables_len = cli->variables.len,
+	    .env_file = cli->env_file,
 	};
 	code = pick_names(p, cli);
 	return code == CLI_OK ? check_script(p, cli) : code;
@@ -339,6 +342,9 @@ run_program(struct cli *cli)
 	if (code == CLI_OK) {
 		add_suffix_if_running(&p, cli);
 		p.recipe.inherit_env = true;
+		/* As with `brood start`, the caller's variables override those of the file. */
+		if (cli->env_file)
+			p.recipe.environ = environ;
 		if (recipe_add(&text, &p.recipe, &f) < 0)
 			code = fail_with(cli, &f);
 	}

@@ -5,10 +5,12 @@
 
 #include <langinfo.h>
 #include <locale.h>
+#include <stdarg.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
+#include <wchar.h>
 
 #include "lib/util/str.h"
 
@@ -44,6 +46,10 @@ term_init(struct term *t, enum term_color_mode mode)
 	if (ioctl(STDOUT_FILENO, TIOCGWINSZ, &size) == 0 && size.ws_col > 0 && size.ws_row > 0) {
 		t->width = size.ws_col;
 		t->height = size.ws_row;
+	}
+	if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) == 0) {
+		t->err_width = size.ws_col;
+		t->err_height = size.ws_row;
 	}
 }
 
@@ -150,6 +156,109 @@ term_add_cut(struct str *out, const char *text, size_t width)
 	str_free(&s);
 }
 
+void
+term_add(struct str *out, bool color, enum tint tint, const char *text)
+{
+	color = color && tint != TINT_NONE;
+	str_add(out, term_on(color, tint));
+	str_add_escaped(out, text, strlen(text));
+	str_add(out, term_off(color));
+}
+
+/* Returns the display width of len bytes of escaped text. */
+static size_t
+count_columns(const char *text, size_t len)
+{
+	size_t columns = 0, n;
+
+	for (size_t i = 0; i < len; i += n) {
+		mbstate_t state = {0};
+		wchar_t c = 0;
+
+		n = 1;
+		if (text[i] == '\033') {
+			n += strcspn(text + i, "m");
+		} else if ((unsigned char)text[i] < 0x80) {
+			columns++;
+		} else if ((unsigned char)text[i] >= 0xC0) {
+			term_use_locale();
+			(void)mbrtowc(&c, text + i, len - i, &state);
+			columns += wcwidth(c) == 2 ? 2 : 1;
+		}
+	}
+	return columns;
+}
+
+/* Returns the length of the first word of text. A quoted command of up to room bytes is one word. */
+static size_t
+word_length(const char *text, size_t room)
+{
+	const char *end = *text == '`' ? strchr(text + 1, '`') : NULL;
+	size_t len = end ? (size_t)(end - text) + strcspn(end, " ") : 0;
+
+	return len > 0 && len <= room ? len : strcspn(text, " ");
+}
+
+size_t
+term_add_wrapped(struct str *out, const char *line, unsigned width, const char *indent)
+{
+	size_t margin = count_columns(indent, strlen(indent)), column = 0, rows = 1;
+
+	while (width > margin && *line) {
+		size_t gap = strspn(line, " "), len = word_length(line + gap, width - margin);
+		size_t columns = count_columns(line + gap, len);
+
+		if (len == 0) {
+			line += gap;
+			break;
+		}
+		if (column > margin && column + gap + columns > width) {
+			str_addf(out, "\n%s", indent);
+			rows += 1 + (column - 1) / width;
+			column = margin;
+			line += gap;
+			gap = 0;
+		}
+		str_add_n(out, line, gap + len);
+		column += gap + columns;
+		line += gap + len;
+	}
+	str_addf(out, "%s\n", line);
+	return column > 0 ? rows + (column - 1) / width : rows;
+}
+
+size_t
+term_print_line(const struct term *t, struct str *line, const char *indent)
+{
+	struct str out = {0};
+	size_t rows = term_add_wrapped(&out, str_text(line), t->live ? t->width : 0, indent);
+
+	(void)fputs(str_text(&out), stdout);
+	str_free(&out);
+	str_free(line);
+	return rows;
+}
+
+size_t
+term_printf(const struct term *t, const char *indent, const char *fmt, ...)
+{
+	struct str text = {0}, line = {0};
+	va_list ap;
+
+	va_start(ap, fmt);
+	str_vaddf(&text, fmt, ap);
+	va_end(ap);
+	term_add(&line, false, TINT_NONE, str_text(&text));
+	str_free(&text);
+	return term_print_line(t, &line, indent);
+}
+
+const char *
+term_state_label(const char *state)
+{
+	return strcmp(state, "resting") == 0 ? "stopped" : state;
+}
+
 enum tint
 term_state_tint(const char *state)
 {
@@ -191,8 +300,3 @@ term_state_tint(const char *state)
 	return TINT_NONE;
 }
 
-bool
-term_has_room(const struct term *t, unsigned columns)
-{
-	return !t->live || t->width >= columns;
-}

@@ -19,6 +19,7 @@ struct term {
 	bool color_err; /* on stderr */
 	bool live; /* stdout is a terminal that can move its cursor */
 	unsigned width, height; /* 80 x 24 where unknown */
+	unsigned err_width, err_height; /* of stderr; 0 unless it is a terminal */
 };
 
 void term_init(struct term *t, enum term_color_mode mode);
@@ -41,10 +42,23 @@ void term_put_lines(FILE *f, const char *prefix, const char *text);
 /* Escaped, in quotes of no kind, cut to width columns: for a line that must not wrap. */
 void term_add_cut(struct str *out, const char *text, size_t width);
 
+/* Appends text, escaped, and tinted if color is set. */
+void term_add(struct str *out, bool color, enum tint tint, const char *text);
+/* Appends line and a newline, breaking it at spaces to fit width columns; 0 means no limit. line must be
+ * escaped already, and may contain colors. Continuation lines start with indent. A word that is too long
+ * stays whole, so that a path can still be copied, and so does a `quoted command` that fits on a line.
+ * Returns the number of terminal rows that the result takes. */
+size_t term_add_wrapped(struct str *out, const char *line, unsigned width, const char *indent);
+/* Prints such a line to stdout and frees it. Only a terminal gets it wrapped, so that grep sees whole
+ * lines. Returns the number of rows. */
+size_t term_print_line(const struct term *t, struct str *line, const char *indent);
+/* The same for a formatted text, which is escaped here. */
+size_t term_printf(const struct term *t, const char *indent, const char *fmt, ...)
+    __attribute__((format(printf, 3, 4)));
+
+/* Returns the word that people see for a state that the protocol names. */
+const char *term_state_label(const char *state);
 /* What a state of an app, a slot or a worker means. */
 enum tint term_state_tint(const char *state);
-
-/* Whether lines of so many columns can be shown without cutting. In a pipe nothing is cut. */
-bool term_has_room(const struct term *t, unsigned columns);
 
 #endif

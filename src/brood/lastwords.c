@@ -1,0 +1,92 @@
+/*
+ * lastwords: shortens a worker's last words for a terminal. Node.js and Java put the error above the
+ * frames, and Python below them, so neither end can simply be cut. All of them indent the frames.
+ */
+#include "brood/lastwords.h"
+
+#include <stdbool.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/client/term.h"
+#include "lib/util/str.h"
+
+#define ROWS_MIN    6
+#define FRAMES_KEPT 2 /* at each end of a stack trace */
+
+struct line {
+	struct str text; /* as it is printed */
+	size_t rows;
+	bool is_frame, is_dropped;
+};
+
+/* Returns the rows that the lines take. Each run of dropped lines takes one. */
+static size_t
+count_rows(const struct line *lines, size_t len)
+{
+	size_t rows = 0;
+
+	for (size_t i = 0; i < len; i++)
+		if (!lines[i].is_dropped)
+			rows += lines[i].rows;
+		else if (i == 0 || !lines[i - 1].is_dropped)
+			rows++;
+	return rows;
+}
+
+static bool
+is_inner_frame(const struct line *lines, size_t len, size_t at)
+{
+	if (at < FRAMES_KEPT || at + FRAMES_KEPT >= len)
+		return false;
+	for (size_t i = at - FRAMES_KEPT; i <= at + FRAMES_KEPT; i++)
+		if (!lines[i].is_frame)
+			return false;
+	return true;
+}
+
+static void
+shorten(struct line *lines, size_t len, size_t rows_max)
+{
+	for (size_t i = len; i-- > 0 && count_rows(lines, len) > rows_max;)
+		lines[i].is_dropped = is_inner_frame(lines, len, i);
+	for (size_t i = 0; i + 1 < len && count_rows(lines, len) > rows_max; i++)
+		lines[i].is_dropped = true;
+}
+
+void
+lastwords_add(
+    struct str *out, const char *words, const char *prefix, unsigned width, unsigned rows_max)
+{
+	size_t len = 1, n;
+	struct str raw = {0};
+	struct line *lines;
+
+	for (const char *p = words; (p = strchr(p, '\n')); p++)
+		len++;
+	lines = calloc(len, sizeof(*lines));
+	for (len = 0; lines && *words; words += n + (words[n] == '\n')) {
+		n = strcspn(words, "\n");
+		if (n == 0 && rows_max > 0)
+			continue;
+		str_add(&raw, prefix);
+		str_add_escaped(&raw, words, n);
+		/* The master has escaped a leading tab already. */
+		lines[len].is_frame =
+		    *words == ' ' || *words == '\t' || strncmp(words, "\\x09", 4) == 0;
+		lines[len].rows = term_add_wrapped(&lines[len].text, str_text(&raw), width, prefix);
+		len++;
+		str_reset(&raw);
+	}
+	if (rows_max > 0)
+		shorten(lines, len, rows_max > ROWS_MIN ? rows_max : ROWS_MIN);
+	for (size_t i = 0; i < len; i++) {
+		if (!lines[i].is_dropped)
+			str_add(out, str_text(&lines[i].text));
+		else if (i == 0 || !lines[i - 1].is_dropped)
+			str_addf(out, "%s...\n", prefix);
+		str_free(&lines[i].text);
+	}
+	str_free(&raw);
+	free(lines);
+}

@@ -1,0 +1,124 @@
+# The everyday commands in a real 80 by 24 terminal, emulated by tmux, and the options that people try first.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need node
+	cat > shop.js <<- END
+		const fs = require("fs");
+		const parse = (depth) => depth ? parse(depth - 1) : JSON.parse("{");
+
+		Error.stackTraceLimit = 14;
+		if (fs.existsSync("broken"))
+			parse(20);
+		console.log("starting with", process.env.A, process.env.B, process.env.C);
+		require("http").createServer((request, response) => response.end("ok")).listen($PORT);
+	END
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	terminal kill-server 2> /dev/null || true
+	retry_until 20 nothing_left
+	common_teardown
+}
+
+terminal() {
+	tmux -S "$T/tmux" -f /dev/null "$@"
+}
+
+# render CODE ARG...: types `brood ARG...` at the top of an empty screen. It must exit with CODE, and the
+# terminal must not have to wrap any line. Sets screen to what is visible, and scrolled to the number of
+# rows that went off the top.
+render() {
+	local code=$1
+
+	shift
+	rm -f code
+	terminal new-session -d -s "s$((++sessions))" -x 80 -y 24 \
+		"echo '\$ brood'; brood $*; echo \$? > code; printf '\$ '; read -r line" 3>&-
+	retry_until 60 has_prompt
+	screen=$(terminal capture-pane -p -t "s$sessions")
+	scrolled=$(terminal display -p -t "s$sessions" '#{history_size}')
+	printf '%s\n' "--- brood $* (scrolled $scrolled)" "$screen"
+	[ "$(< code)" = "$code" ]
+	[ "$(terminal capture-pane -p -S - -t "s$sessions" | wc -l)" = \
+		"$(terminal capture-pane -p -J -S - -t "s$sessions" | wc -l)" ]
+}
+
+has_prompt() {
+	[ -s code ] && terminal capture-pane -p -t "s$sessions" | grep -qx '\$'
+}
+
+# fits CODE ARG...: the same, and all of the output is on the screen
+fits() {
+	render "$@"
+	[ "$scrolled" = 0 ]
+}
+
+# prints_variables TEXT: the latest worker of shop saw these values of A, B and C
+prints_variables() {
+	[ "$(brood logs -n 1 shop)" = "shop.0 | starting with $1" ]
+}
+
+@test "help fits one screen, and no help page has a line that wraps" {
+	need tmux
+	fits 0 help
+	[[ $screen == *start*reload*logs*why*"brood help --all"* && $screen != *reopen* ]]
+	render 0 help --all
+	for verb in $(brood help --names | awk -F '\t' '$1 == "verb" { print $2 }'); do
+		brood help "$verb"
+	done > pages
+	run ! grep -E '.{81}' pages
+}
+
+@test "a start, a bad release and the commands that explain it each fit the screen" {
+	need tmux
+	fits 0 start -n 2 -- node shop.js
+	[[ $screen == *$'\nshop: 2/2 ready, generation 1 ('*$')\n$' ]]
+	[ "$(wc -l <<< "$screen")" -le 8 ]
+	fits 0 reload
+	[[ $screen == *$'\nshop: 2/2 ready, generation 2 ('*$')\n$' ]]
+	[ "$(wc -l <<< "$screen")" -le 8 ]
+	fits 0 ls
+	fits 0 status
+	[[ $screen == *"APP "*PID*MEMORY* && $screen != *TIER* && $screen != *GEN* ]]
+	fits 0 describe shop
+	[[ $screen == *"log file "*"$BROOD_STATE_DIR/shop.log"* && $screen != *stop_timeout* ]]
+	fits 0 logs
+	[[ $screen =~ [0-9]{2}:[0-9]{2}:[0-9]{2}\ shop\.0\ \|\ starting ]]
+	fits 0 doctor
+	touch broken
+	render 1 reload
+	[[ $screen == *"brood: "*SyntaxError*"shop.js:2"*"brood why"* ]]
+	fits 0 why
+	[[ $screen == *"crashed "*"cause: "*SyntaxError*"shop.js:2"* ]]
+	for verb in status describe why doctor; do
+		render 0 "$verb" --verbose
+	done
+	fits 64 start --port 80 -- node shop.js
+	fits 1 start -- node shop.js
+	fits 0 stop shop
+}
+
+@test "-e overrides the shell, which overrides --env-file, with start and with run" {
+	printf 'A=file\nB=file\nexport C="from file" # comment\n' > .env
+	A=shell B=shell run -0 brood start -n 1 -e A='given $x' --env-file .env -- node shop.js
+	retry_until 20 prints_variables 'given $x shell from file'
+	run -0 brood logs -t -n 1
+	[[ $output =~ ^[0-9\ -]*[0-9]{2}:[0-9]{2}:[0-9]{2}\ shop\.0\ \|\ starting ]]
+	A=other run -0 brood reload --update-env shop
+	retry_until 20 prints_variables 'given $x file from file'
+	run -0 brood reload -e C=changed shop
+	retry_until 20 prints_variables 'given $x file changed'
+	run -0 brood delete shop
+	A=shell B=shell spawn brood run -n 1 -e A=given --env-file .env -- node shop.js
+	retry_until 20 prints_variables 'given shell from file'
+	kill "$SPAWNED"
+	retry_until 20 ended "$SPAWNED"
+	run -64 brood start -e production -- node shop.js
+	[[ $output == *NAME=VALUE* ]]
+	run -78 brood start --env-file missing.env -- node shop.js
+	[[ $output == *missing.env* ]]
+}
