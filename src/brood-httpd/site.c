@@ -262,14 +262,15 @@ site_on_request(struct brood_request *r, void *data)
 
 	if (!hosts_allow(brood_request_header(r, "Host"), h->machine, h->hosts)) {
 		respond_text(r, 403,
-		    "This server does not know the name by which you ask for it. If the name is right, "
-		    "add it to hosts in the section [http] of brood.conf(5).\n");
+		    "Unknown host name. If it is correct, add it to hosts in the [http] section; "
+		    "see brood.conf(5).\n");
 	} else if (strcmp(method, "GET") != 0 && strcmp(method, "HEAD") != 0) {
 		(void)brood_respond_header(r, "Allow", "GET, HEAD");
-		respond_text(r, 405, "There is nothing to be changed here.\n");
+		respond_text(r, 405, "This server is read-only.\n");
 	} else if (!place) {
 		respond_text(r, 404,
-		    "There are /, /metrics, /livez, /readyz and /status.json; see brood-httpd(8).\n");
+		    "Not found. Try /, /metrics, /livez, /readyz and /status.json; see "
+		    "brood-httpd(8).\n");
 	} else if (place->content) {
 		respond(r, 200, place->type, place->content, *place->len);
 	} else {

@@ -68,7 +68,7 @@ run_verb(const struct top_row *r, const char *const verb[3])
 	free(brood);
 	interrupt_init();
 	if (!verb[1]) {
-		(void)printf("Press Enter to go back to the list. ");
+		(void)printf("Press Enter to return to the list. ");
 		(void)fflush(stdout);
 		(void)getchar();
 	}

@@ -165,7 +165,7 @@ screen_draw(struct screen *s, const struct top_model *m)
 	}
 	if (m->len == 0) {
 		(void)move(HEAD_LINES, 0);
-		put("%s", m->filter[0] ? "no app has such a name" : "no app runs");
+		put("%s", m->filter[0] ? "no app matches the filter" : "no apps are running");
 	}
 	(void)move(LINES - 1, 0);
 	if (s->question[0])

@@ -100,7 +100,7 @@ pick_by_old_name(struct cli *cli, const char *name, bool is_instance, struct fai
 		r = 0;
 	} else if (n > 1) {
 		failure_set(f, CLI_USAGE,
-		    "\"%s\" could be any of %s: programs are named after their scripts; say which "
+		    "\"%s\" could be any of %s: apps are named after their scripts; choose one "
 		    "with -i NAME",
 		    name, str_text(&names));
 	}

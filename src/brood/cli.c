@@ -60,7 +60,7 @@ set_color(struct cli *cli, const char *value)
 			term_init(&cli->term, (enum term_color_mode)i);
 			return 0;
 		}
-	return cli_fail(cli, -1, "--color is auto, always or never, not \"%s\"", value);
+	return cli_fail(cli, -1, "--color must be auto, always or never, not \"%s\"", value);
 }
 
 static int
@@ -68,7 +68,7 @@ set_timeout(struct cli *cli, const char *value)
 {
 	if (units_parse_duration_ms(value, &cli->timeout_ms) < 0 || cli->timeout_ms == 0)
 		return cli_fail(
-		    cli, -1, "--timeout is a duration like 30s or 5m, not \"%s\"", value);
+		    cli, -1, "--timeout must be a duration such as 30s or 5m, not \"%s\"", value);
 	if (cli->timeout_ms > TIMEOUT_MAX_MS)
 		cli->timeout_ms = TIMEOUT_MAX_MS;
 	return 0;
@@ -78,7 +78,8 @@ static int
 set_lines(struct cli *cli, const char *value)
 {
 	if (units_parse_uint(value, 1000000, &cli->lines) < 0)
-		return cli_fail(cli, -1, "--lines is a number up to 1000000, not \"%s\"", value);
+		return cli_fail(
+		    cli, -1, "--lines must be a number up to 1000000, not \"%s\"", value);
 	cli->has_lines = true;
 	return 0;
 }
@@ -152,12 +153,13 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		return 0;
 	case FLAG_CANARY:
 		if (units_parse_uint(value, 4096, &cli->canary) < 0 || cli->canary == 0)
-			return cli_fail(cli, -1, "--canary is a number of workers, not \"%s\"", value);
+			return cli_fail(
+			    cli, -1, "--canary must be a number of workers, not \"%s\"", value);
 		return 0;
 	case FLAG_HOLD:
 		if (units_parse_duration_ms(value, &cli->hold_ms) < 0 || cli->hold_ms == 0)
-			return cli_fail(
-			    cli, -1, "--hold is a duration like 30s or 5m, not \"%s\"", value);
+			return cli_fail(cli, -1,
+			    "--hold must be a duration such as 30s or 5m, not \"%s\"", value);
 		return 0;
 	case FLAG_DRY_RUN:
 		cli->dry_run = true;
@@ -216,7 +218,7 @@ complain_flag(const struct cli *cli, const char *word)
 	else if (cli->verb)
 		cli_hint(cli, "`brood help %s` lists its options", cli->verb->name);
 	else
-		cli_hint(cli, "`brood help` lists what there is");
+		cli_hint(cli, "see `brood help`");
 }
 
 /* --name, --name=value, --name value. Returns how many of argv were taken, or -1. */
@@ -238,7 +240,7 @@ parse_long(struct cli *cli, char **argv, int left)
 		return set_flag(cli, (enum flag_id)id, flag->value ? eq + 1 : NULL) < 0 ? -1 : 1;
 	if (left < 2)
 		return cli_fail(
-		    cli, -1, "--%s wants a value: --%s %s", flag->name, flag->name, flag->value);
+		    cli, -1, "--%s requires a value: --%s %s", flag->name, flag->name, flag->value);
 	return set_flag(cli, (enum flag_id)id, argv[1]) < 0 ? -1 : 2;
 }
 
@@ -263,7 +265,8 @@ parse_short(struct cli *cli, char **argv, int left)
 		if (p[1])
 			return set_flag(cli, (enum flag_id)id, p + 1) < 0 ? -1 : 1;
 		if (left < 2)
-			return cli_fail(cli, -1, "-%c wants a value: -%c %s", *p, *p, flag->value);
+			return cli_fail(
+			    cli, -1, "-%c requires a value: -%c %s", *p, *p, flag->value);
 		return set_flag(cli, (enum flag_id)id, argv[1]) < 0 ? -1 : 2;
 	}
 	return 1;
@@ -322,7 +325,7 @@ hint_at_program(const struct cli *cli, char *const *words)
 		quote_add_word(&command, *words);
 		str_add(&command, words[1] ? " " : "");
 	}
-	cli_hint(cli, "`brood help` lists what there is; a program is started by `brood run -- %s`",
+	cli_hint(cli, "see `brood help` for the commands; to run a program, use `brood run -- %s`",
 	    str_text(&command));
 	str_free(&command);
 }
@@ -357,10 +360,9 @@ check_count(const struct cli *cli)
 	if (cli->args_len >= v->args_min && cli->args_len <= v->args_max)
 		return 0;
 	if (cli->args_len < v->args_min)
-		cli_fail(cli, 0, "%s wants %s", v->name, v->arguments);
+		cli_fail(cli, 0, "%s requires %s", v->name, v->arguments);
 	else
-		cli_fail(
-		    cli, 0, "%s: \"%s\" is one argument too many", v->name, cli->args[v->args_max]);
+		cli_fail(cli, 0, "%s: unexpected argument \"%s\"", v->name, cli->args[v->args_max]);
 	cli_hint(cli, "usage: brood %s [OPTION...]%s%s", v->name, *v->arguments ? " " : "",
 	    v->arguments);
 	if (hint && cli->args_len < v->args_min)
@@ -385,8 +387,7 @@ check_utf8(const struct cli *cli)
 		if (utf8_is_valid(arg, strlen(arg)))
 			continue;
 		cli_fail(cli, 0, "%s: the argument \"%s\" is not UTF-8", cli->verb->name, arg);
-		cli_hint(
-		    cli, "type it in a terminal that uses UTF-8; `brood status` lists the apps");
+		cli_hint(cli, "use a UTF-8 terminal; `brood status` lists the apps");
 		return -1;
 	}
 	return 0;
@@ -566,8 +567,8 @@ cli_fail_as_told(const struct cli *cli, int code, const struct str *text)
 int
 cli_say_what_to_do(const struct cli *cli)
 {
-	cli_fail(cli, CLI_USAGE, "no program runs: `brood start -- COMMAND` starts one");
-	cli_hint(cli, "`brood help` lists what else there is, and `man brood-tutorial` shows it");
+	cli_fail(cli, CLI_USAGE, "nothing is running; start an app with `brood start -- COMMAND`");
+	cli_hint(cli, "see `brood help` or `man brood-tutorial`");
 	return CLI_USAGE;
 }
 

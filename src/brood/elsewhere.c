@@ -10,13 +10,13 @@
 const char *
 elsewhere_answer(const char *word)
 {
-	static const char flush[] = "a log file is put aside when it is full (log_rotate), and "
-	                            "`truncate -s 0 FILE` empties one";
-	static const char apply[] = "`brood apply` makes what runs equal to the file";
+	static const char flush[] =
+	    "log files are rotated automatically (log_rotate); `truncate -s 0 FILE` empties one";
+	static const char apply[] = "`brood apply` brings the running apps in line with the file";
 	static const char start_or_reload[] =
-	    "`brood apply` starts what does not run, and rolls out what changed; the ecosystem "
-	    "file becomes a configuration by `brood import pm2 FILE -o brood.conf`";
-	static const char delete[] = "`brood delete APP` ends an app and forgets it";
+	    "`brood apply` starts new apps and reloads changed ones; convert the ecosystem "
+	    "file with `brood import pm2 FILE -o brood.conf`";
+	static const char delete[] = "`brood delete APP` stops and removes an app";
 	static const char top[] = "`brood top` shows all apps, live";
 	static const struct {
 		const char *word, *answer;
@@ -25,28 +25,27 @@ elsewhere_answer(const char *word)
 	    {"monit", top},
 	    {"dash", top},
 	    {"flush", flush},
-	    {"info", "`brood describe APP` tells all about an app"},
-	    {"jlist", "`brood ls --json` prints the list for programs"},
-	    {"prettylist", "`brood ls --json` prints the list for programs"},
-	    {"resurrect", "`brood start all` starts all that is stopped, and `brood start --all` "
-	                  "what is enabled, as at boot"},
-	    {"unstartup", "`brood disable` lets nothing start at boot"},
-	    {"cleardump", "`brood delete all` ends and forgets all that was started"},
-	    {"dump",
-	        "what `brood start` starts is saved by itself, and `brood enable` lets it start at "
-	        "boot"},
-	    {"reset", "`brood ls` counts restarts since the start of the master"},
+	    {"info", "`brood describe APP` shows the details of an app"},
+	    {"jlist", "`brood ls --json` prints the list as JSON"},
+	    {"prettylist", "`brood ls --json` prints the list as JSON"},
+	    {"resurrect",
+	        "`brood start all` starts every stopped app, and `brood start --all` every app "
+	        "that is enabled at boot"},
+	    {"unstartup", "`brood disable` stops apps from starting at boot"},
+	    {"cleardump", "`brood delete all` stops and removes every app"},
+	    {"dump", "apps are saved automatically; `brood enable` starts them at boot"},
+	    {"reset", "`brood ls` counts restarts since the master started"},
 	    {"sendSignal", "`brood signal APP SIGNAL` does that"},
-	    {"reloadLogs", "`brood reopen` opens the log files again"},
+	    {"reloadLogs", "`brood reopen` reopens the log files"},
 	    {"startOrReload", start_or_reload},
 	    {"startOrRestart", start_or_reload},
 	    {"startOrGracefulReload", start_or_reload},
 	    {"gracefulReload", "`brood reload APP` replaces the workers one by one"},
-	    {"deploy", "deploy as before, with `brood reload` where `pm2 reload` stood"},
-	    {"id", "`brood ls` lists the names of all apps; there are no numbers"},
+	    {"deploy", "deploy as before, with `brood reload` in place of `pm2 reload`"},
+	    {"id", "`brood ls` lists the apps; they have names, not numeric IDs"},
 	    /* supervisorctl */
 	    {"avail", "`brood ls` lists all apps"},
-	    {"reread", "`brood apply --dry-run` prints what a changed file would change"},
+	    {"reread", "`brood apply --dry-run` shows what would change"},
 	    {"update", apply},
 	    {"add", apply},
 	    {"remove", apply},
@@ -56,14 +55,13 @@ elsewhere_answer(const char *word)
 	    /* docker and others */
 	    {"up", apply},
 	    {"down",
-	        "`brood shutdown` ends an instance, `brood delete all` ends and forgets everything"},
+	        "`brood shutdown` stops an instance; `brood delete all` stops and removes every app"},
 	    {"rm", delete},
-	    {"rename",
-	        "`brood delete APP` ends it, `brood start -a NAME -- COMMAND` starts it by another name"},
+	    {"rename", "run `brood delete APP`, then `brood start -a NAME -- COMMAND`"},
 	    {"init",
-	        "a file of two lines is enough, `[app:shop]` and `command = node shop.js`; see brood.conf(5)"},
-	    {"console", "`brood exec APP` starts a shell with the environment of an app"},
-	    {"shell", "`brood exec APP` starts a shell with the environment of an app"},
+	        "two lines are enough: `[app:shop]` and `command = node shop.js`; see brood.conf(5)"},
+	    {"console", "`brood exec APP` starts a shell in an app's environment"},
+	    {"shell", "`brood exec APP` starts a shell in an app's environment"},
 	    {"attach", "`brood logs -f APP` follows the output"},
 	};
 
@@ -79,7 +77,7 @@ elsewhere_hint(const char *verb)
 	static const struct {
 		const char *verb, *hint;
 	} rows[] = {
-	    {"kill", "`brood shutdown --all` ends everything that `brood start` started"},
+	    {"kill", "`brood shutdown --all` stops everything that `brood start` started"},
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)
@@ -92,25 +90,24 @@ const char *
 elsewhere_option(const char *option)
 {
 	static const char port[] =
-	    "most programs have a port of their own, which brood finds; -l names another: "
-	    "brood start -l 127.0.0.1:3000 -- COMMAND";
+	    "brood finds the port that your program opens; to set one, use -l: brood start "
+	    "-l 127.0.0.1:3000 -- COMMAND";
 	static const char variable[] = "to change a variable, run `brood reload -e NAME=VALUE APP`";
 	static const char background[] =
 	    "`brood start` runs in the background, `brood run` in this terminal";
 	static const struct {
 		const char *option, *hint;
 	} rows[] = {
-	    {"interpreter",
-	        "the command begins with the interpreter: brood start -- python3 bot.py"},
+	    {"interpreter", "put the interpreter in the command: brood start -- python3 bot.py"},
 	    {"cron-restart", "brood start --set \"restart_at=0 4 * * *\" -- COMMAND"},
 	    {"max-memory-restart", "brood start --set max_memory=300M -- COMMAND"},
-	    {"update-env", "`brood reload --update-env` takes over the environment of this shell"},
+	    {"update-env", "`brood reload --update-env` gives the app this shell's environment"},
 	    {"env", variable},
 	    {"e", variable},
 	    {"port", port},
 	    {"p", port},
-	    {"bind", "-l names an address: brood start -l 127.0.0.1:3000 -- COMMAND"},
-	    {"b", "-l names an address: brood start -l 127.0.0.1:3000 -- COMMAND"},
+	    {"bind", "-l sets the address: brood start -l 127.0.0.1:3000 -- COMMAND"},
+	    {"b", "-l sets the address: brood start -l 127.0.0.1:3000 -- COMMAND"},
 	    {"w", "-n sets the number of workers: brood start -n 4 -- COMMAND"},
 	    {"d", background},
 	    {"daemon", background},

@@ -328,6 +328,6 @@ cmd_complete(struct cli *cli)
 	    strcmp(what, "instances") == 0)
 		print_running(cli, what);
 	else if (completion_print(what, stdout) < 0)
-		return cli_fail(cli, CLI_USAGE, "completions are made for bash, zsh and fish");
+		return cli_fail(cli, CLI_USAGE, "completions are available for bash, zsh and fish");
 	return CLI_OK;
 }

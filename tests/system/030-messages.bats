@@ -203,7 +203,7 @@ one_leader() {
 	say 0 '{"brood":"replace","reason":"memory"}'
 	retry_until 20 serves_anew 0 "$old"
 	[ "$(death 0 '|[.pid, .cause, .expected, .code]|map(tostring)|join(" ")')" = "$old request true 0" ]
-	ctl why web.0 | grep -q memory
+	ctl why -v web.0 | grep -q memory
 	heard 0 '^\{"brood":"drain","deadline_ms":30000\}$'
 	[ "$(slot 0 .worker.generation)" = 1 ]
 	# Ready before the old one was asked to leave.

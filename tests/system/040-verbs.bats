@@ -161,7 +161,7 @@ fails() {
 @test "reload and restart" {
 	both
 	old=$(worker 0)
-	run -0 ctl reload web
+	run -0 ctl reload -v web
 	[[ $output == *"web: generation 1 -> 2"*"web.0: ready"*"web: 2/2 ready, generation 2 ("*" ms)"* ]]
 	[[ $output != *jobs* ]]
 	[ "$(worker 0)" != "$old" ]
@@ -274,7 +274,7 @@ fails() {
 	json message signal web SIGCONT
 	fails 64 "is not a signal" kill web.0 NONSENSE
 	fails 64 "is not a signal" signal web 999
-	fails 64 "kill wants one worker" kill web
+	fails 64 "kill requires a single worker" kill web
 	fails 1 "" kill web.9
 	fails 1 "no app" signal nobody HUP
 	stop_master
@@ -292,7 +292,7 @@ fails() {
 	run -0 ctl tail -n 2 web
 	[ "${#lines[@]}" = 2 ]
 	fails 1 "no app" logs nobody
-	fails 64 "--lines is a number" logs -n x
+	fails 64 "--lines must be a number" logs -n x
 
 	brood -i "$NAME" logs -f --json web > "$T/followed" 3>&- &
 	follower=$!
@@ -403,7 +403,7 @@ END
 	[ "$(jq -r '.environment|[.COLOUR, .BROOD_SLOT, .BROOD_APP]|join(" ")' "$T/json")" = "blue 0 web" ]
 	run -0 ctl env web.0
 	[[ $output == *"COLOUR=blue"* ]]
-	fails 64 "env wants one worker" env web
+	fails 64 "env requires a single worker" env web
 	fails 1 "" env web.9
 
 	json ping ping
@@ -463,7 +463,7 @@ END
 	fails 64 "there is no" relaod
 	fails 64 "unknown option" reload --upate-env
 	fails 64 "wants" scale
-	fails 64 "one argument too many" ping it
+	fails 64 "unexpected argument" ping it
 	run -64 brood relaod
 	[[ $output == *"reload"* ]]
 	run -64 brood reload --upate-env

@@ -46,7 +46,7 @@ shape() {
 
 @test "brood alone: what to type while no master runs, the list when one does" {
 	run -64 brood
-	[[ $output == *"no program runs"*"brood start"*"brood help"* ]]
+	[[ $output == *"nothing is running"*"brood start"*"brood help"* ]]
 	run -64 --separate-stderr brood --json
 	[ "$(jq .error.exit <<< "$output")" = 64 ]
 	write_conf << END
@@ -377,7 +377,7 @@ END
 	run -64 brood start app.js --port 3000
 	[[ $output == *"unknown option --port"*"brood start -l 127.0.0.1:3000 -- COMMAND"* ]]
 	run -64 brood kill
-	[[ $output == *'`brood shutdown --all` ends everything'* ]]
+	[[ $output == *'`brood shutdown --all` stops everything'* ]]
 	for word in monit dash flush info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
 		startOrReload startOrRestart startOrGracefulReload gracefulReload deploy id reloadLogs avail reread update add remove clear fg maintail; do
 		run -64 brood $word

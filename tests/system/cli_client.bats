@@ -77,7 +77,7 @@ json() {
 	fake
 	run brood upgrade
 	[ "$status" -eq 1 ]
-	[[ $output == "brood: the master is brood 9.9.9, which can't be replaced while it runs: it goes on"* ]]
+	[[ $output == "brood: the master is brood 9.9.9, which can't be replaced while it runs: it keeps running"* ]]
 	[ "${#lines[@]}" -eq 1 ]
 	fake silent silent
 	run brood upgrade --all
@@ -123,7 +123,7 @@ json() {
 	fake slow=20
 	run brood reload --timeout 2s
 	[ "$status" -eq 124 ]
-	[[ $output == *"goes on"* ]]
+	[[ $output == *"continues in the background"* ]]
 }
 
 @test "answers that come byte by byte are put together" {

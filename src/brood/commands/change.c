@@ -184,13 +184,14 @@ explain_failure(struct cli *cli, const struct change *ch, struct failure *f, con
 	suspect = named ? named : suspect;
 	add_instance(cli, with, sizeof(with));
 	if (interrupt_pending())
-		failure_set(f, CLI_FAILED, "interrupted; the %s goes on in the master", ch->method);
+		failure_set(
+		    f, CLI_FAILED, "interrupted; the %s continues in the background", ch->method);
 	else if (f->exit_code == CLI_TIMEOUT)
-		failure_set(f, CLI_TIMEOUT, "time is up; the %s goes on in the master", ch->method);
+		failure_set(
+		    f, CLI_TIMEOUT, "timed out; the %s continues in the background", ch->method);
 	else if (f->lost)
 		failure_set(f, CLI_NO_MASTER,
-		    "the connection to the master ended in the middle of the %s; how it went is "
-		    "not known",
+		    "lost the connection to the master in the middle of the %s; the outcome is unknown",
 		    ch->method);
 	else if (f->rpc_code == RPC_METHOD_NOT_FOUND && ch->unknown) {
 		str_free(&f->text);
@@ -203,15 +204,14 @@ explain_failure(struct cli *cli, const struct change *ch, struct failure *f, con
 		cli_hint(cli, "if the program cannot run twice, use `brood restart`, or set "
 		              "handover = after");
 	if (interrupt_pending() || f->exit_code == CLI_TIMEOUT)
-		cli_hint(cli, "`brood events%s -f` follows it, `brood status%s` shows where it is",
-		    with, with);
+		cli_hint(cli, "follow it with `brood events%s -f` or `brood status%s`", with, with);
 	else if (f->exit_code == CLI_NO_MASTER)
-		cli_hint(cli, "`brood ls` tells whether the master is still there");
+		cli_hint(cli, "`brood ls` shows whether the master is still running");
 	else if (f->exit_code == CLI_FAILED && ch->waits &&
 	         (suspect || (ch->app && has_app(cli, ch->app)))) {
 		const char *who = suspect ? suspect : ch->app;
-		cli_hint(cli, "`brood why%s %s` explains it, `brood logs%s %s` shows its output",
-		    with, who, with, who);
+		cli_hint(cli, "for details, run `brood why%s %s` or `brood logs%s %s`", with, who,
+		    with, who);
 	}
 	return f->exit_code;
 }
@@ -391,7 +391,8 @@ cmd_stop(struct cli *cli)
 		return cmd_shutdown(cli);
 	cli_fail(cli, CLI_USAGE, "stop which app?");
 	cli_hint(cli,
-	    "`brood stop APP` stops an app, `brood shutdown -i %s` the master with all of them",
+	    "`brood stop APP` stops one app; `brood shutdown -i %s` stops all of them and "
+	    "the master",
 	    cli->instance.name);
 	return CLI_USAGE;
 }
@@ -546,7 +547,7 @@ cmd_kill(struct cli *cli)
 	app = cli_take_target(cli, &slot);
 	if (!app || slot == TARGET_ALL_SLOTS) {
 		free(app);
-		cli_fail(cli, CLI_USAGE, "kill wants one worker: APP.SLOT");
+		cli_fail(cli, CLI_USAGE, "kill requires a single worker: APP.SLOT");
 		cli_hint(
 		    cli, "`brood signal %s SIGNAL` sends a signal to all of them", cli->args[0]);
 		return CLI_USAGE;
@@ -585,7 +586,7 @@ cmd_send(struct cli *cli)
 
 	if (!data) {
 		cli_fail(cli, CLI_USAGE, "not JSON (column %d): %s", error.column, error.text);
-		cli_hint(cli, "a string wants its quotes: brood send %s '\"text\"'", cli->args[0]);
+		cli_hint(cli, "a JSON string needs quotes: brood send %s '\"text\"'", cli->args[0]);
 		return CLI_USAGE;
 	}
 	app = cli_take_target(cli, &slot);
@@ -603,8 +604,8 @@ cmd_send(struct cli *cli)
 		json_int_t n = json_integer_value(json_object_get(result, "delivered"));
 		printf("delivered to %lld worker%s\n", (long long)n, n == 1 ? "" : "s");
 		if (n == 0)
-			cli_hint(cli, "only workers that speak on their channel get messages: "
-			              "brood-protocol(7)");
+			cli_hint(cli,
+			    "only workers that use the control channel receive messages; see brood-protocol(7)");
 	}
 	json_decref(result);
 	failure_done(&f);
@@ -627,8 +628,8 @@ upgrade(struct cli *cli, const char *label)
 	int code;
 
 	str_addf(&too_old,
-	    "the master is brood %s, which can't be replaced while it runs: it goes on, and is the "
-	    "installed version after its next start",
+	    "the master is brood %s, which can't be replaced while it runs: it keeps "
+	    "running; restart it to use the installed version",
 	    version);
 	if (program)
 		code = perform(cli, &(struct change){.method = "upgrade",

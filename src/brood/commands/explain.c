@@ -422,6 +422,27 @@ find_main_exit(const json_t *slots)
 	                                 : json_array_get(json_object_get(slot, "obituaries"), 0);
 }
 
+/* Returns why the master stopped the worker of an exit record, unless the record says so; or "". */
+static const char *
+find_stop_reason(const json_t *slots, const json_t *o)
+{
+	const json_t *slot, *h;
+	size_t i, k;
+
+	json_array_foreach(slots, i, slot)
+	{
+		json_array_foreach(json_object_get(slot, "history"), k, h)
+		{
+			if (number_of(h, "pid") == number_of(o, "pid") &&
+			    strcmp(text_of(h, "cause"), text_of(o, "cause")) == 0)
+				return strstr(text_of(o, "reason"), text_of(h, "reason"))
+				           ? ""
+				           : text_of(h, "reason");
+		}
+	}
+	return "";
+}
+
 /* Prints the first few slots; the master lists those in trouble first. Returns the number of rows. */
 static size_t
 print_states(const struct cli *cli, const json_t *why)
@@ -456,6 +477,11 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 	size_t rows = print_states(cli, why) + 2;
 	struct str outlook = {0}, end = {0};
 
+	if (o && *find_stop_reason(slots, o)) {
+		str_add(&outlook, "Reason for the stop: ");
+		term_add(&outlook, false, TINT_NONE, find_stop_reason(slots, o));
+		str_add(&outlook, is_serving(json_array_get(slots, 0)) ? "." : ". ");
+	}
 	if (json_array_size(slots) > 0)
 		add_outlook(&outlook, why, json_array_get(slots, 0));
 	if (!o && outlook.len == 0)

@@ -81,14 +81,13 @@ cmd_probe(struct cli *cli)
 
 	if (cli->args_len > 1 && !is_path(cli->args[1]))
 		return cli_fail(cli, CLI_USAGE,
-		    "\"%s\" is no path: it begins with a slash, and blanks and the like are "
-		    "written "
-		    "as %%XX",
+		    "\"%s\" is not a valid path: a path begins with a slash, and spaces and "
+		    "special characters must be percent-encoded",
 		    cli->args[1]);
 	app = cli_take_target(cli, &slot);
 	if (!app || slot == TARGET_ALL_SLOTS) {
 		free(app);
-		return cli_fail(cli, CLI_USAGE, "probe wants one worker: APP.SLOT");
+		return cli_fail(cli, CLI_USAGE, "probe requires a single worker: APP.SLOT");
 	}
 	/* Without --timeout the app's own probe_timeout bounds it, in the master. */
 	if (cli->timeout_ms)

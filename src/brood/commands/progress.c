@@ -290,7 +290,7 @@ add_awaited(struct str *out, const struct progress *p)
 	if (n > NAMED_MAX)
 		str_addf(out, " and %zu more", n - NAMED_MAX);
 	if (ends)
-		str_add(out, " to finish and end");
+		str_add(out, " to shut down");
 	else if (may_have_no_port(p->cli))
 		str_add(out, " to open a port; a program without one is ready after 8s, and with "
 		             "`-l none` after 1s");

@@ -597,7 +597,7 @@ cmd_pid(struct cli *cli)
 		return cli_fail(cli, CLI_FAILED, "no app \"%s\" in %s", target, cli->instance.name);
 	pids = app ? pids_of(app, slot) : json_pack("[I]", number_of(cli->instance.status, "pid"));
 	if (json_array_size(pids) == 0)
-		code = cli_fail(cli, CLI_FAILED, "%s has no worker: `brood why %s` explains it",
+		code = cli_fail(cli, CLI_FAILED, "%s has no running worker; see `brood why %s`",
 		    target, target);
 	else if (cli->json) {
 		doc = json_pack("{s:O}", "pids", pids);
@@ -624,7 +624,7 @@ cmd_env(struct cli *cli)
 
 	if (!app || slot == TARGET_ALL_SLOTS) {
 		free(app);
-		return cli_fail(cli, CLI_USAGE, "env wants one worker: APP.SLOT");
+		return cli_fail(cli, CLI_USAGE, "env requires a single worker: APP.SLOT");
 	}
 	params = json_pack("{s:o, s:i}", "app", json_shown(app), "slot", slot);
 	free(app);

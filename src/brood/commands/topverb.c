@@ -40,8 +40,7 @@ cmd_top(struct cli *cli)
 		cli_fail(cli, 0, "%s is missing: brood was built without ncurses", path);
 	else
 		cli_fail(cli, 0, "cannot execute %s: %s", path, strerror(code));
-	cli_hint(
-	    cli, "`brood ls` prints the same list once, `watch -n 2 brood ls` again and again");
+	cli_hint(cli, "`brood ls` prints the same list; try `watch -n 2 brood ls`");
 	free(path);
 	return CLI_SYSTEM;
 }

@@ -303,9 +303,8 @@ add_ended(struct stream *st, const char *instance, const char *target, json_t *f
 
 	if (json_array_size(files) == 0) {
 		code = cli_fail(cli, CLI_NO_MASTER,
-		    "%s does not run, and what it wrote is in no file that its configuration names",
-		    instance);
-		cli_hint(cli, "log = file:PATH in [app:NAME] keeps it for later");
+		    "%s is not running, and its configuration names no log file", instance);
+		cli_hint(cli, "log = file:PATH in [app:NAME] keeps the output");
 	} else if (choose_app(instance, target, files, params)) {
 		s = stream_add_source(st);
 		code = s ? CLI_OK : cli_fail(cli, CLI_SYSTEM, "out of memory");
@@ -383,8 +382,8 @@ set_level(const struct cli *cli, int *ret)
 		if (strcasecmp(level, log_level_to_string((enum log_level)i)) == 0)
 			*ret = i;
 	if (cli->level && *ret < 0)
-		return cli_fail(cli, CLI_USAGE, "--level is error, warn, info or debug, not \"%s\"",
-		    cli->level);
+		return cli_fail(cli, CLI_USAGE,
+		    "--level must be error, warn, info or debug, not \"%s\"", cli->level);
 	return CLI_OK;
 }
 

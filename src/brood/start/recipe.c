@@ -306,14 +306,14 @@ check_set(const char *set, struct failure *f)
 	const char *key = strncmp(set, "master.", 7) == 0 ? set + 7 : set;
 
 	if (!eq || eq <= key || strspn(key, "abcdefghijklmnopqrstuvwxyz_") != (size_t)(eq - key))
-		return failure_set(f, CLI_USAGE, "--set wants KEY=VALUE, not \"%s\"", set);
+		return failure_set(f, CLI_USAGE, "--set expects KEY=VALUE, not \"%s\"", set);
 	if (strpbrk(set, "\r\n"))
 		return failure_set(
 		    f, CLI_USAGE, "--set %.*s: the value has a line break", (int)(eq - set), set);
 	if (strncmp(set, "master.name=", 12) == 0)
-		return failure_set(f, CLI_USAGE, "the instance's name is given by -i");
+		return failure_set(f, CLI_USAGE, "use -i to name the instance");
 	if (strncmp(set, "command=", 8) == 0)
-		return failure_set(f, CLI_USAGE, "the command is given after --");
+		return failure_set(f, CLI_USAGE, "put the command after --");
 	return 0;
 }
 
@@ -484,15 +484,17 @@ recipe_add(struct str *out, const struct recipe *r, struct failure *f)
 			return -1;
 	for (size_t i = 0; i < r->listen_len; i++)
 		if (strpbrk(r->listen[i], "\r\n"))
-			return failure_set(f, CLI_USAGE, "an address has no line break in it");
+			return failure_set(
+			    f, CLI_USAGE, "an address must not contain a line break");
 	if (strpbrk(r->directory, "\r\n") || ends_in_blank(r->directory))
 		return failure_set(f, CLI_USAGE,
-		    "the current directory has a line break in its name, or a blank at its end");
+		    "the name of the current directory must not contain a line break or end in a space");
 	if (r->workers &&
 	    strspn(r->workers, "abcdefghijklmnopqrstuvwxyz0123456789*-+") != strlen(r->workers))
-		return failure_set(f, CLI_USAGE, "\"%s\" is no number of workers", r->workers);
+		return failure_set(
+		    f, CLI_USAGE, "\"%s\" is not a valid number of workers", r->workers);
 	if (r->schedule && strpbrk(r->schedule, "\r\n"))
-		return failure_set(f, CLI_USAGE, "a schedule has no line break in it");
+		return failure_set(f, CLI_USAGE, "a schedule must not contain a line break");
 	if (r->health && (strpbrk(r->health, "\r\n") || strstr(r->health, "://")))
 		return failure_set(f, CLI_USAGE,
 		    "--health takes a path such as /healthz; brood connects to each worker itself");

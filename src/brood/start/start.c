@@ -68,7 +68,7 @@ refuse_mixture(const struct cli *cli)
 {
 	cli_fail(cli, CLI_USAGE, "%s takes -c FILE or a command with its options, not both",
 	    cli->verb->name);
-	cli_hint(cli, "put the options into the file: brood.conf(5)");
+	cli_hint(cli, "put the options in the file; see brood.conf(5)");
 	return CLI_USAGE;
 }
 
@@ -92,7 +92,8 @@ static void
 mention_config(const struct cli *cli)
 {
 	if (!has_command(cli) && !has_program_flags(cli) && access("brood.conf", F_OK) == 0)
-		cli_hint(cli, "(this is brood-hello; `brood %s -c brood.conf` runs the file here)",
+		cli_hint(cli,
+		    "(this is brood-hello; to run your configuration, use `brood %s -c brood.conf`)",
 		    cli->verb->name);
 }
 
@@ -126,14 +127,14 @@ pick_names(struct program *p, const struct cli *cli)
 
 	if (app && !name_is_valid(app)) {
 		cli_fail(
-		    cli, CLI_USAGE, "\"%s\" cannot be the name of an app: A-Z a-z 0-9 _ . -", app);
+		    cli, CLI_USAGE, "\"%s\" is not a valid app name; use A-Z a-z 0-9 _ . -", app);
 		naming_from_text(app, p->app);
 		cli_hint(cli, "for instance: -a %s", p->app);
 		return CLI_USAGE;
 	}
 	if (instance && !name_is_valid(instance))
 		return cli_fail(cli, CLI_USAGE,
-		    "\"%s\" cannot be the name of an instance: A-Z a-z 0-9 _ . -", instance);
+		    "\"%s\" is not a valid instance name; use A-Z a-z 0-9 _ . -", instance);
 	if (app)
 		(void)snprintf(p->app, sizeof(p->app), "%s", app);
 	else
@@ -416,8 +417,9 @@ explain_running(const struct cli *cli, const char *name, int fd)
 	else
 		cli_fail(cli, CLI_FAILED, "an instance named %s runs already", name);
 	cli_hint(cli,
-	    "`brood status -i %s` shows it, `brood restart -i %s` runs it again, for instance with new "
-	    "code, `brood shutdown -i %s` ends it; to run a second one beside it: brood %s %s NAME ...",
+	    "see it with `brood status -i %s`, load new code with `brood restart -i %s`, "
+	    "or stop it with `brood shutdown -i %s`; to run a second one beside it: brood "
+	    "%s %s NAME ...",
 	    name, name, name, cli->verb->name,
 	    has_command(cli) && !cli->instance_name ? "-a" : "-i");
 	return CLI_FAILED;
@@ -440,7 +442,7 @@ lock_start(const struct cli *cli, const char *name, int *ret_fd)
 		code = cli_fail(cli, errno == EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s: %s",
 		    str_text(&path), strerror(errno));
 	else if (fcntl(fd, F_OFD_SETLK, &lock) < 0)
-		code = cli_fail(cli, CLI_BUSY, "another `brood start` of %s is under way", name);
+		code = cli_fail(cli, CLI_BUSY, "another `brood start` of %s is in progress", name);
 	else if (is_locked(fd))
 		code = explain_running(cli, name, fd);
 	str_free(&path);
@@ -482,8 +484,7 @@ mention_skipped(const struct cli *cli, const char *app)
 	str_free(&s);
 	if (n > 0)
 		cli_hint(cli,
-		    "(%zu variable%s of the environment could not be passed on: odd name or over "
-		    "64 KiB)",
+		    "(%zu environment variable%s could not be passed on: invalid name or over 64 KiB)",
 		    n, n == 1 ? "" : "s");
 }
 

@@ -201,17 +201,17 @@ explain(struct failure *f, int r, const char *method)
 {
 	switch (r) {
 	case -ETIMEDOUT:
-		failure_set(f, CLI_TIMEOUT, "time is up");
+		failure_set(f, CLI_TIMEOUT, "timed out");
 		break;
 	case -EINTR:
 		failure_set(f, CLI_FAILED, "interrupted");
 		break;
 	case -ECANCELED:
-		failure_set(f, CLI_OK, "nobody reads the output");
+		failure_set(f, CLI_OK, "the output was closed");
 		break;
 	case -EPROTO:
 		failure_set(f, CLI_NO_MASTER,
-		    "what answers on the control socket does not speak brood's protocol");
+		    "the program on the control socket does not speak brood's protocol");
 		break;
 	case -ECONNRESET:
 	case -EPIPE:
@@ -268,7 +268,7 @@ send_request(
 		return 0;
 	}
 	if (line.len > RPC_REQUEST_MAX) {
-		failure_set(f, CLI_USAGE, "a request has at most %d bytes", RPC_REQUEST_MAX);
+		failure_set(f, CLI_USAGE, "the request is larger than %d bytes", RPC_REQUEST_MAX);
 		str_free(&line);
 		return 0;
 	}
@@ -466,7 +466,7 @@ compare_versions(const json_t *hello, struct failure *f)
 		return 0;
 	if (protocol <= 0)
 		return failure_set(f, CLI_NO_MASTER,
-		    "what answers on the control socket does not speak brood's protocol");
+		    "the program on the control socket does not speak brood's protocol");
 	return failure_set(f, CLI_FAILED,
 	    "the master (brood %s) speaks control protocol %lld, this brood (%s) speaks %d: %s",
 	    version ? version : "?", (long long)protocol, PACKAGE_VERSION, RPC_PROTOCOL_VERSION,
