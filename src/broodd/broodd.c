@@ -526,6 +526,7 @@ take_over(int record_fd, struct loop_options *o)
 		return EXIT_SYSTEM;
 	}
 	o->source.environ = environ;
+	o->source.keeps_text = o->adhoc;
 	o->source.check_owner = geteuid() == 0 && !o->adhoc;
 	rundir_find_places(conf->master.run_dir, &o->places);
 	for (size_t i = 0; i < o->places.own; i++)
@@ -605,6 +606,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .path = a->config,
 	    .label = a->adhoc ? "command line" : NULL,
 	    .environ = environ,
+	    .keeps_text = a->adhoc,
 	    .check_owner = geteuid() == 0 && !a->adhoc,
 	    .warnings = &warnings,
 	};

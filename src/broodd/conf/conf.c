@@ -65,6 +65,7 @@ conf_free(struct conf *c)
 		conf_app_free(c->apps[i]);
 	mem_free(c->apps);
 	mem_free(c->path);
+	mem_free(c->source);
 	mem_free(c->master.name);
 	mem_free(c->master.run_dir);
 	mem_free(c->master.log_path);

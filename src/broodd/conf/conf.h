@@ -278,7 +278,7 @@ struct conf {
 	unsigned refs;
 	char *path;			/* as given to conf_load(), or the label */
 	bool labelled;			/* it is a label: lines mean nothing to anybody */
-	char *source;			/* labelled: the text of the file, or NULL if it is not known */
+	char *source;			/* the text of the file, or NULL if it was not kept */
 	struct conf_master master;
 	struct conf_app **apps;		/* in the order of the file */
 	size_t apps_len;
@@ -298,6 +298,7 @@ struct conf_source {
 	const char *path;		/* file to read; "/dev/fd/N" is allowed */
 	const char *label;		/* shown instead of the path in messages, or NULL */
 	char *const *environ;		/* for ${VAR} and WEB_CONCURRENCY */
+	bool keeps_text;		/* fill conf->source */
 	bool check_owner;		/* refuse a file that others may write (X4); set when root */
 	struct conf_errors *warnings;	/* what is usable but hardly meant is added here, or NULL */
 };

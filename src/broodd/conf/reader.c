@@ -523,6 +523,8 @@ reader_load_file(struct load *l, const char *path, const char *label,
 	}
 	if (code)
 		return read_error(l, file, from, code, &e);
+	if (!from && l->src->keeps_text && !(l->conf->source = mem_strdup(data)))
+		l->no_memory = true;
 	if (!from || !was_read(l, file, from))
 		parse_text(l, file, data, len);
 	mem_free(data);
