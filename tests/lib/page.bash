@@ -14,7 +14,7 @@
 #	- An error of curl is any error of curl.
 #	- "^C" is typed when the lines before it have appeared.
 # A command that only looks is repeated for at most 30 s until it prints that. A command below which
-# nothing stands has to end with 0. Port 8080 of the page is $PORT here.
+# nothing stands has to end with 0. Port 8080 of the page is $PORT here, and 9180 is another free port.
 
 PAGE_COMMANDS=() PAGE_PRINTS=()
 PAGE_LOOKS='^(cat|curl|ls) |^brood( (ls|status|logs|why|events|describe)( .*)?)?$'
@@ -110,9 +110,11 @@ page_text() {
 }
 
 follow_page() {
-	local i
+	local i app_port=$PORT status_port
 
-	page_split < <(page_text "$1" | sed "s/\b8080\b/$PORT/g")
+	free_port
+	status_port=$PORT PORT=$app_port
+	page_split < <(page_text "$1" | sed "s/\b8080\b/$PORT/g; s/\b9180\b/$status_port/g")
 	[ "${#PAGE_COMMANDS[@]}" -gt 0 ] || return 1
 	for i in "${!PAGE_COMMANDS[@]}"; do
 		page_type "${PAGE_COMMANDS[i]}" "${PAGE_PRINTS[i]}" && continue

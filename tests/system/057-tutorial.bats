@@ -21,6 +21,10 @@ teardown() {
 	common_teardown
 }
 
+@test "README.md" {
+	follow_page README.md
+}
+
 @test "brood-tutorial(7)" {
 	follow_page brood-tutorial.7
 }
@@ -66,5 +70,5 @@ enter_sandbox() {
 	export PATH=$T/bin:$top_builddir:/usr/sbin:/usr/bin:/sbin:/bin:$PATH NODE_PATH=/usr/share/nodejs
 	[ -d $NODE_PATH/ws ] || need node-ws
 	enter_sandbox
-	follow_page brood-howto.7
+	PORT=8080 follow_page brood-howto.7
 }
