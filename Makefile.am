@@ -12,6 +12,7 @@ AM_CPPFLAGS = -include config.h -I$(top_srcdir)/src -I$(top_srcdir)/src/libbrood
 	-DRUNSTATEDIR='"$(runstatedir)"' \
 	-DLOCALSTATEDIR='"$(localstatedir)"' \
 	-DPKGLIBEXECDIR='"$(pkglibexecdir)"' \
+	-DPKGDATADIR='"$(pkgdatadir)"' \
 	-DSBINDIR='"$(sbindir)"' \
 	-DBINDIR='"$(bindir)"' \
 	$(UV_CFLAGS) $(JANSSON_CFLAGS) $(INIH_CFLAGS) $(CHECK_CFLAGS)
@@ -38,7 +39,8 @@ include etc/local.mk
 include contrib/local.mk
 include tests/local.mk
 
-dist_doc_DATA = README NEWS COPYING
+dist_doc_DATA = README.md NEWS COPYING
+EXTRA_DIST += README tests/portability/install
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
 	tests/portability/debian13 tests/portability/kernel tests/portability/kernel-inside \
@@ -81,10 +83,12 @@ CLEANFILES += coverage*.html coverage.css
 lint:
 	BUILD=. $(srcdir)/tests/lint/run
 
+# The README's installation on a fresh Debian.
 # The unit of contrib/systemd under a real systemd, in a container; the container of contrib/container, without an
 # engine and with podman, and its manifest for Kubernetes; the oldest kernel that brood supports. Needs root, and
 # Debian.
 check-host: all
+	$(srcdir)/tests/portability/install $(abs_builddir)
 	$(srcdir)/tests/portability/systemd $(abs_builddir)
 	$(srcdir)/tests/portability/container $(abs_builddir)
 	$(srcdir)/tests/portability/podman $(abs_builddir)
@@ -93,6 +97,6 @@ check-host: all
 
 clean-local:
 	-find . -name '*.gcda' -o -name '*.gcno' | xargs -r rm -f
-	-rm -rf tests/npm tests/system/pages
+	-rm -rf html tests/npm tests/system/pages
 
 .PHONY: check-host coverage lint list-dist list-flags list-results

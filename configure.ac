@@ -53,6 +53,7 @@ AM_CONDITIONAL([HAVE_CHECK],[test "$have_check" = yes])
 AC_CHECK_PROG([BATS],[bats],[bats])
 AM_CONDITIONAL([HAVE_BATS],[test -n "$BATS"])
 AC_CHECK_PROG([MANDOC],[mandoc],[mandoc],[:])
+AM_CONDITIONAL([HAVE_MANDOC],[test "$MANDOC" != :])
 AC_ARG_ENABLE([all-tests],[AS_HELP_STRING([--enable-all-tests],
 	[fail where check or bats is missing, instead of leaving out the tests that need them])])
 AS_IF([test "x$enable_all_tests" = xyes],[
