@@ -11,6 +11,16 @@ against_systemd() {
 	against_systemd keys /lib/systemd/systemd
 }
 
+@test "every key of PM2 is converted, declared irrelevant or noted, whatever its value" {
+	need python3
+	python3 "$BATS_TEST_DIRNAME/import/every_key.py" pm2
+}
+
+@test "every key of supervisord is converted, declared irrelevant or noted, whatever its value" {
+	need python3
+	python3 "$BATS_TEST_DIRNAME/import/every_key.py" supervisord
+}
+
 @test "random timers run when systemd would run them, or have a note" {
 	against_systemd timers "$top_builddir/tests/system/next_runs"
 }

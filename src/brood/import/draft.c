@@ -726,7 +726,7 @@ add_lines(const struct line *lines, size_t len, struct str *out)
 }
 
 static void
-add_app(const struct draft *d, const struct draft_app *app, struct str *out)
+add_remarks(const struct draft *d, const struct draft_app *app, struct str *out)
 {
 	const char *remark = str_text(&app->remarks);
 
@@ -742,6 +742,12 @@ add_app(const struct draft *d, const struct draft_app *app, struct str *out)
 		remark += len + 1;
 	}
 	(void)add_notes(d, app, out);
+}
+
+static void
+add_app(const struct draft *d, const struct draft_app *app, struct str *out)
+{
+	add_remarks(d, app, out);
 	str_addf(out, "[app:%s]\n", app->name);
 	add_lines(app->lines, app->lines_len, out);
 	if (app->env_len == 0)
@@ -774,13 +780,14 @@ draft_render(const struct draft *d, struct str *out)
 		return -ENOMEM;
 	add_head(d, out);
 	(void)add_notes(d, NULL, out);
-	if (d->master->lines_len > 0) {
-		str_add_char(out, '\n');
+	if (d->master->lines_len > 0 || d->master->remarks.len > 0)
+		add_remarks(d, d->master, out);
+	else
 		(void)add_notes(d, d->master, out);
+	if (d->master->lines_len > 0) {
 		str_add(out, "[master]\n");
 		add_lines(d->master->lines, d->master->lines_len, out);
-	} else
-		(void)add_notes(d, d->master, out);
+	}
 	for (size_t i = 0; i < d->apps_len; i++)
 		add_app(d, d->apps[i], out);
 	if (str_failed(out))

@@ -22,6 +22,14 @@ is_accounted_for(struct pm2 *p, const struct pm2_key *k, const char *member)
 	       draft_has_note(&p->im->draft, p->at.app, k->name);
 }
 
+/* Of the keys that are converted, only env takes an object. */
+static bool
+may_be_unused(const struct pm2_key *k, const json_t *v)
+{
+	return k->how == HOW_MAYBE ||
+	       (k->how == HOW_READ && json_is_object(v) && strcmp(k->name, "env") != 0);
+}
+
 static void
 remark_irrelevant(struct pm2 *p, const struct pm2_key *k, const char *member)
 {
@@ -54,7 +62,7 @@ note_rest(struct pm2 *p)
 			continue;
 		if (k->how == HOW_NOTE)
 			NOTE(p, member, k->remedy, "%s", k->text);
-		else if (k->how == HOW_MAYBE && !is_accounted_for(p, k, member))
+		else if (may_be_unused(k, v) && !is_accounted_for(p, k, member))
 			NOTE(p, member, "check its value, or set the matching key of brood.conf(5)",
 			    "is left out: its value is not valid, or it has no effect with the other keys");
 		else if (k->how == HOW_IRRELEVANT && !p->is_dump) /* a dump has all defaults */

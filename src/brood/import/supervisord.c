@@ -14,14 +14,19 @@
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
 
-/* The keys of [supervisord] and [unix_http_server]. reason: why the key is irrelevant; NULL if it is converted, or has
- * a note of its own. */
+/* The keys of [supervisord] and [unix_http_server]. reason: why the key is irrelevant unless it was converted; NULL if
+ * it always is, or has a note of its own. */
 static const struct {
 	const char *key, *reason;
-} global_keys[] = {{"logfile", NULL}, {"logfile_maxbytes", NULL}, {"logfile_backups", NULL},
-    {"loglevel", NULL}, {"identifier", NULL}, {"pidfile", NULL}, {"minprocs", NULL},
-    {"minfds", NULL}, {"umask", NULL}, {"user", NULL}, {"directory", NULL}, {"environment", NULL},
-    {"chmod", NULL}, {"chown", NULL}, {"username", NULL}, {"password", NULL},
+} global_keys[] = {{"logfile", NULL}, {"pidfile", NULL}, {"minprocs", NULL}, {"minfds", NULL},
+    {"umask", NULL}, {"user", NULL}, {"directory", NULL}, {"environment", NULL},
+    {"username", NULL}, {"password", NULL},
+    {"logfile_maxbytes", "the master's log is not a file that brood rotates"},
+    {"logfile_backups", "the master's log is not a file that brood rotates"},
+    {"loglevel", "its value is not a level of supervisord"},
+    {"identifier", "the instance keeps brood's default name"},
+    {"chmod", "only the master's user and control_group may use the control socket"},
+    {"chown", "only the master's user and control_group may use the control socket"},
     {"nodaemon", "the command that starts brood chooses foreground or background"},
     {"silent", "brood logs to one place only"},
     {"childlogdir", "brood creates no temporary log files"},
@@ -42,6 +47,8 @@ note_unknown_keys(struct sup *s)
 			k++;
 		if (k == len)
 			NOTE(s, key, "check its spelling", "is left out: brood does not know this key");
+		else if (global_keys[k].reason)
+			sup_remark_unused(s, s->im->draft.master, key, global_keys[k].reason);
 	}
 }
 

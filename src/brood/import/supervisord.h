@@ -54,7 +54,8 @@ bool sup_get(struct sup *s, const char *key, struct str *out);
 bool sup_get_literal(struct sup *s, const char *key, struct str *out);
 long sup_get_number(struct sup *s, const char *key, long fallback, long most);
 bool sup_get_bool(struct sup *s, const char *key, bool fallback);
-bool sup_is_positive(struct sup *s, const char *key);
+/* Adds a comment to app that gives the reason, unless the key is absent, was converted or has a note. */
+void sup_remark_unused(struct sup *s, struct draft_app *app, const char *key, const char *reason);
 /* "stopwaitsecs=30", of up to three keys, as they are written; good until the next call. */
 const char *sup_from(struct sup *s, const char *a, const char *b, const char *c);
 void sup_copy_text(struct sup *s, const char *key, const char *ours);

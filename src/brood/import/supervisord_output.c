@@ -47,13 +47,17 @@ bytes_of(struct sup *s, const char *key, uint64_t fallback)
 	uint64_t bytes = fallback;
 
 	if (sup_get_literal(s, key, &text)) {
+		unsigned i = 0;
 		char *end;
 		unsigned long long n = strtoull(str_text(&text), &end, 10);
 
 		end += strspn(end, " \t");
-		for (unsigned i = 0; i < sizeof(units) / sizeof(units[0]); i++)
-			if (strcasecmp(end, units[i]) == 0)
-				bytes = n < LOG_MOST >> 10 * i ? (uint64_t)n << 10 * i : LOG_MOST;
+		while (i < sizeof(units) / sizeof(units[0]) && strcasecmp(end, units[i]) != 0)
+			i++;
+		if (i < sizeof(units) / sizeof(units[0]))
+			bytes = n < LOG_MOST >> 10 * i ? (uint64_t)n << 10 * i : LOG_MOST;
+		else
+			NOTE(s, key, "write a size such as 50MB", "is left out: it is not a size");
 	}
 	str_free(&text);
 	return bytes;

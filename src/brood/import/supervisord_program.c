@@ -293,24 +293,46 @@ add_limit(struct sup *s)
 	s->section = own;
 }
 
+#define NOT_ROTATED "brood does not rotate a separate file for this output"
+
+/* Keys that are converted only together with others, and why they have no effect otherwise. */
+static const struct {
+	const char *key, *reason;
+} dependent_keys[] = {
+    {"numprocs_start", "the process numbers are filled in where they are used"},
+    {"killasgroup", "brood always kills all processes of a worker"},
+    {"redirect_stderr", "brood writes both outputs to one log"},
+    {"stdout_logfile_maxbytes", NOT_ROTATED},
+    {"stdout_logfile_backups", NOT_ROTATED},
+    {"stderr_logfile_maxbytes", NOT_ROTATED},
+    {"stderr_logfile_backups", NOT_ROTATED},
+};
+
 static void
 note_key(struct sup *s, const char *key)
 {
-	static const char *const read[] = {"command", "process_name", "numprocs", "numprocs_start",
-	    "directory", "umask", "autostart", "autorestart", "startsecs", "startretries",
-	    "exitcodes", "stopsignal", "stopwaitsecs", "stopasgroup", "killasgroup", "user",
-	    "redirect_stderr", "environment", "stdout_logfile", "stderr_logfile",
-	    "stdout_logfile_maxbytes", "stdout_logfile_backups", "stderr_logfile_maxbytes",
-	    "stderr_logfile_backups", "socket", "socket_backlog", "socket_owner", "socket_mode",
-	    "priority", "serverurl", NULL};
-	static const char *const events[] = {"stdout_capture_maxbytes", "stderr_capture_maxbytes",
+	static const char *const read[] = {"command", "process_name", "numprocs", "directory",
+	    "umask", "autostart", "autorestart", "startsecs", "startretries", "exitcodes",
+	    "stopsignal", "stopwaitsecs", "stopasgroup", "user", "environment", "stdout_logfile",
+	    "stderr_logfile", "socket", "socket_backlog", "socket_owner", "socket_mode", "priority",
+	    "serverurl", NULL};
+	static const char *const captures[] = {
+	    "stdout_capture_maxbytes", "stderr_capture_maxbytes", NULL};
+	static const char *const events[] = {
 	    "stdout_events_enabled", "stderr_events_enabled", NULL};
 	static const char *const syslogs[] = {"stdout_syslog", "stderr_syslog", NULL};
 
 	if (word_is(key, read))
 		return;
-	if (word_is(key, events)) {
-		if (sup_get_bool(s, key, sup_is_positive(s, key)))
+	for (size_t i = 0; i < sizeof(dependent_keys) / sizeof(dependent_keys[0]); i++) {
+		if (strcmp(key, dependent_keys[i].key) != 0)
+			continue;
+		sup_remark_unused(s, s->at.app, key, dependent_keys[i].reason);
+		return;
+	}
+	if (word_is(key, captures) || word_is(key, events)) {
+		if (word_is(key, events) ? sup_get_bool(s, key, false)
+		                         : sup_has(s, key) && sup_option(s, key)->value.data[0] != '0')
 			NOTE(s, key, "`brood logs -f` and `brood events -f` tell what happens",
 			    "there are no event listeners");
 	} else if (word_is(key, syslogs)) {

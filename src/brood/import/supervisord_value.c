@@ -239,14 +239,32 @@ sup_get_bool(struct sup *s, const char *key, bool fallback)
 {
 	static const char *const words[] = {"no", "yes", "false", "true", "off", "on", "0", "1"};
 	struct str text = {0};
-	bool value = fallback;
+	bool value = fallback, is_valid = !sup_get_literal(s, key, &text) || text.len == 0;
 
-	if (sup_get_literal(s, key, &text))
-		for (size_t i = 0; i < sizeof(words) / sizeof(words[0]); i++)
-			if (strcasecmp(str_text(&text), words[i]) == 0)
-				value = i % 2;
+	for (size_t i = 0; !is_valid && i < sizeof(words) / sizeof(words[0]); i++) {
+		is_valid = strcasecmp(str_text(&text), words[i]) == 0;
+		value = is_valid ? i % 2 : fallback;
+	}
+	if (strcmp(key, "autorestart") == 0 && strcasecmp(str_text(&text), "unexpected") == 0)
+		is_valid = true;
+	if (!is_valid && !draft_has_note(&s->im->draft, s->at.app, key))
+		NOTE(s, key, "write true or false", "is left out: it is not a boolean");
 	str_free(&text);
 	return value;
+}
+
+void
+sup_remark_unused(struct sup *s, struct draft_app *app, const char *key, const char *reason)
+{
+	struct str text = {0};
+
+	if (!sup_has(s, key) || draft_has_note(&s->im->draft, s->at.app, key) ||
+	    draft_has_source(app, sup_from(s, key, NULL, NULL)))
+		return;
+	str_addf(&text, "%s is not needed: %s.", key, reason);
+	draft_remark(&s->im->draft, app, str_text(&text));
+	s->im->draft.failed |= str_failed(&text);
+	str_free(&text);
 }
 
 bool
@@ -255,17 +273,6 @@ sup_has(const struct sup *s, const char *key)
 	const struct ini_option *o = sup_option(s, key);
 
 	return o && o->value.len > 0;
-}
-
-/* A size such as 50MB, or a number. */
-bool
-sup_is_positive(struct sup *s, const char *key)
-{
-	struct str text = {0};
-	bool yes = sup_get_literal(s, key, &text) && strtol(text.data, NULL, 10) > 0;
-
-	str_free(&text);
-	return yes;
 }
 
 /* "stopwaitsecs=30", of up to three keys, as they are written. */
