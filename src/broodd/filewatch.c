@@ -1,11 +1,6 @@
 /*
  * filewatch: see the header. A helper ends when the master closes the pipe to its standard input, or
  * dies. Its reports come through a second pipe, one line for each burst of saves.
- *
- * An app that writes one of its source files at startup would reload forever. inotify does not say who wrote a file,
- * and a person may save while workers start, too. So after a few such saves in a row, the reload is only delayed until
- * the file has been left alone for a while. If it is written again right after each of those reloads, the app is doing
- * it, and such saves are ignored from then on.
  */
 #include "broodd/filewatch.h"
 
@@ -32,6 +27,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/master.h"
+#include "broodd/watchloop.h"
 #include "broodd/worker/process.h"
 #include "lib/spawn/spawn.h"
 #include "helpers/watcher/watcher.h"
@@ -40,15 +36,11 @@
 #define SUSPECTS_MAX 8
 #define STARTUP_US \
 	UINT64_C(1000000) /* a worker counts as starting for this long after it is ready */
-#define ECHOES_DELAY  3 /* saves during startup, in a row, after which reloads are delayed */
-#define ECHOES_IGNORE 6 /* and after which they are ignored */
-#define DELAY_MS      2000
-#define DELAY_WARN_MS 10000 /* the file has not been left alone for this long */
 
-/* A report of the helper that arrived while workers were starting. */
+/* A recent report of the helper. */
 struct suspect {
 	uint64_t hash; /* of its text */
-	unsigned echoes; /* how many times in a row */
+	struct watchloop history;
 	bool warned;
 };
 
@@ -71,7 +63,7 @@ struct filewatch {
 	unsigned next_suspect; /* the entry to reuse */
 	uv_timer_t delay;
 	char delayed[WATCHER_LINE_MAX]; /* the report that waits for that timer; "" = none */
-	uint64_t delayed_ms; /* since when, by uv_now() */
+	uint64_t reloaded_ms; /* the last reload, by uv_now() */
 	unsigned handles; /* that libuv has not closed yet */
 };
 
@@ -89,6 +81,7 @@ reload(struct filewatch *w, const char *what)
 	if (!a || a->wanted != APP_RUN || !a->generation ||
 	    w->loop->core->shutdown != SHUTDOWN_NONE)
 		return;
+	w->reloaded_ms = uv_now(&w->loop->uv);
 	tell(w->loop, LOG_LEVEL_INFO, "file_saved", &who, "%s: new workers start", what);
 	err_clear(&e);
 	if (configure_renew(w->loop, a->generation->launch, &e) < 0)
@@ -153,26 +146,20 @@ static void
 on_saved(struct filewatch *w, const char *what)
 {
 	struct suspect *s = find_suspect(w, what);
-	uint64_t now_ms = uv_now(&w->loop->uv);
+	const struct watchloop_save save = {.now_ms = uv_now(&w->loop->uv),
+	    .reloaded_ms = w->reloaded_ms,
+	    .is_starting = is_starting(w),
+	    .is_delayed = strcmp(what, w->delayed) == 0};
+	const struct watchloop_verdict v = watchloop_on_save(&s->history, &save);
 
-	if (strcmp(what, w->delayed) == 0) {
-		if (now_ms - w->delayed_ms >= DELAY_WARN_MS)
-			warn_of_loop(w, s, what);
-		(void)uv_timer_start(&w->delay, on_delay_over, DELAY_MS, 0);
-		return;
-	}
-	if (!is_starting(w))
-		*s = (struct suspect){.hash = s->hash};
-	else if (s->echoes < ECHOES_IGNORE)
-		s->echoes++;
-	if (s->echoes < ECHOES_DELAY) {
-		reload(w, what);
-	} else if (s->echoes < ECHOES_IGNORE) {
-		(void)snprintf(w->delayed, sizeof(w->delayed), "%s", what);
-		w->delayed_ms = now_ms;
-		(void)uv_timer_start(&w->delay, on_delay_over, DELAY_MS, 0);
-	} else {
+	if (v.is_loop)
 		warn_of_loop(w, s, what);
+	if (v.reloads && v.delay_ms == 0) {
+		s->warned = false;
+		reload(w, what);
+	} else if (v.reloads) {
+		(void)snprintf(w->delayed, sizeof(w->delayed), "%s", what);
+		(void)uv_timer_start(&w->delay, on_delay_over, v.delay_ms, 0);
 	}
 }
 

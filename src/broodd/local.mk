@@ -24,7 +24,9 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/signals.c \
 	src/broodd/signals.h \
 	src/broodd/starter.c \
-	src/broodd/starter.h
+	src/broodd/starter.h \
+	src/broodd/watchloop.c \
+	src/broodd/watchloop.h
 
 include src/broodd/conf/local.mk
 include src/broodd/core/local.mk

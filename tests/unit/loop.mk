@@ -19,6 +19,8 @@ tests_unit_check_output_LDADD = $(OUTPUT_LIBS) $(CHECK_LIBS)
 tests_unit_check_ready_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 tests_unit_check_ring_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 tests_unit_check_step_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
+loop_checks += tests/unit/check_watchloop
+tests_unit_check_watchloop_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 # Of these, the loop around is faked: sockets and libuv are real.
 fakeloop = tests/lib/fakeloop.c tests/lib/fakeloop.h
 loop_checks += tests/unit/check_ask tests/unit/check_channel tests/unit/check_probe tests/unit/check_queues tests/unit/check_watch
