@@ -32,6 +32,7 @@
 #define PAUSE_MAX_MS   60000
 /* A writer younger than this may not have its handler for SIGUSR1 yet, and the signal would kill it. */
 #define REOPEN_AGE_MS 1000
+#define TRIM_MS 100
 
 struct logproc {
 	struct sink *sink; /* NULL after logproc_close() */
@@ -44,6 +45,8 @@ struct logproc {
 	uint64_t started_us;
 	uint64_t pause_ms; /* before the next start */
 	uv_timer_t timer; /* for the next start, or for a reopening that had to wait */
+	uv_timer_t trim; /* nothing reports that the writer has emptied its pipe */
+	uint64_t trim_ms; /* the next wait for that */
 	int complaints[2]; /* a pipe; its write end is descriptor 2 of each writer */
 	uv_poll_t poll; /* of the read end */
 	unsigned handles; /* open handles of libuv */
@@ -285,6 +288,8 @@ open_handles(struct logproc *p)
 
 	(void)uv_timer_init(loop, &p->timer);
 	handle_opened(p, (uv_handle_t *)&p->timer);
+	(void)uv_timer_init(loop, &p->trim);
+	handle_opened(p, (uv_handle_t *)&p->trim);
 	if (uv_poll_init(loop, &p->poll, p->complaints[0]) < 0)
 		return; /* out of memory: the writer runs, but its complaints are not read */
 	handle_opened(p, (uv_handle_t *)&p->poll);
@@ -349,6 +354,29 @@ logproc_reopen(struct logproc *p)
 		(void)kill(p->pid, SIGUSR1);
 }
 
+/* The wait doubles, so that a writer that hangs does not keep the master awake. */
+static void
+on_trim(uv_timer_t *timer)
+{
+	struct logproc *p = timer->data;
+	uint64_t next_ms = p->trim_ms * 2;
+
+	sink_flush(p->sink);
+	p->trim_ms = next_ms;
+	if (uv_is_active((uv_handle_t *)timer))
+		(void)uv_timer_start(timer, on_trim, next_ms, 0);
+}
+
+void
+logproc_await_reading(struct logproc *p, bool awaits)
+{
+	p->trim_ms = TRIM_MS;
+	if (awaits)
+		(void)uv_timer_start(&p->trim, on_trim, TRIM_MS, 0);
+	else
+		(void)uv_timer_stop(&p->trim);
+}
+
 bool
 logproc_is_running(const struct logproc *p)
 {
@@ -393,7 +421,8 @@ logproc_close(struct logproc *p)
 		p->set->host->forget_child(p->set->host->arg, p->pid);
 	fd_close(&p->status_fd);
 	p->sink = NULL;
-	if (p->handles > 1)
+	if (p->handles > 2)
 		uv_close((uv_handle_t *)&p->poll, on_handle_closed);
+	uv_close((uv_handle_t *)&p->trim, on_handle_closed);
 	uv_close((uv_handle_t *)&p->timer, on_handle_closed);
 }

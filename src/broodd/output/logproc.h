@@ -21,6 +21,8 @@ int logproc_start(struct sink *s, struct logproc **ret, struct err *e);
 /* Starts that writer at once, if it has not started yet. */
 void logproc_start_now(struct logproc *p);
 void logproc_reopen(struct logproc *p);
+/* While awaits is true, calls sink_flush() now and then, which frees the lines that the writer has read. */
+void logproc_await_reading(struct logproc *p, bool awaits);
 /* Starts another writer in place of the running one, since s->rotation has changed. */
 void logproc_replace(struct logproc *p);
 /* Returns true if a writer runs, or will read what s has written. */

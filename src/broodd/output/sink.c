@@ -279,6 +279,9 @@ sink_flush(struct sink *s)
 		s->head += (size_t)n;
 	}
 	sink_compact(s);
+	if (s->proc)
+		logproc_await_reading(
+		    s->proc, s->fd >= 0 && sink_queued(s) == 0 && s->queue.cap > QUEUE_KEEP_BYTES);
 	if (sink_queued(s) == 0) {
 		sink_drop_poll(s);
 		if (s->refs == 0) {
