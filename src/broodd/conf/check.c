@@ -111,6 +111,7 @@ check_listeners(struct load *l, const struct raw_section *s)
 {
 	const struct conf_app *app = s->app;
 	size_t tcp = count_listeners(app, LISTEN_TCP);
+	bool has_offer = socket_plan_expects_offer(app);
 
 	if ((app->balance == BALANCE_KERNEL || app->balance == BALANCE_STICKY ||
 	        app->balance == BALANCE_CPU) &&
@@ -120,19 +121,19 @@ check_listeners(struct load *l, const struct raw_section *s)
 		    "TCP address; write balance = shared",
 		    conf_balance_to_string(app->balance), s->text);
 	if (app->balance == BALANCE_DISPATCH && tcp + count_listeners(app, LISTEN_UNIX) == 0 &&
-	    !may_ask_itself(app))
+	    !has_offer && !may_ask_itself(app))
 		load_error(l, place_of_key(l, s, "balance"),
 		    "balance = dispatch hands over connections, and [%s] has no address that "
 		    "takes any; add a listen, TCP or UNIX",
 		    s->text);
-	if (app->take == TAKE_STDIN && app->listen_len == 0)
+	if (app->take == TAKE_STDIN && app->listen_len == 0 && !has_offer)
 		load_error(l, place_of_key(l, s, "take"),
 		    "take = stdin, but [%s] has no listen; add one", s->text);
 	else if (app->take == TAKE_STDIN && app->balance == BALANCE_DISPATCH)
 		load_error(l, place_of_key(l, s, "take"),
 		    "take = stdin, but with balance = dispatch workers get connections over their "
 		    "channel, and no listener; write take = fds");
-	if (app->take == TAKE_BIND && app->listen_len == 0)
+	if (app->take == TAKE_BIND && app->listen_len == 0 && !has_offer)
 		load_error(l, place_of_key(l, s, "take"),
 		    "take = bind gives the program the sockets of listen, and [%s] has none; add the "
 		    "address that the program binds",

@@ -88,6 +88,14 @@ socket_plan_wants_interception(const struct conf_app *app)
 	       socket_plan_topology(app) != TOPOLOGY_DISPATCHED;
 }
 
+bool
+socket_plan_expects_offer(const struct conf_app *app)
+{
+	return app->offer && app->listen_len == 0 && !app->listen_none && app->take != TAKE_NODE &&
+	       (app->take == TAKE_STDIN || app->take == TAKE_BIND ||
+	           app->balance == BALANCE_DISPATCH || compats[app->compat].expects_fds);
+}
+
 /* With `take = auto` the program may use LISTEN_FDS or call bind(), so it gets both. Unlike
  * interception, brood-bind.so can only supply addresses that the configuration names. */
 static enum socket_delivery
@@ -114,6 +122,9 @@ socket_plan_resolve(const struct conf_app *app, const struct socket_context *ctx
 	plan.delivery = delivery;
 	plan.addressable = ctx->can_steer;
 	plan.acks_startup = compats[app->compat].acks_startup;
+	plan.expects_offer = socket_plan_expects_offer(app) && !plan.asks_to_listen;
+	if (plan.expects_offer && ctx->can_intercept)
+		plan.intercepted = plan.picks_addresses = true;
 	if (app->nonblocking != TRI_AUTO)
 		plan.nonblocking = app->nonblocking == TRI_YES;
 	return plan;

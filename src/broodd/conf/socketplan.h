@@ -77,6 +77,9 @@ struct socket_plan {
 	bool takes_handoff; /* besides accepting, it takes connections from its channel */
 	/* It acknowledges its start in Einhorn's protocol, possibly long after it begins to accept. */
 	bool acks_startup;
+	/* Its settings say that it takes a socket, and the only one is that of `offer`. Silence does not
+	 * withdraw the offer then; only a port of its own does. */
+	bool expects_offer;
 };
 
 /* Returns the plan for the app in that context. */
@@ -92,6 +95,8 @@ enum socket_topology socket_plan_topology(const struct conf_app *app);
 bool socket_plan_wants_steering(const struct conf_app *app);
 /* Returns `take` as the configuration implies it, or TAKE_AUTO if it depends on the program. */
 enum conf_take socket_plan_take(const struct conf_app *app);
+/* Returns true if the app has a setting that needs an open socket, and only `offer` provides one. */
+bool socket_plan_expects_offer(const struct conf_app *app);
 /* Returns true if the configuration allows the master to take over the program's bind() unasked. */
 bool socket_plan_wants_interception(const struct conf_app *app);
 

@@ -204,7 +204,8 @@ may_be_silent(const struct worker *w)
 	if (g->plan.asks_to_listen)
 		return !will_listen(w);
 	return !is_testable(w) ||
-	       (g->offered && w->app->kind != KIND_SHARES && !w->takes && !w->listens);
+	       (g->offered && !g->plan.expects_offer && w->app->kind != KIND_SHARES && !w->takes &&
+	           !w->listens);
 }
 
 bool

@@ -456,6 +456,8 @@ resolve_binding(struct launch *la)
 	if (ctx->take == TAKE_FDS && wants_interception(la)) {
 		ctx->can_intercept = can_intercept(la);
 		ctx->can_preload = !ctx->can_intercept && can_preload(la);
+	} else if (socket_plan_expects_offer(la->app)) {
+		ctx->can_intercept = can_intercept(la);
 	}
 	launch_resolve_plan(la);
 }

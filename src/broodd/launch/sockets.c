@@ -91,36 +91,43 @@ is_offer_vain(const struct loop *l, const struct launch *la)
 {
 	const struct app *a = core_find_app(l->core, la->app->name);
 
-	return la->context.take != TAKE_FDS ||
+	return (la->context.take != TAKE_FDS && !la->plan.expects_offer) ||
 	       (a && (a->kind == KIND_JOB || a->kind == KIND_BINDS));
 }
 
 /* Opens the socket of the key `offer`. The user did not ask for that address, so if it is taken,
- * the app gets no socket and no error is logged. */
-static void
-open_offer(struct loop *l, struct launch *la, unsigned workers)
+ * the app gets no socket. That is only an error if its settings need one. */
+static int
+open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 {
 	const struct conf_listen *conf = la->app->offer;
 	struct listener_table *t = &l->launches->listeners;
 	struct listener *known;
-	struct conf_listen *copy;
+	struct conf_listen *copy = NULL;
+	int r = -EADDRINUSE;
 
 	if (!conf || la->app->listen_len > 0 || la->app->listen_none || is_offer_vain(l, la))
-		return;
+		return 0;
 	known = listener_find(t, conf->key);
 	if (l->launches->takes_over && (!known || !known->offered))
-		return; /* the workers have shown that they don't need it */
-	if (!l->launches->takes_over && known && !launches_serve(l, la->app->name, known))
-		return; /* another app has it */
-	copy = conf_listen_copy(conf);
-	if (!copy ||
-	    listener_get(t, la->app, copy, la->plan.nonblocking, workers, &la->offer, NULL) < 0) {
+		return 0; /* the workers have shown that they don't need it */
+	if (l->launches->takes_over || !known || launches_serve(l, la->app->name, known)) {
+		copy = conf_listen_copy(conf);
+		r = copy ? listener_get(t, la->app, copy, la->plan.nonblocking, workers, &la->offer, NULL)
+		         : -ENOMEM;
+	}
+	if (r < 0) {
 		conf_listen_free(copy);
-		return;
+		if (!la->plan.expects_offer)
+			return 0;
+		return err_set(e, r,
+		    "%s: %s: the app's take, balance or compat needs an address; choose one with listen (-l)",
+		    conf->text, strerror(-r));
 	}
 	la->offer->offered = true;
 	la->listen[la->listeners_len] = copy;
 	la->listeners[la->listeners_len++] = la->offer;
+	return 0;
 }
 
 /* Returns the port that the workers find in PORT, or 0 for no change of that variable. Workers of an earlier
@@ -217,7 +224,9 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 		la->slots = workers;
 		for (size_t i = 0; i < n; i++)
 			take_over_slots(l, la, la->listeners[i]);
-		open_offer(l, la, workers);
+		r = open_offer(l, la, workers, e);
+	}
+	if (r == 0) {
 		launch_resolve_plan(la);
 		la->port = choose_port(l, la);
 		return 0;

@@ -109,7 +109,7 @@ fill_fds(struct launch_table *t, const struct launch *la, const struct launch_wo
 	fds[0] = la->app->input == INPUT_OPEN ? open_input(&t->scratch) : t->null_fd;
 	if (fds[0] < 0)
 		return fds[0];
-	if (la->plan.delivery == DELIVERY_STDIN && listeners > 0)
+	if (la->plan.delivery == DELIVERY_STDIN && listeners > 0 && launch_is_given(la, 0))
 		fds[0] = listener_fd(la->listeners[0], w->home, w->seat);
 	fds[1] = w->out_fd;
 	fds[2] = w->err_fd;
@@ -374,6 +374,8 @@ add_binder(struct scratch *s, const struct launch *la, const struct numbers *num
 	if (!la->plan.preloads)
 		return;
 	for (size_t i = 0; i < la->listeners_len; i++) {
+		if (!launch_is_given(la, i))
+			continue;
 		str_addf(&text, "%04d=", fd++);
 		listen_add_address(&text, la->listen[i], la->listeners[i]->port);
 		str_add_char(&text, ';');
