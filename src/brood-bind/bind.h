@@ -79,6 +79,7 @@ struct real {
 struct shim {
 	bool active;		/* there is something to give */
 	bool has_unix;
+	bool assists;		/* BROOD_BIND_ASSIST: the master traps calls, but cannot read sockets */
 	size_t len;
 	struct bind_listener l[BIND_LISTENERS_MAX + 1];	/* with the channel */
 };
@@ -136,6 +137,9 @@ int swap_socket(int fd, int with, unsigned hint);
 void swap_forget(int fd);
 /* What the program set on its socket, and a connection inherits, goes over to ours. */
 void swap_options(int from, int to);
+/* Makes a trapped call, during which the master may replace socket fd. The new socket gets the options
+ * and epoll registrations of the old one. Returns what the call returns, with its errno. */
+int swap_across(int fd, int (*call)(int fd, const void *arg), const void *arg);
 
 /* --- unixfiles.c -------------------------------------------------------------------------------- */
 

@@ -288,6 +288,36 @@ try_bind(int fd, const struct sockaddr *sa, socklen_t len)
 	return 1;
 }
 
+struct bind_arguments {
+	const struct sockaddr *sa;
+	socklen_t len;
+};
+
+static int
+call_bind(int fd, const void *arg)
+{
+	const struct bind_arguments *a = arg;
+
+	return real()->bind(fd, a->sa, a->len);
+}
+
+static int
+call_listen(int fd, const void *backlog)
+{
+	return real()->listen(fd, *(const int *)backlog);
+}
+
+/* Proxies bind port 0 for each outgoing connection, which has to stay cheap. */
+static bool
+may_be_replaced(const struct sockaddr *sa, socklen_t len)
+{
+	struct bind_address at;
+
+	return sa && len > sizeof(sa->sa_family) &&
+	       (sa->sa_family == AF_UNIX ||
+	           (sockaddr_to_address(sa, len, BIND_TCP, false, &at) && at.port != 0));
+}
+
 int
 shim_bind(int fd, const struct sockaddr *sa, socklen_t len)
 {
@@ -299,6 +329,8 @@ shim_bind(int fd, const struct sockaddr *sa, socklen_t len)
 		unlock();
 	}
 	errno = r < 0 ? -r : saved;
+	if (r == 1 && shim.assists && may_be_replaced(sa, len))
+		return swap_across(fd, call_bind, &(struct bind_arguments){sa, len});
 	if (r == 1)
 		return real()->bind(fd, sa, len);
 	return r < 0 ? -1 : 0;
@@ -340,7 +372,10 @@ shim_listen(int fd, int backlog)
 		shim_tell_ready();
 		return 0;
 	}
-	r = real()->listen(fd, backlog);
+	if (shim.assists && option(fd, SOL_SOCKET, SO_ACCEPTCONN) == 0)
+		r = swap_across(fd, call_listen, &backlog);
+	else
+		r = real()->listen(fd, backlog);
 	if (r == 0 && shim.active && !shim.l[0].trapped) {
 		notice_other(fd);
 		errno = saved;

@@ -8,16 +8,14 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/epoll.h>
 #include <sys/syscall.h>
-#include <sys/time.h>
 #include <unistd.h>
 
 #include "brood-bind/bind.h"
+#include "lib/bindmatch/sockopts.h"
 
 #define WATCHES_MAX 64
 #define LINE_MAX_   160 /* of fdinfo: "tfd: N events: X data: X pos:N ino:X sdev:X" */
@@ -234,113 +232,34 @@ swap_forget(int fd)
 	errno = saved;
 }
 
-/* --- options -------------------------------------------------------------------------------- */
-
-union value {
-	int number;
-	struct linger linger;
-	struct timeval time;
-	char text[32];
-};
-
-static bool
-read_option(int fd, int level, int name, union value *v, socklen_t *len)
-{
-	memset(v, 0, sizeof(*v));
-	*len = sizeof(*v);
-	return real()->getsockopt(fd, level, name, v, len) == 0;
-}
-
-static void
-copy_option(int from, int to, int level, int name)
-{
-	union value wanted, present;
-	socklen_t len, present_len;
-
-	if (read_option(from, level, name, &wanted, &len) &&
-	    read_option(to, level, name, &present, &present_len) &&
-	    memcmp(&wanted, &present, sizeof(wanted)) != 0)
-		(void)real()->setsockopt(to, level, name, &wanted, len);
-}
-
-/* One that was never set stays the kernel's to size. The kernel tells twice what it was told. */
-static void
-copy_buffer(int from, int fresh, int to, int level, int name)
-{
-	union value wanted, usual;
-	socklen_t len;
-
-	if (!read_option(from, level, name, &wanted, &len) ||
-	    !read_option(fresh, level, name, &usual, &len) || wanted.number == usual.number)
-		return;
-	if (level == SOL_SOCKET)
-		wanted.number /= 2;
-	(void)real()->setsockopt(to, level, name, &wanted.number, sizeof(wanted.number));
-}
-
-static void
-copy_buffers(int from, int to)
-{
-	int domain = AF_INET, type = SOCK_STREAM, fresh;
-	socklen_t len = sizeof(domain);
-
-	(void)real()->getsockopt(from, SOL_SOCKET, SO_DOMAIN, &domain, &len);
-	len = sizeof(type);
-	(void)real()->getsockopt(from, SOL_SOCKET, SO_TYPE, &type, &len);
-	fresh = real()->socket(domain, type | SOCK_CLOEXEC, 0);
-	if (fresh < 0)
-		return;
-	copy_buffer(from, fresh, to, SOL_SOCKET, SO_RCVBUF);
-	copy_buffer(from, fresh, to, SOL_SOCKET, SO_SNDBUF);
-	copy_buffer(from, fresh, to, IPPROTO_TCP, TCP_MAXSEG);
-	copy_buffer(from, fresh, to, IPPROTO_TCP, TCP_WINDOW_CLAMP);
-	(void)real()->close(fresh);
-}
-
 void
 swap_options(int from, int to)
 {
-	static const struct {
-		int level, name;
-	} options[] = {
-	    {SOL_SOCKET, SO_KEEPALIVE},
-	    {SOL_SOCKET, SO_LINGER},
-	    {SOL_SOCKET, SO_RCVTIMEO},
-	    {SOL_SOCKET, SO_SNDTIMEO},
-	    {SOL_SOCKET, SO_RCVLOWAT},
-	    {SOL_SOCKET, SO_PRIORITY},
-	    {SOL_SOCKET, SO_MARK},
-	    {SOL_SOCKET, SO_OOBINLINE},
-	    {SOL_SOCKET, SO_BROADCAST},
-	    {SOL_SOCKET, SO_PASSCRED},
-	    {SOL_SOCKET, SO_TIMESTAMP},
-	    {SOL_SOCKET, SO_ZEROCOPY},
-	    {IPPROTO_TCP, TCP_NODELAY},
-	    {IPPROTO_TCP, TCP_KEEPIDLE},
-	    {IPPROTO_TCP, TCP_KEEPINTVL},
-	    {IPPROTO_TCP, TCP_KEEPCNT},
-	    {IPPROTO_TCP, TCP_USER_TIMEOUT},
-	    {IPPROTO_TCP, TCP_DEFER_ACCEPT},
-	    {IPPROTO_TCP, TCP_LINGER2},
-	    {IPPROTO_TCP, TCP_SYNCNT},
-	    {IPPROTO_TCP, TCP_CONGESTION},
-	    {IPPROTO_TCP, TCP_NOTSENT_LOWAT},
-	    {IPPROTO_TCP, TCP_FASTOPEN},
-	    {IPPROTO_IP, IP_TOS},
-	    {IPPROTO_IP, IP_TTL},
-	    {IPPROTO_IP, IP_MINTTL},
-	    {IPPROTO_IP, IP_FREEBIND},
-	    {IPPROTO_IP, IP_PKTINFO},
-	    {IPPROTO_IP, IP_RECVTOS},
-	    {IPPROTO_IPV6, IPV6_TCLASS},
-	    {IPPROTO_IPV6, IPV6_UNICAST_HOPS},
-	    {IPPROTO_IPV6, IPV6_RECVPKTINFO},
-	};
+	struct sockopts options;
 	int saved = errno;
 
-	/* What the one knows and the other does not fails, and that is right. */
-	for (size_t i = 0; i < sizeof(options) / sizeof(options[0]); i++)
-		copy_option(from, to, options[i].level, options[i].name);
-	copy_buffers(from, to);
+	sockopts_read(from, &options);
+	sockopts_write(&options, to, true);
 	errno = saved;
+}
+
+int
+swap_across(int fd, int (*call)(int fd, const void *arg), const void *arg)
+{
+	struct sockopts options;
+	struct stat st;
+	struct uses u;
+	int saved = errno, r;
+
+	sockopts_read(fd, &options);
+	find_uses(fd, true, &u);
+	take_off(&u);
+	errno = saved;
+	r = call(fd, arg);
+	saved = errno;
+	if (fstat(fd, &st) == 0 && st.st_ino != u.inode)
+		sockopts_write(&options, fd, false);
+	put_on(&u);
+	errno = saved;
+	return r;
 }

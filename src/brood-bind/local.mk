@@ -13,6 +13,7 @@ src_brood_bind_brood_bind_la_SOURCES = \
 	src/brood-bind/numbers.c \
 	src/brood-bind/shim.c \
 	src/lib/bindmatch/sockaddr.c \
+	src/lib/bindmatch/sockopts.c \
 	src/brood-bind/fdswap.c
 src_brood_bind_brood_bind_la_CPPFLAGS = -include config.h -I$(top_srcdir)/src
 src_brood_bind_brood_bind_la_CFLAGS = $(WARN_CFLAGS) $(WERROR_CFLAGS) $(HARDEN_CFLAGS:-fPIE=) \

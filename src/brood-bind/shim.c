@@ -143,12 +143,23 @@ is_socket(int fd)
 	return fstat(fd, &st) == 0 && S_ISSOCK(st.st_mode);
 }
 
+/* A program that was built with AddressSanitizer exits if another library is loaded before the
+ * sanitizer's, unless this hook allows it. */
+const char *shim_asan_options(void) SHIM(__asan_default_options);
+
+const char *
+shim_asan_options(void)
+{
+	return "verify_asan_link_order=0";
+}
+
 __attribute__((constructor)) static void
 start(void)
 {
 	const char *text = getenv(VARIABLE);
 	int saved = errno, least, n;
 
+	shim.assists = getenv("BROOD_BIND_ASSIST") != NULL;
 	if (!text || shim.active)
 		return;
 	n = bind_parse(text, shim.l, BIND_LISTENERS_MAX + 1);

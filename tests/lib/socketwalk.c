@@ -5,7 +5,8 @@
  *	socketwalk PROFILE FIRST_SEED SEEDS PORT PORT PORT > TRANSCRIPT
  *
  * The sequences avoid only the differences that brood.conf(5) lists under PROGRAMS THAT BIND. Each
- * is marked "Difference" below. PROFILE is seccomp, container or module, and says which apply.
+ * is marked "Difference" below. PROFILE is seccomp, module or static (a program in a container
+ * that cannot load the module), and says which apply.
  */
 #include <arpa/inet.h>
 #include <errno.h>
@@ -37,8 +38,7 @@ union address {
 static const struct option {
 	const char *text;
 	int level, name, value;
-	bool
-	    is_trapped; /* Difference: in a container, other options are only kept after listen(). */
+	bool is_trapped; /* Difference: static programs keep other options only after listen(). */
 	bool
 	    is_sticky; /* Difference: reads back as brood or an earlier socket set it, until it is set. */
 } options[] = {
@@ -86,7 +86,7 @@ static struct slot {
 static struct sock socks[STEPS];
 static unsigned socks_len;
 static uint16_t ports[3];
-static bool is_container, is_module, has_ipv6;
+static bool is_static, is_module, has_ipv6;
 static uint64_t state;
 static int epoll_fd;
 
@@ -183,7 +183,7 @@ do_setsockopt(struct slot *s)
 	unsigned i = pick(LENGTH(options));
 	const struct option *o = &options[i];
 
-	if (is_container && !o->is_trapped && !s->sock->listens)
+	if (is_static && !o->is_trapped && !s->sock->listens)
 		return;
 	if (note(o->text, setsockopt(s->fd, o->level, o->name, &o->value, sizeof(o->value))))
 		s->sock->options_set |= 1U << i;
@@ -196,8 +196,8 @@ do_epoll_ctl(struct slot *s)
 	struct epoll_event ev = {EPOLLIN, {.u64 = (uint64_t)(s - slots)}};
 	int op = ops[pick(LENGTH(ops))];
 
-	/* Difference: in a container, a socket that is in an epoll set this early is not shared. */
-	if (is_container && !s->sock->listens)
+	/* Difference: a static program's socket is not shared if it is in an epoll set this early. */
+	if (is_static && !s->sock->listens)
 		return;
 	if (note("epoll_ctl", epoll_ctl(epoll_fd, op, s->fd, &ev)))
 		s->is_watched = op != EPOLL_CTL_DEL;
@@ -352,7 +352,7 @@ main(int argc, char **argv)
 
 	if (argc != 7)
 		return 64;
-	is_container = strcmp(argv[1], "container") == 0;
+	is_static = strcmp(argv[1], "static") == 0;
 	is_module = strcmp(argv[1], "module") == 0;
 	first = (unsigned)strtoul(argv[2], NULL, 10);
 	seeds = (unsigned)strtoul(argv[3], NULL, 10);

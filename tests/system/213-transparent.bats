@@ -50,7 +50,7 @@ walk_addresses() {
 
 # walks_alike PROFILE [TEXT]: the transcripts with and without brood are equal.
 walks_alike() {
-	local walk="socketwalk $1 1 $SEEDS $A $B $C"
+	local walk="${WRAPPER:-} socketwalk $1 1 $SEEDS $A $B $C"
 
 	$walk > alone
 	grep -q 'accept=ok same_client=1' alone
@@ -86,7 +86,13 @@ addresses_are() {
 @test "random socket calls return the same as without brood: pidfd_getfd() refused" {
 	three_ports
 	confine_masters container
-	walks_alike container
+	walks_alike seccomp
+}
+
+@test "random socket calls return the same as without brood: pidfd_getfd() refused, and no module" {
+	three_ports
+	confine_masters container
+	WRAPPER="env -u LD_PRELOAD" walks_alike static
 }
 
 @test "random socket calls return the same as without brood: take = bind" {
@@ -96,11 +102,13 @@ addresses_are() {
 $(walk_addresses)"
 }
 
-@test "an Asio server serves and reloads under load" {
+@test "an Asio server serves and reloads under load, in a container too" {
 	plain_build_only
 	need c++
 	c++ -std=c++17 -pthread -o server "$BATS_TEST_DIRNAME/programs/asio_server.cc"
 	WORKERS=2 app_conf "$T/server $PORT"
+	lives_well
+	confine_masters container
 	lives_well
 }
 

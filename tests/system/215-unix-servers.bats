@@ -46,18 +46,30 @@ is_served() {
 	[[ " $(pids) " == *" $(ask) "* ]]
 }
 
-# Reloads while a client connects as fast as it can. Every request has to be answered.
+# Reloads while a client connects as fast as it can. Every request has to be answered, and the
+# file must not be deleted even for an instant, which inotify would report.
 reloads_without_loss() {
 	rm -f started finished
-	python3 - << 'END' 3>&- &
-import os, socket, time
+	python3 - "${1:-http}" << 'END' 3>&- &
+import ctypes, os, socket, struct, sys, time
+libc, IN_DELETE = ctypes.CDLL(None), 0x200
+deletions = libc.inotify_init1(os.O_NONBLOCK)
+assert libc.inotify_add_watch(deletions, b".", IN_DELETE) > 0
+def record(kind, body=b""):
+    return struct.pack(">BBHHxx", 1, kind, 1, len(body)) + body
+request, expected = b"GET / HTTP/1.0\r\n\r\n", b" 200 "
+if sys.argv[1] == "fastcgi":
+    params = {b"REQUEST_METHOD": b"GET", b"SCRIPT_FILENAME": os.getcwdb() + b"/index.php"}
+    pairs = b"".join(struct.pack(">II", len(k) | 1 << 31, len(v) | 1 << 31) + k + v for k, v in params.items())
+    request, expected = record(1, b"\0\1" + bytes(6)) + record(4, pairs) + record(4) + record(5), b"hello"
 while not os.path.exists("finished"):
     with socket.socket(socket.AF_UNIX) as c:
         c.connect("app.sock")
-        c.sendall(b"GET / HTTP/1.0\r\n\r\n")
-        assert b" 200 " in c.recv(4096)
+        c.sendall(request)
+        assert expected in c.recv(4096)
     open("started", "w").close()
     time.sleep(0.001)
+assert b"\0app.sock\0" not in (open(deletions, "rb").read() or b"")
 END
 	client=$!
 	PIDS+=("$client")
@@ -73,7 +85,7 @@ END
 	start_app
 	is_served
 	[ "$(stat -c %a app.sock)" = 660 ]
-	# The first worker does remove the file when it exits.
+	# Nothing tells the master that this is a UNIX server, so the first worker does remove the file.
 	ctl reload
 	retry_until 20 left_all
 	is_served
@@ -122,8 +134,6 @@ END
 	start_app -n 1 -l "unix:$T/app.sock"
 	is_served
 	[ "$(stat -c %a app.sock)" = 660 ]
-	ctl reload
-	retry_until 20 left_all
 	reloads_without_loss
 	ctl shutdown
 }
@@ -154,12 +164,73 @@ def app(environ, start_response):
     return [b"ok"]
 END
 	PYTHONDONTWRITEBYTECODE=1 brood start -a web -- gunicorn --bind "unix:$T/app.sock" shop:app
-	ctl reload
-	retry_until 20 left_all
 	reloads_without_loss
 	echo 'broken(' >> shop.py
 	run ! ctl reload
 	[ "$(ask)" = ok ]
+	ctl shutdown
+	expect_in_log .
+}
+
+@test "a static program, started by a script, can delete any file but that of its socket" {
+	need cc
+	cat > server.c << 'END'
+#include <fcntl.h>
+#include <poll.h>
+#include <signal.h>
+#include <sys/socket.h>
+#include <sys/un.h>
+#include <unistd.h>
+static volatile sig_atomic_t stop;
+static void on_term(int sig) { stop = sig; }
+int main(void) {
+	struct sockaddr_un a = {AF_UNIX, "app.sock"};
+	struct pollfd p = {socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0), POLLIN};
+	char request[4096];
+	creat("other/app.sock", 0600);
+	if (unlink("other/app.sock") != 0 || unlink("other/app.sock") == 0) return 1;
+	unlink(a.sun_path);
+	if (bind(p.fd, (void *)&a, sizeof(a)) != 0 || listen(p.fd, 8) != 0) return 2;
+	for (signal(SIGTERM, on_term); !stop; poll(&p, 1, 100)) {
+		int c = accept(p.fd, 0, 0);
+		if (read(c, request, sizeof(request)) > 0) send(c, "HTTP/1.0 200 OK\r\n\r\n", 19, MSG_NOSIGNAL);
+		close(c);
+	}
+	return unlinkat(AT_FDCWD, a.sun_path, 0);
+}
+END
+	cc -static -o server server.c
+	mkdir other
+	brood start -a web --set "offer=127.0.0.1:$PORT" -- sh -c 'exec ./server app.sock'
+	reloads_without_loss
+	reloads_without_loss
+	ctl shutdown
+	[ ! -e app.sock ]
+}
+
+@test "php-fpm reloads without loss, and a broken configuration leaves the old one" {
+	local fpm=(/usr/sbin/php-fpm*)
+
+	need "${fpm[0]}"
+	echo '<?php echo "hel" . "lo";' > index.php
+	cat > fpm.conf << END
+[global]
+error_log = $T/fpm.log
+process_control_timeout = 10s
+[www]
+listen = $T/app.sock
+listen.mode = 0640
+pm = static
+pm.max_children = 2
+END
+	brood start -a web --set "offer=127.0.0.1:$PORT" -- "${fpm[0]}" -n -R -F -y "$T/fpm.conf"
+	reloads_without_loss fastcgi
+	reloads_without_loss fastcgi
+	[ "$(stat -c %a app.sock)" = 640 ]
+	before=$(pids)
+	echo 'broken = yes' >> fpm.conf
+	run ! ctl reload
+	[ "$(pids)" = "$before" ]
 	ctl shutdown
 	expect_in_log .
 }

@@ -227,7 +227,6 @@ START_TEST(program_gets_the_masters_socket)
 	ck_assert_int_eq(
 	    progsock_reserve(&s, (struct sockaddr *)&q.address, q.address_len, false, &reserved),
 	    0);
-	progsock_copy_settings(&s, reserved, false);
 	progsock_done(&s);
 	answer(&q, 0, reserved);
 	(void)close(reserved);
@@ -235,13 +234,9 @@ START_TEST(program_gets_the_masters_socket)
 	ck_assert_int_eq(q.call.kind, TRAP_LISTEN);
 	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, true, &s), 0);
 	ck_assert_uint_eq(((struct sockaddr_in *)(void *)&s.address)->sin_port, htons(ports[0]));
-	progsock_copy_settings(&s, ours, true);
 	progsock_done(&s);
 	answer(&q, 0, ours);
 	ck_assert_int_eq(outcome_of_call().listens, 1);
-	/* The program had set O_NONBLOCK on its own socket. */
-	ck_assert_int_lt(accept(ours, NULL, NULL), 0);
-	ck_assert_int_eq(errno, EAGAIN);
 	(void)close(ours);
 }
 END_TEST

@@ -6,6 +6,7 @@
 
 #include <arpa/inet.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <netinet/in.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -17,6 +18,7 @@
 #include "lib/log/log.h"
 #include "lib/util/str.h"
 #include "lib/bindmatch/match.h"
+#include "lib/bindmatch/sockopts.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
@@ -178,10 +180,15 @@ add_claim(const struct inquiry *q, struct listener *ls, bool named, bool inherit
 static bool
 replace_socket(const struct inquiry *q, int fd, bool reset, struct bindcall_answer *ret)
 {
+	struct sockopts options;
+
 	ret->word.error = -progsock_copy_watches(&q->socket, &q->uses, fd);
 	if (ret->word.error != 0)
 		return false;
-	progsock_copy_settings(&q->socket, fd, reset);
+	/* Both descriptors are the master's, so fcntl() cannot fail. */
+	(void)fd_set_nonblocking(fd, (fcntl(q->socket.fd, F_GETFL) & O_NONBLOCK) != 0);
+	sockopts_read(q->socket.fd, &options);
+	sockopts_write(&options, fd, reset);
 	ret->fd = fd;
 	ret->word.cloexec = q->socket.cloexec;
 	for (unsigned i = 0; i < q->uses.duplicates_len; i++)
@@ -271,6 +278,8 @@ is_taken_in_worker(const struct inquiry *q)
 static const char *
 find_obstacle(struct inquiry *q)
 {
+	if (q->la->plan.topology == TOPOLOGY_DISPATCHED)
+		return "balance = dispatch is for programs that take connections from the master";
 	if (progsock_find_uses(&q->socket, &q->uses) < 0)
 		return "the master cannot track all descriptors of the socket";
 	if (q->uses.watches_len > 0 && q->socket.is_stand_in)
@@ -650,6 +659,18 @@ on_unix_call(struct inquiry *q, struct bindcall_answer *ret)
 		give_listener(q, ls, is_named(q->la, ls), ret);
 }
 
+/* A program deletes its socket's file before it binds and when it exits, while other workers serve. */
+static void
+on_unlink(struct inquiry *q, struct bindcall_answer *ret)
+{
+	const struct keeper_word *word = q->word;
+
+	if (unixserver_resolve(word->call.thread, (const struct sockaddr *)&word->address,
+	        word->address_len, &q->asked) &&
+	    unixserver_protects(q->l, q->la->app->name, q->asked.path))
+		ret->word.error = 0;
+}
+
 static void
 on_call(struct inquiry *q, struct bindcall_answer *ret)
 {
@@ -703,9 +724,15 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	q.la = q.w->generation->launch;
 	if (q.la->app->schedule.text)
 		return; /* a job never runs twice, and its ports end with each run */
+	if (q.la->plan.topology == TOPOLOGY_DISPATCHED && q.w->speaks)
+		return; /* it is served by the master, and its other ports are its own */
 	r = complete(&q, &word) ? 0 : -EPERM;
 	if (r == 0 && word.call.kind == TRAP_OPTION) {
 		on_option(&q);
+		return;
+	}
+	if (word.call.kind == TRAP_UNLINK) {
+		on_unlink(&q, ret);
 		return;
 	}
 	if (r == 0)

@@ -23,6 +23,7 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
+#include "broodd/intercept/preload.h"
 #include "broodd/intercept/unixserver.h"
 #include "lib/spawn/spawn.h"
 
@@ -44,8 +45,9 @@ struct interception {
 	bool told; /* the log has said that interception fails here */
 };
 
-/* The child reads this between fork and exec. It is valid until the next worker is started. */
+/* The child reads these between fork and exec. They are valid until the next worker is started. */
 static struct keeper_word registration;
+static struct preload preload;
 
 /* --- words ------------------------------------------------------------------------------------ */
 
@@ -138,8 +140,8 @@ mourn_keeper(struct interception *x)
 {
 	x->loop->host->on_keeper_lost(x->loop);
 	tell(x->loop, LOG_LEVEL_WARN, "keeper_exit", NULL,
-	    "the keeper has ended: workers that run can't bind() any more; "
-	    "restart apps that do so late");
+	    "the keeper has ended: workers that run can't bind() any more, and UNIX socket servers may be unable to delete files; "
+	    "reload apps that need to");
 	lose_keeper(x);
 }
 
@@ -321,12 +323,11 @@ interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *spec)
 	}
 	registration = (struct keeper_word){.kind = KEEPER_REGISTER, .worker = worker};
 	spec->hand_over = keeper_register;
-	spec->traps_options = !trap_may_copy();
 	spec->hand_over_socket = l->process->interception->socket;
 	spec->hand_over_word = &registration;
 	spec->hand_over_len = sizeof(registration);
 	if (w)
-		unixserver_prepare(l, w->generation->launch, spec);
+		preload_prepare(&preload, l, w, spec);
 }
 
 /* Waits until the keeper has closed what it held, or another master would find the addresses and the name in
@@ -350,6 +351,7 @@ void
 interception_done(struct loop *l)
 {
 	unixserver_done(l);
+	preload_done(&preload);
 	if (!l->process->interception)
 		return;
 	say_farewell(l->process->interception);

@@ -10,6 +10,8 @@ src_broodd_worker_libworker_la_SOURCES += \
 	src/broodd/intercept/inspector.h \
 	src/broodd/intercept/interception.c \
 	src/broodd/intercept/interception.h \
+	src/broodd/intercept/preload.c \
+	src/broodd/intercept/preload.h \
 	src/broodd/intercept/sockusers.c \
 	src/broodd/intercept/sockusers.h \
 	src/broodd/intercept/unixserver.c \

@@ -24,9 +24,7 @@
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/worker.h"
-#include "broodd/launch/binder.h"
 #include "broodd/launch/launch.h"
-#include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
@@ -34,7 +32,6 @@
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/proc.h"
-#include "lib/spawn/spawn.h"
 
 #define WRAPPERS_MAX 8
 
@@ -42,8 +39,6 @@ struct unixserver {
 	struct loop *loop;
 	int inotify_fd;
 	uv_poll_t poll;
-	struct str addresses, preload; /* the two variables of the last unixserver_prepare() */
-	char **envp;
 };
 
 /* --- restoring files -------------------------------------------------------------------------- */
@@ -118,9 +113,6 @@ unixserver_done(struct loop *l)
 	if (!u)
 		return;
 	l->process->unixserver = NULL;
-	str_free(&u->addresses);
-	str_free(&u->preload);
-	mem_free(u->envp);
 	if (u->inotify_fd < 0) {
 		mem_free(u);
 		return;
@@ -360,62 +352,56 @@ unixserver_open(struct loop *l, const struct worker *w, pid_t pid, const char *p
 	return ls;
 }
 
-/* --- the module ------------------------------------------------------------------------------- */
+/* --- protecting files ------------------------------------------------------------------------- */
 
-/* Adds the paths of the app that programs have bound, as entries of BROOD_BIND (brood-bind/bind.h). */
 static bool
-add_addresses(struct loop *l, const struct launch *la, struct str *out)
+is_protected(const struct loop *l, const char *app, const struct listener *ls)
+{
+	return ls->has_spare_link && !ls->is_lost && launches_serve(l, app, ls);
+}
+
+bool
+unixserver_protects(const struct loop *l, const char *app, const char *path)
+{
+	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next)
+		if (is_protected(l, app, ls) && strcmp(ls->path, path) == 0)
+			return !listener_has_lost_file(ls);
+	return false;
+}
+
+unsigned
+unixserver_add_paths(struct loop *l, const char *app, struct str *out)
 {
 	unsigned n = 0;
 
 	for (struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next) {
 		const struct conf_listen conf = {.kind = LISTEN_UNIX, .path = ls->path};
 
-		if (!ls->has_spare_link || ls->is_lost || !launches_serve(l, la->app->name, ls))
+		if (!is_protected(l, app, ls))
 			continue;
 		watch_file(l, ls);
 		if (listener_has_lost_file(ls) || n == BIND_LISTENERS_MAX)
 			continue;
-		str_add(out, n++ > 0 ? ";0=trapped:" : "BROOD_BIND=0=trapped:");
+		str_add(out, n++ > 0 ? ";0=trapped:" : "0=trapped:");
 		listen_add_address(out, &conf, 0);
 	}
-	return n > 0 && !str_failed(out);
+	return n;
 }
 
-void
-unixserver_prepare(struct loop *l, const struct launch *la, struct spawn_spec *spec)
+bool
+unixserver_is_expected(const struct loop *l, const struct worker *w)
 {
-	struct str addresses = {0}, module = {0};
-	struct unixserver *u = NULL;
-	const char *theirs = "";
-	size_t n = 0;
+	const struct launch *la = w->generation->launch;
 
-	if (add_addresses(l, la, &addresses) && binder_check(la, NULL) == 0)
-		u = get_state(l);
-	if (!u) {
-		str_free(&addresses);
-		return;
-	}
-	str_free(&u->addresses);
-	u->addresses = addresses;
-	while (spec->envp[n])
-		n++;
-	mem_free(u->envp);
-	u->envp = mem_calloc(n + 3, sizeof(*u->envp));
-	if (!u->envp)
-		return;
-	n = 0;
-	for (char *const *e = spec->envp; *e; e++)
-		if (word_begins(*e, "LD_PRELOAD="))
-			theirs = strchr(*e, '=') + 1;
-		else
-			u->envp[n++] = *e;
-	str_reset(&u->preload);
-	str_addf(&u->preload, "LD_PRELOAD=%s%s%s", theirs, *theirs ? ":" : "",
-	    launch_libexec("brood-bind.so", &module));
-	u->envp[n++] = u->addresses.data;
-	u->envp[n] = u->preload.data;
-	if (!str_failed(&u->preload) && !str_failed(&module))
-		spec->envp = u->envp;
-	str_free(&module);
+	if (w->app->kind == KIND_SHARES || w->app->kind == KIND_JOB || la->app->schedule.text)
+		return false;
+	for (size_t i = 0; i < la->app->listen_len; i++)
+		if (la->app->listen[i].kind == LISTEN_UNIX)
+			return true;
+	if (la->app->listen_len > 0 || la->app->listen_none || has_tcp_port(l, la->app->name))
+		return false;
+	for (char *const *word = la->argv; *word; word++)
+		if (strstr(*word, "unix:") || strstr(*word, ".sock") || strstr(*word, "php-fpm"))
+			return true;
+	return false;
 }

@@ -3,8 +3,8 @@
  *
  * Workers share one listening socket, as they do for TCP. Its file is the difficulty: programs
  * remove it before they bind and again when they exit, and a socket cannot be bound twice. So the
- * master keeps a second hard link to the file, from which it restores the path at once. Workers that
- * start later also load brood-bind.so, which keeps them from removing the file at all.
+ * master keeps a second hard link to the file, from which it restores the path at once. Where it
+ * can, it keeps workers from removing the file at all (preload.h).
  */
 #ifndef BROOD_PROCESS_UNIXSERVER_H
 #define BROOD_PROCESS_UNIXSERVER_H
@@ -17,7 +17,7 @@
 struct launch;
 struct listener;
 struct loop;
-struct spawn_spec;
+struct str;
 struct worker;
 
 /* Turns the address of a bind() by process pid into an absolute path, in ret->path. Returns false
@@ -32,9 +32,13 @@ struct listener *unixserver_join(
  * with the mode and owner of its file, or NULL if this is not where the app serves. */
 struct listener *unixserver_open(
     struct loop *l, const struct worker *w, pid_t pid, const char *path);
-/* Adds brood-bind.so to the environment of a new worker of la, if its app has such a listener. The
- * variables live until the next call. */
-void unixserver_prepare(struct loop *l, const struct launch *la, struct spawn_spec *spec);
+/* Returns true if path is the file of a socket that the app's workers share, so that a worker must
+ * not delete it. */
+bool unixserver_protects(const struct loop *l, const char *app, const char *path);
+/* Appends those paths as entries of BROOD_BIND (lib/bindmatch/match.h), and returns how many. */
+unsigned unixserver_add_paths(struct loop *l, const char *app, struct str *out);
+/* Returns true if the configuration suggests that the new worker w will bind a UNIX socket. */
+bool unixserver_is_expected(const struct loop *l, const struct worker *w);
 void unixserver_done(struct loop *l);
 
 #endif

@@ -14,12 +14,14 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
+#include "lib/util/fnv.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
 
 #define EVENTS_A_TURN 32
 #define TICK_MS       1000 /* between looks at what is due, while there is no master */
 #define WAITING_MAX   1024 /* beyond that, calls go on as the programs made them */
+#define NAME_HASHES   4096
 
 /* A call that waits for the master's answer, or, without a master, for hold_until_us. */
 struct waiting {
@@ -35,6 +37,7 @@ static struct {
 	unsigned traps; /* descriptors that receive the calls of a worker and all its descendants */
 	struct waiting waiting[WAITING_MAX];
 	bool is_served[UINT16_MAX + 1]; /* by port: the master gave a socket for it */
+	bool is_socket_name[NAME_HASHES]; /* by hash: a worker has bound a file of that name */
 } k;
 
 /* Waits for fd. Its events carry fd and, if it receives the calls of a worker, that worker. */
@@ -81,17 +84,26 @@ ask(struct waiting *w)
 		finish(w, KEEPER_CONTINUE);
 }
 
-/* Returns true for a bind() to an address that no listener of the master can have. */
+/* Returns true if the call may be about a listener of the master. Most unlink() calls are not, and
+ * must neither wake the master nor wait for it. */
 static bool
-is_other_address(const struct keeper_word *word)
+concerns_master(const struct keeper_word *word)
 {
 	const struct sockaddr_un *un = (const struct sockaddr_un *)(const void *)&word->address;
+	const char *end, *slash, *name;
+	bool *is_known;
 
-	if (word->call.kind != TRAP_BIND || word->address_len == 0)
-		return false;
-	if (un->sun_family == AF_UNIX)
-		return un->sun_path[0] == '\0';
-	return un->sun_family != AF_INET && un->sun_family != AF_INET6;
+	if ((word->call.kind != TRAP_BIND && word->call.kind != TRAP_UNLINK) ||
+	    word->address_len == 0)
+		return true;
+	if (un->sun_family != AF_UNIX)
+		return un->sun_family == AF_INET || un->sun_family == AF_INET6;
+	end = un->sun_path + strnlen(un->sun_path, sizeof(un->sun_path));
+	slash = memrchr(un->sun_path, '/', (size_t)(end - un->sun_path));
+	name = slash ? slash + 1 : un->sun_path;
+	is_known = &k.is_socket_name[fnv_add(FNV_BEGIN, name, (size_t)(end - name)) % NAME_HASHES];
+	*is_known |= word->call.kind == TRAP_BIND;
+	return name < end && *is_known;
 }
 
 static void
@@ -99,14 +111,15 @@ take_call(int trap_fd, uint32_t worker)
 {
 	struct keeper_word word = {.kind = KEEPER_QUESTION, .worker = worker};
 	struct waiting *w = k.waiting;
+	int r = 0;
 
 	if (trap_receive(trap_fd, &word.call) < 0)
 		return; /* the caller is gone */
 	if (word.call.kind != TRAP_LISTEN)
-		(void)trap_read_address(&word.call, &word.address, &word.address_len);
+		r = trap_read_address(&word.call, &word.address, &word.address_len);
 	while (w < k.waiting + WAITING_MAX && w->trap_fd > 0)
 		w++;
-	if (w == k.waiting + WAITING_MAX || is_other_address(&word)) {
+	if (w == k.waiting + WAITING_MAX || (r < 0 && r != -EPERM) || !concerns_master(&word)) {
 		(void)trap_continue(trap_fd, word.call.id);
 		return;
 	}

@@ -1,6 +1,6 @@
 /*
  * progsock: reads a trapped program's socket through /proc and pidfd_getfd(), and carries its
- * options and epoll registrations over to another socket.
+ * epoll registrations over to another socket.
  */
 #include "lib/linux/progsock.h"
 
@@ -8,7 +8,6 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
-#include <netinet/tcp.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -324,116 +323,6 @@ progsock_copy_watches(const struct progsock *s, const struct progsock_uses *uses
 	for (unsigned i = 0; i < uses->watches_len && r == 0; i++)
 		r = copy_watch(s, &uses->watches[i], to);
 	return r;
-}
-
-/* --- options ---------------------------------------------------------------------------------- */
-
-enum copy_rule {
-	COPY_ALWAYS,
-	COPY_IF_SET, /* writing the default back would turn off what the kernel or brood chose */
-	COPY_HALVED, /* the same, and getsockopt() returns twice the value that was set */
-};
-
-static const struct option {
-	int level, name;
-	enum copy_rule rule;
-} options[] = {
-    {IPPROTO_IP, IP_TOS, COPY_ALWAYS}, /* first, because it also sets SO_PRIORITY */
-    {IPPROTO_IP, IP_TTL, COPY_IF_SET},
-    {IPPROTO_IP, IP_MINTTL, COPY_ALWAYS},
-    {IPPROTO_IP, IP_FREEBIND, COPY_ALWAYS},
-    {IPPROTO_IP, IP_MTU_DISCOVER, COPY_ALWAYS},
-    {IPPROTO_IP, IP_PKTINFO, COPY_ALWAYS},
-    {IPPROTO_IP, IP_RECVERR, COPY_ALWAYS},
-    {IPPROTO_IP, IP_RECVTOS, COPY_ALWAYS},
-    {IPPROTO_IP, IP_RECVTTL, COPY_ALWAYS},
-    {IPPROTO_IPV6, IPV6_TCLASS, COPY_ALWAYS},
-    {IPPROTO_IPV6, IPV6_UNICAST_HOPS, COPY_IF_SET},
-    {IPPROTO_IPV6, IPV6_MTU_DISCOVER, COPY_ALWAYS},
-    {IPPROTO_IPV6, IPV6_RECVPKTINFO, COPY_ALWAYS},
-    {IPPROTO_IPV6, IPV6_RECVERR, COPY_ALWAYS},
-    {IPPROTO_IPV6, IPV6_RECVTCLASS, COPY_ALWAYS},
-    {SOL_SOCKET, SO_BROADCAST, COPY_ALWAYS},
-    {SOL_SOCKET, SO_BUSY_POLL, COPY_ALWAYS},
-    {SOL_SOCKET, SO_DONTROUTE, COPY_ALWAYS},
-    {SOL_SOCKET, SO_KEEPALIVE, COPY_ALWAYS},
-    {SOL_SOCKET, SO_LINGER, COPY_ALWAYS},
-    {SOL_SOCKET, SO_MARK, COPY_ALWAYS},
-    {SOL_SOCKET, SO_MAX_PACING_RATE, COPY_ALWAYS},
-    {SOL_SOCKET, SO_OOBINLINE, COPY_ALWAYS},
-    {SOL_SOCKET, SO_PASSCRED, COPY_ALWAYS},
-    {SOL_SOCKET, SO_PRIORITY, COPY_ALWAYS},
-    {SOL_SOCKET, SO_RCVBUF, COPY_HALVED},
-    {SOL_SOCKET, SO_RCVLOWAT, COPY_ALWAYS},
-    {SOL_SOCKET, SO_RCVTIMEO, COPY_ALWAYS},
-    {SOL_SOCKET, SO_SNDBUF, COPY_HALVED},
-    {SOL_SOCKET, SO_SNDTIMEO, COPY_ALWAYS},
-    {SOL_SOCKET, SO_TIMESTAMP, COPY_ALWAYS},
-    {SOL_SOCKET, SO_TIMESTAMPNS, COPY_IF_SET},
-    {SOL_SOCKET, SO_ZEROCOPY, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_CONGESTION, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_CORK, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_DEFER_ACCEPT, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_FASTOPEN, COPY_IF_SET},
-    {IPPROTO_TCP, TCP_KEEPCNT, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_KEEPIDLE, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_KEEPINTVL, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_LINGER2, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_MAXSEG, COPY_IF_SET},
-    {IPPROTO_TCP, TCP_NODELAY, COPY_IF_SET},
-    {IPPROTO_TCP, TCP_NOTSENT_LOWAT, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_SAVE_SYN, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_SYNCNT, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_USER_TIMEOUT, COPY_ALWAYS},
-    {IPPROTO_TCP, TCP_WINDOW_CLAMP, COPY_IF_SET},
-};
-
-union value {
-	int number;
-	char bytes[32];
-};
-
-/* Returns the length of the value, or 0 if the socket has no such option. */
-static socklen_t
-read_option(int fd, const struct option *o, union value *ret)
-{
-	socklen_t len = sizeof(*ret);
-
-	memset(ret, 0, sizeof(*ret));
-	return getsockopt(fd, o->level, o->name, ret->bytes, &len) == 0 ? len : 0;
-}
-
-static bool
-has_value(int fd, const struct option *o, const union value *v)
-{
-	union value present;
-
-	return read_option(fd, o, &present) == 0 ||
-	       memcmp(present.bytes, v->bytes, sizeof(v->bytes)) == 0;
-}
-
-void
-progsock_copy_settings(const struct progsock *s, int to, bool reset)
-{
-	int fresh = socket(s->domain, s->type | SOCK_CLOEXEC, s->protocol);
-	int flags = fcntl(s->fd, F_GETFL);
-
-	if (flags >= 0)
-		(void)fd_set_nonblocking(to, (flags & O_NONBLOCK) != 0); /* ours: cannot fail */
-	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++) {
-		const struct option *o = &options[i];
-		union value v;
-		socklen_t len = read_option(s->fd, o, &v);
-
-		if (len == 0 || has_value(to, o, &v) ||
-		    ((!reset || o->rule != COPY_ALWAYS) && has_value(fresh, o, &v)))
-			continue;
-		if (o->rule == COPY_HALVED)
-			v.number /= 2;
-		/* A program cannot have set an option that its master may not set (SO_MARK). */
-		(void)setsockopt(to, o->level, o->name, v.bytes, len);
-	}
-	fd_close(&fresh);
 }
 
 /* --- reserving an address --------------------------------------------------------------------- */

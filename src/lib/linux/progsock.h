@@ -66,9 +66,6 @@ int progsock_find_uses(const struct progsock *s, struct progsock_uses *ret);
 /* Registers socket `to` in the epoll sets that s is in, under the same descriptor numbers. The
  * kernel removes the old registrations when s is replaced. Returns 0 or a negative errno. */
 int progsock_copy_watches(const struct progsock *s, const struct progsock_uses *uses, int to);
-/* Copies the status flags and the options that the program has set to socket `to`. With reset,
- * options that it has not set go back to their defaults, except TCP_NODELAY and buffer sizes. */
-void progsock_copy_settings(const struct progsock *s, int to, bool reset);
 
 /* Makes a socket of the same type as s, bound to address and not listening: the program may connect
  * with it, or call listen(). The socket shares the port with the listening sockets of this user.

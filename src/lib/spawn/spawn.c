@@ -458,7 +458,7 @@ child_drop(struct plan *plan, int *stage)
 	const struct spawn_spec *spec = plan->spec;
 	/* With CAP_SYS_ADMIN the trap needs no no_new_privs. Without both the kernel refuses it,
 	 * and the child tries again below. */
-	int error, trap_fd = spec->hand_over ? trap_install(spec->traps_options) : -1;
+	int error, trap_fd = spec->hand_over ? trap_install(spec->traps) : -1;
 
 	if (spec->change_user) {
 		*stage = SPAWN_STAGE_GROUPS;
@@ -473,7 +473,7 @@ child_drop(struct plan *plan, int *stage)
 		return errno;
 	*stage = SPAWN_STAGE_TRAP;
 	if (trap_fd == -EACCES && spec->no_new_privs)
-		trap_fd = trap_install(spec->traps_options);
+		trap_fd = trap_install(spec->traps);
 	if (spec->hand_over &&
 	    (error = spec->hand_over(spec->hand_over_socket, spec->hand_over_word, trap_fd)) != 0)
 		return error;

@@ -92,7 +92,7 @@ struct spawn_spec {
 	 * can't be trapped, with the word, by the socket. It runs in the child, so it must be
 	 * async-signal-safe. It returns 0, or a positive errno if the program must not be executed. */
 	spawn_hand_over_fn hand_over;
-	bool traps_options; /* see trap_install() */
+	unsigned traps; /* see trap_install() */
 	int hand_over_socket;
 	void *hand_over_word;
 	size_t hand_over_len;		/* of the word; a multiple of 8 */

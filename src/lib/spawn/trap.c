@@ -21,6 +21,7 @@
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <sys/uio.h>
+#include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -40,6 +41,12 @@
 #define NATIVE_ARCH AUDIT_ARCH_RISCV64
 #else
 #define NATIVE_ARCH 0 /* no process has it: nothing is trapped */
+#endif
+
+#ifdef SYS_unlink
+#define NR_UNLINK SYS_unlink
+#else
+#define NR_UNLINK SYS_bind /* the architecture has only unlinkat() */
 #endif
 
 /* CAP_SYS_PTRACE, CAP_SYS_ADMIN */
@@ -100,18 +107,25 @@ has_capability(int bit)
 }
 
 int
-trap_install(bool with_options)
+trap_install(unsigned with)
 {
+	/* A test that is not wanted compares with SYS_bind, which never gets that far. */
+	const unsigned nr_unlink = with & TRAP_WITH_UNLINK ? NR_UNLINK : SYS_bind;
+	const unsigned nr_unlinkat = with & TRAP_WITH_UNLINK ? SYS_unlinkat : SYS_bind;
+	const unsigned nr_setsockopt = with & TRAP_WITH_OPTIONS ? SYS_setsockopt : SYS_bind;
 	/* All architectures above are little-endian, so an int argument is the first word. */
-	enum { HEAD = 6, PER_OPTION = 4, ALLOW = HEAD + PER_OPTION * TRAP_OPTIONS, NOTIFY };
+	enum { HEAD = 10, PER_OPTION = 4, ALLOW = HEAD + PER_OPTION * TRAP_OPTIONS, NOTIFY };
 	struct sock_filter code[NOTIFY + 1] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, NATIVE_ARCH, 0, ALLOW - 2),
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_bind, NOTIFY - 4, 0),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_listen, NOTIFY - 5, 0),
-	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_setsockopt, with_options ? 0 : ALLOW - HEAD,
-	        ALLOW - HEAD),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, nr_unlink, NOTIFY - 6, 0),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, nr_unlinkat, 0, 2),
+	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (unsigned)AT_FDCWD, NOTIFY - 9, ALLOW - 9),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, nr_setsockopt, 0, ALLOW - HEAD),
 	    [ALLOW] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 	    [NOTIFY] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
 	};
@@ -151,8 +165,13 @@ trap_receive(int trap_fd, struct trap_call *ret)
 	    .address = n.data.args[1],
 	    .address_len = (socklen_t)n.data.args[2],
 	};
-	if (n.data.nr != SYS_setsockopt)
+	if (n.data.nr == SYS_bind || n.data.nr == SYS_listen)
 		return 0;
+	if (n.data.nr != SYS_setsockopt) {
+		ret->kind = TRAP_UNLINK;
+		ret->address = n.data.args[n.data.nr == SYS_unlinkat];
+		return 0;
+	}
 	ret->kind = TRAP_OPTION;
 	ret->address = n.data.args[3];
 	ret->address_len = (socklen_t)n.data.args[4];
@@ -205,6 +224,28 @@ trap_place(int trap_fd, uint64_t id, int from, int number, bool cloexec)
 	return ioctl(trap_fd, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0 ? -errno : 0;
 }
 
+/* The path may end just before an unmapped page, and process_vm_readv() need not split an iovec. */
+static int
+read_path(const struct trap_call *call, struct sockaddr_un *ret, socklen_t *ret_len)
+{
+	const size_t size = sizeof(ret->sun_path), to_page_end = 4096 - call->address % 4096;
+	const size_t first = to_page_end < size ? to_page_end : size;
+	const struct iovec here = {ret->sun_path, size};
+	const struct iovec there[] = {{(void *)(uintptr_t)call->address, first},
+	    {(void *)(uintptr_t)(call->address + first), size - first}};
+	ssize_t n = process_vm_readv(call->thread, &here, 1, there, 2, 0);
+	size_t len;
+
+	if (n < 0)
+		return -errno;
+	len = strnlen(ret->sun_path, (size_t)n);
+	if (len == 0 || len == (size_t)n)
+		return -EINVAL;
+	ret->sun_family = AF_UNIX;
+	*ret_len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + len + 1);
+	return 0;
+}
+
 int
 trap_read_address(const struct trap_call *call, struct sockaddr_storage *ret, socklen_t *ret_len)
 {
@@ -212,9 +253,11 @@ trap_read_address(const struct trap_call *call, struct sockaddr_storage *ret, so
 	struct iovec here = {ret, len}, there = {(void *)(uintptr_t)call->address, len};
 	ssize_t n;
 
+	memset(ret, 0, sizeof(*ret));
+	if (call->thread > 0 && call->kind == TRAP_UNLINK)
+		return read_path(call, (struct sockaddr_un *)ret, ret_len);
 	if (call->thread <= 0 || len < sizeof(ret->ss_family))
 		return -EINVAL;
-	memset(ret, 0, sizeof(*ret));
 	n = process_vm_readv(call->thread, &here, 1, &there, 1, 0);
 	if (n < 0)
 		return -errno;
@@ -232,7 +275,7 @@ static void
 run_trial_child(int pipe_fd)
 {
 	const struct sockaddr nowhere = {.sa_family = AF_UNSPEC};
-	int r = prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) < 0 ? -errno : trap_install(false);
+	int r = prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) < 0 ? -errno : trap_install(0);
 
 	if (write(pipe_fd, &r, sizeof(r)) == sizeof(r) && r >= 0)
 		(void)syscall(SYS_bind, -1, &nowhere, sizeof(nowhere));

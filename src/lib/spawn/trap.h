@@ -16,7 +16,11 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-enum trap_kind { TRAP_BIND, TRAP_LISTEN, TRAP_OPTION };
+enum trap_kind { TRAP_BIND, TRAP_LISTEN, TRAP_OPTION, TRAP_UNLINK };
+
+/* Calls that can be trapped in addition to bind() and listen(). */
+#define TRAP_WITH_OPTIONS 1U /* setsockopt() for trap_options[] */
+#define TRAP_WITH_UNLINK  2U /* unlink(), and unlinkat() with AT_FDCWD */
 
 /* The options of setsockopt() that can be trapped. They matter to a listening socket, and servers do
  * not set them on each connection, where a trap would slow them down. */
@@ -30,8 +34,9 @@ struct trap_call {
 	uint64_t id; /* names the call to the descriptor it came from */
 	pid_t thread; /* who called; 0 = a process of another PID namespace */
 	int fd; /* the first argument */
-	uint64_t
-	    address; /* BIND: where the address is in the memory of thread; OPTION: the value; LISTEN: the backlog */
+	/* A pointer into the memory of thread. BIND: to the address; OPTION: to the value; UNLINK: to the
+	 * path. For LISTEN it is the backlog. */
+	uint64_t address;
 	socklen_t address_len;
 	unsigned option; /* OPTION: an index into trap_options[] */
 };
@@ -55,11 +60,11 @@ bool trap_may_copy(void);
 /* Makes trap_check() fail from now on with this positive errno, which a child has run into. */
 void trap_give_up(int error);
 
-/* Traps the calling process; async-signal-safe, for a child before its exec. with_options adds the
- * calls in trap_options[]. Returns the descriptor that receives its calls, close-on-exec, or a
+/* Traps the calling process; async-signal-safe, for a child before its exec. `with` is a set of
+ * TRAP_WITH_ flags. Returns the descriptor that receives its calls, close-on-exec, or a
  * negative errno: -EACCES without no_new_privs and CAP_SYS_ADMIN, -EBUSY if the process is trapped
  * already. */
-int trap_install(bool with_options);
+int trap_install(unsigned with);
 
 /* Receives the next trapped call, without waiting; use it when the descriptor is readable. Returns
  * 0, -ENOENT if the caller was killed or interrupted meanwhile, or another negative errno. */
@@ -74,9 +79,9 @@ int trap_answer(int trap_fd, uint64_t id, int error); /* 0 = success, else a pos
  * call still waits for its answer. */
 int trap_place(int trap_fd, uint64_t id, int from, int number, bool cloexec);
 
-/* Copies the address of a bind() or the value of an option. Call this only once, because other threads of the program may
- * change the address. Returns 0, -EPERM if this process may not read the caller's memory, -EINVAL
- * for no address, or -EFAULT. */
+/* Copies the address of a bind(), the value of an option, or the path of an unlink() as a UNIX address.
+ * Call this only once, because other threads of the program may change it. Returns 0, -EPERM if this
+ * process may not read the caller's memory, -EINVAL for no address, or -EFAULT. */
 int trap_read_address(
     const struct trap_call *call, struct sockaddr_storage *ret, socklen_t *ret_len);
 
