@@ -158,6 +158,7 @@ complete -c brood -n '__fish_seen_subcommand_from enable startup' -l run-dir -x 
 complete -c brood -n '__fish_seen_subcommand_from enable startup' -l json -d 'print JSON'
 complete -c brood -n '__fish_seen_subcommand_from enable startup' -l color -x -a 'auto always never' -d 'auto, always or never'
 complete -c brood -n '__fish_seen_subcommand_from enable startup' -l help -s h -d 'print help and exit'
+complete -c brood -n '__fish_seen_subcommand_from enable startup' -l force -d 'overwrite an existing file, or skip the boot check'
 complete -c brood -n '__fish_seen_subcommand_from enable startup' -a '(brood __complete apps 2>/dev/null)'
 complete -c brood -n __fish_use_subcommand -a disable -d 'stop starting an app at boot'
 complete -c brood -n '__fish_seen_subcommand_from disable' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
@@ -337,7 +338,7 @@ complete -c brood -n '__fish_seen_subcommand_from import' -l color -x -a 'auto a
 complete -c brood -n '__fish_seen_subcommand_from import' -l help -s h -d 'print help and exit'
 complete -c brood -n '__fish_seen_subcommand_from import' -l timeout -x -d 'stop waiting after this long (30s, 5m); exits 124'
 complete -c brood -n '__fish_seen_subcommand_from import' -l output -s o -r -F -d 'write to FILE instead of standard output'
-complete -c brood -n '__fish_seen_subcommand_from import' -l force -d 'overwrite an existing file'
+complete -c brood -n '__fish_seen_subcommand_from import' -l force -d 'overwrite an existing file, or skip the boot check'
 complete -c brood -n '__fish_seen_subcommand_from import' -l env -x -d 'PM2: also import the variables in env_NAME'
 complete -c brood -n '__fish_seen_subcommand_from import' -a 'pm2 Procfile supervisord systemd crontab' -F
 complete -c brood -n __fish_use_subcommand -a ping -d 'check that the master is responding'

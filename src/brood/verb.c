@@ -35,7 +35,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_LINES] = {'n', "lines", "N", "start with the last N lines (default 100)"},
     [FLAG_NAMES] = {0, "names", NULL, "list commands and options for scripts"},
     [FLAG_OUTPUT] = {'o', "output", "FILE", "write to FILE instead of standard output"},
-    [FLAG_FORCE] = {0, "force", NULL, "overwrite an existing file"},
+    [FLAG_FORCE] = {0, "force", NULL, "overwrite an existing file, or skip the boot check"},
     [FLAG_ENV] = {0, "env", "NAME", "PM2: also import the variables in env_NAME"},
     [FLAG_WATCH] = {0, "watch", NULL, "reload whenever a source file changes"},
     [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run as a cron job, such as \"0 3 * * *\""},
@@ -130,7 +130,7 @@ static const struct verb verbs[] = {
         "Without APP, enables everything that `brood start` has started. brood installs a "
         "systemd unit: a system unit for root, a user unit for anyone else. Without systemd, "
         "it prints a crontab line.",
-        cmd_enable, NEED_NOTHING, TARGET_APP, 0, 0, 1, false},
+        cmd_enable, NEED_NOTHING, TARGET_APP, WITH(FORCE), 0, 1, false},
     {"disable", NULL, "[APP]", "stop starting an app at boot", NULL, cmd_disable, NEED_NOTHING,
         TARGET_APP, 0, 0, 1, false},
     {"scale", NULL, "[APP] N|+N|-N", "change the number of workers",

@@ -363,7 +363,7 @@ is_elsewhere() {
 	brood shutdown
 	# Another program of the same name takes its place, and the user is told.
 	run -0 brood start -a web -l none -- sleep 600
-	[[ $output == *"takes the place of the stopped instance web, which ran \"badworker\""* ]]
+	[[ $output == *"replaces the saved instance web"*"badworker"* ]]
 }
 
 @test "an instance that an earlier version started is saved when it ends" {
@@ -468,7 +468,7 @@ is_ready() {
 	run -0 brood enable web
 	[[ $output == *"web: starts at boot"*"wrote $UNIT"* ]]
 	[ "$(tail -n 2 "$CALLS")" = $'daemon-reload\nenable brood.service' ]
-	grep -qx "ExecStart=-\"$top_builddir/.*brood\" start --all" "$UNIT"
+	grep -qx "ExecStart=-\"$top_builddir/.*brood\" start --all --timeout 90s" "$UNIT"
 	grep -qx "Environment=\"BROOD_STATE_DIR=$BROOD_STATE_DIR\"" "$UNIT"
 	run -0 brood startup systemd --json
 	[ "$(jq -r '.instances|join(" ")' <<< "$output")" = "api web" ]

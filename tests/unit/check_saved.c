@@ -140,7 +140,7 @@ START_TEST(a_configuration_file_is_saved_by_its_path)
 	const char *path = paths[_i];
 	const struct saved *s;
 
-	ck_assert_int_eq(saved_put_file("/run/$x", "web", path, "/srv/$y", &failure), 0);
+	ck_assert_int_eq(saved_put_file("/run/$x", "web", path, "/srv/$y", NULL, &failure), 0);
 	s = read_one();
 	ck_assert_str_eq(s->directory, "/srv/$y");
 	ck_assert(s->is_file);
@@ -165,7 +165,7 @@ START_TEST(a_saved_path_is_an_include_for_broodd)
 	ck_assert_ptr_nonnull(f);
 	ck_assert_int_ge(fputs("[app:jobs]\ncommand = true\n", f), 0);
 	ck_assert_int_eq(fclose(f), 0);
-	ck_assert_int_eq(saved_put_file(NULL, "web", path, "/", &failure), 0);
+	ck_assert_int_eq(saved_put_file(NULL, "web", path, "/", NULL, &failure), 0);
 	ck_assert_ptr_null(read_one()->fault);
 	source.path = list.items[0].path;
 	ck_assert_int_eq(conf_load(&source, &c, &errs), 0);
@@ -181,8 +181,8 @@ START_TEST(a_path_that_is_no_line_is_refused)
 	static const char *const bad[] = {"/a\nb", "/a\r", "/a ", "/a\t"};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		ck_assert_int_eq(saved_put_file(NULL, "web", bad[i], "/", &failure), -1);
-		ck_assert_int_eq(saved_put_file(NULL, "web", "/x", bad[i], &failure), -1);
+		ck_assert_int_eq(saved_put_file(NULL, "web", bad[i], "/", NULL, &failure), -1);
+		ck_assert_int_eq(saved_put_file(NULL, "web", "/x", bad[i], NULL, &failure), -1);
 	}
 	ck_assert_int_eq(saved_list_read(&list, &failure), 0);
 	ck_assert_uint_eq(list.len, 0);

@@ -22,13 +22,21 @@
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "lib/client/interrupt.h"
+#include "brood/commands/bootcheck.h"
 #include "brood/start/saved.h"
+#include "brood/start/served.h"
+#include "brood/start/session.h"
 #include "brood/start/savedverb.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
 #define UNIT       "brood.service"
 #define FIRST_LINE "# Made by `brood enable`; `brood disable` removes it.\n"
+
+/* brood bounds each stop itself, so systemd's limit is only a backstop. The margin covers a
+ * stop_timeout that is raised after `brood enable`. */
+#define STOP_MARGIN_S 600
+#define USER_STOP_MS  120000 /* TimeoutStopSec of user@.service */
 
 /* ---- systemctl and loginctl */
 
@@ -182,8 +190,28 @@ add_environment(struct str *out, const char *name, const char *value)
 	str_free(&word);
 }
 
+/* Orders the unit after a mount, named as by systemd-escape(1). RequiresMountsFor= would let one
+ * failed mount keep all apps from starting. */
 static void
-add_unit(struct str *out)
+add_mount_order(struct str *out, const char *path)
+{
+	static const char plain[] =
+	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789:_.";
+
+	str_add(out, "After=");
+	for (const char *c = path + 1; *c; c++) {
+		if (*c == '/')
+			str_add_char(out, '-');
+		else if (strchr(plain, *c) && (*c != '.' || c > path + 1))
+			str_add_char(out, *c);
+		else
+			str_addf(out, "\\x%02x", (unsigned char)*c);
+	}
+	str_add(out, ".mount\n");
+}
+
+static void
+add_unit(struct str *out, const struct boot_needs *needs)
 {
 	char *state = rundir_state_default();
 	struct str self = {0};
@@ -193,16 +221,21 @@ add_unit(struct str *out)
 	str_add(out, FIRST_LINE "[Unit]\nDescription=programs started by brood\n"
 	                        "Documentation=man:brood(1)\n");
 	if (root)
-		str_add(out, "Wants=network-online.target\nAfter=network-online.target\n");
+		str_add(out, "Wants=network-online.target remote-fs.target\n"
+		             "After=network-online.target remote-fs.target\n");
+	for (size_t i = 0; i < needs->mounts.len; i++)
+		add_mount_order(out, needs->mounts.items[i]);
 	str_add(out, "\n[Service]\nType=oneshot\nRemainAfterExit=yes\n");
 	/* The manager need not have the variables of the shell. */
 	add_environment(out, "BROOD_STATE_DIR", state);
 	add_environment(out, "PATH", getenv("PATH"));
 	str_add(out, "# \"-\": if one program cannot start, the others stay.\nExecStart=-");
 	add_unit_word(out, str_text(&self));
-	str_add(out, " start --all\nExecStop=-");
+	str_add(out, " start --all --timeout 90s\nExecStop=-");
 	add_unit_word(out, str_text(&self));
-	str_addf(out, " shutdown --all\nOOMPolicy=continue\n\n[Install]\nWantedBy=%s\n",
+	str_addf(out, " shutdown --all\nTimeoutStopSec=%llu\n",
+	    (unsigned long long)(needs->stop_ms / 1000 + STOP_MARGIN_S));
+	str_addf(out, "OOMPolicy=continue\n\n[Install]\nWantedBy=%s\n",
 	    root ? "multi-user.target" : "default.target");
 	out->failed |= !state || str_failed(&self);
 	str_free(&self);
@@ -226,13 +259,13 @@ unit_is_ours(const char *path)
 
 /* 0, or the exit code. */
 static int
-write_unit(const struct cli *cli, const char *path)
+write_unit(const struct cli *cli, const char *path, const struct boot_needs *needs)
 {
 	struct str text = {0}, temp = {0}, dir = {0};
 	struct err e = {0};
 	int fd = -1, r;
 
-	add_unit(&text);
+	add_unit(&text, needs);
 	str_addf(&temp, "%s.%ld", path, (long)getpid());
 	str_add_n(&dir, path, strlen(path) - strlen("/" UNIT));
 	r = str_failed(&text) || str_failed(&temp) || str_failed(&dir)
@@ -241,6 +274,8 @@ write_unit(const struct cli *cli, const char *path)
 	if (r == 0) {
 		fd = open(temp.data, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
 		r = fd < 0 ? -errno : fd_write_all(fd, text.data, text.len);
+		if (r == 0 && fsync(fd) < 0)
+			r = -errno;
 		fd_close(&fd);
 		if (r == 0 && rename(temp.data, path) < 0)
 			r = -errno;
@@ -455,7 +490,7 @@ unreachable(const struct cli *cli, const char *said)
 }
 
 static int
-add_to_systemd(const struct cli *cli, const char *unit)
+add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs *needs)
 {
 	int code;
 
@@ -464,7 +499,7 @@ add_to_systemd(const struct cli *cli, const char *unit)
 		cli_hint(cli, "let a unit of your own run `brood start --all`");
 		return CLI_FAILED;
 	}
-	code = write_unit(cli, unit);
+	code = write_unit(cli, unit, needs);
 	if (code == CLI_OK)
 		code = tell_systemd(cli, "daemon-reload", NULL);
 	if (code == CLI_OK)
@@ -476,6 +511,8 @@ add_to_systemd(const struct cli *cli, const char *unit)
 		term_put(stdout, unit);
 		printf(" and enabled it in systemd\n");
 	}
+	if (geteuid() != 0 && needs->stop_ms > USER_STOP_MS)
+		cli_hint(cli, "warning: at shutdown, user@.service cuts stop_timeout short at 2m");
 	if (geteuid() != 0 && !is_lingering())
 		cli_hint(cli,
 		    "To start at boot and not only when you log in: loginctl enable-linger $USER");
@@ -495,29 +532,112 @@ print_result(const struct cli *cli, const struct saved_list *l, const char *unit
 	json_decref(doc);
 }
 
+/* Removes the instances that will not start at boot from l, and lists them in f. */
+static void
+keep_bootable(
+    const struct cli *cli, struct saved_list *l, struct boot_needs *needs, struct failure *f)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < l->len; i++) {
+		struct boot_report report = {0};
+		struct saved *s = &l->items[i];
+
+		bootcheck_run(cli, s, needs, &report);
+		if (report.problem.len > 0 && cli->force)
+			cli_hint(cli, "warning: %s: %s", s->name, str_text(&report.problem));
+		else if (report.problem.len == 0 && report.warning.len > 0)
+			cli_hint(cli, "warning: %s: %s", s->name, str_text(&report.warning));
+		if (report.problem.len > 0 && !cli->force) {
+			str_addf(&f->text, "%s%s will not work at boot: %s",
+			    f->exit_code ? "; " : "", s->name, str_text(&report.problem));
+			f->exit_code = CLI_FAILED;
+			saved_done(s);
+		} else {
+			l->items[kept++] = *s;
+		}
+		str_free(&report.problem);
+		str_free(&report.warning);
+	}
+	l->len = kept;
+}
+
+/* The unit also serves the instances that were enabled earlier. */
+static void
+add_needs_of_enabled(const struct cli *cli, struct boot_needs *needs)
+{
+	struct failure ignored = {0};
+	struct saved_list l;
+
+	(void)saved_list_read(&l, &ignored);
+	for (size_t i = 0; i < l.len; i++) {
+		struct boot_report report = {0};
+
+		if (l.items[i].enabled)
+			bootcheck_run(cli, &l.items[i], needs, &report);
+		str_free(&report.problem);
+		str_free(&report.warning);
+	}
+	saved_list_done(&l);
+	failure_done(&ignored);
+}
+
+/* prints_result: with --json, unless an error is going to be the document. */
+static int
+enable_chosen(
+    const struct cli *cli, struct saved_list *l, struct boot_needs *needs, bool prints_result)
+{
+	struct str unit = {0};
+	int r = find_unit(&unit), code;
+
+	if (r == 0)
+		add_needs_of_enabled(cli, needs);
+	code = r == -EIO ? unreachable(cli, str_text(&unit)) : mark(cli, l, true);
+	if (code == CLI_OK && r == 0)
+		code = add_to_systemd(cli, unit.data, needs);
+	else if (code == CLI_OK && !cli->json)
+		explain_cron(l);
+	if (code == CLI_OK && cli->json && prints_result)
+		print_result(cli, l, r == 0 ? unit.data : NULL);
+	str_free(&unit);
+	return code;
+}
+
 int
 cmd_enable(struct cli *cli)
 {
+	const char *name = cli->instance_name  ? cli->instance_name
+	                   : cli->args_len > 0 ? cli->args[0]
+	                                       : NULL;
+	struct boot_needs needs = {0};
+	struct failure f = {0};
 	struct saved_list l;
-	struct str unit = {0};
-	int code, r;
+	int code;
 
+	session_resolve_path();
 	savedverb_keep_all(cli);
+	if (name && !cli->instance_name && strcmp(name, "systemd") == 0 &&
+	    !savedverb_knows(cli, name))
+		name = NULL;
+	if (served_save_all(cli, name, &f) < 0)
+		return fail_with(cli, &f);
+	failure_done(&f);
+	f = (struct failure){0};
 	code = choose(cli, &l);
 	if (code != CLI_OK)
 		return code;
-	code = mark(cli, &l, true);
-	r = code == CLI_OK ? find_unit(&unit) : 0;
-	if (r == -EIO)
-		code = unreachable(cli, str_text(&unit));
-	else if (code == CLI_OK && r == 0)
-		code = add_to_systemd(cli, unit.data);
-	else if (code == CLI_OK && !cli->json)
-		explain_cron(&l);
-	if (code == CLI_OK && cli->json)
-		print_result(cli, &l, r == 0 ? unit.data : NULL);
+	keep_bootable(cli, &l, &needs, &f);
+	if (l.len > 0)
+		code = enable_chosen(cli, &l, &needs, f.exit_code == 0);
+	if (code == CLI_OK && f.exit_code) {
+		code = cli_fail_with(cli, &f);
+		cli_hint(
+		    cli, "At boot there is no shell environment: put variables in the file or");
+		cli_hint(cli, "in an env_file. To enable it anyway, add --force.");
+	}
+	failure_done(&f);
 	saved_list_done(&l);
-	str_free(&unit);
+	words_free(&needs.mounts);
 	return code;
 }
 

@@ -25,6 +25,8 @@
 #include "brood/start/recipe.h"
 #include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
+#include "brood/start/served.h"
+#include "brood/start/session.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/target.h"
 #include "lib/proto/msg.h"
@@ -41,6 +43,7 @@ struct change {
 	/* Texts, or NULL: what stands before the result or the reason of a failure, and the reason if the
 	 * master does not know the method. */
 	const char *label, *unknown;
+	struct served_change *saving; /* NULL: the saved instance is not affected */
 };
 
 /* What the master sends while a change is under way. */
@@ -235,14 +238,30 @@ print_result(struct cli *cli, const struct change *ch, const json_t *result, con
 	}
 }
 
+/* Returns 0, or -1 with ret_unsaved. */
+static int
+save_outcome(struct cli *cli, const struct change *ch, const json_t *result,
+    const struct failure *f, struct failure *ret_unsaved)
+{
+	enum served_outcome outcome = SERVED_UNKNOWN;
+
+	if (!ch->saving)
+		return 0;
+	if (result && !cli->no_wait)
+		outcome = SERVED_DONE;
+	else if (!result && f->rpc_code != 0)
+		outcome = SERVED_FAILED;
+	return served_end(cli, ch->saving, outcome, ret_unsaved);
+}
+
 /* Does it all. The exit code. */
 static int
 perform(struct cli *cli, const struct change *ch)
 {
 	struct course course = {.cli = cli, .progress = progress_new(cli)};
-	struct failure f = {0};
+	struct failure f = {0}, unsaved = {0};
 	json_t *result;
-	int code = CLI_OK;
+	int code = CLI_OK, saved;
 
 	if (ch->app)
 		(void)json_object_set_new(ch->params, "app", json_shown(ch->app));
@@ -252,13 +271,19 @@ perform(struct cli *cli, const struct change *ch)
 	client_on_wait(cli->instance.client, progress_idle, course.progress);
 	result = client_call(cli->instance.client, ch->method, ch->params,
 	    cli_deadline_us(cli, ch->waits && !cli->no_wait ? 0 : QUERY_MS), &f);
-	if (result)
+	client_on_wait(cli->instance.client, NULL, NULL);
+	saved = save_outcome(cli, ch, result, &f, &unsaved);
+	if (saved < 0 && !result)
+		cli_hint(cli, "warning: %s", str_text(&unsaved.text));
+	if (saved < 0 && result)
+		code = cli_fail_with(cli, &unsaved);
+	else if (result)
 		print_result(cli, ch, result, course.plan);
 	else
 		code = explain_failure(cli, ch, &f, progress_suspect(course.progress));
 	json_decref(result);
 	json_decref(course.plan);
-	client_on_wait(cli->instance.client, NULL, NULL);
+	failure_done(&unsaved);
 	progress_free(course.progress);
 	failure_done(&f);
 	return code;
@@ -271,7 +296,7 @@ arg_or_null(const struct cli *cli, size_t i)
 }
 
 static int
-refresh_environment(struct cli *cli, const char *app)
+refresh_environment(struct cli *cli, const char *app, struct served_change *ret)
 {
 	const struct recipe recipe = {
 	    .run_dir = cli->instance.run_dir,
@@ -295,10 +320,12 @@ refresh_environment(struct cli *cli, const char *app)
 		    cli->instance.name, config ? config : "a configuration file");
 		goto fail;
 	}
-	if (recipe_update_env(&recipe, &f) == 0) {
-		savedverb_keep_running(cli, &cli->instance, true);
+	served_save_last(cli, &cli->instance);
+	if (served_begin(cli, false, ret, &f) < 0)
+		goto fail;
+	if (recipe_update_env(&recipe, &f) == 0)
 		return CLI_OK;
-	}
+	(void)served_end(cli, ret, SERVED_FAILED, &f);
 fail:
 	code = cli_fail_with(cli, &f);
 	failure_done(&f);
@@ -310,9 +337,14 @@ cmd_reload(struct cli *cli)
 {
 	struct change ch = {
 	    .method = "reload", .app = arg_or_null(cli, 0), .waits = true, .summary = true};
+	struct served_change saving;
 
 	if (cli->update_env || cli->variables.len > 0) {
-		int code = refresh_environment(cli, ch.app);
+		int code;
+
+		session_resolve_path();
+		code = refresh_environment(cli, ch.app, &saving);
+		ch.saving = &saving;
 		if (code != CLI_OK)
 			return code;
 	}
@@ -329,7 +361,17 @@ cmd_reload(struct cli *cli)
 int
 cmd_rollback(struct cli *cli)
 {
+	struct served_change saving;
+	struct failure f = {0};
+
+	if (served_begin(cli, true, &saving, &f) < 0) {
+		int code = cli_fail_with(cli, &f);
+
+		failure_done(&f);
+		return code;
+	}
 	return perform(cli, &(struct change){.method = "rollback",
+	                        .saving = &saving,
 	                        .app = cli->args[0],
 	                        .params = json_object(),
 	                        .waits = true,
@@ -423,7 +465,7 @@ shut_down(struct cli *cli)
 	int code = CLI_OK;
 	json_t *result;
 
-	savedverb_keep_running(cli, &cli->instance, false);
+	served_save_last(cli, &cli->instance);
 	(void)json_object_set_new(ch.params, "wait", json_boolean(!cli->no_wait));
 	client_on_notification(client, on_progress, &course);
 	client_on_wait(client, progress_idle, course.progress);

@@ -14,6 +14,10 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/start/saved.h \
 	src/brood/start/savedverb.c \
 	src/brood/start/savedverb.h \
+	src/brood/start/served.c \
+	src/brood/start/served.h \
+	src/brood/start/session.c \
+	src/brood/start/session.h \
 	src/brood/start/start.c \
 	src/brood/start/start.h \
 	src/brood/start/startmaster.c \

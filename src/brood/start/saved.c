@@ -20,17 +20,23 @@
 #include "lib/util/fd.h"
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
+#include "lib/util/quote.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/start/recipe.h"
 #include "lib/rundir/rundir.h"
 
-#define FILE_MAX (1024 * 1024)
-#define CONF     ".conf"
-#define ENABLED  ".enabled"
-#define INCLUDE  "include = "
-#define STARTED  "# Started in "
+#define FILE_MAX  (1024 * 1024)
+#define CONF      ".conf"
+#define ENABLED   ".enabled"
+#define INCLUDE   "include = "
+#define STARTED   "# Started in "
+#define VARIABLES "# Master environment:"
+
+/* What schedules, the search for programs and the defaults of a configuration depend on. */
+static const char *const master_variables[] = {
+    "PATH", "TZ", "HOME", "USER", "LOGNAME", "LANG", "WEB_CONCURRENCY", NULL};
 
 /* Appends the directory of the saved instances. 0 or -ENOMEM. */
 static int
@@ -170,6 +176,75 @@ understand(struct saved *s, const char *text)
 	s->is_file = !s->app && s->command;
 }
 
+/* Adds the quoted words in the first line of text, each after prefix. */
+static void
+add_variables(struct saved *s, const char *prefix, const char *text, const char *doubled)
+{
+	char *line = copy_value(text, strcspn(text, "\n"), doubled, false), **words;
+	struct str variable = {0};
+	size_t n, at;
+
+	if (line && quote_split(line, &words, &n, &at) == 0) {
+		for (size_t i = 0; i < n; i++) {
+			str_reset(&variable);
+			str_addf(&variable, "%s%s", prefix, words[i]);
+			words_add(&s->variables, str_text(&variable));
+		}
+		free(words);
+	}
+	str_free(&variable);
+	mem_free(line);
+}
+
+/* A command saved by an earlier version has the variables only in its [env:] section. */
+static void
+find_variables(struct saved *s, const char *text)
+{
+	const char *line = strstr(text, "\n" VARIABLES), *section = strstr(text, "\n[env:");
+	char key[32];
+
+	s->has_variables = line || section;
+	if (line)
+		add_variables(s, "", line + strlen("\n" VARIABLES), "");
+	for (const char *const *name = master_variables; !line && section && *name; name++) {
+		const char *found;
+
+		(void)snprintf(key, sizeof(key), "\n%s = ", *name);
+		found = strstr(section, key);
+		(void)snprintf(key, sizeof(key), "%s=", *name);
+		if (found)
+			add_variables(s, key, strchr(found, '=') + 1, "$%");
+	}
+}
+
+static const char *
+find_value(char *const *env, const char *name)
+{
+	for (; env && *env; env++)
+		if (word_begins(*env, name) && (*env)[strlen(name)] == '=')
+			return *env + strlen(name) + 1;
+	return NULL;
+}
+
+const char *
+saved_get_variable(const struct saved *s, const char *name)
+{
+	return find_value(s->variables.items, name);
+}
+
+void
+saved_set_variables(const struct saved *s)
+{
+	for (const char *const *name = master_variables; s->has_variables && *name; name++) {
+		const char *value = saved_get_variable(s, *name);
+
+		if (value)
+			(void)setenv(*name, value, 1);
+		else if (strcmp(*name, "TZ") == 0 || strcmp(*name, "WEB_CONCURRENCY") == 0)
+			(void)unsetenv(*name); /* their absence is a setting, too */
+	}
+}
+
 /* Finds the run directory that the configuration file names. A value with variables is left to broodd. */
 static void
 find_run_dir(struct saved *s)
@@ -207,6 +282,7 @@ look_into(struct saved *s)
 
 	if (read_private(s->path, &text, &e) == 0) {
 		understand(s, str_text(&text));
+		find_variables(s, str_text(&text));
 		if (!s->command)
 			(void)err_set(&e, -EINVAL, "%s: is damaged: it names no program", s->path);
 		else if (s->is_file && access(s->command, R_OK) < 0)
@@ -228,6 +304,7 @@ saved_done(struct saved *s)
 	mem_free(s->run_dir);
 	mem_free(s->file_run_dir);
 	mem_free(s->fault);
+	words_free(&s->variables);
 	mem_free(s->path);
 	*s = (struct saved){0};
 }
@@ -571,17 +648,69 @@ remove_leftovers(const char *path)
 	str_free(&directory);
 }
 
+/* Makes a rename() or a new file in the directory of path survive a power failure. */
+static int
+sync_directory(const char *path)
+{
+	char *dir = mem_strndup(path, (size_t)(path_base(path) - path));
+	int fd = dir ? open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
+	int r = fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
+
+	fd_close(&fd);
+	mem_free(dir);
+	return r;
+}
+
+static bool
+has_text(const char *path, const struct str *text)
+{
+	struct str old = {0};
+	struct err e = {0};
+	bool same =
+	    read_private(path, &old, &e) == 0 && strcmp(str_text(&old), str_text(text)) == 0;
+
+	str_free(&old);
+	return same;
+}
+
+void
+saved_add_variables(struct str *out, const char *text, char *const *env)
+{
+	const char *old = strstr(text, "\n" VARIABLES);
+	const char *end = old ? old : text + strcspn(text, "\n");
+
+	if (!env) {
+		str_add(out, text);
+		return;
+	}
+	str_add_n(out, text, (size_t)(end - text));
+	str_add(out, "\n" VARIABLES);
+	for (const char *const *name = master_variables; *name; name++) {
+		const char *value = find_value(env, *name);
+
+		if (value) {
+			str_addf(out, " %s=", *name);
+			quote_add_word(out, value);
+		}
+	}
+	str_add(out, old ? old + 1 + strcspn(old + 1, "\n") : end);
+}
+
 int
 saved_put(const char *run_dir, const char *name, const struct str *text, struct failure *f)
 {
 	struct str path = {0}, temp = {0};
 	int r = prepare(run_dir, name, &path, &temp, f);
 
-	if (r == 0) {
+	if (r == 0 && text->len > FILE_MAX) {
+		r = fail_at(f, path.data, EFBIG);
+	} else if (r == 0 && !has_text(path.data, text)) {
 		remove_leftovers(path.data);
 		r = write_durably(temp.data, text);
 		if (r == 0 && rename(temp.data, path.data) < 0)
 			r = -errno;
+		if (r == 0)
+			r = sync_directory(path.data);
 		if (r < 0) {
 			(void)unlink(temp.data);
 			r = fail_at(f, path.data, -r);
@@ -613,7 +742,7 @@ is_line(const char *path)
 
 int
 saved_put_file(const char *run_dir, const char *name, const char *file, const char *directory,
-    struct failure *f)
+    char *const *env, struct failure *f)
 {
 	struct str text = {0};
 	int r;
@@ -621,7 +750,8 @@ saved_put_file(const char *run_dir, const char *name, const char *file, const ch
 	if (!is_line(file) || !is_line(directory))
 		return failure_set(
 		    f, CLI_USAGE, "a path has a line break in it, or a blank at its end");
-	str_addf(&text, "# Made by brood start -c.\n" STARTED "%s\n" INCLUDE, directory);
+	saved_add_variables(&text, "# Made by brood start -c.\n", env);
+	str_addf(&text, STARTED "%s\n" INCLUDE, directory);
 	add_literal(&text, file, true);
 	if (run_dir) {
 		str_add(&text, "[master]\nrun_dir = ");
@@ -633,16 +763,22 @@ saved_put_file(const char *run_dir, const char *name, const char *file, const ch
 }
 
 int
+saved_read_file(const char *path, struct str *ret, struct failure *f)
+{
+	struct err e = {0};
+	int r = read_private(path, ret, &e);
+
+	return r == 0 || r == -ENOENT ? r : failure_set(f, CLI_SYSTEM, "%s", e.text);
+}
+
+int
 saved_put_copy(const char *run_dir, const char *name, const char *path, struct failure *f)
 {
 	struct str text = {0};
-	struct err e = {0};
-	int r = read_private(path, &text, &e);
+	int r = saved_read_file(path, &text, f);
 
 	if (r == 0)
 		r = saved_put(run_dir, name, &text, f);
-	else if (r != -ENOENT)
-		r = failure_set(f, CLI_SYSTEM, "%s", e.text);
 	str_free(&text);
 	return r;
 }
@@ -671,6 +807,8 @@ saved_enable(struct saved *s, bool on, struct failure *f)
 		fd = open(marker.data, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 		r = fd < 0 ? fail_at(f, marker.data, errno) : 0;
 		fd_close(&fd);
+		if (r == 0 && (r = sync_directory(marker.data)) < 0)
+			r = fail_at(f, marker.data, -r);
 	} else if (unlink(marker.data) < 0 && errno != ENOENT)
 		r = fail_at(f, marker.data, errno);
 	if (r == 0)

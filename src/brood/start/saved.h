@@ -8,6 +8,9 @@
  *                  environment; after `brood start -c FILE` a line "include = FILE"
  *   NAME.enabled   an empty file that exists if the instance starts at boot
  *
+ * A comment line in NAME.conf records the variables that decide how the master itself behaves, such
+ * as TZ and PATH. Earlier versions ignore it.
+ *
  * If the user named a run directory, an instance of the same name can exist in another one. The
  * files are then called NAME@HASH, where HASH is that of the run directory.
  */
@@ -18,6 +21,7 @@
 #include <stddef.h>
 
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "lib/client/rpcclient.h"
 
 struct cli;
@@ -30,6 +34,8 @@ struct saved {
 	char *run_dir; /* that the user named; NULL: none */
 	char *file_run_dir; /* that the configuration file names; NULL: none, or not known */
 	char *fault; /* why it cannot be started, for people; NULL: nothing is wrong with it */
+	struct words variables; /* NAME=value for its master; see saved_set_variables() */
+	bool has_variables; /* false: they were not recorded */
 	bool is_file; /* made by `brood start -c FILE` */
 	bool enabled; /* starts at boot */
 	char *path; /* of NAME.conf */
@@ -78,7 +84,16 @@ enum saved_boot saved_get_boot(const char *run_dir, const char *name);
  * Both functions return 0, or -1 with f. */
 int saved_put(const char *run_dir, const char *name, const struct str *text, struct failure *f);
 int saved_put_file(const char *run_dir, const char *name, const char *file, const char *directory,
-    struct failure *f);
+    char *const *env, struct failure *f);
+/* Appends text with the master's variables taken from env, for saved_put(). A NULL env, here and in
+ * saved_put_file(), records none. */
+void saved_add_variables(struct str *out, const char *text, char *const *env);
+/* Returns the value of a recorded variable, or NULL. */
+const char *saved_get_variable(const struct saved *s, const char *name);
+/* Gives this process the time zone, PATH and so on that the instance's master had. */
+void saved_set_variables(const struct saved *s);
+/* Appends a file that `brood start` wrote. Returns 0, -ENOENT if it does not exist, or -1 with f. */
+int saved_read_file(const char *path, struct str *ret, struct failure *f);
 
 /* Returns true if file, a name in run_dir, is the text of an instance whose master was killed, and fills name. */
 bool saved_is_text_of_killed(const char *run_dir, const char *file, char name[64]);

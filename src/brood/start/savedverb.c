@@ -23,7 +23,10 @@
 #include "lib/client/interrupt.h"
 #include "brood/logs/logplace.h"
 #include "brood/start/saved.h"
+#include "brood/start/served.h"
 #include "brood/start/start.h"
+#include "lib/linux/memfile.h"
+#include "lib/util/fd.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/target.h"
 #include "lib/proto/printable.h"
@@ -35,6 +38,9 @@
 #define RETRY_MS     500
 
 #define BROODD_CANNOT_CREATE 73 /* its exit code if an address is taken or not there yet */
+#define BROODD_NOT_FOUND     127 /* and if the program is not there */
+
+extern char **environ;
 
 static int
 fail_with(const struct cli *cli, struct failure *f)
@@ -50,8 +56,7 @@ fail_with(const struct cli *cli, struct failure *f)
 static void
 mention_unsaved(const struct cli *cli, struct failure *f)
 {
-	cli_hint(cli, "(not saved, so that it cannot be started again by its name: %s)",
-	    str_text(&f->text));
+	cli_hint(cli, "warning: an earlier instance was not saved: %s", str_text(&f->text));
 	failure_done(f);
 }
 
@@ -61,45 +66,106 @@ differs(const char *a, const char *b)
 	return a && b && strcmp(a, b) != 0;
 }
 
-/* Two programs can have the same name, such as api.js in two directories. */
+/* Two projects can have the same name, such as api.js or brood.conf in two directories. */
 static void
-mention_replaced(const struct cli *cli, const struct saved *old, const char *name)
+mention_replaced(const struct cli *cli, const struct saved *old)
 {
 	struct saved s;
 
-	if (saved_load(saved_run_dir(cli), name, &s) < 0)
+	if (!old->name || old->fault || saved_load(saved_run_dir(cli), old->name, &s) < 0)
 		return;
-	if (!old->fault &&
-	    (differs(old->command, s.command) || differs(old->directory, s.directory)))
-		cli_hint(cli,
-		    "(it takes the place of the stopped instance %s, which ran \"%s\" in %s; -i NAME "
-		    "gives it a name of its own)",
-		    name, old->command, old->directory ? old->directory : "/");
+	if (differs(old->command, s.command) ||
+	    (!s.is_file && differs(old->directory, s.directory))) {
+		cli_hint(cli, "This replaces the saved instance %s%s, which ran:", old->name,
+		    old->enabled ? ", also at boot" : "");
+		cli_hint(cli, "  %s (in %s)", old->command, old->directory ? old->directory : "/");
+		cli_hint(cli, "To keep both, give one of them another name with -i NAME.");
+	}
 	saved_done(&s);
 }
 
-void
-savedverb_keep(const struct cli *cli, const char *name, const struct str *text)
+static int
+explain_unsaved(const char *name, struct failure *f)
 {
-	struct failure f = {0};
-	struct saved old;
-	int r = saved_load(saved_run_dir(cli), name, &old);
+	struct str cause = f->text;
 
-	if (saved_put(saved_run_dir(cli), name, text, &f) < 0)
-		mention_unsaved(cli, &f);
-	else if (r == 0)
-		mention_replaced(cli, &old, name);
-	saved_done(&old);
+	f->text = (struct str){0};
+	str_addf(&f->text, "%s is running but could not be saved: %s", name, str_text(&cause));
+	str_free(&cause);
+	return -1;
 }
 
-/* Appends the name that broodd gives to an instance that runs from this file. */
-static void
-add_name_of_file(struct str *out, const struct cli *cli, const char *config)
+int
+savedverb_keep(const struct cli *cli, const char *name, const struct str *text, char *const *env,
+    struct failure *f)
 {
-	const char *args[] = {"-T", "-c", config, NULL}, *line, *base = path_base(config);
+	struct str whole = {0};
+	struct saved old;
+	int r;
+
+	(void)saved_load(saved_run_dir(cli), name, &old);
+	saved_add_variables(&whole, str_text(text), env);
+	r = str_failed(text) || str_failed(&whole) ? failure_set(f, CLI_SYSTEM, "out of memory")
+	                                           : saved_put(saved_run_dir(cli), name, &whole, f);
+	if (r == 0)
+		mention_replaced(cli, &old);
+	saved_done(&old);
+	str_free(&whole);
+	return r < 0 ? explain_unsaved(name, f) : 0;
+}
+
+/* A descriptor or a pipe is not there after a reboot. */
+static bool
+is_transient(const char *config)
+{
+	return word_begins(config, "/dev/fd/") || word_begins(config, "/dev/std") ||
+	       word_begins(config, "/proc/");
+}
+
+int
+savedverb_keep_file(const struct cli *cli, const char *name, const char *config,
+    const char *directory, char *const *env, struct failure *f)
+{
+	struct str path = {0};
+	struct saved old;
+	int r;
+
+	(void)saved_load(saved_run_dir(cli), name, &old);
+	if (*config != '/')
+		str_addf(&path, "%s/", strcmp(directory, "/") == 0 ? "" : directory);
+	str_add(&path, word_begins(config, "./") ? config + 2 : config);
+	if (is_transient(config))
+		r = failure_set(f, CLI_FAILED, "%s is not a regular file", config);
+	else if (str_failed(&path))
+		r = failure_set(f, CLI_SYSTEM, "out of memory");
+	else
+		r = saved_put_file(saved_run_dir(cli), name, path.data, directory, env, f);
+	if (r == 0)
+		mention_replaced(cli, &old);
+	saved_done(&old);
+	str_free(&path);
+	return r < 0 ? explain_unsaved(name, f) : 0;
+}
+
+/* Appends the output of `broodd -T` for the file. Returns false if it is not valid. */
+static bool
+dump_file(const struct cli *cli, const char *config, struct str *ret)
+{
+	const char *args[] = {"-T", "-c", config, NULL};
+
+	return launch_capture_broodd(cli, args, ret) == CLI_OK;
+}
+
+/* Appends the name that broodd gives to an instance that runs from cli->config. */
+static void
+add_name_of_file(struct str *out, const struct cli *cli)
+{
+	const char *line, *base = path_base(cli->config);
 	struct str text = {0};
 
-	if (launch_capture_broodd(cli, args, &text) == CLI_OK) {
+	if (*cli->started || cli->instance_name) {
+		str_add(out, *cli->started ? cli->started : cli->instance_name);
+	} else if (dump_file(cli, cli->config, &text)) {
 		line = strstr(str_text(&text), "\nname = ");
 		if (line)
 			str_add_n(out, line + 8, strcspn(line + 8, "\n"));
@@ -107,6 +173,55 @@ add_name_of_file(struct str *out, const struct cli *cli, const char *config)
 			str_add_n(out, base, strlen(base) - (word_ends(base, ".conf") ? 5 : 0));
 	}
 	str_free(&text);
+}
+
+/* Returns true if both files are valid and have no app in common, unlike two releases of a project. */
+static bool
+is_other_project(const struct cli *cli, const char *old_config)
+{
+	struct str old = {0}, new = {0}, section = {0};
+	bool is_other = dump_file(cli, old_config, &old) && dump_file(cli, cli->config, &new);
+
+	for (const char *at = str_text(&old); is_other && (at = strstr(at, "[app:")); at++) {
+		str_reset(&section);
+		str_addf(&section, "%.*s]", (int)strcspn(at, "]"), at);
+		is_other = !strstr(str_text(&new), str_text(&section));
+	}
+	str_free(&old);
+	str_free(&new);
+	str_free(&section);
+	return is_other;
+}
+
+/* Refuses a file that would take over the name, and with it the place at boot, of another project. */
+static int
+check_name_is_free(const struct cli *cli)
+{
+	struct failure ignored = {0};
+	struct saved_list l = {0};
+	struct str name = {0};
+	int code = CLI_OK;
+
+	(void)saved_list_scan(cli, &l, &ignored);
+	for (size_t i = 0; i < l.len && code == CLI_OK; i++) {
+		const struct saved *s = &l.items[i];
+
+		if (!s->enabled || !s->is_file || s->fault)
+			continue;
+		if (name.len == 0)
+			add_name_of_file(&name, cli);
+		if (strcmp(str_text(&name), s->name) != 0 || !is_other_project(cli, s->command))
+			continue;
+		code = cli_fail(cli, CLI_FAILED, "not started: the name \"%s\" belongs to %s",
+		    s->name, s->command);
+		cli_hint(
+		    cli, "That project starts at boot. Give this one another name with -i NAME,");
+		cli_hint(cli, "or remove that one with `brood delete -i %s`.", s->name);
+	}
+	saved_list_done(&l);
+	failure_done(&ignored);
+	str_free(&name);
+	return code;
 }
 
 /* The other verbs do not find an instance whose file names another run directory. */
@@ -125,59 +240,96 @@ mention_elsewhere(const struct cli *cli, const char *name)
 	saved_done(&s);
 }
 
-void
-savedverb_keep_file(struct cli *cli, const char *config)
+/* Returns true if a start that ended with this code is to be saved at once. One that is still in
+ * progress replaces a saved instance only after it has succeeded. */
+static bool
+must_save_start(const struct cli *cli, const char *name, int code)
 {
-	struct str path = {0}, name = {0};
-	struct failure f = {0};
-	char *directory = cwd_as_named(getenv("PWD"));
+	bool is_pending = code == CLI_TIMEOUT || (code == CLI_OK && cli->no_wait);
 
-	/* A descriptor or a pipe is not there after a reboot. */
-	if (word_begins(config, "/dev/") || word_begins(config, "/proc/")) {
-		mem_free(directory);
-		return;
+	if (is_pending && saved_get_boot(saved_run_dir(cli), name) != SAVED_NOT) {
+		served_save_later(cli, name);
+		return false;
 	}
-	if (*config != '/')
-		str_addf(&path, "%s/", directory ? directory : "");
-	str_add(&path, word_begins(config, "./") ? config + 2 : config);
-	if (*cli->started || cli->instance_name)
-		str_add(&name, *cli->started ? cli->started : cli->instance_name);
-	else
-		add_name_of_file(&name, cli, config);
-	if (!directory || str_failed(&path) || str_failed(&name))
-		failure_set(&f, CLI_SYSTEM, "out of memory");
-	else if (name.len > 0)
-		(void)saved_put_file(saved_run_dir(cli), name.data, path.data, directory, &f);
-	if (f.exit_code)
-		mention_unsaved(cli, &f);
-	else if (*cli->started)
-		mention_elsewhere(cli, cli->started);
+	return is_pending || code == CLI_OK || cli->is_partly_started;
+}
+
+/* Holds back the --json result, which must not report success before the instance is saved. */
+static json_t *
+begin_start(struct cli *cli)
+{
+	json_t *outer = cli->documents;
+
+	cli->documents = json_array();
+	return outer;
+}
+
+static int
+end_start(struct cli *cli, json_t *outer, int code, struct failure *f)
+{
+	json_t *held = cli->documents, *document;
+	size_t i;
+
+	cli->documents = outer;
+	if (f->exit_code && code == CLI_OK) {
+		code = fail_with(cli, f);
+		cli_hint(cli, "Fix that, then run `brood save` to save it and start it at boot.");
+	} else {
+		if (f->exit_code)
+			cli_hint(cli, "%s", str_text(&f->text));
+		json_array_foreach(held, i, document)
+		{
+			(void)cli_print_json(cli, document, false);
+		}
+	}
+	failure_done(f);
+	json_decref(held);
+	return code;
+}
+
+int
+savedverb_start_command(struct cli *cli, const char *name, const struct str *text)
+{
+	struct failure f = {0};
+	json_t *outer = begin_start(cli);
+	int code = start_from_text(cli, name, text, false);
+
+	if (must_save_start(cli, name, code))
+		(void)savedverb_keep(cli, name, text, environ, &f);
+	return end_start(cli, outer, code, &f);
+}
+
+int
+savedverb_start_file(struct cli *cli)
+{
+	const char *instance = cli->instance_name;
+	struct failure f = {0};
+	struct str name = {0};
+	int code = check_name_is_free(cli);
+	char *directory;
+	json_t *outer;
+
+	if (code != CLI_OK)
+		return code;
+	directory = cwd_as_named(getenv("PWD"));
+	outer = begin_start(cli);
+	code = start_from_file(cli, cli->config, instance);
+	if (!is_transient(cli->config) &&
+	    (code == CLI_OK || code == CLI_TIMEOUT || cli->is_partly_started))
+		add_name_of_file(&name, cli);
+	if (name.len > 0 && must_save_start(cli, name.data, code) &&
+	    savedverb_keep_file(
+	        cli, name.data, cli->config, directory ? directory : "/", environ, &f) == 0)
+		mention_elsewhere(cli, name.data);
 	mem_free(directory);
-	str_free(&path);
 	str_free(&name);
+	return end_start(cli, outer, code, &f);
 }
 
 static bool
 is_adhoc(const struct instance *in)
 {
 	return json_is_true(json_object_get(client_hello(in->client), "adhoc"));
-}
-
-void
-savedverb_keep_running(const struct cli *cli, const struct instance *in, bool is_new)
-{
-	struct failure f = {0};
-	struct str path = {0};
-	struct saved old;
-	int r = saved_load(saved_run_dir(cli), in->name, &old);
-
-	saved_done(&old);
-	if (!is_adhoc(in) || (r == 0 && !is_new))
-		return;
-	str_addf(&path, "%s/%s.conf", in->run_dir, in->name);
-	if (saved_put_copy(saved_run_dir(cli), in->name, str_text(&path), &f) == -1)
-		mention_unsaved(cli, &f);
-	str_free(&path);
 }
 
 /* Saves the instance whose file in run_dir is called file, if its master was killed. */
@@ -211,28 +363,6 @@ savedverb_keep_killed(const struct cli *cli, const char *name)
 	str_free(&file);
 }
 
-/* Saves the instance whose file in run_dir is called file, if its master runs. */
-static void
-keep_if_it_runs(const struct cli *cli, const char *run_dir, const char *file)
-{
-	struct failure f = {0};
-	struct cli of_one = *cli;
-	struct instance in;
-	char name[64];
-
-	if (!word_ends(file, ".conf"))
-		return;
-	(void)snprintf(name, sizeof(name), "%.*s", (int)(strlen(file) - 5), file);
-	if (!name_is_valid(name) || !rundir_is_served(run_dir, name))
-		return;
-	of_one.instance_name = name;
-	if (instance_pick(cli_scope(&of_one), NULL, &in, &f) == 0) {
-		savedverb_keep_running(cli, &in, false);
-		instance_done(&in);
-	}
-	failure_done(&f);
-}
-
 void
 savedverb_keep_all(const struct cli *cli)
 {
@@ -241,10 +371,8 @@ savedverb_keep_all(const struct cli *cli)
 		DIR *dir = rundir_is_foreign(run_dir) ? NULL : opendir(run_dir);
 		const struct dirent *entry;
 
-		while (dir && (entry = readdir(dir))) {
-			keep_if_it_runs(cli, run_dir, entry->d_name);
+		while (dir && (entry = readdir(dir)))
 			keep_if_killed(cli, run_dir, entry->d_name);
-		}
 		if (dir)
 			(void)closedir(dir);
 	}
@@ -343,6 +471,7 @@ start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
 		cli_hint(cli, "`brood delete %s` forgets it", s->name);
 		return code;
 	}
+	saved_set_variables(s);
 	if (s->is_file) {
 		/* Relative paths in the file begin where broodd starts. */
 		if (s->directory && chdir(s->directory) < 0)
@@ -401,11 +530,57 @@ savedverb_start(struct cli *cli)
 	return code;
 }
 
+/* Runs `broodd --stop-orphans`. A configuration that no longer loads is replaced by an empty one,
+ * which leaves only the default stop signal and timeout. */
+static int
+run_orphan_stop(const struct cli *cli, const struct saved *s, struct str *said)
+{
+	static const char fallback[] = "[app:none]\ncommand = true\n";
+	const char *args[] = {
+	    "--stop-orphans", "--keep-orphans", "--adhoc", "-i", s->name, "-c", s->path, NULL};
+	int code = launch_capture_broodd(cli, args, said), fd;
+	char path[32];
+
+	if (code != CLI_CONFIG)
+		return code;
+	fd = memfile_new("conf", fallback, strlen(fallback), 0);
+	if (fd >= 0 && fd_set_cloexec(fd, false) == 0) {
+		(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
+		args[6] = path;
+		str_reset(said);
+		code = launch_capture_broodd(cli, args, said);
+	}
+	fd_close(&fd);
+	return code;
+}
+
+/* Stops the workers that outlived a killed master and its keeper. Returns the exit code. */
+static int
+stop_orphans(const struct cli *cli, const struct saved *s)
+{
+	bool was_killed = s->file_run_dir && rundir_has_socket(s->file_run_dir, s->name);
+	struct str said = {0};
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < cli->places.own; i++)
+		was_killed = was_killed || rundir_has_socket(cli->places.at[i], s->name);
+	if (was_killed && cli->places.is_given)
+		(void)setenv("BROOD_RUN_DIR", cli->places.at[0], 1);
+	if (was_killed && run_orphan_stop(cli, s, &said) != CLI_OK)
+		code = cli_fail(cli, CLI_FAILED, "could not stop the processes left by %s: %.*s",
+		    s->name, (int)strcspn(str_text(&said), "\n"), str_text(&said));
+	str_free(&said);
+	return code;
+}
+
 static int
 say_stopped(const struct cli *cli, const struct saved *s)
 {
+	int code = stop_orphans(cli, s);
 	json_t *doc;
 
+	if (code != CLI_OK)
+		return code;
 	if (!cli->json) {
 		printf("%s: does not run\n", s->name);
 		return CLI_OK;
@@ -480,11 +655,32 @@ is_enabled(const struct cli *cli, const struct saved *s)
 	return s->enabled;
 }
 
-/* While the machine boots an address may come late, and so may a database that the program needs. */
+/* Reads the instance again for each attempt, since its file system may have been mounted since.
+ * *ret_may_pass tells whether a later attempt could succeed. */
+static int
+try_start(struct cli *cli, const struct saved *s, bool *ret_may_pass)
+{
+	struct saved now = {0};
+	bool is_loaded = s->fault && s->is_file && saved_load(s->run_dir, s->name, &now) == 0;
+	const struct saved *tried = is_loaded ? &now : s;
+	bool is_missing =
+	    tried->is_file &&
+	    (tried->fault || (tried->directory && access(tried->directory, F_OK) < 0));
+	int code = start_saved(cli, tried, true);
+
+	*ret_may_pass =
+	    !cli->is_partly_started && (is_missing || code == BROODD_CANNOT_CREATE ||
+	                                   code == CLI_CONFIG || code == BROODD_NOT_FOUND);
+	saved_done(&now);
+	return code;
+}
+
+/* While the machine boots, an address, a file system or a database may come late. */
 static int
 start_one(struct cli *cli, const struct saved *s)
 {
 	uint64_t deadline;
+	bool may_pass;
 	int code;
 
 	if (savedverb_is_served(cli, s)) {
@@ -495,7 +691,7 @@ start_one(struct cli *cli, const struct saved *s)
 	if (!cli->timeout_ms)
 		cli->timeout_ms = START_ALL_MS;
 	deadline = cli_deadline_us(cli, 0);
-	while ((code = start_saved(cli, s, true)) == BROODD_CANNOT_CREATE &&
+	while ((code = try_start(cli, s, &may_pass)) != CLI_OK && may_pass &&
 	       clock_now_us() + RETRY_MS * 1000 < deadline && !interrupt_pending()) {
 		/* Only the last attempt is told. */
 		(void)fflush(stdout);
@@ -604,7 +800,7 @@ print_deleted(const char *name)
 static int
 delete_instance(struct cli *cli, const char *name, const struct saved *s)
 {
-	int code = cli->instance.client ? cmd_shutdown(cli) : CLI_OK;
+	int code = cli->instance.client ? cmd_shutdown(cli) : s ? stop_orphans(cli, s) : CLI_OK;
 	json_t *doc;
 
 	if (code == CLI_OK)
@@ -613,6 +809,9 @@ delete_instance(struct cli *cli, const char *name, const struct saved *s)
 		return code;
 	if (!cli->json) {
 		print_deleted(name);
+		if (s && s->enabled)
+			cli_hint(cli,
+			    "If you start %s again, run `brood enable` to start it at boot.", name);
 	} else if (!cli->instance.client) {
 		doc = json_pack("{s:s}", "message", "deleted");
 		(void)cli_print_json(cli, doc, false);
@@ -681,6 +880,8 @@ cmd_delete(struct cli *cli)
 	if (saved_list_scan(cli, &l, &f) == 0)
 		s = savedverb_find(cli, &l);
 	failure_done(&f);
+	if (s)
+		await_killed(cli, s);
 	runs = s && savedverb_is_served(cli, s);
 	if (runs) {
 		cli->instance_name = s->name;

@@ -13,21 +13,22 @@ struct saved;
 struct saved_list;
 struct str;
 
-/* The next functions save an instance. If that fails, they tell the user, and the
- * program goes on. */
+/* Save an instance, and tell the user if it replaces another project. env: of its master, or NULL if
+ * that is not known. config: absolute, or relative to directory. Both return 0, or -1 with f. */
+int savedverb_keep(const struct cli *cli, const char *name, const struct str *text,
+    char *const *env, struct failure *f);
+int savedverb_keep_file(const struct cli *cli, const char *name, const char *config,
+    const char *directory, char *const *env, struct failure *f);
 
-/* text: what the master runs from. */
-void savedverb_keep(const struct cli *cli, const char *name, const struct str *text);
-/* config: the argument of -c. */
-void savedverb_keep_file(struct cli *cli, const char *config);
-/* Saves RUN_DIR/NAME.conf if `brood start -- COMMAND` made the instance. is_new: also if the instance
- * is saved already, because the file has changed. */
-void savedverb_keep_running(const struct cli *cli, const struct instance *in, bool is_new);
+/* `brood start -- COMMAND` and `brood start -c FILE`: start an instance, and save it if that worked.
+ * A failure to save fails the command. Both return the exit code. */
+int savedverb_start_command(struct cli *cli, const char *name, const struct str *text);
+int savedverb_start_file(struct cli *cli);
 
 /* Saves an instance that an earlier version started and did not save, and whose master was killed. Call this before
  * RUN_DIR/NAME.conf is replaced or removed. Does nothing for other instances. */
 void savedverb_keep_killed(const struct cli *cli, const char *name);
-/* Saves all instances that an earlier version started, and did not save, whether they run or were killed. */
+/* The same for all such instances. */
 void savedverb_keep_all(const struct cli *cli);
 
 /* Returns true if a master of that instance answers, also in the run directory that its configuration

@@ -30,6 +30,7 @@
 #include "brood/start/recipe.h"
 #include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
+#include "brood/start/session.h"
 #include "brood/start/start.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/target.h"
@@ -431,7 +432,7 @@ explain_running(const struct cli *cli, const char *name, int fd)
 static int
 lock_start(const struct cli *cli, const char *name, int *ret_fd)
 {
-	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET};
+	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1};
 	struct str path = {0};
 	int fd, code = CLI_OK;
 
@@ -538,9 +539,7 @@ start_program(struct cli *cli)
 	if (code == CLI_OK) {
 		mention_config(cli);
 		mention_skipped(cli, p.app);
-		code = start_from_text(cli, p.instance, &text, false);
-		if (code == CLI_OK || code == CLI_TIMEOUT || cli->is_partly_started)
-			savedverb_keep(cli, p.instance, &text);
+		code = savedverb_start_command(cli, p.instance, &text);
 	}
 	str_free(&text);
 	program_done(&p);
@@ -740,8 +739,7 @@ take_command(struct cli *cli)
 int
 cmd_start(struct cli *cli)
 {
-	int code;
-
+	session_resolve_path();
 	if (cli->all)
 		return savedverb_start_all(cli);
 	take_config(cli);
@@ -752,10 +750,7 @@ cmd_start(struct cli *cli)
 		return start_program(cli);
 	if (has_command(cli) || has_program_flags(cli))
 		return refuse_mixture(cli);
-	code = start_from_file(cli, cli->config, cli->instance_name);
-	if (code == CLI_OK || code == CLI_TIMEOUT || cli->is_partly_started)
-		savedverb_keep_file(cli, cli->config);
-	return code;
+	return savedverb_start_file(cli);
 }
 
 static json_t *

@@ -1,0 +1,188 @@
+# What is saved for the next boot is what served, and `brood enable` says why a boot would fail.
+# systemctl is a script here; no test touches the machine's units.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	mkdir "$T/bin"
+	UNITS=$T/units/systemd/system
+	[ "$(id -u)" = 0 ] || UNITS=$T/units/systemd/user
+	printf '#!/bin/sh\necho %s\n' "$UNITS" > "$T/bin/systemctl"
+	printf '#!/bin/sh\necho yes\n' > "$T/bin/loginctl"
+	printf '#!/bin/sh\n[ "$COLOR" != broken ] && exec badworker\n' > "$T/bin/app"
+	chmod +x "$T"/bin/*
+	export PATH=$T/bin:$PATH NO_COLOR=1
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+start_web() {
+	brood start -a web -n 1 -l "unix:$T/web" --set restart_limit=1/1m "$@" -- app
+}
+
+idle_app() {
+	printf '[app:%s]\ncommand = badworker\nworkers = 1\nlisten = unix:%s/%s.sock\n' "$1" "$T" "$1"
+}
+
+color_is() {
+	brood env web.0 | grep -qx "COLOR=$1"
+}
+
+files_have_color() {
+	grep -qx "COLOR = \"$1\"" "$BROOD_STATE_DIR"/saved/web@*.conf &&
+		grep -qx "COLOR = \"$1\"" "$RUN_DIR/web.conf"
+}
+
+@test "--update-env saves the environment that serves, even if nobody waits for the outcome" {
+	COLOR=red start_web
+	COLOR=broken run -1 brood reload --update-env
+	files_have_color red
+	COLOR=broken brood reload --update-env --no-wait
+	retry_until 20 files_have_color red
+	COLOR=blue brood reload --update-env --no-wait
+	retry_until 20 files_have_color blue
+	brood rollback web
+	files_have_color red
+	brood upgrade
+	COLOR=broken run -1 brood reload --update-env
+	files_have_color red
+}
+
+@test "a start that nobody waits for replaces the saved instance only if it succeeds" {
+	COLOR=red start_web
+	brood shutdown
+	COLOR=broken start_web --no-wait
+	retry_until 20 test ! -e "$RUN_DIR/web.sock"
+	retry_until 20 brood start web
+	color_is red
+	brood shutdown
+	COLOR=blue start_web --no-wait
+	retry_until 20 files_have_color blue
+}
+
+@test "a start that cannot be saved fails, and save makes up for it" {
+	mkdir -p "$BROOD_STATE_DIR"
+	touch "$BROOD_STATE_DIR/saved"
+	COLOR=red run --separate-stderr start_web --json
+	[ "$status" != 0 ]
+	[[ $(jq -rs '.[].error.message' <<< "$output") == "web is running but could not be saved"* ]]
+	rm "$BROOD_STATE_DIR/saved"
+	brood save
+	files_have_color red
+}
+
+@test "apply FILE starts a master, but does not take another project's place at boot" {
+	mkdir shop blog
+	idle_app shop > shop/brood.conf
+	idle_app blog > blog/brood.conf
+	brood apply shop/brood.conf
+	brood enable
+	brood shutdown
+	run -1 brood apply blog/brood.conf
+	[[ $output == *"belongs to $T/shop/brood.conf"* ]]
+	brood disable
+	run -0 brood apply blog/brood.conf
+	[[ $output == *"replaces the saved instance brood"*"$T/shop/brood.conf"* ]]
+}
+
+@test "enable refuses a file that needs the shell's variables" {
+	{ idle_app web && printf 'stop_timeout = 1h\n[env:web]\nCOLOR = ${SHADE:-gray}\n'; } > shop.conf
+	SHADE=red brood start -c shop.conf
+	run -1 brood enable
+	[[ $output == *"shop will not work at boot: COLOR in [env:web]"* ]]
+	sed -i 's/:-gray//' shop.conf
+	run -1 brood enable
+	[[ $output == *"SHADE is not set"* && ! -e $UNITS/brood.service ]]
+	brood enable --force
+	sed -i 's/${SHADE}/red/' shop.conf
+	brood enable
+	grep -qx TimeoutStopSec=4200 "$UNITS/brood.service"
+}
+
+@test "enable saves an instance of brood run when it is named" {
+	COLOR=red spawn brood run -a web -n 1 -l "unix:$T/web" -- app
+	retry_until 20 color_is red
+	run -1 brood enable
+	brood enable web
+	brood shutdown
+	brood start --all
+	color_is red
+}
+
+@test "a boot waits for a late directory, and keeps the time zone and a version manager's PATH" {
+	mkdir -p mnt "$XDG_RUNTIME_DIR" version
+	printf '#!/bin/sh\nexit 0\n' > version/tool
+	chmod +x version/tool
+	ln -s "$T/version" "$XDG_RUNTIME_DIR/shell"
+	printf '[app:job]\ncommand = tool\nschedule = 0 3 * * *\n' > mnt/jobs.conf
+	(cd mnt && TZ=JST-9 PATH=$XDG_RUNTIME_DIR/shell:$PATH brood start -c jobs.conf)
+	brood enable
+	brood shutdown
+	rm "$XDG_RUNTIME_DIR/shell"
+	mv mnt away
+	spawn brood start --all --timeout 1m
+	retry_until 20 pgrep -P "$SPAWNED"
+	mv away mnt
+	wait "$SPAWNED"
+	[[ $(brood status job --json | jq -r '.apps[0].next_run') == *T18:00:00* ]]
+}
+
+@test "delete stops the workers that a killed master and keeper left" {
+	brood start -a bot -l none --set ready=delay:50ms -- sleep 600
+	master=$(brood pid) worker=$(brood pid bot)
+	keeper=$(retry_until 20 pgrep -P "$master" -f 'broodd: keeper')
+	kill -STOP "$master" "$keeper"
+	kill -KILL "$master" "$keeper"
+	retry_until 20 ended "$master"
+	brood delete bot
+	ended "$worker"
+}
+
+@test "an option that the master is too old for is refused" {
+	need python3
+	mkdir -p "$RUN_DIR"
+	python3 "$TESTS_DIR/lib/fake_master.py" "$RUN_DIR/web.sock" 3>&- &
+	retry_until 20 test -S "$RUN_DIR/web.sock"
+	run -1 brood reload web --canary 1
+	[[ $output == *'too old for "canary"'* ]]
+	brood reload web
+	brood shutdown
+	wait "$!"
+}
+
+@test "instances saved by ab0a0fd start whole, in their time zone" {
+	mkdir -m 700 -p "$BROOD_STATE_DIR" "$BROOD_STATE_DIR/saved"
+	idle_app web > shop.conf
+	cat > "$BROOD_STATE_DIR/saved/backup.conf" << END
+# Made by brood start; \`brood reload --update-env\` rewrites [env:].
+[master]
+name = backup
+run_dir = $RUN_DIR
+
+[app:backup]
+command = true
+directory = $T
+inherit_env = no
+schedule = 0 3 * * *
+min_uptime = 1s
+offer = 127.0.0.1:$PORT
+workers = detect
+handover = auto
+
+[env:backup]
+PATH = "/usr/bin:/bin"
+TZ = "JST-9"
+END
+	printf '# Made by brood start -c.\n# Started in %s\ninclude = %s\n[master]\nrun_dir = %s\n' \
+		"$T" "$T/shop.conf" "$RUN_DIR" > "$BROOD_STATE_DIR/saved/shop.conf"
+	touch "$BROOD_STATE_DIR"/saved/{backup,shop}.enabled
+	env -u BROOD_RUN_DIR -u TZ brood start --all
+	[[ $(brood status backup --json | jq -r '.apps[0].next_run') == *T18:00:00* ]]
+	brood status web
+	env -u BROOD_RUN_DIR brood shutdown --all
+}
