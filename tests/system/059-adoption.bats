@@ -522,3 +522,20 @@ watch = *.js"
 	steps_are a a a
 	shut_down
 }
+
+@test "kill -9: queued operations are still performed, and a rollback is still possible" {
+	write_task
+	web
+	ctl reload
+	replace_master
+	ctl rollback web
+	app_runs 1
+	web_conf "release = $T/task"
+	ctl reload --no-wait
+	ctl scale web 3 --no-wait
+	replace_master
+	touch "$T/finish"
+	retry_until 20 app_is .ready 3
+	steps_are begin end
+	shut_down
+}

@@ -107,27 +107,34 @@ unfinished_rollout(const struct app *a)
 	return (struct unfinished){INHERITED_NO_TASK, a->generation, NULL};
 }
 
-/* Operations that wait for others are lost with the master, but for those without which the app would not
- * run. */
+/* The head of the queue becomes the task if it has work left that brings up a generation. */
 static struct unfinished
 find_unfinished(const struct app *a)
 {
 	struct unfinished u = unfinished_rollout(a);
-	const struct op *op;
+	const struct op *op = u.task == INHERITED_NO_TASK ? a->ops : NULL;
 
-	for (op = a->wanted == APP_GO ? NULL : a->ops; op; op = op->next) {
-		if (op->kind == OP_STOP && u.task != INHERITED_ROLLOUT)
-			u.task = INHERITED_NO_TASK;
-		else if (op->kind == OP_RESTART && u.task != INHERITED_ROLLOUT)
-			u = (struct unfinished){INHERITED_RESTART, a->generation, op->target};
-		else if (op->kind == OP_START && !op->running && u.task != INHERITED_ROLLOUT)
-			u = (struct unfinished){INHERITED_START, a->generation, op->target};
-		else if (op == a->ops && op->kind == OP_RELOAD && !op->running)
-			u = (struct unfinished){INHERITED_ROLLOUT, a->generation, op->target};
-	}
+	if (op && op->kind == OP_RESTART)
+		u = (struct unfinished){INHERITED_RESTART, a->generation, op->target};
+	else if (op && op->kind == OP_START && !op->running)
+		u = (struct unfinished){INHERITED_START, a->generation, op->target};
+	else if (op && op->kind == OP_RELOAD && !op->running)
+		u = (struct unfinished){INHERITED_ROLLOUT, a->generation, op->target};
 	u.to = u.to ? u.to : a->generation;
 	u.runs = u.runs ? u.runs : u.to;
 	return u;
+}
+
+/* Returns the first operation that the new core has to perform after the task. One that has begun has had its effect,
+ * but a stop is repeated, so that the next operation still waits until the workers are gone. */
+static const struct op *
+first_queued(const struct app *a, const struct unfinished *u)
+{
+	const struct op *op = a->ops;
+
+	if (op && (u->task != INHERITED_NO_TASK || (op->running && op->kind != OP_STOP)))
+		return op->next;
+	return op;
 }
 
 void
@@ -139,6 +146,11 @@ inherited_each_generation(
 	fn(arg, u.runs);
 	if (u.task != INHERITED_NO_TASK)
 		fn(arg, u.to);
+	if (a->previous)
+		fn(arg, a->previous);
+	for (const struct op *op = first_queued(a, &u); op; op = op->next)
+		if (op->target)
+			fn(arg, op->target);
 	for (unsigned i = 0; i < a->slots_len + a->spares_len; i++) {
 		const struct slot *s = nth(a, i);
 
@@ -197,12 +209,17 @@ inherited_describe(const struct app *a, struct inherited_app *ret)
 	if (u.task != INHERITED_NO_TASK)
 		ret->to = u.to->number;
 	ret->generation = u.runs->number;
+	ret->previous = a->previous ? a->previous->number : 0;
+	for (const struct op *op = first_queued(a, &u); op && ret->ops_len < INHERITED_OPS_MAX;
+	     op = op->next)
+		ret->ops[ret->ops_len++] =
+		    (struct inherited_op){*op, op->target ? op->target->number : 0};
 	ret->epollsets = u.runs->epollsets;
 	ret->released = u.runs->released;
 	ret->told_uncounted = u.runs->told_uncounted;
 	ret->slots = mem_calloc(n + 1, sizeof(*ret->slots));
 	ret->slot_generations = mem_calloc(n + 1, sizeof(*ret->slot_generations));
-	ret->workers = mem_calloc(HASH_CNT(by_id, c->workers) + 1, sizeof(*ret->workers));
+	ret->workers = mem_calloc(a->alive + 1, sizeof(*ret->workers));
 	if (!ret->slots || !ret->slot_generations || !ret->workers) {
 		inherited_done(ret);
 		return -ENOMEM;
@@ -477,6 +494,8 @@ make_generations(struct app *a, const struct inherited_app *x, struct generation
 		if (!ret->others[i])
 			return -ENOMEM;
 		ret->others[i]->released = g->released;
+		if (g->target->same_ports)
+			ret->others[i]->ports = a->generation->ports;
 	}
 	return ret->others ? 0 : -ENOMEM;
 }
@@ -633,6 +652,43 @@ begin_again(struct app *a, const struct generations *all)
 	return 0;
 }
 
+/* Queues the operations behind the task. Nobody waits for their replies any longer. */
+static int
+queue_again(struct app *a, const struct generations *all)
+{
+	struct op **tail = a->ops ? &a->ops->next : &a->ops;
+
+	for (unsigned i = 0; i < all->x->ops_len; i++) {
+		const struct inherited_op *from = &all->x->ops[i];
+		struct op *op =
+		    app_reserve(a, from->it.workers) == 0 ? mem_alloc(sizeof(*op)) : NULL;
+
+		if (!op)
+			return -ENOMEM;
+		*op = (struct op){.kind = from->it.kind,
+		    .workers = from->it.workers,
+		    .slot = from->it.slot,
+		    .starting = from->it.starting,
+		    .automatic = from->it.automatic};
+		text_set(op->reason, from->it.reason);
+		if (from->target != 0 || op->kind == OP_RELOAD)
+			op->target = generation_ref(find_generation(all, from->target));
+		app_note_asked(a, op->workers);
+		*tail = op;
+		tail = &op->next;
+	}
+	return 0;
+}
+
+static void
+take_previous(struct app *a, const struct generations *all)
+{
+	struct generation *g = find_generation(all, all->x->previous);
+
+	if (g != a->generation && g->ports == a->generation->ports)
+		a->previous = generation_ref(g);
+}
+
 int
 inherit_app(struct app *a, const struct core_target *t)
 {
@@ -653,6 +709,10 @@ inherit_app(struct app *a, const struct core_target *t)
 		r = take_parts(a, t, &all);
 	if (r == 0)
 		r = begin_again(a, &all);
+	if (r == 0)
+		r = queue_again(a, &all);
+	if (r == 0)
+		take_previous(a, &all);
 	release_generations(a->core, &all);
 	if (x->last_worker > a->core->last_worker)
 		a->core->last_worker = x->last_worker;

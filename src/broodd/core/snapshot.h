@@ -39,11 +39,22 @@ struct inherited_generation {
 	const struct core_target *target;
 };
 
+/* An operation that follows the task. */
+struct inherited_op {
+	struct op it;
+	unsigned target; /* the number of its generation; 0 = none */
+};
+
+#define INHERITED_OPS_MAX 16 /* the length of a full queue */
+
 struct inherited_app {
 	struct app it;
 	unsigned generation; /* number of the one that it runs */
 	enum inherited_task task;
 	unsigned to; /* the number of its generation */
+	unsigned previous; /* the number of the generation that a rollback returns to; 0 = none */
+	struct inherited_op ops[INHERITED_OPS_MAX];
+	unsigned ops_len;
 	worker_id last_worker; /* the number of the last worker that any app had */
 	bool epollsets, released, told_uncounted; /* of that generation */
 	struct slot *slots; /* it.slots_len slots, then it.spares_len places of spares */

@@ -316,6 +316,7 @@ struct generation_list {
 	json_t *list;
 	struct confs *confs;
 	const struct rollout *rollout;
+	unsigned ports; /* of the first generation */
 };
 
 static void
@@ -332,7 +333,7 @@ save_canary(json_t *o, const struct generation *g, const struct rollout *r)
 static void
 add_generation(void *arg, const struct generation *g)
 {
-	const struct generation_list *all = arg;
+	struct generation_list *all = arg;
 	const json_t *o;
 	json_t *launch;
 	size_t i;
@@ -342,7 +343,10 @@ add_generation(void *arg, const struct generation *g)
 		if (json_integer_value(json_object_get(o, "number")) == (json_int_t)g->number)
 			return;
 	}
+	if (json_array_size(all->list) == 0)
+		all->ports = g->ports;
 	launch = launch_save(g->launch);
+	(void)json_object_set_new(launch, "same_ports", json_boolean(g->ports == all->ports));
 	(void)json_object_set_new(launch, "number", json_integer(g->number));
 	(void)json_object_set_new(launch, "released", json_boolean(g->released));
 	(void)json_object_set_new(
@@ -356,7 +360,7 @@ add_generation(void *arg, const struct generation *g)
 static json_t *
 save_generations(const struct app *a, struct confs *confs)
 {
-	struct generation_list all = {json_array(), confs, &a->rollout};
+	struct generation_list all = {json_array(), confs, &a->rollout, 0};
 
 	inherited_each_generation(a, add_generation, &all);
 	return all.list;

@@ -42,10 +42,21 @@ static const struct field generation_fields[] = {
     FIELD_OF(struct inherited_app, "generation", generation, FIELD_UINT, UINT32_MAX),
     FIELD_OF(struct inherited_app, "task", task, FIELD_UINT, INHERITED_TASK_MAX - 1),
     FIELD_OF(struct inherited_app, "task_generation", to, FIELD_UINT, UINT32_MAX),
+    FIELD_OF(struct inherited_app, "previous", previous, FIELD_UINT, UINT32_MAX),
     FIELD_OF(struct inherited_app, "last_worker", last_worker, FIELD_UINT, UINT32_MAX),
     FIELD_OF(struct inherited_app, "epollsets", epollsets, FIELD_BOOL, 0),
     FIELD_OF(struct inherited_app, "released", released, FIELD_BOOL, 0),
     FIELD_OF(struct inherited_app, "told_uncounted", told_uncounted, FIELD_BOOL, 0),
+};
+
+static const struct field op_fields[] = {
+    FIELD_OF(struct inherited_op, "kind", it.kind, FIELD_UINT, OP_KIND_MAX - 1),
+    FIELD_OF(struct inherited_op, "workers", it.workers, FIELD_UINT, CONF_WORKERS_MAX),
+    FIELD_OF(struct inherited_op, "slot", it.slot, FIELD_INT, 0),
+    FIELD_OF(struct inherited_op, "starting", it.starting, FIELD_BOOL, 0),
+    FIELD_OF(struct inherited_op, "automatic", it.automatic, FIELD_BOOL, 0),
+    FIELD_OF(struct inherited_op, "reason", it.reason, FIELD_TEXT, 0),
+    FIELD_OF(struct inherited_op, "generation", target, FIELD_UINT, UINT32_MAX),
 };
 
 static const struct field slot_fields[] = {
@@ -150,6 +161,32 @@ load_addresses(const json_t *object, struct addresses *ret)
 
 /* --- apps ----------------------------------------------------------------------------------- */
 
+static void
+save_ops(json_t *app, const struct inherited_app *x)
+{
+	json_t *list = x->ops_len > 0 ? json_array() : NULL;
+
+	for (unsigned i = 0; i < x->ops_len; i++) {
+		json_t *o = json_object();
+
+		fields_save(o, op_fields, LEN(op_fields), &x->ops[i]);
+		(void)json_array_append_new(list, o);
+	}
+	if (list)
+		(void)json_object_set_new(app, "queue", list);
+}
+
+static const char *
+load_ops(const json_t *list, struct inherited_app *x)
+{
+	const char *bad = json_array_size(list) > INHERITED_OPS_MAX ? "queue" : NULL;
+
+	for (; !bad && x->ops_len < json_array_size(list); x->ops_len++)
+		bad = fields_load(json_array_get(list, x->ops_len), op_fields, LEN(op_fields),
+		    &x->ops[x->ops_len]);
+	return bad;
+}
+
 json_t *
 snapshot_json_save_app(const struct inherited_app *x)
 {
@@ -171,6 +208,7 @@ snapshot_json_save_app(const struct inherited_app *x)
 		save_addresses(o, &x->workers[i].it.at);
 		(void)json_array_append_new(workers, o);
 	}
+	save_ops(app, x);
 	(void)json_object_set_new(app, "places", slots);
 	(void)json_object_set_new(app, "workers", workers);
 	return app;
@@ -224,6 +262,7 @@ load_parts(const json_t *saved, struct inherited_app *x)
 	const char *bad = load_places(json_object_get(saved, "places"), x);
 
 	bad = bad ? bad : load_workers(json_object_get(saved, "workers"), x);
+	bad = bad ? bad : load_ops(json_object_get(saved, "queue"), x);
 	return bad ? bad : inherited_check(x);
 }
 

@@ -171,6 +171,7 @@ load_others(
 			continue;
 		}
 		load_canary(saved, t);
+		t->same_ports = json_is_true(json_object_get(saved, "same_ports"));
 		x->others[x->app.others_len++] = (struct inherited_generation){
 		    .number = (unsigned)json_integer_value(json_object_get(saved, "number")),
 		    .released = json_is_true(json_object_get(saved, "released")),
