@@ -207,8 +207,8 @@ bool
 is_asked_for(const char *reason)
 {
 	static const char *const reasons[] = {"start", "restart", "resumed", "reload", "run-now",
-	    "scaled up", "its time has come", "restart_at",
-	    "waits until its last worker is gone with all that it had started"};
+	    "scaled up", "scheduled run", "restart_at",
+	    "waiting for the previous worker and its children to exit"};
 
 	for (size_t i = 0; i < sizeof(reasons) / sizeof(reasons[0]); i++)
 		if (strcmp(reason, reasons[i]) == 0)
