@@ -185,9 +185,8 @@ leave_aside(const struct bind_listener *l, int fd, const struct bind_address *as
 	if (!hold_aside(fd, asked, sa, len))
 		return -EADDRINUSE;
 	if (!__atomic_exchange_n(&told, true, __ATOMIC_RELAXED))
-		say(l, "the program binds it twice, and what comes for both comes to the first; a "
-		       "listen "
-		       "for each, such as 0.0.0.0:PORT and [::]:PORT, keeps them apart");
+		say(l, "the program binds it twice, so the first socket gets all connections; add "
+		       "a listen for each, such as 0.0.0.0:PORT and [::]:PORT");
 	return 0;
 }
 
@@ -220,12 +219,12 @@ take_listener(struct bind_listener *l, int fd, const struct bind_address *asked,
 	enum bind_mind mind;
 
 	if (!is_alive(l)) {
-		say(l, "brood's socket for it was closed by the program, whose own is tried");
+		say(l, "the program closed brood's socket for it; trying the program's own");
 		return 1;
 	}
 	mind = find_mind(fd, l);
 	if (l->at.kind == BIND_UDP && mind == MIND_V6) {
-		say(l, "the listen is of IPv4, and the program's socket of IPv6; write udp:*:PORT");
+		say(l, "listen is IPv4, but the program's socket is IPv6; use udp:*:PORT");
 		return 1;
 	}
 	if (hold_aside_overlaps(asked, fd) && !again)
@@ -357,9 +356,8 @@ notice_other(int fd)
 			return;
 	if (at.port < EPHEMERAL && !__atomic_exchange_n(&told, true, __ATOMIC_RELAXED))
 		shim_say("listen() on port", shim_port_text(at.port, text),
-		    "no listen of the configuration names it, so it is the program's own; add it, "
-		    "or "
-		    "?as=PORT to the one that is meant");
+		    "it matches no listen setting, so it is not shared; add one, or append "
+		    "?as=PORT to the intended address");
 }
 
 int

@@ -82,7 +82,7 @@ reload(struct filewatch *w, const char *what)
 	    w->loop->core->shutdown != SHUTDOWN_NONE)
 		return;
 	w->reloaded_ms = uv_now(&w->loop->uv);
-	tell(w->loop, LOG_LEVEL_INFO, "file_saved", &who, "%s: new workers start", what);
+	tell(w->loop, LOG_LEVEL_INFO, "file_saved", &who, "%s: reloading", what);
 	err_clear(&e);
 	if (configure_renew(w->loop, a->generation->launch, &e) < 0)
 		tell(w->loop, LOG_LEVEL_ERROR, "watch_failed", &who, "%s", e.text);
@@ -210,8 +210,8 @@ on_respawn(uv_timer_t *timer)
 	if (r == 0)
 		w->loop->master->filewatches->respawn = w->respawn;
 	else
-		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who,
-		    "files are not watched: %s: %s", w->directory, strerror(-r));
+		tell(w->loop, LOG_LEVEL_WARN, "watch_limited", &who, "cannot watch files: %s: %s",
+		    w->directory, strerror(-r));
 	end_watch(w);
 }
 
@@ -395,7 +395,7 @@ filewatch_follow(struct loop *l, struct conf *conf, const struct conf_app *app)
 	if (app->watch && r == 0)
 		r = start_watch(l, conf, app, directory);
 	if (r < 0)
-		tell(l, LOG_LEVEL_WARN, "watch_limited", &who, "files are not watched: %s: %s",
+		tell(l, LOG_LEVEL_WARN, "watch_limited", &who, "cannot watch files: %s: %s",
 		    directory, strerror(-r));
 }
 

@@ -477,7 +477,7 @@ on_transition(struct sim *s, const struct action *a)
 	else
 		s->cov->slot[a->transition.from][a->transition.to]++;
 	if (app >= 0 && a->transition.of_worker && a->transition.to == WORKER_DRAINING &&
-	    strcmp(a->text, "drains on its own") == 0)
+	    strcmp(a->text, "draining on its own") == 0)
 		disturb(s, app);
 	if (app >= 0 && a->transition.of_worker && a->transition.from == WORKER_STALLED &&
 	    a->transition.to == WORKER_STOPPING)

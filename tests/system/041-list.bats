@@ -426,9 +426,9 @@ END
 	echo '{}' > package.json
 	for file in . package.json; do
 		run -1 brood start "$file"
-		[[ $output == *'`brood start -- npm start` runs its start script' ]]
+		[[ $output == *'`brood start -- npm start`' ]]
 		run -64 brood run "$file"
-		[[ $output == *'`brood start -- npm start` runs its start script' ]]
+		[[ $output == *'`brood start -- npm start`' ]]
 	done
 	stop_master
 }

@@ -55,7 +55,7 @@ save() {
 
 # saved FILE: new workers start because of that file
 saved() {
-	logged "${1//./\\.}( and others)?: new workers start"
+	logged "${1//./\\.}( and others)?: reloading"
 }
 
 @test "a saved file brings new workers, also in a directory that is new" {
@@ -77,9 +77,9 @@ saved() {
 	done
 	# Saves are reported in their order, so a wrong report would come before this one.
 	save last.py 'x = 1'
-	retry_until 20 logged 'new workers start'
+	retry_until 20 logged ': reloading'
 	saved last.py
-	log_count_is 'new workers start' 1
+	log_count_is ': reloading' 1
 }
 
 @test "a program that is broken leaves the old worker, and the next save mends it" {

@@ -118,7 +118,7 @@ restart_limit = 1/1m" --exit-before-ready 4 || true
 	web 1 "balance = shared" --ready never
 	retry_until 20 slot_is 0 .state serving
 	[ "$(event_count ready_assumed)" = 1 ]
-	log_has 'web\.0 pid [0-9]+: said nothing and is alive after [1-9][0-9.]*s'
+	log_has 'web\.0 pid [0-9]+: still running after [1-9][0-9.]*s'
 	stop_master
 }
 

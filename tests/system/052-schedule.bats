@@ -140,7 +140,7 @@ bot_was_replaced() {
 	run -0 ctl events
 	[[ $output == *": it ran for longer than 2s"* && $output != *"stopping: stopped"* ]]
 	# No event says that a job is still alive after a second.
-	[[ $output != *"taken for ready"* && $output != *"ready after"* ]]
+	[[ $output != *"assuming it is ready"* && $output != *"ready after"* ]]
 	run -0 ctl shutdown
 }
 

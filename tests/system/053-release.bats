@@ -84,7 +84,7 @@ write_program() {
 	start_master
 	retry_until 20 web_has_failed
 	run -1 ctl status
-	[[ $output == *"web comes after db, which has failed"* ]]
+	[[ $output == *"web depends on db, which failed"* ]]
 	touch fixed
 	run -0 ctl start db
 	run -0 ctl start web
@@ -111,7 +111,7 @@ write_program() {
 	touch broken
 	retry_until 20 grep -q "db.0.*: exit 1" log
 	run -1 ctl restart web
-	[[ $output == *"web comes after db, which has failed: its workers go on as they are"* ]]
+	[[ $output == *"web depends on db, which failed; its current workers keep running"* ]]
 	[ "$(json_of ".apps[0].slots[0].worker.pid" status)" = "$pid" ]
 	kill -0 "$pid"
 	stop_master

@@ -187,7 +187,7 @@ starts_with_only() {
 	[ "$MASTER_EXIT" = 78 ]
 	log_has 'user = nobody: the master lacks CAP_SETGID, CAP_SETUID'
 	starts_with_only +setuid,+setgid,+chown
-	log_has 'needs CAP_CHOWN and CAP_KILL; it lacks CAP_KILL'
+	log_has 'needs CAP_CHOWN and CAP_KILL to pass sockets to these workers and stop them; it lacks CAP_KILL'
 	retry_until 20 master_settled
 	kill -TERM "$MASTER"
 	log_has 'web.0 .*the master may not signal it: it needs CAP_KILL'
@@ -262,14 +262,14 @@ END
 	fails_with 78 'is owned by user 65534'
 	chown 0 "$CONF"
 	chmod 0777 "$T/bin"
-	fails_with 78 'bin may be written by anybody'
+	fails_with 78 'bin is world-writable'
 	chmod 0755 "$T/bin"
 	chmod 0777 "$T/bin/worker"
-	fails_with 78 'worker may be written by anybody'
+	fails_with 78 'worker is world-writable'
 	chmod 0755 "$T/bin/worker"
 	mkdir -m 0777 "$T/work"
 	echo "directory = $T/work" >> "$CONF"
-	fails_with 78 'work may be written by anybody'
+	fails_with 78 'work is world-writable'
 	chmod 1777 "$T/work"
 	start_master
 	# Nor at a reload, and what runs goes on.

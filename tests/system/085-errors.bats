@@ -81,11 +81,11 @@ ends_well() {
 	refused 127 "command = badwroker: not found" brood start -l "127.0.0.1:$PORT" -- badwroker
 	touch "$T/app.js"
 	cd "$T"
-	refused 127 "write command = node app.js" brood run -l "127.0.0.1:$PORT" -- app.js
+	refused 127 "use command = node app.js" brood run -l "127.0.0.1:$PORT" -- app.js
 	refused 126 "command = $T/good: Permission denied" \
 		brood run -l "127.0.0.1:$PORT" -- "$T/good"
 	touch job.sh
-	refused 126 "\`chmod \+x ./job.sh\` makes it so, or write command = sh ./job.sh" \
+	refused 126 "\`chmod \+x ./job.sh\`, or use command = sh ./job.sh" \
 		brood start -l "127.0.0.1:$PORT" -- ./job.sh
 	running
 	sed 's/badworker/badwroker/' "$T/good" > "$CONF"

@@ -111,7 +111,7 @@ max_surge = 2
 ready = delay:1s
 listen = 127.0.0.1:$PORT"
 	lives_well python -r 50
-	run ! logged 'taken for ready'
+	run ! logged 'assuming it is ready'
 }
 
 @test "gunicorn with one worker of its own, ready by sd_notify" {

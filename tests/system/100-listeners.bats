@@ -521,7 +521,7 @@ ready_timeout = 20s"
 	[ "$(who_answers 20 | wc -w)" = 1 ]
 	for balance in shared kernel; do
 		seat_conf 2 "balance = $balance"
-		refused 78 "another balance is not possible while the address is open" ctl reload
+		refused 78 "a different balance is not possible while the address is open" ctl reload
 	done
 	stop_master
 }

@@ -59,7 +59,7 @@ requests_at_least() {
 	: > "$T/be/late"
 	echo "ready_timeout = 1s" >> "$CONF"
 	run -1 ctl reload web
-	[[ $output == *"it said nothing and took no connection"* ]]
+	[[ $output == *"it neither reported ready nor accepted a connection"* ]]
 	[ "$(app '|[.slots[].worker.pid]|tostring')" = "$old" ]
 	[ "$(get /)" = ok ]
 	rm "$T/be/late"
@@ -267,7 +267,7 @@ probe_interval = 100ms"
 probe = http:/healthz"
 	start_master || true
 	[ "$MASTER_EXIT" = 78 ]
-	log_has 'probe = http:/path needs a worker that can be addressed'
+	log_has 'probe = http:/path must reach each worker individually, which requires'
 	# Where it is the kernel: this one is said to be too old to replace a program in use.
 	web_conf 2 "ready = tcp
 probe = http:/healthz

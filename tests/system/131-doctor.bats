@@ -212,7 +212,7 @@ setup() {
 probe = http:/healthz"
 	BROOD_STEER_SWAP=no start_master
 	retry_until 20 all_ready
-	log_has "can't be tested"
+	log_has "cannot be probed"
 	[ "$(get /healthz)" = ok ]
 }
 

@@ -356,12 +356,12 @@ END
 	stop_master
 }
 
-@test "a silent program is taken for ready and gets nothing" {
+@test "a silent program is assumed to be ready and gets nothing" {
 	KEYS="stop_timeout = 1s"
 	web 1 silent
 	client late
 	retry_until 20 queued_is 1
-	log_has 'taken for ready'
+	log_has 'assuming it is ready'
 	stop_master
 }
 

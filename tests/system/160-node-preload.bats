@@ -191,7 +191,7 @@ answered_by_all() {
 		> "$T/package.json"
 	start_master
 	retry_until 20 answers # which npm delays for longer than the master waits
-	log_has 'npm stays as the parent of the program; .* it runs by: node app.js --flag \(with A = 1 under'
+	log_has 'npm keeps running as the program'\''s parent; to save memory and join the Node.js.* it directly: node app.js --flag \(with A = 1 under'
 	for command in "npm start" "node --watch app.js"; do
 		sed -i "s/^command.*/command = $command/" "$CONF"
 		busy
@@ -265,7 +265,7 @@ answered_by_all() {
 	printf '#!/bin/sh\n' > "$T/node_modules/.bin/next"
 	chmod +x "$T/node_modules/.bin/next"
 	run -78 broodd -t -c "$CONF"
-	[[ $output == *"command = next: not found: it is a program in node_modules: write command = npx next"* ]]
+	[[ $output == *"command = next: not found: it is a program in node_modules; use command = npx next"* ]]
 }
 
 @test "master: a wrapper can't be a worker of the cluster, and the line that can is named" {
@@ -275,23 +275,23 @@ answered_by_all() {
 	web "npm start" <<< "take = node"
 	echo '{"scripts": {"start": "A=1 node app.js --flag"}}' > "$T/package.json"
 	run -78 broodd -t -c "$CONF"
-	line='npm is a Node program itself and would take the worker.s place in the cluster'
-	grep -E "app web: command = npm start: $line; write: command = node app.js --flag \(with A = 1 under \[env:APP\]\)\$" <<< "$output"
+	line='npm is itself a Node.js program and would take the worker.s place in the cluster'
+	grep -E "app web: command = npm start: $line; use: command = node app.js --flag \(with A = 1 under \[env:APP\]\)\$" <<< "$output"
 	run -78 broodd -c "$CONF"
-	grep -q "write: command = node app.js" <<< "$output"
+	grep -q "use: command = node app.js" <<< "$output"
 	run -78 brood start --set take=node -- npm start
-	[[ $output == *'write behind "--": node app.js --flag'* ]]
+	[[ $output == *'use after "--": node app.js --flag'* ]]
 	# pm2 puts the program into the background, where the master would lose it.
 	echo '{"scripts": {"bg": "pm2 start app.js"}}' > "$T/package.json"
 	run -78 brood start -- npm run bg
-	[[ $output == *'write behind "--": node app.js'* ]]
+	[[ $output == *'use after "--": node app.js'* ]]
 	sed -i 's/^command.*/command = node --watch app.js/' "$CONF"
 	run -78 broodd -t -c "$CONF"
-	grep -q "write: command = node app.js\$" <<< "$output"
+	grep -q "use: command = node app.js\$" <<< "$output"
 	# What runs goes on.
 	sed -i 's/^command.*/command = node app.js/' "$CONF"
 	start_master
-	expect_in_log 'npm is a Node program'
+	expect_in_log 'npm is itself a Node.js program'
 	sed -i 's/^command.*/command = npm start/' "$CONF"
 	run -78 ctl reload web
 	get /

@@ -106,7 +106,7 @@ none_runs() {
 }
 
 @test "a program that does not listen has no spares, and is none the less ready" {
-	expect_in_log 'no spare any more'
+	expect_in_log 'gave up on this spare'
 	echo 'setInterval(() => {}, 1000)' > "$T/idle.js"
 	write_conf << END
 [app:web]
@@ -119,5 +119,5 @@ END
 	start_master
 	retry_until 30 app_is .ready 1
 	retry_until 30 app_is '.spares[0].state' failed
-	ctl why -v web.1 | grep -F 'a spare that did not listen within 1s'
+	ctl why -v web.1 | grep -F 'spare did not listen within 1s'
 }

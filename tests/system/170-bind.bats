@@ -154,7 +154,7 @@ LD_PRELOAD = $MODULE"
 	free_port
 	app_conf "python3 $BINDS threads 127.0.0.1 $own"
 	launch_master
-	retry_until 20 logged "brood-bind: listen\(\) on port $own: no listen of the configuration"
+	retry_until 20 logged "brood-bind: listen\(\) on port $own: it matches no listen setting"
 }
 
 @test "programs that bind nothing do not notice" {

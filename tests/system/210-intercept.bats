@@ -189,7 +189,7 @@ orphans = keep"
 	kill -KILL "$(pgrep -P "$MASTER" -f 'broodd: keeper')"
 	kill -CONT "$MASTER"
 	retry_until 20 ready_is 2
-	log_count_is 'the keeper has ended' 1
+	log_count_is 'the keeper exited' 1
 	expect_in_log 'keeper'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

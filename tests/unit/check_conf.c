@@ -116,21 +116,22 @@ static const struct fault faults[] = {
     {"C2 unknown key", APP "wrokers = 2\n",
         "b.conf:3:1: unknown key wrokers in [app:web]; did you mean workers?"},
     {"C2 a time zone", APP "timezone = Europe/Berlin\n",
-        "b.conf:3:1: unknown key timezone in [app:web]; a time zone stands behind the times: "
-        "schedule = "},
+        "b.conf:3:1: unknown key timezone in [app:web]; put the time zone at the end of the "
+        "schedule: schedule = "},
     {"C2 unknown key, far from all", APP "xyzzy = 2\n",
         "b.conf:3:1: unknown key xyzzy in [app:web]; brood.conf(5) lists all keys"},
     {"C2 another program's word", APP "instances = 2\n",
         "b.conf:3:1: unknown key instances in [app:web]; did you mean workers?"},
     {"C2 key in the wrong section", "[master]\nworkers = 2\n" APP,
-        "b.conf:2:1: workers does not belong into [master]; move it to [app:NAME]"},
+        "b.conf:2:1: workers is not allowed in [master]; move it to [app:NAME]"},
     {"C2 key of the master in an app", APP "run_dir = /x\n",
-        "b.conf:3:1: run_dir does not belong into [app:web]; move it to [master]"},
+        "b.conf:3:1: run_dir is not allowed in [app:web]; move it to [master]"},
     {"memory without a unit", APP "max_memory = 600\n",
-        "b.conf:3:14: max_memory = 600: so many bytes are too few for a program; with a unit it is "
-        "600M\n"},
+        "b.conf:3:14: max_memory = 600 is in bytes, which is too small for any program; did you "
+        "mean "
+        "600M?\n"},
     {"memory", APP "max_memory = 1G\nmax_memory_hard = 1G\n",
-        "b.conf:4:19: max_memory_hard is no larger than max_memory"},
+        "b.conf:4:19: max_memory_hard must be larger than max_memory"},
     {"C2 case matters", APP "Workers = 1\n",
         "b.conf:3:1: unknown key Workers in [app:web]; did you mean workers?"},
     {"C2 unknown section", APP "[ap:x]\nfoo = 1\n",
@@ -138,17 +139,17 @@ static const struct fault faults[] = {
     {"C2 unknown section", APP "[mster]\n",
         "b.conf:3:2: unknown section [mster]; did you mean [master]?\n"},
     {"C2 unknown section", APP "[server]\n",
-        "b.conf:3:2: unknown section [server]; there are [master], [app:NAME], [env:NAME], "
-        "[hook:NAME] and [http]\n"},
+        "b.conf:3:2: unknown section [server]; expected [master], [app:NAME], [env:NAME], "
+        "[hook:NAME] or [http]\n"},
     {"C2 key before any section", "workers = 1\n" APP,
-        "b.conf:1:1: workers stands before any section"},
-    {"C2 leading zero", APP "workers = 08\n", "b.conf:3:11: workers = 08: write auto"},
-    {"C2 sign", APP "workers = -1\n", "b.conf:3:11: workers = -1: write auto"},
-    {"C2 range", APP "workers = 4097\n", "b.conf:3:11: workers = 4097: write auto"},
-    {"C2 range the wrong way", APP "workers = 8-2\n", "b.conf:3:11: workers = 8-2: write auto"},
-    {"C2 range from nothing", APP "workers = 0-8\n", "b.conf:3:11: workers = 0-8: write auto"},
-    {"C2 auto", APP "workers = auto*0\n", "b.conf:3:11: workers = auto*0: write auto"},
-    {"C2 auto", APP "workers = auto/2\n", "b.conf:3:11: workers = auto/2: write auto"},
+        "b.conf:1:1: workers is outside any section"},
+    {"C2 leading zero", APP "workers = 08\n", "b.conf:3:11: workers = 08: expected auto"},
+    {"C2 sign", APP "workers = -1\n", "b.conf:3:11: workers = -1: expected auto"},
+    {"C2 range", APP "workers = 4097\n", "b.conf:3:11: workers = 4097: expected auto"},
+    {"C2 range the wrong way", APP "workers = 8-2\n", "b.conf:3:11: workers = 8-2: expected auto"},
+    {"C2 range from nothing", APP "workers = 0-8\n", "b.conf:3:11: workers = 0-8: expected auto"},
+    {"C2 auto", APP "workers = auto*0\n", "b.conf:3:11: workers = auto*0: expected auto"},
+    {"C2 auto", APP "workers = auto/2\n", "b.conf:3:11: workers = auto/2: expected auto"},
     {"C2 auto", APP "workers = auto*99999999999999999999\n", "b.conf:3:11: workers = auto*9999"},
     {"C2 unit", APP "stop_timeout = 5x\n",
         "b.conf:3:16: stop_timeout = 5x: expected a duration such as 500ms, 30s, 5m or 2h\n"},
@@ -156,7 +157,7 @@ static const struct fault faults[] = {
         "b.conf:3:16: stop_timeout = 5s ; five: expected a duration such as 500ms, 30s, 5m or 2h "
         "(a comment stands alone on its line)\n"},
     {"a comment behind a number of workers", APP "workers = 4 ; four\n",
-        "b.conf:3:11: workers = 4 ; four: write auto, auto*2, "},
+        "b.conf:3:11: workers = 4 ; four: expected auto, auto*2, "},
     {"quotes around a value", APP "workers = \"4\"\n",
         "b.conf:3:11: workers = \"4\": the quotes are part of the value; use 4\n"},
     {"a home directory as a shell has it", APP "env_file = ~/web.env\n",
@@ -186,37 +187,40 @@ static const struct fault faults[] = {
     {"C2 no take", APP "take = nod\n",
         "b.conf:3:8: take = nod: did you mean node? Expected auto, fds, stdin, node or bind\n"},
     {"C2 no readiness", APP "ready = listen\n",
-        "b.conf:3:9: ready = listen: write auto, notify, channel, fd:N, delay:DURATION, tcp, "
+        "b.conf:3:9: ready = listen: expected auto, notify, channel, fd:N, delay:DURATION, tcp, "
         "http:/PATH, exec:COMMAND or listening\n"},
     {"spares of a program that is not asked for", APP "take = fds\nspares = 1\n",
-        "b.conf:4:10: spares are for take = node"},
+        "b.conf:4:10: spares requires take = node"},
     {"pm2 and a program that reads no channel", APP "listen = *:1\ntake = bind\ncompat = pm2\n",
-        "b.conf:5:10: compat = pm2 is for take = node or fds"},
+        "b.conf:5:10: compat = pm2 requires take = node or fds"},
     {"einhorn and a program that asks", APP "take = node\ncompat = einhorn\n",
-        "b.conf:4:10: compat = einhorn is for take = fds or stdin"},
+        "b.conf:4:10: compat = einhorn requires take = fds or stdin"},
     {"server-starter and a program that binds",
         APP "listen = *:1\ntake = bind\ncompat = server-starter\n",
-        "b.conf:5:10: compat = server-starter is for take = fds or stdin"},
-    {"C2 ready without its number", APP "ready = fd\n", "b.conf:3:9: ready = fd: write auto, no"},
-    {"C2 ready without its path", APP "ready = http\n", "b.conf:3:9: ready = http: write auto, "},
+        "b.conf:5:10: compat = server-starter requires take = fds or stdin"},
+    {"C2 ready without its number", APP "ready = fd\n",
+        "b.conf:3:9: ready = fd: expected auto, no"},
+    {"C2 ready without its path", APP "ready = http\n",
+        "b.conf:3:9: ready = http: expected auto, "},
     {"C2 ready with an address", APP "ready = http://127.0.0.1/\n",
-        "b.conf:3:9: ready = http://127.0.0.1/: write http: and a path, such as http:/healthz; "
-        "the address is the app's own\n"},
+        "b.conf:3:9: ready = http://127.0.0.1/: expected http: and a path, such as http:/healthz; "
+        "the app's own address is used\n"},
     {"C2 ready with an address and a port", APP "ready = http://localhost:8080/x\n",
-        "b.conf:3:9: ready = http://localhost:8080/x: write http: and a path, such as "
+        "b.conf:3:9: ready = http://localhost:8080/x: expected http: and a path, such as "
         "http:/healthz"},
     {"C2 ready with a name and no path", APP "ready = http://shop.example.com\n",
-        "b.conf:3:9: ready = http://shop.example.com: write http: and a path, such as "
+        "b.conf:3:9: ready = http://shop.example.com: expected http: and a path, such as "
         "http:/healthz"},
     {"C2 ready with a space", APP "ready = http:/a b\n",
-        "b.conf:3:9: ready = http:/a b: at character 8: not allowed in a path; write it as %XX\n"},
+        "b.conf:3:9: ready = http:/a b: at character 8: not allowed in a path; encode it as %XX\n"},
     {"C2 probe", APP "probe = tcp\n",
-        "b.conf:3:9: probe = tcp: write none, http:/PATH such as http:/healthz, or exec:COMMAND\n"},
-    {"C2 probe", APP "probe = exec:\n", "b.conf:3:9: probe = exec:: write exec: and a command"},
+        "b.conf:3:9: probe = tcp: expected none, http:/PATH such as http:/healthz, or "
+        "exec:COMMAND\n"},
+    {"C2 probe", APP "probe = exec:\n", "b.conf:3:9: probe = exec:: expected exec: and a command"},
     {"C2 probe", APP "probe = exec:a 'b\n",
-        "b.conf:3:9: probe = exec:a 'b: at character 8: a quote"},
+        "b.conf:3:9: probe = exec:a 'b: at character 8: unterminated quote"},
     {"C2 probe", APP "probe = http:healthz\n",
-        "b.conf:3:9: probe = http:healthz: write http: and a path"},
+        "b.conf:3:9: probe = http:healthz: expected http: and a path"},
     {"C2 probe_failures", APP "probe_failures = 0\n",
         "b.conf:3:18: probe_failures = 0: out of range; must be from 1 to 1000\n"},
     {"C2 stall_after", APP "stall_after = 11s\n",
@@ -239,69 +243,69 @@ static const struct fault faults[] = {
     {"C2 CPUs", APP "cpu_affinity = 0-\n",
         "b.conf:3:16: cpu_affinity = 0-: expected auto, or a CPU list"},
     {"C2 rate", APP "restart_limit = 10\n",
-        "b.conf:3:17: restart_limit = 10: write none, or N/DURATION such as 10/60s"},
-    {"C2 rate", APP "restart_limit = 0/1s\n", "b.conf:3:17: restart_limit = 0/1s: write none"},
+        "b.conf:3:17: restart_limit = 10: expected none, or N/DURATION such as 10/60s"},
+    {"C2 rate", APP "restart_limit = 0/1s\n", "b.conf:3:17: restart_limit = 0/1s: expected none"},
     {"C2 rate", APP "crash_limit = 5\n",
-        "b.conf:3:15: crash_limit = 5: write none, or N/DURATION such as 10/60s"},
+        "b.conf:3:15: crash_limit = 5: expected none, or N/DURATION such as 10/60s"},
     {"C2 log", APP "log = sysloog\n",
-        "b.conf:3:7: log = sysloog: write inherit, pass, none, syslog, journal or file:PATH\n"},
+        "b.conf:3:7: log = sysloog: expected inherit, pass, none, syslog, journal or file:PATH\n"},
     {"C2 log_lines", APP "log_lines = xml\n",
         "b.conf:3:13: log_lines = xml: expected text, json or raw\n"},
     {"C2 log of the master", "[master]\nlog = pass\n" APP,
-        "b.conf:2:7: log = pass: write inherit, none or file:PATH\n"},
-    {"C2 name", "[master]\nname = a/b\n" APP, "b.conf:2:8: name = a/b: no name; use 1 to 48"},
+        "b.conf:2:7: log = pass: expected inherit, none or file:PATH\n"},
+    {"C2 name", "[master]\nname = a/b\n" APP,
+        "b.conf:2:8: name = a/b: not a valid name; use 1 to 48"},
     {"C2 path", "[master]\nrun_dir = x\n" APP,
         "b.conf:2:11: run_dir = x: the path must be absolute; use /x\n"},
     {"C2 no value", APP "user =\n", "b.conf:3:7: user = : has no value; remove the line"},
     {"C2 no value", APP "user = ${EMPTY}\n", "b.conf:3:8: user = ${EMPTY}: has no value"},
     {"C2 value with a newline", APP "directory = ${NL}\n",
-        "b.conf:3:13: directory = ${NL}: holds a control character"},
+        "b.conf:3:13: directory = ${NL}: contains a control character"},
     {"C2 name of an app", "[app:a/b]\n",
-        "b.conf:1:2: [app:a/b]: \"a/b\" is no name; use 1 to 48 of A-Z a-z 0-9 _ . -\n"},
-    {"C2 name of an app", "[app:..]\n", "b.conf:1:2: [app:..]: \"..\" is no name"},
+        "b.conf:1:2: [app:a/b]: \"a/b\" is not a valid name; use 1 to 48 characters from A-Z a-z "
+        "0-9 _ . -\n"},
+    {"C2 name of an app", "[app:..]\n", "b.conf:1:2: [app:..]: \"..\" is not a valid name"},
     {"C2 name of an app", "[app]\n", "b.conf:1:2: [app] names no app; rename [app:NAME]\n"},
-    {"C2 name of an app", "[app:]\n", "b.conf:1:2: [app:]: \"\" is no name"},
+    {"C2 name of an app", "[app:]\n", "b.conf:1:2: [app:]: \"\" is not a valid name"},
     {"C2 all are listed, top to bottom", "[master]\nnmae = x\n" APP "workers = x\n  y\nnice = z\n",
         "b.conf:2:1: unknown key nmae in [master]; did you mean name?\n"
-        "b.conf:5:11: workers = x: write auto, auto*2, auto-1, auto+1, detect, a number from 0 "
-        "to 4096, or a range such as 2-8\n"
-        "b.conf:6:1: the line is indented; a value can't go on in a second line: move this one to "
-        "the "
-        "left or join it to the one before\n"
+        "b.conf:5:11: workers = x: expected auto, auto*2, auto-1, auto+1, detect, a number from 0 to 4096, or a range such as 2-8\n"
+        "b.conf:6:1: the line is indented, but values cannot span lines; unindent it or join it to the previous line\n"
         "b.conf:7:8: nice = z: expected a number such as 5 or -5\n"},
     {"C3 duplicate key", APP "workers = 1\nworkers = 1\n",
-        "b.conf:4:1: workers is set already, in line 3; remove one of the two\n"},
-    {"C3 duplicate app", APP APP, "b.conf:3:2: [app:web] again: it began at b.conf:1;"},
-    {"C3 duplicate master", "[master]\n[master]\n" APP, "b.conf:2:2: [master] again"},
+        "b.conf:4:1: workers is already set on line 3; remove one of them\n"},
+    {"C3 duplicate app", APP APP,
+        "b.conf:3:2: duplicate section [app:web], first defined at b.conf:1;"},
+    {"C3 duplicate master", "[master]\n[master]\n" APP, "b.conf:2:2: duplicate section [master]"},
     {"C3 duplicate variable", APP "[env:web]\nA = 1\nB = 2\nA = 3\n",
         "b.conf:6:1: A is set twice; remove one\n"},
     {"C3 over-long name", "[app:1234567890123456789012345678901234567890123456789]\n",
-        "b.conf:1:2: the section's name is longer than 52 bytes"},
+        "b.conf:1:2: the section name is longer than 52 bytes"},
     {"C3 name inih would cut", APP "[env:123456789012345678901234567890123456789012345678]\n",
         "b.conf:3:2: [env:123456789012345678901234567890123456789012345678]: there is no [app:"},
-    {"C3 empty name", "[]\n", "b.conf:1:2: the section has no name"},
-    {"C3 no end", "[app:web\n",
-        "b.conf:1:1: the section's name does not end; write a ] behind it\n"},
+    {"C3 empty name", "[]\n", "b.conf:1:2: missing section name"},
+    {"C3 no end", "[app:web\n", "b.conf:1:1: missing ']' after the section name\n"},
     {"C3 text behind a section", "[app:web] ; x\n",
-        "b.conf:1:10: text behind the section's name; a comment stands on its own line\n"},
+        "b.conf:1:10: unexpected text after the section name; a comment stands alone on its "
+        "line\n"},
     {"C3 indented line", APP " workers = 1\n", "b.conf:3:1: the line is indented"},
     {"C3 indented section: no other error says that it is missing", " [app:web]\n",
-        "b.conf:1:1: the line is indented; a value can't go on in a second line: move this one to "
-        "the left or join it to the one before\n"},
-    {"C3 continuation", APP "command = a\n\tb\n", "b.conf:3:1: command is set already"},
+        "b.conf:1:1: the line is indented, but values cannot span lines; unindent it or join it to "
+        "the previous line\n"},
+    {"C3 continuation", APP "command = a\n\tb\n", "b.conf:3:1: command is already set on"},
     {"C3 bad UTF-8", APP "user = \xFF\n",
-        "b.conf:3:8: byte 0xff is not UTF-8; save the file as UTF-8\n"},
-    {"C3 overlong UTF-8", APP "user = \xC0\x80\n", "b.conf:3:8: byte 0xc0 is not UTF-8"},
-    {"C3 no =", APP "workers\n", "b.conf:3:1: no \"=\" in this line; write \"key = value\"\n"},
+        "b.conf:3:8: byte 0xff is not valid UTF-8; save the file as UTF-8\n"},
+    {"C3 overlong UTF-8", APP "user = \xC0\x80\n", "b.conf:3:8: byte 0xc0 is not valid UTF-8"},
+    {"C3 no =", APP "workers\n", "b.conf:3:1: missing \"=\"; expected \"key = value\"\n"},
     {"C3 : for =", APP "workers: 3\n",
-        "b.conf:3:1: no \"=\" in this line; write \"key = value\", with = and not :\n"},
-    {"C3 no key", APP "= 3\n", "b.conf:3:1: no key before the \"=\"\n"},
+        "b.conf:3:1: missing \"=\"; expected \"key = value\", not \"key: value\"\n"},
+    {"C3 no key", APP "= 3\n", "b.conf:3:1: missing key before \"=\"\n"},
     {"C4 open quote", "[app:web]\ncommand = a 'b\n",
-        "b.conf:2:11: command = a 'b: at character 3: a quote that does not end"},
+        "b.conf:2:11: command = a 'b: at character 3: unterminated quote"},
     {"C4 bad escape", "[app:web]\ncommand = a \"\\q\"\n",
         "b.conf:2:11: command = a \"\\q\": at ch"},
     {"C4 no program", "[app:web]\ncommand = ''\n",
-        "b.conf:2:11: command = '': the program's name is empty\n"},
+        "b.conf:2:11: command = '': the program name is empty\n"},
     {"C4 variable not set", "[app:web]\ncommand = a ${NOPE}\n",
         "b.conf:2:11: command = a ${NOPE}: NOPE is not set in the environment; set it, use "
         "${NOPE:-default}, or use $${NOPE} for the literal text\n"},
@@ -310,73 +314,76 @@ static const struct fault faults[] = {
     {"C4 variable with no name", APP "user = ${}\n", "b.conf:3:8: user = ${}: malformed variable"},
     {"C4 variable with a strange name", APP "user = ${a-b}\n",
         "b.conf:3:8: user = ${a-b}: malformed variable"},
-    {"C4 quoted variable", APP "[env:web]\nA = \"x\n",
-        "b.conf:4:5: A: the quoted value is not well formed"},
+    {"C4 quoted variable", APP "[env:web]\nA = \"x\n", "b.conf:4:5: A: malformed quoted value"},
     {"C4 quoted variable", APP "[env:web]\nA = \"x\" y\n",
-        "b.conf:4:10: A: the quoted value is not well formed"},
+        "b.conf:4:10: A: malformed quoted value"},
     {"env of no app", APP "[env:wbe]\nA = 1\n",
         "b.conf:3:2: [env:wbe]: there is no [app:wbe]; did you mean [env:web]?\n"},
     {"name of a variable", APP "[env:web]\na b = 1\n",
-        "b.conf:4:1: \"a b\" is no name of a variable\n"},
+        "b.conf:4:1: \"a b\" is not a valid variable name\n"},
     {"no step for a rollout", APP "max_surge = 0\n",
-        "b.conf:3:13: max_surge = 0 and max_unavailable = 0: no rollout could take its first step"},
+        "b.conf:3:13: a rollout cannot start with both max_surge = 0 and max_unavailable = 0"},
     {"duplicate listener", APP "listen = 127.0.0.1:80\nlisten = 127.0.0.1:80?name=x\n",
         "b.conf:4:10: listen = 127.0.0.1:80?name=x: taken already by listen = 127.0.0.1:80 of "
         "[app:w"},
     {"duplicate listener over apps", APP "listen = *:80\n[app:b]\nlisten = [::1]:80\n",
         "b.conf:5:10: listen = [::1]:80: taken already by listen = *:80 of [app:web]; give one"},
     {"ready fd is a standard one", APP "ready = fd:2\n",
-        "b.conf:3:9: ready = fd:2: 0, 1 and 2 are the standard descriptors; write fd:3\n"},
+        "b.conf:3:9: ready = fd:2: 0, 1 and 2 are the standard descriptors; use fd:3\n"},
     {"ready fd is a listener", APP "listen = *:1\nready = fd:3\n",
-        "b.conf:4:9: ready = fd:3: a listener of the worker has that number; write fd:4\n"},
-    {"ready fd too large", APP "ready = fd:256\n", "b.conf:3:9: ready = fd:256: write fd:N"},
+        "b.conf:4:9: ready = fd:3: a listener already uses that descriptor; use fd:4\n"},
+    {"ready fd too large", APP "ready = fd:256\n", "b.conf:3:9: ready = fd:256: expected fd:N"},
     {"ready delay too long", APP "ready = delay:61s\n",
         "b.conf:3:9: ready = delay is longer than ready_timeout; raise ready_timeout\n"},
     {"ready fd is the offered one", APP "offer = *:1\nready = fd:3\n",
-        "b.conf:4:9: ready = fd:3: a listener of the worker has that number; write fd:4\n"},
+        "b.conf:4:9: ready = fd:3: a listener already uses that descriptor; use fd:4\n"},
     {"no address and one", APP "listen = none\nlisten = *:1\n",
-        "b.conf:4:10: listen = none, and [app:web] has an address, too; remove one of the two\n"},
+        "b.conf:4:10: listen = none, but [app:web] also has an address; remove one of them\n"},
     {"http without an address", APP "[http]\nhosts = a\n",
         "b.conf:3:2: [http] has no address; add a line such as listen = 127.0.0.1:9180\n"},
     {"http by a URL", APP "[http]\nlisten = *:1\nhosts = a http://b/\n",
-        "b.conf:5:9: hosts = a http://b/: write names such as status.example.com, without http://"},
+        "b.conf:5:9: hosts = a http://b/: expected names such as status.example.com, without "
+        "http://"},
     {"http with a name", APP "[http:x]\n",
         "b.conf:3:2: unknown section [http:x]; did you mean [http]?\n"},
     {"http that is no TCP", APP "[http]\nlisten = unix:/x\n",
-        "b.conf:4:10: listen = unix:/x: write a TCP address such as 127.0.0.1:8080\n"},
+        "b.conf:4:10: listen = unix:/x: expected a TCP address such as 127.0.0.1:8080\n"},
     {"http with a word of others", APP "[http]\nport = 1\n", "b.conf:3:2: [http] has no address"},
     {"offer that is no TCP", APP "offer = unix:/x\n",
-        "b.conf:3:9: offer = unix:/x: write a TCP address such as 127.0.0.1:8080\n"},
+        "b.conf:3:9: offer = unix:/x: expected a TCP address such as 127.0.0.1:8080\n"},
     {"kernel without TCP", APP "listen = unix:/x\nbalance = kernel\n",
-        "b.conf:4:11: balance = kernel is for TCP, and [app:web] has no TCP address"},
+        "b.conf:4:11: balance = kernel requires TCP, but [app:web] has no TCP address"},
     {"sticky without TCP", APP "listen = unix:/x\nbalance = sticky\n",
-        "b.conf:4:11: balance = sticky is for TCP, and [app:web] has no TCP address"},
+        "b.conf:4:11: balance = sticky requires TCP, but [app:web] has no TCP address"},
     {"cpu without TCP", APP "listen = none\nbalance = cpu\n",
-        "b.conf:4:11: balance = cpu is for TCP, and [app:we"},
+        "b.conf:4:11: balance = cpu requires TCP, but [app:we"},
     {"dispatch without connections", APP "listen = udp:*:53\nbalance = dispatch\n",
-        "b.conf:4:11: balance = dispatch hands over connections, and [app:web] has no address that "
-        "takes any; add a listen, TCP or UNIX\n"},
+        "b.conf:4:11: balance = dispatch requires a TCP or UNIX address, but [app:web] has none; "
+        "add a listen\n"},
     {"bind without a listen", APP "take = bind\n",
-        "b.conf:3:8: take = bind gives the program the sockets of listen, and [app:web] has none; "
+        "b.conf:3:8: take = bind requires listen, but [app:web] has none; "
         "add the address that the program binds\n"},
     {"bind of what the master accepts", APP "listen = *:1\nbalance = dispatch\ntake = bind\n",
-        "b.conf:5:8: take = bind is for programs that accept for themselves, and with balance = "
-        "dispatch the master does; write balance = even\n"},
+        "b.conf:5:8: take = bind cannot be used with balance = dispatch, where the master accepts "
+        "connections; set balance = even\n"},
     {"dispatch to stdin", APP "listen = *:1\nbalance = dispatch\ntake = stdin\n",
-        "b.conf:5:8: take = stdin, but with balance = dispatch workers get connections over their "
-        "channel, and no listener; write take = fds\n"},
+        "b.conf:5:8: take = stdin cannot be used with balance = dispatch, which gives workers no "
+        "listener; set take = fds\n"},
     {"ready by a connection that can't be sent",
         APP "listen = *:1\nbalance = shared\nready = tcp\n",
-        "b.conf:5:9: ready = tcp needs a worker that can be addressed: balance = even, sticky or "
-        "cpu and a TCP listen\n"},
+        "b.conf:5:9: ready = tcp must reach each worker individually, which requires balance = "
+        "even, sticky or cpu and a TCP listen\n"},
     {"ready by a connection that can't be sent", APP "listen = unix:/x\nready = http:/y\n",
-        "b.conf:4:9: ready = http:/path needs a worker that can be addressed: balance = even, "},
+        "b.conf:4:9: ready = http:/path must reach each worker individually, which requires "
+        "balance = even, "},
     {"probe that can't be sent", APP "listen = *:1\nbalance = kernel\nprobe = http:/y\n",
-        "b.conf:5:9: probe = http:/path needs a worker that can be addressed: balance = even, "},
+        "b.conf:5:9: probe = http:/path must reach each worker individually, which requires "
+        "balance = even, "},
     {"quiet that can't be told", APP "listen = *:1\nbalance = dispatch\ndrain = quiet\n",
-        "b.conf:5:9: drain = quiet needs a worker that can be addressed: balance = even, sticky "},
+        "b.conf:5:9: drain = quiet must reach each worker individually, which requires balance = "
+        "even, sticky "},
     {"watchdog that barks first", APP "watchdog = 3ms\n",
-        "b.conf:3:12: watchdog is no longer than stall_after; raise it, 10s for instance\n"},
+        "b.conf:3:12: watchdog must be longer than stall_after; raise it, for example to 10s\n"},
     {"times that are none", APP "schedule = 0 25 * * *\n",
         "b.conf:3:12: schedule = 0 25 * * *: \"25\" is not a valid hour; expected *, a number from "
         "0 to 23, a "},
@@ -387,17 +394,17 @@ static const struct fault faults[] = {
         "to 7, "
         "a name such as mon, a range such as 0-7, */2, or a list of these\n"},
     {"time zone that is none", APP "schedule = 0 3 * * * Europe/Nowhere\n",
-        "b.conf:3:12: schedule = 0 3 * * * Europe/Nowhere: this machine knows no time zone "
+        "b.conf:3:12: schedule = 0 3 * * * Europe/Nowhere: unknown time zone "
         "Europe/Nowhere"},
     {"overlap without a schedule", APP "overlap = queue\n",
-        "b.conf:3:11: overlap is for jobs with a schedule, and [app:web] has none; add one, or "},
+        "b.conf:3:11: overlap requires a schedule, but [app:web] has none; add one, or "},
     {"job that serves", APP "schedule = @daily\nlisten = *:1\n",
-        "b.conf:4:10: [app:web] has a schedule, and a job that ends serves no address; remove "
-        "one "},
+        "b.conf:4:10: [app:web] has both schedule and listen, but a scheduled job cannot serve an "
+        "address; remove one "},
     {"job that never ends", APP "schedule = @daily\nrestart = always\n",
-        "b.conf:4:11: restart = always would run a job with a schedule again and again; write "},
+        "b.conf:4:11: restart = always would rerun a scheduled job forever; use "},
     {"two schedules", APP "schedule = @daily\nrestart_at = @weekly\n",
-        "b.conf:4:14: restart_at is for programs that run all the time, and [app:web] has a "},
+        "b.conf:4:14: restart_at is for long-running programs, but [app:web] has a "},
     {"unknown app", APP "after = db\n",
         "b.conf:3:9: there is no [app:db]; expected an app name or none\n"},
     {"circle", APP "after = b\n[app:a]\nafter = web\n[app:b]\nafter = a\n",
@@ -406,18 +413,18 @@ static const struct fault faults[] = {
     {"app after itself", APP "after = web\n",
         "b.conf:3:9: web after web, so none of them can start first; remove one dependency\n"},
     {"time for no command", APP "release_timeout = 1m\n",
-        "b.conf:3:19: release_timeout is for the command of release, and [app:web] has none; "
+        "b.conf:3:19: release_timeout requires a release command, but [app:web] has none; "
         "remove "},
     {"stdin without a listener", APP "take = stdin\n",
         "b.conf:3:8: take = stdin, but [app:web] has no listen; add one\n"},
     {"delays", APP "restart_delay = 2m\n", "b.conf:3:17: restart_delay is longer than"},
     {"name like a slot", APP "[app:web.2]\n",
-        "b.conf:3:2: [app:web.2] could be taken for slot 2 of [app:web]; give it another name\n"},
+        "b.conf:3:2: [app:web.2] could be confused with slot 2 of [app:web]; rename it\n"},
     {"C8 included file missing", "include = x.conf\n" APP,
         "b.conf:1:11: include: x.conf cannot be read: No such file or directory\n"},
     {"C8 include loop", "include = b.conf\n" APP,
-        "b.conf:1:11: include: b.conf includes itself in a loop; remove one of the two\n"},
-    {"C8 include in an app", APP "include = x\n", "b.conf:3:1: include does not belong into"},
+        "b.conf:1:11: include: b.conf includes itself in a loop; remove one of them\n"},
+    {"C8 include in an app", APP "include = x\n", "b.conf:3:1: include is not allowed in"},
     {"C8 include of nothing", "include =\n" APP, "b.conf:1:10: include needs a path"},
     {"C8 include of a directory", "include = .\n" APP, "b.conf:1:11: include: . is a directory"},
     {"env_file missing", APP "env_file = x.env\n",
@@ -436,7 +443,7 @@ START_TEST(files_in_other_encodings_are_named)
 
 	assert_refused(wide, sizeof(wide) - 1, "b.conf: is encoded in UTF-16; save it as UTF-8\n");
 	conf_errors_free(&errs);
-	assert_refused("[app:web]\rworkers = 1\r", 22, "b.conf: has lines that end with CR alone");
+	assert_refused("[app:web]\rworkers = 1\r", 22, "b.conf: has CR-only line endings");
 }
 END_TEST
 
@@ -444,7 +451,8 @@ START_TEST(c3_nul_is_refused)
 {
 	static const char text[] = APP "user = a\0b\n";
 
-	assert_refused(text, sizeof(text) - 1, "b.conf:3:9: a NUL byte; this is no text file\n");
+	assert_refused(
+	    text, sizeof(text) - 1, "b.conf:3:9: contains a NUL byte; not a text file\n");
 }
 END_TEST
 
@@ -577,7 +585,7 @@ START_TEST(c1_unreadable_empty_and_huge_files_are_refused)
 {
 	write_text("b.conf", "");
 	ck_assert_int_eq(load(), -EINVAL);
-	ck_assert_str_eq(errs.text[0], "b.conf: is empty; see brood.conf(5) for what to put there");
+	ck_assert_str_eq(errs.text[0], "b.conf: is empty; see brood.conf(5) for an example");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(truncate("b.conf", 1 << 30), 0);
 	ck_assert_int_eq(load(), -EFBIG);
@@ -680,7 +688,7 @@ START_TEST(c8_a_long_loop_is_found)
 	write_text("x.conf", "include = y.conf\n");
 	write_text("y.conf", "include = x.conf\n");
 	assert_refused("include = x.conf\n" APP, 41,
-	    "y.conf:1:11: include: x.conf includes itself in a loop; remove one of the two\n");
+	    "y.conf:1:11: include: x.conf includes itself in a loop; remove one of them\n");
 }
 END_TEST
 
@@ -688,7 +696,7 @@ START_TEST(c8_a_file_is_included_once)
 {
 	write_text("x.conf", "[app:x]\n");
 	assert_refused("include = x.conf\ninclude = x.conf\n", 34,
-	    "b.conf:2:11: include: x.conf was included already; remove one of the two\n");
+	    "b.conf:2:11: include: x.conf is already included; remove one of them\n");
 }
 END_TEST
 
@@ -731,7 +739,7 @@ START_TEST(env_file_with_a_fault_is_named)
 {
 	write_text("w.env", "A=1\nno value\n");
 	assert_refused(APP "env_file = w.env\n", strlen(APP) + 17,
-	    "w.env:2:1: no NAME=VALUE here; a comment begins with #\n");
+	    "w.env:2:1: expected NAME=VALUE, or # for a comment\n");
 }
 END_TEST
 
@@ -743,9 +751,9 @@ START_TEST(faults_of_two_env_files_are_not_mixed)
 	write_text("a.env", "one\nA=1\ntwo\n");
 	write_text("b.env", "A=1\nthree\n");
 	assert_refused(text, sizeof(text) - 1,
-	    "a.env:1:1: no NAME=VALUE here; a comment begins with #\n"
-	    "a.env:3:1: no NAME=VALUE here; a comment begins with #\n"
-	    "b.env:2:1: no NAME=VALUE here; a comment begins with #\n");
+	    "a.env:1:1: expected NAME=VALUE, or # for a comment\n"
+	    "a.env:3:1: expected NAME=VALUE, or # for a comment\n"
+	    "b.env:2:1: expected NAME=VALUE, or # for a comment\n");
 }
 END_TEST
 
@@ -770,8 +778,7 @@ START_TEST(an_address_of_the_page_that_an_app_has_is_warned_of)
 {
 	assert_warnings(APP
 	    "listen = 127.0.0.1:80\nlisten = *:8080\n[http]\nlisten = 127.0.0.1:8080\n",
-	    "b.conf:6:10: [app:web] listens on *:8080, too, and only one of them can; give [http] "
-	    "another port\n");
+	    "b.conf:6:10: [app:web] already listens on *:8080; give [http] another port\n");
 	conf_unref(conf);
 	assert_warnings(
 	    APP "listen = 127.0.0.2:8080\nlisten = unix:/x\n[http]\nlisten = 127.0.0.1:8080\n", "");
@@ -784,15 +791,14 @@ START_TEST(apps_that_run_too_often_or_too_early_are_warned_of)
 	char text[256];
 
 	assert_warnings(APP "restart = never\n",
-	    "b.conf:3:11: [app:web] runs once for each CPU; write workers = 1 if it must not run twice, as "
-	    "a migration, or else workers = auto\n");
+	    "b.conf:3:11: [app:web] runs once per CPU; set workers = 1 if it must run only once (a "
+	    "migration, for example), or workers = auto to confirm\n");
 	conf_unref(conf);
 	assert_warnings(APP "restart = never\nworkers = auto\n", "");
 	conf_unref(conf);
 	snprintf(text, sizeof(text), "%s[app:db]\ncommand = postgres\n", web);
-	assert_warnings(text,
-	    "b.conf:4:2: [app:db] listens before it can answer, and then other apps start after it; write "
-	    "ready = exec:pg_isready\n");
+	assert_warnings(text, "b.conf:4:2: [app:db] listens before it is ready, so apps that "
+	                      "depend on it start too early; set ready = exec:pg_isready\n");
 	conf_unref(conf);
 	snprintf(text, sizeof(text), "%s[app:db]\ncommand = postgres\nready = notify\n", web);
 	assert_warnings(text, "");
@@ -800,7 +806,7 @@ START_TEST(apps_that_run_too_often_or_too_early_are_warned_of)
 	assert_warnings("[app:db]\ncommand = postgres\n", "");
 	conf_unref(conf);
 	assert_warnings("[app:db]\ncommand = redis-server\nworkers = 2\n",
-	    "b.conf:3:11: each worker of redis-server would have data of its own, behind one address; write "
+	    "b.conf:3:11: each redis-server worker would have its own data behind a single address; set "
 	    "workers = 1\n");
 	conf_unref(conf);
 	assert_warnings("[app:db]\ncommand = redis-server --port 700%(slot)\nworkers = 2\n", "");
@@ -818,7 +824,7 @@ START_TEST(dotenv_is_read_as_others_read_it)
 
 	write_text(".env", "\xEF\xBB\xBF" "A = 1 # c\r\nwhat is this\r\nB=\"x\ny\"\r\nC=50%%\n");
 	assert_warnings(APP "dotenv = .env\n[env:web]\nA = own\n",
-	    ".env:2:1: expected NAME=VALUE; the line is left out\n");
+	    ".env:2:1: expected NAME=VALUE; skipping this line\n");
 	app = conf->apps[0];
 	ck_assert_uint_eq(app->env_len, 3);
 	ck_assert_str_eq(app->env[0].value, "own");
@@ -835,20 +841,20 @@ START_TEST(a_dotenv_file_in_utf16_is_named)
 
 	write_file(".env", wide, sizeof(wide) - 1);
 	assert_refused(APP "dotenv = .env\n", strlen(APP) + 14,
-	    "b.conf:3:10: dotenv = .env: .env is text in UTF-16; save it as UTF-8\n");
+	    "b.conf:3:10: dotenv = .env: .env is encoded in UTF-16; save it as UTF-8\n");
 }
 END_TEST
 
 START_TEST(values_with_comments_or_quotes_are_kept_with_a_warning)
 {
 	write_text("w.env", "A=abc #1\nB='x #1'\n");
-	assert_warnings(APP "env_file = w.env\n[env:web]\nC = x # y\nD = 'x'\nE = x#y\nF = \"x # y\"\n",
+	assert_warnings(APP
+	    "env_file = w.env\n[env:web]\nC = x # y\nD = 'x'\nE = x#y\nF = \"x # y\"\n",
 	    "w.env:1:1: \"#\" and the text after it are part of the value; "
-	    "use dotenv = for a file with such comments\n"
+	    "use dotenv = for a file with inline comments\n"
 	    "b.conf:5:5: C: \"#\" and the text after it are part of the value; "
-	    "write the comment above it, or the variable into a file that dotenv = names\n"
-	    "b.conf:6:5: D: the single quotes are part of the value; write it without them, or the "
-	    "variable into a file that dotenv = names\n");
+	    "move the comment to its own line, or the variable to a dotenv = file\n"
+	    "b.conf:6:5: D: the single quotes are part of the value; remove them, or move the variable to a dotenv = file\n");
 	ck_assert_str_eq(conf->apps[0]->env[0].value, "abc #1");
 	ck_assert_str_eq(conf->apps[0]->env[3].value, "'x'");
 }
@@ -1196,8 +1202,7 @@ START_TEST(web_concurrency_counts_where_workers_is_not_set)
 	conf = NULL;
 	source.environ = bad;
 	assert_refused("[app:a]\n", 8,
-	    "b.conf:1:2: [app:a] has no workers, and WEB_CONCURRENCY=x of "
-	    "the environment is no number");
+	    "b.conf:1:2: [app:a] does not set workers, and WEB_CONCURRENCY=x is not a number");
 }
 END_TEST
 

@@ -165,7 +165,7 @@ START_TEST(report_that_does_not_count_is_logged_with_the_reason)
 	spawned(1);
 	gets_ready(1, READY_BY_NOTIFY);
 	ck_assert_str_eq(
-	    find(ACTION_NOTE)->text, "said it was ready (notify): ignored, since ready = exec");
+	    find(ACTION_NOTE)->text, "reported ready (notify): ignored because ready = exec");
 }
 END_TEST
 

@@ -130,7 +130,7 @@ START_TEST(app_fails_with_the_one_before_it)
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
 	s = core_find_app(core, "web")->slots[0];
 	ck_assert_int_eq(s->state, SLOT_FAILED);
-	ck_assert_str_eq(s->reason, "web comes after db, which has failed");
+	ck_assert_str_eq(s->reason, "web depends on db, which failed");
 	ck_assert(has_note(NOTE_SLOT_FAILED));
 }
 END_TEST
@@ -166,7 +166,7 @@ START_TEST(restart_after_an_app_that_has_failed_leaves_the_workers_alone)
 	ck_assert_ptr_null(find(ACTION_SIGNAL));
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
 	ck_assert_str_eq(find(ACTION_REPLY)->text,
-	    "web comes after db, which has failed: its workers go on as they are");
+	    "web depends on db, which failed; its current workers keep running");
 	ck_assert_uint_eq(app_count_ready(core_find_app(core, "web")), 1);
 	operate(EVENT_START, "db", 0);
 	is_spawned("db");
@@ -229,7 +229,7 @@ START_TEST(restart_that_waits_holds_up_no_other_operation)
 	take(&ev);
 	ck_assert_uint_eq(find(ACTION_REPLY)->reply.request, 7);
 	ck_assert_str_eq(find(ACTION_REPLY)->text,
-	    "web was not restarted: it waited for db when `scale` followed");
+	    "web was not restarted: it was still waiting for db when `scale` was requested");
 	is_spawned("web");
 }
 END_TEST

@@ -121,7 +121,7 @@ START_TEST(program_that_takes_no_connection_is_not_ready_in_time)
 	later(20 * MS);
 	later(core_next_deadline(core) - now);
 	ck_assert_int_eq(core->apps->slots[0]->state, SLOT_BACKOFF);
-	ck_assert_ptr_nonnull(strstr(core->apps->slots[0]->reason, "took no connection"));
+	ck_assert_ptr_nonnull(strstr(core->apps->slots[0]->reason, "nor accepted a connection"));
 }
 END_TEST
 

@@ -897,7 +897,7 @@ START_TEST(what_is_no_ecosystem_file_is_refused)
 		struct result r = import("pm2", bad[i], NULL);
 
 		ck_assert_int_eq(r.code, -EINVAL);
-		ck_assert_ptr_nonnull(strstr(r.e.text, "the-file: has no app"));
+		ck_assert_ptr_nonnull(strstr(r.e.text, "the-file: no app"));
 		result_free(&r);
 	}
 }
@@ -1193,7 +1193,7 @@ START_TEST(included_files_are_read)
 	result_free(&r);
 	r = import("supervisord", "[include]\nfiles = conf.d/*.conf\n", NULL);
 	ck_assert_int_eq(r.code, -EINVAL);
-	ck_assert_str_eq(r.e.text, "/srv/app/conf.d/bad.conf:2:1: no \"key = value\" in this line");
+	ck_assert_str_eq(r.e.text, "/srv/app/conf.d/bad.conf:2:1: expected \"key = value\"");
 	result_free(&r);
 }
 END_TEST
@@ -1202,12 +1202,12 @@ static const struct {
 	const char *text, *error;
 } bad_inis[] = {
     {"x=1\n", "the-file:1:1: text before the first [section]"},
-    {"[a]\n\nwhat\n", "the-file:3:1: no \"key = value\" in this line"},
-    {"\xEF\xBB\xBF[a]\n\nwhat", "the-file:3:1: no \"key = value\" in this line"},
-    {"[a]\n=x\n", "the-file:2:1: no \"key = value\" in this line"},
-    {"[a]\nx=\xff\n", "the-file:2:1: the line has control characters, or is not UTF-8"},
-    {"[a]\nx=1\n", "the-file: has no [program:NAME] to run: is it a configuration of supervisord?"},
-    {"", "the-file: has no [program:NAME] to run: is it a configuration of supervisord?"},
+    {"[a]\n\nwhat\n", "the-file:3:1: expected \"key = value\""},
+    {"\xEF\xBB\xBF[a]\n\nwhat", "the-file:3:1: expected \"key = value\""},
+    {"[a]\n=x\n", "the-file:2:1: expected \"key = value\""},
+    {"[a]\nx=\xff\n", "the-file:2:1: the line contains control characters or invalid UTF-8"},
+    {"[a]\nx=1\n", "the-file: no [program:NAME] found; is it a supervisord configuration?"},
+    {"", "the-file: no [program:NAME] found; is it a supervisord configuration?"},
 };
 
 START_TEST(what_is_no_configuration_of_supervisord_is_refused)

@@ -539,12 +539,12 @@ static const struct {
 } refused[] = {
     {"none.service", {{0}}, -ENOENT, "none.service: No such file or directory"},
     {"a.service", {{"/u/a.service", "[app:x]\ncommand=x\n"}}, -EINVAL,
-        "a.service: has no section [Service]: is it a unit of systemd?"},
+        "a.service: no [Service] section found; is it a systemd unit?"},
     {"a.service", {{"/u/a.service", "[Service]\nType=oneshot\n"}}, -EINVAL,
         "a.service: skipped: it has no ExecStart; no action needed if the unit is masked or only "
         "groups others"},
     {"a.service", {{"/u/a.service", "[Service]\nExecStart=\xff\n"}}, -EINVAL,
-        "a.service:2: the line has control characters, or is not UTF-8"},
+        "a.service:2: the line contains control characters or invalid UTF-8"},
 };
 
 START_TEST(what_is_no_unit_is_refused)

@@ -389,8 +389,8 @@ START_TEST(n3_low_port_says_what_it_needs)
 			_exit(2);
 		if (listen_open(&spec, 1, &fd, NULL, &err) == 0)
 			_exit(0);
-		_exit(strstr(err.text, "127.0.0.1:81: Permission denied: ports below 1024 need "
-		                       "CAP_NET_BIND_SERVICE")
+		_exit(strstr(err.text, "127.0.0.1:81: Permission denied: ports below 1024 require "
+		                       "root or CAP_NET_BIND_SERVICE")
 		          ? 0
 		          : 1);
 	}

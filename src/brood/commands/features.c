@@ -160,7 +160,7 @@ look_ebpf_steer(struct feature *f)
 	else if (r == -EPERM)
 		say(f, FEATURE_NO, "round-robin balancing needs CAP_BPF");
 	else
-		say_error(f, "an eBPF program for new connections", -r);
+		say_error(f, "eBPF connection steering", -r);
 	fd_close(&fd);
 }
 
@@ -235,11 +235,11 @@ look_inet_diag(struct feature *f)
 	int error = conns_available();
 
 	if (error < 0)
-		say_error(f, "listing connections by inet_diag", -error);
+		say_error(f, "listing connections with inet_diag", -error);
 	else if (access("/proc/self/fd", R_OK | X_OK) < 0)
 		say_error(f, "/proc/self/fd", errno);
 	else
-		say(f, FEATURE_YES, "connections can be listed by inet_diag");
+		say(f, FEATURE_YES, "connections can be listed with inet_diag");
 }
 
 /* --- limits -------------------------------------------------------------------------------- */
@@ -293,7 +293,7 @@ look_cpu_quota(struct feature *f)
 	if (sched_getaffinity(0, sizeof(set), &set) == 0)
 		f->most = (uint64_t)CPU_COUNT(&set);
 	if (f->value < f->most)
-		say(f, FEATURE_YES, "a quota leaves %llu of %llu CPUs",
+		say(f, FEATURE_YES, "a CPU quota allows %llu of %llu CPUs",
 		    (unsigned long long)f->value, (unsigned long long)f->most);
 	else
 		say(f, FEATURE_NO, "no quota; %llu CPUs available", (unsigned long long)f->most);
@@ -319,9 +319,9 @@ look_core_dumps(struct feature *f)
 	str_add_escaped(&shown, pattern, strlen(pattern));
 	piped = pattern[0] == '|';
 	if (piped && f->value != 1)
-		say(f, FEATURE_YES, "cores go to %.100s", str_text(&shown) + 1);
+		say(f, FEATURE_YES, "core dumps go to %.100s", str_text(&shown) + 1);
 	else if (!piped && pattern[0] && f->value > 0)
-		say(f, FEATURE_YES, "cores go to files named %.60s, size limit %s",
+		say(f, FEATURE_YES, "core dumps go to files named %.60s, size limit %s",
 		    str_text(&shown), soft);
 	else
 		say(f, FEATURE_NO, "core size: soft limit %s, hard limit %s; pattern %.60s", soft,

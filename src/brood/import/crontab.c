@@ -97,7 +97,7 @@ take_schedule(struct crontab *c, char **at, struct str *out)
 	}
 	if (r < 0)
 		draft_note(
-		    &c->im->draft, &c->at, "fix the line and import again", "left out: %s", e.text);
+		    &c->im->draft, &c->at, "fix the line and import again", "skipped: %s", e.text);
 	return r == 0;
 }
 

@@ -307,9 +307,8 @@ draft_text(
 		draft_key(d, at->app, from, key, "%s", value.data);
 	else if (!d->failed)
 		draft_note(d, at, "use another path or name",
-		    "the value is empty, or has blanks at an end, a tab, a line break or bytes "
-		    "that are "
-		    "not UTF-8; brood.conf cannot hold it as %s",
+		    "the value cannot be used for %s: it is empty, or contains leading or trailing "
+		    "spaces, a tab, a line break or invalid UTF-8",
 		    key);
 	str_free(&value);
 }
@@ -325,8 +324,8 @@ note_odd_blank(struct draft *d, const struct about *at, const struct words *w)
 			c++;
 		if (c == end)
 			continue;
-		draft_note(d, at, "type an ordinary one if it is to part two words",
-		    "a no-break space is part of \"%.100s\"", w->items[i]);
+		draft_note(d, at, "use a regular space to separate words",
+		    "\"%.100s\" contains a no-break space", w->items[i]);
 		return;
 	}
 }
@@ -351,7 +350,7 @@ set_words(struct draft *d, const struct about *at, const char *from, const char 
 	good = w->len > 0 && w->items[0][0] && value.len <= VALUE_MAX;
 	if (good)
 		draft_key(d, at->app, from, key, "%s", str_text(&value));
-	*ret_why = value.len > VALUE_MAX ? "longer than a line of brood.conf" : "empty";
+	*ret_why = value.len > VALUE_MAX ? "too long for brood.conf" : "empty";
 	str_free(&value);
 	str_free(&word);
 	return good;
@@ -364,8 +363,8 @@ draft_command(struct draft *d, const struct about *at, const char *from, const s
 
 	if (set_words(d, at, from, "command", w, &why) || d->failed)
 		return;
-	draft_note(d, at, "write the line into a script, and its path as command",
-	    "the command is %s; /bin/false stands for it", why);
+	draft_note(d, at, "move the line to a script, and set command to its path",
+	    "the command is %s; using /bin/false as a placeholder", why);
 	draft_key(d, at->app, from, "command", "/bin/false");
 }
 
@@ -376,7 +375,7 @@ draft_words(struct draft *d, const struct about *at, const char *from, const cha
 	const char *why;
 
 	if (!set_words(d, at, from, key, w, &why) && !d->failed)
-		draft_note(d, at, "write the line into a script, and its path there",
+		draft_note(d, at, "move the line to a script, and use its path",
 		    "the command for %s is %s", key, why);
 }
 
@@ -418,11 +417,11 @@ draft_listen(struct draft *d, const struct about *at, const char *from, const ch
 	d->failed |= str_failed(&value);
 	other = d->failed ? NULL : who_listens(d, value.data);
 	if (!d->failed && !is_plain(&value))
-		draft_note(d, at, "write an address as brood.conf(5) has them",
-		    "the address cannot be written");
+		draft_note(d, at, "use an address format from brood.conf(5)",
+		    "the address cannot be converted");
 	else if (other)
-		draft_note(d, at, "give this app another port, or make one app of the two",
-		    "the address %s is that of %s already", value.data, other->name);
+		draft_note(d, at, "give this app another port, or merge the two apps",
+		    "the address %s is already used by %s", value.data, other->name);
 	else if (!d->failed) {
 		draft_key(d, at->app, from, "listen", "%s", value.data);
 		set = true;
@@ -464,11 +463,10 @@ draft_env(struct draft *d, const struct about *at, const char *name, const char 
 	if (d->failed)
 		goto out;
 	if (!is_env_name(name) || value.len > VALUE_MAX || at->app->env_len >= ENV_MAX) {
-		draft_note(d, at,
-		    "put it into an env_file, or into a script that starts the program",
+		draft_note(d, at, "put it in an env_file, or in a script that starts the program",
 		    "the variable \"%.100s\" %s", name,
-		    is_env_name(name) ? "is too long for a line, or one too many"
-		                      : "has a name that brood.conf cannot hold");
+		    is_env_name(name) ? "is too long, or there are too many variables"
+		                      : "has a name that is not valid in brood.conf");
 		goto out;
 	}
 	l = set_line(d, &at->app->env, &at->app->env_len, name, false);
@@ -560,8 +558,8 @@ draft_add_app(struct draft *d, const struct about *at)
 	char name[NAME_BYTES_MAX + 1];
 
 	if (d->apps_len >= DRAFT_APPS_MAX) {
-		draft_note(d, at, "import it into a file of its own, for a master of its own",
-		    "left out: more than %d apps", DRAFT_APPS_MAX);
+		draft_note(d, at, "import it into a separate file, for a separate master",
+		    "skipped: more than %d apps", DRAFT_APPS_MAX);
 		return NULL;
 	}
 	grown = grow(d, d->apps, d->apps_len, sizeof(struct draft_app *));
@@ -580,12 +578,12 @@ draft_add_app(struct draft *d, const struct about *at)
 	mine.app = app;
 	mine.key = "name";
 	if (strcmp(name, app->name) != 0)
-		draft_note(d, &mine, "choose another name for [app:NAME] if you like",
-		    "is called %s here, as there is a %s already", app->name, name);
+		draft_note(d, &mine, "rename [app:NAME] if you like",
+		    "was renamed to %s because %s already exists", app->name, name);
 	else if (strcmp(at->name, name) != 0)
-		draft_note(d, &mine, "choose another name for [app:NAME] if you like",
-		    "is called %s here: names have up to 48 of A-Z a-z 0-9 _ . -, begin with "
-		    "a letter or digit, and do not end in a dot and a number, as slots do",
+		draft_note(d, &mine, "rename [app:NAME] if you like",
+		    "was renamed to %s: a name has up to 48 characters from A-Z a-z 0-9 _ . -, "
+		    "starts with a letter or digit, and must not end in a dot and a number",
 		    name);
 	return app;
 }
@@ -761,14 +759,12 @@ add_head(const struct draft *d, struct str *out)
 {
 	struct str head = {0};
 
-	str_addf(&head, "Made by `brood import %s` of %s.", d->format, d->file);
+	str_addf(&head, "Generated by `brood import %s` from %s.", d->format, d->file);
 	add_comment(out, "", "", str_text(&head));
 	add_comment(out, "", "",
-	    "Above each key stands what it comes from; behind \"!\" what was left out or is not "
-	    "the "
-	    "same, and what to do. Check it with `broodd -t -c FILE`, start it with `brood start "
-	    "-c "
-	    "FILE`; brood.conf(5) explains it.");
+	    "The comment above each key shows where it came from. Lines marked \"!\" say what was "
+	    "skipped or behaves differently, and what to do about it. Check this file with `broodd "
+	    "-t -c FILE` and start it with `brood start -c FILE`. See brood.conf(5).");
 	out->failed |= str_failed(&head);
 	str_free(&head);
 }

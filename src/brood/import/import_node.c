@@ -97,7 +97,7 @@ explain(const struct str *complaint, const char *path, bool yaml, int code, stru
 {
 	if (code == -ETIMEDOUT)
 		return failure_set(
-		    f, CLI_TIMEOUT, "%s: its time is up; --timeout gives it more", path);
+		    f, CLI_TIMEOUT, "%s: timed out; allow more time with --timeout", path);
 	if (code == -EINTR)
 		return failure_set(f, CLI_FAILED, "%s: interrupted", path);
 	if (code == -EFBIG)
@@ -106,19 +106,18 @@ explain(const struct str *complaint, const char *path, bool yaml, int code, stru
 		return failure_set(f, CLI_SYSTEM, "cannot start node: %s", strerror(-code));
 	if (code == EXIT_NO_NODE)
 		return failure_set(f, CLI_FAILED,
-		    "%s: node is needed to read this file, and is not in PATH; where it is, make "
-		    "JSON "
-		    "of it: node -p 'JSON.stringify(require(\"%s\"))' > ecosystem.json",
+		    "%s: reading this file requires node, which is not in PATH; on a machine that "
+		    "has it, convert the file to JSON: node -p 'JSON.stringify(require(\"%s\"))' > "
+		    "ecosystem.json",
 		    path, path);
 	if (yaml && code == EXIT_NO_YAML)
 		return failure_set(f, CLI_FAILED,
-		    "%s: nothing here reads YAML (the package js-yaml is not beside the file); "
-		    "make "
-		    "JSON of it: npx js-yaml %s > ecosystem.json",
+		    "%s: no YAML parser found (js-yaml is not installed next to the file); convert "
+		    "it to JSON: npx js-yaml %s > ecosystem.json",
 		    path, path);
 	failure_set(f, CLI_CONFIG, "%s: %s", path,
 	    complaint->len > 0 ? "node could not read it"
-	                       : "it ended node before anything was exported");
+	                       : "node exited before the file exported anything");
 	str_add(&f->last_words, str_text(complaint));
 	return -1;
 }

@@ -167,7 +167,7 @@ string(struct reader *r, struct str *out)
 		if (quote == '`' && *here == '$' && r->end - here > 1 && here[1] == '{')
 			return fail(r, "${ } in a template literal cannot be evaluated");
 		if (*here == '\0')
-			return fail(r, "a NUL byte; this is no text file");
+			return fail(r, "contains a NUL byte; not a text file");
 		r->at++;
 		if (*here != '\\')
 			str_add_char(out, *here);

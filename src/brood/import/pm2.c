@@ -48,15 +48,15 @@ note_rest(struct pm2 *p)
 	json_t *v;
 
 	if (namespace && strcmp(namespace, "default") != 0)
-		NOTE(p, "namespace", "put it into the app's name, or run a master for each",
-		    "brood has no groups of apps");
+		NOTE(p, "namespace", "include it in the app's name, or run one master per group",
+		    "brood has no app groups");
 	json_object_foreach((json_t *)p->app, member, v)
 	{
 		const struct pm2_key *k = pm2_find_key(member);
 
 		if (!k && strncmp(member, "env_", 4) != 0)
-			NOTE(p, member, "look for a spelling mistake",
-			    "PM2 does not know this key either");
+			NOTE(p, member, "check its spelling",
+			    "PM2 does not recognize this key either");
 		if (!k || !pm2_is_true(v) || (json_is_array(v) && json_array_size(v) == 0) ||
 		    (json_is_string(v) && strcmp(json_string_value(v), "0") == 0))
 			continue;
@@ -64,7 +64,8 @@ note_rest(struct pm2 *p)
 			NOTE(p, member, k->remedy, "%s", k->text);
 		else if (may_be_unused(k, v) && !is_accounted_for(p, k, member))
 			NOTE(p, member, "check its value, or set the matching key of brood.conf(5)",
-			    "is left out: its value is not valid, or it has no effect with the other keys");
+			    "was skipped: its value is invalid, or it has no effect with the other "
+			    "keys");
 		else if (k->how == HOW_IRRELEVANT && !p->is_dump) /* a dump has all defaults */
 			remark_irrelevant(p, k, member);
 	}
@@ -140,8 +141,9 @@ fill_app(struct pm2 *p, const char *script)
 		return;
 	}
 	p->min_uptime_ms = pm2_get_uptime(p);
-	draft_text(&p->im->draft, &at, cwd ? pm2_from(p, "cwd", NULL, NULL) : "where the file is",
-	    "directory", p->directory);
+	draft_text(&p->im->draft, &at,
+	    cwd ? pm2_from(p, "cwd", NULL, NULL) : "the directory of the file", "directory",
+	    p->directory);
 	pm2_add_command(p, script);
 	pm2_read_mode(p);
 	pm2_add_workers(p);
@@ -171,17 +173,16 @@ take_app(struct import *im, const json_t *app, size_t index, const json_t *deplo
 	(void)snprintf(place, sizeof(place), "apps[%zu]", index);
 	p.at = (struct about){.name = script && name ? name : place};
 	if (!script)
-		NOTE(&p, "script", "write one", "left out: it has no script to run");
+		NOTE(&p, "script", "add one", "skipped: it has no script to run");
 	else if (strcmp(script, "serve") == 0)
-		NOTE(&p, "script", "let a web server such as nginx serve the files",
-		    "left out: `serve` is a file server within PM2");
+		NOTE(&p, "script", "serve the files with a web server such as nginx",
+		    "skipped: `serve` is PM2's built-in file server");
 	else if (name) {
 		p.at.app = draft_add_app(&im->draft, &p.at);
 		if (p.at.app)
 			fill_app(&p, script);
 		if (p.failed_script)
-			KEY(&p, "a line that could not be read stood here", "command",
-			    "/bin/false");
+			KEY(&p, "a line here could not be read", "command", "/bin/false");
 	}
 	str_free(&p.from);
 	mem_free(p.directory);
@@ -206,8 +207,8 @@ note_environment(struct import *im, const json_t *apps)
 		found |= json_object_get(app, str_text(&member)) != NULL;
 	}
 	if (!found)
-		draft_note(&im->draft, &at, "see which env_ members there are",
-		    "no app has %.100s, which --env asks for", str_text(&member));
+		draft_note(&im->draft, &at, "check which env_ keys the file defines",
+		    "no app defines %.100s, which --env requires", str_text(&member));
 	str_free(&member);
 }
 
@@ -218,12 +219,12 @@ note_sections(struct import *im, const json_t *root)
 
 	if (pm2_is_true(json_object_get(root, "deploy")))
 		draft_note(&im->draft, &at,
-		    "deploy as before, with `brood reload` where `pm2 reload` stood",
+		    "deploy as before, but replace `pm2 reload` with `brood reload`",
 		    "brood does not deploy");
 	at.key = "static";
 	if (pm2_is_true(json_object_get(root, "static")))
-		draft_note(&im->draft, &at, "let a web server such as nginx serve the files",
-		    "left out: PM2's file server has no counterpart");
+		draft_note(&im->draft, &at, "serve the files with a web server such as nginx",
+		    "skipped: brood has no equivalent of PM2's file server");
 }
 
 static int
@@ -251,7 +252,7 @@ import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 		return -ENOMEM;
 	if (im->draft.apps_len > 0)
 		return 0;
-	return err_set(e, -EINVAL, "%s: has no app with a script: is it an ecosystem file of PM2?",
+	return err_set(e, -EINVAL, "%s: no app with a script found; is it a PM2 ecosystem file?",
 	    im->draft.file);
 }
 

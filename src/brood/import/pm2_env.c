@@ -126,10 +126,9 @@ static void
 note_of_shell(struct pm2 *p, const char *member, unsigned n, const char *example)
 {
 	if (n > 0)
-		NOTE(p, member, "start broodd where they are set, or write them into [env:NAME]",
-		    "%u variable%s of the environment that this import has (%.60s%s) %s not "
-		    "written down; "
-		    "brood passes its own on",
+		NOTE(p, member, "set them in broodd's environment, or add them to [env:NAME]",
+		    "%u variable%s from the current environment (%.60s%s) %s not copied; workers "
+		    "inherit broodd's environment",
 		    n, n == 1 ? "" : "s", example, n == 1 ? "" : ", ...", n == 1 ? "is" : "are");
 }
 
@@ -141,9 +140,9 @@ add_own(struct pm2 *p, const struct about *at, const struct references *refs, co
 	struct str value = {0};
 
 	if (add_with_references(refs, text, &value))
-		draft_note(&p->im->draft, at, "start broodd where it is set, or write the value",
-		    "%.60s has a value of the environment that this import has; the file refers to "
-		    "it",
+		draft_note(&p->im->draft, at, "set it in broodd's environment, or enter the value",
+		    "the value of %.60s comes from the current environment, so the file refers to "
+		    "that variable",
 		    name);
 	p->im->draft.failed |= str_failed(&value);
 	draft_env(&p->im->draft, at, name, str_text(&value));
@@ -183,11 +182,10 @@ add_dumped_variables(struct pm2 *p)
 		if (!draft_is_value(str_text(&text), text.len) ||
 		    !draft_is_text(name, strlen(name)))
 			NOTE(p, "env", "set it in the program",
-			    "%.100s has characters that cannot be used, and is left out", name);
+			    "%.100s contains unsupported characters and was skipped", name);
 		else if (is_of_session(p, name))
 			str_addf(&session, "%s %s",
-			    session.len ? ""
-			                : "Variables of the login session or of PM2, left out:",
+			    session.len ? "" : "Skipped variables from the login session or PM2:",
 			    name);
 		else if (here && strcmp(here, str_text(&text)) == 0)
 			str_addf(&same, " %s", name);
@@ -197,8 +195,8 @@ add_dumped_variables(struct pm2 *p)
 	if (session.len > 0)
 		draft_remark(&p->im->draft, p->at.app, str_text(&session));
 	if (same.len > 0)
-		NOTE(p, "env", "start broodd where they are set, or write them into [env:NAME]",
-		    "left out because this shell has the same values:%s", str_text(&same));
+		NOTE(p, "env", "set them in broodd's environment, or add them to [env:NAME]",
+		    "skipped because this shell has the same values:%s", str_text(&same));
 	p->im->draft.failed |= str_failed(&text) || str_failed(&session) || str_failed(&same);
 	str_free(&text);
 	str_free(&session);
@@ -216,7 +214,7 @@ add_variables(struct pm2 *p, const char *member, const json_t *object)
 	json_t *v;
 
 	if (pm2_is_given(object) && !json_is_object(object)) {
-		NOTE(p, member, "write the variables into [env:NAME]", "is no object");
+		NOTE(p, member, "add the variables to [env:NAME]", "is not an object");
 		return;
 	}
 	find_references(p, &refs);
@@ -237,7 +235,7 @@ add_variables(struct pm2 *p, const char *member, const json_t *object)
 			add_own(p, &at, &refs, name, str_text(&text));
 		else
 			NOTE(p, member, "set it in the program",
-			    "%.100s has characters that cannot be used, and is left out", name);
+			    "%.100s contains unsupported characters and was skipped", name);
 	}
 	note_of_shell(p, member, of_shell, example);
 	references_done(&refs);
@@ -283,9 +281,9 @@ add_increment(struct pm2 *p)
 		draft_add_slot(&text);
 	} else {
 		draft_note(&p->im->draft, &at,
-		    "let the program add BROOD_SLOT to it, or have one address for all workers",
-		    "%.60s is the same for all workers: %lld; brood.conf cannot add a slot to a "
-		    "number that does not end in 0, nor for more than ten workers or auto",
+		    "have the program add BROOD_SLOT to it, or use one address for all workers",
+		    "%.60s is the same for all workers (%lld); brood.conf can add the slot only to "
+		    "a number that ends in 0, and only for a fixed count of up to ten workers",
 		    name, base);
 		return;
 	}
@@ -318,16 +316,16 @@ add_inheritance(struct pm2 *p)
 
 	if (!pm2_is_true(filter)) {
 		KEY(p,
-		    "PM2 passes the environment of its shell on; \"no\" is safer, once [env] has "
-		    "all "
-		    "that is needed",
+		    "PM2 passes on its shell's environment; \"no\" is safer once [env] lists "
+		    "everything the app needs",
 		    "inherit_env", "yes");
 		return;
 	}
 	KEY(p, pm2_from(p, "filter_env", NULL, NULL), "inherit_env", "no");
 	if (!json_is_true(filter))
-		NOTE(p, "filter_env", "name what is missing as NAME = ${NAME} in [env]",
-		    "single variables cannot be kept out; only PATH, HOME, LANG and the like pass");
+		NOTE(p, "filter_env", "add missing variables to [env] as NAME = ${NAME}",
+		    "individual variables cannot be filtered out; only basics such as PATH, HOME "
+		    "and LANG are passed");
 }
 
 void
@@ -362,8 +360,8 @@ pm2_add_environment(struct pm2 *p)
 		if (chosen.len && strcmp(member, chosen.data) == 0)
 			add_variables(p, member, v);
 		else
-			NOTE(p, member, "import again with --env and its name to have them",
-			    "these variables are not taken");
+			NOTE(p, member, "to use them, import again with --env and its name",
+			    "these variables were not imported");
 	}
 	add_instance_var(p);
 	add_increment(p);

@@ -49,7 +49,8 @@ add_listen_timeout(struct pm2 *p, bool waits)
 		if (!waits)
 			return;
 		ms = LISTEN_MS;
-		source = "listen_timeout: 3000 is PM2's default, after which it goes on";
+		source = "listen_timeout: 3000 is PM2's default, after which it assumes the app is "
+		         "ready";
 	}
 	if (!waits && !p->cluster)
 		return;
@@ -67,8 +68,8 @@ pm2_add_ready(struct pm2 *p)
 		KEY(p, pm2_from(p, "wait_ready", NULL, NULL), "ready", "channel");
 	else if (waits)
 		NOTE(p, "wait_ready", "see ready in brood.conf(5): notify or fd:N",
-		    "process.send() is Node's; this app counts as ready when it has lived for a "
-		    "while");
+		    "process.send() requires Node.js; this app counts as ready once it has been "
+		    "running briefly");
 	if (!draft_has_key(p->at.app, "ready") && !p->cluster &&
 	    (p->is_node || pm2_is_given(pm2_get(p, "min_uptime")))) {
 		const char *source = pm2_from(p, "min_uptime", NULL, NULL);
@@ -94,13 +95,13 @@ pm2_add_stop(struct pm2 *p)
 		pm2_add_duration(p, "kill_timeout: 1600 is PM2's default", "stop_timeout", KILL_MS);
 	if (pm2_is_true(pm2_get(p, "shutdown_with_message")) && !p->is_node && !p->cluster)
 		NOTE(p, "shutdown_with_message", "handle SIGINT, or read the channel",
-		    "messages are for Node; this app gets only the signal");
+		    "messages require Node.js; this app gets only the signal");
 	if (!pm2_is_given(pm2_get(p, "treekill")) || pm2_is_true(pm2_get(p, "treekill")))
 		KEY(p, "treekill is PM2's default: all processes of the app get the signal",
 		    "stop_group", "yes");
 	else
-		NOTE(p, "treekill", "start what has to survive as an app of its own",
-		    "at the end brood kills what is left of a worker's processes");
+		NOTE(p, "treekill", "run anything that must survive as a separate app",
+		    "brood kills any processes that a worker leaves behind");
 }
 
 static void
@@ -118,8 +119,8 @@ add_exit_codes(struct pm2 *p)
 		if (code >= 0 && code <= 255)
 			str_addf(&list, "%s%lld", list.len ? "," : "", code);
 		else
-			NOTE(p, "stop_exit_codes", "write codes from 0 to 255",
-			    "has something that is no exit code");
+			NOTE(p, "stop_exit_codes", "use codes from 0 to 255",
+			    "contains an invalid exit code");
 	}
 	if (list.len > 0)
 		KEY(p, pm2_from(p, "stop_exit_codes", NULL, NULL), "no_restart_codes", "%s",
@@ -155,8 +156,7 @@ add_restart_limit(struct pm2 *p, bool waits, long long delay, long long delay_ma
 	if (!given && !waits) {
 		if (p->cluster && pm2_is_true(pm2_get(p, "min_uptime")))
 			NOTE(p, "min_uptime", "see restart_limit in brood.conf(5)",
-			    "brood counts the deaths before an app was ready, however soon they "
-			    "come");
+			    "brood counts crashes before the app is ready, regardless of uptime");
 		return;
 	}
 	if (!given)
@@ -166,7 +166,7 @@ add_restart_limit(struct pm2 *p, bool waits, long long delay, long long delay_ma
 		    (unsigned long long)p->min_uptime_ms, (unsigned long long)delay,
 		    (unsigned long long)delay_max);
 	else
-		KEY(p, "PM2 never gives this one up", "restart_limit", "none");
+		KEY(p, "PM2 never gives up on this app", "restart_limit", "none");
 }
 
 /* "300M", "2G" or a number of bytes; PM2 takes small letters, too. */
@@ -193,8 +193,8 @@ add_memory(struct pm2 *p)
 	if (bytes >= MEMORY_LEAST && bytes <= MEMORY_MOST)
 		KEY(p, pm2_from(p, "max_memory_restart", NULL, NULL), "max_memory", "%s", size);
 	else
-		NOTE(p, "max_memory_restart", "write max_memory = 600M, for instance",
-		    "is no size that a program can live with");
+		NOTE(p, "max_memory_restart", "set a limit such as max_memory = 600M",
+		    "is not a usable memory limit");
 }
 
 void
@@ -283,6 +283,6 @@ pm2_add_log(struct pm2 *p)
 		log_to(p, "error_file", err);
 	if (err && out && strcmp(err, out) != 0)
 		NOTE(p, "error_file",
-		    "take standard error apart by its label, or let the program do so",
-		    "brood writes both outputs of all workers to one file, labelled by slot");
+		    "filter standard error by its label, or have the program write its own file",
+		    "brood writes stdout and stderr of all workers to one file, labeled by slot");
 }

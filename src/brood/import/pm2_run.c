@@ -53,8 +53,8 @@ guess_interpreter(const struct pm2 *p, const char *script)
 	if (kind == PATH_NONE && name == script) {
 		kind = import_in_path(p->im, script);
 		if (kind == PATH_NONE && !dot)
-			NOTE(p, "script", "if it is a script, put its interpreter in front of it",
-			    "is not to be found here, and taken for a program of that name");
+			NOTE(p, "script", "if it is a script, put its interpreter before it",
+			    "was not found; assuming it is a program in PATH");
 		/* What is text there has a #! line, or nobody could run it. */
 		if (kind != PATH_NONE || !dot)
 			return NULL;
@@ -74,7 +74,7 @@ add_words(struct pm2 *p, const char *name, struct words *w)
 	if (json_is_string(v) && draft_is_value(json_string_value(v), json_string_length(v)))
 		words_split_pm2(json_string_value(v), w);
 	else if (json_is_string(v))
-		NOTE(p, as, "write the command by hand", "has characters that cannot be used");
+		NOTE(p, as, "set command manually", "contains unsupported characters");
 	else if (json_is_array(v)) {
 		json_array_foreach(v, i, item)
 		{
@@ -84,12 +84,12 @@ add_words(struct pm2 *p, const char *name, struct words *w)
 			if (draft_is_value(str_text(&one), one.len))
 				words_add(w, str_text(&one));
 			else
-				NOTE(p, as, "write the command by hand",
-				    "word %zu has characters that cannot be used, and is left out",
+				NOTE(p, as, "set command manually",
+				    "argument %zu contains unsupported characters and was skipped",
 				    i + 1);
 		}
 	} else if (pm2_is_true(v))
-		NOTE(p, as, "write the command by hand", "is neither a text nor a list");
+		NOTE(p, as, "set command manually", "is neither a string nor a list");
 	p->im->draft.failed |= str_failed(&one);
 	str_free(&one);
 }
@@ -110,8 +110,8 @@ own_interpreter(struct pm2 *p)
 
 	if (!given || strncmp(given, "node@", 5) != 0)
 		return given;
-	NOTE(p, "interpreter", "put the path of that version in place of node in command",
-	    "%.40s is a version of nvm, and the first node in PATH is not", given);
+	NOTE(p, "interpreter", "in command, replace node with the path to that version",
+	    "%.40s is an nvm version that differs from the first node in PATH", given);
 	return "node";
 }
 
@@ -150,8 +150,8 @@ make_words(struct pm2 *p, const char *script, const char *interpreter, struct wo
 		w->failed |= str_failed(&path);
 		str_free(&path);
 		if (pm2_is_true(pm2_get(p, "node_args")))
-			NOTE(p, "node_args", "put them into command if they are needed",
-			    "PM2 passes over them where there is no interpreter");
+			NOTE(p, "node_args", "add them to command if they are needed",
+			    "PM2 ignores them when there is no interpreter");
 	}
 	add_words(p, "args", w);
 }
@@ -209,7 +209,7 @@ read_instances(struct pm2 *p)
 	else if (pm2_is_given(v))
 		n = pm2_whole(v, 1);
 	if (n > WORKERS_MAX || n < -WORKERS_MAX) {
-		NOTE(p, "instances", "correct workers", "is out of range; one worker is meant now");
+		NOTE(p, "instances", "fix workers", "is out of range; using one worker");
 		n = 1;
 	}
 	p->instances = (long)n;
@@ -228,14 +228,14 @@ pm2_read_mode(struct pm2 *p)
 	if (mode && strncmp(mode, "cluster", 7) != 0 && strncmp(mode, "fork", 4) != 0) {
 		bool meant = strncasecmp(mode, "cluster", 7) == 0;
 
-		NOTE(p, "exec_mode", "write cluster or fork", "is none that PM2 knows; %s is taken",
+		NOTE(p, "exec_mode", "use cluster or fork", "is not a PM2 mode; assuming %s",
 		    meant ? "cluster" : "fork");
 		mode = meant ? "cluster" : "fork";
 	}
 	if (mode && strncmp(mode, "cluster", 7) == 0) {
 		if (!can)
-			NOTE(p, "exec_mode", "nothing has to be done; workers = N starts N of them",
-			    "PM2's cluster is for scripts of Node, which this is not");
+			NOTE(p, "exec_mode", "no action needed; workers = N starts N copies",
+			    "PM2's cluster mode is only for Node.js scripts, and this is not one");
 	} else if (mode)
 		p->cluster = false;
 	else
@@ -262,19 +262,18 @@ pm2_add_mode(struct pm2 *p)
 	             pm2_is_true(pm2_get(p, "shutdown_with_message"));
 
 	if (p->cluster) {
-		KEY(p, "cluster mode: its own listen() asks brood, as it asked PM2", "take",
-		    "node");
+		KEY(p, "cluster mode: the app gets its socket from brood, as it did from PM2",
+		    "take", "node");
 		if (!p->runs_node)
-			NOTE(p, "exec_mode", "see brood.conf(5); `take = bind` is another way",
-			    "Bun's workers open their port by themselves and share it, so that a "
-			    "reload may lose connections");
+			NOTE(p, "exec_mode", "see brood.conf(5); `take = bind` is an alternative",
+			    "Bun workers open and share their port themselves, so a reload may "
+			    "drop connections");
 	} else if (p->is_node && talks)
 		KEY(p, pm2_from(p, "wait_ready", "shutdown_with_message", NULL), "take", "node");
 	else if (p->is_node) {
 		KEY(p,
-		    "fork mode: it opens its port by itself. `take = node`, without the two lines "
-		    "below, makes reloads without a gap, unless the program is a cluster of its "
-		    "own",
+		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
+		    "node` and remove the next two lines, unless the app forks its own cluster",
 		    "take", "fds");
 	}
 	if (p->cluster || (p->is_node && talks))
@@ -283,8 +282,8 @@ pm2_add_mode(struct pm2 *p)
 		import_handover(p->im, p->at.app);
 		return;
 	}
-	KEY(p, "fork mode: the old one has to leave the port before the new one starts",
+	KEY(p, "fork mode: the old process must release the port before the new one starts",
 	    "max_surge", "0");
-	KEY(p, "fork mode: the old one has to leave the port before the new one starts",
+	KEY(p, "fork mode: the old process must release the port before the new one starts",
 	    "max_unavailable", "1");
 }

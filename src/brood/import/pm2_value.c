@@ -12,8 +12,8 @@
 #define DUMP_MAX 160
 
 #define FOR_PM2    "it only controls PM2's own monitoring"
-#define NOT_NEEDED "PM2's own monitoring has no counterpart"
-#define USE_STATUS "`brood status`, `brood describe` and `brood events` tell how it goes"
+#define NOT_NEEDED "brood has no equivalent of PM2's monitoring"
+#define USE_STATUS "use `brood status`, `brood describe` and `brood events`"
 
 static const struct pm2_key keys[] = {
     {"script", {"cmd", "command", "exec"}, HOW_READ, NULL, NULL},
@@ -56,8 +56,9 @@ static const struct pm2_key keys[] = {
     {"watch", {0}, HOW_READ, NULL, NULL},
     {"ignore_watch", {0}, HOW_MAYBE, NULL, NULL},
     {"cron_restart", {"cron"}, HOW_MAYBE, NULL, NULL},
-    {"merge_logs", {"combine_logs"}, HOW_IRRELEVANT, "all workers share one log, labeled by slot", NULL},
-    {"disable_source_map_support", {0}, HOW_IRRELEVANT, "brood loads no source maps", NULL},
+    {"merge_logs", {"combine_logs"}, HOW_IRRELEVANT, "all workers share one log, labeled by slot",
+        NULL},
+    {"disable_source_map_support", {0}, HOW_IRRELEVANT, "brood does not load source maps", NULL},
     {"vizion", {0}, HOW_IRRELEVANT, FOR_PM2, NULL},
     {"automation", {0}, HOW_IRRELEVANT, FOR_PM2, NULL},
     {"pmx", {0}, HOW_IRRELEVANT, FOR_PM2, NULL},
@@ -65,7 +66,7 @@ static const struct pm2_key keys[] = {
     {"force", {0}, HOW_IRRELEVANT, "several apps may run the same script", NULL},
     {"username", {0}, HOW_IRRELEVANT, "it only records who started the app", NULL},
     {"windowsHide", {0}, HOW_IRRELEVANT, "it applies only to Windows", NULL},
-    {"kill_retry_time", {0}, HOW_IRRELEVANT, "brood does not poll for the end of a process", NULL},
+    {"kill_retry_time", {0}, HOW_IRRELEVANT, "brood does not poll for process exits", NULL},
     {"write", {0}, HOW_IRRELEVANT, "PM2 uses it only on its command line", NULL},
     {"install_url", {0}, HOW_IRRELEVANT, "it applies only to PM2 modules", NULL},
     {"v8", {0}, HOW_NOTE, NOT_NEEDED, USE_STATUS},
@@ -73,21 +74,21 @@ static const struct pm2_key keys[] = {
     {"deep_monitoring", {0}, HOW_NOTE, NOT_NEEDED, USE_STATUS},
     {"trace", {0}, HOW_NOTE, NOT_NEEDED, USE_STATUS},
     {"io", {0}, HOW_NOTE, NOT_NEEDED, USE_STATUS},
-    {"watch_delay", {0}, HOW_IRRELEVANT, "brood waits until no more files are saved", NULL},
-    {"watch_options", {0}, HOW_NOTE, "brood follows files by inotify",
-        "nothing, unless the files are on a network: then `brood reload` after a change"},
-    {"pid_file", {"pid"}, HOW_NOTE, "brood writes no pid files",
-        "`brood status --json` has the process of each slot"},
-    {"log_date_format", {0}, HOW_NOTE, "the time of each line in a log file has one form",
+    {"watch_delay", {0}, HOW_IRRELEVANT, "brood waits until files stop changing", NULL},
+    {"watch_options", {0}, HOW_NOTE, "brood watches files with inotify",
+        "no action needed, except on a network file system: run `brood reload` after a change "
+        "there"},
+    {"pid_file", {"pid"}, HOW_NOTE, "brood does not write pid files",
+        "`brood status --json` shows the pid of each worker"},
+    {"log_date_format", {0}, HOW_NOTE, "the timestamp format in log files is fixed",
         "see log_lines in brood.conf(5)"},
-    {"time", {0}, HOW_NOTE, "each line in a log file has its time in any case",
-        "see log_lines in brood.conf(5)"},
-    {"log_type", {0}, HOW_NOTE, "log files have lines of text unless told otherwise",
-        "write log_lines = json below log"},
-    {"post_update", {0}, HOW_NOTE, "brood fetches no updates",
+    {"time", {0}, HOW_NOTE, "log lines always have a timestamp", "see log_lines in brood.conf(5)"},
+    {"log_type", {0}, HOW_NOTE, "log files are plain text by default",
+        "add log_lines = json below log"},
+    {"post_update", {0}, HOW_NOTE, "brood does not fetch updates",
         "run these commands, then `brood reload`"},
-    {"env_file", {0}, HOW_NOTE, "PM2 passes over this key",
-        "to have its variables after all, write env_file = /PATH into the app's section"},
+    {"env_file", {0}, HOW_NOTE, "PM2 ignores this key",
+        "to load its variables anyway, add env_file = /PATH to the app's section"},
 };
 #define KEYS_LEN (sizeof(keys) / sizeof(keys[0]))
 
@@ -286,7 +287,7 @@ pm2_get_text(const struct pm2 *p, const char *name)
 		return NULL;
 	if (json_is_string(v) && draft_is_text(json_string_value(v), json_string_length(v)))
 		return json_string_value(v);
-	NOTE(p, as, "write the key of brood.conf(5) by hand", "is no text that can be used");
+	NOTE(p, as, "set the matching brood.conf(5) key manually", "is not a usable string");
 	return NULL;
 }
 

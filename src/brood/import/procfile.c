@@ -132,7 +132,8 @@ add_take(
 
 	mine.key = "listen";
 	if (program->is_node) {
-		draft_key(&im->draft, at->app, "Node: its own listen() asks brood", "take", "node");
+		draft_key(&im->draft, at->app, "Node.js app: listen() gets its socket from brood",
+		    "take", "node");
 		return;
 	}
 	if (takes_fds(name)) {

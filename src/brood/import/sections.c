@@ -161,7 +161,7 @@ take_option(struct reader *r, const char *text, size_t len, size_t column)
 	if (!r->section)
 		return refuse(r, column, "text before the first [section]");
 	if (!sign || sign == text)
-		return refuse(r, column, "no \"key = value\" in this line");
+		return refuse(r, column, "expected \"key = value\"");
 	if (r->section->options_len >= OPTIONS_MAX)
 		return refuse(r, column, "too many keys in this section");
 	key_len = (size_t)(sign - text);
@@ -260,7 +260,8 @@ ini_add(struct ini *ini, const char *file, const char *here, const char *text, s
 		if (draft_is_text(l.line, l.len))
 			code = take_line(&r, l.line, l.len);
 		else
-			code = refuse(&r, 0, "the line has control characters, or is not UTF-8");
+			code =
+			    refuse(&r, 0, "the line contains control characters or invalid UTF-8");
 	}
 	trim_values(ini);
 	return code;

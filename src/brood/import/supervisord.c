@@ -19,9 +19,8 @@
 static const struct {
 	const char *key, *reason;
 } global_keys[] = {{"logfile", NULL}, {"pidfile", NULL}, {"minprocs", NULL}, {"minfds", NULL},
-    {"umask", NULL}, {"user", NULL}, {"directory", NULL}, {"environment", NULL},
-    {"username", NULL}, {"password", NULL},
-    {"logfile_maxbytes", "the master's log is not a file that brood rotates"},
+    {"umask", NULL}, {"user", NULL}, {"directory", NULL}, {"environment", NULL}, {"username", NULL},
+    {"password", NULL}, {"logfile_maxbytes", "the master's log is not a file that brood rotates"},
     {"logfile_backups", "the master's log is not a file that brood rotates"},
     {"loglevel", "its value is not a level of supervisord"},
     {"identifier", "the instance keeps brood's default name"},
@@ -32,7 +31,7 @@ static const struct {
     {"childlogdir", "brood creates no temporary log files"},
     {"nocleanup", "brood creates no temporary log files"},
     {"strip_ansi", "brood removes colors from log files anyway"},
-    {"file", "brood finds its control socket by the name of the instance"}};
+    {"file", "brood finds its control socket by instance name"}};
 
 static void
 note_unknown_keys(struct sup *s)
@@ -46,7 +45,8 @@ note_unknown_keys(struct sup *s)
 		while (k < len && strcmp(global_keys[k].key, key) != 0)
 			k++;
 		if (k == len)
-			NOTE(s, key, "check its spelling", "is left out: brood does not know this key");
+			NOTE(s, key, "check its spelling",
+			    "was skipped: brood does not recognize this key");
 		else if (global_keys[k].reason)
 			sup_remark_unused(s, s->im->draft.master, key, global_keys[k].reason);
 	}
@@ -70,9 +70,9 @@ take_master(struct sup *s)
 		KEY(s, sup_from(s, "logfile", NULL, NULL), "log", "none");
 	else if (to == LOG_SYSLOG)
 		NOTE(s, "logfile",
-		    "leave log = inherit under systemd, whose journal has it, or pipe broodd to "
-		    "logger(1)",
-		    "the master's own log does not go to syslog");
+		    "under systemd, keep log = inherit to log to the journal; otherwise pipe "
+		    "broodd to logger(1)",
+		    "the master's log cannot go to syslog");
 	if (sup_get_literal(s, "loglevel", &text))
 		for (size_t i = 0; i < sizeof(levels) / sizeof(levels[0]); i++)
 			if (strcasecmp(text.data, levels[i][0]) == 0)
@@ -83,11 +83,11 @@ take_master(struct sup *s)
 		KEY(s, sup_from(s, "identifier", NULL, NULL), "name", "%s", text.data);
 	s->at.app = NULL;
 	if (sup_has(s, "pidfile"))
-		NOTE(s, "pidfile", "let the service manager run broodd in the foreground",
-		    "brood writes no pid file");
+		NOTE(s, "pidfile", "have the service manager run broodd in the foreground",
+		    "brood does not write a pid file");
 	if (sup_has(s, "minprocs"))
-		NOTE(s, "minprocs", "set the limit where broodd is started",
-		    "brood sets no such limit");
+		NOTE(s, "minprocs", "set the limit before starting broodd",
+		    "brood does not set this limit");
 	note_unknown_keys(s);
 	str_free(&text);
 }
@@ -111,7 +111,7 @@ take_control(struct sup *s)
 	}
 	if (sup_has(s, "username") || sup_has(s, "password"))
 		NOTE(s, "username", "control_group in [master]",
-		    "brood asks the kernel who is calling, and knows no passwords");
+		    "brood identifies clients by user ID and does not use passwords");
 	note_unknown_keys(s);
 	str_free(&owner);
 	str_free(&mode);
@@ -136,24 +136,24 @@ take_other(struct sup *s, const struct ini_section *section)
 	else if (begins(name, "unix_http_server"))
 		take_control(s);
 	else if (begins(name, "inet_http_server"))
-		NOTE(s, NULL,
-		    "`brood` over ssh, or a section [http] for a page that shows the state",
-		    "left out: brood can be controlled by its UNIX socket only");
+		NOTE(s, NULL, "run `brood` over ssh, or add an [http] section for a status page",
+		    "skipped: brood is controlled only through its UNIX socket");
 	else if (begins(name, "eventlistener:"))
-		NOTE(s, NULL, "a section [hook:NAME] starts a program when something happens",
-		    "left out: brood has no event listeners");
+		NOTE(s, NULL, "add a [hook:NAME] section to run a program on events",
+		    "skipped: brood has no event listeners");
 	else if (begins(name, "group:"))
-		NOTE(s, NULL, "name each app, or run a master for the group",
-		    "brood has no groups; its programs are apps like any others");
+		NOTE(s, NULL, "list the apps by name, or run a separate master for the group",
+		    "brood has no groups; these programs become ordinary apps");
 	else if (begins(name, "rpcinterface:") && strcmp(name, "rpcinterface:supervisor") != 0)
-		NOTE(s, NULL, "see brood-protocol(7) for what can be asked",
-		    "left out: brood has no plug-ins");
+		NOTE(s, NULL, "see brood-protocol(7) for the control API",
+		    "skipped: brood has no plugins");
 	else if (begins(name, "ctlplugin:"))
-		NOTE(s, NULL, "see brood(1) for what it can do", "left out: brood has no plug-ins");
+		NOTE(s, NULL, "see brood(1) for the available commands",
+		    "skipped: brood has no plugins");
 	else if (!begins(name, "rpcinterface:") && !begins(name, "supervisorctl") &&
 	         strcmp(name, "include") != 0 && strcmp(name, "DEFAULT") != 0)
-		NOTE(s, NULL, "look for a spelling mistake",
-		    "supervisord does not know this section either");
+		NOTE(s, NULL, "check its spelling",
+		    "supervisord does not recognize this section either");
 }
 
 static int
@@ -177,8 +177,8 @@ read_included(struct sup *s, const char *path, struct err *e)
 	} else if (r != -ENOMEM) {
 		struct about at = {.file = path};
 
-		draft_note(&s->im->draft, &at, "look at it, and import again",
-		    "this included file cannot be read: %s", strerror(-r));
+		draft_note(&s->im->draft, &at, "check the file and import again",
+		    "cannot read this included file: %s", strerror(-r));
 		r = 0;
 	}
 	str_free(&text);
@@ -209,8 +209,8 @@ read_includes(struct sup *s, struct err *e)
 		if (pattern && world->glob && world->read)
 			world->glob(world->arg, pattern, &names);
 		if (pattern && names.len == 0)
-			NOTE(s, "files", "import where these files are",
-			    "nothing matches %.200s here", pattern);
+			NOTE(s, "files", "run the import on the machine that has these files",
+			    "no files match %.200s", pattern);
 		for (size_t i = 0; r == 0 && i < names.len; i++)
 			r = read_included(s, names.items[i], e);
 		words_free(&names);
@@ -251,13 +251,11 @@ refuse_empty(const struct import *im, const struct sup *s, struct err *e)
 
 	if (files && files->value.len > 0)
 		return err_set(e, -EINVAL,
-		    "%s: has no [program:NAME] to run, nor have the files of [include], %.200s; "
-		    "import "
-		    "it where these files are",
+		    "%s: no [program:NAME] found, here or in the [include] files (%.200s); run the "
+		    "import on the machine that has them",
 		    im->draft.file, str_text(&files->value));
 	return err_set(e, -EINVAL,
-	    "%s: has no [program:NAME] to run: is it a configuration of supervisord?",
-	    im->draft.file);
+	    "%s: no [program:NAME] found; is it a supervisord configuration?", im->draft.file);
 }
 
 int

@@ -97,8 +97,8 @@ sup_log_to(struct sup *s, const char *key, const char *path)
 	add_rotation(s, key);
 	if (s->x.slot && s->x.numprocs > 1 &&
 	    strstr(str_text(&sup_option(s, key)->value), "%(process_num)"))
-		NOTE(s, key, "lines are labelled by slot",
-		    "is one file for all workers, that of the first");
+		NOTE(s, key, "lines are labeled by slot",
+		    "becomes one file for all workers, named after the first");
 	mem_free(full);
 }
 
@@ -123,11 +123,12 @@ sup_add_log(struct sup *s)
 		KEY(s, sup_from(s, "stdout_logfile", "stderr_logfile", NULL), "log", "inherit");
 	if (!joined && err_to == LOG_FILE && to == LOG_FILE && strcmp(out.data, err.data) != 0)
 		NOTE(s, "stderr_logfile",
-		    "take standard error apart by its label, or let the program do so",
-		    "brood writes both outputs to one file, labelled");
+		    "filter standard error by its label, or have the program write its own file",
+		    "brood writes stdout and stderr to one file, with labels");
 	if ((to == LOG_FILE && err_to == LOG_SYSLOG) || (to == LOG_SYSLOG && err_to == LOG_FILE))
 		NOTE(s, to == LOG_SYSLOG ? "stdout_logfile" : "stderr_logfile",
-		    "choose one of them for log", "brood writes both outputs to one place");
+		    "choose one of them for log",
+		    "brood writes stdout and stderr to the same place");
 	str_free(&out);
 	str_free(&err);
 }
@@ -140,8 +141,8 @@ add_owner(struct sup *s, const char *owner, struct str *address)
 	size_t n = strcspn(owner, ":");
 
 	if (n == 0 || strpbrk(owner, " \t\n?&=")) {
-		NOTE(s, "socket_owner", "write ?owner=USER&group=GROUP behind the address",
-		    "is no user, nor user:group");
+		NOTE(s, "socket_owner", "append ?owner=USER&group=GROUP to the address",
+		    "is not a valid user or user:group");
 		return;
 	}
 	str_addf(address, "&owner=%.*s", (int)n, owner);
@@ -215,8 +216,9 @@ socket_address(struct sup *s, const char *text, struct str *address)
 		str_add(address, host);
 	else {
 		str_add_char(address, '*');
-		NOTE(s, "socket", "write the address itself",
-		    "%.*s is a name, which brood does not look up; all addresses are served now",
+		NOTE(s, "socket", "use the IP address",
+		    "%.*s is a host name, which brood does not resolve; listening on all "
+		    "interfaces instead",
 		    (int)(colon - text - 6 < 80 ? colon - text - 6 : 80), text + 6);
 	}
 	str_addf(address, ":%llu", (unsigned long long)port);
@@ -231,8 +233,8 @@ sup_add_socket(struct sup *s)
 	struct about at = sup_about(s, "socket");
 
 	if (!sup_get_literal(s, "socket", &text) || !socket_address(s, str_text(&text), &address))
-		NOTE(s, "socket", "write listen = ADDRESS and take = stdin",
-		    "is no address that can be used; the app has none");
+		NOTE(s, "socket", "set listen = ADDRESS and take = stdin",
+		    "is not a usable address, so the app has none");
 	else {
 		s->im->draft.failed |= str_failed(&address);
 		if (draft_listen(&s->im->draft, &at,

@@ -32,11 +32,11 @@ add_command(struct sup *s)
 
 	(void)sup_get(s, "command", &text);
 	if (sup_option(s, "command")->cut)
-		NOTE(s, "command", "write the whole of it into the line below",
-		    "is cut at a \";\" or \"#\" within quotes, as supervisord cuts it");
+		NOTE(s, "command", "put the full command in the line below",
+		    "was truncated at a quoted \";\" or \"#\", as in supervisord");
 	if (words_split_shlex(str_text(&text), &w) < 0) {
-		NOTE(s, "command", "correct it",
-		    "a quote in it does not end; /bin/false stands for it");
+		NOTE(s, "command", "fix it",
+		    "has an unterminated quote; using /bin/false as a placeholder");
 		KEY(s, sup_from(s, "command", NULL, NULL), "command", "/bin/false");
 	} else {
 		char *directory = NULL;
@@ -92,7 +92,7 @@ add_workers(struct sup *s, bool split)
 	if (!sup_get_bool(s, "autostart", true))
 		KEY(s, sup_from(s, "autostart", NULL, NULL), "autostart", "no");
 	if (s->is_node)
-		KEY(s, "Node: its own listen() asks brood", "take", "node");
+		KEY(s, "Node.js app: listen() gets its socket from brood", "take", "node");
 	if (s->fcgi || s->is_node)
 		return;
 	import_handover(s->im, s->at.app);
@@ -158,8 +158,7 @@ add_restart(struct sup *s)
 
 	(void)sup_get_literal(s, "autorestart", &how);
 	if (!read_codes(s, &codes))
-		NOTE(s, "exitcodes", "write codes from 0 to 255",
-		    "has something that is no exit code");
+		NOTE(s, "exitcodes", "use codes from 0 to 255", "contains an invalid exit code");
 	source = sup_from(s, "autorestart", "exitcodes", NULL);
 	if (!*source)
 		source = "autorestart=unexpected is supervisord's default";
@@ -191,8 +190,8 @@ add_stop(struct sup *s)
 			KEY(s, sup_from(s, "stopsignal", NULL, NULL), "stop_signal", "%s",
 			    signal_to_string(sig, buf));
 		else
-			NOTE(s, "stopsignal", "write stop_signal by hand",
-			    "is no signal; TERM is sent");
+			NOTE(s, "stopsignal", "set stop_signal manually",
+			    "is not a valid signal; using TERM");
 	}
 	if (sup_has(s, "stopwaitsecs"))
 		KEY(s, sup_from(s, "stopwaitsecs", NULL, NULL), "stop_timeout", "%lds",
@@ -229,7 +228,9 @@ add_environment(struct sup *s)
 {
 	struct about at = sup_about(s, "environment");
 
-	KEY(s, "supervisord passes its own on; \"no\" is safer, once [env] has all that is needed",
+	KEY(s,
+	    "supervisord passes on its environment; \"no\" is safer once [env] lists everything "
+	    "the app needs",
 	    "inherit_env", "yes");
 	for (size_t i = 0; i < s->names.len && i < s->values.len; i++)
 		draft_env(&s->im->draft, &at, s->names.items[i], s->values.items[i]);
@@ -269,7 +270,7 @@ add_umask(struct sup *s)
 	if (s->section && sup_get_literal(s, "umask", &text)) {
 		mask = strtol(text.data, &end, 8);
 		if (*end || end == text.data || mask < 0 || mask > 0777)
-			NOTE(s, "umask", "write umask by hand", "is no octal number");
+			NOTE(s, "umask", "set umask manually", "is not an octal number");
 		else
 			KEY(s, sup_from(s, "umask", NULL, NULL), "umask", "%04lo",
 			    (unsigned long)mask);
@@ -333,26 +334,26 @@ note_key(struct sup *s, const char *key)
 	if (word_is(key, captures) || word_is(key, events)) {
 		if (word_is(key, events) ? sup_get_bool(s, key, false)
 		                         : sup_has(s, key) && sup_option(s, key)->value.data[0] != '0')
-			NOTE(s, key, "`brood logs -f` and `brood events -f` tell what happens",
+			NOTE(s, key, "use `brood logs -f` and `brood events -f`",
 			    "there are no event listeners");
 	} else if (word_is(key, syslogs)) {
 		if (sup_get_bool(s, key, false))
-			NOTE(s, key, "write log = syslog if the log file is not needed",
+			NOTE(s, key, "set log = syslog if you do not need the log file",
 			    "brood writes the output to one place");
 	} else
-		NOTE(s, key, "look for a spelling mistake",
-		    "supervisord does not know this key either");
+		NOTE(
+		    s, key, "check its spelling", "supervisord does not recognize this key either");
 }
 
 static void
 note_rest(struct sup *s)
 {
 	if (sup_has(s, "priority") && strcmp(sup_option(s, "priority")->value.data, "999") != 0)
-		NOTE(s, "priority", "write after = NAME in an app that needs another one",
-		    "brood has no numbers for the order of apps");
+		NOTE(s, "priority", "set after = NAME in an app that depends on another",
+		    "brood has no numeric start order");
 	if (sup_has(s, "serverurl"))
 		NOTE(s, "serverurl",
-		    "the channel of brood-protocol(7) is a worker's way to the master",
+		    "workers reach the master over the channel described in brood-protocol(7)",
 		    "there is no XML-RPC server");
 	for (size_t i = 0; i < s->section->options_len; i++)
 		note_key(s, s->section->options[i].key);
@@ -451,10 +452,9 @@ add_split(struct sup *s)
 {
 	long first = s->x.process_num, n = s->x.numprocs;
 
-	NOTE(s, "numprocs", "one app with %(slot) in its command is shorter, where that will do",
-	    "is %ld apps: the number of each process is used in a way that %%(slot) cannot stand "
-	    "for",
-	    n);
+	NOTE(s, "numprocs",
+	    "a single app with %(slot) in its command is shorter, if that is enough",
+	    "became %ld apps: it uses the process number in a way that %%(slot) cannot express", n);
 	s->x.slot = false;
 	for (long i = 0; i < n; i++) {
 		struct str name = {0};
@@ -485,7 +485,7 @@ sup_take_program(struct sup *s, const struct ini_section *section, bool fcgi)
 	s->at = (struct about){.file = section->file, .line = section->line, .name = name};
 	s->x = (struct expansions){.section = section, .program = name, .group = group_of(s, name)};
 	if (!sup_has(s, "command")) {
-		NOTE(s, "command", "write one", "left out: it has no command");
+		NOTE(s, "command", "add one", "skipped: it has no command");
 		return;
 	}
 	s->x.numprocs = sup_get_number(s, "numprocs", 1, WORKERS_MAX);
@@ -497,11 +497,9 @@ sup_take_program(struct sup *s, const struct ini_section *section, bool fcgi)
 		return;
 	}
 	if (!one)
-		NOTE(s, "numprocs",
-		    "give each worker what it needs by %(slot), which counts from 0",
-		    "the number of each process is used in a way that %%(slot) cannot stand for, "
-		    "and "
-		    "%ld apps would be too many",
+		NOTE(s, "numprocs", "use %(slot), which counts from 0, to tell the workers apart",
+		    "it uses the process number in a way that %%(slot) cannot express, and %ld "
+		    "apps would be too many",
 		    s->x.numprocs);
 	add_app(s, name, false);
 }

@@ -114,9 +114,8 @@ add_env(struct sup *s, struct str *out, const char *key, const char *name)
 	} else {
 		draft_add_variable(out, name, now ? NULL : "");
 		if (!now)
-			NOTE(s, key, "set it for broodd, or write its value",
-			    "%.60s is not set here; where broodd does not have it, it is empty",
-			    name);
+			NOTE(s, key, "set it in broodd's environment, or enter the value",
+			    "%.60s is not set; it will be empty unless it is set for broodd", name);
 	}
 }
 
@@ -180,8 +179,8 @@ expand(struct sup *s, const char *key, const char *text, struct str *out)
 		text += len;
 	}
 	if (bad)
-		NOTE(s, key, "correct it",
-		    "has a %% that supervisord could not expand; it is taken as it is");
+		NOTE(s, key, "fix it",
+		    "contains a %% that supervisord could not expand; keeping it as is");
 	s->im->draft.failed |= str_failed(out);
 }
 
@@ -225,8 +224,8 @@ sup_get_number(struct sup *s, const char *key, long fallback, long most)
 		errno = 0;
 		n = strtol(str_text(&text), &end, 10);
 		if (end == text.data || *end || errno || n < 0 || n > most) {
-			NOTE(s, key, "write the key of brood.conf(5) by hand",
-			    "is no number from 0 to %ld; passed over", most);
+			NOTE(s, key, "set the matching brood.conf(5) key manually",
+			    "is not a number from 0 to %ld; ignored", most);
 			n = fallback;
 		}
 	}
@@ -317,8 +316,8 @@ sup_full_path(struct sup *s, const char *key, const char *path)
 	if (*path == '~' && (path[1] == '/' || !path[1]) && home)
 		return import_path(home, path + 1 + (path[1] == '/'));
 	if (*path != '/' && *path != '\002')
-		NOTE(s, key, "write an absolute path",
-		    "is relative to where supervisord was started; taken as relative to its "
+		NOTE(s, key, "use an absolute path",
+		    "is relative to supervisord's working directory; assuming the directory of its "
 		    "configuration");
 	return *path == '\002' ? mem_strdup(path) : import_path(s->im->directory, path);
 }
@@ -413,8 +412,8 @@ sup_read_environment(struct sup *s, struct words *names, struct words *values)
 	struct str text = {0};
 
 	if (sup_get(s, "environment", &text) && !parse_environment(str_text(&text), names, values))
-		NOTE(s, "environment", "write KEY=\"value\",KEY2=\"value\", and import again",
-		    "ends in something that is no such list; supervisord would refuse it");
+		NOTE(s, "environment", "use KEY=\"value\",KEY2=\"value\", and import again",
+		    "ends with invalid syntax, which supervisord would reject");
 	s->im->draft.failed |= names->failed || values->failed;
 	str_free(&text);
 }

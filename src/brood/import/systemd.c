@@ -261,7 +261,7 @@ read_beside(struct sd *s, struct err *e)
 		if (!strchr(names.items[i], '/'))
 			r = add_beside(s, &v->socket, names.items[i], e);
 		if (sockets && v->socket.files.len == files)
-			NOTE(s, sockets, "copy it beside the service, and import again",
+			NOTE(s, sockets, "copy it next to the service, and import again",
 			    "%.100s was not found", names.items[i]);
 	}
 	if (r == 0 && !sockets)
@@ -314,7 +314,7 @@ take_service(struct sd *s, const char *directory, const char *name, const char *
 	r = unit_add(&v->unit, file, str_text(text), text->len, e);
 	if (r == 0 && text->len > 0 && !unit_has_section(&v->unit, "Service"))
 		r = err_set(
-		    e, -EINVAL, "%s: has no section [Service]: is it a unit of systemd?", file);
+		    e, -EINVAL, "%s: no [Service] section found; is it a systemd unit?", file);
 	if (r == 0)
 		r = add_all_drop_ins(s, &v->unit, directory, name, e);
 	if (r == 0)
@@ -357,7 +357,7 @@ take_template(struct sd *s, const char *directory, const char *name, const char 
 		draft_note(&s->im->draft, &at,
 		    "name the instances that you need, as in `brood import systemd worker@1.service "
 		    "worker@2.service`",
-		    "left out: it is a template, and no instance of it is enabled here");
+		    "skipped: it is a template with no enabled instances");
 	}
 	s->im->draft.failed |= str_failed(&pattern) || links.failed;
 	words_free(&links);
@@ -461,7 +461,7 @@ take_named(struct sd *s, const char *file, struct err *e)
 	}
 	if (r < 0 && r != -ENOMEM)
 		(void)err_set(e, r, "%s: %s", file,
-		    r == -EINVAL ? "is masked, or no regular file" : strerror(-r));
+		    r == -EINVAL ? "is masked or is not a regular file" : strerror(-r));
 	else if (r == 0 && strstr(str_text(&name), "@.service"))
 		r = take_template(s, directory, str_text(&name), file, &text, e);
 	else if (r == 0)
@@ -561,7 +561,7 @@ take_order_line(
 			words_add(others, names.items[w]);
 		else if (k == s->services_len && comes_before && !is_of_machine(names.items[w]))
 			NOTE(s, l, "import that service, too",
-			    "%.100s does not wait for this app: brood does not start it",
+			    "%.100s will not wait for this app, because brood does not start it",
 			    names.items[w]);
 	}
 	words_free(&names);
@@ -577,8 +577,8 @@ note_others(struct sd *s, const struct words *others)
 	s->im->draft.failed |= str_failed(&names);
 	if (others->len > 0 && !s->im->draft.failed)
 		draft_note(&s->im->draft, &s->at,
-		    "after `brood enable`, write the same After= with `systemctl edit brood`, or import "
-		    "these services, too",
+		    "after `brood enable`, add the same After= with `systemctl edit brood`, or "
+		    "import these services too",
 		    "needs %s, which brood does not start", names.data);
 	str_free(&names);
 }
@@ -602,8 +602,7 @@ write_after(struct sd *s, const struct order *o, size_t i)
 	}
 	s->im->draft.failed |= str_failed(&names);
 	if (n > 0 && !s->im->draft.failed)
-		draft_key(
-		    &s->im->draft, v->app, "what has to be there first", "after", "%s", names.data);
+		draft_key(&s->im->draft, v->app, "its dependencies", "after", "%s", names.data);
 	str_free(&names);
 }
 
@@ -684,8 +683,8 @@ note_system(struct sd *s, const struct words *left)
 	s->im->draft.failed |= str_failed(&others) || left->failed;
 	if (left->len > 0 && !s->im->draft.failed)
 		draft_note(&s->im->draft, &at,
-		    "leave it to systemd; `brood import systemd FILE` takes a single one all the same",
-		    "left out%s: belongs to the system", str_text(&others));
+		    "leave it to systemd, or import it explicitly with `brood import systemd FILE`",
+		    "skipped%s: part of the operating system", str_text(&others));
 	str_free(&others);
 }
 
@@ -708,8 +707,8 @@ take_files(struct sd *s, const struct words *files, struct err *e)
 			/* "FILE: text" stands behind the file of the note. */
 			bool named = strncmp(e->text, at.file, len) == 0 && e->text[len] == ':';
 
-			draft_note(&s->im->draft, &at, "look at it, and import it alone",
-			    "left out: %s",
+			draft_note(&s->im->draft, &at, "check it, and import it separately",
+			    "skipped: %s",
 			    named ? e->text + len + strspn(e->text + len, ": ") : e->text);
 			r = 0;
 		}

@@ -84,8 +84,8 @@ read_settings(struct sd *s)
 			char *equals = strchr(w.items[i], '=');
 
 			if (!equals || !is_name(w.items[i], (size_t)(equals - w.items[i]))) {
-				NOTE(s, l, "write NAME=VALUE, in quotes if it has blanks",
-				    "\"%.100s\" sets no variable", w.items[i]);
+				NOTE(s, l, "use NAME=VALUE, in quotes if it contains spaces",
+				    "\"%.100s\" does not set a variable", w.items[i]);
 				continue;
 			}
 			*equals = '\0';
@@ -110,7 +110,7 @@ pass_variables(struct sd *s)
 			struct str value = {0};
 
 			if (!is_name(w.items[i], strlen(w.items[i]))) {
-				NOTE(s, l, "correct it", "\"%.100s\" is not a valid variable name",
+				NOTE(s, l, "fix it", "\"%.100s\" is not a valid variable name",
 				    w.items[i]);
 				continue;
 			}
@@ -296,10 +296,9 @@ take_file(struct sd *s, const struct unit_line *l, const char *path, const struc
 	if (key)
 		draft_text(&s->im->draft, &at, sd_from(s, l), key, path);
 	else
-		NOTE(s, l,
-		    "keep the variables there, or simplify the file and write env_file = FILE",
-		    "brood does not read this file as systemd does, or it is one too many, so its "
-		    "variables are copied to [env:%s]",
+		NOTE(s, l, "keep the variables there, or simplify the file and set env_file = FILE",
+		    "brood parses this file differently than systemd, or there are too many files, "
+		    "so its variables were copied to [env:%s]",
 		    draft_app_name(s->at.app));
 	for (size_t i = 0; i < pairs.names.len && i < pairs.values.len; i++) {
 		add(&s->in_files, pairs.names.items[i], pairs.values.items[i]);
@@ -322,17 +321,17 @@ read_file(struct sd *s, const struct unit_line *l, const char *path, bool option
 		take_file(s, l, path, &text);
 	else if (r == -ENOENT && optional)
 		draft_remark(&s->im->draft, s->at.app,
-		    "EnvironmentFile: the file is not there, as the \"-\" allows; env_file = FILE "
-		    "would need it.");
+		    "EnvironmentFile: this optional file does not exist, and env_file = FILE would "
+		    "require it.");
 	else if (r == -EACCES) {
 		struct about at = sd_about(s, &s->now->unit, l);
 
 		draft_text(&s->im->draft, &at, sd_from(s, l), "env_file", path);
-		NOTE(s, l, "import as root, who may read it",
-		    "you may not read %.200s, so nobody looked whether brood can", path);
+		NOTE(s, l, "import as root, who can read it",
+		    "%.200s is not readable, so its syntax was not checked", path);
 	} else
-		NOTE(s, l, "write env_file = FILE when it is there", "%.200s cannot be read: %s",
-		    path, strerror(-r));
+		NOTE(s, l, "set env_file = FILE once it exists", "%.200s cannot be read: %s", path,
+		    strerror(-r));
 	s->im->draft.failed |= str_failed(&text);
 	str_free(&text);
 }
@@ -352,7 +351,8 @@ read_files(struct sd *s, const struct unit_line *l)
 		if (world->glob)
 			world->glob(world->arg, str_text(&path), &matches);
 		NOTE(s, l, "import again when other files match it",
-		    "brood takes no patterns, so only the files that match now are used (%zu)",
+		    "brood does not support patterns here, so only the files that match now are "
+		    "used (%zu)",
 		    matches.len);
 	}
 	for (size_t i = 0; i < matches.len; i++)

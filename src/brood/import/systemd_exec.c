@@ -73,9 +73,8 @@ look_up(struct expansion *x, const char *name, size_t len)
 	x->s->im->draft.failed |= !copy;
 	value = copy ? sd_variable(x->s, copy, &changes) : "";
 	if (!value)
-		NOTE(x->s, x->line, "set it in the section [env:NAME], and write its value here",
-		    "the variable %.100s is set nowhere, so it is empty, as it is for systemd",
-		    copy);
+		NOTE(x->s, x->line, "set it in [env:NAME], and enter its value here",
+		    "the variable %.100s is not set, so it is empty, as in systemd", copy);
 	x->needs_shell |= changes;
 	mem_free(copy);
 	return value ? value : "";
@@ -228,8 +227,8 @@ read_command(struct expansion *x, const char **at, enum sd_word *ret_last)
 		} else if (n == 1 && named) {
 			if (strcmp(path_base(text), x->command->program) != 0)
 				NOTE(x->s, x->line,
-				    "put `exec -a NAME PROGRAM` into a script of bash if it matters",
-				    "the program does not get the name \"%.100s\"", text);
+				    "if it matters, use a bash script with `exec -a NAME PROGRAM`",
+				    "the program's argv[0] is not set to \"%.100s\"", text);
 		} else {
 			x->is_script = after_c && word_is(x->command->program, shells);
 			expand(x, text, literal);

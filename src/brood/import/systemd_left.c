@@ -284,8 +284,8 @@ account_for_unit(struct sd *s, const struct unit *u)
 		if (is_left(s, u, &u->lines[i]))
 			account_for_line(s, u, &u->lines[i]);
 	for (size_t i = 0; i < u->bad.len; i++)
-		draft_note(&s->im->draft, &s->at, "correct it", "systemd ignores a line: %s",
-		    u->bad.items[i]);
+		draft_note(
+		    &s->im->draft, &s->at, "fix it", "systemd ignores a line: %s", u->bad.items[i]);
 }
 
 void

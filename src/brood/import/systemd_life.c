@@ -433,7 +433,7 @@ add_umask(struct sd *s)
 	if (l && strspn(text, "01234567") == strlen(text) && strlen(text) <= 4)
 		KEY(s, sd_from(s, l), "umask", "%04lo", strtoul(text, NULL, 8) & 0777);
 	else if (l)
-		NOTE(s, l, "write umask by hand", "is no octal number");
+		NOTE(s, l, "set umask manually", "is not an octal number");
 }
 
 static void

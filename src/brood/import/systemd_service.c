@@ -512,7 +512,7 @@ add_output(struct sd *s)
 		sd_mark_converted(err);
 	if (file_of(err) && (!file || strcmp(file_of(err), file) != 0))
 		NOTE(s, err, "set log = file:PATH and log_lines = text, which labels both streams",
-		    "brood writes both outputs to one place");
+		    "brood writes stdout and stderr to the same place");
 	str_free(&path);
 }
 

@@ -73,7 +73,7 @@ take_section(struct reader *r, const char *text, size_t len)
 	mem_free(r->section);
 	r->section = NULL;
 	if (text[len - 1] != ']') {
-		add_bad(r, "the section's name does not end with \"]\"");
+		add_bad(r, "missing \"]\" after the section name");
 		return 0;
 	}
 	r->section = mem_strndup(text + 1, len - 2);
@@ -128,9 +128,9 @@ take_line(struct reader *r)
 		return take_section(r, text, strlen(text));
 	equals = strchr(text, '=');
 	if (!equals || equals == text)
-		add_bad(r, "there is no KEY=VALUE in this line");
+		add_bad(r, "expected KEY=VALUE");
 	else if (!r->section)
-		add_bad(r, "the line stands in no section");
+		add_bad(r, "the line is outside any section");
 	else
 		return take_key(r, text, equals);
 	return 0;
@@ -179,7 +179,7 @@ unit_add(struct unit *u, const char *file, const char *text, size_t len, struct 
 			code = take_raw(&r, l.line, l.len);
 		else
 			code = err_set(e, -EINVAL,
-			    "%s:%u: the line has control characters, or is not UTF-8", file,
+			    "%s:%u: the line contains control characters or invalid UTF-8", file,
 			    r.line);
 	}
 	if (code == 0)

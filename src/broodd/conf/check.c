@@ -28,12 +28,12 @@ check_rollout(struct load *l, const struct raw_section *s)
 
 	if (app->max_surge + app->max_unavailable == 0)
 		load_error(l, place_of_key(l, s, "max_surge"),
-		    "max_surge = 0 and max_unavailable = 0: no "
-		    "rollout could take its first step; set one of them to 1");
+		    "a rollout cannot start with both max_surge = 0 and max_unavailable = 0; set "
+		    "one of them to 1");
 	if (app->restart_delay_ms > app->restart_delay_max_ms)
 		load_error(l, place_of_key(l, s, "restart_delay"),
-		    "restart_delay is longer than "
-		    "restart_delay_max; lower it or raise the other");
+		    "restart_delay is longer than restart_delay_max; lower the first or raise the "
+		    "second");
 }
 
 /* What it listens on is known when it asks. Whether a script is one of Node's shows when it is
@@ -76,13 +76,12 @@ check_ready(struct load *l, const struct raw_section *s)
 		return;
 	if (app->ready_fd < 3)
 		load_error(l, place_of_key(l, s, "ready"),
-		    "ready = fd:%d: 0, 1 and 2 are the standard "
-		    "descriptors; write fd:%d",
+		    "ready = fd:%d: 0, 1 and 2 are the standard descriptors; use fd:%d",
 		    app->ready_fd, first);
 	else if (app->ready_fd < first)
 		load_error(l, place_of_key(l, s, "ready"),
-		    "ready = fd:%d: %s of the worker has that number; write fd:%d",
-		    app->ready_fd, may_ask_itself(app) ? "the channel" : "a listener", first);
+		    "ready = fd:%d: %s already uses that descriptor; use fd:%d", app->ready_fd,
+		    may_ask_itself(app) ? "the channel" : "a listener", first);
 }
 
 static size_t
@@ -117,31 +116,30 @@ check_listeners(struct load *l, const struct raw_section *s)
 	        app->balance == BALANCE_CPU) &&
 	    !may_serve_tcp(app))
 		load_error(l, place_of_key(l, s, "balance"),
-		    "balance = %s is for TCP, and [%s] has no "
-		    "TCP address; write balance = shared",
+		    "balance = %s requires TCP, but [%s] has no TCP address; set balance = shared",
 		    conf_balance_to_string(app->balance), s->text);
 	if (app->balance == BALANCE_DISPATCH && tcp + count_listeners(app, LISTEN_UNIX) == 0 &&
 	    !has_offer && !may_ask_itself(app))
 		load_error(l, place_of_key(l, s, "balance"),
-		    "balance = dispatch hands over connections, and [%s] has no address that "
-		    "takes any; add a listen, TCP or UNIX",
+		    "balance = dispatch requires a TCP or UNIX address, but [%s] has none; add a "
+		    "listen",
 		    s->text);
 	if (app->take == TAKE_STDIN && app->listen_len == 0 && !has_offer)
 		load_error(l, place_of_key(l, s, "take"),
 		    "take = stdin, but [%s] has no listen; add one", s->text);
 	else if (app->take == TAKE_STDIN && app->balance == BALANCE_DISPATCH)
 		load_error(l, place_of_key(l, s, "take"),
-		    "take = stdin, but with balance = dispatch workers get connections over their "
-		    "channel, and no listener; write take = fds");
+		    "take = stdin cannot be used with balance = dispatch, which gives workers no "
+		    "listener; set take = fds");
 	if (app->take == TAKE_BIND && app->listen_len == 0 && !has_offer)
 		load_error(l, place_of_key(l, s, "take"),
-		    "take = bind gives the program the sockets of listen, and [%s] has none; add the "
-		    "address that the program binds",
+		    "take = bind requires listen, but [%s] has none; add the address that the "
+		    "program binds",
 		    s->text);
 	else if (app->take == TAKE_BIND && app->balance == BALANCE_DISPATCH)
 		load_error(l, place_of_key(l, s, "take"),
-		    "take = bind is for programs that accept for themselves, and with balance = "
-		    "dispatch the master does; write balance = even");
+		    "take = bind cannot be used with balance = dispatch, where the master accepts "
+		    "connections; set balance = even");
 }
 
 static void
@@ -151,7 +149,7 @@ check_listen_none(struct load *l, const struct raw_section *s)
 
 	if (app->listen_none && app->listen_len > 0)
 		load_error(l, place_of_key(l, s, "listen"),
-		    "listen = none, and [%s] has an address, too; remove one of the two", s->text);
+		    "listen = none, but [%s] also has an address; remove one of them", s->text);
 }
 
 /* What needs a connection of the master's own to one given worker. */
@@ -173,8 +171,8 @@ check_addressable(struct load *l, const struct raw_section *s)
 	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
 		if (users[i].wanted)
 			load_error(l, place_of_key(l, s, users[i].key),
-			    "%s = %s needs a worker that can be addressed: balance = even, sticky "
-			    "or cpu and a TCP listen%s",
+			    "%s = %s must reach each worker individually, which requires balance = "
+			    "even, sticky or cpu and a TCP listen%s",
 			    users[i].key, users[i].value,
 			    steered && app->listen_len == 0
 			        ? "; add the program's port, such as listen = "
@@ -190,16 +188,16 @@ check_kind(struct load *l, const struct raw_section *s)
 	const struct conf_app *app = s->app;
 
 	if (app->spares > 0 && app->take != TAKE_AUTO && app->take != TAKE_NODE)
-		load_error(l, place_of_key(l, s, "spares"),
-		    "spares are for take = node, whose workers ask before they listen; remove it");
+		load_error(
+		    l, place_of_key(l, s, "spares"), "spares requires take = node; remove it");
 	if (app->compat == COMPAT_PM2 && app->take != TAKE_AUTO && app->take != TAKE_NODE &&
 	    app->take != TAKE_FDS)
 		load_error(l, place_of_key(l, s, "compat"),
-		    "compat = pm2 is for take = node or fds; remove one of the two");
+		    "compat = pm2 requires take = node or fds; remove one of them");
 	if (app->take != TAKE_AUTO && app->take != TAKE_FDS && app->take != TAKE_STDIN &&
 	    (app->compat == COMPAT_EINHORN || app->compat == COMPAT_SERVER_STARTER))
 		load_error(l, place_of_key(l, s, "compat"),
-		    "compat = %s is for take = fds or stdin; remove one of the two",
+		    "compat = %s requires take = fds or stdin; remove one of them",
 		    app->compat == COMPAT_EINHORN ? "einhorn" : "server-starter");
 }
 
@@ -208,8 +206,8 @@ check_input(struct load *l, const struct raw_section *s)
 {
 	if (s->app->take == TAKE_STDIN && s->app->input == INPUT_OPEN)
 		load_error(l, place_of_key(l, s, "stdin"),
-		    "stdin = open, but with take = stdin standard input is the listener; remove one "
-		    "of the two");
+		    "stdin = open conflicts with take = stdin, which puts the listener on standard "
+		    "input; remove one of them");
 }
 
 static void
@@ -219,7 +217,7 @@ check_stall(struct load *l, const struct raw_section *s)
 
 	if (app->watchdog_ms > 0 && app->watchdog_ms <= app->stall_after_ms)
 		load_error(l, place_of_key(l, s, "watchdog"),
-		    "watchdog is no longer than stall_after; raise it, 10s for instance");
+		    "watchdog must be longer than stall_after; raise it, for example to 10s");
 }
 
 /* Returns true if the key was set to another value than its default, which broodd -T prints, too. */
@@ -249,22 +247,23 @@ check_schedule(struct load *l, const struct raw_section *s)
 	for (size_t i = 0; i < needless; i++)
 		if (is_changed(l, s, keys[i]))
 			load_error(l, place_of_key(l, s, keys[i]),
-			    "%s is for jobs with a schedule, and [%s] has none; add one, or remove %s",
+			    "%s requires a schedule, but [%s] has none; add one, or remove %s",
 			    keys[i], s->text, keys[i]);
 	if (!app->schedule.text)
 		return;
 	if (app->listen_len > 0)
 		load_error(l, place_of_key(l, s, "listen"),
-		    "[%s] has a schedule, and a job that ends serves no address; remove one of the two",
+		    "[%s] has both schedule and listen, but a scheduled job cannot serve an "
+		    "address; remove one of them",
 		    s->text);
 	if (app->restart == RESTART_ALWAYS)
 		load_error(l, place_of_key(l, s, "restart"),
-		    "restart = always would run a job with a schedule again and again; write never, or "
+		    "restart = always would rerun a scheduled job forever; use never or "
 		    "on-failure");
 	if (app->restart_at.text)
 		load_error(l, place_of_key(l, s, "restart_at"),
-		    "restart_at is for programs that run all the time, and [%s] has a schedule; remove "
-		    "one of the two",
+		    "restart_at is for long-running programs, but [%s] has a schedule; remove one "
+		    "of them",
 		    s->text);
 }
 
@@ -287,8 +286,8 @@ warn_of_early_start(struct load *l, const struct raw_section *s)
 	if (known && known->ready && s->app->ready == READY_AUTO &&
 	    is_waited_for(l->conf, s->app->name))
 		load_warning(l, &s->at,
-		    "[%s] listens before it can answer, and then other apps start after it; write "
-		    "ready = exec:%s",
+		    "[%s] listens before it is ready, so apps that depend on it start too early; "
+		    "set ready = exec:%s",
 		    s->text, known->ready);
 }
 
@@ -302,7 +301,8 @@ warn_of_split_data(struct load *l, const struct raw_section *s)
 
 	if (app->splits_data && !is_one)
 		load_warning(l, place_of_key(l, s, "workers"),
-		    "each worker of %s would have data of its own, behind one address; write workers = 1",
+		    "each %s worker would have its own data behind a single address; set workers = "
+		    "1",
 		    known_server_find(app->argv)->name);
 }
 
@@ -315,8 +315,8 @@ warn_of_copies(struct load *l, const struct raw_section *s)
 	if (app->restart == RESTART_NEVER && app->workers_unset && app->listen_len == 0 &&
 	    !app->schedule.text)
 		load_warning(l, place_of_key(l, s, "restart"),
-		    "[%s] runs once for each CPU; write workers = 1 if it must not run twice, as a "
-		    "migration, or else workers = auto",
+		    "[%s] runs once per CPU; set workers = 1 if it must run only once (a "
+		    "migration, for example), or workers = auto to confirm",
 		    s->text);
 }
 
@@ -327,7 +327,7 @@ check_range(struct load *l, const struct raw_section *s)
 
 	if (app->workers_most > 0 && app->schedule.text)
 		load_error(l, place_of_key(l, s, "workers"),
-		    "a job with a schedule has a fixed number of workers; write workers = %u",
+		    "a scheduled job needs a fixed number of workers; set workers = %u",
 		    app->workers_n);
 }
 
@@ -336,7 +336,7 @@ check_release(struct load *l, const struct raw_section *s)
 {
 	if (!s->app->release && is_changed(l, s, "release_timeout"))
 		load_error(l, place_of_key(l, s, "release_timeout"),
-		    "release_timeout is for the command of release, and [%s] has none; remove it",
+		    "release_timeout requires a release command, but [%s] has none; remove it",
 		    s->text);
 }
 
@@ -346,7 +346,7 @@ check_bytes(struct load *l, const struct raw_section *s, const char *key, size_t
 {
 	if (bytes > 0 && bytes < MEMORY_LEAST)
 		load_error(l, place_of_key(l, s, key),
-		    "%s = %zu: so many bytes are too few for a program; with a unit it is %zuM",
+		    "%s = %zu is in bytes, which is too small for any program; did you mean %zuM?",
 		    key, bytes, bytes);
 }
 
@@ -359,8 +359,8 @@ check_memory(struct load *l, const struct raw_section *s)
 	check_bytes(l, s, "max_memory_hard", app->max_memory_hard);
 	if (app->max_memory_hard > 0 && app->max_memory_hard <= app->max_memory)
 		load_error(l, place_of_key(l, s, "max_memory_hard"),
-		    "max_memory_hard is no larger than max_memory, so that no worker could be replaced "
-		    "before it is killed; raise it");
+		    "max_memory_hard must be larger than max_memory, or workers are killed before "
+		    "they can be replaced");
 }
 
 /* "web.2" is slot 2 of web on the command line. */
@@ -378,9 +378,8 @@ check_name(struct load *l, const struct raw_section *s)
 		if (strlen(other) == (size_t)(dot - name) &&
 		    strncmp(other, name, (size_t)(dot - name)) == 0)
 			load_error(l, &s->at,
-			    "[%s] could be taken for slot %s of [app:%s]; give it another "
-			    "name",
-			    s->text, dot + 1, other);
+			    "[%s] could be confused with slot %s of [app:%s]; rename it", s->text,
+			    dot + 1, other);
 	}
 }
 
@@ -410,8 +409,8 @@ check_rotation(struct load *l, const struct raw_section *s)
 	}
 	if (other)
 		load_error(l, place_of_key(l, s, "log"),
-		    "[%s] writes to %s, too, but with another log_rotate, log_keep or log_compress: "
-		    "make them the same, or use two files",
+		    "[%s] also writes to %s, but with a different log_rotate, log_keep or "
+		    "log_compress; use the same settings or separate files",
 		    other, app->log_path);
 }
 
@@ -421,8 +420,8 @@ check_hook(struct load *l, const struct raw_section *s)
 	if (!s->seen[schema_find(SECTION_HOOK, "command")])
 		load_error(l, &s->at, "[%s] has no command, so there is nothing to run; add one", s->text);
 	if (!s->seen[schema_find(SECTION_HOOK, "on")])
-		load_error(l, &s->at, "[%s] does not say when it runs; add a line such as on = died failed",
-		    s->text);
+		load_error(l, &s->at,
+		    "[%s] has no events to run on; add a line such as on = died failed", s->text);
 }
 
 /* Returns false for text with other characters than names have, such as a URL. */
@@ -446,8 +445,7 @@ warn_of_shared_address(struct load *l, const struct place *at, const struct conf
 		for (size_t k = 0; k < app->listen_len; k++)
 			if (http->port != 0 && listen_overlaps(http, &app->listen[k]))
 				load_warning(l, at,
-				    "[app:%s] listens on %s, too, and only one of them can; give "
-				    "[http] another port",
+				    "[app:%s] already listens on %s; give [http] another port",
 				    app->name, app->listen[k].text);
 	}
 }
@@ -464,8 +462,8 @@ check_http(struct load *l, const struct raw_section *s)
 		warn_of_shared_address(l, place_of_key(l, s, "listen"), http->listen);
 	if (http->hosts && !are_hosts(http->hosts))
 		load_error(l, place_of_key(l, s, "hosts"),
-		    "hosts = %.80s: write names such as status.example.com, without http:// and "
-		    "without a port",
+		    "hosts = %.80s: expected names such as status.example.com, without http:// or "
+		    "a port",
 		    http->hosts);
 }
 

@@ -117,8 +117,8 @@ take_file_line(const struct value *v, const struct place *at, char *line)
 	if (!equals || !env_name_is_valid(line)) {
 		load_error(v->load, at, "%s",
 		    equals && equals > line && blank_trim(line, equals) < equals
-		        ? "a blank stands before the \"=\"; remove it, or name the file by dotenv ="
-		        : "no NAME=VALUE here; a comment begins with #");
+		        ? "unexpected space before \"=\"; remove it, or load the file with dotenv ="
+		        : "expected NAME=VALUE, or # for a comment");
 		return 0;
 	}
 	text = equals + 1;
@@ -126,17 +126,19 @@ take_file_line(const struct value *v, const struct place *at, char *line)
 		r = quote_split(text, &argv, &argc, &bad);
 		if (r == -EINVAL || (r == 0 && argc != 1)) {
 			load_error(v->load, at,
-			    "the quoted value does not end where the line does; dotenv = reads "
-			    "files with comments behind values, and values of several lines");
+			    "the closing quote must end the line; use dotenv = for files with "
+			    "inline comments or multiline values");
 			mem_free(argv);
 			return 0;
 		}
 		text = argv ? argv[0] : "";
 	} else
-		warn_of_comment(v->load, at, NULL, text, "use dotenv = for a file with such comments");
+		warn_of_comment(
+		    v->load, at, NULL, text, "use dotenv = for a file with inline comments");
 	if (r == 0 && !is_utf8(text))
 		load_warning(v->load, at,
-		    "the value is not UTF-8, and passed on byte by byte; save the file as UTF-8");
+		    "the value is not valid UTF-8 and is passed through unchanged; save the file "
+		    "as UTF-8");
 	if (r == 0)
 		r = set_verbatim(v, at, line, text, strlen(text));
 	mem_free(argv);
@@ -151,7 +153,7 @@ take_file_lines(const struct value *v, const struct source_file *file, char *dat
 	int r = 0;
 
 	if (memchr(data, '\0', len)) {
-		load_error(v->load, &at, "a NUL byte; this is no text file");
+		load_error(v->load, &at, "contains a NUL byte; not a text file");
 		return 0;
 	}
 	/* Lines of an old Mac end with CR alone. */
@@ -183,7 +185,7 @@ load_file(const struct value *v, const char *path,
 	r = file_read(file->path, v->load->src->check_owner, &data, &len, NULL, NULL, &e);
 	wide = r == 0 ? text_wide_encoding(data, len) : NULL;
 	if (wide)
-		(void)value_error(v, "%s is text in %s; save it as UTF-8", file->path, wide);
+		(void)value_error(v, "%s is encoded in %s; save it as UTF-8", file->path, wide);
 	else if (r == 0)
 		r = take(v, file, data, len);
 	else if (r != -ENOMEM)
@@ -215,7 +217,7 @@ take_dotenv(const struct value *v, const struct source_file *file, char *data, s
 			    v, &at, str_text(&d.name), str_text(&d.value), d.value.len);
 		if (d.why)
 			load_warning(v->load, &at, "%s%s", d.why,
-			    item == DOTENV_BAD ? "; the line is left out" : "");
+			    item == DOTENV_BAD ? "; skipping this line" : "");
 	}
 	r = dotenv_failed(&d) ? -ENOMEM : r;
 	dotenv_done(&d);
@@ -236,11 +238,11 @@ warn_of_habits(struct load *l, const struct raw_entry *entry)
 	size_t len = strlen(entry->value);
 
 	warn_of_comment(l, &entry->value_at, entry->key, entry->value,
-	    "write the comment above it, or the variable into a file that dotenv = names");
+	    "move the comment to its own line, or the variable to a dotenv = file");
 	if (len >= 2 && entry->value[0] == '\'' && entry->value[len - 1] == '\'')
 		load_warning(l, &entry->value_at,
-		    "%s: the single quotes are part of the value; write it without them, or the "
-		    "variable into a file that dotenv = names",
+		    "%s: the single quotes are part of the value; remove them, or move the "
+		    "variable to a dotenv = file",
 		    entry->key);
 }
 
@@ -265,8 +267,8 @@ take_value(struct load *l, const struct raw_entry *entry, struct str *out)
 		at.col += (unsigned)bad;
 		if (r == -EINVAL)
 			load_error(l, &at,
-			    "%s: the quoted value is not well formed; inside \"\" there are "
-			    "\\\" \\\\ \\n \\t \\r and \\xNN, and nothing stands behind it",
+			    "%s: malformed quoted value; the valid escapes are \\\" \\\\ \\n \\t "
+			    "\\r and \\xNN, and nothing may follow the closing quote",
 			    entry->key);
 		if (r)
 			goto out;
@@ -306,7 +308,7 @@ env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *ent
 	int r;
 
 	if (!env_name_is_valid(entry->key)) {
-		load_error(l, &entry->at, "\"%s\" is no name of a variable", entry->key);
+		load_error(l, &entry->at, "\"%s\" is not a valid variable name", entry->key);
 		return;
 	}
 	if (is_twice(l, entry)) {

@@ -64,12 +64,12 @@ complain_of_key(struct load *l, const struct raw_section *s, const struct raw_en
 
 	if (s->kind == SECTION_APP && is_time_zone(e->key))
 		load_error(l, &e->at,
-		    "unknown key %s in [%s]; a time zone stands behind the times: schedule = 0 3 * * * "
-		    "Europe/Berlin",
+		    "unknown key %s in [%s]; put the time zone at the end of the schedule: "
+		    "schedule = 0 3 * * * Europe/Berlin",
 		    e->key, s->text);
 	else if (schema_find(other, e->key) < schema_len)
-		load_error(l, &e->at, "%s does not belong into [%s]; move it to %s", e->key,
-		    s->text, other == SECTION_APP ? "[app:NAME]" : "[master]");
+		load_error(l, &e->at, "%s is not allowed in [%s]; move it to %s", e->key, s->text,
+		    other == SECTION_APP ? "[app:NAME]" : "[master]");
 	else if (near)
 		load_error(
 		    l, &e->at, "unknown key %s in [%s]; did you mean %s?", e->key, s->text, near);
@@ -98,8 +98,7 @@ tidy(const struct value *v, struct str *text)
 			text->data[i] = ' ';
 		n = utf8_sequence(text->data + i, text->len - i);
 		if (n == 0 || (unsigned char)text->data[i] < 0x20 || text->data[i] == 0x7F)
-			return value_error(
-			    v, "holds a control character or bytes that are not UTF-8");
+			return value_error(v, "contains a control character or invalid UTF-8");
 	}
 	return 0;
 }
@@ -153,8 +152,8 @@ take_entry(struct load *l, struct raw_section *s, size_t index)
 	v.key = &schema[row];
 	if (s->seen[row] && !v.key->repeats) {
 		before = &l->raw.entries[s->seen[row] - 1];
-		load_error(l, &e->at, "%s is set already, in line %u; remove one of the two",
-		    e->key, before->at.line);
+		load_error(l, &e->at, "%s is already set on line %u; remove one of them", e->key,
+		    before->at.line);
 		s->refused = true;
 		return;
 	}
@@ -304,8 +303,8 @@ set_concurrency(struct load *l, struct raw_section *s)
 		return;
 	if (units_parse_uint(text, CONF_WORKERS_MAX, &n) || n == 0) {
 		load_error(l, &s->at,
-		    "[%s] has no workers, and WEB_CONCURRENCY=%.40s of the environment "
-		    "is no number from 1 to %d; correct it, or set workers",
+		    "[%s] does not set workers, and WEB_CONCURRENCY=%.40s is not a number from 1 "
+		    "to %d; fix the variable, or set workers",
 		    s->text, text, CONF_WORKERS_MAX);
 		return;
 	}
@@ -404,8 +403,8 @@ take_keys(struct load *l)
 		if (e->section == SECTION_TOP) {
 			if (strcmp(e->key, "include") != 0)
 				load_error(l, &e->at,
-				    "%s stands before any section; write [master] or "
-				    "[app:NAME] above it",
+				    "%s is outside any section; add [master] or [app:NAME] above "
+				    "it",
 				    e->key);
 			continue;
 		}

@@ -52,8 +52,7 @@ check_bytes(struct load *l, const struct line *line)
 
 	if (line->len > LINE_MAX_BYTES) {
 		load_error(l, &at,
-		    "the line is longer than 64 KiB; put long lists into an env_file "
-		    "or a script");
+		    "the line is longer than 64 KiB; move long lists to an env_file or a script");
 		return false;
 	}
 	for (size_t i = 0; i < line->len; i += n) {
@@ -62,18 +61,17 @@ check_bytes(struct load *l, const struct line *line)
 		if (n == 0) {
 			if (l->src->label)
 				load_error(l, &at,
-				    "%.*s: is not UTF-8, as keys and the working directory must "
-				    "be; "
-				    "only words of the command may have other bytes",
+				    "%.*s: not valid UTF-8; only command arguments may contain "
+				    "other bytes, not keys or the working directory",
 				    (int)(line->len < 200 ? line->len : 200), line->text);
 			else
 				load_error(l, &at,
-				    "byte 0x%02x is not UTF-8; save the file as UTF-8",
+				    "byte 0x%02x is not valid UTF-8; save the file as UTF-8",
 				    (unsigned char)line->text[i]);
 			return false;
 		}
 		if (line->text[i] == '\0') {
-			load_error(l, &at, "a NUL byte; this is no text file");
+			load_error(l, &at, "contains a NUL byte; not a text file");
 			return false;
 		}
 	}
@@ -104,15 +102,13 @@ complain_of_name(struct load *l, const struct place *at, const char *name, size_
 	char word[SECTION_LEN_MAX + 1];
 
 	if (len == 0) {
-		load_error(l, at,
-		    "the section has no name; write [master], [app:NAME] or "
-		    "[env:NAME]");
+		load_error(
+		    l, at, "missing section name; expected [master], [app:NAME] or [env:NAME]");
 		return;
 	}
 	if (len > SECTION_LEN_MAX) {
 		load_error(l, at,
-		    "the section's name is longer than %d bytes; names of apps have "
-		    "at most 48",
+		    "the section name is longer than %d bytes; app names are limited to 48",
 		    SECTION_LEN_MAX);
 		return;
 	}
@@ -120,16 +116,18 @@ complain_of_name(struct load *l, const struct place *at, const char *name, size_
 	    word, sizeof(word), "%.*s", (int)(colon ? colon - name : (ptrdiff_t)len), name);
 	if (colon && (strcmp(word, "app") == 0 || strcmp(word, "env") == 0 ||
 	                 strcmp(word, "hook") == 0)) {
-		load_error(l, at, "[%.*s]: \"%.*s\" is no name; use 1 to 48 of A-Z a-z 0-9 _ . -",
+		load_error(l, at,
+		    "[%.*s]: \"%.*s\" is not a valid name; use 1 to 48 characters from A-Z a-z 0-9 "
+		    "_ . -",
 		    (int)len, name, (int)(name + len - colon - 1), colon + 1);
 		return;
 	}
 	if (!colon && strcmp(word, "hook") == 0) {
-		load_error(l, at, "[hook] has no name; write [hook:NAME]");
+		load_error(l, at, "[hook] needs a name; use [hook:NAME]");
 		return;
 	}
 	if (!colon && (strcmp(word, "app") == 0 || strcmp(word, "env") == 0)) {
-		load_error(l, at, "[%s] names no app; write [%s:NAME]", word, word);
+		load_error(l, at, "[%s] needs an app name; use [%s:NAME]", word, word);
 		return;
 	}
 	near = str_nearest(word, known, sizeof(known) / sizeof(known[0]));
@@ -141,8 +139,8 @@ complain_of_name(struct load *l, const struct place *at, const char *name, size_
 		    l, at, "unknown section [%.*s]; did you mean [%s:NAME]?", (int)len, name, near);
 	else
 		load_error(l, at,
-		    "unknown section [%.*s]; there are [master], [app:NAME], [env:NAME], "
-		    "[hook:NAME] and [http]",
+		    "unknown section [%.*s]; expected [master], [app:NAME], [env:NAME], "
+		    "[hook:NAME] or [http]",
 		    (int)len, name);
 }
 
@@ -157,8 +155,7 @@ refuse_if_twice(struct load *l, struct raw_section *new)
 		if (old->kind == SECTION_BAD || strcmp(old->text, new->text) != 0)
 			continue;
 		load_error(l, &new->at,
-		    "[%s] again: it began at %s:%u; put its keys there, or give "
-		    "this one another name",
+		    "duplicate section [%s], first defined at %s:%u; merge them or rename one",
 		    new->text, old->at.file->label, old->at.line);
 		new->kind = SECTION_BAD;
 		return;
@@ -302,11 +299,11 @@ take_section(struct load *l, const struct parsed_line *p, bool is_well_formed)
 	}
 	*p->section = l->raw.sections_len;
 	if (!is_well_formed) {
-		load_error(l, &p->line->at, "the section's name does not end; write a ] behind it");
+		load_error(l, &p->line->at, "missing ']' after the section name");
 	} else if (blank_skip(p->delimiter + 1, end) < end) {
 		rest_at.col = (unsigned)(p->delimiter - p->line->text) + 2;
 		load_error(l, &rest_at,
-		    "text behind the section's name; a comment stands on its own line");
+		    "unexpected text after the section name; a comment stands alone on its line");
 	} else if (p->name.len == 0 || p->name.len > SECTION_LEN_MAX) {
 		complain_of_name(l, &at, name, p->name.len);
 	} else {
@@ -360,18 +357,18 @@ take_parsed(struct load *l, const struct parsed_line *p, int status, bool is_ind
 		return 0; /* a comment */
 	if (is_indented)
 		load_error(l, &line->at,
-		    "the line is indented; a value can't go on in a second line: "
-		    "move this one to the left or join it to the one before");
+		    "the line is indented, but values cannot span lines; unindent it or join it to "
+		    "the previous line");
 	/* An indented header still counts, so that no error says that the section is missing. */
 	if (is_header(line))
 		return take_section(l, p, status == 0);
 	if (is_indented)
 		return 0;
 	if (status != 0)
-		load_error(l, &line->at, "no \"=\" in this line; write \"key = value\"%s",
-		    memchr(line->text, ':', line->len) ? ", with = and not :" : "");
+		load_error(l, &line->at, "missing \"=\"; expected \"key = value\"%s",
+		    memchr(line->text, ':', line->len) ? ", not \"key: value\"" : "");
 	else if (p->name.len == 0)
-		load_error(l, &line->at, "no key before the \"=\"");
+		load_error(l, &line->at, "missing key before \"=\"");
 	else
 		return take_entry(l, p);
 	return 0;
@@ -439,7 +436,7 @@ static bool
 was_read(struct load *l, const struct source_file *file, const struct place *from)
 {
 	const struct source_file *f;
-	const char *what = "was included already";
+	const char *what = "is already included";
 
 	for (f = file->parent; f; f = f->parent) {
 		if (f->dev == file->dev && f->ino == file->ino)
@@ -449,7 +446,7 @@ was_read(struct load *l, const struct source_file *file, const struct place *fro
 		f = l->raw.files[i];
 		if (f == file || f->dev != file->dev || f->ino != file->ino)
 			continue;
-		load_error(l, from, "include: %s %s; remove one of the two", f->label, what);
+		load_error(l, from, "include: %s %s; remove one of them", f->label, what);
 		return true;
 	}
 	return false;
@@ -491,10 +488,9 @@ check_encoding(const char *data, size_t len, struct err *e)
 	const char *wide = text_wide_encoding(data, len);
 
 	if (wide)
-		return err_set(e, -EINVAL, "is text in %s; save it as UTF-8", wide);
+		return err_set(e, -EINVAL, "is encoded in %s; save it as UTF-8", wide);
 	if (memchr(data, '\r', len) && !memchr(data, '\n', len))
-		return err_set(
-		    e, -EINVAL, "has lines that end with CR alone; save it with LF or CRLF");
+		return err_set(e, -EINVAL, "has CR-only line endings; save it with LF or CRLF");
 	return 0;
 }
 
@@ -513,7 +509,7 @@ reader_load_file(struct load *l, const char *path, const char *label,
 	code = file_read(path, l->src->check_owner, &data, &len, &file->dev, &file->ino, &e);
 	if (code == 0 && len == 0) {
 		mem_free(data);
-		code = err_set(&e, -EINVAL, "is empty; see brood.conf(5) for what to put there");
+		code = err_set(&e, -EINVAL, "is empty; see brood.conf(5) for an example");
 	} else if (code == 0 && (code = check_encoding(data, len, &e))) {
 		mem_free(data);
 	} else if (code == 0 && !from) {

@@ -56,8 +56,8 @@ parse_argv(const struct value *v)
 	r = quote_split(v->text, &split, &argc, &at);
 	if (r == -EINVAL)
 		return value_error(v,
-		    "at character %zu: a quote that does not end, or an escape that "
-		    "is not one of \\\" \\\\ \\n \\t \\r \\xNN",
+		    "at character %zu: unterminated quote, or an escape other than \\\" \\\\ \\n "
+		    "\\t \\r \\xNN",
 		    at + 1);
 	for (size_t i = 0; r == 0 && i < argc; i++) {
 		r = expand_variables(split[i], v->load->src->environ, &words, &at, &e);
@@ -69,7 +69,7 @@ parse_argv(const struct value *v)
 	if (r == 0 && v->entry)
 		hint_warn_of_shell(v->load, v->entry);
 	if (r == 0 && (argc == 0 || words.len == 0 || words.data[0] == '\0'))
-		r = str_failed(&words) ? -ENOMEM : value_error(v, "the program's name is empty");
+		r = str_failed(&words) ? -ENOMEM : value_error(v, "the program name is empty");
 	if (r == 0) {
 		argv = str_failed(&words) ? NULL : argv_build(&words, argc);
 		if (argv) {
@@ -112,8 +112,10 @@ print_argv(const struct key *key, const void *base, struct str *out)
 static int
 workers_error(const struct value *v)
 {
-	return value_error(
-	    v, "write auto, auto*2, auto-1, auto+1, detect, a number from 0 to %d, or a range such as 2-8", CONF_WORKERS_MAX);
+	return value_error(v,
+	    "expected auto, auto*2, auto-1, auto+1, detect, a number from 0 to %d, or a range such "
+	    "as 2-8",
+	    CONF_WORKERS_MAX);
 }
 
 /* "2-8", from at least 1 to more than that. */
@@ -290,7 +292,7 @@ parse_offer(const struct value *v)
 	}
 	if (r == 0) {
 		listen_done(offer);
-		r = value_error(v, "write a TCP address such as 127.0.0.1:8080");
+		r = value_error(v, "expected a TCP address such as 127.0.0.1:8080");
 	} else if (r == -EINVAL) {
 		r = value_error(v, "%s", e.text);
 	}
@@ -331,10 +333,10 @@ parse_http_path(const struct value *v, char **ret_path)
 	while (path[n] > ' ' && path[n] < 0x7f)
 		n++;
 	if (!is_http_path(path))
-		return value_error(v,
-		    "write http: and a path, such as http:/healthz; the address is the app's own");
+		return value_error(v, "expected http: and a path, such as http:/healthz; the app's "
+		                      "own address is used");
 	if (path[n] != '\0')
-		return value_error(v, "at character %zu: not allowed in a path; write it as %%XX",
+		return value_error(v, "at character %zu: not allowed in a path; encode it as %%XX",
 		    strlen("http:") + n + 1);
 	if (n > HTTP_PATH_MAX)
 		return value_error(v, "the path is longer than %d characters", HTTP_PATH_MAX);
@@ -350,13 +352,12 @@ parse_exec(const struct value *v, char ***ret_argv)
 	int r = quote_split(v->text + prefix, &argv, &len, &at);
 
 	if (r == -EINVAL)
-		return value_error(v,
-		    "at character %zu: a quote that does not end, or an unknown escape",
-		    prefix + at + 1);
+		return value_error(
+		    v, "at character %zu: unterminated quote or unknown escape", prefix + at + 1);
 	if (r == 0 && (len == 0 || argv[0][0] == '\0')) {
 		mem_free(argv);
 		return value_error(
-		    v, "write exec: and a command, such as exec:/usr/bin/test -e alive");
+		    v, "expected exec: and a command, such as exec:/usr/bin/test -e alive");
 	}
 	if (r == 0)
 		*ret_argv = argv;
@@ -371,7 +372,7 @@ parse_ready(const struct value *v)
 
 	if (strncmp(v->text, "fd:", 3) == 0) {
 		if (units_parse_uint(v->text + 3, READY_FD_MAX, &value))
-			return value_error(v, "write fd:N with N up to %d", READY_FD_MAX);
+			return value_error(v, "expected fd:N with N up to %d", READY_FD_MAX);
 		app->ready = READY_FD;
 		app->ready_fd = (int)value;
 		return 0;
@@ -379,7 +380,7 @@ parse_ready(const struct value *v)
 	if (strncmp(v->text, "delay:", 6) == 0) {
 		if (units_parse_duration_ms(v->text + 6, &value) || value > READY_DELAY_MAX_MS)
 			return value_error(
-			    v, "write delay:DURATION, such as delay:2s; at most 24h");
+			    v, "expected delay:DURATION up to 24h, such as delay:2s");
 		app->ready = READY_DELAY;
 		app->ready_delay_ms = value;
 		return 0;
@@ -400,8 +401,8 @@ parse_ready(const struct value *v)
 			return 0;
 		}
 	}
-	return value_error(v,
-	    "write auto, notify, channel, fd:N, delay:DURATION, tcp, http:/PATH, exec:COMMAND or listening");
+	return value_error(v, "expected auto, notify, channel, fd:N, delay:DURATION, tcp, "
+	                      "http:/PATH, exec:COMMAND or listening");
 }
 
 static void
@@ -438,7 +439,8 @@ parse_probe(const struct value *v)
 	else if (strncmp(v->text, "http:", 5) == 0)
 		r = parse_http_path(v, &app->probe_path);
 	else if (strcmp(v->text, "none") != 0)
-		r = value_error(v, "write none, http:/PATH such as http:/healthz, or exec:COMMAND");
+		r = value_error(
+		    v, "expected none, http:/PATH such as http:/healthz, or exec:COMMAND");
 	if (r < 0)
 		return r;
 	if (strncmp(v->text, "http:", 5) != 0) {
@@ -485,11 +487,11 @@ parse_patterns(const struct value *v)
 	if (!is_any_of(v->text, no))
 		r = quote_split(is_any_of(v->text, yes) ? "auto" : v->text, &patterns, &len, &at);
 	if (r == -EINVAL)
-		return value_error(v, "at character %zu: a quote that does not end", at + 1);
+		return value_error(v, "at character %zu: unterminated quote", at + 1);
 	if (r == 0 && patterns && (len == 0 || len > CONF_PATTERNS_MAX)) {
 		mem_free(patterns);
 		return value_error(v,
-		    "write none, auto, or up to %d patterns such as *.py templates !dist",
+		    "expected none, auto, or up to %d patterns such as *.py templates !dist",
 		    CONF_PATTERNS_MAX);
 	}
 	if (r == 0) {
@@ -548,8 +550,8 @@ parse_times(const struct value *v)
 		return value_error(v, "%s", e.text);
 	if (times->cron.zone[0] && !is_zone(times->cron.zone))
 		return value_error(v,
-		    "this machine knows no time zone %s; /usr/share/zoneinfo, of the package tzdata, has "
-		    "their names",
+		    "unknown time zone %s; see /usr/share/zoneinfo (package tzdata) for valid "
+		    "names",
 		    times->cron.zone);
 	return set_text(&times->text, v->text);
 }
@@ -576,7 +578,7 @@ parse_names(const struct value *v)
 	if (r == -EINVAL || len > CONF_AFTER_MAX || (names && len == 0)) {
 		mem_free(names);
 		return value_error(
-		    v, "write none, or up to %d names of apps such as db cache", CONF_AFTER_MAX);
+		    v, "expected none, or up to %d app names such as db cache", CONF_AFTER_MAX);
 	}
 	if (r == 0) {
 		mem_free(*field);
@@ -610,14 +612,14 @@ parse_rate(const struct value *v)
 		return 0;
 	}
 	if (!slash || (size_t)(slash - v->text) >= sizeof(number))
-		return value_error(v, "write none, or N/DURATION such as 10/60s");
+		return value_error(v, "expected none, or N/DURATION such as 10/60s");
 	memcpy(number, v->text, (size_t)(slash - v->text));
 	number[slash - v->text] = '\0';
 	if (units_parse_uint(number, CONF_RESTART_LIMIT_MAX, &limit) || limit == 0 ||
 	    units_parse_duration_ms(slash + 1, &window) || window == 0 ||
 	    window > READY_DELAY_MAX_MS)
 		return value_error(v,
-		    "write none, or N/DURATION such as 10/60s: N from 1 to %d, at most "
+		    "expected none, or N/DURATION such as 10/60s, with N from 1 to %d and at most "
 		    "24h",
 		    CONF_RESTART_LIMIT_MAX);
 	*field = (unsigned)limit;
@@ -669,7 +671,7 @@ parse_log(const struct value *v)
 	log_fields(v->key, v->base, &kind, &path);
 	if (strncmp(v->text, "file:", 5) == 0) {
 		if (v->text[5] == '\0')
-			return value_error(v, "write file:PATH");
+			return value_error(v, "expected file:PATH");
 		r = set_text(path, v->text + 5);
 		if (r == 0)
 			*kind = LOG_TO_FILE;
@@ -682,9 +684,8 @@ parse_log(const struct value *v)
 			return 0;
 		}
 	}
-	return value_error(v,
-	    is_app ? "write inherit, pass, none, syslog, journal or file:PATH"
-	           : "write inherit, none or file:PATH");
+	return value_error(v, is_app ? "expected inherit, pass, none, syslog, journal or file:PATH"
+	                             : "expected inherit, none or file:PATH");
 }
 
 static void
@@ -709,11 +710,10 @@ parse_rotation(const struct value *v)
 	case 0:
 		return 0;
 	case -ERANGE:
-		return value_error(v, "out of range; the smallest size is 64K");
+		return value_error(v, "out of range; the minimum is 64K");
 	default:
-		return value_error(v,
-		    "write a size such as 50M, or hourly, daily or weekly, or both: 50M daily; or "
-		    "no");
+		return value_error(v, "expected a size (50M), an interval (hourly, daily or "
+		                      "weekly), both (50M daily), or no");
 	}
 }
 

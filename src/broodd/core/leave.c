@@ -329,7 +329,7 @@ leave_on_stopping(struct worker *w)
 	/* A job ends because its work is done, and its exit status says whether it is. */
 	if (w->generation->conf->restart != RESTART_ALWAYS && appkind_is_job(w->app, w->generation))
 		return;
-	d = death_of(w, CAUSE_REQUEST, "drains on its own");
+	d = death_of(w, CAUSE_REQUEST, "draining on its own");
 	begin(w, CAUSE_REQUEST);
 	worker_set_state(w, WORKER_DRAINING, d.reason);
 	if (w->has_epollset)

@@ -297,8 +297,8 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	if (has_order(a, op))
 		order = order_find(a, g, &other);
 	if (order == ORDER_FAILED) {
-		text_format(text, "%s comes after %s, which has failed%s", a->name, other->name,
-		    op->kind == OP_RESTART ? ": its workers go on as they are" : "");
+		text_format(text, "%s depends on %s, which failed%s", a->name, other->name,
+		    op->kind == OP_RESTART ? "; its current workers keep running" : "");
 		return VERDICT_REFUSE;
 	}
 	a->ordered = order == ORDER_WAITS;
@@ -330,8 +330,8 @@ refuse_head(struct app *a, const char *text)
 			failed++;
 		}
 	if (failed > 0)
-		note_app(a, NOTE_SLOT_FAILED, true, "not started: %s; `brood start %s` tries again",
-		    text, a->name);
+		note_app(a, NOTE_SLOT_FAILED, true,
+		    "not started: %s; run `brood start %s` to retry", text, a->name);
 	opqueue_end_head(a, true, text);
 }
 
@@ -368,7 +368,8 @@ give_up_restart(struct app *a)
 
 	if (op->kind != OP_RESTART || !a->ordered || !other)
 		return false;
-	text_format(text, "%s was not restarted: it waited for %s when `%s` followed", a->name,
+	text_format(text,
+	    "%s was not restarted: it was still waiting for %s when `%s` was requested", a->name,
 	    other->name, op_names[op->next->kind]);
 	opqueue_end_head(a, true, text);
 	return true;

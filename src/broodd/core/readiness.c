@@ -203,9 +203,8 @@ may_be_silent(const struct worker *w)
 		return false;
 	if (g->plan.asks_to_listen)
 		return !will_listen(w);
-	return !is_testable(w) ||
-	       (g->offered && !g->plan.expects_offer && w->app->kind != KIND_SHARES && !w->takes &&
-	           !w->listens);
+	return !is_testable(w) || (g->offered && !g->plan.expects_offer &&
+	                              w->app->kind != KIND_SHARES && !w->takes && !w->listens);
 }
 
 bool
@@ -433,10 +432,10 @@ ignore_report(struct worker *w, enum ready_by by)
 {
 	if (w->state == WORKER_STARTING && !w->slot->spare)
 		note_worker(w, NOTE_IGNORED, false,
-		    "said it was ready (%s): ignored, since ready = %s", ready_by_to_string(by),
+		    "reported ready (%s): ignored because ready = %s", ready_by_to_string(by),
 		    conf_ready_to_string(w->generation->conf->ready));
 	else
-		note_worker(w, NOTE_IGNORED, false, "said it was ready (%s) while %s: ignored",
+		note_worker(w, NOTE_IGNORED, false, "reported ready (%s) while %s: ignored",
 		    ready_by_to_string(by), worker_state_to_string(w->state));
 }
 
@@ -465,7 +464,7 @@ void
 ready_on_tested(struct worker *w, const struct event *ev)
 {
 	if (ev->probed.unknown) {
-		note_worker(w, NOTE_READY_ASSUMED, false, "can't be tested (%s)",
+		note_worker(w, NOTE_READY_ASSUMED, false, "cannot be probed (%s)",
 		    ev->probed.what ? ev->probed.what : "?");
 		w->judged = w->startup.untestable = appkind_is_settled(w);
 		worker_arm_ms(w, CORE_ALIVE_READY_MS);
@@ -606,7 +605,7 @@ tell_silence(struct worker *w)
 
 	units_format_age_ms((w->app->core->now_us - w->spawned_us) / 1000, age, sizeof(age));
 	note_worker(w, NOTE_READY_ASSUMED, false,
-	    "said nothing and is alive after %s: taken for ready", age);
+	    "still running after %s with no readiness signal; assuming it is ready", age);
 }
 
 /* With `ready = auto` the worker has shown nothing in time. Takes it for ready, or gives it more time. Returns
@@ -670,7 +669,7 @@ accept_lateness(struct worker *w)
 		return false;
 	units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
 	note_worker(w, NOTE_READY_ASSUMED, false,
-	    "has not said so within %s and is alive: taken for ready", limit);
+	    "did not report ready within %s but is still running; assuming it is ready", limit);
 	become_ready(w, READY_BY_TIME);
 	return true;
 }
@@ -685,7 +684,7 @@ describe_lateness(const struct worker *w, char text[ACTION_TEXT_MAX])
 
 	units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
 	if (w->slot->spare) {
-		text_format(text, "a spare that did not listen within %s", limit);
+		text_format(text, "spare did not listen within %s", limit);
 		return;
 	}
 	if (missing) {
@@ -698,14 +697,14 @@ describe_lateness(const struct worker *w, char text[ACTION_TEXT_MAX])
 	text_format(text, "not ready within %s (ready = %s%s)%s%s", limit,
 	    conf_ready_to_string(conf->ready),
 	    conf->ready != READY_AUTO ? ""
-	    : ready_needs_report(w)   ? ": the old workers reported readiness, and it did not; "
-	                                "`brood restart` allows that"
+	    : ready_needs_report(w) ? ": the old workers reported readiness, but this one did not; "
+	                              "if that is intended, run `brood restart`"
 	    : w->generation->plan.asks_to_listen ? ": it did not listen"
-	    : will_acknowledge(w)                ? ": it acknowledged before, and did not now"
+	    : will_acknowledge(w) ? ": the old workers sent an acknowledgment, but this one did not"
 	    : w->listens || w->takes
 	        ? ": it listens, but accepted no connection; if it never does, "
 	          "set ready = listening"
-	        : ": it said nothing and took no connection",
+	        : ": it neither reported ready nor accepted a connection",
 	    w->startup.probe_error[0] != '\0' ? ": " : "", w->startup.probe_error);
 }
 

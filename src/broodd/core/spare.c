@@ -97,7 +97,7 @@ spare_park(struct worker *w)
 	if (w->state != WORKER_STARTING)
 		return;
 	units_format_age_ms((w->app->core->now_us - w->spawned_us) / 1000, age, sizeof(age));
-	text_format(text, "booted within %s, waits for a slot", age);
+	text_format(text, "booted in %s, waiting for a slot", age);
 	if (!worker_set_state(w, WORKER_PARKED, text))
 		return;
 	backoff_on_ready(&w->slot->backoff);
@@ -137,7 +137,7 @@ promote(struct worker *w, struct slot *s, const char *reason)
 	w->app->shares |= w->back > 0;
 	w->promoted = true;
 	s->current = w;
-	text_format(text, "takes over as number %u: %s", w->number, reason);
+	text_format(text, "taking over as number %u: %s", w->number, reason);
 	note_worker(w, NOTE_SPARE_SERVES, false, "%s", text);
 	worker_set_state(w, WORKER_STARTING, text);
 	slot_set_state(s, SLOT_STARTING, reason);
@@ -156,7 +156,7 @@ spare_take(struct slot *s, const char *reason)
 		return NULL;
 	w = place->current;
 	place->current = NULL;
-	slot_set_state(place, SLOT_RESTING, "a slot took it");
+	slot_set_state(place, SLOT_RESTING, "promoted to a slot");
 	promote(w, s, reason);
 	return place;
 }
@@ -186,7 +186,7 @@ spare_make_room(struct app *a, const struct generation *g)
 		/* A parked one is taken by the slot of its number. */
 		if (w && w->generation == g && w->number < a->slots_len &&
 		    w->state != WORKER_PARKED)
-			spare_rest(a->spares[i], CAUSE_SCALE, "its number is a slot's now");
+			spare_rest(a->spares[i], CAUSE_SCALE, "its number now belongs to a slot");
 	}
 }
 
@@ -218,7 +218,7 @@ spare_on_gone(struct slot *place, const struct death *d)
 	if (d->permanent || spent) {
 		slot_set_state(place, SLOT_FAILED, d->reason);
 		note_slot(place, NOTE_SPARE_FAILED, true,
-		    "no spare any more: %s; `brood reload` or `brood start` tries again",
+		    "gave up on this spare: %s; run `brood reload` or `brood start` to retry",
 		    d->reason);
 	} else if (!restart_is_wanted(conf, d)) {
 		slot_set_state(place, SLOT_EXITED, d->reason);
@@ -292,11 +292,11 @@ spare_advance(struct app *a)
 		struct slot *place = a->spares[i];
 
 		if (i >= wanted && place->generation)
-			spare_rest(place, CAUSE_SCALE, "no spare is wanted");
+			spare_rest(place, CAUSE_SCALE, "spare no longer needed");
 		if (i >= wanted || a->rollout.state != ROLLOUT_NONE)
 			continue;
 		if (is_out_of_date(place))
-			spare_rest(place, CAUSE_RELOAD, "another takes its place");
+			spare_rest(place, CAUSE_RELOAD, "replaced by a new spare");
 		if (place->state == SLOT_RESTING && may_start(a))
 			start(place);
 	}

@@ -255,7 +255,8 @@ explain_refusal(const struct inquiry *q, int error, struct err *e)
 	q->la->told_bind = true;
 	if (error == -EACCES && port < 1024)
 		err_set(e, error,
-		    "port %u: %s: ports below 1024 need CAP_NET_BIND_SERVICE (or root): choose another port",
+		    "port %u: %s: ports below 1024 require root or CAP_NET_BIND_SERVICE; choose "
+		    "another port",
 		    port, strerror(-error));
 	else if (error == -EADDRINUSE && !core_serves(q->l->core) &&
 	         holder_find(q->asked.port, false, &pid, name) == 0)
@@ -434,8 +435,8 @@ advise_on_port(const struct inquiry *q)
 		return;
 	ls->told_unused = true;
 	tell(q->l, LOG_LEVEL_INFO, "listener_unused", &who,
-	    "listen = %s: the program listens on port %u; if that is where it serves, write ?as=%u behind "
-	    "the address",
+	    "listen = %s: the program listens on port %u; if that is its main port, append ?as=%u "
+	    "to the address",
 	    q->la->app->listen[0].text, (unsigned)q->asked.port, (unsigned)q->asked.port);
 }
 
@@ -740,8 +741,8 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	if (r == 0)
 		on_call(&q, ret);
 	else
-		log_debug("interception_failed", NULL, "%s: a call is left to the kernel: %s",
-		    q.p->app, strerror(-r));
+		log_debug("interception_failed", NULL,
+		    "%s: passing a system call through to the kernel: %s", q.p->app, strerror(-r));
 	progsock_done(&q.socket);
 }
 

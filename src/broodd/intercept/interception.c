@@ -63,8 +63,8 @@ tell_refused(struct interception *x, const struct keeper_word *word)
 	trap_give_up(error);
 	launch_lose_interception(x->loop);
 	tell(x->loop, LOG_LEVEL_WARN, "interception_refused", NULL,
-	    "bind() of workers can't be intercepted here (%s): programs that bind for themselves "
-	    "load brood-bind.so instead; see brood doctor",
+	    "cannot intercept bind() on this system (%s); using brood-bind.so instead (see brood "
+	    "doctor)",
 	    strerror(error));
 }
 
@@ -77,7 +77,7 @@ answer(struct interception *x, const struct keeper_word *question)
 	bindcall_decide(x->loop, question, &a);
 	r = keeper_send(x->socket, &a.word, a.fd);
 	if (r < 0)
-		log_warn("interception_failed", NULL, "keeper: %s: a worker waits in bind()",
+		log_warn("interception_failed", NULL, "keeper: %s: a worker is blocked in bind()",
 		    strerror(-r));
 	if (a.is_ours)
 		fd_close(&a.fd);
@@ -140,8 +140,8 @@ mourn_keeper(struct interception *x)
 {
 	x->loop->host->on_keeper_lost(x->loop);
 	tell(x->loop, LOG_LEVEL_WARN, "keeper_exit", NULL,
-	    "the keeper has ended: workers that run can't bind() any more, and UNIX socket servers may be unable to delete files; "
-	    "reload apps that need to");
+	    "the keeper exited, so running workers can no longer call bind(), and UNIX socket "
+	    "servers may be unable to delete files; reload any app that needs to");
 	lose_keeper(x);
 }
 
@@ -274,7 +274,7 @@ interception_follow(struct loop *l)
 
 	if (r < 0)
 		log_warn("interception_failed", NULL,
-		    "keeper: %s: bind() fails in the worker that has just started", strerror(-r));
+		    "keeper: %s: bind() will fail in the worker that just started", strerror(-r));
 }
 
 int
@@ -317,8 +317,8 @@ interception_prepare(struct loop *l, worker_id worker, struct spawn_spec *spec)
 	int r = connect_keeper(l);
 
 	if (r < 0) {
-		log_warn("interception_failed", NULL,
-		    "keeper: %s: bind() of workers is not intercepted", strerror(-r));
+		log_warn("interception_failed", NULL, "keeper: %s: bind() will not be intercepted",
+		    strerror(-r));
 		return;
 	}
 	registration = (struct keeper_word){.kind = KEEPER_REGISTER, .worker = worker};

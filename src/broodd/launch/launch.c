@@ -205,7 +205,8 @@ check_owners(const struct launch *la, const char *program, struct err *e)
 		if (S_ISDIR(st.st_mode) && (st.st_mode & S_ISVTX))
 			continue;
 		r = err_set(e, -EPERM,
-		    "%s may be written by anybody: refused for root; chmod o-w it", paths[i]);
+		    "%s is world-writable, so it is refused for root; fix it with chmod o-w",
+		    paths[i]);
 	}
 	mem_free(parent);
 	return r;
@@ -226,7 +227,7 @@ add_file_hint(const struct launch *la, struct str *out)
 	          S_ISREG(st.st_mode);
 	str_free(&path);
 	if (is_file)
-		str_addf(out, "it is a file in the working directory: write command = %s%s",
+		str_addf(out, "it is a file in the working directory; use command = %s%s",
 		    filekind_interpreter(name), name);
 	return is_file;
 }
@@ -240,7 +241,7 @@ add_package_hint(const struct launch *la, struct str *out)
 	char *path = strchr(name, '/') ? NULL : package_find(&files_of_system, la->directory, name);
 
 	if (path)
-		str_addf(out, "it is a program in node_modules: write command = npx %s", name);
+		str_addf(out, "it is a program in node_modules; use command = npx %s", name);
 	mem_free(path);
 	return path != NULL;
 }
@@ -260,8 +261,8 @@ add_mode_hint(const struct launch *la, struct str *out)
 	           S_ISREG(st.st_mode) && (st.st_mode & 0111) == 0;
 	str_free(&path);
 	if (is_plain)
-		str_addf(out, "the file is not executable: `chmod +x %s` makes it so%s%s%s", name,
-		    *interpreter ? ", or write command = " : "", interpreter,
+		str_addf(out, "the file is not executable; run `chmod +x %s`%s%s%s", name,
+		    *interpreter ? ", or use command = " : "", interpreter,
 		    *interpreter ? name : "");
 	return is_plain;
 }
@@ -371,7 +372,7 @@ static int
 refuse_wrapper(const struct launch *la, const char *line, struct err *e)
 {
 	bool adhoc = la->conf->labelled; /* the user typed the command, and there is no file */
-	const char *known = adhoc ? " behind \"--\": " : ": command = ";
+	const char *known = adhoc ? " after \"--\": " : ": command = ";
 	const char *unknown = adhoc ? ", or \"--set take=fds\" if that is not Node"
 	                            : ", or \"take = fds\" if that is not Node";
 	const char *name = path_base(la->argv[0]);
@@ -382,10 +383,10 @@ refuse_wrapper(const struct launch *la, const char *line, struct err *e)
 		quote_add_word(&command, la->argv[i]);
 	}
 	err_set(e, -EINVAL,
-	    "command = %s: %s is a Node program itself and would take the worker's place in the "
-	    "cluster; write%s%s",
-	    str_text(&command), nodewords_is_node(name) ? "what starts the app" : name,
-	    *line ? known : " the command that it comes to", *line ? line : unknown);
+	    "command = %s: %s is itself a Node.js program and would take the worker's place in the "
+	    "cluster; use%s%s",
+	    str_text(&command), nodewords_is_node(name) ? "the launcher" : name,
+	    *line ? known : " the command that it runs", *line ? line : unknown);
 	str_free(&command);
 	return -EINVAL;
 }
@@ -522,7 +523,7 @@ find_cpus(struct launch *la, struct err *e)
 		parse_cpus(text, &allowed, &la->cpus);
 	if (CPU_COUNT(&la->cpus) == 0)
 		return err_set(
-		    e, -EINVAL, "cpu_affinity = %s: none of these CPUs may be used here", text);
+		    e, -EINVAL, "cpu_affinity = %s: none of these CPUs is available", text);
 	return 0;
 }
 
@@ -650,8 +651,8 @@ tell_of_wrapper(const struct launch *la)
 	if (la->direct.len == 0 || strstr(str_text(&la->direct), "node_modules/"))
 		return;
 	log_info("wrapper_kept", NULL,
-	    "app %s: %s stays as the parent of the program; with less memory, and as a worker of Node's "
-	    "cluster, it runs by: %s",
+	    "app %s: %s keeps running as the program's parent; to save memory and join the Node.js "
+	    "cluster, run it directly: %s",
 	    la->app->name, path_base(la->argv[0]), str_text(&la->direct));
 }
 
@@ -666,8 +667,8 @@ tell_of_rights(const struct launch *la)
 	cred_add_lacking(&lacking, false);
 	if (lacking.len > 0)
 		log_warn("config_warning", NULL,
-		    "app %s: user = %s: to give these workers their sockets and to stop them, the master "
-		    "needs CAP_CHOWN and CAP_KILL; it lacks %s",
+		    "app %s: user = %s: the master needs CAP_CHOWN and CAP_KILL to pass sockets to "
+		    "these workers and stop them; it lacks %s",
 		    la->app->name, la->app->user, str_text(&lacking));
 	str_free(&lacking);
 }

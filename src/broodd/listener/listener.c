@@ -137,7 +137,7 @@ adopt(struct listener_table *t, int fd, struct err *e)
 		    e, r, "descriptor %d of the service manager is no listening socket", fd);
 	ls = listener_find(t, key);
 	if (ls) {
-		r = err_set(e, -EEXIST, "descriptor %d: %s was handed over twice", fd, key);
+		r = err_set(e, -EEXIST, "descriptor %d: %s was passed twice", fd, key);
 		free(key);
 		return r;
 	}
@@ -326,7 +326,7 @@ shape_possible(struct listener_table *t, const struct conf_app *app, const struc
 	if (!steer_may_swap(t->steer_cache))
 		t->why_shared = steer_swap_reason();
 	else if (!fits_limit(t, workers))
-		t->why_shared = "the limit of open descriptors is too low for two sockets a slot";
+		t->why_shared = "not enough file descriptors for two sockets per slot";
 	return t->why_shared ? LISTENER_ONE : LISTENER_STEERED;
 }
 
@@ -486,7 +486,7 @@ open_new(struct listener_table *t, const struct conf_app *app, const struct conf
 	spec.steered = ls->shape == LISTENER_STEERED;
 	r = open_sockets(t, ls, &spec, workers, e);
 	if (r == -ENOTSUP && spec.steered) {
-		t->why_shared = "steering programs are forbidden here";
+		t->why_shared = "BPF steering programs are not permitted on this system";
 		ls->shape = LISTENER_ONE;
 		spec.steered = false;
 		r = open_sockets(t, ls, &spec, workers, e);
@@ -608,9 +608,9 @@ check_unchanged(const struct listener *ls, const struct conf_app *app,
 	if (ls->inherited)
 		what = asked == LISTENER_PER_SLOT ? "balance = kernel" : NULL;
 	else if (ls->asked != asked)
-		what = "another balance";
+		what = "a different balance";
 	else if (ls->nonblocking != spec.nonblocking)
-		what = "another nonblocking";
+		what = "a different nonblocking setting";
 	else if (ls->path && (ls->mode != spec.mode || ls->uid != spec.uid || ls->gid != spec.gid))
 		what = "another mode or owner";
 	if (!what)

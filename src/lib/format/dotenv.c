@@ -202,8 +202,8 @@ take_line(struct dotenv *d, const char *text, const char *end)
 		d->why = "the line contains a NUL byte";
 	}
 	if (good && !d->why && !is_utf8(&d->value))
-		d->why =
-		    "the value is not UTF-8, and passed on byte by byte; save the file as UTF-8";
+		d->why = "the value is not valid UTF-8 and is passed through unchanged; save the "
+		         "file as UTF-8";
 	if (good && !d->why && has_variable(d, value, end))
 		d->why =
 		    "${NAME} is not expanded; if that is intended, put the value in single quotes";

@@ -101,33 +101,33 @@ filekind_advise(enum file_is kind, const char *path, struct str *out)
 {
 	static const struct {
 		const char *what, *format;
-	} rows[] = {[FILE_IS_PM2] = {"an ecosystem file of PM2", "pm2"},
+	} rows[] = {[FILE_IS_PM2] = {"a PM2 ecosystem file", "pm2"},
 	    [FILE_IS_PROCFILE] = {"a Procfile", "Procfile"},
-	    [FILE_IS_SUPERVISORD] = {"a configuration of supervisord", "supervisord"},
-	    [FILE_IS_UNIT] = {"a unit of systemd", "systemd"}};
+	    [FILE_IS_SUPERVISORD] = {"a supervisord configuration", "supervisord"},
+	    [FILE_IS_UNIT] = {"a systemd unit", "systemd"}};
 
 	if (kind == FILE_IS_UNKNOWN)
 		return false;
 	if (kind == FILE_IS_COMPOSE) {
-		str_add(out,
-		    "is a file of docker compose, which brood does not read; `man brood`, COMING FROM "
-		    "ELSEWHERE, has the keys of brood.conf for its own");
+		str_add(out, "is a Docker Compose file, which brood cannot read; see brood(1) for "
+		             "the equivalent brood.conf keys");
 		return true;
 	}
 	if (kind == FILE_IS_PACKAGE) {
-		str_add(out,
-		    "describes a package of Node; `brood start -- npm start` runs its start script");
+		str_add(out, "is a Node.js package file; run its start script with `brood start -- "
+		             "npm start`");
 		return true;
 	}
 	if (kind == FILE_IS_PROGRAM) {
-		str_addf(out, "is a program; `brood start -- %s", filekind_interpreter(path));
+		str_addf(out, "is a program; start it with `brood start -- %s",
+		    filekind_interpreter(path));
 		quote_add_word(out, path);
-		str_add(out, "` starts it");
+		str_add(out, "`");
 		return true;
 	}
-	str_addf(out, "is %s; `brood import %s ", rows[kind].what, rows[kind].format);
+	str_addf(
+	    out, "is %s; convert it with `brood import %s ", rows[kind].what, rows[kind].format);
 	quote_add_word(out, path);
-	str_add(out,
-	    " -o brood.conf` makes a configuration of it, `brood start -c brood.conf` starts that");
+	str_add(out, " -o brood.conf`, then run `brood start -c brood.conf`");
 	return true;
 }

@@ -206,7 +206,7 @@ emit(const struct entry *e)
 	}
 	str_add_char(s, '\n');
 	if (str_failed(s)) {
-		static const char sorry[] = "a line was lost: out of memory\n";
+		static const char sorry[] = "a log line was lost: out of memory\n";
 
 		str_reset(s);
 		str_add(s, sorry);

@@ -346,7 +346,7 @@ run(struct brood_loop *loop, struct timer *t)
 	 * waited for in vain. */
 	if (t->repeats && !insert(loop, t, start_ms)) {
 		end(loop, t);
-		brood_raise(loop, -ENOMEM, "an interval can't be set again");
+		brood_raise(loop, -ENOMEM, "cannot rearm an interval");
 	} else if (!t->repeats) {
 		end(loop, t);
 	}
