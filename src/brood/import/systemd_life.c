@@ -198,13 +198,16 @@ note_differences(struct sd *s, bool is_job, bool restarts)
 	const struct unit_line *pre = sd_get(s, "ExecStartPre");
 	const struct unit_line *success = sd_get(s, "SuccessExitStatus");
 
-	if (pre && restarts && !s->clears && (!is_job || s->as_root.len > 0))
+	if (pre && restarts && !s->clears && s->as_root.len > 0)
+		NOTE(s, pre, "to run it again, restart the app whose name ends in -prepare",
+		    "runs as root once, before the first start, but not after a crash or for a reload");
+	else if (pre && restarts && !s->clears && !is_job)
 		NOTE(s, pre,
 		    "if it must run before every start, add it to the command: sh -c 'PRE && exec "
 		    "PROGRAM'",
 		    "runs before the first start and before each reload, but not after a crash");
 	if (success && is_job)
-		NOTE(s, success, "wrap the command, as in sh -c 'JOB || [ $? = 1 ]'",
+		NOTE(s, success, "wrap the command: sh -c 'JOB || [ $? = CODE ]', with the listed CODE",
 		    "brood reports a job that exits with any code other than 0 as failed");
 }
 
