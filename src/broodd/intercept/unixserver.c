@@ -342,8 +342,8 @@ unixserver_open(struct loop *l, const struct worker *w, pid_t pid, const char *p
 	if (conf && make_way(l, la, conf)) {
 		const struct listener_file file = {st.st_mode & 0777, st.st_uid, st.st_gid};
 
-		opened = listener_open_unix(
-		    &l->launches->listeners, conf, launch_is_nonblocking(la), &file);
+		opened =
+		    listener_open_unix(&l->launches->listeners, conf, la->plan.nonblocking, &file);
 	}
 	if (opened && launch_add_listener(l, la, conf, &ls, NULL) == 0)
 		watch_file(l, ls);

@@ -111,7 +111,6 @@ bool launch_is_given(const struct launch *la, size_t listener);
 bool launch_is_inherited(const struct launch *la, size_t listener);
 /* Resolves la->plan. Call this when la->context or the shape of the listeners has changed. */
 void launch_resolve_plan(struct launch *la);
-#define launch_is_nonblocking(la) ((la)->plan.nonblocking)
 /* Adds a listener that a worker asked for; conf is copied. *ret is the listener that la already has
  * for the address, or a new one, which is monitored and steered like the others of the app. Returns
  * 0, or a negative errno with a text: -EADDRINUSE, -EACCES, -EADDRNOTAVAIL..., -EMFILE beyond
