@@ -174,7 +174,7 @@ forgive_started(struct sim *s, const struct action *a)
 			s->listened[app][a->slot] = NULL;
 	}
 	/* The operation "start" may have waited in the queue. */
-	if (a->kind == ACTION_TRANSITION && app >= 0 && strcmp(a->text, "tried again") == 0)
+	if (a->kind == ACTION_TRANSITION && app >= 0 && strcmp(a->text, "retry requested") == 0)
 		memset(s->spare_watch[app], 0, sizeof(s->spare_watch[app]));
 	/* A start that found no memory says so in place of who asked for it. */
 	if (a->kind == ACTION_TRANSITION && !a->transition.of_worker && app >= 0 && a->slot >= 0 &&

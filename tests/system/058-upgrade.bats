@@ -277,7 +277,7 @@ END
 	old=$(worker 0)
 	kill -KILL "$old"
 	retry_until 20 serves_anew 0 "$old"
-	expect_in_log 'log writer|writer of|killed by'
+	expect_in_log 'log writer|log writer for|killed by'
 	stop_master
 }
 

@@ -32,7 +32,7 @@ replace_master() {
 	old=$(ctl pid)
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
-	expect_in_log "the master with pid $old was killed"
+	expect_in_log "the master \\(pid $old\\) was killed"
 }
 
 # Also if it is not the one that start_master() has started.
@@ -151,7 +151,7 @@ has_more_than() {
 	rm "$RUN_DIR/brood.sock"
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
-	expect_in_log "the master with pid $old was killed"
+	expect_in_log "the master \\(pid $old\\) was killed"
 	[ "$(ctl pid web.0)" = "$worker" ]
 	shut_down
 }
@@ -164,7 +164,7 @@ has_more_than() {
 	rm -r "$RUN_DIR"
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
-	expect_in_log "the master with pid $old was killed"
+	expect_in_log "the master \\(pid $old\\) was killed"
 	[ "$(ctl pid web.0)" = "$worker" ]
 	shut_down
 }
@@ -184,7 +184,7 @@ END
 	retry_until 20 keeper_knows '"task":3'
 	replace_master
 	# It may have begun to serve after the last record.
-	log_has 'draining: the rollout begins again'
+	log_has 'draining: resuming the rollout'
 	retry_until 30 app_runs 2
 	[ "$(app .ready)" = 2 ]
 	shut_down
@@ -221,7 +221,7 @@ app_runs() {
 is_gone() {
 	local next
 
-	next=$(sed -n 's/.*; pid \([0-9]*\) goes on with.*/\1/p' "$LOG" | tail -n 1)
+	next=$(sed -n 's/.*; pid \([0-9]*\) took over.*/\1/p' "$LOG" | tail -n 1)
 	[ -n "$next" ] && ended "$next" && ! "$top_builddir/tests/lib/get" "$PORT" / > /dev/null 2>&1
 }
 
@@ -242,7 +242,7 @@ while True:
 	[[ $output == *"is running already"* ]]
 	kill -KILL "$MASTER"
 	wait "$MASTER" || true
-	expect_in_log "the master with pid $MASTER was killed"
+	expect_in_log "the master \\(pid $MASTER\\) was killed"
 	start_master
 	[ "$(ctl pid)" = "$MASTER" ]
 	[ "$(ctl pid web | sort)" = "$workers" ]

@@ -272,7 +272,7 @@ END
 	: > "$T/go"
 	retry_until 20 file_has "$T/web.log" ' out 11$'
 	kill -KILL "$writer"
-	retry_until 20 logged 'writer of .*web\.log ended'
+	retry_until 20 logged 'log writer for .*web\.log exited'
 	retry_until 20 counted_to 400000
 	stop_master
 	# The lines that the writer was working on may appear twice.

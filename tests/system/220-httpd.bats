@@ -145,7 +145,7 @@ has_last_words() {
 		[ "$(awk '$1 == "Uid:" { print $2, $3, $4 }' "/proc/$old/status")" = "65534 65534 65534" ]
 	fi
 	kill -KILL "$old"
-	retry_until 20 logged 'brood-httpd: signal 9; again in 0 s'
+	retry_until 20 logged 'brood-httpd: signal 9; restarting in 0 s'
 	retry_until 20 is 200 /livez
 	old=$HTTP
 	free_port
@@ -173,7 +173,7 @@ has_none() {
 	retry_until 20 is 503 /livez
 	grep -q "no master named $NAME is running" "$T/body"
 	start_master
-	retry_until 20 logged "brood-httpd: exit 71: .*127.0.0.1:$HTTP.*; again in 1 s"
+	retry_until 20 logged "brood-httpd: exit 71: .*127.0.0.1:$HTTP.*; restarting in 1 s"
 	# The one that was started by hand finds the master, too.
 	retry_until 20 is 200 /readyz
 	kill -TERM "$other"

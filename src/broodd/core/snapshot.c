@@ -606,7 +606,7 @@ stop_other_generation(const struct slot *s)
 		return;
 	if (worker_is_steered(w))
 		w->state = WORKER_READY;
-	worker_leave(w, CAUSE_RELOAD, "the rollout begins again", false);
+	worker_leave(w, CAUSE_RELOAD, "resuming the rollout", false);
 }
 
 static int

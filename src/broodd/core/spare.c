@@ -195,7 +195,7 @@ spare_retry(struct app *a)
 {
 	for (unsigned i = 0; i < a->spares_len; i++)
 		if (!a->spares[i]->current)
-			spare_rest(a->spares[i], CAUSE_NONE, "tried again");
+			spare_rest(a->spares[i], CAUSE_NONE, "retry requested");
 }
 
 /* A place follows the rules of a slot, with a back-off of its own. A spare that was parked counts as one that has

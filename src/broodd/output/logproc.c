@@ -112,11 +112,12 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 	pause_ms =
 	    WIFSIGNALED(wait_status) ? respawn_delay_ms(&p->respawn, clock_now_us()) : p->pause_ms;
 	if (failed)
-		log_warn("log_writer_exit", NULL, "writer of %s could not %s: %s", logproc_name(p),
-		    spawn_stage_to_string(failure.stage), strerror(failure.error));
+		log_warn("log_writer_exit", NULL, "log writer for %s could not %s: %s",
+		    logproc_name(p), spawn_stage_to_string(failure.stage), strerror(failure.error));
 	else
-		log_warn("log_writer_exit", NULL, "writer of %s ended (%s %d); again in %u s",
-		    logproc_name(p), WIFSIGNALED(wait_status) ? "signal" : "exit",
+		log_warn("log_writer_exit", NULL,
+		    "log writer for %s exited (%s %d); restarting in %u s", logproc_name(p),
+		    WIFSIGNALED(wait_status) ? "signal" : "exit",
 		    WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status),
 		    (unsigned)(pause_ms / 1000));
 	(void)uv_timer_start(&p->timer, on_timer, pause_ms, 0);

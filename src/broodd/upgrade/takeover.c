@@ -277,7 +277,7 @@ tell_takeover(struct loop *l, const json_t *record)
 
 	if (record_is_of_killed(record))
 		tell(l, LOG_LEVEL_WARN, "master_adopts", NULL,
-		    "the master with pid %d was killed; pid %d goes on with its %u workers",
+		    "the master (pid %d) was killed; pid %d took over its %u workers",
 		    (int)json_integer_value(json_object_get(m, "pid")), (int)l->ctl.pid,
 		    l->core->alive);
 	else
