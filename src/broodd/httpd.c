@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <time.h>
 
+#include "broodd/worker/tracked.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/respawn.h"
@@ -24,7 +25,6 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
-#include "broodd/worker/process.h"
 #include "lib/linux/memfile.h"
 #include "lib/spawn/spawn.h"
 
@@ -36,8 +36,7 @@
 struct httpd {
 	struct loop *loop;
 	struct conf *conf; /* whose [http] the process has; NULL: there shall be none */
-	pid_t pid; /* 0: not running */
-	int status_fd; /* reports why the exec failed */
+	struct tracked *process; /* NULL: not running */
 	int said_fd; /* standard error */
 	bool replaced; /* it was killed to make room for the next */
 	uint64_t started_ms; /* uv_now() */
@@ -86,7 +85,7 @@ tell_exit(struct httpd *h, int wait_status)
 	if (uv_now(&h->loop->uv) - h->started_ms > PAUSE_MAX_MS)
 		h->pause_ms = PAUSE_MIN_MS;
 	memfile_add_last_line(h->said_fd, &said);
-	spawn_add_end(&what, h->status_fd, wait_status);
+	tracked_add_end(h->process, wait_status, &what);
 	if (WIFSIGNALED(wait_status))
 		start_after(h, respawn_delay_ms(&h->respawn, clock_now_us()), str_text(&what),
 		    str_text(&said));
@@ -97,18 +96,17 @@ tell_exit(struct httpd *h, int wait_status)
 }
 
 static void
-on_exit_of_httpd(void *arg, pid_t pid, int wait_status)
+on_exit_of_httpd(void *arg, int wait_status)
 {
 	struct httpd *h = arg;
 
-	(void)pid;
-	h->pid = 0;
 	if (h->replaced || !h->conf)
 		(void)uv_timer_start(&h->timer, on_timer, 0, 0);
 	else
 		tell_exit(h, wait_status);
 	h->replaced = false;
-	fd_close(&h->status_fd);
+	tracked_free(h->process);
+	h->process = NULL;
 	fd_close(&h->said_fd);
 }
 
@@ -122,24 +120,11 @@ start_program(struct httpd *h, const char *path, const int fds[4])
 	    "--hosts", http->hosts ? http->hosts : "", http->keep_history ? "--keep-history" : NULL,
 	    NULL};
 	struct spawn_spec spec = spawn_plain(path, argv, h->loop->options.environ, fds, 4);
-	struct spawn_result result;
-	int error;
 
 	spec.no_new_privs = true;
 	spec.death_signal = SIGTERM;
-	error = spawn_process(&spec, &result);
-	if (error < 0)
-		return error;
-	error = procs_add_helper(h->loop, result.pid, on_exit_of_httpd, h);
-	if (error < 0) {
-		(void)kill(result.pid, SIGKILL); /* the master would not hear of its end */
-		fd_close(&result.status_fd);
-		return error;
-	}
-	h->pid = result.pid;
-	h->status_fd = result.status_fd;
 	h->started_ms = uv_now(&h->loop->uv);
-	return 0;
+	return tracked_start(h->loop, &spec, on_exit_of_httpd, h, &h->process);
 }
 
 static void
@@ -167,7 +152,7 @@ on_timer(uv_timer_t *timer)
 {
 	struct httpd *h = timer->data;
 
-	if (h->conf && h->pid == 0)
+	if (h->conf && !h->process)
 		start(h);
 }
 
@@ -179,7 +164,7 @@ httpd_new(struct loop *l)
 	if (!h)
 		return NULL;
 	h->loop = l;
-	h->status_fd = h->said_fd = -1;
+	h->said_fd = -1;
 	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
 	h->timer.data = h;
 	return h;
@@ -202,8 +187,9 @@ httpd_follow(struct loop *l)
 	if (!has_changed)
 		return;
 	h->pause_ms = PAUSE_MIN_MS;
-	if (h->pid > 0)
-		h->replaced = kill(h->pid, SIGKILL) == 0;
+	h->replaced = h->process != NULL;
+	if (h->process)
+		tracked_signal(h->process, SIGKILL);
 	else
 		(void)uv_timer_start(&h->timer, on_timer, 0, 0);
 }
@@ -234,12 +220,10 @@ httpd_done(struct loop *l)
 	if (!h)
 		return;
 	l->master->httpd = NULL;
-	if (h->pid > 0) {
-		procs_forget_helper(l, h->pid);
-		kill_and_wait(h->pid);
-	}
+	if (h->process)
+		kill_and_wait(tracked_pid(h->process));
+	tracked_free(h->process);
 	conf_unref(h->conf);
-	fd_close(&h->status_fd);
 	fd_close(&h->said_fd);
 	uv_close((uv_handle_t *)&h->timer, on_closed);
 }

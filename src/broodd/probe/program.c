@@ -11,6 +11,7 @@
 #include <sys/wait.h>
 #include <uv.h>
 
+#include "broodd/worker/tracked.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -18,7 +19,6 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
-#include "broodd/worker/process.h"
 #include "lib/linux/memfile.h"
 #include "lib/spawn/spawn.h"
 
@@ -29,21 +29,11 @@ struct program {
 	uv_timer_t timer;
 	uint64_t timeout_ms;
 	bool timed_out;
-	pid_t pid; /* 0: it has ended */
-	int status_fd; /* reports why the exec failed */
+	struct tracked *process;
 	int said_fd; /* standard output and error */
 	program_fn fn;
 	void *arg;
 };
-
-/* The program leads a session, so the signal also reaches the processes that it started; but not if it
- * was started just now. */
-static void
-kill_all(const struct program *p)
-{
-	if (kill(-p->pid, SIGKILL) != 0)
-		(void)kill(p->pid, SIGKILL); /* ended already: SIGCHLD follows */
-}
 
 static void
 on_timeout(uv_timer_t *timer)
@@ -51,7 +41,7 @@ on_timeout(uv_timer_t *timer)
 	struct program *p = timer->data;
 
 	p->timed_out = true;
-	kill_all(p);
+	tracked_signal(p->process, SIGKILL);
 }
 
 static void
@@ -61,7 +51,7 @@ describe_end(const struct program *p, int wait_status, struct str *out)
 	struct str said = {0};
 	char name[32];
 
-	if (spawn_read_status(p->status_fd, &failure) < 0) {
+	if (tracked_exec_failed(p->process, &failure)) {
 		str_addf(out, "could not %s: %s", spawn_stage_to_string(failure.stage),
 		    strerror(failure.error));
 		return;
@@ -82,14 +72,12 @@ describe_end(const struct program *p, int wait_status, struct str *out)
 }
 
 static void
-on_exit_of_program(void *arg, pid_t pid, int wait_status)
+on_exit_of_program(void *arg, int wait_status)
 {
 	struct program *p = arg;
 	struct str what = {0};
 
-	(void)pid;
 	(void)uv_timer_stop(&p->timer);
-	p->pid = 0;
 	describe_end(p, wait_status, &what);
 	/* The owner closes p during this call; its memory stays until a later turn of the loop. */
 	p->fn(p->arg, wait_status == 0, str_failed(&what) ? "failed" : str_text(&what));
@@ -111,17 +99,10 @@ start(struct program *p, const struct worker *w, char *const *argv)
 	    .channel_fd = -1,
 	    .ready_fd = -1,
 	};
-	struct spawn_result child;
 	struct spawn_spec spec;
 	int r = launch_fill_probe(p->loop, w->generation->launch, argv, &worker, &spec);
 
-	if (r == 0)
-		r = spawn_process(&spec, &child);
-	if (r < 0)
-		return r;
-	p->pid = child.pid;
-	p->status_fd = child.status_fd;
-	return procs_add_helper(p->loop, child.pid, on_exit_of_program, p);
+	return r < 0 ? r : tracked_start(p->loop, &spec, on_exit_of_program, p, &p->process);
 }
 
 int
@@ -134,8 +115,7 @@ program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t time
 
 	if (!p)
 		return w ? -ENOMEM : -ESRCH;
-	*p = (struct program){
-	    .loop = l, .timeout_ms = timeout_ms, .fn = fn, .arg = arg, .status_fd = -1};
+	*p = (struct program){.loop = l, .timeout_ms = timeout_ms, .fn = fn, .arg = arg};
 	(void)uv_timer_init(&l->uv, &p->timer); /* cannot fail */
 	p->timer.data = p;
 	r = p->said_fd = memfile_new("probe", "", 0, SAID_BYTES_MAX);
@@ -163,11 +143,9 @@ program_close(struct program *p)
 {
 	if (!p)
 		return;
-	if (p->pid > 0) {
-		kill_all(p);
-		procs_forget_helper(p->loop, p->pid);
-	}
-	fd_close(&p->status_fd);
+	if (p->process)
+		tracked_signal(p->process, SIGKILL);
+	tracked_free(p->process);
 	fd_close(&p->said_fd);
 	uv_close((uv_handle_t *)&p->timer, on_closed);
 }

@@ -12,6 +12,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "broodd/worker/tracked.h"
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
@@ -46,8 +47,8 @@ struct upgrade {
 	struct loop *loop;
 	char *program;
 	request_id request;
-	pid_t checker; /* the new program, while it checks the record; 0 = none */
-	int status_fd, said_fd;
+	struct tracked *checker; /* the new program, run to check the record; or NULL */
+	int said_fd;
 	uint64_t since_us; /* when the record was found good */
 	uint64_t calm_us; /* since when no operation is under way; 0 = one is */
 	bool told;
@@ -69,11 +70,9 @@ static void
 end(struct upgrade *u)
 {
 	u->loop->master->upgrade = NULL;
-	if (u->checker > 0) {
-		procs_forget_helper(u->loop, u->checker);
-		(void)kill(u->checker, SIGKILL);
-	}
-	fd_close(&u->status_fd);
+	if (u->checker)
+		tracked_signal(u->checker, SIGKILL);
+	tracked_free(u->checker);
 	fd_close(&u->said_fd);
 	uv_close((uv_handle_t *)&u->timer, on_closed);
 }
@@ -206,13 +205,11 @@ on_check_late(uv_timer_t *timer)
 }
 
 static void
-on_checked(void *arg, pid_t pid, int wait_status)
+on_checked(void *arg, int wait_status)
 {
 	struct upgrade *u = arg;
 	struct str why = {0}, said = {0};
 
-	(void)pid;
-	u->checker = 0;
 	memfile_add_last_line(u->said_fd, &said);
 	if (wait_status == 0 && strcmp(str_text(&said), RECORD_ACCEPTED) == 0) {
 		u->since_us = clock_now_us();
@@ -225,7 +222,7 @@ on_checked(void *arg, pid_t pid, int wait_status)
 	else if (said.len > 0)
 		str_add(&why, str_text(&said));
 	else
-		spawn_add_end(&why, u->status_fd, wait_status);
+		tracked_add_end(u->checker, wait_status, &why);
 	fail(u, str_text(&why));
 	str_free(&why);
 	str_free(&said);
@@ -238,7 +235,6 @@ start_check(struct upgrade *u)
 	char *argv[] = {"broodd", "--check-record", NULL};
 	json_t *record = record_save(l, RECORD_PASSED);
 	int fd = record ? record_write(record) : -ENOMEM, r = fd;
-	struct spawn_result result;
 
 	json_decref(record);
 	if (r >= 0)
@@ -248,14 +244,10 @@ start_check(struct upgrade *u)
 		const struct spawn_spec spec =
 		    spawn_plain(u->program, argv, l->options.environ, fds, 3);
 
-		r = spawn_process(&spec, &result);
+		r = tracked_start(l, &spec, on_checked, u, &u->checker);
 	}
 	fd_close(&fd);
-	if (r < 0)
-		return r;
-	u->checker = result.pid;
-	u->status_fd = result.status_fd;
-	return procs_add_helper(l, result.pid, on_checked, u);
+	return r;
 }
 
 /* Returns the path from which this program was started, which may have another file by now. */
@@ -292,7 +284,7 @@ upgrade_begin(struct loop *l, const char *program, request_id request, struct er
 		return err_set(e, -ENOMEM, "out of memory");
 	u->loop = l;
 	u->request = request;
-	u->status_fd = u->said_fd = -1;
+	u->said_fd = -1;
 	u->program = program ? mem_strdup(program) : own_path();
 	(void)uv_timer_init(&l->uv, &u->timer); /* cannot fail */
 	u->timer.data = u;

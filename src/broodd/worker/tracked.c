@@ -141,6 +141,12 @@ tracked_add_end(const struct tracked *t, int wait_status, struct str *out)
 		spawn_add_end(out, t->status_fd, wait_status);
 }
 
+bool
+tracked_exec_failed(const struct tracked *t, struct spawn_failure *ret)
+{
+	return spawn_read_status(t->status_fd, ret) < 0;
+}
+
 static void
 open_gate(struct tracked *t)
 {

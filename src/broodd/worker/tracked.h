@@ -1,6 +1,7 @@
 /*
- * tracked: a one-shot child process, such as a hook or a release command, that the next master keeps track of after an
- * upgrade or a crash. A gated process (spawn_spec.is_gated) runs exactly once: it does not execute its program until a
+ * tracked: a child of the master that is not a worker, such as a hook, a health check or a release command. If its
+ * owner saves it, the next master keeps track of it after an upgrade or a crash.
+ * A gated process (spawn_spec.is_gated) runs exactly once: it does not execute its program until a
  * snapshot with its pid has reached the keeper.
  */
 #ifndef BROOD_WORKER_TRACKED_H
@@ -14,6 +15,7 @@
 #define TRACKED_OVERDUE_MS 100
 
 struct loop;
+struct spawn_failure;
 struct spawn_spec;
 struct str;
 struct tracked;
@@ -33,6 +35,9 @@ pid_t tracked_pid(const struct tracked *t);
 void tracked_signal(const struct tracked *t, int signal);
 /* Appends how the process ended: "exit 1", "signal 9", why it could not start, or that this is unknown. */
 void tracked_add_end(const struct tracked *t, int wait_status, struct str *out);
+/* Returns true, with the stage and errno, if the process could not execute its program. Use it instead of
+ * tracked_add_end(): only one call gets the reason. */
+bool tracked_exec_failed(const struct tracked *t, struct spawn_failure *ret);
 /* Lets all gated processes execute their programs. */
 void tracked_open_gates(struct loop *l);
 
