@@ -49,11 +49,6 @@ tests_fuzz_fuzz_response_CPPFLAGS = $(http_cppflags)
 tests_fuzz_fuzz_response_LDADD = $(HTTP_LIBS)
 tests_fuzz_fuzz_response_LDFLAGS = $(fuzz_ldflags)
 
-FUZZ_TARGETS += tests/fuzz/fuzz_jsonload
-tests_fuzz_fuzz_jsonload_SOURCES = tests/fuzz/fuzz_jsonload.c $(fuzz_driver)
-tests_fuzz_fuzz_jsonload_LDADD = $(PROTO_LIBS)
-tests_fuzz_fuzz_jsonload_LDFLAGS = $(fuzz_ldflags)
-
 FUZZ_TARGETS += tests/fuzz/fuzz_node
 tests_fuzz_fuzz_node_SOURCES = tests/fuzz/fuzz_node.c $(fuzz_driver)
 tests_fuzz_fuzz_node_LDADD = $(PROTO_LIBS)

@@ -14,7 +14,6 @@
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
-#include "lib/client/families.h"
 #include "lib/client/target.h"
 #include "lib/rundir/rundir.h"
 
@@ -53,7 +52,6 @@ instance_list_done(struct instance_list *l)
 	for (size_t i = 0; i < l->len; i++)
 		instance_done(&l->items[i]);
 	free(l->items);
-	families_free(l->families);
 	*l = (struct instance_list){0};
 }
 
@@ -133,17 +131,6 @@ ask_status(struct instance *in, enum question question)
 	failure_done(&ignored);
 }
 
-/* Begins to read what the workers use. The masters are asked after that, and answer meanwhile. */
-static void
-read_ahead(struct instance_list *l)
-{
-	l->families = families_new();
-	for (size_t i = 0; i < l->len; i++)
-		if (l->items[i].client)
-			families_add_children_of(l->families, client_peer_pid(l->items[i].client));
-	families_begin(l->families);
-}
-
 /* Connects to all. Each master gets its requests before the answer of any is awaited. */
 static void
 connect_all(struct instance_list *l, enum question question)
@@ -160,8 +147,6 @@ connect_all(struct instance_list *l, enum question question)
 		else
 			in->state = INSTANCE_SILENT;
 	}
-	if (question == ASK_LIST || question == ASK_ROWS)
-		read_ahead(l);
 	for (size_t i = 0; i < l->len; i++)
 		if (l->items[i].client)
 			ask_status(&l->items[i], question);

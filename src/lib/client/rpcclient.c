@@ -18,7 +18,6 @@
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/proto/frame.h"
-#include "lib/proto/jsonload.h"
 #include "lib/proto/msg.h"
 
 /* The master is trusted more than a worker, but a wrong program behind the socket is not. */
@@ -67,10 +66,11 @@ static bool
 on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 {
 	struct client *c = arg;
-	json_t *v = kind == FRAME_LINE ? json_load_object(data, len) : NULL;
+	json_t *v = kind == FRAME_LINE ? json_loadb(data, len, JSON_REJECT_DUPLICATES, NULL) : NULL;
 	const char *method;
 
-	if (!v) {
+	if (!json_is_object(v)) {
+		json_decref(v);
 		c->garbage = true;
 		return false;
 	}

@@ -1,44 +1,76 @@
 /*
- * usage: see the header. Most workers are children of a master that was asked, so what they use was read while
- * it answered.
+ * usage: sums what /proc reports for each worker and its descendants.
  */
 #include "lib/client/usage.h"
 
 #include <stdio.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
-#include "lib/client/families.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/ownports.h"
 #include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
 
 #define CHILDREN_MAX 8192
+#define TREE_MAX     1024 /* processes per worker */
 
 struct workers {
-	json_t **items;
-	pid_t *pids; /* of the items, once all are added */
-	size_t len, max;
+	struct worker_entry {
+		json_t *json;
+		pid_t pid;
+	} * items;
+	size_t len, cap;
 };
 
-/* Without memory the worker is left out. */
+bool
+usage_of_tree(pid_t root, struct tree_usage *ret)
+{
+	uint64_t ticks = 0, rss_bytes = 0, memory_bytes = 0;
+	pid_t pids[TREE_MAX];
+	int n = 1;
+
+	pids[0] = root;
+	for (int i = 0; i < n; i++) {
+		struct procfs_stat st;
+		uint64_t rss, pss;
+		int more;
+
+		if (procfs_stat(pids[i], &st) < 0) {
+			if (i == 0)
+				return false;
+			continue;
+		}
+		rss = st.rss_pages * (uint64_t)sysconf(_SC_PAGESIZE);
+		pss = proc_pss_bytes(pids[i]);
+		ticks += st.cpu_ticks;
+		rss_bytes += rss;
+		memory_bytes += pss > 0 ? pss : rss;
+		more = proc_children_of(pids[i], st.threads, pids + n, (size_t)(TREE_MAX - n));
+		n += more > 0 ? more : 0;
+	}
+	ret->cpu_ms = (json_int_t)ticks * 1000 / sysconf(_SC_CLK_TCK);
+	ret->rss_bytes = (json_int_t)rss_bytes;
+	ret->memory_bytes = (json_int_t)memory_bytes;
+	return true;
+}
+
+/* Adds the usage to a worker's object, and remembers the worker unless memory runs out. */
 static void
 add_worker(struct workers *all, json_t *worker)
 {
-	size_t max = all->max ? 2 * all->max : 64;
-	json_t **items;
+	pid_t pid = (pid_t)number_of(worker, "pid");
+	struct tree_usage u;
 
-	if (number_of(worker, "pid") <= 0)
+	if (pid <= 0 || !usage_of_tree(pid, &u))
 		return;
-	if (all->len == all->max) {
-		items = mem_realloc(all->items, max * sizeof(json_t *));
-		if (!items)
-			return;
-		all->items = items;
-		all->max = max;
-	}
-	all->items[all->len++] = worker;
+	(void)json_object_set_new(worker, "cpu_ms", json_integer(u.cpu_ms));
+	(void)json_object_set_new(worker, "rss_bytes", json_integer(u.rss_bytes));
+	(void)json_object_set_new(worker, "memory_bytes", json_integer(u.memory_bytes));
+	if (ARRAY_RESERVE(all->items, all->cap, all->len + 1) == 0)
+		all->items[all->len++] = (struct worker_entry){worker, pid};
 }
 
 /* slots: those of an app, or its spares. */
@@ -67,38 +99,11 @@ usage_is_visible(const struct instance *in)
 }
 
 static void
-add_master(struct workers *all, const struct instance *in)
-{
-	const json_t *app;
-	size_t i;
-
-	if (!usage_is_visible(in))
-		return;
-	json_array_foreach(json_object_get(in->status, "apps"), i, app)
-	{
-		add_slots(all, json_object_get(app, "slots"));
-		add_slots(all, json_object_get(app, "spares"));
-	}
-}
-
-static void
-tell_worker(json_t *worker, const struct family_usage *u)
-{
-	json_int_t ticks = (json_int_t)u->ticks, pages = (json_int_t)u->pages;
-
-	(void)json_object_set_new(
-	    worker, "cpu_ms", json_integer(ticks * 1000 / sysconf(_SC_CLK_TCK)));
-	(void)json_object_set_new(worker, "rss_bytes", json_integer(pages * sysconf(_SC_PAGESIZE)));
-	(void)json_object_set_new(
-	    worker, "memory_bytes", json_integer((json_int_t)u->memory_bytes));
-}
-
-static void
-add_to_member(json_t *worker, const char *name, uint64_t n)
+add_to_member(json_t *worker, const char *name, json_int_t n)
 {
 	json_t *member = json_object_get(worker, name);
 
-	(void)json_integer_set(member, json_integer_value(member) + (json_int_t)n);
+	(void)json_integer_set(member, json_integer_value(member) + n);
 }
 
 /* Returns the worker that a child of a master descends from, or NULL. They have the same tag (lib/spawn/spawn.h). */
@@ -108,8 +113,8 @@ find_owner(const struct workers *all, pid_t child)
 	uint64_t tag = proc_tag(child);
 
 	for (size_t i = 0; tag > UINT32_MAX && i < all->len; i++)
-		if (proc_tag(all->pids[i]) == tag)
-			return all->items[i];
+		if (proc_tag(all->items[i].pid) == tag)
+			return all->items[i].json;
 	return NULL;
 }
 
@@ -121,66 +126,43 @@ add_orphans(const struct workers *all, const struct instance *in)
 	int n = proc_children_of((pid_t)number_of(in->status, "pid"), 1, children, CHILDREN_MAX);
 
 	for (int i = 0; i < n; i++) {
-		const struct family_usage *u;
-		struct families *orphan;
+		struct tree_usage u;
 		json_t *owner;
 		size_t k = 0;
 
-		while (k < all->len && all->pids[k] != children[i])
+		while (k < all->len && all->items[k].pid != children[i])
 			k++;
 		owner = k == all->len ? find_owner(all, children[i]) : NULL;
-		if (!owner)
-			continue;
-		orphan = families_new();
-		families_add(orphan, children[i]);
-		families_begin(orphan);
-		families_finish(orphan);
-		u = families_get(orphan, children[i]);
-		if (u) {
-			add_to_member(
-			    owner, "rss_bytes", u->pages * (uint64_t)sysconf(_SC_PAGESIZE));
-			add_to_member(owner, "memory_bytes", u->memory_bytes);
+		if (owner && usage_of_tree(children[i], &u)) {
+			add_to_member(owner, "rss_bytes", u.rss_bytes);
+			add_to_member(owner, "memory_bytes", u.memory_bytes);
 		}
-		families_free(orphan);
 	}
+}
+
+static void
+add_master(const struct instance *in)
+{
+	struct workers all = {0};
+	const json_t *app;
+	size_t i;
+
+	json_array_foreach(json_object_get(in->status, "apps"), i, app)
+	{
+		add_slots(&all, json_object_get(app, "slots"));
+		add_slots(&all, json_object_get(app, "spares"));
+	}
+	add_orphans(&all, in);
+	mem_free(all.items);
 }
 
 void
 usage_add(const struct instance *items, size_t len, struct families *ahead)
 {
-	struct families *others = families_new();
-	const struct family_usage *u;
-	struct workers all = {0};
-
+	(void)ahead;
 	for (size_t i = 0; i < len; i++)
-		add_master(&all, &items[i]);
-	for (size_t i = 0; others && i < all.len; i++) {
-		pid_t pid = (pid_t)number_of(all.items[i], "pid");
-
-		if (!families_has(ahead, pid))
-			families_add(others, pid);
-	}
-	families_begin(others);
-	families_finish(ahead);
-	families_finish(others);
-	for (size_t i = 0; i < all.len; i++) {
-		pid_t pid = (pid_t)number_of(all.items[i], "pid");
-
-		u = families_get(ahead, pid);
-		if (!u)
-			u = families_get(others, pid);
-		if (u)
-			tell_worker(all.items[i], u);
-	}
-	families_free(others);
-	all.pids = mem_calloc(all.len + 1, sizeof(*all.pids));
-	for (size_t i = 0; all.pids && i < all.len; i++)
-		all.pids[i] = (pid_t)number_of(all.items[i], "pid");
-	for (size_t i = 0; all.pids && i < len; i++)
 		if (usage_is_visible(&items[i]))
-			add_orphans(&all, &items[i]);
-	mem_free(all.pids);
-	mem_free(all.items);
+			add_master(&items[i]);
 	ownports_add(items, len);
 }
 

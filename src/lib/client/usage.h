@@ -7,9 +7,17 @@
 #include <jansson.h>
 #include <stdbool.h>
 #include <stdint.h>
+#include <sys/types.h>
 
 struct families;
 struct instance;
+
+struct tree_usage {
+	json_int_t cpu_ms, rss_bytes, memory_bytes; /* see usage_add() */
+};
+
+/* Sums the usage of a process and its descendants. Returns false if the process is gone. */
+bool usage_of_tree(pid_t root, struct tree_usage *ret);
 
 /* Adds the members cpu_ms (CPU time so far), rss_bytes (resident memory) and memory_bytes (the same with shared
  * pages divided among their users) to each worker object in the status of items[0..len). They count the

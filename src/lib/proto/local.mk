@@ -10,8 +10,6 @@ src_lib_proto_libproto_la_SOURCES = \
 	src/lib/proto/foreign.h \
 	src/lib/proto/frame.c \
 	src/lib/proto/frame.h \
-	src/lib/proto/jsonload.c \
-	src/lib/proto/jsonload.h \
 	src/lib/proto/jsontext.c \
 	src/lib/proto/jsontext.h \
 	src/lib/proto/lines.c \
