@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "brood/lastwords.h"
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/cwd.h"
 #include "lib/format/filekind.h"
@@ -41,12 +42,9 @@ usage(int *ret_exit)
 static int
 list_add(struct string_list *l, const char *item)
 {
-	const char **items = realloc(l->items, (l->len + 1) * sizeof(*items));
-
-	if (!items)
+	if (ARRAY_RESIZE(l->items, l->len + 1) < 0)
 		return -ENOMEM;
-	l->items = items;
-	items[l->len++] = item;
+	l->items[l->len++] = item;
 	return 0;
 }
 

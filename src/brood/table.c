@@ -10,6 +10,7 @@
 #include <string.h>
 #include <wchar.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 
@@ -32,7 +33,7 @@ struct table {
 	struct str text;
 	struct cell
 	    *cells; /* columns_len for each row; the first row has the names of the columns */
-	size_t rows, rows_max;
+	size_t rows, cells_cap;
 	size_t column; /* of the next cell in the last row */
 };
 
@@ -115,22 +116,13 @@ table_set_spare(struct table *tb, const char *const *names)
 void
 table_add_row(struct table *tb)
 {
-	struct cell *cells;
-	size_t max;
-
 	if (!tb)
 		return;
-	if (tb->rows == tb->rows_max) {
-		max = tb->rows_max ? 2 * tb->rows_max : 128;
-		cells = mem_realloc(tb->cells, max * tb->columns_len * sizeof(*cells));
-		if (!cells) {
-			tb->text.failed = true;
-			return;
-		}
-		tb->cells = cells;
-		tb->rows_max = max;
+	if (ARRAY_RESERVE(tb->cells, tb->cells_cap, (tb->rows + 1) * tb->columns_len) < 0) {
+		tb->text.failed = true;
+		return;
 	}
-	memset(&tb->cells[tb->rows++ * tb->columns_len], 0, tb->columns_len * sizeof(*cells));
+	memset(&tb->cells[tb->rows++ * tb->columns_len], 0, tb->columns_len * sizeof(*tb->cells));
 	tb->column = 0;
 }
 

@@ -10,6 +10,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/proto/msg.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -133,24 +134,25 @@ static void
 add_event(struct hook *h, const struct journal_event *e)
 {
 	json_t *object = journal_event_to_json(e);
-	char *text;
+	struct str text = {0};
 
 	add_words(h->loop, e, object);
 	if (h->lost > 0 && h->lines.len == 0) {
 		json_put_count(object, "lost_before", h->lost);
 		h->lost = 0;
 	}
-	text = json_dumps(object, JSON_COMPACT);
+	if (object)
+		rpc_add_value(&text, object);
 	json_decref(object);
-	if (text && h->lines.len + strlen(text) < WAITING_BYTES_MAX)
-		str_addf(&h->lines, "%s\n", text);
+	if (text.len > 0 && !str_failed(&text) && h->lines.len + text.len < WAITING_BYTES_MAX)
+		str_addf(&h->lines, "%s\n", text.data);
 	else
 		h->lost++;
 	if (str_failed(&h->lines)) {
 		h->lines.failed = false; /* it has the events before this one */
 		h->lost++;
 	}
-	free(text);
+	str_free(&text);
 }
 
 static void

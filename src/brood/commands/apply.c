@@ -8,6 +8,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
@@ -109,25 +110,22 @@ plan_of_text(const char *text)
 	json_t *plan = json_array();
 	bool in_app = false;
 
-	while (*text) {
-		size_t len = strcspn(text, "\n");
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
 
-		if (*text == '[')
-			in_app = strncmp(text, "[app:", 5) == 0;
-		if (in_app && len == 14 && strncmp(text, "autostart = no", len) == 0)
+		if (*l.text == '[')
+			in_app = strncmp(l.text, "[app:", 5) == 0;
+		if (in_app && l.len == 14 && strncmp(l.text, "autostart = no", l.len) == 0)
 			(void)json_object_set_new(json_array_get(plan, json_array_size(plan) - 1),
 			    "why", json_string("not running; autostart = no leaves it stopped"));
-		if (strncmp(text, "[app:", 5) == 0 && text[len - 1] == ']') {
+		if (strncmp(l.text, "[app:", 5) == 0 && l.text[l.len - 1] == ']') {
 			struct str name = {0};
 
-			str_add_n(&name, text + 5, len - 6);
+			str_add_n(&name, l.text + 5, l.len - 6);
 			(void)json_array_append_new(
 			    plan, json_pack("{s:o, s:s, s:s}", "app", json_shown(str_text(&name)),
 			              "action", "start", "why", "not running"));
 			str_free(&name);
 		}
-		text += len;
-		text += *text == '\n';
 	}
 	return plan;
 }

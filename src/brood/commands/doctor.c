@@ -16,6 +16,8 @@
 #include <sys/utsname.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
@@ -69,13 +71,12 @@ static struct finding *add(struct doctor *d, enum part part, const char *name, e
 static struct finding *
 add(struct doctor *d, enum part part, const char *name, enum verdict verdict, const char *fmt, ...)
 {
-	struct finding *items = realloc(d->items, (d->len + 1) * sizeof(*items)), *f;
+	struct finding *f;
 	va_list ap;
 
-	if (!items)
+	if (ARRAY_RESIZE(d->items, d->len + 1) < 0)
 		return NULL;
-	d->items = items;
-	f = &items[d->len++];
+	f = &d->items[d->len++];
 	*f = (struct finding){.part = part, .verdict = verdict};
 	(void)snprintf(f->name, sizeof(f->name), "%s", name);
 	va_start(ap, fmt);
@@ -380,17 +381,15 @@ look_at_logs(struct doctor *d, const char *text)
 {
 	static const char key[] = "log = file:";
 
-	for (; *text; text += *text == '\n') {
-		size_t len = strcspn(text, "\n");
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
 		struct str path = {0};
 
-		if (word_begins(text, key) && text[strlen(key)] == '/') {
-			str_add_n(&path, text + strlen(key), len - strlen(key));
+		if (word_begins(l.text, key) && l.text[strlen(key)] == '/') {
+			str_add_n(&path, l.text + strlen(key), l.len - strlen(key));
 			judge_space(d, "log", str_text(&path), true, false,
 			    "lines for this log are dropped");
 		}
 		str_free(&path);
-		text += len;
 	}
 }
 

@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "lib/util/fd.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
@@ -613,19 +614,15 @@ split_off_env(struct str *out, struct str *env, const char *text, char app[49])
 	bool skip = false;
 
 	*app = '\0';
-	while (*text) {
-		size_t len = strcspn(text, "\n");
-		size_t with_newline = len + (text[len] == '\n');
-
-		if (*text == '[')
-			skip = strncmp(text, "[env:", 5) == 0;
-		if (len > 6 && len < 6 + 48 && strncmp(text, "[app:", 5) == 0)
-			(void)snprintf(app, 49, "%.*s", (int)(len - 6), text + 5);
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
+		if (*l.text == '[')
+			skip = strncmp(l.text, "[env:", 5) == 0;
+		if (l.len > 6 && l.len < 6 + 48 && strncmp(l.text, "[app:", 5) == 0)
+			(void)snprintf(app, 49, "%.*s", (int)(l.len - 6), l.text + 5);
 		if (!skip)
-			str_add_n(out, text, with_newline);
-		else if (*text != '[')
-			str_add_n(env, text, with_newline);
-		text += with_newline;
+			str_add_n(out, l.text, l.len + l.has_newline);
+		else if (*l.text != '[')
+			str_add_n(env, l.text, l.len + l.has_newline);
 	}
 	/* The blank line that stood before the section goes, too, or each update adds one. */
 	while (out->len > 1 && out->data[out->len - 1] == '\n' && out->data[out->len - 2] == '\n')

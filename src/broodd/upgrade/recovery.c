@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
@@ -166,18 +167,15 @@ static struct holding *
 holding_of(struct recovery *h, int fd)
 {
 	int len = h->len;
-	struct holding *grown;
 
 	if (fd < 0 || fd >= KEEPER_FDS_MAX)
 		return NULL;
 	while (len <= fd)
 		len = len ? 2 * len : 64;
 	if (len > h->len) {
-		grown = mem_realloc(h->holdings, (size_t)len * sizeof(*grown));
-		if (!grown)
+		if (ARRAY_RESIZE(h->holdings, (size_t)len) < 0)
 			return NULL;
-		memset(grown + h->len, 0, (size_t)(len - h->len) * sizeof(*grown));
-		h->holdings = grown;
+		memset(h->holdings + h->len, 0, (size_t)(len - h->len) * sizeof(*h->holdings));
 		h->len = len;
 	}
 	return &h->holdings[fd];

@@ -12,6 +12,7 @@
 #include <unistd.h>
 #include <wchar.h>
 
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 
 static const char *const tints[TINT_MAX] = {
@@ -128,13 +129,10 @@ term_put(FILE *f, const char *text)
 void
 term_put_lines(FILE *f, const char *prefix, const char *text)
 {
-	while (*text) {
-		size_t len = strcspn(text, "\n");
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
 		(void)fputs(prefix, f);
-		term_put_n(f, text, len);
+		term_put_n(f, l.text, l.len);
 		(void)putc('\n', f);
-		text += len;
-		text += *text == '\n';
 	}
 }
 

@@ -9,12 +9,3 @@ src_lib_format_libformat_la_SOURCES = \
 	src/lib/format/filekind.h \
 	src/lib/format/pathmatch.c \
 	src/lib/format/pathmatch.h
-src_lib_util_libutil_la_SOURCES += \
-	src/lib/util/array.c \
-	src/lib/util/array.h \
-	src/lib/util/jsonwrite.c \
-	src/lib/util/jsonwrite.h \
-	src/lib/util/lineiter.c \
-	src/lib/util/lineiter.h \
-	src/lib/util/procfs.c \
-	src/lib/util/procfs.h

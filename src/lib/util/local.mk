@@ -1,6 +1,8 @@
 # Strings, errors, memory, clock and units.
 noinst_LTLIBRARIES += src/lib/util/libutil.la
 src_lib_util_libutil_la_SOURCES = \
+	src/lib/util/array.c \
+	src/lib/util/array.h \
 	src/lib/util/blank.c \
 	src/lib/util/blank.h \
 	src/lib/util/clock.c \
@@ -18,10 +20,16 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/hash.h \
 	src/lib/util/heap.c \
 	src/lib/util/heap.h \
+	src/lib/util/jsonwrite.c \
+	src/lib/util/jsonwrite.h \
 	src/lib/util/latin.c \
 	src/lib/util/latin.h \
+	src/lib/util/lineiter.c \
+	src/lib/util/lineiter.h \
 	src/lib/util/mem.c \
 	src/lib/util/mem.h \
+	src/lib/util/procfs.c \
+	src/lib/util/procfs.h \
 	src/lib/util/quote.c \
 	src/lib/util/quote.h \
 	src/lib/util/respawn.h \
