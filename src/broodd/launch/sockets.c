@@ -6,6 +6,7 @@
 #include <string.h>
 #include <utlist.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
@@ -303,8 +304,6 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 {
 	struct listener_table *t = &l->launches->listeners;
 	const struct app *a = core_find_app(l->core, la->app->name);
-	const struct conf_listen **listen;
-	struct listener **listeners;
 	struct conf_listen *copy;
 	size_t n = la->listeners_len;
 	int r;
@@ -319,13 +318,9 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	if (n >= CONF_LISTENERS_MAX)
 		return err_set(e, -EMFILE, "listen = %s: an app has %d addresses at most",
 		    conf->text, CONF_LISTENERS_MAX);
-	listeners = mem_realloc(la->listeners, (n + 1) * sizeof(*listeners));
-	if (listeners)
-		la->listeners = listeners;
-	listen = mem_realloc(la->listen, (n + 1) * sizeof(*listen));
-	if (listen)
-		la->listen = listen;
-	copy = listeners && listen ? conf_listen_copy(conf) : NULL;
+	if (ARRAY_RESIZE(la->listeners, n + 1) < 0 || ARRAY_RESIZE(la->listen, n + 1) < 0)
+		return err_set(e, -ENOMEM, "out of memory");
+	copy = conf_listen_copy(conf);
 	if (!copy)
 		return err_set(e, -ENOMEM, "out of memory");
 	t->cpus = l->ctl.cpus;

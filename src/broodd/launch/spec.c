@@ -9,6 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -322,18 +323,15 @@ static int
 insert_word(struct scratch *s, size_t at, char *word)
 {
 	size_t n = 0;
-	char **argv;
 
 	while (s->argv[n])
 		n++;
-	argv = word ? mem_realloc(s->argv, (n + 2) * sizeof(*argv)) : NULL;
-	if (!argv) {
+	if (!word || ARRAY_RESIZE(s->argv, n + 2) < 0) {
 		mem_free(word);
 		return -ENOMEM;
 	}
-	memmove(argv + at + 1, argv + at, (n + 1 - at) * sizeof(*argv));
-	argv[at] = word;
-	s->argv = argv;
+	memmove(s->argv + at + 1, s->argv + at, (n + 1 - at) * sizeof(*s->argv));
+	s->argv[at] = word;
 	return 0;
 }
 

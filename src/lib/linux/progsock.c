@@ -4,7 +4,6 @@
  */
 #include "lib/linux/progsock.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <netinet/in.h>
@@ -19,61 +18,38 @@
 #include <unistd.h>
 
 #include "lib/util/fd.h"
+#include "lib/util/procfs.h"
 
 /* Limits the time that the master spends on a process with many connections. */
 #define ENTRIES_MAX 4096
 
-/* Returns the number in the first line of a /proc file that starts with name, or `otherwise`. */
-static unsigned
-read_field(const char *path, const char *name, int base, unsigned otherwise)
-{
-	FILE *f = fopen(path, "re");
-	unsigned value = otherwise;
-	char line[128];
-
-	while (f && fgets(line, sizeof(line), f)) {
-		if (strncmp(line, name, strlen(name)) != 0)
-			continue;
-		value = (unsigned)strtoul(line + strlen(name), NULL, base);
-		break;
-	}
-	if (f)
-		(void)fclose(f);
-	return value;
-}
-
 pid_t
 progsock_process_of(pid_t thread)
 {
-	char path[40];
+	uint64_t process;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)thread);
-	return (pid_t)read_field(path, "Tgid:", 10, (unsigned)-1);
+	return procfs_field(thread, "status", "Tgid:", 10, &process) == 0 ? (pid_t)process : -1;
 }
 
 static unsigned
 read_flags(pid_t pid, int number)
 {
-	char path[60];
+	char name[32];
+	uint64_t flags;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", (int)pid, number);
-	return read_field(path, "flags:", 8, O_CLOEXEC);
-}
-
-static ino_t
-inode_of_link(const char *link)
-{
-	return strncmp(link, "socket:[", 8) == 0 ? (ino_t)strtoull(link + 8, NULL, 10) : 0;
+	(void)snprintf(name, sizeof(name), "fdinfo/%d", number);
+	return procfs_field(pid, name, "flags:", 8, &flags) == 0 ? (unsigned)flags : O_CLOEXEC;
 }
 
 /* Unlike stat(), readlink() never waits for the file system of some other descriptor. */
 ino_t
 progsock_inode(pid_t pid, int number)
 {
-	char path[60], link[40] = "";
+	char name[32], link[PROCFS_LINK_SIZE];
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, number);
-	return readlink(path, link, sizeof(link) - 1) > 0 ? inode_of_link(link) : 0;
+	(void)snprintf(name, sizeof(name), "fd/%d", number);
+	(void)procfs_readlink(pid, name, link, sizeof(link));
+	return procfs_socket_inode(link);
 }
 
 int
@@ -206,15 +182,13 @@ field_of(const char *line, const char *name, int base)
 static int
 find_watches(const struct progsock *s, int set, struct progsock_uses *uses)
 {
-	char path[60], line[160];
-	int r = 0;
-	FILE *f;
+	struct procfs info;
+	const char *line;
+	int r = procfs_open_fdinfo(&info, s->pid, set);
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/fdinfo/%d", (int)s->pid, set);
-	f = fopen(path, "re");
-	if (!f)
-		return errno == ENOENT ? 0 : -errno;
-	while (r == 0 && fgets(line, sizeof(line), f)) {
+	if (r < 0)
+		return r == -ENOENT ? 0 : r;
+	while (r == 0 && (line = procfs_next_line(&info))) {
 		if (strncmp(line, "tfd:", 4) != 0 || field_of(line, " ino:", 16) != s->inode)
 			continue;
 		if (uses->watches_len == PROGSOCK_WATCHES_MAX)
@@ -227,22 +201,20 @@ find_watches(const struct progsock *s, int set, struct progsock_uses *uses)
 			    .data = field_of(line, "data:", 16),
 			};
 	}
-	(void)fclose(f);
+	procfs_close(&info);
 	return r;
 }
 
 static int
-note_use(const struct progsock *s, int dir, const char *name, struct progsock_uses *uses)
+note_use(const struct progsock *s, const struct procfs *fds, int number, struct progsock_uses *uses)
 {
-	int number = (int)strtol(name, NULL, 10);
-	char link[40] = "";
+	char link[PROCFS_LINK_SIZE];
 
-	if (name[0] == '.' || number == s->number ||
-	    readlinkat(dir, name, link, sizeof(link) - 1) < 0)
+	if (number == s->number || procfs_fd_link(fds, number, link) < 0)
 		return 0;
 	if (strcmp(link, "anon_inode:[eventpoll]") == 0)
 		return find_watches(s, number, uses);
-	if (inode_of_link(link) != s->inode)
+	if (procfs_socket_inode(link) != s->inode)
 		return 0;
 	if (uses->duplicates_len == PROGSOCK_NUMBERS_MAX)
 		return -E2BIG;
@@ -251,32 +223,16 @@ note_use(const struct progsock *s, int dir, const char *name, struct progsock_us
 	return 0;
 }
 
-/* This runs for each trapped call, and the master would mmap() the large buffer of opendir(). On the
- * 64-bit systems that can trap calls, struct dirent is what getdents64() returns. */
 int
 progsock_find_uses(const struct progsock *s, struct progsock_uses *ret)
 {
-	_Alignas(struct dirent) char buf[2048];
-	unsigned entries = 0;
-	char path[40];
-	int dir, r = 0;
-	long len;
+	struct procfs fds;
+	int fd, r = procfs_open(&fds, s->pid, "fd");
 
 	ret->duplicates_len = ret->watches_len = 0;
-	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)s->pid);
-	dir = open(path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	if (dir < 0)
-		return -errno;
-	while (r == 0 && entries < ENTRIES_MAX &&
-	       (len = syscall(SYS_getdents64, dir, buf, sizeof(buf) - sizeof(struct dirent))) > 0) {
-		for (long at = 0; r == 0 && at < len; entries++) {
-			const struct dirent *e = (const struct dirent *)(const void *)(buf + at);
-
-			r = note_use(s, dir, e->d_name, ret);
-			at += e->d_reclen;
-		}
-	}
-	fd_close(&dir);
+	for (unsigned n = 0; r == 0 && n < ENTRIES_MAX && (fd = procfs_next_entry(&fds)) >= 0; n++)
+		r = note_use(s, &fds, fd, ret);
+	procfs_close(&fds);
 	return r;
 }
 

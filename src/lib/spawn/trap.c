@@ -28,6 +28,7 @@
 #include "lib/util/fd.h"
 #include "lib/linux/borrow.h"
 #include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
 
 #ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV /* Linux 5.19 */
 #define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
@@ -94,16 +95,9 @@ seccomp(unsigned operation, unsigned long flags, void *args)
 static bool
 has_capability(int bit)
 {
-	FILE *f = fopen("/proc/self/status", "re");
-	unsigned long long effective = 0;
-	char line[256];
+	uint64_t set;
 
-	while (f && fgets(line, sizeof(line), f))
-		if (sscanf(line, "CapEff: %llx", &effective) == 1)
-			break;
-	if (f)
-		(void)fclose(f);
-	return effective >> bit & 1;
+	return procfs_field(PROCFS_SELF, "status", "CapEff:", 16, &set) == 0 && (set >> bit & 1);
 }
 
 int
