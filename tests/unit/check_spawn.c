@@ -15,8 +15,6 @@
 #include "lib/spawn/spawn.h"
 
 static char *const no_env[] = {NULL};
-/* Does the parent stand still until exec? */
-static bool holds_caller;
 
 /* What came of one run. */
 struct outcome {
@@ -41,7 +39,6 @@ spec_of(const char *path, char *const *argv)
 	    .limit_core = UINT64_MAX,
 	    .nice = INT_MIN,
 	    .oom_score_adj = INT_MIN,
-	    .holds_caller = holds_caller,
 	};
 }
 
@@ -579,8 +576,7 @@ START_TEST(pids_in_the_environment_are_the_workers_own)
 	spec.listen_pid = variable + strlen("LISTEN_PID=");
 	spec.watchdog_pid = other + strlen("WATCHDOG_PID=");
 	ck_assert_str_eq(run(spec)->out, "same\n");
-	if (!holds_caller)
-		ck_assert_str_eq(variable, "LISTEN_PID=0000000000");
+	ck_assert_str_eq(variable, "LISTEN_PID=0000000000");
 }
 END_TEST
 
@@ -854,12 +850,6 @@ START_TEST(resolve_says_why_a_file_does_not_do)
 END_TEST
 
 static void
-hold_caller(void)
-{
-	holds_caller = true;
-}
-
-static void
 add_tests(TCase *t)
 {
 	tcase_add_test(t, exec_runs_with_its_arguments_and_environment);
@@ -903,7 +893,7 @@ add_tests(TCase *t)
 int
 main(void)
 {
-	TCase *t = tcase_create("spawn"), *held = tcase_create("caller held"), *both[] = {t, held};
+	TCase *t = tcase_create("spawn");
 
 	add_tests(t);
 	tcase_add_test(t, known_signals_are_enough);
@@ -911,7 +901,5 @@ main(void)
 	tcase_add_test(t, every_stage_has_a_name);
 	tcase_add_test(t, resolve_follows_path_and_directory);
 	tcase_add_test(t, resolve_says_why_a_file_does_not_do);
-	tcase_add_checked_fixture(held, hold_caller, NULL);
-	add_tests(held);
-	return support_run("spawn", both, 2);
+	return support_run("spawn", &t, 1);
 }

@@ -6,7 +6,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sched.h>
 #include <signal.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -370,11 +369,7 @@ start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, cons
 		*ret_what = "fork";
 		groups_prepare(p, launch_conf(q->launch), &spec);
 		spec.is_gated = p->is_gated = must_run_once(l, launch_conf(q->launch));
-		/* While no app is serving, nobody needs the master. */
-		spec.holds_caller = !spec.is_gated && !core_serves(l->core);
 		r = forking_start(l, &spec, &child);
-		if (spec.holds_caller)
-			(void)sched_yield(); /* the new worker goes first */
 		if (spec.group_fd > 0)
 			fd_close(&spec.group_fd);
 	}

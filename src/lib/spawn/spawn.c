@@ -563,8 +563,6 @@ plan_init(struct plan *plan, const struct spawn_spec *spec)
 static pid_t
 fork_blocked(struct plan *plan, int flags)
 {
-	/* Where glibc finds threads in memory, it changes the user of all of them. */
-	bool shares_memory = plan->spec->holds_caller && !plan->spec->change_user;
 	sigset_t all, old;
 	pid_t pid;
 	int error;
@@ -574,7 +572,7 @@ fork_blocked(struct plan *plan, int flags)
 	if (flags != 0)
 		pid = (pid_t)syscall(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0);
 	else
-		pid = shares_memory ? vfork() : fork();
+		pid = fork();
 	if (pid == 0)
 		child_run(plan);
 	error = errno;
@@ -659,7 +657,6 @@ spawn_helper(char *const *argv, char *const *envp, const int fds[3], struct spaw
 {
 	struct spawn_spec spec = spawn_plain(proc_self_path(), argv, envp, fds, 3);
 
-	spec.holds_caller = true; /* the program is in memory */
 	return spawn_process(&spec, ret);
 }
 

@@ -79,12 +79,7 @@ struct spawn_spec {
 	cpu_set_t affinity;
 	bool no_new_privs;
 	bool ignore_sigpipe; /* the program starts with SIGPIPE ignored */
-	/* The caller stands still until the program is executed, and the child uses its memory instead of a copy,
-	 * which takes half the time. So what the child writes to listen_pid stays there. Without effect if
-	 * change_user is set. */
-	bool holds_caller;
-	/* The child waits for SPAWN_GATE_SIGNAL just before execve(), and fails with ETIMEDOUT after SPAWN_GATE_S.
-	 * Must not be combined with holds_caller. */
+	/* The child waits for SPAWN_GATE_SIGNAL just before execve(), and fails with ETIMEDOUT after SPAWN_GATE_S. */
 	bool is_gated;
 	int death_signal;		/* PR_SET_PDEATHSIG, 0 = none */
 	/* If this is set, bind() and listen() of the child are trapped (lib/spawn/trap.h). The function
