@@ -8,7 +8,8 @@ LANES=12 # settings that are tried at the same time
 WORKING=(balance=shared balance=kernel balance=sticky balance=cpu sockets=pairs take=fds
 	nonblocking=yes compat=pm2 ready=tcp ready=http:/ ready=listening ready=delay:200ms
 	ready=exec:true drain=self drain=quiet probe=http:/ probe=exec:true handover=after
-	handover=beside orphans=keep workers=2 release=true no_new_privs=no)
+	handover=beside orphans=keep workers=2 release=true no_new_privs=no take=stdin take=bind
+	balance=dispatch compat=einhorn compat=server-starter)
 
 setup() {
 	common_setup
@@ -29,20 +30,24 @@ while True:
 END
 }
 
-# Prints KEY=VALUE for the app keys of the sample file. Left out are the keys that give the
-# command or an address, and those whose sample needs an account or a privilege.
+# Prints KEY=VALUE for all app keys of the sample file. Where the sample names an account, a program or
+# an address, or needs a privilege, the value is one that exists here. OWN stands for the program's port.
 sample_settings() {
 	sed -n '/^\[app:/,/^#*\[\(env\|hook\)/s/^#\{0,1\}\([a-z_]*\) = /\1=/p' "$top_srcdir/etc/brood.conf" |
-		grep -Ev '^(command|listen|offer|user|group|release|limit_[a-z]*)='
+		sed -e 's/^listen=.*/listen=127.0.0.1:OWN/; s/^offer=.*/offer=127.0.0.1:OWN/' \
+			-e "s/^user=.*/user=$(id -un)/; s/^group=.*/group=$(id -gn)/" \
+			-e 's/^release=.*/release=true/; s/^limit_nofile=.*/limit_nofile=256/' \
+			-e 's/^limit_core=.*/limit_core=0/'
 }
 
 # try_setting NAME PORT OFFER SETTING: prints "works", "refused" or what went wrong.
 try_setting() {
-	local before after code=0
+	local before after code=0 offer=(--set "offer=127.0.0.1:$3")
 
-	brood start -a "$1" --set "offer=127.0.0.1:$3" --set "$4" -- python3 -S server.py "$2" \
+	[[ $4 != offer=* ]] || offer=()
+	brood start -a "$1" "${offer[@]}" --set "${4/OWN/$2}" -- python3 -S server.py "$2" \
 		> "$1.out" 2>&1 || code=$?
-	if [ $code = 78 ] && grep -q "${4%%=*}" "$1.out"; then
+	if [[ $code = 78 || $code = 64 ]] && grep -q "${4%%=*}" "$1.out"; then
 		echo refused
 	elif [ $code != 0 ]; then
 		echo "start exited with $code: $(cat "$1.out")"
@@ -52,7 +57,7 @@ try_setting() {
 		echo "reload failed: $(cat "$1.out")"
 	elif ! retry_until 20 answers "$2" || ! after=$(get / "$2") || [ "$before" = "$after" ]; then
 		echo "no new worker answers"
-	elif [ "$4" != workers=2 ] && [ "$4" != workers=auto ] &&
+	elif [[ $4 != workers=* && $4 != listen=* ]] &&
 		[ "$(brood status "$1" --json | jq '.apps[0].slots | length')" != 1 ]; then
 		echo "the number of workers changed"
 	else
@@ -101,6 +106,28 @@ try_all() {
 	run ! brood reload web
 	[[ $output == *"500 No"* ]]
 	[ "$(get / "$own")" = "$before" ]
+	brood shutdown -i web
+	expect_in_log .
+}
+
+@test "take = stdin waits for a slow program on the offered port, and fails if that is taken" {
+	cat > slow.py << 'END'
+import socket, time
+time.sleep(9) # longer than a silent program keeps an ordinary offer
+s = socket.socket(fileno=0)
+s.setblocking(True)
+while True:
+    with s.accept()[0] as c:
+        try:
+            if c.recv(4096):
+                c.sendall(b"HTTP/1.0 200 OK\r\nContent-Length: 2\r\n\r\nok")
+        except OSError:
+            pass
+END
+	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set take=stdin -- python3 -S slow.py
+	[ "$(get /)" = ok ]
+	run ! brood start -a other --set "offer=127.0.0.1:$PORT" --set take=stdin -- python3 -S slow.py
+	[[ $output == *"in use"*"choose one with listen"* ]]
 	brood shutdown -i web
 	expect_in_log .
 }

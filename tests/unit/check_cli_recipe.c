@@ -315,7 +315,8 @@ END_TEST
 START_TEST(without_an_address_loopback_8080_is_offered)
 {
 	static const char *const command[] = {NULL, "ready=exec:pg_isready", "ready=http:/healthz",
-	    "probe=http:/healthz", "drain=self", "drain=quiet", "balance=sticky", "compat=pm2"};
+	    "probe=http:/healthz", "drain=self", "drain=quiet", "balance=sticky", "compat=pm2",
+	    "take=stdin", "take=bind", "balance=dispatch", "compat=einhorn"};
 	char *argv[] = {"server", NULL};
 
 	for (size_t i = 0; i < sizeof(command) / sizeof(*command); i++) {
@@ -368,26 +369,20 @@ START_TEST(gunicorn_with_an_address_is_offered_none)
 }
 END_TEST
 
-/* Without a command it is brood-hello, whose address is known; and some values need an open socket. */
-START_TEST(hello_and_keys_about_an_address_listen_on_loopback_8080)
+/* Without a command it is brood-hello, whose address is known. */
+START_TEST(hello_listens_on_loopback_8080)
 {
-	static const char *const sets[] = {"balance=dispatch", "take=stdin"};
 	char *argv[] = {"server", NULL};
+	struct recipe r = recipe_of(argv);
+	struct conf *c;
 
-	for (size_t i = 0; i < 3; i++) {
-		struct recipe r = recipe_of(argv);
-		struct conf *c;
-
-		r.hello = i == 2;
-		r.set = &sets[i % 2];
-		r.set_len = i < 2;
-		c = through(&r);
-		ck_assert_uint_eq(c->apps[0]->listen_len, 1);
-		ck_assert_str_eq(c->apps[0]->listen[0].key, "tcp:127.0.0.1:8080");
-		ck_assert_ptr_null(c->apps[0]->offer);
-		ck_assert(!c->apps[0]->workers_detect);
-		conf_unref(c);
-	}
+	r.hello = true;
+	c = through(&r);
+	ck_assert_uint_eq(c->apps[0]->listen_len, 1);
+	ck_assert_str_eq(c->apps[0]->listen[0].key, "tcp:127.0.0.1:8080");
+	ck_assert_ptr_null(c->apps[0]->offer);
+	ck_assert(!c->apps[0]->workers_detect);
+	conf_unref(c);
 }
 END_TEST
 
@@ -570,7 +565,7 @@ main(void)
 	tcase_add_test(t, node_gets_the_policy_that_its_own_cluster_would_obey);
 	tcase_add_test(t, without_an_address_loopback_8080_is_offered);
 	tcase_add_test(t, gunicorn_with_an_address_is_offered_none);
-	tcase_add_test(t, hello_and_keys_about_an_address_listen_on_loopback_8080);
+	tcase_add_test(t, hello_listens_on_loopback_8080);
 	tcase_add_test(t, no_address_is_one_worker_and_no_offer);
 	tcase_add_test(t, node_says_itself_where_it_listens);
 	tcase_add_loop_test(t, a_set_that_could_open_a_section_is_refused, 0, 8);

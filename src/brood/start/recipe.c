@@ -369,20 +369,6 @@ add_key(struct str *out, const char *key, const char *value)
 	str_add_char(out, '\n');
 }
 
-/* Returns true if --set says that the program only works with a socket that is open before it
- * starts. Such a program cannot use a port of its own, so an offer would not be enough. */
-static bool
-needs_listen(const struct recipe *r)
-{
-	static const char *const sets[] = {"take=stdin", "take=bind", "balance=dispatch",
-	    "compat=einhorn", "compat=server-starter", NULL};
-
-	for (size_t i = 0; i < r->set_len; i++)
-		if (word_is(r->set[i], sets))
-			return true;
-	return false;
-}
-
 /* Returns true if the master shall accept for the program's workers, as Node's own cluster would. */
 static bool
 wants_dispatch(const struct recipe *r)
@@ -405,7 +391,7 @@ add_service(struct str *out, const struct recipe *r)
 
 	for (size_t i = 0; i < r->listen_len; i++)
 		add_key(out, "listen", r->listen[i]);
-	if (!has_address && !none && !nodes && (r->hello || needs_listen(r))) {
+	if (!has_address && !none && !nodes && r->hello) {
 		add_key(out, "listen", "127.0.0.1:8080");
 		has_address = true;
 	}
@@ -413,7 +399,8 @@ add_service(struct str *out, const struct recipe *r)
 		add_key(out, "balance", "dispatch");
 	if (has_address)
 		return;
-	if (!none && !nodes && !sets(r, "offer") && !gunicorn_names_address(r->argv))
+	if (!none && !nodes && !sets(r, "offer") &&
+	    (sets(r, "take") || !gunicorn_names_address(r->argv)))
 		add_key(out, "offer", "127.0.0.1:8080");
 	if (!r->workers && !sets(r, "workers") && !(concurrency && *concurrency))
 		add_key(out, "workers", none ? "1" : "detect");
