@@ -53,7 +53,7 @@ take_host(const char *host, struct conf_listen *l, struct err *e)
 	}
 	if (inet_pton(AF_INET6, host, bytes) == 1)
 		return err_set(
-		    e, -EINVAL, "IPv6 addresses must be in brackets; use [%s]:PORT", host);
+		    e, -EINVAL, "IPv6 addresses must be in brackets; write [%s]:PORT", host);
 	return err_set(e, -EINVAL,
 	    "\"%s\" is not an IP address, and host names are not resolved; use 127.0.0.1:PORT, "
 	    "[::1]:PORT or *:PORT",
@@ -83,17 +83,17 @@ take_inet(char *text, struct conf_listen *l, struct err *e)
 		return err_set(
 		    e, -EINVAL, "more than one address; repeat the listen = ADDRESS line for each");
 	if (blank && !colon)
-		return err_set(e, -EINVAL, "missing ':' before the port; use %s%.*s:%s", kind,
+		return err_set(e, -EINVAL, "missing ':' before the port; write %s%.*s:%s", kind,
 		    (int)(blank - text), text, blank + strspn(blank, " \t,"));
 	if (colon == text || (!colon && units_parse_uint(text, UINT16_MAX, &port) == 0))
 		return err_set(e, -EINVAL,
-		    "missing address; use %s*:%s for all interfaces or %s127.0.0.1:%s for this "
+		    "missing address; write %s*:%s for all addresses or %s127.0.0.1:%s for this "
 		    "machine only",
 		    kind, text + (colon == text), kind, text + (colon == text));
 	if (*text && text[strspn(text, "0123456789")] == '\0')
 		return refuse_port(text, e);
 	if (!colon || (text[0] == '[' && colon[-1] != ']'))
-		return err_set(e, -EINVAL, "missing port; use %s%s:8080", kind, text);
+		return err_set(e, -EINVAL, "missing port; write %s%s:8080", kind, text);
 	if (text[0] != '[' && strchr(text, ':') != colon)
 		return err_set(e, -EINVAL, "IPv6 addresses must be in brackets, as in [::1]:8080");
 	if (units_parse_uint(colon + 1, UINT16_MAX, &port))
@@ -120,10 +120,10 @@ take_unix(const char *path, struct conf_listen *l, struct err *e)
 		    "abstract sockets are not supported because they have no permissions; use "
 		    "unix:/path");
 	if (path[0] != '/')
-		return err_set(e, -EINVAL, "the path must be absolute; use unix:/run/%s",
+		return err_set(e, -EINVAL, "the path must be absolute; write unix:/run/%s",
 		    path[0] ? path : "web.sock");
 	if (path[len - 1] == '/')
-		return err_set(e, -EINVAL, "the path is a directory; use unix:%sweb.sock", path);
+		return err_set(e, -EINVAL, "the path is a directory; write unix:%sweb.sock", path);
 	if (len >= sizeof(((struct sockaddr_un *)NULL)->sun_path))
 		return err_set(
 		    e, -EINVAL, "the path is %zu bytes long; the limit for a socket is 107", len);
@@ -247,7 +247,7 @@ refuse_url(const char *text, struct err *e)
 
 	if (port)
 		len = (int)(port - host);
-	return err_set(e, -EINVAL, "expected an address, not a URL; use %.*s%.*s",
+	return err_set(e, -EINVAL, "expected an address, not a URL; write %.*s%.*s",
 	    is_numeric ? len : 1, is_numeric ? host : "*", port ? port_len : 4,
 	    port                              ? port
 	    : strncmp(text, "https:", 6) == 0 ? ":443"
@@ -269,7 +269,7 @@ parse_copy(char *text, struct conf_listen *l, struct err *e)
 		l->kind = LISTEN_UDP;
 		r = take_inet(text + 4, l, e);
 	} else if (text[0] == '/') {
-		r = err_set(e, -EINVAL, "use unix:%s", text);
+		r = err_set(e, -EINVAL, "write unix:%s", text);
 	} else if (strstr(text, "://")) {
 		r = refuse_url(text, e);
 	} else {

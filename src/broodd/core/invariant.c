@@ -14,15 +14,15 @@ check_leaving(const struct slot *s)
 {
 	for (const struct worker *w = s->leaving; w; w = w->next_leaving) {
 		if (w->slot != s)
-			return "a leaving worker is in another slot's list";
+			return "a retired worker is in another slot's list";
 		if (w->cause == CAUSE_NONE)
-			return "a worker leaves without a cause";
+			return "a worker was retired without a cause";
 		if (w->state == WORKER_IDLE
 		        ? !w->spawn.pending
 		        : w->state != WORKER_DRAINING && w->state != WORKER_STOPPING)
-			return "a leaving worker neither drains nor stops";
+			return "a retired worker is neither draining nor stopping";
 		if (w->state != WORKER_IDLE && !w->drain.written_off && !timer_is_armed(&w->timer))
-			return "a leaving worker has no deadline: its stop might never end";
+			return "a retired worker has no deadline: its stop might never end";
 		if (w->state == WORKER_STOPPING && w->step < LEAVE_SIGNALLED)
 			return "a stopping worker got no signal";
 	}
@@ -117,7 +117,7 @@ check_spare(const struct slot *place)
 	if (!place->generation && (w || place->state != SLOT_RESTING))
 		return "a spare's place is in use without a generation";
 	if (place->app->wanted != APP_RUN && place->state != SLOT_RESTING)
-		return "an app rests and has spares";
+		return "a stopped app has spares";
 	if (timer_is_armed(&place->timer) != (place->state == SLOT_BACKOFF))
 		return "a spare's place waits without a deadline, or the reverse";
 	if (!w)
