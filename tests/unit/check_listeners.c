@@ -21,6 +21,7 @@
 #include "broodd/listener/listener.h"
 #include "lib/reuseport/listen.h"
 #include "lib/reuseport/queue.h"
+#include "skip.h"
 
 #define NOBODY 65534
 
@@ -84,6 +85,29 @@ START_TEST(a_socket_lives_as_long_as_anybody_names_it)
 	ck_assert(connects(port));
 	listener_put(&table, second);
 	ck_assert(!connects(port));
+}
+END_TEST
+
+/* After an upgrade, the old workers of a removed socket file outlive the master's hold on it. */
+START_TEST(a_socket_without_its_file_stays_usable_for_its_workers)
+{
+	char dir[] = "/tmp/check_listeners.XXXXXX", key[64];
+	struct pollfd worker = {.events = POLLIN};
+	struct listener *ls;
+
+	ck_assert_ptr_nonnull(mkdtemp(dir));
+	(void)snprintf(key, sizeof(key), "unix:%s/web", dir);
+	address.kind = LISTEN_UNIX;
+	address.text = address.key = key;
+	address.path = key + sizeof("unix:") - 1;
+	ls = get(1);
+	worker.fd = dup(ls->fds[0]);
+	ck_assert_int_eq(unlink(address.path), 0);
+	ck_assert_int_eq(listener_give_up(ls, &e), 0);
+	listener_put(&table, ls);
+	ck_assert_int_eq(rmdir(dir), 0);
+	ck_assert_int_eq(poll(&worker, 1, 0), 0);
+	fd_close(&worker.fd);
 }
 END_TEST
 
@@ -603,7 +627,7 @@ START_TEST(R26_a_group_of_another_user_does_not_grow_and_says_so)
 {
 	struct listener *ls;
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	ls = get_steered(2);
 	ck_assert_int_eq(seteuid(NOBODY), 0);
@@ -775,6 +799,7 @@ main(void)
 	tcase_add_test(tcase, N1_a_stranger_who_shares_his_port_is_refused);
 	tcase_add_test(tcase, steered_kinds_follow_each_other_and_nothing_else_does);
 	tcase_add_test(tcase, where_programs_cannot_be_swapped_there_is_one_socket);
+	tcase_add_test(tcase, a_socket_without_its_file_stays_usable_for_its_workers);
 	tcase_add_test(tcase, where_descriptors_are_short_there_is_one_socket);
 	tcase_add_test(tcase, an_app_is_steered_with_all_addresses_or_none);
 	suite_add_tcase(suite, tcase);

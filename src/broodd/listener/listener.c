@@ -38,11 +38,13 @@ listener_find(const struct listener_table *t, const char *key)
 	return ls;
 }
 
-/* Others may hold copies on which nobody accepts: the keeper, and programs that were only offered the socket. */
+/* Others may hold copies on which nobody accepts: the keeper, and programs that were only offered the socket.
+ * A socket whose file is gone gets no new clients, and after an upgrade its workers may outlive it. Shutting
+ * it down would make their poll() return at once, forever. */
 static void
 close_socket(const struct listener *ls, int *fd)
 {
-	if (*fd >= 0 && !ls->inherited)
+	if (*fd >= 0 && !ls->inherited && !ls->is_lost)
 		(void)shutdown(*fd, SHUT_RDWR);
 	fd_close(fd);
 }
