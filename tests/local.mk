@@ -13,6 +13,7 @@ TAP_LOG_DRIVER = $(tap_driver)
 BATS_LOG_COMPILER = tests/lib/corral $(BATS)
 AM_BATS_LOG_FLAGS = --tap
 TAP_LOG_COMPILER = $(SHELL)
+LOG_COMPILER = $(top_srcdir)/tests/lib/check-tap
 
 AM_TESTS_ENVIRONMENT = \
 	TERM=xterm; export TERM; unset NO_COLOR; \
@@ -38,7 +39,7 @@ if !SANITIZERS
 TESTS += tests/system/090-load.tap tests/node/conformance.tap
 endif
 
-EXTRA_DIST += tests/README tests/unit/run_suite.h
+EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h
 include tests/lib/local.mk
 include tests/unit/base.mk
 include tests/unit/conf.mk

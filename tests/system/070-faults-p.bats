@@ -60,7 +60,8 @@ END
 	old=$(worker 1) left=$(worker 0) right=$(worker 2)
 	kill -ABRT "$old"
 	retry_until 20 serves_anew 1 "$old"
-	[ "$(worker 0)" = "$left" ] && [ "$(worker 2)" = "$right" ]
+	[ "$(worker 0)" = "$left" ]
+	[ "$(worker 2)" = "$right" ]
 	[ "$(of_slot 1 .restarts)" = 1 ]
 	log_has "warn web\.1 pid $old: killed by SIGABRT \(after "
 	run ! logged 'next start in'

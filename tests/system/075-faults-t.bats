@@ -88,7 +88,8 @@ END
 	[[ $stamp == *Z ]]
 	seconds=$(date -u -d "$stamp" +%s)
 	now=$(date +%s)
-	[ $((now - seconds)) -lt 60 ] && [ $((now - seconds)) -ge 0 ]
+	[ $((now - seconds)) -lt 60 ]
+	[ $((now - seconds)) -ge 0 ]
 	stop_master
 }
 

@@ -249,7 +249,7 @@ END
 		wait_master
 		[ "$MASTER_EXIT" = 0 ]
 		log_count_is 'closed well' 2
-		! logged SIGKILL
+		run ! logged SIGKILL
 	done
 }
 

@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "net_support.h"
 #include "lib/reuseport/conns.h"
+#include "skip.h"
 
 /* --- handshakes ---------------------------------------------------------------------------- */
 
@@ -506,7 +507,7 @@ START_TEST(what_may_not_be_seen_is_an_errno)
 	pid_t parent = getpid(), child;
 	int status;
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	accept_one("127.0.0.1", "127.0.0.1");
 	child = fork();

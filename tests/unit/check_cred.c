@@ -10,6 +10,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/linux/cred.h"
+#include "skip.h"
 
 static bool
 has_group(const struct cred_user *u, gid_t gid)
@@ -159,7 +160,7 @@ START_TEST(peer_has_its_supplementary_groups)
 	static gid_t groups[1000];
 	int pair[2], n = _i ? 1000 : 3;
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	for (int i = 0; i < n; i++)
 		groups[i] = (gid_t)(5000 + i);

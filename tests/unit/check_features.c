@@ -13,6 +13,7 @@
 #include "net_support.h"
 #include "brood/commands/features.h"
 #include "lib/linux/proc.h"
+#include "skip.h"
 
 static struct feature f;
 
@@ -276,7 +277,7 @@ START_TEST(a_quota_is_told_where_there_is_one)
 	ck_assert_int_eq(sched_getaffinity(0, sizeof(set), &set), 0);
 	ck_assert_uint_eq(f.most, (unsigned)CPU_COUNT(&set));
 	ck_assert_int_eq(f.answer == FEATURE_YES, f.value < f.most);
-	if (f.most < 2 || !own_mounts())
+	if ((f.most < 2 && skip("needs two CPUs")) || !own_mounts())
 		return;
 	cover("/proc/self/cgroup", "0::/\n");
 	ck_assert_int_eq(mount("none", "/sys/fs/cgroup", "tmpfs", 0, NULL), 0);

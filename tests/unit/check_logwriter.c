@@ -15,6 +15,7 @@
 #include "lib/log/logrecord.h"
 #include "lib/log/rotation.h"
 #include "helpers/logwriter/logwriter.h"
+#include "skip.h"
 
 static struct err err;
 static pid_t writer;
@@ -522,7 +523,7 @@ END_TEST
 
 START_TEST(x1_root_writes_where_nobody_can_lead_it_elsewhere)
 {
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	ck_assert_int_eq(chmod(test_dir, 01777), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("web.log"), &err), -EPERM);

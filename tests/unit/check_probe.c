@@ -16,6 +16,7 @@
 #include "broodd/balance/queues.h"
 #include "run_suite.h"
 #include "lib/reuseport/queue.h"
+#include "skip.h"
 
 static struct fake_loop f;
 
@@ -153,8 +154,8 @@ START_TEST(R4_a_rescued_queue_is_no_acceptance)
 	fake_loop_done(&f);
 	fake_loop_own_network(true);
 	fake_loop_init(&f, "127.0.0.1");
-	if (!queue_can_migrate())
-		return; /* not our network, or an old kernel */
+	if (!queue_can_migrate() && skip("needs root and tcp_migrate_req"))
+		return;
 	f.workers[1].state = WORKER_STALLED;
 	fake_loop_steer(&f, 1, false);
 	probe_worker(1, PROBE_ACCEPT);

@@ -12,6 +12,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/fd.h"
 #include "lib/linux/proc.h"
+#include "skip.h"
 
 static unsigned
 affinity(void)
@@ -71,7 +72,7 @@ END_TEST
 
 START_TEST(quota_is_rounded_up_and_searched_upwards)
 {
-	if (affinity() < 2 || !fake_cgroups("0::/a/b/c\n"))
+	if ((affinity() < 2 || !fake_cgroups("0::/a/b/c\n")) && skip("needs root and two CPUs"))
 		return;
 	ck_assert_uint_eq(proc_usable_cpus(), affinity());
 	cgroup_file("/a/b/c", "cpu.max", "max 100000\n");
@@ -120,7 +121,7 @@ START_TEST(f9_oom_kills_are_read_where_there_are_any)
 	int error = oom_kills(&kills);
 
 	ck_assert(error == 0 || error == -ENOENT);
-	if (!fake_cgroups("4:memory:/m\n0::/a\n"))
+	if (!fake_cgroups("4:memory:/m\n0::/a\n") && skip("needs root"))
 		return;
 	ck_assert_int_eq(oom_kills(&kills), -ENOENT);
 	cgroup_file(

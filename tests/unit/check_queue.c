@@ -11,6 +11,7 @@
 
 #include "net_support.h"
 #include "lib/linux/unixsock.h"
+#include "skip.h"
 
 #define MEMBERS 8
 
@@ -386,7 +387,7 @@ START_TEST(r24_the_plug_holds_clients_off)
 	if (!can_try(&kinds[_i % (int)KINDS]))
 		return;
 	if (_i >= (int)KINDS) {
-		if (geteuid() != 0)
+		if (skip_unless_root())
 			return;
 		become_nobody();
 	}

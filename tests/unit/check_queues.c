@@ -17,6 +17,7 @@
 #include "lib/reuseport/ebpf.h"
 #include "lib/reuseport/queue.h"
 #include "sys_support.h"
+#include "skip.h"
 
 static struct fake_loop f;
 
@@ -339,8 +340,8 @@ START_TEST(R4_a_rescued_queue_goes_to_workers_that_are_ready)
 		forbid_syscall(SYS_bpf, EPERM);
 	fake_loop_own_network(_i == 0);
 	fake_loop_init(&f, "127.0.0.1");
-	if (!queue_can_migrate() && !ebpf_can_migrate())
-		return; /* not our network, or an old kernel */
+	if (!queue_can_migrate() && !ebpf_can_migrate() && skip("needs root and Linux 5.14"))
+		return;
 	stall_with(clients, 8);
 	queues_redistribute(&f.l, &rescue_2);
 	ck_assert_uint_eq(length(2, 0), 0);
@@ -373,8 +374,8 @@ START_TEST(R4_a_queue_that_cannot_be_given_away_stays)
 	forbid_syscall(SYS_bpf, EPERM);
 	fake_loop_own_network(false);
 	fake_loop_init(&f, "127.0.0.1");
-	if (queue_can_migrate())
-		return; /* not our network */
+	if (queue_can_migrate() && skip("needs a network namespace without tcp_migrate_req"))
+		return;
 	stall_with(clients, 2);
 	queues_redistribute(&f.l, &rescue_2);
 	ck_assert_uint_eq(length(2, 0), 2);

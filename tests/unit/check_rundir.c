@@ -16,6 +16,7 @@
 #include "lib/linux/notify.h"
 #include "lib/rundir/rundir.h"
 #include "lib/linux/unixsock.h"
+#include "skip.h"
 
 static struct err err;
 
@@ -56,8 +57,7 @@ START_TEST(default_directories_follow_the_environment)
 {
 	char expected[64], *dir;
 
-	if (geteuid() == 0)
-		return;
+	ck_assert(getuid() != 0 || seteuid(65534) == 0);
 	(void)setenv("XDG_RUNTIME_DIR", "/run/user/7", 1);
 	dir = rundir_default();
 	ck_assert_str_eq(dir, "/run/user/7/brood");
@@ -76,6 +76,7 @@ START_TEST(default_directories_follow_the_environment)
 	dir = rundir_state_default();
 	ck_assert_str_eq(dir, "/s/brood");
 	mem_free(dir);
+	ck_assert_int_eq(seteuid(getuid()), 0);
 }
 END_TEST
 
@@ -181,7 +182,7 @@ START_TEST(x1_fallback_in_a_shared_directory_is_checked)
 	ck_assert_int_eq(chmod(in_dir("brood-7"), 0770), 0);
 	ck_assert_int_eq(rundir_make(in_dir("brood-7"), 0711, &err), -EPERM);
 	ck_assert_ptr_nonnull(strstr(err.text, "chmod go-w"));
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	ck_assert_int_eq(chown(in_dir("brood-7"), NOBODY, NOBODY), 0);
 	ck_assert_int_eq(rundir_make(in_dir("brood-7"), 0700, &err), -EPERM);
@@ -343,7 +344,7 @@ START_TEST(x1_lock_is_no_symlink_no_hard_link_no_foreign_file)
 	ck_assert_int_eq(rundir_lock(test_dir, "c", &err), -EPERM);
 	ck_assert_int_eq(rundir_lock(test_dir, "../d", &err), -EINVAL);
 	ck_assert_int_eq(rundir_lock(test_dir, "", &err), -EINVAL);
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	write_file(in_dir("e.lock"), "", 0666);
 	ck_assert_int_eq(chown(in_dir("e.lock"), NOBODY, NOBODY), 0);

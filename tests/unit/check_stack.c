@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "runtime/stack.h"
 #include "task_support.h"
+#include "skip.h"
 
 static struct stacks stacks;
 
@@ -326,7 +327,7 @@ START_TEST(a_process_out_of_addresses)
 	int n = 0;
 
 	/* Their shadows are most of the addresses. */
-	if (IS_SANITIZED || RUNNING_ON_VALGRIND)
+	if ((IS_SANITIZED || RUNNING_ON_VALGRIND) && skip("only in the normal build"))
 		return;
 	ck_assert_int_eq(setrlimit(RLIMIT_AS, &limit), 0);
 	open_loop();

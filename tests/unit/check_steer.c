@@ -10,6 +10,7 @@
 
 #include "net_support.h"
 #include "lib/reuseport/ebpf.h"
+#include "skip.h"
 
 /* --- programs ------------------------------------------------------------------------------ */
 
@@ -462,7 +463,7 @@ START_TEST(r3_names_reach_their_sockets_80_of_80)
 	if (!can_try(&kinds[kind]))
 		return;
 	if (_i >= (int)KINDS) {
-		if (geteuid() != 0)
+		if (skip_unless_root())
 			return;
 		become_nobody();
 	}
@@ -525,7 +526,7 @@ START_TEST(only_the_reserved_addresses_are_names)
 	ck_assert_int_eq(hit("127.97.0.1", "127.0.0.1", port, fds, 3), 2);
 	ck_assert_int_eq(hit("127.99.0.1", "127.0.0.1", port, fds, 3), 2);
 	close_fds(fds, 3);
-	if (!has_v6() || !own_network())
+	if ((!has_v6() && skip("no IPv6 here")) || !own_network())
 		return;
 	add_address_v6("fd00::1");
 	port = open_group("[::]", 3, fds);
@@ -558,7 +559,7 @@ START_TEST(names_work_on_specific_addresses)
 		ck_assert_int_eq(hit_name(STEER_RAW + i, fds, 4), (int)i);
 	ck_assert_int_eq(hit_name(1, fds, 4), 3);
 	close_fds(fds, 4);
-	if (!has_v6())
+	if (!has_v6() && skip("no IPv6 here"))
 		return;
 	add_address_v6("fd00::2");
 	(void)open_group("[fd00::2]", 4, fds);
@@ -583,7 +584,7 @@ START_TEST(sticky_sources_stay)
 	bool v6 = _i == 2;
 	uint16_t port;
 
-	if (v6 && (!has_v6() || !own_network()))
+	if (v6 && ((!has_v6() && skip("no IPv6 here")) || !own_network()))
 		return;
 	port = open_group(_i == 0 ? "127.0.0.1" : "*", 5, fds);
 	must_attach(fds[0], &spec);
@@ -786,7 +787,7 @@ START_TEST(r5_a_file_that_is_not_ours_decides_nothing)
 		ck_assert_int_eq(chmod(name, 0602), 0);
 		break;
 	case 4:
-		if (geteuid() != 0)
+		if (skip_unless_root())
 			return;
 		ck_assert_int_eq(chown(name, NOBODY, NOBODY), 0);
 		break;

@@ -14,6 +14,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "runtime_support.h"
+#include "skip.h"
 
 /* --- what the parent hears ------------------------------------------------------------------- */
 
@@ -856,7 +857,7 @@ START_TEST(without_a_thread_none_is_started)
 	struct rlimit was, is;
 
 	ck_assert_int_eq(getrlimit(RLIMIT_STACK, &was), 0);
-	if (was.rlim_max != RLIM_INFINITY)
+	if (was.rlim_max != RLIM_INFINITY && skip("the stack has a hard limit"))
 		return;
 	is = was;
 	is.rlim_cur = (rlim_t)1 << 47;

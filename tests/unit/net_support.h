@@ -19,15 +19,7 @@
 #include "lib/reuseport/listen.h"
 #include "lib/reuseport/queue.h"
 #include "lib/reuseport/steer.h"
-
-/* A test that can't be made here says so; a machine for tests can make them all. */
-static inline bool
-skip(const char *why)
-{
-	ck_assert_msg(!getenv("CI"), "%s", why);
-	(void)fprintf(stderr, "# skipped: %s\n", why);
-	return true;
-}
+#include "skip.h"
 
 static inline void
 write_sysctl(const char *path, const char *text)
