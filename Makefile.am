@@ -42,6 +42,7 @@ include tests/local.mk
 dist_doc_DATA = README.md NEWS COPYING
 EXTRA_DIST += README tests/portability/install
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
+	.eslintrc.json \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
 	tests/portability/debian13 tests/portability/kernel tests/portability/kernel-inside \
 	tests/portability/kubernetes tests/portability/musl tests/portability/package \
