@@ -150,6 +150,26 @@ is_stall(const struct loop *l, const struct action *a)
 	return w && w->state == WORKER_STALLED;
 }
 
+/* Each run of a scheduled job uses the current release, as under cron. Returns false after
+ * reporting the spawn as failed. */
+static bool
+follow_release_link(struct loop *l, const struct action *a)
+{
+	const struct log_who who = {.app = a->app, .slot = -1};
+	struct event ev = {.kind = EVENT_SPAWN_FAILED, .worker = a->worker};
+	struct err e = {0};
+	int r = launch_conf(a->launch)->schedule.text ? launch_follow_links(l, a->launch, &e) : 0;
+
+	if (r == 0)
+		return true;
+	tell(l, LOG_LEVEL_ERROR, "config_refused", &who, "%s", *e.text ? e.text : strerror(-r));
+	ev.spawn_failed.error = -r;
+	ev.spawn_failed.transient = r == -ENOMEM;
+	ev.spawn_failed.what = "directory or command";
+	loop_step(l, &ev);
+	return false;
+}
+
 static void
 do_action(struct loop *l, const struct action *a)
 {
@@ -157,7 +177,8 @@ do_action(struct loop *l, const struct action *a)
 
 	switch (a->kind) {
 	case ACTION_SPAWN:
-		procs_spawn(l, a);
+		if (follow_release_link(l, a))
+			procs_spawn(l, a);
 		break;
 	case ACTION_SIGNAL:
 		procs_signal(l, a);

@@ -830,6 +830,38 @@ launch_user(const struct launch *la, uid_t *ret_uid, gid_t *ret_gid)
 }
 
 int
+launch_follow_links(const struct loop *l, struct launch *la, struct err *e)
+{
+	const char *name = la->app->directory ? la->app->directory : ".";
+	struct launch now = *la;
+	struct str path = {0};
+	int r;
+
+	/* The master's own directory may have been reached through the link, too. */
+	if (*name != '/' && l->options.directory)
+		str_addf(&path, "%s/", l->options.directory);
+	str_add(&path, name);
+	now.program = now.directory = NULL;
+	now.files = (struct pinned){0};
+	r = str_failed(&path) ? -ENOMEM : find_directory(&now, path.data, e);
+	if (r == 0)
+		r = find_program(&now, geteuid() == 0, e);
+	if (r == 0)
+		r = pinned_init(&now.files, now.argv, now.program, now.directory);
+	if (r == 0) {
+		const struct launch old = *la;
+
+		*la = now;
+		now = old;
+	}
+	pinned_done(&now.files);
+	free(now.program);
+	free(now.directory);
+	str_free(&path);
+	return r;
+}
+
+int
 launch_verify(const struct launch *la, const char **ret_what)
 {
 	return pinned_is_intact(&la->files, ret_what);

@@ -51,6 +51,10 @@ int launch_null_fd(const struct loop *l);
  * that is not. */
 int launch_verify(const struct launch *launch, const char **ret_what);
 
+/* Resolves the directory, the program and the files of the command again, since each run of a
+ * scheduled job follows the link to the current release. On failure the launch is unchanged. */
+int launch_follow_links(const struct loop *l, struct launch *launch, struct err *e);
+
 /* The values that differ from worker to worker. */
 struct launch_worker {
 	unsigned worker; /* its id */
