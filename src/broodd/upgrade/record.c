@@ -145,6 +145,9 @@ index_of(struct confs *all, const struct conf *conf)
 	    all->list, is_parsable(&text) ? json_pack("{s:o, s:o}", "name", fields_text(conf->path),
 	                                        "text", fields_text(str_text(&text)))
 	                                  : save_conf_in_parts(conf));
+	if (conf->source)
+		(void)json_object_set_new(
+		    json_array_get(all->list, all->len - 1), "source", fields_text(conf->source));
 	str_free(&text);
 	return json_integer((json_int_t)all->len - 1);
 }
@@ -169,6 +172,11 @@ parse_conf(const json_t *o, struct conf **ret, struct err *e)
 	source.path = path;
 	source.environ = no_environ;
 	r = conf_load(&source, ret, &errs);
+	if (r == 0) {
+		const char *original = json_string_value(json_object_get(o, "source"));
+
+		(*ret)->source = original ? mem_strdup(original) : NULL;
+	}
 	if (r < 0)
 		(void)err_set(e, r, "%s", errs.len > 0 ? errs.text[0] : strerror(-r));
 	if (r == 0 && (r = load_envs(envs, *ret)) < 0)
