@@ -14,11 +14,15 @@ TESTS += tests/bench/load.tap
 EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stall tests/bench/runtime \
 	tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
-	tests/soak/run tests/lib/cluster.bash
+	tests/soak/model.py tests/soak/run tests/lib/cluster.bash
 
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/soak/run $(SOAK_FLAGS)
+	for seed in 2 3 4 5 6 7 8 9; do \
+		PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
+			python3 $(abs_top_srcdir)/tests/soak/model.py $$seed 10 || exit; \
+	done
 
 bench: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \

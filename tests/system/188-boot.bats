@@ -38,6 +38,11 @@ files_have_color() {
 		grep -qx "COLOR = \"$1\"" "$RUN_DIR/web.conf"
 }
 
+@test "random commands and faults leave the apps as the model predicts" {
+	need python3
+	python3 "$TESTS_DIR/soak/model.py" "${BROOD_SEED:-1}" 1 3>&-
+}
+
 @test "--update-env saves the environment that serves, even if nobody waits for the outcome" {
 	COLOR=red start_web
 	COLOR=broken run -1 brood reload --update-env
@@ -185,4 +190,19 @@ END
 	[[ $(brood status backup --json | jq -r '.apps[0].next_run') == *T18:00:00* ]]
 	brood status web
 	env -u BROOD_RUN_DIR brood shutdown --all
+}
+
+@test "a scheduled job follows the release link at each run" {
+	for release in 1 2; do
+		mkdir "$release"
+		printf '#!/bin/sh\necho %s > %s/ran\n' "$release" "$T" > "$release/job"
+		chmod +x "$release/job"
+	done
+	ln -s 1 current
+	printf '[app:job]\ncommand = ./job\ndirectory = current\nschedule = 0 3 29 2 *\n' > jobs.conf
+	brood start -c jobs.conf
+	ln -sfn 2 current
+	rm -r 1
+	brood run-now job
+	retry_until 20 grep -qx 2 ran
 }
