@@ -171,7 +171,7 @@ static const struct fault faults[] = {
     {"T3 49 days", APP "stop_timeout = 4294968s\n",
         "b.conf:3:16: stop_timeout = 4294968s: out of range"},
     {"T3 zero", APP "ready_timeout = 0\n", "b.conf:3:17: ready_timeout = 0: out of range"},
-    {"C2 size", APP "message_max = 64KX\n", "b.conf:3:15: message_max = 64KX: write a size"},
+    {"C2 size", APP "message_max = 64KX\n", "b.conf:3:15: message_max = 64KX: expected a size"},
     {"C2 size range", APP "message_max = 17M\n",
         "b.conf:3:15: message_max = 17M: out of range; must be from 1K to 16M\n"},
     {"C2 bool", APP "inherit_env = maybe\n",
@@ -265,7 +265,7 @@ static const struct fault faults[] = {
         "b.conf:1:2: [app:a/b]: \"a/b\" is not a valid name; use 1 to 48 characters from A-Z a-z "
         "0-9 _ . -\n"},
     {"C2 name of an app", "[app:..]\n", "b.conf:1:2: [app:..]: \"..\" is not a valid name"},
-    {"C2 name of an app", "[app]\n", "b.conf:1:2: [app] names no app; rename [app:NAME]\n"},
+    {"C2 name of an app", "[app]\n", "b.conf:1:2: [app] needs an app name; use [app:NAME]\n"},
     {"C2 name of an app", "[app:]\n", "b.conf:1:2: [app:]: \"\" is not a valid name"},
     {"C2 all are listed, top to bottom", "[master]\nnmae = x\n" APP "workers = x\n  y\nnice = z\n",
         "b.conf:2:1: unknown key nmae in [master]; did you mean name?\n"
