@@ -84,8 +84,6 @@ int launch_fill_context(
 /* Returns how the workers get their sockets. The plan lives as long as the launch, and only
  * launch_lose_interception() changes it. */
 const struct socket_plan *launch_plan(const struct launch *launch);
-#define launch_is_node(launch)        (launch_plan(launch)->asks_to_listen)
-#define launch_is_intercepted(launch) (launch_plan(launch)->intercepted)
 /* Returns true if the socket of the key `offer` is open for the workers of `launch`. */
 bool launch_is_offered(const struct launch *launch);
 /* Shuts down the socket of the key `offer`, because no worker accepts on it. This also ends the
