@@ -91,7 +91,8 @@ fails_with() {
 	launch_master
 	wait_master
 	[ "$MASTER_EXIT" = 73 ]
-	[ -L "$RUN_DIR/brood.sock" ] && [ ! -e "$T/victim" ]
+	[ -L "$RUN_DIR/brood.sock" ]
+	[ ! -e "$T/victim" ]
 	rm "$RUN_DIR/brood.sock"
 }
 

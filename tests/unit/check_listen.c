@@ -17,6 +17,7 @@
 #include "lib/util/fd.h"
 #include "lib/reuseport/listen.h"
 #include "lib/linux/unixsock.h"
+#include "skip.h"
 
 static struct err err;
 
@@ -189,7 +190,7 @@ START_TEST(R26_joining_as_another_user_says_why_not)
 	struct listen_spec spec = tcp("127.0.0.1", 0);
 	int fds[2], fd = -1, port = must_open(&spec, 2, fds);
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	ck_assert_int_eq(seteuid(NOBODY), 0);
 	ck_assert_int_eq(listen_append(&spec, (uint16_t)port, &fd, &err), -EADDRINUSE);
@@ -278,7 +279,7 @@ START_TEST(n3_ipv6_any_leaves_ipv4_alone)
 	struct listen_spec v6, v4;
 	int fd, other, port;
 
-	if (!has_ipv6())
+	if (!has_ipv6() && skip("no IPv6 here"))
 		return;
 	port = port_claim();
 	v6 = tcp("[::]", (uint16_t)port);
@@ -493,7 +494,7 @@ START_TEST(n6_stale_socket_of_the_configured_owner_is_replaced)
 	struct stat st;
 	int fd;
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	spec.uid = spec.gid = NOBODY;
 	for (int i = 0; i < 2; i++) {
@@ -668,7 +669,7 @@ START_TEST(n5_inspect_gives_the_key_of_the_configuration)
 	assert_key(&v4, "tcp:127.0.0.1");
 	assert_key(&udp, "udp:127.0.0.1");
 	assert_key(&file, "unix:");
-	if (!has_ipv6())
+	if (!has_ipv6() && skip("no IPv6 here"))
 		return;
 	assert_key(&v6, "tcp:[::1]");
 	assert_key(&any6, "tcp:[::]");

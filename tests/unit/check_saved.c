@@ -16,6 +16,7 @@
 #include "brood/start/recipe.h"
 #include "brood/start/saved.h"
 #include "broodd/conf/conf.h"
+#include "skip.h"
 
 static char state[] = "/tmp/check_saved.XXXXXX";
 static struct saved_list list;
@@ -309,7 +310,7 @@ START_TEST(a_file_that_others_may_have_written_is_not_used)
 	ck_assert_int_eq(saved_get(&list.items[0], &text, &failure), -1);
 	ck_assert_int_eq(failure.exit_code, CLI_PERMISSION);
 	ck_assert_uint_eq(text.len, 0);
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	ck_assert_int_eq(chmod(in_saved("web.conf"), 0600), 0);
 	ck_assert_int_eq(chown(in_saved("web.conf"), 65534, 65534), 0);

@@ -13,6 +13,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/spawn/spawn.h"
+#include "skip.h"
 
 static char *const no_env[] = {NULL};
 
@@ -594,7 +595,7 @@ START_TEST(x3_user_and_groups_are_changed_for_good)
 	static const gid_t groups[] = {NOBODY, 12345};
 	struct spawn_spec spec = spec_of("/bin/cat", cat_status);
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	spec.change_user = true;
 	spec.uid = spec.gid = NOBODY;
@@ -630,7 +631,7 @@ START_TEST(x3_setuid_failure_ends_child)
 	static const gid_t group = NOBODY;
 	struct spawn_spec spec = spec_of("/bin/cat", cat_status);
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	spec.change_user = true;
 	spec.uid = NOBODY;
@@ -648,7 +649,7 @@ START_TEST(x3_setuid_that_did_nothing_is_noticed)
 	static const gid_t group = NOBODY;
 	struct spawn_spec spec = spec_of("/bin/cat", cat_status);
 
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	spec.change_user = true;
 	spec.uid = NOBODY;
