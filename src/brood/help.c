@@ -10,6 +10,7 @@
 #include "brood/commands.h"
 #include "brood/completion.h"
 #include "brood/elsewhere.h"
+#include "brood/manual.h"
 #include "brood/start/stopped.h"
 #include "lib/client/target.h"
 #include "lib/util/words.h"
@@ -135,7 +136,7 @@ print_overview(const struct term *t)
 		print_verbs(t, groups[i].everyday);
 	}
 	print_paragraphs(
-	    t, "\nMore: `brood help COMMAND`, `brood help --all`, `man brood-tutorial`");
+	    t, "\nMore: `brood help COMMAND`, `brood help --all`, `brood help tutorial`");
 }
 
 static void
@@ -231,6 +232,8 @@ cmd_help(struct cli *cli)
 
 	if (!v && cli->args_len > 0) {
 		v = verb_find(cli->args[0]);
+		if (!v && !cli->json && manual_show(cli->args[0]))
+			return CLI_OK;
 		if (!v) {
 			const char *near = verb_nearest(cli->args[0]);
 			const char *answer = elsewhere_answer(cli->args[0]);

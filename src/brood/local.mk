@@ -15,6 +15,8 @@ src_brood_libcli_la_SOURCES = \
 	src/brood/everywhere.c \
 	src/brood/everywhere.h \
 	src/brood/help.c \
+	src/brood/manual.c \
+	src/brood/manual.h \
 	src/brood/lastwords.c \
 	src/brood/lastwords.h \
 	src/brood/nofile.c \

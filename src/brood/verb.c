@@ -8,8 +8,8 @@
 #include "lib/util/str.h"
 #include "brood/commands.h"
 
-#define WITH(id)   FLAG_BIT(FLAG_##id)
-#define WAITS      (WITH(TIMEOUT) | WITH(NO_WAIT) | WITH(VERBOSE))
+#define WITH(id) FLAG_BIT(FLAG_##id)
+#define WAITS    (WITH(TIMEOUT) | WITH(NO_WAIT) | WITH(VERBOSE))
 #define PROGRAM                                                                              \
 	(WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
 	    WITH(SCHEDULE) | WITH(HEALTH) | WITH(VARIABLE) | WITH(ENV_FILE))

@@ -72,3 +72,26 @@ enter_sandbox() {
 	enter_sandbox
 	PORT=8080 follow_page brood-howto.7
 }
+
+@test "brood help shows a manual by its short or its full name" {
+	local topic
+
+	for topic in howto brood-howto; do
+		run -0 brood help "$topic"
+		[[ $output == BROOD-HOWTO* && $output == *TROUBLESHOOTING* ]]
+	done
+	run -0 brood help conf
+	[[ $output == BROOD.CONF* ]]
+	run -64 brood help ../man/brood
+}
+
+@test "brood help shows the entries of a key, and only those" {
+	run -0 brood help max_memory
+	[[ $output == *"max_memory = 600M"*"memory limit"* && $output != *"max_lifetime = "* ]]
+	run -0 brood help log_keep
+	[[ $output == LOGGING*"rotated files"*MASTER*"As under LOGGING"* ]]
+	run -0 brood help restart
+	[[ $output == "usage: brood restart"* ]]
+	run -0 brood help conf.restart
+	[[ $output == *"restart = on-failure"* ]]
+}
