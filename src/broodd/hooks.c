@@ -182,7 +182,7 @@ on_exit_of_hook(void *arg, int wait_status)
 	(void)uv_timer_stop(&h->timer);
 	memfile_add_last_line(h->said_fd, &said);
 	if (h->timed_out) {
-		tell_failure(h, "killed at its timeout", str_text(&said));
+		tell_failure(h, "timed out and was killed", str_text(&said));
 	} else if (wait_status != 0) {
 		tracked_add_end(h->process, wait_status, &what);
 		tell_failure(h, str_text(&what), str_text(&said));

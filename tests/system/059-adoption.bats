@@ -308,7 +308,7 @@ END
 	kill -KILL "$MASTER"
 	wait_master
 	start_master
-	log_count_is "pid $held: .*survives KILL" 1
+	log_count_is "pid $held: .*still running after SIGKILL" 1
 	expect_in_log 'killed|KILL'
 	run ! ended "$held"
 	kill -TERM "$undead"
@@ -457,7 +457,7 @@ command = sh -c 'cat >> $T/alerts; [ -e $T/finish ] || exec sleep 1000'"
 	ctl upgrade
 	replace_master
 	touch "$T/finish"
-	retry_until 20 logged "hook alert: killed at its timeout"
+	retry_until 20 logged "hook alert: timed out and was killed"
 	retry_until 20 count_is 2 worker_exit "$T/alerts"
 	shut_down
 	count_is 2 worker_exit "$T/alerts"

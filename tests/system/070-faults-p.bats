@@ -449,8 +449,8 @@ END
 	kill -TERM "$MASTER"
 	wait_master
 	[ "$MASTER_EXIT" != 0 ]
-	retry_until 20 log_count_is 'survives KILL' 1
-	log_has "web\.0 pid $held: survives KILL"
+	retry_until 20 log_count_is 'still running after SIGKILL' 1
+	log_has "web\.0 pid $held: still running after SIGKILL"
 	run ! ended "$held"
 	kill -TERM "$undead"
 	retry_until 20 ended "$held"

@@ -469,8 +469,8 @@ ready_timeout = 20s"
 	seat_conf 3
 	start_master
 	[ "$(count_sockets)" = 1 ]
-	log_has 'warn: disabled by BROOD_STEER_SWAP=no: balance = even, sticky and cpu are one socket'
-	retry_until 20 log_count_is 'are one socket' 1
+	log_has 'warn: disabled by BROOD_STEER_SWAP=no: balance = even, sticky and cpu fall back to one shared socket'
+	retry_until 20 log_count_is 'fall back to one shared socket' 1
 	[ "$(app_field '.listeners[0].shape')" = shared ]
 	ctl reload
 	ctl scale web 5

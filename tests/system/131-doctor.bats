@@ -187,7 +187,7 @@ setup() {
 	web_conf
 	start_master
 	[ "$(app | jq -r '[.balance, .steering, .listeners[0].shape] | join(" ")')" = "even none shared" ]
-	log_has 'one socket for all workers'
+	log_has 'one shared socket per app'
 	[ "$(get /healthz)" = ok ]
 	run -0 ctl status
 	[[ $output == *"127.0.0.1:$PORT (shared: see brood doctor)"* ]]

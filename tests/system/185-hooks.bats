@@ -110,7 +110,7 @@ command = sh -c 'sleep 1000 & wait'"
 	dies 1
 	retry_until 20 logged 'hook broken: exit 3: no such mailbox'
 	retry_until 20 logged 'hook absent: .*No such file'
-	retry_until 20 logged 'hook slow: killed at its timeout'
+	retry_until 20 logged 'hook slow: timed out and was killed'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }

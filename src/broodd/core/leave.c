@@ -565,7 +565,8 @@ leave_on_deadline(struct worker *w)
 		w->drain.written_off = true;
 		w->app->core->written_off++;
 		note_worker(w, NOTE_UNKILLABLE, true,
-		    "survives KILL (in the kernel, state D?): not waited for any more");
+		    "still running after SIGKILL (uninterruptible sleep?); no longer waiting for "
+		    "it");
 		slot_on_left_gone(w->slot);
 		break;
 	case LEAVE_NONE:

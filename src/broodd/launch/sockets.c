@@ -25,7 +25,7 @@ tell_shared(struct loop *l, const char *why)
 		return;
 	l->launches->told_shared = true;
 	tell(l, LOG_LEVEL_WARN, "steering_unavailable", NULL,
-	    "%s: balance = even, sticky and cpu are one socket for all workers of an app", why);
+	    "%s: balance = even, sticky and cpu fall back to one shared socket per app", why);
 }
 
 /* Returns true if the launch has TCP listeners and all are steered, or if the one that a worker may ask
@@ -66,9 +66,9 @@ check_shapes(const struct launch *la, struct err *e)
 	for (size_t i = 0; i < la->listeners_len && !is_steered(la); i++)
 		if (la->listeners[i]->shape == LISTENER_STEERED)
 			return err_set(e, -EINVAL,
-			    "listen = %s: it is open with sockets for each worker, and another "
-			    "address of the app with one for all; use other addresses, or stop "
-			    "broodd and start it again",
+			    "listen = %s: this address has one socket per worker, but another "
+			    "address of the app has a shared socket; use different addresses, or "
+			    "restart broodd",
 			    la->listen[i]->text);
 	return 0;
 }
@@ -316,7 +316,7 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 		return 0;
 	}
 	if (n >= CONF_LISTENERS_MAX)
-		return err_set(e, -EMFILE, "listen = %s: an app has %d addresses at most",
+		return err_set(e, -EMFILE, "listen = %s: an app can have at most %d addresses",
 		    conf->text, CONF_LISTENERS_MAX);
 	if (ARRAY_RESIZE(la->listeners, n + 1) < 0 || ARRAY_RESIZE(la->listen, n + 1) < 0)
 		return err_set(e, -ENOMEM, "out of memory");

@@ -472,24 +472,25 @@ record_read(int fd, json_t **ret, struct err *e)
 	void *text;
 
 	if (fstat(fd, &st) < 0)
-		return err_set(e, -errno, "the record: %s", strerror(errno));
+		return err_set(e, -errno, "snapshot: %s", strerror(errno));
 	if (st.st_size <= 0)
-		return err_set(e, -EINVAL, "the record has %lld bytes", (long long)st.st_size);
+		return err_set(e, -EINVAL, "the snapshot has an invalid size (%lld bytes)",
+		    (long long)st.st_size);
 	/* json_loadfd() would read byte by byte. */
 	text = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_PRIVATE, fd, 0);
 	if (text == MAP_FAILED)
-		return err_set(e, -errno, "the record: %s", strerror(errno));
+		return err_set(e, -errno, "snapshot: %s", strerror(errno));
 	/* Earlier masters wrote lines of workers with a NUL as they are. */
 	*ret =
 	    json_loadb(text, (size_t)st.st_size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
 	(void)munmap(text, (size_t)st.st_size);
 	if (!*ret)
-		return err_set(e, -EINVAL, "the record: %s", error.text);
+		return err_set(e, -EINVAL, "snapshot: %s", error.text);
 	fields_restore_texts(*ret);
 	if (json_is_integer(json_object_get(*ret, "brood_record")))
 		return 0;
 	json_decref(*ret);
-	return err_set(e, -EINVAL, "this is no record of a master");
+	return err_set(e, -EINVAL, "not a snapshot of a brood master");
 }
 
 /* Lets a core try to take over the app. */
@@ -544,10 +545,10 @@ record_open(const json_t *record, struct conf **ret, struct err *e)
 
 	if (version < 1 || version > RECORD_VERSION)
 		return err_set(e, -EINVAL,
-		    "brood %s takes over records up to version %d, and this one has version %lld",
+		    "brood %s supports snapshots up to version %d, but this one is version %lld",
 		    PACKAGE_VERSION, RECORD_VERSION, (long long)version);
 	if (!json_is_string(json_object_get(json_object_get(record, "master"), "name")))
-		return err_set(e, -EINVAL, "the name of the master is missing");
+		return err_set(e, -EINVAL, "the instance name is missing");
 	r = record_load_conf(&confs, json_object_get(record, "conf"), &conf, e);
 	json_array_foreach(json_object_get(record, "apps"), i, o)
 	{
