@@ -11,9 +11,9 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
+#include "lib/client/capture.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -21,7 +21,6 @@
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
-#include "lib/client/interrupt.h"
 #include "brood/commands/bootcheck.h"
 #include "brood/start/saved.h"
 #include "brood/start/served.h"
@@ -41,45 +40,29 @@
 /* ---- systemctl and loginctl */
 
 /* In the child. */
-static void
-exec_program(const char *const *argv, int out)
+static int
+exec_program(const void *arg)
 {
+	char *const *argv = arg;
 	char runtime[64];
 
-	interrupt_done();
 	(void)snprintf(runtime, sizeof(runtime), "/run/user/%u", (unsigned)geteuid());
 	/* After su or in a cron job the variable is missing, although the directory is there. */
 	if (geteuid() != 0 && access(runtime, X_OK) == 0)
 		(void)setenv("XDG_RUNTIME_DIR", runtime, 0);
-	(void)dup2(out, STDOUT_FILENO);
-	(void)dup2(out, STDERR_FILENO);
-	(void)execvp(argv[0], (char *const *)argv);
-	_exit(127);
+	(void)execvp(argv[0], argv);
+	return 127;
 }
 
 /* Both outputs of the program are appended to out. Returns its exit code, 127 if it is not installed. */
 static int
 run_program(struct str *out, const char *const *argv)
 {
-	int fds[2], status = 0;
-	char buf[4096];
-	ssize_t n;
-	pid_t pid;
+	const struct capture c = {
+	    .run = exec_program, .arg = argv, .result = {CAPTURE_OUTPUT, out, 0}};
+	int code = capture_run(&c);
 
-	if (pipe2(fds, O_CLOEXEC) < 0)
-		return 127;
-	pid = fork();
-	if (pid == 0)
-		exec_program(argv, fds[1]);
-	fd_close(&fds[1]);
-	while (pid > 0 && ((n = read(fds[0], buf, sizeof(buf))) > 0 || (n < 0 && errno == EINTR)))
-		if (n > 0)
-			str_add_n(out, buf, (size_t)n);
-	fd_close(&fds[0]);
-	while (pid > 0 && waitpid(pid, &status, 0) < 0)
-		if (errno != EINTR)
-			return 127;
-	return pid > 0 && WIFEXITED(status) ? WEXITSTATUS(status) : 127;
+	return code < 0 || code == CAPTURE_KILLED ? 127 : code;
 }
 
 /* Like run_program(), with --user unless root calls. */

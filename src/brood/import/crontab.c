@@ -8,6 +8,7 @@
 
 #include "lib/format/cron.h"
 #include "lib/util/err.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "brood/import/import.h"
@@ -274,19 +275,19 @@ take_job(struct crontab *c, char *line)
 }
 
 static void
-take_line(struct crontab *c, const struct draft_lines *l)
+take_line(struct crontab *c, const struct line_iter *l)
 {
 	size_t len = l->len;
 	char *copy, *line;
 
-	while (len > 0 && words_is_blank(l->line[len - 1]))
+	while (len > 0 && words_is_blank(l->text[len - 1]))
 		len--;
-	copy = mem_strndup(l->line, len);
+	copy = mem_strndup(l->text, len);
 	line = copy ? copy + strspn(copy, BLANKS) : NULL;
 	c->im->draft.failed |= !copy;
 	c->at = (struct about){.line = l->number};
 	if (line && len > 0 && *line != '#') {
-		if (!draft_is_text(l->line, len))
+		if (!draft_is_text(l->text, len))
 			draft_note(&c->im->draft, &c->at, "save the file as UTF-8",
 			    "skipped: the line contains control characters or invalid UTF-8");
 		else if (!take_assignment(c, line))
@@ -298,14 +299,14 @@ take_line(struct crontab *c, const struct draft_lines *l)
 int
 import_crontab(struct import *im, const char *text, size_t len, struct err *e)
 {
-	struct draft_lines lines = draft_lines_of(text, len);
+	struct line_iter lines = line_iter_of_file(text, len);
 	struct crontab c = {.im = im,
 	    .has_user_field = strcmp(path_base(im->directory), "cron.d") == 0 ||
 	                      (strcmp(im->directory, "/etc") == 0 &&
 	                          strcmp(path_base(im->draft.file), "crontab") == 0)};
 	const struct draft_note *n;
 
-	while (!im->draft.failed && draft_next_line(&lines))
+	while (!im->draft.failed && line_iter_next(&lines))
 		take_line(&c, &lines);
 	words_free(&c.names);
 	words_free(&c.values);

@@ -14,6 +14,7 @@
 
 #include "lib/util/blank.h"
 #include "lib/util/latin.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
@@ -124,29 +125,6 @@ draft_add_variable(struct str *text, const char *name, const char *fallback)
 {
 	str_addf(text, "%c%s%s%s%c", HOLE_VARIABLE, name, fallback ? ":-" : "",
 	    fallback ? fallback : "", HOLE_END);
-}
-
-struct draft_lines
-draft_lines_of(const char *text, size_t len)
-{
-	bool has_mark = len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0;
-
-	return (struct draft_lines){.next = text + (has_mark ? 3 : 0), .end = text + len};
-}
-
-bool
-draft_next_line(struct draft_lines *l)
-{
-	const char *newline;
-
-	if (l->next == l->end)
-		return false;
-	newline = memchr(l->next, '\n', (size_t)(l->end - l->next));
-	l->line = l->next;
-	l->len = (size_t)((newline ? newline : l->end) - l->line);
-	l->number++;
-	l->next = newline ? newline + 1 : l->end;
-	return true;
 }
 
 bool
@@ -726,18 +704,15 @@ add_lines(const struct line *lines, size_t len, struct str *out)
 static void
 add_remarks(const struct draft *d, const struct draft_app *app, struct str *out)
 {
-	const char *remark = str_text(&app->remarks);
-
 	str_add_char(out, '\n');
-	while (*remark) {
-		size_t len = strcspn(remark, "\n");
+	for (struct line_iter l = line_iter_of_string(str_text(&app->remarks));
+	     line_iter_next(&l);) {
 		struct str one = {0};
 
-		str_add_n(&one, remark, len);
+		str_add_n(&one, l.text, l.len);
 		add_comment(out, "", "", str_text(&one));
 		out->failed |= str_failed(&one);
 		str_free(&one);
-		remark += len + 1;
 	}
 	(void)add_notes(d, app, out);
 }

@@ -88,17 +88,6 @@ bool draft_has_source(const struct draft_app *app, const char *text);
 /* Holes: the slot's number; ${name} (or ${name:-default}) of the master's environment. */
 void draft_add_slot(struct str *text);
 void draft_add_variable(struct str *text, const char *name, const char *fallback);
-/* The lines of a foreign text, one after the other. */
-struct draft_lines {
-	const char *line; /* the present one, without its newline */
-	size_t len;
-	unsigned number; /* from 1 on */
-	const char *next, *end;
-};
-/* Begins with no line, behind a byte order mark if the text has one. */
-struct draft_lines draft_lines_of(const char *text, size_t len);
-/* Goes on to the next line. Returns false if there is none. */
-bool draft_next_line(struct draft_lines *l);
 /* Whether foreign text can be used: UTF-8 without controls but tab and line break. */
 bool draft_is_text(const char *text, size_t len);
 /* Returns true if text can be a word or the value of a variable: UTF-8 without NUL and the marks of

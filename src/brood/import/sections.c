@@ -10,6 +10,7 @@
 #include "lib/util/array.h"
 #include "lib/util/blank.h"
 #include "lib/util/err.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "brood/import/draft.h"
 
@@ -252,13 +253,13 @@ ini_add(struct ini *ini, const char *file, const char *here, const char *text, s
     struct err *e)
 {
 	struct reader r = {.ini = ini, .file = file, .here = here, .e = e};
-	struct draft_lines l = draft_lines_of(text, len);
+	struct line_iter l = line_iter_of_file(text, len);
 	int code = 0;
 
-	while (code == 0 && draft_next_line(&l)) {
+	while (code == 0 && line_iter_next(&l)) {
 		r.line = l.number;
-		if (draft_is_text(l.line, l.len))
-			code = take_line(&r, l.line, l.len);
+		if (draft_is_text(l.text, l.len))
+			code = take_line(&r, l.text, l.len);
 		else
 			code =
 			    refuse(&r, 0, "the line contains control characters or invalid UTF-8");

@@ -8,6 +8,7 @@
 
 #include "lib/util/array.h"
 #include "lib/util/err.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "brood/import/draft.h"
 
@@ -169,14 +170,14 @@ int
 unit_add(struct unit *u, const char *file, const char *text, size_t len, struct err *e)
 {
 	struct reader r = {.unit = u, .file = file, .e = e};
-	struct draft_lines l = draft_lines_of(text, len);
+	struct line_iter l = line_iter_of_file(text, len);
 	int code = 0;
 
 	words_add(&u->files, file);
-	while (code == 0 && draft_next_line(&l)) {
+	while (code == 0 && line_iter_next(&l)) {
 		r.line = l.number;
-		if (draft_is_text(l.line, l.len))
-			code = take_raw(&r, l.line, l.len);
+		if (draft_is_text(l.text, l.len))
+			code = take_raw(&r, l.text, l.len);
 		else
 			code = err_set(e, -EINVAL,
 			    "%s:%u: the line contains control characters or invalid UTF-8", file,

@@ -16,6 +16,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/fnv.h"
@@ -437,7 +438,6 @@ add_entry(struct saved_list *l, const struct choice *c, const char *dir, const c
 {
 	size_t len = strlen(file), name_len = strcspn(file, "@");
 	struct str path = {0};
-	struct saved *items;
 	char name[64];
 
 	if (!word_ends(file, CONF))
@@ -447,12 +447,10 @@ add_entry(struct saved_list *l, const struct choice *c, const char *dir, const c
 	(void)snprintf(name, sizeof(name), "%.*s", (int)name_len, file);
 	if (name_len >= sizeof(name) || !name_is_valid(name) || !is_chosen(c, file, name))
 		return 0;
-	items = mem_realloc(l->items, (l->len + 1) * sizeof(*items));
-	if (!items)
+	if (ARRAY_RESIZE(l->items, l->len + 1) < 0)
 		return -ENOMEM;
-	l->items = items;
 	str_addf(&path, "%s/%s", dir, file);
-	if (load(&path, name, &items[l->len]) < 0)
+	if (load(&path, name, &l->items[l->len]) < 0)
 		return -ENOMEM;
 	l->len++;
 	return 0;
@@ -465,7 +463,6 @@ add_unsaved(struct saved_list *l, const struct choice *c, const char *run_dir)
 {
 	DIR *dir = rundir_is_foreign(run_dir) ? NULL : opendir(run_dir);
 	const struct dirent *entry;
-	struct saved *items;
 	char name[64];
 	int r = 0;
 
@@ -475,13 +472,11 @@ add_unsaved(struct saved_list *l, const struct choice *c, const char *run_dir)
 		if (!saved_is_text_of_killed(run_dir, entry->d_name, name) ||
 		    (c->is_known && c->is_known(c->arg, name)) || has_name(l, name))
 			continue;
-		items = mem_realloc(l->items, (l->len + 1) * sizeof(*items));
-		if (items)
-			l->items = items;
+		r = ARRAY_RESIZE(l->items, l->len + 1);
+		if (r < 0)
+			break;
 		str_addf(&path, "%s/%s", run_dir, entry->d_name);
-		r = items ? load(&path, name, &items[l->len]) : -ENOMEM;
-		if (!items)
-			str_free(&path);
+		r = load(&path, name, &l->items[l->len]);
 		l->len += r == 0;
 	}
 	if (dir)

@@ -16,6 +16,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/format/filekind.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
@@ -758,14 +759,11 @@ lines_to_json(const char *text)
 {
 	json_t *lines = json_array();
 
-	while (*text) {
-		size_t len = strcspn(text, "\n");
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
 		struct str safe = {0};
-		str_add_escaped(&safe, text, len);
+		str_add_escaped(&safe, l.text, l.len);
 		(void)json_array_append_new(lines, json_string(str_text(&safe)));
 		str_free(&safe);
-		text += len;
-		text += *text == '\n';
 	}
 	return lines;
 }

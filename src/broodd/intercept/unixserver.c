@@ -20,6 +20,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
@@ -237,13 +238,9 @@ make_conf(const char *path)
 static mode_t
 default_mode(pid_t pid)
 {
-	char path[40], status[512];
-	const char *line;
+	uint64_t mask;
 
-	(void)snprintf(path, sizeof(path), "/proc/%d/status", (int)pid);
-	line =
-	    proc_read_small(path, status, sizeof(status)) > 0 ? strstr(status, "\nUmask:") : NULL;
-	return line ? 0777 & ~(mode_t)strtoul(line + strlen("\nUmask:"), NULL, 8) : 0700;
+	return procfs_field(pid, "status", "Umask:", 8, &mask) == 0 ? 0777 & ~(mode_t)mask : 0700;
 }
 
 static bool
