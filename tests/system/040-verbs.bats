@@ -175,7 +175,7 @@ fails() {
 	json accepted restart jobs --no-wait
 	fails 1 "no app" reload nobody
 	fails 1 "no app" restart nobody
-	fails 1 "--update-env is for" reload --update-env
+	fails 1 "--update-env and -e only apply to" reload --update-env
 	run -64 ctl rollback one two
 	stop_master
 }

@@ -351,7 +351,7 @@ END
 	[ "$(sort -u "$T/spoken")" = "$old" ]
 	log_has "web\.0 pid $old: still running after stop_timeout = .*; aborting it"
 	log_has "web\.0 pid $old: killed by SIGABRT: it did not exit within stop_timeout = "
-	run ctl why web.0
+	run ctl why -v web.0
 	[[ $output == *"reload (killed by SIGABRT: it did not exit within stop_timeout = "*"); used "* ]]
 	# one that ends in time is not cut
 	begin_long

@@ -121,7 +121,7 @@ sockets = pairs" node_web 2 "[[\"http\", $PORT]]"
 	curl -sS --max-time 10 --unix-socket "$socket" http://localhost/id
 	curl -sS --max-time 10 --abstract-unix-socket "brood-$a" http://localhost/id
 	echo | timeout 10 bash -c "exec 3<>/dev/udp/127.0.0.1/$c; echo >&3; head -n 1 <&3" | grep -E '^[12]$'
-	ctl status | grep -F "tcp:127.0.0.1:$b"
+	ctl status | grep -F "127.0.0.1:$b"
 	stop_master
 	[ ! -e "$socket" ]
 }

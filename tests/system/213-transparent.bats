@@ -116,7 +116,7 @@ $(walk_addresses)"
 	confine_masters container
 	WORKERS=2 app_conf "python3 $BINDS threads 127.0.0.1 $PORT"
 	lives_well
-	run confine container brood doctor
+	run confine container brood doctor -v
 	[[ $output == *"bind-interception"*"without pidfd_getfd"* ]]
 }
 
