@@ -21,6 +21,8 @@ enum figure {
 	MEMORY, /* bytes */
 	QUEUE, /* connections that wait; the most in a step */
 	LAG, /* milliseconds, of the slowest worker; the most in a step */
+	DEPLOYS, /* new generations in a step; not known if there were none */
+	CRASHES, /* likewise */
 	FIGURE_MAX
 };
 
@@ -30,6 +32,8 @@ static const char *const figure_names[FIGURE_MAX] = {
     [MEMORY] = "memory",
     [QUEUE] = "queue",
     [LAG] = "lag",
+    [DEPLOYS] = "deploys",
+    [CRASHES] = "crashes",
 };
 
 /* The counters of the worker of a slot. */
@@ -44,6 +48,7 @@ struct app {
 	bool is_there; /* in the last answer */
 	struct counters *slots;
 	size_t slots_len;
+	json_int_t generation, crashes; /* in the last answer */
 	/* Increases during the present step, and the time in which they came. */
 	double requests, cpu_ms, elapsed_ms;
 	float values[FIGURE_MAX][HISTORY_STEPS]; /* by the number of the step; NAN: not known */
@@ -210,6 +215,25 @@ add_sample(struct app *a, const struct sample *s, size_t at, uint64_t elapsed_ms
 		set_most(&a->values[LAG][at], s->lag);
 }
 
+static void
+add_count(float *value, double n)
+{
+	if (n > 0)
+		*value = (isnan(*value) ? 0 : *value) + (float)n;
+}
+
+/* Notes the deploys and crashes since the last answer, unless that was too long ago to place them. */
+static void
+add_marks(struct app *a, const json_t *app, size_t at, uint64_t elapsed_ms)
+{
+	if (elapsed_ms > 0) {
+		add_count(&a->values[DEPLOYS][at], number_of(app, "generation") != a->generation);
+		add_count(&a->values[CRASHES][at], increase(a->crashes, number_of(app, "crashes")));
+	}
+	a->generation = number_of(app, "generation");
+	a->crashes = number_of(app, "crashes");
+}
+
 /* Clears the steps that have begun since the last answer. */
 static void
 begin_steps(struct app *a, uint64_t from, uint64_t to)
@@ -268,6 +292,7 @@ history_add(struct history *h, const json_t *status, uint64_t now_ms)
 		a->is_there = true;
 		s = take_slots(a, json_object_get(app, "slots"), elapsed_ms);
 		add_sample(a, &s, step % HISTORY_STEPS, elapsed_ms);
+		add_marks(a, app, step % HISTORY_STEPS, elapsed_ms);
 	}
 	drop_gone(h);
 	h->last_ms = now_ms;

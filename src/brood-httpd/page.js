@@ -21,10 +21,10 @@ const LOOKS = {
 /* An app that crashes often is well for a moment now and then. */
 const looksOf = (app) => (!app.crashes_often && LOOKS[app.state]) || ["warn", 1];
 
-const ROLLOUTS = {
-	waiting: "waits for an older one to drain", forward: "goes out", verifying: "goes out",
-	back: "is taken back",
-};
+const labelOf = (state) => state === "resting" ? "stopped" : state;
+
+/* Events that the plots mark: the member of an app's history, and the word in the legend. */
+const MARKS = [{key: "deploys", title: "deploy"}, {key: "crashes", title: "crash"}];
 
 /* --- elements --- */
 
@@ -104,14 +104,33 @@ const FIGURES = [
 	{key: "memory", title: "Memory", least: 1, text: bytes},
 	{key: "queue", title: "Waiting clients", least: 5, text: count},
 	{key: "lag", title: "Loop lag", least: 5, text: (n) => count(n) + " ms",
-		note: "how late the event loop of the slowest worker is"},
+		note: "event-loop lag of the slowest worker"},
 ];
 
-/* One figure of one app. points has a value or null for each step; the last one is now. */
-class Plot {
+/* One member of an app's history. points has a value or null for each step; the last one is now. */
+class Series {
 	constructor(figure) {
 		this.figure = figure;
 		this.points = new Array(STEPS).fill(null);
+	}
+
+	/* Shifts the points left by `moved` steps, and fills in the newest values. */
+	take(moved, values) {
+		if (moved > 0)
+			this.points = this.points.slice(moved).concat(new Array(Math.min(moved, STEPS)).fill(null));
+		if (values)
+			this.points.splice(STEPS - values.length, values.length, ...values);
+	}
+
+	isKnown() {
+		return this.points.some((value) => value !== null);
+	}
+}
+
+class Plot extends Series {
+	constructor(figure) {
+		super(figure);
+		this.marks = MARKS.map(({key}) => makeSvg("path", {class: key}));
 		this.value = make("b");
 		this.left = make("span");
 		this.middle = make("span");
@@ -120,7 +139,7 @@ class Plot {
 		this.cursor = makeSvg("path", {class: "cursor"});
 		this.svg = makeSvg("svg", {viewBox: "0 0 100 100", preserveAspectRatio: "none", role: "img",
 			tabindex: "0"});
-		this.svg.append(this.area, this.curve, this.cursor);
+		this.svg.append(this.area, ...[...this.marks].reverse(), this.curve, this.cursor);
 		this.root = make("figure", "", make("figcaption", "", figure.title, this.value), this.svg,
 			make("div", "range", this.left, this.middle, make("span", "", "now")));
 		if (figure.note)
@@ -155,25 +174,16 @@ class Plot {
 		});
 	}
 
-	/* Moves the points by so many steps to the left, and puts the newest ones in. */
-	take(moved, values) {
-		if (moved > 0)
-			this.points = this.points.slice(moved).concat(new Array(Math.min(moved, STEPS)).fill(null));
-		if (values)
-			this.points.splice(STEPS - values.length, values.length, ...values);
-	}
-
-	isKnown() {
-		return this.points.some((value) => value !== null);
-	}
-
-	draw(stepMs) {
+	/* marks: a Series for each of MARKS. */
+	draw(stepMs, marks) {
 		const first = this.points.findIndex((value) => value !== null);
 
 		this.stepMs = stepMs;
 		this.shown = Math.max(STEPS_MIN, STEPS - first);
 		this.most = Math.max(...this.points.filter((value) => value !== null));
 		this.drawCurve();
+		marks.forEach(({points}, i) => this.marks[i].setAttribute("d", points.map((n, at) =>
+			n && at >= STEPS - this.shown ? "M" + this.x(at).toFixed(2) + " 0V100" : "").join("")));
 		this.drawTexts();
 	}
 
@@ -219,7 +229,7 @@ class Plot {
 		this.cursor.setAttribute("d", this.at === null ? "" : "M" + this.x(at).toFixed(2) + " 0V100");
 		this.svg.setAttribute("aria-label", title + ": " +
 			(this.at !== null ? this.value.textContent + " at " + this.middle.textContent
-				: (last === null ? "not known" : text(last)) + " now, at most " + text(this.most) +
+				: (last === null ? "unknown" : text(last)) + " now, at most " + text(this.most) +
 				" in " + minutes + " minutes"));
 	}
 }
@@ -227,8 +237,8 @@ class Plot {
 /* --- workers --- */
 
 const COLUMNS = [
-	["Slot"], ["State"], ["PID", "wide"], ["Up"], ["Restarts"], ["Memory"], ["CPU time", "wide"],
-	["Clients", "wide"], ["Late", "wide"], ["Gen.", "wide"],
+	["Slot"], ["State"], ["PID", "wide"], ["Uptime"], ["Restarts"], ["Memory"], ["CPU time", "wide"],
+	["Clients", "wide"], ["Lag", "wide"], ["Gen.", "wide"],
 ];
 
 const WORKER_LOOKS = {
@@ -284,7 +294,7 @@ function drawRow(row, {slot, worker, state, note, restarts}) {
 	const put = (i, value, text) => setText(cells[i], value === undefined || value === null ? "" : text(value));
 
 	setText(cells[0], slot);
-	setText(cells[1].children[0], state);
+	setText(cells[1].children[0], labelOf(state));
 	setClass(cells[1].children[0], WORKER_LOOKS[state] || "busy");
 	setText(cells[1].children[1], note);
 	put(2, w.pid || null, String);
@@ -305,15 +315,17 @@ const addressOf = ({address, port}) => address.replace(/^tcp:/, "").replace(/:0$
 /* Until a rollout is over, the app's generation is the one before it. */
 function aboutRollout(app) {
 	const others = app.slots.filter(({worker}) => worker && worker.generation !== app.generation);
-	const coming = app.slots.map(({next}) => next).concat(others.map(({worker}) => worker)).find(Boolean);
+	const updated = others.length + " of " + plural(app.workers, "worker");
+	const text = app.hold ? (app.hold.kind === "canary" ? "Canary for " : "Probation for ") + app.name + ": " +
+			updated + " updated, holding for another " + duration(app.hold.left_ms)
+		: app.rollout === "waiting" ? "Deploying " + app.name + ": waiting for older workers to exit"
+		: app.rollout === "forward" ? "Deploying " + app.name + ": " + updated + " updated"
+		: "Rolling back " + app.name + ": " + updated + " still on the new version";
 
-	return {
-		done: others.length,
-		text: (coming ? "generation " + coming.generation : "a new generation") + " " +
-			(ROLLOUTS[app.rollout] || app.rollout) + ": " + others.length + " of " +
-			plural(app.workers, "worker") + " run it.",
-	};
+	return {done: others.length, text: text + "."};
 }
+
+const isCrowded = (page) => page.apps.length > 1 && matchMedia("(max-width: 44rem)").matches;
 
 class App {
 	constructor(name, isOpen) {
@@ -331,6 +343,9 @@ class App {
 		this.facts = make("p", "facts");
 		this.deaths = make("section", "deaths", make("h3"), make("ol"));
 		this.plots = FIGURES.map((figure) => new Plot(figure));
+		this.marks = MARKS.map((mark) => new Series(mark));
+		this.legend = make("p", "facts legend", ...MARKS.map(({key, title}) => make("span", key, title)));
+		this.runs = make("section", "runs", make("h3", "", "Last runs"), make("ol"));
 		this.plotBox = make("div", "plots");
 		this.missing = make("p", "facts");
 		this.rows = make("tbody");
@@ -339,7 +354,8 @@ class App {
 			make("summary", "", this.mark,
 				make("span", "", make("h2", "", name), " ", this.state, " ", this.place),
 				...this.numbers.map(({cell}) => cell)),
-			make("div", "body", this.rollout, this.progress, this.deaths, this.plotBox, this.missing,
+			make("div", "body", this.rollout, this.progress, this.runs, this.deaths, this.plotBox,
+				this.legend, this.missing,
 				make("table", "", make("thead", "", make("tr", "",
 					...COLUMNS.map(([title, className]) => make("th", className, title)))), this.rows),
 				this.more, this.facts));
@@ -357,14 +373,14 @@ class App {
 
 		this.rank = rank;
 		setClass(this.mark, "mark " + className);
-		setText(this.state, app.state + (app.crashes_often ? ", crashes often" : ""));
+		setText(this.state, (app.hold && app.state === "reloading" ? app.hold.kind : labelOf(app.state)) + (app.crashes_often ? ", crashes often" : ""));
 		setClass(this.state, className);
 		setText(this.place, app.listeners.map(addressOf).join(" "));
-		/* Trouble opens itself, once. */
-		if (rank < 2 && this.wasWell)
+		/* An app in trouble opens once, except on a phone, where it would push the others off the screen. */
+		if (rank < 2 && this.wasWell && !isCrowded(page))
 			this.root.open = true;
 		this.wasWell = rank >= 2;
-		for (const plot of this.plots)
+		for (const plot of this.plots.concat(this.marks))
 			plot.take(moved, app.history && app.history[plot.figure.key]);
 		this.drawNumbers(app);
 		this.app = app;
@@ -376,6 +392,7 @@ class App {
 		if (!this.root.open || !this.app)
 			return;
 		this.drawRollout(this.app);
+		this.drawRuns(this.app);
 		this.drawDeaths(this.app);
 		this.drawPlots();
 		this.drawWorkers(this.app);
@@ -401,16 +418,32 @@ class App {
 		const isOn = app.rollout !== "none", {done, text} = aboutRollout(app);
 
 		this.rollout.hidden = this.progress.hidden = !isOn;
-		setText(this.rollout, text[0].toUpperCase() + text.slice(1));
+		setText(this.rollout, text);
 		this.progress.max = Math.max(1, app.workers);
 		this.progress.value = done;
+	}
+
+	drawRuns(app) {
+		const runs = app.last_runs || [];
+
+		this.runs.hidden = runs.length === 0;
+		each(this.runs.children[1], runs, () => make("li", "", make("span"), make("time", "quiet")),
+			(item, run) => {
+				const [what, when] = item.children;
+				const hasSucceeded = run.expected && run.cause === "exit";
+
+				setText(what, (hasSucceeded ? "succeeded" : run.text) + " after " + duration(run.uptime_ms));
+				setClass(what, hasSucceeded ? "good" : "bad");
+				setText(when, " " + new Date(run.time).toLocaleString());
+				when.dateTime = run.time;
+			});
 	}
 
 	drawDeaths(app) {
 		const deaths = app.last_deaths || [];
 
 		this.deaths.hidden = deaths.length === 0;
-		setText(this.deaths.children[0], "Last deaths (" + app.crashes + " since the start)");
+		setText(this.deaths.children[0], "Recent crashes (" + app.crashes + " in total)");
 		each(this.deaths.children[1], deaths,
 			() => make("li", "", make("span"), make("time", "quiet"), make("pre")),
 			(item, death, before) => {
@@ -435,12 +468,13 @@ class App {
 		known.forEach((plot, i) => {
 			if (this.plotBox.children[i] !== plot.root)
 				this.plotBox.insertBefore(plot.root, this.plotBox.children[i] || null);
-			plot.draw(this.stepMs);
+			plot.draw(this.stepMs, this.marks);
 		});
 		this.plotBox.hidden = known.length === 0;
-		setText(this.missing, known.length === 0 ? "There are no figures to plot yet."
-			: missing.length > 0 ? "Not known here: " + missing.map(({title}) => title.toLowerCase()).join(", ") +
-				". brood-httpd(8) says where each figure comes from." : "");
+		this.legend.hidden = known.length === 0 || !this.marks.some((mark) => mark.isKnown());
+		setText(this.missing, known.length === 0 ? "No metrics to plot yet."
+			: missing.length > 0 ? "Not reported by this app: " +
+				missing.map(({title}) => title.toLowerCase()).join(", ") + ". See brood-httpd(8)." : "");
 		this.missing.hidden = this.missing.textContent === "";
 	}
 
@@ -450,25 +484,33 @@ class App {
 
 		rows.sort((a, b) => isWrong(b) - isWrong(a));
 		each(this.rows, rows.slice(0, WORKERS_MAX), makeRow, drawRow);
+		/* On a phone, the narrow columns form a fixed grid. */
+		COLUMNS.forEach(([, className], i) => {
+			const isEmpty = className === "wide" &&
+				[...this.rows.children].every((row) => row.children[i].textContent === "");
+
+			for (const row of this.rows.parentElement.rows)
+				row.children[i].hidden = isEmpty;
+		});
 		this.more.hidden = rows.length <= WORKERS_MAX;
-		setText(this.more, WORKERS_MAX + " of " + rows.length + " are shown; `brood status` has all.");
+		setText(this.more, WORKERS_MAX + " of " + rows.length + " workers shown; `brood status` lists them all.");
 	}
 
 	drawFacts(app) {
 		const places = app.listeners.map(addressOf).join(", ");
 
-		setText(this.facts, [app.waits_for && "waits for " + app.waits_for,
-			app.releasing && "its release command runs",
+		setText(this.facts, [app.waits_for && "waiting for " + app.waits_for,
+			app.releasing && "running its release command",
 			app.next_run && "next run " + new Date(app.next_run).toLocaleString(),
 			places ? "on " + places : "no port", "generation " + app.generation,
-			plural(app.starts, "start"), plural(app.crashes, "death")].filter(Boolean).join(" · "));
+			plural(app.starts, "start"), app.crashes + (app.crashes === 1 ? " crash" : " crashes")].filter(Boolean).join(" · "));
 	}
 }
 
 /* --- the page --- */
 
 const apps = new Map();
-let step = 0, newsAt = 0;
+let step = 0, newsAt = 0, host = "";
 
 function verdictOf(page) {
 	const wrong = page.apps.filter((app) => looksOf(app)[1] < 2);
@@ -482,13 +524,13 @@ function verdictOf(page) {
 			(wrong[0].state === "degraded" ? " is " : " has ") + wrong[0].state) + ": " +
 			wrong[0].ready + " of " + plural(wrong[0].workers, "worker") + " ready.";
 	if (wrong.length > 1)
-		return wrong.length + " of " + page.apps.length + " apps need a look: " + names(wrong) + ".";
+		return wrong.length + " of " + page.apps.length + " apps need attention: " + names(wrong) + ".";
 	if (moving.length === 1 && moving[0].rollout !== "none")
-		return moving[0].name + ": " + aboutRollout(moving[0]).text;
+		return aboutRollout(moving[0]).text;
 	if (moving.length > 0)
 		return names(moving) + (moving.length === 1 ? " is " + moving[0].state : " are changing") + ".";
-	return page.apps.length === 1 ? page.apps[0].name + " is " + page.apps[0].state + "."
-		: "All " + page.apps.length + " apps are well.";
+	return page.apps.length === 1 ? page.apps[0].name + " is " + labelOf(page.apps[0].state) + "."
+		: "All " + page.apps.length + " apps are healthy.";
 }
 
 /* The tab shows the state, too. */
@@ -506,7 +548,8 @@ function drawTab(worst, name) {
 }
 
 function drawTabOf(page) {
-	drawTab(page.apps.map(looksOf).sort((a, b) => a[1] - b[1])[0] || ["good", 3], page.name);
+	drawTab(page.apps.map(looksOf).sort((a, b) => a[1] - b[1])[0] || ["good", 3],
+		page.name + (host ? " on " + host : ""));
 }
 
 function drawApps(page, moved) {
@@ -520,7 +563,7 @@ function drawApps(page, moved) {
 		}
 	for (const app of page.apps) {
 		if (!apps.has(app.name))
-			apps.set(app.name, new App(app.name, page.apps.length <= 3));
+			apps.set(app.name, new App(app.name, page.apps.length <= 3 && !isCrowded(page)));
 		apps.get(app.name).draw(app, page, moved);
 	}
 	page.apps.map(({name}) => apps.get(name)).sort((a, b) => a.rank - b.rank).forEach(({root}, i) => {
@@ -538,7 +581,8 @@ function draw(page) {
 
 	step = page.step || step;
 	newsAt = Date.now();
-	setText($("name"), "brood: " + page.name);
+	host = page.host;
+	setText($("name"), page.name + (page.host ? " on " + page.host : ""));
 	setText($("verdict"), verdictOf(page));
 	setText($("master"), "brood " + page.version + ", master " + page.pid + ", up " + duration(page.uptime_ms) +
 		", " + page.config);
@@ -549,11 +593,11 @@ function draw(page) {
 /* Without an answer, that is the worst there is to say. */
 function drawError(error) {
 	setText($("verdict"), error[0].toUpperCase() + error.slice(1) + ".");
-	drawTab(["bad", 0], "no answer");
+	drawTab(["bad", 0], "not responding");
 }
 
 function drawNews(isLate) {
-	setText($("news"), !isLate ? "live" : newsAt > 0 ? "What you see is " + duration(Date.now() - newsAt) + " old."
+	setText($("news"), !isLate ? "live" : newsAt > 0 ? "Last updated " + duration(Date.now() - newsAt) + " ago."
 		: "");
 	setClass($("news"), isLate ? "late" : "");
 	document.body.classList.toggle("stale", isLate);
@@ -565,7 +609,7 @@ async function ask(what) {
 
 		return await answer.json();
 	} catch (error) {
-		return {error: "brood-httpd does not answer"};
+		return {error: "brood-httpd is not responding"};
 	}
 }
 

@@ -134,7 +134,7 @@ add_json_error(struct str *out, const struct answer *a)
 static int
 make_status(const struct answer *a, struct visit *v, struct str *out)
 {
-	static const char *const without[] = {"metrics", "last_deaths", NULL};
+	static const char *const without[] = {"metrics", "last_deaths", "last_runs", NULL};
 
 	(void)v;
 	return a->status ? add_json(out, copy_status(a->status, without), JSON_INDENT(2))
@@ -152,6 +152,7 @@ make_page(const struct answer *a, struct visit *v, struct str *out)
 	if (!a->status)
 		return add_json_error(out, a);
 	page = copy_status(a->status, without);
+	(void)json_object_set_new(page, "host", json_string(v->httpd->machine));
 	(void)brood_request_query(v->request, "from", from, sizeof(from));
 	if (v->httpd->history)
 		history_put(v->httpd->history, page, strtoull(from, NULL, 10));

@@ -26,14 +26,25 @@ command = sh -c 'echo "<script>document.title = 1</script><img src=x onerror=ale
 workers = 1
 restart_delay = 10ms
 restart_limit = 2/1m
+[app:backup]
+command = true
+schedule = 0 3 1 1 *
 [http]
 listen = 127.0.0.1:$HTTP
 END
 	start_master
 	retry_until 20 answers "$HTTP"
 	retry_until 20 is_given_up
+	ctl run-now backup
+	# The first request starts the history, in which the plots mark what follows.
+	get /page.json "$HTTP" > /dev/null
 	ctl reload web
 	[[ $(ctl describe web) == *" 8 started, 0 crashed"* ]]
+	ctl kill web.3 SEGV
+	retry_until 20 has_marks
+	ctl reload --no-wait --canary 1 --hold 1h web
+	retry_until 20 is_held
+	[[ $(ctl status web) == *"canary for another "* ]]
 	rm -rf "$PICTURES"
 	mkdir -p "$PICTURES"
 	TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" "$PICTURES" \
@@ -46,11 +57,23 @@ END
 	[ "$(seen '[.views[] | select(.keepsFocus and .followsHidden)] | length')" = 6 ]
 	[[ $(seen '.views[0].summaries[0]') == "broken failed "* ]]
 	[ "$(seen '.elsewhere | length')" = 0 ]
-	[ "$(seen '[.views[].title] | unique | .[]')" = "(!) brood – brood" ]
+	[ "$(seen '[.views[].title] | unique | .[]')" = "(!) brood on $(uname -n) – brood" ]
+	[ "$(seen '[.views[] | select(.name == "phone" and .listFits)] | length')" = 2 ]
+	[ "$(seen '[.views[] | select(.marks == ["deploys", "crashes"])] | length')" = 6 ]
 	# The workers that the reload has replaced did not die of a fault.
-	for text in broken failed web "Last deaths (2 since the start)" "8 starts · 0 deaths" '<script>document.title = 1</script><img src=x onerror=alert(1)>'; do
+	for text in broken failed web "Recent crashes (2 in total)" "10 starts · 1 crash" \
+		"brood on $(uname -n)" "Last runs" "succeeded after" "Canary for web: 1 of 4 workers updated, holding" \
+		'<script>document.title = 1</script><img src=x onerror=alert(1)>'; do
 		[ "$(seen --arg text "$text" '[.views[] | select(.text | contains($text))] | length')" = 6 ]
 	done
+}
+
+has_marks() {
+	get /page.json "$HTTP" | jq -e '.apps[0] | .ready == 4 and .history.deploys and .history.crashes' > /dev/null
+}
+
+is_held() {
+	[ "$(json_of '.apps[0].hold.kind' status)" = canary ]
 }
 
 is_given_up() {

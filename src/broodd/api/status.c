@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "broodd/core/rollout.h"
 #include "lib/util/clock.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
@@ -393,6 +394,17 @@ put_waits(json_t *o, const struct app *a)
 	json_put(o, "releasing", json_boolean(a->release.of != NULL));
 }
 
+/* During a canary or a probation, adds which it is and how long it will last. */
+static void
+put_hold(json_t *o, const struct app *a, uint64_t now_us)
+{
+	if (rollout_is_held(a))
+		json_put(o, "hold",
+		    json_pack("{s:s, s:I}", "kind",
+		        a->rollout.to->canary > 0 ? "canary" : "probation", "left_ms",
+		        (json_int_t)age_ms(a->rollout.timer.due_us, now_us)));
+}
+
 /* Adds all that is told of an app but its slots and spares. */
 static void
 put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
@@ -415,6 +427,7 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 	json_put(o, "crashes_often", json_boolean(crashes_often(a, now_us)));
 	put_ended(o, ctx, a);
 	json_put_text(o, "rollout", rollout_state_to_string(a->rollout.state));
+	put_hold(o, a, now_us);
 	json_put_text(o, "balance", balance_of(a));
 	json_put_text(o, "steering", steering_of(a));
 	json_put(o, "leader", led ? json_integer(a->leader->slot->index) : json_null());
@@ -695,9 +708,9 @@ newest_first(const void *a, const void *b)
 	return ((*x)->wall_ms < (*y)->wall_ms) - ((*x)->wall_ms > (*y)->wall_ms);
 }
 
-/* The last few ends of an app that nobody had asked for. */
+/* An app's last few exits, newest first: all of them, or only the crashes. */
 static json_t *
-last_deaths_json(const struct ctl_context *ctx, const struct app *a)
+last_exits_json(const struct ctl_context *ctx, const struct app *a, bool all)
 {
 	const struct obituary *last[LAST_DEATHS_MAX + 1];
 	json_t *list = json_array();
@@ -708,7 +721,7 @@ last_deaths_json(const struct ctl_context *ctx, const struct app *a)
 		const struct obituary *o = journal_obituary(
 		    ctx->journal, a->name, i / JOURNAL_OBITUARIES, i % JOURNAL_OBITUARIES);
 
-		if (o == NULL || o->end.expected)
+		if (o == NULL || (o->end.expected && !all))
 			continue;
 		last[n++] = o;
 		qsort(last, n, sizeof(last[0]), newest_first);
@@ -733,7 +746,9 @@ ctl_describe_json(const struct ctl_context *ctx, const char *app)
 	    a->generation != NULL && a->generation->conf != NULL ? config_json(ctx, a->generation->conf)
 	                                                         : json_object());
 	json_put(o, "metrics", metrics_to_json(ctx->metrics, app));
-	json_put(o, "last_deaths", last_deaths_json(ctx, a));
+	json_put(o, "last_deaths", last_exits_json(ctx, a, false));
+	if (schedule_is_set(a->generation) || app_count_done(a) > 0)
+		json_put(o, "last_runs", last_exits_json(ctx, a, true));
 	return o;
 }
 

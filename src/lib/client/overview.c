@@ -15,7 +15,7 @@
 static int
 add_reports(struct client *client, json_t *app, uint64_t deadline_us, struct failure *f)
 {
-	static const char *const members[] = {"metrics", "last_deaths"};
+	static const char *const members[] = {"metrics", "last_deaths", "last_runs"};
 	json_t *about = client_call(client, "describe",
 	    json_pack("{s:O}", "app", json_object_get(app, "name")), deadline_us, f);
 

@@ -16,6 +16,14 @@ const DEADLINE_MS = 180000;
 
 /* Returns the texts of the page once it has drawn an app with a plot. */
 const SEEN = `(() => {
+	const last = [...document.querySelectorAll("summary")].pop();
+
+	/* Notes whether every app is on the first screen, and then opens them all. */
+	if (last && window.listFits === undefined) {
+		window.listFits = last.getBoundingClientRect().bottom <= innerHeight;
+		document.querySelectorAll("details").forEach((one) => one.open = true);
+		return null;
+	}
 	const plots = document.querySelectorAll("svg .curve[d^=M]").length;
 
 	return plots === 0 ? null : {
@@ -25,6 +33,8 @@ const SEEN = `(() => {
 		height: document.documentElement.scrollHeight,
 		foreign: document.querySelectorAll("main script, main img").length,
 		plots,
+		listFits: window.listFits,
+		marks: ["deploys", "crashes"].filter((name) => document.querySelector("svg ." + name + "[d^=M]")),
 		summaries: [...document.querySelectorAll("summary")].map((one) => one.textContent),
 	};
 })()`;
