@@ -122,3 +122,13 @@ prints_variables() {
 	run -78 brood start --env-file missing.env -- node shop.js
 	[[ $output == *missing.env* ]]
 }
+
+@test "a port conflict fails the start after one attempt, and names the app that has the port" {
+	brood start -n 1 -- node shop.js
+	run -1 brood start -a twin -n 1 -- node shop.js
+	[[ $output == *"its port is already in use"*EADDRINUSE*"port $PORT is "*shop* ]]
+	[ "$(grep -c 'starting with' "$BROOD_STATE_DIR/twin.log")" = 1 ]
+	need python3
+	run -1 brood start -a files -- python3 -m http.server "$PORT"
+	[[ $output == *"its port is already in use"*"Address already in use"* ]]
+}

@@ -629,6 +629,19 @@ all_die(void)
 	}
 }
 
+/* _i: 0 = unattended, 1 = somebody waits for the start, 2 = the master exits when all have failed */
+START_TEST(port_conflict_ends_a_watched_start_at_once)
+{
+	core_set_awaited(core, _i == 1);
+	core_set_exit_when(core, _i == 2 ? EXIT_WHEN_ALL_FAILED : EXIT_WHEN_NEVER);
+	configure_offered(0, 0);
+	spawned(1);
+	take(&(struct event){
+	    .kind = EVENT_EXITED, .worker = 1, .exited = {.end = {.code = 1}, .port_taken = true}});
+	ck_assert_uint_eq(core->apps->slots[0]->restarts, _i > 0 ? 0 : 1);
+}
+END_TEST
+
 /* Eight workers use up ten deaths in a moment, but a database may need some seconds to start. */
 START_TEST(many_workers_do_not_shorten_the_wait_for_a_database)
 {
@@ -713,6 +726,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, program_may_move_when_its_configuration_says_so);
 	tcase_add_test(t, stopped_and_started_program_may_move);
 	tcase_add_test(t, first_start_of_what_dies_gives_up_in_time);
+	tcase_add_loop_test(t, port_conflict_ends_a_watched_start_at_once, 0, 3);
 	tcase_add_loop_test(t, first_start_ends_after_restart_limit, 0, 2);
 	tcase_add_loop_test(t, many_workers_do_not_shorten_the_wait_for_a_database, 0, 2);
 }

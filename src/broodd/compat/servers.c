@@ -245,6 +245,7 @@ servers_open(struct loop *l, struct proc *p, struct server_set *set, const struc
 		ret->data = data->text;
 		ret->data_len = data->len;
 	}
+	p->port_taken = r == -EADDRINUSE;
 	if (r < 0) {
 		set->failures++;
 		if (e)

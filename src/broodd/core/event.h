@@ -210,6 +210,7 @@ struct event {
 			uint64_t oom_kills;
 			bool oom_of_worker; /* the former */
 			bool oom_at_limit; /* the worker had reached max_memory_hard */
+			bool port_taken; /* its last attempt to listen failed with EADDRINUSE */
 		} exited;
 		struct {
 			bool intact;

@@ -133,10 +133,11 @@ who_of(const struct inquiry *q)
 }
 
 static void
-tell_failure(const struct inquiry *q, const struct err *e)
+tell_failure(const struct inquiry *q, int error, const struct err *e)
 {
 	const struct log_who who = who_of(q);
 
+	q->p->port_taken = error == -EADDRINUSE;
 	if (e->text[0])
 		tell(q->l, LOG_LEVEL_WARN, "listen_failed", &who, "bind: %s", e->text);
 }
@@ -208,6 +209,7 @@ give_listener(const struct inquiry *q, struct listener *ls, bool named, struct b
 	const struct log_who who = who_of(q);
 	struct binding *b;
 
+	q->p->port_taken = false;
 	if (!replace_socket(q, fd, !ls->inherited, ret))
 		return;
 	if (ls->kind != LISTEN_UNIX || q->word->call.kind == TRAP_LISTEN)
@@ -384,7 +386,7 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 	} else {
 		ret->word.error = -r;
 		explain_refusal(q, r, &e);
-		tell_failure(q, &e);
+		tell_failure(q, r, &e);
 	}
 }
 
@@ -499,7 +501,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 		return;
 	}
 	ret->word.error = -r;
-	tell_failure(q, &e);
+	tell_failure(q, r, &e);
 }
 
 /* Handles a call for one of the master's own listening sockets. Returns false if it is another. */

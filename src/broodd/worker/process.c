@@ -496,6 +496,7 @@ tell_core(struct proc *p)
 
 	add_oom_kills(p, &ev);
 	ev.exited.end = p->end;
+	ev.exited.port_taken = p->port_taken;
 	ev.exited.left = strays_count(p, &ev.exited.left_lives);
 	loop_step(p->loop, &ev);
 	/* Clients may wait for the next worker, and nobody waits until this one is tidied away. After many deaths

@@ -63,6 +63,7 @@ struct proc {
 	bool ended;			/* reaped; kept while processes that it started live */
 	struct ending end;		/* valid when `ended` */
 	bool gone;			/* freed when the last handle is closed */
+	bool port_taken; /* its last attempt to listen failed with EADDRINUSE */
 	bool refuses; /* the master may not signal it, and has reported that */
 	UT_hash_handle by_pid, by_worker;
 };
