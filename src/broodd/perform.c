@@ -104,7 +104,7 @@ forget_app(struct loop *l, const char *app)
 	servers_forget(l, app);
 }
 
-/* The counters of an app go on when a worker has ended. */
+/* The counters of an app and its slots go on when a worker has ended. */
 static void
 add_sums(struct loop *l, const struct action *a)
 {
@@ -116,8 +116,13 @@ add_sums(struct loop *l, const struct action *a)
 		sums.requests = r->requests;
 		sums.log_lines = r->log_lines;
 		sums.log_bytes = r->log_bytes;
+		sums.log_dropped = r->log_dropped;
+		sums.messages_in = r->messages_in;
+		sums.messages_out = r->messages_out;
 	}
-	metrics_add_sums(l->metrics, a->app, &sums);
+	metrics_add_sums(l->metrics, a->app, METRICS_APP, &sums);
+	if (a->slot >= 0)
+		metrics_add_sums(l->metrics, a->app, a->slot, &sums);
 }
 
 static void

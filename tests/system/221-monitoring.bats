@@ -1,6 +1,7 @@
 # Prometheus reads the numbers of brood-httpd.
 
 load ../lib/common
+load ../lib/state
 
 setup() {
 	common_setup
@@ -77,4 +78,32 @@ END
 	ctl scale web max
 	[ "$(json_of '.apps[0].workers' status)" = "$(json_of .cpus status)" ]
 	stop_master
+}
+
+@test "no counter falls across a reload, a crash, an upgrade or a killed master" {
+	write_conf << END
+[app:web]
+orphans = keep
+command = sh -c 'seq 100; exec brood-hello'
+listen = 127.0.0.1:$PORT
+workers = 2
+END
+	start_master
+	while [ ! -e finished ]; do ctl metrics 2> /dev/null || true; done > samples 3>&- &
+	PIDS+=("$!")
+	ctl reload
+	kill -KILL "$(slot_pid 0)"
+	retry_until 20 eval "ctl metrics | grep -q '^brood_log_lines_total.*slot=\"0\"} 30[0-9]$'"
+	ctl upgrade
+	kill -KILL "$MASTER"
+	retry_until 20 eval 'pid=$(ctl pid) && [ "$pid" != "$MASTER" ]'
+	ctl reload
+	touch finished
+	wait "${PIDS[-1]}"
+	ctl metrics >> samples
+	ctl shutdown
+	grep -q '^brood_log_lines_total.*slot="0"} 40[0-9]$' samples
+	awk '$1 ~ /^brood_.*_total/ { if ($2 < last[$1]) { print $0, "was", last[$1]; fell = 1 } last[$1] = $2 }
+		END { exit fell }' samples
+	expect_in_log .
 }

@@ -24,7 +24,8 @@ static const char state[] =
     "     \"beat\": {\"lag_us\": 250, \"conns\": 12, \"requests\": 900, \"busy\": 0.25}}},"
     "   {\"slot\": 1, \"state\": \"backoff\", \"restarts\": 0, \"queue\": null, \"worker\": null,"
     "    \"next\": {\"pid\": 7, \"cpu_ms\": 0, \"beat\": {\"requests\": 3}},"
-    "    \"leaving\": [{\"pid\": 8, \"cpu_ms\": 1000, \"beat\": {\"requests\": 20}}]}]},"
+    "    \"ended\": {\"requests\": 100}, \"leaving\": [{\"pid\": 8, \"cpu_ms\": 1000, \"beat\": {\"requests\": 20}},"
+    "     {\"pid\": 9, \"reaped\": true, \"beat\": {\"requests\": 100}}]}]},"
     " {\"name\": \"exiting\", \"slots\": [{\"slot\": 0, \"leaving\": [{\"pid\": 6}]}]},"
     " {\"name\": \"a\\\"\\\\b\", \"last_success\": \"2026-01-01T00:01:00.000Z\", \"workers\": 0, \"slots\": [], \"metrics\": ["
     "   {\"name\": \"jobs_total\", \"type\": \"counter\", \"labels\": \"\", \"value\": 1}]}]}";
@@ -48,6 +49,7 @@ static const char *const lines[] = {
     "brood_worker_resident_memory_bytes{app=\"web\",slot=\"0\"} 3000000",
     "brood_worker_loop_lag_seconds{app=\"web\",slot=\"0\"} 0.00025",
     "brood_worker_requests_total{app=\"web\",slot=\"0\"} 900",
+    "brood_worker_requests_total{app=\"web\",slot=\"1\"} 123",
     "brood_worker_loop_busy_ratio{app=\"web\",slot=\"0\"} 0.25",
     "brood_requests_total{app=\"web\"} 1023",
     "brood_cpu_seconds_total{app=\"web\"} 3",

@@ -190,12 +190,14 @@ START_TEST(counters_go_on)
 	struct metrics *other = metrics_new();
 	json_t *facts, *series;
 
-	metrics_add_sums(f.metrics, "web", &sums);
+	metrics_add_sums(f.metrics, "web", METRICS_APP, &sums);
+	metrics_add_sums(f.metrics, "web", 0, &(struct worker_sums){.requests = 60});
 	ck_assert(metrics_report(f.metrics, "web", 1, "orders_total", "counter", "", 5));
 	facts = snapshot_json_save_metrics(f.metrics, f.core);
 	snapshot_json_load_metrics(facts, other);
 	json_decref(facts);
-	ck_assert_uint_eq(metrics_get_sums(other, "web").requests, 100);
+	ck_assert_uint_eq(metrics_get_sums(other, "web", METRICS_APP).requests, 100);
+	ck_assert_uint_eq(metrics_get_sums(other, "web", 0).requests, 60);
 	series = metrics_to_json(other, "web");
 	ck_assert_double_eq(
 	    json_number_value(json_object_get(json_array_get(series, 0), "value")), 5);

@@ -31,7 +31,8 @@ struct series {
 struct app_metrics {
 	struct app_metrics *next;
 	char app[49];
-	struct worker_sums ended; /* of workers that have ended */
+	struct worker_sums *ended; /* the app's, then those of its slots */
+	size_t ended_len;
 	struct series *series; /* by name, then labels */
 	size_t series_len, series_cap;
 };
@@ -54,6 +55,7 @@ app_metrics_free(struct app_metrics *a)
 		mem_free(a->series[i].values);
 	}
 	mem_free(a->series);
+	mem_free(a->ended);
 	mem_free(a);
 }
 
@@ -249,26 +251,41 @@ metrics_worker_gone(struct metrics *m, const char *app, worker_id worker)
 }
 
 void
-metrics_add_sums(struct metrics *m, const char *app, const struct worker_sums *sums)
+metrics_add_sums(struct metrics *m, const char *app, int slot, const struct worker_sums *sums)
 {
 	struct app_metrics *a = app_metrics_for(m, app);
+	size_t i = (size_t)(slot - METRICS_APP);
+	struct worker_sums *to;
 
 	if (a == NULL)
 		return;
-	a->ended.requests += sums->requests;
-	a->ended.cpu_ms += sums->cpu_ms;
-	a->ended.log_lines += sums->log_lines;
-	a->ended.log_bytes += sums->log_bytes;
+	if (i >= a->ended_len) {
+		to = mem_realloc(a->ended, (i + 1) * sizeof(*to));
+		if (to == NULL)
+			return;
+		memset(to + a->ended_len, 0, (i + 1 - a->ended_len) * sizeof(*to));
+		a->ended = to;
+		a->ended_len = i + 1;
+	}
+	to = &a->ended[i];
+	to->requests += sums->requests;
+	to->cpu_ms += sums->cpu_ms;
+	to->log_lines += sums->log_lines;
+	to->log_bytes += sums->log_bytes;
+	to->log_dropped += sums->log_dropped;
+	to->messages_in += sums->messages_in;
+	to->messages_out += sums->messages_out;
 	if (sums->done_ms > 0)
-		a->ended.done_ms = sums->done_ms;
+		to->done_ms = sums->done_ms;
 }
 
 struct worker_sums
-metrics_get_sums(const struct metrics *m, const char *app)
+metrics_get_sums(const struct metrics *m, const char *app, int slot)
 {
 	const struct app_metrics *a = m != NULL ? find_app(m, app) : NULL;
+	size_t i = (size_t)(slot - METRICS_APP);
 
-	return a != NULL ? a->ended : (struct worker_sums){0};
+	return a != NULL && i < a->ended_len ? a->ended[i] : (struct worker_sums){0};
 }
 
 void

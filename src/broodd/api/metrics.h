@@ -24,16 +24,17 @@ void metrics_free(struct metrics *m);
 bool metrics_report(struct metrics *m, const char *app, worker_id worker, const char *name,
     const char *type, const char *labels, double value);
 void metrics_worker_gone(struct metrics *m, const char *app, worker_id worker);
-/* The counters of workers that have ended. An app's counters must not go back when a worker ends. */
+/* The counters of workers that have ended. Those of an app or a slot must not fall when a worker ends. */
 struct worker_sums {
-	uint64_t requests, cpu_ms, log_lines, log_bytes;
-	uint64_t
-	    done_ms; /* wall time of the last end of a worker that had done its work; 0: there was none */
+	uint64_t requests, cpu_ms, log_lines, log_bytes, log_dropped, messages_in, messages_out;
+	/* Wall time of the last end of a worker that had done its work; 0: there was none. */
+	uint64_t done_ms;
 };
-/* Adds those of a worker that has ended. Without memory they are lost. */
-void metrics_add_sums(struct metrics *m, const char *app, const struct worker_sums *sums);
-/* Returns the sums of all workers of the app that have ended. */
-struct worker_sums metrics_get_sums(const struct metrics *m, const char *app);
+#define METRICS_APP (-1) /* in place of a slot: the app as a whole */
+/* Adds to the sums of one slot, or to those of the app. Without memory they are lost. */
+void metrics_add_sums(struct metrics *m, const char *app, int slot, const struct worker_sums *sums);
+/* Returns what has been added for that slot, or for the app. */
+struct worker_sums metrics_get_sums(const struct metrics *m, const char *app, int slot);
 void metrics_forget_app(struct metrics *m, const char *app);
 /* [{"name":..,"type":..,"labels":..,"value":..}] sorted by name and labels. */
 json_t *metrics_to_json(const struct metrics *m, const char *app);

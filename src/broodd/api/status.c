@@ -101,6 +101,8 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_count(o, "log_lines", r->log_lines);
 	json_put_count(o, "log_bytes", r->log_bytes);
 	json_put_count(o, "log_dropped", r->log_dropped);
+	if (w->drain.leftovers_only)
+		json_put(o, "reaped", json_true());
 	return o;
 }
 
@@ -173,10 +175,28 @@ put_leaving(json_t *o, const struct ctl_context *ctx, const struct slot *s, uint
 }
 
 static json_t *
+sums_json(const struct worker_sums *sums)
+{
+	json_t *o = json_object();
+
+	json_put_count(o, "requests", sums->requests);
+	json_put_count(o, "cpu_ms", sums->cpu_ms);
+	json_put_count(o, "log_lines", sums->log_lines);
+	json_put_count(o, "log_bytes", sums->log_bytes);
+	json_put_count(o, "log_dropped", sums->log_dropped);
+	json_put_count(o, "messages_in", sums->messages_in);
+	json_put_count(o, "messages_out", sums->messages_out);
+	return o;
+}
+
+static json_t *
 slot_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
+	const struct worker_sums sums = metrics_get_sums(ctx->metrics, s->app->name, (int)s->index);
 	json_t *o = slot_head_json(s, now_us);
 
+	if (memcmp(&sums, &(struct worker_sums){0}, sizeof(sums)) != 0)
+		json_put(o, "ended", sums_json(&sums));
 	json_put(o, "tier", s->current != NULL ? json_string(tier_of(s->current)) : json_null());
 	json_put_count(o, "seat", s->seat);
 	json_put_count(o, "home", slot_home(s));
@@ -365,14 +385,9 @@ steering_of(const struct app *a)
 static void
 put_ended(json_t *app, const struct ctl_context *ctx, const struct app *a)
 {
-	struct worker_sums sums = metrics_get_sums(ctx->metrics, a->name);
-	json_t *o = json_object();
+	struct worker_sums sums = metrics_get_sums(ctx->metrics, a->name, METRICS_APP);
 
-	json_put_count(o, "requests", sums.requests);
-	json_put_count(o, "cpu_ms", sums.cpu_ms);
-	json_put_count(o, "log_lines", sums.log_lines);
-	json_put_count(o, "log_bytes", sums.log_bytes);
-	json_put(app, "ended", o);
+	json_put(app, "ended", sums_json(&sums));
 	json_put(
 	    app, "last_success", sums.done_ms > 0 ? json_wall_time(sums.done_ms) : json_null());
 }

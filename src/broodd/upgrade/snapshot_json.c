@@ -420,8 +420,32 @@ static const struct field sums_fields[] = {
     SUMS("cpu_ms", cpu_ms),
     SUMS("log_lines", log_lines),
     SUMS("log_bytes", log_bytes),
+    SUMS("log_dropped", log_dropped),
+    SUMS("messages_in", messages_in),
+    SUMS("messages_out", messages_out),
     SUMS("done_ms", done_ms),
 };
+
+static json_t *
+save_sums(const struct metrics *m, const struct app *a, int slot)
+{
+	const struct worker_sums sums = metrics_get_sums(m, a->name, slot);
+	json_t *o = json_object();
+
+	/* Most slots have none, and the record is written often. */
+	if (slot == METRICS_APP || memcmp(&sums, &(struct worker_sums){0}, sizeof(sums)) != 0)
+		fields_save(o, sums_fields, LEN(sums_fields), &sums);
+	return o;
+}
+
+static void
+load_sums(const json_t *o, struct metrics *m, const char *app, int slot)
+{
+	struct worker_sums sums = {0};
+
+	if (!fields_load(o, sums_fields, LEN(sums_fields), &sums))
+		metrics_add_sums(m, app, slot, &sums);
+}
 
 json_t *
 snapshot_json_save_metrics(const struct metrics *m, const struct core *core)
@@ -429,10 +453,11 @@ snapshot_json_save_metrics(const struct metrics *m, const struct core *core)
 	json_t *list = json_array();
 
 	for (const struct app *a = core->apps; a; a = a->next) {
-		struct worker_sums sums = metrics_get_sums(m, a->name);
-		json_t *o = json_object();
+		json_t *o = save_sums(m, a, METRICS_APP), *slots = json_array();
 
-		fields_save(o, sums_fields, LEN(sums_fields), &sums);
+		for (unsigned i = 0; i < a->slots_len; i++)
+			(void)json_array_append_new(slots, save_sums(m, a, (int)i));
+		(void)json_object_set_new(o, "slots", slots);
 		(void)json_object_set_new(o, "app", fields_text(a->name));
 		(void)json_object_set_new(o, "series", metrics_to_json(m, a->name));
 		(void)json_array_append_new(list, o);
@@ -462,11 +487,13 @@ snapshot_json_load_metrics(const json_t *saved, struct metrics *m)
 	json_array_foreach(saved, i, o)
 	{
 		const char *app = json_string_value(json_object_get(o, "app"));
-		struct worker_sums sums = {0};
+		const json_t *slots = json_object_get(o, "slots");
 
-		if (!app || fields_load(o, sums_fields, LEN(sums_fields), &sums))
+		if (!app)
 			continue;
-		metrics_add_sums(m, app, &sums);
+		load_sums(o, m, app, METRICS_APP);
+		for (k = 0; k < json_array_size(slots) && k < CONF_WORKERS_MAX; k++)
+			load_sums(json_array_get(slots, k), m, app, (int)k);
 		json_array_foreach(json_object_get(o, "series"), k, series)
 		{
 			load_counter(series, m, app);

@@ -618,8 +618,11 @@ reap_other(struct loop *l, pid_t pid)
 	if (is_of_app && core_find_app(l->core, m.app)) {
 		const struct worker_sums sums = {
 		    .cpu_ms = (timeval_us(&usage.ru_utime) + timeval_us(&usage.ru_stime)) / 1000};
+		const struct worker *w = core_find_worker(l->core, m.worker);
 
-		metrics_add_sums(l->metrics, m.app, &sums);
+		metrics_add_sums(l->metrics, m.app, METRICS_APP, &sums);
+		if (w && !w->slot->spare)
+			metrics_add_sums(l->metrics, m.app, (int)w->slot->index, &sums);
 	}
 	if (!h) {
 		l->process->all->strays++;

@@ -37,26 +37,29 @@ static const struct family families[] = {
         1},
     {"listen_queue_limit", "gauge", "Capacity of the slot's accept queues.", IN_QUEUE, "limit", 1},
     {"worker_generation", "gauge", "Generation of the worker.", IN_WORKER, "generation", 1},
-    {"worker_cpu_seconds_total", "counter", "CPU time of the worker and its descendants.",
+    {"worker_cpu_seconds_total", "counter", "CPU time of the slot's workers and their descendants.",
         IN_WORKER, "cpu_ms", 0.001},
     {"worker_resident_memory_bytes", "gauge", "Resident memory of the worker and its descendants.",
         IN_WORKER, "rss_bytes", 1},
     {"worker_proportional_memory_bytes", "gauge",
         "Proportional set size (PSS) of the worker and its descendants.", IN_WORKER, "memory_bytes",
         1},
-    {"worker_messages_received_total", "counter", "Messages received from the worker.", IN_WORKER,
-        "messages_in", 1},
-    {"worker_messages_sent_total", "counter", "Messages sent to the worker.", IN_WORKER,
+    {"worker_messages_received_total", "counter", "Messages received from the slot's workers.",
+        IN_WORKER, "messages_in", 1},
+    {"worker_messages_sent_total", "counter", "Messages sent to the slot's workers.", IN_WORKER,
         "messages_out", 1},
-    {"log_lines_total", "counter", "Lines that the worker wrote.", IN_WORKER, "log_lines", 1},
-    {"log_bytes_total", "counter", "Bytes that the worker wrote.", IN_WORKER, "log_bytes", 1},
-    {"log_lines_dropped_total", "counter", "Lines of the worker's output that were dropped.",
-        IN_WORKER, "log_dropped", 1},
+    {"log_lines_total", "counter", "Lines that the slot's workers wrote.", IN_WORKER, "log_lines",
+        1},
+    {"log_bytes_total", "counter", "Bytes that the slot's workers wrote.", IN_WORKER, "log_bytes",
+        1},
+    {"log_lines_dropped_total", "counter", "Dropped lines of the slot's workers.", IN_WORKER,
+        "log_dropped", 1},
     {"worker_loop_lag_seconds", "gauge", "Event loop lag of the worker.", IN_BEAT, "lag_us",
         0.000001},
     {"worker_loop_busy_ratio", "gauge", "Event loop utilization of the worker.", IN_BEAT, "busy",
         1},
-    {"worker_requests_total", "counter", "Requests served by the worker.", IN_BEAT, "requests", 1},
+    {"worker_requests_total", "counter", "Requests that the slot's workers answered.", IN_BEAT,
+        "requests", 1},
     {"worker_connections", "gauge", "Open connections of the worker.", IN_BEAT, "conns", 1},
 };
 
@@ -136,6 +139,59 @@ add_family_head(struct str *out, const struct family *f)
 	    f->type);
 }
 
+/* Returns the worker's part of a counter. It is NAN if the CPU time of a process could not be read, which happens
+ * between its exit and the master's report of it. */
+static double
+count_of_worker(const struct family *f, const json_t *worker)
+{
+	const json_t *value = json_object_get(
+	    f->place == IN_BEAT ? json_object_get(worker, "beat") : worker, f->member);
+
+	if (json_is_true(json_object_get(worker, "reaped")))
+		return 0; /* it is part of "ended" */
+	if (!value && f->place == IN_WORKER && number_of(worker, "pid") > 0)
+		return NAN;
+	return json_number_value(value);
+}
+
+/* Includes the workers that are starting or draining. */
+static double
+count_of_slot(const struct family *f, const json_t *slot)
+{
+	double sum = count_of_worker(f, json_object_get(slot, "worker")) +
+	             count_of_worker(f, json_object_get(slot, "next"));
+	const json_t *leaving;
+	size_t i;
+
+	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)
+	{
+		sum += count_of_worker(f, leaving);
+	}
+	return sum;
+}
+
+/* slots: those of an app, or its spares. */
+static double
+count_of_slots(const struct family *f, const json_t *slots)
+{
+	double sum = 0;
+
+	for (size_t i = 0; i < json_array_size(slots); i++)
+		sum += count_of_slot(f, json_array_get(slots, i));
+	return sum;
+}
+
+/* The series of a slot outlives its workers, so it counts all of them. */
+static void
+add_slot_counter(struct str *out, const struct family *f, const json_t *app, const json_t *slot)
+{
+	double sum = json_number_value(json_object_get(json_object_get(slot, "ended"), f->member)) +
+	             count_of_slot(f, slot);
+
+	if (!isnan(sum) && (sum > 0 || json_object_get(place_in_slot(slot, f->place), f->member)))
+		add_sample(out, f->name, app, number_of(slot, "slot"), sum * f->scale);
+}
+
 static void
 add_family(struct str *out, const struct family *f, const json_t *apps)
 {
@@ -151,43 +207,13 @@ add_family(struct str *out, const struct family *f, const json_t *apps)
 		}
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
 		{
-			add_value(
-			    out, f, app, number_of(slot, "slot"), place_in_slot(slot, f->place));
+			if (f->place >= IN_WORKER && strcmp(f->type, "counter") == 0)
+				add_slot_counter(out, f, app, slot);
+			else
+				add_value(out, f, app, number_of(slot, "slot"),
+				    place_in_slot(slot, f->place));
 		}
 	}
-}
-
-/* Returns the worker's part of a counter. It is NAN if the CPU time of a process could not be read, which happens
- * between its exit and the master's report of it. */
-static double
-count_of_worker(const struct family *f, const json_t *worker)
-{
-	const json_t *value = json_object_get(
-	    f->place == IN_BEAT ? json_object_get(worker, "beat") : worker, f->member);
-
-	if (!value && f->place == IN_WORKER && number_of(worker, "pid") > 0)
-		return NAN;
-	return json_number_value(value);
-}
-
-/* Includes the workers that are starting or draining. slots: those of an app, or its spares. */
-static double
-count_of_slots(const struct family *f, const json_t *slots)
-{
-	const json_t *slot, *leaving;
-	double sum = 0;
-	size_t i, k;
-
-	json_array_foreach(slots, i, slot)
-	{
-		sum += count_of_worker(f, json_object_get(slot, "worker")) +
-		       count_of_worker(f, json_object_get(slot, "next"));
-		json_array_foreach(json_object_get(slot, "leaving"), k, leaving)
-		{
-			sum += count_of_worker(f, leaving);
-		}
-	}
-	return sum;
 }
 
 /* An incomplete sum is left out: Prometheus would take the drop for a counter reset. */
