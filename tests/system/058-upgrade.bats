@@ -101,14 +101,14 @@ balance = kernel
 ready = notify
 END
 	start_master
-	ctl reload > "$T/reload" 2>&1 3>&- &
+	ctl reload --verbose > "$T/reload" 2>&1 3>&- &
 	PIDS+=("$!")
 	retry_until 10 grep -q starting "$T/reload"
 	ctl scale --no-wait web 8
 	ctl scale web 2
 	[ "$(app '.listeners[0].sockets')" = 2 ]
 	# A launch that is not replaced keeps its sockets, whatever waits in the queue.
-	ctl reload > "$T/reload" 2>&1 3>&- &
+	ctl reload --verbose > "$T/reload" 2>&1 3>&- &
 	PIDS+=("$!")
 	retry_until 10 grep -q starting "$T/reload"
 	ctl scale --no-wait web 4

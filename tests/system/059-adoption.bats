@@ -79,7 +79,7 @@ policy_of() {
 	retry_until 20 other_master "$old"
 	retry_until 20 slot_is 0 .restarts 1
 	retry_until 20 slot_is 0 .state serving
-	run -0 ctl why web.0
+	run -0 ctl why --verbose web.0
 	[[ $output == *"pid $worker"* ]]
 	worker=$(ctl pid web.1)
 	kill -KILL "$worker"
