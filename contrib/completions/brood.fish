@@ -370,7 +370,7 @@ complete -c brood -n '__fish_seen_subcommand_from reopen' -l json -d 'print JSON
 complete -c brood -n '__fish_seen_subcommand_from reopen' -l color -x -a 'auto always never' -d 'auto, always or never'
 complete -c brood -n '__fish_seen_subcommand_from reopen' -l help -s h -d 'print help and exit'
 complete -c brood -n '__fish_seen_subcommand_from reopen' -l timeout -x -d 'stop waiting after this long (30s, 5m); exits 124'
-complete -c brood -n __fish_use_subcommand -a help -d 'show this list, or the help for one command'
+complete -c brood -n __fish_use_subcommand -a help -d 'show this list, a command, a key or a manual'
 complete -c brood -n '__fish_seen_subcommand_from help' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
 complete -c brood -n '__fish_seen_subcommand_from help' -l run-dir -x -a '(__fish_complete_directories)' -d 'directory of the control sockets (BROOD_RUN_DIR)'
 complete -c brood -n '__fish_seen_subcommand_from help' -l json -d 'print JSON'

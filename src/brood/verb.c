@@ -225,7 +225,7 @@ static const struct verb verbs[] = {
         cmd_upgrade, NEED_MASTER, TARGET_NONE, WITH(TIMEOUT) | WITH(ALL), 0, 0, false},
     {"reopen", NULL, "", "reopen the log files, after external log rotation", NULL, cmd_reopen,
         NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"help", NULL, "[COMMAND]", "show this list, or the help for one command", NULL, cmd_help,
+    {"help", NULL, "[TOPIC]", "show this list, a command, a key or a manual", NULL, cmd_help,
         NEED_NOTHING, TARGET_VERB, WITH(ALL_COMMANDS) | WITH(NAMES), 0, 1, false},
     {"__complete", NULL, "bash|zsh|fish|apps|slots|instances", "for shell completions", NULL,
         cmd_complete, NEED_NOTHING, TARGET_NONE, 0, 1, 1, true},

@@ -380,7 +380,7 @@ wants_dispatch(const struct recipe *r)
 }
 
 /* Adds the keys for the address and the number of workers. If the user gave none, the master finds
- * out from the program's behaviour: see brood.conf(5), PROGRAMS WITHOUT AN ADDRESS. */
+ * out from the program's behaviour: see brood-internals(7). */
 static void
 add_service(struct str *out, const struct recipe *r)
 {

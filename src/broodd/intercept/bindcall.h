@@ -8,7 +8,7 @@
  * registrations of the socket they replace. Where that is not possible, the kernel performs the call
  * unchanged, and the app cannot run twice.
  *
- * The rules of brood.conf(5), PROGRAMS THAT BIND, say which address means which listener. If the app
+ * The rules in brood-internals(7) say which address means which listener. If the app
  * has no `listen` of its own, the master opens the address that the program asks for.
  */
 #ifndef BROOD_PROCESS_BINDCALL_H
