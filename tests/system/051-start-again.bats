@@ -187,7 +187,7 @@ shape() {
 	[ "$(jq -c '[.instances[] | [.name, .app, .exit, .result.ready]]' <<< "$output")" = \
 		'[["web",null,0,true],["api","api",0,null],["job","job",0,null]]' ]
 	run -64 brood shutdown
-	[[ $output == *"say which with -i NAME, or --all"* ]]
+	[[ $output == *"choose one with -i NAME, or --all"* ]]
 	run -0 brood delete all
 	[[ $output == *"api: deleted"*"job: deleted"*"web: deleted"* ]]
 	run -64 brood

@@ -244,8 +244,8 @@ cmd_apply(struct cli *cli)
 	if (!cli->config && !cli->instance_name) {
 		cli_fail(cli, CLI_CONFIG, "no configuration: there is no brood.conf here");
 		cli_hint(cli,
-		    "`brood apply -c FILE` names one, `brood apply -i NAME` takes that of "
-		    "a running instance");
+		    "`brood apply -c FILE` names a file; `brood apply -i NAME` uses a running "
+		    "instance's file");
 		return CLI_CONFIG;
 	}
 	if (cli->config && stat(cli->config, &file) < 0)

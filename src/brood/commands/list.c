@@ -419,7 +419,7 @@ print_none(const struct cli *cli, const struct rundir_places *p, const char *clo
 	}
 	(void)putchar('\n');
 	if (closed)
-		printf("%s may not be listed: for an instance there, add -i NAME\n", closed);
+		printf("no permission to list %s; for an instance there, add -i NAME\n", closed);
 	if (cli->term.live)
 		puts("start a program by `brood start -- COMMAND`");
 }
@@ -444,7 +444,8 @@ cmd_ls(struct cli *cli)
 	if (cli->bare && instance_list_count(&l, NULL) == 0 && !stopped_any(&l)) {
 		code = cli_say_what_to_do(cli);
 		if (l.closed)
-			cli_hint(cli, "%s may not be listed: for an instance there, add -i NAME",
+			cli_hint(cli,
+			    "no permission to list %s; for an instance there, add -i NAME",
 			    l.closed);
 	} else if (cli->json)
 		print_json(cli, &l);

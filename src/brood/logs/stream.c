@@ -599,8 +599,8 @@ read_time(
 		(void)when_parse(since, &since_ms);
 	if (text && when_parse_end(text, clock_wall_ms(), since_ms, &ms) < 0)
 		return cli_fail(cli, CLI_USAGE,
-		    "--%s is a duration like 10m, or a time like 14:30 or \"2026-11-21 14:30\", "
-		    "not \"%s\"",
+		    "--%s must be a duration such as 10m, or a time such as 14:30 or \"2026-11-21 "
+		    "14:30\", not \"%s\"",
 		    option, text);
 	if (text)
 		clock_format_wall(ms, ret);

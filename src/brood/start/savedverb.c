@@ -468,7 +468,7 @@ start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
 	if (s->fault) {
 		code =
 		    cli_fail(cli, CLI_FAILED, "%s cannot be started again: %s", s->name, s->fault);
-		cli_hint(cli, "`brood delete %s` forgets it", s->name);
+		cli_hint(cli, "`brood delete %s` removes it", s->name);
 		return code;
 	}
 	saved_set_variables(s);
@@ -738,7 +738,7 @@ int
 savedverb_start_all(struct cli *cli)
 {
 	return for_all(cli, is_enabled, start_one,
-	    "nothing is enabled: `brood enable` lets all that was started start at boot");
+	    "nothing is enabled: `brood enable` makes your apps start at boot");
 }
 
 static int
@@ -756,7 +756,7 @@ int
 savedverb_shutdown_all(struct cli *cli)
 {
 	return for_all(
-	    cli, savedverb_is_served, shutdown_one, "nothing runs that `brood start` made");
+	    cli, savedverb_is_served, shutdown_one, "nothing from `brood start` is running");
 }
 
 /* ---- delete */
@@ -874,7 +874,7 @@ cmd_delete(struct cli *cli)
 		return delete_all(cli);
 	if (!name) {
 		cli_fail(cli, CLI_USAGE, "delete what?");
-		cli_hint(cli, "`brood ls` lists what there is");
+		cli_hint(cli, "see `brood ls`");
 		return CLI_USAGE;
 	}
 	if (saved_list_scan(cli, &l, &f) == 0)
@@ -898,8 +898,7 @@ cmd_delete(struct cli *cli)
 		savedverb_explain_elsewhere(s, &f);
 		code = fail_with(cli, &f);
 	} else if (!s && !found)
-		code = cli_fail(
-		    cli, CLI_FAILED, "there is no \"%s\": `brood ls` lists what there is", name);
+		code = cli_fail(cli, CLI_FAILED, "there is no \"%s\": see `brood ls`", name);
 	else if (found && !is_adhoc(&cli->instance) && (cli->args_len > 0 || !s))
 		code = refuse_file(cli, name);
 	else

@@ -61,7 +61,7 @@ static int
 explain_exec(const struct cli *cli, const char *path, int err)
 {
 	cli_fail(cli, CLI_SYSTEM, "cannot execute %s: %s", path, strerror(err));
-	cli_hint(cli, "the variable BROOD_BROODD may name the program");
+	cli_hint(cli, "set BROOD_BROODD to the path of broodd");
 	return CLI_SYSTEM;
 }
 
@@ -246,7 +246,7 @@ give_up(struct launch *l)
 	l->interrupts = interrupt_pending();
 	if (l->interrupts > 1)
 		return true;
-	cli_hint(l->cli, "interrupted: stopping the master again");
+	cli_hint(l->cli, "interrupted; stopping the master");
 	(void)kill(l->pid, SIGTERM);
 	return false;
 }
@@ -322,7 +322,7 @@ explain_death(struct launch *l)
 		    "broodd was killed by signal %d before it was ready", WTERMSIG(status));
 	if (!l->err_seen || WEXITSTATUS(status) == 0)
 		return cli_fail(l->cli, WEXITSTATUS(status) ? WEXITSTATUS(status) : CLI_FAILED,
-		    "broodd ended with code %d before it was ready", WEXITSTATUS(status));
+		    "broodd exited with code %d before it was ready", WEXITSTATUS(status));
 	return cli_fail_as_told(l->cli, WEXITSTATUS(status), &l->said);
 }
 
@@ -438,8 +438,8 @@ explain_failed(struct launch *l)
 		cli_hint(l->cli, "%s", text_of(l->elsewhere, "text"));
 	else if (has_done_its_work(l->end) && !has_address(l->cli))
 		cli_hint(l->cli,
-		    "the program ended without a fault, each time; one that does its work and ends wants "
-		    "`--set restart=never`, or --schedule");
+		    "the program exited with code 0 every time; for a one-off task, use `--set "
+		    "restart=never`, or --schedule");
 	else if (has_done_its_work(l->end) ||
 	         strcmp(text_of(l->end, "cause"), "ready_timeout") == 0)
 		advise_on_address(l->cli);
@@ -504,7 +504,8 @@ conclude(struct launch *l, int waited)
 		cli_fail(l->cli, CLI_TIMEOUT, "time is up; the start goes on in the background");
 		if (l->refused)
 			cli_hint(l->cli, "%s", text_of(l->refused, "text"));
-		cli_hint(l->cli, "`brood status` shows where it is, `brood shutdown` ends it");
+		cli_hint(
+		    l->cli, "check on it with `brood status`, or stop it with `brood shutdown`");
 		return CLI_TIMEOUT;
 	}
 	if (waited)

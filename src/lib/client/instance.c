@@ -267,7 +267,7 @@ scan(struct instance_scope scope, struct instance_list *l, const char *run_dir, 
 		if (l->len > before)
 			return 0;
 		return failure_set(f, CLI_PERMISSION,
-		    "%s may not be listed: say which instance with -i NAME", run_dir);
+		    "no permission to list %s; choose an instance with -i NAME", run_dir);
 	}
 	if (!dir)
 		return failure_set(f, CLI_SYSTEM, "%s: %s", run_dir, strerror(errno));
@@ -376,7 +376,8 @@ instance_get_status(struct instance *in, uint64_t deadline_us, struct failure *f
 	if (in->status && !json_is_array(json_object_get(in->status, "apps"))) {
 		json_decref(in->status);
 		in->status = NULL;
-		return failure_set(f, CLI_NO_MASTER, "the master of %s answers nonsense", in->name);
+		return failure_set(
+		    f, CLI_NO_MASTER, "the master of %s sent an invalid response", in->name);
 	}
 	return in->status ? 0 : -1;
 }
@@ -414,7 +415,7 @@ pick_by_name(struct instance_scope scope, struct instance *ret, struct failure *
 	struct instance in;
 
 	if (!name_is_valid(name))
-		return failure_set(f, CLI_USAGE, "\"%s\" cannot be the name of an instance", name);
+		return failure_set(f, CLI_USAGE, "\"%s\" is not a valid instance name", name);
 	if (find_by_name(scope, &in) < 0)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
 	if (in.state == INSTANCE_RUNNING) {
@@ -524,7 +525,7 @@ pick_among(struct instance_scope scope, struct instance_list *l, const char *tar
 	}
 	if (n == 0 && all > 1 && is_instance(l, target))
 		failure_set(f, CLI_USAGE,
-		    "%s runs; it is an instance, not an app: say -i %s, and which of its apps, or all",
+		    "%s is an instance, not an app; use -i %s with the name of an app, or all",
 		    target, target);
 	else if (n == 0 && all > 1)
 		explain_unknown(l, target, str_text(&names), f);
@@ -532,8 +533,7 @@ pick_among(struct instance_scope scope, struct instance_list *l, const char *tar
 		str_reset(&names);
 		add_names(&names, l, which, n);
 		failure_set(f, CLI_USAGE,
-		    "several instances could be meant: %s; say which with -i NAME%s%s",
-		    str_text(&names),
+		    "several instances match: %s; choose one with -i NAME%s%s", str_text(&names),
 		    !target && scope.takes_app ? ", or name an app" : "",
 		    !target && scope.takes_all ? ", or --all" : "");
 	}
