@@ -439,7 +439,7 @@ cmd_ls(struct cli *cli)
 		failure_done(&f);
 		return code;
 	}
-	usage_add(l.items, l.len, l.families);
+	usage_add(l.items, l.len);
 	stopped_add(cli, &l);
 	if (cli->bare && instance_list_count(&l, NULL) == 0 && !stopped_any(&l)) {
 		code = cli_say_what_to_do(cli);

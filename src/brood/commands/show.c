@@ -399,7 +399,7 @@ show_all(const struct cli *cli, const struct instance_list *l)
 	bool runs = instance_list_count(l, NULL) > 0;
 	int code = runs ? CLI_OK : CLI_NOT_RUNNING;
 
-	usage_add(l->items, l->len, l->families);
+	usage_add(l->items, l->len);
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 
@@ -485,7 +485,7 @@ status_of_one(struct cli *cli, const char *app, const struct instance_list *l)
 
 	if (get_status(cli, app, &f) < 0)
 		return fail_with(cli, &f);
-	usage_add(&cli->instance, 1, l ? l->families : NULL);
+	usage_add(&cli->instance, 1);
 	if (cli->json) {
 		if (l)
 			(void)json_object_set_new(

@@ -10,7 +10,6 @@
 
 #include "lib/client/rpcclient.h"
 
-struct families;
 struct rundir_places;
 
 /* Where to look for masters, and what the user said about which one is meant. Nothing here is owned. */
@@ -46,9 +45,6 @@ struct instance {
 struct instance_list {
 	struct instance *items;
 	size_t len;
-	/* Processor time and memory of the masters' children, for usage_add(). Only after
-	 * instance_list_scan_briefly(). */
-	struct families *families;
 	const char *closed; /* a directory that this user may not list; NULL: none */
 };
 

@@ -44,7 +44,7 @@ overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struc
 		if (with_reports && add_reports(in->client, app, deadline_us, f) < 0)
 			return -1;
 	}
-	usage_add(in, 1, NULL);
+	usage_add(in, 1);
 	return 0;
 }
 

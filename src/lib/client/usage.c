@@ -157,9 +157,8 @@ add_master(const struct instance *in)
 }
 
 void
-usage_add(const struct instance *items, size_t len, struct families *ahead)
+usage_add(const struct instance *items, size_t len)
 {
-	(void)ahead;
 	for (size_t i = 0; i < len; i++)
 		if (usage_is_visible(&items[i]))
 			add_master(&items[i]);

@@ -9,7 +9,6 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-struct families;
 struct instance;
 
 struct tree_usage {
@@ -23,9 +22,8 @@ bool usage_of_tree(pid_t root, struct tree_usage *ret);
  * pages divided among their users) to each worker object in the status of items[0..len). They count the
  * worker with its living descendants. The memory includes its orphans; cpu_ms also has those that ended and were
  * waited for. Adds nothing where the pids of the master are not pids of this process: in another pid namespace
- * they would be those of other processes. Also does what ownports_add() does. ahead: instance_list.families, or
- * NULL. */
-void usage_add(const struct instance *items, size_t len, struct families *ahead);
+ * they would be those of other processes. Also does what ownports_add() does. */
+void usage_add(const struct instance *items, size_t len);
 
 /* Returns true if the pids in the status of a master are pids of this process. */
 bool usage_is_visible(const struct instance *in);
