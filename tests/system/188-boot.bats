@@ -161,7 +161,8 @@ files_have_color() {
 }
 
 @test "instances saved by ab0a0fd start whole, in their time zone" {
-	mkdir -m 700 -p "$BROOD_STATE_DIR" "$BROOD_STATE_DIR/saved"
+	mkdir -p "$BROOD_STATE_DIR"
+	mkdir -m 700 "$BROOD_STATE_DIR/saved"
 	idle_app web > shop.conf
 	cat > "$BROOD_STATE_DIR/saved/backup.conf" << END
 # Made by brood start; \`brood reload --update-env\` rewrites [env:].
