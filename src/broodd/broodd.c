@@ -383,7 +383,7 @@ enter_run_dir(const char *dir, const char *name, int *ret_name_fd, struct err *e
 		lock = -EAGAIN;
 	} else if (lock >= 0 && rundir_is_served(dir, name)) {
 		fd_close(&lock);
-		lock = err_set(e, -EAGAIN, "%s is running already (in %s)", name, dir);
+		lock = err_set(e, -EAGAIN, "%s is already running (in %s)", name, dir);
 	}
 	if (lock == -EAGAIN) {
 		struct err why = *e;
@@ -408,8 +408,8 @@ look_elsewhere(struct loop_options *o, const char *name, struct err *e)
 			continue;
 		if (dir != o->run_dir && rundir_is_served(dir, name))
 			return err_set(e, -EAGAIN,
-			    "%s is running already (in %s); see: brood -i %s status; to start "
-			    "another one give it a name with -i",
+			    "%s is already running (in %s); see `brood -i %s status`, or use -i to "
+			    "start another under a different name",
 			    name, dir, name);
 		o->after_crash = true;
 	}

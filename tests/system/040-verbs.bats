@@ -450,7 +450,7 @@ END
 	MASTER=$SPAWNED
 	retry_until 20 answers
 	NAME=site CODE=73 json error run -a site -- badworker
-	[[ $(jq -r .error.message "$T/json") == "site is running already"* ]]
+	[[ $(jq -r .error.message "$T/json") == "site is already running"* ]]
 	CODE=73 json error run -l "127.0.0.1:$PORT" -a other -- badworker
 	[[ $(jq -r .error.message "$T/json") == *"Address already in use"* ]]
 	CODE=127 json error run -- "$T/nothing"

@@ -230,7 +230,7 @@ END
 	[ "$status" = 0 ]
 	[ "$(get /)" = hello ]
 	run -1 ctl reload
-	[[ $output == *"listened on *:$PORT"* ]]
+	[[ $output == *"is not listening on *:$PORT"* ]]
 	[ "$(get /)" = hello ]
 	run -0 ctl shutdown
 }

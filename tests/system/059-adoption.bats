@@ -239,7 +239,7 @@ while True:
 	workers=$(ctl pid web | sort)
 	ctl upgrade
 	run -73 broodd -c "$CONF"
-	[[ $output == *"is running already"* ]]
+	[[ $output == *"is already running"* ]]
 	kill -KILL "$MASTER"
 	wait "$MASTER" || true
 	expect_in_log "the master \\(pid $MASTER\\) was killed"

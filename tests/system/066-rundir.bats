@@ -57,7 +57,7 @@ END
 	first=$MASTER
 	run broodd -c "$CONF"
 	[ "$status" = 73 ]
-	[[ "$output" = *"running already (pid $first)"* ]]
+	[[ "$output" = *"already running (pid $first)"* ]]
 	ctl reload
 	log_has 'was deleted and has been recreated'
 	expect_in_log 'was deleted and has been recreated'
@@ -79,7 +79,7 @@ END
 	run timeout 20 broodd -c "$CONF"
 	kill -CONT "$first"
 	[ "$status" = 73 ]
-	[[ "$output" = *"running already (pid $first)"* ]]
+	[[ "$output" = *"already running (pid $first)"* ]]
 	retry_until 20 ctl ping
 	expect_in_log 'was deleted and has been recreated|was suspended'
 	stop_master

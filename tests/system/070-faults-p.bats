@@ -469,7 +469,7 @@ END
 	[ "$MASTER_EXIT" = 1 ]
 	log_has 'the program daemonized; make it run in the foreground'
 	run ! logged 'exited on its own with code 0'
-	log_has 'ended and left 1 process behind: stopping it'
+	log_has 'exited and left 1 process running; stopping it'
 	retry_until 20 log_count_is 'starting: started' 1
 	retry_until 20 nothing_left
 }
@@ -615,8 +615,8 @@ END
 	[ -z "$MASTER_EXIT" ]
 	before=$(pids)
 	: > "$T/go"
-	retry_until 20 logged "pid $(cat "$T/first"): .*left to us ended"
-	retry_until 20 logged "pid $(cat "$T/second"): .*left to us ended"
+	retry_until 20 logged "pid $(cat "$T/first"): .*orphaned process exited"
+	retry_until 20 logged "pid $(cat "$T/second"): .*orphaned process exited"
 	[ ! -e "/proc/$(cat "$T/first")" ]
 	[ "$(pids)" = "$before" ]
 	app_is ready

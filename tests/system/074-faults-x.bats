@@ -191,10 +191,10 @@ starts_with_only() {
 	log_has 'needs CAP_CHOWN and CAP_KILL to pass sockets to these workers and stop them; it lacks CAP_KILL'
 	retry_until 20 master_settled
 	kill -TERM "$MASTER"
-	log_has 'web.0 .*the master may not signal it: it needs CAP_KILL'
+	log_has 'web.0 .*cannot be signaled: .*lacks CAP_KILL'
 	echo > "$T/end"
 	wait_master
-	log_count_is 'may not signal' 1
+	log_count_is 'cannot be signaled' 1
 }
 
 # The worker must not run at all when a step to fewer rights fails, or only pretends to work.

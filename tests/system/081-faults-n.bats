@@ -41,7 +41,7 @@ as_nobody() {
 	setpriv --reuid 65534 --regid 65534 --clear-groups env BROOD_RUN_DIR="$T/nobody" "$@"
 }
 
-say_in_use="Address already in use: (process [0-9]+ \([a-z0-9.-]+\)|another process) listens there"
+say_in_use="Address already in use: (process [0-9]+ \([a-z0-9.-]+\)|another process) is listening on it"
 
 @test "N1 a port that a stranger has is refused, with his name, and he notices nothing" {
 	spawn badworker --port "$PORT" --body stranger
@@ -109,7 +109,7 @@ balance = $balance"
 	web_conf "listen = 127.0.0.1:$PORT"
 	start_master
 	before=$(pids)
-	already="brood is running already \(pid $MASTER\).*brood -i brood status.*-i"
+	already="brood is already running \(pid $MASTER\).*brood -i brood status.*-i"
 	refused 73 "$already" broodd -c "$CONF"
 	refused 73 "$already" brood run -c "$CONF"
 	refused 73 "already" brood start -c "$CONF"
@@ -209,7 +209,7 @@ listen = 192.0.2.1:$PORT"
 	before=$(pids)
 	web_conf "listen = *:$PORT
 listen = 127.0.0.1:$PORT"
-	refused 78 "brood.conf:8:10: .*127.0.0.1:$PORT: taken already by listen = \*:$PORT" ctl reload
+	refused 78 "brood.conf:8:10: .*127.0.0.1:$PORT: already used by listen = \*:$PORT" ctl reload
 	[ "$(pids)" = "$before" ]
 	stop_master
 	# apart they do not get in each other's way
@@ -473,7 +473,7 @@ worker_sees() {
 		"socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)"; do
 		: > "$LOG"
 		start_activated "s = $what; fds.append(s)" own all
-		log_has 'warn: descriptor 3 of the service manager is no listening socket'
+		log_has 'warn: descriptor 3 from the service manager is not a listening socket'
 		answers
 		stop_master
 		[ "$MASTER_EXIT" = 0 ]
@@ -481,7 +481,7 @@ worker_sees() {
 	# a good one among them is used
 	: > "$LOG"
 	start_activated "fds.append(open('/dev/null')); $(listening)" own all
-	log_has 'descriptor 3 of the service manager is no listening socket'
+	log_has 'descriptor 3 from the service manager is not a listening socket'
 	answers
 	stop_master
 }
@@ -492,7 +492,7 @@ worker_sees() {
 	free_port
 	web_conf "listen = 127.0.0.1:$PORT"
 	start_activated "$sockets" own all
-	log_has 'warn: 1 sockets? of the service manager match'
+	log_has 'warn: closed 1 sockets? from the service manager that match'
 	answers
 	freeport "${PORTS[0]}"
 	stop_master

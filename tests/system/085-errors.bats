@@ -57,7 +57,7 @@ ends_well() {
 	taken=$PORT
 	spawn badworker --port "$taken"
 	retry_until 20 answers "$taken"
-	said="127.0.0.1:$taken: Address already in use: .* listens there: stop it or choose another port"
+	said="127.0.0.1:$taken: Address already in use: .* is listening on it; stop it or choose another port"
 	sed "s/:$MAIN_PORT/:$taken/" "$T/good" > "$CONF"
 	refused 73 "brood.conf:6:10: app web: listen: $said" broodd -c "$CONF"
 	refused 73 "brood.conf:6:10: app web: listen: $said" brood start -c "$CONF"
@@ -181,7 +181,7 @@ END
 
 @test "a second start of the same instance" {
 	running
-	said="brood is running already \(pid $MASTER\); see .brood -i brood status.,.* a different name"
+	said="brood is already running \(pid $MASTER\); see .brood -i brood status.,.* a different name"
 	for command in broodd "brood run" "brood start"; do
 		refused 73 "$said" $command -c "$CONF"
 		one_line

@@ -114,7 +114,7 @@ END
 	start_master
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
-	logged 'jobs\.0 .*left 1 process behind'
+	logged 'jobs\.0 .*left 1 process running'
 	logged 'jobs\.0 .*still running; sending SIGKILL'
 	expect_in_log 'still running'
 }

@@ -107,12 +107,12 @@ serves() {
 	web 1 'ready_timeout = 4s'
 	echo stuck > "$T/release"
 	run -1 ctl reload
-	[[ $output == *"accepted no connection"*"cannot load the application"* ]]
+	[[ $output == *"has not accepted a connection"*"cannot load the application"* ]]
 	serves good
 	stop_master
 	run -1 env PORT="$PORT" brood start -a stuck --set ready_timeout=3s --set restart=never -- \
 		python3 app.py
-	[[ $output == *"accepted no connection"* ]]
+	[[ $output == *"has not accepted a connection"* ]]
 	brood delete stuck
 }
 

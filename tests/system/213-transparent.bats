@@ -236,7 +236,7 @@ ready_timeout = 20s"
 	retry_until 20 eval '[ "$(pids)" != "$killed" ] && ready_is 1'
 	serves "$main"
 	retry_until 20 addresses_are 2
-	expect_in_log 'KILL|left behind'
+	expect_in_log 'KILL|leftover|left [0-9]+ process'
 }
 
 @test "a program between bind() and listen() gets its socket from an upgraded master" {
@@ -310,7 +310,7 @@ schedule = 0 3 1 1 *"
 	[ "$(get /)" = hi ]
 	echo "take = node" >> "$CONF"
 	run -78 broodd -t -c "$CONF"
-	[[ $output == *"does not run \`node -e\` as a cluster worker"* ]]
+	[[ $output == *"Node.js cannot run \`node -e\` as a cluster worker"* ]]
 }
 
 @test "a Node program shares a UDP port with another program if it asks for reuseAddr" {

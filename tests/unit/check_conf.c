@@ -324,10 +324,10 @@ static const struct fault faults[] = {
     {"no step for a rollout", APP "max_surge = 0\n",
         "b.conf:3:13: a rollout cannot start with both max_surge = 0 and max_unavailable = 0"},
     {"duplicate listener", APP "listen = 127.0.0.1:80\nlisten = 127.0.0.1:80?name=x\n",
-        "b.conf:4:10: listen = 127.0.0.1:80?name=x: taken already by listen = 127.0.0.1:80 of "
+        "b.conf:4:10: listen = 127.0.0.1:80?name=x: already used by listen = 127.0.0.1:80 in "
         "[app:w"},
     {"duplicate listener over apps", APP "listen = *:80\n[app:b]\nlisten = [::1]:80\n",
-        "b.conf:5:10: listen = [::1]:80: taken already by listen = *:80 of [app:web]; give one"},
+        "b.conf:5:10: listen = [::1]:80: already used by listen = *:80 in [app:web]; change one"},
     {"ready fd is a standard one", APP "ready = fd:2\n",
         "b.conf:3:9: ready = fd:2: 0, 1 and 2 are the standard descriptors; use fd:3\n"},
     {"ready fd is a listener", APP "listen = *:1\nready = fd:3\n",

@@ -503,7 +503,7 @@ START_TEST(new_worker_that_listens_and_never_accepts_fails_the_rollout)
 	later(0);
 	later(60 * SEC);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
-	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "accepted no connection"));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "has not accepted a connection"));
 	ck_assert_int_eq(current(0)->id, 1);
 }
 END_TEST
@@ -516,7 +516,7 @@ START_TEST(program_that_moved_fails_the_rollout)
 	listens(2, "tcp:*:3001");
 	later(60 * SEC);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
-	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "listened on *:3000"));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "is not listening on *:3000"));
 	ck_assert_int_eq(current(0)->id, 1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }

@@ -199,7 +199,7 @@ START_TEST(lock_is_held_once_and_names_the_pid)
 	ck_assert_int_eq(fcntl(fd, F_GETFD), FD_CLOEXEC);
 	ck_assert_uint_eq(mode_of(in_dir("web.lock")) & 0177, 0);
 	ck_assert_int_eq(rundir_lock(test_dir, "web", &err), -EAGAIN);
-	(void)snprintf(pid, sizeof(pid), "web is running already (pid %d)", (int)getpid());
+	(void)snprintf(pid, sizeof(pid), "web is already running (pid %d)", (int)getpid());
 	ck_assert_str_eq(err.text, pid);
 	other = rundir_lock(test_dir, "web2", &err);
 	ck_assert_int_ge(other, 0);
@@ -358,10 +358,10 @@ START_TEST(x2_junk_in_the_lock_file_is_no_pid)
 
 	ck_assert_int_eq(pwrite(fd, "12\x1b[31m", 7, 0), 7);
 	ck_assert_int_eq(rundir_lock(test_dir, "web", &err), -EAGAIN);
-	ck_assert_str_eq(err.text, "web is running already (pid 12)");
+	ck_assert_str_eq(err.text, "web is already running (pid 12)");
 	ck_assert_int_eq(pwrite(fd, "x", 1, 0), 1);
 	ck_assert_int_eq(rundir_lock(test_dir, "web", &err), -EAGAIN);
-	ck_assert_str_eq(err.text, "web is running already");
+	ck_assert_str_eq(err.text, "web is already running");
 	fd_close(&fd);
 }
 END_TEST

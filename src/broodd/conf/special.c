@@ -220,8 +220,7 @@ check_overlap(const struct value *v, const struct conf_listen *new)
 			if (!listen_overlaps(&app->listen[j], new))
 				continue;
 			return value_error(v,
-			    "taken already by listen = %s of [app:%s]; give one of the "
-			    "two another address",
+			    "already used by listen = %s in [app:%s]; change one of the addresses",
 			    app->listen[j].text, app->name);
 		}
 	}

@@ -346,8 +346,8 @@ leave_left_behind(struct worker *w, unsigned left, const char *reason)
 	link_leaving(w);
 	if (w->step < LEAVE_KILLED)
 		note_worker(w, NOTE_LEFT_BEHIND, false,
-		    "ended and left %u process%s behind: stopping %s", left, left == 1 ? "" : "es",
-		    left == 1 ? "it" : "them");
+		    "exited and left %u process%s running; stopping %s", left,
+		    left == 1 ? "" : "es", left == 1 ? "it" : "them");
 	if (w->step < LEAVE_SIGNALLED)
 		step_signal(w, reason);
 	else

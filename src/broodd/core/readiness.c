@@ -689,8 +689,8 @@ describe_lateness(const struct worker *w, char text[ACTION_TEXT_MAX])
 	}
 	if (missing) {
 		text_format(text,
-		    "not ready within %s: the worker before it listened on %s, and it does not; "
-		    "`brood restart %s` allows that",
+		    "not ready within %s: it is not listening on %s, as the previous worker did; "
+		    "if that is intended, run `brood restart %s`",
 		    limit, strncmp(missing, "tcp:", 4) == 0 ? missing + 4 : missing, w->app->name);
 		return;
 	}
@@ -701,10 +701,9 @@ describe_lateness(const struct worker *w, char text[ACTION_TEXT_MAX])
 	                              "if that is intended, run `brood restart`"
 	    : w->generation->plan.asks_to_listen ? ": it did not listen"
 	    : will_acknowledge(w) ? ": the old workers sent an acknowledgment, but this one did not"
-	    : w->listens || w->takes
-	        ? ": it listens, but accepted no connection; if it never does, "
-	          "set ready = listening"
-	        : ": it neither reported ready nor accepted a connection",
+	    : w->listens || w->takes ? ": it is listening but has not accepted a connection; if it "
+	                               "never will, set ready = listening"
+	                             : ": it neither reported ready nor accepted a connection",
 	    w->startup.probe_error[0] != '\0' ? ": " : "", w->startup.probe_error);
 }
 

@@ -85,7 +85,7 @@ spawn_on_done(struct worker *w, pid_t pid)
 	if (w->cause != CAUSE_NONE) {
 		/* The worker is not wanted any more. It has served nobody, so the master kills it. */
 		worker_set_state(w, WORKER_STARTING, w->reason);
-		worker_set_state(w, WORKER_STOPPING, "not wanted any more");
+		worker_set_state(w, WORKER_STOPPING, "no longer needed");
 		w->drain.started_us = c->now_us;
 		leave_kill(w);
 		return;

@@ -263,7 +263,8 @@ explain_refusal(const struct inquiry *q, int error, struct err *e)
 	else if (error == -EADDRINUSE && !core_serves(q->l->core) &&
 	         holder_find(q->asked.port, false, &pid, name) == 0)
 		err_set(e, error,
-		    "port %u: %s: process %d (%s) listens there: stop it or choose another port",
+		    "port %u: %s: process %d (%s) is listening on it; stop it or choose another "
+		    "port",
 		    port, strerror(-error), (int)pid, name);
 	else
 		err_set(e, error, "port %u: %s", port, strerror(-error));

@@ -84,8 +84,7 @@ launch_settle(struct loop *l)
 
 	if (n > 0)
 		log_warn("descriptor_unused", NULL,
-		    "%u sockets of the service manager match no "
-		    "\"listen\" and were closed",
+		    "closed %u sockets from the service manager that match no \"listen\" setting",
 		    n);
 }
 
@@ -434,8 +433,8 @@ resolve_take(struct launch *la, struct err *e)
 		r = err_set(e, -ENOMEM, "out of memory");
 	else if (is_eval && la->context.take == TAKE_NODE)
 		r = err_set(e, -EINVAL,
-		    "take = node: Node does not run `node -e` as a cluster worker; remove take, or add "
-		    "an argument after the code");
+		    "take = node: Node.js cannot run `node -e` as a cluster worker; remove take, "
+		    "or add an argument after the code");
 	else if (command == FOLLOW_WRAPPER && la->context.take == TAKE_NODE)
 		r = refuse_wrapper(la, str_text(&line), e);
 	else if (command == FOLLOW_WRAPPER) {

@@ -136,7 +136,7 @@ adopt(struct listener_table *t, int fd, struct err *e)
 
 	if (r < 0)
 		return err_set(
-		    e, r, "descriptor %d of the service manager is no listening socket", fd);
+		    e, r, "descriptor %d from the service manager is not a listening socket", fd);
 	ls = listener_find(t, key);
 	if (ls) {
 		r = err_set(e, -EEXIST, "descriptor %d: %s was passed twice", fd, key);

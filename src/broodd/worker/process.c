@@ -363,7 +363,7 @@ start_next(struct loop *l)
 	int r = -ECANCELED;
 
 	DL_DELETE(l->process->all->queue, q);
-	ev.spawn_failed.what = "not wanted any more";
+	ev.spawn_failed.what = "no longer needed";
 	if (w && w->cause == CAUSE_NONE)
 		r = start_worker(l, &q->request, &pid, &ev.spawn_failed.what);
 	if (r == 0) {
@@ -415,7 +415,7 @@ tell_refused(struct loop *l, struct proc *p, int error)
 		return;
 	p->refuses = true;
 	tell(l, LOG_LEVEL_WARN, "unkillable", &who,
-	    "runs as another user, and the master may not signal it: it needs CAP_KILL");
+	    "cannot be signaled: it runs as another user, and the master lacks CAP_KILL");
 }
 
 void
@@ -626,7 +626,7 @@ reap_other(struct loop *l, pid_t pid)
 	}
 	if (!h) {
 		l->process->all->strays++;
-		log_debug("stray_reaped", &who, "a process that was left to us ended");
+		log_debug("stray_reaped", &who, "an orphaned process exited");
 		return;
 	}
 	HASH_DELETE(hh, l->process->all->helpers, h);

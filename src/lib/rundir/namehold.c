@@ -49,7 +49,7 @@ ask_holder(const struct sockaddr_un *address, socklen_t len, const char *name, s
 	if (connect(fd, (const struct sockaddr *)address, len) == 0 &&
 	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &size) == 0 &&
 	    (peer.uid == geteuid() || peer.uid == 0))
-		r = err_set(e, -EAGAIN, "%s is running already (pid %d)", name, (int)peer.pid);
+		r = err_set(e, -EAGAIN, "%s is already running (pid %d)", name, (int)peer.pid);
 	fd_close(&fd);
 	return r;
 }

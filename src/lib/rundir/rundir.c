@@ -309,8 +309,8 @@ lock_held(int fd, const char *name, struct err *e)
 	pid_t pid = rundir_lock_signer(fd);
 
 	if (pid == 0)
-		return err_set(e, -EAGAIN, "%s is running already", name);
-	return err_set(e, -EAGAIN, "%s is running already (pid %d)", name, (int)pid);
+		return err_set(e, -EAGAIN, "%s is already running", name);
+	return err_set(e, -EAGAIN, "%s is already running (pid %d)", name, (int)pid);
 }
 
 void

@@ -704,11 +704,11 @@ spawn_stage_to_string(int stage)
 	    [SPAWN_STAGE_AFFINITY] = "set the CPU affinity",
 	    [SPAWN_STAGE_GROUPS] = "change the group",
 	    [SPAWN_STAGE_USER] = "change the user",
-	    [SPAWN_STAGE_PRIVILEGES] = "give up privileges",
-	    [SPAWN_STAGE_TRAP] = "hand over its calls of bind()",
-	    [SPAWN_STAGE_PARENT] = "watch the parent",
+	    [SPAWN_STAGE_PRIVILEGES] = "drop privileges",
+	    [SPAWN_STAGE_TRAP] = "set up bind() interception",
+	    [SPAWN_STAGE_PARENT] = "set the parent-death signal",
 	    [SPAWN_STAGE_DIRECTORY] = "change to the directory",
-	    [SPAWN_STAGE_DESCRIPTORS] = "place the descriptors",
+	    [SPAWN_STAGE_DESCRIPTORS] = "set up file descriptors",
 	    [SPAWN_STAGE_EXEC] = "exec",
 	};
 
