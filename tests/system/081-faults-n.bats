@@ -552,7 +552,8 @@ listen = unix:$T/sockets/b?mode=0660&owner=nobody&group=$(id -gn nobody)"
 	mv "$T/socket" "$T/file"
 	ln -s file "$T/socket"
 	refused 73 "$T/socket: is a symbolic link" broodd -c "$CONF"
-	[ "$(cat "$T/file")" = precious ] && [ -L "$T/socket" ]
+	[ "$(cat "$T/file")" = precious ]
+	[ -L "$T/socket" ]
 	rm "$T/socket"
 	mkdir "$T/socket"
 	refused 73 "$T/socket: is a directory" broodd -c "$CONF"

@@ -18,6 +18,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/conf/conf.h"
+#include "skip.h"
 
 #define APP "[app:web]\ncommand = true\n"
 
@@ -592,10 +593,10 @@ START_TEST(c1_unreadable_empty_and_huge_files_are_refused)
 	ck_assert_str_eq(
 	    errs.text[0], "b.conf: is larger than 1 MiB, the limit for a configuration file");
 	conf_errors_free(&errs);
-	if (geteuid() == 0)
-		return;
 	ck_assert_int_eq(chmod("b.conf", 0), 0);
+	ck_assert(getuid() != 0 || seteuid(65534) == 0);
 	ck_assert_int_eq(load(), -EACCES);
+	ck_assert_int_eq(seteuid(getuid()), 0);
 	ck_assert_str_eq(errs.text[0], "b.conf: cannot be read: Permission denied");
 }
 END_TEST
@@ -625,7 +626,7 @@ START_TEST(x4_a_file_that_others_may_write_is_refused)
 	    errs.text[0], "b.conf: its directory is writable by others; run chmod go-w .");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(chmod(".", 0700), 0);
-	if (geteuid() != 0)
+	if (skip_unless_root())
 		return;
 	ck_assert_int_eq(chown("b.conf", 12345, -1), 0);
 	ck_assert_int_eq(load(), -EPERM);
