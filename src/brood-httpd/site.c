@@ -9,6 +9,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/proto/printable.h"
 #include "lib/util/str.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -152,7 +153,7 @@ make_page(const struct answer *a, struct visit *v, struct str *out)
 	if (!a->status)
 		return add_json_error(out, a);
 	page = copy_status(a->status, without);
-	(void)json_object_set_new(page, "host", json_string(v->httpd->machine));
+	(void)json_object_set_new(page, "host", json_shown(v->httpd->machine));
 	(void)brood_request_query(v->request, "from", from, sizeof(from));
 	if (v->httpd->history)
 		history_put(v->httpd->history, page, strtoull(from, NULL, 10));

@@ -51,11 +51,10 @@ nofile_hint(const struct cli *cli, const char *directory, const char *path)
 		nearest = find_nearest(whole, slash + 1);
 	}
 	if (nearest)
-		cli_hint(cli, "there is no file %s; did you mean %.*s%s?", path,
+		cli_hint(cli, "%s does not exist; did you mean %.*s%s?", path,
 		    (int)(path_base(path) - path), path, nearest);
 	else
-		cli_hint(
-		    cli, "there is no file %s in %s", path_base(path), slash ? whole : directory);
+		cli_hint(cli, "%s was not found in %s", path_base(path), slash ? whole : directory);
 	mem_free(nearest);
 	mem_free(whole);
 }

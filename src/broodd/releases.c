@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/proto/printable.h"
 #include "lib/util/mem.h"
 #include "broodd/core/action.h"
 #include "broodd/launch/launch.h"
@@ -110,7 +111,7 @@ releases_save(const struct loop *l)
 		json_t *o = app_command_save(r->command);
 
 		if (o)
-			(void)json_object_set_new(o, "release_of", json_string(r->app));
+			(void)json_object_set_new(o, "release_of", json_shown(r->app));
 		(void)json_array_append_new(list, o);
 	}
 	return list;

@@ -54,14 +54,16 @@ WORKER = {
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
     # of brood status; the protocol has neither
-    "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT,
+    "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
 }
 SLOT_HEAD = {
     "slot": COUNT, "state": SLOT_STATE, "reason": TEXT, "since_ms": COUNT, "restarts": COUNT,
     "stalls": COUNT, "drained": BOOL, "next_ms": maybe(COUNT), "worker": maybe(WORKER),
     "ready_then?": BOOL,
 }
-SLOT = {**SLOT_HEAD, "tier": maybe(one_of("T0 T1 T2")), "seat": COUNT, "home": COUNT,
+ENDED = {name: COUNT for name in
+         "requests cpu_ms log_lines log_bytes log_dropped messages_in messages_out".split()}
+SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat": COUNT, "home": COUNT,
         "queue": maybe(QUEUE),
         "taken_over": COUNT, "next": maybe(WORKER), "leaving": List(WORKER)}
 SPARE = {**SLOT_HEAD, "state": Or(SLOT_STATE, WORKER_STATE), "leaving": List(WORKER)}
@@ -72,7 +74,7 @@ APP = {
     "generation": COUNT, "workers": COUNT, "most_workers": COUNT, "ready": COUNT, "done": COUNT,
     "next_run": maybe(TIME), "next_restart": maybe(TIME), "waits_for": maybe(TEXT), "releasing": BOOL,
     "leaving": COUNT, "starts": COUNT, "deaths": COUNT, "crashes": COUNT,
-    "ended": {"requests": COUNT, "cpu_ms": COUNT, "log_lines": COUNT, "log_bytes": COUNT},
+    "ended": ENDED,
     "hold?": {"kind": one_of("canary probation"), "left_ms": COUNT},
     "crashes_often": BOOL, "last_success": maybe(TIME),
     "rollout": one_of("none waiting forward verifying back"),

@@ -218,7 +218,7 @@ fails() {
 @test "shutdown ends the master, and returns when it is gone" {
 	both
 	run -0 ctl shutdown
-	[[ $output == *"brood: has ended"* ]]
+	[[ $output == *"brood: shut down"* ]]
 	ended "$MASTER"
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -462,7 +462,7 @@ END
 @test "usage: 64, nearest names, help" {
 	fails 64 "there is no" relaod
 	fails 64 "unknown option" reload --upate-env
-	fails 64 "wants" scale
+	fails 64 "requires" scale
 	fails 64 "unexpected argument" ping it
 	run -64 brood relaod
 	[[ $output == *"reload"* ]]
@@ -540,7 +540,7 @@ END
 		[[ $stderr == *"one"*"two"*"-i"* ]]
 	done
 	run -64 brood stop two
-	[[ $output == *"two runs"*"say -i two"* ]]
+	[[ $output == *"two is an instance"*"use -i two"* ]]
 	run brood version
 	[[ $output == "brood 0."* ]]
 	run -0 brood reload alone
@@ -624,7 +624,7 @@ END
 	[ "$(stat -c %a "$RUN_DIR/badworker.conf")" = 600 ]
 	run brood start -l "127.0.0.1:$PORT" -- badworker
 	[ "$status" = 73 ] || [ "$status" = 1 ]
-	[[ $output == *"runs already"* ]]
+	[[ $output == *"already running"* ]]
 	export MARK=two
 	run -0 brood reload --update-env
 	[ "$(brood env badworker.0 --json | pick .environment.MARK)" = two ]

@@ -130,7 +130,7 @@ END
 	[ -z "$stderr" ]
 
 	run -1 brood start -n 1 -l unix:"$T/b" -- python3 api.py
-	[[ $output == *"an instance named api runs already"*"-a NAME"* ]]
+	[[ $output == *"an instance named api is already running"*"-a NAME"* ]]
 
 	cd "$T/mail"
 	started -n 1 --set ready=delay:100ms -l unix:"$T/b" -- python3 server.py

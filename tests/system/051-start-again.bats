@@ -70,7 +70,7 @@ is_saved() {
 	[ "$(readlink "/proc/$(brood status --json | jq '.apps[0].slots[0].worker.pid')/cwd")" = / ]
 	# Without a name it is the same as shutdown, as it always was.
 	run -0 brood stop
-	[[ $output == *"web: has ended"* ]]
+	[[ $output == *"web: shut down"* ]]
 	run -0 brood start web --json
 	[ "$(jq -r .name <<< "$output")" = web ]
 }
@@ -223,16 +223,16 @@ shape() {
 	run -0 brood start web
 	[ "$(state_of web)" = ready ]
 	run -1 brood start -i api -- badworker
-	[[ $output == *"runs already"* ]]
+	[[ $output == *"already running"* ]]
 }
 
-@test "a start that fails in part ends with 1, and the rest goes on and is saved" {
+@test "a start that fails in part ends with 1, and the other apps are running and is saved" {
 	printf '[master]\nrun_dir = %s\n[app:good]\ncommand = badworker\nworkers = 1\nlisten = unix:%s/good\n' \
 		"$RUN_DIR" "$T" > "$T/two.conf"
 	printf '[app:bad]\ncommand = sh -c "exit 4"\nworkers = 1\nrestart_delay = 10ms\nrestart_limit = 2/1m\n' \
 		>> "$T/two.conf"
 	run -1 timeout 60 brood start -c "$T/two.conf"
-	[[ $output == *"not everything has started: bad: "*"exit 4"*"the rest goes on"* ]]
+	[[ $output == *"not everything has started: bad: "*"exit 4"*"the other apps are running"* ]]
 	[ "$(state_of two)" = ready ]
 	brood shutdown
 	run -1 timeout 60 brood start two
@@ -302,22 +302,22 @@ is_elsewhere() {
 	is_elsewhere
 	brood enable "$NAME"
 	run -0 brood start --all
-	[[ $output == *"$NAME: runs already"* ]]
+	[[ $output == *"$NAME: already running"* ]]
 	[ "$(brood --run-dir "$T/own" pid)" = "$pid" ]
 	run -0 brood shutdown --all
-	[[ $output == *"$NAME: has ended"* ]]
+	[[ $output == *"$NAME: shut down"* ]]
 	ended "$pid"
 	run -0 brood start --all
 	[[ $output == *"$NAME: 1/1 ready"* ]]
 	run -0 brood delete --all
-	[[ $output == *"$NAME: has ended"*"$NAME: deleted"* ]]
+	[[ $output == *"$NAME: shut down"*"$NAME: deleted"* ]]
 	[ -z "$(ls "$SAVED")" ]
 	export BROOD_RUN_DIR=$RUN_DIR # the file has the last word
 	run -0 brood start -c "$T/prod.conf"
 	[[ $output == *"$NAME runs in a run directory of its own: add --run-dir $T/own"* ]]
 	is_elsewhere
 	run -0 brood delete --all
-	[[ $output == *"$NAME: has ended"*"$NAME: deleted"* ]]
+	[[ $output == *"$NAME: shut down"*"$NAME: deleted"* ]]
 	[ -z "$(ls "$SAVED")" ]
 }
 
@@ -328,7 +328,7 @@ is_elsewhere() {
 	[[ $output == *'there is no "wbe"'* ]]
 	run -64 brood delete
 	run -0 brood delete web
-	[[ $output == *"web: has ended"*"web: deleted"* ]]
+	[[ $output == *"web: shut down"*"web: deleted"* ]]
 	run ! grep -rqs SECRET "$SAVED" "$RUN_DIR"
 	run ! is_saved web
 	run ! brood start web
@@ -427,13 +427,13 @@ kill_master() {
 	brood enable a
 	brood enable b
 	run -0 brood shutdown --all
-	[[ $output == *"a: has ended"*"b: has ended"*"c: has ended"* ]]
+	[[ $output == *"a: shut down"*"b: shut down"*"c: shut down"* ]]
 	# As at boot: nothing of the run directory is left, and no variable names it.
 	rm -rf "$RUN_DIR"
 	run -0 env -u BROOD_RUN_DIR brood start --all --timeout 5m
 	[[ $output == *"a: 1/1 ready"*"b: 1/1 ready"* && $output != *"c: "* ]]
 	run -0 brood start --all
-	[ "$output" = $'a: runs already\nb: runs already' ]
+	[ "$output" = $'a: already running\nb: already running' ]
 	run -0 brood start --all --json
 	[ "$(jq -r '[.instances[]|.name, .exit]|map(tostring)|join(" ")' <<< "$output")" = "a 0 b 0" ]
 	run -64 brood start --all a
@@ -450,7 +450,7 @@ kill_master() {
 	brood shutdown --all
 	rm "$T/database"
 	run -1 brood start --all --timeout 2s
-	[[ $output == *"time is up; the start goes on"* ]]
+	[[ $output == *"timed out; still starting"* ]]
 	retry_until 20 is_ready web
 	run ! is_ready job
 	touch "$T/database"
@@ -526,12 +526,12 @@ is_ready() {
 	run -0 brood start -i shop -a web -l none -- sleep 1000
 	run -1 --separate-stderr brood start shop
 	[ -z "$output" ]
-	[[ $stderr == *"shop runs already"*"brood status -i shop"*"brood restart -i shop"*"brood reload -i shop"* ]]
+	[[ $stderr == *"shop is already running"*"brood status -i shop"*"brood restart -i shop"*"brood reload -i shop"* ]]
 	[[ $stderr != *"start a program"* ]]
 	# Further masters change nothing, and an app of this name is meant before the instance.
 	run -0 brood start -i other -a main -l none -- sleep 1000
 	run -1 brood start shop
-	[[ $output == *"shop runs already"* ]]
+	[[ $output == *"shop is already running"* ]]
 	run -0 brood start -i third -a shop -l none -- sleep 1000
 	run -0 brood start shop
 	[[ $output == "shop: 1/1 ready"* ]]

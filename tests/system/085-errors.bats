@@ -187,7 +187,7 @@ END
 		one_line
 	done
 	refused 73 "$said" brood run -i brood -l "127.0.0.1:$PORT" -- badworker
-	refused 1 "an instance named brood runs already \(pid $MASTER\)" \
+	refused 1 "an instance named brood is already running \(pid $MASTER\)" \
 		brood start -i brood -l "127.0.0.1:$PORT" -- badworker
 	[[ $output == *"brood start -i NAME"* ]]
 	ends_well
@@ -225,9 +225,9 @@ import http.server
 http.server.HTTPServer(("127.0.0.1", $PORT), http.server.SimpleHTTPRequestHandler).serve_forever()
 END
 	run ! brood start -- python3 second.py
-	[[ $output == *"bind: port $PORT: Address already in use"*"port $PORT is that of web, which brood runs"* ]]
+	[[ $output == *"bind: port $PORT: Address already in use"*"port $PORT is used by brood's app web"* ]]
 	run ! brood start -l "127.0.0.1:$PORT" -- python3 second.py
-	[[ $output == *"port $PORT is that of web, which brood runs"* ]]
+	[[ $output == *"port $PORT is used by brood's app web"* ]]
 	ends_well
 }
 

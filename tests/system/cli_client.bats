@@ -420,7 +420,7 @@ json() {
 	retry_until 20 bash -c '! flock -n "$1" true' - "$RUN_DIR/web.lock"
 	run brood start -i web -- true
 	[ "$status" -eq 1 ]
-	[[ $output == *"runs already"*"brood status -i web"* ]]
+	[[ $output == *"already running"*"brood status -i web"* ]]
 	[ ! -e "$RUN_DIR/web.conf" ]
 	kill "$SPAWNED" $(children_of "$SPAWNED") || true
 }

@@ -366,7 +366,7 @@ explain_cron(const struct saved_list *l)
 		add_foreground(&command, &l->items[0]);
 	else
 		str_add(&command, "brood run -- COMMAND, or broodd -c FILE");
-	printf("There is no systemd here. With cron, add this line by `crontab -e`:\n  ");
+	printf("systemd is not running. To use cron, add this line with `crontab -e`:\n  ");
 	term_put(stdout, str_text(&line));
 	printf("\nIn a container, its command runs the program itself:\n  ");
 	term_put(stdout, str_text(&command));
@@ -409,14 +409,14 @@ choose(const struct cli *cli, struct saved_list *ret)
 		if (ret->len > 0)
 			return CLI_OK;
 		cli_fail(cli, CLI_FAILED, "nothing is saved yet");
-		cli_hint(cli, "what `brood start -- COMMAND` starts is saved by itself");
+		cli_hint(cli, "`brood start -- COMMAND` saves its app automatically");
 		return CLI_FAILED;
 	}
 	named = savedverb_find(cli, ret);
 	if (!named) {
 		cli_fail(cli, CLI_FAILED, "\"%s\" is not saved",
 		    cli->args_len > 0 ? cli->args[0] : cli->instance_name);
-		cli_hint(cli, "only what `brood start` started is: `brood ls` lists it");
+		cli_hint(cli, "`brood ls` lists the saved and running instances");
 		saved_list_done(ret);
 		return CLI_FAILED;
 	}
@@ -466,8 +466,7 @@ unreachable(const struct cli *cli, const char *said)
 	cli_fail(cli, CLI_SYSTEM, "the service manager does not answer: %.*s",
 	    (int)strcspn(said, "\n"), said);
 	if (geteuid() != 0)
-		cli_hint(cli,
-		    "`loginctl enable-linger` starts yours; then say `brood %s` once more",
+		cli_hint(cli, "`loginctl enable-linger` starts yours; then run `brood %s` again",
 		    cli->verb->name);
 	return CLI_SYSTEM;
 }
@@ -478,7 +477,7 @@ add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs 
 	int code;
 
 	if (unit_is_ours(unit) < 0) {
-		cli_fail(cli, CLI_FAILED, "%s is there already, and not made by brood", unit);
+		cli_fail(cli, CLI_FAILED, "%s already exists and was not created by brood", unit);
 		cli_hint(cli, "let a unit of your own run `brood start --all`");
 		return CLI_FAILED;
 	}

@@ -481,7 +481,7 @@ shut_down(struct cli *cli)
 		(void)cli_print_json(cli, result, false);
 	else if (result)
 		printf("%s: %s\n", cli->instance.name,
-		    cli->no_wait ? "shutdown accepted" : "has ended");
+		    cli->no_wait ? "shutdown accepted" : "shut down");
 	fd_close(&pidfd);
 	json_decref(result);
 	client_on_wait(client, NULL, NULL);

@@ -100,7 +100,7 @@ read_private(const char *path, struct str *ret, struct err *e)
 	if (fd < 0 || fstat(fd, &st) < 0)
 		r = err_set(e, -errno, "%s: %s", path, strerror(errno));
 	else if (!S_ISREG(st.st_mode) || st.st_size > FILE_MAX)
-		r = err_set(e, -EINVAL, "%s: is no file that brood wrote", path);
+		r = err_set(e, -EINVAL, "%s: was not written by brood", path);
 	else if (st.st_uid != geteuid())
 		r = err_set(e, -EPERM, "%s: belongs to uid %u", path, (unsigned)st.st_uid);
 	else if (st.st_mode & (S_IWGRP | S_IWOTH))
@@ -744,7 +744,7 @@ saved_put_file(const char *run_dir, const char *name, const char *file, const ch
 
 	if (!is_line(file) || !is_line(directory))
 		return failure_set(
-		    f, CLI_USAGE, "a path has a line break in it, or a blank at its end");
+		    f, CLI_USAGE, "a path contains a line break or ends with a space");
 	saved_add_variables(&text, "# Made by brood start -c.\n", env);
 	str_addf(&text, STARTED "%s\n" INCLUDE, directory);
 	add_literal(&text, file, true);

@@ -685,7 +685,7 @@ start_one(struct cli *cli, const struct saved *s)
 
 	if (savedverb_is_served(cli, s)) {
 		if (!cli->json)
-			printf("%s: runs already\n", s->name);
+			printf("%s: already running\n", s->name);
 		return CLI_OK;
 	}
 	if (!cli->timeout_ms)

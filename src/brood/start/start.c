@@ -415,9 +415,9 @@ explain_running(const struct cli *cli, const char *name, int fd)
 	int pid = rundir_lock_signer(fd);
 
 	if (pid > 0)
-		cli_fail(cli, CLI_FAILED, "an instance named %s runs already (pid %d)", name, pid);
+		cli_fail(cli, CLI_FAILED, "an instance named %s is already running (pid %d)", name, pid);
 	else
-		cli_fail(cli, CLI_FAILED, "an instance named %s runs already", name);
+		cli_fail(cli, CLI_FAILED, "an instance named %s is already running", name);
 	cli_hint(cli,
 	    "see it with `brood status -i %s`, load new code with `brood restart -i %s`, "
 	    "or stop it with `brood shutdown -i %s`; to run a second one beside it: brood "
@@ -589,7 +589,7 @@ is_running_instance(const struct cli *cli, const char *name)
 static int
 explain_instance(const struct cli *cli, const char *name)
 {
-	cli_fail(cli, CLI_FAILED, "%s runs already", name);
+	cli_fail(cli, CLI_FAILED, "%s is already running", name);
 	cli_hint(cli,
 	    "`brood status -i %s` shows its apps, `brood restart -i %s` stops and starts them, "
 	    "`brood reload -i %s` replaces their workers one by one",

@@ -399,7 +399,7 @@ hint_at_holder(const struct cli *cli, const char *text)
 			{
 				if (has_port(app, port))
 					cli_hint(cli,
-					    "port %u is that of %s, which brood runs: choose another, or end it by "
+					    "port %u is used by brood's app %s: choose another, or stop it with "
 					    "`brood shutdown -i %s`",
 					    port, text_of(app, "name"), all.items[k].name);
 			}
@@ -430,7 +430,7 @@ explain_failed(struct launch *l)
 	if (l->cli->is_partly_started) {
 		(void)snprintf(l->cli->started, sizeof(l->cli->started), "%s", name ? name : "");
 		cli_hint(
-		    l->cli, "the rest goes on: `brood status` shows it, `brood shutdown` ends it");
+		    l->cli, "the other apps are running: see `brood status`, or use `brood shutdown`");
 		return code;
 	}
 	hint_at_holder(l->cli, l->refused ? text_of(l->refused, "text") : message ? message : "");
@@ -501,7 +501,7 @@ static int
 conclude(struct launch *l, int waited)
 {
 	if (waited == CLI_TIMEOUT) {
-		cli_fail(l->cli, CLI_TIMEOUT, "time is up; the start goes on in the background");
+		cli_fail(l->cli, CLI_TIMEOUT, "timed out; still starting in the background");
 		if (l->refused)
 			cli_hint(l->cli, "%s", text_of(l->refused, "text"));
 		cli_hint(
