@@ -68,7 +68,7 @@ list-results:
 
 # The files of the tarball, one a line, for tests/drift/tarball.tap.
 list-dist:
-	@cd $(srcdir) && find -H $(patsubst $(srcdir)/%,%,$(DISTFILES)) -type f 2> /dev/null || :
+	@cd $(srcdir) && find -H $(patsubst $(srcdir)/%,%,$(DISTFILES)) ! -type d 2> /dev/null || :
 
 # The flags of the preprocessor, one a line, for tests/lint/run.
 list-flags:

@@ -543,7 +543,7 @@ say_table(struct sim *s, const struct action *a)
 }
 
 void
-perform(struct sim *s, const struct action *a)
+perform_action(struct sim *s, const struct action *a)
 {
 	say(s, "    %-10s %s.%d gen %u pid %d w%u %s", action_kind_to_string(a->kind), a->app,
 	    a->slot, a->generation, (int)a->pid, a->worker, a->text);

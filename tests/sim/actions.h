@@ -11,6 +11,6 @@
 bool take_command_end(struct sim *s, const struct event *ev);
 
 /* Carries out one action, checks it, and schedules the events that result from it. */
-void perform(struct sim *s, const struct action *a);
+void perform_action(struct sim *s, const struct action *a);
 
 #endif

@@ -191,7 +191,7 @@ step(struct sim *s, struct event *ev)
 
 		if (s->stood_still && a.kind == ACTION_SIGNAL && !is_replaced(s, a.worker))
 			wrong(s, "workers pay for a standstill of the master");
-		perform(s, &a);
+		perform_action(s, &a);
 	}
 	if (ev->kind == EVENT_ASKED)
 		note_parked(s, ev->worker);

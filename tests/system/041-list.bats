@@ -384,6 +384,7 @@ END
 		[ "${#lines[@]}" = 1 ]
 		[[ $output == "brood: there is no \`brood $word\`: "*"\`"* ]]
 		answer=$output
+		[ "$word" != deploy ] || continue # `brood help deploy` shows brood-deploy(7)
 		run -64 brood help "$word"
 		[ "$output" = "$answer" ]
 	done

@@ -226,13 +226,13 @@ shape() {
 	[[ $output == *"already running"* ]]
 }
 
-@test "a start that fails in part ends with 1, and the other apps are running and is saved" {
+@test "a start that fails in part ends with 1, and some workers are running and is saved" {
 	printf '[master]\nrun_dir = %s\n[app:good]\ncommand = badworker\nworkers = 1\nlisten = unix:%s/good\n' \
 		"$RUN_DIR" "$T" > "$T/two.conf"
 	printf '[app:bad]\ncommand = sh -c "exit 4"\nworkers = 1\nrestart_delay = 10ms\nrestart_limit = 2/1m\n' \
 		>> "$T/two.conf"
 	run -1 timeout 60 brood start -c "$T/two.conf"
-	[[ $output == *"not everything has started: bad: "*"exit 4"*"the other apps are running"* ]]
+	[[ $output == *"not everything has started: bad: "*"exit 4"*"some workers are running"* ]]
 	[ "$(state_of two)" = ready ]
 	brood shutdown
 	run -1 timeout 60 brood start two

@@ -124,7 +124,7 @@ sent_reminder() {
 	# Delete everything. The logs are named, so that they can be read or removed.
 	run -0 brood delete all
 	for app in backup bot mails shop; do
-		[[ $output == *"$app: deleted; its log stays: $BROOD_STATE_DIR/$app.log"* ]]
+		[[ $output == *"$app: deleted; its log is kept: $BROOD_STATE_DIR/$app.log"* ]]
 	done
 	rm "$BROOD_STATE_DIR"/*.log
 	run -64 brood

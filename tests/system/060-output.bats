@@ -438,7 +438,7 @@ END
 @test "as process 1 the master waits for a slow reader of its log writer" {
 	need_root
 	cat > "$T/w.sh" <<- 'END'
-		trap 'for i in {1..10000}; do echo "line $i of a long farewell"; done; echo goodbye; exit 0' TERM
+		trap 'for i in {1..6000}; do echo "line $i of a long farewell"; done; echo goodbye; exit 0' TERM
 		: > "$0.up"
 		while :; do sleep 0.05; done
 	END

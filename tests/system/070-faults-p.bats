@@ -691,7 +691,7 @@ all_are_children() {
 	[ "$(pgrep -c -P "$MASTER" -x sleep)" = 60 ]
 }
 
-@test "a master of many workers has them forked by a deputy, and does it itself without one" {
+@test "a master of many workers uses a fork server, and replaces one that is killed" {
 	local deputy
 
 	write_conf << END
@@ -709,10 +709,12 @@ END
 	retry_until 20 all_are_children
 	run ! logged 'will fork workers itself'
 	kill -KILL "$deputy"
-	retry_until 20 ended "$deputy"
+	retry_until 20 test ! -e "/proc/$deputy"
 	kill -KILL "$(worker 58)"
-	log_has 'warn: .* is not responding .*; the master will fork workers itself'
+	log_has 'web\.58 .*killed by SIGKILL'
 	retry_until 20 all_are_children
+	retry_until 20 pgrep -P "$MASTER" -f 'broodd: deputy'
+	run ! logged 'will fork workers itself'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }

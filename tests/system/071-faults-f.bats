@@ -202,7 +202,7 @@ END
 	echo "require('http').createServer().listen($PORT, '127.0.0.1')" > "$T/api.js"
 	run ! prlimit --nofile=48:48 brood start -a api -n 6 --timeout 10s -- node "$T/api.js" 3>&-
 	[[ $output == *$'\n       listen: '*"Too many open files: raise the open file limit"* ]]
-	run -0 brood why api
+	run -0 brood why -v api
 	[[ $output == *"the master refused its address: listen: "*"raise the open file limit"* ]]
 	brood shutdown
 }

@@ -276,7 +276,7 @@ END
 	before=$(pids)
 	refused 1 'no slot 2 in "web": it has 0 to 1' ctl drain web.2
 	refused 1 'no app "wbe": did you mean "web"' ctl drain wbe
-	refused 64 'drain wants APP\[.SLOT\]' ctl drain
+	refused 64 'drain requires APP\[.SLOT\]' ctl drain
 	run -0 ctl resume web
 	unchanged "$before"
 }

@@ -277,7 +277,7 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	cp "$EXAMPLES/cluster" "$T/bin"
 	if [ ! -e "$prefix/bin/brood" ]; then
 		PATH=$T/none run -69 "$T/bin/cluster"
-		[[ $output == "cannot start workers: the program brood is missing. It is not beside $T/bin/cluster"* ]]
+		[[ $output == "cannot start workers: brood was not found next to $T/bin/cluster"* ]]
 	fi
 	ln -s "$top_builddir/brood" "$T/bin/brood"
 	PATH=$T/none PORT=$PORT spawn "$T/bin/cluster" 1

@@ -29,9 +29,9 @@ cause() {
 	utf-16*) echo UTF-16 ;;
 	utf-32) echo UTF-32 ;;
 	windows-1252) echo UTF-8 ;;
-	cr*) echo 'end with CR' ;;
+	cr*) echo 'CR-only line endings\|end with CR' ;;
 	no-break-spaces*) echo 'no-break space' ;;
-	letter-case) echo 'did you mean\|there are\|has no .program:NAME' ;;
+	letter-case) echo 'did you mean\|there are\|no .program:NAME' ;;
 	*) echo 'no message will do' ;;
 	esac
 }

@@ -134,7 +134,7 @@ files_have_color() {
 	retry_until 20 pgrep -P "$SPAWNED"
 	mv away mnt
 	wait "$SPAWNED"
-	[[ $(brood status job --json | jq -r '.apps[0].next_run') == *T18:00:00* ]]
+	[[ $(brood status job --json | jq -r '.apps[0].next_run') == *[T]18:00:00* ]]
 }
 
 @test "delete stops the workers that a killed master and keeper left" {
@@ -188,7 +188,7 @@ END
 		"$T" "$T/shop.conf" "$RUN_DIR" > "$BROOD_STATE_DIR/saved/shop.conf"
 	touch "$BROOD_STATE_DIR"/saved/{backup,shop}.enabled
 	env -u BROOD_RUN_DIR -u TZ brood start --all
-	[[ $(brood status backup --json | jq -r '.apps[0].next_run') == *T18:00:00* ]]
+	[[ $(brood status backup --json | jq -r '.apps[0].next_run') == *[T]18:00:00* ]]
 	brood status web
 	env -u BROOD_RUN_DIR brood shutdown --all
 }

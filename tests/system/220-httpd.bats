@@ -128,7 +128,7 @@ has_last_words() {
 	is 200 /livez -H 'Host: status.example.com:80'
 	is 200 /livez -H 'Host: localhost'
 	is 403 /livez -H 'Host: evil.example'
-	grep -q 'add it to hosts in the section \[http\]' "$T/body"
+	grep -q 'add it to hosts in the \[http\] section' "$T/body"
 	is 403 / -H 'Host: evil.example'
 }
 

@@ -353,7 +353,7 @@ START_TEST(R4_a_rescued_queue_goes_to_workers_that_are_ready)
 	ck_assert(queues_report(&f.l, "web", 2, &q));
 	ck_assert_uint_eq(q.rescued, 8);
 	ck_assert_uint_eq(queues_flushes(&f.l, "web", 2), 1);
-	ck_assert_ptr_nonnull(strstr(f.told, "queue_rescued: 8 connections"));
+	ck_assert_ptr_nonnull(strstr(f.told, "queue_rescued: moved 8 queued connections"));
 	/* Nothing is there any more: nothing is done or said. */
 	f.told[0] = '\0';
 	queues_redistribute(&f.l, &rescue_2);

@@ -789,7 +789,7 @@ print_deleted(const char *name)
 
 	printf("%s: deleted", name);
 	if (log && stat(log, &st) == 0 && st.st_size > 0) {
-		printf("; its log stays: ");
+		printf("; its log is kept: ");
 		term_put(stdout, log);
 	}
 	(void)putchar('\n');

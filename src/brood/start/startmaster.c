@@ -123,7 +123,8 @@ struct launch {
 	struct frame_reader reader;
 	struct progress *progress;
 	json_t *end; /* {"ready":...} or {"failed":...} */
-	json_t *elsewhere; /* the event "listener_unused", which says on which port the program listens; or NULL */
+	json_t *
+	    elsewhere; /* the event "listener_unused", which says on which port the program listens; or NULL */
 	json_t *refused; /* the event "listen_failed", or NULL */
 	bool begun; /* it said something */
 	struct str said; /* what it wrote to its standard error, as far as the user wants JSON */
@@ -429,8 +430,8 @@ explain_failed(struct launch *l)
 		cli_hint(l->cli, "%s", text_of(l->refused, "text"));
 	if (l->cli->is_partly_started) {
 		(void)snprintf(l->cli->started, sizeof(l->cli->started), "%s", name ? name : "");
-		cli_hint(
-		    l->cli, "the other apps are running: see `brood status`, or use `brood shutdown`");
+		cli_hint(l->cli,
+		    "some workers are running: see `brood status`, or use `brood shutdown`");
 		return code;
 	}
 	hint_at_holder(l->cli, l->refused ? text_of(l->refused, "text") : message ? message : "");
