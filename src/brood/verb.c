@@ -232,17 +232,18 @@ static const struct verb verbs[] = {
 };
 #define VERBS_LEN (sizeof(verbs) / sizeof(verbs[0]))
 
+/* `brood help --names` prints these texts for scripts, so they do not change. */
 static const struct exit_info exits[] = {
-    {CLI_OK, "success; status: all apps are healthy"},
-    {CLI_FAILED, "the operation failed; status: an app is unhealthy"},
+    {CLI_OK, "done; status: all ready"},
+    {CLI_FAILED, "refused or failed; status: degraded"},
     {CLI_NOT_RUNNING, "status: not running"},
-    {CLI_USAGE, "invalid command line"},
-    {CLI_NO_MASTER, "no master is running, or it is not responding"},
-    {CLI_SYSTEM, "a system call failed"},
+    {CLI_USAGE, "wrong use of the command line"},
+    {CLI_NO_MASTER, "no master runs, or it does not answer"},
+    {CLI_SYSTEM, "the system refused something"},
     {CLI_BUSY, "busy, try again"},
     {CLI_PERMISSION, "permission denied"},
-    {CLI_CONFIG, "invalid configuration"},
-    {CLI_TIMEOUT, "--timeout expired"},
+    {CLI_CONFIG, "the configuration is wrong"},
+    {CLI_TIMEOUT, "--timeout passed"},
 };
 
 const struct verb *

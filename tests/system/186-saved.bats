@@ -31,7 +31,7 @@ cause() {
 	windows-1252) echo UTF-8 ;;
 	cr*) echo 'CR-only line endings\|end with CR' ;;
 	no-break-spaces*) echo 'no-break space' ;;
-	letter-case) echo 'did you mean\|there are\|no .program:NAME' ;;
+	letter-case) echo 'did you mean\|there are\|expected .master.\|no .program:NAME' ;;
 	*) echo 'no message will do' ;;
 	esac
 }

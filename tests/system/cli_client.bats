@@ -409,7 +409,7 @@ json() {
 	fake_broodd 'exec sleep 2'
 	run brood start --timeout 200ms -- true
 	[ "$status" -eq 124 ]
-	[[ $output == *"goes on"* ]]
+	[[ $output == *"still starting"* ]]
 	retry_until 20 nothing_left
 }
 

@@ -164,7 +164,7 @@ static const struct fault faults[] = {
     {"a home directory as a shell has it", APP "env_file = ~/web.env\n",
         "b.conf:3:12: env_file = ~/web.env: ~ is not expanded; write ${HOME}/web.env\n"},
     {"a variable as a shell has it", APP "listen = 127.0.0.1:$PORT\n",
-        "b.conf:3:10: listen = 127.0.0.1:$PORT: variables need braces; use 127.0.0.1:${PORT}\n"},
+        "b.conf:3:10: listen = 127.0.0.1:$PORT: variables need braces; write 127.0.0.1:${PORT}\n"},
     {"a no-break space", APP "workers = 4\xC2\xA0\x32\n", "b.conf:3:11: workers = 4"},
     {"C2 overflow", APP "stop_timeout = 99999999999999999999s\n",
         "b.conf:3:16: stop_timeout = 99999999999999999999s: out of range; must be from 0s to "

@@ -217,7 +217,7 @@ add_unit(struct str *out, const struct boot_needs *needs)
 	str_add(out, " start --all --timeout 90s\nExecStop=-");
 	add_unit_word(out, str_text(&self));
 	str_addf(out, " shutdown --all\nTimeoutStopSec=%llu\n",
-	    (unsigned long long)(needs->stop_ms / 1000 + STOP_MARGIN_S));
+	    (unsigned long long)needs->stop_ms / 1000 + STOP_MARGIN_S);
 	str_addf(out, "OOMPolicy=continue\n\n[Install]\nWantedBy=%s\n",
 	    root ? "multi-user.target" : "default.target");
 	out->failed |= !state || str_failed(&self);

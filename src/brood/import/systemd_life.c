@@ -207,7 +207,8 @@ note_differences(struct sd *s, bool is_job, bool restarts)
 		    "PROGRAM'",
 		    "runs before the first start and before each reload, but not after a crash");
 	if (success && is_job)
-		NOTE(s, success, "wrap the command: sh -c 'JOB || [ $? = CODE ]', with the listed CODE",
+		NOTE(s, success,
+		    "wrap the command: sh -c 'JOB || [ $? = CODE ]', with the listed CODE",
 		    "brood reports a job that exits with any code other than 0 as failed");
 }
 
