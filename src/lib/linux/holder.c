@@ -9,6 +9,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/xattr.h>
 
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
@@ -154,28 +155,57 @@ has_port(const struct holder_place *places, size_t len, uint16_t port)
 	return false;
 }
 
+/* Returns false if the process certainly has no TCP socket. */
+static bool
+may_have_tcp_socket(pid_t pid, uint64_t give_up_us)
+{
+	char link[PROCFS_LINK_SIZE], path[64], protocol[32];
+	struct procfs fds;
+	bool found = false;
+	int fd;
+
+	(void)procfs_open(&fds, pid, "fd");
+	while (!found && (fd = procfs_next_entry(&fds)) >= 0 && clock_now_us() < give_up_us) {
+		if (procfs_fd_link(&fds, fd, link) < 0 || procfs_socket_inode(link) == 0)
+			continue;
+		(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
+		found = getxattr(path, "system.sockprotoname", protocol, sizeof(protocol)) <= 0 ||
+		        memmem(protocol, strnlen(protocol, sizeof(protocol)), "TCP", 3) != NULL;
+	}
+	procfs_close(&fds);
+	return found;
+}
+
+/* Makes the table that of the network namespace of pid. Reading net/tcp walks the kernel's hash table of
+ * all connections, which takes milliseconds even if it is empty. */
+static void
+load_table(struct holder_table *table, pid_t pid)
+{
+	char network[sizeof(table->network)];
+
+	if (procfs_readlink(pid, "ns/net", network, sizeof(network)) >= 0 &&
+	    strcmp(network, table->network) == 0)
+		return;
+	holder_table_done(table);
+	memcpy(table->network, network, sizeof(network));
+	add_sockets(table, pid, "net/tcp", STATE_LISTEN, 0);
+	add_sockets(table, pid, "net/tcp6", STATE_LISTEN, 0);
+}
+
 size_t
 holder_places(
     struct holder_table *table, const pid_t *pids, size_t len, struct holder_place *ret, size_t max)
 {
 	const uint64_t give_up_us = clock_now_us() + SEARCH_MAX_US;
-	char network[sizeof(table->network)];
 	size_t found = 0;
 
-	if (len == 0)
-		return 0;
-	/* Reading these files walks the kernel's hash table of all connections. */
-	if (procfs_readlink(pids[0], "ns/net", network, sizeof(network)) < 0 ||
-	    strcmp(network, table->network) != 0) {
-		holder_table_done(table);
-		memcpy(table->network, network, sizeof(network));
-		add_sockets(table, pids[0], "net/tcp", STATE_LISTEN, 0);
-		add_sockets(table, pids[0], "net/tcp6", STATE_LISTEN, 0);
-	}
-	for (size_t i = 0; i < len && table->len > 0; i++) {
+	for (size_t i = 0; i < len; i++) {
 		const struct holder_place *place;
 		struct procfs fds;
 
+		if (!may_have_tcp_socket(pids[i], give_up_us))
+			continue;
+		load_table(table, pids[0]);
 		(void)procfs_open(&fds, pids[i], "fd");
 		while (found < max && (place = next_place(table, &fds, give_up_us)))
 			if (!has_port(ret, found, place->port))
