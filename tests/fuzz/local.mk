@@ -21,6 +21,11 @@ tests_fuzz_fuzz_conf_SOURCES = tests/fuzz/fuzz_conf.c $(fuzz_driver)
 tests_fuzz_fuzz_conf_LDADD = $(CONF_LIBS)
 tests_fuzz_fuzz_conf_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_procstat
+tests_fuzz_fuzz_procstat_SOURCES = tests/fuzz/fuzz_procstat.c $(fuzz_driver)
+tests_fuzz_fuzz_procstat_LDADD = $(BASE_LIBS)
+tests_fuzz_fuzz_procstat_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_dotenv
 tests_fuzz_fuzz_dotenv_SOURCES = tests/fuzz/fuzz_dotenv.c $(fuzz_driver)
 tests_fuzz_fuzz_dotenv_LDADD = $(BASE_LIBS)

@@ -14,6 +14,7 @@
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/epollsets.h"
 #include "lib/util/clock.h"
+#include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -129,17 +130,14 @@ load_envs(const json_t *envs, struct conf *conf)
 static json_t *
 index_of(struct confs *all, const struct conf *conf)
 {
-	const struct conf **seen;
 	struct str text = {0};
 
 	for (size_t i = 0; i < all->len; i++)
 		if (all->seen[i] == conf)
 			return json_integer((json_int_t)i);
-	seen = mem_realloc(all->seen, (all->len + 1) * sizeof(*seen));
-	if (!seen)
+	if (ARRAY_RESIZE(all->seen, all->len + 1) < 0)
 		return NULL;
-	all->seen = seen;
-	seen[all->len++] = conf;
+	all->seen[all->len++] = conf;
 	conf_print(conf, false, true, &text);
 	(void)json_array_append_new(
 	    all->list, is_parsable(&text) ? json_pack("{s:o, s:o}", "name", fields_text(conf->path),
