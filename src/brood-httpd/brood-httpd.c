@@ -42,19 +42,19 @@ print_help(void)
 	(void)fputs(
 	    "usage: brood-httpd [-l ADDRESS] [-i INSTANCE] [OPTION...]\n"
 	    "\n"
-	    "Shows the state of a master of brood: a page for people at /, /metrics for\n"
-	    "Prometheus, /livez, /readyz and /status.json. It changes nothing. A master starts it\n"
-	    "by itself if its configuration has a section [http].\n"
+	    "Serves a master's status page at /, Prometheus metrics at /metrics, and /livez,\n"
+	    "/readyz and /status.json. It is read-only. The master starts it automatically if\n"
+	    "its configuration has an [http] section.\n"
 	    "\n"
 	    "  -l, --listen ADDRESS   HOST:PORT, [V6]:PORT, *:PORT or PORT; default " DEFAULT_ADDRESS
 	    "\n"
-	    "  -i, --instance NAME    which master; default: the only one that runs\n"
-	    "      --run-dir DIR      where its control socket is\n"
-	    "      --hosts 'NAME...'  further names by which clients may ask for this server\n"
-	    "      --keep-history     keeps the last hour also while nobody looks at the page\n"
-	    "      --master-fd N      a connection to the master, which broodd(8) has made\n"
-	    "  -h, --help             this text\n"
-	    "  -V, --version          the version\n",
+	    "  -i, --instance NAME    the master to show (default: the only one)\n"
+	    "      --run-dir DIR      the directory of its control socket\n"
+	    "      --hosts 'NAME...'  additional host names to accept\n"
+	    "      --keep-history     record the last hour even when the page is not open\n"
+	    "      --master-fd N      a connection to the master, passed by broodd(8)\n"
+	    "  -h, --help             show this help\n"
+	    "  -V, --version          show the version\n",
 	    stdout);
 }
 
@@ -168,7 +168,7 @@ drop_rights(void)
 {
 	if (geteuid() == 0 && (setgroups(0, NULL) < 0 || setresgid(NOBODY, NOBODY, NOBODY) < 0 ||
 	                          setresuid(NOBODY, NOBODY, NOBODY) < 0))
-		return fail(EX_OSERR, "cannot give up the rights of root", strerror(errno));
+		return fail(EX_OSERR, "cannot drop root privileges", strerror(errno));
 	/* With the change of the user, the kernel forgets to end this process with the master. */
 	if (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != parent)
 		return fail(EX_OSERR, "the master", "has ended");

@@ -267,7 +267,7 @@ shape() {
 	[ "$(brood status --json | jq -r .config)" = "$T/shop/prod.conf" ]
 	[ "$(readlink "/proc/$(brood status --json | jq '.apps[0].slots[0].worker.pid')/cwd")" = "$T/shop/work" ]
 	run -1 brood delete web
-	[[ $output == *"web runs from $T/shop/prod.conf"*"take [app:web] out of the file"* ]]
+	[[ $output == *"web runs from $T/shop/prod.conf"*"remove [app:web] from the file"* ]]
 	[ "$(state_of prod)" = ready ]
 	run -0 brood delete -i prod
 	[[ $output == *"prod: deleted"* ]]
@@ -288,7 +288,7 @@ shape() {
 is_elsewhere() {
 	for verb in stop start restart status delete; do
 		run ! brood "$verb" "$NAME"
-		[[ $output == *"$NAME runs in a run directory of its own: add --run-dir $T/own"* ]]
+		[[ $output == *"$NAME uses its own run directory; add --run-dir $T/own"* ]]
 	done
 }
 
@@ -314,7 +314,7 @@ is_elsewhere() {
 	[ -z "$(ls "$SAVED")" ]
 	export BROOD_RUN_DIR=$RUN_DIR # the file has the last word
 	run -0 brood start -c "$T/prod.conf"
-	[[ $output == *"$NAME runs in a run directory of its own: add --run-dir $T/own"* ]]
+	[[ $output == *"$NAME uses its own run directory; add --run-dir $T/own"* ]]
 	is_elsewhere
 	run -0 brood delete --all
 	[[ $output == *"$NAME: shut down"*"$NAME: deleted"* ]]

@@ -271,7 +271,7 @@ talker() {
 	spawn script -qfec 'brood logs -f' out
 	retry_until 20 grep -qs 'this is first' out
 	brood shutdown --all
-	retry_until 20 grep -q 'waiting for the next one' out
+	retry_until 20 grep -q 'waiting for one' out
 	talker second
 	retry_until 20 grep -q 'this is second' out
 	kill "$SPAWNED"

@@ -306,7 +306,7 @@ START_TEST(a_file_that_others_may_have_written_is_not_used)
 
 	put(NULL, "web", released);
 	ck_assert_int_eq(chmod(in_saved("web.conf"), 0622), 0);
-	ck_assert_ptr_nonnull(strstr(read_one()->fault, "others may write"));
+	ck_assert_ptr_nonnull(strstr(read_one()->fault, "writable by others"));
 	ck_assert_int_eq(saved_get(&list.items[0], &text, &failure), -1);
 	ck_assert_int_eq(failure.exit_code, CLI_PERMISSION);
 	ck_assert_uint_eq(text.len, 0);

@@ -203,7 +203,7 @@ find_by_file(struct cli *cli, const struct stat *file, struct failure *f)
 			continue;
 		if (found)
 			r = failure_set(f, CLI_USAGE,
-			    "%s and %s both run from %s: say which with -i NAME", found->name,
+			    "%s and %s both run from %s; choose one with -i NAME", found->name,
 			    l.items[i].name, cli->config);
 		found = &l.items[i];
 	}

@@ -368,7 +368,7 @@ explain_cron(const struct saved_list *l)
 		str_add(&command, "brood run -- COMMAND, or broodd -c FILE");
 	printf("systemd is not running. To use cron, add this line with `crontab -e`:\n  ");
 	term_put(stdout, str_text(&line));
-	printf("\nIn a container, its command runs the program itself:\n  ");
+	printf("\nIn a container, run the program as the container's command:\n  ");
 	term_put(stdout, str_text(&command));
 	(void)putchar('\n');
 	str_free(&line);
@@ -478,7 +478,7 @@ add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs 
 
 	if (unit_is_ours(unit) < 0) {
 		cli_fail(cli, CLI_FAILED, "%s already exists and was not created by brood", unit);
-		cli_hint(cli, "let a unit of your own run `brood start --all`");
+		cli_hint(cli, "run `brood start --all` from your own unit instead");
 		return CLI_FAILED;
 	}
 	code = write_unit(cli, unit, needs);

@@ -246,7 +246,7 @@ add_silent(
 		table_add(tb, in->name);
 	if (want->note)
 		table_add(tb, in->state == INSTANCE_STALE
-		                  ? "no master listens here; the next start cleans up"
+		                  ? "stale socket; the next start will remove it"
 		                  : str_text(&in->why.text));
 }
 

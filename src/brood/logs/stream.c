@@ -475,7 +475,7 @@ follow(struct stream *st)
 
 	if (open == 0)
 		return cli_fail(
-		    st->cli, CLI_NO_MASTER, "it does not run: there is nothing to follow");
+		    st->cli, CLI_NO_MASTER, "not running, so there is nothing to follow");
 	do {
 		before = open;
 		r = follow_once(st, &f);
@@ -486,8 +486,8 @@ follow(struct stream *st)
 		open = count_open(st);
 		if (r > 0 && open == 0 && before > 0)
 			cli_hint(st->cli,
-			    waits ? "(no master runs: waiting for the next one, until Ctrl-C)"
-			          : "(the master has ended: there is nothing more to follow)");
+			    waits ? "(no master is running; waiting for one, press Ctrl-C to quit)"
+			          : "(the master has exited; there is nothing more to follow)");
 	} while (r > 0 && (open > 0 || waits));
 	return r < 0 ? fail(st, &f) : CLI_OK;
 }

@@ -104,7 +104,7 @@ read_private(const char *path, struct str *ret, struct err *e)
 	else if (st.st_uid != geteuid())
 		r = err_set(e, -EPERM, "%s: belongs to uid %u", path, (unsigned)st.st_uid);
 	else if (st.st_mode & (S_IWGRP | S_IWOTH))
-		r = err_set(e, -EPERM, "%s: others may write this file: chmod go-w it", path);
+		r = err_set(e, -EPERM, "%s: is writable by others; fix it with chmod go-w", path);
 	while (r == 0 && (n = read(fd, buf, sizeof(buf))) > 0)
 		str_add_n(ret, buf, (size_t)n);
 	if (r == 0 && n < 0)

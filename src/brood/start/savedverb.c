@@ -403,9 +403,8 @@ void
 savedverb_explain_elsewhere(const struct saved *s, struct failure *f)
 {
 	if (savedverb_is_elsewhere(s))
-		failure_set(f, CLI_NO_MASTER,
-		    "%s runs in a run directory of its own: add --run-dir %s", s->name,
-		    s->file_run_dir);
+		failure_set(f, CLI_NO_MASTER, "%s uses its own run directory; add --run-dir %s",
+		    s->name, s->file_run_dir);
 }
 
 struct saved *
@@ -829,9 +828,9 @@ refuse_file(const struct cli *cli, const char *app)
 
 	cli_fail(cli, CLI_FAILED, "%s runs from %s", app, config ? config : "a configuration file");
 	if (target_find_app(cli->instance.status, app, NULL))
-		cli_hint(cli, "take [app:%s] out of the file, then `brood reload -i %s` ends it",
-		    app, name);
-	cli_hint(cli, "`brood delete -i %s` ends the whole instance; the file stays", name);
+		cli_hint(
+		    cli, "remove [app:%s] from the file, then run `brood reload -i %s`", app, name);
+	cli_hint(cli, "`brood delete -i %s` stops the whole instance and keeps the file", name);
 	return CLI_FAILED;
 }
 

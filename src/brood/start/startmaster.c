@@ -343,8 +343,8 @@ advise_on_address(const struct cli *cli)
 		if (strncmp(cli->set.items[i], "take=", 5) == 0)
 			return;
 	cli_hint(cli,
-	    "the program has to serve %s; one without a port wants `-l none`, one that serves and is not "
-	    "found `--set take=bind`",
+	    "the program has to serve %s. If it has no port, add `-l none`; if it does listen "
+	    "there, try `--set take=bind`",
 	    cli->listen.items[0]);
 }
 
