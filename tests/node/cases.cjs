@@ -70,7 +70,8 @@ function read(...args) {
 	});
 }
 
-const greet = (text) => net.createServer((socket) => socket.end(text));
+// The client judges the answer. A peer that resets its connection must not crash the server.
+const greet = (text) => net.createServer((socket) => socket.on('error', () => {}).end(text));
 
 async function until(what, condition) {
 	for (let i = 0; i < 2400; i++) {
