@@ -101,8 +101,8 @@ conf_add_hint(const char *value, struct str *out)
 		str_addf(out, "~ is not expanded; write ${HOME}%s", value + 1);
 	} else if ((at = find_variable(value))) {
 		len = name_length(at + 1);
-		str_addf(out, "variables need braces; write %.*s${%.*s}%s", (int)(at - value), value,
-		    (int)len, at + 1, at + 1 + len);
+		str_addf(out, "variables need braces; write %.*s${%.*s}%s", (int)(at - value),
+		    value, (int)len, at + 1, at + 1 + len);
 	} else {
 		return false;
 	}
