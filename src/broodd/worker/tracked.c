@@ -99,6 +99,7 @@ tracked_free(struct tracked *t)
 {
 	if (!t)
 		return;
+	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only the last has no next */
 	DL_DELETE(t->loop->process->tracked, t);
 	if (t->is_foreign)
 		uv_close((uv_handle_t *)&t->poll, on_closed);

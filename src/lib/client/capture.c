@@ -78,7 +78,7 @@ collect_output(const struct capture *c, int *result_fd, int *diagnostics_fd)
 		}
 		if (poll(fds, 2, wait_ms < INT_MAX ? (int)wait_ms : INT_MAX) < 0)
 			continue;
-		if (fds[1].revents)
+		if (c->diagnostics.text && fds[1].revents)
 			(void)read_stream(diagnostics_fd, &c->diagnostics);
 		if (fds[0].revents && !read_stream(result_fd, &c->result))
 			return -EFBIG;
