@@ -377,14 +377,14 @@ other_keeper() {
 @test "a keeper that is killed is replaced, and the next one recovers the master" {
 	web
 	retry_until 20 keeper_knows web
-	workers=$(ctl pid web)
+	pids_before=$(ctl pid web)
 	for _ in 1 2 3; do
 		keeper=$(find_keeper)
 		kill -KILL "$keeper"
 		retry_until 20 other_keeper "$keeper"
 	done
 	replace_master
-	[ "$(ctl pid web)" = "$workers" ]
+	[ "$(ctl pid web)" = "$pids_before" ]
 	shut_down
 }
 
