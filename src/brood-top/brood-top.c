@@ -135,17 +135,21 @@ int
 main(int argc, char **argv)
 {
 	static const struct option options[] = {{"instance", required_argument, NULL, 'i'},
-	    {"run-dir", required_argument, NULL, 'r'}, {"help", no_argument, NULL, 'h'}, {0}};
+	    {"run-dir", required_argument, NULL, 'r'}, {"help", no_argument, NULL, 'h'},
+	    {"version", no_argument, NULL, 'V'}, {0}};
 	struct rundir_places places;
 	struct instance_scope scope = {.places = &places};
 	const char *run_dir = getenv("BROOD_RUN_DIR");
 	int option, code;
 
-	while ((option = getopt_long(argc, argv, "hi:", options, NULL)) != -1) {
+	while ((option = getopt_long(argc, argv, "hi:V", options, NULL)) != -1) {
 		if (option == 'i') {
 			scope.instance_name = optarg;
 		} else if (option == 'r') {
 			run_dir = optarg;
+		} else if (option == 'V') {
+			(void)puts("brood " PACKAGE_VERSION);
+			return CLI_OK;
 		} else {
 			(void)fputs("Usage: brood top [--instance NAME] [--run-dir DIR]\n",
 			    option == 'h' ? stdout : stderr);
