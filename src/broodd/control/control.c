@@ -70,9 +70,17 @@ inherited_socket(const struct loop *l)
 	const json_t *control =
 	    l->control ? json_object_get(l->options.inherited, "control") : NULL;
 	const json_t *fd = control ? json_object_get(control, "socket_fd") : NULL;
+	const json_t *inode = json_object_get(control, "socket_inode");
+	struct stat st;
 
 	if (!fd || l->control->is_settled)
 		return -1;
+	/* The previous master may have recreated the socket after its last record. */
+	if (inode && lstat(l->control->path, &st) == 0 &&
+	    st.st_ino != (ino_t)json_integer_value(inode)) {
+		(void)close((int)json_integer_value(fd));
+		return -1;
+	}
 	/* Again, since clients take who called listen() for the master. */
 	(void)listen((int)json_integer_value(fd), SOMAXCONN);
 	return (int)json_integer_value(fd);
@@ -417,8 +425,10 @@ control_save(const struct loop *l)
 	const struct control *ctl = l->control;
 	const struct client *c;
 
-	if (ctl->poll)
+	if (ctl->poll) {
 		(void)json_object_set_new(o, "socket_fd", json_integer(ctl->fd));
+		(void)json_object_set_new(o, "socket_inode", json_integer((json_int_t)ctl->ino));
+	}
 	DL_FOREACH (ctl->clients, c) {
 		json_t *client = json_object();
 
