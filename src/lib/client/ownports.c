@@ -14,7 +14,7 @@
 
 #define PROCESSES_MAX 256
 #define PLACES_MAX    8
-#define LOOK_MAX_US   50000 /* for all apps together */
+#define LOOK_MAX_US   1000000 /* for all apps together */
 
 /* Returns how many processes are in ret: the workers of the app, each followed by its descendants. */
 static size_t

@@ -18,6 +18,7 @@
 #include "lib/util/str.h"
 
 #define SEARCH_MAX_US 50000
+#define LIST_MAX_US   1000000 /* only the CLI lists, and a busy machine must not hide ports */
 #define STATE_LISTEN  0x0a
 #define STATE_BOUND   0x07 /* of a UDP socket */
 
@@ -196,7 +197,7 @@ size_t
 holder_places(
     struct holder_table *table, const pid_t *pids, size_t len, struct holder_place *ret, size_t max)
 {
-	const uint64_t give_up_us = clock_now_us() + SEARCH_MAX_US;
+	const uint64_t give_up_us = clock_now_us() + LIST_MAX_US;
 	size_t found = 0;
 
 	for (size_t i = 0; i < len; i++) {
