@@ -67,7 +67,7 @@ struct cli {
  * with -1 returned. */
 int cli_parse(struct cli *cli, int argc, char **argv, int *ret_exit);
 void cli_done(struct cli *cli);
-/* Which masters the command line can mean. Valid as long as cli. */
+/* Returns the search scope for masters. It borrows from cli. */
 struct instance_scope cli_scope(const struct cli *cli);
 
 /* When an operation that begins now has to be over (monotonic microseconds; 0: never). */

@@ -215,7 +215,7 @@ on_respawn(uv_timer_t *timer)
 	end_watch(w);
 }
 
-/* The helper has ended, and all of its reports have been read. One that exited by itself would do so again. */
+/* The helper has ended, and all of its reports have been read. A helper that gave up would fail again. */
 static void
 on_helper_gone(struct filewatch *w)
 {

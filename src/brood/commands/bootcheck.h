@@ -12,7 +12,7 @@
 struct cli;
 struct saved;
 
-/* What the instances need from the unit that starts them. All zero is empty. */
+/* Requirements for the unit that starts the instances. All zero is empty. */
 struct boot_needs {
 	struct words mounts; /* mount points other than "/" that hold their files */
 	uint64_t stop_ms; /* the longest time that one of them may take to stop */

@@ -35,7 +35,7 @@
 #define STARTED   "# Started in "
 #define VARIABLES "# Master environment:"
 
-/* What schedules, the search for programs and the defaults of a configuration depend on. */
+/* Variables that affect schedules, program lookup and configuration defaults. */
 static const char *const master_variables[] = {
     "PATH", "TZ", "HOME", "USER", "LOGNAME", "LANG", "WEB_CONCURRENCY", NULL};
 

@@ -24,7 +24,7 @@ void metrics_free(struct metrics *m);
 bool metrics_report(struct metrics *m, const char *app, worker_id worker, const char *name,
     const char *type, const char *labels, double value);
 void metrics_worker_gone(struct metrics *m, const char *app, worker_id worker);
-/* The counters of workers that have ended. Those of an app or a slot must not fall when a worker ends. */
+/* The counters of workers that have ended. App and slot totals must not fall when a worker exits. */
 struct worker_sums {
 	uint64_t requests, cpu_ms, log_lines, log_bytes, log_dropped, messages_in, messages_out;
 	/* Wall time of the last end of a worker that had done its work; 0: there was none. */

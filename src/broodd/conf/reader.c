@@ -193,7 +193,7 @@ struct parsed_line {
 	const struct line *line;
 	size_t *section; /* the current one in this file: an index, or SECTION_TOP */
 	const char *delimiter; /* the first ']' of a section header, or the first '=' */
-	/* What did not fit into inih's buffers, from before and after the delimiter. */
+	/* Text that overflows inih's buffers, before and after the delimiter. */
 	struct span name_overflow, value_overflow;
 	unsigned reads;
 	bool is_set; /* inih has called the handler */

@@ -15,7 +15,7 @@
 
 #include "broodd/conf/conf.h"
 
-/* Which sockets a TCP address has, and who accepts from them. */
+/* How the sockets of a TCP address are shared among workers. */
 enum socket_topology {
 	TOPOLOGY_SHARED, /* one socket for all workers */
 	TOPOLOGY_HASHED, /* one per slot; the kernel chooses by a hash, so none may be unattended */
@@ -42,7 +42,7 @@ enum socket_delivery {
 	DELIVERY_MAX,
 };
 
-/* What the configuration alone does not tell. All zero is the least capable machine. */
+/* Inputs beyond the configuration. All zero describes the least capable machine. */
 struct socket_context {
 	enum conf_take take; /* TAKE_AUTO counts as TAKE_FDS */
 	bool can_intercept; /* seccomp notification works for the workers' user */
@@ -59,14 +59,14 @@ struct socket_plan {
 	/* The master can reach one given worker, and can steer new connections away from it. */
 	bool addressable;
 
-	/* What a worker is started with */
+	/* Startup settings of a worker */
 	bool inherits; /* the sockets of `listen` and `offer` are descriptors 3 and up */
 	bool listen_fds; /* LISTEN_FDS and its companions announce them */
 	bool preloads; /* LD_PRELOAD has brood-bind.so */
 	bool nonblocking; /* the sockets have O_NONBLOCK */
 	bool intercepted; /* a seccomp filter sends bind() and listen() to the master */
 
-	/* What a worker can do */
+	/* Worker capabilities */
 	bool picks_addresses; /* it chooses where to listen, and the master sees that */
 	/* Its listen() waits for the master's answer, and it reports when it is listening. It can
 	 * therefore wait as a spare, and needs no test connection. */
@@ -75,7 +75,7 @@ struct socket_plan {
 	 * when its requests are done. */
 	bool stops_accepting;
 	bool takes_handoff; /* besides accepting, it takes connections from its channel */
-	/* It acknowledges its start in Einhorn's protocol, possibly long after it begins to accept. */
+	/* The worker reports its start in Einhorn's protocol, possibly long after it begins to accept. */
 	bool acks_startup;
 	/* Its settings say that it takes a socket, and the only one is that of `offer`. Silence does not
 	 * withdraw the offer then; only a port of its own does. */
