@@ -467,6 +467,23 @@ check_http(struct load *l, const struct raw_section *s)
 		    http->hosts);
 }
 
+static void
+check_sandbox(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	const char *key = app->sandbox_connect.is_limited ? "sandbox_connect"
+	                  : app->sandbox_write            ? "sandbox_write"
+	                  : app->sandbox_read             ? "sandbox_read"
+	                                                  : NULL;
+
+	if (app->sandbox == SANDBOX_NO && key)
+		load_warning(l, place_of_key(l, s, key),
+		    "%s has no effect because the sandbox is off; add sandbox = yes", key);
+	if (app->sandbox != SANDBOX_NO && !app->no_new_privs)
+		load_error(l, place_of_key(l, s, "no_new_privs"),
+		    "no_new_privs = no cannot be combined with the sandbox; remove one of them");
+}
+
 void
 check_conf(struct load *l)
 {
@@ -495,6 +512,7 @@ check_conf(struct load *l)
 		check_schedule(l, s);
 		check_stall(l, s);
 		check_memory(l, s);
+		check_sandbox(l, s);
 		check_ready(l, s);
 		check_rollout(l, s);
 		check_rotation(l, s);

@@ -42,6 +42,10 @@ conf_app_free(struct conf_app *app)
 	mem_free(app->restart_at.text);
 	mem_free(app->after);
 	mem_free(app->release);
+	mem_free(app->sandbox_read);
+	mem_free(app->sandbox_write);
+	mem_free(app->env_file);
+	mem_free(app->dotenv);
 	mem_free(app);
 }
 

@@ -71,6 +71,8 @@ enum conf_restart { RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER, RESTART_M
 enum conf_overlap { OVERLAP_SKIP, OVERLAP_QUEUE, OVERLAP_REPLACE, OVERLAP_MAX };
 enum conf_missed { MISSED_RUN, MISSED_SKIP, MISSED_MAX };
 enum conf_orphans { ORPHANS_LEAVE, ORPHANS_KEEP, ORPHANS_MAX };
+/* try: as much as the kernel can enforce. yes: all of it, or the app does not start. */
+enum conf_sandbox { SANDBOX_NO, SANDBOX_TRY, SANDBOX_YES, SANDBOX_MAX };
 enum conf_log_kind {
 	LOG_TO_INHERIT,
 	LOG_TO_PASS,
@@ -94,6 +96,7 @@ enum conf_listen_kind { LISTEN_TCP, LISTEN_UNIX, LISTEN_UDP, LISTEN_KIND_MAX };
 #define CONF_RESTART_LIMIT_MAX 1000
 #define CONF_PROOF_MS          1000 /* without min_uptime */
 #define CONF_GENERATIONS_MAX   64
+#define CONF_PORTS_MAX         64
 
 /* One address that an app serves. */
 struct conf_listen {
@@ -124,6 +127,13 @@ struct conf_times {
 	struct cron cron;
 };
 
+/* The value of sandbox_connect. */
+struct conf_ports {
+	bool is_limited; /* false: any port */
+	size_t len;
+	uint16_t at[CONF_PORTS_MAX];
+};
+
 /* One app. Times in milliseconds. */
 struct conf_app {
 	char *name;
@@ -139,6 +149,7 @@ struct conf_app {
 	struct conf_env *env;		/* env_file first, then [env:NAME], ${VAR} expanded; names
 					 * are unique, values are for conf_expand_worker() */
 	size_t env_len;
+	char *env_file, *dotenv; /* the paths that these keys were read from, or NULL */
 	char *user, *group;		/* NULL = as the master */
 	int umask;			/* -1 = inherited */
 	uint64_t limit_nofile, limit_core; /* CONF_LIMIT_NONE = inherited; limit_nofile may have
@@ -149,6 +160,11 @@ struct conf_app {
 					 * a list "0-3,8" */
 	int oom_score_adj;		/* INT_MIN = inherited */
 	bool no_new_privs;
+	enum conf_sandbox sandbox;
+	/* NULL-terminated, or NULL. Relative to `directory`; a leading "-" makes a path optional. */
+	char **sandbox_read, **sandbox_write;
+	struct conf_ports sandbox_connect;
+	unsigned max_cpu; /* percent of one CPU for each worker; 0 = no limit */
 	bool ignore_sigpipe;
 	enum conf_input input;		/* the key stdin */
 	/* workers = auto, auto*2, auto-1, N: count = auto ? cpus * mul + add : n, at least 1

@@ -138,6 +138,7 @@ extern const struct key_type type_text, type_name, type_path, type_bool, type_co
 extern const struct key_type type_argv, type_workers, type_listen, type_offer, type_ready, type_codes,
     type_rate, type_log, type_rotation, type_affinity, type_env_file, type_dotenv, type_include, type_probe,
     type_patterns, type_times, type_names;
+extern const struct key_type type_sandbox, type_paths, type_ports, type_percent;
 /* "FILE:LINE:COL: key = value: text". Always returns -EINVAL. */
 int value_error(const struct value *v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Replaces *field by a copy. 0 or -ENOMEM. */

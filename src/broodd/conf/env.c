@@ -169,7 +169,7 @@ take_file_lines(const struct value *v, const struct source_file *file, char *dat
 
 /* Reads the file that v names, and gives its text, which may be changed, to take. */
 static int
-load_file(const struct value *v, const char *path,
+load_file(const struct value *v, const char *path, char **ret_path,
     int (*take)(const struct value *v, const struct source_file *file, char *data, size_t len))
 {
 	char *full = path_beside(v->entry->at.file->path, path), *data = NULL;
@@ -180,7 +180,7 @@ load_file(const struct value *v, const char *path,
 	int r;
 
 	mem_free(full);
-	if (!file)
+	if (!file || set_text(ret_path, file->path) < 0)
 		return -ENOMEM;
 	r = file_read(file->path, v->load->src->check_owner, &data, &len, NULL, NULL, &e);
 	wide = r == 0 ? text_wide_encoding(data, len) : NULL;
@@ -197,7 +197,7 @@ load_file(const struct value *v, const char *path,
 int
 env_load_file(const struct value *v, const char *path)
 {
-	return load_file(v, path, take_file_lines);
+	return load_file(v, path, &((struct conf_app *)v->base)->env_file, take_file_lines);
 }
 
 /* A line that cannot be read costs that line and a warning. */
@@ -227,7 +227,7 @@ take_dotenv(const struct value *v, const struct source_file *file, char *data, s
 int
 env_load_dotenv(const struct value *v, const char *path)
 {
-	return load_file(v, path, take_dotenv);
+	return load_file(v, path, &((struct conf_app *)v->base)->dotenv, take_dotenv);
 }
 
 /* Warns of comments and single quotes, which a shell or a .env file would remove. They become part

@@ -87,6 +87,8 @@ static const char *const overlaps[] = {[OVERLAP_SKIP] = "skip",
 static const char *const misseds[] = {
     [MISSED_RUN] = "run", [MISSED_SKIP] = "skip", [MISSED_MAX] = NULL};
 static const char *const orphans[] = {[ORPHANS_LEAVE] = "leave", [ORPHANS_KEEP] = "keep", [ORPHANS_MAX] = NULL};
+static const char *const sandboxes[] = {
+    [SANDBOX_NO] = "no", [SANDBOX_TRY] = "try", [SANDBOX_YES] = "yes", [SANDBOX_MAX] = NULL};
 static const char *const overflows[] = {
     [OVERFLOW_BLOCK] = "block", [OVERFLOW_DROP] = "drop", [OVERFLOW_MAX] = NULL};
 
@@ -178,6 +180,21 @@ const struct key schema[] = {
 		"1000."},
     {IN_APP(no_new_privs), .name = "no_new_privs", .type = &type_bool, .def = "yes",
 	.help = "Prevent workers from gaining privileges through setuid programs such as sudo."},
+    {IN_APP(sandbox), .name = "sandbox", .type = &type_sandbox, .choices = sandboxes, .def = "no",
+	.help = "Confine the app with Landlock: it can read the system and its own directory, "
+		"and write only to a private TMPDIR. yes requires Linux 6.12; try enforces what "
+		"the kernel supports and warns about the rest."},
+    {IN_APP(sandbox_read), .name = "sandbox_read", .type = &type_paths, .def = "none",
+	.raw = true,
+	.help = "Additional files and directories that a sandboxed app may read and execute, "
+		"separated by spaces. A leading - makes a path optional."},
+    {IN_APP(sandbox_write), .name = "sandbox_write", .type = &type_paths, .def = "none",
+	.raw = true,
+	.help = "Files and directories that a sandboxed app may read and write, and UNIX sockets "
+		"that it may connect to."},
+    {IN_APP(sandbox_connect), .name = "sandbox_connect", .type = &type_ports, .def = "any",
+	.help = "The only TCP ports that a sandboxed app may connect to, such as 443 5432; or "
+		"any, or none."},
     {IN_APP(ignore_sigpipe), .name = "ignore_sigpipe", .type = &type_bool, .def = "no",
 	.help = "Start workers with SIGPIPE ignored, as systemd does."},
     {IN_APP(input), .name = "stdin", .type = &type_choice, .choices = inputs, .def = "empty",
@@ -310,6 +327,9 @@ const struct key schema[] = {
 	.max = UINT64_C(1) << 40, .def = "0",
 	.help = "Hard memory limit: a worker that exceeds it is killed immediately. 0 means no "
 		"limit."},
+    {IN_APP(max_cpu), .name = "max_cpu", .type = &type_percent, .max = 100000, .def = "0",
+	.help = "CPU limit for a worker and its child processes, such as 50% (half of one CPU) "
+		"or 200%. Requires a delegated cgroup. 0 means no limit."},
     {IN_APP(schedule), .name = "schedule", .type = &type_times, .def = "none",
 	.help = "Run the app as a cron job: five crontab(5) fields such as 0 3 * * *; @hourly, "
 		"@daily, @weekly, @monthly or @yearly; an interval such as every 15m; or none."},

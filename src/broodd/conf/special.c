@@ -42,9 +42,10 @@ argv_build(const struct str *words, size_t argc)
 	return argv;
 }
 
-/* Words first, variables second: what a variable holds is never split. */
+/* Words first, variables second: what a variable holds is never split. if_empty is the error for a
+ * missing first word. */
 static int
-parse_argv(const struct value *v)
+parse_words(const struct value *v, const char *if_empty)
 {
 	char ***field = (char ***)((char *)v->base + v->key->offset);
 	char **split = NULL, **argv;
@@ -66,10 +67,10 @@ parse_argv(const struct value *v)
 		str_add_n(&words, "", 1);
 	}
 	mem_free(split);
-	if (r == 0 && v->entry)
+	if (r == 0 && v->entry && v->key->type != &type_paths)
 		hint_warn_of_shell(v->load, v->entry);
 	if (r == 0 && (argc == 0 || words.len == 0 || words.data[0] == '\0'))
-		r = str_failed(&words) ? -ENOMEM : value_error(v, "the program name is empty");
+		r = str_failed(&words) ? -ENOMEM : value_error(v, "%s", if_empty);
 	if (r == 0) {
 		argv = str_failed(&words) ? NULL : argv_build(&words, argc);
 		if (argv) {
@@ -80,6 +81,12 @@ parse_argv(const struct value *v)
 	}
 	str_free(&words);
 	return r;
+}
+
+static int
+parse_argv(const struct value *v)
+{
+	return parse_words(v, "the program name is empty");
 }
 
 static void
@@ -755,6 +762,73 @@ parse_include(const struct value *v)
 	return 0;
 }
 
+static int
+parse_paths(const struct value *v)
+{
+	static const char expected[] = "expected none, or paths such as uploads /var/lib/shop";
+	char ***field = (char ***)((char *)v->base + v->key->offset);
+	int r = parse_words(v, expected);
+
+	for (size_t i = 0; r == 0 && (*field)[i]; i++)
+		if (*(*field)[i] == '\0' || strcmp((*field)[i], "-") == 0)
+			r = value_error(v, "%s", expected);
+	if (r == 0 && strcmp((*field)[0], "none") == 0 && !(*field)[1]) {
+		mem_free(*field);
+		*field = NULL;
+	}
+	return r;
+}
+
+static void
+print_paths(const struct key *key, const void *base, struct str *out)
+{
+	if (!*(char ***)((const char *)base + key->offset))
+		str_add(out, "none");
+	print_argv(key, base, out);
+}
+
+static int
+parse_ports(const struct value *v)
+{
+	struct conf_ports ports = {.is_limited = strcmp(v->text, "any") != 0};
+	struct conf_app *app = v->base;
+	char **words = NULL;
+	size_t at;
+	int r = 0;
+
+	if (ports.is_limited && strcmp(v->text, "none") != 0)
+		r = quote_split(v->text, &words, &ports.len, &at);
+	for (size_t i = 0; r == 0 && i < ports.len; i++) {
+		uint64_t port;
+
+		if (i == CONF_PORTS_MAX || units_parse_uint(words[i], UINT16_MAX, &port) < 0 || port == 0)
+			r = -EINVAL;
+		else
+			ports.at[i] = (uint16_t)port;
+	}
+	mem_free(words);
+	if (r == -EINVAL)
+		return value_error(
+		    v, "expected any, none, or up to %d ports such as 443 5432", CONF_PORTS_MAX);
+	if (r == 0)
+		app->sandbox_connect = ports;
+	return r;
+}
+
+static void
+print_ports(const struct key *key, const void *base, struct str *out)
+{
+	const struct conf_ports *ports = &((const struct conf_app *)base)->sandbox_connect;
+
+	(void)key;
+	if (ports->len == 0)
+		str_add(out, ports->is_limited ? "none" : "any");
+	for (size_t i = 0; i < ports->len; i++)
+		str_addf(out, "%s%u", i > 0 ? " " : "", (unsigned)ports->at[i]);
+}
+
+const struct key_type type_paths = {"paths", parse_paths, print_paths};
+const struct key_type type_ports = {"ports", parse_ports, print_ports};
 const struct key_type type_argv = {"command", parse_argv, print_argv};
 const struct key_type type_workers = {"workers", parse_workers, print_workers};
 const struct key_type type_listen = {"address", parse_listen, print_listen};

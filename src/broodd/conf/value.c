@@ -437,6 +437,47 @@ print_signal(const struct key *key, const void *base, struct str *out)
 	str_add(out, signal_to_string(FIELD(int, key, base), buf));
 }
 
+/* A choice that also accepts the other spellings of yes and no. */
+static int
+parse_sandbox(const struct value *v)
+{
+	struct value plain = *v;
+
+	if (strcasecmp(v->text, "true") == 0 || strcasecmp(v->text, "on") == 0)
+		plain.text = "yes";
+	else if (strcasecmp(v->text, "false") == 0 || strcasecmp(v->text, "off") == 0)
+		plain.text = "no";
+	return parse_choice(&plain);
+}
+
+/* The sign is required, because a bare 2 could mean two percent or two CPUs. */
+static int
+parse_percent(const struct value *v)
+{
+	size_t len = strspn(v->text, "0123456789");
+	char digits[12];
+	uint64_t value;
+
+	(void)snprintf(digits, sizeof(digits), "%.*s", (int)len, v->text);
+	if ((strcmp(v->text + len, "%") != 0 && strcmp(v->text, "0") != 0) ||
+	    units_parse_uint(digits, v->key->max, &value) < 0)
+		return value_error(v,
+		    "expected a whole percentage up to %" PRIu64 "%%, such as 50%% (half of one CPU)",
+		    v->key->max);
+	*(unsigned *)field(v) = (unsigned)value;
+	return 0;
+}
+
+static void
+print_percent(const struct key *key, const void *base, struct str *out)
+{
+	unsigned value = FIELD(unsigned, key, base);
+
+	str_addf(out, "%u%s", value, value > 0 ? "%" : "");
+}
+
+const struct key_type type_sandbox = {"choice", parse_sandbox, print_choice};
+const struct key_type type_percent = {"percentage", parse_percent, print_percent};
 const struct key_type type_text = {"text", parse_text, print_text};
 const struct key_type type_name = {"name", parse_name, print_text};
 const struct key_type type_path = {"path", parse_path, print_text};
