@@ -174,6 +174,19 @@ probe_failures = 3"
 	stop_master
 }
 
+@test "probe = http:/path replaces a worker that has stopped accepting connections" {
+	web_conf 2 "probe = http:/healthz
+probe_interval = 100ms
+probe_timeout = 1s"
+	start_master
+	pid=$(worker 1)
+	kill -STOP "$pid"
+	retry_until 30 logged 'web\.1 .* replaced by pid [0-9]+ .*: health check /healthz failed 3 times'
+	kill -CONT "$pid" || true
+	retry_until 20 is_replaced
+	stop_master
+}
+
 @test "a probe that is not answered, or not in HTTP, failed" {
 	web_conf 2 "probe = http:/healthz
 probe_interval = 100ms

@@ -677,6 +677,32 @@ START_TEST(failing_probe_replaces_the_worker_gracefully)
 }
 END_TEST
 
+START_TEST(health_checks_resume_once_a_stall_outlasts_probe_timeout)
+{
+	conf.probe_path = (char *)"/healthz";
+	conf.probe_timeout_ms = 1500;
+	app_is_up(2);
+	later(SEC);
+	/* The check's own connection stays queued, so the worker stalls and the check is canceled. */
+	for (unsigned i = 0; i < 6; i++)
+		look((unsigned[]){1, 0}, 2);
+	ck_assert_int_eq(core->apps->slots[0]->current->state, WORKER_STALLED);
+	later(SEC);
+	ck_assert_ptr_null(find(ACTION_PROBE));
+	for (unsigned i = 0; i < conf.probe_failures; i++) {
+		later(SEC);
+		ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_HEALTH);
+		probed(1, PROBE_HEALTH, false);
+		ck_assert(has_note(NOTE_PROBE_FAILED));
+		ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_ACCEPT);
+	}
+	later(0);
+	spawned(3);
+	probed(3, PROBE_ACCEPT, true);
+	ck_assert_int_eq(core->apps->slots[0]->leaving->cause, CAUSE_PROBE);
+}
+END_TEST
+
 START_TEST(nobody_serves_and_the_next_start_is_far)
 {
 	conf.restart_delay_max_ms = 5000;
@@ -1021,6 +1047,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, trigger_aborts_at_once_whatever_the_worker_does);
 	tcase_add_test(t, trigger_while_draining_ends_the_waiting);
 	tcase_add_test(t, failing_probe_replaces_the_worker_gracefully);
+	tcase_add_test(t, health_checks_resume_once_a_stall_outlasts_probe_timeout);
 	tcase_add_test(t, nobody_serves_and_the_next_start_is_far);
 	tcase_add_test(t, nobody_is_held_off_from_a_program_without_an_address);
 	tcase_add_test(t, nobody_serves_and_the_queue_is_half_full);

@@ -175,8 +175,11 @@ stall_mark(struct worker *w, bool silent, const char *reason)
 	w->slot->stalls++;
 	w->serving.missed_ping = silent;
 	w->serving.stalled_us = c->now_us;
-	if (!silent)
+	if (!silent) {
 		worker_probe(w, PROBE_ACCEPT);
+		if (!timer_is_armed(&w->probe))
+			arm_probe(w); /* that canceled a health check */
+	}
 	arm_patience(w);
 }
 
@@ -312,10 +315,31 @@ stall_on_check(struct worker *w)
 
 /* --- probes -------------------------------------------------------------------------------- */
 
+/* Returns true if the master is waiting for a stalled worker to accept its test connection. */
+static bool
+awaits_accept(const struct worker *w)
+{
+	return w->state == WORKER_STALLED && !w->serving.missed_ping;
+}
+
+/*
+ * A stalled worker's queue may be moved to other workers, which fails an HTTP check at once. So checks
+ * resume only when the stall has outlasted probe_timeout, when that check would have timed out anyway.
+ */
+static bool
+may_check_health(const struct worker *w)
+{
+	uint64_t timeout_us = w->generation->conf->probe_timeout_ms * 1000;
+
+	if (awaits_accept(w))
+		return w->app->core->now_us >= w->serving.stalled_us + timeout_us;
+	return w->state == WORKER_READY && !w->probing;
+}
+
 void
 stall_on_probe_due(struct worker *w)
 {
-	if (w->state == WORKER_READY && !w->probing && w->replace_cause == CAUSE_NONE)
+	if (may_check_health(w) && w->replace_cause == CAUSE_NONE)
 		worker_probe(w, PROBE_HEALTH);
 	else
 		arm_probe(w);
@@ -358,8 +382,10 @@ stall_on_probed(struct worker *w, const struct event *ev)
 {
 	if (!worker_serves(w))
 		return; /* the probe ended just before the worker was told to leave */
-	if (ev->probed.kind == PROBE_HEALTH && w->state == WORKER_READY) {
+	if (ev->probed.kind == PROBE_HEALTH && (w->state == WORKER_READY || awaits_accept(w))) {
 		on_health(w, ev);
+		if (awaits_accept(w))
+			worker_probe(w, PROBE_ACCEPT);
 		return;
 	}
 	if (w->serving.cpu_probe_pending) {
@@ -369,7 +395,7 @@ stall_on_probed(struct worker *w, const struct event *ev)
 		else
 			watch_cpu(w);
 	}
-	if (ev->probed.kind != PROBE_ACCEPT || w->state != WORKER_STALLED || w->serving.missed_ping)
+	if (ev->probed.kind != PROBE_ACCEPT || !awaits_accept(w))
 		return;
 	if (ev->probed.ok)
 		stall_recover(w, "accepting connections again");
