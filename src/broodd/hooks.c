@@ -5,7 +5,6 @@
 
 #include <errno.h>
 #include <limits.h>
-#include <signal.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -37,10 +36,8 @@ struct hook {
 	unsigned lost; /* events that had no room */
 	struct tracked *process; /* NULL: not running */
 	int said_fd; /* standard error */
-	bool timed_out;
 	uint64_t started_ms; /* uv_now() of the last start; 0 = never */
-	uint64_t timeout_ms; /* of the program that is running */
-	uv_timer_t timer; /* for the next start, or for the timeout of a program that runs */
+	uv_timer_t timer; /* for the next start */
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -179,9 +176,8 @@ on_exit_of_hook(void *arg, int wait_status)
 	struct str said = {0}, what = {0};
 	struct hook *h = arg;
 
-	(void)uv_timer_stop(&h->timer);
 	memfile_add_last_line(h->said_fd, &said);
-	if (h->timed_out) {
+	if (tracked_expired_ms(h->process) > 0) {
 		tell_failure(h, "timed out and was killed", str_text(&said));
 	} else if (wait_status != 0) {
 		tracked_add_end(h->process, wait_status, &what);
@@ -216,7 +212,6 @@ start(struct hook *h, const struct conf_hook *conf)
 	if (error >= 0)
 		error = fds[2] = memfile_new("said", "", 0, SAID_BYTES_MAX);
 	h->said_fd = fds[2];
-	h->timed_out = false;
 	h->started_ms = uv_now(&h->loop->uv);
 	if (error >= 0)
 		error = start_program(h, conf, path, fds);
@@ -228,8 +223,7 @@ start(struct hook *h, const struct conf_hook *conf)
 		tell_failure(h, conf->argv[0], strerror(-error));
 		return;
 	}
-	h->timeout_ms = conf->timeout_ms;
-	(void)uv_timer_start(&h->timer, on_timer, conf->timeout_ms, 0);
+	tracked_set_timeout(h->process, conf->timeout_ms, 0);
 }
 
 /* Sets the timer for the next start if something waits for it. Never starts at once: events are told
@@ -252,15 +246,10 @@ on_timer(uv_timer_t *timer)
 	struct hook *h = timer->data;
 	const struct conf_hook *conf = conf_of(h);
 
-	/* The hook leads a session, so the signal also reaches the processes that it started. */
-	if (h->process) {
-		h->timed_out = true;
-		tracked_signal(h->process, SIGKILL);
-	} else if (conf) {
+	if (conf)
 		start(h, conf);
-	} else {
+	else
 		str_free(&h->lines); /* a reload removed the section */
-	}
 	recovery_touch(h->loop);
 }
 
@@ -285,9 +274,7 @@ hooks_on_event(struct loop *l, const struct journal_event *e)
 
 static const struct field hook_fields[] = {
     FIELD_OF(struct hook, "lost", lost, FIELD_UINT, UINT32_MAX),
-    FIELD_OF(struct hook, "timed_out", timed_out, FIELD_BOOL, 0),
     FIELD_OF(struct hook, "started_ms", started_ms, FIELD_UINT, UINT64_MAX),
-    FIELD_OF(struct hook, "timeout_ms", timeout_ms, FIELD_UINT, UINT64_MAX),
     FIELD_OF(struct hook, "said_fd", said_fd, FIELD_INT, 0),
 };
 
@@ -313,7 +300,6 @@ static void
 load_hook(struct hook *h, const json_t *o, bool is_child)
 {
 	const char *events = json_string_value(json_object_get(o, "events"));
-	uint64_t now_ms = uv_now(&h->loop->uv), due_ms;
 
 	(void)fields_load(o, hook_fields, HOOK_FIELDS, h);
 	str_add(&h->lines, events ? events : "");
@@ -322,11 +308,7 @@ load_hook(struct hook *h, const json_t *o, bool is_child)
 	if (!h->process) {
 		leave(h);
 		plan(h);
-		return;
 	}
-	due_ms = h->started_ms + h->timeout_ms;
-	(void)uv_timer_start(
-	    &h->timer, on_timer, due_ms > now_ms ? due_ms - now_ms : TRACKED_OVERDUE_MS, 0);
 }
 
 void

@@ -11,7 +11,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <sys/vfs.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "brood/cli.h"
@@ -19,7 +18,7 @@
 #include "brood/start/served.h"
 #include "brood/start/session.h"
 #include "brood/start/startmaster.h"
-#include "lib/util/fd.h"
+#include "lib/client/capture.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
@@ -50,53 +49,50 @@ enter_boot_environment(const struct saved *s)
 	mem_free(state);
 }
 
-/* In the child. env: NULL for the environment at boot. */
-static void
-exec_broodd(const struct saved *s, const char *option, char **env)
+struct broodd_run {
+	const struct saved *saved;
+	const char *option;
+	char **env; /* NULL for the environment at boot */
+};
+
+/* Runs in the child. */
+static int
+exec_broodd(const void *arg)
 {
+	const struct broodd_run *run = arg;
+	const struct saved *s = run->saved;
 	char *broodd = launch_find_broodd();
-	const char *argv[] = {broodd, option, "-c", s->is_file ? s->command : s->path,
+	const char *argv[] = {broodd, run->option, "-c", s->is_file ? s->command : s->path,
 	    s->is_file ? NULL : "--adhoc", NULL};
 	const char *directory = s->is_file && s->directory ? s->directory : "/";
 
-	if (env)
-		environ = env;
+	if (run->env)
+		environ = run->env;
 	else
 		enter_boot_environment(s);
 	if (chdir(directory) < 0) {
 		(void)dprintf(STDOUT_FILENO, "%s: %s\n", directory, strerror(errno));
-		return;
+		return 1;
 	}
 	(void)setenv("PWD", directory, 1);
 	if (broodd)
 		(void)execv(broodd, (char *const *)argv);
 	(void)dprintf(STDOUT_FILENO, "cannot execute broodd: %s\n", strerror(errno));
+	return 1;
 }
 
 /* Appends both outputs of `broodd OPTION` to out. Returns true if it succeeded. */
 static bool
 run_broodd(const struct saved *s, const char *option, char **env, struct str *out)
 {
-	int fds[2], status = 1;
-	char buf[4096];
-	ssize_t n;
-	pid_t pid = pipe(fds) < 0 ? -1 : fork();
+	const struct broodd_run run = {s, option, env};
+	const struct capture c = {
+	    .run = exec_broodd, .arg = &run, .result = {CAPTURE_OUTPUT, out, 0}};
+	int code = capture_run(&c);
 
-	if (pid < 0) {
-		str_addf(out, "cannot start a process: %s", strerror(errno));
-		return false;
-	}
-	if (pid == 0) {
-		(void)dup2(fds[1], STDOUT_FILENO);
-		(void)dup2(fds[1], STDERR_FILENO);
-		exec_broodd(s, option, env);
-		_exit(1);
-	}
-	fd_close(&fds[1]);
-	while ((n = read(fds[0], buf, sizeof(buf))) > 0)
-		str_add_n(out, buf, (size_t)n);
-	fd_close(&fds[0]);
-	return waitpid(pid, &status, 0) == pid && status == 0;
+	if (code < 0)
+		str_addf(out, "cannot start a process: %s", strerror(-code));
+	return code == 0;
 }
 
 /* Names the first key whose value differs. The values may be secrets. */

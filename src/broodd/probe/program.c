@@ -9,7 +9,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/wait.h>
-#include <uv.h>
 
 #include "broodd/worker/tracked.h"
 #include "lib/util/fd.h"
@@ -26,23 +25,11 @@
 
 struct program {
 	struct loop *loop;
-	uv_timer_t timer;
-	uint64_t timeout_ms;
-	bool timed_out;
 	struct tracked *process;
 	int said_fd; /* standard output and error */
 	program_fn fn;
 	void *arg;
 };
-
-static void
-on_timeout(uv_timer_t *timer)
-{
-	struct program *p = timer->data;
-
-	p->timed_out = true;
-	tracked_signal(p->process, SIGKILL);
-}
 
 static void
 describe_end(const struct program *p, int wait_status, struct str *out)
@@ -56,8 +43,8 @@ describe_end(const struct program *p, int wait_status, struct str *out)
 		    strerror(failure.error));
 		return;
 	}
-	if (p->timed_out) {
-		units_format_duration_ms(p->timeout_ms, name, sizeof(name));
+	if (tracked_expired_ms(p->process) > 0) {
+		units_format_duration_ms(tracked_expired_ms(p->process), name, sizeof(name));
 		str_addf(out, "timed out after %s", name);
 	} else if (WIFSIGNALED(wait_status)) {
 		str_addf(out, "killed by SIG%s", signal_to_string(WTERMSIG(wait_status), name));
@@ -77,9 +64,8 @@ on_exit_of_program(void *arg, int wait_status)
 	struct program *p = arg;
 	struct str what = {0};
 
-	(void)uv_timer_stop(&p->timer);
 	describe_end(p, wait_status, &what);
-	/* The owner closes p during this call; its memory stays until a later turn of the loop. */
+	/* The owner closes p during this call. */
 	p->fn(p->arg, wait_status == 0, str_failed(&what) ? "failed" : str_text(&what));
 	str_free(&what);
 }
@@ -115,9 +101,7 @@ program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t time
 
 	if (!p)
 		return w ? -ENOMEM : -ESRCH;
-	*p = (struct program){.loop = l, .timeout_ms = timeout_ms, .fn = fn, .arg = arg};
-	(void)uv_timer_init(&l->uv, &p->timer); /* cannot fail */
-	p->timer.data = p;
+	*p = (struct program){.loop = l, .fn = fn, .arg = arg};
 	r = p->said_fd = memfile_new("probe", "", 0, SAID_BYTES_MAX);
 	if (r >= 0)
 		r = start(p, w, argv);
@@ -125,17 +109,9 @@ program_start(struct loop *l, worker_id worker, char *const *argv, uint64_t time
 		program_close(p);
 		return r;
 	}
-	uv_update_time(&l->uv); /* timers count from the loop's cached time */
-	(void)uv_timer_start(
-	    &p->timer, on_timeout, timeout_ms, 0); /* cannot fail with a callback */
+	tracked_set_timeout(p->process, timeout_ms, 0);
 	*ret = p;
 	return 0;
-}
-
-static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
 }
 
 void
@@ -147,5 +123,5 @@ program_close(struct program *p)
 		tracked_signal(p->process, SIGKILL);
 	tracked_free(p->process);
 	fd_close(&p->said_fd);
-	uv_close((uv_handle_t *)&p->timer, on_closed);
+	mem_free(p);
 }

@@ -199,12 +199,6 @@ on_look(uv_timer_t *timer)
 /* --- checking ------------------------------------------------------------------------------- */
 
 static void
-on_check_late(uv_timer_t *timer)
-{
-	fail(timer->data, "it did not verify the snapshot within 10 s");
-}
-
-static void
 on_checked(void *arg, int wait_status)
 {
 	struct upgrade *u = arg;
@@ -217,7 +211,9 @@ on_checked(void *arg, int wait_status)
 		str_free(&said);
 		return;
 	}
-	if (wait_status == 0 || (WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 64))
+	if (tracked_expired_ms(u->checker) > 0)
+		str_add(&why, "it did not verify the snapshot within 10 s");
+	else if (wait_status == 0 || (WIFEXITED(wait_status) && WEXITSTATUS(wait_status) == 64))
 		str_add(&why, "it is not a broodd that supports live upgrades");
 	else if (said.len > 0)
 		str_add(&why, str_text(&said));
@@ -295,7 +291,7 @@ upgrade_begin(struct loop *l, const char *program, request_id request, struct er
 		end(u);
 		return r;
 	}
-	(void)uv_timer_start(&u->timer, on_check_late, CHECK_MS, 0);
+	tracked_set_timeout(u->checker, CHECK_MS, 0);
 	return 0;
 }
 

@@ -19,7 +19,6 @@
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/tracked.h"
-#include "lib/proto/fields.h"
 #include "lib/spawn/spawn.h"
 
 #define KILL_AFTER_MS 5000
@@ -31,25 +30,9 @@ struct app_command {
 	struct tracked *process; /* NULL: it could not be started */
 	struct output_source *output; /* NULL with log = pass */
 	unsigned generation;
-	uint64_t timeout_ms;
-	uint64_t due_ms; /* of the timer, as uv_now() counts */
-	bool told; /* TERM was sent */
-	bool late; /* because its time was over */
 	char failure[128]; /* why it was not started */
-	uv_timer_t timer; /* reports that, or ends what takes too long */
+	uv_timer_t timer; /* reports that in the next turn of the loop */
 };
-
-#define OF(name, member, kind, most) FIELD_OF(struct app_command, name, member, kind, most)
-
-static const struct field command_fields[] = {
-    OF("generation", generation, FIELD_UINT, UINT32_MAX),
-    OF("timeout_ms", timeout_ms, FIELD_UINT, UINT64_MAX),
-    OF("due_ms", due_ms, FIELD_UINT, UINT64_MAX),
-    OF("told", told, FIELD_BOOL, 0),
-    OF("late", late, FIELD_BOOL, 0),
-};
-
-#define COMMAND_FIELDS (sizeof(command_fields) / sizeof(*command_fields))
 
 static void
 on_closed(uv_handle_t *timer)
@@ -94,8 +77,8 @@ on_exit_of_command(void *arg, int wait_status)
 	struct str what = {0};
 	char age[32];
 
-	units_format_duration_ms(c->timeout_ms, age, sizeof(age));
-	if (c->late)
+	units_format_duration_ms(tracked_expired_ms(c->process), age, sizeof(age));
+	if (tracked_expired_ms(c->process) > 0)
 		str_addf(&what, "stopped after %s", age);
 	else if (wait_status != 0)
 		tracked_add_end(c->process, wait_status, &what);
@@ -105,34 +88,25 @@ on_exit_of_command(void *arg, int wait_status)
 }
 
 static void
-on_timer(uv_timer_t *timer)
+on_not_started(uv_timer_t *timer)
 {
 	struct app_command *c = timer->data;
 
-	if (!c->process) {
-		finish(c, false, c->failure);
-		return;
-	}
-	c->late |= !c->told;
-	app_command_end(c, c->told);
+	finish(c, false, c->failure);
 }
 
 static void
-arm_timer(struct app_command *c, uint64_t ms)
+fail_later(struct app_command *c, const char *why)
 {
-	uv_update_time(&c->loop->uv); /* timers count from the loop's cached time */
-	c->due_ms = uv_now(&c->loop->uv) + ms;
-	(void)uv_timer_start(&c->timer, on_timer, ms, 0);
+	(void)snprintf(c->failure, sizeof(c->failure), "%s", why);
+	(void)uv_timer_start(&c->timer, on_not_started, 0, 0); /* cannot fail with a callback */
 }
 
 void
 app_command_end(struct app_command *c, bool now)
 {
-	if (!c->process || (c->told && !now))
-		return;
-	c->told = true;
-	tracked_signal(c->process, now ? SIGKILL : SIGTERM);
-	arm_timer(c, KILL_AFTER_MS);
+	if (c->process)
+		tracked_stop(c->process, now ? 0 : KILL_AFTER_MS);
 }
 
 void
@@ -208,21 +182,21 @@ app_command_start(struct loop *l, const struct app_command_spec *spec)
 	if (!c)
 		return NULL;
 	c->generation = spec->generation;
-	c->timeout_ms = spec->timeout_ms;
 	r = start(c, spec);
 	if (r < 0)
-		(void)snprintf(c->failure, sizeof(c->failure), "%s", strerror(-r));
-	arm_timer(c, r < 0 ? 0 : spec->timeout_ms);
+		fail_later(c, strerror(-r));
+	else
+		tracked_set_timeout(c->process, spec->timeout_ms, KILL_AFTER_MS);
 	return c;
 }
 
 json_t *
 app_command_save(const struct app_command *c)
 {
-	json_t *o = c->process ? json_pack("{s:o}", "process", tracked_save(c->process)) : NULL;
+	json_t *o = c->process ? json_pack("{s:o, s:I}", "process", tracked_save(c->process),
+	                             "generation", (json_int_t)c->generation)
+	                       : NULL;
 
-	if (o)
-		fields_save(o, command_fields, COMMAND_FIELDS, c);
 	if (o && c->output)
 		output_source_save(c->output, o);
 	return o;
@@ -233,22 +207,16 @@ app_command_load(
     struct loop *l, const struct app_command_spec *spec, const json_t *o, bool is_child)
 {
 	struct app_command *c = command_new(l, spec->on_end, spec->arg);
-	uint64_t now_ms;
 
 	if (!c)
 		return NULL;
-	(void)fields_load(o, command_fields, COMMAND_FIELDS, c);
+	c->generation = (unsigned)json_integer_value(json_object_get(o, "generation"));
 	c->process =
 	    tracked_load(l, json_object_get(o, "process"), is_child, on_exit_of_command, c);
-	if (!c->process) {
-		(void)snprintf(c->failure, sizeof(c->failure), "lost when the master was replaced");
-		c->due_ms = 0;
-	}
+	if (!c->process)
+		fail_later(c, "lost when the master was replaced");
 	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
 		c->output = output_source_load(l->output, launch_conf(spec->launch), 0,
 		    c->generation, c->process ? tracked_pid(c->process) : 0, o);
-	uv_update_time(&l->uv);
-	now_ms = uv_now(&l->uv);
-	arm_timer(c, c->due_ms > now_ms ? c->due_ms - now_ms : TRACKED_OVERDUE_MS);
 	return c;
 }

@@ -13,10 +13,14 @@
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/pidfd.h"
+#include "lib/proto/fields.h"
 #include "lib/spawn/spawn.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+
+/* The wait before acting on a deadline that passed while there was no master: the process may have ended in time. */
+#define OVERDUE_MS 100
 
 struct tracked {
 	struct tracked *prev, *next;
@@ -28,8 +32,22 @@ struct tracked {
 	int status_fd; /* reports why the exec failed */
 	bool is_gated, has_ended;
 	bool is_foreign; /* not our child; poll watches pid_fd */
+	bool is_stopping, has_timed_out;
+	uint64_t timeout_ms, grace_ms;
+	uint64_t due_ms; /* of the timer, as uv_now() counts; 0 = none */
+	uv_timer_t timer; /* for the timeout, then for the grace period */
 	uv_poll_t poll;
 };
+
+static const struct field timeout_fields[] = {
+    FIELD_OF(struct tracked, "stopping", is_stopping, FIELD_BOOL, 0),
+    FIELD_OF(struct tracked, "timed_out", has_timed_out, FIELD_BOOL, 0),
+    FIELD_OF(struct tracked, "timeout_ms", timeout_ms, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct tracked, "grace_ms", grace_ms, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct tracked, "due_ms", due_ms, FIELD_UINT, UINT64_MAX),
+};
+
+#define TIMEOUT_FIELDS (sizeof(timeout_fields) / sizeof(*timeout_fields))
 
 static struct tracked *
 tracked_new(struct loop *l, tracked_fn fn, void *arg)
@@ -39,6 +57,8 @@ tracked_new(struct loop *l, tracked_fn fn, void *arg)
 	if (!t)
 		return NULL;
 	*t = (struct tracked){.loop = l, .on_end = fn, .arg = arg, .pid_fd = -1, .status_fd = -1};
+	(void)uv_timer_init(&l->uv, &t->timer); /* cannot fail */
+	t->timer.data = t;
 	DL_APPEND(l->process->tracked, t);
 	return t;
 }
@@ -50,6 +70,7 @@ on_child_exit(void *arg, pid_t pid, int wait_status)
 
 	(void)pid;
 	t->has_ended = true;
+	(void)uv_timer_stop(&t->timer);
 	t->on_end(t->arg, wait_status);
 }
 
@@ -89,9 +110,17 @@ tracked_start(
 }
 
 static void
-on_closed(uv_handle_t *handle)
+on_timer_closed(uv_handle_t *timer)
 {
-	mem_free(handle->data);
+	mem_free(timer->data);
+}
+
+static void
+on_poll_closed(uv_handle_t *poll)
+{
+	struct tracked *t = poll->data;
+
+	uv_close((uv_handle_t *)&t->timer, on_timer_closed);
 }
 
 void
@@ -101,14 +130,15 @@ tracked_free(struct tracked *t)
 		return;
 	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only the last has no next */
 	DL_DELETE(t->loop->process->tracked, t);
+	(void)uv_timer_stop(&t->timer);
 	if (t->is_foreign)
-		uv_close((uv_handle_t *)&t->poll, on_closed);
-	else if (!t->has_ended)
+		uv_close((uv_handle_t *)&t->poll, on_poll_closed);
+	else
+		uv_close((uv_handle_t *)&t->timer, on_timer_closed);
+	if (!t->is_foreign && !t->has_ended)
 		procs_forget_helper(t->loop, t->pid);
 	fd_close(&t->pid_fd);
 	fd_close(&t->status_fd);
-	if (!t->is_foreign)
-		mem_free(t);
 }
 
 pid_t
@@ -130,6 +160,48 @@ tracked_signal(const struct tracked *t, int signal)
 {
 	if (is_alive(t) && kill(-t->pid, signal) < 0)
 		(void)kill(t->pid, signal);
+}
+
+static void
+on_timer(uv_timer_t *timer)
+{
+	struct tracked *t = timer->data;
+
+	t->has_timed_out |= !t->is_stopping;
+	tracked_stop(t, t->is_stopping ? 0 : t->grace_ms);
+}
+
+static void
+arm_timer(struct tracked *t, uint64_t ms)
+{
+	uv_update_time(&t->loop->uv); /* timers count from the loop's cached time */
+	t->due_ms = uv_now(&t->loop->uv) + ms;
+	(void)uv_timer_start(&t->timer, on_timer, ms, 0); /* cannot fail with a callback */
+}
+
+void
+tracked_stop(struct tracked *t, uint64_t grace_ms)
+{
+	if (t->is_stopping && grace_ms > 0)
+		return;
+	t->is_stopping = true;
+	tracked_signal(t, grace_ms > 0 ? SIGTERM : SIGKILL);
+	if (grace_ms > 0)
+		arm_timer(t, grace_ms);
+}
+
+void
+tracked_set_timeout(struct tracked *t, uint64_t timeout_ms, uint64_t grace_ms)
+{
+	t->timeout_ms = timeout_ms;
+	t->grace_ms = grace_ms;
+	arm_timer(t, timeout_ms);
+}
+
+uint64_t
+tracked_expired_ms(const struct tracked *t)
+{
+	return t->has_timed_out ? t->timeout_ms : 0;
 }
 
 void
@@ -168,8 +240,12 @@ tracked_open_gates(struct loop *l)
 json_t *
 tracked_save(const struct tracked *t)
 {
-	return json_pack("{s:i, s:i, s:i, s:b, s:b}", "pid", (int)t->pid, "process_fd", t->pid_fd,
-	    "status_fd", t->status_fd, "gated", t->is_gated, "foreign", t->is_foreign);
+	json_t *o = json_pack("{s:i, s:i, s:i, s:b, s:b}", "pid", (int)t->pid, "process_fd",
+	    t->pid_fd, "status_fd", t->status_fd, "gated", t->is_gated, "foreign", t->is_foreign);
+
+	if (o)
+		fields_save(o, timeout_fields, TIMEOUT_FIELDS, t);
+	return o;
 }
 
 static int
@@ -182,6 +258,18 @@ watch_foreign(struct tracked *t)
 	t->is_foreign = true;
 	t->poll.data = t;
 	return uv_poll_start(&t->poll, UV_READABLE, on_foreign_exit);
+}
+
+static void
+resume_timer(struct tracked *t, const json_t *o)
+{
+	uint64_t now_ms;
+
+	(void)fields_load(o, timeout_fields, TIMEOUT_FIELDS, t);
+	uv_update_time(&t->loop->uv);
+	now_ms = uv_now(&t->loop->uv);
+	if (t->due_ms > 0)
+		arm_timer(t, t->due_ms > now_ms ? t->due_ms - now_ms : OVERDUE_MS);
 }
 
 struct tracked *
@@ -205,6 +293,7 @@ tracked_load(struct loop *l, const json_t *o, bool is_child, tracked_fn fn, void
 		tracked_free(t);
 		return NULL;
 	}
+	resume_timer(t, o);
 	open_gate(t);
 	return t;
 }

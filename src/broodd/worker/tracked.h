@@ -1,6 +1,6 @@
 /*
  * tracked: a child of the master that is not a worker, such as a hook, a health check or a release command. If its
- * owner saves it, the next master keeps track of it after an upgrade or a crash.
+ * owner saves it, the next master keeps track of it and of its timeout after an upgrade or a crash.
  * A gated process (spawn_spec.is_gated) runs exactly once: it does not execute its program until a
  * snapshot with its pid has reached the keeper.
  */
@@ -9,10 +9,8 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
-
-/* The wait before acting on a timeout that expired while there was no master: the process may have ended in time. */
-#define TRACKED_OVERDUE_MS 100
 
 struct loop;
 struct spawn_failure;
@@ -33,6 +31,12 @@ void tracked_free(struct tracked *t);
 pid_t tracked_pid(const struct tracked *t);
 /* Signals the process and its process group, unless it has ended. */
 void tracked_signal(const struct tracked *t, int signal);
+/* Sends SIGTERM, and SIGKILL after grace_ms; with 0, only SIGKILL. A second call cannot extend the grace period. */
+void tracked_stop(struct tracked *t, uint64_t grace_ms);
+/* Calls tracked_stop() if the process is still running after timeout_ms. */
+void tracked_set_timeout(struct tracked *t, uint64_t timeout_ms, uint64_t grace_ms);
+/* Returns the timeout in milliseconds if it has expired, otherwise 0. */
+uint64_t tracked_expired_ms(const struct tracked *t);
 /* Appends how the process ended: "exit 1", "signal 9", why it could not start, or that this is unknown. */
 void tracked_add_end(const struct tracked *t, int wait_status, struct str *out);
 /* Returns true, with the stage and errno, if the process could not execute its program. Use it instead of
