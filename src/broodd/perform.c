@@ -114,6 +114,7 @@ add_sums(struct loop *l, const struct action *a)
 
 	if (r) {
 		sums.requests = r->requests;
+		sums.errors = r->errors;
 		sums.log_lines = r->log_lines;
 		sums.log_bytes = r->log_bytes;
 		sums.log_dropped = r->log_dropped;

@@ -45,7 +45,7 @@ SLOT_STATE = one_of("resting starting serving backoff failed exited")
 
 # A name that ends with "?" may be missing.
 BEAT = {"age_ms": COUNT, "lag_us": COUNT, "busy": NUMBER, "conns": COUNT, "requests": COUNT,
-        "stolen": COUNT}
+        "errors?": COUNT, "heap_bytes?": COUNT, "stolen": COUNT}
 QUEUE = {"now": COUNT, "most": COUNT, "limit": COUNT, "rescued": COUNT}
 WORKER = {
     "pid": COUNT, "number": COUNT, "generation": COUNT, "state": WORKER_STATE,
@@ -55,6 +55,7 @@ WORKER = {
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
+    "connections?": COUNT,
 }
 SLOT_HEAD = {
     "slot": COUNT, "state": SLOT_STATE, "reason": TEXT, "since_ms": COUNT, "restarts": COUNT,
@@ -62,7 +63,7 @@ SLOT_HEAD = {
     "ready_then?": BOOL,
 }
 ENDED = {name: COUNT for name in
-         "requests cpu_ms log_lines log_bytes log_dropped messages_in messages_out".split()}
+         "requests errors cpu_ms log_lines log_bytes log_dropped messages_in messages_out".split()}
 SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat": COUNT, "home": COUNT,
         "queue": maybe(QUEUE),
         "taken_over": COUNT, "next": maybe(WORKER), "leaving": List(WORKER)}
@@ -75,6 +76,7 @@ APP = {
     "next_run": maybe(TIME), "next_restart": maybe(TIME), "waits_for": maybe(TEXT), "releasing": BOOL,
     "leaving": COUNT, "starts": COUNT, "deaths": COUNT, "crashes": COUNT,
     "ended": ENDED,
+    "connections?": COUNT, "connections_total?": COUNT,
     "hold?": {"kind": one_of("canary probation"), "left_ms": COUNT},
     "crashes_often": BOOL, "last_success": maybe(TIME),
     "rollout": one_of("none waiting forward verifying back"),

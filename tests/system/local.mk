@@ -79,6 +79,7 @@ plain_system_tests = \
 	tests/system/230-hosts.bats \
 	tests/system/212-own-port-keys.bats \
 	tests/system/160-node-preload.bats \
+	tests/system/165-node-metrics.bats \
 	tests/system/151-exercise.bats
 # Programs of other people, by their recipes in contrib.
 recipe_tests = \
@@ -118,6 +119,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/nodelike.py \
 	tests/system/programs/notify.py \
 	tests/system/programs/pages.js \
+	tests/system/programs/plain.cjs \
 	tests/system/programs/ring.py \
 	tests/system/programs/seat.py \
 	tests/system/programs/server.js \

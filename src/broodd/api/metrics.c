@@ -269,6 +269,7 @@ metrics_add_sums(struct metrics *m, const char *app, int slot, const struct work
 	}
 	to = &a->ended[i];
 	to->requests += sums->requests;
+	to->errors += sums->errors;
 	to->cpu_ms += sums->cpu_ms;
 	to->log_lines += sums->log_lines;
 	to->log_bytes += sums->log_bytes;

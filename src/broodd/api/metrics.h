@@ -26,7 +26,8 @@ bool metrics_report(struct metrics *m, const char *app, worker_id worker, const 
 void metrics_worker_gone(struct metrics *m, const char *app, worker_id worker);
 /* The counters of workers that have ended. App and slot totals must not fall when a worker exits. */
 struct worker_sums {
-	uint64_t requests, cpu_ms, log_lines, log_bytes, log_dropped, messages_in, messages_out;
+	uint64_t requests, errors, cpu_ms;
+	uint64_t log_lines, log_bytes, log_dropped, messages_in, messages_out;
 	/* Wall time of the last end of a worker that had done its work; 0: there was none. */
 	uint64_t done_ms;
 };

@@ -51,6 +51,10 @@ beat_json(const struct worker_report *r, uint64_t now_us)
 	json_put(o, "busy", json_real(r->busy));
 	json_put_count(o, "conns", r->conns);
 	json_put_count(o, "requests", r->requests);
+	if (r->has_errors)
+		json_put_count(o, "errors", r->errors);
+	if (r->heap_bytes > 0)
+		json_put_count(o, "heap_bytes", r->heap_bytes);
 	json_put_count(o, "stolen", r->stolen);
 	return o;
 }
@@ -180,6 +184,7 @@ sums_json(const struct worker_sums *sums)
 	json_t *o = json_object();
 
 	json_put_count(o, "requests", sums->requests);
+	json_put_count(o, "errors", sums->errors);
 	json_put_count(o, "cpu_ms", sums->cpu_ms);
 	json_put_count(o, "log_lines", sums->log_lines);
 	json_put_count(o, "log_bytes", sums->log_bytes);
@@ -489,6 +494,11 @@ write_row_of_worker(
 		json_write_open(out, "beat", '{');
 		json_write_count(out, "lag_us", r->lag_us);
 		json_write_count(out, "conns", r->conns);
+		json_write_count(out, "requests", r->requests);
+		if (r->has_errors)
+			json_write_count(out, "errors", r->errors);
+		if (r->heap_bytes > 0)
+			json_write_count(out, "heap_bytes", r->heap_bytes);
 		json_write_close(out, '}');
 	}
 }

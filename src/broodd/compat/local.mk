@@ -6,6 +6,8 @@ src_broodd_worker_libworker_la_SOURCES += \
 	src/broodd/compat/named.h \
 	src/broodd/compat/node.c \
 	src/broodd/compat/node.h \
+	src/broodd/compat/nodebeats.c \
+	src/broodd/compat/nodebeats.h \
 	src/broodd/compat/servers.c \
 	src/broodd/compat/servers.h
 
@@ -17,3 +19,9 @@ node-preload.cjs: src/broodd/compat/preload.cjs
 	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/preload.cjs $@
 EXTRA_DIST += src/broodd/compat/preload.cjs
 CLEANFILES += node-preload.cjs
+
+nodist_nodepreload_DATA += node-metrics.cjs
+node-metrics.cjs: src/broodd/compat/metrics.cjs
+	$(AM_V_GEN)rm -f $@; cp $(srcdir)/src/broodd/compat/metrics.cjs $@
+EXTRA_DIST += src/broodd/compat/metrics.cjs
+CLEANFILES += node-metrics.cjs

@@ -22,6 +22,8 @@
  * Nothing changes for a server that the app closes by itself, for one that the disconnect does not
  * close (listen({exclusive: true})), and for connections that were upgraded.
  *
+ * Metrics are the job of metrics.cjs, which this file loads.
+ *
  * Before the disconnect a request costs nothing: this file patches nothing, and watches only the
  * first connection of each server up to Node 22, because it might speak HTTP/2. It tests the
  * internals of Node that it uses. If they are not as expected, answers that are under way say
@@ -456,7 +458,19 @@ function watchAllSessions() {
 	serverSocket.subscribe((message) => attempt(watchSessions, message));
 }
 
+/* Behind a wrapper the variable stays, because this process may be the wrapper. */
+function startMetrics(isWrapped) {
+	const fifo = process.env.BROOD_METRICS_FIFO;
+
+	if (!fifo || !require('worker_threads').isMainThread)
+		return;
+	if (!isWrapped)
+		delete process.env.BROOD_METRICS_FIFO;
+	require('./node-metrics.cjs').start(fifo, isWrapped);
+}
+
 function main() {
+	attempt(startMetrics, Boolean(process.env.BROOD_NODE_WRAPPED));
 	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
 	if (process.env.BROOD_NODE_WRAPPED) {
 		if (!require('worker_threads').isMainThread)

@@ -85,6 +85,23 @@ enum limit {
 	LIMIT_MEMORY,
 };
 
+/* A count of HTTP responses, and of those with a 5xx status (errorrate.c). */
+struct responses {
+	uint64_t all, errors;
+};
+
+/* The responses of a generation in its last complete period, and since then. */
+struct recent_responses {
+	struct responses previous, current;
+	uint64_t since_us; /* the first response in `current` */
+};
+
+/* The responses of both versions since a rollout began. */
+struct error_trial {
+	struct responses of_old, of_new;
+	uint64_t confirm_us; /* it fails if the new version is still worse then; 0 = it is not worse */
+};
+
 /* Program, configuration and limits that workers of one number share. */
 struct generation {
 	unsigned number;
@@ -103,6 +120,7 @@ struct generation {
 	unsigned most_workers; /* as in core_target */
 	unsigned canary; /* as in core_target; 0 when the others may follow */
 	uint64_t hold_us;
+	struct recent_responses recent;
 	bool told_uncounted; /* the log says that max_requests has no effect */
 	bool told_copies; /* the log says that a program without a port runs several times */
 	unsigned refs; /* slots, workers, app, rollout, queued operations */
@@ -210,6 +228,8 @@ struct worker {
 	struct addresses at; /* addresses where it began to listen within ready_timeout */
 	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
 	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
+	bool counts_responses; /* it reports its requests and 5xx responses */
+	struct responses responses; /* in its last report */
 	bool keeps_time; /* it says by itself that it is alive (WATCHDOG=1), and is not pinged */
 	uint64_t alive_us; /* when it last said so, or began to serve */
 	uint64_t interval_us; /* in which it says so; 0 = nobody waits for it */
@@ -358,6 +378,7 @@ struct rollout {
 	char reason[ACTION_TEXT_MAX]; /* why it failed */
 	uint64_t started_us; /* when the way forward or back began */
 	uint64_t ready_us; /* when the first new worker became ready; 0 = none has */
+	struct error_trial trial;
 };
 
 struct app {

@@ -252,6 +252,8 @@ struct event {
 		} queues;
 		struct {
 			uint64_t n;
+			uint64_t errors; /* how many of them got a 5xx response */
+			bool has_errors; /* the worker counts those */
 		} requests;
 		struct {
 			const struct memory_sample *items;

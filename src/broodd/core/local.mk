@@ -16,6 +16,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/death.c \
 	src/broodd/core/death.h \
 	src/broodd/core/ending.h \
+	src/broodd/core/errorrate.c \
+	src/broodd/core/errorrate.h \
 	src/broodd/core/event.h \
 	src/broodd/core/generation.c \
 	src/broodd/core/generation.h \

@@ -133,8 +133,8 @@ recycle_on_life(struct worker *w)
 	const struct core *c = w->app->core;
 	char age[32], limit[32], text[ACTION_TEXT_MAX];
 
-	if (w->serving.max_requests > 0 && !w->speaks && !w->generation->told_uncounted &&
-	    c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
+	if (w->serving.max_requests > 0 && !w->speaks && !w->counts_responses &&
+	    !w->generation->told_uncounted && c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
 		tell_uncounted(w);
 	if (runs_in_copies(w) && c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
 		tell_copies(w);

@@ -27,6 +27,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/errorrate.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/opqueue.h"
@@ -287,6 +288,7 @@ static void
 begin_forward(struct app *a)
 {
 	a->rollout.ready_us = 0;
+	a->rollout.trial = (struct error_trial){0};
 	a->rollout.announced = have_announced(a);
 	set_state(a, ROLLOUT_FORWARD);
 	remember_moved(a);
@@ -471,7 +473,11 @@ advance_forward(struct app *a)
 void
 rollout_on_timer(struct app *a)
 {
-	if (a->rollout.hold == HOLD_RUNS)
+	uint64_t until_us = a->rollout.hold == HOLD_RUNS ? errorrate_settle(a) : 0;
+
+	if (until_us > 0)
+		timer_arm(&a->core->timers, &a->rollout.timer, until_us);
+	else if (a->rollout.hold == HOLD_RUNS)
 		a->rollout.hold = HOLD_OVER;
 }
 

@@ -11,6 +11,7 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
+#include "broodd/core/errorrate.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/oom.h"
@@ -317,6 +318,14 @@ worker_tell_leader(struct worker *w, bool leads)
 		action_push_worker(w, ACTION_LEADER)->leader.leads = leads;
 }
 
+static void
+on_requests(struct worker *w, const struct event *ev)
+{
+	recycle_on_requests(w, ev->requests.n);
+	if (ev->requests.has_errors)
+		errorrate_on_responses(w, &(struct responses){ev->requests.n, ev->requests.errors});
+}
+
 void
 worker_on_event(struct worker *w, const struct event *ev)
 {
@@ -400,7 +409,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		oom_on_kills(w, ev->oom_kills.n);
 		break;
 	case EVENT_REQUESTS:
-		recycle_on_requests(w, ev->requests.n);
+		on_requests(w, ev);
 		break;
 	case EVENT_TIME:
 	case EVENT_CLOCK:

@@ -62,9 +62,11 @@ struct launch_worker {
 	unsigned home, seat; /* its sockets, as for listener_fd() */
 	unsigned workers; /* number of workers that its app shall have */
 	int out_fd, err_fd, channel_fd, ready_fd;
-	const char *notify_path, *einhorn_path; /* or NULL */
+	const char *notify_path, *einhorn_path, *metrics_path; /* or NULL */
 	unsigned restarts; /* restarts of its slot */
 };
+/* Returns true if the workers get the preload script for Node. */
+bool launch_preloads_node(const struct launch *la);
 /* Fills *ret for one worker. The strings live until the next call. The worker gets these
  * descriptors, in this order: standard input (/dev/null or the first listener), output and error,
  * the listeners of the slot, the channel, the descriptor for readiness. */

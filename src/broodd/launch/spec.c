@@ -25,7 +25,7 @@
 #define INSPECT_ROUNDS 8 /* most ports that are tried for one worker's inspector */
 #define PID_ROOM    11 /* digits of a pid and the terminator */
 #define MESSAGE_MAX_DEFAULT 65536 /* what a worker without BROOD_MESSAGE_MAX goes by */
-#define WORKER_VARS 24 /* variables that tell workers of a generation apart */
+#define WORKER_VARS 25 /* variables that tell workers of a generation apart */
 
 void
 scratch_reset(struct scratch *s)
@@ -268,6 +268,13 @@ has_early_permissions(const struct launch *la)
 	return strstr(str_text(&la->direct), option) != NULL;
 }
 
+bool
+launch_preloads_node(const struct launch *la)
+{
+	return (la->plan.delivery == DELIVERY_NODE_CLUSTER || la->wraps_node) &&
+	       la->app->node_preload && !has_early_permissions(la);
+}
+
 /* Adds the preload script for Node to NODE_OPTIONS, quoted as Node expects it. Node does not start
  * if it can't read a file that is named there, so the option is left out if the file is missing. */
 static void
@@ -276,8 +283,7 @@ add_preload(struct scratch *s, const struct launch *la)
 	struct str path = {0}, word = {0};
 	const char *file;
 
-	if ((la->plan.delivery != DELIVERY_NODE_CLUSTER && !la->wraps_node) ||
-	    !la->app->node_preload || has_early_permissions(la))
+	if (!launch_preloads_node(la))
 		return;
 	file = launch_libexec("node-preload.cjs", &path);
 	if (!str_failed(&path) && access(file, R_OK) != 0) {
@@ -582,6 +588,8 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	if (r < 0)
 		return r;
 	add_preload(s, la);
+	if (w->metrics_path)
+		add_var(s, 0, "BROOD_METRICS_FIFO=%s", w->metrics_path);
 	add_binder(s, la, &numbers);
 	r = fill_envp(s, la);
 	if (r < 0)

@@ -15,6 +15,7 @@
 #include "broodd/worker/channel.h"
 #include "broodd/intercept/leases.h"
 #include "broodd/compat/einhorn.h"
+#include "broodd/compat/nodebeats.h"
 #include "broodd/worker/foreign.h"
 #include "broodd/worker/groups.h"
 #include "broodd/worker/process.h"
@@ -37,6 +38,9 @@ static const struct field proc_fields[] = {
     REPORT("lag_us", lag_us),
     REPORT("conns", conns),
     REPORT("requests", requests),
+    OF("has_errors", report.has_errors, FIELD_BOOL, 0),
+    REPORT("errors", errors),
+    REPORT("heap_bytes", heap_bytes),
     REPORT("stolen", stolen),
     REPORT("messages_in", messages_in),
     REPORT("messages_out", messages_out),
@@ -66,6 +70,7 @@ adopted_save(const struct proc *p)
 	channel_save(p->channel, o);
 	readiness_save(p->readiness, o);
 	einhorn_save(p->einhorn, o);
+	nodebeats_save(p->nodebeats, o);
 	if (p->output)
 		output_source_save(p->output, o);
 	(void)json_object_set_new(o, "claims", leases_save(p));
@@ -85,6 +90,7 @@ open_parts(struct proc *p, struct launch *la, const json_t *o)
 
 	p->readiness = readiness_load(p, o);
 	(void)einhorn_load(p, o, &p->einhorn);
+	nodebeats_load(p, o);
 	if (node && (p->node = p->loop->protocol->open(p)))
 		p->loop->protocol->load(p->node, node);
 	p->channel = channel_load(p, o, conf->message_max);

@@ -24,7 +24,6 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
-#include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -39,6 +38,8 @@
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/einhorn.h"
+#include "broodd/compat/nodebeats.h"
+#include "broodd/worker/beat.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/throttle.h"
@@ -352,40 +353,6 @@ take_ring(struct proc *p, const struct msg *m)
 	loop_step(p->loop, &ev);
 }
 
-static void
-note_beat(struct worker_report *r, const struct msg *m)
-{
-	r->has_beat = true;
-	r->beat_us = clock_now_us();
-	if (m->has_lag)
-		r->lag_us = m->lag_us;
-	if (m->has_busy)
-		r->busy = m->busy;
-	if (m->has_conns)
-		r->conns = m->conns;
-	if (m->has_requests)
-		r->requests = m->requests;
-	if (m->has_stolen)
-		r->stolen = m->stolen;
-}
-
-/* The core learns how many requests the worker has served only when they reach its limit. */
-static void
-take_beat(struct proc *p, const struct msg *m)
-{
-	const struct worker *w =
-	    m->has_requests ? core_find_worker(p->loop->core, p->worker) : NULL;
-	const struct event ev = {
-	    .kind = EVENT_REQUESTS,
-	    .worker = p->worker,
-	    .requests = {.n = m->requests},
-	};
-
-	note_beat(&p->report, m);
-	if (w && w->serving.max_requests > 0 && m->requests >= w->serving.max_requests)
-		loop_step(p->loop, &ev);
-}
-
 /* Finds the workers that a message is for: "web.2", "web.*", "web" or "leader". Messages stay
  * inside the sender's app, since app names are no secret and another app's workers may run as
  * another user. *ret_slot = -1 means all workers except *ret_not_slot. */
@@ -443,7 +410,8 @@ take(struct channel *c, const struct msg *m)
 		take_ready(c);
 		break;
 	case MSG_BEAT:
-		take_beat(p, m);
+		nodebeats_override(p);
+		beat_take(p, m);
 		break;
 	case MSG_STATUS:
 		snprintf(p->report.status, sizeof(p->report.status), "%s", m->text);

@@ -40,6 +40,7 @@
 #include "broodd/worker/channel.h"
 #include "broodd/intercept/leases.h"
 #include "broodd/compat/einhorn.h"
+#include "broodd/compat/nodebeats.h"
 #include "broodd/worker/foreign.h"
 #include "broodd/worker/groups.h"
 #include "broodd/worker/mark.h"
@@ -316,6 +317,7 @@ proc_close(struct proc *p)
 	p->loop->balancer->free(p);
 	readiness_close(p->readiness);
 	einhorn_close(p->einhorn);
+	nodebeats_close(p);
 	if (p->output)
 		output_source_close(p->output);
 	p->channel = NULL;
@@ -533,6 +535,7 @@ hear_out(struct proc *p)
 	read_status(p);
 	readiness_drain(p->readiness);
 	einhorn_drain(p->einhorn);
+	nodebeats_drain(p->nodebeats);
 	channel_drain(p->channel);
 }
 

@@ -24,6 +24,7 @@ struct binding;
 struct channel;
 struct claim;
 struct node;
+struct nodebeats;
 struct readiness;
 struct einhorn;
 struct foreign;
@@ -49,6 +50,7 @@ struct proc {
 	uv_poll_t status;		/* polls status_fd until exec has worked or failed */
 	struct channel *channel;	/* NULL when closed */
 	struct node *node;		/* NULL unless it belongs to Node's cluster */
+	struct nodebeats *nodebeats; /* NULL without the preload script for Node */
 	struct claim *claims;		/* listeners that its program bound itself: leases.h */
 	struct binding *bindings; /* sockets that its program is setting up: bindings.h */
 	int oom_watch; /* oomwatch.c: of its control group; 0 = none */

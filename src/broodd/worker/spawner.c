@@ -21,6 +21,7 @@
 #include "broodd/output/output.h"
 #include "broodd/worker/channel.h"
 #include "broodd/compat/einhorn.h"
+#include "broodd/compat/nodebeats.h"
 #include "broodd/worker/forking.h"
 #include "broodd/worker/groups.h"
 #include "broodd/intercept/interception.h"
@@ -198,6 +199,18 @@ open_einhorn(struct loop *l, struct proc *p, const struct start_request *q, cons
 	return einhorn_open(p, path, uid, gid, &p->einhorn);
 }
 
+static void
+open_nodebeats(struct proc *p, const struct start_request *q)
+{
+	uid_t uid = (uid_t)-1;
+	gid_t gid = (gid_t)-1;
+
+	if (!launch_preloads_node(q->launch))
+		return;
+	(void)launch_user(q->launch, &uid, &gid);
+	nodebeats_open(p, uid, gid);
+}
+
 static int
 open_ends(struct loop *l, struct proc *p, const struct start_request *q, struct ends *x,
     const char **ret_what)
@@ -282,6 +295,7 @@ prepare(struct loop *l, struct proc *p, const struct start_request *q, struct en
 	r = open_ends(l, p, q, x, ret_what);
 	if (r < 0)
 		return r;
+	open_nodebeats(p, q);
 	home = home_of(l, q);
 	if (q->alone && !has_company(l, q))
 		launch_assert_modes(q->launch, home, q->seat);
@@ -299,6 +313,7 @@ prepare(struct loop *l, struct proc *p, const struct start_request *q, struct en
 	    .ready_fd = x->line[1],
 	    .notify_path = p->notify_path,
 	    .einhorn_path = einhorn_path(p->einhorn),
+	    .metrics_path = nodebeats_path(p->nodebeats),
 	    .restarts = restarts_of(l, q),
 	};
 	r = launch_fill_spec(l, q->launch, &worker, spec);

@@ -110,6 +110,13 @@ get_count(struct msg *m, const json_t *root, const char *member, uint64_t max, u
 	return false;
 }
 
+/* For members that older masters ignored: a value of another type is not a fault. */
+static bool
+get_if_number(struct msg *m, const json_t *root, const char *member, uint64_t max, uint64_t *ret)
+{
+	return json_is_number(json_object_get(root, member)) && get_count(m, root, member, max, ret);
+}
+
 static void
 read_beat(struct msg *m, const json_t *root)
 {
@@ -119,6 +126,9 @@ read_beat(struct msg *m, const json_t *root)
 	m->has_lag = get_count(m, root, "lag_us", LAG_MAX_US, &m->lag_us);
 	m->has_conns = get_count(m, root, "conns", COUNT_MAX, &m->conns);
 	m->has_requests = get_count(m, root, "requests", COUNT_MAX, &m->requests);
+	m->has_errors = get_if_number(m, root, "errors", COUNT_MAX, &m->errors);
+	m->has_heap = get_if_number(m, root, "heap_bytes", COUNT_MAX, &m->heap_bytes);
+	(void)get_if_number(m, root, "pid", INT32_MAX, &m->pid);
 	m->has_stolen = get_count(m, root, "stolen", COUNT_MAX, &m->stolen);
 	if (busy == NULL)
 		return;

@@ -42,9 +42,10 @@ struct msg {
 	enum msg_kind kind;
 	char text[MSG_TEXT_MAX];	/* status text, reason, or what is wrong; escaped */
 	/* beat, clamped: lag 0..1e9, busy 0..1, the counts 0..2^53 */
-	uint64_t lag_us, conns, requests, stolen;
+	uint64_t lag_us, conns, requests, errors, heap_bytes, stolen;
+	uint64_t pid; /* of the sender, from the preload script for Node; 0 = not given */
 	double busy;
-	bool has_lag, has_busy, has_conns, has_requests, has_stolen;
+	bool has_lag, has_busy, has_conns, has_requests, has_errors, has_heap, has_stolen;
 	/* send */
 	char to[64];			/* "web.2", "web.*", "web", "leader" */
 	json_t *data;			/* owned by the msg */

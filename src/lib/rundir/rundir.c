@@ -473,7 +473,8 @@ remove_socket(int dir_fd, const char *file)
 {
 	struct stat st;
 
-	if (fstatat(dir_fd, file, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(st.st_mode))
+	if (fstatat(dir_fd, file, &st, AT_SYMLINK_NOFOLLOW) == 0 &&
+	    (S_ISSOCK(st.st_mode) || S_ISFIFO(st.st_mode)))
 		(void)unlinkat(dir_fd, file, 0);
 }
 

@@ -1,0 +1,206 @@
+/*
+ * node-metrics: reports the requests, 5xx responses, open connections, event-loop lag and heap size
+ * of a Node process to the master, as beats on the FIFO of its worker (broodd/compat/nodebeats.h).
+ * The preload script loads this file.
+ *
+ * It patches nothing: the counts come from diagnostics channels. It sends at most one beat a second,
+ * and none while the process is idle, so that the master can sleep.
+ */
+'use strict';
+
+const diagnostics = require('diagnostics_channel');
+const {closeSync, constants, fstatSync, openSync, writeSync} = require('fs');
+
+const BEAT_MS = 1000;
+const SAMPLE_MS = 20;		/* resolution of the lag while the process is active */
+const SEARCH_MS = 8000;		/* how long to watch for a server behind a wrapper */
+const BUSY = 0.1;		/* a loop that is busier than this is active even without clients */
+const HEAP_STEP = 16 << 20;	/* growth that is reported even if the process is idle */
+
+/* The app may replace these later, for example with fake timers. */
+const {setTimeout} = globalThis;
+const {hrtime, memoryUsage, pid} = process;
+
+/* Up to Node 20, a channel that nobody references is collected along with its subscribers. */
+const channels = [];
+const servers = new Set();
+let fifo = -1;
+let requests = 0;
+let errors = 0;
+
+function nowMs() {
+	const [seconds, nanoseconds] = hrtime();
+
+	return seconds * 1e3 + nanoseconds / 1e6;
+}
+
+/* An error in this file must not reach the app. */
+function guarded(f) {
+	return (argument) => {
+		try {
+			f(argument);
+		} catch {
+			/* The next beat makes up for it. */
+		}
+	};
+}
+
+function subscribe(name, f) {
+	const channel = diagnostics.channel(name);
+
+	channels.push(channel);
+	channel.subscribe(guarded(f));
+}
+
+/* -- Beats. */
+
+let sent = null;		/* the last beat that was delivered */
+let isActive = false;		/* there was activity in the last period */
+let lagMs = 0;
+let usage;			/* event-loop utilization at the start of the period */
+
+function measure() {
+	const before = usage;
+	let conns = 0;
+
+	usage = performance.eventLoopUtilization();
+	for (const server of servers)
+		conns += server._connections;
+	return {
+		brood: 'beat', pid, requests, errors, conns,
+		lag_us: Math.round(lagMs * 1000),
+		busy: before ? performance.eventLoopUtilization(usage, before).utilization || 0 : 0,
+		heap_bytes: memoryUsage().heapUsed,
+	};
+}
+
+/* The first idle period is reported too, which brings the lag and the utilization back down. If the
+ * FIFO is full, the write throws and the next period tries again. */
+function report() {
+	const beat = measure();
+	const wasActive = isActive;
+
+	isActive = !sent || beat.requests !== sent.requests || beat.conns !== sent.conns ||
+	    beat.busy > BUSY || beat.heap_bytes > sent.heap_bytes + HEAP_STEP;
+	lagMs = 0;
+	if (!isActive && !wasActive)
+		return;
+	writeSync(fifo, JSON.stringify(beat) + '\n');
+	sent = beat;
+}
+
+/* -- Event-loop lag: how late a timer fires. */
+
+let beatTimer = null;
+let beatDueMs = 0;
+let sampleTimer = null;
+let sampleDueMs = 0;		/* 0 = not sampling */
+
+function noteDelay(dueMs) {
+	if (dueMs > 0)
+		lagMs = Math.max(lagMs, nowMs() - dueMs);
+}
+
+function startSampling() {
+	sampleDueMs = nowMs() + SAMPLE_MS;
+	sampleTimer.refresh();
+}
+
+function onSample() {
+	if (sampleDueMs === 0)
+		return;
+	noteDelay(sampleDueMs);
+	startSampling();
+}
+
+function onBeat() {
+	noteDelay(beatDueMs);
+	noteDelay(sampleDueMs);
+	beatDueMs = nowMs() + BEAT_MS;
+	beatTimer ??= setTimeout(guarded(onBeat), BEAT_MS).unref();
+	beatTimer.refresh();
+	guarded(report)();
+	if (isActive)
+		startSampling();
+	else
+		sampleDueMs = 0;
+}
+
+/* -- Requests and connections. */
+
+/* The master's own health checks are not traffic. */
+function isProbe(headers) {
+	return headers['user-agent'] === 'brood';
+}
+
+function count(status) {
+	requests++;
+	if (status >= 500 && status <= 599)
+		errors++;
+}
+
+/* Runs before the app's handler, so that a handler that blocks an idle loop is measured. */
+function onRequest() {
+	if (sampleDueMs === 0 && beatTimer)
+		startSampling();
+}
+
+function onResponse({request, response}) {
+	if (!isProbe(request.headers))
+		count(response.statusCode);
+}
+
+/* HTTP/2 has no diagnostics channel before Node 22. */
+function onStream(stream) {
+	onRequest();
+	stream.once('close', guarded(() => {
+		if (stream.sentHeaders)
+			count(stream.sentHeaders[':status']);
+	}));
+}
+
+function onConnection({socket: {server}}) {
+	begin();
+	if (!server || servers.has(server))
+		return;
+	servers.add(server);
+	server.once('close', () => servers.delete(server));
+	if (server.updateSettings && !server.listeners('stream').includes(onStream))
+		server.prependListener('stream', onStream);
+}
+
+/* -- Starting. */
+
+/* The first beat waits for the event loop, so that the app's startup does not count as lag. */
+function begin() {
+	if (sampleTimer)
+		return;
+	sampleTimer = setTimeout(guarded(onSample), SAMPLE_MS).unref();
+	setTimeout(guarded(onBeat), 0).unref();
+	process.on('exit', guarded(report));
+}
+
+/* Behind a wrapper, every Node process loads this file, even npm. Only servers report. One that
+ * starts to listen after SEARCH_MS begins with its first connection. */
+function beginIfServer(delayMs) {
+	if (process._getActiveHandles().some((handle) => handle.listening === true))
+		begin();
+	else if (delayMs < SEARCH_MS)
+		setTimeout(guarded(beginIfServer), delayMs, 2 * delayMs).unref();
+}
+
+/* The FIFO is opened at once, because the app may drop its privileges later. */
+exports.start = (path, isWrapped) => {
+	fifo = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
+	if (!fstatSync(fifo).isFIFO()) {
+		closeSync(fifo);
+		return;
+	}
+	subscribe('net.server.socket', onConnection);
+	subscribe('http.server.request.start', onRequest);
+	subscribe('http.server.response.finish', onResponse);
+	if (isWrapped)
+		setTimeout(guarded(beginIfServer), 0, SEARCH_MS / 64).unref();
+	else
+		begin();
+};

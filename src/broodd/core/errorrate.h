@@ -1,0 +1,32 @@
+/*
+ * errorrate: fails a canary or a probation whose rate of 5xx responses is clearly worse than that of
+ * the previous version. brood.conf(5) states the rule.
+ */
+#ifndef BROOD_CORE_ERRORRATE_H
+#define BROOD_CORE_ERRORRATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct app;
+struct responses;
+struct worker;
+
+#define ERRORRATE_MIN_ERRORS 10 /* of the new version */
+#define ERRORRATE_MIN_OLD    20 /* responses of the previous version */
+#define ERRORRATE_SIGMAS     5 /* high, because the test is repeated at every report */
+#define ERRORRATE_CONFIRM_MS 3000 /* workers report a second apart, so an outage shows unevenly */
+#define ERRORRATE_PERIOD_MS  60000 /* the least that a period of recent responses covers, */
+#define ERRORRATE_PERIOD_LEN 100 /* in time and in responses */
+
+/* Returns true if the 5xx rate of `now` is at least twice that of `before`, at least one percentage
+ * point higher, and ERRORRATE_SIGMAS standard errors higher in a two-proportion z-test. */
+bool errorrate_is_worse(const struct responses *now, const struct responses *before);
+/* EVENT_REQUESTS: w has sent so many responses in its life. May fail the rollout, so w may be
+ * leaving afterward. */
+void errorrate_on_responses(struct worker *w, const struct responses *total);
+/* Call this before a hold ends. Fails the rollout if a suspicion is confirmed. Returns the time until
+ * which the hold has to go on to settle one, or 0. */
+uint64_t errorrate_settle(struct app *a);
+
+#endif

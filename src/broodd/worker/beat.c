@@ -1,0 +1,50 @@
+/*
+ * beat: keeps a worker's latest figures for `status`, and gives the core the counts that it acts on.
+ */
+#include "broodd/worker/beat.h"
+
+#include "lib/util/clock.h"
+#include "lib/proto/msg.h"
+#include "broodd/core/cluster.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+
+static void
+update_report(struct worker_report *r, const struct msg *m)
+{
+	r->has_beat = true;
+	r->beat_us = clock_now_us();
+	r->has_errors |= m->has_errors;
+	if (m->has_lag)
+		r->lag_us = m->lag_us;
+	if (m->has_busy)
+		r->busy = m->busy;
+	if (m->has_conns)
+		r->conns = m->conns;
+	if (m->has_requests)
+		r->requests = m->requests;
+	if (m->has_errors)
+		r->errors = m->errors;
+	if (m->has_heap)
+		r->heap_bytes = m->heap_bytes;
+	if (m->has_stolen)
+		r->stolen = m->stolen;
+}
+
+/* Without a count of errors, the core has nothing to decide until the worker reaches max_requests. */
+void
+beat_take(struct proc *p, const struct msg *m)
+{
+	const struct worker *w =
+	    m->has_requests ? core_find_worker(p->loop->core, p->worker) : NULL;
+	const struct event ev = {
+	    .kind = EVENT_REQUESTS,
+	    .worker = p->worker,
+	    .requests = {.n = m->requests, .errors = m->errors, .has_errors = m->has_errors},
+	};
+
+	update_report(&p->report, m);
+	if (w && (m->has_errors ||
+	             (w->serving.max_requests > 0 && m->requests >= w->serving.max_requests)))
+		loop_step(p->loop, &ev);
+}
