@@ -66,18 +66,19 @@ end_all(pid_t *heads, int n)
 START_TEST(family_counts_with_all_generations)
 {
 	struct tree_usage large, small;
-	pid_t heads[2];
+	pid_t heads[2], tree[USAGE_TREE_MAX];
 
 	ck_assert_int_eq(pipe(ready), 0);
 	heads[0] = start_family(3);
 	heads[1] = start_family(0);
 	await_ready(5);
-	ck_assert(usage_of_tree(heads[0], &large));
-	ck_assert(usage_of_tree(heads[1], &small));
+	ck_assert_uint_eq(usage_of_tree(heads[0], tree, &large), 4);
+	ck_assert_uint_eq(usage_of_tree(heads[1], tree, &small), 1);
+	ck_assert_int_eq(tree[0], heads[1]);
 	ck_assert_int_ge(large.rss_bytes, 3 * (json_int_t)WEIGHT + small.rss_bytes);
 	ck_assert_int_ge(large.memory_bytes, 3 * (json_int_t)WEIGHT);
 	end_all(heads, 2);
-	ck_assert(!usage_of_tree(heads[0], &large));
+	ck_assert_uint_eq(usage_of_tree(heads[0], tree, &large), 0);
 }
 END_TEST
 

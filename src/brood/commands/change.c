@@ -20,7 +20,7 @@
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
-#include "lib/client/ownports.h"
+#include "lib/client/usage.h"
 #include "brood/commands/progress.h"
 #include "brood/start/recipe.h"
 #include "brood/start/saved.h"
@@ -109,7 +109,7 @@ print_summary(struct cli *cli, const char *app, const json_t *plan)
 		failure_done(&f);
 		return;
 	}
-	ownports_add(&cli->instance, 1);
+	usage_add(&cli->instance, 1);
 	json_array_foreach(json_object_get(cli->instance.status, "apps"), i, a)
 	{
 		const char *name = json_string_value(json_object_get(a, "name"));

@@ -163,15 +163,19 @@ list_add_ports(struct str *out, const json_t *app)
 	}
 }
 
-/* Returns whether `brood enable` starts an app at boot. app is NULL for a stopped instance. */
 static enum saved_boot
-boot_of(const struct cli *cli, const struct instance *in, const json_t *app)
+boot_of(const struct cli *cli, const struct instance *in)
 {
-	enum saved_boot boot = saved_get_boot(saved_run_dir(cli), in->name);
+	return saved_get_boot(saved_run_dir(cli), in->name);
+}
 
-	if (boot == SAVED_ENABLED && json_is_true(json_object_get(app, "no_autostart")))
-		return SAVED_DISABLED;
-	return boot;
+/* Returns whether `brood enable` starts an app at boot, given that setting of its instance. */
+static enum saved_boot
+boot_of_app(enum saved_boot boot, const json_t *app)
+{
+	return boot == SAVED_ENABLED && json_is_true(json_object_get(app, "no_autostart"))
+	           ? SAVED_DISABLED
+	           : boot;
 }
 
 /* The cell stays empty for an instance that is not saved: it may have a unit of its own. */
@@ -187,8 +191,8 @@ struct wanted {
 };
 
 static void
-add_app(const struct cli *cli, struct table *tb, const struct wanted *want,
-    const struct instance *in, const json_t *app)
+add_app(struct table *tb, const struct wanted *want, const struct instance *in,
+    enum saved_boot boot, const json_t *app)
 {
 	const char *state = text_of(app, "state");
 	struct sum sum = sum_up(app);
@@ -213,7 +217,7 @@ add_app(const struct cli *cli, struct table *tb, const struct wanted *want,
 		table_add(tb, "");
 	table_add(tb, usage_memory_text((uint64_t)sum.memory_bytes, buf));
 	if (want->boot)
-		add_boot(tb, boot_of(cli, in, app));
+		add_boot(tb, boot_of_app(boot, app));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -241,7 +245,7 @@ add_silent(
 	for (int i = 0; i < 6; i++)
 		table_add(tb, "");
 	if (want->boot)
-		add_boot(tb, boot_of(cli, in, NULL));
+		add_boot(tb, boot_of(cli, in));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -260,7 +264,7 @@ find_wanted(const struct cli *cli, const struct instance_list *l)
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 
-		want.boot = want.boot || boot_of(cli, in, NULL) != SAVED_NOT;
+		want.boot = want.boot || boot_of(cli, in) != SAVED_NOT;
 		if (!in->status) {
 			want.note = want.note || in->state != INSTANCE_STOPPED || in->why.text.len;
 			want.instance = want.instance || strcmp(name_of(in), in->name) != 0;
@@ -298,12 +302,13 @@ list_print(const struct cli *cli, const struct instance_list *l)
 	table_set_spare(tb, spare);
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
+		enum saved_boot boot = boot_of(cli, in);
 
 		if (!in->status)
 			add_silent(cli, tb, &want, in);
 		json_array_foreach(json_object_get(in->status, "apps"), k, app)
 		{
-			add_app(cli, tb, &want, in, app);
+			add_app(tb, &want, in, boot, app);
 		}
 	}
 	table_print(tb);
@@ -313,7 +318,7 @@ list_print(const struct cli *cli, const struct instance_list *l)
 /* --- brood ls ------------------------------------------------------------------------------- */
 
 static json_t *
-app_to_json(const struct cli *cli, const struct instance *in, const json_t *app)
+app_to_json(const struct instance *in, enum saved_boot boot, const json_t *app)
 {
 	struct sum sum = sum_up(app);
 	json_t *o = json_object(), *addresses = json_array(), *l;
@@ -337,7 +342,7 @@ app_to_json(const struct cli *cli, const struct instance *in, const json_t *app)
 	(void)json_object_set_new(o, "addresses", addresses);
 	(void)json_object_set_new(
 	    o, "no_port", json_boolean(json_is_true(json_object_get(app, "no_port"))));
-	(void)json_object_set_new(o, "boot", json_boolean(boot_of(cli, in, app) == SAVED_ENABLED));
+	(void)json_object_set_new(o, "boot", json_boolean(boot_of_app(boot, app) == SAVED_ENABLED));
 	(void)json_object_set_new(o, "restarts", json_integer(sum.restarts));
 	(void)json_object_set_new(
 	    o, "uptime_ms", sum.runs ? json_integer(sum.uptime_ms) : json_null());
@@ -357,7 +362,7 @@ stopped_to_json(const struct cli *cli, const struct instance *in)
 	return json_pack("{s:o, s:o, s:s, s:i, s:i, s:[], s:b, s:i, s:n, s:b}", "name",
 	    json_shown(name_of(in)), "instance", json_shown(in->name), "state",
 	    instance_state_to_string(in->state), "ready", 0, "workers", 0, "addresses", "no_port",
-	    0, "restarts", 0, "uptime_ms", "boot", boot_of(cli, in, NULL) == SAVED_ENABLED);
+	    0, "restarts", 0, "uptime_ms", "boot", boot_of(cli, in) == SAVED_ENABLED);
 }
 
 static json_t *
@@ -394,13 +399,14 @@ print_json(const struct cli *cli, const struct instance_list *l)
 
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
+		enum saved_boot boot = boot_of(cli, in);
 
 		(void)json_array_append_new(instances, instance_to_json(in));
 		if (in->app)
 			(void)json_array_append_new(apps, stopped_to_json(cli, in));
 		json_array_foreach(json_object_get(in->status, "apps"), k, app)
 		{
-			(void)json_array_append_new(apps, app_to_json(cli, in, app));
+			(void)json_array_append_new(apps, app_to_json(in, boot, app));
 		}
 	}
 	doc = json_pack("{s:o, s:o, s:o}", "run_dir", json_shown(cli->run_dir ? cli->run_dir : ""),

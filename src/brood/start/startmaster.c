@@ -21,7 +21,7 @@
 #include "brood/cli.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
-#include "lib/client/ownports.h"
+#include "lib/client/usage.h"
 #include "brood/commands/progress.h"
 #include "lib/client/sibling.h"
 #include "lib/proto/foreign.h"
@@ -468,7 +468,7 @@ print_ready(struct launch *l)
 		l->cli->instance_name = name;
 	if (name && instance_pick(cli_scope(l->cli), NULL, &l->cli->instance, &f) == 0 &&
 	    instance_get_status(&l->cli->instance, 0, &f) == 0) {
-		ownports_add(&l->cli->instance, 1);
+		usage_add(&l->cli->instance, 1);
 		json_array_foreach(json_object_get(l->cli->instance.status, "apps"), i, app)
 		{
 			cli_print_app(l->cli, app);

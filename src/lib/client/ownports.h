@@ -5,13 +5,14 @@
 #ifndef BROOD_CLI_OWNPORTS_H
 #define BROOD_CLI_OWNPORTS_H
 
+#include <jansson.h>
 #include <stddef.h>
+#include <sys/types.h>
 
-struct instance;
+struct holder_table;
 
-/* Looks at the apps that have no port in the status of items[0..len). If the workers of an app or their descendants
- * listen, the app gets a listener of the shape "own" for each port, and no_port becomes false. Does nothing where
- * usage_add() adds nothing. */
-void ownports_add(const struct instance *items, size_t len);
+/* app is an app's status, and pids[0..len) are its processes. If it has no port but they are listening, it gets a
+ * listener of the shape "own" for each port, and no_port becomes false. table is as for holder_places(). */
+void ownports_add(json_t *app, const pid_t *pids, size_t len, struct holder_table *table);
 
 #endif

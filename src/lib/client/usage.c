@@ -11,11 +11,11 @@
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/ownports.h"
+#include "lib/linux/holder.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
 #define CHILDREN_MAX 8192
-#define TREE_MAX     1024 /* processes per worker */
 
 struct workers {
 	struct worker_entry {
@@ -23,13 +23,14 @@ struct workers {
 		pid_t pid;
 	} * items;
 	size_t len, cap;
+	pid_t *processes; /* of the current app, with all descendants */
+	size_t processes_len, processes_cap;
 };
 
-bool
-usage_of_tree(pid_t root, struct tree_usage *ret)
+size_t
+usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *ret)
 {
 	uint64_t ticks = 0, rss_bytes = 0, memory_bytes = 0;
-	pid_t pids[TREE_MAX];
 	int n = 1;
 
 	pids[0] = root;
@@ -40,7 +41,7 @@ usage_of_tree(pid_t root, struct tree_usage *ret)
 
 		if (procfs_stat(pids[i], &st) < 0) {
 			if (i == 0)
-				return false;
+				return 0;
 			continue;
 		}
 		rss = st.rss_pages * (uint64_t)sysconf(_SC_PAGESIZE);
@@ -48,24 +49,31 @@ usage_of_tree(pid_t root, struct tree_usage *ret)
 		ticks += st.cpu_ticks;
 		rss_bytes += rss;
 		memory_bytes += pss > 0 ? pss : rss;
-		more = proc_children_of(pids[i], st.threads, pids + n, (size_t)(TREE_MAX - n));
+		more =
+		    proc_children_of(pids[i], st.threads, pids + n, (size_t)(USAGE_TREE_MAX - n));
 		n += more > 0 ? more : 0;
 	}
 	ret->cpu_ms = (json_int_t)ticks * 1000 / sysconf(_SC_CLK_TCK);
 	ret->rss_bytes = (json_int_t)rss_bytes;
 	ret->memory_bytes = (json_int_t)memory_bytes;
-	return true;
+	return (size_t)n;
 }
 
-/* Adds the usage to a worker's object, and remembers the worker unless memory runs out. */
+/* Adds the usage to a worker's object, and remembers the worker and its processes, unless memory runs out. */
 static void
 add_worker(struct workers *all, json_t *worker)
 {
 	pid_t pid = (pid_t)number_of(worker, "pid");
 	struct tree_usage u;
+	size_t found;
 
-	if (pid <= 0 || !usage_of_tree(pid, &u))
+	if (pid <= 0 || ARRAY_RESERVE(all->processes, all->processes_cap,
+	                    all->processes_len + USAGE_TREE_MAX) < 0)
 		return;
+	found = usage_of_tree(pid, all->processes + all->processes_len, &u);
+	if (found == 0)
+		return;
+	all->processes_len += found;
 	(void)json_object_set_new(worker, "cpu_ms", json_integer(u.cpu_ms));
 	(void)json_object_set_new(worker, "rss_bytes", json_integer(u.rss_bytes));
 	(void)json_object_set_new(worker, "memory_bytes", json_integer(u.memory_bytes));
@@ -92,7 +100,8 @@ add_slots(struct workers *all, const json_t *slots)
 	}
 }
 
-bool
+/* Returns true if the pids in the status of a master are pids of this process. */
+static bool
 usage_is_visible(const struct instance *in)
 {
 	return in->client && client_peer_pid(in->client) == (pid_t)number_of(in->status, "pid");
@@ -122,7 +131,7 @@ find_owner(const struct workers *all, pid_t child)
 static void
 add_orphans(const struct workers *all, const struct instance *in)
 {
-	pid_t children[CHILDREN_MAX];
+	pid_t children[CHILDREN_MAX], tree[USAGE_TREE_MAX];
 	int n = proc_children_of((pid_t)number_of(in->status, "pid"), 1, children, CHILDREN_MAX);
 
 	for (int i = 0; i < n; i++) {
@@ -133,7 +142,7 @@ add_orphans(const struct workers *all, const struct instance *in)
 		while (k < all->len && all->items[k].pid != children[i])
 			k++;
 		owner = k == all->len ? find_owner(all, children[i]) : NULL;
-		if (owner && usage_of_tree(children[i], &u)) {
+		if (owner && usage_of_tree(children[i], tree, &u) > 0) {
 			add_to_member(owner, "rss_bytes", u.rss_bytes);
 			add_to_member(owner, "memory_bytes", u.memory_bytes);
 		}
@@ -141,28 +150,33 @@ add_orphans(const struct workers *all, const struct instance *in)
 }
 
 static void
-add_master(const struct instance *in)
+add_master(const struct instance *in, struct holder_table *ports)
 {
 	struct workers all = {0};
-	const json_t *app;
+	json_t *app;
 	size_t i;
 
 	json_array_foreach(json_object_get(in->status, "apps"), i, app)
 	{
+		all.processes_len = 0;
 		add_slots(&all, json_object_get(app, "slots"));
 		add_slots(&all, json_object_get(app, "spares"));
+		ownports_add(app, all.processes, all.processes_len, ports);
 	}
 	add_orphans(&all, in);
 	mem_free(all.items);
+	mem_free(all.processes);
 }
 
 void
 usage_add(const struct instance *items, size_t len)
 {
+	struct holder_table ports = {0};
+
 	for (size_t i = 0; i < len; i++)
 		if (usage_is_visible(&items[i]))
-			add_master(&items[i]);
-	ownports_add(items, len);
+			add_master(&items[i], &ports);
+	holder_table_done(&ports);
 }
 
 const char *

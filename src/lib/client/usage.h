@@ -5,7 +5,6 @@
 #define BROOD_CLI_USAGE_H
 
 #include <jansson.h>
-#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -15,8 +14,11 @@ struct tree_usage {
 	json_int_t cpu_ms, rss_bytes, memory_bytes; /* see usage_add() */
 };
 
-/* Sums the usage of a process and its descendants. Returns false if the process is gone. */
-bool usage_of_tree(pid_t root, struct tree_usage *ret);
+#define USAGE_TREE_MAX 1024 /* processes per worker */
+
+/* Sums the usage of a process and its descendants, and lists them in pids. Returns how many there are, or 0 if the
+ * process is gone. */
+size_t usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *ret);
 
 /* Adds the members cpu_ms (CPU time so far), rss_bytes (resident memory) and memory_bytes (the same with shared
  * pages divided among their users) to each worker object in the status of items[0..len). They count the
@@ -24,9 +26,6 @@ bool usage_of_tree(pid_t root, struct tree_usage *ret);
  * waited for. Adds nothing where the pids of the master are not pids of this process: in another pid namespace
  * they would be those of other processes. Also does what ownports_add() does. */
 void usage_add(const struct instance *items, size_t len);
-
-/* Returns true if the pids in the status of a master are pids of this process. */
-bool usage_is_visible(const struct instance *in);
 
 /* "45.1M", or "" for 0 bytes. */
 const char *usage_memory_text(uint64_t bytes, char buf[32]);

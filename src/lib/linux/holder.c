@@ -197,7 +197,7 @@ size_t
 holder_places(
     struct holder_table *table, const pid_t *pids, size_t len, struct holder_place *ret, size_t max)
 {
-	const uint64_t give_up_us = clock_now_us() + LIST_MAX_US;
+	const uint64_t began_us = clock_now_us() - table->spent_us, give_up_us = began_us + LIST_MAX_US;
 	size_t found = 0;
 
 	for (size_t i = 0; i < len; i++) {
@@ -213,5 +213,6 @@ holder_places(
 				ret[found++] = *place;
 		procfs_close(&fds);
 	}
+	table->spent_us = clock_now_us() - began_us;
 	return found;
 }

@@ -26,6 +26,7 @@ struct holder_table {
 	char network[32]; /* "net:[4026531840]"; empty = not read yet */
 	struct holder_socket *sockets;
 	size_t len, cap;
+	uint64_t spent_us; /* in all calls; after a second, they find nothing */
 };
 
 /* Finds the TCP ports on which the processes listen, each once. Returns how many are in ret. Reads
