@@ -40,7 +40,7 @@ include contrib/local.mk
 include tests/local.mk
 
 dist_doc_DATA = README.md NEWS COPYING
-EXTRA_DIST += README tests/portability/install
+EXTRA_DIST += README tests/portability/install tests/portability/run-demo
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
 	.eslintrc.json \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \

@@ -132,6 +132,7 @@ find_pm2() {
 		return 1
 	}
 	export PM2_HOME=$T/pm2 PM2_DISABLE_VERSION_CHECK=true
+	mkdir -p "$PM2_HOME" && touch "$PM2_HOME/touch" # or PM2 reports its installation over the network
 }
 
 start_pm2() {

@@ -3,6 +3,7 @@
 #
 #	follow_page NAME.7	all commands of man/NAME.7, one after the other, in this shell
 #	follow_page NAME.md	the same for the "console" blocks of a Markdown file
+#	follow_page NAME.md TAG	the same for its "console TAG" blocks
 #
 # In the page, a command stands in a literal display behind "$ ", together with the lines of its
 # here-document. Below it stands what it prints:
@@ -100,11 +101,11 @@ page_type() {
 	fi
 }
 
-# page_text PAGE: a manual as it is displayed, or the "console" blocks of a Markdown file
+# page_text PAGE [TAG]: a manual as it is displayed, or the "console" blocks of a Markdown file
 page_text() {
 	# shellcheck disable=SC2016 # Markdown's backquotes
 	case $1 in
-	*.md) sed -n '/^```console$/,/^```$/{/^```/!s/^/    /;p}' "$top_srcdir/$1" ;;
+	*.md) sed -n '/^```console'"${2:+ $2}"'$/,/^```$/{/^```/!s/^/    /;p}' "$top_srcdir/$1" ;;
 	*) "${MANDOC:-mandoc}" -T ascii "$top_srcdir/man/$1" | sed 's/.\x08//g' ;;
 	esac
 }
@@ -114,7 +115,7 @@ follow_page() {
 
 	free_port
 	status_port=$PORT PORT=$app_port
-	page_split < <(page_text "$1" | sed "s/\b8080\b/$PORT/g; s/\b9180\b/$status_port/g")
+	page_split < <(page_text "$@" | sed "s/\b8080\b/$PORT/g; s/\b9180\b/$status_port/g")
 	[ "${#PAGE_COMMANDS[@]}" -gt 0 ] || return 1
 	for i in "${!PAGE_COMMANDS[@]}"; do
 		page_type "${PAGE_COMMANDS[i]}" "${PAGE_PRINTS[i]}" && continue

@@ -4,6 +4,7 @@ load ../lib/common
 load ../lib/page
 
 setup() {
+	REAL_HOME=$HOME # for npm's settings and cache
 	common_setup
 	need mandoc curl node jq
 	export NO_COLOR=1
@@ -18,11 +19,35 @@ setup() {
 
 teardown() {
 	brood shutdown --all > /dev/null 2>&1 || true
+	[ ! -f "$T/pm2/pm2.pid" ] || pm2 kill > /dev/null 2>&1 || true
 	common_teardown
 }
 
 @test "README.md" {
 	follow_page README.md
+}
+
+# Installs the version of PM2 that the README names, once per build tree.
+need_pm2() {
+	local version dir
+
+	need npm
+	version=$(sed -n 's/^Under PM2 \([0-9.]*\),.*/\1/p' "$top_srcdir/README.md")
+	dir=$top_builddir/tests/npm/pm2-${version:?}
+	export PATH=$dir/node_modules/.bin:$PATH PM2_HOME=$T/pm2 PM2_DISABLE_VERSION_CHECK=1
+	# Without this file, PM2 reports its installation over the network.
+	mkdir "$PM2_HOME" && touch "$PM2_HOME/touch"
+	[ -x "$dir/node_modules/.bin/pm2" ] ||
+		HOME=$REAL_HOME npm install --prefix "$dir" --prefer-offline --ignore-scripts --no-audit --no-fund \
+			"pm2@$version" || need "$dir/node_modules/.bin/pm2"
+}
+
+@test "README.md: the bad release under PM2" {
+	need_pm2
+	echo "require('http').createServer((q, r) => r.end()).listen($PORT)" > shop.js
+	pm2 start shop.js -i 2 3>&-
+	retry_until 30 curl "http://127.0.0.1:$PORT/"
+	follow_page README.md pm2
 }
 
 @test "brood-tutorial(7)" {
@@ -35,6 +60,15 @@ teardown() {
 
 @test "brood-from-supervisord(7)" {
 	follow_page brood-from-supervisord.7
+}
+
+# systemctl and crontab are stand-ins, so that the machine's own units and jobs are not touched.
+@test "brood-import(7)" {
+	need python3
+	printf '#!/bin/sh\n[ "$1" = disable ] || exit 127\n' > "$T/bin/systemctl"
+	printf '#!/bin/sh\necho "0 3 * * * tar cvf backup.tar Procfile"\n' > "$T/bin/crontab"
+	chmod +x "$T/bin/crontab"
+	follow_page brood-import.7
 }
 
 @test "brood-deploy(7)" {
