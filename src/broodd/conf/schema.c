@@ -118,9 +118,10 @@ const struct key schema[] = {
     {IN_MASTER(control_group), .name = "control_group", .type = &type_text, .fixed = true,
 	.sample = "adm",
 	.help = "Group whose members may control this instance, except for \"brood env\", "
-		"config, kill and upgrade. By default only root and the owner have access."},
+		"exec, config, kill and upgrade. By default only root and the owner have access."},
     {.section = SECTION_MASTER, .name = "log", .type = &type_log, .def = "inherit",
-	.help = "Destination of the master's log: inherit (standard error), none or file:PATH."},
+	.help = "Destination of the master's log: inherit (standard error, or a file in the state "
+		"directory in the background), none or file:PATH."},
     {IN_MASTER(log_rotation), .name = "log_rotate", .type = &type_rotation, .def = "auto",
 	.help = "Log rotation: by size (50M), by time (hourly, daily or weekly), both (50M "
 		"daily), or no. auto rotates the default log file of a background master at 50M, "
@@ -138,10 +139,10 @@ const struct key schema[] = {
 	.def = "never",
 	.help = "When the master exits on its own: never, all-failed (every slot gave up), "
 		"any-failed (every slot of one app gave up) or all-exited. Defaults to "
-		"all-failed under \"brood run\" and as PID 1."},
+		"all-failed under \"brood run PROGRAM\" and as PID 1."},
 
     {IN_APP(argv), .name = "command", .type = &type_argv, .raw = true,
-	.sample = "/usr/bin/node server.js --port %(slot)",
+	.sample = "/usr/bin/node server.js --id %(slot)",
 	.help = "Program and arguments. Shell quoting works, but no shell is run. Defaults to "
 		"the built-in brood-hello."},
     {IN_APP(directory), .name = "directory", .type = &type_text, .sample = "/srv/web",
@@ -172,7 +173,7 @@ const struct key schema[] = {
     {IN_APP(nice), .name = "nice", .type = &type_integer, .min = 20, .max = 19, .sample = "5",
 	.help = "Scheduling priority of the workers, from -20 (highest) to 19 (lowest)."},
     {IN_APP(cpu_affinity), .name = "cpu_affinity", .type = &type_affinity, .sample = "auto",
-	.help = "CPUs the workers may run on: auto (one per slot, round-robin) or a list such as "
+	.help = "CPUs that the workers may use: auto (one per slot, round-robin) or a list such as "
 		"0-3,8. Defaults to the master's."},
     {IN_APP(oom_score_adj), .name = "oom_score_adj", .type = &type_integer, .min = 1000,
 	.max = 1000, .sample = "100",
@@ -231,8 +232,9 @@ const struct key schema[] = {
     {IN_APP(take), .name = "take", .type = &type_choice, .choices = takes, .def = "auto",
 	.help = "How a worker gets its sockets: fds (inherited from descriptor 3 up, "
 		"LISTEN_FDS), stdin (the first socket as descriptor 0), node (through the "
-		"Node.js cluster protocol) or bind (its bind() call is intercepted). auto means "
-		"node for Node.js apps, and fds otherwise."},
+		"Node.js cluster protocol) or bind (a preloaded library replaces its socket). "
+		"auto means node for Node.js apps; other programs get fds, and their own bind() "
+		"calls are intercepted."},
     {IN_APP(nonblocking), .name = "nonblocking", .type = &type_choice, .choices = tristates,
 	.def = "auto", .fixed = true,
 	.help = "Pass the sockets to workers in non-blocking mode. auto means yes for take = "
@@ -254,8 +256,9 @@ const struct key schema[] = {
 		"channel, fd:N (it writes a line to descriptor N), delay:DURATION, tcp (it "
 		"accepts a connection), http:/PATH (it answers a request), exec:COMMAND (a "
 		"command such as exec:pg_isready exits 0), listening (it calls listen(), with "
-		"take = node or bind), or auto. auto accepts notify, channel or listening, and "
-		"falls back to an accepted connection or one second of uptime."},
+		"take = node or bind), or auto. With auto, a worker is ready once it reports, "
+		"listens or accepts a connection, and a program without a port after 1 to 30 "
+		"seconds."},
     {IN_APP(ready_timeout_ms), .name = "ready_timeout", .type = &type_duration, .min = 1 * MS,
 	.max = DAY, .def = "1m", .help = "How long a worker may take to become ready."},
     {IN_APP(ready_assumed), .name = "ready_assumed", .type = &type_bool, .def = "no",
@@ -291,7 +294,8 @@ const struct key schema[] = {
 	.help = "Exit codes that prevent a restart, such as 0,64-78."},
     {IN_APP(restart_delay_ms), .name = "restart_delay", .type = &type_duration, .min = 1 * MS,
 	.max = DAY, .def = "100ms",
-	.help = "Initial delay before restarting a crashed worker. It doubles after each crash."},
+	.help = "Initial delay after a failed start, or after more than crash_burst crashes. It "
+		"doubles each time."},
     {IN_APP(restart_delay_max_ms), .name = "restart_delay_max", .type = &type_duration,
 	.min = 1 * MS, .max = DAY, .def = "1m",
 	.help = "Maximum delay before restarting a worker that crashed during startup."},
@@ -299,15 +303,15 @@ const struct key schema[] = {
 	.help = "Give up on a slot after this many failed starts within this period "
 		"(N/DURATION), or none."},
     {IN_APP(crash_burst), .name = "crash_burst", .type = &type_count, .max = 1000, .def = "5",
-	.help = "How many ready workers may crash before restarts are delayed."},
+	.help = "How many ready workers of a slot may crash before its restarts are delayed."},
     {IN_APP(crash_refill_ms), .name = "crash_refill", .type = &type_duration, .min = 1 * MS,
 	.max = DAY, .def = "2s",
 	.help = "Interval at which one more crash is allowed without a delay."},
     {IN_APP(min_uptime_ms), .name = "min_uptime", .type = &type_duration, .max = DAY, .def = "0s",
 	.sample = "1s",
-	.help = "A worker that dies within this time after it was ready counts as a failed start, "
-		"unless the app was serving clients. A reload waits this long (1s if 0) to see "
-		"whether the new release stays up."},
+	.help = "A reload waits this long (1s if 0) to see whether the new release stays up. At "
+		"other times, a worker that dies this soon after it was ready gets the backoff "
+		"of a failed start, unless the app was serving clients."},
     {IN_APP(crash_limit), .name = "crash_limit", .type = &type_rate, .def = "none",
 	.help = "Give up on a slot after this many crashes within this period, during startup or "
 		"later (such as 5/10m), or none."},
@@ -391,7 +395,7 @@ const struct key schema[] = {
 	.help = "Interval between health checks of a worker."},
     {IN_APP(probe_timeout_ms), .name = "probe_timeout", .type = &type_duration, .min = 1 * MS,
 	.max = 3600 * SECONDS, .def = "5s",
-	.help = "Timeout for a single health check."},
+	.help = "Timeout for a single health check, up to 1h."},
     {IN_APP(probe_failures), .name = "probe_failures", .type = &type_count, .min = 1, .max = 1000,
 	.def = "3",
 	.help = "Replace a worker gracefully after this many consecutive failed health checks."},
