@@ -77,7 +77,8 @@ split_address(void)
 
 	if (len >= sizeof(options.host) ||
 	    units_parse_uint(colon ? colon + 1 : text, 65535, &port) < 0)
-		return fail(EX_USAGE, text, "no address like 127.0.0.1:9180, [::1]:9180 or *:9180");
+		return fail(EX_USAGE, text,
+		    "expected an address such as 127.0.0.1:9180, [::1]:9180 or *:9180");
 	(void)snprintf(options.host, sizeof(options.host), "%.*s", (int)len, text);
 	if (len == 0)
 		(void)snprintf(options.host, sizeof(options.host), "127.0.0.1");
@@ -91,7 +92,7 @@ take_fd(const char *text)
 	uint64_t fd;
 
 	if (units_parse_uint(text, 1024, &fd) < 0 || fd <= STDERR_FILENO)
-		return fail(EX_USAGE, "--master-fd", "no number of a descriptor");
+		return fail(EX_USAGE, "--master-fd", "expected a file descriptor number");
 	options.asker.master_fd = (int)fd;
 	return 0;
 }
@@ -171,7 +172,7 @@ drop_rights(void)
 		return fail(EX_OSERR, "cannot drop root privileges", strerror(errno));
 	/* With the change of the user, the kernel forgets to end this process with the master. */
 	if (prctl(PR_SET_PDEATHSIG, SIGTERM) < 0 || getppid() != parent)
-		return fail(EX_OSERR, "the master", "has ended");
+		return fail(EX_OSERR, "cannot start", "the master has exited");
 	return 0;
 }
 

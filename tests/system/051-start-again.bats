@@ -80,9 +80,9 @@ is_saved() {
 	begin api
 	brood shutdown -i web
 	run -0 brood stop web
-	[ "$output" = "web: does not run" ]
+	[ "$output" = "web: not running" ]
 	run -0 brood stop -i web --json
-	[ "$(jq -r .message <<< "$output")" = "does not run" ]
+	[ "$(jq -r .message <<< "$output")" = "not running" ]
 	[ "$(state_of api)" = ready ]
 	run -0 brood restart web
 	[[ $output == *"web: 1/1 ready"* ]]

@@ -230,7 +230,7 @@ END
 
 @test "brood-httpd says what is wrong on its command line" {
 	run -64 brood-httpd -l http://x/
-	[[ $output == *"no address like 127.0.0.1:9180"* ]]
+	[[ $output == *"expected an address such as 127.0.0.1:9180"* ]]
 	run -64 brood-httpd -l example.com:1
 	run -64 brood-httpd --listen
 	run -64 brood-httpd web

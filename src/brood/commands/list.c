@@ -427,7 +427,7 @@ print_none(const struct cli *cli, const struct rundir_places *p, const char *clo
 	if (closed)
 		printf("no permission to list %s; for an instance there, add -i NAME\n", closed);
 	if (cli->term.live)
-		puts("start a program by `brood start -- COMMAND`");
+		puts("start a program with `brood start -- COMMAND`");
 }
 
 int

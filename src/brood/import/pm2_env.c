@@ -351,7 +351,7 @@ pm2_add_environment(struct pm2 *p)
 		(void)snprintf(buf, sizeof(buf), "%lld", port);
 		draft_env(&p->im->draft, &at, "PORT", buf);
 	} else if (pm2_is_true(pm2_get(p, "port"))) {
-		NOTE(p, "port", "set PORT in env", "is left out: it is not a port number");
+		NOTE(p, "port", "set PORT in env", "was skipped: it is not a port number");
 	}
 	json_object_foreach((json_t *)p->app, member, v)
 	{

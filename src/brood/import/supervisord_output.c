@@ -57,7 +57,7 @@ bytes_of(struct sup *s, const char *key, uint64_t fallback)
 		if (i < sizeof(units) / sizeof(units[0]))
 			bytes = n < LOG_MOST >> 10 * i ? (uint64_t)n << 10 * i : LOG_MOST;
 		else
-			NOTE(s, key, "write a size such as 50MB", "is left out: it is not a size");
+			NOTE(s, key, "use a size such as 50MB", "was skipped: it is not a size");
 	}
 	str_free(&text);
 	return bytes;

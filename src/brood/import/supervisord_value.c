@@ -247,7 +247,7 @@ sup_get_bool(struct sup *s, const char *key, bool fallback)
 	if (strcmp(key, "autorestart") == 0 && strcasecmp(str_text(&text), "unexpected") == 0)
 		is_valid = true;
 	if (!is_valid && !draft_has_note(&s->im->draft, s->at.app, key))
-		NOTE(s, key, "write true or false", "is left out: it is not a boolean");
+		NOTE(s, key, "use true or false", "was skipped: it is not a boolean");
 	str_free(&text);
 	return value;
 }

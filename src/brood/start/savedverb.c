@@ -581,10 +581,10 @@ say_stopped(const struct cli *cli, const struct saved *s)
 	if (code != CLI_OK)
 		return code;
 	if (!cli->json) {
-		printf("%s: does not run\n", s->name);
+		printf("%s: not running\n", s->name);
 		return CLI_OK;
 	}
-	doc = json_pack("{s:s}", "message", "does not run");
+	doc = json_pack("{s:s}", "message", "not running");
 	(void)cli_print_json(cli, doc, false);
 	json_decref(doc);
 	return CLI_OK;
