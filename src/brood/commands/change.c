@@ -339,6 +339,8 @@ cmd_reload(struct cli *cli)
 	    .method = "reload", .app = arg_or_null(cli, 0), .waits = true, .summary = true};
 	struct served_change saving;
 
+	if (cli->hold_ms > 0 && cli->canary == 0)
+		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
 	if (cli->update_env || cli->variables.len > 0) {
 		int code;
 
