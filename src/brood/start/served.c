@@ -7,7 +7,6 @@
  */
 #include "brood/start/served.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <poll.h>
@@ -29,6 +28,7 @@
 #include "lib/proto/msg.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
+#include "lib/util/procfs.h"
 
 #define QUERY_MS    10000
 #define POLL_MS     200
@@ -389,20 +389,17 @@ write_assumed_outcome(const struct cli *cli, struct instance *in, const struct s
 static void
 detach(int lock_fd, int pipe_fd)
 {
-	DIR *dir = opendir("/proc/self/fd");
-	const struct dirent *entry;
+	struct procfs fds;
+	int fd;
 
 	(void)setsid();
 	interrupt_done();
 	(void)signal(SIGPIPE, SIG_IGN);
-	while (dir && (entry = readdir(dir))) {
-		int fd = (int)strtol(entry->d_name, NULL, 10);
-
-		if (fd != lock_fd && fd != pipe_fd && fd != dirfd(dir))
+	(void)procfs_open(&fds, PROCFS_SELF, "fd");
+	while ((fd = procfs_next_entry(&fds)) >= 0)
+		if (fd != lock_fd && fd != pipe_fd && fd != fds.fd)
 			(void)close(fd);
-	}
-	if (dir)
-		(void)closedir(dir);
+	procfs_close(&fds);
 	(void)fd_ensure_standard();
 }
 
