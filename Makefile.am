@@ -88,7 +88,8 @@ lint:
 # The unit of contrib/systemd under a real systemd, in a container; the container of contrib/container, without an
 # engine and with podman, and its manifest for Kubernetes; the oldest kernel that brood supports. Needs root, and
 # Debian.
-check-host: all
+check-host: all tests/lib/freeport
+	$(srcdir)/tests/portability/run-demo $(abs_builddir)
 	$(srcdir)/tests/portability/install $(abs_builddir)
 	$(srcdir)/tests/portability/systemd $(abs_builddir)
 	$(srcdir)/tests/portability/container $(abs_builddir)
