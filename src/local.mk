@@ -21,6 +21,8 @@ include src/brood-top/local.mk
 include src/brood-hello/local.mk
 include src/brood-httpd/local.mk
 include src/brood-bind/local.mk
+include src/brood-node/local.mk
+include src/brood-stack/local.mk
 
 # Each library with everything below it, for the LDADD of a program or a test.
 BASE_LIBS = src/lib/log/liblog.la src/lib/format/libformat.la src/lib/util/libutil.la

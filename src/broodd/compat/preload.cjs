@@ -469,7 +469,18 @@ function startMetrics(isWrapped) {
 	require('./node-metrics.cjs').start(fifo, isWrapped);
 }
 
+/* Loads the addon that notices a blocked event loop and takes its stack (src/brood-node). In a build tree,
+ * libtool keeps it in .libs. */
+function loadAddon() {
+	const file = ['brood-node.so', '.libs/brood-node.so'].map((name) => `${__dirname}/${name}`)
+	    .find((path) => require('fs').existsSync(path));
+
+	if (file && require('worker_threads').isMainThread)
+		process.dlopen({exports: {}}, file);
+}
+
 function main() {
+	attempt(loadAddon);
 	attempt(startMetrics, Boolean(process.env.BROOD_NODE_WRAPPED));
 	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
 	if (process.env.BROOD_NODE_WRAPPED) {

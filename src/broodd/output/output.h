@@ -121,6 +121,9 @@ void output_source_drain(struct output_source *s);
 /* Appends up to n last lines that this worker wrote to stderr, or to stdout if it wrote nothing to
  * stderr. They are escaped, and each ends with a newline. */
 void output_source_last_words(const struct output_source *s, size_t n, struct str *out);
+/* Also passes each line of this worker to fn, escaped and without its newline. fn NULL ends that. */
+void output_source_tap(
+    struct output_source *s, void (*fn)(void *arg, const char *line, size_t len), void *arg);
 void output_source_counters(const struct output_source *s, struct output_counters *ret);
 /* Closes the pipes when they are at their end, or after 5 s. Frees s. */
 void output_source_close(struct output_source *s);

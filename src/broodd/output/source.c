@@ -48,6 +48,8 @@ struct output_source {
 	enum conf_overflow overflow;
 	bool closing;
 	uint64_t lines, bytes, dropped;
+	void (*tap)(void *arg, const char *line, size_t len);
+	void *tap_arg;
 };
 
 static void on_readable(uv_poll_t *poll, int status, int events);
@@ -249,6 +251,8 @@ on_line(void *arg, const char *line, size_t len, bool partial)
 
 	s->lines++;
 	s->bytes += len;
+	if (s->tap)
+		s->tap(s->tap_arg, line, len);
 	if (line_ring_push(s->app->ring, &rec) == 0) {
 		st->skipped = 0;
 		rec.seq = line_ring_last_seq(s->app->ring);
@@ -427,7 +431,7 @@ stream_can_skim(const struct stream *st)
 {
 	const struct sink *sink = stream_sink(st);
 
-	return !st->source->output->watch && (!sink || sink->takes_records);
+	return !st->source->output->watch && !st->source->tap && (!sink || sink->takes_records);
 }
 
 /* Reads at most `budget` bytes. With `all` it continues even if the sink is full. Returns false if
@@ -681,6 +685,14 @@ sources_close_all(struct output *o)
 		if (!uv_is_closing((uv_handle_t *)&s->linger))
 			source_close_handle(s, (uv_handle_t *)&s->linger);
 	}
+}
+
+void
+output_source_tap(
+    struct output_source *s, void (*fn)(void *arg, const char *line, size_t len), void *arg)
+{
+	s->tap = fn;
+	s->tap_arg = arg;
 }
 
 void

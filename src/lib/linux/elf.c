@@ -12,6 +12,7 @@
 
 #define HEADERS_MAX  4096 /* more is no program that anybody runs */
 #define NOTES_MAX    4096 /* bytes */
+#define SYMBOLS_MAX  (4 * 1024 * 1024)
 #define NATIVE_CLASS (sizeof(void *) == 8 ? ELFCLASS64 : ELFCLASS32)
 #define NATIVE_ORDER (__BYTE_ORDER == __LITTLE_ENDIAN ? ELFDATA2LSB : ELFDATA2MSB)
 
@@ -139,4 +140,43 @@ elf_read(int fd, struct elf *ret)
 	if (r == 1 && !ret->is_go)
 		look_for_go_section(fd, &head.h, ret);
 	return r;
+}
+
+/* Returns the offset of the function's name in the table's strings, or 0. */
+static uint32_t
+search_symbols(int fd, const ElfW(Shdr) * table, uint64_t address)
+{
+	ElfW(Sym) chunk[512];
+	uint64_t len = table->sh_size / sizeof(*chunk);
+
+	for (uint64_t at = 0; at < len && at < SYMBOLS_MAX; at += 512) {
+		size_t n = len - at < 512 ? (size_t)(len - at) : 512;
+
+		if (read_at(fd, chunk, n * sizeof(*chunk), table->sh_offset + at * sizeof(*chunk)) != 1)
+			break;
+		for (size_t i = 0; i < n; i++)
+			if (ELF64_ST_TYPE(chunk[i].st_info) == STT_FUNC &&
+			    address - chunk[i].st_value < chunk[i].st_size)
+				return chunk[i].st_name;
+	}
+	return 0;
+}
+
+bool
+elf_find_function(int fd, uint64_t address, char *name, size_t size)
+{
+	ElfW(Shdr) table, strings;
+	ElfW(Ehdr) h;
+	uint32_t offset;
+
+	memset(name, 0, size);
+	if (read_at(fd, &h, sizeof(h), 0) != 1 || h.e_shentsize != sizeof(table))
+		return false;
+	for (uint64_t i = 0; i < h.e_shnum && i < HEADERS_MAX && !*name; i++)
+		if (read_at(fd, &table, sizeof(table), h.e_shoff + i * sizeof(table)) == 1 &&
+		    (table.sh_type == SHT_SYMTAB || table.sh_type == SHT_DYNSYM) &&
+		    (offset = search_symbols(fd, &table, address)) > 0 &&
+		    read_at(fd, &strings, sizeof(strings), h.e_shoff + table.sh_link * sizeof(table)) == 1)
+			(void)read_at(fd, name, size - 1, strings.sh_offset + offset);
+	return *name != '\0';
 }

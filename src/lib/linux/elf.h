@@ -6,6 +6,7 @@
 #define BROOD_SYS_ELF_H
 
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct elf {
@@ -22,5 +23,8 @@ struct elf {
 /* 1: *ret is filled. 0: no ELF file, or one that is cut off or makes no sense. Negative errno: it
  * can't be read. */
 int elf_read(int fd, struct elf *ret);
+/* Looks up an address, as the file has it, in the symbol tables. Returns true with the name of its function,
+ * cut to size - 1 bytes. */
+bool elf_find_function(int fd, uint64_t address, char *name, size_t size);
 
 #endif

@@ -198,6 +198,9 @@ take_line(const char *line, size_t len, struct notify_message *ret)
 	else if ((value = line_value(line, len, "WATCHDOG_USEC=")))
 		ret->has_interval |=
 		    take_number(value, (size_t)(line + len - value), &ret->interval_us);
+	else if ((value = line_value(line, len, "BROOD_BLOCKED=")))
+		ret->has_blocked |=
+		    take_number(value, (size_t)(line + len - value), &ret->blocked_ms);
 }
 
 /* There is no room for control data on purpose: descriptors that a worker sends along are then

@@ -32,6 +32,8 @@ struct notify_message {
 	uint64_t extend_us;		/* EXTEND_TIMEOUT_USEC, 0 = none */
 	bool has_interval;		/* WATCHDOG_USEC was there ... */
 	uint64_t interval_us;		/* ... with this */
+	bool has_blocked;		/* BROOD_BLOCKED was there ... */
+	uint64_t blocked_ms;		/* ... with this */
 };
 /* Reads one datagram. 1: *ret filled. 0: nothing there. Negative errno otherwise. Descriptors
  * that came along are closed, which is what BARRIER=1 waits for; unknown lines are skipped; an

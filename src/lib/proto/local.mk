@@ -21,4 +21,6 @@ src_lib_proto_libproto_la_SOURCES = \
 	src/lib/proto/outq.c \
 	src/lib/proto/outq.h \
 	src/lib/proto/printable.c \
-	src/lib/proto/printable.h
+	src/lib/proto/printable.h \
+	src/lib/proto/threaddump.c \
+	src/lib/proto/threaddump.h

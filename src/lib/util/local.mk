@@ -26,6 +26,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/latin.h \
 	src/lib/util/lineiter.c \
 	src/lib/util/lineiter.h \
+	src/lib/util/loopwatch.c \
+	src/lib/util/loopwatch.h \
 	src/lib/util/mem.c \
 	src/lib/util/mem.h \
 	src/lib/util/procfs.c \

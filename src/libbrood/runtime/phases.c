@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/loopwatch.h"
 #include "lib/util/mem.h"
 #include "runtime/deadlock.h"
 #include "runtime/offload.h"
@@ -93,6 +94,7 @@ brood_loop_free(struct brood_loop *loop)
 	if (loop == NULL || loop->sched != NULL)
 		return;
 	loop->is_ending = true;
+	loop_unwatch(loop);
 	while ((end = loop->ends) != NULL) {
 		loop->ends = end->next;
 		end->fn(loop, end->arg);
@@ -278,7 +280,8 @@ brood_enter(struct brood_loop *loop)
 {
 	IN_LOOP(loop);
 
-	loop->depth++;
+	if (loop->depth++ == 0 && loop->is_watched)
+		loopwatch_enter();
 }
 
 void
@@ -322,6 +325,8 @@ on_prepare(uv_prepare_t *prepare)
 
 	loop->stats.turns++;
 	end_turn(loop);
+	if (loop->is_watched)
+		loopwatch_turn();
 	if (loop->sched == NULL)
 		deadlock_watch(loop);
 }
@@ -337,7 +342,11 @@ sleep_elsewhere(struct brood_loop *loop)
 	uv_update_time(&loop->uv);
 	timeout_ms = uv_backend_timeout(&loop->uv);
 	began_ns = uv_hrtime();
+	if (loop->is_watched)
+		loopwatch_sleep();
 	loop->sleep(loop, timeout_ms, loop->sleep_arg);
+	if (loop->is_watched)
+		loopwatch_turn();
 	loop->load.slept_ns += uv_hrtime() - began_ns;
 }
 
@@ -390,6 +399,35 @@ brood_stop(struct brood_loop *loop, int code)
 	loop->is_stopped = true;
 	loop->code = code;
 	uv_stop(&loop->uv);
+}
+
+/* --- watched from another thread ------------------------------------------------------------- */
+
+static uv_loop_t *watched;
+
+static uint64_t
+watched_idle_ns(void)
+{
+	return uv_metrics_idle_time(watched);
+}
+
+void
+loop_watch(struct brood_loop *loop, void (*capture)(pid_t thread, struct loopwatch_stack *s))
+{
+	static struct loopwatch_host host = {
+	    .runtime = "libbrood", .idle_ns = watched_idle_ns, .unshares_files = true};
+
+	host.capture = capture;
+	watched = &loop->uv;
+	loop->is_watched = loopwatch_start(&host) == 0;
+}
+
+void
+loop_unwatch(struct brood_loop *loop)
+{
+	if (loop->is_watched)
+		loopwatch_stop();
+	loop->is_watched = false;
 }
 
 /* --- timers and immediates by their ids ------------------------------------------------------ */

@@ -35,6 +35,7 @@
 
 struct children;
 struct kept_conns;
+struct loopwatch_stack;
 struct threads;
 struct offloads;
 struct tasks;
@@ -56,6 +57,7 @@ struct brood_loop {
 	unsigned depth;		/* of enter */
 	bool is_draining;	/* the queues are being emptied */
 	bool is_stopped;
+	bool is_watched;	/* by lib/util/loopwatch.h */
 	int code;		/* of brood_run(), once it is stopped */
 	struct jobs ticks, microtasks;
 	struct ids ids;
@@ -110,6 +112,11 @@ int loop_require_single_thread(struct brood_loop **loop);
 
 /* Takes libuv's place in sleeping from the next turn on; sleep NULL: gives it back. */
 void loop_set_sleep(struct brood_loop *loop, loop_sleep_fn *sleep, void *arg);
+
+/* Starts reporting to the master when the calling thread's loop is blocked; see lib/util/loopwatch.h.
+ * Only one loop of a process can be watched at a time. loop_unwatch() accepts any loop. */
+void loop_watch(struct brood_loop *loop, void (*capture)(pid_t thread, struct loopwatch_stack *s));
+void loop_unwatch(struct brood_loop *loop);
 
 /* The loop's work since the last call, in microseconds: the longest turn, and how much of the time
  * it was awake (0 to 1). For the beats. */

@@ -2,6 +2,8 @@
 noinst_LTLIBRARIES += src/libbrood/worker/libworker.la
 src_libbrood_worker_libworker_la_SOURCES = \
 	src/libbrood/worker/accept.c \
+	src/libbrood/worker/backtrace.c \
+	src/libbrood/worker/backtrace.h \
 	src/libbrood/worker/uplink.c \
 	src/libbrood/worker/uplink.h \
 	src/libbrood/worker/orders.c \

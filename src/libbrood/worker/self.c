@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "runtime/phases.h"
+#include "worker/backtrace.h"
 #include "worker/sdnotify.h"
 
 #define RING_MS          200 /* the master does without, or is older than that */
@@ -503,6 +504,8 @@ open_worker(struct brood_worker *w, const struct brood_worker_options *o)
 		r = find_listeners(w, o);
 	if (r < 0)
 		return r;
+	if (w->channel.is_open)
+		loop_watch(w->loop, backtrace_capture);
 	accept_set_limit(w, w->listeners.n);
 	w->is_settled = !w->has_asked_ring;
 	w->is_program_ready = !o->not_ready;
@@ -570,6 +573,7 @@ brood_worker_close(struct brood_worker *w)
 	accept_drop(w);
 	dispatch_close(w);
 	w->is_closed = true;
+	loop_unwatch(w->loop);
 	channel_close(&w->channel);
 	report_close(&w->report);
 	worker_close_handle(w, (uv_handle_t *)&w->term);

@@ -1,0 +1,165 @@
+/*
+ * addon: brood-node.so, which the preload script loads into Node.js workers. It runs loopwatch for
+ * the main thread, and gets JavaScript stacks from V8 with an interrupt.
+ *
+ * One binary serves all versions of Node.js, so it declares the few functions of V8 and Node-API
+ * that it needs. A mangled name includes the parameter types, and the module is linked with -z now:
+ * if a version lacks or changes a function, dlopen() fails and the worker runs without the addon.
+ */
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <uv.h>
+
+#include "lib/util/loopwatch.h"
+#include "lib/util/procfs.h"
+
+#define TEXT_MAX 512
+/* v8::StackTrace::kOverview: line, column, script name and function name. */
+#define STACK_OVERVIEW 15
+
+/* A v8::Local is passed like a pointer, and is the same as a napi_value. */
+struct v8_location {
+	int line, column; /* from 0 */
+};
+
+void *v8_current_isolate(void) __asm__("_ZN2v87Isolate10GetCurrentEv");
+void v8_request_interrupt(void *isolate, void (*fn)(void *isolate, void *arg), void *arg) __asm__(
+    "_ZN2v87Isolate16RequestInterruptEPFvPS0_PvES2_");
+void v8_before_each_call(void *isolate, void (*fn)(void *isolate)) __asm__(
+    "_ZN2v87Isolate28AddBeforeCallEnteredCallbackEPFvPS0_E");
+void *v8_current_trace(void *isolate, int frames_max, int options) __asm__(
+    "_ZN2v810StackTrace17CurrentStackTraceEPNS_7IsolateEiNS0_17StackTraceOptionsE");
+int v8_trace_length(void *trace) __asm__("_ZNK2v810StackTrace13GetFrameCountEv");
+void *v8_trace_frame(void *trace, void *isolate, unsigned index) __asm__(
+    "_ZNK2v810StackTrace8GetFrameEPNS_7IsolateEj");
+void *v8_frame_function(void *frame) __asm__("_ZNK2v810StackFrame15GetFunctionNameEv");
+void *v8_frame_script(void *frame) __asm__("_ZNK2v810StackFrame24GetScriptNameOrSourceURLEv");
+struct v8_location v8_frame_location(void *frame) __asm__("_ZNK2v810StackFrame11GetLocationEv");
+
+int napi_get_uv_event_loop(void *env, uv_loop_t **ret);
+int napi_add_env_cleanup_hook(void *env, void (*fn)(void *arg), void *arg);
+int napi_open_handle_scope(void *env, void **ret);
+int napi_close_handle_scope(void *env, void *scope);
+int napi_get_value_string_utf8(void *env, void *value, char *buf, size_t size, size_t *ret_len);
+__attribute__((visibility("default"))) void *napi_register_module_v1(void *env, void *exports);
+
+static struct {
+	void *env, *isolate;
+	uv_loop_t *loop;
+	uv_prepare_t prepare;
+	bool is_wrapped, is_ending;
+} node;
+
+static uint64_t
+loop_idle_ns(void)
+{
+	return uv_metrics_idle_time(node.loop);
+}
+
+/* Returns the string as one line in buf, or fallback if it is missing or empty. */
+static const char *
+copy_string(void *value, char buf[TEXT_MAX], const char *fallback)
+{
+	size_t len = 0;
+
+	if (!value || napi_get_value_string_utf8(node.env, value, buf, TEXT_MAX, &len) != 0 || !len)
+		return fallback;
+	for (size_t i = 0; i < len; i++)
+		if ((unsigned char)buf[i] < ' ')
+			buf[i] = ' ';
+	return buf;
+}
+
+/* Runs in the main thread, at the next function call, loop iteration or backtrack of a regular
+ * expression. It must not run JavaScript. */
+static void
+on_interrupt(void *isolate, void *arg)
+{
+	struct loopwatch_stack *s = arg;
+	char function[TEXT_MAX], script[TEXT_MAX];
+	void *scope, *trace;
+
+	if (!node.is_ending && napi_open_handle_scope(node.env, &scope) == 0) {
+		trace = v8_current_trace(isolate, LOOPWATCH_FRAMES_MAX, STACK_OVERVIEW);
+		for (int i = 0; trace && i < v8_trace_length(trace); i++) {
+			void *frame = v8_trace_frame(trace, isolate, (unsigned)i);
+
+			loopwatch_add(s, "    %s (%s:%d)",
+			    copy_string(v8_frame_function(frame), function, "<anonymous>"),
+			    copy_string(v8_frame_script(frame), script, "<eval>"),
+			    v8_frame_location(frame).line + 1);
+		}
+		(void)napi_close_handle_scope(node.env, scope);
+	}
+	atomic_store(&s->is_pending, false);
+}
+
+static void
+request_stack(pid_t thread, struct loopwatch_stack *s)
+{
+	(void)thread;
+	v8_request_interrupt(node.isolate, on_interrupt, s);
+}
+
+/* Behind a wrapper such as npm, every Node.js process loads the addon, even a build step or a child
+ * of the app. Only one that listens speaks for the worker. */
+static bool
+is_the_worker(void)
+{
+	struct procfs fds;
+	int fd, listens = node.is_wrapped ? 0 : 1;
+
+	(void)procfs_open(&fds, PROCFS_SELF, "fd");
+	while (!listens && (fd = procfs_next_entry(&fds)) >= 0)
+		(void)getsockopt(
+		    fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &(socklen_t){sizeof(int)});
+	procfs_close(&fds);
+	return listens != 0;
+}
+
+static void
+on_prepare(uv_prepare_t *prepare)
+{
+	(void)prepare;
+	loopwatch_turn();
+}
+
+static void
+on_call(void *isolate)
+{
+	(void)isolate;
+	loopwatch_enter();
+}
+
+/* The thread must not use the isolate once Node.js has disposed of it. */
+static void
+on_cleanup(void *unused)
+{
+	(void)unused;
+	node.is_ending = true;
+	loopwatch_stop();
+	uv_close((uv_handle_t *)&node.prepare, NULL);
+}
+
+void *
+napi_register_module_v1(void *env, void *exports)
+{
+	static const struct loopwatch_host host = {.runtime = "node",
+	    .idle_ns = loop_idle_ns,
+	    .capture = request_stack,
+	    .may_report = is_the_worker};
+
+	if (node.env || napi_get_uv_event_loop(env, &node.loop) != 0)
+		return exports;
+	node.env = env;
+	node.isolate = v8_current_isolate();
+	node.is_wrapped = getenv("BROOD_NODE_WRAPPED") != NULL;
+	if (loopwatch_start(&host) < 0)
+		return exports;
+	(void)uv_prepare_init(node.loop, &node.prepare);
+	(void)uv_prepare_start(&node.prepare, on_prepare);
+	uv_unref((uv_handle_t *)&node.prepare);
+	v8_before_each_call(node.isolate, on_call);
+	(void)napi_add_env_cleanup_hook(env, on_cleanup, NULL);
+	return exports;
+}

@@ -1,0 +1,132 @@
+/*
+ * brood-stack: finds out where a worker's processes are, and prints them as the JSON array "processes" of
+ * the method "stack". The master runs it, since it must not wait for a worker or a tool itself.
+ *
+ *	brood-stack PID SINCE_US pause|no-pause SYSCALL
+ *
+ * SYSCALL is the content of /proc/PID/syscall. Under Yama, only an ancestor such as the master may read it.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "brood-stack/inspect.h"
+#include "lib/client/member.h"
+#include "lib/linux/proc.h"
+#include "lib/proto/printable.h"
+#include "lib/util/clock.h"
+#include "lib/util/procfs.h"
+#include "lib/util/words.h"
+
+#define PROCESSES_MAX 32
+#define THREADS_MAX   32
+#define TOTAL_US      (10 * UINT64_C(1000000))
+#define EXIT_USAGE    64
+
+static const char *
+kernel_state(pid_t pid)
+{
+	struct procfs_stat st;
+
+	if (procfs_stat(pid, &st) < 0 || st.state == 'Z')
+		return "gone";
+	if (st.state == 'T' || st.state == 't')
+		return "stopped";
+	return st.state == 'R' ? "running" : "waiting";
+}
+
+static bool
+is_shell(const char *command)
+{
+	static const char *const names[] = {"sh", "bash", "dash", "ash", "ksh", "zsh", NULL};
+
+	return word_is(command, names);
+}
+
+static const json_t *
+first_thread(const json_t *process)
+{
+	return json_array_get(json_object_get(process, "threads"), 0);
+}
+
+/* Returns NULL for a shell that only wraps another process. */
+static json_t *
+inspect_process(struct inspection in, const char *known_call)
+{
+	const char *state = kernel_state(in.pid);
+	char command[32];
+	json_t *o;
+	pid_t child, tid;
+
+	(void)procfs_read(in.pid, "comm", command, sizeof(command));
+	command[strcspn(command, "\n")] = '\0';
+	if (is_shell(command) && proc_children_of(in.pid, 1, &child, 1) > 0)
+		return NULL;
+	if (strcmp(state, "stopped") == 0)
+		str_add(&in.note, "the process is stopped by a signal or a debugger");
+	else if (!is_shell(command) && !inspect_with_agent(&in))
+		inspect_with_tools(&in);
+	o = json_pack("{s:i, s:o, s:s, s:o}", "pid", (int)in.pid, "command", json_shown(command),
+	    "runtime", *in.runtime ? in.runtime : "native", "threads", threaddump_finish(&in.dump));
+	tid = (pid_t)number_of(first_thread(o), "tid");
+	if (!tid && *in.state)
+		tid = in.pid;
+	if (strcmp(in.state, "idle") != 0)
+		kernelwait_add(o, in.pid, tid, known_call, *in.state != '\0');
+	if (*in.state)
+		state = in.state;
+	else if (tid > 0 && strcmp(state, "stopped") != 0)
+		state = kernel_state(tid);
+	(void)json_object_set_new(o, "state", json_shown(state));
+	if (in.note.len > 0)
+		(void)json_object_set_new(o, "note", json_shown(str_text(&in.note)));
+	str_free(&in.note);
+	return o;
+}
+
+static int
+rank_process(const json_t *process)
+{
+	const char *state = text_of(process, "state");
+	int rank = threaddump_rank(first_thread(process));
+
+	if (strcmp(state, "blocked") == 0 || strcmp(state, "busy") == 0)
+		return rank + (strcmp(state, "busy") == 0 ? 500 : 1000);
+	return rank + (strcmp(state, "running") == 0 ? 100 : 0) - (strcmp(state, "idle") == 0);
+}
+
+static void
+insert_by_rank(json_t *list, json_t *process)
+{
+	size_t at = json_array_size(list);
+
+	while (at > 0 && rank_process(json_array_get(list, at - 1)) < rank_process(process))
+		at--;
+	(void)json_array_insert_new(list, at, process);
+}
+
+int
+main(int argc, char **argv)
+{
+	struct inspection in = {.dump = {.keep = THREADS_MAX}};
+	pid_t family[PROCESSES_MAX];
+	json_t *list;
+	int n, r;
+
+	if (argc != 5 || (family[0] = (pid_t)strtol(argv[1], NULL, 10)) <= 0) {
+		(void)fputs("brood-stack: this program is internal; use `brood stack`\n", stderr);
+		return EXIT_USAGE;
+	}
+	in.since_us = strtoull(argv[2], NULL, 10);
+	in.may_pause = strcmp(argv[3], "pause") == 0;
+	in.deadline_us = clock_now_us() + TOTAL_US;
+	n = proc_descendants(family[0], family + 1, PROCESSES_MAX - 1);
+	list = json_array();
+	for (int i = 0; i == 0 || i <= n; i++) {
+		in.pid = family[i];
+		insert_by_rank(list, inspect_process(in, i == 0 ? argv[4] : ""));
+	}
+	r = json_dumpf(list, stdout, JSON_COMPACT);
+	json_decref(list);
+	return r == 0 && fflush(stdout) == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}

@@ -1,0 +1,48 @@
+/*
+ * inspect: the ways in which brood-stack learns where one process is. Each fills in a struct inspection.
+ */
+#ifndef BROOD_STACK_INSPECT_H
+#define BROOD_STACK_INSPECT_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "lib/proto/threaddump.h"
+#include "lib/util/str.h"
+
+#define INSPECT_OUTPUT_MAX (8 * 1024 * 1024)
+
+struct inspection {
+	pid_t pid;
+	uint64_t since_us; /* as in a request to loopwatch */
+	uint64_t deadline_us; /* as clock_now_us() */
+	bool may_pause; /* a tool may stop the process for a moment */
+	char runtime[16];
+	char state[16]; /* as loopwatch says; "" for other processes */
+	struct threaddump dump;
+	struct str note; /* why there are no frames, and what to do about it */
+};
+
+/* agent.c: asks the loopwatch thread of Node.js or libbrood. Returns false if there is none. */
+bool inspect_with_agent(struct inspection *in);
+/* tools.c: finds out the runtime, and uses the mechanism or tool for it. */
+void inspect_with_tools(struct inspection *in);
+/* jvm.c: gets a thread dump over HotSpot's attach socket. */
+void inspect_jvm(struct inspection *in);
+
+/* tools.c: runs a program from PATH. Returns its exit code, 127 if it is missing, or a negative errno. */
+int inspect_run(
+    const struct inspection *in, const char *const *argv, struct str *output, struct str *errors);
+/* Reads a socket to its end or the deadline. */
+void inspect_read_all(const struct inspection *in, int fd, struct str *out);
+void inspect_feed(struct inspection *in, const char *dump);
+
+/* kernelwait.c: adds "syscall", "target" and "wchan" to process, for a thread that is waiting in the kernel.
+ * With tid 0 it picks a thread that waits for a file or socket, or else the main one. known_call is the
+ * content of /proc/PID/syscall for use if that file cannot be read, or "". With is_blocked (its event loop is not
+ * idle), epoll_wait(2) means that the process is waiting for its child. */
+void kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bool is_blocked);
+
+#endif

@@ -1,0 +1,207 @@
+/*
+ * tools: recognizes the runtime of a process, and gets its stack with py-spy, rbspy or eu-stack.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "brood-stack/inspect.h"
+#include "lib/client/capture.h"
+#include "lib/linux/elf.h"
+#include "lib/linux/proc.h"
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
+#include "lib/util/lineiter.h"
+#include "lib/util/procfs.h"
+#include "lib/util/words.h"
+
+#define NOT_FOUND  127
+#define ERRORS_MAX 400
+
+struct tool {
+	const char *runtime;
+	const char *argv[7]; /* the pid follows */
+	const char *advice; /* if it is missing */
+	bool pauses;
+};
+
+static const struct tool tools[] = {
+    {"python", {"py-spy", "dump", "--nonblocking", "--full-filenames", "-p"},
+        "install py-spy to see Python stacks: pip install py-spy", false},
+    {"ruby", {"rbspy", "snapshot", "--nonblocking", "-p"},
+        "install rbspy to see Ruby stacks: cargo install rbspy", false},
+    {"go", {"eu-stack", "-s", "-m", "-n", "48", "-p"},
+        "install eu-stack (package elfutils) to see the running goroutines", true},
+    {"native", {"eu-stack", "-s", "-m", "-n", "48", "-p"},
+        "install eu-stack (package elfutils) to see native stacks", true},
+};
+
+struct command {
+	const char *const *argv;
+	pid_t worker;
+};
+
+/* A tool may be installed in the app's virtual environment. The PATH of another user is not trusted. */
+static void
+add_worker_path(pid_t pid)
+{
+	const char *own = getenv("PATH"), *theirs, *slash;
+	char name[32], program[512], *environment;
+	struct str path = {0};
+	struct stat st;
+	size_t len;
+
+	(void)snprintf(name, sizeof(name), "/proc/%d", (int)pid);
+	if (stat(name, &st) < 0 || st.st_uid != geteuid() ||
+	    proc_environ(pid, &environment, &len) < 0)
+		return;
+	theirs =
+	    len > 0 && !environment[len - 1] ? proc_environ_find(environment, len, "PATH") : NULL;
+	str_addf(&path, "%s%s%s", own ? own : "/usr/local/bin:/usr/bin:/bin", theirs ? ":" : "",
+	    theirs ? theirs : "");
+	(void)procfs_read(pid, "cmdline", program, sizeof(program));
+	slash = strrchr(program, '/');
+	if (program[0] == '/')
+		str_addf(&path, ":%.*s/", (int)(slash - program), program);
+	(void)setenv("PATH", str_text(&path), 1);
+	str_free(&path);
+	free(environment);
+}
+
+static int
+exec_tool(const void *arg)
+{
+	const struct command *c = arg;
+
+	add_worker_path(c->worker);
+	(void)unsetenv("DEBUGINFOD_URLS"); /* a download would keep the worker stopped */
+	(void)execvp(c->argv[0], (char *const *)(uintptr_t)c->argv);
+	return NOT_FOUND;
+}
+
+int
+inspect_run(
+    const struct inspection *in, const char *const *argv, struct str *output, struct str *errors)
+{
+	const struct command command = {argv, in->pid};
+	const struct capture c = {.run = exec_tool,
+	    .arg = &command,
+	    .result = {CAPTURE_FD(1), output, INSPECT_OUTPUT_MAX},
+	    .diagnostics = {errors ? CAPTURE_FD(2) : 0, errors, ERRORS_MAX},
+	    .deadline_us = in->deadline_us};
+
+	return capture_run(&c);
+}
+
+void
+inspect_read_all(const struct inspection *in, int fd, struct str *out)
+{
+	char buf[16384];
+	uint64_t now_us;
+	ssize_t n;
+
+	while (out->len < INSPECT_OUTPUT_MAX && (now_us = clock_now_us()) < in->deadline_us &&
+	       poll(&(struct pollfd){fd, POLLIN, 0}, 1, (int)((in->deadline_us - now_us) / 1000)) >
+	           0 &&
+	       (n = read(fd, buf, sizeof(buf))) > 0)
+		str_add_n(out, buf, (size_t)n);
+}
+
+void
+inspect_feed(struct inspection *in, const char *dump)
+{
+	for (struct line_iter l = line_iter_of_string(dump); line_iter_next(&l);)
+		threaddump_feed(&in->dump, l.text, l.len);
+}
+
+static void
+use_tool(struct inspection *in, const struct tool *tool)
+{
+	const char *argv[sizeof(tool->argv) / sizeof(*tool->argv) + 1] = {0};
+	struct str output = {0}, errors = {0};
+	char pid[16];
+	size_t n;
+	int r;
+
+	for (n = 0; tool->argv[n]; n++)
+		argv[n] = tool->argv[n];
+	(void)snprintf(pid, sizeof(pid), "%d", (int)in->pid);
+	argv[n] = pid;
+	r = inspect_run(in, argv, &output, &errors);
+	if (strcmp(tool->runtime, "ruby") == 0)
+		threaddump_add_thread(&in->dump, THREADDUMP_RBSPY, "current thread", 0, false);
+	inspect_feed(in, str_text(&output));
+	/* eu-stack fails if it cannot unwind some thread to its very end. */
+	if (r == NOT_FOUND)
+		str_add(&in->note, tool->advice);
+	else if (r < 0)
+		str_addf(&in->note, "%s failed: %s", argv[0], strerror(-r));
+	else if (r > 0 && !strstr(str_text(&output), "\n#0"))
+		str_addf(&in->note, "%s failed: %.*s", argv[0],
+		    (int)strcspn(str_text(&errors), "\n"), str_text(&errors));
+	str_free(&output);
+	str_free(&errors);
+}
+
+static bool
+is_go_program(pid_t pid)
+{
+	struct elf e;
+	char path[32];
+	bool is_go;
+	int fd;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
+	fd = open(path, O_RDONLY | O_CLOEXEC);
+	is_go = fd >= 0 && elf_read(fd, &e) == 1 && e.is_go;
+	fd_close(&fd);
+	return is_go;
+}
+
+/* Servers such as uWSGI embed the interpreter, so the libraries count as well as the program. */
+static const char *
+find_runtime(pid_t pid)
+{
+	const char *line, *name, *runtime = NULL;
+	struct procfs maps;
+	char program[512];
+
+	(void)procfs_readlink(pid, "exe", program, sizeof(program));
+	program[strlen(program) - (word_ends(program, " (deleted)") ? strlen(" (deleted)") : 0)] =
+	    '\0';
+	name = path_base(program);
+	if (strcmp(name, "java") == 0)
+		return "jvm";
+	if (strcmp(name, "node") == 0 || strcmp(name, "nodejs") == 0)
+		return "node";
+	(void)procfs_open(&maps, pid, "maps");
+	while (!runtime && (line = procfs_next_line(&maps))) {
+		if (word_begins(name, "python") || strstr(line, "/libpython"))
+			runtime = "python";
+		else if (word_begins(name, "ruby") || strstr(line, "/libruby"))
+			runtime = "ruby";
+	}
+	procfs_close(&maps);
+	return runtime ? runtime : is_go_program(pid) ? "go" : "native";
+}
+
+void
+inspect_with_tools(struct inspection *in)
+{
+	const char *runtime = find_runtime(in->pid);
+
+	(void)snprintf(in->runtime, sizeof(in->runtime), "%s", runtime);
+	if (strcmp(runtime, "jvm") == 0)
+		inspect_jvm(in);
+	else if (strcmp(runtime, "node") == 0)
+		str_add(&in->note,
+		    "no JavaScript stack: this process has not loaded brood's addon (see node_preload)");
+	for (size_t i = 0; i < sizeof(tools) / sizeof(*tools); i++)
+		if (strcmp(tools[i].runtime, runtime) == 0 && (in->may_pause || !tools[i].pauses))
+			use_tool(in, &tools[i]);
+}

@@ -1,0 +1,325 @@
+/*
+ * loopwatch: watches an event loop from a second thread. The loop's busy time is the clock minus its
+ * idle time. The loop notes that value in each turn, and the thread checks how far it has grown since.
+ */
+#include "lib/util/loopwatch.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/syscall.h>
+#include <sys/un.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "lib/util/procfs.h"
+
+#define MS_NS            INT64_C(1000000)
+#define BLOCKED_NS       (LOOPWATCH_BLOCKED_MS * MS_NS)
+#define ASLEEP           INT64_MAX
+#define REQUEST_WAIT_MS  1000
+#define CAPTURE_WAIT_MS  2000
+#define KERNEL_WAIT_MS   10
+#define THREAD_BYTES     (512 * 1024)
+#define CLOSE_RANGE_FLAG 2 /* CLOSE_RANGE_UNSHARE, which musl lacks */
+
+static struct {
+	const struct loopwatch_host *host;
+	struct sockaddr_un master;
+	pthread_t thread;
+	pid_t pid, loop_tid;
+	_Atomic pid_t tid;
+	_Atomic int64_t turn_ns; /* the busy time when this turn began, or ASLEEP */
+	atomic_bool is_parked; /* the thread waits until the loop has work */
+	atomic_bool is_blocked; /* the thread waits for the end of this turn */
+	atomic_bool is_stopped;
+	int64_t blocked_turn_ns; /* turn_ns of the block that the master has heard of, or 0 */
+	int64_t noticed_ns; /* the clock when the last block was noticed */
+	struct loopwatch_stack current, of_block;
+} watch;
+
+static int64_t
+monotonic_ns(void)
+{
+	struct timespec t;
+
+	(void)clock_gettime(CLOCK_MONOTONIC, &t);
+	return t.tv_sec * 1000 * MS_NS + t.tv_nsec;
+}
+
+/* Reads the clock first, so that being preempted in between can only make the result too small. */
+static int64_t
+busy_ns(void)
+{
+	int64_t now_ns = monotonic_ns();
+
+	return now_ns - (int64_t)watch.host->idle_ns();
+}
+
+static void
+wake_thread(void)
+{
+	(void)syscall(SYS_tgkill, getpid(), atomic_load(&watch.tid), LOOPWATCH_SIGNAL);
+}
+
+void
+loopwatch_enter(void)
+{
+	if (atomic_load(&watch.is_parked) && atomic_exchange(&watch.is_parked, false))
+		wake_thread();
+}
+
+static void
+end_turn(int64_t next_turn_ns)
+{
+	atomic_store(&watch.turn_ns, next_turn_ns);
+	if (atomic_load(&watch.is_blocked) && atomic_exchange(&watch.is_blocked, false))
+		wake_thread();
+}
+
+void
+loopwatch_turn(void)
+{
+	end_turn(busy_ns());
+	loopwatch_enter();
+}
+
+void
+loopwatch_sleep(void)
+{
+	end_turn(ASLEEP);
+}
+
+static bool
+is_loop_idle(void)
+{
+	uint64_t before_ns = watch.host->idle_ns();
+
+	return watch.host->idle_ns() != before_ns || atomic_load(&watch.turn_ns) == ASLEEP;
+}
+
+/* --- stacks ---------------------------------------------------------------------------------- */
+
+void
+loopwatch_add(struct loopwatch_stack *s, const char *fmt, ...)
+{
+	size_t room = sizeof(s->text) - s->len;
+	va_list ap;
+	int n;
+
+	va_start(ap, fmt);
+	n = vsnprintf(s->text + s->len, room, fmt, ap);
+	va_end(ap);
+	if (n < 0 || (size_t)n >= room)
+		return;
+	s->len += (size_t)n;
+	s->text[s->len++] = '\n';
+}
+
+/* The file has "running", or a system call and its arguments, followed by both registers. */
+bool
+loopwatch_is_in_kernel(pid_t thread, uintptr_t *ret_sp, uintptr_t *ret_pc)
+{
+	char name[32], text[256], *pc, *sp;
+
+	(void)snprintf(name, sizeof(name), "task/%d/syscall", (int)thread);
+	if (procfs_read(PROCFS_SELF, name, text, sizeof(text)) <= 0 || !(pc = strrchr(text, ' ')))
+		return false;
+	*pc = '\0';
+	sp = strrchr(text, ' ');
+	*ret_pc = strtoul(pc + 1, NULL, 16);
+	*ret_sp = sp ? strtoul(sp + 1, NULL, 16) : 0;
+	return true;
+}
+
+void
+loopwatch_await(pid_t thread, atomic_bool *is_pending)
+{
+	int64_t until_ns = monotonic_ns() + CAPTURE_WAIT_MS * MS_NS;
+	unsigned in_kernel = 0;
+	uintptr_t sp, pc;
+
+	while (atomic_load(is_pending) && in_kernel < KERNEL_WAIT_MS && monotonic_ns() < until_ns &&
+	       !atomic_load(&watch.is_stopped)) {
+		in_kernel = loopwatch_is_in_kernel(thread, &sp, &pc) ? in_kernel + 1 : 0;
+		(void)poll(NULL, 0, 1);
+	}
+}
+
+/* A capture that is still pending will complete with a newer stack anyway. */
+static void
+begin_capture(struct loopwatch_stack *s)
+{
+	if (atomic_exchange(&s->is_pending, true))
+		return;
+	s->len = 0;
+	watch.host->capture(watch.loop_tid, s);
+}
+
+static void
+answer(int fd, uint64_t since_us)
+{
+	bool is_past = since_us > 0 && (uint64_t)watch.noticed_ns / 1000 >= since_us;
+	struct loopwatch_stack *s = is_past ? &watch.of_block : &watch.current;
+	bool is_idle = !is_past && is_loop_idle();
+	const char *state = is_past || watch.blocked_turn_ns != 0 ? "blocked" : "busy";
+	char head[64];
+	int len;
+
+	if (!is_idle && !is_past)
+		begin_capture(s);
+	if (!is_idle)
+		loopwatch_await(watch.loop_tid, &s->is_pending);
+	is_idle |= !is_past && (atomic_load(&s->is_pending) || s->len == 0) && is_loop_idle();
+	len = snprintf(head, sizeof(head), "%s %s %d\n", watch.host->runtime,
+	    is_idle ? "idle" : state, (int)watch.loop_tid);
+	(void)send(fd, head, (size_t)len, MSG_NOSIGNAL);
+	if (!is_idle && !atomic_load(&s->is_pending))
+		(void)send(fd, s->text, s->len, MSG_NOSIGNAL);
+}
+
+/* Anyone can bind an abstract address, so check that the listener is the sender of the signal. */
+static void
+serve_request(pid_t asker)
+{
+	struct sockaddr_un to = {.sun_family = AF_UNIX};
+	int name_len = snprintf(to.sun_path + 1, sizeof(to.sun_path) - 1, LOOPWATCH_SOCKET, asker);
+	socklen_t len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)name_len);
+	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct ucred peer;
+	uint64_t since_us;
+
+	if (fd < 0)
+		return;
+	if (connect(fd, (struct sockaddr *)&to, len) == 0 &&
+	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof(peer)}) == 0 &&
+	    peer.pid == asker && poll(&(struct pollfd){fd, POLLIN, 0}, 1, REQUEST_WAIT_MS) == 1 &&
+	    recv(fd, &since_us, sizeof(since_us), 0) == sizeof(since_us))
+		answer(fd, since_us);
+	(void)close(fd);
+}
+
+/* --- the thread ------------------------------------------------------------------------------ */
+
+static void
+report_blocked(int64_t ms)
+{
+	char text[48];
+	int len = snprintf(text, sizeof(text), "BROOD_BLOCKED=%" PRId64, ms);
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+
+	if (fd < 0)
+		return;
+	(void)sendto(fd, text, (size_t)len, MSG_NOSIGNAL, (struct sockaddr *)&watch.master,
+	    sizeof(watch.master));
+	(void)close(fd);
+}
+
+/* Reports the beginning and end of a block. Returns the time until the next check. */
+static int64_t
+check_loop(void)
+{
+	int64_t now_busy_ns = busy_ns(), turn_ns = atomic_load(&watch.turn_ns);
+	int64_t took_ns = now_busy_ns > turn_ns ? now_busy_ns - turn_ns : 0;
+
+	if (watch.blocked_turn_ns != 0 && watch.blocked_turn_ns != turn_ns) {
+		watch.blocked_turn_ns = 0;
+		report_blocked(0);
+	}
+	if (took_ns < BLOCKED_NS)
+		return BLOCKED_NS - took_ns + MS_NS;
+	if (watch.host->may_report && !watch.host->may_report())
+		return BLOCKED_NS;
+	report_blocked(took_ns / MS_NS);
+	if (watch.blocked_turn_ns == 0) {
+		watch.blocked_turn_ns = turn_ns;
+		watch.noticed_ns = monotonic_ns();
+		begin_capture(&watch.of_block);
+	}
+	atomic_store(&watch.is_blocked, true);
+	return atomic_load(&watch.turn_ns) == turn_ns ? BLOCKED_NS : 0;
+}
+
+/* The flag is set first, so a loop that is still idle afterward will see it when it wakes up. */
+static bool
+try_to_park(void)
+{
+	atomic_store(&watch.is_parked, true);
+	if (watch.blocked_turn_ns == 0 && is_loop_idle())
+		return true;
+	atomic_store(&watch.is_parked, false);
+	return false;
+}
+
+static void *
+run_thread(void *unused)
+{
+	bool may_park = false;
+	sigset_t wanted;
+	siginfo_t info;
+
+	(void)sigemptyset(&wanted);
+	(void)sigaddset(&wanted, LOOPWATCH_SIGNAL);
+	atomic_store(&watch.tid, (pid_t)syscall(SYS_gettid));
+	(void)prctl(PR_SET_NAME, LOOPWATCH_THREAD);
+	if (watch.host->unshares_files)
+		(void)syscall(SYS_close_range, 0U, ~0U, CLOSE_RANGE_FLAG);
+	while (!atomic_load(&watch.is_stopped)) {
+		int64_t wait_ns = check_loop();
+		struct timespec wait = {wait_ns / (1000 * MS_NS), wait_ns % (1000 * MS_NS)};
+
+		/* Parking only after a timeout limits the loop's signals to one per second. */
+		may_park =
+		    sigtimedwait(&wanted, &info, may_park && try_to_park() ? NULL : &wait) < 0;
+		/* With these codes, si_pid cannot be forged. glibc turns SI_TKILL into SI_USER. */
+		if (!may_park && (info.si_code == SI_TKILL || info.si_code == SI_USER) &&
+		    info.si_pid != watch.pid)
+			serve_request(info.si_pid);
+	}
+	return unused;
+}
+
+int
+loopwatch_start(const struct loopwatch_host *host)
+{
+	const char *path = getenv("NOTIFY_SOCKET");
+	pthread_attr_t attributes;
+	sigset_t all, old;
+	int error;
+
+	if (!path || path[0] != '/' || strlen(path) >= sizeof(watch.master.sun_path))
+		return -ENOTCONN;
+	watch.master.sun_family = AF_UNIX;
+	memcpy(watch.master.sun_path, path, strlen(path) + 1);
+	watch.host = host;
+	watch.pid = getpid();
+	watch.loop_tid = (pid_t)syscall(SYS_gettid);
+	atomic_store(&watch.is_stopped, false);
+	loopwatch_turn();
+	/* The thread inherits the mask, and must never take one of the program's signals. */
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
+	(void)pthread_attr_init(&attributes);
+	(void)pthread_attr_setstacksize(&attributes, THREAD_BYTES);
+	error = pthread_create(&watch.thread, &attributes, run_thread, NULL);
+	(void)pthread_attr_destroy(&attributes);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	return -error;
+}
+
+void
+loopwatch_stop(void)
+{
+	if (getpid() != watch.pid)
+		return; /* the child of a fork() has no such thread */
+	atomic_store(&watch.is_stopped, true);
+	(void)pthread_kill(watch.thread, LOOPWATCH_SIGNAL);
+	(void)pthread_join(watch.thread, NULL);
+}

@@ -1,0 +1,79 @@
+/*
+ * loopwatch: a thread inside a worker that notices when the event loop is blocked, and gives the
+ * loop's stack to brood-stack. libbrood and the Node.js addon use it, so it needs only libc. A
+ * process has at most one. While the loop is idle, the thread does not wake up.
+ *
+ * Once a turn of the loop has taken LOOPWATCH_BLOCKED_MS, the thread sends BROOD_BLOCKED=MS to
+ * NOTIFY_SOCKET every second, and BROOD_BLOCKED=0 when the turn is over.
+ *
+ * To ask for the stack, a process listens on the abstract UNIX socket LOOPWATCH_SOCKET with its own
+ * pid, and sends LOOPWATCH_SIGNAL with tgkill(2) to the thread named LOOPWATCH_THREAD. So only
+ * those who may signal the worker can ask, and no signal handler is needed. The thread connects and
+ * reads a uint64_t: 0 for the current stack, or a time of CLOCK_MONOTONIC in microseconds for the
+ * stack of a block that was noticed since then, if there is one. It answers with the line
+ * "RUNTIME STATE TID", where STATE is idle, busy or blocked, and with the text of the stack.
+ */
+#ifndef BROOD_LIB_UTIL_LOOPWATCH_H
+#define BROOD_LIB_UTIL_LOOPWATCH_H
+
+#include <signal.h>
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#define LOOPWATCH_BLOCKED_MS 1000
+#define LOOPWATCH_THREAD     "brood-watch"
+#define LOOPWATCH_SOCKET     "brood-stack.%d"
+#define LOOPWATCH_FRAMES_MAX 32
+/* Linux never raises SIGSTKFLT. MIPS, SPARC and Alpha have SIGEMT in its place. */
+#ifdef SIGSTKFLT
+#define LOOPWATCH_SIGNAL SIGSTKFLT
+#else
+#define LOOPWATCH_SIGNAL SIGEMT
+#endif
+
+/* A line for each frame, innermost first. */
+struct loopwatch_stack {
+	atomic_bool is_pending; /* the capture owns len and text until it clears this */
+	size_t len;
+	char text[8192];
+};
+
+/* The functions are called in the watching thread; idle_ns() also in the loop's. */
+struct loopwatch_host {
+	const char *runtime;
+	/* Returns the total time that the loop has waited for events, including a current wait. */
+	uint64_t (*idle_ns)(void);
+	/* Adds the frames of the loop's thread to s and clears s->is_pending, now or later. */
+	void (*capture)(pid_t thread, struct loopwatch_stack *s);
+	/* Returns false if the master must not hear that this process is blocked. May be NULL. */
+	bool (*may_report)(void);
+	/* Gives the thread an empty descriptor table. While two threads share one, each system call
+	 * on a descriptor is slower, and growing the table takes milliseconds. */
+	bool unshares_files;
+};
+
+/* Starts watching the calling thread. host must outlive loopwatch_stop(). Returns 0, -ENOTCONN
+ * without NOTIFY_SOCKET, or another negative errno. */
+int loopwatch_start(const struct loopwatch_host *host);
+/* Ends the thread. Call it only after loopwatch_start() has succeeded. */
+void loopwatch_stop(void);
+
+/* The loop's thread calls these: turn at least once in each turn, enter before it runs the
+ * program's code, and sleep before a wait that idle_ns() does not count, with turn after it. */
+void loopwatch_turn(void);
+void loopwatch_enter(void);
+void loopwatch_sleep(void);
+
+/* Appends a line to s, unless it does not fit. */
+void loopwatch_add(struct loopwatch_stack *s, const char *fmt, ...)
+    __attribute__((format(printf, 2, 3)));
+/* Returns true, with its registers, if a thread of this process is waiting in the kernel. */
+bool loopwatch_is_in_kernel(pid_t thread, uintptr_t *ret_sp, uintptr_t *ret_pc);
+/* Waits until the thread clears *is_pending. Gives up after 2 s, or once it has stayed in the kernel for a
+ * moment. */
+void loopwatch_await(pid_t thread, atomic_bool *is_pending);
+
+#endif
