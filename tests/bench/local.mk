@@ -12,7 +12,7 @@ tests_bench_serial_worker_SOURCES = tests/bench/serial_worker.c tests/bench/bloc
 tests_bench_take_worker_SOURCES = tests/bench/take_worker.c tests/bench/block.h
 TESTS += tests/bench/load.tap
 EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stall tests/bench/runtime \
-	tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
+	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
 	tests/soak/model.py tests/soak/run tests/lib/cluster.bash
 
@@ -34,6 +34,8 @@ bench: all $(check_PROGRAMS)
 		$(abs_top_srcdir)/tests/bench/runtime
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/bench/meet
+	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
+		$(abs_top_srcdir)/tests/bench/preload
 	RUNS=1 top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/bench/defaults
 
