@@ -12,14 +12,14 @@ const diagnostics = require('diagnostics_channel');
 const {closeSync, constants, fstatSync, openSync, writeSync} = require('fs');
 
 const BEAT_MS = 1000;
-const SAMPLE_MS = 20;		/* resolution of the lag while the process is active */
+const SAMPLE_MS = 25;		/* resolution of the lag while the process is active */
 const SEARCH_MS = 8000;		/* how long to watch for a server behind a wrapper */
-const BUSY = 0.1;		/* a loop that is busier than this is active even without clients */
+const BUSY = 0.2;		/* a loop that is busier than this is active even without clients */
 const HEAP_STEP = 16 << 20;	/* growth that is reported even if the process is idle */
 
 /* The app may replace these later, for example with fake timers. */
 const {setTimeout} = globalThis;
-const {hrtime, memoryUsage, pid} = process;
+const {cpuUsage, hrtime, memoryUsage, pid} = process;
 
 /* Up to Node 20, a channel that nobody references is collected along with its subscribers. */
 const channels = [];
@@ -57,19 +57,29 @@ function subscribe(name, f) {
 let sent = null;		/* the last beat that was delivered */
 let isActive = false;		/* there was activity in the last period */
 let lagMs = 0;
-let usage;			/* event-loop utilization at the start of the period */
+let period = null;		/* the time and the CPU time when the period began */
+
+/* Estimates the loop's utilization from the CPU time. The exact figure is in perf_hooks, which would
+ * cost up to 600 kB. */
+function takeBusy() {
+	const {user, system} = cpuUsage();
+	const before = period;
+
+	period = {ms: nowMs(), cpuMs: (user + system) / 1000};
+	if (!before)
+		return 0;
+	return Math.min(1, Math.max(period.cpuMs - before.cpuMs, lagMs) / (period.ms - before.ms));
+}
 
 function measure() {
-	const before = usage;
 	let conns = 0;
 
-	usage = performance.eventLoopUtilization();
 	for (const server of servers)
 		conns += server._connections;
 	return {
 		brood: 'beat', pid, requests, errors, conns,
 		lag_us: Math.round(lagMs * 1000),
-		busy: before ? performance.eventLoopUtilization(usage, before).utilization || 0 : 0,
+		busy: takeBusy(),
 		heap_bytes: memoryUsage().heapUsed,
 	};
 }
