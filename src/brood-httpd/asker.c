@@ -10,6 +10,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/str.h"
+#include "lib/client/connections.h"
 #include "lib/client/instance.h"
 #include "lib/client/overview.h"
 #include "lib/client/rpcclient.h"
@@ -17,6 +18,7 @@
 
 #define ANSWER_MS 5000 /* for the master to answer */
 #define FRESH_MS  1000
+#define COUNT_MS  300000 /* longer than the interval of a Prometheus scrape */
 
 struct waiter {
 	struct waiter *next;
@@ -32,6 +34,7 @@ struct asker {
 	bool is_asking;
 	struct answer answer;
 	struct str error; /* answer.error */
+	brood_id count_timer; /* runs while connections are counted; else 0 */
 
 	/* Of work(). */
 	struct rundir_places places;
@@ -40,6 +43,8 @@ struct asker {
 	int master_fd; /* -1: none, or instance.client has it */
 	bool with_reports;
 	json_t *found;
+	bool counts;
+	struct connection_meter meter;
 	struct failure failure;
 };
 
@@ -64,6 +69,7 @@ asker_free(struct asker *k)
 	if (!k)
 		return;
 	instance_done(&k->instance);
+	connection_meter_done(&k->meter);
 	rundir_places_done(&k->places);
 	failure_done(&k->failure);
 	json_decref(k->answer.status);
@@ -108,6 +114,8 @@ work(void *arg)
 		if (r < 0 && k->failure.exit_code != CLI_TIMEOUT)
 			instance_done(&k->instance);
 	} while (r < 0 && was_open && k->failure.lost);
+	if (r == 0)
+		connections_add(&k->instance, 1, k->counts ? &k->meter : NULL);
 	k->found = k->instance.status;
 	k->instance.status = NULL;
 	return r;
@@ -194,6 +202,7 @@ ask(struct asker *k)
 	k->with_reports = false;
 	for (const struct waiter *w = k->waiters; w; w = w->next)
 		k->with_reports |= w->with_reports;
+	k->counts = k->count_timer != 0;
 	k->is_asking = true;
 	if (brood_offload(k->loop, work, on_worked, k) != 0)
 		return;
@@ -224,4 +233,26 @@ asker_ask(struct asker *k, bool with_reports, answer_fn *fn, void *arg)
 	k->waiters = w;
 	if (!k->is_asking)
 		ask(k);
+}
+
+static void
+on_count_over(struct brood_loop *loop, void *arg)
+{
+	struct asker *k = arg;
+
+	(void)loop;
+	k->count_timer = 0;
+	if (k->is_asking)
+		asker_count_connections(k); /* work() has the meter */
+	else
+		connection_meter_done(&k->meter);
+}
+
+void
+asker_count_connections(struct asker *k)
+{
+	if (k->count_timer != 0)
+		brood_clear(k->loop, k->count_timer);
+	k->count_timer = brood_set_timeout(k->loop, COUNT_MS, on_count_over, k);
+	brood_unref(k->loop, k->count_timer);
 }

@@ -41,5 +41,7 @@ struct asker *asker_new(struct brood_loop *loop, const struct asker_options *o);
 void asker_free(struct asker *k);
 /* Calls fn with an answer that is not older than a second, at once or later, but in any case. */
 void asker_ask(struct asker *k, bool with_reports, answer_fn *fn, void *arg);
+/* Makes the answers of the next five minutes count new connections (lib/client/connections.h). */
+void asker_count_connections(struct asker *k);
 
 #endif

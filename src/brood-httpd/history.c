@@ -21,6 +21,10 @@ enum figure {
 	MEMORY, /* bytes */
 	QUEUE, /* connections that wait; the most in a step */
 	LAG, /* milliseconds, of the slowest worker; the most in a step */
+	ERRORS, /* 5xx responses a second */
+	HEAP, /* bytes */
+	CONNECTIONS, /* open ones; the most in a step */
+	NEW_CONNECTIONS, /* a second */
 	DEPLOYS, /* new generations in a step; not known if there were none */
 	CRASHES, /* likewise */
 	FIGURE_MAX
@@ -32,6 +36,10 @@ static const char *const figure_names[FIGURE_MAX] = {
     [MEMORY] = "memory",
     [QUEUE] = "queue",
     [LAG] = "lag",
+    [ERRORS] = "errors",
+    [HEAP] = "heap",
+    [CONNECTIONS] = "connections",
+    [NEW_CONNECTIONS] = "new_connections",
     [DEPLOYS] = "deploys",
     [CRASHES] = "crashes",
 };
@@ -39,7 +47,7 @@ static const char *const figure_names[FIGURE_MAX] = {
 /* The counters of the worker of a slot. */
 struct counters {
 	json_int_t pid; /* 0: there was none */
-	json_int_t requests, cpu_ms;
+	json_int_t requests, errors, cpu_ms;
 };
 
 struct app {
@@ -49,8 +57,10 @@ struct app {
 	struct counters *slots;
 	size_t slots_len;
 	json_int_t generation, crashes; /* in the last answer */
+	json_int_t connections_total; /* likewise, if has_total */
+	bool has_total;
 	/* Increases during the present step, and the time in which they came. */
-	double requests, cpu_ms, elapsed_ms;
+	double requests, errors, cpu_ms, new_connections, elapsed_ms;
 	float values[FIGURE_MAX][HISTORY_STEPS]; /* by the number of the step; NAN: not known */
 };
 
@@ -62,9 +72,9 @@ struct history {
 
 /* The figures of an app in one answer. */
 struct sample {
-	double requests, cpu_ms; /* increases */
-	double memory, queue, lag;
-	bool has_beat, has_usage, has_queue;
+	double requests, errors, cpu_ms; /* increases */
+	double memory, heap, queue, lag, connections;
+	bool has_beat, has_errors, has_usage, has_queue;
 };
 
 struct history *
@@ -149,11 +159,15 @@ take_worker(struct counters *before, const json_t *worker, uint64_t elapsed_ms, 
 	const struct counters now = {
 	    .pid = number_of(worker, "pid"),
 	    .requests = number_of(beat, "requests"),
+	    .errors = number_of(beat, "errors"),
 	    .cpu_ms = number_of(worker, "cpu_ms"),
 	};
 	double lag = (double)number_of(beat, "lag_us") / 1000;
 
 	s->has_beat |= json_is_object(beat);
+	s->has_errors |= json_object_get(beat, "errors") != NULL;
+	s->heap += (double)number_of(beat, "heap_bytes");
+	s->connections += (double)number_of(beat, "conns");
 	s->has_usage |= json_object_get(worker, "memory_bytes") != NULL;
 	s->memory += (double)number_of(worker, "memory_bytes");
 	s->lag = lag > s->lag ? lag : s->lag;
@@ -164,6 +178,7 @@ take_worker(struct counters *before, const json_t *worker, uint64_t elapsed_ms, 
 		*before = now;
 	if (elapsed_ms > 0) {
 		s->requests += increase(before->requests, now.requests);
+		s->errors += increase(before->errors, now.errors);
 		s->cpu_ms += increase(before->cpu_ms, now.cpu_ms);
 	}
 	*before = now;
@@ -201,10 +216,15 @@ static void
 add_sample(struct app *a, const struct sample *s, size_t at, uint64_t elapsed_ms)
 {
 	a->requests += s->requests;
+	a->errors += s->errors;
 	a->cpu_ms += s->cpu_ms;
 	a->elapsed_ms += (double)elapsed_ms;
 	if (s->has_beat && a->elapsed_ms > 0)
 		a->values[REQUESTS][at] = (float)(a->requests * 1000 / a->elapsed_ms);
+	if (s->has_errors && a->elapsed_ms > 0)
+		a->values[ERRORS][at] = (float)(a->errors * 1000 / a->elapsed_ms);
+	if (s->heap > 0)
+		a->values[HEAP][at] = (float)s->heap;
 	if (s->has_usage && a->elapsed_ms > 0)
 		a->values[CPU][at] = (float)(a->cpu_ms / a->elapsed_ms);
 	if (s->has_usage)
@@ -213,6 +233,26 @@ add_sample(struct app *a, const struct sample *s, size_t at, uint64_t elapsed_ms
 		set_most(&a->values[QUEUE][at], s->queue);
 	if (s->has_beat)
 		set_most(&a->values[LAG][at], s->lag);
+}
+
+/* The workers' own count of open connections includes UNIX sockets; the kernel's is there for any
+ * program. Call add_sample() first. */
+static void
+add_connections(
+    struct app *a, const json_t *app, const struct sample *s, size_t at, uint64_t elapsed_ms)
+{
+	const json_t *total = json_object_get(app, "connections_total");
+
+	if (s->has_beat)
+		set_most(&a->values[CONNECTIONS][at], s->connections);
+	else if (json_object_get(app, "connections"))
+		set_most(&a->values[CONNECTIONS][at], (double)number_of(app, "connections"));
+	if (total && a->has_total && elapsed_ms > 0) {
+		a->new_connections += increase(a->connections_total, json_integer_value(total));
+		a->values[NEW_CONNECTIONS][at] = (float)(a->new_connections * 1000 / a->elapsed_ms);
+	}
+	a->has_total = total != NULL;
+	a->connections_total = json_integer_value(total);
 }
 
 static void
@@ -244,7 +284,7 @@ begin_steps(struct app *a, uint64_t from, uint64_t to)
 		for (int f = 0; f < FIGURE_MAX; f++)
 			a->values[f][step % HISTORY_STEPS] = NAN;
 	if (from < to)
-		a->requests = a->cpu_ms = a->elapsed_ms = 0;
+		a->requests = a->errors = a->cpu_ms = a->new_connections = a->elapsed_ms = 0;
 }
 
 /* Forgets the apps that the master does not have any more. */
@@ -292,6 +332,7 @@ history_add(struct history *h, const json_t *status, uint64_t now_ms)
 		a->is_there = true;
 		s = take_slots(a, json_object_get(app, "slots"), elapsed_ms);
 		add_sample(a, &s, step % HISTORY_STEPS, elapsed_ms);
+		add_connections(a, app, &s, step % HISTORY_STEPS, elapsed_ms);
 		add_marks(a, app, step % HISTORY_STEPS, elapsed_ms);
 	}
 	drop_gone(h);

@@ -102,6 +102,10 @@ const FIGURES = [
 	{key: "requests", title: "Requests", least: 1, text: (n) => count(n) + "/s"},
 	{key: "cpu", title: "CPU", least: 0.05, text: (n) => count(n * 100) + " %", note: "100 % is one core"},
 	{key: "memory", title: "Memory", least: 1, text: bytes},
+	{key: "heap", title: "Heap", least: 1, text: bytes},
+	{key: "errors", title: "5xx responses", least: 1, text: (n) => count(n) + "/s"},
+	{key: "connections", title: "Open connections", least: 5, text: count},
+	{key: "new_connections", title: "New connections", least: 1, text: (n) => count(n) + "/s"},
 	{key: "queue", title: "Waiting clients", least: 5, text: count},
 	{key: "lag", title: "Loop lag", least: 5, text: (n) => count(n) + " ms",
 		note: "event-loop lag of the slowest worker"},
@@ -237,8 +241,9 @@ class Plot extends Series {
 /* --- workers --- */
 
 const COLUMNS = [
-	["Slot"], ["State"], ["PID", "wide"], ["Uptime"], ["Restarts"], ["Memory"], ["CPU time", "wide"],
-	["Clients", "wide"], ["Lag", "wide"], ["Gen.", "wide"],
+	["Slot"], ["State"], ["PID", "wide"], ["Uptime"], ["Restarts"], ["Memory"], ["Heap", "wide"],
+	["CPU time", "wide"], ["Clients", "wide"], ["Requests", "wide"], ["5xx", "wide"], ["Lag", "wide"],
+	["Gen.", "wide"],
 ];
 
 const WORKER_LOOKS = {
@@ -301,10 +306,13 @@ function drawRow(row, {slot, worker, state, note, restarts}) {
 	put(3, w.uptime_ms, duration);
 	put(4, restarts, String);
 	put(5, w.memory_bytes, bytes);
-	put(6, w.cpu_ms, duration);
-	put(7, beat.conns, count);
-	put(8, beat.lag_us, (us) => count(us / 1000) + " ms");
-	put(9, w.generation, String);
+	put(6, beat.heap_bytes, bytes);
+	put(7, w.cpu_ms, duration);
+	put(8, beat.conns ?? w.connections, count);
+	put(9, beat.requests, count);
+	put(10, beat.errors, count);
+	put(11, beat.lag_us, (us) => count(us / 1000) + " ms");
+	put(12, w.generation, String);
 }
 
 /* --- an app --- */

@@ -280,6 +280,8 @@ site_on_request(struct brood_request *r, void *data)
 			h->seen_ms = brood_now(h->loop);
 			site_begin_history(h);
 		}
+		if (place->with_reports)
+			asker_count_connections(h->asker);
 		ask(h, r, place);
 	}
 }
@@ -298,10 +300,12 @@ on_tick(struct brood_loop *loop, void *arg)
 {
 	struct httpd *h = arg;
 
-	if (h->keep_history || brood_now(loop) < h->seen_ms + HOUR_MS)
-		asker_ask(h->asker, false, on_tick_answer, NULL);
-	else
+	if (!h->keep_history && brood_now(loop) >= h->seen_ms + HOUR_MS) {
 		site_done(h);
+		return;
+	}
+	asker_count_connections(h->asker);
+	asker_ask(h->asker, false, on_tick_answer, NULL);
 }
 
 void

@@ -37,6 +37,7 @@ look(struct instance_scope scope, struct top_model *m, struct instance_list *l, 
 	if (instance_list_scan(scope, scope.instance_name, true, l, f) < 0)
 		return -1;
 	usage_add(l->items, l->len);
+	connections_add(l->items, l->len, &m->meter);
 	if (top_model_take(m, l, clock_now_us()) < 0)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
 	return 0;

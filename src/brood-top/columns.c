@@ -21,8 +21,11 @@ static const struct {
     [COLUMN_READY] = {"READY", 7},
     [COLUMN_CPU] = {"CPU %", 6},
     [COLUMN_MEMORY] = {"MEMORY", 6},
+    [COLUMN_HEAP] = {"HEAP", 5},
     [COLUMN_REQUESTS] = {"REQ/S", 7},
+    [COLUMN_ERRORS] = {"5XX/S", 5},
     [COLUMN_CONNECTIONS] = {"CONNS", 6},
+    [COLUMN_NEW_CONNECTIONS] = {"CONN/S", 6},
     [COLUMN_QUEUE] = {"QUEUE", 5},
     [COLUMN_LAG] = {"LAG ms", 7},
     [COLUMN_RESTARTS] = {"RESTARTS", 8},
@@ -30,8 +33,9 @@ static const struct {
 };
 
 /* The columns that a narrow window leaves out, in this order. */
-static const enum column least[] = {COLUMN_LAG, COLUMN_QUEUE, COLUMN_CONNECTIONS, COLUMN_REQUESTS,
-    COLUMN_RESTARTS, COLUMN_UPTIME, COLUMN_READY, COLUMN_MEMORY, COLUMN_CPU, COLUMN_STATE};
+static const enum column least[] = {COLUMN_HEAP, COLUMN_NEW_CONNECTIONS, COLUMN_LAG, COLUMN_QUEUE,
+    COLUMN_CONNECTIONS, COLUMN_ERRORS, COLUMN_REQUESTS, COLUMN_RESTARTS, COLUMN_UPTIME,
+    COLUMN_READY, COLUMN_MEMORY, COLUMN_CPU, COLUMN_STATE};
 
 static int
 width_of_names(const struct top_model *m)
@@ -49,6 +53,16 @@ width_of_names(const struct top_model *m)
 	return width < NAME_MAX_WIDTH ? width : NAME_MAX_WIDTH;
 }
 
+static bool
+is_empty(enum column column, const struct top_model *m)
+{
+	char text[32] = "";
+
+	for (size_t i = 0; i < m->len && !*text; i++)
+		column_write(column, &m->rows[i], text, sizeof(text));
+	return !*text;
+}
+
 void
 columns_choose(struct columns *c, const struct top_model *m, int room)
 {
@@ -58,9 +72,13 @@ columns_choose(struct columns *c, const struct top_model *m, int room)
 		c->width[i] = i == COLUMN_NAME ? width_of_names(m) : looks[i].width;
 		sum += c->width[i] + 1;
 	}
-	for (size_t i = 0; i < sizeof(least) / sizeof(*least) && sum > room; i++) {
-		sum -= c->width[least[i]] + 1;
-		c->width[least[i]] = 0;
+	for (int pass = 0; pass < 2; pass++) {
+		for (size_t i = 0; i < sizeof(least) / sizeof(*least) && sum > room; i++) {
+			if (c->width[least[i]] == 0 || (pass == 0 && !is_empty(least[i], m)))
+				continue;
+			sum -= c->width[least[i]] + 1;
+			c->width[least[i]] = 0;
+		}
 	}
 }
 
@@ -104,8 +122,19 @@ column_write(enum column column, const struct top_row *r, char *buf, size_t size
 		if (reports)
 			(void)snprintf(buf, size, "%.0f", r->requests);
 		break;
+	case COLUMN_HEAP:
+		(void)snprintf(buf, size, "%s", usage_memory_text(r->heap_bytes, memory));
+		break;
+	case COLUMN_ERRORS:
+		if (r->errors >= 0)
+			(void)snprintf(buf, size, r->errors < 100 ? "%.1f" : "%.0f", r->errors);
+		break;
+	case COLUMN_NEW_CONNECTIONS:
+		if (r->new_connections >= 0)
+			(void)snprintf(buf, size, "%.0f", r->new_connections);
+		break;
 	case COLUMN_CONNECTIONS:
-		if (reports)
+		if (r->has_connections)
 			(void)snprintf(buf, size, "%lld", r->connections);
 		break;
 	case COLUMN_QUEUE:

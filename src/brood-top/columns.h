@@ -16,8 +16,11 @@ enum column {
 	COLUMN_READY, /* of a worker: its pid */
 	COLUMN_CPU,
 	COLUMN_MEMORY,
+	COLUMN_HEAP,
 	COLUMN_REQUESTS,
+	COLUMN_ERRORS,
 	COLUMN_CONNECTIONS,
+	COLUMN_NEW_CONNECTIONS,
 	COLUMN_QUEUE,
 	COLUMN_LAG,
 	COLUMN_RESTARTS,
@@ -25,7 +28,8 @@ enum column {
 	COLUMN_MAX
 };
 
-/* The width of each column, 0 for one that does not fit. The columns that matter least are left out first. */
+/* The width of each column, 0 for one that does not fit. Empty columns are left out first, then those that
+ * matter least. */
 struct columns {
 	int width[COLUMN_MAX];
 };

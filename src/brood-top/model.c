@@ -7,14 +7,16 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/util/fnv.h"
 #include "lib/util/mem.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 
-/* Counters of a worker, which only grow. */
+/* Counters of a worker or an app, which only grow. */
 struct top_seen {
-	pid_t pid;
-	json_int_t cpu_ms, requests;
+	pid_t pid; /* of an app: its master's */
+	uint64_t app; /* a hash of its name; 0 for a worker */
+	json_int_t cpu_ms, requests, errors, connections;
 };
 
 const char *
@@ -27,12 +29,22 @@ top_order_to_string(enum top_order order)
 }
 
 static const struct top_seen *
-find_seen(const struct top_model *m, pid_t pid)
+find_seen(const struct top_model *m, const struct top_seen *now)
 {
 	for (size_t i = 0; i < m->seen_len; i++)
-		if (m->seen[i].pid == pid)
+		if (m->seen[i].pid == now->pid && m->seen[i].app == now->app)
 			return &m->seen[i];
 	return NULL;
+}
+
+/* Adds an increase within ms to a rate, which is negative while it is not known. */
+static void
+add_rate(double *rate, json_int_t increase, double ms)
+{
+	if (*rate < 0)
+		*rate = 0;
+	if (ms > 0 && increase > 0)
+		*rate += 1000 * (double)increase / ms;
 }
 
 /* Adds a worker to a row, and to what is known for the next look. */
@@ -41,9 +53,13 @@ add_worker(const struct top_model *m, struct top_row *row, const json_t *worker,
     struct top_seen *next, size_t *next_len)
 {
 	const json_t *beat = json_object_get(worker, "beat");
-	struct top_seen now = {(pid_t)number_of(worker, "pid"), number_of(worker, "cpu_ms"),
-	    number_of(beat, "requests")};
-	const struct top_seen *before = find_seen(m, now.pid);
+	const json_t *connections = json_is_object(beat) ? json_object_get(beat, "conns")
+	                                                 : json_object_get(worker, "connections");
+	const struct top_seen now = {.pid = (pid_t)number_of(worker, "pid"),
+	    .cpu_ms = number_of(worker, "cpu_ms"),
+	    .requests = number_of(beat, "requests"),
+	    .errors = number_of(beat, "errors")};
+	const struct top_seen *before = find_seen(m, &now);
 	double ms =
 	    before ? (double)(now_us - m->seen_us) / 1000 : (double)number_of(worker, "uptime_ms");
 
@@ -55,15 +71,15 @@ add_worker(const struct top_model *m, struct top_row *row, const json_t *worker,
 	if (number_of(worker, "uptime_ms") > row->uptime_ms)
 		row->uptime_ms = number_of(worker, "uptime_ms");
 	if (json_is_object(beat)) {
-		row->connections += number_of(beat, "conns");
 		if (number_of(beat, "lag_us") > row->lag_us)
 			row->lag_us = number_of(beat, "lag_us");
-		if (row->requests < 0)
-			row->requests = 0;
-		if (ms > 0)
-			row->requests +=
-			    1000 * (double)(now.requests - (before ? before->requests : 0)) / ms;
+		row->heap_bytes += (uint64_t)number_of(beat, "heap_bytes");
+		add_rate(&row->requests, now.requests - (before ? before->requests : 0), ms);
 	}
+	if (json_object_get(beat, "errors"))
+		add_rate(&row->errors, now.errors - (before ? before->errors : 0), ms);
+	row->connections += json_integer_value(connections);
+	row->has_connections |= connections != NULL;
 	next[(*next_len)++] = now;
 }
 
@@ -120,6 +136,28 @@ add_slot(struct top_model *m, struct top_row *row, const json_t *slot, uint64_t 
 	}
 }
 
+/* The kernel's figures for a whole app are there even if its workers belong to another user. */
+static void
+add_app_connections(const struct top_model *m, struct top_row *row, pid_t master, const json_t *app,
+    uint64_t now_us, struct top_seen *next, size_t *next_len)
+{
+	const struct top_seen now = {.pid = master,
+	    .app = fnv_add(FNV_BEGIN, row->app, strlen(row->app)),
+	    .connections = number_of(app, "connections_total")};
+	const struct top_seen *before = find_seen(m, &now);
+
+	if (row->requests < 0 && json_object_get(app, "connections")) {
+		row->connections = number_of(app, "connections");
+		row->has_connections = true;
+	}
+	if (!json_object_get(app, "connections_total"))
+		return;
+	if (before)
+		add_rate(&row->new_connections, now.connections - before->connections,
+		    (double)(now_us - m->seen_us) / 1000);
+	next[(*next_len)++] = now;
+}
+
 static void
 add_app(struct top_model *m, const struct instance *in, const json_t *app, uint64_t now_us,
     struct top_seen *next, size_t *next_len)
@@ -132,7 +170,9 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 	    .idle = overview_app_is_idle(app),
 	    .ready = number_of(app, "ready"),
 	    .workers = number_of(app, "workers"),
-	    .requests = -1};
+	    .requests = -1,
+	    .errors = -1,
+	    .new_connections = -1};
 	const json_t *slot;
 	size_t i, first = m->len;
 
@@ -150,6 +190,8 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 		if (m->by_worker)
 			m->rows[m->len++] = one;
 	}
+	add_app_connections(
+	    m, &row, (pid_t)number_of(in->status, "pid"), app, now_us, next, next_len);
 	if (!m->by_worker)
 		m->rows[m->len++] = row;
 	for (i = first; i < m->len; i++) {
@@ -170,6 +212,7 @@ count(const struct instance_list *l, size_t *ret_rows, size_t *ret_workers)
 		json_array_foreach(json_object_get(l->items[n].status, "apps"), i, app)
 		{
 			*ret_rows += 1 + json_array_size(json_object_get(app, "slots"));
+			*ret_workers += 1; /* the counters of the app */
 			json_array_foreach(json_object_get(app, "slots"), k, slot)
 			{
 				*ret_workers +=
@@ -226,5 +269,6 @@ top_model_done(struct top_model *m)
 	mem_free(m->seen);
 	str_free(&m->note);
 	str_free(&m->troubled);
+	connection_meter_done(&m->meter);
 	*m = (struct top_model){0};
 }

@@ -11,6 +11,7 @@
 #include <sys/types.h>
 
 #include "lib/util/str.h"
+#include "lib/client/connections.h"
 #include "lib/client/instance.h"
 
 enum top_order {
@@ -33,6 +34,10 @@ struct top_row {
 	uint64_t memory_bytes;
 	long long ready, workers, restarts, connections, queue, lag_us, uptime_ms;
 	double requests; /* in a second; negative: the program does not say */
+	double errors; /* 5xx responses, likewise */
+	double new_connections; /* of an app, in a second; negative: not known */
+	bool has_connections;
+	uint64_t heap_bytes;
 };
 
 struct top_seen;
@@ -51,9 +56,10 @@ struct top_model {
 	struct top_seen *seen; /* counters of the last look */
 	size_t seen_len;
 	uint64_t seen_us;
+	struct connection_meter meter; /* for connections_add() */
 };
 
-/* Makes the rows anew. The statuses have usage_add() done. Returns 0 or -ENOMEM. */
+/* Makes the rows anew. The statuses have usage_add() and connections_add() done. Returns 0 or -ENOMEM. */
 int top_model_take(struct top_model *m, const struct instance_list *l, uint64_t now_us);
 void top_model_done(struct top_model *m);
 const char *top_order_to_string(enum top_order order);

@@ -1,5 +1,5 @@
 #!/usr/bin/env bats
-# The metrics of Node apps that know nothing about brood, and what the master decides from them.
+# The metrics of programs that know nothing about brood, and what the master decides from them.
 
 load ../lib/common
 load ../lib/slots
@@ -54,6 +54,9 @@ other_master() {
 	retry_until 20 has_counted 5 4
 	retry_until 20 slot_is 0 .worker.beat.conns 1
 	slot_is 0 '.worker.beat.heap_bytes > 1000000' true
+	[[ $(ctl status) =~ HEAP\ +LAG\ +CONNS\ +REQS\ +5XX.*M\ +[0-9.]+ms\ +1\ +5\ +4$ ]]
+	has_metric 'brood_request_errors_total{app="web"} 4'
+	has_metric 'brood_worker_heap_bytes{app="web",slot="0"} [0-9]*'
 	exec 7>&-
 	retry_until 20 slot_is 0 .worker.beat.conns 0
 }
@@ -94,10 +97,23 @@ is_silent() {
 	retry_until 20 has_counted 5 4
 }
 
-@test "node_preload = no: nothing is injected" {
-	web "node_preload = no"
+scraped() {
+	get /metrics "$HTTP" | grep -qx "$1"
+}
+
+@test "node_preload = no: nothing is injected, and the connections come from the kernel" {
+	HTTP=$PORT
+	free_port
+	web "node_preload = no" "[http]" "listen = 127.0.0.1:$HTTP"
 	run ! grep -aE 'BROOD_METRICS_FIFO|NODE_OPTIONS' "/proc/$(worker 0)/environ"
 	[ -z "$(find "$RUN_DIR" -type p)" ]
+	retry_until 20 scraped 'brood_connections_total{app="web"} 0'
+	request 30 /
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
+	retry_until 20 scraped 'brood_connections_total{app="web"} 31'
+	retry_until 20 has_metric 'brood_connections{app="web"} 1'
+	[[ $(ctl status web) =~ MEMORY\ +CONNS.*M\ +1$ ]]
+	exec 7>&-
 }
 
 @test "a program's own beats take precedence" {

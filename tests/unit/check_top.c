@@ -40,11 +40,12 @@ look(uint64_t now_us, int web_ms, int requests)
 	    "{\"name\": \"web\", \"state\": \"ready\", \"ready\": 1, \"workers\": 1, \"slots\": [{"
 	    "\"slot\": 0, \"state\": \"serving\", \"restarts\": 2, \"queue\": {\"now\": 3}, \"worker\": {"
 	    "\"pid\": 10, \"cpu_ms\": %d, \"uptime_ms\": 10000, \"memory_bytes\": 1000, \"beat\": {"
-	    "\"requests\": %d, \"conns\": 7, \"lag_us\": 1500}}}]},"
+	    "\"requests\": %d, \"errors\": %d, \"conns\": 7, \"lag_us\": 1500, \"heap_bytes\": 500}}}],"
+	    "\"connections\": 6, \"connections_total\": %d},"
 	    "{\"name\": \"bot\", \"state\": \"failed\", \"ready\": 0, \"workers\": 1, \"slots\": [{"
 	    "\"slot\": 0, \"state\": \"serving\", \"restarts\": 0, \"worker\": {"
 	    "\"pid\": 11, \"cpu_ms\": 100, \"uptime_ms\": 10000, \"memory_bytes\": 5000}}]}]}",
-	    web_ms, requests);
+	    web_ms, requests, requests / 10, requests * 2);
 	json_decref(instance.status);
 	instance.status = json_loads(text, 0, NULL);
 	ck_assert_ptr_nonnull(instance.status);
@@ -63,6 +64,8 @@ START_TEST(rates_are_those_since_the_last_look)
 	web = &model.rows[0];
 	ck_assert(web->cpu > 49.9 && web->cpu < 50.1); /* 1 s of 2 */
 	ck_assert(web->requests > 9.9 && web->requests < 10.1);
+	ck_assert(web->errors > 0.9 && web->errors < 1.1);
+	ck_assert(web->new_connections > 19.9 && web->new_connections < 20.1);
 	ck_assert_int_eq(web->queue, 3);
 	ck_assert_int_eq(web->connections, 7);
 	ck_assert(model.rows[1].requests < 0); /* it does not say */
@@ -117,8 +120,8 @@ END_TEST
 
 START_TEST(unknown_figures_are_blank)
 {
-	static const enum column unknown[] = {
-	    COLUMN_REQUESTS, COLUMN_CONNECTIONS, COLUMN_QUEUE, COLUMN_LAG};
+	static const enum column unknown[] = {COLUMN_HEAP, COLUMN_REQUESTS, COLUMN_ERRORS,
+	    COLUMN_CONNECTIONS, COLUMN_QUEUE, COLUMN_LAG};
 	char text[32];
 
 	look(100 * SEC, 1000, 0);

@@ -3,6 +3,7 @@ EXTRA_DIST += tests/unit/net_support.h tests/unit/sys_support.h
 if HAVE_CHECK
 sys_checks = \
 	tests/unit/check_conns \
+	tests/unit/check_portstats \
 	tests/unit/check_cred \
 	tests/unit/check_forkserver \
 	tests/unit/check_elf \
@@ -20,6 +21,7 @@ sys_checks = \
 check_PROGRAMS += $(sys_checks)
 UNIT_TESTS += $(sys_checks)
 tests_unit_check_conns_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
+tests_unit_check_portstats_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_cred_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_forkserver_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_elf_LDADD = $(SYS_LIBS) $(CHECK_LIBS)

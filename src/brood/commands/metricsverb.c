@@ -6,6 +6,7 @@
 #include "lib/util/clock.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "lib/client/connections.h"
 #include "lib/client/overview.h"
 #include "lib/client/promtext.h"
 
@@ -23,6 +24,7 @@ cmd_metrics(struct cli *cli)
 		failure_done(&f);
 		return code;
 	}
+	connections_add(&cli->instance, 1, NULL);
 	if (cli->json) {
 		(void)cli_print_json(cli, cli->instance.status, false);
 		return CLI_OK;

@@ -13,6 +13,7 @@
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "brood/commands/list.h"
+#include "lib/client/connections.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "brood/start/stopped.h"
@@ -40,17 +41,28 @@ call(struct cli *cli, const char *method, json_t *params, struct failure *f)
 }
 
 static void
+add_count(struct table *tb, const json_t *count)
+{
+	table_add_number(tb, json_is_integer(count), json_integer_value(count));
+}
+
+/* What the worker reports. If it reports nothing, its connections come from the kernel. */
+static void
 add_beat(struct table *tb, const json_t *worker)
 {
 	const json_t *beat = json_object_get(worker, "beat");
+	char buf[32];
 
-	if (!json_is_object(beat)) {
+	table_add(tb, usage_memory_text((uint64_t)number_of(beat, "heap_bytes"), buf));
+	if (json_is_object(beat)) {
+		table_addf(tb, "%.1fms", (double)number_of(beat, "lag_us") / 1000);
+		add_count(tb, json_object_get(beat, "conns"));
+	} else {
 		table_add(tb, "");
-		table_add(tb, "");
-		return;
+		add_count(tb, json_object_get(worker, "connections"));
 	}
-	table_addf(tb, "%.1fms", (double)number_of(beat, "lag_us") / 1000);
-	table_addf(tb, "%lld", (long long)number_of(beat, "conns"));
+	add_count(tb, json_object_get(beat, "requests"));
+	add_count(tb, json_object_get(beat, "errors"));
 }
 
 /* What is worth saying of a slot: its worker's own words, or why it does not serve. */
@@ -91,11 +103,12 @@ status_table(const struct term *t)
 	static const struct column columns[] = {{"APP", false, false}, {"SLOT", true, false},
 	    {"PID", true, false}, {"STATE", false, false}, {"GEN", true, false},
 	    {"UPTIME", true, false}, {"RESTARTS", true, false}, {"MEMORY", true, false},
-	    {"LAG", true, false}, {"CONNS", true, false}, {"TIER", false, false},
+	    {"HEAP", true, false}, {"LAG", true, false}, {"CONNS", true, false},
+	    {"REQS", true, false}, {"5XX", true, false}, {"TIER", false, false},
 	    {"QUEUE", true, false}, {"TAKEN", true, false}, {"STALLS", true, false},
 	    {"STATUS", false, true}};
-	static const char *const spare[] = {"TAKEN", "TIER", "LAG", "CONNS", "STALLS", "QUEUE",
-	    "GEN", "MEMORY", "PID", "RESTARTS", "UPTIME", NULL};
+	static const char *const spare[] = {"TAKEN", "TIER", "HEAP", "LAG", "CONNS", "REQS", "5XX",
+	    "STALLS", "QUEUE", "GEN", "MEMORY", "PID", "RESTARTS", "UPTIME", NULL};
 	struct table *tb = table_new(t, columns, LEN(columns));
 
 	table_set_spare(tb, spare);
@@ -400,6 +413,8 @@ show_all(const struct cli *cli, const struct instance_list *l)
 	int code = runs ? CLI_OK : CLI_NOT_RUNNING;
 
 	usage_add(l->items, l->len);
+	if (cli->json)
+		connections_add(l->items, l->len, NULL);
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 
@@ -486,6 +501,7 @@ status_of_one(struct cli *cli, const char *app, const struct instance_list *l)
 	if (get_status(cli, app, &f) < 0)
 		return fail_with(cli, &f);
 	usage_add(&cli->instance, 1);
+	connections_add(&cli->instance, 1, NULL);
 	if (cli->json) {
 		if (l)
 			(void)json_object_set_new(

@@ -29,6 +29,10 @@ static const struct family families[] = {
     {"worker_starts_total", "counter", "Number of workers started.", IN_APP, "starts", 1},
     {"worker_deaths_total", "counter", "Number of workers that exited unexpectedly.", IN_APP,
         "crashes", 1},
+    {"connections", "gauge", "Open TCP connections of the app, according to the kernel.", IN_APP,
+        "connections", 1},
+    {"connections_total", "counter", "TCP connections to the app, according to the kernel.", IN_APP,
+        "connections_total", 1},
     {"worker_restarts_total", "counter", "Number of times the slot's worker died and was replaced.",
         IN_SLOT, "restarts", 1},
     {"worker_stalls_total", "counter",
@@ -60,12 +64,17 @@ static const struct family families[] = {
         1},
     {"worker_requests_total", "counter", "Requests that the slot's workers answered.", IN_BEAT,
         "requests", 1},
+    {"worker_request_errors_total", "counter", "5xx responses of the slot's workers.", IN_BEAT,
+        "errors", 1},
+    {"worker_heap_bytes", "gauge", "Heap that the worker is using.", IN_BEAT, "heap_bytes", 1},
     {"worker_connections", "gauge", "Open connections of the worker.", IN_BEAT, "conns", 1},
 };
 
 /* Counters of an app: what its workers have done, those included that have ended. */
 static const struct family sums[] = {
     {"requests_total", "counter", "Requests served by the app's workers.", IN_BEAT, "requests", 1},
+    {"request_errors_total", "counter", "5xx responses of the app's workers.", IN_BEAT, "errors",
+        1},
     {"cpu_seconds_total", "counter", "CPU time of the app's workers.", IN_WORKER, "cpu_ms", 0.001},
     {"app_log_lines_total", "counter", "Lines that the app's workers wrote.", IN_WORKER,
         "log_lines", 1},

@@ -100,8 +100,7 @@ add_slots(struct workers *all, const json_t *slots)
 	}
 }
 
-/* Returns true if the pids in the status of a master are pids of this process. */
-static bool
+bool
 usage_is_visible(const struct instance *in)
 {
 	return in->client && client_peer_pid(in->client) == (pid_t)number_of(in->status, "pid");

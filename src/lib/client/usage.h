@@ -5,6 +5,7 @@
 #define BROOD_CLI_USAGE_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
 
@@ -26,6 +27,9 @@ size_t usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *
  * waited for. Adds nothing where the pids of the master are not pids of this process: in another pid namespace
  * they would be those of other processes. Also does what ownports_add() does. */
 void usage_add(const struct instance *items, size_t len);
+
+/* Returns true if the pids in the status of a master are pids of this process. */
+bool usage_is_visible(const struct instance *in);
 
 /* "45.1M", or "" for 0 bytes. */
 const char *usage_memory_text(uint64_t bytes, char buf[32]);

@@ -1,5 +1,5 @@
 /*
- * diag: asking sock_diag(7), the part that conns.c and quiet.c share. Not for other rooms.
+ * diag: asking sock_diag(7), the part that conns.c, portstats.c and quiet.c share. Not for other rooms.
  *
  * The first part of a list is made while we send the request and each further one while we take
  * the part before, so receiving never waits; that it would is an error here.

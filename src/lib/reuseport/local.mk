@@ -10,6 +10,8 @@ src_lib_reuseport_libreuseport_la_SOURCES = \
 	src/lib/reuseport/inherit.c \
 	src/lib/reuseport/listen.c \
 	src/lib/reuseport/listen.h \
+	src/lib/reuseport/portstats.c \
+	src/lib/reuseport/portstats.h \
 	src/lib/reuseport/queue.c \
 	src/lib/reuseport/queue.h \
 	src/lib/reuseport/quiet.c \

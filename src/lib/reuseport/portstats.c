@@ -1,0 +1,209 @@
+/*
+ * portstats: lists TCP sockets, and counts those that are destroyed.
+ *
+ * Linux keeps no count of a listener's connections, and sampling misses the short ones. But it
+ * announces each destroyed TCP socket to a netlink group. A subscriber whose socket filter passes only
+ * one address, and whose buffer is full, drops exactly those messages, so its drop counter counts the
+ * connections.
+ */
+#include "lib/reuseport/portstats.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <linux/filter.h>
+#include <linux/netlink.h>
+#include <linux/sock_diag.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/socket.h>
+
+#include "lib/util/array.h"
+#include "lib/util/fd.h"
+#include "lib/util/mem.h"
+#include "lib/reuseport/diag.h"
+
+#define STATE_TIME_WAIT 6
+#define TIMER_TIME_WAIT 3 /* idiag_timer of what remains of a destroyed socket, in FIN_WAIT2 too */
+#define CHECKS_MAX      6 /* port, family, and four words of an address */
+#define QUEUED_MAX      8 /* more messages than the smallest buffer holds */
+#define OFFSET(member)  (NLMSG_HDRLEN + offsetof(struct inet_diag_msg, member))
+
+bool
+portstats_parse(const char *text, uint16_t port, struct port_address *ret)
+{
+	char host[INET6_ADDRSTRLEN];
+
+	*ret = (struct port_address){.port = port};
+	if (sscanf(text, "tcp:[%45[^]%]", host) == 1 && inet_pton(AF_INET6, host, ret->ip) == 1)
+		ret->family = AF_INET6;
+	else if (sscanf(text, "tcp:%45[^:]", host) == 1 && inet_pton(AF_INET, host, ret->ip) == 1)
+		ret->family = AF_INET;
+	return port != 0 && strncmp(text, "tcp:", 4) == 0;
+}
+
+static bool
+is_any_address(const struct port_address *a)
+{
+	return (a->ip[0] | a->ip[1] | a->ip[2] | a->ip[3]) == 0;
+}
+
+static int
+add_socket(void *arg, const struct inet_diag_msg *msg, size_t len)
+{
+	struct port_sockets *all = arg;
+	struct port_socket *s;
+
+	(void)len;
+	if (msg->idiag_timer == TIMER_TIME_WAIT)
+		return 0;
+	if (ARRAY_RESERVE(all->items, all->cap, all->len + 1) < 0)
+		return -ENOMEM;
+	s = &all->items[all->len++];
+	*s = (struct port_socket){
+	    .local = {.family = msg->idiag_family, .port = ntohs(msg->id.idiag_sport)},
+	    .inode = msg->idiag_inode,
+	    .listens = msg->idiag_state == STATE_LISTEN,
+	};
+	memcpy(s->local.ip, msg->id.idiag_src, sizeof(s->local.ip));
+	return 0;
+}
+
+static int
+list_family(int fd, int family, struct port_sockets *all)
+{
+	const uint32_t states =
+	    (STATES_ALL | 1u << STATE_LISTEN) & ~(1u << STATE_TIME_WAIT | 1u << STATE_SYN_RECV);
+	int r = diag_ask_all(fd, family, states, 0, false);
+
+	if (r < 0)
+		return r;
+	do
+		r = diag_receive(fd, add_socket, all);
+	while (r > 0);
+	return r;
+}
+
+static int
+compare_ports(const void *a, const void *b)
+{
+	const struct port_socket *x = a, *y = b;
+
+	return x->local.port - y->local.port;
+}
+
+int
+portstats_list(struct port_sockets *ret)
+{
+	int fd = -1, r = diag_open(&fd);
+
+	*ret = (struct port_sockets){0};
+	if (r == 0)
+		r = list_family(fd, AF_INET, ret);
+	if (r == 0)
+		r = list_family(fd, AF_INET6, ret);
+	fd_close(&fd);
+	if (ret->len > 0)
+		qsort(ret->items, ret->len, sizeof(*ret->items), compare_ports);
+	return r;
+}
+
+void
+portstats_done(struct port_sockets *all)
+{
+	mem_free(all->items);
+	*all = (struct port_sockets){0};
+}
+
+static size_t
+first_at_port(const struct port_sockets *all, uint16_t port)
+{
+	size_t low = 0, high = all->len;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (all->items[middle].local.port < port)
+			low = middle + 1;
+		else
+			high = middle;
+	}
+	return low;
+}
+
+const struct port_socket *
+portstats_next(
+    const struct port_sockets *all, const struct port_address *at, const struct port_socket *last)
+{
+	size_t i = last ? (size_t)(last - all->items) + 1 : first_at_port(all, at->port);
+
+	for (; i < all->len && all->items[i].local.port == at->port; i++) {
+		const struct port_address *local = &all->items[i].local;
+
+		if ((at->family == 0 || at->family == local->family) &&
+		    (is_any_address(at) || memcmp(at->ip, local->ip, sizeof(at->ip)) == 0))
+			return &all->items[i];
+	}
+	return NULL;
+}
+
+/* Appends instructions that drop the message unless the field at offset has that value. */
+static void
+require(struct sock_fprog *program, uint16_t size, size_t offset, uint32_t value)
+{
+	struct sock_filter *code = program->filter + program->len;
+
+	code[0] = (struct sock_filter)BPF_STMT(BPF_LD | size | BPF_ABS, (uint32_t)offset);
+	code[1] = (struct sock_filter)BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, value, 1, 0);
+	code[2] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, 0);
+	program->len += 3;
+}
+
+static int
+attach_filter(int fd, const struct port_address *at)
+{
+	struct sock_filter code[3 * CHECKS_MAX + 1];
+	struct sock_fprog program = {.filter = code};
+
+	require(&program, BPF_H, OFFSET(id.idiag_sport), at->port);
+	if (at->family != 0)
+		require(&program, BPF_B, OFFSET(idiag_family), at->family);
+	for (size_t i = 0; i < 4 && !is_any_address(at); i++)
+		require(&program, BPF_W, OFFSET(id.idiag_src) + 4 * i, ntohl(at->ip[i]));
+	code[program.len++] = (struct sock_filter)BPF_STMT(BPF_RET | BPF_K, UINT32_MAX);
+	return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+}
+
+int
+portstats_open_counter(const struct port_address *at)
+{
+	const struct sockaddr_nl groups = {.nl_family = AF_NETLINK,
+	    .nl_groups =
+	        1u << (SKNLGRP_INET_TCP_DESTROY - 1) | 1u << (SKNLGRP_INET6_TCP_DESTROY - 1)};
+	const int smallest = 0;
+	int fd, r = diag_open(&fd);
+
+	if (r < 0)
+		return r;
+	if (attach_filter(fd, at) == 0 &&
+	    setsockopt(fd, SOL_SOCKET, SO_RCVBUF, &smallest, sizeof(smallest)) == 0 &&
+	    bind(fd, (const struct sockaddr *)&groups, sizeof(groups)) == 0)
+		return fd;
+	r = -errno;
+	fd_close(&fd);
+	return r;
+}
+
+uint32_t
+portstats_read_counter(int fd, uint32_t *taken)
+{
+	uint32_t memory[SK_MEMINFO_VARS] = {0};
+	socklen_t len = sizeof(memory);
+	char byte;
+
+	/* One of these calls fails with ENOBUFS if messages were dropped. */
+	for (int i = 0; i < QUEUED_MAX; i++)
+		*taken += recv(fd, &byte, 1, MSG_DONTWAIT) > 0;
+	(void)getsockopt(fd, SOL_SOCKET, SO_MEMINFO, memory, &len); /* Linux has it since 4.12 */
+	return *taken + memory[SK_MEMINFO_DROPS];
+}

@@ -1,0 +1,50 @@
+/*
+ * portstats: the TCP connections of a listening address, for any program, from sock_diag(7). Needs
+ * no privileges, and sees the caller's network namespace.
+ */
+#ifndef BROOD_LIB_REUSEPORT_PORTSTATS_H
+#define BROOD_LIB_REUSEPORT_PORTSTATS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* Has no padding, so it can be compared with memcmp(). */
+struct port_address {
+	uint16_t family; /* AF_INET, AF_INET6, or 0 for both */
+	uint16_t port; /* in host byte order */
+	uint32_t ip[4]; /* in network byte order; all zero for any address */
+};
+
+/* Parses "tcp:127.0.0.1:80", "tcp:[::1]:80" or "tcp:*:80". port replaces the one in the text, which
+ * may be 0. Returns false for any other kind of address. */
+bool portstats_parse(const char *text, uint16_t port, struct port_address *ret);
+
+/* The TCP sockets of this network namespace at one moment. */
+struct port_sockets {
+	struct port_socket {
+		struct port_address local;
+		uint32_t inode; /* 0: not accepted yet, or closed by its program */
+		bool listens;
+	} * items; /* sorted by port */
+	size_t len, cap;
+};
+
+/* Lists the sockets, which takes a few milliseconds, and longer on a machine with very many. Returns
+ * 0 or a negative errno. Release *ret with portstats_done() in either case. */
+int portstats_list(struct port_sockets *ret);
+void portstats_done(struct port_sockets *all);
+/* Returns the next socket at that address after `last`, or the first one if last is NULL. Returns
+ * NULL at the end. */
+const struct port_socket *portstats_next(
+    const struct port_sockets *all, const struct port_address *at, const struct port_socket *last);
+
+/* Starts to count the connections that end at that address. Returns a descriptor for
+ * portstats_read_counter(), or a negative errno. The kernel does the counting, so the caller need not
+ * wake up. While any counter is open, closing a TCP socket costs the machine a few microseconds more. */
+int portstats_open_counter(const struct port_address *at);
+/* Returns how many connections have ended since the counter was opened, modulo 2^32. *taken is the
+ * counter's state, which starts at 0. */
+uint32_t portstats_read_counter(int fd, uint32_t *taken);
+
+#endif

@@ -1,0 +1,96 @@
+/*
+ * check_portstats: the connections of a listening address, as the kernel lists and counts them
+ * (lib/reuseport/portstats.h).
+ */
+#include "sys_support.h"
+
+#include "net_support.h"
+#include "lib/reuseport/portstats.h"
+
+#define SHORT_ONES 300
+
+static const struct {
+	struct reach reach;
+	const char *address;
+} listeners[] = {
+    {{"127.0.0.1", "127.0.0.1"}, "tcp:127.0.0.1:0"},
+    {{"*", "127.0.0.1"}, "tcp:*:0"},
+    {{"[::1]", "::1"}, "tcp:[::1]:0"},
+};
+
+static unsigned
+count_open(const struct port_address *at)
+{
+	const struct port_socket *s = NULL;
+	struct port_sockets all;
+	unsigned n = 0;
+
+	ck_assert_int_eq(portstats_list(&all), 0);
+	while ((s = portstats_next(&all, at, s)))
+		n += !s->listens && s->inode != 0;
+	portstats_done(&all);
+	return n;
+}
+
+static int
+accept_one(int listener)
+{
+	int fd = -1;
+
+	wait_until(fd >= 0 || (fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC)) >= 0);
+	return fd;
+}
+
+START_TEST(connections_are_listed_and_counted_by_address)
+{
+	const struct reach *reach = &listeners[_i].reach;
+	struct port_address at, elsewhere;
+	int listener, counter, other, ends[2];
+	uint32_t taken = 0, other_taken = 0;
+	uint16_t port;
+
+	if (!can_try(reach))
+		return;
+	become_nobody();
+	port = open_group(reach->host, 1, &listener);
+	ck_assert(portstats_parse(listeners[_i].address, port, &at));
+	ck_assert(portstats_parse("tcp:127.0.0.2:0", port, &elsewhere));
+	counter = portstats_open_counter(&at);
+	other = portstats_open_counter(&elsewhere);
+	ck_assert(counter >= 0 && other >= 0);
+	ends[0] = connect_to(NULL, reach->client, port);
+	ck_assert_uint_eq(count_open(&at), 0);
+	ends[1] = accept_one(listener);
+	ck_assert_uint_eq(count_open(&at), 1);
+	ck_assert_uint_eq(count_open(&elsewhere), 0);
+	for (int i = 0; i < SHORT_ONES; i++) {
+		close_fds(ends, 2);
+		ends[0] = connect_to(NULL, reach->client, port);
+		ends[1] = accept_one(listener);
+	}
+	wait_until(portstats_read_counter(counter, &taken) == SHORT_ONES);
+	ck_assert_uint_eq(portstats_read_counter(other, &other_taken), 0);
+	close_fds((int[]){ends[0], ends[1], counter, other, listener}, 5);
+}
+END_TEST
+
+START_TEST(only_tcp_has_a_port_address)
+{
+	struct port_address at;
+
+	ck_assert(!portstats_parse("udp:127.0.0.1:53", 53, &at));
+	ck_assert(!portstats_parse("unix:/run/web.sock", 0, &at));
+	ck_assert(portstats_parse("tcp:[fe80::1%eth0]:80", 80, &at));
+	ck_assert_int_eq(at.family, AF_INET6);
+}
+END_TEST
+
+int
+main(void)
+{
+	TCase *t = tcase_create("portstats");
+
+	tcase_add_loop_test(t, connections_are_listed_and_counted_by_address, 0, 3);
+	tcase_add_test(t, only_tcp_has_a_port_address);
+	return support_main("portstats", t);
+}
