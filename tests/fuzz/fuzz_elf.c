@@ -16,6 +16,7 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
 	static int fd = -1;
 	struct elf e;
+	char name[16];
 	int r;
 
 	if (fd < 0)
@@ -29,6 +30,8 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	    (e.loader[0] != '/' || !memchr(e.loader, 0, sizeof(e.loader))))
 		abort();
 	if (r == 1 && e.is_foreign && (e.is_dynamic || e.is_go))
+		abort();
+	if (elf_find_function(fd, 0x1040, name, sizeof(name)) && !memchr(name, 0, sizeof(name)))
 		abort();
 	return 0;
 }

@@ -36,6 +36,11 @@ tests_fuzz_fuzz_einhorn_SOURCES = tests/fuzz/fuzz_einhorn.c $(fuzz_driver)
 tests_fuzz_fuzz_einhorn_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_einhorn_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_threaddump
+tests_fuzz_fuzz_threaddump_SOURCES = tests/fuzz/fuzz_threaddump.c $(fuzz_driver)
+tests_fuzz_fuzz_threaddump_LDADD = $(PROTO_LIBS)
+tests_fuzz_fuzz_threaddump_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_worker
 tests_fuzz_fuzz_worker_SOURCES = tests/fuzz/fuzz_worker.c $(fuzz_driver)
 tests_fuzz_fuzz_worker_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
