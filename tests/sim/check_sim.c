@@ -124,6 +124,9 @@ report_coverage(struct sim_coverage *cov)
 	tap(cov->early_starts > 0, "slots were started early for connections that waited");
 	printf("# %lu masters were replaced\n", cov->successions);
 	tap(cov->successions > 0, "masters were replaced by others");
+	printf("# %lu cores were restored, and followed the original for %lu steps\n", cov->twins,
+	    cov->twin_steps);
+	tap(cov->twin_steps > cov->steps / 4, "restored cores acted like the original");
 }
 
 /* Lives one life. Returns true if every invariant held; else prints the seed. */

@@ -8,15 +8,17 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/observer.c tests/sim/observer.h \
 	tests/sim/operator.c tests/sim/operator.h \
 	tests/sim/programs.c tests/sim/programs.h \
+	tests/sim/saved.c tests/sim/saved.h \
 	tests/sim/sim.c tests/sim/sim.h \
 	tests/sim/state_rules.c tests/sim/state_rules.h \
 	tests/sim/step.c tests/sim/step.h \
 	tests/sim/takeover.c tests/sim/takeover.h \
 	tests/sim/timeline.c tests/sim/timeline.h \
 	tests/sim/traffic.c tests/sim/traffic.h \
+	tests/sim/twin.c tests/sim/twin.h \
 	tests/sim/wallclock.c tests/sim/wallclock.h \
 	tests/sim/world.c tests/sim/world.h
-tests_sim_check_sim_LDADD = $(CORE_LIBS)
+tests_sim_check_sim_LDADD = $(MASTER_LIBS)
 UNIT_TESTS += tests/sim/check_sim
 EXTRA_DIST += tests/sim/README
 

@@ -11,6 +11,7 @@
 #include "takeover.h"
 #include "timeline.h"
 #include "traffic.h"
+#include "twin.h"
 #include "wallclock.h"
 #include "world.h"
 
@@ -25,7 +26,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->agenda = calloc(AGENDA_MAX, sizeof(*s->agenda));
 	s->procs = calloc(PROCS_MAX + 1, sizeof(*s->procs));
 	s->rng = seed * 0x2545f4914f6cdd1dull + 12345;
-	s->aside_rng = seed;
+	s->aside_rng = s->twin.rng = seed;
 	s->patient = seed % 16 == 0;
 	s->now = 1000 * SEC;
 	s->ahead_us = 1700000000 * (int64_t)SEC;
@@ -80,6 +81,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		check_end(s);
 	what = s->wrong;
 	cov->lives++;
+	twin_drop(s);
 	core_free(s->core);
 	action_list_done(&s->actions);
 	for (unsigned i = 0; i < s->launches_len; i++)

@@ -19,6 +19,7 @@ struct sim_coverage {
 	unsigned long notes[64];
 	unsigned long steps, lives, spawns, rollouts_done, rollouts_failed;
 	unsigned long successions; /* of one master by another */
+	unsigned long twins, twin_steps; /* restored cores, and the steps that they shared */
 	unsigned long spares_took, spares_took_beside_next;
 	unsigned long early_starts; /* of slots at whose sockets connections waited */
 };

@@ -11,6 +11,7 @@
 #include "actions.h"
 #include "observer.h"
 #include "state_rules.h"
+#include "twin.h"
 
 static bool
 is_final(const struct event *ev, const struct conf_app *conf)
@@ -129,10 +130,37 @@ judge_outlook(struct sim *s, const struct outlook *o)
 	}
 }
 
+static unsigned long
+fail_allocations(unsigned long first, unsigned long times)
+{
+	mem_fail_at(first, times);
+	return first;
+}
+
+/* Returns which allocation of this step is the first to fail, or 0 if none does. */
+static unsigned long
+plan_shortage(struct sim *s, const struct event *ev)
+{
+	unsigned long first = 0;
+
+	if (!s->calm && chance(s, s->short_of_memory ? 30 : 1))
+		first = fail_allocations(1 + rnd(s, 4), 1 + rnd(s, 3));
+	/* A reload that begins, and finds no memory for some of its workers. */
+	if (s->rare && !s->calm && ev->kind == EVENT_RELOAD)
+		first = fail_allocations(4 + rnd_aside(s, 6), 1 + rnd_aside(s, 2));
+	if (s->rare && !s->calm && rnd_aside(s, 300) == 0)
+		s->famine_to = s->now + rnd_aside(s, 5000) * MS;
+	if (!s->calm && s->now < s->famine_to)
+		first = fail_allocations(1, ULONG_MAX);
+	return first;
+}
+
 void
 step(struct sim *s, struct event *ev)
 {
 	struct outlook outlook = look_ahead(s, ev);
+	unsigned long first_failure;
+	bool was_short = false;
 	int rc, tries = 0;
 
 	if (s->stood_still)
@@ -158,20 +186,14 @@ step(struct sim *s, struct event *ev)
 	note_jobs(s, ev);
 	s->actions.len = 0;
 	direct_output(s, ev, true);
-	if (!s->calm && chance(s, s->short_of_memory ? 30 : 1))
-		mem_fail_at(1 + rnd(s, 4), 1 + rnd(s, 3));
-	/* A reload that begins, and finds no memory for some of its workers. */
-	if (s->rare && !s->calm && ev->kind == EVENT_RELOAD)
-		mem_fail_at(4 + rnd_aside(s, 6), 1 + rnd_aside(s, 2));
-	if (s->rare && !s->calm && rnd_aside(s, 300) == 0)
-		s->famine_to = s->now + rnd_aside(s, 5000) * MS;
-	if (!s->calm && s->now < s->famine_to)
-		mem_fail_at(1, ULONG_MAX);
+	first_failure = plan_shortage(s, ev);
 	do {
 		rc = core_step(s->core, s->now, ev, &s->actions);
+		was_short |= first_failure > 0 && mem_calls() >= first_failure;
 		mem_fail_at(0, 0);
 	} while (rc == -ENOMEM && ev->request == 0 && tries++ < 3 && ev->kind != EVENT_CONFIGURE &&
 	         ev->kind != EVENT_RELOAD && ev->kind != EVENT_RESTART);
+	twin_follow(s, ev, was_short);
 	if (rc != 0 && (ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART))
 		cookie(s, ev->target.launch)->live = false;
 	if (rc != 0 && ev->kind == EVENT_CONFIGURE)

@@ -4,11 +4,10 @@
 #include "takeover.h"
 
 #include <signal.h>
-#include <stdlib.h>
 #include <string.h>
 
-#include "broodd/core/snapshot.h"
 #include "programs.h"
+#include "saved.h"
 #include "step.h"
 #include "timeline.h"
 
@@ -38,63 +37,6 @@ forget_outcomes(struct sim *s)
 	}
 }
 
-static struct core_target
-target_of(const struct generation *g)
-{
-	return (struct core_target){
-	    .conf = g->conf,
-	    .launch = g->launch,
-	    .workers = g->workers,
-	    .plan = g->plan,
-	    .offered = g->offered,
-	    .shared_workers = g->shared_workers,
-	    .most_workers = g->most_workers,
-	};
-}
-
-/* What the new core gets of an app. */
-struct handover {
-	struct inherited_app app;
-	struct inherited_generation others[LAUNCHES_MAX];
-	struct core_target targets[LAUNCHES_MAX];
-	struct core_target own;
-};
-
-static void
-add_generation(void *arg, const struct generation *g)
-{
-	struct handover *e = arg;
-	size_t n = e->app.others_len;
-
-	if (!e->own.conf)
-		e->own = target_of(g);
-	if (g->number == e->app.generation)
-		return;
-	for (size_t i = 0; i < n; i++)
-		if (e->app.others[i].number == g->number)
-			return;
-	e->targets[n] = target_of(g);
-	e->others[n] = (struct inherited_generation){g->number, g->released, &e->targets[n]};
-	e->app.others_len++;
-}
-
-/* Describes the app for the new core, which gets its launches as well. */
-static struct handover *
-pass_on(struct sim *s, const struct app *a, bool killed, struct core_target *t)
-{
-	struct handover *e = calloc(1, sizeof(*e));
-
-	if (inherited_describe(a, &e->app) != 0 || inherited_check(&e->app))
-		wrong(s, "an app can't be described");
-	e->app.others = e->others;
-	if (killed)
-		e->app.last_worker += PROCS_MAX; /* some may have come later */
-	inherited_each_generation(a, add_generation, e);
-	*t = e->own;
-	t->inherited = &e->app;
-	return e;
-}
-
 static void
 keep_launch(struct sim *s, const struct core_target *t, bool released)
 {
@@ -107,48 +49,34 @@ keep_launch(struct sim *s, const struct core_target *t, bool released)
 }
 
 static void
-keep_launches(struct sim *s, const struct handover *e, const struct core_target *t)
+keep_launches(struct sim *s, const struct inherited_core *x)
 {
-	keep_launch(s, t, e->app.released);
-	for (size_t i = 0; i < e->app.others_len; i++)
-		keep_launch(s, &e->targets[i], e->others[i].released);
-}
-
-static void
-compare(struct sim *s, const struct inherited_app *x)
-{
-	const struct app *a = core_find_app(s->core, x->it.name);
-
-	if (!a || a->wanted != x->it.wanted || a->target_len < x->it.target_len ||
-	    a->alive != x->workers_len)
-		wrong(s, "an app is not what it was under the master before");
-	for (size_t i = 0; i < x->workers_len; i++) {
-		const struct worker *w = core_find_worker(s->core, x->workers[i].it.id);
-
-		if (!w || w->pid != x->workers[i].it.pid || w->cause != x->workers[i].it.cause)
-			wrong(s, "a worker is not what it was under the master before");
-	}
+	for (unsigned i = 0; i < s->launches_len; i++)
+		s->launches[i]->live = false;
+	for (const struct inherited_app *a = x->apps; a < x->apps + x->apps_len; a++)
+		for (size_t i = 0; i < a->generations_len; i++)
+			keep_launch(s, &a->generations[i].target, a->generations[i].it.released);
 }
 
 static const struct worker *
-find_inherited(struct handover *const *apps, size_t len, worker_id worker)
+find_inherited(const struct inherited_core *x, worker_id worker)
 {
-	for (size_t i = 0; i < len; i++)
-		/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): succeed() fills len entries */
-		for (size_t k = 0; k < apps[i]->app.workers_len; k++)
-			if (apps[i]->app.workers[k].it.id == worker)
-				return &apps[i]->app.workers[k].it;
+	for (const struct inherited_app *a = x->apps; a < x->apps + x->apps_len; a++)
+		for (size_t i = 0; i < a->workers_len; i++)
+			if (a->workers[i].it.id == worker &&
+			    inherited_has_process(x, &a->workers[i]))
+				return &a->workers[i].it;
 	return NULL;
 }
 
 /* The new master ends processes that it knows nothing of, and notices which of its workers ended before it
  * came. Nobody waits for answers of the old one. */
 static void
-clean_up(struct sim *s, struct handover *const *apps, size_t len)
+clean_up(struct sim *s, const struct inherited_core *x)
 {
 	for (int i = 0; i < s->procs_len; i++) {
 		struct proc *p = &s->procs[i];
-		const struct worker *w = find_inherited(apps, len, p->worker);
+		const struct worker *w = find_inherited(x, p->worker);
 
 		/* A master that found nobody counts its workers from 1 again. */
 		if (!w || (w->pid > 0 && w->pid != p->pid)) {
@@ -180,8 +108,7 @@ clean_up(struct sim *s, struct handover *const *apps, size_t len)
 		}
 	}
 	for (size_t i = 0; i < s->agenda_len; i++)
-		if (s->agenda[i].ev.worker != 0 &&
-		    !find_inherited(apps, len, s->agenda[i].ev.worker))
+		if (s->agenda[i].ev.worker != 0 && !find_inherited(x, s->agenda[i].ev.worker))
 			s->agenda[i].ev = (struct event){.kind = EVENT_TIME};
 	for (request_id r = 1; r <= s->asked; r++)
 		s->answered[r] = true;
@@ -194,6 +121,8 @@ clean_up(struct sim *s, struct handover *const *apps, size_t len)
 	memset(s->quiet_since_rollout, 0, sizeof(s->quiet_since_rollout));
 	memset(s->listened, 0, sizeof(s->listened));
 	memset(s->rollout_before, 0, sizeof(s->rollout_before));
+	for (const struct inherited_app *a = x->apps; a < x->apps + x->apps_len; a++)
+		s->rollout_before[app_index(s, a->it.name)] = a->it.rollout.state;
 	memset(s->ready_before, 0, sizeof(s->ready_before));
 	s->stood = true; /* for what was due meanwhile */
 	forgive_all(s);
@@ -202,50 +131,38 @@ clean_up(struct sim *s, struct handover *const *apps, size_t len)
 void
 succeed(struct sim *s, uint64_t seed, bool killed)
 {
-	struct handover *apps[APPS_MAX];
-	struct core_target targets[APPS_MAX];
-	struct event ev = {.kind = EVENT_CONFIGURE};
+	struct inherited_core x;
+	struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.inherited = &x}};
 	enum conf_exit_when exit_when = s->core->exit_when;
 	bool calm = s->calm;
 
 	if (!killed && core_why_busy(s->core))
 		return;
 	say(s, "the master is %s", killed ? "killed" : "upgraded");
-	for (const struct app *a = s->core->apps; a; a = a->next) {
-		apps[ev.configure.len] = pass_on(s, a, killed, &targets[ev.configure.len]);
-		ev.configure.len++;
-	}
+	json_decref(save_core(s, s->core, &x));
+	x.is_stale = killed;
+	for (size_t i = 0; killed && i < x.apps_len; i++)
+		x.apps[i].last_worker += PROCS_MAX; /* some may have come later */
 	if (killed && chance(s, 50))
 		run_until(s, s->now + rnd(s, 100) * MS);
-	if (s->ended) {
-		for (size_t i = 0; i < ev.configure.len; i++) {
-			inherited_done(&apps[i]->app);
-			free(apps[i]);
-		}
+	if (s->ended || s->wrong) {
+		inherited_done(&x);
 		return;
 	}
+	s->now += killed; /* the new master is never there at the same instant */
 	core_free(s->core);
-	for (unsigned i = 0; i < s->launches_len; i++)
-		s->launches[i]->live = false;
-	for (size_t i = 0; i < ev.configure.len; i++)
-		keep_launches(s, apps[i], &targets[i]);
+	keep_launches(s, &x);
 	forget_outcomes(s);
-	for (int i = 0; i < s->procs_len; i++)
+	for (int i = 0; killed && i < s->procs_len; i++)
 		if (s->procs[i].said_us != 0)
 			s->procs[i].said_us = s->now;
 	if (killed)
-		clean_up(s, apps, ev.configure.len);
+		clean_up(s, &x);
 	s->core = core_new(seed);
 	core_set_exit_when(s->core, exit_when);
-	ev.configure.targets = targets;
 	s->calm = true; /* it can't go on without memory */
 	step(s, &ev);
 	s->calm = calm;
 	s->cov->successions++;
-	for (size_t i = 0; i < ev.configure.len; i++) {
-		if (!s->ended && !killed)
-			compare(s, &apps[i]->app);
-		inherited_done(&apps[i]->app);
-		free(apps[i]);
-	}
+	inherited_done(&x);
 }

@@ -135,11 +135,20 @@ struct command_watch {
 	worker_id number; /* of the event that ends it */
 };
 
+/* A copy of the core that was restored from a snapshot (twin.c). */
+struct twin {
+	struct core *core; /* NULL: there is none right now */
+	struct action_list actions;
+	request_id last_request; /* before the snapshot */
+	uint64_t rng, steps;
+};
+
 struct sim {
 	uint64_t rng, aside_rng, now, order;
 	uint64_t oom_kills; /* as the kernel counts them */
 	struct core *core;
 	struct action_list actions;
+	struct twin twin;
 	struct planned *agenda;
 	size_t agenda_len;
 	struct proc *procs;

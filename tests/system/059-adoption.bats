@@ -169,7 +169,7 @@ has_more_than() {
 	shut_down
 }
 
-@test "kill -9 in a reload: the next master begins it again" {
+@test "kill -9 in a reload: the next master continues it" {
 	web
 	write_conf << END
 [app:web]
@@ -181,12 +181,13 @@ orphans = keep
 END
 	ctl reload > "$T/reload" 2>&1 3>&- &
 	PIDS+=("$!")
-	retry_until 20 keeper_knows '"task":3'
+	retry_until 20 keeper_knows '"rollout_to":2.*"generation":2,"state":1'
 	replace_master
 	# It may have begun to serve after the last record.
 	log_has 'draining: resuming the rollout'
 	retry_until 30 app_runs 2
 	[ "$(app .ready)" = 2 ]
+	count_is 1 "generation 1 -> 2" "$LOG"
 	shut_down
 }
 
@@ -482,13 +483,29 @@ watch = *.js"
 	ctl reload --canary 1 --hold 10m --no-wait
 	retry_until 20 keeper_knows hold_until_us
 	replace_master
-	retry_until 20 count_is 2 "generation 2 .* for [0-9]*m" "$LOG"
+	count_is 1 "generation 2 .* for [0-9]*m" "$LOG"
 	[ "$(worker 1)" = "$other" ]
 	kill -KILL "$(worker 0)"
 	has_failed() { ctl events --json | grep -q rollout_failed; }
 	retry_until 20 has_failed
 	retry_until 20 app_runs 1
 	[ "$(worker 1)" = "$other" ]
+	shut_down
+}
+
+@test "a slot's history and back-off survive an upgrade and a kill -9" {
+	web
+	old=$(worker 0)
+	kill -KILL "$old"
+	retry_until 20 serves_anew 0 "$old"
+	retry_until 20 keeper_knows "\"pid\":$(worker 0),.*\"ready_us"
+	history() { ctl why web.0 --json | jq -c '[.. | .history? // empty | .[] | .reason]'; }
+	before=$(history)
+	[[ $before == *KILL* ]]
+	ctl upgrade
+	retry_until 20 keeper_knows '"tokens_known":true'
+	replace_master
+	[ "$(history)" = "$before" ]
 	shut_down
 }
 

@@ -5,13 +5,14 @@
 
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "broodd/upgrade/snapshot_core.h"
 #include "broodd/upgrade/snapshot_json.h"
 #include "fakecluster.h"
 #include "lib/proto/fields.h"
 #include "run_suite.h"
 
 static struct fake_cluster f;
-static struct inherited_app x;
+static struct inherited_core x;
 static struct err e;
 
 static void
@@ -23,7 +24,7 @@ setup(void)
 	fake_cluster_ready(&f);
 	fake_cluster_exit(&f, "web", 1, 3, 0);
 	fake_cluster_ready(&f);
-	x = (struct inherited_app){0};
+	x = (struct inherited_core){0};
 }
 
 static void
@@ -33,56 +34,147 @@ teardown(void)
 	fake_cluster_done(&f);
 }
 
-/* Returns what the app says, as JSON that went through text. */
 static json_t *
-describe(void)
+save_nothing(void *arg, const struct generation *g)
 {
-	struct inherited_app own;
-	json_t *facts, *back;
+	(void)arg;
+	(void)g;
+	return json_object();
+}
+
+/* Returns the snapshot of a core, as JSON that went through text. */
+static json_t *
+describe(const struct core *c)
+{
+	json_t *record = json_object(), *back;
 	char *text;
 
-	ck_assert_int_eq(inherited_describe(f.core->apps, &own), 0);
-	facts = snapshot_json_save_app(&own);
-	inherited_done(&own);
-	text = json_dumps(facts, JSON_COMPACT);
-	json_decref(facts);
+	ck_assert_int_eq(snapshot_core_save(record, c, f.now_us, save_nothing, NULL), 0);
+	text = json_dumps(record, JSON_COMPACT);
+	json_decref(record);
 	back = json_loads(text, JSON_REJECT_DUPLICATES, NULL);
 	free(text);
 	ck_assert_ptr_nonnull(back);
 	return back;
 }
 
-START_TEST(app_comes_back_whole)
+static json_t *
+first_app(const json_t *record)
 {
-	const struct worker *w = f.core->apps->slots[1]->current;
-	json_t *facts = describe(), *again;
+	return json_array_get(json_object_get(record, "apps"), 0);
+}
 
-	ck_assert_int_eq(snapshot_json_load_app(facts, &x, &e), 0);
-	ck_assert_str_eq(x.it.name, "web");
-	ck_assert_uint_eq(x.it.slots_len, 3);
-	ck_assert_uint_eq(x.workers_len, 3);
-	ck_assert_uint_eq(x.slots[1].restarts, 1);
-	ck_assert_int_eq(x.slots[1].last_code, 3);
-	ck_assert_uint_eq(x.workers[1].it.id, w->id);
-	ck_assert_int_eq(x.workers[1].it.pid, w->pid);
-	ck_assert_uint_eq(x.workers[1].it.ready_us, w->ready_us);
-	again = snapshot_json_save_app(&x);
-	ck_assert(json_equal(facts, again));
+/* Loads a snapshot into x. Only the running generation can still be started. */
+static void
+load(const json_t *record)
+{
+	ck_assert_msg(snapshot_core_load(record, f.now_us, &x, &e) == 0, "%s", e.text);
+	x.apps[0].generations[0].target = (struct core_target){.conf = &f.conf[0], .workers = 3};
+}
+
+/* Replaces the core with one that is restored from x, gap_us after the snapshot. */
+static void
+restore(uint64_t gap_us)
+{
+	const struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.inherited = &x}};
+	struct action_list actions = {0};
+
+	f.now_us += gap_us;
+	core_free(f.core);
+	f.core = core_new(2);
+	ck_assert_int_eq(core_step(f.core, f.now_us, &ev, &actions), 0);
+	action_list_done(&actions);
+	ck_assert_pstr_eq(core_check(f.core), NULL);
+}
+
+/* Returns the snapshot of a reload whose first new worker is starting. */
+static json_t *
+describe_rollout(void)
+{
+	const struct event ev = {
+	    .kind = EVENT_RELOAD, .app = "web", .target = {.conf = &f.conf[0], .workers = 3}};
+
+	f.conf[0].max_surge = 1;
+	fake_cluster_step(&f, &ev);
+	ck_assert_int_eq(f.core->apps->rollout.state, ROLLOUT_FORWARD);
+	return describe(f.core);
+}
+
+START_TEST(core_comes_back_whole)
+{
+	json_t *record = describe_rollout(), *again;
+
+	load(record);
+	x.apps[0].generations[1].target = x.apps[0].generations[0].target;
+	restore(0);
+	ck_assert_uint_eq(f.core->apps->slots[1]->restarts, 1);
+	ck_assert_int_eq(f.core->apps->slots[1]->last_code, 3);
+	again = describe(f.core);
+	ck_assert(json_equal(record, again));
 	json_decref(again);
-	json_decref(facts);
+	json_decref(record);
 }
 END_TEST
 
-/* change(facts) makes them wrong; the message then names what is. */
-static void
-is_refused(void (*change)(json_t *facts), const char *what)
+START_TEST(deadline_that_passed_during_the_gap_is_postponed)
 {
-	json_t *facts = describe();
+	json_t *record = describe_rollout();
 
-	change(facts);
-	ck_assert_int_lt(snapshot_json_load_app(facts, &x, &e), 0);
+	load(record);
+	x.apps[0].generations[1].target = x.apps[0].generations[0].target;
+	restore(3600 * 1000000ull);
+	ck_assert_uint_eq(core_next_deadline(f.core), f.now_us + 1000000);
+	json_decref(record);
+}
+END_TEST
+
+START_TEST(rollout_fails_if_its_release_is_gone)
+{
+	json_t *record = describe_rollout();
+
+	load(record);
+	x.is_stale = true;
+	restore(1000);
+	ck_assert_int_eq(f.core->apps->rollout.state, ROLLOUT_NONE);
+	ck_assert_uint_eq(f.core->apps->generation->number, 1);
+	ck_assert_ptr_null(f.core->apps->previous);
+	ck_assert_uint_eq(app_count_ready(f.core->apps), 3);
+	json_decref(record);
+}
+END_TEST
+
+START_TEST(task_of_an_older_master_starts_over)
+{
+	json_t *record = describe(f.core), *app = first_app(record);
+
+	(void)json_object_del(record, "core");
+	(void)json_object_set_new(app, "last_number", json_integer(2));
+	(void)json_object_set_new(app, "task", json_integer(3));
+	(void)json_object_set_new(app, "task_generation", json_integer(2));
+	(void)json_array_append_new(json_object_get(app, "generations"),
+	    json_pack("{s:i, s:i, s:i, s:I}", "number", 2, "canary", 1, "hold_us", 60000000,
+	        "hold_until_us", (json_int_t)f.now_us + 5000000));
+	f.conf[0].max_surge = 1;
+	load(record);
+	x.apps[0].generations[1].target = x.apps[0].generations[0].target;
+	restore(1000);
+	ck_assert_int_eq(f.core->apps->rollout.state, ROLLOUT_FORWARD);
+	ck_assert_uint_eq(f.core->apps->rollout.to->canary, 1);
+	ck_assert_uint_eq(f.core->apps->rollout.to->hold_us, 5100000);
+	json_decref(record);
+}
+END_TEST
+
+/* change(app) makes the snapshot invalid; the message then says how. */
+static void
+is_refused(void (*change)(json_t *app), const char *what)
+{
+	json_t *record = describe(f.core);
+
+	change(first_app(record));
+	ck_assert_int_lt(snapshot_core_load(record, f.now_us, &x, &e), 0);
 	ck_assert_msg(strstr(e.text, what), "%s", e.text);
-	json_decref(facts);
+	json_decref(record);
 }
 
 static json_t *
@@ -133,6 +225,12 @@ forget_name(json_t *facts)
 	(void)json_object_del(facts, "name");
 }
 
+static void
+invent_rollout(json_t *facts)
+{
+	(void)json_object_set_new(facts, "rollout", json_integer(ROLLOUT_FORWARD));
+}
+
 START_TEST(wrong_facts_are_refused)
 {
 	is_refused(drop_worker, "a slot has no worker");
@@ -142,6 +240,7 @@ START_TEST(wrong_facts_are_refused)
 	is_refused(invent_state, "state");
 	is_refused(want_too_much, "too many slots");
 	is_refused(forget_name, "name");
+	is_refused(invent_rollout, "a rollout is incomplete");
 }
 END_TEST
 
@@ -252,7 +351,10 @@ END_TEST
 static void
 add_tests(TCase *tc)
 {
-	tcase_add_test(tc, app_comes_back_whole);
+	tcase_add_test(tc, core_comes_back_whole);
+	tcase_add_test(tc, deadline_that_passed_during_the_gap_is_postponed);
+	tcase_add_test(tc, rollout_fails_if_its_release_is_gone);
+	tcase_add_test(tc, task_of_an_older_master_starts_over);
 	tcase_add_test(tc, wrong_facts_are_refused);
 	tcase_add_test(tc, events_and_deaths_come_back);
 	tcase_add_test(tc, events_keep_their_numbers_though_older_ones_are_forgotten);

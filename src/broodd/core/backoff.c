@@ -24,8 +24,8 @@ grow(struct boot_budget *b)
 	b->head = BOOT_BUDGET_FEW;
 }
 
-static void
-note_death(struct boot_budget *b, uint64_t now_us)
+void
+boot_budget_note(struct boot_budget *b, uint64_t now_us)
 {
 	unsigned room;
 
@@ -40,34 +40,45 @@ note_death(struct boot_budget *b, uint64_t now_us)
 		b->all++;
 }
 
+uint64_t
+boot_budget_time_us(const struct boot_budget *b, unsigned n)
+{
+	unsigned room = room_of(b);
+
+	return (b->many_us ? b->many_us : b->few_us)[(b->head + room - n) % room];
+}
+
+void
+boot_budget_copy(struct boot_budget *to, const struct boot_budget *from)
+{
+	for (unsigned n = from->all; n > 0; n--)
+		boot_budget_note(to, boot_budget_time_us(from, n));
+	if (from->len < to->len)
+		to->len = from->len;
+}
+
 /* Returns true if there are at least n deaths among the newest len, and the newest n lie within the
  * window. */
 static bool
 has_within(
     const struct boot_budget *b, unsigned len, unsigned n, uint64_t window_ms, uint64_t now_us)
 {
-	const uint64_t *at_us = b->many_us ? b->many_us : b->few_us;
-	unsigned room = room_of(b);
-
 	if (n == 0 || len < n)
 		return false;
-	return now_us - at_us[(b->head + room - n) % room] <= window_ms * 1000;
+	return now_us - boot_budget_time_us(b, n) <= window_ms * 1000;
 }
 
 bool
 boot_budget_spend(struct boot_budget *b, const struct conf_app *conf, uint64_t now_us)
 {
-	note_death(b, now_us);
+	boot_budget_note(b, now_us);
 	return has_within(b, b->len, conf->restart_limit, conf->restart_window_ms, now_us);
 }
 
 uint64_t
 boot_budget_age_us(const struct boot_budget *b, uint64_t now_us)
 {
-	const uint64_t *at_us = b->many_us ? b->many_us : b->few_us;
-	unsigned room = room_of(b);
-
-	return b->len > 0 ? now_us - at_us[(b->head + room - b->len) % room] : 0;
+	return b->len > 0 ? now_us - boot_budget_time_us(b, b->len) : 0;
 }
 
 void
@@ -126,7 +137,7 @@ refill(struct backoff *b, const struct conf_app *conf, uint64_t now_us)
 static void
 note_crash(struct backoff *b, uint64_t now_us)
 {
-	note_death(&b->boot, now_us);
+	boot_budget_note(&b->boot, now_us);
 	boot_budget_clear(&b->boot);
 	b->boot_run = 0;
 }

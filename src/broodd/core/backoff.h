@@ -48,6 +48,12 @@ struct backoff {
 	struct boot_budget boot;
 };
 
+/* Adds a death to the ring. */
+void boot_budget_note(struct boot_budget *b, uint64_t now_us);
+/* Returns the time of the nth newest death, for n from 1 to b->all. */
+uint64_t boot_budget_time_us(const struct boot_budget *b, unsigned n);
+/* Copies the deaths into an empty ring. */
+void boot_budget_copy(struct boot_budget *to, const struct boot_budget *from);
 /* Notes a death before ready; true when conf's budget is spent: restart_limit of them (0 = no limit)
  * within its window. Without memory for the large ring only the last BOOT_BUDGET_FEW deaths count. */
 bool boot_budget_spend(struct boot_budget *b, const struct conf_app *conf, uint64_t now_us);

@@ -4,6 +4,8 @@
  *
  * Three things are kept apart for each worker and slot: where it is (state), where it is wanted
  * (app->wanted, app->target_len), and why (cause, reason).
+ *
+ * Every member needs a row in members.c, so that it survives an upgrade or a crash of the master.
  */
 #ifndef BROOD_CORE_CLUSTER_H
 #define BROOD_CORE_CLUSTER_H
@@ -99,7 +101,8 @@ struct recent_responses {
 /* The responses of both versions since a rollout began. */
 struct error_trial {
 	struct responses of_old, of_new;
-	uint64_t confirm_us; /* it fails if the new version is still worse then; 0 = it is not worse */
+	uint64_t
+	    confirm_us; /* it fails if the new version is still worse then; 0 = it is not worse */
 };
 
 /* Program, configuration and limits that workers of one number share. */
@@ -204,6 +207,7 @@ struct worker {
 	struct timer probe; /* READY: next health probe */
 	struct timer life; /* READY: expires_us, or the time to see whether it counts requests */
 	bool probing; /* ACTION_PROBE is out and not answered */
+	enum probe_kind probe_kind; /* of the last ACTION_PROBE */
 
 	/* Process (spawn.c, death.c, oom.c) */
 	pid_t pid; /* 0 before SPAWNED */

@@ -166,21 +166,6 @@ is_configured(const struct event *ev, const char *name)
 	return false;
 }
 
-/* An app whose workers live already. */
-static void
-take_inherited(struct core *c, const struct core_target *t, struct request *r)
-{
-	struct app *a = app_new(c, t);
-
-	c->started = true;
-	if (a)
-		append_app(c, a);
-	if (a && inherit_app(a, t) == 0)
-		return;
-	r->pending++;
-	request_settle(c, r, true, "out of memory");
-}
-
 /* One app of a new configuration. Its launch is the core's from here on, whatever comes: where
  * memory ends the request fails and the cookie goes back. */
 static void
@@ -191,10 +176,6 @@ configure_app(struct core *c, const struct core_target *t, struct request *r)
 	enum op_kind kind = OP_RELOAD;
 	int rc = -ENOMEM;
 
-	if (t->inherited) {
-		take_inherited(c, t, r);
-		return;
-	}
 	if (!a) {
 		kind = t->rests ? OP_RELOAD : OP_START;
 		if ((a = app_new(c, t)))
@@ -637,6 +618,46 @@ take_event(struct core *c, const struct event *ev)
 	return -EINVAL;
 }
 
+static void
+settle_apps(struct core *c)
+{
+	for (struct app *a = c->apps; a; a = a->next) {
+		steer_settle(a);
+		app_settle_output(a);
+	}
+}
+
+static void
+finish_step(struct core *c, bool fires)
+{
+	/* Deadlines count only if no event is left: the loop may be late, and an event that waits in a socket may have
+	 * come in time (T2). Advancing may set deadlines that are due at once, so they are looked at again. */
+	do {
+		if (fires)
+			fire_timers(c);
+		advance_apps(c);
+	} while (fires && core_next_deadline(c) <= c->now_us);
+	remove_gone_apps(c);
+	shutdown_check_exit_when(c);
+	shutdown_in_order(c);
+	settle_apps(c);
+	shutdown_advance(c);
+}
+
+/* The old core had finished its step, so only the changes to a stale snapshot can let an app advance. */
+static int
+restore(struct core *c, const struct inherited_core *x)
+{
+	int rc = snapshot_restore(c, x);
+
+	if (rc == 0 && x->is_stale)
+		finish_step(c, false);
+	else if (rc == 0)
+		settle_apps(c);
+	c->out = NULL;
+	return rc;
+}
+
 int
 core_step(struct core *c, uint64_t now_us, const struct event *ev, struct action_list *out)
 {
@@ -652,22 +673,10 @@ core_step(struct core *c, uint64_t now_us, const struct event *ev, struct action
 	forgive_standstill(c);
 	c->last_step_us = now_us;
 	request_answer_late(c);
+	if (ev->kind == EVENT_CONFIGURE && ev->configure.inherited)
+		return restore(c, ev->configure.inherited);
 	rc = take_event(c, ev);
-	/* Deadlines count only if no event is left: the loop may be late, and an event that waits in a socket may have
-	 * come in time (T2). Advancing may set deadlines that are due at once, so they are looked at again. */
-	do {
-		if (ev->kind == EVENT_TIME)
-			fire_timers(c);
-		advance_apps(c);
-	} while (ev->kind == EVENT_TIME && core_next_deadline(c) <= c->now_us);
-	remove_gone_apps(c);
-	shutdown_check_exit_when(c);
-	shutdown_in_order(c);
-	for (struct app *a = c->apps; a; a = a->next) {
-		steer_settle(a);
-		app_settle_output(a);
-	}
-	shutdown_advance(c);
+	finish_step(c, ev->kind == EVENT_TIME);
 	c->out = NULL;
 	return rc;
 }

@@ -18,7 +18,7 @@
 #include "broodd/core/ending.h"
 
 struct conf_app;
-struct inherited_app;
+struct inherited_core;
 
 /* Names one worker for ever: never reused in the life of a master. 0 = none. */
 typedef uint32_t worker_id;
@@ -144,8 +144,6 @@ struct core_target {
 	unsigned canary; /* so many slots go first; 0 = none does */
 	uint64_t hold_ms; /* and have to serve for so long before the others follow */
 	bool same_ports; /* it listens where the running generation does */
-	const struct inherited_app
-	    *inherited; /* CONFIGURE: its workers, which live already; or NULL */
 };
 
 struct event {
@@ -165,6 +163,8 @@ struct event {
 			size_t len;
 			const char *const *kept; /* names of apps that stay as they are */
 			size_t kept_len;
+			/* Instead of all that, for an empty core: what to restore (snapshot.h). */
+			const struct inherited_core *inherited;
 		} configure;
 		struct core_target target; /* RELOAD, RESTART */
 		struct {

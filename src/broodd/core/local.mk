@@ -24,6 +24,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/invariant.c \
 	src/broodd/core/leave.c \
 	src/broodd/core/leave.h \
+	src/broodd/core/members.c \
+	src/broodd/core/members.h \
 	src/broodd/core/names.c \
 	src/broodd/core/oom.c \
 	src/broodd/core/oom.h \
@@ -51,6 +53,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/oprequest.h \
 	src/broodd/core/restart.c \
 	src/broodd/core/restart.h \
+	src/broodd/core/resume.c \
+	src/broodd/core/resume.h \
 	src/broodd/core/rollout.c \
 	src/broodd/core/rollout.h \
 	src/broodd/core/scaling.c \

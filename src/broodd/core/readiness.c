@@ -399,6 +399,16 @@ ready_await(struct worker *w)
 		    c->now_us + (reports ? CORE_ALIVE_READY_MS : CORE_TEST_AFTER_MS) * 1000);
 }
 
+/* Older snapshots have no deadline for a starting worker. */
+void
+ready_resume(struct worker *w)
+{
+	if (!timer_is_armed(&w->timer))
+		ready_await(w);
+	else if (!w->startup.cpu_busy && worker_is_ready_by_age(w))
+		watch_loading(w, CORE_ALIVE_READY_MS);
+}
+
 /* Restarts a probe by connection, because the socket to connect to has changed. */
 static void
 restart_probe(struct worker *w)

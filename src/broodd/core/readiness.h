@@ -20,6 +20,8 @@ struct worker;
 bool ready_needs_report(const struct worker *w);
 /* Sets the deadline of a worker that starts, and begins to test whether it is ready. */
 void ready_await(struct worker *w);
+/* Asks a new master to keep watching a starting worker that was restored from a snapshot. */
+void ready_resume(struct worker *w);
 /* Ends the test of a worker that starts, after its offered socket was shut down. If the worker has reported readiness
  * already, its timer fires at once and takes the report. */
 void ready_end_test(struct worker *w);

@@ -1,10 +1,11 @@
 /*
- * snapshot: how workers pass from one core to another, when the master is replaced by another version of
- * itself, or was killed. The old core describes each app, and the new core gets the descriptions with its
- * first EVENT_CONFIGURE (core_target.inherited). Starts, restarts and rollouts that were under way begin again.
+ * snapshot: restores the core of a master that was upgraded or killed. The restored core continues
+ * where the old one stopped, with the same operations, rollouts, deadlines and counters.
  *
- * A description consists of the structs of cluster.h. Only their plain members count: numbers, flags,
- * texts, and the time at which a timer is due. Pointers in them mean nothing.
+ * The new master describes the old core with the structs below, and passes them with its first
+ * EVENT_CONFIGURE. They embed the structs of cluster.h, of which only the members that members.c saves
+ * count. A pointer to a generation points into inherited_app.generations. A timer is armed if its index
+ * is not 0, and the indexes order timers that are due at the same time.
  */
 #ifndef BROOD_CORE_SNAPSHOT_H
 #define BROOD_CORE_SNAPSHOT_H
@@ -15,80 +16,65 @@
 
 enum inherited_place { INHERITED_CURRENT, INHERITED_NEXT, INHERITED_LEAVING, INHERITED_PLACE_MAX };
 
-/* An operation that the new core begins again. */
-enum inherited_task {
-	INHERITED_NO_TASK,
-	INHERITED_START,
-	INHERITED_RESTART,
-	INHERITED_ROLLOUT,
-	INHERITED_TASK_MAX,
-};
-
 struct inherited_worker {
 	struct worker it;
 	enum inherited_place place;
 	bool spare; /* slot counts the places of spares */
 	unsigned slot;
-	unsigned generation; /* its number */
 };
 
-/* A generation beside that of the app, which some of its slots or leaving workers have. */
 struct inherited_generation {
-	unsigned number;
-	bool released; /* its command of the key `release` has ended well */
-	const struct core_target *target;
+	struct generation it;
+	/* The new master fills this in, and the core takes over the launch. If conf is NULL, the generation
+	 * can no longer be started, and its workers count as the app's first generation. */
+	struct core_target target;
 };
 
-/* An operation that follows the task. */
 struct inherited_op {
 	struct op it;
-	unsigned target; /* the number of its generation; 0 = none */
+	bool is_first_start; /* the master's first start waits for it */
+	bool first_start_failed; /* in another app */
 };
-
-#define INHERITED_OPS_MAX 16 /* the length of a full queue */
 
 struct inherited_app {
 	struct app it;
-	unsigned generation; /* number of the one that it runs */
-	enum inherited_task task;
-	unsigned to; /* the number of its generation */
-	unsigned previous; /* the number of the generation that a rollback returns to; 0 = none */
-	struct inherited_op ops[INHERITED_OPS_MAX];
-	unsigned ops_len;
-	worker_id last_worker; /* the number of the last worker that any app had */
-	bool epollsets, released, told_uncounted; /* of that generation */
+	worker_id last_worker; /* no worker of any app has a higher id */
+	struct inherited_generation *generations; /* the first is it.generation */
+	size_t generations_len;
+	struct inherited_op *ops;
+	size_t ops_len;
 	struct slot *slots; /* it.slots_len slots, then it.spares_len places of spares */
-	unsigned *slot_generations; /* their numbers; 0 = none */
-	struct inherited_worker *workers; /* those that have a process */
+	uint8_t *last_seats; /* it.slots_cap of them */
+	struct inherited_worker *workers;
 	size_t workers_len;
-	/* Filled in by the new master. A slot or worker whose generation is missing here gets the generation of the
-	 * app. The core takes over the launches. */
-	const struct inherited_generation *others;
-	size_t others_len;
 };
 
-/* Returns why the workers can't pass to another core now, such as an operation that somebody waits for;
- * NULL if they can. All reasons pass within the timeouts of the configuration. The text is valid until the
- * next step. */
+struct inherited_core {
+	struct core it; /* it.now_us is the time of the snapshot */
+	/* The old master may have acted after it took the snapshot, or the snapshot is incomplete. */
+	bool is_stale;
+	struct inherited_app *apps;
+	size_t apps_len;
+};
+
+/* Returns why an upgrade has to wait, such as an operation whose client would get no reply; NULL if it
+ * does not. All reasons pass within the timeouts of the configuration. The text is static. */
 const char *core_why_busy(const struct core *c);
 
-/* Describes an app. Returns 0, and the caller calls inherited_done(); -ENOENT if the app has never had anything to run;
- * or -ENOMEM. */
-int inherited_describe(const struct app *a, struct inherited_app *ret);
-/* Calls fn for each generation that a description of the app names: first for that which it runs. Some come
- * several times. */
-void inherited_each_generation(
-    const struct app *a, void (*fn)(void *arg, const struct generation *g), void *arg);
-/* Frees what inherited_describe() has allocated. */
-void inherited_done(struct inherited_app *x);
-/* Returns NULL, or what is wrong in a description that came from elsewhere. */
+/* Returns the generation with this number, or the app's first if there is none. Returns NULL for 0. */
+struct generation *inherited_find_generation(struct inherited_app *x, uint64_t number);
+/* Returns true if the new master has to adopt the worker's process. */
+bool inherited_has_process(const struct inherited_core *x, const struct inherited_worker *w);
+/* Frees the arrays of a description, but not the launches of its generations. */
+void inherited_done(struct inherited_core *x);
+/* Returns NULL, or what is wrong with a description that came from elsewhere. */
 const char *inherited_check(const struct inherited_app *x);
-/* Gives apps to a core that is made for this, as at now_us. Returns NULL, or which invariant would not hold. The
- * targets need only conf, workers and inherited. */
-const char *inherited_try(const struct core_target *targets, size_t len, uint64_t now_us);
+/* Restores a temporary core at now_us. Returns NULL, or which invariant would not hold. The targets need
+ * only conf and workers. */
+const char *inherited_try(const struct inherited_core *x, uint64_t now_us);
 
-/* Gives a new app the workers of t->inherited. Only core.c calls this. Returns 0, or -ENOMEM, after which the
- * master can't go on. */
-int inherit_app(struct app *a, const struct core_target *t);
+/* Fills an empty core. Only core.c calls this. Returns 0, or -ENOMEM, after which the core can only be
+ * freed. */
+int snapshot_restore(struct core *c, const struct inherited_core *x);
 
 #endif

@@ -113,6 +113,13 @@ stall_begin(struct worker *w)
 }
 
 void
+stall_resume(struct worker *w)
+{
+	if (!w->serving.cpu_probe_pending)
+		watch_cpu(w);
+}
+
+void
 stall_end(struct worker *w)
 {
 	struct core *c = w->app->core;

@@ -15,6 +15,8 @@ struct worker;
 
 /* Starts the watchdog and the health probes of a worker that begins to serve. */
 void stall_begin(struct worker *w);
+/* Asks a new master to keep watching a ready worker that was restored from a snapshot. */
+void stall_resume(struct worker *w);
 /* Stops the watchdog and the health probes of a worker that serves no longer. */
 void stall_end(struct worker *w);
 

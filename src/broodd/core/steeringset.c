@@ -187,14 +187,11 @@ is_same(const struct steer_table *x, const struct steer_table *y)
 	       (x->len == 0 || memcmp(x->seats, y->seats, x->len * sizeof(*x->seats)) == 0);
 }
 
-void
-steer_settle(struct app *a)
+static void
+publish_table(struct app *a)
 {
 	struct steer_table t = {0};
 
-	if (!a->steer_stale || !a->generation || !a->generation->plan.addressable)
-		return;
-	settle_held_off(a);
 	t.cap = a->slots_len ? a->slots_len : 1;
 	t.seats = mem_calloc(t.cap, sizeof(*t.seats));
 	if (!t.seats)
@@ -208,4 +205,22 @@ steer_settle(struct app *a)
 	mem_free(a->steer.seats);
 	a->steer = t;
 	action_push_app(a, ACTION_STEER);
+}
+
+void
+steer_settle(struct app *a)
+{
+	if (!a->steer_stale || !a->generation || !a->generation->plan.addressable)
+		return;
+	settle_held_off(a);
+	publish_table(a);
+}
+
+void
+steer_resume(struct app *a)
+{
+	if (a->steer_stale || !a->generation->plan.addressable)
+		return;
+	steer_touch(a);
+	publish_table(a);
 }

@@ -13,6 +13,8 @@ struct worker;
 void steer_touch(struct app *a);
 /* Sends out the steering table if it has changed; called at the end of each step. */
 void steer_settle(struct app *a);
+/* Rebuilds the table of a restored app for its new master, without deciding anything again. */
+void steer_resume(struct app *a);
 /* Returns true if another worker of the app uses the shared epoll set. */
 bool epollset_has_other(const struct worker *w);
 

@@ -99,11 +99,12 @@ void
 worker_probe(struct worker *w, enum probe_kind kind)
 {
 	w->probing = kind != PROBE_NONE;
+	w->probe_kind = kind;
 	action_push_worker(w, ACTION_PROBE)->probe.kind = kind;
 }
 
 struct worker *
-worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
+worker_alloc(struct slot *s, worker_id id)
 {
 	struct core *c = s->app->core;
 	struct worker *w;
@@ -113,22 +114,33 @@ worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
 	w = mem_calloc(1, sizeof(*w));
 	if (!w)
 		return NULL;
-	w->id = c->last_worker + 1;
+	w->id = id;
 	HASH_ADD(by_id, c->workers, id, sizeof(w->id), w);
 	if (!w->by_id.tbl) {
 		mem_free(w);
 		return NULL;
 	}
-	c->last_worker++;
 	w->app = s->app;
 	w->slot = s;
-	w->generation = generation_ref(g);
-	w->since_us = w->spawned_us = w->start_us = c->now_us;
-	w->interval_us = g->conf->watchdog_ms * 1000;
 	timer_init(&w->timer, TIMER_WORKER, w);
 	timer_init(&w->check, TIMER_CHECK, w);
 	timer_init(&w->probe, TIMER_PROBE, w);
 	timer_init(&w->life, TIMER_LIFE, w);
+	return w;
+}
+
+struct worker *
+worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
+{
+	struct core *c = s->app->core;
+	struct worker *w = worker_alloc(s, c->last_worker + 1);
+
+	if (!w)
+		return NULL;
+	c->last_worker++;
+	w->generation = generation_ref(g);
+	w->since_us = w->spawned_us = w->start_us = c->now_us;
+	w->interval_us = g->conf->watchdog_ms * 1000;
 	w->seat = seat;
 	w->back = back;
 	s->app->shares |= back > 0;

@@ -29,6 +29,8 @@ struct generation;
 struct slot;
 struct worker;
 
+/* Returns a blank worker of s that core_find_worker() can find, or NULL if out of memory. */
+struct worker *worker_alloc(struct slot *s, worker_id id);
 /* Returns a worker of s that has asked for its process, or NULL if out of memory. back and seat say which socket it
  * gets, as in struct worker. The caller gives it its place in the slot. */
 struct worker *worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat);

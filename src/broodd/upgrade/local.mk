@@ -1,8 +1,12 @@
 # Snapshot, re-exec and crash recovery. Linked as one layer with the top of broodd/.
 src_broodd_libmaster_la_SOURCES += \
+	src/broodd/upgrade/snapshot_core.c \
+	src/broodd/upgrade/snapshot_core.h \
 	src/broodd/upgrade/snapshot_json.c \
 	src/broodd/upgrade/snapshot_json.h \
 	src/broodd/upgrade/snapshot_launch.c \
+	src/broodd/upgrade/snapshot_old.c \
+	src/broodd/upgrade/snapshot_old.h \
 	src/broodd/upgrade/recovery.c \
 	src/broodd/upgrade/recovery.h \
 	src/broodd/upgrade/record.c \

@@ -25,6 +25,7 @@
 #include "broodd/conf/confparts.h"
 #include "broodd/control/control.h"
 #include "broodd/core/snapshot.h"
+#include "broodd/upgrade/snapshot_core.h"
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "broodd/hooks.h"
@@ -39,6 +40,9 @@
 #include "lib/linux/memfile.h"
 #include "lib/linux/notify.h"
 #include "lib/spawn/spawn.h"
+
+/* A killed master may have started this many workers after its last record. */
+#define LATER_WORKERS 4096
 
 /* --- configurations ------------------------------------------------------------------------- */
 
@@ -302,99 +306,54 @@ save_releases(const struct loop *l, enum record_kind kind)
 	return list;
 }
 
-static json_t *
-save_processes(struct loop *l, enum record_kind kind, const struct inherited_app *x)
+/* Adds the process of each of the app's workers, in their order. */
+static void
+add_processes(struct loop *l, enum record_kind kind, json_t *app)
 {
-	json_t *list = json_array();
+	json_t *list = json_array(), *worker;
+	size_t i;
 
-	for (size_t i = 0; i < x->workers_len; i++) {
-		const struct proc *p = procs_find(l, x->workers[i].it.id);
+	json_array_foreach(json_object_get(app, "workers"), i, worker)
+	{
+		worker_id id = (worker_id)json_integer_value(json_object_get(worker, "id"));
+		const struct worker *w = core_find_worker(l->core, id);
+		bool is_gone = w && w->drain.leftovers_only && kind == RECORD_KEPT;
+		const struct proc *p = w && w->pid != 0 && !is_gone ? procs_find(l, id) : NULL;
 		json_t *o = p ? adopted_save(p) : json_object();
 
 		if (kind == RECORD_KEPT)
 			forget_unsent(o);
 		(void)json_array_append_new(list, o);
 	}
-	return list;
+	(void)json_object_set_new(app, "processes", list);
 }
 
-struct generation_list {
-	json_t *list;
-	struct confs *confs;
-	const struct rollout *rollout;
-	unsigned ports; /* of the first generation */
-};
-
-static void
-save_canary(json_t *o, const struct generation *g, const struct rollout *r)
+static json_t *
+save_launch(void *arg, const struct generation *g)
 {
-	(void)json_object_set_new(o, "canary", json_integer(g->canary));
-	(void)json_object_set_new(o, "hold_us", json_integer((json_int_t)g->hold_us));
-	if (r->to == g && r->hold == HOLD_RUNS)
-		(void)json_object_set_new(
-		    o, "hold_until_us", json_integer((json_int_t)r->timer.due_us));
+	json_t *launch = launch_save(g->launch);
+
+	(void)json_object_set_new(launch, "conf", index_of(arg, launch_whole_conf(g->launch)));
+	return launch;
 }
 
-/* Adds a generation to the list, unless it is there. */
-static void
-add_generation(void *arg, const struct generation *g)
+/* Adds the core, with the launches, configurations and processes that it refers to. */
+static int
+add_core(struct loop *l, enum record_kind kind, json_t *record)
 {
-	struct generation_list *all = arg;
-	const json_t *o;
-	json_t *launch;
+	struct confs confs = {.list = json_array()};
+	int r = json_object_set_new(record, "conf", index_of(&confs, l->conf));
+	json_t *app;
 	size_t i;
 
-	json_array_foreach(all->list, i, o)
+	r |= snapshot_core_save(record, l->core, clock_now_us(), save_launch, &confs);
+	r |= json_object_set_new(record, "confs", confs.list);
+	mem_free(confs.seen);
+	json_array_foreach(json_object_get(record, "apps"), i, app)
 	{
-		if (json_integer_value(json_object_get(o, "number")) == (json_int_t)g->number)
-			return;
+		add_processes(l, kind, app);
 	}
-	if (json_array_size(all->list) == 0)
-		all->ports = g->ports;
-	launch = launch_save(g->launch);
-	(void)json_object_set_new(launch, "same_ports", json_boolean(g->ports == all->ports));
-	(void)json_object_set_new(launch, "number", json_integer(g->number));
-	(void)json_object_set_new(launch, "released", json_boolean(g->released));
-	(void)json_object_set_new(
-	    launch, "conf", index_of(all->confs, launch_whole_conf(g->launch)));
-	if (g->canary > 0)
-		save_canary(launch, g, all->rollout);
-	(void)json_array_append_new(all->list, launch);
-}
-
-/* The generation of the app is the first of the list. */
-static json_t *
-save_generations(const struct app *a, struct confs *confs)
-{
-	struct generation_list all = {json_array(), confs, &a->rollout, 0};
-
-	inherited_each_generation(a, add_generation, &all);
-	return all.list;
-}
-
-static json_t *
-save_apps(struct loop *l, enum record_kind kind, struct confs *confs)
-{
-	json_t *list = json_array();
-
-	for (const struct app *a = l->core->apps; a; a = a->next) {
-		struct inherited_app x;
-		int r = inherited_describe(a, &x);
-		json_t *o;
-
-		if (r == -ENOENT)
-			continue;
-		if (r < 0) {
-			json_decref(list);
-			return NULL;
-		}
-		o = snapshot_json_save_app(&x);
-		(void)json_object_set_new(o, "generations", save_generations(a, confs));
-		(void)json_object_set_new(o, "processes", save_processes(l, kind, &x));
-		(void)json_array_append_new(list, o);
-		inherited_done(&x);
-	}
-	return list;
+	return r == 0 ? 0 : -ENOMEM;
 }
 
 /* Adds the parts that only a master in the same process can use. */
@@ -427,21 +386,21 @@ forget_connections(json_t *record)
 json_t *
 record_save(struct loop *l, enum record_kind kind)
 {
-	struct confs confs = {.list = json_array()};
-	json_t *apps = save_apps(l, kind, &confs), *conf = index_of(&confs, l->conf);
-	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}",
-	    "brood_record", RECORD_VERSION, "version", PACKAGE_VERSION, "master",
-	    save_master(l, kind), "confs", confs.list, "conf", conf, "launches", launches_save(l),
-	    "apps", apps, "node_data", servers_save_data(l), "epollsets", epollsets_save(l),
+	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "brood_record",
+	    RECORD_VERSION, "version", PACKAGE_VERSION, "master", save_master(l, kind), "launches",
+	    launches_save(l), "node_data", servers_save_data(l), "epollsets", epollsets_save(l),
 	    "control", control_save(l), "metrics", snapshot_json_save_metrics(l->metrics, l->core),
 	    "keeper", interception_save(l));
 
-	mem_free(confs.seen);
+	if (!record || add_core(l, kind, record) < 0) {
+		json_decref(record);
+		return NULL;
+	}
 	(void)json_object_set_new(record, "hooks", hooks_save(l));
 	(void)json_object_set_new(record, "releases", save_releases(l, kind));
-	if (record && kind == RECORD_PASSED) {
+	if (kind == RECORD_PASSED) {
 		add_passing(l, record);
-	} else if (record) {
+	} else {
 		(void)json_object_set_new(record, "dispatch", dispatch_save_takers(l));
 		forget_connections(record);
 		(void)json_object_del(
@@ -491,42 +450,58 @@ record_read(int fd, json_t **ret, struct err *e)
 	return err_set(e, -EINVAL, "not a snapshot of a brood master");
 }
 
-/* Lets a core try to take over the app. */
-static int
-try_app(const struct conf *conf, const struct inherited_app *x, struct err *e)
+int
+record_load_core(const json_t *record, struct inherited_core *ret, struct err *e)
 {
-	const struct core_target target = {
-	    .conf = conf_find_app(conf, x->it.name), .workers = 1, .inherited = x};
-	const char *bad = inherited_try(&target, 1, clock_now_us());
-
-	return bad ? err_set(e, -EINVAL, "app %s: %s", x->it.name, bad) : 0;
-}
-
-static int
-check_app(struct record_confs *confs, const json_t *o, struct err *e)
-{
-	const json_t *generations = json_object_get(o, "generations"), *g;
-	struct inherited_app x;
-	size_t i;
-	int r = snapshot_json_load_app(o, &x, e);
+	int r = snapshot_core_load(record, clock_now_us(), ret, e);
 
 	if (r < 0)
 		return r;
-	if (json_array_size(json_object_get(o, "processes")) != x.workers_len ||
-	    json_array_size(generations) == 0)
-		r = err_set(e, -EINVAL, "app %s: processes or generations are missing", x.it.name);
-	json_array_foreach(generations, i, g)
-	{
-		struct conf *conf;
+	ret->it.oom_kills = 0; /* each master counts them from its own start */
+	if (!record_is_of_killed(record))
+		return 0;
+	ret->is_stale = true;
+	for (size_t i = 0; i < ret->apps_len; i++)
+		ret->apps[i].last_worker += LATER_WORKERS;
+	return 0;
+}
 
-		if (r == 0 &&
-		    (r = record_load_conf(confs, json_object_get(g, "conf"), &conf, e)) == 0) {
-			if (!conf_find_app(conf, x.it.name))
-				r = err_set(e, -EINVAL, "app %s has no configuration", x.it.name);
-			else if (i == 0)
-				r = try_app(conf, &x, e);
-		}
+/* Gives each generation of the app its configuration. */
+static int
+check_app(struct record_confs *confs, const json_t *o, struct inherited_app *x, struct err *e)
+{
+	if (json_array_size(json_object_get(o, "processes")) != x->workers_len)
+		return err_set(e, -EINVAL, "app %s: processes are missing", x->it.name);
+	for (size_t i = 0; i < x->generations_len; i++) {
+		const json_t *g = json_array_get(json_object_get(o, "generations"), i);
+		struct core_target *t = &x->generations[i].target;
+		struct conf *conf;
+		int r = record_load_conf(confs, json_object_get(g, "conf"), &conf, e);
+
+		if (r < 0)
+			return r;
+		*t = (struct core_target){.conf = conf_find_app(conf, x->it.name), .workers = 1};
+		if (!t->conf)
+			return err_set(e, -EINVAL, "app %s has no configuration", x->it.name);
 	}
+	return 0;
+}
+
+/* Lets a temporary core take over the apps. */
+static int
+check_core(struct record_confs *confs, struct err *e)
+{
+	const json_t *apps = json_object_get(confs->record, "apps");
+	struct inherited_core x;
+	const char *bad;
+	int r = record_load_core(confs->record, &x, e);
+
+	if (r < 0)
+		return r;
+	for (size_t i = 0; i < x.apps_len && r == 0; i++)
+		r = check_app(confs, json_array_get(apps, i), &x.apps[i], e);
+	if (r == 0 && (bad = inherited_try(&x, clock_now_us())))
+		r = err_set(e, -EINVAL, "%s", bad);
 	inherited_done(&x);
 	return r;
 }
@@ -536,9 +511,7 @@ record_open(const json_t *record, struct conf **ret, struct err *e)
 {
 	json_int_t version = json_integer_value(json_object_get(record, "brood_record"));
 	struct record_confs confs = {.record = record};
-	const json_t *o;
 	struct conf *conf = NULL;
-	size_t i;
 	int r;
 
 	if (version < 1 || version > RECORD_VERSION)
@@ -548,11 +521,8 @@ record_open(const json_t *record, struct conf **ret, struct err *e)
 	if (!json_is_string(json_object_get(json_object_get(record, "master"), "name")))
 		return err_set(e, -EINVAL, "the instance name is missing");
 	r = record_load_conf(&confs, json_object_get(record, "conf"), &conf, e);
-	json_array_foreach(json_object_get(record, "apps"), i, o)
-	{
-		if (r == 0)
-			r = check_app(&confs, o, e);
-	}
+	if (r == 0)
+		r = check_core(&confs, e);
 	if (r == 0 && ret)
 		*ret = conf_ref(conf);
 	record_confs_done(&confs);

@@ -18,6 +18,7 @@
 
 struct conf;
 struct err;
+struct inherited_core;
 struct loop;
 
 enum record_kind {
@@ -40,6 +41,8 @@ int record_read(int fd, json_t **ret, struct err *e);
 int record_check(const json_t *record, struct err *e);
 /* Like record_check(), and returns a reference to the configuration in force, unless ret is NULL. */
 int record_open(const json_t *record, struct conf **ret, struct err *e);
+/* Like snapshot_core_load(), and allows for what a killed master may have done after the record. */
+int record_load_core(const json_t *record, struct inherited_core *ret, struct err *e);
 
 /* The configurations of a record, each parsed at most once however many apps use it. Initialize only `record`. */
 struct record_confs {

@@ -363,6 +363,11 @@ is_news(const struct action *a)
 		/* Short stalls may come and go often, and the next master finds them by itself. */
 		return !a->transition.of_worker ||
 		       (a->transition.from != WORKER_STALLED && a->transition.to != WORKER_STALLED);
+	case ACTION_NOTE:
+		/* These can change an operation without any transition. */
+		return a->note.kind == NOTE_ROLLOUT_HELD || a->note.kind == NOTE_ROLLOUT_DONE ||
+		       a->note.kind == NOTE_ROLLOUT_FAILED || a->note.kind == NOTE_ROLLOUT_BACK ||
+		       a->note.kind == NOTE_RELEASE_DONE || a->note.kind == NOTE_RELEASE_FAILED;
 	case ACTION_REPLY:
 	case ACTION_RUN_COMMAND:
 	case ACTION_FORGET:

@@ -10,11 +10,9 @@
 
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/epollsets.h"
-#include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/heap.h"
-#include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
@@ -22,7 +20,9 @@
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/step.h"
 #include "broodd/loop/tell.h"
+#include "broodd/filewatch.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
 #include "broodd/hooks.h"
@@ -36,10 +36,6 @@
 #include "broodd/worker/orphans.h"
 #include "broodd/worker/process.h"
 #include "lib/spawn/spawn.h"
-
-/* A master that was killed may have started so many workers after its last record. */
-#define LATER_WORKERS 4096
-#define HOLD_GRACE_MS 100
 
 /* --- options -------------------------------------------------------------------------------- */
 
@@ -107,22 +103,6 @@ takeover_begin(int fd, struct loop_options *o, struct conf **ret, struct err *e)
 
 /* --- apps ----------------------------------------------------------------------------------- */
 
-/* One app with all generations that its workers have. */
-struct restored_app {
-	struct inherited_app app;
-	struct core_target target;
-	struct inherited_generation *others;
-	struct core_target *targets; /* of these */
-};
-
-static void
-restored_app_done(struct restored_app *x)
-{
-	inherited_done(&x->app);
-	mem_free(x->others);
-	mem_free(x->targets);
-}
-
 static int
 load_generation(struct loop *l, struct record_confs *confs, const char *app, const json_t *saved,
     struct core_target *ret, struct err *e)
@@ -135,125 +115,82 @@ load_generation(struct loop *l, struct record_confs *confs, const char *app, con
 	return configure_inherited_target(l, conf, conf_find_app(conf, app), saved, ret, e);
 }
 
-/* The hold goes on for the time it has left, but always long enough to notice a canary that died meanwhile. */
+/* An old release may have lost its files. The core does without such a generation. */
 static void
-load_canary(const json_t *saved, struct core_target *t)
+load_other_generations(
+    struct loop *l, struct record_confs *confs, struct inherited_app *x, const json_t *list)
 {
-	uint64_t until_us = (uint64_t)json_integer_value(json_object_get(saved, "hold_until_us"));
-	uint64_t now_us = clock_now_us();
-
-	t->canary = (unsigned)json_integer_value(json_object_get(saved, "canary"));
-	t->hold_ms = (uint64_t)json_integer_value(json_object_get(saved, "hold_us")) / 1000;
-	if (until_us > 0)
-		t->hold_ms = HOLD_GRACE_MS + (until_us > now_us ? (until_us - now_us) / 1000 : 0);
-}
-
-/* A generation that can't be prepared any more, because a file of an old release is gone, is left out: its
- * workers get the generation of the app. */
-static void
-load_others(
-    struct loop *l, struct record_confs *confs, struct restored_app *x, const json_t *generations)
-{
-	size_t n = json_array_size(generations), i;
-	const json_t *saved;
 	struct err e;
 
-	x->others = mem_calloc(n + 1, sizeof(*x->others));
-	x->targets = mem_calloc(n + 1, sizeof(*x->targets));
-	json_array_foreach(generations, i, saved)
-	{
-		struct core_target *t = x->targets ? &x->targets[x->app.others_len] : NULL;
-
-		if (i == 0 || !x->others || !t)
-			continue;
-		if (load_generation(l, confs, x->app.it.name, saved, t, &e) < 0) {
+	for (size_t i = 1; i < x->generations_len; i++)
+		if (load_generation(l, confs, x->it.name, json_array_get(list, i),
+		        &x->generations[i].target, &e) < 0)
 			log_debug("generation_gone", NULL, "%s", e.text);
-			continue;
-		}
-		load_canary(saved, t);
-		t->same_ports = json_is_true(json_object_get(saved, "same_ports"));
-		x->others[x->app.others_len++] = (struct inherited_generation){
-		    .number = (unsigned)json_integer_value(json_object_get(saved, "number")),
-		    .released = json_is_true(json_object_get(saved, "released")),
-		    .target = t,
-		};
-	}
-	x->app.others = x->others;
 }
 
 static struct launch *
-launch_of(const struct restored_app *x, const struct inherited_worker *w)
+launch_of(const struct inherited_app *x, const struct inherited_worker *w)
 {
-	for (size_t i = 0; i < x->app.others_len; i++)
-		if (x->others[i].number == w->generation)
-			return x->others[i].target->launch;
-	return x->target.launch;
+	const struct inherited_generation *g = (const void *)w->it.generation;
+
+	return g->target.launch ? g->target.launch : x->generations[0].target.launch;
 }
 
 static int
-load_processes(struct loop *l, const struct restored_app *x, const json_t *processes, struct err *e)
-{
-	bool is_child = !record_is_of_killed(l->options.inherited);
-	int r = 0;
-
-	for (size_t i = 0; i < x->app.workers_len && r == 0; i++) {
-		const struct inherited_worker *w = &x->app.workers[i];
-
-		r = adopted_load(l, w->it.id, w->it.pid, launch_of(x, w), is_child,
-		    json_array_get(processes, i));
-	}
-	return r < 0 ? err_set(e, r, "app %s: %s", x->app.it.name, strerror(-r)) : 0;
-}
-
-static int
-load_app(struct loop *l, struct record_confs *confs, const json_t *saved, struct restored_app *x,
-    struct err *e)
+load_app(struct loop *l, struct record_confs *confs, const json_t *saved,
+    const struct inherited_core *core, struct inherited_app *x, struct err *e)
 {
 	const json_t *generations = json_object_get(saved, "generations");
-	int r = snapshot_json_load_app(saved, &x->app, e);
+	const json_t *processes = json_object_get(saved, "processes");
+	bool is_child = !record_is_of_killed(confs->record);
+	int r = load_generation(
+	    l, confs, x->it.name, json_array_get(generations, 0), &x->generations[0].target, e);
 
-	if (r < 0)
-		return r;
-	if (record_is_of_killed(l->options.inherited))
-		x->app.last_worker += LATER_WORKERS;
-	r = load_generation(
-	    l, confs, x->app.it.name, json_array_get(generations, 0), &x->target, e);
 	if (r < 0)
 		return r;
 	output_use_prepared(l->output);
-	load_others(l, confs, x, generations);
+	load_other_generations(l, confs, x, generations);
 	output_drop_prepared(l->output); /* old workers write where the new ones do */
-	x->target.inherited = &x->app;
-	return load_processes(l, x, json_object_get(saved, "processes"), e);
+	for (size_t i = 0; i < x->workers_len && r == 0; i++) {
+		const struct inherited_worker *w = &x->workers[i];
+
+		if (inherited_has_process(core, w))
+			r = adopted_load(l, w->it.id, w->it.pid, launch_of(x, w), is_child,
+			    json_array_get(processes, i));
+	}
+	return r < 0 ? err_set(e, r, "app %s: %s", x->it.name, strerror(-r)) : 0;
+}
+
+static int
+restore_core(struct loop *l, const struct inherited_core *x, struct err *e)
+{
+	const struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.inherited = x}};
+
+	if (configure_inherited(l, l->conf, NULL, 0, e) < 0 || step_now(l, &ev) < 0)
+		return err_set(e, -ENOMEM, "out of memory");
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		filewatch_follow(l, l->conf, a->generation->conf);
+	return 0;
 }
 
 /* Loads all apps, and gives them to the core together. */
 static int
-load_apps(struct loop *l, const json_t *list, struct err *e)
+load_apps(struct loop *l, const json_t *record, struct err *e)
 {
-	struct record_confs confs = {.record = l->options.inherited};
-	size_t n = json_array_size(list);
-	struct restored_app *apps = mem_calloc(n + 1, sizeof(*apps));
-	struct core_target *targets = mem_calloc(n + 1, sizeof(*targets));
-	int r = 0;
+	const json_t *list = json_object_get(record, "apps");
+	struct record_confs confs = {.record = record};
+	struct inherited_core x;
+	int r = record_load_core(record, &x, e);
 
-	if (!apps || !targets) {
-		mem_free(apps);
-		mem_free(targets);
-		return err_set(e, -ENOMEM, "out of memory");
-	}
+	if (r < 0)
+		return r;
 	record_share_conf(&confs, l->conf);
-	for (size_t i = 0; i < n && r == 0; i++) {
-		r = load_app(l, &confs, json_array_get(list, i), &apps[i], e);
-		targets[i] = apps[i].target;
-	}
+	for (size_t i = 0; i < x.apps_len && r == 0; i++)
+		r = load_app(l, &confs, json_array_get(list, i), &x, &x.apps[i], e);
 	record_confs_done(&confs);
 	if (r == 0)
-		r = configure_inherited(l, l->conf, targets, n, e);
-	for (size_t i = 0; i < n; i++)
-		restored_app_done(&apps[i]);
-	mem_free(apps);
-	mem_free(targets);
+		r = restore_core(l, &x, e);
+	inherited_done(&x);
 	return r;
 }
 
@@ -318,7 +255,7 @@ takeover_apps(struct loop *l, struct err *e)
 	hooks_load(l, json_object_get(record, "hooks"), !record_is_of_killed(record));
 	servers_load_data(l, json_object_get(record, "node_data"));
 	interception_load(l, json_object_get(record, "keeper"));
-	r = load_apps(l, json_object_get(record, "apps"), e);
+	r = load_apps(l, record, e);
 	if (r < 0)
 		return r;
 	launches_settle(l);

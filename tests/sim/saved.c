@@ -1,0 +1,113 @@
+/*
+ * Takes snapshots of a core, and checks that they can contain all of it.
+ */
+#include "saved.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broodd/core/members.h"
+#include "broodd/upgrade/snapshot_core.h"
+#include "lib/proto/fields.h"
+#include "lib/util/err.h"
+
+#define STRUCT_MAX 8192
+
+/* The generations of a snapshot, in its order. */
+struct generations {
+	const struct generation *items[LAUNCHES_MAX];
+	size_t len;
+};
+
+static json_t *
+note_generation(void *arg, const struct generation *g)
+{
+	struct generations *all = arg;
+
+	all->items[all->len++] = g;
+	return json_object();
+}
+
+/* Returns what a new master would find out about the generation by itself. */
+static struct core_target
+target_of(const struct generation *g)
+{
+	return (struct core_target){
+	    .conf = g->conf,
+	    .launch = g->launch,
+	    .workers = g->workers,
+	    .plan = g->plan,
+	    .offered = g->offered,
+	    .shared_workers = g->shared_workers,
+	    .most_workers = g->most_workers,
+	};
+}
+
+json_t *
+save_core(struct sim *s, const struct core *c, struct inherited_core *ret)
+{
+	static struct err e;
+	struct generations all;
+	json_t *record = json_object();
+	size_t n = 0;
+
+	all.len = 0;
+	if (snapshot_core_save(record, c, s->now, note_generation, &all) != 0)
+		wrong(s, "the core cannot be saved");
+	if (!ret)
+		return record;
+	fields_restore_texts(record);
+	if (snapshot_core_load(record, s->now, ret, &e) != 0)
+		wrong(s, e.text);
+	for (size_t i = 0; i < ret->apps_len; i++)
+		for (size_t k = 0; k < ret->apps[i].generations_len && n < all.len; k++)
+			ret->apps[i].generations[k].target = target_of(all.items[n++]);
+	return record;
+}
+
+/* The core's structs start out as zeros, and their padding stays that way. So any other byte that no row
+ * covers belongs to a forgotten member. */
+static void
+check_struct(struct sim *s, const struct member_table *t, const void *object)
+{
+	static char text[128];
+	unsigned char rest[STRUCT_MAX];
+
+	if (!object)
+		return;
+	if (t->size > sizeof(rest)) {
+		wrong(s, "a struct of the core is larger than STRUCT_MAX");
+		return;
+	}
+	memcpy(rest, object, t->size);
+	for (size_t i = 0; i < t->len; i++)
+		memset(rest + t->rows[i].offset, 0, t->rows[i].size);
+	if (rest[0] == 0 && memcmp(rest, rest + 1, t->size - 1) == 0)
+		return;
+	for (size_t i = t->size; i-- > 0;)
+		if (rest[i] != 0)
+			(void)snprintf(text, sizeof(text),
+			    "the member at offset %zu of %s has no row in core/members.c", i,
+			    t->type);
+	wrong(s, text);
+}
+
+void
+check_members(struct sim *s)
+{
+	check_struct(s, &core_members, s->core);
+	for (const struct worker *w = s->core->workers; w; w = w->by_id.next) {
+		check_struct(s, &worker_members, w);
+		check_struct(s, &generation_members, w->generation);
+	}
+	for (const struct app *a = s->core->apps; a; a = a->next) {
+		check_struct(s, &app_members, a);
+		check_struct(s, &generation_members, a->generation);
+		for (const struct op *op = a->ops; op; op = op->next) {
+			check_struct(s, &op_members, op);
+			check_struct(s, &generation_members, op->target);
+		}
+		for (unsigned i = 0; i < a->slots_len; i++)
+			check_struct(s, &slot_members, a->slots[i]);
+	}
+}
