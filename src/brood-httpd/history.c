@@ -1,6 +1,6 @@
 /*
- * history: see the header. A worker's counters begin at zero with each new process, so increases are
- * those of one process. The work of a worker between the last answer and its end is not counted.
+ * history: turns the counters in the master's answers into rates. A worker's counters begin at zero with
+ * each new process. The CPU time that a worker uses after it was replaced is not counted.
  */
 #include "brood-httpd/history.h"
 
@@ -48,6 +48,7 @@ static const char *const figure_names[FIGURE_MAX] = {
 struct counters {
 	json_int_t pid; /* 0: there was none */
 	json_int_t requests, errors, cpu_ms;
+	json_int_t former_requests, former_errors; /* of the workers that it has replaced */
 };
 
 struct app {
@@ -151,16 +152,47 @@ increase(json_int_t before, json_int_t now)
 	return now > before ? (double)(now - before) : 0;
 }
 
+/* Sums a counter over the slot's workers that are draining or have exited. */
+static json_int_t
+sum_former(const json_t *slot, const char *counter)
+{
+	json_int_t sum = number_of(json_object_get(slot, "ended"), counter);
+	const json_t *worker;
+	size_t i;
+
+	json_array_foreach(json_object_get(slot, "leaving"), i, worker)
+	{
+		if (!json_is_true(json_object_get(worker, "reaped")))
+			sum += number_of(json_object_get(worker, "beat"), counter);
+	}
+	return sum;
+}
+
+/* Without what the old workers served since the last answer, a deploy would look like lost traffic. */
+static void
+take_former(const struct counters *before, const struct counters *now, struct sample *s)
+{
+	bool is_replaced = now->pid != before->pid;
+
+	s->requests += increase(
+	    before->former_requests + (is_replaced ? before->requests : 0), now->former_requests);
+	s->errors += increase(
+	    before->former_errors + (is_replaced ? before->errors : 0), now->former_errors);
+}
+
 /* elapsed_ms: since the last answer, or 0 if counters cannot be compared with it. */
 static void
-take_worker(struct counters *before, const json_t *worker, uint64_t elapsed_ms, struct sample *s)
+take_worker(struct counters *before, const json_t *slot, uint64_t elapsed_ms, struct sample *s)
 {
+	const json_t *worker = json_object_get(slot, "worker");
 	const json_t *beat = json_object_get(worker, "beat");
 	const struct counters now = {
 	    .pid = number_of(worker, "pid"),
 	    .requests = number_of(beat, "requests"),
 	    .errors = number_of(beat, "errors"),
 	    .cpu_ms = number_of(worker, "cpu_ms"),
+	    .former_requests = sum_former(slot, "requests"),
+	    .former_errors = sum_former(slot, "errors"),
 	};
 	double lag = (double)number_of(beat, "lag_us") / 1000;
 
@@ -171,6 +203,8 @@ take_worker(struct counters *before, const json_t *worker, uint64_t elapsed_ms, 
 	s->has_usage |= json_object_get(worker, "memory_bytes") != NULL;
 	s->memory += (double)number_of(worker, "memory_bytes");
 	s->lag = lag > s->lag ? lag : s->lag;
+	if (elapsed_ms > 0 && before->pid != 0)
+		take_former(before, &now, s);
 	/* A process that started since then began at zero. Another one did most of its work before. */
 	if (now.pid != before->pid && (uint64_t)number_of(worker, "uptime_ms") <= elapsed_ms)
 		memset(before, 0, sizeof(*before));
@@ -198,7 +232,7 @@ take_slots(struct app *a, const json_t *slots, uint64_t elapsed_ms)
 		queue = json_object_get(slot, "queue");
 		s.has_queue |= json_is_object(queue);
 		s.queue += (double)number_of(queue, "now");
-		take_worker(&a->slots[i], json_object_get(slot, "worker"), elapsed_ms, &s);
+		take_worker(&a->slots[i], slot, elapsed_ms, &s);
 	}
 	for (i = json_array_size(slots); i < a->slots_len; i++)
 		a->slots[i] = (struct counters){0};

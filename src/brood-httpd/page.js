@@ -241,9 +241,9 @@ class Plot extends Series {
 /* --- workers --- */
 
 const COLUMNS = [
-	["Slot"], ["State"], ["PID", "wide"], ["Uptime"], ["Restarts"], ["Memory"], ["Heap", "wide"],
-	["CPU time", "wide"], ["Clients", "wide"], ["Requests", "wide"], ["5xx", "wide"], ["Lag", "wide"],
-	["Gen.", "wide"],
+	["Slot"], ["State"], ["PID", "wide"], ["Uptime"], ["Restarts"], ["Memory"], ["Heap", "wide extra"],
+	["CPU time", "wide extra"], ["Clients", "wide"], ["Requests", "wide extra"], ["5xx", "wide"],
+	["Lag", "wide"], ["Gen.", "wide"],
 ];
 
 const WORKER_LOOKS = {
@@ -494,7 +494,7 @@ class App {
 		each(this.rows, rows.slice(0, WORKERS_MAX), makeRow, drawRow);
 		/* On a phone, the narrow columns form a fixed grid. */
 		COLUMNS.forEach(([, className], i) => {
-			const isEmpty = className === "wide" &&
+			const isEmpty = className !== undefined &&
 				[...this.rows.children].every((row) => row.children[i].textContent === "");
 
 			for (const row of this.rows.parentElement.rows)

@@ -138,6 +138,31 @@ START_TEST(nothing_is_known_at_the_beginning)
 }
 END_TEST
 
+static void
+add_text(uint64_t now_ms, const char *text)
+{
+	json_t *status = json_loads(text, 0, NULL);
+
+	ck_assert_ptr_nonnull(status);
+	history_add(history, status, now_ms);
+	json_decref(status);
+}
+
+START_TEST(a_deploy_loses_no_requests_or_errors)
+{
+	add_text(100 * STEP,
+	    "{\"apps\": [{\"name\": \"web\", \"connections_total\": 50, \"slots\": [{\"worker\": "
+	    "{\"pid\": 10, \"uptime_ms\": 50000, \"beat\": {\"requests\": 1000, \"errors\": 8}}}]}]}");
+	add_text(100 * STEP + 2000,
+	    "{\"apps\": [{\"name\": \"web\", \"connections_total\": 70, \"slots\": [{\"worker\": "
+	    "{\"pid\": 11, \"uptime_ms\": 1000, \"beat\": {\"requests\": 40, \"errors\": 1}}, "
+	    "\"leaving\": [{\"pid\": 10, \"beat\": {\"requests\": 1060, \"errors\": 11}}]}]}]}");
+	assert_values(figures(100), "requests", "[50.0]");
+	assert_values(figures(100), "errors", "[2.0]");
+	assert_values(figures(100), "new_connections", "[10.0]");
+}
+END_TEST
+
 START_TEST(counters_become_rates)
 {
 	add(100 * STEP, 10, 50000, 1000, 5000, 4096);
@@ -209,6 +234,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, an_endless_name_is_refused);
 	tcase_add_test(tc, nothing_is_known_at_the_beginning);
 	tcase_add_test(tc, counters_become_rates);
+	tcase_add_test(tc, a_deploy_loses_no_requests_or_errors);
 	tcase_add_test(tc, a_new_process_begins_at_zero);
 	tcase_add_test(tc, a_pause_is_a_gap);
 	tcase_add_test(tc, an_hour_is_kept);
