@@ -143,6 +143,9 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 	case FLAG_WATCH:
 		cli->watch = true;
 		return 0;
+	case FLAG_SANDBOX:
+		cli->sandbox = true;
+		return 0;
 	case FLAG_HEALTH:
 		cli->health = value;
 		return 0;

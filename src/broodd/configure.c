@@ -17,6 +17,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "broodd/loop/tell.h"
@@ -92,9 +93,9 @@ check_descriptors(struct loop *l, const struct core_target *targets, size_t len)
 		    (unsigned long long)need, (unsigned long long)limit.rlim_cur);
 }
 
-/* Warns if workers get lower limits or another priority than the configuration says. */
+/* Warns if workers get other limits, priority or protection than the configuration says. */
 static void
-check_limits(struct loop *l, const struct conf_app *app)
+check_limits(struct loop *l, const struct conf_app *app, const struct launch *launch)
 {
 	const struct log_who who = {.app = app->name, .slot = -1};
 	const uint64_t files = app->limit_nofile & ~CONF_LIMIT_LEAST, core = app->limit_core;
@@ -113,6 +114,12 @@ check_limits(struct loop *l, const struct conf_app *app)
 		    "start broodd with a higher limit (ulimit -Hc, LimitCORE= in its unit, or "
 		    "--ulimit core=-1 for a container)",
 		    (unsigned long long)fit);
+	sandbox_warn(l, launch);
+	if (app->max_cpu > 0 && !l->ctl.limits_cpu)
+		tell(l, LOG_LEVEL_WARN, "cpu_unlimited", &who,
+		    "max_cpu is not enforced, because the master has no delegated cgroup with the "
+		    "CPU controller; run it from a systemd unit with Delegate=yes and "
+		    "DelegateSubgroup=master (see broodd(8))");
 	if (app->nice != INT_MIN && !spawn_may_set_nice(app->nice))
 		tell(l, LOG_LEVEL_WARN, "priority_refused", &who,
 		    "not permitted to set nice = %d, so workers inherit the master's value; run "
@@ -320,7 +327,7 @@ configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
 			kept[ev.configure.kept_len++] = changes->items[i].app;
 	check_descriptors(l, targets, n);
 	for (size_t i = 0; i < n; i++)
-		check_limits(l, targets[i].conf);
+		check_limits(l, targets[i].conf, targets[i].launch);
 	core_set_exit_when(l->core, exit_when_of(l, conf));
 	core_set_start_patience(l->core, gives_up_start(&l->options) ? START_PATIENCE_MS : 0);
 	core_set_awaited(l->core, l->options.background && !l->options.keep_trying);
@@ -436,6 +443,8 @@ configure_one(struct loop *l, struct conf *conf, const char *name, const struct 
 			output_drop_prepared(l->output);
 		else
 			output_use_prepared(l->output);
+		if (r == 0)
+			check_limits(l, app, ev.target.launch);
 		if (r == 0 && (r = step_now(l, &ev)) < 0) {
 			launch_free(l, ev.target.launch);
 			(void)err_set(e, r, "out of memory");

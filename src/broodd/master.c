@@ -21,6 +21,8 @@
 #include "lib/proto/printable.h"
 #include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/sandboxreport.h"
+#include "lib/proto/printable.h"
 #include "broodd/listener/monitor.h"
 #include "broodd/loop/alarm.h"
 #include "broodd/loop/replies.h"
@@ -80,6 +82,12 @@ report_queue(void *arg, const char *app, unsigned slot, struct slot_queue *ret)
 	return queues_report(arg, app, slot, ret);
 }
 
+static json_t *
+report_sandbox(void *arg, const struct app *app)
+{
+	return app->generation ? sandbox_to_json(arg, app->generation->launch, json_shown) : NULL;
+}
+
 static void
 fill_context(struct loop *l)
 {
@@ -104,6 +112,7 @@ fill_context(struct loop *l)
 	    .report = procs_report,
 	    .listeners = list_listeners,
 	    .queue = report_queue,
+	    .sandbox = report_sandbox,
 	};
 }
 

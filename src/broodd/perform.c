@@ -21,6 +21,7 @@
 #include "broodd/launch/advice.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
@@ -118,6 +119,7 @@ add_sums(struct loop *l, const struct action *a)
 		sums.log_lines = r->log_lines;
 		sums.log_bytes = r->log_bytes;
 		sums.log_dropped = r->log_dropped;
+		sums.throttled_ms = r->throttled_ms;
 		sums.messages_in = r->messages_in;
 		sums.messages_out = r->messages_out;
 	}
@@ -144,6 +146,7 @@ bury(struct loop *l, const struct action *a)
 	metrics_worker_gone(l->metrics, a->app, a->worker);
 	if (!o.end.was_ready && o.last_words)
 		binder_hint(l, o.app, o.last_words);
+	sandbox_explain_death(l, &o);
 	tell_obituary(l, &o); /* the journal owns o.last_words afterwards */
 	advice_on_input(l, &o);
 }

@@ -26,6 +26,11 @@ tests_fuzz_fuzz_procstat_SOURCES = tests/fuzz/fuzz_procstat.c $(fuzz_driver)
 tests_fuzz_fuzz_procstat_LDADD = $(BASE_LIBS)
 tests_fuzz_fuzz_procstat_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_denial
+tests_fuzz_fuzz_denial_SOURCES = tests/fuzz/fuzz_denial.c $(fuzz_driver)
+tests_fuzz_fuzz_denial_LDADD = $(BASE_LIBS)
+tests_fuzz_fuzz_denial_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_dotenv
 tests_fuzz_fuzz_dotenv_SOURCES = tests/fuzz/fuzz_dotenv.c $(fuzz_driver)
 tests_fuzz_fuzz_dotenv_LDADD = $(BASE_LIBS)

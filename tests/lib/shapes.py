@@ -53,6 +53,7 @@ WORKER = {
     "uptime_ms": COUNT, "speaks": BOOL, "leader": BOOL, "status": TEXT, "beat": maybe(BEAT),
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
+    "throttled_ms?": COUNT,
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
     "connections?": COUNT,
@@ -64,6 +65,7 @@ SLOT_HEAD = {
 }
 ENDED = {name: COUNT for name in
          "requests errors cpu_ms log_lines log_bytes log_dropped messages_in messages_out".split()}
+ENDED["throttled_ms?"] = COUNT
 SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat": COUNT, "home": COUNT,
         "queue": maybe(QUEUE),
         "taken_over": COUNT, "next": maybe(WORKER), "leaving": List(WORKER)}
@@ -91,6 +93,7 @@ STATUS = {
     "version": TEXT, "protocol": COUNT, "name": TEXT, "pid": COUNT, "adhoc": BOOL,
     "started": TIME, "uptime_ms": COUNT, "config": TEXT, "directory": TEXT, "run_dir": TEXT,
     "state": one_of("running stopping"), "cpus": COUNT, "limits_memory": BOOL,
+    "limits_cpu?": BOOL,
     "apps": List(APP),
     # of brood status without a name; the protocol does not have it
     "stopped?": List(TEXT),
@@ -132,6 +135,9 @@ SHAPES = {
     "statuses": {"instances": List(STATUS), "stopped": List(TEXT),
                  "error?": {"exit": COUNT, "message": TEXT, "code": NUMBER}},
     "describe": {**APP, "config": Map(TEXT), "metrics": List(METRIC),
+                 "sandbox?": {"abi": COUNT, "read": List(TEXT), "write": List(TEXT),
+                              "sockets": List(TEXT), "closed": List(TEXT),
+                              "ports": maybe(List(COUNT)), "unrestricted": TEXT},
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
             "waits_for": maybe(TEXT), "releasing": BOOL,

@@ -76,6 +76,9 @@ plain_system_tests = \
 	tests/system/188-boot.bats \
 	tests/system/221-monitoring.bats \
 	tests/system/222-page.bats \
+	tests/system/240-sandbox.bats \
+	tests/system/241-sandbox-apps.bats \
+	tests/system/242-max-cpu.bats \
 	tests/system/230-hosts.bats \
 	tests/system/212-own-port-keys.bats \
 	tests/system/160-node-preload.bats \
@@ -102,12 +105,14 @@ PLAIN_TESTS += $(plain_system_tests) $(recipe_tests)
 endif
 EXTRA_DIST += $(system_tests) $(plain_system_tests) $(recipe_tests)
 EXTRA_DIST += tests/lib/state.bash \
+	tests/lib/sandbox.bash \
 	tests/system/import \
 	tests/system/saved \
 	tests/system/stopping \
 	tests/node/app.mjs \
 	tests/node/preload.test.cjs \
 	tests/system/programs/asio_server.cc \
+	tests/system/programs/attempt.py \
 	tests/system/programs/binds.py \
 	tests/system/programs/cluster.js \
 	tests/system/programs/early.py \

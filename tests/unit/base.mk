@@ -2,6 +2,7 @@
 if HAVE_CHECK
 base_checks = \
 	tests/unit/check_cron \
+	tests/unit/check_denial \
 	tests/unit/check_dotenv \
 	tests/unit/check_filekind \
 	tests/unit/check_linelevel \
@@ -15,6 +16,7 @@ base_checks = \
 	tests/unit/check_units \
 	tests/unit/check_util
 tests_unit_check_cron_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
+tests_unit_check_denial_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_dotenv_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_filekind_LDADD = $(BASE_LIBS) $(CHECK_LIBS)
 tests_unit_check_linelevel_LDADD = $(BASE_LIBS) $(CHECK_LIBS)

@@ -353,9 +353,16 @@ static const struct {
         "max_memory_hard = 600M\ncpu_affinity = 0,2-3"},
     {"ExecStart=/bin/x\nMemoryMax=50%", "note MemoryMax"},
     {"ExecStart=/bin/x\nCPUQuota=50%\nTasksMax=9\nLimitNPROC=9\nIOSchedulingClass=idle",
-        "note CPUQuota, TasksMax\nnote LimitNPROC\nnote IOSchedulingClass"},
+        "max_cpu = 50%\nnote TasksMax\nnote LimitNPROC\nnote IOSchedulingClass"},
     {"ExecStart=/bin/x\nPrivateTmp=true\nProtectSystem=full\nNoNewPrivileges=true",
-        "note PrivateTmp, ProtectSystem\n!no_new_privs = no"},
+        "sandbox = try\nnote ProtectSystem\nnote PrivateTmp\n!no_new_privs = no"},
+    {"ExecStart=/bin/x\nCPUQuota=half", "note CPUQuota\n!max_cpu"},
+    {"ExecStart=/bin/x\nWorkingDirectory=/srv/x\nProtectHome=yes",
+        "sandbox_write = /srv/x\nnote ProtectHome\n!no_new_privs = no"},
+    {"ExecStart=/bin/x\nWorkingDirectory=/srv/x\nProtectSystem=strict\nStateDirectory=x\n"
+     "ReadWritePaths=/a -+/b\nReadWritePaths=\"/c d\"\nReadOnlyPaths=/a/e\nPrivateDevices=yes",
+        "sandbox_write = -/var/lib/x /a -/b \"/c d\"\nsandbox_read = /a/e\nafter = shop-prepare\n"
+        "!release\nnote ReadOnlyPaths\nnote ProtectSystem\nnote PrivateDevices"},
     {"ExecStart=/bin/x\nAmbientCapabilities=CAP_NET_BIND_SERVICE\nWhatIsThis=1",
         "note AmbientCapabilities\nnote WhatIsThis"},
 

@@ -4,6 +4,7 @@ if HAVE_CHECK
 sys_checks = \
 	tests/unit/check_conns \
 	tests/unit/check_portstats \
+	tests/unit/check_cgroup \
 	tests/unit/check_cred \
 	tests/unit/check_forkserver \
 	tests/unit/check_elf \
@@ -22,6 +23,7 @@ check_PROGRAMS += $(sys_checks)
 UNIT_TESTS += $(sys_checks)
 tests_unit_check_conns_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_portstats_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
+tests_unit_check_cgroup_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_cred_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_forkserver_LDADD = $(HELPERS_LIBS) $(CHECK_LIBS)
 tests_unit_check_elf_LDADD = $(SYS_LIBS) $(CHECK_LIBS)

@@ -165,6 +165,9 @@ static const struct advice {
         "run the master in a delegated cgroup v2 (Delegate=yes in its systemd unit)"},
     {FEATURE_CGROUP_KILL, VERDICT_MISSING, false, "leftover processes are killed one by one",
         "Linux 5.14 or later, and a delegated cgroup"},
+    {FEATURE_LANDLOCK, VERDICT_LIMITED, false,
+        "apps with sandbox = yes do not start, and sandbox = try protects less",
+        "use Linux 6.12 or later with landlock in the lsm= boot parameter"},
     {FEATURE_CORE_DUMPS, VERDICT_LIMITED, false,
         "workers aborted by the watchdog or after stop_timeout leave no core dump",
         "set limit_core = unlimited, if the hard limit (ulimit -Hc) allows it; "
@@ -188,7 +191,8 @@ is_minor(enum feature_id id)
 {
 	return id == FEATURE_SYSCTL_WRITABLE || id == FEATURE_PIDFD_OPEN ||
 	       id == FEATURE_PIDFD_EXIT || id == FEATURE_PIDFD_GETFD || id == FEATURE_PEER_PIDFD ||
-	       id == FEATURE_CGROUP_SPAWN || id == FEATURE_CGROUP_KILL || id == FEATURE_CORE_DUMPS;
+	       id == FEATURE_CGROUP_SPAWN || id == FEATURE_CGROUP_KILL || id == FEATURE_CORE_DUMPS ||
+	       id == FEATURE_LANDLOCK;
 }
 
 static const char *
@@ -562,6 +566,24 @@ look_at_memory(struct doctor *d, const json_t *status)
 }
 
 static void
+look_at_cpu_limit(struct doctor *d, const json_t *status)
+{
+	const char *name = text_of(status, "name");
+	size_t at = d->len;
+
+	if (json_is_true(json_object_get(status, "limits_cpu")))
+		(void)add(d, PART_MASTER, "max-cpu", VERDICT_OK, "%s: the kernel enforces max_cpu", name);
+	else
+		advise(add(d, PART_MASTER, "max-cpu", VERDICT_MISSING,
+		           "%s: no delegated cgroup has the CPU controller", name),
+		    false, "max_cpu has no effect",
+		    "set Delegate=yes and DelegateSubgroup=master in the unit (systemd 254 or "
+		    "later); see broodd(8)");
+	if (d->len > at)
+		d->items[at].is_minor = true;
+}
+
+static void
 look_at_status(struct doctor *d, const json_t *status)
 {
 	const char *version = text_of(status, "version");
@@ -576,6 +598,7 @@ look_at_status(struct doctor *d, const json_t *status)
 	    "this brood is " PACKAGE_VERSION ", so the master is from another installation",
 	    "run `brood upgrade`");
 	look_at_memory(d, status);
+	look_at_cpu_limit(d, status);
 	json_array_foreach(json_object_get(status, "apps"), i, app)
 	{
 		look_at_app(d, app);

@@ -15,6 +15,8 @@
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
+#include "lib/linux/confine.h"
+#include "lib/linux/landlock.h"
 #include "lib/proto/printable.h"
 
 #define QUERY_MS       5000
@@ -90,13 +92,47 @@ become(const json_t *user)
 	return r < 0 || setresgid(gid, gid, gid) < 0 || setresuid(uid, uid, uid) < 0 ? -1 : 0;
 }
 
+/* Enters the app's sandbox. Returns 0 or a negative errno. */
+static int
+enter_sandbox(const json_t *sandbox)
+{
+	const json_t *ports = json_object_get(sandbox, "ports"), *item;
+	struct landlock_policy policy = {
+	    .abi = (int)number_of(sandbox, "abi"), .limits_ports = json_is_array(ports)};
+	int ruleset, r;
+	size_t i;
+
+	for (enum landlock_access access = 0; access < LANDLOCK_ACCESS_MAX; access++) {
+		json_array_foreach(json_object_get(sandbox, landlock_access_names[access]), i, item)
+		{
+			char *path = bytes_of(item);
+
+			if (path)
+				landlock_add_path(&policy, path, access);
+			policy.failed |= !path;
+			free(path);
+		}
+	}
+	json_array_foreach(ports, i, item)
+	{
+		landlock_add_port(&policy, (uint16_t)json_integer_value(item));
+	}
+	ruleset = policy.abi > 0 ? landlock_make_ruleset(&policy) : 0;
+	landlock_policy_done(&policy);
+	r = ruleset < 0 ? ruleset : confine_self(ruleset);
+	if (ruleset > 0)
+		(void)close(ruleset);
+	return r;
+}
+
 /* Puts this process into the surroundings of the workers. Returns CLI_OK, or another code after saying why. */
 static int
 enter(const struct cli *cli, const json_t *context)
 {
 	const json_t *user = json_object_get(context, "user");
 	char *directory = bytes_of(json_object_get(context, "directory"));
-	int code = CLI_OK;
+	const json_t *sandbox = json_object_get(context, "sandbox");
+	int code = CLI_OK, r;
 
 	if (!directory || !take_environment(context))
 		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
@@ -105,6 +141,9 @@ enter(const struct cli *cli, const json_t *context)
 		    (long long)number_of(user, "uid"), strerror(errno));
 	else if (chdir(directory) < 0)
 		code = cli_fail(cli, CLI_FAILED, "%s: %s", directory, strerror(errno));
+	else if (sandbox && (r = enter_sandbox(sandbox)) < 0)
+		code =
+		    cli_fail(cli, CLI_FAILED, "cannot enter the app's sandbox: %s", strerror(-r));
 	free(directory);
 	(void)umask((mode_t)number_of(context, "umask"));
 	return code;

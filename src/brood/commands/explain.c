@@ -16,6 +16,8 @@
 #include "brood/table.h"
 #include "lib/client/target.h"
 #include "lib/client/when.h"
+#include "lib/linux/landlock.h"
+#include "lib/util/quote.h"
 #include "lib/proto/printable.h"
 
 #define QUERY_MS 10000
@@ -113,22 +115,22 @@ is_intended(const json_t *o)
 	       !word_is(text_of(o, "signal"), forced);
 }
 
-/* Keeps the text of each event "listen_failed" in arg, by the worker's process id. */
+/* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. */
 static bool
 on_event(void *arg, const char *method, const json_t *params)
 {
+	static const char *const names[] = {"listen_failed", "sandbox_denied", NULL};
 	json_t *refusals = arg;
 	char pid[24];
 
-	if (strcmp(method, "event") == 0 &&
-	    strcmp(text_of(params, "event"), "listen_failed") == 0) {
+	if (strcmp(method, "event") == 0 && word_is(text_of(params, "event"), names)) {
 		(void)snprintf(pid, sizeof(pid), "%lld", (long long)number_of(params, "pid"));
-		(void)json_object_set(refusals, pid, json_object_get(params, "text"));
+		(void)json_object_set_new(refusals, pid, json_deep_copy(params));
 	}
 	return true;
 }
 
-/* Returns an object with the reason for which the master refused an address, by the process id of the worker. A
+/* Returns an object with the event in which the master or the sandbox refused something, by the process id of the worker. A
  * program often ends then, and its exit code says nothing. The object is empty if the master does not tell. */
 static json_t *
 find_refusals(struct cli *cli, const char *app)
@@ -180,6 +182,7 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o, s
 	const struct term *t = &cli->term;
 	bool expected = json_is_true(json_object_get(o, "expected"));
 	bool shortens = t->live && rows_used > 0;
+	const json_t *refusal;
 	char ago[48], clock[32], buf[32], pid[24];
 	struct str line = {0};
 
@@ -194,9 +197,13 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o, s
 		printf("  pid %s, generation %lld\n", pid, (long long)number_of(o, "generation"));
 	add_cause(&line, cli, o);
 	rows_used += term_print_line(t, &line, "    ");
-	if (*text_of(refusals, pid))
-		rows_used +=
-		    term_printf(t, "    ", "  the master refused its address: %s", text_of(refusals, pid));
+	refusal = json_object_get(refusals, pid);
+	if (refusal)
+		rows_used += term_printf(t, "    ", "  %s%s",
+		    strcmp(text_of(refusal, "event"), "listen_failed") == 0
+		        ? "the master refused its address: "
+		        : "",
+		    text_of(refusal, "text"));
 	if (!*text_of(o, "last_words") && !expected)
 		printf("  it wrote nothing to its standard error\n");
 	lastwords_add(&line, text_of(o, "last_words"), DEATH_PREFIX, t->live ? t->width : 0,
@@ -882,6 +889,44 @@ print_settings(struct cli *cli, const json_t *app)
 	json_decref(changed);
 }
 
+static void
+print_list(const struct cli *cli, const char *label, const json_t *list, const char *if_empty)
+{
+	struct str text = {0};
+	const json_t *item;
+	size_t i;
+
+	json_array_foreach(list, i, item)
+	{
+		str_add(&text, i > 0 ? " " : "");
+		if (json_is_string(item))
+			quote_add_word(&text, json_string_value(item));
+		else
+			str_add_integer(&text, json_integer_value(item));
+	}
+	print_pair(cli, label, text.len > 0 ? str_text(&text) : if_empty);
+	str_free(&text);
+}
+
+static void
+print_sandbox(const struct cli *cli, const json_t *sandbox)
+{
+	const json_t *ports = json_object_get(sandbox, "ports");
+
+	if (!sandbox)
+		return;
+	heading(cli, "Sandbox");
+	print_list(cli, "read and execute", json_object_get(sandbox, "read"), "");
+	print_list(cli, "except", json_object_get(sandbox, "closed"), "");
+	print_list(cli, "read and write", json_object_get(sandbox, "write"), "");
+	print_list(cli, "TCP ports", ports, json_is_array(ports) ? "none" : "any");
+	if (number_of(sandbox, "abi") < LANDLOCK_ABI_SOCKETS)
+		print_pair(cli, "socket files", "any (this kernel cannot restrict them)");
+	else
+		print_list(cli, "socket files", json_object_get(sandbox, "sockets"), "");
+	print_pair(cli, "not enforced", text_of(sandbox, "unrestricted"));
+}
+
 /* Prints "3m ago (14:02:11): exit 1" for each of the first n exit records. */
 static void
 print_exits(const struct cli *cli, const char *label, const json_t *list, size_t n)
@@ -925,6 +970,7 @@ print_description(struct cli *cli, const json_t *app)
 	if (json_array_size(runs) == 0)
 		print_exits(cli, "last crash", json_object_get(app, "last_deaths"), 1);
 	print_settings(cli, app);
+	print_sandbox(cli, json_object_get(app, "sandbox"));
 	if (!cli->verbose)
 		return;
 	print_listeners(cli, json_object_get(app, "listeners"));

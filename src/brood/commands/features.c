@@ -34,6 +34,7 @@
 #include "lib/util/units.h"
 #include "lib/reuseport/conns.h"
 #include "lib/reuseport/ebpf.h"
+#include "lib/linux/landlock.h"
 #include "lib/linux/pidfd.h"
 #include "lib/linux/proc.h"
 #include "lib/reuseport/queue.h"
@@ -564,6 +565,24 @@ look_cgroup_kill(struct feature *f)
 }
 
 static void
+look_landlock(struct feature *f)
+{
+	int abi = landlock_abi();
+	struct str gaps = {0};
+
+	f->value = (uint64_t)abi;
+	landlock_add_gaps(&gaps, abi, true);
+	if (abi == 0)
+		say(f, FEATURE_NO, "Landlock is not available");
+	else if (abi < LANDLOCK_ABI_SCOPES)
+		say(f, FEATURE_NO, "Landlock ABI %d cannot restrict %s", abi, str_text(&gaps));
+	else
+		say(f, FEATURE_YES, "Landlock ABI %d restricts files, TCP connections, signals and %s", abi,
+		    abi < LANDLOCK_ABI_SOCKETS ? "abstract UNIX sockets, but not socket files" : "UNIX sockets");
+	str_free(&gaps);
+}
+
+static void
 look_systemd(struct feature *f)
 {
 	bool booted = access("/run/systemd/system", F_OK) == 0;
@@ -600,6 +619,7 @@ static const struct {
     [FEATURE_TRAP] = {"bind-interception", look_trap},
     [FEATURE_CGROUP_SPAWN] = {"cgroup-spawn", look_cgroup_spawn},
     [FEATURE_CGROUP_KILL] = {"cgroup-kill", look_cgroup_kill},
+    [FEATURE_LANDLOCK] = {"sandbox", look_landlock},
     [FEATURE_CPU_QUOTA] = {"cpu-quota", look_cpu_quota},
     [FEATURE_CORE_DUMPS] = {"core-dumps", look_core_dumps},
     [FEATURE_SYSTEMD] = {"systemd", look_systemd},

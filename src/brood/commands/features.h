@@ -33,6 +33,7 @@ enum feature_id {
 	FEATURE_TRAP,			/* bind() and listen() of a child can be intercepted */
 	FEATURE_CGROUP_SPAWN,		/* children started in a cgroup of ours (v2, delegated) */
 	FEATURE_CGROUP_KILL,		/* ... and killed all at once */
+	FEATURE_LANDLOCK,		/* sandbox = yes can be enforced. value: the ABI version */
 	FEATURE_CPU_QUOTA,		/* a quota limits us. value: CPUs to use, most: CPUs of our
 					 * affinity */
 	FEATURE_CORE_DUMPS,		/* a worker's core would be kept. value: soft, most: hard limit

@@ -41,6 +41,7 @@ struct world {
 	const char *host;
 	/* The user who imports lacks the right to intercept system calls of a program without no_new_privs. */
 	bool is_restricted;
+	bool has_landlock; /* the kernel can enforce sandbox = yes */
 };
 
 struct import {

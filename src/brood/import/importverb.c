@@ -24,6 +24,7 @@
 #include "lib/util/mem.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "lib/linux/landlock.h"
 #include "brood/import/import_node.h"
 #include "lib/cmdline/filesystem.h"
 
@@ -592,6 +593,7 @@ cmd_import(struct cli *cli)
 	    .variable = world_variable,
 	    .glob = world_glob,
 	    .host = host,
+	    .has_landlock = landlock_abi() >= LANDLOCK_ABI_SCOPES,
 	    .is_restricted = is_restricted()};
 	int code = find_format(&j);
 

@@ -32,6 +32,7 @@ src_brood_import_libimport_la_SOURCES = \
 	src/brood/import/systemd_exec.c \
 	src/brood/import/systemd_left.c \
 	src/brood/import/systemd_life.c \
+	src/brood/import/systemd_sandbox.c \
 	src/brood/import/systemd_service.c \
 	src/brood/import/systemd_socket.c \
 	src/brood/import/systemd_timer.c \

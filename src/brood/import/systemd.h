@@ -43,6 +43,7 @@ struct sd {
 	struct words as_root; /* lines of a shell that have to run as root before the program */
 	struct words before; /* such lines for the user of the program */
 	struct words only; /* the words of `before` if that is one plain command */
+	struct words writable; /* paths for sandbox_write */
 	bool clears; /* a line of `before` ends what an earlier start has left */
 	char *home; /* of User=, or NULL */
 	struct str from;
@@ -128,6 +129,10 @@ void sd_join_lines(struct sd *s, const struct words *lines, struct str *out);
 void sd_add_service(struct sd *s);
 /* Ready, stop, restart, limits. */
 void sd_add_life(struct sd *s, bool is_job);
+/* Returns the first line that asks for a sandbox, or NULL. */
+const struct unit_line *sd_find_sandbox(const struct sd *s);
+/* Writes the sandbox keys if there is such a line. directory is the working directory, or NULL. */
+void sd_add_sandbox(struct sd *s, const char *directory);
 /* Accounts for each key of the service, its sockets and its timers that was neither converted nor noted. */
 void sd_note_left(struct sd *s);
 

@@ -51,16 +51,16 @@ static const struct row service_rows[] = {
         "RemoveIPC KeyringMode ProcSubset LockPersonality MemoryDenyWriteExecute SystemCall* SecureBits "
         "CapabilityBoundingSet Capabilities SELinuxContext AppArmorProfile SmackProcessLabel "
         "NetworkNamespacePath IPCNamespacePath IPAddress* SocketBind* DeviceAllow DevicePolicy ",
-        "sandbox settings are not imported",
-        "keep the program under systemd, or apply the same settings to brood.service, where they "
+        "these sandbox settings are not imported",
+        "see sandbox in brood.conf(5), or apply the same settings to brood.service, where they "
         "affect all apps"},
     {KIND_GROUP,
-        " CPUQuota* CPUWeight CPUShares TasksMax MemoryHigh MemoryMin MemoryLow MemorySwapMax "
+        " CPUQuotaPeriodSec CPUWeight CPUShares TasksMax MemoryHigh MemoryMin MemoryLow MemorySwapMax "
         "MemoryZSwapMax IOWeight IODeviceWeight IORead* IOWrite* BlockIO* AllowedCPUs "
         "AllowedMemoryNodes ManagedOOM* DefaultMemory* StartupCPUWeight StartupIOWeight Slice ",
         "these resource limits are not imported",
-        "use max_memory and cpu_affinity, or set the limits on brood.service, where they apply to "
-        "all apps together"},
+        "use max_memory, max_cpu and cpu_affinity, or set the limits on brood.service, where they "
+        "apply to all apps together"},
     {KIND_LIMIT,
         " LimitCPU LimitFSIZE LimitDATA LimitSTACK LimitRSS LimitAS LimitNPROC LimitMEMLOCK "
         "LimitLOCKS LimitSIGPENDING LimitMSGQUEUE LimitNICE LimitRTPRIO LimitRTTIME ",

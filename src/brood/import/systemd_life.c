@@ -7,17 +7,18 @@
 #include "lib/util/units.h"
 #include "brood/import/systemd.h"
 
-#define DAY_MS       86400000ull
-#define START_MS     90000 /* systemd's defaults */
-#define STOP_MS      90000
-#define DELAY_MS     100
-#define LIMIT_MS     10000
-#define LIMIT_BURST  5
-#define DELAY_MAX_MS 60000 /* brood's restart_delay_max */
-#define MEMORY_LEAST (1024 * 1024)
-#define MEMORY_MOST  (1ull << 40)
-#define NOFILE_MOST  (1ull << 30)
-#define CODES_MAX    64
+#define DAY_MS           86400000ull
+#define START_MS         90000 /* systemd's defaults */
+#define STOP_MS          90000
+#define DELAY_MS         100
+#define LIMIT_MS         10000
+#define LIMIT_BURST      5
+#define DELAY_MAX_MS     60000 /* brood's restart_delay_max */
+#define CPU_PERCENT_MOST 100000
+#define MEMORY_LEAST     (1024 * 1024)
+#define MEMORY_MOST      (1ull << 40)
+#define NOFILE_MOST      (1ull << 30)
+#define CODES_MAX        64
 
 static bool
 is(const struct unit_line *l, const char *value)
@@ -362,6 +363,23 @@ add_sizes(struct sd *s)
 	KEY(s, sd_from(s, memory), "max_memory_hard", "%s", buf);
 }
 
+static void
+add_cpu_quota(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "CPUQuota");
+	char *end;
+	double percent;
+
+	if (!l)
+		return;
+	percent = strtod(str_text(&l->value), &end);
+	if (strcmp(end, "%") == 0 && percent >= 1 && percent <= CPU_PERCENT_MOST)
+		KEY(s, sd_from(s, l), "max_cpu", "%.0f%%", percent);
+	else
+		NOTE(s, l, "set max_cpu = PERCENT, such as 50%",
+		    "is not a percentage of at least 1%%");
+}
+
 /* A time of a second at least; without a limit there is no key. */
 static void
 add_limit_of_time(struct sd *s, const char *key, const char *ours, unsigned long long most_ms)
@@ -465,6 +483,7 @@ sd_add_life(struct sd *s, bool is_job)
 	add_sigpipe(s);
 	add_files_limit(s);
 	add_sizes(s);
+	add_cpu_quota(s);
 	add_umask(s);
 	add_number(s, "Nice", "nice", -20, 19);
 	add_number(s, "OOMScoreAdjust", "oom_score_adj", -1000, 1000);

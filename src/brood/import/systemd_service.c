@@ -67,14 +67,26 @@ add_user(struct sd *s, const char *user, bool is_privileged)
 
 /* --- directories --------------------------------------------------------------------------- */
 
-/* A line that has to run before the program: as its user, or as root. */
+/* A line that has to run before the program: as its user, or as root and outside the sandbox. */
 static void
 add_line(struct sd *s, bool as_root, const char *user, const char *line)
 {
-	struct words *lines = as_root && *user ? &s->as_root : &s->before;
+	struct words *lines = as_root && (*user || sd_find_sandbox(s)) ? &s->as_root : &s->before;
 
 	words_add(lines, line);
 	s->im->draft.failed |= lines->failed;
+}
+
+/* The path is optional, because the directory is created only after the configuration is checked. */
+static void
+add_writable(struct sd *s, const char *path)
+{
+	struct str word = {0};
+
+	str_addf(&word, "-%s", path);
+	words_add(&s->writable, str_text(&word));
+	s->im->draft.failed |= str_failed(&word);
+	str_free(&word);
 }
 
 /* RuntimeDirectory=shop is /run/shop, which the program's user owns. */
@@ -117,6 +129,8 @@ make_directories(struct sd *s, const char *user)
 			str_addf(&all, "%s%s", k > 0 ? ":" : "", str_text(&path));
 			str_add_char(&command, ' ');
 			sd_add_literal(&command, str_text(&path));
+			if (i < 4)
+				add_writable(s, str_text(&path));
 			s->im->draft.failed |= str_failed(&path);
 			str_free(&path);
 		}
@@ -596,7 +610,8 @@ fill_app(struct sd *s)
 	else if (!sd_add_sockets(s) && !is_job && directory && commands.len > 0)
 		add_handover(s, &commands.items[0], directory, str_text(&user));
 	sd_add_life(s, is_job);
-	if (!sd_is_true(sd_get(s, "NoNewPrivileges"), false))
+	sd_add_sandbox(s, directory);
+	if (!sd_is_true(sd_get(s, "NoNewPrivileges"), false) && !sd_find_sandbox(s))
 		import_privileges(s->im, s->at.app, s->now->of_user || s->im->world->is_restricted);
 	add_output(s);
 	sd_note_left(s);
@@ -616,6 +631,7 @@ reset(struct sd *s)
 	words_free(&s->as_root);
 	words_free(&s->before);
 	words_free(&s->only);
+	words_free(&s->writable);
 	s->clears = false;
 }
 

@@ -446,6 +446,8 @@ add_app(struct str *out, const struct recipe *r)
 		add_key(out, "workers", r->workers);
 	if (r->watch && !sets(r, "watch"))
 		add_key(out, "watch", "auto");
+	if (r->sandbox && !sets(r, "sandbox"))
+		add_key(out, "sandbox", "yes");
 	if (r->schedule && !sets(r, "schedule"))
 		add_key(out, "schedule", r->schedule);
 	if (r->health) {

@@ -62,7 +62,7 @@ static bool
 has_program_flags(const struct cli *cli)
 {
 	return cli->workers || cli->listen.len || cli->set.len || cli->app || cli->watch ||
-	       cli->schedule || cli->health || cli->variables.len || cli->env_file;
+	       cli->sandbox || cli->schedule || cli->health || cli->variables.len || cli->env_file;
 }
 
 static int
@@ -196,6 +196,7 @@ prepare(struct program *p, struct cli *cli, const char *made_by)
 	    .argv = has_command(cli) ? cli->args : p->argv_hello,
 	    .hello = !has_command(cli),
 	    .watch = cli->watch,
+	    .sandbox = cli->sandbox,
 	    .schedule = cli->schedule,
 	    .health = cli->health,
 	    .workers = cli->workers,

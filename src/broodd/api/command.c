@@ -169,6 +169,8 @@ plan_describe(struct call *call)
 	/* The settings have their variables expanded, so they need the same role as `config`. */
 	if (call->role < CTL_ROLE_ADMIN)
 		(void)json_object_clear(json_object_get(app, "config"));
+	else if (call->ctx->sandbox)
+		json_put(app, "sandbox", call->ctx->sandbox(call->ctx->arg, call->app));
 	plan_answer(call, app);
 }
 

@@ -44,6 +44,7 @@ struct worker_report {
 	double busy;
 	uint64_t messages_in, messages_out, messages_skipped, messages_dropped, faults;
 	uint64_t log_lines, log_bytes, log_dropped;
+	uint64_t throttled_ms;		/* by max_cpu */
 };
 
 struct listener_info {
@@ -77,6 +78,7 @@ struct ctl_context {
 	uint64_t started_us;		/* the same on the monotonic clock, for the age */
 	unsigned cpus;
 	bool limits_memory; /* the kernel enforces max_memory_hard */
+	bool limits_cpu; /* the kernel enforces max_cpu */
 	bool keep_orphans; /* apps without the key `orphans` have `keep` */
 	void *arg;
 	const struct worker_report *(*report)(void *arg, worker_id worker);	/* may return NULL */
@@ -85,6 +87,8 @@ struct ctl_context {
 	    void *arg, const struct app *app, struct listener_info *ret, size_t max);
 	/* False: that slot's queue can't be told from the others'. */
 	bool (*queue)(void *arg, const char *app, unsigned slot, struct slot_queue *ret);
+	/* Returns what the app's sandbox allows, or NULL. The function itself may be NULL. */
+	json_t *(*sandbox)(void *arg, const struct app *app);
 };
 
 enum ctl_outcome {

@@ -271,6 +271,7 @@ metrics_add_sums(struct metrics *m, const char *app, int slot, const struct work
 	to->requests += sums->requests;
 	to->errors += sums->errors;
 	to->cpu_ms += sums->cpu_ms;
+	to->throttled_ms += sums->throttled_ms;
 	to->log_lines += sums->log_lines;
 	to->log_bytes += sums->log_bytes;
 	to->log_dropped += sums->log_dropped;

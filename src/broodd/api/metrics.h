@@ -28,6 +28,7 @@ void metrics_worker_gone(struct metrics *m, const char *app, worker_id worker);
 struct worker_sums {
 	uint64_t requests, errors, cpu_ms;
 	uint64_t log_lines, log_bytes, log_dropped, messages_in, messages_out;
+	uint64_t throttled_ms;
 	/* Wall time of the last end of a worker that had done its work; 0: there was none. */
 	uint64_t done_ms;
 };

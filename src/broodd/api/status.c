@@ -105,6 +105,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_count(o, "log_lines", r->log_lines);
 	json_put_count(o, "log_bytes", r->log_bytes);
 	json_put_count(o, "log_dropped", r->log_dropped);
+	json_put_count(o, "throttled_ms", r->throttled_ms);
 	if (w->drain.leftovers_only)
 		json_put(o, "reaped", json_true());
 	return o;
@@ -186,6 +187,7 @@ sums_json(const struct worker_sums *sums)
 	json_put_count(o, "requests", sums->requests);
 	json_put_count(o, "errors", sums->errors);
 	json_put_count(o, "cpu_ms", sums->cpu_ms);
+	json_put_count(o, "throttled_ms", sums->throttled_ms);
 	json_put_count(o, "log_lines", sums->log_lines);
 	json_put_count(o, "log_bytes", sums->log_bytes);
 	json_put_count(o, "log_dropped", sums->log_dropped);
@@ -639,6 +641,7 @@ put_master(json_t *o, const struct ctl_context *ctx, uint64_t now_us)
 	json_put_text(o, "state", ctx->core->shutdown == SHUTDOWN_NONE ? "running" : "stopping");
 	json_put_count(o, "cpus", ctx->cpus);
 	json_put(o, "limits_memory", json_boolean(ctx->limits_memory));
+	json_put(o, "limits_cpu", json_boolean(ctx->limits_cpu));
 }
 
 void

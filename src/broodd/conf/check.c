@@ -471,11 +471,14 @@ static void
 check_sandbox(struct load *l, const struct raw_section *s)
 {
 	const struct conf_app *app = s->app;
-	const char *key = app->sandbox_connect.is_limited ? "sandbox_connect"
-	                  : app->sandbox_write            ? "sandbox_write"
-	                  : app->sandbox_read             ? "sandbox_read"
-	                                                  : NULL;
+	const char *key = NULL;
 
+	if (app->sandbox_connect.is_limited)
+		key = "sandbox_connect";
+	else if (app->sandbox_write)
+		key = "sandbox_write";
+	else if (app->sandbox_read)
+		key = "sandbox_read";
 	if (app->sandbox == SANDBOX_NO && key)
 		load_warning(l, place_of_key(l, s, key),
 		    "%s has no effect because the sandbox is off; add sandbox = yes", key);

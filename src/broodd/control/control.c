@@ -21,7 +21,9 @@
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "broodd/loop/loop.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/cred.h"
+#include "lib/rundir/apptmp.h"
 #include "lib/rundir/rundir.h"
 
 #define ACCEPTS_PER_TURN 16
@@ -191,6 +193,17 @@ make_room(struct control *ctl)
 	return true;
 }
 
+/* A sandboxed process could connect, leave the socket to a child and exit. But so does a script that
+ * sends a request without waiting, which keeps working where no app has a sandbox. */
+static bool
+may_be_sandboxed(const struct control *ctl, int fd)
+{
+	enum confine_peer peer = confine_check_peer(fd);
+
+	return peer == CONFINE_PEER_CONFINED ||
+	       (peer == CONFINE_PEER_GONE && apptmp_was_used(ctl->loop->options.run_dir));
+}
+
 static void
 take_connection(struct control *ctl, int fd)
 {
@@ -201,6 +214,12 @@ take_connection(struct control *ctl, int fd)
 		log_warn("control_refused", NULL, "control socket: uid %u (pid %d) is not allowed",
 		    (unsigned)peer.uid, (int)peer.pid);
 		refuse(fd, RPC_PERMISSION, "you are neither the owner nor in control_group");
+		return;
+	}
+	if (may_be_sandboxed(ctl, fd)) {
+		log_warn("control_refused", NULL,
+		    "control socket: pid %d is sandboxed or has already exited", (int)peer.pid);
+		refuse(fd, RPC_PERMISSION, "a sandboxed process may not control a master");
 		return;
 	}
 	if (ctl->clients_len >= CLIENTS_MAX && !make_room(ctl)) {

@@ -26,6 +26,7 @@
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/worker/channel.h"
@@ -576,10 +577,13 @@ do_context(struct client *c, const struct ctl_plan *plan, const json_t *id)
 {
 	struct loop *l = c->control->loop;
 	const struct app *a = core_find_app(l->core, plan->app);
-	json_t *environment;
+	json_t *environment, *sandbox = NULL;
 	struct spawn_spec spec;
 	int err = launch_fill_context(l, a->generation->launch, a->generation->number, &spec);
 
+	if (err == 0 && spec.is_confined &&
+	    !(sandbox = sandbox_to_json(l, a->generation->launch, bytes_to_json)))
+		err = -ENOMEM;
 	if (err < 0) {
 		answer_error(c, id, code_of_errno(err), strerror(-err), NULL);
 		return;
@@ -588,9 +592,9 @@ do_context(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	for (char *const *var = spec.envp; *var; var++)
 		(void)json_array_append_new(environment, bytes_to_json(*var));
 	answer(c, id,
-	    json_pack("{s:s, s:o, s:i, s:o, s:o}", "app", a->name, "directory",
+	    json_pack("{s:s, s:o, s:i, s:o, s:o, s:o*}", "app", a->name, "directory",
 	        bytes_to_json(spec.directory), "umask", spec.umask, "user", user_to_json(&spec),
-	        "environment", environment));
+	        "environment", environment, "sandbox", sandbox));
 }
 
 static void

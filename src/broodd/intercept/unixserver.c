@@ -27,6 +27,7 @@
 #include "broodd/core/worker.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
 #include "broodd/intercept/leases.h"
@@ -325,7 +326,7 @@ unixserver_open(struct loop *l, const struct worker *w, pid_t pid, const char *p
 	struct stat st;
 
 	/* Another worker may have bound the same path at the same time, and got here first. */
-	if (ls || !is_address(l, w, pid, path))
+	if (ls || !is_address(l, w, pid, path) || !sandbox_may_create(l, la, path))
 		return ls;
 	/* Or it has removed the file and is about to bind. Without the file, nothing shows that
 	 * another user may create one there. */

@@ -16,6 +16,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
 
 #define FILE_MODE    0777 /* mode of a UNIX socket's file, without the bits of the umask */
@@ -174,6 +175,23 @@ check_rights(const struct launch *la, const struct node_query *q, struct err *e)
 	    q->address, q->address);
 }
 
+/* The master must not create a socket file that the sandbox forbids, unless `listen` names it. */
+static int
+check_sandbox(const struct loop *l, const struct launch *la, const struct node_query *q, struct err *e)
+{
+	if (q->type != NODE_ADDRESS_PATH || q->abstract)
+		return 0;
+	for (size_t i = 0; i < la->app->listen_len; i++)
+		if (la->app->listen[i].path && strcmp(la->app->listen[i].path, q->address) == 0)
+			return 0;
+	if (sandbox_may_create(l, la, q->address))
+		return 0;
+	return err_set(e, -EACCES,
+	    "%s: the sandbox does not allow creating it; add its directory to sandbox_write, or "
+	    "set listen = unix:%s",
+	    q->address, q->address);
+}
+
 /* Turns q into a `listen` entry as the configuration would have it, if the program may have that
  * address. The caller releases *ret with conf_listen_free(). */
 static int
@@ -183,6 +201,8 @@ prepare(const struct loop *l, const struct launch *la, const struct node_query *
 	int r = check_rights(la, q, e);
 
 	*ret = NULL;
+	if (r == 0)
+		r = check_sandbox(l, la, q, e);
 	if (r < 0)
 		return r;
 	if (q->type == NODE_ADDRESS_PATH)

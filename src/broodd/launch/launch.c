@@ -27,6 +27,7 @@
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/nodewrap.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 #include "helpers/logwriter/logwriter.h"
@@ -583,6 +584,9 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 		                           : find_directory(la, past ? past->directory : NULL, e);
 	if (r == 0)
 		r = find_cpus(la, e);
+	/* A missing path is no reason to give up the workers of another master. */
+	if (r == 0 && !past)
+		r = sandbox_check(la, e);
 	if (r == 0) {
 		r = environment_make(
 		    app, environ_from, la->change_user ? &la->user : NULL, &la->env);
@@ -787,6 +791,9 @@ launch_check(const struct conf *conf, const struct conf_app *app, bool run_as_ro
 	if (la->directory)
 		r = gather(la, find_commands(la, run_as_root, &part), &part, e, r);
 	err_clear(&part);
+	if (la->directory)
+		r = gather(la, sandbox_check(la, &part), &part, e, r);
+	err_clear(&part);
 	if (la->program)
 		r = gather(la, resolve_take(la, &part), &part, e, r);
 	err_clear(&part);
@@ -802,6 +809,7 @@ launch_free(struct loop *l, struct launch *la)
 	if (!la)
 		return;
 	launch_put_listeners(l, la);
+	sandbox_release(l, la);
 	DL_DELETE(l->launches->all, la);
 	free_parts(la);
 }

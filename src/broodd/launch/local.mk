@@ -22,5 +22,9 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/pinned.c \
 	src/broodd/launch/pinned.h \
 	src/broodd/launch/prepared.h \
+	src/broodd/launch/sandbox.c \
+	src/broodd/launch/sandbox.h \
+	src/broodd/launch/sandboxreport.c \
+	src/broodd/launch/sandboxreport.h \
 	src/broodd/launch/sockets.c \
 	src/broodd/launch/spec.c

@@ -70,6 +70,7 @@ struct scratch {
 	int input_fd;			/* valid with has_input: the descriptor of fds that was
 					 * opened for this worker */
 	bool has_input;
+	int ruleset_fd;			/* of the sandbox; 0 = none */
 };
 
 /* The program and directory that another master found for a launch, whose workers may run although these files are

@@ -3,6 +3,7 @@
  * result is valid until the next call.
  */
 #include <errno.h>
+#include <limits.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -18,7 +19,10 @@
 #include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
+#include "lib/linux/landlock.h"
+#include "lib/rundir/apptmp.h"
 #include "lib/reuseport/listen.h"
 #include "lib/cmdline/inspect.h"
 
@@ -41,6 +45,8 @@ scratch_reset(struct scratch *s)
 	mem_free(s->fds);
 	if (s->has_input)
 		fd_close(&s->input_fd);
+	if (s->ruleset_fd > 0)
+		fd_close(&s->ruleset_fd);
 	*s = (struct scratch){0};
 }
 
@@ -421,6 +427,38 @@ add_app_vars(struct scratch *s, const struct launch *la, unsigned generation)
 	add_var(s, 0, "BROOD_GENERATION=%u", generation);
 }
 
+/* Prepares the sandbox, if there is one. A TMPDIR that the sandbox does not let the app write to is
+ * replaced by its private one. */
+static int
+add_sandbox(struct loop *l, const struct launch *la, const struct launch_worker *w, bool is_probe,
+    struct spawn_spec *spec)
+{
+	const char *tmpdir = environment_get(&la->env, "TMPDIR");
+	struct scratch *s = &l->launches->scratch;
+	struct landlock_policy policy;
+	struct str path = {0};
+	char real[PATH_MAX];
+	int r;
+
+	if (la->app->sandbox == SANDBOX_NO)
+		return 0;
+	r = sandbox_make_policy(l, la, w, is_probe, &policy);
+	if (r == 0 && policy.abi > 0)
+		r = s->ruleset_fd = landlock_make_ruleset(&policy);
+	spec->is_confined = true;
+	spec->ruleset_fd = s->ruleset_fd;
+	if (l->options.lock_fd >= 0 &&
+	    !(tmpdir && realpath(tmpdir, real) && landlock_allows(&policy, real, LANDLOCK_WRITE))) {
+		apptmp_add_path(&path, l->options.run_dir, l->options.name, la->app->name);
+		add_var(s, 0, "TMPDIR=%s", str_text(&path));
+	}
+	if (str_failed(&path))
+		r = -ENOMEM;
+	str_free(&path);
+	landlock_policy_done(&policy);
+	return r < 0 ? r : 0;
+}
+
 static void
 add_number_vars(struct scratch *s, const struct launch *la, const struct launch_worker *w)
 {
@@ -581,6 +619,8 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	add_notify_vars(s, la, w, &spec);
 	add_node_vars(s, la, w->worker, numbers.channel);
 	r = add_dialect_vars(l, la, w, numbers.channel);
+	if (r == 0)
+		r = add_sandbox(l, la, w, false, &spec);
 	if (r < 0)
 		return r;
 	add_expanded_vars(s, la, w->slot, w->generation);
@@ -636,6 +676,9 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 		add_number_vars(s, la, w);
 		add_port(s, la);
 	}
+	r = add_sandbox(l, la, w, is_for_worker, ret);
+	if (r < 0)
+		return r;
 	add_expanded_vars(s, la, w->slot, w->generation);
 	r = fill_envp(s, la);
 	if (r < 0)

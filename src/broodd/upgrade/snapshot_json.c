@@ -139,6 +139,7 @@ static const struct field sums_fields[] = {
     SUMS("requests", requests),
     SUMS("errors", errors),
     SUMS("cpu_ms", cpu_ms),
+    SUMS("throttled_ms", throttled_ms),
     SUMS("log_lines", log_lines),
     SUMS("log_bytes", log_bytes),
     SUMS("log_dropped", log_dropped),

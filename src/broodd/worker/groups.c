@@ -11,7 +11,9 @@
 #include <string.h>
 
 #include "lib/log/log.h"
+#include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
 #include "broodd/worker/oomwatch.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
@@ -28,6 +30,8 @@ groups_init(struct loop *l)
 	l->process->group = cgroup_find();
 	if (!l->process->group)
 		return;
+	l->process->cpu_group = cgroup_find_cpu(l->process->group);
+	l->ctl.limits_cpu = l->process->cpu_group != NULL;
 	r = cgroup_enable_memory(l->process->group);
 	l->process->limits_memory = l->ctl.limits_memory = r == 0;
 	log_debug("control_group", NULL, "%s: worker memory: %s", l->process->group,
@@ -36,15 +40,15 @@ groups_init(struct loop *l)
 
 /* Killed processes may have needed a moment, so that some groups could not be removed at once. */
 static void
-remove_all(const struct loop *l)
+remove_all(const struct loop *l, const char *path)
 {
 	size_t len = strlen(l->options.name);
-	DIR *dir = opendir(l->process->group);
+	DIR *dir = path ? opendir(path) : NULL;
 	struct dirent *entry;
 
 	while (dir && (entry = readdir(dir)))
 		if (strncmp(entry->d_name, l->options.name, len) == 0 && entry->d_name[len] == '@')
-			(void)cgroup_remove(l->process->group, entry->d_name);
+			(void)cgroup_remove(path, entry->d_name);
 	if (dir)
 		(void)closedir(dir);
 }
@@ -52,16 +56,39 @@ remove_all(const struct loop *l)
 void
 groups_done(struct loop *l)
 {
-	if (l->process->group)
-		remove_all(l);
+	remove_all(l, l->process->group);
+	remove_all(l, l->process->cpu_group);
 	free(l->process->group);
-	l->process->group = NULL;
+	free(l->process->cpu_group);
+	l->process->group = l->process->cpu_group = NULL;
 }
 
 static void
 name_of(const struct proc *p, char ret[NAME_ROOM])
 {
 	(void)snprintf(ret, NAME_ROOM, "%s@%s@%u", p->loop->options.name, p->app, p->worker);
+}
+
+static bool
+has_cpu_hierarchy(const struct process_state *s)
+{
+	return s->cpu_group && strcmp(s->cpu_group, s->group) != 0;
+}
+
+static void
+limit_cpu(struct proc *p, const char *name, unsigned percent, struct spawn_spec *spec)
+{
+	const struct log_who who = {.app = p->app, .slot = (int)p->slot};
+	const char *dir = p->loop->process->cpu_group;
+	int r = 0;
+
+	if (has_cpu_hierarchy(p->loop->process))
+		r = spec->cpu_group_fd = cgroup_make(dir, name);
+	if (r >= 0)
+		r = cgroup_limit_cpu(dir, name, percent);
+	if (r < 0)
+		tell(p->loop, LOG_LEVEL_WARN, "cpu_unlimited", &who,
+		    "max_cpu is not enforced for this worker: %s/%s: %s", dir, name, strerror(-r));
 }
 
 void
@@ -74,6 +101,8 @@ groups_prepare(struct proc *p, const struct conf_app *conf, struct spawn_spec *s
 		return;
 	name_of(p, name);
 	fd = cgroup_make(p->loop->process->group, name);
+	if (conf->max_cpu > 0 && p->loop->process->cpu_group)
+		limit_cpu(p, name, conf->max_cpu, spec);
 	if (fd < 0) {
 		log_debug("control_group", NULL, "%s: %s", name, strerror(-fd));
 		return;
@@ -120,6 +149,18 @@ groups_watch_memory(const struct proc *p, int inotify_fd)
 	return cgroup_watch_events(inotify_fd, p->loop->process->group, name);
 }
 
+uint64_t
+groups_read_throttled_ms(const struct proc *p)
+{
+	const struct worker *w = core_find_worker(p->loop->core, p->worker);
+	char name[NAME_ROOM];
+
+	if (!p->loop->process->cpu_group || (w && w->generation->conf->max_cpu == 0))
+		return 0;
+	name_of(p, name);
+	return cgroup_read_throttled_ms(p->loop->process->cpu_group, name);
+}
+
 void
 groups_kill(const struct proc *p)
 {
@@ -139,10 +180,12 @@ groups_close(struct proc *p)
 
 	oomwatch_remove(p);
 	name_of(p, name);
-	if (!dir || cgroup_remove(dir, name) != -EBUSY)
-		return;
-	(void)cgroup_kill(dir, name);
-	(void)cgroup_remove(dir, name);
+	if (dir && cgroup_remove(dir, name) == -EBUSY) {
+		(void)cgroup_kill(dir, name);
+		(void)cgroup_remove(dir, name);
+	}
+	if (has_cpu_hierarchy(p->loop->process))
+		(void)cgroup_remove(p->loop->process->cpu_group, name);
 }
 
 worker_id

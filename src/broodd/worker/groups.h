@@ -6,6 +6,7 @@
 #define BROOD_PROCESS_GROUPS_H
 
 #include <stdbool.h>
+#include <stdint.h>
 #include <sys/types.h>
 
 #include "broodd/core/event.h"
@@ -18,7 +19,8 @@ struct spawn_spec;
 
 void groups_init(struct loop *l);
 void groups_done(struct loop *l);
-/* Lets the child of spec join the group of p. The caller closes spec->group_fd after the fork. */
+/* Lets the child of spec join the group of p, and sets its limits. The caller closes spec->group_fd and
+ * spec->cpu_group_fd after the fork. */
 void groups_prepare(struct proc *p, const struct conf_app *conf, struct spawn_spec *spec);
 /* If the kernel limits the memory of groups: hands max_memory_hard to it, or watches the group of p if there is no such
  * limit (oomwatch.h). Also for a worker that another master started. */
@@ -27,6 +29,8 @@ void groups_set_memory(struct proc *p, const struct conf_app *conf);
 bool groups_read_memory(const struct proc *p, struct cgroup_memory_events *ret);
 /* Lets the inotify instance report changes of that. Returns the number of the watch or a negative errno. */
 int groups_watch_memory(const struct proc *p, int inotify_fd);
+/* Returns how long max_cpu has throttled the worker, in milliseconds. */
+uint64_t groups_read_throttled_ms(const struct proc *p);
 /* Kills all processes of the worker at once. */
 void groups_kill(const struct proc *p);
 /* The worker has ended with all that it started: removes its group, and kills what is in it in spite of that. */

@@ -721,6 +721,7 @@ procs_report(void *arg, worker_id worker)
 		p->report.log_dropped = counters.dropped;
 	}
 	p->report.messages_dropped = channel_dropped(p->channel);
+	p->report.throttled_ms = groups_read_throttled_ms(p);
 	return &p->report;
 }
 

@@ -16,6 +16,7 @@ struct process_state {
 	struct unixserver *unixserver; /* unixserver.c; NULL until a program binds a path */
 	char *group; /* groups.c: where the workers' control groups are; NULL = not delegated */
 	bool limits_memory; /* the kernel counts and limits the memory of each of them */
+	char *cpu_group; /* groups.c: where their CPU limits are set; NULL = nowhere */
 	struct oomwatch *oomwatch; /* oomwatch.c; NULL until a worker needs it */
 	int keepers; /* interception.c: how many there were */
 	struct forkserver *forkserver; /* forking.c; NULL while the master is small */

@@ -387,6 +387,8 @@ start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, cons
 		r = forking_start(l, &spec, &child);
 		if (spec.group_fd > 0)
 			fd_close(&spec.group_fd);
+		if (spec.cpu_group_fd > 0)
+			fd_close(&spec.cpu_group_fd);
 	}
 	interception_follow(l);
 	close_worker_ends(&x);

@@ -91,6 +91,8 @@ write_order(struct str *out, const struct spawn_spec *spec, int status_fd, struc
 
 	(void)load(cargo, status_fd);
 	o.spec.group_fd = spec->group_fd > 0 ? load(cargo, spec->group_fd) : 0;
+	o.spec.cpu_group_fd = spec->cpu_group_fd > 0 ? load(cargo, spec->cpu_group_fd) : 0;
+	o.spec.ruleset_fd = spec->ruleset_fd > 0 ? load(cargo, spec->ruleset_fd) : 0;
 	o.spec.hand_over_socket = spec->hand_over ? load(cargo, spec->hand_over_socket) : 0;
 	str_add_n(out, (const char *)&o, sizeof(o));
 	if (spec->hand_over)
@@ -242,6 +244,10 @@ complete(struct order *o, char *data, const struct cargo *cargo, char **strings)
 	spec->groups = groups;
 	if (spec->group_fd > 0)
 		spec->group_fd = cargo->fds[spec->group_fd];
+	if (spec->cpu_group_fd > 0)
+		spec->cpu_group_fd = cargo->fds[spec->cpu_group_fd];
+	if (spec->ruleset_fd > 0)
+		spec->ruleset_fd = cargo->fds[spec->ruleset_fd];
 	spec->hand_over_word = data + sizeof(*o);
 	spec->hand_over_socket = cargo->fds[spec->hand_over_socket];
 	list_strings(names, 1, &at);

@@ -15,6 +15,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/fnv.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
 
@@ -245,7 +246,8 @@ look_at_door(void)
 		return;
 	if (k.has_master)
 		take_words(); /* it may have died just now */
-	if (!k.has_master && fdstore_hand_over(fd) == 0) {
+	if (!k.has_master && confine_check_peer(fd) == CONFINE_PEER_FREE &&
+	    fdstore_hand_over(fd) == 0) {
 		take_master(fd);
 		return;
 	}

@@ -43,6 +43,8 @@ static const struct family families[] = {
     {"worker_generation", "gauge", "Generation of the worker.", IN_WORKER, "generation", 1},
     {"worker_cpu_seconds_total", "counter", "CPU time of the slot's workers and their descendants.",
         IN_WORKER, "cpu_ms", 0.001},
+    {"worker_cpu_throttled_seconds_total", "counter",
+        "Time that max_cpu has kept the slot's workers waiting.", IN_WORKER, "throttled_ms", 0.001},
     {"worker_resident_memory_bytes", "gauge", "Resident memory of the worker and its descendants.",
         IN_WORKER, "rss_bytes", 1},
     {"worker_proportional_memory_bytes", "gauge",

@@ -3,6 +3,8 @@ noinst_LTLIBRARIES += src/lib/format/libformat.la
 src_lib_format_libformat_la_SOURCES = \
 	src/lib/format/cron.c \
 	src/lib/format/cron.h \
+	src/lib/format/denial.c \
+	src/lib/format/denial.h \
 	src/lib/format/dotenv.c \
 	src/lib/format/dotenv.h \
 	src/lib/format/filekind.c \

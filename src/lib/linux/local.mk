@@ -4,6 +4,8 @@ src_lib_linux_liblinux_la_SOURCES = \
 	src/lib/linux/accounts.c \
 	src/lib/linux/borrow.c \
 	src/lib/linux/borrow.h \
+	src/lib/linux/confine.c \
+	src/lib/linux/confine.h \
 	src/lib/linux/cred.c \
 	src/lib/linux/cred.h \
 	src/lib/linux/elf.c \
@@ -14,6 +16,8 @@ src_lib_linux_liblinux_la_SOURCES = \
 	src/lib/linux/freeze.h \
 	src/lib/linux/holder.c \
 	src/lib/linux/holder.h \
+	src/lib/linux/landlock.c \
+	src/lib/linux/landlock.h \
 	src/lib/linux/memfile.c \
 	src/lib/linux/memfile.h \
 	src/lib/linux/notify.c \

@@ -18,6 +18,7 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "lib/rundir/apptmp.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -532,6 +533,7 @@ rundir_clean(const char *dir, const char *name)
 	(void)snprintf(path, sizeof(path), "%s/%s.sock", dir, name);
 	remove_socket(AT_FDCWD, path);
 	clean_notify_sockets(dir, name);
+	apptmp_remove(dir, name, NULL);
 }
 
 void

@@ -62,7 +62,7 @@ int rundir_control_socket(const char *path, gid_t gid, struct err *e);
 bool rundir_has_socket(const char *dir, const char *name);
 /* Returns true if a process listens on the control socket of an instance. */
 bool rundir_is_served(const char *dir, const char *name);
-/* Removes what is left in dir that belongs to instance name (NAME.sock, n/NAME.*). The lock file
+/* Removes what is left in dir that belongs to instance name (NAME.sock, n/NAME.*, t/NAME). The lock file
  * stays: the caller holds it. */
 void rundir_clean(const char *dir, const char *name);
 /* The same with the lock file, for callers that hold no lock. Does nothing if the instance runs or `brood

@@ -19,7 +19,9 @@
 #include "lib/linux/proc.h"
 #include "lib/util/lineiter.h"
 
-#define SUBGROUP "broodd" /* for the master itself, where it makes one */
+#define SUBGROUP      "broodd" /* for the master itself, where it makes one */
+#define CPU_ROOT_V1   "/sys/fs/cgroup/cpu"
+#define CPU_PERIOD_US 100000U /* the kernel's default */
 
 /* Where version 2 is mounted: alone, or beside version 1. */
 static const char *const roots[] = {"/sys/fs/cgroup", "/sys/fs/cgroup/unified"};
@@ -228,6 +230,67 @@ cgroup_watch_events(int fd, const char *dir, const char *name)
 	events_path(dir, name, path);
 	r = inotify_add_watch(fd, path, IN_MODIFY);
 	return r < 0 ? -errno : r;
+}
+
+static ssize_t
+read_file(const char *dir, const char *name, const char *file, char *ret, size_t size)
+{
+	char path[2 * PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s/%s", dir, name, file);
+	return proc_read_small(path, ret, size);
+}
+
+char *
+cgroup_find_cpu(const char *dir)
+{
+	char text[256], path[2 * PATH_MAX], *rest = text;
+	const char *word;
+
+	if (read_file(dir, ".", "cgroup.controllers", text, sizeof(text)) <= 0)
+		rest = NULL;
+	/* Enabling the controller while dir has processes would turn it into a threaded domain, whose
+	 * groups no worker could join. */
+	while ((word = strsep(&rest, " \n")))
+		if (strcmp(word, "cpu") == 0)
+			return read_file(dir, ".", "cgroup.procs", text, sizeof(text)) == 0
+			           ? strdup(dir)
+			           : NULL;
+	/* systemd delegates the group with the same path in each hierarchy. */
+	(void)snprintf(path, sizeof(path), CPU_ROOT_V1 "%s", below_root(dir));
+	if (below_root(dir)[0] == '\0' || access(path, W_OK) != 0 ||
+	    read_file(path, ".", "cpu.cfs_quota_us", text, sizeof(text)) <= 0)
+		return NULL;
+	return strdup(path);
+}
+
+int
+cgroup_limit_cpu(const char *dir, const char *name, unsigned percent)
+{
+	uint64_t quota_us = (uint64_t)percent * CPU_PERIOD_US / 100;
+	char text[48];
+	int r;
+
+	(void)snprintf(text, sizeof(text), "%" PRIu64, quota_us);
+	r = write_file(dir, name, "cpu.cfs_quota_us", text);
+	if (r != -ENOENT)
+		return r;
+	/* Not earlier, because the controller also changes how the groups share a busy CPU. */
+	r = write_file(dir, ".", "cgroup.subtree_control", "+cpu");
+	(void)snprintf(text, sizeof(text), "%" PRIu64 " %u", quota_us, CPU_PERIOD_US);
+	return r < 0 ? r : write_file(dir, name, "cpu.max", text);
+}
+
+uint64_t
+cgroup_read_throttled_ms(const char *dir, const char *name)
+{
+	char text[1024];
+
+	if (read_file(dir, name, "cpu.stat", text, sizeof(text)) <= 0)
+		return 0;
+	/* Version 2 has the first line, and version 1 the second, in nanoseconds. */
+	return number_of(text, "throttled_usec") / 1000 +
+	       number_of(text, "throttled_time") / 1000000;
 }
 
 bool

@@ -41,6 +41,14 @@ int cgroup_read_events(const char *dir, const char *name, struct cgroup_memory_e
 /* Lets the inotify instance fd report each change of that. Returns the number of the watch or a negative errno. */
 int cgroup_watch_events(int fd, const char *dir, const char *name);
 
+/* Returns the directory whose groups can have a CPU limit, or NULL; free() it. dir is from cgroup_find(). The result
+ * equals dir, or is its counterpart in a version 1 hierarchy if the CPU controller is mounted there. */
+char *cgroup_find_cpu(const char *dir);
+/* Limits an existing group in that directory to a percentage of one CPU. Returns 0 or a negative errno. */
+int cgroup_limit_cpu(const char *dir, const char *name, unsigned percent);
+/* Returns how many milliseconds the group's processes have been throttled, summed over CPUs, or 0. */
+uint64_t cgroup_read_throttled_ms(const char *dir, const char *name);
+
 /* Moves this process out of the group of a worker (INSTANCE@APP@ID), if it is in one, into the group "detached" next
  * to it. The worker's master would otherwise kill it together with the worker. */
 void cgroup_leave_worker(void);

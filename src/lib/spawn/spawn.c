@@ -26,6 +26,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/trap.h"
 
@@ -431,6 +432,8 @@ child_prepare(struct plan *plan, int *stage)
 		return errno;
 	if (spec->group_fd > 0)
 		(void)!write(spec->group_fd, "0", 1); /* it can go on without a group of its own */
+	if (spec->cpu_group_fd > 0)
+		(void)!write(spec->cpu_group_fd, "0", 1);
 	*stage = SPAWN_STAGE_LIMITS;
 	if ((error = child_set_limits(spec)) != 0)
 		return error;
@@ -483,6 +486,9 @@ child_drop(struct plan *plan, int *stage)
 	*stage = SPAWN_STAGE_DIRECTORY;
 	if (spec->directory && chdir(spec->directory) < 0)
 		return errno;
+	*stage = SPAWN_STAGE_SANDBOX;
+	if (spec->is_confined && (error = confine_self(spec->ruleset_fd)) != 0)
+		return -error;
 	*stage = SPAWN_STAGE_DESCRIPTORS;
 	if ((error = child_place_descriptors(plan)) != 0)
 		return error;
@@ -710,6 +716,7 @@ spawn_stage_to_string(int stage)
 	    [SPAWN_STAGE_DIRECTORY] = "change to the directory",
 	    [SPAWN_STAGE_DESCRIPTORS] = "set up file descriptors",
 	    [SPAWN_STAGE_EXEC] = "exec",
+	    [SPAWN_STAGE_SANDBOX] = "enter the sandbox",
 	};
 
 	return stage < 0 || stage >= SPAWN_STAGE_MAX ? "start a process" : names[stage];

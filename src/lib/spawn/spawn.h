@@ -8,7 +8,7 @@
  *   umask; PDEATHSIG; chroot-free directory change comes after the ids; setgroups, setgid,
  *   setuid, each verified; no_new_privs; the trap for bind() and listen(), before the ids change where
  *   that takes privilege; PDEATHSIG again (setuid clears it) and the parent
- *   check; chdir; own pid into LISTEN_PID; descriptors 0..n-1 and nothing else; signal mask;
+ *   check; chdir; the sandbox; own pid into LISTEN_PID; descriptors 0..n-1 and nothing else; signal mask;
  *   execve.
  * Exit codes when exec did not happen: 127 not found, 126 not runnable, 125 anything before.
  * uv_spawn is not used: it drops groups, resets signals 1-31 only, leaks descriptors and falls
@@ -40,6 +40,7 @@ enum spawn_stage {
 	SPAWN_STAGE_DIRECTORY,
 	SPAWN_STAGE_DESCRIPTORS,
 	SPAWN_STAGE_EXEC,
+	SPAWN_STAGE_SANDBOX, /* last, since a child may report its stage to a newer master */
 	SPAWN_STAGE_MAX,
 };
 
@@ -68,6 +69,7 @@ struct spawn_spec {
 	const gid_t *groups;
 	int groups_len;
 	int group_fd;			/* of cgroup_make(); 0 = none */
+	int cpu_group_fd;		/* the same in the version 1 hierarchy of the CPU controller */
 	int umask;			/* -1 = inherited */
 	uint64_t limit_nofile;		/* UINT64_MAX = nofile_soft of the master at its start */
 	bool nofile_is_least; /* limit_nofile only raises, and leaves the hard limit alone */
@@ -78,6 +80,8 @@ struct spawn_spec {
 	bool set_affinity;
 	cpu_set_t affinity;
 	bool no_new_privs;
+	bool is_confined;		/* see confine_self() */
+	int ruleset_fd;			/* its argument */
 	bool ignore_sigpipe; /* the program starts with SIGPIPE ignored */
 	/* The child waits for SPAWN_GATE_SIGNAL just before execve(), and fails with ETIMEDOUT after SPAWN_GATE_S. */
 	bool is_gated;

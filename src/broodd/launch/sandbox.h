@@ -1,0 +1,34 @@
+/*
+ * sandbox: decides what a sandboxed app may access. lib/linux/confine.h enforces it.
+ *
+ * The policy is computed for each process that starts, so it follows the apps that were added and
+ * the files that were replaced since the launch was prepared.
+ */
+#ifndef BROOD_LAUNCH_SANDBOX_H
+#define BROOD_LAUNCH_SANDBOX_H
+
+#include <stdbool.h>
+
+struct err;
+struct landlock_policy;
+struct launch;
+struct launch_worker;
+struct loop;
+
+/* Checks that the kernel can enforce `sandbox = yes` and that the configured paths exist. Needs only
+ * the launch's app and directory. Returns 0, or a negative errno with a text. */
+int sandbox_check(const struct launch *la, struct err *e);
+
+/* For a launch with a sandbox: fills *ret for one process, and creates the app's temporary directory. w is the worker or the worker
+ * to be probed, or NULL. Returns 0 or a negative errno; call landlock_policy_done() either way. */
+int sandbox_make_policy(const struct loop *l, const struct launch *la,
+    const struct launch_worker *w, bool is_probe, struct landlock_policy *ret);
+/* Returns true if a directory is or contains the master's home directory or /home. It is not opened
+ * just because an app runs there. */
+bool sandbox_is_too_wide(const struct loop *l, const char *directory);
+/* Returns false if the app may not create a file at that absolute path. */
+bool sandbox_may_create(const struct loop *l, const struct launch *la, const char *path);
+/* Removes the app's temporary directory, unless another launch of the app uses it. */
+void sandbox_release(const struct loop *l, const struct launch *la);
+
+#endif

@@ -1,0 +1,94 @@
+/*
+ * Permission errors in program output. The result only words a hint, so a wrong guess is harmless.
+ */
+#include "lib/format/denial.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/lineiter.h"
+#include "lib/util/units.h"
+
+#define LINE_ROOM 1024
+
+/* Node.js puts the subject after its code, so that comes first. The last two are SQLite's. */
+static const char *const phrases[] = {"EACCES", "permission denied", "AccessDeniedException",
+    "unable to open database file", "readonly database"};
+
+static const char *
+find_phrase(const char *line)
+{
+	const char *at = NULL;
+
+	for (size_t i = 0; !at && i < sizeof(phrases) / sizeof(*phrases); i++)
+		at = strcasestr(line, phrases[i]);
+	return at;
+}
+
+/* Accepts a word that looks like HOST:PORT or a path. */
+static bool
+take_subject(const char *word, size_t len, bool is_quoted, struct denial *ret)
+{
+	char text[sizeof(ret->path)];
+	const char *colon;
+	uint64_t port;
+
+	while (len > 0 && strchr(":,", word[len - 1]))
+		len--;
+	if (len == 0 || len >= sizeof(text))
+		return false;
+	(void)snprintf(text, sizeof(text), "%.*s", (int)len, word);
+	colon = strrchr(text, ':');
+	if (colon && !strchr(text, '/') && units_parse_uint(colon + 1, UINT16_MAX, &port) == 0) {
+		*ret = (struct denial){.port = (unsigned)port};
+		return true;
+	}
+	if (colon || (!is_quoted && !strpbrk(text, "/.")))
+		return false;
+	ret->port = 0;
+	memcpy(ret->path, text, len + 1);
+	return true;
+}
+
+/* Takes the first subject in text, or with wants_last the last one. */
+static bool
+find_subject(const char *text, const char *end, bool wants_last, struct denial *ret)
+{
+	bool found = false;
+
+	while (text < end && (wants_last || !found)) {
+		const char *close = strchr("'\"", *text) ? strchr(text + 1, *text) : NULL;
+		size_t len = close ? (size_t)(close - text) + 1 : strcspn(text, " ");
+
+		if (close && close < end)
+			found |= take_subject(text + 1, len - 2, true, ret);
+		else if (text + len <= end)
+			found |= take_subject(text, len, false, ret);
+		text += len > 0 ? len : 1;
+	}
+	return found;
+}
+
+bool
+denial_find(const char *text, struct denial *ret)
+{
+	bool found = false;
+
+	*ret = (struct denial){0};
+	for (struct line_iter it = line_iter_of_string(text); line_iter_next(&it);) {
+		char line[LINE_ROOM], *ruby;
+		const char *at;
+
+		(void)snprintf(line, sizeof(line), "%.*s", (int)it.len, it.text);
+		ruby = strstr(line, " (Errno::");
+		if (ruby)
+			*ruby = '\0';
+		at = find_phrase(line);
+		if (!at)
+			continue;
+		found = true;
+		if (!find_subject(at, at + strlen(at), false, ret))
+			(void)find_subject(line, at, true, ret);
+	}
+	return found;
+}

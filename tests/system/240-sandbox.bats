@@ -1,0 +1,247 @@
+# The sandbox: what it refuses, on files, sockets and masters that each test creates.
+
+load ../lib/common
+load ../lib/slots
+load ../lib/sandbox
+
+setup() {
+	common_setup
+	PATH=$top_builddir:$TOOLS_DIR:/usr/bin:$PATH # a Python that an ordinary user can run
+	need python3 jq
+	need_landlock
+	mkdir -p web/nested other shared data "$HOME" "$BROOD_STATE_DIR"
+	cp "$TESTS_DIR/system/programs/attempt.py" web/
+	touch web/own web/nested/secret other/secret shared/file data/file "$HOME/secret" \
+		"$BROOD_STATE_DIR/saved"
+	SOCKET=$RUN_DIR/brood.sock
+}
+
+# two_apps [LINE...]: a sandboxed app `web` with those lines, and a plain app `other`.
+two_apps() {
+	write_conf << END
+[app:other]
+command = sleep 600
+directory = ${OTHER:-$T/other}
+workers = 1
+ready = delay:1ms
+[app:web]
+command = ${COMMAND:-sleep 600}
+directory = $T/web
+workers = 1
+ready = delay:1ms
+sandbox = ${SANDBOX:-yes}
+$(printf '%s\n' "$@")
+END
+}
+
+# gives WORDS OPERATION ARGUMENT...: the results of attempt.py under `brood exec`.
+gives() {
+	run -0 ctl exec web -- python3 -IS attempt.py "${@:2}"
+	[ "$output" = "$1" ] || {
+		echo "got: $output"
+		return 1
+	}
+}
+
+# Listens on $PORT, on the file $T/$1/socket and on an abstract socket.
+listeners() {
+	spawn python3 -ISc 'import os, signal, socket, sys
+held = [socket.create_server(("127.0.0.1", int(sys.argv[1])))]
+for path in "\0" + sys.argv[2], sys.argv[2]:
+    held.append(socket.create_server(path, family=socket.AF_UNIX))
+os.chmod(path, 0o666)
+signal.pause()' "$PORT" "$T/$1/socket"
+	retry_until 20 test -S "$T/$1/socket"
+}
+
+@test "an ordinary user's app reads only its own files, with the rights of each Landlock version" {
+	local abi other truncate signal tcp abstract socket
+
+	listeners other
+	SANDBOX=try two_apps "sandbox_read = ../shared -missing" "sandbox_write = $T/data" \
+		"sandbox_connect = none"
+	be_ordinary
+	for abi in 1 2 3 4 5 6 "$ABI"; do
+		echo "ABI $abi"
+		BROOD_LANDLOCK_ABI=$abi start_master
+		other=$(ctl pid other)
+		truncate=ok tcp=ok signal=ok abstract=ok socket=ok control=EPERM
+		[ "$abi" -lt 3 ] || truncate=EACCES
+		[ "$abi" -lt 4 ] || tcp=EACCES
+		[ "$abi" -lt 6 ] || signal=EPERM abstract=EPERM
+		[ "$abi" -lt 9 ] || socket=EACCES control=EACCES
+		gives "ok ok ok ok ok EACCES EACCES EACCES EACCES" \
+			read own read ../shared/file write ../data/new remove ../data/new write '$TMPDIR/new' \
+			write own write new remove own write ../shared/file
+		gives "EACCES EACCES EACCES EACCES EACCES EACCES $truncate $tcp $abstract $socket" \
+			read ../other/secret read "$HOME/secret" read "$BROOD_STATE_DIR/saved" read "$CONF" \
+			read "/proc/$other/environ" read "/proc/$MASTER/environ" truncate ../other/secret \
+			tcp "$PORT" unix "@$T/other/socket" unix "$T/other/socket"
+		gives "$signal $signal EPERM ok EPERM $control $control" \
+			signal "$MASTER" signal "$other" limit "$MASTER" limit 0 unmark - \
+			control "$SOCKET" orphan "$SOCKET"
+		stop_master
+	done
+	log_count_is 'incomplete: this kernel cannot restrict file truncation, TCP connections, signals' 2
+	log_count_is 'the sandbox is incomplete' 5
+}
+
+@test "workers, the release command and health checks are confined, also after an upgrade and a crash" {
+	cat > web/report <<- END
+		#!/bin/sh
+		python3 -IS attempt.py read own read ../other/secret tcp $PORT > "\$TMPDIR/\$1.new"
+		mv "\$TMPDIR/\$1.new" "\$TMPDIR/\$1"
+		[ \$1 != worker ] || exec sleep 600
+	END
+	chmod +x web/report
+	COMMAND="./report worker" two_apps "listen = 127.0.0.1:$PORT" "sandbox_connect = none" \
+		"release = ./report release" "probe = exec:./report probe" "probe_interval = 300ms" \
+		"orphans = keep" "drain = self" "min_uptime = 10ms"
+	be_ordinary
+	start_master
+	TMP=$RUN_DIR/t/brood/web
+	touch "$TMP/kept"
+	all_confined
+	ctl upgrade
+	ctl reload web
+	all_confined
+	kill -KILL "$MASTER"
+	wait_master
+	retry_until 30 ctl ping
+	ctl reload web
+	all_confined
+	[ -e "$TMP/kept" ]
+	ctl shutdown
+	retry_until 20 test ! -e "$TMP"
+}
+
+all_confined() {
+	retry_until 30 test -e "$TMP/worker" -a -e "$TMP/probe"
+	[ "$(cat "$TMP/release" "$TMP/worker" "$TMP/probe")" = \
+		$'ok EACCES EACCES\nok EACCES EACCES\nok EACCES ok' ]
+	rm "$TMP/release" "$TMP/worker" "$TMP/probe"
+}
+
+@test "another master refuses a sandboxed client, even one that has exited" {
+	local first
+
+	write_conf second <<< $'[app:web]\nworkers = 0'
+	start_master
+	first=$MASTER
+	two_apps
+	BROOD_LANDLOCK_ABI=6 start_master
+	run -0 python3 -IS web/attempt.py control "$RUN_DIR/second.sock"
+	[ "$output" = ok ]
+	gives "EPERM EPERM EPERM" unmark - control "$RUN_DIR/second.sock" orphan "$RUN_DIR/second.sock"
+	kill -STOP "$first"
+	gives ok fire "$RUN_DIR/second.sock"
+	kill -CONT "$first"
+	[ "$(brood -i second status --json | jq -r .state)" = running ]
+}
+
+@test "without any sandbox, a client may still send a request and exit" {
+	SANDBOX=no two_apps
+	start_master
+	kill -STOP "$MASTER"
+	python3 -IS web/attempt.py fire "$SOCKET"
+	kill -CONT "$MASTER"
+	wait_master
+}
+
+@test "other apps, the configuration and the master's files stay closed inside a readable directory" {
+	touch other.env
+	OTHER=$T/web/nested two_apps "sandbox_read = $T" "sandbox_connect = $PORT" "sandbox_write = ../data"
+	sed -i '/^\[app:other/a env_file = other.env' "$CONF"
+	listeners data
+	start_master
+	gives "ok ok ok ok EACCES EACCES EACCES EACCES EACCES" \
+		read own read ../shared/file tcp "$PORT" unix "$T/data/socket" read nested/secret \
+		read "$CONF" read ../other.env read "$BROOD_STATE_DIR/saved" read "$RUN_DIR/brood.lock"
+	run -0 ctl describe web
+	[[ $output == *"read and execute"*"$T/web"*except*"$T/web/nested"*"read and write"*"$T/data"* ]]
+	[[ $output == *"TCP ports"*"$PORT"* ]]
+	[ "$(ctl describe other --json | jq .sandbox)" = null ]
+}
+
+@test "a reload turns the sandbox on and off, and its temporary directory goes with it" {
+	SANDBOX=no two_apps "min_uptime = 10ms"
+	start_master
+	two_apps "min_uptime = 10ms"
+	ctl reload web
+	gives EACCES read ../other/secret
+	ctl exec web -- sh -ec 'cd "$TMPDIR"; mkdir -p a/b; ln -s "$0" a/link; chmod 0500 a' "$T/other"
+	two_apps "sandbox_read = missing"
+	run ! ctl reload web
+	[[ $output == *"sandbox_read = missing: No such file"*"prefix it with -"* ]]
+	SANDBOX=no two_apps "min_uptime = 10ms"
+	ctl reload web
+	gives ok read ../other/secret
+	retry_until 20 test ! -e "$RUN_DIR/t/brood/web"
+	[ -e other/secret ]
+}
+
+@test "yes refuses a kernel that falls short, try warns, and doctor explains" {
+	cd web
+	BROOD_LANDLOCK_ABI=5 run ! brood start --sandbox -a web -l none -- sleep 600
+	[[ $output == *"cannot restrict signals"*"sandbox = try"* ]]
+	BROOD_LANDLOCK_ABI=0 run -0 brood start --set sandbox=try --set ready=delay:1ms -n 1 -a web \
+		-l none -- sleep 600
+	[[ $output == *"cannot restrict file access"* ]]
+	NAME=web
+	gives "ok EPERM" read ../other/secret control "$RUN_DIR/web.sock"
+	[[ $(ctl describe web) == *"not enforced"*"file access"* ]]
+	ctl shutdown
+	BROOD_LANDLOCK_ABI=3 run brood doctor --verbose
+	[[ $output == *"Landlock ABI 3 cannot restrict TCP connections"* ]]
+}
+
+# why_says PYTHON TEXT: a worker that dies of that code gets this explanation.
+why_says() {
+	COMMAND="python3 -ISc \"$1\"" two_apps "sandbox_connect = none" "restart = never"
+	start_master_unready
+	retry_until 20 why_has "$2"
+	stop_master
+}
+
+why_has() {
+	[[ $(ctl why web) == *"$1"* ]]
+}
+
+@test "why names the key to set" {
+	why_says "open('../other/secret')" "access to $T/other/secret; add it to sandbox_read"
+	why_says "open('own', 'w')" "makes $T/web/own read-only; add it to sandbox_write"
+	why_says "open('nested/new', 'w')" "add $T/web/nested to sandbox_write"
+	why_says "import socket; socket.socket().connect(('127.0.0.1', $PORT))" sandbox_connect
+}
+
+@test "the master creates no socket file that the sandbox forbids" {
+	need node
+	echo 'require("net").createServer().listen(process.argv[2])' > web/listen.js
+	COMMAND="node listen.js $T/other/socket" two_apps "take = node" "restart = never"
+	start_master_unready
+	retry_until 20 why_has "the sandbox does not allow creating"
+	[ ! -e other/socket ]
+}
+
+@test "an app in the home directory does not open it" {
+	cd "$HOME"
+	run -0 brood start --sandbox --set ready=delay:1ms -n 1 -a web -l none -- sleep 600
+	[[ $output == *"would expose a home directory"* ]]
+	run -1 brood exec web -- cat secret
+	brood shutdown -i web
+}
+
+@test "a root master confines workers of another user, also through the fork server" {
+	need_root
+	chmod 0755 "$T"
+	COMMAND="sh -c \"cat ../other/secret 2> \$TMPDIR/\$BROOD_SLOT; exec sleep 600\"" \
+		two_apps "user = nobody" "listen = 127.0.0.1:$PORT" "drain = self"
+	sed -i '/^\[app:web/,$s/^workers = 1/workers = 45/' "$CONF"
+	start_master
+	pgrep -P "$MASTER" -f 'deputy|fork'
+	retry_until 20 all_denied
+}
+
+all_denied() {
+	[ "$(cat "$RUN_DIR"/t/brood/web/* | grep -c 'Permission denied')" = 45 ]
+}
