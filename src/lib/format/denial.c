@@ -8,6 +8,7 @@
 
 #include "lib/util/lineiter.h"
 #include "lib/util/units.h"
+#include "lib/util/words.h"
 
 #define LINE_ROOM 1024
 
@@ -43,7 +44,9 @@ take_subject(const char *word, size_t len, bool is_quoted, struct denial *ret)
 		*ret = (struct denial){.port = (unsigned)port};
 		return true;
 	}
-	if (colon || (!is_quoted && !strpbrk(text, "/.")))
+	/* "sqlite3.OperationalError" looks like a file name. */
+	if (colon || (!is_quoted && !strpbrk(text, "/.")) || word_ends(text, "Error") ||
+	    word_ends(text, "Exception"))
 		return false;
 	ret->port = 0;
 	memcpy(ret->path, text, len + 1);
