@@ -6,7 +6,6 @@
  * that it needs. A mangled name includes the parameter types, and the module is linked with -z now:
  * if a version lacks or changes a function, dlopen() fails and the worker runs without the addon.
  */
-#include <stdlib.h>
 #include <sys/socket.h>
 #include <uv.h>
 
@@ -38,6 +37,7 @@ struct v8_location v8_frame_location(void *frame) __asm__("_ZNK2v810StackFrame11
 
 int napi_get_uv_event_loop(void *env, uv_loop_t **ret);
 int napi_add_env_cleanup_hook(void *env, void (*fn)(void *arg), void *arg);
+int napi_has_named_property(void *env, void *object, const char *name, bool *ret);
 int napi_open_handle_scope(void *env, void **ret);
 int napi_close_handle_scope(void *env, void *scope);
 int napi_get_value_string_utf8(void *env, void *value, char *buf, size_t size, size_t *ret_len);
@@ -47,7 +47,7 @@ static struct {
 	void *env, *isolate;
 	uv_loop_t *loop;
 	uv_prepare_t prepare;
-	bool is_wrapped, is_ending;
+	bool is_cluster_worker, is_ending;
 } node;
 
 static uint64_t
@@ -102,12 +102,12 @@ request_stack(pid_t thread, struct loopwatch_stack *s)
 }
 
 /* Behind a wrapper such as npm, every Node.js process loads the addon, even a build step or a child
- * of the app. Only one that listens speaks for the worker. */
+ * of the app, and a job may be synchronous by design. So these count only if they listen. */
 static bool
 is_the_worker(void)
 {
 	struct procfs fds;
-	int fd, listens = node.is_wrapped ? 0 : 1;
+	int fd, listens = node.is_cluster_worker;
 
 	(void)procfs_open(&fds, PROCFS_SELF, "fd");
 	while (!listens && (fd = procfs_next_entry(&fds)) >= 0)
@@ -153,7 +153,7 @@ napi_register_module_v1(void *env, void *exports)
 		return exports;
 	node.env = env;
 	node.isolate = v8_current_isolate();
-	node.is_wrapped = getenv("BROOD_NODE_WRAPPED") != NULL;
+	(void)napi_has_named_property(env, exports, "clusterWorker", &node.is_cluster_worker);
 	if (loopwatch_start(&host) < 0)
 		return exports;
 	(void)uv_prepare_init(node.loop, &node.prepare);

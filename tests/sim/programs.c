@@ -125,6 +125,23 @@ plan_listen(struct sim *s, int i, uint64_t boot)
 		plan_noise(s, i);
 }
 
+/* Some programs report a long stall themselves. The report of its end may be lost. */
+static void
+plan_blocked_reports(struct sim *s, int i)
+{
+	const struct proc *p = &s->procs[i];
+	struct event ev = event_of(EVENT_BLOCKED, p->worker);
+
+	if (rnd_aside(s, 2) == 0)
+		return;
+	ev.blocked.is_blocked = true;
+	for (uint64_t at = p->stalls_from + SEC; at < p->stalls_to; at += SEC)
+		plan(s, at - s->now, &ev, i);
+	ev.blocked.is_blocked = false;
+	if (rnd_aside(s, 4) != 0)
+		plan(s, p->stalls_to - s->now, &ev, i);
+}
+
 void
 plan_life(struct sim *s, int i)
 {
@@ -136,6 +153,7 @@ plan_life(struct sim *s, int i)
 	if (chance(s, 25)) {
 		p->stalls_from = s->now + boot + rnd(s, 3000) * MS;
 		p->stalls_to = p->stalls_from + (1 + rnd(s, chance(s, 70) ? 300 : 8000)) * MS;
+		plan_blocked_reports(s, i);
 	}
 	p->unkillable = s->room == 0 && chance(s, 1) && chance(s, 30);
 	if (p->launch->temper == TEMPER_ONE_BAD_SLOT && p->slot == p->launch->bad_slot) {

@@ -658,6 +658,55 @@ START_TEST(trigger_while_draining_ends_the_waiting)
 }
 END_TEST
 
+static void
+reports_blocked(worker_id w, bool is_blocked)
+{
+	take(&(struct event){.kind = EVENT_BLOCKED, .worker = w, .blocked = {is_blocked}});
+}
+
+START_TEST(blocked_worker_is_stalled_until_it_reports_otherwise_or_falls_silent)
+{
+	app_is_up(2);
+	reports_blocked(1, true);
+	ck_assert(has_note(NOTE_STALLED));
+	ck_assert_ptr_null(find(ACTION_PROBE));
+	ck_assert_str_eq(table(), "1.0");
+	for (int i = 0; i < 10; i++) {
+		later(SEC);
+		ck_assert(!has_note(NOTE_STALLED));
+		reports_blocked(1, true);
+		ck_assert_uint_eq(actions.len, 0);
+	}
+	reports_blocked(1, false);
+	ck_assert(has_note(NOTE_RECOVERED));
+	ck_assert_str_eq(table(), "0.0 1.0");
+	ck_assert_uint_eq(core_next_deadline(core), CORE_NO_DEADLINE);
+	reports_blocked(1, true);
+	for (int i = 0; i < 5; i++) {
+		ck_assert_int_eq(slot_worker(0)->state, WORKER_STALLED);
+		later(SEC);
+	}
+	ck_assert_int_eq(slot_worker(0)->state, WORKER_READY);
+}
+END_TEST
+
+START_TEST(blocked_worker_still_gets_health_checks_and_is_aborted_by_the_watchdog)
+{
+	conf.probe_path = (char *)"/healthz";
+	conf.watchdog_ms = 2000;
+	app_is_up(1);
+	reports_blocked(1, true);
+	later(SEC);
+	ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_HEALTH);
+	probed(1, PROBE_HEALTH, false);
+	ck_assert(has_note(NOTE_PROBE_FAILED));
+	later(SEC);
+	ck_assert_int_eq(find(ACTION_SIGNAL)->signal.signal, SIGABRT);
+	ck_assert_str_eq(
+	    core->apps->slots[0]->leaving->reason, "event loop blocked for 2.0s (watchdog)");
+}
+END_TEST
+
 START_TEST(failing_probe_replaces_the_worker_gracefully)
 {
 	conf.probe_path = (char *)"/healthz";
@@ -1046,6 +1095,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, m4_standstill_of_the_master_is_nobodys_silence);
 	tcase_add_test(t, trigger_aborts_at_once_whatever_the_worker_does);
 	tcase_add_test(t, trigger_while_draining_ends_the_waiting);
+	tcase_add_test(t, blocked_worker_is_stalled_until_it_reports_otherwise_or_falls_silent);
+	tcase_add_test(t, blocked_worker_still_gets_health_checks_and_is_aborted_by_the_watchdog);
 	tcase_add_test(t, failing_probe_replaces_the_worker_gracefully);
 	tcase_add_test(t, health_checks_resume_once_a_stall_outlasts_probe_timeout);
 	tcase_add_test(t, nobody_serves_and_the_next_start_is_far);

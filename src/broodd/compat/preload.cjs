@@ -474,9 +474,10 @@ function startMetrics(isWrapped) {
 function loadAddon() {
 	const file = ['brood-node.so', '.libs/brood-node.so'].map((name) => `${__dirname}/${name}`)
 	    .find((path) => require('fs').existsSync(path));
+	const isOwnWorker = !process.env.BROOD_NODE_WRAPPED && isClusterWorker();
 
 	if (file && require('worker_threads').isMainThread)
-		process.dlopen({exports: {}}, file);
+		process.dlopen({exports: isOwnWorker ? {clusterWorker: true} : {}}, file);
 }
 
 function main() {

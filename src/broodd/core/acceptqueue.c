@@ -71,7 +71,8 @@ allow_more(struct worker *last)
 		struct worker *w = a->slots[i]->current;
 		uint64_t since_us = w ? w->serving.queue_since_us : 0;
 
-		if (!w || w->state != WORKER_STALLED || w->serving.missed_ping || still_us(w) >= us)
+		if (!w || w->state != WORKER_STALLED || w->serving.missed_ping ||
+		    w->serving.blocked_us != 0 || still_us(w) >= us)
 			continue;
 		stall_recover(w, "all workers appeared stalled, so none is treated as stalled:");
 		w->serving.queue_since_us = since_us; /* the queue may still stand still */

@@ -162,6 +162,7 @@ struct worker_serving {
 	bool cpu_probe_pending; /* READY: it is being tested because of its CPU usage */
 	uint64_t stalled_us; /* STALLED: since when; otherwise 0 */
 	bool missed_ping; /* STALLED: the evidence is an unanswered ping, not its queue */
+	uint64_t blocked_us; /* STALLED: when it last reported a blocked event loop, or 0 */
 	bool stall_logged; /* STALLED: the stall was logged, so its end will be too */
 	uint64_t max_requests, expires_us; /* max_requests and max_lifetime with jitter, or 0 */
 	enum limit exceeded; /* it keeps serving until it is its slot's turn to replace it */

@@ -52,6 +52,7 @@ struct core;
 	64 /* where all are slow, a queue stands still for at most this,
 				   or twice stall_after */
 #define CORE_ALL_STALLED_FORGET_MS 1000 /* then that time is halved */
+#define CORE_BLOCKED_LEASE_MS      5000 /* a blocked worker repeats its report every second */
 #define CORE_STALL_LONG_MS         1000 /* the log tells of a stall that lasts so long */
 #define CORE_MEASURE_MS            10000 /* between two measurements of memory */
 #define CORE_FIRST_MEASURE_MS      1000 /* from a worker's readiness */

@@ -70,6 +70,7 @@ enum event_kind {
 	EVENT_ALIVE, /* answered a ping, or said so by itself, as it will again (alive.unasked) */
 	EVENT_INTERVAL, /* in which it says so from now on (WATCHDOG_USEC) */
 	EVENT_TRIGGER, /* wants to be aborted (WATCHDOG=trigger) */
+	EVENT_BLOCKED, /* its event loop is blocked, or is running again (BROOD_BLOCKED) */
 	EVENT_ASKED, /* its listen() waits for ACTION_ANSWER (plan.asks_to_listen) */
 	EVENT_LISTENS, /* its program called listen() for a TCP address that it bound itself, or inherited */
 	/* sockets */
@@ -235,6 +236,9 @@ struct event {
 		struct {
 			uint64_t us; /* 0 = it will say nothing any more */
 		} interval;
+		struct {
+			bool is_blocked;
+		} blocked;
 		struct {
 			unsigned neighbours; /* whose listeners it reads, too; 0 = all */
 		} epollset;

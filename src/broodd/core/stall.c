@@ -6,7 +6,8 @@
  * with a connection after the worker has used much CPU time, so that idle workers cost nothing. New
  * connections are steered around a stalled worker, and its queue is redistributed to the others
  * where that is safe. The master tests the worker with connections until it accepts one. A worker
- * that stays stalled for the time of the key `watchdog` is aborted.
+ * that stays stalled for the time of the key `watchdog` is aborted. A worker may also report that its
+ * event loop is blocked. It is then stalled for as long as it keeps saying so.
  */
 #include "broodd/core/stall.h"
 
@@ -105,7 +106,7 @@ arm_probe(struct worker *w)
 void
 stall_begin(struct worker *w)
 {
-	w->serving.queue_since_us = w->serving.stalled_us = 0;
+	w->serving.queue_since_us = w->serving.stalled_us = w->serving.blocked_us = 0;
 	w->serving.queue_len = 0;
 	arm_ping(w);
 	arm_probe(w);
@@ -126,7 +127,7 @@ stall_end(struct worker *w)
 
 	timer_drop(&c->timers, &w->check);
 	timer_drop(&c->timers, &w->probe);
-	w->serving.stalled_us = 0;
+	w->serving.stalled_us = w->serving.blocked_us = 0;
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
 }
@@ -158,14 +159,22 @@ patience_ms(const struct worker *w)
 	return w->serving.missed_ping ? ms - ms / 2 : ms;
 }
 
+/* The process that reported the block may be gone while its wrapper lives on, so a report expires. */
+static uint64_t
+block_expires_us(const struct worker *w)
+{
+	return w->serving.blocked_us ? w->serving.blocked_us + CORE_BLOCKED_LEASE_MS * 1000 : NEVER;
+}
+
 static void
 arm_patience(struct worker *w)
 {
-	uint64_t ms = patience_ms(w);
+	uint64_t ms = patience_ms(w), due_us;
 
 	if (!w->serving.stall_logged && (ms == 0 || ms > CORE_STALL_LONG_MS))
 		ms = CORE_STALL_LONG_MS;
-	arm_check(w, ms > 0 ? w->serving.stalled_us + ms * 1000 : NEVER);
+	due_us = ms > 0 ? w->serving.stalled_us + ms * 1000 : NEVER;
+	arm_check(w, due_us < block_expires_us(w) ? due_us : block_expires_us(w));
 }
 
 void
@@ -207,12 +216,48 @@ stall_recover(struct worker *w, const char *how)
 	w->serving.stall_logged = false;
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
-	w->serving.stalled_us = w->serving.queue_since_us = 0;
+	w->serving.stalled_us = w->serving.blocked_us = w->serving.queue_since_us = 0;
 	w->serving.queue_len = 0;
 	arm_ping(w);
 	watch_cpu(w);
 	if (!timer_is_armed(&w->probe))
 		arm_probe(w);
+}
+
+/* The watchdog counts from now, since the report may have waited in the socket for a long time. */
+static void
+begin_block(struct worker *w)
+{
+	static const char reason[] = "event loop blocked";
+
+	/* A neighbor may accept the test connection, so that would prove nothing. */
+	if (w->probing && (w->state == WORKER_STALLED || w->serving.cpu_probe_pending))
+		worker_probe(w, PROBE_NONE);
+	if (!w->probing && !timer_is_armed(&w->probe))
+		arm_probe(w);
+	w->serving.cpu_probe_pending = false;
+	if (w->state == WORKER_READY)
+		stall_mark(w, true, reason);
+	else if (!w->serving.stall_logged)
+		tell_stalled(w, reason);
+	text_set(w->reason, reason);
+	w->serving.missed_ping = false;
+}
+
+void
+stall_on_blocked(struct worker *w, bool is_blocked)
+{
+	if (!worker_serves(w))
+		return;
+	if (!is_blocked) {
+		if (w->serving.blocked_us != 0)
+			stall_recover(w, "event loop running again");
+		return;
+	}
+	if (w->serving.blocked_us == 0)
+		begin_block(w);
+	w->serving.blocked_us = w->app->core->now_us;
+	arm_patience(w);
 }
 
 /* --- watchdog ------------------------------------------------------------------------------ */
@@ -273,6 +318,7 @@ stall_forgive(struct core *c, uint64_t gap_us)
 		w->start_us += gap_us;
 		w->drain.started_us += w->drain.started_us ? gap_us : 0;
 		w->serving.stalled_us += w->serving.stalled_us ? gap_us : 0;
+		w->serving.blocked_us += w->serving.blocked_us ? gap_us : 0;
 		w->serving.queue_since_us += w->serving.queue_since_us ? gap_us : 0;
 	}
 }
@@ -308,13 +354,17 @@ stall_on_check(struct worker *w)
 		units_format_age_ms(watchdog_ms / 2, limit, sizeof(limit));
 		text_format(text, "has not answered a ping for %s", limit);
 		stall_mark(w, true, text);
+	} else if (w->app->core->now_us >= block_expires_us(w)) {
+		stall_recover(w, "no longer reports a blocked event loop");
 	} else if (w->state == WORKER_STALLED && !is_out_of_patience(w)) {
 		tell_stalled(w, w->reason);
 		arm_patience(w);
 	} else if (w->state == WORKER_STALLED) {
 		units_format_age_ms(watchdog_ms, limit, sizeof(limit));
 		text_format(text, "%s for %s (watchdog)",
-		    w->serving.missed_ping ? "did not answer pings" : "did not accept connections",
+		    w->serving.blocked_us != 0 ? "event loop blocked"
+		    : w->serving.missed_ping   ? "did not answer pings"
+		                               : "did not accept connections",
 		    limit);
 		give_up(w, text);
 	}
@@ -326,7 +376,7 @@ stall_on_check(struct worker *w)
 static bool
 awaits_accept(const struct worker *w)
 {
-	return w->state == WORKER_STALLED && !w->serving.missed_ping;
+	return w->state == WORKER_STALLED && !w->serving.missed_ping && w->serving.blocked_us == 0;
 }
 
 /*
@@ -340,7 +390,7 @@ may_check_health(const struct worker *w)
 
 	if (awaits_accept(w))
 		return w->app->core->now_us >= w->serving.stalled_us + timeout_us;
-	return w->state == WORKER_READY && !w->probing;
+	return (w->state == WORKER_READY || w->serving.blocked_us != 0) && !w->probing;
 }
 
 void
@@ -389,7 +439,7 @@ stall_on_probed(struct worker *w, const struct event *ev)
 {
 	if (!worker_serves(w))
 		return; /* the probe ended just before the worker was told to leave */
-	if (ev->probed.kind == PROBE_HEALTH && (w->state == WORKER_READY || awaits_accept(w))) {
+	if (ev->probed.kind == PROBE_HEALTH && (w->state == WORKER_READY || !w->serving.missed_ping)) {
 		on_health(w, ev);
 		if (awaits_accept(w))
 			worker_probe(w, PROBE_ACCEPT);

@@ -393,6 +393,9 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_TRIGGER:
 		on_trigger(w);
 		break;
+	case EVENT_BLOCKED:
+		stall_on_blocked(w, ev->blocked.is_blocked);
+		break;
 	case EVENT_ASKED:
 		on_asked(w);
 		break;

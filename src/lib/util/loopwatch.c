@@ -24,6 +24,7 @@
 #define MS_NS            INT64_C(1000000)
 #define BLOCKED_NS       (LOOPWATCH_BLOCKED_MS * MS_NS)
 #define ASLEEP           INT64_MAX
+#define RETRY_MS         100
 #define REQUEST_WAIT_MS  1000
 #define CAPTURE_WAIT_MS  2000
 #define KERNEL_WAIT_MS   10
@@ -208,18 +209,21 @@ serve_request(pid_t asker)
 
 /* --- the thread ------------------------------------------------------------------------------ */
 
-static void
+/* Returns false if the socket is full, as it can be while the master is away. */
+static bool
 report_blocked(int64_t ms)
 {
 	char text[48];
 	int len = snprintf(text, sizeof(text), "BROOD_BLOCKED=%" PRId64, ms);
 	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	bool is_full = fd >= 0 &&
+	               sendto(fd, text, (size_t)len, MSG_NOSIGNAL, (struct sockaddr *)&watch.master,
+	                   sizeof(watch.master)) < 0 &&
+	               errno == EAGAIN;
 
-	if (fd < 0)
-		return;
-	(void)sendto(fd, text, (size_t)len, MSG_NOSIGNAL, (struct sockaddr *)&watch.master,
-	    sizeof(watch.master));
-	(void)close(fd);
+	if (fd >= 0)
+		(void)close(fd);
+	return !is_full;
 }
 
 /* Reports the beginning and end of a block. Returns the time until the next check. */
@@ -230,14 +234,15 @@ check_loop(void)
 	int64_t took_ns = now_busy_ns > turn_ns ? now_busy_ns - turn_ns : 0;
 
 	if (watch.blocked_turn_ns != 0 && watch.blocked_turn_ns != turn_ns) {
+		if (!report_blocked(0))
+			return RETRY_MS * MS_NS;
 		watch.blocked_turn_ns = 0;
-		report_blocked(0);
 	}
 	if (took_ns < BLOCKED_NS)
 		return BLOCKED_NS - took_ns + MS_NS;
 	if (watch.host->may_report && !watch.host->may_report())
 		return BLOCKED_NS;
-	report_blocked(took_ns / MS_NS);
+	(void)report_blocked(took_ns / MS_NS);
 	if (watch.blocked_turn_ns == 0) {
 		watch.blocked_turn_ns = turn_ns;
 		watch.noticed_ns = monotonic_ns();
