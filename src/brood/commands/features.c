@@ -71,14 +71,10 @@ say_error(struct feature *f, const char *what, int error)
 static int
 read_line(const char *path, char *buf, size_t size)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NOCTTY);
-	ssize_t got = fd < 0 ? -1 : read(fd, buf, size - 1);
-	int error = got < 0 ? -errno : 0;
+	ssize_t got = proc_read_small(path, buf, size);
 
-	fd_close(&fd);
-	buf[got > 0 ? got : 0] = '\0';
-	buf[strcspn(buf, "\n")] = '\0';
-	return error;
+	buf[got > 0 ? strcspn(buf, "\n") : 0] = '\0';
+	return got < 0 ? (int)got : 0;
 }
 
 static int

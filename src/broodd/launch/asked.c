@@ -14,6 +14,7 @@
 
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
@@ -126,14 +127,10 @@ is_anothers(const struct loop *l, const struct launch *la, const char *key)
 static unsigned
 first_free_port(void)
 {
-	FILE *f = fopen("/proc/sys/net/ipv4/ip_unprivileged_port_start", "re");
-	unsigned port = 1024;
+	uint64_t port = 1024;
 
-	if (f && fscanf(f, "%u", &port) != 1)
-		port = 1024;
-	if (f)
-		(void)fclose(f);
-	return port;
+	(void)procfs_field(PROCFS_ROOT, "sys/net/ipv4/ip_unprivileged_port_start", "", 10, &port);
+	return (unsigned)port;
 }
 
 static bool

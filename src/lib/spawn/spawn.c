@@ -7,7 +7,6 @@
  */
 #include "lib/spawn/spawn.h"
 
-#include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <grp.h>
@@ -25,6 +24,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/proc.h"
@@ -336,30 +336,16 @@ child_write_pid(char *at)
 static int
 child_close_listed(unsigned first)
 {
-	union {
-		struct dirent64 entry;
-		char bytes[4096];
-	} buf;
-	int dir = open("/proc/self/fd", O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-	long got;
+	struct procfs fds;
+	int fd = procfs_open(&fds, PROCFS_SELF, "fd");
 
-	if (dir < 0)
-		return errno;
-	while ((got = syscall(SYS_getdents64, dir, &buf, sizeof(buf))) > 0) {
-		for (long at = 0; at < got;) {
-			struct dirent64 *entry = (void *)(buf.bytes + at);
-			const char *digit = entry->d_name;
-			unsigned fd = 0;
-
-			for (; *digit >= '0' && *digit <= '9'; digit++)
-				fd = fd * 10 + (unsigned)(*digit - '0');
-			if (*digit == '\0' && fd >= first && (int)fd != dir)
-				(void)close((int)fd);
-			at += entry->d_reclen;
-		}
-	}
-	(void)close(dir);
-	return got < 0 ? EIO : 0;
+	if (fd < 0)
+		return -fd;
+	while ((fd = procfs_next_entry(&fds)) >= 0)
+		if ((unsigned)fd >= first && fd != fds.fd)
+			(void)close(fd);
+	procfs_close(&fds);
+	return fd == -ENOENT ? 0 : EIO;
 }
 
 /* Old kernels have no close_range and seccomp filters refuse what they do not know (X7). */
