@@ -369,3 +369,42 @@ END
 	run -71 "$top_builddir/broodd" --check-record < record
 	[[ $output == *99* ]]
 }
+
+# Prints the snapshot that the master would hand to the program it is upgraded to.
+snapshot() {
+	printf '#!/bin/sh\ncat "/proc/$$/fd/0" > %s/snapshot\nexit 1\n' "$T" > "$T/spy"
+	chmod +x "$T/spy"
+	BROOD_BROODD=$T/spy ctl upgrade > /dev/null 2>&1 || cat "$T/snapshot"
+}
+
+# It prints to over 1 MiB and 1,024 sections, with a line of over 64 KiB.
+@test "upgrade: a configuration that expands beyond the limits of a file is read back" {
+	write_conf << END
+[app:web]
+command = sh -c "exec brood-hello" \${LONG}
+workers = 1
+listen = 127.0.0.1:$PORT
+$(for i in {1..520}; do printf '[app:a%d]\ncommand = true %s\nautostart = no\nlisten = none\nlog = none\nenv_file = %s\n' \
+		"$i" '${SHORT}' "$T/one.env"; done)
+END
+	echo A=1 > "$T/one.env"
+	LONG=$(printf '%070000d' 1) SHORT=$(printf '%02100d' 1) start_master
+	pid=$(worker 0)
+	ctl upgrade
+	[ "$(worker 0)" = "$pid" ]
+	[ "$(ctl status --json | jq '.apps | length')" = 521 ]
+	stop_master
+}
+
+@test "upgrade: apps that were reloaded one at a time do not multiply the snapshot" {
+	web "$(for i in {1..8}; do
+		printf '[app:a%d]\ncommand = true a%d-marker\nautostart = no\nlisten = none\nafter = web\n' "$i" "$i"
+	done)"
+	for i in {1..8}; do ctl reload "a$i"; done
+	[ "$(snapshot | grep -o a1-marker | wc -l)" = 2 ]
+	ctl upgrade
+	ctl reload a1
+	ctl upgrade
+	[ "$(app .ready)" = 2 ]
+	stop_master
+}

@@ -157,7 +157,7 @@ load_all(struct load *l)
 	if (r)
 		return r;
 	parse_raw(l);
-	if (!l->no_memory)
+	if (!l->no_memory && !src->printed)
 		check_conf(l);
 	l->conf->master.exit_when_set = was_set(l, SECTION_MASTER, "exit_when");
 	return 0;

@@ -312,6 +312,9 @@ struct conf_errors {
 
 struct conf_source {
 	const char *path;		/* file to read; "/dev/fd/N" is allowed */
+	/* If not NULL, this is parsed instead of a file: the output of conf_print() for all or some
+	 * apps of an accepted configuration. Size limits and rules between keys do not apply. */
+	const char *printed;
 	const char *label;		/* shown instead of the path in messages, or NULL */
 	char *const *environ;		/* for ${VAR} and WEB_CONCURRENCY */
 	bool keeps_text;		/* fill conf->source */

@@ -59,6 +59,7 @@ struct raw_section {
 	enum section_kind kind;
 	char *text; /* "app:web" */
 	struct place at;
+	size_t first_entry; /* the index that its first entry has, or would have */
 	struct conf_app *app; /* SECTION_APP */
 	struct conf_hook *hook; /* SECTION_HOOK */
 	size_t seen[KEYS_MAX]; /* by row of the schema: entry that set it, plus 1 */

@@ -358,13 +358,15 @@ static struct conf_app *
 find_env_app(struct load *l, const struct raw_section *s)
 {
 	const char *names[SECTIONS_MAX], *near;
+	size_t n = 0;
 
 	for (size_t i = 0; i < l->conf->apps_len; i++) {
 		if (strcmp(l->conf->apps[i]->name, s->text + 4) == 0)
 			return l->conf->apps[i];
-		names[i] = l->conf->apps[i]->name;
+		if (n < SECTIONS_MAX)
+			names[n++] = l->conf->apps[i]->name;
 	}
-	near = str_nearest(s->text + 4, names, l->conf->apps_len);
+	near = str_nearest(s->text + 4, names, n);
 	if (near)
 		load_error(l, &s->at, "[%s]: there is no [app:%s]; did you mean [env:%s]?", s->text,
 		    s->text + 4, near);
@@ -381,9 +383,9 @@ take_env_section(struct load *l, size_t index)
 	const struct raw_entry *e = l->raw.entries;
 	size_t taken = 0;
 
-	for (size_t i = 0; app && i < l->raw.entries_len && !l->no_memory; i++) {
-		if (e[i].section != index)
-			continue;
+	/* No include can interrupt this kind of section. */
+	for (size_t i = l->raw.sections[index].first_entry;
+	     app && i < l->raw.entries_len && e[i].section == index && !l->no_memory; i++) {
 		if (++taken > ENV_MAX) {
 			load_error(l, &e[i].at, "%s: more than %d variables", e[i].key, ENV_MAX);
 			return;

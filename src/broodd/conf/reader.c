@@ -50,7 +50,7 @@ check_bytes(struct load *l, const struct line *line)
 	struct place at = line->at;
 	size_t n;
 
-	if (line->len > LINE_MAX_BYTES) {
+	if (line->len > LINE_MAX_BYTES && !l->src->printed) {
 		load_error(l, &at,
 		    "the line is longer than 64 KiB; move long lists to an env_file or a script");
 		return false;
@@ -178,6 +178,7 @@ note_section(struct load *l, const struct place *at, const char *name, size_t le
 	if (!s->text)
 		return -ENOMEM;
 	s->at = *at;
+	s->first_entry = raw->entries_len;
 	s->kind = good ? classify(s->text) : SECTION_BAD;
 	raw->sections_len++;
 	if (good && s->kind == SECTION_BAD)
@@ -293,7 +294,7 @@ take_section(struct load *l, const struct parsed_line *p, bool is_well_formed)
 	struct place at = p->line->at, rest_at = at;
 
 	at.col = 2;
-	if (l->raw.sections_len >= SECTIONS_MAX) {
+	if (l->raw.sections_len >= SECTIONS_MAX && !l->src->printed) {
 		load_error(l, &at, "more than %d sections", SECTIONS_MAX);
 		return 0;
 	}
@@ -506,6 +507,10 @@ reader_load_file(struct load *l, const char *path, const char *label,
 
 	if (!file)
 		return read_error(l, NULL, NULL, -ENOMEM, NULL);
+	if (!from && l->src->printed) {
+		parse_text(l, file, l->src->printed, strlen(l->src->printed));
+		return l->no_memory ? -ENOMEM : 0;
+	}
 	code = file_read(path, l->src->check_owner, &data, &len, &file->dev, &file->ino, &e);
 	if (code == 0 && len == 0) {
 		mem_free(data);

@@ -16,7 +16,6 @@
 #include "lib/util/clock.h"
 #include "lib/util/array.h"
 #include "lib/util/err.h"
-#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
@@ -46,72 +45,80 @@
 
 /* --- configurations ------------------------------------------------------------------------- */
 
-/* The configurations of a record, each once. */
-struct confs {
-	json_t *list;
-	const struct conf **seen; /* in the order of the list */
-	size_t len;
+/* Reloading one app at a time leaves each with a configuration of its own, which also has all the other
+ * apps. So only the configuration in force is saved whole. */
+struct used_conf {
+	const struct conf *conf;
+	struct conf_app **apps; /* those that a generation uses */
+	size_t apps_len;
 };
 
-/* Returns true if the text is within the parser's limits. Variables from env_file and dotenv are not subject to those
- * limits until they are printed. */
-static bool
-is_parsable(const struct str *text)
-{
-	size_t sections = 0, len;
+/* The configurations of a record, each once. The first is the one in force. */
+struct confs {
+	struct used_conf *items;
+	size_t len, cap;
+};
 
-	for (const char *line = str_text(text); *line; line += len + (line[len] == '\n')) {
-		len = strcspn(line, "\n");
-		sections += *line == '[';
-		if (len > LINE_MAX_BYTES)
-			return false;
+/* Notes that app, which may be NULL, is in use. Returns the index of conf, or NULL if memory is short. */
+static json_t *
+use_conf(struct confs *all, const struct conf *conf, const struct conf_app *app)
+{
+	struct used_conf *u;
+	size_t i = 0;
+
+	while (i < all->len && all->items[i].conf != conf)
+		i++;
+	if (i == all->len) {
+		if (ARRAY_RESERVE(all->items, all->cap, i + 1) < 0)
+			return NULL;
+		all->items[all->len++] = (struct used_conf){.conf = conf};
 	}
-	return sections <= SECTIONS_MAX && text->len <= FILE_SIZE_MAX;
+	u = &all->items[i];
+	/* The generations of one app come in a row. */
+	if (i > 0 && (u->apps_len == 0 || u->apps[u->apps_len - 1] != app)) {
+		if (ARRAY_RESIZE(u->apps, u->apps_len + 1) < 0)
+			return NULL;
+		u->apps[u->apps_len++] = (struct conf_app *)(uintptr_t)app;
+	}
+	return json_integer((json_int_t)i);
 }
 
-/* Returns an array of names and values, alternating. */
 static json_t *
-save_env(const struct conf_app *app)
+save_conf(const struct used_conf *u)
 {
-	json_t *list = json_array();
-
-	for (size_t i = 0; i < app->env_len; i++) {
-		(void)json_array_append_new(list, fields_text(app->env[i].name));
-		(void)json_array_append_new(list, fields_text(app->env[i].value));
-	}
-	return list;
-}
-
-/* Saves the variables next to the text. The member "text" is absent, so that a version that would miss the variables
- * refuses the record. Returns NULL if memory is short. */
-static json_t *
-save_conf_in_parts(const struct conf *conf)
-{
-	struct conf_app *apps = mem_calloc(conf->apps_len, sizeof(*apps));
-	struct conf bare = *conf;
+	struct conf part = *u->conf;
 	struct str text = {0};
 	json_t *o = NULL;
 
-	bare.apps = mem_calloc(conf->apps_len, sizeof(struct conf_app *));
-	if (apps && bare.apps) {
-		json_t *envs = json_array();
-
-		for (size_t i = 0; i < conf->apps_len; i++) {
-			apps[i] = *conf->apps[i];
-			apps[i].env_len = 0;
-			bare.apps[i] = &apps[i];
-			(void)json_array_append_new(envs, save_env(conf->apps[i]));
-		}
-		conf_print(&bare, false, true, &text);
-		o = json_pack("{s:o, s:o, s:o}", "name", fields_text(conf->path), "keys",
-		    fields_text(str_text(&text)), "envs", envs);
+	if (u->apps) {
+		part.apps = u->apps;
+		part.apps_len = u->apps_len;
+		part.hooks_len = 0;
 	}
+	conf_print(&part, false, true, &text);
+	if (!str_failed(&text))
+		o = json_pack("{s:o, s:o, s:o*}", "name", fields_text(part.path), "text",
+		    fields_text(str_text(&text)), "source", fields_text(part.source));
 	str_free(&text);
-	mem_free(bare.apps);
-	mem_free(apps);
 	return o;
 }
 
+/* Adds the configurations to the record, and frees them. Returns 0, or -1 if memory is short. */
+static int
+add_confs(json_t *record, struct confs *all)
+{
+	json_t *list = json_array();
+	int r = 0;
+
+	for (size_t i = 0; i < all->len; i++) {
+		r |= json_array_append_new(list, save_conf(&all->items[i]));
+		mem_free(all->items[i].apps);
+	}
+	mem_free(all->items);
+	return r | json_object_set_new(record, "confs", list);
+}
+
+/* Some older masters saved the variables of a large configuration next to its text. */
 static int
 load_envs(const json_t *envs, struct conf *conf)
 {
@@ -130,30 +137,6 @@ load_envs(const json_t *envs, struct conf *conf)
 	return r;
 }
 
-/* Returns the index of conf in the record, which gets it if it is new. */
-static json_t *
-index_of(struct confs *all, const struct conf *conf)
-{
-	struct str text = {0};
-
-	for (size_t i = 0; i < all->len; i++)
-		if (all->seen[i] == conf)
-			return json_integer((json_int_t)i);
-	if (ARRAY_RESIZE(all->seen, all->len + 1) < 0)
-		return NULL;
-	all->seen[all->len++] = conf;
-	conf_print(conf, false, true, &text);
-	(void)json_array_append_new(
-	    all->list, is_parsable(&text) ? json_pack("{s:o, s:o}", "name", fields_text(conf->path),
-	                                        "text", fields_text(str_text(&text)))
-	                                  : save_conf_in_parts(conf));
-	if (conf->source)
-		(void)json_object_set_new(
-		    json_array_get(all->list, all->len - 1), "source", fields_text(conf->source));
-	str_free(&text);
-	return json_integer((json_int_t)all->len - 1);
-}
-
 static int
 parse_conf(const json_t *o, struct conf **ret, struct err *e)
 {
@@ -161,18 +144,13 @@ parse_conf(const json_t *o, struct conf **ret, struct err *e)
 	const char *text = json_string_value(json_object_get(o, envs ? "keys" : "text"));
 	const char *name = json_string_value(json_object_get(o, "name"));
 	struct conf_errors errs = {0};
-	struct conf_source source = {.label = name};
-	char *no_environ[] = {NULL}, path[32];
-	int fd, r;
+	char *no_environ[] = {NULL};
+	const struct conf_source source = {
+	    .path = name, .printed = text, .label = name, .environ = no_environ};
+	int r;
 
 	if (!text || !name)
 		return err_set(e, -EINVAL, "a configuration is missing");
-	fd = memfile_new("conf", text, strlen(text), 0);
-	if (fd < 0)
-		return err_set(e, fd, "a configuration: %s", strerror(-fd));
-	(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
-	source.path = path;
-	source.environ = no_environ;
 	r = conf_load(&source, ret, &errs);
 	if (r == 0) {
 		const char *original = json_string_value(json_object_get(o, "source"));
@@ -184,7 +162,6 @@ parse_conf(const json_t *o, struct conf **ret, struct err *e)
 	if (r == 0 && (r = load_envs(envs, *ret)) < 0)
 		(void)err_set(e, r, "the variables of %s: %s", name, strerror(-r));
 	conf_errors_free(&errs);
-	fd_close(&fd);
 	return r;
 }
 
@@ -333,7 +310,8 @@ save_launch(void *arg, const struct generation *g)
 {
 	json_t *launch = launch_save(g->launch);
 
-	(void)json_object_set_new(launch, "conf", index_of(arg, launch_whole_conf(g->launch)));
+	(void)json_object_set_new(
+	    launch, "conf", use_conf(arg, launch_whole_conf(g->launch), g->conf));
 	return launch;
 }
 
@@ -341,14 +319,13 @@ save_launch(void *arg, const struct generation *g)
 static int
 add_core(struct loop *l, enum record_kind kind, json_t *record)
 {
-	struct confs confs = {.list = json_array()};
-	int r = json_object_set_new(record, "conf", index_of(&confs, l->conf));
+	struct confs confs = {0};
+	int r = json_object_set_new(record, "conf", use_conf(&confs, l->conf, NULL));
 	json_t *app;
 	size_t i;
 
 	r |= snapshot_core_save(record, l->core, clock_now_us(), save_launch, &confs);
-	r |= json_object_set_new(record, "confs", confs.list);
-	mem_free(confs.seen);
+	r |= add_confs(record, &confs);
 	json_array_foreach(json_object_get(record, "apps"), i, app)
 	{
 		add_processes(l, kind, app);
