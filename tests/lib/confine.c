@@ -3,6 +3,7 @@
  *
  *	confine container COMMAND...	pidfd_getfd() fails with EPERM, as in Docker and containerd
  *	confine listener COMMAND...	the filter has a listener already, as in WSL 2
+ *	confine old-pidfd COMMAND...	a pidfd does not tell the exit status, as before Linux 6.15
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -11,18 +12,28 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
 #include <unistd.h>
+
+#define PIDFD_INFO_REQUEST ((unsigned)_IOWR(0xFF, 11, char[64]))
+#define LOW_HALF           (__BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? 4 : 0)
 
 int
 main(int argc, char **argv)
 {
 	int listens = argc > 2 && strcmp(argv[1], "listener") == 0;
+	int is_container = argc > 2 && strcmp(argv[1], "container") == 0;
+	int is_old = argc > 2 && strcmp(argv[1], "old-pidfd") == 0;
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pidfd_getfd, 0, 1),
-	    BPF_STMT(BPF_RET | BPF_K, listens ? SECCOMP_RET_ALLOW : SECCOMP_RET_ERRNO | EPERM),
+	    BPF_STMT(BPF_RET | BPF_K, is_container ? SECCOMP_RET_ERRNO | EPERM : SECCOMP_RET_ALLOW),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ioctl, 0, 3),
+	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[1]) + LOW_HALF),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, PIDFD_INFO_REQUEST, 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, is_old ? SECCOMP_RET_ERRNO | ENOTTY : SECCOMP_RET_ALLOW),
 	    BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 	};
 	struct sock_fprog program = {sizeof(code) / sizeof(*code), code};

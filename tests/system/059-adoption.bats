@@ -444,6 +444,37 @@ steps_are() {
 	shut_down
 }
 
+@test "a release command whose exit status is lost fails the reload, and is not run again" {
+	mkdir "$T/bin"
+	printf '#!/bin/sh\nexec confine old-pidfd %s "$@"\n' "$(command -v broodd)" > "$T/bin/broodd"
+	chmod +x "$T/bin/broodd"
+	write_task
+	PATH=$T/bin:$PATH web
+	before=$(ctl pid web)
+	web_conf "release = $T/task"
+	ctl reload --no-wait
+	retry_until 20 test -s "$T/steps"
+	old=$(ctl pid)
+	keeper=$(find_keeper)
+	task=$(pgrep -P "$old" -f "$T/task")
+	# The command exits with status 0 and is reaped while there is no master.
+	kill -STOP "$keeper"
+	kill -KILL "$old"
+	touch "$T/finish"
+	retry_until 20 test ! -e "/proc/$task" || true
+	kill -CONT "$keeper"
+	retry_until 20 other_master "$old"
+	retry_until 20 logged "exit status is unknown"
+	# The reply to an operation waits for the snapshot.
+	ctl scale web 2
+	replace_master
+	ctl scale web 2
+	app_runs 1
+	[ "$(ctl pid web)" = "$before" ]
+	steps_are begin end
+	shut_down
+}
+
 @test "a hook keeps its queued events and its timeout through an upgrade and a kill -9" {
 	web "restart_delay = 10ms
 [hook:alert]
