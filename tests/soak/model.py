@@ -4,9 +4,10 @@
 usage: model.py SEED ROUNDS     with brood, broodd and badworker in PATH
 
 A round runs every step once, in random order. There are two instances: "shop" runs from a file and
-has the apps web and job, and "api" runs from a command line. The model predicts the release, the
+has the apps web, job and crowd, and "api" runs from a command line. The model predicts the release, the
 variable COLOR and the number of workers of each app, what starts at boot, and how often the job,
-the release command and the hook have run.
+the release command and the hook have run. The master and each helper process are killed between
+commands and during them.
 
 To cover a new key, add it to SHOP or API_OPTIONS. To cover a new command or fault, add a method
 marked @step that runs it and updates the model; a new prediction goes in observe() and predict().
@@ -16,13 +17,16 @@ import ctypes
 import json
 import os
 import random
+import re
 import shutil
 import signal
 import subprocess
 import sys
 import tempfile
 import time
+from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 from typing import Callable, Optional
 
@@ -43,6 +47,16 @@ COLOR = {color}
 command = sh -c "echo job-$$(cat name) >> {top}/ran"
 directory = {top}/current
 schedule = 0 3 29 2 *
+# Only a master with many descriptors has a fork server.
+[app:crowd]
+command = sleep 100000
+directory = {top}/bin
+workers = 60
+listen = none
+ready = delay:1ms
+stop_signal = KILL
+log = none
+watch = *.js
 [hook:count]
 on = rollout-failed
 pause = 100ms
@@ -51,6 +65,8 @@ command = sh -c "echo hook >> {top}/ran"
 API_OPTIONS = ["-n", "2", "--set", "restart_limit=2/1m"]
 APP = '[ -e broken ] || [ "$COLOR" = broken ] && exit 3\nexec badworker\n'
 INSTANCES = {"web": "shop", "api": "api"}
+HELPERS = ["keeper", "log writer", "watcher", "deputy"]  # the last is the fork server
+KEEPS_EXIT_STATUS = tuple(map(int, re.findall(r"\d+", os.uname().release)[:2])) >= (6, 15)
 STEPS: list[Callable[["Model"], None]] = []
 
 
@@ -91,6 +107,18 @@ def kill(pid: int, number: int = signal.SIGKILL) -> None:
         os.kill(pid, number)
     except ProcessLookupError:
         pass
+
+
+def helpers(kind: str) -> set[int]:
+    """Returns those of all instances: after a crash, the keeper is the new master's parent."""
+    return {pid for pid in descendants(os.getpid()) if title(pid).startswith(f"broodd: {kind}")}
+
+
+def has_snapshot(keeper: int) -> bool:
+    try:
+        return any("memfd:record" in os.readlink(fd) for fd in Path(f"/proc/{keeper}/fd").iterdir())
+    except OSError:
+        return False
 
 
 def wait_for(what: str, observe: Callable[[], object], expected: object) -> None:
@@ -181,10 +209,6 @@ class Model:
 
     def master(self, app: str) -> int:
         return int(self.brood("-i", INSTANCES[app], "pid", works=None) or 0)
-
-    def helpers(self, app: str, kind: str) -> list[int]:
-        own = descendants(int(self.brood("-i", INSTANCES[app], "pid")))
-        return [pid for pid in own if title(pid).startswith(f"broodd: {kind}")]
 
     # ---- predictions
 
@@ -296,22 +320,85 @@ class Model:
         app = self.any_app()
         self.brood("upgrade", "-i", INSTANCES[app])
 
-    @step
-    def kill_master(self) -> None:
-        app = self.any_app()
+    def replace_master(self, app: str) -> None:
         old = int(self.brood("-i", INSTANCES[app], "pid"))
         kill(old)
         wait_for("a new master answers", lambda: self.master(app) not in (0, old), True)
 
-    @step
-    def kill_helper(self) -> None:
-        app, kind = self.any_app(), self.random.choice(["keeper", "log writer"])
-        old = set(self.helpers(app, kind))
+    def find_victims(self, kind: str) -> set[int]:
+        if kind == "deputy" and not helpers(kind):
+            self.brood("restart", "crowd")
+        wait_for(f"a {kind} is running", lambda: bool(helpers(kind)), True)
+        return helpers(kind)
+
+    def replace_helpers(self, kind: str, old: set[int]) -> None:
+        """The fork server is replaced only when it is needed."""
         for pid in old:
             kill(pid)
-        if old and kind == "keeper":
-            wait_for("a new keeper runs", lambda: bool(set(self.helpers(app, kind)) - old), True)
-            self.brood("-i", INSTANCES[app], "ping")
+        if kind == "keeper":
+            wait_for(
+                "new keepers have snapshots",
+                lambda: sum(map(has_snapshot, helpers(kind) - old)),
+                len(self.apps),
+            )
+        elif kind == "watcher":
+            wait_for("a new watcher is running", lambda: bool(helpers(kind) - old), True)
+
+    def interrupt(self, fault: Callable[[], None], waits: bool) -> None:
+        """Causes a fault during a random command, whose client is still connected if it waits."""
+        web = self.apps["web"]
+        # A release command's exit status may be lost with the master, which fails the reload.
+        reloads = ["good", "good", "broken"] if waits or KEEPS_EXIT_STATUS else []
+        command = self.random.choice([*reloads, "scale", "job"])
+        print(f"#   during: {command}", flush=True)
+        args = ["reload", "web"]
+        if command == "good":
+            self.link = self.point_link(self.new_release())
+            args += self.random.choice([[], ["--canary", "1", "--hold", "300ms"]])
+            self.note_rollout("web")
+        elif command == "broken":
+            self.point_link(self.new_release(is_broken=True))
+            self.ran += ["release", "hook"]
+        elif command == "scale":
+            web.workers = self.random.choice([n for n in (2, 3, 4) if n != web.workers])
+            args = ["scale", "web", str(web.workers)]
+        else:
+            args = ["run-now", "job"]
+            self.ran.append(f"job-{self.link}")
+        with ThreadPoolExecutor() as pool:
+            client = pool.submit(self.brood, *args, works=command != "broken") if waits else None
+            if not waits:
+                self.brood(*args, "--no-wait")
+            time.sleep(self.random.choice([0.01, 0.05, 0.5]) * self.random.random())
+            fault()
+            if client:
+                client.result()
+        self.check()
+        wait_for("the rollout is over", lambda: self.web_status()["rollout"], "none")
+        self.point_link(self.link)
+
+    def web_status(self) -> dict[str, object]:
+        app: dict[str, object] = json.loads(self.brood("status", "web", "--json"))["apps"][0]
+        return app
+
+    @step
+    def kill_master(self) -> None:
+        self.replace_master(self.any_app())
+
+    @step
+    def kill_master_during_command(self) -> None:
+        self.interrupt(lambda: self.replace_master("web"), waits=False)
+
+    @step
+    def kill_helpers(self) -> None:
+        for kind in self.random.sample(HELPERS, len(HELPERS)):
+            self.replace_helpers(kind, self.find_victims(kind))
+
+    @step
+    def kill_helpers_during_commands(self) -> None:
+        for kind in self.random.sample(HELPERS, len(HELPERS)):
+            print(f"#   victim: {kind}", flush=True)
+            self.interrupt(partial(self.replace_helpers, kind, self.find_victims(kind)), waits=True)
 
     @step
     def update_env_on_full_disk(self) -> None:
