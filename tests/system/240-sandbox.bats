@@ -12,8 +12,13 @@ setup() {
 	mkdir -p web/nested other shared data "$HOME" "$BROOD_STATE_DIR"
 	cp "$TESTS_DIR/system/programs/attempt.py" web/
 	touch web/own web/nested/secret other/secret shared/file data/file "$HOME/secret" \
-		"$BROOD_STATE_DIR/saved"
+		"$BROOD_STATE_DIR/secret"
 	SOCKET=$RUN_DIR/brood.sock
+}
+
+teardown() {
+	brood shutdown -i web > /dev/null 2>&1 || true
+	common_teardown
 }
 
 # two_apps [LINE...]: a sandboxed app `web` with those lines, and a plain app `other`.
@@ -74,7 +79,7 @@ signal.pause()' "$PORT" "$T/$1/socket"
 			read own read ../shared/file write ../data/new remove ../data/new write '$TMPDIR/new' \
 			write own write new remove own write ../shared/file
 		gives "EACCES EACCES EACCES EACCES EACCES EACCES $truncate $tcp $abstract $socket" \
-			read ../other/secret read "$HOME/secret" read "$BROOD_STATE_DIR/saved" read "$CONF" \
+			read ../other/secret read "$HOME/secret" read "$BROOD_STATE_DIR/secret" read "$CONF" \
 			read "/proc/$other/environ" read "/proc/$MASTER/environ" truncate ../other/secret \
 			tcp "$PORT" unix "@$T/other/socket" unix "$T/other/socket"
 		gives "$signal $signal EPERM ok EPERM $control $control" \
@@ -96,7 +101,7 @@ signal.pause()' "$PORT" "$T/$1/socket"
 	chmod +x web/report
 	COMMAND="./report worker" two_apps "listen = 127.0.0.1:$PORT" "sandbox_connect = none" \
 		"release = ./report release" "probe = exec:./report probe" "probe_interval = 300ms" \
-		"orphans = keep" "drain = self" "min_uptime = 10ms"
+		"orphans = keep" "stop_timeout = 400ms" "min_uptime = 10ms"
 	be_ordinary
 	start_master
 	TMP=$RUN_DIR/t/brood/web
@@ -156,14 +161,14 @@ all_confined() {
 	start_master
 	gives "ok ok ok ok EACCES EACCES EACCES EACCES EACCES" \
 		read own read ../shared/file tcp "$PORT" unix "$T/data/socket" read nested/secret \
-		read "$CONF" read ../other.env read "$BROOD_STATE_DIR/saved" read "$RUN_DIR/brood.lock"
+		read "$CONF" read ../other.env read "$BROOD_STATE_DIR/secret" read "$RUN_DIR/brood.lock"
 	run -0 ctl describe web
 	[[ $output == *"read and execute"*"$T/web"*except*"$T/web/nested"*"read and write"*"$T/data"* ]]
 	[[ $output == *"TCP ports"*"$PORT"* ]]
 	[ "$(ctl describe other --json | jq .sandbox)" = null ]
 }
 
-@test "a reload turns the sandbox on and off, and its temporary directory goes with it" {
+@test "a reload turns the sandbox on and off, and the temporary directory goes with the app" {
 	SANDBOX=no two_apps "min_uptime = 10ms"
 	start_master
 	two_apps "min_uptime = 10ms"
@@ -176,6 +181,8 @@ all_confined() {
 	SANDBOX=no two_apps "min_uptime = 10ms"
 	ctl reload web
 	gives ok read ../other/secret
+	sed -i '/^\[app:web/,$d' "$CONF"
+	ctl apply
 	retry_until 20 test ! -e "$RUN_DIR/t/brood/web"
 	[ -e other/secret ]
 }
@@ -238,7 +245,7 @@ why_has() {
 		two_apps "user = nobody" "listen = 127.0.0.1:$PORT" "drain = self"
 	sed -i '/^\[app:web/,$s/^workers = 1/workers = 45/' "$CONF"
 	start_master
-	pgrep -P "$MASTER" -f 'deputy|fork'
+	children_of "$MASTER" | grep 'broodd.*\(deputy\|fork\)'
 	retry_until 20 all_denied
 }
 

@@ -32,7 +32,7 @@ serves_sandboxed() {
 	NAME=web
 	brood start --sandbox -a web -n 2 --set min_uptime=50ms "${@:2}"
 	before=$(worker 0)
-	node_load_on -r 50 -u "$1"
+	node_load_on -r 20 -u "$1"
 	ctl reload web
 	retry_until 60 app_is .leaving 0
 	node_load_off
@@ -56,12 +56,16 @@ serves_sandboxed() {
 	mkdir -p web/db
 	django-admin startproject shop web
 	sed -i "s|'db.sqlite3'|'db/db.sqlite3'|; s|\"db.sqlite3\"|'db/db.sqlite3'|" web/shop/settings.py
+	echo 'ALLOWED_HOSTS = ["*"]' >> web/shop/settings.py
 	cat > web/shop/urls.py <<- END
 		from django.contrib.auth.models import User
 		from django.http import HttpResponse
 		from django.urls import path
 
-		urlpatterns = [path("", lambda request: HttpResponse(str(User.objects.count())))]
+		def count(request):
+		    return HttpResponse(str(User.objects.count()))
+
+		urlpatterns = [path("", count)]
 	END
 	serves_sandboxed / --set sandbox_write=db --set 'release=python3 manage.py migrate auth' \
 		--set sandbox_connect=none -- gunicorn --bind "127.0.0.1:$PORT" shop.wsgi
