@@ -245,7 +245,7 @@ why_has() {
 		two_apps "user = nobody" "listen = 127.0.0.1:$PORT" "drain = self"
 	sed -i '/^\[app:web/,$s/^workers = 1/workers = 45/' "$CONF"
 	start_master
-	children_of "$MASTER" | grep 'broodd.*\(deputy\|fork\)'
+	children_of "$MASTER" | xargs -I % cat /proc/%/cmdline | grep -a 'deputy\|fork' > /dev/null
 	retry_until 20 all_denied
 }
 

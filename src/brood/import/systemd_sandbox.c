@@ -68,14 +68,13 @@ write_paths(struct sd *s, const char *from, const char *key, const struct words 
 }
 
 static void
-note_differences(struct sd *s, const struct unit_line *first, bool is_strict)
+note_differences(struct sd *s, const struct unit_line *first)
 {
 	NOTE(s, first,
 	    "list any other paths that it needs in sandbox_read or sandbox_write; `brood describe` "
 	    "shows what is allowed",
-	    "became the sandbox, which is stricter: it %s outside /usr, /etc and the app's "
-	    "directory, and blocks setuid programs",
-	    is_strict ? "also forbids reading" : "forbids reading and writing");
+	    "became the sandbox, which is stricter: the app can read only the system and its own "
+	    "directory, can write only to TMPDIR and sandbox_write, and cannot use setuid programs");
 	if (is_on(sd_get(s, "PrivateTmp")))
 		NOTE(s, sd_get(s, "PrivateTmp"),
 		    "make sure that the program uses TMPDIR (for Java, set java.io.tmpdir)",
@@ -121,5 +120,5 @@ sd_add_sandbox(struct sd *s, const char *directory)
 				    path);
 	}
 	words_free(&read);
-	note_differences(s, first, is_strict);
+	note_differences(s, first);
 }
