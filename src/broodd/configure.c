@@ -680,17 +680,16 @@ configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_
 
 int
 configure_inherited(
-    struct loop *l, struct conf *conf, const struct core_target *targets, size_t n, struct err *e)
+    struct loop *l, struct conf *conf, const struct inherited_core *x, struct err *e)
 {
-	const struct event ev = {
-	    .kind = EVENT_CONFIGURE, .configure = {.targets = targets, .len = n}};
+	const struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.inherited = x}};
 	int r;
 
 	core_set_exit_when(l->core, exit_when_of(l, conf));
 	r = step_now(l, &ev);
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	for (size_t i = 0; i < n; i++)
-		filewatch_follow(l, conf, targets[i].conf);
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		filewatch_follow(l, conf, a->generation->conf);
 	return 0;
 }

@@ -47,8 +47,8 @@ int configure_scale(struct loop *l, const char *app, unsigned workers, struct er
  * errno with e. */
 int configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
     const json_t *saved, struct core_target *ret, struct err *e);
-/* Gives the core all these targets, with their workers in target.inherited. Returns 0 or a negative errno with e. */
+/* Restores the core from the description of an old one. Returns 0 or a negative errno with e. */
 int configure_inherited(
-    struct loop *l, struct conf *conf, const struct core_target *targets, size_t n, struct err *e);
+    struct loop *l, struct conf *conf, const struct inherited_core *x, struct err *e);
 
 #endif

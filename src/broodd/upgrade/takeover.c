@@ -20,9 +20,7 @@
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/step.h"
 #include "broodd/loop/tell.h"
-#include "broodd/filewatch.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
 #include "broodd/hooks.h"
@@ -161,18 +159,6 @@ load_app(struct loop *l, struct record_confs *confs, const json_t *saved,
 	return r < 0 ? err_set(e, r, "app %s: %s", x->it.name, strerror(-r)) : 0;
 }
 
-static int
-restore_core(struct loop *l, const struct inherited_core *x, struct err *e)
-{
-	const struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.inherited = x}};
-
-	if (configure_inherited(l, l->conf, NULL, 0, e) < 0 || step_now(l, &ev) < 0)
-		return err_set(e, -ENOMEM, "out of memory");
-	for (const struct app *a = l->core->apps; a; a = a->next)
-		filewatch_follow(l, l->conf, a->generation->conf);
-	return 0;
-}
-
 /* Loads all apps, and gives them to the core together. */
 static int
 load_apps(struct loop *l, const json_t *record, struct err *e)
@@ -189,7 +175,7 @@ load_apps(struct loop *l, const json_t *record, struct err *e)
 		r = load_app(l, &confs, json_array_get(list, i), &x, &x.apps[i], e);
 	record_confs_done(&confs);
 	if (r == 0)
-		r = restore_core(l, &x, e);
+		r = configure_inherited(l, l->conf, &x, e);
 	inherited_done(&x);
 	return r;
 }
