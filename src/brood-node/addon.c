@@ -6,6 +6,8 @@
  * that it needs. A mangled name includes the parameter types, and the module is linked with -z now:
  * if a version lacks or changes a function, dlopen() fails and the worker runs without the addon.
  */
+#include <stdlib.h>
+#include <string.h>
 #include <sys/socket.h>
 #include <uv.h>
 
@@ -106,14 +108,17 @@ request_stack(pid_t thread, struct loopwatch_stack *s)
 static bool
 is_the_worker(void)
 {
-	struct procfs fds;
-	int fd, listens = node.is_cluster_worker;
+	int listens = node.is_cluster_worker;
+	struct procfs polled;
+	const char *line;
 
-	(void)procfs_open(&fds, PROCFS_SELF, "fd");
-	while (!listens && (fd = procfs_next_entry(&fds)) >= 0)
-		(void)getsockopt(
-		    fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &(socklen_t){sizeof(int)});
-	procfs_close(&fds);
+	/* A child may have inherited a listening socket, so only those in the loop's epoll set count. */
+	(void)procfs_open_fdinfo(&polled, PROCFS_SELF, uv_backend_fd(node.loop));
+	while (!listens && (line = procfs_next_line(&polled)))
+		if (strncmp(line, "tfd:", 4) == 0)
+			(void)getsockopt((int)strtol(line + 4, NULL, 10), SOL_SOCKET, SO_ACCEPTCONN,
+			    &listens, &(socklen_t){sizeof(int)});
+	procfs_close(&polled);
 	return listens != 0;
 }
 

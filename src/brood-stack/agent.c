@@ -3,17 +3,15 @@
  * and turns the addresses of native frames into names.
  */
 #include <fcntl.h>
+#include <limits.h>
 #include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
 #include <sys/syscall.h>
-#include <sys/un.h>
 #include <unistd.h>
 
 #include "brood-stack/inspect.h"
-#include "lib/linux/cred.h"
 #include "lib/linux/elf.h"
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
@@ -50,31 +48,36 @@ find_watch_thread(pid_t pid)
 	return tid;
 }
 
-/* Returns the connection from the thread, or -1. Two pending signals merge into one, so it asks again. */
-static int
-call_thread(const struct inspection *in, pid_t tid)
+/* Returns what follows the two pids in the thread's answer, which the master passes on to our standard
+ * input, or "". Two pending signals merge into one, so it asks repeatedly. */
+static const char *
+ask_thread(const struct inspection *in, pid_t tid, char answer[LOOPWATCH_ANSWER_MAX + 1])
 {
-	struct sockaddr_un at = {.sun_family = AF_UNIX};
-	int len = snprintf(at.sun_path + 1, sizeof(at.sun_path) - 1, LOOPWATCH_SOCKET, getpid());
-	int listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0), fd = -1;
-	struct cred_peer peer;
+	siginfo_t info = {.si_signo = LOOPWATCH_SIGNAL, .si_code = SI_QUEUE};
+	char head[48];
+	int head_len = snprintf(head, sizeof(head), LOOPWATCH_ANSWER "%d %d ", getpid(), in->pid);
+	uint64_t now_us;
+	ssize_t n;
 
-	if (listener < 0 ||
-	    bind(listener, (struct sockaddr *)&at,
-	        (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)len)) < 0 ||
-	    listen(listener, 8) < 0)
-		fd_close(&listener);
-	for (int i = 0; listener >= 0 && fd < 0 && i < TRIES && clock_now_us() < in->deadline_us;
-	     i++) {
-		if (syscall(SYS_tgkill, in->pid, tid, LOOPWATCH_SIGNAL) < 0)
+	info.si_pid = getpid();
+	for (int i = 0; i < TRIES && (now_us = clock_now_us()) < in->deadline_us; i++) {
+		uint64_t ago_ms = (now_us - in->since_us) / 1000 + RETRY_MS;
+
+		info.si_value.sival_int = in->since_us == 0  ? 0
+		                          : ago_ms < INT_MAX ? (int)ago_ms
+		                                             : INT_MAX;
+		if (syscall(SYS_rt_tgsigqueueinfo, in->pid, tid, LOOPWATCH_SIGNAL, &info) < 0)
 			break;
-		(void)poll(&(struct pollfd){listener, POLLIN, 0}, 1, RETRY_MS);
-		fd = accept4(listener, NULL, NULL, SOCK_CLOEXEC);
-		if (fd >= 0 && (cred_peer(fd, &peer) < 0 || peer.pid != in->pid))
-			fd_close(&fd);
+		if (poll(&(struct pollfd){STDIN_FILENO, POLLIN, 0}, 1, RETRY_MS) != 1)
+			continue;
+		n = read(STDIN_FILENO, answer, LOOPWATCH_ANSWER_MAX);
+		if (n <= 0)
+			break;
+		answer[n] = '\0';
+		if (word_begins(answer, head))
+			return answer + head_len;
 	}
-	fd_close(&listener);
-	return fd;
+	return "";
 }
 
 /* Gets the source lines of the first frame and all others in its file, if addr2line is installed. */
@@ -181,16 +184,10 @@ bool
 inspect_with_agent(struct inspection *in)
 {
 	pid_t tid = find_watch_thread(in->pid);
-	struct str answer = {0};
-	int fd;
+	char answer[LOOPWATCH_ANSWER_MAX + 1];
 
 	if (tid < 0)
 		return false;
-	fd = call_thread(in, tid);
-	if (fd >= 0 && send(fd, &in->since_us, sizeof(in->since_us), MSG_NOSIGNAL) > 0)
-		inspect_read_all(in, fd, &answer);
-	fd_close(&fd);
-	read_answer(in, str_text(&answer));
-	str_free(&answer);
+	read_answer(in, ask_thread(in, tid, answer));
 	return true;
 }

@@ -4,6 +4,7 @@
  *
  *	brood-stack PID SINCE_US pause|no-pause SYSCALL
  *
+ * Standard input has the answers of loopwatch threads, a packet each.
  * SYSCALL is the content of /proc/PID/syscall. Under Yama, only an ancestor such as the master may read it.
  */
 #include <stdio.h>

@@ -16,7 +16,7 @@
 
 struct inspection {
 	pid_t pid;
-	uint64_t since_us; /* as in a request to loopwatch */
+	uint64_t since_us; /* asks for the stack of a block since then; 0 = for the current one */
 	uint64_t deadline_us; /* as clock_now_us() */
 	bool may_pause; /* a tool may stop the process for a moment */
 	char runtime[16];
@@ -35,8 +35,7 @@ void inspect_jvm(struct inspection *in);
 /* tools.c: runs a program from PATH. Returns its exit code, 127 if it is missing, or a negative errno. */
 int inspect_run(
     const struct inspection *in, const char *const *argv, struct str *output, struct str *errors);
-/* Reads a socket to its end or the deadline. */
-void inspect_read_all(const struct inspection *in, int fd, struct str *out);
+/* tools.c: parses a whole dump into in->dump. */
 void inspect_feed(struct inspection *in, const char *dump);
 
 /* kernelwait.c: adds "syscall", "target" and "wchan" to process, for a thread that is waiting in the kernel.

@@ -14,6 +14,7 @@
 #include "brood-stack/inspect.h"
 #include "lib/linux/cred.h"
 #include "lib/linux/proc.h"
+#include "lib/util/clock.h"
 #include "lib/util/fd.h"
 
 #define RETRY_MS 10
@@ -52,6 +53,21 @@ start_listener(pid_t pid)
 	return fd;
 }
 
+/* Reads to the end or the deadline. */
+static void
+read_dump(const struct inspection *in, int fd, struct str *out)
+{
+	char buf[16384];
+	uint64_t now_us;
+	ssize_t n;
+
+	while (out->len < INSPECT_OUTPUT_MAX && (now_us = clock_now_us()) < in->deadline_us &&
+	       poll(&(struct pollfd){fd, POLLIN, 0}, 1, (int)((in->deadline_us - now_us) / 1000)) >
+	           0 &&
+	       (n = read(fd, buf, sizeof(buf))) > 0)
+		str_add_n(out, buf, (size_t)n);
+}
+
 void
 inspect_jvm(struct inspection *in)
 {
@@ -63,7 +79,7 @@ inspect_jvm(struct inspection *in)
 	if (fd < 0)
 		fd = start_listener(in->pid);
 	if (fd >= 0 && send(fd, request, sizeof(request), MSG_NOSIGNAL) > 0)
-		inspect_read_all(in, fd, &dump);
+		read_dump(in, fd, &dump);
 	fd_close(&fd);
 	inspect_feed(in, str_text(&dump));
 	if (!strstr(str_text(&dump), " nid="))

@@ -3,7 +3,6 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -14,7 +13,6 @@
 #include "lib/client/capture.h"
 #include "lib/linux/elf.h"
 #include "lib/linux/proc.h"
-#include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/procfs.h"
@@ -96,20 +94,6 @@ inspect_run(
 	    .deadline_us = in->deadline_us};
 
 	return capture_run(&c);
-}
-
-void
-inspect_read_all(const struct inspection *in, int fd, struct str *out)
-{
-	char buf[16384];
-	uint64_t now_us;
-	ssize_t n;
-
-	while (out->len < INSPECT_OUTPUT_MAX && (now_us = clock_now_us()) < in->deadline_us &&
-	       poll(&(struct pollfd){fd, POLLIN, 0}, 1, (int)((in->deadline_us - now_us) / 1000)) >
-	           0 &&
-	       (n = read(fd, buf, sizeof(buf))) > 0)
-		str_add_n(out, buf, (size_t)n);
 }
 
 void

@@ -72,6 +72,7 @@ int cmd_metrics(struct cli *cli);
 
 /* probeverb.c */
 int cmd_probe(struct cli *cli);
+int cmd_stack(struct cli *cli);
 
 /* doctor.c */
 int cmd_doctor(struct cli *cli);

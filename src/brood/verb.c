@@ -169,6 +169,11 @@ static const struct verb verbs[] = {
         "end of its standard error), and what happens next. --verbose adds every recorded exit "
         "and state change. Without APP, summarizes all apps.",
         cmd_why, NEED_MASTER, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+    {"stack", NULL, "APP[.SLOT]", "show where workers are right now",
+        "Prints the stack of each worker without stopping it, the most suspicious thread first. "
+        "Node.js, libbrood and Java need nothing installed. Python needs py-spy, Ruby needs "
+        "rbspy, and Go and native code need eu-stack. --verbose shows more threads and frames.",
+        cmd_stack, NEED_MASTER, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 1, 1, false},
     {"describe", show, "[APP]", "show an app's command, address, log file and settings",
         "--verbose adds every setting, the sockets and each slot's counters. APP is optional "
         "if the instance has only one app.",

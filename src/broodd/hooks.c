@@ -20,6 +20,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/recovery.h"
+#include "broodd/worker/process.h"
 #include "broodd/worker/tracked.h"
 #include "lib/proto/fields.h"
 #include "lib/linux/memfile.h"
@@ -68,7 +69,7 @@ is_wanted(const struct conf_hook *conf, const struct journal_event *e)
 	    [HOOK_ON_FAILED] = is_event(e, "slot_failed", "start_failed"),
 	    [HOOK_ON_ROLLOUT_FAILED] = is_event(e, "rollout_failed", "rollout_back"),
 	    [HOOK_ON_ROLLOUT_DONE] = is_event(e, "rollout_done", NULL),
-	    [HOOK_ON_STALLED] = is_event(e, "stalled", "stranded"),
+	    [HOOK_ON_STALLED] = is_event(e, "stalled", "stranded") || is_event(e, "blocked", NULL),
 	    [HOOK_ON_RECOVERED] = is_event(e, "recovered", NULL),
 	    [HOOK_ON_WARNING] = e->level != 'i',
 	};
@@ -106,11 +107,12 @@ find_or_add(struct loop *l, const char *name)
 	return h;
 }
 
-/* Adds the members that a message to people needs: the event as one line that names the app, and the last words
- * of a worker that ended. */
+/* Adds the members that a message to people needs: the event as one line that names the app, the last words
+ * of a worker that ended, and the stack of one that is blocked. */
 static void
-add_words(const struct loop *l, const struct journal_event *e, json_t *object)
+add_words(struct loop *l, const struct journal_event *e, json_t *object)
 {
+	const struct proc *p = is_event(e, "blocked", NULL) ? procs_find_pid(l, e->pid) : NULL;
 	const struct obituary *o = NULL;
 	struct str line = {0};
 
@@ -125,6 +127,8 @@ add_words(const struct loop *l, const struct journal_event *e, json_t *object)
 		o = journal_obituary(l->journal, e->app, (unsigned)e->slot, 0);
 	if (o && o->pid == e->pid && o->last_words)
 		json_put_text(object, "last_words", o->last_words);
+	if (p && p->report.stall.text)
+		json_put_text(object, "stack", p->report.stall.text);
 }
 
 static void

@@ -41,6 +41,7 @@
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/stacks.h"
 #include "broodd/worker/strays.h"
 
 static void
@@ -142,6 +143,7 @@ bury(struct loop *l, const struct action *a)
 	snprintf(o.app, sizeof(o.app), "%s", a->app);
 	snprintf(o.reason, sizeof(o.reason), "%s", a->text);
 	o.last_words = procs_last_words(l, a->worker);
+	stacks_explain_exit(l, a->worker, &o);
 	add_sums(l, a);
 	metrics_worker_gone(l->metrics, a->app, a->worker);
 	if (!o.end.was_ready && o.last_words)
@@ -190,7 +192,8 @@ do_action(struct loop *l, const struct action *a)
 			procs_spawn(l, a);
 		break;
 	case ACTION_SIGNAL:
-		procs_signal(l, a);
+		if (!stacks_delay_abort(l, a))
+			procs_signal(l, a);
 		break;
 	case ACTION_DRAIN:
 		p = procs_find(l, a->worker);
@@ -271,6 +274,7 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_NOTE:
 		tell_note(l, a);
+		stacks_on_note(l, a);
 		break;
 	case ACTION_LOAD:
 		load_measure(l, a);

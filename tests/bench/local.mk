@@ -11,7 +11,7 @@ tests_bench_plain_worker_SOURCES = tests/bench/plain_worker.c tests/bench/block.
 tests_bench_serial_worker_SOURCES = tests/bench/serial_worker.c tests/bench/block.h
 tests_bench_take_worker_SOURCES = tests/bench/take_worker.c tests/bench/block.h
 TESTS += tests/bench/load.tap
-EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stall tests/bench/runtime \
+EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stack tests/bench/stall tests/bench/runtime \
 	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
 	tests/soak/model.py tests/soak/run tests/lib/cluster.bash
@@ -19,6 +19,8 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/soak/run $(SOAK_FLAGS)
+	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
+		$(abs_top_srcdir)/tests/node/stacks
 	for seed in 2 3 4 5 6 7 8 9; do \
 		PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
 			python3 $(abs_top_srcdir)/tests/soak/model.py $$seed 10 || exit; \
@@ -34,6 +36,7 @@ bench: all $(check_PROGRAMS)
 		$(abs_top_srcdir)/tests/bench/runtime
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/bench/meet
+	top_builddir=$(abs_top_builddir) $(abs_top_srcdir)/tests/bench/stack
 	PATH=$(abs_top_builddir):$$PATH python3 $(abs_top_srcdir)/tests/bench/sandbox.py
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/bench/preload

@@ -60,10 +60,11 @@ system_tests = \
 	tests/system/001-smoke.bats
 # Real Node workers of several versions.
 EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conformance.tap \
-	tests/node/module.mjs
+	tests/node/module.mjs tests/node/stacks
 # What is built without sanitizers in any build, or has unit tests of each line.
 plain_system_tests = \
 	tests/system/136-versus-kill.bats \
+	tests/system/124-stack.bats \
 	tests/system/170-bind.bats \
 	tests/system/057-tutorial.bats \
 	tests/system/058-upgrade.bats tests/system/059-adoption.bats \
@@ -118,6 +119,10 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/early.py \
 	tests/system/programs/echo.py \
 	tests/system/programs/einhorn.rb \
+	tests/system/programs/hang/Hang.java \
+	tests/system/programs/hang/app.js \
+	tests/system/programs/hang/app.py \
+	tests/system/programs/hang/main.go \
 	tests/system/programs/health.py \
 	tests/system/programs/keeps_asking.py \
 	tests/system/programs/look.cjs \
@@ -136,6 +141,10 @@ EXTRA_DIST += tests/lib/state.bash \
 # What brood-bind.so promises to programs; it speaks TAP itself. Without sanitizers, as programs are.
 check_PROGRAMS += tests/system/next_runs
 tests_system_next_runs_LDADD = $(BASE_LIBS)
+
+check_PROGRAMS += tests/system/hang_worker
+tests_system_hang_worker_SOURCES = tests/system/programs/hang/worker.c
+tests_system_hang_worker_LDADD = $(SERVICE_LIBS)
 
 check_PROGRAMS += tests/system/bind_cases
 tests_system_bind_cases_SOURCES = tests/system/bind_cases.c $(test_ports)

@@ -81,6 +81,7 @@ static const struct verb {
     {"status", CTL_ROLE_READER, "{}", CTL_ANSWER},
     {"describe", CTL_ROLE_READER, "{\"app\":\"web\"}", CTL_ANSWER},
     {"why", CTL_ROLE_OPERATOR, "{\"app\":\"web\",\"slot\":1}", CTL_ANSWER},
+    {"stack", CTL_ROLE_OPERATOR, "{\"app\":\"web\",\"pid\":1001}", CTL_STACK},
     {"reload", CTL_ROLE_OPERATOR, "{}", CTL_RELOAD},
     {"apply", CTL_ROLE_OPERATOR, "{\"dry_run\":true}", CTL_APPLY},
     {"restart", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_RESTART},

@@ -90,8 +90,10 @@ print_state(const struct cli *cli, const char *app, const json_t *slot, bool wit
 		    (long long)number_of(worker, "number"));
 	if (restarts > 0)
 		str_addf(&text, ", %lld restart%s", (long long)restarts, restarts == 1 ? "" : "s");
-	if (stalls > 0)
-		str_addf(&text, ", %lld stall%s", (long long)stalls, stalls == 1 ? "" : "s");
+	/* Most stalls last a few milliseconds, which is normal on a busy machine. */
+	if (stalls > 0 && cli->verbose)
+		str_addf(&text, ", too busy for new connections %lld time%s", (long long)stalls,
+		    stalls == 1 ? "" : "s");
 	if (text.len > 0) {
 		str_add(&line, " (");
 		term_add(&line, false, TINT_NONE, str_text(&text) + strlen(", "));
@@ -356,6 +358,36 @@ print_history(const struct cli *cli, const json_t *history)
 	table_print(tb);
 }
 
+/* Prints the stack of the worker's current or latest long stall. Returns the number of rows. */
+static size_t
+print_last_stall(const struct cli *cli, const char *app, const json_t *slot)
+{
+	const json_t *stall = json_object_get(slot, "last_stall");
+	const struct term *t = &cli->term;
+	struct str stack = {0};
+	size_t rows = 1;
+	char buf[32];
+
+	if (!json_is_object(stall))
+		return 0;
+	(void)putchar('\n');
+	rows += term_printf(t, "  ", "%s.%lld got stuck %s ago%s%s", app,
+	    (long long)number_of(slot, "slot"), age_text(number_of(stall, "at_ms_ago"), buf),
+	    *text_of(stall, "blocked_in") ? " in " : "", text_of(stall, "blocked_in"));
+	lastwords_add(&stack, text_of(stall, "stack"), DEATH_PREFIX, t->live ? t->width : 0, 0);
+	for (size_t i = 0; i < stack.len; i++)
+		rows += stack.data[i] == '\n';
+	(void)fputs(str_text(&stack), stdout);
+	str_free(&stack);
+	return rows;
+}
+
+static bool
+has_stall(const json_t *slot)
+{
+	return json_is_object(json_object_get(slot, "last_stall"));
+}
+
 static void
 explain_slot(const struct cli *cli, const json_t *refusals, const json_t *why, const json_t *slot)
 {
@@ -366,6 +398,7 @@ explain_slot(const struct cli *cli, const json_t *refusals, const json_t *why, c
 	if (outlook.len > 0)
 		(void)term_print_line(&cli->term, &outlook, "");
 	str_free(&outlook);
+	(void)print_last_stall(cli, text_of(why, "app"), slot);
 	print_obituaries(cli, refusals, json_object_get(slot, "obituaries"), "Recent exits");
 	print_history(cli, json_object_get(slot, "history"));
 }
@@ -394,7 +427,8 @@ print_why_in_full(const struct cli *cli, const json_t *refusals, const json_t *w
 
 	json_array_foreach(slots, i, slot)
 	{
-		bool in_full = json_array_size(slots) == 1 || !is_serving(slot) || has_death(slot);
+		bool in_full = json_array_size(slots) == 1 || !is_serving(slot) ||
+		               has_death(slot) || has_stall(slot);
 
 		printf("%s", is_spaced || (in_full && i > 0) ? "\n" : "");
 		if (in_full)
@@ -484,6 +518,8 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 	size_t rows = print_states(cli, why) + 2;
 	struct str outlook = {0}, end = {0};
 
+	for (size_t i = 0, shown = 0; i < json_array_size(slots) && shown == 0; i++)
+		rows += shown = print_last_stall(cli, text_of(why, "app"), json_array_get(slots, i));
 	if (o && *find_stop_reason(slots, o)) {
 		str_add(&outlook, "Reason for the stop: ");
 		term_add(&outlook, false, TINT_NONE, find_stop_reason(slots, o));
@@ -550,7 +586,7 @@ sum_up(const struct cli *cli, const json_t *why, bool is_well)
 
 	json_array_foreach(json_object_get(why, "slots"), i, slot)
 	{
-		if (!has_death(slot) && (is_well || strcmp(text_of(slot, "state"), "serving") == 0))
+		if (!has_death(slot) && (is_well || strcmp(state_of(slot), "serving") == 0))
 			continue;
 		(void)print_state(cli, text_of(why, "app"), slot, !is_serving(slot));
 		print_last_death(&cli->term, slot);

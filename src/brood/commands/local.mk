@@ -20,4 +20,5 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/commands/progress.c \
 	src/brood/commands/progress.h \
 	src/brood/commands/show.c \
+	src/brood/commands/stackverb.c \
 	src/brood/commands/topverb.c

@@ -334,6 +334,27 @@ plan_probe(struct call *call)
 }
 
 static void
+plan_stack(struct call *call)
+{
+	json_int_t pid = json_integer_value(call_param(call, "pid"));
+
+	if (!call_take_app(call, true))
+		return;
+	if (pid < 1 || pid > INT32_MAX) {
+		call_refuse(call, RPC_INVALID_PARAMS, "pid: must be the process ID of a worker");
+		return;
+	}
+	call->plan->outcome = CTL_STACK;
+	call->plan->pid = (pid_t)pid;
+	for (const struct worker *w = call->ctx->core->workers; w != NULL; w = w->by_id.next) {
+		if (w->app != call->app || w->pid != pid)
+			continue;
+		call->plan->worker = w->id;
+		call->plan->slot = (int)w->slot->index;
+	}
+}
+
+static void
 plan_kill(struct call *call)
 {
 	const struct slot *s;
@@ -466,6 +487,7 @@ static const struct row table[] = {
     {{"describe", READER, "app", "show an app's settings, metrics and recent exits"},
         plan_describe},
     {{"why", OPERATOR, "app, slot?", "show a slot's history and how its workers exited"}, plan_why},
+    {{"stack", OPERATOR, "app, pid", "show where a worker is right now"}, plan_stack},
     {{"reload", OPERATOR, "app?, wait?, update_env?, canary?, hold_ms?",
          "reread the configuration and replace the workers"},
         plan_reload},

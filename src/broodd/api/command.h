@@ -31,6 +31,15 @@ struct ctl_method {
 
 const struct ctl_method *ctl_methods(size_t *ret_len);
 
+/* Where a worker was in the latest stall that was logged. Times are monotonic. */
+struct stall_stack {
+	uint64_t since_us, noticed_us;	/* 0 = there was none */
+	bool is_current;		/* the worker has not recovered yet */
+	bool has_frames;
+	char place[120];		/* "spin (app.js:12)"; "" = unknown */
+	char *text;			/* the stuck thread, escaped; owned; may be NULL */
+};
+
 /* What the loop knows of a worker beyond the core. All zero when it said nothing. */
 struct worker_report {
 	char status[256];
@@ -44,6 +53,8 @@ struct worker_report {
 	double busy;
 	uint64_t messages_in, messages_out, messages_skipped, messages_dropped, faults;
 	uint64_t log_lines, log_bytes, log_dropped;
+	uint64_t blocked_since_us;	/* by its latest BROOD_BLOCKED; 0 = it sent none */
+	struct stall_stack stall;
 	uint64_t throttled_ms;		/* by max_cpu */
 };
 
@@ -108,6 +119,7 @@ enum ctl_outcome {
 	CTL_REOPEN,
 	CTL_UPGRADE, /* replace the program of the master by plan.path */
 	CTL_PROBE, /* one request to the worker in plan.slot */
+	CTL_STACK, /* the stack of plan.worker */
 };
 
 /* How a rollout is meant. */
@@ -140,6 +152,8 @@ struct ctl_plan {
 	const char *path; /* PROBE: inside the request, or of the app; UPGRADE: inside the
 					 * request, or NULL */
 	uint64_t timeout_ms;		/* PROBE */
+	worker_id worker;		/* STACK: 0 = the app has none with that pid */
+	pid_t pid;			/* STACK */
 };
 
 /* request: a parsed JSON-RPC object. Checks shape, method, role, parameters; unknown members are

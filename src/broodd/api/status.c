@@ -78,10 +78,31 @@ tier_of(const struct worker *w)
 	return !w->has_epollset ? "T0" : w->neighbours > 0 ? "T1" : "T2";
 }
 
+/* Returns where a stalled worker is stuck, or NULL. */
+static const char *
+blocked_in(const struct worker *w, const struct worker_report *r)
+{
+	return w->state == WORKER_STALLED && r->stall.is_current && r->stall.place[0] != '\0'
+	           ? r->stall.place
+	           : NULL;
+}
+
+#define REASON_MAX (ACTION_TEXT_MAX + 160)
+
+static const char *
+reason_of(const struct worker *w, const struct worker_report *r, char buf[REASON_MAX])
+{
+	if (blocked_in(w, r) == NULL)
+		return w->reason;
+	(void)snprintf(buf, REASON_MAX, "blocked in %s; %s", r->stall.place, w->reason);
+	return buf;
+}
+
 static json_t *
 worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_us)
 {
 	const struct worker_report *r = report_of(ctx, w);
+	char reason[REASON_MAX];
 	json_t *o;
 
 	if (w == NULL)
@@ -92,7 +113,9 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
 	json_put_text(o, "state", worker_state_to_string(w->state));
 	json_put_text(o, "step", leave_step_to_string(w->step));
-	json_put_text(o, "reason", w->reason);
+	json_put_text(o, "reason", reason_of(w, r, reason));
+	if (blocked_in(w, r) != NULL)
+		json_put_text(o, "blocked_in", r->stall.place);
 	json_put_count(o, "uptime_ms", w->spawned_us > 0 ? age_ms(now_us, w->spawned_us) : 0);
 	json_put(o, "speaks", json_boolean(w->speaks));
 	json_put(o, "leader", json_boolean(w->leads));
@@ -239,7 +262,8 @@ static bool
 is_stuck(const struct worker *w, uint64_t now_us)
 {
 	return w != NULL && w->state == WORKER_STALLED &&
-	       age_ms(now_us, w->serving.stalled_us) >= CORE_STALL_LONG_MS;
+	       (w->serving.blocked_us != 0 ||
+	           age_ms(now_us, w->serving.stalled_us) >= CORE_STALL_LONG_MS);
 }
 
 static unsigned
@@ -479,6 +503,7 @@ write_row_of_worker(
     struct str *out, const struct ctl_context *ctx, const struct slot *s, const struct worker *w)
 {
 	const struct worker_report *r = report_of(ctx, w);
+	char reason[REASON_MAX];
 
 	json_write_text(out, "state", worker_state_to_string(w->state));
 	json_write_count(out, "generation", w->generation != NULL ? w->generation->number : 0);
@@ -486,7 +511,7 @@ write_row_of_worker(
 		json_write_count(out, "number", w->number);
 	/* The row of a slot that serves has no reason. */
 	if (w != s->current || s->spare || w->state != WORKER_READY)
-		json_write_text(out, "reason", w->reason);
+		json_write_text(out, "reason", reason_of(w, r, reason));
 	/* A program that does not speak to the master never learns that it leads. */
 	if (w->leads && w->speaks)
 		json_write_true(out, "leader");
@@ -806,6 +831,21 @@ history_json(const struct slot *s, uint64_t now_us)
 	return list;
 }
 
+/* Only `why` has the whole stack: like the logs, it is not for readers. */
+static json_t *
+last_stall_json(const struct stall_stack *s, uint64_t now_us)
+{
+	json_t *o;
+
+	if (s->text == NULL)
+		return json_null();
+	o = json_object();
+	json_put_count(o, "at_ms_ago", age_ms(now_us, s->since_us));
+	json_put_text(o, "blocked_in", s->place);
+	json_put_text(o, "stack", s->text);
+	return o;
+}
+
 static json_t *
 slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
@@ -813,6 +853,7 @@ slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_
 	const struct obituary *dead;
 
 	json_put(o, "worker", worker_json(ctx, s->current, now_us));
+	json_put(o, "last_stall", last_stall_json(&report_of(ctx, s->current)->stall, now_us));
 	json_put(o, "history", history_json(s, now_us));
 	for (unsigned i = 0;
 	     (dead = journal_obituary(ctx->journal, s->app->name, s->index, i)) != NULL; i++)
@@ -821,7 +862,7 @@ slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_
 	return o;
 }
 
-/* 0: in trouble now; 1: somebody died here; 2: nothing to tell. */
+/* 0: in trouble now; 1: somebody died or was blocked here; 2: nothing to tell. */
 static unsigned
 why_rank(const struct ctl_context *ctx, const struct slot *s)
 {
@@ -831,7 +872,7 @@ why_rank(const struct ctl_context *ctx, const struct slot *s)
 		return 0;
 	if (s->current != NULL && s->current->state == WORKER_STALLED)
 		return 0;
-	return o != NULL && !o->end.expected ? 1 : 2;
+	return (o != NULL && !o->end.expected) || report_of(ctx, s->current)->stall.text ? 1 : 2;
 }
 
 /* The slots, and behind them the spares' places that were ever used. */

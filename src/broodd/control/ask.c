@@ -1,9 +1,10 @@
 /*
- * ask: performs `brood probe`: asks one worker on behalf of a client, and answers the client when
+ * ask: performs `brood probe` and `brood stack`: asks one worker on behalf of a client, and answers the client when
  * the result is known. broodd/probe/probe.h reaches the worker. A client that goes away cancels its
  * probe.
  */
 #include <errno.h>
+#include <string.h>
 #include <utlist.h>
 
 #include "broodd/probe/probe.h"
@@ -12,11 +13,14 @@
 #include "broodd/api/json.h"
 #include "lib/proto/msg.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
+#include "broodd/worker/stacks.h"
 
 struct ask {
 	struct ask *next;
 	struct client *client;
 	struct probe *probe;
+	struct stack_capture *capture;
 	json_t *id; /* id of the request, owned; NULL = the client wants no answer */
 	json_t *result; /* the answer, filled as far as it is known */
 };
@@ -38,6 +42,8 @@ asks_free(struct client *c)
 		LL_DELETE(c->asks, a);
 		if (a->probe)
 			probe_cancel(a->probe);
+		if (a->capture)
+			stacks_cancel(a->capture);
 		ask_free(a);
 	}
 }
@@ -77,8 +83,8 @@ ask_new(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		return NULL;
 	}
 	json_put_text(a->result, "app", plan->app);
-	json_put_count(a->result, "slot", (uint64_t)plan->slot);
-	json_put_text(a->result, "path", plan->path);
+	if (plan->slot >= 0)
+		json_put_count(a->result, "slot", (uint64_t)plan->slot);
 	return a;
 }
 
@@ -91,6 +97,7 @@ ask_begin(struct client *c, const struct ctl_plan *plan, const json_t *id, const
 	*ret_text = "out of memory";
 	if (!a)
 		return -ENOMEM;
+	json_put_text(a->result, "path", plan->path);
 	LL_PREPEND(c->asks, a);
 	a->probe = probe_start(c->control->loop, plan->app, (unsigned)plan->slot, plan->path,
 	    plan->timeout_ms, on_answer, a, &error, ret_text);
@@ -99,4 +106,36 @@ ask_begin(struct client *c, const struct ctl_plan *plan, const json_t *id, const
 	LL_DELETE(c->asks, a);
 	ask_free(a);
 	return error;
+}
+
+static void
+on_stack(void *arg, json_t *processes, const char *error)
+{
+	struct ask *a = arg;
+	struct client *c = a->client;
+
+	LL_DELETE(c->asks, a);
+	json_put(a->result, "processes", processes ? json_deep_copy(processes) : json_array());
+	if (!processes)
+		json_put_text(a->result, "error", error);
+	request_answer(c, a->id, json_incref(a->result));
+	ask_free(a);
+	client_touch(c);
+}
+
+/* A worker may exit at any time, so that is part of the result and not an error of the request. */
+int
+ask_for_stack(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct proc *p = procs_find(c->control->loop, plan->worker);
+	struct ask *a = ask_new(c, plan, id);
+
+	if (!a)
+		return -ENOMEM;
+	json_put_count(a->result, "pid", (uint64_t)plan->pid);
+	LL_PREPEND(c->asks, a);
+	a->capture = p ? stacks_take(p, on_stack, a) : NULL;
+	if (!a->capture)
+		on_stack(a, NULL, p ? strerror(errno) : "the app has no such worker");
+	return 0;
 }

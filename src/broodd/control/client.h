@@ -70,7 +70,7 @@ struct client {
 	struct frame_reader reader;
 	struct str out;
 	struct waiter *waiters;
-	struct ask *asks;		/* unanswered probes of workers: ask.c */
+	struct ask *asks;		/* unanswered probes and stacks: ask.c */
 	struct follow logs, events;
 	bool touched;			/* clients_flush() has to look at this client */
 	bool eof;			/* the client sends nothing more, but may wait for an answer */
@@ -115,12 +115,16 @@ void control_handle_closed(struct control *ctl);
 
 /* request.c */
 void request_handle(struct client *c, const json_t *request);
+/* Takes over result, and hides secrets in it as the client's role demands. id NULL: sends nothing. */
+void request_answer(struct client *c, const json_t *id, json_t *result);
 void request_progress(struct client *c, const struct journal_event *e, const json_t *event);
 void waiters_free(struct client *c);
 
 /* ask.c: asks a worker on behalf of c, which gets the answer later. Returns 0, or a negative errno
  * with the reason. */
 int ask_begin(struct client *c, const struct ctl_plan *plan, const json_t *id, const char **ret_text);
+/* The same for the stack of a worker. Returns 0 or -ENOMEM. */
+int ask_for_stack(struct client *c, const struct ctl_plan *plan, const json_t *id);
 void asks_free(struct client *c);
 
 /* follow.c */

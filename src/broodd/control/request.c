@@ -44,7 +44,8 @@ must_mask(const struct client *c)
 static void
 mask_result(json_t *v)
 {
-	static const char *const quoting[] = {"message", "program", "reason", "text", NULL};
+	static const char *const quoting[] = {
+	    "file", "message", "note", "program", "reason", "target", "text", NULL};
 	const char *name;
 	json_t *member;
 	size_t i;
@@ -67,8 +68,8 @@ mask_result(json_t *v)
 	}
 }
 
-static void
-answer(struct client *c, const json_t *id, json_t *result)
+void
+request_answer(struct client *c, const json_t *id, json_t *result)
 {
 	if (must_mask(c))
 		mask_result(result);
@@ -81,7 +82,7 @@ answer(struct client *c, const json_t *id, json_t *result)
 static void
 answer_text(struct client *c, const json_t *id, const char *key, const char *text)
 {
-	answer(c, id, json_pack("{s:o}", key, json_shown(text)));
+	request_answer(c, id, json_pack("{s:o}", key, json_shown(text)));
 }
 
 /* Takes over data. */
@@ -212,7 +213,7 @@ waiter_answer(struct client *c, struct waiter *w)
 {
 	LL_DELETE(c->waiters, w);
 	if (w->code == REPLY_DONE)
-		answer(c, w->id, result_of(w));
+		request_answer(c, w->id, result_of(w));
 	else
 		answer_error(c, w->id, w->code == REPLY_BUSY ? RPC_BUSY : RPC_FAILED, w->text,
 		    w->code == REPLY_FAILED ? failure_data(c->control->loop, w) : NULL);
@@ -312,7 +313,7 @@ static void
 plan_accepted(struct client *c, const struct ctl_plan *plan, const json_t *id)
 {
 	if (!plan->wait)
-		answer(c, id, json_pack("{s:b}", "accepted", 1));
+		request_answer(c, id, json_pack("{s:b}", "accepted", 1));
 }
 
 static void
@@ -376,7 +377,7 @@ carry_out(struct client *c, const struct ctl_plan *plan, const json_t *id,
 	if (err < 0)
 		plan_failed(c, w, id, code_of_errno(err), e.text);
 	else if (!plan->wait)
-		answer(c, id, json_pack("{s:b, s:O}", "accepted", 1, "plan", list));
+		request_answer(c, id, json_pack("{s:b, s:O}", "accepted", 1, "plan", list));
 }
 
 /* After a success the new master answers: control_save() has the ids of the requests. */
@@ -411,7 +412,7 @@ do_apply(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		rpc_add_notification(
 		    &c->out, "plan", json_pack("{s:O, s:O}", "id", id, "plan", list));
 	if (plan->dry_run)
-		answer(c, id, json_pack("{s:O}", "plan", list));
+		request_answer(c, id, json_pack("{s:O}", "plan", list));
 	else
 		carry_out(c, plan, id, &changes, list);
 	json_decref(list);
@@ -484,7 +485,7 @@ do_send(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	unsigned n =
 	    channel_send_message(c->control->loop, plan->app, plan->slot, -1, "brood", plan->data);
 
-	answer(c, id, json_pack("{s:i}", "delivered", (int)n));
+	request_answer(c, id, json_pack("{s:i}", "delivered", (int)n));
 }
 
 /* Converts an environment as in /proc, where a NUL follows each "NAME=value". The last variable may
@@ -534,7 +535,7 @@ do_env(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		answer_error(c, id, code_of_errno(err), strerror(-err), NULL);
 		return;
 	}
-	answer(c, id,
+	request_answer(c, id,
 	    json_pack("{s:s, s:i, s:i, s:o}", "app", a->name, "slot", plan->slot, "pid",
 	        (int)w->pid, "environment", env_to_json(bytes, len)));
 	free(bytes);
@@ -591,7 +592,7 @@ do_context(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	environment = json_array();
 	for (char *const *var = spec.envp; *var; var++)
 		(void)json_array_append_new(environment, bytes_to_json(*var));
-	answer(c, id,
+	request_answer(c, id,
 	    json_pack("{s:s, s:o, s:i, s:o, s:o, s:o*}", "app", a->name, "directory",
 	        bytes_to_json(spec.directory), "umask", spec.umask, "user", user_to_json(&spec),
 	        "environment", environment, "sandbox", sandbox));
@@ -648,7 +649,7 @@ do_source(struct client *c, const json_t *id)
 		(void)json_array_append_new(environment, fields_text(*variable));
 	if (l->options.adhoc && a && a->generation)
 		text = fields_text(launch_whole_conf(a->generation->launch)->source);
-	answer(c, id,
+	request_answer(c, id,
 	    json_pack("{s:s, s:b, s:o, s:o*}", "state", source_state(l->core), "background",
 	        l->options.background, "environment", environment, "text", text));
 }
@@ -659,9 +660,9 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 	switch (plan->outcome) {
 	case CTL_ANSWER:
 		if (plan->result)
-			answer(c, id, plan->result);
+			request_answer(c, id, plan->result);
 		else if (must_mask(c))
-			answer(c, id, json_loads(str_text(&plan->text), 0, NULL));
+			request_answer(c, id, json_loads(str_text(&plan->text), 0, NULL));
 		else if (id)
 			rpc_add_result_text(&c->out, id, &plan->text);
 		plan->result = NULL;
@@ -714,6 +715,10 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		break;
 	case CTL_PROBE:
 		do_probe(c, plan, id);
+		break;
+	case CTL_STACK:
+		if (ask_for_stack(c, plan, id) < 0)
+			answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
 		break;
 	}
 }

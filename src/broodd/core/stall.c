@@ -251,7 +251,7 @@ stall_on_blocked(struct worker *w, bool is_blocked)
 		return;
 	if (!is_blocked) {
 		if (w->serving.blocked_us != 0)
-			stall_recover(w, "event loop running again");
+			stall_recover(w, "event loop running again; back in service");
 		return;
 	}
 	if (w->serving.blocked_us == 0)

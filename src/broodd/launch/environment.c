@@ -187,8 +187,13 @@ environment_make(const struct conf_app *conf, char *const *from, const struct cr
 }
 
 void
-environment_add_runtime(struct environment *env, char *const argv[], const char *program)
+environment_add_runtime(
+    struct environment *env, const struct conf_app *conf, char *const argv[], const char *program)
 {
-	if (!environment_get(env, "PYTHONUNBUFFERED") && python_may_run(argv, program))
+	if (!python_may_run(argv, program))
+		return;
+	if (!environment_get(env, "PYTHONUNBUFFERED"))
 		environment_set(env, "PYTHONUNBUFFERED", "1");
+	if (!environment_get(env, "PYTHONFAULTHANDLER") && conf->watchdog_ms > 0)
+		environment_set(env, "PYTHONFAULTHANDLER", "1"); /* prints its threads on SIGABRT */
 }

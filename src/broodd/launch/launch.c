@@ -596,7 +596,7 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 	if (r == 0 && !la->program)
 		r = find_files(la, run_as_root, ret_code, e);
 	if (r == 0)
-		environment_add_runtime(&la->env, la->argv, la->program);
+		environment_add_runtime(&la->env, la->app, la->argv, la->program);
 	if (r == 0 && la->env.failed)
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r == 0) {

@@ -289,7 +289,9 @@ add_preload(struct scratch *s, const struct launch *la)
 	struct str path = {0}, word = {0};
 	const char *file;
 
-	if (!launch_preloads_node(la))
+	/* A job has no metrics and nothing to drain, but it has a stack. */
+	if (!launch_preloads_node(la) &&
+	    !(la->is_node_job && la->app->node_preload && !has_early_permissions(la)))
 		return;
 	file = launch_libexec("node-preload.cjs", &path);
 	if (!str_failed(&path) && access(file, R_OK) != 0) {

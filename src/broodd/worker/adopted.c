@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "lib/proto/fields.h"
+#include "lib/util/mem.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
@@ -46,6 +47,12 @@ static const struct field proc_fields[] = {
     REPORT("messages_out", messages_out),
     REPORT("messages_skipped", messages_skipped),
     REPORT("faults", faults),
+    REPORT("blocked_since_us", blocked_since_us),
+    REPORT("stall_since_us", stall.since_us),
+    REPORT("stall_noticed_us", stall.noticed_us),
+    OF("stall_is_current", report.stall.is_current, FIELD_BOOL, 0),
+    OF("stall_has_frames", report.stall.has_frames, FIELD_BOOL, 0),
+    OF("stall_place", report.stall.place, FIELD_TEXT, 0),
 };
 
 #define PROC_FIELDS (sizeof(proc_fields) / sizeof(*proc_fields))
@@ -66,6 +73,8 @@ adopted_save(const struct proc *p)
 	(void)json_object_set_new(o, "channel_number", json_integer(p->channel_number));
 	if (p->notify_path)
 		(void)json_object_set_new(o, "notify_path", fields_text(p->notify_path));
+	if (p->report.stall.text)
+		(void)json_object_set_new(o, "stall_stack", fields_text(p->report.stall.text));
 	foreign_save(p, o);
 	channel_save(p->channel, o);
 	readiness_save(p->readiness, o);
@@ -106,6 +115,7 @@ adopted_load(
     struct loop *l, worker_id worker, pid_t pid, struct launch *la, bool is_child, const json_t *o)
 {
 	const char *path = json_string_value(json_object_get(o, "notify_path"));
+	const char *stack = json_string_value(json_object_get(o, "stall_stack"));
 	struct proc *p = proc_new(l, worker);
 	int r;
 
@@ -114,6 +124,7 @@ adopted_load(
 	(void)fields_load(o, proc_fields, PROC_FIELDS, p);
 	p->channel_number = (int)json_integer_value(json_object_get(o, "channel_number"));
 	p->notify_path = path ? strdup(path) : NULL;
+	p->report.stall.text = stack ? mem_strdup(stack) : NULL;
 	proc_born(p, pid, -1);
 	r = p->by_pid.tbl ? foreign_load(p, o, is_child) : -ENOMEM;
 	if (r < 0) {

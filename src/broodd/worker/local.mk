@@ -37,6 +37,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/shellchild.h \
 	src/broodd/worker/spawner.c \
 	src/broodd/worker/spawner.h \
+	src/broodd/worker/stacks.c \
+	src/broodd/worker/stacks.h \
 	src/broodd/worker/strays.c \
 	src/broodd/worker/strays.h \
 	src/broodd/worker/throttle.c \

@@ -51,6 +51,7 @@
 #include "broodd/worker/ready.h"
 #include "broodd/worker/shellchild.h"
 #include "broodd/worker/spawner.h"
+#include "broodd/worker/stacks.h"
 #include "broodd/worker/strays.h"
 #include "lib/spawn/cgroup.h"
 #include "lib/linux/proc.h"
@@ -126,6 +127,12 @@ find_by_pid(struct procs *ps, pid_t pid)
 
 	HASH_FIND(by_pid, ps->by_pid, &pid, sizeof(pid), p);
 	return p;
+}
+
+struct proc *
+procs_find_pid(struct loop *l, pid_t pid)
+{
+	return l->process->all ? find_by_pid(l->process->all, pid) : NULL;
 }
 
 struct proc *
@@ -302,6 +309,7 @@ proc_close(struct proc *p)
 	struct procs *ps = p->loop->process->all;
 
 	stop_serving(p);
+	stacks_forget(p);
 	strays_forget(p);
 	if (p->pid > 0)
 		groups_close(p);

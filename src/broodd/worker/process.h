@@ -56,6 +56,7 @@ struct proc {
 	int oom_watch; /* oomwatch.c: of its control group; 0 = none */
 	struct readiness *readiness;
 	struct output_source *output;
+	struct threaddump *dump;	/* stacks.c: what it prints once the watchdog has aborted it */
 	struct balance_worker *balance;	/* what src/balance keeps of it */
 	struct remains *remains;	/* processes that it left behind; NULL while it lives */
 	int channel_number;		/* the worker's descriptor of its channel; -1 = unknown */
@@ -98,6 +99,7 @@ void proc_close(struct proc *p);
 bool procs_is_worker(struct loop *l, pid_t pid);	/* a worker that is not reaped */
 bool procs_is_helper(struct loop *l, pid_t pid);
 struct proc *procs_find(struct loop *l, worker_id worker);
+struct proc *procs_find_pid(struct loop *l, pid_t pid); /* NULL once it is reaped */
 /* Returns the last lines that the worker wrote to stderr, or NULL. The caller releases them with
  * mem_free(). */
 char *procs_last_words(struct loop *l, worker_id worker);

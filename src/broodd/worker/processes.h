@@ -21,6 +21,7 @@ struct process_state {
 	int keepers; /* interception.c: how many there were */
 	struct forkserver *forkserver; /* forking.c; NULL while the master is small */
 	struct orphan_search *orphans; /* orphans.c; NULL while none runs */
+	struct stack_capture *captures; /* stacks.c: a list */
 	struct tracked *tracked; /* tracked.c: a list */
 };
 

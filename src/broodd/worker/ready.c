@@ -9,10 +9,12 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/stacks.h"
 #include "broodd/worker/throttle.h"
 #include "lib/linux/notify.h"
 
@@ -62,6 +64,8 @@ take_message(struct proc *p, const struct notify_message *m)
 {
 	struct event ev = {.worker = p->worker};
 
+	if (m->stack[0])
+		stacks_on_answer(p, m->stack);
 	if (m->status[0])
 		snprintf(p->report.status, sizeof(p->report.status), "%s", m->status);
 	if (m->extend_us != 0) {
@@ -79,6 +83,13 @@ take_message(struct proc *p, const struct notify_message *m)
 	if (m->watchdog) {
 		ev.kind = EVENT_ALIVE;
 		ev.alive.unasked = true;
+		loop_step(p->loop, &ev);
+	}
+	if (m->blocked_ms > 0 && m->blocked_ms < clock_now_us() / 1000)
+		p->report.blocked_since_us = clock_now_us() - m->blocked_ms * 1000;
+	if (m->has_blocked) {
+		ev.kind = EVENT_BLOCKED;
+		ev.blocked.is_blocked = m->blocked_ms > 0;
 		loop_step(p->loop, &ev);
 	}
 	if (m->stopping) {

@@ -220,6 +220,10 @@ notify_worker_read(int fd, struct notify_message *ret)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	memset(ret, 0, sizeof(*ret));
 	len = header.msg_flags & MSG_TRUNC ? 0 : (size_t)got;
+	if (line_value(bytes, len, LOOPWATCH_ANSWER)) {
+		(void)snprintf(ret->stack, sizeof(ret->stack), "%.*s", (int)len, bytes);
+		return 1;
+	}
 	for (struct line_iter l = line_iter_of(bytes, len); line_iter_next(&l);)
 		take_line(l.text, l.len, ret);
 	return 1;

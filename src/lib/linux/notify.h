@@ -10,6 +10,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/util/loopwatch.h"
+
 /* Takes NOTIFY_SOCKET and WATCHDOG_USEC/WATCHDOG_PID out of the environment (X5). Returns the
  * watchdog interval in microseconds, 0 = none. Abstract addresses are understood. */
 uint64_t notify_manager_init(void);
@@ -32,6 +34,7 @@ struct notify_message {
 	uint64_t extend_us;		/* EXTEND_TIMEOUT_USEC, 0 = none */
 	bool has_interval;		/* WATCHDOG_USEC was there ... */
 	uint64_t interval_us;		/* ... with this */
+	char stack[LOOPWATCH_ANSWER_MAX + 1]; /* the whole datagram if it is a stack, else "" */
 	bool has_blocked;		/* BROOD_BLOCKED was there ... */
 	uint64_t blocked_ms;		/* ... with this */
 };

@@ -88,7 +88,9 @@ threaddump_rank(const json_t *thread)
 	for (size_t i = 0; i < app; i++)
 		if (matches_any(member_text(json_array_get(frames, i), "function"), waits))
 			return rank;
-	rank += len > 0 ? 100 : 0;
+	if (len == 0)
+		return 0;
+	rank += 100;
 	rank += json_is_true(json_object_get(thread, "running")) ? 100 : 0;
 	return rank + (app < len && !is_starter ? 200 : 0);
 }

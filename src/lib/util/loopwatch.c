@@ -25,7 +25,6 @@
 #define BLOCKED_NS       (LOOPWATCH_BLOCKED_MS * MS_NS)
 #define ASLEEP           INT64_MAX
 #define RETRY_MS         100
-#define REQUEST_WAIT_MS  1000
 #define CAPTURE_WAIT_MS  2000
 #define KERNEL_WAIT_MS   10
 #define THREAD_BYTES     (512 * 1024)
@@ -106,6 +105,21 @@ is_loop_idle(void)
 	return watch.host->idle_ns() != before_ns || atomic_load(&watch.turn_ns) == ASLEEP;
 }
 
+/* Returns false if the socket is full, as it can be while the master is away. */
+static bool
+notify_master(const char *text)
+{
+	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	bool is_full = fd >= 0 &&
+	               sendto(fd, text, strlen(text), MSG_NOSIGNAL,
+	                   (struct sockaddr *)&watch.master, sizeof(watch.master)) < 0 &&
+	               errno == EAGAIN;
+
+	if (fd >= 0)
+		(void)close(fd);
+	return !is_full;
+}
+
 /* --- stacks ---------------------------------------------------------------------------------- */
 
 void
@@ -165,65 +179,35 @@ begin_capture(struct loopwatch_stack *s)
 }
 
 static void
-answer(int fd, uint64_t since_us)
+answer_request(pid_t asker, int within_ms)
 {
-	bool is_past = since_us > 0 && (uint64_t)watch.noticed_ns / 1000 >= since_us;
+	bool is_past = within_ms > 0 && watch.noticed_ns != 0 &&
+	               monotonic_ns() - watch.noticed_ns <= within_ms * MS_NS;
 	struct loopwatch_stack *s = is_past ? &watch.of_block : &watch.current;
 	bool is_idle = !is_past && is_loop_idle();
 	const char *state = is_past || watch.blocked_turn_ns != 0 ? "blocked" : "busy";
-	char head[64];
-	int len;
+	char text[LOOPWATCH_ANSWER_MAX];
 
 	if (!is_idle && !is_past)
 		begin_capture(s);
 	if (!is_idle)
 		loopwatch_await(watch.loop_tid, &s->is_pending);
 	is_idle |= !is_past && (atomic_load(&s->is_pending) || s->len == 0) && is_loop_idle();
-	len = snprintf(head, sizeof(head), "%s %s %d\n", watch.host->runtime,
-	    is_idle ? "idle" : state, (int)watch.loop_tid);
-	(void)send(fd, head, (size_t)len, MSG_NOSIGNAL);
-	if (!is_idle && !atomic_load(&s->is_pending))
-		(void)send(fd, s->text, s->len, MSG_NOSIGNAL);
-}
-
-/* Anyone can bind an abstract address, so check that the listener is the sender of the signal. */
-static void
-serve_request(pid_t asker)
-{
-	struct sockaddr_un to = {.sun_family = AF_UNIX};
-	int name_len = snprintf(to.sun_path + 1, sizeof(to.sun_path) - 1, LOOPWATCH_SOCKET, asker);
-	socklen_t len = (socklen_t)(offsetof(struct sockaddr_un, sun_path) + 1 + (size_t)name_len);
-	int fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	struct ucred peer;
-	uint64_t since_us;
-
-	if (fd < 0)
-		return;
-	if (connect(fd, (struct sockaddr *)&to, len) == 0 &&
-	    getsockopt(fd, SOL_SOCKET, SO_PEERCRED, &peer, &(socklen_t){sizeof(peer)}) == 0 &&
-	    peer.pid == asker && poll(&(struct pollfd){fd, POLLIN, 0}, 1, REQUEST_WAIT_MS) == 1 &&
-	    recv(fd, &since_us, sizeof(since_us), 0) == sizeof(since_us))
-		answer(fd, since_us);
-	(void)close(fd);
+	(void)snprintf(text, sizeof(text), LOOPWATCH_ANSWER "%d %d %s %s %d\n%.*s", (int)asker,
+	    (int)watch.pid, watch.host->runtime, is_idle ? "idle" : state, (int)watch.loop_tid,
+	    is_idle || atomic_load(&s->is_pending) ? 0 : (int)s->len, s->text);
+	(void)notify_master(text);
 }
 
 /* --- the thread ------------------------------------------------------------------------------ */
 
-/* Returns false if the socket is full, as it can be while the master is away. */
 static bool
 report_blocked(int64_t ms)
 {
 	char text[48];
-	int len = snprintf(text, sizeof(text), "BROOD_BLOCKED=%" PRId64, ms);
-	int fd = socket(AF_UNIX, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
-	bool is_full = fd >= 0 &&
-	               sendto(fd, text, (size_t)len, MSG_NOSIGNAL, (struct sockaddr *)&watch.master,
-	                   sizeof(watch.master)) < 0 &&
-	               errno == EAGAIN;
 
-	if (fd >= 0)
-		(void)close(fd);
-	return !is_full;
+	(void)snprintf(text, sizeof(text), "BROOD_BLOCKED=%" PRId64, ms);
+	return notify_master(text);
 }
 
 /* Reports the beginning and end of a block. Returns the time until the next check. */
@@ -283,10 +267,8 @@ run_thread(void *unused)
 		/* Parking only after a timeout limits the loop's signals to one per second. */
 		may_park =
 		    sigtimedwait(&wanted, &info, may_park && try_to_park() ? NULL : &wait) < 0;
-		/* With these codes, si_pid cannot be forged. glibc turns SI_TKILL into SI_USER. */
-		if (!may_park && (info.si_code == SI_TKILL || info.si_code == SI_USER) &&
-		    info.si_pid != watch.pid)
-			serve_request(info.si_pid);
+		if (!may_park && info.si_code == SI_QUEUE)
+			answer_request(info.si_pid, info.si_value.sival_int);
 	}
 	return unused;
 }

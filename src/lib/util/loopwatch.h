@@ -6,12 +6,12 @@
  * Once a turn of the loop has taken LOOPWATCH_BLOCKED_MS, the thread sends BROOD_BLOCKED=MS to
  * NOTIFY_SOCKET every second, and BROOD_BLOCKED=0 when the turn is over.
  *
- * To ask for the stack, a process listens on the abstract UNIX socket LOOPWATCH_SOCKET with its own
- * pid, and sends LOOPWATCH_SIGNAL with tgkill(2) to the thread named LOOPWATCH_THREAD. So only
- * those who may signal the worker can ask, and no signal handler is needed. The thread connects and
- * reads a uint64_t: 0 for the current stack, or a time of CLOCK_MONOTONIC in microseconds for the
- * stack of a block that was noticed since then, if there is one. It answers with the line
- * "RUNTIME STATE TID", where STATE is idle, busy or blocked, and with the text of the stack.
+ * To ask for the stack, a process sends LOOPWATCH_SIGNAL with rt_tgsigqueueinfo(2) to the thread
+ * named LOOPWATCH_THREAD, so no signal handler is needed. The signal's value is 0 for the current
+ * stack, or a number of milliseconds for the stack of a block that was noticed within that time, if
+ * there is one. The answer also goes to NOTIFY_SOCKET, which even a sandboxed worker can reach: the
+ * line "BROOD_STACK=ASKER PID RUNTIME STATE TID", where STATE is idle, busy or blocked, and the text
+ * of the stack. ASKER is si_pid of the signal.
  */
 #ifndef BROOD_LIB_UTIL_LOOPWATCH_H
 #define BROOD_LIB_UTIL_LOOPWATCH_H
@@ -25,7 +25,8 @@
 
 #define LOOPWATCH_BLOCKED_MS 1000
 #define LOOPWATCH_THREAD     "brood-watch"
-#define LOOPWATCH_SOCKET     "brood-stack.%d"
+#define LOOPWATCH_ANSWER     "BROOD_STACK="
+#define LOOPWATCH_ANSWER_MAX 4096
 #define LOOPWATCH_FRAMES_MAX 32
 /* Linux never raises SIGSTKFLT. MIPS, SPARC and Alpha have SIGEMT in its place. */
 #ifdef SIGSTKFLT
@@ -38,7 +39,7 @@
 struct loopwatch_stack {
 	atomic_bool is_pending; /* the capture owns len and text until it clears this */
 	size_t len;
-	char text[8192];
+	char text[LOOPWATCH_ANSWER_MAX - 96];
 };
 
 /* The functions are called in the watching thread; idle_ns() also in the loop's. */

@@ -1,0 +1,170 @@
+/*
+ * stackverb: `brood stack` asks the master for the stack of each worker, and prints them.
+ */
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/proto/printable.h"
+#include "lib/proto/threaddump.h"
+#include "lib/util/lineiter.h"
+
+#define QUERY_MS      30000
+#define THREADS_SHOWN 3 /* without --verbose */
+#define FRAMES_SHOWN  16
+
+/* Returns true if something is known about where the process is. */
+static bool
+is_located(const json_t *process)
+{
+	return json_array_size(json_object_get(process, "threads")) > 0 ||
+	       strcmp(text_of(process, "state"), "idle") == 0 || *text_of(process, "syscall") ||
+	       *text_of(process, "wchan");
+}
+
+static void
+add_threads(struct str *out, const json_t *threads, bool verbose)
+{
+	size_t len = json_array_size(threads);
+	size_t shown = verbose || len < THREADS_SHOWN ? len : THREADS_SHOWN;
+
+	for (size_t i = 0; i < shown; i++) {
+		const json_t *thread = json_array_get(threads, i);
+
+		if (len > 1)
+			str_addf(out, "  %s:\n", text_of(thread, "name"));
+		threaddump_add_frames(out, thread, verbose ? THREADDUMP_FRAMES_MAX : FRAMES_SHOWN);
+	}
+	if (len > shown)
+		str_addf(out, "  ... and %zu more (--verbose)\n", len - shown);
+}
+
+/* "web.0: node (pid 812) is blocked in spin (app.js:12)", and the details. */
+static void
+print_process(const struct cli *cli, const json_t *worker, const json_t *process)
+{
+	const json_t *threads = json_object_get(process, "threads");
+	struct str text = {0}, culprit = {0}, wait = {0};
+
+	threaddump_add_culprit(&culprit, json_array_get(threads, 0));
+	threaddump_add_wait(&wait, process);
+	str_addf(&text, "%s.%lld: %s (pid %lld) is %s", text_of(worker, "app"),
+	    (long long)number_of(worker, "slot"), text_of(process, "command"),
+	    (long long)number_of(process, "pid"), text_of(process, "state"));
+	if (culprit.len > 0 || wait.len > 0)
+		str_addf(&text, " in %s", culprit.len > 0 ? culprit.data : wait.data);
+	str_add_char(&text, '\n');
+	if (culprit.len > 0 && wait.len > 0)
+		str_addf(&text, "  waiting in %s\n", wait.data);
+	add_threads(&text, threads, cli->verbose);
+	if (*text_of(process, "note"))
+		str_addf(&text, "  %s\n", text_of(process, "note"));
+	for (struct line_iter l = line_iter_of(text.data, text.len); line_iter_next(&l);) {
+		bool is_bold = cli->term.color && l.number == 1;
+
+		str_reset(&culprit);
+		str_add_escaped(&culprit, l.text, l.len);
+		(void)printf(
+		    "%s%s%s\n", term_on(is_bold, TINT_BOLD), str_text(&culprit), term_off(is_bold));
+	}
+	str_free(&text);
+	str_free(&culprit);
+	str_free(&wait);
+}
+
+static void
+add_pid(json_t *pids, const json_t *worker)
+{
+	if (number_of(worker, "pid") > 0 && !json_is_true(json_object_get(worker, "reaped")))
+		(void)json_array_append(pids, json_object_get(worker, "pid"));
+}
+
+/* Includes workers that are starting or draining, since those can hang too. */
+static void
+add_pids_of_slots(json_t *pids, const json_t *slots, int wanted)
+{
+	for (size_t i = 0; i < json_array_size(slots); i++) {
+		const json_t *slot = json_array_get(slots, i),
+		             *leaving = json_object_get(slot, "leaving");
+
+		if (wanted != TARGET_ALL_SLOTS && number_of(slot, "slot") != wanted)
+			continue;
+		add_pid(pids, json_object_get(slot, "worker"));
+		add_pid(pids, json_object_get(slot, "next"));
+		for (size_t k = 0; k < json_array_size(leaving); k++)
+			add_pid(pids, json_array_get(leaving, k));
+	}
+}
+
+/* Returns false if the worker's location is unknown. */
+static bool
+print_worker(const struct cli *cli, const json_t *worker)
+{
+	const json_t *processes = json_object_get(worker, "processes");
+
+	for (size_t i = 0; !cli->json && i < json_array_size(processes); i++)
+		print_process(cli, worker, json_array_get(processes, i));
+	(void)fflush(stdout);
+	if (!cli->json && *text_of(worker, "error"))
+		(void)cli_fail(cli, CLI_FAILED, "no stack of pid %lld: %s",
+		    (long long)number_of(worker, "pid"), text_of(worker, "error"));
+	return is_located(json_array_get(processes, 0));
+}
+
+static int
+take_stacks(struct cli *cli, const char *app, const json_t *pids, struct failure *f)
+{
+	json_t *results = json_array();
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < json_array_size(pids); i++) {
+		json_t *params =
+		    json_pack("{s:o, s:O}", "app", json_shown(app), "pid", json_array_get(pids, i));
+		json_t *worker = client_call(
+		    cli->instance.client, "stack", params, cli_deadline_us(cli, QUERY_MS), f);
+
+		if (!worker) {
+			json_decref(results);
+			return cli_fail_with(cli, f);
+		}
+		if (!print_worker(cli, worker))
+			code = CLI_FAILED;
+		(void)json_array_append_new(results, worker);
+	}
+	if (cli->json)
+		(void)cli_print_json(cli, results, false);
+	json_decref(results);
+	return code;
+}
+
+int
+cmd_stack(struct cli *cli)
+{
+	int slot, code;
+	char *name = cli_take_target(cli, &slot);
+	struct failure f = {0};
+	json_t *pids, *app;
+
+	if (!name)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	app = client_call(cli->instance.client, "describe",
+	    json_pack("{s:o}", "app", json_shown(name)), cli_deadline_us(cli, QUERY_MS), &f);
+	pids = json_array();
+	add_pids_of_slots(pids, json_object_get(app, "slots"), slot);
+	add_pids_of_slots(pids, json_object_get(app, "spares"), slot);
+	if (!app)
+		code = cli_fail_with(cli, &f);
+	else if (json_array_size(pids) == 0)
+		code = cli_fail(cli, CLI_FAILED, "%s has no running worker", cli->args[0]);
+	else
+		code = take_stacks(cli, name, pids, &f);
+	failure_done(&f);
+	json_decref(pids);
+	json_decref(app);
+	free(name);
+	return code;
+}

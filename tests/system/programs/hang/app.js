@@ -1,0 +1,33 @@
+/* A server that hangs in the way that the request's path names. */
+'use strict';
+
+const fs = require('fs');
+
+function spin() {
+	for (;;);
+}
+
+function validate() {
+	return /^(a+)+$/.test('a'.repeat(64) + 'b');
+}
+
+function readFifo() {
+	return fs.readFileSync('fifo', 'utf8');
+}
+
+function runChild() {
+	return require('child_process').execFileSync('cat', ['fifo']);
+}
+
+function spinWhileFileExists() {
+	while (fs.existsSync('hold'))
+		for (let i = 0; i < 1e6; i++);
+}
+
+const hangs = {spin, validate, readFifo, runChild, spinWhileFileExists};
+
+/* The response comes first, so that no client is waiting. */
+require('http').createServer((request, response) => {
+	response.end('ok\n');
+	request.socket.on('close', () => hangs[request.url.slice(1)]?.());
+}).listen(process.env.PORT, '127.0.0.1');
