@@ -3,16 +3,18 @@
 
 load ../lib/common
 load ../lib/slots
+load ../lib/sandbox
 
-# web [KEY...]: a master with one worker of plain.cjs, unless COMMAND or WORKERS say otherwise
+# web [KEY...]: a master with one worker of plain.cjs, unless COMMAND, WORKERS or DIRECTORY say otherwise
 web() {
 	need node curl
-	cp "$BATS_TEST_DIRNAME/programs/plain.cjs" "$T"
-	echo 200 > "$T/status"
+	: "${DIRECTORY:=$T}"
+	cp "$BATS_TEST_DIRNAME/programs/plain.cjs" "$DIRECTORY"
+	echo 200 > "$DIRECTORY/status"
 	write_conf << END
 [app:web]
 command = ${COMMAND:-node plain.cjs}
-directory = $T
+directory = $DIRECTORY
 workers = ${WORKERS:-1}
 $(printf '%s\n' "$@")
 [env:web]
@@ -87,6 +89,14 @@ is_silent() {
 	retry_until 20 has_counted 6 2
 }
 
+@test "a sandboxed worker reports, too" {
+	need_landlock
+	mkdir "$T/app"
+	DIRECTORY=$T/app web "sandbox = yes"
+	request 2 /fail
+	retry_until 20 has_counted 2 2
+}
+
 @test "the processes of a worker add up, and counts outlast a restarted process" {
 	COMMAND="sh -c 'node plain.cjs & echo \$! > first; wait; node plain.cjs'" web
 	request 4 /fail
@@ -150,6 +160,7 @@ scraped() {
 	retry_until 20 other_master "$old"
 	retry_until 20 has_counted 4 2
 	retry_until 20 has_metric 'brood_requests_total{app="web"} 7'
+	has_metric 'brood_request_errors_total{app="web"} 5'
 	ctl shutdown
 	wait_master
 }
@@ -166,4 +177,18 @@ traffic() {
 	echo 500 > "$T/status"
 	run -1 ctl reload --canary 1 --hold 1h web
 	[[ $output == *"the 5xx rate rose from 0.0% (0 of "*") to 100.0% ("* ]]
+}
+
+@test "so is a probation, even if the master is killed in between" {
+	web "probation = 1h" "orphans = keep"
+	traffic
+	echo 503 > "$T/status"
+	ctl reload --no-wait web
+	retry_until 20 app_is .hold.kind probation
+	echo 200 > "$T/status"
+	expect_in_log 'was killed'
+	kill -KILL "$(ctl pid)"
+	retry_until 30 logged 'rose from 0.0% \(0 of [0-9]+\) to 100.0% .*previous version'
+	ctl shutdown
+	wait_master
 }

@@ -262,7 +262,7 @@ allow_peers(const struct launch *la, const struct launch_worker *w, bool is_prob
 	if (w) {
 		allow_path(p, NULL, w->notify_path, LANDLOCK_CONNECT);
 		allow_path(p, NULL, w->einhorn_path, LANDLOCK_CONNECT);
-		allow_path(p, NULL, w->metrics_path, LANDLOCK_CONNECT);
+		allow_path(p, NULL, w->metrics_path, LANDLOCK_WRITE); /* a FIFO */
 	}
 	p->limits_ports = ports->is_limited;
 	for (size_t i = 0; i < ports->len; i++)
