@@ -15,6 +15,8 @@
 /* After a longer pause, nobody can say when the increase of a counter was. */
 #define GAP_MS (3 * HISTORY_STEP_MS)
 
+#define SETTLE_MS 5000
+
 enum figure {
 	REQUESTS, /* a second */
 	CPU, /* cores */
@@ -246,6 +248,20 @@ set_most(float *value, double now)
 		*value = (float)now;
 }
 
+/* Workers report once a second, so the rate over a second or two can be far off. Early in a step, the
+ * rate of the previous step stands in for the missing time. */
+static void
+set_reported_rate(float *values, size_t at, double count, double elapsed_ms)
+{
+	double previous = (double)values[(at + HISTORY_STEPS - 1) % HISTORY_STEPS];
+
+	if (elapsed_ms < SETTLE_MS && !isnan(previous)) {
+		count += previous * (SETTLE_MS - elapsed_ms) / 1000;
+		elapsed_ms = SETTLE_MS;
+	}
+	values[at] = (float)(count * 1000 / elapsed_ms);
+}
+
 static void
 add_sample(struct app *a, const struct sample *s, size_t at, uint64_t elapsed_ms)
 {
@@ -254,9 +270,9 @@ add_sample(struct app *a, const struct sample *s, size_t at, uint64_t elapsed_ms
 	a->cpu_ms += s->cpu_ms;
 	a->elapsed_ms += (double)elapsed_ms;
 	if (s->has_beat && a->elapsed_ms > 0)
-		a->values[REQUESTS][at] = (float)(a->requests * 1000 / a->elapsed_ms);
+		set_reported_rate(a->values[REQUESTS], at, a->requests, a->elapsed_ms);
 	if (s->has_errors && a->elapsed_ms > 0)
-		a->values[ERRORS][at] = (float)(a->errors * 1000 / a->elapsed_ms);
+		set_reported_rate(a->values[ERRORS], at, a->errors, a->elapsed_ms);
 	if (s->heap > 0)
 		a->values[HEAP][at] = (float)s->heap;
 	if (s->has_usage && a->elapsed_ms > 0)
