@@ -9,6 +9,7 @@
 
 #include "action_rules.h"
 #include "programs.h"
+#include "responses.h"
 
 /* Returns true if the system refuses the next process, now or for a while. */
 static bool
@@ -596,6 +597,7 @@ perform_action(struct sim *s, const struct action *a)
 		break;
 	case ACTION_NOTE:
 		s->cov->notes[a->note.kind]++;
+		judge_responses(s, a);
 		s->cov->rollouts_done += a->note.kind == NOTE_ROLLOUT_DONE;
 		s->cov->rollouts_failed += a->note.kind == NOTE_ROLLOUT_FAILED;
 		if (a->note.kind == NOTE_ROLLOUT_DONE)

@@ -20,7 +20,7 @@ static const uint64_t once_wrong[] = {30043603, 30128863, 30128962, 30177167, 70
     90037479, 90039333, 91054089, 91054619, 92052959, 93020467, 93024167, 94060379, 94147325,
     95038837, 95152964, 95160496, 96079751, 97024710, 98013582, 1010881, 152356, 2068931, 2181031,
     2192431, 2243181, 2315906, 97060311, 100036781, 100051715, 5768, 5900, 17534, 18833, 101031034,
-    5095006, 110009481, 219832, 241258, 417646, 9619, 11650, 8526, 21353};
+    5095006, 110009481, 219832, 241258, 417646, 9619, 11650, 8526, 21353, 10856};
 
 static unsigned test_number, failures;
 
@@ -120,6 +120,8 @@ report_coverage(struct sim_coverage *cov)
 	printf("# %lu spares took over, %lu of them beside a replacement\n", cov->spares_took,
 	    cov->spares_took_beside_next);
 	tap(cov->spares_took > 0 && cov->spares_took_beside_next > 0, "spares took over");
+	printf("# %lu rollouts failed for their 5xx rate\n", cov->rollouts_with_errors);
+	tap(cov->rollouts_with_errors > 0, "rollouts failed for their 5xx rate");
 	printf("# %lu slots were started early\n", cov->early_starts);
 	tap(cov->early_starts > 0, "slots were started early for connections that waited");
 	printf("# %lu masters were replaced\n", cov->successions);

@@ -81,6 +81,8 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 		c->max_surge = 1;
 	c->max_generations = 2 + rnd(s, 2);
 	c->probation_ms = chance(s, 15) ? 1 + rnd(s, 4000) : 0;
+	if (s->answers && rnd_aside(s, 3) == 0)
+		c->probation_ms = 4000 + rnd_aside(s, 10000);
 	c->listen_len = 1;
 	if (s->limits && chance(s, 70))
 		random_limits(s, c);
@@ -177,7 +179,9 @@ launch_new(struct sim *s, const char *name)
 	l->live = true;
 	l->intact = chance(s, 75);
 	l->bad_slot = rnd(s, 5);
-	l->temper = s->room > 0 || chance(s, 55) ? TEMPER_GOOD : (enum temper)rnd(s, TEMPER_MAX);
+	l->temper = s->room > 0 || chance(s, s->answers ? 95 : 55)
+	                ? TEMPER_GOOD
+	                : (enum temper)rnd(s, TEMPER_MAX);
 	random_conf(s, &l->conf, name);
 	l->node = app_index(s, name) >= 0 && chance(s, s->node[app_index(s, name)] ? 90 : 5);
 	if (l->node)
@@ -223,9 +227,9 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 	t->may_move = l->may_move;
 	t->offered = l->offered = l->offered && l->adhoc;
 	t->same_ports = chance(s, 80);
-	if (s->room == 0 && chance(s, 15)) {
+	if (s->room == 0 && chance(s, s->answers ? 80 : 15)) {
 		t->canary = 1 + rnd(s, 3);
-		t->hold_ms = 1 + rnd(s, 4000);
+		t->hold_ms = 1 + rnd(s, s->answers ? 14000 : 4000);
 	}
 	if (s->room == 0 && !l->conf.schedule.text && t->workers > 0 && chance(s, 15))
 		t->most_workers = t->workers + 1 + rnd(s, 4);

@@ -8,6 +8,7 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/observer.c tests/sim/observer.h \
 	tests/sim/operator.c tests/sim/operator.h \
 	tests/sim/programs.c tests/sim/programs.h \
+	tests/sim/responses.c tests/sim/responses.h \
 	tests/sim/saved.c tests/sim/saved.h \
 	tests/sim/sim.c tests/sim/sim.h \
 	tests/sim/state_rules.c tests/sim/state_rules.h \

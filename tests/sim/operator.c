@@ -54,7 +54,7 @@ operate(struct sim *s)
 	static const enum event_kind kinds[] = {EVENT_RELOAD, EVENT_RELOAD, EVENT_RELOAD,
 	    EVENT_RESTART, EVENT_START, EVENT_STOP, EVENT_SCALE, EVENT_SCALE, EVENT_KILL,
 	    EVENT_KILL, EVENT_SIGNAL, EVENT_DRAIN, EVENT_RESUME, EVENT_RUN, EVENT_ROLLBACK};
-	struct event ev = {.kind = kinds[rnd(s, 15)]};
+	struct event ev = {.kind = kinds[rnd(s, s->answers && chance(s, 60) ? 3 : 15)]};
 
 	forgive_all(s);
 	for (unsigned i = 0; i < APPS_MAX; i++)

@@ -37,6 +37,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->room = seed % 10 == 7 ? 2 * s->apps + seed / 10 % 4 : 0;
 	s->pairs = seed % 3 == 1;
 	s->proves = seed % 7 < 3;
+	s->answers = seed % 17 == 12;
+	s->has_outages = seed % 34 == 12;
 	s->migrates = chance(s, 50);
 	s->limits = chance(s, 40);
 	for (unsigned i = 0; i < APPS_MAX; i++)

@@ -21,6 +21,7 @@ struct sim_coverage {
 	unsigned long successions; /* of one master by another */
 	unsigned long twins, twin_steps; /* restored cores, and the steps that they shared */
 	unsigned long spares_took, spares_took_beside_next;
+	unsigned long rollouts_with_errors; /* that failed for their 5xx rate */
 	unsigned long early_starts; /* of slots at whose sockets connections waited */
 };
 

@@ -124,6 +124,8 @@ judge_outlook(struct sim *s, const struct outlook *o)
 
 		if (w && w->cause == CAUSE_RELOAD && !w->app->ops && w->app->wanted == APP_RUN &&
 		    s->failed_now[app_index(s, w->app->name)] &&
+		    !schedule_is_set(
+		        w->app->generation) && /* a reload to a job may follow at once */
 		    w->slot->index < w->app->target_len)
 			wrong(s,
 			    "a rollout failed, and a worker on standby did not get its slot back");

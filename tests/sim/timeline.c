@@ -7,6 +7,7 @@
 
 #include "actions.h"
 #include "programs.h"
+#include "responses.h"
 #include "step.h"
 #include "traffic.h"
 #include "wallclock.h"
@@ -76,14 +77,20 @@ run_until(struct sim *s, uint64_t until)
 			continue;
 		if (p.proc >= 0 && s->procs[p.proc].ended && !can_come_from_left(p.ev.kind))
 			continue;
+		if (p.ev.kind == EVENT_REQUESTS && p.ev.requests.has_errors) {
+			report_responses(s, p.proc);
+			continue;
+		}
 		if (p.ev.kind == EVENT_GONE)
 			s->procs[p.proc].alive = false;
 		if (p.ev.kind == EVENT_ASKED && s->procs[p.proc].deaf)
 			continue;
 		if (p.ev.kind == EVENT_SPAWNED) {
 			step(s, &p.ev);
-			if (s->procs[p.proc].alive)
+			if (s->procs[p.proc].alive) {
 				plan_life(s, p.proc);
+				plan_responses(s, p.proc);
+			}
 			continue;
 		}
 		if (p.ev.kind == EVENT_ALIVE && p.ev.alive.unasked) {

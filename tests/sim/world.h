@@ -51,6 +51,7 @@ struct launch {
 	bool offered, withdrawn, may_move;
 	bool released; /* its release command has ended well */
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
+	uint64_t responses; /* of all its workers */
 	enum manner manner;
 	const char *address; /* where it listens, if it binds */
 	struct conf_app conf;
@@ -77,6 +78,8 @@ struct proc {
 	bool robbed; /* the kernel has killed processes that it had started, or will */
 	bool listens, listens_late; /* EVENT_LISTENS was told; after ready_timeout */
 	bool late; /* says that it is ready in other ways, too, but only when it listens */
+	struct responses responses;
+	unsigned reports; /* of its responses */
 	char app[49];
 	unsigned slot; /* of a spare: its number */
 	unsigned number;
@@ -127,6 +130,18 @@ struct worker_watch {
 	unsigned generation;
 	bool final; /* its worker's end is one that no other follows */
 	bool read; /* one that is led out still takes what comes to that seat */
+};
+
+/* The responses of one version during a rollout. */
+struct exposure {
+	uint64_t all, in_outage;
+};
+
+/* A canary or a probation. */
+struct trial_watch {
+	const struct launch *from, *to; /* NULL: no worker has reported during one */
+	struct exposure of_old, of_new;
+	uint64_t obvious_at; /* since when `to` has been obviously worse; 0 = it is not */
 };
 
 /* The release command of an app. */
@@ -191,6 +206,8 @@ struct sim {
 	bool limits, measures; /* apps may limit their workers; and some limits their memory */
 	bool gap[APPS_MAX][64]; /* its worker left for a limit, before another served */
 	bool left_now[APPS_MAX][64]; /* a worker of it left for a limit, in this step */
+	bool answers, has_outages; /* workers report their responses; see responses.c */
+	struct trial_watch trials[APPS_MAX];
 	bool proves; /* a release has to stay up for a while */
 	bool pairs; /* neighbours may share their sockets */
 	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */

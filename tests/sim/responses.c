@@ -1,0 +1,124 @@
+/*
+ * Simulated HTTP responses. A healthy release fails one request in 200, and a broken one four in five.
+ * In some runs, every canary and probation coincides with an outage that hits both versions.
+ */
+#include "responses.h"
+
+#include <string.h>
+
+#include "broodd/core/errorrate.h"
+#include "step.h"
+
+#define REPORTS_MAX 40 /* per process, so that every run comes to an end */
+#define PLENTY      100 /* responses that leave no doubt about a broken release */
+
+static bool
+is_broken(const struct launch *l)
+{
+	return l->index % 3 == 1;
+}
+
+void
+plan_responses(struct sim *s, int i)
+{
+	struct event ev = event_of(EVENT_REQUESTS, s->procs[i].worker);
+
+	ev.requests.has_errors = true;
+	if (s->answers && s->procs[i].reports++ < REPORTS_MAX)
+		plan(s, SEC, &ev, i);
+}
+
+static bool
+is_on_trial(const struct rollout *r)
+{
+	return r->state == ROLLOUT_FORWARD && (r->to->canary > 0 || r->to->conf->probation_ms > 0);
+}
+
+static bool
+gets_traffic(const struct sim *s, const struct worker *w)
+{
+	return w->state == WORKER_READY &&
+	       (w->generation->conf->ready != READY_EXEC || s->now > w->ready_us + 3 * SEC);
+}
+
+static void
+note_traffic(struct trial_watch *t, const struct worker *w, unsigned n, bool is_outage)
+{
+	const struct rollout *r = &w->app->rollout;
+	struct exposure *e = w->generation == r->to ? &t->of_new : &t->of_old;
+
+	t->from = r->from->launch;
+	t->to = r->to->launch;
+	if (w->generation != r->to && w->generation != r->from)
+		return;
+	e->all += n;
+	e->in_outage += is_outage ? n : 0;
+}
+
+/* After a report: a release that has been obviously broken for long enough must be off trial. */
+static void
+check_verdict(struct sim *s, struct trial_watch *t, const struct app *a)
+{
+	if (s->has_outages || s->stood || !is_on_trial(&a->rollout) || !t->to ||
+	    !is_broken(t->to) || is_broken(t->from) || t->of_new.all < PLENTY ||
+	    t->from->responses < PLENTY)
+		return;
+	if (t->obvious_at == 0)
+		t->obvious_at = s->now;
+	if (s->now >= t->obvious_at + ERRORRATE_CONFIRM_MS * MS)
+		wrong(s, "a release stays on trial although most of its responses are 5xx");
+}
+
+void
+report_responses(struct sim *s, int i)
+{
+	struct proc *p = &s->procs[i];
+	const struct worker *w = core_find_worker(s->core, p->worker);
+	struct event ev = event_of(EVENT_REQUESTS, p->worker);
+	struct trial_watch *t = &s->trials[app_index(s, p->app)];
+	bool is_outage = s->has_outages && w && is_on_trial(&w->app->rollout);
+	unsigned n = w && gets_traffic(s, w) ? 20 + rnd_aside(s, 100) : 0;
+	unsigned per_mille = is_broken(p->launch) ? 800 : is_outage ? 600 : 5;
+	const struct app *a;
+
+	for (unsigned k = 0; k < n; k++)
+		p->responses.errors += rnd_aside(s, 1000) < per_mille;
+	p->responses.all += n;
+	p->launch->responses += n;
+	if (w && is_on_trial(&w->app->rollout))
+		note_traffic(t, w, n, is_outage);
+	ev.requests.n = p->responses.all;
+	ev.requests.errors = p->responses.errors;
+	ev.requests.has_errors = true;
+	step(s, &ev);
+	if (n > 0 && !s->ended && (a = core_find_app(s->core, p->app)))
+		check_verdict(s, t, a);
+	plan_responses(s, i);
+}
+
+static double
+outage_share(const struct exposure *e)
+{
+	return e->all > 0 ? (double)e->in_outage / (double)e->all : 0;
+}
+
+/* A good release may be blamed only for an outage that the old workers did not see as much of. */
+void
+judge_responses(struct sim *s, const struct action *a)
+{
+	struct trial_watch *t;
+
+	if (a->note.kind != NOTE_ROLLOUT_STARTED && a->note.kind != NOTE_ROLLOUT_FAILED)
+		return;
+	t = &s->trials[app_index(s, a->app)];
+	if (a->note.kind == NOTE_ROLLOUT_STARTED)
+		*t = (struct trial_watch){0};
+	if (!strstr(a->text, "5xx rate"))
+		return;
+	s->cov->rollouts_with_errors++;
+	if (!t->to)
+		wrong(s, "a rollout without a canary or a probation fails for its 5xx rate");
+	else if (!(is_broken(t->to) && !is_broken(t->from)) &&
+	         outage_share(&t->of_new) <= 1.3 * outage_share(&t->of_old))
+		wrong(s, "a release fails for a 5xx rate that is no worse than the old one");
+}
