@@ -51,7 +51,7 @@ is_sound() {
 
 machine="epoll-exclusive reuseport-cbpf steer-swap ebpf-steer probe-address tcp-migrate
 sysctl-writable somaxconn inet-diag nofile pidfd-open pidfd-exit pidfd-getfd peer-pidfd bind-interception cgroup-spawn cgroup-kill
-cpu-quota core-dumps systemd"
+sandbox cpu-quota core-dumps systemd"
 
 has_all_features() {
 	[ "$(jq -r '[.checks[] | select(.part == "machine") | .name] | join(" ")' "$T/doctor")" = \

@@ -49,6 +49,11 @@ serves_sandboxed() {
 	mkdir web
 	cp -R "$top_srcdir/contrib/recipes/express/app.js" "$NPM/express/node_modules" web/
 	serves_sandboxed /ping -l "127.0.0.1:$PORT?as=3000" -- node app.js
+	retry_until 20 counts_requests
+}
+
+counts_requests() {
+	get /ping && ctl metrics | grep '^brood_requests_total.* [1-9]'
 }
 
 @test "Django under gunicorn, with migrations and SQLite" {

@@ -63,7 +63,7 @@ is_throttled_more() {
 	{
 		echo '#!/bin/sh'
 		printf 'echo $$ > %s/master/cgroup.procs\n' "${CGROUPS[@]}"
-		echo "exec $(command -v broodd) \"\$@\""
+		echo "exec $top_builddir/broodd \"\$@\""
 	} > broodd
 	chmod +x broodd
 	PATH=$T:$PATH start_master

@@ -1,5 +1,5 @@
 /*
- * check_cgroup: CPU limits in the files of cgroup version 2. Plain files stand in for them, because a
+ * check_cgroup: CPU limits in the files of cgroup version 2. Plain files simulate them, because a
  * machine has the controller in only one of the two hierarchies.
  */
 #include <check.h>

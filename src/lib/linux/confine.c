@@ -31,7 +31,7 @@
 
 #define MARK_LIMIT ((rlim_t)INT32_MAX) /* a marked process has a lower hard RLIMIT_LOCKS */
 
-/* What a server that starts as root needs to open its port and files and to switch users. */
+/* A server that starts as root needs these to open its port and files and to switch users. */
 #define KEPT_CAPABILITIES                                                               \
 	(1U << CAP_CHOWN | 1U << CAP_DAC_OVERRIDE | 1U << CAP_FOWNER | 1U << CAP_KILL | \
 	    1U << CAP_SETGID | 1U << CAP_SETUID | 1U << CAP_NET_BIND_SERVICE)

@@ -25,7 +25,7 @@ enum landlock_access {
 	LANDLOCK_ACCESS_MAX,
 };
 
-/* Their names in JSON. */
+/* JSON member names. */
 extern const char *const landlock_access_names[LANDLOCK_ACCESS_MAX];
 
 /* Start with all zeros. */
