@@ -285,7 +285,7 @@ copy_timer(struct restorer *r, struct timer *to, const struct timer *from)
 static void
 copy_generation(struct restorer *r, struct generation **to, struct generation *const *from)
 {
-	if (*from)
+	if (*from && r->from)
 		generation_assign(r->core, to, r->generations[generation_index(r->from, *from)]);
 }
 
