@@ -275,7 +275,8 @@ look_at_fullness(struct app *a, const struct queue_sample *items, size_t len)
 		if (worker_serves(a->slots[i]->current) || a->slots[i]->leaving)
 			return;
 	for (size_t i = 0; i < len; i++) {
-		if (items[i].len <= items[i].limit / 2)
+		/* The limit of a UNIX socket is not known. */
+		if (items[i].limit == 0 || items[i].len <= items[i].limit / 2)
 			continue;
 		a->held_off = true;
 		steer_touch(a);
