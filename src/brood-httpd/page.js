@@ -16,7 +16,7 @@ const LOOKS = {
 	failed: ["bad", 0], degraded: ["warn", 1], exited: ["warn", 1],
 	starting: ["busy", 2], stopping: ["busy", 2], reloading: ["busy", 2],
 	ready: ["good", 3], done: ["good", 3], scheduled: ["good", 3], resting: ["rest", 3],
-	drained: ["rest", 3],
+	drained: ["rest", 3], sleeping: ["good", 3],
 };
 /* An app that crashes often is well for a moment now and then. */
 const looksOf = (app) => (!app.crashes_often && LOOKS[app.state]) || ["warn", 1];
@@ -248,7 +248,7 @@ const COLUMNS = [
 
 const WORKER_LOOKS = {
 	ready: "good", parked: "good", failed: "bad", backoff: "warn", stalled: "warn", exited: "quiet",
-	resting: "quiet", drained: "quiet",
+	resting: "quiet", drained: "quiet", sleeping: "quiet",
 };
 
 /* The state of a slot in one word, as `brood status` has it. */

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/balance/activity.h"
 #include "broodd/balance/draining.h"
 #include "broodd/probe/probe.h"
 #include "broodd/balance/queues.h"
@@ -281,6 +282,9 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_SCALE:
 		scale(l, a);
+		break;
+	case ACTION_ACTIVITY:
+		activity_request(l, a);
 		break;
 	case ACTION_RUN_COMMAND:
 		releases_run(l, a);

@@ -8,6 +8,7 @@
 #include <string.h>
 
 #include "action_rules.h"
+#include "clients.h"
 #include "programs.h"
 #include "responses.h"
 
@@ -577,6 +578,9 @@ perform_action(struct sim *s, const struct action *a)
 		break;
 	case ACTION_SCALE:
 		on_scale_action(s, a);
+		break;
+	case ACTION_ACTIVITY:
+		on_activity_action(s, a);
 		break;
 	case ACTION_RUN_COMMAND:
 		on_run_command(s, a);

@@ -192,6 +192,8 @@ launch_new(struct sim *s, const char *name)
 	    chance(s, 85))
 		random_task(s, l);
 	random_times(s, l);
+	if (s->sleeps && !l->conf.schedule.text && rnd_aside(s, 8) > 0)
+		l->conf.idle_stop_ms = 100 + rnd_aside(s, 3000);
 	if (app_index(s, name) >= 0)
 		random_order(s, l, app_index(s, name));
 	if (s->room > 0)

@@ -6,6 +6,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "clients.h"
 #include "liveness.h"
 #include "operator.h"
 #include "takeover.h"
@@ -36,6 +37,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->short_of_memory = chance(s, 10);
 	s->room = seed % 10 == 7 ? 2 * s->apps + seed / 10 % 4 : 0;
 	s->pairs = seed % 3 == 1;
+	s->sleeps = seed % 11 == 0;
 	s->proves = seed % 7 < 3;
 	s->answers = seed % 17 == 12;
 	s->has_outages = seed % 34 == 12;
@@ -63,6 +65,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	acts = rnd(s, 12);
 	for (unsigned i = 0; i < acts && !s->ended && !s->wrong; i++) {
 		begin_traffic(s);
+		plan_clients(s);
 		if (chance(s, 15))
 			disturb_clock(s);
 		run_until(s, s->now + rnd(s, chance(s, 30) ? 20 : s->patient ? 60000 : 12000) * MS);

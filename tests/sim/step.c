@@ -9,6 +9,7 @@
 
 #include "lib/util/mem.h"
 #include "actions.h"
+#include "clients.h"
 #include "observer.h"
 #include "state_rules.h"
 #include "twin.h"
@@ -224,6 +225,7 @@ step(struct sim *s, struct event *ev)
 		judge_outlook(s, &outlook);
 		check_world(s);
 		check_silence(s);
+		check_sleep(s, ev);
 	}
 	if (ev->kind == EVENT_VERIFIED && !ev->verified.intact && !s->ended) {
 		const struct app *a = core_find_app(s->core, ev->app);

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "actions.h"
+#include "clients.h"
 #include "programs.h"
 #include "responses.h"
 #include "step.h"
@@ -64,6 +65,10 @@ run_until(struct sim *s, uint64_t until)
 
 		if (p.ev.kind == EVENT_QUEUES) {
 			look_at_queues(s, p.ev.app);
+			continue;
+		}
+		if (p.ev.kind == EVENT_ACTIVITY) {
+			deliver_activity(s, &p.ev);
 			continue;
 		}
 		if (p.ev.kind == EVENT_MEMORY) {

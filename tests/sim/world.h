@@ -158,6 +158,14 @@ struct twin {
 	uint64_t rng, steps;
 };
 
+/* The clients of an app, and its sleep (clients.c). */
+struct sleep_watch {
+	bool arrived; /* a client has connected since the last sample */
+	uint64_t busy_to; /* when the last connection closes */
+	uint64_t steady_from; /* since when nothing has kept it from sleeping; 0 = something does */
+	bool was_asleep; /* before this step */
+};
+
 struct sim {
 	uint64_t rng, aside_rng, now, order;
 	uint64_t oom_kills; /* as the kernel counts them */
@@ -209,6 +217,8 @@ struct sim {
 	bool answers, has_outages; /* workers report their responses; see responses.c */
 	struct trial_watch trials[APPS_MAX];
 	bool proves; /* a release has to stay up for a while */
+	bool sleeps; /* apps may have idle_stop */
+	struct sleep_watch sleep[APPS_MAX];
 	bool pairs; /* neighbours may share their sockets */
 	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */
 	bool quiet_since_rollout[APPS_MAX]; /* nothing died and nobody interfered */

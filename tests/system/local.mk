@@ -52,6 +52,7 @@ system_tests = \
 	tests/system/135-leaving.bats \
 	tests/system/137-proof.bats \
 	tests/system/220-httpd.bats \
+	tests/system/243-sleep.bats \
 	tests/system/210-intercept.bats \
 	tests/system/213-transparent.bats \
 	tests/system/214-surroundings.bats \

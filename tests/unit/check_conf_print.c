@@ -99,6 +99,7 @@ static const char *const lines[] = {
     "restart_limit = 3/90s", "restart_limit = none", "crash_burst = 0", "crash_refill = 3",
     "min_uptime = 90s", "crash_limit = 5/10m", "max_lifetime = 7h", "max_requests = 9",
     "max_memory = 600M", "max_memory_hard = 2G", "max_surge = 4", "max_unavailable = 2",
+    "idle_stop = 10m",
     "max_generations = 3", "watch = auto !dist 'a b' $${X}", "stall_after = 1s", "watchdog = 90s",
     "probe = none", "probe = exec:a 'b c' $${X} %(slot)", "probe_interval = 1500ms",
     "probe_timeout = 1m", "probe_failures = 1", "message_max = 1M", "orphans = leave",

@@ -2,6 +2,7 @@
 EXTRA_DIST += tests/unit/net_support.h tests/unit/sys_support.h
 if HAVE_CHECK
 sys_checks = \
+	tests/unit/check_arrivals \
 	tests/unit/check_conns \
 	tests/unit/check_portstats \
 	tests/unit/check_cgroup \
@@ -21,6 +22,7 @@ sys_checks = \
 	tests/unit/check_steer
 check_PROGRAMS += $(sys_checks)
 UNIT_TESTS += $(sys_checks)
+tests_unit_check_arrivals_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_conns_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_portstats_LDADD = $(SYS_LIBS) $(CHECK_LIBS)
 tests_unit_check_cgroup_LDADD = $(SYS_LIBS) $(CHECK_LIBS)

@@ -309,6 +309,8 @@ add_outlook(struct str *out, const json_t *why, const json_t *slot)
 		str_addf(&s,
 		    "It stays stopped until you run `brood start %s` or `brood scale %s N`.", app,
 		    app);
+	else if (strcmp(state, "sleeping") == 0)
+		str_addf(&s, "The next connection wakes it, and so does `brood start %s`.", app);
 	else if (strcmp(state, "starting") == 0)
 		add_start_outlook(&s, slot);
 	else if (strcmp(state, "parked") == 0)

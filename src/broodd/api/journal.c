@@ -435,6 +435,7 @@ static const char *const cause_words[CAUSE_MAX] = {
     [CAUSE_SCALE] = "scale",
     [CAUSE_OPERATOR] = "operator",
     [CAUSE_SHUTDOWN] = "shutdown",
+    [CAUSE_IDLE] = "idle",
 };
 
 static void

@@ -316,6 +316,8 @@ app_state(const struct app *a, uint64_t now_us)
 		return "reloading";
 	if (schedule_is_set(a->generation) && t.of[SLOT_RESTING] - t.drained + t.done == t.all)
 		return "scheduled";
+	if (t.of[SLOT_SLEEPING] > 0)
+		return "sleeping";
 	if (t.done == t.all)
 		return "done";
 	if (t.of[SLOT_SERVING] + t.done == t.all)
@@ -868,7 +870,8 @@ why_rank(const struct ctl_context *ctx, const struct slot *s)
 {
 	const struct obituary *o = journal_obituary(ctx->journal, s->app->name, s->index, 0);
 
-	if (s->state != SLOT_SERVING && s->state != SLOT_RESTING && !slot_is_done(s) && !s->spare)
+	if (s->state != SLOT_SERVING && s->state != SLOT_RESTING &&
+	    s->state != SLOT_SLEEPING && !slot_is_done(s) && !s->spare)
 		return 0;
 	if (s->current != NULL && s->current->state == WORKER_STALLED)
 		return 0;
@@ -953,6 +956,8 @@ ctl_status_line(const struct core *core, char *buf, size_t size)
 			str_addf(&line, "%s ", a->name);
 		if (app_count_done(a) > 0 && app_count_done(a) == a->target_len)
 			str_addf(&line, "%u/%u done", a->target_len, a->target_len);
+		else if (app_is_asleep(a))
+			str_add(&line, "sleeping");
 		else
 			str_addf(&line, "%u/%u ready", count_ready(a, now_us), a->target_len);
 		if (!several && a->generation != NULL)

@@ -4,6 +4,7 @@
 #include "broodd/balance/balance.h"
 
 #include "broodd/dispatch/dispatch.h"
+#include "broodd/balance/activity.h"
 #include "broodd/balance/draining.h"
 #include "broodd/probe/probe.h"
 #include "broodd/balance/queues.h"
@@ -62,6 +63,7 @@ balance_init(struct loop *l, struct err *e)
 void
 balance_done(struct loop *l)
 {
+	activity_done(l);
 	rescue_done(l);
 	queues_done(l);
 }

@@ -12,6 +12,7 @@
 
 struct balance {
 	struct queues *queues; /* queues.c */
+	struct activity *activities; /* activity.c: one for each app that is being sampled */
 	struct pending_handshakes *handshakes; /* draining.c: leaving workers wait for them */
 	struct dispatch *dispatch; /* dispatch.c */
 	struct redistribution *redistribution; /* redistribute.c */

@@ -63,6 +63,7 @@ struct app_queues {
 	uv_poll_t timer;
 	unsigned handles;
 	bool stale;
+	bool is_asleep; /* the app is, so its first client must not wait for a tick */
 	unsigned ticks, empty_ticks, still_ticks;
 	uint64_t waiting; /* connections in the queues at the last look */
 	UT_hash_handle hh;
@@ -191,7 +192,8 @@ has_workers(const struct app_queues *q)
 static void
 set_mode(struct app_queues *q, enum mode mode)
 {
-	bool polls = mode == MODE_IDLE || (mode == MODE_SLOW && q->look.any_takes);
+	bool polls =
+	    mode == MODE_IDLE || (mode == MODE_SLOW && (q->look.any_takes || q->is_asleep));
 	bool is_polled = uv_is_active((uv_handle_t *)&q->poll);
 	long period_us = SLOW_US;
 
@@ -223,6 +225,7 @@ settle(struct app_queues *q)
 	}
 	(void)uv_poll_stop(&q->poll); /* backlog_settle() may replace the set */
 	q->ticks = q->empty_ticks = q->still_ticks = 0;
+	q->is_asleep = app_is_asleep(a);
 	if (!backlog_settle(&q->look, q->l->launches->all, a))
 		set_mode(q, MODE_OFF);
 	else
@@ -277,6 +280,17 @@ void
 queues_reopen(struct loop *l, const char *app)
 {
 	make_stale(l, app, true);
+}
+
+bool
+queues_are_known(struct loop *l, const char *app)
+{
+	const struct app_queues *q = find_settled(l, app);
+
+	if (q && !q->look.reopen && q->look.looks_len > 0)
+		return true;
+	queues_settle(l, app); /* try again */
+	return false;
 }
 
 void

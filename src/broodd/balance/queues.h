@@ -28,6 +28,8 @@ void queues_settle(struct loop *l, const char *app);
 /* The same when sockets of the app were opened or are about to be closed. The epoll set is made
  * anew before anybody uses it again. */
 void queues_reopen(struct loop *l, const char *app);
+/* Returns true if the master has what it needs to watch all sockets of the app. */
+bool queues_are_known(struct loop *l, const char *app);
 /* Call this when the app is removed. */
 void queues_forget(struct loop *l, const char *app);
 /* Performs ACTION_REDISTRIBUTE: gives the connections in the accept queue of a seat to other workers. */

@@ -267,6 +267,22 @@ check_schedule(struct load *l, const struct raw_section *s)
 		    s->text);
 }
 
+/* Only a connection can wake a sleeping app. */
+static void
+check_idle_stop(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	const char *has = app->schedule.text                     ? "is a scheduled job"
+	                  : app->listen_none                     ? "has listen = none"
+	                  : count_listeners(app, LISTEN_UDP) > 0 ? "has a UDP address"
+	                                                         : NULL;
+
+	if (app->idle_stop_ms > 0 && has)
+		load_error(l, place_of_key(l, s, "idle_stop"),
+		    "idle_stop is for TCP and UNIX socket servers, but [%s] %s; remove it", s->text,
+		    has);
+}
+
 static bool
 is_waited_for(const struct conf *conf, const char *name)
 {
@@ -513,6 +529,7 @@ check_conf(struct load *l)
 		check_kind(l, s);
 		check_input(l, s);
 		check_schedule(l, s);
+		check_idle_stop(l, s);
 		check_stall(l, s);
 		check_memory(l, s);
 		check_sandbox(l, s);

@@ -218,6 +218,7 @@ struct conf_app {
 	unsigned max_requests;
 	size_t max_memory;		/* bytes, with its descendants */
 	size_t max_memory_hard;		/* the same; it is killed */
+	uint64_t idle_stop_ms;		/* the app sleeps after this long without a client; 0 = never */
 	struct conf_times schedule;	/* it runs at these times, to its end */
 	enum conf_overlap overlap;	/* the time comes while the last run goes on */
 	enum conf_missed missed;	/* the time comes late, since the machine was suspended */

@@ -315,6 +315,10 @@ const struct key schema[] = {
     {IN_APP(crash_limit), .name = "crash_limit", .type = &type_rate, .def = "none",
 	.help = "Give up on a slot after this many crashes within this period, during startup or "
 		"later (such as 5/10m), or none."},
+    {IN_APP(idle_stop_ms), .name = "idle_stop", .type = &type_duration, .max = 365 * DAY,
+	.def = "0s",
+	.help = "Stop the workers after this long without a connection. The port stays open, and "
+		"the next connection starts them again. 0 means never."},
     {IN_APP(max_lifetime_ms), .name = "max_lifetime", .type = &type_duration, .max = 365 * DAY,
 	.def = "0s",
 	.help = "Replace workers after this much uptime, one at a time. The old worker keeps "

@@ -44,6 +44,7 @@ enum action_kind {
 	ACTION_NOTE, /* something worth a line and an event */
 	ACTION_LOAD, /* how busy are the app's workers? -> LOAD */
 	ACTION_SCALE, /* the load asks for `workers`: make room for them -> EVENT_SCALE */
+	ACTION_ACTIVITY, /* does the app have clients? -> ACTIVITY, unless the sample is skipped */
 	ACTION_RUN_COMMAND, /* run the command of the key `release` of launch -> COMMAND_ENDED */
 	ACTION_END_COMMAND, /* the app's command shall end -> COMMAND_ENDED */
 	ACTION_OBITUARY, /* how a worker's process ended */
@@ -89,6 +90,9 @@ enum note_kind {
 	NOTE_RELEASE_FAILED,
 	NOTE_RUN_SKIPPED, /* the time of a schedule came, and the job was not run */
 	NOTE_ORDER_WAITING, /* an app starts or restarts when another one is up (key `after`) */
+	NOTE_APP_SLEEPING,
+	NOTE_APP_WAKING,
+	NOTE_CANNOT_SLEEP, /* idle_stop has no effect */
 	NOTE_SHUTDOWN,
 	NOTE_KIND_MAX,
 };
@@ -108,6 +112,14 @@ enum watch_kind {
 	WATCH_EMPTY, /* its seat's queue is empty for 10 ms, and the handshakes that were under
 		      * way when the watch began are over */
 	WATCH_QUIET, /* no connection of it and its descendants has a request inside */
+};
+
+/* The kind of sample that ACTION_ACTIVITY requests. */
+enum sample_kind {
+	SAMPLE_NONE, /* no more samples will be needed */
+	SAMPLE_NEXT,
+	SAMPLE_LAST, /* the app goes to sleep if this one finds it idle */
+	SAMPLE_LAST_UNSTEERED, /* the same, and clients cannot be steered away from all workers */
 };
 
 struct action {
@@ -146,6 +158,9 @@ struct action {
 		struct {
 			uint64_t ms;
 		} busy;
+		struct {
+			enum sample_kind kind;
+		} activity;
 		struct {
 			bool now; /* by KILL */
 		} end_command;

@@ -21,6 +21,7 @@
 #include "broodd/core/rollout.h"
 #include "broodd/core/scaling.h"
 #include "broodd/core/schedule.h"
+#include "broodd/core/sleep.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
 #include "broodd/core/steeringset.h"
@@ -56,6 +57,7 @@ app_new(struct core *c, const struct core_target *t)
 	timer_init(&a->alarm.timer, TIMER_APP, a);
 	timer_init(&a->rollout.timer, TIMER_HOLD, a);
 	timer_init(&a->scaling.timer, TIMER_LOAD, a);
+	timer_init(&a->sleep.timer, TIMER_SLEEP, a);
 	(void)snprintf(a->name, sizeof(a->name), "%s", t->conf->name);
 	return a;
 }
@@ -66,6 +68,7 @@ app_free(struct app *a)
 	timer_drop(&a->core->timers, &a->alarm.timer);
 	timer_drop(&a->core->timers, &a->rollout.timer);
 	timer_drop(&a->core->timers, &a->scaling.timer);
+	timer_drop(&a->core->timers, &a->sleep.timer);
 	opqueue_done(a);
 	request_forget_all(&a->going, &a->going_len);
 	for (unsigned i = 0; i < a->slots_len; i++)
@@ -316,7 +319,7 @@ grow_shared(struct app *a)
 
 	if (a->wanted != APP_RUN || a->scaled || a->rollout.state != ROLLOUT_NONE ||
 	    a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0 || a->target_len >= n ||
-	    a->slots_cap < n)
+	    a->slots_cap < n || app_is_asleep(a))
 		return;
 	note_app(a, NOTE_SCALED, false, "%u -> %u workers: the program shares its port",
 	    a->target_len, n);
@@ -380,4 +383,5 @@ app_advance(struct app *a)
 	scaling_advance(a);
 	recycle_advance(a);
 	spare_advance(a);
+	sleep_advance(a);
 }

@@ -362,6 +362,13 @@ struct scaling {
 	unsigned workers; /* in these periods; 0 = there was none */
 };
 
+/* The idle time of an app with idle_stop (sleep.c). */
+struct sleep {
+	struct timer timer; /* the next sample; armed while the app is serving */
+	uint64_t idle_us; /* time of the first sample since the last client; 0 = none yet */
+	unsigned warned; /* the generation for which the log says why it stays awake */
+};
+
 enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
 
 /* FORWARD: the new workers have to serve for a while before the rollout goes on, or is over. */
@@ -418,6 +425,7 @@ struct app {
 	struct alarm alarm;
 	struct release release;
 	struct scaling scaling;
+	struct sleep sleep;
 	bool recycles; /* some worker has passed a limit, or some slot is being recycled */
 
 	/* Kind of the program, as its workers have shown (appkind.c) */
@@ -496,6 +504,8 @@ unsigned app_count_ready(const struct app *a); /* slots that serve */
 unsigned app_scaled_to(const struct app *a);
 unsigned app_count_alive(const struct app *a); /* processes of all generations */
 unsigned app_count_leaving(const struct app *a);
+/* Returns true if the app has stopped its workers until the next connection (idle_stop). */
+bool app_is_asleep(const struct app *a);
 /* Returns a worker that accepts from that seat of slot `home`, or will when it has started; if there are
  * several, the one that does it best: a ready one before one that leaves or is stalled. NULL if there is
  * none. */

@@ -24,6 +24,7 @@
 #include "broodd/core/scaling.h"
 #include "broodd/core/schedule.h"
 #include "broodd/core/shutdown.h"
+#include "broodd/core/sleep.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/stall.h"
 #include "broodd/core/steeringset.h"
@@ -453,6 +454,9 @@ fire_timers(struct core *c)
 		case TIMER_LOAD:
 			scaling_on_timer(t->owner);
 			break;
+		case TIMER_SLEEP:
+			sleep_on_timer(t->owner);
+			break;
 		case TIMER_PROBE:
 			stall_on_probe_due(t->owner);
 			break;
@@ -523,6 +527,7 @@ static void
 on_queues(struct app *a, const struct event *ev)
 {
 	scaling_on_queues(a, ev->queues.items, ev->queues.len);
+	sleep_on_queues(a, ev->queues.items, ev->queues.len);
 	queues_look(a, ev->queues.items, ev->queues.len);
 }
 
@@ -581,6 +586,10 @@ take_event(struct core *c, const struct event *ev)
 	case EVENT_QUEUES:
 		if (ev->app && (a = core_find_app(c, ev->app)))
 			on_queues(a, ev);
+		return 0;
+	case EVENT_ACTIVITY:
+		if (ev->app && (a = core_find_app(c, ev->app)))
+			sleep_on_activity(a, ev);
 		return 0;
 	case EVENT_MEMORY:
 		recycle_on_memory(c, ev->memory.items, ev->memory.len);

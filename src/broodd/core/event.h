@@ -31,6 +31,9 @@ typedef uint32_t request_id;
 /* Stands for any UNIX socket: its path may be in the directory of a release, and change with that. */
 #define ADDRESS_UNIX "a UNIX socket"
 
+/* Why an app without listening sockets cannot sleep. */
+#define SLEEP_NO_SOCKET "brood holds no listening socket for the program, so nothing could wake it"
+
 enum event_kind {
 	EVENT_TIME, /* nothing else has happened: deadlines are looked at, by this event only */
 	EVENT_CLOCK, /* the time of day: core_next_alarm() has come, or somebody set the clock */
@@ -79,6 +82,7 @@ enum event_kind {
 	EVENT_QUIET, /* outcome of ACTION_WATCH: no connection has a request inside */
 	EVENT_PROBED, /* outcome of ACTION_PROBE */
 	EVENT_BUSY, /* outcome of ACTION_BUSY */
+	EVENT_ACTIVITY, /* outcome of ACTION_ACTIVITY */
 	/* limits */
 	EVENT_REQUESTS, /* the worker has served so many */
 	EVENT_MEMORY, /* outcome of ACTION_MEASURE: workers that use more than a limit of theirs */
@@ -254,6 +258,12 @@ struct event {
 			const struct queue_sample *items;
 			size_t len;
 		} queues;
+		struct {
+			bool idle; /* no client is connected, or has been since the last sample */
+			bool last; /* it answers one of the SAMPLE_LAST kinds */
+			bool frozen; /* the workers cannot run until the actions have been performed */
+			const char *obstacle; /* why the app must stay awake, or NULL */
+		} activity;
 		struct {
 			uint64_t n;
 			uint64_t errors; /* how many of them got a 5xx response */

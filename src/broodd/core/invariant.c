@@ -67,6 +67,7 @@ check_current(const struct slot *s)
 	case SLOT_RESTING:
 	case SLOT_FAILED:
 	case SLOT_EXITED:
+	case SLOT_SLEEPING:
 		if (timer_is_armed(&s->timer))
 			return "a slot at rest has a deadline";
 		break;
@@ -261,6 +262,19 @@ check_steering(const struct app *a)
 }
 
 static const char *
+check_sleep(const struct app *a)
+{
+	if (!app_is_asleep(a))
+		return NULL;
+	if (a->generation->conf->idle_stop_ms == 0 || a->rollout.state != ROLLOUT_NONE)
+		return "an app is asleep without idle_stop, or during a rollout";
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state != SLOT_SLEEPING && !a->slots[i]->drained)
+			return "only some slots of an app are asleep";
+	return NULL;
+}
+
+static const char *
 check_app(const struct app *a, unsigned *alive)
 {
 	unsigned mine = 0, replacing = 0;
@@ -278,7 +292,7 @@ check_app(const struct app *a, unsigned *alive)
 		for (const struct worker *w = s->leaving; w; w = w->next_leaving)
 			mine += w->pid != 0;
 	}
-	if ((bad = check_spares(a, &mine)))
+	if ((bad = check_spares(a, &mine)) || (bad = check_sleep(a)))
 		return bad;
 	if (mine != a->alive)
 		return "the count of an app's processes is wrong";

@@ -28,7 +28,8 @@
  *
  * stop_timeout counts from the end of `delay`. A missed deadline in the steps from `cut` to `agreed`
  * leads straight to `signalled`, where a worker that is still starting begins. The watchdog begins at
- * `aborted`. All workers drain in parallel, so one worker's deadlines bound the whole stop.
+ * `aborted`, and a frozen worker of an idle app at `signalled` (sleep.c). All workers drain in
+ * parallel, so one worker's deadlines bound the whole stop.
  *
  * Only the worker's process gets the stop signal: a server that has processes of its own ends them
  * when their work is done. But a shell that waits for its child dies of the signal at once and
@@ -472,6 +473,13 @@ worker_leave(struct worker *w, enum cause cause, const char *reason, bool with_d
 	case WORKER_STATE_MAX:
 		break;
 	}
+}
+
+void
+leave_at_once(struct worker *w, enum cause cause, const char *reason)
+{
+	begin(w, cause);
+	step_signal(w, reason);
 }
 
 void

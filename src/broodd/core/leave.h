@@ -16,6 +16,8 @@ struct worker;
 /* Takes the worker from its slot and begins to stop it. with_delay: it keeps accepting for drain_delay. A worker that
  * has no process yet may be freed at once, so the caller must not use w afterwards. */
 void worker_leave(struct worker *w, enum cause cause, const char *reason, bool with_delay);
+/* The same for a serving worker that is known to have no connection: it gets its stop signal without draining. */
+void leave_at_once(struct worker *w, enum cause cause, const char *reason);
 /* Takes a serving worker from its slot, and leaves it alone until until_us (proof.h). Then it drains. */
 void leave_stand_by(struct worker *w, const char *reason, uint64_t until_us);
 /* Takes the worker from its slot, which goes on without it, and ends it by force. with_core: by the abort signal

@@ -65,6 +65,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/shortage.h \
 	src/broodd/core/shutdown.c \
 	src/broodd/core/shutdown.h \
+	src/broodd/core/sleep.c \
+	src/broodd/core/sleep.h \
 	src/broodd/core/slot.c \
 	src/broodd/core/slot.h \
 	src/broodd/core/spare.c \

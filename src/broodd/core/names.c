@@ -40,6 +40,7 @@ static const char *const slot_states[SLOT_STATE_MAX] = {
     [SLOT_BACKOFF] = "backoff",
     [SLOT_FAILED] = "failed",
     [SLOT_EXITED] = "exited",
+    [SLOT_SLEEPING] = "sleeping",
 };
 
 static const char *const rollout_states[ROLLOUT_STATE_MAX] = {
@@ -70,6 +71,7 @@ static const char *const causes[CAUSE_MAX] = {
     [CAUSE_SCALE] = "scale",
     [CAUSE_OPERATOR] = "operator",
     [CAUSE_SHUTDOWN] = "shutdown",
+    [CAUSE_IDLE] = "idle",
 };
 
 static const char *const event_kinds[EVENT_KIND_MAX] = {
@@ -115,6 +117,7 @@ static const char *const event_kinds[EVENT_KIND_MAX] = {
     [EVENT_QUIET] = "quiet",
     [EVENT_PROBED] = "probed",
     [EVENT_BUSY] = "busy",
+    [EVENT_ACTIVITY] = "activity",
     [EVENT_REQUESTS] = "requests",
     [EVENT_MEMORY] = "memory",
     [EVENT_OOM_KILLS] = "oom_kills",
@@ -148,6 +151,7 @@ static const char *const action_kinds[ACTION_KIND_MAX] = {
     [ACTION_NOTE] = "note",
     [ACTION_LOAD] = "load",
     [ACTION_SCALE] = "scale",
+    [ACTION_ACTIVITY] = "activity",
     [ACTION_RUN_COMMAND] = "run_command",
     [ACTION_END_COMMAND] = "end_command",
     [ACTION_OBITUARY] = "obituary",
@@ -192,6 +196,9 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_RELEASE_FAILED] = "release_failed",
     [NOTE_RUN_SKIPPED] = "run_skipped",
     [NOTE_ORDER_WAITING] = "order_waiting",
+    [NOTE_APP_SLEEPING] = "app_sleeping",
+    [NOTE_APP_WAKING] = "app_waking",
+    [NOTE_CANNOT_SLEEP] = "app_cannot_sleep",
     [NOTE_SHUTDOWN] = "shutdown",
 };
 
@@ -244,10 +251,11 @@ static const unsigned slot_successors[SLOT_STATE_MAX] = {
     [SLOT_STARTING] = BIT(SLOT_SERVING) | BIT(SLOT_BACKOFF) | BIT(SLOT_FAILED) | BIT(SLOT_EXITED) |
                       BIT(SLOT_RESTING),
     [SLOT_SERVING] = BIT(SLOT_STARTING) | BIT(SLOT_BACKOFF) | BIT(SLOT_FAILED) | BIT(SLOT_EXITED) |
-                     BIT(SLOT_RESTING),
+                     BIT(SLOT_RESTING) | BIT(SLOT_SLEEPING),
     [SLOT_BACKOFF] = BIT(SLOT_STARTING) | BIT(SLOT_EXITED) | BIT(SLOT_RESTING),
     [SLOT_FAILED] = BIT(SLOT_STARTING) | BIT(SLOT_BACKOFF) | BIT(SLOT_EXITED) | BIT(SLOT_RESTING),
     [SLOT_EXITED] = BIT(SLOT_STARTING) | BIT(SLOT_BACKOFF) | BIT(SLOT_RESTING),
+    [SLOT_SLEEPING] = BIT(SLOT_STARTING) | BIT(SLOT_BACKOFF) | BIT(SLOT_RESTING),
 };
 
 static const unsigned rollout_successors[ROLLOUT_STATE_MAX] = {

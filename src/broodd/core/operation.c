@@ -115,6 +115,7 @@ begin_drain(struct app *a, const struct op *op)
 {
 	for (unsigned i = 0; i < a->target_len; i++) {
 		struct slot *s = a->slots[i];
+		bool slept = s->state == SLOT_SLEEPING;
 
 		if (s->drained || !op_concerns(op, i))
 			continue;
@@ -123,7 +124,8 @@ begin_drain(struct app *a, const struct op *op)
 		    "drained by an operator; run `brood resume %s` to undo", a->name);
 		slot_rest(s, CAUSE_OPERATOR, "drained by an operator", true);
 		/* New connections wait at the twin socket, so that the queue of the old one comes to an end. */
-		s->seat = slot_other_seat(s, s->generation);
+		if (!slept)
+			s->seat = slot_other_seat(s, s->generation);
 	}
 	steer_touch(a);
 }
@@ -319,6 +321,8 @@ describe_slots(const struct app *a, char text[ACTION_TEXT_MAX])
 		    first->reason);
 	else if (a->wanted != APP_RUN)
 		text_format(text, "%s: stopped", a->name);
+	else if (app_is_asleep(a))
+		text_format(text, "%s: sleeping, generation %u", a->name, a->generation->number);
 	else if (drained > 0)
 		text_format(text, "%s: %u/%u ready, %u drained, generation %u", a->name,
 		    app_count_ready(a), a->target_len, drained, a->generation->number);

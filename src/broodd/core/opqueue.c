@@ -19,6 +19,7 @@
 #include "broodd/core/oprequest.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
+#include "broodd/core/sleep.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
 
@@ -272,7 +273,7 @@ generation_to_start(const struct app *a, const struct op *op)
 static bool
 has_order(const struct app *a, const struct op *op)
 {
-	bool any = false;
+	bool any = app_is_asleep(a);
 
 	for (unsigned i = 0; i < a->slots_len && !any; i++)
 		any = a->slots[i]->current != NULL;
@@ -305,7 +306,7 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	if (a->ordered)
 		return VERDICT_WAIT;
 	if (!release_is_missing(g))
-		return VERDICT_BEGIN;
+		return sleep_wake_for(a, op) ? VERDICT_WAIT : VERDICT_BEGIN;
 	failure = release_take_failure(a, g);
 	if (failure) {
 		text_set(text, failure);

@@ -43,7 +43,7 @@ settle_first_start(struct core *c, const struct request *r)
 	if (!r->failed || c->shutdown != SHUTDOWN_NONE)
 		return;
 	for (struct app *a = c->apps; a; a = a->next) {
-		if (a->ops)
+		if (a->ops || app_is_asleep(a))
 			return;
 		for (unsigned i = 0; i < a->slots_len; i++)
 			if (a->slots[i]->state == SLOT_SERVING || a->slots[i]->state == SLOT_EXITED)

@@ -41,7 +41,7 @@ state_of(const struct app *a)
 
 	if (a->wanted != APP_RUN)
 		return a->wanted == APP_REST && is_coming(a) ? ORDER_WAITS : ORDER_UP;
-	if (schedule_is_set(a->generation))
+	if (schedule_is_set(a->generation) || app_is_asleep(a))
 		return ORDER_UP;
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];

@@ -545,11 +545,12 @@ start_resting(struct app *a)
 			slot_start(a->slots[i], "rolling back to the previous version");
 }
 
-/* Returns true if the old process of some slot had to end before the new one started, so that the slot has none. */
+/* Returns true if the old process of some slot had to end before the new one started, or could not be woken, so
+ * that the slot has none. */
 static bool
 has_vacancy(const struct app *a)
 {
-	if (!appkind_needs_vacancy(a, a->rollout.to))
+	if (!appkind_needs_vacancy(a, a->rollout.to) && a->rollout.from->conf->idle_stop_ms == 0)
 		return false;
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (!worker_serves(a->slots[i]->current))

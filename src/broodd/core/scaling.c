@@ -24,7 +24,7 @@ is_wanted(const struct app *a)
 	const struct generation *g = a->generation;
 
 	return g && g->most_workers > 0 && a->wanted == APP_RUN &&
-	       a->core->shutdown == SHUTDOWN_NONE;
+	       a->core->shutdown == SHUTDOWN_NONE && !app_is_asleep(a);
 }
 
 void

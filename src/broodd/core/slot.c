@@ -21,7 +21,7 @@
 #include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
-#define TIMERS_OF_APP 3
+#define TIMERS_OF_APP 4
 
 int
 slot_reserve_timers(struct core *c)

@@ -7,6 +7,8 @@
  *      | rest          v  | start       v
  *      +--------- backoff, failed, exited
  *
+ * An idle app takes its slots from serving to sleeping, and from there to starting (sleep.h).
+ *
  * A slot is serving while its current worker is ready, and starting while that is idle or starting. In the other
  * states it has none. A replacement (next) exists only beside a ready current worker, or beside a spare that took
  * its place.

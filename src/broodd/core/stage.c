@@ -20,7 +20,8 @@ core_start_stage(const struct core *c)
 
 			if (s->state == SLOT_STARTING && !slot_is_failing(s))
 				return START_UNDER_WAY;
-			serves |= s->state == SLOT_SERVING || s->state == SLOT_EXITED;
+			serves |= s->state == SLOT_SERVING || s->state == SLOT_EXITED ||
+			          s->state == SLOT_SLEEPING;
 		}
 	}
 	return serves ? START_OVER : START_FAILING;

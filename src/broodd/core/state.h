@@ -41,6 +41,7 @@ enum slot_state {
 	SLOT_BACKOFF, /* waits before the next start */
 	SLOT_FAILED, /* gave up, until an operator acts */
 	SLOT_EXITED, /* its worker ended and `restart` wants no other */
+	SLOT_SLEEPING, /* its app is idle; the next connection starts a worker */
 	SLOT_STATE_MAX,
 };
 
@@ -74,6 +75,7 @@ enum cause {
 	CAUSE_SCALE,
 	CAUSE_OPERATOR, /* kill, stop, restart */
 	CAUSE_SHUTDOWN,
+	CAUSE_IDLE, /* its app went to sleep */
 	CAUSE_MAX,
 };
 

@@ -63,6 +63,8 @@ somebody_serves(const struct app *a)
 static bool
 service_is_far(const struct app *a)
 {
+	if (app_is_asleep(a))
+		return false;
 	if (a->wanted != APP_RUN || a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0)
 		return true;
 	for (unsigned i = 0; i < a->target_len; i++) {
@@ -146,7 +148,7 @@ add_waiting(struct steer_table *t, const struct app *a, bool also_hopeless)
 		const struct slot *s = a->slots[i];
 
 		if (also_hopeless || s->state == SLOT_STARTING || s->state == SLOT_SERVING ||
-		    s->state == SLOT_BACKOFF)
+		    s->state == SLOT_BACKOFF || s->state == SLOT_SLEEPING)
 			add(t, slot_home(s), s->seat);
 	}
 }

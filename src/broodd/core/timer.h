@@ -20,6 +20,7 @@ enum timer_owner {
 	TIMER_APP,
 	TIMER_HOLD,
 	TIMER_LOAD,
+	TIMER_SLEEP,
 };
 
 struct timer {

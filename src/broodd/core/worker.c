@@ -445,6 +445,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_SHUTDOWN:
 	case EVENT_VERIFIED:
 	case EVENT_QUEUES:
+	case EVENT_ACTIVITY:
 	case EVENT_MEMORY:
 	case EVENT_KIND_MAX:
 		break;

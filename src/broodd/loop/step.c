@@ -70,6 +70,8 @@ text_of(struct event *ev)
 		return &ev->command_ended.what;
 	case EVENT_LISTENS:
 		return &ev->listens.address;
+	case EVENT_ACTIVITY:
+		return &ev->activity.obstacle;
 	case EVENT_PROBED:
 		return &ev->probed.what;
 	default:

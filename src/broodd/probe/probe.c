@@ -30,6 +30,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "broodd/balance/activity.h"
 #include "broodd/balance/balance.h"
 #include "broodd/dispatch/deliver.h"
 #include "broodd/probe/dial.h"
@@ -70,6 +71,7 @@ struct probe {
 	struct dial *dial; /* NULL between two attempts */
 	struct delivery delivery; /* how the connection reaches the worker */
 	struct program *program; /* of an exec: command, in place of a connection */
+	struct activity *paused; /* idle_stop ignores connections during an attempt */
 	char *path; /* NULL: the path of the configuration */
 	probe_fn fn; /* of probe_start(); NULL if the core asked for the probe */
 	void *arg;
@@ -158,6 +160,8 @@ hang_up(struct probe *p)
 	program_close(p->program);
 	p->dial = NULL;
 	p->program = NULL;
+	activity_resume(p->paused);
+	p->paused = NULL;
 }
 
 static void
@@ -658,6 +662,8 @@ dial(struct probe *p)
 		wait(p, RETRY_ACCEPT_MS, dial);
 		return;
 	}
+	if (!p->paused)
+		p->paused = activity_pause(p->l, aim.worker->app->name);
 	if (p->kind == PROBE_READY || (p->kind == PROBE_HEALTH && !p->fn && aim.conf->probe_argv)) {
 		run_program(p, aim.conf);
 		return;

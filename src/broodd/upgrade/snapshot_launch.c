@@ -13,6 +13,7 @@
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
 
 json_t *
@@ -61,6 +62,9 @@ launches_settle(struct loop *l)
 {
 	l->launches->takes_over = false;
 	(void)listeners_close_unused(&l->launches->listeners);
+	/* A sleeping app has no worker whose next transition would have its queues watched. */
+	for (const struct launch *la = l->launches->all; la; la = la->next)
+		l->balancer->settle_queues(l, la->app->name);
 }
 
 json_t *

@@ -53,7 +53,8 @@ overview_app_is_idle(const json_t *app)
 {
 	const char *state = text_of(app, "state");
 
-	return strcmp(state, "done") == 0 || strcmp(state, "scheduled") == 0;
+	return strcmp(state, "done") == 0 || strcmp(state, "scheduled") == 0 ||
+	       strcmp(state, "sleeping") == 0;
 }
 
 bool

@@ -268,7 +268,7 @@ static void
 add_workers(struct str *out, const json_t *apps)
 {
 	static const char *const states[] = {
-	    "starting", "serving", "backoff", "failed", "exited", "resting", "draining"};
+	    "starting", "serving", "backoff", "failed", "exited", "resting", "draining", "sleeping"};
 	const json_t *app, *slot;
 	size_t i, k;
 

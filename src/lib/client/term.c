@@ -290,6 +290,7 @@ term_state_tint(const char *state)
 	    {"stopped", TINT_DIM},
 	    {"done", TINT_GOOD},
 	    {"scheduled", TINT_GOOD},
+	    {"sleeping", TINT_GOOD},
 	};
 
 	for (size_t i = 0; i < sizeof(meanings) / sizeof(meanings[0]); i++)

@@ -2,6 +2,8 @@
 noinst_LTLIBRARIES += src/lib/linux/liblinux.la
 src_lib_linux_liblinux_la_SOURCES = \
 	src/lib/linux/accounts.c \
+	src/lib/linux/arrivals.c \
+	src/lib/linux/arrivals.h \
 	src/lib/linux/borrow.c \
 	src/lib/linux/borrow.h \
 	src/lib/linux/confine.c \

@@ -7,6 +7,8 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <stddef.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -136,6 +138,42 @@ bind_with_mode(int fd, const struct sockaddr_un *address, mode_t mode)
 
 	(void)umask(old);
 	return error;
+}
+
+/* A connection has the name of its listener in /proc/net/unix, with "@" for each NUL of an abstract one. */
+int
+unixsock_count_connections(int fd)
+{
+	struct sockaddr_un a = {0};
+	socklen_t len = sizeof(a);
+	char line[256], name[sizeof(a.sun_path) + 2] = "";
+	size_t name_len;
+	int n = 0;
+	FILE *f;
+
+	if (getsockname(fd, (struct sockaddr *)&a, &len) < 0)
+		return -errno;
+	name_len = a.sun_path[0] != '\0' ? strnlen(a.sun_path, sizeof(a.sun_path))
+	                                 : len - offsetof(struct sockaddr_un, sun_path);
+	for (size_t i = 0; i < name_len; i++)
+		name[i] = a.sun_path[i] != '\0' ? a.sun_path[i] : '@';
+	name[name_len] = '\n';
+	f = fopen("/proc/net/unix", "re");
+	if (!f)
+		return -errno;
+	while (fgets(line, sizeof(line), f)) {
+		char flags[9];
+		int end = 0;
+
+		/* Num RefCount Protocol Flags Type St Inode Path; only listeners have a flag. */
+		if (sscanf(line, "%*s %*s %*s %8s %*s %*s %*s%n", flags, &end) == 1 && end > 0 &&
+		    line[end] == ' ' && strcmp(flags, "00000000") == 0)
+			n += strcmp(line + end + 1, name) == 0;
+	}
+	if (ferror(f))
+		n = -EIO;
+	(void)fclose(f);
+	return n;
 }
 
 int

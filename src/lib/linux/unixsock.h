@@ -33,6 +33,9 @@ bool unixsock_may_make_directory(const char *path);
 /* Returns true if a process holds the socket at path, or if that cannot be told. type is SOCK_STREAM
  * or SOCK_DGRAM. */
 bool unixsock_is_live(const char *path, int type);
+/* Returns how many connections the listening socket fd has, accepted or queued, or a negative errno.
+ * The kernel does not list those whose client is in another network namespace. */
+int unixsock_count_connections(int fd);
 /* The bound descriptor (close-on-exec, not listening yet: owner and mode are right before the
  * first client can come), or a negative errno with a text. e may be NULL. */
 int unixsock_bind(const struct unixsock_spec *spec, struct err *e);

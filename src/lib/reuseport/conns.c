@@ -256,6 +256,7 @@ handshakes_done(struct handshakes *h)
 
 struct waiting {
 	const union address *bound;
+	bool accepted_too;
 	int n;
 };
 
@@ -277,20 +278,21 @@ static int
 count_waiting(void *arg, const struct inet_diag_msg *msg, size_t len)
 {
 	struct waiting *w = arg;
+	bool waits = msg->idiag_state == STATE_ESTABLISHED || msg->idiag_state == STATE_CLOSE_WAIT;
 
 	(void)len;
-	w->n += msg->idiag_inode == 0 && !is_our_own(msg) &&
-	        (msg->idiag_state == STATE_ESTABLISHED || msg->idiag_state == STATE_CLOSE_WAIT) &&
+	w->n += (msg->idiag_inode == 0 ? waits : w->accepted_too) && !is_our_own(msg) &&
 	        (msg->idiag_family != w->bound->any.sa_family || is_bound_to(w->bound, msg));
 	return 0;
 }
 
-int
-conns_waiting(int fd)
+static int
+count_clients(int fd, bool accepted_too)
 {
-	static const uint32_t states = 1u << STATE_ESTABLISHED | 1u << STATE_CLOSE_WAIT;
+	static const uint32_t states = 1u << STATE_ESTABLISHED | 1u << STATE_CLOSE_WAIT |
+	                               1u << STATE_FIN_WAIT1 | 1u << STATE_FIN_WAIT2;
 	union address bound;
-	struct waiting w = {.bound = &bound};
+	struct waiting w = {.bound = &bound, .accepted_too = accepted_too};
 	int diag, error = get_bound(fd, &bound);
 
 	if (error == 0)
@@ -302,4 +304,16 @@ conns_waiting(int fd)
 		error = receive_all(diag, count_waiting, &w);
 	fd_close(&diag);
 	return error < 0 ? error : w.n;
+}
+
+int
+conns_waiting(int fd)
+{
+	return count_clients(fd, false);
+}
+
+int
+conns_open(int fd)
+{
+	return count_clients(fd, true);
 }

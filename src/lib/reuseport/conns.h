@@ -39,6 +39,8 @@ void handshakes_done(struct handshakes *h);
  * a queue that is not empty holds nothing worth waiting for. Lists all connections of the port in one
  * go, at the price that is told in diag.h. */
 int conns_waiting(int fd);
+/* The same, plus the clients whose connection a process has accepted and not yet closed. */
+int conns_open(int fd);
 
 /* One connection of a worker as one look saw it. */
 struct quiet_conn {

@@ -21,6 +21,8 @@
 /* States of TCP as the kernel counts them. */
 #define STATE_ESTABLISHED 1
 #define STATE_SYN_RECV    3
+#define STATE_FIN_WAIT1   4
+#define STATE_FIN_WAIT2   5
 #define STATE_CLOSE_WAIT  8
 #define STATE_LISTEN      10
 
