@@ -1,13 +1,14 @@
 #!/usr/bin/env python3
 """Runs random commands and faults against the real programs, and checks each step against a model.
 
-usage: model.py SEED ROUNDS     with brood, broodd and badworker in PATH
+usage: model.py SEED ROUNDS     with brood, broodd, brood-hello and badworker in PATH
 
 A round runs every step once, in random order. There are two instances: "shop" runs from a file and
-has the apps web, job and crowd, and "api" runs from a command line. The model predicts the release, the
-variable COLOR and the number of workers of each app, what starts at boot, and how often the job,
-the release command and the hook have run. The master and each helper process are killed between
-commands and during them.
+has the apps web, job, nap and crowd, and "api" runs from a command line. The model predicts the
+release, the variable COLOR and the number of workers of each app, what starts at boot, and how often
+the job, the release command and the hook have run. The master and each helper process are killed
+between commands and during them. nap is asleep during each step and is woken after it. web and api
+are sandboxed, and their workers refuse to start if they are not.
 
 To cover a new key, add it to SHOP or API_OPTIONS. To cover a new command or fault, add a method
 marked @step that runs it and updates the model; a new prediction goes in observe() and predict().
@@ -20,6 +21,7 @@ import random
 import re
 import shutil
 import signal
+import socket
 import subprocess
 import sys
 import tempfile
@@ -32,6 +34,7 @@ from typing import Callable, Optional
 
 DEADLINE_S = 60
 PR_SET_CHILD_SUBREAPER = 36
+LANDLOCK_CREATE_RULESET = 444
 
 SHOP = """\
 [app:web]
@@ -41,12 +44,23 @@ listen = unix:{top}/web.sock
 workers = 2
 restart_limit = 2/1m
 release = sh -c "echo release >> {top}/ran"
+sandbox = try
+sandbox_read = {tools}
+sandbox_write = {top}/ran
+max_cpu = 90%
 [env:web]
 COLOR = {color}
 [app:job]
 command = sh -c "echo job-$$(cat name) >> {top}/ran"
 directory = {top}/current
 schedule = 0 3 29 2 *
+[app:nap]
+command = sh -c "cat name > {top}/woken; exec brood-hello"
+directory = {top}/current
+listen = unix:{top}/nap.sock
+workers = 1
+idle_stop = 50ms
+min_uptime = 50ms
 # Only a master with many descriptors has a fork server.
 [app:crowd]
 command = sleep 100000
@@ -62,7 +76,11 @@ on = rollout-failed
 pause = 100ms
 command = sh -c "echo hook >> {top}/ran"
 """
-API_OPTIONS = ["-n", "2", "--set", "restart_limit=2/1m"]
+TOOLS = Path(shutil.which("badworker") or "").parent
+API_KEYS = ["restart_limit=2/1m", "sandbox=try", f"sandbox_read={TOOLS}", "max_cpu=90%"]
+API_OPTIONS = ["-n", "2", *(word for key in API_KEYS for word in ("--set", key))]
+HAS_LANDLOCK = ctypes.CDLL(None).syscall(LANDLOCK_CREATE_RULESET, None, 0, 1) > 0
+ESCAPES = "true 2> /dev/null < ../shop.conf && exit 4\n" if HAS_LANDLOCK else ""
 APP = '[ -e broken ] || [ "$COLOR" = broken ] && exit 3\nexec badworker\n'
 INSTANCES = {"web": "shop", "api": "api"}
 HELPERS = ["keeper", "log writer", "watcher", "deputy"]  # the last is the fork server
@@ -146,7 +164,9 @@ class Model:
         self.saved = {"web": "red", "api": "red"}  # the color at the next start
         self.enabled: set[str] = set()
         self.ran: list[str] = []
+        self.nap_release = ""
         self.link = self.point_link(self.new_release())
+        (top / "ran").touch()
         self.write_shop()
         self.start("web")
         self.start("api")
@@ -173,7 +193,7 @@ class Model:
     def new_release(self, is_broken: bool = False) -> str:
         directory = self.top / self.new_name("release")
         directory.mkdir()
-        (directory / "app.sh").write_text(APP)
+        (directory / "app.sh").write_text(ESCAPES + APP)
         (directory / "name").write_text(directory.name)
         if is_broken:
             (directory / "broken").touch()
@@ -185,7 +205,8 @@ class Model:
         return release
 
     def write_shop(self) -> None:
-        (self.top / "shop.conf").write_text(SHOP.format(top=self.top, color=self.saved["web"]))
+        text = SHOP.format(top=self.top, tools=TOOLS, color=self.saved["web"])
+        (self.top / "shop.conf").write_text(text)
 
     def start(self, app: str) -> None:
         if app == "web":
@@ -197,6 +218,8 @@ class Model:
 
     def note_start(self, app: str) -> None:
         self.apps[app] = App(self.link, self.saved[app])
+        if app == "web":
+            self.nap_release = self.link
         self.ran += ["release"] * (app == "web")
 
     def note_rollout(self, app: str) -> None:
@@ -231,8 +254,29 @@ class Model:
         colors = [v[6:] for v in read(proc / "environ").split("\0") if v.startswith("COLOR=")]
         return read(proc / "cwd/name"), "".join(colors)
 
+    def nap_state(self) -> object:
+        listed = json.loads(self.brood("ls", "--json"))["apps"]
+        return [app["state"] for app in listed if app["name"] == "nap"]
+
+    def wake_nap(self) -> None:
+        wait_for("nap is asleep", self.nap_state, ["sleeping"])
+        (self.top / "woken").unlink()
+        with socket.socket(socket.AF_UNIX) as client:
+            client.settimeout(DEADLINE_S)
+            client.connect(str(self.top / "nap.sock"))
+            client.sendall(b"GET / HTTP/1.0\r\n\r\n")
+            if b" 200 " not in client.recv(4096):
+                sys.exit("nap did not answer")
+        wait_for("the release of nap", lambda: read(self.top / "woken"), self.nap_release)
+        wait_for("nap is asleep again", self.nap_state, ["sleeping"])
+
     def check(self) -> None:
         wait_for("the programs and the model disagree", self.observe, self.predict())
+        for app in self.apps:
+            if "max_cpu = 90%" not in self.brood("-i", INSTANCES[app], "config"):
+                sys.exit(f"{app} has lost max_cpu")
+        if "web" in self.apps:
+            self.wake_nap()
 
     # ---- commands
 
@@ -242,6 +286,11 @@ class Model:
         self.link = self.point_link(self.new_release())
         self.brood("reload", app, *self.random.choice([[], ["--canary", "1", "--hold", "100ms"]]))
         self.note_rollout(app)
+
+    @step
+    def reload_sleeping_app(self) -> None:
+        self.nap_release = self.link = self.point_link(self.new_release())
+        self.brood("reload", "nap")
 
     @step
     def reload_broken_release(self) -> None:
