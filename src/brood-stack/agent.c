@@ -116,7 +116,7 @@ add_native_frame(struct inspection *in, struct native_frame *f)
 	json_t *frame;
 
 	if (fd < 0 || !elf_find_function(fd, strtoull(f->address, NULL, 16), name, sizeof(name)))
-		(void)snprintf(name, sizeof(name), "%s", f->address);
+		(void)snprintf(name, sizeof(name), "%.19s", f->address);
 	fd_close(&fd);
 	if (colon)
 		*colon = '\0';

@@ -93,6 +93,7 @@ rank_process(const json_t *process)
 
 	if (strcmp(state, "blocked") == 0 || strcmp(state, "busy") == 0)
 		return rank + (strcmp(state, "busy") == 0 ? 500 : 1000);
+	rank += threaddump_is_stuck_in_kernel(process) ? 50 : 0;
 	return rank + (strcmp(state, "running") == 0 ? 100 : 0) - (strcmp(state, "idle") == 0);
 }
 

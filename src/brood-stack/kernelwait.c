@@ -199,7 +199,7 @@ add_target(struct str *out, pid_t pid, const struct wait *w, bool is_blocked)
 {
 	enum target target = w->call->target;
 	char path[512] = "";
-	struct pollfd polled;
+	struct pollfd polled = {0};
 
 	if (target == FD)
 		add_descriptor(out, pid, (int)w->args[0]);
@@ -229,7 +229,7 @@ kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bo
 		return;
 	(void)json_object_set_new(process, "syscall", json_string(w.call->name));
 	add_target(&target, pid, &w, is_blocked);
-	str_add_escaped(&shown, target.data, target.len);
+	str_add_escaped(&shown, str_text(&target), target.len);
 	if (shown.len > 0)
 		(void)json_object_set_new(process, "target", json_string(shown.data));
 	str_free(&target);

@@ -53,7 +53,7 @@ WORKER = {
     "uptime_ms": COUNT, "speaks": BOOL, "leader": BOOL, "status": TEXT, "beat": maybe(BEAT),
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
-    "throttled_ms?": COUNT,
+    "throttled_ms?": COUNT, "blocked_in?": TEXT,
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
     "connections?": COUNT,
@@ -128,6 +128,14 @@ LISTED = {
     "cpu_percent?": NUMBER, "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT,
 }
 
+FRAME = {"function": TEXT, "file": TEXT, "line?": COUNT, "guessed?": BOOL}
+PROCESS = {
+    "pid": COUNT, "command": TEXT, "runtime": one_of("node libbrood python ruby jvm go native"),
+    "state": one_of("idle busy blocked running waiting stopped gone"),
+    "threads": List({"name": TEXT, "tid?": COUNT, "running": BOOL, "frames": List(FRAME)}),
+    "syscall?": TEXT, "target?": TEXT, "wchan?": TEXT, "note?": TEXT,
+}
+
 PLAN = List({"app": TEXT, "action": one_of("keep start reload remove"), "why": TEXT})
 
 SHAPES = {
@@ -141,7 +149,9 @@ SHAPES = {
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
             "waits_for": maybe(TEXT), "releasing": BOOL,
-            "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(OBITUARY)})},
+            "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(OBITUARY),
+                           "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},
+    "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),
     "ls": {"run_dir": TEXT, "instances": List(INSTANCE), "apps": List(LISTED)},
     "message": {"message": TEXT},
     "apply": {"message": TEXT, "plan": PLAN},

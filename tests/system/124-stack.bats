@@ -70,7 +70,7 @@ fake_tool() {
 }
 
 @test "node: an endless loop is shown as blocked with no client waiting, and explained once" {
-	need node jq
+	need node jq python3
 	web "$NODE_APP" "[hook:tell]
 on = stalled
 pause = 1ms
@@ -82,6 +82,8 @@ command = sh -c 'cat >> $T/told'"
 	run -0 ctl stack web.0
 	[[ ${lines[0]} == *"(pid $(worker 0)) is blocked in spin (app.js:7)" ]]
 	[ "$(ctl stack web --json | jq '.[0].processes[0].threads[0].frames[0].line')" = 7 ]
+	ctl stack web --json | python3 "$TESTS_DIR/lib/shapes.py" stack
+	ctl why web --json | python3 "$TESTS_DIR/lib/shapes.py" why
 	retry_until 20 grep -qs '"stack"' "$T/told"
 	[[ $(jq -r 'select(.event == "blocked").stack' "$T/told") == "    at spin ($HANG/app.js:7)"* ]]
 	[ "$(event_count blocked)" = 1 ]

@@ -96,6 +96,27 @@ START_TEST(rbspy_lists_the_innermost_frame_last)
 }
 END_TEST
 
+static bool
+is_stuck(const char *state, const char *call, const char *target)
+{
+	json_t *process =
+	    json_pack("{s:s, s:s, s:s}", "state", state, "syscall", call, "target", target);
+	bool ret = threaddump_is_stuck_in_kernel(process);
+
+	json_decref(process);
+	return ret;
+}
+
+START_TEST(the_waits_of_an_idle_server_explain_no_hang)
+{
+	ck_assert(is_stuck("waiting", "recvfrom", "the TCP connection to 10.0.0.1:5432"));
+	ck_assert(is_stuck("blocked", "epoll_wait", "child process 7 (git)"));
+	ck_assert(!is_stuck("waiting", "accept4", "the TCP socket at 0.0.0.0:80"));
+	ck_assert(!is_stuck("waiting", "futex", ""));
+	ck_assert(!is_stuck("stopped", "read", "/dev/zero"));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -106,6 +127,7 @@ main(void)
 
 	tcase_add_loop_test(tcase, the_stuck_thread_comes_first, 0, sizeof(cases) / sizeof(*cases));
 	tcase_add_test(tcase, rbspy_lists_the_innermost_frame_last);
+	tcase_add_test(tcase, the_waits_of_an_idle_server_explain_no_hang);
 	suite_add_tcase(suite, tcase);
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);

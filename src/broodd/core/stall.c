@@ -439,7 +439,8 @@ stall_on_probed(struct worker *w, const struct event *ev)
 {
 	if (!worker_serves(w))
 		return; /* the probe ended just before the worker was told to leave */
-	if (ev->probed.kind == PROBE_HEALTH && (w->state == WORKER_READY || !w->serving.missed_ping)) {
+	if (ev->probed.kind == PROBE_HEALTH &&
+	    (w->state == WORKER_READY || !w->serving.missed_ping)) {
 		on_health(w, ev);
 		if (awaits_accept(w))
 			worker_probe(w, PROBE_ACCEPT);

@@ -95,7 +95,9 @@ capture_free(struct stack_capture *c)
 {
 	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only the last has no next */
 	DL_DELETE(c->proc->loop->process->captures, c);
-	tracked_free(c->process); /* it ends by itself, and removes its traces */
+	if (c->process)
+		tracked_signal(c->process, SIGKILL);
+	tracked_free(c->process);
 	fd_close(&c->result_fd);
 	fd_close(&c->answer_fd);
 	mem_free(c);
@@ -238,7 +240,9 @@ keep_stack(struct stall_stack *s, const json_t *process, const json_t *thread)
 		return;
 	threaddump_add_wait(&wait, process);
 	threaddump_add_culprit(&place, thread);
-	copy_text(s->place, sizeof(s->place), thread ? &place : &wait);
+	if (!thread && threaddump_is_stuck_in_kernel(process))
+		str_add(&place, str_text(&wait));
+	copy_text(s->place, sizeof(s->place), &place);
 	if (wait.len > 0)
 		str_addf(&text, "waiting in %s\n", wait.data);
 	threaddump_add_frames(&text, thread, FRAMES_KEPT);

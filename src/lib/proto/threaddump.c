@@ -390,3 +390,15 @@ threaddump_add_wait(struct str *out, const json_t *process)
 	else
 		str_add(out, member_text(process, "wchan"));
 }
+
+bool
+threaddump_is_stuck_in_kernel(const json_t *process)
+{
+	static const char *const idle[] = {"^accept", "^epoll", "^wait", NULL};
+	const char *state = member_text(process, "state"), *call = member_text(process, "syscall");
+
+	if (strcmp(state, "blocked") == 0)
+		return true;
+	return strcmp(state, "waiting") == 0 && !matches_any(call, idle) &&
+	       (*member_text(process, "target") || strstr(call, "nanosleep"));
+}

@@ -52,5 +52,7 @@ void threaddump_add_culprit(struct str *out, const json_t *thread);
 void threaddump_add_frames(struct str *out, const json_t *thread, size_t frames_max);
 /* Appends "read() on /run/x.fifo" for a process of a "stack" result, if it is waiting in the kernel. */
 void threaddump_add_wait(struct str *out, const json_t *process);
+/* Returns true if that wait explains a hang. An idle server also waits, for clients, children or locks. */
+bool threaddump_is_stuck_in_kernel(const json_t *process);
 
 #endif
