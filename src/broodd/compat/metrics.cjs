@@ -127,8 +127,10 @@ function onBeat() {
 	noteDelay(beatDueMs);
 	noteDelay(sampleDueMs);
 	beatDueMs = nowMs() + BEAT_MS;
-	beatTimer ??= setTimeout(guarded(onBeat), BEAT_MS).unref();
-	beatTimer.refresh();
+	if (beatTimer)
+		beatTimer.refresh();
+	else
+		beatTimer = setTimeout(guarded(onBeat), BEAT_MS).unref();
 	guarded(report)();
 	if (isActive)
 		startSampling();
