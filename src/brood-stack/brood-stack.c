@@ -67,6 +67,8 @@ inspect_process(struct inspection in, const char *known_call)
 		str_add(&in.note, "the process is stopped by a signal or a debugger");
 	else if (!is_shell(command) && !inspect_with_agent(&in))
 		inspect_with_tools(&in);
+	if (strstr(command, "MainThread")) /* as Node.js 24 and later name themselves */
+		(void)snprintf(command, sizeof(command), "node");
 	o = json_pack("{s:i, s:o, s:s, s:o}", "pid", (int)in.pid, "command", json_shown(command),
 	    "runtime", *in.runtime ? in.runtime : "native", "threads", threaddump_finish(&in.dump));
 	tid = (pid_t)number_of(first_thread(o), "tid");

@@ -14,7 +14,7 @@
 #include "lib/proto/printable.h"
 #include "lib/util/procfs.h"
 
-/* What the arguments of a call say about its target. */
+/* How to find the file, peer or child that a call is waiting for. */
 enum target { NOTHING, FD, PATH, PATH_AT, POLLED, CHILD, EPOLL };
 
 #define CALL(name, target)                \

@@ -1,5 +1,5 @@
 /*
- * threaddump: reads the thread dumps of Python's faulthandler, py-spy, rbspy, Go, the JVM and eu-stack,
+ * threaddump: reads the thread dumps of faulthandler (Python), py-spy, rbspy, Go, the JVM and eu-stack,
  * and finds the thread that is most likely stuck. A thread is the JSON object that brood-protocol(7)
  * describes under "stack". All text in it is escaped. The ranking only orders what is shown.
  */

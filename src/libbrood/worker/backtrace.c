@@ -6,7 +6,7 @@
  * from a timer on its CPU time, which the kernel raises on the way back to user space.
  *
  * A stack also holds stale return addresses. A frame is certain if the instruction before its return
- * address calls the function of the frame above. That cannot be checked for a call through a pointer.
+ * address calls the function of the frame above. An indirect call cannot be verified.
  */
 #include "worker/backtrace.h"
 
