@@ -249,7 +249,7 @@ set_most(float *value, double now)
 }
 
 /* Workers report once a second, so the rate over a second or two can be far off. Early in a step, the
- * rate of the previous step stands in for the missing time. */
+ * rate of the previous step fills the missing time. */
 static void
 set_reported_rate(float *values, size_t at, double count, double elapsed_ms)
 {

@@ -144,7 +144,7 @@ scraped() {
 	log_has 'has served [0-9]+ requests \(max_requests = 20\)'
 }
 
-@test "counts go on through a reload, an upgrade and a killed master" {
+@test "counts survive a reload, an upgrade and a killed master" {
 	web "orphans = keep"
 	request 3 /fail
 	ctl reload web

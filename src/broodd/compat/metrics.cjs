@@ -18,7 +18,7 @@ const BUSY = 0.2;		/* a loop that is busier than this is active even without cli
 const HEAP_STEP = 16 << 20;	/* growth that is reported even if the process is idle */
 
 /* The app may replace these later, for example with fake timers. */
-const {setTimeout} = globalThis;
+const {setTimeout} = global;
 const {cpuUsage, hrtime, memoryUsage, pid} = process;
 
 /* Up to Node 20, a channel that nobody references is collected along with its subscribers. */
@@ -91,7 +91,7 @@ function report() {
 	const wasActive = isActive;
 
 	isActive = !sent || beat.requests !== sent.requests || beat.conns !== sent.conns ||
-	    beat.busy > BUSY || beat.heap_bytes > sent.heap_bytes + HEAP_STEP;
+		beat.busy > BUSY || beat.heap_bytes > sent.heap_bytes + HEAP_STEP;
 	lagMs = 0;
 	if (!isActive && !wasActive)
 		return;
@@ -192,8 +192,8 @@ function begin() {
 	process.on('exit', guarded(report));
 }
 
-/* Behind a wrapper, every Node process loads this file, even npm. Only servers report. One that
- * starts to listen after SEARCH_MS begins with its first connection. */
+/* Behind a wrapper, every Node process loads this file, even npm. Only servers report. A server
+ * that starts to listen after SEARCH_MS begins with its first connection. */
 function beginIfServer(delayMs) {
 	if (process._getActiveHandles().some((handle) => handle.listening === true))
 		begin();

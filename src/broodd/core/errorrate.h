@@ -22,11 +22,11 @@ struct worker;
 /* Returns true if the 5xx rate of `now` is at least twice that of `before`, at least one percentage
  * point higher, and ERRORRATE_SIGMAS standard errors higher in a two-proportion z-test. */
 bool errorrate_is_worse(const struct responses *now, const struct responses *before);
-/* EVENT_REQUESTS: w has sent so many responses in its life. May fail the rollout, so w may be
+/* EVENT_REQUESTS: w has sent this many responses in its life. May fail the rollout, so w may be
  * leaving afterward. */
 void errorrate_on_responses(struct worker *w, const struct responses *total);
 /* Call this before a hold ends. Fails the rollout if a suspicion is confirmed. Returns the time until
- * which the hold has to go on to settle one, or 0. */
+ * which the hold has to continue to settle one, or 0. */
 uint64_t errorrate_settle(struct app *a);
 
 #endif
