@@ -12,11 +12,12 @@ need_landlock() {
 }
 
 be_ordinary() {
-	local program
+	local program build=$top_builddir
 
 	[ "$(id -u)" = 0 ] || return 0
 	need setpriv
 	open_to_all
+	[ "$top_builddir" = "$build" ] || cp "$build"/node-*.cjs "$top_builddir/"
 	mkdir -p "$T/ordinary" "$HOME"
 	for program in brood broodd; do
 		printf '#!/bin/sh\nexec setpriv --reuid 65534 --regid 65534 --clear-groups %s "$@"\n' \
@@ -24,5 +25,5 @@ be_ordinary() {
 		chmod 0755 "$T/ordinary/$program"
 	done
 	chown -hR 65534:65534 "$T"
-	PATH=$T/ordinary:$PATH
+	PATH=$T/ordinary:$PATH top_builddir=$build
 }

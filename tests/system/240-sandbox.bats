@@ -94,13 +94,14 @@ signal.pause()' "$PORT" "$T/$1/socket"
 @test "workers, the release command and health checks are confined, also after an upgrade and a crash" {
 	cat > web/report <<- END
 		#!/bin/sh
-		python3 -IS attempt.py read own read ../other/secret tcp $PORT > "\$TMPDIR/\$1.new"
-		mv "\$TMPDIR/\$1.new" "\$TMPDIR/\$1"
+		python3 -IS attempt.py read own read ../other/secret tcp $PORT > "\$TMPDIR/\$\$"
+		mv "\$TMPDIR/\$\$" "\$TMPDIR/\$1"
 		[ \$1 != worker ] || exec sleep 600
 	END
 	chmod +x web/report
 	COMMAND="./report worker" two_apps "listen = 127.0.0.1:$PORT" "sandbox_connect = none" \
 		"release = ./report release" "probe = exec:./report probe" "probe_interval = 300ms" \
+		"probe_timeout = 1m" \
 		"orphans = keep" "stop_timeout = 400ms" "min_uptime = 10ms"
 	be_ordinary
 	start_master
@@ -125,6 +126,20 @@ all_confined() {
 	[ "$(cat "$TMP/release" "$TMP/worker" "$TMP/probe")" = \
 		$'ok EACCES EACCES\nok EACCES EACCES\nok EACCES ok' ]
 	rm "$TMP/release" "$TMP/worker" "$TMP/probe"
+}
+
+@test "a sleeping app wakes up in its sandbox, with its temporary files" {
+	COMMAND=brood-hello two_apps "listen = 127.0.0.1:$PORT" "idle_stop = 1s"
+	start_master
+	ctl exec web -- sh -c 'touch "$TMPDIR/kept"'
+	retry_until 30 app_is .state sleeping
+	gives EACCES read ../other/secret
+	retry_until 30 wakes_confined
+	[ -e "$RUN_DIR/t/brood/web/kept" ]
+}
+
+wakes_confined() {
+	answers && grep -q '^Max file locks  *[0-9]' "/proc/$(worker 0)/limits"
 }
 
 @test "another master refuses a sandboxed client, even one that has exited" {

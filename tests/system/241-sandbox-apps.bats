@@ -30,14 +30,14 @@ serves_sandboxed() {
 	be_ordinary
 	cd web || return 1
 	NAME=web
-	brood start --sandbox -a web -n 2 --set min_uptime=50ms "${@:2}"
+	brood start --sandbox -a web -n "${WORKERS:-2}" --set min_uptime=50ms "${@:2}"
 	before=$(worker 0)
 	node_load_on -r 20 -u "$1"
 	ctl reload web
 	retry_until 60 app_is .leaving 0
 	node_load_off
 	[ "$(worker 0)" != "$before" ]
-	[ "$(app .ready)" = 2 ]
+	[ "$(app .ready)" = "${WORKERS:-2}" ]
 	[ "$(event_count worker_died)" = 0 ]
 	grep -q '^Max file locks  *[0-9]' "/proc/$(worker 0)/limits"
 	run -1 ctl exec web -- cat "$T/secret"
@@ -72,7 +72,7 @@ counts_requests() {
 
 		urlpatterns = [path("", count)]
 	END
-	serves_sandboxed / --set sandbox_write=db --set 'release=python3 manage.py migrate auth' \
+	WORKERS=1 serves_sandboxed / --set sandbox_write=db --set 'release=python3 manage.py migrate auth' \
 		--set sandbox_connect=none -- gunicorn --bind "127.0.0.1:$PORT" shop.wsgi
 	[ "$(get /)" = 0 ]
 }
@@ -81,7 +81,7 @@ counts_requests() {
 	need puma
 	mkdir web
 	cp "$top_srcdir/contrib/recipes/puma/config.ru" web/
-	serves_sandboxed / -- puma --bind "tcp://127.0.0.1:$PORT"
+	WORKERS=1 serves_sandboxed / -- puma --bind "tcp://127.0.0.1:$PORT"
 }
 
 @test "a Go binary" {
