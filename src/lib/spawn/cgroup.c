@@ -244,7 +244,7 @@ read_file(const char *dir, const char *name, const char *file, char *ret, size_t
 char *
 cgroup_find_cpu(const char *dir)
 {
-	char text[256], path[2 * PATH_MAX], *rest = text;
+	char text[256], path[PATH_MAX], *rest = text;
 	const char *word;
 
 	if (read_file(dir, ".", "cgroup.controllers", text, sizeof(text)) <= 0)
