@@ -42,15 +42,17 @@ groups_init(struct loop *l)
 static void
 remove_all(const struct loop *l, const char *path)
 {
-	size_t len = strlen(l->options.name);
 	DIR *dir = path ? opendir(path) : NULL;
 	struct dirent *entry;
+	size_t len;
 
-	while (dir && (entry = readdir(dir)))
+	if (!dir)
+		return;
+	len = strlen(l->options.name);
+	while ((entry = readdir(dir)))
 		if (strncmp(entry->d_name, l->options.name, len) == 0 && entry->d_name[len] == '@')
 			(void)cgroup_remove(path, entry->d_name);
-	if (dir)
-		(void)closedir(dir);
+	(void)closedir(dir);
 }
 
 void
