@@ -162,7 +162,7 @@ static const struct member app_rows[] = {
 #define T struct generation
 static const struct member generation_rows[] = {
     SAVED("number", number),
-    /* These come from the new master's core_target. */
+    /* The new master supplies the next rows in a core_target. */
     REBUILT(conf),
     REBUILT(launch),
     REBUILT(workers),

@@ -253,7 +253,7 @@ struct restorer {
 	struct request *first_start;
 	struct saved_timer *timers; /* they are armed last, in the order of the old heap */
 	size_t timers_len, timers_cap;
-	/* Of the app that is being restored: */
+	/* The current app */
 	const struct inherited_app *from;
 	struct generation **generations; /* in the order of from->generations */
 };
