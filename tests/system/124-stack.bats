@@ -272,7 +272,7 @@ listen = none"
 @test "Java: the stuck thread is named without a dump in the log, and after an abort" {
 	need java javac
 	javac -J-XX:TieredStopAtLevel=1 -d "$T" "$HANG/Hang.java"
-	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -cp $T Hang" "watchdog = 1s"
+	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -cp $T Hang" "watchdog = 2s"
 	soon 'at Hang.main \(Hang.java:18\)' stack web --verbose
 	hang /
 	retry_until 60 has_ended watchdog

@@ -353,7 +353,9 @@ stacks_delay_abort(struct loop *l, const struct action *a)
 		p->dump->keep = 1;
 		output_source_tap(p->output, on_output, p->dump);
 	}
-	if (!p->report.stall.is_current || p->report.stall.has_frames)
+	if (!p->report.stall.is_current) /* a short watchdog can expire before the stall is logged */
+		begin_stall(p, w);
+	if (p->report.stall.has_frames)
 		return false;
 	delay_ms = w->generation->conf->abort_timeout_ms / 2 + 1;
 	c = capture_new(
