@@ -353,7 +353,8 @@ stacks_delay_abort(struct loop *l, const struct action *a)
 		p->dump->keep = 1;
 		output_source_tap(p->output, on_output, p->dump);
 	}
-	if (!p->report.stall.is_current) /* a short watchdog can expire before the stall is logged */
+	/* A short watchdog can expire before the stall is logged. */
+	if (!p->report.stall.is_current)
 		begin_stall(p, w);
 	if (p->report.stall.has_frames)
 		return false;
