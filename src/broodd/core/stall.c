@@ -159,7 +159,7 @@ patience_ms(const struct worker *w)
 	return w->serving.missed_ping ? ms - ms / 2 : ms;
 }
 
-/* The process that reported the block may be gone while its wrapper lives on, so a report expires. */
+/* The process that reported the block may be gone while its wrapper keeps running, so a report expires. */
 static uint64_t
 block_expires_us(const struct worker *w)
 {
