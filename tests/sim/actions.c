@@ -502,6 +502,11 @@ on_transition(struct sim *s, const struct action *a)
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && a->transition.of_worker &&
 	    a->transition.to == WORKER_READY && a->transition.from == WORKER_STARTING)
 		judge_address(s, a, app);
+	/* After a worker returns from standby, the address of the failed release is irrelevant. */
+	if (app >= 0 && a->slot >= 0 && a->slot < 64 && a->transition.of_worker &&
+	    a->transition.to == WORKER_READY && a->transition.from != WORKER_STARTING &&
+	    a->transition.from != WORKER_STALLED)
+		s->listened[app][a->slot] = NULL;
 	/* Ready, or given up: from here only an operator or a rollout starts it again. */
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 &&
 	    (a->transition.of_worker
