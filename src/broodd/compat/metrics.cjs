@@ -136,6 +136,7 @@ function onBeat() {
 		startSampling();
 	else
 		sampleDueMs = 0;
+	watchRequestStarts(!isActive);
 }
 
 /* -- Requests and connections. */
@@ -155,6 +156,20 @@ function count(status) {
 function onRequest() {
 	if (sampleDueMs === 0 && beatTimer)
 		startSampling();
+}
+
+const requestStart = diagnostics.channel('http.server.request.start');
+const onRequestStart = guarded(onRequest);
+let isWatchingStarts = false;
+
+/* A subscription costs about 2% of a bare server's throughput, so it ends while the lag is sampled
+ * anyway. Never call this from a subscriber: Node 20 would skip the next one. */
+function watchRequestStarts(wanted) {
+	if (wanted && !isWatchingStarts)
+		requestStart.subscribe(onRequestStart);
+	else if (!wanted && isWatchingStarts)
+		requestStart.unsubscribe(onRequestStart);
+	isWatchingStarts = wanted;
 }
 
 function onResponse({request, response}) {
@@ -209,7 +224,6 @@ exports.start = (path, isWrapped) => {
 		return;
 	}
 	subscribe('net.server.socket', onConnection);
-	subscribe('http.server.request.start', onRequest);
 	subscribe('http.server.response.finish', onResponse);
 	if (isWrapped)
 		setTimeout(guarded(beginIfServer), 0, SEARCH_MS / 64).unref();
