@@ -20,6 +20,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
+#include "lib/util/heap.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "lib/proto/fields.h"
@@ -336,8 +337,10 @@ on_timer(uv_timer_t *timer)
 {
 	struct recovery *h = timer->data;
 
-	if (h->is_touched)
-		renew(h);
+	if (!h->is_touched)
+		return;
+	renew(h);
+	heap_trim(); /* the JSON tree of 1,000 workers takes megabytes */
 }
 
 static void
