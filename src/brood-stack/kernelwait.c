@@ -227,11 +227,11 @@ kernelwait_add(json_t *process, pid_t pid, pid_t tid, const char *known_call, bo
 		(void)json_object_set_new(process, "wchan", json_shown(wchan));
 	if (!w.call)
 		return;
-	(void)json_object_set_new(process, "syscall", json_string(w.call->name));
+	(void)json_object_set_new(process, "syscall", json_shown(w.call->name));
 	add_target(&target, pid, &w, is_blocked);
 	str_add_escaped(&shown, str_text(&target), target.len);
 	if (shown.len > 0)
-		(void)json_object_set_new(process, "target", json_string(shown.data));
+		(void)json_object_set_new(process, "target", json_shown(shown.data));
 	str_free(&target);
 	str_free(&shown);
 }
