@@ -123,7 +123,9 @@ judge_outlook(struct sim *s, const struct outlook *o)
 		const struct worker *w =
 		    s->procs[i].stood_by ? core_find_worker(s->core, s->procs[i].worker) : NULL;
 
-		if (w && w->cause == CAUSE_RELOAD && !w->app->ops && w->app->wanted == APP_RUN &&
+		/* One rollout may succeed, and the next one fail, in the same step. */
+		if (w && w->generation == w->app->generation && w->cause == CAUSE_RELOAD &&
+		    !w->app->ops && w->app->wanted == APP_RUN &&
 		    s->failed_now[app_index(s, w->app->name)] &&
 		    !schedule_is_set(
 		        w->app->generation) && /* a reload to a job may follow at once */
