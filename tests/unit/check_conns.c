@@ -8,8 +8,10 @@
 #include <linux/netlink.h>
 #include <netinet/tcp.h>
 #include <signal.h>
+#include <sys/epoll.h>
 #include <sys/syscall.h>
 
+#include "lib/linux/proc.h"
 #include "lib/util/mem.h"
 #include "net_support.h"
 #include "lib/reuseport/conns.h"
@@ -613,6 +615,54 @@ START_TEST(all_idle_connections_are_closed_if_the_signal_would_kill)
 }
 END_TEST
 
+static pid_t holder;
+
+/* Replaces the C library's function, to imitate a master that is preempted right after the call. */
+int
+shutdown(int fd, int how)
+{
+	int r = (int)syscall(SYS_shutdown, fd, how);
+
+	if (holder > 0)
+		wait_until(proc_is_stopped(holder) || proc_has_ended(holder));
+	return r;
+}
+
+/* Closes the connection at its end, and returns the number of events that are still reported. */
+static int
+count_stale_events(int fd)
+{
+	struct epoll_event event = {.events = EPOLLIN};
+	int set = epoll_create1(0);
+
+	if (epoll_ctl(set, EPOLL_CTL_ADD, fd, &event) < 0)
+		return 99;
+	while (epoll_wait(set, &event, 1, -1) < 1)
+		continue;
+	(void)close(fd);
+	return epoll_wait(set, &event, 1, 0);
+}
+
+START_TEST(closing_a_connection_leaves_no_stale_epoll_event)
+{
+	int status;
+
+	accept_one("127.0.0.1", "127.0.0.1");
+	pass_on(client, server, "GET");
+	pass_on(server, client, "200");
+	holder = fork();
+	if (holder == 0)
+		_exit(count_stale_events(server));
+	fd_close(&server);
+	quiet.closes = CLOSING_ALL;
+	wait_until(look_at(holder) == 0 && quiet.seen_len == 1 && quiet.seen[0].closing);
+	ck_assert_int_eq(waitpid(holder, &status, 0), holder);
+	holder = 0;
+	ck_assert_int_eq(status, 0);
+	end_looks();
+}
+END_TEST
+
 /* Each allocation of a look fails once: an errno, nothing lost, and the next look is right. */
 START_TEST(f6_no_memory_is_an_errno)
 {
@@ -673,6 +723,7 @@ main(void)
 	tcase_add_loop_test(t, many_connections_are_looked_at_in_slices, 0, 2);
 	tcase_add_test(t, an_idle_connection_is_closed_in_a_calm_moment);
 	tcase_add_loop_test(t, all_idle_connections_are_closed_if_the_signal_would_kill, 0, SIGNAL_WAYS);
+	tcase_add_test(t, closing_a_connection_leaves_no_stale_epoll_event);
 	tcase_add_test(t, f6_no_memory_is_an_errno);
 	return support_main("conns", t);
 }

@@ -27,6 +27,7 @@
 #include "lib/util/mem.h"
 #include "lib/reuseport/conns.h"
 #include "lib/reuseport/diag.h"
+#include "lib/linux/freeze.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
@@ -129,6 +130,8 @@ struct quiet_look {
 	struct procfs fds; /* of the process that is being looked at */
 	int pidfd; /* of it; -1 when it lets no copy be made */
 	bool may_close; /* its idle connections */
+	bool has_frozen; /* the worker, from the first connection closed to the end of the slice */
+	struct freeze frozen;
 
 	uint32_t *inodes; /* sockets to be found in the list */
 	size_t inodes_len, inodes_cap;
@@ -255,20 +258,17 @@ has_port(const struct quiet_look *k, int fd)
 	return false;
 }
 
-/* Shuts down both directions at once. With only the worker's input closed, the client would not
- * notice, and could send a request that nobody reads. */
-static void
-close_idle(struct quiet_look *k, int fd)
+/* Returns true if the connection that was added last is idle and due to be closed. */
+static bool
+wants_to_close(struct quiet_look *k, int fd)
 {
 	struct quiet_conn *c = &k->conns[k->conns_len - 1];
 	int unread = 0;
 
 	if (c->inside || quiet_is_fresh(c) || ioctl(fd, SIOCINQ, &unread) < 0 || unread > 0)
-		return;
+		return false;
 	c->spared = k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c);
-	c->closing = !c->spared;
-	if (c->closing)
-		(void)shutdown(fd, SHUT_RDWR); /* over already is fine */
+	return !c->spared;
 }
 
 /* What is not TCP has no such information; what listens, no ioctl. */
@@ -288,9 +288,20 @@ look_at_copy(struct quiet_look *k, int fd, uint32_t inode)
 	if (ioctl(fd, SIOCINQ, &unread) < 0)
 		return 0;
 	error = add_conn(k, inode, &info, unread > 0 ? (uint32_t)unread : 0);
-	if (error == 0 && k->may_close)
-		close_idle(k, fd);
-	return error;
+	if (error < 0 || !k->may_close || !wants_to_close(k, fd))
+		return error;
+	/* The worker must not react while our copy is open: its close() would leave the socket in its
+	 * epoll set, which would then report a connection that it has freed. */
+	if (!k->has_frozen) {
+		k->has_frozen = true;
+		(void)freeze_add(&k->frozen, k->pids[0]); /* a late worker stops before it runs again */
+		k->conns_len--; /* a request may have arrived meanwhile */
+		return look_at_copy(k, fd, inode);
+	}
+	/* With only the worker's input closed, the client could send a request that nobody reads. */
+	k->conns[k->conns_len - 1].closing = true;
+	(void)shutdown(fd, SHUT_RDWR); /* over already is fine */
+	return 0;
 }
 
 /* 1: it could not be copied. If the worker closes its own within these microseconds, the connection
@@ -469,6 +480,8 @@ look_at_fds(struct quiet_look *k)
 		else
 			procfs_close(&k->fds);
 	}
+	freeze_end(&k->frozen);
+	k->has_frozen = false;
 	if (error == 0 && k->fds.fd < 0) {
 		fd_close(&k->pidfd);
 		if (++k->pids_at == k->pids_len)
