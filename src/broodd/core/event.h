@@ -261,7 +261,7 @@ struct event {
 		struct {
 			bool idle; /* no client is connected, or has been since the last sample */
 			bool last; /* it answers one of the SAMPLE_LAST kinds */
-			bool frozen; /* the workers cannot run until the actions have been performed */
+			bool frozen; /* the workers cannot run until the actions are done */
 			const char *obstacle; /* why the app must stay awake, or NULL */
 		} activity;
 		struct {

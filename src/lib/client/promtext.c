@@ -267,8 +267,8 @@ add_master(struct str *out, const json_t *status)
 static void
 add_workers(struct str *out, const json_t *apps)
 {
-	static const char *const states[] = {
-	    "starting", "serving", "backoff", "failed", "exited", "resting", "draining", "sleeping"};
+	static const char *const states[] = {"starting", "serving", "backoff", "failed", "exited",
+	    "resting", "draining", "sleeping"};
 	const json_t *app, *slot;
 	size_t i, k;
 
