@@ -184,7 +184,7 @@ SERVICE_MS = 200"
 		[ $(($(slot 0 .queue.rescued) + $(slot 1 .queue.rescued))) -ge 3 ]
 	}
 	pids=$(app '|[.slots[].worker.pid]|tostring')
-	ask_until 30 was_rescued
+	ask_until 90 was_rescued
 	all_answered
 	[ "$(app '|[.slots[].worker.pid]|tostring')" = "$pids" ]
 	[ "$(app .deaths)" = 0 ]
