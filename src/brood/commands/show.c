@@ -46,7 +46,7 @@ add_count(struct table *tb, const json_t *count)
 	table_add_number(tb, json_is_integer(count), json_integer_value(count));
 }
 
-/* What the worker reports. If it reports nothing, its connections come from the kernel. */
+/* Adds the reported metrics. If it reports nothing, its connections come from the kernel. */
 static void
 add_beat(struct table *tb, const json_t *worker)
 {

@@ -40,7 +40,7 @@ static const char *const runtime_parts[] = {
     "bin", "lib", "lib64", "libexec", "share", "ssl", "conf", "pyvenv.cfg", NULL};
 /* The directories of these files have everything that brood loads into workers. */
 static const char *const own_files[] = {"node-preload.cjs", "brood-bind.so", NULL};
-/* These stay open even if another app has one as its working directory. */
+/* System paths that stay open even as another app's working directory. */
 static const char *const shared_directories[] = {"/usr/bin", "/usr/sbin", "/usr/lib", "/usr/share",
     "/usr/local", "/usr/local/bin", "/usr/local/sbin", "/usr/local/lib", NULL};
 
