@@ -46,7 +46,7 @@ add_count(struct table *tb, const json_t *count)
 	table_add_number(tb, json_is_integer(count), json_integer_value(count));
 }
 
-/* Adds the reported metrics. If it reports nothing, its connections come from the kernel. */
+/* Adds the metrics of a worker. If it reports none, its connections come from the kernel. */
 static void
 add_beat(struct table *tb, const json_t *worker)
 {
