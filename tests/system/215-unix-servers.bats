@@ -212,7 +212,7 @@ END
 	local fpm=(/usr/sbin/php-fpm*)
 
 	need "${fpm[0]}"
-	echo '<?php echo "hel" . "lo";' > index.php
+	echo '<?php usleep(3000); echo "hel" . "lo";' > index.php
 	cat > fpm.conf << END
 [global]
 error_log = $T/fpm.log

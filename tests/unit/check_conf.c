@@ -1113,6 +1113,8 @@ START_TEST(servers_that_keep_data_run_once)
 	    {"command = redis-server\nworkers = auto\n", false, HANDOVER_AFTER, SIGTERM},
 	    {"command = nginx\n", true, HANDOVER_BESIDE, SIGTERM},
 	    {"command = nginx\nlisten = *:80\n", false, HANDOVER_BESIDE, SIGTERM},
+	    {"command = /usr/sbin/php-fpm8.2 -F\n", true, HANDOVER_BESIDE, SIGQUIT},
+	    {"command = php-fpm_exporter\n", false, HANDOVER_BESIDE, SIGTERM},
 	    {"command = ./postgres-exporter\n", false, HANDOVER_BESIDE, SIGTERM},
 	};
 	const struct conf_app *a;

@@ -21,6 +21,8 @@ static const struct known_server servers[] = {
     {.name = "mysqld", .keeps_data = true},
     {.name = "nats-server", .keeps_data = true},
     {.name = "nginx"},
+    /* On TERM, PHP-FPM kills its workers in the middle of their requests. */
+    {.name = "php-fpm", .stop_signal = SIGQUIT},
     /* On TERM, PostgreSQL waits until all clients have left, and would be aborted after stop_timeout. */
     {.name = "postgres", .keeps_data = true, .stop_signal = SIGINT, .ready = "pg_isready"},
     {.name = "rabbitmq-server", .keeps_data = true},
@@ -29,6 +31,16 @@ static const struct known_server servers[] = {
     {.name = "traefik"},
     {.name = "valkey-server", .keeps_data = true, .ready = "valkey-cli -e ping"},
 };
+
+/* Distributions append the version to some names, as in php-fpm8.2. */
+static bool
+is_named(const char *program, const char *name)
+{
+	size_t len = strlen(name);
+
+	return strncmp(program, name, len) == 0 &&
+	       strspn(program + len, "0123456789.") == strlen(program + len);
+}
 
 /* docker-entrypoint.sh prepares the data in the containers of most databases, and then becomes the server. */
 const struct known_server *
@@ -39,7 +51,7 @@ known_server_find(char *const *argv)
 	if (strcmp(name, "docker-entrypoint.sh") == 0 && argv[1])
 		name = path_base(argv[1]);
 	for (size_t i = 0; i < sizeof(servers) / sizeof(servers[0]); i++)
-		if (strcmp(servers[i].name, name) == 0)
+		if (is_named(name, servers[i].name))
 			return &servers[i];
 	return NULL;
 }
