@@ -23,6 +23,8 @@ listen = 127.0.0.1:$PORT
 restart_delay = 10ms
 stop_timeout = 10s
 limit_core = 0
+# On a busy machine, a slow worker's connections would otherwise be moved to another slot.
+stall_after = 10s
 ${2:-}
 [env:web]
 HOLD = $HOLD
