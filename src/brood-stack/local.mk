@@ -1,5 +1,6 @@
-# brood-stack: the master runs it to find out where a worker is.
+# brood-stack: the master runs it to find out where a worker is. It has no options.
 pkglibexec_PROGRAMS += brood-stack
+AM_INSTALLCHECK_STD_OPTIONS_EXEMPT = brood-stack$(EXEEXT)
 brood_stack_SOURCES = \
 	src/brood-stack/agent.c \
 	src/brood-stack/brood-stack.c \
