@@ -41,6 +41,8 @@ endif
 
 EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h
 include tests/lib/local.mk
+# The simulator takes longer than any unit test, so it starts before them.
+include tests/sim/local.mk
 include tests/unit/base.mk
 include tests/unit/conf.mk
 include tests/unit/core.mk
@@ -58,7 +60,6 @@ include tests/unit/http.mk
 include tests/unit/hello.mk
 include tests/unit/httpd.mk
 include tests/unit/bind.mk
-include tests/sim/local.mk
 include tests/fuzz/local.mk
 include tests/order/local.mk
 include tests/drift/local.mk

@@ -711,7 +711,7 @@ END_TEST
 
 START_TEST(c8_depth_is_limited)
 {
-	char name[8], text[32];
+	char name[20], text[32];
 
 	for (int i = 0; i < 12; i++) {
 		(void)snprintf(name, sizeof(name), "%d.conf", i);

@@ -380,7 +380,7 @@ START_TEST(r5_ebpf_sends_each_source_where_the_classic_program_did)
 	const struct steer_spec spec = {
 	    .by = STEER_BY_SOURCE, .targets = targets, .targets_len = 5, .sockets = 8};
 	int fds[8], before[40];
-	char from[40][16];
+	char from[40][32];
 	uint16_t port = open_group("127.0.0.1", 8, fds);
 
 	must_attach(fds[0], &spec);
