@@ -324,6 +324,49 @@ END
 	stop_master
 }
 
+# Python runs handlers in the main thread only, and a signal that another thread takes does not end its pause().
+@test "after its idle connections are closed, a threaded worker gets the stop signal in its main thread" {
+	need python3
+	cat > "$T/app.py" << 'END'
+import os, signal, socket, sys, threading
+def stop(*_):
+    open("asked", "w").close()
+    os._exit(0)
+def serve():
+    while True:
+        with s.accept()[0] as c:
+            while c.recv(100):
+                c.sendall(b"ok\n")
+signal.signal(signal.SIGTERM, stop)
+s = socket.socket(fileno=3)
+s.setblocking(True)
+for _ in range(4):
+    threading.Thread(target=serve).start()
+os.nice(10) # the other threads resume first
+signal.pause()
+END
+	write_conf << END
+[app:web]
+command = python3 $T/app.py
+directory = $T
+workers = 1
+listen = 127.0.0.1:$PORT
+drain = quiet
+stop_timeout = 10s
+END
+	start_master
+	for _ in 1 2 3; do
+		rm -f "$T/asked"
+		exec {client}<> "/dev/tcp/127.0.0.1/$PORT"
+		echo hello >&"$client"
+		read -r -t 20 <&"$client"
+		ctl reload
+		retry_until 20 test -e "$T/asked"
+		exec {client}>&-
+	done
+	stop_master
+}
+
 # A queue whose client waits for the next job. On its stop signal the server saves its data, which takes a while.
 queue_server() {
 	cat > "$T/queue.py" << 'END'

@@ -26,6 +26,7 @@ struct balance_worker {
 	struct proc *proc;
 	struct watch
 	    *watch; /* draining.c: NULL unless the master waits for its queue or requests */
+	uint64_t frozen_us; /* migrate.c: when it was last frozen; 0 = never */
 	struct probe *probe; /* probe.c: NULL unless the core probes it */
 	struct taker taker; /* dispatch.c */
 	bool takes; /* it has asked for a connection before */

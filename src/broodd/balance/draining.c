@@ -26,6 +26,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "lib/reuseport/conns.h"
+#include "lib/linux/freeze.h"
 #include "lib/linux/proc.h"
 #include "lib/reuseport/queue.h"
 
@@ -37,6 +38,7 @@
 #define QUIET_LOOKS    2 /* quiet looks in a row, before the worker counts as quiet */
 #define BUSY_US        (1000 * 1000) /* then idle connections are closed even if others are busy */
 #define CALM_US        (250 * 1000) /* so long connections are spared until a calm moment */
+#define RESUME_US      (1000 * 1000) /* by then, a thread that is still runnable is busy */
 #define COST_FACTOR    10 /* looks may take a tenth of the time */
 
 /* Handshakes that were under way at a listener when a worker began to leave. */
@@ -125,6 +127,21 @@ look_again(struct watch *x, uint64_t ms)
 {
 	uv_update_time(&x->l->uv);
 	(void)uv_timer_start(&x->timer, on_timer, ms, 0); /* cannot fail with a callback */
+}
+
+/* Returns true while a thread that is resuming after a freeze could take the stop signal. In Python,
+ * the handler would then not run until the main thread wakes up for another reason. Closing connections
+ * matters only with drain = quiet, since otherwise the worker has no handler. */
+static bool
+is_resuming(const struct watch *x, const struct worker *w)
+{
+	const struct proc *p = procs_find(x->l, x->worker);
+	uint64_t frozen_us = x->quiet.signal == 0 ? x->quiet.frozen_us : 0;
+
+	if (p && p->balance->frozen_us > frozen_us)
+		frozen_us = p->balance->frozen_us;
+	return frozen_us != 0 && clock_now_us() - frozen_us < RESUME_US &&
+	       !freeze_has_resumed(w->pid);
 }
 
 static bool
@@ -275,7 +292,8 @@ look_whether_empty(struct watch *x, const struct worker *w)
 		x->empty_us = 0;
 	} else if (x->empty_us == 0) {
 		x->empty_us = began_us;
-	} else if (began_us - x->empty_us >= EMPTY_FOR_US && !has_handshakes(x, w)) {
+	} else if (began_us - x->empty_us >= EMPTY_FOR_US && !has_handshakes(x, w) &&
+	           !is_resuming(x, w)) {
 		if (is_empty(w)) {
 			finish(x, false);
 			return;
@@ -345,7 +363,7 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 		return;
 	}
 	/* A look may take several calls, and only the last one has a result. */
-	if (len == 0 || (!x->quiet.look && is_drained(x, busy))) {
+	if (len == 0 || (!x->quiet.look && is_drained(x, busy) && !is_resuming(x, w))) {
 		finish(x, false);
 		return;
 	}

@@ -4,13 +4,16 @@
  */
 #include "broodd/balance/migrate.h"
 
+#include "broodd/balance/balance.h"
 #include "broodd/core/cluster.h"
 #include "broodd/listener/listener.h"
 #include "broodd/listener/monitor.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/process.h"
 #include "lib/linux/freeze.h"
 #include "lib/reuseport/ebpf.h"
 #include "lib/reuseport/queue.h"
+#include "lib/util/clock.h"
 
 bool
 migrate_is_available(void)
@@ -37,14 +40,21 @@ find_readers(
 
 /* Stops all processes that may accept from that seat. Returns 0 or a negative errno. */
 static int
-freeze_seat(struct freeze *f, const struct app *app, unsigned slot, unsigned seat)
+freeze_seat(struct loop *l, struct freeze *f, const struct app *app, unsigned slot, unsigned seat)
 {
 	int r = 0;
 
-	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next)
-		if (w->app == app && !w->slot->spare && w->pid > 0 && !w->drain.leftovers_only &&
-		    worker_home(w) == slot && w->seat == seat)
-			r = freeze_add(f, w->pid);
+	for (const struct worker *w = app->core->workers; w && r == 0; w = w->by_id.next) {
+		struct proc *p;
+
+		if (w->app != app || w->slot->spare || w->pid <= 0 || w->drain.leftovers_only ||
+		    worker_home(w) != slot || w->seat != seat)
+			continue;
+		r = freeze_add(f, w->pid);
+		p = procs_find(l, w->id);
+		if (p)
+			p->balance->frozen_us = clock_now_us();
+	}
 	return r;
 }
 
@@ -63,7 +73,7 @@ migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, uns
 		return REQUEUE_SKIPPED;
 	while (ls->fds[i] != fd)
 		i++;
-	if (freeze_seat(&frozen, app, slot, a->seat) == 0 &&
+	if (freeze_seat(l, &frozen, app, slot, a->seat) == 0 &&
 	    monitor_flush(l, ls, i, readers, (unsigned)n) == 0)
 		*moved += len;
 	freeze_end(&frozen);

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
+#include "lib/util/procfs.h"
 #include "lib/linux/proc.h"
 
 #define PATIENCE_US 2000
@@ -62,4 +63,31 @@ freeze_end(struct freeze *f)
 {
 	while (f->len > 0)
 		(void)kill(f->pids[--f->len], SIGCONT); /* fails only if it has exited */
+}
+
+static bool
+has_runnable_thread(pid_t pid)
+{
+	struct procfs threads;
+	struct procfs_stat st;
+	bool found = false;
+	int thread;
+
+	(void)procfs_open(&threads, pid, "task");
+	while (!found && (thread = procfs_next_entry(&threads)) >= 0)
+		found = procfs_stat_thread(pid, thread, &st) == 0 && st.state == 'R';
+	procfs_close(&threads);
+	return found;
+}
+
+bool
+freeze_has_resumed(pid_t pid)
+{
+	pid_t tree[FREEZE_MAX + 1] = {pid};
+	int n = proc_descendants(pid, tree + 1, FREEZE_MAX);
+
+	for (int i = 0; i <= n; i++)
+		if (has_runnable_thread(tree[i]))
+			return false;
+	return true;
 }

@@ -7,6 +7,7 @@
 #ifndef BROOD_SYS_FREEZE_H
 #define BROOD_SYS_FREEZE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <sys/types.h>
 
@@ -24,5 +25,10 @@ struct freeze {
 int freeze_add(struct freeze *f, pid_t pid);
 /* Lets the stopped processes continue. f is empty afterwards. */
 void freeze_end(struct freeze *f);
+
+/* Returns true if no thread of process pid or its descendants is runnable, which proves that all of
+ * them have resumed after freeze_end(). A thread that is resuming takes any pending signal, even one
+ * that would otherwise go to the main thread. A busy process may never yield true. */
+bool freeze_has_resumed(pid_t pid);
 
 #endif

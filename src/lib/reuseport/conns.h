@@ -97,6 +97,7 @@ struct quiet {
 	/* Connections are closed only if this signal would kill the process that holds them, and
 	 * its ancestors up to the worker. 0: they are closed in any case. */
 	int signal;
+	uint64_t frozen_us; /* when the worker was last frozen (lib/linux/freeze.h); 0 = never */
 };
 
 /* Looks. Returns the number of connections with a request inside, 0 = quiet, or a negative errno

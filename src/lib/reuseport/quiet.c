@@ -120,7 +120,7 @@ enum look_step {
 };
 
 struct quiet_look {
-	const struct quiet *quiet; /* for the look before */
+	struct quiet *quiet; /* for the look before */
 	const uint16_t *ports; /* of the call that goes on */
 	size_t ports_len;
 	enum look_step step;
@@ -294,6 +294,7 @@ look_at_copy(struct quiet_look *k, int fd, uint32_t inode)
 	 * epoll set, which would then report a connection that it has freed. */
 	if (!k->has_frozen) {
 		k->has_frozen = true;
+		k->quiet->frozen_us = clock_now_us();
 		(void)freeze_add(&k->frozen, k->pids[0]); /* a late worker stops before it runs again */
 		k->conns_len--; /* a request may have arrived meanwhile */
 		return look_at_copy(k, fd, inode);

@@ -240,10 +240,10 @@ procfs_stat(pid_t pid, struct procfs_stat *ret)
 }
 
 int
-procfs_stat_own_thread(pid_t thread, struct procfs_stat *ret)
+procfs_stat_thread(pid_t pid, pid_t thread, struct procfs_stat *ret)
 {
 	char name[32];
 
 	(void)snprintf(name, sizeof(name), "task/%d/stat", (int)thread);
-	return read_stat_file(PROCFS_SELF, name, ret);
+	return read_stat_file(pid, name, ret);
 }

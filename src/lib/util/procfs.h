@@ -66,7 +66,7 @@ struct procfs_stat {
 
 /* These return 0, -EBADMSG, or an error from reading the file. */
 int procfs_stat(pid_t pid, struct procfs_stat *ret);
-int procfs_stat_own_thread(pid_t thread, struct procfs_stat *ret);
+int procfs_stat_thread(pid_t pid, pid_t thread, struct procfs_stat *ret);
 int procfs_parse_stat(const char *text, struct procfs_stat *ret);
 
 #endif

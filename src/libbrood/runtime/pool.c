@@ -256,7 +256,7 @@ is_asleep(long tid)
 {
 	struct procfs_stat st;
 
-	return procfs_stat_own_thread((pid_t)tid, &st) == 0 && st.state != 'R';
+	return procfs_stat_thread(PROCFS_SELF, (pid_t)tid, &st) == 0 && st.state != 'R';
 }
 
 /* Leaves the lock while it reads. */
