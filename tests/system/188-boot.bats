@@ -11,7 +11,12 @@ setup() {
 	[ "$(id -u)" = 0 ] || UNITS=$T/units/systemd/user
 	printf '#!/bin/sh\necho %s\n' "$UNITS" > "$T/bin/systemctl"
 	printf '#!/bin/sh\necho yes\n' > "$T/bin/loginctl"
-	printf '#!/bin/sh\n[ "$COLOR" != broken ] && exec badworker\n' > "$T/bin/app"
+	cat > "$T/bin/app" << END
+#!/bin/sh
+[ "\$COLOR" = broken ] || exec badworker
+while [ -e $T/hold ]; do sleep 0.05; done
+exit 1
+END
 	chmod +x "$T"/bin/*
 	export PATH=$T/bin:$PATH NO_COLOR=1
 }
@@ -23,6 +28,14 @@ teardown() {
 
 start_web() {
 	brood start -a web -n 1 -l "unix:$T/web" --set restart_limit=1/1m "$@" -- app
+}
+
+# fails_later COMMAND...: with a release that fails only after the command has returned. Even with
+# --no-wait, brood reports a failure that it already knows of.
+fails_later() {
+	touch "$T/hold"
+	COLOR=broken "$@" --no-wait
+	rm "$T/hold"
 }
 
 idle_app() {
@@ -47,7 +60,7 @@ files_have_color() {
 	COLOR=red start_web
 	COLOR=broken run -1 brood reload --update-env
 	files_have_color red
-	COLOR=broken brood reload --update-env --no-wait
+	fails_later brood reload --update-env
 	retry_until 20 files_have_color red
 	COLOR=blue brood reload --update-env --no-wait
 	retry_until 20 files_have_color blue
@@ -61,7 +74,7 @@ files_have_color() {
 @test "a start that nobody waits for replaces the saved instance only if it succeeds" {
 	COLOR=red start_web
 	brood shutdown
-	COLOR=broken start_web --no-wait
+	fails_later start_web
 	retry_until 20 test ! -e "$RUN_DIR/web.sock"
 	retry_until 20 brood start web
 	color_is red
