@@ -72,8 +72,9 @@ has_marks() {
 	get /page.json "$HTTP" | jq -e '.apps[0] | .ready == 4 and .history.deploys and .history.crashes' > /dev/null
 }
 
+# Asks brood-httpd, whose copy of the status may be a second old.
 is_held() {
-	[ "$(json_of '.apps[0].hold.kind' status)" = canary ]
+	get /page.json "$HTTP" | jq -e '.apps[0].hold.kind == "canary"' > /dev/null
 }
 
 is_given_up() {
