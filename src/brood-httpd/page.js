@@ -472,6 +472,8 @@ class App {
 	drawPlots() {
 		const known = this.plots.filter((plot) => plot.isKnown());
 		const missing = FIGURES.filter((figure, i) => !known.includes(this.plots[i]));
+		/* A rate needs two samples, so after the first it is too early to call it missing. */
+		const hasRates = known.some((plot) => plot.points.filter((value) => value !== null).length > 1);
 
 		known.forEach((plot, i) => {
 			if (this.plotBox.children[i] !== plot.root)
@@ -481,7 +483,7 @@ class App {
 		this.plotBox.hidden = known.length === 0;
 		this.legend.hidden = known.length === 0 || !this.marks.some((mark) => mark.isKnown());
 		setText(this.missing, known.length === 0 ? "No metrics to plot yet."
-			: missing.length > 0 ? "Not reported by this app: " +
+			: hasRates && missing.length > 0 ? "Not reported by this app: " +
 				missing.map(({title}) => title.toLowerCase()).join(", ") + ". See brood-httpd(8)." : "");
 		this.missing.hidden = this.missing.textContent === "";
 	}
