@@ -1114,6 +1114,9 @@ START_TEST(servers_that_keep_data_run_once)
 	    {"command = nginx\n", true, HANDOVER_BESIDE, SIGTERM},
 	    {"command = nginx\nlisten = *:80\n", false, HANDOVER_BESIDE, SIGTERM},
 	    {"command = /usr/sbin/php-fpm8.2 -F\n", true, HANDOVER_BESIDE, SIGQUIT},
+	    {"command = php-fpm\n", true, HANDOVER_BESIDE, SIGQUIT},
+	    {"command = php-fpm83\n", true, HANDOVER_BESIDE, SIGQUIT},
+	    {"command = ./httpd2\n", false, HANDOVER_BESIDE, SIGTERM},
 	    {"command = php-fpm_exporter\n", false, HANDOVER_BESIDE, SIGTERM},
 	    {"command = ./postgres-exporter\n", false, HANDOVER_BESIDE, SIGTERM},
 	};

@@ -205,7 +205,7 @@ void env_add_value(struct str *out, const char *value);
 
 /* known.c: servers that are known by the name of their program. */
 struct known_server {
-	const char *name;
+	const char *name; /* an fnmatch(3) pattern */
 	bool keeps_data; /* two at a time would damage or lose it */
 	int stop_signal; /* for a clean end within stop_timeout; 0 = TERM */
 	const char *ready; /* command that tells when it can answer, after it listens; or NULL */

@@ -2,6 +2,7 @@
  * known: servers that are known by the name of their program. They keep data, or have workers of their own, so that
  * one of each runs.
  */
+#include <fnmatch.h>
 #include <signal.h>
 #include <string.h>
 
@@ -23,6 +24,7 @@ static const struct known_server servers[] = {
     {.name = "nginx"},
     /* On TERM, PHP-FPM kills its workers in the middle of their requests. */
     {.name = "php-fpm", .stop_signal = SIGQUIT},
+    {.name = "php-fpm[0-9]*", .stop_signal = SIGQUIT},
     /* On TERM, PostgreSQL waits until all clients have left, and would be aborted after stop_timeout. */
     {.name = "postgres", .keeps_data = true, .stop_signal = SIGINT, .ready = "pg_isready"},
     {.name = "rabbitmq-server", .keeps_data = true},
@@ -31,16 +33,6 @@ static const struct known_server servers[] = {
     {.name = "traefik"},
     {.name = "valkey-server", .keeps_data = true, .ready = "valkey-cli -e ping"},
 };
-
-/* Distributions append the version to some names, as in php-fpm8.2. */
-static bool
-is_named(const char *program, const char *name)
-{
-	size_t len = strlen(name);
-
-	return strncmp(program, name, len) == 0 &&
-	       strspn(program + len, "0123456789.") == strlen(program + len);
-}
 
 /* docker-entrypoint.sh prepares the data in the containers of most databases, and then becomes the server. */
 const struct known_server *
@@ -51,7 +43,7 @@ known_server_find(char *const *argv)
 	if (strcmp(name, "docker-entrypoint.sh") == 0 && argv[1])
 		name = path_base(argv[1]);
 	for (size_t i = 0; i < sizeof(servers) / sizeof(servers[0]); i++)
-		if (is_named(name, servers[i].name))
+		if (fnmatch(servers[i].name, name, 0) == 0)
 			return &servers[i];
 	return NULL;
 }
