@@ -367,7 +367,7 @@ is_news(const struct action *a)
 		return !a->transition.of_worker ||
 		       (a->transition.from != WORKER_STALLED && a->transition.to != WORKER_STALLED);
 	case ACTION_NOTE:
-		/* Such notes can change an operation without any transition. */
+		/* A rollout or a release command can advance without a worker changing state. */
 		return a->note.kind == NOTE_ROLLOUT_HELD || a->note.kind == NOTE_ROLLOUT_DONE ||
 		       a->note.kind == NOTE_ROLLOUT_FAILED || a->note.kind == NOTE_ROLLOUT_BACK ||
 		       a->note.kind == NOTE_RELEASE_DONE || a->note.kind == NOTE_RELEASE_FAILED;

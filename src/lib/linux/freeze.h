@@ -28,7 +28,7 @@ void freeze_end(struct freeze *f);
 
 /* Returns true if no thread of process pid or its descendants is runnable, which proves that all of
  * them have resumed after freeze_end(). A thread that is resuming takes any pending signal, even one
- * that would otherwise go to the main thread. A busy process may never yield true. */
+ * that would otherwise go to the main thread. Stays false while the process is busy. */
 bool freeze_has_resumed(pid_t pid);
 
 #endif

@@ -120,7 +120,7 @@ enum look_step {
 };
 
 struct quiet_look {
-	struct quiet *quiet; /* for the look before */
+	struct quiet *quiet; /* the owner, which has the previous sample */
 	const uint16_t *ports; /* of the call that goes on */
 	size_t ports_len;
 	enum look_step step;
