@@ -117,6 +117,71 @@ policy_of() {
 	shut_down
 }
 
+# kill_at_message N COMMAND...: runs a brood command, kills the master when it is about to send its Nth
+# message to the keeper, and waits for the next master.
+kill_at_message() {
+	local old
+
+	old=$(ctl pid)
+	strace -o /dev/null -p "$old" -e "inject=sendmsg:signal=KILL:when=$1" 2> "$T/strace.$old" 3>&- &
+	PIDS+=("$!")
+	retry_until 20 grep -qs attached "$T/strace.$old"
+	ctl "${@:2}" || true
+	retry_until 20 other_master "$old"
+	expect_in_log "the master \\(pid $old\\) was killed"
+}
+
+@test "kill -9 while an upgraded master sends its first snapshot: the next master takes over" {
+	plain_build_only
+	need strace
+	need_root # to attach to a process that is not a child
+	web
+	before=$(ctl pid web)
+	for message in 1 2 3 8 15; do
+		ctl scale web 2 # its reply waits for the snapshot
+		kill_at_message "$message" upgrade
+		[ "$(ctl pid web)" = "$before" ]
+		answers
+	done
+	shut_down
+}
+
+@test "kill -9 while a snapshot with a new address is being sent: the address can be used again" {
+	plain_build_only
+	need strace
+	need_root # to attach to a process that is not a child
+	web
+	old_port=$PORT
+	free_port
+	web_conf
+	kill_at_message 5 reload
+	run -0 ctl reload
+	answers
+	is_free() { [ -z "$(ss -Hltn "sport = :$1")" ]; }
+	retry_until 20 is_free "$old_port"
+	shut_down
+}
+
+@test "a snapshot that a stopped keeper had no room for is sent again" {
+	web
+	retry_until 20 keeper_knows web
+	keeper=$(find_keeper)
+	kill -STOP "$keeper"
+	# Each reply sends a snapshot, until the keeper's socket is full.
+	is_full() {
+		for _ in {1..10}; do ctl scale web 2 > /dev/null; done
+		ss -Hxmp | grep "pid=$MASTER," | grep -oE ',t[0-9]+,tb[0-9]+' | awk -F ',tb?' '$2 >= $3' | grep -q .
+	}
+	retry_until 60 is_full
+	ctl stop web
+	kill -CONT "$keeper"
+	retry_until 20 keeper_knows '"processes":\[\]'
+	replace_master
+	ctl start web
+	answers
+	shut_down
+}
+
 has_more_than() {
 	[ "$(wc -l < "$T/lines")" -gt "$1" ]
 }

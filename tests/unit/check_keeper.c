@@ -336,6 +336,43 @@ START_TEST(next_master_gets_what_is_held)
 }
 END_TEST
 
+/* The next master sees a renewal as a whole (_i == 1), or not at all if its record never came. */
+START_TEST(record_commits_the_descriptors_before_it)
+{
+	struct sockaddr_un door = open_door();
+	int before[2], after[2], next;
+	char byte = '\0';
+
+	ck_assert_int_eq(pipe(before), 0);
+	ck_assert_int_eq(pipe(after), 0);
+	ck_assert_int_eq(write(before[1], "0", 1), 1);
+	ck_assert_int_eq(write(after[1], "1", 1), 1);
+	say(KEEPER_HOLD, 40, before[0]);
+	say(KEEPER_HOLD, 41, before[1]);
+	say(KEEPER_HOLD, 43, before[1]);
+	say(KEEPER_RECORD, 50, before[0]);
+	say(KEEPER_HOLD, 40, after[0]);
+	say(KEEPER_HOLD, 41, -1);
+	say(KEEPER_HOLD, 42, after[1]);
+	say(KEEPER_HOLD, 43, -1);
+	say(KEEPER_HOLD, 43, before[1]);
+	if (_i == 1)
+		say(KEEPER_RECORD, 50, after[0]);
+	fd_close(&master);
+	next = knock(&door);
+	ck_assert_int_ge(keeper_inherit(&next, false), 0);
+	master = next;
+	ck_assert_int_eq(read(40, &byte, 1), 1);
+	ck_assert_int_eq(byte, '0' + _i);
+	ck_assert_int_eq(fcntl(_i == 1 ? 41 : 42, F_GETFD), -1);
+	ck_assert_int_eq(fcntl(_i == 1 ? 42 : 41, F_GETFD), FD_CLOEXEC);
+	ck_assert_int_eq(fcntl(43, F_GETFD), FD_CLOEXEC);
+	for (int fd = 40; fd <= 43; fd++)
+		(void)close(fd);
+	say(KEEPER_END, 0, -1);
+}
+END_TEST
+
 START_TEST(next_master_answers_what_the_killed_one_was_asked)
 {
 	uint16_t ports[] = {0, 0, 0};
@@ -389,6 +426,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, calls_go_on_without_a_master);
 	tcase_add_test(tc, ports_of_the_cluster_wait_for_the_next_master);
 	tcase_add_test(tc, next_master_gets_what_is_held);
+	tcase_add_loop_test(tc, record_commits_the_descriptors_before_it, 0, 2);
 	tcase_add_test(tc, next_master_answers_what_the_killed_one_was_asked);
 }
 

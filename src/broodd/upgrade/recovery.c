@@ -1,6 +1,7 @@
 /*
- * recovery: see the header. A word for each descriptor that is new since the last record goes to the keeper, then the
- * record, then a word for each that is not needed any more: so each record has all that belongs to it.
+ * recovery: keeps the keeper's snapshot current. A renewal sends the descriptors that were opened or closed since the
+ * last one, then the record, which commits them. The keeper therefore always has a record with exactly its
+ * descriptors, even if the master is killed halfway. An upgraded master builds on what its predecessor sent.
  *
  * A descriptor is the same as before if its number and its inode are. Epoll sets and the like share one inode, and are
  * sent each time. Connections of clients are never sent, since a copy would keep them open.
@@ -38,7 +39,7 @@
 #include "lib/linux/notify.h"
 #include "lib/linux/unixsock.h"
 
-#define SEND_WAIT_MS 10 /* for room in the keeper's socket */
+#define SEND_WAIT_MS 100 /* for room in the keeper's socket */
 #define PAUSE_MIN_MS 1 /* the successor of a worker that died is started first */
 #define PAUSE_MAX_MS 1000
 
@@ -60,7 +61,8 @@ struct recovery {
 	struct holding *holdings; /* by number */
 	int len;
 	int keeper; /* the one that has all that; 0 = none */
-	bool has_door;
+	bool has_program, has_door;
+	bool has_failed; /* the current renewal lost a message, so its record must not be sent */
 	bool is_touched, is_urgent;
 	bool is_promised; /* a client may be about to hear of a change that is in no record yet */
 	struct respawn respawn; /* of the keeper */
@@ -133,25 +135,29 @@ recovery_fetch_record(const struct rundir_places *places, const char *name)
 /* --- words ---------------------------------------------------------------------------------- */
 
 static int
-say(const struct recovery *h, enum keeper_word_kind kind, int number, int fd)
+say(struct recovery *h, enum keeper_word_kind kind, int number, int fd)
 {
 	const struct keeper_word word = {.kind = kind, .number = number};
 	struct pollfd p = {.fd = interception_socket(h->loop), .events = POLLOUT};
 	int r;
 
+	if (h->has_failed)
+		return -ECANCELED;
 	while ((r = keeper_send(p.fd, &word, fd)) == -EAGAIN)
-		if (poll(&p, 1, SEND_WAIT_MS) <= 0)
+		if (poll(&p, 1, SEND_WAIT_MS) == 0)
 			break;
+	h->has_failed = r < 0;
 	return r;
 }
 
-/* Like say(); fd is closed. */
-static void
-give(const struct recovery *h, enum keeper_word_kind kind, int number, int fd)
+/* Like say(), but closes fd. Returns true if it was sent. */
+static bool
+give(struct recovery *h, enum keeper_word_kind kind, int number, int fd)
 {
-	if (fd >= 0)
-		(void)say(h, kind, number, fd); /* a keeper that has ended shows later */
+	bool is_sent = fd >= 0 && say(h, kind, number, fd) == 0;
+
 	fd_close(&fd);
+	return is_sent;
 }
 
 static bool
@@ -197,7 +203,10 @@ need(void *arg, int fd)
 	if (x->is_held && x->device == st.st_dev && x->inode == st.st_ino &&
 	    (st.st_dev != h->anonymous_device || st.st_ino != h->anonymous_inode))
 		return;
-	x->is_held = !is_connection(fd, &st) && say(h, KEEPER_HOLD, fd, fd) == 0;
+	x->is_needed = !is_connection(fd, &st);
+	if (!x->is_needed || say(h, KEEPER_HOLD, fd, fd) < 0)
+		return;
+	x->is_held = true;
 	x->device = st.st_dev;
 	x->inode = st.st_ino;
 }
@@ -219,7 +228,7 @@ drop_others(struct recovery *h)
 		struct holding *x = &h->holdings[fd];
 
 		if (x->is_held && !x->is_needed)
-			x->is_held = say(h, KEEPER_DROP, fd, -1) < 0;
+			x->is_held = say(h, KEEPER_HOLD, fd, -1) < 0;
 		x->is_needed = false;
 	}
 }
@@ -241,7 +250,7 @@ forget_holdings(struct recovery *h)
 {
 	if (h->len > 0)
 		memset(h->holdings, 0, (size_t)h->len * sizeof(*h->holdings));
-	h->has_door = false;
+	h->has_program = h->has_door = false;
 }
 
 /* Makes the keeper ready. Returns false if there is none. */
@@ -257,23 +266,17 @@ meet_keeper(struct recovery *h)
 		recovery_on_keeper_lost(l);
 		return false;
 	}
-	if (keeper != h->keeper) {
-		if (h->keeper != 0)
-			forget_holdings(h);
-		else if (!record_is_of_killed(l->options.inherited))
-			(void)say(
-			    h, KEEPER_END, 0, -1); /* it may hold things of the program before */
-		h->keeper = keeper;
-		give(h, KEEPER_PROGRAM, 0, open("/proc/self/exe", O_PATH | O_CLOEXEC));
-	}
+	if (h->keeper != 0 && h->keeper != keeper)
+		forget_holdings(h);
+	h->keeper = keeper;
+	if (!h->has_program)
+		h->has_program =
+		    give(h, KEEPER_PROGRAM, 0, open("/proc/self/exe", O_PATH | O_CLOEXEC));
 	/* A service manager that stops the master starts no other. */
-	if (!h->has_door && !stops && notify_manager_present() && l->options.lock_fd >= 0) {
-		h->has_door = true;
-		give(h, KEEPER_DOOR, 0, open_door(l));
-	} else if (h->has_door && stops) {
-		h->has_door = false;
-		(void)say(h, KEEPER_DOOR, 0, -1);
-	}
+	if (!h->has_door && !stops && notify_manager_present() && l->options.lock_fd >= 0)
+		h->has_door = give(h, KEEPER_DOOR, 0, open_door(l));
+	else if (h->has_door && stops)
+		h->has_door = say(h, KEEPER_DOOR, 0, -1) < 0;
 	return true;
 }
 
@@ -283,10 +286,11 @@ send_record(struct recovery *h)
 	struct loop *l = h->loop;
 	uint64_t begun_us = clock_cpu_us();
 	json_t *record;
+	int record_fd;
 
 	if (!is_wanted(l)) {
-		if (h->keeper != 0 && interception_socket(l) >= 0)
-			(void)say(h, KEEPER_END, 0, -1);
+		if (h->keeper != 0 && interception_socket(l) >= 0 && say(h, KEEPER_END, 0, -1) < 0)
+			return;
 		if (h->keeper != 0)
 			forget_holdings(h);
 		h->keeper = 0;
@@ -301,12 +305,14 @@ send_record(struct recovery *h)
 			foreign_prepare(p);
 	}
 	record = record_save(l, RECORD_KEPT);
+	record_fd = record_write(record);
+	h->has_failed |= record_fd < 0;
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		need(h, fd);
 	fields_each_fd(record, need, h);
-	give(h, KEEPER_RECORD, interception_socket(l), record_write(record));
-	json_decref(record);
 	drop_others(h);
+	(void)give(h, KEEPER_RECORD, interception_socket(l), record_fd); /* sets has_failed */
+	json_decref(record);
 	h->cost_us = clock_cpu_us() - begun_us;
 	h->next_us = clock_now_us() + PAUSE_US(h->cost_us);
 }
@@ -323,13 +329,20 @@ open_gates(struct loop *l)
 	tracked_open_gates(l);
 }
 
+static void schedule(struct recovery *h);
+
 /* The gates also open if the keeper did not get the record: a job must not depend on the keeper. */
 static void
 renew(struct recovery *h)
 {
-	h->is_touched = h->is_urgent = h->is_promised = false;
+	h->is_touched = h->is_urgent = h->is_promised = h->has_failed = false;
 	send_record(h);
 	open_gates(h->loop);
+	if (h->has_failed) {
+		h->is_touched = true;
+		h->next_us = clock_now_us() + PAUSE_MAX_MS * 1000;
+		schedule(h);
+	}
 }
 
 static void
@@ -441,6 +454,15 @@ recovery_commit(struct loop *l)
 		renew(h);
 }
 
+void
+recovery_flush(struct loop *l)
+{
+	struct recovery *h = l->master->recovery;
+
+	if (h && h->is_touched)
+		renew(h);
+}
+
 bool
 recovery_is_active(const struct loop *l)
 {
@@ -488,10 +510,12 @@ recovery_init(struct loop *l)
 		h->anonymous_device = st.st_dev;
 		h->anonymous_inode = st.st_ino;
 	}
-	if (record_is_of_killed(l->options.inherited))
+	if (l->options.inherited) {
 		fields_each_fd(l->options.inherited, mark_held, h);
+		/* Once `brood upgrade` has returned, a crash must not bring the old program back. */
+		h->is_touched = h->is_promised = true;
+	}
 	l->master->recovery = h;
-	h->is_touched = l->options.inherited != NULL;
 	recovery_settle(l);
 	return 0;
 }

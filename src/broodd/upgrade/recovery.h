@@ -27,6 +27,9 @@ void recovery_settle(struct loop *l);
 void recovery_touch(struct loop *l);
 /* Renews the record now if it lacks what an operator asked for. Call this before writing to clients. */
 void recovery_commit(struct loop *l);
+/* Renews the record now if anything has changed. Call this before an upgrade: the new program assumes that the
+ * keeper holds only descriptors that it inherited. */
+void recovery_flush(struct loop *l);
 /* Returns true while a keeper is being sent records. */
 bool recovery_is_active(const struct loop *l);
 /* Replaces the keeper, if any app needs one. */

@@ -28,6 +28,7 @@
 #include "broodd/httpd.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/record.h"
+#include "broodd/upgrade/recovery.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/adopted.h"
 #include "broodd/worker/process.h"
@@ -143,6 +144,7 @@ become_new(struct upgrade *u)
 
 	httpd_done(l); /* the new master starts another, which needs the address */
 	output_settle(l->output);
+	recovery_flush(l);
 	record = record_save(l, RECORD_PASSED);
 	r = record ? replace_program(u, record) : -ENOMEM;
 	json_decref(record);

@@ -1,9 +1,11 @@
 /*
- * fdstore: the part of keeper.h that holds descriptors for the next master.
+ * fdstore: holds descriptors for the next master (see keeper.h). The master can be killed between any two
+ * messages, so a HOLD is only staged, and the record that follows commits it.
  */
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/util/clock.h"
@@ -16,8 +18,12 @@
 #define FAILURES_MAX 5
 #define STARTS_US    UINT64_C(60000000)
 
+#define STAGED_DROP (-1)
+
 static struct {
 	int held[KEEPER_FDS_MAX]; /* by their numbers in the master; 0 = none */
+	int staged[KEEPER_FDS_MAX]; /* what replaces them at the next record; 0 = no change */
+	int len; /* both tables are empty from this number on */
 	int others[KEEPER_WORD_MAX]; /* that came with RECORD, PROGRAM and DOOR; 0 = none */
 	int socket_number; /* of the master's end of the keeper's socket */
 	unsigned starts, failures;
@@ -33,12 +39,54 @@ put(int *place, int fd)
 	*place = fd > 0 ? fd : 0;
 }
 
+/* Only sockets and pipes are compared: epoll sets and pidfds may all share one inode. */
+static bool
+is_same_stream(int a, int b)
+{
+	struct stat x, y;
+
+	return a > 0 && fstat(a, &x) == 0 && fstat(b, &y) == 0 &&
+	       (S_ISSOCK(x.st_mode) || S_ISFIFO(x.st_mode)) && x.st_dev == y.st_dev &&
+	       x.st_ino == y.st_ino;
+}
+
+/* Stages fd, or with -1 a removal, under the master's descriptor number. */
+static void
+stage(int number, int fd)
+{
+	if (number >= fdstore.len)
+		fdstore.len = number + 1;
+	put(&fdstore.staged[number], -1);
+	/* A new master sends everything again, and two copies of it could exceed RLIMIT_NOFILE. */
+	if (fd > 0 && is_same_stream(fdstore.held[number], fd))
+		fd_close(&fd);
+	else
+		fdstore.staged[number] = fd > 0 ? fd : STAGED_DROP;
+}
+
+static void
+commit_staged(void)
+{
+	for (int i = 0; i < fdstore.len; i++) {
+		if (fdstore.staged[i] != 0)
+			put(&fdstore.held[i], fdstore.staged[i]);
+		fdstore.staged[i] = 0;
+	}
+}
+
+void
+fdstore_roll_back(void)
+{
+	for (int i = 0; i < fdstore.len; i++)
+		put(&fdstore.staged[i], -1);
+}
+
 void
 fdstore_forget(void)
 {
-	for (int i = 0; i < KEEPER_FDS_MAX; i++)
-		if (fdstore.held[i] > 0)
-			put(&fdstore.held[i], -1);
+	fdstore_roll_back();
+	for (int i = 0; i < fdstore.len; i++)
+		put(&fdstore.held[i], -1);
 	for (int i = 0; i < KEEPER_WORD_MAX; i++)
 		put(&fdstore.others[i], -1);
 }
@@ -51,13 +99,16 @@ fdstore_take(const struct keeper_word *word, int fd)
 	if (word->kind == KEEPER_RECORD) {
 		fdstore.socket_number = word->number;
 		fdstore.failures = 0;
+		commit_staged();
 	}
 	if (word->kind != KEEPER_HOLD && word->kind != KEEPER_DROP)
 		put(&fdstore.others[word->kind], fd);
-	else if (word->number >= 0 && word->number < KEEPER_FDS_MAX)
-		put(&fdstore.held[word->number], fd);
-	else
+	else if (word->number < 0 || word->number >= KEEPER_FDS_MAX)
 		fd_close(&fd);
+	else if (word->kind == KEEPER_HOLD)
+		stage(word->number, fd);
+	else
+		put(&fdstore.held[word->number], fd);
 }
 
 bool
@@ -78,7 +129,7 @@ fdstore_hand_over(int socket)
 	struct keeper_word word = {.kind = KEEPER_HOLD};
 	int r = 0;
 
-	for (; word.number < KEEPER_FDS_MAX && r == 0; word.number++)
+	for (; word.number < fdstore.len && r == 0; word.number++)
 		if (fdstore.held[word.number] > 0)
 			r = keeper_send(socket, &word, fdstore.held[word.number]);
 	word.kind = KEEPER_RECORD;

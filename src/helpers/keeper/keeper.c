@@ -195,6 +195,7 @@ static void
 lose_master(void)
 {
 	(void)epoll_ctl(k.epoll_fd, EPOLL_CTL_DEL, KEEPER_SOCKET, NULL);
+	fdstore_roll_back();
 	take_master(fdstore_listener() > 0 ? -1 : fdstore_start_master());
 	if (fdstore_listener() > 0)
 		k.start_at_us = clock_now_us() + KEEPER_DOOR_MS * 1000;

@@ -36,9 +36,9 @@ enum keeper_word_kind {
 	KEEPER_REGISTER, /* child: my calls come from this descriptor; without one: `error` is why */
 	KEEPER_QUESTION, /* keeper */
 	KEEPER_ANSWER, /* master; with a descriptor: that takes the place of call.fd */
-	KEEPER_HOLD, /* master, and back to the next one: this descriptor has that `number` */
-	KEEPER_DROP, /* master: forget the one with that `number` */
-	KEEPER_RECORD, /* master, and back to the next one, as the last word: what is held */
+	KEEPER_HOLD, /* master, and back to the next one: the descriptor with that `number`, or none */
+	KEEPER_DROP, /* an older master, after a downgrade: forget that `number` at once */
+	KEEPER_RECORD, /* master, and back to the next one, last: commits each HOLD */
 	KEEPER_PROGRAM, /* master: the program of the next master; without one, somebody else starts it */
 	KEEPER_DOOR, /* master: a listening socket where the next master may come */
 	KEEPER_END, /* master: I end, forget all. Keeper: done; and at the door: a master lives */
@@ -101,6 +101,8 @@ int fdstore_listener(void);
 int fdstore_start_master(void);
 /* Gives all that is held to a master that came to the door. Returns 0 or a negative errno. */
 int fdstore_hand_over(int socket);
+/* Discards each HOLD since the last record. */
+void fdstore_roll_back(void);
 void fdstore_forget(void);
 
 #endif
