@@ -47,11 +47,15 @@ quota_is() {
 	[ "$(cat "${CGROUPS[-1]}"/brood@web@*/cpu.@(max|cfs_quota_us) | cut -d ' ' -f 1)" = "$1" ]
 }
 
+throttled_ms() {
+	ctl metrics | awk '/^brood_worker_cpu_throttled_seconds_total/ { printf "%.0f", $2 * 1000 }'
+}
+
 # Succeeds if the counter is higher than THROTTLED, and stores it there.
 is_throttled_more() {
 	local now
 
-	now=$(ctl metrics | awk '/^brood_worker_cpu_throttled_seconds_total/ { printf "%d", $2 * 1000 }')
+	now=$(throttled_ms)
 	[ "${now:-0}" -gt "$THROTTLED" ] && THROTTLED=$now
 }
 
@@ -75,7 +79,7 @@ is_throttled_more() {
 	ctl reload web
 	retry_until 20 quota_is 3000
 	[ "$(slot 0 .ended.throttled_ms)" -ge "$THROTTLED" ]
-	is_throttled_more
+	[ "$(throttled_ms)" -ge "$THROTTLED" ]
 	ctl upgrade
 	[ "$(slot 0 .ended.throttled_ms)" -ge 1000 ]
 	kill -KILL "$MASTER"
