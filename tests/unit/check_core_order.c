@@ -1,6 +1,7 @@
 /*
  * check_core_order: the keys `after` and `release`: what an app waits for before it starts.
  */
+#include "broodd/core/release.h"
 #include "core_support.h"
 
 static struct conf_app db, web; /* web comes after db */
@@ -371,6 +372,34 @@ START_TEST(rollback_ends_the_release_command_of_a_reload)
 }
 END_TEST
 
+/* The reload replaces a start that is waiting for db. */
+START_TEST(backoff_does_not_start_a_generation_before_its_release_command)
+{
+	struct conf_app migrating = web;
+	struct event ev = {.kind = EVENT_RELOAD, .app = "web"};
+
+	db.crash_burst = web.crash_burst = 0;
+	web.restart_delay_ms = 1000;
+	both_run();
+	exited(1, 1, 0);
+	exited(2, 1, 0);
+	operate(EVENT_START, "web", 0);
+	migrating.release = migrate;
+	ev.target = (struct core_target){.conf = &migrating, .launch = &cookies[2], .workers = 1};
+	take(&ev);
+	later(200 * MS);
+	is_spawned("db");
+	gets_ready(3, READY_BY_CHANNEL);
+	ck_assert(release_any_runs(core));
+	later(2 * SEC);
+	ck_assert_ptr_eq(find(ACTION_SPAWN)->launch, &cookies[0]);
+	is_spawned("web");
+	gets_ready(4, READY_BY_CHANNEL);
+	command_ends("web", true);
+	ck_assert_ptr_eq(find(ACTION_SPAWN)->launch, &cookies[2]);
+}
+END_TEST
+
 START_TEST(stop_ends_the_release_command)
 {
 	web.after = NULL;
@@ -424,6 +453,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, failed_release_keeps_the_old_workers);
 	tcase_add_test(t, failed_first_release_fails_the_start_and_can_be_tried_again);
 	tcase_add_test(t, rollback_ends_the_release_command_of_a_reload);
+	tcase_add_test(t, backoff_does_not_start_a_generation_before_its_release_command);
 	tcase_add_test(t, stop_ends_the_release_command);
 	tcase_add_test(t, master_waits_for_the_release_command);
 }

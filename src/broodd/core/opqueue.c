@@ -376,6 +376,15 @@ give_up_restart(struct app *a)
 	return true;
 }
 
+static bool
+is_backing_off(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_BACKOFF)
+			return true;
+	return false;
+}
+
 /* The head waits to begin. Returns true if it has made room for the next operation. */
 static bool
 yield_to_next(struct app *a)
@@ -389,11 +398,13 @@ yield_to_next(struct app *a)
 		take_release_back(a);
 		return true;
 	}
+	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
+	 * command has run. That is safe only if no slot is about to restart on its own. */
 	if (next->kind == OP_STOP)
 		release_end(a, false);
 	else if (!head_is_outdated(a))
 		return give_up_restart(a);
-	else if (op->kind == OP_START && next->kind == OP_RELOAD)
+	else if (op->kind == OP_START && next->kind == OP_RELOAD && !is_backing_off(a))
 		next->kind = OP_START;
 	supersede_head(a);
 	return true;
