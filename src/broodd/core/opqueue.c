@@ -376,15 +376,6 @@ give_up_restart(struct app *a)
 	return true;
 }
 
-static bool
-is_backing_off(const struct app *a)
-{
-	for (unsigned i = 0; i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_BACKOFF)
-			return true;
-	return false;
-}
-
 /* The head waits to begin. Returns true if it has made room for the next operation. */
 static bool
 yield_to_next(struct app *a)
@@ -404,7 +395,7 @@ yield_to_next(struct app *a)
 		release_end(a, false);
 	else if (!head_is_outdated(a))
 		return give_up_restart(a);
-	else if (op->kind == OP_START && next->kind == OP_RELOAD && !is_backing_off(a))
+	else if (op->kind == OP_START && next->kind == OP_RELOAD && !some_slot_waits(a))
 		next->kind = OP_START;
 	supersede_head(a);
 	return true;
