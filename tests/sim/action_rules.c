@@ -306,6 +306,9 @@ judge_standby(struct sim *s, const struct action *a)
 	if (!w || a->transition.to != WORKER_DRAINING || w->app->rollout.state != ROLLOUT_FORWARD ||
 	    w->generation != w->app->rollout.from || strncmp(a->text, "replaced by", 11) != 0)
 		return;
+	/* A replacement of the same generation, after a failed health check, needs no proof. */
+	if (w->slot->generation == w->generation)
+		return;
 	new = w->app->rollout.to->launch;
 	if (new->ready_at == s->now &&new->conf.proof_ms > 0 && w->step != LEAVE_DELAY)
 		wrong(s, "an old worker drains before the new release has proved itself");

@@ -493,7 +493,7 @@ on_transition(struct sim *s, const struct action *a)
 	    a->transition.to == WORKER_DRAINING && strstr(a->text, "(max_"))
 		s->left_now[app][a->slot] = true;
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && !a->transition.of_worker &&
-	    a->transition.to == SLOT_SERVING)
+	    (a->transition.to == SLOT_SERVING || a->transition.to == SLOT_RESTING))
 		s->gap[app][a->slot] = s->left_now[app][a->slot] = false;
 	if (a->transition.of_worker && a->transition.to == WORKER_STOPPING)
 		judge_silence(s, a);
