@@ -266,7 +266,8 @@ listen = none"
 	PATH=$T/bin:$PATH start_master
 	hang /
 	retry_until 60 has_ended watchdog
-	says 'blocked in main.spin \(main.go:1[456]\)' why web
+	# The compiler attributes the loop's jump instruction to line 1.
+	says 'blocked in main.spin \(main.go:1[456]?\)' why web
 }
 
 @test "Java: the stuck thread is named without a dump in the log, and after an abort" {
