@@ -341,19 +341,23 @@ void
 signals_done(struct loop *l)
 {
 	struct signals *s = l->master->signals;
+	sigset_t all, before;
 
 	if (!s)
 		return;
 	l->master->signals = NULL;
 	replies_forget(l, s->reload);
+	/* uv_close() restores the default action, which must not kill the master during its cleanup. */
+	sigfillset(&all);
+	(void)sigprocmask(SIG_SETMASK, &all, &before);
 	for (size_t i = 0; i < ROWS; i++)
 		if (s->handles[i].data)
 			uv_close((uv_handle_t *)&s->handles[i], on_closed);
-	/* libuv has restored the default actions. Ignore signals until the master has ended, which
-	 * takes a limited time, so that it is not interrupted while it cleans up. */
+	/* This also discards pending signals. The cleanup takes a limited time. */
 	for (size_t i = 0; i < ROWS; i++)
 		if (rows[i].number != SIGCHLD)
 			(void)signal(rows[i].number, SIG_IGN);
+	(void)sigprocmask(SIG_SETMASK, &before, NULL);
 }
 
 void

@@ -75,6 +75,20 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+@test "TERM does not interrupt a master that is cleaning up" {
+	plain_build_only
+	need strace
+	need_root # to attach to a process that is not a child
+	web_conf
+	start_master
+	# Each change of a signal's action is followed by TERM.
+	strace -o /dev/null -p "$MASTER" -e inject=rt_sigaction:signal=TERM 2> "$T/attached" 3>&- &
+	PIDS+=("$!")
+	retry_until 20 grep -qs attached "$T/attached"
+	stop_master
+	[ "$MASTER_EXIT" = 0 ]
+}
+
 @test "S2 a worker that is dead before fork returns is not lost" {
 	plain_build_only
 	need strace
