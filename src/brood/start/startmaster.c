@@ -511,7 +511,8 @@ conclude(struct launch *l, int waited)
 	}
 	if (waited)
 		return cli_fail(l->cli, waited, "interrupted");
-	if (!l->end && l->begun && l->cli->no_wait)
+	/* The output must not depend on whether the workers happened to be ready already. */
+	if (l->begun && l->cli->no_wait && !json_object_get(l->end, "failed"))
 		return print_accepted(l->cli);
 	if (!l->end)
 		return explain_death(l);
