@@ -409,7 +409,7 @@ END
 	# The new connections get the numbers that the next master does not use.
 	connect_clients 50 "$T/after"
 	# The listener of the app goes, with all that belongs to it.
-	sed -i 's/^listen = .*/listen = none/' "$CONF"
+	sed -i 's/^listen = .*/listen = none/; s/^command = .*/command = badworker --no-listen/' "$CONF"
 	ctl reload
 	port_is_free() { ! curl -s --max-time 2 "http://127.0.0.1:$PORT/" > /dev/null; }
 	retry_until 20 port_is_free

@@ -180,11 +180,15 @@ stalls() {
 BLOCKING = 1
 SERVICE_MS = 200"
 	start_in_own_network 1
+	# Three clients at a time, so that one is queued. If both workers had a queue, neither would count
+	# as stalled.
 	was_rescued() {
+		ask_in_background 3
+		wait "${CLIENTS[@]: -3}"
 		[ $(($(slot 0 .queue.rescued) + $(slot 1 .queue.rescued))) -ge 3 ]
 	}
 	pids=$(app '|[.slots[].worker.pid]|tostring')
-	ask_until 90 was_rescued
+	retry_until 60 was_rescued
 	all_answered
 	[ "$(app '|[.slots[].worker.pid]|tostring')" = "$pids" ]
 	[ "$(app .deaths)" = 0 ]
