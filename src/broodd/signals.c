@@ -353,7 +353,7 @@ signals_done(struct loop *l)
 	for (size_t i = 0; i < ROWS; i++)
 		if (s->handles[i].data)
 			uv_close((uv_handle_t *)&s->handles[i], on_closed);
-	/* This also discards pending signals. The cleanup takes a limited time. */
+	/* SIG_IGN also discards pending signals, which is safe because the cleanup is bounded. */
 	for (size_t i = 0; i < ROWS; i++)
 		if (rows[i].number != SIGCHLD)
 			(void)signal(rows[i].number, SIG_IGN);

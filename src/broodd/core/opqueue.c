@@ -390,7 +390,7 @@ yield_to_next(struct app *a)
 		return true;
 	}
 	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
-	 * command has run. That is safe only if no slot is about to restart on its own. */
+	 * command has run. It stays a reload if a slot is about to restart on its own. */
 	if (next->kind == OP_STOP)
 		release_end(a, false);
 	else if (!head_is_outdated(a))
