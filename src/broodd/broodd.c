@@ -22,7 +22,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"

@@ -8,8 +8,8 @@
 #include <jansson.h>
 #include <stdbool.h>
 
-#include "broodd/conf/conf.h"
 #include "broodd/core/event.h"
+#include "lib/conf/conf.h"
 
 struct changes;
 struct err;

@@ -13,7 +13,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/api/json.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"

@@ -18,7 +18,7 @@
 #include "lib/util/respawn.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/control/control.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"

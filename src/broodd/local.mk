@@ -28,7 +28,6 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/watchloop.c \
 	src/broodd/watchloop.h
 
-include src/broodd/conf/local.mk
 include src/broodd/core/local.mk
 include src/broodd/api/local.mk
 include src/broodd/output/local.mk

@@ -3,7 +3,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 
 int
 main(int argc, char **argv)

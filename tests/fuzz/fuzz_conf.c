@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 

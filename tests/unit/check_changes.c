@@ -4,7 +4,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/api/changes.h"
 #include "fakecluster.h"
 #include "run_suite.h"

@@ -11,7 +11,7 @@
 
 #include "lib/util/str.h"
 #include "brood/commands/needs.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 
 /* text as broodd -T would print it. */
 static void

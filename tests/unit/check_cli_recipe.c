@@ -11,7 +11,7 @@
 
 #include "brood/start/recipe.h"
 #include "brood/verb.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 
 static char dir[] = "/tmp/check_cli_recipe.XXXXXX";
 static char path[128];

@@ -17,7 +17,7 @@
 
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "skip.h"
 
 #define APP "[app:web]\ncommand = true\n"

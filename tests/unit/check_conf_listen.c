@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/util/err.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 static const struct {
 	const char *text, *key, *name;

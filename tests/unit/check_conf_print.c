@@ -13,7 +13,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 #include "seed.h"
 
 static char *const environment[] = {"HOME=/home/x", "WEB_CONCURRENCY=3", NULL};

@@ -21,7 +21,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/control/client.h"
 #include "broodd/control/control.h"
 #include "broodd/api/changes.h"

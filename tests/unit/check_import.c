@@ -12,7 +12,7 @@
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "brood/import/draft.h"
 #include "brood/import/import.h"
 #include "brood/import/sections.h"

@@ -13,7 +13,7 @@
 
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "brood/import/import.h"
 #include "brood/import/systemd.h"
 

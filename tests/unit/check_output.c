@@ -22,7 +22,7 @@
 #include "lib/util/colour.h"
 #include "lib/util/err.h"
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/output/output.h"
 #include "helpers/logwriter/logwriter.h"
 

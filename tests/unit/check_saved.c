@@ -15,7 +15,7 @@
 #include "brood/cli.h"
 #include "brood/start/recipe.h"
 #include "brood/start/saved.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "skip.h"
 
 static char state[] = "/tmp/check_saved.XXXXXX";

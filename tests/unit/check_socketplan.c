@@ -4,7 +4,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "broodd/conf/socketplan.h"
+#include "lib/conf/socketplan.h"
 
 #define LEN(a) ((int)(sizeof(a) / sizeof((a)[0])))
 

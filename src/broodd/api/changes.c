@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "lib/util/mem.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/json.h"
 

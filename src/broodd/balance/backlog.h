@@ -10,8 +10,8 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "broodd/conf/conf.h"
 #include "broodd/core/event.h"
+#include "lib/conf/conf.h"
 
 struct app;
 struct epoll_event;

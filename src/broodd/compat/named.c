@@ -7,7 +7,7 @@
 #include <string.h>
 #include <sys/socket.h>
 
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/compat/servers.h"

@@ -17,7 +17,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/words.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/control/client.h"
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"

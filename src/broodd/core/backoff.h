@@ -17,8 +17,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#include "broodd/conf/conf.h"
 #include "broodd/core/core.h"
+#include "lib/conf/conf.h"
 
 #define BOOT_BUDGET_FEW 16
 

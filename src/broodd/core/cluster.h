@@ -17,7 +17,7 @@
 
 #include "lib/format/cron.h"
 #include "lib/util/hash.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/core/action.h"
 #include "broodd/core/backoff.h"
 #include "broodd/core/core.h"

@@ -13,9 +13,9 @@
 #include <stddef.h>
 #include <stdint.h>
 
-#include "broodd/conf/conf.h"
 #include "broodd/core/action.h"
 #include "broodd/core/event.h"
+#include "lib/conf/conf.h"
 
 struct core;
 

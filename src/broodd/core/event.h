@@ -13,7 +13,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "broodd/conf/socketplan.h"
+#include "lib/conf/socketplan.h"
 #include "lib/format/cron.h"
 #include "broodd/core/ending.h"
 

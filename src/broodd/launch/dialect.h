@@ -7,8 +7,8 @@
 
 #include <stddef.h>
 
-#include "broodd/conf/conf.h"
 #include "broodd/launch/environment.h"
+#include "lib/conf/conf.h"
 
 struct launch;
 struct launch_worker;

@@ -8,7 +8,7 @@
 #include <stdbool.h>
 #include <stddef.h>
 
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "lib/linux/cred.h"
 
 /* A NULL-terminated array of strings "NAME=value", each from malloc(). All zero is an empty

@@ -12,7 +12,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/core/event.h"
 #include "broodd/api/command.h"
 #include "lib/spawn/spawn.h"

@@ -11,9 +11,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "broodd/conf/socketplan.h"
+#include "lib/conf/socketplan.h"
 #include "lib/util/str.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/launch/dialect.h"
 #include "broodd/launch/environment.h"
 #include "broodd/launch/pinned.h"

@@ -30,9 +30,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "broodd/conf/socketplan.h"
+#include "lib/conf/socketplan.h"
 #include "lib/util/hash.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "lib/reuseport/steer.h"
 
 struct err;

@@ -14,7 +14,7 @@
 #include <stdint.h>
 #include <uv.h>
 
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/core/core.h"
 #include "broodd/api/command.h"
 #include "broodd/api/journal.h"

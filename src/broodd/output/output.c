@@ -12,7 +12,7 @@
 #include "lib/util/err.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
 #include "broodd/output/output.h"
 #include "broodd/output/source.h"

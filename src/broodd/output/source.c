@@ -17,7 +17,7 @@
 #include "lib/util/colour.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
 #include "broodd/output/source.h"
 

@@ -12,7 +12,7 @@
 #include "lib/util/procfs.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/groups.h"

@@ -11,7 +11,7 @@
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"

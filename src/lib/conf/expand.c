@@ -8,7 +8,7 @@
 #include "lib/util/err.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 const char *
 environ_get(char *const *environ, const char *name, size_t len)

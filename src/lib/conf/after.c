@@ -7,7 +7,7 @@
 
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 enum mark { NEW, ON_PATH, CHECKED };
 

@@ -14,7 +14,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #ifndef PKGLIBEXECDIR
 #define PKGLIBEXECDIR "/usr/local/libexec/brood"

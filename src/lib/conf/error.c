@@ -9,7 +9,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 static bool
 is_before(const struct place *a, const struct place *b)

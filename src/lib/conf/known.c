@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/util/words.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 static const struct known_server servers[] = {
     {.name = "apache2"},

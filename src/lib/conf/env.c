@@ -15,7 +15,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 bool
 env_name_is_valid(const char *name)

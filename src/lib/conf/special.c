@@ -18,7 +18,7 @@
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define READY_FD_MAX       255
 #define READY_DELAY_MAX_MS (24 * 3600 * UINT64_C(1000))

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 static bool
 same_env(const struct conf_app *a, const struct conf_app *b)

@@ -8,7 +8,7 @@
 
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 void
 conf_app_free(struct conf_app *app)

@@ -5,7 +5,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define WIDTH 98
 

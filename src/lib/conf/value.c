@@ -15,7 +15,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define SHOWN_MAX 80 /* bytes of a value in a message */
 

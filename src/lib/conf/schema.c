@@ -6,7 +6,7 @@
 #include <stdint.h>
 #include <string.h>
 
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define IN_MASTER(field) .section = SECTION_MASTER, .offset = offsetof(struct conf_master, field)
 #define IN_APP(field)    .section = SECTION_APP, .offset = offsetof(struct conf_app, field)

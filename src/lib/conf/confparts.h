@@ -15,7 +15,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 
 struct err;
 struct load;

@@ -9,7 +9,7 @@
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 /* Finds characters that look like a space and are none: editors and web pages put them into
  * files. */

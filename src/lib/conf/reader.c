@@ -25,7 +25,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define INIH_SECTION_MAX 50 /* with the '[' */
 #define HIDDEN_SEMICOLON '\xFE'

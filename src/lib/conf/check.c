@@ -5,11 +5,11 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/conf/socketplan.h"
+#include "lib/conf/socketplan.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define MEMORY_LEAST (1024 * 1024)
 

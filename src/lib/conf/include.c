@@ -9,7 +9,7 @@
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define GLOB_CHARS "*?["
 

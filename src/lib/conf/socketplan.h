@@ -13,7 +13,7 @@
 
 #include <stdbool.h>
 
-#include "broodd/conf/conf.h"
+#include "lib/conf/conf.h"
 
 /* How the sockets of a TCP address are shared among workers. */
 enum socket_topology {

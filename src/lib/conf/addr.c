@@ -11,7 +11,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 #define BACKLOG_MAX 65535
 

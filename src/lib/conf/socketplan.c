@@ -2,7 +2,7 @@
  * Resolves the socket modes into a plan. The tables below are the only definition of what each
  * value of `balance`, `take` and `compat` means for the sockets.
  */
-#include "broodd/conf/socketplan.h"
+#include "lib/conf/socketplan.h"
 
 static const struct {
 	enum socket_topology topology;

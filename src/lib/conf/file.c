@@ -13,7 +13,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
-#include "broodd/conf/confparts.h"
+#include "lib/conf/confparts.h"
 
 /* Number of the descriptor that path stands for, or -1. */
 static int

@@ -1,0 +1,26 @@
+# INI text becomes one validated struct conf.
+noinst_LTLIBRARIES += src/lib/conf/libconf.la
+src_lib_conf_libconf_la_SOURCES = \
+	src/lib/conf/addr.c \
+	src/lib/conf/after.c \
+	src/lib/conf/check.c \
+	src/lib/conf/conf.c \
+	src/lib/conf/conf.h \
+	src/lib/conf/confparts.h \
+	src/lib/conf/diff.c \
+	src/lib/conf/env.c \
+	src/lib/conf/error.c \
+	src/lib/conf/expand.c \
+	src/lib/conf/file.c \
+	src/lib/conf/hint.c \
+	src/lib/conf/include.c \
+	src/lib/conf/known.c \
+	src/lib/conf/list.c \
+	src/lib/conf/parse.c \
+	src/lib/conf/print.c \
+	src/lib/conf/reader.c \
+	src/lib/conf/schema.c \
+	src/lib/conf/socketplan.c \
+	src/lib/conf/socketplan.h \
+	src/lib/conf/special.c \
+	src/lib/conf/value.c
