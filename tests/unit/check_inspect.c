@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "lib/cmdline/inspect.h"
-#include "lib/cmdline/python.h"
 
 static const struct {
 	const char *options;
@@ -55,17 +54,6 @@ START_TEST(each_slot_has_the_next_port)
 }
 END_TEST
 
-START_TEST(python_is_found_behind_what_starts_it)
-{
-	char *plain[] = {"x", NULL}, *by_env[] = {"env", "A=b", "python3", "x.py", NULL};
-
-	ck_assert(python_may_run(plain, "/usr/bin/python3.11"));
-	ck_assert(python_may_run(plain, "/usr/bin/dash"));
-	ck_assert(python_may_run(by_env, "/usr/bin/env"));
-	ck_assert(!python_may_run(plain, "/usr/bin/node"));
-}
-END_TEST
-
 int
 main(void)
 {
@@ -76,7 +64,6 @@ main(void)
 
 	tcase_add_loop_test(t, options_are_read_as_node_does, 0, sizeof(cases) / sizeof(cases[0]));
 	tcase_add_test(t, each_slot_has_the_next_port);
-	tcase_add_test(t, python_is_found_behind_what_starts_it);
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);
 	srunner_run_all(runner, CK_ENV);

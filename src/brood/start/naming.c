@@ -19,8 +19,8 @@
 #include "brood/start/pyapp.h"
 #include "brood/start/recipe.h"
 #include "brood/import/import.h"
+#include "lib/cmdline/classify.h"
 #include "lib/cmdline/filesystem.h"
-#include "lib/cmdline/nodewords.h"
 #include "lib/cmdline/package.h"
 #include "lib/cmdline/shell.h"
 
@@ -69,42 +69,6 @@ take_pyapp(struct subject *s, char *const argv[])
 
 /* --- programs whose arguments say what runs -------------------------------------------------- */
 
-struct runner {
-	const char *name;
-	const char *verb; /* the word before the command, as in "bundle exec"; NULL: none */
-	const char *values; /* letters of its options that take the next word */
-	bool is_prefix; /* a command follows, not a script */
-};
-
-static const struct runner runners[] = {
-    {"bun", NULL, "r", false},
-    {"bundle", "exec", "", true},
-    {"bunx", NULL, "", true},
-    {"coffee", NULL, "r", false},
-    {"deno", "run", "cL", false},
-    {"dotnet", NULL, "", false},
-    {"elixir", NULL, "er", false},
-    {"env", NULL, "uC", true},
-    {"hatch", "run", "", true},
-    {"java", NULL, "", false},
-    {"lua", NULL, "l", false},
-    {"nice", NULL, "n", true},
-    {"nohup", NULL, "", true},
-    {"npx", NULL, "p", true},
-    {"pdm", "run", "p", true},
-    {"perl", NULL, "", false},
-    {"php", NULL, "dtz", false},
-    {"pipenv", "run", "", true},
-    {"poetry", "run", "C", true},
-    {"pypy", NULL, "WX", false},
-    {"python", NULL, "WX", false},
-    {"ruby", NULL, "CEIr", false},
-    {"sudo", NULL, "ugh", true},
-    {"ts-node", NULL, "rPO", false},
-    {"tsx", NULL, "r", false},
-    {"uv", "run", "p", true},
-};
-
 /* Programs that build what they run. Without the name of a part, that is the program of the directory. */
 static const struct builder {
 	const char *name, *verb; /* verb: the word before the options; NULL: any */
@@ -117,61 +81,13 @@ static const struct builder {
     {"mix", NULL, NULL},
 };
 
-/* Ignores a version at the end of the name: python3.11 is python. */
-static const struct runner *
+/* Returns the syntax of a program if apps are named after what it runs, or NULL. */
+static const struct program_syntax *
 find_runner(const char *program)
 {
-	for (size_t i = 0; i < sizeof(runners) / sizeof(*runners); i++) {
-		size_t len = strlen(runners[i].name);
+	const struct program_syntax *syntax = classify_syntax(program);
 
-		if (strncmp(program, runners[i].name, len) == 0 &&
-		    program[len + strspn(program + len, "0123456789.")] == '\0')
-			return &runners[i];
-	}
-	return NULL;
-}
-
-static bool
-is_option(const char *word)
-{
-	return word && word[0] == '-' && word[1] != '\0';
-}
-
-/* Returns the index of the first word from i on that is neither an option nor the value of one. */
-static size_t
-skip_options(char *const argv[], size_t i, const char *values)
-{
-	for (; is_option(argv[i]); i++) {
-		if (strcmp(argv[i], "--") == 0)
-			return i + 1;
-		if (((argv[i][2] == '\0' && strchr(values, argv[i][1])) ||
-		        strcmp(argv[i], "-cp") == 0) &&
-		    argv[i + 1])
-			i++;
-	}
-	return i;
-}
-
-static size_t
-skip_node_options(char *const argv[])
-{
-	size_t i = 1;
-
-	for (; is_option(argv[i]); i++)
-		if (nodewords_takes_value(argv[i]) && argv[i + 1])
-			i++;
-	return i;
-}
-
-/* Returns the word after the option, or NULL if the option is not there before the first
- * argument. */
-static const char *
-value_of(char *const argv[], const char *option)
-{
-	for (size_t i = 1; is_option(argv[i]); i++)
-		if (strcmp(argv[i], option) == 0)
-			return argv[i + 1];
-	return NULL;
+	return syntax && !syntax->keeps_name ? syntax : NULL;
 }
 
 /* Returns the builder that argv is a call of, or NULL. */
@@ -193,7 +109,7 @@ take_builder(struct subject *s, const struct builder *b, char *const argv[])
 	const char *part = NULL;
 
 	if (b->part && !*b->part)
-		part = argv[skip_options(argv, 2, "")];
+		part = argv[classify_skip_options(argv, 2, "")];
 	for (size_t i = 2; b->part && *b->part && argv[i - 1] && argv[i] && !part; i++)
 		if (strcmp(argv[i], b->part) == 0)
 			part = argv[i + 1];
@@ -220,9 +136,9 @@ runs_code(char *const argv[], bool is_python)
 	static const char *const options[] = {"-e", "-p", "-pe", "--eval", "--print"};
 
 	for (size_t i = 0; i < sizeof(options) / sizeof(*options); i++)
-		if (value_of(argv, options[i]))
+		if (classify_option_value(argv, options[i]))
 			return true;
-	return is_python && value_of(argv, "-c");
+	return is_python && classify_option_value(argv, "-c");
 }
 
 /* i: index of the script, if there is one. */
@@ -230,7 +146,7 @@ static void
 take_script(struct subject *s, char *const argv[], size_t i)
 {
 	bool is_python = word_begins(path_base(argv[0]), "py");
-	const char *module = is_python ? value_of(argv, "-m") : NULL;
+	const char *module = is_python ? classify_option_value(argv, "-m") : NULL;
 
 	if (!module && serves_directory(argv)) {
 		set(s, ".", true);
@@ -246,27 +162,23 @@ take_script(struct subject *s, char *const argv[], size_t i)
 }
 
 static void
-take_runner(struct subject *s, const struct runner *r, char *const argv[], const char *directory,
-    unsigned depth)
+take_runner(struct subject *s, const struct program_syntax *r, char *const argv[],
+    const char *directory, unsigned depth)
 {
-	size_t i = skip_options(argv, 1, r->values);
+	size_t i = classify_operand(r, argv);
 
-	if (r->verb && (!argv[i] || strcmp(argv[i], r->verb) != 0))
+	if (i == 0)
 		return;
 	/* Bun's subcommand is optional. It may be followed by a script of package.json. */
 	if (!s->is_legacy && strcmp(r->name, "bun") == 0 && argv[i] &&
 	    strcmp(argv[i], "run") == 0) {
-		i = skip_options(argv, i + 1, r->values);
+		i = classify_skip_options(argv, i + 1, r->values);
 		if (argv[i] && !strpbrk(argv[i], "./")) {
 			take_package(s, argv, directory);
 			return;
 		}
 	}
-	if (r->verb)
-		i = skip_options(argv, i + 1, r->values);
-	while (strcmp(r->name, "env") == 0 && argv[i] && strchr(argv[i], '='))
-		i++;
-	if (!r->is_prefix)
+	if (r->kind != PROGRAM_WRAPPER)
 		take_script(s, argv, i);
 	else if (argv[i])
 		find_subject(s, argv + i, directory, depth + 1);
@@ -279,11 +191,11 @@ take_package(struct subject *s, char *const argv[], const char *directory)
 	static const char *const whole[] = {
 	    "start", "serve", "server", "dev", "prod", "production", "preview", NULL};
 	static const char *const run[] = {"run", "run-script", NULL};
-	size_t i = skip_options(argv, 1, "");
+	size_t i = classify_skip_options(argv, 1, "");
 	char *part, *package;
 
 	if (argv[i] && word_is(argv[i], run))
-		i = skip_options(argv, i + 1, "");
+		i = classify_skip_options(argv, i + 1, "");
 	if (!argv[i])
 		return;
 	part = mem_strndup(argv[i], strcspn(argv[i], ":"));
@@ -312,23 +224,18 @@ take_line(struct subject *s, const char *line, const char *directory, unsigned d
 static void
 find_subject(struct subject *s, char *const argv[], const char *directory, unsigned depth)
 {
-	static const char *const shells[] = {"sh", "ash", "bash", "dash", "ksh", "zsh", NULL};
 	static const char *const managers[] = {"npm", "pnpm", "yarn", NULL};
 	const char *program = path_base(argv[0]);
-	const struct runner *r = find_runner(program);
+	const struct program_syntax *r = find_runner(program);
 	const struct builder *b = find_builder(argv);
 
 	set(s, argv[0], true);
 	if (depth >= DEPTH_MAX || take_pyapp(s, argv))
 		return;
-	if (nodewords_is_node(program))
-		take_script(s, argv, skip_node_options(argv));
-	else if (word_is(program, managers))
+	if (word_is(program, managers))
 		take_package(s, argv, directory);
-	else if (word_is(program, shells) && value_of(argv, "-c"))
-		take_line(s, value_of(argv, "-c"), directory, depth);
-	else if (word_is(program, shells))
-		take_script(s, argv, skip_options(argv, 1, "o"));
+	else if (r && r->kind == PROGRAM_SHELL && classify_option_value(argv, "-c"))
+		take_line(s, classify_option_value(argv, "-c"), directory, depth);
 	else if (b)
 		take_builder(s, b, argv);
 	else if (r)
@@ -460,12 +367,12 @@ naming_missing_script(char *const argv[], const char *directory)
 	static const char *const endings[] = {"cjs", "js", "mjs", "php", "pl", "py", "rb", NULL};
 	const char *program = path_base(argv[0]), *script = argv[1];
 	const char *dot = script ? strrchr(script, '.') : NULL;
-	const struct runner *r = find_runner(program);
+	const struct program_syntax *r = find_runner(program);
 	bool is_missing;
 	char *path;
 
-	if (!dot || is_option(script) || !word_is(dot + 1, endings) ||
-	    (!nodewords_is_node(program) && (!r || r->is_prefix || r->verb)))
+	if (!dot || script[0] == '-' || !word_is(dot + 1, endings) || !r || r->verb ||
+	    r->kind == PROGRAM_WRAPPER || r->kind == PROGRAM_SHELL)
 		return NULL;
 	path = import_path(directory, script);
 	is_missing = path && access(path, F_OK) < 0 && errno == ENOENT;

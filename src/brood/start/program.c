@@ -6,46 +6,48 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/util/fd.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
 #include "brood/cli.h"
+#include "lib/cmdline/classify.h"
 #include "lib/linux/script.h"
+#include "lib/spawn/spawn.h"
 
-/* Returns true if the file can be executed as it is. On some file systems every file has the permission, also a
- * script that names no interpreter. */
-static bool
-is_executable(const char *path)
-{
-	struct script script;
-	struct stat st;
-
-	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || access(path, X_OK) < 0)
-		return false;
-	return !strchr(filekind_interpreter(path), ' ') || script_read(path, &script) == 1;
-}
-
+/* On some file systems every file is executable, even a script that names no interpreter. */
 char *
 program_find(const char *command)
 {
-	const char *list = getenv("PATH");
+	struct script script;
+	char *path = NULL;
 
-	if (strchr(command, '/'))
-		return is_executable(command) ? strdup(command) : NULL;
-	while (list && *list) {
-		size_t len = strcspn(list, ":");
-		struct str path = {0};
-
-		str_addf(&path, "%.*s/%s", (int)len, list, command);
-		if (!str_failed(&path) && is_executable(path.data))
-			return path.data;
-		str_free(&path);
-		list += len + (list[len] == ':');
-	}
+	if (spawn_find(command, NULL, getenv("PATH"), &path) < 0)
+		return NULL;
+	if (!strchr(filekind_interpreter(path), ' ') || script_read(path, &script) == 1)
+		return path;
+	free(path);
 	return NULL;
+}
+
+/* Appends the words that run the file, each followed by a space. Its #! line wins over its ending,
+ * unless that interpreter is not installed. */
+static void
+add_interpreter(struct str *out, const char *path)
+{
+	struct script script;
+	char *found = script_read(path, &script) == 1 ? program_find(script.interpreter) : NULL;
+	const char *options = found ? script.options : "";
+
+	/* After -e, naming.c would take the script for inline code. */
+	if (strcmp(options, "-e") == 0 && classify_program(script.interpreter) == PROGRAM_SHELL)
+		options = "-o errexit";
+	if (found)
+		str_addf(out, "%s %s ", script.interpreter, options);
+	else if (strchr(filekind_interpreter(path), ' '))
+		str_add(out, filekind_interpreter(path));
+	free(found);
 }
 
 bool
@@ -85,26 +87,13 @@ put_before(struct cli *cli, const char *interpreter)
 		free(words);
 		return;
 	}
-	for (char *word = strtok_r(words, " ", &rest); word; word = strtok_r(NULL, " ", &rest))
+	for (char *word = strtok_r(words, " \t", &rest); word; word = strtok_r(NULL, " \t", &rest))
 		args[n++] = word;
 	memcpy(args + n, cli->args, cli->args_len * sizeof(*args));
 	cli->args_len += n;
 	free(cli->args);
 	cli->args = args;
 	cli->renamed = words;
-}
-
-/* A program in this directory needs a slash in its name, or it is looked for in PATH. */
-static void
-put_slash(struct cli *cli)
-{
-	struct str path = {0};
-
-	str_addf(&path, "./%s", cli->args[0]);
-	if (str_failed(&path))
-		str_free(&path);
-	else
-		cli->renamed = cli->args[0] = path.data;
 }
 
 static void
@@ -123,9 +112,10 @@ tell(const struct cli *cli)
 bool
 program_complete(struct cli *cli)
 {
-	const char *word = cli->args[0], *before;
+	const char *word = cli->args[0];
 	char *found = program_find(word);
 	bool is_complete = found != NULL;
+	struct str interpreter = {0}, local = {0};
 	enum file_is kind;
 
 	free(found);
@@ -133,11 +123,19 @@ program_complete(struct cli *cli)
 		return true;
 	if (!program_look_at_file(word, &kind) || kind != FILE_IS_PROGRAM)
 		return false;
-	before = is_executable(word) ? "./" : filekind_interpreter(word);
-	if (strchr(before, ' '))
-		put_before(cli, before);
-	else if (*before)
-		put_slash(cli);
+	str_addf(&local, "%s%s", strchr(word, '/') ? "" : "./", word);
+	found = program_find(str_text(&local));
+	if (!found)
+		add_interpreter(&interpreter, word);
+	if (interpreter.len > 0 && !str_failed(&interpreter)) {
+		put_before(cli, interpreter.data);
+	} else if (!str_failed(&local)) {
+		cli->renamed = cli->args[0] = local.data;
+		local = (struct str){0};
+	}
+	free(found);
+	str_free(&interpreter);
+	str_free(&local);
 	tell(cli);
 	return true;
 }

@@ -16,7 +16,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "lib/util/words.h"
+#include "lib/cmdline/classify.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 
@@ -191,27 +191,6 @@ set_server_starter(const struct dialect *d, struct environment *ret)
 
 /* --- PM2 ------------------------------------------------------------------------------------ */
 
-/* Returns what PM2 calls the script: the first argument that is no option if the command begins
- * with an interpreter, else the program. */
-static const char *
-script_of(const struct dialect *d)
-{
-	static const char *const interpreters[] = {"node", "nodejs", "bun", "python", "python3",
-	    "ruby", "perl", "php", "bash", "sh", NULL};
-	static const char *const with_value[] = {"-r", "--require", "--import", "--loader",
-	    "--experimental-loader", "-C", "--conditions", "--title", "--env-file", NULL};
-
-	if (!word_is(path_base(d->argv[0]), interpreters))
-		return d->launch->program;
-	for (char *const *word = d->argv + 1; *word; word++) {
-		if ((*word)[0] != '-')
-			return *word;
-		if (word_is(*word, with_value) && word[1])
-			word++;
-	}
-	return d->launch->program;
-}
-
 /* Resolves a path like Node's path.resolve(), without looking at the file system. */
 static void
 add_resolved(struct str *out, const char *directory, const char *path)
@@ -263,9 +242,12 @@ set_pm2(const struct dialect *d, struct environment *ret)
 {
 	const struct launch_worker *w = d->worker;
 	struct str script = {0};
+	struct command_class command;
 	char uuid[37];
 
-	add_resolved(&script, d->launch->directory, script_of(d));
+	ret->failed |= classify_command(d->argv, &command) < 0;
+	add_resolved(
+	    &script, d->launch->directory, command.script ? command.script : d->launch->program);
 	make_uuid(w->worker, uuid);
 	set(d, ret, "pm_id", "%u", d->number);
 	set(d, ret, "name", "%s", d->launch->app->name);

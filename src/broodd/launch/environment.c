@@ -11,7 +11,6 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/proto/foreign.h"
-#include "lib/cmdline/python.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
@@ -187,11 +186,8 @@ environment_make(const struct conf_app *conf, char *const *from, const struct cr
 }
 
 void
-environment_add_runtime(
-    struct environment *env, const struct conf_app *conf, char *const argv[], const char *program)
+environment_add_python(struct environment *env, const struct conf_app *conf)
 {
-	if (!python_may_run(argv, program))
-		return;
 	if (!environment_get(env, "PYTHONUNBUFFERED"))
 		environment_set(env, "PYTHONUNBUFFERED", "1");
 	if (!environment_get(env, "PYTHONFAULTHANDLER") && conf->watchdog_ms > 0)

@@ -30,11 +30,9 @@ void environment_set(struct environment *env, const char *name, const char *valu
  * (NULL = the master's user), and then those of the configuration. */
 int environment_make(const struct conf_app *conf, char *const *from, const struct cred_user *user,
     struct environment *ret);
-/* Adds variables that the program's runtime needs under a supervisor, unless they are set already:
- * PYTHONUNBUFFERED, without which Python buffers its output, and with a watchdog PYTHONFAULTHANDLER.
- * program: the real path of argv[0]. */
-void environment_add_runtime(
-    struct environment *env, const struct conf_app *conf, char *const argv[], const char *program);
+/* Adds variables that Python needs under a supervisor, unless they are set already:
+ * PYTHONUNBUFFERED, without which it buffers its output, and with a watchdog PYTHONFAULTHANDLER. */
+void environment_add_python(struct environment *env, const struct conf_app *conf);
 /* Returns true if only brood may set this variable. */
 bool environment_is_reserved(const char *name);
 

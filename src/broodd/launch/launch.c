@@ -25,7 +25,6 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/libexec.h"
-#include "broodd/launch/nodewrap.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
@@ -36,6 +35,7 @@
 #include "lib/cmdline/filesystem.h"
 #include "lib/cmdline/nodewords.h"
 #include "lib/cmdline/package.h"
+#include "lib/cmdline/runtimes.h"
 #include "lib/cmdline/unwrap.h"
 
 static char *const embedded_argv[] = {PKGLIBEXECDIR "/brood-hello", NULL};
@@ -251,7 +251,7 @@ add_package_hint(const struct launch *la, struct str *out)
 static bool
 add_mode_hint(const struct launch *la, struct str *out)
 {
-	const char *name = la->argv[0], *interpreter = filekind_interpreter(name);
+	const char *name = la->argv[0];
 	struct str path = {0};
 	struct stat st;
 	bool is_plain;
@@ -261,9 +261,7 @@ add_mode_hint(const struct launch *la, struct str *out)
 	           S_ISREG(st.st_mode) && (st.st_mode & 0111) == 0;
 	str_free(&path);
 	if (is_plain)
-		str_addf(out, "the file is not executable; run `chmod +x %s`%s%s%s", name,
-		    *interpreter ? ", or use command = " : "", interpreter,
-		    *interpreter ? name : "");
+		str_addf(out, "the file is not executable; run `chmod +x %s`", name);
 	return is_plain;
 }
 
@@ -465,13 +463,12 @@ resolve_binding(struct launch *la)
 
 /* Returns true if the command starts Node indirectly, and the master drains it. */
 static bool
-wraps_node(const struct launch *la)
+wraps_node(const struct launch *la, const struct runtimes *runtimes)
 {
 	if (la->plan.delivery == DELIVERY_NODE_CLUSTER || !la->app->node_preload ||
 	    la->app->drain == DRAIN_SELF || la->app->listen_none || runs_to_its_end(la->app))
 		return false;
-	return la->direct.len > 0 || follow_is_wrapper(la->program) ||
-	       follow_is_wrapper(la->argv[0]) || nodewrap_is_likely(la->argv, la->program);
+	return la->direct.len > 0 || runtimes->wrapped_node;
 }
 
 void
@@ -569,6 +566,7 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
     char *const *environ_from, bool run_as_root, struct launch **ret, int *ret_code, struct err *e)
 {
 	struct launch *la = mem_calloc(1, sizeof(*la));
+	struct runtimes runtimes = {0};
 	int r;
 
 	*ret_code = 71;
@@ -595,13 +593,15 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 	}
 	if (r == 0 && !la->program)
 		r = find_files(la, run_as_root, ret_code, e);
-	if (r == 0)
-		environment_add_runtime(&la->env, la->app, la->argv, la->program);
+	if (r == 0 && (r = runtimes_find(la->argv, la->program, &runtimes)) < 0)
+		err_set(e, r, "out of memory");
+	if (r == 0 && runtimes.python)
+		environment_add_python(&la->env, la->app);
 	if (r == 0 && la->env.failed)
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r == 0) {
 		resolve_binding(la);
-		la->wraps_node = wraps_node(la);
+		la->wraps_node = wraps_node(la, &runtimes);
 	}
 	if (r == 0 && (r = pinned_init(&la->files, la->argv, la->program, la->directory)) < 0)
 		err_set(e, r, "out of memory");

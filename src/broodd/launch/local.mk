@@ -17,8 +17,6 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/launch.h \
 	src/broodd/launch/libexec.c \
 	src/broodd/launch/libexec.h \
-	src/broodd/launch/nodewrap.c \
-	src/broodd/launch/nodewrap.h \
 	src/broodd/launch/pinned.c \
 	src/broodd/launch/pinned.h \
 	src/broodd/launch/prepared.h \

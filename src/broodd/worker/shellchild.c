@@ -7,7 +7,7 @@
 #include <string.h>
 
 #include "lib/util/procfs.h"
-#include "lib/util/words.h"
+#include "lib/cmdline/classify.h"
 #include "lib/linux/proc.h"
 
 #define CHILDREN_MAX 16
@@ -16,7 +16,6 @@
 static bool
 is_plain_shell(pid_t pid)
 {
-	static const char *const shells[] = {"sh", "dash", "ash", "bash", NULL};
 	char line[4096];
 	size_t name_size;
 	ssize_t len;
@@ -25,7 +24,7 @@ is_plain_shell(pid_t pid)
 	if (len <= 0)
 		return false;
 	name_size = strlen(line) + 1;
-	return name_size + sizeof("-c") < (size_t)len && word_is(path_base(line), shells) &&
+	return name_size + sizeof("-c") < (size_t)len && classify_program(line) == PROGRAM_SHELL &&
 	       strcmp(line + name_size, "-c") == 0 &&
 	       !strstr(line + name_size + sizeof("-c"), "trap");
 }

@@ -1,20 +1,24 @@
-# Resolves npm, shell and other wrapper commands to the program that they run.
+# Classifies commands, and resolves npm, shell and other wrappers to the program that they run.
 noinst_LTLIBRARIES += src/lib/cmdline/libcmdline.la
 src_lib_cmdline_libcmdline_la_SOURCES = \
 	src/lib/cmdline/appfiles.c \
 	src/lib/cmdline/appfiles.h \
+	src/lib/cmdline/classify.c \
+	src/lib/cmdline/classify.h \
 	src/lib/cmdline/filesystem.c \
 	src/lib/cmdline/filesystem.h \
 	src/lib/cmdline/inspect.c \
 	src/lib/cmdline/inspect.h \
+	src/lib/cmdline/known.c \
+	src/lib/cmdline/known.h \
 	src/lib/cmdline/nodewords.c \
 	src/lib/cmdline/nodewords.h \
 	src/lib/cmdline/package.c \
 	src/lib/cmdline/package.h \
-	src/lib/cmdline/python.c \
-	src/lib/cmdline/python.h \
 	src/lib/cmdline/run.c \
 	src/lib/cmdline/run.h \
+	src/lib/cmdline/runtimes.c \
+	src/lib/cmdline/runtimes.h \
 	src/lib/cmdline/shell.c \
 	src/lib/cmdline/shell.h \
 	src/lib/cmdline/trail.c \

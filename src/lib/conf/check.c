@@ -9,6 +9,8 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
+#include "lib/cmdline/classify.h"
+#include "lib/cmdline/known.h"
 #include "lib/conf/confparts.h"
 
 #define MEMORY_LEAST (1024 * 1024)
@@ -41,22 +43,12 @@ check_rollout(struct load *l, const struct raw_section *s)
 static bool
 may_ask_itself(const struct conf_app *app)
 {
-	static const char *const ends[] = {"node", "nodejs", ".js", ".mjs", ".cjs", ".ts"};
 	const char *name = app->argv && app->argv[0] ? app->argv[0] : "";
-	size_t len;
 
 	if (socket_plan_take(app) != TAKE_AUTO)
 		return app->take == TAKE_NODE;
-	name = path_base(name);
-	len = strlen(name);
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
-		size_t n = strlen(ends[i]);
-
-		if (ends[i][0] == '.' ? len > n && strcmp(name + len - n, ends[i]) == 0
-		                      : strcmp(name, ends[i]) == 0)
-			return true;
-	}
-	return false;
+	return classify_program(name) == PROGRAM_NODE || word_ends(name, ".js") ||
+	       word_ends(name, ".mjs") || word_ends(name, ".cjs") || word_ends(name, ".ts");
 }
 
 /* Descriptors of a worker: 0 to 2, its listeners from 3 on, then what is left: the channel, and
@@ -297,7 +289,7 @@ is_waited_for(const struct conf *conf, const char *name)
 static void
 warn_of_early_start(struct load *l, const struct raw_section *s)
 {
-	const struct known_server *known = known_server_find(s->app->argv);
+	const struct known_server *known = s->server;
 
 	if (known && known->ready && s->app->ready == READY_AUTO &&
 	    is_waited_for(l->conf, s->app->name))
@@ -319,7 +311,7 @@ warn_of_split_data(struct load *l, const struct raw_section *s)
 		load_warning(l, place_of_key(l, s, "workers"),
 		    "each %s worker would have its own data behind a single address; set workers = "
 		    "1",
-		    known_server_find(app->argv)->name);
+		    s->server->name);
 }
 
 /* A job that ends runs once for each CPU by default, like a server. */

@@ -61,6 +61,7 @@ struct raw_section {
 	struct place at;
 	size_t first_entry; /* the index that its first entry has, or would have */
 	struct conf_app *app; /* SECTION_APP */
+	const struct known_server *server; /* that the app's command starts, or NULL */
 	struct conf_hook *hook; /* SECTION_HOOK */
 	size_t seen[KEYS_MAX]; /* by row of the schema: entry that set it, plus 1 */
 	bool refused; /* an entry has an error, so it can't be said whether the keys fit together */
@@ -202,16 +203,6 @@ int env_load_dotenv(const struct value *v, const char *path);
 /* A value of [env:NAME] as written becomes what the worker gets. */
 void env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *entry);
 void env_add_value(struct str *out, const char *value);
-
-/* known.c: servers that are known by the name of their program. */
-struct known_server {
-	const char *name; /* an fnmatch(3) pattern */
-	bool keeps_data; /* two at a time would damage or lose it */
-	int stop_signal; /* for a clean end within stop_timeout; 0 = TERM */
-	const char *ready; /* command that tells when it can answer, after it listens; or NULL */
-};
-/* Returns the server that the command starts, or NULL. argv may be NULL. */
-const struct known_server *known_server_find(char *const *argv);
 
 /* parse.c: struct raw becomes load->conf. */
 void parse_raw(struct load *l);

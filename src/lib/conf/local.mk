@@ -14,7 +14,6 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/file.c \
 	src/lib/conf/hint.c \
 	src/lib/conf/include.c \
-	src/lib/conf/known.c \
 	src/lib/conf/list.c \
 	src/lib/conf/parse.c \
 	src/lib/conf/print.c \

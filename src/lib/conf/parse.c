@@ -14,6 +14,8 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
+#include "lib/cmdline/classify.h"
+#include "lib/cmdline/known.h"
 #include "lib/conf/confparts.h"
 
 #ifndef PKGLIBEXECDIR
@@ -272,21 +274,26 @@ differs_by_slot(const struct conf_app *app)
 /* Two copies of a database would each have a part of the data, and a new copy has to find what the old one has
  * saved. */
 static bool
-set_server(struct raw_section *s)
+set_server(struct load *l, struct raw_section *s)
 {
 	struct conf_app *app = s->app;
-	const struct known_server *known = known_server_find(app->argv);
+	struct command_class command = {0};
+	const struct known_server *known;
+	bool has_count = s->seen[schema_find(SECTION_APP, "workers")];
 
+	if (app->argv && app->argv[0] && classify_command(app->argv, &command) < 0)
+		l->no_memory = true;
+	known = s->server = command.server;
 	if (!known)
 		return false;
 	app->splits_data = known->keeps_data && !differs_by_slot(app);
 	if (known->keeps_data &&
 	    (!s->seen[schema_find(SECTION_APP, "handover")] || app->handover == HANDOVER_AUTO))
 		app->handover = HANDOVER_AFTER;
-	if (s->seen[schema_find(SECTION_APP, "workers")] ||
-	    (app->listen_len > 0 && !known->keeps_data))
+	if (known->keeps_data ? has_count && !app->workers_detect
+	                      : has_count || !known->has_workers || app->listen_len > 0)
 		return false;
-	app->workers_auto = false;
+	app->workers_auto = app->workers_detect = false;
 	app->workers_n = 1;
 	return true;
 }
@@ -316,7 +323,7 @@ set_concurrency(struct load *l, struct raw_section *s)
 static void
 set_stop_signal(struct raw_section *s)
 {
-	const struct known_server *known = known_server_find(s->app->argv);
+	const struct known_server *known = s->server;
 
 	if (s->seen[schema_find(SECTION_APP, "stop_signal")])
 		return;
@@ -436,7 +443,7 @@ parse_raw(struct load *l)
 			take_env_section(l, i);
 		if (s[i].kind != SECTION_APP)
 			continue;
-		if (!set_server(&s[i]))
+		if (!set_server(l, &s[i]))
 			set_concurrency(l, &s[i]);
 		set_stop_signal(&s[i]);
 		set_job(&s[i]);

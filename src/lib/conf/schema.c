@@ -273,7 +273,7 @@ const struct key schema[] = {
 	.help = "How long a worker keeps accepting connections before it starts to drain."},
     {IN_APP(stop_signal), .name = "stop_signal", .type = &type_signal, .def = "TERM",
 	.help = "Signal that asks a worker to stop. Defaults to INT with compat = pm2 and for "
-		"postgres, to QUIT for php-fpm, and to USR2 with compat = einhorn."},
+		"postgres and uwsgi, to QUIT for php-fpm, and to USR2 with compat = einhorn."},
     {IN_APP(stop_group), .name = "stop_group", .type = &type_bool, .def = "no",
 	.help = "Send the stop signal to the worker's entire process group instead of only the "
 		"worker."},

@@ -18,7 +18,7 @@
 static int
 resolve_one(const char *base, const char *dir, size_t dir_len, const char *name, char **ret_path)
 {
-	char path[PATH_MAX], *real;
+	char path[PATH_MAX];
 	struct stat st;
 	const char *prefix = base && dir[0] != '/' ? base : "";
 	int len;
@@ -37,15 +37,12 @@ resolve_one(const char *base, const char *dir, size_t dir_len, const char *name,
 	 * call, which filters of containers refuse (X7). */
 	if (access(path, X_OK) < 0)
 		return -errno;
-	real = realpath(path, NULL);
-	if (!real)
-		return -errno;
-	*ret_path = real;
-	return 0;
+	*ret_path = strdup(path);
+	return *ret_path ? 0 : -ENOMEM;
 }
 
 int
-spawn_resolve(const char *command, const char *directory, const char *path_list, char **ret_path)
+spawn_find(const char *command, const char *directory, const char *path_list, char **ret_path)
 {
 	int worst = -ENOENT;
 
@@ -59,12 +56,29 @@ spawn_resolve(const char *command, const char *directory, const char *path_list,
 		size_t len = strcspn(dir, ":");
 		int error = resolve_one(directory, dir, len, command, ret_path);
 
-		if (error == 0)
-			return 0;
+		if (error == 0 || error == -ENOMEM)
+			return error;
 		if (error != -ENOENT && error != -ENOTDIR)
 			worst = error;
 		dir += len;
 		if (*dir == '\0')
 			return worst;
 	}
+}
+
+int
+spawn_resolve(const char *command, const char *directory, const char *path_list, char **ret_path)
+{
+	char *path = NULL, *real;
+	int r = spawn_find(command, directory, path_list, &path);
+
+	if (r < 0)
+		return r;
+	real = realpath(path, NULL);
+	if (real)
+		*ret_path = real;
+	else
+		r = -errno;
+	free(path);
+	return r;
 }

@@ -176,5 +176,7 @@ bool spawn_errno_is_transient(int error);
  * fallback: a regular file with an x bit for us. 0: *ret_path is the real path (malloc).
  * -ENOENT, -EACCES, -EISDIR, ... otherwise. directory: base for relative names, or NULL. */
 int spawn_resolve(const char *command, const char *directory, const char *path_list, char **ret_path);
+/* The same, but symbolic links in the path are kept: that of a virtualenv leads out of it. */
+int spawn_find(const char *command, const char *directory, const char *path_list, char **ret_path);
 
 #endif

@@ -1,0 +1,65 @@
+/*
+ * The table of well-known servers. brood-internals(7) lists them, too.
+ */
+#include "lib/cmdline/known.h"
+
+#include <fnmatch.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/words.h"
+
+static const struct known_server servers[] = {
+    {.name = "apache2", .has_workers = true},
+    {.name = "caddy", .has_workers = true},
+    {.name = "etcd", .keeps_data = true},
+    {.name = "forgejo", .keeps_data = true},
+    {.name = "gitea", .keeps_data = true},
+    {.name = "haproxy", .has_workers = true},
+    {.name = "httpd", .has_workers = true},
+    {.name = "mariadbd", .keeps_data = true},
+    {.name = "memcached", .has_workers = true},
+    {.name = "minio", .keeps_data = true},
+    {.name = "mongod", .keeps_data = true},
+    {.name = "mysqld", .keeps_data = true},
+    {.name = "n8n", .is_node = true, .keeps_data = true},
+    {.name = "nats-server", .keeps_data = true},
+    {.name = "nginx", .has_workers = true},
+    {.name = "node-red", .is_node = true, .keeps_data = true},
+    {.name = "node-red-pi", .keeps_data = true},
+    /* On TERM, PHP-FPM kills its workers in the middle of their requests. */
+    {.name = "php-fpm", .has_workers = true, .stop_signal = SIGQUIT},
+    {.name = "php-fpm[0-9]*", .has_workers = true, .stop_signal = SIGQUIT},
+    /* On TERM, PostgreSQL waits until all clients have left, and would be aborted after stop_timeout. */
+    {.name = "postgres", .keeps_data = true, .stop_signal = SIGINT, .ready = "pg_isready"},
+    {.name = "prometheus", .keeps_data = true},
+    {.name = "rabbitmq-server", .keeps_data = true},
+    {.name = "redis-server", .keeps_data = true, .ready = "redis-cli -e ping"},
+    {.name = "syncthing", .keeps_data = true},
+    {.name = "temporal", .keeps_data = true},
+    {.name = "traefik", .has_workers = true},
+    /* On TERM, uWSGI 2.0 reloads. Debian's builds have names such as uwsgi_python3. */
+    {.name = "uwsgi", .stop_signal = SIGINT},
+    {.name = "uwsgi-core", .stop_signal = SIGINT},
+    {.name = "uwsgi_[pr]*", .stop_signal = SIGINT},
+    {.name = "valkey-server", .keeps_data = true, .ready = "valkey-cli -e ping"},
+    {.name = "verdaccio", .is_node = true, .keeps_data = true},
+};
+
+const struct known_server *
+known_server_find(char *const argv[], bool is_script)
+{
+	static const char *const n8n_stateless[] = {"webhook", "worker", NULL};
+	const char *base = word_ends(argv[0], "node-red/red.js") ? "node-red" : path_base(argv[0]);
+	char name[32];
+
+	/* npx takes a version: n8n@latest. */
+	(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(base, "@"), base);
+	if (strcmp(name, "n8n") == 0 && argv[1] && word_is(argv[1], n8n_stateless))
+		return NULL;
+	for (size_t i = 0; i < sizeof(servers) / sizeof(*servers); i++)
+		if ((!is_script || servers[i].is_node) && fnmatch(servers[i].name, name, 0) == 0)
+			return &servers[i];
+	return NULL;
+}

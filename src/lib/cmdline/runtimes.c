@@ -1,0 +1,58 @@
+/*
+ * Guesses which runtimes a command starts. A wrong guess only adds or omits environment variables.
+ */
+#include "lib/cmdline/runtimes.h"
+
+#include <string.h>
+
+#include "lib/cmdline/classify.h"
+#include "lib/cmdline/unwrap.h"
+#include "lib/linux/proc.h"
+#include "lib/linux/script.h"
+#include "lib/util/words.h"
+
+#define SCRIPT_BYTES_MAX 16384
+
+static bool
+may_start_python(const char *program)
+{
+	static const char *const launchers[] = {"busybox", "conda", "just", "make", "mamba",
+	    "micromamba", "pixi", "rye", "task", "uv", "uvx", NULL};
+	enum program_kind kind = classify_program(program);
+
+	return kind == PROGRAM_PYTHON || kind == PROGRAM_SHELL ||
+	       word_is(path_base(program), launchers);
+}
+
+static bool
+mentions_node(const char *text)
+{
+	return strstr(text, "node") || strstr(text, "npm") || strstr(text, "npx") ||
+	       strstr(text, "yarn");
+}
+
+int
+runtimes_find(char *const argv[], const char *program, struct runtimes *ret)
+{
+	struct script script;
+	bool is_script = script_read(program, &script) == 1;
+	const char *first = is_script ? script.interpreter : argv[0];
+	bool is_shell =
+	    classify_program(first) == PROGRAM_SHELL || strcmp(path_base(first), "env") == 0;
+	char text[SCRIPT_BYTES_MAX];
+	struct command_class c;
+	int r = classify_command(argv, &c);
+
+	if (!is_script || !is_shell || proc_read_small(program, text, sizeof(text)) <= 0)
+		text[0] = '\0';
+	ret->python = may_start_python(program) || may_start_python(first);
+	ret->wrapped_node = (c.wrappers > 0 && c.kind == PROGRAM_NODE) || mentions_node(text);
+	for (size_t i = 1; argv[i]; i++) {
+		ret->python |= classify_program(argv[i]) == PROGRAM_PYTHON;
+		ret->wrapped_node |= is_shell && mentions_node(argv[i]);
+	}
+	/* Node.js 20 may not read the preload script then, and exits. */
+	ret->wrapped_node &= !strstr(text, "--experimental-permission");
+	ret->wrapped_node |= follow_is_wrapper(program) || follow_is_wrapper(argv[0]);
+	return r;
+}

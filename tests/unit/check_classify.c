@@ -1,0 +1,114 @@
+/*
+ * The command classifier: wrappers, runtime, script and well-known server.
+ */
+#include <check.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/cmdline/classify.h"
+#include "lib/cmdline/known.h"
+#include "lib/cmdline/runtimes.h"
+#include "lib/util/quote.h"
+
+static const struct {
+	const char *line;
+	unsigned wrappers;
+	enum program_kind kind;
+	const char *script, *server;
+} commands[] = {
+    {"./server --port 80", 0, PROGRAM_OTHER, "", ""},
+    {"/usr/bin/node20 -r ./first.js app.js x", 0, PROGRAM_NODE, "app.js", ""},
+    {"python3.13t", 0, PROGRAM_PYTHON, "", ""},
+    {"python3.11 -X dev -m shop", 0, PROGRAM_PYTHON, "shop", ""},
+    {"bash -o errexit run.sh", 0, PROGRAM_SHELL, "run.sh", ""},
+    {"env -u A B=c nice -n 5 bundle exec ruby -I lib app.rb", 3, PROGRAM_INTERPRETER, "app.rb", ""},
+    {"bundle install", 0, PROGRAM_WRAPPER, "", ""},
+    {"timeout 5", 0, PROGRAM_WRAPPER, "", ""},
+    {"sh -c", 0, PROGRAM_SHELL, "", ""},
+    {"sh -c \"echo 'open\"", 0, PROGRAM_SHELL, "", ""},
+    {"sh -c 'cd /srv && A=b node app.js'", 1, PROGRAM_NODE, "", ""},
+    {"env env env env env env env env env prometheus", 8, PROGRAM_WRAPPER, "", ""},
+
+    {"/opt/prometheus/prometheus", 0, PROGRAM_OTHER, "", "prometheus"},
+    {"prometheus-node-exporter", 0, PROGRAM_OTHER, "", ""},
+    {"tini -- gosu git gitea web", 2, PROGRAM_OTHER, "", "gitea"},
+    {"flock -w 5 /run/lock timeout -s INT 1d syncthing", 2, PROGRAM_OTHER, "", "syncthing"},
+    {"sh -c 'ulimit -n 4096; exec prometheus $ARGS'", 1, PROGRAM_OTHER, "", "prometheus"},
+    {"sh -c 'prometheus --version | head'", 0, PROGRAM_SHELL, "", ""},
+    {"sudo -u postgres ./backup", 1, PROGRAM_OTHER, "", ""},
+    {"sudo --user postgres ./backup", 0, PROGRAM_WRAPPER, "", ""},
+    {"uv run uwsgi --ini shop.ini", 1, PROGRAM_OTHER, "", "uwsgi"},
+    {"npx --yes n8n@latest start", 1, PROGRAM_OTHER, "", "n8n"},
+    {"n8n worker", 0, PROGRAM_OTHER, "", ""},
+    {"node node_modules/.bin/verdaccio", 0, PROGRAM_NODE, "node_modules/.bin/verdaccio",
+        "verdaccio"},
+    {"node lib/node-red/red.js", 0, PROGRAM_NODE, "lib/node-red/red.js", "node-red"},
+    {"node prometheus", 0, PROGRAM_NODE, "prometheus", ""},
+};
+
+static char **
+split(const char *line)
+{
+	char **argv;
+	size_t len, at;
+
+	ck_assert_int_eq(quote_split(line, &argv, &len, &at), 0);
+	return argv;
+}
+
+START_TEST(commands_are_classified)
+{
+	char **argv = split(commands[_i].line);
+	struct command_class c;
+
+	ck_assert_int_eq(classify_command(argv, &c), 0);
+	ck_assert_uint_eq(c.wrappers, commands[_i].wrappers);
+	ck_assert_int_eq(c.kind, commands[_i].kind);
+	ck_assert_str_eq(c.script ? c.script : "", commands[_i].script);
+	ck_assert_str_eq(c.server ? c.server->name : "", commands[_i].server);
+	free(argv);
+}
+END_TEST
+
+static const struct {
+	const char *line, *program;
+	struct runtimes expected;
+} launches[] = {
+    {"x", "/nowhere/python3.11", {.python = true}},
+    {"env A=b python3 x.py", "/nowhere/env", {.python = true}},
+    {"node x.js", "/nowhere/node", {0}},
+    {"nice node x.js", "/nowhere/nice", {.wrapped_node = true}},
+    {"nice /opt/node-app/binary", "/nowhere/nice", {0}},
+    {"sh -c 'make && npm start'", "/nowhere/dash", {.python = true, .wrapped_node = true}},
+};
+
+START_TEST(runtimes_are_found_behind_wrappers)
+{
+	char **argv = split(launches[_i].line);
+	struct runtimes found;
+
+	ck_assert_int_eq(runtimes_find(argv, launches[_i].program, &found), 0);
+	ck_assert(found.python == launches[_i].expected.python);
+	ck_assert(found.wrapped_node == launches[_i].expected.wrapped_node);
+	free(argv);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("classify");
+	TCase *t = tcase_create("classify");
+	SRunner *runner;
+	int failed;
+
+	tcase_add_loop_test(t, commands_are_classified, 0, sizeof(commands) / sizeof(*commands));
+	tcase_add_loop_test(
+	    t, runtimes_are_found_behind_wrappers, 0, sizeof(launches) / sizeof(*launches));
+	suite_add_tcase(s, t);
+	runner = srunner_create(s);
+	srunner_run_all(runner, CK_ENV);
+	failed = srunner_ntests_failed(runner);
+	srunner_free(runner);
+	return failed ? EXIT_FAILURE : EXIT_SUCCESS;
+}
