@@ -79,7 +79,9 @@ struct probe {
 	uint64_t began_us, dialled_us, connected_us;
 	uint64_t retry_ms, look_ms; /* the next pauses */
 	uint64_t flushes; /* queues_flushes() when the master connected */
-	bool counted; /* queues.c knows that one of the connections in the queue is the probe's */
+	/* The app in whose queue the connection is counted as the master's own, or "". The worker may
+	 * be gone by the time the count is taken back. */
+	char counted_in[49];
 	bool seen; /* the connection was seen in the queue */
 	bool taken; /* a worker has accepted the connection */
 	bool empty; /* the queue was empty at the last look */
@@ -131,13 +133,12 @@ wait(struct probe *p, uint64_t ms, void (*then)(struct probe *p))
 /* --- end of an attempt, end of the probe ---------------------------------------------------- */
 
 static void
-count(struct probe *p, bool on)
+count_connection(struct probe *p, const struct worker *w)
 {
-	const struct worker *w = core_find_worker(p->l->core, p->worker);
-
-	if (w && on != p->counted && p->kind != PROBE_HEALTH)
-		queues_own(p->l, w->app->name, worker_home(w), w->seat, on ? 1 : -1);
-	p->counted = on;
+	if (p->kind == PROBE_HEALTH)
+		return;
+	(void)snprintf(p->counted_in, sizeof(p->counted_in), "%s", w->app->name);
+	queues_own(p->l, p->counted_in, p->delivery.slot, p->delivery.seat, 1);
 }
 
 /* A connection that nobody has accepted stays in the queue when the master closes it. Without an answer to its request,
@@ -154,7 +155,9 @@ leave_queue(struct probe *p)
 static void
 hang_up(struct probe *p)
 {
-	count(p, false);
+	if (p->counted_in[0] != '\0')
+		queues_own(p->l, p->counted_in, p->delivery.slot, p->delivery.seat, -1);
+	p->counted_in[0] = '\0';
 	leave_queue(p);
 	dial_close(p->dial);
 	program_close(p->program);
@@ -687,7 +690,7 @@ dial(struct probe *p)
 	} else if (r < 0) {
 		could_not_dial(p, r);
 	} else {
-		count(p, true);
+		count_connection(p, aim.worker);
 		if (p->kind == PROBE_ACCEPT)
 			wait(p, p->look_ms + 1, look);
 	}
