@@ -138,6 +138,45 @@ END
 	ctl shutdown
 }
 
+is_draining() {
+	[ "$(json_of '.apps[0].leaving' status)" = 1 ]
+}
+
+# The request ends only when the test has seen that the old worker outlived the reload.
+@test "a reload waits for a request in flight, with and without listen" {
+	local client listen
+	cat > app.py << 'END'
+import os, socket, threading, time
+def answer(c):
+    with c:
+        if c.recv(4096):
+            open("begun", "w").close()
+            while not os.path.exists("finish"):
+                time.sleep(0.02)
+            c.sendall(b"HTTP/1.0 200 OK\r\n\r\ndone")
+if os.path.exists("app.sock"):
+    os.unlink("app.sock")
+s = socket.socket(socket.AF_UNIX)
+s.bind("app.sock")
+s.listen()
+while True:
+    threading.Thread(target=answer, args=[s.accept()[0]], daemon=True).start()
+END
+	for listen in "" "unix:$T/app.sock"; do
+		rm -f begun finish
+		start_app -n 1 ${listen:+-l "$listen"} --set stop_timeout=60s
+		ask > answer 3>&- &
+		client=$!
+		retry_until 20 test -e begun
+		ctl reload web
+		is_draining
+		touch finish
+		wait "$client"
+		[ "$(cat answer)" = "done" ]
+		ctl shutdown
+	done
+}
+
 @test "private UNIX sockets of a job are left alone" {
 	cat > app.py << 'END'
 import os, socket, tempfile, time

@@ -119,6 +119,38 @@ signal.pause()' "$address"
 	[ -e 2/ran ]
 }
 
+@test "a worker that dies during its readiness check does not hide the next client" {
+	release 1 'exec unaware'
+	sleepy "command = sh app.sh" "directory = $T/current" "listen = 127.0.0.1:$PORT" \
+		"min_uptime = 100ms" "ready = http:/" "balance = sticky"
+	release 2 'sleep 0.2; exit 3'
+	for _ in 1 2; do
+		run -1 ctl reload web
+		falls_asleep
+		get /
+	done
+}
+
+@test "a worker that connects to its own port while it stops does not wake the app" {
+	need python3
+	local before
+	cat > app.py << 'END'
+import http.server, os, signal, socket, sys, time
+address = ("127.0.0.1", int(sys.argv[1]))
+def stop(*_):
+    with socket.create_connection(address, 1):
+        time.sleep(0.1)
+    os._exit(0)
+signal.signal(signal.SIGTERM, stop)
+http.server.HTTPServer(address, http.server.SimpleHTTPRequestHandler).serve_forever()
+END
+	sleepy "command = python3 -S app.py $PORT" "$(clock_app 400ms)"
+	before=$(starts)
+	let_time_pass
+	[ "$(starts)" = "$before" ]
+	get /
+}
+
 @test "an app stays awake after a failed reload has broken its files" {
 	release 1 'exec brood-hello'
 	sleepy "command = sh app.sh" "directory = $T/current" "listen = 127.0.0.1:$PORT"

@@ -10,6 +10,9 @@
  * The kernel does not tell to which seat a handshake belongs, so the master waits for those of
  * other seats as well, which only takes longer. To list them takes milliseconds if there are many
  * connections, so workers that leave at the same time share a list.
+ *
+ * A worker cannot be cut off from a UNIX socket, which all workers share. It is quiet at a moment
+ * when it holds no connection, and is frozen from that moment until it has its stop signal.
  */
 #include "broodd/balance/draining.h"
 
@@ -68,6 +71,8 @@ struct watch {
 	unsigned quiet_looks;
 	uint64_t quiet_us; /* when the worker was first found quiet; 0 = not yet */
 	struct wrapped wrapped;
+	int unix_fds[CONF_LISTENERS_MAX];
+	bool has_handler; /* the stop signal may not end the program at once */
 };
 
 static void
@@ -345,6 +350,44 @@ is_drained(struct watch *x, int busy)
 	       wrapped_is_drained(&x->wrapped);
 }
 
+/* A program that handles its stop signal usually stops accepting and finishes its requests, so it
+ * gets the signal soon even if it is never without a connection. */
+static void
+select_unix_listeners(struct watch *x, const struct launch *la)
+{
+	x->quiet.unix_fds = x->unix_fds;
+	x->quiet.unix_len = 0;
+	if (x->has_handler && la->app->drain != DRAIN_QUIET &&
+	    clock_now_us() - x->began_us >= CORE_LAST_REQUESTS_MS * 1000ull)
+		return;
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (la->listeners[i]->kind == LISTEN_UNIX)
+			x->unix_fds[x->quiet.unix_len++] = la->listeners[i]->fds[0];
+}
+
+/* Ends the watch unless the worker has accepted a UNIX connection since the last look. A program with
+ * a handler is not frozen; see is_resuming(). Returns false if the watch goes on. */
+static bool
+finish_quiet(struct watch *x, const struct worker *w)
+{
+	struct quiet last = {.unix_fds = x->unix_fds, .unix_len = x->quiet.unix_len};
+	struct freeze frozen = {0};
+	uint64_t cost_us;
+	int busy = 0;
+
+	if (last.unix_len > 0 && !x->has_handler) {
+		(void)freeze_add(&frozen, w->pid); /* a late worker stops before it runs again */
+		do
+			busy = quiet_look(&last, w->pid, NULL, 0, &cost_us);
+		while (last.look);
+		quiet_done(&last);
+	}
+	if (busy <= 0)
+		finish(x, false);
+	freeze_end(&frozen);
+	return busy <= 0;
+}
+
 static void
 look_whether_quiet(struct watch *x, const struct worker *w)
 {
@@ -355,18 +398,21 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 	int busy;
 
 	for (size_t i = 0; i < la->listeners_len; i++)
-		if (is_tcp(la->listeners[i]))
+		if (is_tcp(la->listeners[i]) && w->generation->plan.addressable)
 			ports[len++] = la->listeners[i]->port;
-	busy = len > 0 ? quiet_look(&x->quiet, w->pid, ports, len, &cost_us) : 0;
+	select_unix_listeners(x, la);
+	if (len + x->quiet.unix_len == 0) {
+		finish(x, false);
+		return;
+	}
+	busy = quiet_look(&x->quiet, w->pid, ports, len, &cost_us);
 	if (busy < 0) {
 		finish(x, true);
 		return;
 	}
 	/* A look may take several calls, and only the last one has a result. */
-	if (len == 0 || (!x->quiet.look && is_drained(x, busy) && !is_resuming(x, w))) {
-		finish(x, false);
+	if (!x->quiet.look && is_drained(x, busy) && !is_resuming(x, w) && finish_quiet(x, w))
 		return;
-	}
 	pause_ms = cost_us * COST_FACTOR / 1000 + 1;
 	look_again(x, pause_ms > QUIET_LOOK_MS ? pause_ms : QUIET_LOOK_MS);
 }
@@ -377,6 +423,7 @@ begin_quiet(struct watch *x, const struct worker *w)
 	const struct launch *la = w->generation->launch;
 
 	x->quiet.signal = la->app->drain == DRAIN_QUIET ? 0 : la->app->stop_signal;
+	x->has_handler = !proc_has_default_action(w->pid, la->app->stop_signal);
 	if (la->wraps_node)
 		wrapped_drain(&x->wrapped, w->pid);
 }

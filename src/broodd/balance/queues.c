@@ -23,6 +23,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/timerfd.h>
 #include <unistd.h>
 #include <uv.h>
@@ -39,6 +40,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
+#include "lib/reuseport/conns.h"
 #include "lib/reuseport/queue.h"
 
 #define FAST_US     1000
@@ -64,6 +66,7 @@ struct app_queues {
 	unsigned handles;
 	bool stale;
 	bool is_asleep; /* the app is, so its first client must not wait for a tick */
+	bool was_stopping; /* it is asleep, and has had workers since the last tick */
 	unsigned ticks, empty_ticks, still_ticks;
 	uint64_t waiting; /* connections in the queues at the last look */
 	UT_hash_handle hh;
@@ -226,6 +229,7 @@ settle(struct app_queues *q)
 	(void)uv_poll_stop(&q->poll); /* backlog_settle() may replace the set */
 	q->ticks = q->empty_ticks = q->still_ticks = 0;
 	q->is_asleep = app_is_asleep(a);
+	q->was_stopping = q->is_asleep && (q->was_stopping || a->alive > 0);
 	if (!backlog_settle(&q->look, q->l->launches->all, a))
 		set_mode(q, MODE_OFF);
 	else
@@ -372,23 +376,56 @@ tell_core(struct app_queues *q)
 	hurry(q);
 }
 
+/* Returns true if the queues of an app that is falling asleep hold no client. A server may connect to
+ * its own port while it stops, as Tomcat does to interrupt accept(). So a silent local connection
+ * has to wait until the workers are gone, and is a client only if it is still open then. */
+static bool
+holds_only_own_connections(const struct app_queues *q, bool is_stopping)
+{
+	for (size_t i = 0; i < q->look.looks_len; i++)
+		if (q->look.looks[i].len > 0 && conns_calling(q->look.looks[i].fd, !is_stopping) != 0)
+			return false;
+	return true;
+}
+
+/* Removes the connections that the last look saw, or they would hide the next client. accept() does
+ * not block, because no worker is left that could take them first. */
+static void
+discard_queued(struct app_queues *q)
+{
+	for (size_t i = 0; i < q->look.looks_len; i++) {
+		for (struct look *x = &q->look.looks[i]; x->len > 0; x->len--) {
+			int fd = accept4(x->fd, NULL, NULL, SOCK_CLOEXEC);
+
+			fd_close(&fd);
+		}
+	}
+}
+
 static void
 tick(struct app_queues *q)
 {
 	uint64_t waiting;
 	enum mode mode;
-	bool takes;
+	bool takes, is_own = false;
 
 	if (q->stale)
 		settle(q);
 	if (q->mode == MODE_OFF)
 		return;
 	waiting = backlog_look(&q->look, &takes);
+	if (q->was_stopping) {
+		q->was_stopping = has_workers(q);
+		is_own = waiting > 0 && holds_only_own_connections(q, q->was_stopping);
+		if (is_own && !q->was_stopping)
+			discard_queued(q);
+	}
 	mode = next_mode(q, waiting, takes);
 	if (mode != MODE_FAST)
 		backlog_arm(&q->look);
 	set_mode(q, mode);
-	tell_core(q); /* must be last, because the app may be removed in it */
+	if (!is_own)
+		tell_core(q); /* must be last, because the app may be removed in it */
 }
 
 static void

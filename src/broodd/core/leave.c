@@ -7,8 +7,8 @@
  *   delay      it was serving              lets it accept  no peer needs it   (1)
  *   cut        it is steered, and no other steers clients  its accept queue   stop_timeout / 2
  *              worker takes its queue      away from it    is empty
- *   quiet      it was cut, and (2)         watches its     no request is in   stop_timeout / 2 (3)
- *                                          connections     flight
+ *   quiet      it was cut or has a UNIX    watches its     no request is in   stop_timeout / 2 (3)
+ *              socket, and (2)             connections     flight
  *   asked      it uses its channel, or     asks it to      it acknowledges    CORE_DRAIN_ACK_MS
  *              stops_accepting (4)         drain
  *   agreed     it acknowledged, or drains  waits           it exits           stop_timeout
@@ -259,12 +259,16 @@ step_cut(struct worker *w)
 	steer_touch(w->app);
 	if (w->has_epollset && (has_heirs || !worker_is_steered(w)))
 		action_push_worker(w, ACTION_EPOLLSET_CUT);
-	if (has_heirs || !worker_is_steered(w)) {
+	if (has_heirs || !(worker_is_steered(w) || w->generation->plan.has_unix_socket)) {
 		step_ask(w);
 		return;
 	}
 	w->step = LEAVE_CUT;
 	w->drain.started_us = w->app->core->now_us;
+	if (!worker_is_steered(w)) {
+		step_quiet(w, false);
+		return;
+	}
 	watch(w, WATCH_EMPTY);
 	arm_rest(w);
 }

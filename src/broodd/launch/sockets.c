@@ -50,6 +50,8 @@ launch_resolve_plan(struct launch *la)
 {
 	la->context.can_steer = is_steered(la);
 	la->plan = socket_plan_resolve(la->app, &la->context);
+	for (size_t i = 0; i < la->app->listen_len; i++)
+		la->plan.has_unix_socket |= la->app->listen[i].kind == LISTEN_UNIX;
 }
 
 const struct socket_plan *

@@ -58,6 +58,7 @@ struct socket_plan {
 
 	/* The master can reach one given worker, and can steer new connections away from it. */
 	bool addressable;
+	bool has_unix_socket; /* `listen` names one, and no worker can be steered away from that */
 
 	/* Startup settings of a worker */
 	bool inherits; /* the sockets of `listen` and `offer` are descriptors 3 and up */

@@ -9,6 +9,7 @@
 #include <libgen.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
@@ -140,9 +141,28 @@ bind_with_mode(int fd, const struct sockaddr_un *address, mode_t mode)
 	return error;
 }
 
-/* A connection has the name of its listener in /proc/net/unix, with "@" for each NUL of an abstract one. */
+bool
+unixsock_is_connection_of(int fd, int listener)
+{
+	struct sockaddr_un a, b;
+	socklen_t a_len = sizeof(a), b_len = sizeof(b), len = sizeof(int);
+	int listens = 1;
+
+	return getsockname(fd, (struct sockaddr *)&a, &a_len) == 0 &&
+	       getsockname(listener, (struct sockaddr *)&b, &b_len) == 0 && a_len == b_len &&
+	       a_len <= sizeof(a) && memcmp(&a, &b, a_len) == 0 &&
+	       getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &listens, &len) == 0 && !listens;
+}
+
 int
 unixsock_count_connections(int fd)
+{
+	return unixsock_count_matching(fd, NULL, NULL);
+}
+
+/* A connection has the name of its listener in /proc/net/unix, with "@" for each NUL of an abstract one. */
+int
+unixsock_count_matching(int fd, bool (*is_wanted)(void *arg, ino_t inode), void *arg)
 {
 	struct sockaddr_un a = {0};
 	socklen_t len = sizeof(a);
@@ -162,13 +182,14 @@ unixsock_count_connections(int fd)
 	if (!f)
 		return -errno;
 	while (fgets(line, sizeof(line), f)) {
-		char flags[9];
+		char flags[9], inode[21];
 		int end = 0;
 
 		/* Num RefCount Protocol Flags Type St Inode Path; only listeners have a flag. */
-		if (sscanf(line, "%*s %*s %*s %8s %*s %*s %*s%n", flags, &end) == 1 && end > 0 &&
-		    line[end] == ' ' && strcmp(flags, "00000000") == 0)
-			n += strcmp(line + end + 1, name) == 0;
+		if (sscanf(line, "%*s %*s %*s %8s %*s %*s %20s%n", flags, inode, &end) == 2 &&
+		    line[end] == ' ' && strcmp(flags, "00000000") == 0 &&
+		    strcmp(line + end + 1, name) == 0)
+			n += !is_wanted || is_wanted(arg, (ino_t)strtoull(inode, NULL, 10));
 	}
 	if (ferror(f))
 		n = -EIO;

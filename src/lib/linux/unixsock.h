@@ -36,6 +36,10 @@ bool unixsock_is_live(const char *path, int type);
 /* Returns how many connections the listening socket fd has, accepted or queued, or a negative errno.
  * The kernel does not list those whose client is in another network namespace. */
 int unixsock_count_connections(int fd);
+/* The same, but counts only the sockets whose inode is_wanted() returns true for. */
+int unixsock_count_matching(int fd, bool (*is_wanted)(void *arg, ino_t inode), void *arg);
+/* Returns true if fd is a connection that was accepted from the socket `listener`. */
+bool unixsock_is_connection_of(int fd, int listener);
 /* The bound descriptor (close-on-exec, not listening yet: owner and mode are right before the
  * first client can come), or a negative errno with a text. e may be NULL. */
 int unixsock_bind(const struct unixsock_spec *spec, struct err *e);

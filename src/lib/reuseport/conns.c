@@ -254,9 +254,16 @@ handshakes_done(struct handshakes *h)
 
 /* --- clients that wait ---------------------------------------------------------------------- */
 
+enum clients {
+	CLIENTS_OPEN, /* queued or accepted */
+	CLIENTS_QUEUED,
+	CLIENTS_PRESENT, /* queued, except for local ones that left without sending anything */
+	CLIENTS_ACTIVE, /* queued, except for local ones that have not sent anything */
+};
+
 struct waiting {
 	const union address *bound;
-	bool accepted_too;
+	enum clients which;
 	int n;
 };
 
@@ -273,26 +280,72 @@ is_our_own(const struct inet_diag_msg *msg)
 	       ntohs(msg->id.idiag_dport) >= STEER_PORT;
 }
 
+static int
+take_message(void *arg, const struct inet_diag_msg *msg, size_t len)
+{
+	(void)len;
+	*(struct inet_diag_msg *)arg = *msg;
+	return 0;
+}
+
+/* Finds the client's end of a connection. Returns false if that is not on this machine. Without a
+ * connection of these addresses, the kernel answers with a listener on the port. */
+static bool
+find_local_peer(const struct inet_diag_msg *msg, struct inet_diag_msg *ret)
+{
+	struct inet_diag_sockid id = {
+	    .idiag_sport = msg->id.idiag_dport,
+	    .idiag_dport = msg->id.idiag_sport,
+	    .idiag_cookie = {INET_DIAG_NOCOOKIE, INET_DIAG_NOCOOKIE},
+	};
+	int diag;
+
+	memcpy(id.idiag_src, msg->id.idiag_dst, sizeof(id.idiag_src));
+	memcpy(id.idiag_dst, msg->id.idiag_src, sizeof(id.idiag_dst));
+	*ret = (struct inet_diag_msg){.idiag_state = STATE_LISTEN};
+	if (diag_open(&diag) < 0)
+		return false;
+	if (diag_ask_one(diag, msg->idiag_family, &id) == 0)
+		(void)diag_receive(diag, take_message, ret);
+	fd_close(&diag);
+	return ret->idiag_state != STATE_LISTEN;
+}
+
+/* The client's FIN counts as an unread byte. A socket that was closed has no inode. */
+static bool
+is_queued_client(const struct inet_diag_msg *msg, enum clients which)
+{
+	bool has_fin = msg->idiag_state == STATE_CLOSE_WAIT;
+	struct inet_diag_msg peer;
+
+	if (msg->idiag_state != STATE_ESTABLISHED && !has_fin)
+		return false;
+	if (which < CLIENTS_PRESENT || msg->idiag_rqueue > has_fin || !find_local_peer(msg, &peer))
+		return true;
+	return which == CLIENTS_PRESENT && peer.idiag_inode != 0;
+}
+
 /* An inode comes with the descriptor that accept() makes. */
 static int
 count_waiting(void *arg, const struct inet_diag_msg *msg, size_t len)
 {
 	struct waiting *w = arg;
-	bool waits = msg->idiag_state == STATE_ESTABLISHED || msg->idiag_state == STATE_CLOSE_WAIT;
 
 	(void)len;
-	w->n += (msg->idiag_inode == 0 ? waits : w->accepted_too) && !is_our_own(msg) &&
-	        (msg->idiag_family != w->bound->any.sa_family || is_bound_to(w->bound, msg));
+	if (is_our_own(msg) ||
+	    (msg->idiag_family == w->bound->any.sa_family && !is_bound_to(w->bound, msg)))
+		return 0;
+	w->n += msg->idiag_inode == 0 ? is_queued_client(msg, w->which) : w->which == CLIENTS_OPEN;
 	return 0;
 }
 
 static int
-count_clients(int fd, bool accepted_too)
+count_clients(int fd, enum clients which)
 {
 	static const uint32_t states = 1u << STATE_ESTABLISHED | 1u << STATE_CLOSE_WAIT |
 	                               1u << STATE_FIN_WAIT1 | 1u << STATE_FIN_WAIT2;
 	union address bound;
-	struct waiting w = {.bound = &bound, .accepted_too = accepted_too};
+	struct waiting w = {.bound = &bound, .which = which};
 	int diag, error = get_bound(fd, &bound);
 
 	if (error == 0)
@@ -309,11 +362,17 @@ count_clients(int fd, bool accepted_too)
 int
 conns_waiting(int fd)
 {
-	return count_clients(fd, false);
+	return count_clients(fd, CLIENTS_QUEUED);
 }
 
 int
 conns_open(int fd)
 {
-	return count_clients(fd, true);
+	return count_clients(fd, CLIENTS_OPEN);
+}
+
+int
+conns_calling(int fd, bool count_silent)
+{
+	return count_clients(fd, count_silent ? CLIENTS_PRESENT : CLIENTS_ACTIVE);
 }

@@ -41,6 +41,9 @@ void handshakes_done(struct handshakes *h);
 int conns_waiting(int fd);
 /* The same, plus the clients whose connection a process has accepted and not yet closed. */
 int conns_open(int fd);
+/* Like conns_waiting(), but a connection from this machine on which nothing was sent counts only if
+ * count_silent is true and its client still has it open. */
+int conns_calling(int fd, bool count_silent);
 
 /* One connection of a worker as one look saw it. */
 struct quiet_conn {
@@ -97,6 +100,10 @@ struct quiet {
 	/* Connections are closed only if this signal would kill the process that holds them, and
 	 * its ancestors up to the worker. 0: they are closed in any case. */
 	int signal;
+	/* UNIX listeners. Linux does not tell who sent last on their connections, so each one that
+	 * the worker holds counts as a request. The caller may change them between looks. */
+	const int *unix_fds;
+	size_t unix_len;
 	uint64_t frozen_us; /* when the worker was last frozen (lib/linux/freeze.h); 0 = never */
 };
 

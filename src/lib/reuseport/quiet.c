@@ -29,6 +29,7 @@
 #include "lib/reuseport/diag.h"
 #include "lib/linux/freeze.h"
 #include "lib/linux/proc.h"
+#include "lib/linux/unixsock.h"
 #include "lib/util/procfs.h"
 
 #define TREE_MAX    1024
@@ -314,6 +315,8 @@ try_copy(struct quiet_look *k, int number, uint32_t inode)
 
 	if (copy < 0)
 		return errno == EBADF || errno == ESRCH ? 0 : 1;
+	for (size_t i = 0; i < k->quiet->unix_len; i++)
+		k->inside += unixsock_is_connection_of(copy, k->quiet->unix_fds[i]);
 	error = look_at_copy(k, copy, inode);
 	fd_close(&copy);
 	return error;
@@ -336,6 +339,15 @@ compare_inodes(const void *a, const void *b)
 	uint32_t x = *(const uint32_t *)a, y = *(const uint32_t *)b;
 
 	return (x > y) - (x < y);
+}
+
+static bool
+holds_inode(void *arg, ino_t inode)
+{
+	const struct quiet_look *k = arg;
+	uint32_t key = (uint32_t)inode;
+
+	return bsearch(&key, k->inodes, k->inodes_len, sizeof(key), compare_inodes) != NULL;
 }
 
 static int
@@ -367,7 +379,7 @@ take_conn(void *arg, const struct inet_diag_msg *msg, size_t len)
 	int error;
 
 	if ((msg->idiag_state != STATE_ESTABLISHED && !end) ||
-	    !bsearch(&inode, k->inodes, k->inodes_len, sizeof(inode), compare_inodes))
+	    !holds_inode(k, inode))
 		return 0;
 	error = find_info(msg, len, &info);
 	if (error < 0)
@@ -458,13 +470,18 @@ look_at_fd(struct quiet_look *k, int fd)
 static int
 end_of_fds(struct quiet_look *k)
 {
-	if (k->inodes_len > 0) {
-		qsort(k->inodes, k->inodes_len, sizeof(*k->inodes), compare_inodes);
-		k->step = LOOK_LIST;
-		return diag_open(&k->diag);
-	}
 	k->step = LOOK_LIST;
-	return 0;
+	if (k->inodes_len == 0)
+		return 0;
+	qsort(k->inodes, k->inodes_len, sizeof(*k->inodes), compare_inodes);
+	for (size_t i = 0; i < k->quiet->unix_len; i++) {
+		int n = unixsock_count_matching(k->quiet->unix_fds[i], holds_inode, k);
+
+		if (n < 0)
+			return n;
+		k->inside += (unsigned)n;
+	}
+	return k->ports_len > 0 ? diag_open(&k->diag) : 0;
 }
 
 /* Some of the descriptors of one process. 1, or a negative errno. */
