@@ -34,7 +34,7 @@ CMDLINE_LIBS = src/lib/cmdline/libcmdline.la $(SYS_LIBS) $(JANSSON_LIBS)
 CLIENT_LIBS = src/lib/client/libclient.la $(SYS_LIBS) $(PROTO_LIBS) -lpthread
 
 IMPORT_LIBS = src/brood/import/libimport.la $(CMDLINE_LIBS)
-CLI_LIBS = src/brood/libcli.la $(IMPORT_LIBS) $(CLIENT_LIBS)
+CLI_LIBS = src/brood/libcli.la $(IMPORT_LIBS) $(CONF_LIBS) $(CLIENT_LIBS)
 
 HELPERS_LIBS = src/helpers/libhelpers.la $(SYS_LIBS)
 # The parser uses only the pure part of libcmdline.

@@ -13,7 +13,7 @@
 void
 conf_app_free(struct conf_app *app)
 {
-	if (!app)
+	if (!app || app->sharers-- > 0)
 		return;
 	for (size_t i = 0; i < app->listen_len; i++)
 		listen_done(&app->listen[i]);
@@ -46,6 +46,7 @@ conf_app_free(struct conf_app *app)
 	mem_free(app->sandbox_write);
 	mem_free(app->env_file);
 	mem_free(app->dotenv);
+	mem_free(app->env_section_file);
 	mem_free(app);
 }
 
@@ -91,6 +92,40 @@ conf_unref(struct conf *c)
 {
 	if (c && --c->refs == 0)
 		conf_free(c);
+}
+
+void
+conf_share_app(struct conf *c, size_t i, const struct conf_app *equal)
+{
+	struct conf_app *old = c->apps[i];
+
+	c->apps[i] = (struct conf_app *)(uintptr_t)equal;
+	c->apps[i]->sharers++;
+	conf_app_free(old);
+}
+
+struct conf *
+conf_part(const struct conf *c, const struct conf_app *app)
+{
+	struct conf *part = mem_calloc(1, sizeof(*part));
+
+	if (!part)
+		return NULL;
+	part->refs = 1;
+	part->labelled = c->labelled;
+	part->master = c->master;
+	part->master.name = part->master.run_dir = NULL;
+	part->master.log_path = part->master.control_group = NULL;
+	part->master.log = LOG_TO_INHERIT;
+	part->path = mem_strdup(c->path);
+	part->source = c->source ? mem_strdup(c->source) : NULL;
+	part->apps = mem_calloc(1, sizeof(*part->apps));
+	if (!part->path || !part->apps || (c->source && !part->source)) {
+		conf_free(part);
+		return NULL;
+	}
+	conf_share_app(part, part->apps_len++, app);
+	return part;
 }
 
 void

@@ -136,6 +136,7 @@ struct conf_ports {
 
 /* One app. Times in milliseconds. */
 struct conf_app {
+	unsigned sharers; /* configurations that have it, besides the first */
 	char *name;
 	char *file; /* its section's, for messages */
 	int line;
@@ -150,6 +151,7 @@ struct conf_app {
 					 * are unique, values are for conf_expand_worker() */
 	size_t env_len;
 	char *env_file, *dotenv; /* the paths that these keys were read from, or NULL */
+	char *env_section_file; /* the file that has its [env:] section, or NULL */
 	char *user, *group;		/* NULL = as the master */
 	int umask;			/* -1 = inherited */
 	uint64_t limit_nofile, limit_core; /* CONF_LIMIT_NONE = inherited; limit_nofile may have
@@ -181,6 +183,7 @@ struct conf_app {
 	bool listen_none;		/* listen = none: it serves no address */
 	bool splits_data; /* it is a database, and each worker would have a part of the data */
 	bool workers_unset; /* one for each CPU, only since nobody has said how many */
+	bool restart_limit_unset; /* then an app that has served is never given up */
 	struct conf_listen *offer;	/* opened where that is possible, for programs that take it; NULL */
 	enum conf_balance balance;
 	enum conf_sockets sockets; /* BALANCE_EVEN, BALANCE_CPU */
@@ -313,6 +316,7 @@ struct conf_errors {
 
 struct conf_source {
 	const char *path;		/* file to read; "/dev/fd/N" is allowed */
+	const char *text;		/* stands in for the content of that file; may be NULL */
 	/* If not NULL, this is parsed instead of a file: the output of conf_print() for all or some
 	 * apps of an accepted configuration. Size limits and rules between keys do not apply. */
 	const char *printed;
@@ -330,6 +334,11 @@ int conf_load(const struct conf_source *src, struct conf **ret_conf, struct conf
 void conf_errors_free(struct conf_errors *errs);
 struct conf *conf_ref(struct conf *c);
 void conf_unref(struct conf *c);	/* NULL is fine */
+/* Returns a configuration with one reference and only that app of c, which it shares. It does not
+ * keep the rest of c alive. Returns NULL without memory. */
+struct conf *conf_part(const struct conf *c, const struct conf_app *app);
+/* Replaces the i-th app of c, which must be in use nowhere else, with an equal one. */
+void conf_share_app(struct conf *c, size_t i, const struct conf_app *equal);
 
 /* An address that no file names, as listen = has it. NULL: wrong (e says how), or no memory. */
 struct conf_listen *conf_listen_new(const char *text, struct err *e);

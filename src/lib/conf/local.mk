@@ -6,7 +6,10 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/check.c \
 	src/lib/conf/conf.c \
 	src/lib/conf/conf.h \
+	src/lib/conf/conflines.h \
 	src/lib/conf/confparts.h \
+	src/lib/conf/conftext.c \
+	src/lib/conf/conftext.h \
 	src/lib/conf/diff.c \
 	src/lib/conf/env.c \
 	src/lib/conf/error.c \
@@ -14,6 +17,8 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/file.c \
 	src/lib/conf/hint.c \
 	src/lib/conf/include.c \
+	src/lib/conf/instancefile.c \
+	src/lib/conf/instancefile.h \
 	src/lib/conf/list.c \
 	src/lib/conf/parse.c \
 	src/lib/conf/print.c \

@@ -25,6 +25,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
+#include "lib/conf/conflines.h"
 #include "lib/conf/confparts.h"
 
 #define INIH_SECTION_MAX 50 /* with the '[' */
@@ -375,6 +376,42 @@ take_parsed(struct load *l, const struct parsed_line *p, int status, bool is_ind
 	return 0;
 }
 
+/* Fills in the name and the value. Returns the result of ini_parse_stream(). */
+static int
+split_line(struct parsed_line *p)
+{
+	p->delimiter = memchr(p->line->text, is_header(p->line) ? ']' : '=', p->line->len);
+	return ini_parse_stream(on_read, p, on_entry, p);
+}
+
+struct conf_lines
+conf_lines_of(const char *text)
+{
+	return (struct conf_lines){.line = line_iter_of_string(text)};
+}
+
+bool
+conf_lines_next(struct conf_lines *l)
+{
+	bool has_line = line_iter_next(&l->line), is_valid;
+	const struct line line = {.text = l->line.text, .len = l->line.len};
+	struct parsed_line p = {.line = &line};
+
+	str_free(&l->own_key);
+	str_free(&l->own_value);
+	is_valid = has_line && line.len > 0 && split_line(&p) == 0 && p.is_set;
+	l->failed |= str_failed(&p.name) || str_failed(&p.value);
+	l->is_header = is_valid && is_header(&line);
+	if (l->is_header || !has_line)
+		str_free(&l->own_section);
+	*(l->is_header ? &l->own_section : &l->own_key) = p.name;
+	l->own_value = p.value;
+	l->section = str_text(&l->own_section);
+	l->key = is_valid ? str_text(&l->own_key) : "";
+	l->value = is_valid ? str_text(&l->own_value) : "";
+	return has_line;
+}
+
 static void
 parse_line(struct load *l, size_t *section, struct line line)
 {
@@ -387,8 +424,7 @@ parse_line(struct load *l, size_t *section, struct line line)
 		return;
 	line.text = text;
 	line.len = (size_t)(end - text);
-	p.delimiter = memchr(text, is_header(&line) ? ']' : '=', line.len);
-	status = ini_parse_stream(on_read, &p, on_entry, &p);
+	status = split_line(&p);
 	if (take_parsed(l, &p, status, is_indented) < 0)
 		l->no_memory = true;
 	str_free(&p.name);
@@ -511,7 +547,13 @@ reader_load_file(struct load *l, const char *path, const char *label,
 		parse_text(l, file, l->src->printed, strlen(l->src->printed));
 		return l->no_memory ? -ENOMEM : 0;
 	}
-	code = file_read(path, l->src->check_owner, &data, &len, &file->dev, &file->ino, &e);
+	if (!from && l->src->text) {
+		len = strlen(l->src->text);
+		data = mem_strdup(l->src->text);
+		code = data ? 0 : -ENOMEM;
+	} else {
+		code = file_read(path, l->src->check_owner, &data, &len, &file->dev, &file->ino, &e);
+	}
 	if (code == 0 && len == 0) {
 		mem_free(data);
 		code = err_set(&e, -EINVAL, "is empty; see brood.conf(5) for an example");

@@ -8,6 +8,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/words.h"
+
 static const char *const names[] = {
     /* Node's cluster, and PM2 */
     "NODE_CHANNEL_FD",
@@ -55,6 +57,22 @@ foreign_is_variable(const char *name, size_t len)
 		    memcmp(prefixes[i], name, strlen(prefixes[i])) == 0)
 			return true;
 	return false;
+}
+
+void
+foreign_add_passable(struct words *out, char *const *env)
+{
+	static const char *const of_process[] = {"BROOD_", "LISTEN_FDS=", "LISTEN_PID=",
+	    "LISTEN_FDNAMES=", "NOTIFY_SOCKET=", "WATCHDOG_USEC=", "WATCHDOG_PID="};
+
+	for (; *env; env++) {
+		bool is_private = foreign_is_variable(*env, strcspn(*env, "="));
+
+		for (size_t i = 0; i < sizeof(of_process) / sizeof(*of_process); i++)
+			is_private = is_private || word_begins(*env, of_process[i]);
+		if (!is_private)
+			words_add(out, *env);
+	}
 }
 
 void

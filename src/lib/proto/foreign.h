@@ -8,9 +8,14 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct words;
+
 /* Whether the variable of that name (len bytes) is not to be inherited. A configuration may set it: who
  * does knows why. */
 bool foreign_is_variable(const char *name, size_t len);
+/* Adds the entries of env that may be saved for workers: neither these variables, nor those that
+ * describe one process, such as LISTEN_PID. */
+void foreign_add_passable(struct words *out, char *const *env);
 /* Removes from the environment what ties this process to the CI job or the worker that started it. */
 void foreign_drop_variables(void);
 

@@ -8,4 +8,6 @@ src_lib_rundir_librundir_la_SOURCES = \
 	src/lib/rundir/namehold.c \
 	src/lib/rundir/namehold.h \
 	src/lib/rundir/rundir.c \
-	src/lib/rundir/rundir.h
+	src/lib/rundir/rundir.h \
+	src/lib/rundir/savedfile.c \
+	src/lib/rundir/savedfile.h

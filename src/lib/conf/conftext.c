@@ -1,0 +1,370 @@
+/*
+ * conftext: writes configuration text. A value is read in two stages, first the file's own syntax
+ * ($, % and quotes) and then the splitting of a command into words, so it is escaped for both.
+ */
+#include "lib/conf/conftext.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/conf/conflines.h"
+#include "lib/conf/confparts.h"
+#include "lib/util/err.h"
+#include "lib/util/quote.h"
+#include "lib/util/words.h"
+
+#define MASTER_PREFIX "master."
+/* In [env:APP], separates the inherited variables from those that outlast --update-env. */
+#define GIVEN_MARK "# Set with -e:\n"
+
+static void
+add_doubled(struct str *out, const char *text, const char *chars)
+{
+	for (; *text; text++) {
+		if (strchr(chars, *text))
+			str_add_char(out, *text);
+		str_add_char(out, *text);
+	}
+}
+
+void
+conf_text_add_section(struct str *out, const char *kind, const char *name)
+{
+	if (name)
+		str_addf(out, "\n[%s:%s]\n", kind, name);
+	else
+		str_addf(out, "[%s]\n", kind);
+}
+
+void
+conf_text_add_key(struct str *out, const char *key, const char *value)
+{
+	str_addf(out, "%s = ", key);
+	add_doubled(out, value, "$");
+	str_add_char(out, '\n');
+}
+
+void
+conf_text_add_command(struct str *out, char *const *argv)
+{
+	struct str quoted = {0};
+
+	for (; *argv; argv++) {
+		str_add_char(&quoted, ' ');
+		quote_add_word(&quoted, *argv);
+	}
+	str_add(out, "command =");
+	add_doubled(out, str_text(&quoted), "$%");
+	str_add_char(out, '\n');
+	out->failed |= str_failed(&quoted);
+	str_free(&quoted);
+}
+
+void
+conf_text_list_keys(const char *text, const char *app, struct str *out)
+{
+	for (struct conf_lines l = conf_lines_of(text); conf_lines_next(&l);)
+		if (*l.key && word_begins(l.section, "app:") && strcmp(l.section + 4, app) == 0)
+			str_addf(out, "%s\n", l.key);
+}
+
+/* --- variables ------------------------------------------------------------------------------ */
+
+/* Some first characters would turn the line into a comment or a header. */
+static bool
+is_writable_name(const char *name, size_t len)
+{
+	if (len == 0 || len > 1024 || strchr("#;[", name[0]))
+		return false;
+	for (size_t i = 0; i < len; i++)
+		if (name[i] <= ' ' || name[i] >= 0x7F)
+			return false;
+	return true;
+}
+
+/* Always quotes, which preserves line breaks and blanks at either end. */
+static void
+add_quoted_value(struct str *out, const char *value)
+{
+	const char *end = value + strlen(value);
+
+	str_add_char(out, '"');
+	while (*value) {
+		size_t n = utf8_sequence(value, (size_t)(end - value));
+
+		if (n > 1)
+			str_add_n(out, value, n);
+		else if (*value == '"' || *value == '\\')
+			str_addf(out, "\\%c", *value);
+		else if (*value == '$' || *value == '%')
+			str_addf(out, "%c%c", *value, *value);
+		else if (*value >= ' ' && *value < 0x7F)
+			str_add_char(out, *value);
+		else
+			str_addf(out, "\\x%02x", (unsigned char)*value);
+		value += n ? n : 1;
+	}
+	str_add_char(out, '"');
+}
+
+/* Appends NAME=VALUE as an entry. Returns false, appending nothing, if it cannot be written. */
+static bool
+add_variable(struct str *out, const char *entry)
+{
+	size_t len = strcspn(entry, "=");
+	struct str line = {0};
+	bool fits;
+
+	if (!entry[len] || !is_writable_name(entry, len))
+		return false;
+	str_addf(&line, "%.*s = ", (int)len, entry);
+	add_quoted_value(&line, entry + len + 1);
+	fits = line.len <= (size_t)LINE_MAX_BYTES;
+	if (fits)
+		str_addf(out, "%s\n", str_text(&line));
+	out->failed |= str_failed(&line);
+	str_free(&line);
+	return fits;
+}
+
+bool
+conf_text_can_hold(const char *entry)
+{
+	struct str line = {0};
+	bool fits = add_variable(&line, entry);
+
+	str_free(&line);
+	return fits;
+}
+
+/* Appends the entries whose names are not in seen yet, and adds those names to it. */
+static void
+add_unseen(struct str *out, const struct str *entries, struct words *seen)
+{
+	struct conf_lines l = conf_lines_of(str_text(entries));
+
+	while (conf_lines_next(&l)) {
+		if (!*l.key || (seen->len > 0 && word_is(l.key, (const char *const *)seen->items)))
+			continue;
+		words_add(seen, l.key);
+		str_addf(out, "%.*s\n", (int)l.line.len, l.line.text);
+	}
+	out->failed |= str_failed(entries) || l.failed || seen->failed;
+}
+
+/* The parts of a text while it is edited. */
+struct parts {
+	struct str head; /* all but [env:] */
+	struct str inherited, given; /* the entries of [env:], before and after GIVEN_MARK */
+	char app[SECTION_LEN_MAX + 1];
+	unsigned apps;
+	bool has_user, has_master;
+};
+
+/* Of several entries for a name, the first one counts, so the last -e is added first. */
+static int
+add_given(struct str *out, const char *const *variables, struct err *e)
+{
+	size_t n = 0;
+
+	while (variables && variables[n])
+		n++;
+	while (n-- > 0) {
+		const char *entry = variables[n];
+
+		if (!strchr(entry, '='))
+			return err_set(e, -EINVAL, "-e expects NAME=VALUE, not \"%s\"", entry);
+		if (!add_variable(out, entry))
+			return err_set(e, -EINVAL,
+			    "-e \"%.*s\": the name is not valid, or the value is over 64 KiB",
+			    (int)strcspn(entry, "="), entry);
+	}
+	return 0;
+}
+
+static void
+add_env_section(struct str *out, const struct parts *p)
+{
+	/* The master sets these from the account of `user`, and [env:] would override that. */
+	static const char *const of_account[] = {"HOME", "USER", "LOGNAME", "SHELL", NULL};
+	struct words seen = {0};
+	struct str given = {0};
+
+	add_unseen(&given, &p->given, &seen);
+	for (const char *const *name = of_account; p->has_user && *name; name++)
+		words_add(&seen, *name);
+	conf_text_add_section(out, "env", p->app);
+	add_unseen(out, &p->inherited, &seen);
+	if (given.len > 0)
+		str_addf(out, GIVEN_MARK "%s", str_text(&given));
+	out->failed |= str_failed(&given);
+	str_free(&given);
+	words_free(&seen);
+}
+
+/* --- settings ------------------------------------------------------------------------------- */
+
+/* Returns KEY=VALUE if the setting is for that kind of section, else NULL. */
+static const char *
+setting_for(const char *setting, enum section_kind kind)
+{
+	if (word_begins(setting, MASTER_PREFIX))
+		return kind == SECTION_MASTER ? setting + strlen(MASTER_PREFIX) : NULL;
+	return kind == SECTION_APP ? setting : NULL;
+}
+
+/* A setting has to be a single line, or it could open another section. */
+static int
+check_setting(const char *setting, struct err *e)
+{
+	const char *of_master = setting_for(setting, SECTION_MASTER);
+	const char *key = of_master ? of_master : setting;
+	size_t len = strspn(key, "abcdefghijklmnopqrstuvwxyz_");
+
+	if (len == 0 || key[len] != '=')
+		return err_set(e, -EINVAL, "--set expects KEY=VALUE, not \"%s\"", setting);
+	if (strpbrk(setting, "\r\n"))
+		return err_set(e, -EINVAL, "--set %.*s: the value has a line break",
+		    (int)strcspn(setting, "="), setting);
+	if (word_begins(setting, MASTER_PREFIX "name="))
+		return err_set(e, -EINVAL, "use -i to name the instance");
+	if (word_begins(setting, "command="))
+		return err_set(e, -EINVAL, "put the command after --");
+	return 0;
+}
+
+static bool
+is_replaced(const struct conf_edit *edit, enum section_kind kind, const char *key)
+{
+	for (const char *const *s = edit->settings; !edit->appends && s && *s; s++) {
+		const char *setting = setting_for(*s, kind);
+
+		if (setting && word_begins(setting, key) && setting[strlen(key)] == '=')
+			return true;
+		/* An address is offered only to an app that has none. */
+		if (setting && word_begins(setting, "listen=") && strcmp(key, "offer") == 0)
+			return true;
+	}
+	return false;
+}
+
+/* Returns where a relative path begins in the value, as in "log=file:my.log", or NULL. */
+static const char *
+find_relative_path(const char *setting)
+{
+	static const char *const heads[] = {"directory=", "dotenv=", "env_file=", "log=file:", NULL};
+
+	for (const char *const *head = heads; *head; head++)
+		if (word_begins(setting, *head) && !strchr("/$\"", setting[strlen(*head)]))
+			return setting + strlen(*head);
+	return NULL;
+}
+
+/* Paths become absolute, since the text is read again from other directories. */
+static void
+add_settings(struct parts *p, const struct conf_edit *edit, enum section_kind kind)
+{
+	for (const char *const *s = edit->settings; s && *s; s++) {
+		const char *setting = setting_for(*s, kind), *value, *path;
+		char key[64];
+
+		if (!setting)
+			continue;
+		value = strchr(setting, '=') + 1;
+		path = edit->directory ? find_relative_path(setting) : NULL;
+		(void)snprintf(key, sizeof(key), "%.*s", (int)(value - setting - 1), setting);
+		/* An unknown key stays, so that conf_load() reports it. */
+		if (!*value && !edit->appends && schema_find(kind, key) < schema_len)
+			continue;
+		p->has_user |= kind == SECTION_APP && strcmp(key, "user") == 0;
+		str_addf(&p->head, "%s = ", key);
+		if (path) {
+			str_add_n(&p->head, value, (size_t)(path - value));
+			add_doubled(&p->head, edit->directory, "$");
+			str_add_char(&p->head, '/');
+		}
+		str_addf(&p->head, "%s\n", path ? path : value);
+	}
+}
+
+/* --- editing -------------------------------------------------------------------------------- */
+
+static enum section_kind
+kind_of(const char *section)
+{
+	if (strcmp(section, "master") == 0)
+		return SECTION_MASTER;
+	if (word_begins(section, "env:"))
+		return SECTION_ENV;
+	return word_begins(section, "app:") ? SECTION_APP : SECTION_BAD;
+}
+
+static void
+begin_section(struct parts *p, const char *section, enum section_kind kind)
+{
+	p->has_master |= kind == SECTION_MASTER;
+	if (kind == SECTION_APP && p->apps++ == 0)
+		(void)snprintf(p->app, sizeof(p->app), "%s", section + strlen("app:"));
+	if (kind != SECTION_ENV)
+		str_addf(&p->head, "%s[%s]\n", kind == SECTION_MASTER ? "" : "\n", section);
+}
+
+/* Splits the text, and applies the settings at the end of their sections. */
+static void
+split(const char *text, const struct conf_edit *edit, struct parts *p)
+{
+	struct conf_lines l = conf_lines_of(text);
+	enum section_kind kind = SECTION_BAD;
+	struct str *variables = &p->inherited;
+
+	while (conf_lines_next(&l)) {
+		if (l.is_header) {
+			add_settings(p, edit, kind);
+			kind = kind_of(l.section);
+			begin_section(p, l.section, kind);
+		} else if (kind == SECTION_ENV && word_begins(l.line.text, GIVEN_MARK)) {
+			variables = &p->given;
+		} else if (l.line.len > 0 && !is_replaced(edit, kind, l.key)) {
+			p->has_user |= kind == SECTION_APP && strcmp(l.key, "user") == 0;
+			str_addf(kind == SECTION_ENV ? variables : &p->head, "%.*s\n",
+			    (int)l.line.len, l.line.text);
+		}
+	}
+	add_settings(p, edit, kind);
+	p->head.failed |= l.failed;
+	if (!p->has_master && edit->settings) {
+		conf_text_add_section(&p->head, "master", NULL);
+		add_settings(p, edit, SECTION_MASTER);
+	}
+}
+
+int
+conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, struct err *e)
+{
+	struct parts p = {0};
+	int r = add_given(&p.given, edit->variables, e);
+
+	for (const char *const *s = edit->settings; r == 0 && s && *s; s++)
+		r = check_setting(*s, e);
+	if (r == 0 && edit->directory && strpbrk(edit->directory, "\r\n"))
+		r = err_set(e, -EINVAL, "the name of the current directory has a line break");
+	if (r == 0)
+		split(edit->text ? edit->text : text, edit, &p);
+	if (edit->environ)
+		str_reset(&p.inherited);
+	for (const char *const *entry = edit->environ; entry && *entry; entry++)
+		(void)add_variable(&p.inherited, *entry);
+	str_add(out, str_text(&p.head));
+	if (p.inherited.len > 0 || p.given.len > 0)
+		add_env_section(out, &p);
+	if (r == 0 && (str_failed(out) || str_failed(&p.head) || str_failed(&p.inherited) ||
+	                  str_failed(&p.given)))
+		r = err_set(e, -ENOMEM, "out of memory");
+	else if (r == 0 && p.apps != 1)
+		r = err_set(e, -EINVAL, "only an instance with a single app can be changed this way");
+	str_free(&p.head);
+	str_free(&p.inherited);
+	str_free(&p.given);
+	return r;
+}

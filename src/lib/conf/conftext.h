@@ -1,0 +1,42 @@
+/*
+ * conftext: writes and edits the configuration of an app that has no file, as made by `brood run`
+ * and `brood start -- COMMAND`. What the user typed reaches the workers byte for byte. Values are
+ * not validated here; conf_load() does that.
+ */
+#ifndef BROOD_LIB_CONF_CONFTEXT_H
+#define BROOD_LIB_CONF_CONFTEXT_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct err;
+struct str;
+
+/* Appends a section header. kind is "master" with a NULL name, or "app". */
+void conf_text_add_section(struct str *out, const char *kind, const char *name);
+/* Appends an entry whose value, a single line, is not subject to ${VAR} expansion. */
+void conf_text_add_key(struct str *out, const char *key, const char *value);
+void conf_text_add_command(struct str *out, char *const *argv);
+/* Returns true if the NAME=VALUE entry can be written to an [env:] section. */
+bool conf_text_can_hold(const char *entry);
+/* Appends the keys that text sets for the app, each followed by a newline. */
+void conf_text_list_keys(const char *text, const char *app, struct str *out);
+
+/* All lists end with NULL, and may be NULL. */
+struct conf_edit {
+	const char *text; /* replaces the whole text before the rest applies; may be NULL */
+	/* KEY=VALUE or master.KEY=VALUE, with values as in a file. An empty value restores the
+	 * default. */
+	const char *const *settings;
+	bool appends; /* the settings are added to the entries, and replace none */
+	const char *directory; /* where relative paths in settings begin */
+	/* Replaces the inherited variables. Entries that cannot be written are left out. */
+	const char *const *environ;
+	/* NAME=VALUE. These override the inherited variables, also after later edits. */
+	const char *const *variables;
+};
+
+/* Appends the edited text, which must have exactly one app. Returns 0, -EINVAL or -ENOMEM with e. */
+int conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, struct err *e);
+
+#endif

@@ -1,0 +1,38 @@
+/*
+ * savedfile: the files of saved instances. STATE_DIR/saved has for each instance:
+ *
+ *   NAME.conf      its text (lib/conf/instancefile.h), which includes secrets
+ *   NAME.enabled   an empty file that exists if the instance starts at boot
+ *
+ * If the user named a run directory, an instance of the same name can exist in another one. The
+ * files are then called NAME@HASH, after that directory. Each file is replaced by rename(), so
+ * several processes may write at once.
+ */
+#ifndef BROOD_LIB_RUNDIR_SAVEDFILE_H
+#define BROOD_LIB_RUNDIR_SAVEDFILE_H
+
+#include <stdbool.h>
+
+struct err;
+struct str;
+
+#define SAVEDFILE_CONF    ".conf"
+#define SAVEDFILE_ENABLED ".enabled"
+
+/* These mark out as failed if memory is short. run_dir: the one that the user named, or NULL. */
+void savedfile_add_directory(struct str *out);
+void savedfile_add_path(struct str *out, const char *run_dir, const char *name, const char *ending);
+
+/* The following functions return 0, or a negative errno with e. */
+
+/* Appends a file that only this user can have written. */
+int savedfile_read(const char *path, struct str *out, struct err *e);
+/* Atomically replaces a file with one of mode 0600, unless it has that text already. With
+ * is_durable, it creates the directory, and the result survives a power failure. */
+int savedfile_write(const char *path, const char *text, bool is_durable, struct err *e);
+/* Makes a new name in the directory of path survive a power failure. */
+int savedfile_sync_directory(const char *path, struct err *e);
+/* Removes the file, and what killed writers have left of it. A missing file is no error. */
+int savedfile_remove(const char *path, struct err *e);
+
+#endif
