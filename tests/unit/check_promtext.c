@@ -17,6 +17,8 @@ static const char state[] =
     "    \"labels\": \"_app=\\\"x\\\",addr=\\\"/?app=1\\\",app=\\\"own\\\"\", \"value\": 3},"
     "   {\"name\": \"misses\", \"type\": \"gauge\","
     "    \"labels\": \"addr=\\\"\\\\\\\",app=1\\\"\", \"value\": 4},"
+    "   {\"name\": \"mails\", \"type\": \"gauge\","
+    "    \"labels\": \"__name__=\\\"a\\\",exported___name__=\\\"b\\\"\", \"value\": 5},"
     "   {\"name\": \"brood_workers\", \"type\": \"gauge\", \"labels\": \"\", \"value\": 99}],"
     "  \"slots\": ["
     "   {\"slot\": 0, \"state\": \"serving\", \"restarts\": 1, \"queue\": {\"now\": 5, \"limit\": 128},"
@@ -26,6 +28,8 @@ static const char state[] =
     "    \"next\": {\"pid\": 7, \"cpu_ms\": 0, \"beat\": {\"requests\": 3}},"
     "    \"ended\": {\"requests\": 100}, \"leaving\": [{\"pid\": 8, \"cpu_ms\": 1000, \"beat\": {\"requests\": 20}},"
     "     {\"pid\": 9, \"reaped\": true, \"beat\": {\"requests\": 100}}]}]},"
+    " {\"name\": \"idle\", \"slots\": [{\"worker\": {\"beat\": {\"requests\": 0, \"errors\": 0}}}]},"
+    " {\"name\": \"silent\", \"ended\": {\"requests\": 0, \"errors\": 0}, \"slots\": [{\"worker\": {}}]},"
     " {\"name\": \"exiting\", \"slots\": [{\"slot\": 0, \"leaving\": [{\"pid\": 6}]}]},"
     " {\"name\": \"a\\\"\\\\b\", \"last_success\": \"2026-01-01T00:01:00.000Z\", \"workers\": 0, \"slots\": [], \"metrics\": ["
     "   {\"name\": \"jobs_total\", \"type\": \"counter\", \"labels\": \"\", \"value\": 1}]}]}";
@@ -60,6 +64,9 @@ static const char *const lines[] = {
     "jobs_total{app=\"a\\\"\\\\b\"} 1",
     "depth{exported_app=\"own\",app=\"web\"} 0.5",
     "hits{_app=\"x\",addr=\"/?app=1\",exported_app=\"own\",app=\"web\"} 3",
+    "mails{exported___name__=\"a\",exported_exported___name__=\"b\",app=\"web\"} 5",
+    "brood_requests_total{app=\"idle\"} 0",
+    "brood_request_errors_total{app=\"idle\"} 0",
     "misses{addr=\"\\\",app=1\",app=\"web\"} 4",
 };
 
@@ -103,6 +110,9 @@ START_TEST(what_is_not_known_is_left_out)
 	ck_assert_ptr_null(strstr(str_text(&text), "generation{app=\"web\",slot=\"1\"}"));
 	ck_assert_ptr_null(strstr(str_text(&text), "queue_length{app=\"web\",slot=\"1\"}"));
 	ck_assert_ptr_null(strstr(str_text(&text), "99"));
+	ck_assert_ptr_null(strstr(str_text(&text), "requests_total{app=\"silent\""));
+	ck_assert_ptr_null(strstr(str_text(&text), "errors_total{app=\"silent\""));
+	ck_assert_ptr_null(strstr(str_text(&text), "errors_total{app=\"web\""));
 	ck_assert_ptr_null(strstr(str_text(&text), "cpu_seconds_total{app=\"exiting\""));
 	str_free(&text);
 }

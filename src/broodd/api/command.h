@@ -46,7 +46,7 @@ struct worker_report {
 	bool has_beat;
 	uint64_t beat_us;		/* monotonic */
 	uint64_t lag_us, conns, requests;
-	bool has_errors;
+	bool has_requests, has_errors;
 	uint64_t errors; /* requests that were answered with a 5xx status */
 	uint64_t heap_bytes; /* 0 = not reported */
 	uint64_t stolen;		/* connections of its siblings that it took over */

@@ -38,6 +38,13 @@ age_ms(uint64_t now_us, uint64_t since_us)
 	return now_us > since_us ? (now_us - since_us) / 1000 : 0;
 }
 
+/* The record of an older master does not have the flag. */
+static bool
+counts_requests(const struct worker_report *r)
+{
+	return r->has_requests || r->requests > 0;
+}
+
 static json_t *
 beat_json(const struct worker_report *r, uint64_t now_us)
 {
@@ -50,7 +57,8 @@ beat_json(const struct worker_report *r, uint64_t now_us)
 	json_put_count(o, "lag_us", r->lag_us);
 	json_put(o, "busy", json_real(r->busy));
 	json_put_count(o, "conns", r->conns);
-	json_put_count(o, "requests", r->requests);
+	if (counts_requests(r))
+		json_put_count(o, "requests", r->requests);
 	if (r->has_errors)
 		json_put_count(o, "errors", r->errors);
 	if (r->heap_bytes > 0)
@@ -523,7 +531,8 @@ write_row_of_worker(
 		json_write_open(out, "beat", '{');
 		json_write_count(out, "lag_us", r->lag_us);
 		json_write_count(out, "conns", r->conns);
-		json_write_count(out, "requests", r->requests);
+		if (counts_requests(r))
+			json_write_count(out, "requests", r->requests);
 		if (r->has_errors)
 			json_write_count(out, "errors", r->errors);
 		if (r->heap_bytes > 0)

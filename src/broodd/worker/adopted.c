@@ -39,6 +39,7 @@ static const struct field proc_fields[] = {
     REPORT("lag_us", lag_us),
     REPORT("conns", conns),
     REPORT("requests", requests),
+    OF("has_requests", report.has_requests, FIELD_BOOL, 0),
     OF("has_errors", report.has_errors, FIELD_BOOL, 0),
     REPORT("errors", errors),
     REPORT("heap_bytes", heap_bytes),

@@ -14,6 +14,7 @@ update_report(struct worker_report *r, const struct msg *m)
 {
 	r->has_beat = true;
 	r->beat_us = clock_now_us();
+	r->has_requests |= m->has_requests;
 	r->has_errors |= m->has_errors;
 	if (m->has_lag)
 		r->lag_us = m->lag_us;

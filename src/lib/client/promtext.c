@@ -192,6 +192,13 @@ count_of_slots(const struct family *f, const json_t *slots)
 	return sum;
 }
 
+/* Returns true if the slot's worker has a value for f, even if that is 0. */
+static bool
+is_reported(const struct family *f, const json_t *slot)
+{
+	return json_object_get(place_in_slot(slot, f->place), f->member) != NULL;
+}
+
 /* The series of a slot outlives its workers, so it counts all of them. */
 static void
 add_slot_counter(struct str *out, const struct family *f, const json_t *app, const json_t *slot)
@@ -199,7 +206,7 @@ add_slot_counter(struct str *out, const struct family *f, const json_t *app, con
 	double sum = json_number_value(json_object_get(json_object_get(slot, "ended"), f->member)) +
 	             count_of_slot(f, slot);
 
-	if (!isnan(sum) && (sum > 0 || json_object_get(place_in_slot(slot, f->place), f->member)))
+	if (!isnan(sum) && (sum > 0 || is_reported(f, slot)))
 		add_sample(out, f->name, app, number_of(slot, "slot"), sum * f->scale);
 }
 
@@ -227,7 +234,8 @@ add_family(struct str *out, const struct family *f, const json_t *apps)
 	}
 }
 
-/* An incomplete sum is left out: Prometheus would take the drop for a counter reset. */
+/* An incomplete sum is left out: Prometheus would take the drop for a counter reset. So is one that
+ * no worker reports, because a 0 would keep an alert silent. */
 static void
 add_sum(struct str *out, const struct family *f, const json_t *apps)
 {
@@ -237,12 +245,15 @@ add_sum(struct str *out, const struct family *f, const json_t *apps)
 	add_family_head(out, f);
 	json_array_foreach(apps, i, app)
 	{
+		const json_t *slots = json_object_get(app, "slots");
 		double sum =
 		    json_number_value(json_object_get(json_object_get(app, "ended"), f->member)) +
-		    count_of_slots(f, json_object_get(app, "slots")) +
-		    count_of_slots(f, json_object_get(app, "spares"));
+		    count_of_slots(f, slots) + count_of_slots(f, json_object_get(app, "spares"));
+		bool is_known = f->place != IN_BEAT || sum > 0;
 
-		if (!isnan(sum))
+		for (size_t k = 0; k < json_array_size(slots); k++)
+			is_known |= is_reported(f, json_array_get(slots, k));
+		if (is_known && !isnan(sum))
 			add_sample(out, f->name, app, -1, sum * f->scale);
 	}
 }
@@ -362,7 +373,8 @@ skip_value(const char *text)
 }
 
 /* Appends a worker's labels (kind="mail",app="own"), each followed by a comma. Its own "app" becomes
- * "exported_app", as Prometheus renames a conflicting label; so does one that already has such a name. */
+ * "exported_app", as Prometheus renames a conflicting label. Names that Prometheus reserves, such as
+ * "__name__", get the same prefix, and so do names that would collide with a renamed one. */
 static void
 add_labels(struct str *out, const char *labels)
 {
@@ -375,8 +387,9 @@ add_labels(struct str *out, const char *labels)
 			name += strlen(prefix);
 		end += *end == '=';
 		end = *end == '"' ? skip_value(end) : end + strcspn(end, ",");
-		str_addf(out, "%s%.*s,", strncmp(name, "app=", 4) == 0 ? prefix : "",
-		    (int)(end - labels), labels);
+		if (strncmp(name, "app=", 4) == 0 || strncmp(name, "__", 2) == 0)
+			str_add(out, prefix);
+		str_addf(out, "%.*s,", (int)(end - labels), labels);
 		labels = end + (*end == ',');
 	}
 }
