@@ -170,34 +170,43 @@ app_find_number(const struct app *a, unsigned n)
 	return w;
 }
 
+bool
+app_add_slots(struct app *a, unsigned len, struct generation *g)
+{
+	while (a->slots_len < len) {
+		struct slot *s = a->slots_len < a->slots_cap ? slot_new(a, a->slots_len, g) : NULL;
+
+		if (!s)
+			return false;
+		s->seat = a->last_seats[s->index];
+		a->slots[a->slots_len++] = s;
+	}
+	return true;
+}
+
 void
 app_set_target(struct app *a, unsigned target_len, struct generation *g)
 {
 	unsigned len = a->slots_len < target_len ? a->slots_len : target_len;
+	bool shrinks = target_len < a->target_len;
 
 	/* A slot that was leaving is taken back with the generation that is wanted now. No rollout has to take it
 	 * back any more, even if one had moved it under another master. */
 	for (unsigned i = a->target_len; i < len; i++) {
-		slot_set_generation(a->slots[i], g);
+		if (!a->slots[i]->current)
+			slot_set_generation(a->slots[i], g);
 		generation_assign(a->core, &a->slots[i]->before, NULL);
 	}
-	while (a->slots_len < target_len && a->slots_len < a->slots_cap) {
-		struct slot *s = slot_new(a, a->slots_len, g);
-
-		if (!s) {
-			note_app(a, NOTE_SPAWN_WAITING, true,
-			    "out of memory: %u slots instead of %u", a->slots_len, target_len);
-			break;
-		}
-		s->seat = a->last_seats[s->index];
-		a->slots[a->slots_len++] = s;
-	}
+	if (!app_add_slots(a, target_len, g) && a->slots_len < a->slots_cap)
+		note_app(a, NOTE_SPAWN_WAITING, true, "out of memory: %u slots instead of %u",
+		    a->slots_len, target_len);
 	a->target_len = target_len < a->slots_len ? target_len : a->slots_len;
 	spare_make_room(a, g);
 	steer_touch(a);
 	for (unsigned i = a->target_len; i < a->slots_len; i++) {
 		a->slots[i]->drained = false; /* if it comes back, it is a new slot */
-		slot_rest(a->slots[i], CAUSE_SCALE, "scaled down", true);
+		if (shrinks || !slot_is_wanted(a->slots[i]))
+			slot_rest(a->slots[i], CAUSE_SCALE, "scaled down", true);
 	}
 }
 
@@ -214,7 +223,8 @@ trim(struct app *a)
 {
 	unsigned before = most(a->slots_len, a->asked_len), now;
 
-	while (a->slots_len > a->target_len && slot_is_empty(a->slots[a->slots_len - 1])) {
+	while (a->slots_len > a->target_len && slot_is_empty(a->slots[a->slots_len - 1]) &&
+	       a->slots[a->slots_len - 1]->state != SLOT_BACKOFF) {
 		const struct slot *s = a->slots[--a->slots_len];
 
 		a->last_seats[s->index] = s->back == 0 ? (uint8_t)s->seat : 0;
@@ -230,7 +240,7 @@ trim(struct app *a)
 static struct worker *
 find_leader(const struct app *a, enum worker_state state)
 {
-	for (unsigned i = 0; i < a->target_len; i++) {
+	for (unsigned i = 0; i < a->slots_len; i++) {
 		struct worker *w = a->slots[i]->current;
 
 		if (w && w->state == state)

@@ -22,6 +22,9 @@ bool app_is_empty(const struct app *a);
 /* Returns true if the app has a process that can end: one that survived KILL does not count. */
 bool app_lives(const struct app *a);
 
+/* Adds resting slots that run g until there are len, without changing the target. Returns false if
+ * app_reserve() has left no room for them, or if out of memory. */
+bool app_add_slots(struct app *a, unsigned len, struct generation *g);
 /* Sets the number of slots. New slots run g; surplus slots rest and are removed when they are
  * empty. The caller has reserved room with app_reserve(); if a slot still can't be allocated, the
  * app gets fewer slots. */
