@@ -71,6 +71,7 @@ static const struct signal_row {
 };
 
 #define ECHO_US (50 * 1000)
+#define TERM_SENDERS 64
 
 #define ROWS (sizeof(rows) / sizeof(*rows))
 
@@ -82,6 +83,13 @@ struct signals {
 	request_id reload; /* the reload that a signal started; 0 = none */
 	bool reload_again; /* another reload follows, since HUP came meanwhile (S4) */
 };
+
+/* libuv does not report who sent a signal. For TERM, a handler in front of libuv's queues the
+ * senders, and on_signal() is called once for each. */
+static void (*libuv_handler)(int number);
+static volatile pid_t term_senders[TERM_SENDERS];
+static volatile sig_atomic_t term_next;
+static int term_first;
 
 static bool
 is_stop(enum signal_action action)
@@ -287,10 +295,53 @@ action_of(const struct loop *l, const struct signal_row *row)
 }
 
 static void
+on_term(int number, siginfo_t *info, void *context)
+{
+	(void)context;
+	term_senders[term_next] = info->si_pid;
+	term_next = (term_next + 1) % TERM_SENDERS;
+	libuv_handler(number);
+}
+
+static void
+watch_term_senders(void)
+{
+	struct sigaction sa;
+
+	(void)sigaction(SIGTERM, NULL, &sa); /* neither call can fail */
+	libuv_handler = sa.sa_handler;
+	sa.sa_sigaction = on_term;
+	sa.sa_flags |= SA_SIGINFO;
+	(void)sigaction(SIGTERM, &sa, NULL);
+}
+
+/* A program that finds LISTEN_FDS may take its parent for its own previous release and terminate
+ * it, as Gitea does. In a container, though, `kill 1` is how a program stops everything. */
+static bool
+ignores_term(struct loop *l)
+{
+	const struct proc *p;
+	struct log_who who;
+
+	if (term_first == term_next)
+		return false;
+	p = procs_find_pid(l, term_senders[term_first]);
+	term_first = (term_first + 1) % TERM_SENDERS;
+	if (!p || getpid() == 1)
+		return false;
+	who = (struct log_who){.app = p->app, .slot = (int)p->slot, .pid = p->pid};
+	tell(l, LOG_LEVEL_INFO, "signal_ignored", &who,
+	    "ignoring SIGTERM from this worker; to stop the master, use `brood shutdown`");
+	return true;
+}
+
+static void
 on_signal(uv_signal_t *h, int number)
 {
 	struct loop *l = h->loop->data;
 
+	if (number == SIGTERM && !l->ending && ignores_term(l))
+		return;
 	for (size_t i = 0; i < ROWS && !l->ending; i++) {
 		if (rows[i].number != number)
 			continue;
@@ -323,6 +374,8 @@ signals_init(struct loop *l, struct err *e)
 		s->open++;
 		r = uv_signal_start(&s->handles[i], on_signal, rows[i].number);
 	}
+	if (r == 0)
+		watch_term_senders();
 	sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	return r < 0 ? err_set(e, r, "signal handlers: %s", strerror(-r)) : 0;

@@ -362,7 +362,13 @@ END
 		retry_until 20 master_settled
 		[ -z "$MASTER_EXIT" ]
 		[ "$(stat -c %a "$RUN_DIR/$NAME.sock")" = 600 ]
-		[ "$(stat -c %a "$RUN_DIR/n/"*)" = 600 ]
+		if [ "$(id -u)" = 0 ]; then # the worker may call setuid(), so its socket has a secret name
+			[ "$(stat -c %a "$RUN_DIR/n")" = 711 ]
+			[ "$(stat -c %a "$RUN_DIR/n/"*)" = 666 ]
+			run ! grep -F "$RUN_DIR/n/"* /proc/net/unix
+		else
+			[ "$(stat -c %a "$RUN_DIR/n/"*)" = 600 ]
+		fi
 		retry_until 20 test -s "$T/$mask.log"
 		[ "$(stat -c %a "$T/$mask.log")" = 640 ]
 		chmod 0600 "$T/dump.$mask"

@@ -3,6 +3,16 @@
 load ../lib/common
 load ../lib/state
 
+# has_event NAME [APP]
+has_event() {
+	ctl events --json | jq -es --arg name "$1" --arg app "${2:-web}" \
+		'any(.. | objects; .event == $name and .app == $app)'
+}
+
+has_exited() {
+	has_event worker_exit "$1"
+}
+
 @test "a script without the execute bit runs under the interpreter in its #! line" {
 	cd "$T"
 	# shellcheck disable=SC2016
@@ -15,4 +25,96 @@ load ../lib/state
 	done
 	retry_until 20 test -s ran
 	brood shutdown --all
+}
+
+@test "TERM from a worker is ignored, and TERM from anyone else is not" {
+	write_conf << 'END'
+[app:web]
+command = sh -c 'kill $$PPID; kill $$PPID; exec sleep 600'
+workers = 1
+listen = none
+ready = delay:50ms
+END
+	start_master
+	retry_until 20 has_event signal_ignored
+	ready_is 1
+	stop_master
+	[ "$MASTER_EXIT" = 0 ]
+}
+
+@test "a Node.js worker exits when it has nothing left to do, unless it waits for messages" {
+	need node
+	cd "$T"
+	: > ends.js
+	echo "const s = require('net').createServer().listen(0, '127.0.0.1', () => s.close());" > closes.js
+	echo "process.removeAllListeners('message').on('message', () => {}).send('ready');" > waits.js
+	echo "require('cluster').worker.on('message', () => {}); process.send('ready');" > member.js
+	for script in ends closes waits member; do
+		printf '[app:%s]\ncommand = node %s.js\nworkers = 1\nrestart = on-failure\n' $script $script
+	done > apps
+	printf '[app:dispatched]\ncommand = node closes.js\nworkers = 1\nrestart = on-failure\nbalance = dispatch\n' >> apps
+	write_conf < apps
+	start_master_unready
+	retry_until 60 ready_is 1 waits
+	retry_until 60 ready_is 1 member
+	before="$(pids waits) $(pids member)"
+	for name in ends closes dispatched; do
+		retry_until 60 has_exited $name
+	done
+	[ "$(pids waits) $(pids member)" = "$before" ]
+	run ! has_exited waits
+	run ! has_exited member
+}
+
+@test "a worker can still notify the master after setuid()" {
+	need_root
+	need python3
+	chmod 755 "$T" "$RUN_DIR"
+	cat > "$T/drops.py" << 'END'
+import os, signal, socket
+os.setuid(65534)
+socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", os.environ["NOTIFY_SOCKET"])
+signal.pause()
+END
+	write_conf << END
+[app:web]
+command = python3 $T/drops.py
+workers = 1
+listen = none
+ready = notify
+END
+	start_master
+	ready_is 1
+}
+
+@test "programs whose privileges no_new_privs denies get the cause and the remedy" {
+	need_root
+	need python3
+	open_to_all
+	cp /bin/sleep "$T/capable"
+	cp /bin/sleep "$T/setuid"
+	chmod 4755 "$T/setuid"
+	python3 -c 'import os, struct, sys
+os.setxattr(sys.argv[1], "security.capability", struct.pack("<5I", 0x2000001, 1 << 10, 0, 0, 0))' "$T/capable"
+	cat > "$T/calls" << 'END'
+#!/bin/sh
+echo 'sudo: The "no new privileges" flag is set, which prevents sudo from running as root.' >&2
+exec sleep 600
+END
+	chmod 755 "$T/calls" "$T/capable"
+	section='[app:%s]\ncommand = %s 600\nworkers = 1\nuser = nobody\nlisten = none\nready = delay:50ms\n'
+	for name in capable setuid calls; do
+		# shellcheck disable=SC2059
+		printf "$section" $name "$T/$name"
+	done > "$T/apps"
+	# shellcheck disable=SC2059
+	printf "${section}no_new_privs = no\n" allowed "$T/calls" >> "$T/apps"
+	write_conf < "$T/apps"
+	expect_in_log no_new_privs
+	start_master
+	for name in capable setuid calls; do
+		retry_until 20 has_event privileges_denied $name
+	done
+	log_has 'allowed.*sudo: The'
+	run ! has_event privileges_denied allowed
 }

@@ -24,7 +24,9 @@
  *
  * Metrics are the job of metrics.cjs, which this file loads.
  *
- * Before the disconnect a request costs nothing: this file patches nothing, and watches only the
+ * A worker that has nothing left to do exits, as it would outside a cluster: see releaseChannel().
+ *
+ * Before the disconnect a request costs nothing: this file patches only listen(), and watches the
  * first connection of each server up to Node 22, because it might speak HTTP/2. It tests the
  * internals of Node that it uses. If they are not as expected, answers that are under way say
  * keep-alive once more, and connections that never sent anything stay open.
@@ -417,6 +419,7 @@ function begin(signal) {
 	if (begun)
 		return;
 	begun = true;
+	holdChannel();
 	for (const name of ['http', 'https'])
 		if (loaded(name))
 			replace(require(name).Server.prototype, 'closeIdleConnections', keepIdle);
@@ -452,6 +455,43 @@ function onUrgent() {
 function isClusterWorker() {
 	return process.connected && require('worker_threads').isMainThread &&
 	    require('cluster').isWorker;
+}
+
+/* Keeps the process alive until the returned function is called, or the channel closes. */
+function holdChannel() {
+	const listener = () => {};
+
+	process.on('disconnect', listener);
+	return () => process.off('disconnect', listener);
+}
+
+/* The channel keeps a process alive while it has listeners for "message" or "disconnect", and the
+ * cluster module adds one of each. This discounts those two. Those of the app still count. */
+function releaseChannel() {
+	const cluster = require('cluster');
+	const {channel} = process;
+	const getServer = cluster._getServer;
+	const own = new Set(['message', 'disconnect'].map((name) => process.listeners(name)[0]));
+
+	if (!channel.unrefCounted || !getServer || own.has(undefined))
+		return;
+	/* listen() has no handle until the master answers. With balance = dispatch it never has one. */
+	cluster._getServer = function (server, options, callback) {
+		const release = holdChannel();
+
+		return getServer.call(this, server, options, (error, handle, ...rest) => {
+			const close = handle?.close;
+
+			if (!error && close && handle.fd === undefined)
+				handle.close = (...args) => (release(), close.apply(handle, args));
+			else
+				release();
+			return callback(error, handle, ...rest);
+		});
+	};
+	cluster.worker.on('newListener', (name) => name === 'message' && holdChannel());
+	process.prependListener('removeListener', (_, f) => own.delete(f) && channel.refCounted());
+	own.forEach(() => channel.unrefCounted());
 }
 
 function watchAllSessions() {
@@ -494,6 +534,7 @@ function main() {
 	cleanEnvironment();
 	if (!isClusterWorker())
 		return;
+	attempt(releaseChannel);
 	/* Run before the listener of the cluster module, which exists already. */
 	process.prependListener('internalMessage', (message) => {
 		if (message?.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')

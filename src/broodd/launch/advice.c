@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "lib/util/units.h"
+#include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/journal.h"
 #include "broodd/launch/prepared.h"
@@ -51,6 +52,22 @@ advice_on_primary(struct loop *l, const char *app, unsigned slot)
 	    "to run the program's own primary",
 	    l->options.adhoc ? "--set relay=all" : "relay = all",
 	    l->options.adhoc ? "-n 1 --set take=bind" : "take = bind with workers = 1");
+}
+
+void
+advice_on_workers(struct loop *l, const char *app)
+{
+	const struct app *a = core_find_app(l->core, app);
+	const struct conf_app *conf = a && a->generation ? a->generation->conf : NULL;
+	const struct log_who who = {.app = app, .slot = -1};
+
+	if (!conf || !(conf->workers_unset || conf->workers_detect) || a->scaled ||
+	    a->target_len < 2 || a->wanted != APP_RUN || appkind_is_job(a, a->generation) ||
+	    a->generation->plan.affinity == AFFINITY_CLIENT)
+		return;
+	tell(l, LOG_LEVEL_INFO, "workers_chosen", &who,
+	    "its %u workers share no memory; if it keeps state there, use %s", a->target_len,
+	    l->options.adhoc ? "-n 1 or --set balance=sticky" : "workers = 1 or balance = sticky");
 }
 
 void

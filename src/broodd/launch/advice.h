@@ -19,6 +19,10 @@ void advice_on_input(struct loop *l, const struct obituary *o);
  * generation. */
 void advice_on_primary(struct loop *l, const char *app, unsigned slot);
 
+/* Tells the operator if brood chose to run several workers of a server, which is wrong for one that
+ * keeps state in memory. Call this when the app has started. */
+void advice_on_workers(struct loop *l, const char *app);
+
 /* Tells the operator of process 1, which runs in a container, that its workers may take longer to stop
  * than Docker waits. Call this once, at the start. */
 void advice_on_stop_time(struct loop *l, const struct conf *conf);

@@ -18,25 +18,20 @@
 
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "broodd/launch/environment.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
+#include "lib/cmdline/nodewords.h"
 #include "lib/linux/elf.h"
 #include "lib/linux/script.h"
 #include "lib/spawn/spawn.h"
 
 #define SCRIPTS_MAX 4 /* limit for scripts whose interpreter is a script, as in the kernel */
-
-static const char *
-base_name(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-
-	return slash ? slash + 1 : path;
-}
 
 static int
 read_head(const char *path, struct elf *ret)
@@ -52,21 +47,30 @@ read_head(const char *path, struct elf *ret)
 
 /* --- one program ---------------------------------------------------------------------------- */
 
-/* Returns true if the program runs with other rights than the worker has, because it is
- * set-user-id, set-group-id or has capabilities. The loader then ignores LD_PRELOAD. */
-static bool
-has_other_rights(const struct launch *la, const char *path)
+static uid_t
+worker_uid(const struct launch *la)
 {
-	uid_t uid = la->change_user ? la->user.uid : geteuid();
+	return la->change_user ? la->user.uid : geteuid();
+}
+
+static bool
+is_setid(const struct launch *la, const char *path)
+{
 	gid_t gid = la->change_user ? la->user.gid : getegid();
 	struct stat st;
 
-	if (la->app->no_new_privs || stat(path, &st) != 0)
-		return false;
-	if (((st.st_mode & S_ISUID) && st.st_uid != uid) ||
-	    ((st.st_mode & (S_ISGID | S_IXGRP)) == (S_ISGID | S_IXGRP) && st.st_gid != gid))
-		return true;
-	return uid != 0 && getxattr(path, "security.capability", NULL, 0) > 0;
+	return stat(path, &st) == 0 &&
+	       (((st.st_mode & S_ISUID) && st.st_uid != worker_uid(la)) ||
+	           ((st.st_mode & (S_ISGID | S_IXGRP)) == (S_ISGID | S_IXGRP) && st.st_gid != gid));
+}
+
+/* Such a program runs in secure-execution mode (AT_SECURE), even where no_new_privs denies it the
+ * capabilities. The loader then ignores LD_PRELOAD, and Node.js ignores NODE_OPTIONS. */
+static bool
+has_capabilities(const struct launch *la, const char *path)
+{
+	return worker_uid(la) != 0 &&
+	       getxattr(path, "security.capability", NULL, 0) > 0;
 }
 
 static int
@@ -90,37 +94,37 @@ check_loaded(const struct launch *la, const char *path, const struct elf *elf, s
 		    "%s is statically linked, so take = bind cannot intercept its bind(); use take "
 		    "= fds or a dynamically linked build",
 		    path);
-	if (known && own.is_dynamic && strcmp(base_name(elf->loader), base_name(own.loader)) != 0)
+	if (known && own.is_dynamic && strcmp(path_base(elf->loader), path_base(own.loader)) != 0)
 		return err_set(e, -ENOEXEC,
 		    "%s uses a different C library (%s), so take = bind cannot work; use take = "
 		    "fds",
 		    path, elf->loader);
-	if (has_other_rights(la, path))
+	if (has_capabilities(la, path) || (!la->app->no_new_privs && is_setid(la, path)))
 		return err_set(e, -EPERM,
 		    "%s is setuid, setgid or has file capabilities, so take = bind cannot work; "
-		    "remove them (the master opens the port), or set no_new_privs = yes",
+		    "remove them (the master opens the port)",
 		    path);
 	return 0;
 }
 
 /* --- scripts -------------------------------------------------------------------------------- */
 
+/* Follows #! lines to the binary that runs the program. Returns 1 with *ret_path (malloc) and *ret, 0
+ * if there is none, or a negative errno. */
 static int
-check_program(const struct launch *la, struct err *e)
+find_binary(const struct launch *la, char **ret_path, struct elf *ret)
 {
 	char *path = strdup(la->program);
 	struct script script;
-	struct elf elf;
 	int r = path ? 0 : -ENOMEM;
 
 	for (int i = 0; r == 0 && path && i < SCRIPTS_MAX; i++) {
 		char *next = NULL;
 
-		r = read_head(path, &elf);
+		r = read_head(path, ret);
 		if (r == 1) {
-			r = check_loaded(la, path, &elf, e);
-			free(path);
-			return r;
+			*ret_path = path;
+			return 1;
 		}
 		if (r == 0)
 			r = script_read(path, &script);
@@ -131,10 +135,45 @@ check_program(const struct launch *la, struct err *e)
 		path = next;
 	}
 	free(path);
+	return r;
+}
+
+static int
+check_program(const struct launch *la, struct err *e)
+{
+	char *path = NULL;
+	struct elf elf;
+	int r = find_binary(la, &path, &elf);
+
+	if (r < 0)
+		return err_set(e, r, "take = bind: cannot inspect the program: %s", strerror(-r));
 	/* A file that is neither a program nor a script fails when it is executed, and the log says
 	 * so then. */
-	return r < 0 ? err_set(e, r, "take = bind: cannot inspect the program: %s", strerror(-r))
-	             : 0;
+	r = path ? check_loaded(la, path, &elf, e) : 0;
+	free(path);
+	return r;
+}
+
+void
+binder_warn_of_privileges(struct loop *l, const struct launch *la)
+{
+	const struct log_who who = {.app = la->app->name, .slot = -1};
+	const char *remedy = l->options.adhoc ? "--set no_new_privs=no" : "no_new_privs = no";
+	char *path = NULL;
+	struct elf elf;
+
+	if (!la->app->no_new_privs || find_binary(la, &path, &elf) != 1)
+		return;
+	if (has_capabilities(la, path))
+		tell(l, LOG_LEVEL_WARN, "privileges_denied", &who,
+		    "%s has file capabilities, which no_new_privs denies%s; use %s, or remove them "
+		    "with `setcap -r`",
+		    path, nodewords_is_node(path) ? ", so it also ignores NODE_OPTIONS" : "", remedy);
+	else if (is_setid(la, path) && worker_uid(la) != 0)
+		tell(l, LOG_LEVEL_WARN, "privileges_denied", &who,
+		    "%s is setuid or setgid, which no_new_privs disables; to allow it, use %s", path,
+		    remedy);
+	free(path);
 }
 
 /* --- the module ----------------------------------------------------------------------------- */
@@ -229,6 +268,23 @@ binder_hint(struct loop *l, const char *app, const char *last_words)
 	tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
 	    "the program tries to bind an address that the master already has open; set take = "
 	    "bind, or have it use the socket on descriptor 3 (LISTEN_FDS)");
+}
+
+void
+binder_explain_opaque(struct loop *l, struct launch *la, pid_t thread)
+{
+	const struct log_who who = {.app = la->app->name, .slot = -1};
+	char name[32] = "";
+
+	if (la->told_bind)
+		return;
+	la->told_bind = true;
+	(void)procfs_read(thread, "comm", name, sizeof(name)); /* it may have exited */
+	name[strcspn(name, "\n")] = '\0';
+	tell(l, LOG_LEVEL_WARN, "interception_failed", &who,
+	    "cannot share the ports of process %d (%s), because it is not dumpable or has changed "
+	    "its user; set listen and take = bind, or give the master CAP_SYS_PTRACE",
+	    (int)thread, name);
 }
 
 /* -------------------------------------------------------------------------------------------- */

@@ -4,6 +4,8 @@
 #ifndef BROOD_LAUNCH_BINDER_H
 #define BROOD_LAUNCH_BINDER_H
 
+#include <sys/types.h>
+
 struct err;
 struct launch;
 struct loop;
@@ -19,5 +21,11 @@ int binder_check(const struct launch *la, struct err *e);
  * following; or it is a Node program that did not ask the master for it. `last_words` is the last
  * output of the worker. The advice is logged once for each launch. */
 void binder_hint(struct loop *l, const char *app, const char *last_words);
+
+/* Warns, once for each launch, that the master may not inspect a thread that called bind(). */
+void binder_explain_opaque(struct loop *l, struct launch *la, pid_t thread);
+
+/* Warns if the program or its interpreter has privileges that no_new_privs will deny. */
+void binder_warn_of_privileges(struct loop *l, const struct launch *la);
 
 #endif

@@ -708,6 +708,7 @@ launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, un
 	tell_of_preload(la);
 	tell_of_wrapper(la);
 	tell_of_rights(la);
+	binder_warn_of_privileges(l, la);
 	*ret = la;
 	return 0;
 }

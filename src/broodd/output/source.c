@@ -663,6 +663,7 @@ void
 output_source_close(struct output_source *s)
 {
 	s->closing = true;
+	s->tap = NULL; /* its argument does not linger */
 	if (s->streams[0].fd < 0 && s->streams[1].fd < 0) {
 		source_end(s);
 		return;

@@ -33,6 +33,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/protocol.h \
 	src/broodd/worker/ready.c \
 	src/broodd/worker/ready.h \
+	src/broodd/worker/setuidhint.c \
+	src/broodd/worker/setuidhint.h \
 	src/broodd/worker/shellchild.c \
 	src/broodd/worker/shellchild.h \
 	src/broodd/worker/spawner.c \

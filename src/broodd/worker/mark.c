@@ -1,6 +1,6 @@
 /*
  * mark: see the header. BROOD_CHANNEL_FD tells a worker's environment from all others. NOTIFY_SOCKET is
- * RUN_DIR/n/NAME.APP.SLOT.ID (spawner.c), or RUN_DIR/n/NAME.ID where that is too long.
+ * RUN_DIR/n/NAME.APP.SLOT[.SECRET].ID (spawner.c), or RUN_DIR/n/NAME.ID where that is too long.
  */
 #include "broodd/worker/mark.h"
 

@@ -6,8 +6,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <inttypes.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
+#include <sys/random.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -29,6 +32,7 @@
 #include "broodd/worker/process.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/ready.h"
+#include "broodd/worker/setuidhint.h"
 #include "lib/linux/notify.h"
 #include "lib/spawn/spawn.h"
 
@@ -144,6 +148,32 @@ open_notify_socket(
 	return p->notify_path ? notify_worker_open(p->notify_path, uid, gid) : -ENAMETOOLONG;
 }
 
+/* A worker that starts as root may call setuid(), so every user has to be able to write to its
+ * socket. The socket first gets a secret name, which neither /proc/net/unix nor the unlistable
+ * directory reveals. If that is not possible, it stays private. */
+static void
+share_notify_socket(struct loop *l, struct proc *p, const struct start_request *q)
+{
+	struct str path = {0};
+	uint64_t secret = 0;
+	struct stat st;
+	bool can_hide;
+
+	str_addf(&path, "%s/n/", l->options.run_dir);
+	can_hide = stat(str_text(&path), &st) == 0 && !(st.st_mode & (S_IRGRP | S_IROTH)) &&
+	           getrandom(&secret, sizeof(secret), GRND_NONBLOCK) == sizeof(secret);
+	str_addf(&path, "%s.%s.%u.%016" PRIx64 ".%u", l->options.name, q->app, q->number, secret,
+	    q->worker);
+	if (!can_hide || str_failed(&path) || path.len >= SUN_PATH_ROOM ||
+	    rename(p->notify_path, path.data) < 0) {
+		str_free(&path);
+		return;
+	}
+	free(p->notify_path);
+	p->notify_path = path.data;
+	(void)chmod(p->notify_path, 0666); /* root can use it either way */
+}
+
 static int
 open_notify(struct loop *l, struct proc *p, const struct start_request *q, struct ends *x,
     const char **ret_what)
@@ -161,6 +191,8 @@ open_notify(struct loop *l, struct proc *p, const struct start_request *q, struc
 	}
 	if (fd >= 0) {
 		x->notify = fd;
+		if ((uid == (uid_t)-1 ? geteuid() : uid) == 0)
+			share_notify_socket(l, p, q);
 		return 0;
 	}
 	if (launch_conf(q->launch)->ready == READY_NOTIFY)
@@ -339,8 +371,9 @@ prepare(struct loop *l, struct proc *p, const struct start_request *q, struct en
 
 static void
 adopt_child(
-    struct proc *p, const struct conf_app *conf, const struct spawn_result *child, struct ends *x)
+    struct proc *p, const struct launch *la, const struct spawn_result *child, struct ends *x)
 {
+	const struct conf_app *conf = launch_conf(la);
 	struct loop *l = p->loop;
 
 	proc_born(p, child->pid, child->status_fd);
@@ -352,6 +385,7 @@ adopt_child(
 		/* output_source_open() takes them over even if it fails. */
 		x->out[0] = x->err[0] = -1;
 	}
+	setuidhint_watch(p, la);
 }
 
 /* A server that the next master does not know about is simply replaced, but a job would be cut off and run again. */
@@ -393,7 +427,7 @@ start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, cons
 	interception_follow(l);
 	close_worker_ends(&x);
 	if (r == 0)
-		adopt_child(p, launch_conf(q->launch), &child, &x);
+		adopt_child(p, q->launch, &child, &x);
 	close_our_ends(&x);
 	if (r == 0 && !p->by_pid.tbl) {
 		/* A process that the table can't hold could not be reaped as a worker. */
