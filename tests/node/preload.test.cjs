@@ -59,6 +59,7 @@ const apps = {
 	plain: () => up(http.createServer(serve)),
 	longlived: () => up(http.createServer({keepAliveTimeout: 0}, serve)),
 	environment() {
+		process.on('message', () => {}); /* stay until the disconnect */
 		const {execFileSync} = require('child_process');
 		const {Worker} = require('worker_threads');
 		const own = process.env.NODE_OPTIONS;
