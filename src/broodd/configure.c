@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
+#include "broodd/balance/migrate.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
@@ -23,6 +24,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/filewatch.h"
 #include "broodd/httpd.h"
+#include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/output/output.h"
 #include "lib/linux/proc.h"
@@ -30,7 +32,6 @@
 
 #define FDS_OF_MASTER 128
 #define FDS_OF_WORKER 6
-#define START_PATIENCE_MS 8000 /* for `brood start -- COMMAND` if the program keeps dying */
 
 static const struct rollout_wish plain_rollout;
 
@@ -241,6 +242,9 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	const struct app *running = core_find_app(l->core, app->name);
 	unsigned workers = conf_app_workers(app, l->ctl.cpus), sockets = workers;
 	unsigned shared = app->workers_detect ? workers : 0;
+	/* Resolved first, so that a link which moves meanwhile counts as new the next time. */
+	bool is_known = json_object_get(saved, "link_seen") != NULL;
+	uint64_t link_target = is_known ? 0 : links_resolve(l, app);
 	struct launch *launch;
 	int r;
 
@@ -252,6 +256,8 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	          : launch_prepare(l, conf, app, sockets, &launch, e);
 	if (r < 0)
 		return r;
+	if (!is_known)
+		links_note(l, launch, link_target);
 	*ret = (struct core_target){
 	    .conf = app,
 	    .launch = launch,
@@ -262,18 +268,12 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	    .offered = launch_is_offered(launch),
 	    .may_move = may_move(running, app),
 	    .same_ports = has_same_listeners(running, app),
+	    .moves_queues = launch_plan(launch)->takes_handoff || migrate_is_available(),
 	    .most_workers = app->workers_most,
 	    .canary = wish->canary,
 	    .hold_ms = wish->hold_ms,
 	};
 	return 0;
-}
-
-/* With `brood start -- COMMAND` somebody waits for the outcome, and can mend the command. */
-static bool
-gives_up_start(const struct loop_options *o)
-{
-	return o->adhoc && o->background && !o->keep_trying;
 }
 
 /* Prepares the apps that changes name, or all without it. On failure nothing is prepared. */
@@ -329,7 +329,6 @@ configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
 	for (size_t i = 0; i < n; i++)
 		check_limits(l, targets[i].conf, targets[i].launch);
 	core_set_exit_when(l->core, exit_when_of(l, conf));
-	core_set_start_patience(l->core, gives_up_start(&l->options) ? START_PATIENCE_MS : 0);
 	core_set_awaited(l->core, l->options.background && !l->options.keep_trying);
 	ev.configure.targets = targets;
 	ev.configure.len = n;
@@ -425,7 +424,7 @@ configure_one(struct loop *l, struct conf *conf, const char *name, const struct 
 	const struct conf_app *app = conf_find_app(conf, name);
 	const struct app *running = core_find_app(l->core, name);
 	struct event ev = {
-	    .kind = wish->restart ? EVENT_RESTART : EVENT_RELOAD,
+	    .kind = wish->start ? EVENT_START : wish->restart ? EVENT_RESTART : EVENT_RELOAD,
 	    .request = request,
 	    .app = name,
 	};
@@ -538,6 +537,43 @@ read_file(struct loop *l, struct conf **ret, struct err *e)
 		l->ctl.cpus = proc_usable_cpus();
 	conf_errors_free(&errs);
 	return r;
+}
+
+/* Returns true if the app of `now` differs from `before` in nothing but its environment. */
+static bool
+differs_only_in_env(const struct conf_app *before, const struct conf_app *now)
+{
+	struct str keys = {0};
+	bool only = now && conf_app_diff(before, now, &keys) == 1 && strcmp(str_text(&keys), "env") == 0;
+
+	str_free(&keys);
+	return only;
+}
+
+void
+configure_relink(struct loop *l, struct launch *running)
+{
+	const struct conf_app *app = launch_conf(running), *now = NULL;
+	const struct log_who who = {.app = app->name, .slot = -1};
+	struct conf *conf = launch_whole_conf(running), *fresh = NULL;
+	struct event ev = {.kind = EVENT_RELINKED, .app = app->name};
+	struct err e = {0};
+	int r;
+
+	/* A release brings its own environment files. Other changes wait for a reload. */
+	if (read_file(l, &fresh, &e) == 0)
+		now = conf_find_app(fresh, app->name);
+	if (differs_only_in_env(app, now)) {
+		conf = fresh;
+		app = now;
+	}
+	r = make_target(l, conf, app, &plain_rollout, NULL, &ev.target, &e);
+	output_drop_prepared(l->output);
+	if (r < 0)
+		tell(l, LOG_LEVEL_ERROR, "config_refused", &who, "%s; keeping the current release", e.text);
+	else if (step_now(l, &ev) < 0)
+		launch_free(l, ev.target.launch);
+	conf_unref(fresh);
 }
 
 /* Applies what a new configuration says outside of the sections of apps. */

@@ -21,7 +21,7 @@ struct rollout_wish;
  * negative errno with e. */
 int configure_all(struct loop *l, struct conf *conf, request_id request, struct err *e);
 /* Reads the configuration again and rolls it out: all apps (EVENT_CONFIGURE) if app is NULL, else
- * only that app (EVENT_RELOAD or EVENT_RESTART; one that is new is started).
+ * only that app (EVENT_RELOAD, EVENT_RESTART or EVENT_START; one that is new is started).
  * wish may be NULL for a plain rollout. The
  * outcome comes as ACTION_REPLY to request. Returns 0, or a negative errno with e if nothing was
  * changed. -EINVAL means that the configuration is wrong; e lists the errors. -ENXIO means that
@@ -39,6 +39,9 @@ int configure_apply(
 /* Rolls out the app of `launch` again with the configuration that it has, and opens listeners again
  * that lost their socket file. Returns 0, or a negative errno with a text if nothing has changed. */
 int configure_renew(struct loop *l, struct launch *launch, struct err *e);
+/* Prepares the app of `running` again, for the release that its links point to now, and offers that to the core
+ * (EVENT_RELINKED). Logs a failure. */
+void configure_relink(struct loop *l, struct launch *running);
 /* Opens the sockets that the app needs for `workers` workers. Call this before the core gets
  * EVENT_SCALE. Returns 0, or a negative errno with e. */
 int configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e);

@@ -9,6 +9,8 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/hooks.h \
 	src/broodd/httpd.c \
 	src/broodd/httpd.h \
+	src/broodd/links.c \
+	src/broodd/links.h \
 	src/broodd/manager.c \
 	src/broodd/manager.h \
 	src/broodd/master.c \

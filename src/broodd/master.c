@@ -34,6 +34,7 @@
 #include "broodd/upgrade/recovery.h"
 #include "broodd/hooks.h"
 #include "broodd/httpd.h"
+#include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/perform.h"
 #include "broodd/releases.h"
@@ -451,6 +452,7 @@ on_step(struct loop *l, const struct event *ev)
 
 static const struct loop_host loop_host = {
     .perform = perform,
+    .before_event = links_before_event,
     .on_step = on_step,
     .on_event = on_event,
     .restore_run_dir = restore_run_dir,

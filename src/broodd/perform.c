@@ -28,6 +28,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
+#include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/master.h"
 #include "broodd/releases.h"
@@ -170,7 +171,7 @@ follow_release_link(struct loop *l, const struct action *a)
 	const struct log_who who = {.app = a->app, .slot = -1};
 	struct event ev = {.kind = EVENT_SPAWN_FAILED, .worker = a->worker};
 	struct err e = {0};
-	int r = launch_conf(a->launch)->schedule.text ? launch_follow_links(l, a->launch, &e) : 0;
+	int r = launch_conf(a->launch)->schedule.text ? links_follow(l, a->launch, &e) : 0;
 
 	if (r == 0)
 		return true;
@@ -256,6 +257,9 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_BUSY:
 		busy_watch(l, a);
+		break;
+	case ACTION_SAMPLE:
+		load_sample(l, a);
 		break;
 	case ACTION_MEASURE:
 		memory_measure(l);

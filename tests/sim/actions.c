@@ -9,6 +9,7 @@
 
 #include "action_rules.h"
 #include "clients.h"
+#include "gate.h"
 #include "programs.h"
 #include "responses.h"
 
@@ -70,6 +71,7 @@ on_spawn(struct sim *s, const struct action *a)
 	if (a->seat > 1 || (a->seat == 1 && !s->steered[app_index(s, a->app)]))
 		wrong(s, "a worker holds a seat that is not there");
 	memcpy(p->app, a->app, sizeof(p->app));
+	plan_loading(s, s->procs_len);
 	ev.spawned.pid = p->pid;
 	plan(s, chance(s, 20) ? rnd(s, 2000) : 0, &ev, s->procs_len);
 	/* What the process does can only be seen after its birth was told. */
@@ -499,6 +501,9 @@ on_transition(struct sim *s, const struct action *a)
 		judge_silence(s, a);
 	if (a->transition.of_worker)
 		judge_standby(s, a);
+	if (a->transition.of_worker && a->transition.to == WORKER_READY &&
+	    a->transition.from == WORKER_STARTING)
+		judge_gate(s, a);
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && a->transition.of_worker &&
 	    a->transition.to == WORKER_READY && a->transition.from == WORKER_STARTING)
 		judge_address(s, a, app);
@@ -619,9 +624,9 @@ perform_action(struct sim *s, const struct action *a)
 			wrong(s, "the core asks for a step that is not legal");
 		if (a->note.kind == NOTE_ROLLOUT_STARTED)
 			s->began_now[app_index(s, a->app)] = true;
-		if (a->note.kind == NOTE_ROLLOUT_FAILED)
+		if (a->note.kind == NOTE_ROLLOUT_FAILED && a->slot < 0)
 			s->failed_now[app_index(s, a->app)] = true;
-		if (a->note.kind == NOTE_ROLLOUT_FAILED)
+		if (a->note.kind == NOTE_ROLLOUT_FAILED && a->slot < 0)
 			judge_failure(s, a, a->text);
 		break;
 	case ACTION_EXIT:
@@ -653,6 +658,9 @@ perform_action(struct sim *s, const struct action *a)
 		break;
 	case ACTION_BUSY:
 		on_busy(s, a);
+		break;
+	case ACTION_SAMPLE:
+		on_sample(s, a);
 		break;
 	case ACTION_MEASURE:
 		on_measure(s);

@@ -260,7 +260,7 @@ direct_output(struct sim *s, const struct event *ev, bool accepted)
 	const struct core_target *t =
 	    ev->kind == EVENT_CONFIGURE ? ev->configure.targets : &ev->target;
 
-	if (ev->kind != EVENT_CONFIGURE && ev->kind != EVENT_RELOAD && ev->kind != EVENT_RESTART)
+	if ((ev->kind != EVENT_CONFIGURE && !has_target(ev)) || ev->kind == EVENT_RELINKED)
 		return;
 	for (size_t i = 0; i < len; i++) {
 		int app = app_index(s, t[i].conf->name);

@@ -71,6 +71,10 @@ operate(struct sim *s)
 		if (!fill_target(s, &ev.target, ev.app))
 			return;
 		break;
+	case EVENT_START:
+		if (rnd_aside(s, 3) > 0 && !fill_target(s, &ev.target, ev.app))
+			return;
+		break;
 	case EVENT_SCALE:
 		ev.scale.workers = rnd(s, 7);
 		break;

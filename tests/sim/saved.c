@@ -38,6 +38,7 @@ target_of(const struct generation *g)
 	    .workers = g->workers,
 	    .plan = g->plan,
 	    .offered = g->offered,
+	    .moves_queues = g->moves_queues,
 	    .shared_workers = g->shared_workers,
 	    .most_workers = g->most_workers,
 	};

@@ -58,7 +58,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	if (s->rare && action_list_reserve(&s->actions, 4096) != 0)
 		wrong(s, "the simulator has no memory");
 	if (s->rare && rnd_aside(s, 3) == 0)
-		core_set_start_patience(s->core, 1000 + rnd_aside(s, 10000));
+		core_set_awaited(s->core, true);
 	if (s->rare && rnd_aside(s, 5) == 0)
 		core_set_exit_when(s->core, EXIT_WHEN_ANY_FAILED);
 	configure(s);

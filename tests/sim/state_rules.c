@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#include "gate.h"
+
 /* While a rollout runs and nothing dies on its own, there are never fewer ready workers than when
  * it began, but for max_unavailable and a smaller target. */
 static void
@@ -263,6 +265,7 @@ check_world(struct sim *s)
 		check_timeouts(s, a);
 		check_spares(s, a);
 		check_rest(s, a);
+		check_gate(s, a);
 		if (i < 0)
 			continue;
 		forget_addresses(s, a, i);

@@ -10,6 +10,7 @@
 #include "lib/util/mem.h"
 #include "actions.h"
 #include "clients.h"
+#include "gate.h"
 #include "observer.h"
 #include "state_rules.h"
 #include "twin.h"
@@ -34,6 +35,9 @@ expect_taker(struct sim *s, const struct event *ev)
 	    w->app->wanted != APP_RUN || t->index >= w->app->target_len || t->drained ||
 	    (t->next && is_final(ev, w->generation->conf)) ||
 	    backoff_is_over(&t->backoff, w->generation->conf, s->now)) /* crash_limit */
+		return;
+	/* After an exit with 0, the slot moves on to the app's newest release. */
+	if (ev->exited.end.code == 0 && (w->app->linked || w->generation != w->app->generation))
 		return;
 	for (unsigned i = 0; i < w->app->spares_len; i++) {
 		spare = w->app->spares[i]->current;
@@ -62,7 +66,7 @@ judge_taker(struct sim *s)
 	}
 	if (!w || !w->promoted || w->generation->number != s->taker.generation)
 		wrong(s, "a spare was there, and did not take the place of one that died");
-	else if (w->seat != s->taker.seat && !s->taker.read && !a->shares)
+	else if (w->slot->seat != s->taker.seat && !s->taker.read && !a->shares)
 		/* Where neighbours share sockets, it joins one, and the master gives away what is left. */
 		wrong(s, "a spare took over, but not what waits at the socket");
 	s->cov->spares_took++;
@@ -189,6 +193,7 @@ step(struct sim *s, struct event *ev)
 	if (ev->kind == EVENT_EMPTIED || ev->kind == EVENT_QUIET || ev->kind == EVENT_STOPPING)
 		note_watched(s, ev);
 	note_jobs(s, ev);
+	expect_release(s, ev);
 	s->actions.len = 0;
 	direct_output(s, ev, true);
 	first_failure = plan_shortage(s, ev);
@@ -197,9 +202,9 @@ step(struct sim *s, struct event *ev)
 		was_short |= first_failure > 0 && mem_calls() >= first_failure;
 		mem_fail_at(0, 0);
 	} while (rc == -ENOMEM && ev->request == 0 && tries++ < 3 && ev->kind != EVENT_CONFIGURE &&
-	         ev->kind != EVENT_RELOAD && ev->kind != EVENT_RESTART);
+	         !has_target(ev));
 	twin_follow(s, ev, was_short);
-	if (rc != 0 && (ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART))
+	if (rc != 0 && has_target(ev))
 		cookie(s, ev->target.launch)->live = false;
 	if (rc != 0 && ev->kind == EVENT_CONFIGURE)
 		for (size_t i = 0; i < ev->configure.len; i++)
@@ -223,6 +228,7 @@ step(struct sim *s, struct event *ev)
 	if (ev->kind == EVENT_ASKED)
 		note_parked(s, ev->worker);
 	if (!s->ended) {
+		judge_release(s);
 		judge_taker(s);
 		judge_outlook(s, &outlook);
 		check_world(s);

@@ -7,6 +7,7 @@
 
 #include "actions.h"
 #include "clients.h"
+#include "gate.h"
 #include "programs.h"
 #include "responses.h"
 #include "step.h"
@@ -86,6 +87,8 @@ run_until(struct sim *s, uint64_t until)
 			report_responses(s, p.proc);
 			continue;
 		}
+		if (p.ev.kind == EVENT_EXITED)
+			move_link(s, &p.ev);
 		if (p.ev.kind == EVENT_GONE)
 			s->procs[p.proc].alive = false;
 		if (p.ev.kind == EVENT_ASKED && s->procs[p.proc].deaf)

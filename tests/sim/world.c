@@ -233,3 +233,10 @@ forgive_all(struct sim *s)
 	memset(s->early, 0, sizeof(s->early));
 	memset(s->spare_watch, 0, sizeof(s->spare_watch));
 }
+
+bool
+has_target(const struct event *ev)
+{
+	return ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART ||
+	       ev->kind == EVENT_RELINKED || (ev->kind == EVENT_START && ev->target.conf);
+}

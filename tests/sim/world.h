@@ -49,6 +49,7 @@ struct launch {
 	bool node; /* its workers ask before they listen */
 	bool adhoc; /* as the command line writes it: no address, but an offer */
 	bool offered, withdrawn, may_move;
+	bool hit_cap; /* a worker has loaded for as long as the core waits */
 	bool released; /* its release command has ended well */
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	uint64_t responses; /* of all its workers */
@@ -66,6 +67,8 @@ struct proc {
 	bool ever_ready;
 	bool stood_by; /* before this step it was waiting for a new release to prove itself */
 	unsigned seat;
+	uint64_t born_at, load_us; /* it is busy loading for so long */
+	unsigned slowdown; /* it gets one in so many microseconds of a CPU */
 	uint64_t stalls_from, stalls_to; /* takes nothing, answers no ping */
 	uint64_t word_us; /* says so often by itself that it is alive; 0 = never */
 	uint64_t said_us; /* when it last did; 0 = never did */
@@ -166,6 +169,14 @@ struct sleep_watch {
 	bool was_asleep; /* before this step */
 };
 
+/* The release that a slot has to run after this step (gate.c). */
+struct release_watch {
+	const struct app *app; /* only compared */
+	unsigned slot;
+	const struct launch *wanted; /* NULL: any */
+	const struct launch *linked; /* offered just before this step */
+};
+
 struct sim {
 	uint64_t rng, aside_rng, now, order;
 	uint64_t oom_kills; /* as the kernel counts them */
@@ -219,6 +230,8 @@ struct sim {
 	bool proves; /* a release has to stay up for a while */
 	bool sleeps; /* apps may have idle_stop */
 	struct sleep_watch sleep[APPS_MAX];
+	struct release_watch release;
+	const struct launch *current[APPS_MAX]; /* what each app ran before this step */
 	bool pairs; /* neighbours may share their sockets */
 	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */
 	bool quiet_since_rollout[APPS_MAX]; /* nothing died and nobody interfered */
@@ -302,6 +315,9 @@ bool has_answered(const struct sim *s);
 /* Returns true if the exit record shows a death that the master did not ask for, before the work
  * was done. */
 bool died_by_itself(const struct action *a);
+
+/* Returns true if the event carries the launch of one app. */
+bool has_target(const struct event *ev);
 
 /* Returns true if a slot that starts for this reason ignores its back-off. */
 bool is_asked_for(const char *reason);

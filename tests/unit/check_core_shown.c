@@ -198,63 +198,17 @@ START_TEST(first_program_that_listens_is_ready_when_it_accepts)
 }
 END_TEST
 
-/* It may listen when it has loaded what it serves. */
-START_TEST(silent_program_that_computes_gets_more_time)
-{
-	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED)};
-
-	conf.offer = NULL;
-	conf.handover = HANDOVER_BESIDE;
-	configure_as(t, 0, 1);
-	spawned(1);
-	ck_assert_uint_eq(find(ACTION_BUSY)->busy.ms, CORE_LOADING_MS);
-	simple(EVENT_BUSY, 1);
-	later(CORE_ALIVE_READY_MS * MS);
-	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-	ck_assert_uint_eq(find(ACTION_BUSY)->busy.ms, CORE_LOADING_MS);
-	later(CORE_ALIVE_READY_MS * MS);
-	ck_assert_int_eq(current(0)->state, WORKER_READY);
-	/* The CPU timer may still run. */
-	simple(EVENT_BUSY, 1);
-	ck_assert_ptr_null(find(ACTION_PROBE));
-}
-END_TEST
-
-START_TEST(silent_program_that_always_computes_is_a_job)
-{
-	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED)};
-
-	conf.offer = NULL;
-	conf.handover = HANDOVER_BESIDE;
-	configure_as(t, 0, 1);
-	spawned(1);
-	for (unsigned ms = 0; ms < CORE_LOADING_MAX_MS; ms += CORE_ALIVE_READY_MS) {
-		ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-		simple(EVENT_BUSY, 1);
-		later(CORE_ALIVE_READY_MS * MS);
-	}
-	ck_assert_int_eq(current(0)->state, WORKER_READY);
-	ck_assert_int_eq(core->apps->kind, KIND_JOB);
-}
-END_TEST
-
 /* As a JVM does that loads a large application. */
 START_TEST(silent_program_that_computes_may_listen_late_beside_an_offer)
 {
 	configure_offered(0, 1);
 	spawned(1);
-	ck_assert_uint_eq(find(ACTION_BUSY)->busy.ms, CORE_SHOW_MS / 10);
-	simple(EVENT_BUSY, 1);
 	later(CORE_TEST_AFTER_MS * MS);
+	cpu_sample.sampled.run_us = CORE_SHOW_MS * MS;
 	later((CORE_SHOW_MS - CORE_TEST_AFTER_MS) * MS);
-	for (int i = 0; i < 5; i++) {
-		ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-		ck_assert_uint_eq(find(ACTION_BUSY)->busy.ms, CORE_LOADING_MS);
-		simple(EVENT_BUSY, 1);
-		later(CORE_ALIVE_READY_MS * MS);
-	}
+	later((CORE_SHOW_MS - 1) * MS);
 	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-	later(CORE_ALIVE_READY_MS * MS);
+	later(MS);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 	ck_assert_int_eq(core->apps->kind, KIND_JOB);
 }
@@ -556,6 +510,7 @@ START_TEST(stopped_and_started_program_may_move)
 	take(&ev);
 	spawned(2);
 	listens(2, "tcp:*:3001");
+	accepts(2);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }
 END_TEST
@@ -566,7 +521,7 @@ START_TEST(first_start_of_what_dies_gives_up_in_time)
 {
 	uint64_t began = now;
 
-	core_set_start_patience(core, 8000);
+	core_set_awaited(core, true);
 	conf.restart_delay_max_ms = 60000;
 	configure_offered(0, 0);
 	for (worker_id w = 1; w < 10; w++) {
@@ -586,13 +541,11 @@ START_TEST(first_start_of_what_dies_gives_up_in_time)
 END_TEST
 
 /* A worker that takes 2 s to fail, and pauses that double: ten deaths never lie within a minute. */
-/* With exit_when, and if somebody waits for the start. */
 START_TEST(first_start_ends_after_restart_limit)
 {
 	worker_id w = 1;
 
-	core_set_exit_when(core, _i == 0 ? EXIT_WHEN_ALL_FAILED : EXIT_WHEN_NEVER);
-	core_set_awaited(core, _i == 1);
+	core_set_exit_when(core, EXIT_WHEN_ALL_FAILED);
 	conf.restart_delay_max_ms = 60000;
 	conf.restart_limit = 10;
 	conf.restart_window_ms = 60000;
@@ -648,7 +601,7 @@ START_TEST(many_workers_do_not_shorten_the_wait_for_a_database)
 	const struct core_target t = {.workers = 8, .plan = plan_for(STEERED | INTERCEPTED)};
 	uint64_t began = now, lasted = 0;
 
-	core_set_awaited(core, _i == 1);
+	core_set_exit_when(core, _i == 1 ? EXIT_WHEN_ALL_FAILED : EXIT_WHEN_NEVER);
 	conf.restart_delay_max_ms = 60000;
 	configure_as(t, 0, 1);
 	while (lasted == 0 && now < began + 200 * SEC) {
@@ -666,7 +619,7 @@ END_TEST
 
 START_TEST(m4_standstill_of_the_master_leaves_the_first_start_its_time)
 {
-	core_set_start_patience(core, 8000);
+	core_set_awaited(core, true);
 	configure_offered(0, 0);
 	spawned(1);
 	now += 100 * SEC;
@@ -705,8 +658,6 @@ add_tests(TCase *t)
 	tcase_add_test(t, sibling_that_says_it_is_ready_first_leaves_the_offer);
 	tcase_add_test(t, program_that_listens_at_the_offer_keeps_it);
 	tcase_add_test(t, first_program_that_listens_is_ready_when_it_accepts);
-	tcase_add_test(t, silent_program_that_computes_gets_more_time);
-	tcase_add_test(t, silent_program_that_always_computes_is_a_job);
 	tcase_add_test(t, silent_program_that_computes_may_listen_late_beside_an_offer);
 	tcase_add_test(t, program_that_speaks_gets_all_its_workers);
 	tcase_add_test(t, scaled_app_is_not_grown);
@@ -727,7 +678,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, stopped_and_started_program_may_move);
 	tcase_add_test(t, first_start_of_what_dies_gives_up_in_time);
 	tcase_add_loop_test(t, port_conflict_ends_a_watched_start_at_once, 0, 3);
-	tcase_add_loop_test(t, first_start_ends_after_restart_limit, 0, 2);
+	tcase_add_test(t, first_start_ends_after_restart_limit);
 	tcase_add_loop_test(t, many_workers_do_not_shorten_the_wait_for_a_database, 0, 2);
 }
 

@@ -649,7 +649,7 @@ START_TEST(trigger_while_draining_ends_the_waiting)
 	app_is_up(1);
 	configure(1, 1);
 	spawned(2);
-	gets_ready(2, READY_BY_NOTIFY);
+	probed(2, PROBE_ACCEPT, true);
 	ck_assert_int_eq(core->apps->slots[0]->leaving->state, WORKER_DRAINING);
 	simple(EVENT_TRIGGER, 1);
 	ck_assert_int_eq(find(ACTION_SIGNAL)->signal.signal, SIGABRT);

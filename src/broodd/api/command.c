@@ -236,9 +236,19 @@ plan_restart(struct call *call)
 static void
 plan_start(struct call *call)
 {
-	if (call_take_living_app(call, true) &&
-	    call_take_bool(call, "wait", true, &call->plan->wait))
+	const struct app *a;
+
+	if (!call_take_living_app(call, true) ||
+	    !call_take_bool(call, "wait", true, &call->plan->wait))
+		return;
+	a = core_find_app(call->ctx->core, call->plan->app);
+	/* An app that is up keeps its release. Any other starts with what is on disk now. */
+	if (!a->ops && app_keeps_release(a)) {
 		plan_event(call, EVENT_START);
+		return;
+	}
+	call->plan->outcome = CTL_RELOAD;
+	call->plan->wish.start = true;
 }
 
 static void

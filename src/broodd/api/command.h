@@ -125,6 +125,7 @@ enum ctl_outcome {
 /* How a rollout is meant. */
 struct rollout_wish {
 	bool restart; /* no rollout: stop all workers first */
+	bool start; /* no rollout: start the app unless it is up */
 	unsigned canary; /* so many slots go first; 0 = no such thing */
 	uint64_t hold_ms; /* and have to serve for so long */
 };

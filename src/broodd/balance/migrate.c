@@ -21,17 +21,17 @@ migrate_is_available(void)
 	return ebpf_can_migrate() || queue_can_migrate();
 }
 
-/* Fills fds with the sockets of ready workers in other slots, and returns their number. */
+/* Fills fds with the sockets of ready workers at other seats, and returns their number. */
 static size_t
-find_readers(
-    const struct app *a, const struct listener *ls, unsigned slot, int fds[EBPF_READERS_MAX])
+find_readers(const struct app *a, const struct listener *ls, unsigned slot, unsigned seat,
+    int fds[EBPF_READERS_MAX])
 {
 	size_t n = 0;
 
 	for (unsigned i = 1; i < a->slots_len + 1 && n < EBPF_READERS_MAX; i++) {
 		const struct worker *w = a->slots[(slot + i) % a->slots_len]->current;
 
-		if (w && w->state == WORKER_READY && worker_home(w) != slot &&
+		if (w && w->state == WORKER_READY && (worker_home(w) != slot || w->seat != seat) &&
 		    worker_home(w) < listener_slots(ls))
 			fds[n++] = listener_fd(ls, worker_home(w), w->seat);
 	}
@@ -64,7 +64,7 @@ migrate_requeue(struct loop *l, const struct action *a, struct listener *ls, uns
 	const struct app *app = core_find_app(l->core, a->app);
 	unsigned slot = (unsigned)a->slot, len = 0, limit, i = 0;
 	int fd = listener_fd(ls, slot, a->seat), readers[EBPF_READERS_MAX];
-	size_t n = find_readers(app, ls, slot, readers);
+	size_t n = find_readers(app, ls, slot, a->seat, readers);
 	struct freeze frozen = {0};
 
 	if (!migrate_is_available())

@@ -16,6 +16,8 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/worker/process.h"
 
+#define HELD LISTENER_NOWHERE /* stands for the hold-off socket, which may not be open yet */
+
 static bool
 names(const struct launch *la, const struct listener *ls)
 {
@@ -111,7 +113,7 @@ fill_targets(struct loop *l, const struct app *a, const struct listener *ls, uin
 
 		if (place != LISTENER_NOWHERE && seat->slot < a->slots_len &&
 		    is_read(l, a, seat, ls))
-			targets[n++] = (uint16_t)place;
+			targets[n++] = seat->held ? HELD : (uint16_t)place;
 	}
 	return n;
 }
@@ -155,8 +157,7 @@ halve(uint16_t *targets, unsigned len)
 /* Writes the place in use of each slot to slots. A slot whose socket is shut down gets the place of
  * another one. Returns how many. */
 static unsigned
-fill_slots(const struct app *a, const struct listener *ls, const uint16_t *targets,
-    unsigned targets_len, uint16_t *slots)
+fill_slots(const struct app *a, const struct listener *ls, uint16_t other, uint16_t *slots)
 {
 	unsigned n = 0;
 
@@ -164,7 +165,7 @@ fill_slots(const struct app *a, const struct listener *ls, const uint16_t *targe
 		unsigned place = listener_index(ls, slot_home(a->slots[n]), a->slots[n]->seat);
 
 		if (place == LISTENER_NOWHERE)
-			place = targets_len > 0 ? targets[0] : 0;
+			place = other;
 		slots[n] = (uint16_t)place;
 	}
 	return n;
@@ -177,18 +178,21 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 {
 	uint16_t targets[CONF_WORKERS_MAX], slots[CONF_WORKERS_MAX];
 	unsigned len = fill_targets(l, a, ls, targets);
-	unsigned slots_len = fill_slots(a, ls, targets, len, slots);
-	int r;
+	unsigned slots_len = fill_slots(a, ls, len > 0 && targets[0] != HELD ? targets[0] : 0, slots);
+	unsigned new_len =
+	    len == 0 || app_count_ready(a) == 0 ? fill_new_targets(l, a, ls, targets) : 0;
 
-	ls->partial = a->steer.mode == STEER_SERVE && len < a->steer.len;
-	if (len == 0 && (len = fill_new_targets(l, a, ls, targets)) > 0)
-		ls->partial = true;
-	len = halve(targets, len);
-	if (len == 0) {
-		r = listener_open_plug(ls, slots_len > 0 ? slots[0] : 0);
+	ls->partial = new_len > 0 || (a->steer.mode == STEER_SERVE && len < a->steer.len);
+	len = halve(targets, new_len > 0 ? new_len : len);
+	if (len == 0)
+		targets[len++] = HELD;
+	for (unsigned i = 0; i < len; i++) {
+		int r = targets[i] == HELD ? listener_open_plug(ls, slots_len > 0 ? slots[0] : 0) : 0;
+
 		if (r < 0)
 			return r;
-		targets[len++] = ls->plug_place;
+		if (targets[i] == HELD)
+			targets[i] = ls->plug_place;
 	}
 	return listener_steer(ls, a->generation->plan.affinity, targets, len, slots, slots_len);
 }
@@ -210,7 +214,7 @@ has_process(const struct app *a)
 static bool
 begins_at_first(const struct app *a, const struct listener *ls)
 {
-	return a->slots_len > 0 &&
+	return a->slots_len > 0 && a->steer.len > 0 && !a->steer.seats[0].held &&
 	       listener_index(ls, slot_home(a->slots[0]), a->slots[0]->seat) == 0;
 }
 

@@ -233,6 +233,10 @@ look_at_seat(struct app *a, const struct queue_sample *q)
 		*looks = q->len > 0 ? *looks + 1 : 0;
 		if (q->len < *len)
 			a->accepted_us = a->core->now_us;
+		/* A request may kill a worker before the master has seen it ready. The program can
+		 * start, since it has accepted that request. */
+		if (q->len < *len && a->slots[q->slot]->backoff.boot_run > 0)
+			a->slots[q->slot]->backoff.failed_run = 0;
 		*len = q->len;
 	}
 	if (a->generation->plan.addressable)

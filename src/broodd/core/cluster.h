@@ -52,6 +52,7 @@ enum steer_mode {
 struct steer_seat {
 	uint16_t slot; /* worker_home() */
 	uint8_t seat;
+	bool held; /* its worker is starting, so its share of the clients is held off */
 };
 
 struct steer_table {
@@ -113,13 +114,16 @@ struct generation {
 	unsigned workers; /* slots that its configuration asks for */
 	unsigned shared_workers; /* as in core_target */
 	struct socket_plan plan;
-	bool may_move; /* as in core_target */
+	bool may_move, moves_queues; /* as in core_target */
 	bool offered; /* the socket of `offer` is open */
 	/* The longest time that a worker took until it accepted a test connection. */
 	uint64_t boot_us;
 	bool epollsets; /* shared ones: a worker asked for its set, and all will */
 	bool released; /* its command of the key `release` has ended well */
 	unsigned ports; /* generations with the same one listen at the same addresses */
+	unsigned lineage; /* generations with the same one share their evidence (evidence.h) */
+	bool unproven; /* no worker of it has served yet */
+	bool never_idles; /* a worker was still busy after CORE_LOADING_MAX_MS */
 	unsigned most_workers; /* as in core_target */
 	unsigned canary; /* as in core_target; 0 when the others may follow */
 	uint64_t hold_us;
@@ -143,13 +147,26 @@ struct worker_spawn {
 	bool exec_transient; /* the next start may succeed despite exec_error */
 };
 
-/* STARTING and PARKED (ready.c). */
+/* What the timer of a starting worker stands for. These values are saved in snapshots. */
+enum ready_wait {
+	WAIT_NONE = 0,
+	WAIT_TIMEOUT = 1,
+	WAIT_OFFER = 2,
+	WAIT_SETTLE = 3,
+	WAIT_DELAY = 4,
+};
+
+/* STARTING and PARKED (readiness.c). */
 struct worker_startup {
-	unsigned signs; /* bits of enum ready_by: signs of readiness that have not counted yet */
+	unsigned signs; /* bits of enum ready_by: the signs of readiness that it has given */
+	unsigned owed; /* bits of enum evidence: what it has to show */
+	enum ready_wait wait;
+	bool sampling; /* ACTION_SAMPLE is out and not answered */
+	uint64_t sampled_age_us, run_us, wait_us; /* the last sample, and its time after start_us */
+	uint64_t idle_us; /* WAIT_SETTLE: so far */
 	bool covered; /* another worker on its socket would accept the test connection */
 	bool accepted; /* it has accepted a test connection */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
-	bool cpu_busy; /* it used CORE_LOADING_MS of CPU time in the last second */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
 };
 
@@ -213,7 +230,7 @@ struct worker {
 	/* Process (spawn.c, death.c, oom.c) */
 	pid_t pid; /* 0 before SPAWNED */
 	uint64_t spawned_us;
-	uint64_t start_us; /* the same, later by the master's standstills since */
+	uint64_t start_us; /* the same, plus the master's standstills and its own waits for a CPU */
 	uint64_t ready_us; /* 0 = never was */
 	int operator_signal; /* last signal sent on an operator's word */
 	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
@@ -269,7 +286,10 @@ struct slot {
 	bool ended_as_job; /* SLOT_EXITED: its app was no server then; a rollout may change that */
 
 	/* Where they accept and listen (pair.c, appkind.c) */
-	unsigned seat, back; /* the one in use: of current, or of the last one */
+	/* The seat where its clients go: that of current, or of the last one. A worker that may accept
+	 * before it is ready starts on the other seat (slot_starting_seat()). */
+	unsigned seat, back;
+	unsigned evidence, lineage; /* what its workers have shown, and of which generations */
 	struct addresses at; /* addresses where its next worker has to listen */
 	unsigned at_generation, at_number; /* of that worker */
 	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
@@ -277,6 +297,7 @@ struct slot {
 
 	/* When the next one starts (backoff.c) */
 	struct backoff backoff;
+	uint64_t trying_us; /* when the first of the failed starts in a row began */
 	bool blocked; /* SLOT_BACKOFF: waits until processes of its last worker have ended */
 	bool early; /* its worker was started before early_us, the end of a pause, since connections
 		     * waited at its socket; until then it gets no new ones */
@@ -315,6 +336,7 @@ struct op {
 	bool starting; /* START: of a restart; RELOAD: without a rollout; ROLLBACK: the rollout that
 			* it took back was under way */
 	bool automatic; /* SCALE: by the load */
+	bool asked; /* by an operator, and not only by the first start */
 	bool told; /* START, RESTART: the log says which app it waits for */
 	struct request **requests; /* who waits for it */
 	size_t requests_len;
@@ -386,7 +408,6 @@ struct rollout {
 	struct generation *to; /* FORWARD: new; BACK: kept to tell who must go back */
 	struct generation *from; /* what the app ran before */
 	unsigned old_len, new_len; /* slots before it, and when it is done */
-	bool announced; /* the old workers reported their readiness, so the new ones have to */
 	char reason[ACTION_TEXT_MAX]; /* why it failed */
 	uint64_t started_us; /* when the way forward or back began */
 	uint64_t ready_us; /* when the first new worker became ready; 0 = none has */
@@ -401,7 +422,8 @@ struct app {
 
 	/* Generations */
 	struct generation *generation; /* what it runs, or was last told to run */
-	struct generation *previous; /* what it ran before the last rollout; NULL = no way back */
+	struct generation *previous; /* the last one that served before it; NULL = no way back */
+	struct generation *linked; /* for workers that exit with 0, until it has served (relink.h) */
 	unsigned last_number; /* of the newest generation ever */
 	unsigned output_number; /* of the generation whose configuration says where the output goes;
 				 * 0 = the master has to be told */
@@ -431,7 +453,6 @@ struct app {
 	/* Kind of the program, as its workers have shown (appkind.c) */
 	enum app_kind kind; /* decided by the last worker that became ready */
 	bool ever_ready; /* any worker of it, ever */
-	bool tells_ready; /* its last worker that got ready said so itself */
 	uint64_t first_us; /* its first worker was started */
 	struct boot_budget boot; /* deaths before the app was ever ready */
 	struct worker *leader;
@@ -480,7 +501,6 @@ struct core {
 	bool knows_clock; /* EVENT_CLOCK came */
 	int64_t ahead_s; /* wall_s - boot_s of the last one */
 	enum conf_exit_when exit_when;
-	uint64_t start_patience_us; /* see core_set_start_patience() */
 	bool awaited; /* see core_set_awaited() */
 	enum shutdown_mode shutdown;
 	bool started; /* the first start is over */
@@ -506,6 +526,8 @@ unsigned app_count_alive(const struct app *a); /* processes of all generations *
 unsigned app_count_leaving(const struct app *a);
 /* Returns true if the app has stopped its workers until the next connection (idle_stop). */
 bool app_is_asleep(const struct app *a);
+/* Returns true if a start leaves the app on its release, because it serves, sleeps or is scheduled. */
+bool app_keeps_release(const struct app *a);
 /* Returns a worker that accepts from that seat of slot `home`, or will when it has started; if there are
  * several, the one that does it best: a ready one before one that leaves or is stalled. NULL if there is
  * none. */

@@ -19,6 +19,7 @@
 #include "broodd/core/acceptqueue.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/release.h"
+#include "broodd/core/relink.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/scaling.h"
@@ -78,12 +79,6 @@ void
 core_set_exit_when(struct core *c, enum conf_exit_when when)
 {
 	c->exit_when = when;
-}
-
-void
-core_set_start_patience(struct core *c, uint64_t ms)
-{
-	c->start_patience_us = ms * 1000;
 }
 
 void
@@ -229,10 +224,17 @@ on_configure(struct core *c, const struct event *ev)
 
 /* --- one app ------------------------------------------------------------------------------- */
 
+static bool
+has_target(const struct event *ev)
+{
+	return ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART ||
+	       (ev->kind == EVENT_START && ev->target.conf);
+}
+
 static int
 on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind kind)
 {
-	bool with_target = kind == OP_RELOAD || kind == OP_RESTART;
+	bool with_target = has_target(ev);
 	const struct op_args args = {
 	    .target = with_target ? &ev->target : NULL,
 	    .workers = kind == OP_SCALE ? ev->scale.workers : a->target_len,
@@ -347,7 +349,7 @@ on_drain_all(struct core *c, const struct event *ev)
 static int
 on_operator_event(struct core *c, const struct event *ev)
 {
-	bool with_target = ev->kind == EVENT_RELOAD || ev->kind == EVENT_RESTART;
+	bool with_target = has_target(ev);
 	struct app *a = ev->app ? core_find_app(c, ev->app) : NULL;
 
 	if (!ev->app && c->shutdown == SHUTDOWN_NONE &&
@@ -423,6 +425,8 @@ forgive_standstill(struct core *c)
 		a->rollout.started_us += gap_us;
 		a->rollout.ready_us += a->rollout.ready_us ? gap_us : 0;
 		a->first_us += gap_us;
+		for (unsigned i = 0; i < a->slots_len; i++)
+			a->slots[i]->trying_us += gap_us;
 	}
 	act = action_push(c, ACTION_NOTE);
 	act->note.kind = NOTE_LATE;
@@ -583,6 +587,10 @@ take_event(struct core *c, const struct event *ev)
 		if (ev->app && (a = core_find_app(c, ev->app)))
 			release_on_ended(a, ev->command_ended.ok, ev->command_ended.what);
 		return 0;
+	case EVENT_RELINKED:
+		if (!(a = core_find_app(c, ev->app)) || relink_offer(a, &ev->target) < 0)
+			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
+		return 0;
 	case EVENT_QUEUES:
 		if (ev->app && (a = core_find_app(c, ev->app)))
 			on_queues(a, ev);
@@ -617,6 +625,7 @@ take_event(struct core *c, const struct event *ev)
 	case EVENT_QUIET:
 	case EVENT_PROBED:
 	case EVENT_BUSY:
+	case EVENT_SAMPLED:
 	case EVENT_REQUESTS:
 	case EVENT_OOM_KILLS:
 		if ((w = core_find_worker(c, ev->worker)))

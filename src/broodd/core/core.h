@@ -19,11 +19,10 @@
 
 struct core;
 
-#define CORE_ALIVE_READY_MS 1000 /* a silent program counts as ready after this */
-#define CORE_LOADING_MS \
-	100 /* a silent program that uses so much CPU time in a second still loads */
+#define CORE_ALIVE_READY_MS 1000 /* a silent program counts as ready when it was idle for this long */
 #define CORE_LOADING_MAX_MS 30000 /* after this, a program that always computes is a job */
-#define CORE_SHOW_MS        8000 /* a program that neither listened nor accepted is a job */
+#define CORE_SHOW_MS        8000 /* idle time after which a program without a port is a job */
+#define CORE_PATIENCE_MS    8000 /* a command waits this long for workers that fail to start */
 #define CORE_TAKE_MS        1000 /* time for a ready worker to accept on the offered socket */
 #define CORE_TEST_AFTER_MS  20 /* a program that has said nothing by then is tested */
 #define CORE_LAST_REQUESTS_MS \
@@ -69,12 +68,8 @@ struct core *core_new(uint64_t seed);
 void core_free(struct core *c);
 /* Says when the master ends by itself. */
 void core_set_exit_when(struct core *c, enum conf_exit_when when);
-/* Limits the first start to ms. If workers still die before they are ready, their slots give up
- * then, even if restart_limit allows more deaths. With 0, only restart_limit counts. */
-void core_set_start_patience(struct core *c, uint64_t ms);
-/* Says whether somebody waits for the outcome of the first start. Then an app that has never served gives up after as
- * many deaths as restart_limit allows, no matter within which time, and a slot gives up if the master can't open enough
- * descriptors for its worker. */
+/* Says whether somebody waits for the outcome of the first start. It then fails like any other command, after
+ * CORE_PATIENCE_MS, and a slot gives up if the master can't open enough descriptors for its worker. */
 void core_set_awaited(struct core *c, bool awaited);
 
 /* Takes one event at now_us (monotonic, never less than before) and appends actions to out.

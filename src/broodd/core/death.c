@@ -30,6 +30,7 @@ death_of(const struct worker *w, enum cause cause, const char *reason)
 	    .generation = generation_ref(w->generation),
 	    .end = {.cause = cause, .code = -1, .was_ready = was_ready},
 	    .ready_for_us = was_ready ? w->app->core->now_us - w->ready_us : 0,
+	    .start_us = w->start_us,
 	    .reason = reason,
 	};
 }
@@ -249,10 +250,11 @@ death_on_exited(struct worker *w, const struct event *ev)
 	d.end.expected |= d.end.done;
 	push_obituary(w, &d, text);
 	w->app->deaths++;
-	if (!d.end.expected) {
-		w->app->crashes++;
+	w->app->crashes += !d.end.expected;
+	/* The deaths of a release that is on trial or was rejected say nothing about the running one. */
+	if (!d.end.expected && w->generation == w->slot->generation &&
+	    w->generation != w->app->rollout.to && w->generation != w->app->linked)
 		crash_log_note(&w->app->crash_log, c->now_us);
-	}
 	w->speaks = false; /* nobody is there to be told anything */
 	leave_detach(w);
 	leave_unlink(w);

@@ -24,6 +24,7 @@ struct death {
 	bool permanent; /* another start would fail, too */
 	bool oom; /* the kernel killed the process for want of memory */
 	bool at_limit; /* oom: the worker had reached max_memory_hard */
+	uint64_t start_us; /* as in struct worker */
 	uint64_t ready_for_us; /* 0 if the worker was never ready */
 	const char *reason; /* has to be valid until death_report() */
 };

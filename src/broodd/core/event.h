@@ -41,7 +41,7 @@ enum event_kind {
 	EVENT_CONFIGURE, /* a whole configuration: start, roll out, keep, remove */
 	EVENT_RELOAD, /* one app: roll out target */
 	EVENT_RESTART, /* one app: stop all, then start target */
-	EVENT_START, /* one app that rests */
+	EVENT_START, /* one app that rests; with a target (conf is not NULL) it runs that */
 	EVENT_STOP, /* one app shall rest */
 	EVENT_RUN, /* one app: run the job now */
 	EVENT_ROLLBACK, /* one app: back to what ran before the last rollout */
@@ -61,6 +61,7 @@ enum event_kind {
 	EVENT_VERIFIED,
 	EVENT_LOAD, /* outcome of ACTION_LOAD */
 	EVENT_COMMAND_ENDED, /* of ACTION_RUN_COMMAND; each gets one */
+	EVENT_RELINKED, /* the link of an app points to another release now: target */
 	/* workers */
 	EVENT_READY,
 	EVENT_SPOKE, /* first control message: it understands brood */
@@ -82,6 +83,7 @@ enum event_kind {
 	EVENT_QUIET, /* outcome of ACTION_WATCH: no connection has a request inside */
 	EVENT_PROBED, /* outcome of ACTION_PROBE */
 	EVENT_BUSY, /* outcome of ACTION_BUSY */
+	EVENT_SAMPLED, /* outcome of ACTION_SAMPLE */
 	EVENT_ACTIVITY, /* outcome of ACTION_ACTIVITY */
 	/* limits */
 	EVENT_REQUESTS, /* the worker has served so many */
@@ -149,6 +151,7 @@ struct core_target {
 	unsigned canary; /* so many slots go first; 0 = none does */
 	uint64_t hold_ms; /* and have to serve for so long before the others follow */
 	bool same_ports; /* it listens where the running generation does */
+	bool moves_queues; /* ACTION_REDISTRIBUTE works for its sockets */
 };
 
 struct event {
@@ -171,7 +174,7 @@ struct event {
 			/* Instead of all that, for an empty core: what to restore (snapshot.h). */
 			const struct inherited_core *inherited;
 		} configure;
-		struct core_target target; /* RELOAD, RESTART */
+		struct core_target target; /* RELOAD, RESTART, START, RELINKED */
 		struct {
 			unsigned workers;
 			const char *reason; /* of ACTION_SCALE; NULL = an operator's word */
@@ -276,6 +279,11 @@ struct event {
 		struct {
 			uint64_t n; /* since the worker was started */
 		} oom_kills;
+		struct {
+			/* How long its processes have run, and have waited for a CPU, in all. */
+			uint64_t run_us, wait_us;
+			bool is_active; /* a thread is runnable or waiting for the disk right now */
+		} sampled;
 		struct {
 			bool has_handler; /* the program handles its stop signal */
 		} emptied;

@@ -24,7 +24,9 @@ generation_new(const struct core_target *t, unsigned number)
 	g->may_move = t->may_move;
 	g->shared_workers = t->shared_workers;
 	g->most_workers = t->most_workers;
-	g->ports = number;
+	g->moves_queues = t->moves_queues;
+	g->ports = g->lineage = number;
+	g->unproven = true;
 	g->canary = t->canary;
 	g->hold_us = t->hold_ms * 1000;
 	g->refs = 1;
@@ -55,4 +57,22 @@ generation_assign(struct core *c, struct generation **at, struct generation *g)
 
 	*at = g ? generation_ref(g) : NULL;
 	generation_unref(c, old);
+}
+
+/* The way back stays open only if it leads to the same addresses: those of the generation before would be open for
+ * nobody. */
+void
+generation_make_current(struct app *a, struct generation *g)
+{
+	struct generation *old = a->generation;
+	bool has_served = old && old != g && (!old->unproven || schedule_is_set(old));
+	struct generation *back = has_served ? old : a->previous;
+
+	generation_ref(g);
+	generation_assign(
+	    a->core, &a->previous, back && back != g && back->ports == g->ports ? back : NULL);
+	generation_assign(a->core, &a->linked, NULL);
+	a->generation = g;
+	generation_unref(a->core, old);
+	g->canary = 0; /* it was for this time */
 }

@@ -19,6 +19,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/errorrate.c \
 	src/broodd/core/errorrate.h \
 	src/broodd/core/event.h \
+	src/broodd/core/evidence.c \
+	src/broodd/core/evidence.h \
 	src/broodd/core/generation.c \
 	src/broodd/core/generation.h \
 	src/broodd/core/invariant.c \
@@ -49,6 +51,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/recycle.h \
 	src/broodd/core/release.c \
 	src/broodd/core/release.h \
+	src/broodd/core/relink.c \
+	src/broodd/core/relink.h \
 	src/broodd/core/oprequest.c \
 	src/broodd/core/oprequest.h \
 	src/broodd/core/restart.c \

@@ -3,6 +3,8 @@
  */
 #include "broodd/core/operation.h"
 
+#include <string.h>
+
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
@@ -53,16 +55,24 @@ workers_of(struct app *a, const struct generation *g)
 	return appkind_workers(a, g);
 }
 
-/* Makes g the generation of the app without a rollout. The way back stays open only if it leads to the same
- * addresses: those of the generation before would be open for nobody. */
-static void
-take_generation(struct app *a, struct generation *g)
+bool
+app_keeps_release(const struct app *a)
 {
-	struct generation *back = g == a->previous ? a->generation : a->previous;
+	return a->wanted == APP_RUN &&
+	       (app_count_ready(a) > 0 || app_is_asleep(a) ||
+	           (schedule_is_set(a->generation) && !release_is_missing(a->generation)));
+}
 
-	generation_assign(a->core, &a->previous, back && back->ports == g->ports ? back : NULL);
-	generation_assign(a->core, &a->generation, g);
-	g->canary = 0; /* it was for this time */
+/* A start leaves an app that is up on its release, and only fills the slots that have no worker. */
+void
+operation_choose_release(struct app *a, struct op *op)
+{
+	if (!app_keeps_release(a)) {
+		for (unsigned i = 0; i < a->slots_len; i++)
+			slot_rest(a->slots[i], CAUSE_OPERATOR, "start", false);
+		operation_take_target(a, op->target);
+	}
+	generation_assign(a->core, &op->target, NULL);
 }
 
 void
@@ -70,7 +80,7 @@ operation_take_target(struct app *a, struct generation *g)
 {
 	unsigned n = workers_of(a, g);
 
-	take_generation(a, g);
+	generation_make_current(a, g);
 	app_set_target(a, n, g);
 	for (unsigned i = 0; i < a->target_len; i++)
 		slot_set_generation(a->slots[i], g);
@@ -115,7 +125,8 @@ begin_drain(struct app *a, const struct op *op)
 {
 	for (unsigned i = 0; i < a->target_len; i++) {
 		struct slot *s = a->slots[i];
-		bool slept = s->state == SLOT_SLEEPING;
+		bool is_unread =
+		    s->state == SLOT_SLEEPING || (s->current && s->current->seat != s->seat);
 
 		if (s->drained || !op_concerns(op, i))
 			continue;
@@ -124,7 +135,7 @@ begin_drain(struct app *a, const struct op *op)
 		    "drained by an operator; run `brood resume %s` to undo", a->name);
 		slot_rest(s, CAUSE_OPERATOR, "drained by an operator", true);
 		/* New connections wait at the twin socket, so that the queue of the old one comes to an end. */
-		if (!slept)
+		if (!is_unread)
 			s->seat = slot_other_seat(s, s->generation);
 	}
 	steer_touch(a);
@@ -171,7 +182,7 @@ reload_schedule(struct app *a, struct op *op)
 
 	for (unsigned i = 0; i < a->slots_len && !keeps; i++)
 		slot_rest(a->slots[i], CAUSE_RELOAD, "reload", true);
-	take_generation(a, op->target);
+	generation_make_current(a, op->target);
 	app_set_target(a, n, op->target);
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (!a->slots[i]->current)
@@ -292,10 +303,41 @@ operation_begin(struct app *a, struct op *op)
 	}
 }
 
-/* Returns true if no wanted slot is about to start: each serves, has given up, or has ended. */
-static bool
-slots_settled(const struct app *a)
+bool
+operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 {
+	const struct core *c = a->core;
+
+	for (unsigned i = 0; i < a->target_len && !schedule_is_set(a->generation); i++) {
+		const struct slot *s = a->slots[i];
+		const char *cause = strstr(s->reason, ": "); /* after "next start in 6.4s" */
+
+		if (s->state != SLOT_BACKOFF || s->blocked || s->backoff.boot_run == 0 || !cause ||
+		    s->timer.due_us <= s->trying_us + CORE_PATIENCE_MS * 1000ull)
+			continue;
+		text_format(text, "%s.%u: %u failed start%s within %us, last%s", a->name, s->index,
+		    s->backoff.boot_run, s->backoff.boot_run == 1 ? "" : "s",
+		    (unsigned)((c->now_us - s->trying_us + 999999) / 1000000), cause);
+		return true;
+	}
+	return false;
+}
+
+/* A master that nobody waits for, as at boot, keeps its first start going however long it takes. */
+bool
+operation_is_awaited(const struct app *a, const struct op *op)
+{
+	return op->asked || a->core->started || a->core->awaited;
+}
+
+/* Returns true if no wanted slot is about to start: each serves, has given up, or has ended. An operation also stops
+ * waiting for slots that keep failing; they carry on by the app's restart policy. */
+static bool
+slots_settled(const struct app *a, struct op *op)
+{
+	if (op->failure[0] == '\0' && operation_is_awaited(a, op) &&
+	    operation_keeps_failing(a, op->failure))
+		return true;
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
 			return false;
@@ -340,7 +382,7 @@ static bool
 surplus_lives(const struct app *a)
 {
 	for (unsigned i = a->target_len; i < a->slots_len; i++)
-		if (slot_lives(a->slots[i]))
+		if (slot_lives(a->slots[i]) && !slot_is_wanted(a->slots[i]))
 			return true;
 	return false;
 }
@@ -351,21 +393,21 @@ operation_is_over(struct app *a, struct op *op)
 	switch (op->kind) {
 	case OP_START:
 	case OP_RUN:
-		return slots_settled(a);
+		return slots_settled(a, op);
 	case OP_ROLLBACK:
 		return (op->starting && !a->release.of) || op->failure[0] != '\0';
 	case OP_SCALE:
-		return slots_settled(a) && !surplus_lives(a);
+		return !surplus_lives(a) && slots_settled(a, op);
 	case OP_STOP:
 		return !app_lives(a);
 	case OP_RESTART:
 		return false; /* becomes a start when the app is empty */
 	case OP_RELOAD:
-		return a->rollout.state == ROLLOUT_NONE && (!op->starting || slots_settled(a));
+		return a->rollout.state == ROLLOUT_NONE && (!op->starting || slots_settled(a, op));
 	case OP_DRAIN:
 		return drained_slots_are_over(a);
 	case OP_RESUME:
-		return slots_settled(a);
+		return slots_settled(a, op);
 	case OP_KIND_MAX:
 		break;
 	}

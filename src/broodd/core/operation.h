@@ -6,6 +6,8 @@
 
 #include <stdbool.h>
 
+#include "broodd/core/action.h"
+
 struct app;
 struct generation;
 struct op;
@@ -16,6 +18,12 @@ void operation_begin(struct app *a, struct op *op);
 bool operation_is_over(struct app *a, struct op *op);
 /* Ends the operation, which is over, and answers with the state of the slots. */
 void operation_end(struct app *a, struct op *op);
+/* Returns true, with the cause in text, if a slot has failed to start for CORE_PATIENCE_MS by its next attempt. */
+bool operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX]);
+/* Returns false if op is only the first start of a master that nobody waits for. */
+bool operation_is_awaited(const struct app *a, const struct op *op);
+/* Takes or drops the target of a start that is about to begin. */
+void operation_choose_release(struct app *a, struct op *op);
 /* Makes g the generation of the app and of its slots, without a rollout. */
 void operation_take_target(struct app *a, struct generation *g);
 /* Starts the slots again that have failed since the current start began: somebody has asked for a start again. */

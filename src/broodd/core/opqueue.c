@@ -169,7 +169,10 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		return -ENOMEM;
 	if (t && t->same_ports && a->generation)
 		target->ports = a->generation->ports;
-	if ((op = find_joinable(a, kind, args->slot, &tail, &len))) {
+	if (t && !t->may_move && kind != OP_RESTART && a->generation)
+		target->lineage = a->generation->lineage;
+	op = find_joinable(a, kind, args->slot, &tail, &len);
+	if (op && !(op->running && target)) {
 		rc = join(a, op, target, args, r);
 	} else if (len >= OPS_MAX) {
 		rc = -EBUSY;
@@ -185,6 +188,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		mem_free(target); /* the launch stays the caller's */
 		return rc;
 	}
+	op->asked |= r && !r->first_start;
 	if (target)
 		a->output_number = a->last_number = target->number;
 	return 0;
@@ -280,6 +284,26 @@ has_order(const struct app *a, const struct op *op)
 	return any ? op->kind == OP_RESTART : op->kind == OP_START;
 }
 
+/* Answers those who wait for an app whose dependency keeps failing. The operation stays, so the app starts once the
+ * dependency is up. */
+static void
+report_failing_dependency(struct app *a, struct op *op, const struct app *other)
+{
+	char cause[ACTION_TEXT_MAX], text[ACTION_TEXT_MAX];
+
+	if (op->requests_len == 0 || !operation_is_awaited(a, op))
+		return;
+	/* Reloads of single apps can make a cycle of `after`. */
+	for (const struct app *n = a->core->apps; n && other; n = n->next) {
+		if (operation_keeps_failing(other, cause)) {
+			text_format(text, "%s is waiting for %s", a->name, cause);
+			request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
+			return;
+		}
+		other = app_waits_for(other);
+	}
+}
+
 /* The first workers of a generation wait for its release command, too. Fills text when it refuses the
  * operation. */
 static enum verdict
@@ -290,10 +314,8 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	const char *failure;
 	enum order order = ORDER_UP;
 
-	if (op->kind == OP_START && op->target) {
-		operation_take_target(a, op->target);
-		generation_assign(a->core, &op->target, NULL);
-	}
+	if (op->kind == OP_START && op->target)
+		operation_choose_release(a, op);
 	g = generation_to_start(a, op);
 	if (has_order(a, op))
 		order = order_find(a, g, &other);
@@ -303,8 +325,10 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 		return VERDICT_REFUSE;
 	}
 	a->ordered = order == ORDER_WAITS;
-	if (a->ordered)
+	if (a->ordered) {
+		report_failing_dependency(a, op, other);
 		return VERDICT_WAIT;
+	}
 	if (!release_is_missing(g))
 		return sleep_wake_for(a, op) ? VERDICT_WAIT : VERDICT_BEGIN;
 	failure = release_take_failure(a, g);

@@ -43,11 +43,15 @@ settle_first_start(struct core *c, const struct request *r)
 	if (!r->failed || c->shutdown != SHUTDOWN_NONE)
 		return;
 	for (struct app *a = c->apps; a; a = a->next) {
-		if (a->ops || app_is_asleep(a))
+		if ((a->ops && (a->ops->next || !app_waits_for(a))) || app_is_asleep(a))
 			return;
-		for (unsigned i = 0; i < a->slots_len; i++)
-			if (a->slots[i]->state == SLOT_SERVING || a->slots[i]->state == SLOT_EXITED)
+		for (unsigned i = 0; i < a->slots_len; i++) {
+			enum slot_state state = a->slots[i]->state;
+
+			if (state == SLOT_SERVING || state == SLOT_EXITED ||
+			    (state == SLOT_BACKOFF && !c->awaited))
 				return;
+		}
 	}
 	c->failed_start = true;
 }

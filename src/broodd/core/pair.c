@@ -17,7 +17,6 @@
  */
 #include "broodd/core/pair.h"
 
-#include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
@@ -305,8 +304,7 @@ advance_start(struct worker *w)
 		ready_await(w);
 		return;
 	}
-	if (w->generation->conf->ready != READY_AUTO || w->app->tells_ready || !pair_is_served(w) ||
-	    appkind_missing(w) || ready_needs_report(w))
+	if (!ready_relies_on_neighbor(w) || !pair_is_served(w))
 		return;
 	due_us = w->start_us + (boot_us > 0 ? boot_us : CORE_ALIVE_READY_MS * 1000);
 	if (due_us < w->timer.due_us)

@@ -6,6 +6,7 @@
 
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/recycle.h"
@@ -135,6 +136,7 @@ proof_reinstate(struct slot *s)
 		slot_set_state(s, SLOT_STARTING, reason); /* the only way to serving */
 	slot_set_state(s, SLOT_SERVING, reason);
 	w->alive_us = s->app->core->now_us;
+	evidence_record(w);
 	stall_begin(w);
 	recycle_begin(w);
 	if (w->replace_cause != CAUSE_NONE)

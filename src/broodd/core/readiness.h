@@ -3,7 +3,8 @@
  *
  * Programs show that they are ready in many ways: by a report (NOTIFY_SOCKET, the channel, a descriptor), by
  * listen(), or by accepting a connection with which the master tests them. The key `ready` says which one counts.
- * With `ready = auto` the first one does, and a program that shows nothing counts as ready if it stays alive.
+ * With `ready = auto` a worker has to show what its predecessors did, and a program that shows nothing is ready
+ * once it is idle.
  */
 #ifndef BROOD_CORE_READINESS_H
 #define BROOD_CORE_READINESS_H
@@ -16,8 +17,8 @@
 
 struct worker;
 
-/* Returns true if only a report makes the worker ready, because those that it replaces sent one. */
-bool ready_needs_report(const struct worker *w);
+/* Returns true if the starting worker only waits for a neighbor to serve on their socket. */
+bool ready_relies_on_neighbor(const struct worker *w);
 /* Sets the deadline of a worker that starts, and begins to test whether it is ready. */
 void ready_await(struct worker *w);
 /* Asks a new master to keep watching a starting worker that was restored from a snapshot. */
@@ -25,7 +26,7 @@ void ready_resume(struct worker *w);
 /* Ends the test of a worker that starts, after its offered socket was shut down. If the worker has reported readiness
  * already, its timer fires at once and takes the report. */
 void ready_end_test(struct worker *w);
-/* Handles earlier reports of readiness again, since they may count by now. */
+/* Reconsiders a starting worker after something that it showed. Ignores other workers. */
 void ready_recall(struct worker *w);
 /* Ends a start that has failed while the process lives on: the process is stopped, and the slot goes on without it. */
 void ready_fail(struct worker *w, enum cause cause, const char *reason);
@@ -43,5 +44,7 @@ void ready_on_inherited(struct worker *w);
 void ready_on_listens(struct worker *w, const char *address, bool no_offer);
 /* The deadline of the start has passed. */
 void ready_on_deadline(struct worker *w);
+/* EVENT_SAMPLED: decides what the deadline means, given how the worker has spent its time. */
+void ready_on_sampled(struct worker *w, const struct event *ev);
 
 #endif

@@ -15,6 +15,7 @@
 #include "broodd/core/leave.h"
 #include "broodd/core/proof.h"
 #include "broodd/core/random.h"
+#include "broodd/core/relink.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
@@ -130,56 +131,24 @@ give_up_crashing(struct slot *s, const struct death *d)
 	give_up(s, text);
 }
 
-/* Returns true if what the program needs, such as a database, has had time to start. Many slots use up
- * restart_limit in a moment. */
+/* Returns true if a master that ends with its apps (exit_when) has seen enough of one that has never served. Its slots
+ * share restart_limit then, since the program is at fault and not a slot. Many slots use that up in a moment, so what
+ * the program needs, such as a database, gets CORE_PATIENCE_MS to start. While no other app has served, the deaths
+ * count no matter within which time, because the growing pauses may never leave room for the limit. */
 static bool
-had_time(const struct app *a)
-{
-	return boot_budget_age_us(&a->boot, a->core->now_us) >= CORE_SHOW_MS * 1000ull;
-}
-
-/* Before any worker of the app was ever ready, its slots share one budget if somebody waits for the outcome: not a
- * slot is at fault then but the program. If nobody waits, as at boot, each slot has restart_limit for itself. */
-static bool
-boot_budget_of_app_is_spent(struct app *a, const struct conf_app *conf)
+is_hopeless(struct app *a, const struct conf_app *conf)
 {
 	const struct core *c = a->core;
 	bool spent = !a->ever_ready && boot_budget_spend(&a->boot, conf, c->now_us);
 
-	return spent && (c->awaited || c->exit_when != EXIT_WHEN_NEVER) && had_time(a);
-}
-
-/* Returns true if the next try of the first start would begin after the time that
- * core_set_start_patience() allows. */
-static bool
-is_too_late(const struct app *a, uint64_t delay_us)
-{
-	const struct core *c = a->core;
-
-	return c->start_patience_us > 0 && !c->started && !a->ever_ready &&
-	       c->now_us + delay_us > a->first_us + c->start_patience_us;
-}
-
-/* Returns true if this app has never served and has died restart_limit times, no matter within which time. The
- * growing pauses leave room for the limit only if the program dies at once, or if several slots try. An operator
- * who waits for the first start learns of the failure then. A master with exit_when ends if no other app has
- * served. */
-static bool
-start_is_hopeless(const struct app *a, const struct conf_app *conf)
-{
-	const struct core *c = a->core;
-
-	if (c->started || conf->restart_limit == 0 || a->boot.len < conf->restart_limit ||
-	    !had_time(a))
-		return false;
-	if (c->awaited && !a->ever_ready)
-		return true;
-	if (c->exit_when == EXIT_WHEN_NEVER)
+	if (c->exit_when == EXIT_WHEN_NEVER ||
+	    boot_budget_age_us(&a->boot, c->now_us) < CORE_PATIENCE_MS * 1000ull)
 		return false;
 	for (const struct app *other = c->apps; other; other = other->next)
 		if (other->ever_ready)
-			return false;
-	return true;
+			return spent;
+	return spent ||
+	       (!c->started && conf->restart_limit > 0 && a->boot.len >= conf->restart_limit);
 }
 
 /* --- rollouts -------------------------------------------------------------------------------- */
@@ -310,7 +279,7 @@ restart_by_policy(struct slot *s, const struct death *d)
 	struct core *c = s->app->core;
 	const struct conf_app *conf = s->generation->conf;
 	uint64_t delay_us;
-	bool spent = false;
+	bool spent = false, hopeless = false;
 	char text[ACTION_TEXT_MAX];
 
 	s->restarts++;
@@ -325,15 +294,19 @@ restart_by_policy(struct slot *s, const struct death *d)
 	if (d->end.was_ready) {
 		delay_us = delay_after_crash(s, d);
 	} else {
+		if (s->backoff.boot_run == 0)
+			s->trying_us = d->start_us;
 		delay_us =
 		    backoff_after_boot_death(&s->backoff, conf, c->now_us, core_random(c), &spent);
-		spent |= boot_budget_of_app_is_spent(s->app, conf);
+		hopeless = is_hopeless(s->app, conf);
+		/* The program can start, so something that it needs is down, and will come back. */
+		spent &= !s->app->ever_ready || !conf->restart_limit_unset;
 	}
 	if (spent) {
 		text_format(text, "%u failed starts within %us, last: %s", conf->restart_limit,
 		    (unsigned)(conf->restart_window_ms / 1000), d->reason);
 		give_up(s, text);
-	} else if (is_too_late(s->app, delay_us) || start_is_hopeless(s->app, conf)) {
+	} else if (hopeless) {
 		text_format(text, "%llu failed starts within %us, last: %s",
 		    (unsigned long long)s->restarts,
 		    (unsigned)((c->now_us - s->app->first_us + 999999) / 1000000), d->reason);
@@ -351,6 +324,7 @@ static void
 go_on_with_next(struct slot *s, const struct death *d)
 {
 	struct app *a = s->app;
+	bool is_aside = s->next->back == s->back && slot_starts_aside(s, s->next->generation);
 
 	if (d->end.done && s->next->generation == s->generation) {
 		/* No rollout asked for another run, and nothing is left to do. */
@@ -359,7 +333,7 @@ go_on_with_next(struct slot *s, const struct death *d)
 		return;
 	}
 	s->restarts++;
-	if ((s->next->seat != s->seat || s->next->back != s->back) &&
+	if (!is_aside && (s->next->seat != s->seat || s->next->back != s->back) &&
 	    !app_find_reader(a, slot_home(s), s->seat) && !s->next->generation->epollsets &&
 	    d->end.was_ready && !appkind_is_job(a, s->next->generation)) {
 		/* The replacement accepts from the other socket, so clients that wait at this one need a worker, too. */
@@ -373,7 +347,7 @@ go_on_with_next(struct slot *s, const struct death *d)
 	}
 	/* The replacement becomes the slot's worker, although it has the other socket: no better one can be started. A
 	 * spare that took over and did not get ready leaves the same choice. */
-	s->seat = s->next->seat;
+	s->seat = is_aside ? s->next->seat ^ 1 : s->next->seat;
 	s->back = s->next->back;
 	s->current = s->next;
 	s->next = NULL;
@@ -401,6 +375,10 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 		fail_release(s, d);
 		return;
 	}
+	if (d->end.done)
+		relink_on_served(a, d->generation);
+	else if (!s->next)
+		relink_on_death(s, d);
 	if (take_over(s, d))
 		return;
 	if (s->next) {
@@ -420,7 +398,7 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 	if (!d->end.was_ready && a->rollout.state == ROLLOUT_BACK &&
 	    d->generation == s->generation && !s->before)
 		fail_rollout(s, d);
-	if (d->permanent)
+	if (d->permanent && d->generation == s->generation)
 		give_up(s, d->reason);
 	else if (!restart_is_wanted(s->generation->conf, d))
 		slot_set_state(s, SLOT_EXITED, d->reason);

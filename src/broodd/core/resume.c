@@ -13,6 +13,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
+#include "broodd/core/evidence.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
@@ -122,6 +123,8 @@ discard_stale_parts(struct slot *s)
 static void
 resume_worker(struct worker *w, bool is_stale)
 {
+	if (worker_serves(w) && w->slot->evidence == 0)
+		evidence_record(w); /* older snapshots have none */
 	if (is_stale && worker_serves(w)) {
 		restart_watchdog(w);
 		return;

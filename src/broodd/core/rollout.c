@@ -210,17 +210,15 @@ finish(struct app *a, struct generation *runs)
 static void
 finish_done(struct app *a)
 {
-	bool can_return = a->rollout.to->ports == a->rollout.from->ports;
 	char age[32];
 
 	units_format_age_ms((a->core->now_us - a->rollout.started_us) / 1000, age, sizeof(age));
-	generation_assign(a->core, &a->generation, a->rollout.to); /* the note is about this one */
+	generation_make_current(a, a->rollout.to);
 	note_app(a, NOTE_ROLLOUT_DONE, false, "generation %u %s in all %u slots after %s",
 	    a->rollout.to->number,
 	    a->target_len > 0 && app_count_done(a) == a->target_len ? "finished its work"
 	                                                            : "serves",
 	    a->target_len, age);
-	generation_assign(a->core, &a->previous, can_return ? a->rollout.from : NULL);
 	a->alarm.restart_us = 0; /* all workers are new */
 	finish(a, a->rollout.to);
 }
@@ -268,28 +266,11 @@ remember_moved(struct app *a)
 	}
 }
 
-/* Returns true if the old workers have all reported their readiness themselves. */
-static bool
-have_announced(const struct app *a)
-{
-	bool any = false;
-
-	for (unsigned i = 0; i < a->target_len; i++) {
-		const struct worker *w = a->slots[i]->current;
-
-		if (worker_serves(w) && !w->announced)
-			return false;
-		any |= worker_serves(w);
-	}
-	return any;
-}
-
 static void
 begin_forward(struct app *a)
 {
 	a->rollout.ready_us = 0;
 	a->rollout.trial = (struct error_trial){0};
-	a->rollout.announced = have_announced(a);
 	set_state(a, ROLLOUT_FORWARD);
 	remember_moved(a);
 	a->rollout.started_us = a->core->now_us;
@@ -303,6 +284,7 @@ rollout_begin(struct app *a, struct generation *to, unsigned workers)
 {
 	generation_assign(a->core, &a->rollout.to, to);
 	generation_assign(a->core, &a->rollout.from, a->generation);
+	generation_assign(a->core, &a->linked, NULL);
 	a->rollout.old_len = a->target_len;
 	a->rollout.reason[0] = '\0';
 	a->rollout.new_len = workers;

@@ -12,6 +12,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/pair.h"
@@ -191,7 +192,9 @@ slot_adopt(struct slot *s, struct generation *g)
 unsigned
 slot_other_seat(const struct slot *s, const struct generation *g)
 {
-	return g->plan.addressable ? s->seat ^ 1 : s->seat;
+	unsigned seat = s->current ? s->current->seat : s->seat;
+
+	return g->plan.addressable ? seat ^ 1 : seat;
 }
 
 /* Returns true if the slot uses the socket of a neighbour, or shall. */
@@ -238,12 +241,37 @@ slot_pick_seat(struct slot *s)
 		s->seat = other;
 }
 
+static bool
+wants_aside(const struct slot *s, const struct generation *g)
+{
+	return g->moves_queues && g->plan.affinity != AFFINITY_CLIENT && !s->spare &&
+	       !shares_sockets(s, g) && evidence_needs_gate(g, evidence_owed(s, g));
+}
+
+/* An old worker that still has the other seat could answer the readiness check. */
+bool
+slot_starts_aside(const struct slot *s, const struct generation *g)
+{
+	for (const struct worker *w = s->leaving; w; w = w->next_leaving)
+		if (w->seat != s->seat && w->ready_us != 0 && !w->drain.written_off)
+			return false;
+	return wants_aside(s, g);
+}
+
+unsigned
+slot_starting_seat(const struct slot *s)
+{
+	return !s->next && slot_starts_aside(s, s->generation) ? s->seat ^ 1 : s->seat;
+}
+
 void
 slot_start(struct slot *s, const char *reason)
 {
 	struct worker *w;
 
-	s->blocked = leave_blocks(s);
+	/* A client may wake the app while its idle worker is still on its way out. */
+	s->blocked = leave_blocks(s) || (s->state == SLOT_SLEEPING && wants_aside(s, s->generation) &&
+	                                    !slot_starts_aside(s, s->generation));
 	if (s->blocked) {
 		slot_set_state(
 		    s, SLOT_BACKOFF, "waiting for the previous worker and its children to exit");
@@ -254,7 +282,7 @@ slot_start(struct slot *s, const char *reason)
 	slot_pick_seat(s);
 	if (!s->spare && spare_take(s, reason))
 		return;
-	w = worker_new(s, s->generation, s->back, s->seat);
+	w = worker_new(s, s->generation, s->back, slot_starting_seat(s));
 	if (!w) {
 		slot_back_off(s, CORE_SPAWN_RETRY_MS * 1000, "out of memory");
 		return;
@@ -344,6 +372,7 @@ slot_on_ready(struct slot *s, struct worker *w)
 	proof_on_ready(w);
 	if (s->next == w)
 		switch_over(s);
+	s->seat = w->seat;
 	/* A job has succeeded when it ends, and not when it has run for a while. */
 	if (!schedule_is_set(s->generation))
 		backoff_on_ready(&s->backoff);

@@ -62,6 +62,11 @@ void slot_remember(struct slot *s, bool of_worker, int from, int to, const struc
 
 /* Chooses the socket of the next worker. An old worker may still read its own one to the end. */
 void slot_pick_seat(struct slot *s);
+/* Returns true if a worker of g starts on the seat where clients do not wait: it may accept connections before it is
+ * ready, and the master can move the waiting clients to it afterward. */
+bool slot_starts_aside(const struct slot *s, const struct generation *g);
+/* Returns the seat of the slot's next worker. Call slot_pick_seat() first. */
+unsigned slot_starting_seat(const struct slot *s);
 /* Starts a worker of the slot's generation now. */
 void slot_start(struct slot *s, const char *reason);
 /* Tells the slot's workers to leave, and starts one of generation g as soon as that is allowed: for

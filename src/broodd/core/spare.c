@@ -26,6 +26,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
+#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/random.h"
 #include "broodd/core/readiness.h"
@@ -132,7 +133,8 @@ promote(struct worker *w, struct slot *s, const char *reason)
 	char text[ACTION_TEXT_MAX];
 
 	w->slot = s;
-	w->seat = s->seat;
+	w->seat = slot_starting_seat(s);
+	w->startup.owed = evidence_owed(s, w->generation);
 	w->back = s->back;
 	w->app->shares |= w->back > 0;
 	w->promoted = true;
@@ -143,7 +145,6 @@ promote(struct worker *w, struct slot *s, const char *reason)
 	slot_set_state(s, SLOT_STARTING, reason);
 	worker_answer(w);
 	ready_await(w);
-	ready_recall(w);
 }
 
 struct slot *

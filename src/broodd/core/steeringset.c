@@ -8,6 +8,9 @@
  *   nobody serves                 the seats of the slots that will serve again: connections wait
  *                                 there; or nobody, when that may last (held off)
  *
+ * No client reaches a worker before it is ready. Such a worker starts on the other seat if the master can move the
+ * waiting clients to it later (slot_starting_seat()). Otherwise its seat is `held`.
+ *
  * A sticky app keeps its clients with their slots, whatever becomes of the workers.
  */
 #include "broodd/core/steeringset.h"
@@ -17,6 +20,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/evidence.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
@@ -118,9 +122,9 @@ settle_held_off(struct app *a)
 }
 
 static void
-add(struct steer_table *t, unsigned home, unsigned seat)
+add(struct steer_table *t, unsigned home, unsigned seat, bool held)
 {
-	t->seats[t->len++] = (struct steer_seat){(uint16_t)home, (uint8_t)seat};
+	t->seats[t->len++] = (struct steer_seat){(uint16_t)home, (uint8_t)seat, held};
 }
 
 /* Adds the seats of workers in this state. early_too: also of workers that were started early, only for what waited at
@@ -135,8 +139,24 @@ add_serving(struct steer_table *t, const struct app *a, enum worker_state state,
 		if (!w || w->state != state || (s->early && !early_too))
 			w = state == WORKER_READY ? find_delayed(s) : NULL;
 		if (w)
-			add(t, worker_home(w), w->seat);
+			add(t, worker_home(w), w->seat, false);
 	}
+}
+
+/* Returns true if a worker could accept from the slot's seat before it is ready. */
+static bool
+is_unsafe(const struct slot *s)
+{
+	const struct worker *const workers[] = {s->current, s->next};
+
+	for (size_t i = 0; i < 2; i++) {
+		const struct worker *w = workers[i];
+
+		if (w && !worker_serves(w) && w->seat == s->seat && w->back == s->back &&
+		    evidence_needs_gate(w->generation, w->startup.owed))
+			return true;
+	}
+	return false;
 }
 
 /* Adds the seats where connections may wait: those of slots whose worker comes back. also_hopeless: those of drained
@@ -149,7 +169,7 @@ add_waiting(struct steer_table *t, const struct app *a, bool also_hopeless)
 
 		if (also_hopeless || s->state == SLOT_STARTING || s->state == SLOT_SERVING ||
 		    s->state == SLOT_BACKOFF || s->state == SLOT_SLEEPING)
-			add(t, slot_home(s), s->seat);
+			add(t, slot_home(s), s->seat, is_unsafe(s));
 	}
 }
 

@@ -12,6 +12,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/errorrate.h"
+#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/oom.h"
@@ -143,6 +144,7 @@ worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
 	w->interval_us = g->conf->watchdog_ms * 1000;
 	w->seat = seat;
 	w->back = back;
+	w->startup.owed = evidence_owed(s, g);
 	s->app->shares |= back > 0;
 	w->number = spare_number(s, g);
 	if (s->app->starts++ == 0)
@@ -271,10 +273,10 @@ on_epollset(struct worker *w, unsigned neighbours)
 	pair_part(w);
 	w->neighbours = neighbours;
 	action_push_worker(w, ACTION_EPOLLSET_GIVE)->epollset.neighbours = neighbours;
-	if (w->state == WORKER_STARTING && w->generation->conf->ready == READY_AUTO)
-		worker_arm_ms(w, w->generation->conf->ready_timeout_ms);
 	if (worker_serves(w))
 		action_push_worker(w, ACTION_EPOLLSET_JOIN);
+	steer_touch(w->app); /* its clients need not be held off any more */
+	ready_recall(w);
 }
 
 void
@@ -291,8 +293,6 @@ worker_answer(struct worker *w)
 static void
 on_asked(struct worker *w)
 {
-	const struct conf_app *conf = w->generation->conf;
-
 	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
 		return;
 	if (w->slot->spare) {
@@ -300,10 +300,9 @@ on_asked(struct worker *w)
 		spare_park(w);
 		return;
 	}
-	if (!w->asked && w->state == WORKER_STARTING && conf->ready == READY_AUTO)
-		worker_arm_ms(w, conf->ready_timeout_ms);
 	w->asked = true;
 	worker_answer(w);
+	ready_recall(w);
 }
 
 /* A worker that stops accepting on request closes its channel last. No connection keeps the process alive after
@@ -417,8 +416,10 @@ worker_on_event(struct worker *w, const struct event *ev)
 		on_probed(w, ev);
 		break;
 	case EVENT_BUSY:
-		w->startup.cpu_busy = w->state == WORKER_STARTING;
 		stall_on_busy(w);
+		break;
+	case EVENT_SAMPLED:
+		ready_on_sampled(w, ev);
 		break;
 	case EVENT_OOM_KILLS:
 		oom_on_kills(w, ev->oom_kills.n);
@@ -437,6 +438,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_ROLLBACK:
 	case EVENT_LOAD:
 	case EVENT_COMMAND_ENDED:
+	case EVENT_RELINKED:
 	case EVENT_SCALE:
 	case EVENT_KILL:
 	case EVENT_SIGNAL:

@@ -36,6 +36,7 @@ struct launch {
 	cpu_set_t cpus;			/* cpu_affinity: the CPUs of the list, or those that auto
 					 * deals out */
 	struct pinned files;		/* program, directory and files of the command */
+	uint64_t link_target, link_seen; /* its own release, and the app's newest (links.h) */
 	struct socket_context context; /* its `take` is never TAKE_AUTO */
 	struct socket_plan plan; /* resolved from app and context */
 	struct str direct; /* the command is a wrapper such as npm, and this one would

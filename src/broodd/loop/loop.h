@@ -67,6 +67,8 @@ struct loop_options {
 struct loop_host {
 	/* Performs one action of the core. */
 	void (*perform)(struct loop *l, const struct action *a);
+	/* Called before an event from outside of a step. It may pass another event to step_now(). */
+	void (*before_event)(struct loop *l, const struct event *ev);
 	/* Called when an event and all its actions have been processed. */
 	void (*on_step)(struct loop *l, const struct event *ev);
 	/* Called for each tell(). e has been added to the journal and is valid during the call. */

@@ -238,6 +238,8 @@ take_event(struct loop *l, const struct event *ev)
 		queue_event(l->queue, ev);
 		return;
 	}
+	if (l->host->before_event)
+		l->host->before_event(l, ev);
 	r = step_now(l, ev);
 	if (r == 0)
 		return;

@@ -75,9 +75,10 @@ launch_save(const struct launch *la)
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (!launch_is_given(la, i))
 			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
-	return json_pack("{s:o, s:o, s:o, s:i, s:o, s:i}", "files", pinned_save(&la->files),
+	return json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:I, s:I}", "files", pinned_save(&la->files),
 	    "directory", fields_text(la->directory), "program", fields_text(la->program), "take",
-	    (int)la->context.take, "asked", asked, "port", (int)la->port);
+	    (int)la->context.take, "asked", asked, "port", (int)la->port, "link_target",
+	    (json_int_t)la->link_target, "link_seen", (json_int_t)la->link_seen);
 }
 
 /* Opens an address that workers asked for, which is open. */
@@ -154,6 +155,8 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	if (r < 0)
 		return r;
 	keep_release(*ret, o);
+	(*ret)->link_target = (uint64_t)json_integer_value(json_object_get(o, "link_target"));
+	(*ret)->link_seen = (uint64_t)json_integer_value(json_object_get(o, "link_seen"));
 	if ((*ret)->port == 0)
 		(*ret)->port = (uint16_t)json_integer_value(json_object_get(o, "port"));
 	json_array_foreach(json_object_get(o, "asked"), i, text)

@@ -3,11 +3,19 @@
  */
 #include "broodd/worker/load.h"
 
+#include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
+#include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
+
+#define PROCESSES_MAX 256
+#define THREADS_MAX   256 /* of one process; this bounds the time that a sample takes */
 
 /* Returns the processor time in microseconds that the process has used since the last call. */
 static uint64_t
@@ -36,5 +44,51 @@ load_measure(struct loop *l, const struct action *a)
 
 		ev.load.busy_us += p ? time_since(p) : 0;
 	}
+	loop_step(l, &ev);
+}
+
+/* The second field of schedstat is the time spent on a run queue, in nanoseconds. */
+static void
+sample_thread(pid_t pid, pid_t thread, struct event *ev)
+{
+	struct procfs_stat st;
+	char name[48], text[96], *second;
+
+	if (procfs_stat_thread(pid, thread, &st) == 0)
+		ev->sampled.is_active |= st.state == 'R' || st.state == 'D';
+	(void)snprintf(name, sizeof(name), "task/%d/schedstat", (int)thread);
+	if (procfs_read(pid, name, text, sizeof(text)) <= 0)
+		return;
+	(void)strtoull(text, &second, 10);
+	ev->sampled.wait_us += strtoull(second, NULL, 10) / 1000;
+}
+
+/* The CPU time comes from stat, because that includes the children that have already exited. */
+static void
+sample_process(pid_t pid, struct event *ev)
+{
+	struct procfs_stat st;
+	struct procfs threads;
+	int thread;
+
+	if (procfs_stat(pid, &st) < 0)
+		return;
+	ev->sampled.run_us += st.cpu_ticks * 1000000 / (uint64_t)sysconf(_SC_CLK_TCK);
+	(void)procfs_open(&threads, pid, "task");
+	for (int n = 0; n < THREADS_MAX && (thread = procfs_next_entry(&threads)) > 0; n++)
+		sample_thread(pid, thread, ev);
+	procfs_close(&threads);
+}
+
+void
+load_sample(struct loop *l, const struct action *a)
+{
+	struct event ev = {.kind = EVENT_SAMPLED, .worker = a->worker};
+	pid_t pids[PROCESSES_MAX];
+	int len = proc_descendants(a->pid, pids, PROCESSES_MAX);
+
+	sample_process(a->pid, &ev);
+	for (int i = 0; i < len && i < PROCESSES_MAX; i++)
+		sample_process(pids[i], &ev);
 	loop_step(l, &ev);
 }

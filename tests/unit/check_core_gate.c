@@ -1,0 +1,293 @@
+/*
+ * The gate between a worker's start and its first client, and the commands that wait for it.
+ */
+#include "core_support.h"
+
+static const struct worker *
+worker(worker_id id)
+{
+	return core_find_worker(core, id);
+}
+
+static void
+setup(void)
+{
+	core_support_setup();
+	conf.ready_timeout_ms = conf.restart_delay_max_ms = 60000;
+	conf.handover = HANDOVER_BESIDE;
+}
+
+static struct core_target
+target(unsigned flags, int cookie)
+{
+	return (struct core_target){.conf = &conf,
+	    .launch = &cookies[cookie],
+	    .workers = 1,
+	    .plan = plan_for(flags),
+	    .same_ports = true};
+}
+
+static void
+command(enum event_kind kind, struct core_target t)
+{
+	take(&(struct event){.kind = kind, .app = "web", .request = 9, .target = t});
+}
+
+static void
+to_next_deadline(void)
+{
+	later(core_next_deadline(core) - now);
+}
+
+/* Lets time pass until the worker is no longer starting, or `most` is over. It wants a CPU all the
+ * time, and gets one part in `slowdown`. Returns the time that has passed. */
+static uint64_t
+load(worker_id id, uint64_t most, unsigned slowdown)
+{
+	uint64_t began = now;
+
+	cpu_sample.sampled.is_active = true;
+	while (worker(id)->state == WORKER_STARTING && now < began + most) {
+		uint64_t step = core_next_deadline(core) - now;
+
+		cpu_sample.sampled.run_us += step / slowdown;
+		cpu_sample.sampled.wait_us += step - step / slowdown;
+		later(step);
+	}
+	cpu_sample.sampled.is_active = false;
+	return now - began;
+}
+
+/* Fails each worker as soon as it starts, until a command is answered or `most` is over. */
+static uint64_t
+fail_starts(uint64_t most)
+{
+	uint64_t began = now;
+
+	while (now < began + most && core->apps->slots[0]->current) {
+		worker_id id = core->apps->slots[0]->current->id;
+
+		spawned(id);
+		exited(id, 1, 0);
+		if (find(ACTION_REPLY) || core_next_deadline(core) == CORE_NO_DEADLINE)
+			break;
+		to_next_deadline();
+	}
+	return now - began;
+}
+
+static void
+start_reporting_job(void)
+{
+	configure_as(target(INTERCEPTED, 0), 0, 0);
+	spawned(1);
+	gets_ready(1, READY_BY_NOTIFY);
+}
+
+/* --- idle time ------------------------------------------------------------------------------- */
+
+START_TEST(loading_time_is_not_silence)
+{
+	configure_as(target(_i == 0 ? INTERCEPTED : NODE, 0), 0, 0);
+	spawned(1);
+	load(1, 20 * SEC, 1);
+	ck_assert_int_eq(worker(1)->state, WORKER_STARTING);
+	to_next_deadline();
+	ck_assert_int_eq(worker(1)->state, WORKER_READY);
+}
+END_TEST
+
+START_TEST(the_cap_counts_cpu_time_and_only_the_first_worker_waits_for_it)
+{
+	const unsigned slowdown = _i == 0 ? 1 : 10;
+
+	configure_as(target(INTERCEPTED, 0), 0, 0);
+	spawned(1);
+	ck_assert_uint_ge(load(1, 1000 * SEC, slowdown), (CORE_LOADING_MAX_MS - 500) * MS * slowdown);
+	ck_assert_int_eq(worker(1)->state, WORKER_READY);
+	exited(1, 0, SIGKILL);
+	spawned(2);
+	ck_assert_uint_eq(load(2, 1000 * SEC, slowdown), CORE_ALIVE_READY_MS * MS);
+}
+END_TEST
+
+START_TEST(waiting_for_a_cpu_does_not_count_toward_ready_timeout)
+{
+	uint64_t lasted;
+
+	conf.ready = READY_NOTIFY;
+	configure_as(target(0, 0), 0, 0);
+	spawned(1);
+	lasted = load(1, 1000 * SEC, 4);
+	ck_assert_int_eq(worker(1)->cause, CAUSE_READY_TIMEOUT);
+	ck_assert_uint_gt(lasted, 235 * SEC);
+	ck_assert_uint_le(lasted, 240 * SEC);
+}
+END_TEST
+
+/* --- evidence -------------------------------------------------------------------------------- */
+
+START_TEST(a_report_is_still_required_after_a_failed_reload_and_a_crash)
+{
+	start_reporting_job();
+	command(EVENT_RELOAD, target(INTERCEPTED, 1));
+	spawned(2);
+	exited(2, 1, 0);
+	exited(1, 0, SIGKILL);
+	spawned(3);
+	to_next_deadline();
+	ck_assert_int_eq(worker(3)->cause, CAUSE_READY_TIMEOUT);
+}
+END_TEST
+
+START_TEST(restart_and_a_changed_command_erase_the_evidence)
+{
+	struct core_target t = target(INTERCEPTED, 1);
+
+	start_reporting_job();
+	t.may_move = _i == 1;
+	command(_i == 0 ? EVENT_RESTART : EVENT_RELOAD, t);
+	if (_i == 0)
+		exited(1, 0, SIGTERM);
+	spawned(2);
+	later(CORE_ALIVE_READY_MS * MS);
+	ck_assert_int_eq(worker(2)->state, WORKER_READY);
+}
+END_TEST
+
+/* With take = fds the master does not see listen(). */
+START_TEST(a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one)
+{
+	conf.listen_len = 1;
+	conf.balance = BALANCE_EVEN;
+	configure_as(target(STEERED, 0), 0, 0);
+	spawned(1);
+	gets_ready(1, READY_BY_NOTIFY);
+	later(0);
+	probed(1, PROBE_ACCEPT, true);
+	command(EVENT_RELOAD, target(STEERED, 1));
+	spawned(2);
+	gets_ready(2, READY_BY_NOTIFY);
+	later(0);
+	to_next_deadline();
+	ck_assert_int_eq(worker(2)->cause, CAUSE_READY_TIMEOUT);
+	ck_assert_int_eq(worker(1)->state, WORKER_READY);
+}
+END_TEST
+
+/* --- clients --------------------------------------------------------------------------------- */
+
+/* _i: whether the master can move an accept queue. */
+START_TEST(clients_wait_for_the_check_after_a_crash)
+{
+	struct core_target t;
+	struct steer_seat before, waiting;
+
+	conf.listen_len = 1;
+	conf.balance = BALANCE_EVEN;
+	conf.ready = READY_HTTP;
+	t = target(STEERED, 0);
+	t.moves_queues = _i;
+	configure_as(t, 0, 0);
+	spawned(1);
+	probed(1, PROBE_HTTP, true);
+	before = core->apps->steer.seats[0];
+	exited(1, 0, SIGKILL);
+	spawned(2);
+	waiting = core->apps->steer.seats[0];
+	ck_assert_uint_eq(waiting.seat, before.seat);
+	ck_assert_int_eq(waiting.held, !_i);
+	ck_assert_int_eq(worker(2)->seat != before.seat, _i);
+	probed(2, PROBE_HTTP, true);
+	ck_assert_uint_eq(core->apps->steer.seats[0].seat, worker(2)->seat);
+	ck_assert(!core->apps->steer.seats[0].held);
+}
+END_TEST
+
+/* --- failed starts --------------------------------------------------------------------------- */
+
+START_TEST(a_restart_fails_soon_and_the_app_keeps_trying)
+{
+	start_reporting_job();
+	command(EVENT_RESTART, target(INTERCEPTED, 1));
+	exited(1, 0, SIGTERM);
+	ck_assert_uint_le(fail_starts(100 * SEC), CORE_PATIENCE_MS * MS);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "exit 1"));
+	ck_assert_int_eq(core->apps->slots[0]->state, SLOT_BACKOFF);
+}
+END_TEST
+
+START_TEST(a_first_start_that_nobody_waits_for_keeps_trying)
+{
+	conf.restart_limit = 0;
+	configure_as(target(INTERCEPTED, 0), 0, 1);
+	ck_assert_uint_ge(fail_starts(100 * SEC), 100 * SEC);
+	ck_assert(!core->started);
+}
+END_TEST
+
+/* _i: whether restart_limit has its default. */
+START_TEST(the_default_limit_spares_an_app_that_has_served)
+{
+	conf.restart_delay_max_ms = 1000;
+	conf.restart_limit_unset = _i;
+	start_reporting_job();
+	exited(1, 0, SIGKILL);
+	fail_starts(100 * SEC);
+	ck_assert_int_eq(core->apps->slots[0]->state, _i ? SLOT_STARTING : SLOT_FAILED);
+}
+END_TEST
+
+START_TEST(requests_that_kill_starting_workers_do_not_lengthen_the_delay)
+{
+	struct queue_sample queue = {.len = 20, .limit = 100};
+	const struct event look = {.kind = EVENT_QUEUES, .app = "web", .queues = {&queue, 1}};
+
+	conf.restart_limit_unset = true;
+	start_reporting_job();
+	exited(1, 0, SIGKILL);
+	for (worker_id id = 2; id < 20; id++, queue.len--) {
+		spawned(id);
+		take(&look);
+		exited(id, 1, 0);
+		ck_assert_uint_le(core_next_deadline(core) - now, 250 * MS);
+		to_next_deadline();
+	}
+}
+END_TEST
+
+START_TEST(crashes_of_a_rejected_release_do_not_count_against_the_running_one)
+{
+	start_reporting_job();
+	for (worker_id id = 2; id < 2 + CORE_OFTEN_CRASHES; id++) {
+		command(EVENT_RELOAD, target(INTERCEPTED, (int)id));
+		spawned(id);
+		exited(id, 1, 0);
+	}
+	ck_assert(!crash_log_is_often(&core->apps->crash_log, now));
+}
+END_TEST
+
+static void
+add_tests(TCase *tc)
+{
+	tcase_add_loop_test(tc, loading_time_is_not_silence, 0, 2);
+	tcase_add_loop_test(tc, the_cap_counts_cpu_time_and_only_the_first_worker_waits_for_it, 0, 2);
+	tcase_add_test(tc, waiting_for_a_cpu_does_not_count_toward_ready_timeout);
+	tcase_add_test(tc, a_report_is_still_required_after_a_failed_reload_and_a_crash);
+	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);
+	tcase_add_test(tc, a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one);
+	tcase_add_loop_test(tc, clients_wait_for_the_check_after_a_crash, 0, 2);
+	tcase_add_test(tc, a_restart_fails_soon_and_the_app_keeps_trying);
+	tcase_add_test(tc, a_first_start_that_nobody_waits_for_keeps_trying);
+	tcase_add_loop_test(tc, the_default_limit_spares_an_app_that_has_served, 0, 2);
+	tcase_add_test(tc, requests_that_kill_starting_workers_do_not_lengthen_the_delay);
+	tcase_add_test(tc, crashes_of_a_rejected_release_do_not_count_against_the_running_one);
+}
+
+int
+main(void)
+{
+	return run_suite("core gate", setup, teardown, add_tests);
+}
