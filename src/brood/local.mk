@@ -21,6 +21,8 @@ src_brood_libcli_la_SOURCES = \
 	src/brood/lastwords.h \
 	src/brood/nofile.c \
 	src/brood/nofile.h \
+	src/brood/systemctl.c \
+	src/brood/systemctl.h \
 	src/brood/table.c \
 	src/brood/table.h \
 	src/brood/verb.c \

@@ -92,6 +92,7 @@ common_setup() {
 	export BROOD_TEST_DIR=$T BROOD_RUN_DIR=$RUN_DIR HOME=$T/home
 	export XDG_RUNTIME_DIR=$T/xdg XDG_STATE_HOME=$T/state XDG_CONFIG_HOME=$T/config
 	export BROOD_STATE_DIR=$T/state/brood # root's would be that of the machine
+	export BROOD_SCOPE=no # leaves the machine's systemd alone
 	export PATH=$top_builddir:$TOOLS_DIR:$PATH
 	export ASAN_OPTIONS=log_path=$T/sanitizer:exitcode=99:detect_leaks=1
 	export UBSAN_OPTIONS=log_path=$T/sanitizer:print_stacktrace=1

@@ -31,6 +31,8 @@ fake_systemctl() {
 with_systemd() {
 	UNIT=$T/units/systemd/system/brood.service
 	[ "$(id -u)" = 0 ] || UNIT=$T/units/systemd/user/brood.service
+	printf '#!/bin/sh\necho yes\n' > "$T/bin/loginctl"
+	chmod +x "$T/bin/loginctl"
 	fake_systemctl "[ \"\$1\" = show ] || exit 0
 		echo /run/systemd/system /run/user/7/systemd/user ${UNIT%/*} /usr/lib/systemd/system"
 }
@@ -469,7 +471,7 @@ is_ready() {
 	begin api
 	run -0 brood enable web
 	[[ $output == *"web: starts at boot"*"wrote $UNIT"* ]]
-	[ "$(tail -n 2 "$CALLS")" = $'daemon-reload\nenable brood.service' ]
+	[ "$(tail -n 3 "$CALLS")" = $'daemon-reload\nenable brood.service\nstart brood.service' ]
 	grep -qx "ExecStart=-\"$top_builddir/.*brood\" start --all --timeout 90s" "$UNIT"
 	grep -qx "Environment=\"BROOD_STATE_DIR=$BROOD_STATE_DIR\"" "$UNIT"
 	run -0 brood startup systemd --json

@@ -6,14 +6,11 @@
  */
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/client/capture.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -26,58 +23,17 @@
 #include "brood/start/served.h"
 #include "brood/start/session.h"
 #include "brood/start/savedverb.h"
+#include "brood/systemctl.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
-#define UNIT       "brood.service"
+#define UNIT       SYSTEMD_BOOT_UNIT
 #define FIRST_LINE "# Made by `brood enable`; `brood disable` removes it.\n"
 
 /* brood bounds each stop itself, so systemd's limit is only a backstop. The margin covers a
  * stop_timeout that is raised after `brood enable`. */
 #define STOP_MARGIN_S 600
 #define USER_STOP_MS  120000 /* TimeoutStopSec of user@.service */
-
-/* ---- systemctl and loginctl */
-
-/* In the child. */
-static int
-exec_program(const void *arg)
-{
-	char *const *argv = arg;
-	char runtime[64];
-
-	(void)snprintf(runtime, sizeof(runtime), "/run/user/%u", (unsigned)geteuid());
-	/* After su or in a cron job the variable is missing, although the directory is there. */
-	if (geteuid() != 0 && access(runtime, X_OK) == 0)
-		(void)setenv("XDG_RUNTIME_DIR", runtime, 0);
-	(void)execvp(argv[0], argv);
-	return 127;
-}
-
-/* Both outputs of the program are appended to out. Returns its exit code, 127 if it is not installed. */
-static int
-run_program(struct str *out, const char *const *argv)
-{
-	const struct capture c = {
-	    .run = exec_program, .arg = argv, .result = {CAPTURE_OUTPUT, out, 0}};
-	int code = capture_run(&c);
-
-	return code < 0 || code == CAPTURE_KILLED ? 127 : code;
-}
-
-/* Like run_program(), with --user unless root calls. */
-static int
-systemctl(struct str *out, const char *const *args)
-{
-	const char *argv[8] = {"systemctl"};
-	size_t n = 1;
-
-	if (geteuid() != 0)
-		argv[n++] = "--user";
-	for (; *args && n < 7; args++)
-		argv[n++] = *args;
-	return run_program(out, argv);
-}
 
 /* Finds where the service manager reads the units of its administrator: /etc/systemd/system, or
  * $XDG_CONFIG_HOME/systemd/user as the manager knows it. Appends the unit's path to ret. Returns 0;
@@ -89,12 +45,14 @@ find_unit(struct str *ret)
 	const char *end = geteuid() == 0 ? "/systemd/system" : "/systemd/user";
 	struct str paths = {0};
 	char *word, *state = NULL;
-	int code = systemctl(&paths, args);
+	int code = systemd_control(&paths, args);
 
 	if (code != 0) {
 		str_add(ret, str_text(&paths));
 		str_free(&paths);
-		return code != 127 && access("/run/systemd/system", F_OK) == 0 ? -EIO : -ENOENT;
+		return code != SYSTEMD_MISSING && access("/run/systemd/system", F_OK) == 0
+		           ? -EIO
+		           : -ENOENT;
 	}
 	for (word = paths.data ? strtok_r(paths.data, " \n", &state) : NULL; word;
 	     word = strtok_r(NULL, " \n", &state))
@@ -108,56 +66,6 @@ find_unit(struct str *ret)
 
 /* ---- the unit */
 
-/* Appends text as one word of a unit. systemd expands no variable in the path of a program. */
-static void
-add_unit_word(struct str *out, const char *text)
-{
-	str_add_char(out, '"');
-	for (; *text; text++) {
-		if (*text == '"' || *text == '\\')
-			str_add_char(out, '\\');
-		else if (*text == '%')
-			str_add_char(out, '%');
-		str_add_char(out, *text);
-	}
-	str_add_char(out, '"');
-}
-
-static bool
-is_same_file(const char *path, const struct stat *wanted)
-{
-	struct stat st;
-
-	return stat(path, &st) == 0 && st.st_dev == wanted->st_dev && st.st_ino == wanted->st_ino;
-}
-
-/* Appends the path of this program. One in PATH comes first, since it can be a link that leads to the
- * next version, too. */
-static void
-add_own_path(struct str *out)
-{
-	const char *list = getenv("PATH");
-	char self[PATH_MAX];
-	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
-	struct stat st;
-
-	self[n > 0 ? n : 0] = '\0';
-	while (list && *list && stat("/proc/self/exe", &st) == 0) {
-		size_t len = strcspn(list, ":");
-		struct str path = {0};
-
-		str_addf(&path, "%.*s/brood", (int)len, list);
-		if (*list == '/' && !str_failed(&path) && is_same_file(path.data, &st)) {
-			str_add(out, path.data);
-			str_free(&path);
-			return;
-		}
-		str_free(&path);
-		list += len + (list[len] == ':');
-	}
-	str_add(out, *self ? self : BINDIR "/brood");
-}
-
 static void
 add_environment(struct str *out, const char *name, const char *value)
 {
@@ -166,7 +74,7 @@ add_environment(struct str *out, const char *name, const char *value)
 	if (value && !strpbrk(value, "\r\n")) {
 		str_addf(&word, "%s=%s", name, value);
 		str_add(out, "Environment=");
-		add_unit_word(out, str_text(&word));
+		systemd_add_word(out, str_text(&word));
 		str_add_char(out, '\n');
 	}
 	out->failed |= str_failed(&word);
@@ -193,6 +101,12 @@ add_mount_order(struct str *out, const char *path)
 	str_add(out, ".mount\n");
 }
 
+static const char *
+boot_target(void)
+{
+	return geteuid() == 0 ? "multi-user.target" : "default.target";
+}
+
 static void
 add_unit(struct str *out, const struct boot_needs *needs)
 {
@@ -200,7 +114,7 @@ add_unit(struct str *out, const struct boot_needs *needs)
 	struct str self = {0};
 	bool root = geteuid() == 0;
 
-	add_own_path(&self);
+	systemd_add_own_path(&self);
 	str_add(out, FIRST_LINE "[Unit]\nDescription=programs started by brood\n"
 	                        "Documentation=man:brood(1)\n");
 	if (root)
@@ -213,13 +127,12 @@ add_unit(struct str *out, const struct boot_needs *needs)
 	add_environment(out, "BROOD_STATE_DIR", state);
 	add_environment(out, "PATH", getenv("PATH"));
 	str_add(out, "# \"-\": if one program cannot start, the others stay.\nExecStart=-");
-	add_unit_word(out, str_text(&self));
+	systemd_add_word(out, str_text(&self));
 	str_add(out, " start --all --timeout 90s\nExecStop=-");
-	add_unit_word(out, str_text(&self));
+	systemd_add_word(out, str_text(&self));
 	str_addf(out, " shutdown --all\nTimeoutStopSec=%llu\n",
 	    (unsigned long long)needs->stop_ms / 1000 + STOP_MARGIN_S);
-	str_addf(out, "OOMPolicy=continue\n\n[Install]\nWantedBy=%s\n",
-	    root ? "multi-user.target" : "default.target");
+	str_addf(out, "OOMPolicy=continue\n\n[Install]\nWantedBy=%s\n", boot_target());
 	out->failed |= !state || str_failed(&self);
 	str_free(&self);
 	mem_free(state);
@@ -280,7 +193,7 @@ tell_systemd(const struct cli *cli, const char *verb, const char *unit)
 {
 	const char *const args[] = {verb, unit, NULL};
 	struct str out = {0};
-	int code = systemctl(&out, args);
+	int code = systemd_control(&out, args);
 
 	if (code != 0) {
 		code = cli_fail(cli, CLI_SYSTEM, "systemctl %s%s%s failed:", verb, unit ? " " : "",
@@ -327,7 +240,7 @@ add_cron_line(struct str *out)
 		add_shell_word(out, path, true);
 	}
 	str_add_char(out, ' ');
-	add_own_path(&self);
+	systemd_add_own_path(&self);
 	add_shell_word(out, str_text(&self), true);
 	str_add(out, " start --all");
 	str_free(&self);
@@ -444,20 +357,19 @@ mark(const struct cli *cli, struct saved_list *l, bool on)
 	return CLI_OK;
 }
 
-/* Units of users run while the user is logged in, unless lingering is on. */
-static bool
-is_lingering(void)
+/* Returns the exit code. */
+static int
+explain_linger(const struct cli *cli)
 {
-	char uid[16];
-	const char *const argv[] = {
-	    "loginctl", "show-user", uid, "--property=Linger", "--value", NULL};
-	struct str said = {0};
-	bool yes;
+	struct str command = {0};
 
-	(void)snprintf(uid, sizeof(uid), "%u", (unsigned)geteuid());
-	yes = run_program(&said, argv) == 0 && strncmp(str_text(&said), "yes", 3) == 0;
-	str_free(&said);
-	return yes;
+	systemd_add_linger_command(&command);
+	cli_fail(cli, CLI_FAILED,
+	    "your apps will not start until you log in, because lingering is off. Have an "
+	    "administrator run: %s",
+	    str_text(&command));
+	str_free(&command);
+	return CLI_FAILED;
 }
 
 static int
@@ -469,6 +381,54 @@ unreachable(const struct cli *cli, const char *said)
 		cli_hint(cli, "`loginctl enable-linger` starts yours; then run `brood %s` again",
 		    cli->verb->name);
 	return CLI_SYSTEM;
+}
+
+/* Flushes dir and the directories above it, any of which may be new, so that their entries survive
+ * a power cut. Returns 0 or a negative errno. */
+static int
+sync_directories(char *dir)
+{
+	int r = 0;
+
+	for (char *slash; r == 0 && (slash = strrchr(dir, '/')); *slash = '\0') {
+		int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+		if (fd >= 0 && fsync(fd) < 0 && errno != EINVAL && errno != EROFS)
+			r = -errno;
+		fd_close(&fd);
+	}
+	return r;
+}
+
+/* Neither systemctl nor logind syncs what it has written. Returns the exit code. */
+static int
+sync_unit(const struct cli *cli, const char *unit)
+{
+	char linger[] = "/var/lib/systemd/linger";
+	struct str wants = {0};
+	int r;
+
+	str_addf(&wants, "%.*s%s.wants", (int)(strlen(unit) - strlen(UNIT)), unit, boot_target());
+	r = str_failed(&wants) ? -ENOMEM : sync_directories(wants.data);
+	if (r == 0 && geteuid() != 0)
+		r = sync_directories(linger);
+	str_free(&wants);
+	return r < 0 ? cli_fail(cli, CLI_SYSTEM, "cannot sync %s: %s", unit, strerror(-r)) : CLI_OK;
+}
+
+/* Starting the unit starts every enabled instance, and `brood enable` must not do that. */
+static bool
+are_enabled_running(const struct cli *cli)
+{
+	struct failure ignored = {0};
+	struct saved_list l;
+	bool all = saved_list_read(&l, &ignored) == 0;
+
+	for (size_t i = 0; i < l.len; i++)
+		all = all && (!l.items[i].enabled || savedverb_is_served(cli, &l.items[i]));
+	saved_list_done(&l);
+	failure_done(&ignored);
+	return all;
 }
 
 static int
@@ -486,6 +446,10 @@ add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs 
 		code = tell_systemd(cli, "daemon-reload", NULL);
 	if (code == CLI_OK)
 		code = tell_systemd(cli, "enable", UNIT);
+	if (code == CLI_OK)
+		code = sync_unit(cli, unit);
+	if (code == CLI_OK && are_enabled_running(cli))
+		code = tell_systemd(cli, "start", UNIT);
 	if (code != CLI_OK)
 		return code;
 	if (!cli->json) {
@@ -495,9 +459,6 @@ add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs 
 	}
 	if (geteuid() != 0 && needs->stop_ms > USER_STOP_MS)
 		cli_hint(cli, "warning: at shutdown, user@.service cuts stop_timeout short at 2m");
-	if (geteuid() != 0 && !is_lingering())
-		cli_hint(cli,
-		    "To start at boot and not only when you log in: loginctl enable-linger $USER");
 	return CLI_OK;
 }
 
@@ -538,15 +499,24 @@ keep_bootable(
 		} else {
 			l->items[kept++] = *s;
 		}
-		str_free(&report.problem);
-		str_free(&report.warning);
+		bootcheck_report_done(&report);
 	}
 	l->len = kept;
 }
 
-/* The unit also serves the instances that were enabled earlier. */
+static bool
+is_chosen(const struct saved_list *chosen, const struct saved *s)
+{
+	for (size_t i = 0; i < chosen->len; i++)
+		if (strcmp(chosen->items[i].path, s->path) == 0)
+			return true;
+	return false;
+}
+
+/* Gathers the needs of all enabled instances, since the unit also serves those that were enabled
+ * earlier, and notes the programs of the chosen ones. */
 static void
-add_needs_of_enabled(const struct cli *cli, struct boot_needs *needs)
+review_enabled(const struct cli *cli, const struct saved_list *chosen, struct boot_needs *needs)
 {
 	struct failure ignored = {0};
 	struct saved_list l;
@@ -557,8 +527,9 @@ add_needs_of_enabled(const struct cli *cli, struct boot_needs *needs)
 
 		if (l.items[i].enabled)
 			bootcheck_run(cli, &l.items[i], needs, &report);
-		str_free(&report.problem);
-		str_free(&report.warning);
+		if (is_chosen(chosen, &l.items[i]))
+			bootcheck_note_programs(&l.items[i], &report.programs);
+		bootcheck_report_done(&report);
 	}
 	saved_list_done(&l);
 	failure_done(&ignored);
@@ -570,15 +541,25 @@ enable_chosen(
     const struct cli *cli, struct saved_list *l, struct boot_needs *needs, bool prints_result)
 {
 	struct str unit = {0};
-	int r = find_unit(&unit), code;
+	int r = find_unit(&unit), linger = r == -ENOENT ? 0 : systemd_linger(), code;
 
-	if (r == 0)
-		add_needs_of_enabled(cli, needs);
-	code = r == -EIO ? unreachable(cli, str_text(&unit)) : mark(cli, l, true);
+	if (linger > 0) {
+		cli_hint(cli, "Turned on lingering, so that your apps start without a login.");
+		str_reset(&unit);
+		r = find_unit(&unit); /* the manager may not have been running before */
+	}
+	if (r == -EIO)
+		code = linger < 0 ? explain_linger(cli) : unreachable(cli, str_text(&unit));
+	else
+		code = mark(cli, l, true);
+	if (code == CLI_OK)
+		review_enabled(cli, l, needs);
 	if (code == CLI_OK && r == 0)
 		code = add_to_systemd(cli, unit.data, needs);
 	else if (code == CLI_OK && !cli->json)
 		explain_cron(l);
+	if (code == CLI_OK && linger < 0)
+		code = explain_linger(cli);
 	if (code == CLI_OK && cli->json && prints_result)
 		print_result(cli, l, r == 0 ? unit.data : NULL);
 	str_free(&unit);

@@ -5,6 +5,7 @@
 #include "brood/commands/bootcheck.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <linux/magic.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -19,6 +20,9 @@
 #include "brood/start/session.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/capture.h"
+#include "lib/linux/script.h"
+#include "lib/spawn/spawn.h"
+#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
@@ -151,30 +155,42 @@ check_path(const char *path, struct boot_needs *needs, struct boot_report *r)
 		str_addf(&r->warning, "%s is on a tmpfs, which is empty after a reboot", path);
 }
 
-/* Checks the file that a command runs. If it is missing at boot, the search continues along PATH
- * and may silently find another version. */
+/* Checks the file that runs under a name, and the interpreter that it names. If one of them is
+ * missing at boot, the search continues along PATH and may silently find another version. */
 static void
-check_program(
-    const char *command, const char *list, struct boot_needs *needs, struct boot_report *r)
+check_executable(const char *name, const char *directory, const char *list,
+    struct boot_needs *needs, struct boot_report *r)
 {
-	struct str path = {0};
+	struct script script;
+
+	for (int depth = 0; depth < 2; depth++) {
+		char *path = NULL;
+		bool is_script;
+
+		if (spawn_find(name, directory, list, &path) < 0)
+			return;
+		check_path(path, needs, r);
+		if (!strchr(name, '/'))
+			str_addf(&r->programs, "%s\n", path);
+		is_script = script_read(path, &script) == 1;
+		free(path);
+		if (!is_script)
+			return;
+		name = script.interpreter;
+	}
+}
+
+static void
+check_program(const char *command, const char *directory, const char *list,
+    struct boot_needs *needs, struct boot_report *r)
+{
 	char **words;
 	size_t n, at;
 
 	if (quote_split(command, &words, &n, &at) < 0)
 		return;
-	while (n > 0 && !strchr(words[0], '/') && list && *list) {
-		size_t len = strcspn(list, ":");
-
-		str_reset(&path);
-		str_addf(&path, "%.*s/%s", (int)len, list, words[0]);
-		if (access(str_text(&path), X_OK) == 0)
-			break;
-		list += len + (list[len] == ':');
-	}
 	if (n > 0)
-		check_path(path.len > 0 ? str_text(&path) : words[0], needs, r);
-	str_free(&path);
+		check_executable(words[0], directory, list, needs, r);
 	free(words);
 }
 
@@ -201,7 +217,7 @@ check_keys(const struct saved *s, char *text, struct boot_needs *needs, struct b
 			continue;
 		check_path(value_after(line, "directory = "), needs, r);
 		if ((value = value_after(line, "command = ")))
-			check_program(value, list ? list : getenv("PATH"), needs, r);
+			check_program(value, s->directory, list ? list : getenv("PATH"), needs, r);
 		if ((value = value_after(line, "after = ")))
 			is_ordered = is_ordered || strcmp(value, "none") != 0;
 		if ((value = value_after(line, "stop_timeout = ")) &&
@@ -251,4 +267,56 @@ bootcheck_run(
 	str_free(&boot);
 	str_free(&now);
 	words_free(&env);
+}
+
+void
+bootcheck_report_done(struct boot_report *r)
+{
+	str_free(&r->problem);
+	str_free(&r->warning);
+	str_free(&r->programs);
+}
+
+/* The list of programs is the content of NAME.enabled, of which others only test the existence. */
+static int
+open_programs(const struct saved *s, int flags)
+{
+	struct str path = {0};
+	int fd = -1;
+
+	if (s->enabled && word_ends(s->path, ".conf"))
+		str_addf(&path, "%.*s.enabled", (int)(strlen(s->path) - strlen(".conf")), s->path);
+	if (path.len > 0 && !str_failed(&path))
+		fd = open(path.data, flags | O_NOFOLLOW | O_CLOEXEC);
+	str_free(&path);
+	return fd;
+}
+
+void
+bootcheck_note_programs(const struct saved *s, const struct str *programs)
+{
+	int fd = open_programs(s, O_WRONLY | O_TRUNC);
+
+	if (fd >= 0 && fd_write_all(fd, str_text(programs), programs->len) == 0)
+		(void)fsync(fd);
+	fd_close(&fd);
+}
+
+bool
+bootcheck_find_gone(const struct saved *s, struct str *ret)
+{
+	char text[16384], *end;
+	int fd = open_programs(s, O_RDONLY);
+	ssize_t n = fd < 0 ? 0 : read(fd, text, sizeof(text) - 1);
+
+	fd_close(&fd);
+	text[n > 0 ? n : 0] = '\0';
+	for (char *line = text; (end = strchr(line, '\n')); line = end + 1) {
+		*end = '\0';
+		if (access(line, F_OK) < 0 && errno == ENOENT) {
+			str_add(ret, line);
+			return true;
+		}
+	}
+	return false;
 }

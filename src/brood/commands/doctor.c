@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/statvfs.h>
 #include <sys/utsname.h>
 #include <unistd.h>
@@ -27,9 +28,18 @@
 #include "lib/client/overview.h"
 #include "brood/start/startmaster.h"
 #include "brood/commands/features.h"
+#include "brood/commands/bootcheck.h"
+#include "brood/start/saved.h"
+#include "brood/systemctl.h"
 #include "lib/rundir/rundir.h"
+#include "lib/util/procfs.h"
 
 #define BACKLOG_LOW  1024
+#define QUERY_MS     5000
+
+#define DELEGATE_REMEDY                                                                         \
+	"on a host with systemd, use `brood shutdown` and `brood start`, or a unit with Delegate=yes; " \
+	"see broodd(8)"
 
 /* With fewer bytes left, a disk may not take the text of an instance with its environment. */
 #define SPACE_LOW (128 * 1024)
@@ -454,6 +464,47 @@ look_for_broodd(struct doctor *d)
 	free(path);
 }
 
+static void
+look_at_unit(struct doctor *d)
+{
+	enum systemd_boot boot = systemd_check_boot();
+	struct str remedy = {0};
+
+	if (boot == SYSTEMD_BOOT_NO_LINGER)
+		systemd_add_linger_command(&remedy);
+	if (boot != SYSTEMD_BOOT_OK)
+		advise(add(d, PART_CONFIGURATION, "boot", VERDICT_MISSING, "%s",
+		           remedy.len > 0 ? "lingering is off" : SYSTEMD_BOOT_UNIT " is not enabled"),
+		    true, "enabled apps do not start at boot",
+		    remedy.len > 0 ? str_text(&remedy) : "run `brood enable`");
+	str_free(&remedy);
+}
+
+static void
+look_at_boot(struct doctor *d)
+{
+	struct failure ignored = {0};
+	struct saved_list l;
+	bool is_any_enabled = false;
+
+	(void)saved_list_read(&l, &ignored);
+	for (size_t i = 0; i < l.len; i++) {
+		struct str gone = {0};
+
+		is_any_enabled = is_any_enabled || l.items[i].enabled;
+		if (bootcheck_find_gone(&l.items[i], &gone))
+			advise(add(d, PART_CONFIGURATION, "program", VERDICT_LIMITED,
+			           "%s: %s no longer exists", l.items[i].name, str_text(&gone)),
+			    false, "another program of that name in PATH runs instead, if there is one",
+			    "restore it, or run `brood enable` to accept the change");
+		str_free(&gone);
+	}
+	if (is_any_enabled)
+		look_at_unit(d);
+	saved_list_done(&l);
+	failure_done(&ignored);
+}
+
 /* --- a master that runs -------------------------------------------------------------------- */
 
 /* What it was told to do against what it does. */
@@ -559,8 +610,7 @@ look_at_memory(struct doctor *d, const json_t *status)
 		    false,
 		    "a fast-growing worker can exceed the limit for a few seconds, and OOM kills "
 		    "of its child processes go unreported",
-		    "set Delegate=yes and DelegateSubgroup=master in the unit (systemd 254 or "
-		    "later); see broodd(8)");
+		    DELEGATE_REMEDY);
 	if (d->len > at)
 		d->items[at].is_minor = true;
 }
@@ -577,15 +627,116 @@ look_at_cpu_limit(struct doctor *d, const json_t *status)
 		advise(add(d, PART_MASTER, "max-cpu", VERDICT_MISSING,
 		           "%s: no delegated cgroup has the CPU controller", name),
 		    false, "max_cpu has no effect",
-		    "set Delegate=yes and DelegateSubgroup=master in the unit (systemd 254 or "
-		    "later); see broodd(8)");
+		    DELEGATE_REMEDY);
 	if (d->len > at)
 		d->items[at].is_minor = true;
 }
 
+/* Adds a finding about a key that does less than it says. */
 static void
-look_at_status(struct doctor *d, const json_t *status)
+add_unhonored(struct doctor *d, const json_t *app, const char *key, enum verdict verdict,
+    const char *cost, const char *remedy)
 {
+	advise(add(d, PART_MASTER, text_of(app, "name"), verdict, "%s = %s is not %senforced", key,
+	           text_of(json_object_get(app, "config"), key),
+	           verdict == VERDICT_LIMITED ? "fully " : ""),
+	    false, cost, remedy);
+}
+
+/* Returns false if the key is not set to a plain number. */
+static bool
+get_setting(const json_t *app, const char *key, long long *ret)
+{
+	const char *text = text_of(json_object_get(app, "config"), key);
+	char *end;
+
+	*ret = strtoll(text, &end, 10);
+	return end > text && *end == '\0';
+}
+
+static bool
+has_limit(const json_t *app, const char *key)
+{
+	return strtod(text_of(json_object_get(app, "config"), key), NULL) > 0;
+}
+
+/* The master may have fewer privileges than this shell, so a worker is the only evidence. */
+static void
+look_at_worker(struct doctor *d, const json_t *app, pid_t pid)
+{
+	static const char remedy[] = "run the master as root; its log has the details";
+	long long wanted;
+	struct rlimit limit;
+	char text[16];
+	int nice;
+
+	errno = 0;
+	nice = getpriority(PRIO_PROCESS, (id_t)pid);
+	if (errno == 0 && get_setting(app, "nice", &wanted) && nice > wanted)
+		add_unhonored(d, app, "nice", VERDICT_MISSING, "workers have a lower priority", remedy);
+	if (get_setting(app, "oom_score_adj", &wanted) &&
+	    procfs_read(pid, "oom_score_adj", text, sizeof(text)) > 0 &&
+	    strtol(text, NULL, 10) > wanted)
+		add_unhonored(d, app, "oom_score_adj", VERDICT_MISSING,
+		    "the OOM killer picks these workers sooner", remedy);
+	if (get_setting(app, "limit_nofile", &wanted) &&
+	    prlimit(pid, RLIMIT_NOFILE, NULL, &limit) == 0 && limit.rlim_max < (rlim_t)wanted)
+		add_unhonored(d, app, "limit_nofile", VERDICT_LIMITED, "workers can open fewer files",
+		    "raise the master's hard limit (ulimit -Hn, or LimitNOFILE= in its unit)");
+	if ((has_limit(app, "limit_core") ||
+	        strcmp(text_of(json_object_get(app, "config"), "limit_core"), "unlimited") == 0) &&
+	    prlimit(pid, RLIMIT_CORE, NULL, &limit) == 0 && limit.rlim_max == 0)
+		add_unhonored(d, app, "limit_core", VERDICT_MISSING, "workers leave no core dump",
+		    "raise the master's hard limit (ulimit -Hc, or LimitCORE= in its unit)");
+}
+
+/* Looks for keys of a running app that this host cannot honor. */
+static void
+look_at_settings(struct doctor *d, const struct instance *in, const char *name)
+{
+	struct failure ignored = {0};
+	json_t *app = client_call(in->client, "describe", json_pack("{s:s}", "app", name),
+	    cli_deadline_us(d->cli, QUERY_MS), &ignored);
+	const json_t *slot = json_array_get(json_object_get(app, "slots"), 0);
+	pid_t pid = (pid_t)number_of(json_object_get(slot, "worker"), "pid");
+
+	if (has_limit(app, "max_cpu") && !json_is_true(json_object_get(in->status, "limits_cpu")))
+		add_unhonored(d, app, "max_cpu", VERDICT_MISSING,
+		    "workers can use any amount of CPU time", DELEGATE_REMEDY);
+	if (has_limit(app, "max_memory_hard") &&
+	    !json_is_true(json_object_get(in->status, "limits_memory")))
+		add_unhonored(d, app, "max_memory_hard", VERDICT_LIMITED,
+		    "a fast-growing worker can exceed the limit for a few seconds", DELEGATE_REMEDY);
+	if (*text_of(json_object_get(app, "sandbox"), "unrestricted"))
+		add_unhonored(d, app, "sandbox", VERDICT_LIMITED,
+		    "the kernel cannot restrict everything; `brood describe` lists the gaps",
+		    find_advice(FEATURE_LANDLOCK)->remedy);
+	if (pid > 0)
+		look_at_worker(d, app, pid);
+	json_decref(app);
+	failure_done(&ignored);
+}
+
+/* systemd signals all processes of a login session at once. */
+static void
+look_at_session(struct doctor *d, const struct instance *in)
+{
+	char groups[2048];
+	pid_t pid = (pid_t)number_of(in->status, "pid");
+
+	if (procfs_read(pid, "cgroup", groups, sizeof(groups)) > 0 &&
+	    strstr(groups, ".slice/session-") &&
+	    saved_get_boot(saved_run_dir(d->cli), in->name) != SAVED_NOT)
+		advise(add(d, PART_MASTER, "session", VERDICT_LIMITED,
+		           "%s: the master is part of a login session", in->name),
+		    false, "a reboot ends its apps abruptly, and so may a logout",
+		    "run `brood shutdown` and start it again; `brood start` says what is missing");
+}
+
+static void
+look_at_status(struct doctor *d, const struct instance *in)
+{
+	const json_t *status = in->status;
 	const char *version = text_of(status, "version");
 	struct finding *f;
 	const json_t *app;
@@ -599,9 +750,11 @@ look_at_status(struct doctor *d, const json_t *status)
 	    "run `brood upgrade`");
 	look_at_memory(d, status);
 	look_at_cpu_limit(d, status);
+	look_at_session(d, in);
 	json_array_foreach(json_object_get(status, "apps"), i, app)
 	{
 		look_at_app(d, app);
+		look_at_settings(d, in, text_of(app, "name"));
 	}
 }
 
@@ -617,7 +770,7 @@ look_at_masters(struct doctor *d)
 	if (cli->instance_name) {
 		if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0 &&
 		    instance_get_status(&cli->instance, 0, &f) == 0) {
-			look_at_status(d, cli->instance.status);
+			look_at_status(d, &cli->instance);
 			return CLI_OK;
 		}
 		code = cli_fail_with(cli, &f);
@@ -630,7 +783,7 @@ look_at_masters(struct doctor *d)
 	}
 	for (size_t i = 0; i < l.len; i++)
 		if (l.items[i].status)
-			look_at_status(d, l.items[i].status);
+			look_at_status(d, &l.items[i]);
 	instance_list_done(&l);
 	return CLI_OK;
 }
@@ -787,6 +940,7 @@ cmd_doctor(struct cli *cli)
 	look_at_machine(&d);
 	look_for_broodd(&d);
 	look_at_space(&d);
+	look_at_boot(&d);
 	has_needs = look_at_config(&d, &needs);
 	judge_machine(&d, has_needs ? &needs : NULL);
 	code = look_at_masters(&d);

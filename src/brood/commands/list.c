@@ -12,6 +12,7 @@
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "brood/start/saved.h"
+#include "brood/systemctl.h"
 #include "brood/start/stopped.h"
 #include "brood/table.h"
 #include "lib/client/usage.h"
@@ -166,7 +167,10 @@ list_add_ports(struct str *out, const json_t *app)
 static enum saved_boot
 boot_of(const struct cli *cli, const struct instance *in)
 {
-	return saved_get_boot(saved_run_dir(cli), in->name);
+	enum saved_boot boot = saved_get_boot(saved_run_dir(cli), in->name);
+
+	return boot == SAVED_ENABLED && systemd_check_boot() != SYSTEMD_BOOT_OK ? SAVED_DISABLED
+	                                                                        : boot;
 }
 
 /* Returns whether `brood enable` starts an app at boot, given that setting of its instance. */

@@ -22,7 +22,10 @@
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/usage.h"
+#include "brood/commands/bootcheck.h"
 #include "brood/commands/progress.h"
+#include "brood/start/saved.h"
+#include "brood/systemctl.h"
 #include "lib/client/sibling.h"
 #include "lib/proto/foreign.h"
 #include "lib/proto/frame.h"
@@ -145,18 +148,17 @@ become_broodd(char **argv, int err_fd)
 		_exit(CLI_SYSTEM);
 	if (null_fd > 2)
 		(void)close(null_fd);
-	(void)execv(argv[0], argv);
+	(void)execvp(argv[0], argv);
 	(void)dprintf(2, "brood: cannot execute %s: %s\n", argv[0], strerror(errno));
 	_exit(CLI_SYSTEM);
 }
 
-/* argv has room for three more: " --ready-fd N". 0 or negative errno. */
+/* Runs the words, followed by argv and "--ready-fd N". Returns 0 or a negative errno. */
 static int
-start_child(struct launch *l, char **argv)
+start_child(struct launch *l, struct words *words, char *const *argv)
 {
 	int ready[2], err[2];
 	char number[16];
-	size_t n = 0;
 
 	if (pipe2(ready, O_CLOEXEC) < 0)
 		return -errno;
@@ -166,20 +168,18 @@ start_child(struct launch *l, char **argv)
 		fd_close(&ready[1]);
 		return r;
 	}
-	while (argv[n])
-		n++;
+	for (; *argv; argv++)
+		words_add(words, *argv);
 	(void)snprintf(number, sizeof(number), "%d", ready[1]);
-	argv[n] = (char *)"--ready-fd";
-	argv[n + 1] = number;
-	argv[n + 2] = NULL;
+	words_add(words, "--ready-fd");
+	words_add(words, number);
 	(void)fflush(stdout);
-	l->pid = fork();
+	l->pid = words->failed ? -1 : fork();
 	if (l->pid == 0) {
 		fd_set_cloexec_from(3); /* such as the lock of flock(1) around a deploy script */
 		(void)fd_set_cloexec(ready[1], false);
-		become_broodd(argv, err[1]);
+		become_broodd(words->items, err[1]);
 	}
-	argv[n] = NULL;
 	fd_close(&ready[1]);
 	fd_close(&err[1]);
 	l->ready_fd = ready[0];
@@ -522,19 +522,45 @@ conclude(struct launch *l, int waited)
 	return CLI_OK;
 }
 
+/* A version manager may have removed the interpreter since `brood enable`. */
+static void
+warn_of_other_program(const struct cli *cli)
+{
+	struct str gone = {0};
+	struct saved s;
+
+	if (!*cli->started || saved_load(saved_run_dir(cli), cli->started, &s) < 0)
+		return;
+	if (bootcheck_find_gone(&s, &gone))
+		cli_hint(cli,
+		    "warning: %s no longer exists, so %s may be running another version; "
+		    "`brood enable -i %s` accepts that",
+		    str_text(&gone), s.name, s.name);
+	str_free(&gone);
+	saved_done(&s);
+}
+
 int
 launch_background(struct cli *cli, char **argv)
 {
 	struct launch l = {.cli = cli, .ready_fd = -1, .err_fd = -1};
+	struct words words = {0};
+	struct str note = {0};
 	int r, code;
 
+	systemd_prepare_scope(argv, &words, &note);
+	if (note.len > 0)
+		cli_hint(cli, "%s", str_text(&note));
+	str_free(&note);
 	frame_reader_init(&l.reader, READY_LINE_MAX);
 	l.progress = progress_new(cli);
-	r = start_child(&l, argv);
+	r = start_child(&l, &words, argv);
+	words_free(&words);
 	if (r < 0)
 		code = cli_fail(cli, CLI_SYSTEM, "cannot start a process: %s", strerror(-r));
 	else
 		code = conclude(&l, wait_ready(&l));
+	warn_of_other_program(cli);
 	fd_close(&l.ready_fd);
 	fd_close(&l.err_fd);
 	frame_reader_done(&l.reader);

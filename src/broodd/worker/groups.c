@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -77,20 +78,19 @@ has_cpu_hierarchy(const struct process_state *s)
 	return s->cpu_group && strcmp(s->cpu_group, s->group) != 0;
 }
 
+/* Between groups, the scheduler goes by their weights and ignores the nice values inside them. */
 static void
-limit_cpu(struct proc *p, const char *name, unsigned percent, struct spawn_spec *spec)
+limit_cpu(struct proc *p, const char *name, const struct conf_app *conf)
 {
 	const struct log_who who = {.app = p->app, .slot = (int)p->slot};
 	const char *dir = p->loop->process->cpu_group;
-	int r = 0;
+	int r = conf->max_cpu > 0 ? cgroup_limit_cpu(dir, name, conf->max_cpu) : 0;
 
-	if (has_cpu_hierarchy(p->loop->process))
-		r = spec->cpu_group_fd = cgroup_make(dir, name);
-	if (r >= 0)
-		r = cgroup_limit_cpu(dir, name, percent);
 	if (r < 0)
 		tell(p->loop, LOG_LEVEL_WARN, "cpu_unlimited", &who,
 		    "max_cpu is not enforced for this worker: %s/%s: %s", dir, name, strerror(-r));
+	if (conf->nice != INT_MIN && spawn_may_set_nice(conf->nice))
+		(void)cgroup_set_nice(dir, name, conf->nice);
 }
 
 void
@@ -103,8 +103,8 @@ groups_prepare(struct proc *p, const struct conf_app *conf, struct spawn_spec *s
 		return;
 	name_of(p, name);
 	fd = cgroup_make(p->loop->process->group, name);
-	if (conf->max_cpu > 0 && p->loop->process->cpu_group)
-		limit_cpu(p, name, conf->max_cpu, spec);
+	if (conf->max_cpu > 0 && has_cpu_hierarchy(p->loop->process))
+		spec->cpu_group_fd = cgroup_make(p->loop->process->cpu_group, name);
 	if (fd < 0) {
 		log_debug("control_group", NULL, "%s: %s", name, strerror(-fd));
 		return;
@@ -119,6 +119,9 @@ groups_set_memory(struct proc *p, const struct conf_app *conf)
 	char name[NAME_ROOM];
 	int r;
 
+	name_of(p, name);
+	if (p->loop->process->cpu_group)
+		limit_cpu(p, name, conf);
 	if (!p->loop->process->limits_memory)
 		return;
 	/* At its own limit a group reports much, and the kernel never kills only a part of it. */
@@ -126,7 +129,6 @@ groups_set_memory(struct proc *p, const struct conf_app *conf)
 		oomwatch_add(p);
 		return;
 	}
-	name_of(p, name);
 	r = cgroup_limit_memory(p->loop->process->group, name, conf->max_memory_hard);
 	if (r < 0)
 		log_debug("control_group", NULL, "%s: memory.max: %s", name, strerror(-r));

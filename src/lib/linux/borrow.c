@@ -6,9 +6,11 @@
 #include <errno.h>
 #include <sys/stat.h>
 #include <sys/syscall.h>
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include "lib/util/fd.h"
+#include "lib/util/procfs.h"
 
 int
 borrow_fd(pid_t pid, int number, ino_t inode, int *ret_fd)
@@ -31,4 +33,27 @@ borrow_fd(pid_t pid, int number, ino_t inode, int *ret_fd)
 	else
 		*ret_fd = fd;
 	return r;
+}
+
+ssize_t
+borrow_memory(pid_t pid, uint64_t address, void *buf, size_t size)
+{
+	/* process_vm_readv() need not split an iovec at an unmapped page. */
+	const size_t to_page_end = 4096 - (size_t)(address % 4096);
+	const size_t first = to_page_end < size ? to_page_end : size;
+	const struct iovec here = {buf, size};
+	const struct iovec there[] = {{(void *)(uintptr_t)address, first},
+	    {(void *)(uintptr_t)(address + first), size - first}};
+	ssize_t n = process_vm_readv(pid, &here, 1, there, 2, 0);
+	int error = errno;
+	struct procfs mem;
+
+	if (n >= 0)
+		return n;
+	/* The default seccomp profile of Docker 20.10 refuses the call, but leaves /proc readable. */
+	if ((error != EPERM && error != ENOSYS) || procfs_open(&mem, pid, "mem") < 0)
+		return -error;
+	n = pread(mem.fd, buf, size, (off_t)address);
+	procfs_close(&mem);
+	return n < 0 ? -EFAULT : n;
 }

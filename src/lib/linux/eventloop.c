@@ -12,10 +12,10 @@
 #include <string.h>
 #include <sys/select.h>
 #include <sys/syscall.h>
-#include <sys/uio.h>
 #include <unistd.h>
 
 #include "lib/linux/proc.h"
+#include "lib/linux/borrow.h"
 #include "lib/util/procfs.h"
 
 #define FDS_MAX    256 /* a program has few descriptors when it gets ready */
@@ -65,21 +65,13 @@ look_at_descriptors(struct look *x)
 	return r;
 }
 
-static ssize_t
-read_memory(const struct look *x, unsigned long long at, void *buf, size_t size)
-{
-	const struct iovec to = {buf, size}, from = {(void *)(uintptr_t)at, size};
-
-	return process_vm_readv(x->pid, &to, 1, &from, 1, 0);
-}
-
 static void
 look_at_poll(struct look *x, unsigned long long at, unsigned long long n)
 {
 	struct pollfd fds[FDS_MAX];
 	size_t len = n < FDS_MAX ? (size_t)n : FDS_MAX;
 
-	if (read_memory(x, at, fds, len * sizeof(*fds)) != (ssize_t)(len * sizeof(*fds)))
+	if (borrow_memory(x->pid, at, fds, len * sizeof(*fds)) != (ssize_t)(len * sizeof(*fds)))
 		return;
 	for (size_t i = 0; i < len; i++)
 		for (size_t k = 0; k < x->numbers_len; k++)
@@ -92,7 +84,7 @@ look_at_select(struct look *x, unsigned long long at)
 	fd_set set;
 
 	FD_ZERO(&set);
-	if (at == 0 || read_memory(x, at, &set, sizeof(set) / 8) < 0)
+	if (at == 0 || borrow_memory(x->pid, at, &set, sizeof(set) / 8) < 0)
 		return;
 	for (size_t k = 0; k < x->numbers_len; k++)
 		x->found |= x->numbers[k] < FD_SETSIZE / 8 && FD_ISSET(x->numbers[k], &set);

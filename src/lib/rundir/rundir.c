@@ -520,7 +520,8 @@ rundir_is_served(const char *dir, const char *name)
 	char path[PATH_MAX];
 
 	(void)snprintf(path, sizeof(path), "%s/%s.sock", dir, name);
-	return rundir_has_socket(dir, name) && unixsock_is_live(path, SOCK_STREAM);
+	return rundir_has_socket(dir, name) && access(path, W_OK) == 0 &&
+	       unixsock_is_live(path, SOCK_STREAM);
 }
 
 void

@@ -60,7 +60,8 @@ int rundir_control_socket(const char *path, gid_t gid, struct err *e);
 /* Returns true if the control socket of an instance exists. If the caller holds the lock of the
  * instance, this means that the last master was killed. */
 bool rundir_has_socket(const char *dir, const char *name);
-/* Returns true if a process listens on the control socket of an instance. */
+/* Returns true if a process listens on the control socket of an instance. A socket that this user may
+ * not connect to belongs to another user's instance of the same name, and does not count. */
 bool rundir_is_served(const char *dir, const char *name);
 /* Removes what is left in dir that belongs to instance name (NAME.sock, n/NAME.*, t/NAME). The lock file
  * stays: the caller holds it. */

@@ -1,5 +1,5 @@
 /*
- * cgroup: see the header.
+ * cgroup: creates, limits and reads control groups through /sys/fs/cgroup.
  */
 #include "lib/spawn/cgroup.h"
 
@@ -18,6 +18,8 @@
 #include "lib/util/fd.h"
 #include "lib/linux/proc.h"
 #include "lib/util/lineiter.h"
+#include "lib/util/procfs.h"
+#include "lib/util/words.h"
 
 #define SUBGROUP      "broodd" /* for the master itself, where it makes one */
 #define CPU_ROOT_V1   "/sys/fs/cgroup/cpu"
@@ -64,9 +66,12 @@ is_delegated(const char *dir)
 {
 	char value = '0';
 
-	return (getxattr(dir, "trusted.delegate", &value, 1) == 1 ||
-	           getxattr(dir, "user.delegate", &value, 1) == 1) &&
-	       value == '1' && access(dir, W_OK) == 0;
+	/* A user's manager does not set the attributes, but brood's own scopes are always delegated. */
+	if (word_begins(path_base(dir), CGROUP_SCOPE_PREFIX) && word_ends(dir, ".scope"))
+		value = '1';
+	else if (getxattr(dir, "trusted.delegate", &value, 1) != 1)
+		(void)getxattr(dir, "user.delegate", &value, 1);
+	return value == '1' && access(dir, W_OK) == 0;
 }
 
 static int
@@ -80,6 +85,15 @@ open_file(const char *dir, const char *name, const char *file)
 	if (fd < 0)
 		return -errno;
 	return fd;
+}
+
+static ssize_t
+read_file(const char *dir, const char *name, const char *file, char *ret, size_t size)
+{
+	char path[2 * PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s/%s", dir, name, file);
+	return proc_read_small(path, ret, size);
 }
 
 /* Returns 0 or a negative errno. */
@@ -118,12 +132,23 @@ is_of_container(const char *dir)
 	       access(dir, W_OK) == 0;
 }
 
+/* Moves this process and its children from dir into a subgroup, because the kernel enables no
+ * controllers below a group that has processes. */
 static bool
-move_to(const char *dir, const char *name)
+move_to_subgroup(const char *dir)
 {
-	int fd = cgroup_make(dir, name);
+	int fd = cgroup_make(dir, SUBGROUP);
 	bool moved = fd >= 0 && write(fd, "0", 1) == 1;
+	char pids[4096];
 
+	if (moved && read_file(dir, ".", "cgroup.procs", pids, sizeof(pids)) > 0)
+		for (struct line_iter l = line_iter_of_string(pids); line_iter_next(&l);) {
+			struct procfs_stat st;
+
+			if (procfs_stat((pid_t)strtol(l.text, NULL, 10), &st) == 0 &&
+			    st.parent == getpid())
+				(void)!write(fd, l.text, l.len);
+		}
 	fd_close(&fd);
 	return moved;
 }
@@ -149,11 +174,25 @@ cgroup_find(void)
 		return NULL;
 	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
 		(void)snprintf(dir, sizeof(dir), "%s%s", roots[i], own[1] ? own : "");
-		if (is_delegated(dir) || (is_of_container(dir) && move_to(dir, SUBGROUP)) ||
-		    (go_up(dir) && (is_delegated(dir) || is_of_container(dir))))
+		if (is_delegated(dir) || is_of_container(dir))
+			return move_to_subgroup(dir) ? strdup(dir) : NULL;
+		if (go_up(dir) && (is_delegated(dir) || is_of_container(dir)))
 			return strdup(dir);
 	}
 	return NULL;
+}
+
+bool
+cgroup_get_unit(char *ret, size_t size)
+{
+	char path[PATH_MAX], *slash;
+
+	if (!read_path("self", path, sizeof(path)))
+		return false;
+	for (; (slash = strrchr(path, '/')); *slash = '\0')
+		if (word_ends(slash, ".scope") || word_ends(slash, ".service"))
+			return (size_t)snprintf(ret, size, "%s", slash + 1) < size;
+	return false;
 }
 
 int
@@ -232,15 +271,6 @@ cgroup_watch_events(int fd, const char *dir, const char *name)
 	return r < 0 ? -errno : r;
 }
 
-static ssize_t
-read_file(const char *dir, const char *name, const char *file, char *ret, size_t size)
-{
-	char path[2 * PATH_MAX];
-
-	(void)snprintf(path, sizeof(path), "%s/%s/%s", dir, name, file);
-	return proc_read_small(path, ret, size);
-}
-
 char *
 cgroup_find_cpu(const char *dir)
 {
@@ -279,6 +309,25 @@ cgroup_limit_cpu(const char *dir, const char *name, unsigned percent)
 	r = write_file(dir, ".", "cgroup.subtree_control", "+cpu");
 	(void)snprintf(text, sizeof(text), "%" PRIu64 " %u", quota_us, CPU_PERIOD_US);
 	return r < 0 ? r : write_file(dir, name, "cpu.max", text);
+}
+
+int
+cgroup_set_nice(const char *dir, const char *name, int nice)
+{
+	unsigned shares = 1024;
+	char text[16];
+	int r;
+
+	/* As in the scheduler, each step of nice is a factor of 1.25. */
+	for (int i = 0; i < abs(nice); i++)
+		shares = nice > 0 ? shares * 4 / 5 : shares * 5 / 4;
+	(void)snprintf(text, sizeof(text), "%u", shares);
+	r = write_file(dir, name, "cpu.shares", text);
+	if (r != -ENOENT)
+		return r;
+	r = write_file(dir, ".", "cgroup.subtree_control", "+cpu");
+	(void)snprintf(text, sizeof(text), "%d", nice);
+	return r < 0 ? r : write_file(dir, name, "cpu.weight.nice", text);
 }
 
 uint64_t

@@ -10,11 +10,14 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-/* Returns the directory in which this process may make groups, else NULL. The caller releases it with free(). It
- * is the directory of our own group if systemd has delegated that (Delegate=yes), or of the group above if systemd has
- * put us into a subgroup (DelegateSubgroup=). Process 1 of a container that may write to its control group makes such a
- * subgroup, and moves there. */
+#define CGROUP_SCOPE_PREFIX "brood-" /* of the scopes that `brood start` asks systemd for */
+
+/* Returns the directory in which this process may create groups, or NULL; free() it. That is the group of a unit with
+ * Delegate=yes, or of a container whose process 1 this is. Unless this process is in a subgroup already
+ * (DelegateSubgroup=), it moves into one together with its children. */
 char *cgroup_find(void);
+/* Gets the name of the innermost scope or service that this process is in. Returns false if there is none. */
+bool cgroup_get_unit(char *ret, size_t size);
 /* Lets the kernel count and limit the memory of each group in dir. Returns 0 or a negative errno: -ENOENT if there is
  * no controller for that here, -EBUSY if dir itself has processes, which the kernel forbids then. */
 int cgroup_enable_memory(const char *dir);
@@ -46,6 +49,8 @@ int cgroup_watch_events(int fd, const char *dir, const char *name);
 char *cgroup_find_cpu(const char *dir);
 /* Limits an existing group in that directory to a percentage of one CPU. Returns 0 or a negative errno. */
 int cgroup_limit_cpu(const char *dir, const char *name, unsigned percent);
+/* Gives such a group the CPU weight of a process with this nice value. Returns 0 or a negative errno. */
+int cgroup_set_nice(const char *dir, const char *name, int nice);
 /* Returns how many milliseconds the group's processes have been throttled, summed over CPUs, or 0. */
 uint64_t cgroup_read_throttled_ms(const char *dir, const char *name);
 

@@ -11,6 +11,7 @@
 #include <fcntl.h>
 #include <grp.h>
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -266,6 +267,21 @@ child_set_oom_score(const char *text)
 	return error;
 }
 
+/* With autogrouping (sched(7)), sessions share the CPU according to a nice value of their own. Without
+ * CAP_SYS_ADMIN, the kernel accepts only one change every 100 ms, from all processes together. */
+static void
+child_set_session_nice(int nice)
+{
+	const char text[] = {nice < 0 ? '-' : '+', (char)('0' + abs(nice) / 10), (char)('0' + abs(nice) % 10)};
+	int fd = open("/proc/self/autogroup", O_WRONLY | O_CLOEXEC);
+
+	if (fd < 0)
+		return;
+	for (int i = 0; i < 50 && write(fd, text, sizeof(text)) < 0 && errno == EAGAIN; i++)
+		(void)poll(NULL, 0, 50);
+	(void)close(fd);
+}
+
 static int
 child_set_groups(const struct spawn_spec *spec)
 {
@@ -431,6 +447,8 @@ child_prepare(struct plan *plan, int *stage)
 	if (spec->nice != INT_MIN && setpriority(PRIO_PROCESS, 0, spec->nice) < 0 &&
 	    errno != EACCES && errno != EPERM)
 		return errno;
+	if (spec->nice != INT_MIN)
+		child_set_session_nice(spec->nice);
 	*stage = SPAWN_STAGE_AFFINITY;
 	if (spec->set_affinity && sched_setaffinity(0, sizeof(cpu_set_t), &spec->affinity) < 0)
 		return errno;

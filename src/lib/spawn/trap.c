@@ -20,7 +20,6 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/syscall.h>
-#include <sys/uio.h>
 #include <sys/un.h>
 #include <sys/wait.h>
 #include <unistd.h>
@@ -218,20 +217,15 @@ trap_place(int trap_fd, uint64_t id, int from, int number, bool cloexec)
 	return ioctl(trap_fd, SECCOMP_IOCTL_NOTIF_ADDFD, &add) < 0 ? -errno : 0;
 }
 
-/* The path may end just before an unmapped page, and process_vm_readv() need not split an iovec. */
 static int
 read_path(const struct trap_call *call, struct sockaddr_un *ret, socklen_t *ret_len)
 {
-	const size_t size = sizeof(ret->sun_path), to_page_end = 4096 - call->address % 4096;
-	const size_t first = to_page_end < size ? to_page_end : size;
-	const struct iovec here = {ret->sun_path, size};
-	const struct iovec there[] = {{(void *)(uintptr_t)call->address, first},
-	    {(void *)(uintptr_t)(call->address + first), size - first}};
-	ssize_t n = process_vm_readv(call->thread, &here, 1, there, 2, 0);
+	ssize_t n =
+	    borrow_memory(call->thread, call->address, ret->sun_path, sizeof(ret->sun_path));
 	size_t len;
 
 	if (n < 0)
-		return -errno;
+		return (int)n;
 	len = strnlen(ret->sun_path, (size_t)n);
 	if (len == 0 || len == (size_t)n)
 		return -EINVAL;
@@ -244,7 +238,6 @@ int
 trap_read_address(const struct trap_call *call, struct sockaddr_storage *ret, socklen_t *ret_len)
 {
 	size_t len = call->address_len < sizeof(*ret) ? call->address_len : sizeof(*ret);
-	struct iovec here = {ret, len}, there = {(void *)(uintptr_t)call->address, len};
 	ssize_t n;
 
 	memset(ret, 0, sizeof(*ret));
@@ -252,9 +245,9 @@ trap_read_address(const struct trap_call *call, struct sockaddr_storage *ret, so
 		return read_path(call, (struct sockaddr_un *)ret, ret_len);
 	if (call->thread <= 0 || len < sizeof(ret->ss_family))
 		return -EINVAL;
-	n = process_vm_readv(call->thread, &here, 1, &there, 1, 0);
+	n = borrow_memory(call->thread, call->address, ret, len);
 	if (n < 0)
-		return -errno;
+		return (int)n;
 	if ((size_t)n != len)
 		return -EFAULT;
 	*ret_len = (socklen_t)len;

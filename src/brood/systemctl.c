@@ -1,0 +1,342 @@
+/*
+ * systemctl: runs systemctl, loginctl and systemd-run for the CLI.
+ *
+ * A master that stayed in its login session would get SIGTERM together with its workers at logout
+ * or shutdown, and could not limit their CPU and memory. It runs in a transient scope instead. A
+ * scope has no ExecStop=, so all scopes are ordered before one transient service that has.
+ */
+#include "brood/systemctl.h"
+
+#include <limits.h>
+#include <poll.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/random.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/client/capture.h"
+#include "lib/rundir/rundir.h"
+#include "lib/spawn/cgroup.h"
+#include "lib/util/mem.h"
+
+#define STOP_UNIT "brood-shutdown.service"
+
+/* How long to wait for a user's manager that lingering has just started. */
+#define MANAGER_TRIES   100
+#define MANAGER_WAIT_MS 100
+
+/* After su or in a cron job the variable is missing, although the directory is there. */
+static bool
+get_missing_runtime_dir(char *ret, size_t size)
+{
+	(void)snprintf(ret, size, "XDG_RUNTIME_DIR=/run/user/%u", (unsigned)geteuid());
+	return geteuid() != 0 && !getenv("XDG_RUNTIME_DIR") && access(strchr(ret, '/'), X_OK) == 0;
+}
+
+/* Runs in the child. */
+static int
+exec_program(const void *arg)
+{
+	char *const *argv = arg;
+	char runtime[64];
+
+	if (get_missing_runtime_dir(runtime, sizeof(runtime)))
+		(void)setenv("XDG_RUNTIME_DIR", strchr(runtime, '/'), 1);
+	(void)execvp(argv[0], argv);
+	return SYSTEMD_MISSING;
+}
+
+/* Appends both outputs of the program to out, and returns its exit code. */
+static int
+run_program(struct str *out, const char *const *argv)
+{
+	const struct capture c = {
+	    .run = exec_program, .arg = argv, .result = {CAPTURE_OUTPUT, out, 0}};
+	int code = capture_run(&c);
+
+	return code < 0 || code == CAPTURE_KILLED ? SYSTEMD_MISSING : code;
+}
+
+int
+systemd_control(struct str *out, const char *const *args)
+{
+	const char *argv[9] = {"systemctl"};
+	size_t n = 1;
+
+	if (geteuid() != 0)
+		argv[n++] = "--user";
+	for (; *args && n < 8; args++)
+		argv[n++] = *args;
+	return run_program(out, argv);
+}
+
+static int
+query_unit(const char *verb, const char *unit)
+{
+	struct str ignored = {0};
+	int code = systemd_control(&ignored, (const char *const[]){verb, unit, NULL});
+
+	str_free(&ignored);
+	return code;
+}
+
+static bool
+is_booted(void)
+{
+	return access("/run/systemd/system", F_OK) == 0;
+}
+
+/* systemd expands no variable in the path of a program, so "$" is not escaped. */
+void
+systemd_add_word(struct str *out, const char *text)
+{
+	str_add_char(out, '"');
+	for (; *text; text++) {
+		if (*text == '"' || *text == '\\')
+			str_add_char(out, '\\');
+		else if (*text == '%')
+			str_add_char(out, '%');
+		str_add_char(out, *text);
+	}
+	str_add_char(out, '"');
+}
+
+static bool
+is_same_file(const char *path, const struct stat *wanted)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && st.st_dev == wanted->st_dev && st.st_ino == wanted->st_ino;
+}
+
+void
+systemd_add_own_path(struct str *out)
+{
+	const char *list = getenv("PATH");
+	char self[PATH_MAX];
+	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
+	struct stat st;
+
+	self[n > 0 ? n : 0] = '\0';
+	while (list && *list && stat("/proc/self/exe", &st) == 0) {
+		size_t len = strcspn(list, ":");
+		struct str path = {0};
+
+		str_addf(&path, "%.*s/brood", (int)len, list);
+		if (*list == '/' && !str_failed(&path) && is_same_file(path.data, &st)) {
+			str_add(out, path.data);
+			str_free(&path);
+			return;
+		}
+		str_free(&path);
+		list += len + (list[len] == ':');
+	}
+	str_add(out, *self ? self : BINDIR "/brood");
+}
+
+/* ---- lingering */
+
+/* Runs `loginctl VERB UID [OPTION]`. Returns true if it succeeds and its output contains wanted. */
+static bool
+run_loginctl(const char *verb, const char *option, const char *wanted)
+{
+	char uid[16];
+	const char *const argv[] = {"loginctl", verb, uid, option, NULL};
+	struct str said = {0};
+	bool ok;
+
+	(void)snprintf(uid, sizeof(uid), "%u", (unsigned)geteuid());
+	ok = run_program(&said, argv) == 0 && strstr(str_text(&said), wanted);
+	str_free(&said);
+	return ok;
+}
+
+static bool
+is_lingering(void)
+{
+	return geteuid() == 0 || run_loginctl("show-user", "--property=Linger", "yes");
+}
+
+int
+systemd_linger(void)
+{
+	if (is_lingering())
+		return 0;
+	if (!run_loginctl("enable-linger", "--no-ask-password", ""))
+		return -1;
+	for (int i = 0; i < MANAGER_TRIES && query_unit("is-active", "basic.target") != 0; i++)
+		(void)poll(NULL, 0, MANAGER_WAIT_MS);
+	return 1;
+}
+
+void
+systemd_add_linger_command(struct str *out)
+{
+	str_addf(out, "sudo loginctl enable-linger %u", (unsigned)geteuid());
+}
+
+enum systemd_boot
+systemd_check_boot(void)
+{
+	static enum systemd_boot answer = SYSTEMD_BOOT_OK;
+	static bool is_known;
+
+	if (!is_known && is_booted()) {
+		int code = query_unit("is-enabled", SYSTEMD_BOOT_UNIT);
+
+		if (code != SYSTEMD_MISSING && !is_lingering())
+			answer = SYSTEMD_BOOT_NO_LINGER;
+		else if (code != SYSTEMD_MISSING && code != 0)
+			answer = SYSTEMD_BOOT_NO_UNIT;
+	}
+	is_known = true;
+	return answer;
+}
+
+/* ---- scopes */
+
+/* A service of the user's own may rely on the master staying in it, as Type=forking does. */
+static bool
+wants_scope(void)
+{
+	const char *choice = getenv("BROOD_SCOPE");
+	char unit[NAME_MAX + 1];
+
+	if (!is_booted() || (choice && strcmp(choice, "no") == 0))
+		return false;
+	return (choice && strcmp(choice, "yes") == 0) ||
+	       (cgroup_get_unit(unit, sizeof(unit)) &&
+	           (word_ends(unit, ".scope") || strcmp(unit, SYSTEMD_BOOT_UNIT) == 0));
+}
+
+static void
+add_words(struct words *w, const char *const *list)
+{
+	for (; *list; list++)
+		words_add(w, *list);
+}
+
+static void
+add_systemd_run(struct words *w, const char *const *options)
+{
+	add_words(w, (const char *const[]){"systemd-run", geteuid() == 0 ? "--system" : "--user",
+	                 "--quiet", "--collect", "--no-ask-password", NULL});
+	add_words(w, options);
+}
+
+/* Runs a command that does nothing under the systemd-run in w, and frees w. */
+static bool
+try_command(struct words *w, struct str *said)
+{
+	bool ok;
+
+	add_words(w, (const char *const[]){"/bin/sh", "-c", ":", NULL});
+	ok = !w->failed && run_program(said, (const char *const *)w->items) == 0;
+	words_free(w);
+	return ok;
+}
+
+static void
+add_scope_command(struct words *w)
+{
+	unsigned id = (unsigned)getpid();
+	char unit[64];
+
+	(void)!getrandom(&id, sizeof(id), 0);
+	(void)snprintf(unit, sizeof(unit), "--unit=" CGROUP_SCOPE_PREFIX "%08x.scope", id);
+	add_systemd_run(w,
+	    (const char *const[]){"--scope", unit, "--description=brood master", "-pDelegate=yes",
+	        "-pTasksMax=infinity", ("-pBefore=" STOP_UNIT " " SYSTEMD_BOOT_UNIT), "--", NULL});
+}
+
+/* Makes sure that the service which stops all masters at shutdown is active. brood bounds each
+ * stop itself, so the timeout is only a backstop. */
+static bool
+start_stop_unit(struct str *said)
+{
+	struct str self = {0}, stop = {0}, state = {0};
+	struct words w = {0};
+	char *state_dir;
+	bool ok;
+
+	if (query_unit("is-active", STOP_UNIT) == 0)
+		return true;
+	state_dir = rundir_state_default();
+	systemd_add_own_path(&self);
+	str_add(&stop, "-pExecStop=-");
+	systemd_add_word(&stop, str_text(&self));
+	str_add(&stop, " shutdown --all");
+	str_addf(&state, "--setenv=BROOD_STATE_DIR=%s", state_dir ? state_dir : "");
+	add_systemd_run(
+	    &w, (const char *const[]){"--unit", STOP_UNIT, "--remain-after-exit",
+	            "--description=stop the programs started by brood",
+	            "-pAfter=network.target remote-fs.target", ("-pBefore=" SYSTEMD_BOOT_UNIT),
+	            "-pTimeoutStopSec=30min", str_text(&stop), str_text(&state), "--", NULL});
+	/* Another brood may be starting it at the same moment. */
+	ok = try_command(&w, said) || query_unit("start", STOP_UNIT) == 0;
+	str_free(&self);
+	str_free(&stop);
+	str_free(&state);
+	mem_free(state_dir);
+	return ok;
+}
+
+/* Returns false with the cause in said. A trial is needed because systemd-run executes the master,
+ * so a failure of the one could not be told from that of the other. */
+static bool
+can_make_scope(char *const *argv, struct str *said)
+{
+	struct words trial = {0};
+	bool is_plain = !strchr(argv[0], '=');
+
+	/* env(1) takes NAME=VALUE for a variable, and newer versions of systemd-run expand $NAME. */
+	for (; *argv; argv++)
+		is_plain = is_plain && !strchr(*argv, '$');
+	if (!is_plain) {
+		str_add(said, "systemd-run cannot pass on a path with '$' or '='");
+		return false;
+	}
+	add_scope_command(&trial);
+	return try_command(&trial, said) && start_stop_unit(said);
+}
+
+void
+systemd_prepare_scope(char *const *argv, struct words *ret, struct str *note)
+{
+	struct str said = {0};
+	char runtime[64];
+	bool lacks_runtime;
+	int linger;
+
+	if (!wants_scope())
+		return;
+	/* Otherwise the user's manager, and the scope with it, would end at logout. */
+	linger = systemd_linger();
+	if (linger < 0) {
+		str_add(&said, "lingering is off; turn it on with `");
+		systemd_add_linger_command(&said);
+		str_add_char(&said, '`');
+	}
+	if (linger < 0 || !can_make_scope(argv, &said)) {
+		str_addf(note,
+		    "warning: the master stays in this session, so max_cpu has no effect, and a "
+		    "reboot or logout may end its apps abruptly: %.*s",
+		    (int)strcspn(str_text(&said), "\n"),
+		    said.len > 0 ? str_text(&said) : "cannot run systemd-run");
+		str_free(&said);
+		return;
+	}
+	str_free(&said);
+	if (linger > 0)
+		str_add(
+		    note, "Turned on lingering, so that your apps keep running after you log out.");
+	/* The master gets the same environment as it would without a scope. */
+	lacks_runtime = get_missing_runtime_dir(runtime, sizeof(runtime));
+	if (lacks_runtime)
+		add_words(ret, (const char *const[]){"/usr/bin/env", runtime, NULL});
+	add_scope_command(ret);
+	add_words(ret, (const char *const[]){"/usr/bin/env", "-uINVOCATION_ID",
+	                   lacks_runtime ? "-uXDG_RUNTIME_DIR" : NULL, NULL});
+}

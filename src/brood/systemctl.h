@@ -1,0 +1,43 @@
+/*
+ * systemctl: what the CLI asks of the service manager: root's is the system's, and every other user
+ * has their own. All of it goes through systemctl, loginctl and systemd-run, and blocks.
+ */
+#ifndef BROOD_CLI_SYSTEMCTL_H
+#define BROOD_CLI_SYSTEMCTL_H
+
+#include <stdbool.h>
+
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+
+#define SYSTEMD_BOOT_UNIT "brood.service" /* written by `brood enable` */
+#define SYSTEMD_MISSING   127 /* the exit code of a program that is not installed */
+
+/* Runs `systemctl [--user] ARGS`, with up to six args, and appends both of its outputs to out.
+ * Returns its exit code. */
+int systemd_control(struct str *out, const char *const *args);
+
+/* Appends text as one word of a unit file. */
+void systemd_add_word(struct str *out, const char *text);
+/* Appends the path of this program for use in a unit. It prefers one in PATH, which may be a link
+ * that will also lead to the next version. */
+void systemd_add_own_path(struct str *out);
+
+/* Turns on lingering, so that the user's manager runs from boot to shutdown. Returns 1 if it did,
+ * 0 if there was nothing to do, or -1 if that takes an administrator. */
+int systemd_linger(void);
+/* Appends the command with which an administrator turns on lingering. */
+void systemd_add_linger_command(struct str *out);
+
+enum systemd_boot { SYSTEMD_BOOT_OK, SYSTEMD_BOOT_NO_UNIT, SYSTEMD_BOOT_NO_LINGER };
+
+/* Returns whether enabled instances will start at boot. Without systemd there is nothing to check,
+ * and the result is SYSTEMD_BOOT_OK. Only the first call asks. */
+enum systemd_boot systemd_check_boot(void);
+
+/* Fills the empty ret with the words that go before argv to run a master in a scope of its own,
+ * with a delegated cgroup. Leaves it empty where no scope is wanted or possible. Appends to note
+ * what the user should be told, if anything. */
+void systemd_prepare_scope(char *const *argv, struct words *ret, struct str *note);
+
+#endif
