@@ -80,6 +80,8 @@ show(struct instance_scope scope, struct top_model *m, struct instance_list *l)
 {
 	static const char *const logs[] = {"logs", "-f", NULL};
 	static const char *const restart[] = {"restart", NULL, NULL};
+	static const char *const reload[] = {"reload", NULL, NULL};
+	struct top_details details = {0};
 	struct screen s = {0};
 	struct failure f = {0};
 	uint64_t due_us = 0;
@@ -92,18 +94,22 @@ show(struct instance_scope scope, struct top_model *m, struct instance_list *l)
 		if (now_us >= due_us) {
 			if (look(scope, m, l, &f) < 0)
 				break;
+			top_details_take(&details, screen_select(&s, m));
 			due_us = now_us + LOOK_MS * 1000;
 		}
-		screen_draw(&s, m);
+		screen_draw(&s, m, &details);
 		wish = screen_read(&s, m, (int)((due_us - now_us) / 1000) + 1);
 		if (wish == WISH_QUIT)
 			break;
-		if (wish == WISH_LOGS || wish == WISH_RESTART)
-			run_verb(&m->rows[s.selected], wish == WISH_LOGS ? logs : restart);
+		if (wish == WISH_LOGS)
+			run_verb(&m->rows[s.selected], logs);
+		else if (wish == WISH_RELOAD || wish == WISH_RESTART)
+			run_verb(&m->rows[s.selected], wish == WISH_RELOAD ? reload : restart);
 		if (wish != WISH_NONE)
 			due_us = 0; /* sorted and filtered anew, with figures of this moment */
 	}
 	screen_close();
+	top_details_done(&details);
 	if (f.exit_code != 0)
 		code = report_error(f.exit_code, str_text(&f.text));
 	failure_done(&f);

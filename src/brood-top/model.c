@@ -11,6 +11,7 @@
 #include "lib/util/mem.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
+#include "lib/client/term.h"
 
 /* Counters of a worker or an app, which only grow. */
 struct top_seen {
@@ -127,7 +128,7 @@ add_slot(struct top_model *m, struct top_row *row, const json_t *slot, uint64_t 
 	add_worker(m, row, worker, now_us, next, next_len);
 	if (row->slot >= 0) {
 		row->pid = (pid_t)number_of(worker, "pid");
-		row->state = text_of(slot, "state");
+		row->state = overview_slot_label(row->status, slot);
 	}
 	add_worker(m, row, json_object_get(slot, "next"), now_us, next, next_len);
 	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)
@@ -165,7 +166,11 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 	struct top_row row = {.instance = in->name,
 	    .run_dir = in->run_dir,
 	    .app = text_of(app, "name"),
-	    .state = text_of(app, "state"),
+	    .state = term_state_label(text_of(app, "state")),
+	    .status = app,
+	    .client = in->client,
+	    .is_in_trouble =
+	        is_in_trouble(text_of(app, "state")) || overview_app_crashes_often(app),
 	    .slot = -1,
 	    .idle = overview_app_is_idle(app),
 	    .ready = number_of(app, "ready"),
@@ -179,7 +184,7 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 	if (m->filter[0] && !strcasestr(row.app, m->filter) && !strcasestr(row.instance, m->filter))
 		return;
 	m->apps++;
-	if (is_in_trouble(row.state) || overview_app_crashes_often(app))
+	if (row.is_in_trouble)
 		str_addf(&m->troubled, "%s%s", m->in_trouble++ > 0 ? ", " : "", row.app);
 	json_array_foreach(json_object_get(app, "slots"), i, slot)
 	{

@@ -26,6 +26,9 @@ enum top_order {
 /* An app, or one worker. */
 struct top_row {
 	const char *instance, *run_dir, *app, *state; /* live as long as the instance list */
+	const json_t *status; /* of the app; likewise */
+	struct client *client; /* of its master; likewise */
+	bool is_in_trouble;
 	int slot; /* -1: the app as a whole */
 	bool idle; /* the app is done, or waits for its time */
 	bool has_queue; /* the kernel tells how many connections wait */

@@ -11,6 +11,8 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/fnv.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/str.h"
 #include "lib/client/term.h"
 #include "lib/client/usage.h"
@@ -19,6 +21,8 @@
 #define HEAD_LINES 3
 #define FOOT_LINES 1
 #define KEY_ESCAPE 27
+#define DETAIL_MIN 10 /* lines that the details keep, if that leaves the table half as many */
+#define LOG_MIN    3
 
 static const short colours[TINT_MAX] = {
     [TINT_GOOD] = COLOR_GREEN, [TINT_WARN] = COLOR_YELLOW, [TINT_BAD] = COLOR_RED};
@@ -139,15 +143,87 @@ draw_head(const struct top_model *m, const struct columns *c)
 	(void)attroff(A_REVERSE);
 }
 
-void
-screen_draw(struct screen *s, const struct top_model *m)
+static uint64_t
+hash_app(const struct top_row *r)
 {
-	size_t room =
-	    LINES > HEAD_LINES + FOOT_LINES ? (size_t)(LINES - HEAD_LINES - FOOT_LINES) : 1;
+	uint64_t hash = fnv_add(FNV_BEGIN, r->run_dir, strlen(r->run_dir) + 1);
+
+	return fnv_add(fnv_add(hash, r->instance, strlen(r->instance) + 1), r->app, strlen(r->app));
+}
+
+const struct top_row *
+screen_select(struct screen *s, const struct top_model *m)
+{
+	int best = 0;
+
+	s->selected = 0;
+	for (size_t i = 0; i < m->len; i++) {
+		const struct top_row *r = &m->rows[i];
+		int match = hash_app(r) != s->chosen_app ? r->is_in_trouble
+		                                         : 2 + (r->slot == s->chosen_slot);
+
+		if (match > best) {
+			best = match;
+			s->selected = i;
+		}
+	}
+	if (best < 2)
+		s->asked = WISH_NONE; /* the app is gone, and y must not hit another */
+	return m->len > 0 ? &m->rows[s->selected] : NULL;
+}
+
+/* Draws lines from row y up to row end, leaving out the first `skip`. Returns the next free row. */
+static int
+draw_lines(const char *text, unsigned skip, int y, int end)
+{
+	for (struct line_iter l = line_iter_of_string(text); y < end && line_iter_next(&l);) {
+		struct str line = {0}, cut = {0};
+
+		if (l.number <= skip)
+			continue;
+		for (size_t i = 0; i < l.len; i++)
+			str_add_n(&line, l.text[i] == '\t' ? " " : l.text + i, 1);
+		term_add_cut(&cut, str_text(&line), (size_t)(COLS - 1));
+		(void)mvaddstr(y++, 0, str_text(&cut));
+		str_free(&line);
+		str_free(&cut);
+	}
+	return y;
+}
+
+static void
+draw_details(const struct top_row *r, const struct top_details *d, int y)
+{
+	int end = LINES - FOOT_LINES, lines = 0;
+	char name[160];
+
+	for (size_t i = 0; i < d->log.len; i++)
+		lines += d->log.data[i] == '\n';
+	if (y + 1 >= end)
+		return;
+	column_write(COLUMN_NAME, r, name, sizeof(name));
+	(void)mvhline(y, 0, ACS_HLINE, COLS - 1);
+	(void)move(y++, 2);
+	put(" %s ", name);
+	(void)attron(A_BOLD);
+	y = draw_lines(str_text(&d->cause), 0, y, end - (lines < LOG_MIN ? lines : LOG_MIN));
+	(void)attroff(A_BOLD);
+	(void)draw_lines(lines > 0 ? d->log.data : "no recent output",
+	    (unsigned)(lines > end - y ? lines - (end - y) : 0), y, end);
+}
+
+void
+screen_draw(struct screen *s, const struct top_model *m, const struct top_details *d)
+{
+	int left = LINES - HEAD_LINES - FOOT_LINES;
+	size_t room = (size_t)(left >= DETAIL_MIN * 3 / 2 ? left - DETAIL_MIN
+	                       : left > 0                 ? left
+	                                                  : 1);
 	struct columns c;
 
-	if (s->selected >= m->len)
-		s->selected = m->len > 0 ? m->len - 1 : 0;
+	room = m->len > 0 && m->len < room ? m->len : room;
+	if (s->first + room > m->len)
+		s->first = 0;
 	if (s->selected < s->first)
 		s->first = s->selected;
 	if (s->selected >= s->first + room)
@@ -166,14 +242,17 @@ screen_draw(struct screen *s, const struct top_model *m)
 	if (m->len == 0) {
 		(void)move(HEAD_LINES, 0);
 		put("%s", m->filter[0] ? "no app matches the filter" : "no apps are running");
+	} else {
+		draw_details(&m->rows[s->selected], d, HEAD_LINES + (int)room);
 	}
 	(void)move(LINES - 1, 0);
-	if (s->question[0])
-		put("%s", s->question);
+	if (s->asked != WISH_NONE)
+		put("%s %s? y/n", s->asked == WISH_RELOAD ? "Reload" : "Restart",
+		    m->rows[s->selected].app);
 	else if (s->types)
 		put("/%s_  (Enter: done, Esc: all)", m->filter);
 	else
-		put("q quit  c m n r s sort  w workers  / filter  l logs  R restart");
+		put("q quit  c m n r s sort  w workers  / filter  l logs  L reload  R restart");
 	(void)refresh();
 }
 
@@ -200,12 +279,15 @@ type_filter(struct screen *s, struct top_model *m, int key)
 	return true;
 }
 
-static void
-ask_for_restart(struct screen *s, const struct top_model *m)
+/* Returns false if there is no such row. */
+static bool
+choose_row(struct screen *s, const struct top_model *m, size_t row)
 {
-	if (s->selected < m->len)
-		(void)snprintf(
-		    s->question, sizeof(s->question), "Restart %s? y/n", m->rows[s->selected].app);
+	if (row >= m->len)
+		return false;
+	s->chosen_app = hash_app(&m->rows[row]);
+	s->chosen_slot = m->rows[row].slot;
+	return true;
 }
 
 /* Returns false if the key has no meaning. */
@@ -222,15 +304,12 @@ take_key(struct screen *s, struct top_model *m, int key)
 	switch (key) {
 	case KEY_UP:
 	case 'k':
-		s->selected -= s->selected > 0;
-		return true;
+		return choose_row(s, m, s->selected - 1);
 	case KEY_DOWN:
 	case 'j':
-		s->selected++;
-		return true;
+		return choose_row(s, m, s->selected + 1);
 	case KEY_HOME:
-		s->selected = 0;
-		return true;
+		return choose_row(s, m, 0);
 	case 'w':
 		m->by_worker = !m->by_worker;
 		return true;
@@ -241,8 +320,10 @@ take_key(struct screen *s, struct top_model *m, int key)
 	case KEY_ESCAPE:
 		m->filter[0] = '\0';
 		return true;
+	case 'L':
 	case 'R':
-		ask_for_restart(s, m);
+		if (choose_row(s, m, s->selected))
+			s->asked = key == 'L' ? WISH_RELOAD : WISH_RESTART;
 		return true;
 	default:
 		return false;
@@ -261,16 +342,16 @@ terminal_is_gone(void)
 enum screen_wish
 screen_read(struct screen *s, struct top_model *m, int ms)
 {
+	enum screen_wish asked = s->asked;
 	int key;
 
 	timeout(ms);
 	key = getch();
 	if (key == ERR || key == KEY_RESIZE)
 		return terminal_is_gone() ? WISH_QUIT : WISH_NONE;
-	if (s->question[0]) {
-		s->question[0] = '\0';
-		return key == 'y' || key == 'Y' ? WISH_RESTART : WISH_DRAW;
-	}
+	s->asked = WISH_NONE;
+	if (asked != WISH_NONE)
+		return key == 'y' || key == 'Y' ? asked : WISH_DRAW;
 	if (type_filter(s, m, key))
 		return WISH_DRAW;
 	if (key == 'q' || key == 'Q')

@@ -58,11 +58,53 @@ has_ended() {
 	retry_until 20 hides "*bot.0*"
 	type_keys "*Restart web?*" R
 	type_keys "*web: 2/2 ready, generation 2*Press Enter*" y
-	type_keys "*web.0*serving*" Enter
+	type_keys "*web.0*ready*" Enter
 	type_keys "*bot.0*web.0*" Escape
 	terminal send-keys q
 	retry_until 20 has_ended
 	[ "$(cat code)" = 0 ]
+	stop_master
+}
+
+@test "at 80 by 24, top shows the selected app's cause, log and rollout, and reloads it" {
+	need node
+	write_conf <<- END
+		[app:web]
+		command = node $BATS_TEST_DIRNAME/programs/hang/app.js
+		listen = 127.0.0.1:$PORT
+		workers = 1
+		stop_timeout = 200ms
+		nice = 19
+		[app:bot]
+		command = sh -c 'echo polling; exec sleep 1000'
+		listen = none
+		workers = 2
+		[app:cron]
+		command = true
+		schedule = 0 3 1 1 *
+		[app:mail]
+		command = sh -c 'echo no such mailbox >&2; exit 3'
+		workers = 1
+		restart = never
+		autostart = no
+	END
+	start_master
+	ctl run-now cron
+	terminal new-session -d -x 80 -y 24 "brood top; echo \$? > code"
+	retry_until 20 shows "*mail *stopped*"
+	run ! ctl start mail
+	type_keys "*by name*mail.0 crashed*exit*3*| no such mailbox*L reload  R restart" n
+	type_keys "*cron.0 *scheduled*" w
+	type_keys "*bot.1 | polling*" w Home
+	ctl reload --no-wait --canary 1 --hold 1h bot
+	retry_until 20 shows "*Deploying: 1 of 2 workers run the new version; canary*"
+	get /spin
+	type_keys "*web.0 stalled: blocked in spin (app.js:7)*at spin*" j j j
+	# The question stays with its app, although the rows change places.
+	type_keys "*by CPU*Reload web?*" c L
+	type_keys "*web: 1/1 ready*Press Enter*" y
+	terminal send-keys Enter q
+	retry_until 20 has_ended
 	stop_master
 }
 

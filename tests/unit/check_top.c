@@ -39,6 +39,7 @@ look(uint64_t now_us, int web_ms, int requests)
 	    "{\"apps\": ["
 	    "{\"name\": \"web\", \"state\": \"ready\", \"ready\": 1, \"workers\": 1, \"slots\": [{"
 	    "\"slot\": 0, \"state\": \"serving\", \"restarts\": 2, \"queue\": {\"now\": 3}, \"worker\": {"
+	    "\"state\": \"ready\", "
 	    "\"pid\": 10, \"cpu_ms\": %d, \"uptime_ms\": 10000, \"memory_bytes\": 1000, \"beat\": {"
 	    "\"requests\": %d, \"errors\": %d, \"conns\": 7, \"lag_us\": 1500, \"heap_bytes\": 500}}}],"
 	    "\"connections\": 6, \"connections_total\": %d},"
@@ -97,7 +98,7 @@ START_TEST(workers_have_rows_of_their_own)
 	ck_assert_uint_eq(model.len, 2);
 	ck_assert_int_eq(model.rows[0].slot, 0);
 	ck_assert_int_eq(model.rows[0].pid, 10);
-	ck_assert_str_eq(model.rows[0].state, "serving");
+	ck_assert_str_eq(model.rows[0].state, "ready");
 }
 END_TEST
 

@@ -190,17 +190,9 @@ add_slot(const struct workers_table *wt, const json_t *slot)
 	const json_t *worker = json_object_get(slot, "worker"),
 	             *next = json_object_get(slot, "next");
 	const json_t *leaving;
-	const char *state = text_of(slot, "state");
 	size_t i;
 
-	/* "serving" is the slot's word; people look for "ready". */
-	if (strcmp(state, "serving") == 0)
-		state = json_is_object(worker) ? text_of(worker, "state") : "ready";
-	else if (json_is_true(json_object_get(slot, "drained")) && strcmp(state, "resting") == 0)
-		state = "drained";
-	else if (strcmp(state, "resting") == 0 && *text_of(wt->app, "next_run"))
-		state = "scheduled";
-	add_worker(wt, slot, worker, state, "");
+	add_worker(wt, slot, worker, overview_slot_label(wt->app, slot), "");
 	if (json_is_object(next))
 		add_worker(wt, slot, next, text_of(next, "state"), "+");
 	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)

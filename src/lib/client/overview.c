@@ -8,6 +8,7 @@
 #include "lib/util/str.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
+#include "lib/client/term.h"
 #include "lib/client/usage.h"
 
 /* Adds what only the answer to `describe` has. An app that the master does not know any more was
@@ -66,6 +67,24 @@ overview_app_is_well(const json_t *app)
 	       strcmp(state, "resting") == 0 || strcmp(state, "drained") == 0 ||
 	       (strcmp(state, "reloading") == 0 &&
 	           number_of(app, "ready") + number_of(app, "done") >= number_of(app, "workers"));
+}
+
+const char *
+overview_slot_label(const json_t *app, const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker");
+	const char *state = text_of(slot, "state");
+	bool is_resting = strcmp(state, "resting") == 0;
+
+	if (strcmp(state, "serving") == 0)
+		return json_is_object(worker) ? text_of(worker, "state") : "ready";
+	if (is_resting && json_is_true(json_object_get(slot, "drained")))
+		return "drained";
+	if (is_resting && *text_of(app, "next_run"))
+		return "scheduled";
+	if (strcmp(state, "exited") == 0 && overview_app_is_idle(app))
+		return text_of(app, "state");
+	return term_state_label(state);
 }
 
 bool
