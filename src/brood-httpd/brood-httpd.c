@@ -21,6 +21,7 @@
 #include "brood-httpd/asker.h"
 #include "brood-httpd/history.h"
 #include "brood-httpd/httpd.h"
+#include "brood-httpd/meter.h"
 
 #define DEFAULT_ADDRESS "127.0.0.1:9180"
 #define NOBODY          65534 /* the uid and gid that the kernel itself has for nobody */
@@ -232,6 +233,8 @@ main(int argc, char **argv)
 	/* The environment of a master can name sockets that are not meant for this process. */
 	if (options.asker.master_fd >= 0)
 		(void)clearenv();
+	if (options.asker.master_fd >= 0 && geteuid() == 0)
+		meter_start();
 	/* Only one question is asked at a time. */
 	(void)setenv("UV_THREADPOOL_SIZE", "1", 1);
 	(void)gethostname(httpd.machine, sizeof(httpd.machine) - 1);

@@ -10,6 +10,8 @@ src_brood_httpd_libhttpd_la_SOURCES = \
 	src/brood-httpd/hosts.c \
 	src/brood-httpd/hosts.h \
 	src/brood-httpd/httpd.h \
+	src/brood-httpd/meter.c \
+	src/brood-httpd/meter.h \
 	src/brood-httpd/site.c
 nodist_src_brood_httpd_libhttpd_la_SOURCES = src/brood-httpd/assets.c
 

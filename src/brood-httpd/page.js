@@ -9,6 +9,7 @@
 const PERIOD_MS = 2000, HIDDEN_MS = 60000, ANSWER_MS = 8000;
 const STEPS = 360, STEPS_MIN = 12; /* in a plot */
 const WORKERS_MAX = 100; /* in a table */
+const CAUSES_MAX = 3;
 const RECENT_MS = 600000;
 
 /* How a state looks, and how early it comes: what is wrong is first. */
@@ -99,17 +100,22 @@ const plural = (n, word) => n + " " + word + (n === 1 ? "" : "s");
 
 /* least: the height of a plot is at least that, so that noise does not look like a mountain. */
 const FIGURES = [
-	{key: "requests", title: "Requests", least: 1, text: (n) => count(n) + "/s"},
+	{key: "requests", needsPort: true, title: "Requests", least: 1, text: (n) => count(n) + "/s"},
 	{key: "cpu", title: "CPU", least: 0.05, text: (n) => count(n * 100) + " %", note: "100 % is one core"},
 	{key: "memory", title: "Memory", least: 1, text: bytes},
 	{key: "heap", title: "Heap", least: 1, text: bytes},
-	{key: "errors", title: "5xx responses", least: 1, text: (n) => count(n) + "/s"},
-	{key: "connections", title: "Open connections", least: 5, text: count},
-	{key: "new_connections", title: "New connections", least: 1, text: (n) => count(n) + "/s"},
-	{key: "queue", title: "Waiting clients", least: 5, text: count},
+	{key: "errors", needsPort: true, title: "5xx responses", least: 1, text: (n) => count(n) + "/s"},
+	{key: "connections", needsPort: true, title: "Open connections", least: 5, text: count},
+	{key: "new_connections", needsPort: true, title: "New connections", least: 1, text: (n) => count(n) + "/s"},
+	{key: "queue", needsPort: true, title: "Waiting clients", least: 5, text: count},
 	{key: "lag", title: "Loop lag", least: 5, text: (n) => count(n) + " ms",
 		note: "event-loop lag of the slowest worker"},
 ];
+
+const applies = (figure, app) => !figure.needsPort || app.listeners.length > 0 || !(app.no_port || app.next_run);
+
+/* All plots cover the same time, so that they can be compared. */
+let stepsShown = STEPS_MIN;
 
 /* One member of an app's history. points has a value or null for each step; the last one is now. */
 class Series {
@@ -126,8 +132,11 @@ class Series {
 			this.points.splice(STEPS - values.length, values.length, ...values);
 	}
 
-	isKnown() {
-		return this.points.some((value) => value !== null);
+	/* The number of steps since the first value. */
+	age() {
+		const first = this.points.findIndex((value) => value !== null);
+
+		return first < 0 ? 0 : STEPS - first;
 	}
 }
 
@@ -178,12 +187,10 @@ class Plot extends Series {
 		});
 	}
 
-	/* marks: a Series for each of MARKS. */
-	draw(stepMs, marks) {
-		const first = this.points.findIndex((value) => value !== null);
-
+	/* shown: the number of steps. marks: a Series for each of MARKS. */
+	draw(stepMs, shown, marks) {
 		this.stepMs = stepMs;
-		this.shown = Math.max(STEPS_MIN, STEPS - first);
+		this.shown = shown;
 		this.most = Math.max(...this.points.filter((value) => value !== null));
 		this.drawCurve();
 		marks.forEach(({points}, i) => this.marks[i].setAttribute("d", points.map((n, at) =>
@@ -243,19 +250,23 @@ class Plot extends Series {
 const COLUMNS = [
 	["Slot"], ["State"], ["PID", "wide"], ["Uptime"], ["Restarts"], ["Memory"], ["Heap", "wide extra"],
 	["CPU time", "wide extra"], ["Clients", "wide"], ["Requests", "wide extra"], ["5xx", "wide"],
-	["Lag", "wide"], ["Gen.", "wide"],
+	["Lag", "wide"],
 ];
 
 const WORKER_LOOKS = {
 	ready: "good", parked: "good", failed: "bad", backoff: "warn", stalled: "warn", exited: "quiet",
-	resting: "quiet", drained: "quiet", sleeping: "quiet",
+	resting: "quiet", drained: "quiet", sleeping: "quiet", scheduled: "good", done: "good",
 };
 
-/* The state of a slot in one word, as `brood status` has it. */
-function stateOf(slot) {
+const HAS_CRASHED = ["failed", "backoff", "exited", "starting"];
+
+/* The state of a slot in one word, as overview_slot_label() has it. */
+function stateOf(app, slot) {
 	if (slot.state === "serving")
 		return slot.worker ? slot.worker.state : "ready";
-	return slot.state === "resting" && slot.drained ? "drained" : slot.state;
+	if (slot.state === "resting")
+		return slot.drained ? "drained" : app.next_run ? "scheduled" : slot.state;
+	return slot.state === "exited" && ["done", "scheduled"].includes(app.state) ? app.state : slot.state;
 }
 
 function noteOf(slot, state) {
@@ -275,16 +286,30 @@ function noteOf(slot, state) {
 }
 
 /* A slot is a row, and so is each worker that comes or leaves there. */
-function rowsOf(slot) {
-	const row = (mark, worker, state, note, restarts) => ({slot: mark + slot.slot, worker, state, note,
+function rowsOf(app, slot) {
+	const row = (mark, worker, state, note, restarts) => ({slot: slot.slot + mark, worker, state, note,
 		restarts});
-	const state = stateOf(slot), rows = [row("", slot.worker, state, noteOf(slot, state), slot.restarts)];
+	const state = stateOf(app, slot), rows = [row("", slot.worker, state, noteOf(slot, state), slot.restarts)];
 
 	if (slot.next)
-		rows.push(row("+", slot.next, slot.next.state, slot.next.reason, null));
+		rows.push(row(" new", slot.next, slot.next.state, slot.next.reason, null));
 	for (const worker of slot.leaving)
-		rows.push(row("−", worker, worker.state, worker.reason, null));
+		rows.push(row(" old", worker, worker.state, worker.reason, null));
 	return rows;
+}
+
+/* What is wrong with an app's slots right now. Slots with the same cause share a sentence. */
+function causesOf(app) {
+	const names = new Map();
+
+	for (const slot of app.slots) {
+		const state = stateOf(app, slot), cause = state + ": " + noteOf(slot, state);
+
+		if (["stalled", "failed", "backoff", "exited"].includes(state))
+			names.set(cause, [...names.get(cause) || [], app.name + "." + slot.slot]);
+	}
+	return [...names].map(([cause, [first, ...others]]) =>
+		first + (others.length > 0 ? " and " + others.length + " more " : " ") + cause);
 }
 
 function makeRow() {
@@ -312,7 +337,6 @@ function drawRow(row, {slot, worker, state, note, restarts}) {
 	put(9, beat.requests, count);
 	put(10, beat.errors, count);
 	put(11, beat.lag_us, (us) => count(us / 1000) + " ms");
-	put(12, w.generation, String);
 }
 
 /* --- an app --- */
@@ -346,6 +370,7 @@ class App {
 
 			return {value, cell, title: cell.lastChild};
 		});
+		this.causes = make("ul", "causes");
 		this.rollout = make("p");
 		this.progress = make("progress");
 		this.facts = make("p", "facts");
@@ -355,15 +380,14 @@ class App {
 		this.legend = make("p", "facts legend", ...MARKS.map(({key, title}) => make("span", key, title)));
 		this.runs = make("section", "runs", make("h3", "", "Last runs"), make("ol"));
 		this.plotBox = make("div", "plots");
-		this.missing = make("p", "facts");
 		this.rows = make("tbody");
 		this.more = make("p", "facts");
 		this.root = make("details", "app",
 			make("summary", "", this.mark,
 				make("span", "", make("h2", "", name), " ", this.state, " ", this.place),
 				...this.numbers.map(({cell}) => cell)),
-			make("div", "body", this.rollout, this.progress, this.runs, this.deaths, this.plotBox,
-				this.legend, this.missing,
+			make("div", "body", this.causes, this.rollout, this.progress, this.runs, this.deaths,
+				this.plotBox, this.legend,
 				make("table", "", make("thead", "", make("tr", "",
 					...COLUMNS.map(([title, className]) => make("th", className, title)))), this.rows),
 				this.more, this.facts));
@@ -393,12 +417,12 @@ class App {
 		this.drawNumbers(app);
 		this.app = app;
 		this.stepMs = page.step_ms;
-		this.drawBody();
 	}
 
 	drawBody() {
 		if (!this.root.open || !this.app)
 			return;
+		this.drawCauses(this.app);
 		this.drawRollout(this.app);
 		this.drawRuns(this.app);
 		this.drawDeaths(this.app);
@@ -420,6 +444,13 @@ class App {
 			{hour: "2-digit", minute: "2-digit", hourCycle: "h23"}) : app.ready + app.done + "/" + app.workers);
 		setText(this.numbers[0].title, isDue ? "next run" : app.done > 0 && app.ready === 0 ? "done" : "ready");
 		[0, 1, 2].forEach((i) => setText(this.numbers[i + 1].value, now(i)));
+	}
+
+	drawCauses(app) {
+		const causes = causesOf(app);
+
+		this.causes.hidden = causes.length === 0;
+		each(this.causes, causes.slice(0, CAUSES_MAX), () => make("li"), setText);
 	}
 
 	drawRollout(app) {
@@ -449,8 +480,12 @@ class App {
 
 	drawDeaths(app) {
 		const deaths = app.last_deaths || [];
+		const isPast = !app.crashes_often && !app.slots.some(({state}) => HAS_CRASHED.includes(state));
 
 		this.deaths.hidden = deaths.length === 0;
+		/* A crash that does not explain the present state goes below the workers. */
+		if (isPast !== (this.deaths.nextSibling === this.facts))
+			(isPast ? this.facts : this.plotBox).before(this.deaths);
 		setText(this.deaths.children[0], "Recent crashes (" + app.crashes + " in total)");
 		each(this.deaths.children[1], deaths,
 			() => make("li", "", make("span"), make("time", "quiet"), make("pre")),
@@ -459,7 +494,7 @@ class App {
 
 				setText(what, death.app + "." + death.slot + ": " + death.text + " after " +
 					duration(death.uptime_ms) + (death.was_ready ? "" : ", before it was ready"));
-				setClass(what, ago < RECENT_MS && !before ? "bad" : "");
+				setClass(what, ago < RECENT_MS && !before && !isPast ? "bad" : "");
 				setText(when, " " + duration(ago) + " ago");
 				when.dateTime = death.time;
 				when.title = new Date(death.time).toLocaleString();
@@ -470,27 +505,24 @@ class App {
 	}
 
 	drawPlots() {
-		const known = this.plots.filter((plot) => plot.isKnown());
-		const missing = FIGURES.filter((figure, i) => !known.includes(this.plots[i]));
-		/* A rate needs two samples, so after the first it is too early to call it missing. */
-		const hasRates = known.some((plot) => plot.points.filter((value) => value !== null).length > 1);
+		const known = this.plots.filter((plot) => plot.age() > 0 && applies(plot.figure, this.app));
 
+		for (const plot of this.plots)
+			if (!known.includes(plot))
+				plot.root.remove();
 		known.forEach((plot, i) => {
 			if (this.plotBox.children[i] !== plot.root)
 				this.plotBox.insertBefore(plot.root, this.plotBox.children[i] || null);
-			plot.draw(this.stepMs, this.marks);
+			plot.draw(this.stepMs, stepsShown, this.marks);
 		});
 		this.plotBox.hidden = known.length === 0;
-		this.legend.hidden = known.length === 0 || !this.marks.some((mark) => mark.isKnown());
-		setText(this.missing, known.length === 0 ? "No metrics to plot yet."
-			: hasRates && missing.length > 0 ? "Not reported by this app: " +
-				missing.map(({title}) => title.toLowerCase()).join(", ") + ". See brood-httpd(8)." : "");
-		this.missing.hidden = this.missing.textContent === "";
+		this.legend.hidden = known.length === 0 || !this.marks.some((mark) => mark.age() > 0);
 	}
 
 	drawWorkers(app) {
-		const rows = app.slots.concat(app.spares.filter(({worker}) => worker)).flatMap(rowsOf);
-		const isWrong = ({state}) => state === "failed" || state === "backoff";
+		const rows = app.slots.concat(app.spares.filter(({worker}) => worker))
+			.flatMap((slot) => rowsOf(app, slot));
+		const isWrong = ({state}) => ["failed", "backoff", "stalled"].includes(state);
 
 		rows.sort((a, b) => isWrong(b) - isWrong(a));
 		each(this.rows, rows.slice(0, WORKERS_MAX), makeRow, drawRow);
@@ -512,7 +544,7 @@ class App {
 		setText(this.facts, [app.waits_for && "waiting for " + app.waits_for,
 			app.releasing && "running its release command",
 			app.next_run && "next run " + new Date(app.next_run).toLocaleString(),
-			places ? "on " + places : "no port", "generation " + app.generation,
+			places ? "on " + places : "no port",
 			plural(app.starts, "start"), app.crashes + (app.crashes === 1 ? " crash" : " crashes")].filter(Boolean).join(" · "));
 	}
 }
@@ -526,9 +558,13 @@ function verdictOf(page) {
 	const wrong = page.apps.filter((app) => looksOf(app)[1] < 2);
 	const moving = page.apps.filter((app) => looksOf(app)[1] === 2);
 	const names = (list) => list.map(({name}) => name).join(", ");
+	const blocked = wrong[0]?.slots.find(({worker}) => worker?.blocked_in);
 
 	if (page.state === "stopping")
 		return "The master is stopping.";
+	if (wrong.length === 1 && blocked)
+		return wrong[0].name + " is blocked in " + blocked.worker.blocked_in + ": " + wrong[0].ready + " of " +
+			plural(wrong[0].workers, "worker") + " ready.";
 	if (wrong.length === 1)
 		return wrong[0].name + (wrong[0].crashes_often ? " crashes often" :
 			(wrong[0].state === "degraded" ? " is " : " has ") + wrong[0].state) + ": " +
@@ -576,6 +612,9 @@ function drawApps(page, moved) {
 			apps.set(app.name, new App(app.name, page.apps.length <= 3 && !isCrowded(page)));
 		apps.get(app.name).draw(app, page, moved);
 	}
+	stepsShown = Math.max(STEPS_MIN, ...[...apps.values()].flatMap(({plots}) => plots.map((plot) => plot.age())));
+	for (const app of apps.values())
+		app.drawBody();
 	page.apps.map(({name}) => apps.get(name)).sort((a, b) => a.rank - b.rank).forEach(({root}, i) => {
 		if (main.children[i] !== root)
 			main.insertBefore(root, main.children[i] || null);

@@ -4,6 +4,7 @@ load ../lib/common
 
 setup() {
 	common_setup
+	WEB=$PORT
 	free_port
 	HTTP=$PORT
 	PICTURES=$top_builddir/tests/system/pages
@@ -66,6 +67,46 @@ END
 		'<script>document.title = 1</script><img src=x onerror=alert(1)>'; do
 		[ "$(seen --arg text "$text" '[.views[] | select(.text | contains($text))] | length')" = 6 ]
 	done
+}
+
+@test "the page of a stalled app leads with the blocked function, and its plots share a time axis" {
+	need chromium node
+	write_conf << END
+[app:web]
+command = node $TESTS_DIR/system/programs/hang/app.js
+workers = 1
+listen = 127.0.0.1:$WEB
+stop_timeout = 200ms
+nice = 19
+[app:bot]
+command = sleep 1000
+workers = 1
+listen = none
+[http]
+listen = 127.0.0.1:$HTTP
+END
+	start_master
+	retry_until 20 answers "$HTTP"
+	ctl kill web.0 KILL
+	retry_until 30 page_has '.apps[0] | .crashes == 1 and .ready == 1'
+	# As nobody, brood-httpd could read only the resident size.
+	page_has '.apps[1].slots[0].worker | .memory_bytes < .rss_bytes'
+	retry_until 30 page_has '.apps[0].slots[0].worker.beat'
+	get /spin "$WEB"
+	retry_until 60 page_has '.apps[0].slots[0].worker | .blocked_in and .beat.lag_us >= 1e6'
+	mkdir -p "$PICTURES-stalled"
+	SIZES=phone,desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium \
+		"http://127.0.0.1:$HTTP/" "$PICTURES-stalled" "$T/profile" > "$T/seen"
+	stop_master
+	retry_until 60 nothing_left
+	[ "$(seen '[.views[] | select(.fits and (.axes | unique | length == 1))] | length')" = 2 ]
+	for view in 0 1; do
+		[[ $(seen ".views[$view].text") == *"web is blocked in spin"*"web.0 stalled: blocked in spin"*Slot*"Recent crashes"* ]]
+	done
+}
+
+page_has() {
+	get /page.json "$HTTP" | jq -e "$1" > /dev/null
 }
 
 has_marks() {

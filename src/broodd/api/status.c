@@ -45,8 +45,18 @@ counts_requests(const struct worker_report *r)
 	return r->has_requests || r->requests > 0;
 }
 
+/* A blocked event loop sends no heartbeat, so its last one is from before the block. */
+static uint64_t
+lag_of(const struct worker *w, const struct worker_report *r)
+{
+	bool is_blocked = w->state == WORKER_STALLED && w->serving.blocked_us != 0;
+
+	return is_blocked && r->blocked_since_us != 0 ? clock_now_us() - r->blocked_since_us
+	                                              : r->lag_us;
+}
+
 static json_t *
-beat_json(const struct worker_report *r, uint64_t now_us)
+beat_json(const struct worker *w, const struct worker_report *r, uint64_t now_us)
 {
 	json_t *o;
 
@@ -54,7 +64,7 @@ beat_json(const struct worker_report *r, uint64_t now_us)
 		return json_null();
 	o = json_object();
 	json_put_count(o, "age_ms", age_ms(now_us, r->beat_us));
-	json_put_count(o, "lag_us", r->lag_us);
+	json_put_count(o, "lag_us", lag_of(w, r));
 	json_put(o, "busy", json_real(r->busy));
 	json_put_count(o, "conns", r->conns);
 	if (counts_requests(r))
@@ -128,7 +138,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put(o, "speaks", json_boolean(w->speaks));
 	json_put(o, "leader", json_boolean(w->leads));
 	json_put_text(o, "status", r->status);
-	json_put(o, "beat", beat_json(r, now_us));
+	json_put(o, "beat", beat_json(w, r, now_us));
 	json_put_count(o, "messages_in", r->messages_in);
 	json_put_count(o, "messages_out", r->messages_out);
 	json_put_count(o, "messages_skipped", r->messages_skipped);
@@ -529,7 +539,7 @@ write_row_of_worker(
 		json_write_text(out, "status", r->status);
 	if (r->has_beat) {
 		json_write_open(out, "beat", '{');
-		json_write_count(out, "lag_us", r->lag_us);
+		json_write_count(out, "lag_us", lag_of(w, r));
 		json_write_count(out, "conns", r->conns);
 		if (counts_requests(r))
 			json_write_count(out, "requests", r->requests);

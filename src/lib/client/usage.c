@@ -27,6 +27,14 @@ struct workers {
 	size_t processes_len, processes_cap;
 };
 
+static uint64_t (*measure_pss)(pid_t pid) = proc_pss_bytes;
+
+void
+usage_measure_with(uint64_t (*fn)(pid_t pid))
+{
+	measure_pss = fn;
+}
+
 size_t
 usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *ret)
 {
@@ -45,7 +53,7 @@ usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *ret)
 			continue;
 		}
 		rss = st.rss_pages * (uint64_t)sysconf(_SC_PAGESIZE);
-		pss = proc_pss_bytes(pids[i]);
+		pss = measure_pss(pids[i]);
 		ticks += st.cpu_ticks;
 		rss_bytes += rss;
 		memory_bytes += pss > 0 ? pss : rss;

@@ -28,6 +28,9 @@ size_t usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *
  * they would be those of other processes. Also does what ownports_add() does. */
 void usage_add(const struct instance *items, size_t len);
 
+/* Makes these functions call fn in place of proc_pss_bytes(). */
+void usage_measure_with(uint64_t (*fn)(pid_t pid));
+
 /* Returns true if the pids in the status of a master are pids of this process. */
 bool usage_is_visible(const struct instance *in);
 

@@ -3,7 +3,7 @@
  * picture of each in DIR. Prints as JSON what was seen: the visible text, what should not be there, and whether
  * an app keeps the focus when it gets another place and the tab of a hidden page follows the state. It speaks the
  * devtools protocol over a pipe. The browser's other processes end soon after it; until then they may write to the
- * directory PROFILE.
+ * directory PROFILE. With SIZES=phone,desktop it only looks at those sizes, by day.
  */
 "use strict";
 const {spawn} = require("node:child_process");
@@ -12,6 +12,7 @@ const path = require("node:path");
 
 const [chromium, url, directory, profile] = process.argv.slice(2);
 const SIZES = [["phone", 390, 844], ["tablet", 820, 1180], ["desktop", 1440, 900]];
+const only = process.env.SIZES;
 const DEADLINE_MS = 180000;
 
 /* Returns the texts of the page once it has drawn an app with a plot. */
@@ -33,6 +34,7 @@ const SEEN = `(() => {
 		height: document.documentElement.scrollHeight,
 		foreign: document.querySelectorAll("main script, main img").length,
 		plots,
+		axes: [...document.querySelectorAll(".range :first-child")].map((one) => one.textContent),
 		listFits: window.listFits,
 		marks: ["deploys", "crashes"].filter((name) => document.querySelector("svg ." + name + "[d^=M]")),
 		summaries: [...document.querySelectorAll("summary")].map((one) => one.textContent),
@@ -131,7 +133,7 @@ async function look(name, width, height, scheme) {
 	fs.writeFileSync(path.join(directory, "page-" + name + "-" + scheme + ".png"), data, "base64");
 	const run = async (expression) => (await ask("Runtime.evaluate",
 		{expression, awaitPromise: true, returnByValue: true})).result.value;
-	const keepsFocus = await run(KEEPS_FOCUS), followsHidden = await run(FOLLOWS_HIDDEN);
+	const keepsFocus = !only && await run(KEEPS_FOCUS), followsHidden = !only && await run(FOLLOWS_HIDDEN);
 
 	await call("Target.closeTarget", {targetId});
 	return {name, scheme, fits: seen.width <= width, keepsFocus, followsHidden, ...seen};
@@ -140,8 +142,8 @@ async function look(name, width, height, scheme) {
 async function main() {
 	const views = [];
 
-	for (const [name, width, height] of SIZES)
-		for (const scheme of ["light", "dark"])
+	for (const [name, width, height] of SIZES.filter(([size]) => !only || only.includes(size)))
+		for (const scheme of only ? ["light"] : ["light", "dark"])
 			views.push(await look(name, width, height, scheme));
 	console.log(JSON.stringify({views, elsewhere: [...requests].filter((one) =>
 		!one.startsWith(url) && !one.startsWith("data:") && one !== "about:blank")}));
