@@ -6,19 +6,19 @@ cli_checks = tests/unit/check_cli_usage tests/unit/check_cli_list tests/unit/che
 	tests/unit/check_logfile tests/unit/check_naming \
 	tests/unit/check_promtext tests/unit/check_saved tests/unit/check_table tests/unit/check_top
 # What is reckoned from, or read back, comes from the master's own parser.
-tests_unit_check_cli_needs_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
-tests_unit_check_cli_recipe_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
+tests_unit_check_cli_needs_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_cli_recipe_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_usage_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_list_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_verb_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
-tests_unit_check_import_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
-tests_unit_check_import_systemd_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
+tests_unit_check_import_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_import_systemd_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_import_text_SOURCES = tests/unit/check_import_text.c tests/unit/seed.h
-tests_unit_check_import_text_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
+tests_unit_check_import_text_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_logfile_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_naming_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_promtext_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
-tests_unit_check_saved_LDADD = $(CLI_LIBS) $(CONF_LIBS) $(CHECK_LIBS)
+tests_unit_check_saved_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_table_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_top_LDADD = src/brood-top/libtop.la $(CLI_LIBS) $(CHECK_LIBS)
 check_PROGRAMS += $(cli_checks)
