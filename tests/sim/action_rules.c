@@ -141,6 +141,9 @@ judge_time(struct sim *s, const struct action *a, const struct launch *l)
 		    s->procs[i].slot == (unsigned)a->slot &&
 		    s->procs[i].launch->conf.schedule.text && strcmp(s->procs[i].app, a->app) == 0)
 			wrong(s, "a job runs beside its last run");
+	if ((unsigned)a->slot >= core_find_app(s->core, a->app)->target_len &&
+	    l->conf.overlap != OVERLAP_ALLOW)
+		wrong(s, "a job takes an extra slot although its runs may not overlap");
 	last = &s->time_run[app][a->slot];
 	time = ((int64_t)s->now + s->ahead_us) / (int64_t)SEC / l->conf.schedule.cron.every_s *
 	       l->conf.schedule.cron.every_s;

@@ -146,6 +146,8 @@ random_times(struct sim *s, struct launch *l)
 	l->conf.schedule.cron.every_s = 1 + rnd(s, 20);
 	if (l->conf.schedule.text)
 		l->conf.probe_path = NULL;
+	if (l->conf.schedule.text && l->conf.balance == BALANCE_STICKY)
+		l->conf.balance = BALANCE_EVEN; /* a job has no clients to keep on a slot */
 	l->conf.overlap = (enum conf_overlap)rnd(s, OVERLAP_MAX);
 	l->conf.missed = (enum conf_missed)rnd(s, MISSED_MAX);
 	l->conf.jitter_ms = chance(s, 20) ? rnd(s, 3000) : 0;

@@ -20,7 +20,7 @@ is_scheduled() {
 	[ "$(state)" = scheduled ]
 }
 
-@test "a job runs at its time, and each minute once; a program with restart_at is replaced" {
+@test "a job runs at its time, and each minute once, or beside its last run; a program with restart_at is replaced" {
 	touch runs
 	# The first run must not come before the test has looked at what is scheduled.
 	retry_until 40 is_early_in_the_minute
@@ -33,6 +33,10 @@ is_scheduled() {
 		listen = none
 		workers = 1
 		restart_at = * * * * *
+		[app:slow]
+		command = sh -c 'printenv BROOD_SLOT >> slow; exec sleep 1000'
+		schedule = * * * * *
+		overlap = allow
 	END
 	start_master
 	run -0 ctl status
@@ -40,10 +44,14 @@ is_scheduled() {
 	run -0 ctl why job
 	[[ $output == *"It runs next at "* ]]
 	[ ! -s runs ]
+	run -0 ctl run-now slow
 	retry_until 90 runs 1
 	retry_until 20 bot_was_replaced
 	retry_until 20 is_scheduled
 	[ -z "$(sort runs | uniq -d)" ]
+	retry_until 20 grep -qx 1 slow
+	run -0 ctl upgrade
+	[ "$(ctl pid slow | wc -l)" -ge 2 ]
 	stop_master
 }
 

@@ -405,6 +405,7 @@ static const struct fault faults[] = {
     {"time zone that is none", APP "schedule = 0 3 * * * Europe/Nowhere\n",
         "b.conf:3:12: schedule = 0 3 * * * Europe/Nowhere: unknown time zone "
         "Europe/Nowhere"},
+    {"restart_at has no @reboot", APP "restart_at = @reboot\n", "b.conf:3:14: "},
     {"overlap without a schedule", APP "overlap = queue\n",
         "b.conf:3:11: overlap requires a schedule, but [app:web] has none; add one, or "},
     {"job that serves", APP "schedule = @daily\nlisten = *:1\n",
@@ -639,6 +640,40 @@ START_TEST(x4_a_file_that_others_may_write_is_refused)
 	ck_assert_int_eq(chown("b.conf", 12345, -1), 0);
 	ck_assert_int_eq(load(), -EPERM);
 	ck_assert_int_eq(strncmp(errs.text[0], "b.conf: is owned by user 12345; chown it", 39), 0);
+}
+END_TEST
+
+START_TEST(an_environment_file_may_belong_to_the_apps_user)
+{
+	static const struct {
+		const char *keys;
+		int result;
+	} rows[] = {
+	    {"user = 12345\ndotenv = home/.env\n", 0},
+	    {"env_file = home/.env\nuser = 12345\n", 0},
+	    {"dotenv = home/.env\n", -EINVAL},
+	    {"user = 12346\ndotenv = home/.env\n", -EINVAL},
+	    {"user = 12345\ndotenv = home/link\n", -EINVAL},
+	};
+	char text[128];
+
+	if (skip_unless_root())
+		return;
+	source.check_owner = true;
+	ck_assert_int_eq(mkdir("home", 0700), 0);
+	write_text("home/.env", "A=1\n");
+	write_text("secret", "B=1\n");
+	ck_assert_int_eq(symlink("../secret", "home/link"), 0);
+	ck_assert_int_eq(chown("home/.env", 12345, -1), 0);
+	ck_assert_int_eq(chown("home", 12345, -1), 0);
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		(void)snprintf(text, sizeof(text), "[app:web]\n%s", rows[i].keys);
+		write_text("b.conf", text);
+		ck_assert_msg(load() == rows[i].result, "%s", text);
+		conf_unref(conf);
+		conf = NULL;
+		conf_errors_free(&errs);
+	}
 }
 END_TEST
 
@@ -1266,6 +1301,7 @@ main(void)
 	    c3_the_last_line_needs_no_end, c1_what_is_no_file_is_refused,
 	    c1_unreadable_empty_and_huge_files_are_refused, c1_the_label_stands_for_the_path,
 	    x4_a_file_that_others_may_write_is_refused, a_memory_file_is_read_at_each_load,
+	    an_environment_file_may_belong_to_the_apps_user,
 	    c8_includes_come_in_place_sorted_and_relative, c8_errors_name_the_included_file,
 	    c8_a_long_loop_is_found, c8_a_file_is_included_once, c8_depth_is_limited,
 	    env_file_comes_first_and_is_taken_as_it_is, env_file_with_a_fault_is_named,

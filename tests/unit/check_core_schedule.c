@@ -135,6 +135,92 @@ START_TEST(overlap_replace_stops_the_last_run_first)
 }
 END_TEST
 
+/* Starts a run that goes on, and a second one beside it. */
+static void
+two_runs_overlap(void)
+{
+	conf.overlap = OVERLAP_ALLOW;
+	app_waits();
+	tell_time(11 * PERIOD);
+	spawned(1);
+	tell_time(12 * PERIOD);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 0);
+	ck_assert_int_eq(find(ACTION_SPAWN)->slot, 1);
+	spawned(2);
+}
+
+START_TEST(overlap_allow_runs_in_an_extra_slot)
+{
+	two_runs_overlap();
+	ck_assert_uint_eq(core->apps->target_len, 1);
+	exited(1, 0, 0);
+	tell_time(13 * PERIOD);
+	ck_assert_int_eq(find(ACTION_SPAWN)->slot, 0);
+	exited(2, 3, 0);
+	ck_assert_uint_eq(core->apps->crashes, 1);
+	ck_assert_uint_eq(core->apps->slots_len, 1);
+}
+END_TEST
+
+START_TEST(overlapping_runs_outlive_a_reload_but_not_a_stop)
+{
+	two_runs_overlap();
+	configure(1, 7);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 0);
+	operate(EVENT_STOP, 8);
+	ck_assert_uint_eq(count(ACTION_SIGNAL), 2);
+	exited(1, 0, SIGTERM);
+	ck_assert_ptr_null(find(ACTION_REPLY));
+	exited(2, 0, SIGTERM);
+	is_said(REPLY_DONE, "web: stopped");
+}
+END_TEST
+
+START_TEST(an_overlapping_run_is_retried)
+{
+	conf.restart = RESTART_ON_FAILURE;
+	two_runs_overlap();
+	exited(2, 1, 0);
+	if (core->apps->slots[1]->state == SLOT_BACKOFF)
+		later(core->apps->slots[1]->timer.due_us - core->now_us);
+	ck_assert_int_eq(find(ACTION_SPAWN)->slot, 1);
+}
+END_TEST
+
+START_TEST(overlapping_runs_are_limited)
+{
+	two_runs_overlap();
+	for (unsigned run = 3; run <= 64; run++) {
+		tell_time((int64_t)(10 + run) * PERIOD);
+		spawned(run);
+	}
+	tell_time(75 * PERIOD);
+	ck_assert(has_note(NOTE_RUN_SKIPPED));
+	ck_assert_uint_eq(core->apps->starts, 64);
+}
+END_TEST
+
+START_TEST(at_reboot_runs_once_for_each_start)
+{
+	conf.schedule = (struct conf_times){.text = (char *)"@reboot", .at_start = true};
+	app_waits();
+	spawned(1);
+	exited(1, 0, 0);
+	ck_assert_int_eq(core_next_alarm(core), CORE_NO_ALARM);
+	configure(1, 7);
+	tell_time(1000 * PERIOD);
+	ck_assert_uint_eq(core->apps->starts, 1);
+	operate(EVENT_STOP, 8);
+	operate(EVENT_START, 9);
+	tell_time(1000 * PERIOD + 1);
+	spawned(2);
+	operate(EVENT_RESTART, 10);
+	tell_time(1000 * PERIOD + 2);
+	exited(2, 0, SIGTERM);
+	ck_assert_uint_eq(core->apps->starts, 3);
+}
+END_TEST
+
 START_TEST(missed_times_are_one_run_or_none)
 {
 	app_waits();
@@ -512,6 +598,11 @@ add_tests(TCase *t)
 	tcase_add_test(t, overlap_skip_lets_the_last_run_end);
 	tcase_add_test(t, overlap_queue_runs_afterwards);
 	tcase_add_test(t, overlap_replace_stops_the_last_run_first);
+	tcase_add_test(t, overlap_allow_runs_in_an_extra_slot);
+	tcase_add_test(t, overlapping_runs_outlive_a_reload_but_not_a_stop);
+	tcase_add_test(t, an_overlapping_run_is_retried);
+	tcase_add_test(t, overlapping_runs_are_limited);
+	tcase_add_test(t, at_reboot_runs_once_for_each_start);
 	tcase_add_test(t, missed_times_are_one_run_or_none);
 	tcase_add_test(t, corrected_clock_runs_nothing);
 	tcase_add_test(t, timeout_stops_a_run);

@@ -521,6 +521,21 @@ START_TEST(x1_check_refuses_what_is_no_plain_file)
 }
 END_TEST
 
+START_TEST(missing_directories_can_be_created)
+{
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a//b/web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_check(in_dir("a/b/web.log"), &err), 0);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log/c/x"), &err), -ENOTDIR);
+	if (skip_unless_root())
+		return;
+	ck_assert_int_eq(chown(in_dir("a"), NOBODY, NOBODY), 0);
+	ck_assert_int_eq(symlink("b", in_dir("a/link")), 0);
+	ck_assert_int_eq(logwriter_make_directory(in_dir("a/link/c/web.log"), &err), -EPERM);
+	ck_assert_int_lt(access(in_dir("a/b/c"), F_OK), 0);
+}
+END_TEST
+
 START_TEST(x1_root_writes_where_nobody_can_lead_it_elsewhere)
 {
 	if (skip_unless_root())
@@ -575,6 +590,7 @@ main(void)
 	tcase_add_test(t, records_get_their_form);
 	tcase_add_test(t, path_that_cannot_be_opened_ends_the_start);
 	tcase_add_test(t, x1_check_refuses_what_is_no_plain_file);
+	tcase_add_test(t, missing_directories_can_be_created);
 	tcase_add_test(t, x1_root_writes_where_nobody_can_lead_it_elsewhere);
 	return support_main("logwriter", t);
 }

@@ -287,6 +287,7 @@ app_rest(
 {
 	rollout_cancel(a, reason);
 	a->wanted = wanted;
+	schedule_on_rest(a);
 	steer_touch(a);
 	for (unsigned i = 0; i < a->slots_len; i++)
 		slot_rest(a->slots[i], cause, reason, with_delay);

@@ -2,7 +2,8 @@
  * schedule: what happens at the times of the keys `schedule` and `restart_at`.
  *
  * A run of a job starts a worker in each slot of the app. It is over when all of these have ended and
- * none waits for its next try. Between two runs the slots have no worker.
+ * none waits for its next try. Between two runs the slots have no worker. With overlap = allow, a run
+ * that finds them busy takes slots beyond the app's target, which are freed when it is over.
  *
  * The core has no clock: EVENT_CLOCK tells the time of day when core_next_alarm() has come, and when
  * the clock was set. boot_s of that event tells the two apart: it grows with the time that has passed,
@@ -12,6 +13,7 @@
 
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/leave.h"
@@ -21,6 +23,8 @@
 #include "broodd/core/worker.h"
 
 #define LATE_S      60 /* a time that comes later than that was missed */
+#define RUNS_MAX    64 /* at a time; a job that hangs must not fill the machine */
+#define NEVER_S     (-1) /* alarm.due_s of a schedule that has no further time */
 #define CORRECTED_S (3 * 3600) /* a clock that is set by so much showed a wrong time before */
 
 /* Returns true if a restart has stopped the app and will start it again. */
@@ -70,7 +74,7 @@ core_next_alarm(const struct core *c)
 
 		if (cron && !is_known(a, cron))
 			return 0;
-		if (cron && a->alarm.due_s < next_s)
+		if (cron && a->alarm.due_s != NEVER_S && a->alarm.due_s < next_s)
 			next_s = a->alarm.due_s;
 	}
 	return next_s;
@@ -78,26 +82,58 @@ core_next_alarm(const struct core *c)
 
 /* --- runs ---------------------------------------------------------------------------------- */
 
+static bool
+is_busy(const struct slot *s)
+{
+	return slot_lives(s) || s->state == SLOT_BACKOFF;
+}
+
 bool
 schedule_runs(const struct app *a)
 {
 	for (unsigned i = 0; i < a->slots_len; i++)
-		if (slot_lives(a->slots[i]) || a->slots[i]->state == SLOT_BACKOFF)
+		if (is_busy(a->slots[i]))
 			return true;
 	return false;
+}
+
+/* Returns the first of the slots i, i + target_len, i + 2 * target_len and so on that is not busy.
+ * Returns NULL if there is none and none can be added. */
+static struct slot *
+find_free_slot(struct app *a, unsigned i)
+{
+	while (i < a->slots_len && is_busy(a->slots[i]))
+		i += a->target_len;
+	if (i >= RUNS_MAX * a->target_len || i >= CONF_WORKERS_MAX || app_reserve(a, i + 1) < 0 ||
+	    !app_add_slots(a, i + 1, a->generation))
+		return NULL;
+	return a->slots[i];
 }
 
 void
 schedule_run(struct app *a, const char *reason)
 {
 	for (unsigned i = 0; i < a->target_len; i++) {
-		struct slot *s = a->slots[i];
+		struct slot *s;
 
-		if (s->drained)
+		if (a->slots[i]->drained)
 			continue;
+		s = find_free_slot(a, i);
+		if (!s) {
+			note_slot(a->slots[i], NOTE_RUN_SKIPPED, true,
+			    "not run: too many earlier runs are still in progress; set timeout to "
+			    "stop runs that hang");
+			continue;
+		}
 		slot_set_generation(s, a->generation);
 		slot_start(s, reason);
 	}
+}
+
+static bool
+may_run(const struct app *a)
+{
+	return !a->ops && (a->generation->conf->overlap == OVERLAP_ALLOW || !schedule_runs(a));
 }
 
 static void
@@ -115,6 +151,7 @@ begin_run(struct app *a)
 				    a->slots[i], CAUSE_SCHEDULE, "the next run is due", false);
 			break;
 		case OVERLAP_QUEUE:
+		case OVERLAP_ALLOW:
 		case OVERLAP_MAX:
 			break;
 		}
@@ -166,6 +203,12 @@ look_at_clock(struct app *a, const struct cron *cron, int64_t set_s, const struc
 	int64_t late_s = ev->clock.wall_s - a->alarm.due_s;
 	char age[32];
 
+	if (conf->schedule.text && conf->schedule.at_start) {
+		a->alarm.run_waits |= !is_known(a, cron);
+		a->alarm.cron = *cron;
+		a->alarm.due_s = NEVER_S;
+		return;
+	}
 	if (!is_known(a, cron) || begins_anew(cron, set_s)) {
 		find_next(a, cron, ev);
 		return;
@@ -202,6 +245,13 @@ schedule_on_clock(struct core *c, const struct event *ev)
 		if (cron)
 			look_at_clock(a, cron, set_s, ev);
 	}
+}
+
+void
+schedule_on_rest(struct app *a)
+{
+	if (a->alarm.due_s == NEVER_S)
+		a->alarm.due_s = 0;
 }
 
 /* --- `timeout` ----------------------------------------------------------------------------- */
@@ -293,7 +343,7 @@ schedule_advance(struct app *a)
 		a->alarm.due_s = 0;
 		a->alarm.restart_us = 0;
 		a->alarm.run_waits = false;
-	} else if (a->alarm.run_waits && !a->ops && !schedule_runs(a)) {
+	} else if (a->alarm.run_waits && may_run(a)) {
 		a->alarm.run_waits = false;
 		schedule_run(a, "scheduled run");
 	}

@@ -14,9 +14,11 @@ struct event;
 void schedule_on_clock(struct core *c, const struct event *ev);
 /* The `timeout` of a run may be over: ends the workers that have run for too long. */
 void schedule_on_timeout(struct app *a);
+/* The app is being stopped. A job with `schedule = @reboot` runs again when it is started. */
+void schedule_on_rest(struct app *a);
 /* Returns true if a worker of the app lives or waits for its next try. */
 bool schedule_runs(const struct app *a);
-/* Starts a worker in each slot. The last run has to be over. */
+/* Starts a run. Where a slot is still busy with an earlier one, it takes an extra slot. */
 void schedule_run(struct app *a, const char *reason);
 /* Begins what is due, as far as it can begin now. */
 void schedule_advance(struct app *a);

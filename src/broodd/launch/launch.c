@@ -734,6 +734,8 @@ check_log(struct launch *la, struct err *e)
 {
 	int r = la->app->log == LOG_TO_FILE ? logwriter_test(la->app->log_path, e) : 0;
 
+	if (r == -ENOENT && la->app->log_mkdir)
+		return 0; /* output_app_prepare() creates it; a check changes nothing */
 	return r < 0 ? err_wrap(e, r, "log") : 0;
 }
 

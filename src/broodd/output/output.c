@@ -16,6 +16,7 @@
 #include "lib/proto/fields.h"
 #include "broodd/output/output.h"
 #include "broodd/output/source.h"
+#include "helpers/logwriter/logwriter.h"
 #include "lib/rundir/rundir.h"
 
 #define LAST_LINES_MS   2000 /* at the end: for sinks that accept nothing, and for log writers */
@@ -335,6 +336,8 @@ output_app_prepare(struct output *o, const struct conf_app *conf, struct err *e)
 		a = add_app(o, conf->name);
 	if (!a)
 		return err_set(e, -ENOMEM, "out of memory");
+	if (conf->log == LOG_TO_FILE && conf->log_mkdir)
+		err = logwriter_make_directory(conf->log_path, e);
 	for (int i = 0; i < 2 && err == 0; i++)
 		err = open_sink(o, conf->log, conf->log_path, &conf->log_rotation, i + 1,
 		    conf->log_lines != LOGRECORD_TEXT, &sinks[i], e);

@@ -187,6 +187,34 @@ logwriter_check(const char *path, struct err *e)
 }
 
 int
+logwriter_make_directory(const char *path, struct err *e)
+{
+	char dir[PATH_MAX];
+	size_t end = 0;
+	int r = 0;
+
+	(void)snprintf(dir, sizeof(dir), "%s", path);
+	for (size_t start = strspn(dir, "/"); r == 0; start = end + strspn(dir + end, "/")) {
+		int parent;
+
+		end = start + strcspn(dir + start, "/");
+		if (dir[end] == '\0')
+			break; /* the file's own name */
+		dir[end] = '\0';
+		if (access(dir, F_OK) < 0) {
+			parent = open_parent(dir, e);
+			if (parent < 0)
+				return parent;
+			if (mkdirat(parent, dir + start, 0755) < 0 && errno != EEXIST)
+				r = err_set(e, -errno, "cannot create %s: %s", dir, strerror(errno));
+			fd_close(&parent);
+		}
+		dir[end] = '/';
+	}
+	return r;
+}
+
+int
 logwriter_test(const char *path, struct err *e)
 {
 	char copy[PATH_MAX];

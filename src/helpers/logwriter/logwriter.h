@@ -18,6 +18,8 @@ struct rotation;
 int logwriter_check(const char *path, struct err *e);
 /* The same without making the file. */
 int logwriter_test(const char *path, struct err *e);
+/* Creates the missing directories above path, where the same rules allow a file. 0 or negative errno. */
+int logwriter_make_directory(const char *path, struct err *e);
 /* Body of the process: reads descriptor 0 until EOF, appends whole lines to path; SIGUSR1
  * reopens (the old file is kept when that fails, L4, S7); TERM and INT are ignored so that last
  * words get out; ends at EOF. Returns the exit code. path "-": copies to descriptor 1 as it is

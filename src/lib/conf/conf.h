@@ -68,7 +68,7 @@ enum conf_ready {
  * if the stop signal would kill the program. */
 enum conf_drain { DRAIN_AUTO, DRAIN_SELF, DRAIN_QUIET, DRAIN_MAX };
 enum conf_restart { RESTART_ALWAYS, RESTART_ON_FAILURE, RESTART_NEVER, RESTART_MAX };
-enum conf_overlap { OVERLAP_SKIP, OVERLAP_QUEUE, OVERLAP_REPLACE, OVERLAP_MAX };
+enum conf_overlap { OVERLAP_SKIP, OVERLAP_QUEUE, OVERLAP_REPLACE, OVERLAP_ALLOW, OVERLAP_MAX };
 enum conf_missed { MISSED_RUN, MISSED_SKIP, MISSED_MAX };
 enum conf_orphans { ORPHANS_LEAVE, ORPHANS_KEEP, ORPHANS_MAX };
 /* try: as much as the kernel can enforce. yes: all of it, or the app does not start. */
@@ -125,6 +125,7 @@ struct conf_env {
 struct conf_times {
 	char *text;			/* NULL: none */
 	struct cron cron;
+	bool at_start;			/* @reboot: once when the app starts; cron is not used */
 };
 
 /* The value of sandbox_connect. */
@@ -247,6 +248,7 @@ struct conf_app {
 	bool orphans_set; /* else broodd --keep-orphans means `keep` */
 	enum conf_log_kind log;
 	char *log_path;			/* LOG_TO_FILE */
+	bool log_mkdir;			/* its directory is created if it is missing */
 	struct rotation log_rotation;
 	enum logrecord_form log_lines;
 	size_t log_line_max;

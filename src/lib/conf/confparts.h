@@ -156,9 +156,9 @@ void load_warning(struct load *l, const struct place *at, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
 
 /* file.c. A regular file in one read; *ret_data is terminated. On error e says what and what to
- * do. ret_dev and ret_ino may be NULL. */
-int file_read(const char *path, bool check_owner, char **ret_data, size_t *ret_len, dev_t *ret_dev,
-    ino_t *ret_ino, struct err *e);
+ * do. user: who may own the file besides root, or NULL. ret_dev and ret_ino may be NULL. */
+int file_read(const char *path, bool check_owner, const char *user, char **ret_data,
+    size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino, struct err *e);
 
 /* reader.c: notes a file, whose places can then be named until the load ends. label: for messages, or
  * NULL = path. parent: whose include it is, or NULL. Returns NULL without memory. */

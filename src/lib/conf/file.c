@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -63,7 +64,7 @@ check_kind(const struct stat *st, struct err *e)
 }
 
 static int
-check_directory(const char *path, struct err *e)
+check_directory(const char *path, uid_t owner, struct err *e)
 {
 	const char *slash = strrchr(path, '/');
 	char *dir = mem_strdup(path);
@@ -81,25 +82,40 @@ check_directory(const char *path, struct err *e)
 	else if ((st.st_mode & 022) && !(st.st_mode & S_ISVTX))
 		r = err_set(
 		    e, -EPERM, "its directory is writable by others; run chmod go-w %s", dir);
-	else if (st.st_uid != 0 && st.st_uid != geteuid())
+	else if (st.st_uid != 0 && st.st_uid != geteuid() && st.st_uid != owner)
 		r = err_set(e, -EPERM, "its directory is owned by user %ju; fix it with chown",
 		    (uintmax_t)st.st_uid);
 	mem_free(dir);
 	return r;
 }
 
-/* Whoever can write the file decides what runs with our rights (X4). */
-static int
-check_trust(const char *path, const struct stat *st, struct err *e)
+/* user: a name or a number. */
+static bool
+is_user(const char *user, uid_t uid)
 {
-	if (st->st_uid != 0 && st->st_uid != geteuid())
+	struct passwd entry, *found = NULL;
+	char buffer[4096];
+	uint64_t number;
+
+	if (getpwnam_r(user, &entry, buffer, sizeof(buffer), &found) == 0 && found)
+		return found->pw_uid == uid;
+	return units_parse_uint(user, UINT32_MAX, &number) == 0 && number == uid;
+}
+
+/* Whoever can write the file decides what runs with our rights (X4), unless the file affects only
+ * programs that run as that same user. Such a user may own the directory only together with the open
+ * file; otherwise a link there could lead to a secret of root's. */
+static int
+check_trust(const char *path, const struct stat *st, const char *user, struct err *e)
+{
+	if (st->st_uid != 0 && st->st_uid != geteuid() && !(user && is_user(user, st->st_uid)))
 		return err_set(e, -EPERM,
-		    "is owned by user %ju; chown it to root or to the user that brood runs as",
-		    (uintmax_t)st->st_uid);
+		    "is owned by user %ju; chown it to root or to the user that %s runs as",
+		    (uintmax_t)st->st_uid, user ? "the app" : "brood");
 	if (st->st_mode & 022)
 		return err_set(e, -EPERM, "is writable by others (mode %04o); run chmod go-w %s",
 		    (unsigned)st->st_mode & 07777, path);
-	return check_directory(path, e);
+	return check_directory(path, st->st_uid, e);
 }
 
 static int
@@ -146,8 +162,8 @@ read_whole(int fd, const struct stat *before, char *data, struct err *e)
 }
 
 int
-file_read(const char *path, bool check_owner, char **ret_data, size_t *ret_len, dev_t *ret_dev,
-    ino_t *ret_ino, struct err *e)
+file_read(const char *path, bool check_owner, const char *user, char **ret_data, size_t *ret_len,
+    dev_t *ret_dev, ino_t *ret_ino, struct err *e)
 {
 	char *data = NULL;
 	struct stat st;
@@ -160,7 +176,7 @@ file_read(const char *path, bool check_owner, char **ret_data, size_t *ret_len, 
 	                         : check_kind(&st, e);
 	/* A memory file has no name and mode 0777: only who has the descriptor can write it. */
 	if (r == 0 && check_owner && st.st_nlink > 0)
-		r = check_trust(path, &st, e);
+		r = check_trust(path, &st, user, e);
 	if (r == 0) {
 		data = mem_alloc((size_t)st.st_size + 1);
 		r = data ? read_whole(fd, &st, data, e) : -ENOMEM;

@@ -402,14 +402,17 @@ take_env_section(struct load *l, size_t index)
 	}
 }
 
+/* Takes either the `user` keys or all others. */
 static void
-take_keys(struct load *l)
+take_keys(struct load *l, bool users)
 {
 	const struct raw_entry *e;
 	struct raw_section *s;
 
 	for (size_t i = 0; i < l->raw.entries_len && !l->no_memory; i++) {
 		e = &l->raw.entries[i];
+		if ((strcmp(e->key, "user") == 0) != users)
+			continue;
 		if (e->section == SECTION_TOP) {
 			if (strcmp(e->key, "include") != 0)
 				load_error(l, &e->at,
@@ -438,7 +441,9 @@ parse_raw(struct load *l)
 		else if (s[i].kind == SECTION_HOOK)
 			add_hook(l, &s[i]);
 	}
-	take_keys(l);
+	/* Who may own an environment file depends on the app's user. */
+	take_keys(l, true);
+	take_keys(l, false);
 	for (size_t i = 0; i < len && !l->no_memory; i++) {
 		if (s[i].kind == SECTION_ENV)
 			take_env_section(l, i);

@@ -552,7 +552,8 @@ reader_load_file(struct load *l, const char *path, const char *label,
 		data = mem_strdup(l->src->text);
 		code = data ? 0 : -ENOMEM;
 	} else {
-		code = file_read(path, l->src->check_owner, &data, &len, &file->dev, &file->ino, &e);
+		code = file_read(
+		    path, l->src->check_owner, NULL, &data, &len, &file->dev, &file->ino, &e);
 	}
 	if (code == 0 && len == 0) {
 		mem_free(data);

@@ -83,6 +83,7 @@ static const char *const restarts[] = {[RESTART_ALWAYS] = "always",
 static const char *const overlaps[] = {[OVERLAP_SKIP] = "skip",
     [OVERLAP_QUEUE] = "queue",
     [OVERLAP_REPLACE] = "replace",
+    [OVERLAP_ALLOW] = "allow",
     [OVERLAP_MAX] = NULL};
 static const char *const misseds[] = {
     [MISSED_RUN] = "run", [MISSED_SKIP] = "skip", [MISSED_MAX] = NULL};
@@ -340,10 +341,11 @@ const struct key schema[] = {
 		"or 200%. Requires a delegated cgroup. 0 means no limit."},
     {IN_APP(schedule), .name = "schedule", .type = &type_times, .def = "none",
 	.help = "Run the app as a cron job: five crontab(5) fields such as 0 3 * * *; @hourly, "
-		"@daily, @weekly, @monthly or @yearly; an interval such as every 15m; or none."},
+		"@daily, @weekly, @monthly or @yearly; an interval such as every 15m; "
+		"@reboot (once, when the app starts); or none."},
     {IN_APP(overlap), .name = "overlap", .type = &type_choice, .choices = overlaps, .def = "skip",
 	.help = "What to do if the previous run is still in progress: skip, queue (run "
-		"afterward) or replace (stop the previous run first)."},
+		"afterward), replace (stop the previous run first) or allow (run both)."},
     {IN_APP(missed), .name = "missed", .type = &type_choice, .choices = misseds, .def = "run",
 	.help = "What to do about runs missed while the machine was suspended: run (once) or "
 		"skip."},
@@ -426,6 +428,8 @@ const struct key schema[] = {
 	.help = "Number of rotated log files to keep."},
     {IN_APP(log_rotation.compress), .name = "log_compress", .type = &type_bool, .def = "yes",
 	.help = "Compress rotated log files with gzip."},
+    {IN_APP(log_mkdir), .name = "log_mkdir", .type = &type_bool, .def = "no",
+	.help = "Create the directory of the log file if it is missing."},
     {IN_APP(log_line_max), .name = "log_line_max", .type = &type_size, .min = 128,
 	.max = 1024 * KIB, .def = "16K", .help = "Maximum length of a log line. Longer lines are split and marked."},
     {IN_APP(log_overflow), .name = "log_overflow", .type = &type_choice, .choices = overflows,

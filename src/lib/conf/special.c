@@ -552,7 +552,8 @@ parse_times(const struct value *v)
 		times->text = NULL;
 		return 0;
 	}
-	if (cron_parse(v->text, &times->cron, &e))
+	times->at_start = strcmp(v->text, "@reboot") == 0 && strcmp(v->key->name, "schedule") == 0;
+	if (!times->at_start && cron_parse(v->text, &times->cron, &e))
 		return value_error(v, "%s", e.text);
 	if (times->cron.zone[0] && !is_zone(times->cron.zone))
 		return value_error(v,
