@@ -494,3 +494,50 @@ END
 	[ "$(grep -c ': priority: ' notes)" = 1 ]
 	[ "$(brood import supervisord s.conf --json | jq '[.notes[] | select(.key == "priority")] | length')" = 3 ]
 }
+
+@test "a piped crontab: @reboot programs keep running, once, next to the jobs" {
+	printf '#!/bin/sh\necho $$ >> "$1"\nexec sleep 1000\n' > bot
+	printf '#!/bin/sh\nsetsid %s/bot "$1" &\n' "$T" > daemon
+	chmod +x bot daemon
+	import crontab - <<- END
+		HOME=$T
+		@reboot nohup ./bot bot.pid > /dev/null 2>&1 &
+		@reboot ./daemon daemon.pid
+		@reboot false
+		0 3 * * * -n touch ran
+	END
+	grep -q '^note: standard input:2: ' notes
+	run -0 brood apply out.conf
+	NAME=out
+	retry_until 20 test -s bot.pid -a -s daemon.pid
+	run -0 ctl reload
+	run -0 ctl upgrade
+	run -0 ctl run-now touch
+	retry_until 20 test -e ran
+	[ "$(cat bot.pid daemon.pid | wc -l)" = 2 ]
+	kill -0 "$(< bot.pid)"
+	kill -0 "$(< daemon.pid)"
+	run -0 ctl shutdown
+}
+
+@test "a Procfile.dev whose web line names its own port" {
+	need python3
+	echo "web: python3 -m http.server $PORT -b 127.0.0.1" > Procfile.dev
+	import Procfile.dev
+	WEB_CONCURRENCY=2 start_import
+	answers
+	run -0 ctl reload
+	answers
+	stop_master
+}
+
+@test "the log directory of a PM2 app is created by the master, not by a check" {
+	echo '{"apps": [{"name": "a", "script": "/bin/sh", "args": ["-c", "echo hi; exec sleep 1000"],
+		"log_file": "logs/new/a.log"}]}' > ecosystem.json
+	import ecosystem.json
+	run -0 brood check out.conf
+	[ ! -e logs ]
+	start_import
+	retry_until 20 grep -q hi logs/new/a.log
+	stop_master
+}

@@ -276,7 +276,10 @@ static const struct {
     {"DynamicUser=yes\nExecStart=/bin/x", "user = nobody\nnote DynamicUser"},
     {"User=ann\nRuntimeDirectory=shop\nExecStart=/bin/x",
         "after = shop-prepare\n[app:shop-prepare]\nRUNTIME_DIRECTORY = /run/shop\n"
-        "command = sh -c \"install -d -m 0755 -o ann /run/shop\""},
+        "command = sh -c \"install -d -m 0755 -o ann -g $(id -g ann) /run/shop\""},
+    {"User=ann\nGroup=www-data\nRuntimeDirectory=shop\nExecStart=/bin/x",
+        "command = sh -c \"install -d -m 0755 -o ann -g www-data /run/shop\""},
+    {"ExecStart=/bin/x\nPrivateTmp=yes", "!sandbox = try\nno_new_privs = no\nnote PrivateTmp"},
     {"RuntimeDirectory=shop\nExecStart=/bin/x", "release = sh -c \"install -d -m 0755 /run/shop\""},
 
     /* commands around it */

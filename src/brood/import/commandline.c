@@ -109,8 +109,9 @@ import_log(struct import *im, const struct about *at, const char *from, const ch
 	im->draft.failed |= str_failed(&value) || str_failed(&directory);
 	if (!im->draft.failed) {
 		draft_text(&im->draft, at, from, "log", value.data);
-		if (import_kind(im, directory.data) != PATH_DIRECTORY)
-			draft_note(&im->draft, at, "create it; brood will not",
+		if (!draft_has_key(at->app, "log_mkdir") &&
+		    import_kind(im, directory.data) != PATH_DIRECTORY)
+			draft_note(&im->draft, at, "create it, or set log_mkdir = yes",
 			    "the directory %s does not exist", directory.data);
 	}
 	str_free(&value);

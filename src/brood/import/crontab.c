@@ -66,6 +66,11 @@ take_assignment(struct crontab *c, char *line)
 		draft_note(&c->im->draft, &at,
 		    "add a [hook:NAME] section with on = died and a command such as mail(1)",
 		    "brood does not send mail; a job's output goes to the log");
+	if (strcmp(line, "CRON_TZ") == 0 && *value)
+		draft_note(&c->im->draft, &at,
+		    "to keep the times that Debian's cron used, remove the zone from schedule",
+		    "became the time zone of the schedules below, as in cronie; the cron of Debian "
+		    "and Ubuntu ignores it");
 	words_add(&c->names, line);
 	words_add(&c->values, value);
 	c->im->draft.failed |= c->names.failed || c->values.failed;
@@ -118,6 +123,29 @@ take_user(struct crontab *c, char **at)
 		return cut_word(at);
 	return word_begins(c->im->directory, "/var/spool/cron") ? path_base(c->im->draft.file)
 	                                                        : NULL;
+}
+
+/* Moves *at past the options -n and -q of cronie and the BSDs, which only limit mail and logging. */
+static void
+skip_options(char **at)
+{
+	while ((word_begins(*at, "-n") || word_begins(*at, "-q")) && strchr(BLANKS, (*at)[2]))
+		(void)cut_word(at);
+}
+
+/* Removes the "&" of "@reboot nohup PROGRAM &", so that the program is a worker that brood shows
+ * and stops. */
+static void
+stay_in_foreground(char *command)
+{
+	size_t len = strlen(command);
+
+	if (len < 2 || command[len - 1] != '&' || strchr("&\\", command[len - 2]) ||
+	    strchr(command, '%'))
+		return;
+	for (len--; len > 1 && words_is_blank(command[len - 1]);)
+		len--;
+	command[len] = '\0';
 }
 
 /* Names a job after the first program or script in its command that is not a guard or a wrapper. */
@@ -226,16 +254,14 @@ add_times(struct crontab *c, const char *schedule)
 	struct draft *d = &c->im->draft;
 	uint64_t minutes;
 
+	draft_text(d, &c->at, NULL, "schedule", schedule);
 	if (strcmp(schedule, "@reboot") == 0) {
-		draft_key(d, c->at.app, "@reboot", "workers", "1");
-		draft_key(d, c->at.app, "@reboot", "restart", "never");
 		draft_note(d, &c->at, "`brood enable` starts the master at boot",
-		    "@reboot: the job runs when the master starts, and again at each reload");
+		    "@reboot: the job runs whenever the master starts");
 		return;
 	}
-	draft_text(d, &c->at, NULL, "schedule", schedule);
-	draft_key(d, c->at.app, "cron would start a second run while the first is still running",
-	    "overlap", "queue");
+	draft_key(d, c->at.app, "cron starts a run even while the previous one is in progress",
+	    "overlap", "allow");
 	draft_key(d, c->at.app, "cron does not catch up on missed runs", "missed", "skip");
 	if (delay && units_parse_uint(delay, DAY_MINUTES, &minutes) == 0)
 		draft_key(d, c->at.app, "RANDOM_DELAY", "jitter", "%um", (unsigned)minutes);
@@ -252,6 +278,9 @@ take_job(struct crontab *c, char *line)
 	bool is_valid = take_schedule(c, &line, &schedule);
 	const char *user = is_valid ? take_user(c, &line) : NULL;
 
+	skip_options(&line);
+	if (strcmp(str_text(&schedule), "@reboot") == 0)
+		stay_in_foreground(line);
 	if (is_valid && !*line)
 		draft_note(d, &c->at, "add the command", "skipped: the line has no command");
 	else if (is_valid) {
@@ -291,7 +320,7 @@ take_line(struct crontab *c, const struct line_iter *l)
 			draft_note(&c->im->draft, &c->at, "save the file as UTF-8",
 			    "skipped: the line contains control characters or invalid UTF-8");
 		else if (!take_assignment(c, line))
-			take_job(c, line);
+			take_job(c, line + (*line == '-')); /* cronie: do not log this job */
 	}
 	mem_free(copy);
 }

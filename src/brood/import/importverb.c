@@ -41,7 +41,8 @@ static const char *const formats[FORMAT_MAX] = {[FORMAT_PM2] = "pm2",
 struct job {
 	struct cli *cli;
 	enum format format;
-	const char *file; /* as given */
+	const char *file; /* as given, or "standard input" */
+	bool is_piped; /* the file was given as "-" */
 	size_t first; /* systemd: the first file in cli->args */
 	struct str names; /* systemd: all files, for the head of the result */
 	char *path, *directory; /* absolute */
@@ -53,12 +54,26 @@ struct job {
 /* --- the machine --------------------------------------------------------------------------- */
 
 static int
+read_to_end(int fd, struct str *ret)
+{
+	char buf[16384];
+	ssize_t n;
+
+	while ((n = read(fd, buf, sizeof(buf))) > 0) {
+		str_add_n(ret, buf, (size_t)n);
+		if (str_failed(ret))
+			return -ENOMEM;
+		if (ret->len > IMPORT_FILE_MAX)
+			return -EFBIG;
+	}
+	return n < 0 ? -errno : 0;
+}
+
+static int
 read_file(const char *path, struct str *ret)
 {
-	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), r = 0;
-	char buf[16384];
+	int fd = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK), r;
 	struct stat st;
-	ssize_t n = 0;
 
 	if (fd < 0)
 		return -errno;
@@ -66,15 +81,8 @@ read_file(const char *path, struct str *ret)
 		r = -errno;
 	else if (!S_ISREG(st.st_mode))
 		r = S_ISDIR(st.st_mode) ? -EISDIR : -EINVAL;
-	while (r == 0 && (n = read(fd, buf, sizeof(buf))) > 0) {
-		str_add_n(ret, buf, (size_t)n);
-		if (ret->len > IMPORT_FILE_MAX)
-			r = -EFBIG;
-		if (str_failed(ret))
-			r = -ENOMEM;
-	}
-	if (n < 0)
-		r = -errno;
+	else
+		r = read_to_end(fd, ret);
 	fd_close(&fd);
 	return r;
 }
@@ -197,7 +205,7 @@ mend_breaks(struct str *text)
 static int
 read_text(struct job *j, struct str *ret)
 {
-	int r = read_file(j->path, ret);
+	int r = j->is_piped ? read_to_end(STDIN_FILENO, ret) : read_file(j->path, ret);
 	const char *wide = r == 0 ? text_wide_encoding(str_text(ret), ret->len) : NULL;
 
 	if (wide)
@@ -535,7 +543,10 @@ guess_format(struct job *j, const char *file, const char **ret_other)
 		*ret_other = names[i].other;
 		return true;
 	}
-	return false;
+	if (!word_begins(path_base(file), "Procfile."))
+		return false;
+	j->format = FORMAT_PROCFILE; /* such as the Procfile.dev of Rails */
+	return true;
 }
 
 static int
@@ -564,8 +575,8 @@ find_format(struct job *j)
 		return CLI_USAGE;
 	}
 	if (cli->args_len < 2 && !file && j->format == FORMAT_CRONTAB)
-		return wrong(
-		    cli, "import: missing file name; save your crontab with `crontab -l > FILE`");
+		return wrong(cli, "import: missing file name; for your own crontab, run `crontab -l "
+		                  "| brood import crontab -`");
 	if (cli->args_len < 2 && !file && j->format != FORMAT_PROCFILE)
 		return wrong(cli, "import: missing file name");
 	if (cli->args_len > j->first + 1 && j->format != FORMAT_SYSTEMD) {
@@ -579,6 +590,11 @@ find_format(struct job *j)
 	if (cli->force && !cli->output)
 		return wrong(cli, "import: --force requires -o");
 	j->file = file ? file : cli->args_len > 1 ? cli->args[1] : "Procfile";
+	j->is_piped = strcmp(j->file, "-") == 0;
+	if (j->is_piped && j->format == FORMAT_SYSTEMD)
+		return wrong(cli, "import: units cannot be read from standard input; name them");
+	if (j->is_piped)
+		j->file = "standard input";
 	return CLI_OK;
 }
 

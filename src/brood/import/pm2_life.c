@@ -252,6 +252,7 @@ log_to(struct pm2 *p, const char *name, const char *path)
 		return; /* inherit */
 	full = *path == '~' && home ? import_path(home, path + 1 + (path[1] == '/'))
 	                            : import_path(p->directory, path);
+	KEY(p, "PM2 creates the directory of a log file", "log_mkdir", "yes");
 	if (full)
 		import_log(p->im, &at, pm2_from(p, name, NULL, NULL), full);
 	p->im->draft.failed |= !full;

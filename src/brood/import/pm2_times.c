@@ -67,7 +67,8 @@ add_pattern(struct str *out, const char *prefix, const char *path)
 	len = strlen(path);
 	while (len > 0 && path[len - 1] == '/')
 		len--;
-	if (len == 0 || strpbrk(path, "\\^$|()") || *path == '/')
+	if (len == 0 || strpbrk(path, "\\^$|()") || *path == '/' || strcmp(path, "..") == 0 ||
+	    strstr(path, "../"))
 		return false;
 	str_addf(&word, "%s%.*s", prefix, (int)len, path);
 	str_add(out, out->len > 0 ? " " : "");
@@ -91,8 +92,12 @@ add_patterns(struct pm2 *p, struct str *out, const char *prefix, const char *key
 		left_out += !path || !add_pattern(out, prefix, path);
 	}
 	if (left_out > 0)
-		NOTE(p, key, "rewrite them as patterns; see watch in brood.conf(5)",
-		    "%u entries are regular expressions or are outside the directory", left_out);
+		NOTE(p, key,
+		    "use patterns below directory, which may be a parent of the app's own; see "
+		    "watch in brood.conf(5)",
+		    "left out %u of %zu entries: brood does not support regular expressions, "
+		    "absolute paths or paths outside the app's directory",
+		    left_out, n);
 }
 
 static void

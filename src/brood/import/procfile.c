@@ -240,6 +240,27 @@ add_web_workers(struct import *im, const struct about *at, const char *command)
 		    "server that forks its own workers should start only one.");
 }
 
+/* Returns true for a command such as "rails server -p 3000", which does not use PORT. */
+static bool
+names_own_port(const char *command)
+{
+	static const char *const before[] = {
+	    " -p", " -p ", "port ", "port=", ":", " runserver ", " http.server ", NULL};
+
+	if (strstr(command, "PORT"))
+		return false;
+	for (const char *const *b = before; *b; b++) {
+		for (const char *at = command; (at = strstr(at, *b)); at++) {
+			const char *number = at + strlen(*b);
+			size_t len = strspn(number, "0123456789");
+
+			if (len >= 2 && strchr(" '\"", number[len]))
+				return true;
+		}
+	}
+	return false;
+}
+
 /* The one process type that gets traffic. */
 static void
 add_web(
@@ -249,11 +270,21 @@ add_web(
 	struct about mine = *at;
 	struct str address = {0};
 
+	add_web_workers(im, at, command);
+	if (names_own_port(command)) {
+		draft_remark(&im->draft, at->app,
+		    "The command names its own port, so there is no listen: brood detects the port.");
+		if (program->is_node)
+			add_take(im, at, program, command);
+		else
+			import_handover(im, at->app);
+		set_port(pf, at);
+		return;
+	}
 	mine.key = "listen";
 	str_add(&address, find_host(command));
 	add_port(pf, at->app, &address);
 	im->draft.failed |= str_failed(&address);
-	add_web_workers(im, at, command);
 	if (!im->draft.failed && draft_listen(&im->draft, &mine,
 	                             "the program reads PORT from its environment; replace "
 	                             "127.0.0.1: with *: to serve other machines too",

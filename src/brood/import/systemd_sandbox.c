@@ -7,7 +7,8 @@
 #include "brood/import/systemd.h"
 #include "lib/linux/landlock.h"
 
-static const char *const switches[] = {"ProtectSystem", "ProtectHome", "PrivateTmp", NULL};
+/* PrivateTmp= is not among them: a unit with only that expects the rest of the system to be open. */
+static const char *const switches[] = {"ProtectSystem", "ProtectHome", NULL};
 
 static bool
 is_on(const struct unit_line *l)
@@ -93,6 +94,11 @@ sd_add_sandbox(struct sd *s, const char *directory)
 	    directory && (word_begins(directory, "/home") || word_begins(directory, "/root"));
 	struct words read = {0};
 
+	if (!first && is_on(sd_get(s, "PrivateTmp")))
+		NOTE(s, sd_get(s, "PrivateTmp"),
+		    "sandbox = yes gives it a private TMPDIR, but also closes most other paths",
+		    "not imported: the app shares /tmp and /var/tmp with other programs");
+	sd_mark_converted(sd_get(s, "PrivateTmp"));
 	if (!first)
 		return;
 	for (const char *const *key = switches; *key; key++)

@@ -89,7 +89,32 @@ add_writable(struct sd *s, const char *path)
 	str_free(&word);
 }
 
-/* RuntimeDirectory=shop is /run/shop, which the program's user owns. */
+/* Appends the options of install(1) that give a directory to the unit's user and group. */
+static void
+add_owner(struct sd *s, const char *user, struct str *command)
+{
+	const struct unit_line *l = s->now->of_user ? NULL : sd_get(s, "Group");
+	struct str group = {0};
+
+	if (*user) {
+		str_add(command, " -o ");
+		sd_add_literal(command, user);
+	}
+	if (l)
+		sd_expand(s, &s->now->unit, l, str_text(&l->value), &group);
+	if (group.len > 0) {
+		str_add(command, " -g ");
+		sd_add_literal(command, str_text(&group));
+	} else if (*user) {
+		str_add(command, " -g $(id -g ");
+		sd_add_literal(command, user);
+		str_add_char(command, ')');
+	}
+	command->failed |= str_failed(&group);
+	str_free(&group);
+}
+
+/* RuntimeDirectory=shop is /run/shop, which the program's user and group own. */
 static void
 make_directories(struct sd *s, const char *user)
 {
@@ -116,10 +141,8 @@ make_directories(struct sd *s, const char *user)
 			(void)sd_words(s, u, l, &w);
 		sd_expand(s, u, NULL, kinds[i].base, &base);
 		str_addf(&command, "install -d -m %04lo", bits);
-		if (*user && i < 4) {
-			str_add(&command, " -o ");
-			sd_add_literal(&command, user);
-		}
+		if (i < 4)
+			add_owner(s, user, &command);
 		for (size_t k = 0; k < w.len; k++) {
 			struct str path = {0};
 
