@@ -214,7 +214,9 @@ START_TEST(at_reboot_runs_once_for_each_start)
 	operate(EVENT_START, 9);
 	tell_time(1000 * PERIOD + 1);
 	spawned(2);
-	operate(EVENT_RESTART, 10);
+	take(&(struct event){.kind = EVENT_RESTART,
+	    .app = "web",
+	    .target = {.conf = &conf, .launch = &cookies[2], .workers = 1}});
 	tell_time(1000 * PERIOD + 2);
 	exited(2, 0, SIGTERM);
 	ck_assert_uint_eq(core->apps->starts, 3);
