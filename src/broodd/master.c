@@ -320,6 +320,7 @@ tell_serving(struct loop *l)
 		if (n > 0 && !str_failed(&text))
 			tell(l, LOG_LEVEL_INFO, "app_serving", &who, "%s", str_text(&text));
 		str_free(&text);
+		advice_on_workers(l, app);
 	}
 }
 

@@ -64,6 +64,8 @@ plan_noise(struct sim *s, int i)
 		ev.ready.by = READY_BY_CHANNEL;
 	else if (ev.kind == EVENT_REPLACE || ev.kind == EVENT_PROTOCOL_FAULT)
 		ev.text.reason = "noise";
+	if (ev.kind == EVENT_REPLACE && s->limits && ev.worker % 2 == 0)
+		ev.kind = EVENT_KEEPER_LOST;
 	plan(s, rnd(s, 8000) * MS, &ev, i);
 }
 

@@ -441,7 +441,7 @@ other_keeper() {
 }
 
 @test "a keeper that is killed is replaced, and the next one recovers the master" {
-	web
+	web "take = fds" # intercepted workers would be replaced, too
 	retry_until 20 keeper_knows web
 	pids_before=$(ctl pid web)
 	for _ in 1 2 3; do

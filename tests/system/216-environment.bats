@@ -118,3 +118,76 @@ END
 	log_has 'allowed.*sudo: The'
 	run ! has_event privileges_denied allowed
 }
+
+is_replaced() {
+	local pid
+
+	ready_is 2 || return 1
+	for pid in $(pids); do
+		[[ " $1 " != *" $pid "* ]] || return 1
+	done
+}
+
+@test "workers that outlive the keeper are replaced, also one that was starting, but no one-off job" {
+	need python3
+	cd "$T"
+	cat > app.py << END
+import os, socket, time
+server = socket.create_server(("127.0.0.1", $PORT))
+open("bound" + os.environ["BROOD_SLOT"], "w").close()
+while os.environ["BROOD_SLOT"] == "1" and not os.path.exists("go"):
+    time.sleep(0.05)
+socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(b"READY=1", os.environ["NOTIFY_SOCKET"])
+while True:
+    server.accept()[0].close()
+END
+	write_conf << END
+[app:web]
+command = python3 -S app.py
+workers = 2
+listen = 127.0.0.1:$PORT
+ready = notify
+[app:once]
+command = sleep 600
+workers = 1
+listen = none
+restart = on-failure
+ready = delay:50ms
+END
+	expect_in_log keeper
+	start_master_unready
+	retry_until 20 ready_is 1
+	retry_until 20 ready_is 1 once
+	retry_until 20 test -e bound1
+	before=$(pids) job=$(pids once)
+	kill -KILL "$(pgrep -P "$MASTER" -f 'broodd: keeper')"
+	log_has 'the keeper exited'
+	touch go
+	retry_until 60 is_replaced "$before"
+	[ "$(pids once)" = "$job" ]
+}
+
+@test "start says that the workers it chose share no memory, and is silent if the user chose" {
+	NAME=web
+	run -0 brood start -a web -l "127.0.0.1:$PORT" -- brood-hello
+	if ! ready_is 1; then # more than one CPU
+		[[ $output == *'-n 1'*'balance=sticky'* ]]
+		has_event workers_chosen
+	fi
+	brood delete web
+	run -0 brood start -a web -n 2 -l "127.0.0.1:$PORT" -- brood-hello
+	run ! has_event workers_chosen
+	brood delete web
+}
+
+@test "a server that refuses to share its PID file is told what to run" {
+	write_conf << 'END'
+[app:web]
+command = sh -c 'echo "A server is already running. Check tmp/pids/server.pid." >&2; exit 1'
+workers = 1
+restart = never
+END
+	expect_in_log 'exit 1|PID file|fail'
+	launch_master
+	log_has 'run `bundle exec puma`'
+}

@@ -86,6 +86,7 @@ enum limit {
 	LIMIT_LIFETIME,
 	LIMIT_REQUESTS,
 	LIMIT_MEMORY,
+	LIMIT_KEEPER, /* it has outlived its keeper */
 };
 
 /* A count of HTTP responses, and of those with a 5xx status (errorrate.c). */
@@ -232,6 +233,7 @@ struct worker {
 	uint64_t spawned_us;
 	uint64_t start_us; /* the same, plus the master's standstills and its own waits for a CPU */
 	uint64_t ready_us; /* 0 = never was */
+	bool lost_keeper; /* nobody answers its intercepted calls (recycle.c) */
 	int operator_signal; /* last signal sent on an operator's word */
 	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
 

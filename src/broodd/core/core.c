@@ -599,6 +599,9 @@ take_event(struct core *c, const struct event *ev)
 		if (ev->app && (a = core_find_app(c, ev->app)))
 			sleep_on_activity(a, ev);
 		return 0;
+	case EVENT_KEEPER_LOST:
+		recycle_on_keeper_lost(c);
+		return 0;
 	case EVENT_MEMORY:
 		recycle_on_memory(c, ev->memory.items, ev->memory.len);
 		return 0;

@@ -122,6 +122,7 @@ static const char *const event_kinds[EVENT_KIND_MAX] = {
     [EVENT_ACTIVITY] = "activity",
     [EVENT_REQUESTS] = "requests",
     [EVENT_MEMORY] = "memory",
+    [EVENT_KEEPER_LOST] = "keeper_lost",
     [EVENT_OOM_KILLS] = "oom_kills",
 };
 

@@ -10,6 +10,8 @@
  * would pass it before the next measurement is replaced now, so that it never gets there. One beyond
  * max_memory_hard is killed at once.
  *
+ * Workers whose intercepted calls fail because the keeper has died are replaced in the same way.
+ *
  * With `restart = never` a worker has no successor, so only max_memory_hard applies.
  */
 #include "broodd/core/recycle.h"
@@ -77,6 +79,8 @@ arm_life(struct worker *w)
 		timer_arm(&c->timers, &w->life, due_us);
 }
 
+static void replace_if_cut_off(struct worker *w);
+
 void
 recycle_begin(struct worker *w)
 {
@@ -94,6 +98,7 @@ recycle_begin(struct worker *w)
 	if (is_replaced && conf->max_requests > 0 && w->serving.max_requests == 0)
 		w->serving.max_requests = with_jitter(c, conf->max_requests);
 	arm_life(w);
+	replace_if_cut_off(w);
 }
 
 void
@@ -116,6 +121,28 @@ pass(struct worker *w, enum limit limit, const char *text)
 	if (w->replace_cause == CAUSE_NONE)
 		text_set(w->replace_reason, text);
 	note_worker(w, NOTE_LIMIT_PASSED, false, "%s; replacing it", text);
+}
+
+/* A job that is meant to finish is left alone, because it may never call bind(). */
+static void
+replace_if_cut_off(struct worker *w)
+{
+	const struct generation *g = w->generation;
+	bool finishes = g->conf->restart == RESTART_NEVER || g->conf->schedule.text ||
+	                (g->conf->restart != RESTART_ALWAYS && appkind_is_job(w->app, g));
+
+	if (w->lost_keeper && !finishes && w->serving.exceeded == LIMIT_NONE)
+		pass(w, LIMIT_KEEPER, "has lost its keeper, so bind() would fail");
+}
+
+void
+recycle_on_keeper_lost(struct core *c)
+{
+	for (struct worker *w = c->workers; w; w = w->by_id.next) {
+		w->lost_keeper |= w->pid != 0 && w->generation->plan.intercepted;
+		if (worker_serves(w))
+			replace_if_cut_off(w);
+	}
 }
 
 static void
@@ -270,6 +297,8 @@ replacement_delay_us(struct worker *w)
 	uint64_t ready_us = w->app->core->now_us - w->ready_us, delay_us;
 	char delay[32];
 
+	if (w->serving.exceeded == LIMIT_KEEPER && ready_us < CORE_SPAWN_RETRY_MS * 1000ull)
+		return CORE_SPAWN_RETRY_MS * 1000ull; /* in case every keeper dies at once */
 	if (w->serving.exceeded != LIMIT_MEMORY)
 		return 0;
 	delay_us = backoff_after_memory(&w->slot->backoff, w->generation->conf, ready_us);

@@ -20,6 +20,8 @@ void recycle_end(struct worker *w);
 void recycle_on_requests(struct worker *w, uint64_t n);
 /* EVENT_MEMORY */
 void recycle_on_memory(struct core *c, const struct memory_sample *items, size_t len);
+/* EVENT_KEEPER_LOST */
+void recycle_on_keeper_lost(struct core *c);
 void recycle_on_life(struct worker *w); /* timer */
 void recycle_on_measure_due(struct core *c); /* timer */
 /* Begins to replace a worker that has passed a limit, if its app has none under way. */

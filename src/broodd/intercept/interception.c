@@ -140,9 +140,10 @@ mourn_keeper(struct interception *x)
 {
 	x->loop->host->on_keeper_lost(x->loop);
 	tell(x->loop, LOG_LEVEL_WARN, "keeper_exit", NULL,
-	    "the keeper exited, so running workers can no longer call bind(), and UNIX socket "
-	    "servers may be unable to delete files; reload any app that needs to");
+	    "the keeper exited; workers whose bind() it intercepted will be replaced, except one-off "
+	    "jobs");
 	lose_keeper(x);
+	loop_step(x->loop, &(struct event){.kind = EVENT_KEEPER_LOST});
 }
 
 static void

@@ -3,6 +3,7 @@
  */
 #include "broodd/launch/advice.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/util/units.h"
@@ -34,6 +35,18 @@ advice_on_input(struct loop *l, const struct obituary *o)
 	    "when stdin closes (such as a bundler in watch mode), use %s",
 	    l->options.adhoc ? "--set restart=on-failure" : "restart = on-failure",
 	    l->options.adhoc ? "--set stdin=open" : "stdin = open");
+}
+
+void
+advice_on_pid_file(struct loop *l, const struct obituary *o)
+{
+	const struct log_who who = {.app = o->app, .slot = -1};
+
+	if (!o->end.was_ready && o->last_words &&
+	    strstr(o->last_words, "A server is already running"))
+		tell(l, LOG_LEVEL_WARN, "pid_file_shared", &who,
+		    "`rails server` and rackup refuse to start while another worker has the PID file; "
+		    "run `bundle exec puma` instead");
 }
 
 void

@@ -14,6 +14,9 @@ struct obituary;
  * each prepared generation. */
 void advice_on_input(struct loop *l, const struct obituary *o);
 
+/* Names a command that works if a worker died because Rails or Rack found the PID file of another. */
+void advice_on_pid_file(struct loop *l, const struct obituary *o);
+
 /* A worker of Node's cluster has sent a message that nobody reads: the program has a primary half, which
  * does not run here. The advice says what does its work, and is logged once for each prepared
  * generation. */
