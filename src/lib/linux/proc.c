@@ -20,14 +20,12 @@
 #include <unistd.h>
 
 #include "lib/util/array.h"
+#include "lib/util/cpus.h"
 #include "lib/util/fd.h"
-#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
 
-#define CGROUP_ROOT "/sys/fs/cgroup"
 #define ENVIRON_MAX ((size_t)8 << 20)
-#define CPUS_MAX    8192
 
 extern char **environ;
 
@@ -47,160 +45,10 @@ proc_read_small(const char *path, char *buf, size_t size)
 	return got;
 }
 
-static unsigned
-affinity_cpus(void)
-{
-	size_t size = CPU_ALLOC_SIZE(CPUS_MAX);
-	cpu_set_t *set = mem_alloc(size);
-	unsigned n = 1;
-
-	if (!set)
-		return 1;
-	if (sched_getaffinity(0, size, set) == 0)
-		n = (unsigned)CPU_COUNT_S(size, set);
-	mem_free(set);
-	return n > 0 ? n : 1;
-}
-
-/* Whether a comma-separated list of controllers has this one. */
-static bool
-list_has(const char *list, size_t len, const char *name)
-{
-	size_t n = strlen(name);
-
-	for (size_t at = 0; at < len;) {
-		const char *comma = memchr(list + at, ',', len - at);
-		size_t word = comma ? (size_t)(comma - list) - at : len - at;
-
-		if (word == n && memcmp(list + at, name, n) == 0)
-			return true;
-		at += word + 1;
-	}
-	return false;
-}
-
-#define CGROUPS_SIZE 8192
-
-/* Reads /proc/self/cgroup, whose lines are "ID:CONTROLLERS:PATH". Without it, text is empty. */
-static void
-read_cgroups(char text[CGROUPS_SIZE])
-{
-	if (proc_read_small("/proc/self/cgroup", text, CGROUPS_SIZE) < 0)
-		text[0] = '\0';
-}
-
-/* Finds the path of our own cgroup in such a text: of version 2 when controller is NULL, else in that hierarchy
- * of version 1. */
-static int
-own_cgroup(const char *text, const char *controller, char *ret, size_t size)
-{
-	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
-		const char *line = l.text, *list = memchr(line, ':', l.len), *path;
-		size_t len = l.len;
-
-		list = list ? list + 1 : NULL;
-		path = list ? memchr(list, ':', len - (size_t)(list - line)) : NULL;
-		if (!path || (controller ? !list_has(list, (size_t)(path - list), controller)
-		                         : list != path))
-			continue;
-		path++;
-		len -= (size_t)(path - line);
-		if (len >= size)
-			return -ENAMETOOLONG;
-		memcpy(ret, path, len);
-		ret[len] = '\0';
-		return 0;
-	}
-	return -ENOENT;
-}
-
-/* CPUs by quota and period, rounded up; 0 = no limit. */
-static unsigned
-quota_cpus(long long quota, long long period)
-{
-	long long cpus;
-
-	if (quota <= 0 || period <= 0)
-		return 0;
-	cpus = quota / period + (quota % period != 0);
-	return cpus > CPUS_MAX ? CPUS_MAX : (unsigned)cpus;
-}
-
-static unsigned
-quota_v2(const char *dir)
-{
-	char path[PATH_MAX], text[64];
-	long long quota, period;
-
-	(void)snprintf(path, sizeof(path), "%.4000s/cpu.max", dir);
-	if (proc_read_small(path, text, sizeof(text)) <= 0 ||
-	    sscanf(text, "%lld %lld", &quota, &period) != 2)
-		return 0;
-	return quota_cpus(quota, period);
-}
-
-static unsigned
-quota_v1(const char *dir)
-{
-	char path[PATH_MAX], text[64];
-	long long quota;
-
-	(void)snprintf(path, sizeof(path), "%.4000s/cpu.cfs_quota_us", dir);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return 0;
-	quota = strtoll(text, NULL, 10);
-	(void)snprintf(path, sizeof(path), "%.4000s/cpu.cfs_period_us", dir);
-	if (proc_read_small(path, text, sizeof(text)) <= 0)
-		return 0;
-	return quota_cpus(quota, strtoll(text, NULL, 10));
-}
-
-/* The tightest quota between our cgroup and the root of the hierarchy. In a container without a
- * cgroup namespace the path may name directories that are not there; they are passed over, and
- * the root of the mount, which is then the container's own cgroup, is looked at in the end. */
-static unsigned
-least_quota(const char *mount, const char *cgroup, unsigned (*read_quota)(const char *), unsigned n)
-{
-	char dir[PATH_MAX];
-	size_t root = strlen(mount);
-
-	if ((size_t)snprintf(dir, sizeof(dir), "%s%s", mount, cgroup) >= sizeof(dir) ||
-	    strcmp(cgroup, "/") == 0)
-		dir[root] = '\0';
-	for (;;) {
-		unsigned quota = read_quota(dir);
-		char *slash = strrchr(dir, '/');
-
-		if (quota > 0 && quota < n)
-			n = quota;
-		if (strlen(dir) <= root || !slash)
-			return n;
-		*slash = '\0';
-	}
-}
-
 unsigned
 proc_usable_cpus(void)
 {
-	static const char *const mounts_v2[] = {CGROUP_ROOT, CGROUP_ROOT "/unified"};
-	static const char *const mounts_v1[] = {
-	    CGROUP_ROOT "/cpu", CGROUP_ROOT "/cpu,cpuacct", CGROUP_ROOT "/cpuacct,cpu"};
-	const size_t len_v1 = sizeof(mounts_v1) / sizeof(mounts_v1[0]);
-	unsigned n = affinity_cpus();
-	char cgroup[PATH_MAX / 2], all[CGROUPS_SIZE];
-	size_t i = 0;
-
-	read_cgroups(all);
-	/* A controller belongs to one hierarchy, which may be mounted under several names. */
-	if (own_cgroup(all, "cpu", cgroup, sizeof(cgroup)) == 0) {
-		while (i < len_v1 && access(mounts_v1[i], F_OK) != 0)
-			i++;
-		return i < len_v1 ? least_quota(mounts_v1[i], cgroup, quota_v1, n) : n;
-	}
-	if (own_cgroup(all, NULL, cgroup, sizeof(cgroup)) == 0)
-		for (; i < sizeof(mounts_v2) / sizeof(mounts_v2[0]); i++)
-			n = least_quota(mounts_v2[i], cgroup, quota_v2, n);
-	return n;
+	return cpus_usable();
 }
 
 /* Without /proc by the name that we were executed by; a new file of that name is then taken. */
@@ -608,17 +456,15 @@ proc_oom_open(const char *dir)
 	static const struct {
 		const char *controller, *mount, *file;
 	} places[] = {
-	    {NULL, CGROUP_ROOT, "memory.events"},
-	    {NULL, CGROUP_ROOT "/unified", "memory.events"},
-	    {"memory", CGROUP_ROOT "/memory", "memory.oom_control"},
+	    {NULL, PROCFS_CGROUP_ROOT, "memory.events"},
+	    {NULL, PROCFS_CGROUP_ROOT "/unified", "memory.events"},
+	    {"memory", PROCFS_CGROUP_ROOT "/memory", "memory.oom_control"},
 	};
-	char cgroup[PATH_MAX / 2], all[CGROUPS_SIZE];
+	char cgroup[PATH_MAX / 2];
 	int fd = dir ? open_oom_file(dir, "", "memory.events") : -1;
 
-	if (fd < 0)
-		read_cgroups(all);
 	for (size_t i = 0; i < sizeof(places) / sizeof(places[0]) && fd < 0; i++) {
-		if (own_cgroup(all, places[i].controller, cgroup, sizeof(cgroup)) < 0)
+		if (procfs_own_cgroup(places[i].controller, cgroup, sizeof(cgroup)) < 0)
 			continue;
 		fd = open_oom_file(places[i].mount, cgroup, places[i].file);
 		/* In a container the root of the mount may be our cgroup. */

@@ -9,6 +9,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/clock.h \
 	src/lib/util/colour.c \
 	src/lib/util/colour.h \
+	src/lib/util/cpus.c \
+	src/lib/util/cpus.h \
 	src/lib/util/cwd.c \
 	src/lib/util/cwd.h \
 	src/lib/util/err.c \

@@ -189,6 +189,35 @@ procfs_field(pid_t pid, const char *name, const char *label, int base, uint64_t 
 	return 0;
 }
 
+/* A line of /proc/PID/cgroup is "ID:CONTROLLER,...:PATH". Returns PATH if the line is the one wanted. */
+static const char *
+cgroup_of_line(const char *line, const char *controller)
+{
+	const char *at = strchr(line, ':'), *end = at ? strchr(at + 1, ':') : NULL;
+	size_t len = strlen(controller);
+
+	for (; end && at < end; at += 1 + strcspn(at + 1, ",:"))
+		if (strcspn(at + 1, ",:") == len && memcmp(at + 1, controller, len) == 0)
+			return end + 1;
+	return NULL;
+}
+
+int
+procfs_own_cgroup(const char *controller, char *ret, size_t size)
+{
+	const char *line, *path = NULL;
+	struct procfs f;
+	int r = -ENOENT;
+
+	(void)procfs_open(&f, PROCFS_SELF, "cgroup");
+	while (!path && (line = procfs_next_line(&f)))
+		path = cgroup_of_line(line, controller ? controller : "");
+	if (path)
+		r = (size_t)snprintf(ret, size, "%s", path) < size ? 0 : -ENAMETOOLONG;
+	procfs_close(&f);
+	return r;
+}
+
 int
 procfs_parse_stat(const char *text, struct procfs_stat *ret)
 {

@@ -14,7 +14,8 @@
 #define PROCFS_SELF ((pid_t)-2)
 #define PROCFS_ROOT ((pid_t)-3)
 
-#define PROCFS_LINK_SIZE 64
+#define PROCFS_LINK_SIZE   64
+#define PROCFS_CGROUP_ROOT "/sys/fs/cgroup"
 
 /* An open file or directory. */
 struct procfs {
@@ -52,6 +53,10 @@ ssize_t procfs_readlink(pid_t pid, const char *name, char *buf, size_t size);
 /* Parses the number after label in the first line that starts with it, such as "Umask:" in
  * "status". Returns 0, -ENODATA if there is no such number, or an error from opening the file. */
 int procfs_field(pid_t pid, const char *name, const char *label, int base, uint64_t *ret);
+
+/* Copies the path of the caller's cgroup in the version 1 hierarchy of controller, or in version 2 if that
+ * is NULL. Returns 0, -ENOENT or -ENAMETOOLONG. */
+int procfs_own_cgroup(const char *controller, char *ret, size_t size);
 
 /* Selected fields of proc_pid_stat(5). */
 struct procfs_stat {
