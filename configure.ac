@@ -66,6 +66,10 @@ BROOD_WITH_DIR([bash-completion-dir],[bashcompletiondir],[${datadir}/bash-comple
 BROOD_WITH_DIR([zsh-completion-dir],[zshcompletiondir],[${datadir}/zsh/site-functions])
 BROOD_WITH_DIR([fish-completion-dir],[fishcompletiondir],[${datadir}/fish/vendor_completions.d])
 
+# The dynamic loader finds libbrood below /usr by itself, and packages should have no run path.
+AS_CASE([$prefix],[/usr|/usr/|/|""],[PC_RPATH=],[PC_RPATH='-Wl,-rpath,${libdir} '])
+AC_SUBST([PC_RPATH])
+
 AC_CONFIG_FILES([Makefile contrib/brood.pc])
 AC_OUTPUT
 
