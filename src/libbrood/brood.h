@@ -246,7 +246,7 @@ int brood_settle(struct brood_task *const *tasks, size_t n, int *ret_results);
  * after any call that can wait. Descriptors and timers belong to the scheduler, so any of its tasks may
  * use them. In these tasks, a NULL loop means the scheduler's. */
 struct brood_sched;
-struct brood_sched *brood_sched_new(unsigned threads); /* 0: one for each processor */
+struct brood_sched *brood_sched_new(unsigned threads); /* 0: one for each CPU that it may use */
 /* From any thread, also from these tasks: fn runs soon. */
 int brood_go_on(struct brood_sched *sched, brood_task_fn *fn, void *arg);
 /* The same with a stack size (0: 64 KiB) and a handle to join, detach or cancel. sched NULL: the calling
@@ -330,8 +330,8 @@ struct brood_worker_handlers {
 	void (*on_leader)(struct brood_worker *w, bool is_leader, void *data);
 };
 struct brood_worker_options {
-	const char *host;	/* without a master; NULL: 127.0.0.1 */
-	int port;		/* without a master; 0: any, see brood_worker_port() */
+	const char *host;	/* if the master names none; NULL: 127.0.0.1 */
+	int port;		/* likewise; 0: any, see brood_worker_port() */
 	/* In place of host and port, ended by NULL: "HOST:PORT", "[V6]:PORT", "*:PORT", "PORT",
 	 * "unix:/PATH". */
 	const char *const *addresses;
@@ -403,6 +403,8 @@ int brood_http_serve(struct brood_http *http, int fd);
 void brood_http_drain(struct brood_http *http);
 /* Sets body_max at any time, also from on_start of brood_serve(). */
 void brood_http_set_body_max(struct brood_http *http, size_t bytes);
+/* Sets the stack size of later handlers that run in tasks; 0: 1 MiB. -EINVAL: more than 1 GiB. */
+int brood_http_set_stack(struct brood_http *http, size_t bytes);
 /* Asks fn about each request that has a body, when its head is there: true: on_request gets the request
  * now and reads the body, of any length, by brood_request_read(). fn NULL: no request is a stream. */
 void brood_http_stream(struct brood_http *http,
@@ -491,7 +493,7 @@ struct brood_service {
 };
 int brood_serve(const struct brood_service *s);
 /* The same, but each request runs in a task of a scheduler with this many threads; 0: one for each
- * processor. A handler that computes or blocks does not delay other requests. */
+ * processor. Up to 128 handlers may compute or block at a time without holding up other requests. */
 int brood_serve_threads(const struct brood_service *s, unsigned threads);
 /* Serves with n workers; 0: one for each processor. Without a master, it executes brood(1) in place of this
  * program, which then begins anew as each worker. So call it early. */

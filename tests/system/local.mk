@@ -86,6 +86,7 @@ plain_system_tests = \
 	tests/system/212-own-port-keys.bats \
 	tests/system/160-node-preload.bats \
 	tests/system/165-node-metrics.bats \
+	tests/system/152-libbrood-service.bats \
 	tests/system/151-exercise.bats
 # Programs of other people, by their recipes in contrib.
 recipe_tests = \
@@ -147,6 +148,10 @@ tests_system_next_runs_LDADD = $(BASE_LIBS)
 check_PROGRAMS += tests/system/hang_worker
 tests_system_hang_worker_SOURCES = tests/system/programs/hang/worker.c
 tests_system_hang_worker_LDADD = $(SERVICE_LIBS)
+
+check_PROGRAMS += tests/system/service_worker
+tests_system_service_worker_SOURCES = tests/system/programs/service.c
+tests_system_service_worker_LDADD = $(SERVICE_LIBS)
 
 check_PROGRAMS += tests/system/bind_cases
 tests_system_bind_cases_SOURCES = tests/system/bind_cases.c $(test_ports)

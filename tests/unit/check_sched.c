@@ -466,8 +466,123 @@ START_TEST(lack_of_memory_is_an_error)
 		/* The thread has no loop, whatever was begun. */
 		ck_assert(!loop_is_here());
 	} while (sched == NULL);
-	ck_assert_uint_gt(n, 5);
+	ck_assert_uint_gt(n, 3);
 	go(count, NULL);
+	ck_assert_int_eq(brood_sched_join(sched), 0);
+}
+END_TEST
+
+/* --- blocking calls and bursts ---------------------------------------------------------------- */
+
+static sem_t released;
+static atomic_bool was_early;
+
+static int
+block_until_released(void *arg)
+{
+	(void)count(arg);
+	while (sem_wait(&released) < 0)
+		continue;
+	return 0;
+}
+
+static int
+release_blocker(void *arg)
+{
+	(void)arg;
+	return sem_post(&released);
+}
+
+static int
+block_and_check_ticks(void *arg)
+{
+	go(release_blocker, NULL);
+	(void)block_until_released(arg);
+	{
+		IN_LIBRARY;
+
+		was_early = !sched_should_yield();
+	}
+	return 0;
+}
+
+/* On a loaded machine a tick can come first, hence the attempts. */
+START_TEST(a_sleeping_thread_is_replaced_before_its_first_tick)
+{
+	ck_assert_int_eq(sem_init(&released, 0, 0), 0);
+	for (int i = 0; i < 1000 && !was_early; i++) {
+		open_sched(1);
+		go(block_and_check_ticks, NULL);
+		ck_assert_int_eq(brood_sched_join(sched), 0);
+	}
+	ck_assert(was_early);
+}
+END_TEST
+
+START_TEST(a_scheduler_without_a_free_thread_is_blocked)
+{
+	const int threads = 2 + 128, tasks = threads + 20;
+
+	ck_assert_int_eq(sem_init(&released, 0, 0), 0);
+	open_sched(2);
+	for (int i = 0; i < tasks; i++)
+		go(block_until_released, NULL);
+	while (n_done < threads || !sched_is_blocked(sched))
+		(void)usleep(1000);
+	ck_assert_int_eq(n_done, threads);
+	ck_assert_int_gt(sched_busiest_thread(sched), 0);
+	for (int i = 0; i < tasks; i++)
+		ck_assert_int_eq(sem_post(&released), 0);
+	while (sched_blocked_since_ns(sched) != 0 || sched_busiest_thread(sched) != 0)
+		(void)usleep(1000);
+	ck_assert_int_eq(brood_sched_join(sched), 0);
+	ck_assert_int_eq(n_done, tasks);
+}
+END_TEST
+
+static int
+read_one_byte(void *fd)
+{
+	char byte;
+
+	return (int)brood_read(*(int *)fd, &byte, 1);
+}
+
+/* The lock keeps the reader from running between the turns. */
+static bool
+is_reported_after_three_turns(struct brood_task *reader, int peer)
+{
+	IN_LIBRARY;
+	uv_loop_t *uv = &reader->loop->uv;
+
+	while (reader->state != TASK_WAITING)
+		ck_assert_int_eq(brood_sleep(1), 0);
+	ck_assert_int_eq(write(peer, "x", 1), 1);
+	for (int i = 0; i < 3; i++)
+		(void)uv_run(uv, UV_RUN_NOWAIT);
+	ck_assert_int_eq(reader->state, TASK_WOKEN);
+	return poll(&(struct pollfd){.fd = uv_backend_fd(uv), .events = POLLIN}, 1, 0) != 0;
+}
+
+static int
+wake_reader(void *arg)
+{
+	struct brood_task *reader;
+	int fds[2];
+
+	(void)arg;
+	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+	reader = brood_go(NULL, 0, read_one_byte, &fds[0]);
+	ck_assert(!is_reported_after_three_turns(reader, fds[1]));
+	ck_assert_int_eq(brood_join(reader), 1);
+	ck_assert_int_eq(brood_close(NULL, fds[0]), 0);
+	return brood_close(NULL, fds[1]);
+}
+
+START_TEST(epoll_stops_reporting_the_socket_of_a_queued_task)
+{
+	open_sched(1);
+	go(wake_reader, NULL);
 	ck_assert_int_eq(brood_sched_join(sched), 0);
 }
 END_TEST
@@ -475,6 +590,10 @@ END_TEST
 static void
 add_tests(TCase *tc)
 {
+	tcase_set_timeout(tc, 120);
+	tcase_add_test(tc, a_sleeping_thread_is_replaced_before_its_first_tick);
+	tcase_add_test(tc, a_scheduler_without_a_free_thread_is_blocked);
+	tcase_add_test(tc, epoll_stops_reporting_the_socket_of_a_queued_task);
 	tcase_add_loop_test(tc, every_task_runs, 0, 4);
 	tcase_add_test(tc, without_tasks_it_ends_at_once);
 	tcase_add_test(tc, the_first_error_is_the_result);

@@ -255,7 +255,7 @@ static void
 overflow(struct brood_request *r, void *data)
 {
 	(void)data;
-	(void)brood_respond(r, dive(1000) == 1 ? 200 : 500, NULL, NULL, 0);
+	(void)brood_respond(r, dive(10000) == 1 ? 200 : 500, NULL, NULL, 0);
 }
 
 /* Runs in a process of its own, which the overflow ends. */

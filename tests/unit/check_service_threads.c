@@ -4,9 +4,11 @@
 #include <arpa/inet.h>
 #include <check.h>
 #include <errno.h>
+#include <jansson.h>
 #include <netinet/in.h>
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -16,6 +18,7 @@
 #define CLIENTS 8
 
 static struct brood_worker *worker;
+static struct brood_http *server;
 static brood_task_fn *client;
 static atomic_bool is_spinning, may_stop_spinning, has_lingered;
 static atomic_int stream_result;
@@ -48,6 +51,33 @@ stream_events(struct brood_request *r, uint64_t quiet_ms)
 	(void)brood_respond_end(r);
 }
 
+static __attribute__((noinline)) void
+copy_deepest_json(struct brood_request *r)
+{
+	char text[65536] = "", *at = text, *copy;
+	json_t *value;
+
+	for (int i = 1; i < JSON_PARSER_MAX_DEPTH; i++)
+		at = stpcpy(at, "{\"a\":");
+	*at++ = '1';
+	memset(at, '}', JSON_PARSER_MAX_DEPTH - 1);
+	value = json_loads(text, 0, NULL);
+	copy = json_dumps(value, JSON_COMPACT | JSON_SORT_KEYS);
+	ck_assert(copy != NULL && strcmp(copy, text) == 0);
+	free(copy);
+	json_decref(value);
+	(void)brood_respond(r, 200, NULL, "deep", 4);
+}
+
+static __attribute__((noinline)) void
+use_big_frame(struct brood_request *r)
+{
+	char frame[3 << 20];
+
+	memset(frame, 'b', sizeof frame);
+	(void)brood_respond(r, 200, NULL, frame, 4);
+}
+
 static void
 on_request(struct brood_request *r, void *data)
 {
@@ -61,6 +91,10 @@ on_request(struct brood_request *r, void *data)
 		(void)brood_respond(r, 200, NULL, "spun", 4);
 	} else if (strcmp(target, "/echo") == 0) {
 		echo_body(r);
+	} else if (strcmp(target, "/deep") == 0) {
+		copy_deepest_json(r);
+	} else if (strcmp(target, "/big") == 0) {
+		use_big_frame(r);
 	} else if (strcmp(target, "/quiet") == 0) {
 		stream_events(r, 1000000);
 	} else if (strcmp(target, "/pause") == 0) {
@@ -93,6 +127,7 @@ static int
 on_start(struct brood_loop *loop, struct brood_worker *w, struct brood_http *http, void *data)
 {
 	worker = w;
+	server = http;
 	brood_http_stream(http, is_stream, NULL);
 	brood_detach(brood_go(loop, 0, run_client, data));
 	return 0;
@@ -301,6 +336,43 @@ START_TEST(a_spinning_handler_does_not_prevent_the_exit)
 }
 END_TEST
 
+static int
+fill_stacks(void *arg)
+{
+	(void)arg;
+	expect_and_close(send_request("/deep"), "deep");
+	ck_assert_int_eq(brood_http_set_stack(server, SIZE_MAX), -EINVAL);
+	ck_assert_int_eq(brood_http_set_stack(server, 4 << 20), 0);
+	expect_and_close(send_request("/big"), "bbbb");
+	return 0;
+}
+
+START_TEST(handlers_fit_their_stacks)
+{
+	ck_assert_int_eq(serve((unsigned)_i, fill_stacks), 0);
+}
+END_TEST
+
+/* The second client gets the spare number, so the server accepts it with that of the first. */
+static int
+close_plainly(void *arg)
+{
+	int spare = dup(STDERR_FILENO), fd = send_request("/ping");
+
+	(void)arg;
+	expect_text(fd, "pong");
+	ck_assert_int_eq(close(spare), 0);
+	ck_assert_int_eq(close(fd), 0);
+	expect_and_close(send_request("/ping"), "pong");
+	return 0;
+}
+
+START_TEST(a_connection_is_served_on_a_number_that_was_closed_plainly)
+{
+	ck_assert_int_eq(serve(0, close_plainly), 0);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -309,6 +381,8 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, bodies_stream_in_both_directions);
 	tcase_add_loop_test(tc, a_quiet_stream_is_canceled_when_its_client_leaves, 0, 2);
 	tcase_add_test(tc, a_half_closed_client_gets_the_whole_stream);
+	tcase_add_loop_test(tc, handlers_fit_their_stacks, 0, 2);
+	tcase_add_test(tc, a_connection_is_served_on_a_number_that_was_closed_plainly);
 	tcase_add_test(tc, a_drain_waits_for_tasks);
 	tcase_add_test(tc, a_spinning_handler_does_not_prevent_the_exit);
 }

@@ -763,6 +763,31 @@ START_TEST(datagrams_are_answered_to_their_senders)
 }
 END_TEST
 
+static int
+read_from(void *fd)
+{
+	char byte;
+
+	return (int)brood_read(*(int *)fd, &byte, 1);
+}
+
+/* Each pair is blocking, and gets the numbers of the one before. */
+START_TEST(a_plain_close_does_not_hang_the_next_descriptor)
+{
+	for (const char *kind = "ssppss"; *kind != '\0'; kind++) {
+		int fds[2];
+
+		ck_assert_int_eq(*kind == 'p' ? pipe(fds) : socketpair(AF_UNIX, SOCK_STREAM, 0, fds), 0);
+		task = brood_go(loop, 0, read_from, &fds[0]);
+		ck_assert_int_eq(write(fds[1], "x", 1), 1);
+		ck_assert_int_eq(brood_run(loop), 0);
+		ck_assert_int_eq(brood_join(task), 1);
+		ck_assert_int_eq(close(fds[0]), 0);
+		ck_assert_int_eq(close(fds[1]), 0);
+	}
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
@@ -778,6 +803,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_wait_that_was_ended_leaves_the_descriptor_to_others);
 	tcase_add_test(tc, what_nobody_waits_for_does_not_keep_the_loop_awake);
 	tcase_add_test(tc, who_never_has_to_wait_starves_nobody);
+	tcase_add_test(tc, a_plain_close_does_not_hang_the_next_descriptor);
 	tcase_add_test(tc, pipes);
 	tcase_add_test(tc, who_writes_to_nobody_gets_an_error_and_no_signal);
 	tcase_add_test(tc, descriptors_that_cannot_be_used);

@@ -3,7 +3,7 @@
  * each slot's worker listened, since the next worker has to listen there again.
  *
  *   accepts a connection of the master's, speaks on the channel, asks the master to listen   shares
- *   listens at addresses that it bound itself                                                binds
+ *   listens only at addresses that it bound itself                                           binds
  *   does none of that and stays alive                                                        a job
  *
  * The last worker that became ready decides the kind of its app. Only programs that share use the
@@ -50,7 +50,7 @@ kind_of(const struct worker *w)
 		return KIND_SHARES;
 	if (g->plan.asks_to_listen)
 		return w->listens ? KIND_SHARES : KIND_JOB;
-	if (w->speaks)
+	if (w->speaks && (!w->listens || g->offered || g->conf->listen_len > 0))
 		return KIND_SHARES;
 	if (w->listens)
 		return KIND_BINDS;

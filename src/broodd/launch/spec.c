@@ -193,6 +193,8 @@ add_listener_vars(struct scratch *s, const struct launch *la, struct spawn_spec 
 		spec->listen_pid = add_pid_var(s, "LISTEN_PID");
 		add_var(s, 0, "LISTEN_FDS=%zu", n);
 		add_var(s, 0, "LISTEN_FDNAMES=%s", str_text(&names));
+		if (launch_is_offered(la) && !la->plan.expects_offer)
+			add_var(s, 0, "BROOD_OFFER=1");
 	}
 	str_free(&names);
 	add_port(s, la);

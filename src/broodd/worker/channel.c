@@ -35,6 +35,7 @@
 #include "lib/proto/nodecluster.h"
 #include "lib/proto/outq.h"
 #include "broodd/launch/advice.h"
+#include "broodd/launch/launch.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/einhorn.h"
@@ -328,6 +329,20 @@ greet(struct channel *c)
 	step(c, EVENT_SPOKE, NULL);
 }
 
+/* The worker listens on a socket of its own, and will never accept on the offered one. */
+static void
+withdraw_offer(struct proc *p)
+{
+	const struct worker *w = core_find_worker(p->loop->core, p->worker);
+	const struct event ev = {
+	    .kind = EVENT_LISTENS, .worker = p->worker, .listens = {.no_offer = true}};
+
+	if (!w)
+		return;
+	launch_withdraw_offer(p->loop, w->generation->launch);
+	loop_step(p->loop, &ev);
+}
+
 static void
 take_ready(struct channel *c)
 {
@@ -407,6 +422,8 @@ take(struct channel *c, const struct msg *m)
 		break;
 	case MSG_READY:
 	case MSG_READY_BARE:
+		if (m->declines_offer)
+			withdraw_offer(p);
 		take_ready(c);
 		break;
 	case MSG_BEAT:

@@ -375,6 +375,8 @@ read_control(struct msg *m, json_t *root)
 		    m->text, sizeof(m->text), json_string_value(name), json_string_length(name));
 		break;
 	case MSG_READY:
+		m->declines_offer = json_is_false(json_object_get(root, "offer"));
+		break;
 	case MSG_STOPPING:
 	case MSG_TAKE:
 	case MSG_APPLICATION:

@@ -54,6 +54,7 @@ struct msg {
 	char metric_type[16];		/* counter, gauge */
 	double metric_value;
 	char metric_labels[256];	/* canonical k="v",k="v", escaped; "" = none */
+	bool declines_offer;		/* ready */
 	uint64_t id;			/* pong */
 	unsigned neighbours;		/* ring, clamped to 1..MSG_NEIGHBOURS_MAX; 0 = not said */
 };

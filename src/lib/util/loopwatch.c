@@ -25,6 +25,7 @@
 #define BLOCKED_NS       (LOOPWATCH_BLOCKED_MS * MS_NS)
 #define ASLEEP           INT64_MAX
 #define RETRY_MS         100
+#define POOL_CHECK_MS    250
 #define CAPTURE_WAIT_MS  2000
 #define KERNEL_WAIT_MS   10
 #define THREAD_BYTES     (512 * 1024)
@@ -40,10 +41,19 @@ static struct {
 	atomic_bool is_parked; /* the thread waits until the loop has work */
 	atomic_bool is_blocked; /* the thread waits for the end of this turn */
 	atomic_bool is_stopped;
-	int64_t blocked_turn_ns; /* turn_ns of the block that the master has heard of, or 0 */
+	int64_t blocked_turn; /* the ID of the blocked turn that the master has heard of, or 0 */
+	pid_t blocked_thread;
 	int64_t noticed_ns; /* the clock when the last block was noticed */
 	struct loopwatch_stack current, of_block;
 } watch;
+
+/* The current turn of the loop, or that of its pool if that has lasted longer. */
+struct turn {
+	int64_t id; /* changes when the turn ends; negative for the pool */
+	int64_t took_ns;
+	pid_t thread; /* whose stack explains it */
+	bool is_pool_blocked;
+};
 
 static int64_t
 monotonic_ns(void)
@@ -103,6 +113,26 @@ is_loop_idle(void)
 	uint64_t before_ns = watch.host->idle_ns();
 
 	return watch.host->idle_ns() != before_ns || atomic_load(&watch.turn_ns) == ASLEEP;
+}
+
+static struct turn
+current_turn(void)
+{
+	int64_t now_ns = monotonic_ns(), now_busy_ns = busy_ns(), since_ns = 0;
+	struct turn t = {.id = atomic_load(&watch.turn_ns), .thread = watch.loop_tid};
+	pid_t thread = 0;
+
+	t.took_ns = now_busy_ns > t.id ? now_busy_ns - t.id : 0;
+	if (watch.host->pool_blocked_since_ns)
+		since_ns = (int64_t)watch.host->pool_blocked_since_ns(&thread);
+	t.is_pool_blocked = since_ns != 0;
+	if (t.is_pool_blocked && now_ns - since_ns > t.took_ns) {
+		t.id = -since_ns;
+		t.took_ns = now_ns - since_ns;
+	}
+	if (thread != 0 && (t.id < 0 || t.took_ns < BLOCKED_NS))
+		t.thread = thread;
+	return t;
 }
 
 /* Returns false if the socket is full, as it can be while the master is away. */
@@ -170,12 +200,12 @@ loopwatch_await(pid_t thread, atomic_bool *is_pending)
 
 /* A capture that is still pending will complete with a newer stack anyway. */
 static void
-begin_capture(struct loopwatch_stack *s)
+begin_capture(struct loopwatch_stack *s, pid_t thread)
 {
 	if (atomic_exchange(&s->is_pending, true))
 		return;
 	s->len = 0;
-	watch.host->capture(watch.loop_tid, s);
+	watch.host->capture(thread, s);
 }
 
 static void
@@ -184,17 +214,18 @@ answer_request(pid_t asker, int within_ms)
 	bool is_past = within_ms > 0 && watch.noticed_ns != 0 &&
 	               monotonic_ns() - watch.noticed_ns <= within_ms * MS_NS;
 	struct loopwatch_stack *s = is_past ? &watch.of_block : &watch.current;
-	bool is_idle = !is_past && is_loop_idle();
-	const char *state = is_past || watch.blocked_turn_ns != 0 ? "blocked" : "busy";
+	pid_t thread = is_past ? watch.blocked_thread : current_turn().thread;
+	bool is_idle = !is_past && thread == watch.loop_tid && is_loop_idle();
+	const char *state = is_past || watch.blocked_turn != 0 ? "blocked" : "busy";
 	char text[LOOPWATCH_ANSWER_MAX];
 
 	if (!is_idle && !is_past)
-		begin_capture(s);
+		begin_capture(s, thread);
 	if (!is_idle)
-		loopwatch_await(watch.loop_tid, &s->is_pending);
+		loopwatch_await(thread, &s->is_pending);
 	is_idle |= !is_past && (atomic_load(&s->is_pending) || s->len == 0) && is_loop_idle();
 	(void)snprintf(text, sizeof(text), LOOPWATCH_ANSWER "%d %d %s %s %d\n%.*s", (int)asker,
-	    (int)watch.pid, watch.host->runtime, is_idle ? "idle" : state, (int)watch.loop_tid,
+	    (int)watch.pid, watch.host->runtime, is_idle ? "idle" : state, (int)thread,
 	    is_idle || atomic_load(&s->is_pending) ? 0 : (int)s->len, s->text);
 	(void)notify_master(text);
 }
@@ -214,26 +245,28 @@ report_blocked(int64_t ms)
 static int64_t
 check_loop(void)
 {
-	int64_t now_busy_ns = busy_ns(), turn_ns = atomic_load(&watch.turn_ns);
-	int64_t took_ns = now_busy_ns > turn_ns ? now_busy_ns - turn_ns : 0;
+	const struct turn t = current_turn();
 
-	if (watch.blocked_turn_ns != 0 && watch.blocked_turn_ns != turn_ns) {
+	if (watch.blocked_turn != 0 && watch.blocked_turn != t.id) {
 		if (!report_blocked(0))
 			return RETRY_MS * MS_NS;
-		watch.blocked_turn_ns = 0;
+		watch.blocked_turn = 0;
 	}
-	if (took_ns < BLOCKED_NS)
-		return BLOCKED_NS - took_ns + MS_NS;
+	if (t.took_ns < BLOCKED_NS)
+		return BLOCKED_NS - t.took_ns + MS_NS;
 	if (watch.host->may_report && !watch.host->may_report())
 		return BLOCKED_NS;
-	(void)report_blocked(took_ns / MS_NS);
-	if (watch.blocked_turn_ns == 0) {
-		watch.blocked_turn_ns = turn_ns;
+	(void)report_blocked(t.took_ns / MS_NS);
+	if (watch.blocked_turn == 0) {
+		watch.blocked_turn = t.id;
+		watch.blocked_thread = t.thread;
 		watch.noticed_ns = monotonic_ns();
-		begin_capture(&watch.of_block);
+		begin_capture(&watch.of_block, t.thread);
 	}
+	if (t.id < 0)
+		return POOL_CHECK_MS * MS_NS; /* A pool does not signal the end of its turn. */
 	atomic_store(&watch.is_blocked, true);
-	return atomic_load(&watch.turn_ns) == turn_ns ? BLOCKED_NS : 0;
+	return atomic_load(&watch.turn_ns) == t.id ? BLOCKED_NS : 0;
 }
 
 /* The flag is set first, so a loop that is still idle afterward will see it when it wakes up. */
@@ -241,7 +274,7 @@ static bool
 try_to_park(void)
 {
 	atomic_store(&watch.is_parked, true);
-	if (watch.blocked_turn_ns == 0 && is_loop_idle())
+	if (watch.blocked_turn == 0 && is_loop_idle() && !current_turn().is_pool_blocked)
 		return true;
 	atomic_store(&watch.is_parked, false);
 	return false;
@@ -309,4 +342,5 @@ loopwatch_stop(void)
 	atomic_store(&watch.is_stopped, true);
 	(void)pthread_kill(watch.thread, LOOPWATCH_SIGNAL);
 	(void)pthread_join(watch.thread, NULL);
+	atomic_store(&watch.is_parked, false);
 }

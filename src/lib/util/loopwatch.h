@@ -47,8 +47,13 @@ struct loopwatch_host {
 	const char *runtime;
 	/* Returns the total time that the loop has waited for events, including a current wait. */
 	uint64_t (*idle_ns)(void);
-	/* Adds the frames of the loop's thread to s and clears s->is_pending, now or later. */
+	/* Adds the frames of a thread to s and clears s->is_pending, now or later. */
 	void (*capture)(pid_t thread, struct loopwatch_stack *s);
+	/* For a loop that leaves its work to a pool of threads; may be NULL. Returns the monotonic time
+	 * since which the pool has been unable to take work, or 0. That counts like a turn of the loop,
+	 * and the pool calls loopwatch_enter() when it begins. *ret_thread is the thread whose stack
+	 * says most, or 0 if all are idle. */
+	uint64_t (*pool_blocked_since_ns)(pid_t *ret_thread);
 	/* Returns false if the master must not hear that this process is blocked. May be NULL. */
 	bool (*may_report)(void);
 	/* Gives the thread an empty descriptor table. While two threads share one, each system call

@@ -425,12 +425,23 @@ conn_is_gone(struct conn *c)
 	return c->state == CONN_CLOSING || c->has_ended;
 }
 
+/* The master's health checks are not traffic. Each has a connection of its own. */
+static bool
+is_health_check(const struct conn *c)
+{
+	const char *agent = c->has_answered ? NULL : brood_request_header(c->request, "User-Agent");
+
+	return agent != NULL && strcmp(agent, "brood") == 0;
+}
+
 void
 conn_answered(struct conn *c)
 {
 	struct brood_http *http = c->http;
 	bool is_open = c->state != CONN_CLOSING;
+	bool is_counted = is_open && !is_health_check(c);
 
+	http->loop->n_errors += is_counted && c->request->is_error;
 	waiter_end(&c->request->room);
 	waiter_end(&c->request->body);
 	request_leave_task(c->request);
@@ -438,7 +449,7 @@ conn_answered(struct conn *c)
 	c->request = NULL;
 	c->has_answered = true;
 	c->is_parked = false;
-	if (is_open && http->options.on_served != NULL)
+	if (is_counted && http->options.on_served != NULL)
 		http->options.on_served(1, http->options.data);
 	if (is_open && !c->is_consuming && out_flush(c) == 0)
 		settle(c);
@@ -574,9 +585,9 @@ hand_out(struct conn *c)
 	c->asked_ms = brood_now(c->http->loop);
 	/* brood_go() would wait for the task, and so let other threads at the server's buffers. */
 	if (c->http->sched != NULL)
-		task = brood_spawn(c->http->sched, 0, run_in_task, r);
+		task = brood_spawn(c->http->sched, c->http->stack_bytes, run_in_task, r);
 	else
-		task = brood_go(c->http->loop, 0, run_in_task, r);
+		task = brood_go(c->http->loop, c->http->stack_bytes, run_in_task, r);
 	if (task != NULL) {
 		brood_detach(task);
 		c->ended_early = is_busy(c) && conn_is_gone(c);
@@ -950,7 +961,7 @@ int
 conn_open(struct brood_http *http, int fd)
 {
 	struct conn *c = mem_calloc(1, sizeof *c);
-	int r = c != NULL ? uv_poll_init(brood_uv(http->loop), &c->poll, fd) : -ENOMEM;
+	int r = c != NULL ? loop_poll_init(http->loop, &c->poll, fd) : -ENOMEM;
 	socklen_t peer_len = sizeof c->peer;
 	int on = 1;
 

@@ -35,7 +35,7 @@ request_take(struct brood_http *http)
 	r->body_error = 0;
 	r->handler = NULL;
 	r->is_handed = r->has_begun = r->is_chunked = r->has_body = r->may_write = false;
-	r->has_length = r->is_canceled = r->is_probed = false;
+	r->has_length = r->is_canceled = r->is_probed = r->is_error = false;
 	return r;
 }
 

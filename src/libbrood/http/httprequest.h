@@ -37,6 +37,7 @@ struct brood_request {
 	bool is_canceled; /* the client has left; on a scheduler the task may not have started yet */
 	bool is_probed; /* the leading zero of the next chunk size has been sent */
 	bool has_begun; /* the answer */
+	bool is_error; /* its status is 5xx */
 	bool is_chunked;
 	bool has_body; /* bytes of a body belong into the answer */
 	bool may_write; /* its status allows a body */

@@ -131,6 +131,7 @@ static int
 put_answer_head(
     struct brood_request *r, int status, const char *type, enum framing framing, uint64_t len)
 {
+	r->is_error = status >= 500;
 	conn_choose_end(r->conn);
 	return put_head(r->conn, &(struct head){
 	                             .status = status,

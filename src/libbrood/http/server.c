@@ -10,9 +10,11 @@
 #include "lib/util/mem.h"
 #include "http/conn.h"
 #include "http/httprequest.h"
+#include "runtime/stack.h"
 
 #define HEADER_MAX_DEFAULT    16384
 #define BODY_MAX_DEFAULT      (1u << 20)
+#define STACK_DEFAULT         (1u << 20) /* jansson needs half of it for its deepest document */
 #define HEADER_MS_DEFAULT     10000
 #define IDLE_MS_DEFAULT       75000 /* proxies in front end theirs after 60 s */
 #define DRAIN_IDLE_MS_DEFAULT 5000
@@ -66,6 +68,8 @@ brood_http_new(struct brood_loop *loop, const struct brood_http_options *o)
 	}
 	http->loop = loop;
 	http->sched = loop->sched;
+	http->stack_bytes = STACK_DEFAULT;
+	loop->counts_errors = true;
 	set_options(http, o);
 	/* Neither can fail. */
 	(void)wheel_open(&http->wheel, loop, conn_on_due);
@@ -82,6 +86,17 @@ brood_http_set_body_max(struct brood_http *http, size_t bytes)
 	IN_SERVER(http);
 
 	http->limits.body_max = bytes > 0 ? bytes : BODY_MAX_DEFAULT;
+}
+
+int
+brood_http_set_stack(struct brood_http *http, size_t bytes)
+{
+	IN_SERVER(http);
+
+	if (bytes > (size_t)1 << STACK_SHIFT_MAX)
+		return -EINVAL;
+	http->stack_bytes = bytes > 0 ? bytes : STACK_DEFAULT;
+	return 0;
 }
 
 void

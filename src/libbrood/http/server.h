@@ -31,6 +31,7 @@ struct brood_http {
 	struct brood_sched *sched; /* that of the loop, or NULL */
 	struct brood_http_options options; /* the defaults filled in */
 	struct parse_limits limits;
+	size_t stack_bytes; /* of a handler's task */
 	bool (*streams)(const struct brood_request *r, void *arg); /* NULL: no request does */
 	void *streams_arg;
 	struct wheel wheel;

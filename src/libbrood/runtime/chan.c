@@ -11,7 +11,7 @@
  * taken after it. A task waits under the lock of what other threads post to its loop, because its
  * thread is told by the same means; a thread without a loop waits under a lock of its own. After the
  * lock of the wait is free, the other side touches neither wait nor links: they are on the stack of
- * the one who waits.
+ * the one who waits. A wait with one link needs no lock of its own if a task of the same loop ends it.
  *
  * A timer channel has no timer of its own. A receive compares its due time with the clock, and a wait
  * for it times out then and tries again. So it belongs to no loop, and costs nothing while nobody waits.
@@ -45,14 +45,14 @@ struct chan_wait {
 	size_t n_links;
 	uv_mutex_t *lock;
 	struct link *done; /* under the lock: the link that has ended the wait */
-	uv_mutex_t own_lock; /* of a thread */
-	uv_cond_t is_done;
+	uv_cond_t *is_done; /* of a thread */
 	bool is_sleeper; /* counted by deadlock_count_sleepers() */
 };
 
 struct brood_chan {
 	uv_mutex_t lock;
 	bool is_closed;
+	bool is_timer; /* never changes, so it is read without the lock */
 	int counter; /* of chan_add_to_counter() */
 	uint64_t due_ns; /* of a timer channel, by uv_hrtime(); 0: it is none */
 	uint64_t period_ns; /* 0: it fires once */
@@ -66,21 +66,24 @@ struct brood_chan {
 static bool
 is_here(const struct chan_wait *w)
 {
-	uv_thread_t here = uv_thread_self();
+	uv_thread_t here;
 
+	if (w->task == NULL)
+		return false;
 	if (w->task->loop->sched != NULL)
 		return w->task->loop->sched == sched_locked();
+	here = uv_thread_self();
 	return uv_thread_equal(&w->thread, &here) != 0;
 }
 
 static void
-wake(struct chan_wait *w)
+wake(struct chan_wait *w, bool is_local)
 {
 	if (w->is_sleeper)
 		deadlock_count_sleepers(-1);
 	if (w->task == NULL)
-		uv_cond_signal(&w->is_done);
-	else if (is_here(w))
+		uv_cond_signal(w->is_done);
+	else if (is_local)
 		task_wake(w->task, 0);
 	else
 		task_wake_outside(w->task);
@@ -103,9 +106,11 @@ meet(struct brood_chan *ch, enum brood_op op, void **value, int result)
 
 	while (!is_first && (l = ch->waiting[op]) != NULL) {
 		struct chan_wait *w = l->wait;
-		uv_mutex_t *lock = w->lock;
+		bool is_local = is_here(w);
+		uv_mutex_t *lock = is_local && w->n_links == 1 ? NULL : w->lock;
 
-		uv_mutex_lock(lock);
+		if (lock != NULL)
+			uv_mutex_lock(lock);
 		take_link(l);
 		is_first = w->done == NULL;
 		if (is_first) {
@@ -115,9 +120,10 @@ meet(struct brood_chan *ch, enum brood_op op, void **value, int result)
 				*value = l->c->value;
 			l->c->result = result;
 			w->done = l;
-			wake(w);
+			wake(w, is_local);
 		}
-		uv_mutex_unlock(lock);
+		if (lock != NULL)
+			uv_mutex_unlock(lock);
 	}
 	return is_first;
 }
@@ -172,7 +178,7 @@ try_timer(struct brood_chan *ch, struct brood_case *c)
 static bool
 try_send(struct brood_chan *ch, struct brood_case *c)
 {
-	c->result = ch->is_closed || ch->due_ns != 0 ? -EPIPE : 0;
+	c->result = ch->is_closed || ch->is_timer ? -EPIPE : 0;
 	if (c->result < 0 || meet(ch, BROOD_RECV, &c->value, 0))
 		return true;
 	if (ch->n == ch->size)
@@ -197,10 +203,16 @@ try_recv(struct brood_chan *ch, struct brood_case *c)
 	if (meet(ch, BROOD_SEND, &c->value, 0))
 		return true;
 	if (!ch->is_closed)
-		return ch->due_ns != 0 && try_timer(ch, c);
+		return ch->is_timer && try_timer(ch, c);
 	c->value = NULL;
 	c->result = -EPIPE;
 	return true;
+}
+
+static bool
+try_case(struct brood_case *c)
+{
+	return c->op == BROOD_SEND ? try_send(c->chan, c) : try_recv(c->chan, c);
 }
 
 /* --- several channels ------------------------------------------------------------------------ */
@@ -244,23 +256,25 @@ unlock_all(struct chan_wait *w)
 			uv_mutex_unlock(&w->links[i].c->chan->lock);
 }
 
-/* Begins with a random case, so that a busy channel keeps none of the others waiting. It is not
- * inlined, because the caller may resume on a thread whose seed is elsewhere. */
-static __attribute__((noinline)) int
-try_all(struct brood_case *cases, size_t n)
+/* Not inlined, because the caller may resume on a thread whose seed is elsewhere. */
+static __attribute__((noinline)) size_t
+random_below(size_t n)
 {
 	static _Thread_local uint64_t seed;
-	size_t at;
 
 	seed = seed * UINT64_C(6364136223846793005) + UINT64_C(1442695040888963407);
-	for (size_t i = 0; i < n; i++) {
-		at = n > 1 ? (size_t)((seed >> 33) + i) % n : 0;
-		if (cases[at].chan == NULL)
-			continue;
-		if (cases[at].op == BROOD_SEND ? try_send(cases[at].chan, &cases[at])
-		                               : try_recv(cases[at].chan, &cases[at]))
+	return (size_t)(seed >> 33) % n;
+}
+
+/* Begins with a random case, so that a busy channel keeps none of the others waiting. */
+static int
+try_all(struct brood_case *cases, size_t n)
+{
+	size_t at = n > 1 ? random_below(n) : 0;
+
+	for (size_t i = 0; i < n; i++, at = at + 1 < n ? at + 1 : 0)
+		if (cases[at].chan != NULL && try_case(&cases[at]))
 			return (int)at;
-	}
 	return -EAGAIN;
 }
 
@@ -350,8 +364,11 @@ wait_in_task(struct chan_wait *w, int64_t ms)
 	loop_expect(t->loop);
 	r = task_wait(t, stop_wait);
 	loop_unexpect(t->loop);
-	brood_clear(t->loop, late);
-	leave(w);
+	if (late != 0)
+		brood_clear(t->loop, late);
+	/* Whoever ended the wait has removed that link, and stop_wait() all of them. */
+	if (w->n_links > 1)
+		leave(w);
 	return r;
 }
 
@@ -382,13 +399,13 @@ give_way(struct brood_task *t)
 static int
 open_own_lock(struct chan_wait *w)
 {
-	int r = uv_mutex_init(&w->own_lock);
+	int r = uv_mutex_init(w->lock);
 
 	if (r < 0)
 		return r;
-	r = uv_cond_init(&w->is_done);
+	r = uv_cond_init(w->is_done);
 	if (r < 0)
-		uv_mutex_destroy(&w->own_lock);
+		uv_mutex_destroy(w->lock);
 	return r;
 }
 
@@ -403,17 +420,17 @@ wait_in_thread(struct chan_wait *w, int64_t ms)
 	uv_mutex_lock(w->lock);
 	while (w->done == NULL && r == 0) {
 		if (ms < 0)
-			uv_cond_wait(&w->is_done, w->lock);
+			uv_cond_wait(w->is_done, w->lock);
 		else if (now >= end)
 			r = -ETIMEDOUT;
 		else
-			(void)uv_cond_timedwait(&w->is_done, w->lock, end - now);
+			(void)uv_cond_timedwait(w->is_done, w->lock, end - now);
 		now = uv_hrtime();
 	}
 	uv_mutex_unlock(w->lock);
 	leave(w);
-	uv_cond_destroy(&w->is_done);
-	uv_mutex_destroy(&w->own_lock);
+	uv_cond_destroy(w->is_done);
+	uv_mutex_destroy(w->lock);
 	return r;
 }
 
@@ -427,7 +444,6 @@ begin_wait(struct chan_wait *w, int64_t ms)
 
 	if (r < 0)
 		return r;
-	w->lock = w->task != NULL ? &w->task->loop->posted_lock : &w->own_lock;
 	w->thread = uv_thread_self();
 	w->is_sleeper = w->task == NULL && ms < 0;
 	if (w->is_sleeper)
@@ -467,9 +483,16 @@ first_due_ns(const struct chan_wait *w)
 }
 
 static int
-select_with(struct link *links, struct brood_case *cases, size_t n, int64_t ms)
+select_with(
+    struct brood_task *t, struct link *links, struct brood_case *cases, size_t n, int64_t ms)
 {
-	struct chan_wait w = {.task = brood_self(), .links = links};
+	uv_mutex_t own_lock;
+	uv_cond_t is_done;
+	struct chan_wait w = {.task = t,
+	    .links = links,
+	    /* cppcheck-suppress uninitvar ; begin_wait() initializes it */
+	    .lock = t != NULL ? &t->loop->posted_lock : &own_lock,
+	    .is_done = &is_done};
 	uint64_t end_ns = ms > 0 ? uv_hrtime() + ms_to_ns((uint64_t)ms) : UINT64_MAX, due_ns;
 	int r;
 
@@ -503,12 +526,12 @@ brood_select(struct brood_case *cases, size_t n, int64_t ms)
 {
 	IN_LIBRARY;
 	struct link few[FEW], *links = few;
-	struct brood_task *t;
+	struct brood_task *t = brood_self();
 	int r = 0;
 
 	if (n > INT_MAX)
 		return -EINVAL;
-	if (ms != 0 && brood_self() != NULL) {
+	if (ms != 0 && t != NULL) {
 		r = task_begin_wait(&t);
 		if (r == 0)
 			r = give_way(t);
@@ -521,19 +544,58 @@ brood_select(struct brood_case *cases, size_t n, int64_t ms)
 		links = mem_alloc(n * sizeof *links);
 	if (links == NULL)
 		return -ENOMEM;
-	r = select_with(links, cases, n, ms);
+	r = select_with(t, links, cases, n, ms);
 	if (links != few)
 		mem_free(links);
 	return r;
 }
 
+/* Sends or receives in a task, without the bookkeeping for several channels and timeouts. */
+static int
+transfer_in_task(struct brood_task *t, struct brood_case *c)
+{
+	IN_SCHED(t->loop->sched);
+	struct brood_chan *ch = c->chan;
+	struct chan_wait w;
+	struct link link;
+	int r = task_begin_wait(&t);
+
+	if (r == 0)
+		r = give_way(t);
+	if (r < 0)
+		return r;
+	uv_mutex_lock(&ch->lock);
+	if (try_case(c)) {
+		uv_mutex_unlock(&ch->lock);
+		return c->result;
+	}
+	link = (struct link){.c = c, .wait = &w};
+	w = (struct chan_wait){
+	    .task = t, .links = &link, .n_links = 1, .lock = &t->loop->posted_lock};
+	(void)begin_wait(&w, -1);
+	uv_mutex_unlock(&ch->lock);
+	r = wait_in_task(&w, -1);
+	return w.done != NULL ? c->result : r;
+}
+
+static int
+transfer(struct brood_case *c)
+{
+	struct brood_task *t = brood_self();
+	int r;
+
+	if (c->chan == NULL)
+		return -EINVAL;
+	if (t != NULL && !c->chan->is_timer)
+		return transfer_in_task(t, c);
+	r = brood_select(c, 1, -1);
+	return r < 0 ? r : c->result;
+}
+
 int
 brood_chan_send(struct brood_chan *ch, void *value)
 {
-	struct brood_case c = {.chan = ch, .value = value, .op = BROOD_SEND};
-	int r = ch != NULL ? brood_select(&c, 1, -1) : -EINVAL;
-
-	return r < 0 ? r : c.result;
+	return transfer(&(struct brood_case){.chan = ch, .value = value, .op = BROOD_SEND});
 }
 
 int
@@ -549,13 +611,11 @@ int
 brood_chan_recv(struct brood_chan *ch, void **ret_value)
 {
 	struct brood_case c = {.chan = ch, .op = BROOD_RECV};
-	int r = ch != NULL ? brood_select(&c, 1, -1) : -EINVAL;
+	int r = transfer(&c);
 
-	if (r < 0 || c.result < 0)
-		return r < 0 ? r : c.result;
-	if (ret_value != NULL)
+	if (r == 0 && ret_value != NULL)
 		*ret_value = c.value;
-	return 0;
+	return r;
 }
 
 void
@@ -611,8 +671,10 @@ brood_chan_after(uint64_t ms)
 {
 	struct brood_chan *ch = brood_chan_new(0);
 
-	if (ch != NULL)
+	if (ch != NULL) {
+		ch->is_timer = true;
 		ch->due_ns = uv_hrtime() + ms_to_ns(ms);
+	}
 	return ch;
 }
 

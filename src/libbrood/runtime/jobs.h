@@ -26,4 +26,10 @@ int jobs_add(struct jobs *q, brood_fn *fn, void *arg);
 bool jobs_take(struct jobs *q, struct job *ret);
 void jobs_done(struct jobs *q);
 
+static inline bool
+jobs_is_next(const struct jobs *q, brood_fn *fn)
+{
+	return q->n > 0 && q->ring[q->head].fn == fn;
+}
+
 #endif

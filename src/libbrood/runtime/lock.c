@@ -17,13 +17,13 @@
 enum { UNLOCKED, LOCKED, CONTENDED };
 
 static void
-futex_call(atomic_int *word, int op, int value, int ms)
+futex_call(atomic_int *word, int op, int value, int64_t us)
 {
 	/* SYS_futex takes a timespec of two longs, also where time_t has 64 bits and long has 32. */
-	const long timeout[2] = {ms / 1000, ms % 1000 * 1000000L};
+	const long timeout[2] = {(long)(us / 1000000), (long)(us % 1000000 * 1000)};
 	int error = errno;
 
-	(void)syscall(SYS_futex, word, op, value, ms >= 0 ? timeout : NULL, NULL, 0);
+	(void)syscall(SYS_futex, word, op, value, us >= 0 ? timeout : NULL, NULL, 0);
 	errno = error;
 }
 
@@ -81,9 +81,9 @@ lock_release(struct lock *l)
 }
 
 void
-parker_sleep(struct parker *p, int ms)
+parker_sleep(struct parker *p, int64_t us)
 {
-	futex_call(&p->is_woken, FUTEX_WAIT_PRIVATE, 0, ms);
+	futex_call(&p->is_woken, FUTEX_WAIT_PRIVATE, 0, us);
 	atomic_store(&p->is_woken, 0);
 }
 

@@ -24,9 +24,9 @@ struct parker {
 	atomic_int is_woken;
 };
 
-/* Sleeps for at most ms milliseconds, or without a limit if ms is negative. Returns at once if
+/* Sleeps for at most us microseconds, or without a limit if us is negative. Returns at once if
  * parker_wake() was called since the last sleep, and may also return early for a signal. */
-void parker_sleep(struct parker *p, int ms);
+void parker_sleep(struct parker *p, int64_t us);
 void parker_wake(struct parker *p);
 
 #endif

@@ -18,7 +18,7 @@
 #define CLOCK_EVERY 256 /* jobs, then the clock is looked at */
 
 /* The loop of the calling thread. */
-static _Thread_local struct brood_loop *here;
+static FAST_THREAD_LOCAL struct brood_loop *here;
 
 static void on_wake(uv_async_t *wake);
 static void on_prepare(uv_prepare_t *prepare);
@@ -403,12 +403,19 @@ brood_stop(struct brood_loop *loop, int code)
 
 /* --- watched from another thread ------------------------------------------------------------- */
 
-static uv_loop_t *watched;
+static struct brood_loop *watched;
 
 static uint64_t
 watched_idle_ns(void)
 {
-	return uv_metrics_idle_time(watched);
+	return uv_metrics_idle_time(&watched->uv);
+}
+
+static uint64_t
+handlers_blocked_since_ns(pid_t *ret_thread)
+{
+	*ret_thread = sched_busiest_thread(watched->handlers);
+	return sched_blocked_since_ns(watched->handlers);
 }
 
 void
@@ -418,7 +425,8 @@ loop_watch(struct brood_loop *loop, void (*capture)(pid_t thread, struct loopwat
 	    .runtime = "libbrood", .idle_ns = watched_idle_ns, .unshares_files = true};
 
 	host.capture = capture;
-	watched = &loop->uv;
+	host.pool_blocked_since_ns = loop->handlers != NULL ? handlers_blocked_since_ns : NULL;
+	watched = loop;
 	loop->is_watched = loopwatch_start(&host) == 0;
 }
 

@@ -88,6 +88,9 @@ struct brood_loop {
 	struct loop_end *ends;
 	bool is_ending;		/* being freed: nothing may be begun */
 	struct brood_sched *sched; /* NULL: one thread runs the loop */
+	struct brood_sched *handlers; /* runs the requests that this loop accepts, or NULL */
+	bool counts_errors; /* it serves HTTP */
+	uint64_t n_errors; /* 5xx responses */
 	uv_timer_t deadlock_timer;
 	int deadlock_delay_ms;
 	struct offloads *offloads; /* these are NULL until there is one */
@@ -114,6 +117,7 @@ int loop_require_single_thread(struct brood_loop **loop);
 void loop_set_sleep(struct brood_loop *loop, loop_sleep_fn *sleep, void *arg);
 
 /* Starts reporting to the master when the calling thread's loop is blocked; see lib/util/loopwatch.h.
+ * The same goes for loop->handlers, which must be set first.
  * Only one loop of a process can be watched at a time. loop_unwatch() accepts any loop. */
 void loop_watch(struct brood_loop *loop, void (*capture)(pid_t thread, struct loopwatch_stack *s));
 void loop_unwatch(struct brood_loop *loop);
@@ -139,6 +143,10 @@ void loop_move_here(struct brood_loop *loop);
  * return. The pairs may overlap. */
 void loop_expect(struct brood_loop *loop);
 void loop_unexpect(struct brood_loop *loop);
+
+/* uv_poll_init() for a descriptor that the library takes over. Tasks may have used it, or an earlier one
+ * with its number that was closed with close(2). */
+int loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd);
 
 /* Empties ticks and microtasks now: between two callbacks that libuv sees as one. */
 void loop_run_queues(struct brood_loop *loop);

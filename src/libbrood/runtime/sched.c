@@ -10,23 +10,36 @@
  * C code cannot be preempted, so a monitor thread ticks every 5 ms while tasks run. At the first tick a
  * task's time slice is over, and it yields at its next channel or I/O call. At the second it counts as
  * stuck: its carrier gives up its queue and no longer counts toward n_threads, so another takes over.
+ *
+ * A task that sleeps in a system call uses no CPU, so its carrier is replaced without waiting for ticks.
+ * While all n_threads are busy, the monitor asks /proc for their state. Like Go's sysmon, it checks more
+ * often for as long as it finds sleeping ones. Without /proc, only the ticks replace carriers.
  */
 #include "runtime/sched.h"
 
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/param.h>
+#include <sys/syscall.h>
+#include <unistd.h>
 #include <utlist.h>
 #include <uv.h>
 
+#include "lib/util/cpus.h"
+#include "lib/util/loopwatch.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "runtime/deadlock.h"
 #include "runtime/lock.h"
 #include "runtime/overflow.h"
 #include "runtime/phases.h"
 #include "runtime/task.h"
 
-#define TICK_MS     5
+#define TICK_US     5000
+#define STUCK_TICKS 2
+#define CHECK_US    20 /* the shortest time between two checks for sleeping carriers */
+#define BLOCKED_NS  100000000
 #define THREADS_MAX 1024
 #define SPARES_MAX  128 /* carriers in addition to n_threads */
 #define POLL_EVERY  64 /* tasks that a carrier runs while there is no poller */
@@ -34,6 +47,7 @@
 #define RETRY_MS    10 /* after there was no memory for a stack */
 #define SPIN_NS     3000 /* before a second attempt to steal */
 #define NAP_NS      50000 /* between further attempts */
+#define NAPS_MAX    8 /* times as long, as attempts keep failing */
 
 /* A task of brood_go_on() that has no stack yet. */
 struct job_node {
@@ -42,24 +56,24 @@ struct job_node {
 	struct job_node *prev, *next;
 };
 
-enum carrier_state {
-	CARRIER_IDLE,
-	CARRIER_RUNNING,
-	CARRIER_OVERDUE, /* its task has seen one tick */
-	CARRIER_STUCK, /* two ticks */
-};
-
 struct carrier {
 	struct brood_sched *sched;
-	enum carrier_state state;
-	struct brood_task *task; /* valid unless it is idle */
+	struct brood_task *task; /* NULL: it is not running one */
+	unsigned ticks; /* that the task has seen, up to STUCK_TICKS */
+	bool is_replaced; /* the task does not count toward n_threads */
 	struct runqueue queue;
 	unsigned n_runs;
 	bool has_spun;
+	unsigned n_naps; /* in a row, up to NAPS_MAX */
 	bool is_parked;
 	struct parker parker;
 	uv_thread_t thread;
-	struct carrier *next, *next_parked;
+	struct carrier *next_parked;
+
+	/* These are read without the lock. */
+	_Atomic pid_t tid;
+	_Atomic uint64_t run_id; /* n_starts when the task began to run; 0: there is none */
+	atomic_bool is_locking; /* if it sleeps, it is only waiting for a scheduler's lock */
 };
 
 enum poller_state {
@@ -72,9 +86,11 @@ struct brood_sched {
 	struct lock lock;
 	struct brood_loop *loop;
 	unsigned n_threads;
-	unsigned n_running; /* carriers that are running or overdue */
-	unsigned n_carriers;
-	struct carrier *carriers, *parked;
+	unsigned n_running; /* carriers that have a task and were not replaced */
+	atomic_uint n_carriers;
+	uint64_t n_starts;
+	struct carrier *parked;
+	struct carrier *unparked; /* is woken when the lock is released */
 	unsigned n_waking; /* carriers that were started or unparked, and will look for work */
 	struct runqueue shared; /* tasks that no carrier owns */
 	struct job_node *jobs;
@@ -83,11 +99,14 @@ struct brood_sched {
 	enum poller_state poller;
 	uint64_t poller_due_ms; /* on the loop's clock */
 	bool has_seen_work; /* tasks were queued since the poller last slept */
-	bool is_polling; /* uv_run() is in progress */
+	struct carrier *_Atomic polling; /* the carrier that is in uv_run(), or NULL */
+	_Atomic uint64_t blocked_since_ns;
 
 	uv_thread_t monitor;
 	struct parker monitor_parker;
 	bool has_monitor, is_ticking;
+	bool has_found_sleeper; /* in the last check */
+	unsigned check_us; /* until the next check for sleeping carriers */
 	bool has_reported_deadlock;
 	bool is_abandoned; /* the tasks that are left can never end */
 
@@ -96,12 +115,13 @@ struct brood_sched {
 	void *on_empty_arg;
 	bool is_ending;
 	int error; /* the first */
+	struct carrier carriers[]; /* room for n_threads + SPARES_MAX */
 };
 
 /* Functions that tasks call and that use these are noinline. Otherwise the compiler could keep the
  * address of the variable across a switch to another thread. */
-static _Thread_local struct brood_sched *locked;
-static _Thread_local struct carrier *carrier;
+static FAST_THREAD_LOCAL struct brood_sched *locked;
+static FAST_THREAD_LOCAL struct carrier *carrier;
 
 /* --- the lock, and waking the poller --------------------------------------------------------- */
 
@@ -124,6 +144,18 @@ wake_poller(struct brood_sched *s)
 	(void)uv_async_send(&s->loop->wake);
 }
 
+/* A thread that is woken earlier tends to preempt the holder, and then spins on the lock. */
+static void
+release(struct brood_sched *s)
+{
+	struct carrier *c = s->unparked;
+
+	s->unparked = NULL;
+	lock_release(&s->lock);
+	if (c != NULL)
+		parker_wake(&c->parker);
+}
+
 /* The holder may have added a timer or a descriptor that the poller does not know about. */
 static void
 unlock(struct brood_sched *s)
@@ -132,7 +164,14 @@ unlock(struct brood_sched *s)
 
 	if (ms == 0 || (ms > 0 && uv_now(&s->loop->uv) + (uint64_t)ms < s->poller_due_ms))
 		wake_poller(s);
-	lock_release(&s->lock);
+	release(s);
+}
+
+static void
+set_locking(bool on)
+{
+	if (carrier != NULL)
+		atomic_store_explicit(&carrier->is_locking, on, memory_order_relaxed);
 }
 
 __attribute__((noinline)) struct brood_sched *
@@ -145,8 +184,11 @@ sched_swap_lock(struct brood_sched *s)
 	locked = s;
 	if (before != NULL)
 		unlock(before);
-	if (s != NULL)
+	if (s != NULL) {
+		set_locking(true);
 		lock_acquire(&s->lock);
+		set_locking(false);
+	}
 	return before;
 }
 
@@ -157,10 +199,10 @@ sched_locked(void)
 }
 
 void
-sched_sleep(struct brood_sched *s, struct parker *p, int ms)
+sched_sleep(struct brood_sched *s, struct parker *p, int64_t us)
 {
 	unlock(s);
-	parker_sleep(p, ms);
+	parker_sleep(p, us);
 	lock_acquire(&s->lock);
 }
 
@@ -177,7 +219,7 @@ __attribute__((noinline)) void
 sched_push(struct brood_sched *s, struct brood_task *t, enum runqueue_slot slot)
 {
 	struct carrier *c = carrier;
-	bool is_own = c != NULL && c->sched == s && c->state != CARRIER_STUCK;
+	bool is_own = c != NULL && c->sched == s && !c->is_replaced;
 
 	runqueue_push(is_own ? &c->queue : &s->shared, t, slot);
 	announce_work(s);
@@ -186,7 +228,7 @@ sched_push(struct brood_sched *s, struct brood_task *t, enum runqueue_slot slot)
 __attribute__((noinline)) bool
 sched_should_yield(void)
 {
-	return carrier->state != CARRIER_RUNNING;
+	return carrier->ticks > 0;
 }
 
 int
@@ -281,18 +323,13 @@ static void run_carrier(void *arg);
 static int
 start_carrier(struct brood_sched *s)
 {
-	struct carrier *c = mem_calloc(1, sizeof *c);
+	struct carrier *c = &s->carriers[s->n_carriers];
 	int r;
 
-	if (c == NULL)
-		return -ENOMEM;
 	c->sched = s;
 	r = uv_thread_create(&c->thread, run_carrier, c);
-	if (r < 0) {
-		mem_free(c);
+	if (r < 0)
 		return r;
-	}
-	LL_PREPEND(s->carriers, c);
 	s->n_carriers++;
 	s->n_waking++;
 	return 0;
@@ -306,14 +343,24 @@ unpark_one(struct brood_sched *s)
 	s->parked = c->next_parked;
 	s->n_waking++;
 	c->is_parked = false;
-	parker_wake(&c->parker);
+	if (s->unparked != NULL)
+		parker_wake(&s->unparked->parker);
+	s->unparked = c;
+}
+
+/* Right after the monitor has found a task asleep, the next ones will probably sleep too. Starting twice
+ * as many then halves the number of checks. */
+static bool
+may_start_task(const struct brood_sched *s)
+{
+	return s->n_running < (s->has_found_sleeper ? 2 * s->n_threads : s->n_threads);
 }
 
 /* Makes sure that a carrier looks for work if another task may run. */
 static void
 recruit_poller(struct brood_sched *s)
 {
-	if (s->poller != POLLER_NONE || s->n_waking > 0 || s->n_running >= s->n_threads)
+	if (s->poller != POLLER_NONE || s->n_waking > 0 || !may_start_task(s))
 		return;
 	if (s->parked != NULL)
 		unpark_one(s);
@@ -344,26 +391,43 @@ park(struct carrier *c)
 	s->n_waking--;
 }
 
+static void
+begin_block(struct brood_sched *s)
+{
+	s->blocked_since_ns = uv_hrtime();
+	loopwatch_enter();
+}
+
+static void
+end_block(struct brood_sched *s)
+{
+	atomic_store_explicit(&s->blocked_since_ns, 0, memory_order_relaxed);
+}
+
 /* Runs the callbacks that are due. One of them may release the lock to enter another scheduler. */
 static void
-poll_loop(struct brood_sched *s)
+poll_loop(struct carrier *c)
 {
-	if (s->is_polling)
+	struct brood_sched *s = c->sched;
+
+	if (s->polling != NULL)
 		return;
-	s->is_polling = true;
+	s->polling = c;
+	begin_block(s);
 	loop_run_queues(s->loop);
 	(void)uv_run(&s->loop->uv, UV_RUN_NOWAIT);
-	s->is_polling = false;
+	end_block(s);
+	s->polling = NULL;
 }
 
 static struct brood_task *
 steal(struct carrier *thief)
 {
 	struct brood_sched *s = thief->sched;
-	struct carrier *c = thief;
+	struct carrier *c = thief, *last = &s->carriers[s->n_carriers - 1];
 	struct brood_task *t = NULL;
 
-	while (t == NULL && (c = c->next != NULL ? c->next : s->carriers) != thief) {
+	while (t == NULL && (c = c != last ? c + 1 : s->carriers) != thief) {
 		t = runqueue_steal(&c->queue);
 		s->has_seen_work |= !runqueue_is_empty(&c->queue);
 	}
@@ -385,31 +449,57 @@ next_task(struct carrier *c)
 }
 
 static void
+begin_run(struct carrier *c, struct brood_task *t)
+{
+	c->task = t;
+	atomic_store_explicit(&c->run_id, ++c->sched->n_starts, memory_order_relaxed);
+	if (!runqueue_is_empty(&c->queue))
+		announce_work(c->sched);
+}
+
+__attribute__((noinline)) struct brood_task *
+sched_take_successor(void)
+{
+	struct carrier *c = carrier;
+	const struct brood_sched *s = c->sched;
+
+	if (c->ticks > 0 || c->is_replaced || (c->n_runs + 1) % POLL_EVERY == 0 ||
+	    s->jobs != NULL || !runqueue_is_empty(&s->shared) || runqueue_is_empty(&c->queue))
+		return NULL;
+	c->n_runs++;
+	begin_run(c, runqueue_pop(&c->queue));
+	return c->task;
+}
+
+static void
 run_task(struct carrier *c, struct brood_task *t)
 {
 	struct brood_sched *s = c->sched;
 	bool was_long;
 
-	c->task = t;
-	c->state = CARRIER_RUNNING;
+	begin_run(c, t);
 	c->has_spun = false;
+	c->n_naps = 0;
 	s->n_running++;
 	recruit_poller(s);
-	if (!runqueue_is_empty(&c->queue))
-		announce_work(s);
 	if (!s->is_ticking) {
 		s->is_ticking = true;
 		parker_wake(&s->monitor_parker);
 	}
 	task_run(t);
-	was_long = c->state != CARRIER_RUNNING;
-	s->n_running -= c->state != CARRIER_STUCK;
-	c->state = CARRIER_IDLE;
+	was_long = c->ticks > 0 || c->is_replaced;
+	s->n_running -= !c->is_replaced;
+	if (c->is_replaced && s->polling == NULL)
+		end_block(s);
+	c->task = NULL;
+	c->ticks = 0;
+	c->is_replaced = false;
+	atomic_store_explicit(&c->run_id, 0, memory_order_relaxed);
 	announce_if_empty(s);
 	if (was_long)
 		runqueue_promote(&c->queue);
 	if ((++c->n_runs % POLL_EVERY == 0 || was_long) && s->poller == POLLER_NONE)
-		poll_loop(s);
+		poll_loop(c);
 }
 
 /* A busy carrier has queued tasks, but none could be stolen yet. Spinning once is enough to tell whether
@@ -421,45 +511,51 @@ spin(struct brood_sched *s)
 	uint64_t end_ns = uv_hrtime() + SPIN_NS;
 
 	s->poller = POLLER_AWAKE;
-	lock_release(&s->lock);
+	release(s);
 	while (uv_hrtime() < end_ns)
 		continue;
 	lock_acquire(&s->lock);
 }
 
-static void
-sleep_on_loop(struct brood_sched *s)
+/* Returns true if the loop may have something to do. */
+static bool
+sleep_on_loop(struct carrier *c)
 {
+	struct brood_sched *s = c->sched;
 	struct pollfd events = {.fd = uv_backend_fd(&s->loop->uv), .events = POLLIN};
 	uint64_t now_ms = loop_clock_ms(s->loop), began_ns = uv_hrtime();
-	int ms = loop_timeout_ms(s->loop);
-	bool is_nap = (s->has_seen_work && ms != 0) || s->is_polling;
+	int ms = loop_timeout_ms(s->loop), n;
+	bool is_nap = (s->has_seen_work && ms != 0) || s->polling != NULL;
 
+	c->n_naps = is_nap ? c->n_naps + (c->n_naps < NAPS_MAX) : 0;
 	s->has_seen_work = false;
 	s->poller = is_nap || ms == 0 ? POLLER_AWAKE : POLLER_ASLEEP;
 	s->poller_due_ms = ms < 0 ? UINT64_MAX : now_ms + (uint64_t)ms;
-	lock_release(&s->lock);
+	release(s);
 	if (is_nap)
-		(void)ppoll(&events, 1, &(struct timespec){.tv_nsec = NAP_NS}, NULL);
+		n = ppoll(
+		    &events, 1, &(struct timespec){.tv_nsec = (long)c->n_naps * NAP_NS}, NULL);
 	else
-		(void)poll(&events, 1, ms);
+		n = poll(&events, 1, ms);
 	lock_acquire(&s->lock);
 	s->loop->load.slept_ns += uv_hrtime() - began_ns;
+	return !is_nap || n != 0;
 }
 
 static void
 be_poller(struct carrier *c)
 {
 	struct brood_sched *s = c->sched;
+	bool is_due = false;
 
-	c->has_spun = !c->has_spun && s->has_seen_work && s->n_running > 0;
+	c->has_spun = !c->has_spun && c->n_naps < NAPS_MAX && s->has_seen_work && s->n_running > 0;
 	if (c->has_spun)
 		spin(s);
 	else
-		sleep_on_loop(s);
+		is_due = sleep_on_loop(c);
 	s->poller = POLLER_NONE;
-	if (!c->has_spun)
-		poll_loop(s);
+	if (is_due)
+		poll_loop(c);
 }
 
 static void
@@ -470,11 +566,12 @@ run_carrier(void *arg)
 	void *watch = overflow_watch(NULL);
 
 	carrier = c;
+	c->tid = (pid_t)syscall(SYS_gettid);
 	(void)sched_swap_lock(s);
 	s->n_waking--;
 	loop_move_here(s->loop);
 	while (!s->is_ending) {
-		bool may_run = s->n_running < s->n_threads;
+		bool may_run = may_start_task(s);
 		struct brood_task *t = may_run ? next_task(c) : NULL;
 
 		if (t != NULL)
@@ -490,26 +587,84 @@ run_carrier(void *arg)
 
 /* --- the monitor ----------------------------------------------------------------------------- */
 
-/* Returns true if a task is still running or stuck. */
+static void
+replace_carrier(struct carrier *c)
+{
+	if (c->is_replaced)
+		return;
+	c->is_replaced = true;
+	c->sched->n_running--;
+	give_up_queue(c);
+}
+
+/* Releases the lock while it reads /proc. A thread that is only waiting for a CPU has the state R. */
+static bool
+is_task_asleep(struct carrier *c)
+{
+	struct brood_sched *s = c->sched;
+	uint64_t run_id = c->run_id;
+	struct procfs_stat st;
+	bool is_asleep;
+
+	unlock(s);
+	is_asleep = procfs_stat_thread(PROCFS_SELF, c->tid, &st) == 0 &&
+	            (st.state == 'S' || st.state == 'D') && !c->is_locking;
+	lock_acquire(&s->lock);
+	return is_asleep && c->run_id == run_id;
+}
+
+static void
+replace_sleepers(struct brood_sched *s)
+{
+	unsigned n = s->poller == POLLER_NONE || s->has_found_sleeper ? s->n_carriers : 0;
+	bool has_found = false;
+
+	for (struct carrier *c = s->carriers; c < s->carriers + n; c++) {
+		if (c->task == NULL || c->is_replaced || !is_task_asleep(c))
+			continue;
+		replace_carrier(c);
+		recruit_poller(s);
+		has_found = true;
+	}
+	s->has_found_sleeper = has_found;
+	s->check_us = has_found ? CHECK_US : MIN(2 * s->check_us, TICK_US);
+}
+
+/* Returns true if a task is still running, stuck or queued. */
 static bool
 tick(struct brood_sched *s)
 {
-	struct carrier *c;
-	bool is_busy = false;
+	bool is_busy = !runqueue_is_empty(&s->shared) || s->jobs != NULL;
+	unsigned n_stuck = 0;
 
-	LL_FOREACH (s->carriers, c) {
-		if (c->state == CARRIER_OVERDUE) {
-			c->state = CARRIER_STUCK;
-			s->n_running--;
+	s->is_ticking = false;
+	for (struct carrier *c = s->carriers; c < s->carriers + s->n_carriers; c++) {
+		is_busy |= c->task != NULL || !runqueue_is_empty(&c->queue);
+		if (c->task != NULL && c->ticks < STUCK_TICKS && ++c->ticks == STUCK_TICKS) {
 			task_release_starter(c->task);
-			give_up_queue(c);
-		} else if (c->state == CARRIER_RUNNING) {
-			c->state = CARRIER_OVERDUE;
+			replace_carrier(c);
 		}
-		is_busy |= c->state != CARRIER_IDLE || !runqueue_is_empty(&c->queue);
+		n_stuck += c->ticks == STUCK_TICKS;
+		s->is_ticking |= c->task != NULL && c->ticks < STUCK_TICKS;
 	}
 	recruit_poller(s);
-	return is_busy || !runqueue_is_empty(&s->shared) || s->jobs != NULL;
+	if (n_stuck == s->n_carriers && s->blocked_since_ns == 0)
+		begin_block(s);
+	s->is_ticking |= is_busy && s->poller == POLLER_NONE;
+	return is_busy;
+}
+
+/* Sleeps until the next tick, and replaces sleeping carriers meanwhile. */
+static void
+await_tick(struct brood_sched *s)
+{
+	uint64_t now_us = uv_hrtime() / 1000, due_us = now_us + TICK_US;
+
+	while (now_us < due_us && !s->is_ending) {
+		sched_sleep(s, &s->monitor_parker, (int64_t)MIN(due_us - now_us, s->check_us));
+		replace_sleepers(s);
+		now_us = uv_hrtime() / 1000;
+	}
 }
 
 /* Cancellation lets the tasks clean up. Tasks that join each other stay blocked even then, so
@@ -532,32 +687,56 @@ run_monitor(void *arg)
 {
 	struct brood_sched *s = arg;
 	IN_SCHED(s);
-	uint64_t due_ms = 0;
 	int idle_ms = 0;
 
 	while (!s->is_ending) {
-		uint64_t now_ms = uv_hrtime() / 1000000;
 		bool is_busy;
 
 		if (s->is_ticking) {
 			idle_ms = 0;
-			if (due_ms == 0)
-				due_ms = now_ms + TICK_MS;
-			if (now_ms < due_ms) {
-				sched_sleep(s, &s->monitor_parker, (int)(due_ms - now_ms));
-				continue;
-			}
+			await_tick(s);
 		}
-		due_ms = 0;
 		is_busy = tick(s);
-		s->is_ticking = s->n_running > 0 || (is_busy && s->poller == POLLER_NONE);
-		if (s->is_ticking)
+		if (s->is_ticking || s->is_ending)
 			continue;
 		if (!is_busy && idle_ms > 0 && deadlock_is_certain(s->loop, s->n_carriers + 1))
 			break_deadlock(s);
 		idle_ms = deadlock_next_delay_ms(idle_ms);
-		sched_sleep(s, &s->monitor_parker, is_empty(s) ? -1 : idle_ms);
+		sched_sleep(s, &s->monitor_parker, is_empty(s) ? -1 : idle_ms * INT64_C(1000));
 	}
+}
+
+uint64_t
+sched_blocked_since_ns(const struct brood_sched *s)
+{
+	return s->blocked_since_ns;
+}
+
+bool
+sched_is_blocked(const struct brood_sched *s)
+{
+	uint64_t now_ns = uv_hrtime(), since_ns = s->blocked_since_ns;
+
+	return since_ns != 0 && now_ns > since_ns + BLOCKED_NS;
+}
+
+pid_t
+sched_busiest_thread(const struct brood_sched *s)
+{
+	const struct carrier *busiest = s->polling;
+	uint64_t oldest = UINT64_MAX;
+
+	if (busiest != NULL && sched_is_blocked(s))
+		return busiest->tid;
+	for (const struct carrier *c = s->carriers; c < s->carriers + s->n_carriers; c++) {
+		uint64_t run_id = c->run_id;
+
+		if (run_id != 0 && run_id < oldest) {
+			oldest = run_id;
+			busiest = c;
+		}
+	}
+	return busiest != NULL ? busiest->tid : 0;
 }
 
 /* --- creation and shutdown ------------------------------------------------------------------- */
@@ -578,16 +757,13 @@ stop_threads(struct brood_sched *s)
 static int
 sched_free(struct brood_sched *s)
 {
-	struct carrier *c, *next;
 	int error;
 
 	stop_threads(s);
 	if (s->has_monitor)
 		(void)uv_thread_join(&s->monitor);
-	LL_FOREACH (s->carriers, c)
-		(void)uv_thread_join(&c->thread);
-	LL_FOREACH_SAFE (s->carriers, c, next)
-		mem_free(c);
+	for (unsigned i = 0; i < s->n_carriers; i++)
+		(void)uv_thread_join(&s->carriers[i].thread);
 	s->loop->sched = NULL;
 	tasks_raise_unjoined(s->loop);
 	brood_loop_free(s->loop);
@@ -616,12 +792,14 @@ static int
 sched_open(unsigned n_threads, struct brood_sched **ret)
 {
 	struct brood_loop *own_loop = loop_here();
-	struct brood_sched *s = mem_calloc(1, sizeof *s);
+	struct brood_sched *s =
+	    mem_calloc(1, sizeof *s + (n_threads + SPARES_MAX) * sizeof s->carriers[0]);
 	int r;
 
 	if (s == NULL)
 		return -ENOMEM;
 	s->n_threads = n_threads;
+	s->check_us = CHECK_US;
 	s->loop = brood_loop_new();
 	loop_move_here(own_loop);
 	if (s->loop == NULL) {
@@ -642,7 +820,7 @@ sched_open(unsigned n_threads, struct brood_sched **ret)
 struct brood_sched *
 brood_sched_new(unsigned threads)
 {
-	unsigned n = threads > 0 ? threads : uv_available_parallelism();
+	unsigned n = threads > 0 ? threads : cpus_usable();
 	struct brood_sched *s = NULL;
 	int r = n <= THREADS_MAX && context_is_supported() ? sched_open(n, &s) : -EINVAL;
 
@@ -667,7 +845,8 @@ wait_until_empty(struct brood_sched *s, int ms)
 
 	s->joiner = &parker;
 	while (!is_empty(s) && !s->is_abandoned && (ms < 0 || loop_clock_ms(s->loop) < end_ms))
-		sched_sleep(s, &parker, ms < 0 ? -1 : (int)(end_ms - uv_now(&s->loop->uv)));
+		sched_sleep(
+		    s, &parker, ms < 0 ? -1 : (int64_t)(end_ms - uv_now(&s->loop->uv)) * 1000);
 	s->joiner = NULL;
 	return is_empty(s);
 }

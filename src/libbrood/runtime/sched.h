@@ -14,9 +14,19 @@
 #define BROOD_RUNTIME_SCHED_H
 
 #include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
 
 #include "brood.h"
 #include "runtime/runqueue.h"
+
+/* Every call of the library reads thread-local variables, and in a shared library the default model makes
+ * each read a call of __tls_get_addr(). Only glibc can dlopen() a library that uses the faster one. */
+#ifdef __GLIBC__
+#define FAST_THREAD_LOCAL _Thread_local __attribute__((tls_model("initial-exec")))
+#else
+#define FAST_THREAD_LOCAL _Thread_local
+#endif
 
 struct parker;
 
@@ -54,10 +64,13 @@ sched_guard_close(const struct sched_guard *g)
 
 /* Makes t runnable, preferably on the calling thread. */
 void sched_push(struct brood_sched *s, struct brood_task *t, enum runqueue_slot slot);
+/* The calling task is about to wait. Returns the task that its thread runs next, or NULL if the thread has
+ * something else to do first. */
+struct brood_task *sched_take_successor(void);
 /* True if the calling task has used up its time slice and should yield. */
 bool sched_should_yield(void);
 /* Releases the lock while the calling thread sleeps on p, as parker_sleep() does. */
-void sched_sleep(struct brood_sched *s, struct parker *p, int ms);
+void sched_sleep(struct brood_sched *s, struct parker *p, int64_t us);
 
 /* The following take the lock. */
 
@@ -65,5 +78,15 @@ void sched_sleep(struct brood_sched *s, struct parker *p, int ms);
 void sched_when_empty(struct brood_sched *s, brood_fn *fn, void *arg);
 /* Cancels all tasks and waits up to ms milliseconds for them. Returns true if they have all ended. */
 bool sched_cancel_all(struct brood_sched *s, int ms);
+
+/* The following never wait for the lock, so they work while s is hung. */
+
+/* Returns the uv_hrtime() since which s has been unable to start a task, or 0. That is the case while its
+ * loop runs callbacks, and when every thread is stuck in a task and no more can be added. */
+uint64_t sched_blocked_since_ns(const struct brood_sched *s);
+/* True if that has lasted longer than an ordinary turn of the loop. */
+bool sched_is_blocked(const struct brood_sched *s);
+/* Returns the thread whose callback blocks s, or else the one whose task has run longest, or 0. */
+pid_t sched_busiest_thread(const struct brood_sched *s);
 
 #endif

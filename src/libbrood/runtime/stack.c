@@ -17,6 +17,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/param.h>
 #include <unistd.h>
 
 #include <utlist.h>
@@ -40,8 +41,10 @@
 
 #define DEFAULT_SHIFT   16
 #define SANITIZED_SHIFT 18 /* a sanitizer's frames are bigger */
-#define CHUNK_BYTES ((size_t)1 << 20)
-#define WARM_BYTES  ((size_t)4 << 20) /* of addresses, in each class */
+#define CHUNK_SHIFT 20 /* bigger stacks have a mapping each */
+#define CHUNK_SLOTS 16 /* at least, for the others */
+#define WARM_MAX    64 /* stacks in each class */
+#define WARM_BYTES  ((size_t)64 << 20) /* of addresses, in each class */
 
 #define MAPS_DEFAULT   65530
 #define MAPS_PER_GUARD 2 /* the page, and that what was one mapping is two */
@@ -221,7 +224,7 @@ unmap(struct stack_chunk *c)
 static struct stack_chunk *
 chunk_new(struct stacks *s, unsigned shift)
 {
-	unsigned n = shift < 20 ? (unsigned)(CHUNK_BYTES >> shift) : 1;
+	unsigned n = shift <= CHUNK_SHIFT ? MAX(1U << (CHUNK_SHIFT - shift), CHUNK_SLOTS) : 1;
 	struct stack_chunk *c = mem_calloc(1, sizeof *c + n * sizeof c->valgrind[0]);
 
 	if (c == NULL)
@@ -310,7 +313,7 @@ stack_report_overflow(const struct stack *st, const void *fn)
 	name_function(fn, name, sizeof name);
 	n = snprintf(text, sizeof text,
 	    "brood: the task of %s has overflowed its stack (%zu KiB, %p to %p): pass a bigger size "
-	    "to brood_go() or brood_spawn()\n",
+	    "to brood_go(), brood_spawn() or brood_http_set_stack()\n",
 	    name, (size_t)1 << (st->chunk->shift - 10), (void *)st->low, (void *)st->top);
 	if (n > 0 && write(STDERR_FILENO, text, (size_t)n) < 0)
 		return; /* nobody can be told */
@@ -432,7 +435,7 @@ stack_put(struct stacks *s, const struct stack *st)
 	if (asan_unpoison != NULL)
 		asan_unpoison(gone.low, (size_t)(gone.top - gone.low));
 	s->n_bare -= gone.is_bare;
-	if (class->n_warm >= WARM_BYTES >> gone.chunk->shift) {
+	if (class->n_warm >= MIN(WARM_MAX, WARM_BYTES >> gone.chunk->shift)) {
 		give_back(s, &gone);
 		return;
 	}

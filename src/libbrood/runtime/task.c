@@ -16,11 +16,13 @@
  * waits that failed: it is in a loop that looks at no error. */
 #define REFUSALS_MAX 200
 #define LONG_AGO_MS  1
+#define CHAIN_MAX    64 /* microtasks, before the loop gets control again */
 
-static _Thread_local struct brood_task *current;
+static FAST_THREAD_LOCAL struct brood_task *current;
 
 static void interrupt(struct brood_task *t, int error);
 static void on_idle(uv_idle_t *idle);
+static void run_woken(struct brood_loop *loop, void *arg);
 static void tasks_end(struct brood_loop *loop, void *arg);
 
 /* --- those of a loop ------------------------------------------------------------------------- */
@@ -227,25 +229,75 @@ task_run(struct brood_task *t)
 	t->state = TASK_RUNNING;
 	current = t;
 	context_switch(&here, &t->context);
+	t = current;
 	current = outer;
 	task_release_starter(t);
 	if (t->state == TASK_ENDED)
 		end_task(t);
 }
 
+static struct brood_task *
+take_woken(struct tasks *ts)
+{
+	struct brood_task *t = ts->woken;
+
+	ts->woken = t->next_woken;
+	t->is_resumed = true;
+	return t;
+}
+
+/* If the next microtask would only resume a task, this takes both from their queues. */
+static struct brood_task *
+take_next_microtask(struct brood_loop *loop)
+{
+	struct job job;
+
+	if (!loop->is_draining || loop->is_stopped || loop->tasks->woken == NULL ||
+	    !jobs_is_next(&loop->microtasks, run_woken) || loop->stats.microtasks % CHAIN_MAX == 0)
+		return NULL;
+	(void)jobs_take(&loop->microtasks, &job);
+	loop->stats.microtasks++;
+	return take_woken(loop->tasks);
+}
+
+/* Returns the context to switch to when t waits. Going straight to the next task saves a switch, and the
+ * processor predicts that task's returns, since it has waited in the same functions. */
+static __attribute__((noinline)) struct context *
+choose_successor(struct brood_task *t)
+{
+	struct brood_task *next = NULL;
+
+	task_release_starter(t);
+	if (t->loop->sched != NULL)
+		next = sched_take_successor();
+	else if (t->is_resumed)
+		next = take_next_microtask(t->loop);
+	if (next == NULL)
+		return t->back;
+	next->back = t->back;
+	next->state = TASK_RUNNING;
+	current = next;
+	return &next->context;
+}
+
 /* The other half, on the task's stack. */
 static void
 suspend(struct brood_task *t, enum task_state state)
 {
+	struct context *to;
+
 	t->state = state;
 	t->quick = 0;
 	stack_check(&t->stack, (const void *)(uintptr_t)t->fn);
+	to = choose_successor(t);
+	if (to == &t->context)
+		return;
 	if (t->loop->sched == NULL) {
-		context_switch(&t->context, t->back);
+		context_switch(&t->context, to);
 	} else {
 		int error = errno; /* It follows the task to its next thread. */
 
-		context_switch(&t->context, t->back);
+		context_switch(&t->context, to);
 		errno = error;
 	}
 }
@@ -286,13 +338,10 @@ static void
 run_woken(struct brood_loop *loop, void *arg)
 {
 	struct tasks *ts = loop->tasks; /* NULL: queued before its end, run after it */
-	struct brood_task *t = ts != NULL ? ts->woken : NULL;
 
 	(void)arg;
-	if (t == NULL)
-		return;
-	ts->woken = t->next_woken;
-	task_run(t);
+	if (ts != NULL && ts->woken != NULL)
+		task_run(take_woken(ts));
 }
 
 static void

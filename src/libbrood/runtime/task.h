@@ -60,6 +60,7 @@ struct brood_task {
 	int error; /* why each wait fails; 0: none does */
 	bool is_detached, is_main;
 	bool is_told; /* its error was raised */
+	bool is_resumed; /* by a microtask; until then it runs inside brood_go() */
 	unsigned char quick; /* calls that did not have to wait, since it last did */
 	unsigned char refused; /* while the loop is being freed */
 	uint64_t deadline_ms; /* of the loop's clock; 0: none */
@@ -115,7 +116,7 @@ struct brood_sched *task_current_sched(void);
 
 /* Creates a task that has not run yet. stack is in bytes; 0: the default. NULL with errno on failure. */
 struct brood_task *task_new(struct brood_loop *loop, size_t stack, brood_task_fn *fn, void *arg);
-/* Runs t until it waits or ends. t may have been freed when this returns. */
+/* Runs t until it waits or ends, and maybe tasks that were woken after it. t may have been freed when this returns. */
 void task_run(struct brood_task *t);
 /* Lets the task that started t with brood_go() continue, if it is still waiting for that. */
 void task_release_starter(struct brood_task *t);

@@ -14,6 +14,9 @@
  * On a scheduler the system calls run without the lock. brood_close() then leaves close(2) to the last
  * call in progress, so that none of them can hit a new descriptor with the same number.
  *
+ * A program may close a descriptor with close(2) by mistake, and the next one with that number inherits
+ * its watch. So no call relies on what the watch remembers about O_NONBLOCK or the epoll set.
+ *
  * O_NONBLOCK is shared with every process that has the same open file, so standard input, output and
  * error keep their mode. If they are blocking, poll(2) comes before each read(2) and write(2).
  */
@@ -24,6 +27,7 @@
 #include <pthread.h>
 #include <signal.h>
 #include <stdatomic.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <time.h>
 #include <unistd.h>
@@ -217,6 +221,18 @@ wanted(const struct watch *w)
 	       (w->waiting[WRITING] != NULL ? UV_WRITABLE : 0);
 }
 
+/* The same, without the tasks that have been woken but have not run yet. */
+static int
+awaited(const struct watch *w)
+{
+	int events = 0;
+
+	for (enum direction d = READING; d <= WRITING; d++)
+		if (w->waiting[d] != NULL && w->waiting[d]->state == TASK_WAITING)
+			events |= events_of[d];
+	return events;
+}
+
 static void
 set_ref(struct watch *w)
 {
@@ -226,11 +242,9 @@ set_ref(struct watch *w)
 		uv_unref((uv_handle_t *)&w->poll);
 }
 
-/* For what is waited for now, and nothing else. */
 static int
-rearm(struct watch *w)
+rearm(struct watch *w, int events)
 {
-	int events = wanted(w);
 	int r = events != 0 ? uv_poll_start(&w->poll, events, on_poll) : uv_poll_stop(&w->poll);
 
 	w->armed = r == 0 ? events : 0;
@@ -248,7 +262,9 @@ wake(struct watch *w, enum direction d)
 }
 
 /* After an error (status), libuv has stopped it, and who waits finds out by trying. Who is woken
- * runs before brood_leave() returns: so what is still armed for nobody then is not needed soon. */
+ * runs before brood_leave() returns: so what is still armed for nobody then is not needed soon.
+ * On a scheduler it runs later. If epoll reports the descriptor again before then, it is disarmed, or a
+ * burst of n descriptors would be reported in each of the n / POLL_EVERY turns that it takes. */
 static void
 on_poll(uv_poll_t *poll, int status, int events)
 {
@@ -260,17 +276,17 @@ on_poll(uv_poll_t *poll, int status, int events)
 		w->armed = 0;
 		events = UV_READABLE | UV_WRITABLE;
 	}
-	for_nobody = w->armed & events & ~wanted(w);
+	for_nobody = w->armed & events & ~awaited(w);
 	brood_enter(loop);
 	if ((events & UV_READABLE) != 0)
 		wake(w, READING);
 	if ((events & UV_WRITABLE) != 0)
 		wake(w, WRITING);
 	brood_leave(loop);
-	if (uv_is_closing((uv_handle_t *)poll) || (for_nobody & ~wanted(w)) == 0)
+	if (uv_is_closing((uv_handle_t *)poll) || (for_nobody & ~awaited(w)) == 0)
 		return;
 	/* It can't fail: the descriptor is this handle's already. */
-	(void)rearm(w);
+	(void)rearm(w, awaited(w));
 }
 
 static bool
@@ -322,6 +338,19 @@ set_waiting(struct watch *w, int events, struct brood_task *t)
 	set_ref(w);
 }
 
+/* close(2) takes a descriptor out of the epoll set without libuv's knowledge. If this call adds it again,
+ * rearm() sets the events. */
+static bool
+is_in_epoll_set(const struct watch *w)
+{
+	struct epoll_event none = {.data.fd = w->fd};
+	int error = errno, set = uv_backend_fd(&w->tasks->loop->uv);
+	bool is_in = epoll_ctl(set, EPOLL_CTL_ADD, w->fd, &none) < 0 && errno == EEXIST;
+
+	errno = error;
+	return is_in;
+}
+
 /* events: UV_READABLE, UV_WRITABLE or both. 0: it is worth another try. -EBADF: w is gone. */
 static int
 watch_wait(struct watch *w, int events, struct brood_task *t)
@@ -332,8 +361,8 @@ watch_wait(struct watch *w, int events, struct brood_task *t)
 		return r;
 	set_waiting(w, events, t);
 	t->wait.watch = w;
-	if ((w->armed & events) != events)
-		r = rearm(w);
+	if ((w->armed & events) != events || !is_in_epoll_set(w))
+		r = rearm(w, wanted(w));
 	if (r == 0)
 		r = task_wait(t, stop_watch);
 	if (t->wait.watch == NULL)
@@ -382,7 +411,8 @@ begin(struct io *io, int fd, enum direction d, bool may_block)
 		r = find_or_add(io->task->loop->tasks, fd, &w);
 	if (r < 0)
 		return r;
-	if (!w->is_kept || (w->is_blocking && !may_block)) {
+	/* Reads and writes on sockets use MSG_DONTWAIT. */
+	if (!w->is_kept || w->is_no_socket || !may_block) {
 		w->is_blocking = may_block && fd <= STDERR_FILENO && is_blocking(fd);
 		r = w->is_blocking ? 0 : fd_set_nonblocking(fd, true);
 		w->is_kept = true;
@@ -457,6 +487,33 @@ would_block(const struct io *io)
 	return true;
 }
 
+/* Takes the result of recv() or send(). Returns false if the call has to be repeated for another kind
+ * of descriptor. */
+static bool
+was_socket(struct io *io, ssize_t n)
+{
+	if (n >= 0 || errno != ENOTSOCK)
+		return true;
+	io->watch->is_no_socket = true;
+	io->is_blocking = is_blocking(io->watch->fd);
+	return false;
+}
+
+static ssize_t
+read_some(struct io *io, void *data, size_t len)
+{
+	struct watch *w = io->watch;
+
+	/* Unlike read(), recv() would wait for data even if len is 0. */
+	if (!w->is_no_socket && len > 0) {
+		ssize_t n = recv(w->fd, data, len, MSG_DONTWAIT);
+
+		if (was_socket(io, n))
+			return n;
+	}
+	return would_block(io) ? -1 : read(w->fd, data, len);
+}
+
 ssize_t
 brood_read(int fd, void *data, size_t len)
 {
@@ -467,7 +524,7 @@ brood_read(int fd, void *data, size_t len)
 
 	while (r == 0) {
 		enter_kernel(&io);
-		n = leave_kernel(&io, would_block(&io) ? -1 : read(fd, data, len));
+		n = leave_kernel(&io, read_some(&io, data, len));
 		if (n >= 0)
 			return n;
 		r = after_error(&io, n);
@@ -499,16 +556,15 @@ write_without_signal(int fd, const void *data, size_t len)
 }
 
 static ssize_t
-write_some(const struct io *io, const void *data, size_t len)
+write_some(struct io *io, const void *data, size_t len)
 {
 	struct watch *w = io->watch;
 	ssize_t n;
 
 	if (!w->is_no_socket) {
 		n = send(w->fd, data, len, MSG_NOSIGNAL | MSG_DONTWAIT);
-		if (n >= 0 || errno != ENOTSOCK)
+		if (was_socket(io, n))
 			return n;
-		w->is_no_socket = true;
 	}
 	if (would_block(io))
 		return -1;
@@ -698,6 +754,26 @@ dismiss(struct watch *w, enum direction d)
 		t->woken_with = -EBADF;
 }
 
+static void
+watch_detach(struct watch *w)
+{
+	w->tasks->watches[w->fd] = NULL;
+	dismiss(w, READING);
+	dismiss(w, WRITING);
+}
+
+int
+loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd)
+{
+	struct watch *w = loop->tasks != NULL ? find(loop->tasks, fd) : NULL;
+
+	if (w != NULL && w->n_calls == 0) {
+		watch_detach(w);
+		watch_free(w);
+	}
+	return uv_poll_init(&loop->uv, poll, fd);
+}
+
 int
 brood_close(struct brood_loop *loop, int fd)
 {
@@ -707,9 +783,7 @@ brood_close(struct brood_loop *loop, int fd)
 
 	if (w == NULL)
 		return close_fd(fd);
-	owner->tasks->watches[fd] = NULL;
-	dismiss(w, READING);
-	dismiss(w, WRITING);
+	watch_detach(w);
 	if (w->n_calls > 0) {
 		w->waiting[READING] = w->waiting[WRITING] = NULL;
 		w->is_closed = true;

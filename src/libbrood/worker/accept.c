@@ -10,6 +10,7 @@
 #include <sys/socket.h>
 
 #include "lib/util/mem.h"
+#include "runtime/phases.h"
 #include "worker/self.h"
 
 #define FDS_RESERVED   32
@@ -107,6 +108,14 @@ is_out_of_something(int e)
 	return e == EMFILE || e == ENFILE || e == ENOBUFS || e == ENOMEM;
 }
 
+/* Like a blocked loop, a worker whose handlers cannot run leaves new connections to the others. */
+static bool
+is_hung(const struct brood_worker *w)
+{
+	return w->state == WORKER_SERVING && w->loop->handlers != NULL &&
+	       sched_is_blocked(w->loop->handlers);
+}
+
 void
 worker_give(struct brood_worker *w, int fd, const struct listener *l)
 {
@@ -125,7 +134,7 @@ worker_accept(struct brood_worker *w, const struct listener *l)
 {
 	int fd;
 
-	if (worker_is_full(w)) {
+	if (worker_is_full(w) || is_hung(w)) {
 		worker_pause(w);
 		return false;
 	}
@@ -183,7 +192,9 @@ accept_open_doors(struct brood_worker *w)
 
 		d->worker = w;
 		d->listener = &w->listeners.at[i];
-		r = uv_poll_init(brood_uv(w->loop), &d->poll, d->listener->fd);
+		r = w->listeners.defers_listen ? listener_listen(d->listener) : 0;
+		if (r == 0)
+			r = uv_poll_init(brood_uv(w->loop), &d->poll, d->listener->fd);
 		if (r < 0)
 			return r;
 		uv_unref((uv_handle_t *)&d->poll);

@@ -221,7 +221,7 @@ open_link(struct brood_json *j)
 		return -errno;
 	if (type != SOCK_STREAM)
 		return -EPROTOTYPE;
-	return uv_poll_init(brood_uv(j->loop), &j->poll, j->fd);
+	return loop_poll_init(j->loop, &j->poll, j->fd);
 }
 
 struct brood_json *

@@ -248,7 +248,7 @@ open_address(union address *a, socklen_t len, int type)
 		(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &one, sizeof one);
 	if (a->any.sa_family == AF_INET6)
 		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &zero, sizeof zero);
-	if (bind(fd, &a->any, len) == 0 && (type == SOCK_DGRAM || listen(fd, BACKLOG) == 0))
+	if (bind(fd, &a->any, len) == 0)
 		return fd;
 	e = -errno;
 	close(fd);
@@ -337,5 +337,40 @@ listeners_bind(struct listener_set *set, const char *address)
 		memcpy(l->path, a.local.sun_path, sizeof l->path);
 	name_address(l->fd, address, l->name);
 	set->n++;
-	return 0;
+	return set->defers_listen ? 0 : listener_listen(l);
+}
+
+int
+listener_listen(const struct listener *l)
+{
+	return listen(l->fd, BACKLOG) == 0 ? 0 : -errno;
+}
+
+static bool
+covers_host(const union address *offer, const union address *own)
+{
+	if (offer->any.sa_family == AF_INET6)
+		return IN6_IS_ADDR_UNSPECIFIED(&offer->v6.sin6_addr) ||
+		       (own->any.sa_family == AF_INET6 &&
+		           IN6_ARE_ADDR_EQUAL(&offer->v6.sin6_addr, &own->v6.sin6_addr));
+	return own->any.sa_family == AF_INET &&
+	       (offer->v4.sin_addr.s_addr == htonl(INADDR_ANY) ||
+	           offer->v4.sin_addr.s_addr == own->v4.sin_addr.s_addr);
+}
+
+bool
+listeners_decline_offer(const char *address)
+{
+	union address own, offer = {0};
+	socklen_t own_len, len = sizeof offer;
+
+	if (getenv("BROOD_OFFER") == NULL || listeners_given() != 1 ||
+	    parse_address(address, &own, &own_len) < 0 || getsockname(FIRST_FD, &offer.any, &len) < 0)
+		return false;
+	/* The port has the same place in IPv4 and IPv6 addresses. */
+	if (own.any.sa_family != AF_UNIX &&
+	    (own.v4.sin_port == 0 || (own.v4.sin_port == offer.v4.sin_port && covers_host(&offer, &own))))
+		return false;
+	(void)fd_set_cloexec(FIRST_FD, true);
+	return true;
 }

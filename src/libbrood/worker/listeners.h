@@ -22,6 +22,7 @@ struct listener {
 
 struct listener_set {
 	size_t n;
+	bool defers_listen; /* listeners_bind() leaves listen(2) to listener_listen() */
 	struct listener at[LISTENERS_MAX];
 };
 
@@ -40,6 +41,10 @@ int listeners_write_address(char buf[LISTENERS_ADDRESS_MAX], const char *host, i
 /* Binds "host:port", "[v6]:port", "*:port", "port" or "unix:/path" and adds it. The host is a
  * number or localhost. Returns 0 or a negative errno. */
 int listeners_bind(struct listener_set *set, const char *address);
+int listener_listen(const struct listener *l);
+/* True if the one socket in LISTEN_FDS is only an offer of the master's, and a program that asks for
+ * address would not be reachable there. The socket is then made close-on-exec. */
+bool listeners_decline_offer(const char *address);
 
 /* The UDP socket of this name (NULL: the first) that LISTEN_FDS hands over, or -ENOENT. */
 int listeners_find_udp(const char *name);

@@ -61,7 +61,7 @@ note_loop(struct brood_worker *w)
 static void
 say_beat(struct brood_worker *w)
 {
-	char line[256];
+	char line[256], errors[40] = "";
 	uint64_t lag_us;
 	unsigned permille;
 	double busy;
@@ -70,12 +70,15 @@ say_beat(struct brood_worker *w)
 	note_loop(w);
 	loop_take_load(w->loop, &lag_us, &busy);
 	permille = busy >= 1 ? 1000 : (unsigned)(busy * 1000);
+	if (w->loop->counts_errors)
+		(void)snprintf(
+		    errors, sizeof errors, ",\"errors\":%llu", (unsigned long long)w->loop->n_errors);
 	n = snprintf(line, sizeof line,
 	    "{\"brood\":\"beat\",\"lag_us\":%llu,\"busy\":%u.%03u,\"conns\":%llu,"
-	    "\"requests\":%llu,\"stolen\":%llu}\n",
+	    "\"requests\":%llu,\"stolen\":%llu%s}\n",
 	    (unsigned long long)lag_us, permille / 1000, permille % 1000,
 	    (unsigned long long)w->conns, (unsigned long long)w->requests,
-	    (unsigned long long)w->stolen);
+	    (unsigned long long)w->stolen, errors);
 	(void)channel_say(&w->channel, line, (size_t)n, false);
 }
 

@@ -1,8 +1,8 @@
 /*
  * report: what the master is told of this worker's load, and the program's metrics.
  *
- * A beat is due a second after a connection came or went: requests on connections that are there
- * already are no news, and neither an idle worker nor its master is woken. Counters are summed here
+ * A beat is due a second after a connection came or went or a request was served, so
+ * neither an idle worker nor its master is woken. Counters are summed here
  * and told at most ten times a second, some series at a time, so that the master reads on.
  */
 #ifndef BROOD_WORKER_REPORT_H

@@ -22,6 +22,7 @@
 #define EXIT_INTERRUPTED 130
 
 static const char line_ready[] = "{\"brood\":\"ready\"}\n";
+static const char line_declining[] = "{\"brood\":\"ready\",\"offer\":false}\n";
 static const char line_stopping[] = "{\"brood\":\"stopping\"}\n";
 static const char line_ring[] = "{\"brood\":\"ring\"}\n";
 
@@ -95,7 +96,7 @@ begin_serving(struct brood_worker *w)
 	if (r < 0)
 		return r;
 	set_state(w, WORKER_SERVING);
-	say(w, line_ready, "READY=1");
+	say(w, w->declines_offer ? line_declining : line_ready, "READY=1");
 	accept_update(w);
 	return 0;
 }
@@ -425,24 +426,24 @@ start_handles(struct brood_worker *w)
 }
 
 static int
-bind_host(struct listener_set *set, const char *host, int port)
-{
-	char address[LISTENERS_ADDRESS_MAX];
-	int r = listeners_write_address(address, host, port);
-
-	return r == 0 ? listeners_bind(set, address) : r;
-}
-
-static int
-bind_own(struct brood_worker *w, const struct brood_worker_options *o)
+bind_own(struct brood_worker *w, const char *const *addresses)
 {
 	int r = 0;
 
-	if (o->addresses == NULL)
-		return bind_host(&w->listeners, o->host, o->port);
-	for (size_t i = 0; r == 0 && o->addresses[i] != NULL; i++)
-		r = listeners_bind(&w->listeners, o->addresses[i]);
+	/* A master takes listen(2) as a sign of readiness. */
+	w->listeners.defers_listen = w->channel.is_open;
+	for (size_t i = 0; r == 0 && addresses[i] != NULL; i++)
+		r = listeners_bind(&w->listeners, addresses[i]);
 	return r;
+}
+
+static bool
+declines_offer(const char *const *addresses)
+{
+	for (size_t i = 0; addresses[i] != NULL; i++)
+		if (listeners_decline_offer(addresses[i]))
+			return true;
+	return false;
 }
 
 static void
@@ -473,8 +474,15 @@ ask_ring(struct brood_worker *w)
 static int
 find_listeners(struct brood_worker *w, const struct brood_worker_options *o)
 {
-	int r = listeners_take(&w->listeners, o->names);
+	char address[LISTENERS_ADDRESS_MAX];
+	const char *const one[] = {address, NULL};
+	const char *const *own = o->addresses != NULL ? o->addresses : one;
+	int r;
 
+	if (listeners_write_address(address, o->host, o->port) < 0)
+		(void)strcpy(address, "invalid"); /* an error only if it has to be bound */
+	w->declines_offer = declines_offer(own);
+	r = w->declines_offer ? 0 : listeners_take(&w->listeners, o->names);
 	if (r < 0)
 		return r;
 	dispatch_open(w);
@@ -482,8 +490,8 @@ find_listeners(struct brood_worker *w, const struct brood_worker_options *o)
 		w->port = env_number("PORT");
 	else if (wants_ring(w, r))
 		ask_ring(w);
-	else if (r == 0 && listeners_given() == 0)
-		r = bind_own(w, o);
+	else if (w->declines_offer || (r == 0 && listeners_given() == 0))
+		r = bind_own(w, own);
 	if (r < 0)
 		return r;
 	note_port(w);
@@ -596,8 +604,10 @@ brood_worker_is_draining(const struct brood_worker *w)
 void
 brood_worker_served(struct brood_worker *w, int n)
 {
-	if (n > 0)
-		w->requests += (uint64_t)n;
+	if (n <= 0)
+		return;
+	w->requests += (uint64_t)n;
+	report_news(w);
 }
 
 const char *

@@ -65,6 +65,7 @@ struct brood_worker {
 	bool is_closed; /* brood_worker_close() was called */
 	bool is_leader;
 	bool has_asked_ring;
+	bool declines_offer; /* it serves its own addresses instead */
 	bool is_paused; /* no descriptor, or too many connections */
 	bool has_accepted; /* in this turn */
 	bool is_dispatched; /* connections are asked for, one at a time */

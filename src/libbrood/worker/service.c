@@ -4,7 +4,8 @@
  *
  * With threads, the HTTP server lives on the scheduler's loop, while the worker stays on the calling
  * thread's, where no handler can delay its heartbeats or a drain. The server's callbacks then leave
- * their news in atomics and wake that loop.
+ * their news in atomics and wake that loop. A scheduler that can run no handler at all counts as a
+ * blocked loop.
  */
 #include <errno.h>
 #include <stdatomic.h>
@@ -17,6 +18,8 @@
 #include "runtime/task.h"
 
 #define CANCEL_GRACE_MS 1000
+/* Both counts share a word, so that no heartbeat has an error without its request. */
+#define ONE_ERROR (UINT64_C(1) << 32)
 
 struct service {
 	struct brood_service options;
@@ -26,7 +29,8 @@ struct service {
 
 	struct brood_sched *sched; /* NULL: handlers run in loop, and the rest is unused */
 	uv_async_t news;
-	atomic_int n_served, n_closed, error;
+	_Atomic uint64_t responses; /* their number, plus ONE_ERROR for each 5xx */
+	atomic_int n_closed, error;
 	atomic_bool is_done;
 	bool is_closing; /* under the scheduler's lock: news must not be sent */
 };
@@ -65,11 +69,13 @@ on_news(uv_async_t *news)
 {
 	struct service *s = news->data;
 	int n_closed = atomic_exchange(&s->n_closed, 0), error = atomic_exchange(&s->error, 0);
+	uint64_t responses = atomic_exchange(&s->responses, 0);
 
 	if (s->worker == NULL)
 		return;
 	brood_enter(s->loop);
-	brood_worker_served(s->worker, atomic_exchange(&s->n_served, 0));
+	s->loop->n_errors += responses / ONE_ERROR;
+	brood_worker_served(s->worker, (int)(responses % ONE_ERROR));
 	if (n_closed > 0)
 		brood_worker_closed(s->worker, n_closed);
 	if (error != 0)
@@ -113,8 +119,11 @@ on_served(int n, void *data)
 	struct service *s = data;
 
 	if (s->sched != NULL) {
-		if (atomic_fetch_add(&s->n_served, n) == 0)
+		uint64_t *n_errors = &brood_sched_loop(s->sched)->n_errors;
+
+		if (atomic_fetch_add(&s->responses, (uint64_t)n + *n_errors * ONE_ERROR) == 0)
 			send_news(s);
+		*n_errors = 0;
 	} else if (s->worker != NULL) {
 		brood_worker_served(s->worker, n);
 	}
@@ -168,6 +177,8 @@ open_service(struct service *s)
 		(void)uv_async_init(brood_uv(s->loop), &s->news, on_news);
 		uv_unref((uv_handle_t *)&s->news);
 		s->news.data = s;
+		s->loop->handlers = s->sched;
+		s->loop->counts_errors = true;
 		brood_on_error(brood_sched_loop(s->sched), on_sched_error, s);
 	}
 	s->http = brood_http_new(s->sched != NULL ? brood_sched_loop(s->sched) : s->loop, &http);
