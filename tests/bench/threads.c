@@ -1,10 +1,16 @@
 /*
  * threads: what tasks on several threads cost and gain; threads.go is the same in Go.
  * tests/bench/runtime runs both. Prints a line a figure: name, value.
+ *
+ *	threads			most figures
+ *	threads SOCKETS		a burst of that many ready sockets
+ *	threads CALLS MS	that many calls that block for so long
  */
 #include <stdatomic.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <time.h>
+#include <unistd.h>
 
 #include "brood.h"
 
@@ -19,6 +25,7 @@
 #define JOB_STEPS  50000 /* about 0.1 ms; a job takes 1 to 50 times as long */
 #define DEPTH      14 /* of the fork-join */
 #define LEAF_STEPS 5000 /* about 10 us; a leaf takes 1 to 4 times as long */
+#define TRIPS      500000 /* round trips through two channels */
 
 static struct brood_sched *sched;
 static struct brood_chan *ring[RING];
@@ -26,12 +33,18 @@ static atomic_bool has_computed;
 static double latest_ms;
 
 static double
-clock_ms(void)
+read_clock_ms(clockid_t clock)
 {
 	struct timespec t;
 
-	(void)clock_gettime(CLOCK_MONOTONIC, &t);
+	(void)clock_gettime(clock, &t);
 	return (double)t.tv_sec * 1e3 + (double)t.tv_nsec / 1e6;
+}
+
+static double
+clock_ms(void)
+{
+	return read_clock_ms(CLOCK_MONOTONIC);
 }
 
 static void
@@ -164,6 +177,79 @@ fork_join(void *arg)
 	return brood_all(halves, 2);
 }
 
+static int
+block(void *us)
+{
+	return usleep((useconds_t)(uintptr_t)us);
+}
+
+static int
+pong(void *arg)
+{
+	struct brood_chan **chans = arg;
+	void *value;
+
+	while (brood_chan_recv(chans[0], &value) == 0)
+		(void)brood_chan_send(chans[1], value);
+	return 0;
+}
+
+static int
+ping(void *arg)
+{
+	struct brood_chan *chans[] = {brood_chan_new(0), brood_chan_new(0)};
+	struct brood_task *peer = brood_go(NULL, 0, pong, chans);
+
+	for (int i = 0; i < TRIPS && brood_chan_send(chans[0], arg) == 0; i++)
+		(void)brood_chan_recv(chans[1], NULL);
+	brood_chan_close(chans[0]);
+	(void)brood_join(peer);
+	brood_chan_free(chans[0]);
+	brood_chan_free(chans[1]);
+	return 0;
+}
+
+static double
+ping_on_loop(void)
+{
+	struct brood_loop *loop = brood_loop_new();
+	double began = clock_ms();
+
+	(void)brood_main(loop, ping, NULL);
+	(void)brood_run(loop);
+	brood_loop_free(loop);
+	return clock_ms() - began;
+}
+
+static atomic_int n_unread;
+static double burst_began_ms;
+
+static int
+read_byte(void *fd)
+{
+	char byte;
+
+	if (brood_read(*(int *)fd, &byte, 1) == 1 && --n_unread == 0)
+		report("figure", read_clock_ms(CLOCK_PROCESS_CPUTIME_ID) - burst_began_ms);
+	return 0;
+}
+
+/* A task waits at each end of each socket pair. */
+static int
+send_burst(void *arg)
+{
+	int *fds = arg, n = n_unread;
+
+	for (int i = 0; i < n; i++)
+		brood_detach(brood_go(NULL, 0, read_byte, &fds[i]));
+	(void)brood_sleep(200);
+	burst_began_ms = read_clock_ms(CLOCK_PROCESS_CPUTIME_ID);
+	for (int i = 0; i < n; i++)
+		if (write(fds[i], "x", 1) != 1)
+			abort();
+	return 0;
+}
+
 /* Milliseconds until n tasks have ended. */
 static double
 run(unsigned threads, unsigned n, brood_task_fn *fn, void *arg)
@@ -196,11 +282,37 @@ run_ring(void)
 	return began;
 }
 
+static int
+run_burst(int n)
+{
+	int *fds = calloc((size_t)n, sizeof *fds), r = fds != NULL ? 0 : -1;
+
+	for (int i = 0; i < n && r == 0; i += 2)
+		r = socketpair(AF_UNIX, SOCK_STREAM, 0, &fds[i]);
+	n_unread = n;
+	if (r == 0)
+		(void)run(2, 1, send_burst, fds);
+	else
+		perror("socketpair");
+	free(fds);
+	return r != 0;
+}
+
 int
-main(void)
+main(int argc, char **argv)
 {
 	int steps = STEPS, tick_steps = TICK_STEPS;
 
+	if (argc == 2)
+		return run_burst((int)strtol(argv[1], NULL, 10) / 2 * 2);
+	if (argc == 3) {
+		uintptr_t us = strtoul(argv[2], NULL, 10) * 1000;
+
+		report("figure", run(2, (unsigned)strtoul(argv[1], NULL, 10), block, (void *)us));
+		return 0;
+	}
+	report("trip1", ping_on_loop() * 1e6 / TRIPS);
+	report("trip2", run(2, 1, ping, NULL) * 1e6 / TRIPS);
 	report("task", run(0, 1, begin_many, NULL) * 1e6 / MANY);
 	report("hop", run_ring() * 1e6 / HOPS);
 	report("speedup", 2 * run(1, 1, compute, &steps) / run(2, 2, compute, &steps));

@@ -3,8 +3,11 @@ package main
 
 import (
 	"fmt"
+	"os"
 	"runtime"
+	"strconv"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -20,6 +23,7 @@ const (
 	jobSteps  = 50000
 	depth     = 14
 	leafSteps = 5000
+	trips     = 500000
 )
 
 var sum float64
@@ -101,8 +105,88 @@ func milliseconds(fn func()) float64 {
 	return float64(time.Since(began)) / float64(time.Millisecond)
 }
 
+func pingPong() {
+	there, back := make(chan int), make(chan int)
+	go func() {
+		for value := range there {
+			back <- value
+		}
+	}()
+	for i := 0; i < trips; i++ {
+		there <- i
+		<-back
+	}
+	close(there)
+}
+
+func block(n int, pause time.Duration) {
+	var wait sync.WaitGroup
+
+	wait.Add(n)
+	for i := 0; i < n; i++ {
+		go func() {
+			for t := syscall.NsecToTimespec(int64(pause)); syscall.Nanosleep(&t, &t) != nil; {
+			}
+			wait.Done()
+		}()
+	}
+	wait.Wait()
+}
+
+func cpuMilliseconds() float64 {
+	var usage syscall.Rusage
+
+	syscall.Getrusage(syscall.RUSAGE_SELF, &usage)
+	return float64(usage.Utime.Nano()+usage.Stime.Nano()) / 1e6
+}
+
+func burst(n int) {
+	var wait sync.WaitGroup
+	var fds []int
+	var files []*os.File
+
+	for len(fds) < n {
+		pair, err := syscall.Socketpair(syscall.AF_UNIX, syscall.SOCK_STREAM|syscall.SOCK_NONBLOCK, 0)
+		if err != nil {
+			panic(err)
+		}
+		fds = append(fds, pair[:]...)
+	}
+	wait.Add(len(fds))
+	for _, fd := range fds {
+		file := os.NewFile(uintptr(fd), "socket")
+		files = append(files, file)
+		go func() { file.Read(make([]byte, 1)); wait.Done() }()
+	}
+	time.Sleep(200 * time.Millisecond)
+	began := cpuMilliseconds()
+	for _, fd := range fds {
+		syscall.Write(fd, []byte{'x'})
+	}
+	wait.Wait()
+	report("figure", cpuMilliseconds()-began)
+	runtime.KeepAlive(files)
+}
+
 func main() {
 	var wait sync.WaitGroup
+
+	if len(os.Args) > 1 {
+		n, _ := strconv.Atoi(os.Args[1])
+		runtime.GOMAXPROCS(2)
+		if len(os.Args) == 2 {
+			burst(n / 2 * 2)
+			return
+		}
+		ms, _ := strconv.Atoi(os.Args[2])
+		report("figure", milliseconds(func() { block(n, time.Duration(ms)*time.Millisecond) }))
+		return
+	}
+	cpus := runtime.GOMAXPROCS(1)
+	report("trip1", milliseconds(pingPong)*1e6/trips)
+	runtime.GOMAXPROCS(2)
+	report("trip2", milliseconds(pingPong)*1e6/trips)
+	runtime.GOMAXPROCS(cpus)
 
 	began := time.Now()
 	wait.Add(many)
