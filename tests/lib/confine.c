@@ -1,7 +1,7 @@
 /*
  * confine: runs a command under a seccomp filter like those that brood meets in the field.
  *
- *	confine container COMMAND...	pidfd_getfd() fails with EPERM, as in Docker and containerd
+ *	confine container COMMAND...	pidfd_getfd() and process_vm_readv() fail, as in Docker 20.10
  *	confine listener COMMAND...	the filter has a listener already, as in WSL 2
  *	confine old-pidfd COMMAND...	a pidfd does not tell the exit status, as before Linux 6.15
  */
@@ -28,6 +28,7 @@ main(int argc, char **argv)
 	int is_old = argc > 2 && strcmp(argv[1], "old-pidfd") == 0;
 	struct sock_filter code[] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, nr)),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_process_vm_readv, 1, 0),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_pidfd_getfd, 0, 1),
 	    BPF_STMT(BPF_RET | BPF_K, is_container ? SECCOMP_RET_ERRNO | EPERM : SECCOMP_RET_ALLOW),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, SYS_ioctl, 0, 3),

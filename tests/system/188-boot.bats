@@ -220,3 +220,19 @@ END
 	brood run-now job
 	retry_until 20 grep -qx 2 ran
 }
+
+@test "a boot and doctor report an interpreter that has been removed since enable" {
+	mkdir version
+	printf '#!/bin/sh\nexec sleep 600\n' | tee version/interpreter > bin/interpreter
+	printf '#!/usr/bin/env interpreter\n' > bot
+	chmod +x version/interpreter bin/interpreter bot
+	PATH=$T/version:$PATH brood start -a bot -l none --set ready=delay:10ms -- ./bot
+	brood enable
+	brood shutdown
+	rm -r version
+	run -0 brood start --all
+	[[ $output == *"$T/version/interpreter"* ]]
+	brood doctor --json | jq -e '.checks[] | select(.name == "program") | .answer == "limited"'
+	brood enable -i bot
+	brood doctor --json | jq -e '[.checks[] | select(.name == "program")] == []'
+}

@@ -1,4 +1,4 @@
-# max_cpu, in a cgroup that the test delegates the way systemd does.
+# max_cpu, in a cgroup that the test delegates the way systemd does, and nice.
 
 load ../lib/common
 load ../lib/slots
@@ -95,4 +95,19 @@ is_throttled_more() {
 	write_conf <<< $'[app:web]\ncommand = sleep 600\nworkers = 1\nready = delay:1ms\nmax_cpu = 50%'
 	start_master
 	log_has 'max_cpu is not enforced.*Delegate=yes'
+	need jq
+	brood doctor --json | jq -e '.checks[] | select(.name == "web" and .answer == "missing") | .found | test("max_cpu")'
+}
+
+has_nice() {
+	[ "$(ps -o nice= -p "$1")" -eq "$2" ]
+}
+
+@test "nice also applies to the worker's autogroup" {
+	write_conf <<< $'[app:web]\ncommand = sleep 600\nworkers = 2\nready = delay:1ms\nnice = 19'
+	start_master
+	for pid in $(ctl pid web); do
+		retry_until 20 has_nice "$pid" 19
+		[ ! -e "/proc/$pid/autogroup" ] || retry_until 20 grep -q 'nice 19$' "/proc/$pid/autogroup"
+	done
 }

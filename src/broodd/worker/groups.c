@@ -10,16 +10,20 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/log/log.h"
 #include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/oomwatch.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
+#include "broodd/worker/tracked.h"
 #include "lib/spawn/cgroup.h"
 #include "lib/spawn/spawn.h"
+#include "lib/util/words.h"
 
 #define NAME_ROOM 128 /* two names of 48 bytes and a number */
 
@@ -93,6 +97,52 @@ limit_cpu(struct proc *p, const char *name, const struct conf_app *conf)
 		(void)cgroup_set_nice(dir, name, conf->nice);
 }
 
+/* Returns the lowest nice value of any app, where conf replaces the app of its name. */
+static int
+least_nice(const struct loop *l, const struct conf_app *conf)
+{
+	int least = conf->nice == INT_MIN ? 0 : conf->nice;
+
+	for (size_t i = 0; l->conf && i < l->conf->apps_len; i++) {
+		const struct conf_app *other = l->conf->apps[i];
+		int nice = other->nice == INT_MIN ? 0 : other->nice;
+
+		if (nice < least && strcmp(other->name, conf->name) != 0)
+			least = nice;
+	}
+	return least < 0 && !spawn_may_set_nice(least) ? 0 : least;
+}
+
+/* Instances compete by the weights of their scopes. systemd would overwrite a weight that was written
+ * to the file, so it is asked instead. Each new value is requested once, which also leaves an
+ * administrator's own choice alone. */
+static void
+weigh_scope(struct loop *l, const struct conf_app *conf)
+{
+	static unsigned asked = 100;
+	const unsigned weight = cgroup_scale_weight(100, least_nice(l, conf));
+	char property[32], runtime[48], *path = NULL;
+	char *argv[] = {"systemctl", geteuid() == 0 ? "--system" : "--user", "set-property",
+	    "--runtime", (char *)path_base(l->process->group), property, NULL};
+	char *envp[] = {runtime, NULL};
+	struct tracked *child = NULL;
+
+	if (weight == asked || !cgroup_is_own_scope(l->process->group))
+		return;
+	(void)snprintf(property, sizeof(property), "CPUWeight=%u", weight);
+	(void)snprintf(
+	    runtime, sizeof(runtime), "XDG_RUNTIME_DIR=/run/user/%u", (unsigned)geteuid());
+	if (spawn_resolve(argv[0], NULL, getenv("PATH"), &path) == 0) {
+		const int fds[3] = {launch_null_fd(l), launch_null_fd(l), launch_null_fd(l)};
+		const struct spawn_spec spec = spawn_plain(path, argv, envp, fds, 3);
+
+		if (tracked_start(l, &spec, NULL, NULL, &child) == 0)
+			asked = weight;
+	}
+	tracked_free(child);
+	free(path);
+}
+
 void
 groups_prepare(struct proc *p, const struct conf_app *conf, struct spawn_spec *spec)
 {
@@ -120,8 +170,10 @@ groups_set_memory(struct proc *p, const struct conf_app *conf)
 	int r;
 
 	name_of(p, name);
-	if (p->loop->process->cpu_group)
+	if (p->loop->process->cpu_group) {
 		limit_cpu(p, name, conf);
+		weigh_scope(p->loop, conf);
+	}
 	if (!p->loop->process->limits_memory)
 		return;
 	/* At its own limit a group reports much, and the kernel never kills only a part of it. */

@@ -22,8 +22,8 @@ void groups_done(struct loop *l);
 /* Lets the child of spec join the group of p, and sets its limits. The caller closes spec->group_fd and
  * spec->cpu_group_fd after the fork. */
 void groups_prepare(struct proc *p, const struct conf_app *conf, struct spawn_spec *spec);
-/* If the kernel limits the memory of groups: hands max_memory_hard to it, or watches the group of p if there is no such
- * limit (oomwatch.h). Also for a worker that another master started. */
+/* Hands max_cpu, nice and max_memory_hard to the kernel where it can enforce them. Without a memory limit, it watches
+ * the group of p instead (oomwatch.h). Also for an adopted worker: systemd drops the limits when it restarts a unit. */
 void groups_set_memory(struct proc *p, const struct conf_app *conf);
 /* Returns what the kernel has counted in the group of p, or false if it does not count there. */
 bool groups_read_memory(const struct proc *p, struct cgroup_memory_events *ret);

@@ -122,8 +122,11 @@ look_at_call(struct look *x, const char *name)
 		look_at_poll(x, args[0], args[1]);
 	if (call == SYS_pselect6)
 		look_at_select(x, args[1]);
-	if (x->accepts && (call == SYS_accept4 || call == SYS_accept || call == SYS_recvfrom ||
-	                      call == SYS_recvmsg))
+#ifdef SYS_accept
+	if (call == SYS_accept)
+		call = SYS_accept4;
+#endif
+	if (x->accepts && (call == SYS_accept4 || call == SYS_recvfrom || call == SYS_recvmsg))
 		x->found |= is_number_of_socket(x, args[0]);
 }
 

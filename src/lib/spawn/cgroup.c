@@ -61,13 +61,19 @@ below_root(const char *dir)
 	return dir;
 }
 
+bool
+cgroup_is_own_scope(const char *dir)
+{
+	return word_begins(path_base(dir), CGROUP_SCOPE_PREFIX) && word_ends(dir, ".scope");
+}
+
 static bool
 is_delegated(const char *dir)
 {
 	char value = '0';
 
 	/* A user's manager does not set the attributes, but brood's own scopes are always delegated. */
-	if (word_begins(path_base(dir), CGROUP_SCOPE_PREFIX) && word_ends(dir, ".scope"))
+	if (cgroup_is_own_scope(dir))
 		value = '1';
 	else if (getxattr(dir, "trusted.delegate", &value, 1) != 1)
 		(void)getxattr(dir, "user.delegate", &value, 1);
@@ -311,17 +317,24 @@ cgroup_limit_cpu(const char *dir, const char *name, unsigned percent)
 	return r < 0 ? r : write_file(dir, name, "cpu.max", text);
 }
 
+/* As in the scheduler, each step of nice is a factor of 1.25. */
+unsigned
+cgroup_scale_weight(unsigned normal, int nice)
+{
+	uint64_t scaled = (uint64_t)normal << 16;
+
+	for (int i = 0; i < abs(nice); i++)
+		scaled = nice > 0 ? scaled * 4 / 5 : scaled * 5 / 4;
+	return (unsigned)((scaled + (1U << 15)) >> 16);
+}
+
 int
 cgroup_set_nice(const char *dir, const char *name, int nice)
 {
-	unsigned shares = 1024;
 	char text[16];
 	int r;
 
-	/* As in the scheduler, each step of nice is a factor of 1.25. */
-	for (int i = 0; i < abs(nice); i++)
-		shares = nice > 0 ? shares * 4 / 5 : shares * 5 / 4;
-	(void)snprintf(text, sizeof(text), "%u", shares);
+	(void)snprintf(text, sizeof(text), "%u", cgroup_scale_weight(1024, nice));
 	r = write_file(dir, name, "cpu.shares", text);
 	if (r != -ENOENT)
 		return r;

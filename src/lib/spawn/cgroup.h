@@ -16,6 +16,8 @@
  * Delegate=yes, or of a container whose process 1 this is. Unless this process is in a subgroup already
  * (DelegateSubgroup=), it moves into one together with its children. */
 char *cgroup_find(void);
+/* Returns true if dir is the group of such a scope. */
+bool cgroup_is_own_scope(const char *dir);
 /* Gets the name of the innermost scope or service that this process is in. Returns false if there is none. */
 bool cgroup_get_unit(char *ret, size_t size);
 /* Lets the kernel count and limit the memory of each group in dir. Returns 0 or a negative errno: -ENOENT if there is
@@ -51,6 +53,8 @@ char *cgroup_find_cpu(const char *dir);
 int cgroup_limit_cpu(const char *dir, const char *name, unsigned percent);
 /* Gives such a group the CPU weight of a process with this nice value. Returns 0 or a negative errno. */
 int cgroup_set_nice(const char *dir, const char *name, int nice);
+/* Returns the CPU weight for a nice value, given the weight for nice 0. */
+unsigned cgroup_scale_weight(unsigned normal, int nice);
 /* Returns how many milliseconds the group's processes have been throttled, summed over CPUs, or 0. */
 uint64_t cgroup_read_throttled_ms(const char *dir, const char *name);
 

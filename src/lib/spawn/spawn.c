@@ -580,7 +580,11 @@ fork_blocked(struct plan *plan, int flags)
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &old);
 	if (flags != 0)
+#ifdef __s390__ /* the stack comes first */
+		pid = (pid_t)syscall(SYS_clone, 0, flags | SIGCHLD, 0, 0, 0);
+#else
 		pid = (pid_t)syscall(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0);
+#endif
 	else
 		pid = fork();
 	if (pid == 0)
