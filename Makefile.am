@@ -44,10 +44,9 @@ EXTRA_DIST += README tests/portability/install tests/portability/run-demo
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
 	.eslintrc.json \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
-	tests/portability/debian13 tests/portability/kernel tests/portability/kernel-inside \
-	tests/portability/kubernetes tests/portability/musl tests/portability/package \
-	tests/portability/podman tests/portability/podman-inside tests/portability/roots.bash \
-	tests/portability/systemd tests/portability/systemd-inside tests/portability/user-inside
+	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes tests/portability/musl \
+	tests/portability/package tests/portability/roots.bash tests/portability/user-inside \
+	tests/host/guest tests/host/run tests/host/vm
 
 # The tarball depends on nothing but the files in it: same names, same order, same owner, same
 # time. The time is that of the last commit; a tarball carries it along in a file.
@@ -84,18 +83,14 @@ CLEANFILES += coverage*.html coverage.css
 lint:
 	BUILD=. $(srcdir)/tests/lint/run
 
-# The README's installation on a fresh Debian.
-# The unit of contrib/systemd under a real systemd, in a container; the container of contrib/container, without an
-# engine and with podman, and its manifest for Kubernetes; the oldest kernel that brood supports. Needs root, and
-# Debian.
+# The README's demo and installation, the container's recipe and its manifest for Kubernetes, and then the package
+# on emulated hosts. Needs root, and Debian.
 check-host: all tests/lib/freeport
 	$(srcdir)/tests/portability/run-demo $(abs_builddir)
 	$(srcdir)/tests/portability/install $(abs_builddir)
-	$(srcdir)/tests/portability/systemd $(abs_builddir)
 	$(srcdir)/tests/portability/container $(abs_builddir)
-	$(srcdir)/tests/portability/podman $(abs_builddir)
 	BUILD=. $(srcdir)/tests/portability/kubernetes
-	$(srcdir)/tests/portability/kernel $(abs_builddir)
+	$(srcdir)/contrib/quickstart check-host
 
 clean-local:
 	-find . -name '*.gcda' -o -name '*.gcno' | xargs -r rm -f
