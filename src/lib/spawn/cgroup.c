@@ -159,6 +159,17 @@ move_to_subgroup(const char *dir)
 	return moved;
 }
 
+/* Once controllers are enabled below its group, systemd cannot restart a service that has processes
+ * left. So a service has to ask for the subgroup, and to disable them again in ExecStopPost=. */
+static bool
+wants_subgroup(const char *dir)
+{
+	const char *asked = getenv("BROOD_SUBGROUP");
+
+	return cgroup_is_own_scope(dir) || is_of_container(dir) ||
+	       (asked && strcmp(asked, "yes") == 0 && is_delegated(dir));
+}
+
 /* Takes the last name from dir if it can be that of a subgroup for the master. Units of systemd have a dot in theirs. */
 static bool
 go_up(char *dir)
@@ -180,9 +191,8 @@ cgroup_find(void)
 		return NULL;
 	for (size_t i = 0; i < sizeof(roots) / sizeof(*roots); i++) {
 		(void)snprintf(dir, sizeof(dir), "%s%s", roots[i], own[1] ? own : "");
-		if (is_delegated(dir) || is_of_container(dir))
-			return move_to_subgroup(dir) ? strdup(dir) : NULL;
-		if (go_up(dir) && (is_delegated(dir) || is_of_container(dir)))
+		if ((wants_subgroup(dir) && move_to_subgroup(dir)) || is_delegated(dir) ||
+		    (go_up(dir) && (is_delegated(dir) || is_of_container(dir))))
 			return strdup(dir);
 	}
 	return NULL;

@@ -13,8 +13,8 @@
 #define CGROUP_SCOPE_PREFIX "brood-" /* of the scopes that `brood start` asks systemd for */
 
 /* Returns the directory in which this process may create groups, or NULL; free() it. That is the group of a unit with
- * Delegate=yes, or of a container whose process 1 this is. Unless this process is in a subgroup already
- * (DelegateSubgroup=), it moves into one together with its children. */
+ * Delegate=yes, or of a container whose process 1 this is. In a container, in a scope of brood's, or with
+ * BROOD_SUBGROUP=yes, it first moves into a subgroup together with its children, unless it is in one already. */
 char *cgroup_find(void);
 /* Returns true if dir is the group of such a scope. */
 bool cgroup_is_own_scope(const char *dir);

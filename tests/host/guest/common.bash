@@ -51,7 +51,7 @@ loses_nothing() {
 
 show_logs() {
 	rm -f /run/sending
-	tail -n 15 /var/lib/brood/*.log /home/*/.local/state/brood/*.log
+	find /var/lib/brood /home/*/.local/state/brood -name '*.log' -mmin -1 -exec tail -v -n 15 {} +
 	journalctl --no-pager -q -n 25
 }
 
