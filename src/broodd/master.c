@@ -51,6 +51,7 @@
 #include "broodd/intercept/interception.h"
 #include "broodd/worker/memory.h"
 #include "broodd/worker/orphans.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/cred.h"
@@ -408,6 +409,7 @@ finish(struct loop *l)
 	if (l->control)
 		control_done(l);
 	interception_done(l);
+	ports_done(l);
 	forking_done(l);
 	procs_done(l);
 	balance_done(l);

@@ -42,6 +42,7 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/stacks.h"
 #include "broodd/worker/strays.h"
@@ -231,7 +232,7 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_SLOT_GONE:
 		launch_close_slots(l, a->app, a->slot_gone.slots);
-		servers_slot_gone(l, a->app);
+		ports_review(l, a->app);
 		break;
 	case ACTION_APP_GONE:
 		forget_app(l, a->app);
@@ -273,6 +274,7 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_TRANSITION:
 		tell_transition(l, a);
+		ports_on_transition(l, a);
 		queues_settle(l, a->app);
 		steering_on_transition(l, a->app);
 		if (is_stall(l, a))

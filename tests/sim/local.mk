@@ -9,6 +9,7 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/liveness.c tests/sim/liveness.h \
 	tests/sim/observer.c tests/sim/observer.h \
 	tests/sim/operator.c tests/sim/operator.h \
+	tests/sim/ports.c tests/sim/ports.h \
 	tests/sim/programs.c tests/sim/programs.h \
 	tests/sim/responses.c tests/sim/responses.h \
 	tests/sim/saved.c tests/sim/saved.h \

@@ -12,6 +12,7 @@
 #include "clients.h"
 #include "gate.h"
 #include "observer.h"
+#include "ports.h"
 #include "state_rules.h"
 #include "twin.h"
 
@@ -234,6 +235,7 @@ step(struct sim *s, struct event *ev)
 		check_world(s);
 		check_silence(s);
 		check_sleep(s, ev);
+		check_ports(s);
 	}
 	if (ev->kind == EVENT_VERIFIED && !ev->verified.intact && !s->ended) {
 		const struct app *a = core_find_app(s->core, ev->app);

@@ -177,6 +177,13 @@ struct release_watch {
 	const struct launch *linked; /* offered just before this step */
 };
 
+/* A port that the program of a generation opened, and that has served clients (ports.c). */
+struct port_watch {
+	const struct launch *of; /* NULL: none, or it is closed */
+	unsigned addresses; /* generation.ports of that generation */
+	bool is_outdated; /* another generation has been up since, or cannot use it */
+};
+
 struct sim {
 	uint64_t rng, aside_rng, now, order;
 	uint64_t oom_kills; /* as the kernel counts them */
@@ -230,6 +237,7 @@ struct sim {
 	bool proves; /* a release has to stay up for a while */
 	bool sleeps; /* apps may have idle_stop */
 	struct sleep_watch sleep[APPS_MAX];
+	struct port_watch ports[APPS_MAX][2]; /* the newest, and the one before */
 	struct release_watch release;
 	const struct launch *current[APPS_MAX]; /* what each app ran before this step */
 	bool pairs; /* neighbours may share their sockets */

@@ -57,6 +57,7 @@ system_tests = \
 	tests/system/213-transparent.bats \
 	tests/system/214-surroundings.bats \
 	tests/system/215-unix-servers.bats \
+	tests/system/216-ports.bats \
 	tests/system/216-environment.bats \
 	tests/system/073-faults-m.bats \
 	tests/system/001-smoke.bats

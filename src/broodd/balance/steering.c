@@ -13,7 +13,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/compat/node.h"
-#include "broodd/intercept/leases.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 
 #define HELD LISTENER_NOWHERE /* stands for the hold-off socket, which may not be open yet */
@@ -66,7 +66,7 @@ has(struct loop *l, const struct worker *w, const struct listener *ls)
 	if (p && p->node)
 		return node_serves(p->node, ls);
 	if (p && was_asked_for(g->launch, ls))
-		return leases_has(p, ls);
+		return ports_find(p, ls) != NULL;
 	return names(g->launch, ls);
 }
 
@@ -125,14 +125,14 @@ fill_new_targets(struct loop *l, const struct app *a, const struct listener *ls,
 {
 	unsigned n = 0;
 
-	if (appkind_remembers(a, ls->key))
+	if (ls->has_served || appkind_remembers(a, ls->key))
 		return 0;
 	for (const struct worker *w = l->core->workers; w && n < CONF_WORKERS_MAX; w = w->by_id.next) {
 		const struct proc *p =
 		    w->app == a && w->state == WORKER_STARTING ? procs_find(l, w->id) : NULL;
 		unsigned place;
 
-		if (!p || !leases_has(p, ls) || !was_asked_for(w->generation->launch, ls))
+		if (!p || !ports_find(p, ls) || !was_asked_for(w->generation->launch, ls))
 			continue;
 		place = listener_index(ls, worker_home(w), w->seat);
 		if (place != LISTENER_NOWHERE)

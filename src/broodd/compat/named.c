@@ -10,7 +10,7 @@
 #include "lib/conf/conf.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/prepared.h"
-#include "broodd/compat/servers.h"
+#include "broodd/worker/ports.h"
 
 #define FD_FIRST 3 /* listen({fd: 3}) means the first address of the configuration */
 
@@ -37,7 +37,7 @@ has_family(const struct listener *ls, const struct node_query *q)
  * worker need two listeners. */
 static unsigned
 rank(const struct conf_listen *conf, const struct listener *ls, const struct node_query *q,
-    const struct server_set *set)
+    const struct proc *p)
 {
 	bool exact, as;
 
@@ -50,20 +50,19 @@ rank(const struct conf_listen *conf, const struct listener *ls, const struct nod
 	if ((!as && ls->port != q->port) || (node_query_is_udp(q) && !has_family(ls, q)))
 		return 0;
 	exact = strcmp(conf->host, asked_host(q)) == 0;
-	if (!exact && !is_wildcard(conf->host) && !is_wildcard(asked_host(q)) &&
-	    servers_find(set, ls))
+	if (!exact && !is_wildcard(conf->host) && !is_wildcard(asked_host(q)) && ports_find(p, ls))
 		return 0;
 	return 1 + exact + 2 * as;
 }
 
 static struct listener *
-find_named(const struct launch *la, const struct node_query *q, const struct server_set *set)
+find_named(const struct launch *la, const struct node_query *q, const struct proc *p)
 {
 	struct listener *best = NULL;
 	unsigned best_rank = 0;
 
 	for (size_t i = 0; i < la->app->listen_len; i++) {
-		unsigned r = rank(la->listen[i], la->listeners[i], q, set);
+		unsigned r = rank(la->listen[i], la->listeners[i], q, p);
 
 		if (r > best_rank) {
 			best = la->listeners[i];
@@ -88,13 +87,13 @@ find_by_fd(const struct launch *la, const struct node_query *q, struct listener 
 }
 
 int
-named_listener(struct loop *l, struct launch *la, const struct server_set *set,
-    const struct node_query *q, struct listener **ret, struct err *e)
+named_listener(struct loop *l, struct launch *la, const struct proc *p, const struct node_query *q,
+    struct listener **ret, struct err *e)
 {
 	if (q->too_long)
 		return -ENAMETOOLONG;
 	if (q->fd >= 0)
 		return find_by_fd(la, q, ret);
-	*ret = find_named(la, q, set);
-	return *ret ? 0 : asked_open(l, la, q, ret, e);
+	*ret = find_named(la, q, p);
+	return *ret ? 0 : ports_open(l, la, q, ret, e);
 }

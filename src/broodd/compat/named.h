@@ -11,12 +11,12 @@ struct err;
 struct launch;
 struct listener;
 struct loop;
-struct server_set;
+struct proc;
 
-/* Finds the listener of la's configuration that q means, or opens a new one. `set` holds the
- * servers that the worker has already. Returns 0, or a negative errno that the program gets, with a
+/* Finds the listener of la's configuration that q means, or opens a new one. p is the worker that
+ * asks. Returns 0, or a negative errno that the program gets, with a
  * text if there is more to say. */
-int named_listener(struct loop *l, struct launch *la, const struct server_set *set,
+int named_listener(struct loop *l, struct launch *la, const struct proc *p,
     const struct node_query *q, struct listener **ret, struct err *e);
 
 #endif

@@ -28,6 +28,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/compat/servers.h"
 #include "broodd/worker/channel.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/protocol.h"
 
@@ -85,7 +86,7 @@ struct node {
 	unsigned connections; /* in both lists */
 	uint64_t refused_us; /* when it last refused a connection; 0 = it accepted the last one */
 	unsigned refusals; /* refusals in a row */
-	struct server_set servers;
+	struct server_failures failed;
 	int fds[FDS_MAX];
 	unsigned fds_len;
 	struct node_msg carried; /* the message that came with fd; its text points into the frame */
@@ -247,20 +248,20 @@ answer(struct node *n, const struct node_query *q, uint64_t seq)
 {
 	struct node_answer a = {.key = q->key, .ack = seq};
 	struct server_answer s;
-	int r = servers_open(n->proc->loop, n->proc, &n->servers, q, &s);
+	int r = servers_open(n->proc->loop, n->proc, &n->failed, q, &s);
 
 	a.data = s.data;
 	a.data_len = s.data_len;
 	if (r == 0 && s.plain)
 		answer_plain(n, &a, &s);
-	else if (r == 0)
-		r = answer_shared(n, &a, &s, node_query_is_udp(q));
-	if (r == 0) {
-		servers_settle(n->proc->loop, n->proc, s.listener);
+	else if (r == 0 && (r = answer_shared(n, &a, &s, node_query_is_udp(q))) < 0)
+		servers_close(n->proc, q->key);
+	if (r < 0) {
+		answer_error(n, &a, r);
 		return;
 	}
-	servers_close(&n->servers, q->key);
-	answer_error(n, &a, r);
+	n->proc->loop->balancer->steer(n->proc->loop, s.listener);
+	n->proc->loop->balancer->settle_dispatch(n->proc->loop);
 }
 
 static void disconnect_if_released(struct node *n);
@@ -268,12 +269,7 @@ static void disconnect_if_released(struct node *n);
 static void
 close_server(struct node *n, const char *key)
 {
-	const struct server *s = servers_by_key(&n->servers, key);
-	const struct listener *ls = s ? s->listener : NULL;
-
-	servers_close(&n->servers, key);
-	if (ls && !n->leaves)
-		servers_settle(n->proc->loop, n->proc, ls);
+	servers_close(n->proc, key);
 	disconnect_if_released(n);
 }
 
@@ -343,7 +339,7 @@ node_answer(struct node *n)
 bool
 node_serves(const struct node *n, const struct listener *ls)
 {
-	return !n->leaves && !n->ended && servers_find(&n->servers, ls) != NULL;
+	return !n->leaves && !n->ended && ports_find(n->proc, ls) != NULL;
 }
 
 unsigned
@@ -362,7 +358,7 @@ node_refuses(const struct node *n)
 int
 node_give(struct node *n, const struct listener *ls, int fd, const struct node_giver *giver)
 {
-	const struct server *s = servers_find(&n->servers, ls);
+	const struct lease *s = ports_find(n->proc, ls);
 	struct str line = {0};
 	struct parcel *m;
 	int r;
@@ -665,15 +661,15 @@ static void
 take_listening(struct node *n)
 {
 	const struct event ev = {.kind = EVENT_READY, .ready = {.by = READY_BY_LISTENING}};
-	struct server *s;
+	struct lease *s;
 
-	LL_FOREACH (n->servers.all, s) {
+	LL_FOREACH (n->proc->leases, s) {
 		const struct event at = {
-		    .kind = EVENT_LISTENS, .listens = {.address = s->listener->key}};
+		    .kind = EVENT_LISTENS, .listens = {.address = ports_address(s)}};
 
-		if (s->told)
+		if (s->settled)
 			continue;
-		s->told = true;
+		s->settled = true;
 		step(n, &at);
 	}
 	if (n->listens)
@@ -796,7 +792,7 @@ disconnect(struct node *n, int signal)
 static void
 disconnect_if_released(struct node *n)
 {
-	if (n->released && !n->leaves && !n->ended && !n->servers.all)
+	if (n->released && !n->leaves && !n->ended && !n->proc->leases)
 		disconnect(n, 0);
 }
 
@@ -829,7 +825,7 @@ node_end(struct node *n)
 		return;
 	n->ended = true;
 	n->out = false;
-	servers_close_all(&n->servers);
+	ports_release_all(n->proc);
 	settle_queries(n);
 	DL_CONCAT(n->parcels, n->arrived);
 	n->arrived = NULL;
@@ -875,7 +871,7 @@ node_save(const struct node *n)
 	json_t *o = json_object();
 
 	fields_save(o, node_fields, NODE_FIELDS, n);
-	(void)json_object_set_new(o, "servers", servers_save(&n->servers));
+	(void)json_object_set_new(o, "servers", ports_save(n->proc));
 	return o;
 }
 
@@ -883,7 +879,7 @@ static void
 node_load(struct node *n, const json_t *o)
 {
 	(void)fields_load(o, node_fields, NODE_FIELDS, n);
-	servers_load(n->proc->loop, &n->servers, json_object_get(o, "servers"));
+	ports_load(n->proc, json_object_get(o, "servers"));
 }
 
 const struct protocol node_protocol = {

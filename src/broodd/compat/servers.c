@@ -21,7 +21,6 @@
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
-#include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
@@ -30,7 +29,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/compat/named.h"
-#include "broodd/compat/node.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 
 #define DATA_MAX     1024 /* limit for the data of one address; the keys are a tenth of it */
@@ -141,12 +140,12 @@ base_len(const char *key)
 /* Returns true if the worker has a server at that address already. If it asks for any port, it may
  * have one for each index. */
 static bool
-is_held(const struct server_set *set, const struct node_query *q)
+is_held(const struct proc *p, const struct node_query *q)
 {
 	bool any_port = (q->type == NODE_ADDRESS_TCP || node_query_is_udp(q)) && q->port <= 0;
 	size_t len = base_len(q->key);
 
-	for (const struct server *s = set->all; s; s = s->next) {
+	for (const struct lease *s = p->leases; s; s = s->next) {
 		if (strcmp(s->key, q->key) == 0)
 			return true;
 		if (!any_port && base_len(s->key) == len && memcmp(s->key, q->key, len) == 0)
@@ -196,48 +195,47 @@ tell_failure(struct loop *l, const struct proc *p, int error, const struct err *
 static void look_later(struct loop *l, const struct launch *la);
 
 static int
-note_server(struct server_set *set, const struct node_query *q, const struct listener *ls)
+add_lease(struct proc *p, const struct node_query *q, struct listener *ls)
 {
-	struct server *s = set->len < SERVERS_MAX ? mem_calloc(1, sizeof(*s)) : NULL;
+	struct lease lease = {.listener = ls};
+	const struct lease *other;
+	unsigned len;
 
-	if (!s)
-		return set->len < SERVERS_MAX ? -ENOMEM : -EMFILE;
-	memcpy(s->key, q->key, sizeof(s->key));
-	s->listener = ls;
-	LL_APPEND(set->all, s);
-	set->len++;
-	return 0;
+	LL_COUNT(p->leases, other, len);
+	memcpy(lease.key, q->key, sizeof(lease.key));
+	ls->is_transient = false;
+	return len < SERVERS_MAX ? ports_add(p, &lease) : -EMFILE;
 }
 
 /* Returns true if the worker has failed so often in this second that the master does not look for
  * the cause any more. A program that tries many ports, or one port again and again, must not hold
  * up the master. */
 static bool
-fails_often(struct server_set *set)
+fails_often(struct server_failures *failed)
 {
-	if (clock_now_us() - set->second_us >= 1000000)
-		set->failures = 0;
-	if (set->failures == 0)
-		set->second_us = clock_now_us();
-	return set->failures >= FAILURES_MAX;
+	if (clock_now_us() - failed->second_us >= 1000000)
+		failed->failures = 0;
+	if (failed->failures == 0)
+		failed->second_us = clock_now_us();
+	return failed->failures >= FAILURES_MAX;
 }
 
 int
-servers_open(struct loop *l, struct proc *p, struct server_set *set, const struct node_query *q,
-    struct server_answer *ret)
+servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
+    const struct node_query *q, struct server_answer *ret)
 {
 	const struct worker *w = core_find_worker(l->core, p->worker);
 	const struct server_data *data;
-	struct err why = {{0}}, *e = fails_often(set) ? NULL : &why;
+	struct err why = {{0}}, *e = fails_often(failed) ? NULL : &why;
 	int r = -EINVAL;
 
 	*ret = (struct server_answer){.data = q->data, .data_len = q->data_len};
-	if (w && is_held(set, q))
+	if (w && is_held(p, q))
 		r = err_set(e, -EADDRINUSE, "%s: this worker is already listening there", q->key);
 	else if (w)
-		r = named_listener(l, w->generation->launch, set, q, &ret->listener, e);
+		r = named_listener(l, w->generation->launch, p, q, &ret->listener, e);
 	if (r == 0)
-		r = note_server(set, q, ret->listener);
+		r = add_lease(p, q, ret->listener);
 	if (r == 0)
 		keep_data(l, p->app, q);
 	data = find_data(l, p->app, q->key);
@@ -247,7 +245,7 @@ servers_open(struct loop *l, struct proc *p, struct server_set *set, const struc
 	}
 	p->port_taken = r == -EADDRINUSE;
 	if (r < 0) {
-		set->failures++;
+		failed->failures++;
 		if (e)
 			tell_failure(l, p, r, e);
 		return r;
@@ -266,101 +264,17 @@ servers_open(struct loop *l, struct proc *p, struct server_set *set, const struc
 }
 
 void
-servers_close(struct server_set *set, const char *key)
+servers_close(struct proc *p, const char *key)
 {
-	struct server *s, *next;
+	struct lease *lease = p->leases;
 
-	LL_FOREACH_SAFE (set->all, s, next) {
-		if (strcmp(s->key, key) != 0)
-			continue;
-		LL_DELETE(set->all, s);
-		set->len--;
-		mem_free(s);
-	}
-}
-
-void
-servers_close_all(struct server_set *set)
-{
-	while (set->all) {
-		struct server *s = set->all;
-
-		LL_DELETE(set->all, s);
-		mem_free(s);
-	}
-	set->len = 0;
-}
-
-const struct server *
-servers_find(const struct server_set *set, const struct listener *ls)
-{
-	const struct server *s;
-
-	LL_FOREACH (set->all, s)
-		if (s->listener == ls)
-			return s;
-	return NULL;
-}
-
-const struct server *
-servers_by_key(const struct server_set *set, const char *key)
-{
-	const struct server *s;
-
-	LL_FOREACH (set->all, s)
-		if (strcmp(s->key, key) == 0)
-			return s;
-	return NULL;
-}
-
-static bool
-is_open(struct loop *l, const struct launch *la, const struct listener *ls)
-{
-	const struct worker *w, *next;
-
-	HASH_ITER (by_id, l->core->workers, w, next) {
-		const struct proc *p = w->generation->launch == la ? procs_find(l, w->id) : NULL;
-
-		if (p && p->node && node_serves(p->node, ls))
-			return true;
-	}
-	return false;
-}
-
-void
-servers_settle(struct loop *l, const struct proc *p, const struct listener *listener)
-{
-	const struct worker *w = core_find_worker(l->core, p->worker);
-	struct launch *la = w ? w->generation->launch : NULL;
-
-	for (size_t i = 0; la && i < la->listeners_len; i++) {
-		struct listener *ls = la->listeners[i];
-
-		if (ls != listener)
-			continue;
-		l->balancer->steer(l, ls);
-		if (i >= la->app->listen_len && !is_open(l, la, ls))
-			launch_drop_listener(l, la, ls);
-		l->balancer->settle_dispatch(l);
+	while (lease && strcmp(lease->key, key) != 0)
+		lease = lease->next;
+	if (!lease)
 		return;
-	}
-}
-
-void
-servers_slot_gone(struct loop *l, const char *app)
-{
-	const struct app *a = core_find_app(l->core, app);
-	struct launch *la;
-
-	DL_FOREACH (l->launches->all, la) {
-		if (la->plan.delivery != DELIVERY_NODE_CLUSTER || strcmp(la->app->name, app) != 0)
-			continue;
-		/* Go backwards: the last listener takes the place of a dropped one. */
-		for (size_t i = la->listeners_len; i-- > la->app->listen_len;)
-			if (!is_open(l, la, la->listeners[i]) &&
-			    !(a && appkind_remembers(a, la->listeners[i]->key)))
-				launch_drop_listener(l, la, la->listeners[i]);
-	}
+	ports_release(p, lease);
+	ports_review(p->loop, p->app);
+	p->loop->balancer->settle_dispatch(p->loop);
 }
 
 /* --- addresses that nobody uses ------------------------------------------------------------- */
@@ -374,10 +288,10 @@ is_unused(struct loop *l, const struct launch *la, size_t i, uint16_t *ret_as)
 
 	*ret_as = 0;
 	if (la->plan.delivery != DELIVERY_NODE_CLUSTER || i >= la->app->listen_len ||
-	    is_open(l, la, la->listeners[i]))
+	    ports_is_leased(l, la, la->listeners[i]))
 		return false;
 	for (size_t k = la->app->listen_len; k < la->listeners_len; k++) {
-		if (!is_open(l, la, la->listeners[k]))
+		if (!ports_is_leased(l, la, la->listeners[k]))
 			continue;
 		elsewhere = true;
 		if (*ret_as == 0 && la->listen[k]->kind == la->listen[i]->kind &&
@@ -444,45 +358,6 @@ look_later(struct loop *l, const struct launch *la)
 }
 
 /* --- another master ------------------------------------------------------------------------- */
-
-json_t *
-servers_save(const struct server_set *set)
-{
-	json_t *list = json_array();
-	const struct server *s;
-
-	LL_FOREACH (set->all, s)
-		(void)json_array_append_new(
-		    list, json_pack("{s:o, s:o, s:b}", "key", fields_text(s->key), "listener",
-		              fields_text(s->listener->key), "told", s->told));
-	return list;
-}
-
-void
-servers_load(struct loop *l, struct server_set *set, const json_t *list)
-{
-	const json_t *o;
-	size_t i;
-
-	json_array_foreach(list, i, o)
-	{
-		const char *key = json_string_value(json_object_get(o, "key"));
-		const char *at = json_string_value(json_object_get(o, "listener"));
-		const struct listener *ls = at ? listener_find(&l->launches->listeners, at) : NULL;
-		struct node_query q = {0};
-
-		if (!ls || !key || strlen(key) >= sizeof(q.key))
-			continue;
-		memcpy(q.key, key, strlen(key) + 1);
-		if (note_server(set, &q, ls) == 0) {
-			struct server *last = set->all;
-
-			while (last->next)
-				last = last->next;
-			last->told = json_is_true(json_object_get(o, "told"));
-		}
-	}
-}
 
 json_t *
 servers_save_data(const struct loop *l)

@@ -22,18 +22,8 @@ struct listener_info;
 struct loop;
 struct proc;
 
-/* A server that a worker has open. */
-struct server {
-	char key[NODE_KEY_MAX];
-	const struct listener *listener;
-	bool told; /* the core knows that it listens there */
-	struct server *next;
-};
-
-/* All servers of one worker. All zero is an empty set. */
-struct server_set {
-	struct server *all;
-	unsigned len;
+/* The failed requests of one worker. All zero is none. */
+struct server_failures {
 	uint64_t second_us; /* start of the second in which it has asked in vain `failures` times */
 	unsigned failures;
 };
@@ -54,26 +44,15 @@ struct server_answer {
 
 int servers_init(struct loop *l, struct err *e);
 void servers_done(struct loop *l);
-/* Opens what p asks for with q, and adds it to `set`. Returns 0, or a negative errno for the
- * program; ret->data is valid in both cases. */
-int servers_open(struct loop *l, struct proc *p, struct server_set *set, const struct node_query *q,
-    struct server_answer *ret);
-void servers_close(struct server_set *set, const char *key);
-void servers_close_all(struct server_set *set);
-const struct server *servers_by_key(const struct server_set *set, const char *key);
-/* For another master: the servers of one worker, and the data of the first workers. */
-json_t *servers_save(const struct server_set *set);
-void servers_load(struct loop *l, struct server_set *set, const json_t *list);
+/* Opens what p asks for with q, and gives p a lease (broodd/worker/ports.h). Returns 0, or a negative
+ * errno for the program; ret->data is valid in both cases. */
+int servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
+    const struct node_query *q, struct server_answer *ret);
+/* The worker has closed the server with that key, or could not take its socket. */
+void servers_close(struct proc *p, const char *key);
+/* For another master: the data of the first workers. */
 json_t *servers_save_data(const struct loop *l);
 void servers_load_data(struct loop *l, const json_t *list);
-/* Call this after p has opened or closed a server at ls. Steers connections to the workers that
- * have one. If no worker has one any more, closes the address unless the configuration names it, as
- * Node's own primary does. */
-void servers_settle(struct loop *l, const struct proc *p, const struct listener *ls);
-/* Closes addresses that only the workers of a removed slot of the app listened on. */
-void servers_slot_gone(struct loop *l, const char *app);
-/* Returns the first server on that listener, or NULL. */
-const struct server *servers_find(const struct server_set *set, const struct listener *ls);
 /* Sets `unused` and `use_as` of the app's listeners, which are in the order of
  * launch_listeners(). */
 void servers_mark_unused(

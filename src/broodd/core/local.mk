@@ -39,6 +39,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/order.h \
 	src/broodd/core/pair.c \
 	src/broodd/core/pair.h \
+	src/broodd/core/portpolicy.c \
+	src/broodd/core/portpolicy.h \
 	src/broodd/core/proof.c \
 	src/broodd/core/proof.h \
 	src/broodd/core/acceptqueue.c \

@@ -29,6 +29,7 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/intercept/inspector.h"
 #include "broodd/worker/mark.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/intercept/unixserver.h"
 #include "lib/linux/holder.h"
@@ -162,19 +163,36 @@ inode_of(int fd)
 	return fstat(fd, &st) == 0 ? st.st_ino : 0;
 }
 
-static void
-add_claim(const struct inquiry *q, struct listener *ls, bool named, bool inherited)
+/* Returns true if the app has `listen`, and the call is for another port. Such a port is shared where
+ * possible, and is otherwise left to the kernel without affecting how the app is run. The same port on
+ * another host does not count: servers that listen on localhost open both 127.0.0.1 and ::1. */
+static bool
+is_extra_port(const struct inquiry *q)
 {
-	const struct claim c = {
+	const struct conf_app *app = q->la->app;
+
+	for (size_t i = 0; i < app->listen_len; i++)
+		if (app->listen[i].kind == LISTEN_TCP &&
+		    (q->la->listeners[i]->port == q->asked.port ||
+		        app->listen[i].as == q->asked.port))
+			return false;
+	return app->listen_len > 0;
+}
+
+static void
+add_lease(const struct inquiry *q, struct listener *ls, bool named, bool inherited)
+{
+	const struct lease lease = {
 	    .listener = ls,
 	    .named = named,
 	    .inherited = inherited,
+	    .is_extra = !named && ls->kind == LISTEN_TCP && is_extra_port(q),
 	    .pid = q->socket.pid,
 	    .number = q->socket.number,
 	    .origin = q->socket.inode,
 	};
 
-	leases_add(q->p, &c);
+	leases_add(q->p, &lease);
 }
 
 /* Makes fd replace the program's socket. Returns false if the call fails instead. */
@@ -213,7 +231,7 @@ give_listener(const struct inquiry *q, struct listener *ls, bool named, struct b
 	if (!replace_socket(q, fd, !ls->inherited, ret))
 		return;
 	if (ls->kind != LISTEN_UNIX || q->word->call.kind == TRAP_LISTEN)
-		add_claim(q, ls, named, false);
+		add_lease(q, ls, named, false);
 	b = bindings_get(q->p, q->socket.pid, q->socket.number, inode_of(fd));
 	if (b) {
 		b->state = BINDING_LISTENING;
@@ -227,20 +245,6 @@ give_listener(const struct inquiry *q, struct listener *ls, bool named, struct b
 		    "the program opened an IPv4 socket for port %u but gets an IPv6 one, so it may "
 		    "see wrong client addresses; set listen = 0.0.0.0:%u",
 		    (unsigned)q->asked.port, (unsigned)ls->port);
-}
-
-/* Returns true if the program opens an address by itself that `listen` does not name. Two workers could not open
- * the same one, so this is not for the port of an address of `listen`: servers that are to listen on localhost
- * open both 127.0.0.1 and ::1. */
-static bool
-is_left_alone(const struct inquiry *q)
-{
-	const struct conf_app *app = q->la->app;
-
-	for (size_t i = 0; i < app->listen_len; i++)
-		if (app->listen[i].kind == LISTEN_TCP && q->la->listeners[i]->port == q->asked.port)
-			return false;
-	return app->listen_len > 0;
 }
 
 /* Explains why the program does not get the port, once for each launch of the app. Names the process that has it if
@@ -310,7 +314,8 @@ leave_unshared(const struct inquiry *q, const char *obstacle, bool is_open)
 
 	q->binding->state = BINDING_UNSHARED;
 	q->binding->obstacle = obstacle;
-	if (is_open && should_warn(q))
+	if (is_open && !ports_make_room(q->l, q->la->app->name, q->asked.port, NULL) &&
+	    should_warn(q))
 		tell(q->l, LOG_LEVEL_WARN, "listen_failed", &who,
 		    "bind: port %u cannot be shared with the program: %s; remove it from listen, and "
 		    "run one worker",
@@ -332,7 +337,7 @@ match_family(const struct inquiry *q, size_t i)
 		const struct proc *p =
 		    w->generation->launch == q->la ? procs_find(q->l, w->id) : NULL;
 
-		if (p && (leases_has(p, ls) || w->takes))
+		if (p && (ports_find(p, ls) || w->takes))
 			return;
 	}
 	launch_narrow_listener(q->l, q->la, i, wants_v6_only ? "::" : "0.0.0.0");
@@ -376,12 +381,18 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 		r = asked_check(q->l, q->la, &query, &e);
 	if (r == 0)
 		r = reserve(q, !is_served, ret);
+	/* The app's last release may have had the port on another host. */
+	if (r == -EADDRINUSE && !is_served &&
+	    ports_make_room(q->l, q->la->app->name, q->asked.port, NULL))
+		r = reserve(q, true, ret);
 	if (r == 0)
 		return;
-	if (found || (is_served && asked_open(q->l, q->la, &query, &ls, &e) == 0)) {
+	if (found || (is_served && ports_open(q->l, q->la, &query, &ls, &e) == 0)) {
 		/* No second socket can be bound beside the listening one, which does not share its
 		 * port: give the program the listening socket now. */
 		give_listener(q, ls, named, ret);
+	} else if (is_extra_port(q)) {
+		leave_unshared(q, NULL, false);
 	} else if (r == -EADDRNOTAVAIL) {
 		leave_unshared(q, "its address is not local", false); /* IP_FREEBIND allows that */
 	} else {
@@ -399,7 +410,7 @@ on_bind(struct inquiry *q, struct bindcall_answer *ret)
 	size_t i = 0;
 	bool found = find(q->la, &q->asked, &i), named = found && i < q->la->app->listen_len;
 
-	if (!named && (q->asked.kind == BIND_UDP || is_left_alone(q)))
+	if (!named && q->asked.kind == BIND_UDP)
 		return;
 	q->binding->at = q->asked;
 	q->binding->reuse_address = progsock_option(&q->socket, SOL_SOCKET, SO_REUSEADDR);
@@ -425,7 +436,7 @@ on_bind(struct inquiry *q, struct bindcall_answer *ret)
 		bind_tcp(q, found, i, ret);
 }
 
-/* The program listens on an address that is left to it. If no worker has ever served, it may know only this one:
+/* The program listens on a port that `listen` does not name. If no worker has ever served, it may know only this one:
  * tells how it gets that of `listen` in its place. */
 static void
 advise_on_port(const struct inquiry *q)
@@ -434,7 +445,7 @@ advise_on_port(const struct inquiry *q)
 	struct listener *ls = q->la->listeners[0];
 
 	if (q->w->app->ever_ready || ls->told_unused || q->asked.kind != BIND_TCP ||
-	    q->la->app->listen[0].kind != LISTEN_TCP || leases_has(q->p, ls))
+	    q->la->app->listen[0].kind != LISTEN_TCP || ports_find(q->p, ls))
 		return;
 	ls->told_unused = true;
 	tell(q->l, LOG_LEVEL_INFO, "listener_unused", &who,
@@ -448,6 +459,8 @@ listen_unshared(const struct inquiry *q, struct bindcall_answer *ret)
 {
 	const struct log_who who = who_of(q);
 
+	if (is_extra_port(q))
+		return;
 	ret->address = ADDRESS_UNSHARED;
 	if (q->binding->obstacle && !q->w->app->ever_ready && should_warn(q))
 		tell(q->l, LOG_LEVEL_WARN, "port_unshared", &who,
@@ -470,10 +483,8 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 	if (find(q->la, &q->asked, &i))
 		ls = q->la->listeners[i];
 	named = ls && i < q->la->app->listen_len;
-	if (!ls && is_left_alone(q)) {
+	if (is_extra_port(q))
 		advise_on_port(q);
-		return;
-	}
 	if (q->binding->state == BINDING_UNSHARED) {
 		listen_unshared(q, ret);
 		return;
@@ -496,13 +507,13 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 		r = err_set(&e, -EADDRINUSE, "port %u cannot be shared with the program: %s",
 		    (unsigned)q->asked.port, obstacle);
 	else if (!ls)
-		r = asked_open(q->l, q->la, &query, &ls, &e);
+		r = ports_open(q->l, q->la, &query, &ls, &e);
 	if (r == 0 && ls) {
 		give_listener(q, ls, named, ret);
-		return;
+	} else if (!is_extra_port(q)) {
+		ret->word.error = -r;
+		tell_failure(q, r, &e);
 	}
-	ret->word.error = -r;
-	tell_failure(q, r, &e);
 }
 
 /* Handles a call for one of the master's own listening sockets. Returns false if it is another. */
@@ -519,8 +530,8 @@ on_listener_call(const struct inquiry *q, struct bindcall_answer *ret)
 			return true;
 		is_bound = ls->kind == LISTEN_UNIX && bindings_find(q->p, q->socket.inode);
 		/* Otherwise the program uses a socket that the worker got at its start. */
-		if ((is_bound || launch_is_given(q->la, i)) && !leases_has(q->p, ls))
-			add_claim(q, ls, i < q->la->app->listen_len, !is_bound);
+		if ((is_bound || launch_is_given(q->la, i)) && !ports_find(q->p, ls))
+			add_lease(q, ls, i < q->la->app->listen_len, !is_bound);
 		/* Ignore the call: it would only shorten the accept queue. */
 		if (ls->kind == LISTEN_TCP || is_bound)
 			ret->word.error = 0;
@@ -596,7 +607,7 @@ complete(const struct inquiry *q, struct keeper_word *word)
 static bool
 is_inspector(const struct inquiry *q)
 {
-	return q->asked.kind == BIND_TCP && q->la->app->listen_len == 0 &&
+	return q->asked.kind == BIND_TCP && (q->la->app->listen_len == 0 || is_extra_port(q)) &&
 	       inspector_has_port(q->word->call.thread, q->asked.port);
 }
 

@@ -8,8 +8,8 @@
  * registrations of the socket they replace. Where that is not possible, the kernel performs the call
  * unchanged, and the app cannot run twice.
  *
- * The rules in brood-internals(7) say which address means which listener. If the app
- * has no `listen` of its own, the master opens the address that the program asks for.
+ * The rules in brood-internals(7) say which address means which listener. The master
+ * opens any other TCP address that the program asks for.
  */
 #ifndef BROOD_PROCESS_BINDCALL_H
 #define BROOD_PROCESS_BINDCALL_H
@@ -28,7 +28,7 @@ struct bindcall_answer {
 	int fd; /* takes the place of the program's descriptor; -1 = none */
 	bool is_ours; /* fd was opened for this answer; the caller closes it after sending */
 	uint16_t bound_port; /* the call was a bind() to this port, and the master performed it */
-	const char *address; /* the program listens, but has no claim: for EVENT_LISTENS */
+	const char *address; /* the program listens, but has no lease: for EVENT_LISTENS */
 };
 
 /* Answers one question of the keeper. */

@@ -9,12 +9,12 @@
 #include <string.h>
 
 #include "broodd/core/cluster.h"
-#include "broodd/intercept/leases.h"
 #include "broodd/intercept/unixserver.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/elf.h"
 #include "lib/spawn/spawn.h"
@@ -45,8 +45,8 @@ listens_without_libc(struct loop *l, const struct app *a)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = w->app == a ? procs_find(l, w->id) : NULL;
 
-		if (p && p->claims)
-			return bypasses_libc(p->claims->pid);
+		if (p && p->leases)
+			return bypasses_libc(p->leases->pid);
 	}
 	return false;
 }

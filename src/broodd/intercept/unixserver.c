@@ -30,7 +30,7 @@
 #include "broodd/launch/sandbox.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
-#include "broodd/intercept/leases.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/proc.h"
@@ -195,28 +195,32 @@ is_temporary(const struct launch *la, pid_t pid, const char *path)
 	return strcmp(dir, la->directory) != 0 && stat(dir, &st) == 0 && (st.st_mode & 077) == 0;
 }
 
+/* A port that is only left over from before a restart says nothing about the new release. */
 static bool
-has_tcp_port(const struct loop *l, const char *app)
+has_tcp_port(struct loop *l, const struct launch *own)
 {
 	const struct launch *la;
 
-	DL_FOREACH (l->launches->all, la)
-		for (size_t i = 0; strcmp(la->app->name, app) == 0 && i < la->listeners_len; i++)
-			if (la->listeners[i]->kind == LISTEN_TCP && la->listeners[i] != la->offer)
+	DL_FOREACH (l->launches->all, la) {
+		if (strcmp(la->app->name, own->app->name) != 0)
+			continue;
+		for (size_t i = 0; i < la->listeners_len; i++)
+			if (la->listeners[i]->kind == LISTEN_TCP && la->listeners[i] != la->offer &&
+			    (la == own || ports_is_leased(l, la, la->listeners[i])))
 				return true;
+	}
 	return false;
 }
 
 static bool
-is_address(const struct loop *l, const struct worker *w, pid_t pid, const char *path)
+is_address(struct loop *l, const struct worker *w, pid_t pid, const char *path)
 {
 	const struct launch *la = w->generation->launch;
 	const struct conf_app *app = la->app;
 
 	return w->state == WORKER_STARTING && !w->takes && app->listen_len == 0 &&
 	       !app->listen_none && !app->schedule.text && app->handover != HANDOVER_AFTER &&
-	       !has_tcp_port(l, app->name) && is_main_program(w, pid) &&
-	       !is_temporary(la, pid, path);
+	       !has_tcp_port(l, la) && is_main_program(w, pid) && !is_temporary(la, pid, path);
 }
 
 /* --- listeners -------------------------------------------------------------------------------- */
@@ -250,7 +254,7 @@ is_in_use(struct loop *l, const struct listener *ls)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = procs_find(l, w->id);
 
-		if (p && strcmp(w->app->name, ls->app) == 0 && (leases_has(p, ls) || w->takes))
+		if (p && strcmp(w->app->name, ls->app) == 0 && (ports_find(p, ls) || w->takes))
 			return true;
 	}
 	return false;
@@ -387,7 +391,7 @@ unixserver_add_paths(struct loop *l, const char *app, struct str *out)
 }
 
 bool
-unixserver_is_expected(const struct loop *l, const struct worker *w)
+unixserver_is_expected(struct loop *l, const struct worker *w)
 {
 	const struct launch *la = w->generation->launch;
 
@@ -396,7 +400,7 @@ unixserver_is_expected(const struct loop *l, const struct worker *w)
 	for (size_t i = 0; i < la->app->listen_len; i++)
 		if (la->app->listen[i].kind == LISTEN_UNIX)
 			return true;
-	if (la->app->listen_len > 0 || la->app->listen_none || has_tcp_port(l, la->app->name))
+	if (la->app->listen_len > 0 || la->app->listen_none || has_tcp_port(l, la))
 		return false;
 	for (char *const *word = la->argv; *word; word++)
 		if (strstr(*word, "unix:") || strstr(*word, ".sock") || strstr(*word, "php-fpm"))

@@ -38,7 +38,7 @@ bool unixserver_protects(const struct loop *l, const char *app, const char *path
 /* Appends those paths as entries of BROOD_BIND (lib/bindmatch/match.h), and returns how many. */
 unsigned unixserver_add_paths(struct loop *l, const char *app, struct str *out);
 /* Returns true if the configuration suggests that the new worker w will bind a UNIX socket. */
-bool unixserver_is_expected(const struct loop *l, const struct worker *w);
+bool unixserver_is_expected(struct loop *l, const struct worker *w);
 void unixserver_done(struct loop *l);
 
 #endif

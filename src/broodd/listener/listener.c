@@ -308,6 +308,15 @@ shape_of_open(const struct listener_table *t, const struct conf_app *app, bool *
 	return shape;
 }
 
+static bool
+names_tcp_address(const struct conf_app *app)
+{
+	for (size_t i = 0; i < app->listen_len; i++)
+		if (app->listen[i].kind == LISTEN_TCP)
+			return true;
+	return false;
+}
+
 /* Returns the shape that the listener can have: the configured one or a fallback. An app is steered
  * with all of its TCP addresses or with none, because a worker changes its seat at all addresses at
  * once. A socket of the service manager cannot be steered, since it is the only one of its
@@ -323,7 +332,7 @@ shape_possible(struct listener_table *t, const struct conf_app *app, const struc
 	if (shape != LISTENER_STEERED)
 		return shape;
 	other = shape_of_open(t, app, &any);
-	if (any)
+	if (any || (app->listen_len > 0 && !names_tcp_address(app)))
 		return other == LISTENER_STEERED ? LISTENER_STEERED : LISTENER_ONE;
 	if (!steer_may_swap(t->steer_cache))
 		t->why_shared = steer_swap_reason();
@@ -764,6 +773,7 @@ static const struct field listener_fields[] = {
     OF("inherited", inherited, FIELD_BOOL, 0),
     OF("offered", offered, FIELD_BOOL, 0),
     OF("is_transient", is_transient, FIELD_BOOL, 0),
+    OF("has_served", has_served, FIELD_BOOL, 0),
     OF("backlog", backlog, FIELD_INT, 0),
     OF("port", port, FIELD_UINT, UINT16_MAX),
     OF("partial", partial, FIELD_BOOL, 0),

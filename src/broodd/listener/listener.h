@@ -75,7 +75,8 @@ struct listener {
 	bool inherited;			/* from the service manager, so the master never removes
 					 * its file */
 	bool offered; /* for programs that may open another one by themselves */
-	bool is_transient; /* a program closed it, or only a helper uses it (broodd/intercept/leases.h) */
+	bool is_transient; /* a program closed it, or only a helper uses it (broodd/worker/ports.h) */
+	bool has_served; /* a ready worker has listened here, so its clients wait for a ready one */
 	int backlog;
 	uint16_t port;
 	int *fds;

@@ -577,9 +577,10 @@ static int
 awaits_clients(const struct worker *w)
 {
 	const struct launch *la = w->generation->launch;
+	size_t len = la->app->listen_len > 0 ? la->app->listen_len : la->listeners_len;
 	int r = -EOPNOTSUPP;
 
-	for (size_t i = 0; i < la->listeners_len && r != 1; i++) {
+	for (size_t i = 0; i < len && r != 1; i++) {
 		int fd = listener_fd(la->listeners[i], worker_home(w), w->seat);
 		struct stat st;
 

@@ -32,6 +32,7 @@
 #include "broodd/worker/adopted.h"
 #include "broodd/intercept/interception.h"
 #include "broodd/worker/orphans.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/spawn/spawn.h"
 
@@ -249,6 +250,7 @@ takeover_apps(struct loop *l, struct err *e)
 	output_load_lines(l->output, json_object_get(record, "lines"));
 	epollsets_load(l, json_object_get(record, "epollsets"));
 	dispatch_load(l, json_object_get(record, "dispatch"));
+	ports_review(l, NULL);
 	tell_takeover(l, record);
 	httpd_follow(l);
 	restore_soon(l);

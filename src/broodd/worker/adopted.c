@@ -14,11 +14,11 @@
 #include "broodd/output/output.h"
 #include "broodd/intercept/bindings.h"
 #include "broodd/worker/channel.h"
-#include "broodd/intercept/leases.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/compat/nodebeats.h"
 #include "broodd/worker/foreign.h"
 #include "broodd/worker/groups.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/ready.h"
@@ -83,7 +83,8 @@ adopted_save(const struct proc *p)
 	nodebeats_save(p->nodebeats, o);
 	if (p->output)
 		output_source_save(p->output, o);
-	(void)json_object_set_new(o, "claims", leases_save(p));
+	if (!p->node)
+		(void)json_object_set_new(o, "claims", ports_save(p));
 	if (p->bindings)
 		(void)json_object_set_new(o, "bindings", bindings_save(p));
 	if (p->node)
@@ -107,7 +108,7 @@ open_parts(struct proc *p, struct launch *la, const json_t *o)
 	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
 		p->output =
 		    output_source_load(p->loop->output, conf, p->slot, p->generation, p->pid, o);
-	leases_load(p->loop, p, json_object_get(o, "claims"));
+	ports_load(p, json_object_get(o, "claims"));
 	bindings_load(p, json_object_get(o, "bindings"));
 }
 

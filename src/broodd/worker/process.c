@@ -38,7 +38,8 @@
 #include "broodd/loop/tell.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/channel.h"
-#include "broodd/intercept/leases.h"
+#include "broodd/intercept/bindings.h"
+#include "broodd/worker/ports.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/compat/nodebeats.h"
 #include "broodd/worker/foreign.h"
@@ -317,7 +318,8 @@ proc_close(struct proc *p)
 	HASH_DELETE(by_worker, ps->by_worker, p);
 	if (p->pid > 0 && !p->ended)
 		HASH_DELETE(by_pid, ps->by_pid, p);
-	leases_free(p);
+	ports_release_all(p);
+	bindings_free(p);
 	channel_close(p->channel);
 	if (p->node)
 		p->loop->protocol->free(p->node);

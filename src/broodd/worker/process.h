@@ -22,7 +22,7 @@ struct loop;
 struct err;
 struct binding;
 struct channel;
-struct claim;
+struct lease;
 struct node;
 struct nodebeats;
 struct readiness;
@@ -51,7 +51,7 @@ struct proc {
 	struct channel *channel;	/* NULL when closed */
 	struct node *node;		/* NULL unless it belongs to Node's cluster */
 	struct nodebeats *nodebeats; /* NULL without the preload script for Node */
-	struct claim *claims;		/* listeners that its program bound itself: leases.h */
+	struct lease *leases; /* where it listens: ports.h */
 	struct binding *bindings; /* sockets that its program is setting up: bindings.h */
 	int oom_watch; /* oomwatch.c: of its control group; 0 = none */
 	struct readiness *readiness;

@@ -6,6 +6,8 @@
 #define BROOD_PROCESS_PROCESSES_H
 
 #include <stdbool.h>
+#include <stdint.h>
+#include <uv.h>
 
 struct process_state {
 	struct procs *all; /* process.c */
@@ -14,6 +16,8 @@ struct process_state {
 	struct memory *memory; /* memory.c; NULL until a limit of memory needs it */
 	struct interception *interception; /* interception.c; NULL while no keeper runs */
 	struct unixserver *unixserver; /* unixserver.c; NULL until a program binds a path */
+	uv_timer_t ports_timer; /* ports.c; its data is NULL until a port has to wait */
+	uint64_t ports_due_us; /* when it fires; 0 = it is not running */
 	char *group; /* groups.c: where the workers' control groups are; NULL = not delegated */
 	bool limits_memory; /* the kernel counts and limits the memory of each of them */
 	char *cpu_group; /* groups.c: where their CPU limits are set; NULL = nowhere */

@@ -1,0 +1,32 @@
+/*
+ * portpolicy: decides how long the master keeps a port open that no worker is listening on.
+ *
+ * Ports belong to the app, not to a worker. A port that a program opened stays open across a crash,
+ * a restart and a stop, and clients wait there. It is closed once the app is ready without it. The
+ * addresses of `listen` are not subject to this: they are open as long as the configuration names
+ * them. broodd/worker/ports.h has the table of who listens where, and does the closing.
+ */
+#ifndef BROOD_CORE_PORTPOLICY_H
+#define BROOD_CORE_PORTPOLICY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct app;
+
+/* A worker is ready with its first port, and gets this much time to open its other ones. */
+#define PORT_GRACE_MS 2000
+#define PORT_STAYS    UINT64_MAX
+
+/* A port that workers of one generation opened, and that none of them is listening on now. */
+struct idle_port {
+	const char *address; /* as in EVENT_LISTENS */
+	bool is_current; /* the generation is the one that the app runs */
+	bool is_abandoned; /* the program closed it, or only a helper used it */
+};
+
+/* Returns the time at which the generation gives up the port, which may be in the past, or
+ * PORT_STAYS. The answer holds until a worker or slot of the app changes its state. */
+uint64_t portpolicy_close_time_us(const struct app *a, const struct idle_port *port);
+
+#endif

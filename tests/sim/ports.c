@@ -1,0 +1,90 @@
+/*
+ * The rules for a port that has served clients:
+ *
+ *   - It stays open until the app is up without it, or is configured not to use it.
+ *   - It is closed once another generation has been fully up for PORT_GRACE_MS.
+ *
+ * A port also closes when the core gives its launch back, so the first rule covers which generations
+ * the core keeps.
+ */
+#include "ports.h"
+
+#include "broodd/core/cluster.h"
+#include "broodd/core/portpolicy.h"
+
+static bool
+is_up(const struct slot *slot)
+{
+	return slot->state == SLOT_SERVING || slot->state == SLOT_SLEEPING || slot_is_done(slot);
+}
+
+static bool
+is_leased(const struct sim *s, const struct launch *l)
+{
+	for (const struct worker *w = s->core->workers; w; w = w->by_id.next)
+		if (w->generation->launch == l && w->at.len > 0)
+			return true;
+	return false;
+}
+
+static bool
+has_been_fully_up(const struct sim *s, const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *slot = a->slots[i];
+
+		if (slot->state != SLOT_SERVING || slot->next ||
+		    s->now < slot->current->ready_us + PORT_GRACE_MS * MS)
+			return false;
+	}
+	return a->target_len > 0 && a->rollout.state == ROLLOUT_NONE;
+}
+
+static void
+check_port(struct sim *s, const struct app *a, struct port_watch *port)
+{
+	const struct generation *g = a->generation;
+	const struct idle_port idle = {port->of->address, g->launch == port->of, false};
+	bool is_wanted = g->plan.picks_addresses && !schedule_is_set(g), any_up = false;
+
+	for (unsigned i = 0; i < a->target_len; i++)
+		any_up |= is_up(a->slots[i]);
+	/* A scheduled generation is up at once, so it may come and go within one step. */
+	port->is_outdated |= g->ports != port->addresses || !is_wanted ||
+	                     (!idle.is_current && (any_up || schedule_is_set(a->previous)));
+	if (!port->of->live) {
+		if (!port->is_outdated)
+			wrong(s, "a port closes with its generation before another one is up");
+		port->of = NULL;
+	} else if (is_leased(s, port->of)) {
+		return;
+	} else if (portpolicy_close_time_us(a, &idle) <= s->now) {
+		if (is_wanted && !any_up)
+			wrong(s, "a port is closed while its clients have to wait");
+		port->of = NULL;
+	} else if (!idle.is_current && has_been_fully_up(s, a)) {
+		wrong(s, "a port stays open although the new generation does not use it");
+	}
+}
+
+void
+check_ports(struct sim *s)
+{
+	for (unsigned i = 0; i < s->apps; i++) {
+		const struct app *a = core_find_app(s->core, s->names[i]);
+		struct port_watch *ports = s->ports[i];
+		const struct worker *w = a ? a->leader : NULL;
+
+		for (unsigned k = 0; k < 2; k++)
+			if (!a || a->wanted == APP_GO || s->core->shutdown != SHUTDOWN_NONE)
+				ports[k].of = NULL;
+			else if (ports[k].of)
+				check_port(s, a, &ports[k]);
+		if (!w || w->at.len == 0 || w->generation != a->generation ||
+		    a->rollout.state != ROLLOUT_NONE || !w->generation->plan.picks_addresses ||
+		    w->generation->launch == ports[0].of)
+			continue;
+		ports[1] = ports[0];
+		ports[0] = (struct port_watch){w->generation->launch, w->generation->ports, false};
+	}
+}

@@ -1,0 +1,13 @@
+/*
+ * ports: follows the ports that programs open themselves, closes them as the master would by
+ * core/portpolicy.h, and checks that this happens neither too early nor too late.
+ */
+#ifndef SIM_PORTS_H
+#define SIM_PORTS_H
+
+#include "world.h"
+
+/* Call this after each step. */
+void check_ports(struct sim *s);
+
+#endif
