@@ -300,6 +300,38 @@ launch_put_listeners(struct loop *l, const struct launch *la)
 	}
 }
 
+static size_t
+index_of(const struct launch *la, const struct listener *ls)
+{
+	size_t i = 0;
+
+	while (i < la->listeners_len && la->listeners[i] != ls)
+		i++;
+	return i;
+}
+
+/* The record lists an address with port 0 without the "#APP.INDEX" of its key (asked.c). Gives conf
+ * the key of the next such listener of the app. */
+static void
+restore_key(const struct listener_table *t, const struct launch *la, struct conf_listen *conf)
+{
+	size_t len = strlen(conf->key);
+
+	for (const struct listener *ls = t->by_key; ls; ls = ls->hh.next) {
+		char *key;
+
+		if (strncmp(ls->key, conf->key, len) != 0 || ls->key[len] != '#' ||
+		    strcmp(ls->app, la->app->name) != 0 || index_of(la, ls) < la->listeners_len)
+			continue;
+		key = mem_strdup(ls->key);
+		if (key) {
+			mem_free(conf->key);
+			conf->key = key;
+		}
+		return;
+	}
+}
+
 int
 launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen *conf,
     struct listener **ret, struct err *e)
@@ -325,6 +357,8 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	copy = conf_listen_copy(conf);
 	if (!copy)
 		return err_set(e, -ENOMEM, "out of memory");
+	if (l->launches->takes_over && conf->kind != LISTEN_UNIX)
+		restore_key(t, la, copy);
 	t->cpus = l->ctl.cpus;
 	r = listener_get(t, la->app, copy, la->plan.nonblocking,
 	    a && a->slots_len > 0 ? a->slots_len : 1, &la->listeners[n], e);
@@ -375,16 +409,6 @@ launch_narrow_listener(struct loop *l, struct launch *la, size_t i, const char *
 	monitor_add(l, ls, la->app->name);
 	l->balancer->steer(l, ls);
 	l->balancer->reopen_queues(l, la->app->name);
-}
-
-static size_t
-index_of(const struct launch *la, const struct listener *ls)
-{
-	size_t i = 0;
-
-	while (i < la->listeners_len && la->listeners[i] != ls)
-		i++;
-	return i;
 }
 
 void
