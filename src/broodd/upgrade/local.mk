@@ -1,5 +1,6 @@
 # Snapshot, re-exec and crash recovery. Linked as one layer with the top of broodd/.
 src_broodd_libmaster_la_SOURCES += \
+	src/broodd/upgrade/ordinals.c \
 	src/broodd/upgrade/snapshot_core.c \
 	src/broodd/upgrade/snapshot_core.h \
 	src/broodd/upgrade/snapshot_json.c \
