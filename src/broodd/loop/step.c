@@ -74,9 +74,49 @@ text_of(struct event *ev)
 		return &ev->activity.obstacle;
 	case EVENT_PROBED:
 		return &ev->probed.what;
-	default:
-		return NULL;
+	case EVENT_TIME:
+	case EVENT_CLOCK:
+	case EVENT_CONFIGURE:
+	case EVENT_RELOAD:
+	case EVENT_RESTART:
+	case EVENT_START:
+	case EVENT_STOP:
+	case EVENT_RUN:
+	case EVENT_ROLLBACK:
+	case EVENT_KILL:
+	case EVENT_SIGNAL:
+	case EVENT_DRAIN:
+	case EVENT_RESUME:
+	case EVENT_SHUTDOWN:
+	case EVENT_SPAWNED:
+	case EVENT_EXITED:
+	case EVENT_GONE:
+	case EVENT_LOAD:
+	case EVENT_RELINKED:
+	case EVENT_READY:
+	case EVENT_SPOKE:
+	case EVENT_STOPPING:
+	case EVENT_CHANNEL_CLOSED:
+	case EVENT_EXTEND:
+	case EVENT_EPOLLSET:
+	case EVENT_ALIVE:
+	case EVENT_INTERVAL:
+	case EVENT_TRIGGER:
+	case EVENT_BLOCKED:
+	case EVENT_ASKED:
+	case EVENT_QUEUES:
+	case EVENT_EMPTIED:
+	case EVENT_QUIET:
+	case EVENT_BUSY:
+	case EVENT_SAMPLED:
+	case EVENT_REQUESTS:
+	case EVENT_MEMORY:
+	case EVENT_OOM_KILLS:
+	case EVENT_KEEPER_LOST:
+	case EVENT_KIND_MAX:
+		break;
 	}
+	return NULL;
 }
 
 static void
