@@ -118,6 +118,9 @@ take_call(int trap_fd, uint32_t worker)
 		return; /* the caller is gone */
 	if (word.call.kind != TRAP_LISTEN)
 		r = trap_read_address(&word.call, &word.address, &word.address_len);
+	/* If the caller has died, that memory belonged to whoever got its ID (seccomp_unotify(2)). */
+	if (!trap_is_waiting(trap_fd, word.call.id))
+		r = -ENOENT;
 	while (w < k.waiting + WAITING_MAX && w->trap_fd > 0)
 		w++;
 	if (w == k.waiting + WAITING_MAX || (r < 0 && r != -EPERM) || !concerns_master(&word)) {
