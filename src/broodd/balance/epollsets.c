@@ -207,15 +207,6 @@ epollsets_forget(struct loop *l, struct proc *ended)
 		epollsets_free(l, r);
 }
 
-void
-epollsets_on_growth(struct loop *l, const char *app)
-{
-	struct epollsets *r = find(l, app);
-
-	if (r)
-		(void)epollset_settle(r->group, width_of(l, app)); /* as above */
-}
-
 static void
 epollsets_done(struct loop *l)
 {

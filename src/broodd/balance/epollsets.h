@@ -20,8 +20,6 @@
 /* Performs ACTION_EPOLLSET_GIVE, ACTION_EPOLLSET_JOIN, ACTION_EPOLLSET_CUT and ACTION_KICK. */
 extern const struct rescue_method epollsets_rescue;
 
-/* Call this when listeners of app have got more sockets, which are then added to the sets. */
-void epollsets_on_growth(struct loop *l, const char *app);
 /* For another master: the sets of all apps. They are loaded when the core has its workers. */
 json_t *epollsets_save(const struct loop *l);
 void epollsets_load(struct loop *l, const json_t *list);
