@@ -1,9 +1,10 @@
-// A timer that is refreshed begins anew.
+// A refreshed timer starts over, behind the others of its length. The order holds however long each
+// line takes.
 const { say } = require('./say.cjs');
-const first = setTimeout(say, 40, 'refreshed');
 
 setTimeout(() => {
 	say('refresh');
 	first.refresh();
 }, 20);
-setTimeout(say, 50, 'in between');
+const first = setTimeout(say, 40, 'refreshed');
+setTimeout(say, 40, 'in between');

@@ -137,9 +137,9 @@ refresh_first(struct brood_loop *loop, void *arg)
 void
 timer_refreshed(struct brood_loop *loop)
 {
-	first = brood_set_timeout(loop, 40, say, "refreshed");
 	(void)brood_set_timeout(loop, 20, refresh_first, NULL);
-	(void)brood_set_timeout(loop, 50, say, "in between");
+	first = brood_set_timeout(loop, 40, say, "refreshed");
+	(void)brood_set_timeout(loop, 40, say, "in between");
 }
 
 static void
