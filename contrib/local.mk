@@ -31,6 +31,8 @@ EXTRA_DIST += \
 	contrib/recipes/asyncio/app.py \
 	contrib/recipes/asyncio/brood.conf \
 	contrib/recipes/asyncio/brood_asyncio.py \
+	contrib/recipes/celery/brood.conf \
+	contrib/recipes/celery/tasks.py \
 	contrib/recipes/express/app.js \
 	contrib/recipes/express/brood.conf \
 	contrib/recipes/express/package-lock.json \
@@ -60,6 +62,8 @@ EXTRA_DIST += \
 	contrib/recipes/puma/config/puma.rb \
 	contrib/recipes/server-starter/brood.conf \
 	contrib/recipes/server-starter/worker.c \
+	contrib/recipes/sidekiq/brood.conf \
+	contrib/recipes/sidekiq/jobs.rb \
 	contrib/recipes/socketio/app.js \
 	contrib/recipes/socketio/brood.conf \
 	contrib/recipes/socketio/index.html \
@@ -79,8 +83,14 @@ EXTRA_DIST += \
 	contrib/recipes/ssr/pages/missing.js \
 	contrib/recipes/starlet/app.psgi \
 	contrib/recipes/starlet/brood.conf \
+	contrib/recipes/tomcat/brood.conf \
+	contrib/recipes/tomcat/conf/server.xml \
+	contrib/recipes/tomcat/webapps/ROOT/WEB-INF/web.xml \
+	contrib/recipes/tomcat/webapps/ROOT/index.html \
 	contrib/recipes/unicorn/brood.conf \
 	contrib/recipes/unicorn/config.ru \
+	contrib/recipes/uwsgi/app.py \
+	contrib/recipes/uwsgi/brood.conf \
 	contrib/recipes/uvicorn/app.py \
 	contrib/recipes/uvicorn/brood.conf
 

@@ -103,6 +103,7 @@ recipe_tests = \
 	tests/system/195-recipe-server-starter.bats \
 	tests/system/194-recipe-go-http.bats \
 	tests/system/203-recipe-ssr.bats \
+	tests/system/196-recipes-releases.bats \
 	tests/system/192-recipe-php.bats
 if HAVE_BATS
 TESTS += $(system_tests)
