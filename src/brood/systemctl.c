@@ -19,6 +19,7 @@
 #include "lib/client/capture.h"
 #include "lib/rundir/rundir.h"
 #include "lib/spawn/cgroup.h"
+#include "lib/spawn/spawn.h"
 #include "lib/util/mem.h"
 
 #define STOP_UNIT "brood-shutdown.service"
@@ -114,26 +115,17 @@ is_same_file(const char *path, const struct stat *wanted)
 void
 systemd_add_own_path(struct str *out)
 {
-	const char *list = getenv("PATH");
-	char self[PATH_MAX];
+	char self[PATH_MAX], *path = NULL;
 	ssize_t n = readlink("/proc/self/exe", self, sizeof(self) - 1);
 	struct stat st;
 
 	self[n > 0 ? n : 0] = '\0';
-	while (list && *list && stat("/proc/self/exe", &st) == 0) {
-		size_t len = strcspn(list, ":");
-		struct str path = {0};
-
-		str_addf(&path, "%.*s/brood", (int)len, list);
-		if (*list == '/' && !str_failed(&path) && is_same_file(path.data, &st)) {
-			str_add(out, path.data);
-			str_free(&path);
-			return;
-		}
-		str_free(&path);
-		list += len + (list[len] == ':');
-	}
-	str_add(out, *self ? self : BINDIR "/brood");
+	if (spawn_find("brood", NULL, getenv("PATH"), &path) == 0 && *path == '/' &&
+	    stat("/proc/self/exe", &st) == 0 && is_same_file(path, &st))
+		str_add(out, path);
+	else
+		str_add(out, *self ? self : BINDIR "/brood");
+	free(path);
 }
 
 /* ---- lingering */

@@ -85,7 +85,7 @@ ends_well() {
 	refused 126 "command = $T/good: Permission denied" \
 		brood run -l "127.0.0.1:$PORT" -- "$T/good"
 	touch job.sh
-	refused 126 "\`chmod \+x ./job.sh\`, or use command = sh ./job.sh" \
+	refused 126 "\`chmod \+x ./job.sh\`" \
 		brood start -l "127.0.0.1:$PORT" -- ./job.sh
 	running
 	sed 's/badworker/badwroker/' "$T/good" > "$CONF"

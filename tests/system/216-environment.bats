@@ -191,3 +191,21 @@ END
 	launch_master
 	log_has 'run `bundle exec puma`'
 }
+
+@test "a program that is not dumpable gets the cause, and a remedy that works" {
+	local start=(brood start -a web -n 1 -l "127.0.0.1:$PORT" --set restart_limit=1/1m)
+
+	need python3 setpriv
+	cd "$T"
+	cat > app.py << END
+import ctypes, http.server as h
+ctypes.CDLL(None).prctl(4, ctypes.c_ulong(0))  # PR_SET_DUMPABLE
+h.HTTPServer(("127.0.0.1", $PORT), h.SimpleHTTPRequestHandler).serve_forever()
+END
+	[ "$(id -u)" != 0 ] || start=(setpriv --bounding-set -sys_ptrace "${start[@]}")
+	run -1 "${start[@]}" -- python3 app.py
+	[[ $output == *'not dumpable'*'take = bind'* ]]
+	"${start[@]}" --set take=bind -- python3 app.py
+	answers
+	brood delete web
+}

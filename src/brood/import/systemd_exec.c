@@ -7,6 +7,7 @@
 #include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "brood/import/systemd.h"
+#include "lib/cmdline/classify.h"
 
 /* --- words for a shell --------------------------------------------------------------------- */
 
@@ -208,7 +209,6 @@ read_prefixes(const char *word, struct command *c, bool *ret_named, bool *ret_li
 static bool
 read_command(struct expansion *x, const char **at, enum sd_word *ret_last)
 {
-	static const char *const shells[] = {"sh", "bash", "dash", "zsh", "ksh", "ash", NULL};
 	const struct unit *u = &x->s->now->unit;
 	bool named, literal;
 	struct str word = {0};
@@ -230,7 +230,8 @@ read_command(struct expansion *x, const char **at, enum sd_word *ret_last)
 				    "if it matters, use a bash script with `exec -a NAME PROGRAM`",
 				    "the program's argv[0] is not set to \"%.100s\"", text);
 		} else {
-			x->is_script = after_c && word_is(x->command->program, shells);
+			x->is_script =
+			    after_c && classify_program(x->command->program) == PROGRAM_SHELL;
 			expand(x, text, literal);
 			after_c = *text == '-' && word_ends(text, "c");
 		}

@@ -21,6 +21,7 @@
 #include "lib/bindmatch/sockopts.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/asked.h"
+#include "broodd/launch/binder.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
@@ -754,6 +755,9 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 		r = progsock_open(word.call.thread, word.call.fd, trap_may_copy(), &q.socket);
 	if (r == 0)
 		on_call(&q, ret);
+	else if ((r == -EPERM || r == -EACCES) && word.call.kind == TRAP_BIND &&
+	         q.w->state == WORKER_STARTING)
+		binder_explain_opaque(l, q.la, word.call.thread);
 	else
 		log_debug("interception_failed", NULL,
 		    "%s: passing a system call through to the kernel: %s", q.p->app, strerror(-r));

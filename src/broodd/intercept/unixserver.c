@@ -22,7 +22,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
 #include "lib/util/str.h"
-#include "lib/util/words.h"
+#include "lib/cmdline/classify.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/worker.h"
 #include "broodd/launch/launch.h"
@@ -159,16 +159,16 @@ unixserver_resolve(
 static bool
 is_main_program(const struct worker *w, pid_t pid)
 {
-	static const char *const wrappers[] = {"sh", "ash", "bash", "dash", "zsh", "busybox",
-	    "tini", "dumb-init", "timeout", "flock", "uv", "uvx", "go", "cargo", NULL};
-
 	for (int i = 0; i < WRAPPERS_MAX && pid > 1 && pid != w->pid; i++) {
 		char path[40], program[PATH_MAX] = "";
+		enum program_kind kind;
 
 		pid = proc_parent(pid);
 		(void)snprintf(path, sizeof(path), "/proc/%d/exe", (int)pid);
-		if (readlink(path, program, sizeof(program) - 1) < 0 ||
-		    !word_is(path_base(program), wrappers))
+		if (readlink(path, program, sizeof(program) - 1) < 0)
+			return false;
+		kind = classify_program(program);
+		if (kind != PROGRAM_SHELL && kind != PROGRAM_WRAPPER)
 			return false;
 	}
 	return pid == w->pid;

@@ -22,6 +22,7 @@
 #include "broodd/worker/process.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/ready.h"
+#include "broodd/worker/setuidhint.h"
 
 #define OF(name, member, kind, most) FIELD_OF(struct proc, name, member, kind, most)
 #define REPORT(name, member)         OF(name, report.member, FIELD_UINT, UINT64_MAX)
@@ -108,6 +109,7 @@ open_parts(struct proc *p, struct launch *la, const json_t *o)
 	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
 		p->output =
 		    output_source_load(p->loop->output, conf, p->slot, p->generation, p->pid, o);
+	setuidhint_watch(p, la);
 	ports_load(p, json_object_get(o, "claims"));
 	bindings_load(p, json_object_get(o, "bindings"));
 }

@@ -119,8 +119,7 @@ filekind_advise(enum file_is kind, const char *path, struct str *out)
 		return true;
 	}
 	if (kind == FILE_IS_PROGRAM) {
-		str_addf(out, "is a program; start it with `brood start -- %s",
-		    filekind_interpreter(path));
+		str_add(out, "is a program; start it with `brood start ");
 		quote_add_word(out, path);
 		str_add(out, "`");
 		return true;
