@@ -24,10 +24,11 @@
 #define TRIES    50
 
 struct native_frame {
-	char address[20], path[512]; /* path: by which this process can open the ELF file */
-	char module[400]; /* the same, as the worker knows it */
+	char address[20];
+	char module[400]; /* the ELF file, as the worker names it; "" for the program itself */
+	char function[256];
 	char source[400]; /* "FILE:LINE", or "" */
-	bool is_guessed, is_located;
+	bool is_guessed;
 };
 
 static pid_t
@@ -80,47 +81,86 @@ ask_thread(const struct inspection *in, pid_t tid, char answer[LOOPWATCH_ANSWER_
 	return "";
 }
 
-/* Gets the source lines of the first frame and all others in its file, if addr2line is installed. */
+/* Opens a file that the process names, but only if it has that file mapped, which proves that it may
+ * read it. O_PATH has no effect on a device or FIFO. Returns a descriptor that tools inherit, or -1. */
+static int
+open_module(pid_t pid, const char *module)
+{
+	char path[512], real[PATH_MAX] = "";
+	const char *line;
+	struct procfs maps;
+	int handle, fd = -1;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s%s", (int)pid,
+	    !*module         ? "exe"
+	    : *module == '/' ? "root"
+	                     : "cwd/",
+	    module);
+	handle = open(path, O_PATH | O_CLOEXEC);
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", handle);
+	if (handle >= 0 && readlink(path, real, sizeof(real) - 1) > 0) {
+		(void)procfs_open(&maps, pid, "maps");
+		while ((line = procfs_next_line(&maps)) &&
+		       strcmp(line + strcspn(line, "/"), real) != 0)
+			;
+		/* In a mount namespace of its own, a process can give two files one name. */
+		if (line && inspect_act_as(pid, false))
+			fd = open(path, O_RDONLY | O_NONBLOCK | O_NOCTTY);
+		(void)inspect_act_as(getpid(), false);
+		procfs_close(&maps);
+	}
+	fd_close(&handle);
+	return fd;
+}
+
+/* Names the first frame and all others in its file, with source lines if addr2line is installed. */
 static void
 locate_frames(const struct inspection *in, struct native_frame *frames, size_t len)
 {
-	const char *argv[LOOPWATCH_FRAMES_MAX + 4] = {"addr2line", "-e", frames->path};
+	int fd = open_module(in->pid, frames->module);
+	char path[32];
+	const char *argv[LOOPWATCH_FRAMES_MAX + 4] = {"addr2line", "-e", path};
 	struct str output = {0};
 	struct line_iter l;
 	size_t n = 3;
 
+	(void)snprintf(path, sizeof(path), "/proc/self/fd/%d", fd);
 	for (size_t i = 0; i < len; i++)
-		if (strcmp(frames[i].path, frames->path) == 0)
+		if (strcmp(frames[i].module, frames->module) == 0)
 			argv[n++] = frames[i].address;
 	/* Debug information for system libraries is large, and says little about the app. */
-	if (!word_begins(frames->module, "/lib") && !word_begins(frames->module, "/usr/lib"))
-		(void)inspect_run(in, argv, &output, NULL);
+	if (fd >= 0 && !word_begins(frames->module, "/lib") &&
+	    !word_begins(frames->module, "/usr/lib"))
+		(void)inspect_run(in, argv, false, &output, NULL);
 	l = line_iter_of_string(str_text(&output));
-	for (size_t i = 0; i < len; i++) {
-		if (strcmp(frames[i].path, frames->path) != 0)
+	for (struct native_frame *f = frames; f < frames + len; f++) {
+		if (strcmp(f->module, frames->module) != 0)
 			continue;
-		frames[i].is_located = true;
+		if (fd < 0 ||
+		    !elf_find_function(
+		        fd, strtoull(f->address, NULL, 16), f->function, sizeof(f->function)) ||
+		    !*f->function)
+			memcpy(f->function, f->address, sizeof(f->address));
 		if (line_iter_next(&l) && l.text[0] == '/')
-			(void)snprintf(
-			    frames[i].source, sizeof(frames[i].source), "%.*s", (int)l.len, l.text);
+			(void)snprintf(f->source, sizeof(f->source), "%.*s", (int)l.len, l.text);
 	}
 	str_free(&output);
+	fd_close(&fd);
 }
 
 static void
 add_native_frame(struct inspection *in, struct native_frame *f)
 {
-	int fd = open(f->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK | O_NOCTTY);
-	char name[256], *colon = strrchr(f->source, ':');
+	char *colon = strrchr(f->source, ':');
 	long line = colon ? strtol(colon + 1, NULL, 10) : 0;
 	json_t *frame;
 
-	if (fd < 0 || !elf_find_function(fd, strtoull(f->address, NULL, 16), name, sizeof(name)))
-		(void)snprintf(name, sizeof(name), "%.19s", f->address);
-	fd_close(&fd);
 	if (colon)
 		*colon = '\0';
-	frame = threaddump_add_frame(&in->dump, name, line > 0 ? f->source : f->module, line);
+	if (!*f->module)
+		(void)procfs_readlink(in->pid, "exe", f->module, sizeof(f->module));
+	frame =
+	    threaddump_add_frame(&in->dump, f->function, line > 0 ? f->source : f->module, line);
 	if (f->is_guessed)
 		(void)json_object_set_new(frame, "guessed", json_true());
 }
@@ -141,18 +181,10 @@ add_native_frames(struct inspection *in, const char *text)
 		(void)snprintf(line, sizeof(line), "%.*s", (int)l.len, l.text);
 		(void)snprintf(f->address, sizeof(f->address), "0x%llx",
 		    strtoull(line + (l.len > 0), &file, 16));
-		file += *file == ' ';
-		(void)snprintf(f->module, sizeof(f->module), "%s", file);
-		(void)snprintf(f->path, sizeof(f->path), "/proc/%d/%s%s", (int)in->pid,
-		    !*file         ? "exe"
-		    : *file == '/' ? "root"
-		                   : "cwd/",
-		    file);
-		if (!*f->module)
-			(void)procfs_readlink(in->pid, "exe", f->module, sizeof(f->module));
+		(void)snprintf(f->module, sizeof(f->module), "%s", file + (*file == ' '));
 	}
 	for (size_t i = 0; i < len; i++) {
-		if (!frames[i].is_located)
+		if (!*frames[i].function)
 			locate_frames(in, frames + i, len - i);
 		add_native_frame(in, &frames[i]);
 	}

@@ -2,27 +2,31 @@
  * brood-stack: finds out where a worker's processes are, and prints them as the JSON array "processes" of
  * the method "stack". The master runs it, since it must not wait for a worker or a tool itself.
  *
- *	brood-stack PID SINCE_US pause|no-pause SYSCALL
+ *	brood-stack PID SINCE_US pause|no-pause SYSCALL [PATH]
  *
  * Standard input has the answers of loopwatch threads, a packet each.
  * SYSCALL is the content of /proc/PID/syscall. Under Yama, only an ancestor such as the master may read it.
+ * PATH says where to look for tools; older masters pass none.
+ * For a sandboxed worker, descriptor 3 is a file to which the master copies the worker's output.
  */
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #include "brood-stack/inspect.h"
 #include "lib/client/member.h"
+#include "lib/cmdline/classify.h"
 #include "lib/linux/proc.h"
 #include "lib/proto/printable.h"
 #include "lib/util/clock.h"
 #include "lib/util/procfs.h"
-#include "lib/util/words.h"
 
 #define PROCESSES_MAX 32
 #define THREADS_MAX   32
 #define TOTAL_US      (10 * UINT64_C(1000000))
 #define EXIT_USAGE    64
+#define OUTPUT_FD     3
 
 static const char *
 kernel_state(pid_t pid)
@@ -36,18 +40,59 @@ kernel_state(pid_t pid)
 	return st.state == 'R' ? "running" : "waiting";
 }
 
-static bool
-is_shell(const char *command)
-{
-	static const char *const names[] = {"sh", "bash", "dash", "ash", "ksh", "zsh", NULL};
-
-	return word_is(command, names);
-}
-
 static const json_t *
 first_thread(const json_t *process)
 {
 	return json_array_get(json_object_get(process, "threads"), 0);
+}
+
+static bool
+is_running(pid_t pid, pid_t tid)
+{
+	struct procfs_stat st;
+
+	return procfs_stat_thread(pid, tid, &st) == 0 && st.state == 'R';
+}
+
+/* Lists the threads that are running, and ends the list with 0. */
+static void
+list_running(pid_t pid, pid_t ret[THREADS_MAX + 1])
+{
+	struct procfs tasks;
+	size_t n = 0;
+	int tid;
+
+	(void)procfs_open(&tasks, pid, "task");
+	while (n < THREADS_MAX && (tid = procfs_next_entry(&tasks)) >= 0)
+		if (is_running(pid, tid))
+			ret[n++] = tid;
+	procfs_close(&tasks);
+	ret[n] = 0;
+}
+
+/* Returns the thread that stands for the process, or 0. One that was running before the dump and still
+ * is says more than any that waits, and moves to the front. The main thread of a JVM only waits. */
+static pid_t
+choose_thread(pid_t pid, json_t *threads, const pid_t *running)
+{
+	pid_t first = (pid_t)number_of(json_array_get(threads, 0), "tid");
+	json_t *thread;
+	size_t i;
+
+	json_array_foreach(threads, i, thread)
+	{
+		for (const pid_t *tid = running; *tid; tid++) {
+			if (*tid != number_of(thread, "tid") || !is_running(pid, *tid))
+				continue;
+			if (json_array_insert(threads, 0, thread) == 0)
+				(void)json_array_remove(threads, i + 1);
+			return *tid;
+		}
+	}
+	for (; !first && *running; running++)
+		if (is_running(pid, *running))
+			return *running;
+	return first;
 }
 
 /* Returns NULL for a shell that only wraps another process. */
@@ -56,22 +101,26 @@ inspect_process(struct inspection in, const char *known_call)
 {
 	const char *state = kernel_state(in.pid);
 	char command[32];
+	bool is_shell;
 	json_t *o;
-	pid_t child, tid;
+	pid_t child, tid, running[THREADS_MAX + 1];
 
 	(void)procfs_read(in.pid, "comm", command, sizeof(command));
 	command[strcspn(command, "\n")] = '\0';
-	if (is_shell(command) && proc_children_of(in.pid, 1, &child, 1) > 0)
+	is_shell = classify_program(command) == PROGRAM_SHELL;
+	if (is_shell && proc_children_of(in.pid, 1, &child, 1) > 0)
 		return NULL;
+	list_running(in.pid, running);
 	if (strcmp(state, "stopped") == 0)
 		str_add(&in.note, "the process is stopped by a signal or a debugger");
-	else if (!is_shell(command) && !inspect_with_agent(&in))
+	else if (!is_shell && !inspect_with_agent(&in))
 		inspect_with_tools(&in);
 	if (strstr(command, "MainThread")) /* as Node.js 24 and later name themselves */
 		(void)snprintf(command, sizeof(command), "node");
 	o = json_pack("{s:i, s:o, s:s, s:o}", "pid", (int)in.pid, "command", json_shown(command),
 	    "runtime", *in.runtime ? in.runtime : "native", "threads", threaddump_finish(&in.dump));
-	tid = (pid_t)number_of(first_thread(o), "tid");
+	tid = *in.state ? (pid_t)number_of(first_thread(o), "tid")
+	                : choose_thread(in.pid, json_object_get(o, "threads"), running);
 	if (!tid && *in.state)
 		tid = in.pid;
 	if (strcmp(in.state, "idle") != 0)
@@ -117,12 +166,15 @@ main(int argc, char **argv)
 	json_t *list;
 	int n, r;
 
-	if (argc != 5 || (family[0] = (pid_t)strtol(argv[1], NULL, 10)) <= 0) {
+	if (argc < 5 || (family[0] = (pid_t)strtol(argv[1], NULL, 10)) <= 0) {
 		(void)fputs("brood-stack: this program is internal; use `brood stack`\n", stderr);
 		return EXIT_USAGE;
 	}
 	in.since_us = strtoull(argv[2], NULL, 10);
 	in.may_pause = strcmp(argv[3], "pause") == 0;
+	in.output_fd = fcntl(OUTPUT_FD, F_SETFD, FD_CLOEXEC) == 0 ? OUTPUT_FD : -1;
+	if (argc > 5 && setenv("PATH", argv[5], 1) < 0)
+		return EXIT_FAILURE;
 	in.deadline_us = clock_now_us() + TOTAL_US;
 	n = proc_descendants(family[0], family + 1, PROCESSES_MAX - 1);
 	list = json_array();

@@ -1,5 +1,8 @@
 /*
  * inspect: the ways in which brood-stack learns where one process is. Each fills in a struct inspection.
+ *
+ * This program runs outside the worker's sandbox, perhaps as root, and the worker may be hostile. So
+ * nothing that the process reports, or shows in /proc, may select a program to run or a file to open.
  */
 #ifndef BROOD_STACK_INSPECT_H
 #define BROOD_STACK_INSPECT_H
@@ -19,6 +22,7 @@ struct inspection {
 	uint64_t since_us; /* asks for the stack of a block since then; 0 = for the current one */
 	uint64_t deadline_us; /* as clock_now_us() */
 	bool may_pause; /* a tool may stop the process for a moment */
+	int output_fd; /* of a sandboxed worker: the file to which the master copies its output; or -1 */
 	char runtime[16];
 	char state[16]; /* as loopwatch says; "" for other processes */
 	struct threaddump dump;
@@ -29,12 +33,16 @@ struct inspection {
 bool inspect_with_agent(struct inspection *in);
 /* tools.c: finds out the runtime, and uses the mechanism or tool for it. */
 void inspect_with_tools(struct inspection *in);
-/* jvm.c: gets a thread dump over HotSpot's attach socket. */
+/* jvm.c: gets a thread dump from HotSpot. */
 void inspect_jvm(struct inspection *in);
 
-/* tools.c: runs a program from PATH. Returns its exit code, 127 if it is missing, or a negative errno. */
-int inspect_run(
-    const struct inspection *in, const char *const *argv, struct str *output, struct str *errors);
+/* tools.c: runs a program from PATH. Returns its exit code, 127 if it is missing, or a negative errno.
+ * Unless it has to trace the process, it runs as that process's user, and cannot write or connect. */
+int inspect_run(const struct inspection *in, const char *const *argv, bool traces,
+    struct str *output, struct str *errors);
+/* tools.c: if this process is root, takes the user and group of process pid: as its effective IDs
+ * until it is called with getpid(), or for good. Returns false on failure. */
+bool inspect_act_as(pid_t pid, bool for_good);
 /* tools.c: parses a whole dump into in->dump. */
 void inspect_feed(struct inspection *in, const char *dump);
 

@@ -8,4 +8,4 @@ brood_stack_SOURCES = \
 	src/brood-stack/jvm.c \
 	src/brood-stack/kernelwait.c \
 	src/brood-stack/tools.c
-brood_stack_LDADD = $(CLIENT_LIBS)
+brood_stack_LDADD = $(CMDLINE_LIBS) $(CLIENT_LIBS)

@@ -3,16 +3,19 @@
  */
 #include <errno.h>
 #include <fcntl.h>
+#include <grp.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "brood-stack/inspect.h"
 #include "lib/client/capture.h"
+#include "lib/cmdline/classify.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/elf.h"
-#include "lib/linux/proc.h"
+#include "lib/linux/landlock.h"
 #include "lib/util/fd.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/procfs.h"
@@ -42,33 +45,42 @@ static const struct tool tools[] = {
 struct command {
 	const char *const *argv;
 	pid_t worker;
+	bool traces;
 };
 
-/* A tool may be installed in the app's virtual environment. The PATH of another user is not trusted. */
-static void
-add_worker_path(pid_t pid)
+bool
+inspect_act_as(pid_t pid, bool for_good)
 {
-	const char *own = getenv("PATH"), *theirs, *slash;
-	char name[32], program[512], *environment;
-	struct str path = {0};
-	struct stat st;
-	size_t len;
+	uint64_t uid, gid;
 
-	(void)snprintf(name, sizeof(name), "/proc/%d", (int)pid);
-	if (stat(name, &st) < 0 || st.st_uid != geteuid() ||
-	    proc_environ(pid, &environment, &len) < 0)
-		return;
-	theirs =
-	    len > 0 && !environment[len - 1] ? proc_environ_find(environment, len, "PATH") : NULL;
-	str_addf(&path, "%s%s%s", own ? own : "/usr/local/bin:/usr/bin:/bin", theirs ? ":" : "",
-	    theirs ? theirs : "");
-	(void)procfs_read(pid, "cmdline", program, sizeof(program));
-	slash = strrchr(program, '/');
-	if (program[0] == '/')
-		str_addf(&path, ":%.*s/", (int)(slash - program), program);
-	(void)setenv("PATH", str_text(&path), 1);
-	str_free(&path);
-	free(environment);
+	if (getuid() != 0)
+		return true;
+	if (procfs_field(pid, "status", "Uid:", 10, &uid) < 0 ||
+	    procfs_field(pid, "status", "Gid:", 10, &gid) < 0 || seteuid(0) < 0)
+		return false;
+	if (uid != 0 && setgroups(0, NULL) < 0)
+		return false;
+	if (for_good && uid != 0)
+		return setgid((gid_t)gid) == 0 && setuid((uid_t)uid) == 0;
+	return setegid((gid_t)gid) == 0 && seteuid((uid_t)uid) == 0;
+}
+
+/* A tool that parses the worker's files may have bugs. Landlock would keep it from tracing the worker. */
+static bool
+confine_tool(pid_t worker)
+{
+	struct landlock_policy policy = {.abi = landlock_abi(), .limits_ports = true};
+	char path[PATH_MAX];
+	int ruleset;
+
+	/* The worker's user could read the master's environment. */
+	(void)snprintf(path, sizeof(path), "%s", getenv("PATH") ? getenv("PATH") : "/usr/bin");
+	if (clearenv() != 0 || setenv("PATH", path, 1) < 0)
+		return false;
+	landlock_add_path(&policy, "/", LANDLOCK_READ);
+	ruleset = policy.abi > 0 ? landlock_make_ruleset(&policy) : 0;
+	landlock_policy_done(&policy);
+	return ruleset >= 0 && inspect_act_as(worker, true) && confine_self(ruleset) == 0;
 }
 
 static int
@@ -76,17 +88,18 @@ exec_tool(const void *arg)
 {
 	const struct command *c = arg;
 
-	add_worker_path(c->worker);
 	(void)unsetenv("DEBUGINFOD_URLS"); /* a download would keep the worker stopped */
-	(void)execvp(c->argv[0], (char *const *)(uintptr_t)c->argv);
+	/* The master's directory may be the app's, and version managers read their settings there. */
+	if (chdir("/") == 0 && (c->traces || confine_tool(c->worker)))
+		(void)execvp(c->argv[0], (char *const *)(uintptr_t)c->argv);
 	return NOT_FOUND;
 }
 
 int
-inspect_run(
-    const struct inspection *in, const char *const *argv, struct str *output, struct str *errors)
+inspect_run(const struct inspection *in, const char *const *argv, bool traces, struct str *output,
+    struct str *errors)
 {
-	const struct command command = {argv, in->pid};
+	const struct command command = {argv, in->pid, traces};
 	const struct capture c = {.run = exec_tool,
 	    .arg = &command,
 	    .result = {CAPTURE_FD(1), output, INSPECT_OUTPUT_MAX},
@@ -116,7 +129,7 @@ use_tool(struct inspection *in, const struct tool *tool)
 		argv[n] = tool->argv[n];
 	(void)snprintf(pid, sizeof(pid), "%d", (int)in->pid);
 	argv[n] = pid;
-	r = inspect_run(in, argv, &output, &errors);
+	r = inspect_run(in, argv, true, &output, &errors);
 	if (strcmp(tool->runtime, "ruby") == 0)
 		threaddump_add_thread(&in->dump, THREADDUMP_RBSPY, "current thread", 0, false);
 	inspect_feed(in, str_text(&output));
@@ -161,7 +174,7 @@ find_runtime(pid_t pid)
 	name = path_base(program);
 	if (strcmp(name, "java") == 0)
 		return "jvm";
-	if (strcmp(name, "node") == 0 || strcmp(name, "nodejs") == 0)
+	if (classify_program(name) == PROGRAM_NODE)
 		return "node";
 	(void)procfs_open(&maps, pid, "maps");
 	while (!runtime && (line = procfs_next_line(&maps))) {

@@ -21,6 +21,7 @@
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
@@ -168,7 +169,7 @@ watch_in(struct restore *r, const char *dir, const char *ending)
 }
 
 static void
-watch_listener(void *arg, const char *path)
+watch_path(void *arg, const char *path)
 {
 	watch_file(arg, path);
 }
@@ -186,8 +187,10 @@ watch_all(struct restore *r)
 	if (r->ownconf)
 		watch_file(r, ownconf_path(r->ownconf));
 	for (const struct app *a = r->loop->core->apps; a; a = a->next)
-		if (a->generation)
-			launch_each_file(a->generation->launch, watch_listener, r);
+		if (a->generation) {
+			launch_each_file(a->generation->launch, watch_path, r);
+			sandbox_check_rules(r->loop, a->generation->launch, watch_path, r);
+		}
 	drop_unwanted_watches(r);
 }
 

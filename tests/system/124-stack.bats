@@ -273,12 +273,98 @@ listen = none"
 @test "Java: the stuck thread is named without a dump in the log, and after an abort" {
 	need java javac
 	javac -J-XX:TieredStopAtLevel=1 -d "$T" "$HANG/Hang.java"
-	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -cp $T Hang" "watchdog = 2s"
+	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -Djava.io.tmpdir=$T -cp $T Hang" "watchdog = 2s"
 	soon 'at Hang.main \(Hang.java:18\)' stack web --verbose
 	hang /
 	retry_until 60 has_ended watchdog
 	says 'blocked in Hang.spin \(Hang.java:[89]\)' why web
 	run ! says 'nid=' logs web
+}
+
+@test "Java: a sandboxed JVM has temporary files and a stack" {
+	need java javac
+	javac -J-XX:TieredStopAtLevel=1 -d "$T" "$HANG/Hang.java"
+	web "java -Xshare:auto -XX:TieredStopAtLevel=1 -cp $T Hang" "sandbox = try
+sandbox_read = ."
+	hang /
+	soon 'is running in Hang.spin \(Hang.java:[89]\)' stack web
+	compgen -G "$RUN_DIR/t/brood/web/hang*.tmp"
+}
+
+# idle_python [LINES]: a worker that changes its own PATH to $T/bin
+idle_python() {
+	web "env PATH=$T/bin $(python3 -c 'import sys; print(sys.executable)') -c 'import signal; signal.pause()'" \
+		"ready = delay:1ms
+take = fds
+${1:-}"
+	soon '"runtime": "python"' stack web --json
+}
+
+@test "tools come from the configured PATH, never from the worker's or a directory that it can write to" {
+	need python3
+	fake_tool py-spy < /dev/null
+	idle_python
+	stop_master
+	rm "$T/fifo"
+	PATH=$PATH:$T/bin idle_python "sandbox = try
+sandbox_write = bin
+sandbox_read = $(python3 -c 'import sys; print(sys.base_prefix, sys.prefix)')"
+	stop_master
+	[ ! -e "$T/py-spy.args" ]
+	rm "$T/fifo"
+	idle_python "[env:web]
+PATH = $T/bin:/usr/bin:/bin"
+	[ -e "$T/py-spy.args" ]
+}
+
+@test "a worker cannot make brood open a file that it has not mapped, and addr2line cannot write" {
+	need python3
+	cat > "$T/liar.py" << 'END'
+import os, signal, socket, sys, threading
+def answer():
+    open(f"/proc/self/task/{threading.get_native_id()}/comm", "w").write("brood-watch")
+    while True:
+        asker = signal.sigwaitinfo([16]).si_pid
+        text = f"BROOD_STACK={asker} {os.getpid()} libbrood busy 0\n 10 {sys.argv[1]}\n 20\n"
+        socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(text.encode(), os.environ["NOTIFY_SOCKET"])
+signal.pthread_sigmask(signal.SIG_BLOCK, [16])
+threading.Thread(target=answer, daemon=True).start()
+signal.pause()
+END
+	mkdir "$T/bin"
+	cp /bin/true "$T/unmapped"
+	printf '#!/bin/sh\ntouch %s/written\necho "$(readlink "$2")-seen:1"\n' "$T" > "$T/bin/addr2line"
+	chmod +x "$T/bin/addr2line"
+	PATH=$T/bin:$PATH web "python3 liar.py $T/unmapped" "ready = delay:1ms"
+	soon "at 0x10 \\($T/unmapped\\).*python[0-9.]*-seen:1" stack web
+	# Without Landlock, addr2line only runs as the worker's user.
+	[[ $(brood doctor --verbose) != *"Landlock ABI"* ]] || [ ! -e "$T/written" ]
+}
+
+@test "a process with a spinning thread is running, even if its main thread waits" {
+	need python3
+	web "python3 -c 'import threading as t; t.Thread(target=lambda: any(iter(int, 1))).start()'" \
+		"ready = delay:1ms
+nice = 19"
+	soon 'is running' stack web
+}
+
+@test "a worker that exits while its stack is taken is left out" {
+	need python3
+	mkdir "$T/bin"
+	printf '#!/bin/sh\nfor pid; do :; done\n[ -e %s/once ] || kill -KILL $pid\ntouch %s/once\n' "$T" "$T" \
+		> "$T/bin/py-spy"
+	chmod +x "$T/bin/py-spy"
+	write_conf << END
+[app:web]
+command = python3 -c 'import signal; print("up"); signal.pause()'
+workers = 2
+listen = none
+END
+	PATH=$T/bin:$PATH start_master
+	retry_until 30 says 'up.*up' logs web
+	run -0 ctl stack web
+	[[ $output == web.1:* ]]
 }
 
 @test "stack fails for an app without workers or an unknown slot" {

@@ -170,10 +170,15 @@ wakes_confined() {
 
 @test "other apps, the configuration and the master's files stay closed inside a readable directory" {
 	touch other.env
+	printf '[env:other]\nKEY = secret\n' > secrets.conf
 	OTHER=$T/web/nested two_apps "sandbox_read = $T" "sandbox_connect = $PORT" "sandbox_write = ../data"
 	sed -i '/^\[app:other/a env_file = other.env' "$CONF"
+	sed -i '1i include = secrets.conf' "$CONF"
 	listeners data
 	start_master
+	gives EACCES read ../secrets.conf
+	ctl upgrade
+	gives EACCES read ../secrets.conf
 	gives "ok ok ok ok EACCES EACCES EACCES EACCES EACCES" \
 		read own read ../shared/file tcp "$PORT" unix "$T/data/socket" read nested/secret \
 		read "$CONF" read ../other.env read "$BROOD_STATE_DIR/secret" read "$RUN_DIR/brood.lock"
@@ -230,9 +235,12 @@ why_has() {
 }
 
 @test "why names the key to set" {
-	why_says "open('../other/secret')" "access to $T/other/secret; add it to sandbox_read"
-	why_says "open('own', 'w')" "makes $T/web/own read-only; add it to sandbox_write"
-	why_says "open('nested/new', 'w')" "add $T/web/nested to sandbox_write"
+	why_says "open('../other/secret')" "add sandbox_read = $T/other,"
+	why_says "open('own', 'w')" "add sandbox_write = $T/web/own"
+	why_says "open('nested/new', 'w')" "add sandbox_write = $T/web/nested"
+	why_says "import os; os.mkdir('logs')" "create it and add sandbox_write = $T/web/logs"
+	why_says "open('/tmp/brood-test-$$', 'w')" 'make the app use $TMPDIR'
+	why_says "import multiprocessing as m; m.Lock()" "add sandbox_write = /dev/shm"
 	why_says "import socket; socket.socket().connect(('127.0.0.1', $PORT))" sandbox_connect
 }
 
@@ -241,7 +249,7 @@ why_has() {
 	echo 'require("net").createServer().listen(process.argv[2])' > web/listen.js
 	COMMAND="node listen.js $T/other/socket" two_apps "take = node" "restart = never"
 	start_master_unready
-	retry_until 20 why_has "the sandbox does not allow creating"
+	retry_until 20 why_has "sandbox_write = $T/other"
 	[ ! -e other/socket ]
 }
 
@@ -266,4 +274,62 @@ why_has() {
 
 all_denied() {
 	[ "$(cat "$RUN_DIR"/t/brood/web/* | grep -c 'Permission denied')" = 45 ]
+}
+
+@test "a link that the app plants does not widen its sandbox" {
+	mkdir -p data/cache other/bin other/lib
+	touch other/lib/code
+	cp /bin/true other/bin/tool
+	printf '#!/bin/sh\nexec sleep 600\n' > data/run
+	chmod +x data/run
+	COMMAND=$T/data/run two_apps "sandbox_write = . ../data ../data/cache" "sandbox_read = -extra"
+	start_master
+	ctl exec web -- sh -ec 'rmdir ../data/cache; ln -s "$0" ../data/cache; ln -s "$0" extra
+		ln -s "$0/secret" .env; ln -s "$0" node_modules; ln -s "$1" .venv
+		ln -sf "$1/bin/tool" ../data/run' "$HOME" "$T/other"
+	gives "EACCES EACCES EACCES" read "$HOME/secret" write "$HOME/new" read ../other/lib/code
+	ctl exec web -- sh -c 'rm ../data/run; printf "#!$0\n" > ../data/run; chmod +x ../data/run' \
+		"$T/other/bin/tool"
+	gives EACCES read ../other/lib/code
+}
+
+@test "a warning says when the app can change its own configuration" {
+	two_apps "sandbox_write = $T"
+	start_master
+	log_has "sandbox_write lets the app replace $CONF"
+}
+
+@test "a linked .env, a workspace's packages and a version manager's interpreter are open, and no more" {
+	mkdir -p repo/{node_modules/dep,packages/{used,nested,unused},web} env/{shims,versions/1/bin,cache}
+	touch repo/{node_modules/dep,packages/{used,nested,unused},.}/file shared/.env env/cache/file
+	echo {} > repo/package.json
+	echo '{"dependencies": {"dep": "1", "used": "*"}}' > repo/web/package.json
+	echo '{"dependencies": {"nested": "*"}}' > repo/packages/used/package.json
+	ln -s ../packages/{used,nested,unused} repo/node_modules/
+	ln -s ../../shared/.env repo/web/
+	cp web/attempt.py repo/web/
+	cp /bin/sleep env/versions/1/bin/
+	printf '#!/bin/sh\nexec %s "$@"\n' "$T/env/versions/1/bin/sleep" > env/shims/nap
+	chmod +x env/shims/nap
+	COMMAND="$T/env/shims/nap 600" two_apps
+	sed -i "s|^directory = $T/web|directory = $T/repo/web|" "$CONF"
+	start_master
+	retry_until 20 test "/proc/$(ctl pid web)/exe" -ef env/versions/1/bin/sleep
+	gives "ok ok ok ok EACCES EACCES EACCES EACCES" read .env read ../node_modules/dep/file \
+		read ../packages/used/file read ../packages/nested/file read ../packages/unused/file \
+		read ../file read ../../shared/file read ../../env/cache/file
+}
+
+@test "a replaced file or directory is reported until the workers are replaced, also across an upgrade" {
+	two_apps "sandbox_read = ../shared/file own" "sandbox_write = ../data" "min_uptime = 10ms"
+	start_master
+	touch shared/new web/new
+	mv web/new web/own # its directory is open
+	mv shared/new shared/file
+	retry_until 30 logged "shared/file was replaced"
+	ctl upgrade
+	rm -r data
+	mkdir data
+	retry_until 30 logged "data was replaced"
+	log_count_is "was replaced" 2
 }

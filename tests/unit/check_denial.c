@@ -2,6 +2,7 @@
 #include <check.h>
 
 #include "lib/format/denial.h"
+#include "lib/util/lineiter.h"
 #include "run_suite.h"
 
 static const struct {
@@ -21,6 +22,36 @@ static const struct {
     {"java.io.FileNotFoundException: /srv/x (Permission denied)", "/srv/x", 0},
     {"cat: /a: Permission denied\n./run.sh: 2: cannot create /b: Permission denied\n", "/b", 0},
 };
+
+/* Keeps the last error that names a path or port. */
+static bool
+denial_find(const char *text, struct denial *ret)
+{
+	struct denial d = {0};
+	bool found = false;
+
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
+		if (!denial_read(&d, l.text, l.len))
+			continue;
+		if (!found || d.path[0] || d.port > 0)
+			*ret = d;
+		found = true;
+	}
+	return found;
+}
+
+START_TEST(a_traceback_shows_shared_memory)
+{
+	struct denial d;
+
+	ck_assert(denial_find("    sl = _multiprocessing.SemLock(\n"
+	                      "PermissionError: [Errno 13] Permission denied\n",
+	    &d));
+	ck_assert(d.is_shared_memory);
+	ck_assert(denial_find("shm_open: Permission denied\ncat: /a: Permission denied\n", &d));
+	ck_assert(!d.is_shared_memory);
+}
+END_TEST
 
 START_TEST(the_subject_is_found)
 {
@@ -45,6 +76,7 @@ static void
 add_tests(TCase *tc)
 {
 	tcase_add_loop_test(tc, the_subject_is_found, 0, (int)(sizeof(rows) / sizeof(*rows)));
+	tcase_add_test(tc, a_traceback_shows_shared_memory);
 	tcase_add_test(tc, other_errors_are_no_denial);
 }
 

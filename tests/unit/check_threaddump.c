@@ -43,6 +43,13 @@ static const struct {
      "\"GC Thread#0\" os_prio=0 tid=0x7f nid=0x12 runnable  \n",
         "Shop.pay (Shop.java:21)",
         "    at java.lang.Thread.sleep (Native Method)\n    at Shop.pay (Shop.java:21)\n"},
+    {"\"main\" #1 [16] prio=5 tid=0x7f nid=16 waiting on condition  [0x7f]\n"
+     "\tat Shop.main(Shop.java:5)\n\n"
+     "\"ForkJoinPool-1-worker-1\" #24 [17] daemon prio=5 tid=0x7f  [0x7f]\n"
+     "   Carrying virtual thread #22\n"
+     "\tat jdk.internal.vm.Continuation.run(java.base@25/Continuation.java:250)\n"
+     "   Mounted virtual thread #22\n\tat Shop.pay(Shop.java:21)\n",
+        "Shop.pay (Shop.java:21)", "    at Shop.pay (Shop.java:21)\n"},
     {"PID 5 - process\nTID 5:\n#0  0x00007f01 - /usr/lib/libc.so.6\n    ./posix/regexec.c:40:3\n"
      "#1  0x00005501 parse - /srv/server\n    /src/parse.c:88:9\n#2  0x0000000000000016\n",
         "parse (parse.c:88)", "    at ?? (/usr/lib/libc.so.6)\n    at parse (/src/parse.c:88)\n"},

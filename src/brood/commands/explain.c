@@ -510,6 +510,25 @@ print_states(const struct cli *cli, const json_t *why)
 	return rows;
 }
 
+/* Prints what the sandbox denies to running workers. Returns the number of rows. */
+static size_t
+print_sandbox_problems(const struct cli *cli, const json_t *why)
+{
+	const json_t *problem;
+	size_t rows = 0, i;
+
+	json_array_foreach(json_object_get(why, "sandbox_problems"), i, problem)
+	{
+		if (*text_of(problem, "message"))
+			rows += term_printf(&cli->term, "  ", "%s logged: %s", text_of(why, "app"),
+			    text_of(problem, "message"));
+		rows += term_printf(&cli->term, "    ", "%s%s",
+		    *text_of(problem, "message") ? "  the sandbox may be the cause: " : "",
+		    text_of(problem, "text"));
+	}
+	return rows;
+}
+
 /* Prints one screen: the state, the latest crash with its last words, and what happens next. */
 static void
 print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *why)
@@ -520,6 +539,7 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 	size_t rows = print_states(cli, why) + 2;
 	struct str outlook = {0}, end = {0};
 
+	rows += print_sandbox_problems(cli, why);
 	for (size_t i = 0, shown = 0; i < json_array_size(slots) && shown == 0; i++)
 		rows += shown = print_last_stall(cli, text_of(why, "app"), json_array_get(slots, i));
 	if (o && *find_stop_reason(slots, o)) {
@@ -551,10 +571,12 @@ print_why(struct cli *cli, const json_t *why)
 {
 	json_t *refusals = find_refusals(cli, text_of(why, "app"));
 
-	if (cli->verbose)
+	if (cli->verbose) {
 		print_why_in_full(cli, refusals, why);
-	else
+		(void)print_sandbox_problems(cli, why);
+	} else {
 		print_why_briefly(cli, refusals, why);
+	}
 	json_decref(refusals);
 }
 
@@ -594,7 +616,7 @@ sum_up(const struct cli *cli, const json_t *why, bool is_well)
 		print_last_death(&cli->term, slot);
 		any = true;
 	}
-	return any;
+	return print_sandbox_problems(cli, why) > 0 || any;
 }
 
 /* Sums up the apps of one master, and adds those that have nothing to explain to quiet. Returns an exit code. */

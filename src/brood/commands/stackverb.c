@@ -115,6 +115,40 @@ print_worker(const struct cli *cli, const json_t *worker)
 	return is_located(json_array_get(processes, 0));
 }
 
+/* Returns the pids of the app's workers, or NULL with *f set. */
+static json_t *
+list_pids(struct cli *cli, const char *name, int slot, struct failure *f)
+{
+	json_t *app = client_call(cli->instance.client, "describe",
+	    json_pack("{s:o}", "app", json_shown(name)), cli_deadline_us(cli, QUERY_MS), f);
+	json_t *pids = app ? json_array() : NULL;
+
+	add_pids_of_slots(pids, json_object_get(app, "slots"), slot);
+	add_pids_of_slots(pids, json_object_get(app, "spares"), slot);
+	json_decref(app);
+	return pids;
+}
+
+/* Returns true if the worker has exited since it was listed, as an outgoing one is meant to. */
+static bool
+has_exited(struct cli *cli, const char *name, const json_t *worker)
+{
+	const json_t *process = json_array_get(json_object_get(worker, "processes"), 0);
+	struct failure ignored = {0};
+	json_t *pids;
+	bool is_gone;
+
+	if (is_located(process) && strcmp(text_of(process, "state"), "gone") != 0)
+		return false;
+	pids = list_pids(cli, name, TARGET_ALL_SLOTS, &ignored);
+	is_gone = pids != NULL;
+	for (size_t i = 0; i < json_array_size(pids); i++)
+		is_gone &= !json_equal(json_array_get(pids, i), json_object_get(worker, "pid"));
+	json_decref(pids);
+	failure_done(&ignored);
+	return is_gone || strcmp(text_of(process, "state"), "gone") == 0;
+}
+
 static int
 take_stacks(struct cli *cli, const char *app, const json_t *pids, struct failure *f)
 {
@@ -131,11 +165,15 @@ take_stacks(struct cli *cli, const char *app, const json_t *pids, struct failure
 			json_decref(results);
 			return cli_fail_with(cli, f);
 		}
-		if (!print_worker(cli, worker))
-			code = CLI_FAILED;
-		(void)json_array_append_new(results, worker);
+		if (!has_exited(cli, app, worker)) {
+			code = print_worker(cli, worker) ? code : CLI_FAILED;
+			(void)json_array_append(results, worker);
+		}
+		json_decref(worker);
 	}
-	if (cli->json)
+	if (json_array_size(results) == 0)
+		code = cli_fail(cli, CLI_FAILED, "%s has no running worker", cli->args[0]);
+	else if (cli->json)
 		(void)cli_print_json(cli, results, false);
 	json_decref(results);
 	return code;
@@ -147,24 +185,14 @@ cmd_stack(struct cli *cli)
 	int slot, code;
 	char *name = cli_take_target(cli, &slot);
 	struct failure f = {0};
-	json_t *pids, *app;
+	json_t *pids;
 
 	if (!name)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
-	app = client_call(cli->instance.client, "describe",
-	    json_pack("{s:o}", "app", json_shown(name)), cli_deadline_us(cli, QUERY_MS), &f);
-	pids = json_array();
-	add_pids_of_slots(pids, json_object_get(app, "slots"), slot);
-	add_pids_of_slots(pids, json_object_get(app, "spares"), slot);
-	if (!app)
-		code = cli_fail_with(cli, &f);
-	else if (json_array_size(pids) == 0)
-		code = cli_fail(cli, CLI_FAILED, "%s has no running worker", cli->args[0]);
-	else
-		code = take_stacks(cli, name, pids, &f);
+	pids = list_pids(cli, name, slot, &f);
+	code = pids ? take_stacks(cli, name, pids, &f) : cli_fail_with(cli, &f);
 	failure_done(&f);
 	json_decref(pids);
-	json_decref(app);
 	free(name);
 	return code;
 }

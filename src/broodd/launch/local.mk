@@ -22,6 +22,8 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/prepared.h \
 	src/broodd/launch/sandbox.c \
 	src/broodd/launch/sandbox.h \
+	src/broodd/launch/sandboxfiles.c \
+	src/broodd/launch/sandboxfiles.h \
 	src/broodd/launch/sandboxreport.c \
 	src/broodd/launch/sandboxreport.h \
 	src/broodd/launch/sockets.c \

@@ -57,6 +57,7 @@ struct launch {
 	/* PORT in the environment of the workers; 0: none. It stays when the socket of `offer` is shut down, since
 	 * a program that reads it has to find the same port again. */
 	uint16_t port;
+	struct json_t *sandbox; /* see sandbox_state() */
 	struct launch *prev, *next;
 };
 

@@ -15,11 +15,11 @@
 #include <utlist.h>
 
 #include "broodd/launch/launch.h"
-#include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandboxfiles.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/landlock.h"
-#include "lib/linux/script.h"
+#include "lib/proto/fields.h"
 #include "lib/rundir/apptmp.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
@@ -35,45 +35,36 @@ static const char *const system_sockets[] = {"/dev/log", "/run/systemd/journal",
 /* Where /etc/resolv.conf may point. Those files are replaced, so a rule needs their directory. */
 static const char *const resolver_paths[] = {
     "/run/systemd/resolve", "/run/resolvconf", "/run/NetworkManager", "/etc/resolv.conf", NULL};
-/* The parts of an installation, such as a virtualenv or a Node.js from nvm, next to its bin/. */
-static const char *const runtime_parts[] = {
-    "bin", "lib", "lib64", "libexec", "share", "ssl", "conf", "pyvenv.cfg", NULL};
-/* The directories of these files have everything that brood loads into workers. */
-static const char *const own_files[] = {"node-preload.cjs", "brood-bind.so", NULL};
 /* System paths that stay open even as another app's working directory. */
 static const char *const shared_directories[] = {"/usr/bin", "/usr/sbin", "/usr/lib", "/usr/share",
     "/usr/local", "/usr/local/bin", "/usr/local/sbin", "/usr/local/lib", NULL};
 
-/* Resolves a path, relative to base unless that is NULL. Sets errno on failure. */
+/* Like realpath(3), for a path of sandbox_read or sandbox_write. */
 static bool
-resolve_path(const char *base, const char *path, char ret[PATH_MAX])
+resolve_configured(const struct launch *la, const char *path, char ret[PATH_MAX])
 {
-	char joined[PATH_MAX];
+	return sandbox_resolve(&(struct landlock_policy){0}, la->directory, path + (*path == '-'),
+	    ret, &(enum sandbox_sway){0});
+}
 
-	if (!base || *path == '/')
-		return realpath(path, ret) != NULL;
-	errno = ENAMETOOLONG;
-	return (size_t)snprintf(joined, sizeof(joined), "%s/%s", base, path) < sizeof(joined) &&
-	       realpath(joined, ret);
+void
+sandbox_add_writable(const struct loop *l, const struct launch *la, struct landlock_policy *p)
+{
+	char real[PATH_MAX], path[PATH_MAX];
+
+	for (char *const *each = la->app->sandbox_write; each && *each; each++)
+		if (resolve_configured(la, *each, real))
+			landlock_add_path(p, real, LANDLOCK_WRITE);
+	(void)snprintf(path, sizeof(path), "%s/t", l->options.run_dir);
+	if (realpath(path, real))
+		landlock_add_path(p, real, LANDLOCK_WRITE);
 }
 
 static void
-allow_path(
-    struct landlock_policy *p, const char *base, const char *path, enum landlock_access access)
+allow_paths(struct sandbox_draft *d, const char *const *paths, enum landlock_access access)
 {
-	char real[PATH_MAX];
-
-	/* A missing path only narrows the sandbox. */
-	if (path && resolve_path(base, path, real) && !landlock_allows(p, real, access))
-		landlock_add_path(p, real, access);
-}
-
-static void
-allow_paths(struct landlock_policy *p, const char *base, const char *const *paths,
-    enum landlock_access access)
-{
-	for (; paths && *paths; paths++)
-		allow_path(p, base, *paths + (**paths == '-'), access);
+	for (; *paths; paths++)
+		sandbox_allow(d, NULL, *paths, access);
 }
 
 bool
@@ -86,82 +77,6 @@ sandbox_is_too_wide(const struct loop *l, const char *directory)
 		    landlock_is_within(real, directory))
 			return true;
 	return landlock_is_within("/home", directory);
-}
-
-/* Allows a program, and the installation that it is part of if its path is PREFIX/bin/NAME. */
-static void
-allow_installation(const struct loop *l, struct landlock_policy *p, const char *program)
-{
-	char copy[PATH_MAX], bin[PATH_MAX], lib[PATH_MAX];
-	const char *prefix;
-
-	(void)snprintf(copy, sizeof(copy), "%s", program);
-	if (realpath(dirname(copy), bin) && strcmp(path_base(bin), "bin") == 0) {
-		prefix = dirname(bin);
-		if (!sandbox_is_too_wide(l, prefix) && resolve_path(prefix, "lib", lib))
-			for (const char *const *part = runtime_parts; *part; part++)
-				/* ~/.local/share holds the user's data. */
-				if (!word_ends(prefix, "/.local") || strcmp(*part, "share") != 0)
-					allow_path(p, prefix, *part, LANDLOCK_READ);
-	}
-	allow_path(p, NULL, program, LANDLOCK_READ);
-}
-
-/* Finds a command as spawn_resolve() does, but keeps its last symbolic link: that of a virtualenv
- * leads out of it. */
-static bool
-locate_command(const struct launch *la, const char *name, char ret[PATH_MAX])
-{
-	const char *dir = strchr(name, '/') ? "" : environment_get(&la->env, "PATH");
-
-	for (; dir; dir = strchr(dir, ':'), dir = dir ? dir + 1 : NULL) {
-		int len = (int)strcspn(dir, ":");
-		bool is_absolute = (len > 0 ? *dir : *name) == '/';
-
-		if (snprintf(ret, PATH_MAX, "%s%s%.*s%s%s", is_absolute ? "" : la->directory,
-		        is_absolute ? "" : "/", len, dir, len > 0 ? "/" : "", name) < PATH_MAX &&
-		    access(ret, X_OK) == 0)
-			return true;
-	}
-	return false;
-}
-
-/* Allows a command and, if it is a script, its interpreter. */
-static void
-allow_command(
-    const struct loop *l, const struct launch *la, struct landlock_policy *p, const char *name)
-{
-	char path[PATH_MAX], real[PATH_MAX];
-	struct script script;
-
-	for (int depth = 0; depth < 2 && locate_command(la, name, path) && realpath(path, real);
-	     depth++) {
-		allow_installation(l, p, path);
-		if (strcmp(path, real) != 0)
-			allow_installation(l, p, real);
-		if (script_read(real, &script) != 1)
-			break;
-		name = script.interpreter;
-	}
-}
-
-static void
-allow_programs(const struct loop *l, const struct launch *la, struct landlock_policy *p)
-{
-	char *const *const commands[] = {
-	    la->argv, la->app->release, la->app->ready_argv, la->app->probe_argv};
-	struct str path = {0};
-	char real[PATH_MAX];
-
-	for (size_t i = 0; i < sizeof(commands) / sizeof(*commands); i++)
-		if (commands[i])
-			allow_command(l, la, p, commands[i][0]);
-	allow_command(l, la, p, la->program); /* a release link may point elsewhere by now */
-	for (const char *const *name = own_files; *name; name++)
-		if (realpath(launch_libexec(*name, &path), real))
-			allow_path(p, NULL, dirname(real), LANDLOCK_READ);
-	p->failed |= str_failed(&path);
-	str_free(&path);
 }
 
 /* Returns false if file permissions already keep the workers out. It errs toward true. */
@@ -183,11 +98,12 @@ is_reachable(const struct launch *la, const char *real)
 static void
 close_real_path(const struct launch *la, struct landlock_policy *p, const char *real)
 {
+	if (!landlock_allows(p, real, LANDLOCK_READ) && !landlock_allows(p, real, LANDLOCK_WRITE))
+		return;
 	for (size_t i = 0; i < p->paths_len; i++)
 		if (p->paths[i].access != LANDLOCK_CONNECT && strcmp(p->paths[i].path, real) == 0)
 			return;
-	if ((landlock_allows(p, real, LANDLOCK_READ) || landlock_allows(p, real, LANDLOCK_WRITE)) &&
-	    is_reachable(la, real))
+	if (is_reachable(la, real))
 		landlock_add_path(p, real, LANDLOCK_CLOSED);
 }
 
@@ -200,24 +116,61 @@ close_path(const struct launch *la, struct landlock_policy *p, const char *path)
 		close_real_path(la, p, real);
 }
 
-static bool
-is_same_text(const char *a, const char *b)
+json_t *
+sandbox_state(const struct launch *la)
 {
-	return a && b && strcmp(a, b) == 0;
+	const char *const paths[] = {
+	    la->app->env_file, la->app->dotenv, la->app->file, la->app->env_section_file};
+	struct launch *cache = (struct launch *)(uintptr_t)la;
+	char real[PATH_MAX];
+	json_t *list;
+
+	if (la->sandbox)
+		return la->sandbox;
+	list = json_array();
+	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
+		if (json_array_append_new(list,
+		        json_string_nocheck(paths[i] && realpath(paths[i], real) ? real : "")) <
+		    0) {
+			json_decref(list);
+			return NULL;
+		}
+	cache->sandbox = json_pack("{s:o, s:[]}", "private", list, "rules");
+	return la->sandbox;
+}
+
+json_t *
+sandbox_save(const struct launch *la)
+{
+	json_t *state = json_deep_copy(la->sandbox), *paths = json_object_get(state, "private");
+
+	for (size_t i = 0; i < json_array_size(paths); i++)
+		(void)json_array_set_new(
+		    paths, i, fields_text(json_string_value(json_array_get(paths, i))));
+	return state;
 }
 
 static void
-close_env_file(const struct launch *la, struct landlock_policy *p, const char *path)
+close_private_files(const struct launch *la, const struct launch *other, struct landlock_policy *p)
 {
-	if (!is_same_text(path, la->app->env_file) && !is_same_text(path, la->app->dotenv))
-		close_path(la, p, path);
+	const json_t *own = json_object_get(sandbox_state(la), "private");
+	const json_t *theirs = json_object_get(sandbox_state(other), "private"), *path;
+	size_t i;
+
+	p->failed |= !theirs;
+	json_array_foreach(theirs, i, path)
+	{
+		/* The first two are environment files, which apps may share. */
+		if (json_string_length(path) > 0 && !json_equal(path, json_array_get(own, 0)) &&
+		    !json_equal(path, json_array_get(own, 1)))
+			close_real_path(la, p, json_string_value(path));
+	}
 }
 
 static void
 close_others(const struct loop *l, const struct launch *la, struct landlock_policy *p)
 {
 	char *state = rundir_state_default(), real[PATH_MAX];
-	const char *last_file = NULL;
 	const struct launch *other;
 
 	p->failed |= !state;
@@ -233,45 +186,47 @@ close_others(const struct loop *l, const struct launch *la, struct landlock_poli
 			continue;
 		if (!word_is(other->directory, shared_directories))
 			close_real_path(la, p, other->directory);
-		if (!is_same_text(other->app->file, last_file))
-			close_path(la, p, last_file = other->app->file);
-		close_env_file(la, p, other->app->env_file);
-		close_env_file(la, p, other->app->dotenv);
+		close_private_files(la, other, p);
 	}
 }
 
-/* Unlike allow_paths(), this also records a path that another rule covers, so that it is not closed. */
+/* Unlike sandbox_allow(), this also records a path that another rule covers, so that it is not closed. A
+ * path that the app may have redirected counts only if it stays within what the app can write to. */
 static void
-allow_configured(const struct launch *la, struct landlock_policy *p, char *const *paths,
-    enum landlock_access access)
+allow_configured(struct sandbox_draft *d, char *const *paths, enum landlock_access access)
 {
 	char real[PATH_MAX];
 
-	for (; paths && *paths; paths++)
-		if (resolve_path(la->directory, *paths + (**paths == '-'), real))
-			landlock_add_path(p, real, access);
+	for (; paths && *paths; paths++) {
+		enum sandbox_sway sway = SWAY_NONE;
+
+		if (sandbox_resolve(&d->writable, d->launch->directory, *paths + (**paths == '-'),
+		        real, &sway) &&
+		    (sway != SWAY_LINK || landlock_allows(d->policy, real, LANDLOCK_WRITE)))
+			landlock_add_path(d->policy, real, access);
+	}
 }
 
 static void
-allow_peers(const struct launch *la, const struct launch_worker *w, bool is_probe,
-    struct landlock_policy *p)
+allow_peers(struct sandbox_draft *d, const struct launch_worker *w, bool is_probe)
 {
+	const struct launch *la = d->launch;
 	const struct conf_ports *ports = &la->app->sandbox_connect;
 
-	allow_paths(p, NULL, system_sockets, LANDLOCK_CONNECT);
+	allow_paths(d, system_sockets, LANDLOCK_CONNECT);
 	if (w) {
-		allow_path(p, NULL, w->notify_path, LANDLOCK_CONNECT);
-		allow_path(p, NULL, w->einhorn_path, LANDLOCK_CONNECT);
-		allow_path(p, NULL, w->metrics_path, LANDLOCK_WRITE); /* a FIFO */
+		sandbox_allow(d, NULL, w->notify_path, LANDLOCK_CONNECT);
+		sandbox_allow(d, NULL, w->einhorn_path, LANDLOCK_CONNECT);
+		sandbox_allow(d, NULL, w->metrics_path, LANDLOCK_WRITE); /* a FIFO */
 	}
-	p->limits_ports = ports->is_limited;
+	d->policy->limits_ports = ports->is_limited;
 	for (size_t i = 0; i < ports->len; i++)
-		landlock_add_port(p, ports->at[i]);
+		landlock_add_port(d->policy, ports->at[i]);
 	for (size_t i = 0; is_probe && i < la->listeners_len; i++)
 		if (la->listeners[i]->kind == LISTEN_TCP)
-			landlock_add_port(p, la->listeners[i]->port);
+			landlock_add_port(d->policy, la->listeners[i]->port);
 		else
-			allow_path(p, NULL, la->listeners[i]->path, LANDLOCK_CONNECT);
+			sandbox_allow(d, NULL, la->listeners[i]->path, LANDLOCK_CONNECT);
 }
 
 static int
@@ -279,6 +234,7 @@ allow_tmpdir(const struct loop *l, const struct launch *la, struct landlock_poli
 {
 	const struct loop_options *o = &l->options;
 	struct str path = {0};
+	char real[PATH_MAX];
 	int r;
 
 	if (o->lock_fd < 0)
@@ -286,8 +242,8 @@ allow_tmpdir(const struct loop *l, const struct launch *la, struct landlock_poli
 	r = apptmp_make(
 	    o->run_dir, o->name, la->app->name, la->change_user ? la->user.uid : geteuid());
 	apptmp_add_path(&path, o->run_dir, o->name, la->app->name);
-	if (r == 0 && !str_failed(&path))
-		allow_path(p, NULL, str_text(&path), LANDLOCK_WRITE);
+	if (r == 0 && realpath(str_text(&path), real))
+		landlock_add_path(p, real, LANDLOCK_WRITE);
 	p->failed |= str_failed(&path);
 	str_free(&path);
 	return r;
@@ -297,21 +253,26 @@ int
 sandbox_make_policy(const struct loop *l, const struct launch *la, const struct launch_worker *w,
     bool is_probe, struct landlock_policy *ret)
 {
+	struct sandbox_draft d = {.loop = l, .launch = la, .policy = ret};
 	int r;
 
 	*ret = (struct landlock_policy){.abi = landlock_abi()};
-	allow_paths(ret, NULL, system_paths, LANDLOCK_READ);
-	allow_paths(ret, NULL, resolver_paths, LANDLOCK_READ);
-	allow_paths(ret, NULL, devices, LANDLOCK_WRITE);
+	allow_paths(&d, system_paths, LANDLOCK_READ);
+	allow_paths(&d, resolver_paths, LANDLOCK_READ);
+	allow_paths(&d, devices, LANDLOCK_WRITE);
+	sandbox_add_writable(l, la, &d.writable);
 	if (!sandbox_is_too_wide(l, la->directory))
 		landlock_add_path(ret, la->directory, LANDLOCK_READ);
-	allow_configured(la, ret, la->app->sandbox_read, LANDLOCK_READ);
-	allow_configured(la, ret, la->app->sandbox_write, LANDLOCK_WRITE);
-	allow_programs(l, la, ret);
+	allow_configured(&d, la->app->sandbox_write, LANDLOCK_WRITE);
+	allow_configured(&d, la->app->sandbox_read, LANDLOCK_READ);
+	sandbox_allow_project(&d);
+	sandbox_allow_programs(&d);
 	close_others(l, la, ret);
-	allow_programs(l, la, ret); /* again, for those in a directory that was just closed */
-	allow_peers(la, w, is_probe, ret);
+	sandbox_allow_programs(&d); /* again, for those in a directory that was just closed */
+	allow_peers(&d, w, is_probe);
 	r = allow_tmpdir(l, la, ret);
+	ret->failed |= d.writable.failed;
+	landlock_policy_done(&d.writable);
 	if (la->app->sandbox == SANDBOX_YES && ret->abi < LANDLOCK_ABI_SCOPES)
 		return -ENOTSUP;
 	return ret->failed ? -ENOMEM : r;
@@ -326,7 +287,7 @@ check_paths(const struct launch *la, const char *key, char *const *paths, struct
 		struct str hint = {0};
 		int error;
 
-		if (**paths == '-' || resolve_path(la->directory, *paths, real))
+		if (**paths == '-' || resolve_configured(la, *paths, real))
 			continue;
 		error = errno;
 		if (!conf_add_hint(*paths, &hint))
@@ -376,11 +337,56 @@ sandbox_may_create(const struct loop *l, const struct launch *la, const char *pa
 	return may;
 }
 
+/* Appends the directories of a PATH that no sandboxed app controls, as real paths. */
+static void
+add_trusted_directories(
+    struct str *out, const struct landlock_policy *writable, const char *base, const char *list)
+{
+	char entry[PATH_MAX], real[PATH_MAX];
+
+	for (; list; list = strchr(list, ':'), list = list ? list + 1 : NULL) {
+		enum sandbox_sway sway = SWAY_NONE;
+
+		(void)snprintf(entry, sizeof(entry), "%.*s", (int)strcspn(list, ":"), list);
+		if (*entry && (base || *entry == '/') &&
+		    sandbox_resolve(writable, base, entry, real, &sway) && sway == SWAY_NONE &&
+		    !landlock_allows(writable, real, LANDLOCK_WRITE) && !strchr(real, ':'))
+			str_addf(out, "%s:", real);
+	}
+}
+
+char *
+sandbox_tool_path(const struct loop *l, const struct launch *la, struct str *out)
+{
+	struct landlock_policy writable = {0};
+	const struct launch *each;
+	char command[PATH_MAX];
+
+	DL_FOREACH (l->launches->all, each)
+		if (each->app->sandbox != SANDBOX_NO)
+			sandbox_add_writable(l, each, &writable);
+	for (char **var = l->options.environ; var && *var && !writable.failed; var++)
+		if (word_begins(*var, "PATH="))
+			add_trusted_directories(out, &writable, NULL, strchr(*var, '=') + 1);
+	/* A tool may be installed in the app's virtualenv, but another user may own that. */
+	if (!writable.failed && (!la->change_user || la->user.uid == geteuid())) {
+		add_trusted_directories(
+		    out, &writable, la->directory, environment_get(&la->env, "PATH"));
+		(void)snprintf(command, sizeof(command), "%s", la->argv[0]);
+		if (strchr(command, '/'))
+			add_trusted_directories(out, &writable, la->directory, dirname(command));
+	}
+	str_add(out, "/usr/bin"); /* an empty entry would mean the current directory */
+	landlock_policy_done(&writable);
+	return out->data;
+}
+
 void
-sandbox_release(const struct loop *l, const struct launch *la)
+sandbox_release(const struct loop *l, struct launch *la)
 {
 	const struct launch *other;
 
+	json_decref(la->sandbox);
 	/* During a takeover, workers may still be using it. At exit, rundir_clean() removes it. */
 	if (la->app->sandbox == SANDBOX_NO || !l->core || l->launches->takes_over ||
 	    l->options.lock_fd < 0)

@@ -7,6 +7,7 @@
 #ifndef BROOD_LAUNCH_SANDBOX_H
 #define BROOD_LAUNCH_SANDBOX_H
 
+#include <jansson.h>
 #include <stdbool.h>
 
 struct err;
@@ -14,6 +15,7 @@ struct landlock_policy;
 struct launch;
 struct launch_worker;
 struct loop;
+struct str;
 
 /* Checks that the kernel can enforce `sandbox = yes` and that the configured paths exist. Needs only
  * the launch's app and directory. Returns 0, or a negative errno with a text. */
@@ -28,7 +30,20 @@ int sandbox_make_policy(const struct loop *l, const struct launch *la,
 bool sandbox_is_too_wide(const struct loop *l, const char *directory);
 /* Returns false if the app may not create a file at that absolute path. */
 bool sandbox_may_create(const struct loop *l, const struct launch *la, const char *path);
-/* Removes the app's temporary directory, unless another launch of the app uses it. */
-void sandbox_release(const struct loop *l, const struct launch *la);
+/* Adds all that the app can change to p. A link that it has planted can only make this too wide. */
+void sandbox_add_writable(const struct loop *l, const struct launch *la, struct landlock_policy *p);
+/* For any launch: returns la->sandbox, which is created on first use, or NULL without memory. It is
+ * JSON because the next master needs it too, and does not read the configuration files again.
+ *   private      real paths of env_file, dotenv, and the files with the [app:] and [env:] sections
+ *   rules        see sandbox_check_rules()
+ *   started_ms   wall-clock time at which the latest worker or release command was started */
+json_t *sandbox_state(const struct launch *la);
+/* Returns a copy of it for the record, or NULL if there is none. */
+json_t *sandbox_save(const struct launch *la);
+/* For any launch: fills out with the PATH for tools that inspect its workers from outside, and returns
+ * its text. It depends on the configuration alone, and has no directory that a sandboxed app can change. */
+char *sandbox_tool_path(const struct loop *l, const struct launch *la, struct str *out);
+/* Frees la->sandbox, and removes the app's temporary directory unless another launch of the app uses it. */
+void sandbox_release(const struct loop *l, struct launch *la);
 
 #endif

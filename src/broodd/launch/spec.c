@@ -20,6 +20,7 @@
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
+#include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/landlock.h"
 #include "lib/rundir/apptmp.h"
@@ -29,7 +30,7 @@
 #define INSPECT_ROUNDS 8 /* most ports that are tried for one worker's inspector */
 #define PID_ROOM    11 /* digits of a pid and the terminator */
 #define MESSAGE_MAX_DEFAULT 65536 /* what a worker without BROOD_MESSAGE_MAX goes by */
-#define WORKER_VARS 25 /* variables that tell workers of a generation apart */
+#define WORKER_VARS 27 /* variables that tell workers of a generation apart */
 
 void
 scratch_reset(struct scratch *s)
@@ -463,6 +464,24 @@ add_sandbox(struct loop *l, const struct launch *la, const struct launch_worker 
 	return r < 0 ? r : 0;
 }
 
+/* The JVM ignores TMPDIR, and uv needs a cache that it can write to. The user's own options come later,
+ * and win. */
+static void
+add_tmpdir_options(struct scratch *s, const struct launch *la)
+{
+	char **own = find_own(s, "TMPDIR=");
+	const char *tmpdir = own ? strchr(*own, '=') + 1 : environment_get(&la->env, "TMPDIR");
+	struct str option = {0};
+
+	if (la->app->sandbox == SANDBOX_NO || !tmpdir || strchr(tmpdir, '"'))
+		return;
+	str_addf(&option, "-Djava.io.tmpdir=\"%s\" ", tmpdir);
+	add_to_list(s, la, "JAVA_TOOL_OPTIONS", str_text(&option), "", "");
+	if (!environment_get(&la->env, "UV_CACHE_DIR"))
+		add_var(s, 0, "UV_CACHE_DIR=%s/uv", tmpdir);
+	str_free(&option);
+}
+
 static void
 add_number_vars(struct scratch *s, const struct launch *la, const struct launch_worker *w)
 {
@@ -610,6 +629,7 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	int r;
 
 	scratch_reset(s);
+	sandbox_note_start(l, la);
 	r = fill_fds(l->launches, la, w, &spec.fds_len, &numbers);
 	if (r == 0)
 		r = fill_argv(s, la, w->slot, w->generation);
@@ -628,6 +648,7 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	if (r < 0)
 		return r;
 	add_expanded_vars(s, la, w->slot, w->generation);
+	add_tmpdir_options(s, la);
 	r = add_inspect(s, la, w);
 	if (r < 0)
 		return r;
@@ -684,6 +705,7 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 	if (r < 0)
 		return r;
 	add_expanded_vars(s, la, w->slot, w->generation);
+	add_tmpdir_options(s, la);
 	r = fill_envp(s, la);
 	if (r < 0)
 		return r;
@@ -726,6 +748,7 @@ launch_fill_command(struct loop *l, struct launch *la, char *const *argv, unsign
 	const struct launch_worker w = {
 	    .generation = generation, .out_fd = out_fd, .err_fd = err_fd};
 
+	sandbox_note_start(l, la);
 	return fill_command(l, la, argv, &w, false, ret);
 }
 

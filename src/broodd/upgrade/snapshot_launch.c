@@ -13,6 +13,7 @@
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
 
@@ -75,10 +76,11 @@ launch_save(const struct launch *la)
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (!launch_is_given(la, i))
 			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
-	return json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:I, s:I}", "files", pinned_save(&la->files),
-	    "directory", fields_text(la->directory), "program", fields_text(la->program), "take",
-	    (int)la->context.take, "asked", asked, "port", (int)la->port, "link_target",
-	    (json_int_t)la->link_target, "link_seen", (json_int_t)la->link_seen);
+	return json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:I, s:I, s:o*}", "files",
+	    pinned_save(&la->files), "directory", fields_text(la->directory), "program",
+	    fields_text(la->program), "take", (int)la->context.take, "asked", asked, "port",
+	    (int)la->port, "link_target", (json_int_t)la->link_target, "link_seen",
+	    (json_int_t)la->link_seen, "sandbox", sandbox_save(la));
 }
 
 /* Opens an address that workers asked for, which is open. */
@@ -155,6 +157,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	if (r < 0)
 		return r;
 	keep_release(*ret, o);
+	(*ret)->sandbox = json_incref(json_object_get(o, "sandbox"));
 	(*ret)->link_target = (uint64_t)json_integer_value(json_object_get(o, "link_target"));
 	(*ret)->link_seen = (uint64_t)json_integer_value(json_object_get(o, "link_seen"));
 	if ((*ret)->port == 0)

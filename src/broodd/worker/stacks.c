@@ -9,18 +9,21 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
+#include <sys/uio.h>
 #include <unistd.h>
 #include <utlist.h>
 
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "broodd/worker/tracked.h"
+#include "lib/conf/conf.h"
 #include "lib/linux/memfile.h"
 #include "lib/proto/threaddump.h"
 #include "lib/spawn/spawn.h"
@@ -33,6 +36,7 @@
 
 #define RUNNING_MAX      4
 #define RESULT_BYTES_MAX (1024 * 1024)
+#define OUTPUT_BYTES_MAX (8 * 1024 * 1024)
 #define TIMEOUT_MS       15000 /* brood-stack itself gives up after 10 s */
 #define ABORT_DELAY_MS   1000
 #define FRAMES_KEPT      12
@@ -47,6 +51,7 @@ struct stack_capture {
 	enum purpose purpose;
 	struct tracked *process; /* NULL while it is queued */
 	int result_fd, answer_fd; /* its standard output and input */
+	int output_fd; /* of a sandboxed worker: a copy of its output, for a JVM's thread dump; or -1 */
 	uint64_t timeout_ms;
 	int abort_signal;
 	stacks_fn fn;
@@ -57,22 +62,59 @@ struct stack_capture {
 
 static void on_helper_exit(void *arg, int wait_status);
 
+static void
+on_output(void *arg, const char *line, size_t len)
+{
+	const struct iovec parts[] = {
+	    {(void *)(uintptr_t)line, len}, {(void *)(uintptr_t) "\n", 1}};
+	const struct proc *p = arg;
+	const struct stack_capture *c;
+
+	if (p->dump)
+		threaddump_feed(p->dump, line, len);
+	DL_FOREACH (p->loop->process->captures, c)
+		if (c->proc == p && c->output_fd >= 0)
+			(void)!writev(c->output_fd, parts, 2); /* fails once the file is full */
+}
+
+/* Reads the worker's output only while that is needed, since it slows down a flood of lines. */
+static void
+update_tap(struct proc *p)
+{
+	const struct stack_capture *c;
+	bool is_needed = p->dump != NULL;
+
+	DL_FOREACH (p->loop->process->captures, c)
+		is_needed |= c->proc == p && c->output_fd >= 0;
+	if (p->output)
+		output_source_tap(p->output, is_needed ? on_output : NULL, p);
+}
+
 static int
 start_helper(struct stack_capture *c)
 {
 	struct proc *p = c->proc;
+	const struct worker *w = core_find_worker(p->loop->core, p->worker);
+	const struct launch *la = w ? w->generation->launch : NULL;
+	bool is_sandboxed = la && launch_conf(la)->sandbox != SANDBOX_NO;
 	int answers[2] = {-1, -1};
 	int r = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, answers) < 0 ? -errno : 0;
-	const int fds[] = {
-	    answers[1], memfile_new("stack", "", 0, RESULT_BYTES_MAX), launch_null_fd(p->loop)};
+	const int fds[] = {answers[1], memfile_new("stack", "", 0, RESULT_BYTES_MAX),
+	    launch_null_fd(p->loop),
+	    is_sandboxed ? memfile_new("output", "", 0, OUTPUT_BYTES_MAX) : -1};
 	char name[] = "brood-stack", pid[16], since[24], mode[16], call[256];
-	char *const argv[] = {name, pid, since, mode, call, NULL};
-	struct str path = {0};
-	struct spawn_spec spec =
-	    spawn_plain(launch_libexec(name, &path), argv, p->loop->options.environ, fds, 3);
+	struct str path = {0}, tools = {0};
+	char *const argv[] = {
+	    name, pid, since, mode, call, la ? sandbox_tool_path(p->loop, la, &tools) : NULL, NULL};
+	struct spawn_spec spec = spawn_plain(
+	    launch_libexec(name, &path), argv, p->loop->options.environ, fds, is_sandboxed ? 4 : 3);
 
 	c->answer_fd = answers[0];
 	c->result_fd = fds[1];
+	c->output_fd = fds[3];
+	update_tap(p);
+	if (str_failed(&tools) || (is_sandboxed && fds[3] < 0))
+		r = -ENOMEM;
 	r = r < 0 ? r : fds[1];
 	(void)snprintf(pid, sizeof(pid), "%d", (int)p->pid);
 	(void)snprintf(since, sizeof(since), "%llu",
@@ -81,11 +123,12 @@ start_helper(struct stack_capture *c)
 	(void)snprintf(mode, sizeof(mode), "%s", c->purpose == FOR_STALL ? "no-pause" : "pause");
 	(void)procfs_read(p->pid, "syscall", call, sizeof(call));
 	if (r >= 0)
-		r = p->ended ? -ESRCH
-		             : tracked_start(p->loop, &spec, on_helper_exit, c, &c->process);
+		r = p->ended || !la ? -ESRCH
+		                    : tracked_start(p->loop, &spec, on_helper_exit, c, &c->process);
 	if (r == 0)
 		tracked_set_timeout(c->process, c->timeout_ms, 0);
 	fd_close(&answers[1]);
+	str_free(&tools);
 	str_free(&path);
 	return r;
 }
@@ -100,6 +143,8 @@ capture_free(struct stack_capture *c)
 	tracked_free(c->process);
 	fd_close(&c->result_fd);
 	fd_close(&c->answer_fd);
+	fd_close(&c->output_fd);
+	update_tap(c->proc);
 	mem_free(c);
 }
 
@@ -173,6 +218,7 @@ capture_new(struct proc *p, enum purpose purpose, uint64_t timeout_ms, stacks_fn
 	    .purpose = purpose,
 	    .result_fd = -1,
 	    .answer_fd = -1,
+	    .output_fd = -1,
 	    .timeout_ms = timeout_ms,
 	    .fn = fn,
 	    .arg = c};
@@ -331,12 +377,6 @@ stacks_on_note(struct loop *l, const struct action *a)
 
 /* --- aborts ---------------------------------------------------------------------------------- */
 
-static void
-on_output(void *arg, const char *line, size_t len)
-{
-	threaddump_feed(arg, line, len);
-}
-
 bool
 stacks_delay_abort(struct loop *l, const struct action *a)
 {
@@ -349,10 +389,9 @@ stacks_delay_abort(struct loop *l, const struct action *a)
 	    w->step != LEAVE_ABORTED || a->signal.signal == SIGKILL)
 		return false;
 	p->dump = mem_calloc(1, sizeof(*p->dump));
-	if (p->dump && p->output) {
+	if (p->dump)
 		p->dump->keep = 1;
-		output_source_tap(p->output, on_output, p->dump);
-	}
+	update_tap(p);
 	/* A short watchdog can expire before the stall is logged. */
 	if (!p->report.stall.is_current)
 		begin_stall(p, w);
@@ -418,14 +457,12 @@ stacks_forget(struct proc *p)
 		else if (c->proc == p)
 			capture_free(c);
 	}
-	if (p->dump) {
-		if (p->output)
-			output_source_tap(p->output, NULL, NULL);
+	if (p->dump)
 		json_decref(threaddump_finish(p->dump));
-	}
 	mem_free(p->dump);
 	mem_free(p->report.stall.text);
 	p->dump = NULL;
+	update_tap(p);
 	p->report.stall.text = NULL;
 	if (!p->loop->ending)
 		start_queued(p->loop);

@@ -391,6 +391,8 @@ take_env_section(struct load *l, size_t index)
 	const struct raw_entry *e = l->raw.entries;
 	size_t taken = 0;
 
+	if (app && set_text(&app->env_section_file, l->raw.sections[index].at.file->path) < 0)
+		l->no_memory = true;
 	/* No include can interrupt this kind of section. */
 	for (size_t i = l->raw.sections[index].first_entry;
 	     app && i < l->raw.entries_len && e[i].section == index && !l->no_memory; i++) {

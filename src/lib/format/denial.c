@@ -6,7 +6,6 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/util/lineiter.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 
@@ -41,7 +40,8 @@ take_subject(const char *word, size_t len, bool is_quoted, struct denial *ret)
 	(void)snprintf(text, sizeof(text), "%.*s", (int)len, word);
 	colon = strrchr(text, ':');
 	if (colon && !strchr(text, '/') && units_parse_uint(colon + 1, UINT16_MAX, &port) == 0) {
-		*ret = (struct denial){.port = (unsigned)port};
+		*ret->path = '\0';
+		ret->port = (unsigned)port;
 		return true;
 	}
 	/* "sqlite3.OperationalError" looks like a file name. */
@@ -73,25 +73,22 @@ find_subject(const char *text, const char *end, bool wants_last, struct denial *
 }
 
 bool
-denial_find(const char *text, struct denial *ret)
+denial_read(struct denial *d, const char *text, size_t len)
 {
-	bool found = false;
+	char line[LINE_ROOM], *ruby;
+	const char *at;
 
-	*ret = (struct denial){0};
-	for (struct line_iter it = line_iter_of_string(text); line_iter_next(&it);) {
-		char line[LINE_ROOM], *ruby;
-		const char *at;
-
-		(void)snprintf(line, sizeof(line), "%.*s", (int)it.len, it.text);
-		ruby = strstr(line, " (Errno::");
-		if (ruby)
-			*ruby = '\0';
-		at = find_phrase(line);
-		if (!at)
-			continue;
-		found = true;
-		if (!find_subject(at, at + strlen(at), false, ret))
-			(void)find_subject(line, at, true, ret);
-	}
-	return found;
+	(void)snprintf(line, sizeof(line), "%.*s", (int)len, text);
+	ruby = strstr(line, " (Errno::");
+	if (ruby)
+		*ruby = '\0';
+	d->saw_shared_memory |=
+	    strstr(line, "SemLock") || strstr(line, "sem_open") || strstr(line, "shm_open");
+	at = find_phrase(line);
+	if (!at)
+		return false;
+	*d = (struct denial){.is_shared_memory = d->saw_shared_memory};
+	if (!d->is_shared_memory && !find_subject(at, at + strlen(at), false, d))
+		(void)find_subject(line, at, true, d);
+	return true;
 }

@@ -6,14 +6,17 @@
 #define BROOD_LIB_FORMAT_DENIAL_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
 struct denial {
 	char path[256]; /* absolute or relative; "" if the message names none */
 	unsigned port; /* of a refused TCP connection; 0 if the message names none */
+	bool is_shared_memory; /* it came from sem_open(3) or shm_open(3), which use /dev/shm */
+	bool saw_shared_memory; /* private */
 };
 
-/* Returns false if text has no such error. Otherwise *ret describes the last one that names a path
- * or a port, and is empty if none does. */
-bool denial_find(const char *text, struct denial *ret);
+/* Reads one line of output. Returns true if it is such an error, which *d then describes. Start with
+ * all zeros, and pass the same d for each line, since a traceback spans several. */
+bool denial_read(struct denial *d, const char *text, size_t len);
 
 #endif

@@ -7,6 +7,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <linux/openat2.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -156,17 +157,29 @@ handled_rights(int abi)
 static int
 skip_if_unreachable(int error)
 {
-	return error == ENOENT || error == ENOTDIR || error == EACCES ? 0 : -error;
+	return error == ENOENT || error == ENOTDIR || error == EACCES || error == ELOOP ? 0
+	                                                                                : -error;
 }
 
-/* Does not follow a symbolic link, whose target is judged by its own path. */
+/* Follows no symbolic link: its target is judged by its own path, and a running app may have put one in
+ * place of a directory since the policy was made. Some containers forbid openat2(). */
+static int
+open_without_links(const char *path)
+{
+	struct open_how how = {
+	    .flags = O_PATH | O_NOFOLLOW | O_CLOEXEC, .resolve = RESOLVE_NO_SYMLINKS};
+	int fd = (int)syscall(__NR_openat2, AT_FDCWD, path, &how, sizeof(how));
+
+	return fd < 0 && (errno == ENOSYS || errno == EPERM) ? open(path, (int)how.flags) : fd;
+}
+
 static int
 add_rule(const struct landlock_policy *p, int ruleset, const char *path, uint64_t rights)
 {
 	struct __attribute__((packed)) {
 		uint64_t rights;
 		int32_t fd;
-	} rule = {rights & handled_rights(p->abi), open(path, O_PATH | O_NOFOLLOW | O_CLOEXEC)};
+	} rule = {rights & handled_rights(p->abi), open_without_links(path)};
 	struct stat st;
 	int r = 0;
 

@@ -17,6 +17,7 @@
 
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/words.h"
 
 int
 unixsock_address(const char *path, struct sockaddr_un *ret)
@@ -81,34 +82,44 @@ unixsock_check_directory(const char *path, struct err *e)
 }
 
 /* Anything but a plain refusal counts as life: what we may not look at we do not remove. */
-static bool
-is_live(const struct sockaddr_un *address, int type)
+bool
+unixsock_is_live(const char *path, int type)
 {
-	int fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
+	struct sockaddr_un address;
+	int fd;
 	bool live;
 
+	if (unixsock_address(path, &address) < 0)
+		return false;
+	fd = socket(AF_UNIX, type | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0)
 		return true;
-	live = connect(fd, (const struct sockaddr *)address, sizeof(*address)) == 0 ||
+	live = connect(fd, (const struct sockaddr *)&address, sizeof(address)) == 0 ||
 	       (errno != ECONNREFUSED && errno != ENOENT);
 	fd_close(&fd);
 	return live;
 }
 
-bool
-unixsock_is_live(const char *path, int type)
+/* Stores a path to the same file that leads through a descriptor of its directory, and returns that
+ * descriptor or -1. An app may own the directory's parent, and put a link in its place at any time. */
+static int
+pin_directory(const char *path, struct sockaddr_un *ret)
 {
-	struct sockaddr_un address;
+	char copy[sizeof(ret->sun_path)], pinned[sizeof(ret->sun_path) + 32];
+	int dir = open(dirname(memcpy(copy, path, strlen(path) + 1)), O_PATH | O_CLOEXEC);
 
-	return unixsock_address(path, &address) == 0 && is_live(&address, type);
+	(void)snprintf(pinned, sizeof(pinned), "/proc/self/fd/%d/%s", dir, path_base(path));
+	if (dir < 0 || access("/proc/self/fd", F_OK) < 0 || unixsock_address(pinned, ret) < 0)
+		(void)unixsock_address(path, ret);
+	return dir;
 }
 
 static int
-remove_stale(const struct unixsock_spec *spec, const struct sockaddr_un *address, struct err *e)
+remove_stale(const struct unixsock_spec *spec, const char *file, struct err *e)
 {
 	struct stat st;
 
-	if (lstat(spec->path, &st) < 0)
+	if (lstat(file, &st) < 0)
 		return errno == ENOENT ? 0
 		                       : err_set(e, -errno, "%s: %s", spec->path, strerror(errno));
 	if (!S_ISSOCK(st.st_mode))
@@ -121,11 +132,11 @@ remove_stale(const struct unixsock_spec *spec, const struct sockaddr_un *address
 		return err_set(e, -EPERM,
 		    "%s: a socket owned by uid %u already exists; remove it or choose another path",
 		    spec->path, (unsigned)st.st_uid);
-	if (spec->test_live && is_live(address, spec->type & (SOCK_STREAM | SOCK_DGRAM)))
+	if (spec->test_live && unixsock_is_live(file, spec->type & (SOCK_STREAM | SOCK_DGRAM)))
 		return err_set(e, -EADDRINUSE,
 		    "%s: another process is listening on it; stop it or choose another path",
 		    spec->path);
-	if (unlink(spec->path) < 0 && errno != ENOENT)
+	if (unlink(file) < 0 && errno != ENOENT)
 		return err_set(
 		    e, -errno, "%s: cannot remove the old socket: %s", spec->path, strerror(errno));
 	return 0;
@@ -197,40 +208,52 @@ unixsock_count_matching(int fd, bool (*is_wanted)(void *arg, ino_t inode), void 
 	return n;
 }
 
-int
-unixsock_bind(const struct unixsock_spec *spec, struct err *e)
+/* bind() needs the plain path, which becomes the socket's name. All else uses the pinned one. */
+static int
+bind_file(const struct unixsock_spec *spec, const struct sockaddr_un *address, const char *pinned,
+    struct err *e)
 {
-	struct sockaddr_un address;
-	int fd, error;
+	int fd, error = remove_stale(spec, pinned, e);
 
-	error = unixsock_address(spec->path, &address);
-	if (error < 0)
-		return err_set(e, error, "%s: a socket path is limited to %zu bytes%s%s",
-		    spec->path, sizeof(address.sun_path) - 1, spec->long_hint ? ": " : "",
-		    spec->long_hint ? spec->long_hint : "");
-	if (spec->make_directory && unixsock_may_make_directory(spec->path))
-		make_directory(spec->path);
-	error = unixsock_check_directory(spec->path, e);
-	if (error == 0)
-		error = remove_stale(spec, &address, e);
 	if (error < 0)
 		return error;
 	fd = socket(AF_UNIX, spec->type | SOCK_CLOEXEC, 0);
 	if (fd < 0)
 		return err_set(e, -errno, "%s: %s", spec->path, strerror(errno));
-	error = bind_with_mode(fd, &address, spec->mode);
+	error = bind_with_mode(fd, address, spec->mode);
 	if (error < 0) {
 		fd_close(&fd);
 		return err_set(e, error, "%s: %s", spec->path, strerror(-error));
 	}
 	if ((spec->uid != (uid_t)-1 || spec->gid != (gid_t)-1) &&
-	    lchown(spec->path, spec->uid, spec->gid) < 0) {
+	    lchown(pinned, spec->uid, spec->gid) < 0) {
 		error = -errno;
-		(void)unlink(spec->path);
+		(void)unlink(pinned);
 		fd_close(&fd);
 		return err_set(e, error,
 		    "%s: cannot change the socket's owner to uid %d, gid %d: %s", spec->path,
 		    (int)spec->uid, (int)spec->gid, strerror(-error));
 	}
 	return fd;
+}
+
+int
+unixsock_bind(const struct unixsock_spec *spec, struct err *e)
+{
+	struct sockaddr_un address, pinned;
+	int dir, r = unixsock_address(spec->path, &address);
+
+	if (r < 0)
+		return err_set(e, r, "%s: a socket path is limited to %zu bytes%s%s", spec->path,
+		    sizeof(address.sun_path) - 1, spec->long_hint ? ": " : "",
+		    spec->long_hint ? spec->long_hint : "");
+	if (spec->make_directory && unixsock_may_make_directory(spec->path))
+		make_directory(spec->path);
+	r = unixsock_check_directory(spec->path, e);
+	if (r < 0)
+		return r;
+	dir = pin_directory(spec->path, &pinned);
+	r = bind_file(spec, &address, pinned.sun_path, e);
+	fd_close(&dir);
+	return r;
 }

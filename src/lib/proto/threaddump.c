@@ -191,6 +191,17 @@ add_located_frame(struct threaddump *d, const char *function, char *place)
 	(void)threaddump_add_frame(d, function, place, line);
 }
 
+/* "NAME" #24 [TID] ... tid=0x7f nid=TID STATE. A carrier of a virtual thread has only the first TID,
+ * and Java 20 and earlier only the second. */
+static void
+read_jvm_heading(struct threaddump *d, char *line)
+{
+	char *details = cut_at(line + 1, "\" "), *nid = cut_at(details, " nid=");
+
+	threaddump_add_thread(d, THREADDUMP_JVM, line + 1,
+	    strtol(*nid ? nid : cut_at(details, " ["), NULL, 0), !*nid || strstr(nid, " runnable"));
+}
+
 static bool
 read_heading(struct threaddump *d, char *line)
 {
@@ -213,11 +224,8 @@ read_heading(struct threaddump *d, char *line)
 		(void)snprintf(name, sizeof(name), "goroutine %ld [%.*s]", number,
 		    (int)strcspn(rest, "]"), rest);
 		threaddump_add_thread(d, THREADDUMP_GO, name, 0, word_begins(rest, "runn"));
-	} else if (line[0] == '"' && strstr(line, " nid=")) {
-		rest = cut_at(line, " nid=");
-		(void)cut_at(line + 1, "\" ");
-		threaddump_add_thread(d, THREADDUMP_JVM, line + 1, strtol(rest, NULL, 0),
-		    !!strstr(rest, " runnable"));
+	} else if (line[0] == '"' && strstr(line, " tid=0x")) {
+		read_jvm_heading(d, line);
 	} else if (word_begins(line, "TID ") && strcmp(rest, ":") == 0) {
 		threaddump_add_thread(d, THREADDUMP_EU_STACK, "thread", number, false);
 	} else {
@@ -312,6 +320,12 @@ read_frame(struct threaddump *d, char *line)
 		read_go_frame(d, line, text);
 		break;
 	case THREADDUMP_JVM:
+		/* The frames so far were those of the scheduler. */
+		if (word_begins(text, "Mounted virtual thread ")) {
+			(void)json_array_clear(json_object_get(d->thread, "frames"));
+			(void)json_object_set_new(
+			    d->thread, "name", escaped_string(text + strlen("Mounted ")));
+		}
 		/* The place may start with a module: "java.base@17/Thread.java:840". */
 		if (word_begins(text, "at ") && (rest = cut_parentheses(text, "(")))
 			add_located_frame(d, text + 3, rest + (path_base(rest) - rest));

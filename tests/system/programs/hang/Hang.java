@@ -13,7 +13,7 @@ public class Hang {
     public static void main(String[] args) throws Exception {
         int port = Integer.parseInt(System.getenv("PORT"));
         ServerSocket server = new ServerSocket(port, 50, InetAddress.getLoopbackAddress());
-
+        java.io.File.createTempFile("hang", null).deleteOnExit();
         while (true) {
             try (Socket client = server.accept()) {
                 if (client.getInputStream().read() >= 0) {
