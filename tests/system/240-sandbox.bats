@@ -333,3 +333,13 @@ all_denied() {
 	retry_until 30 logged "data was replaced"
 	log_count_is "was replaced" 2
 }
+
+@test "uv can use the interpreters that it manages, and a cache" {
+	mkdir -p bin "$HOME/.local/share/uv/python"
+	touch "$HOME/.local/share/uv/python/file" "$HOME/.local/share/file"
+	cp /bin/sleep bin/uv
+	COMMAND="$T/bin/uv 600" two_apps
+	start_master
+	gives "ok EACCES ok" read "$HOME/.local/share/uv/python/file" read "$HOME/.local/share/file" \
+		write '$UV_CACHE_DIR'
+}

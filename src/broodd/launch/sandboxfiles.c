@@ -216,6 +216,9 @@ sandbox_allow_programs(struct sandbox_draft *d)
 		(void)allow_command(d, *name, &(enum sandbox_sway){0});
 	(void)allow_command(d, ".venv/bin/python", &(enum sandbox_sway){0});
 	(void)allow_command(d, "venv/bin/python", &(enum sandbox_sway){0});
+	if (strcmp(path_base(la->program), "uv") == 0)
+		sandbox_allow(
+		    d, environment_get(&la->env, "HOME"), ".local/share/uv/python", LANDLOCK_READ);
 	for (const char *const *name = own_files; *name; name++)
 		if (realpath(launch_libexec(*name, &path), real))
 			sandbox_allow(d, NULL, dirname(real), LANDLOCK_READ);
