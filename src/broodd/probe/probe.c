@@ -45,6 +45,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/eventloop.h"
 #include "lib/reuseport/queue.h"
@@ -102,15 +103,21 @@ take_aim(const struct probe *p, struct aim *ret)
 {
 	const struct worker *w = core_find_worker(p->l->core, p->worker);
 	const struct launch *la = w ? w->generation->launch : NULL;
+	const struct proc *proc = procs_find(p->l, p->worker);
 
 	if (!w || w->pid == 0 || !la)
 		return false;
 	*ret = (struct aim){.worker = w, .conf = w->generation->conf};
-	for (size_t i = 0; i < la->listeners_len && !ret->listener; i++)
-		if (la->listeners[i]->kind == LISTEN_TCP &&
-		    la->listeners[i]->shape == LISTENER_STEERED &&
-		    (la->listeners[i] != la->offer || !appkind_ignores_offer(w)))
-			ret->listener = la->listeners[i];
+	for (size_t i = 0; i < la->listeners_len && !ret->listener; i++) {
+		const struct listener *ls = la->listeners[i];
+		/* An earlier worker may have opened a port that this one does not use. */
+		bool is_unused = launch_is_given(la, i)
+		                     ? ls == la->offer && appkind_ignores_offer(w)
+		                     : proc && proc->leases && !ports_find(proc, ls);
+
+		if (ls->kind == LISTEN_TCP && ls->shape == LISTENER_STEERED && !is_unused)
+			ret->listener = ls;
+	}
 	return true;
 }
 
