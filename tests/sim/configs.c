@@ -229,6 +229,7 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 	t->workers = chance(s, 90) ? 1 + rnd(s, 5) : 0;
 	t->plan = plan_of(l, app >= 0 && s->steered[app]);
 	t->may_move = l->may_move;
+	t->moves_queues = s->migrates;
 	t->offered = l->offered = l->offered && l->adhoc;
 	t->same_ports = chance(s, 80);
 	if (s->room == 0 && chance(s, s->answers ? 80 : 15)) {

@@ -67,7 +67,8 @@ judge_taker(struct sim *s)
 	}
 	if (!w || !w->promoted || w->generation->number != s->taker.generation)
 		wrong(s, "a spare was there, and did not take the place of one that died");
-	else if (w->slot->seat != s->taker.seat && !s->taker.read && !a->shares)
+	else if (w->seat != s->taker.seat && !s->taker.read && !a->shares &&
+	         !w->generation->moves_queues)
 		/* Where neighbours share sockets, it joins one, and the master gives away what is left. */
 		wrong(s, "a spare took over, but not what waits at the socket");
 	s->cov->spares_took++;

@@ -149,6 +149,7 @@ worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
 	w->number = spare_number(s, g);
 	if (s->app->starts++ == 0)
 		s->app->first_us = c->now_us;
+	steer_touch(s->app); /* clients may have to be kept from its seat */
 	spawn_request(w);
 	return w;
 }
