@@ -12,6 +12,7 @@ system_tests = \
 	tests/system/041-list.bats \
 	tests/system/042-top.bats \
 	tests/system/043-screen.bats \
+	tests/system/044-lifecycle.bats \
 	tests/system/045-paths.bats \
 	tests/system/046-jobs.bats \
 	tests/system/047-apply.bats \
