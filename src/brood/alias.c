@@ -9,7 +9,7 @@
 
 #include "brood/cli.h"
 #include "brood/start/recipe.h"
-#include "brood/start/stopped.h"
+#include "brood/start/resolve.h"
 #include "lib/client/target.h"
 
 #define NAME_SIZE 64
@@ -135,19 +135,18 @@ rename_target(struct cli *cli, const char *target, struct failure *f)
 	return 0;
 }
 
-/* Returns true if target names a stopped instance. The only master that runs was then picked without a
- * look at its apps. */
+/* Returns true if the master in cli->instance lacks the app. If it is the only one that runs, it was
+ * picked without a look at its apps. */
 static bool
-means_stopped(struct cli *cli, const char *target)
+may_mean_other(struct cli *cli, const char *target)
 {
 	struct failure ignored = {0};
-	bool is_stopped = !cli->instance_name && strcmp(cli->instance.name, target) != 0 &&
-	                  stopped_has(cli, target) &&
-	                  instance_get_status(&cli->instance, 0, &ignored) == 0 &&
-	                  !target_find_app(cli->instance.status, target, NULL);
+	bool lacks = !cli->instance_name && strcmp(cli->instance.name, target) != 0 &&
+	             instance_get_status(&cli->instance, 0, &ignored) == 0 &&
+	             !target_find_app(cli->instance.status, target, NULL);
 
 	failure_done(&ignored);
-	return is_stopped;
+	return lacks;
 }
 
 static int
@@ -170,12 +169,16 @@ int
 alias_pick(struct cli *cli, const char *target, struct failure *f)
 {
 	int r = pick(cli, target, f);
+	struct resolved found;
 
-	if (r == 0 && target && means_stopped(cli, target)) {
+	if (r == 0 && (!target || !may_mean_other(cli, cli->renamed ? cli->renamed : target)))
+		return 0;
+	resolve_absent(cli, target, &found);
+	if (found.kind == RESOLVED_STOPPED || found.kind == RESOLVED_ELSEWHERE) {
 		instance_done(&cli->instance);
+		resolved_explain(&found, f);
 		r = -1;
 	}
-	if (r < 0 && (target || cli->instance_name))
-		stopped_explain(cli, f);
+	resolved_done(&found);
 	return r;
 }

@@ -42,9 +42,10 @@ usage(int *ret_exit)
 static int
 list_add(struct string_list *l, const char *item)
 {
-	if (ARRAY_RESIZE(l->items, l->len + 1) < 0)
+	if (ARRAY_RESIZE(l->items, l->len + 2) < 0)
 		return -ENOMEM;
 	l->items[l->len++] = item;
+	l->items[l->len] = NULL;
 	return 0;
 }
 
@@ -167,6 +168,9 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		return 0;
 	case FLAG_ALL:
 		cli->all = true;
+		return 0;
+	case FLAG_ALL_USERS:
+		cli->all_users = true;
 		return 0;
 	case FLAG_SINCE:
 		cli->since = value;
@@ -377,7 +381,7 @@ static int
 check_utf8(const struct cli *cli)
 {
 	bool runs_command =
-	    verb_takes(cli->verb, FLAG_SET) || cli->verb->target == TARGET_APP_COMMAND;
+	    verb_takes(cli->verb, FLAG_WORKERS) || cli->verb->target == TARGET_APP_COMMAND;
 	size_t len = runs_command ? cli->command_at : cli->args_len;
 
 	if (cli->verb->target == TARGET_IMPORT)
@@ -632,6 +636,23 @@ cli_print_json(const struct cli *cli, const json_t *v, bool compact)
 	puts(text);
 	free(text);
 	return CLI_OK;
+}
+
+void
+cli_pass_documents(struct cli *cli, json_t *outer, bool is_wanted)
+{
+	json_t *held = cli->documents, *last = json_array_get(held, json_array_size(held) - 1);
+
+	cli->documents = outer;
+	if (is_wanted && last)
+		(void)cli_print_json(cli, last, false);
+	json_decref(held);
+}
+
+bool
+cli_changes_app(const struct cli *cli)
+{
+	return cli->update_env || cli->variables.len > 0 || cli->set.len > 0;
 }
 
 int

@@ -19,7 +19,7 @@
 struct table;
 
 struct string_list {
-	const char **items;
+	const char **items; /* NULL-terminated when there are any */
 	size_t len;
 };
 
@@ -47,6 +47,7 @@ struct cli {
 	const char *health; /* path of an HTTP health check */
 	const char *schedule; /* times, as the key has them */
 	bool all; /* --all: every saved instance */
+	bool all_users;
 	bool dashes; /* "--": what follows is a command */
 	bool bare; /* brood without a verb */
 	/* arguments after the verb */
@@ -109,6 +110,11 @@ int cli_fail_with(const struct cli *cli, const struct failure *f);
 
 /* Prints v as one document (or, compact, as one line), or adds it to cli->documents. */
 int cli_print_json(const struct cli *cli, const json_t *v, bool compact);
+/* Ends a stretch in which cli->documents was a new array, and makes it outer again. With is_wanted, the last
+ * document of that stretch is printed. */
+void cli_pass_documents(struct cli *cli, json_t *outer, bool is_wanted);
+/* Returns true if the command line has -e, --set or --update-env. */
+bool cli_changes_app(const struct cli *cli);
 /* Flushes stdout. code, or CLI_SYSTEM when what was printed is lost; a reader that went away
  * (| head) is no failure. */
 int cli_finish_output(const struct cli *cli, int code);

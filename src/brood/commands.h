@@ -40,8 +40,9 @@ int cmd_why(struct cli *cli);
 bool explain_all(struct cli *cli, int *ret_code);
 int cmd_describe(struct cli *cli);
 
-/* apply.c */
+/* deploy.c */
 int cmd_apply(struct cli *cli);
+int cmd_deploy(struct cli *cli);
 
 /* change.c: the master is told to do something. */
 int cmd_reload(struct cli *cli);

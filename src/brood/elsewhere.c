@@ -14,7 +14,7 @@ elsewhere_answer(const char *word)
 	    "log files are rotated automatically (log_rotate); `truncate -s 0 FILE` empties one";
 	static const char apply[] = "`brood apply` brings the running apps in line with the file";
 	static const char start_or_reload[] =
-	    "`brood apply` starts new apps and reloads changed ones; convert the ecosystem "
+	    "`brood deploy` starts new apps and reloads the others; convert the ecosystem "
 	    "file with `brood import pm2 FILE -o brood.conf`";
 	static const char delete[] = "`brood delete APP` stops and removes an app";
 	static const char top[] = "`brood top` shows all apps, live";
@@ -41,7 +41,6 @@ elsewhere_answer(const char *word)
 	    {"startOrRestart", start_or_reload},
 	    {"startOrGracefulReload", start_or_reload},
 	    {"gracefulReload", "`brood reload APP` replaces the workers one by one"},
-	    {"deploy", "deploy as before, with `brood reload` in place of `pm2 reload`"},
 	    {"id", "`brood ls` lists the apps; they have names, not numeric IDs"},
 	    /* supervisorctl */
 	    {"avail", "`brood ls` lists all apps"},
@@ -53,7 +52,8 @@ elsewhere_answer(const char *word)
 	    {"fg", "`brood logs -f APP` follows the output"},
 	    {"maintail", "`brood events -f` follows what the master does"},
 	    /* docker and others */
-	    {"up", apply},
+	    {"up",
+	        "`brood deploy` starts the apps in ./brood.conf, and `brood run` runs them here"},
 	    {"down",
 	        "`brood shutdown` stops an instance; `brood delete all` stops and removes every app"},
 	    {"rm", delete},

@@ -14,7 +14,6 @@
 #include "brood/cli.h"
 #include "lib/client/interrupt.h"
 #include "brood/start/saved.h"
-#include "brood/start/savedverb.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
@@ -35,7 +34,7 @@ do_fanout_job(const struct cli *parent, const struct saved *s, fanout_job_fn fn,
 	cli.term.live = cli.all = false;
 	cli.documents = NULL;
 	cli.instance_name = s->name;
-	if (savedverb_is_elsewhere(s)) {
+	if (saved_is_elsewhere(s)) {
 		rundir_find_places(s->file_run_dir, &cli.places);
 		cli.run_dir = cli.places.at[0];
 	} else if (s->run_dir && !cli.places.is_given) {

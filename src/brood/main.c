@@ -5,6 +5,8 @@
 #include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
 
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
@@ -14,6 +16,9 @@
 #include "brood/commands.h"
 #include "brood/everywhere.h"
 #include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/proto/printable.h"
+#include "brood/start/resolve.h"
 #include "brood/start/savedverb.h"
 
 /* What the instance is found by when there is no -i. */
@@ -38,7 +43,7 @@ put_app_first(struct cli *cli)
 {
 	char *first = cli->args[0];
 
-	if (cli->verb->run != cmd_signal || signal_from_string(first) <= 0 ||
+	if (cli->help || cli->verb->run != cmd_signal || signal_from_string(first) <= 0 ||
 	    signal_from_string(cli->args[1]) > 0)
 		return;
 	cli->args[0] = cli->args[1];
@@ -51,9 +56,6 @@ run(struct cli *cli)
 	struct failure f = {0};
 	int code;
 
-	if (cli->help)
-		return cmd_help(cli);
-	put_app_first(cli);
 	if (everywhere_run(cli, &code) || explain_all(cli, &code))
 		return code;
 	code = savedverb_without_master(cli);
@@ -68,33 +70,97 @@ run(struct cli *cli)
 	return cli->verb->run(cli);
 }
 
-/* Returns true if the command line has several apps for a verb that takes one at a time. `start node
- * app.js` lacks the "--" before a command. */
+/* No app has these characters in its name, but a file may. */
 static bool
-has_several_apps(struct cli *cli)
+is_pattern(const char *arg)
 {
-	return !cli->help && cli->verb->args_max == ARGS_IN_TURN && cli->args_len > 1 &&
-	       !cli->dashes && (cli->verb->run != cmd_start || savedverb_knows(cli, cli->args[0]));
+	return strpbrk(arg, "*?[") && !strpbrk(arg, "/ ") && access(arg, F_OK) < 0;
 }
 
-/* Runs the verb for each app. Returns the first exit code that is not 0. */
-static int
-run_in_turn(struct cli *cli)
+/* Returns how many arguments, from the first on, name apps. `start node app.js` lacks the "--" before a
+ * command. */
+static size_t
+count_apps(const struct cli *cli)
 {
-	int code = CLI_OK, r;
+	const struct verb *v = cli->verb;
 
-	for (size_t i = 0; i < cli->args_len && !interrupt_pending(); i++) {
-		char *args[] = {cli->args[i], NULL};
-		struct cli one = *cli;
+	if (v->args_max == ARGS_IN_TURN && cli->dashes)
+		return 0;
+	if (v->run == cmd_start && cli->args_len > 1 && !is_pattern(cli->args[0]) &&
+	    !savedverb_knows(cli, cli->args[0]))
+		return 0;
+	if (!target_of(cli))
+		return 0;
+	return v->args_max >= ARGS_IN_TURN && v->target != TARGET_APP_COMMAND ? cli->args_len : 1;
+}
 
-		one.args = args;
-		one.args_len = one.command_at = 1;
-		one.started_us = clock_now_us();
-		r = run(&one);
-		code = code ? code : r;
-		instance_done(&one.instance);
-		free(one.renamed);
+/* Adds the first n arguments to apps, as resolve_pattern() would. Returns an exit code. */
+static int
+expand(const struct cli *cli, size_t n, json_t *apps)
+{
+	for (size_t i = 0; i < n; i++) {
+		const char *arg = cli->args[i];
+		json_t *matches = is_pattern(arg) ? resolve_pattern(cli, arg)
+		                                  : json_pack("[{s:o}]", "name", json_shown(arg));
+		size_t len = json_array_size(matches);
+
+		(void)json_array_extend(apps, matches);
+		json_decref(matches);
+		if (len == 0)
+			return cli_fail(cli, CLI_FAILED, "no app matches \"%s\": see `brood ls`", arg);
+		if (len > 1 && cli->verb->target == TARGET_APP_COMMAND)
+			return cli_fail(cli, CLI_USAGE, "%s takes one app, but \"%s\" matches %zu",
+			    cli->verb->name, arg, len);
 	}
+	return CLI_OK;
+}
+
+/* Runs the verb with `len` of the apps, from `first` on, in place of its first n arguments. */
+static int
+run_with(const struct cli *cli, size_t n, const json_t *apps, size_t first, size_t len)
+{
+	const char *instance = text_of(json_array_get(apps, first), "instance");
+	struct cli one = *cli;
+	int code;
+
+	one.args_len = len + cli->args_len - n;
+	one.args = calloc(one.args_len + 1, sizeof(*one.args));
+	if (!one.args)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	for (size_t i = 0; i < one.args_len; i++)
+		one.args[i] = i < len ? (char *)text_of(json_array_get(apps, first + i), "name")
+		                      : cli->args[n + i - len];
+	one.command_at = cli->command_at + len - n;
+	if (len == 1 && *instance)
+		one.instance_name = instance;
+	one.started_us = clock_now_us();
+	code = run(&one);
+	instance_done(&one.instance);
+	free(one.renamed);
+	free(one.args);
+	return code;
+}
+
+/* Expands patterns, and runs the verb for each app, unless it takes them all at once. Returns the first exit
+ * code that is not 0. */
+static int
+run_for_apps(struct cli *cli)
+{
+	bool takes_all = cli->verb->run == cmd_logs || cli->verb->run == cmd_events;
+	size_t n = count_apps(cli), len;
+	json_t *apps;
+	int code, r;
+
+	if (n == 0 || (n == 1 && !is_pattern(cli->args[0])))
+		return run(cli);
+	apps = json_array();
+	code = expand(cli, n, apps);
+	len = code == CLI_OK ? json_array_size(apps) : 0;
+	for (size_t i = 0; i < len && !interrupt_pending(); i += takes_all ? len : 1) {
+		r = run_with(cli, n, apps, i, takes_all ? len : 1);
+		code = code ? code : r;
+	}
+	json_decref(apps);
 	return code;
 }
 
@@ -114,9 +180,10 @@ main(int argc, char **argv)
 
 	(void)fd_ensure_standard();
 	interrupt_init();
-	if (cli_parse(&cli, argc, argv, &code) == 0)
-		code =
-		    cli_finish_output(&cli, has_several_apps(&cli) ? run_in_turn(&cli) : run(&cli));
+	if (cli_parse(&cli, argc, argv, &code) == 0) {
+		put_app_first(&cli);
+		code = cli_finish_output(&cli, cli.help ? cmd_help(&cli) : run_for_apps(&cli));
+	}
 	if (interrupt_pending() && !cli.follow)
 		die_by_signal(interrupt_signal());
 	cli_done(&cli);

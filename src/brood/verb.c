@@ -45,6 +45,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_HOLD] = {0, "hold", "DURATION", "how long to watch the canary (default 1m)"},
     [FLAG_DRY_RUN] = {0, "dry-run", NULL, "print the plan without changing anything"},
     [FLAG_ALL] = {0, "all", NULL, "all saved instances (start: the enabled ones)"},
+    [FLAG_ALL_USERS] = {0, "all-users", NULL, "for root: also the running apps of other users"},
     [FLAG_SINCE] = {0, "since", "TIME", "start at TIME: 10m, 14:30, \"2026-11-21 14:30\""},
     [FLAG_UNTIL] = {0, "until", "TIME", "stop at TIME"},
     [FLAG_LEVEL] = {0, "level", "LEVEL", "only this level or worse: error, warn, info, debug"},
@@ -67,12 +68,13 @@ static const struct verb verbs[] = {
         "Runs COMMAND as one or more workers until you press Ctrl-C. brood finds the port that "
         "the program opens; -l sets one. A program that can share its port gets one worker per "
         "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
-        "With -c, runs the apps in FILE. Without COMMAND, runs a demo server.",
+        "With -c, runs the apps in FILE. Without COMMAND, runs ./brood.conf or ./Procfile for "
+        "development, or a demo server if there is neither.",
         cmd_run, NEED_NOTHING, TARGET_COMMAND, PROGRAM, 0, ANY_NUMBER, false},
     {"start", NULL, "[APP... | [--] [COMMAND [ARG...]]]",
         "run a program in the background, or start a stopped app",
         "  brood start -- node app.js    start a program\n"
-        "  brood start -c brood.conf     start the apps in a file\n"
+        "  brood start [-c FILE]         start the apps in ./brood.conf or FILE\n"
         "  brood start APP               start a stopped app again (`all`: every app)\n"
         "  brood start --all             start all enabled apps, as at boot\n\n"
         "Waits until the workers are ready, or reports why they failed.",
@@ -80,7 +82,7 @@ static const struct verb verbs[] = {
     {"ls", list, "", "list all apps",
         "CPU is the average since each worker started. CPU and MEMORY include the workers' "
         "child processes. `brood` without a command does the same.",
-        cmd_ls, NEED_NOTHING, TARGET_NONE, 0, 0, 0, false},
+        cmd_ls, NEED_NOTHING, TARGET_NONE, WITH(ALL_USERS), 0, 0, false},
     {"status", ps, "[APP]", "show an app's workers",
         "With several instances and no APP, prints one line per app, like `brood ls`. Exits "
         "with 0 if all apps are healthy, 1 if one is not, and 3 if no master is running.",
@@ -90,6 +92,16 @@ static const struct verb verbs[] = {
         "can sort and filter the apps, follow an app's log, or restart it. Press `q` to quit. "
         "In a pipe, this is the same as `brood ls`.",
         cmd_top, NEED_NOTHING, TARGET_NONE, 0, 0, 0, false},
+    {"deploy", NULL, "[FILE | APP... | -- COMMAND [ARG...]]", "make what is on disk serve",
+        "  brood deploy                  the apps in ./brood.conf\n"
+        "  brood deploy APP              one app\n"
+        "  brood deploy -- node app.js   a program that has no file\n\n"
+        "Starts what is not running, applies the configuration and reloads the rest, so the same "
+        "line works for the first deploy and for every later one. If a new worker fails to "
+        "start, the old ones keep running and brood exits with 1. See brood-deploy(7) for "
+        "releases, migrations and rollbacks.",
+        cmd_deploy, NEED_NOTHING, TARGET_APP,
+        PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0, ARGS_IN_TURN, false},
     {"apply", NULL, "[FILE]", "bring the running apps in line with a configuration file",
         "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
         "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
@@ -102,13 +114,13 @@ static const struct verb verbs[] = {
         "An APP that is new in the configuration is started. Use `all` for every app in every "
         "instance.",
         cmd_reload, NEED_MASTER, TARGET_APP,
-        WITH(VARIABLE) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0, ARGS_IN_TURN,
-        false},
+        WITH(VARIABLE) | WITH(SET) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0,
+        ARGS_IN_TURN, false},
     {"rollback", NULL, "APP", "go back to the previous release",
         "Cancels a reload in progress, or redeploys the previous configuration and files. Each "
         "release needs its own directory: files that were changed in place cannot be restored.",
         cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
-    {"restart", NULL, "[APP...]", "stop the workers, then start new ones",
+    {"restart", NULL, "[APP[.SLOT]...]", "stop the workers, then start new ones",
         "Use this for programs that cannot run twice at once. New connections wait in the "
         "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "
         "restarts every app in the instance. Use `all` for every app in every instance.",

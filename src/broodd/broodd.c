@@ -29,6 +29,7 @@
 #include "broodd/upgrade/recovery.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/record.h"
+#include "broodd/saver.h"
 #include "broodd/signals.h"
 #include "broodd/upgrade/takeover.h"
 #include "lib/spawn/cgroup.h"
@@ -61,13 +62,13 @@ enum task { TASK_RUN, TASK_TEST, TASK_DUMP, TASK_DUMP_SECRETS };
 
 struct arguments {
 	enum task task;
-	const char *config, *instance, *log_writer;
+	const char *config, *instance, *log_writer, *saved_name;
 	struct rotation log_rotation; /* with log_writer */
 	enum logservice log_service;
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
-	bool stops_orphans;
+	bool stops_orphans, dev, watch;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -92,6 +93,9 @@ enum long_option {
 	OPTION_CHECK_RECORD,
 	OPTION_TAKE_OVER,
 	OPTION_SUCCEED,
+	OPTION_SAVE,
+	OPTION_DEV,
+	OPTION_WATCH,
 	OPTION_LIST_SIGNALS
 };
 
@@ -119,6 +123,9 @@ static const struct option options[] = {
     {"check-record", no_argument, NULL, OPTION_CHECK_RECORD},
     {"take-over", required_argument, NULL, OPTION_TAKE_OVER},
     {"succeed", required_argument, NULL, OPTION_SUCCEED},
+    {"save", required_argument, NULL, OPTION_SAVE},
+    {"dev", no_argument, NULL, OPTION_DEV},
+    {"watch", no_argument, NULL, OPTION_WATCH},
     {"list-signals", no_argument, NULL, OPTION_LIST_SIGNALS},
     {NULL, 0, NULL, 0},
 };
@@ -235,6 +242,15 @@ take_option(struct arguments *a, int option)
 	case OPTION_SUCCEED:
 		parse_fd(a, "--succeed", optarg, &a->keeper_fd);
 		break;
+	case OPTION_SAVE:
+		a->saved_name = optarg;
+		break;
+	case OPTION_DEV:
+		a->dev = true;
+		break;
+	case OPTION_WATCH:
+		a->watch = true;
+		break;
 	case OPTION_LIST_SIGNALS:
 		signals_print(stdout);
 		a->exit_code = EXIT_DONE;
@@ -271,7 +287,7 @@ parse_arguments(int argc, char **argv)
 	if (a.exit_code < 0 && !a.config) {
 		a.config = access(LOCAL_CONF, F_OK) == 0 ? LOCAL_CONF : SYSTEM_CONF;
 		if (!a.log_writer && !a.log_service && !a.keeper && !a.forkserver && !a.watched &&
-		    !a.checks_record && a.record_fd < 0 && a.keeper_fd < 0 &&
+		    !a.checks_record && !a.saved_name && a.record_fd < 0 && a.keeper_fd < 0 &&
 		    access(a.config, F_OK) != 0) {
 			fprintf(stderr, "broodd: no configuration file found: neither " LOCAL_CONF
 			                " nor " SYSTEM_CONF " exists; specify one with -c FILE\n");
@@ -465,7 +481,7 @@ await_last_master(const struct rundir_places *p, const char *name)
 static bool
 owns_terminal(const struct arguments *a)
 {
-	if (!a->adhoc || a->background)
+	if ((!a->adhoc && !a->dev) || a->background)
 		return false;
 	for (int fd = 0; fd <= 2; fd++)
 		if (isatty(fd) && tcgetpgrp(fd) == getpgrp())
@@ -517,6 +533,7 @@ serve(struct loop_options *o, struct conf *conf)
 static int
 take_over(int record_fd, struct loop_options *o)
 {
+	const json_t *master;
 	struct conf *conf;
 	struct err e = {0};
 	int code;
@@ -525,8 +542,11 @@ take_over(int record_fd, struct loop_options *o)
 		log_error("start_failed", NULL, "%s", e.text);
 		return EXIT_SYSTEM;
 	}
+	master = json_object_get(o->inherited, "master");
 	o->source.environ = environ;
 	o->source.keeps_text = o->adhoc;
+	o->source.watches = json_is_true(json_object_get(master, "watch"));
+	o->dev = json_is_true(json_object_get(master, "dev"));
 	o->source.check_owner = geteuid() == 0 && !o->adhoc;
 	rundir_find_places(conf->master.run_dir, &o->places);
 	for (size_t i = 0; i < o->places.own; i++)
@@ -607,6 +627,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .label = a->adhoc ? "command line" : NULL,
 	    .environ = environ,
 	    .keeps_text = a->adhoc,
+	    .watches = a->watch,
 	    .check_owner = geteuid() == 0 && !a->adhoc,
 	    .warnings = &warnings,
 	};
@@ -660,6 +681,8 @@ help(const struct arguments *a)
 		proc_set_title("broodd: watcher");
 		return watcher_main(a->watched, a->patterns);
 	}
+	if (a->saved_name)
+		return saver_main(a->saved_name);
 	return a->checks_record ? check_record() : -1;
 }
 
@@ -722,6 +745,7 @@ broodd_main(int argc, char **argv)
 	o.keep_trying = a.keep_trying;
 	o.keep_orphans = a.keep_orphans;
 	o.json = a.json;
+	o.dev = a.dev;
 	o.only_stops_orphans = a.stops_orphans;
 	o.ready_fd = a.ready_fd;
 	o.owns_terminal = owns_terminal(&a);

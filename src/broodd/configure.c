@@ -14,6 +14,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
 #include "broodd/balance/migrate.h"
@@ -27,6 +28,8 @@
 #include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/output/output.h"
+#include "broodd/ownconf.h"
+#include "lib/conf/conftext.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
 
@@ -119,8 +122,8 @@ check_limits(struct loop *l, const struct conf_app *app, const struct launch *la
 	if (app->max_cpu > 0 && !l->ctl.limits_cpu)
 		tell(l, LOG_LEVEL_WARN, "cpu_unlimited", &who,
 		    "max_cpu is not enforced, because the master has no delegated cgroup with the "
-		    "CPU controller; run it from a systemd unit with Delegate=yes and "
-		    "DelegateSubgroup=master (see broodd(8))");
+		    "CPU controller; start it with `brood start` on a host with systemd, or from a "
+		    "unit with Delegate=yes (see broodd(8))");
 	if (app->nice != INT_MIN && !spawn_may_set_nice(app->nice))
 		tell(l, LOG_LEVEL_WARN, "priority_refused", &who,
 		    "not permitted to set nice = %d, so workers inherit the master's value; run "
@@ -234,6 +237,15 @@ slots_of(const struct app *a, const struct conf_app *conf)
 	return n;
 }
 
+static bool
+sets_workers(const struct conf_edit *edit)
+{
+	for (const char *const *s = edit ? edit->settings : NULL; s && *s; s++)
+		if (word_begins(*s, "workers="))
+			return true;
+	return false;
+}
+
 /* saved: of launch_save(), if another master had the app; else NULL. */
 static int
 make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
@@ -245,15 +257,19 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	/* Resolved first, so that a link which moves meanwhile counts as new the next time. */
 	bool is_known = json_object_get(saved, "link_seen") != NULL;
 	uint64_t link_target = is_known ? 0 : links_resolve(l, app);
+	struct conf *part = conf_part(conf, app);
 	struct launch *launch;
 	int r;
 
+	if (!part)
+		return err_set(e, -ENOMEM, "out of memory");
 	if (running && (slots_of(running, app) > sockets || keeps_scale(running, app, workers)))
 		sockets = slots_of(running, app);
 	if (app->workers_most > sockets && socket_plan_topology(app) != TOPOLOGY_HASHED)
 		sockets = app->workers_most;
-	r = saved ? launch_load(l, conf, app, sockets, saved, &launch, e)
-	          : launch_prepare(l, conf, app, sockets, &launch, e);
+	r = saved ? launch_load(l, part, app, sockets, saved, &launch, e)
+	          : launch_prepare(l, part, app, sockets, &launch, e);
+	conf_unref(part);
 	if (r < 0)
 		return r;
 	if (!is_known)
@@ -266,6 +282,7 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	    .shared_workers = shared,
 	    .plan = *launch_plan(launch),
 	    .offered = launch_is_offered(launch),
+	    .ends_scale = sets_workers(wish->edit),
 	    .may_move = may_move(running, app),
 	    .same_ports = has_same_listeners(running, app),
 	    .moves_queues = launch_plan(launch)->takes_handoff || migrate_is_available(),
@@ -368,10 +385,21 @@ configure_all(struct loop *l, struct conf *conf, request_id request, struct err 
 	return configure_whole(l, conf, &plain_rollout, request, e);
 }
 
-/* Makes conf the configuration in force. */
+/* Makes conf the configuration in force. Apps that stay as they are share their part of it with the one
+ * before, so that memory does not grow with each reload. app: the only one that has changed, or NULL if
+ * changes says which. */
 static void
-put_in_force(struct loop *l, struct conf *conf)
+put_in_force(struct loop *l, struct conf *conf, const char *app, const struct changes *changes)
 {
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const char *name = conf->apps[i]->name;
+		const struct app *a = app ? NULL : core_find_app(l->core, name);
+
+		if (app && strcmp(name, app) != 0)
+			conf_share_app(conf, i, conf_find_app(l->conf, name));
+		else if (a && a->generation && changes->items[i].kind == CHANGE_KEEP)
+			conf_share_app(conf, i, a->generation->conf);
+	}
 	(void)conf_ref(conf);
 	conf_unref(l->conf);
 	l->conf = conf;
@@ -487,12 +515,13 @@ warn_unchangeable(struct loop *l, const struct conf *now)
 }
 
 static int
-load_with_warnings(struct loop *l, struct conf **ret, struct conf_errors *errs)
+load_with_warnings(struct loop *l, const char *text, struct conf **ret, struct conf_errors *errs)
 {
 	struct conf_source source = l->options.source;
 	struct conf_errors warnings = {0};
 	int r;
 
+	source.text = text;
 	source.warnings = &warnings;
 	r = conf_load(&source, ret, errs);
 	for (size_t i = 0; i < warnings.len; i++)
@@ -521,22 +550,29 @@ enter_directory(const struct loop *l)
 		log_debug("directory_gone", NULL, "%s: %s", l->options.directory, strerror(errno));
 }
 
-/* Reads the configuration file again. Returns 0 with a reference, -EINVAL if the file is wrong, or
- * -ENOMEM. */
+/* Reads the configuration again. edit: for an app that has no file, or NULL. Returns 0 with a reference,
+ * -EINVAL if the configuration is wrong, or -ENOMEM. */
 static int
-read_file(struct loop *l, struct conf **ret, struct err *e)
+read_file(struct loop *l, const struct conf_edit *edit, struct conf **ret, struct err *e)
 {
 	struct conf_errors errs = {0};
-	int r;
+	struct str text = {0};
+	int r = l->options.adhoc ? ownconf_add_next(l, edit, &text, e) : 0;
 
 	enter_directory(l);
-	r = load_with_warnings(l, ret, &errs);
-	if (r < 0)
-		r = config_refused(l, r, &errs, e) == -ENOMEM ? -ENOMEM : -EINVAL;
-	else
+	/* The master of an earlier `brood run` has handed down only the descriptor. */
+	if (r == -ENOENT && !edit)
+		r = 0;
+	if (r == 0 && (r = load_with_warnings(l, text.data, ret, &errs)) < 0)
+		(void)config_refused(l, r, &errs, e);
+	if (r == 0 && edit &&
+	    (r = conf_check_settings(*ret, edit->settings, l->options.background, e)) < 0)
+		conf_unref(*ret);
+	if (r == 0)
 		l->ctl.cpus = proc_usable_cpus();
 	conf_errors_free(&errs);
-	return r;
+	str_free(&text);
+	return r == 0 || r == -ENOMEM ? r : -EINVAL;
 }
 
 /* Returns true if the app of `now` differs from `before` in nothing but its environment. */
@@ -561,7 +597,7 @@ configure_relink(struct loop *l, struct launch *running)
 	int r;
 
 	/* A release brings its own environment files. Other changes wait for a reload. */
-	if (read_file(l, &fresh, &e) == 0)
+	if (read_file(l, NULL, &fresh, &e) == 0)
 		now = conf_find_app(fresh, app->name);
 	if (differs_only_in_env(app, now)) {
 		conf = fresh;
@@ -589,7 +625,7 @@ read_and_configure(struct loop *l, const char *app, const struct rollout_wish *w
     struct err *e)
 {
 	struct conf *conf;
-	int r = read_file(l, &conf, e);
+	int r = read_file(l, wish->edit, &conf, e);
 
 	if (r < 0)
 		return r;
@@ -597,10 +633,11 @@ read_and_configure(struct loop *l, const char *app, const struct rollout_wish *w
 		conf_unref(conf);
 		return err_set(e, -ENXIO, "no app %s", app);
 	}
-	if (app) {
+	/* Settings may concern [master], too. */
+	if (app && !(wish->edit && (wish->edit->settings || wish->edit->text))) {
 		r = configure_one(l, conf, app, wish, request, e);
 		if (r == 0 && others_are_the_same(l, conf, app))
-			put_in_force(l, conf);
+			put_in_force(l, conf, app, NULL);
 		conf_unref(conf);
 	} else {
 		warn_unchangeable(l, conf);
@@ -650,6 +687,22 @@ check_changed(const struct changes *changes, struct err *e)
 	return 0;
 }
 
+static void
+add_moved_links(const struct loop *l, struct changes *changes)
+{
+	for (size_t i = 0; i < changes->len; i++) {
+		struct app_change *item = &changes->items[i];
+		const struct app *a = core_find_app(l->core, item->app);
+
+		if (item->kind != CHANGE_KEEP || !links_have_moved(l, a->generation->launch))
+			continue;
+		item->kind = CHANGE_RELOAD;
+		str_reset(&item->why);
+		str_addf(&item->why, "a link points to another release%s",
+		    a->wanted == APP_REST ? "; it remains stopped" : "");
+	}
+}
+
 int
 configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e)
 {
@@ -659,13 +712,14 @@ configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e)
 	err_clear(e);
 	if (l->core->shutdown != SHUTDOWN_NONE)
 		return err_set(e, -ECANCELED, "the master is stopping");
-	r = read_file(l, &conf, e);
+	r = read_file(l, NULL, &conf, e);
 	if (r < 0)
 		return r;
 	r = changes_make(l->core, conf, ret);
 	conf_unref(conf);
 	if (r < 0)
 		return err_set(e, r, "out of memory");
+	add_moved_links(l, ret);
 	if (check && (r = check_changed(ret, e)) < 0)
 		changes_done(ret);
 	return r;
@@ -686,7 +740,7 @@ configure_apply(struct loop *l, const struct changes *changes, request_id reques
 		manager_reload_failed(l, request, e->text);
 		return as_refusal(l, r);
 	}
-	put_in_force(l, changes->conf);
+	put_in_force(l, changes->conf, NULL, changes);
 	follow_sections(l);
 	return 0;
 }

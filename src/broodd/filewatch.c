@@ -361,18 +361,20 @@ start_watch(struct loop *l, struct conf *conf, const struct conf_app *app, const
 	struct filewatch *w = mem_calloc(1, sizeof(*w));
 	int r;
 
-	if (!w)
+	if (!w || !(w->conf = conf_part(conf, app))) {
+		mem_free(w);
 		return -ENOMEM;
+	}
 	w->loop = l;
 	(void)snprintf(w->directory, sizeof(w->directory), "%s", directory);
 	w->patterns = app->watch;
 	(void)snprintf(w->app, sizeof(w->app), "%s", app->name);
 	r = open_helper(w, directory);
 	if (r < 0) {
+		conf_unref(w->conf);
 		mem_free(w);
 		return r;
 	}
-	w->conf = conf_ref(conf);
 	LL_PREPEND(l->master->filewatches, w);
 	return 0;
 }

@@ -44,6 +44,21 @@ links_resolve(const struct loop *l, const struct conf_app *app)
 	return hash | 1;
 }
 
+bool
+links_have_moved(const struct loop *l, const struct launch *launch)
+{
+	const char *base = l->options.directory ? l->options.directory : ".";
+	const struct conf_app *app = launch->app;
+	char directory[PATH_MAX];
+	bool has_moved = resolve(base, app->directory ? app->directory : ".", directory) &&
+	                 strcmp(directory, launch->directory) != 0;
+
+	/* links_resolve() would also change when the program creates a file that its command names. */
+	for (size_t i = 0; app->argv[i] && !has_moved; i++)
+		has_moved = pinned_word(&launch->files, app->argv, i) != NULL;
+	return has_moved;
+}
+
 void
 links_note(struct loop *l, struct launch *launch, uint64_t target)
 {

@@ -8,6 +8,7 @@
 #ifndef BROOD_MASTER_LINKS_H
 #define BROOD_MASTER_LINKS_H
 
+#include <stdbool.h>
 #include <stdint.h>
 
 struct conf_app;
@@ -18,6 +19,9 @@ struct loop;
 
 /* Returns a nonzero hash of the real paths of the app's directory and of the files in its command. */
 uint64_t links_resolve(const struct loop *l, const struct conf_app *app);
+/* Returns true if the app's directory, or a file in its command, is a link that has been changed since
+ * `launch` was prepared. */
+bool links_have_moved(const struct loop *l, const struct launch *launch);
 /* Records that `launch` was prepared from what links_resolve() returned. */
 void links_note(struct loop *l, struct launch *launch, uint64_t target);
 /* Moves the launch of a scheduled job to where its links point, unless that release was rejected.

@@ -23,6 +23,8 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/releases.h \
 	src/broodd/restore.c \
 	src/broodd/restore.h \
+	src/broodd/saver.c \
+	src/broodd/saver.h \
 	src/broodd/signals.c \
 	src/broodd/signals.h \
 	src/broodd/starter.c \

@@ -36,9 +36,11 @@
 #include "broodd/httpd.h"
 #include "broodd/links.h"
 #include "broodd/manager.h"
+#include "broodd/ownconf.h"
 #include "broodd/perform.h"
 #include "broodd/releases.h"
 #include "broodd/restore.h"
+#include "broodd/saver.h"
 #include "broodd/signals.h"
 #include "broodd/starter.h"
 #include "broodd/upgrade/takeover.h"
@@ -175,6 +177,7 @@ static const struct control_host control_host = {
     .plan_changes = configure_plan,
     .apply_changes = configure_apply,
     .upgrade = upgrade_begin,
+    .add_source = ownconf_add_served,
     .before_writing = recovery_commit,
 };
 
@@ -242,7 +245,7 @@ init_all(struct loop *l, const struct conf *conf, int *ret_code, struct err *e)
 	}
 	*ret_code = 71;
 	r = restore_init(l);
-	if (r < 0)
+	if (r < 0 || (r = saver_init(l)) < 0)
 		return err_set(e, r, "out of memory");
 	r = manager_init(l, l->options.watchdog_us);
 	if (r < 0)
@@ -365,6 +368,7 @@ first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
 	request = replies_expect(l, on_started, NULL);
 	if (request == 0)
 		return err_set(e, -ENOMEM, "out of memory");
+	saver_expect_start(l, request);
 	r = configure_all(l, conf, request, e);
 	if (r < 0) {
 		*ret_code = launch_exit_code(l);
@@ -396,6 +400,7 @@ close_loop(struct loop *l)
 static void
 finish(struct loop *l)
 {
+	saver_done(l);
 	signals_done(l);
 	upgrade_done(l);
 	filewatch_done(l);
@@ -449,6 +454,7 @@ static void
 on_step(struct loop *l, const struct event *ev)
 {
 	manager_touch(l);
+	saver_on_step(l);
 	recovery_note_event(l, ev);
 	recovery_settle(l);
 }

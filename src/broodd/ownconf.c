@@ -1,98 +1,118 @@
 /*
- * ownconf: see the header.
+ * ownconf: chooses, edits and copies the text of an app that has no file.
  */
 #include "broodd/ownconf.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
-#include "lib/util/fd.h"
-#include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
+#include "broodd/master.h"
+#include "lib/conf/conftext.h"
+#include "lib/rundir/savedfile.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
 
 struct ownconf {
 	struct loop *loop;
 	char path[PATH_MAX];
-	int fd; /* the newest version of the file */
+	struct str text; /* what this master last put into the copy, or found there at its start */
 };
 
-static int
-copy_text(int from, int to)
+/* A generation that was taken over from an early version has no text of its own. */
+static const char *
+text_of(const struct loop *l, const struct generation *g)
 {
-	char buf[8192];
-	off_t at = 0;
-	ssize_t n;
-	int r = 0;
+	const char *text = g ? launch_whole_conf(g->launch)->source : l->conf->source;
 
-	while (r == 0 && (n = pread(from, buf, sizeof(buf), at)) != 0) {
-		r = n < 0 ? -errno : fd_write_all(to, buf, (size_t)n);
-		at += n;
-	}
+	return text || !l->master->ownconf ? text : str_text(&l->master->ownconf->text);
+}
+
+/* A change builds on those that are still in progress. */
+static const struct generation *
+newest_generation(const struct app *a)
+{
+	const struct generation *g = a ? a->generation : NULL;
+
+	for (const struct op *op = a ? a->ops : NULL; op; op = op->next)
+		if (op->target)
+			g = op->target;
+	return g;
+}
+
+static int
+add_edited(const char *text, const struct conf_edit *edit, struct str *out, struct err *e)
+{
+	if (!text)
+		return err_set(e, -ENOENT, "this instance was started by an older `brood run`");
+	if (edit)
+		return conf_text_edit(text, edit, out, e);
+	str_add(out, text);
+	return str_failed(out) ? err_set(e, -ENOMEM, "out of memory") : 0;
+}
+
+int
+ownconf_add_next(const struct loop *l, const struct conf_edit *edit, struct str *out, struct err *e)
+{
+	const struct ownconf *own = l->master->ownconf;
+	struct str file = {0};
+	bool was_changed = own && savedfile_read(own->path, &file, NULL) == 0 &&
+	                   strcmp(str_text(&file), str_text(&own->text)) != 0;
+	int r =
+	    add_edited(was_changed ? str_text(&file) : text_of(l, newest_generation(l->core->apps)),
+	        edit, out, e);
+
+	str_free(&file);
 	return r;
 }
 
-/* Writes the file again. It gets its name after it is complete, so that nobody reads a part of it. */
-static int
-write_again(struct ownconf *own, const char *path)
+int
+ownconf_add_served(const struct loop *l, struct str *out, struct err *e)
 {
-	char temp[PATH_MAX];
-	int fd, r;
+	const struct app *a = l->core->apps;
+	char workers[32];
+	const char *const settings[] = {workers, NULL};
+	const struct conf_edit edit = {.settings = settings};
+	bool is_scaled = a && a->scaled && !a->next;
 
-	if ((size_t)snprintf(temp, sizeof(temp), "%s.%ld", path, (long)getpid()) >= sizeof(temp))
-		return -ENAMETOOLONG;
-	(void)unlink(temp);
-	fd = open(temp, O_RDWR | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return -errno;
-	r = copy_text(own->fd, fd);
-	if (r == 0 && rename(temp, path) < 0)
-		r = -errno;
-	if (r < 0) {
-		(void)unlink(temp);
-		fd_close(&fd);
-		return r;
-	}
-	fd_close(&own->fd);
-	own->fd = fd;
-	return 0;
+	(void)snprintf(workers, sizeof(workers), "workers=%u", is_scaled ? a->target_len : 0);
+	return add_edited(text_of(l, a ? a->generation : NULL), is_scaled ? &edit : NULL, out, e);
 }
 
-/* Opens the file in the run directory, since `brood reload --update-env` replaces it. */
-static int
-open_newest(struct ownconf *own, const char *path)
+int
+ownconf_update(struct loop *l, struct err *e)
 {
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
+	struct ownconf *own = l->master->ownconf;
+	const char *text = text_of(l, l->core->apps ? l->core->apps->generation : NULL);
+	int r;
 
-	if (fd < 0)
-		return -errno;
-	fd_close(&own->fd);
-	own->fd = fd;
-	return 0;
+	if (!own || l->options.lock_fd < 0 || strcmp(text, str_text(&own->text)) == 0)
+		return 0;
+	r = savedfile_write(own->path, text, false, e);
+	if (r == 0 || r == -ENOENT) {
+		str_reset(&own->text);
+		str_add(&own->text, text);
+	}
+	return r == -ENOENT ? 0 : r; /* ownconf_keep() follows when the directory is back */
 }
 
 int
 ownconf_keep(struct ownconf *own)
 {
 	const struct loop_options *o;
-	char path[PATH_MAX];
-	int r;
 
 	if (!own)
 		return 0;
 	o = &own->loop->options;
-	if ((size_t)snprintf(path, sizeof(path), "%s/%s.conf", o->run_dir, o->name) >= sizeof(path))
-		return -ENAMETOOLONG;
-	r = open_newest(own, path);
-	if (r == -ENOENT)
-		r = write_again(own, path);
-	if (r == 0)
-		memcpy(own->path, path, sizeof(path));
-	return r;
+	(void)snprintf(own->path, sizeof(own->path), "%s/%s.conf", o->run_dir, o->name);
+	if (access(own->path, F_OK) == 0)
+		return 0;
+	return savedfile_write(own->path, str_text(&own->text), false, NULL);
 }
 
 const char *
@@ -107,19 +127,14 @@ ownconf_new(struct loop *l)
 	struct conf_source *source = &l->options.source;
 	struct ownconf *own;
 
-	if (!l->options.adhoc || !l->options.background)
-		return NULL;
-	own = mem_calloc(1, sizeof(*own));
-	if (!own)
+	if (!l->options.adhoc || !l->options.background || !(own = mem_calloc(1, sizeof(*own))))
 		return NULL;
 	own->loop = l;
-	own->fd = -1;
-	if (strlen(source->path) >= sizeof(own->path) || open_newest(own, source->path) < 0) {
-		mem_free(own);
-		return NULL;
-	}
 	(void)snprintf(own->path, sizeof(own->path), "%s", source->path);
+	if (savedfile_read(own->path, &own->text, NULL) < 0 && l->conf->source)
+		str_add(&own->text, l->conf->source);
 	source->path = own->path;
+	l->master->ownconf = own;
 	return own;
 }
 
@@ -128,6 +143,7 @@ ownconf_free(struct ownconf *own)
 {
 	if (!own)
 		return;
-	fd_close(&own->fd);
+	own->loop->master->ownconf = NULL;
+	str_free(&own->text);
 	mem_free(own);
 }

@@ -1,21 +1,36 @@
 /*
- * ownconf: keeps the configuration that `brood start -- COMMAND` wrote into the run directory,
- * because a reload needs it. If somebody removes the directory, the master writes the file again
- * from the descriptor that it keeps open.
+ * ownconf: the configuration of an app that has no file (`brood run`, `brood start -- COMMAND`). Its
+ * text belongs to the generation, so a failed rollout or a rollback takes a change back.
+ *
+ * A background master keeps a copy in RUN_DIR/NAME.conf, and writes it again if somebody removes
+ * the directory. Earlier versions of the CLI make their changes in that file.
  */
 #ifndef BROOD_MASTER_OWNCONF_H
 #define BROOD_MASTER_OWNCONF_H
 
+struct conf_edit;
+struct err;
 struct loop;
 struct ownconf;
+struct str;
 
-/* Returns NULL without memory, and for a master whose configuration is another file. */
+/* Returns NULL without memory, and for a master that has no such copy. */
 struct ownconf *ownconf_new(struct loop *l);
 void ownconf_free(struct ownconf *own);
-/* Writes the file into the run directory in use if it is missing there, and makes reloads read it.
- * Returns 0 or a negative errno. own may be NULL. */
+/* Writes the copy into the run directory in use if it is missing there. Returns 0 or a negative
+ * errno. own may be NULL. */
 int ownconf_keep(struct ownconf *own);
-/* Returns the path of the file, or NULL if own is NULL. */
+/* Returns the path of the copy, or NULL if own is NULL. */
 const char *ownconf_path(const struct ownconf *own);
+
+/* The functions below return 0, or a negative errno with e. */
+
+/* Appends the text that the next reload has to load. edit may be NULL. */
+int ownconf_add_next(
+    const struct loop *l, const struct conf_edit *edit, struct str *out, struct err *e);
+/* Appends the text that starts the app as it runs now, with the number of workers of `brood scale`. */
+int ownconf_add_served(const struct loop *l, struct str *out, struct err *e);
+/* Brings the copy in line with the app's generation. */
+int ownconf_update(struct loop *l, struct err *e);
 
 #endif

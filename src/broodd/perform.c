@@ -24,7 +24,6 @@
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
-#include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
@@ -32,6 +31,7 @@
 #include "broodd/manager.h"
 #include "broodd/master.h"
 #include "broodd/releases.h"
+#include "broodd/saver.h"
 #include "broodd/signals.h"
 #include "broodd/starter.h"
 #include "broodd/compat/node.h"
@@ -307,7 +307,7 @@ do_action(struct loop *l, const struct action *a)
 		heap_trim();
 		strays_stop_tasks(l);
 		manager_on_reply(l, a);
-		replies_deliver(l, a);
+		saver_deliver(l, a);
 		break;
 	case ACTION_EXIT:
 		l->ending = true;

@@ -18,6 +18,7 @@
 #include "lib/proto/printable.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
+#include "broodd/saver.h"
 
 #define STARTER_QUEUE_BYTES (64 * 1024)
 
@@ -179,6 +180,8 @@ starter_on_failed(
 		return;
 	l->master->starter->finished = true;
 	result = failure_to_json(code, message, death);
+	if (result && saver_has_failed(l))
+		(void)json_object_set_new(result, "unsaved", json_true());
 	if (result && goes_on) {
 		(void)json_object_set_new(result, "goes_on", json_true());
 		(void)json_object_set_new(result, "name", json_shown(l->options.name));

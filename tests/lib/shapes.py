@@ -112,7 +112,7 @@ HISTORY = {
 METRIC = {"name": TEXT, "type": one_of("counter gauge"), "labels": TEXT, "value": NUMBER}
 HELLO = {
     "protocol": COUNT, "version": TEXT, "name": TEXT, "pid": COUNT,
-    "role": one_of("admin operator"), "adhoc": BOOL,
+    "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "request_max?": COUNT,
 }
 INSTANCE = Or(
     {"name": TEXT, "state": one_of("running"), "socket": TEXT, "pid": COUNT, "version": TEXT,

@@ -379,12 +379,11 @@ END
 	run -64 brood kill
 	[[ $output == *'`brood shutdown --all` stops everything'* ]]
 	for word in monit dash flush info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
-		startOrReload startOrRestart startOrGracefulReload gracefulReload deploy id reloadLogs avail reread update add remove clear fg maintail; do
+		startOrReload startOrRestart startOrGracefulReload gracefulReload id reloadLogs avail reread update add remove clear fg maintail; do
 		run -64 brood $word
 		[ "${#lines[@]}" = 1 ]
 		[[ $output == "brood: there is no \`brood $word\`: "*"\`"* ]]
 		answer=$output
-		[ "$word" != deploy ] || continue # `brood help deploy` shows brood-deploy(7)
 		run -64 brood help "$word"
 		[ "$output" = "$answer" ]
 	done

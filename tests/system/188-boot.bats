@@ -101,10 +101,13 @@ files_have_color() {
 	brood apply shop/brood.conf
 	brood enable
 	brood shutdown
-	run -1 brood apply blog/brood.conf
+	brood apply blog/brood.conf
+	[ "$(brood ls --json | jq -c '[.instances[] | [.name, .state]]')" = '[["blog","running"],["brood","stopped"]]' ]
+	run -1 brood apply -i brood blog/brood.conf
 	[[ $output == *"belongs to $T/shop/brood.conf"* ]]
+	brood shutdown
 	brood disable
-	run -0 brood apply blog/brood.conf
+	run -0 brood apply -i brood blog/brood.conf
 	[[ $output == *"replaces the saved instance brood"*"$T/shop/brood.conf"* ]]
 }
 

@@ -1,6 +1,6 @@
 /*
- * What `brood doctor` reckons a configuration to need: read from what the master's own printer
- * says, with every balance and every way to write a number of workers.
+ * What `brood doctor` reckons a configuration to need,
+ * with every balance and every way to write a number of workers.
  */
 #include <check.h>
 #include <stdio.h>
@@ -13,14 +13,12 @@
 #include "brood/commands/needs.h"
 #include "lib/conf/conf.h"
 
-/* text as broodd -T would print it. */
 static void
 needs_of(const char *text, unsigned cpus, struct needs *ret)
 {
 	struct conf_source source = {.label = "test"};
 	struct conf_errors errs = {0};
 	struct conf *c = NULL;
-	struct str printed = {0};
 	int fd = memfd_create("conf", MFD_CLOEXEC);
 	char path[32];
 
@@ -29,9 +27,7 @@ needs_of(const char *text, unsigned cpus, struct needs *ret)
 	source.path = path;
 	if (conf_load(&source, &c, &errs))
 		ck_abort_msg("%s", errs.len ? errs.text[0] : "no memory");
-	conf_print(c, true, false, &printed);
-	needs_of_text(str_text(&printed), cpus, ret);
-	str_free(&printed);
+	needs_of_conf(c, cpus, ret);
 	conf_unref(c);
 	conf_errors_free(&errs);
 	(void)close(fd);
@@ -116,8 +112,8 @@ START_TEST(apps_add_up_and_the_longest_backlog_is_found)
 	ck_assert_str_eq(n.backlog_app, "b");
 	ck_assert_uint_eq(n.steered, 6 + 6);
 	ck_assert_uint_eq(n.sockets, 13);
-	needs_of_text("", 4, &n);
-	ck_assert_uint_eq(n.apps, 0);
+	needs_of("[app:a]\nworkers = 2-400\n", 4, &n);
+	ck_assert_uint_eq(n.workers, 401);
 	ck_assert_uint_eq(n.backlog, 0);
 }
 END_TEST

@@ -3,6 +3,8 @@
  * environment and addresses must arrive byte by byte.
  */
 #include <check.h>
+#include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -12,6 +14,11 @@
 #include "brood/start/recipe.h"
 #include "brood/verb.h"
 #include "lib/conf/conf.h"
+#include "lib/conf/confparts.h"
+#include "lib/conf/conftext.h"
+#include "lib/util/words.h"
+#include "lib/rundir/savedfile.h"
+#include "lib/util/err.h"
 
 static char dir[] = "/tmp/check_cli_recipe.XXXXXX";
 static char path[128];
@@ -66,7 +73,7 @@ through(const struct recipe *r)
 	struct str text = {0};
 
 	ck_assert_int_eq(recipe_add(&text, r, &f), 0);
-	ck_assert_int_eq(recipe_write(dir, "web", &text, &f), 0);
+	ck_assert_int_eq(recipe_write(dir, "web", text.data, &f), 0);
 	str_free(&text);
 	return load();
 }
@@ -178,13 +185,18 @@ END_TEST
 START_TEST(an_over_long_variable_is_left_out_and_counted)
 {
 	char *big = calloc(1, 70000), *env[] = {big, "A=b", NULL};
-	struct str s = {0};
+	char *argv[] = {"true", NULL};
+	struct recipe r = recipe_of(argv);
+	struct conf *c;
 
 	memset(big, 'x', 69999);
 	big[3] = '=';
-	ck_assert_uint_eq(recipe_add_env(&s, "web", env), 1);
-	ck_assert_str_eq(str_text(&s), "\n[env:web]\nA = \"b\"\n");
-	str_free(&s);
+	ck_assert(!conf_text_can_hold(big) && conf_text_can_hold(env[1]));
+	r.environ = env;
+	c = through(&r);
+	ck_assert_uint_eq(c->apps[0]->env_len, 1);
+	ck_assert_str_eq(find_env(c->apps[0], "A"), "b");
+	conf_unref(c);
 	free(big);
 }
 END_TEST
@@ -193,14 +205,13 @@ START_TEST(options_become_keys)
 {
 	char *argv[] = {"server", NULL};
 	const char *listen[] = {"127.0.0.1:8123", "unix:/run/x.sock?mode=0660"};
-	const char *set[] = {"stop_timeout=5s", "master.log_level=debug"};
+	const char *set[] = {"stop_timeout=5s", "master.log_level=debug", NULL};
 	struct recipe r = recipe_of(argv);
 	struct conf *c;
 
 	r.listen = listen;
 	r.listen_len = 2;
 	r.set = set;
-	r.set_len = 2;
 	r.workers = "3";
 	r.run_dir = "/run/user/1/$x";
 	r.directory = "/srv/100%/$HOME/;x #y";
@@ -224,12 +235,11 @@ START_TEST(paths_begin_at_the_current_directory)
 {
 	char *argv[] = {"server", NULL};
 	const char *set[] = {
-	    "log=file:my.log", "directory=sub", "master.log=file:/var/log/x", "user=${HOME:-web}"};
+	    "log=file:my.log", "directory=sub", "master.log=file:/var/log/x", "user=${HOME:-web}", NULL};
 	struct recipe r = recipe_of(argv);
 	struct conf *c;
 
 	r.set = set;
-	r.set_len = 4;
 	r.directory = "/srv/$HOME";
 	c = through(&r);
 	ck_assert_str_eq(c->apps[0]->log_path, "/srv/$HOME/my.log");
@@ -260,7 +270,7 @@ START_TEST(node_says_itself_where_it_listens)
 	char *by_line[] = {
 	    write_script(js, "x.js", "#!/usr/bin/env -S A=B node --no-warnings\n"), NULL};
 	char *other[] = {write_script(py, "x.py", "#!/usr/bin/python3\n"), NULL};
-	const char *const node[] = {"take=node"}, *const fds[] = {"take=fds"};
+	const char *const node[] = {"take=node", NULL}, *const fds[] = {"take=fds", NULL};
 	const struct {
 		char **argv;
 		const char *const *set;
@@ -274,8 +284,7 @@ START_TEST(node_says_itself_where_it_listens)
 		struct conf *c;
 
 		r.set = programs[i].set;
-		r.set_len = r.set ? 1 : 0;
-		c = through(&r);
+			c = through(&r);
 		ck_assert_uint_eq(c->apps[0]->listen_len, programs[i].listen);
 		ck_assert_int_eq(c->apps[0]->offer != NULL, programs[i].offer);
 		conf_unref(c);
@@ -288,7 +297,7 @@ END_TEST
 START_TEST(node_gets_the_policy_that_its_own_cluster_would_obey)
 {
 	char *node[] = {"node", "x.js", NULL}, *python[] = {"python3", "x.py", NULL};
-	const char *const even[] = {"balance=even"};
+	const char *const even[] = {"balance=even", NULL};
 	const struct {
 		const char *policy;
 		char **argv;
@@ -303,8 +312,7 @@ START_TEST(node_gets_the_policy_that_its_own_cluster_would_obey)
 
 		ck_assert_int_eq(setenv("NODE_CLUSTER_SCHED_POLICY", cases[i].policy, 1), 0);
 		r.set = cases[i].set;
-		r.set_len = r.set ? 1 : 0;
-		c = through(&r);
+			c = through(&r);
 		ck_assert_int_eq(c->apps[0]->balance, cases[i].balance);
 		conf_unref(c);
 	}
@@ -320,12 +328,12 @@ START_TEST(without_an_address_loopback_8080_is_offered)
 	char *argv[] = {"server", NULL};
 
 	for (size_t i = 0; i < sizeof(command) / sizeof(*command); i++) {
+		const char *const set[] = {command[i], NULL};
 		struct recipe r = recipe_of(argv);
 		struct conf *c;
 
-		r.set = &command[i];
-		r.set_len = i > 0;
-		c = through(&r);
+		r.set = set;
+			c = through(&r);
 		ck_assert_uint_eq(c->apps[0]->listen_len, 0);
 		ck_assert_str_eq(c->apps[0]->offer->key, "tcp:127.0.0.1:8080");
 		ck_assert(c->apps[0]->workers_detect);
@@ -410,13 +418,12 @@ START_TEST(a_set_that_could_open_a_section_is_refused)
 	static const char *const bad[] = {"x", "=y", "nice=1\n[app:evil]", "A=b", "[x]=y",
 	    "master.=1", "master.name=x", "command=x"};
 	char *argv[] = {"server", NULL};
-	const char *set[] = {bad[_i]};
+	const char *set[] = {bad[_i], NULL};
 	struct recipe r = recipe_of(argv);
 	struct failure f = {0};
 	struct str text = {0};
 
 	r.set = set;
-	r.set_len = 1;
 	ck_assert_int_eq(recipe_add(&text, &r, &f), -1);
 	ck_assert_int_eq(f.exit_code, CLI_USAGE);
 	failure_done(&f);
@@ -431,36 +438,50 @@ START_TEST(the_file_is_private_and_replaced_at_one_blow)
 	struct stat before, after;
 
 	str_add(&text, "first");
-	ck_assert_int_eq(recipe_write(dir, "web", &text, &f), 0);
+	ck_assert_int_eq(recipe_write(dir, "web", text.data, &f), 0);
 	ck_assert_int_eq(stat(path, &before), 0);
 	ck_assert_uint_eq(before.st_mode & 07777, 0600);
-	ck_assert_int_eq(recipe_write(dir, "web", &text, &f), 0);
+	str_add(&text, ", second");
+	ck_assert_int_eq(recipe_write(dir, "web", text.data, &f), 0);
 	ck_assert_int_eq(stat(path, &after), 0);
 	ck_assert_uint_ne(before.st_ino, after.st_ino);
 	str_free(&text);
 }
 END_TEST
 
+/* Edits the file in place. */
 static int
-update_env(const char *instance, const char *app, struct failure *f)
+edit_file(struct conf_edit edit)
 {
-	return recipe_update_env(
-	    &(struct recipe){.run_dir = dir, .instance = instance, .app = app, .environ = environ},
-	    f);
+	struct str old = {0}, text = {0};
+	struct err e = {0};
+	int r;
+
+	ck_assert_int_eq(savedfile_read(path, &old, &e), 0);
+	r = conf_text_edit(old.data, &edit, &text, &e);
+	if (r == 0)
+		ck_assert_int_eq(savedfile_write(path, text.data, false, &e), 0);
+	str_free(&old);
+	str_free(&text);
+	return r;
+}
+
+static int
+update_env(void)
+{
+	return edit_file((struct conf_edit){.environ = (const char *const *)environ});
 }
 
 START_TEST(given_variables_override_the_environment_and_outlast_updates)
 {
 	char *argv[] = {"server", NULL}, *env[] = {"MODE=shell", "MOD=other", NULL};
-	const char *const given[] = {"MODE=first", "MODE=$a \"b\"\n# Set with -e:\n", "EMPTY="};
-	const char *const later[] = {"EMPTY=full", "MOD=given"};
+	const char *const given[] = {"MODE=first", "MODE=$a \"b\"\n# Set with -e:\n", "EMPTY=", NULL};
+	const char *const later[] = {"EMPTY=full", "MOD=given", NULL};
 	struct recipe r = recipe_of(argv);
-	struct failure f = {0};
 	struct conf *c;
 
 	r.environ = env;
 	r.variables = given;
-	r.variables_len = 3;
 	c = through(&r);
 	ck_assert_str_eq(find_env(c->apps[0], "MODE"), given[1] + strlen("MODE="));
 	ck_assert_str_eq(find_env(c->apps[0], "MOD"), "other");
@@ -468,10 +489,8 @@ START_TEST(given_variables_override_the_environment_and_outlast_updates)
 	conf_unref(c);
 	ck_assert_int_eq(setenv("MODE", "new shell", 1), 0);
 	ck_assert_int_eq(setenv("FRESH", "1", 1), 0);
-	ck_assert_int_eq(update_env("web", NULL, &f), 0);
-	r = (struct recipe){
-	    .run_dir = dir, .instance = "web", .variables = later, .variables_len = 2};
-	ck_assert_int_eq(recipe_update_env(&r, &f), 0);
+	ck_assert_int_eq(update_env(), 0);
+	ck_assert_int_eq(edit_file((struct conf_edit){.variables = later}), 0);
 	c = load();
 	ck_assert_str_eq(find_env(c->apps[0], "MODE"), given[1] + strlen("MODE="));
 	ck_assert_str_eq(find_env(c->apps[0], "MOD"), "given");
@@ -486,7 +505,6 @@ START_TEST(update_env_replaces_variables_and_keeps_the_rest)
 	char *argv[] = {"server", "[env:not a section]", NULL},
 	     *env[] = {"OLD=1", "BOTH=old", NULL};
 	struct recipe r = recipe_of(argv);
-	struct failure f = {0};
 	struct conf *c;
 
 	r.environ = env;
@@ -494,28 +512,123 @@ START_TEST(update_env_replaces_variables_and_keeps_the_rest)
 	ck_assert_int_eq(setenv("BOTH", "new\nline", 1), 0);
 	ck_assert_int_eq(unsetenv("OLD"), 0);
 	for (int i = 0; i < 3; i++)
-		ck_assert_int_eq(update_env("web", i ? "web" : NULL, &f), 0);
+		ck_assert_int_eq(update_env(), 0);
 	c = load();
 	ck_assert_ptr_null(find_env(c->apps[0], "OLD"));
 	ck_assert_str_eq(find_env(c->apps[0], "BOTH"), "new\nline");
 	ck_assert_str_eq(c->apps[0]->argv[1], "[env:not a section]");
 	conf_unref(c);
-	ck_assert_int_eq(update_env("web", "api", &f), -1);
-	ck_assert_int_eq(f.exit_code, CLI_USAGE);
-	ck_assert_int_eq(update_env("gone", NULL, &f), -1);
-	ck_assert_int_eq(f.exit_code, CLI_FAILED);
-	failure_done(&f);
 }
 END_TEST
 
-START_TEST(a_link_in_place_of_the_file_is_not_followed)
+START_TEST(a_setting_replaces_its_key_and_an_empty_one_restores_the_default)
 {
-	struct failure f = {0};
+	const char *const first[] = {"stop_timeout=5s", "nice=3", NULL};
+	const char *const later[] = {"stop_timeout=7s", "nice=", "listen=127.0.0.1:1",
+	    "listen=127.0.0.1:2", "master.log_level=warn", "log=file:x.log", NULL};
+	const char *const fixed[] = {"master.run_dir=/x", NULL};
+	char *argv[] = {"server", NULL};
+	struct recipe r = recipe_of(argv);
+	struct conf *c;
 
-	ck_assert_int_eq(symlink("/etc/passwd", path), 0);
-	ck_assert_int_eq(update_env("web", NULL, &f), -1);
-	ck_assert_int_eq(f.exit_code, CLI_SYSTEM);
+	r.set = first;
+	conf_unref(through(&r));
+	for (int i = 0; i < 2; i++)
+		ck_assert_int_eq(edit_file((struct conf_edit){.settings = later, .directory = "/a"}), 0);
+	ck_assert_int_eq(edit_file((struct conf_edit){.settings = fixed}), -EINVAL);
+	c = load();
+	ck_assert_uint_eq(c->apps[0]->stop_timeout_ms, 7000);
+	ck_assert_int_eq(c->apps[0]->nice, INT_MIN);
+	ck_assert_uint_eq(c->apps[0]->listen_len, 2);
+	ck_assert_ptr_null(c->apps[0]->offer);
+	ck_assert_str_eq(c->apps[0]->log_path, "/a/x.log");
+	ck_assert_int_eq(c->master.log_level, LOG_LEVEL_WARN);
+	conf_unref(c);
+}
+END_TEST
+
+/* Fills buf with a value of the key that is not its default. */
+static void
+other_value(const struct key *key, char *buf, size_t size)
+{
+	static const struct {
+		const struct key_type *type;
+		const char *value;
+	} by_type[] = {{&type_duration, "7s"}, {&type_count, "7"}, {&type_size, "900K"},
+	    {&type_workers, "7"}, {&type_signal, "USR1"}, {&type_log, "none"},
+	    {&type_rotation, "64K"}, {&type_ready, "notify"}, {&type_codes, "7"}, {&type_rate, "7/7m"},
+	    {&type_probe, "http:/"}, {&type_patterns, "*.c"}, {&type_times, "@daily"},
+	    {&type_names, "other"}, {&type_paths, "/tmp"}, {&type_ports, "7"}, {&type_percent, "7%"},
+	    {&type_offer, "127.0.0.1:7"}};
+	const char *value = key->sample;
+
+	for (size_t i = 0; i < sizeof(by_type) / sizeof(*by_type); i++)
+		if (key->type == by_type[i].type)
+			value = by_type[i].value;
+	if (key->choices && key->def)
+		value = key->choices[strcmp(key->choices[0], key->def) == 0];
+	if (key->type == &type_bool)
+		value = strcmp(key->def, "yes") == 0 ? "no" : "yes";
+	ck_assert_msg(value, "no value to try for %s", key->name);
+	(void)snprintf(buf, size, "%s%s=%s", key->section == SECTION_MASTER ? "master." : "",
+	    key->name, value);
+}
+
+/* Appends the effective configuration of a background master. Returns false if it is refused. */
+static bool
+print_with(const char *setting, struct str *out)
+{
+	const char *const set[] = {setting, NULL};
+	char *argv[] = {"server", NULL};
+	struct recipe r = recipe_of(argv);
+	struct conf_errors errs = {0};
+	struct failure f = {0};
+	struct str text = {0};
+	struct conf *c = NULL;
+	bool is_taken;
+
+	r.set = set;
+	is_taken = recipe_add(&text, &r, &f) == 0 &&
+	           conf_load(&(struct conf_source){.path = path, .text = text.data}, &c, &errs) == 0 &&
+	           conf_check_settings(c, set, true, NULL) == 0;
+	if (is_taken)
+		conf_print(c, true, true, out);
+	conf_unref(c);
+	conf_errors_free(&errs);
 	failure_done(&f);
+	str_free(&text);
+	return is_taken;
+}
+
+/* A key that does nothing without another one is refused; any other changes what the master gets. */
+START_TEST(every_key_is_honored_or_refused)
+{
+	static const char *const refused[] = {"master.name", "command", "env_file", "dotenv",
+	    "sandbox_read", "sandbox_write", "sandbox_connect", "probe_interval", "probe_failures",
+	    "overlap", "missed", "jitter", "timeout", "release_timeout", "after", NULL};
+	struct str plain = {0}, changed = {0};
+	char setting[200], name[64];
+
+	ck_assert(print_with(NULL, &plain));
+	for (const struct key *key = schema; key < schema + schema_len; key++) {
+		bool is_taken;
+
+		/* A pattern that matches no file includes nothing. */
+		if ((key->section != SECTION_APP && key->section != SECTION_MASTER) ||
+		    key->type == &type_include)
+			continue;
+		other_value(key, setting, sizeof(setting));
+		(void)snprintf(name, sizeof(name), "%.*s", (int)strcspn(setting, "="), setting);
+		str_reset(&changed);
+		is_taken = print_with(setting, &changed);
+		ck_assert_msg(!is_taken || !word_is(name, refused), "%s is accepted", setting);
+		ck_assert_msg(!is_taken || strcmp(plain.data, changed.data) != 0, "%s is ignored", setting);
+		/* The default log file is the master's. */
+		if (strcmp(name, "log_rotate") == 0)
+			ck_assert_ptr_nonnull(strstr(strstr(changed.data, "= 64K") + 1, "= 64K"));
+	}
+	str_free(&plain);
+	str_free(&changed);
 }
 END_TEST
 
@@ -572,7 +685,8 @@ main(void)
 	tcase_add_test(t, the_file_is_private_and_replaced_at_one_blow);
 	tcase_add_test(t, given_variables_override_the_environment_and_outlast_updates);
 	tcase_add_test(t, update_env_replaces_variables_and_keeps_the_rest);
-	tcase_add_test(t, a_link_in_place_of_the_file_is_not_followed);
+	tcase_add_test(t, a_setting_replaces_its_key_and_an_empty_one_restores_the_default);
+	tcase_add_test(t, every_key_is_honored_or_refused);
 	tcase_add_loop_test(t, names_come_from_commands, 0, 13);
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);

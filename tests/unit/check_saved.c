@@ -16,6 +16,7 @@
 #include "brood/start/recipe.h"
 #include "brood/start/saved.h"
 #include "lib/conf/conf.h"
+#include "lib/conf/instancefile.h"
 #include "skip.h"
 
 static char state[] = "/tmp/check_saved.XXXXXX";
@@ -53,11 +54,21 @@ read_one(void)
 static void
 put(const char *run_dir, const char *name, const char *text)
 {
-	struct str s = {0};
+	ck_assert_int_eq(saved_put(run_dir, name, text, &failure), 0);
+}
 
-	str_add(&s, text);
-	ck_assert_int_eq(saved_put(run_dir, name, &s, &failure), 0);
-	str_free(&s);
+/* Saves "web" as an instance that runs from the file. Returns 0 or a negative errno. */
+static int
+put_file(const char *run_dir, const char *file, const char *directory)
+{
+	const struct instance_origin o = {.file = file, .directory = directory, .run_dir = run_dir};
+	struct str text = {0};
+	int r = instancefile_make(&o, &text, NULL);
+
+	if (r == 0)
+		put(run_dir, "web", text.data);
+	str_free(&text);
+	return r;
 }
 
 static const char *
@@ -141,7 +152,7 @@ START_TEST(a_configuration_file_is_saved_by_its_path)
 	const char *path = paths[_i];
 	const struct saved *s;
 
-	ck_assert_int_eq(saved_put_file("/run/$x", "web", path, "/srv/$y", NULL, &failure), 0);
+	ck_assert_int_eq(put_file("/run/$x", path, "/srv/$y"), 0);
 	s = read_one();
 	ck_assert_str_eq(s->directory, "/srv/$y");
 	ck_assert(s->is_file);
@@ -166,7 +177,7 @@ START_TEST(a_saved_path_is_an_include_for_broodd)
 	ck_assert_ptr_nonnull(f);
 	ck_assert_int_ge(fputs("[app:jobs]\ncommand = true\n", f), 0);
 	ck_assert_int_eq(fclose(f), 0);
-	ck_assert_int_eq(saved_put_file(NULL, "web", path, "/", NULL, &failure), 0);
+	ck_assert_int_eq(put_file(NULL, path, "/"), 0);
 	ck_assert_ptr_null(read_one()->fault);
 	source.path = list.items[0].path;
 	ck_assert_int_eq(conf_load(&source, &c, &errs), 0);
@@ -182,8 +193,8 @@ START_TEST(a_path_that_is_no_line_is_refused)
 	static const char *const bad[] = {"/a\nb", "/a\r", "/a ", "/a\t"};
 
 	for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-		ck_assert_int_eq(saved_put_file(NULL, "web", bad[i], "/", NULL, &failure), -1);
-		ck_assert_int_eq(saved_put_file(NULL, "web", "/x", bad[i], NULL, &failure), -1);
+		ck_assert_int_eq(put_file(NULL, bad[i], "/"), -EINVAL);
+		ck_assert_int_eq(put_file(NULL, "/x", bad[i]), -EINVAL);
 	}
 	ck_assert_int_eq(saved_list_read(&list, &failure), 0);
 	ck_assert_uint_eq(list.len, 0);

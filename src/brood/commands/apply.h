@@ -17,5 +17,8 @@ bool apply_changes(const json_t *plan, const char *name);
 /* change.c: asks the connected master to apply its file, or with --dry-run for the plan alone.
  * Returns the exit code. */
 int apply_to_master(struct cli *cli);
+/* change.c: reloads the app of the connected master, or all with NULL, and starts those that are stopped.
+ * text: the new configuration of an app that has no file, or NULL. Returns the exit code. */
+int deploy_to_master(struct cli *cli, const char *app, const char *text);
 
 #endif

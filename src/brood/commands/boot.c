@@ -425,7 +425,7 @@ are_enabled_running(const struct cli *cli)
 	bool all = saved_list_read(&l, &ignored) == 0;
 
 	for (size_t i = 0; i < l.len; i++)
-		all = all && (!l.items[i].enabled || savedverb_is_served(cli, &l.items[i]));
+		all = all && (!l.items[i].enabled || saved_is_served(cli, &l.items[i]));
 	saved_list_done(&l);
 	failure_done(&ignored);
 	return all;

@@ -1,6 +1,6 @@
 /*
- * bootcheck: has broodd read a saved instance twice, with the environment of the boot and with the
- * one it has now, and compares the results. broodd is the only parser of configuration files.
+ * bootcheck: loads a saved instance twice, with the environment of the boot and with the one it has
+ * now, and compares the results.
  */
 #include "brood/commands/bootcheck.h"
 
@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #include "brood/cli.h"
+#include "brood/start/conffile.h"
 #include "brood/start/saved.h"
 #include "brood/start/served.h"
 #include "brood/start/session.h"
@@ -24,74 +25,80 @@
 #include "lib/spawn/spawn.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "lib/util/quote.h"
-#include "lib/util/units.h"
 
 extern char **environ;
 
-/* The same variables as in the unit and the crontab line, and those of a user's service manager. */
+/* Does nothing if env has the name already, or if value is NULL. */
 static void
-enter_boot_environment(const struct saved *s)
+add_variable(struct words *env, const char *name, const char *value)
+{
+	struct str entry = {0};
+
+	str_addf(&entry, "%s=", name);
+	for (size_t i = 0; i < env->len; i++)
+		if (word_begins(env->items[i], str_text(&entry)))
+			value = NULL;
+	if (value) {
+		str_add(&entry, value);
+		words_add(env, str_text(&entry));
+	}
+	str_free(&entry);
+}
+
+static const char *
+start_directory(const struct saved *s)
+{
+	return s->is_file && s->directory ? s->directory : "/";
+}
+
+/* Adds the saved variables, those of the unit and the crontab line, and those of a user's service
+ * manager. */
+static void
+add_boot_environment(const struct saved *s, struct words *env)
 {
 	static const char *const names[] = {"PATH", "HOME", "USER", "LOGNAME", "XDG_RUNTIME_DIR"};
 	char *state = rundir_state_default();
-	const char *values[sizeof(names) / sizeof(*names)];
-	size_t n = geteuid() == 0 ? 1 : sizeof(names) / sizeof(*names);
-	static char *empty[] = {NULL};
 
-	for (size_t i = 0; i < n; i++)
-		values[i] = getenv(names[i]);
-	environ = empty;
-	for (size_t i = 0; i < n; i++)
-		if (values[i])
-			(void)setenv(names[i], values[i], 1);
-	if (state)
-		(void)setenv("BROOD_STATE_DIR", state, 1);
-	if (s->run_dir)
-		(void)setenv("BROOD_RUN_DIR", s->run_dir, 1);
-	saved_set_variables(s);
+	words_add_from(env, &s->variables, 0);
+	for (size_t i = 0; i < (geteuid() == 0 ? 1 : sizeof(names) / sizeof(*names)); i++)
+		add_variable(env, names[i], getenv(names[i]));
+	add_variable(env, "BROOD_STATE_DIR", state);
+	add_variable(env, "BROOD_RUN_DIR", s->run_dir);
 	mem_free(state);
 }
 
-struct broodd_run {
+struct broodd_test {
 	const struct saved *saved;
-	const char *option;
-	char **env; /* NULL for the environment at boot */
+	char **env;
 };
 
-/* Runs in the child. */
+/* Runs in the child. Only broodd looks for users, programs and directories as a master does. */
 static int
 exec_broodd(const void *arg)
 {
-	const struct broodd_run *run = arg;
-	const struct saved *s = run->saved;
+	const struct broodd_test *test = arg;
+	const struct saved *s = test->saved;
 	char *broodd = launch_find_broodd();
-	const char *argv[] = {broodd, run->option, "-c", s->is_file ? s->command : s->path,
+	const char *argv[] = {broodd, "-t", "-c", s->is_file ? s->command : s->path,
 	    s->is_file ? NULL : "--adhoc", NULL};
-	const char *directory = s->is_file && s->directory ? s->directory : "/";
 
-	if (run->env)
-		environ = run->env;
-	else
-		enter_boot_environment(s);
-	if (chdir(directory) < 0) {
-		(void)dprintf(STDOUT_FILENO, "%s: %s\n", directory, strerror(errno));
+	if (chdir(start_directory(s)) < 0) {
+		(void)dprintf(STDOUT_FILENO, "%s: %s\n", start_directory(s), strerror(errno));
 		return 1;
 	}
-	(void)setenv("PWD", directory, 1);
 	if (broodd)
-		(void)execv(broodd, (char *const *)argv);
+		(void)execve(broodd, (char *const *)argv, test->env);
 	(void)dprintf(STDOUT_FILENO, "cannot execute broodd: %s\n", strerror(errno));
 	return 1;
 }
 
-/* Appends both outputs of `broodd OPTION` to out. Returns true if it succeeded. */
+/* Appends both outputs of `broodd -t` to out. Returns true if it succeeded. */
 static bool
-run_broodd(const struct saved *s, const char *option, char **env, struct str *out)
+test_with_broodd(const struct saved *s, char **env, struct str *out)
 {
-	const struct broodd_run run = {s, option, env};
+	const struct broodd_test test = {s, env};
 	const struct capture c = {
-	    .run = exec_broodd, .arg = &run, .result = {CAPTURE_OUTPUT, out, 0}};
+	    .run = exec_broodd, .arg = &test, .result = {CAPTURE_OUTPUT, out, 0}};
 	int code = capture_run(&c);
 
 	if (code < 0)
@@ -99,26 +106,12 @@ run_broodd(const struct saved *s, const char *option, char **env, struct str *ou
 	return code == 0;
 }
 
-/* Names the first key whose value differs. The values may be secrets. */
-static void
-compare_configurations(const char *boot, const char *now, struct str *problem)
+static struct conf *
+load_with(const struct saved *s, const struct words *env)
 {
-	const char *section = "";
-
-	while (*boot || *now) {
-		size_t len = strcspn(now, "\n");
-		const char *line = *now ? now : boot;
-
-		if (*now == '[')
-			section = now;
-		if (len != strcspn(boot, "\n") || memcmp(boot, now, len) != 0) {
-			str_addf(problem, "%.*s in %.*s depends on a variable from your shell",
-			    (int)strcspn(line, " \n"), line, (int)strcspn(section, "\n"), section);
-			return;
-		}
-		boot += len + (boot[len] == '\n');
-		now += len + (now[len] == '\n');
-	}
+	return conffile_load_source(
+	    (struct conf_source){.path = s->is_file ? s->command : s->path, .environ = env->items},
+	    NULL);
 }
 
 static void
@@ -180,52 +173,25 @@ check_executable(const char *name, const char *directory, const char *list,
 	}
 }
 
+/* Apps that name others in `after` stop one at a time. */
 static void
-check_program(const char *command, const char *directory, const char *list,
-    struct boot_needs *needs, struct boot_report *r)
+check_apps(
+    const struct saved *s, const struct conf *conf, struct boot_needs *needs, struct boot_report *r)
 {
-	char **words;
-	size_t n, at;
-
-	if (quote_split(command, &words, &n, &at) < 0)
-		return;
-	if (n > 0)
-		check_executable(words[0], directory, list, needs, r);
-	free(words);
-}
-
-static const char *
-value_after(const char *line, const char *key)
-{
-	return word_begins(line, key) ? line + strlen(key) : NULL;
-}
-
-/* Goes through the lines of `broodd -T`, which it overwrites. Apps that name others in `after` stop
- * one at a time. */
-static void
-check_keys(const struct saved *s, char *text, struct boot_needs *needs, struct boot_report *r)
-{
-	const char *list = saved_get_variable(s, "PATH"), *value;
+	const char *list = saved_get_variable(s, "PATH");
 	uint64_t ms, longest_ms = 0, sum_ms = 0;
-	bool is_ordered = false, in_app = false;
-	char *line;
+	bool is_ordered = false;
 
-	while ((line = strsep(&text, "\n"))) {
-		if (*line == '[')
-			in_app = word_begins(line, "[app:");
-		if (!in_app)
-			continue;
-		check_path(value_after(line, "directory = "), needs, r);
-		if ((value = value_after(line, "command = ")))
-			check_program(value, s->directory, list ? list : getenv("PATH"), needs, r);
-		if ((value = value_after(line, "after = ")))
-			is_ordered = is_ordered || strcmp(value, "none") != 0;
-		if ((value = value_after(line, "stop_timeout = ")) &&
-		    units_parse_duration_ms(value, &ms) == 0) {
-			longest_ms = ms > longest_ms ? ms : longest_ms;
-			sum_ms += ms;
-		}
-		if (strcmp(line, "inherit_env = yes") == 0 && r->warning.len == 0)
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const struct conf_app *app = conf->apps[i];
+
+		check_path(app->directory, needs, r);
+		check_executable(
+		    app->argv[0], s->directory, list ? list : getenv("PATH"), needs, r);
+		is_ordered = is_ordered || app->after;
+		longest_ms = app->stop_timeout_ms > longest_ms ? app->stop_timeout_ms : longest_ms;
+		sum_ms += app->stop_timeout_ms;
+		if (app->inherit_env && r->warning.len == 0)
 			str_add(&r->warning,
 			    "inherit_env = yes does not provide your shell's variables at boot");
 	}
@@ -246,26 +212,35 @@ void
 bootcheck_run(
     const struct cli *cli, const struct saved *s, struct boot_needs *needs, struct boot_report *ret)
 {
-	struct str tested = {0}, boot = {0}, now = {0};
-	struct words env = {0};
-	char **current = served_get_environment(cli, s->name, &env) ? env.items : environ;
+	struct words boot_env = {0}, env = {0};
+	struct conf *boot, *now = NULL;
+	struct str tested = {0};
+	bool is_running;
 
+	add_variable(&boot_env, "PWD", start_directory(s));
+	add_boot_environment(s, &boot_env);
+	add_variable(&env, "PWD", start_directory(s));
+	is_running = served_get_environment(cli, s->name, &env);
+	for (char *const *entry = environ; !is_running && *entry; entry++)
+		words_add(&env, *entry);
 	if (s->fault)
 		str_add(&ret->problem, s->fault);
-	else if (!run_broodd(s, "-t", NULL, &tested))
+	else if (!test_with_broodd(s, boot_env.items, &tested))
 		add_first_error(&ret->problem, str_text(&tested));
+	boot = s->fault ? NULL : load_with(s, &boot_env);
 	/* A command that is not running has nothing to be compared with. */
-	if (!s->fault && run_broodd(s, "--dump-secrets", NULL, &boot)) {
-		if (ret->problem.len == 0 && (s->is_file || current != environ) &&
-		    run_broodd(s, "--dump-secrets", current, &now))
-			compare_configurations(str_text(&boot), str_text(&now), &ret->problem);
-		check_keys(s, boot.data, needs, ret);
-	}
+	if (boot && ret->problem.len == 0 && (s->is_file || is_running))
+		now = load_with(s, &env);
+	if (now && conf_add_first_difference(now, boot, &ret->problem))
+		str_add(&ret->problem, " depends on a variable from your shell");
+	if (boot)
+		check_apps(s, boot, needs, ret);
 	check_path(s->is_file ? s->command : NULL, needs, ret);
 	check_path(s->directory, needs, ret);
+	conf_unref(boot);
+	conf_unref(now);
 	str_free(&tested);
-	str_free(&boot);
-	str_free(&now);
+	words_free(&boot_env);
 	words_free(&env);
 }
 

@@ -11,7 +11,9 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
+#include "lib/util/cwd.h"
 #include "lib/util/fd.h"
+#include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "brood/commands/apply.h"
 #include "brood/cli.h"
@@ -22,13 +24,15 @@
 #include "lib/client/overview.h"
 #include "lib/client/usage.h"
 #include "brood/commands/progress.h"
-#include "brood/start/recipe.h"
 #include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
 #include "brood/start/served.h"
 #include "brood/start/session.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/target.h"
+#include "lib/conf/conftext.h"
+#include "lib/proto/fields.h"
+#include "lib/proto/foreign.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 
@@ -43,7 +47,10 @@ struct change {
 	/* Texts, or NULL: what stands before the result or the reason of a failure, and the reason if the
 	 * master does not know the method. */
 	const char *label, *unknown;
-	struct served_change *saving; /* NULL: the saved instance is not affected */
+	bool quiet; /* a later step prints the result */
+	/* For a master that does not save (served.h): its text may change, and what it was before, or NULL. */
+	bool changes_text;
+	const char *before;
 };
 
 /* What the master sends while a change is under way. */
@@ -226,6 +233,8 @@ print_result(struct cli *cli, const struct change *ch, const json_t *result, con
 
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
+	else if (ch->quiet)
+		return;
 	else if (ch->waits && cli->no_wait)
 		printf("%s accepted\n", ch->method);
 	else if (ch->summary)
@@ -243,15 +252,14 @@ static int
 save_outcome(struct cli *cli, const struct change *ch, const json_t *result,
     const struct failure *f, struct failure *ret_unsaved)
 {
-	enum served_outcome outcome = SERVED_UNKNOWN;
-
-	if (!ch->saving)
+	if (!ch->changes_text || served_by_owner(&cli->instance))
 		return 0;
 	if (result && !cli->no_wait)
-		outcome = SERVED_DONE;
-	else if (!result && f->rpc_code != 0)
-		outcome = SERVED_FAILED;
-	return served_end(cli, ch->saving, outcome, ret_unsaved);
+		return served_settle(cli, &cli->instance, NULL, ret_unsaved);
+	if (!result && f->rpc_code != 0)
+		return ch->before ? served_settle(cli, &cli->instance, ch->before, ret_unsaved) : 0;
+	cli_hint(cli, "Run `brood save %s` once the %s has succeeded.", cli->instance.name, ch->method);
+	return 0;
 }
 
 /* Does it all. The exit code. */
@@ -296,39 +304,98 @@ arg_or_null(const struct cli *cli, size_t i)
 }
 
 static int
-refresh_environment(struct cli *cli, const char *app, struct served_change *ret)
+fail_with(const struct cli *cli, struct failure *f)
 {
-	const struct recipe recipe = {
-	    .run_dir = cli->instance.run_dir,
-	    .instance = cli->instance.name,
-	    .app = app,
-	    .environ = cli->update_env ? environ : NULL,
-	    .variables = cli->variables.items,
-	    .variables_len = cli->variables.len,
-	};
-	struct failure f = {0};
-	int code = CLI_OK;
-	const char *config;
+	int code = cli_fail_with(cli, f);
 
-	if (instance_get_status(&cli->instance, 0, &f) < 0)
-		goto fail;
-	config = json_string_value(json_object_get(cli->instance.status, "config"));
-	if (!json_is_true(json_object_get(client_hello(cli->instance.client), "adhoc"))) {
-		failure_set(&f, CLI_FAILED,
-		    "--update-env and -e only apply to apps from `brood start -- COMMAND`; set the "
-		    "variables for %s in %s",
-		    cli->instance.name, config ? config : "a configuration file");
-		goto fail;
+	failure_done(f);
+	return code;
+}
+
+static void
+put_list(json_t *params, const char *name, const char *const *items)
+{
+	json_t *list = items ? json_array() : NULL;
+
+	for (; items && *items; items++)
+		(void)json_array_append_new(list, fields_text(*items));
+	if (list)
+		(void)json_object_set_new(params, name, list);
+}
+
+/* Puts the edit into the request or, for an earlier master, into its file. Returns 0, or -1 with f. */
+static int
+add_edit(struct cli *cli, struct change *ch, const struct conf_edit *edit, struct str *before,
+    struct failure *f)
+{
+	struct instance *in = &cli->instance;
+
+	if (instance_get_status(in, 0, f) < 0)
+		return -1;
+	if (!json_is_true(json_object_get(client_hello(in->client), "adhoc")))
+		return failure_set(f, CLI_FAILED,
+		    "--update-env and -e only apply to apps from `brood start -- COMMAND`, as does "
+		    "--set; to change %s, edit %s",
+		    ch->app ? ch->app : in->name, text_of(in->status, "config"));
+	if (ch->app && !target_find_app(in->status, ch->app, NULL))
+		return failure_set(f, CLI_USAGE, "%s has no app \"%s\"", in->name, ch->app);
+	ch->changes_text = true;
+	if (!served_by_owner(in)) {
+		served_save_last(cli, in);
+		if (served_edit_file(in, edit, before, f) < 0)
+			return -1;
+		ch->before = str_text(before);
+		return 0;
 	}
-	served_save_last(cli, &cli->instance);
-	if (served_begin(cli, false, ret, &f) < 0)
-		goto fail;
-	if (recipe_update_env(&recipe, &f) == 0)
-		return CLI_OK;
-	(void)served_end(cli, ret, SERVED_FAILED, &f);
-fail:
-	code = cli_fail_with(cli, &f);
-	failure_done(&f);
+	put_list(ch->params, "settings", edit->settings);
+	put_list(ch->params, "environment", edit->environ);
+	put_list(ch->params, "variables", edit->variables);
+	if (edit->directory)
+		(void)json_object_set_new(ch->params, "directory", fields_text(edit->directory));
+	if (edit->text)
+		(void)json_object_set_new(ch->params, "text", fields_text(edit->text));
+	return 0;
+}
+
+/* text: replaces the configuration, and has the options in it already; or NULL. */
+static int
+reload(struct cli *cli, struct change *ch, const char *text)
+{
+	static const char *const none[] = {NULL};
+	char *directory = cli->set.len > 0 ? cwd_as_named(getenv("PWD")) : NULL;
+	struct conf_edit edit = {.text = text};
+	struct failure f = {0};
+	struct str before = {0};
+	struct words env = {0};
+	int code;
+
+	session_resolve_path();
+	if (cli->update_env)
+		foreign_add_passable(&env, environ);
+	if (!text)
+		edit = (struct conf_edit){.settings = cli->set.items,
+		    .directory = directory,
+		    .environ = cli->update_env && !env.items ? none : (const char *const *)env.items,
+		    .variables = cli->variables.items};
+	ch->params = json_pack("{s:b}", "update_env", cli->update_env);
+	if (cli->canary > 0)
+		(void)json_object_set_new(
+		    ch->params, "canary", json_integer((json_int_t)cli->canary));
+	if (cli->hold_ms > 0)
+		(void)json_object_set_new(
+		    ch->params, "hold_ms", json_integer((json_int_t)cli->hold_ms));
+	if (env.failed)
+		failure_set(&f, CLI_SYSTEM, "out of memory");
+	if (env.failed ||
+	    ((text || cli_changes_app(cli)) && add_edit(cli, ch, &edit, &before, &f) < 0)) {
+		json_decref(ch->params);
+		code = fail_with(cli, &f);
+	} else {
+		code = perform(cli, ch);
+	}
+	mem_free(directory);
+	words_free(&env);
+	str_free(&before);
 	return code;
 }
 
@@ -337,43 +404,80 @@ cmd_reload(struct cli *cli)
 {
 	struct change ch = {
 	    .method = "reload", .app = arg_or_null(cli, 0), .waits = true, .summary = true};
-	struct served_change saving;
 
 	if (cli->hold_ms > 0 && cli->canary == 0)
 		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
-	if (cli->update_env || cli->variables.len > 0) {
-		int code;
+	return reload(cli, &ch, NULL);
+}
 
-		session_resolve_path();
-		code = refresh_environment(cli, ch.app, &saving);
-		ch.saving = &saving;
-		if (code != CLI_OK)
-			return code;
+/* Returns true if a deploy of `only`, or of all apps with NULL, has to start this one. */
+static bool
+needs_start(const json_t *app, const char *only)
+{
+	if (strcmp(text_of(app, "state"), "resting") != 0)
+		return false;
+	return only ? strcmp(text_of(app, "name"), only) == 0
+	            : !json_is_true(json_object_get(app, "no_autostart"));
+}
+
+/* An app may wait for another one, so all are told to start before the first is awaited. */
+static int
+start_stopped(struct cli *cli, const char *only)
+{
+	struct failure f = {0};
+	json_t *status = client_call(cli->instance.client, "status", json_pack("{s:b}", "brief", 1),
+	    cli_deadline_us(cli, QUERY_MS), &f);
+	json_t *apps = json_object_get(status, "apps"), *app;
+	int code = CLI_OK;
+	size_t i, n = 0;
+
+	if (!status)
+		return fail_with(cli, &f);
+	json_array_foreach(apps, i, app)
+	{
+		if (needs_start(app, only) && n++ > 0)
+			json_decref(client_call(cli->instance.client, "start",
+			    json_pack("{s:s, s:b}", "app", text_of(app, "name"), "wait", 0),
+			    cli_deadline_us(cli, QUERY_MS), &f));
 	}
-	ch.params = json_pack("{s:b}", "update_env", cli->update_env);
-	if (cli->canary > 0)
-		(void)json_object_set_new(
-		    ch.params, "canary", json_integer((json_int_t)cli->canary));
-	if (cli->hold_ms > 0)
-		(void)json_object_set_new(
-		    ch.params, "hold_ms", json_integer((json_int_t)cli->hold_ms));
-	return perform(cli, &ch);
+	json_array_foreach(apps, i, app)
+	{
+		if (code == CLI_OK && needs_start(app, only))
+			code = perform(cli, &(struct change){.method = "start",
+			                        .app = text_of(app, "name"),
+			                        .params = json_object(),
+			                        .waits = true,
+			                        .quiet = true});
+	}
+	json_decref(status);
+	failure_done(&f);
+	return code;
+}
+
+int
+deploy_to_master(struct cli *cli, const char *app, const char *text)
+{
+	struct change ch = {.method = "reload", .app = app, .waits = true, .quiet = true};
+	json_t *documents = cli->documents;
+	int code;
+
+	cli->documents = json_array();
+	code = reload(cli, &ch, text);
+	if (code == CLI_OK)
+		code = start_stopped(cli, app);
+	cli_pass_documents(cli, documents, true);
+	if (code == CLI_OK && !cli->json && cli->no_wait)
+		puts("deploy accepted");
+	else if (code == CLI_OK && !cli->json)
+		print_summary(cli, app, NULL);
+	return code;
 }
 
 int
 cmd_rollback(struct cli *cli)
 {
-	struct served_change saving;
-	struct failure f = {0};
-
-	if (served_begin(cli, true, &saving, &f) < 0) {
-		int code = cli_fail_with(cli, &f);
-
-		failure_done(&f);
-		return code;
-	}
 	return perform(cli, &(struct change){.method = "rollback",
-	                        .saving = &saving,
+	                        .changes_text = true,
 	                        .app = cli->args[0],
 	                        .params = json_object(),
 	                        .waits = true,
@@ -389,18 +493,43 @@ apply_to_master(struct cli *cli)
 	                        .summary = !cli->dry_run});
 }
 
+/* The master queues the two operations, so the slot is resumed even if this process is killed while it
+ * waits. */
+static int
+restart_slot(struct cli *cli, const char *app, int slot)
+{
+	struct failure f = {0};
+	json_t *accepted = client_call(cli->instance.client, "drain",
+	    json_pack("{s:s, s:i, s:b}", "app", app, "slot", slot, "wait", 0),
+	    cli_deadline_us(cli, QUERY_MS), &f);
+
+	if (!accepted)
+		return fail_with(cli, &f);
+	json_decref(accepted);
+	return perform(cli, &(struct change){.method = "resume",
+	                        .app = app,
+	                        .params = json_pack("{s:i}", "slot", slot),
+	                        .waits = true,
+	                        .summary = true});
+}
+
 int
 cmd_restart(struct cli *cli)
 {
-	struct change ch = {.method = "restart",
-	    .app = arg_or_null(cli, 0),
-	    .params = json_object(),
-	    .waits = true,
-	    .summary = true};
+	int slot = TARGET_ALL_SLOTS, code;
+	char *app = cli->args_len > 0 ? cli_take_target(cli, &slot) : NULL;
+	struct change ch = {.method = "restart", .app = app, .waits = true, .summary = true};
 
-	if (!ch.app)
-		(void)json_object_set_new(ch.params, "all", json_true());
-	return perform(cli, &ch);
+	if (cli->args_len > 0 && !app)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	if (slot != TARGET_ALL_SLOTS) {
+		code = restart_slot(cli, app, slot);
+	} else {
+		ch.params = app ? json_object() : json_pack("{s:b}", "all", 1);
+		code = perform(cli, &ch);
+	}
+	free(app);
+	return code;
 }
 
 int

@@ -18,11 +18,11 @@
 #include <unistd.h>
 
 #include "lib/util/array.h"
-#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/start/conffile.h"
 #include "lib/client/member.h"
 #include "brood/commands/needs.h"
 #include "lib/client/overview.h"
@@ -389,21 +389,14 @@ look_at_space(struct doctor *d)
 	mem_free(state);
 }
 
-/* Looks at the log files that a configuration names. text: as `broodd -T` prints it. */
 static void
-look_at_logs(struct doctor *d, const char *text)
+look_at_logs(struct doctor *d, const struct conf *conf)
 {
-	static const char key[] = "log = file:";
+	for (size_t i = 0; i <= conf->apps_len; i++) {
+		const char *path = i > 0 ? conf->apps[i - 1]->log_path : conf->master.log_path;
 
-	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
-		struct str path = {0};
-
-		if (word_begins(l.text, key) && l.text[strlen(key)] == '/') {
-			str_add_n(&path, l.text + strlen(key), l.len - strlen(key));
-			judge_space(d, "log", str_text(&path), true, false,
-			    "lines for this log are dropped");
-		}
-		str_free(&path);
+		if (path && *path == '/')
+			judge_space(d, "log", path, true, false, "lines for this log are dropped");
 	}
 }
 
@@ -426,25 +419,26 @@ static bool
 look_at_config(struct doctor *d, struct needs *ret)
 {
 	const char *path = d->cli->config;
-	const char *args[] = {"-T", "-c", NULL, NULL};
 	struct str text = {0};
+	struct conf *conf;
 	bool good;
 
 	if (!path)
 		path = launch_find_config();
 	if (!path)
 		return false;
-	args[2] = path;
-	good = launch_capture_broodd(d->cli, args, &text) == CLI_OK;
+	conf = conffile_load(path, &text);
+	good = conf != NULL;
 	if (good) {
-		needs_of_text(str_text(&text), d->cpus, ret);
+		needs_of_conf(conf, d->cpus, ret);
 		(void)add(d, PART_CONFIGURATION, "config", VERDICT_OK,
 		    "%s: %u app%s, up to %" PRIu64 " workers", path, ret->apps,
 		    ret->apps == 1 ? "" : "s", ret->workers);
-		look_at_logs(d, str_text(&text));
+		look_at_logs(d, conf);
 	} else {
 		add_bad_config(d, path, str_text(&text));
 	}
+	conf_unref(conf);
 	str_free(&text);
 	return good;
 }

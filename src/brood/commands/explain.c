@@ -18,6 +18,7 @@
 #include "lib/client/when.h"
 #include "lib/linux/landlock.h"
 #include "lib/util/quote.h"
+#include "lib/conf/conftext.h"
 #include "lib/proto/printable.h"
 
 #define QUERY_MS 10000
@@ -913,39 +914,27 @@ print_log_file(struct cli *cli, const json_t *app)
 	json_decref(logs);
 }
 
-/* Returns true if the section that starts at text sets key. */
-static bool
-section_has_key(const char *text, const char *key)
-{
-	size_t len = strlen(key);
-
-	while (text && (text = strchr(text, '\n')) && *++text != '[')
-		if (strncmp(text, key, len) == 0 && text[len] == ' ')
-			return true;
-	return false;
-}
-
 /* Prints the settings that are not defaults, or all with --verbose. */
 static void
 print_settings(struct cli *cli, const json_t *app)
 {
 	static const char *const shown[] = {"command", "directory", NULL};
 	json_t *changed = cli->verbose ? NULL : ask_optional(cli, "config", json_object()), *value;
-	const char *key, *section, *title = "Settings";
-	char header[80];
+	const char *key, *title = "Settings";
+	struct words keys = {0};
 
-	(void)snprintf(header, sizeof(header), "[app:%s]\n", text_of(app, "name"));
-	section = strstr(text_of(changed, "text"), header);
+	conf_text_list_keys(text_of(changed, "text"), text_of(app, "name"), &keys);
 	json_object_foreach(json_object_get(app, "config"), key, value)
 	{
 		if (!json_is_string(value) || word_is(key, shown) ||
-		    (!cli->verbose && !section_has_key(section, key)))
+		    (!cli->verbose && (keys.len == 0 || !word_is(key, (const char *const *)keys.items))))
 			continue;
 		if (title)
 			heading(cli, title);
 		title = NULL;
 		print_pair(cli, key, json_string_value(value));
 	}
+	words_free(&keys);
 	json_decref(changed);
 }
 

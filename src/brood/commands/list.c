@@ -3,8 +3,13 @@
  */
 #include "brood/commands/list.h"
 
+#include <dirent.h>
+#include <fcntl.h>
+#include <glob.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "brood/cli.h"
 #include "brood/commands.h"
@@ -16,7 +21,9 @@
 #include "brood/start/stopped.h"
 #include "brood/table.h"
 #include "lib/client/usage.h"
+#include "lib/linux/cred.h"
 #include "lib/proto/printable.h"
+#include "lib/util/array.h"
 
 /* What the workers of an app add up to. */
 struct sum {
@@ -164,10 +171,36 @@ list_add_ports(struct str *out, const json_t *app)
 	}
 }
 
+static uid_t
+owner_of(const struct instance *in)
+{
+	struct stat st;
+
+	return lstat(in->socket, &st) == 0 ? st.st_uid : geteuid();
+}
+
+/* The name is valid until the next call. */
+static const char *
+owner_name(const struct instance *in)
+{
+	static char name[64];
+	struct cred_user user;
+
+	(void)snprintf(name, sizeof(name), "%u", (unsigned)owner_of(in));
+	if (cred_lookup(name, NULL, &user) == 0) {
+		if (user.name)
+			(void)snprintf(name, sizeof(name), "%s", user.name);
+		cred_user_free(&user);
+	}
+	return name;
+}
+
 static enum saved_boot
 boot_of(const struct cli *cli, const struct instance *in)
 {
-	enum saved_boot boot = saved_get_boot(saved_run_dir(cli), in->name);
+	enum saved_boot boot = cli->all_users && owner_of(in) != geteuid()
+	                           ? SAVED_NOT
+	                           : saved_get_boot(saved_run_dir(cli), in->name);
 
 	return boot == SAVED_ENABLED && systemd_check_boot() != SYSTEMD_BOOT_OK ? SAVED_DISABLED
 	                                                                        : boot;
@@ -191,7 +224,7 @@ add_boot(struct table *tb, enum saved_boot boot)
 
 /* Columns that are shown only if a line has something to say there. */
 struct wanted {
-	bool boot, instance, note;
+	bool boot, user, instance, note;
 };
 
 static void
@@ -222,6 +255,8 @@ add_app(struct table *tb, const struct wanted *want, const struct instance *in,
 	table_add(tb, usage_memory_text((uint64_t)sum.memory_bytes, buf));
 	if (want->boot)
 		add_boot(tb, boot_of_app(boot, app));
+	if (want->user)
+		table_add(tb, owner_name(in));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -250,6 +285,8 @@ add_silent(
 		table_add(tb, "");
 	if (want->boot)
 		add_boot(tb, boot_of(cli, in));
+	if (want->user)
+		table_add(tb, owner_name(in));
 	if (want->instance)
 		table_add(tb, in->name);
 	if (want->note)
@@ -261,7 +298,7 @@ add_silent(
 static struct wanted
 find_wanted(const struct cli *cli, const struct instance_list *l)
 {
-	struct wanted want = {0};
+	struct wanted want = {.user = cli->all_users};
 	const json_t *app;
 	size_t k;
 
@@ -287,7 +324,7 @@ find_wanted(const struct cli *cli, const struct instance_list *l)
 void
 list_print(const struct cli *cli, const struct instance_list *l)
 {
-	struct column columns[11] = {{"APP", false, false}, {"STATE", false, false},
+	struct column columns[12] = {{"APP", false, false}, {"STATE", false, false},
 	    {"READY", true, false}, {"PORT", true, false}, {"RESTARTS", true, false},
 	    {"UPTIME", true, false}, {"CPU", true, false}, {"MEMORY", true, false}};
 	static const char *const spare[] = {"CPU", "RESTARTS", "UPTIME", "BOOT", "INSTANCE", NULL};
@@ -298,6 +335,8 @@ list_print(const struct cli *cli, const struct instance_list *l)
 
 	if (want.boot)
 		columns[n++] = (struct column){"BOOT", false, false};
+	if (want.user)
+		columns[n++] = (struct column){"USER", false, false};
 	if (want.instance)
 		columns[n++] = (struct column){"INSTANCE", false, false};
 	if (want.note)
@@ -404,6 +443,7 @@ print_json(const struct cli *cli, const struct instance_list *l)
 	for (size_t i = 0; i < l->len; i++) {
 		const struct instance *in = &l->items[i];
 		enum saved_boot boot = boot_of(cli, in);
+		size_t first = json_array_size(apps);
 
 		(void)json_array_append_new(instances, instance_to_json(in));
 		if (in->app)
@@ -412,6 +452,13 @@ print_json(const struct cli *cli, const struct instance_list *l)
 		{
 			(void)json_array_append_new(apps, app_to_json(in, boot, app));
 		}
+		if (!cli->all_users)
+			continue;
+		(void)json_object_set_new(
+		    json_array_get(instances, i), "user", json_shown(owner_name(in)));
+		for (k = first; k < json_array_size(apps); k++)
+			(void)json_object_set_new(
+			    json_array_get(apps, k), "user", json_shown(owner_name(in)));
 	}
 	doc = json_pack("{s:o, s:o, s:o}", "run_dir", json_shown(cli->run_dir ? cli->run_dir : ""),
 	    "instances", instances, "apps", apps);
@@ -434,13 +481,51 @@ print_none(const struct cli *cli, const struct rundir_places *p, const char *clo
 		puts("start a program with `brood start -- COMMAND`");
 }
 
+/* Adds the masters of other users, whose run directories are in dirs. Those users can put anything there, so
+ * only their own sockets are asked. */
+static void
+add_other_users(struct instance_list *l, const glob_t *dirs)
+{
+	for (size_t i = 0; i < dirs->gl_pathc; i++) {
+		struct rundir_places place = {
+		    .at = {dirs->gl_pathv[i]}, .len = 1, .is_given = true};
+		DIR *dir = opendir(place.at[0]);
+		const struct dirent *entry;
+		struct stat st;
+
+		while (dir && (entry = readdir(dir))) {
+			struct instance_list one = {0};
+			struct failure ignored = {0};
+			char name[sizeof(entry->d_name)];
+
+			if (!word_ends(entry->d_name, ".sock") ||
+			    fstatat(dirfd(dir), entry->d_name, &st, AT_SYMLINK_NOFOLLOW) < 0 ||
+			    !S_ISSOCK(st.st_mode) || st.st_uid == 0)
+				continue;
+			(void)snprintf(name, sizeof(name), "%.*s",
+			    (int)(strlen(entry->d_name) - strlen(".sock")), entry->d_name);
+			(void)instance_list_scan(
+			    (struct instance_scope){.places = &place}, name, true, &one, &ignored);
+			if (one.len == 1 && ARRAY_RESIZE(l->items, l->len + 1) == 0)
+				l->items[l->len++] = instance_take(one.items);
+			instance_list_done(&one);
+			failure_done(&ignored);
+		}
+		if (dir)
+			(void)closedir(dir);
+	}
+}
+
 int
 cmd_ls(struct cli *cli)
 {
 	struct instance_list l;
 	struct failure f = {0};
+	glob_t dirs = {0};
 	int code = CLI_OK;
 
+	if (cli->all_users && geteuid() != 0)
+		return cli_fail(cli, CLI_PERMISSION, "only root can list the apps of all users");
 	/* With -i it lists all as well: scripts may rely on it. */
 	if (instance_list_scan_briefly(cli_scope(cli), false, &l, &f) < 0) {
 		code = cli->bare ? cli_say_what_to_do(cli) : cli_fail_with(cli, &f);
@@ -449,8 +534,14 @@ cmd_ls(struct cli *cli)
 		failure_done(&f);
 		return code;
 	}
-	usage_add(l.items, l.len);
 	stopped_add(cli, &l);
+	if (cli->all_users) {
+		(void)glob("/run/user/*/brood", 0, NULL, &dirs);
+		(void)glob("/tmp/brood-[1-9]*", GLOB_APPEND, NULL, &dirs);
+		(void)glob("/dev/shm/brood-[1-9]*", GLOB_APPEND, NULL, &dirs);
+		add_other_users(&l, &dirs);
+	}
+	usage_add(l.items, l.len);
 	if (cli->bare && instance_list_count(&l, NULL) == 0 && !stopped_any(&l)) {
 		code = cli_say_what_to_do(cli);
 		if (l.closed)
@@ -464,5 +555,6 @@ cmd_ls(struct cli *cli)
 	else
 		list_print(cli, &l);
 	instance_list_done(&l);
+	globfree(&dirs);
 	return code;
 }

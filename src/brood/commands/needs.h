@@ -7,6 +7,8 @@
 
 #include <stdint.h>
 
+struct conf;
+
 struct needs {
 	unsigned apps;
 	uint64_t workers; /* with those of a rollout */
@@ -17,7 +19,7 @@ struct needs {
 	char backlog_app[64];
 };
 
-/* text: as broodd -T prints it; cpus: usable ones. */
-void needs_of_text(const char *text, unsigned cpus, struct needs *ret);
+/* cpus: usable ones. A range of workers counts with its upper end. */
+void needs_of_conf(const struct conf *conf, unsigned cpus, struct needs *ret);
 
 #endif

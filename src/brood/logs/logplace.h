@@ -6,16 +6,14 @@
 
 #include <jansson.h>
 
-struct cli;
 struct saved;
 
 /* Returns an array of objects with the members "app" and "path", as in the result of the method `logs`.
  * An app with log_lines = raw has a member "raw" as well. Apps that write to no file are left out.
  *
- * broodd reads the configuration in the directory where the instance was started, so this function changes
- * the current directory. If the configuration cannot be read, the array has the file that
- * logplace_own_file() returns, without an app. */
-json_t *logplace_of_saved(const struct cli *cli, const struct saved *s);
+ * If the configuration cannot be read, the array has the file that logplace_own_file() returns, without
+ * an app. */
+json_t *logplace_of_saved(const struct saved *s);
 
 /* Returns the path of the log that a master in the background writes if its configuration names no other:
  * malloc, or NULL if there is no such file. */

@@ -350,9 +350,9 @@ find_ended(struct stream *st, const char *target)
 	s = name ? find_saved(&all, name) : NULL;
 	is_saved = s != NULL;
 	if (is_saved)
-		code = add_ended(st, s->name, target, logplace_of_saved(st->cli, s));
+		code = add_ended(st, s->name, target, logplace_of_saved(s));
 	for (size_t i = 0; !name && i < all.len; i++) {
-		json_t *files = logplace_of_saved(st->cli, &all.items[i]);
+		json_t *files = logplace_of_saved(&all.items[i]);
 
 		if (json_array_size(files) > 0)
 			code = add_ended(st, all.items[i].name, NULL, files);

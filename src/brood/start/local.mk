@@ -1,15 +1,22 @@
 # brood run, brood start and saved instances.
 src_brood_libcli_la_SOURCES += \
+	src/brood/start/conffile.c \
+	src/brood/start/conffile.h \
+	src/brood/start/deploy.c \
 	src/brood/start/gunicorn.c \
 	src/brood/start/gunicorn.h \
 	src/brood/start/naming.c \
 	src/brood/start/naming.h \
 	src/brood/start/program.c \
 	src/brood/start/program.h \
+	src/brood/start/project.c \
+	src/brood/start/project.h \
 	src/brood/start/pyapp.c \
 	src/brood/start/pyapp.h \
 	src/brood/start/recipe.c \
 	src/brood/start/recipe.h \
+	src/brood/start/resolve.c \
+	src/brood/start/resolve.h \
 	src/brood/start/saved.c \
 	src/brood/start/saved.h \
 	src/brood/start/savedverb.c \

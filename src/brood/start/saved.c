@@ -1,15 +1,11 @@
 /*
- * saved: see the header. Several commands may write here at the same time: each file is replaced by
- * rename(), and none of them depends on the content of another.
+ * saved: lists, enables and removes saved instances.
  */
 #include "brood/start/saved.h"
 
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <limits.h>
-#include <signal.h>
-#include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -19,58 +15,16 @@
 #include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
-#include "lib/util/fnv.h"
 #include "lib/util/mem.h"
-#include "lib/util/quote.h"
 #include "lib/util/units.h"
-#include "lib/util/words.h"
 #include "brood/cli.h"
-#include "brood/start/recipe.h"
+#include "brood/start/conffile.h"
+#include "lib/conf/instancefile.h"
 #include "lib/rundir/rundir.h"
+#include "lib/rundir/savedfile.h"
 
-#define FILE_MAX  (1024 * 1024)
-#define CONF      ".conf"
-#define ENABLED   ".enabled"
-#define INCLUDE   "include = "
-#define STARTED   "# Started in "
-#define VARIABLES "# Master environment:"
-
-/* Variables that affect schedules, program lookup and configuration defaults. */
-static const char *const master_variables[] = {
-    "PATH", "TZ", "HOME", "USER", "LOGNAME", "LANG", "WEB_CONCURRENCY", NULL};
-
-/* Appends the directory of the saved instances. 0 or -ENOMEM. */
-static int
-add_directory(struct str *out)
-{
-	char *state = rundir_state_default();
-
-	if (state)
-		str_addf(out, "%s/saved", state);
-	mem_free(state);
-	return !state || str_failed(out) ? -ENOMEM : 0;
-}
-
-/* Appends what the names of an instance's files have in common. */
-static void
-add_file_name(struct str *out, const char *run_dir, const char *name)
-{
-	str_add(out, name);
-	if (run_dir)
-		str_addf(out, "@%016llx",
-		    (unsigned long long)fnv_add(FNV_BEGIN, run_dir, strlen(run_dir)));
-}
-
-/* Appends the path of an instance's files without their ending. */
-static int
-add_stem(struct str *out, const char *run_dir, const char *name)
-{
-	int r = add_directory(out);
-
-	str_add_char(out, '/');
-	add_file_name(out, run_dir, name);
-	return r < 0 || str_failed(out) ? -ENOMEM : 0;
-}
+#define CONF    SAVEDFILE_CONF
+#define ENABLED SAVEDFILE_ENABLED
 
 static int
 out_of_memory(struct failure *f)
@@ -85,138 +39,17 @@ fail_at(struct failure *f, const char *path, int err)
 	    f, err == EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s: %s", path, strerror(err));
 }
 
-/* ---- reading */
-
-/* Reads a file that only its owner can have written. 0, or negative errno with e. */
+/* r: 0, or a negative errno with e. Returns 0, or -1 with f. */
 static int
-read_private(const char *path, struct str *ret, struct err *e)
+pass_on(struct failure *f, int r, const struct err *e)
 {
-	int fd = open(path, O_RDONLY | O_NOFOLLOW | O_CLOEXEC | O_NONBLOCK);
-	struct stat st;
-	char buf[8192];
-	ssize_t n = -1;
-	int r = 0;
-
-	if (fd < 0 || fstat(fd, &st) < 0)
-		r = err_set(e, -errno, "%s: %s", path, strerror(errno));
-	else if (!S_ISREG(st.st_mode) || st.st_size > FILE_MAX)
-		r = err_set(e, -EINVAL, "%s: was not written by brood", path);
-	else if (st.st_uid != geteuid())
-		r = err_set(e, -EPERM, "%s: belongs to uid %u", path, (unsigned)st.st_uid);
-	else if (st.st_mode & (S_IWGRP | S_IWOTH))
-		r = err_set(e, -EPERM, "%s: is writable by others; fix it with chmod go-w", path);
-	while (r == 0 && (n = read(fd, buf, sizeof(buf))) > 0)
-		str_add_n(ret, buf, (size_t)n);
-	if (r == 0 && n < 0)
-		r = err_set(e, -errno, "%s: %s", path, strerror(errno));
-	fd_close(&fd);
-	return r == 0 && str_failed(ret) ? err_set(e, -ENOMEM, "out of memory") : r;
+	if (r == 0)
+		return 0;
+	return failure_set(
+	    f, r == -EACCES || r == -EPERM ? CLI_PERMISSION : CLI_SYSTEM, "%s", e->text);
 }
 
-/* Returns a copy of a value without what its writer did to it: the characters of doubled are
- * doubled, and a path in an include has a backslash before the characters of a pattern. */
-static char *
-copy_value(const char *text, size_t len, const char *doubled, bool is_pattern)
-{
-	struct str s = {0};
-
-	for (size_t i = 0; i < len; i++) {
-		if (is_pattern && text[i] == '\\' && i + 1 < len)
-			i++;
-		str_add_char(&s, text[i]);
-		if (text[i] && strchr(doubled, text[i]) && i + 1 < len && text[i + 1] == text[i])
-			i++;
-	}
-	str_add(&s, "");
-	if (str_failed(&s))
-		str_free(&s);
-	return s.data;
-}
-
-/* Returns the value if the line begins with key, else NULL. */
-static char *
-value_of(const char *line, size_t len, const char *key, const char *doubled)
-{
-	size_t n = strlen(key);
-
-	if (len <= n || memcmp(line, key, n) != 0)
-		return NULL;
-	return copy_value(line + n, len - n, doubled, strcmp(key, INCLUDE) == 0);
-}
-
-static void
-replace(char **at, char *value)
-{
-	if (!value)
-		return;
-	mem_free(*at);
-	*at = value;
-}
-
-/* Finds what the list shows. This is no parser for other texts than those that brood wrote: broodd
- * reads the whole when the instance starts. */
-static void
-understand(struct saved *s, const char *text)
-{
-	while (*text && !word_begins(text, "[env:")) {
-		size_t len = strcspn(text, "\n");
-
-		if (s->app) {
-			replace(&s->command, value_of(text, len, "command = ", "$%"));
-			replace(&s->directory, value_of(text, len, "directory = ", "$"));
-		} else if (word_begins(text, "[app:"))
-			replace(&s->app, value_of(text, len - 1, "[app:", ""));
-		else {
-			replace(&s->directory, value_of(text, len, STARTED, ""));
-			replace(&s->run_dir, value_of(text, len, "run_dir = ", "$"));
-			replace(&s->command, value_of(text, len, INCLUDE, "$"));
-		}
-		text += len;
-		text += *text == '\n';
-	}
-	s->is_file = !s->app && s->command;
-}
-
-/* Adds the quoted words in the first line of text, each after prefix. */
-static void
-add_variables(struct saved *s, const char *prefix, const char *text, const char *doubled)
-{
-	char *line = copy_value(text, strcspn(text, "\n"), doubled, false), **words;
-	struct str variable = {0};
-	size_t n, at;
-
-	if (line && quote_split(line, &words, &n, &at) == 0) {
-		for (size_t i = 0; i < n; i++) {
-			str_reset(&variable);
-			str_addf(&variable, "%s%s", prefix, words[i]);
-			words_add(&s->variables, str_text(&variable));
-		}
-		free(words);
-	}
-	str_free(&variable);
-	mem_free(line);
-}
-
-/* A command saved by an earlier version has the variables only in its [env:] section. */
-static void
-find_variables(struct saved *s, const char *text)
-{
-	const char *line = strstr(text, "\n" VARIABLES), *section = strstr(text, "\n[env:");
-	char key[32];
-
-	s->has_variables = line || section;
-	if (line)
-		add_variables(s, "", line + strlen("\n" VARIABLES), "");
-	for (const char *const *name = master_variables; !line && section && *name; name++) {
-		const char *found;
-
-		(void)snprintf(key, sizeof(key), "\n%s = ", *name);
-		found = strstr(section, key);
-		(void)snprintf(key, sizeof(key), "%s=", *name);
-		if (found)
-			add_variables(s, key, strchr(found, '=') + 1, "$%");
-	}
-}
+/* ---- reading */
 
 static const char *
 find_value(char *const *env, const char *name)
@@ -236,7 +69,7 @@ saved_get_variable(const struct saved *s, const char *name)
 void
 saved_set_variables(const struct saved *s)
 {
-	for (const char *const *name = master_variables; s->has_variables && *name; name++) {
+	for (const char *const *name = instancefile_variables; s->has_variables && *name; name++) {
 		const char *value = saved_get_variable(s, *name);
 
 		if (value)
@@ -246,51 +79,62 @@ saved_set_variables(const struct saved *s)
 	}
 }
 
-/* Finds the run directory that the configuration file names. A value with variables is left to broodd. */
-static void
-find_run_dir(struct saved *s)
+struct conf *
+saved_load_conf(const struct saved *s)
 {
-	static const char key[] = "run_dir";
-	FILE *f = fopen(s->command, "re");
-	char *line = NULL;
-	size_t size = 0;
+	struct words env = {0};
+	struct conf *conf;
 
-	while (f && !s->file_run_dir && getline(&line, &size, f) > 0) {
-		char *value = line + strspn(line, " \t");
+	/* Of two entries for a name, the first one counts. */
+	words_add_from(&env, &s->variables, 0);
+	for (char *const *entry = environ; *entry; entry++)
+		words_add(&env, *entry);
+	conf = conffile_load_source(
+	    (struct conf_source){.path = s->is_file ? s->command : s->path, .environ = env.items},
+	    NULL);
+	words_free(&env);
+	return conf;
+}
 
-		if (!word_begins(value, key))
-			continue;
-		value += strlen(key);
-		value += strspn(value, " \t");
-		if (*value++ != '=')
-			continue;
-		value += strspn(value, " \t");
-		value[strcspn(value, "\r\n")] = '\0';
-		if (*value == '/' && !strpbrk(value, "$ \t"))
-			s->file_run_dir = mem_strdup(value);
-	}
-	free(line);
-	if (f)
-		(void)fclose(f);
+static void
+look_into_file(struct saved *s)
+{
+	struct conf *conf = saved_load_conf(s);
+
+	for (size_t i = 0; conf && i < conf->apps_len; i++)
+		words_add(&s->apps, conf->apps[i]->name);
+	/* Masters of earlier versions did not record it. */
+	if (conf && conf->master.run_dir && !s->file_run_dir)
+		s->file_run_dir = mem_strdup(conf->master.run_dir);
+	conf_unref(conf);
 }
 
 /* Fills in what the file says. A file that cannot be used sets s->fault. */
 static void
 look_into(struct saved *s)
 {
+	struct instancefile file = {0};
 	struct str text = {0};
 	struct err e = {0};
 
-	if (read_private(s->path, &text, &e) == 0) {
-		understand(s, str_text(&text));
-		find_variables(s, str_text(&text));
-		if (!s->command)
-			(void)err_set(&e, -EINVAL, "%s: is damaged: it names no program", s->path);
-		else if (s->is_file && access(s->command, R_OK) < 0)
-			(void)err_set(&e, -errno, "%s: %s", s->command, strerror(errno));
-		else if (s->is_file)
-			find_run_dir(s);
-	}
+	if (savedfile_read(s->path, &text, &e) == 0)
+		instancefile_read(str_text(&text), &file);
+	s->app = file.app;
+	s->command = file.command;
+	s->directory = file.directory;
+	s->run_dir = file.run_dir;
+	s->file_run_dir = file.file_run_dir;
+	s->variables = file.variables;
+	s->has_variables = file.has_variables;
+	s->is_file = !s->app && s->command;
+	if (!s->command && !*e.text)
+		(void)err_set(&e, -EINVAL, "%s: is damaged: it names no program", s->path);
+	else if (s->is_file && access(s->command, R_OK) < 0)
+		(void)err_set(&e, -errno, "%s: %s", s->command, strerror(errno));
+	else if (s->is_file)
+		look_into_file(s);
+	if (s->app)
+		words_add(&s->apps, s->app);
 	s->fault = *e.text ? mem_strdup(e.text) : NULL;
 	str_free(&text);
 }
@@ -305,6 +149,7 @@ saved_done(struct saved *s)
 	mem_free(s->run_dir);
 	mem_free(s->file_run_dir);
 	mem_free(s->fault);
+	words_free(&s->apps);
 	words_free(&s->variables);
 	mem_free(s->path);
 	*s = (struct saved){0};
@@ -350,11 +195,11 @@ saved_load(const char *run_dir, const char *name, struct saved *ret)
 {
 	struct str path = {0};
 	struct stat st;
-	int r = add_stem(&path, run_dir, name);
+	int r = 0;
 
 	*ret = (struct saved){0};
-	str_add(&path, CONF);
-	if (r < 0 || str_failed(&path))
+	savedfile_add_path(&path, run_dir, name, CONF);
+	if (str_failed(&path))
 		r = -ENOMEM;
 	else if (lstat(path.data, &st) < 0)
 		r = -ENOENT;
@@ -368,10 +213,10 @@ static bool
 has_file(const char *run_dir, const char *name, const char *suffix)
 {
 	struct str path = {0};
-	bool found = add_stem(&path, run_dir, name) == 0;
+	bool found;
 
-	str_add(&path, suffix);
-	found = found && access(str_text(&path), F_OK) == 0;
+	savedfile_add_path(&path, run_dir, name, suffix);
+	found = access(str_text(&path), F_OK) == 0;
 	str_free(&path);
 	return found;
 }
@@ -402,9 +247,8 @@ is_chosen(const struct choice *c, const char *file, const char *name)
 	bool chosen = true;
 
 	if (!c->any_run_dir) {
-		add_file_name(&wanted, c->run_dir, name);
-		str_add(&wanted, CONF);
-		chosen = strcmp(str_text(&wanted), file) == 0;
+		savedfile_add_path(&wanted, c->run_dir, name, CONF);
+		chosen = strcmp(path_base(str_text(&wanted)), file) == 0;
 		str_free(&wanted);
 	}
 	return chosen && !(c->is_known && c->is_known(c->arg, name));
@@ -499,9 +343,12 @@ read_chosen(const struct choice *c, struct saved_list *ret, struct failure *f)
 	struct str path = {0};
 	struct dirent *entry;
 	struct stat st;
-	int r = add_directory(&path);
-	DIR *dir = r == 0 ? opendir(path.data) : NULL;
+	DIR *dir;
+	int r;
 
+	savedfile_add_directory(&path);
+	r = str_failed(&path) ? -ENOMEM : 0;
+	dir = r == 0 ? opendir(path.data) : NULL;
 	*ret = (struct saved_list){0};
 	if (r == 0 && !dir && errno != ENOENT && errno != ENOTDIR)
 		r = fail_at(f, path.data, errno);
@@ -554,227 +401,77 @@ saved_list_scan_others(const struct cli *cli, saved_known_fn is_known, const voi
 	return read_chosen(&c, ret, f);
 }
 
+static bool
+has_app(const struct saved *s, const char *name)
+{
+	return s->apps.len > 0 && word_is(name, (const char *const *)s->apps.items);
+}
+
 struct saved *
 saved_list_find(const struct saved_list *l, const char *name)
 {
-	struct saved *found = NULL;
-	size_t n = 0;
+	/* By is_file: an app that is an instance of its own comes before one in a file. */
+	struct saved *found[2] = {NULL};
+	size_t n[2] = {0};
 
-	for (size_t i = 0; i < l->len; i++)
-		if (strcmp(l->items[i].name, name) == 0)
-			return &l->items[i];
-	for (size_t i = 0; i < l->len; i++)
-		if (l->items[i].app && strcmp(l->items[i].app, name) == 0) {
-			found = &l->items[i];
-			n++;
+	for (size_t i = 0; i < l->len; i++) {
+		struct saved *s = &l->items[i];
+
+		if (strcmp(s->name, name) == 0)
+			return s;
+		if (has_app(s, name)) {
+			found[s->is_file] = s;
+			n[s->is_file]++;
 		}
-	return n == 1 ? found : NULL;
+	}
+	return n[n[0] == 0] == 1 ? found[n[0] == 0] : NULL;
+}
+
+struct saved *
+saved_list_pick(const struct saved_list *l, const char *instance, const char *name)
+{
+	struct saved *s = instance || name ? saved_list_find(l, instance ? instance : name) : NULL;
+
+	if (!s || !instance)
+		return s;
+	if (strcmp(s->name, instance) != 0)
+		return NULL;
+	return !name || strcmp(s->name, name) == 0 || s->apps.len == 0 || has_app(s, name) ? s
+	                                                                                   : NULL;
+}
+
+bool
+saved_is_served(const struct cli *cli, const struct saved *s)
+{
+	if (s->run_dir)
+		return rundir_is_served(s->run_dir, s->name) || saved_is_elsewhere(s);
+	for (size_t i = 0; i < cli->places.own; i++)
+		if (!rundir_is_foreign(cli->places.at[i]) &&
+		    rundir_is_served(cli->places.at[i], s->name))
+			return true;
+	return saved_is_elsewhere(s);
+}
+
+bool
+saved_is_elsewhere(const struct saved *s)
+{
+	return s->file_run_dir && !(s->run_dir && strcmp(s->run_dir, s->file_run_dir) == 0) &&
+	       rundir_is_served(s->file_run_dir, s->name);
 }
 
 /* ---- writing */
 
-/* Makes the directory, and the names of the file and of the one that becomes it. */
-static int
-prepare(
-    const char *run_dir, const char *name, struct str *path, struct str *temp, struct failure *f)
-{
-	struct str dir = {0};
-	struct err e = {0};
-	char *state = rundir_state_default();
-	int r = state ? rundir_make(state, 0700, &e) : -ENOMEM;
-
-	if (r == 0)
-		r = add_directory(&dir);
-	if (r == 0)
-		r = rundir_make(dir.data, 0700, &e);
-	if (r == 0)
-		r = add_stem(path, run_dir, name);
-	str_add(path, CONF);
-	str_addf(temp, "%s.%ld", str_text(path), (long)getpid());
-	if (r < 0 && *e.text)
-		failure_set(
-		    f, r == -EACCES || r == -EPERM ? CLI_PERMISSION : CLI_SYSTEM, "%s", e.text);
-	else if (r < 0 || str_failed(path) || str_failed(temp))
-		r = out_of_memory(f);
-	mem_free(state);
-	str_free(&dir);
-	return r < 0 ? -1 : 0;
-}
-
-/* The text reaches the disk before the file gets its name: a power failure leaves the old file or
- * the new one. */
-static int
-write_durably(const char *temp, const struct str *text)
-{
-	int fd, r;
-
-	(void)unlink(temp);
-	fd = open(temp, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return -errno;
-	r = fd_write_all(fd, str_text(text), text->len);
-	if (r == 0 && fsync(fd) < 0)
-		r = -errno;
-	fd_close(&fd);
-	return r;
-}
-
-/* Removes what writers of the file have left that were killed before they gave it its name. The environment is in
- * it. */
-static void
-remove_leftovers(const char *path)
-{
-	const char *name = path_base(path);
-	size_t len = strlen(name);
-	struct str directory = {0};
-	const struct dirent *entry;
-	uint64_t pid;
-	DIR *dir;
-
-	str_add_n(&directory, path, (size_t)(name - path));
-	dir = opendir(str_text(&directory));
-	while (dir && (entry = readdir(dir)))
-		if (word_begins(entry->d_name, name) && entry->d_name[len] == '.' &&
-		    units_parse_uint(entry->d_name + len + 1, INT32_MAX, &pid) == 0 &&
-		    kill((pid_t)pid, 0) < 0 && errno == ESRCH)
-			(void)unlinkat(dirfd(dir), entry->d_name, 0);
-	if (dir)
-		(void)closedir(dir);
-	str_free(&directory);
-}
-
-/* Makes a rename() or a new file in the directory of path survive a power failure. */
-static int
-sync_directory(const char *path)
-{
-	char *dir = mem_strndup(path, (size_t)(path_base(path) - path));
-	int fd = dir ? open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC) : -1;
-	int r = fd < 0 || (fsync(fd) < 0 && errno != EINVAL) ? -errno : 0;
-
-	fd_close(&fd);
-	mem_free(dir);
-	return r;
-}
-
-static bool
-has_text(const char *path, const struct str *text)
-{
-	struct str old = {0};
-	struct err e = {0};
-	bool same =
-	    read_private(path, &old, &e) == 0 && strcmp(str_text(&old), str_text(text)) == 0;
-
-	str_free(&old);
-	return same;
-}
-
-void
-saved_add_variables(struct str *out, const char *text, char *const *env)
-{
-	const char *old = strstr(text, "\n" VARIABLES);
-	const char *end = old ? old : text + strcspn(text, "\n");
-
-	if (!env) {
-		str_add(out, text);
-		return;
-	}
-	str_add_n(out, text, (size_t)(end - text));
-	str_add(out, "\n" VARIABLES);
-	for (const char *const *name = master_variables; *name; name++) {
-		const char *value = find_value(env, *name);
-
-		if (value) {
-			str_addf(out, " %s=", *name);
-			quote_add_word(out, value);
-		}
-	}
-	str_add(out, old ? old + 1 + strcspn(old + 1, "\n") : end);
-}
-
 int
-saved_put(const char *run_dir, const char *name, const struct str *text, struct failure *f)
+saved_put(const char *run_dir, const char *name, const char *text, struct failure *f)
 {
-	struct str path = {0}, temp = {0};
-	int r = prepare(run_dir, name, &path, &temp, f);
-
-	if (r == 0 && text->len > FILE_MAX) {
-		r = fail_at(f, path.data, EFBIG);
-	} else if (r == 0 && !has_text(path.data, text)) {
-		remove_leftovers(path.data);
-		r = write_durably(temp.data, text);
-		if (r == 0 && rename(temp.data, path.data) < 0)
-			r = -errno;
-		if (r == 0)
-			r = sync_directory(path.data);
-		if (r < 0) {
-			(void)unlink(temp.data);
-			r = fail_at(f, path.data, -r);
-		}
-	}
-	str_free(&path);
-	str_free(&temp);
-	return r;
-}
-
-/* Writes text so that broodd takes none of its characters for an expansion, or for one of glob(7). */
-static void
-add_literal(struct str *out, const char *text, bool is_pattern)
-{
-	for (; *text; text++) {
-		if (is_pattern && strchr("*?[\\", *text))
-			str_add_char(out, '\\');
-		str_add(out, *text == '$' ? "$" : "");
-		str_add_char(out, *text);
-	}
-	str_add_char(out, '\n');
-}
-
-static bool
-is_line(const char *path)
-{
-	return *path && !strpbrk(path, "\r\n") && !words_is_blank(path[strlen(path) - 1]);
-}
-
-int
-saved_put_file(const char *run_dir, const char *name, const char *file, const char *directory,
-    char *const *env, struct failure *f)
-{
-	struct str text = {0};
+	struct str path = {0};
+	struct err e = {0};
 	int r;
 
-	if (!is_line(file) || !is_line(directory))
-		return failure_set(
-		    f, CLI_USAGE, "a path contains a line break or ends with a space");
-	saved_add_variables(&text, "# Made by brood start -c.\n", env);
-	str_addf(&text, STARTED "%s\n" INCLUDE, directory);
-	add_literal(&text, file, true);
-	if (run_dir) {
-		str_add(&text, "[master]\nrun_dir = ");
-		add_literal(&text, run_dir, false);
-	}
-	r = str_failed(&text) ? out_of_memory(f) : saved_put(run_dir, name, &text, f);
-	str_free(&text);
-	return r;
-}
-
-int
-saved_read_file(const char *path, struct str *ret, struct failure *f)
-{
-	struct err e = {0};
-	int r = read_private(path, ret, &e);
-
-	return r == 0 || r == -ENOENT ? r : failure_set(f, CLI_SYSTEM, "%s", e.text);
-}
-
-int
-saved_put_copy(const char *run_dir, const char *name, const char *path, struct failure *f)
-{
-	struct str text = {0};
-	int r = saved_read_file(path, &text, f);
-
-	if (r == 0)
-		r = saved_put(run_dir, name, &text, f);
-	str_free(&text);
+	savedfile_add_path(&path, run_dir, name, CONF);
+	r = str_failed(&path) ? out_of_memory(f)
+	                      : pass_on(f, savedfile_write(path.data, text, true, &e), &e);
+	str_free(&path);
 	return r;
 }
 
@@ -782,18 +479,15 @@ int
 saved_get(const struct saved *s, struct str *ret, struct failure *f)
 {
 	struct err e = {0};
-	int r = read_private(s->path, ret, &e);
 
-	if (r < 0)
-		return failure_set(
-		    f, r == -EPERM || r == -EACCES ? CLI_PERMISSION : CLI_FAILED, "%s", e.text);
-	return 0;
+	return pass_on(f, savedfile_read(s->path, ret, &e), &e);
 }
 
 int
 saved_enable(struct saved *s, bool on, struct failure *f)
 {
 	struct str marker = {0};
+	struct err e = {0};
 	int r = add_marker(&marker, s), fd;
 
 	if (r < 0)
@@ -802,8 +496,8 @@ saved_enable(struct saved *s, bool on, struct failure *f)
 		fd = open(marker.data, O_WRONLY | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 		r = fd < 0 ? fail_at(f, marker.data, errno) : 0;
 		fd_close(&fd);
-		if (r == 0 && (r = sync_directory(marker.data)) < 0)
-			r = fail_at(f, marker.data, -r);
+		if (r == 0)
+			r = pass_on(f, savedfile_sync_directory(marker.data, &e), &e);
 	} else if (unlink(marker.data) < 0 && errno != ENOENT)
 		r = fail_at(f, marker.data, errno);
 	if (r == 0)
@@ -816,10 +510,10 @@ int
 saved_forget(const struct saved *s, struct failure *f)
 {
 	struct saved copy = *s;
+	struct err e = {0};
 
 	/* The next instance with this name must not find itself enabled. */
 	if (saved_enable(&copy, false, f) < 0)
 		return -1;
-	remove_leftovers(s->path);
-	return unlink(s->path) < 0 && errno != ENOENT ? fail_at(f, s->path, errno) : 0;
+	return pass_on(f, savedfile_remove(s->path, &e), &e);
 }

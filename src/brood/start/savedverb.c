@@ -22,16 +22,22 @@
 #include "brood/fanout.h"
 #include "lib/client/interrupt.h"
 #include "brood/logs/logplace.h"
+#include "brood/start/conffile.h"
+#include "brood/start/project.h"
+#include "brood/start/resolve.h"
 #include "brood/start/saved.h"
-#include "brood/start/served.h"
 #include "brood/start/start.h"
 #include "lib/linux/memfile.h"
 #include "lib/util/fd.h"
 #include "brood/start/startmaster.h"
+#include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/proto/printable.h"
-#include "lib/rundir/lastmaster.h"
+#include "lib/conf/conftext.h"
+#include "lib/conf/instancefile.h"
 #include "lib/rundir/rundir.h"
+#include "lib/rundir/savedfile.h"
+#include "lib/util/err.h"
 
 /* How long `start --all` waits for one instance, unless --timeout is given. The master goes on. */
 #define START_ALL_MS 30000
@@ -52,13 +58,6 @@ fail_with(const struct cli *cli, struct failure *f)
 }
 
 /* ---- saving */
-
-static void
-mention_unsaved(const struct cli *cli, struct failure *f)
-{
-	cli_hint(cli, "warning: an earlier instance was not saved: %s", str_text(&f->text));
-	failure_done(f);
-}
 
 static bool
 differs(const char *a, const char *b)
@@ -85,245 +84,121 @@ mention_replaced(const struct cli *cli, const struct saved *old)
 }
 
 static int
-explain_unsaved(const char *name, struct failure *f)
+put(const struct cli *cli, const char *name, struct instance_origin *o, struct failure *f)
 {
-	struct str cause = f->text;
-
-	f->text = (struct str){0};
-	str_addf(&f->text, "%s is running but could not be saved: %s", name, str_text(&cause));
-	str_free(&cause);
-	return -1;
-}
-
-int
-savedverb_keep(const struct cli *cli, const char *name, const struct str *text, char *const *env,
-    struct failure *f)
-{
-	struct str whole = {0};
-	struct saved old;
-	int r;
-
-	(void)saved_load(saved_run_dir(cli), name, &old);
-	saved_add_variables(&whole, str_text(text), env);
-	r = str_failed(text) || str_failed(&whole) ? failure_set(f, CLI_SYSTEM, "out of memory")
-	                                           : saved_put(saved_run_dir(cli), name, &whole, f);
-	if (r == 0)
-		mention_replaced(cli, &old);
-	saved_done(&old);
-	str_free(&whole);
-	return r < 0 ? explain_unsaved(name, f) : 0;
-}
-
-/* A descriptor or a pipe is not there after a reboot. */
-static bool
-is_transient(const char *config)
-{
-	return word_begins(config, "/dev/fd/") || word_begins(config, "/dev/std") ||
-	       word_begins(config, "/proc/");
-}
-
-int
-savedverb_keep_file(const struct cli *cli, const char *name, const char *config,
-    const char *directory, char *const *env, struct failure *f)
-{
-	struct str path = {0};
-	struct saved old;
-	int r;
-
-	(void)saved_load(saved_run_dir(cli), name, &old);
-	if (*config != '/')
-		str_addf(&path, "%s/", strcmp(directory, "/") == 0 ? "" : directory);
-	str_add(&path, word_begins(config, "./") ? config + 2 : config);
-	if (is_transient(config))
-		r = failure_set(f, CLI_FAILED, "%s is not a regular file", config);
-	else if (str_failed(&path))
-		r = failure_set(f, CLI_SYSTEM, "out of memory");
-	else
-		r = saved_put_file(saved_run_dir(cli), name, path.data, directory, env, f);
-	if (r == 0)
-		mention_replaced(cli, &old);
-	saved_done(&old);
-	str_free(&path);
-	return r < 0 ? explain_unsaved(name, f) : 0;
-}
-
-/* Appends the output of `broodd -T` for the file. Returns false if it is not valid. */
-static bool
-dump_file(const struct cli *cli, const char *config, struct str *ret)
-{
-	const char *args[] = {"-T", "-c", config, NULL};
-
-	return launch_capture_broodd(cli, args, ret) == CLI_OK;
-}
-
-/* Appends the name that broodd gives to an instance that runs from cli->config. */
-static void
-add_name_of_file(struct str *out, const struct cli *cli)
-{
-	const char *line, *base = path_base(cli->config);
+	struct failure cause = {0};
 	struct str text = {0};
+	struct err e = {0};
+	int r;
 
-	if (*cli->started || cli->instance_name) {
-		str_add(out, *cli->started ? cli->started : cli->instance_name);
-	} else if (dump_file(cli, cli->config, &text)) {
-		line = strstr(str_text(&text), "\nname = ");
-		if (line)
-			str_add_n(out, line + 8, strcspn(line + 8, "\n"));
-		else
-			str_add_n(out, base, strlen(base) - (word_ends(base, ".conf") ? 5 : 0));
-	}
+	o->run_dir = saved_run_dir(cli);
+	r = instancefile_make(o, &text, &e) < 0 ? failure_set(&cause, CLI_FAILED, "%s", e.text)
+	                                        : saved_put(o->run_dir, name, text.data, &cause);
+	if (r < 0)
+		failure_set(f, cause.exit_code, "%s is running but could not be saved: %s", name,
+		    str_text(&cause.text));
+	failure_done(&cause);
 	str_free(&text);
+	return r;
 }
 
-/* Returns true if both files are valid and have no app in common, unlike two releases of a project. */
-static bool
-is_other_project(const struct cli *cli, const char *old_config)
+int
+savedverb_keep(
+    const struct cli *cli, const char *name, struct instance_origin *o, struct failure *f)
 {
-	struct str old = {0}, new = {0}, section = {0};
-	bool is_other = dump_file(cli, old_config, &old) && dump_file(cli, cli->config, &new);
+	struct saved old;
+	int r;
 
-	for (const char *at = str_text(&old); is_other && (at = strstr(at, "[app:")); at++) {
-		str_reset(&section);
-		str_addf(&section, "%.*s]", (int)strcspn(at, "]"), at);
-		is_other = !strstr(str_text(&new), str_text(&section));
-	}
-	str_free(&old);
-	str_free(&new);
-	str_free(&section);
-	return is_other;
+	(void)saved_load(saved_run_dir(cli), name, &old);
+	r = put(cli, name, o, f);
+	if (r == 0)
+		mention_replaced(cli, &old);
+	saved_done(&old);
+	return r;
 }
 
-/* Refuses a file that would take over the name, and with it the place at boot, of another project. */
+/* Refuses a file that would take over the name, and with it the place at boot, of another project. Two
+ * releases of one project have an app in common. */
 static int
-check_name_is_free(const struct cli *cli)
+check_name_is_free(const struct cli *cli, const struct conf *conf, const struct saved *s)
 {
-	struct failure ignored = {0};
-	struct saved_list l = {0};
-	struct str name = {0};
-	int code = CLI_OK;
+	bool is_other = s->enabled && s->is_file && s->apps.len > 0;
 
-	(void)saved_list_scan(cli, &l, &ignored);
-	for (size_t i = 0; i < l.len && code == CLI_OK; i++) {
-		const struct saved *s = &l.items[i];
-
-		if (!s->enabled || !s->is_file || s->fault)
-			continue;
-		if (name.len == 0)
-			add_name_of_file(&name, cli);
-		if (strcmp(str_text(&name), s->name) != 0 || !is_other_project(cli, s->command))
-			continue;
-		code = cli_fail(cli, CLI_FAILED, "not started: the name \"%s\" belongs to %s",
-		    s->name, s->command);
-		cli_hint(
-		    cli, "That project starts at boot. Give this one another name with -i NAME,");
-		cli_hint(cli, "or remove that one with `brood delete -i %s`.", s->name);
-	}
-	saved_list_done(&l);
-	failure_done(&ignored);
-	str_free(&name);
-	return code;
+	for (size_t i = 0; is_other && i < s->apps.len; i++)
+		is_other = !conf_find_app(conf, s->apps.items[i]);
+	if (!is_other)
+		return CLI_OK;
+	cli_fail(
+	    cli, CLI_FAILED, "not started: the name \"%s\" belongs to %s", s->name, s->command);
+	cli_hint(cli, "That project starts at boot. Give this one another name with -i NAME,");
+	cli_hint(cli, "or remove that one with `brood delete -i %s`.", s->name);
+	return CLI_FAILED;
 }
 
-/* The other verbs do not find an instance whose file names another run directory. */
-static void
-mention_elsewhere(const struct cli *cli, const char *name)
-{
-	struct failure f = {0};
-	struct saved s;
-
-	if (saved_load(saved_run_dir(cli), name, &s) < 0)
-		return;
-	savedverb_explain_elsewhere(&s, &f);
-	if (f.exit_code)
-		cli_hint(cli, "%s", str_text(&f.text));
-	failure_done(&f);
-	saved_done(&s);
-}
-
-/* Returns true if a start that ended with this code is to be saved at once. One that is still in
- * progress replaces a saved instance only after it has succeeded. */
-static bool
-must_save_start(const struct cli *cli, const char *name, int code)
+/* The master saves the instance once its start has succeeded. One that is still starting is listed and
+ * can be enabled at once, unless it would replace a saved instance. Frees old. */
+static int
+end_start(
+    const struct cli *cli, const char *name, struct instance_origin *o, struct saved *old, int code)
 {
 	bool is_pending = code == CLI_TIMEOUT || (code == CLI_OK && cli->no_wait);
+	struct failure f = {0};
 
-	if (is_pending && saved_get_boot(saved_run_dir(cli), name) != SAVED_NOT) {
-		served_save_later(cli, name);
-		return false;
-	}
-	return is_pending || code == CLI_OK || cli->is_partly_started;
-}
-
-/* Holds back the --json result, which must not report success before the instance is saved. */
-static json_t *
-begin_start(struct cli *cli)
-{
-	json_t *outer = cli->documents;
-
-	cli->documents = json_array();
-	return outer;
-}
-
-static int
-end_start(struct cli *cli, json_t *outer, int code, struct failure *f)
-{
-	json_t *held = cli->documents, *document;
-	size_t i;
-
-	cli->documents = outer;
-	if (f->exit_code && code == CLI_OK) {
-		code = fail_with(cli, f);
-		cli_hint(cli, "Fix that, then run `brood save` to save it and start it at boot.");
-	} else {
-		if (f->exit_code)
-			cli_hint(cli, "%s", str_text(&f->text));
-		json_array_foreach(held, i, document)
-		{
-			(void)cli_print_json(cli, document, false);
-		}
-	}
-	failure_done(f);
-	json_decref(held);
+	o->environ = (const char *const *)environ;
+	if (is_pending && !old->name && (o->text || instancefile_can_name(o->file)) &&
+	    put(cli, name, o, &f) < 0)
+		cli_hint(cli, "warning: %s", str_text(&f.text));
+	mention_replaced(cli, old);
+	failure_done(&f);
+	saved_done(old);
 	return code;
 }
 
 int
 savedverb_start_command(struct cli *cli, const char *name, const struct str *text)
 {
-	struct failure f = {0};
-	json_t *outer = begin_start(cli);
-	int code = start_from_text(cli, name, text, false);
+	struct instance_origin o = {.text = str_text(text)};
+	struct saved old;
 
-	if (must_save_start(cli, name, code))
-		(void)savedverb_keep(cli, name, text, environ, &f);
-	return end_start(cli, outer, code, &f);
+	savedverb_keep_killed(cli, name);
+	(void)saved_load(saved_run_dir(cli), name, &old);
+	return end_start(cli, name, &o, &old, start_from_text(cli, name, text, false));
+}
+
+static int
+start_project(struct cli *cli, const struct conf *conf)
+{
+	char *directory = cwd_as_named(getenv("PWD")), name[NAMING_SIZE];
+	struct instance_origin o = {.file = cli->config,
+	    .directory = directory ? directory : "/",
+	    .file_run_dir = conf->master.run_dir};
+	struct saved old;
+	int code;
+
+	project_name(cli, conf, name);
+	(void)saved_load(saved_run_dir(cli), name, &old);
+	code = check_name_is_free(cli, conf, &old);
+	if (code == CLI_OK)
+		code = start_from_file(cli, cli->config, name_is_valid(name) ? name : NULL);
+	code = end_start(cli, name, &o, &old, code);
+	if (code == CLI_OK && o.file_run_dir && resolve_kind(cli, name) == RESOLVED_ELSEWHERE)
+		cli_hint(
+		    cli, "%s uses its own run directory; add --run-dir %s", name, o.file_run_dir);
+	mem_free(directory);
+	return code;
 }
 
 int
 savedverb_start_file(struct cli *cli)
 {
-	const char *instance = cli->instance_name;
-	struct failure f = {0};
-	struct str name = {0};
-	int code = check_name_is_free(cli);
-	char *directory;
-	json_t *outer;
+	struct conf *conf = conffile_load(cli->config, NULL);
+	/* broodd explains what is wrong with a file or a name. */
+	int code = conf && (!cli->instance_name || name_is_valid(cli->instance_name))
+	               ? start_project(cli, conf)
+	               : start_from_file(cli, cli->config, cli->instance_name);
 
-	if (code != CLI_OK)
-		return code;
-	directory = cwd_as_named(getenv("PWD"));
-	outer = begin_start(cli);
-	code = start_from_file(cli, cli->config, instance);
-	if (!is_transient(cli->config) &&
-	    (code == CLI_OK || code == CLI_TIMEOUT || cli->is_partly_started))
-		add_name_of_file(&name, cli);
-	if (name.len > 0 && must_save_start(cli, name.data, code) &&
-	    savedverb_keep_file(
-	        cli, name.data, cli->config, directory ? directory : "/", environ, &f) == 0)
-		mention_elsewhere(cli, name.data);
-	mem_free(directory);
-	str_free(&name);
-	return end_start(cli, outer, code, &f);
+	conf_unref(conf);
+	return code;
 }
 
 static bool
@@ -338,15 +213,18 @@ keep_if_killed(const struct cli *cli, const char *run_dir, const char *file)
 {
 	struct failure f = {0};
 	struct saved old;
-	struct str path = {0};
+	struct str path = {0}, text = {0};
 	char name[64];
 
 	if (!saved_is_text_of_killed(run_dir, file, name))
 		return;
 	str_addf(&path, "%s/%s", run_dir, file);
 	if (saved_load(saved_run_dir(cli), name, &old) == -ENOENT &&
-	    saved_put_copy(saved_run_dir(cli), name, str_text(&path), &f) == -1)
-		mention_unsaved(cli, &f);
+	    savedfile_read(str_text(&path), &text, NULL) == 0 &&
+	    saved_put(saved_run_dir(cli), name, str_text(&text), &f) < 0)
+		cli_hint(cli, "warning: an earlier instance was not saved: %s", str_text(&f.text));
+	failure_done(&f);
+	str_free(&text);
 	saved_done(&old);
 	str_free(&path);
 }
@@ -380,81 +258,16 @@ savedverb_keep_all(const struct cli *cli)
 
 /* ---- one instance */
 
-bool
-savedverb_is_served(const struct cli *cli, const struct saved *s)
-{
-	if (s->run_dir)
-		return rundir_is_served(s->run_dir, s->name) || savedverb_is_elsewhere(s);
-	for (size_t i = 0; i < cli->places.len; i++)
-		if (!rundir_is_foreign(cli->places.at[i]) &&
-		    rundir_is_served(cli->places.at[i], s->name))
-			return true;
-	return savedverb_is_elsewhere(s);
-}
-
-bool
-savedverb_is_elsewhere(const struct saved *s)
-{
-	return s->file_run_dir && !(s->run_dir && strcmp(s->run_dir, s->file_run_dir) == 0) &&
-	       rundir_is_served(s->file_run_dir, s->name);
-}
-
-void
-savedverb_explain_elsewhere(const struct saved *s, struct failure *f)
-{
-	if (savedverb_is_elsewhere(s))
-		failure_set(f, CLI_NO_MASTER, "%s uses its own run directory; add --run-dir %s",
-		    s->name, s->file_run_dir);
-}
-
 struct saved *
 savedverb_find(const struct cli *cli, const struct saved_list *l)
 {
-	const char *app = cli->args_len > 0 ? cli->args[0] : NULL;
-	struct saved *s;
-
-	if (!cli->instance_name)
-		return app ? saved_list_find(l, app) : NULL;
-	s = saved_list_find(l, cli->instance_name);
-	if (!s || strcmp(s->name, cli->instance_name) != 0)
-		return NULL;
-	return !app || strcmp(s->name, app) == 0 || !differs(s->app, app) ? s : NULL;
-}
-
-/* Finds a running instance that has this name, or has an app of this name, and connects
- * cli->instance. */
-static bool
-find_running(struct cli *cli, const char *name)
-{
-	struct failure f = {0};
-	struct instance in = {0};
-	bool found = instance_pick(cli_scope(cli), cli->args_len > 0 ? name : NULL, &in, &f) == 0 &&
-	             instance_get_status(&in, 0, &f) == 0 &&
-	             (strcmp(in.name, name) == 0 || target_find_app(in.status, name, NULL));
-
-	failure_done(&f);
-	if (found)
-		cli->instance = in;
-	else
-		instance_done(&in);
-	return found;
+	return saved_list_pick(l, cli->instance_name, cli->args_len > 0 ? cli->args[0] : NULL);
 }
 
 bool
 savedverb_knows(const struct cli *cli, const char *name)
 {
-	struct cli of_name = *cli;
-	struct failure f = {0};
-	struct saved_list l = {0};
-	bool found = saved_list_scan(cli, &l, &f) == 0 && saved_list_find(&l, name);
-
-	failure_done(&f);
-	saved_list_done(&l);
-	if (!found && find_running(&of_name, name)) {
-		found = true;
-		instance_done(&of_name.instance);
-	}
-	return found;
+	return resolve_kind(cli, name) != RESOLVED_NOTHING;
 }
 
 static int
@@ -485,48 +298,30 @@ start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
 	return code;
 }
 
-/* The control socket of a master that was killed a moment ago still takes connections. */
-static void
-await_killed(const struct cli *cli, const struct saved *s)
-{
-	if (s->file_run_dir)
-		lastmaster_await(s->file_run_dir, s->name);
-	else if (s->run_dir)
-		lastmaster_await(s->run_dir, s->name);
-	else
-		for (size_t i = 0; i < cli->places.own; i++)
-			lastmaster_await(cli->places.at[i], s->name);
-}
-
-/* Returns the saved instance that the command line names, unless its master runs, or that of an app
- * with this name. */
-static const struct saved *
-find_resting(struct cli *cli, struct saved_list *l)
-{
-	struct failure f = {0};
-	const struct saved *s = NULL;
-
-	if (saved_list_scan(cli, l, &f) == 0)
-		s = savedverb_find(cli, l);
-	if (s)
-		await_killed(cli, s);
-	if (s && (savedverb_is_served(cli, s) ||
-	             find_running(cli, cli->args_len > 0 ? cli->args[0] : s->name)))
-		s = NULL;
-	instance_done(&cli->instance);
-	failure_done(&f);
-	return s;
-}
-
 int
-savedverb_start(struct cli *cli)
+savedverb_start(struct cli *cli, const struct resolved *r, const char *name)
 {
-	struct saved_list l;
-	const struct saved *s = find_resting(cli, &l);
-	int code = s ? start_saved(cli, s, false) : -1;
+	const struct saved *s = &r->saved;
+	struct conf *conf = name && s->is_file ? saved_load_conf(s) : NULL;
+	const struct conf_app *app = conf ? conf_find_app(conf, name) : NULL;
+	bool stays_stopped = app && !app->autostart;
+	json_t *documents = cli->documents;
+	struct failure f = {0};
+	int code;
 
-	saved_list_done(&l);
-	return code;
+	conf_unref(conf);
+	if (!stays_stopped)
+		return start_saved(cli, s, false);
+	/* The app that was asked for does not start with its master. */
+	cli->documents = json_array();
+	code = start_saved(cli, s, false);
+	cli_pass_documents(cli, documents, code != CLI_OK);
+	instance_done(&cli->instance);
+	if (code != CLI_OK)
+		return code;
+	if (instance_pick(cli_scope(cli), name, &cli->instance, &f) < 0)
+		return fail_with(cli, &f);
+	return cmd_start_app(cli);
 }
 
 /* Runs `broodd --stop-orphans`. A configuration that no longer loads is replaced by an empty one,
@@ -534,15 +329,17 @@ savedverb_start(struct cli *cli)
 static int
 run_orphan_stop(const struct cli *cli, const struct saved *s, struct str *said)
 {
-	static const char fallback[] = "[app:none]\ncommand = true\n";
 	const char *args[] = {
 	    "--stop-orphans", "--keep-orphans", "--adhoc", "-i", s->name, "-c", s->path, NULL};
 	int code = launch_capture_broodd(cli, args, said), fd;
+	struct str fallback = {0};
 	char path[32];
 
 	if (code != CLI_CONFIG)
 		return code;
-	fd = memfile_new("conf", fallback, strlen(fallback), 0);
+	conf_text_add_section(&fallback, "app", "none");
+	fd = memfile_new("conf", str_text(&fallback), fallback.len, 0);
+	str_free(&fallback);
 	if (fd >= 0 && fd_set_cloexec(fd, false) == 0) {
 		(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
 		args[6] = path;
@@ -593,17 +390,17 @@ say_stopped(const struct cli *cli, const struct saved *s)
 int
 savedverb_without_master(struct cli *cli)
 {
-	bool stops = cli->verb->run == cmd_stop, restarts = cli->verb->run == cmd_restart;
-	struct saved_list l;
-	const struct saved *s;
+	const char *name = cli->args_len > 0 ? cli->args[0] : NULL;
+	bool stops = cli->verb->run == cmd_stop;
+	struct resolved r;
 	int code = -1;
 
-	if ((!stops && !restarts) || (cli->args_len == 0 && !cli->instance_name))
+	if (!stops && cli->verb->run != cmd_restart)
 		return -1;
-	s = find_resting(cli, &l);
-	if (s)
-		code = stops ? say_stopped(cli, s) : start_saved(cli, s, false);
-	saved_list_done(&l);
+	resolve_absent(cli, name, &r);
+	if (r.kind == RESOLVED_STOPPED)
+		code = stops ? say_stopped(cli, &r.saved) : savedverb_start(cli, &r, name);
+	resolved_done(&r);
 	return code;
 }
 
@@ -682,7 +479,7 @@ start_one(struct cli *cli, const struct saved *s)
 	bool may_pass;
 	int code;
 
-	if (savedverb_is_served(cli, s)) {
+	if (saved_is_served(cli, s)) {
 		if (!cli->json)
 			printf("%s: already running\n", s->name);
 		return CLI_OK;
@@ -704,7 +501,7 @@ start_one(struct cli *cli, const struct saved *s)
 static bool
 is_stopped(const struct cli *cli, const struct saved *s)
 {
-	return !savedverb_is_served(cli, s);
+	return !saved_is_served(cli, s);
 }
 
 static int
@@ -754,8 +551,7 @@ shutdown_one(struct cli *cli, const struct saved *s)
 int
 savedverb_shutdown_all(struct cli *cli)
 {
-	return for_all(
-	    cli, savedverb_is_served, shutdown_one, "nothing from `brood start` is running");
+	return for_all(cli, saved_is_served, shutdown_one, "nothing from `brood start` is running");
 }
 
 /* ---- delete */
@@ -821,16 +617,13 @@ delete_instance(struct cli *cli, const char *name, const struct saved *s)
 
 /* An app of a configuration file would come back with the next reload. */
 static int
-refuse_file(const struct cli *cli, const char *app)
+refuse_file(const struct cli *cli, const char *app, const char *instance, const char *file)
 {
-	const char *config = json_string_value(json_object_get(cli->instance.status, "config"));
-	const char *name = cli->instance.name;
-
-	cli_fail(cli, CLI_FAILED, "%s runs from %s", app, config ? config : "a configuration file");
-	if (target_find_app(cli->instance.status, app, NULL))
+	cli_fail(cli, CLI_FAILED, "%s runs from %s", app, file);
+	if (strcmp(app, instance) != 0 || target_find_app(cli->instance.status, app, NULL))
 		cli_hint(
-		    cli, "remove [app:%s] from the file, then run `brood reload -i %s`", app, name);
-	cli_hint(cli, "`brood delete -i %s` stops the whole instance and keeps the file", name);
+		    cli, "remove [app:%s] from the file, then run `brood deploy %s`", app, file);
+	cli_hint(cli, "`brood delete -i %s` stops the whole instance and keeps the file", instance);
 	return CLI_FAILED;
 }
 
@@ -839,8 +632,7 @@ delete_one(struct cli *cli, const struct saved *s)
 {
 	struct failure f = {0};
 
-	if (savedverb_is_served(cli, s) &&
-	    instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
+	if (saved_is_served(cli, s) && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
 		return fail_with(cli, &f);
 	return delete_instance(cli, s->name, s);
 }
@@ -859,49 +651,63 @@ delete_all(struct cli *cli)
 	return for_all(cli, is_any, delete_one, "nothing is saved");
 }
 
+/* A saved instance of that name comes before a running app. */
+static int
+delete_resolved(struct cli *cli, const char *name, struct resolved *r)
+{
+	const struct saved *s = r->saved.name ? &r->saved : NULL;
+	struct instance *in = &cli->instance;
+	struct failure f = {0};
+
+	if (s && s->is_file && cli->args_len > 0 && strcmp(name, s->name) != 0) {
+		if (!r->instance.client)
+			return refuse_file(cli, name, s->name, s->command);
+		s = NULL;
+	}
+	if (s && saved_is_served(cli, s)) {
+		struct instance_scope scope = cli_scope(cli);
+
+		scope.instance_name = s->name;
+		if (instance_pick(scope, NULL, in, &f) < 0) {
+			resolved_explain(r, &f);
+			return fail_with(cli, &f);
+		}
+	} else if (!s && r->instance.client) {
+		*in = instance_take(&r->instance);
+	} else if (!s) {
+		return r->kind == RESOLVED_NOTHING
+		           ? cli_fail(cli, CLI_FAILED, "there is no \"%s\": see `brood ls`", name)
+		           : cli_fail(
+		                 cli, CLI_FAILED, "several instances have %s; add -i NAME", name);
+	}
+	if (!in->client || is_adhoc(in) || (cli->args_len == 0 && s))
+		return delete_instance(cli, s ? s->name : in->name, s);
+	if (instance_get_status(in, 0, &f) < 0)
+		return fail_with(cli, &f);
+	return refuse_file(cli, name, in->name, text_of(in->status, "config"));
+}
+
 int
 cmd_delete(struct cli *cli)
 {
-	const char *name = cli->args_len > 0 ? cli->args[0] : cli->instance_name;
-	struct saved_list l = {0};
-	struct failure f = {0};
-	const struct saved *s = NULL;
-	bool runs, found;
+	const char *app = cli->args_len > 0 ? cli->args[0] : NULL;
+	struct resolved r;
 	int code;
 
 	if (cli->all)
 		return delete_all(cli);
-	if (!name) {
+	if (!app && !cli->instance_name) {
 		cli_fail(cli, CLI_USAGE, "delete what?");
 		cli_hint(cli, "see `brood ls`");
 		return CLI_USAGE;
 	}
-	if (saved_list_scan(cli, &l, &f) == 0)
-		s = savedverb_find(cli, &l);
-	failure_done(&f);
-	if (s)
-		await_killed(cli, s);
-	runs = s && savedverb_is_served(cli, s);
-	if (runs) {
-		cli->instance_name = s->name;
-		found = find_running(cli, s->name);
-	} else
-		found = !s && find_running(cli, name);
-	if (!s && !found && !cli->instance_name && strcmp(name, "all") == 0) {
-		saved_list_done(&l);
+	resolve_name(cli, app, &r);
+	if (r.kind == RESOLVED_NOTHING && app && !cli->instance_name && strcmp(app, "all") == 0) {
 		cli->args_len = 0;
-		return delete_all(cli);
+		code = delete_all(cli);
+	} else {
+		code = delete_resolved(cli, app ? app : cli->instance_name, &r);
 	}
-	if (runs && !found) {
-		failure_set(&f, CLI_NO_MASTER, "the master of %s does not answer", s->name);
-		savedverb_explain_elsewhere(s, &f);
-		code = fail_with(cli, &f);
-	} else if (!s && !found)
-		code = cli_fail(cli, CLI_FAILED, "there is no \"%s\": see `brood ls`", name);
-	else if (found && !is_adhoc(&cli->instance) && (cli->args_len > 0 || !s))
-		code = refuse_file(cli, name);
-	else
-		code = delete_instance(cli, s ? s->name : cli->instance.name, s);
-	saved_list_done(&l);
+	resolved_done(&r);
 	return code;
 }

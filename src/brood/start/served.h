@@ -1,21 +1,18 @@
 /*
- * served: saves an instance as its master runs it, so that a reboot brings back what served.
- *
- * `brood reload --update-env` has to rewrite RUN_DIR/NAME.conf before the master can try it. The
- * saved copy changes only afterwards, and both files then get the text of the generation that the
- * master ended up with. If the command exits before the outcome is known (--no-wait, --timeout, a
- * signal), a background process waits for it.
+ * served: saves an instance as its master runs it. A background master does that by itself. This is
+ * for `brood enable`, which also takes masters in the foreground, and for masters of earlier
+ * versions, which neither save nor take changes in a request.
  */
 #ifndef BROOD_CLI_SERVED_H
 #define BROOD_CLI_SERVED_H
 
 #include <stdbool.h>
-#include <sys/types.h>
 
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
 struct cli;
+struct conf_edit;
 struct failure;
 struct instance;
 
@@ -23,32 +20,22 @@ struct instance;
  * `brood start` started. Having none is no error. Returns 0, or -1 with f. */
 int served_save_all(const struct cli *cli, const char *name, struct failure *f);
 
-/* Call this before shutting a master down. It saves an instance whose save is still outstanding, or
- * that 76a4c3c started. A failure only prints a warning: it must not keep an app from stopping. */
+/* Call this before shutting a master down. It saves an instance of `brood start -- COMMAND` that is
+ * not saved. A failure only prints a warning: it must not keep an app from stopping. */
 void served_save_last(const struct cli *cli, struct instance *in);
-
-/* Saves the instance once its start has succeeded, from a background process. */
-void served_save_later(const struct cli *cli, const char *name);
 
 /* Appends the environment of the named instance's master. Returns false if it is not available. */
 bool served_get_environment(const struct cli *cli, const char *name, struct words *ret);
 
-/* An operation that may change which text an instance runs from. */
-struct served_change {
-	struct str before; /* RUN_DIR/NAME.conf as it was */
-	int lock_fd; /* -1: there is nothing to save for this instance */
-	int waiter_fd; /* closing this hands the rest to the background process */
-	pid_t waiter;
-	bool is_rollback;
-};
-
-enum served_outcome { SERVED_DONE, SERVED_FAILED, SERVED_UNKNOWN };
-
-/* Call this before touching the file or sending the request to cli->instance. Returns 0, or -1
- * with f. After 0, served_end() has to follow. */
-int served_begin(struct cli *cli, bool is_rollback, struct served_change *ret, struct failure *f);
-/* Updates both files and frees c. Returns 0, or -1 with f if one of them could not be written. */
-int served_end(
-    struct cli *cli, struct served_change *c, enum served_outcome outcome, struct failure *f);
+/* Returns true if the master saves its instance, and takes changes in the request. */
+bool served_by_owner(const struct instance *in);
+/* For an earlier master: rewrites the file that its next reload reads, and appends the old text to
+ * ret_before. Returns 0, or -1 with f. */
+int served_edit_file(const struct instance *in, const struct conf_edit *edit,
+    struct str *ret_before, struct failure *f);
+/* For an earlier master, after an operation has ended: puts back `before` if that is not NULL, and
+ * otherwise saves what runs now. Returns 0, or -1 with f. */
+int served_settle(
+    const struct cli *cli, struct instance *in, const char *before, struct failure *f);
 
 #endif

@@ -28,13 +28,19 @@
 #include "brood/start/naming.h"
 #include "brood/nofile.h"
 #include "brood/start/program.h"
+#include "brood/commands/apply.h"
+#include "brood/start/conffile.h"
+#include "brood/start/project.h"
 #include "brood/start/recipe.h"
+#include "brood/start/resolve.h"
 #include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
 #include "brood/start/session.h"
 #include "brood/start/start.h"
 #include "brood/start/startmaster.h"
+#include "lib/client/member.h"
 #include "lib/client/target.h"
+#include "lib/conf/conftext.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/lastmaster.h"
 #include "lib/rundir/rundir.h"
@@ -58,11 +64,17 @@ has_command(const struct cli *cli)
 	return cli->args_len > 0;
 }
 
+bool
+start_describes_program(const struct cli *cli)
+{
+	return cli->workers || cli->listen.len || cli->app || cli->watch || cli->sandbox ||
+	       cli->schedule || cli->health || cli->env_file;
+}
+
 static bool
 has_program_flags(const struct cli *cli)
 {
-	return cli->workers || cli->listen.len || cli->set.len || cli->app || cli->watch ||
-	       cli->sandbox || cli->schedule || cli->health || cli->variables.len || cli->env_file;
+	return start_describes_program(cli) || cli_changes_app(cli);
 }
 
 static int
@@ -70,8 +82,14 @@ refuse_mixture(const struct cli *cli)
 {
 	cli_fail(cli, CLI_USAGE, "%s takes -c FILE or a command with its options, not both",
 	    cli->verb->name);
-	cli_hint(cli, "put the options in the file; see brood.conf(5)");
+	cli_hint(cli, "put the options in %s; see brood.conf(5)", cli->config);
 	return CLI_USAGE;
+}
+
+static bool
+is_procfile(const char *path)
+{
+	return strcmp(path_base(path), "Procfile") == 0 || word_begins(path_base(path), "Procfile.");
 }
 
 /* Lets `brood start brood.conf` mean `brood start -c brood.conf`, unless an app has that name. */
@@ -80,23 +98,24 @@ take_config(struct cli *cli)
 {
 	enum file_is kind;
 
-	if (cli->args_len != 1 || cli->dashes || cli->config || !word_ends(cli->args[0], ".conf") ||
-	    access(cli->args[0], X_OK) == 0 || !program_look_at_file(cli->args[0], &kind) ||
-	    kind != FILE_IS_UNKNOWN || savedverb_knows(cli, cli->args[0]))
+	if (cli->args_len != 1 || cli->dashes || cli->config)
+		return;
+	if ((cli->verb->run != cmd_run || !is_procfile(cli->args[0])) &&
+	    (!word_ends(cli->args[0], ".conf") || access(cli->args[0], X_OK) == 0 ||
+	        !program_look_at_file(cli->args[0], &kind) || kind != FILE_IS_UNKNOWN ||
+	        savedverb_knows(cli, cli->args[0])))
 		return;
 	cli->config = cli->args[0];
 	cli->args_len = cli->command_at = 0;
 }
 
-/* Without a command it is brood-hello, also where a brood.conf lies about: say so rather than
- * guess. */
-static void
-mention_config(const struct cli *cli)
+/* Returns true if the command line stands for the project in this directory. -a and -l describe an app of their
+ * own, which is the demo server. */
+static bool
+means_project(const struct cli *cli, const char *file)
 {
-	if (!has_command(cli) && !has_program_flags(cli) && access("brood.conf", F_OK) == 0)
-		cli_hint(cli,
-		    "(this is brood-hello; to run your configuration, use `brood %s -c brood.conf`)",
-		    cli->verb->name);
+	return !has_command(cli) && !cli->config && !cli->app && cli->listen.len == 0 &&
+	       access(file, F_OK) == 0;
 }
 
 static bool
@@ -145,15 +164,21 @@ pick_names(struct program *p, const struct cli *cli)
 	return CLI_OK;
 }
 
+static bool
+has_setting(const struct cli *cli, const char *head)
+{
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (word_begins(cli->set.items[i], head))
+			return true;
+	return false;
+}
+
 /* Returns true if the command may find another directory than that of the user, or files that are not there yet. */
 static bool
 changes_files(const struct cli *cli)
 {
-	for (size_t i = 0; i < cli->set.len; i++)
-		if (word_begins(cli->set.items[i], "directory=") ||
-		    word_begins(cli->set.items[i], "release="))
-			return true;
-	return cli->watch || cli->schedule;
+	return has_setting(cli, "directory=") || has_setting(cli, "release=") || cli->watch ||
+	       cli->schedule;
 }
 
 /* Refuses `node sever.js` at once. The program would die again and again for seconds. */
@@ -203,9 +228,7 @@ prepare(struct program *p, struct cli *cli, const char *made_by)
 	    .listen = cli->listen.items,
 	    .listen_len = cli->listen.len,
 	    .set = cli->set.items,
-	    .set_len = cli->set.len,
 	    .variables = cli->variables.items,
-	    .variables_len = cli->variables.len,
 	    .env_file = cli->env_file,
 	};
 	code = pick_names(p, cli);
@@ -228,8 +251,20 @@ fail_with(const struct cli *cli, struct failure *f)
 	return code;
 }
 
-/* The configuration of `brood run` has no file: it lives in memory as long as the master does,
- * and cannot be changed. */
+/* Refuses a --set that would have no effect. broodd reports what else is wrong with the text. */
+static int
+check_settings(const struct cli *cli, const struct str *text, bool is_background)
+{
+	const struct conf_source source = {.path = "command line", .text = str_text(text)};
+	struct conf *conf = cli->set.len > 0 ? conffile_load_source(source, NULL) : NULL;
+	struct err e;
+	int r = conf ? conf_check_settings(conf, cli->set.items, is_background, &e) : 0;
+
+	conf_unref(conf);
+	return r < 0 ? cli_fail(cli, CLI_CONFIG, "%s", e.text) : CLI_OK;
+}
+
+/* The configuration of `brood run` has no file: it lives in memory as long as the master does. */
 static int
 make_memfd(const struct cli *cli, const char *instance, const struct str *text)
 {
@@ -276,11 +311,11 @@ start_forget_text(const char *run_dir, const char *name)
 static int
 run_broodd(struct cli *cli, const char *const *args)
 {
-	const char *look[8] = {"-T"}, *with_json[8] = {"--json"};
+	const char *look[10] = {"-T"}, *with_json[10] = {"--json"};
 	struct str text = {0};
 	int code = CLI_OK;
 
-	for (size_t n = 1; args[n - 1] && n < 7; n++)
+	for (size_t n = 1; args[n - 1] && n < 9; n++)
 		look[n] = with_json[n] = args[n - 1];
 	if (cli->json) {
 		code = launch_capture_broodd(cli, look, &text);
@@ -332,13 +367,27 @@ add_suffix_if_running(struct program *p, const struct cli *cli)
 }
 
 static int
+run_text(struct cli *cli, const char *instance, const struct str *text, bool is_dev)
+{
+	char path[32];
+	const char *args[] = {"--adhoc", "-i", instance, "-c", path, is_dev ? "--dev" : NULL,
+	    cli->watch && !has_command(cli) ? "--watch" : NULL, NULL};
+	int fd;
+
+	savedverb_keep_killed(cli, instance);
+	start_forget_text(cli->run_dir, instance);
+	fd = make_memfd(cli, instance, text);
+	(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
+	return fd < 0 ? CLI_SYSTEM : run_broodd(cli, args);
+}
+
+static int
 run_program(struct cli *cli)
 {
 	struct program p;
 	struct str text = {0};
 	struct failure f = {0};
-	char path[32];
-	int fd, code = complete_command(cli);
+	int code = complete_command(cli);
 
 	if (code != CLI_OK)
 		return code;
@@ -352,36 +401,96 @@ run_program(struct cli *cli)
 		if (recipe_add(&text, &p.recipe, &f) < 0)
 			code = fail_with(cli, &f);
 	}
-	if (code == CLI_OK) {
-		mention_config(cli);
-		savedverb_keep_killed(cli, p.instance);
-		start_forget_text(cli->run_dir, p.instance);
-		fd = make_memfd(cli, p.instance, &text);
-		(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
-		const char *args[] = {"--adhoc", "-i", p.instance, "-c", path, NULL};
-		code = fd < 0 ? CLI_SYSTEM : run_broodd(cli, args);
-	}
+	if (code == CLI_OK)
+		code = check_settings(cli, &text, false);
+	if (code == CLI_OK)
+		code = run_text(cli, p.instance, &text, cli->watch);
 	str_free(&text);
 	program_done(&p);
 	return code;
 }
 
+/* Appends what `brood import` makes of the Procfile. Of its notes, only skipped lines matter here. */
+static int
+import_procfile_text(const struct cli *cli, struct str *out)
+{
+	char *args[] = {"Procfile", (char *)cli->config, NULL};
+	struct cli import = *cli;
+	const json_t *result, *note;
+	size_t i;
+	int code;
+
+	import.args = args;
+	import.args_len = 2;
+	import.json = true;
+	import.documents = json_array();
+	code = cmd_import(&import);
+	result = json_array_get(import.documents, 0);
+	str_add(out, text_of(result, "config"));
+	json_array_foreach(json_object_get(result, "notes"), i, note)
+	{
+		if (word_begins(text_of(note, "text"), "skipped"))
+			cli_hint(cli, "%s:%lld: %s", cli->config, (long long)number_of(note, "line"),
+			    text_of(note, "text"));
+	}
+	cli_pass_documents(&import, NULL, code != CLI_OK && cli->json);
+	return code;
+}
+
+static int
+run_procfile(struct cli *cli)
+{
+	struct str text = {0};
+	char name[NAMING_SIZE];
+	int code = import_procfile_text(cli, &text);
+
+	project_name_by_directory(cli, name);
+	if (code == CLI_OK)
+		code = run_text(cli, cli->instance_name ? cli->instance_name : name, &text, true);
+	str_free(&text);
+	return code;
+}
+
+/* is_dev: for a developer at a terminal rather than for a container's log. */
+static int
+run_file(struct cli *cli, bool is_dev)
+{
+	struct conf *conf = conffile_load(cli->config, NULL);
+	const char *args[8] = {"-c", cli->config}, *instance = cli->instance_name;
+	char name[NAMING_SIZE] = "";
+	size_t n = 2;
+
+	if (conf && !instance)
+		project_name(cli, conf, name);
+	conf_unref(conf);
+	if (instance || name_is_valid(name)) {
+		args[n++] = "-i";
+		args[n++] = instance ? instance : name;
+	}
+	if (is_dev)
+		args[n++] = "--dev";
+	args[n] = cli->watch ? "--watch" : NULL;
+	return run_broodd(cli, args);
+}
+
 int
 cmd_run(struct cli *cli)
 {
-	const char *args[] = {"-c", NULL, NULL, NULL, NULL};
+	struct cli without_watch;
+	bool is_dev = cli->watch;
 
 	take_config(cli);
-	args[1] = cli->config;
+	if (means_project(cli, PROJECT_FILE) || means_project(cli, "./Procfile")) {
+		cli->config = access(PROJECT_FILE, F_OK) == 0 ? PROJECT_FILE : "./Procfile";
+		is_dev = true;
+	}
 	if (!cli->config)
 		return run_program(cli);
-	if (has_command(cli) || has_program_flags(cli))
+	without_watch = *cli;
+	without_watch.watch = false;
+	if (has_command(cli) || has_program_flags(&without_watch))
 		return refuse_mixture(cli);
-	if (cli->instance_name) {
-		args[2] = "-i";
-		args[3] = cli->instance_name;
-	}
-	return run_broodd(cli, args);
+	return is_procfile(cli->config) ? run_procfile(cli) : run_file(cli, is_dev);
 }
 
 static int
@@ -479,12 +588,12 @@ make_run_dir(struct cli *cli)
 }
 
 static void
-mention_skipped(const struct cli *cli, const char *app)
+mention_skipped(const struct cli *cli)
 {
-	struct str s = {0};
-	size_t n = recipe_add_env(&s, app, environ);
+	size_t n = 0;
 
-	str_free(&s);
+	for (char *const *entry = environ; *entry; entry++)
+		n += !conf_text_can_hold(*entry);
 	if (n > 0)
 		cli_hint(cli,
 		    "(%zu environment variable%s could not be passed on: invalid name or over 64 KiB)",
@@ -504,7 +613,7 @@ start_from_text(struct cli *cli, const char *instance, const struct str *text, b
 	if (code != CLI_OK)
 		return code;
 	savedverb_keep_killed(cli, instance);
-	if (recipe_write(cli->run_dir, instance, text, &f) < 0)
+	if (recipe_write(cli->run_dir, instance, str_text(text), &f) < 0)
 		code = fail_with(cli, &f);
 	str_addf(&path, "%s/%s.conf", cli->run_dir, instance);
 	if (code == CLI_OK) {
@@ -524,25 +633,58 @@ start_from_text(struct cli *cli, const char *instance, const struct str *text, b
 	return code;
 }
 
+/* Two projects can have a program of the same name, and a deploy must not replace the other one's. */
 static int
-start_program(struct cli *cli)
+deploy_program(struct cli *cli, const struct program *p, struct resolved *r, const char *text)
 {
+	const char *other = r->saved.is_file ? NULL : r->saved.directory;
+	bool is_named = cli->app || cli->instance_name;
+	const json_t *app;
+	struct failure f = {0};
+
+	cli->instance = instance_take(&r->instance);
+	if (instance_get_status(&cli->instance, 0, &f) < 0)
+		return fail_with(cli, &f);
+	app = target_only_app(cli->instance.status);
+	if (!json_is_true(json_object_get(cli->instance.status, "adhoc")) ||
+	    strcmp(text_of(app, "name"), p->app) != 0)
+		return cli_fail(cli, CLI_FAILED,
+		    "the instance %s runs other apps; give this one another name with -i NAME",
+		    p->instance);
+	if (!is_named && other && !has_setting(cli, "directory=") && !project_is_same(other, p->directory))
+		return cli_fail(cli, CLI_FAILED,
+		    "%s runs in %s; add -a %s to replace it, or -a NAME to run both", p->app, other,
+		    p->app);
+	return deploy_to_master(cli, p->app, text);
+}
+
+int
+start_or_deploy_command(struct cli *cli)
+{
+	struct resolved r = {.kind = RESOLVED_NOTHING};
+	struct cli of_instance = *cli;
 	struct program p;
 	struct str text = {0};
 	struct failure f = {0};
-	int code = prepare(&p, cli, "brood start; `brood reload --update-env` rewrites [env:]");
+	int code;
 
+	session_resolve_path();
+	code = prepare(&p, cli, "brood start");
+	/* All of it is in the file: with inherit_env a variable could never be taken away. */
+	p.recipe.environ = environ;
+	if (code == CLI_OK && recipe_add(&text, &p.recipe, &f) < 0)
+		code = fail_with(cli, &f);
+	if (code == CLI_OK)
+		code = check_settings(cli, &text, true);
+	of_instance.instance_name = p.instance;
+	if (code == CLI_OK && cli->verb->run == cmd_deploy)
+		resolve_name(&of_instance, NULL, &r);
 	if (code == CLI_OK) {
-		/* All of it is in the file: with inherit_env a variable could never be taken away. */
-		p.recipe.environ = environ;
-		if (recipe_add(&text, &p.recipe, &f) < 0)
-			code = fail_with(cli, &f);
+		mention_skipped(cli);
+		code = r.instance.client ? deploy_program(cli, &p, &r, str_text(&text))
+		                         : savedverb_start_command(cli, p.instance, &text);
 	}
-	if (code == CLI_OK) {
-		mention_config(cli);
-		mention_skipped(cli, p.app);
-		code = savedverb_start_command(cli, p.instance, &text);
-	}
+	resolved_done(&r);
 	str_free(&text);
 	program_done(&p);
 	return code;
@@ -566,27 +708,6 @@ hint_at_file(const struct cli *cli, const char *word)
 	mem_free(cwd);
 }
 
-/* Returns true if a master of that name runs, and none has an app of that name. */
-static bool
-is_running_instance(const struct cli *cli, const char *name)
-{
-	struct instance_list l;
-	struct failure ignored = {0};
-	bool runs = false, is_app = false;
-
-	if (!cli->instance_name && instance_list_scan(cli_scope(cli), NULL, true, &l, &ignored) == 0) {
-		for (size_t i = 0; i < l.len; i++) {
-			const struct instance *in = &l.items[i];
-
-			runs |= in->state == INSTANCE_RUNNING && strcmp(in->name, name) == 0;
-			is_app |= target_find_app(in->status, name, NULL) != NULL;
-		}
-		instance_list_done(&l);
-	}
-	failure_done(&ignored);
-	return runs && !is_app;
-}
-
 static int
 explain_instance(const struct cli *cli, const char *name)
 {
@@ -597,24 +718,6 @@ explain_instance(const struct cli *cli, const char *name)
 	    name, name, name);
 	cli_hint(cli, "`brood start -i %s APP` starts one that was stopped", name);
 	return CLI_FAILED;
-}
-
-/* Asks the master in cli->instance. If only one runs, it was picked without a look at its apps. */
-static int
-start_app_or_explain(struct cli *cli)
-{
-	struct failure ignored = {0};
-	bool is_app = instance_get_status(&cli->instance, 0, &ignored) < 0 ||
-	              target_find_app(cli->instance.status, cli->args[0], NULL);
-	int code;
-
-	failure_done(&ignored);
-	if (!is_app && is_running_instance(cli, cli->args[0]))
-		return explain_instance(cli, cli->args[0]);
-	code = cmd_start_app(cli);
-	if (code != CLI_OK && !is_app)
-		hint_at_file(cli, cli->args[0]);
-	return code;
 }
 
 /* For users who leave out the "--" before a command. */
@@ -684,31 +787,47 @@ refuse_more_than_app(const struct cli *cli)
 	return CLI_USAGE;
 }
 
+/* Says why nothing has that name, unless it is one that an app had in an earlier version. */
 static int
-wake_app(struct cli *cli)
+wake_unknown(struct cli *cli)
 {
 	struct failure f = {0};
 	int code;
 
+	if (alias_pick(cli, cli->args[0], &f) == 0) {
+		code = cmd_start_app(cli);
+	} else if (explain_count(cli)) {
+		failure_done(&f);
+		return CLI_USAGE;
+	} else {
+		code = fail_with(cli, &f);
+	}
+	if (code != CLI_OK && !cli->renamed)
+		hint_at_file(cli, cli->args[0]);
+	return code;
+}
+
+static int
+wake_app(struct cli *cli)
+{
+	const char *name = cli->args[0];
+	struct failure f = {0};
+	struct resolved r;
+	int code;
+
 	if (cli->config || has_program_flags(cli) || cli->dashes || cli->args_len > 1)
 		return refuse_more_than_app(cli);
-	code = savedverb_start(cli);
-	if (code >= 0)
-		return code;
-	if (alias_pick(cli, cli->args[0], &f) < 0) {
-		if (is_running_instance(cli, cli->args[0])) {
-			failure_done(&f);
-			return explain_instance(cli, cli->args[0]);
-		}
-		if (explain_count(cli)) {
-			failure_done(&f);
-			return CLI_USAGE;
-		}
-		code = fail_with(cli, &f);
-		hint_at_file(cli, cli->args[0]);
-		return code;
-	}
-	return start_app_or_explain(cli);
+	resolve_name(cli, name, &r);
+	if (r.kind == RESOLVED_STOPPED)
+		code = savedverb_start(cli, &r, name);
+	else if (r.kind == RESOLVED_NOTHING)
+		code = wake_unknown(cli);
+	else if (r.kind == RESOLVED_INSTANCE && r.instance.client && !cli->instance_name)
+		code = explain_instance(cli, name);
+	else
+		code = alias_pick(cli, name, &f) < 0 ? fail_with(cli, &f) : cmd_start_app(cli);
+	resolved_done(&r);
+	return code;
 }
 
 int
@@ -748,8 +867,15 @@ cmd_start(struct cli *cli)
 	take_command(cli);
 	if (cli->command_at > 0)
 		return wake_app(cli);
+	if (means_project(cli, PROJECT_FILE))
+		cli->config = PROJECT_FILE;
+	if (means_project(cli, "./Procfile")) {
+		cli_fail(cli, CLI_USAGE, "there is a Procfile here, but no brood.conf");
+		cli_hint(cli, "`brood run` runs it; `brood import Procfile -o brood.conf` converts it");
+		return CLI_USAGE;
+	}
 	if (!cli->config)
-		return start_program(cli);
+		return start_or_deploy_command(cli);
 	if (has_command(cli) || has_program_flags(cli))
 		return refuse_mixture(cli);
 	return savedverb_start_file(cli);

@@ -20,6 +20,12 @@ int start_from_text(
 /* config: the path of a configuration file. instance: NULL for the name that the file gives. */
 int start_from_file(struct cli *cli, const char *config, const char *instance);
 
+/* `brood start -- COMMAND`, or `brood deploy -- COMMAND`, which also replaces an app that runs. Returns the exit
+ * code. */
+int start_or_deploy_command(struct cli *cli);
+/* Returns true if the command line has an option that only makes sense with a command. */
+bool start_describes_program(const struct cli *cli);
+
 /* Removes the file that an earlier start_from_text() left in run_dir, unless a master of that name
  * holds its lock. The file has an environment that nobody needs any more, and `reload --update-env`
  * would take it for that of a later `brood run`. */

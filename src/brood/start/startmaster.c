@@ -418,6 +418,12 @@ explain_failed(struct launch *l)
 	const char *name = json_string_value(json_object_get(l->end, "name"));
 	int status;
 
+	if (json_is_true(json_object_get(l->end, "unsaved"))) {
+		l->cli->is_partly_started = true;
+		cli_fail(l->cli, CLI_SYSTEM, "%s", text_of(l->end, "message"));
+		cli_hint(l->cli, "Fix that, then run `brood save` to save it and start it at boot.");
+		return CLI_SYSTEM;
+	}
 	l->cli->is_partly_started = json_is_true(json_object_get(l->end, "goes_on"));
 	failure_set(&f, code > 0 && code < 256 ? code : CLI_FAILED, "%s: %s",
 	    l->cli->is_partly_started ? "not everything has started" : "not started",

@@ -5,10 +5,8 @@
 
 #include <string.h>
 
-#include "lib/util/units.h"
 #include "brood/cli.h"
 #include "brood/start/saved.h"
-#include "brood/start/savedverb.h"
 #include "lib/proto/printable.h"
 
 /* Returns true if a master of that name is there, whether it answers or not. */
@@ -52,7 +50,7 @@ stopped_add(const struct cli *cli, struct instance_list *l)
 
 	if (saved_list_scan_others(cli, has_master, l, &saved, &ignored) == 0) {
 		for (size_t i = 0; i < saved.len; i++)
-			if (!savedverb_is_elsewhere(&saved.items[i]))
+			if (!saved_is_elsewhere(&saved.items[i]))
 				add(cli, l, sorted_len, &saved.items[i]);
 		instance_list_sort(l);
 		saved_list_done(&saved);
@@ -78,37 +76,4 @@ stopped_names(const struct instance_list *l)
 		if (l->items[i].state == INSTANCE_STOPPED)
 			(void)json_array_append_new(names, json_shown(l->items[i].name));
 	return names;
-}
-
-bool
-stopped_has(const struct cli *cli, const char *name)
-{
-	struct saved s;
-	bool has = name_is_valid(name) && saved_load(saved_run_dir(cli), name, &s) == 0;
-
-	if (has) {
-		has = !savedverb_is_served(cli, &s) || savedverb_is_elsewhere(&s);
-		saved_done(&s);
-	}
-	return has;
-}
-
-void
-stopped_explain(const struct cli *cli, struct failure *f)
-{
-	struct failure ignored = {0};
-	struct saved_list l;
-	const struct saved *s;
-
-	if (saved_list_scan(cli, &l, &ignored) < 0) {
-		failure_done(&ignored);
-		return;
-	}
-	s = savedverb_find(cli, &l);
-	if (s && !savedverb_is_served(cli, s))
-		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
-		    s->name);
-	else if (s)
-		savedverb_explain_elsewhere(s, f);
-	saved_list_done(&l);
 }

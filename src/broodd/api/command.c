@@ -11,11 +11,14 @@
 
 #include <string.h>
 
+#include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/json.h"
 #include "broodd/api/params.h"
 #include "lib/proto/msg.h"
+
+#define LARGE_REQUEST_MAX (4 * 1024 * 1024) /* a request may carry a whole environment */
 
 typedef void (*plan_fn)(struct call *call);
 
@@ -98,6 +101,11 @@ plan_hello(struct call *call)
 	json_put_count(o, "pid", (uint64_t)call->ctx->pid);
 	json_put_text(o, "role", role_name(call->role));
 	json_put(o, "adhoc", json_boolean(call->ctx->adhoc));
+	json_put(o, "saves", json_true());
+	if (call->role == CTL_ROLE_ADMIN && json_is_true(call_param(call, "large_requests"))) {
+		call->plan->request_max = LARGE_REQUEST_MAX;
+		json_put_count(o, "request_max", LARGE_REQUEST_MAX);
+	}
 	plan_answer(call, o);
 }
 
@@ -205,7 +213,7 @@ plan_reload(struct call *call)
 	if (!take_reloaded_app(call) ||
 	    !call_take_bool(call, "wait", true, &plan->wait) ||
 	    !call_take_bool(call, "update_env", false, &plan->update_env) ||
-	    !call_take_canary(call, &plan->wish))
+	    !call_take_canary(call, &plan->wish) || !call_take_edit(call))
 		return;
 	if (plan->update_env && !call->ctx->adhoc)
 		call_refuse(call, RPC_FAILED, "update_env: %s takes its environment from %s",
@@ -488,7 +496,7 @@ plan_source(struct call *call)
 #define ADMIN    CTL_ROLE_ADMIN
 
 static const struct row table[] = {
-    {{"hello", READER, "version?, client?", "exchange protocol versions"}, plan_hello},
+    {{"hello", READER, "version?, client?, large_requests?", "exchange protocol versions"}, plan_hello},
     {{"ping", READER, "", "check that the master responds"}, plan_ping},
     {{"version", READER, "", "show the master's version"}, plan_version},
     {{"help", READER, "", "list all methods"}, plan_help},
@@ -498,7 +506,7 @@ static const struct row table[] = {
         plan_describe},
     {{"why", OPERATOR, "app, slot?", "show a slot's history and how its workers exited"}, plan_why},
     {{"stack", OPERATOR, "app, pid", "show where a worker is right now"}, plan_stack},
-    {{"reload", OPERATOR, "app?, wait?, update_env?, canary?, hold_ms?",
+    {{"reload", OPERATOR, "app?, wait?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?",
          "reread the configuration and replace the workers"},
         plan_reload},
     {{"apply", OPERATOR, "wait?, dry_run?", "reread the configuration and apply only the changes"},
@@ -625,4 +633,10 @@ ctl_plan_done(struct ctl_plan *plan)
 	json_decref(plan->result);
 	plan->result = NULL;
 	str_free(&plan->text);
+	mem_free((void *)(uintptr_t)plan->edit.settings);
+	mem_free((void *)(uintptr_t)plan->edit.environ);
+	mem_free((void *)(uintptr_t)plan->edit.variables);
+	plan->edit = (struct conf_edit){0};
+	json_decref(plan->edit_params);
+	plan->edit_params = NULL;
 }

@@ -11,6 +11,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
+#include "lib/conf/conftext.h"
 #include "lib/util/str.h"
 #include "broodd/core/core.h"
 #include "broodd/core/event.h"
@@ -128,6 +129,7 @@ struct rollout_wish {
 	bool start; /* no rollout: start the app unless it is up */
 	unsigned canary; /* so many slots go first; 0 = no such thing */
 	uint64_t hold_ms; /* and have to serve for so long */
+	const struct conf_edit *edit; /* changes to an app that has no file; may be NULL */
 };
 
 struct ctl_plan {
@@ -146,6 +148,9 @@ struct ctl_plan {
 	uint64_t lines;			/* LOGS, EVENTS: how much history */
 	bool update_env;		/* RELOAD */
 	struct rollout_wish wish;	/* RELOAD, RESTART */
+	struct conf_edit edit;		/* RELOAD: its lists are owned, and point into edit_params */
+	json_t *edit_params;
+	size_t request_max;		/* the connection's new limit in bytes; 0 = unchanged */
 	bool is_new;			/* RELOAD: no app has that name; code and message say so if
 					 * the configuration does not have it either */
 	bool dry_run;			/* APPLY: answer with the plan, change nothing */

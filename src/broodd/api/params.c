@@ -10,7 +10,9 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/core/cluster.h"
+#include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
+#include "lib/util/mem.h"
 
 #define LINES_DEFAULT 100
 #define LINES_MAX     1000000
@@ -319,4 +321,53 @@ call_take_canary(struct call *call, struct rollout_wish *ret)
 	ret->canary = canary ? (unsigned)json_integer_value(canary) : 0;
 	ret->hold_ms = hold ? (uint64_t)json_integer_value(hold) : canary ? HOLD_MS : 0;
 	return true;
+}
+
+/* *ret is NULL if the parameter is left out, and otherwise points into params. */
+static bool
+take_texts(struct call *call, const json_t *params, const char *name, const char *const **ret)
+{
+	const json_t *list = json_object_get(params, name);
+	const char **items;
+
+	if (!list)
+		return true;
+	*ret = items = mem_calloc(json_array_size(list) + 1, sizeof(*items));
+	if (!items)
+		return call_refuse(call, RPC_SYSTEM, "out of memory");
+	for (size_t i = 0; i < json_array_size(list); i++)
+		if (!(items[i] = json_string_value(json_array_get(list, i))))
+			list = NULL;
+	return json_is_array(list) ||
+	       call_refuse(call, RPC_INVALID_PARAMS, "%s: must be an array of strings", name);
+}
+
+bool
+call_take_edit(struct call *call)
+{
+	struct ctl_plan *plan = call->plan;
+	struct conf_edit *edit = &plan->edit;
+	const json_t *text = call_param(call, "text");
+
+	if (!text && !call_param(call, "settings") && !call_param(call, "environment") &&
+	    !call_param(call, "variables"))
+		return true;
+	/* Whoever sets a variable or a key can run anything as the app's user. */
+	if (call->role < CTL_ROLE_ADMIN)
+		return call_refuse(call, RPC_PERMISSION, "changing an app requires the admin role");
+	if (!call->ctx->adhoc)
+		return call_refuse(call, RPC_FAILED, "%s takes its settings from %s", call->ctx->name,
+		    call->ctx->config_path);
+	if (text && !json_is_string(text))
+		return call_refuse(call, RPC_INVALID_PARAMS, "text: must be a string");
+	plan->edit_params = json_deep_copy(call->params);
+	if (!plan->edit_params)
+		return call_refuse(call, RPC_SYSTEM, "out of memory");
+	fields_restore_texts(plan->edit_params);
+	edit->text = json_string_value(json_object_get(plan->edit_params, "text"));
+	edit->directory = json_string_value(json_object_get(plan->edit_params, "directory"));
+	plan->wish.edit = edit;
+	return take_texts(call, plan->edit_params, "settings", &edit->settings) &&
+	       take_texts(call, plan->edit_params, "environment", &edit->environ) &&
+	       take_texts(call, plan->edit_params, "variables", &edit->variables);
 }

@@ -730,7 +730,7 @@ ctl_status_json_of(const struct ctl_context *ctx, const char *app)
 }
 
 static void
-put_setting(json_t *settings, const char *key, const char *value)
+put_setting(void *settings, const char *key, const char *value)
 {
 	json_t *old = json_object_get(settings, key);
 	struct str both = {0};
@@ -750,25 +750,8 @@ static json_t *
 config_json(const struct ctl_context *ctx, const struct conf_app *app)
 {
 	json_t *settings = json_object();
-	struct conf_app *apps[] = {(struct conf_app *)(uintptr_t)app};
-	struct conf one = {.path = (char *)(uintptr_t) "", .apps = apps, .apps_len = 1};
-	struct str text = {0};
-	bool in_app = false;
-	char *line, *rest;
 
-	conf_print(&one, true, false, &text);
-	rest = text.data;
-	while ((line = rest != NULL ? strsep(&rest, "\n") : NULL) != NULL) {
-		char *value = strstr(line, " = ");
-
-		if (line[0] == '[')
-			in_app = strncmp(line, "[app:", 5) == 0;
-		if (!in_app || value == NULL || strchr("#;[", line[0]) != NULL)
-			continue;
-		*value = '\0';
-		put_setting(settings, line, value + 3);
-	}
-	str_free(&text);
+	conf_each_setting(app, put_setting, settings);
 	if (ctx->keep_orphans && !app->orphans_set)
 		json_put_text(settings, "orphans", "keep");
 	return settings;

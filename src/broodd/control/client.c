@@ -110,7 +110,9 @@ on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 
 	c->active_us = clock_now_us();
 	if (kind == FRAME_TOO_LONG) {
-		client_end_with(c, RPC_INVALID_REQUEST, "the request is longer than 64 KiB");
+		client_end_with(c, RPC_INVALID_REQUEST,
+		    c->reader.max > RPC_REQUEST_MAX ? "the request is longer than 4 MiB"
+		                                    : "the request is longer than 64 KiB");
 		return false;
 	}
 	if (len == 0 || (len == 1 && data[0] == '\r'))

@@ -20,6 +20,7 @@ struct changes;
 struct err;
 struct loop;
 struct rollout_wish;
+struct str;
 
 /* Functions of src/master that carry out requests of clients: see broodd/configure.h. */
 struct control_host {
@@ -31,6 +32,7 @@ struct control_host {
 	int (*apply_changes)(struct loop *l, const struct changes *changes, request_id request,
 	    struct err *e);
 	int (*upgrade)(struct loop *l, const char *program, request_id request, struct err *e);
+	int (*add_source)(const struct loop *l, struct str *out, struct err *e);
 	/* Called before queued output is written to the clients. May be NULL. */
 	void (*before_writing)(struct loop *l);
 };

@@ -186,7 +186,10 @@ failure_data(struct loop *l, const struct waiter *w)
 			continue;
 		o = journal_last_death(l->journal, a->name);
 		living = living ? living : words_of_failed(l, a);
-		if (o && o->wall_ms >= w->since_ms && (!newest || o->wall_ms > newest->wall_ms))
+		/* An operation also fails because of a slot that was failing before. */
+		if (o && o->wall_ms < w->since_ms && (o->end.was_ready || !app_is_backing_off(a)))
+			continue;
+		if (o && (!newest || o->wall_ms > newest->wall_ms))
 			newest = o;
 	}
 	words = newest ? newest->last_words : living;
@@ -642,13 +645,14 @@ static void
 do_source(struct client *c, const json_t *id)
 {
 	const struct loop *l = c->control->loop;
-	const struct app *a = l->core->apps;
 	json_t *environment = json_array(), *text = NULL;
+	struct str served = {0};
 
 	for (char *const *variable = l->options.environ; variable && *variable; variable++)
 		(void)json_array_append_new(environment, fields_text(*variable));
-	if (l->options.adhoc && a && a->generation)
-		text = fields_text(launch_whole_conf(a->generation->launch)->source);
+	if (l->options.adhoc && c->control->host->add_source(l, &served, NULL) == 0)
+		text = fields_text(str_text(&served));
+	str_free(&served);
 	request_answer(c, id,
 	    json_pack("{s:s, s:b, s:o, s:o*}", "state", source_state(l->core), "background",
 	        l->options.background, "environment", environment, "text", text));
@@ -733,6 +737,8 @@ request_handle(struct client *c, const json_t *request)
 	/* An invalid request is answered even if it has no id. */
 	if (!id && plan.outcome == CTL_REFUSE && plan.code == RPC_INVALID_REQUEST)
 		id = json_null();
+	if (plan.request_max > 0)
+		c->reader.max = plan.request_max;
 	do_plan(c, &plan, id);
 	ctl_plan_done(&plan);
 	client_touch(c);

@@ -115,7 +115,7 @@ struct generation {
 	unsigned workers; /* slots that its configuration asks for */
 	unsigned shared_workers; /* as in core_target */
 	struct socket_plan plan;
-	bool may_move, moves_queues; /* as in core_target */
+	bool may_move, moves_queues, ends_scale; /* as in core_target */
 	bool offered; /* the socket of `offer` is open */
 	/* The longest time that a worker took until it accepted a test connection. */
 	uint64_t boot_us;
@@ -425,7 +425,8 @@ struct app {
 	/* Generations */
 	struct generation *generation; /* what it runs, or was last told to run */
 	struct generation *previous; /* the last one that served before it; NULL = no way back */
-	struct generation *linked; /* for workers that exit with 0, until it has served (relink.h) */
+	struct generation
+	    *linked; /* for workers that exit with 0, until it has served (relink.h) */
 	unsigned last_number; /* of the newest generation ever */
 	unsigned output_number; /* of the generation whose configuration says where the output goes;
 				 * 0 = the master has to be told */

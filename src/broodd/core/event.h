@@ -146,6 +146,8 @@ struct core_target {
 	bool rests; /* CONFIGURE: a new app waits for START */
 	struct socket_plan plan; /* how its workers get their sockets, and what they can do */
 	bool offered; /* the socket of `offer` is open, until ACTION_WITHDRAW */
+	bool
+	    ends_scale; /* `workers` replaces what an operator scaled to, even if it is unchanged */
 	bool may_move; /* its command or addresses changed: it may listen elsewhere than before */
 	unsigned shared_workers; /* number of workers if the program shares its port; 0 = unset */
 	unsigned most_workers; /* as the load asks for: from workers to this; 0 = workers alone */

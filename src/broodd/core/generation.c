@@ -21,6 +21,7 @@ generation_new(const struct core_target *t, unsigned number)
 	g->workers = t->workers;
 	g->plan = t->plan;
 	g->offered = t->offered;
+	g->ends_scale = t->ends_scale;
 	g->may_move = t->may_move;
 	g->shared_workers = t->shared_workers;
 	g->most_workers = t->most_workers;

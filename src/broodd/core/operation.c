@@ -47,7 +47,8 @@ operation_retry_failed(struct app *a)
 static unsigned
 workers_of(struct app *a, const struct generation *g)
 {
-	if (a->scaled && a->generation && g->workers == a->generation->workers)
+	if (a->scaled && a->generation && g->workers == a->generation->workers &&
+	    (!g->ends_scale || g->number <= a->generation->number))
 		return a->target_len;
 	if (a->target_len > g->workers && a->target_len <= g->most_workers)
 		return a->target_len; /* as the load asked for */

@@ -543,7 +543,7 @@ add_dialect_vars(struct loop *l, const struct launch *la, const struct launch_wo
 	int r = 0;
 
 	if (la->app->compat == COMPAT_PM2)
-		r = dialect_number(&l->launches->numbers, la->conf, l->ctl.cpus, la->app->name,
+		r = dialect_number(&l->launches->numbers, l->conf, l->ctl.cpus, la->app->name,
 		    w->slot, &d.number);
 	if (r == 0)
 		r = dialect_vars(&d, &vars);

@@ -45,6 +45,7 @@ struct loop_options {
 	const char *directory;		/* start directory as the user names it; NULL = unknown */
 	bool owns_terminal;		/* `brood run` on a terminal: HUP stops, TTIN, TTOU, WINCH ignored */
 	bool adhoc;			/* configuration made by brood run or brood start -- COMMAND */
+	bool dev;			/* for a developer at a terminal: routine events are not logged */
 	bool background;		/* log = inherit means a file in the state directory */
 	bool keep_trying;		/* go on although the program keeps dying at its start */
 	bool keep_orphans; /* `keep` for apps without the key `orphans` */

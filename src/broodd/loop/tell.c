@@ -50,6 +50,15 @@ record(struct loop *l, enum log_level level, const char *event, const struct log
 	l->host->on_event(l, &e);
 }
 
+/* A developer wants one line for a start, a saved file or a stop, not one for each step of each worker. */
+static bool
+is_routine(enum log_level level, const char *event)
+{
+	static const char *const notable[] = {"app_serving", "file_saved", "shutdown", NULL};
+
+	return level == LOG_LEVEL_INFO && !word_is(event, notable);
+}
+
 void
 tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
     const char *fmt, ...)
@@ -66,7 +75,8 @@ tell(struct loop *l, enum log_level level, const char *event, const struct log_w
 		snprintf(text, sizeof(text), "%s", str_text(&masked));
 		str_free(&masked);
 	}
-	log_write(level, event, who, "%s", text);
+	log_write(l->options.dev && is_routine(level, event) ? LOG_LEVEL_DEBUG : level, event, who, "%s",
+	    text);
 	if (level != LOG_LEVEL_DEBUG)
 		record(l, level, event, who, text);
 }

@@ -76,11 +76,16 @@ add_prefix(struct stream *st, const struct sink *sink, char mark)
 	    "36", "33", "32", "35", "34", "96", "93", "92", "95", "94"};
 	const struct output_source *s = st->source;
 	struct output *o = s->output;
+	bool has_colour = sink->is_terminal && !o->no_colour;
+	unsigned n = s->slot;
 
+	/* The first workers of different apps get different colors. */
+	for (const struct output_app *a = s->app->next; has_colour && a; a = a->next)
+		n++;
 	str_reset(&o->line);
-	if (sink->is_terminal && !o->no_colour)
+	if (has_colour)
 		str_addf(&o->line, "\033[%sm%s.%u %c\033[0m ",
-		    colours[s->slot % (sizeof(colours) / sizeof(colours[0]))], s->app->name,
+		    colours[n % (sizeof(colours) / sizeof(colours[0]))], s->app->name,
 		    s->slot, mark);
 	else
 		str_addf(&o->line, "%s.%u %c ", s->app->name, s->slot, mark);
@@ -752,9 +757,12 @@ is_shown(struct words *w, const struct line_record *rec, bool *ret_dots)
 static bool
 words_count(void *arg, const struct line_record *rec)
 {
+	/* A JVM prints this to stderr, which must not hide an error that it logs to stdout. */
+	static const char notice[] = "Picked up JAVA_TOOL_OPTIONS:";
 	struct words *w = arg;
 
-	if (rec->pid == w->pid)
+	if (rec->pid == w->pid &&
+	    !(rec->is_stderr && rec->len >= strlen(notice) && memcmp(rec->text, notice, strlen(notice)) == 0))
 		w->count[rec->is_stderr]++;
 	return true;
 }

@@ -45,60 +45,34 @@
 
 /* --- configurations ------------------------------------------------------------------------- */
 
-/* Reloading one app at a time leaves each with a configuration of its own, which also has all the other
- * apps. So only the configuration in force is saved whole. */
-struct used_conf {
-	const struct conf *conf;
-	struct conf_app **apps; /* those that a generation uses */
-	size_t apps_len;
-};
-
-/* The configurations of a record, each once. The first is the one in force. */
+/* The configurations of a record. The first is the one in force, and each other has the app of one generation. */
 struct confs {
-	struct used_conf *items;
+	const struct conf **items;
 	size_t len, cap;
 };
 
-/* Notes that app, which may be NULL, is in use. Returns the index of conf, or NULL if memory is short. */
+/* Returns the index of conf, or NULL if memory is short. */
 static json_t *
-use_conf(struct confs *all, const struct conf *conf, const struct conf_app *app)
+use_conf(struct confs *all, const struct conf *conf)
 {
-	struct used_conf *u;
-	size_t i = 0;
-
-	while (i < all->len && all->items[i].conf != conf)
-		i++;
-	if (i == all->len) {
-		if (ARRAY_RESERVE(all->items, all->cap, i + 1) < 0)
-			return NULL;
-		all->items[all->len++] = (struct used_conf){.conf = conf};
-	}
-	u = &all->items[i];
-	/* The generations of one app come in a row. */
-	if (i > 0 && (u->apps_len == 0 || u->apps[u->apps_len - 1] != app)) {
-		if (ARRAY_RESIZE(u->apps, u->apps_len + 1) < 0)
-			return NULL;
-		u->apps[u->apps_len++] = (struct conf_app *)(uintptr_t)app;
-	}
-	return json_integer((json_int_t)i);
+	if (all->len > 0 && conf_find_app(all->items[0], conf->apps[0]->name) == conf->apps[0])
+		return json_integer(0);
+	if (ARRAY_RESERVE(all->items, all->cap, all->len + 1) < 0)
+		return NULL;
+	all->items[all->len] = conf;
+	return json_integer((json_int_t)all->len++);
 }
 
 static json_t *
-save_conf(const struct used_conf *u)
+save_conf(const struct conf *conf)
 {
-	struct conf part = *u->conf;
 	struct str text = {0};
 	json_t *o = NULL;
 
-	if (u->apps) {
-		part.apps = u->apps;
-		part.apps_len = u->apps_len;
-		part.hooks_len = 0;
-	}
-	conf_print(&part, false, true, &text);
+	conf_print(conf, false, true, &text);
 	if (!str_failed(&text))
-		o = json_pack("{s:o, s:o, s:o*}", "name", fields_text(part.path), "text",
-		    fields_text(str_text(&text)), "source", fields_text(part.source));
+		o = json_pack("{s:o, s:o, s:o*}", "name", fields_text(conf->path), "text",
+		    fields_text(str_text(&text)), "source", fields_text(conf->source));
 	str_free(&text);
 	return o;
 }
@@ -110,10 +84,8 @@ add_confs(json_t *record, struct confs *all)
 	json_t *list = json_array();
 	int r = 0;
 
-	for (size_t i = 0; i < all->len; i++) {
-		r |= json_array_append_new(list, save_conf(&all->items[i]));
-		mem_free(all->items[i].apps);
-	}
+	for (size_t i = 0; i < all->len; i++)
+		r |= json_array_append_new(list, save_conf(all->items[i]));
 	mem_free(all->items);
 	return r | json_object_set_new(record, "confs", list);
 }
@@ -247,6 +219,8 @@ save_master(const struct loop *l, enum record_kind kind)
 
 	(void)json_object_set_new(m, "pid", json_integer(getpid()));
 	(void)json_object_set_new(m, "keep_orphans", json_boolean(o->keep_orphans));
+	(void)json_object_set_new(m, "dev", json_boolean(o->dev));
+	(void)json_object_set_new(m, "watch", json_boolean(o->source.watches));
 	(void)json_object_set_new(m, "killed", json_boolean(kind == RECORD_KEPT));
 	(void)json_object_set_new(m, "stops", json_boolean(l->core->shutdown != SHUTDOWN_NONE));
 	for (size_t i = 0; i < secret_names()->len; i++)
@@ -310,8 +284,7 @@ save_launch(void *arg, const struct generation *g)
 {
 	json_t *launch = launch_save(g->launch);
 
-	(void)json_object_set_new(
-	    launch, "conf", use_conf(arg, launch_whole_conf(g->launch), g->conf));
+	(void)json_object_set_new(launch, "conf", use_conf(arg, launch_whole_conf(g->launch)));
 	return launch;
 }
 
@@ -320,7 +293,7 @@ static int
 add_core(struct loop *l, enum record_kind kind, json_t *record)
 {
 	struct confs confs = {0};
-	int r = json_object_set_new(record, "conf", use_conf(&confs, l->conf, NULL));
+	int r = json_object_set_new(record, "conf", use_conf(&confs, l->conf));
 	json_t *app;
 	size_t i;
 

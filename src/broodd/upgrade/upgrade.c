@@ -27,6 +27,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/httpd.h"
 #include "broodd/master.h"
+#include "broodd/saver.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/upgrade/recovery.h"
 #include "broodd/output/output.h"
@@ -163,7 +164,7 @@ is_settled(const struct loop *l)
 		if (p && !adopted_is_settled(p))
 			return false;
 	}
-	return output_is_settled(l->output);
+	return output_is_settled(l->output) && !saver_is_busy(l);
 }
 
 static void

@@ -267,8 +267,8 @@ send_request(
 		failure_set(f, CLI_SYSTEM, "out of memory");
 		return 0;
 	}
-	if (line.len > RPC_REQUEST_MAX) {
-		failure_set(f, CLI_USAGE, "the request is larger than %d bytes", RPC_REQUEST_MAX);
+	if (line.len > RPC_REQUEST_MAX && line.len > (size_t)number_of(c->hello, "request_max")) {
+		failure_set(f, CLI_USAGE, "the request is too large for the master (%zu bytes)", line.len);
 		str_free(&line);
 		return 0;
 	}
@@ -529,8 +529,8 @@ client_new(int fd, struct failure *f)
 static int
 say_hello(struct client *c, struct failure *f)
 {
-	json_t *hello = json_pack(
-	    "{s:i, s:s}", "version", RPC_PROTOCOL_VERSION, "client", "brood " PACKAGE_VERSION);
+	json_t *hello = json_pack("{s:i, s:s, s:b}", "version", RPC_PROTOCOL_VERSION, "client",
+	    "brood " PACKAGE_VERSION, "large_requests", 1);
 
 	if (client_ask(c, "hello", hello, f) == HELLO_ID)
 		return 0;

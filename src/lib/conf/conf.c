@@ -178,6 +178,33 @@ was_set(const struct load *l, enum section_kind kind, const char *key)
 	return false;
 }
 
+/* The output of a single app goes to the master's file, so its settings for rotation can only mean that file. */
+static void
+share_rotation(const struct load *l)
+{
+	struct conf *c = l->conf;
+
+	if (c->apps_len == 1 && c->apps[0]->log == LOG_TO_INHERIT &&
+	    !was_set(l, SECTION_MASTER, "log_rotate") && !was_set(l, SECTION_MASTER, "log_keep") &&
+	    !was_set(l, SECTION_MASTER, "log_compress"))
+		c->master.log_rotation = c->apps[0]->log_rotation;
+}
+
+static void
+watch_all(struct load *l)
+{
+	const struct key *key = &schema[schema_find(SECTION_APP, "watch")];
+
+	for (size_t i = 0; i < l->raw.sections_len; i++) {
+		const struct raw_section *s = &l->raw.sections[i];
+		const struct value v = {.load = l, .key = key, .text = "auto", .base = s->app};
+
+		if (s->kind == SECTION_APP && !s->seen[key - schema] && !s->app->schedule.text &&
+		    s->app->restart != RESTART_NEVER && !s->app->splits_data)
+			l->no_memory |= key->type->parse(&v) == -ENOMEM;
+	}
+}
+
 static int
 load_all(struct load *l)
 {
@@ -192,8 +219,12 @@ load_all(struct load *l)
 	if (r)
 		return r;
 	parse_raw(l);
-	if (!l->no_memory && !src->printed)
+	if (!l->no_memory && !src->printed) {
+		if (src->watches)
+			watch_all(l);
+		share_rotation(l);
 		check_conf(l);
+	}
 	l->conf->master.exit_when_set = was_set(l, SECTION_MASTER, "exit_when");
 	return 0;
 }

@@ -325,6 +325,7 @@ struct conf_source {
 	const char *label;		/* shown instead of the path in messages, or NULL */
 	char *const *environ;		/* for ${VAR} and WEB_CONCURRENCY */
 	bool keeps_text;		/* fill conf->source */
+	bool watches;			/* apps without the key `watch` get `auto`, except for jobs */
 	bool check_owner;		/* refuse a file that others may write (X4); set when root */
 	struct conf_errors *warnings;	/* what is usable but hardly meant is added here, or NULL */
 };
@@ -357,6 +358,13 @@ char *conf_expand_worker(const char *text, const char *app, unsigned slot, unsig
 /* What differs between two versions of an app: names of keys, comma-separated, into out.
  * Returns the number of differing keys. */
 size_t conf_app_diff(const struct conf_app *a, const struct conf_app *b, struct str *out);
+/* Appends "KEY in [SECTION]" for the first key or variable that differs, and never its value. Returns false if
+ * there is none. */
+bool conf_add_first_difference(const struct conf *a, const struct conf *b, struct str *out);
+/* Calls fn for each key of the app that has a value, as conf_print() writes it; once for each value of a key that
+ * repeats. */
+void conf_each_setting(
+    const struct conf_app *app, void (*fn)(void *arg, const char *key, const char *value), void *arg);
 
 /* Prints what was understood as INI that loads back to the same (broodd -T, brood config).
  * all: also the keys that have their default. Values of [env:] are shown as "***" unless

@@ -62,11 +62,11 @@ conf_text_add_command(struct str *out, char *const *argv)
 }
 
 void
-conf_text_list_keys(const char *text, const char *app, struct str *out)
+conf_text_list_keys(const char *text, const char *app, struct words *out)
 {
 	for (struct conf_lines l = conf_lines_of(text); conf_lines_next(&l);)
 		if (*l.key && word_begins(l.section, "app:") && strcmp(l.section + 4, app) == 0)
-			str_addf(out, "%s\n", l.key);
+			words_add(out, l.key);
 }
 
 /* --- variables ------------------------------------------------------------------------------ */
@@ -216,7 +216,7 @@ setting_for(const char *setting, enum section_kind kind)
 
 /* A setting has to be a single line, or it could open another section. */
 static int
-check_setting(const char *setting, struct err *e)
+check_setting(const char *setting, bool is_new, struct err *e)
 {
 	const char *of_master = setting_for(setting, SECTION_MASTER);
 	const char *key = of_master ? of_master : setting;
@@ -229,6 +229,10 @@ check_setting(const char *setting, struct err *e)
 		    (int)strcspn(setting, "="), setting);
 	if (word_begins(setting, MASTER_PREFIX "name="))
 		return err_set(e, -EINVAL, "use -i to name the instance");
+	if (!is_new && of_master &&
+	    (word_begins(key, "run_dir=") || word_begins(key, "control_group=")))
+		return err_set(e, -EINVAL, "--set master.%.*s: only a new master can change this",
+		    (int)len, key);
 	if (word_begins(setting, "command="))
 		return err_set(e, -EINVAL, "put the command after --");
 	return 0;
@@ -253,7 +257,8 @@ is_replaced(const struct conf_edit *edit, enum section_kind kind, const char *ke
 static const char *
 find_relative_path(const char *setting)
 {
-	static const char *const heads[] = {"directory=", "dotenv=", "env_file=", "log=file:", NULL};
+	static const char *const heads[] = {
+	    "directory=", "dotenv=", "env_file=", "log=file:", NULL};
 
 	for (const char *const *head = heads; *head; head++)
 		if (word_begins(setting, *head) && !strchr("/$\"", setting[strlen(*head)]))
@@ -346,7 +351,7 @@ conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, 
 	int r = add_given(&p.given, edit->variables, e);
 
 	for (const char *const *s = edit->settings; r == 0 && s && *s; s++)
-		r = check_setting(*s, e);
+		r = check_setting(*s, edit->appends, e);
 	if (r == 0 && edit->directory && strpbrk(edit->directory, "\r\n"))
 		r = err_set(e, -EINVAL, "the name of the current directory has a line break");
 	if (r == 0)
@@ -362,7 +367,8 @@ conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, 
 	                  str_failed(&p.given)))
 		r = err_set(e, -ENOMEM, "out of memory");
 	else if (r == 0 && p.apps != 1)
-		r = err_set(e, -EINVAL, "only an instance with a single app can be changed this way");
+		r = err_set(
+		    e, -EINVAL, "only an instance with a single app can be changed this way");
 	str_free(&p.head);
 	str_free(&p.inherited);
 	str_free(&p.given);

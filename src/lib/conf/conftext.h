@@ -9,8 +9,10 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+struct conf;
 struct err;
 struct str;
+struct words;
 
 /* Appends a section header. kind is "master" with a NULL name, or "app". */
 void conf_text_add_section(struct str *out, const char *kind, const char *name);
@@ -19,8 +21,8 @@ void conf_text_add_key(struct str *out, const char *key, const char *value);
 void conf_text_add_command(struct str *out, char *const *argv);
 /* Returns true if the NAME=VALUE entry can be written to an [env:] section. */
 bool conf_text_can_hold(const char *entry);
-/* Appends the keys that text sets for the app, each followed by a newline. */
-void conf_text_list_keys(const char *text, const char *app, struct str *out);
+/* Adds the keys that text sets for the app. */
+void conf_text_list_keys(const char *text, const char *app, struct words *out);
 
 /* All lists end with NULL, and may be NULL. */
 struct conf_edit {
@@ -38,5 +40,9 @@ struct conf_edit {
 
 /* Appends the edited text, which must have exactly one app. Returns 0, -EINVAL or -ENOMEM with e. */
 int conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, struct err *e);
+/* Refuses a setting, as in struct conf_edit, that has no effect in c, which was loaded from the edited
+ * text. is_background: the master logs to a file by default. Returns 0, or -EINVAL with e. */
+int conf_check_settings(
+    const struct conf *c, const char *const *settings, bool is_background, struct err *e);
 
 #endif

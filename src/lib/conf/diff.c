@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
+#include "lib/conf/conflines.h"
 #include "lib/conf/confparts.h"
 
 static bool
@@ -49,4 +50,29 @@ conf_app_diff(const struct conf_app *a, const struct conf_app *b, struct str *ou
 	if (!same_env(a, b))
 		str_addf(out, "%s%s", n++ > 0 ? ", " : "", "env");
 	return n;
+}
+
+bool
+conf_add_first_difference(const struct conf *a, const struct conf *b, struct str *out)
+{
+	struct str texts[2] = {{0}, {0}};
+	size_t same = 0;
+	bool differs, is_told = false;
+	const char *longer;
+
+	conf_print(a, true, true, &texts[0]);
+	conf_print(b, true, true, &texts[1]);
+	differs = strcmp(str_text(&texts[0]), str_text(&texts[1])) != 0;
+	while (differs && str_text(&texts[0])[same] == str_text(&texts[1])[same])
+		same++;
+	longer = str_text(&texts[same == texts[0].len]);
+	for (struct conf_lines l = conf_lines_of(longer); conf_lines_next(&l);) {
+		if (!differs || is_told || !*l.key || l.line.text + l.line.len < longer + same)
+			continue;
+		str_addf(out, "%s in [%s]", l.key, l.section);
+		is_told = true;
+	}
+	str_free(&texts[0]);
+	str_free(&texts[1]);
+	return differs;
 }

@@ -16,6 +16,7 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/expand.c \
 	src/lib/conf/file.c \
 	src/lib/conf/hint.c \
+	src/lib/conf/ignored.c \
 	src/lib/conf/include.c \
 	src/lib/conf/instancefile.c \
 	src/lib/conf/instancefile.h \

@@ -5,6 +5,7 @@
 #include <string.h>
 
 #include "lib/util/str.h"
+#include "lib/conf/conflines.h"
 #include "lib/conf/confparts.h"
 
 #define WIDTH 98
@@ -57,6 +58,18 @@ print_section(enum section_kind section, const void *base, bool all, struct str 
 		if (schema[i].section == section)
 			print_key(&schema[i], base, all, out);
 	}
+}
+
+void
+conf_each_setting(
+    const struct conf_app *app, void (*fn)(void *arg, const char *key, const char *value), void *arg)
+{
+	struct str text = {0};
+
+	print_section(SECTION_APP, app, true, &text);
+	for (struct conf_lines l = conf_lines_of(str_text(&text)); conf_lines_next(&l);)
+		fn(arg, l.key, l.value);
+	str_free(&text);
 }
 
 static void

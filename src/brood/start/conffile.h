@@ -1,0 +1,14 @@
+/*
+ * conffile: loads a configuration with the same parser as broodd.
+ */
+#ifndef BROOD_START_CONFFILE_H
+#define BROOD_START_CONFFILE_H
+
+#include "lib/conf/conf.h"
+
+/* Returns a reference, or NULL after appending the errors to `errors`, one per line. errors may be
+ * NULL. With an environ of NULL, source gets this process's environment. */
+struct conf *conffile_load_source(struct conf_source source, struct str *errors);
+struct conf *conffile_load(const char *path, struct str *errors);
+
+#endif

@@ -1,0 +1,33 @@
+/*
+ * saver: saves the instance of a background master whenever what serves has changed, so that a
+ * reboot brings back just that. A child process writes and syncs the file, and replies wait for it:
+ * an operation that could not be saved is reported as failed.
+ */
+#ifndef BROOD_MASTER_SAVER_H
+#define BROOD_MASTER_SAVER_H
+
+#include <stdbool.h>
+
+#include "broodd/core/event.h"
+
+struct action;
+struct loop;
+
+/* Returns 0 or -ENOMEM. A master in the foreground gets no saver, and the rest does nothing. */
+int saver_init(struct loop *l);
+/* Finishes a save that is under way, blocking, and delivers the replies that wait for it. */
+void saver_done(struct loop *l);
+/* Names the request of the first start. Nothing is saved before its outcome is known. */
+void saver_expect_start(struct loop *l, request_id request);
+/* Delivers ACTION_REPLY, at once or when the save has ended. */
+void saver_deliver(struct loop *l, const struct action *reply);
+/* Saves the outcome of operations that have no reply. Call this after each step. */
+void saver_on_step(struct loop *l);
+bool saver_is_busy(const struct loop *l);
+/* Returns true if the last save has failed. */
+bool saver_has_failed(const struct loop *l);
+
+/* `broodd --save NAME`: saves the text in standard input. Returns the exit status. */
+int saver_main(const char *name);
+
+#endif

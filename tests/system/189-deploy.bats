@@ -1,0 +1,232 @@
+# deploy: one line deploys a project in whatever state it is, and changes to an app without a file last.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	export NO_COLOR=1
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# release PROJECT N [COMMAND]: writes a release, and points the link `current` to it
+release() {
+	local dir=$T/$1/releases/$2
+
+	mkdir -p "$dir"
+	printf '#!/bin/sh\n%s\n' "${3:-RELEASE=$2 exec badworker}" > "$dir/serve"
+	chmod +x "$dir/serve"
+	cat > "$dir/brood.conf" << END
+[app:$1]
+command = ./serve
+workers = ${WORKERS:-1}
+listen = unix:$T/$1.sock
+min_uptime = 1ms
+restart_limit = 1/1m
+END
+	ln -sfn "releases/$2" "$T/$1/current"
+}
+
+deploy() {
+	(cd "$T/$1/current" && brood deploy "${@:2}")
+}
+
+# serves APP RELEASE
+serves() {
+	brood env "$1.0" | grep -qx "RELEASE=$2"
+}
+
+app_has() {
+	[ "$(brood status "$1" --json | jq -r ".apps[0].$2")" = "$3" ]
+}
+
+kill_with_keeper() {
+	local master keeper
+
+	master=$(brood -i "$1" pid)
+	keeper=$(retry_until 20 pgrep -P "$master" -f 'broodd: keeper')
+	kill -STOP "$master" "$keeper"
+	kill -KILL "$master" "$keeper"
+	retry_until 20 ended "$master"
+}
+
+@test "the same line deploys two projects, whatever state they are in" {
+	for project in shop blog; do
+		release $project 1
+		run -0 deploy $project
+		[[ $output == *"using ./brood.conf"* ]]
+		serves $project 1
+	done
+	[ "$(brood ls --json | jq -c '[.apps[] | [.name, .instance]]')" = '[["blog","blog"],["shop","brood"]]' ]
+	for project in shop blog; do
+		# New code, then a changed file.
+		release $project 2
+		deploy $project
+		serves $project 2
+		WORKERS=2 release $project 3
+		deploy $project --json | jq -es 'length == 1'
+		serves $project 3
+		app_has $project ready 2
+		release $project 4 'exit 3'
+		run -1 deploy $project
+		serves $project 3
+		brood stop $project
+		release $project 5
+		deploy $project
+		serves $project 5
+	done
+	# The keeper replaces a killed master; the other one has lost its keeper, too.
+	kill -KILL "$(brood -i brood pid)"
+	kill_with_keeper blog
+	for project in shop blog; do
+		release $project 6
+		deploy $project
+		serves $project 6
+	done
+	# Each keeps its name, in whatever order they come back.
+	brood shutdown --all
+	deploy blog
+	brood deploy shop
+	[ "$(brood ls --json | jq -c '[.apps[] | [.name, .instance]]')" = '[["blog","blog"],["shop","brood"]]' ]
+}
+
+@test "apply takes a link that has moved for a change, and start uses ./brood.conf" {
+	release shop 1
+	cd shop/current
+	run -64 brood start -n 2
+	brood start
+	[ "$(brood apply --json | jq -r '.plan[0].action')" = keep ]
+	release shop 2
+	[ "$(brood apply "$T/shop/current/brood.conf" --json | jq -r '.plan[0].action')" = reload ]
+	serves shop 2
+}
+
+@test "deploy starts stopped apps in their order, but not one with autostart = no" {
+	printf '[app:%s]\ncommand = badworker\nworkers = 1\nlisten = unix:%s\nmin_uptime = 1ms\n%s\n' \
+		web "$T/web" 'after = db' db "$T/db" '' spare "$T/spare" 'autostart = no' > brood.conf
+	brood deploy
+	brood stop web db
+	brood deploy
+	app_has web state ready
+	brood stop db
+	brood deploy
+	app_has db state ready
+	app_has spare state resting
+	brood shutdown
+	run -1 brood delete web
+	brood deploy spare
+	app_has spare state ready
+	run -1 brood deploy nobody
+}
+
+@test "deploy -- COMMAND starts a program, then replaces it, but not another project's" {
+	line() { brood deploy -n 1 -l "unix:$T/web" --set min_uptime=1ms --set restart_limit=1/1m "$@"; }
+	RELEASE=1 line -- badworker
+	RELEASE=2 line -- badworker
+	serves badworker 2
+	RELEASE=3 run -1 line -- badworker --exit-before-ready 3
+	serves badworker 2
+	brood stop badworker
+	RELEASE=4 line -- badworker
+	serves badworker 4
+	mkdir other
+	cd other
+	RELEASE=5 run -1 line -- badworker
+	brood shutdown
+	brood start badworker
+	serves badworker 4
+}
+
+@test "settings, variables and the number of workers are saved once they serve" {
+	brood start -a web -n 1 -l "unix:$T/web" --set min_uptime=1ms -- badworker
+	brood scale web 2
+	brood reload web --set workers=1
+	app_has web workers 1
+	brood reload web --set stop_timeout=7s -e RELEASE=2
+	run -78 brood reload web --set stop_timeout=soon
+	run -78 brood reload web --set probe_interval=1s
+	run -78 brood reload web --set master.run_dir=/run/x
+	brood scale web 2
+	# More than a plain request may have.
+	A=$(printf %60000s a) B=$(printf %60000s b) brood reload --update-env
+	brood shutdown
+	brood start web
+	serves web 2
+	app_has web workers 2
+	[ "$(brood describe web --json | jq -r .config.stop_timeout)" = 7s ]
+	[ "$(brood env web.0 --json | jq '.environment.B | length')" = 60000 ]
+}
+
+@test "a setting for the log rotates the default file, and is refused without a file" {
+	run -78 brood run -l none --set log_rotate=64K -- sleep 600
+	brood start -a chatty -l none --set ready=delay:1ms --set log_rotate=64K -- sh -c 'seq 40000; exec sleep 600'
+	retry_until 20 compgen -G "$BROOD_STATE_DIR/chatty.log.1*"
+}
+
+@test "patterns name running and saved apps, and restart takes one worker" {
+	for app in queue-a queue-b web; do
+		brood start -a $app -n 2 -l "unix:$T/$app" -- badworker
+	done
+	brood shutdown -i queue-b
+	brood start 'queue-*'
+	brood scale 'queue-[ab]' 1
+	[ "$(brood ls --json | jq -c '[.apps[].ready]')" = '[1,1,2]' ]
+	[ "$(brood pid '*.0' | wc -l)" = 3 ]
+	run -1 brood reload 'mail-*'
+	run -64 brood exec 'queue-*' -- true
+	first=$(brood pid web.0) second=$(brood pid web.1)
+	brood restart web.0
+	app_has web ready 2
+	[ "$(brood pid web.0)" != "$first" ]
+	[ "$(brood pid web.1)" = "$second" ]
+}
+
+@test "run takes a Procfile, and prints one line of its own for a saved file" {
+	printf 'echo "hello from $1"; exec sleep 600\n' > job.py
+	printf 'mail: sh job.py mail\nqueue: sh job.py queue\n' > Procfile
+	LOG=$T/home/log
+	mkdir -p "$T/home"
+	env --default-signal=INT brood run --watch > "$LOG" 2>&1 3>&- &
+	master=$!
+	PIDS+=("$master")
+	retry_until 20 app_has queue ready 1
+	retry_until 20 app_has mail ready 1
+	log_has '^mail.0 \| hello from mail'
+	echo '# saved' >> job.py
+	retry_until 20 log_count_is 'hello from' 4
+	worker=$(brood pid queue)
+	kill -INT "$master"
+	wait "$master" || true
+	ended "$worker"
+	run ! grep -E 'starting|stopping: .*rollout|ready after' "$LOG"
+	log_count_is 'job.py: reloading' 2
+}
+
+@test "root lists the apps of all users" {
+	need_root
+	need setpriv unshare
+	open_to_all
+	# Empty directories in a mount namespace hide the machine's own masters.
+	cat > inside << 'END'
+#!/bin/bash
+set -e
+mkdir -p "$T/empty/${T##*/}" && mount --bind "$T" "$T/empty/${T##*/}"
+mount -t tmpfs none /run && mount -t tmpfs none /dev/shm
+[ "${T%/*}" != /tmp ] || mount --rbind "$T/empty" /tmp
+[ "${T%/*}" = /tmp ] || mount -t tmpfs none /tmp
+mkdir -p /run/user/65534 && chown 65534 /run/user/65534
+other=(setpriv --reuid 65534 --regid 65534 --clear-groups env -u BROOD_RUN_DIR -C /
+	XDG_RUNTIME_DIR=/run/user/65534 BROOD_STATE_DIR=/run/user/65534/state brood)
+"${other[@]}" start -a theirs -l none --set ready=delay:1ms -- sleep 600 >&2
+trap '"${other[@]}" shutdown >&2' EXIT
+"${other[@]}" ls --all-users >&2 || echo "$?"
+brood ls --all-users --json | jq -c '[.apps[] | [.name, .user]]'
+END
+	chmod +x inside
+	T=$T run -0 --separate-stderr unshare -m ./inside
+	[ "$output" = $'77\n[["theirs","'"$(id -un 65534)"'"]]' ]
+}
