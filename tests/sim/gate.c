@@ -131,8 +131,8 @@ expect_after_exit(struct release_watch *r, const struct worker *w, const struct 
 	r->slot = w->slot->index;
 	if (ev->exited.end.code != 0)
 		r->wanted = w->generation->launch;
-	else if (w->generation->conf->restart == RESTART_ALWAYS &&
-	         w->replace_cause == CAUSE_NONE && !w->generation->conf->no_restart_codes[0])
+	else if (w->generation->conf->restart == RESTART_ALWAYS && w->replace_cause == CAUSE_NONE &&
+	         !w->generation->conf->no_restart_codes[0])
 		r->wanted = r->linked;
 }
 
@@ -165,8 +165,8 @@ judge_previous(struct sim *s, const struct app *a)
 
 	s->current[i] = now;
 	if (before && before != now && before->ready_at != 0 && a->previous &&
-	    a->previous->launch != before && a->wanted == APP_RUN && !s->answered_now && !s->began_now[i] &&
-	    s->core->shutdown == SHUTDOWN_NONE && s->event != EVENT_CONFIGURE)
+	    a->previous->launch != before && a->wanted == APP_RUN && !s->answered_now &&
+	    !s->began_now[i] && s->core->shutdown == SHUTDOWN_NONE && s->event != EVENT_CONFIGURE)
 		wrong(s, "a rollback would skip a release that has served");
 }
 

@@ -17,10 +17,9 @@ evidence_record(const struct worker *w)
 	struct slot *s = w->slot;
 	bool listens = w->listens || (w->startup.signs >> READY_BY_LISTENING & 1);
 
-	s->evidence = evidence_of(s, w->generation) | EVIDENCE_SERVED |
-	              (listens ? EVIDENCE_LISTEN : 0) |
-	              (w->startup.accepted ? EVIDENCE_ACCEPT : 0) |
-	              (w->announced ? EVIDENCE_REPORT : 0);
+	s->evidence =
+	    evidence_of(s, w->generation) | EVIDENCE_SERVED | (listens ? EVIDENCE_LISTEN : 0) |
+	    (w->startup.accepted ? EVIDENCE_ACCEPT : 0) | (w->announced ? EVIDENCE_REPORT : 0);
 	s->lineage = w->generation->lineage;
 }
 

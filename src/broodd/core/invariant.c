@@ -241,7 +241,8 @@ check_steering(const struct app *a)
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (worker_serves(w) && (w->seat != a->slots[i]->seat || w->back != a->slots[i]->back))
+		if (worker_serves(w) &&
+		    (w->seat != a->slots[i]->seat || w->back != a->slots[i]->back))
 			return "a slot's seat in use is not its worker's";
 		if (!w || w->state != WORKER_READY)
 			continue;

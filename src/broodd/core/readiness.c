@@ -589,7 +589,8 @@ time_out(struct worker *w)
 
 	if (gap == GAP_NEIGHBOR && pair_is_served(w)) {
 		become_ready(w);
-	} else if (gap != GAP_ADDRESS && gap != GAP_CHECK && evidence_is_borrowed(w) && !is_replacement(w)) {
+	} else if (gap != GAP_ADDRESS && gap != GAP_CHECK && evidence_is_borrowed(w) &&
+	           !is_replacement(w)) {
 		/* A program may do something in one slot only. */
 		w->startup.owed = 0;
 		ready_recall(w);
@@ -623,7 +624,8 @@ settle(struct worker *w, uint64_t window_us, uint64_t busy_us, bool is_active)
 		g->never_idles |= is_active;
 	} else if ((!is_quiet || w->startup.idle_us < quiet_us) && !g->never_idles &&
 	           !schedule_is_set(g)) {
-		uint64_t left_us = quiet_us > w->startup.idle_us ? quiet_us - w->startup.idle_us : 0;
+		uint64_t left_us =
+		    quiet_us > w->startup.idle_us ? quiet_us - w->startup.idle_us : 0;
 
 		timer_arm(&c->timers, &w->timer,
 		    c->now_us + (left_us > SAMPLE_MIN_US ? left_us : SAMPLE_MIN_US));

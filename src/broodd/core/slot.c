@@ -270,8 +270,9 @@ slot_start(struct slot *s, const char *reason)
 	struct worker *w;
 
 	/* A client may wake the app while its idle worker is still on its way out. */
-	s->blocked = leave_blocks(s) || (s->state == SLOT_SLEEPING && wants_aside(s, s->generation) &&
-	                                    !slot_starts_aside(s, s->generation));
+	s->blocked =
+	    leave_blocks(s) || (s->state == SLOT_SLEEPING && wants_aside(s, s->generation) &&
+	                           !slot_starts_aside(s, s->generation));
 	if (s->blocked) {
 		slot_set_state(
 		    s, SLOT_BACKOFF, "waiting for the previous worker and its children to exit");
