@@ -74,6 +74,24 @@ END_TEST
 #define MANY 1000
 
 /* _i: which guards. */
+START_TEST(untouched_pages_cost_no_memory)
+{
+	static struct stack st[MANY];
+	size_t before = resident_bytes(), page = (size_t)sysconf(_SC_PAGESIZE);
+
+	for (int i = 0; i < MANY; i++) {
+		ck_assert_int_eq(stack_get(&stacks, 1 << 20, &st[i]), 0);
+		st[i].top[-1] = 1;
+	}
+	if (!IS_SANITIZED && !RUNNING_ON_VALGRIND)
+		ck_assert_uint_lt(resident_bytes(), before + 2 * page * MANY);
+	for (int i = 0; i < MANY; i++)
+		stack_put(&stacks, &st[i]);
+	stacks_done(&stacks);
+	ck_assert_uint_eq(stacks.bytes, 0);
+}
+END_TEST
+
 START_TEST(memory_is_given_back)
 {
 	static struct stack st[MANY];
@@ -94,9 +112,9 @@ START_TEST(memory_is_given_back)
 		stack_put(&stacks, &st[i * 7 % MANY]);
 	after = resident_bytes();
 	ck_assert_uint_eq(stacks.n_bare, 0);
-	/* 4 MiB are kept, and for bare ones a page each. */
+	/* 4 MiB stay warm and up to 8 MiB dirty, and for bare ones a page each. */
 	if (!IS_SANITIZED && !RUNNING_ON_VALGRIND)
-		ck_assert_uint_lt(after, before + ((size_t)12 << 20));
+		ck_assert_uint_lt(after, before + ((size_t)20 << 20));
 	stacks_done(&stacks);
 	ck_assert_uint_eq(stacks.bytes, 0);
 	forget_limits();
@@ -379,6 +397,7 @@ stack_suite(void)
 
 	tcase_set_timeout(tc, 120);
 	tcase_add_test(tc, sizes_are_rounded_up);
+	tcase_add_test(tc, untouched_pages_cost_no_memory);
 	tcase_add_test(tc, the_last_is_the_first_to_be_used_again);
 	tcase_add_loop_test(tc, memory_is_given_back, STACK_GUARD_TABLE, STACK_BARE + 1);
 	tcase_add_loop_test(tc, bare_stacks_keep_their_words, STACK_GUARD_TABLE, STACK_BARE + 1);

@@ -40,7 +40,7 @@ struct link {
 
 struct chan_wait {
 	struct brood_task *task; /* NULL: a thread without a loop waits */
-	uv_thread_t thread;
+	uv_thread_t thread; /* of a task on an ordinary loop */
 	struct link *links; /* by the addresses of their channels */
 	size_t n_links;
 	uv_mutex_t *lock;
@@ -60,6 +60,19 @@ struct brood_chan {
 	size_t size, first, n;
 	void *values[];
 };
+
+/* libuv's wrappers would add two calls to the fastest path. */
+static void
+lock_channel(struct brood_chan *ch)
+{
+	(void)pthread_mutex_lock(&ch->lock);
+}
+
+static void
+unlock_channel(struct brood_chan *ch)
+{
+	(void)pthread_mutex_unlock(&ch->lock);
+}
 
 /* --- one channel, under its lock ------------------------------------------------------------- */
 
@@ -245,7 +258,7 @@ lock_all(struct chan_wait *w)
 {
 	for (size_t i = 0; i < w->n_links; i++)
 		if (!is_same_as_before(w, i))
-			uv_mutex_lock(&w->links[i].c->chan->lock);
+			lock_channel(w->links[i].c->chan);
 }
 
 static void
@@ -253,7 +266,7 @@ unlock_all(struct chan_wait *w)
 {
 	for (size_t i = 0; i < w->n_links; i++)
 		if (!is_same_as_before(w, i))
-			uv_mutex_unlock(&w->links[i].c->chan->lock);
+			unlock_channel(w->links[i].c->chan);
 }
 
 /* Not inlined, because the caller may resume on a thread whose seed is elsewhere. */
@@ -311,12 +324,12 @@ leave(struct chan_wait *w)
 
 		if (!is_queued(l))
 			continue;
-		uv_mutex_lock(&ch->lock);
+		lock_channel(ch);
 		uv_mutex_lock(w->lock);
 		if (l->is_queued)
 			take_link(l);
 		uv_mutex_unlock(w->lock);
-		uv_mutex_unlock(&ch->lock);
+		unlock_channel(ch);
 	}
 }
 
@@ -444,7 +457,8 @@ begin_wait(struct chan_wait *w, int64_t ms)
 
 	if (r < 0)
 		return r;
-	w->thread = uv_thread_self();
+	if (w->task != NULL && w->task->loop->sched == NULL)
+		w->thread = uv_thread_self();
 	w->is_sleeper = w->task == NULL && ms < 0;
 	if (w->is_sleeper)
 		deadlock_count_sleepers(1);
@@ -564,16 +578,16 @@ transfer_in_task(struct brood_task *t, struct brood_case *c)
 		r = give_way(t);
 	if (r < 0)
 		return r;
-	uv_mutex_lock(&ch->lock);
+	lock_channel(ch);
 	if (try_case(c)) {
-		uv_mutex_unlock(&ch->lock);
+		unlock_channel(ch);
 		return c->result;
 	}
 	link = (struct link){.c = c, .wait = &w};
 	w = (struct chan_wait){
 	    .task = t, .links = &link, .n_links = 1, .lock = &t->loop->posted_lock};
 	(void)begin_wait(&w, -1);
-	uv_mutex_unlock(&ch->lock);
+	unlock_channel(ch);
 	r = wait_in_task(&w, -1);
 	return w.done != NULL ? c->result : r;
 }
@@ -623,9 +637,9 @@ brood_chan_close(struct brood_chan *ch)
 {
 	IN_LIBRARY;
 
-	uv_mutex_lock(&ch->lock);
+	lock_channel(ch);
 	close_locked(ch);
-	uv_mutex_unlock(&ch->lock);
+	unlock_channel(ch);
 }
 
 int
@@ -635,7 +649,7 @@ chan_add_to_counter(struct brood_chan *ch, int delta)
 	int sum;
 	bool is_valid;
 
-	uv_mutex_lock(&ch->lock);
+	lock_channel(ch);
 	is_valid = !__builtin_add_overflow(ch->counter, delta, &sum) && sum >= 0;
 	if (is_valid) {
 		ch->counter = sum;
@@ -643,7 +657,7 @@ chan_add_to_counter(struct brood_chan *ch, int delta)
 		if (sum == 0)
 			close_locked(ch);
 	}
-	uv_mutex_unlock(&ch->lock);
+	unlock_channel(ch);
 	return is_valid ? 0 : -EINVAL;
 }
 

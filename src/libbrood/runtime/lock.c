@@ -8,13 +8,9 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#include "runtime/sanitizer.h"
-
 /* Spinning backs off exponentially, so that the holder keeps the cache line for a run of calls. */
 #define PAUSES_FIRST 8
 #define PAUSES_MAX   512
-
-enum { UNLOCKED, LOCKED, CONTENDED };
 
 static void
 futex_call(atomic_int *word, int op, int value, int64_t us)
@@ -41,43 +37,22 @@ pause_cpu(unsigned times)
 	}
 }
 
-static bool
-try_acquire(struct lock *l)
-{
-	int expected = UNLOCKED;
-
-	return atomic_compare_exchange_strong(&l->state, &expected, LOCKED);
-}
-
-static void
-acquire_contended(struct lock *l)
+void
+lock_acquire_contended(struct lock *l)
 {
 	for (unsigned pauses = PAUSES_FIRST; pauses <= PAUSES_MAX; pauses *= 2) {
 		pause_cpu(pauses);
-		if (atomic_load(&l->state) == UNLOCKED && try_acquire(l))
+		if (atomic_load(&l->state) == LOCK_FREE && lock_try(l))
 			return;
 	}
-	while (atomic_exchange(&l->state, CONTENDED) != UNLOCKED)
-		futex_call(&l->state, FUTEX_WAIT_PRIVATE, CONTENDED, -1);
+	while (atomic_exchange(&l->state, LOCK_CONTENDED) != LOCK_FREE)
+		futex_call(&l->state, FUTEX_WAIT_PRIVATE, LOCK_CONTENDED, -1);
 }
 
 void
-lock_acquire(struct lock *l)
+lock_wake(struct lock *l)
 {
-	if (!try_acquire(l))
-		acquire_contended(l);
-	/* The sanitizer does not see the atomics of a library that was built without it. */
-	if (tsan_acquire != NULL)
-		tsan_acquire(l);
-}
-
-void
-lock_release(struct lock *l)
-{
-	if (tsan_release != NULL)
-		tsan_release(l);
-	if (atomic_exchange(&l->state, UNLOCKED) == CONTENDED)
-		futex_call(&l->state, FUTEX_WAKE_PRIVATE, 1, -1);
+	futex_call(&l->state, FUTEX_WAKE_PRIVATE, 1, -1);
 }
 
 void

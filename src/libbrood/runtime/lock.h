@@ -8,15 +8,47 @@
 #define BROOD_RUNTIME_LOCK_H
 
 #include <stdatomic.h>
+#include <stdbool.h>
 #include <stdint.h>
+
+#include "runtime/sanitizer.h"
 
 /* All zero is unlocked. It is not recursive, and neither function changes errno. */
 struct lock {
 	atomic_int state;
 };
 
-void lock_acquire(struct lock *l);
-void lock_release(struct lock *l);
+enum { LOCK_FREE, LOCK_HELD, LOCK_CONTENDED };
+
+void lock_acquire_contended(struct lock *l);
+void lock_wake(struct lock *l);
+
+static inline bool
+lock_try(struct lock *l)
+{
+	int expected = LOCK_FREE;
+
+	return atomic_compare_exchange_strong(&l->state, &expected, LOCK_HELD);
+}
+
+static inline void
+lock_acquire(struct lock *l)
+{
+	if (!lock_try(l))
+		lock_acquire_contended(l);
+	/* The sanitizer does not see the atomics of a library that was built without it. */
+	if (tsan_acquire != NULL)
+		tsan_acquire(l);
+}
+
+static inline void
+lock_release(struct lock *l)
+{
+	if (tsan_release != NULL)
+		tsan_release(l);
+	if (atomic_exchange(&l->state, LOCK_FREE) == LOCK_CONTENDED)
+		lock_wake(l);
+}
 
 /* Lets one thread sleep until another wakes it. All zero is the initial state. It does not order memory
  * accesses: the sleeper takes a lock and rechecks its condition. */

@@ -89,6 +89,8 @@ struct brood_sched {
 	unsigned n_running; /* carriers that have a task and were not replaced */
 	atomic_uint n_carriers;
 	uint64_t n_starts;
+	uint64_t
+	    backlog_end; /* n_starts by which the tasks that the last poll woke will have run */
 	struct carrier *parked;
 	struct carrier *unparked; /* is woken when the lock is released */
 	unsigned n_waking; /* carriers that were started or unparked, and will look for work */
@@ -221,6 +223,7 @@ sched_push(struct brood_sched *s, struct brood_task *t, enum runqueue_slot slot)
 	struct carrier *c = carrier;
 	bool is_own = c != NULL && c->sched == s && !c->is_replaced;
 
+	s->backlog_end += s->polling != NULL;
 	runqueue_push(is_own ? &c->queue : &s->shared, t, slot);
 	announce_work(s);
 }
@@ -413,6 +416,7 @@ poll_loop(struct carrier *c)
 	if (s->polling != NULL)
 		return;
 	s->polling = c;
+	s->backlog_end = s->n_starts;
 	begin_block(s);
 	loop_run_queues(s->loop);
 	(void)uv_run(&s->loop->uv, UV_RUN_NOWAIT);
@@ -475,7 +479,7 @@ static void
 run_task(struct carrier *c, struct brood_task *t)
 {
 	struct brood_sched *s = c->sched;
-	bool was_long;
+	bool was_long, is_due;
 
 	begin_run(c, t);
 	c->has_spun = false;
@@ -498,7 +502,9 @@ run_task(struct carrier *c, struct brood_task *t)
 	announce_if_empty(s);
 	if (was_long)
 		runqueue_promote(&c->queue);
-	if ((++c->n_runs % POLL_EVERY == 0 || was_long) && s->poller == POLLER_NONE)
+	/* A poll during the backlog would mostly report the same descriptors again. */
+	is_due = ++c->n_runs % POLL_EVERY == 0 && s->n_starts >= s->backlog_end;
+	if ((is_due || was_long) && s->poller == POLLER_NONE)
 		poll_loop(c);
 }
 

@@ -5,6 +5,9 @@
  * in a list that is in that memory), or cold (free, a bit in the chunk; its memory was given back).
  * A chunk of which all slots are cold goes. In a slot, from below: the guard, which is ordinary memory
  * if it is bare; the stack; canary words that reveal an overflow of the slot above.
+ *
+ * Giving memory back interrupts every CPU that runs the process. Tasks that started together often end
+ * together, so the cold slots of the last few chunks stay dirty, and one munmap(2) may take them all.
  */
 #include "runtime/stack.h"
 
@@ -41,8 +44,8 @@
 
 #define DEFAULT_SHIFT   16
 #define SANITIZED_SHIFT 18 /* a sanitizer's frames are bigger */
-#define CHUNK_SHIFT 20 /* bigger stacks have a mapping each */
-#define CHUNK_SLOTS 16 /* at least, for the others */
+#define CHUNK_BYTES  ((size_t)16 << 20) /* of stacks, in at most 64 slots */
+#define SHARED_SHIFT 20 /* bigger stacks have a mapping each */
 #define WARM_MAX    64 /* stacks in each class */
 #define WARM_BYTES  ((size_t)64 << 20) /* of addresses, in each class */
 
@@ -64,6 +67,7 @@ struct stack_chunk {
 	unsigned shift;
 	unsigned n_slots;
 	uint64_t cold; /* a bit a slot; else in use or warm */
+	uint64_t dirty; /* cold, but its memory has not been given back yet */
 	uint64_t guarded; /* has its guard, of either kind */
 	uint64_t paged; /* has the kind that takes mappings */
 	uint64_t bare; /* is in use without */
@@ -224,7 +228,7 @@ unmap(struct stack_chunk *c)
 static struct stack_chunk *
 chunk_new(struct stacks *s, unsigned shift)
 {
-	unsigned n = shift <= CHUNK_SHIFT ? MAX(1U << (CHUNK_SHIFT - shift), CHUNK_SLOTS) : 1;
+	unsigned n = shift <= SHARED_SHIFT ? (unsigned)MIN(CHUNK_BYTES >> shift, 64) : 1;
 	struct stack_chunk *c = mem_calloc(1, sizeof *c + n * sizeof c->valgrind[0]);
 
 	if (c == NULL)
@@ -248,6 +252,8 @@ chunk_new(struct stacks *s, unsigned shift)
 	return c;
 }
 
+static void clean(struct stack_chunk *c);
+
 static void
 chunk_free(struct stacks *s, struct stack_chunk *c)
 {
@@ -255,10 +261,14 @@ chunk_free(struct stacks *s, struct stack_chunk *c)
 		if (c->valgrind[i] != 0)
 			VALGRIND_STACK_DEREGISTER(c->valgrind[i] - 1);
 	if (!unmap(c)) {
+		clean(c);
 		memset(c->valgrind, 0, c->n_slots * sizeof c->valgrind[0]);
 		return;
 	}
 	(void)atomic_fetch_sub(&guards.n, __builtin_popcountll(c->paged));
+	for (size_t i = 0; i < STACK_DIRTY_CHUNKS; i++)
+		if (s->dirty[i] == c)
+			s->dirty[i] = NULL;
 	s->bytes -= chunk_bytes(c);
 	DL_DELETE(s->classes[c->shift - STACK_SHIFT_MIN].with_room, c);
 	mem_free(c);
@@ -369,6 +379,7 @@ take_cold(struct stacks *s, struct stack_chunk *c, struct stack *ret)
 	char *base = c->base + slot * slot_bytes(c);
 
 	c->cold &= ~bit;
+	c->dirty &= ~bit;
 	if (c->cold == 0)
 		DL_DELETE(s->classes[c->shift - STACK_SHIFT_MIN].with_room, c);
 	ret->low = base + STACK_GUARD_BYTES;
@@ -407,22 +418,46 @@ stack_get(struct stacks *s, size_t size, struct stack *ret)
 
 /* The words of a bare neighbour above stay: then the page in which they are stays as well. */
 static void
+clean(struct stack_chunk *c)
+{
+	for (; c->dirty != 0; c->dirty &= c->dirty - 1) {
+		unsigned slot = (unsigned)__builtin_ctzll(c->dirty);
+		size_t kept = (c->bare >> slot & 2) != 0 ? page_bytes() : 0;
+
+		(void)madvise(c->base + slot * slot_bytes(c) + STACK_GUARD_BYTES,
+		    ((size_t)1 << c->shift) - kept, MADV_DONTNEED);
+	}
+}
+
+static void
+note_dirty(struct stacks *s, struct stack_chunk *c)
+{
+	struct stack_chunk **oldest = &s->dirty[s->next_dirty];
+
+	for (size_t i = 0; i < STACK_DIRTY_CHUNKS; i++)
+		if (s->dirty[i] == c)
+			return;
+	if (*oldest != NULL)
+		clean(*oldest);
+	*oldest = c;
+	s->next_dirty = (s->next_dirty + 1) % STACK_DIRTY_CHUNKS;
+}
+
+static void
 give_back(struct stacks *s, const struct stack *st)
 {
 	struct stack_chunk *c = st->chunk;
-	unsigned slot = slot_of(st);
-	uint64_t bit = UINT64_C(1) << slot;
-	size_t bytes = (size_t)(st->top + CANARY_BYTES - st->low);
+	uint64_t bit = UINT64_C(1) << slot_of(st);
 
-	if ((c->bare & bit << 1) != 0)
-		bytes -= page_bytes();
-	(void)madvise(st->low, bytes, MADV_DONTNEED);
 	if (c->cold == 0)
 		DL_APPEND(s->classes[c->shift - STACK_SHIFT_MIN].with_room, c);
 	c->cold |= bit;
+	c->dirty |= bit;
 	c->bare &= ~bit;
 	if (c->cold == all_slots(c))
 		chunk_free(s, c);
+	else
+		note_dirty(s, c);
 }
 
 void

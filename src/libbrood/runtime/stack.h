@@ -37,7 +37,8 @@ struct stack {
 enum {
 	STACK_SHIFT_MIN = 14, /* 16 KiB; but four pages at least */
 	STACK_SHIFT_MAX = 30,
-	STACK_CLASSES = STACK_SHIFT_MAX - STACK_SHIFT_MIN + 1
+	STACK_CLASSES = STACK_SHIFT_MAX - STACK_SHIFT_MIN + 1,
+	STACK_DIRTY_CHUNKS = 2
 };
 
 /* Stacks of one size. */
@@ -50,6 +51,8 @@ struct stack_class {
 /* Those of one loop. All zero is none. */
 struct stacks {
 	struct stack_class classes[STACK_CLASSES];
+	struct stack_chunk *dirty[STACK_DIRTY_CHUNKS]; /* all that have dirty slots; NULL: unused */
+	unsigned next_dirty; /* the oldest of those */
 	uint64_t bytes; /* of addresses */
 	uint64_t n_bare;
 };
