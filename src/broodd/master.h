@@ -2,7 +2,7 @@
  * master: creates the state of all folders, gives the lower ones the functions of higher ones that
  * they call, and runs the event loop until the core ends the master.
  *
- * An event begins as a callback of libuv, and loop_step() (src/loop) hands it to the core. The core
+ * An event begins as a callback of libuv, and loop_step() (loop/step.c) hands it to the core. The core
  * answers with actions, which perform.c turns into function calls.
  */
 #ifndef BROOD_MASTER_MASTER_H

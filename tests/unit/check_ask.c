@@ -20,7 +20,7 @@
 
 #define SLOT 2
 
-static const struct control_host no_host; /* probes need nothing of src/master */
+static const struct control_host no_host; /* probes need nothing of master.c */
 static struct fake_loop f;
 static int client;
 

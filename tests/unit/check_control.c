@@ -1,7 +1,7 @@
 /*
  * control, client, request and follow together: the control socket over a real core and real output.
  * The events that requests become go to the test, which decides the outcome of an operation, and the
- * functions of src/master are faked. check_ask.c has the probes.
+ * functions of master.c are faked. check_ask.c has the probes.
  */
 #include <check.h>
 #include <errno.h>
@@ -40,7 +40,7 @@ static struct event last_event;
 static unsigned steps, reconfigured, reopened, applied;
 static int reconfigure_error;
 
-/* ---- what src/master does */
+/* ---- what master.c does */
 
 static void
 take_event(struct loop *l, const struct event *ev)

@@ -1,5 +1,5 @@
 /*
- * Tests of src/keeper with src/lib/spawn/trap.c and progsock.c: a real keeper, a real program whose bind()
+ * Tests of the keeper with src/lib/spawn/trap.c and progsock.c: a real keeper, a real program whose bind()
  * and listen() are trapped, and this process as the master.
  */
 #include <arpa/inet.h>

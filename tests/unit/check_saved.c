@@ -80,7 +80,7 @@ in_saved(const char *file)
 	return path;
 }
 
-/* The file that commit 76a4c3c writes for `brood start -a web -n 2 -l 127.0.0.1:8123 -- node 'my app.js' 100%`. */
+/* The file that an earlier release wrote for `brood start -a web -n 2 -l 127.0.0.1:8123 -- node 'my app.js' 100%`. */
 static const char released[] =
     "# Made by brood start; `brood reload --update-env` rewrites [env:].\n"
     "[master]\n"

@@ -1,4 +1,4 @@
-# Unit tests of src/broodd/conf: a program a module; its source is tests/unit/check_MODULE.c.
+# Unit tests of src/lib/conf: one program per module, built from tests/unit/check_MODULE.c.
 if HAVE_CHECK
 conf_checks = \
 	tests/unit/check_conf \

@@ -1,4 +1,4 @@
-# Unit tests of src/hello.
+# Unit tests of src/brood-hello.
 if HAVE_CHECK
 check_PROGRAMS += tests/unit/check_hello
 UNIT_TESTS += tests/unit/check_hello

@@ -1,4 +1,4 @@
-# Unit tests of src/httpd.
+# Unit tests of src/brood-httpd.
 if HAVE_CHECK
 check_PROGRAMS += tests/unit/check_httpd
 UNIT_TESTS += tests/unit/check_httpd

@@ -1,6 +1,6 @@
 /*
  * balance: brings each connection to a worker that accepts it. struct balance is what this folder
- * keeps for the master, with one member for each file that has state. src/master makes the
+ * keeps for the master, with one member for each file that has state. master.c makes the
  * structure, and each file makes and frees its own member.
  */
 #ifndef BROOD_BALANCE_BALANCE_H

@@ -1,6 +1,6 @@
 /*
  * cluster: the structs of the core. Only files of the core write to them. Other folders read them, for instance
- * src/ctl, which shows them.
+ * api/, which shows them.
  *
  * Three things are kept apart for each worker and slot: where it is (state), where it is wanted
  * (app->wanted, app->target_len), and why (cause, reason).

@@ -1,5 +1,5 @@
 /*
- * ending: how a worker's process ended. One structure goes the whole way: src/process fills in what
+ * ending: how a worker's process ended. One structure goes the whole way: worker/ fills in what
  * the kernel says, the core adds what follows from it, and the journal keeps it.
  */
 #ifndef BROOD_CORE_ENDING_H

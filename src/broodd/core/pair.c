@@ -1,19 +1,20 @@
 /*
- * pair: workers that share a socket with their neighbours (sockets = pairs).
+ * pair: lets the workers of two neighboring slots share a listening socket (sockets = pairs).
  *
- * A program that knows only the socket that it got takes nothing for a blocked neighbour, and by default
- * the kernel does not move connections that wait. So the workers of two neighbouring slots accept from one
- * socket: one of the two seats of the first slot, which is the home of both. If one of them is blocked or
- * dead, the other takes what comes. With an odd number of workers, the last three have one home.
+ * An unmodified program accepts only from its own socket, and by default the kernel does not move
+ * queued connections. With a shared socket, one worker keeps accepting while the other is blocked or
+ * dead. Both use one of the two seats of the first slot, which is their home. With an odd number of
+ * workers, the last three share a home.
  *
- * A worker may leave a socket only together with all that use it. Otherwise it would take connections until
- * the stop signal comes, and some programs end at once then. So it goes on serving (LEAVE_DELAY with `waits_for_peers`)
- * until the others have been replaced by workers at the other seat: by the rollout that runs, or one after
- * the other by pair_advance(). A worker that stops accepting when it is asked can
- * leave alone, and its successor can have the same socket.
+ * All users of a socket must drain together. A worker that drained alone would keep accepting until
+ * its stop signal, and some programs exit on that at once. So it keeps serving (LEAVE_DELAY with
+ * `waits_for_peers`) until the others have been replaced by workers on the other seat, either by a
+ * rollout or one at a time by pair_advance(). The exception is a worker that stops accepting on
+ * request: it can drain alone, and its replacement can use the same socket.
  *
- * The master tests a starting worker with a connection only if no other worker can accept it. Otherwise the
- * worker is `covered`: it counts as ready when it has run for twice as long as the tested one needed.
+ * A test connection proves that a starting worker is ready only if no other worker can accept it.
+ * Otherwise the worker is `covered`. If nothing else can show that it is ready, it is assumed to be
+ * after twice the boot time of the slowest tested worker.
  */
 #include "broodd/core/pair.h"
 
@@ -24,8 +25,8 @@
 #include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
-#define REACH     8 /* a worker's home is less than so many slots before its own */
-#define USERS_MAX 4 /* workers of one socket, where slots were added one by one */
+#define REACH     8 /* a worker's slot is fewer than this many slots after its home */
+#define USERS_MAX 4 /* per socket; adding slots one at a time can exceed a pair */
 
 bool
 pair_is_wanted(const struct generation *g)
@@ -49,21 +50,22 @@ pair_end(const struct app *a, unsigned home)
 	return end < a->slots_len ? end : a->slots_len;
 }
 
-/* Returns true if the worker stops accepting when it is asked, and lives on. */
+/* Returns true if w can be asked to stop accepting without exiting. */
 static bool
 closes_servers(const struct worker *w)
 {
 	return w->generation->plan.stops_accepting && !w->mute;
 }
 
-/* Returns true if the worker takes new connections, and nobody has told it to stop that soon. */
+/* Returns true if w is not draining, or is only waiting out its drain_delay. */
 static bool
 stays(const struct worker *w)
 {
 	return w->cause == CAUSE_NONE || (w->step == LEAVE_DELAY && !w->drain.waits_for_peers);
 }
 
-/* Returns the number of workers other than w at that socket that stay, or, with `any`, that accept there. */
+/* Counts the workers other than w that stay on a socket. With `any`, also counts draining workers that
+ * have not been asked to stop accepting yet. */
 static unsigned
 count_users(const struct app *a, unsigned home, unsigned seat, const struct worker *w, bool any)
 {
@@ -82,7 +84,7 @@ count_users(const struct app *a, unsigned home, unsigned seat, const struct work
 	return n;
 }
 
-/* Returns how well w reads its socket; 0 if it does not. */
+/* Ranks how reliably w accepts from its socket. Higher is better; 0 means not at all. */
 static unsigned
 rank(const struct worker *w)
 {
@@ -168,7 +170,7 @@ pair_count_slots(const struct app *a, unsigned home, unsigned seat)
 
 /* --- choosing a socket ---------------------------------------------------------------------- */
 
-/* Returns the first slot of the pair, or of the last three slots, that slot i is in. */
+/* Returns the first slot of the pair, or final group of three, that contains slot i. */
 static unsigned
 first_of(const struct app *a, unsigned i)
 {
@@ -178,7 +180,7 @@ first_of(const struct app *a, unsigned i)
 	return first + 1 == n && first >= 2 ? first - 2 : first;
 }
 
-/* Returns true if a new worker of s may use the socket of w. old: the one that it replaces, or NULL. */
+/* Returns true if a new worker of s may share w's socket. old is the worker it replaces, or NULL. */
 static bool
 may_join(const struct slot *s, const struct generation *g, const struct worker *old,
     const struct worker *w)
@@ -194,7 +196,7 @@ may_join(const struct slot *s, const struct generation *g, const struct worker *
 	return users < USERS_MAX && users == count_users(a, worker_home(w), w->seat, NULL, true);
 }
 
-/* Returns 0 if nobody uses that socket, 1 if only workers do that leave it, else 2. */
+/* Returns 0 if the socket is unused, 1 if all its users are draining, and 2 otherwise. */
 static unsigned
 occupancy(const struct app *a, unsigned home, unsigned seat)
 {
@@ -203,7 +205,7 @@ occupancy(const struct app *a, unsigned home, unsigned seat)
 	return count_users(a, home, seat, NULL, true) > 0;
 }
 
-/* Returns the worker of the pair whose socket a new worker of s shall have, too, or NULL. */
+/* Returns the neighbor whose socket a new worker of s should share, or NULL. */
 static const struct worker *
 find_partner(const struct slot *s, const struct generation *g, const struct worker *old)
 {
@@ -259,7 +261,7 @@ pair_part(struct worker *w)
 
 /* --- starting ------------------------------------------------------------------------------- */
 
-/* Returns true if another worker takes, or may soon take, the connection that tests w. */
+/* Returns true if another worker could accept w's test connection, now or soon. */
 bool
 pair_covers(const struct worker *w)
 {
@@ -290,8 +292,8 @@ pair_is_served(const struct worker *w)
 	return x && x != w && worker_serves(x);
 }
 
-/* Brings the time forward at which a covered worker counts as ready, once another serves its socket. If
- * there is no other any more, the worker is tested. */
+/* Moves up a covered worker's timer once a neighbor is serving on its socket. If the worker is no
+ * longer covered, tests it instead. */
 static void
 advance_start(struct worker *w)
 {
@@ -326,7 +328,7 @@ pair_has_successor(const struct worker *w)
 	return w->app->shares && closes_servers(w) && pair_is_served(w);
 }
 
-/* Has the others replaced that use the socket of w, one after the other. */
+/* Replaces the other workers that share w's socket, one at a time. */
 static void
 replace_others(const struct worker *w)
 {

@@ -1,6 +1,6 @@
 /*
- * balancer: the functions of src/balance that lower folders call when listeners or workers change.
- * src/balance fills the table (balance_calls), and a test fills in what it needs. All functions are
+ * balancer: the functions of balance/ that lower folders call when listeners or workers change.
+ * balance/ fills the table (balance_calls), and a test fills in what it needs. All functions are
  * for the thread of the event loop.
  */
 #ifndef BROOD_LOOP_BALANCER_H
@@ -23,7 +23,7 @@ struct balancer {
 	/* Does the same at once, because sockets of the app were opened or are about to be closed. */
 	void (*reopen_queues)(struct loop *l, const char *app);
 
-	/* Makes p->balance, what src/balance keeps of the worker. Returns false without memory. */
+	/* Makes p->balance, what balance/ keeps of the worker. Returns false without memory. */
 	bool (*join)(struct proc *p);
 	/* The process p has ended: it gets no more connections. */
 	void (*forget)(struct loop *l, struct proc *p);

@@ -1,13 +1,13 @@
 /*
- * memory: see the header. The memory of a worker is that of its process and all descendants,
- * including those that were re-parented to the master. The
- * resident set is quick to read, but counts a page once for each process that shares it, so it is an
- * upper bound: while it is below the limit nothing more is read. Only above it the kernel is asked for
- * the proportional set size. For that it walks through all pages of the process, which takes a tenth of
- * a second for 10 GB, so a thread reads it. The thread lives only for one measurement.
+ * memory: samples the memory use of workers that have max_memory or max_memory_hard.
  *
- * The core asks every CORE_MEASURE_MS, and soon after a worker got ready. A worker that grows, and would be
- * beyond its limit before the next time, is looked at sooner; an idle one is not.
+ * A worker's use includes all its descendants, even those re-parented to the master. RSS is cheap to
+ * read, but counts a shared page once per process, so it serves as an upper bound. PSS is read only
+ * near the limit. That makes the kernel walk the page tables, about 100 ms for 10 GB, so it happens on
+ * a thread that lasts for one measurement.
+ *
+ * The core asks for a sample every CORE_MEASURE_MS, and soon after a worker becomes ready. Samples come
+ * sooner while a worker is growing fast enough to reach its limit before the next one.
  */
 #include "broodd/worker/memory.h"
 
@@ -24,16 +24,16 @@
 #include "broodd/worker/processes.h"
 #include "lib/linux/proc.h"
 
-#define FEW_WORKERS 32 /* so many are looked at without a thread */
+#define FEW_WORKERS 32 /* the most that are sampled without a thread */
 #define SOONEST_MS  500
 #define SECOND_LOOK_MS \
-	1000 /* after the first one at a worker, which does not tell how fast it grows */
+	1000 /* from a worker's first sample to its second, which gives its growth rate */
 #define DESCENDANTS_MAX 1024
 #define CHILDREN_MAX    8192
 #define ORPHANS_MAX     256
 #define STACK_BYTES     (256 * 1024)
-/* A measurement is followed by a rest of so many times its processor time. On a busy machine it takes much longer
- * than that, and nobody would look at the memory for minutes. */
+/* After a threaded measurement, pause for this multiple of its CPU time. Elapsed time would stretch the
+ * pause to minutes on a busy machine. */
 #define REST_FACTOR 50
 
 /* One worker to measure. */
@@ -41,7 +41,7 @@ struct subject {
 	worker_id worker;
 	pid_t pid;
 	uint64_t limit, bytes;
-	uint64_t next_bytes; /* at the next look, if it grows on */
+	uint64_t next_bytes; /* projected for the earliest next sample */
 };
 
 /* A child of the master that descends from a worker. */
@@ -50,28 +50,28 @@ struct orphan {
 	pid_t pid;
 };
 
-/* The memory of a worker at the last look. */
+/* A worker's previous sample. */
 struct seen {
 	worker_id worker;
 	uint64_t bytes;
-	double rate; /* by which it grows: bytes in a millisecond */
+	double rate; /* growth in bytes per millisecond */
 };
 
 struct memory {
 	struct loop *loop;
-	uv_timer_t sooner; /* the next look, if it comes before the core asks for one */
-	unsigned handles; /* that libuv has not closed yet */
+	uv_timer_t sooner; /* for a sample before the core asks for one */
+	unsigned handles; /* libuv handles that are not closed yet */
 	struct seen *seen;
 	size_t seen_len;
 	uint64_t seen_us;
 	uv_async_t ready; /* the thread has finished */
 	uv_thread_t thread;
 	bool runs;
-	uint64_t cost_us; /* processor time of the last measurement */
+	uint64_t cost_us; /* CPU time of the last threaded measurement */
 	uint64_t rest_until_us;
-	struct subject *subjects; /* the thread's while it runs */
+	struct subject *subjects; /* owned by the thread while it runs */
 	size_t len, cap;
-	struct orphan orphans[ORPHANS_MAX]; /* the same */
+	struct orphan orphans[ORPHANS_MAX]; /* likewise */
 	size_t orphans_len;
 };
 
@@ -98,7 +98,7 @@ add_up(const struct memory *m, const struct subject *s, uint64_t (*bytes_of)(pid
 	return sum;
 }
 
-/* Where the kernel does not tell the proportional size, the resident one has to do. */
+/* Returns the PSS, or the RSS if the kernel does not report it. */
 static uint64_t
 exact_bytes(pid_t pid)
 {
@@ -107,7 +107,7 @@ exact_bytes(pid_t pid)
 	return bytes > 0 ? bytes : proc_rss_bytes(pid);
 }
 
-/* Only near the limit it matters how much of the memory is shared. */
+/* Shared pages are worth accounting for only near the limit. */
 static bool
 is_near_limit(const struct subject *s)
 {
@@ -148,8 +148,8 @@ tell_core(struct memory *m)
 	mem_free(items);
 }
 
-/* Returns what was seen of the worker last time, or NULL. *at is where to begin to search, and moves on: the
- * order hardly changes from one look to the next. */
+/* Returns the worker's previous sample, or NULL. The search starts at *at and advances it, because the
+ * order of workers rarely changes between samples. */
 static const struct seen *
 last_look(const struct memory *m, worker_id worker, size_t *at)
 {
@@ -164,7 +164,7 @@ last_look(const struct memory *m, worker_id worker, size_t *at)
 	return NULL;
 }
 
-/* A garbage collector returns memory now and then, so a rate is forgotten slowly. */
+/* The rate decays slowly, so that one garbage collection does not hide steady growth. */
 static double
 rate_of(const struct subject *s, const struct seen *last, uint64_t gap_ms)
 {
@@ -175,8 +175,8 @@ rate_of(const struct subject *s, const struct seen *last, uint64_t gap_ms)
 	return rate > old ? rate : old;
 }
 
-/* Returns in how many milliseconds to look again, so that the worker is seen before it passes its limit:
- * after half of the time that is left, since it may grow faster by then. UINT64_MAX: it does not grow. */
+/* Returns the delay until the next sample: half the projected time to the limit, in case growth speeds
+ * up. Returns UINT64_MAX if no extra sample is needed. */
 static uint64_t
 next_look_ms(const struct subject *s, const struct seen *last, double rate)
 {
@@ -198,7 +198,7 @@ look_again_in(struct memory *m, uint64_t ms)
 	(void)uv_timer_start(&m->sooner, on_sooner, ms, 0);
 }
 
-/* Notes what each worker uses, and plans the next look. */
+/* Records each worker's sample, and schedules the next one. */
 static void
 look_ahead(struct memory *m)
 {
@@ -250,7 +250,7 @@ on_ready(uv_async_t *handle)
 	tell_core(m);
 }
 
-/* Returns l->process->memory, created at its first use. NULL: out of memory. */
+/* Returns l->process->memory, creating it on first use, or NULL if out of memory. */
 static struct memory *
 get(struct loop *l)
 {
@@ -322,7 +322,7 @@ find_orphans(struct memory *m)
 	}
 }
 
-/* Returns true if some worker may be near its limit, or if there are too many to look at here. */
+/* Returns true if a worker may be near its limit, or there are too many to sample on the loop. */
 static bool
 needs_thread(struct memory *m)
 {

@@ -6,7 +6,7 @@
 
 struct loop;
 
-/* Performs ACTION_MEASURE. EVENT_MEMORY follows, now or later, if a worker uses more than a limit of
+/* Performs ACTION_MEASURE. EVENT_MEMORY follows, now or later, if a worker is near or above a limit of
  * its app. */
 void memory_measure(struct loop *l);
 /* Waits for a measurement that is under way, and frees everything. */

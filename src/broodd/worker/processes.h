@@ -1,5 +1,5 @@
 /*
- * processes: the state of this folder, with a member for each file that has any. src/master creates the
+ * processes: the state of this folder, with a member for each file that has any. master.c creates the
  * structure; each file creates and frees its own member.
  */
 #ifndef BROOD_PROCESS_PROCESSES_H

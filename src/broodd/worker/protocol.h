@@ -1,6 +1,6 @@
 /*
  * protocol: a second protocol on the channel of a worker, beside brood's own. Node's cluster has one
- * (src/node). This folder offers each frame and each descriptor to it first, and takes what it leaves.
+ * (compat/node.c). This folder offers each frame and each descriptor to it first, and takes what it leaves.
  *
  * struct node is the protocol's state for one worker.
  */

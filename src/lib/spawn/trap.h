@@ -6,7 +6,7 @@
  * A child installs the filter between fork and exec; its descendants inherit it. The process that
  * holds the filter's descriptor receives the calls. When no process holds it, trapped calls fail
  * with ENOSYS, and a call that was received and not answered waits for ever. Therefore a process
- * that outlives the master receives all calls (src/keeper).
+ * that outlives the master receives all calls (helpers/keeper).
  */
 #ifndef BROOD_SYS_TRAP_H
 #define BROOD_SYS_TRAP_H
