@@ -158,6 +158,7 @@ complete -c brood -n '__fish_seen_subcommand_from stop' -l help -s h -d 'print h
 complete -c brood -n '__fish_seen_subcommand_from stop' -l timeout -x -d 'stop waiting after this long (30s, 5m); exits 124'
 complete -c brood -n '__fish_seen_subcommand_from stop' -l no-wait -d 'return without waiting for the outcome'
 complete -c brood -n '__fish_seen_subcommand_from stop' -l verbose -s v -d 'show more detail'
+complete -c brood -n '__fish_seen_subcommand_from stop' -l close -d 'also close the app\'s ports'
 complete -c brood -n '__fish_seen_subcommand_from stop' -a '(brood __complete apps 2>/dev/null)'
 complete -c brood -n __fish_use_subcommand -a shutdown -d 'stop an instance\'s apps and its master'
 complete -c brood -n '__fish_seen_subcommand_from shutdown' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'

@@ -163,6 +163,9 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 			return cli_fail(cli, -1,
 			    "--hold must be a duration such as 30s or 5m, not \"%s\"", value);
 		return 0;
+	case FLAG_CLOSE:
+		cli->close_ports = true;
+		return 0;
 	case FLAG_DRY_RUN:
 		cli->dry_run = true;
 		return 0;

@@ -42,6 +42,7 @@ struct cli {
 	bool has_lines; /* the user gave that number */
 	const char *since, *until, *level, *pattern; /* of logs; NULL: not given */
 	const char *output, *environment; /* of import: --output, --env */
+	bool close_ports;
 	bool json, no_wait, update_env, follow, help, names, force, dry_run, watch, sandbox;
 	uint64_t canary, hold_ms; /* 0 = not given */
 	const char *health; /* path of an HTTP health check */

@@ -54,6 +54,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_VARIABLE] = {'e', "env", "NAME=VALUE", "set an environment variable; repeatable"},
     [FLAG_ENV_FILE] = {0, "env-file", "FILE", "read environment variables from a .env file"},
     [FLAG_ALL_COMMANDS] = {0, "all", NULL, "list every command"},
+    [FLAG_CLOSE] = {0, "close", NULL, "also close the app's ports"},
     [FLAG_VERBOSE] = {'v', "verbose", NULL, "show more detail"},
 };
 
@@ -130,10 +131,11 @@ static const struct verb verbs[] = {
         "for a second or has exited. Exits with 1 if the job failed or is already running.",
         cmd_run_now, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
     {"stop", NULL, "[APP...]", "stop an app",
+        "The app's ports stay open, and clients wait for the next start, unless you add --close. "
         "The master keeps running. For an instance created by `brood run` or `brood start --`, "
         "leaving out APP is the same as `brood shutdown`. Use `all` for every app in every "
         "instance.",
-        cmd_stop, NEED_MASTER, TARGET_APP, WAITS, 0, ARGS_IN_TURN, false},
+        cmd_stop, NEED_MASTER, TARGET_APP, WAITS | WITH(CLOSE), 0, ARGS_IN_TURN, false},
     {"shutdown", NULL, "", "stop an instance's apps and its master", NULL, cmd_shutdown,
         NEED_MASTER, TARGET_NONE, WAITS | WITH(ALL), 0, 0, false},
     {"delete", NULL, "[APP...]", "stop an app and remove it from the list",

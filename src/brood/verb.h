@@ -57,6 +57,7 @@ enum flag_id {
 	FLAG_TIMESTAMPS,
 	FLAG_ALL_COMMANDS,
 	FLAG_VERBOSE,
+	FLAG_CLOSE,
 	FLAG_MAX,
 };
 #define FLAG_BIT(id) (UINT64_C(1) << (id))

@@ -165,22 +165,24 @@ is_stall(const struct loop *l, const struct action *a)
 	return w && w->state == WORKER_STALLED;
 }
 
-/* Each run of a scheduled job uses the current release, as under cron. Returns false after
- * reporting the spawn as failed. */
+/* A rollback may return to a launch whose ports were closed, and each run of a scheduled job uses the
+ * current release, as under cron. Returns false after reporting the spawn as failed. */
 static bool
-follow_release_link(struct loop *l, const struct action *a)
+refresh_launch(struct loop *l, const struct action *a)
 {
 	const struct log_who who = {.app = a->app, .slot = -1};
 	struct event ev = {.kind = EVENT_SPAWN_FAILED, .worker = a->worker};
 	struct err e = {0};
-	int r = launch_conf(a->launch)->schedule.text ? links_follow(l, a->launch, &e) : 0;
+	int r = launch_reopen_listeners(l, a->launch, &e);
 
+	ev.spawn_failed.what = r < 0 ? "listen" : "directory or command";
+	if (r == 0 && launch_conf(a->launch)->schedule.text)
+		r = links_follow(l, a->launch, &e);
 	if (r == 0)
 		return true;
 	tell(l, LOG_LEVEL_ERROR, "config_refused", &who, "%s", *e.text ? e.text : strerror(-r));
 	ev.spawn_failed.error = -r;
 	ev.spawn_failed.transient = r == -ENOMEM;
-	ev.spawn_failed.what = "directory or command";
 	loop_step(l, &ev);
 	return false;
 }
@@ -192,7 +194,7 @@ do_action(struct loop *l, const struct action *a)
 
 	switch (a->kind) {
 	case ACTION_SPAWN:
-		if (follow_release_link(l, a))
+		if (refresh_launch(l, a))
 			procs_spawn(l, a);
 		break;
 	case ACTION_SIGNAL:
@@ -283,6 +285,8 @@ do_action(struct loop *l, const struct action *a)
 	case ACTION_NOTE:
 		tell_note(l, a);
 		stacks_on_note(l, a);
+		if (a->note.kind == NOTE_APP_STOPPED)
+			ports_on_stopped(l, a->app);
 		break;
 	case ACTION_LOAD:
 		load_measure(l, a);

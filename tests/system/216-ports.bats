@@ -42,8 +42,9 @@ ask() {
 }
 
 is_refused() {
-	curl -s -m 0.3 "http://127.0.0.1:$1/" > /dev/null
-	[ $? = 7 ]
+	local code=0
+	curl -s -m 0.3 "http://127.0.0.1:$1/" > /dev/null || code=$?
+	[ "$code" = 7 ]
 }
 
 # A client is neither answered nor refused.
@@ -134,4 +135,36 @@ is_held() {
 	ask "$port"
 	ctl reload web
 	ask "$port"
+}
+
+# is_free PORT: another program can have the port, even without SO_REUSEADDR.
+is_free() {
+	python3 -IS -c 'import socket, sys; socket.socket().bind(("127.0.0.1", int(sys.argv[1])))' "$1"
+}
+
+@test "stop --close frees all ports, also across an upgrade, and start and rollback open them again" {
+	need python3
+	echo "127.0.0.1:$MAIN 127.0.0.1:$SECOND" > ports
+	start_web "node app.js" "listen = 127.0.0.1:$MAIN"
+	run -0 ctl stop web
+	[[ $output == *"$MAIN"*"$SECOND"*"--close web"* ]]
+	is_held "$MAIN"
+
+	run -0 ctl stop --close web
+	[[ $output != *"$MAIN"* ]]
+	is_refused "$MAIN"
+	retry_until 30 is_free "$SECOND"
+	ctl upgrade
+	is_refused "$MAIN"
+	[ "$(app | jq '.listeners | length')" = 0 ]
+
+	ctl start web
+	ask "$MAIN"
+	ctl rollback web
+	retry_until 30 left_all
+	ask "$MAIN"
+	ask "$SECOND"
+	ctl stop --close web
+	is_refused "$MAIN"
+	is_refused "$SECOND"
 }

@@ -550,16 +550,65 @@ cmd_run_now(struct cli *cli)
 	        .method = "run_now", .app = cli->args[0], .params = json_object(), .waits = true});
 }
 
+/* Names the ports that a stopped app still has. That is an error with --close: the master may be too
+ * old for the option, and cannot close sockets of the service manager. Returns the exit code. */
+static int
+report_open_ports(struct cli *cli, const char *app)
+{
+	struct failure ignored = {0};
+	struct str addresses = {0};
+	const json_t *stopped = NULL, *listener;
+	char with[64];
+	int code = CLI_OK;
+	size_t i;
+
+	json_decref(cli->instance.status);
+	cli->instance.status = NULL;
+	if (instance_get_status(&cli->instance, 0, &ignored) == 0)
+		stopped = target_find_app(cli->instance.status, app, NULL);
+	failure_done(&ignored);
+	if (!stopped || strcmp(text_of(stopped, "state"), "resting") != 0)
+		return CLI_OK;
+	json_array_foreach(json_object_get(stopped, "listeners"), i, listener)
+	{
+		str_add(&addresses, i > 0 ? ", " : "");
+		overview_add_address(&addresses, listener);
+	}
+	add_instance(cli, with, sizeof(with));
+	if (addresses.len > 0 && cli->close_ports) {
+		code = CLI_FAILED;
+		cli_fail(cli, code,
+		    "cannot close %s: the socket belongs to the service manager, or the master "
+		    "needs `brood upgrade%s`",
+		    str_text(&addresses), with);
+	} else if (addresses.len > 0 && !cli->json) {
+		cli_hint(cli,
+		    "clients of %s will wait for the next start; to refuse them, run `brood stop%s "
+		    "--close %s`",
+		    str_text(&addresses), with, app);
+	}
+	str_free(&addresses);
+	return code;
+}
+
+static int
+stop_app(struct cli *cli, const char *app)
+{
+	int code = perform(cli, &(struct change){.method = "stop",
+	                            .app = app,
+	                            .params = json_pack("{s:b}", "close", cli->close_ports),
+	                            .waits = true});
+
+	return code == CLI_OK && !cli->no_wait ? report_open_ports(cli, app) : code;
+}
+
 int
 cmd_stop(struct cli *cli)
 {
 	const json_t *hello = client_hello(cli->instance.client);
 
 	if (cli->args_len > 0)
-		return perform(cli, &(struct change){.method = "stop",
-		                        .app = cli->args[0],
-		                        .params = json_object(),
-		                        .waits = true});
+		return stop_app(cli, cli->args[0]);
 	if (json_is_true(json_object_get(hello, "adhoc")))
 		return cmd_shutdown(cli);
 	cli_fail(cli, CLI_USAGE, "stop which app?");

@@ -263,7 +263,8 @@ static void
 plan_stop(struct call *call)
 {
 	if (call_take_living_app(call, true) &&
-	    call_take_bool(call, "wait", true, &call->plan->wait))
+	    call_take_bool(call, "wait", true, &call->plan->wait) &&
+	    call_take_bool(call, "close", false, &call->plan->close))
 		plan_event(call, EVENT_STOP);
 }
 
@@ -513,7 +514,7 @@ static const struct row table[] = {
         plan_apply},
     {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},
     {{"start", OPERATOR, "app, wait?", "start a stopped app"}, plan_start},
-    {{"stop", OPERATOR, "app, wait?", "stop an app"}, plan_stop},
+    {{"stop", OPERATOR, "app, wait?, close?", "stop an app"}, plan_stop},
     {{"rollback", OPERATOR, "app, wait?", "roll back the last rollout"}, plan_rollback},
     {{"run_now", OPERATOR, "app, wait?", "run a job now"}, plan_run_now},
     {{"shutdown", OPERATOR, "wait?", "stop the master and all workers"}, plan_shutdown},

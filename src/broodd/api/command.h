@@ -153,6 +153,7 @@ struct ctl_plan {
 	size_t request_max;		/* the connection's new limit in bytes; 0 = unchanged */
 	bool is_new;			/* RELOAD: no app has that name; code and message say so if
 					 * the configuration does not have it either */
+	bool close; /* EVENT_STOP: also close the ports */
 	bool dry_run;			/* APPLY: answer with the plan, change nothing */
 	const json_t *data;		/* SEND: inside the request */
 	const char *path; /* PROBE: inside the request, or of the app; UPGRADE: inside the

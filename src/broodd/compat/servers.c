@@ -316,7 +316,7 @@ tell_unused(struct loop *l, const struct launch *la)
 	const struct log_who who = {.app = la->app->name, .slot = -1};
 	uint16_t as;
 
-	for (size_t i = 0; i < la->app->listen_len; i++) {
+	for (size_t i = 0; i < la->app->listen_len && !la->is_closed; i++) {
 		if (la->listeners[i]->told_unused || !is_unused(l, la, i, &as))
 			continue;
 		la->listeners[i]->told_unused = true;

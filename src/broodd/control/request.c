@@ -30,6 +30,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/worker/channel.h"
+#include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
@@ -337,6 +338,8 @@ do_event(struct client *c, struct ctl_plan *plan, const json_t *id)
 			return;
 		}
 	}
+	if (plan->close)
+		ports_close_on_stop(l, plan->app);
 	ev.request = w ? w->requests[0] : 0;
 	loop_step(l, &ev);
 	plan_accepted(c, plan, id);

@@ -115,6 +115,8 @@ int launch_give_up_lost(struct launch *launch, struct err *e);
 /* Calls fn with the path of each UNIX listener that has a file of ours. */
 void launch_each_file(
     const struct launch *launch, void (*fn)(void *arg, const char *path), void *arg);
+/* Opens the listeners again if `stop --close` has closed them. Returns 0, or a negative errno with e. */
+int launch_reopen_listeners(struct loop *l, struct launch *launch, struct err *e);
 /* Returns the number of sockets that the master has open for it. */
 size_t launch_sockets(const struct launch *launch);
 /* Sets the sockets of that seat to blocking or non-blocking as configured. Call this before the

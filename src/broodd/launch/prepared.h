@@ -51,6 +51,8 @@ struct launch {
 	const struct conf_listen **listen;
 	struct listener **listeners;
 	size_t listeners_len;
+	bool closes_on_stop; /* `stop --close` is under way */
+	bool is_closed; /* it has no listeners until launch_reopen_listeners() */
 	unsigned slots; /* balance = kernel: so many have a socket for this launch */
 	struct listener *offer;		/* one of them, from the key `offer`; NULL: nothing is
 					 * offered */
@@ -81,6 +83,7 @@ struct launch_past {
 	const char *directory; /* NULL: it is found anew */
 	const char *program;
 	enum conf_take take;
+	bool is_closed, was_steered; /* its listeners were closed, and are not opened again */
 	bool is_final; /* nothing is looked for, since something is gone */
 };
 
@@ -106,6 +109,9 @@ int launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, st
 /* Monitors the listeners of la, and steers them. Call this when la is in the list of launches. */
 void launch_settle_listeners(struct loop *l, const struct launch *la);
 void launch_put_listeners(struct loop *l, const struct launch *la);
+/* Gives up all listeners of la, which must have no worker. Does nothing if one of them belongs to the
+ * service manager, since that could not be opened again. */
+void launch_close_listeners(struct loop *l, struct launch *la);
 /* Returns true if listeners[listener] comes from the key `listen` or `offer`, and not from the
  * request of a worker. */
 bool launch_is_given(const struct launch *la, size_t listener);

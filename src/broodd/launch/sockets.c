@@ -200,6 +200,12 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 	size_t n = 0;
 	int r = 0;
 
+	if (l->launches->past && l->launches->past->is_closed) {
+		la->is_closed = true;
+		la->may_steer = l->launches->past->was_steered;
+		launch_resolve_plan(la);
+		return 0;
+	}
 	la->listeners = mem_calloc(app->listen_len + 1, sizeof(struct listener *));
 	la->listen = mem_calloc(app->listen_len + 1, sizeof(struct conf_listen *));
 	if (!la->listeners || !la->listen)
@@ -298,6 +304,38 @@ launch_put_listeners(struct loop *l, const struct launch *la)
 		}
 		listener_put(&l->launches->listeners, la->listeners[i]);
 	}
+}
+
+void
+launch_close_listeners(struct loop *l, struct launch *la)
+{
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (la->listeners[i]->inherited)
+			return;
+	launch_put_listeners(l, la);
+	while (la->listeners_len > la->app->listen_len)
+		conf_listen_free((struct conf_listen *)la->listen[--la->listeners_len]);
+	la->listeners_len = 0;
+	la->offer = NULL;
+	la->is_closed = true;
+}
+
+int
+launch_reopen_listeners(struct loop *l, struct launch *la, struct err *e)
+{
+	const struct app *a = core_find_app(l->core, la->app->name);
+	int r;
+
+	if (!la->is_closed)
+		return 0;
+	mem_free(la->listeners);
+	mem_free(la->listen);
+	r = launch_get_listeners(l, la, a && a->slots_len > 0 ? a->slots_len : 1, e);
+	if (r < 0)
+		return r;
+	la->is_closed = false;
+	launch_settle_listeners(l, la);
+	return 0;
 }
 
 static size_t
@@ -536,8 +574,12 @@ size_t
 launch_listeners(const struct app *app, struct listener_info *ret, size_t max)
 {
 	const struct launch *la = app->generation ? app->generation->launch : NULL;
-	size_t n = la ? la->listeners_len : 0;
+	size_t n;
 
+	/* If the last start failed, the ports that stay open are those of the generation before. */
+	if (la && la->listeners_len == 0 && app->wanted == APP_REST && app->previous)
+		la = app->previous->launch;
+	n = la ? la->listeners_len : 0;
 	for (size_t i = 0; i < n && i < max; i++) {
 		bool asked = !launch_is_given(la, i);
 		bool any_port = asked && la->listen[i]->kind != LISTEN_UNIX && la->listen[i]->port == 0;

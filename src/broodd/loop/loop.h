@@ -79,6 +79,8 @@ struct loop_host {
 	/* A UNIX listener has a new socket file, or lost its file: checks all files a second from
 	 * now. */
 	void (*restore_soon)(struct loop *l);
+	/* A listener was closed without an action of the core, and the keeper has to close its copy. */
+	void (*on_port_closed)(struct loop *l);
 	/* The keeper process has ended. */
 	void (*on_keeper_lost)(struct loop *l);
 };

@@ -71,16 +71,21 @@ launches_settle(struct loop *l)
 json_t *
 launch_save(const struct launch *la)
 {
-	json_t *asked = json_array();
+	json_t *asked = json_array(), *o;
 
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (!launch_is_given(la, i))
 			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
-	return json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:I, s:I, s:o*}", "files",
+	o = json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:I, s:I, s:o*}", "files",
 	    pinned_save(&la->files), "directory", fields_text(la->directory), "program",
 	    fields_text(la->program), "take", (int)la->context.take, "asked", asked, "port",
 	    (int)la->port, "link_target", (json_int_t)la->link_target, "link_seen",
 	    (json_int_t)la->link_seen, "sandbox", sandbox_save(la));
+	(void)json_object_set_new(o, "closes_on_stop", json_boolean(la->closes_on_stop));
+	if (la->is_closed)
+		(void)json_object_set_new(
+		    o, "closed", json_pack("{s:b}", "steered", la->context.can_steer));
+	return o;
 }
 
 /* Opens an address that workers asked for, which is open. */
@@ -134,6 +139,8 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	    .directory = json_string_value(json_object_get(o, "directory")),
 	    .program = json_string_value(json_object_get(o, "program")),
 	    .take = take > TAKE_AUTO && take < TAKE_MAX ? (enum conf_take)take : TAKE_FDS,
+	    .is_closed = json_object_get(o, "closed") != NULL,
+	    .was_steered = json_is_true(json_object_get(json_object_get(o, "closed"), "steered")),
 	};
 	const char *directory = past.directory;
 	const json_t *text;
@@ -157,6 +164,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	if (r < 0)
 		return r;
 	keep_release(*ret, o);
+	(*ret)->closes_on_stop = json_is_true(json_object_get(o, "closes_on_stop"));
 	(*ret)->sandbox = json_incref(json_object_get(o, "sandbox"));
 	(*ret)->link_target = (uint64_t)json_integer_value(json_object_get(o, "link_target"));
 	(*ret)->link_seen = (uint64_t)json_integer_value(json_object_get(o, "link_seen"));

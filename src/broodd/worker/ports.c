@@ -114,6 +114,7 @@ static void
 drop_listener(struct loop *l, struct launch *la, struct listener *ls)
 {
 	launch_drop_listener(l, la, ls);
+	l->host->on_port_closed(l);
 	l->balancer->settle_dispatch(l);
 }
 
@@ -234,6 +235,40 @@ ports_on_transition(struct loop *l, const struct action *a)
 	for (const struct lease *lease = p ? p->leases : NULL; lease; lease = lease->next)
 		lease->listener->has_served |= ports_address(lease) != NULL;
 	ports_review(l, a->app);
+}
+
+void
+ports_close_on_stop(struct loop *l, const char *app)
+{
+	struct launch *la;
+
+	DL_FOREACH (l->launches->all, la)
+		la->closes_on_stop |= strcmp(la->app->name, app) == 0;
+}
+
+/* A worker may have survived SIGKILL, or belong to a start that followed the stop at once. */
+static bool
+has_worker(const struct loop *l, const struct launch *la)
+{
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next)
+		if (w->generation->launch == la)
+			return true;
+	return false;
+}
+
+void
+ports_on_stopped(struct loop *l, const char *app)
+{
+	struct launch *la;
+
+	DL_FOREACH (l->launches->all, la) {
+		if (!la->closes_on_stop || strcmp(la->app->name, app) != 0)
+			continue;
+		la->closes_on_stop = false;
+		if (!has_worker(l, la))
+			launch_close_listeners(l, la);
+		l->balancer->settle_dispatch(l);
+	}
 }
 
 void

@@ -72,6 +72,10 @@ void ports_release_all(struct proc *p);
 void ports_review(struct loop *l, const char *app);
 /* Call this for each ACTION_TRANSITION. */
 void ports_on_transition(struct loop *l, const struct action *a);
+/* Has all ports of the app closed, those of `listen` too, when ports_on_stopped() is next called. */
+void ports_close_on_stop(struct loop *l, const char *app);
+/* Call this when a stop of the app is complete, before the operator gets the answer. */
+void ports_on_stopped(struct loop *l, const char *app);
 void ports_done(struct loop *l);
 
 /* For another master: the leases as a list, which ports_load() gives to the same worker. */
