@@ -37,8 +37,7 @@ IMPORT_LIBS = src/brood/import/libimport.la $(CMDLINE_LIBS)
 CLI_LIBS = src/brood/libcli.la $(IMPORT_LIBS) $(CONF_LIBS) $(CLIENT_LIBS)
 
 HELPERS_LIBS = src/helpers/libhelpers.la $(SYS_LIBS)
-# The parser uses only the pure part of libcmdline.
-CONF_LIBS = src/lib/conf/libconf.la src/lib/cmdline/libcmdline.la $(BASE_LIBS) $(INIH_LIBS)
+CONF_LIBS = src/lib/conf/libconf.la $(CMDLINE_LIBS) $(INIH_LIBS)
 CORE_LIBS = src/broodd/core/libcore.la $(CONF_LIBS)
 API_LIBS = src/broodd/api/libapi.la $(CORE_LIBS) $(PROTO_LIBS)
 OUTPUT_LIBS = src/broodd/output/liboutput.la $(HELPERS_LIBS) $(PROTO_LIBS) $(UV_LIBS)

@@ -209,3 +209,18 @@ END
 	answers
 	brood delete web
 }
+
+@test "a known server keeps its defaults behind npm start" {
+	mkdir "$T/bin" "$T/flows"
+	printf '#!/bin/sh\n' > "$T/bin/npm"
+	chmod +x "$T/bin/npm"
+	echo '{"scripts": {"start": "NODE_ENV=production node-red -u ."}}' > "$T/flows/package.json"
+	write_conf << END
+[app:web]
+command = npm start
+directory = $T/flows
+END
+	PATH=$T/bin:$PATH run -0 broodd -T -c "$CONF"
+	grep -qx 'workers = 1' <<< "$output"
+	grep -qx 'handover = after' <<< "$output"
+}

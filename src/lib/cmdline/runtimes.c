@@ -1,11 +1,15 @@
 /*
- * Guesses which runtimes a command starts. A wrong guess only adds or omits environment variables.
+ * Reads the files that a command names, to find the runtimes and the server that it starts.
  */
 #include "lib/cmdline/runtimes.h"
 
+#include <errno.h>
+#include <limits.h>
+#include <stdlib.h>
 #include <string.h>
 
 #include "lib/cmdline/classify.h"
+#include "lib/cmdline/filesystem.h"
 #include "lib/cmdline/unwrap.h"
 #include "lib/linux/proc.h"
 #include "lib/linux/script.h"
@@ -54,5 +58,24 @@ runtimes_find(char *const argv[], const char *program, struct runtimes *ret)
 	/* Node.js 20 may not read the preload script then, and exits. */
 	ret->wrapped_node &= !strstr(text, "--experimental-permission");
 	ret->wrapped_node |= follow_is_wrapper(program) || follow_is_wrapper(argv[0]);
+	return r;
+}
+
+int
+runtimes_find_server(char *const argv[], const char *directory, const struct known_server **ret)
+{
+	struct trail t = {.files = &files_of_system, .as_found = true};
+	struct command_class c;
+	char real[PATH_MAX];
+	int r = classify_command(argv, &c);
+
+	if (r == 0 && !c.server && follow_is_wrapper(argv[0]))
+		t.directory = realpath(directory, real);
+	if (t.directory && follow(&t, argv, NULL) == FOLLOW_WRAPPER && !t.lost)
+		r = classify_command(t.words.items, &c);
+	if (trail_failed(&t))
+		r = -ENOMEM;
+	trail_done(&t);
+	*ret = c.server;
 	return r;
 }

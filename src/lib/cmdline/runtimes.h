@@ -1,10 +1,12 @@
 /*
- * Adds what a script's #! line and text say to the classification of a command.
+ * Adds what scripts and package.json say to the classification of a command.
  */
 #ifndef BROOD_CMDLINE_RUNTIMES_H
 #define BROOD_CMDLINE_RUNTIMES_H
 
 #include <stdbool.h>
+
+struct known_server;
 
 /* The runtimes that a command may start, and that need variables of their own. */
 struct runtimes {
@@ -16,5 +18,10 @@ struct runtimes {
 
 /* program: the real path of argv[0]. Returns 0 or -ENOMEM. */
 int runtimes_find(char *const argv[], const char *program, struct runtimes *ret);
+
+/* Finds the well-known server (known.h) that the command starts, also through npm and its like; *ret
+ * is NULL if there is none. directory: where the command runs. Returns 0 or -ENOMEM. */
+int runtimes_find_server(
+    char *const argv[], const char *directory, const struct known_server **ret);
 
 #endif

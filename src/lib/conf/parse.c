@@ -14,8 +14,8 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "lib/cmdline/classify.h"
 #include "lib/cmdline/known.h"
+#include "lib/cmdline/runtimes.h"
 #include "lib/conf/confparts.h"
 
 #ifndef PKGLIBEXECDIR
@@ -277,13 +277,13 @@ static bool
 set_server(struct load *l, struct raw_section *s)
 {
 	struct conf_app *app = s->app;
-	struct command_class command = {0};
-	const struct known_server *known;
+	const struct known_server *known = NULL;
 	bool has_count = s->seen[schema_find(SECTION_APP, "workers")];
 
-	if (app->argv && app->argv[0] && classify_command(app->argv, &command) < 0)
+	if (app->argv && app->argv[0] &&
+	    runtimes_find_server(app->argv, app->directory ? app->directory : ".", &known) < 0)
 		l->no_memory = true;
-	known = s->server = command.server;
+	s->server = known;
 	if (!known)
 		return false;
 	app->splits_data = known->keeps_data && !differs_by_slot(app);
