@@ -1,5 +1,5 @@
-# An app in three pods, each with a brood as process 1, behind one Service. README, beside this file, says
-# how the numbers belong together.
+# An app in three pods, each with brood as PID 1, behind one Service. The README in this directory
+# explains the probes and timeouts.
 #
 #	kubectl apply -f kubernetes.yaml
 apiVersion: apps/v1
@@ -25,7 +25,7 @@ spec:
         prometheus.io/scrape: "true"
         prometheus.io/port: "9180"
     spec:
-      # preStop takes 5 seconds, stop_timeout of brood.conf(5) 30 by default.
+      # Covers preStop (5 seconds) and stop_timeout (30 by default).
       terminationGracePeriodSeconds: 45
       securityContext:
         runAsNonRoot: true
@@ -41,21 +41,21 @@ spec:
               containerPort: 8080
             - name: state
               containerPort: 9180
-          # Until all workers are ready for the first time.
+          # Allows a minute for the first start.
           startupProbe:
             httpGet:
               path: /readyz
               port: state
             periodSeconds: 1
             failureThreshold: 60
-          # brood replaces a worker that dies long before three looks have failed.
+          # brood replaces a dead worker long before three probes have failed.
           readinessProbe:
             httpGet:
               path: /readyz
               port: state
             periodSeconds: 5
             failureThreshold: 3
-          # Only a master that hangs is a reason to start the pod again. Without [http] in brood.conf:
+          # Restart the pod only if the master hangs. Without [http] in brood.conf:
           # exec: {command: [brood, ping]}
           livenessProbe:
             httpGet:
@@ -64,7 +64,7 @@ spec:
             periodSeconds: 10
             timeoutSeconds: 5
             failureThreshold: 3
-          # Other nodes go on sending connections until they have heard that this pod leaves.
+          # Other nodes keep sending connections until they learn that this pod is terminating.
           lifecycle:
             preStop:
               exec:
@@ -86,7 +86,7 @@ spec:
             - name: run
               mountPath: /tmp
       volumes:
-        # The control socket is there.
+        # Holds the control socket.
         - name: run
           emptyDir:
             medium: Memory

@@ -38,7 +38,7 @@ enum action_kind {
 	ACTION_WATCH, /* of a leaving worker: -> EMPTIED or QUIET */
 	ACTION_BUSY, /* of one that serves: -> BUSY when it has used so much more CPU time */
 	ACTION_SAMPLE, /* how has a starting worker spent its time? -> SAMPLED */
-	ACTION_MEASURE, /* the memory of workers whose app limits it: -> MEMORY if any uses more */
+	ACTION_MEASURE, /* the memory of workers whose app limits it: -> MEMORY if any is near */
 	ACTION_WITHDRAW, /* nobody takes the socket that launch offers: shut it down */
 	ACTION_PROBE, /* -> PROBED */
 	ACTION_TRANSITION, /* a worker or a slot changed state: log, events, progress */

@@ -87,7 +87,7 @@ enum event_kind {
 	EVENT_ACTIVITY, /* outcome of ACTION_ACTIVITY */
 	/* limits */
 	EVENT_REQUESTS, /* the worker has served so many */
-	EVENT_MEMORY, /* outcome of ACTION_MEASURE: workers that use more than a limit of theirs */
+	EVENT_MEMORY, /* outcome of ACTION_MEASURE: workers that are near or above a limit */
 	EVENT_OOM_KILLS, /* the kernel has killed processes of the worker's group for want of memory */
 	EVENT_KEEPER_LOST, /* the intercepted calls of all running workers fail from now on */
 	EVENT_KIND_MAX,
