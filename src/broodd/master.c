@@ -92,6 +92,12 @@ report_sandbox(void *arg, const struct app *app)
 	return app->generation ? sandbox_to_json(arg, app->generation->launch, json_shown) : NULL;
 }
 
+static json_t *
+report_sandbox_problems(void *arg, const struct app *app)
+{
+	return app->generation ? sandbox_problems(arg, app->generation->launch) : NULL;
+}
+
 static void
 fill_context(struct loop *l)
 {
@@ -117,6 +123,7 @@ fill_context(struct loop *l)
 	    .listeners = list_listeners,
 	    .queue = report_queue,
 	    .sandbox = report_sandbox,
+	    .sandbox_problems = report_sandbox_problems,
 	};
 }
 
@@ -332,17 +339,22 @@ tell_serving(struct loop *l)
 static void
 on_started(struct loop *l, void *arg, const struct action *reply)
 {
+	struct str text = {0};
+
 	(void)arg;
 	if (reply->reply.code == REPLY_DONE) {
 		tell_serving(l);
 		starter_on_ready(l);
 		return;
 	}
+	str_add(&text, reply->text);
+	sandbox_add_cause(l, reply, l->ctl.started_wall_ms, &text);
 	/* A start that the operator stopped has not failed. */
 	if (l->core->shutdown == SHUTDOWN_NONE || l->core->failed_start)
-		tell(l, LOG_LEVEL_ERROR, "start_failed", NULL, "%s", reply->text);
-	starter_on_failed(l, 1, reply->text, last_death(l, reply->app),
+		tell(l, LOG_LEVEL_ERROR, "start_failed", NULL, "%s", str_text(&text));
+	starter_on_failed(l, 1, str_text(&text), last_death(l, reply->app),
 	    l->core->shutdown == SHUTDOWN_NONE && !l->core->failed_start);
+	str_free(&text);
 }
 
 void

@@ -320,6 +320,42 @@ all_denied() {
 		read ../file read ../../shared/file read ../../env/cache/file
 }
 
+# blames_once TEXT: the final error of the last `run`, and nothing else, blames the sandbox.
+blames_once() {
+	echo "$output"
+	[ "$(grep -ci 'sandbox may be the cause' <<< "$output")" = 1 ]
+	[[ $(grep '^brood: ' <<< "$output") == *"sandbox may be the cause"*"$1"* ]]
+}
+
+@test "a failed start or reload says once that the sandbox may be the cause" {
+	cd web
+	echo 'cat ../other/secret ../other/secret && exec sleep 600' > start
+	run -1 brood start --sandbox -a web -n 2 -l none --set restart_limit=2/1m -- sh start
+	blames_once "sandbox_read = $T/other"
+	run -0 brood start -a web -n 1 -l none --set restart_limit=2/1m -- sh start
+	brood shutdown -i web
+	cd "$T"
+	COMMAND="sh start" SANDBOX=no two_apps "restart_limit = 2/1m"
+	sed -i '/^ready = /d; /^workers = 1/a listen = none' "$CONF"
+	start_master
+	sed -i 's/^sandbox = no/sandbox = yes/' "$CONF"
+	run -1 ctl reload web
+	blames_once "sandbox_read = $T/other"
+	echo 'release = sh -c "exit 3"' >> "$CONF"
+	run -1 ctl reload web
+	blames_once "sandbox = no"
+}
+
+@test "why shows the permission errors of a running app" {
+	COMMAND="sh -c 'touch nested/a nested/b; cat ../shared/file; exec sleep 600'" two_apps
+	start_master
+	retry_until 20 why_has "sandbox_read = $T/shared"
+	why_has "sandbox_write = $T/web/nested"
+	[ "$(ctl why web --json | jq '.sandbox_problems | length')" = 2 ]
+	ctl why web --json | python3 "$TESTS_DIR/lib/shapes.py" why
+	[[ $(ctl why) == *"sandbox_read = $T/shared"* ]]
+}
+
 @test "a replaced file or directory is reported until the workers are replaced, also across an upgrade" {
 	two_apps "sandbox_read = ../shared/file own" "sandbox_write = ../data" "min_uptime = 10ms"
 	start_master
@@ -332,6 +368,9 @@ all_denied() {
 	mkdir data
 	retry_until 30 logged "data was replaced"
 	log_count_is "was replaced" 2
+	[ "$(ctl why web --json | jq '.sandbox_problems | length')" = 2 ]
+	ctl reload web
+	[ "$(ctl why web --json | jq .sandbox_problems)" = null ]
 }
 
 @test "uv can use the interpreters that it manages, and a cache" {

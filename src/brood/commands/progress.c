@@ -321,12 +321,14 @@ progress_idle(void *arg)
 static bool
 is_in_answer(const struct cli *cli, const json_t *event)
 {
+	static const char *const repeated[] = {
+	    "config_refused", "sandbox_denied", "start_failed", NULL};
 	const char *name = json_string_value(json_object_get(event, "event"));
 
 	/* Without an app's name, several rollouts can fail, and the answer gives only one reason. */
 	if (name && strcmp(name, "rollout_failed") == 0)
 		return cli->term.live && cli->verb->target == TARGET_APP && cli->args_len > 0;
-	return name && strcmp(name, "config_refused") == 0;
+	return name && word_is(name, repeated);
 }
 
 /* Returns true for the steps of an operation that is going well, which only --verbose shows. A terminal

@@ -185,8 +185,15 @@ plan_describe(struct call *call)
 static void
 plan_why(struct call *call)
 {
-	if (call_take_app(call, true) && call_take_slot(call, false))
-		plan_answer(call, ctl_why_json(call->ctx, call->app->name, call->plan->slot));
+	const struct ctl_context *ctx = call->ctx;
+	json_t *why;
+
+	if (!call_take_app(call, true) || !call_take_slot(call, false))
+		return;
+	why = ctl_why_json(ctx, call->app->name, call->plan->slot);
+	if (ctx->sandbox_problems)
+		json_put(why, "sandbox_problems", ctx->sandbox_problems(ctx->arg, call->app));
+	plan_answer(call, why);
 }
 
 /* The parameter app of `reload`. An app that the master does not have may be in the file by now. The

@@ -101,6 +101,8 @@ struct ctl_context {
 	bool (*queue)(void *arg, const char *app, unsigned slot, struct slot_queue *ret);
 	/* Returns what the app's sandbox allows, or NULL. The function itself may be NULL. */
 	json_t *(*sandbox)(void *arg, const struct app *app);
+	/* The same for what it denies to running workers. */
+	json_t *(*sandbox_problems)(void *arg, const struct app *app);
 };
 
 enum ctl_outcome {

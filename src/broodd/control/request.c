@@ -242,12 +242,15 @@ static void
 on_reply(struct loop *l, void *arg, const struct action *reply)
 {
 	struct waiter *w = arg;
+	struct str text = {0};
 
-	(void)l;
 	for (size_t i = 0; i < w->len; i++)
 		if (w->requests[i] == reply->reply.request)
 			w->requests[i] = 0;
-	waiter_settle(w->client, w, reply->reply.code, reply->text);
+	str_add(&text, reply->text);
+	sandbox_add_cause(l, reply, w->since_ms, &text);
+	waiter_settle(w->client, w, reply->reply.code, str_text(&text));
+	str_free(&text);
 }
 
 /* Sends an event as progress to the requests of c that wait for an operation on that app. */

@@ -12,6 +12,7 @@
 #include <utlist.h>
 
 #include "broodd/api/json.h"
+#include "broodd/core/action.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
@@ -346,17 +347,18 @@ sandbox_explain_death(struct loop *l, const struct obituary *o)
 }
 
 void
-sandbox_add_cause(const struct loop *l, const char *app, uint64_t since_ms, struct str *out)
+sandbox_add_cause(
+    const struct loop *l, const struct action *reply, uint64_t since_ms, struct str *out)
 {
 	const struct launch *la = NULL, *each;
 	size_t len;
 
 	DL_FOREACH (l->launches->all, each)
-		if ((!*app || strcmp(each->app->name, app) == 0) &&
+		if ((!*reply->app || strcmp(each->app->name, reply->app) == 0) &&
 		    json_integer_value(json_object_get(each->sandbox, "started_ms")) >=
 		        (json_int_t)since_ms)
 			la = each;
-	if (!la)
+	if (!la || reply->reply.code != REPLY_FAILED)
 		return;
 	str_add(out, ". The sandbox may be the cause: ");
 	len = out->len;

@@ -8,6 +8,7 @@
 #include <jansson.h>
 #include <stdint.h>
 
+struct action;
 struct launch;
 struct loop;
 struct obituary;
@@ -21,9 +22,10 @@ json_t *sandbox_to_json(
 void sandbox_warn(struct loop *l, const struct launch *la);
 /* Names the key to set if a worker's last words show a permission error. */
 void sandbox_explain_death(struct loop *l, const struct obituary *o);
-/* For the error of a failed operation on an app, or on all if app is "": if a sandboxed process was started
- * since that wall-clock time, appends that the sandbox may be the cause, and what to allow. */
-void sandbox_add_cause(const struct loop *l, const char *app, uint64_t since_ms, struct str *out);
+/* If a reply reports a failure, and its app has started a sandboxed process since that wall-clock time,
+ * appends that the sandbox may be the cause, and what to allow. */
+void sandbox_add_cause(
+    const struct loop *l, const struct action *reply, uint64_t since_ms, struct str *out);
 /* Returns the member "sandbox_problems" of the method "why", or NULL if there are none. */
 json_t *sandbox_problems(struct loop *l, const struct launch *la);
 
