@@ -72,7 +72,7 @@ struct filewatch {
 static void
 reload(struct filewatch *w, const char *what)
 {
-	const struct log_who who = {.app = w->app, .slot = -1};
+	struct log_who who = {.app = w->app, .slot = -1};
 	const struct app *a = core_find_app(w->loop->core, w->app);
 	struct err e;
 
@@ -82,6 +82,7 @@ reload(struct filewatch *w, const char *what)
 	    w->loop->core->shutdown != SHUTDOWN_NONE)
 		return;
 	w->reloaded_ms = uv_now(&w->loop->uv);
+	who.generation = a->last_number; /* or the log would fold the next save into this one */
 	tell(w->loop, LOG_LEVEL_INFO, "file_saved", &who, "%s: reloading", what);
 	err_clear(&e);
 	if (configure_renew(w->loop, a->generation->launch, &e) < 0)

@@ -292,7 +292,7 @@ saver_deliver(struct loop *l, const struct action *reply)
 	bool is_start = s && reply->reply.request == s->start_request, has_saved;
 	struct action copy = *reply;
 
-	/* An instance that has started in part, and goes on, is saved too. */
+	/* An instance that has started in part and keeps running is saved too. */
 	if (!s || (is_start ? l->core->failed_start : reply->reply.code != REPLY_DONE)) {
 		replies_deliver(l, reply);
 		return;

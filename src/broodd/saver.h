@@ -17,7 +17,7 @@ struct loop;
 int saver_init(struct loop *l);
 /* Finishes a save that is under way, blocking, and delivers the replies that wait for it. */
 void saver_done(struct loop *l);
-/* Names the request of the first start. Nothing is saved before its outcome is known. */
+/* Names the request of the first start. The first save waits for its outcome. */
 void saver_expect_start(struct loop *l, request_id request);
 /* Delivers ACTION_REPLY, at once or when the save has ended. */
 void saver_deliver(struct loop *l, const struct action *reply);

@@ -123,6 +123,19 @@ kill_with_keeper() {
 	run -1 brood deploy nobody
 }
 
+@test "deploy finds the masters of files that name their own run directory" {
+	for app in a b; do
+		printf '[master]\nrun_dir = ${HOME}/%s\n[app:%s]\ncommand = badworker\nworkers = 1\nlisten = unix:%s\nmin_uptime = 1ms\n' \
+			$app $app "$T/$app" > $app.conf
+	done
+	brood deploy a.conf b.conf
+	brood deploy a.conf b.conf
+	BROOD_RUN_DIR=$HOME/b app_has b generation 2
+	# The saved instance knows where it runs, even if its file no longer loads.
+	echo nonsense >> a.conf
+	run -69 brood stop -i a
+}
+
 @test "deploy -- COMMAND starts a program, then replaces it, but not another project's" {
 	line() { brood deploy -n 1 -l "unix:$T/web" --set min_uptime=1ms --set restart_limit=1/1m "$@"; }
 	RELEASE=1 line -- badworker

@@ -79,6 +79,7 @@ plain_system_tests = \
 	tests/system/186-saved.bats \
 	tests/system/187-logs.bats \
 	tests/system/188-boot.bats \
+	tests/system/189-deploy.bats \
 	tests/system/221-monitoring.bats \
 	tests/system/222-page.bats \
 	tests/system/240-sandbox.bats \

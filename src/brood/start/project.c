@@ -4,6 +4,7 @@
  */
 #include "brood/start/project.h"
 
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -59,13 +60,13 @@ runs_from(struct instance *in, const char *file)
 /* --- finding the master --------------------------------------------------------------------- */
 
 static int
-find_by_file(struct cli *cli, struct failure *f)
+find_by_file(struct cli *cli, struct instance_scope scope, struct failure *f)
 {
 	struct instance_list l;
 	struct instance *found = NULL;
 	int r = 0;
 
-	if (instance_list_scan(cli_scope(cli), NULL, true, &l, f) < 0)
+	if (instance_list_scan(scope, NULL, true, &l, f) < 0)
 		return -1;
 	for (size_t i = 0; i < l.len && r >= 0; i++) {
 		if (!runs_from(&l.items[i], cli->config))
@@ -85,11 +86,11 @@ find_by_file(struct cli *cli, struct failure *f)
 }
 
 static int
-find_master(struct cli *cli, struct failure *f)
+find_master(struct cli *cli, struct instance_scope scope, struct failure *f)
 {
 	if (!cli->instance_name)
-		return find_by_file(cli, f);
-	if (instance_pick(cli_scope(cli), NULL, &cli->instance, f) < 0) {
+		return find_by_file(cli, scope, f);
+	if (instance_pick(scope, NULL, &cli->instance, f) < 0) {
 		if (!cli->config || f->exit_code != CLI_NO_MASTER)
 			return -1;
 		failure_done(f);
@@ -105,17 +106,16 @@ find_master(struct cli *cli, struct failure *f)
 int
 project_find_master(struct cli *cli, struct failure *f)
 {
-	struct rundir_places usual = cli->places;
-	int r = find_master(cli, f);
+	static char own_dir[PATH_MAX]; /* cli->instance points to it */
+	const struct rundir_places own = {.at = {own_dir}, .len = 1, .own = 1, .is_given = true};
+	struct instance_scope scope = cli_scope(cli);
+	int r = find_master(cli, scope, f);
 	struct conf *conf = r == 0 ? conffile_load(cli->config, NULL) : NULL;
 
 	if (conf && conf->master.run_dir) {
-		rundir_find_places(conf->master.run_dir, &cli->places);
-		r = find_master(cli, f);
-		rundir_places_done(r > 0 ? &usual : &cli->places);
-		if (r <= 0)
-			cli->places = usual;
-		cli->run_dir = cli->places.at[0];
+		(void)snprintf(own_dir, sizeof(own_dir), "%s", conf->master.run_dir);
+		scope.places = &own;
+		r = find_master(cli, scope, f);
 	}
 	conf_unref(conf);
 	return r;

@@ -264,7 +264,7 @@ served_settle(const struct cli *cli, struct instance *in, const char *before, st
 		return recipe_write(in->run_dir, in->name, before, f);
 	source = ask_source(in, &ignored);
 	text = json_string_value(json_object_get(source, "text"));
-	/* After a rollback, the file has the text that was taken back. */
+	/* After a rollback, the file has the text that was rolled back. */
 	if (text)
 		r = recipe_write(in->run_dir, in->name, text, f);
 	if (r == 0)

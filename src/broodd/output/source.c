@@ -77,9 +77,9 @@ add_prefix(struct stream *st, const struct sink *sink, char mark)
 	const struct output_source *s = st->source;
 	struct output *o = s->output;
 	bool has_colour = sink->is_terminal && !o->no_colour;
-	unsigned n = s->slot;
+	unsigned n = o->apps && o->apps->next ? 0 : s->slot;
 
-	/* The first workers of different apps get different colors. */
+	/* Several apps get a color each; the slots of a single app do. */
 	for (const struct output_app *a = s->app->next; has_colour && a; a = a->next)
 		n++;
 	str_reset(&o->line);
