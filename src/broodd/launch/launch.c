@@ -325,11 +325,11 @@ find_command(const struct launch *la, const char *key, char *const *argv, bool r
 static int
 find_commands(const struct launch *la, bool run_as_root, struct err *e)
 {
-	int r = find_command(la, "release = ", la->app->release, run_as_root, e);
+	int r = 0;
 
-	if (r == 0)
-		r = find_command(la, "ready = exec:", la->app->ready_argv, run_as_root, e);
-	return r < 0 ? r : find_command(la, "probe = exec:", la->app->probe_argv, run_as_root, e);
+	for (struct conf_command c = {0}; r == 0 && conf_next_command(la->app, &c);)
+		r = find_command(la, c.label, c.argv, run_as_root, e);
+	return r;
 }
 
 /* Returns true if the program is a brood itself, which opens its own groups of sockets and steers

@@ -202,15 +202,14 @@ void
 sandbox_allow_programs(struct sandbox_draft *d)
 {
 	const struct launch *la = d->launch;
-	char *const *const others[] = {la->app->release, la->app->ready_argv, la->app->probe_argv};
 	enum sandbox_sway sway = SWAY_NONE;
 	bool has_shell = allow_command(d, la->argv[0], &sway);
 	struct str path = {0};
 	char real[PATH_MAX];
 
 	(void)allow_command(d, la->program, &sway); /* a release link may point elsewhere by now */
-	for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
-		has_shell |= others[i] && allow_command(d, others[i][0], &(enum sandbox_sway){0});
+	for (struct conf_command c = {0}; conf_next_command(la->app, &c);)
+		has_shell |= allow_command(d, c.argv[0], &(enum sandbox_sway){0});
 	/* A shell script or `uv run` starts a program that the configuration does not name. */
 	for (const char *const *name = interpreters; has_shell && *name; name++)
 		(void)allow_command(d, *name, &(enum sandbox_sway){0});

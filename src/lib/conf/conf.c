@@ -22,30 +22,11 @@ conf_app_free(struct conf_app *app)
 		mem_free(app->env[i].value);
 	}
 	mem_free(app->listen);
-	conf_listen_free(app->offer);
 	mem_free(app->env);
-	mem_free(app->argv);
-	mem_free(app->watch);
+	schema_free(SECTION_APP, app);
 	mem_free(app->name);
 	mem_free(app->file);
 	mem_free(app->places);
-	mem_free(app->directory);
-	mem_free(app->user);
-	mem_free(app->group);
-	mem_free(app->cpu_affinity);
-	mem_free(app->log_path);
-	mem_free(app->ready_path);
-	mem_free(app->ready_argv);
-	mem_free(app->probe_path);
-	mem_free(app->probe_argv);
-	mem_free(app->schedule.text);
-	mem_free(app->restart_at.text);
-	mem_free(app->after);
-	mem_free(app->release);
-	mem_free(app->sandbox_read);
-	mem_free(app->sandbox_write);
-	mem_free(app->env_file);
-	mem_free(app->dotenv);
 	mem_free(app->env_section_file);
 	mem_free(app);
 }
@@ -56,7 +37,7 @@ conf_hook_free(struct conf_hook *hook)
 	if (!hook)
 		return;
 	mem_free(hook->name);
-	mem_free(hook->argv);
+	schema_free(SECTION_HOOK, hook);
 	mem_free(hook);
 }
 
@@ -71,12 +52,8 @@ conf_free(struct conf *c)
 	mem_free(c->apps);
 	mem_free(c->path);
 	mem_free(c->source);
-	mem_free(c->master.name);
-	mem_free(c->master.run_dir);
-	mem_free(c->master.log_path);
-	mem_free(c->master.control_group);
-	conf_listen_free(c->http.listen);
-	mem_free(c->http.hosts);
+	schema_free(SECTION_MASTER, &c->master);
+	schema_free(SECTION_HTTP, &c->http);
 	mem_free(c);
 }
 

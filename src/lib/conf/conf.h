@@ -389,4 +389,14 @@ void conf_add_place(
 const char *conf_ready_to_string(enum conf_ready r);
 const char *conf_balance_to_string(enum conf_balance b);
 
+/* A program that an app runs beside its workers, such as its release command. */
+struct conf_command {
+	const char *label; /* what precedes it in the file: "ready = exec:" */
+	char *const *argv;
+	size_t row;
+};
+
+/* Steps to the next one that is set; *c starts out as all zero. Returns false after the last. */
+bool conf_next_command(const struct conf_app *app, struct conf_command *c);
+
 #endif

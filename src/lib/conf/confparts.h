@@ -109,6 +109,8 @@ struct key_type {
 	/* Appends the value as it would be written; nothing when it is not set. Several values of
 	 * a key that repeats are separated by newlines. */
 	void (*print)(const struct key *key, const void *base, struct str *out);
+	/* Frees the field at the key's offset; NULL: the type allocates nothing there. */
+	void (*free)(void *field);
 };
 
 /* One row of the schema: the only place that knows a key. */
@@ -123,6 +125,10 @@ struct key {
 	bool fixed; /* a reload does not apply it */
 	bool repeats;
 	bool raw; /* the type expands ${VAR} itself */
+	/* For a program that runs beside the app's own: the offset of its argv, and how messages introduce
+	 * it. The master checks that it exists, and the sandbox allows it. */
+	size_t command;
+	const char *command_label;
 	const char *sample; /* shown in the sample when there is no default; set there if there is */
 	const char *help;
 };
@@ -132,6 +138,8 @@ extern const struct key schema[];
 extern const size_t schema_len;
 /* Row of a key, or schema_len. */
 size_t schema_find(enum section_kind section, const char *name);
+/* Frees the values of all keys of a section. */
+void schema_free(enum section_kind section, void *base);
 const char *schema_section_name(enum section_kind section);
 
 /* value.c, list.c, special.c: the types. */
@@ -143,6 +151,8 @@ extern const struct key_type type_argv, type_workers, type_listen, type_offer, t
 extern const struct key_type type_sandbox, type_paths, type_ports, type_percent;
 /* "FILE:LINE:COL: key = value: text". Always returns -EINVAL. */
 int value_error(const struct value *v, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+/* For a field that points to one allocation. Sets it to NULL. */
+void free_pointer(void *field);
 /* Replaces *field by a copy. 0 or -ENOMEM. */
 int set_text(char **field, const char *text);
 /* Appends text with `$` doubled where it would be taken for a variable. */

@@ -136,5 +136,5 @@ print_affinity(const struct key *key, const void *base, struct str *out)
 		str_add(out, app->cpu_affinity);
 }
 
-const struct key_type type_codes = {"exit-codes", parse_codes, print_codes};
-const struct key_type type_affinity = {"cpus", parse_affinity, print_affinity};
+const struct key_type type_codes = {"exit-codes", parse_codes, print_codes, NULL};
+const struct key_type type_affinity = {"cpus", parse_affinity, print_affinity, free_pointer};

@@ -12,6 +12,7 @@
 #define IN_APP(field)    .section = SECTION_APP, .offset = offsetof(struct conf_app, field)
 #define IN_HOOK(field)   .section = SECTION_HOOK, .offset = offsetof(struct conf_hook, field)
 #define IN_HTTP(field)   .section = SECTION_HTTP, .offset = offsetof(struct conf_http, field)
+#define RUNS(argv, label) .command = offsetof(struct conf_app, argv), .command_label = (label)
 #define MS               UINT64_C(1)
 #define SECONDS          (1000 * MS)
 #define DAY              (24 * 3600 * SECONDS)
@@ -120,7 +121,7 @@ const struct key schema[] = {
 	.sample = "adm",
 	.help = "Group whose members may control this instance, except for \"brood env\", "
 		"exec, config, kill and upgrade. By default only root and the owner have access."},
-    {.section = SECTION_MASTER, .name = "log", .type = &type_log, .def = "inherit",
+    {IN_MASTER(log_path), .name = "log", .type = &type_log, .def = "inherit",
 	.help = "Destination of the master's log: inherit (standard error, or a file in the state "
 		"directory in the background), none or file:PATH."},
     {IN_MASTER(log_rotation), .name = "log_rotate", .type = &type_rotation, .def = "auto",
@@ -151,10 +152,10 @@ const struct key schema[] = {
     {IN_APP(inherit_env), .name = "inherit_env", .type = &type_bool, .def = "no",
 	.help = "Pass the master's entire environment to the workers. With no, they get only "
 		"basics such as PATH, HOME, LANG and TZ, plus the variables set in this file."},
-    {.section = SECTION_APP, .name = "env_file", .type = &type_env_file, .sample = "web.env",
+    {IN_APP(env_file), .name = "env_file", .type = &type_env_file, .sample = "web.env",
 	.help = "File of NAME=VALUE environment variables, reread on every reload. The path is "
 		"relative to this file. Variables in [env:NAME] take precedence."},
-    {.section = SECTION_APP, .name = "dotenv", .type = &type_dotenv, .sample = ".env",
+    {IN_APP(dotenv), .name = "dotenv", .type = &type_dotenv, .sample = ".env",
 	.help = "Like env_file, but in the .env format of dotenv, Docker Compose and foreman, "
 		"which allows inline comments, spaces around \"=\" and multiline quoted values."},
     {IN_APP(user), .name = "user", .type = &type_text, .sample = "www-data",
@@ -252,7 +253,8 @@ const struct key schema[] = {
     {IN_APP(spares), .name = "spares", .type = &type_count, .max = CONF_WORKERS_MAX, .def = "0",
 	.help = "With take = node: number of standby workers to keep booted, ready to replace "
 		"one that crashes."},
-    {.section = SECTION_APP, .name = "ready", .type = &type_ready, .def = "auto",
+    {IN_APP(ready_path), .name = "ready", .type = &type_ready, .def = "auto",
+	RUNS(ready_argv, "ready = exec:"),
 	.help = "How to tell that a worker is ready: notify (it sends READY=1 to NOTIFY_SOCKET), "
 		"channel, fd:N (it writes a line to descriptor N), delay:DURATION, tcp (it "
 		"accepts a connection), http:/PATH (it answers a request), exec:COMMAND (a "
@@ -360,6 +362,7 @@ const struct key schema[] = {
 	.help = "Apps that this one depends on, or none. It starts once they are all ready or "
 		"done, and stops before them."},
     {IN_APP(release), .name = "release", .type = &type_argv, .raw = true,
+	RUNS(release, "release = "),
 	.sample = "python3 manage.py migrate",
 	.help = "Command to run once before the first start and before each rollout, such as a "
 		"database migration. If it fails, the current workers keep running."},
@@ -383,7 +386,7 @@ const struct key schema[] = {
 	.max = CONF_GENERATIONS_MAX, .def = "2",
 	.help = "Maximum number of generations running at once. Further rollouts wait until the "
 		"oldest has exited."},
-    {.section = SECTION_APP, .name = "watch", .type = &type_patterns, .def = "none",
+    {IN_APP(watch), .name = "watch", .type = &type_patterns, .def = "none",
 	.help = "Reload when these files in the app's directory change: auto (source files of "
 		"interpreted languages), patterns such as *.py templates !dist, or none."},
     {IN_APP(stall_after_ms), .name = "stall_after", .type = &type_duration, .min = 1 * MS,
@@ -393,7 +396,8 @@ const struct key schema[] = {
     {IN_APP(watchdog_ms), .name = "watchdog", .type = &type_duration, .max = DAY, .def = "0s",
 	.help = "Forcibly replace a worker that ignores queued connections or the master's pings "
 		"for this long. 0 means no limit."},
-    {.section = SECTION_APP, .name = "probe", .type = &type_probe, .def = "none",
+    {IN_APP(probe_path), .name = "probe", .type = &type_probe, .def = "none",
+	RUNS(probe_argv, "probe = exec:"),
 	.help = "Health check for each ready worker: http:/PATH (healthy if the status is 200 to "
 		"399), exec:COMMAND (healthy if it exits 0), or none."},
     {IN_APP(probe_interval_ms), .name = "probe_interval", .type = &type_duration,
@@ -411,7 +415,7 @@ const struct key schema[] = {
 	.help = "What workers do if the master is killed: leave (shut down) or keep (keep "
 		"serving until a new master takes over). Defaults to keep under \"brood start\" "
 		"and the packaged systemd unit."},
-    {.section = SECTION_APP, .name = "log", .type = &type_log, .def = "inherit",
+    {IN_APP(log_path), .name = "log", .type = &type_log, .def = "inherit",
 	.help = "Destination of the workers' output: inherit (the master's output, line by "
 		"line), pass (the master's descriptors directly, bypassing \"brood logs\"), "
 		"none, syslog, journal or file:PATH."},
@@ -496,4 +500,31 @@ const char *
 conf_balance_to_string(enum conf_balance b)
 {
 	return balances[b];
+}
+
+void
+schema_free(enum section_kind section, void *base)
+{
+	for (const struct key *key = schema; key < schema + schema_len; key++) {
+		if (key->section != section)
+			continue;
+		if (key->type->free)
+			key->type->free((char *)base + key->offset);
+		if (key->command_label)
+			free_pointer((char *)base + key->command);
+	}
+}
+
+bool
+conf_next_command(const struct conf_app *app, struct conf_command *c)
+{
+	while (c->row < schema_len) {
+		const struct key *key = &schema[c->row++];
+
+		c->label = key->command_label;
+		c->argv = c->label ? *(char **const *)((const char *)app + key->command) : NULL;
+		if (c->argv)
+			return true;
+	}
+	return false;
 }

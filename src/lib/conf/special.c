@@ -828,20 +828,32 @@ print_ports(const struct key *key, const void *base, struct str *out)
 		str_addf(out, "%s%u", i > 0 ? " " : "", (unsigned)ports->at[i]);
 }
 
-const struct key_type type_paths = {"paths", parse_paths, print_paths};
-const struct key_type type_ports = {"ports", parse_ports, print_ports};
-const struct key_type type_argv = {"command", parse_argv, print_argv};
-const struct key_type type_workers = {"workers", parse_workers, print_workers};
-const struct key_type type_listen = {"address", parse_listen, print_listen};
-const struct key_type type_offer = {"address", parse_offer, print_offer};
-const struct key_type type_ready = {"readiness", parse_ready, print_ready};
-const struct key_type type_patterns = {"patterns", parse_patterns, print_patterns};
-const struct key_type type_probe = {"probe", parse_probe, print_probe};
-const struct key_type type_times = {"times", parse_times, print_times};
-const struct key_type type_names = {"names", parse_names, print_names};
-const struct key_type type_rate = {"rate", parse_rate, print_rate};
-const struct key_type type_log = {"log", parse_log, print_log};
-const struct key_type type_rotation = {"rotation", parse_rotation, print_rotation};
-const struct key_type type_env_file = {"path", parse_env_file, print_nothing};
-const struct key_type type_dotenv = {"path", parse_dotenv, print_nothing};
-const struct key_type type_include = {"pattern", parse_include, print_nothing};
+static void
+free_offer(void *field)
+{
+	conf_listen_free(*(struct conf_listen **)field);
+}
+
+static void
+free_times(void *field)
+{
+	mem_free(((struct conf_times *)field)->text);
+}
+
+const struct key_type type_paths = {"paths", parse_paths, print_paths, free_pointer};
+const struct key_type type_ports = {"ports", parse_ports, print_ports, NULL};
+const struct key_type type_argv = {"command", parse_argv, print_argv, free_pointer};
+const struct key_type type_workers = {"workers", parse_workers, print_workers, NULL};
+const struct key_type type_listen = {"address", parse_listen, print_listen, NULL};
+const struct key_type type_offer = {"address", parse_offer, print_offer, free_offer};
+const struct key_type type_ready = {"readiness", parse_ready, print_ready, free_pointer};
+const struct key_type type_patterns = {"patterns", parse_patterns, print_patterns, free_pointer};
+const struct key_type type_probe = {"probe", parse_probe, print_probe, free_pointer};
+const struct key_type type_times = {"times", parse_times, print_times, free_times};
+const struct key_type type_names = {"names", parse_names, print_names, free_pointer};
+const struct key_type type_rate = {"rate", parse_rate, print_rate, NULL};
+const struct key_type type_log = {"log", parse_log, print_log, free_pointer};
+const struct key_type type_rotation = {"rotation", parse_rotation, print_rotation, NULL};
+const struct key_type type_env_file = {"path", parse_env_file, print_nothing, free_pointer};
+const struct key_type type_dotenv = {"path", parse_dotenv, print_nothing, free_pointer};
+const struct key_type type_include = {"pattern", parse_include, print_nothing, NULL};

@@ -76,6 +76,16 @@ value_error(const struct value *v, const char *fmt, ...)
 	return -EINVAL;
 }
 
+void
+free_pointer(void *field)
+{
+	void *pointer;
+
+	memcpy(&pointer, field, sizeof(pointer));
+	mem_free(pointer);
+	memset(field, 0, sizeof(pointer));
+}
+
 int
 set_text(char **to, const char *text)
 {
@@ -476,19 +486,19 @@ print_percent(const struct key *key, const void *base, struct str *out)
 	str_addf(out, "%u%s", value, value > 0 ? "%" : "");
 }
 
-const struct key_type type_sandbox = {"choice", parse_sandbox, print_choice};
-const struct key_type type_percent = {"percentage", parse_percent, print_percent};
-const struct key_type type_text = {"text", parse_text, print_text};
-const struct key_type type_name = {"name", parse_name, print_text};
-const struct key_type type_path = {"path", parse_path, print_text};
-const struct key_type type_bool = {"bool", parse_bool, print_bool};
-const struct key_type type_count = {"number", parse_count, print_count};
-const struct key_type type_integer = {"integer", parse_integer, print_integer};
-const struct key_type type_duration = {"duration", parse_duration, print_duration};
-const struct key_type type_size = {"size", parse_size, print_size};
-const struct key_type type_bytes = {"size-limit", parse_bytes, print_bytes};
-const struct key_type type_limit = {"limit", parse_limit, print_limit};
-const struct key_type type_choice = {"choice", parse_choice, print_choice};
-const struct key_type type_choices = {"choices", parse_choices, print_choices};
-const struct key_type type_octal = {"octal", parse_octal, print_octal};
-const struct key_type type_signal = {"signal", parse_signal, print_signal};
+const struct key_type type_sandbox = {"choice", parse_sandbox, print_choice, NULL};
+const struct key_type type_percent = {"percentage", parse_percent, print_percent, NULL};
+const struct key_type type_text = {"text", parse_text, print_text, free_pointer};
+const struct key_type type_name = {"name", parse_name, print_text, free_pointer};
+const struct key_type type_path = {"path", parse_path, print_text, free_pointer};
+const struct key_type type_bool = {"bool", parse_bool, print_bool, NULL};
+const struct key_type type_count = {"number", parse_count, print_count, NULL};
+const struct key_type type_integer = {"integer", parse_integer, print_integer, NULL};
+const struct key_type type_duration = {"duration", parse_duration, print_duration, NULL};
+const struct key_type type_size = {"size", parse_size, print_size, NULL};
+const struct key_type type_bytes = {"size-limit", parse_bytes, print_bytes, NULL};
+const struct key_type type_limit = {"limit", parse_limit, print_limit, NULL};
+const struct key_type type_choice = {"choice", parse_choice, print_choice, NULL};
+const struct key_type type_choices = {"choices", parse_choices, print_choices, NULL};
+const struct key_type type_octal = {"octal", parse_octal, print_octal, NULL};
+const struct key_type type_signal = {"signal", parse_signal, print_signal, NULL};
