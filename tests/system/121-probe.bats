@@ -174,6 +174,19 @@ probe_failures = 3"
 	stop_master
 }
 
+@test "brood probe asks again when its connection went to another worker" {
+	web_conf 2
+	start_master
+	pid=$(worker 1)
+	kill -STOP "$pid"
+	spawn ctl probe web.1 /again --timeout 60s
+	retry_until 30 requests_at_least /again 0 1
+	kill -CONT "$pid"
+	wait "$SPAWNED"
+	requests_at_least /again 1 1
+	stop_master
+}
+
 @test "probe = http:/path replaces a worker that has stopped accepting connections" {
 	web_conf 2 "probe = http:/healthz
 probe_interval = 100ms

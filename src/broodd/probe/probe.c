@@ -496,6 +496,26 @@ on_connected(struct probe *p)
 		fail(p, strerror(-r));
 }
 
+/* Returns what is left of the time for the whole request of an operator, but at least 1. */
+static uint64_t
+time_left_ms(const struct probe *p)
+{
+	uint64_t age_ms = (clock_now_us() - p->began_us) / 1000;
+
+	return age_ms < p->timeout_ms ? p->timeout_ms - age_ms : 1;
+}
+
+/* A worker that is briefly slow loses its queue to the others. That says nothing about its answer, so
+ * `brood probe` asks again. */
+static bool
+should_ask_again(const struct probe *p)
+{
+	struct aim aim;
+
+	return p->fn && time_left_ms(p) > RETRY_HTTP_MAX && take_aim(p, &aim) &&
+	       flushes(p, aim.worker) != p->flushes;
+}
+
 static void
 on_dial(void *arg, enum dial_step step, const char *line, size_t len, int error)
 {
@@ -503,6 +523,10 @@ on_dial(void *arg, enum dial_step step, const char *line, size_t len, int error)
 	char what[WHAT_MAX];
 
 	p->taken = step == DIAL_ANSWERED || (step == DIAL_FAILED && error != -ETIMEDOUT);
+	if (step != DIAL_CONNECTED && should_ask_again(p)) {
+		dial_again(p);
+		return;
+	}
 	switch (step) {
 	case DIAL_CONNECTED:
 		on_connected(p);
@@ -539,7 +563,7 @@ dial_worker(struct probe *p, const struct aim *aim)
 	if (p->kind == PROBE_HEALTH)
 		p->delivery = deliver_to(w);
 	return dial_open(&p->l->uv, aim->listener, p->delivery.slot, p->delivery.seat, path,
-	    path ? p->timeout_ms : 0, on_dial, p, &p->dial);
+	    !path ? 0 : p->fn ? time_left_ms(p) : p->timeout_ms, on_dial, p, &p->dial);
 }
 
 /* The master could not connect, or not start a program: it lacks descriptors, ports or processes, or
