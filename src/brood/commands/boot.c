@@ -15,6 +15,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
+#include "lib/util/replace.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
@@ -157,31 +158,17 @@ unit_is_ours(const char *path)
 static int
 write_unit(const struct cli *cli, const char *path, const struct boot_needs *needs)
 {
-	struct str text = {0}, temp = {0}, dir = {0};
+	struct str text = {0}, dir = {0};
 	struct err e = {0};
-	int fd = -1, r;
+	int r;
 
 	add_unit(&text, needs);
-	str_addf(&temp, "%s.%ld", path, (long)getpid());
 	str_add_n(&dir, path, strlen(path) - strlen("/" UNIT));
-	r = str_failed(&text) || str_failed(&temp) || str_failed(&dir)
-	        ? err_set(&e, -ENOMEM, "out of memory")
-	        : rundir_make(dir.data, 0755, &e);
-	if (r == 0) {
-		fd = open(temp.data, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0644);
-		r = fd < 0 ? -errno : fd_write_all(fd, text.data, text.len);
-		if (r == 0 && fsync(fd) < 0)
-			r = -errno;
-		fd_close(&fd);
-		if (r == 0 && rename(temp.data, path) < 0)
-			r = -errno;
-		if (r < 0) {
-			(void)unlink(temp.data);
-			(void)err_set(&e, r, "%s: %s", path, strerror(-r));
-		}
-	}
+	r = str_failed(&text) || str_failed(&dir) ? err_set(&e, -ENOMEM, "out of memory")
+	                                          : rundir_make(dir.data, 0755, &e);
+	if (r == 0 && (r = replace_file(path, text.data, 0644, true)) < 0)
+		(void)err_set(&e, r, "%s: %s", path, strerror(-r));
 	str_free(&text);
-	str_free(&temp);
 	str_free(&dir);
 	return r < 0 ? cli_fail(cli, r == -EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s", e.text)
 	             : CLI_OK;

@@ -22,6 +22,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/replace.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "lib/linux/landlock.h"
@@ -438,32 +439,29 @@ write_refused(const struct job *j, int code)
 	    "%s: %s", j->cli->output, strerror(-code));
 }
 
+static int
+create_file(const char *path, const struct str *text)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600), r;
+
+	if (fd < 0)
+		return -errno;
+	r = fd_write_all(fd, str_text(text), text->len);
+	fd_close(&fd);
+	if (r < 0)
+		(void)unlink(path);
+	return r;
+}
+
 /* The environment is in it, so it is for its owner. A file that is there is replaced at one blow,
  * or left alone. */
 static int
 write_file(const struct job *j)
 {
 	const char *path = j->cli->output;
-	struct str temp = {0};
-	int fd, r = 0;
+	int r = j->cli->force ? replace_file(path, str_text(&j->config), 0600, true)
+	                      : create_file(path, &j->config);
 
-	str_add(&temp, path);
-	if (j->cli->force)
-		str_addf(&temp, ".%ld", (long)getpid());
-	if (str_failed(&temp))
-		return cli_fail(j->cli, CLI_SYSTEM, "out of memory");
-	fd = open(temp.data, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0)
-		r = -errno;
-	if (r == 0) {
-		r = fd_write_all(fd, str_text(&j->config), j->config.len);
-		fd_close(&fd);
-		if (r == 0 && j->cli->force && rename(temp.data, path) < 0)
-			r = -errno;
-		if (r < 0)
-			(void)unlink(temp.data);
-	}
-	str_free(&temp);
 	return r < 0 ? write_refused(j, r) : CLI_OK;
 }
 

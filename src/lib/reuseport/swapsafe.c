@@ -17,6 +17,7 @@
 #include <unistd.h>
 
 #include "lib/util/fd.h"
+#include "lib/util/replace.h"
 #include "lib/reuseport/steer.h"
 
 #define SYMBOL      "sk_reuseport_prog_free_rcu"
@@ -197,18 +198,10 @@ read_cache(const char *path, const char *boot_id)
 static void
 write_cache(const char *path, const char *boot_id, enum verdict v)
 {
-	char temp[PATH_MAX], text[BOOT_ID_LEN + 16];
-	int len = snprintf(temp, sizeof(temp), "%s.XXXXXX", path), fd;
+	char text[BOOT_ID_LEN + 16];
 
-	if (len < 0 || (size_t)len >= sizeof(temp))
-		return;
-	fd = mkostemp(temp, O_CLOEXEC); /* 0600, whatever the umask allows */
-	if (fd < 0)
-		return;
-	len = format_cache(boot_id, v, text, sizeof(text));
-	if (fd_write_all(fd, text, (size_t)len) < 0 || rename(temp, path) < 0)
-		(void)unlink(temp);
-	fd_close(&fd);
+	(void)format_cache(boot_id, v, text, sizeof(text));
+	(void)replace_file(path, text, 0600, false);
 }
 
 /* What could not be told is not kept: it is cheap, and may be told under other circumstances. */

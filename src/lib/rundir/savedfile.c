@@ -18,6 +18,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
+#include "lib/util/replace.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
@@ -130,29 +131,10 @@ make_directory(const char *path, struct err *e)
 	return r;
 }
 
-/* A leftover file is removed, not reused, since somebody may have it open. */
-static int
-replace_file(const char *path, const char *temp, const char *text, bool is_durable)
-{
-	int fd, r;
-
-	(void)unlink(temp);
-	fd = open(temp, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, 0600);
-	if (fd < 0)
-		return -errno;
-	r = fd_write_all(fd, text, strlen(text));
-	if (r == 0 && ((is_durable && fsync(fd) < 0) || rename(temp, path) < 0))
-		r = -errno;
-	if (r < 0)
-		(void)unlink(temp);
-	fd_close(&fd);
-	return r;
-}
-
 int
 savedfile_write(const char *path, const char *text, bool is_durable, struct err *e)
 {
-	struct str old = {0}, temp = {0};
+	struct str old = {0};
 	bool is_same = savedfile_read(path, &old, NULL) == 0 && strcmp(str_text(&old), text) == 0;
 	int r;
 
@@ -164,9 +146,7 @@ savedfile_write(const char *path, const char *text, bool is_durable, struct err 
 	if (is_durable && (r = make_directory(path, e)) < 0)
 		return r;
 	remove_leftovers(path);
-	str_addf(&temp, "%s.%ld", path, (long)getpid());
-	r = str_failed(&temp) ? -ENOMEM : replace_file(path, temp.data, text, is_durable);
-	str_free(&temp);
+	r = replace_file(path, text, 0600, is_durable);
 	if (r < 0)
 		return fail_at(e, path, r);
 	return is_durable ? savedfile_sync_directory(path, e) : 0;

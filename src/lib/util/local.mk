@@ -36,6 +36,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/procfs.h \
 	src/lib/util/quote.c \
 	src/lib/util/quote.h \
+	src/lib/util/replace.c \
+	src/lib/util/replace.h \
 	src/lib/util/respawn.h \
 	src/lib/util/secret.c \
 	src/lib/util/secret.h \

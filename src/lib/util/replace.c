@@ -1,0 +1,35 @@
+/*
+ * replace: writes a temporary file next to the target, since rename(2) cannot cross file systems.
+ */
+#include "lib/util/replace.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "lib/util/fd.h"
+
+int
+replace_file(const char *path, const char *text, mode_t mode, bool must_sync)
+{
+	char temp[PATH_MAX];
+	int fd, r;
+
+	if ((size_t)snprintf(temp, sizeof(temp), "%s.%ld", path, (long)getpid()) >= sizeof(temp))
+		return -ENAMETOOLONG;
+	/* A leftover file is removed, not reused, since somebody may have it open. */
+	(void)unlink(temp);
+	fd = open(temp, O_WRONLY | O_CREAT | O_EXCL | O_NOFOLLOW | O_CLOEXEC, mode);
+	if (fd < 0)
+		return -errno;
+	r = fd_write_all(fd, text, strlen(text));
+	if (r == 0 && ((must_sync && fsync(fd) < 0) || rename(temp, path) < 0))
+		r = -errno;
+	if (r < 0)
+		(void)unlink(temp);
+	fd_close(&fd);
+	return r;
+}
