@@ -49,9 +49,17 @@ loses_nothing() {
 	wait $client
 }
 
+# Root's. In an installation that is not the package, it may be below the prefix.
+state_dir() {
+	local prefix=''
+
+	[ -d /var/lib/brood/saved ] || prefix=$(< /root/files/prefix)
+	echo "$prefix/var/lib/brood"
+}
+
 show_logs() {
 	rm -f /run/sending
-	find /var/lib/brood /home/*/.local/state/brood -name '*.log' -mmin -1 -exec tail -v -n 15 {} +
+	find "$(state_dir)" /home/*/.local/state/brood -name '*.log' -mmin -1 -exec tail -v -n 15 {} +
 	journalctl --no-pager -q -n 25
 }
 

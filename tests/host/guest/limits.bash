@@ -73,7 +73,7 @@ nice_has_effect_across_instances() {
 }
 
 has_logged() {
-	grep -E "$1" /var/lib/brood/memory.log
+	grep -E "$1" "$(state_dir)/memory.log"
 }
 
 memory_is_limited() {
