@@ -60,8 +60,13 @@ static const struct call {
     CALL(clock_nanosleep, NOTHING),
     CALL(rt_sigtimedwait, NOTHING),
     CALL(rt_sigsuspend, NOTHING),
-#ifdef SYS_newfstatat
+#ifdef SYS_accept
     CALL(accept, FD),
+#endif
+#ifdef SYS_select
+    CALL(select, NOTHING),
+#endif
+#ifdef SYS_newfstatat
     CALL(newfstatat, PATH_AT),
 #endif
 #ifdef SYS_poll
@@ -69,7 +74,6 @@ static const struct call {
     CALL(stat, PATH),
     CALL(poll, POLLED),
     CALL(epoll_wait, EPOLL),
-    CALL(select, NOTHING),
     CALL(pause, NOTHING),
 #endif
 };
