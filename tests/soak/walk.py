@@ -139,7 +139,7 @@ def reload_to(version):
 
 def apply_to(version):
     def effect(state):
-        if version.section == state.version.section:
+        if version == state.version:  # a link that has moved counts as a change
             return [(True, state)]
         return reload_to(version)(state)
 
@@ -237,13 +237,19 @@ def reap():
         pass
 
 
+def directory_of(pid):
+    """Returns the working directory of a process, or "" if the process has ended."""
+    try:
+        return os.readlink(f"/proc/{pid}/cwd")
+    except OSError:
+        return ""
+
+
 def answer_of(pid):
     """Returns what a worker would answer, according to the kernel."""
     color = re.search(r"(?:^|\0)COLOR=(\d+)", read_proc(pid, "environ"))
-    try:
-        return f"{Path(os.readlink(f'/proc/{pid}/cwd')).name} {color and color[1]}"
-    except OSError:
-        return "gone"
+    directory = directory_of(pid)
+    return f"{Path(directory).name} {color and color[1]}" if directory else "gone"
 
 
 def size_of(pid):
@@ -677,7 +683,7 @@ class Walk:
         if victim == "worker":
             self.excuse(app)
             pids = [pid for pid in descendants() if read_proc(pid, "comm").strip() in ("node", "python3")
-                    and os.path.realpath(f"/proc/{pid}/cwd").startswith(f"{self.top}/{app}/")]
+                    and directory_of(pid).startswith(f"{self.top}/{app}/")]
         elif victim == "master":
             pids = [self.masters[instance]]
             self.master_kills.append(time.time())
