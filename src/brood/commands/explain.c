@@ -58,13 +58,14 @@ add_state_phrase(struct str *out, bool color, const char *state)
 	bool is_past = strcmp(state, "failed") == 0 || strcmp(state, "exited") == 0;
 	const char *label = strcmp(state, "backoff") == 0   ? "waiting to restart"
 	                    : strcmp(state, "resting") == 0 ? "not running"
+	                    : strcmp(state, "serving") == 0 ? "ready"
 	                                                    : state;
 
 	str_add(out, is_past ? " has " : " is ");
 	term_add(out, color, term_state_tint(state), label);
 }
 
-/* Prints "web.0 is serving (for 12s, pid 812, generation 7, 1 restart)". Returns the number of rows. */
+/* Prints "web.0 is ready (up 12s, pid 812, 1 restart)". Returns the number of rows. */
 static size_t
 print_state(const struct cli *cli, const char *app, const json_t *slot, bool with_reason)
 {
@@ -80,12 +81,14 @@ print_state(const struct cli *cli, const char *app, const json_t *slot, bool wit
 	term_add(&line, t->color, TINT_BOLD, str_text(&text));
 	add_state_phrase(&line, t->color, state_of(slot));
 	str_reset(&text);
-	/* For a stalled worker, since_ms is how long the slot has been serving. */
-	if (!stalled)
-		str_addf(&text, ", for %s", age_text(number_of(slot, "since_ms"), buf));
+	/* A slot keeps its state while one worker replaces another, so since_ms is not their age. */
 	if (number_of(worker, "pid") > 0)
-		str_addf(&text, ", pid %lld, generation %lld", (long long)number_of(worker, "pid"),
-		    (long long)number_of(worker, "generation"));
+		str_addf(&text, ", up %s, pid %lld", age_text(number_of(worker, "uptime_ms"), buf),
+		    (long long)number_of(worker, "pid"));
+	else
+		str_addf(&text, ", for %s", age_text(number_of(slot, "since_ms"), buf));
+	if (number_of(worker, "pid") > 0 && cli->verbose)
+		str_addf(&text, ", generation %lld", (long long)number_of(worker, "generation"));
 	if (cli_has_other_number(slot, worker))
 		str_addf(&text, ", a former spare that logs as %s.%lld", app,
 		    (long long)number_of(worker, "number"));
@@ -116,6 +119,15 @@ is_intended(const json_t *o)
 
 	return json_is_true(json_object_get(o, "expected")) &&
 	       !word_is(text_of(o, "signal"), forced);
+}
+
+/* Returns true for a crash, and for a replacement at max_memory. Those at max_requests and max_lifetime
+ * are routine. */
+static bool
+is_trouble(const json_t *o)
+{
+	return !json_is_true(json_object_get(o, "expected")) ||
+	       (strcmp(text_of(o, "cause"), "limit") == 0 && strstr(text_of(o, "reason"), "max_memory"));
 }
 
 /* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. */
@@ -414,7 +426,7 @@ has_death(const json_t *slot)
 
 	json_array_foreach(json_object_get(slot, "obituaries"), i, o)
 	{
-		if (!json_is_true(json_object_get(o, "expected")))
+		if (is_trouble(o))
 			return true;
 	}
 	return false;
@@ -591,11 +603,12 @@ print_last_death(const struct term *t, const json_t *slot)
 
 	json_array_foreach(json_object_get(slot, "obituaries"), i, o)
 	{
-		if (json_is_true(json_object_get(o, "expected")))
+		if (!is_trouble(o))
 			continue;
 		when_format_ago(text_of(o, "time"), ago, sizeof(ago));
 		when_format(text_of(o, "time"), clock, sizeof(clock));
-		(void)term_printf(t, "    ", "  last crash %s (%s): %s", ago, clock,
+		(void)term_printf(t, "    ", "  last %s %s (%s): %s",
+		    json_is_true(json_object_get(o, "expected")) ? "replaced" : "crash", ago, clock,
 		    text_of(o, *text_of(o, "reason") ? "reason" : "text"));
 		return;
 	}

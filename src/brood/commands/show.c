@@ -54,13 +54,13 @@ add_beat(struct table *tb, const json_t *worker)
 	char buf[32];
 
 	table_add(tb, usage_memory_text((uint64_t)number_of(beat, "heap_bytes"), buf));
-	if (json_is_object(beat)) {
+	/* A blocked worker cannot report, so its last value is from before the stall. */
+	if (json_is_object(beat) && strcmp(text_of(worker, "state"), "stalled") != 0)
 		table_addf(tb, "%.1fms", (double)number_of(beat, "lag_us") / 1000);
-		add_count(tb, json_object_get(beat, "conns"));
-	} else {
+	else
 		table_add(tb, "");
-		add_count(tb, json_object_get(worker, "connections"));
-	}
+	add_count(tb, json_is_object(beat) ? json_object_get(beat, "conns")
+	                                   : json_object_get(worker, "connections"));
 	add_count(tb, json_object_get(beat, "requests"));
 	add_count(tb, json_object_get(beat, "errors"));
 }
@@ -194,10 +194,10 @@ add_slot(const struct workers_table *wt, const json_t *slot)
 
 	add_worker(wt, slot, worker, overview_slot_label(wt->app, slot), "");
 	if (json_is_object(next))
-		add_worker(wt, slot, next, text_of(next, "state"), "+");
+		add_worker(wt, slot, next, text_of(next, "state"), "new ");
 	json_array_foreach(json_object_get(slot, "leaving"), i, leaving)
 	{
-		add_worker(wt, slot, leaving, text_of(leaving, "state"), "-");
+		add_worker(wt, slot, leaving, text_of(leaving, "state"), "old ");
 	}
 }
 
@@ -211,7 +211,7 @@ add_spare(const struct workers_table *wt, const json_t *spare)
 		add_worker(wt, spare, worker, text_of(spare, "state"), "spare ");
 	json_array_foreach(json_object_get(spare, "leaving"), i, leaving)
 	{
-		add_worker(wt, spare, leaving, text_of(leaving, "state"), "-spare ");
+		add_worker(wt, spare, leaving, text_of(leaving, "state"), "old spare ");
 	}
 }
 

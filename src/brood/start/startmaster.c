@@ -401,8 +401,8 @@ hint_at_holder(const struct cli *cli, const char *text)
 				if (has_port(app, port))
 					cli_hint(cli,
 					    "port %u is used by brood's app %s: choose another, or stop it with "
-					    "`brood shutdown -i %s`",
-					    port, text_of(app, "name"), all.items[k].name);
+					    "`brood stop --close -i %s %s`",
+					    port, text_of(app, "name"), all.items[k].name, text_of(app, "name"));
 			}
 	instance_list_done(&all);
 	failure_done(&ignored);
