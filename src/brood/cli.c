@@ -194,6 +194,12 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 			return cli_fail(cli, -1, "--env-file can be given only once");
 		cli->env_file = value;
 		return 0;
+	case FLAG_ERR:
+		cli->err = true;
+		return 0;
+	case FLAG_OUT:
+		cli->out = true;
+		return 0;
 	case FLAG_TIMESTAMPS:
 		cli->timestamps = true;
 		return 0;

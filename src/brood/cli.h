@@ -37,6 +37,7 @@ struct cli {
 	struct string_list variables; /* NAME=VALUE, from -e */
 	const char *env_file;
 	bool verbose, timestamps;
+	bool err, out; /* logs: only these streams; neither means both */
 	uint64_t timeout_ms; /* 0: none */
 	uint64_t lines;
 	bool has_lines; /* the user gave that number */

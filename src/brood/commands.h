@@ -59,6 +59,7 @@ int cmd_resume(struct cli *cli);
 int cmd_kill(struct cli *cli);
 int cmd_signal(struct cli *cli);
 int cmd_send(struct cli *cli);
+int cmd_flush(struct cli *cli);
 int cmd_reopen(struct cli *cli);
 int cmd_upgrade(struct cli *cli);
 

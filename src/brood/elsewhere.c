@@ -10,8 +10,6 @@
 const char *
 elsewhere_answer(const char *word)
 {
-	static const char flush[] =
-	    "log files are rotated automatically (log_rotate); `truncate -s 0 FILE` empties one";
 	static const char apply[] = "`brood apply` brings the running apps in line with the file";
 	static const char start_or_reload[] =
 	    "`brood deploy` starts new apps and reloads the others; convert the ecosystem "
@@ -24,7 +22,6 @@ elsewhere_answer(const char *word)
 	    /* PM2 */
 	    {"monit", top},
 	    {"dash", top},
-	    {"flush", flush},
 	    {"info", "`brood describe APP` shows the details of an app"},
 	    {"jlist", "`brood ls --json` prints the list as JSON"},
 	    {"prettylist", "`brood ls --json` prints the list as JSON"},
@@ -48,9 +45,12 @@ elsewhere_answer(const char *word)
 	    {"update", apply},
 	    {"add", apply},
 	    {"remove", apply},
-	    {"clear", flush},
+	    {"clear", "`brood flush APP` clears an app's logs"},
 	    {"fg", "`brood logs -f APP` follows the output"},
 	    {"maintail", "`brood events -f` follows what the master does"},
+	    /* systemctl */
+	    {"is-active", "`brood status APP` exits with 0 if the app is healthy or was stopped"},
+	    {"daemon-reload", apply},
 	    /* docker and others */
 	    {"up",
 	        "`brood deploy` starts the apps in ./brood.conf, and `brood run` runs them here"},
@@ -99,6 +99,11 @@ elsewhere_option(const char *option)
 		const char *option, *hint;
 	} rows[] = {
 	    {"interpreter", "put the interpreter in the command: brood start -- python3 bot.py"},
+	    {"node-args", "put them in the command: brood start -- node --inspect app.js"},
+	    {"cron", "use --schedule \"0 3 * * *\" for a job, or --set \"restart_at=0 3 * * *\" to "
+	             "restart a server"},
+	    {"no-autorestart", "brood start --set restart=never -- COMMAND"},
+	    {"ignore-watch", "brood start --set 'watch=!logs !dist' -- COMMAND"},
 	    {"cron-restart", "brood start --set \"restart_at=0 4 * * *\" -- COMMAND"},
 	    {"max-memory-restart", "brood start --set max_memory=300M -- COMMAND"},
 	    {"update-env", "`brood reload --update-env` gives the app this shell's environment"},

@@ -50,6 +50,8 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_UNTIL] = {0, "until", "TIME", "stop at TIME"},
     [FLAG_LEVEL] = {0, "level", "LEVEL", "only this level or worse: error, warn, info, debug"},
     [FLAG_GREP] = {0, "grep", "PATTERN", "only lines matching an extended regular expression"},
+    [FLAG_ERR] = {0, "err", NULL, "only standard error"},
+    [FLAG_OUT] = {0, "out", NULL, "only standard output"},
     [FLAG_TIMESTAMPS] = {'t', "timestamps", NULL, "show timestamps (the default on a terminal)"},
     [FLAG_VARIABLE] = {'e', "env", "NAME=VALUE", "set an environment variable; repeatable"},
     [FLAG_ENV_FILE] = {0, "env-file", "FILE", "read environment variables from a .env file"},
@@ -173,7 +175,7 @@ static const struct verb verbs[] = {
         "which also works for an app that is no longer running.",
         cmd_logs, NEED_NOTHING, TARGET_SLOT,
         WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) | WITH(LEVEL) |
-            WITH(GREP),
+            WITH(GREP) | WITH(ERR) | WITH(OUT),
         0, ANY_NUMBER, false},
     {"events", NULL, "[APP...]", "show starts, crashes and reloads",
         "Without APP, shows the events of all apps.", cmd_events, NEED_NOTHING, TARGET_APP,
@@ -230,7 +232,7 @@ static const struct verb verbs[] = {
         "  supervisord FILE  a configuration and the files it includes\n"
         "  systemd FILE...   service units, with their sockets and timers\n"
         "  crontab FILE      the output of `crontab -l`, or a file in /etc/cron.d\n\n"
-        "The format is optional if the file's name makes it clear. Settings that have no "
+        "FILE may be - for standard input. The format is optional if the file's name makes it clear. Settings that have no "
         "equivalent are reported on standard error and in comments.",
         cmd_import, NEED_NOTHING, TARGET_IMPORT,
         WITH(OUTPUT) | WITH(FORCE) | WITH(ENV) | WITH(TIMEOUT), 1, ANY_NUMBER, false},
@@ -243,6 +245,11 @@ static const struct verb verbs[] = {
         "BROOD_BROODD. The new binary first checks that it can take over; if it cannot, the "
         "old master keeps running.",
         cmd_upgrade, NEED_MASTER, TARGET_NONE, WITH(TIMEOUT) | WITH(ALL), 0, 0, false},
+    {"flush", NULL, "[APP...]", "clear an app's logs",
+        "Empties the log file, deletes its rotated copies, and clears the lines that the master "
+        "keeps in memory. Without APP, clears the logs of all apps. A file that several apps "
+        "share is cleared only for all of them together.",
+        cmd_flush, NEED_NOTHING, TARGET_APP, WITH(TIMEOUT), 0, ANY_NUMBER, false},
     {"reopen", NULL, "", "reopen the log files, after external log rotation", NULL, cmd_reopen,
         NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
     {"help", NULL, "[TOPIC]", "show this list, a command, a key or a manual", NULL, cmd_help,

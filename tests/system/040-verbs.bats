@@ -83,7 +83,7 @@ fails() {
 	json why why web.1
 	[ "$(jq '.slots|length' "$T/json")" = 1 ]
 	run -0 ctl why web.1
-	[[ $output == *"web.1 is serving"* ]]
+	[[ $output == *"web.1 is ready"* ]]
 	fails 1 "" why web.7
 	fails 1 "no app" why nobody.0
 	stop_master
@@ -681,4 +681,100 @@ requests_are() {
 	get / > /dev/null
 	retry_until 20 requests_are 4
 	stop_master
+}
+
+# --- habits from PM2 and systemctl
+
+logs_have() {
+	brood logs "$1" | grep -q "$2"
+}
+
+# start_talkers: web has a log file of its own, and a and b share the instance's log.
+start_talkers() {
+	local app
+
+	for app in web a b; do
+		printf '[app:%s]\nworkers = 1\nlisten = none\nready = delay:10ms\n' "$app"
+		echo "command = sh -c 'echo $app-out; echo $app-err >&2; exec sleep 1000'"
+		[ "$app" != web ] || echo "log = file:$T/web.log"
+	done > brood.conf
+	run -0 brood apply
+	retry_until 20 grep -q web-err web.log
+	retry_until 20 logs_have a a-err
+	retry_until 20 logs_have b b-err
+}
+
+@test "logs --err and --out show one stream, also from the files" {
+	start_talkers
+	for _ in running stopped; do
+		[ "$(brood logs --err web)" = "web.0 | web-err" ]
+		[ "$(brood logs --out web)" = "web.0 | web-out" ]
+		[ "$(brood logs --out --err web | wc -l)" = 2 ]
+		brood shutdown --all
+	done
+}
+
+@test "flush clears an app's log and its rotated files, but never another app's" {
+	start_talkers
+	touch web.log.1 web.log.2.gz web.log.old
+	run -0 brood flush web --json
+	[[ $output == *'"cleared"'*"$T/web.log"* ]]
+	[ ! -s web.log ]
+	[ "$(echo web.log*)" = "web.log web.log.old" ]
+	[ "$(brood logs web)" = "" ]
+	run -1 brood flush a
+	retry_until 20 logs_have a a-err
+	logs_have b b-err
+	run -64 brood flush web.0
+	run -0 brood flush
+	[ "$(brood logs)" = "" ]
+
+	run -0 brood restart web
+	retry_until 20 grep -q web-err web.log
+	run -0 brood shutdown --all
+	run -0 brood flush web
+	[ ! -s web.log ]
+}
+
+@test "start takes a whole command in one argument" {
+	run -0 brood start "sleep 1000" --name api -l none --set ready=delay:10ms
+	[ "$(tr '\0' ' ' < "/proc/$(brood pid api)/cmdline")" = "sleep 1000 " ]
+	run -0 brood start 'WORD=hello; echo $WORD && sleep 1000' --name bot -l none --set ready=delay:10ms
+	retry_until 20 logs_have bot hello
+	run ! brood start "no-such-program 1"
+	run -0 brood shutdown --all
+}
+
+@test "options and commands of other managers get a hint" {
+	local row
+
+	for row in "start --node-args=x a.js:-- node" "start --cron=x a.js:--schedule" \
+		"start --no-autorestart a.js:restart=never" "start --ignore-watch=x a.js:watch=" \
+		"is-active web:brood status" "daemon-reload:brood apply"; do
+		# shellcheck disable=SC2086 # the words of the command
+		run -64 brood ${row%%:*}
+		[[ $output == *"${row#*:}"* ]]
+	done
+}
+
+why_has() {
+	brood why | grep -q "$1"
+}
+
+@test "a bare why reports a worker that was replaced at max_memory" {
+	cat > brood.conf <<- END
+		[app:fat]
+		command = sh -c 'if mkdir once; then x=\$(head -c 30000000 /dev/zero | tr "\\\\0" x); fi; sleep 1000; :'
+		workers = 1
+		listen = none
+		max_memory = 20M
+		[app:thin]
+		command = sleep 1000
+		workers = 1
+		listen = none
+	END
+	run -0 brood apply
+	retry_until 60 why_has 'last replaced .*max_memory'
+	why_has '^no problems: thin$'
+	run -0 brood shutdown --all
 }

@@ -378,7 +378,7 @@ END
 	[[ $output == *"unknown option --port"*"brood start -l 127.0.0.1:3000 -- COMMAND"* ]]
 	run -64 brood kill
 	[[ $output == *'`brood shutdown --all` stops everything'* ]]
-	for word in monit dash flush info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
+	for word in monit dash info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
 		startOrReload startOrRestart startOrGracefulReload gracefulReload id reloadLogs avail reread update add remove clear fg maintail; do
 		run -64 brood $word
 		[ "${#lines[@]}" = 1 ]

@@ -102,6 +102,7 @@ static const struct verb {
     {"logs", CTL_ROLE_OPERATOR, "{}", CTL_LOGS},
     {"events", CTL_ROLE_OPERATOR, "{}", CTL_EVENTS},
     {"reopen", CTL_ROLE_OPERATOR, "{}", CTL_REOPEN},
+    {"flush", CTL_ROLE_ADMIN, "{}", CTL_FLUSH},
     {"upgrade", CTL_ROLE_ADMIN, "{\"program\":\"/sbin/broodd\"}", CTL_UPGRADE},
     {"config", CTL_ROLE_ADMIN, "{}", CTL_CONFIG},
     {"source", CTL_ROLE_ADMIN, "{}", CTL_SOURCE},

@@ -1,5 +1,6 @@
-# brood logs and brood events.
+# brood logs, brood flush and brood events.
 src_brood_libcli_la_SOURCES += \
+	src/brood/logs/flushverb.c \
 	src/brood/logs/logfile.c \
 	src/brood/logs/logfile.h \
 	src/brood/logs/logline.c \

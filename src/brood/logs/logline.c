@@ -184,7 +184,8 @@ logline_to_json(const struct logline *line)
 bool
 logfilter_is_on(const struct logfilter *f)
 {
-	return *f->since || *f->until || f->level >= 0 || f->has_pattern;
+	return *f->since || *f->until || f->level >= 0 || f->has_pattern || f->hides_out ||
+	       f->hides_err;
 }
 
 static struct linelevel_run *
@@ -213,6 +214,8 @@ logfilter_passes(struct logfilter *f, const struct logline *line)
 		level = linelevel_next(find_run(f, line), line->text, strlen(line->text));
 	if ((*f->since && strcmp(line->time, f->since) < 0) ||
 	    (*f->until && strcmp(line->time, f->until) > 0))
+		return false;
+	if (!line->is_lost && (line->is_stderr ? f->hides_err : f->hides_out))
 		return false;
 	if (f->level >= 0 && (level < 0 || level > f->level))
 		return false;

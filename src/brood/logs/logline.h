@@ -51,6 +51,7 @@ struct logfilter {
 	char since[LOGLINE_TIME_LEN + 1]; /* the first time; "": from the beginning */
 	char until[LOGLINE_TIME_LEN + 1]; /* the last time; "": to the end */
 	int level; /* enum log_level: lines that name this one or a worse one; -1: all lines */
+	bool hides_out, hides_err; /* the lines of standard output, and of standard error */
 	bool has_pattern;
 	regex_t pattern; /* with has_pattern */
 	struct logrun runs[LOGFILTER_RUNS]; /* with level: those that had a line lately */

@@ -334,8 +334,8 @@ find_saved(const struct saved_list *all, const char *name)
 	return s;
 }
 
-static int
-find_ended(struct stream *st, const char *target)
+int
+logs_find_ended(struct stream *st, const char *target)
 {
 	const char *name = st->cli->instance_name ? st->cli->instance_name : target;
 	struct saved_list all = {0};
@@ -414,7 +414,7 @@ cmd_logs(struct cli *cli)
 	            .method = "logs",
 	            .notification = "log",
 	            .color = cli->term.color && !cli->json,
-	            .find_others = find_ended,
+	            .find_others = logs_find_ended,
 	            .wants = wants,
 	            .print = print_record,
 	            .print_history = print_history,
@@ -429,6 +429,8 @@ cmd_logs(struct cli *cli)
 		code = set_pattern(cli, &l.filter);
 	if (code != CLI_OK)
 		return code;
+	l.filter.hides_out = cli->err && !cli->out;
+	l.filter.hides_err = cli->out && !cli->err;
 	l.most = cli->since && !cli->has_lines ? SIZE_MAX : (size_t)cli->lines;
 	l.st.lines = logfilter_is_on(&l.filter) && l.most > 0 ? STREAM_ALL : cli->lines;
 	l.files = logstore_new(&l.filter);

@@ -80,6 +80,9 @@ struct source *stream_add_source(struct stream *st);
  * the exit code. */
 int stream_run(struct stream *st);
 
+/* logsverb.c: a find_others() that adds the log files of instances that are not running. */
+int logs_find_ended(struct stream *st, const char *target);
+
 /* Prints a record, as JSON or by st->print(), and notes if nobody reads any more. */
 void stream_print(struct stream *st, const json_t *record);
 

@@ -13,6 +13,7 @@
 #include "lib/util/str.h"
 #include "brood/cli.h"
 #include "lib/cmdline/classify.h"
+#include "lib/cmdline/shell.h"
 #include "lib/linux/script.h"
 #include "lib/spawn/spawn.h"
 
@@ -96,6 +97,39 @@ put_before(struct cli *cli, const char *interpreter)
 	cli->renamed = words;
 }
 
+/* Takes a whole command in one argument, as in `brood start "npm run start"`. Returns false if it does
+ * not begin with a program. */
+static bool
+take_line(struct cli *cli)
+{
+	char *shell[] = {(char *)"sh", (char *)"-c", cli->args[0]}, **words = NULL, **args = NULL;
+	struct shell_line l;
+	size_t len = 3, at;
+	char *found = NULL;
+	bool needs_shell;
+
+	if (cli->args_len > 1 || !strchr(cli->args[0], ' ') ||
+	    shell_line_parse(cli->args[0], &l) < 0)
+		return false;
+	needs_shell = l.needs || l.names.len > 0 || l.directory.len > 0;
+	shell_line_free(&l);
+	if (!needs_shell && quote_split(cli->args[0], &words, &len, &at) == 0 && len > 0)
+		found = program_find(words[0]);
+	if (needs_shell || found)
+		args = calloc(len + 1, sizeof(*args));
+	free(found);
+	if (!args) {
+		free(words);
+		return false;
+	}
+	memcpy(args, needs_shell ? shell : words, len * sizeof(*args));
+	free(cli->args);
+	cli->args = args;
+	cli->args_len = len;
+	cli->renamed = (char *)words;
+	return true;
+}
+
 static void
 tell(const struct cli *cli)
 {
@@ -119,7 +153,7 @@ program_complete(struct cli *cli)
 	enum file_is kind;
 
 	free(found);
-	if (is_complete)
+	if (is_complete || (access(word, F_OK) < 0 && take_line(cli)))
 		return true;
 	if (!program_look_at_file(word, &kind) || kind != FILE_IS_PROGRAM)
 		return false;

@@ -20,7 +20,7 @@ bool program_look_at_file(const char *path, enum file_is *ret);
  * no file, or an unknown one. */
 bool program_advise(const char *word, struct str *out);
 /* Makes cli->args a command that can be executed, and tells the user if that changes it: shop.js becomes
- * node shop.js. Returns false if the first word names neither a program nor a script. */
+ * node shop.js, and "npm run start" is split into words. Returns false if the first word names neither a program nor a script. */
 bool program_complete(struct cli *cli);
 
 #endif

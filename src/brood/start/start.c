@@ -843,7 +843,7 @@ start_from_file(struct cli *cli, const char *config, const char *instance)
 static void
 take_command(struct cli *cli)
 {
-	bool is_word = cli->args_len == 1 && !has_program_flags(cli) && !strchr(cli->args[0], '/');
+	bool is_word = cli->args_len == 1 && !has_program_flags(cli) && !strpbrk(cli->args[0], "/ ");
 	char *program;
 
 	if (cli->command_at == 0 || cli->config || names_count(cli) ||

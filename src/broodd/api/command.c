@@ -474,6 +474,13 @@ plan_reopen(struct call *call)
 }
 
 static void
+plan_flush(struct call *call)
+{
+	if (call_take_app(call, false))
+		call->plan->outcome = CTL_FLUSH;
+}
+
+static void
 plan_upgrade(struct call *call)
 {
 	const json_t *program = call_param(call, "program");
@@ -542,6 +549,7 @@ static const struct row table[] = {
         plan_logs},
     {{"events", OPERATOR, "lines?, follow?, app?", "show recent events"}, plan_events},
     {{"reopen", OPERATOR, "", "reopen log files"}, plan_reopen},
+    {{"flush", ADMIN, "app?", "forget the workers' recent output"}, plan_flush},
     {{"upgrade", ADMIN, "program?", "upgrade the master without stopping the workers"},
         plan_upgrade},
     {{"config", ADMIN, "", "show the active configuration"}, plan_config},

@@ -120,6 +120,7 @@ enum ctl_outcome {
 	CTL_SOURCE, /* what the instance was started from, with secrets */
 	CTL_CONFIG, /* the configuration in force as text, secrets hidden */
 	CTL_REOPEN,
+	CTL_FLUSH,
 	CTL_UPGRADE, /* replace the program of the master by plan.path */
 	CTL_PROBE, /* one request to the worker in plan.slot */
 	CTL_STACK, /* the stack of plan.worker */

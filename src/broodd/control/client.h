@@ -43,7 +43,7 @@ struct waiter {
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
-	char text[512];			/* as long as a struct err */
+	char text[1024];		/* a struct err, and advice about the sandbox */
 };
 
 struct follow {
@@ -129,6 +129,8 @@ void asks_free(struct client *c);
 
 /* follow.c */
 void follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id);
+/* Forgets the remembered lines. The client empties the files, since that may block. */
+void follow_flush(struct client *c, const struct ctl_plan *plan, const json_t *id);
 void follow_events(struct client *c, const struct ctl_plan *plan, const json_t *id);
 void follow_on_event(struct client *c, const struct journal_event *e, const json_t *event);
 /* When c has room again, reports how many lines it lost, and sends the newest of them that the master still has. */

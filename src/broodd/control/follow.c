@@ -275,14 +275,14 @@ follow_tell_lost(struct client *c)
 
 /* Returns the log files of the apps, for clients that want older lines than the master has. */
 static json_t *
-files_to_json(const struct client *c, const char *only)
+files_to_json(const struct client *c, const char *only, bool raw_too)
 {
 	struct loop *l = c->control->loop;
 	json_t *files = json_array();
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		char *path = only[0] == '\0' || strcmp(only, a->name) == 0
-		                 ? output_app_file(l->output, a->name)
+		                 ? output_app_file(l->output, a->name, raw_too)
 		                 : NULL;
 		struct str masked = {0};
 
@@ -311,11 +311,26 @@ follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	if (id)
 		rpc_add_result(&c->out, id,
 		    json_pack("{s:I, s:o}", "lines", (json_int_t)sent, "files",
-		        files_to_json(c, plan->app)));
+		        files_to_json(c, plan->app, false)));
 	if (!plan->follow)
 		return;
 	follow_start(&c->logs, plan);
 	follow_update_watch(c->control);
+}
+
+void
+follow_flush(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	struct loop *l = c->control->loop;
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		struct line_ring *ring = output_ring(l->output, a->name);
+
+		if (ring && (plan->app[0] == '\0' || strcmp(plan->app, a->name) == 0))
+			line_ring_clear(ring);
+	}
+	if (id)
+		rpc_add_result(&c->out, id, json_pack("{s:o}", "files", files_to_json(c, "", true)));
 }
 
 /* Finds the last n events that match the filter of a client. */

@@ -720,6 +720,9 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		c->control->host->reopen_logs(c->control->loop);
 		answer_text(c, id, "message", "log files reopened");
 		break;
+	case CTL_FLUSH:
+		follow_flush(c, plan, id);
+		break;
 	case CTL_UPGRADE:
 		do_upgrade(c, plan, id);
 		break;

@@ -418,10 +418,11 @@ output_ring(const struct output *o, const char *app)
 }
 
 char *
-output_app_file(const struct output *o, const char *app)
+output_app_file(const struct output *o, const char *app, bool raw_too)
 {
 	const struct output_app *a = find_app(o, app);
-	const char *path = a && a->sinks[0] && a->form != LOGRECORD_RAW ? a->sinks[0]->path : NULL;
+	const char *path =
+	    a && a->sinks[0] && (raw_too || a->form != LOGRECORD_RAW) ? a->sinks[0]->path : NULL;
 	char *directory, *full = NULL;
 	size_t size;
 

@@ -207,6 +207,13 @@ forget_oldest(struct line_ring *r)
 	}
 }
 
+void
+line_ring_clear(struct line_ring *r)
+{
+	while (r->count > 0)
+		forget_oldest(r);
+}
+
 /* Larger memory, the records in order from its beginning. */
 static bool
 grow(struct line_ring *r, size_t cap)

@@ -45,6 +45,8 @@ struct line_record {
 
 struct line_ring *line_ring_new(size_t bytes);	/* NULL without memory */
 void line_ring_free(struct line_ring *r);
+/* Forgets all records. seq keeps counting. */
+void line_ring_clear(struct line_ring *r);
 /* text is copied, cut to a quarter of the ring. seq is given by the ring, and counts skipped lines. 0 or
  * -ENOMEM. */
 int line_ring_push(struct line_ring *r, const struct line_record *rec);

@@ -1,0 +1,179 @@
+/*
+ * flushverb: `brood flush`. The master forgets the lines that it remembers, and this program empties
+ * the log files, because that may block.
+ */
+#include <errno.h>
+#include <fcntl.h>
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/log/rotation.h"
+#include "lib/proto/printable.h"
+#include "lib/util/fd.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "brood/logs/stream.h"
+
+#define CALL_MS 10000
+
+/* Like the log writer, refuses links: the app's user may own the directory. */
+static int
+empty_file(const char *path)
+{
+	int fd = open(path, O_WRONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC), r = 0;
+	struct stat st;
+
+	if (fd < 0)
+		return errno == ENOENT ? 0 : -errno;
+	if (fstat(fd, &st) == 0 && st.st_nlink > 1)
+		r = -EMLINK;
+	else if (ftruncate(fd, 0) < 0)
+		r = -errno;
+	fd_close(&fd);
+	return r;
+}
+
+/* Empties the log at path, and removes its rotated files. */
+static int
+clear_log(const char *path)
+{
+	char name[PATH_MAX + 16];
+	int r = empty_file(path);
+
+	for (unsigned i = 0; r == 0 && i < 2 * ROTATION_KEEP_MAX; i++) {
+		(void)snprintf(name, sizeof(name), "%s.%u%s", path, i / 2 + 1, i % 2 ? ".gz" : "");
+		if (unlink(name) < 0 && errno != ENOENT)
+			r = -errno;
+	}
+	return r;
+}
+
+/* Returns true if the user named this app of the source's instance, or the whole instance. */
+static bool
+is_named(const struct stream *st, const struct source *s, const char *app)
+{
+	for (const struct source *x = st->sources; x < st->sources + st->sources_len; x++) {
+		const char *named = text_of(x->params, "app");
+
+		if (strcmp(x->in.name, s->in.name) == 0 && (!*named || strcmp(named, app) == 0))
+			return true;
+	}
+	return false;
+}
+
+/* files: of all apps of the instance. cleared: gets the path as a key. Returns an exit code. */
+static int
+clear_file(const struct stream *st, const struct source *s, const json_t *files, const char *path,
+    json_t *cleared)
+{
+	const json_t *other;
+	size_t i;
+	int r;
+
+	json_array_foreach(files, i, other)
+	{
+		const char *app = text_of(other, "app");
+
+		if (strcmp(text_of(other, "path"), path) != 0 || !*app || is_named(st, s, app))
+			continue;
+		cli_fail(st->cli, CLI_FAILED, "%s was not cleared: it also has the log of %s", path,
+		    app);
+		cli_hint(
+		    st->cli, "`brood flush -i %s` clears the logs of all its apps", s->in.name);
+		return CLI_FAILED;
+	}
+	r = json_object_get(cleared, path) ? 0 : clear_log(path);
+	if (r < 0)
+		return cli_fail(st->cli, r == -EACCES ? CLI_PERMISSION : CLI_FAILED,
+		    "cannot clear %s: %s", path, strerror(-r));
+	(void)json_object_set_new(cleared, path, json_true());
+	return CLI_OK;
+}
+
+static int
+flush_source(const struct stream *st, const struct source *s, json_t *cleared)
+{
+	uint64_t deadline_us = cli_deadline_us(st->cli, CALL_MS);
+	const char *named = text_of(s->params, "app");
+	struct client *master = s->in.client;
+	struct failure f = {0};
+	json_t *result = master
+	                     ? client_call(master, "flush", json_copy(s->params), deadline_us, &f)
+	                     : json_incref(s->result);
+	const json_t *files = json_object_get(result, "files");
+	int code = result ? CLI_OK : cli_fail_with(st->cli, &f);
+
+	for (size_t i = 0; code == CLI_OK && i < json_array_size(files); i++) {
+		const json_t *file = json_array_get(files, i);
+		const char *app = text_of(file, "app");
+
+		if (!*named || !*app || strcmp(app, named) == 0)
+			code = clear_file(st, s, files, text_of(file, "path"), cleared);
+	}
+	/* The log writers count bytes toward the next rotation. */
+	if (master && code == CLI_OK)
+		json_decref(client_call(master, "reopen", json_object(), deadline_us, &f));
+	json_decref(result);
+	failure_done(&f);
+	return code;
+}
+
+static int
+print_cleared(const struct cli *cli, json_t *cleared, int code)
+{
+	json_t *paths = json_array(), *all = json_pack("{s:o}", "cleared", paths);
+
+	for (void *at = json_object_iter(cleared); all && at;
+	     at = json_object_iter_next(cleared, at)) {
+		(void)json_array_append_new(paths, json_string(json_object_iter_key(at)));
+		if (!cli->json)
+			(void)term_printf(&cli->term, "  ", "cleared %s", json_object_iter_key(at));
+	}
+	if (code == CLI_OK && cli->json)
+		code = cli_print_json(cli, all, false);
+	else if (code == CLI_OK && json_object_size(cleared) == 0)
+		puts("cleared the recent lines; there is no log file");
+	json_decref(all);
+	return code;
+}
+
+static int
+flush_all(struct stream *st)
+{
+	json_t *cleared = json_object();
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < st->sources_len && code == CLI_OK; i++)
+		if (json_object_get(st->sources[i].params, "slot"))
+			code = cli_fail(st->cli, CLI_USAGE, "flush takes apps, not single workers");
+	/* Without a result, the master has not answered; stream_run() reports that. */
+	for (size_t i = 0; i < st->sources_len && code != CLI_USAGE; i++) {
+		int r =
+		    st->sources[i].result ? flush_source(st, &st->sources[i], cleared) : CLI_FAILED;
+
+		code = code ? code : r;
+	}
+	code = print_cleared(st->cli, cleared, code);
+	json_decref(cleared);
+	return code;
+}
+
+int
+cmd_flush(struct cli *cli)
+{
+	/* It finds the apps as `brood logs` does, and asks for no lines. */
+	struct stream st = {
+	    .cli = cli,
+	    .method = "logs",
+	    .notification = "log",
+	    .find_others = logs_find_ended,
+	    .print_history = flush_all,
+	};
+
+	return stream_run(&st);
+}
