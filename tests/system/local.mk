@@ -68,6 +68,7 @@ plain_system_tests = \
 	tests/system/164-node-spares.bats \
 	tests/system/214-surroundings.bats \
 	tests/system/216-environment.bats \
+	tests/system/217-differences.bats \
 	tests/system/136-versus-kill.bats \
 	tests/system/124-stack.bats \
 	tests/system/170-bind.bats \
@@ -136,6 +137,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/look.cjs \
 	tests/system/programs/nodelike.py \
 	tests/system/programs/notify.py \
+	tests/system/programs/observer.c \
 	tests/system/programs/pages.js \
 	tests/system/programs/plain.cjs \
 	tests/system/programs/ring.py \
