@@ -263,10 +263,12 @@ save_if_changed(struct saver *s, bool has_succeeded)
 {
 	const struct loop *l = s->loop;
 	const struct app *a = l->core->apps;
-	bool has_text = l->options.adhoc && a && a->generation;
-	unsigned generation = has_text ? a->generation->number : 0;
-	unsigned scale = has_text && a->scaled ? a->target_len + 1 : 0;
+	unsigned generation = 0, scale = 0;
 
+	if (l->options.adhoc && a && a->generation) {
+		generation = a->generation->number;
+		scale = a->scaled ? a->target_len + 1 : 0;
+	}
 	if (s->start_request != 0 || l->core->shutdown != SHUTDOWN_NONE ||
 	    (s->has_tried && generation == s->generation && scale == s->scale) ||
 	    (!has_succeeded && a && !is_settled(a)))

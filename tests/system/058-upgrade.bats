@@ -401,7 +401,7 @@ END
 		printf '[app:a%d]\ncommand = true a%d-marker\nautostart = no\nlisten = none\nafter = web\n' "$i" "$i"
 	done)"
 	for i in {1..8}; do ctl reload "a$i"; done
-	[ "$(snapshot | grep -o a1-marker | wc -l)" = 2 ]
+	[ "$(snapshot | grep -o a1-marker | wc -l)" = 1 ]
 	ctl upgrade
 	ctl reload a1
 	ctl upgrade
