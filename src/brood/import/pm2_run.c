@@ -7,6 +7,7 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/cmdline/classify.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 #include "brood/import/pm2.h"
@@ -183,7 +184,7 @@ pm2_add_command(struct pm2 *p, const char *script)
 			interpreter = guess_interpreter(p, script);
 		else if (strcmp(interpreter, "none") == 0)
 			interpreter = NULL;
-		p->runs_node = ends_in(interpreter, "node") || ends_in(interpreter, "nodejs");
+		p->runs_node = interpreter && classify_program(interpreter) == PROGRAM_NODE;
 		set_python(p, interpreter);
 		make_words(p, script, interpreter, &w);
 		p->cluster = p->runs_node || ends_in(interpreter, "bun");
