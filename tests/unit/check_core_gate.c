@@ -112,6 +112,17 @@ START_TEST(the_cap_counts_cpu_time_and_only_the_first_worker_waits_for_it)
 }
 END_TEST
 
+START_TEST(a_busy_job_with_a_low_priority_is_ready_by_the_clock)
+{
+	conf.listen_none = true;
+	conf.nice = 19;
+	configure_as(target(INTERCEPTED, 0), 0, 0);
+	spawned(1);
+	ck_assert_uint_le(load(1, 1000 * SEC, 70), CORE_JOB_LOADING_MS * MS + SEC);
+	ck_assert_int_eq(worker(1)->state, WORKER_READY);
+}
+END_TEST
+
 START_TEST(waiting_for_a_cpu_does_not_count_toward_ready_timeout)
 {
 	uint64_t lasted;
@@ -276,6 +287,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, loading_time_is_not_silence, 0, 2);
 	tcase_add_loop_test(
 	    tc, the_cap_counts_cpu_time_and_only_the_first_worker_waits_for_it, 0, 2);
+	tcase_add_test(tc, a_busy_job_with_a_low_priority_is_ready_by_the_clock);
 	tcase_add_test(tc, waiting_for_a_cpu_does_not_count_toward_ready_timeout);
 	tcase_add_test(tc, a_report_is_still_required_after_a_failed_reload_and_a_crash);
 	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);

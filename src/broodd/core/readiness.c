@@ -39,6 +39,7 @@
 #define SAMPLE_MIN_US   500000 /* a shorter sample could fall into a pause of a loading program */
 #define STARVED_MIN_US  100000 /* a deadline is not postponed by less */
 #define SAMPLE_RETRY_MS 1000
+#define STRETCH_MAX     20 /* times ready_timeout */
 
 enum gap {
 	GAP_NONE,
@@ -608,14 +609,16 @@ time_out(struct worker *w)
 }
 
 /* Counts a sample toward the idle time. A program that never goes idle is ready after
- * CORE_LOADING_MAX_MS, and the later workers of its generation do not wait for that again. */
+ * a cap, and the later workers of its generation do not wait for that again. */
 static void
 settle(struct worker *w, uint64_t window_us, uint64_t busy_us, bool is_active)
 {
 	struct core *c = w->app->core;
 	struct generation *g = w->generation;
 	uint64_t timeout_ms = g->conf->ready_timeout_ms, quiet_us = quiet_ms(w) * 1000;
-	uint64_t cap_ms = timeout_ms < CORE_LOADING_MAX_MS ? timeout_ms : CORE_LOADING_MAX_MS;
+	bool is_job = g->conf->listen_none || w->app->kind == KIND_JOB;
+	uint64_t most_ms = is_job ? CORE_JOB_LOADING_MS : CORE_LOADING_MAX_MS;
+	uint64_t cap_ms = timeout_ms < most_ms ? timeout_ms : most_ms;
 	bool is_quiet = !is_active && busy_us * QUIET_PART <= window_us;
 	char age[32];
 
@@ -648,6 +651,17 @@ growth(uint64_t *last, uint64_t now)
 	return now > before ? now - before : 0;
 }
 
+/* Returns true if waiting for a CPU postpones the worker's deadlines. It does not if the user has asked for a low
+ * priority, or for a `timeout` by the clock, and never without bounds. */
+static bool
+is_starving_excused(const struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	return conf->nice <= 0 && conf->timeout_ms == 0 &&
+	       w->app->core->now_us < w->spawned_us + STRETCH_MAX * conf->ready_timeout_ms * 1000;
+}
+
 void
 ready_on_sampled(struct worker *w, const struct event *ev)
 {
@@ -665,8 +679,8 @@ ready_on_sampled(struct worker *w, const struct event *ev)
 	/* Threads run and wait side by side, so their sum can exceed the window. */
 	busy_us = run_us + wait_us < window_us ? run_us + wait_us : window_us;
 	starved_us = busy_us / 1000 * (wait_us * 1000 / (run_us + wait_us + 1));
-	if (w->generation->conf->timeout_ms > 0)
-		starved_us = 0; /* a job's `timeout` counts from start_us, by the clock */
+	if (!is_starving_excused(w))
+		starved_us = 0;
 	w->start_us += starved_us;
 	up->sampled_age_us -= starved_us;
 	if (up->wait == WAIT_SETTLE) {
