@@ -40,6 +40,17 @@ has_been_fully_up(const struct sim *s, const struct app *a)
 	return a->target_len > 0 && a->rollout.state == ROLLOUT_NONE;
 }
 
+/* Returns true if a queued generation, perhaps with other addresses, came and went within this step. */
+static bool
+has_skipped_generation(const struct sim *s)
+{
+	unsigned forgotten = 0;
+
+	for (size_t i = 0; i < s->actions.len; i++)
+		forgotten += s->actions.items[i].kind == ACTION_FORGET;
+	return forgotten > 1 && has_answered(s);
+}
+
 static void
 check_port(struct sim *s, const struct app *a, struct port_watch *port)
 {
@@ -53,7 +64,7 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	port->is_outdated |= g->ports != port->addresses || !is_wanted ||
 	                     (!idle.is_current && (any_up || schedule_is_set(a->previous)));
 	if (!port->of->live) {
-		if (!port->is_outdated)
+		if (!port->is_outdated && !has_skipped_generation(s))
 			wrong(s, "a port closes with its generation before another one is up");
 		port->of = NULL;
 	} else if (is_leased(s, port->of)) {
