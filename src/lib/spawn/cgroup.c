@@ -98,7 +98,8 @@ read_file(const char *dir, const char *name, const char *file, char *ret, size_t
 {
 	char path[2 * PATH_MAX];
 
-	(void)snprintf(path, sizeof(path), "%s/%s/%s", dir, name, file);
+	if (snprintf(path, sizeof(path), "%s/%s/%s", dir, name, file) >= (int)sizeof(path))
+		return -ENAMETOOLONG;
 	return proc_read_small(path, ret, size);
 }
 
