@@ -178,7 +178,8 @@ judge_release(struct sim *s)
 	s->release = (struct release_watch){0};
 	for (const struct app *a = s->core->apps; a; a = a->next) {
 		judge_previous(s, a);
-		if (a == r.app && r.wanted && r.wanted->live && r.slot < a->target_len &&
+		if (a == r.app && r.wanted && a->wanted == APP_RUN && r.slot < a->target_len &&
+		    (r.wanted->live || s->event == EVENT_START) &&
 		    a->slots[r.slot]->generation->launch != r.wanted)
 			wrong(s, "a slot runs another release than its reason calls for");
 	}
