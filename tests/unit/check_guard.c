@@ -315,9 +315,9 @@ END_TEST
 START_TEST(R3_the_order_in_which_they_hang_up_is_kept)
 {
 	static const struct steer_seat orders[][3] = {
-	    {{3, 1}, {0, 0}, {2, 0}},
-	    {{0, 0}, {2, 0}, {3, 1}},
-	    {{1, 1}, {1, 0}, {0, 1}},
+	    {{3, 1, false}, {0, 0, false}, {2, 0, false}},
+	    {{0, 0, false}, {2, 0, false}, {3, 1, false}},
+	    {{1, 1, false}, {1, 0, false}, {0, 1, false}},
 	};
 
 	open_listener(BALANCE_EVEN);
@@ -456,8 +456,8 @@ START_TEST(the_table_is_what_the_program_says)
 	open_listener(BALANCE_EVEN);
 	apply();
 	goes_where_the_table_says();
-	seats[0] = (struct steer_seat){1, 1};
-	seats[1] = (struct steer_seat){3, 0};
+	seats[0] = (struct steer_seat){1, 1, false};
+	seats[1] = (struct steer_seat){3, 0, false};
 	workers[1].seat = slots[1].seat = 1;
 	app.steer.len = 2;
 	apply();
@@ -513,7 +513,7 @@ START_TEST(only_seats_with_a_reader_get_connections)
 	steering_on_transition(&loop, "web");
 	ck_assert(is_through(fd, 10000));
 	fd_close(&fd);
-	seats[1] = (struct steer_seat){2, 0};
+	seats[1] = (struct steer_seat){2, 0, false};
 	app.steer.len = 2;
 	goes_where_the_table_says();
 	/* The table is the same when all have it, and nobody else would say so. */
