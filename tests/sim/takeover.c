@@ -113,6 +113,7 @@ clean_up(struct sim *s, const struct inherited_core *x)
 	for (request_id r = 1; r <= s->asked; r++)
 		s->answered[r] = true;
 	memset(s->commands, 0, sizeof(s->commands));
+	memset(s->output, 0, sizeof(s->output)); /* the new master opens the logs again */
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		for (unsigned k = 0; k < 64; k++)
 			s->runs[i][k] = (struct run_watch){.served = s->runs[i][k].served};

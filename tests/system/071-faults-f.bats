@@ -286,7 +286,8 @@ END
 	rm "$T/broken"
 	[ "$(of_app deaths)" -ge 490 ]
 	retry_until 20 nobody_leaves
-	retry_until 20 fds_at_most "$MASTER" "$fds"
+	# The hold-off socket takes two descriptors, once, when it is first needed.
+	retry_until 20 fds_at_most "$MASTER" $((fds + 2))
 	retry_until 20 fds_at_most "$writer" "$writer_fds"
 	[ -n "${BROOD_SANITIZED:-}" ] || [ "$(rss_kb "$MASTER")" -le $((rss + 400)) ]
 	[ -z "$(find "$RUN_DIR/n" -name '*.web.*' | tail -n +9)" ]
