@@ -109,7 +109,7 @@ command = sh -c 'cat >> $T/told'"
 	get /runChild
 	soon 'blocked in epoll_p?wait\(\) on child process [0-9]+ \(cat\)' status
 	echo > "$T/fifo"
-	soon 'is serving.*got stuck .* in runChild \(app.js:19\)' why web
+	soon 'is ready.*got stuck .* in runChild \(app.js:19\)' why web
 }
 
 @test "node: the addon takes no signal and opens no socket, and node_preload = no leaves it out" {

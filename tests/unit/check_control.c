@@ -26,6 +26,7 @@
 #include "broodd/control/control.h"
 #include "broodd/api/changes.h"
 #include "fakecluster.h"
+#include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
@@ -35,6 +36,7 @@
 static char dir[] = "/tmp/check_control.XXXXXX";
 static char socket_path[64], log_path[64];
 static struct loop loop;
+static struct launch_table launches;
 static struct fake_cluster cluster; /* "web" and "api", with two workers each */
 static struct event last_event;
 static unsigned steps, reconfigured, reopened, applied;
@@ -198,6 +200,7 @@ start_with(bool has_log_file)
 	loop.options.name = "t";
 	loop.options.run_dir = dir;
 	loop.core = cluster.core;
+	loop.launches = &launches;
 	loop.journal = cluster.journal;
 	loop.ctl = cluster.ctx;
 	loop.host = &loop_host;
@@ -365,20 +368,20 @@ START_TEST(an_operation_is_answered_when_it_is_over)
 
 	start();
 	fd = dial();
-	ask(fd, 7, "start", "\"app\":\"web\"");
-	ask(fd, 8, "start", "\"app\":\"web\"");
+	ask(fd, 7, "stop", "\"app\":\"web\"");
+	ask(fd, 8, "stop", "\"app\":\"web\"");
 	turn_until(steps == 2);
-	ck_assert_int_eq(last_event.kind, EVENT_START);
-	happen("slot 1 is ready");
+	ck_assert_int_eq(last_event.kind, EVENT_STOP);
+	happen("slot 1 is down");
 	got = hear(fd);
-	ck_assert(has(got, "\"progress\"") && has(got, "\"id\":7") && has(got, "slot 1 is ready"));
+	ck_assert(has(got, "\"progress\"") && has(got, "\"id\":7") && has(got, "slot 1 is down"));
 	reply(2, REPLY_BUSY, "not now");
 	got = hear(fd);
 	ck_assert(has(got, "\"id\":8") && has(got, "-32075") && has(got, "not now"));
-	reply(1, REPLY_DONE, "started");
+	reply(1, REPLY_DONE, "stopped");
 	got = hear(fd);
-	ck_assert(has(got, "\"id\":7") && has(got, "{\"message\":\"started\"}"));
-	ask(fd, 9, "start", "\"app\":\"web\",\"wait\":false");
+	ck_assert(has(got, "\"id\":7") && has(got, "{\"message\":\"stopped\"}"));
+	ask(fd, 9, "stop", "\"app\":\"web\",\"wait\":false");
 	ck_assert(has(hear(fd), "\"accepted\":true"));
 	ck_assert_uint_eq(last_event.request, 0);
 	finish();
@@ -395,7 +398,7 @@ START_TEST(a_failure_brings_last_words)
 	start();
 	fd = dial();
 	ask(fd, 1, "start", "\"app\":\"web\"");
-	turn_until(steps == 1);
+	turn_until(reconfigured == 1);
 	o.wall_ms = clock_wall_ms();
 	o.last_words = mem_strdup("no such module\n");
 	journal_add_obituary(loop.journal, &o);
@@ -628,7 +631,7 @@ START_TEST(K4_half_closed_still_gets_its_answer)
 	fd = dial();
 	ask(fd, 1, "start", "\"app\":\"web\"");
 	(void)shutdown(fd, SHUT_WR);
-	turn_until(steps == 1);
+	turn_until(reconfigured == 1);
 	for (int i = 0; i < 10; i++)
 		turn();
 	ck_assert_int_eq(
@@ -647,7 +650,7 @@ START_TEST(K5_the_operation_outlives_its_client)
 	start();
 	fd = dial();
 	ask(fd, 1, "start", "\"app\":\"web\"");
-	turn_until(steps == 1);
+	turn_until(reconfigured == 1);
 	close(fd);
 	for (int i = 0; i < 10; i++)
 		turn();
