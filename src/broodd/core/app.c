@@ -79,6 +79,7 @@ app_free(struct app *a)
 	generation_unref(a->core, a->rollout.from);
 	generation_unref(a->core, a->generation);
 	generation_unref(a->core, a->previous);
+	generation_unref(a->core, a->linked);
 	generation_unref(a->core, a->release.of);
 	mem_free(a->steer.seats);
 	mem_free(a->slots);
