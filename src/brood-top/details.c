@@ -63,7 +63,7 @@ add_rollout(struct str *out, const json_t *app)
 
 	if (!*rollout || strcmp(rollout, "none") == 0)
 		return;
-	/* Until a rollout is over, the app's generation is the one before it. */
+	/* Until a rollout is over, the app still has its previous generation. */
 	json_array_foreach(json_object_get(app, "slots"), i, slot)
 	{
 		updated += number_of(json_object_get(slot, "worker"), "generation") >

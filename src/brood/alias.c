@@ -136,7 +136,7 @@ rename_target(struct cli *cli, const char *target, struct failure *f)
 }
 
 /* Returns true if the master in cli->instance lacks the app. If it is the only one that runs, it was
- * picked without a look at its apps. */
+ * picked without checking its apps. */
 static bool
 may_mean_other(struct cli *cli, const char *target)
 {

@@ -121,8 +121,8 @@ is_intended(const json_t *o)
 	       !word_is(text_of(o, "signal"), forced);
 }
 
-/* Returns true for a crash, and for a replacement at max_memory. Those at max_requests and max_lifetime
- * are routine. */
+/* Returns true for a crash, and for a replacement at max_memory. Replacements at max_requests and
+ * max_lifetime are routine. */
 static bool
 is_trouble(const json_t *o)
 {

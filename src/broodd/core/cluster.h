@@ -148,7 +148,7 @@ struct worker_spawn {
 	bool exec_transient; /* the next start may succeed despite exec_error */
 };
 
-/* What the timer of a starting worker stands for. These values are saved in snapshots. */
+/* The purpose of a starting worker's timer. These values are saved in snapshots. */
 enum ready_wait {
 	WAIT_NONE = 0,
 	WAIT_TIMEOUT = 1,

@@ -217,8 +217,8 @@ find_gap(const struct worker *w)
 	return signs != 0 ? gap_after_sign(w) : gap_without_sign(w);
 }
 
-/* Returns for how long a worker has to be idle to count as settled. One that may still listen,
- * accept or report gets longer than one that is known to be a job or cannot be tested. */
+/* Returns how long a worker must be idle to count as settled. The wait is longer if it may still
+ * listen, accept or report, and shorter if it is a known job or cannot be tested. */
 static uint64_t
 quiet_ms(const struct worker *w)
 {
@@ -703,7 +703,7 @@ ready_on_deadline(struct worker *w)
 {
 	if (w->startup.wait == WAIT_DELAY)
 		w->startup.signs |= SIGN(READY_BY_TIME);
-	/* What other workers have shown meanwhile may have changed the gap. */
+	/* New evidence from other workers may have changed the gap. */
 	if (!w->slot->spare && advance(w))
 		return;
 	w->startup.sampling = true;
