@@ -629,6 +629,15 @@ cli_fail_with(const struct cli *cli, const struct failure *f)
 }
 
 int
+cli_fail_done(const struct cli *cli, struct failure *f)
+{
+	int code = cli_fail_with(cli, f);
+
+	failure_done(f);
+	return code;
+}
+
+int
 cli_print_json(const struct cli *cli, const json_t *v, bool compact)
 {
 	size_t flags = compact ? JSON_COMPACT : JSON_INDENT(2);

@@ -109,6 +109,8 @@ void cli_hint(const struct cli *cli, const char *fmt, ...) __attribute__((format
 int cli_say_what_to_do(const struct cli *cli);
 /* The same for what the client or the master said; last words go below. */
 int cli_fail_with(const struct cli *cli, const struct failure *f);
+/* Calls cli_fail_with(), then failure_done(). Returns the exit code. */
+int cli_fail_done(const struct cli *cli, struct failure *f);
 
 /* Prints v as one document (or, compact, as one line), or adds it to cli->documents. */
 int cli_print_json(const struct cli *cli, const json_t *v, bool compact);

@@ -277,15 +277,6 @@ explain_cron(const struct saved_list *l)
 
 /* ---- the verbs */
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 /* Returns true if the command line means all instances. Users of PM2 type "startup systemd". */
 static bool
 means_all(const struct cli *cli, const struct saved_list *l)
@@ -304,7 +295,7 @@ choose(const struct cli *cli, struct saved_list *ret)
 	struct saved *named, one;
 
 	if (saved_list_scan(cli, ret, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	if (means_all(cli, ret)) {
 		if (ret->len > 0)
 			return CLI_OK;
@@ -336,7 +327,7 @@ mark(const struct cli *cli, struct saved_list *l, bool on)
 
 	for (size_t i = 0; i < l->len; i++) {
 		if (saved_enable(&l->items[i], on, &f) < 0)
-			return fail_with(cli, &f);
+			return cli_fail_done(cli, &f);
 		if (!cli->json)
 			printf(
 			    "%s: %s at boot\n", l->items[i].name, on ? "starts" : "does not start");
@@ -570,7 +561,7 @@ cmd_enable(struct cli *cli)
 	    !savedverb_knows(cli, name))
 		name = NULL;
 	if (served_save_all(cli, name, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	failure_done(&f);
 	f = (struct failure){0};
 	code = choose(cli, &l);

@@ -303,15 +303,6 @@ arg_or_null(const struct cli *cli, size_t i)
 	return i < cli->args_len ? cli->args[i] : NULL;
 }
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 static void
 put_list(json_t *params, const char *name, const char *const *items)
 {
@@ -389,7 +380,7 @@ reload(struct cli *cli, struct change *ch, const char *text)
 	if (env.failed ||
 	    ((text || cli_changes_app(cli)) && add_edit(cli, ch, &edit, &before, &f) < 0)) {
 		json_decref(ch->params);
-		code = fail_with(cli, &f);
+		code = cli_fail_done(cli, &f);
 	} else {
 		code = perform(cli, ch);
 	}
@@ -432,7 +423,7 @@ start_stopped(struct cli *cli, const char *only)
 	size_t i, n = 0;
 
 	if (!status)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	json_array_foreach(apps, i, app)
 	{
 		if (needs_start(app, only) && n++ > 0)
@@ -504,7 +495,7 @@ restart_slot(struct cli *cli, const char *app, int slot)
 	    cli_deadline_us(cli, QUERY_MS), &f);
 
 	if (!accepted)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	json_decref(accepted);
 	return perform(cli, &(struct change){.method = "resume",
 	                        .app = app,

@@ -696,15 +696,6 @@ explain_all(struct cli *cli, int *ret_code)
 	return apps > 1;
 }
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 /* The app that is meant when none is named: the only one. NULL after explaining. malloc. */
 static char *
 only_app(struct cli *cli, int *ret_code)
@@ -716,7 +707,7 @@ only_app(struct cli *cli, int *ret_code)
 	size_t i;
 
 	if (instance_get_status(&cli->instance, 0, &f) < 0) {
-		*ret_code = fail_with(cli, &f);
+		*ret_code = cli_fail_done(cli, &f);
 		return NULL;
 	}
 	name = json_string_value(json_object_get(target_only_app(cli->instance.status), "name"));
@@ -750,7 +741,7 @@ ask(struct cli *cli, const char *method, int *ret_code)
 	result =
 	    client_call(cli->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &f);
 	if (!result)
-		*ret_code = fail_with(cli, &f);
+		*ret_code = cli_fail_done(cli, &f);
 	return result;
 }
 

@@ -25,15 +25,6 @@
 
 #define QUERY_MS 10000
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 static json_t *
 call(struct cli *cli, const char *method, json_t *params, struct failure *f)
 {
@@ -491,7 +482,7 @@ status_of_one(struct cli *cli, const char *app, const struct instance_list *l)
 	struct failure f = {0};
 
 	if (get_status(cli, app, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	usage_add(&cli->instance, 1);
 	connections_add(&cli->instance, 1, NULL);
 	if (cli->json) {
@@ -530,7 +521,7 @@ cmd_ping(struct cli *cli)
 	json_t *result = call(cli, "ping", json_object(), &f);
 
 	if (!result)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
 	else
@@ -600,7 +591,7 @@ cmd_pid(struct cli *cli)
 	size_t i;
 
 	if (instance_get_status(&cli->instance, cli_deadline_us(cli, QUERY_MS), &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	if (target && !(app = target_find_app(cli->instance.status, target, &slot)))
 		return cli_fail(cli, CLI_FAILED, "no app \"%s\" in %s", target, cli->instance.name);
 	pids = app ? pids_of(app, slot) : json_pack("[I]", number_of(cli->instance.status, "pid"));
@@ -638,7 +629,7 @@ cmd_env(struct cli *cli)
 	free(app);
 	result = call(cli, "env", params, &f);
 	if (!result)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
 	else {

@@ -20,15 +20,6 @@
 #include "lib/client/member.h"
 #include "lib/proto/printable.h"
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 /* --- no master runs ------------------------------------------------------------------------- */
 
 /* Has broodd look for the users, programs and directories, too. */
@@ -134,7 +125,7 @@ use_file(struct cli *cli, int (*to_master)(struct cli *cli))
 	if (r == 0)
 		return start_master(cli, is_default && strcmp(cli->config, PROJECT_FILE) != 0);
 	if (r < 0 || instance_get_status(&cli->instance, 0, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	if (!json_is_true(json_object_get(cli->instance.status, "adhoc")))
 		print_file(
 		    cli, cli->config ? cli->config : text_of(cli->instance.status, "config"));
@@ -182,7 +173,7 @@ deploy_new_app(struct cli *cli, const char *name)
 	cli->config = PROJECT_FILE;
 	r = project_find_master(cli, &f);
 	if (r < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	return r > 0 ? deploy_to_master(cli, name, NULL) : deploy_file(cli);
 }
 
@@ -202,7 +193,7 @@ deploy_stopped(struct cli *cli, const struct resolved *r, const char *name)
 	instance_done(&cli->instance);
 	cli->instance_name = r->saved.name;
 	if (code == CLI_OK && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	return code == CLI_OK ? deploy_instance(cli) : code;
 }
 
@@ -230,7 +221,7 @@ deploy_named(struct cli *cli, const char *name)
 			failure_set(&f, CLI_NO_MASTER, "the master of %s does not answer",
 			    name ? name : cli->instance_name);
 		resolved_explain(&r, &f);
-		code = fail_with(cli, &f);
+		code = cli_fail_done(cli, &f);
 	} else if (strchr(name, '/') || word_ends(name, ".conf") ||
 	           (stat(name, &st) == 0 && S_ISREG(st.st_mode))) {
 		cli->config = name;

@@ -48,15 +48,6 @@
 
 extern char **environ;
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 /* ---- saving */
 
 static bool
@@ -292,7 +283,7 @@ start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
 			(void)setenv("PWD", s->directory, 1);
 		return start_from_file(cli, s->command, s->name);
 	}
-	code = saved_get(s, &text, &f) < 0 ? fail_with(cli, &f)
+	code = saved_get(s, &text, &f) < 0 ? cli_fail_done(cli, &f)
 	                                   : start_from_text(cli, s->name, &text, keep_trying);
 	str_free(&text);
 	return code;
@@ -320,7 +311,7 @@ savedverb_start(struct cli *cli, const struct resolved *r, const char *name)
 	if (code != CLI_OK)
 		return code;
 	if (instance_pick(cli_scope(cli), name, &cli->instance, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	return cmd_start_app(cli);
 }
 
@@ -435,7 +426,7 @@ for_all(struct cli *cli, choice_fn choice, fanout_job_fn fn, const char *none)
 		return cli_fail(
 		    cli, CLI_USAGE, "%s takes --all or a name, not both", cli->verb->name);
 	if ((saved_run_dir(cli) ? saved_list_scan(cli, &l, &f) : saved_list_read(&l, &f)) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	keep_chosen(cli, &l, choice);
 	if (l.len == 0 && !cli->json)
 		puts(none);
@@ -544,7 +535,7 @@ shutdown_one(struct cli *cli, const struct saved *s)
 
 	(void)s;
 	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	return cmd_shutdown(cli);
 }
 
@@ -573,7 +564,7 @@ forget(const struct cli *cli, const char *name, const struct saved *saved)
 			start_forget_text(cli->places.at[i], name);
 			rundir_forget(cli->places.at[i], name);
 		}
-	return r == -1 ? fail_with(cli, &f) : CLI_OK;
+	return r == -1 ? cli_fail_done(cli, &f) : CLI_OK;
 }
 
 static void
@@ -633,7 +624,7 @@ delete_one(struct cli *cli, const struct saved *s)
 	struct failure f = {0};
 
 	if (saved_is_served(cli, s) && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	return delete_instance(cli, s->name, s);
 }
 
@@ -670,7 +661,7 @@ delete_resolved(struct cli *cli, const char *name, struct resolved *r)
 		scope.instance_name = s->name;
 		if (instance_pick(scope, NULL, in, &f) < 0) {
 			resolved_explain(r, &f);
-			return fail_with(cli, &f);
+			return cli_fail_done(cli, &f);
 		}
 	} else if (!s && r->instance.client) {
 		*in = instance_take(&r->instance);
@@ -683,7 +674,7 @@ delete_resolved(struct cli *cli, const char *name, struct resolved *r)
 	if (!in->client || is_adhoc(in) || (cli->args_len == 0 && s))
 		return delete_instance(cli, s ? s->name : in->name, s);
 	if (instance_get_status(in, 0, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	return refuse_file(cli, name, in->name, text_of(in->status, "config"));
 }
 

@@ -242,15 +242,6 @@ program_done(struct program *p)
 	mem_free(p->directory);
 }
 
-static int
-fail_with(const struct cli *cli, struct failure *f)
-{
-	int code = cli_fail_with(cli, f);
-
-	failure_done(f);
-	return code;
-}
-
 /* Refuses a --set that would have no effect. broodd reports what else is wrong with the text. */
 static int
 check_settings(const struct cli *cli, const struct str *text, bool is_background)
@@ -399,7 +390,7 @@ run_program(struct cli *cli)
 		if (cli->env_file)
 			p.recipe.environ = environ;
 		if (recipe_add(&text, &p.recipe, &f) < 0)
-			code = fail_with(cli, &f);
+			code = cli_fail_done(cli, &f);
 	}
 	if (code == CLI_OK)
 		code = check_settings(cli, &text, false);
@@ -614,7 +605,7 @@ start_from_text(struct cli *cli, const char *instance, const struct str *text, b
 		return code;
 	savedverb_keep_killed(cli, instance);
 	if (recipe_write(cli->run_dir, instance, str_text(text), &f) < 0)
-		code = fail_with(cli, &f);
+		code = cli_fail_done(cli, &f);
 	str_addf(&path, "%s/%s.conf", cli->run_dir, instance);
 	if (code == CLI_OK) {
 		const char *args[] = {"--adhoc", "-i", instance, "-c", str_text(&path),
@@ -644,7 +635,7 @@ deploy_program(struct cli *cli, const struct program *p, struct resolved *r, con
 
 	cli->instance = instance_take(&r->instance);
 	if (instance_get_status(&cli->instance, 0, &f) < 0)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	app = target_only_app(cli->instance.status);
 	if (!json_is_true(json_object_get(cli->instance.status, "adhoc")) ||
 	    strcmp(text_of(app, "name"), p->app) != 0)
@@ -673,7 +664,7 @@ start_or_deploy_command(struct cli *cli)
 	/* All of it is in the file: with inherit_env a variable could never be taken away. */
 	p.recipe.environ = environ;
 	if (code == CLI_OK && recipe_add(&text, &p.recipe, &f) < 0)
-		code = fail_with(cli, &f);
+		code = cli_fail_done(cli, &f);
 	if (code == CLI_OK)
 		code = check_settings(cli, &text, true);
 	of_instance.instance_name = p.instance;
@@ -800,7 +791,7 @@ wake_unknown(struct cli *cli)
 		failure_done(&f);
 		return CLI_USAGE;
 	} else {
-		code = fail_with(cli, &f);
+		code = cli_fail_done(cli, &f);
 	}
 	if (code != CLI_OK && !cli->renamed)
 		hint_at_file(cli, cli->args[0]);
@@ -825,7 +816,7 @@ wake_app(struct cli *cli)
 	else if (r.kind == RESOLVED_INSTANCE && r.instance.client && !cli->instance_name)
 		code = explain_instance(cli, name);
 	else
-		code = alias_pick(cli, name, &f) < 0 ? fail_with(cli, &f) : cmd_start_app(cli);
+		code = alias_pick(cli, name, &f) < 0 ? cli_fail_done(cli, &f) : cmd_start_app(cli);
 	resolved_done(&r);
 	return code;
 }
@@ -944,14 +935,14 @@ cmd_config(struct cli *cli)
 		return ask_broodd(cli, "-T");
 	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0) {
 		if (f.exit_code != CLI_NO_MASTER || cli->instance_name)
-			return fail_with(cli, &f);
+			return cli_fail_done(cli, &f);
 		failure_done(&f);
 		return ask_broodd(cli, "-T");
 	}
 	result = client_call(
 	    cli->instance.client, "config", json_object(), cli_deadline_us(cli, QUERY_MS), &f);
 	if (!result)
-		return fail_with(cli, &f);
+		return cli_fail_done(cli, &f);
 	text = json_string_value(json_object_get(result, "text"));
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
