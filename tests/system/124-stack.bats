@@ -91,6 +91,18 @@ command = sh -c 'cat >> $T/told'"
 	[[ $(death 0 .last_words) == 'Blocked in spin (app.js:7):'* ]]
 }
 
+@test "node: a turn that is long only for lack of CPU time is not reported as blocked" {
+	need node
+	web "$NODE_APP"
+	get /freeze
+	retry_until 20 grep -q '^State:.T' "/proc/$(worker 0)/status"
+	sleep 1.2 # longer than a turn may take
+	kill -CONT "$(worker 0)"
+	retry_until 20 test -e "$T/thawed"
+	soon 'is idle' stack web
+	run ! grep 'event loop blocked' "$LOG"
+}
+
 @test "node: a catastrophic regular expression is named, also when the watchdog aborts the worker" {
 	need node
 	web "$NODE_APP" "watchdog = 1s"

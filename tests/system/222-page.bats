@@ -77,7 +77,6 @@ command = node $TESTS_DIR/system/programs/hang/app.js
 workers = 1
 listen = 127.0.0.1:$WEB
 stop_timeout = 200ms
-nice = 19
 [app:bot]
 command = sleep 1000
 workers = 1

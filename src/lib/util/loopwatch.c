@@ -28,6 +28,7 @@
 #define POOL_CHECK_MS    250
 #define CAPTURE_WAIT_MS  2000
 #define KERNEL_WAIT_MS   10
+#define BUSY_TICKS       3 /* of CPU time; a tick is 10 ms */
 #define THREAD_BYTES     (512 * 1024)
 #define CLOSE_RANGE_FLAG 2 /* CLOSE_RANGE_UNSHARE, which musl lacks */
 
@@ -45,6 +46,9 @@ static struct {
 	pid_t blocked_thread;
 	int64_t noticed_ns; /* the clock when the last block was noticed */
 	struct loopwatch_stack current, of_block;
+	int64_t sampled_turn; /* the turn that is_starved() saw last, */
+	pid_t sampled_thread; /* its thread, */
+	uint64_t sampled_ticks; /* and that thread's CPU time when it first saw them */
 } watch;
 
 /* The current turn of the loop, or that of its pool if that has lasted longer. */
@@ -241,6 +245,23 @@ report_blocked(int64_t ms)
 	return notify_master(text);
 }
 
+/* Returns true while the turn may be long only because its thread is waiting for a CPU. Its stack
+ * would then show code that is not at fault. */
+static bool
+is_starved(const struct turn *t)
+{
+	struct procfs_stat st;
+
+	if (procfs_stat_thread(PROCFS_SELF, t->thread, &st) < 0 || st.state != 'R')
+		return false;
+	if (watch.sampled_turn != t->id || watch.sampled_thread != t->thread) {
+		watch.sampled_turn = t->id;
+		watch.sampled_thread = t->thread;
+		watch.sampled_ticks = st.cpu_ticks;
+	}
+	return st.cpu_ticks - watch.sampled_ticks < BUSY_TICKS;
+}
+
 /* Reports the beginning and end of a block. Returns the time until the next check. */
 static int64_t
 check_loop(void)
@@ -256,6 +277,8 @@ check_loop(void)
 		return BLOCKED_NS - t.took_ns + MS_NS;
 	if (watch.host->may_report && !watch.host->may_report())
 		return BLOCKED_NS;
+	if (watch.blocked_turn == 0 && is_starved(&t))
+		return RETRY_MS / 2 * MS_NS;
 	(void)report_blocked(t.took_ns / MS_NS);
 	if (watch.blocked_turn == 0) {
 		watch.blocked_turn = t.id;

@@ -3,8 +3,8 @@
  * loop's stack to brood-stack. libbrood and the Node.js addon use it, so it needs only libc. A
  * process has at most one. While the loop is idle, the thread does not wake up.
  *
- * Once a turn of the loop has taken LOOPWATCH_BLOCKED_MS, the thread sends BROOD_BLOCKED=MS to
- * NOTIFY_SOCKET every second, and BROOD_BLOCKED=0 when the turn is over.
+ * Once a turn of the loop has taken LOOPWATCH_BLOCKED_MS, and is not just waiting for a CPU, the thread
+ * sends BROOD_BLOCKED=MS to NOTIFY_SOCKET every second, and BROOD_BLOCKED=0 when the turn is over.
  *
  * To ask for the stack, a process sends LOOPWATCH_SIGNAL with rt_tgsigqueueinfo(2) to the thread
  * named LOOPWATCH_THREAD, so no signal handler is needed. The signal's value is 0 for the current

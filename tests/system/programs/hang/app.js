@@ -24,7 +24,14 @@ function spinWhileFileExists() {
 		for (let i = 0; i < 1e6; i++);
 }
 
-const hangs = {spin, validate, readFifo, runChild, spinWhileFileExists};
+/* The test sends SIGCONT later, so this turn takes long without using the CPU. */
+function freeze() {
+	process.kill(process.pid, 'SIGSTOP');
+	for (const end = process.hrtime.bigint() + 5000000n; process.hrtime.bigint() < end;);
+	fs.writeFileSync('thawed', '');
+}
+
+const hangs = {freeze, spin, validate, readFifo, runChild, spinWhileFileExists};
 
 /* The response comes first, so that no client is waiting. */
 require('http').createServer((request, response) => {
