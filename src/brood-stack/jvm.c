@@ -23,6 +23,7 @@
 
 #define RETRY_MS 10
 #define TRIES    400
+#define POOL     "\"ForkJoinPool-" /* its threads carry the virtual ones */
 #define CARRYING "Carrying virtual thread #"
 #define MOUNTED  "Mounted virtual thread #"
 
@@ -193,8 +194,8 @@ inspect_jvm(struct inspection *in)
 		read_printed_dump(in, &dump);
 	} else if (chdir(root) == 0 && inspect_act_as(in->pid, false)) {
 		ask_jvm(in, "threaddump", "", &dump);
-		/* That pool carries virtual threads. Listing them all is too costly for each stall. */
-		if (strstr(str_text(&dump), in->may_pause ? "\"ForkJoinPool-" : CARRYING))
+		/* Listing all virtual threads is too costly for each stall. */
+		if (strstr(str_text(&dump), in->may_pause ? POOL : CARRYING))
 			ask_for_all_threads(in, &all);
 	}
 	(void)inspect_act_as(getpid(), false);
@@ -209,6 +210,9 @@ inspect_jvm(struct inspection *in)
 	         !strstr(str_text(&dump), MOUNTED))
 		str_add(&in->note,
 		    "a virtual thread is running, but this Java version gives its frames only outside a sandbox");
+	else if (in->output_fd >= 0 && strstr(str_text(&dump), "\"VirtualThread-un"))
+		str_add(&in->note,
+		    "in a sandbox, the JVM does not list virtual threads that are waiting");
 	str_free(&dump);
 	str_free(&all);
 }

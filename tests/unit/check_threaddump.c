@@ -43,6 +43,15 @@ static const struct {
      "\"GC Thread#0\" os_prio=0 tid=0x7f nid=0x12 runnable  \n",
         "Shop.pay (Shop.java:21)",
         "    at java.lang.Thread.sleep (Native Method)\n    at Shop.pay (Shop.java:21)\n"},
+    /* The JVM's own threads are runnable in a native call, or deeper than an idle main(). */
+    {"\"VirtualThread-unblocker\" #20 [18] daemon prio=5 tid=0x7f nid=18 runnable  [0x7f]\n"
+     "\tat java.lang.VirtualThread.takeVirtualThreadListToUnblock(java.base@25/Native Method)\n"
+     "\tat java.lang.Thread.runWith(java.base@25/Thread.java:1487)\n"
+     "\tat java.lang.Thread.run(java.base@25/Thread.java:1474)\n\n"
+     "\"main\" #1 [16] prio=5 tid=0x7f nid=16 waiting on condition  [0x7f]\n"
+     "\tat java.lang.Thread.join(java.base@25/Thread.java:1963)\n\tat Shop.main(Shop.java:5)\n",
+        "Shop.main (Shop.java:5)",
+        "    at java.lang.Thread.join (Thread.java:1963)\n    at Shop.main (Shop.java:5)\n"},
     {"\"main\" #1 [16] prio=5 tid=0x7f nid=16 waiting on condition  [0x7f]\n"
      "\tat Shop.main(Shop.java:5)\n\n"
      "\"ForkJoinPool-1-worker-1\" #24 [17] daemon prio=5 tid=0x7f  [0x7f]\n"

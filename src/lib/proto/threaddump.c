@@ -77,7 +77,8 @@ int
 threaddump_rank(const json_t *thread)
 {
 	static const char *const waits[] = {"accept", "Accept", "epoll", "EPoll", "^select",
-	    "Thread.join", "_wait_for_tstate_lock", "signal_recv", NULL};
+	    "Thread.join", "_wait_for_tstate_lock", "signal_recv", "^java.lang.ref.",
+	    "takeVirtualThread", "ForkJoinPool.awaitWork", "DelayScheduler.", NULL};
 	const json_t *frames = json_object_get(thread, "frames");
 	size_t len = json_array_size(frames), app = find_app_frame(frames);
 	/* A script such as gunicorn only starts the library that does the work. */
@@ -87,7 +88,7 @@ threaddump_rank(const json_t *thread)
 
 	for (size_t i = 0; i < app; i++)
 		if (matches_any(member_text(json_array_get(frames, i), "function"), waits))
-			return rank;
+			return rank + (app < len && !is_starter ? 50 : 0);
 	if (len == 0)
 		return 0;
 	rank += 100;
