@@ -152,6 +152,26 @@ START_TEST(a_report_is_still_required_after_a_failed_reload_and_a_crash)
 }
 END_TEST
 
+/* _i: whether another worker is ready. If none is, this one may be waiting for its own port. */
+START_TEST(a_listening_server_owes_its_report_while_another_worker_is_ready)
+{
+	struct core_target t = target(INTERCEPTED, 0);
+	worker_id next = 2 + (worker_id)_i;
+
+	t.workers = next - 1;
+	configure_as(t, 0, 0);
+	for (worker_id id = 1; id < next; id++) {
+		spawned(id);
+		gets_ready(id, READY_BY_NOTIFY);
+	}
+	exited(1, 0, SIGKILL);
+	spawned(next);
+	gets_ready(next, READY_BY_LISTENING);
+	later(CORE_SHOW_MS * MS);
+	ck_assert_int_eq(worker(next)->state, _i ? WORKER_STARTING : WORKER_READY);
+}
+END_TEST
+
 START_TEST(restart_and_a_changed_command_erase_the_evidence)
 {
 	struct core_target t = target(INTERCEPTED, 1);
@@ -290,6 +310,8 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, a_busy_job_with_a_low_priority_is_ready_by_the_clock);
 	tcase_add_test(tc, waiting_for_a_cpu_does_not_count_toward_ready_timeout);
 	tcase_add_test(tc, a_report_is_still_required_after_a_failed_reload_and_a_crash);
+	tcase_add_loop_test(
+	    tc, a_listening_server_owes_its_report_while_another_worker_is_ready, 0, 2);
 	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);
 	tcase_add_test(tc, a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one);
 	tcase_add_loop_test(tc, clients_wait_for_the_check_after_a_crash, 0, 2);

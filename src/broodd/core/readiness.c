@@ -196,6 +196,15 @@ gap_without_sign(const struct worker *w)
 	return is_testable(w) && is_being_tested(w) && !may_ignore_offer ? GAP_ACCEPT : GAP_SETTLE;
 }
 
+/* A server that began to listen while no worker was ready may be waiting for an answer from its own
+ * port, where clients are held. It is not failed for a missing report. */
+static bool
+may_await_itself(const struct worker *w)
+{
+	return w->startup.signs != 0 && !is_replacement(w) &&
+	       (app_count_ready(w->app) == 0 || w->startup.wait == WAIT_SETTLE);
+}
+
 static enum gap
 find_gap(const struct worker *w)
 {
@@ -210,10 +219,8 @@ find_gap(const struct worker *w)
 			return GAP_NONE;
 		return configured_probe(w) != PROBE_NONE && !w->probing ? GAP_SETTLE : GAP_CHECK;
 	}
-	/* With no old worker to fall back on, a server is not failed for a missing report: it may be
-	 * waiting for an answer from its own port, where clients are held. */
 	if ((w->startup.owed & EVIDENCE_REPORT) && !(signs & REPORTS))
-		return signs != 0 && !is_replacement(w) ? GAP_SETTLE : GAP_REPORT;
+		return may_await_itself(w) ? GAP_SETTLE : GAP_REPORT;
 	return signs != 0 ? gap_after_sign(w) : gap_without_sign(w);
 }
 
