@@ -486,7 +486,7 @@ int
 configure_renew(struct loop *l, struct launch *launch, struct err *e)
 {
 	struct conf *conf = conf_ref(launch_whole_conf(launch));
-	int r = launch_give_up_lost(launch, e);
+	int r = launch_give_up_lost(l, launch, e);
 
 	if (r == 0)
 		r = configure_one(
@@ -519,12 +519,15 @@ load_with_warnings(struct loop *l, const char *text, struct conf **ret, struct c
 {
 	struct conf_source source = l->options.source;
 	struct conf_errors warnings = {0};
+	bool is_known;
 	int r;
 
 	source.text = text;
 	source.warnings = &warnings;
 	r = conf_load(&source, ret, errs);
-	for (size_t i = 0; i < warnings.len; i++)
+	/* Or every reload of one app would repeat the warnings about all the others. */
+	is_known = r == 0 && (*ret)->warnings_hash == l->conf->warnings_hash;
+	for (size_t i = 0; i < warnings.len && !is_known; i++)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL, "%s", warnings.text[i]);
 	conf_errors_free(&warnings);
 	return r;

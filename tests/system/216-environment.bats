@@ -42,6 +42,19 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+@test "as process 1, the master stops when a worker sends it TERM" {
+	need_root
+	need unshare
+	write_conf << 'END'
+[app:web]
+command = sh -c 'kill 1; exec sleep 600'
+workers = 1
+listen = none
+END
+	run -0 timeout -s KILL 60 unshare --pid --fork --mount-proc --kill-child broodd -c "$CONF"
+	[[ $output == *"exit code 0"* ]]
+}
+
 @test "a Node.js worker exits when it has nothing left to do, unless it waits for messages" {
 	need node
 	cd "$T"

@@ -253,6 +253,45 @@ why_has() {
 	[ ! -e other/socket ]
 }
 
+@test "a root master creates and restores a worker's socket file only with that worker's rights" {
+	need_root
+	need node
+	chmod 0755 "$T"
+	mkdir -p data/run/sockets
+	chown -R nobody data
+	echo 'require("net").createServer().listen(process.argv[2])' > web/listen.js
+	SANDBOX=no COMMAND="node listen.js $T/data/run/sockets/web" two_apps "user = nobody" "take = node"
+	start_master
+	retry_until 20 test -S data/run/sockets/web
+	[ "$(stat -c %U data/run/sockets/web)" = nobody ]
+	ln -s "$T/other" data/link
+	mv data/run data/old
+	mv data/link data/run
+	ctl restart web || :
+	retry_until 20 why_has EACCES
+	[ ! -e other/sockets ]
+}
+
+# The worker exceeds its own limit last, so its replacement shows that the master has measured both.
+@test "a sandboxed app cannot have its memory charged to another app" {
+	printf '%s\n' 'import signal, sys' 'held = b"x" * (60 << 20)' 'open(sys.argv[1], "w")' 'signal.pause()' > web/hog.py
+	cat > web/run << 'END'
+[ ! -e ../data/full ] || exec sleep 600
+until [ -e ../data/other.env ]; do sleep 0.1; done
+env -i $(cat ../data/other.env) setsid -f python3 -IS hog.py ../data/full
+until [ -e ../data/full ]; do sleep 0.1; done
+exec python3 -IS hog.py /dev/null
+END
+	COMMAND="sh run" two_apps "sandbox_write = ../data" "max_memory = 30M"
+	sed -i '/^\[app:other/a max_memory = 30M' "$CONF"
+	start_master
+	pid=$(ctl pid other.0)
+	tr '\0' '\n' < "/proc/$pid/environ" | grep -E '^(BROOD_(APP|CHANNEL_FD)|NOTIFY_SOCKET)=' > data/new
+	mv data/new data/other.env
+	retry_until 30 why_has max_memory
+	[ "$(ctl pid other.0)" = "$pid" ]
+}
+
 @test "an app in the home directory does not open it" {
 	cd "$HOME"
 	run -0 brood start --sandbox --set ready=delay:1ms -n 1 -a web -l none -- sleep 600

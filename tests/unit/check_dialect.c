@@ -12,6 +12,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/launch/dialect.h"
+#include "lib/cmdline/classify.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 
@@ -68,12 +69,11 @@ teardown(void)
 static void
 make(const char *const *argv)
 {
-	const struct dialect d = {.launch = &la,
-	    .worker = &worker,
-	    .argv = (char *const *)argv,
-	    .channel = 8,
-	    .number = 6};
+	struct dialect d = {.launch = &la, .worker = &worker, .channel = 8, .number = 6};
+	struct command_class command;
 
+	ck_assert_int_eq(classify_command((char *const *)argv, &command), 0);
+	d.script = command.script;
 	environment_done(&vars);
 	ck_assert_int_eq(dialect_vars(&d, &vars), 0);
 }
@@ -266,7 +266,7 @@ END_TEST
 START_TEST(memory_ends)
 {
 	const struct dialect d = {
-	    .launch = &la, .worker = &worker, .argv = (char *const *)node, .channel = 8};
+	    .launch = &la, .worker = &worker, .script = "app.js", .channel = 8};
 	struct conf_app *apps[] = {&app};
 	struct conf conf = {.apps = apps, .apps_len = 1};
 	struct dialect_numbers t = {0};

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/util/mem.h"
+#include "lib/util/pathsearch.h"
 #include "lib/util/units.h"
 #include "brood/import/bundler.h"
 #include "brood/import/import.h"
@@ -70,20 +71,13 @@ import_path(const char *directory, const char *path)
 char *
 import_find_in_path(const struct import *im, const char *name)
 {
-	const char *path = import_variable(im, "PATH");
+	struct path_search s = {.name = name, .list = import_variable(im, "PATH")};
 
-	while (path && *path) {
-		size_t len = strcspn(path, ":");
-		struct str full = {0};
-		enum path_kind kind = PATH_NONE;
+	while (!strchr(name, '/') && path_search_next(&s)) {
+		enum path_kind kind = strchr(s.path, '/') ? import_kind(im, s.path) : PATH_NONE;
 
-		str_addf(&full, "%.*s/%s", (int)len, path, name);
-		if (!str_failed(&full) && len > 0)
-			kind = import_kind(im, full.data);
 		if (kind != PATH_NONE && kind != PATH_DIRECTORY)
-			return full.data;
-		str_free(&full);
-		path += len + (path[len] == ':');
+			return mem_strdup(s.path);
 	}
 	return NULL;
 }

@@ -148,7 +148,8 @@ stay_in_foreground(char *command)
 	command[len] = '\0';
 }
 
-/* Names a job after the first program or script in its command that is not a guard or a wrapper. */
+/* Names a job after the first program or script in its command that is not a guard or a wrapper. The
+ * lists are not those of classify.h, because a crontab must give the same names in every release. */
 static void
 choose_name(const char *command, struct str *out)
 {

@@ -8,6 +8,7 @@
 
 #include "lib/util/mem.h"
 #include "brood/import/systemd.h"
+#include "lib/cmdline/classify.h"
 #include "lib/cmdline/nodewords.h"
 #include "lib/cmdline/shell.h"
 
@@ -412,14 +413,13 @@ add_exec(struct sd *s, struct command *c, const struct shell_line *l)
 static bool
 take_shell_line(struct sd *s, struct command *c, char **directory)
 {
-	static const char *const shells[] = {"sh", "bash", "dash", NULL};
 	struct about at = sd_about(s, &s->now->unit, c->line);
 	struct shell_line l;
 	struct program program;
 	bool plain;
 	int r;
 
-	if (c->is_shell || c->words.len != 3 || !word_is(c->program, shells) ||
+	if (c->is_shell || c->words.len != 3 || classify_program(c->program) != PROGRAM_SHELL ||
 	    *c->words.items[1] != '-' || !word_ends(c->words.items[1], "c"))
 		return false;
 	r = shell_line_parse(c->words.items[2], &l);

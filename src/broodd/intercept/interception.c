@@ -17,6 +17,7 @@
 #include "broodd/core/cluster.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/intercept/bindcall.h"
@@ -108,20 +109,6 @@ interception_review_soon(struct loop *l)
 	(void)uv_timer_start(&x->review, on_review, REVIEW_MS, 0); /* cannot fail */
 }
 
-static void
-on_timer_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
-on_closed(uv_handle_t *h)
-{
-	struct interception *x = h->data;
-
-	uv_close((uv_handle_t *)&x->review, on_timer_closed);
-}
-
 /* Forgets the keeper; the next worker starts a new one. */
 static void
 lose_keeper(struct interception *x)
@@ -129,8 +116,7 @@ lose_keeper(struct interception *x)
 	x->loop->process->interception = NULL;
 	if (x->keeper > 0 && x->loop->process->all)
 		procs_forget_helper(x->loop, x->keeper);
-	(void)uv_timer_stop(&x->review);
-	uv_close((uv_handle_t *)&x->poll, on_closed);
+	HANDLES_CLOSE(mem_free, x, &x->poll, &x->review);
 	fd_close(&x->socket);
 	fd_close(&x->keepers_end);
 }

@@ -29,6 +29,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/loop/balancer.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
@@ -101,12 +102,6 @@ watch_file(struct loop *l, const struct listener *ls)
 		(void)inotify_add_watch(u->inotify_fd, ls->path, IN_ATTRIB | IN_DONT_FOLLOW);
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 unixserver_done(struct loop *l)
 {
@@ -119,7 +114,7 @@ unixserver_done(struct loop *l)
 		mem_free(u);
 		return;
 	}
-	uv_close((uv_handle_t *)&u->poll, on_closed);
+	HANDLES_CLOSE(mem_free, u, &u->poll);
 	fd_close(&u->inotify_fd);
 }
 
@@ -310,14 +305,28 @@ unixserver_join(struct loop *l, const struct worker *w, pid_t pid, const char *p
 	return ls;
 }
 
-/* Gives up the app's listener at that address, if it has one: both of its links are gone. Returns
- * false if the address is another app's. */
-static bool
-make_way(struct loop *l, const struct launch *la, const struct conf_listen *conf)
-{
-	struct listener *old = listener_find(&l->launches->listeners, conf->key);
+struct takeover {
+	struct loop *loop;
+	const struct launch *launch;
+	const struct conf_listen *conf;
+	struct listener_file file;
+	struct listener *opened;
+};
 
-	return !old || (launches_serve(l, la->app->name, old) && listener_give_up(old, NULL) == 0);
+/* Puts a listener in the place of the program's socket, unless the address is another app's. If the
+ * app has a listener there already, both of its links are gone. */
+static int
+take_over_file(void *arg)
+{
+	struct takeover *t = arg;
+	struct listener_table *table = &t->loop->launches->listeners;
+	struct listener *old = listener_find(table, t->conf->key);
+
+	if (!old || (launches_serve(t->loop, t->launch->app->name, old) &&
+	                listener_give_up(old, NULL) == 0))
+		t->opened =
+		    listener_open_unix(table, t->conf, t->launch->plan.nonblocking, &t->file);
+	return 0;
 }
 
 struct listener *
@@ -325,31 +334,25 @@ unixserver_open(struct loop *l, const struct worker *w, pid_t pid, const char *p
 {
 	struct launch *la = w->generation->launch;
 	uid_t uid = la->change_user ? la->user.uid : geteuid();
-	struct listener *ls = unixserver_join(l, w, pid, path), *opened = NULL;
+	struct listener *ls = unixserver_join(l, w, pid, path);
 	struct conf_listen *conf;
+	struct takeover t;
 	struct stat st;
 
 	/* Another worker may have bound the same path at the same time, and got here first. */
-	if (ls || !is_address(l, w, pid, path) || !sandbox_may_create(l, la, path))
+	if (ls || !is_address(l, w, pid, path))
 		return ls;
-	/* Or it has removed the file and is about to bind. Without the file, nothing shows that
-	 * another user may create one there. */
-	if (lstat(path, &st) != 0) {
-		if (uid != geteuid())
-			return NULL;
+	/* Or it has removed the file and is about to bind. */
+	if (lstat(path, &st) != 0)
 		st = (struct stat){
 		    .st_mode = S_IFSOCK | default_mode(pid), .st_uid = uid, .st_gid = (gid_t)-1};
-	}
 	conf = S_ISSOCK(st.st_mode) && (st.st_uid == uid || uid == 0) ? make_conf(path) : NULL;
-	if (conf && make_way(l, la, conf)) {
-		const struct listener_file file = {st.st_mode & 0777, st.st_uid, st.st_gid};
-
-		opened =
-		    listener_open_unix(&l->launches->listeners, conf, la->plan.nonblocking, &file);
-	}
-	if (opened && launch_add_listener(l, la, conf, &ls, NULL) == 0)
+	t = (struct takeover){l, la, conf, {st.st_mode & 0777, st.st_uid, st.st_gid}, NULL};
+	if (conf)
+		(void)sandbox_call(l, la, take_over_file, &t); /* or the program keeps its socket */
+	if (t.opened && launch_add_listener(l, la, conf, &ls, NULL) == 0)
 		watch_file(l, ls);
-	listener_put(&l->launches->listeners, opened);
+	listener_put(&l->launches->listeners, t.opened);
 	conf_listen_free(conf);
 	return ls;
 }

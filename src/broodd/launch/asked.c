@@ -5,7 +5,6 @@
 #include "broodd/launch/asked.h"
 
 #include <errno.h>
-#include <libgen.h>
 #include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -17,7 +16,6 @@
 #include "lib/util/procfs.h"
 #include "lib/util/str.h"
 #include "broodd/launch/prepared.h"
-#include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
 
 #define FILE_MODE    0777 /* mode of a UNIX socket's file, without the bits of the umask */
@@ -133,60 +131,28 @@ first_free_port(void)
 	return (unsigned)port;
 }
 
-static bool
-may_write(const struct cred_user *u, const struct stat *st)
-{
-	bool member = st->st_gid == u->gid;
-
-	if (st->st_uid == u->uid)
-		return st->st_mode & S_IWUSR;
-	for (int i = 0; i < u->groups_len; i++)
-		member = member || u->groups[i] == st->st_gid;
-	return st->st_mode & (member ? S_IWGRP : S_IWOTH);
-}
-
-/* Checks the rights of a worker that runs as another user than the master. It must not get an
- * address from the master that it could not have opened itself. */
+/* A worker that runs as another user must not get a port that it could not have opened itself. */
 static int
-check_rights(const struct launch *la, const struct node_query *q, struct err *e)
+check_port(const struct launch *la, const struct node_query *q, struct err *e)
 {
-	char dir[NODE_ADDRESS_MAX];
-	struct stat st;
-
-	if (!la->change_user || la->user.uid == 0)
-		return 0;
-	if (q->type != NODE_ADDRESS_PATH) {
-		if (q->port <= 0 || (unsigned)q->port >= first_free_port())
-			return 0;
-		return err_set(e, -EACCES,
-		    "port %d: the app's user is not permitted to listen on it; set listen = *:%d "
-		    "so that the master opens it",
-		    q->port, q->port);
-	}
-	memcpy(dir, q->address, sizeof(dir));
-	if (q->abstract || stat(dirname(dir), &st) != 0 || may_write(&la->user, &st))
-		return 0; /* without a directory, the later bind() reports that */
-	return err_set(e, -EACCES,
-	    "%s: the app's user cannot write to the directory; set listen = unix:%s so that the "
-	    "master opens it",
-	    q->address, q->address);
-}
-
-/* The master must not create a socket file that the sandbox forbids, unless `listen` names it. */
-static int
-check_sandbox(const struct loop *l, const struct launch *la, const struct node_query *q, struct err *e)
-{
-	if (q->type != NODE_ADDRESS_PATH || q->abstract)
-		return 0;
-	for (size_t i = 0; i < la->app->listen_len; i++)
-		if (la->app->listen[i].path && strcmp(la->app->listen[i].path, q->address) == 0)
-			return 0;
-	if (sandbox_may_create(l, la, q->address))
+	if (!la->change_user || la->user.uid == 0 || q->type == NODE_ADDRESS_PATH || q->port <= 0 ||
+	    (unsigned)q->port >= first_free_port())
 		return 0;
 	return err_set(e, -EACCES,
-	    "%s: the sandbox does not allow creating it; add its directory to sandbox_write, or "
-	    "set listen = unix:%s",
-	    q->address, q->address);
+	    "port %d: the app's user is not permitted to listen on it; set listen = *:%d so that "
+	    "the master opens it",
+	    q->port, q->port);
+}
+
+static int
+explain_denied_file(const struct launch *la, const char *path, struct err *e)
+{
+	if (e)
+		err_clear(e);
+	return err_set(e, -EACCES, "%s: %s; set listen = unix:%s so that the master opens it%s", path,
+	    la->app->sandbox == SANDBOX_NO ? "the app's user cannot write to the directory"
+	                                   : "the sandbox or the directory's mode does not allow creating it",
+	    path, la->app->sandbox == SANDBOX_NO ? "" : ", or add its directory to sandbox_write");
 }
 
 /* Turns q into a `listen` entry as the configuration would have it, if the program may have that
@@ -195,11 +161,9 @@ static int
 prepare(const struct loop *l, const struct launch *la, const struct node_query *q,
     struct conf_listen **ret, struct err *e)
 {
-	int r = check_rights(la, q, e);
+	int r = check_port(la, q, e);
 
 	*ret = NULL;
-	if (r == 0)
-		r = check_sandbox(l, la, q, e);
 	if (r < 0)
 		return r;
 	if (q->type == NODE_ADDRESS_PATH)
@@ -236,6 +200,8 @@ asked_open(struct loop *l, struct launch *la, const struct node_query *q, struct
 	if (r == 0)
 		r = launch_add_listener(l, la, conf, ret, e);
 	l->launches->listeners.reuses_address = false;
+	if (r == -EACCES && q->type == NODE_ADDRESS_PATH)
+		r = explain_denied_file(la, q->address, e);
 	conf_listen_free(conf);
 	return r;
 }

@@ -16,7 +16,6 @@
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "lib/cmdline/classify.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 
@@ -242,12 +241,9 @@ set_pm2(const struct dialect *d, struct environment *ret)
 {
 	const struct launch_worker *w = d->worker;
 	struct str script = {0};
-	struct command_class command;
 	char uuid[37];
 
-	ret->failed |= classify_command(d->argv, &command) < 0;
-	add_resolved(
-	    &script, d->launch->directory, command.script ? command.script : d->launch->program);
+	add_resolved(&script, d->launch->directory, d->script ? d->script : d->launch->program);
 	make_uuid(w->worker, uuid);
 	set(d, ret, "pm_id", "%u", d->number);
 	set(d, ret, "name", "%s", d->launch->app->name);

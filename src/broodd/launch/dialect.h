@@ -37,7 +37,7 @@ void dialect_numbers_done(struct dialect_numbers *t);
 struct dialect {
 	const struct launch *launch;
 	const struct launch_worker *worker;
-	char *const *argv; /* command of this worker */
+	const char *script; /* that this worker's interpreter runs, or NULL */
 	int channel; /* number of its descriptor in the worker */
 	unsigned number; /* PM2: dialect_number() */
 };

@@ -72,6 +72,12 @@ launch_null_fd(const struct loop *l)
 	return l->launches->null_fd;
 }
 
+bool
+launch_runs_package(const struct launch *la)
+{
+	return la->runtimes.is_package_runner;
+}
+
 int
 launch_exit_code(const struct loop *l)
 {
@@ -463,12 +469,12 @@ resolve_binding(struct launch *la)
 
 /* Returns true if the command starts Node indirectly, and the master drains it. */
 static bool
-wraps_node(const struct launch *la, const struct runtimes *runtimes)
+wraps_node(const struct launch *la)
 {
 	if (la->plan.delivery == DELIVERY_NODE_CLUSTER || !la->app->node_preload ||
 	    la->app->drain == DRAIN_SELF || la->app->listen_none || runs_to_its_end(la->app))
 		return false;
-	return la->direct.len > 0 || runtimes->wrapped_node;
+	return la->direct.len > 0 || la->runtimes.wrapped_node;
 }
 
 void
@@ -566,7 +572,6 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
     char *const *environ_from, bool run_as_root, struct launch **ret, int *ret_code, struct err *e)
 {
 	struct launch *la = mem_calloc(1, sizeof(*la));
-	struct runtimes runtimes = {0};
 	int r;
 
 	*ret_code = 71;
@@ -593,15 +598,15 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 	}
 	if (r == 0 && !la->program)
 		r = find_files(la, run_as_root, ret_code, e);
-	if (r == 0 && (r = runtimes_find(la->argv, la->program, &runtimes)) < 0)
+	if (r == 0 && (r = runtimes_find(la->argv, la->program, &la->runtimes)) < 0)
 		err_set(e, r, "out of memory");
-	if (r == 0 && runtimes.python)
+	if (r == 0 && la->runtimes.python)
 		environment_add_python(&la->env, la->app);
 	if (r == 0 && la->env.failed)
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r == 0) {
 		resolve_binding(la);
-		la->wraps_node = wraps_node(la, &runtimes);
+		la->wraps_node = wraps_node(la);
 	}
 	if (r == 0 && (r = pinned_init(&la->files, la->argv, la->program, la->directory)) < 0)
 		err_set(e, r, "out of memory");

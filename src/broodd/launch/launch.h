@@ -86,6 +86,8 @@ int launch_fill_context(
 /* Returns how the workers get their sockets. The plan lives as long as the launch, and only
  * launch_lose_interception() changes it. */
 const struct socket_plan *launch_plan(const struct launch *launch);
+/* Returns true if the command is npm or its like. */
+bool launch_runs_package(const struct launch *launch);
 /* Returns true if the socket of the key `offer` is open for the workers of `launch`. */
 bool launch_is_offered(const struct launch *launch);
 /* Shuts down the socket of the key `offer`, because no worker accepts on it. This also ends the
@@ -111,7 +113,7 @@ void launch_lose_interception(struct loop *l);
 const char *launch_lost_file(const struct launch *launch);
 /* Gives up such listeners: the next launch_prepare() opens new ones. Returns 0, or a negative errno
  * with a text if a directory cannot be made again. */
-int launch_give_up_lost(struct launch *launch, struct err *e);
+int launch_give_up_lost(const struct loop *l, struct launch *launch, struct err *e);
 /* Calls fn with the path of each UNIX listener that has a file of ours. */
 void launch_each_file(
     const struct launch *launch, void (*fn)(void *arg, const char *path), void *arg);

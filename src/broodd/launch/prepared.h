@@ -18,6 +18,7 @@
 #include "broodd/launch/environment.h"
 #include "broodd/launch/pinned.h"
 #include "broodd/listener/listener.h"
+#include "lib/cmdline/runtimes.h"
 #include "lib/linux/cred.h"
 
 struct launch {
@@ -26,6 +27,7 @@ struct launch {
 	char *const *argv;		/* command of the app, or that of the embedded worker */
 	char *program;			/* real path */
 	char *directory;		/* real path */
+	struct runtimes runtimes; /* of argv, classified once */
 	bool change_user;
 	struct cred_user user;		/* valid with change_user */
 	struct environment env;
@@ -66,6 +68,7 @@ struct launch {
 /* The memory of what launch_fill_spec() returns. It is valid until the next call. */
 struct scratch {
 	char **argv;
+	const char *script; /* the word of argv that runtimes.script has become, or NULL */
 	char *path;			/* of a command that is no worker; malloc() */
 	char **envp;
 	char **own_vars;		/* strings of envp that are made for one worker */

@@ -18,10 +18,12 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandboxfiles.h"
 #include "broodd/loop/loop.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/landlock.h"
 #include "lib/proto/fields.h"
 #include "lib/rundir/apptmp.h"
 #include "lib/util/err.h"
+#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 
@@ -321,20 +323,23 @@ sandbox_check(const struct launch *la, struct err *e)
 	return r < 0 ? r : check_paths(la, "sandbox_write", la->app->sandbox_write, e);
 }
 
-bool
-sandbox_may_create(const struct loop *l, const struct launch *la, const char *path)
+int
+sandbox_call(const struct loop *l, const struct launch *la, int (*fn)(void *arg), void *arg)
 {
-	char copy[PATH_MAX], real[PATH_MAX];
-	struct landlock_policy policy;
-	bool may;
+	bool is_other_user = la->change_user && la->user.uid != geteuid();
+	struct landlock_policy policy = {0};
+	int ruleset = 0, r = 0;
 
-	if (la->app->sandbox == SANDBOX_NO)
-		return true;
-	(void)snprintf(copy, sizeof(copy), "%s", path);
-	may = sandbox_make_policy(l, la, NULL, false, &policy) == 0 &&
-	      realpath(dirname(copy), real) && landlock_allows(&policy, real, LANDLOCK_WRITE);
+	if (la->app->sandbox != SANDBOX_NO)
+		r = sandbox_make_policy(l, la, NULL, false, &policy);
+	if (r == 0 && policy.abi > 0)
+		r = ruleset = landlock_make_ruleset(&policy);
 	landlock_policy_done(&policy);
-	return may;
+	if (r >= 0)
+		r = confine_call(is_other_user ? &la->user : NULL, ruleset, fn, arg);
+	if (ruleset > 0)
+		fd_close(&ruleset);
+	return r;
 }
 
 /* Appends the directories of a PATH that no sandboxed app controls, as real paths. */

@@ -28,8 +28,9 @@ int sandbox_make_policy(const struct loop *l, const struct launch *la,
 /* Returns true if a directory is or contains the master's home directory or /home. It is not opened
  * just because an app runs there. */
 bool sandbox_is_too_wide(const struct loop *l, const char *directory);
-/* Returns false if the app may not create a file at that absolute path. */
-bool sandbox_may_create(const struct loop *l, const struct launch *la, const char *path);
+/* For any launch: calls fn(arg) with its workers' rights to files, as confine_call() does. Use it to
+ * create anything at a path that a worker has chosen. */
+int sandbox_call(const struct loop *l, const struct launch *la, int (*fn)(void *arg), void *arg);
 /* Adds all that the app can change to p. A link that it has planted can only make this too wide. */
 void sandbox_add_writable(const struct loop *l, const struct launch *la, struct landlock_policy *p);
 /* For any launch: returns la->sandbox, which is created on first use, or NULL without memory. It is

@@ -17,6 +17,7 @@
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/filesystem.h"
 #include "lib/linux/script.h"
+#include "lib/util/pathsearch.h"
 #include "lib/util/words.h"
 
 #define LINKS_MAX          40
@@ -150,17 +151,15 @@ locate_command(const struct sandbox_draft *d, const char *name, char ret[PATH_MA
     char real[PATH_MAX], enum sandbox_sway *sway)
 {
 	const struct launch *la = d->launch;
-	const char *dir = strchr(name, '/') ? "" : environment_get(&la->env, "PATH");
+	struct path_search s = {
+	    .name = name, .list = environment_get(&la->env, "PATH"), .base = la->directory};
 
-	for (; dir; dir = strchr(dir, ':'), dir = dir ? dir + 1 : NULL) {
-		int len = (int)strcspn(dir, ":");
-		bool is_absolute = (len > 0 ? *dir : *name) == '/';
-
-		if (snprintf(ret, PATH_MAX, "%s%s%.*s%s%s", is_absolute ? "" : la->directory,
-		        is_absolute ? "" : "/", len, dir, len > 0 ? "/" : "", name) < PATH_MAX &&
-		    sandbox_resolve(&d->writable, NULL, ret, real, sway) && access(real, X_OK) == 0)
+	while (path_search_next(&s))
+		if (sandbox_resolve(&d->writable, NULL, s.path, real, sway) &&
+		    access(real, X_OK) == 0) {
+			memcpy(ret, s.path, PATH_MAX);
 			return true;
-	}
+		}
 	return false;
 }
 

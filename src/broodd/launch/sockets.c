@@ -12,6 +12,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/sandbox.h"
 #include "broodd/listener/monitor.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
@@ -370,6 +371,33 @@ restore_key(const struct listener_table *t, const struct launch *la, struct conf
 	}
 }
 
+/* The arguments of listener_get() and listener_give_up(), for sandbox_call(). */
+struct listener_call {
+	struct listener_table *table;
+	const struct launch *launch;
+	const struct conf_listen *conf;
+	unsigned workers;
+	struct listener **listener;
+	struct err *error;
+};
+
+static int
+call_get(void *arg)
+{
+	const struct listener_call *c = arg;
+
+	return listener_get(c->table, c->launch->app, c->conf, c->launch->plan.nonblocking,
+	    c->workers, c->listener, c->error);
+}
+
+static int
+call_give_up(void *arg)
+{
+	const struct listener_call *c = arg;
+
+	return listener_give_up(*c->listener, c->error);
+}
+
 int
 launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen *conf,
     struct listener **ret, struct err *e)
@@ -378,6 +406,7 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	const struct app *a = core_find_app(l->core, la->app->name);
 	struct conf_listen *copy;
 	size_t n = la->listeners_len;
+	struct listener_call call;
 	int r;
 
 	for (size_t i = 0; i < n; i++) {
@@ -398,8 +427,10 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	if (l->launches->takes_over && conf->kind != LISTEN_UNIX)
 		restore_key(t, la, copy);
 	t->cpus = l->ctl.cpus;
-	r = listener_get(t, la->app, copy, la->plan.nonblocking,
-	    a && a->slots_len > 0 ? a->slots_len : 1, &la->listeners[n], e);
+	call = (struct listener_call){
+	    t, la, copy, a && a->slots_len > 0 ? a->slots_len : 1, &la->listeners[n], e};
+	r = conf->kind == LISTEN_UNIX && conf->path[0] != '@' ? sandbox_call(l, la, call_get, &call)
+	                                                      : call_get(&call);
 	if (r < 0) {
 		conf_listen_free(copy);
 		return r;
@@ -531,13 +562,17 @@ launch_lost_file(const struct launch *la)
 }
 
 int
-launch_give_up_lost(struct launch *la, struct err *e)
+launch_give_up_lost(const struct loop *l, struct launch *la, struct err *e)
 {
 	int r = 0;
 
-	for (size_t i = 0; i < la->listeners_len && r == 0; i++)
+	for (size_t i = 0; i < la->listeners_len && r == 0; i++) {
+		struct listener_call call = {.listener = &la->listeners[i], .error = e};
+
 		if (listener_has_lost_file(la->listeners[i]))
-			r = listener_give_up(la->listeners[i], e);
+			r = launch_is_given(la, i) ? call_give_up(&call)
+			                           : sandbox_call(l, la, call_give_up, &call);
+	}
 	return r;
 }
 

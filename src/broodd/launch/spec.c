@@ -66,6 +66,8 @@ fill_argv(struct scratch *s, const struct launch *la, unsigned slot, unsigned ge
 
 		s->argv[i] = pinned ? mem_strdup(pinned)
 		                    : conf_expand_worker(la->argv[i], la->app->name, slot, generation);
+		if (la->argv[i] == la->runtimes.script)
+			s->script = s->argv[i];
 		if (!s->argv[i])
 			return -ENOMEM;
 	}
@@ -539,7 +541,7 @@ add_dialect_vars(struct loop *l, const struct launch *la, const struct launch_wo
 {
 	struct scratch *s = &l->launches->scratch;
 	struct environment vars = {0};
-	struct dialect d = {.launch = la, .worker = w, .argv = s->argv, .channel = channel};
+	struct dialect d = {.launch = la, .worker = w, .script = s->script, .channel = channel};
 	int r = 0;
 
 	if (la->app->compat == COMPAT_PM2)

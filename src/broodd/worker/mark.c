@@ -16,6 +16,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/groups.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
 
@@ -134,7 +135,12 @@ mark_read(const struct loop *l, pid_t pid, struct mark *ret)
 	memset(ret, 0, sizeof(*ret));
 	ret->worker = groups_find(l, pid, ret->app);
 	ret->is_of_instance = ret->worker != 0;
-	return ret->worker != 0 || read_environment(l, pid, ret) || read_tag(l, pid, ret);
+	if (ret->worker != 0)
+		return true;
+	if (!read_environment(l, pid, ret) && !read_tag(l, pid, ret))
+		return false;
+	ret->may_be_forged = confine_is_marked(pid);
+	return true;
 }
 
 /* `brood run` becomes a master without executing another file, but all masters set their title. */

@@ -18,6 +18,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/mark.h"
 #include "broodd/worker/process.h"
@@ -60,7 +61,6 @@ struct seen {
 struct memory {
 	struct loop *loop;
 	uv_timer_t sooner; /* for a sample before the core asks for one */
-	unsigned handles; /* libuv handles that are not closed yet */
 	struct seen *seen;
 	size_t seen_len;
 	uint64_t seen_us;
@@ -267,7 +267,6 @@ get(struct loop *l)
 		return NULL;
 	}
 	(void)uv_timer_init(&l->uv, &m->sooner); /* cannot fail */
-	m->handles = 2;
 	m->ready.data = m->sooner.data = m;
 	l->process->memory = m;
 	return m;
@@ -296,7 +295,7 @@ find_owner(const struct memory *m, pid_t pid)
 	pid_t session = getsid(pid);
 	struct mark mark;
 
-	if (!mark_read(m->loop, pid, &mark) || !mark.is_of_instance)
+	if (!mark_read(m->loop, pid, &mark) || !mark.is_of_instance || mark.may_be_forged)
 		mark.worker = 0;
 	for (size_t i = 0; i < m->len; i++)
 		if (m->subjects[i].pid == session || m->subjects[i].worker == mark.worker)
@@ -369,12 +368,10 @@ on_sooner(uv_timer_t *timer)
 }
 
 static void
-on_closed(uv_handle_t *handle)
+memory_free(void *arg)
 {
-	struct memory *m = handle->data;
+	struct memory *m = arg;
 
-	if (--m->handles > 0)
-		return;
 	mem_free(m->seen);
 	mem_free(m->subjects);
 	mem_free(m);
@@ -389,6 +386,5 @@ memory_done(struct loop *l)
 		return;
 	l->process->memory = NULL;
 	join(m);
-	uv_close((uv_handle_t *)&m->ready, on_closed);
-	uv_close((uv_handle_t *)&m->sooner, on_closed);
+	HANDLES_CLOSE(memory_free, m, &m->ready, &m->sooner);
 }

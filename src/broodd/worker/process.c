@@ -57,7 +57,6 @@
 #include "lib/spawn/cgroup.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
-#include "lib/cmdline/unwrap.h"
 
 #define REAPS_A_TURN  64
 #define END_WAIT_MS   1000
@@ -446,7 +445,7 @@ procs_signal(struct loop *l, const struct action *a)
 	}
 	w = core_find_worker(l->core, a->worker);
 	if (w && w->step == LEAVE_SIGNALLED && a->signal.signal == SIGINT && !a->signal.group)
-		shellchild_interrupt(p->pid, follow_is_wrapper(w->generation->conf->argv[0]));
+		shellchild_interrupt(p->pid, launch_runs_package(w->generation->launch));
 	if (p->foreign) {
 		foreign_signal(p, a->signal.signal, a->signal.group);
 		if (a->signal.signal != SIGKILL)
@@ -623,7 +622,7 @@ reap_other(struct loop *l, pid_t pid)
 	struct rusage usage;
 	struct mark m;
 	int status = 0;
-	bool is_of_app = !h && mark_read(l, pid, &m) && m.is_of_instance;
+	bool is_of_app = !h && mark_read(l, pid, &m) && m.is_of_instance && !m.may_be_forged;
 
 	if (wait4(pid, &status, 0, &usage) != pid)
 		return; /* cannot happen, as in reap_worker() */

@@ -49,6 +49,8 @@ runtimes_find(char *const argv[], const char *program, struct runtimes *ret)
 
 	if (!is_script || !is_shell || proc_read_small(program, text, sizeof(text)) <= 0)
 		text[0] = '\0';
+	ret->script = c.script;
+	ret->is_package_runner = follow_is_wrapper(argv[0]);
 	ret->python = may_start_python(program) || may_start_python(first);
 	ret->wrapped_node = (c.wrappers > 0 && c.kind == PROGRAM_NODE) || mentions_node(text);
 	for (size_t i = 1; argv[i]; i++) {
@@ -57,7 +59,7 @@ runtimes_find(char *const argv[], const char *program, struct runtimes *ret)
 	}
 	/* Node.js 20 may not read the preload script then, and exits. */
 	ret->wrapped_node &= !strstr(text, "--experimental-permission");
-	ret->wrapped_node |= follow_is_wrapper(program) || follow_is_wrapper(argv[0]);
+	ret->wrapped_node |= follow_is_wrapper(program) || ret->is_package_runner;
 	return r;
 }
 

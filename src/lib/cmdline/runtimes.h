@@ -8,8 +8,10 @@
 
 struct known_server;
 
-/* The runtimes that a command may start, and that need variables of their own. */
+/* What a launch needs to know about its command. */
 struct runtimes {
+	const char *script; /* as in struct command_class */
+	bool is_package_runner; /* npm or its like */
 	bool python; /* Python, a Python script, a shell, or a tool such as uv */
 	/* A shell or wrapper probably starts Node.js. This must not be true of every shell, because
 	 * executables that embed Node.js may fail on --require. */

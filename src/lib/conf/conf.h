@@ -307,6 +307,7 @@ struct conf {
 	struct conf_hook **hooks;	/* in the order of the file */
 	size_t hooks_len;
 	struct conf_http http;
+	uint64_t warnings_hash; /* equal for loads that gave the same warnings; 0 = none */
 };
 
 /* What was wrong, all of it: "FILE:LINE:COL: text" each, or "LABEL: text". */

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/util/array.h"
+#include "lib/util/fnv.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
@@ -116,6 +117,7 @@ load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 		return;
 	}
 	to->text[to->len++] = line;
+	l->conf->warnings_hash = fnv_add(l->conf->warnings_hash ^ FNV_BEGIN, line, strlen(line));
 }
 
 void

@@ -8,10 +8,12 @@
 #include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
+#include <pthread.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/fsuid.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
@@ -130,6 +132,67 @@ confine_self(int ruleset_fd)
 	return r < 0 ? r : landlock_restrict(ruleset_fd);
 }
 
+struct confined_call {
+	const struct cred_user *user;
+	int ruleset_fd;
+	int (*fn)(void *arg);
+	void *arg;
+	int result;
+};
+
+/* libc's setgroups() would change all threads. setfsuid() reports no errors, but returns the old ID. */
+static bool
+take_file_ids(const struct cred_user *u)
+{
+#ifdef SYS_setgroups32
+	const long call = SYS_setgroups32;
+#else
+	const long call = SYS_setgroups;
+#endif
+
+	(void)setfsgid(u->gid);
+	(void)setfsuid(u->uid);
+	return syscall(call, u->groups_len, u->groups) == 0 && (gid_t)setfsgid(u->gid) == u->gid &&
+	       (uid_t)setfsuid(u->uid) == u->uid;
+}
+
+static void *
+run_confined(void *arg)
+{
+	struct confined_call *c = arg;
+
+	c->result = !c->user || take_file_ids(c->user) ? 0 : -EPERM;
+	if (c->result == 0 && c->ruleset_fd > 0)
+		c->result = prctl(PR_SET_NO_NEW_PRIVS, 1UL, 0UL, 0UL, 0UL) < 0
+		                ? -errno
+		                : landlock_restrict(c->ruleset_fd);
+	if (c->result == 0)
+		c->result = c->fn(c->arg);
+	return NULL;
+}
+
+int
+confine_call(const struct cred_user *user, int ruleset_fd, int (*fn)(void *arg), void *arg)
+{
+	struct confined_call c = {user, ruleset_fd, fn, arg, 0};
+	int was_dumpable = prctl(PR_GET_DUMPABLE), error;
+	sigset_t all, old;
+	pthread_t thread;
+
+	if (!user && ruleset_fd <= 0)
+		return fn(arg);
+	(void)sigfillset(&all);
+	(void)pthread_sigmask(SIG_SETMASK, &all, &old);
+	error = pthread_create(&thread, NULL, run_confined, &c);
+	(void)pthread_sigmask(SIG_SETMASK, &old, NULL);
+	if (error != 0)
+		return -error;
+	(void)pthread_join(thread, NULL);
+	/* A change of IDs in any thread clears this for the whole process. */
+	(void)prctl(PR_SET_DUMPABLE, (unsigned long)was_dumpable);
+	return c.result;
+}
+
 /* prlimit() also sees a process that /proc hides, and /proc also shows those of other users. */
 static bool
 read_hard_limit(pid_t pid, rlim_t *ret)
@@ -171,6 +234,12 @@ classify(pid_t pid)
 	if (procfs_field(pid, "status", "NoNewPrivs:", 10, &no_new_privs) == 0 && !no_new_privs)
 		return CONFINE_PEER_FREE;
 	return CONFINE_PEER_CONFINED;
+}
+
+bool
+confine_is_marked(pid_t pid)
+{
+	return classify(pid) == CONFINE_PEER_CONFINED;
 }
 
 enum confine_peer

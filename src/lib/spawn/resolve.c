@@ -4,29 +4,21 @@
  */
 #include <errno.h>
 #include <limits.h>
-#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/spawn/spawn.h"
+#include "lib/util/pathsearch.h"
 
 #define DEFAULT_PATH "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 
-/* dir may be empty or relative; both count from base. */
 static int
-resolve_one(const char *base, const char *dir, size_t dir_len, const char *name, char **ret_path)
+check_program(const char *path)
 {
-	char path[PATH_MAX];
 	struct stat st;
-	const char *prefix = base && dir[0] != '/' ? base : "";
-	int len;
 
-	len = snprintf(path, sizeof(path), "%s%s%.*s%s%s", prefix, prefix[0] ? "/" : "",
-	    (int)dir_len, dir, dir_len ? "/" : "", name);
-	if (len < 0 || (size_t)len >= sizeof(path))
-		return -ENAMETOOLONG;
 	if (stat(path, &st) < 0)
 		return -errno;
 	if (S_ISDIR(st.st_mode))
@@ -35,35 +27,25 @@ resolve_one(const char *base, const char *dir, size_t dir_len, const char *name,
 		return -EACCES;
 	/* By the real ids, which are the effective ones here: the other way to ask is a newer system
 	 * call, which filters of containers refuse (X7). */
-	if (access(path, X_OK) < 0)
-		return -errno;
-	*ret_path = strdup(path);
-	return *ret_path ? 0 : -ENOMEM;
+	return access(path, X_OK) < 0 ? -errno : 0;
 }
 
 int
 spawn_find(const char *command, const char *directory, const char *path_list, char **ret_path)
 {
-	int worst = -ENOENT;
+	struct path_search s = {
+	    .name = command, .list = path_list ? path_list : DEFAULT_PATH, .base = directory};
+	int worst = strlen(command) < PATH_MAX ? -ENOENT : -ENAMETOOLONG;
 
-	if (command[0] == '\0')
-		return -ENOENT;
-	if (strchr(command, '/'))
-		return resolve_one(command[0] == '/' ? NULL : directory, "", 0, command, ret_path);
-	if (!path_list)
-		path_list = DEFAULT_PATH;
-	for (const char *dir = path_list;; dir++) {
-		size_t len = strcspn(dir, ":");
-		int error = resolve_one(directory, dir, len, command, ret_path);
+	while (command[0] != '\0' && path_search_next(&s)) {
+		int error = check_program(s.path);
 
-		if (error == 0 || error == -ENOMEM)
-			return error;
-		if (error != -ENOENT && error != -ENOTDIR)
+		if (error == 0)
+			return (*ret_path = strdup(s.path)) ? 0 : -ENOMEM;
+		if (error != -ENOENT && (error != -ENOTDIR || strchr(command, '/')))
 			worst = error;
-		dir += len;
-		if (*dir == '\0')
-			return worst;
 	}
+	return worst;
 }
 
 int

@@ -32,6 +32,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/loopwatch.h \
 	src/lib/util/mem.c \
 	src/lib/util/mem.h \
+	src/lib/util/pathsearch.c \
+	src/lib/util/pathsearch.h \
 	src/lib/util/procfs.c \
 	src/lib/util/procfs.h \
 	src/lib/util/quote.c \

@@ -13,7 +13,9 @@
 #include <unistd.h>
 
 #include "lib/util/mem.h"
+#include "lib/util/pathsearch.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "brood.h"
 #include "worker/listeners.h"
 
@@ -28,39 +30,28 @@ has_master(void)
 
 /* Writes DIR/name to path. True: this is a program. */
 static bool
-find_in(const char *dir, size_t len, const char *name, char path[PATH_MAX])
+find_in(const char *list, const char *name, char path[PATH_MAX])
 {
+	struct path_search s = {.name = name, .list = list, .base = "."};
 	struct stat st;
-	int n = snprintf(path, PATH_MAX, "%.*s/%s", (int)len, dir, name);
 
-	return n > 0 && n < PATH_MAX && stat(path, &st) == 0 && S_ISREG(st.st_mode) &&
-	       access(path, X_OK) == 0;
-}
-
-static bool
-find_in_path(const char *name, char path[PATH_MAX])
-{
-	const char *dir = getenv("PATH");
-
-	while (dir != NULL && *dir != '\0') {
-		size_t len = strcspn(dir, ":");
-
-		/* An empty entry is the current directory. */
-		if (find_in(len > 0 ? dir : ".", len > 0 ? len : 1, name, path))
+	while (path_search_next(&s))
+		if (stat(s.path, &st) == 0 && S_ISREG(st.st_mode) && access(s.path, X_OK) == 0) {
+			memcpy(path, s.path, PATH_MAX);
 			return true;
-		dir += len + (dir[len] == ':');
-	}
+		}
 	return false;
 }
 
-/* self: the path of this program. */
+/* self: the absolute path of this program. */
 static bool
 find_brood(const char *self, char path[PATH_MAX])
 {
-	const char *slash = strrchr(self, '/');
+	char sibling[PATH_MAX];
 
-	return (slash != NULL && find_in(self, (size_t)(slash - self), "brood", path)) ||
-	       find_in_path("brood", path) || find_in(BINDIR, strlen(BINDIR), "brood", path);
+	(void)snprintf(sibling, sizeof(sibling), "%.*sbrood", (int)(path_base(self) - self), self);
+	return find_in(NULL, sibling, path) || find_in(getenv("PATH"), "brood", path) ||
+	       find_in(BINDIR, "brood", path);
 }
 
 static bool
@@ -78,13 +69,10 @@ static const char *
 choose_name(const char *called, const char *self)
 {
 	char path[PATH_MAX];
-	bool is_here;
 
-	if (called == NULL)
-		return self;
-	is_here = strchr(called, '/') != NULL ? is_this_program(called)
-	                                      : find_in_path(called, path) && is_this_program(path);
-	return is_here ? called : self;
+	return called != NULL && find_in(getenv("PATH"), called, path) && is_this_program(path)
+	           ? called
+	           : self;
 }
 
 /* --- the command line ------------------------------------------------------------------------ */

@@ -1,0 +1,19 @@
+/*
+ * handles: frees an object that contains libuv handles. libuv uses a handle until its close
+ * callback has run, so the object has to outlive all of them.
+ */
+#ifndef BROOD_LOOP_HANDLES_H
+#define BROOD_LOOP_HANDLES_H
+
+#include <stddef.h>
+
+/* Closes the handles, which are pointers to any uv_*_t, and calls destroy(owner) in a later turn of the
+ * loop. NULL pointers are skipped. The handles' `data` is overwritten. If
+ * memory is short, the owner is never destroyed. */
+#define HANDLES_CLOSE(destroy, owner, ...)                     \
+	handles_close(destroy, owner, (void *[]){__VA_ARGS__}, \
+	    sizeof((void *[]){__VA_ARGS__}) / sizeof(void *))
+
+void handles_close(void (*destroy)(void *owner), void *owner, void *const *handles, size_t len);
+
+#endif
