@@ -49,12 +49,16 @@ save_core(struct sim *s, const struct core *c, struct inherited_core *ret)
 {
 	static struct err e;
 	struct generations all;
-	json_t *record = json_object();
+	json_t *apps = json_array();
+	json_t *record =
+	    json_pack("{s:o, s:o}", "core", snapshot_core_save(c, s->now), "apps", apps);
 	size_t n = 0;
 
 	all.len = 0;
-	if (snapshot_core_save(record, c, s->now, note_generation, &all) != 0)
-		wrong(s, "the core cannot be saved");
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->generation && json_array_append_new(apps,
+		                         snapshot_core_save_app(a, note_generation, &all)) != 0)
+			wrong(s, "the core cannot be saved");
 	if (!ret)
 		return record;
 	fields_restore_texts(record);

@@ -46,10 +46,14 @@ save_nothing(void *arg, const struct generation *g)
 static json_t *
 describe(const struct core *c)
 {
-	json_t *record = json_object(), *back;
+	json_t *apps = json_array(), *back;
+	json_t *record =
+	    json_pack("{s:o, s:o}", "core", snapshot_core_save(c, f.now_us), "apps", apps);
 	char *text;
 
-	ck_assert_int_eq(snapshot_core_save(record, c, f.now_us, save_nothing, NULL), 0);
+	for (const struct app *a = c->apps; a; a = a->next)
+		ck_assert_int_eq(
+		    json_array_append_new(apps, snapshot_core_save_app(a, save_nothing, NULL)), 0);
 	text = json_dumps(record, JSON_COMPACT);
 	json_decref(record);
 	back = json_loads(text, JSON_REJECT_DUPLICATES, NULL);

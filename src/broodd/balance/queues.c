@@ -38,6 +38,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "lib/reuseport/conns.h"
@@ -63,7 +64,6 @@ struct app_queues {
 	int timer_fd;
 	long period_us; /* 0: the timer is off */
 	uv_poll_t timer;
-	unsigned handles;
 	bool stale;
 	bool is_asleep; /* the app is, so its first client must not wait for a tick */
 	bool was_stopping; /* it is asleep, and has had workers since the last tick */
@@ -108,27 +108,19 @@ find(struct loop *l, const char *app)
 }
 
 static void
-app_free(struct app_queues *q)
+app_free(void *arg)
 {
+	struct app_queues *q = arg;
+
 	backlog_done(&q->look);
 	fd_close(&q->timer_fd);
 	mem_free(q);
 }
 
 static void
-on_closed(uv_handle_t *h)
-{
-	struct app_queues *q = h->data;
-
-	if (--q->handles == 0)
-		app_free(q);
-}
-
-static void
 close_handles(struct app_queues *q)
 {
-	uv_close((uv_handle_t *)&q->poll, on_closed);
-	uv_close((uv_handle_t *)&q->timer, on_closed);
+	HANDLES_CLOSE(app_free, q, &q->poll, &q->timer);
 }
 
 static void
@@ -155,12 +147,10 @@ app_new(struct loop *l, const char *app)
 		return NULL;
 	}
 	q->poll.data = q->timer.data = q;
-	q->handles = 1;
 	if (uv_poll_init(&l->uv, &q->timer, q->timer_fd) != 0) {
-		uv_close((uv_handle_t *)&q->poll, on_closed);
+		HANDLES_CLOSE(app_free, q, &q->poll);
 		return NULL;
 	}
-	q->handles = 2;
 	(void)uv_poll_start(&q->timer, UV_READABLE, on_timer); /* cannot fail, as below */
 	HASH_ADD_KEYPTR(hh, l->balance->queues->by_app, q->app, strlen(q->app), q);
 	if (q->hh.tbl)
@@ -258,6 +248,15 @@ on_prepare(uv_prepare_t *h)
 			settle(q);
 }
 
+static bool
+has_listeners(const struct loop *l, const char *app)
+{
+	for (const struct launch *la = l->launches->all; la; la = la->next)
+		if (la->listeners_len > 0 && strcmp(la->app->name, app) == 0)
+			return true;
+	return false;
+}
+
 static void
 make_stale(struct loop *l, const char *app, bool reopen)
 {
@@ -265,10 +264,10 @@ make_stale(struct loop *l, const char *app, bool reopen)
 
 	if (!l->balance->queues || l->balance->queues->closed)
 		return;
-	if (!q && core_find_app(l->core, app))
+	if (!q && core_find_app(l->core, app) && has_listeners(l, app))
 		q = app_new(l, app);
 	if (!q)
-		return; /* the app is gone, or no memory: its queues are not watched */
+		return; /* the app is gone or has no port, or no memory: its queues are not watched */
 	q->stale = true;
 	q->look.reopen |= reopen;
 	(void)uv_prepare_start(&l->balance->queues->prepare, on_prepare); /* cannot fail with a callback */

@@ -16,6 +16,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/array.h"
 #include "lib/util/err.h"
+#include "lib/util/jsonwrite.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
@@ -27,6 +28,7 @@
 #include "broodd/upgrade/snapshot_core.h"
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
+#include "lib/proto/msg.h"
 #include "broodd/hooks.h"
 #include "broodd/launch/launch.h"
 #include "broodd/releases.h"
@@ -75,19 +77,6 @@ save_conf(const struct conf *conf)
 		    fields_text(str_text(&text)), "source", fields_text(conf->source));
 	str_free(&text);
 	return o;
-}
-
-/* Adds the configurations to the record, and frees them. Returns 0, or -1 if memory is short. */
-static int
-add_confs(json_t *record, struct confs *all)
-{
-	json_t *list = json_array();
-	int r = 0;
-
-	for (size_t i = 0; i < all->len; i++)
-		r |= json_array_append_new(list, save_conf(all->items[i]));
-	mem_free(all->items);
-	return r | json_object_set_new(record, "confs", list);
 }
 
 /* Some older masters saved the variables of a large configuration next to its text. */
@@ -288,24 +277,6 @@ save_launch(void *arg, const struct generation *g)
 	return launch;
 }
 
-/* Adds the core, with the launches, configurations and processes that it refers to. */
-static int
-add_core(struct loop *l, enum record_kind kind, json_t *record)
-{
-	struct confs confs = {0};
-	int r = json_object_set_new(record, "conf", use_conf(&confs, l->conf));
-	json_t *app;
-	size_t i;
-
-	r |= snapshot_core_save(record, l->core, clock_now_us(), save_launch, &confs);
-	r |= add_confs(record, &confs);
-	json_array_foreach(json_object_get(record, "apps"), i, app)
-	{
-		add_processes(l, kind, app);
-	}
-	return r == 0 ? 0 : -ENOMEM;
-}
-
 /* Adds the parts that only a master in the same process can use. */
 static void
 add_passing(struct loop *l, json_t *record)
@@ -333,19 +304,17 @@ forget_connections(json_t *record)
 	}
 }
 
-json_t *
-record_save(struct loop *l, enum record_kind kind)
+/* Returns all that is not a part of "apps" or "confs". */
+static json_t *
+save_rest(struct loop *l, enum record_kind kind)
 {
-	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o*}", "brood_record",
-	    RECORD_VERSION, "version", PACKAGE_VERSION, "master", save_master(l, kind), "launches",
-	    launches_save(l), "node_data", servers_save_data(l), "epollsets", epollsets_save(l),
-	    "control", control_save(l), "metrics", snapshot_json_save_metrics(l->metrics, l->core),
-	    "keeper", interception_save(l));
+	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o*, s:i, s:o}",
+	    "brood_record", RECORD_VERSION, "version", PACKAGE_VERSION, "master",
+	    save_master(l, kind), "launches", launches_save(l), "node_data", servers_save_data(l),
+	    "epollsets", epollsets_save(l), "control", control_save(l), "metrics",
+	    snapshot_json_save_metrics(l->metrics, l->core), "keeper", interception_save(l), "conf",
+	    0, "core", snapshot_core_save(l->core, clock_now_us()));
 
-	if (!record || add_core(l, kind, record) < 0) {
-		json_decref(record);
-		return NULL;
-	}
 	(void)json_object_set_new(record, "hooks", hooks_save(l));
 	(void)json_object_set_new(record, "releases", save_releases(l, kind));
 	if (kind == RECORD_PASSED) {
@@ -359,13 +328,57 @@ record_save(struct loop *l, enum record_kind kind)
 	return record;
 }
 
-int
-record_write(const json_t *record)
-{
-	char *text = json_dumps(record, JSON_COMPACT);
-	int fd = text ? memfile_new("record", text, strlen(text), 0) : -ENOMEM;
+struct writer {
+	struct str text;
+	record_fd_fn on_fd;
+	void *arg;
+};
 
-	free(text);
+/* Appends a value, and frees it. NULL counts as a lack of memory. */
+static void
+write_value(struct writer *w, json_t *value)
+{
+	w->text.failed |= !value;
+	if (!value)
+		return;
+	json_write_key(&w->text, NULL);
+	rpc_add_value(&w->text, value);
+	if (w->on_fd)
+		fields_each_fd(value, w->on_fd, w->arg);
+	json_decref(value);
+}
+
+/* Apps are written one at a time, since a tree of hundreds takes megabytes and fragments the heap. */
+int
+record_write(struct loop *l, enum record_kind kind, record_fd_fn on_fd, void *arg)
+{
+	struct writer w = {.on_fd = on_fd, .arg = arg};
+	struct confs confs = {0};
+	json_t *first = use_conf(&confs, l->conf);
+	int fd;
+
+	w.text.failed = !first;
+	json_decref(first);
+	write_value(&w, save_rest(l, kind));
+	if (!str_failed(&w.text))
+		w.text.data[--w.text.len] = '\0'; /* reopens the object */
+	json_write_open(&w.text, "apps", '[');
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		json_t *app = a->generation ? snapshot_core_save_app(a, save_launch, &confs) : NULL;
+
+		add_processes(l, kind, app);
+		if (a->generation)
+			write_value(&w, app);
+	}
+	json_write_close(&w.text, ']');
+	json_write_open(&w.text, "confs", '[');
+	for (size_t i = 0; i < confs.len; i++)
+		write_value(&w, save_conf(confs.items[i]));
+	json_write_close(&w.text, ']');
+	json_write_close(&w.text, '}');
+	fd = str_failed(&w.text) ? -ENOMEM : memfile_new("record", w.text.data, w.text.len, 0);
+	str_free(&w.text);
+	mem_free(confs.items);
 	return fd;
 }
 

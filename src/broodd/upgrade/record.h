@@ -27,12 +27,13 @@ enum record_kind {
 	              * time, such as clients and bytes that are under way */
 };
 
-/* Returns a new reference, or NULL without memory. */
-json_t *record_save(struct loop *l, enum record_kind kind);
+typedef void (*record_fd_fn)(void *arg, int fd);
+
+/* Returns a file in memory that contains the record, or a negative errno. Calls on_fd, unless it is
+ * NULL, for each descriptor above 2 that the record names. */
+int record_write(struct loop *l, enum record_kind kind, record_fd_fn on_fd, void *arg);
 /* Returns true if the master that wrote the record was killed. record may be NULL. */
 bool record_is_of_killed(const json_t *record);
-/* Returns a file in memory that contains the record, or a negative errno. */
-int record_write(const json_t *record);
 /* Reads the record from a file, from its beginning. Returns 0 with a new reference, or a negative errno with a
  * text. */
 int record_read(int fd, json_t **ret, struct err *e);

@@ -27,6 +27,7 @@
 #include "lib/proto/fields.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "broodd/master.h"
@@ -285,7 +286,6 @@ send_record(struct recovery *h)
 {
 	struct loop *l = h->loop;
 	uint64_t begun_us = clock_cpu_us();
-	json_t *record;
 	int record_fd;
 
 	if (!is_wanted(l)) {
@@ -304,15 +304,12 @@ send_record(struct recovery *h)
 		if (p)
 			foreign_prepare(p);
 	}
-	record = record_save(l, RECORD_KEPT);
-	record_fd = record_write(record);
-	h->has_failed |= record_fd < 0;
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		need(h, fd);
-	fields_each_fd(record, need, h);
+	record_fd = record_write(l, RECORD_KEPT, need, h);
+	h->has_failed |= record_fd < 0;
 	drop_others(h);
 	(void)give(h, KEEPER_RECORD, interception_socket(l), record_fd); /* sets has_failed */
-	json_decref(record);
 	h->cost_us = clock_cpu_us() - begun_us;
 	h->next_us = clock_now_us() + PAUSE_US(h->cost_us);
 }
@@ -353,7 +350,7 @@ on_timer(uv_timer_t *timer)
 	if (!h->is_touched)
 		return;
 	renew(h);
-	heap_trim(); /* the JSON tree of 1,000 workers takes megabytes */
+	heap_trim(); /* the JSON tree of an app with 1,000 workers takes megabytes */
 }
 
 static void
@@ -476,7 +473,7 @@ recovery_on_keeper_lost(struct loop *l)
 
 	if (!h)
 		return;
-	h->next_us = clock_now_us() + respawn_delay_ms(&h->respawn, clock_now_us()) * 1000;
+	h->next_us = clock_now_us() + respawn_delay_ms(&h->respawn, clock_now_us(), false) * 1000;
 	recovery_touch(l);
 }
 
@@ -521,9 +518,9 @@ recovery_init(struct loop *l)
 }
 
 static void
-on_closed(uv_handle_t *handle)
+recovery_free(void *arg)
 {
-	struct recovery *h = handle->data;
+	struct recovery *h = arg;
 
 	mem_free(h->holdings);
 	mem_free(h);
@@ -538,5 +535,5 @@ recovery_done(struct loop *l)
 		return;
 	l->master->recovery = NULL;
 	open_gates(l);
-	uv_close((uv_handle_t *)&h->timer, on_closed);
+	HANDLES_CLOSE(recovery_free, h, &h->timer);
 }

@@ -230,12 +230,12 @@ save_op(struct saver *s, json_t *app, const struct op *op)
 	}
 }
 
-static json_t *
-save_app(struct saver *s, const struct app *a)
+json_t *
+snapshot_core_save_app(const struct app *a, snapshot_generation_fn fn, void *arg)
 {
+	struct saver saver = {fn, arg, json_array()}, *s = &saver;
 	json_t *app = json_object();
 
-	s->generations = json_array();
 	(void)save_generation(s, a->generation);
 	save_members(s, app, &app_members, a);
 	save_slots(s, app, a->slots, a->slots_len);
@@ -251,22 +251,14 @@ save_app(struct saver *s, const struct app *a)
 	return app;
 }
 
-int
-snapshot_core_save(
-    json_t *record, const struct core *c, uint64_t now_us, snapshot_generation_fn fn, void *arg)
+json_t *
+snapshot_core_save(const struct core *c, uint64_t now_us)
 {
-	struct saver s = {.save_generation = fn, .arg = arg};
-	json_t *core = json_object(), *apps = json_array();
-	int r = 0;
+	json_t *core = json_object();
 
-	save_members(&s, core, &core_members, c);
+	save_members(&(struct saver){0}, core, &core_members, c);
 	put_number(core, "now_us", now_us);
-	for (const struct app *a = c->apps; a; a = a->next)
-		if (a->generation)
-			r |= json_array_append_new(apps, save_app(&s, a));
-	r |= json_object_set_new(record, "core", core);
-	r |= json_object_set_new(record, "apps", apps);
-	return r == 0 ? 0 : -ENOMEM;
+	return core;
 }
 
 /* --- loading -------------------------------------------------------------------------------- */

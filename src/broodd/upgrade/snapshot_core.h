@@ -14,10 +14,11 @@ struct err;
 /* Returns a new object with what the caller needs to prepare the generation again, or NULL. */
 typedef json_t *(*snapshot_generation_fn)(void *arg, const struct generation *g);
 
-/* Adds the core, as of the monotonic time now_us, to record. Each app lists its generations in "generations", the running one first, as
- * objects from fn, and its workers in "workers", each with its "id". Returns 0 or -ENOMEM. */
-int snapshot_core_save(
-    json_t *record, const struct core *c, uint64_t now_us, snapshot_generation_fn fn, void *arg);
+/* Both return a new object, or NULL without memory. This is "core", as of the monotonic time now_us. */
+json_t *snapshot_core_save(const struct core *c, uint64_t now_us);
+/* This is an element of "apps", which has every app with a generation. It lists its generations in
+ * "generations", the running one first, as objects from fn, and its workers in "workers", each with its "id". */
+json_t *snapshot_core_save_app(const struct app *a, snapshot_generation_fn fn, void *arg);
 
 /* Reads and checks the core of a record from any version. Apps, generations and workers keep their
  * order. The caller still has to fill in the targets of the generations. now_us is the monotonic time.

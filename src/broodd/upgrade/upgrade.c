@@ -22,6 +22,7 @@
 #include "broodd/core/snapshot.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
@@ -60,9 +61,9 @@ struct upgrade {
 extern char **environ;
 
 static void
-on_closed(uv_handle_t *h)
+upgrade_free(void *arg)
 {
-	struct upgrade *u = h->data;
+	struct upgrade *u = arg;
 
 	mem_free(u->program);
 	mem_free(u);
@@ -76,7 +77,7 @@ end(struct upgrade *u)
 		tracked_signal(u->checker, SIGKILL);
 	tracked_free(u->checker);
 	fd_close(&u->said_fd);
-	uv_close((uv_handle_t *)&u->timer, on_closed);
+	HANDLES_CLOSE(upgrade_free, u, &u->timer);
 }
 
 static void
@@ -109,30 +110,24 @@ keep_private(void *arg, int fd)
 	(void)fd_set_cloexec(fd, true);
 }
 
-/* Executes the program. Returns only if that fails, with a negative errno; the master is as before then. */
+/* Executes the program. Returns only if that fails, with a negative errno. */
 static int
-replace_program(struct upgrade *u, const json_t *record)
+replace_program(struct upgrade *u, int record)
 {
-	struct loop *l = u->loop;
-	int fd = record_write(record), r;
 	char number[16], *argv[] = {"broodd", "--take-over", number, NULL};
 	sigset_t all, before;
+	int r;
 
-	if (fd < 0)
-		return fd;
-	(void)snprintf(number, sizeof(number), "%d", fd);
+	(void)snprintf(number, sizeof(number), "%d", record);
 	/* The new program finds signals that come meanwhile when it has its handlers. */
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before);
-	fields_each_fd(record, let_through, NULL);
-	let_through(NULL, fd);
-	notify_manager_hand_over(l->options.watchdog_us);
+	let_through(NULL, record);
+	notify_manager_hand_over(u->loop->options.watchdog_us);
 	(void)execve(u->program, argv, environ);
 	r = -errno;
 	(void)notify_manager_init();
-	fields_each_fd(record, keep_private, NULL);
 	(void)sigprocmask(SIG_SETMASK, &before, NULL);
-	fd_close(&fd);
 	return r;
 }
 
@@ -140,15 +135,16 @@ static void
 become_new(struct upgrade *u)
 {
 	struct loop *l = u->loop;
-	json_t *record;
-	int r;
+	int record, r;
 
 	httpd_done(l); /* the new master starts another, which needs the address */
 	output_settle(l->output);
 	recovery_flush(l);
-	record = record_save(l, RECORD_PASSED);
-	r = record ? replace_program(u, record) : -ENOMEM;
-	json_decref(record);
+	record = record_write(l, RECORD_PASSED, let_through, NULL);
+	r = record < 0 ? record : replace_program(u, record);
+	fd_close(&record);
+	record = record_write(l, RECORD_PASSED, keep_private, NULL); /* only for that side effect */
+	fd_close(&record);
 	httpd_follow(l);
 	fail(u, strerror(-r));
 }
@@ -232,10 +228,8 @@ start_check(struct upgrade *u)
 {
 	struct loop *l = u->loop;
 	char *argv[] = {"broodd", "--check-record", NULL};
-	json_t *record = record_save(l, RECORD_PASSED);
-	int fd = record ? record_write(record) : -ENOMEM, r = fd;
+	int fd = record_write(l, RECORD_PASSED, NULL, NULL), r = fd;
 
-	json_decref(record);
 	if (r >= 0)
 		r = u->said_fd = memfile_new("said", "", 0, SAID_MAX);
 	if (r >= 0) {
