@@ -263,7 +263,7 @@ const HAS_CRASHED = ["failed", "backoff", "exited", "starting"];
 /* The state of a slot in one word, as overview_slot_label() has it. */
 function stateOf(app, slot) {
 	if (slot.state === "serving")
-		return slot.worker ? slot.worker.state : "ready";
+		return slot.worker && !slot.worker.brief_stall ? slot.worker.state : "ready";
 	if (slot.state === "resting")
 		return slot.drained ? "drained" : app.next_run ? "scheduled" : slot.state;
 	return slot.state === "exited" && ["done", "scheduled"].includes(app.state) ? app.state : slot.state;

@@ -13,6 +13,9 @@
 
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
+#include "lib/conf/conftext.h"
+#include "lib/conf/instancefile.h"
+#include "lib/util/err.h"
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
 
@@ -92,6 +95,29 @@ check_prints_back(const struct conf *conf, bool all)
 	str_free(&again_text);
 }
 
+/* A saved instance may be damaged in any way. An edit that succeeds leaves a text that can be edited again. */
+static void
+check_as_saved(const uint8_t *data, size_t size)
+{
+	static const char *const settings[] = {"workers=3", "master.log_level=warn", NULL};
+	static const char *const variables[] = {"A=b c", NULL};
+	const struct conf_edit edit = {.settings = settings, .variables = variables};
+	struct str text = {0}, once = {0}, twice = {0};
+	struct instancefile file;
+	struct err e = {0};
+
+	str_add_n(&text, (const char *)data, size);
+	instancefile_read(str_text(&text), &file);
+	instancefile_done(&file);
+	if (conf_text_edit(str_text(&text), &edit, &once, &e) == 0)
+		REQUIRE(conf_text_edit(str_text(&once), &edit, &twice, &e) == 0);
+	else
+		REQUIRE(e.text[0] != '\0');
+	str_free(&text);
+	str_free(&once);
+	str_free(&twice);
+}
+
 int
 LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
@@ -111,5 +137,6 @@ LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 	}
 	conf_unref(conf);
 	conf_errors_free(&errs);
+	check_as_saved(data, size);
 	return 0;
 }

@@ -84,10 +84,7 @@ check_plan(struct ctl_plan *plan, enum ctl_role role, const json_t *request)
 	if (plan->outcome == CTL_EVENT)
 		check_event(plan);
 	if (plan->outcome == CTL_ANSWER) {
-		if (plan->result != NULL)
-			rpc_add_result(&line, id, plan->result);
-		else
-			rpc_add_result_text(&line, id, &plan->text);
+		rpc_add_result(&line, id, plan->result);
 		plan->result = NULL;
 		check_line(&line);
 	}

@@ -53,7 +53,7 @@ WORKER = {
     "uptime_ms": COUNT, "speaks": BOOL, "leader": BOOL, "status": TEXT, "beat": maybe(BEAT),
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
-    "throttled_ms?": COUNT, "blocked_in?": TEXT,
+    "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL,
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
     "connections?": COUNT,
@@ -80,6 +80,7 @@ APP = {
     "ended": ENDED,
     "connections?": COUNT, "connections_total?": COUNT,
     "hold?": {"kind": one_of("canary probation"), "left_ms": COUNT},
+    "at_memory_limit?": BOOL, "no_autostart?": BOOL,
     "crashes_often": BOOL, "last_success": maybe(TIME),
     "rollout": one_of("none waiting forward verifying back"),
     "balance": one_of("shared kernel even sticky cpu dispatch"),

@@ -76,18 +76,13 @@ send_event(enum event_kind kind, const char *app)
 	fake_cluster_step(&f, &ev);
 }
 
-/* The answer that ctl_add_table() writes. */
 static json_t *
-table(const char *app, bool rows)
+brief_status(void)
 {
-	struct str text = {0};
-	json_t *o;
+	struct ctl_context ctx = f.ctx;
 
-	ctl_add_table(&f.ctx, app, rows, &text);
-	o = json_loadb(str_text(&text), text.len, JSON_REJECT_DUPLICATES, NULL);
-	ck_assert_msg(json_is_object(o), "%s", str_text(&text));
-	str_free(&text);
-	return o;
+	ctx.is_brief = true;
+	return ctl_status_json(&ctx);
 }
 
 START_TEST(a_list_has_what_it_shows_and_no_more)
@@ -96,11 +91,11 @@ START_TEST(a_list_has_what_it_shows_and_no_more)
 
 	fake_cluster_add(&f, "web", 2);
 	fake_cluster_start(&f);
-	o = table(NULL, false);
+	o = brief_status();
 	assert_text(o, "apps.0.slots.0.state", "starting");
 	json_decref(o);
 	fake_cluster_ready(&f);
-	o = table(NULL, false);
+	o = brief_status();
 	full = ctl_status_json(&f.ctx);
 	assert_text(o, "name", "test");
 	assert_number(o, "pid", 4711);
@@ -111,37 +106,8 @@ START_TEST(a_list_has_what_it_shows_and_no_more)
 	assert_text(o, "apps.0.listeners.0.address", "tcp:127.0.0.1:8080");
 	assert_number(o, "apps.0.slots.1.worker.pid",
 	    json_integer_value(at(full, "apps.0.slots.1.worker.pid")));
-	ck_assert_uint_eq(json_object_size(at(o, "apps.0.slots.1")), 1);
+	ck_assert_ptr_null(json_object_get(at(o, "apps.0.slots.1"), "queue"));
 	ck_assert_uint_eq(json_object_size(at(o, "apps.0.slots.1.worker")), 2);
-	json_decref(o);
-	json_decref(full);
-}
-END_TEST
-
-START_TEST(a_table_of_workers_has_what_it_shows_and_no_more)
-{
-	static const char *const same[] = {"apps.0.name", "apps.0.listeners", "apps.0.slots.1.slot",
-	    "apps.0.slots.1.state", "apps.0.slots.1.tier", "apps.0.slots.1.worker.pid",
-	    "apps.0.slots.1.worker.state", "apps.0.slots.1.worker.generation",
-	    "apps.0.slots.1.worker.status"};
-	json_t *o, *full;
-
-	fake_cluster_add(&f, "web", 2);
-	fake_cluster_add(&f, "api", 1);
-	fake_cluster_start(&f);
-	fake_cluster_ready(&f);
-	snprintf(f.report.status, sizeof(f.report.status), "fine");
-	f.report.has_beat = true;
-	f.report.lag_us = 7;
-	o = table("web", true);
-	full = ctl_status_json(&f.ctx);
-	for (size_t i = 0; i < sizeof(same) / sizeof(same[0]); i++)
-		ck_assert_msg(json_equal(at(o, same[i]), at(full, same[i])), "%s", same[i]);
-	assert_number(o, "apps.0.slots.1.worker.beat.lag_us", 7);
-	ck_assert_uint_eq(json_array_size(at(o, "apps")), 1);
-	ck_assert_ptr_null(at(o, "apps.0.slots.1.reason"));
-	ck_assert_ptr_null(at(o, "apps.0.slots.1.worker.reason"));
-	ck_assert_ptr_null(at(o, "apps.0.slots.1.worker.number"));
 	json_decref(o);
 	json_decref(full);
 }
@@ -478,7 +444,6 @@ main(void)
 	tcase_add_checked_fixture(tc, setup, teardown);
 	tcase_add_test(tc, a_ready_app_is_shown_whole);
 	tcase_add_test(tc, a_list_has_what_it_shows_and_no_more);
-	tcase_add_test(tc, a_table_of_workers_has_what_it_shows_and_no_more);
 	tcase_add_test(tc, spares_are_shown_and_who_was_one);
 	tcase_add_test(tc, who_gets_what_is_shown);
 	tcase_add_test(tc, the_state_of_an_app_is_one_word);

@@ -39,7 +39,7 @@ state_of(const json_t *slot)
 {
 	const char *state = text_of(slot, "state");
 
-	if (strcmp(text_of(json_object_get(slot, "worker"), "state"), "stalled") == 0)
+	if (overview_is_stalled(json_object_get(slot, "worker")))
 		return "stalled";
 	if (json_is_true(json_object_get(slot, "drained")) && strcmp(state, "resting") == 0)
 		return "drained";
@@ -58,8 +58,7 @@ add_state_phrase(struct str *out, bool color, const char *state)
 	bool is_past = strcmp(state, "failed") == 0 || strcmp(state, "exited") == 0;
 	const char *label = strcmp(state, "backoff") == 0   ? "waiting to restart"
 	                    : strcmp(state, "resting") == 0 ? "not running"
-	                    : strcmp(state, "serving") == 0 ? "ready"
-	                                                    : state;
+	                                                    : term_state_label(state);
 
 	str_add(out, is_past ? " has " : " is ");
 	term_add(out, color, term_state_tint(state), label);
@@ -329,8 +328,8 @@ add_outlook(struct str *out, const json_t *why, const json_t *slot)
 	else if (strcmp(state, "parked") == 0)
 		str_add(&s, "It will replace the next worker that dies.");
 	else if (json_is_object(next))
-		str_addf(&s, "Pid %lld (generation %lld) takes over once it is ready.",
-		    (long long)number_of(next, "pid"), (long long)number_of(next, "generation"));
+		str_addf(&s, "Pid %lld takes over once it is ready.",
+		    (long long)number_of(next, "pid"));
 	else if (strcmp(state_of(slot), "stalled") == 0)
 		str_addf(&s,
 		    "It gets no new connections until it responds again. `brood kill %s.%lld KILL` "
@@ -365,8 +364,9 @@ print_history(const struct cli *cli, const json_t *history)
 		table_add_number(tb, number_of(h, "pid") > 0, number_of(h, "pid"));
 		table_add_number(tb, number_of(h, "generation") > 0, number_of(h, "generation"));
 		table_add(tb, text_of(h, "what"));
-		table_add(tb, text_of(h, "from"));
-		table_add_tinted(tb, term_state_tint(text_of(h, "to")), text_of(h, "to"));
+		table_add(tb, term_state_label(text_of(h, "from")));
+		table_add_tinted(
+		    tb, term_state_tint(text_of(h, "to")), term_state_label(text_of(h, "to")));
 		table_add(tb, strcmp(cause, "none") == 0 ? "" : cause);
 		table_add(tb, text_of(h, "reason"));
 	}

@@ -120,8 +120,11 @@ note_of(const json_t *app)
 	trouble = find_trouble(json_object_get(app, "slots"));
 	if (!*trouble)
 		trouble = find_trouble(json_object_get(app, "spares"));
-	return !*trouble && overview_app_crashes_often(app) ? "crashes often: see brood why"
-	                                                    : trouble;
+	if (!*trouble && overview_app_crashes_often(app))
+		return "crashes often: see brood why";
+	return !*trouble && json_is_true(json_object_get(app, "at_memory_limit"))
+	           ? "hit its memory limit: see brood why"
+	           : trouble;
 }
 
 /* Returns false if the program listens elsewhere, or has not taken an address that is only offered. */
@@ -239,7 +242,7 @@ add_app(struct table *tb, const struct wanted *want, const struct instance *in,
 	list_add_ports(&ports, app);
 	table_add_row(tb);
 	table_add(tb, text_of(app, "name"));
-	table_add_tinted(tb, term_state_tint(state), state);
+	table_add_tinted(tb, term_state_tint(state), term_state_label(state));
 	if (overview_app_is_idle(app))
 		table_add(tb, "");
 	else
@@ -469,7 +472,7 @@ print_json(const struct cli *cli, const struct instance_list *l)
 static void
 print_none(const struct cli *cli, const struct rundir_places *p, const char *closed)
 {
-	printf("no instances in ");
+	printf("no apps in ");
 	for (size_t i = 0; i < p->len; i++) {
 		printf("%s", i > 0 ? ", " : "");
 		term_put(stdout, p->at[i]);
@@ -527,7 +530,7 @@ cmd_ls(struct cli *cli)
 	if (cli->all_users && geteuid() != 0)
 		return cli_fail(cli, CLI_PERMISSION, "only root can list the apps of all users");
 	/* With -i it lists all as well: scripts may rely on it. */
-	if (instance_list_scan_briefly(cli_scope(cli), false, &l, &f) < 0) {
+	if (instance_list_scan_briefly(cli_scope(cli), &l, &f) < 0) {
 		code = cli->bare ? cli_say_what_to_do(cli) : cli_fail_with(cli, &f);
 		if (cli->bare)
 			cli_hint(cli, "%s", str_text(&f.text));

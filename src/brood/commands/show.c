@@ -46,7 +46,7 @@ add_beat(struct table *tb, const json_t *worker)
 
 	table_add(tb, usage_memory_text((uint64_t)number_of(beat, "heap_bytes"), buf));
 	/* A blocked worker cannot report, so its last value is from before the stall. */
-	if (json_is_object(beat) && strcmp(text_of(worker, "state"), "stalled") != 0)
+	if (json_is_object(beat) && !overview_is_stalled(worker))
 		table_addf(tb, "%.1fms", (double)number_of(beat, "lag_us") / 1000);
 	else
 		table_add(tb, "");
@@ -65,13 +65,15 @@ add_note(struct table *tb, const json_t *slot, const json_t *worker)
 	const char *status = text_of(worker, "status"), *state = text_of(slot, "state");
 	char buf[32];
 
-	if (json_is_true(json_object_get(worker, "leader")))
+	/* A program that does not speak to the master never learns that it leads. */
+	if (json_is_true(json_object_get(worker, "leader")) &&
+	    json_is_true(json_object_get(worker, "speaks")))
 		str_add(&s, "leader");
 	if (strcmp(state, "serving") != 0)
 		str_addf(&s, "%s%s", s.len ? ", " : "", text_of(slot, "reason"));
 	if (strcmp(state, "backoff") == 0 && json_is_integer(next))
 		str_addf(&s, "; next try in %s", age_text((uint64_t)json_integer_value(next), buf));
-	if (strcmp(text_of(worker, "state"), "stalled") == 0)
+	if (overview_is_stalled(worker))
 		str_addf(&s, "%s%s", s.len ? ", " : "", text_of(worker, "reason"));
 	if (*status)
 		str_addf(&s, "%s%s", s.len ? ", " : "", status);
@@ -289,7 +291,8 @@ cli_print_app_state(const struct cli *cli, const json_t *app)
 		str_addf(&text, "%s%lld/%lld ready", is_ready ? "" : ", ",
 		    (long long)number_of(app, "ready"), (long long)number_of(app, "workers"));
 	term_add(&line, t->color, term_state_tint(state), str_text(&text));
-	str_addf(&line, ", generation %lld", (long long)number_of(app, "generation"));
+	if (cli->verbose)
+		str_addf(&line, ", generation %lld", (long long)number_of(app, "generation"));
 	str_reset(&text);
 	add_activity(&text, app);
 	term_add(&line, false, TINT_NONE, str_text(&text));
@@ -421,8 +424,7 @@ status_of_all(struct cli *cli, struct instance_list *l)
 	struct failure ignored = {0};
 	size_t n;
 
-	if ((cli->json ? instance_list_scan(cli_scope(cli), NULL, true, l, &ignored)
-	               : instance_list_scan_briefly(cli_scope(cli), true, l, &ignored)) < 0) {
+	if (instance_list_scan(cli_scope(cli), NULL, true, l, &ignored) < 0) {
 		failure_done(&ignored);
 		return -1;
 	}
@@ -451,9 +453,6 @@ get_status(struct cli *cli, const char *app, struct failure *f)
 	params = json_object();
 	if (app)
 		(void)json_object_set_new(params, "app", json_shown(cli->args[0]));
-	/* People see a table. */
-	if (!cli->json)
-		(void)json_object_set_new(params, "rows", json_true());
 	json_decref(cli->instance.status);
 	cli->instance.status = call(cli, "status", params, f);
 	return cli->instance.status ? 0 : -1;

@@ -151,19 +151,12 @@ plan_help(struct call *call)
 static void
 plan_status(struct call *call)
 {
-	const char *app;
-	bool brief, rows;
+	struct ctl_context ctx = *call->ctx;
 
-	if (!call_take_app(call, false) || !call_take_bool(call, "brief", false, &brief) ||
-	    !call_take_bool(call, "rows", false, &rows))
+	if (!call_take_app(call, false) || !call_take_bool(call, "brief", false, &ctx.is_brief))
 		return;
-	app = call->app != NULL ? call->app->name : NULL;
-	if (!rows && (!brief || app != NULL)) {
-		plan_answer(call, ctl_status_json_of(call->ctx, app));
-		return;
-	}
-	ctl_add_table(call->ctx, app, rows, &call->plan->text);
-	call->plan->outcome = CTL_ANSWER;
+	ctx.is_brief &= call->app == NULL;
+	plan_answer(call, ctl_status_json_of(&ctx, call->app != NULL ? call->app->name : NULL));
 }
 
 static void
@@ -648,7 +641,6 @@ ctl_plan_done(struct ctl_plan *plan)
 {
 	json_decref(plan->result);
 	plan->result = NULL;
-	str_free(&plan->text);
 	mem_free((void *)(uintptr_t)plan->edit.settings);
 	mem_free((void *)(uintptr_t)plan->edit.environ);
 	mem_free((void *)(uintptr_t)plan->edit.variables);

@@ -92,6 +92,7 @@ struct ctl_context {
 	bool limits_memory; /* the kernel enforces max_memory_hard */
 	bool limits_cpu; /* the kernel enforces max_cpu */
 	bool keep_orphans; /* apps without the key `orphans` have `keep` */
+	bool is_brief; /* the status has only what a list of apps needs */
 	void *arg;
 	const struct worker_report *(*report)(void *arg, worker_id worker);	/* may return NULL */
 	/* Fills at most max; returns how many there are. */
@@ -139,7 +140,6 @@ struct ctl_plan {
 	enum ctl_outcome outcome;
 	const struct ctl_method *method;
 	json_t *result;			/* CTL_ANSWER: owned by the plan until taken */
-	struct str text; /* CTL_ANSWER without result: the answer as JSON */
 	int code;			/* CTL_REFUSE: enum rpc_code */
 	char message[256];
 	struct event event;		/* CTL_EVENT: .app points to `app` below */
@@ -175,9 +175,6 @@ void ctl_plan_done(struct ctl_plan *plan);
 
 /* The whole state (`status`), one app (`describe`), one slot (`why`). New references. */
 json_t *ctl_status_json(const struct ctl_context *ctx);
-/* Writes the state as JSON into out, which is empty: only what a table with a row for each app shows or, with
- * rows, one with a row for each worker. app: NULL = all. */
-void ctl_add_table(const struct ctl_context *ctx, const char *app, bool rows, struct str *out);
 json_t *ctl_status_json_of(const struct ctl_context *ctx, const char *app);	/* NULL = all */
 json_t *ctl_describe_json(const struct ctl_context *ctx, const char *app);
 json_t *ctl_why_json(const struct ctl_context *ctx, const char *app, int slot);

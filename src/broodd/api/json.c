@@ -5,8 +5,6 @@
 #include "broodd/api/json.h"
 
 #include "lib/util/clock.h"
-#include "lib/proto/msg.h"
-#include "lib/util/jsonwrite.h"
 
 void
 json_put(json_t *object, const char *key, json_t *value)
@@ -43,26 +41,4 @@ json_plain_number(double value)
 	if (value >= -exact && value <= exact && value == (double)(json_int_t)value)
 		return json_integer((json_int_t)value);
 	return json_real(value);
-}
-
-void
-json_write_value(struct str *out, const char *key, json_t *value)
-{
-	json_write_key(out, key);
-	rpc_add_value(out, value);
-	json_decref(value);
-}
-
-void
-json_write_members(struct str *out, json_t *object)
-{
-	const char *key;
-	json_t *value;
-
-	json_object_foreach(object, key, value)
-	{
-		json_write_key(out, key);
-		rpc_add_value(out, value);
-	}
-	json_decref(object);
 }

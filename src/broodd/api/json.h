@@ -8,7 +8,6 @@
 #include <jansson.h>
 #include <stdint.h>
 
-#include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 #include "lib/proto/printable.h"
 
@@ -20,10 +19,5 @@ void json_put_count(json_t *object, const char *key, uint64_t n);
 json_t *json_wall_time(uint64_t wall_ms);
 /* A finite number: an integer where it is one. */
 json_t *json_plain_number(double value);
-
-/* These add trees to the text that jsonwrite.h writes, and give them up.
- * json_write_members() writes all members of an object. */
-void json_write_value(struct str *out, const char *key, json_t *value);
-void json_write_members(struct str *out, json_t *object);
 
 #endif

@@ -105,6 +105,15 @@ blocked_in(const struct worker *w, const struct worker_report *r)
 	           : NULL;
 }
 
+/* A program that serves one request after the other stalls many times a second and is well. */
+static bool
+is_stuck(const struct worker *w, uint64_t now_us)
+{
+	return w != NULL && w->state == WORKER_STALLED &&
+	       (w->serving.blocked_us != 0 || w->serving.missed_ping ||
+	           age_ms(now_us, w->serving.stalled_us) >= CORE_STALL_LONG_MS);
+}
+
 #define REASON_MAX (ACTION_TEXT_MAX + 160)
 
 static const char *
@@ -127,6 +136,9 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 		return json_null();
 	o = json_object();
 	json_put_count(o, "pid", w->pid > 0 ? (uint64_t)w->pid : 0);
+	json_put_count(o, "uptime_ms", w->spawned_us > 0 ? age_ms(now_us, w->spawned_us) : 0);
+	if (ctx->is_brief)
+		return o;
 	json_put_count(o, "number", w->number);
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
 	json_put_text(o, "state", worker_state_to_string(w->state));
@@ -134,7 +146,8 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_text(o, "reason", reason_of(w, r, reason));
 	if (blocked_in(w, r) != NULL)
 		json_put_text(o, "blocked_in", r->stall.place);
-	json_put_count(o, "uptime_ms", w->spawned_us > 0 ? age_ms(now_us, w->spawned_us) : 0);
+	if (w->state == WORKER_STALLED && !is_stuck(w, now_us))
+		json_put(o, "brief_stall", json_true());
 	json_put(o, "speaks", json_boolean(w->speaks));
 	json_put(o, "leader", json_boolean(w->leads));
 	json_put_text(o, "status", r->status);
@@ -237,11 +250,10 @@ sums_json(const struct worker_sums *sums)
 	return o;
 }
 
-static json_t *
-slot_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
+static void
+put_slot_details(json_t *o, const struct ctl_context *ctx, const struct slot *s)
 {
 	const struct worker_sums sums = metrics_get_sums(ctx->metrics, s->app->name, (int)s->index);
-	json_t *o = slot_head_json(s, now_us);
 
 	if (memcmp(&sums, &(struct worker_sums){0}, sizeof(sums)) != 0)
 		json_put(o, "ended", sums_json(&sums));
@@ -249,6 +261,15 @@ slot_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 	json_put_count(o, "seat", s->seat);
 	json_put_count(o, "home", slot_home(s));
 	put_queue(o, ctx, s);
+}
+
+static json_t *
+slot_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
+{
+	json_t *o = slot_head_json(s, now_us);
+
+	if (!ctx->is_brief)
+		put_slot_details(o, ctx, s);
 	json_put(o, "worker", worker_json(ctx, s->current, now_us));
 	json_put(o, "next", worker_json(ctx, s->next, now_us));
 	put_leaving(o, ctx, s, now_us);
@@ -273,15 +294,6 @@ spares_json(const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
 		(void)json_array_append_new(list, o);
 	}
 	return list;
-}
-
-/* A program that serves one request after the other stalls many times a second and is well. */
-static bool
-is_stuck(const struct worker *w, uint64_t now_us)
-{
-	return w != NULL && w->state == WORKER_STALLED &&
-	       (w->serving.blocked_us != 0 ||
-	           age_ms(now_us, w->serving.stalled_us) >= CORE_STALL_LONG_MS);
 }
 
 static unsigned
@@ -471,6 +483,19 @@ put_hold(json_t *o, const struct app *a, uint64_t now_us)
 		        (json_int_t)age_ms(a->rollout.timer.due_us, now_us)));
 }
 
+/* Returns true if the previous worker of some slot was replaced for its memory use. */
+static bool
+has_outgrown_limit(const struct ctl_context *ctx, const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct obituary *o = journal_obituary(ctx->journal, a->name, i, 0);
+
+		if (o != NULL && strstr(o->reason, "max_memory") != NULL)
+			return true;
+	}
+	return false;
+}
+
 /* Adds all that is told of an app but its slots and spares. */
 static void
 put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
@@ -478,27 +503,33 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 	bool led = a->leader != NULL && a->leader->slot != NULL;
 
 	json_put_text(o, "name", a->name);
-	json_put_text(o, "program", program_of(a));
 	json_put_text(o, "state", app_state(a, now_us));
-	json_put_count(o, "generation", a->generation != NULL ? a->generation->number : 0);
 	json_put_count(o, "workers", a->target_len);
-	json_put_count(o, "most_workers", a->generation != NULL ? a->generation->most_workers : 0);
 	json_put_count(o, "ready", count_ready(a, now_us));
+	json_put(o, "listeners", listeners_json(ctx, a));
+	json_put(o, "no_port", json_boolean(has_no_port(a)));
+	json_put(o, "crashes_often", json_boolean(crashes_often(a, now_us)));
+	if (has_outgrown_limit(ctx, a))
+		json_put(o, "at_memory_limit", json_true());
+	if (a->generation != NULL && !a->generation->conf->autostart)
+		json_put(o, "no_autostart", json_true());
+	if (ctx->is_brief)
+		return;
+	json_put_text(o, "program", program_of(a));
+	json_put_count(o, "generation", a->generation != NULL ? a->generation->number : 0);
+	json_put_count(o, "most_workers", a->generation != NULL ? a->generation->most_workers : 0);
 	json_put_count(o, "done", app_count_done(a));
 	put_waits(o, a);
 	json_put_count(o, "leaving", app_count_leaving(a));
 	json_put_count(o, "starts", a->starts);
 	json_put_count(o, "deaths", a->deaths);
 	json_put_count(o, "crashes", a->crashes);
-	json_put(o, "crashes_often", json_boolean(crashes_often(a, now_us)));
 	put_ended(o, ctx, a);
 	json_put_text(o, "rollout", rollout_state_to_string(a->rollout.state));
 	put_hold(o, a, now_us);
 	json_put_text(o, "balance", balance_of(a));
 	json_put_text(o, "steering", steering_of(a));
 	json_put(o, "leader", led ? json_integer(a->leader->slot->index) : json_null());
-	json_put(o, "listeners", listeners_json(ctx, a));
-	json_put(o, "no_port", json_boolean(has_no_port(a)));
 }
 
 static json_t *
@@ -512,163 +543,6 @@ app_json(const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
 	json_put(o, "slots", slots);
 	json_put(o, "spares", spares_json(ctx, a, now_us));
 	return o;
-}
-
-/* ---- the same for tables, as text and at a fraction of the cost: a member that is missing is 0, false, empty
- * or null. rows: a table has a row for each worker, not only for each app */
-
-/* w: a worker of s. */
-static void
-write_row_of_worker(
-    struct str *out, const struct ctl_context *ctx, const struct slot *s, const struct worker *w)
-{
-	const struct worker_report *r = report_of(ctx, w);
-	char reason[REASON_MAX];
-
-	json_write_text(out, "state", worker_state_to_string(w->state));
-	json_write_count(out, "generation", w->generation != NULL ? w->generation->number : 0);
-	if (w->number != s->index || s->spare)
-		json_write_count(out, "number", w->number);
-	/* The row of a slot that serves has no reason. */
-	if (w != s->current || s->spare || w->state != WORKER_READY)
-		json_write_text(out, "reason", reason_of(w, r, reason));
-	/* A program that does not speak to the master never learns that it leads. */
-	if (w->leads && w->speaks)
-		json_write_true(out, "leader");
-	if (r->status[0] != '\0')
-		json_write_text(out, "status", r->status);
-	if (r->has_beat) {
-		json_write_open(out, "beat", '{');
-		json_write_count(out, "lag_us", lag_of(w, r));
-		json_write_count(out, "conns", r->conns);
-		if (counts_requests(r))
-			json_write_count(out, "requests", r->requests);
-		if (r->has_errors)
-			json_write_count(out, "errors", r->errors);
-		if (r->heap_bytes > 0)
-			json_write_count(out, "heap_bytes", r->heap_bytes);
-		json_write_close(out, '}');
-	}
-}
-
-/* key: NULL in an array. */
-static void
-write_worker(struct str *out, const char *key, const struct ctl_context *ctx, const struct slot *s,
-    const struct worker *w, uint64_t now_us, bool rows)
-{
-	json_write_open(out, key, '{');
-	json_write_count(out, "pid", w->pid > 0 ? (uint64_t)w->pid : 0);
-	json_write_count(out, "uptime_ms", w->spawned_us > 0 ? age_ms(now_us, w->spawned_us) : 0);
-	if (rows)
-		write_row_of_worker(out, ctx, s, w);
-	json_write_close(out, '}');
-}
-
-static void
-write_row_of_slot(
-    struct str *out, const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
-{
-	uint64_t next_us = slot_next_deadline(s);
-	struct slot_queue q;
-	uint64_t taken_over;
-
-	json_write_count(out, "slot", s->index);
-	if (s->stalls > 0)
-		json_write_count(out, "stalls", s->stalls);
-	if (s->drained)
-		json_write_true(out, "drained");
-	if (next_us > 0)
-		json_write_count(out, "next_ms", age_ms(next_us, now_us));
-	if (s->current != NULL)
-		json_write_text(out, "tier", tier_of(s->current));
-	if (s->spare)
-		return;
-	if (find_queue(ctx, s, &q)) {
-		json_write_open(out, "queue", '{');
-		json_write_count(out, "now", q.now);
-		json_write_count(out, "most", q.most);
-		json_write_close(out, '}');
-	}
-	taken_over = report_of(ctx, s->current)->stolen + q.rescued;
-	if (taken_over > 0)
-		json_write_count(out, "taken_over", taken_over);
-}
-
-/* A slot, or the place of a spare. */
-static void
-write_slot(struct str *out, const struct ctl_context *ctx, const struct slot *s, uint64_t now_us,
-    bool rows)
-{
-	json_write_open(out, NULL, '{');
-	if (rows)
-		write_row_of_slot(out, ctx, s, now_us);
-	if (rows || s->state != SLOT_SERVING)
-		json_write_text(out, "state", state_of(s));
-	if (s->state != SLOT_SERVING)
-		json_write_text(out, "reason", s->reason);
-	if (s->restarts > 0)
-		json_write_count(out, "restarts", s->restarts);
-	if (s->current != NULL)
-		write_worker(out, "worker", ctx, s, s->current, now_us, rows);
-	if (s->next != NULL)
-		write_worker(out, "next", ctx, s, s->next, now_us, rows);
-	if (s->leaving != NULL) {
-		json_write_open(out, "leaving", '[');
-		for (const struct worker *w = s->leaving; w != NULL; w = w->next_leaving)
-			write_worker(out, NULL, ctx, s, w, now_us, rows);
-		json_write_close(out, ']');
-	}
-	json_write_close(out, '}');
-}
-
-/* Writes what a list shows of an app, without its slots and spares. */
-static void
-write_listed_app(
-    struct str *out, const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
-{
-	json_t *listeners = listeners_json(ctx, a);
-
-	json_write_text(out, "name", a->name);
-	json_write_text(out, "state", app_state(a, now_us));
-	json_write_count(out, "workers", a->target_len);
-	json_write_count(out, "ready", count_ready(a, now_us));
-	if (json_array_size(listeners) > 0)
-		json_write_value(out, "listeners", listeners);
-	else
-		json_decref(listeners);
-	if (has_no_port(a))
-		json_write_true(out, "no_port");
-	if (crashes_often(a, now_us))
-		json_write_true(out, "crashes_often");
-	if (a->generation != NULL && !a->generation->conf->autostart)
-		json_write_true(out, "no_autostart");
-}
-
-static void
-write_app(
-    struct str *out, const struct ctl_context *ctx, const struct app *a, uint64_t now_us, bool rows)
-{
-	json_t *all;
-
-	json_write_open(out, NULL, '{');
-	if (rows) {
-		all = json_object();
-		put_app(all, ctx, a, now_us);
-		json_write_members(out, all);
-	} else {
-		write_listed_app(out, ctx, a, now_us);
-	}
-	json_write_open(out, "slots", '[');
-	for (unsigned i = 0; i < a->slots_len; i++)
-		write_slot(out, ctx, a->slots[i], now_us, rows);
-	json_write_close(out, ']');
-	if (a->spares_len > 0) {
-		json_write_open(out, "spares", '[');
-		for (unsigned i = 0; i < a->spares_len; i++)
-			write_slot(out, ctx, a->spares[i], now_us, rows);
-		json_write_close(out, ']');
-	}
-	json_write_close(out, '}');
 }
 
 static void
@@ -688,24 +562,6 @@ put_master(json_t *o, const struct ctl_context *ctx, uint64_t now_us)
 	json_put_count(o, "cpus", ctx->cpus);
 	json_put(o, "limits_memory", json_boolean(ctx->limits_memory));
 	json_put(o, "limits_cpu", json_boolean(ctx->limits_cpu));
-}
-
-void
-ctl_add_table(const struct ctl_context *ctx, const char *app, bool rows, struct str *out)
-{
-	uint64_t now_us = now_us_for(ctx->core);
-	json_t *master = json_object();
-
-	json_write_open(out, NULL, '{');
-	put_master(master, ctx, now_us);
-	json_write_members(out, master);
-	json_write_open(out, "apps", '[');
-	for (const struct app *a = ctx->core->apps; a != NULL; a = a->next) {
-		if (app == NULL || strcmp(a->name, app) == 0)
-			write_app(out, ctx, a, now_us, rows);
-	}
-	json_write_close(out, ']');
-	json_write_close(out, '}');
 }
 
 json_t *

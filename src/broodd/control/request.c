@@ -669,12 +669,7 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 {
 	switch (plan->outcome) {
 	case CTL_ANSWER:
-		if (plan->result)
-			request_answer(c, id, plan->result);
-		else if (must_mask(c))
-			request_answer(c, id, json_loads(str_text(&plan->text), 0, NULL));
-		else if (id)
-			rpc_add_result_text(&c->out, id, &plan->text);
+		request_answer(c, id, plan->result);
 		plan->result = NULL;
 		break;
 	case CTL_REFUSE:

@@ -110,10 +110,10 @@ instance_connect(const char *run_dir, const char *name, struct instance *ret)
 }
 
 /* The requests that a list sends to each master after hello. */
-enum question { ASK_NOTHING, ASK_STATUS, ASK_LIST, ASK_ROWS };
+enum question { ASK_NOTHING, ASK_STATUS, ASK_LIST };
 
 /* Sends the request for the status. The answer is read by instance_get_status(). A master that does not
- * know the parameter "brief" or "rows" tells everything. */
+ * know the parameter "brief" tells everything. */
 static void
 ask_status(struct instance *in, enum question question)
 {
@@ -125,8 +125,6 @@ ask_status(struct instance *in, enum question question)
 	params = json_object();
 	if (question == ASK_LIST)
 		(void)json_object_set_new(params, "brief", json_true());
-	if (question == ASK_ROWS)
-		(void)json_object_set_new(params, "rows", json_true());
 	in->asked = client_ask(in->client, "status", params, &ignored);
 	failure_done(&ignored);
 }
@@ -353,10 +351,9 @@ instance_list_scan(struct instance_scope scope, const char *only, bool with_stat
 }
 
 int
-instance_list_scan_briefly(
-    struct instance_scope scope, bool rows, struct instance_list *ret, struct failure *f)
+instance_list_scan_briefly(struct instance_scope scope, struct instance_list *ret, struct failure *f)
 {
-	return scan_all(scope, NULL, rows ? ASK_ROWS : ASK_LIST, ret, f);
+	return scan_all(scope, NULL, ASK_LIST, ret, f);
 }
 
 int

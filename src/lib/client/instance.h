@@ -55,10 +55,9 @@ const char *instance_state_to_string(enum instance_state s);
  * in->status of those that run, too. 0, or -1 with f (a directory that is not there is an empty list). */
 int instance_list_scan(struct instance_scope scope, const char *only, bool with_status,
     struct instance_list *ret, struct failure *f);
-/* The same for all instances, with a status that has only what list_print() shows or, with rows, what a table
- * of all workers shows: a fifth of it, and a fraction of the time. */
+/* The same for all instances, with a status that has only what list_print() shows. */
 int instance_list_scan_briefly(
-    struct instance_scope scope, bool rows, struct instance_list *ret, struct failure *f);
+    struct instance_scope scope, struct instance_list *ret, struct failure *f);
 /* Fills in->status of all masters that run, asking them at once. Those that do not answer become
  * INSTANCE_SILENT. */
 void instance_list_get_status(struct instance_list *l);

@@ -69,6 +69,13 @@ overview_app_is_well(const json_t *app)
 	           number_of(app, "ready") + number_of(app, "done") >= number_of(app, "workers"));
 }
 
+bool
+overview_is_stalled(const json_t *worker)
+{
+	return strcmp(text_of(worker, "state"), "stalled") == 0 &&
+	       !json_is_true(json_object_get(worker, "brief_stall"));
+}
+
 const char *
 overview_slot_label(const json_t *app, const json_t *slot)
 {
@@ -77,7 +84,7 @@ overview_slot_label(const json_t *app, const json_t *slot)
 	bool is_resting = strcmp(state, "resting") == 0;
 
 	if (strcmp(state, "serving") == 0)
-		return json_is_object(worker) ? text_of(worker, "state") : "ready";
+		return overview_is_stalled(worker) ? "stalled" : "ready";
 	if (is_resting && json_is_true(json_object_get(slot, "drained")))
 		return "drained";
 	if (is_resting && *text_of(app, "next_run"))

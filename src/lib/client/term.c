@@ -254,6 +254,8 @@ term_printf(const struct term *t, const char *indent, const char *fmt, ...)
 const char *
 term_state_label(const char *state)
 {
+	if (strcmp(state, "serving") == 0)
+		return "ready";
 	return strcmp(state, "resting") == 0 ? "stopped" : state;
 }
 

@@ -226,22 +226,6 @@ rpc_add_result(struct str *out, const json_t *id, json_t *result)
 }
 
 void
-rpc_add_result_text(struct str *out, const json_t *id, const struct str *result)
-{
-	size_t begin = out->len;
-	json_t *copy = copy_id(id);
-	bool ok;
-
-	str_add(out, "{\"jsonrpc\":\"2.0\",\"id\":");
-	ok = add_json(out, copy) && !str_failed(result);
-	str_add(out, ",\"result\":");
-	str_add_n(out, str_text(result), result->len);
-	str_add_char(out, '}');
-	end_line(out, begin, ok);
-	json_decref(copy);
-}
-
-void
 rpc_add_error(struct str *out, const json_t *id, int code, const char *message, json_t *data)
 {
 	json_t *error = json_pack("{s:i, s:o}", "code", code, "message", json_shown(message));

@@ -85,8 +85,6 @@ void msg_add_stopping(struct str *out);
 /* JSON-RPC 2.0, for control server and client. result/params are stolen (NULL = none). */
 void rpc_add_request(struct str *out, json_int_t id, const char *method, json_t *params);
 void rpc_add_result(struct str *out, const json_t *id, json_t *result);
-/* The same with a result that is text already. */
-void rpc_add_result_text(struct str *out, const json_t *id, const struct str *result);
 void rpc_add_error(struct str *out, const json_t *id, int code, const char *message, json_t *data);
 void rpc_add_notification(struct str *out, const char *method, json_t *params);
 

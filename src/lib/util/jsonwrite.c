@@ -85,33 +85,3 @@ json_write_close(struct str *out, char bracket)
 {
 	str_add_char(out, bracket);
 }
-
-void
-json_write_text(struct str *out, const char *key, const char *text)
-{
-	size_t len = strlen(text);
-	struct str shown = {0};
-
-	json_write_key(out, key);
-	if (utf8_is_valid(text, len)) {
-		json_add_string(out, text, len);
-		return;
-	}
-	str_add_escaped(&shown, text, len);
-	json_add_string(out, str_text(&shown), shown.len);
-	str_free(&shown);
-}
-
-void
-json_write_count(struct str *out, const char *key, uint64_t n)
-{
-	json_write_key(out, key);
-	str_add_integer(out, n > INT64_MAX ? INT64_MAX : (long long)n);
-}
-
-void
-json_write_true(struct str *out, const char *key)
-{
-	json_write_key(out, key);
-	str_add_n(out, "true", 4);
-}

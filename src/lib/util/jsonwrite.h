@@ -29,10 +29,5 @@ void json_write_key(struct str *out, const char *key);
 /* bracket is '{' or '[' for opening, '}' or ']' for closing. */
 void json_write_open(struct str *out, const char *key, char bracket);
 void json_write_close(struct str *out, char bracket);
-/* Text that is not valid UTF-8 goes through str_add_escaped() first. */
-void json_write_text(struct str *out, const char *key, const char *text);
-/* n is capped at INT64_MAX, the largest integer that jansson reads. */
-void json_write_count(struct str *out, const char *key, uint64_t n);
-void json_write_true(struct str *out, const char *key);
 
 #endif
