@@ -23,6 +23,7 @@
 #include "lib/util/respawn.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
@@ -64,7 +65,6 @@ struct filewatch {
 	uv_timer_t delay;
 	char delayed[WATCHER_LINE_MAX]; /* the report that waits for that timer; "" = none */
 	uint64_t reloaded_ms; /* the last reload, by uv_now() */
-	unsigned handles; /* that libuv has not closed yet */
 };
 
 /* --- reports -------------------------------------------------------------------------------- */
@@ -176,12 +176,10 @@ take_line(struct filewatch *w, const char *line)
 }
 
 static void
-on_closed(uv_handle_t *h)
+filewatch_free(void *arg)
 {
-	struct filewatch *w = h->data;
+	struct filewatch *w = arg;
 
-	if (--w->handles > 0)
-		return;
 	conf_unref(w->conf);
 	mem_free(w);
 }
@@ -192,8 +190,7 @@ end_watch(struct filewatch *w)
 	LL_DELETE(w->loop->master->filewatches, w);
 	if (w->helper > 0)
 		procs_forget_helper(w->loop, w->helper);
-	uv_close((uv_handle_t *)&w->poll, on_closed);
-	uv_close((uv_handle_t *)&w->delay, on_closed);
+	HANDLES_CLOSE(filewatch_free, w, &w->poll, &w->delay);
 	fd_close(&w->hold);
 	fd_close(&w->reports);
 }
@@ -228,7 +225,7 @@ on_helper_gone(struct filewatch *w)
 	        : "files are not watched until the next reload: the file watcher has exited");
 	if (w->was_killed)
 		(void)uv_timer_start(
-		    &w->delay, on_respawn, respawn_delay_ms(&w->respawn, clock_now_us()), 0);
+		    &w->delay, on_respawn, respawn_delay_ms(&w->respawn, clock_now_us(), false), 0);
 	else
 		end_watch(w);
 }
@@ -331,7 +328,6 @@ open_helper(struct filewatch *w, const char *directory)
 	w->reports = out[0];
 	(void)uv_timer_init(&w->loop->uv, &w->delay); /* cannot fail */
 	w->poll.data = w->delay.data = w;
-	w->handles = 2;
 	(void)uv_poll_start(&w->poll, UV_READABLE, on_reports); /* cannot fail with a callback */
 	return 0;
 }

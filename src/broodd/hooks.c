@@ -16,6 +16,7 @@
 #include "lib/conf/conf.h"
 #include "broodd/api/json.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
@@ -335,9 +336,9 @@ hooks_load(struct loop *l, const json_t *list, bool is_child)
 /* --- the end ---------------------------------------------------------------------------------- */
 
 static void
-on_closed(uv_handle_t *handle)
+hook_free(void *arg)
 {
-	struct hook *h = handle->data;
+	struct hook *h = arg;
 
 	str_free(&h->lines);
 	mem_free(h->name);
@@ -359,7 +360,7 @@ hooks_done(struct loop *l)
 		if (h->lines.len > 0 && conf)
 			start(h, conf);
 		leave(h);
-		uv_close((uv_handle_t *)&h->timer, on_closed);
+		HANDLES_CLOSE(hook_free, h, &h->timer);
 	}
 	l->master->hooks = NULL;
 }

@@ -22,6 +22,7 @@
 #include "broodd/control/control.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
@@ -29,8 +30,6 @@
 #include "lib/spawn/spawn.h"
 
 #define SAID_BYTES_MAX (16 * 1024)
-#define PAUSE_MIN_MS   1000
-#define PAUSE_MAX_MS   60000
 #define END_WAIT_MS    1000
 
 struct httpd {
@@ -39,8 +38,6 @@ struct httpd {
 	struct tracked *process; /* NULL: not running */
 	int said_fd; /* standard error */
 	bool replaced; /* it was killed to make room for the next */
-	uint64_t started_ms; /* uv_now() */
-	uint64_t pause_ms; /* before the next start after a failure */
 	struct respawn respawn;
 	uv_timer_t timer;
 };
@@ -62,19 +59,13 @@ is_same(const struct conf_http *a, const struct conf_http *b)
 
 /* Says that the process ended or could not start, and when the next one is started. */
 static void
-start_after(struct httpd *h, uint64_t pause_ms, const char *what, const char *said)
+start_later(struct httpd *h, bool gave_up, const char *what, const char *said)
 {
+	uint64_t pause_ms = respawn_delay_ms(&h->respawn, clock_now_us(), gave_up);
+
 	tell(h->loop, LOG_LEVEL_WARN, "http_exit", NULL, "brood-httpd: %s%s%s; restarting in %u s",
 	    what, said[0] ? ": " : "", said, (unsigned)(pause_ms / 1000));
 	(void)uv_timer_start(&h->timer, on_timer, pause_ms, 0);
-}
-
-/* For a process that gave up, for example because its address is in use. */
-static void
-start_later(struct httpd *h, const char *what, const char *said)
-{
-	start_after(h, h->pause_ms, what, said);
-	h->pause_ms = h->pause_ms * 2 < PAUSE_MAX_MS ? h->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
 static void
@@ -82,15 +73,9 @@ tell_exit(struct httpd *h, int wait_status)
 {
 	struct str said = {0}, what = {0};
 
-	if (uv_now(&h->loop->uv) - h->started_ms > PAUSE_MAX_MS)
-		h->pause_ms = PAUSE_MIN_MS;
 	memfile_add_last_line(h->said_fd, &said);
 	tracked_add_end(h->process, wait_status, &what);
-	if (WIFSIGNALED(wait_status))
-		start_after(h, respawn_delay_ms(&h->respawn, clock_now_us()), str_text(&what),
-		    str_text(&said));
-	else
-		start_later(h, str_text(&what), str_text(&said));
+	start_later(h, !WIFSIGNALED(wait_status), str_text(&what), str_text(&said));
 	str_free(&what);
 	str_free(&said);
 }
@@ -123,7 +108,6 @@ start_program(struct httpd *h, const char *path, const int fds[4])
 
 	spec.no_new_privs = true;
 	spec.death_signal = SIGTERM;
-	h->started_ms = uv_now(&h->loop->uv);
 	return tracked_start(h->loop, &spec, on_exit_of_httpd, h, &h->process);
 }
 
@@ -143,7 +127,7 @@ start(struct httpd *h)
 	str_free(&path);
 	if (error < 0) {
 		fd_close(&h->said_fd);
-		start_later(h, "cannot start", strerror(-error));
+		start_later(h, true, "cannot start", strerror(-error));
 	}
 }
 
@@ -186,18 +170,12 @@ httpd_follow(struct loop *l)
 	h->conf = http->listen ? conf_ref(l->conf) : NULL;
 	if (!has_changed)
 		return;
-	h->pause_ms = PAUSE_MIN_MS;
+	h->respawn = (struct respawn){0};
 	h->replaced = h->process != NULL;
 	if (h->process)
 		tracked_signal(h->process, SIGKILL);
 	else
 		(void)uv_timer_start(&h->timer, on_timer, 0, 0);
-}
-
-static void
-on_closed(uv_handle_t *handle)
-{
-	mem_free(handle->data);
 }
 
 /* A master that is started next wants the address. A short sleep is fine here, because this master has
@@ -225,5 +203,5 @@ httpd_done(struct loop *l)
 	tracked_free(h->process);
 	conf_unref(h->conf);
 	fd_close(&h->said_fd);
-	uv_close((uv_handle_t *)&h->timer, on_closed);
+	HANDLES_CLOSE(mem_free, h, &h->timer);
 }

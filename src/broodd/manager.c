@@ -12,6 +12,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/core.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
@@ -29,7 +30,6 @@ struct manager {
 	uv_prepare_t prepare;
 	uv_timer_t watchdog;
 	uv_timer_t extend; /* runs during a start, a reload or the stop */
-	unsigned handles; /* open handles of libuv; the last one frees this */
 	bool touched;
 	bool ready_sent, stopping_sent;
 	request_id reloads[MANAGER_RELOADS_MAX]; /* requests of reloads that are not finished */
@@ -127,17 +127,7 @@ manager_init(struct loop *l, uint64_t watchdog_us)
 		(void)uv_timer_start(&m->watchdog, on_watchdog, 0, half_ms > 0 ? half_ms : 1);
 	(void)uv_timer_init(&l->uv, &m->extend);
 	m->prepare.data = m->watchdog.data = m->extend.data = m;
-	m->handles = 3;
 	return 0;
-}
-
-static void
-on_closed(uv_handle_t *h)
-{
-	struct manager *m = h->data;
-
-	if (--m->handles == 0)
-		mem_free(m);
 }
 
 void
@@ -150,9 +140,7 @@ manager_done(struct loop *l)
 	if (!m->stopping_sent)
 		send_text("STOPPING=1");
 	l->master->manager = NULL;
-	uv_close((uv_handle_t *)&m->prepare, on_closed);
-	uv_close((uv_handle_t *)&m->watchdog, on_closed);
-	uv_close((uv_handle_t *)&m->extend, on_closed);
+	HANDLES_CLOSE(mem_free, m, &m->prepare, &m->watchdog, &m->extend);
 }
 
 void

@@ -22,6 +22,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
@@ -91,9 +92,9 @@ on_file_event(uv_fs_event_t *event, const char *name, int events, int status)
 }
 
 static void
-on_watch_closed(uv_handle_t *h)
+watch_free(void *arg)
 {
-	struct file_watch *w = h->data;
+	struct file_watch *w = arg;
 
 	mem_free(w->path);
 	mem_free(w);
@@ -155,7 +156,7 @@ drop_unwanted_watches(struct restore *r)
 			continue;
 		}
 		*at = w->next;
-		uv_close((uv_handle_t *)&w->event, on_watch_closed);
+		HANDLES_CLOSE(watch_free, w, &w->event);
 	}
 }
 
@@ -393,12 +394,6 @@ restore_init(struct loop *l)
 	return 0;
 }
 
-static void
-on_timer_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 restore_done(struct loop *l)
 {
@@ -409,5 +404,5 @@ restore_done(struct loop *l)
 	l->master->restore = NULL;
 	ownconf_free(r->ownconf);
 	drop_unwanted_watches(r); /* is_wanted is false between two checks, so this drops all */
-	uv_close((uv_handle_t *)&r->timer, on_timer_closed);
+	HANDLES_CLOSE(mem_free, r, &r->timer);
 }

@@ -14,6 +14,7 @@
 #include "lib/util/units.h"
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
@@ -77,7 +78,6 @@ static const struct signal_row {
 
 struct signals {
 	uv_signal_t handles[ROWS];
-	unsigned open; /* number of open handles */
 	int ended_by; /* the last stop signal; 0 = none */
 	uint64_t ended_us;
 	request_id reload; /* the reload that a signal started; 0 = none */
@@ -371,7 +371,6 @@ signals_init(struct loop *l, struct err *e)
 		if (r < 0)
 			break;
 		s->handles[i].data = s;
-		s->open++;
 		r = uv_signal_start(&s->handles[i], on_signal, rows[i].number);
 	}
 	if (r == 0)
@@ -381,19 +380,11 @@ signals_init(struct loop *l, struct err *e)
 	return r < 0 ? err_set(e, r, "signal handlers: %s", strerror(-r)) : 0;
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	struct signals *s = h->data;
-
-	if (--s->open == 0)
-		mem_free(s);
-}
-
 void
 signals_done(struct loop *l)
 {
 	struct signals *s = l->master->signals;
+	void *handles[ROWS];
 	sigset_t all, before;
 
 	if (!s)
@@ -404,8 +395,8 @@ signals_done(struct loop *l)
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before);
 	for (size_t i = 0; i < ROWS; i++)
-		if (s->handles[i].data)
-			uv_close((uv_handle_t *)&s->handles[i], on_closed);
+		handles[i] = s->handles[i].data ? &s->handles[i] : NULL;
+	handles_close(mem_free, s, handles, ROWS);
 	/* SIG_IGN also discards pending signals, which is safe because the cleanup is bounded. */
 	for (size_t i = 0; i < ROWS; i++)
 		if (rows[i].number != SIGCHLD)

@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/proto/outq.h"
 #include "lib/proto/printable.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
 #include "broodd/saver.h"
@@ -31,9 +32,9 @@ struct starter {
 };
 
 static void
-on_closed(uv_handle_t *h)
+starter_free(void *arg)
 {
-	struct starter *s = h->data;
+	struct starter *s = arg;
 
 	outq_done(&s->queue);
 	mem_free(s);
@@ -46,7 +47,7 @@ starter_close(struct loop *l)
 
 	l->master->starter = NULL;
 	s->closing = true;
-	uv_close((uv_handle_t *)&s->poll, on_closed);
+	HANDLES_CLOSE(starter_free, s, &s->poll);
 	fd_close(&s->fd);
 }
 

@@ -26,6 +26,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "lib/reuseport/conns.h"
@@ -76,12 +77,6 @@ struct watch {
 };
 
 static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
 put_handshakes(struct loop *l, struct pending_handshakes *s)
 {
 	if (!s || --s->refs > 0)
@@ -101,7 +96,7 @@ end(struct watch *x)
 	for (size_t i = 0; i < CONF_LISTENERS_MAX; i++)
 		put_handshakes(x->l, x->handshakes[i]);
 	quiet_done(&x->quiet);
-	uv_close((uv_handle_t *)&x->timer, on_closed);
+	HANDLES_CLOSE(mem_free, x, &x->timer);
 }
 
 /* Ends the watch, which frees x, and tells the core. */

@@ -14,6 +14,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/eventloop.h"
 
@@ -41,16 +42,10 @@ sharing_init(struct loop *l, struct err *e)
 }
 
 static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
 sharing_done(struct loop *l)
 {
 	if (l->balance->sharing)
-		uv_close((uv_handle_t *)&l->balance->sharing->timer, on_closed);
+		HANDLES_CLOSE(mem_free, l->balance->sharing, &l->balance->sharing->timer);
 	l->balance->sharing = NULL;
 }
 

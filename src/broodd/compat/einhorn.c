@@ -17,6 +17,7 @@
 #include "broodd/core/cluster.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/einhornline.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/throttle.h"
@@ -45,7 +46,6 @@ struct einhorn {
 	bool paused; /* accepts nothing until the bucket has tokens again */
 	struct connection *connections;
 	unsigned connections_len;
-	unsigned handles;
 };
 
 bool
@@ -77,30 +77,13 @@ static void on_client(uv_poll_t *h, int status, int events);
 static void watch(struct einhorn *e);
 
 static void
-release(struct einhorn *e)
-{
-	if (--e->handles == 0)
-		mem_free(e);
-}
-
-static void
-on_connection_closed(uv_handle_t *h)
-{
-	struct connection *c = h->data;
-	struct einhorn *e = c->owner;
-
-	mem_free(c);
-	release(e);
-}
-
-static void
 hang_up(struct connection *c)
 {
 	struct einhorn *e = c->owner;
 
 	DL_DELETE(e->connections, c);
 	e->connections_len--;
-	uv_close((uv_handle_t *)&c->poll, on_connection_closed);
+	HANDLES_CLOSE(mem_free, c, &c->poll);
 	fd_close(&c->fd);
 	watch(e);
 }
@@ -154,7 +137,6 @@ connection_new(struct einhorn *e, int fd)
 	c->owner = e;
 	c->fd = fd;
 	c->poll.data = c;
-	e->handles++;
 	e->connections_len++;
 	DL_APPEND(e->connections, c);
 	(void)uv_poll_start(&c->poll, UV_READABLE, on_client); /* on failure c stays open */
@@ -225,12 +207,6 @@ on_refilled(void *arg)
 	watch(e);
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	release(h->data);
-}
-
 /* Serves a listening socket. Takes over fd and path, and removes the file at path on failure. */
 static int
 serve(struct proc *p, char *path, int fd, struct einhorn **ret)
@@ -249,8 +225,7 @@ serve(struct proc *p, char *path, int fd, struct einhorn **ret)
 	e->proc = p;
 	e->path = path;
 	(void)throttle_init(&e->throttle, &p->loop->uv, on_refilled, e); /* cannot fail */
-	e->poll.data = e->throttle.timer.data = e;
-	e->handles = 2;
+	e->poll.data = e;
 	watch(e);
 	*ret = e;
 	return 0;
@@ -329,8 +304,7 @@ einhorn_close(struct einhorn *e)
 	e->closed = true;
 	DL_FOREACH_SAFE (e->connections, c, next)
 		hang_up(c);
-	uv_close((uv_handle_t *)&e->poll, on_closed);
-	throttle_close(&e->throttle, on_closed);
+	HANDLES_CLOSE(mem_free, e, &e->poll, &e->throttle.timer);
 	fd_close(&e->fd);
 	(void)unlink(e->path); /* gone already is fine */
 	free(e->path);

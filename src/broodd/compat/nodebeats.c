@@ -17,6 +17,7 @@
 #include "lib/proto/fields.h"
 #include "lib/proto/frame.h"
 #include "lib/proto/msg.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/beat.h"
 #include "broodd/worker/process.h"
@@ -37,7 +38,6 @@ struct source {
 struct nodebeats {
 	struct throttle throttle;
 	uv_poll_t poll;
-	unsigned handles;
 	struct proc *proc;
 	int fd;
 	bool is_overridden; /* the program sends its own beats on the channel */
@@ -176,12 +176,10 @@ on_refilled(void *arg)
 }
 
 static void
-on_closed(uv_handle_t *h)
+nodebeats_free(void *arg)
 {
-	struct nodebeats *b = h->data;
+	struct nodebeats *b = arg;
 
-	if (--b->handles > 0)
-		return;
 	frame_reader_done(&b->reader);
 	str_free(&b->path);
 	mem_free(b->sources);
@@ -207,8 +205,7 @@ watch_fifo(struct proc *p, int fd, struct str *path)
 	b->path = *path;
 	frame_reader_init(&b->reader, BEAT_BYTES);
 	(void)throttle_init(&b->throttle, &p->loop->uv, on_refilled, b); /* cannot fail */
-	b->poll.data = b->throttle.timer.data = b;
-	b->handles = 2;
+	b->poll.data = b;
 	on_refilled(b);
 	p->nodebeats = b;
 }
@@ -275,8 +272,7 @@ nodebeats_close(struct proc *p)
 		return;
 	p->nodebeats = NULL;
 	(void)unlink(str_text(&b->path)); /* gone already is fine */
-	uv_close((uv_handle_t *)&b->poll, on_closed);
-	throttle_close(&b->throttle, on_closed);
+	HANDLES_CLOSE(nodebeats_free, b, &b->poll, &b->throttle.timer);
 	fd_close(&b->fd);
 }
 

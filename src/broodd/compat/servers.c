@@ -26,6 +26,7 @@
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/balancer.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/compat/named.h"
@@ -415,18 +416,12 @@ servers_init(struct loop *l, struct err *e)
 	return 0;
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 servers_done(struct loop *l)
 {
 	if (!l->servers)
 		return;
 	servers_forget(l, NULL);
-	uv_close((uv_handle_t *)&l->servers->timer, on_closed);
+	HANDLES_CLOSE(mem_free, l->servers, &l->servers->timer);
 	l->servers = NULL;
 }

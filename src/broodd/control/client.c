@@ -15,6 +15,7 @@
 #include "broodd/control/client.h"
 #include "lib/proto/msg.h"
 #include "broodd/control/control.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 
 #define OUT_KEEP_BYTES 4096 /* a larger buffer is freed when it is empty */
@@ -46,17 +47,6 @@ client_touch(struct client *c)
 	(void)uv_prepare_start(&c->control->flush, on_flush);
 }
 
-static void
-on_handle_closed(uv_handle_t *handle)
-{
-	struct client *c = handle->data;
-	struct control *ctl = c->control;
-
-	if (--c->handles == 0)
-		mem_free(c);
-	control_handle_closed(ctl);
-}
-
 void
 client_drop(struct client *c)
 {
@@ -72,8 +62,7 @@ client_drop(struct client *c)
 	follow_update_watch(ctl);
 	frame_reader_done(&c->reader);
 	str_free(&c->out);
-	uv_close((uv_handle_t *)&c->poll, on_handle_closed);
-	uv_close((uv_handle_t *)&c->deadline, on_handle_closed);
+	HANDLES_CLOSE(mem_free, c, &c->poll, &c->deadline);
 	fd_close(&c->fd);
 }
 
@@ -285,8 +274,6 @@ client_admit(struct control *ctl, int fd, enum ctl_role role)
 	(void)uv_timer_init(&ctl->loop->uv, &c->deadline);
 	c->control = ctl;
 	c->poll.data = c->deadline.data = c;
-	c->handles = 2;
-	ctl->handles += 2;
 	c->fd = fd;
 	c->role = role;
 	c->active_us = clock_now_us();

@@ -64,7 +64,6 @@ struct client {
 	int fd;				/* -1 = closed */
 	uv_poll_t poll;
 	uv_timer_t deadline;		/* for finishing a request, or for reading the last answer */
-	unsigned handles;
 	enum ctl_role role;
 	uint64_t active_us;
 	struct frame_reader reader;
@@ -95,7 +94,6 @@ struct control {
 	bool is_lost;			/* the socket cannot be made, and the log has said so */
 	struct client *clients;
 	unsigned clients_len;
-	unsigned handles;
 	char chunk[CLIENT_CHUNK_BYTES];
 };
 
@@ -111,7 +109,6 @@ bool client_is_idle(const struct client *c);
 void client_drop(struct client *c);
 /* Writes the answers of all touched clients, as far as that is possible without blocking. */
 void clients_flush(struct control *ctl);
-void control_handle_closed(struct control *ctl);
 
 /* request.c */
 void request_handle(struct client *c, const json_t *request);

@@ -20,6 +20,7 @@
 #include "broodd/control/control.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/cred.h"
@@ -31,28 +32,13 @@
 
 static void on_connection(uv_poll_t *poll, int status, int events);
 
-void
-control_handle_closed(struct control *ctl)
+static void
+control_free(void *arg)
 {
-	if (--ctl->handles > 0)
-		return;
+	struct control *ctl = arg;
+
 	mem_free(ctl->path);
 	mem_free(ctl);
-}
-
-static void
-on_handle_closed(uv_handle_t *handle)
-{
-	control_handle_closed(handle->data);
-}
-
-static void
-on_poll_closed(uv_handle_t *handle)
-{
-	struct control *ctl = handle->data;
-
-	mem_free(handle);
-	control_handle_closed(ctl);
 }
 
 static void
@@ -60,7 +46,7 @@ stop_listening(struct control *ctl)
 {
 	if (!ctl->poll)
 		return;
-	uv_close((uv_handle_t *)ctl->poll, on_poll_closed);
+	HANDLES_CLOSE(mem_free, ctl->poll, ctl->poll);
 	ctl->poll = NULL;
 	fd_close(&ctl->fd);
 }
@@ -116,7 +102,6 @@ start_listening(struct control *ctl, struct err *e)
 	ctl->ino = st.st_ino;
 	poll->data = ctl;
 	ctl->poll = poll;
-	ctl->handles++;
 	(void)uv_poll_start(poll, UV_READABLE, on_connection);
 	return 0;
 }
@@ -286,7 +271,6 @@ control_init(struct loop *l, const struct control_host *host, gid_t gid, struct 
 	(void)uv_timer_init(&l->uv, &ctl->retry);
 	(void)uv_prepare_init(&l->uv, &ctl->flush);
 	ctl->retry.data = ctl->flush.data = ctl;
-	ctl->handles = 2;
 	l->control = ctl;
 	err = l->options.lock_fd < 0 ? 0 : start_listening(ctl, e);
 	/* The workers of the master before need this one, also if somebody has removed the file. */
@@ -312,8 +296,7 @@ control_done(struct loop *l)
 		client_drop(ctl->clients);
 	stop_listening(ctl);
 	fd_close(&ctl->spare_fd);
-	uv_close((uv_handle_t *)&ctl->retry, on_handle_closed);
-	uv_close((uv_handle_t *)&ctl->flush, on_handle_closed);
+	HANDLES_CLOSE(control_free, ctl, &ctl->retry, &ctl->flush);
 }
 
 int

@@ -27,6 +27,7 @@
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/node.h"
 #include "broodd/worker/channel.h"
@@ -301,12 +302,6 @@ is_wanted(void *arg, const char *app, const struct listener *ls, bool *ret_nonbl
 }
 
 static void
-on_again_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
 dispatch_done(struct loop *l)
 {
 	struct dispatch *d = l->balance->dispatch;
@@ -317,7 +312,7 @@ dispatch_done(struct loop *l)
 	unassigned_free(&d->unassigned);
 	doors_free(d->doors);
 	reclaim_free(d->reclaim);
-	uv_close((uv_handle_t *)&d->again, on_again_closed);
+	HANDLES_CLOSE(mem_free, d, &d->again);
 }
 
 static int

@@ -12,6 +12,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/listener/listener.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 
@@ -130,16 +131,10 @@ doors_need(struct doors *d, const char *app, const struct listener *ls)
 }
 
 static void
-on_door_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
 drop(struct doors *d, struct door *o)
 {
 	LL_DELETE(d->all, o);
-	uv_close((uv_handle_t *)&o->poll, on_door_closed);
+	HANDLES_CLOSE(mem_free, o, &o->poll);
 	fd_close(&o->fd);
 }
 
@@ -154,12 +149,6 @@ doors_sort_out(struct doors *d,
 			drop(d, o);
 }
 
-static void
-on_pause_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 doors_free(struct doors *d)
 {
@@ -167,7 +156,7 @@ doors_free(struct doors *d)
 		return;
 	while (d->all)
 		drop(d, d->all);
-	uv_close((uv_handle_t *)&d->pause, on_pause_closed);
+	HANDLES_CLOSE(mem_free, d, &d->pause);
 }
 
 /* --- accepting ------------------------------------------------------------------------------ */

@@ -11,6 +11,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/channel.h"
 #include "broodd/worker/process.h"
@@ -142,15 +143,9 @@ reclaim_forget(struct reclaim *r, struct proc *p)
 	b->unread.since_us = 0;
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 reclaim_free(struct reclaim *r)
 {
 	if (r)
-		uv_close((uv_handle_t *)&r->timer, on_closed);
+		HANDLES_CLOSE(mem_free, r, &r->timer);
 }

@@ -25,6 +25,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/listener/listener.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/node.h"
 #include "broodd/worker/channel.h"
@@ -326,12 +327,6 @@ on_returned(void *arg, struct proc *p, int fd)
 /* --- init and done -------------------------------------------------------------------------- */
 
 static void
-on_again_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
 redistribute_done(struct loop *l)
 {
 	struct redistribution *r = l->balance->redistribution;
@@ -343,7 +338,7 @@ redistribute_done(struct loop *l)
 	while (r->sources)
 		drop_source(r, r->sources);
 	reclaim_free(r->reclaim);
-	uv_close((uv_handle_t *)&r->again, on_again_closed);
+	HANDLES_CLOSE(mem_free, r, &r->again);
 }
 
 static int

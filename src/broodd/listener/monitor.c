@@ -34,6 +34,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/listener/listener.h"
 #include "broodd/loop/balancer.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "lib/reuseport/ebpf.h"
@@ -61,7 +62,6 @@ struct monitor {
 	uv_timer_t retry; /* runs while a socket is down and cannot listen */
 	struct watched *by_fd;
 	struct watched *down; /* sockets that are shut down, in that order */
-	unsigned handles; /* open handles; the last close callback frees the monitor */
 };
 
 static struct watched *
@@ -368,19 +368,16 @@ monitor_init(struct loop *l, struct err *e)
 		return err_set(e, r, "epoll: %s", strerror(-r));
 	}
 	(void)uv_timer_init(&l->uv, &g->retry); /* cannot fail */
-	g->handles = 2;
 	g->poll.data = g->retry.data = g;
 	l->monitor = g;
 	return uv_poll_start(&g->poll, UV_READABLE, on_hangup);
 }
 
 static void
-on_closed(uv_handle_t *h)
+monitor_free(void *arg)
 {
-	struct monitor *g = h->data;
+	struct monitor *g = arg;
 
-	if (--g->handles > 0)
-		return;
 	fd_close(&g->epoll_fd);
 	mem_free(g);
 }
@@ -396,6 +393,5 @@ monitor_done(struct loop *l)
 	HASH_ITER (hh, g->by_fd, w, next)
 		forget(g, w);
 	l->monitor = NULL;
-	uv_close((uv_handle_t *)&g->poll, on_closed);
-	uv_close((uv_handle_t *)&g->retry, on_closed);
+	HANDLES_CLOSE(monitor_free, g, &g->poll, &g->retry);
 }

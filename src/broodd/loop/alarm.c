@@ -17,6 +17,7 @@
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 
 #define UNSET (-1)
@@ -148,12 +149,6 @@ alarm_arm(struct loop *l)
 	l->alarm->due_s = due_s;
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 alarm_done(struct loop *l)
 {
@@ -167,6 +162,6 @@ alarm_done(struct loop *l)
 		return;
 	}
 	a->poll.data = a;
-	uv_close((uv_handle_t *)&a->poll, on_closed);
+	HANDLES_CLOSE(mem_free, a, &a->poll);
 	fd_close(&a->fd);
 }

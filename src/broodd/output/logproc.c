@@ -28,8 +28,6 @@
 
 /* The first worker starts meanwhile. On a small machine it would share a CPU with the writer. */
 #define FIRST_START_MS 10
-#define PAUSE_MIN_MS   1000
-#define PAUSE_MAX_MS   60000
 /* A writer younger than this may not have its handler for SIGUSR1 yet, and the signal would kill it. */
 #define REOPEN_AGE_MS 1000
 #define TRIM_MS 100
@@ -43,7 +41,6 @@ struct logproc {
 	int status_fd; /* reports why the exec failed */
 	struct respawn respawn;
 	uint64_t started_us;
-	uint64_t pause_ms; /* before the next start */
 	uv_timer_t timer; /* for the next start, or for a reopening that had to wait */
 	uv_timer_t trim; /* nothing reports that the writer has emptied its pipe */
 	uint64_t trim_ms; /* the next wait for that */
@@ -107,10 +104,7 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 		sink_detach(p->sink);
 	if (sink_is_over(p->sink))
 		return;
-	if (clock_now_us() - p->started_us > PAUSE_MAX_MS * UINT64_C(1000))
-		p->pause_ms = PAUSE_MIN_MS;
-	pause_ms =
-	    WIFSIGNALED(wait_status) ? respawn_delay_ms(&p->respawn, clock_now_us()) : p->pause_ms;
+	pause_ms = respawn_delay_ms(&p->respawn, clock_now_us(), !WIFSIGNALED(wait_status));
 	if (failed)
 		log_warn("log_writer_exit", NULL, "log writer for %s could not %s: %s",
 		    logproc_name(p), spawn_stage_to_string(failure.stage), strerror(failure.error));
@@ -121,7 +115,6 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 		    WIFSIGNALED(wait_status) ? WTERMSIG(wait_status) : WEXITSTATUS(wait_status),
 		    (unsigned)(pause_ms / 1000));
 	(void)uv_timer_start(&p->timer, on_timer, pause_ms, 0);
-	p->pause_ms = p->pause_ms * 2 < PAUSE_MAX_MS ? p->pause_ms * 2 : PAUSE_MAX_MS;
 }
 
 /* The writer sends each complaint with one write(), so a read never ends inside a line. */
@@ -206,7 +199,7 @@ static void
 try_later(struct logproc *p, const struct err *e)
 {
 	log_warn("log_writer_exit", NULL, "%s: %s", logproc_name(p), e->text);
-	(void)uv_timer_start(&p->timer, on_timer, p->pause_ms, 0);
+	(void)uv_timer_start(&p->timer, on_timer, RESPAWN_RETRY_MS, 0);
 }
 
 /* The writer before ends with its input, after its last lines; nobody needs to hear of it. */
@@ -313,7 +306,6 @@ logproc_start(struct sink *s, struct logproc **ret, struct err *e)
 	p->sink = s;
 	p->set = s->set;
 	p->status_fd = p->input = -1;
-	p->pause_ms = PAUSE_MIN_MS;
 	p->complaints[0] = p->complaints[1] = -1;
 	if (pipe2(p->complaints, O_CLOEXEC) < 0 || fd_set_nonblocking(p->complaints[0], true) < 0)
 		err = err_set(e, -errno, "log writer: %s", strerror(errno));

@@ -26,6 +26,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "broodd/loop/handles.h"
 #include "broodd/listener/listener.h"
 #include "lib/reuseport/steer.h"
 
@@ -37,7 +38,6 @@ struct dial {
 	int fd;
 	uv_poll_t poll;
 	uv_timer_t timer; /* limits the wait for an answer, then the wait for the worker to close */
-	unsigned handles;
 	dial_fn fn; /* NULL after dial_close() */
 	void *arg;
 	bool connected, answered, over;
@@ -52,12 +52,10 @@ struct dial {
 /* --- the end -------------------------------------------------------------------------------- */
 
 static void
-on_closed(uv_handle_t *h)
+dial_free(void *arg)
 {
-	struct dial *d = h->data;
+	struct dial *d = arg;
 
-	if (--d->handles > 0)
-		return;
 	mem_free(d->path);
 	mem_free(d->request);
 	mem_free(d);
@@ -68,8 +66,7 @@ end(struct dial *d, bool reset)
 {
 	const struct linger now = {.l_onoff = 1, .l_linger = 0};
 
-	uv_close((uv_handle_t *)&d->poll, on_closed);
-	uv_close((uv_handle_t *)&d->timer, on_closed);
+	HANDLES_CLOSE(dial_free, d, &d->poll, &d->timer);
 	if (reset)
 		(void)setsockopt(d->fd, SOL_SOCKET, SO_LINGER, &now, sizeof(now)); /* see above */
 	fd_close(&d->fd);
@@ -334,7 +331,6 @@ dial_open(uv_loop_t *uv, const struct listener *ls, unsigned slot, unsigned seat
 		return r;
 	}
 	(void)uv_timer_init(uv, &d->timer); /* cannot fail */
-	d->handles = 2;
 	d->poll.data = d->timer.data = d;
 	r = uv_poll_start(&d->poll, UV_WRITABLE, on_ready);
 	if (r < 0) {

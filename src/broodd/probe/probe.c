@@ -43,6 +43,7 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/ports.h"
@@ -175,9 +176,9 @@ hang_up(struct probe *p)
 }
 
 static void
-on_closed(uv_handle_t *h)
+probe_free(void *arg)
 {
-	struct probe *p = h->data;
+	struct probe *p = arg;
 
 	mem_free(p->path);
 	mem_free(p);
@@ -191,7 +192,7 @@ end(struct probe *p)
 	if (proc && proc->balance->probe == p)
 		proc->balance->probe = NULL;
 	hang_up(p);
-	uv_close((uv_handle_t *)&p->timer, on_closed);
+	HANDLES_CLOSE(probe_free, p, &p->timer);
 }
 
 /* Ends the probe and tells the core its outcome. */

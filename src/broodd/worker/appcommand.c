@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/tracked.h"
@@ -35,18 +36,12 @@ struct app_command {
 };
 
 static void
-on_closed(uv_handle_t *timer)
-{
-	mem_free(timer->data);
-}
-
-static void
 dispose(struct app_command *c)
 {
 	if (c->output)
 		output_source_close(c->output);
 	tracked_free(c->process);
-	uv_close((uv_handle_t *)&c->timer, on_closed);
+	HANDLES_CLOSE(mem_free, c, &c->timer);
 }
 
 static void

@@ -12,6 +12,7 @@
 
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/processes.h"
 
@@ -131,12 +132,6 @@ busy_watch(struct loop *l, const struct action *a)
 	(void)timer_settime(w->timer, 0, &time, NULL); /* cannot fail with a timer of ours */
 }
 
-static void
-on_closed(uv_handle_t *handle)
-{
-	mem_free(handle->data);
-}
-
 void
 busy_done(struct loop *l)
 {
@@ -147,5 +142,5 @@ busy_done(struct loop *l)
 	l->process->busy = NULL;
 	while (b->all)
 		forget(b, b->all);
-	uv_close((uv_handle_t *)&b->signal, on_closed);
+	HANDLES_CLOSE(mem_free, b, &b->signal);
 }

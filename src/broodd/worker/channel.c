@@ -37,6 +37,7 @@
 #include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/balancer.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/compat/nodebeats.h"
@@ -77,7 +78,6 @@ struct channel {
 	bool ended; /* the worker closed its end */
 	bool closed;
 	bool has_ring; /* sockets of the shared epoll set were sent */
-	unsigned handles;
 	unsigned cost; /* in tokens, of the frames of this read */
 	uint64_t last_ping;
 };
@@ -85,12 +85,10 @@ struct channel {
 static void on_poll(uv_poll_t *h, int status, int events);
 
 static void
-on_closed(uv_handle_t *h)
+channel_free(void *arg)
 {
-	struct channel *c = h->data;
+	struct channel *c = arg;
 
-	if (--c->handles > 0)
-		return;
 	frame_reader_done(&c->reader);
 	outq_done(&c->queue);
 	mem_free(c);
@@ -670,8 +668,7 @@ channel_open(struct proc *p, int fd, size_t message_max)
 	outq_init(&c->queue, CHANNEL_QUEUE_BYTES + (message_max > CHANNEL_QUEUE_BYTES ? message_max : 0));
 	(void)throttle_init(&c->throttle, &p->loop->uv, on_refilled, c); /* cannot fail */
 	(void)uv_timer_init(&p->loop->uv, &c->retry); /* cannot fail */
-	c->poll.data = c->throttle.timer.data = c->retry.data = c;
-	c->handles = 3;
+	c->poll.data = c->retry.data = c;
 	arm(c);
 	return c;
 }
@@ -692,9 +689,7 @@ channel_close(struct channel *c)
 	if (!c || c->closed)
 		return;
 	c->closed = true;
-	uv_close((uv_handle_t *)&c->poll, on_closed);
-	throttle_close(&c->throttle, on_closed);
-	uv_close((uv_handle_t *)&c->retry, on_closed);
+	HANDLES_CLOSE(channel_free, c, &c->poll, &c->throttle.timer, &c->retry);
 	fd_close(&c->fd);
 }
 

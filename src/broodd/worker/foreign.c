@@ -10,6 +10,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/pidfd.h"
@@ -103,17 +104,11 @@ foreign_signal(const struct proc *p, int signal, bool to_group)
 		(void)pidfd_signal(p->pid_fd, signal); /* ended meanwhile: on_end() follows */
 }
 
-static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
 void
 foreign_close(struct proc *p)
 {
 	if (p->foreign) {
-		uv_close((uv_handle_t *)&p->foreign->poll, on_closed);
+		HANDLES_CLOSE(mem_free, p->foreign, &p->foreign->poll);
 		fd_close(&p->foreign->fd);
 		p->foreign = NULL;
 	}

@@ -13,6 +13,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/groups.h"
 #include "broodd/worker/process.h"
@@ -58,12 +59,6 @@ on_readable(uv_poll_t *poll, int status, int events)
 	for (ssize_t i = 0; i < n / (ssize_t)sizeof(*changed); i++)
 		if (changed[i].mask & IN_MODIFY)
 			look_at(o->loop, changed[i].wd);
-}
-
-static void
-on_closed(uv_handle_t *handle)
-{
-	mem_free(handle->data);
 }
 
 /* Returns l->process->oomwatch, which the first worker needs, or NULL. */
@@ -119,6 +114,6 @@ oomwatch_done(struct loop *l)
 	if (!o)
 		return;
 	l->process->oomwatch = NULL;
-	uv_close((uv_handle_t *)&o->poll, on_closed);
+	HANDLES_CLOSE(mem_free, o, &o->poll);
 	fd_close(&o->fd);
 }

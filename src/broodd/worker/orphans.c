@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "broodd/launch/launch.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/mark.h"
@@ -156,16 +157,10 @@ on_timer(uv_timer_t *timer)
 }
 
 static void
-on_closed(uv_handle_t *h)
-{
-	mem_free(h->data);
-}
-
-static void
 end(struct orphan_search *x)
 {
 	x->l->process->orphans = NULL;
-	uv_close((uv_handle_t *)&x->timer, on_closed);
+	HANDLES_CLOSE(mem_free, x, &x->timer);
 }
 
 /* Finds all orphans before it sends the first signal, so that a parent that ends at once is still

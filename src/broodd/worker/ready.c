@@ -12,6 +12,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/stacks.h"
@@ -27,24 +28,13 @@ struct readiness {
 	int notify_fd, line_fd;
 	bool line_has_data; /* data came on fd:N, but no newline yet */
 	bool closed;
-	unsigned handles;
 };
 
 static void
-on_closed(uv_handle_t *h)
+close_line(struct readiness *r)
 {
-	struct readiness *r = h->data;
-
-	if (--r->handles == 0)
-		mem_free(r);
-}
-
-static void
-close_poll(uv_poll_t *h, int *fd)
-{
-	if (*fd >= 0 && h->data) /* NULL: open_poll() did not come to it */
-		uv_close((uv_handle_t *)h, on_closed);
-	fd_close(fd);
+	(void)uv_poll_stop(&r->line);
+	fd_close(&r->line_fd);
 }
 
 static void
@@ -165,7 +155,7 @@ read_line(struct readiness *r)
 			return;
 	}
 	ready = ready || (n == 0 && r->line_has_data);
-	close_poll(&r->line, &r->line_fd);
+	close_line(r);
 	if (ready)
 		tell_ready(r->proc, READY_BY_FD);
 }
@@ -177,7 +167,7 @@ on_line(uv_poll_t *h, int status, int events)
 
 	(void)events;
 	if (status < 0)
-		close_poll(&r->line, &r->line_fd);
+		close_line(r);
 	else
 		read_line(r);
 }
@@ -195,7 +185,6 @@ open_poll(struct readiness *r, uv_poll_t *h, int *fd, uv_poll_cb cb)
 		return err;
 	}
 	h->data = r;
-	r->handles++;
 	return uv_poll_start(h, UV_READABLE, cb);
 }
 
@@ -214,8 +203,6 @@ readiness_open(struct proc *p, int notify_fd, int ready_fd)
 	r->notify_fd = notify_fd;
 	r->line_fd = ready_fd;
 	(void)throttle_init(&r->throttle, &p->loop->uv, on_refilled, r); /* cannot fail */
-	r->throttle.timer.data = r;
-	r->handles = 1;
 	err = open_poll(r, &r->notify, &r->notify_fd, on_notify);
 	if (err == 0)
 		err = open_poll(r, &r->line, &r->line_fd, on_line);
@@ -247,9 +234,10 @@ readiness_close(struct readiness *r)
 	if (!r || r->closed)
 		return;
 	r->closed = true;
-	close_poll(&r->notify, &r->notify_fd);
-	close_poll(&r->line, &r->line_fd);
-	throttle_close(&r->throttle, on_closed);
+	HANDLES_CLOSE(mem_free, r, &r->throttle.timer, r->notify.data ? &r->notify : NULL,
+	    r->line.data ? &r->line : NULL);
+	fd_close(&r->notify_fd);
+	fd_close(&r->line_fd);
 }
 
 void

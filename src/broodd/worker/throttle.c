@@ -60,9 +60,3 @@ throttle_take(struct throttle *t, unsigned n)
 	(void)uv_timer_start(&t->timer, on_timer, wait_ms, 0); /* fails only while closing */
 	return false;
 }
-
-void
-throttle_close(struct throttle *t, uv_close_cb closed)
-{
-	uv_close((uv_handle_t *)&t->timer, closed);
-}

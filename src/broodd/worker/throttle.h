@@ -14,7 +14,7 @@
 #define THROTTLE_BURST      2000
 
 struct throttle {
-	uv_timer_t timer;
+	uv_timer_t timer; /* the owner closes it */
 	int64_t tokens;
 	uint64_t refilled_us;
 	void (*on_refilled)(void *arg);
@@ -25,7 +25,5 @@ int throttle_init(struct throttle *t, uv_loop_t *uv, void (*on_refilled)(void *a
 /* Takes n tokens. Returns false if the bucket is empty: the caller stops reading until
  * on_refilled() is called. */
 bool throttle_take(struct throttle *t, unsigned n);
-/* Closes the timer. t must exist until `closed` is called. The caller may set timer.data. */
-void throttle_close(struct throttle *t, uv_close_cb closed);
 
 #endif

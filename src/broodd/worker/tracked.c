@@ -9,6 +9,7 @@
 #include <utlist.h>
 #include <uv.h>
 
+#include "broodd/loop/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
@@ -109,20 +110,6 @@ tracked_start(
 	return r;
 }
 
-static void
-on_timer_closed(uv_handle_t *timer)
-{
-	mem_free(timer->data);
-}
-
-static void
-on_poll_closed(uv_handle_t *poll)
-{
-	struct tracked *t = poll->data;
-
-	uv_close((uv_handle_t *)&t->timer, on_timer_closed);
-}
-
 void
 tracked_free(struct tracked *t)
 {
@@ -130,11 +117,7 @@ tracked_free(struct tracked *t)
 		return;
 	/* NOLINTNEXTLINE(clang-analyzer-core.NullDereference): only the last has no next */
 	DL_DELETE(t->loop->process->tracked, t);
-	(void)uv_timer_stop(&t->timer);
-	if (t->is_foreign)
-		uv_close((uv_handle_t *)&t->poll, on_poll_closed);
-	else
-		uv_close((uv_handle_t *)&t->timer, on_timer_closed);
+	HANDLES_CLOSE(mem_free, t, &t->timer, t->is_foreign ? &t->poll : NULL);
 	if (!t->is_foreign && !t->has_ended)
 		procs_forget_helper(t->loop, t->pid);
 	fd_close(&t->pid_fd);
