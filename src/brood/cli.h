@@ -80,10 +80,10 @@ uint64_t cli_deadline_us(const struct cli *cli, uint64_t default_ms);
  * where the text alone does not tell. NULL without memory. */
 char *cli_take_target(struct cli *cli, int *ret_slot);
 
-/* "web: 4/4 ready, generation 8 (312 ms)", from an app object of a status result. */
+/* "web: 4/4 ready (312 ms)", from an app object of a status result. */
 void cli_print_app(const struct cli *cli, const json_t *app);
 
-/* "web: 4/4 ready, generation 8, on *:8080": the state of an app in a status or describe result. */
+/* "web: 4/4 ready, on *:8080": the state of an app in a status or describe result. */
 void cli_print_app_state(const struct cli *cli, const json_t *app);
 
 /* Four cells of a slot of a status result: tier, queue, taken over, stalls. */

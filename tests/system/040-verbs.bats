@@ -65,7 +65,7 @@ fails() {
 	json status ps
 	run -0 ctl status -v
 	[[ $output == *"brood: pid $MASTER, up "*", brood 0."* ]]
-	[[ $output == *"web: 2/2 ready, generation 1, on 127.0.0.1:$PORT"* ]]
+	[[ $output == *"web: 2/2 ready, on 127.0.0.1:$PORT"* ]]
 	[[ $output =~ jobs\ +0\ +[0-9]+\ +ready\ +1 ]]
 
 	json describe describe web
@@ -109,7 +109,7 @@ fails() {
 	both
 	old=$(worker 1)
 	run -0 ctl drain web.1
-	[[ $output == *"web.1: drained"*"web: 1/2 ready, 1 drained, generation 1" ]]
+	[[ $output == *"web.1: drained"*"web: 1/2 ready, 1 drained" ]]
 	json status status
 	[ "$(jq -r '.apps[0]|[.state, .slots[1].state, .slots[1].drained]|map(tostring)|join(" ")' "$T/json")" = \
 		"drained resting true" ]
@@ -154,7 +154,7 @@ fails() {
 	rm "$RUN_DIR/gone.sock"
 	stop_master
 	run -0 ctl ls
-	[[ $output == "no instances in $RUN_DIR" ]]
+	[[ $output == "no apps in $RUN_DIR" ]]
 	json ls ls
 }
 
@@ -162,7 +162,7 @@ fails() {
 	both
 	old=$(worker 0)
 	run -0 ctl reload -v web
-	[[ $output == *"web: generation 1 -> 2"*"web.0: ready"*"web: 2/2 ready, generation 2 ("*" ms)"* ]]
+	[[ $output == *"web: generation 1 -> 2"*"web.0: ready"*"web: 2/2 ready ("*" ms)"* ]]
 	[[ $output != *jobs* ]]
 	[ "$(worker 0)" != "$old" ]
 	json message reload
@@ -619,7 +619,7 @@ END
 	cd "$T"
 	export MARK=one
 	run -0 brood start -n 2 -l "127.0.0.1:$PORT" -- badworker
-	[[ $output == *"badworker: 2/2 ready, generation 1"* ]]
+	[[ $output == *"badworker: 2/2 ready"* ]]
 	answers
 	[ "$(stat -c %a "$RUN_DIR/badworker.conf")" = 600 ]
 	run brood start -l "127.0.0.1:$PORT" -- badworker

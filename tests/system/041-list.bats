@@ -337,10 +337,10 @@ wrote() {
 	done
 	run -0 brood stop all
 	run -0 brood ls
-	[ "$(grep -c resting <<< "$output")" = 3 ]
+	[ "$(grep -c stopped <<< "$output")" = 3 ]
 	run -0 brood start all -i main
 	run -0 brood ls
-	[[ $(line bot) == "bot resting "* ]]
+	[[ $(line bot) == "bot stopped "* ]]
 	[[ $(line web) == "web ready 2/2 "* ]]
 	# An app that is called all is meant by its name.
 	write_conf third << END

@@ -57,7 +57,7 @@ has_ended() {
 	type_keys '*names with "we"*web.0*web.1*' / w e Enter
 	retry_until 20 hides "*bot.0*"
 	type_keys "*Restart web?*" R
-	type_keys "*web: 2/2 ready, generation 2*Press Enter*" y
+	type_keys "*web: 2/2 ready*Press Enter*" y
 	type_keys "*web.0*ready*" Enter
 	type_keys "*bot.0*web.0*" Escape
 	terminal send-keys q
@@ -113,7 +113,7 @@ has_ended() {
 	terminal new-session -d -x 110 -y 20 "env -u BROOD_RUN_DIR brood top --run-dir '$RUN_DIR'; echo \$? > code"
 	retry_until 20 shows "*brood top*bot*ready*"
 	type_keys "*Restart bot?*" R
-	type_keys "*bot: 1/1 ready, generation 2*Press Enter*" y
+	type_keys "*bot: 1/1 ready*Press Enter*" y
 	type_keys "*bot*ready*" Enter
 	terminal send-keys q
 	retry_until 20 has_ended

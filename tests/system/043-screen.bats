@@ -76,10 +76,10 @@ prints_variables() {
 @test "a start, a bad release and the commands that explain it each fit the screen" {
 	need tmux
 	fits 0 start -n 2 -- node shop.js
-	[[ $screen == *$'\nshop: 2/2 ready, generation 1 ('*$')\n$' ]]
+	[[ $screen == *$'\nshop: 2/2 ready ('*$')\n$' ]]
 	[ "$(wc -l <<< "$screen")" -le 8 ]
 	fits 0 reload
-	[[ $screen == *$'\nshop: 2/2 ready, generation 2 ('*$')\n$' ]]
+	[[ $screen == *$'\nshop: 2/2 ready ('*$')\n$' ]]
 	[ "$(wc -l <<< "$screen")" -le 8 ]
 	fits 0 ls
 	fits 0 status
@@ -131,4 +131,40 @@ prints_variables() {
 	need python3
 	run -1 brood start -a files -- python3 -m http.server "$PORT"
 	[[ $output == *"its port is already in use"*"Address already in use"* ]]
+}
+
+@test "a failure names its cause once, and a warning about another app is not repeated" {
+	need redis-server
+	write_conf << END
+[app:web]
+command = sh -c 'test ! -e $T/broken || exit 42; exec sleep 600'
+workers = 2
+listen = none
+ready = delay:200ms
+after = cache
+[app:cache]
+command = redis-server --port $PORT --save "" --dir $T
+END
+	start_master
+	run -0 ctl reload web
+	[[ $output != *cache* ]]
+	touch "$T/broken"
+	for command in reload deploy restart; do
+		run -1 ctl $command web
+		[ "$(grep -c 'exit 42' <<< "$output")" = 1 ]
+	done
+}
+
+@test "ls notes that a worker was replaced at its memory limit" {
+	need python3
+	write_conf << END
+[app:fat]
+command = python3 -ISc "import signal; held = b'x' * (60 << 20); signal.pause()"
+workers = 1
+listen = none
+ready = delay:1ms
+max_memory = 30M
+END
+	start_master
+	retry_until 30 sh -c "brood ls | grep -q '^fat .*memory limit'"
 }

@@ -39,7 +39,7 @@ why_has() {
 	NAME=queue
 	retry_until 20 why_has "counts as ready once it listens, or in"
 	wait $!
-	grep -q 'waiting for queue.0 to open a port; .*`-l none`' out
+	grep -q 'starts faster with `-l none`' out
 	grep -q "queue: 1/1 ready" out
 	refuses
 	run -0 ctl shutdown

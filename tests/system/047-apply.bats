@@ -183,7 +183,7 @@ plan() {
 	run -1 ctl reload nobody
 	[[ $output == *'no app "nobody"'* ]]
 	run -0 ctl reload fresh
-	[[ $output == *"fresh: 1/1 ready, generation 1"* ]]
+	[[ $output == *"fresh: 1/1 ready"* ]]
 	[ "$(pids web) $(pids jobs)" = "$web $jobs" ]
 	[ "$(plan -c "$CONF")" = "web keep, jobs reload, fresh keep" ]
 	# A restart of everything means the new one, too.

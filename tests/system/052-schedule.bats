@@ -40,7 +40,7 @@ is_scheduled() {
 	END
 	start_master
 	run -0 ctl status
-	[[ $output == *"job: scheduled, generation 1, next run "* ]]
+	[[ $output == *"job: scheduled, next run "* ]]
 	run -0 ctl why job
 	[[ $output == *"It runs next at "* ]]
 	[ ! -s runs ]

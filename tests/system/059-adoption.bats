@@ -579,7 +579,7 @@ watch = *.js"
 	ctl reload --canary 1 --hold 10m --no-wait
 	retry_until 20 keeper_knows hold_until_us
 	replace_master
-	count_is 1 "generation 2 .* for [0-9]*m" "$LOG"
+	count_is 1 "the new version .* for [0-9]*m" "$LOG"
 	[ "$(worker 1)" = "$other" ]
 	kill -KILL "$(worker 0)"
 	has_failed() { ctl events --json | grep -q rollout_failed; }

@@ -140,7 +140,7 @@ for _ in range(1000):
     os.kill(int(sys.argv[1]), 1)' "$MASTER"
 	has_next
 	touch "$T/go"
-	retry_until 20 log_count_is ' ready, generation [0-9]+$' 2
+	retry_until 20 log_count_is '/[0-9]+ ready$' 2
 	ctl ping
 	retry_until 20 app_is rollout none
 	app_is generation 3

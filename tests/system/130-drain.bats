@@ -62,7 +62,7 @@ events_of() {
 	start_master
 	old=$(slot_pid 1)
 	run -0 ctl drain web.1
-	[ "${lines[-1]}" = "web: 1/2 ready, 1 drained, generation 1" ]
+	[ "${lines[-1]}" = "web: 1/2 ready, 1 drained" ]
 	ended "$old"
 	[ "$(slot 1 '|[.state, .drained, .worker]|tostring')" = '["resting",true,null]' ]
 	[ "$(slot 0 '|[.state, .drained]|tostring')" = '["serving",false]' ]
@@ -79,7 +79,7 @@ events_of() {
 	run -0 ctl drain web.1
 	[ "$(events_of drained)" = 1 ]
 	run -0 ctl resume web.1
-	[ "${lines[-1]}" = "web: 2/2 ready, generation 1" ]
+	[ "${lines[-1]}" = "web: 2/2 ready" ]
 	app_is ready
 	[ "$(slot 1 .drained)" = false ]
 	[ "$(slot_pid 1)" != "$old" ]
@@ -106,13 +106,13 @@ events_of() {
 	web_conf 2
 	start_master
 	run -0 ctl drain web
-	[ "${lines[-1]}" = "web: 0/2 ready, 2 drained, generation 1" ]
+	[ "${lines[-1]}" = "web: 0/2 ready, 2 drained" ]
 	app_is drained
 	ask_in_background 20
 	retry_until 20 waiting_is 20
 	[ ! -s "$T/codes" ]
 	run -0 ctl resume web
-	[ "${lines[-1]}" = "web: 2/2 ready, generation 1" ]
+	[ "${lines[-1]}" = "web: 2/2 ready" ]
 	all_answered
 	stop_master
 }
@@ -126,7 +126,7 @@ events_of() {
 	ask_in_background 30
 	retry_until 20 waiting_is 30
 	run -0 ctl resume web.2
-	[ "${lines[-1]}" = "web: 1/3 ready, 2 drained, generation 1" ]
+	[ "${lines[-1]}" = "web: 1/3 ready, 2 drained" ]
 	[ "$(slot 0 .drained) $(slot 1 .drained) $(slot 2 .drained)" = "true true false" ]
 	app_is drained
 	for _ in {1..20}; do

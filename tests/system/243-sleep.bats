@@ -54,7 +54,7 @@ release() {
 	before=$(starts)
 
 	run -0 ctl status
-	[[ $output == *"web: sleeping, generation 1"*"idle for 100ms"* ]]
+	[[ $output == *"web: sleeping"*"idle for 100ms"* ]]
 	run -0 brood ls
 	[[ $output =~ web\ +sleeping\ .*$PORT ]]
 	run -0 ctl why web.0

@@ -272,7 +272,7 @@ json() {
 	run brood reload -v
 	[ "$status" -eq 0 ]
 	[[ ${lines[0]} == "web.0: starting"* ]]
-	[[ ${lines[-1]} =~ ^"web: 2/2 ready, generation 7 ("[0-9]+" ms)"$ ]]
+	[[ ${lines[-1]} =~ ^"web: 2/2 ready ("[0-9]+" ms)"$ ]]
 	fake failing bad
 	run brood reload -i bad
 	[ "$status" -eq 1 ]

@@ -230,7 +230,7 @@ START_TEST(an_event_tells_who_what_and_which_process)
 	for (size_t i = 0; i < sizeof(cases) / sizeof(cases[0]); i++) {
 		json_t *event = json_loads(cases[i].event, 0, NULL);
 		struct str s = {0};
-		event_add_text(&s, event);
+		event_add_text(&s, event, true);
 		ck_assert_str_eq(str_text(&s), cases[i].text);
 		str_free(&s);
 		json_decref(event);

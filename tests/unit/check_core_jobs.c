@@ -33,7 +33,7 @@ START_TEST(job_that_ends_with_0_is_done)
 	spawned(1);
 	exited(1, 0, 0);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
-	ck_assert_str_eq(find(ACTION_REPLY)->text, "web: 1/1 done, generation 1");
+	ck_assert_str_eq(find(ACTION_REPLY)->text, "web: 1/1 done");
 	ck_assert(find(ACTION_OBITUARY)->obituary.done);
 	ck_assert(find(ACTION_OBITUARY)->obituary.expected);
 	ck_assert(slot_is_done(core->apps->slots[0]));

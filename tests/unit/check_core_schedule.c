@@ -75,7 +75,7 @@ is_said(enum reply_code code, const char *text)
 START_TEST(job_runs_at_its_times_only)
 {
 	configure(0, 7);
-	is_said(REPLY_DONE, "web: scheduled, generation 1");
+	is_said(REPLY_DONE, "web: scheduled");
 	ck_assert_int_eq(core_next_alarm(core), 0);
 	tell_time(10 * PERIOD + 1);
 	ck_assert_int_eq(core_next_alarm(core), 11 * PERIOD);
@@ -356,7 +356,7 @@ START_TEST(run_now_runs_a_job_that_does_not_run)
 	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
 	spawned(1);
 	exited(1, 0, 0);
-	is_said(REPLY_DONE, "web: 1/1 done, generation 1");
+	is_said(REPLY_DONE, "web: 1/1 done");
 	operate(EVENT_RUN, 8);
 	spawned(2);
 	exited(2, 3, 0);
@@ -364,7 +364,7 @@ START_TEST(run_now_runs_a_job_that_does_not_run)
 	operate(EVENT_RUN, 9);
 	spawned(3);
 	later(1 * SEC);
-	is_said(REPLY_DONE, "web: 1/1 ready, generation 1");
+	is_said(REPLY_DONE, "web: 1/1 ready");
 	operate(EVENT_RUN, 10);
 	is_said(REPLY_FAILED, "web is already running");
 	ck_assert_uint_eq(core->apps->starts, 3);
@@ -379,7 +379,7 @@ START_TEST(stopped_job_does_not_run)
 	operate(EVENT_RUN, 8);
 	is_said(REPLY_FAILED, "web is stopped; run `brood start web` first");
 	operate(EVENT_START, 9);
-	is_said(REPLY_DONE, "web: scheduled, generation 1");
+	is_said(REPLY_DONE, "web: scheduled");
 	ck_assert_int_eq(core_next_alarm(core), 0);
 	tell_time(20 * PERIOD + 1);
 	ck_assert_uint_eq(core->apps->starts, 0);
@@ -484,11 +484,13 @@ START_TEST(reload_neither_runs_a_job_nor_stops_it)
 	tell_time(11 * PERIOD);
 	spawned(1);
 	configure(1, 7);
-	is_said(REPLY_DONE, "web: scheduled, generation 2");
+	is_said(REPLY_DONE, "web: scheduled");
+	ck_assert_uint_eq(core->apps->generation->number, 2);
 	ck_assert_ptr_null(find(ACTION_SIGNAL));
 	exited(1, 1, 0);
 	configure(2, 8);
-	is_said(REPLY_DONE, "web: scheduled, generation 3");
+	is_said(REPLY_DONE, "web: scheduled");
+	ck_assert_uint_eq(core->apps->generation->number, 3);
 	ck_assert_uint_eq(core->apps->starts, 1);
 	tell_time(12 * PERIOD);
 	ck_assert_ptr_eq(find(ACTION_SPAWN)->launch, &cookies[2]);
@@ -508,7 +510,8 @@ START_TEST(job_without_its_schedule_starts)
 	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
 	spawned(1);
 	later(1 * SEC);
-	is_said(REPLY_DONE, "web: 1/1 ready, generation 2");
+	is_said(REPLY_DONE, "web: 1/1 ready");
+	ck_assert_uint_eq(core->apps->generation->number, 2);
 	ck_assert_int_eq(core_next_alarm(core), CORE_NO_ALARM);
 }
 END_TEST

@@ -82,7 +82,7 @@ cli_print_app(const struct cli *cli, const json_t *app)
 	json_int_t ready = json_integer_value(json_object_get(app, "ready"));
 	json_int_t workers = json_integer_value(json_object_get(app, "workers"));
 	uint64_t took_ms = (clock_now_us() - cli->started_us) / 1000;
-	bool is_idle = overview_app_is_idle(app);
+	bool is_idle = overview_app_is_idle(app) || strcmp(text_of(app, "state"), "resting") == 0;
 	char age[32], count[64];
 
 	if (took_ms < 10000)
@@ -90,39 +90,35 @@ cli_print_app(const struct cli *cli, const json_t *app)
 	else
 		units_format_age_ms(took_ms, age, sizeof(age));
 	if (is_idle)
-		(void)snprintf(count, sizeof(count), "%s", text_of(app, "state"));
+		(void)snprintf(count, sizeof(count), "%s", term_state_label(text_of(app, "state")));
 	else
 		(void)snprintf(
 		    count, sizeof(count), "%lld/%lld ready", (long long)ready, (long long)workers);
 	term_put(stdout, name ? name : "?");
-	printf(": %s%s%s, generation %lld%s (%s)\n",
+	printf(": %s%s%s%s (%s)\n",
 	    term_on(t->color, is_idle || ready >= workers ? TINT_GOOD : TINT_WARN), count,
-	    term_off(t->color), (long long)json_integer_value(json_object_get(app, "generation")),
-	    json_is_true(json_object_get(app, "no_port")) ? ", no port" : "", age);
+	    term_off(t->color), json_is_true(json_object_get(app, "no_port")) ? ", no port" : "",
+	    age);
 }
 
 /* plan: of `apply`, which shows only the apps that it changed; else NULL. */
 static void
 print_summary(struct cli *cli, const char *app, const json_t *plan)
 {
-	struct failure f = {0};
-	size_t i;
+	struct failure ignored = {0}; /* the operation has succeeded, even if this fails */
+	json_t *status = client_call(cli->instance.client, "status",
+	    json_pack("{s:s*, s:b}", "app", app, "brief", 1), clock_now_us() + QUERY_MS * 1000,
+	    &ignored);
 	const json_t *a;
+	size_t i;
 
-	json_decref(cli->instance.status);
-	cli->instance.status = NULL;
-	if (instance_get_status(&cli->instance, 0, &f) < 0) {
-		/* The operation is done; that it cannot be shown is no failure of it. */
-		failure_done(&f);
-		return;
-	}
-	usage_add(&cli->instance, 1);
-	json_array_foreach(json_object_get(cli->instance.status, "apps"), i, a)
+	json_array_foreach(json_object_get(status, "apps"), i, a)
 	{
-		const char *name = json_string_value(json_object_get(a, "name"));
-		if (plan ? apply_changes(plan, name) : !app || (name && strcmp(name, app) == 0))
+		if (!plan || apply_changes(plan, text_of(a, "name")))
 			cli_print_app(cli, a);
 	}
+	json_decref(status);
+	failure_done(&ignored);
 }
 
 static void
@@ -280,6 +276,7 @@ perform(struct cli *cli, const struct change *ch)
 	result = client_call(cli->instance.client, ch->method, ch->params,
 	    cli_deadline_us(cli, ch->waits && !cli->no_wait ? 0 : QUERY_MS), &f);
 	client_on_wait(cli->instance.client, NULL, NULL);
+	progress_finish(course.progress, result ? "" : str_text(&f.text));
 	saved = save_outcome(cli, ch, result, &f, &unsaved);
 	if (saved < 0 && !result)
 		cli_hint(cli, "warning: %s", str_text(&unsaved.text));
@@ -641,6 +638,7 @@ shut_down(struct cli *cli)
 	client_on_notification(client, on_progress, &course);
 	client_on_wait(client, progress_idle, course.progress);
 	result = client_call(client, "shutdown", ch.params, cli_deadline_us(cli, 0), &f);
+	progress_finish(course.progress, "");
 	/* A master that ends before its answer is written has done what was asked. */
 	if (!result && f.lost)
 		result = json_pack("{s:s}", "message", "has ended");

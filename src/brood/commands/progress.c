@@ -19,6 +19,8 @@
 /* After so long without an event, the user reads what the operation waits for. A program that is known to have no
  * port is ready after one second, so its start ends without that line. */
 #define PATIENCE_US 1500000
+#define PORT_WAIT_US 4000000 /* a start that took longer has waited for a port */
+#define HELD_MAX 16
 
 struct live_line {
 	char who[64]; /* "web.2" */
@@ -44,6 +46,8 @@ struct progress {
 	size_t len; /* lines on the screen */
 	size_t room; /* most that the terminal can rewrite */
 	char suspect[64];
+	json_t *held[HELD_MAX]; /* failures that the final error may repeat */
+	size_t held_len;
 };
 
 struct progress *
@@ -65,6 +69,8 @@ progress_free(struct progress *p)
 {
 	for (size_t i = 0; p && i < p->len; i++)
 		free(p->lines[i].text);
+	for (size_t i = 0; p && i < p->held_len; i++)
+		json_decref(p->held[i]);
 	free(p);
 }
 
@@ -89,30 +95,21 @@ name_slot(const json_t *event, char *buf, size_t size)
 		(void)snprintf(buf, size, "%s", text_of(event, "app"));
 }
 
-static void
-add_what(struct str *out, const json_t *event)
-{
-	json_int_t pid = json_integer_value(json_object_get(event, "pid"));
-	json_int_t generation = json_integer_value(json_object_get(event, "generation"));
-	const char *text = text_of(event, "text");
-
-	str_add(out, *text ? text : text_of(event, "event"));
-	if (pid > 0 && generation > 0)
-		str_addf(
-		    out, " (pid %lld, generation %lld)", (long long)pid, (long long)generation);
-	else if (pid > 0)
-		str_addf(out, " (pid %lld)", (long long)pid);
-}
-
 void
-event_add_text(struct str *out, const json_t *event)
+event_add_text(struct str *out, const json_t *event, bool with_generation)
 {
+	json_int_t pid = number_of(event, "pid"), generation = number_of(event, "generation");
 	char who[64];
 
 	name_slot(event, who, sizeof(who));
 	if (*who)
 		str_addf(out, "%s: ", who);
-	add_what(out, event);
+	str_add(out, text_of(event, *text_of(event, "text") ? "text" : "event"));
+	if (pid > 0 && generation > 0 && with_generation)
+		str_addf(
+		    out, " (pid %lld, generation %lld)", (long long)pid, (long long)generation);
+	else if (pid > 0)
+		str_addf(out, " (pid %lld)", (long long)pid);
 }
 
 static enum tint
@@ -289,13 +286,7 @@ add_awaited(struct str *out, const struct progress *p)
 	}
 	if (n > NAMED_MAX)
 		str_addf(out, " and %zu more", n - NAMED_MAX);
-	if (ends)
-		str_add(out, " to shut down");
-	else if (may_have_no_port(p->cli))
-		str_add(out, " to open a port; a program without one is ready after 8s, and with "
-		             "`-l none` after 1s");
-	else
-		str_add(out, " to become ready");
+	str_add(out, ends ? " to shut down" : " to become ready");
 }
 
 int
@@ -317,19 +308,79 @@ progress_idle(void *arg)
 	return -1;
 }
 
-/* Returns true for an event that the final error message repeats. */
+/* --- failures, which are shown once ---------------------------------------------------------- */
+
+/* Returns true for an event that the final error message always repeats. */
 static bool
-is_in_answer(const struct cli *cli, const json_t *event)
+is_in_answer(const json_t *event)
 {
 	static const char *const repeated[] = {
 	    "config_refused", "sandbox_denied", "start_failed", NULL};
-	const char *name = json_string_value(json_object_get(event, "event"));
 
-	/* Without an app's name, several rollouts can fail, and the answer gives only one reason. */
-	if (name && strcmp(name, "rollout_failed") == 0)
-		return cli->term.live && cli->verb->target == TARGET_APP && cli->args_len > 0;
-	return name && word_is(name, repeated);
+	return word_is(text_of(event, "event"), repeated);
 }
+
+/* Returns true if text names the cause of a failure event: "exit 1" in "gave up: exit 1 (after 2s)". */
+static bool
+names_cause(const char *text, const json_t *event)
+{
+	const char *cause = text_of(event, "text");
+	size_t len;
+
+	if ((word_begins(cause, "gave up") || word_begins(cause, "next start")) && strstr(cause, ": "))
+		cause = strstr(cause, ": ") + 2;
+	len = strcspn(cause, "(;");
+	len -= len > 0 && cause[len - 1] == ' ';
+	return memmem(text, strlen(text), cause, len) != NULL;
+}
+
+/* Keeps a failure for progress_finish(), once per app and cause. Returns false for other events. */
+static bool
+hold_failure(struct progress *p, const json_t *event)
+{
+	static const char *const failures[] = {"worker_exit", "restart_delayed", "slot_failed",
+	    "rollout_failed", "release_failed", "listen_failed", NULL};
+
+	if (p->cli->verbose || !word_is(text_of(event, "event"), failures) ||
+	    (tint_of(event) == TINT_NONE && strcmp(text_of(event, "event"), "worker_exit") == 0) ||
+	    p->held_len == HELD_MAX)
+		return false;
+	for (size_t i = 0; i < p->held_len; i++)
+		if (strcmp(text_of(p->held[i], "app"), text_of(event, "app")) == 0 &&
+		    names_cause(text_of(p->held[i], "text"), event))
+			return true;
+	p->held[p->held_len++] = json_deep_copy(event);
+	return true;
+}
+
+static void
+show_event(const struct progress *p, const json_t *event)
+{
+	struct str s = {0};
+
+	event_add_text(&s, event, p->cli->verbose);
+	show_above(p, tint_of(event), str_text(&s));
+	str_free(&s);
+}
+
+void
+progress_finish(struct progress *p, const char *error)
+{
+	if (!p)
+		return;
+	if (*error && p->held_len > 0 && p->cli->term.live) {
+		go_up(p->len);
+		printf("\r\033[J");
+		while (p->len > 0)
+			free(p->lines[--p->len].text);
+	}
+	for (size_t i = 0; i < p->held_len; i++)
+		if (!names_cause(error, p->held[i]))
+			show_event(p, p->held[i]);
+	(void)fflush(stdout);
+}
+
+/* --- events ---------------------------------------------------------------------------------- */
 
 /* Returns true for the steps of an operation that is going well, which only --verbose shows. A terminal
  * shows those of workers anyway, because the next step overwrites them. */
@@ -349,7 +400,8 @@ is_routine(const struct progress *p, const json_t *event)
 void
 progress_show(struct progress *p, const json_t *event)
 {
-	bool has_slot = json_is_integer(json_object_get(event, "slot"));
+	bool has_slot = json_is_integer(json_object_get(event, "slot")), is_held;
+	const char *name = text_of(event, "event");
 	enum tint tint = tint_of(event);
 	struct str s = {0};
 	char who[64];
@@ -362,16 +414,23 @@ progress_show(struct progress *p, const json_t *event)
 	p->has_said = false;
 	if (has_slot && (tint == TINT_BAD || tint == TINT_WARN))
 		(void)snprintf(p->suspect, sizeof(p->suspect), "%s", who);
-	if (p->cli->json || is_in_answer(p->cli, event) || is_routine(p, event))
+	if (p->cli->json || is_in_answer(event) || is_routine(p, event))
 		return;
-	if (!p->cli->term.live || !has_slot || p->cli->verbose) {
-		event_add_text(&s, event);
+	is_held = hold_failure(p, event);
+	if (strcmp(name, "rollout_back") == 0 && !p->cli->verbose) {
+		str_addf(&s, "%s: rolling back", who);
 		show_above(p, tint, str_text(&s));
 		str_free(&s);
+	} else if (!p->cli->term.live || !has_slot || p->cli->verbose) {
+		if (!is_held)
+			show_event(p, event);
 	} else if (!is_old_news(p, who, event, tint)) {
 		str_add(&s, text_of(event, *text_of(event, "text") ? "text" : "event"));
 		if (s.data)
 			show_slot(p, who, s.data, tint, event);
 	}
+	if (strcmp(name, "ready_assumed") == 0 && may_have_no_port(p->cli) &&
+	    clock_now_us() > p->cli->started_us + PORT_WAIT_US)
+		show_above(p, TINT_DIM, "a program without a port starts faster with `-l none`");
 	(void)fflush(stdout);
 }

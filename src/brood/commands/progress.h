@@ -15,6 +15,9 @@ struct progress *progress_new(const struct cli *cli); /* NULL without memory: sh
 void progress_free(struct progress *p);
 /* event: EVENT of brood-protocol(7). NULL p is fine. */
 void progress_show(struct progress *p, const json_t *event);
+/* Shows the failures that progress_show() has held back, except those that error names. Call this
+ * before printing the outcome; error is its message, or "" on success. NULL p is fine. */
+void progress_finish(struct progress *p, const char *error);
 /* Call this before each wait for an event; arg is a struct progress, or NULL. If no event has come for a while, it
  * prints once what the operation waits for. Returns after how many milliseconds to call it again, or -1. */
 int progress_idle(void *arg);
@@ -23,6 +26,6 @@ const char *progress_suspect(const struct progress *p);
 
 /* One event as text without its newline: "web.2: ready after 14 ms (pid 812, generation 8)". */
 struct str;
-void event_add_text(struct str *out, const json_t *event);
+void event_add_text(struct str *out, const json_t *event, bool with_generation);
 
 #endif

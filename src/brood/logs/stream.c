@@ -558,7 +558,7 @@ print_event(struct stream *st, const json_t *event)
 	when_format(text_of(event, "time"), clock, sizeof(clock));
 	if (st->names_instance)
 		str_addf(&s, "%s/", text_of(event, "instance"));
-	event_add_text(&s, event);
+	event_add_text(&s, event, true);
 	printf("%s%s%s %s%-5s%s ", term_on(t->color, TINT_DIM), clock, term_off(t->color),
 	    term_on(t->color, level_tint(level)), level, term_off(t->color));
 	term_put(stdout, str_text(&s));

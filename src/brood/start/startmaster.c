@@ -507,6 +507,13 @@ print_accepted(const struct cli *cli)
 static int
 conclude(struct launch *l, int waited)
 {
+	bool has_failed = json_object_get(l->end, "failed") != NULL;
+	struct str error = {0};
+
+	if (has_failed)
+		str_addf(&error, "%s %s", text_of(l->end, "message"), text_of(l->refused, "text"));
+	progress_finish(l->progress, str_text(&error));
+	str_free(&error);
 	if (waited == CLI_TIMEOUT) {
 		cli_fail(l->cli, CLI_TIMEOUT, "timed out; still starting in the background");
 		if (l->refused)
@@ -518,11 +525,11 @@ conclude(struct launch *l, int waited)
 	if (waited)
 		return cli_fail(l->cli, waited, "interrupted");
 	/* The output must not depend on whether the workers happened to be ready already. */
-	if (l->begun && l->cli->no_wait && !json_object_get(l->end, "failed"))
+	if (l->begun && l->cli->no_wait && !has_failed)
 		return print_accepted(l->cli);
 	if (!l->end)
 		return explain_death(l);
-	if (json_object_get(l->end, "failed"))
+	if (has_failed)
 		return explain_failed(l);
 	print_ready(l);
 	return CLI_OK;

@@ -365,16 +365,14 @@ describe_slots(const struct app *a, char text[ACTION_TEXT_MAX])
 	else if (a->wanted != APP_RUN)
 		text_format(text, "%s: stopped", a->name);
 	else if (app_is_asleep(a))
-		text_format(text, "%s: sleeping, generation %u", a->name, a->generation->number);
+		text_format(text, "%s: sleeping", a->name);
 	else if (drained > 0)
-		text_format(text, "%s: %u/%u ready, %u drained, generation %u", a->name,
-		    app_count_ready(a), a->target_len, drained, a->generation->number);
+		text_format(text, "%s: %u/%u ready, %u drained", a->name, app_count_ready(a),
+		    a->target_len, drained);
 	else if (done > 0)
-		text_format(text, "%s: %u/%u done, generation %u", a->name, done, a->target_len,
-		    a->generation->number);
+		text_format(text, "%s: %u/%u done", a->name, done, a->target_len);
 	else
-		text_format(text, "%s: %u/%u ready, generation %u", a->name, app_count_ready(a),
-		    a->target_len, a->generation->number);
+		text_format(text, "%s: %u/%u ready", a->name, app_count_ready(a), a->target_len);
 	return failed > 0;
 }
 
@@ -427,7 +425,7 @@ operation_end(struct app *a, struct op *op)
 	} else if (op->kind != OP_RUN && a->wanted == APP_RUN && schedule_is_set(a->generation)) {
 		/* How the last run went is no outcome of this operation. */
 		failed = false;
-		text_format(text, "%s: scheduled, generation %u", a->name, a->generation->number);
+		text_format(text, "%s: scheduled", a->name);
 	} else if (op->kind == OP_RELOAD && a->wanted == APP_RUN) {
 		failed |= app_count_ready(a) + app_count_done(a) < a->target_len;
 	} else if (op->kind == OP_STOP) {

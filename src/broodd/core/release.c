@@ -35,8 +35,8 @@ release_begin(struct app *a, struct generation *g)
 	a->release.of = generation_ref(g);
 	a->release.since_us = a->core->now_us;
 	a->release.given_up = false;
-	note_app(a, NOTE_RELEASE_STARTED, false,
-	    "generation %u: running %s before starting workers", g->number, g->conf->release[0]);
+	note_app(a, NOTE_RELEASE_STARTED, false, "running %s before starting workers",
+	    g->conf->release[0]);
 }
 
 void
@@ -62,16 +62,15 @@ release_on_ended(struct app *a, bool ok, const char *what)
 		note_app(a, NOTE_RELEASE_FAILED, true, "%s was stopped after %s",
 		    g->conf->release[0], age);
 	} else if (ok) {
-		note_app(a, NOTE_RELEASE_DONE, false, "generation %u: %s finished after %s",
-		    g->number, g->conf->release[0], age);
+		note_app(
+		    a, NOTE_RELEASE_DONE, false, "%s finished after %s", g->conf->release[0], age);
 	} else {
 		/* An operator who started several apps gets this text, too, so it names the app. */
 		text_format(
 		    a->release.failure, "%s: release = %s: %s", a->name, g->conf->release[0], what);
 		a->release.failed = g->number;
 		note_app(a, NOTE_RELEASE_FAILED, true,
-		    "release = %s: %s; generation %u was not started", g->conf->release[0], what,
-		    g->number);
+		    "release = %s: %s; the new version was not started", g->conf->release[0], what);
 	}
 	a->release.of = NULL;
 	generation_unref(a->core, g);

@@ -396,7 +396,7 @@ must_hold(struct app *a, uint64_t time_us, const char *what)
 	r->hold = HOLD_RUNS;
 	timer_arm(&a->core->timers, &r->timer, a->core->now_us + time_us);
 	units_format_duration_ms(time_us / 1000, text, sizeof(text));
-	note_app(a, NOTE_ROLLOUT_HELD, false, "generation %u %s for %s", r->to->number, what, text);
+	note_app(a, NOTE_ROLLOUT_HELD, false, "the new version %s for %s", what, text);
 	return true;
 }
 
@@ -660,8 +660,7 @@ rollout_on_verified(struct app *a, bool intact, const char *what)
 	}
 	set_state(a, ROLLOUT_BACK);
 	a->rollout.started_us = a->core->now_us;
-	note_app(a, NOTE_ROLLOUT_BACK, true, "rolling back to generation %u: %s",
-	    a->rollout.from->number, a->rollout.reason);
+	note_app(a, NOTE_ROLLOUT_BACK, true, "rolling back: %s", a->rollout.reason);
 }
 
 void

@@ -342,9 +342,8 @@ switch_over(struct slot *s)
 	char text[ACTION_TEXT_MAX];
 
 	s->next = NULL;
-	text_format(text, "replaced by pid %d of generation %u%s%s", (int)new->pid,
-	    new->generation->number, cause == CAUSE_RELOAD ? "" : ": ",
-	    cause == CAUSE_RELOAD ? "" : old->replace_reason);
+	text_format(text, "replaced by pid %d%s%s", (int)new->pid,
+	    cause == CAUSE_RELOAD ? "" : ": ", cause == CAUSE_RELOAD ? "" : old->replace_reason);
 	/* The seat changes first, so that worker_leave() cuts the old worker off from the old seat. */
 	s->seat = new->seat;
 	s->back = new->back;

@@ -282,9 +282,10 @@ say_in_use(const struct listen_spec *spec, const char *label, struct err *e)
 	if (pid == getpid())
 		return err_set(e, -EADDRINUSE, "%s: %s: this process is already listening on it",
 		    label, strerror(EADDRINUSE));
+	/* Stopping a master would stop all of its apps. */
 	return err_set(e, -EADDRINUSE,
-	    "%s: %s: process %d (%s) is listening on it; stop it or choose another port", label,
-	    strerror(EADDRINUSE), (int)pid, name);
+	    "%s: %s: process %d (%s) is listening on it; %schoose another port", label,
+	    strerror(EADDRINUSE), (int)pid, name, strcmp(name, "broodd") == 0 ? "" : "stop it or ");
 }
 
 /* What the operator can do about it, in words. */
