@@ -44,7 +44,7 @@ EXTRA_DIST += README tests/portability/install tests/portability/run-demo
 EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format .clang-tidy .dockerignore .editorconfig \
 	.eslintrc.json \
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
-	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes tests/portability/musl \
+	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes tests/portability/compilers \
 	tests/portability/package tests/portability/roots.bash tests/portability/user-inside \
 	tests/host/guest tests/host/run tests/host/vm
 
@@ -74,6 +74,9 @@ list-flags:
 	@printf '%s\n' -I$(abs_top_builddir) $(AM_CPPFLAGS) $(CPPFLAGS) $(LLHTTP_CFLAGS) -I$(top_srcdir)/tests/lib \
 		$$($(PKG_CONFIG) --silence-errors --cflags libpq)
 
+list-warnings:
+	@printf '%s\n' $(WARN_CFLAGS) $(WERROR_CFLAGS)
+
 # Reports, for people.
 coverage:
 	$(MAKE) $(AM_MAKEFLAGS) check
@@ -96,4 +99,4 @@ clean-local:
 	-find . -name '*.gcda' -o -name '*.gcno' | xargs -r rm -f
 	-rm -rf html tests/npm tests/system/pages
 
-.PHONY: check-host coverage lint list-dist list-flags list-results
+.PHONY: check-host coverage lint list-dist list-flags list-results list-warnings
