@@ -360,12 +360,12 @@ END
 		[ "$output" = "takes over" ]
 	done
 	# Lines of workers have had a NUL in them.
-	sed 's/"lines":\[\]/"lines":[{"text":"a\\u0000b"}]/' "$top_srcdir/tests/records/0.1.0.json" > record
+	sed 's/"lines":\[\]/"lines":[{"text":"a\\u0000b"}]/' "$top_srcdir/tests/records/ab0a0fd.json" > record
 	grep -q u0000 record
 	run -0 "$top_builddir/broodd" --check-record < record
 	run -71 "$top_builddir/broodd" --check-record < /dev/null
 	run -71 "$top_builddir/broodd" --check-record <<< '{"brood_record": 1}'
-	sed 's/"brood_record":1/"brood_record":99/' "$top_srcdir/tests/records/0.1.0.json" > record
+	sed 's/"brood_record":1/"brood_record":99/' "$top_srcdir/tests/records/ab0a0fd.json" > record
 	run -71 "$top_builddir/broodd" --check-record < record
 	[[ $output == *99* ]]
 }

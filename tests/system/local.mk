@@ -1,34 +1,29 @@
 # Process tests: the real programs. NNN-subject.bats; numbers run from basic to subtle.
 # Tests start in the order of these lists: the longest first, so that none runs alone at the end.
 system_tests = \
+	tests/system/059-adoption.bats \
+	tests/system/058-upgrade.bats \
+	tests/system/188-boot.bats \
+	tests/system/240-sandbox.bats \
+	tests/system/180-import.bats \
+	tests/system/185-hooks.bats \
+	tests/system/187-logs.bats \
 	tests/system/140-dispatch.bats \
-	tests/system/110-ring.bats \
 	tests/system/100-listeners.bats \
 	tests/system/cli_client.bats \
-	tests/system/081-faults-n.bats \
 	tests/system/040-verbs.bats \
-	tests/system/042-top.bats \
-	tests/system/044-lifecycle.bats \
 	tests/system/047-apply.bats \
 	tests/system/048-watch.bats \
-	tests/system/051-start-again.bats \
-	tests/system/052-schedule.bats \
 	tests/system/053-release.bats \
-	tests/system/054-rollback.bats \
 	tests/system/163-dialects.bats \
 	tests/system/130-drain.bats \
-	tests/system/080-faults-c.bats \
-	tests/system/071-faults-f.bats \
 	tests/system/076-faults-w.bats \
 	tests/system/070-faults-p.bats \
 	tests/system/161-node.bats \
 	tests/system/121-probe.bats \
 	tests/system/122-probe-exec.bats \
-	tests/system/123-pairs.bats \
-	tests/system/120-stall.bats \
 	tests/system/074-faults-x.bats \
 	tests/system/030-messages.bats \
-	tests/system/050-policies.bats \
 	tests/system/072-faults-s.bats \
 	tests/system/020-notify.bats \
 	tests/system/162-node-channel.bats \
@@ -36,13 +31,12 @@ system_tests = \
 	tests/system/065-control.bats \
 	tests/system/067-secrets.bats \
 	tests/system/066-rundir.bats \
-	tests/system/075-faults-t.bats \
 	tests/system/220-httpd.bats \
 	tests/system/243-sleep.bats \
 	tests/system/210-intercept.bats \
 	tests/system/213-transparent.bats \
 	tests/system/215-unix-servers.bats \
-	tests/system/216-ports.bats \
+	tests/system/218-ports.bats \
 	tests/system/073-faults-m.bats \
 	tests/system/001-smoke.bats
 # Real Node workers of several versions.
@@ -51,40 +45,47 @@ EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conform
 # These run only in the normal build. They test other programs, wording or policy, and reach little C code that
 # the unit tests, the simulator and the list above do not.
 plain_system_tests = \
+	tests/system/110-ring.bats \
+	tests/system/071-faults-f.bats \
+	tests/system/051-saved-instances.bats \
+	tests/system/081-faults-n.bats \
+	tests/system/052-schedule.bats \
+	tests/system/080-faults-c.bats \
+	tests/system/050-policies.bats \
+	tests/system/120-stall.bats \
+	tests/system/123-pairs.bats \
+	tests/system/054-rollback.bats \
+	tests/system/042-top.bats \
+	tests/system/044-reload-restart-wake.bats \
+	tests/system/075-faults-t.bats \
 	tests/system/005-hello.bats \
-	tests/system/006-inside.bats \
+	tests/system/006-run-exec.bats \
 	tests/system/041-list.bats \
 	tests/system/043-screen.bats \
-	tests/system/045-paths.bats \
+	tests/system/045-command-paths.bats \
 	tests/system/046-jobs.bats \
-	tests/system/049-primary.bats \
+	tests/system/049-node-primary.bats \
 	tests/system/055-day.bats \
 	tests/system/056-limits.bats \
 	tests/system/085-errors.bats \
 	tests/system/090-programs.bats \
 	tests/system/131-doctor.bats \
-	tests/system/135-leaving.bats \
-	tests/system/137-proof.bats \
+	tests/system/135-stop-wrappers.bats \
+	tests/system/137-reload-probation.bats \
 	tests/system/164-node-spares.bats \
 	tests/system/214-surroundings.bats \
 	tests/system/216-environment.bats \
 	tests/system/217-differences.bats \
-	tests/system/136-versus-kill.bats \
+	tests/system/136-reload-versus-kill.bats \
 	tests/system/124-stack.bats \
 	tests/system/170-bind.bats \
 	tests/system/057-tutorial.bats \
-	tests/system/058-upgrade.bats tests/system/059-adoption.bats \
 	tests/system/150-examples.bats \
-	tests/system/180-import.bats \
 	tests/system/181-import-complete.bats \
-	tests/system/185-hooks.bats \
-	tests/system/186-saved.bats \
-	tests/system/187-logs.bats \
-	tests/system/188-boot.bats \
+	tests/system/186-encodings.bats \
 	tests/system/189-deploy.bats \
 	tests/system/221-monitoring.bats \
 	tests/system/222-page.bats \
-	tests/system/240-sandbox.bats \
 	tests/system/241-sandbox-apps.bats \
 	tests/system/242-max-cpu.bats \
 	tests/system/230-hosts.bats \
@@ -168,5 +169,4 @@ tests_system_bind_cases_LDFLAGS = $(HARDEN_LDFLAGS) -pthread
 TESTS += tests/system/bind_cases
 
 # Not of bats: the load tests speak TAP themselves.
-EXTRA_DIST += tests/system/090-load.tap tests/records/0.1.0.json \
-	tests/records/0.1.0-killed.json
+EXTRA_DIST += tests/system/090-load.tap tests/records

@@ -1,4 +1,4 @@
-# saved: files that people save again with other editors mean the same, or the message names the cause.
+# Files that people save again with other editors mean the same, or the message names the cause.
 
 load ../lib/common
 

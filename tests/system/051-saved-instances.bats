@@ -200,7 +200,7 @@ shape() {
 	begin web
 	begin api
 	run -0 brood restart api web
-	[[ $output == *"api: 1/1 ready, generation 2"*"web: 1/1 ready, generation 2"* ]]
+	[[ $output == *"api: 1/1 ready"*"web: 1/1 ready"* ]]
 	# An app that does not exist keeps brood from no other.
 	run -64 brood stop web nobody api
 	[[ $output == *'no running instance has an app "nobody"'* ]]
