@@ -70,8 +70,8 @@ list_running(pid_t pid, pid_t ret[THREADS_MAX + 1])
 	ret[n] = 0;
 }
 
-/* Returns the thread that stands for the process, or 0. One that was running before the dump and still
- * is says more than any that waits, and moves to the front. The main thread of a JVM only waits. */
+/* Returns the thread that represents the process, or 0. A thread that was running both before and after
+ * the dump is preferred and moved to the front, because the main thread of a JVM usually just waits. */
 static pid_t
 choose_thread(pid_t pid, json_t *threads, const pid_t *running)
 {

@@ -165,7 +165,7 @@ is_replaced() {
 	log_has rollout_failed\|'linked release'
 }
 
-@test "restart, start and scale fail soon with the last words, and a start then takes the mended release" {
+@test "restart, start and scale fail soon with the last words, and a start then takes the fixed release" {
 	expect_in_log .
 	serve 'python3 web.py' 'restart_delay = 3s'
 	release broken

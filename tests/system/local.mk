@@ -42,8 +42,8 @@ system_tests = \
 # Real Node workers of several versions.
 EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conformance.tap \
 	tests/node/module.mjs tests/node/stacks
-# These run only in the normal build. They test other programs, wording or policy, and reach little C code that
-# the unit tests, the simulator and the list above do not.
+# The tests below do not run under sanitizers. They test other programs, wording or policy, and reach little C
+# code that the unit tests, the simulator and the list above do not.
 plain_system_tests = \
 	tests/system/110-ring.bats \
 	tests/system/071-faults-f.bats \

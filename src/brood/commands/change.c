@@ -538,8 +538,8 @@ cmd_run_now(struct cli *cli)
 	        .method = "run_now", .app = cli->args[0], .params = json_object(), .waits = true});
 }
 
-/* Names the ports that a stopped app still has. That is an error with --close: the master may be too
- * old for the option, and cannot close sockets of the service manager. Returns the exit code. */
+/* Names the ports that a stopped app still has. With --close, an open port is an error: the master may
+ * be too old for the option, or the socket may belong to the service manager. Returns the exit code. */
 static int
 report_open_ports(struct cli *cli, const char *app)
 {

@@ -680,7 +680,7 @@ look_at_worker(struct doctor *d, const json_t *app, pid_t pid)
 	if ((has_limit(app, "limit_core") ||
 	        strcmp(text_of(json_object_get(app, "config"), "limit_core"), "unlimited") == 0) &&
 	    prlimit(pid, RLIMIT_CORE, NULL, &limit) == 0 && limit.rlim_max == 0)
-		add_unhonored(d, app, "limit_core", VERDICT_MISSING, "workers leave no core dump",
+		add_unhonored(d, app, "limit_core", VERDICT_MISSING, "workers write no core dump",
 		    "raise the master's hard limit (ulimit -Hc, or LimitCORE= in its unit)");
 }
 

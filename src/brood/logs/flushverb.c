@@ -166,7 +166,7 @@ flush_all(struct stream *st)
 int
 cmd_flush(struct cli *cli)
 {
-	/* It finds the apps as `brood logs` does, and asks for no lines. */
+	/* Find the apps as `brood logs` does, but ask for no lines. */
 	struct stream st = {
 	    .cli = cli,
 	    .method = "logs",

@@ -126,8 +126,8 @@ check_name_is_free(const struct cli *cli, const struct conf *conf, const struct 
 	return CLI_FAILED;
 }
 
-/* The master saves the instance once its start has succeeded. One that is still starting is listed and
- * can be enabled at once, unless it would replace a saved instance. Frees old. */
+/* The master saves the instance once its start has succeeded. An instance that is still starting is
+ * listed and can be enabled at once, unless it would replace a saved instance. Frees old. */
 static int
 end_start(
     const struct cli *cli, const char *name, struct instance_origin *o, struct saved *old, int code)

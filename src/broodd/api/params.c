@@ -352,7 +352,7 @@ call_take_edit(struct call *call)
 	if (!text && !call_param(call, "settings") && !call_param(call, "environment") &&
 	    !call_param(call, "variables"))
 		return true;
-	/* Whoever sets a variable or a key can run anything as the app's user. */
+	/* A client that sets a variable or a key can run anything as the app's user. */
 	if (call->role < CTL_ROLE_ADMIN)
 		return call_refuse(call, RPC_PERMISSION, "changing an app requires the admin role");
 	if (!call->ctx->adhoc)

@@ -360,8 +360,8 @@ select_unix_listeners(struct watch *x, const struct launch *la)
 			x->unix_fds[x->quiet.unix_len++] = la->listeners[i]->fds[0];
 }
 
-/* Ends the watch unless the worker has accepted a UNIX connection since the last look. A program with
- * a handler is not frozen; see is_resuming(). Returns false if the watch goes on. */
+/* Ends the watch unless the worker has accepted a UNIX connection since the last check. A program with
+ * a handler is not frozen; see is_resuming(). Returns false if the watch continues. */
 static bool
 finish_quiet(struct watch *x, const struct worker *w)
 {

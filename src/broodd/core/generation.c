@@ -60,8 +60,8 @@ generation_assign(struct core *c, struct generation **at, struct generation *g)
 	generation_unref(c, old);
 }
 
-/* The way back stays open only if it leads to the same addresses: those of the generation before would be open for
- * nobody. */
+/* A generation is kept for rollbacks only if it has the same addresses. Otherwise its ports would stay open
+ * with no worker on them. */
 void
 generation_make_current(struct app *a, struct generation *g)
 {

@@ -30,13 +30,13 @@ static const char *const runtime_parts[] = {
 /* The parts of pyenv, rbenv and their kin, next to shims/. */
 static const char *const manager_parts[] = {"shims", "bin", "libexec", "plugins", "pyenv.d",
     "rbenv.d", "nodenv.d", "versions", "version", NULL};
-/* Those tools look for these in every directory above the current one. */
+/* Version managers look for these files in every directory above the current one. */
 static const char *const version_files[] = {
     ".python-version", ".ruby-version", ".node-version", NULL};
-/* What deployment tools link to a directory that all releases share. */
+/* Deployment tools link these files to a directory that all releases share. */
 static const char *const shared_files[] = {
     ".env", ".env.local", ".env.production", ".env.production.local", "node_modules", NULL};
-/* What a shell script is likely to start, and a version manager to provide. */
+/* Interpreters that a shell script may start and a version manager may provide. */
 static const char *const interpreters[] = {"python3", "python", "node", "ruby", "java", NULL};
 /* The directories of these files have everything that brood loads into workers. */
 static const char *const own_files[] = {"node-preload.cjs", "brood-bind.so", NULL};

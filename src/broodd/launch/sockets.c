@@ -611,7 +611,7 @@ launch_listeners(const struct app *app, struct listener_info *ret, size_t max)
 	const struct launch *la = app->generation ? app->generation->launch : NULL;
 	size_t n;
 
-	/* If the last start failed, the ports that stay open are those of the generation before. */
+	/* If the last start failed, the ports that stay open are the previous generation's. */
 	if (la && la->listeners_len == 0 && app->wanted == APP_REST && app->previous)
 		la = app->previous->launch;
 	n = la ? la->listeners_len : 0;

@@ -82,7 +82,7 @@ struct probe {
 	uint64_t retry_ms, look_ms; /* the next pauses */
 	uint64_t flushes; /* queues_flushes() when the master connected */
 	/* The app in whose queue the connection is counted as the master's own, or "". The worker may
-	 * be gone by the time the count is taken back. */
+	 * be gone by the time the count is decremented. */
 	char counted_in[49];
 	bool seen; /* the connection was seen in the queue */
 	bool taken; /* a worker has accepted the connection */
@@ -506,8 +506,8 @@ time_left_ms(const struct probe *p)
 	return age_ms < p->timeout_ms ? p->timeout_ms - age_ms : 1;
 }
 
-/* A worker that is briefly slow loses its queue to the others. That says nothing about its answer, so
- * `brood probe` asks again. */
+/* A worker that is briefly slow loses its queue to the others. Another worker may then have
+ * answered, so `brood probe` asks again. */
 static bool
 should_ask_again(const struct probe *p)
 {

@@ -14,9 +14,9 @@ struct err;
 /* Returns a new object with what the caller needs to prepare the generation again, or NULL. */
 typedef json_t *(*snapshot_generation_fn)(void *arg, const struct generation *g);
 
-/* Both return a new object, or NULL without memory. This is "core", as of the monotonic time now_us. */
+/* Returns a new object for the member "core", as of the monotonic time now_us, or NULL without memory. */
 json_t *snapshot_core_save(const struct core *c, uint64_t now_us);
-/* This is an element of "apps", which has every app with a generation. It lists its generations in
+/* Returns a new element for "apps", or NULL; the app must have a generation. The element lists its generations in
  * "generations", the running one first, as objects from fn, and its workers in "workers", each with its "id". */
 json_t *snapshot_core_save_app(const struct app *a, snapshot_generation_fn fn, void *arg);
 

@@ -1,5 +1,5 @@
 /*
- * load: how much processor time workers have used, for scaling by the load and for telling a
+ * load: how much CPU time workers have used, for scaling by the load and for telling a
  * worker that is loading from one that is idle.
  */
 #ifndef BROOD_PROCESS_LOAD_H

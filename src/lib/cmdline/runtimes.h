@@ -8,7 +8,7 @@
 
 struct known_server;
 
-/* What a launch needs to know about its command. */
+/* The classification of a launch's command. */
 struct runtimes {
 	const char *script; /* as in struct command_class */
 	bool is_package_runner; /* npm or its like */

@@ -319,7 +319,7 @@ struct conf_errors {
 
 struct conf_source {
 	const char *path;		/* file to read; "/dev/fd/N" is allowed */
-	const char *text;		/* stands in for the content of that file; may be NULL */
+	const char *text;		/* is used instead of that file's content; may be NULL */
 	/* If not NULL, this is parsed instead of a file: the output of conf_print() for all or some
 	 * apps of an accepted configuration. Size limits and rules between keys do not apply. */
 	const char *printed;

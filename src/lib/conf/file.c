@@ -102,9 +102,9 @@ is_user(const char *user, uid_t uid)
 	return units_parse_uint(user, UINT32_MAX, &number) == 0 && number == uid;
 }
 
-/* Whoever can write the file decides what runs with our rights (X4), unless the file affects only
- * programs that run as that same user. Such a user may own the directory only together with the open
- * file; otherwise a link there could lead to a secret of root's. */
+/* A user who can write the file could run code with our rights (X4), unless the file affects only
+ * that user's own programs. If that user owns the directory, they must also own the open file;
+ * otherwise a link there could lead to one of root's secrets. */
 static int
 check_trust(const char *path, const struct stat *st, const char *user, struct err *e)
 {

@@ -443,7 +443,7 @@ parse_raw(struct load *l)
 		else if (s[i].kind == SECTION_HOOK)
 			add_hook(l, &s[i]);
 	}
-	/* Who may own an environment file depends on the app's user. */
+	/* The permitted owner of an environment file depends on the app's user. */
 	take_keys(l, true);
 	take_keys(l, false);
 	for (size_t i = 0; i < len && !l->no_memory; i++) {

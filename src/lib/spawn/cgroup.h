@@ -12,8 +12,8 @@
 
 #define CGROUP_SCOPE_PREFIX "brood-" /* of the scopes that `brood start` asks systemd for */
 
-/* Returns the directory in which this process may create groups, or NULL; free() it. That is the group of a unit with
- * Delegate=yes, or of a container whose process 1 this is. In a container, in a scope of brood's, or with
+/* Returns the directory in which this process may create groups, or NULL; free() it. It is the cgroup of a unit with
+ * Delegate=yes, or of a container in which this process is PID 1. In a container, in brood's own scope, or with
  * BROOD_SUBGROUP=yes, it first moves into a subgroup together with its children, unless it is in one already. */
 char *cgroup_find(void);
 /* Returns true if dir is the group of such a scope. */
