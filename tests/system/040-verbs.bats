@@ -65,7 +65,7 @@ fails() {
 	json status ps
 	run -0 ctl status -v
 	[[ $output == *"brood: pid $MASTER, up "*", brood 0."* ]]
-	[[ $output == *"web: 2/2 ready, on 127.0.0.1:$PORT"* ]]
+	[[ $output == *"web: 2/2 ready, generation 1, on 127.0.0.1:$PORT"* ]]
 	[[ $output =~ jobs\ +0\ +[0-9]+\ +ready\ +1 ]]
 
 	json describe describe web

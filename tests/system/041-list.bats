@@ -161,7 +161,7 @@ END
 	[ "$(json_of '.apps[0].crashes_often' status)" = true ]
 	run -0 brood
 	[[ $(line shaky) == "shaky ready 1/1 "*"crashes often: see brood why" ]]
-	[[ $(brood status shaky) == *"shaky: 1/1 ready, "*", crashes often"* ]]
+	[[ $(brood status shaky) == *"shaky: 1/1 ready, crashes often"* ]]
 	# A new program deserves another look.
 	run -0 ctl reload
 	[ "$(json_of '.apps[0].crashes_often' status)" = false ]
@@ -333,7 +333,7 @@ wrote() {
 	three_apps
 	for verb in restart reload; do
 		run -0 brood $verb all
-		[[ $output == *"bot: 1/1 ready, generation"*"web: 2/2 ready"*"queue: 1/1 ready"* ]]
+		[[ $output == *"bot: 1/1 ready"*"web: 2/2 ready"*"queue: 1/1 ready"* ]]
 	done
 	run -0 brood stop all
 	run -0 brood ls

@@ -170,7 +170,7 @@ plan() {
 	# An app that is added to a running master waits, too.
 	has_apps '[app:late]' 'command = badworker --no-listen' 'workers = 1' 'autostart = no'
 	run -0 brood apply
-	[[ $output == *"late: not running; autostart = no"*"late: 0/1 ready"* ]]
+	[[ $output == *"late: not running; autostart = no"*"late: stopped"* ]]
 	brood shutdown
 }
 

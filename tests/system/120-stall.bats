@@ -92,8 +92,8 @@ is_served_by() {
 	ask_until 20 is_stalled 1
 	[ "$(slot 1 .stalls)" -ge 1 ]
 	[[ $(slot 1 .worker.reason) == "not accepting connections: "* ]]
-	run ctl status # exits with 1 when the stall has lasted for a second
-	[[ $output == *" stalled "* ]]
+	shown() { [[ $(ctl status) == *" stalled "* ]]; } # once the stall has lasted for a second
+	retry_until 20 shown
 	# Others may only have waited for the CPU.
 	told() { [ "$(ctl events --json -n 1000 | jq -r 'select(.event == "stalled" and .slot == 1).event')" = stalled ]; }
 	retry_until 20 told

@@ -169,7 +169,7 @@ probe_failures = 3"
 	json_of '.slots[0].obituaries[].cause' why web.1 | grep -qx probe
 	run -0 ctl why web.1
 	[[ $output == *"cause: probe"* ]]
-	log_has 'web\.1 .* replaced by pid [0-9]+ .*: health check /healthz failed 3 times: 500 Internal Server Error'
+	log_has 'web\.1 .* replaced by pid [0-9]+: health check /healthz failed 3 times: 500 Internal Server Error'
 	[ "$(worker 0)" = "$other" ]
 	stop_master
 }
@@ -194,7 +194,7 @@ probe_timeout = 1s"
 	start_master
 	pid=$(worker 1)
 	kill -STOP "$pid"
-	retry_until 30 logged 'web\.1 .* replaced by pid [0-9]+ .*: health check /healthz failed 3 times'
+	retry_until 30 logged 'web\.1 .* replaced by pid [0-9]+: health check /healthz failed 3 times'
 	kill -CONT "$pid" || true
 	retry_until 20 is_replaced
 	stop_master
