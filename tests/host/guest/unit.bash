@@ -22,9 +22,9 @@ is_active() {
 	[ "$(property "$1" ActiveState)" = active ]
 }
 
-# has_new_master NAME OLD-PID
+# has_new_master NAME OLD-PID: the PID is asked first, since the old master may die between the two questions.
 has_new_master() {
-	is_active "$1" && [ "$(property "$1" MainPID)" != "$2" ]
+	[ "$(property "$1" MainPID)" != "$2" ] && is_active "$1"
 }
 
 unit_has_limits() {
