@@ -28,22 +28,26 @@ struct oomwatch {
 	int fd; /* of inotify */
 };
 
+/* Reports the kills of the worker with that watch, or of all workers if it is -1. */
 static void
-look_at(struct loop *l, int watch)
+report_kills(struct loop *l, int watch)
 {
-	struct event ev = {.kind = EVENT_OOM_KILLS};
-	struct cgroup_memory_events seen;
-
-	for (const struct worker *w = l->core->workers; w && ev.worker == 0; w = w->by_id.next) {
+	for (const struct worker *w = l->core->workers; w;) {
 		const struct proc *p = procs_find(l, w->id);
+		struct event ev = {.kind = EVENT_OOM_KILLS, .worker = w->id};
+		struct cgroup_memory_events seen;
 
-		if (!p || p->oom_watch != watch || !groups_read_memory(p, &seen))
+		if (!p || p->oom_watch == 0 || (watch >= 0 && p->oom_watch != watch) ||
+		    !groups_read_memory(p, &seen) || seen.kills == 0) {
+			w = w->by_id.next;
 			continue;
-		ev.worker = w->id;
+		}
 		ev.oom_kills.n = seen.kills;
-	}
-	if (ev.oom_kills.n > 0)
 		loop_step(l, &ev);
+		/* The step may have freed workers. The list is in the order of their ids. */
+		for (w = l->core->workers; w && w->id <= ev.worker;)
+			w = w->by_id.next;
+	}
 }
 
 static void
@@ -56,9 +60,11 @@ on_readable(uv_poll_t *poll, int status, int events)
 
 	(void)status;
 	(void)events;
+	/* An event is charged to the master's cgroup. If that is the one that is out of memory, the
+	 * kernel queues IN_Q_OVERFLOW instead, with a wd of -1. */
 	for (ssize_t i = 0; i < n / (ssize_t)sizeof(*changed); i++)
-		if (changed[i].mask & IN_MODIFY)
-			look_at(o->loop, changed[i].wd);
+		if (changed[i].mask & (IN_MODIFY | IN_Q_OVERFLOW))
+			report_kills(o->loop, changed[i].wd);
 }
 
 /* Returns l->process->oomwatch, which the first worker needs, or NULL. */
