@@ -1,11 +1,12 @@
 #!/usr/bin/env python3
-"""tests/lib/client.py PORT FILE: sends requests to 127.0.0.1, one half over new connections, the other half
+"""tests/lib/client.py PORT FILE [PAUSE]: sends requests to 127.0.0.1, one half over new connections, the other half
 over one that is kept. Makes FILE after the first two, and ends when somebody has removed it. Prints how
-many were answered, and ends with 1 if one was not."""
+many were answered, and ends with 1 if one was not. PAUSE is the seconds between two pairs of requests."""
 
 import http.client
 import os
 import sys
+import time
 
 
 def get(connection):
@@ -33,5 +34,7 @@ while answered + failed == 0 or os.path.exists(sys.argv[2]):
     fresh.close()
     if answered + failed == 2:
         open(sys.argv[2], "w").close()
+    if len(sys.argv) > 3:
+        time.sleep(float(sys.argv[3]))
 print(answered, "requests answered,", failed, "failed")
 sys.exit(failed > 0)

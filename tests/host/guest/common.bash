@@ -41,7 +41,7 @@ cgroup_of() {
 loses_nothing() {
 	local client
 
-	python3 /root/files/client.py "$1" /run/sending &
+	python3 /root/files/client.py "$1" /run/sending 0.02 & # a busy guest is slow to emulate
 	client=$!
 	retry test -e /run/sending
 	"${@:2}"
