@@ -31,12 +31,16 @@ static char test_dir[64];
 static inline const char *
 in_dir(const char *name)
 {
-	static char paths[8][256];
+	static char paths[64][256];
 	static unsigned next;
-	char *path = paths[next++ % 8];
+	char path[256];
 
-	(void)snprintf(path, 256, "%s/%s", test_dir, name);
-	return path;
+	(void)snprintf(path, sizeof(path), "%s/%s", test_dir, name);
+	/* A name keeps its buffer, so that polling for one file does not overwrite the path of another. */
+	for (size_t i = 0; i < 64; i++)
+		if (strcmp(paths[i], path) == 0)
+			return paths[i];
+	return memcpy(paths[next++ % 64], path, sizeof(path));
 }
 
 static inline void
