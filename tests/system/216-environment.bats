@@ -42,7 +42,7 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-@test "as process 1, the master stops when a worker sends it TERM" {
+@test "as PID 1, the master stops when a worker sends it TERM" {
 	need_root
 	need unshare
 	write_conf << 'END'

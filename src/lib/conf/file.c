@@ -104,7 +104,7 @@ is_user(const char *user, uid_t uid)
 
 /* A user who can write the file could run code with our rights (X4), unless the file affects only
  * that user's own programs. If that user owns the directory, they must also own the open file;
- * otherwise a link there could lead to one of root's secrets. */
+ * otherwise a link there could lead to a file that only root may read. */
 static int
 check_trust(const char *path, const struct stat *st, const char *user, struct err *e)
 {

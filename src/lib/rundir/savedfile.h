@@ -19,7 +19,7 @@ struct str;
 #define SAVEDFILE_CONF    ".conf"
 #define SAVEDFILE_ENABLED ".enabled"
 
-/* These functions set out->failed if memory is short. run_dir: the one that the user named, or NULL. */
+/* These functions set out->failed when out of memory. run_dir is the directory the user gave, or NULL. */
 void savedfile_add_directory(struct str *out);
 void savedfile_add_path(struct str *out, const char *run_dir, const char *name, const char *ending);
 
