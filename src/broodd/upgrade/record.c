@@ -364,11 +364,13 @@ record_write(struct loop *l, enum record_kind kind, record_fd_fn on_fd, void *ar
 		w.text.data[--w.text.len] = '\0'; /* reopens the object */
 	json_write_open(&w.text, "apps", '[');
 	for (const struct app *a = l->core->apps; a; a = a->next) {
-		json_t *app = a->generation ? snapshot_core_save_app(a, save_launch, &confs) : NULL;
+		json_t *app;
 
+		if (!a->generation)
+			continue;
+		app = snapshot_core_save_app(a, save_launch, &confs);
 		add_processes(l, kind, app);
-		if (a->generation)
-			write_value(&w, app);
+		write_value(&w, app);
 	}
 	json_write_close(&w.text, ']');
 	json_write_open(&w.text, "confs", '[');
