@@ -775,6 +775,7 @@ why_has() {
 	END
 	run -0 brood apply
 	retry_until 60 why_has 'last replaced .*max_memory'
+	brood ls | grep -q 'hit its memory limit'
 	why_has '^no problems: thin$'
 	run -0 brood shutdown --all
 }
