@@ -525,7 +525,7 @@ load_with_warnings(struct loop *l, const char *text, struct conf **ret, struct c
 	source.text = text;
 	source.warnings = &warnings;
 	r = conf_load(&source, ret, errs);
-	/* Or every reload of one app would repeat the warnings about all the others. */
+	/* Skip unchanged warnings, which would otherwise be repeated by every reload of any app. */
 	is_known = r == 0 && (*ret)->warnings_hash == l->conf->warnings_hash;
 	for (size_t i = 0; i < warnings.len && !is_known; i++)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL, "%s", warnings.text[i]);

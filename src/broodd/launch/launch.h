@@ -86,7 +86,7 @@ int launch_fill_context(
 /* Returns how the workers get their sockets. The plan lives as long as the launch, and only
  * launch_lose_interception() changes it. */
 const struct socket_plan *launch_plan(const struct launch *launch);
-/* Returns true if the command is npm or its like. */
+/* Returns true if the command is a package runner such as npm. */
 bool launch_runs_package(const struct launch *launch);
 /* Returns true if the socket of the key `offer` is open for the workers of `launch`. */
 bool launch_is_offered(const struct launch *launch);

@@ -20,7 +20,7 @@ struct mark {
 	pid_t pid; /* of the worker; 0 = not known */
 	char app[49];
 	bool is_of_instance; /* its master had this one's name and run directory */
-	bool may_be_forged; /* a sandboxed process says so itself, so no app is charged for it */
+	bool may_be_forged; /* it is a sandboxed process's own claim, so no app is charged */
 };
 
 /* Returns true if process pid descends from a worker of any master. Returns false, too, if its
