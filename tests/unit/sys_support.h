@@ -31,16 +31,20 @@ static char test_dir[64];
 static inline const char *
 in_dir(const char *name)
 {
-	static char paths[64][256];
+	static char *paths[64];
 	static unsigned next;
-	char path[256];
+	char path[256], **place;
 
 	(void)snprintf(path, sizeof(path), "%s/%s", test_dir, name);
 	/* A name keeps its buffer, so that polling for one file does not overwrite the path of another. */
-	for (size_t i = 0; i < 64; i++)
+	for (size_t i = 0; i < 64 && paths[i]; i++)
 		if (strcmp(paths[i], path) == 0)
 			return paths[i];
-	return memcpy(paths[next++ % 64], path, sizeof(path));
+	place = &paths[next++ % 64];
+	free(*place);
+	*place = strdup(path);
+	ck_assert_ptr_nonnull(*place);
+	return *place;
 }
 
 static inline void
