@@ -385,47 +385,27 @@ configure_all(struct loop *l, struct conf *conf, request_id request, struct err 
 	return configure_whole(l, conf, &plain_rollout, request, e);
 }
 
-/* Makes conf the configuration in force. Apps that stay as they are share their part of it with the one
- * before, so that memory does not grow with each reload. app: the only one that has changed, or NULL if
- * changes says which. */
 static void
-put_in_force(struct loop *l, struct conf *conf, const char *app, const struct changes *changes)
+put_in_force(struct loop *l, struct conf *conf)
 {
-	for (size_t i = 0; i < conf->apps_len; i++) {
-		const char *name = conf->apps[i]->name;
-		const struct app *a = app ? NULL : core_find_app(l->core, name);
-
-		if (app && strcmp(name, app) != 0)
-			conf_share_app(conf, i, conf_find_app(l->conf, name));
-		else if (a && a->generation && changes->items[i].kind == CHANGE_KEEP)
-			conf_share_app(conf, i, a->generation->conf);
-	}
 	(void)conf_ref(conf);
 	conf_unref(l->conf);
 	l->conf = conf;
 }
 
-static size_t
-count_others(const struct conf *conf, const char *app)
+/* Apps that stay as they are share their part with the running generation, so that memory does not grow
+ * with each apply. */
+static void
+share_kept_apps(const struct loop *l, const struct changes *changes)
 {
-	return conf->apps_len - (conf_find_app(conf, app) != NULL);
-}
+	struct conf *conf = changes->conf;
 
-/* Returns true if conf equals the configuration in force except for that app. */
-static bool
-others_are_the_same(const struct loop *l, const struct conf *conf, const char *app)
-{
-	bool same = count_others(conf, app) == count_others(l->conf, app);
-	struct str names = {0};
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		const struct app *a = core_find_app(l->core, conf->apps[i]->name);
 
-	for (size_t i = 0; i < conf->apps_len && same; i++) {
-		const struct conf_app *old = conf_find_app(l->conf, conf->apps[i]->name);
-
-		if (strcmp(conf->apps[i]->name, app) != 0)
-			same = old && conf_app_diff(old, conf->apps[i], &names) == 0;
+		if (a && a->generation && changes->items[i].kind == CHANGE_KEEP)
+			conf_share_app(conf, i, a->generation->conf);
 	}
-	str_free(&names);
-	return same;
 }
 
 /* Starts an app that was added to the configuration, and leaves the others alone. */
@@ -515,7 +495,8 @@ warn_unchangeable(struct loop *l, const struct conf *now)
 }
 
 static int
-load_with_warnings(struct loop *l, const char *text, struct conf **ret, struct conf_errors *errs)
+load_with_warnings(
+    struct loop *l, const char *text, const char *app, struct conf **ret, struct conf_errors *errs)
 {
 	struct conf_source source = l->options.source;
 	struct conf_errors warnings = {0};
@@ -523,6 +504,8 @@ load_with_warnings(struct loop *l, const char *text, struct conf **ret, struct c
 	int r;
 
 	source.text = text;
+	source.only = app;
+	source.others = l->conf;
 	source.warnings = &warnings;
 	r = conf_load(&source, ret, errs);
 	/* Skip unchanged warnings, which would otherwise be repeated by every reload of any app. */
@@ -553,10 +536,12 @@ enter_directory(const struct loop *l)
 		log_debug("directory_gone", NULL, "%s: %s", l->options.directory, strerror(errno));
 }
 
-/* Reads the configuration again. edit: for an app that has no file, or NULL. Returns 0 with a reference,
- * -EINVAL if the configuration is wrong, or -ENOMEM. */
+/* Reads the configuration again. app: the only one that may differ from the configuration in force, or
+ * NULL. edit: for an app that has no file, or NULL. Returns 0 with a reference, -EINVAL if the
+ * configuration is wrong, or -ENOMEM. */
 static int
-read_file(struct loop *l, const struct conf_edit *edit, struct conf **ret, struct err *e)
+read_file(
+    struct loop *l, const char *app, const struct conf_edit *edit, struct conf **ret, struct err *e)
 {
 	struct conf_errors errs = {0};
 	struct str text = {0};
@@ -566,7 +551,7 @@ read_file(struct loop *l, const struct conf_edit *edit, struct conf **ret, struc
 	/* The master of an earlier `brood run` has handed down only the descriptor. */
 	if (r == -ENOENT && !edit)
 		r = 0;
-	if (r == 0 && (r = load_with_warnings(l, text.data, ret, &errs)) < 0)
+	if (r == 0 && (r = load_with_warnings(l, text.data, app, ret, &errs)) < 0)
 		(void)config_refused(l, r, &errs, e);
 	if (r == 0 && edit &&
 	    (r = conf_check_settings(*ret, edit->settings, l->options.background, e)) < 0)
@@ -600,7 +585,7 @@ configure_relink(struct loop *l, struct launch *running)
 	int r;
 
 	/* A release brings its own environment files. Other changes wait for a reload. */
-	if (read_file(l, NULL, &fresh, &e) == 0)
+	if (read_file(l, app->name, NULL, &fresh, &e) == 0)
 		now = conf_find_app(fresh, app->name);
 	if (differs_only_in_env(app, now)) {
 		conf = fresh;
@@ -627,8 +612,10 @@ static int
 read_and_configure(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
     struct err *e)
 {
+	/* Settings may concern [master], too. */
+	bool is_one = app && !(wish->edit && (wish->edit->settings || wish->edit->text));
 	struct conf *conf;
-	int r = read_file(l, wish->edit, &conf, e);
+	int r = read_file(l, is_one ? app : NULL, wish->edit, &conf, e);
 
 	if (r < 0)
 		return r;
@@ -636,11 +623,10 @@ read_and_configure(struct loop *l, const char *app, const struct rollout_wish *w
 		conf_unref(conf);
 		return err_set(e, -ENXIO, "no app %s", app);
 	}
-	/* Settings may concern [master], too. */
-	if (app && !(wish->edit && (wish->edit->settings || wish->edit->text))) {
+	if (is_one) {
 		r = configure_one(l, conf, app, wish, request, e);
-		if (r == 0 && others_are_the_same(l, conf, app))
-			put_in_force(l, conf, app, NULL);
+		if (r == 0)
+			put_in_force(l, conf);
 		conf_unref(conf);
 	} else {
 		warn_unchangeable(l, conf);
@@ -715,7 +701,7 @@ configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e)
 	err_clear(e);
 	if (l->core->shutdown != SHUTDOWN_NONE)
 		return err_set(e, -ECANCELED, "the master is stopping");
-	r = read_file(l, NULL, &conf, e);
+	r = read_file(l, NULL, NULL, &conf, e);
 	if (r < 0)
 		return r;
 	r = changes_make(l->core, conf, ret);
@@ -743,7 +729,8 @@ configure_apply(struct loop *l, const struct changes *changes, request_id reques
 		manager_reload_failed(l, request, e->text);
 		return as_refusal(l, r);
 	}
-	put_in_force(l, changes->conf, NULL, changes);
+	share_kept_apps(l, changes);
+	put_in_force(l, changes->conf);
 	follow_sections(l);
 	return 0;
 }

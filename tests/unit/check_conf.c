@@ -1241,6 +1241,50 @@ START_TEST(hello_can_be_somewhere_else)
 }
 END_TEST
 
+/* Loads b.conf for one app, and takes the others from conf. */
+static int
+load_only(const char *app, struct conf **ret)
+{
+	struct conf_source one = source;
+
+	one.only = app;
+	one.others = conf;
+	conf_errors_free(&errs);
+	return conf_load(&one, ret, &errs);
+}
+
+START_TEST(one_app_is_loaded_and_the_others_are_shared)
+{
+	struct conf *next;
+
+	write_text("web.env", "V=1\n");
+	write_text("b.conf", "[app:db]\ncommand = true\n" APP "env_file = web.env\nafter = db\n");
+	ck_assert_int_eq(conf_load(&source, &conf, &errs), 0);
+
+	/* The text is the same, but an environment file is not. */
+	write_text("web.env", "V=2\n");
+	ck_assert_int_eq(load_only("web", &next), 0);
+	ck_assert_uint_eq(next->apps_len, 2);
+	ck_assert_ptr_eq(next->apps[0], conf->apps[0]);
+	ck_assert_str_eq(next->apps[1]->env[0].value, "2");
+	conf_unref(next);
+
+	write_text("b.conf", "[app:new]\ncommand = true\n[app:db]\ncommand = false\n");
+	ck_assert_int_eq(load_only("new", &next), 0);
+	ck_assert_uint_eq(next->apps_len, 3);
+	ck_assert_str_eq(next->apps[0]->name, "new");
+	ck_assert_ptr_eq(next->apps[1], conf->apps[0]);
+	ck_assert_ptr_eq(next->apps[2], conf->apps[1]);
+	conf_unref(next);
+	ck_assert_int_eq(load_only("web", &next), 0);
+	ck_assert_ptr_null(conf_find_app(next, "web"));
+	conf_unref(next);
+
+	write_text("b.conf", "[app:db]\ncomand = true\n" APP);
+	ck_assert_int_eq(load_only("web", &next), -EINVAL);
+}
+END_TEST
+
 START_TEST(web_concurrency_counts_where_workers_is_not_set)
 {
 	static char *const env[] = {"WEB_CONCURRENCY=3", NULL}, *const bad[] = {
@@ -1315,6 +1359,7 @@ main(void)
 	    apps_that_run_too_often_or_too_early_are_warned_of, steering_keys_are_taken,
 	    servers_that_keep_data_run_once, jobs_have_times_order_and_a_release,
 	    limits_of_deaths_are_taken, limits_of_workers_are_taken, hello_can_be_somewhere_else,
+	    one_app_is_loaded_and_the_others_are_shared,
 	    web_concurrency_counts_where_workers_is_not_set};
 	Suite *s = suite_create("conf");
 	TCase *t = tcase_create("conf");

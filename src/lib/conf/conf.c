@@ -1,6 +1,6 @@
 /*
- * conf: one configuration from file to struct, and its life. Must not keep anything between two
- * loads: a reload starts from nothing, and a bad file leaves what is in force as it is.
+ * conf: one configuration from file to struct, and its life. A bad file leaves the configuration
+ * in force as it is.
  */
 #include <errno.h>
 #include <stdio.h>
@@ -182,10 +182,67 @@ watch_all(struct load *l)
 	}
 }
 
+/* Passes over the sections of all apps but src->only, if this text has been checked before. Returns
+ * true if there were any. */
+static bool
+skip_others(struct load *l)
+{
+	const struct conf_source *src = l->src;
+	bool has_skipped = false;
+
+	if (!src->only || l->conf->text_hash != src->others->text_hash)
+		return false;
+	for (size_t i = 0; i < l->raw.sections_len; i++) {
+		struct raw_section *s = &l->raw.sections[i];
+
+		if ((s->kind == SECTION_APP || s->kind == SECTION_ENV) &&
+		    strcmp(strchr(s->text, ':') + 1, src->only) != 0) {
+			s->kind = SECTION_BAD;
+			has_skipped = true;
+		}
+	}
+	return has_skipped;
+}
+
+/* Replaces all apps but src->only by those of src->others. Returns 0 or -ENOMEM. */
+static int
+share_others(struct load *l)
+{
+	const struct conf *others = l->src->others;
+	struct conf *c = l->conf;
+	struct conf_app **apps = mem_calloc(others->apps_len + 1, sizeof(*apps)), *only = NULL;
+	size_t len = 0, at = 0;
+
+	if (!apps)
+		return -ENOMEM;
+	for (size_t i = 0; i < c->apps_len; i++) {
+		if (strcmp(c->apps[i]->name, l->src->only) == 0)
+			only = c->apps[at = i];
+		else
+			conf_app_free(c->apps[i]);
+	}
+	for (size_t i = 0; i < others->apps_len; i++) {
+		if (strcmp(others->apps[i]->name, l->src->only) == 0)
+			at = i;
+		else
+			(apps[len++] = others->apps[i])->sharers++;
+	}
+	if (only) {
+		at = at < len ? at : len;
+		memmove(apps + at + 1, apps + at, (len++ - at) * sizeof(*apps));
+		apps[at] = only;
+	}
+	mem_free(c->apps);
+	c->apps = apps;
+	c->apps_len = len;
+	return 0;
+}
+
 static int
 load_all(struct load *l)
 {
 	const struct conf_source *src = l->src;
+	bool is_checked;
 	int r;
 
 	l->conf->refs = 1;
@@ -195,15 +252,18 @@ load_all(struct load *l)
 		r = reader_load_file(l, src->path, src->label, NULL, NULL);
 	if (r)
 		return r;
+	is_checked = skip_others(l);
 	parse_raw(l);
-	if (!l->no_memory && !src->printed) {
-		if (src->watches)
-			watch_all(l);
+	if (!l->no_memory && !src->printed && src->watches)
+		watch_all(l);
+	if (is_checked) {
+		l->conf->warnings_hash = src->others->warnings_hash;
+	} else if (!l->no_memory && !src->printed) {
 		share_rotation(l);
 		check_conf(l);
 	}
 	l->conf->master.exit_when_set = was_set(l, SECTION_MASTER, "exit_when");
-	return 0;
+	return src->only ? share_others(l) : 0;
 }
 
 int

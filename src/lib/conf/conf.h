@@ -138,6 +138,7 @@ struct conf_ports {
 /* One app. Times in milliseconds. */
 struct conf_app {
 	unsigned sharers; /* configurations that have it, besides the first */
+	uint64_t serial; /* no other app that this process has loaded has the same */
 	char *name;
 	char *file; /* its section's, for messages */
 	int line;
@@ -308,6 +309,7 @@ struct conf {
 	size_t hooks_len;
 	struct conf_http http;
 	uint64_t warnings_hash; /* equal for loads that gave the same warnings; 0 = none */
+	uint64_t text_hash; /* of the files that were checked; 0 for printed text */
 };
 
 /* What was wrong, all of it: "FILE:LINE:COL: text" each, or "LABEL: text". */
@@ -325,6 +327,10 @@ struct conf_source {
 	const char *printed;
 	const char *label;		/* shown instead of the path in messages, or NULL */
 	char *const *environ;		/* for ${VAR} and WEB_CONCURRENCY */
+	/* If `only` is not NULL, only that app comes from the file, if it is there. The other apps are
+	 * those of `others`. Their sections are still checked, unless the text has not changed. */
+	const char *only;
+	const struct conf *others;
 	bool keeps_text;		/* fill conf->source */
 	bool watches;			/* apps without the key `watch` get `auto`, except for jobs */
 	bool check_owner;		/* refuse a file that others may write (X4); set when root */
@@ -371,6 +377,8 @@ void conf_each_setting(
  * all: also the keys that have their default. Values of [env:] are shown as "***" unless
  * secrets is set. */
 void conf_print(const struct conf *c, bool all, bool secrets, struct str *out);
+/* Prints the sections of one app in the same way. They may follow those of a configuration. */
+void conf_print_app(const struct conf_app *app, bool all, bool secrets, struct str *out);
 /* The commented sample etc/brood.conf, made from the schema. */
 void conf_print_sample(struct str *out);
 /* One line a key: "section key type default reloadable help": the drift test's view. */

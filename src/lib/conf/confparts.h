@@ -59,6 +59,7 @@ struct raw_section {
 	enum section_kind kind;
 	char *text; /* "app:web" */
 	struct place at;
+	size_t same_bucket; /* index of the previous section in its bucket of struct raw, plus 1 */
 	size_t first_entry; /* the index that its first entry has, or would have */
 	struct conf_app *app; /* SECTION_APP */
 	const struct known_server *server; /* that the app's command starts, or NULL */
@@ -78,6 +79,7 @@ struct raw_entry {
 struct raw {
 	struct raw_section *sections;
 	size_t sections_len, sections_cap;
+	size_t buckets[256]; /* by hash of the name: index of the last such section, plus 1 */
 	struct raw_entry *entries;
 	size_t entries_len, entries_cap;
 	struct source_file **files;

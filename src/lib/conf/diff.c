@@ -42,6 +42,8 @@ conf_app_diff(const struct conf_app *a, const struct conf_app *b, struct str *ou
 {
 	size_t n = 0;
 
+	if (a == b)
+		return 0;
 	for (size_t i = 0; i < schema_len; i++) {
 		if (schema[i].section != SECTION_APP || same_key(&schema[i], a, b))
 			continue;

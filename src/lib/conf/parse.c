@@ -200,6 +200,7 @@ set_defaults(struct load *l, enum section_kind section, void *base)
 static void
 add_app(struct load *l, struct raw_section *s)
 {
+	static uint64_t last_serial;
 	struct conf *c = l->conf;
 	struct conf_app *app = NULL;
 
@@ -217,6 +218,7 @@ add_app(struct load *l, struct raw_section *s)
 		return;
 	}
 	c->apps[c->apps_len++] = app;
+	app->serial = ++last_serial;
 	app->line = (int)s->at.line;
 	app_unset(app);
 	set_defaults(l, SECTION_APP, app);

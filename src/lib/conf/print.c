@@ -103,6 +103,14 @@ print_master(const struct conf *c, bool all, struct str *out)
 }
 
 void
+conf_print_app(const struct conf_app *app, bool all, bool secrets, struct str *out)
+{
+	str_addf(out, "[app:%s]\n", app->name);
+	print_section(SECTION_APP, app, all, out);
+	print_env(app, secrets, out);
+}
+
+void
 conf_print(const struct conf *c, bool all, bool secrets, struct str *out)
 {
 	struct str master = {0};
@@ -113,9 +121,8 @@ conf_print(const struct conf *c, bool all, bool secrets, struct str *out)
 	if (master.len > 0)
 		str_addf(out, "[master]\n%s", master.data);
 	for (size_t i = 0; i < c->apps_len; i++) {
-		str_addf(out, "%s[app:%s]\n", out->len > 0 ? "\n" : "", c->apps[i]->name);
-		print_section(SECTION_APP, c->apps[i], all, out);
-		print_env(c->apps[i], secrets, out);
+		str_add(out, out->len > 0 ? "\n" : "");
+		conf_print_app(c->apps[i], all, secrets, out);
 	}
 	for (size_t i = 0; i < c->hooks_len; i++) {
 		str_addf(out, "\n[hook:%s]\n", c->hooks[i]->name);

@@ -21,6 +21,7 @@
 #include "lib/format/dotenv.h"
 #include "lib/util/err.h"
 #include "lib/format/filekind.h"
+#include "lib/util/fnv.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -149,10 +150,14 @@ complain_of_name(struct load *l, const struct place *at, const char *name, size_
 static void
 refuse_if_twice(struct load *l, struct raw_section *new)
 {
+	uint64_t hash = fnv_add(FNV_BEGIN, new->text, strlen(new->text));
+	size_t *bucket = &l->raw.buckets[hash % (sizeof(l->raw.buckets) / sizeof(*bucket))];
 	const struct raw_section *old;
 
-	for (size_t i = 0; i + 1 < l->raw.sections_len; i++) {
-		old = &l->raw.sections[i];
+	new->same_bucket = *bucket;
+	*bucket = l->raw.sections_len;
+	for (size_t i = new->same_bucket; i > 0; i = old->same_bucket) {
+		old = &l->raw.sections[i - 1];
 		if (old->kind == SECTION_BAD || strcmp(old->text, new->text) != 0)
 			continue;
 		load_error(l, &new->at,
@@ -569,6 +574,7 @@ reader_load_file(struct load *l, const char *path, const char *label,
 		return read_error(l, file, from, code, &e);
 	if (!from && l->src->keeps_text && !(l->conf->source = mem_strdup(data)))
 		l->no_memory = true;
+	l->conf->text_hash = fnv_add(l->conf->text_hash ^ FNV_BEGIN, data, len);
 	if (!from || !was_read(l, file, from))
 		parse_text(l, file, data, len);
 	mem_free(data);
