@@ -118,7 +118,7 @@ rename_target(struct cli *cli, const char *target, struct failure *f)
 	const char *slot = "";
 	struct str name = {0};
 
-	if (!is_named_by_us(&cli->instance))
+	if (!is_named_by_us(&cli->instance) || instance_named_app(&cli->instance, target))
 		return 0;
 	if (instance_get_status(&cli->instance, 0, f) < 0)
 		return -1;
@@ -142,6 +142,7 @@ may_mean_other(struct cli *cli, const char *target)
 {
 	struct failure ignored = {0};
 	bool lacks = !cli->instance_name && strcmp(cli->instance.name, target) != 0 &&
+	             !instance_named_app(&cli->instance, target) &&
 	             instance_get_status(&cli->instance, 0, &ignored) == 0 &&
 	             !target_find_app(cli->instance.status, target, NULL);
 

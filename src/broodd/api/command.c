@@ -84,6 +84,16 @@ role_name(enum ctl_role role)
 	return "none";
 }
 
+static json_t *
+app_names_json(const struct core *core)
+{
+	json_t *apps = json_array();
+
+	for (const struct app *a = core->apps; a != NULL; a = a->next)
+		(void)json_array_append_new(apps, json_pack("{s:s}", "name", a->name));
+	return apps;
+}
+
 static void
 plan_hello(struct call *call)
 {
@@ -102,6 +112,7 @@ plan_hello(struct call *call)
 	json_put_text(o, "role", role_name(call->role));
 	json_put(o, "adhoc", json_boolean(call->ctx->adhoc));
 	json_put(o, "saves", json_true());
+	json_put(o, "apps", app_names_json(call->ctx->core));
 	if (call->role == CTL_ROLE_ADMIN && json_is_true(call_param(call, "large_requests"))) {
 		call->plan->request_max = LARGE_REQUEST_MAX;
 		json_put_count(o, "request_max", LARGE_REQUEST_MAX);

@@ -356,6 +356,12 @@ instance_list_scan_briefly(struct instance_scope scope, struct instance_list *re
 	return scan_all(scope, NULL, ASK_LIST, ret, f);
 }
 
+bool
+instance_named_app(const struct instance *in, const char *target)
+{
+	return in->client && target_find_app(client_hello(in->client), target, NULL);
+}
+
 int
 instance_get_status(struct instance *in, uint64_t deadline_us, struct failure *f)
 {
@@ -459,16 +465,20 @@ keep_those_with(
     struct instance_list *l, const char *target, size_t *which, size_t *n, struct failure *f)
 {
 	const struct instance *silent = NULL;
+	bool are_named = true;
 	size_t kept = 0;
 
-	instance_list_get_status(l);
+	for (size_t i = 0; i < *n; i++)
+		are_named &= json_object_get(client_hello(l->items[which[i]].client), "apps") != NULL;
+	if (!are_named)
+		instance_list_get_status(l);
 	for (size_t i = 0; i < *n; i++) {
 		struct instance *in = &l->items[which[i]];
 
-		if (!in->status)
-			silent = in;
-		else if (target_find_app(in->status, target, NULL))
+		if (instance_named_app(in, target) || target_find_app(in->status, target, NULL))
 			which[kept++] = which[i];
+		else if (!are_named && !in->status)
+			silent = in;
 	}
 	*n = kept;
 	if (kept == 0 && silent)
