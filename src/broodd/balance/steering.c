@@ -241,18 +241,32 @@ steer(struct loop *l, const struct app *a, struct listener *ls)
 	    ls->key, strerror(-r));
 }
 
+/* Returns true if a launch of the same app that comes before la has the listener, too. */
+static bool
+is_named_earlier(const struct loop *l, const struct launch *la, const struct listener *ls)
+{
+	for (const struct launch *x = l->launches->all; x != la; x = x->next)
+		if (names(x, ls) && strcmp(x->app->name, la->app->name) == 0)
+			return true;
+	return false;
+}
+
 static void
 steer_app(struct loop *l, const char *name, bool only_partial)
 {
 	const struct app *a = core_find_app(l->core, name);
-	struct listener *ls, *next;
 
-	if (!a)
-		return;
-	HASH_ITER (hh, l->launches->listeners.by_key, ls, next)
-		if (ls->shape == LISTENER_STEERED && (ls->partial || !only_partial) &&
-		    find_owner(l, ls) == a)
-			steer(l, a, ls);
+	for (const struct launch *la = a ? l->launches->all : NULL; la; la = la->next) {
+		size_t len = strcmp(la->app->name, name) == 0 ? la->listeners_len : 0;
+
+		for (size_t i = 0; i < len; i++) {
+			struct listener *ls = la->listeners[i];
+
+			if (ls && ls->shape == LISTENER_STEERED && (ls->partial || !only_partial) &&
+			    !is_named_earlier(l, la, ls) && find_owner(l, ls) == a)
+				steer(l, a, ls);
+		}
+	}
 }
 
 void
