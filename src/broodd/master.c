@@ -478,7 +478,7 @@ static const struct loop_host loop_host = {
     .on_event = on_event,
     .restore_run_dir = restore_run_dir,
     .restore_soon = restore_soon,
-    .on_port_closed = recovery_touch,
+    .on_port_closed = recovery_on_port_closed,
     .on_keeper_lost = recovery_on_keeper_lost,
 };
 

@@ -10,8 +10,10 @@
 #include "broodd/upgrade/snapshot_core.h"
 #include "lib/proto/fields.h"
 #include "lib/util/err.h"
+#include "lib/util/fnv.h"
 
-#define STRUCT_MAX 8192
+#define STRUCT_MAX   8192
+#define SAMPLE_EVERY 16 /* steps; hashing after each one would slow the simulator down */
 
 /* The generations of a snapshot, in its order. */
 struct generations {
@@ -114,5 +116,61 @@ check_members(struct sim *s)
 		}
 		for (unsigned i = 0; i < a->slots_len; i++)
 			check_struct(s, &slot_members, a->slots[i]);
+	}
+}
+
+/* A timer's position in the heap is left out, since it only orders equal deadlines. */
+static uint64_t
+hash_members(uint64_t hash, const struct member_table *t, const void *from)
+{
+	for (const struct member *m = t->rows; from && m < t->rows + t->len; m++) {
+		const void *at = (const char *)from + m->offset;
+		const struct timer *timer = at;
+
+		if (m->kind == MEMBER_TIMER && timer_is_armed(timer))
+			hash = fnv_add(hash, &timer->due_us, sizeof(timer->due_us));
+		else if (m->kind != MEMBER_TIMER && m->kind != MEMBER_REBUILT)
+			hash = fnv_add(hash, at, m->size);
+	}
+	return hash;
+}
+
+static uint64_t
+hash_slots(uint64_t hash, struct slot *const *slots, unsigned len)
+{
+	for (unsigned i = 0; i < len; i++) {
+		hash = hash_members(hash, &slot_members, slots[i]);
+		hash = hash_members(hash, &worker_members, slots[i]->current);
+		hash = hash_members(hash, &worker_members, slots[i]->next);
+		for (const struct worker *w = slots[i]->leaving; w; w = w->next_leaving)
+			hash = hash_members(hash, &worker_members, w);
+	}
+	return hash;
+}
+
+static uint64_t
+hash_app(const struct app *a)
+{
+	uint64_t hash = hash_members(FNV_BEGIN, &app_members, a);
+
+	hash = hash_members(hash, &generation_members, a->generation);
+	for (const struct op *op = a->ops; op; op = op->next)
+		hash = hash_members(hash, &op_members, op);
+	return hash_slots(hash_slots(hash, a->slots, a->slots_len), a->spares, a->spares_len);
+}
+
+void
+check_revisions(struct sim *s)
+{
+	bool is_sampled = s->twin.steps % SAMPLE_EVERY == 0;
+
+	for (unsigned i = 0; i < s->apps; i++) {
+		const struct app *a = core_find_app(s->core, s->names[i]);
+
+		if (a && a->revision == s->sampled[i].revision && s->event != EVENT_CONFIGURE &&
+		    hash_app(a) != s->sampled[i].hash)
+			wrong(s, "an app has changed, but its revision has not");
+		s->sampled[i].revision = a && is_sampled ? a->revision : 0;
+		s->sampled[i].hash = a && is_sampled ? hash_app(a) : 0;
 	}
 }

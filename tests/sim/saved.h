@@ -13,6 +13,9 @@
  * ready for EVENT_CONFIGURE and must be freed with inherited_done(). */
 json_t *save_core(struct sim *s, const struct core *c, struct inherited_core *ret);
 
+/* Call this after each step. Fails the simulation if an app has changed, but its revision has not. */
+void check_revisions(struct sim *s);
+
 /* Fails the simulation if a struct of the core has a member that broodd/core/members.c does not list. */
 void check_members(struct sim *s);
 

@@ -13,6 +13,7 @@
 #include "gate.h"
 #include "observer.h"
 #include "ports.h"
+#include "saved.h"
 #include "state_rules.h"
 #include "twin.h"
 
@@ -206,6 +207,7 @@ step(struct sim *s, struct event *ev)
 	} while (rc == -ENOMEM && ev->request == 0 && tries++ < 3 && ev->kind != EVENT_CONFIGURE &&
 	         !has_target(ev));
 	twin_follow(s, ev, was_short);
+	check_revisions(s);
 	if (rc != 0 && has_target(ev))
 		cookie(s, ev->target.launch)->live = false;
 	if (rc != 0 && ev->kind == EVENT_CONFIGURE)

@@ -190,6 +190,9 @@ struct sim {
 	struct core *core;
 	struct action_list actions;
 	struct twin twin;
+	struct {
+		uint64_t revision, hash;
+	} sampled[APPS_MAX]; /* apps after the last step, if check_revisions() looked at it */
 	struct planned *agenda;
 	size_t agenda_len;
 	struct proc *procs;

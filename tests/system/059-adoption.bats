@@ -131,6 +131,32 @@ kill_at_message() {
 	expect_in_log "the master \\(pid $old\\) was killed"
 }
 
+@test "kill -9: apps that were not touched while another one changed are taken over whole" {
+	local app
+
+	pids_of_all() {
+		ctl status --json | jq -c '[.apps[] | [.name, .generation, .slots[].worker.pid]]'
+	}
+	all_serve() {
+		[ "$(ctl status --json | jq '[.apps[].slots[] | select(.state == "serving")] | length')" = 4 ]
+	}
+	web "$(printf '[app:%s]\ncommand = sleep 600\nworkers = 1\nlisten = none\nready = delay:1ms\nmin_uptime = 1ms\norphans = keep\n[env:%s]\nV = old\n' one one two two)"
+	retry_until 20 all_serve
+	sed -i 's/V = old/V = new/' "$CONF"
+	for app in web one two two two; do
+		run -0 ctl reload "$app"
+	done
+	before=$(pids_of_all)
+	replace_master
+	retry_until 20 all_serve
+	[ "$(pids_of_all)" = "$before" ]
+	run -0 ctl rollback one
+	grep -qzx V=old "/proc/$(ctl pid one)/environ"
+	grep -qzx V=new "/proc/$(ctl pid two)/environ"
+	run -0 ctl reload web
+	shut_down
+}
+
 @test "kill -9 while an upgraded master sends its first snapshot: the next master takes over" {
 	plain_build_only
 	need strace

@@ -296,7 +296,7 @@ START_TEST(counters_go_on)
 	metrics_add_sums(f.metrics, "web", METRICS_APP, &sums);
 	metrics_add_sums(f.metrics, "web", 0, &(struct worker_sums){.requests = 60});
 	ck_assert(metrics_report(f.metrics, "web", 1, "orders_total", "counter", "", 5));
-	facts = snapshot_json_save_metrics(f.metrics, f.core);
+	facts = json_pack("[o]", snapshot_json_save_metrics(f.metrics, f.core->apps));
 	snapshot_json_load_metrics(facts, other);
 	json_decref(facts);
 	ck_assert_uint_eq(metrics_get_sums(other, "web", METRICS_APP).requests, 100);

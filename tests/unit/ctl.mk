@@ -2,7 +2,7 @@
 fakecluster = tests/lib/fakecluster.c tests/lib/fakecluster.h
 
 if HAVE_CHECK
-ctl_checks = tests/unit/check_changes tests/unit/check_command tests/unit/check_snapshot_json tests/unit/check_journal tests/unit/check_metrics \
+ctl_checks = tests/unit/check_changes tests/unit/check_command tests/unit/check_snapshot_json tests/unit/check_pieces tests/unit/check_journal tests/unit/check_metrics \
 	tests/unit/check_status
 check_PROGRAMS += $(ctl_checks)
 UNIT_TESTS += $(ctl_checks)
@@ -15,6 +15,8 @@ tests_unit_check_command_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_snapshot_json_SOURCES = tests/unit/check_snapshot_json.c $(fakecluster)
 tests_unit_check_snapshot_json_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_snapshot_json_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
+tests_unit_check_pieces_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
+tests_unit_check_pieces_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 tests_unit_check_journal_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_metrics_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_status_SOURCES = tests/unit/check_status.c $(fakecluster)

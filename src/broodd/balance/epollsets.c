@@ -246,15 +246,12 @@ const struct rescue_method epollsets_rescue = {
 /* --- another master ------------------------------------------------------------------------- */
 
 json_t *
-epollsets_save(const struct loop *l)
+epollsets_save(struct loop *l, const char *app)
 {
-	json_t *list = json_array();
-	const struct epollsets *r;
+	const struct epollsets *r = find(l, app);
 
-	for (r = l->balance->epollsets; r; r = r->hh.next)
-		(void)json_array_append_new(
-		    list, json_pack("{s:s, s:o}", "app", r->app, "group", epollset_save(r->group)));
-	return list;
+	return r ? json_pack("{s:s, s:o}", "app", r->app, "group", epollset_save(r->group))
+	         : json_object();
 }
 
 static void

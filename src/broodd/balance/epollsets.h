@@ -21,7 +21,7 @@
 extern const struct rescue_method epollsets_rescue;
 
 /* For another master: the sets of all apps. They are loaded when the core has its workers. */
-json_t *epollsets_save(const struct loop *l);
+json_t *epollsets_save(struct loop *l, const char *app); /* an element of the list; {} if it has none */
 void epollsets_load(struct loop *l, const json_t *list);
 
 #endif

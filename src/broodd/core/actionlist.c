@@ -90,6 +90,7 @@ action_push_app(struct app *a, enum action_kind kind)
 {
 	struct action *act = action_push(a->core, kind);
 
+	app_touch(a);
 	memcpy(act->app, a->name, sizeof(act->app));
 	act->generation = a->generation ? a->generation->number : 0;
 	return act;

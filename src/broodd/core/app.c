@@ -54,6 +54,7 @@ app_new(struct core *c, const struct core_target *t)
 		return NULL;
 	a->core = c;
 	a->wanted = APP_REST;
+	app_touch(a);
 	timer_init(&a->alarm.timer, TIMER_APP, a);
 	timer_init(&a->rollout.timer, TIMER_HOLD, a);
 	timer_init(&a->scaling.timer, TIMER_LOAD, a);

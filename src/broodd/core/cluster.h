@@ -421,6 +421,7 @@ struct app {
 	struct app *next;
 	char name[49];
 	enum app_wanted wanted;
+	uint64_t revision; /* changes in every step that may change the app; unique in the core */
 
 	/* Generations */
 	struct generation *generation; /* what it runs, or was last told to run */
@@ -497,6 +498,7 @@ struct core {
 	struct app *apps; /* in the order in which they came */
 	struct worker *workers; /* uthash by id */
 	worker_id last_worker;
+	uint64_t last_revision;
 	unsigned alive; /* workers with a process */
 	struct timer_heap timers;
 	uint64_t now_us, last_step_us;
@@ -521,6 +523,12 @@ struct core {
 	int exit_code;
 	struct action_list *out; /* during a step */
 };
+
+static inline void
+app_touch(struct app *a)
+{
+	a->revision = ++a->core->last_revision;
+}
 
 unsigned app_count_ready(const struct app *a); /* slots that serve */
 /* How many workers the operators want: what the last `scale` says, even if it still waits for another operation. */

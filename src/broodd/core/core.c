@@ -401,6 +401,53 @@ on_shutdown(struct core *c, const struct event *ev)
 	return 0;
 }
 
+/* --- revisions ----------------------------------------------------------------------------- */
+
+/* a: the app that something concerns, or NULL for all. Actions touch their app by themselves. */
+static void
+touch(struct core *c, struct app *a)
+{
+	if (a)
+		app_touch(a);
+	for (struct app *each = a ? NULL : c->apps; each; each = each->next)
+		app_touch(each);
+}
+
+static void
+touch_for_event(struct core *c, const struct event *ev)
+{
+	struct worker *w = core_find_worker(c, ev->worker);
+	struct app *a = w ? w->app : ev->app ? core_find_app(c, ev->app) : NULL;
+
+	if (ev->kind == EVENT_KEEPER_LOST || c->shutdown != SHUTDOWN_NONE)
+		touch(c, NULL);
+	else if (a || (ev->worker == 0 && !ev->app && ev->kind != EVENT_TIME))
+		touch(c, a);
+}
+
+static struct app *
+app_of_timer(const struct timer *t)
+{
+	switch (t->kind) {
+	case TIMER_WORKER:
+	case TIMER_CHECK:
+	case TIMER_PROBE:
+	case TIMER_LIFE:
+		return ((struct worker *)t->owner)->app;
+	case TIMER_SLOT:
+		return ((struct slot *)t->owner)->app;
+	case TIMER_APP:
+	case TIMER_HOLD:
+	case TIMER_LOAD:
+	case TIMER_SLEEP:
+		return t->owner;
+	case TIMER_MEASURE:
+	case TIMER_OOM:
+		break;
+	}
+	return NULL;
+}
+
 /* --- time ---------------------------------------------------------------------------------- */
 
 /* A deadline that is missed by far means that the master itself stood still (stopped, or with the
@@ -419,6 +466,7 @@ forgive_standstill(struct core *c)
 	most_us = c->now_us - first->due_us + CORE_FORGIVEN_MS * 1000ull;
 	if (gap_us > most_us)
 		gap_us = most_us;
+	touch(c, NULL);
 	timer_heap_shift(&c->timers, gap_us);
 	stall_forgive(c, gap_us);
 	for (struct app *a = c->apps; a; a = a->next) {
@@ -442,6 +490,7 @@ fire_timers(struct core *c)
 
 	while ((t = timer_heap_first(&c->timers)) && t->due_us <= c->now_us) {
 		timer_drop(&c->timers, t);
+		touch(c, app_of_timer(t));
 		switch (t->kind) {
 		case TIMER_WORKER:
 			worker_on_timer(t->owner);
@@ -488,8 +537,11 @@ advance_apps(struct core *c)
 {
 	bool any_began;
 
-	for (struct app *a = c->apps; a; a = a->next)
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (a->ops)
+			app_touch(a);
 		app_advance(a);
+	}
 	do {
 		any_began = false;
 		for (struct app *a = c->apps; a; a = a->next) {
@@ -697,6 +749,7 @@ core_step(struct core *c, uint64_t now_us, const struct event *ev, struct action
 	request_answer_late(c);
 	if (ev->kind == EVENT_CONFIGURE && ev->configure.inherited)
 		return restore(c, ev->configure.inherited);
+	touch_for_event(c, ev);
 	rc = take_event(c, ev);
 	finish_step(c, ev->kind == EVENT_TIME);
 	c->out = NULL;

@@ -37,6 +37,7 @@ static const struct member core_rows[] = {
     REBUILT(apps),
     REBUILT(workers),
     SAVED("last_worker", last_worker),
+    REBUILT(last_revision),
     REBUILT(alive),
     REBUILT(timers),
     REBUILT(now_us),
@@ -68,6 +69,7 @@ static const struct member core_rows[] = {
 static const struct member app_rows[] = {
     REBUILT(core),
     REBUILT(next),
+    REBUILT(revision),
     SAVED("name", name),
     BOUNDED("wanted", wanted, APP_GO),
     SAVED("generation", generation),

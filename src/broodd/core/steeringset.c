@@ -27,6 +27,7 @@
 void
 steer_touch(struct app *a)
 {
+	app_touch(a);
 	a->steer_stale = true;
 }
 
@@ -218,6 +219,7 @@ publish_table(struct app *a)
 	t.seats = mem_calloc(t.cap, sizeof(*t.seats));
 	if (!t.seats)
 		return; /* stays stale: the next step tries again */
+	app_touch(a);
 	a->steer_stale = false;
 	fill(&t, a);
 	if (is_same(&t, &a->steer)) {

@@ -129,12 +129,12 @@ void launch_assert_modes(const struct launch *launch, unsigned slot, unsigned se
 int launch_open_slots(struct loop *l, struct launch *launch, unsigned workers, struct err *e);
 void launch_close_slots(struct loop *l, const char *app, unsigned workers);
 size_t launch_listeners(const struct app *app, struct listener_info *ret, size_t max);
-/* For another master. launches_save() has what all launches share: open listeners and the numbers of slots.
- * launches_load() has to come before the first launch. Until launches_settle(), launch_prepare() gives apps
+/* For another master. All launches share the open listeners and the numbers of slots (launches_save_numbers()).
+ * launches_load() takes both, and has to come before the first launch. Until launches_settle(), launch_prepare() gives apps
  * only listeners that are open. launch_save() describes one launch, and launch_load() prepares it again as
  * it was, with the directory and the addresses that its workers asked for. For the first launch of an app it
  * also does so if files are gone, since the workers run; new ones fail to start until the files are back. */
-json_t *launches_save(const struct loop *l);
+json_t *launches_save_numbers(const struct loop *l);
 int launches_load(struct loop *l, const json_t *o, struct err *e);
 void launches_settle(struct loop *l);
 json_t *launch_save(const struct launch *launch);

@@ -106,6 +106,14 @@ listener_joined_group(struct listener *ls, unsigned i)
 	*place_of(ls, i) = (uint16_t)ls->members++;
 }
 
+void
+listener_note_opening(struct listener *ls)
+{
+	static uint64_t last_serial;
+
+	ls->serial = ++last_serial;
+}
+
 int
 listener_open_plug(struct listener *ls, uint16_t now)
 {
@@ -120,6 +128,7 @@ listener_open_plug(struct listener *ls, uint16_t now)
 	if (ls->plug[0] >= 0)
 		return 0;
 	ls->program = 0;
+	listener_note_opening(ls);
 	r = queue_plug(ls->fds[0], &spec, ls->plug);
 	if (r < 0) {
 		ls->plug[0] = ls->plug[1] = -1;

@@ -18,6 +18,7 @@
 #include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/fnv.h"
 #include "lib/util/mem.h"
 #include "lib/proto/fields.h"
 #include "lib/linux/cred.h"
@@ -96,6 +97,7 @@ listener_new(struct listener_table *t, const char *key, enum conf_listen_kind ki
 static int
 reserve(struct listener *ls, unsigned n)
 {
+	listener_note_opening(ls);
 	if (n <= ls->cap)
 		return 0;
 	if (ARRAY_RESIZE(ls->fds, n) < 0 || ARRAY_RESIZE(ls->places, n) < 0)
@@ -783,6 +785,17 @@ static const struct field listener_fields[] = {
 };
 
 #define LISTENER_FIELDS (sizeof(listener_fields) / sizeof(*listener_fields))
+
+uint64_t
+listener_fingerprint(const struct listener *ls)
+{
+	uint64_t hash = fnv_add(FNV_BEGIN, ls, offsetof(struct listener, hh));
+
+	hash = fnv_add(hash, ls->fds, ls->len * sizeof(*ls->fds));
+	if (ls->shape == LISTENER_STEERED)
+		hash = fnv_add(hash, ls->places, ls->len * sizeof(*ls->places));
+	return hash;
+}
 
 json_t *
 listener_save(const struct listener *ls)

@@ -81,6 +81,7 @@ struct listener {
 	uint16_t port;
 	int *fds;
 	unsigned len, cap;
+	uint64_t serial; /* changes when a socket is opened, which may get a number it had before */
 	bool partial;			/* STEERED: no worker accepts here for some of the seats
 					 * that serve, or the last steering failed */
 	unsigned refs;			/* launches that use it */
@@ -127,6 +128,8 @@ int listener_get(struct listener_table *t, const struct conf_app *app,
 bool listeners_may_steer(
     const struct listener_table *t, const struct conf_app *app, unsigned workers);
 void listener_put(struct listener_table *t, struct listener *ls);
+/* Returns a hash that changes whenever the result of listener_save() or one of its sockets does. */
+uint64_t listener_fingerprint(const struct listener *ls);
 /* For another master: an open listener with its descriptors. Loading adds it to the table, where nobody
  * uses it yet. Returns 0, or a negative errno with a text. */
 json_t *listener_save(const struct listener *ls);
@@ -193,6 +196,8 @@ const char *listener_shape_to_string(enum listener_shape shape);
  * calls must come in the order in which this happened. */
 void listener_left_group(struct listener *ls, unsigned i);
 void listener_joined_group(struct listener *ls, unsigned i);
+/* Call this before sockets are opened for ls. It changes the fingerprint. */
+void listener_note_opening(struct listener *ls);
 /* STEERED: opens the hold-off socket, unless it is open. Until the next listener_steer() new
  * connections go to the place `now`. Returns 0 or a negative errno. */
 int listener_open_plug(struct listener *ls, uint16_t now);

@@ -10,6 +10,8 @@ src_broodd_libmaster_la_SOURCES += \
 	src/broodd/upgrade/snapshot_old.h \
 	src/broodd/upgrade/recovery.c \
 	src/broodd/upgrade/recovery.h \
+	src/broodd/upgrade/pieces.c \
+	src/broodd/upgrade/pieces.h \
 	src/broodd/upgrade/record.c \
 	src/broodd/upgrade/record.h \
 	src/broodd/upgrade/takeover.c \

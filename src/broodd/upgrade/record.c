@@ -14,8 +14,8 @@
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/epollsets.h"
 #include "lib/util/clock.h"
-#include "lib/util/array.h"
 #include "lib/util/err.h"
+#include "lib/util/fd.h"
 #include "lib/util/jsonwrite.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
@@ -25,12 +25,14 @@
 #include "lib/conf/confparts.h"
 #include "broodd/control/control.h"
 #include "broodd/core/snapshot.h"
+#include "broodd/upgrade/pieces.h"
 #include "broodd/upgrade/snapshot_core.h"
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "broodd/hooks.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
 #include "broodd/releases.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/servers.h"
@@ -47,36 +49,42 @@
 
 /* --- configurations ------------------------------------------------------------------------- */
 
-/* The configurations of a record. The first is the one in force, and each other has the app of one generation. */
-struct confs {
-	const struct conf **items;
-	size_t len, cap;
-};
-
-/* Returns the index of conf, or NULL if memory is short. */
-static json_t *
-use_conf(struct confs *all, const struct conf *conf)
+static bool
+is_in_force(const struct loop *l, const struct launch *la)
 {
-	if (all->len > 0 && conf_find_app(all->items[0], conf->apps[0]->name) == conf->apps[0])
-		return json_integer(0);
-	if (ARRAY_RESERVE(all->items, all->cap, all->len + 1) < 0)
-		return NULL;
-	all->items[all->len] = conf;
-	return json_integer((json_int_t)all->len++);
+	for (size_t i = 0; i < l->conf->apps_len; i++)
+		if (l->conf->apps[i] == la->app)
+			return true;
+	return false;
 }
 
-static json_t *
-save_conf(const struct conf *conf)
+/* Returns the launches by conf_index, with NULL at unused indexes, or NULL without memory. A launch gets an
+ * index once its configuration is not the one in force. It keeps it, so that its app's piece stays valid. */
+static struct launch **
+index_confs(struct loop *l, size_t *ret_len)
 {
-	struct str text = {0};
-	json_t *o = NULL;
+	struct launch **all, *la;
+	size_t count = 1, len = 1, next = 1;
 
-	conf_print(conf, false, true, &text);
-	if (!str_failed(&text))
-		o = json_pack("{s:o, s:o, s:o*}", "name", fields_text(conf->path), "text",
-		    fields_text(str_text(&text)), "source", fields_text(conf->source));
-	str_free(&text);
-	return o;
+	for (la = l->launches->all; la; la = la->next, count++)
+		len = la->conf_index < len ? len : la->conf_index + 1;
+	all = mem_calloc(len + count, sizeof(struct launch *));
+	for (la = all ? l->launches->all : NULL; la; la = la->next)
+		if (la->conf_index != 0)
+			all[la->conf_index] = la;
+	for (la = all ? l->launches->all : NULL; la; la = la->next) {
+		struct app *a;
+
+		if (la->conf_index != 0 || is_in_force(l, la))
+			continue;
+		while (all[next])
+			next++;
+		all[la->conf_index = next] = la;
+		if ((a = core_find_app(l->core, la->app->name)))
+			app_touch(a);
+	}
+	*ret_len = all && all[next] && next >= len ? next + 1 : len;
+	return all;
 }
 
 /* Some older masters saved the variables of a large configuration next to its text. */
@@ -271,9 +279,11 @@ add_processes(struct loop *l, enum record_kind kind, json_t *app)
 static json_t *
 save_launch(void *arg, const struct generation *g)
 {
-	json_t *launch = launch_save(g->launch);
+	const struct launch *la = g->launch;
+	json_t *launch = launch_save(la);
 
-	(void)json_object_set_new(launch, "conf", use_conf(arg, launch_whole_conf(g->launch)));
+	(void)arg;
+	(void)json_object_set_new(launch, "conf", json_integer((json_int_t)la->conf_index));
 	return launch;
 }
 
@@ -287,33 +297,14 @@ add_passing(struct loop *l, json_t *record)
 	(void)json_object_set_new(record, "lines", output_save_lines(l->output));
 }
 
-/* The keeper gets no connections, and for the next master their numbers would be those of other
- * descriptors. */
-static void
-forget_connections(json_t *record)
-{
-	const json_t *launches = json_object_get(record, "launches");
-	json_t *listener;
-	size_t i;
-
-	(void)json_object_del(json_object_get(record, "control"), "clients");
-	json_array_foreach(json_object_get(launches, "listeners"), i, listener)
-	{
-		/* This connection fills the queue of the hold-off socket, and stays there when our end is closed. */
-		(void)json_array_set_new(json_object_get(listener, "plug_fd"), 1, json_integer(-1));
-	}
-}
-
-/* Returns all that is not a part of "apps" or "confs". */
+/* Returns all that does not grow with the number of apps. */
 static json_t *
 save_rest(struct loop *l, enum record_kind kind)
 {
-	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o, s:o, s:o, s:o*, s:i, s:o}",
-	    "brood_record", RECORD_VERSION, "version", PACKAGE_VERSION, "master",
-	    save_master(l, kind), "launches", launches_save(l), "node_data", servers_save_data(l),
-	    "epollsets", epollsets_save(l), "control", control_save(l), "metrics",
-	    snapshot_json_save_metrics(l->metrics, l->core), "keeper", interception_save(l), "conf",
-	    0, "core", snapshot_core_save(l->core, clock_now_us()));
+	json_t *record = json_pack("{s:i, s:s, s:o, s:o, s:o, s:o*, s:i, s:o}", "brood_record",
+	    RECORD_VERSION, "version", PACKAGE_VERSION, "master", save_master(l, kind), "node_data",
+	    servers_save_data(l), "control", control_save(l), "keeper", interception_save(l),
+	    "conf", 0, "core", snapshot_core_save(l->core, clock_now_us()));
 
 	(void)json_object_set_new(record, "hooks", hooks_save(l));
 	(void)json_object_set_new(record, "releases", save_releases(l, kind));
@@ -321,66 +312,242 @@ save_rest(struct loop *l, enum record_kind kind)
 		add_passing(l, record);
 	} else {
 		(void)json_object_set_new(record, "dispatch", dispatch_save_takers(l));
-		forget_connections(record);
-		(void)json_object_del(
-		    json_object_get(record, "keeper"), "pid"); /* no child of another */
+		/* The keeper gets no connections, and is no child of the next master. */
+		(void)json_object_del(json_object_get(record, "control"), "clients");
+		(void)json_object_del(json_object_get(record, "keeper"), "pid");
 	}
 	return record;
 }
 
+/* --- writing -------------------------------------------------------------------------------- */
+
 struct writer {
-	struct str text;
+	struct loop *loop;
+	enum record_kind kind;
+	struct pieces *pieces;
 	record_fd_fn on_fd;
 	void *arg;
+	struct str text;
 };
 
-/* Appends a value, and frees it. NULL counts as a lack of memory. */
-static void
-write_value(struct writer *w, json_t *value)
+enum piece_kind { PIECE_APP, PIECE_METRICS, PIECE_EPOLLSETS, PIECE_CONF, PIECE_CONF_APP };
+
+static uint64_t
+piece_key(enum piece_kind kind, uint64_t serial)
 {
+	return serial << 3 | kind;
+}
+
+static void
+note_fd(void *arg, int fd)
+{
+	struct writer *w = arg;
+
+	pieces_add_fd(w->pieces, fd);
+	if (w->on_fd)
+		w->on_fd(w->arg, fd);
+}
+
+/* Appends a value as a piece with that key, and frees it. NULL counts as a lack of memory. */
+static void
+write_value(struct writer *w, uint64_t key, json_t *value)
+{
+	size_t start = w->text.len;
+
 	w->text.failed |= !value;
 	if (!value)
 		return;
-	json_write_key(&w->text, NULL);
 	rpc_add_value(&w->text, value);
-	if (w->on_fd)
-		fields_each_fd(value, w->on_fd, w->arg);
+	fields_each_fd(value, note_fd, w);
+	pieces_add(w->pieces, key, &w->text, start);
 	json_decref(value);
 }
 
-/* Apps are written one at a time, since a tree of hundreds takes megabytes and fragments the heap. */
-int
-record_write(struct loop *l, enum record_kind kind, record_fd_fn on_fd, void *arg)
+/* Begins the next element of an array. Returns true if the last record had it. */
+static bool
+reuse_element(struct writer *w, uint64_t key)
 {
-	struct writer w = {.on_fd = on_fd, .arg = arg};
-	struct confs confs = {0};
-	json_t *first = use_conf(&confs, l->conf);
+	json_write_key(&w->text, NULL);
+	return pieces_reuse(w->pieces, key, &w->text);
+}
+
+static void
+write_listener(struct writer *w, const struct listener *ls)
+{
+	uint64_t key = listener_fingerprint(ls);
+	json_t *o;
+
+	if (reuse_element(w, key))
+		return;
+	o = listener_save(ls);
+	/* This connection fills the queue of the hold-off socket, and stays there when our end is closed. */
+	if (w->kind == RECORD_KEPT)
+		(void)json_array_set_new(json_object_get(o, "plug_fd"), 1, json_integer(-1));
+	write_value(w, key, o);
+}
+
+/* In the middle of a step, some actions of the app's revision have yet to be performed. */
+static uint64_t
+key_of_app(const struct writer *w, enum piece_kind kind, const struct app *a)
+{
+	return w->loop->stepping ? 0 : piece_key(kind, a->revision);
+}
+
+static void
+write_metrics(struct writer *w, const struct app *a)
+{
+	uint64_t key = key_of_app(w, PIECE_METRICS, a);
+
+	if (!reuse_element(w, key))
+		write_value(w, key, snapshot_json_save_metrics(w->loop->metrics, a));
+}
+
+static void
+write_epollsets(struct writer *w, const struct app *a)
+{
+	uint64_t key = key_of_app(w, PIECE_EPOLLSETS, a);
+
+	if (!reuse_element(w, key))
+		write_value(w, key, epollsets_save(w->loop, a->name));
+}
+
+static void
+write_app(struct writer *w, const struct app *a)
+{
+	uint64_t key = key_of_app(w, PIECE_APP, a);
+	json_t *app;
+
+	if (reuse_element(w, key))
+		return;
+	app = snapshot_core_save_app(a, save_launch, NULL);
+	add_processes(w->loop, w->kind, app);
+	write_value(w, key, app);
+}
+
+/* Appends text to an open JSON string as a piece, and frees it. */
+static void
+write_text(struct writer *w, uint64_t key, struct str *text)
+{
+	json_t *value = str_failed(text) ? NULL : fields_text(str_text(text));
+	size_t start = w->text.len;
+
+	w->text.failed |= !value;
+	if (value)
+		json_add_escaped(&w->text, json_string_value(value), json_string_length(value),
+		    JSON_ESCAPE_REQUIRED);
+	pieces_add(w->pieces, key, &w->text, start);
+	json_decref(value);
+	str_free(text);
+}
+
+/* Appends an object without its closing brace, so that more members can follow. */
+static void
+write_open_object(struct writer *w, json_t *o)
+{
+	write_value(w, 0, o);
+	if (!str_failed(&w->text))
+		w->text.data[--w->text.len] = '\0';
+}
+
+static void
+write_conf(struct writer *w, const struct conf *conf)
+{
+	struct conf without_apps = *conf;
+	struct str text = {0};
+
+	write_open_object(w, json_pack("{s:o, s:o*}", "name", fields_text(conf->path), "source",
+	                         fields_text(conf->source)));
+	json_write_key(&w->text, "text");
+	str_add_char(&w->text, '"');
+	without_apps.apps_len = 0;
+	conf_print(&without_apps, false, true, &text);
+	write_text(w, 0, &text);
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		uint64_t key =
+		    conf == w->loop->conf ? piece_key(PIECE_CONF_APP, conf->apps[i]->serial) : 0;
+
+		if (pieces_reuse(w->pieces, key, &w->text))
+			continue;
+		conf_print_app(conf->apps[i], false, true, &text);
+		write_text(w, key, &text);
+	}
+	str_add(&w->text, "\"}");
+}
+
+/* la: NULL for an unused index. */
+static void
+write_launch_conf(struct writer *w, const struct launch *la)
+{
+	uint64_t key = la ? piece_key(PIECE_CONF, la->app->serial) : 0;
+	size_t start;
+
+	if (reuse_element(w, key))
+		return;
+	start = w->text.len;
+	if (la)
+		write_conf(w, la->conf);
+	else
+		str_add(&w->text, "null");
+	pieces_add(w->pieces, key, &w->text, start);
+}
+
+static void
+write_each_app(
+    struct writer *w, const char *name, void (*fn)(struct writer *w, const struct app *a))
+{
+	json_write_open(&w->text, name, '[');
+	for (const struct app *a = w->loop->core->apps; a; a = a->next)
+		if (a->generation)
+			fn(w, a);
+	json_write_close(&w->text, ']');
+}
+
+/* Apps are written one at a time, since a tree of hundreds takes megabytes and fragments the heap. */
+static int
+write_record(struct writer w)
+{
+	struct loop *l = w.loop;
+	size_t confs_len;
+	struct launch **confs = index_confs(l, &confs_len);
 	int fd;
 
-	w.text.failed = !first;
-	json_decref(first);
-	write_value(&w, save_rest(l, kind));
-	if (!str_failed(&w.text))
-		w.text.data[--w.text.len] = '\0'; /* reopens the object */
-	json_write_open(&w.text, "apps", '[');
-	for (const struct app *a = l->core->apps; a; a = a->next) {
-		json_t *app;
-
-		if (!a->generation)
-			continue;
-		app = snapshot_core_save_app(a, save_launch, &confs);
-		add_processes(l, kind, app);
-		write_value(&w, app);
-	}
-	json_write_close(&w.text, ']');
+	if (!confs)
+		return -ENOMEM;
+	write_open_object(&w, save_rest(l, w.kind));
+	json_write_open(&w.text, "launches", '{');
+	json_write_key(&w.text, "numbers");
+	write_value(&w, 0, launches_save_numbers(l));
+	json_write_open(&w.text, "listeners", '[');
+	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next)
+		write_listener(&w, ls);
+	str_add(&w.text, "]}");
+	write_each_app(&w, "metrics", write_metrics);
+	write_each_app(&w, "epollsets", write_epollsets);
+	write_each_app(&w, "apps", write_app);
 	json_write_open(&w.text, "confs", '[');
-	for (size_t i = 0; i < confs.len; i++)
-		write_value(&w, save_conf(confs.items[i]));
-	json_write_close(&w.text, ']');
-	json_write_close(&w.text, '}');
+	write_conf(&w, l->conf);
+	for (size_t i = 1; i < confs_len; i++)
+		write_launch_conf(&w, confs[i]);
+	str_add(&w.text, "]}");
 	fd = str_failed(&w.text) ? -ENOMEM : memfile_new("record", w.text.data, w.text.len, 0);
 	str_free(&w.text);
-	mem_free(confs.items);
+	mem_free(confs);
+	return fd;
+}
+
+int
+record_write(
+    struct loop *l, enum record_kind kind, struct pieces *pieces, record_fd_fn on_fd, void *arg)
+{
+	const struct writer w = {
+	    .loop = l, .kind = kind, .pieces = pieces, .on_fd = on_fd, .arg = arg};
+	int fd;
+
+	/* After a refusal the cache is empty, so the second attempt is the last. */
+	while ((fd = write_record(w)) >= 0 && !pieces_commit(pieces, fd))
+		fd_close(&fd);
+	if (fd < 0)
+		pieces_clear(pieces);
 	return fd;
 }
 

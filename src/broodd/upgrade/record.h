@@ -20,6 +20,7 @@ struct conf;
 struct err;
 struct inherited_core;
 struct loop;
+struct pieces;
 
 enum record_kind {
 	RECORD_PASSED, /* the program of this process is replaced at once */
@@ -30,8 +31,10 @@ enum record_kind {
 typedef void (*record_fd_fn)(void *arg, int fd);
 
 /* Returns a file in memory that contains the record, or a negative errno. Calls on_fd, unless it is
- * NULL, for each descriptor above 2 that the record names. */
-int record_write(struct loop *l, enum record_kind kind, record_fd_fn on_fd, void *arg);
+ * NULL, for each descriptor above 2 that the record names, except in what it reuses from `pieces`.
+ * That cache may be NULL, and must serve only one kind of record. */
+int record_write(
+    struct loop *l, enum record_kind kind, struct pieces *pieces, record_fd_fn on_fd, void *arg);
 /* Returns true if the master that wrote the record was killed. record may be NULL. */
 bool record_is_of_killed(const json_t *record);
 /* Reads the record from a file, from its beginning. Returns 0 with a new reference, or a negative errno with a

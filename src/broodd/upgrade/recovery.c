@@ -31,6 +31,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "broodd/master.h"
+#include "broodd/upgrade/pieces.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/worker/foreign.h"
 #include "broodd/worker/tracked.h"
@@ -59,6 +60,7 @@ struct holding {
 struct recovery {
 	struct loop *loop;
 	uv_timer_t timer;
+	struct pieces *pieces; /* of the record that the keeper has; may be NULL */
 	struct holding *holdings; /* by number */
 	int len;
 	int keeper; /* the one that has all that; 0 = none */
@@ -228,7 +230,7 @@ drop_others(struct recovery *h)
 	for (int fd = 0; fd < h->len; fd++) {
 		struct holding *x = &h->holdings[fd];
 
-		if (x->is_held && !x->is_needed)
+		if (x->is_held && !x->is_needed && !pieces_reuse_fd(h->pieces, fd))
 			x->is_held = say(h, KEEPER_HOLD, fd, -1) < 0;
 		x->is_needed = false;
 	}
@@ -252,6 +254,7 @@ forget_holdings(struct recovery *h)
 	if (h->len > 0)
 		memset(h->holdings, 0, (size_t)h->len * sizeof(*h->holdings));
 	h->has_program = h->has_door = false;
+	pieces_clear(h->pieces);
 }
 
 /* Makes the keeper ready. Returns false if there is none. */
@@ -306,7 +309,7 @@ send_record(struct recovery *h)
 	}
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		need(h, fd);
-	record_fd = record_write(l, RECORD_KEPT, need, h);
+	record_fd = record_write(l, RECORD_KEPT, h->pieces, need, h);
 	h->has_failed |= record_fd < 0;
 	drop_others(h);
 	(void)give(h, KEEPER_RECORD, interception_socket(l), record_fd); /* sets has_failed */
@@ -336,6 +339,7 @@ renew(struct recovery *h)
 	send_record(h);
 	open_gates(h->loop);
 	if (h->has_failed) {
+		pieces_clear(h->pieces);
 		h->is_touched = true;
 		h->next_us = clock_now_us() + PAUSE_MAX_MS * 1000;
 		schedule(h);
@@ -443,6 +447,14 @@ recovery_touch(struct loop *l)
 }
 
 void
+recovery_on_port_closed(struct loop *l)
+{
+	if (l->master->recovery)
+		pieces_clear(l->master->recovery->pieces);
+	recovery_touch(l);
+}
+
+void
 recovery_commit(struct loop *l)
 {
 	struct recovery *h = l->master->recovery;
@@ -501,6 +513,7 @@ recovery_init(struct loop *l)
 	if (!h)
 		return -ENOMEM;
 	h->loop = l;
+	h->pieces = pieces_new();
 	(void)uv_timer_init(&l->uv, &h->timer); /* cannot fail */
 	h->timer.data = h;
 	if (fstat(uv_backend_fd(&l->uv), &st) == 0) {
@@ -522,6 +535,7 @@ recovery_free(void *arg)
 {
 	struct recovery *h = arg;
 
+	pieces_free(h->pieces);
 	mem_free(h->holdings);
 	mem_free(h);
 }

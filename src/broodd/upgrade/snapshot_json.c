@@ -170,21 +170,16 @@ load_sums(const json_t *o, struct metrics *m, const char *app, int slot)
 }
 
 json_t *
-snapshot_json_save_metrics(const struct metrics *m, const struct core *core)
+snapshot_json_save_metrics(const struct metrics *m, const struct app *a)
 {
-	json_t *list = json_array();
+	json_t *o = save_sums(m, a, METRICS_APP), *slots = json_array();
 
-	for (const struct app *a = core->apps; a; a = a->next) {
-		json_t *o = save_sums(m, a, METRICS_APP), *slots = json_array();
-
-		for (unsigned i = 0; i < a->slots_len; i++)
-			(void)json_array_append_new(slots, save_sums(m, a, (int)i));
-		(void)json_object_set_new(o, "slots", slots);
-		(void)json_object_set_new(o, "app", fields_text(a->name));
-		(void)json_object_set_new(o, "series", metrics_to_json(m, a->name));
-		(void)json_array_append_new(list, o);
-	}
-	return list;
+	for (unsigned i = 0; i < a->slots_len; i++)
+		(void)json_array_append_new(slots, save_sums(m, a, (int)i));
+	(void)json_object_set_new(o, "slots", slots);
+	(void)json_object_set_new(o, "app", fields_text(a->name));
+	(void)json_object_set_new(o, "series", metrics_to_json(m, a->name));
+	return o;
 }
 
 /* Workers tell their gauges again. */

@@ -15,7 +15,8 @@
 /* Events, obituaries and counters. Loading skips what it can't use. */
 json_t *snapshot_json_save_journal(const struct journal *j, const struct core *core);
 void snapshot_json_load_journal(const json_t *saved, struct journal *j);
-json_t *snapshot_json_save_metrics(const struct metrics *m, const struct core *core);
+/* Saves the counters of one app. Loading takes an array of them. */
+json_t *snapshot_json_save_metrics(const struct metrics *m, const struct app *a);
 void snapshot_json_load_metrics(const json_t *saved, struct metrics *m);
 
 #endif

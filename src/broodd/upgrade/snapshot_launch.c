@@ -18,18 +18,16 @@
 #include "broodd/loop/loop.h"
 
 json_t *
-launches_save(const struct loop *l)
+launches_save_numbers(const struct loop *l)
 {
 	const struct launch_table *t = l->launches;
-	json_t *listeners = json_array(), *numbers = json_array();
+	json_t *numbers = json_array();
 
-	for (const struct listener *ls = t->listeners.by_key; ls; ls = ls->hh.next)
-		(void)json_array_append_new(listeners, listener_save(ls));
 	for (size_t i = 0; i < t->numbers.len; i++)
 		(void)json_array_append_new(
 		    numbers, json_pack("{s:s, s:i}", "app", t->numbers.items[i].app, "slot",
 		                 (int)t->numbers.items[i].slot));
-	return json_pack("{s:o, s:o}", "listeners", listeners, "numbers", numbers);
+	return numbers;
 }
 
 int

@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "broodd/worker/tracked.h"
+#include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
@@ -96,18 +97,29 @@ fail(struct upgrade *u, const char *why)
 
 /* --- replacing the program ------------------------------------------------------------------ */
 
+/* The descriptors that a record names. */
+struct passed_fds {
+	int *items;
+	size_t len, cap;
+	bool is_incomplete;
+};
+
 static void
-let_through(void *arg, int fd)
+add_passed(void *arg, int fd)
 {
-	(void)arg;
-	(void)fd_set_cloexec(fd, false);
+	struct passed_fds *all = arg;
+
+	if (ARRAY_RESERVE(all->items, all->cap, all->len + 1) == 0)
+		all->items[all->len++] = fd;
+	else
+		all->is_incomplete = true;
 }
 
 static void
-keep_private(void *arg, int fd)
+set_cloexec(const struct passed_fds *all, bool closes)
 {
-	(void)arg;
-	(void)fd_set_cloexec(fd, true);
+	for (size_t i = 0; i < all->len; i++)
+		(void)fd_set_cloexec(all->items[i], closes);
 }
 
 /* Executes the program. Returns only if that fails, with a negative errno. */
@@ -122,7 +134,7 @@ replace_program(struct upgrade *u, int record)
 	/* The new program finds signals that come meanwhile when it has its handlers. */
 	sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &before);
-	let_through(NULL, record);
+	(void)fd_set_cloexec(record, false);
 	notify_manager_hand_over(u->loop->options.watchdog_us);
 	(void)execve(u->program, argv, environ);
 	r = -errno;
@@ -135,15 +147,18 @@ static void
 become_new(struct upgrade *u)
 {
 	struct loop *l = u->loop;
+	struct passed_fds passed = {0};
 	int record, r;
 
 	httpd_done(l); /* the new master starts another, which needs the address */
 	output_settle(l->output);
 	recovery_flush(l);
-	record = record_write(l, RECORD_PASSED, let_through, NULL);
-	r = record < 0 ? record : replace_program(u, record);
-	fd_close(&record);
-	record = record_write(l, RECORD_PASSED, keep_private, NULL); /* only for that side effect */
+	r = record = record_write(l, RECORD_PASSED, NULL, add_passed, &passed);
+	set_cloexec(&passed, false);
+	if (r >= 0)
+		r = passed.is_incomplete ? -ENOMEM : replace_program(u, record);
+	set_cloexec(&passed, true);
+	mem_free(passed.items);
 	fd_close(&record);
 	httpd_follow(l);
 	fail(u, strerror(-r));
@@ -228,7 +243,7 @@ start_check(struct upgrade *u)
 {
 	struct loop *l = u->loop;
 	char *argv[] = {"broodd", "--check-record", NULL};
-	int fd = record_write(l, RECORD_PASSED, NULL, NULL), r = fd;
+	int fd = record_write(l, RECORD_PASSED, NULL, NULL, NULL), r = fd;
 
 	if (r >= 0)
 		r = u->said_fd = memfile_new("said", "", 0, SAID_MAX);
