@@ -23,7 +23,7 @@
 #include "lib/util/respawn.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"

@@ -16,7 +16,7 @@
 #include "lib/conf/conf.h"
 #include "broodd/api/json.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"

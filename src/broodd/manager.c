@@ -12,7 +12,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/core.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"

@@ -22,7 +22,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"

@@ -14,7 +14,7 @@
 #include "lib/util/units.h"
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"

@@ -16,7 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/proto/outq.h"
 #include "lib/proto/printable.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
 #include "broodd/saver.h"

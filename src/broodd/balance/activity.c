@@ -23,6 +23,7 @@
 #include "lib/linux/unixsock.h"
 #include "lib/reuseport/conns.h"
 #include "lib/util/err.h"
+#include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 
 struct activity {
@@ -194,9 +195,9 @@ activity_new(struct loop *l, const char *app)
 }
 
 static void
-on_closed(uv_handle_t *h)
+on_closed(void *arg)
 {
-	struct activity *x = h->data;
+	struct activity *x = arg;
 
 	x->closed = true;
 	if (x->pauses == 0)
@@ -208,7 +209,7 @@ activity_close(struct activity *x)
 {
 	LL_DELETE(x->loop->balance->activities, x);
 	arrivals_close(&x->arrivals);
-	uv_close((uv_handle_t *)&x->timer, on_closed);
+	HANDLES_CLOSE(on_closed, x, &x->timer);
 }
 
 void

@@ -17,7 +17,7 @@
 #include "broodd/core/cluster.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/einhornline.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/throttle.h"

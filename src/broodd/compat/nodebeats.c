@@ -17,7 +17,7 @@
 #include "lib/proto/fields.h"
 #include "lib/proto/frame.h"
 #include "lib/proto/msg.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/beat.h"
 #include "broodd/worker/process.h"

@@ -26,7 +26,7 @@
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/balancer.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/compat/named.h"

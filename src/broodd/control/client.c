@@ -15,7 +15,7 @@
 #include "broodd/control/client.h"
 #include "lib/proto/msg.h"
 #include "broodd/control/control.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 
 #define OUT_KEEP_BYTES 4096 /* a larger buffer is freed when it is empty */

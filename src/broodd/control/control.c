@@ -20,7 +20,7 @@
 #include "broodd/control/control.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/cred.h"

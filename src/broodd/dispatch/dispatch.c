@@ -27,7 +27,7 @@
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/node.h"
 #include "broodd/worker/channel.h"

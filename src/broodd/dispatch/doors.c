@@ -12,7 +12,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/listener/listener.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 

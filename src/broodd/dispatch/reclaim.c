@@ -11,7 +11,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/channel.h"
 #include "broodd/worker/process.h"

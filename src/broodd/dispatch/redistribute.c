@@ -25,7 +25,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/listener/listener.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/node.h"
 #include "broodd/worker/channel.h"

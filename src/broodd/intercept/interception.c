@@ -17,7 +17,7 @@
 #include "broodd/core/cluster.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/intercept/bindcall.h"

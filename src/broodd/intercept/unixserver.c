@@ -29,7 +29,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/loop/balancer.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"

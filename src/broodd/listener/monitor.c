@@ -34,7 +34,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/listener/listener.h"
 #include "broodd/loop/balancer.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "lib/reuseport/ebpf.h"

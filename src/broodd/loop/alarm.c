@@ -17,7 +17,7 @@
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 
 #define UNSET (-1)

@@ -4,8 +4,6 @@ src_broodd_loop_libloop_la_SOURCES = \
 	src/broodd/loop/alarm.c \
 	src/broodd/loop/alarm.h \
 	src/broodd/loop/balancer.h \
-	src/broodd/loop/handles.c \
-	src/broodd/loop/handles.h \
 	src/broodd/loop/loop.h \
 	src/broodd/loop/replies.c \
 	src/broodd/loop/replies.h \

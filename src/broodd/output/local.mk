@@ -1,6 +1,8 @@
 # Reads the output of workers and passes it to the log writer.
 noinst_LTLIBRARIES += src/broodd/output/liboutput.la
 src_broodd_output_liboutput_la_SOURCES = \
+	src/broodd/output/handles.c \
+	src/broodd/output/handles.h \
 	src/broodd/output/logproc.c \
 	src/broodd/output/logproc.h \
 	src/broodd/output/output.c \

@@ -18,6 +18,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/respawn.h"
 #include "lib/log/log.h"
+#include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "lib/log/rotation.h"
 #include "broodd/output/logproc.h"
@@ -46,7 +47,7 @@ struct logproc {
 	uint64_t trim_ms; /* the next wait for that */
 	int complaints[2]; /* a pipe; its write end is descriptor 2 of each writer */
 	uv_poll_t poll; /* of the read end */
-	unsigned handles; /* open handles of libuv */
+	bool has_poll;
 };
 
 static void on_timer(uv_timer_t *timer);
@@ -256,22 +257,13 @@ logproc_free(struct logproc *p)
 }
 
 static void
-on_handle_closed(uv_handle_t *handle)
+on_handles_closed(void *arg)
 {
-	struct logproc *p = handle->data;
+	struct logproc *p = arg;
 	struct sink_set *set = p->set;
 
-	if (--p->handles == 0)
-		logproc_free(p);
+	logproc_free(p);
 	sink_set_handle_closed(set);
-}
-
-static void
-handle_opened(struct logproc *p, uv_handle_t *handle)
-{
-	handle->data = p;
-	p->handles++;
-	p->set->handles++;
 }
 
 /* Afterwards p is freed when its handles are closed. */
@@ -280,13 +272,14 @@ open_handles(struct logproc *p)
 {
 	uv_loop_t *loop = p->set->host->uv;
 
+	p->set->handles++; /* they are closed together, and count as one */
 	(void)uv_timer_init(loop, &p->timer);
-	handle_opened(p, (uv_handle_t *)&p->timer);
 	(void)uv_timer_init(loop, &p->trim);
-	handle_opened(p, (uv_handle_t *)&p->trim);
+	p->timer.data = p->trim.data = p;
 	if (uv_poll_init(loop, &p->poll, p->complaints[0]) < 0)
 		return; /* out of memory: the writer runs, but its complaints are not read */
-	handle_opened(p, (uv_handle_t *)&p->poll);
+	p->poll.data = p;
+	p->has_poll = true;
 	(void)uv_poll_start(&p->poll, UV_READABLE, on_complaint);
 }
 
@@ -414,8 +407,5 @@ logproc_close(struct logproc *p)
 		p->set->host->forget_child(p->set->host->arg, p->pid);
 	fd_close(&p->status_fd);
 	p->sink = NULL;
-	if (p->handles > 2)
-		uv_close((uv_handle_t *)&p->poll, on_handle_closed);
-	uv_close((uv_handle_t *)&p->trim, on_handle_closed);
-	uv_close((uv_handle_t *)&p->timer, on_handle_closed);
+	HANDLES_CLOSE(on_handles_closed, p, p->has_poll ? &p->poll : NULL, &p->trim, &p->timer);
 }

@@ -11,6 +11,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/log/log.h"
+#include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
@@ -219,14 +220,6 @@ output_new(
 	return 0;
 }
 
-static void
-on_rest_closed(uv_handle_t *handle)
-{
-	struct output *o = handle->data;
-
-	sink_set_handle_closed(&o->set);
-}
-
 void
 output_free(struct output *o)
 {
@@ -241,7 +234,7 @@ output_free(struct output *o)
 	o->master = NULL;
 	for (struct output_app *a = o->apps; a; a = a->next)
 		a->sinks[0] = a->sinks[1] = a->next_sinks[0] = a->next_sinks[1] = NULL;
-	uv_close((uv_handle_t *)&o->rest, on_rest_closed);
+	HANDLES_CLOSE(sink_set_handle_closed, &o->set, &o->rest);
 	sink_set_done(&o->set, written ? LAST_LINES_MS : STUCK_WRITER_MS);
 }
 

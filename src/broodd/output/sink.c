@@ -17,6 +17,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/log/logrecord.h"
+#include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "broodd/output/logproc.h"
 #include "broodd/output/output.h"
@@ -32,19 +33,12 @@ sink_queued(const struct sink *s)
 }
 
 void
-sink_set_handle_closed(struct sink_set *set)
+sink_set_handle_closed(void *arg)
 {
+	struct sink_set *set = arg;
+
 	if (--set->handles == 0 && set->done)
 		set->on_closed(set->arg);
-}
-
-static void
-on_poll_closed(uv_handle_t *handle)
-{
-	struct sink_set *set = handle->data;
-
-	mem_free(handle);
-	sink_set_handle_closed(set);
 }
 
 /* Stops waiting for room. The handle exists until libuv has closed it, longer than the sink. */
@@ -53,8 +47,7 @@ sink_drop_poll(struct sink *s)
 {
 	if (!s->poll)
 		return;
-	s->poll->data = s->set;
-	uv_close((uv_handle_t *)s->poll, on_poll_closed);
+	HANDLES_CLOSE(mem_free, s->poll, s->poll);
 	s->poll = NULL;
 	fd_close(&s->epoll_fd);
 }
@@ -179,7 +172,6 @@ sink_wait(struct sink *s)
 	}
 	poll->data = s;
 	s->poll = poll;
-	s->set->handles++;
 	(void)uv_poll_start(poll, events, on_writable);
 }
 

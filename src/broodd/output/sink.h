@@ -121,6 +121,6 @@ bool sink_set_drain(struct sink_set *set, unsigned idle_ms, unsigned most_ms);
 /* Closes all sinks. As process 1, it waits up to last_lines_ms until the log writers have ended. on_closed is
  * called when libuv has closed the last handle, perhaps before this function returns. */
 void sink_set_done(struct sink_set *set, unsigned last_lines_ms);
-void sink_set_handle_closed(struct sink_set *set);
+void sink_set_handle_closed(void *set);
 
 #endif

@@ -16,6 +16,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/colour.h"
 #include "lib/util/fd.h"
+#include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
@@ -298,21 +299,14 @@ source_free_if_closed(struct output_source *s)
 }
 
 static void
-on_handle_closed(uv_handle_t *handle)
+on_handle_closed(void *arg)
 {
-	struct output_source *s = handle->data;
+	struct output_source *s = arg;
 	struct sink_set *set = &s->output->set;
 
 	s->handles--;
 	source_free_if_closed(s);
 	sink_set_handle_closed(set);
-}
-
-static void
-source_close_handle(struct output_source *s, uv_handle_t *handle)
-{
-	handle->data = s;
-	uv_close(handle, on_handle_closed);
 }
 
 /* Returns true if the streams are closed, and the source exists only to report lost lines. */
@@ -349,7 +343,7 @@ source_end(struct output_source *s)
 		return;
 	source_pass_on_lost(s);
 	if (!stream_owes_report(&s->streams[0]) && !stream_owes_report(&s->streams[1]))
-		source_close_handle(s, (uv_handle_t *)&s->linger);
+		HANDLES_CLOSE(on_handle_closed, s, &s->linger);
 }
 
 /* Closes a stream that is at its end, or that the master stops reading. libuv must not poll a
@@ -362,7 +356,7 @@ stream_close(struct stream *st)
 	if (st->fd < 0)
 		return;
 	stream_finish(st);
-	source_close_handle(s, (uv_handle_t *)&st->poll);
+	HANDLES_CLOSE(on_handle_closed, s, &st->poll);
 	fd_close(&st->fd);
 	source_end(s);
 }
@@ -689,7 +683,7 @@ sources_close_all(struct output *o)
 		stream_close(&s->streams[0]);
 		stream_close(&s->streams[1]);
 		if (!uv_is_closing((uv_handle_t *)&s->linger))
-			source_close_handle(s, (uv_handle_t *)&s->linger);
+			HANDLES_CLOSE(on_handle_closed, s, &s->linger);
 	}
 }
 

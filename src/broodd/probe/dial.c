@@ -26,7 +26,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/listener/listener.h"
 #include "lib/reuseport/steer.h"
 

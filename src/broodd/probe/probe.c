@@ -43,7 +43,7 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/prepared.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/ports.h"

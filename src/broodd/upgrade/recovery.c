@@ -27,7 +27,7 @@
 #include "lib/proto/fields.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "broodd/master.h"

@@ -23,7 +23,7 @@
 #include "broodd/core/snapshot.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"

@@ -16,7 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/tracked.h"

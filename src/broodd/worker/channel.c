@@ -37,7 +37,7 @@
 #include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/balancer.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/compat/nodebeats.h"

@@ -18,7 +18,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/mark.h"
 #include "broodd/worker/process.h"

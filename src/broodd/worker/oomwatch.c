@@ -13,7 +13,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/groups.h"
 #include "broodd/worker/process.h"

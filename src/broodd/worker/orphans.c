@@ -13,7 +13,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "broodd/launch/launch.h"
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/mark.h"

@@ -29,6 +29,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
@@ -217,9 +218,9 @@ free_if_done(struct proc *p)
 }
 
 static void
-on_status_closed(uv_handle_t *h)
+on_status_closed(void *arg)
 {
-	struct proc *p = h->data;
+	struct proc *p = arg;
 
 	p->handles--;
 	free_if_done(p);
@@ -229,7 +230,7 @@ static void
 close_status(struct proc *p)
 {
 	if (p->handles > 0 && !uv_is_closing((uv_handle_t *)&p->status))
-		uv_close((uv_handle_t *)&p->status, on_status_closed);
+		HANDLES_CLOSE(on_status_closed, p, &p->status);
 	fd_close(&p->status_fd);
 }
 

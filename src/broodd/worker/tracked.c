@@ -9,7 +9,7 @@
 #include <utlist.h>
 #include <uv.h>
 
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"

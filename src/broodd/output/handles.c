@@ -1,7 +1,7 @@
 /*
  * handles: counts the close callbacks of one object.
  */
-#include "broodd/loop/handles.h"
+#include "broodd/output/handles.h"
 
 #include <stdlib.h>
 #include <uv.h>

@@ -1,9 +1,10 @@
 /*
  * handles: frees an object that contains libuv handles. libuv uses a handle until its close
- * callback has run, so the object has to outlive all of them.
+ * callback has run, so the object has to outlive all of them. This is the lowest folder that uses
+ * libuv, so all of the master can call it.
  */
-#ifndef BROOD_LOOP_HANDLES_H
-#define BROOD_LOOP_HANDLES_H
+#ifndef BROOD_OUTPUT_HANDLES_H
+#define BROOD_OUTPUT_HANDLES_H
 
 #include <stddef.h>
 
