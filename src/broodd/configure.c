@@ -500,7 +500,6 @@ load_with_warnings(
 {
 	struct conf_source source = l->options.source;
 	struct conf_errors warnings = {0};
-	bool is_known;
 	int r;
 
 	source.text = text;
@@ -508,9 +507,7 @@ load_with_warnings(
 	source.others = l->conf;
 	source.warnings = &warnings;
 	r = conf_load(&source, ret, errs);
-	/* Skip unchanged warnings, which would otherwise be repeated by every reload of any app. */
-	is_known = r == 0 && (*ret)->warnings_hash == l->conf->warnings_hash;
-	for (size_t i = 0; i < warnings.len && !is_known; i++)
+	for (size_t i = 0; i < warnings.len; i++)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL, "%s", warnings.text[i]);
 	conf_errors_free(&warnings);
 	return r;

@@ -1285,6 +1285,32 @@ START_TEST(one_app_is_loaded_and_the_others_are_shared)
 }
 END_TEST
 
+START_TEST(only_new_warnings_are_given)
+{
+	struct conf_errors warnings = {0};
+	struct conf *next;
+
+	source.warnings = &warnings;
+	write_text("b.conf", "[app:db]\ncommand = true\nrestart = never\n" APP);
+	ck_assert_int_eq(conf_load(&source, &conf, &errs), 0);
+	ck_assert_uint_eq(warnings.len, 1);
+	conf_errors_free(&warnings);
+
+	/* A load that skips db must not forget its warning. */
+	ck_assert_int_eq(load_only("web", &next), 0);
+	ck_assert_uint_eq(warnings.len, 0);
+	conf_unref(conf);
+	conf = next;
+
+	write_text("b.conf", "[app:db]\ncommand = true\nrestart = never\n" APP "restart = never\n");
+	ck_assert_int_eq(load_only("web", &next), 0);
+	ck_assert_uint_eq(warnings.len, 1);
+	ck_assert_ptr_nonnull(strstr(warnings.text[0], "[app:web]"));
+	conf_errors_free(&warnings);
+	conf_unref(next);
+}
+END_TEST
+
 START_TEST(web_concurrency_counts_where_workers_is_not_set)
 {
 	static char *const env[] = {"WEB_CONCURRENCY=3", NULL}, *const bad[] = {
@@ -1359,7 +1385,7 @@ main(void)
 	    apps_that_run_too_often_or_too_early_are_warned_of, steering_keys_are_taken,
 	    servers_that_keep_data_run_once, jobs_have_times_order_and_a_release,
 	    limits_of_deaths_are_taken, limits_of_workers_are_taken, hello_can_be_somewhere_else,
-	    one_app_is_loaded_and_the_others_are_shared,
+	    one_app_is_loaded_and_the_others_are_shared, only_new_warnings_are_given,
 	    web_concurrency_counts_where_workers_is_not_set};
 	Suite *s = suite_create("conf");
 	TCase *t = tcase_create("conf");

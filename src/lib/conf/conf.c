@@ -52,6 +52,7 @@ conf_free(struct conf *c)
 	mem_free(c->apps);
 	mem_free(c->path);
 	mem_free(c->source);
+	mem_free(c->warnings);
 	schema_free(SECTION_MASTER, &c->master);
 	schema_free(SECTION_HTTP, &c->http);
 	mem_free(c);
@@ -256,9 +257,9 @@ load_all(struct load *l)
 	parse_raw(l);
 	if (!l->no_memory && !src->printed && src->watches)
 		watch_all(l);
-	if (is_checked) {
-		l->conf->warnings_hash = src->others->warnings_hash;
-	} else if (!l->no_memory && !src->printed) {
+	for (size_t i = 0; is_checked && i < src->others->warnings_len; i++)
+		load_remember_warning(l, src->others->warnings[i]);
+	if (!is_checked && !l->no_memory && !src->printed) {
 		share_rotation(l);
 		check_conf(l);
 	}

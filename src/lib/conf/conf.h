@@ -308,7 +308,8 @@ struct conf {
 	struct conf_hook **hooks;	/* in the order of the file */
 	size_t hooks_len;
 	struct conf_http http;
-	uint64_t warnings_hash; /* equal for loads that gave the same warnings; 0 = none */
+	uint64_t *warnings; /* a hash of each warning about this configuration */
+	size_t warnings_len;
 	uint64_t text_hash; /* of the files that were checked; 0 for printed text */
 };
 
@@ -328,7 +329,8 @@ struct conf_source {
 	const char *label;		/* shown instead of the path in messages, or NULL */
 	char *const *environ;		/* for ${VAR} and WEB_CONCURRENCY */
 	/* If `only` is not NULL, only that app comes from the file, if it is there. The other apps are
-	 * those of `others`. Their sections are still checked, unless the text has not changed. */
+	 * those of `others`. Their sections are still checked, unless the text has not changed.
+	 * Warnings that `others` has had are never repeated; it may be NULL if `only` is. */
 	const char *only;
 	const struct conf *others;
 	bool keeps_text;		/* fill conf->source */

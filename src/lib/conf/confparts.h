@@ -166,6 +166,8 @@ void load_error(struct load *l, const struct place *at, const char *fmt, ...)
 /* The same into src->warnings, for what does not keep the configuration from being used. */
 void load_warning(struct load *l, const struct place *at, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));
+/* Adds the hash of a warning to conf->warnings. */
+void load_remember_warning(struct load *l, uint64_t hash);
 
 /* file.c. A regular file in one read; *ret_data is terminated. On error e says what and what to
  * do. user: who may own the file besides root, or NULL. ret_dev and ret_ino may be NULL. */

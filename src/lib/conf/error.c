@@ -95,10 +95,33 @@ load_error(struct load *l, const struct place *at, const char *fmt, ...)
 	}
 }
 
+static bool
+has_warning(const struct conf *c, uint64_t hash)
+{
+	for (size_t i = 0; c && i < c->warnings_len; i++)
+		if (c->warnings[i] == hash)
+			return true;
+	return false;
+}
+
+void
+load_remember_warning(struct load *l, uint64_t hash)
+{
+	struct conf *c = l->conf;
+
+	if (c->warnings_len >= ERRORS_MAX || has_warning(c, hash))
+		return;
+	if (ARRAY_RESIZE(c->warnings, c->warnings_len + 1) == 0)
+		c->warnings[c->warnings_len++] = hash;
+	else
+		l->no_memory = true;
+}
+
 void
 load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 {
 	struct conf_errors *to = l->src->warnings;
+	uint64_t hash;
 	char *line;
 	va_list ap;
 
@@ -116,8 +139,12 @@ load_warning(struct load *l, const struct place *at, const char *fmt, ...)
 		mem_free(line);
 		return;
 	}
-	to->text[to->len++] = line;
-	l->conf->warnings_hash = fnv_add(l->conf->warnings_hash ^ FNV_BEGIN, line, strlen(line));
+	hash = fnv_add(FNV_BEGIN, line, strlen(line));
+	load_remember_warning(l, hash);
+	if (has_warning(l->src->others, hash))
+		mem_free(line);
+	else
+		to->text[to->len++] = line;
 }
 
 void
