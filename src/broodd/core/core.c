@@ -538,8 +538,8 @@ advance_apps(struct core *c)
 	bool any_began;
 
 	for (struct app *a = c->apps; a; a = a->next) {
-		if (a->ops)
-			app_touch(a);
+		if (a->ops || a->recycles)
+			app_touch(a); /* these may advance without an action */
 		app_advance(a);
 	}
 	do {

@@ -175,6 +175,7 @@ worker_want_replacement(struct worker *w, enum cause cause, const char *reason, 
 {
 	struct core *c = w->app->core;
 
+	app_touch(w->app);
 	w->replace_cause = cause;
 	text_set(w->replace_reason, reason);
 	timer_arm(&c->timers, &w->timer, c->now_us + after_us);
