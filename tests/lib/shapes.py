@@ -114,6 +114,7 @@ METRIC = {"name": TEXT, "type": one_of("counter gauge"), "labels": TEXT, "value"
 HELLO = {
     "protocol": COUNT, "version": TEXT, "name": TEXT, "pid": COUNT,
     "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "request_max?": COUNT,
+    "apps?": List({"name": TEXT}),
 }
 INSTANCE = Or(
     {"name": TEXT, "state": one_of("running"), "socket": TEXT, "pid": COUNT, "version": TEXT,
