@@ -380,7 +380,7 @@ write_listener(struct writer *w, const struct listener *ls)
 	if (reuse_element(w, key))
 		return;
 	o = listener_save(ls);
-	/* This connection fills the queue of the hold-off socket, and stays there when our end is closed. */
+	/* The keeper does not need the connection that fills the hold-off queue: closing it leaves it queued. */
 	if (w->kind == RECORD_KEPT)
 		(void)json_array_set_new(json_object_get(o, "plug_fd"), 1, json_integer(-1));
 	write_value(w, key, o);

@@ -183,7 +183,7 @@ watch_all(struct load *l)
 	}
 }
 
-/* Passes over the sections of all apps but src->only, if this text has been checked before. Returns
+/* Skips the sections of all apps but src->only, if this text has been checked before. Returns
  * true if there were any. */
 static bool
 skip_others(struct load *l)
