@@ -33,7 +33,9 @@ kernel_state(pid_t pid)
 {
 	struct procfs_stat st;
 
-	if (procfs_stat(pid, &st) < 0 || st.state == 'Z')
+	/* A killed process that can't be interrupted is not gone: the user wants to know what holds it. */
+	if (procfs_stat(pid, &st) < 0 || st.state == 'Z' ||
+	    (st.state != 'D' && (proc_is_dying(pid) || proc_has_ended(pid))))
 		return "gone";
 	if (st.state == 'T' || st.state == 't')
 		return "stopped";
@@ -125,7 +127,9 @@ inspect_process(struct inspection in, const char *known_call)
 		tid = in.pid;
 	if (strcmp(in.state, "idle") != 0)
 		kernelwait_add(o, in.pid, tid, known_call, *in.state != '\0');
-	if (*in.state)
+	if (strcmp(kernel_state(in.pid), "gone") == 0 && !first_thread(o))
+		state = "gone";
+	else if (*in.state)
 		state = in.state;
 	else if (tid > 0 && strcmp(state, "stopped") != 0)
 		state = kernel_state(tid);

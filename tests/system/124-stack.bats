@@ -364,8 +364,13 @@ nice = 19"
 @test "a worker that exits while its stack is taken is left out" {
 	need python3
 	mkdir "$T/bin"
-	printf '#!/bin/sh\nfor pid; do :; done\n[ -e %s/once ] || kill -KILL $pid\ntouch %s/once\n' "$T" "$T" \
-		> "$T/bin/py-spy"
+	cat > "$T/bin/py-spy" << END
+#!/bin/sh
+for pid; do :; done
+mkdir $T/once || exit
+kill -KILL \$pid
+while grep -qs '^State:.[^Z]' /proc/\$pid/status; do sleep 0.01; done
+END
 	chmod +x "$T/bin/py-spy"
 	write_conf << END
 [app:web]
