@@ -93,8 +93,11 @@ START_TEST(child_finds_what_a_fork_gives_it)
 {
 	static const char script[] =
 	    "printf '%s|' \"$0\" \"$@\"; env | grep -v ^_= | sed s/=$$'$'/=own/ | sort; pwd; umask; id; ulimit -n;"
-	    "ulimit -c; nice; cat /proc/self/oom_score_adj; echo $PPID; ls -l /proc/$$/fd | sed 's/.*[0-9] \\([0-9]* ->\\)/\\1/'"
-	    " | grep -v pipe; grep -E 'Cpus_allowed:|NoNewPrivs|Sig|Cap' /proc/self/status";
+	    "ulimit -c; nice; cat /proc/self/oom_score_adj; echo $PPID;"
+	    /* Not in a pipeline, for which the shell opens descriptors of its own. */
+	    "find /proc/$$/fd -type l ! -lname 'pipe:*' -printf '%f -> %l\\n';"
+	    /* Not SigQ, which counts the signals of all processes of the user. */
+	    "grep -E 'Cpus_allowed:|NoNewPrivs|Sig[PBIC]|Cap' /proc/self/status";
 	const int null = open("/dev/null", O_RDWR | O_CLOEXEC);
 	char listen[] = "LISTEN_PID=\0__________", watchdog[] = "WATCHDOG_PID=\0__________";
 	char *argv[] = {"sh", "-c", (char *)script, "name", "two words", "", "ü", NULL};
@@ -126,6 +129,7 @@ START_TEST(child_finds_what_a_fork_gives_it)
 
 		ck_assert_ptr_nonnull(strstr(wanted, "LISTEN_PID=own"));
 		ck_assert_ptr_nonnull(strstr(wanted, "name|two words||ü|"));
+		ck_assert_ptr_nonnull(strstr(wanted, "4 -> /dev/null"));
 		ck_assert_str_eq(got, wanted);
 	}
 	(void)close(null);
