@@ -417,9 +417,26 @@ START_TEST(f2_child_without_a_descriptor_for_its_trap_is_started_again)
 }
 END_TEST
 
+START_TEST(last_record_arrives_although_the_master_left_a_question_unread)
+{
+	struct keeper_word word = {.kind = KEEPER_RECORD}, got;
+	int ends[2], fd;
+
+	ck_assert_int_eq(socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends), 0);
+	ck_assert_int_eq(keeper_send(ends[0], &word, -1), 0);
+	ck_assert_int_eq(keeper_send(ends[1], &word, -1), 0);
+	fd_close(&ends[0]);
+	ck_assert_int_eq(keeper_receive(ends[1], &got, &fd), 1);
+	ck_assert_int_eq(got.kind, KEEPER_RECORD);
+	ck_assert_int_eq(keeper_receive(ends[1], &got, &fd), 0);
+	fd_close(&ends[1]);
+}
+END_TEST
+
 static void
 add_tests(TCase *tc)
 {
+	tcase_add_test(tc, last_record_arrives_although_the_master_left_a_question_unread);
 	tcase_add_test(tc, f2_child_without_a_descriptor_for_its_trap_is_started_again);
 	tcase_add_test(tc, master_decides_how_bind_ends);
 	tcase_add_test(tc, program_gets_the_masters_socket);

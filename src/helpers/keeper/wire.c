@@ -72,9 +72,10 @@ keeper_receive(int socket, struct keeper_word *ret, int *ret_fd)
 	ssize_t n;
 
 	*ret_fd = -1;
+	/* If the peer died with unread words, ECONNRESET comes once, ahead of the words that it sent. */
 	do {
 		n = recvmsg(socket, &m, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
-	} while (n < 0 && errno == EINTR);
+	} while (n < 0 && (errno == EINTR || errno == ECONNRESET));
 	if (n <= 0)
 		return n < 0 ? -errno : 0;
 	head = CMSG_FIRSTHDR(&m);
