@@ -1285,6 +1285,31 @@ START_TEST(one_app_is_loaded_and_the_others_are_shared)
 }
 END_TEST
 
+START_TEST(sections_of_similar_names_are_told_apart_in_unchanged_text)
+{
+	static const char *const names[] = {"we", "web", "web2"};
+	struct conf *next;
+
+	write_text("more.conf", "[env:web]\r\nV = web\r\n[app:web2]\r\ncommand = true\r\n");
+	write_text("b.conf",
+	    "[app:we]\ncommand = true\n[master]\ninclude = more.conf\n" APP
+	    "[env:web2]\nV = web2\n[hook:h]\non = died\ncommand = true\n[env:we]\nV = we\n");
+	ck_assert_int_eq(conf_load(&source, &conf, &errs), 0);
+	for (size_t i = 0; i < 3; i++) {
+		ck_assert_int_eq(load_only(names[i], &next), 0);
+		ck_assert_uint_eq(next->apps_len, 3);
+		ck_assert_uint_eq(next->hooks_len, 1);
+		ck_assert_ptr_ne(conf_find_app(next, names[i]), conf_find_app(conf, names[i]));
+		ck_assert_str_eq(conf_find_app(next, names[i])->env[0].value, names[i]);
+		conf_unref(next);
+	}
+
+	/* A change in an included file counts, even in a section that was skipped. */
+	write_text("more.conf", "[env:web]\r\nV = web\r\n[app:web2]\r\ncomand = true\r\n");
+	ck_assert_int_eq(load_only("web", &next), -EINVAL);
+}
+END_TEST
+
 START_TEST(only_new_warnings_are_given)
 {
 	struct conf_errors warnings = {0};
@@ -1386,6 +1411,7 @@ main(void)
 	    servers_that_keep_data_run_once, jobs_have_times_order_and_a_release,
 	    limits_of_deaths_are_taken, limits_of_workers_are_taken, hello_can_be_somewhere_else,
 	    one_app_is_loaded_and_the_others_are_shared, only_new_warnings_are_given,
+	    sections_of_similar_names_are_told_apart_in_unchanged_text,
 	    web_concurrency_counts_where_workers_is_not_set};
 	Suite *s = suite_create("conf");
 	TCase *t = tcase_create("conf");

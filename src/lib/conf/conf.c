@@ -183,28 +183,6 @@ watch_all(struct load *l)
 	}
 }
 
-/* Skips the sections of all apps but src->only, if this text has been checked before. Returns
- * true if there were any. */
-static bool
-skip_others(struct load *l)
-{
-	const struct conf_source *src = l->src;
-	bool has_skipped = false;
-
-	if (!src->only || l->conf->text_hash != src->others->text_hash)
-		return false;
-	for (size_t i = 0; i < l->raw.sections_len; i++) {
-		struct raw_section *s = &l->raw.sections[i];
-
-		if ((s->kind == SECTION_APP || s->kind == SECTION_ENV) &&
-		    strcmp(strchr(s->text, ':') + 1, src->only) != 0) {
-			s->kind = SECTION_BAD;
-			has_skipped = true;
-		}
-	}
-	return has_skipped;
-}
-
 /* Replaces all apps but src->only by those of src->others. Returns 0 or -ENOMEM. */
 static int
 share_others(struct load *l)
@@ -243,7 +221,6 @@ static int
 load_all(struct load *l)
 {
 	const struct conf_source *src = l->src;
-	bool is_checked;
 	int r;
 
 	l->conf->refs = 1;
@@ -253,13 +230,14 @@ load_all(struct load *l)
 		r = reader_load_file(l, src->path, src->label, NULL, NULL);
 	if (r)
 		return r;
-	is_checked = skip_others(l);
+	if (l->skims && l->conf->text_hash != src->others->text_hash)
+		return -ESTALE;
 	parse_raw(l);
 	if (!l->no_memory && !src->printed && src->watches)
 		watch_all(l);
-	for (size_t i = 0; is_checked && i < src->others->warnings_len; i++)
+	for (size_t i = 0; l->has_skipped && i < src->others->warnings_len; i++)
 		load_remember_warning(l, src->others->warnings[i]);
-	if (!is_checked && !l->no_memory && !src->printed) {
+	if (!l->has_skipped && !l->no_memory && !src->printed) {
 		share_rotation(l);
 		check_conf(l);
 	}
@@ -267,10 +245,10 @@ load_all(struct load *l)
 	return src->only ? share_others(l) : 0;
 }
 
-int
-conf_load(const struct conf_source *src, struct conf **ret_conf, struct conf_errors *errs)
+static int
+load_once(const struct conf_source *src, bool skims, struct conf **ret_conf, struct conf_errors *errs)
 {
-	struct load l = {.src = src, .errs = errs};
+	struct load l = {.src = src, .errs = errs, .skims = skims};
 	int r;
 
 	l.conf = mem_calloc(1, sizeof(*l.conf));
@@ -285,6 +263,29 @@ conf_load(const struct conf_source *src, struct conf **ret_conf, struct conf_err
 	else if (l.conf)
 		conf_free(l.conf);
 	return r;
+}
+
+/* Loads src->only without parsing the other apps. Returns false if the text has changed, or if there
+ * is anything to report. */
+static bool
+load_unchanged(const struct conf_source *src, struct conf **ret_conf)
+{
+	struct conf_errors findings = {0};
+	struct conf_source quiet = *src;
+	bool is_loaded;
+
+	quiet.warnings = &findings; /* a warning then counts as an error */
+	is_loaded = load_once(&quiet, true, ret_conf, &findings) == 0;
+	conf_errors_free(&findings);
+	return is_loaded;
+}
+
+int
+conf_load(const struct conf_source *src, struct conf **ret_conf, struct conf_errors *errs)
+{
+	if (src->only && load_unchanged(src, ret_conf))
+		return 0;
+	return load_once(src, false, ret_conf, errs);
 }
 
 const struct conf_app *

@@ -91,6 +91,8 @@ struct load {
 	struct conf_errors *errs;
 	struct place said[ERRORS_MAX]; /* where each of errs->text is */
 	bool no_memory; /* all that follows is moot */
+	bool skims; /* the reader skips the sections of all apps but src->only */
+	bool has_skipped;
 	struct raw raw;
 	struct conf *conf;
 };

@@ -436,10 +436,24 @@ parse_line(struct load *l, size_t *section, struct line line)
 	str_free(&p.value);
 }
 
+/* Returns true if a header starts a section of any app but this one. */
+static bool
+is_of_other_app(const struct line *header, const char *app)
+{
+	const size_t at = strlen("[app:"), len = strlen(app);
+
+	if (header->len <= at ||
+	    (memcmp(header->text, "[app:", at) != 0 && memcmp(header->text, "[env:", at) != 0))
+		return false;
+	return header->len <= at + len || memcmp(header->text + at, app, len) != 0 ||
+	       header->text[at + len] != ']';
+}
+
 static void
 parse_text(struct load *l, const struct source_file *file, const char *data, size_t len)
 {
 	size_t section = SECTION_TOP;
+	bool is_skipping = false;
 
 	for (struct line_iter i = line_iter_of_file(data, len);
 	     !l->no_memory && line_iter_next(&i);) {
@@ -449,7 +463,10 @@ parse_text(struct load *l, const struct source_file *file, const char *data, siz
 		    .at = {.file = file, .line = i.number, .col = 1},
 		};
 
-		if (check_bytes(l, &line))
+		if (l->skims && line.len > 0 && is_header(&line))
+			is_skipping = is_of_other_app(&line, l->src->only);
+		l->has_skipped |= is_skipping;
+		if (!is_skipping && check_bytes(l, &line))
 			parse_line(l, &section, line);
 	}
 }
