@@ -2,6 +2,7 @@
  * check_pieces: which parts of a snapshot are reused, and when a snapshot has to be written again.
  */
 #include <check.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "broodd/upgrade/pieces.h"
@@ -65,6 +66,18 @@ START_TEST(pieces_are_reused_in_any_order_and_again)
 }
 END_TEST
 
+START_TEST(a_piece_is_found_after_text_that_was_flushed)
+{
+	pieces_advance(pieces, strlen("flushed,"));
+	add(30, "job,", 6);
+	str_reset(&text);
+	str_add(&text, "flushed,job,");
+	ck_assert(commit());
+	ck_assert(pieces_reuse(pieces, 30, &text));
+	ck_assert_str_eq(str_text(&text), "job,");
+}
+END_TEST
+
 START_TEST(a_piece_that_was_left_out_is_forgotten)
 {
 	ck_assert(pieces_reuse(pieces, 10, &text));
@@ -90,6 +103,7 @@ static void
 add_tests(TCase *tc)
 {
 	tcase_add_test(tc, pieces_are_reused_in_any_order_and_again);
+	tcase_add_test(tc, a_piece_is_found_after_text_that_was_flushed);
 	tcase_add_test(tc, a_piece_that_was_left_out_is_forgotten);
 	tcase_add_test(tc, a_descriptor_number_with_two_owners_rejects_the_snapshot);
 }

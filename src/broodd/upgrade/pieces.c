@@ -25,6 +25,7 @@ struct piece {
 struct index {
 	struct piece *pieces;
 	size_t len, cap;
+	size_t flushed; /* bytes of the snapshot that are in its file already */
 	int *fds;
 	size_t fds_len, fds_cap;
 	size_t fds_taken; /* by its pieces */
@@ -117,9 +118,16 @@ pieces_add(struct pieces *p, uint64_t key, const struct str *out, size_t start)
 	if (!x)
 		return;
 	if (key != 0 && ARRAY_RESERVE(x->pieces, x->cap, x->len + 1) == 0)
-		x->pieces[x->len++] = (struct piece){
-		    key, start, out->len - start, x->fds_taken, x->fds_len - x->fds_taken};
+		x->pieces[x->len++] = (struct piece){key, x->flushed + start, out->len - start,
+		    x->fds_taken, x->fds_len - x->fds_taken};
 	x->fds_taken = x->fds_len;
+}
+
+void
+pieces_advance(struct pieces *p, size_t len)
+{
+	if (p)
+		p->next.flushed += len;
 }
 
 static int

@@ -28,6 +28,8 @@ void pieces_add_fd(struct pieces *p, int fd);
 /* Ends a new piece, which is out from offset `start` on, with the descriptors that were added
  * since the last piece. With key 0 it will not be reused. */
 void pieces_add(struct pieces *p, uint64_t key, const struct str *out, size_t start);
+/* Notes that len bytes have moved from the front of out to the new snapshot's file. */
+void pieces_advance(struct pieces *p, size_t len);
 
 /* Makes the new snapshot, whose text is in the file fd, the last one. Does not take over fd.
  * Returns false, and clears the cache, if the snapshot must be written again: a reused piece names

@@ -46,6 +46,7 @@
 
 /* A killed master may have started this many workers after its last record. */
 #define LATER_WORKERS 4096
+#define FLUSH_BYTES   32768
 
 /* --- configurations ------------------------------------------------------------------------- */
 
@@ -327,7 +328,9 @@ struct writer {
 	struct pieces *pieces;
 	record_fd_fn on_fd;
 	void *arg;
-	struct str text;
+	struct str text; /* what has not been written to fd yet */
+	int fd;
+	int error; /* of a write; negative errno */
 };
 
 enum piece_kind { PIECE_APP, PIECE_METRICS, PIECE_EPOLLSETS, PIECE_CONF, PIECE_CONF_APP };
@@ -363,10 +366,27 @@ write_value(struct writer *w, uint64_t key, json_t *value)
 	json_decref(value);
 }
 
+/* Moves the text to the file, except for its last `keep` bytes. Call this only between pieces. */
+static void
+flush_text(struct writer *w, size_t keep)
+{
+	size_t len = w->text.len - keep;
+
+	if (w->error == 0)
+		w->error = str_failed(&w->text) ? -ENOMEM : fd_write_all(w->fd, w->text.data, len);
+	if (w->error < 0)
+		return;
+	memmove(w->text.data, w->text.data + len, keep + 1);
+	w->text.len = keep;
+	pieces_advance(w->pieces, len);
+}
+
 /* Begins the next element of an array. Returns true if the last record had it. */
 static bool
 reuse_element(struct writer *w, uint64_t key)
 {
+	if (w->text.len > FLUSH_BYTES)
+		flush_text(w, 1); /* the last byte decides whether a comma follows */
 	json_write_key(&w->text, NULL);
 	return pieces_reuse(w->pieces, key, &w->text);
 }
@@ -509,10 +529,12 @@ write_record(struct writer w)
 	struct loop *l = w.loop;
 	size_t confs_len;
 	struct launch **confs = index_confs(l, &confs_len);
-	int fd;
 
-	if (!confs)
-		return -ENOMEM;
+	w.fd = confs ? memfile_new("record", "", 0, 0) : -ENOMEM;
+	if (w.fd < 0) {
+		mem_free(confs);
+		return w.fd;
+	}
 	write_open_object(&w, save_rest(l, w.kind));
 	json_write_open(&w.text, "launches", '{');
 	json_write_key(&w.text, "numbers");
@@ -529,10 +551,13 @@ write_record(struct writer w)
 	for (size_t i = 1; i < confs_len; i++)
 		write_launch_conf(&w, confs[i]);
 	str_add(&w.text, "]}");
-	fd = str_failed(&w.text) ? -ENOMEM : memfile_new("record", w.text.data, w.text.len, 0);
+	flush_text(&w, 0);
 	str_free(&w.text);
 	mem_free(confs);
-	return fd;
+	if (w.error == 0 && lseek(w.fd, 0, SEEK_SET) == 0)
+		return w.fd;
+	fd_close(&w.fd);
+	return w.error < 0 ? w.error : -EIO;
 }
 
 int
