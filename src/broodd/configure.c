@@ -364,33 +364,18 @@ configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
 	return 0;
 }
 
-/* Configures all apps, and makes conf the configuration in force. */
-static int
-configure_whole(struct loop *l, struct conf *conf, const struct rollout_wish *wish, request_id request,
-    struct err *e)
-{
-	int r = configure_apps(l, conf, NULL, wish, request, e);
-
-	if (r < 0)
-		return r;
-	if (l->conf != conf)
-		conf_unref(l->conf);
-	l->conf = conf;
-	return 0;
-}
-
-int
-configure_all(struct loop *l, struct conf *conf, request_id request, struct err *e)
-{
-	return configure_whole(l, conf, &plain_rollout, request, e);
-}
-
 static void
 put_in_force(struct loop *l, struct conf *conf)
 {
 	(void)conf_ref(conf);
 	conf_unref(l->conf);
 	l->conf = conf;
+}
+
+int
+configure_all(struct loop *l, request_id request, struct err *e)
+{
+	return configure_apps(l, l->conf, NULL, &plain_rollout, request, e);
 }
 
 /* Apps that stay as they are share their part with the running generation, so that memory does not grow
@@ -620,19 +605,15 @@ read_and_configure(struct loop *l, const char *app, const struct rollout_wish *w
 		conf_unref(conf);
 		return err_set(e, -ENXIO, "no app %s", app);
 	}
-	if (is_one) {
-		r = configure_one(l, conf, app, wish, request, e);
-		if (r == 0)
-			put_in_force(l, conf);
-		conf_unref(conf);
-	} else {
+	if (!is_one)
 		warn_unchangeable(l, conf);
-		r = configure_whole(l, conf, wish, request, e);
-		if (r == 0)
-			follow_sections(l);
-		else
-			conf_unref(conf);
-	}
+	r = is_one ? configure_one(l, conf, app, wish, request, e)
+	           : configure_apps(l, conf, NULL, wish, request, e);
+	if (r == 0)
+		put_in_force(l, conf);
+	conf_unref(conf);
+	if (r == 0 && !is_one)
+		follow_sections(l);
 	if (r == 0)
 		return 0;
 	tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);

@@ -17,9 +17,8 @@ struct launch;
 struct loop;
 struct rollout_wish;
 
-/* Starts all apps of conf, or none. Takes over the reference to conf on success. Returns 0, or a
- * negative errno with e. */
-int configure_all(struct loop *l, struct conf *conf, request_id request, struct err *e);
+/* Starts all apps of the configuration in force, or none. Returns 0, or a negative errno with e. */
+int configure_all(struct loop *l, request_id request, struct err *e);
 /* Reads the configuration again and rolls it out: all apps (EVENT_CONFIGURE) if app is NULL, else
  * only that app (EVENT_RELOAD, EVENT_RESTART or EVENT_START; one that is new is started).
  * wish may be NULL for a plain rollout. The

@@ -381,7 +381,7 @@ first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
 	if (request == 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	saver_expect_start(l, request);
-	r = configure_all(l, conf, request, e);
+	r = configure_all(l, request, e);
 	if (r < 0) {
 		*ret_code = launch_exit_code(l);
 		/* 126 and 127 are for users who typed the command, as in a shell. For a
