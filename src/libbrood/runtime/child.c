@@ -37,17 +37,11 @@ struct children {
 /* --- its end --------------------------------------------------------------------------------- */
 
 static void
-on_closed(uv_handle_t *handle)
-{
-	mem_free(handle->data);
-}
-
-static void
 close_child(struct brood_child *c)
 {
 	for (int i = 0; i < 3; i++)
 		fd_close(&c->fds[i]);
-	uv_close((uv_handle_t *)&c->process, on_closed);
+	uv_close((uv_handle_t *)&c->process, loop_free_owner);
 }
 
 /* As wait(2) has it, but for the bit of the core dump: libuv keeps it to itself. */

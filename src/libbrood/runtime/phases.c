@@ -78,6 +78,12 @@ brood_loop_new(void)
 	return loop;
 }
 
+void
+loop_free_owner(uv_handle_t *handle)
+{
+	mem_free(handle->data);
+}
+
 static void
 close_if_open(uv_handle_t *handle, void *arg)
 {

@@ -148,6 +148,9 @@ void loop_unexpect(struct brood_loop *loop);
  * with its number that was closed with close(2). */
 int loop_poll_init(struct brood_loop *loop, uv_poll_t *poll, int fd);
 
+/* A close callback that frees handle->data with mem_free(). */
+void loop_free_owner(uv_handle_t *handle);
+
 /* Empties ticks and microtasks now: between two callbacks that libuv sees as one. */
 void loop_run_queues(struct brood_loop *loop);
 

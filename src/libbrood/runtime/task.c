@@ -669,14 +669,6 @@ task_begin_wait(struct brood_task **ret)
 
 /* --- the end of the loop --------------------------------------------------------------------- */
 
-static void
-on_closed(uv_handle_t *handle)
-{
-	struct tasks *ts = handle->data;
-
-	mem_free(ts);
-}
-
 /* False: some go on waiting. */
 static bool
 end_all(struct tasks *ts)
@@ -727,5 +719,5 @@ tasks_end(struct brood_loop *loop, void *arg)
 	watches_done(ts);
 	stacks_done(&ts->stacks);
 	loop->tasks = NULL;
-	uv_close((uv_handle_t *)&ts->idle, on_closed);
+	uv_close((uv_handle_t *)&ts->idle, loop_free_owner);
 }

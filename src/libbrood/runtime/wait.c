@@ -194,18 +194,10 @@ watch_new(struct tasks *ts, int fd, struct watch **ret)
 }
 
 static void
-on_watch_closed(uv_handle_t *handle)
-{
-	struct watch *w = handle->data;
-
-	mem_free(w);
-}
-
-static void
 watch_free(struct watch *w)
 {
 	if (w->has_poll)
-		uv_close((uv_handle_t *)&w->poll, on_watch_closed);
+		uv_close((uv_handle_t *)&w->poll, loop_free_owner);
 	else
 		mem_free(w);
 }
