@@ -353,6 +353,28 @@ serves_pid() {
 }
 
 # The pauses only widen the race: the test passes however long they are.
+@test "a port stays open if its worker is exiting when the master checks for closed ports" {
+	cat > app.py << 'END'
+import os, runpy, socket, sys, time
+if not os.path.exists("once"):
+    open("once", "w").close()
+    socket.create_server(("127.0.0.1", int(sys.argv[-1]))).close()
+    time.sleep(0.7) # the first check is half a second after listen()
+    os._exit(1)
+while not os.path.exists("go"):
+    open("waiting", "w").close()
+    time.sleep(0.05)
+runpy.run_path(sys.argv.pop(1))
+END
+	expect_in_log 'exit 1'
+	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $PORT" "directory = $T"
+	start_master
+	retry_until 30 test -e waiting
+	run ! is_free "$PORT"
+	touch go
+	retry_until 20 serves "$PORT"
+}
+
 @test "a port does not count as closed while the keeper is still handing it over" {
 	local keeper worker
 

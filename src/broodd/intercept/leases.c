@@ -37,6 +37,7 @@ leases_add(struct proc *p, const struct lease *lease)
 	known->pid = lease->pid;
 	known->number = lease->number;
 	known->origin = lease->origin;
+	known->looks_closed = false;
 }
 
 static bool
@@ -117,10 +118,24 @@ is_closed(struct loop *l, const struct worker *w, struct lease *lease)
 	       sockusers_find(l, w->pid, st.st_ino, &lease->pid, &lease->number) == 0;
 }
 
+/* A worker that is exiting also loses its sockets, before the master learns of the exit. So a closed
+ * socket counts only if the worker goes on: it is calling bind(), or it lives until the next check. */
+static void
+check_lease(struct proc *p, const struct worker *w, struct lease *lease, bool is_binding)
+{
+	bool looked_closed = lease->looks_closed;
+
+	lease->looks_closed = is_closed(p->loop, w, lease);
+	if (lease->looks_closed && (looked_closed || is_binding))
+		ports_release(p, lease);
+	else if (lease->looks_closed)
+		interception_review_soon(p->loop);
+}
+
 /* A worker that is stopping closes its sockets, too, but its successor needs them. The same goes for
  * a server that closes its only port after serving for a while, since it is about to exit. */
 static void
-end_closed_leases(struct loop *l, const struct worker *w, uint16_t except)
+end_closed_leases(struct loop *l, const struct worker *w, uint16_t except, bool is_binding)
 {
 	struct proc *p = procs_find(l, w->id);
 	struct lease *lease, *next;
@@ -131,9 +146,8 @@ end_closed_leases(struct loop *l, const struct worker *w, uint16_t except)
 	    clock_now_us() - w->ready_us > SERVED_US)
 		return;
 	LL_FOREACH_SAFE (p->leases, lease, next)
-		if (is_asked(lease) && (except == 0 || lease->listener->port != except) &&
-		    is_closed(l, w, lease))
-			ports_release(p, lease);
+		if (is_asked(lease) && (except == 0 || lease->listener->port != except))
+			check_lease(p, w, lease, is_binding);
 }
 
 void
@@ -143,7 +157,7 @@ leases_release_closed(struct loop *l, worker_id worker, uint16_t port)
 
 	if (!w)
 		return;
-	end_closed_leases(l, w, port);
+	end_closed_leases(l, w, port, true);
 	ports_review(l, w->app->name);
 }
 
@@ -160,6 +174,6 @@ void
 leases_review(struct loop *l)
 {
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next)
-		end_closed_leases(l, w, 0);
+		end_closed_leases(l, w, 0, false);
 	ports_review(l, NULL);
 }

@@ -39,6 +39,7 @@ struct lease {
 	pid_t pid; /* the process that listens; 0 = not known */
 	int number; /* its descriptor, where the search for the socket starts */
 	ino_t origin; /* of the socket at that descriptor when listen() was called; 0 = not known */
+	bool looks_closed; /* the last check found no process with the socket */
 
 	struct lease *next;
 };
