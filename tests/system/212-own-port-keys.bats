@@ -110,6 +110,21 @@ try_all() {
 	expect_in_log .
 }
 
+@test "ready = http sends no request to a later worker that it then abandons" {
+	sed -i 's/^s.listen()/time.sleep(0.1); &/; s/^import os/import time, os/; s/ pass$/ open("reset", "w")/' server.py
+	write_conf << END
+[app:web]
+command = python3 -S server.py $PORT
+directory = $PWD
+workers = 1
+ready = http:/
+END
+	start_master
+	ctl scale web 2
+	ctl reload web
+	[ ! -e reset ]
+}
+
 @test "take = stdin waits for a slow program on the offered port, and fails if that is taken" {
 	cat > slow.py << 'END'
 import socket, time

@@ -671,13 +671,18 @@ is_too_early(const struct probe *p, const struct aim *aim)
 	       clock_now_us() - p->began_us < LISTEN_WAIT_MS * 1000;
 }
 
-/* Returns true if `ready` asks for a connection to a port that the program has yet to open. */
+/* Returns true if `ready` asks for a connection to a port that the program has yet to open. The port
+ * may be open from an earlier worker, but without an offer listen() restarts the probe, and that would
+ * reset a request that was waiting there. */
 static bool
 awaits_port(const struct probe *p, const struct aim *aim)
 {
-	const struct launch *la = aim->worker->generation->launch;
+	const struct worker *w = aim->worker;
+	const struct launch *la = w->generation->launch;
+	bool is_early = p->kind == PROBE_HTTP && !w->listens && !w->generation->offered;
 
-	return !aim->listener && la->may_steer && !p->fn && aim->worker->state == WORKER_STARTING &&
+	return (!aim->listener || is_early) && la->may_steer && !p->fn &&
+	       w->state == WORKER_STARTING &&
 	       (aim->conf->ready == READY_TCP || aim->conf->ready == READY_HTTP);
 }
 
