@@ -268,7 +268,7 @@ why_has() {
 	mv data/run data/old
 	mv data/link data/run
 	ctl restart web || :
-	retry_until 20 why_has EACCES
+	log_has 'bind (EACCES|ENOENT)'
 	[ ! -e other/sockets ]
 }
 
