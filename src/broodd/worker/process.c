@@ -81,29 +81,15 @@ struct procs {
 	struct pending *queue;
 	uv_idle_t idle; /* runs while starts or exits are left for another turn */
 	bool reap_more;
-	uint64_t oom_kills_before; /* of the control group, when the first worker started */
+	uint64_t oom_kills_before; /* of the control group, when the master started */
 	int oom_fd;
 	uint64_t strays; /* reaped children that were neither workers nor helpers (P14) */
 	struct proc *dead[REAPS_A_TURN]; /* reaped in this turn, not yet reported to the core */
 	unsigned dead_len;
 	bool finds_strays;
-	bool begun;
 };
 
 static void on_idle(uv_idle_t *h);
-
-/* Prepares to explain the ends of workers. */
-static void
-begin(struct loop *l)
-{
-	struct procs *ps = l->process->all;
-
-	ps->begun = true;
-	ps->oom_fd = proc_oom_open(l->process->group);
-	if (ps->oom_fd >= 0)
-		(void)proc_oom_kills(ps->oom_fd, &ps->oom_kills_before);
-	ps->finds_strays = strays_init();
-}
 
 int
 procs_init(struct loop *l, struct err *e)
@@ -113,11 +99,12 @@ procs_init(struct loop *l, struct err *e)
 	if (!ps)
 		return err_set(e, -ENOMEM, "out of memory");
 	(void)uv_idle_init(&l->uv, &ps->idle); /* cannot fail */
-	ps->oom_fd = -1;
 	groups_init(l);
+	ps->oom_fd = proc_oom_open(l->process->group);
+	if (ps->oom_fd >= 0)
+		(void)proc_oom_kills(ps->oom_fd, &ps->oom_kills_before);
+	ps->finds_strays = strays_init();
 	l->process->all = ps;
-	if (l->options.inherited)
-		begin(l);
 	return 0;
 }
 
@@ -281,8 +268,6 @@ proc_born(struct proc *p, pid_t pid, int status_fd)
 {
 	p->pid = pid;
 	p->status_fd = status_fd;
-	if (!p->loop->process->all->begun)
-		begin(p->loop); /* the first worker did not have to wait for it */
 	HASH_ADD(by_pid, p->loop->process->all->by_pid, pid, sizeof(p->pid), p);
 	if (!p->by_pid.tbl) {
 		p->pid = 0;
