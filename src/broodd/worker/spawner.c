@@ -116,12 +116,13 @@ open_output(const struct conf_app *conf, struct ends *x, const char **ret_what)
 	return r;
 }
 
-/* Returns RUN_DIR/n/NAME.APP.SLOT.ID, or RUN_DIR/n/NAME.ID if that is too long for a socket's
- * address. Returns NULL if this is too long as well. */
-static char *
-socket_path(struct loop *l, const struct start_request *q, const char *suffix)
+/* Allocates RUN_DIR/n/NAME.APP.SLOT.ID, or RUN_DIR/n/NAME.ID if that is too long for a socket's
+ * address. Returns 0, -ENOMEM, or -ENAMETOOLONG if this is too long as well. */
+static int
+socket_path(struct loop *l, const struct start_request *q, const char *suffix, char **ret)
 {
 	struct str path = {0};
+	int r;
 
 	str_addf(&path, "%s/n/%s.%s.%u.%u%s", l->options.run_dir, l->options.name, q->app,
 	    q->number, q->worker, suffix);
@@ -130,10 +131,11 @@ socket_path(struct loop *l, const struct start_request *q, const char *suffix)
 		str_addf(&path, "%s/n/%s.%u%s", l->options.run_dir, l->options.name, q->worker,
 		    suffix);
 	}
-	if (!str_failed(&path) && path.len < SUN_PATH_ROOM)
-		return path.data;
-	str_free(&path);
-	return NULL;
+	r = str_failed(&path) ? -ENOMEM : path.len >= SUN_PATH_ROOM ? -ENAMETOOLONG : 0;
+	if (r < 0)
+		str_free(&path);
+	*ret = r < 0 ? NULL : path.data;
+	return r;
 }
 
 /* Returns the socket, -ENOENT without a run directory, or another negative errno. */
@@ -141,11 +143,13 @@ static int
 open_notify_socket(
     struct loop *l, struct proc *p, const struct start_request *q, uid_t uid, gid_t gid)
 {
+	int r;
+
 	if (l->options.lock_fd < 0)
 		return -ENOENT;
 	free(p->notify_path);
-	p->notify_path = socket_path(l, q, "");
-	return p->notify_path ? notify_worker_open(p->notify_path, uid, gid) : -ENAMETOOLONG;
+	r = socket_path(l, q, "", &p->notify_path);
+	return r < 0 ? r : notify_worker_open(p->notify_path, uid, gid);
 }
 
 /* A worker that starts as root may call setuid(), so every user has to be able to write to its
@@ -216,17 +220,20 @@ open_einhorn(struct loop *l, struct proc *p, const struct start_request *q, cons
 	uid_t uid = (uid_t)-1;
 	gid_t gid = (gid_t)-1;
 	char *path;
+	int r;
 
 	if (!launch_plan(q->launch)->acks_startup || l->options.lock_fd < 0)
 		return 0;
 	*ret_what = "EINHORN_SOCK_PATH";
-	path = socket_path(l, q, ".e");
-	if (!path) {
+	r = socket_path(l, q, ".e", &path);
+	if (r == -ENAMETOOLONG) {
 		tell(l, LOG_LEVEL_WARN, "notify_socket_missing", NULL,
 		    "%s is too long for a socket path; workers get no EINHORN_SOCK_PATH",
 		    l->options.run_dir);
 		return 0;
 	}
+	if (r < 0)
+		return r;
 	(void)launch_user(q->launch, &uid, &gid);
 	return einhorn_open(p, path, uid, gid, &p->einhorn);
 }
