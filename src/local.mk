@@ -30,7 +30,7 @@ BASE_LIBS = src/lib/log/liblog.la src/lib/format/libformat.la src/lib/util/libut
 SYS_LIBS = src/lib/reuseport/libreuseport.la src/lib/rundir/librundir.la \
 	src/lib/spawn/libspawn.la src/lib/linux/liblinux.la $(BASE_LIBS)
 PROTO_LIBS = src/lib/proto/libproto.la $(BASE_LIBS) $(JANSSON_LIBS)
-CMDLINE_LIBS = src/lib/cmdline/libcmdline.la $(SYS_LIBS) $(JANSSON_LIBS)
+CMDLINE_LIBS = src/lib/cmdline/libcmdline.la src/lib/proto/libproto.la $(SYS_LIBS) $(JANSSON_LIBS)
 CLIENT_LIBS = src/lib/client/libclient.la $(SYS_LIBS) $(PROTO_LIBS) -lpthread
 
 IMPORT_LIBS = src/brood/import/libimport.la $(CMDLINE_LIBS)

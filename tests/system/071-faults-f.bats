@@ -430,6 +430,24 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+@test "F6 memory ends while a request is parsed: the master goes on" {
+	prepare_nomem
+	write_conf << END
+[app:web]
+command = badworker
+workers = 1
+END
+	launch_short_of_memory
+	retry_until 20 master_settled
+	for n in $(seq 60); do
+		order "$n" 1
+		ctl status an-app-with-a-name-that-is-longer-than-the-token-buffer > /dev/null 2>&1 || :
+		order 0 0
+		ctl status > /dev/null || { echo "allocation $n ended the master"; return 1; }
+	done
+	stop_master
+}
+
 @test "F6 memory ends when a worker dies: it comes back all the same" {
 	prepare_nomem
 	write_conf << END

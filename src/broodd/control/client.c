@@ -9,6 +9,7 @@
 #include <utlist.h>
 
 #include "lib/util/clock.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/util/fd.h"
 #include "lib/util/heap.h"
 #include "lib/util/mem.h"
@@ -110,7 +111,7 @@ on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 		client_end_with(c, RPC_INVALID_REQUEST, "the request is nested too deeply");
 		return false;
 	}
-	request = json_loadb(data, len, JSON_REJECT_DUPLICATES, NULL);
+	request = jsonparse(data, len, JSON_REJECT_DUPLICATES, NULL);
 	if (!request) {
 		client_end_with(c, RPC_PARSE_ERROR, "the line is not a JSON object");
 		return false;

@@ -17,6 +17,7 @@
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/filesystem.h"
 #include "lib/linux/script.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/util/pathsearch.h"
 #include "lib/util/words.h"
 
@@ -238,7 +239,7 @@ allow_dependencies( // NOLINT(misc-no-recursion)
 
 	if (depth < PACKAGE_DEPTH_MAX && resolve_trusted(d, package, "package.json", real) &&
 	    files_of_system.read(NULL, real, MANIFEST_BYTES_MAX, &text) == 0)
-		manifest = json_loads(str_text(&text), 0, NULL);
+		manifest = jsonparse(str_text(&text), text.len, 0, NULL);
 	json_object_foreach(json_object_get(manifest, "dependencies"), name, version)
 	{
 		str_reset(&link);

@@ -13,6 +13,7 @@
 
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/epollsets.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
@@ -595,8 +596,7 @@ record_read(int fd, json_t **ret, struct err *e)
 	if (text == MAP_FAILED)
 		return err_set(e, -errno, "snapshot: %s", strerror(errno));
 	/* Earlier masters wrote lines of workers with a NUL as they are. */
-	*ret =
-	    json_loadb(text, (size_t)st.st_size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
+	*ret = jsonparse(text, (size_t)st.st_size, JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL, &error);
 	(void)munmap(text, (size_t)st.st_size);
 	if (!*ret)
 		return err_set(e, -EINVAL, "snapshot: %s", error.text);

@@ -25,6 +25,7 @@
 #include "broodd/worker/tracked.h"
 #include "lib/conf/conf.h"
 #include "lib/linux/memfile.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/threaddump.h"
 #include "lib/spawn/spawn.h"
 #include "lib/util/clock.h"
@@ -192,7 +193,7 @@ on_helper_exit(void *arg, int wait_status)
 	struct str error = {0};
 
 	if (text && pread(c->result_fd, text, (size_t)len, 0) == len)
-		processes = json_loadb(text, (size_t)len, 0, NULL);
+		processes = jsonparse(text, (size_t)len, 0, NULL);
 	if (!processes) {
 		str_add(&error, "brood-stack failed: ");
 		tracked_add_end(c->process, wait_status, &error);

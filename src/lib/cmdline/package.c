@@ -6,6 +6,7 @@
 #include <jansson.h>
 #include <string.h>
 
+#include "lib/proto/jsonparse.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -27,10 +28,11 @@ load(const struct files *f, const char *directory)
 	struct str text = {0};
 
 	/* npm takes one that begins with a byte order mark. */
-	if (path && f->read(f->arg, path, PACKAGE_MAX, &text) == 0 && !str_failed(&text))
-		package = json_loads(
-		    str_text(&text) + (strncmp(str_text(&text), "\xEF\xBB\xBF", 3) == 0 ? 3 : 0), 0,
-		    NULL);
+	if (path && f->read(f->arg, path, PACKAGE_MAX, &text) == 0 && !str_failed(&text)) {
+		size_t bom = strncmp(str_text(&text), "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
+
+		package = jsonparse(str_text(&text) + bom, text.len - bom, 0, NULL);
+	}
 	str_free(&text);
 	mem_free(path);
 	return package;

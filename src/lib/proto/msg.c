@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/proto/jsonparse.h"
 #include "lib/util/str.h"
 #include "lib/proto/frame.h"
 
@@ -448,7 +449,7 @@ decode_control(const char *frame, size_t len, struct msg *m)
 		set_fault(m, MSG_FAULT, "too many values");
 		return;
 	}
-	root = json_loadb(frame, len, JSON_REJECT_DUPLICATES, &error);
+	root = jsonparse(frame, len, JSON_REJECT_DUPLICATES, &error);
 	if (root == NULL) {
 		(void)snprintf(text, sizeof(text), "not valid JSON: %s", error.text);
 		set_fault(m, MSG_FAULT, text);

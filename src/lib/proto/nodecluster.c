@@ -10,6 +10,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/proto/jsonparse.h"
 #include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
 #include "lib/proto/jsontext.h"
@@ -73,7 +74,7 @@ read_string(const struct json_member *v, char *buf, size_t size)
 	len = v->value_len - 2;
 	if (memchr(text, '\\', len)) {
 		decoded =
-		    json_loadb(v->value, v->value_len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
+		    jsonparse(v->value, v->value_len, JSON_DECODE_ANY | JSON_ALLOW_NUL, NULL);
 		if (!decoded)
 			return -1;
 		text = json_string_value(decoded);
