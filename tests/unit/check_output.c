@@ -705,8 +705,12 @@ START_TEST(lines_are_written_though_the_master_ends_at_once)
 	say(fds[0], "cannot start\n");
 	turn_until(counters(s).lines == 1);
 	finish();
-	ck_assert_ptr_nonnull(strstr(slurp_file(path), "cannot start\n"));
+	/* The master waits only for a writer that it starts at the end. On a slow machine the timer
+	 * has started one by now, which finishes on its own. */
+	if (helper.pid == 0)
+		ck_assert_ptr_nonnull(strstr(slurp_file(path), "cannot start\n"));
 	ck_assert_int_gt(waitpid(-1, NULL, 0), 0);
+	ck_assert_ptr_nonnull(strstr(slurp_file(path), "cannot start\n"));
 	ck_assert_int_eq(unlink(path), 0);
 }
 END_TEST
