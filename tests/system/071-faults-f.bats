@@ -430,7 +430,7 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-@test "F6 memory ends while a request is parsed: the master goes on" {
+@test "F6 memory runs out while a request is parsed: the master keeps running" {
 	prepare_nomem
 	write_conf << END
 [app:web]

@@ -119,7 +119,7 @@ is_closed(struct loop *l, const struct worker *w, struct lease *lease)
 }
 
 /* A worker that is exiting also loses its sockets, before the master learns of the exit. So a closed
- * socket counts only if the worker goes on: it is calling bind(), or it lives until the next check. */
+ * socket counts only if the worker survives: it is calling bind(), or it lives until the next check. */
 static void
 check_lease(struct proc *p, const struct worker *w, struct lease *lease, bool is_binding)
 {

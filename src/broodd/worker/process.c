@@ -81,7 +81,7 @@ struct procs {
 	struct pending *queue;
 	uv_idle_t idle; /* runs while starts or exits are left for another turn */
 	bool reap_more;
-	uint64_t oom_kills_before; /* of the control group, when the master started */
+	uint64_t oom_kills_before; /* of the cgroup, when the master started */
 	int oom_fd;
 	uint64_t strays; /* reaped children that were neither workers nor helpers (P14) */
 	struct proc *dead[REAPS_A_TURN]; /* reaped in this turn, not yet reported to the core */
