@@ -25,6 +25,7 @@ struct launch {
 	struct conf *conf;
 	const struct conf_app *app;
 	size_t conf_index; /* in the snapshot's array of configurations; 0 = the one in force */
+	size_t app_index; /* where the search for app in that configuration starts */
 	char *const *argv;		/* command of the app, or that of the embedded worker */
 	char *program;			/* real path */
 	char *directory;		/* real path */

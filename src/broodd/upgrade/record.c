@@ -52,11 +52,13 @@
 /* --- configurations ------------------------------------------------------------------------- */
 
 static bool
-is_in_force(const struct loop *l, const struct launch *la)
+is_in_force(const struct loop *l, struct launch *la)
 {
-	for (size_t i = 0; i < l->conf->apps_len; i++)
-		if (l->conf->apps[i] == la->app)
+	for (size_t i = 0; i < l->conf->apps_len; i++, la->app_index++) {
+		la->app_index %= l->conf->apps_len;
+		if (l->conf->apps[la->app_index] == la->app)
 			return true;
+	}
 	return false;
 }
 
