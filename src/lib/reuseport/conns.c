@@ -371,8 +371,13 @@ conns_open(int fd)
 	return count_clients(fd, CLIENTS_OPEN);
 }
 
+/* The kernel reads a socket's state and queue length without a lock, so a connection that is being
+ * closed can look like a client for an instant. A second list has to confirm the first. */
 int
 conns_calling(int fd, bool count_silent)
 {
-	return count_clients(fd, count_silent ? CLIENTS_PRESENT : CLIENTS_ACTIVE);
+	enum clients which = count_silent ? CLIENTS_PRESENT : CLIENTS_ACTIVE;
+	int n = count_clients(fd, which);
+
+	return n > 0 ? count_clients(fd, which) : n;
 }
