@@ -21,7 +21,7 @@ END
 
 @test "min_uptime: a program that dies soon after it was ready waits longer each time" {
 	web "min_uptime = 5m
-restart_delay = 50ms" --exit-after-ready 3 --after 10
+restart_delay = 50ms" --exit-after-ready 3 --after 1000
 	# The pause doubles, and up to a quarter of it is added.
 	retry_until 20 logged 'next start in (5[0-9]|6[0-2])ms: exit 3, .* after it was ready'
 	retry_until 20 logged 'next start in 1[0-2][0-9]ms: exit 3, .* after it was ready'
