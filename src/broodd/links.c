@@ -65,9 +65,8 @@ links_note(struct loop *l, struct launch *launch, uint64_t target)
 	struct launch *la;
 
 	launch->link_target = target;
-	DL_FOREACH (l->launches->all, la)
-		if (strcmp(la->app->name, launch->app->name) == 0)
-			la->link_seen = target;
+	LAUNCHES_FOREACH_OF (l->launches, launch->app->name, la)
+		la->link_seen = target;
 }
 
 int

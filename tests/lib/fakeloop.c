@@ -139,7 +139,7 @@ open_listener(struct fake_loop *f, const char *address)
 	f->launch.app = &f->conf;
 	f->launch.listeners = f->listeners;
 	f->launch.listeners_len = 1;
-	DL_APPEND(f->launches.all, &f->launch);
+	ck_assert_int_eq(launches_add(&f->launches, &f->launch), 0);
 }
 
 void
@@ -194,6 +194,8 @@ fake_loop_done(struct fake_loop *f)
 	queues_free(&f->l);
 	procs_free(&f->l);
 	journal_free(f->l.journal);
+	while (f->launches.all)
+		launches_remove(&f->launches, f->launches.all);
 	listener_put(&f->launches.listeners, f->ls);
 	listeners_done(&f->launches.listeners);
 	HASH_CLEAR(by_id, f->core.workers);

@@ -80,7 +80,7 @@ open_listener(enum conf_balance balance)
 	launches[0].app = &conf;
 	launches[0].listeners = both[0];
 	launches[0].listeners_len = 1;
-	DL_APPEND(table.all, &launches[0]);
+	ck_assert_int_eq(launches_add(&table, &launches[0]), 0);
 	monitor_add(&loop, ls, "web");
 }
 
@@ -129,6 +129,8 @@ tear_down(void)
 	for (int i = 0; i < 1000 && uv_loop_alive(&loop.uv); i++)
 		(void)uv_run(&loop.uv, UV_RUN_ONCE);
 	ck_assert_int_eq(uv_loop_close(&loop.uv), 0);
+	while (table.all)
+		launches_remove(&table, table.all);
 	listeners_done(&table.listeners);
 	journal_free(loop.journal);
 }
@@ -500,7 +502,9 @@ START_TEST(only_seats_with_a_reader_get_connections)
 	open_listener(BALANCE_EVEN);
 	launches[1].app = &without;
 	launches[1].listeners = both[1];
-	DL_PREPEND(table.all, &launches[1]);
+	launches_remove(&table, &launches[0]);
+	ck_assert_int_eq(launches_add(&table, &launches[1]), 0);
+	ck_assert_int_eq(launches_add(&table, &launches[0]), 0);
 	for (unsigned i = 0; i < SLOTS; i++)
 		workers[i].generation = slots[i].generation = &generations[1];
 	apply();

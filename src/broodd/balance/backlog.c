@@ -76,14 +76,13 @@ add_listeners(const struct launch *la, struct listener *ret[LOOKOUT_LISTENERS_MA
 
 /* Collects the TCP and UNIX listeners of all generations of the app. */
 static size_t
-collect(const struct launch *launches, const char *app, struct listener *ret[LOOKOUT_LISTENERS_MAX])
+collect(const struct launch *launches, struct listener *ret[LOOKOUT_LISTENERS_MAX])
 {
 	const struct launch *la;
 	size_t n = 0;
 
-	DL_FOREACH (launches, la)
-		if (strcmp(la->app->name, app) == 0)
-			n = add_listeners(la, ret, n);
+	LL_FOREACH2 (launches, la, next_of_app)
+		n = add_listeners(la, ret, n);
 	return n;
 }
 
@@ -287,7 +286,7 @@ bool
 backlog_settle(struct backlog *o, const struct launch *launches, const struct app *a)
 {
 	struct listener *now[LOOKOUT_LISTENERS_MAX];
-	size_t n = collect(launches, a->name, now);
+	size_t n = collect(launches, now);
 
 	/* Out of memory: the queues are not watched until the next change. */
 	if (!is_same(o, now, n) && open_looks(o, now, n, a->slots_len) < 0)

@@ -68,7 +68,7 @@ struct backlog {
 int backlog_init(struct backlog *o);
 void backlog_done(struct backlog *o);
 /* Brings sockets, seats and the choice of those that may wake the loop up to date with the core's
- * state. `launches` are all launches of the master. The loop must not poll the epoll set meanwhile.
+ * state. `launches` is what launches_of() returns. The loop must not poll the epoll set meanwhile.
  * Returns true if there are queues to watch. */
 bool backlog_settle(struct backlog *o, const struct launch *launches, const struct app *a);
 /* Reads the length of each queue that may hold connections. Returns how many connections wait;

@@ -220,7 +220,7 @@ settle(struct app_queues *q)
 	q->ticks = q->empty_ticks = q->still_ticks = 0;
 	q->is_asleep = app_is_asleep(a);
 	q->was_stopping = q->is_asleep && (q->was_stopping || a->alive > 0);
-	if (!backlog_settle(&q->look, q->l->launches->all, a))
+	if (!backlog_settle(&q->look, launches_of(q->l->launches, a->name), a))
 		set_mode(q, MODE_OFF);
 	else
 		set_mode(q, q->look.any_takes ? MODE_FAST : MODE_SLOW);
@@ -251,8 +251,8 @@ on_prepare(uv_prepare_t *h)
 static bool
 has_listeners(const struct loop *l, const char *app)
 {
-	for (const struct launch *la = l->launches->all; la; la = la->next)
-		if (la->listeners_len > 0 && strcmp(la->app->name, app) == 0)
+	for (const struct launch *la = launches_of(l->launches, app); la; la = la->next_of_app)
+		if (la->listeners_len > 0)
 			return true;
 	return false;
 }

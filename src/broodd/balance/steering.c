@@ -245,8 +245,10 @@ steer(struct loop *l, const struct app *a, struct listener *ls)
 static bool
 is_named_earlier(const struct loop *l, const struct launch *la, const struct listener *ls)
 {
-	for (const struct launch *x = l->launches->all; x != la; x = x->next)
-		if (names(x, ls) && strcmp(x->app->name, la->app->name) == 0)
+	const struct launch *x = launches_of(l->launches, la->app->name);
+
+	for (; x != la; x = x->next_of_app)
+		if (names(x, ls))
 			return true;
 	return false;
 }
@@ -255,11 +257,10 @@ static void
 steer_app(struct loop *l, const char *name, bool only_partial)
 {
 	const struct app *a = core_find_app(l->core, name);
+	const struct launch *la = a ? launches_of(l->launches, name) : NULL;
 
-	for (const struct launch *la = a ? l->launches->all : NULL; la; la = la->next) {
-		size_t len = strcmp(la->app->name, name) == 0 ? la->listeners_len : 0;
-
-		for (size_t i = 0; i < len; i++) {
+	for (; la; la = la->next_of_app) {
+		for (size_t i = 0; i < la->listeners_len; i++) {
 			struct listener *ls = la->listeners[i];
 
 			if (ls && ls->shape == LISTENER_STEERED && (ls->partial || !only_partial) &&

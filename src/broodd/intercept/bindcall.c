@@ -101,8 +101,8 @@ is_served_by_app(const struct inquiry *q)
 	const struct launch *la;
 	size_t i;
 
-	DL_FOREACH (q->l->launches->all, la)
-		if (strcmp(la->app->name, q->la->app->name) == 0 && find(la, &q->asked, &i))
+	LAUNCHES_FOREACH_OF (q->l->launches, q->la->app->name, la)
+		if (find(la, &q->asked, &i))
 			return true;
 	return false;
 }

@@ -196,9 +196,7 @@ has_tcp_port(struct loop *l, const struct launch *own)
 {
 	const struct launch *la;
 
-	DL_FOREACH (l->launches->all, la) {
-		if (strcmp(la->app->name, own->app->name) != 0)
-			continue;
+	LAUNCHES_FOREACH_OF (l->launches, own->app->name, la) {
 		for (size_t i = 0; i < la->listeners_len; i++)
 			if (la->listeners[i]->kind == LISTEN_TCP && la->listeners[i] != la->offer &&
 			    (la == own || ports_is_leased(l, la, la->listeners[i])))

@@ -213,9 +213,8 @@ newest_launch(struct loop *l, const char *app)
 {
 	struct launch *la, *newest = NULL;
 
-	DL_FOREACH (l->launches->all, la)
-		if (strcmp(la->app->name, app) == 0)
-			newest = la;
+	LAUNCHES_FOREACH_OF (l->launches, app, la)
+		newest = la;
 	return newest;
 }
 

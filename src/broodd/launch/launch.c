@@ -698,6 +698,11 @@ launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, un
 			r = launch_get_listeners(l, la, workers, e);
 			code = listener_exit_code(r);
 		}
+		if (r == 0 && launches_add(l->launches, la) < 0) {
+			launch_put_listeners(l, la);
+			r = err_set(e, -ENOMEM, "out of memory");
+			code = 71;
+		}
 		if (r < 0)
 			free_parts(la);
 	}
@@ -708,7 +713,6 @@ launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, un
 		str_free(&place);
 		return r;
 	}
-	DL_APPEND(l->launches->all, la);
 	launch_settle_listeners(l, la);
 	tell_of_preload(la);
 	tell_of_wrapper(la);
@@ -818,7 +822,7 @@ launch_free(struct loop *l, struct launch *la)
 		return;
 	launch_put_listeners(l, la);
 	sandbox_release(l, la);
-	DL_DELETE(l->launches->all, la);
+	launches_remove(l->launches, la);
 	free_parts(la);
 }
 

@@ -27,4 +27,5 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/sandboxreport.c \
 	src/broodd/launch/sandboxreport.h \
 	src/broodd/launch/sockets.c \
-	src/broodd/launch/spec.c
+	src/broodd/launch/spec.c \
+	src/broodd/launch/table.c

@@ -10,6 +10,7 @@
 #include <stddef.h>
 #include <stdint.h>
 #include <sys/types.h>
+#include <utlist.h>
 
 #include "lib/conf/socketplan.h"
 #include "lib/util/str.h"
@@ -64,7 +65,7 @@ struct launch {
 	 * a program that reads it has to find the same port again. */
 	uint16_t port;
 	struct json_t *sandbox; /* see sandbox_state() */
-	struct launch *prev, *next;
+	struct launch *prev, *next, *next_of_app;
 };
 
 /* The memory of what launch_fill_spec() returns. It is valid until the next call. */
@@ -95,6 +96,7 @@ struct launch_past {
 struct launch_table {
 	struct listener_table listeners;
 	struct launch *all;
+	struct app_launches *by_app; /* table.c */
 	struct scratch scratch;
 	int null_fd;
 	int exit_code;			/* exit code for the last failure */
@@ -104,6 +106,15 @@ struct launch_table {
 	bool takes_over; /* the listeners of another master are open, and no others are offered */
 	const struct launch_past *past; /* of the next launch, in the master before; NULL */
 };
+
+/* Appends la to the table. Returns 0 or -ENOMEM. */
+int launches_add(struct launch_table *t, struct launch *la);
+/* la must be in the table. */
+void launches_remove(struct launch_table *t, struct launch *la);
+/* Returns the oldest launch of the app, or NULL. The others follow through next_of_app. */
+struct launch *launches_of(const struct launch_table *t, const char *app);
+
+#define LAUNCHES_FOREACH_OF(t, app, la) LL_FOREACH2 (launches_of(t, app), la, next_of_app)
 
 void scratch_reset(struct scratch *s);
 

@@ -396,9 +396,8 @@ sandbox_release(const struct loop *l, struct launch *la)
 	if (la->app->sandbox == SANDBOX_NO || !l->core || l->launches->takes_over ||
 	    l->options.lock_fd < 0)
 		return;
-	DL_FOREACH (l->launches->all, other)
-		if (other != la && other->app->sandbox != SANDBOX_NO &&
-		    strcmp(other->app->name, la->app->name) == 0)
+	LAUNCHES_FOREACH_OF (l->launches, la->app->name, other)
+		if (other != la && other->app->sandbox != SANDBOX_NO)
 			return;
 	apptmp_remove(l->options.run_dir, l->options.name, la->app->name);
 }

@@ -334,9 +334,8 @@ sandbox_explain_death(struct loop *l, const struct obituary *o)
 	const struct launch *la = NULL, *each;
 	struct str advice = {0};
 
-	DL_FOREACH (l->launches->all, each)
-		if (strcmp(each->app->name, o->app) == 0)
-			la = each;
+	LAUNCHES_FOREACH_OF (l->launches, o->app, each)
+		la = each;
 	if (!la || la->app->sandbox == SANDBOX_NO || o->end.expected || !o->last_words)
 		return;
 	add_advice(&advice, find_advice(l, la, o->last_words, 0));

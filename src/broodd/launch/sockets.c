@@ -151,9 +151,8 @@ choose_port(const struct loop *l, const struct launch *la)
 		return 0;
 	if (la->offer)
 		return la->offer->port;
-	DL_FOREACH (l->launches->all, other)
-		if (strcmp(other->app->name, la->app->name) == 0 && other->port != 0 &&
-		    other->app->listen_len == 0 && other->app->offer &&
+	LAUNCHES_FOREACH_OF (l->launches, la->app->name, other)
+		if (other->port != 0 && other->app->listen_len == 0 && other->app->offer &&
 		    strcmp(other->app->offer->key, offer->key) == 0)
 			return other->port;
 	return 0;
@@ -503,9 +502,7 @@ launches_serve(const struct loop *l, const char *app, const struct listener *ls)
 {
 	const struct launch *la;
 
-	DL_FOREACH (l->launches->all, la) {
-		if (strcmp(la->app->name, app) != 0)
-			continue;
+	LAUNCHES_FOREACH_OF (l->launches, app, la) {
 		for (size_t i = 0; i < la->listeners_len; i++)
 			if (la->listeners[i] == ls)
 				return true;
@@ -540,9 +537,7 @@ launch_close_slots(struct loop *l, const char *app, unsigned workers)
 {
 	struct launch *la;
 
-	DL_FOREACH (l->launches->all, la) {
-		if (strcmp(la->app->name, app) != 0)
-			continue;
+	LAUNCHES_FOREACH_OF (l->launches, app, la) {
 		if (la->slots > workers)
 			la->slots = workers;
 		for (size_t i = 0; i < la->listeners_len; i++)

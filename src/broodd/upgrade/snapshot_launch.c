@@ -6,7 +6,6 @@
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
-#include <utlist.h>
 
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
@@ -100,17 +99,6 @@ ask_again(struct loop *l, struct launch *la, const char *text)
 	conf_listen_free(conf);
 }
 
-static bool
-has_launch(const struct loop *l, const char *app)
-{
-	const struct launch *la;
-
-	DL_FOREACH (l->launches->all, la)
-		if (strcmp(la->app->name, app) == 0)
-			return true;
-	return false;
-}
-
 /* A link to the release may lead elsewhere by now, and files may have been edited. The generation must keep running
  * what it ran, and a rollout must not go back to it as if nothing had changed. Older records list no files. */
 static void
@@ -153,7 +141,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 		r = launch_prepare(l, conf, app, workers, ret, e);
 	}
 	/* The first launch of an app is that of its running generation, which the app cannot do without. */
-	if (r < 0 && directory && past.program && !has_launch(l, app->name)) {
+	if (r < 0 && directory && past.program && !launches_of(l->launches, app->name)) {
 		past.directory = directory;
 		past.is_final = true;
 		r = launch_prepare(l, conf, app, workers, ret, e);

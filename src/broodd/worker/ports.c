@@ -124,9 +124,7 @@ ports_make_room(struct loop *l, const char *app, uint16_t port, const char *path
 	struct launch *la;
 	bool found = false;
 
-	DL_FOREACH (l->launches->all, la) {
-		if (strcmp(la->app->name, app) != 0)
-			continue;
+	LAUNCHES_FOREACH_OF (l->launches, app, la) {
 		/* Go backward: the last listener takes the place of a dropped one. */
 		for (size_t i = la->listeners_len; i-- > 0;) {
 			struct listener *ls = la->listeners[i];
@@ -216,10 +214,9 @@ ports_review(struct loop *l, const char *app)
 {
 	struct launch *la;
 
-	DL_FOREACH (l->launches->all, la) {
-		const struct app *a = !app || strcmp(la->app->name, app) == 0
-		                          ? core_find_app(l->core, la->app->name)
-		                          : NULL;
+	for (la = app ? launches_of(l->launches, app) : l->launches->all; la;
+	     la = app ? la->next_of_app : la->next) {
+		const struct app *a = core_find_app(l->core, la->app->name);
 
 		if (a && a->generation)
 			review_at(l, review_launch(l, a, la));
@@ -242,8 +239,8 @@ ports_close_on_stop(struct loop *l, const char *app)
 {
 	struct launch *la;
 
-	DL_FOREACH (l->launches->all, la)
-		la->closes_on_stop |= strcmp(la->app->name, app) == 0;
+	LAUNCHES_FOREACH_OF (l->launches, app, la)
+		la->closes_on_stop = true;
 }
 
 /* A worker may have survived SIGKILL, or belong to a start that followed the stop at once. */
@@ -261,8 +258,8 @@ ports_on_stopped(struct loop *l, const char *app)
 {
 	struct launch *la;
 
-	DL_FOREACH (l->launches->all, la) {
-		if (!la->closes_on_stop || strcmp(la->app->name, app) != 0)
+	LAUNCHES_FOREACH_OF (l->launches, app, la) {
+		if (!la->closes_on_stop)
 			continue;
 		la->closes_on_stop = false;
 		if (!has_worker(l, la))
