@@ -11,6 +11,7 @@
 #include <string.h>
 
 #include "lib/util/array.h"
+#include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
@@ -43,7 +44,7 @@ struct slot_records {
 };
 
 struct app_records {
-	struct app_records *next;
+	UT_hash_handle hh;
 	char app[49];
 	struct slot_records *slots;
 	size_t slots_len;
@@ -53,7 +54,7 @@ struct journal {
 	struct event_record **events; /* ring of JOURNAL_EVENTS_MAX, made when the first comes */
 	size_t events_head, events_len, events_bytes;
 	uint64_t last_seq;
-	struct app_records *apps;
+	struct app_records *apps; /* uthash by name */
 	uint64_t obituaries;
 	struct obituary_record *words_oldest, *words_newest;
 	size_t words_bytes;
@@ -239,8 +240,10 @@ journal_free(struct journal *j)
 	while (j->events_len > 0)
 		forget_oldest_event(j);
 	mem_free(j->events);
-	for (a = j->apps; a != NULL; a = next) {
-		next = a->next;
+	a = j->apps;
+	HASH_CLEAR(hh, j->apps);
+	for (; a != NULL; a = next) {
+		next = a->hh.next;
 		app_records_free(j, a);
 	}
 	mem_free(j);
@@ -249,10 +252,9 @@ journal_free(struct journal *j)
 static struct app_records *
 find_app(const struct journal *j, const char *app)
 {
-	struct app_records *a = j->apps;
+	struct app_records *a;
 
-	while (a != NULL && strcmp(a->app, app) != 0)
-		a = a->next;
+	HASH_FIND_STR(j->apps, app, a);
 	return a;
 }
 
@@ -267,8 +269,11 @@ slot_records_for(struct journal *j, const char *app, unsigned slot)
 		if (a == NULL)
 			return NULL;
 		(void)snprintf(a->app, sizeof(a->app), "%s", app);
-		a->next = j->apps;
-		j->apps = a;
+		HASH_ADD_STR(j->apps, app, a);
+		if (a->hh.tbl == NULL) {
+			mem_free(a);
+			return NULL;
+		}
 	}
 	if (slot >= a->slots_len) {
 		size_t len = (size_t)slot + 1;
@@ -325,14 +330,11 @@ journal_add_obituary(struct journal *j, struct obituary *o)
 void
 journal_forget_app(struct journal *j, const char *app)
 {
-	struct app_records **at = &j->apps, *a;
+	struct app_records *a = find_app(j, app);
 
-	while (*at != NULL && strcmp((*at)->app, app) != 0)
-		at = &(*at)->next;
-	a = *at;
 	if (a == NULL)
 		return;
-	*at = a->next;
+	HASH_DEL(j->apps, a);
 	app_records_free(j, a);
 }
 

@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "lib/util/array.h"
+#include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "broodd/api/json.h"
 
@@ -29,7 +30,7 @@ struct series {
 };
 
 struct app_metrics {
-	struct app_metrics *next;
+	UT_hash_handle hh;
 	char app[49];
 	struct worker_sums *ended; /* the app's, then those of its slots */
 	size_t ended_len;
@@ -38,7 +39,7 @@ struct app_metrics {
 };
 
 struct metrics {
-	struct app_metrics *apps;
+	struct app_metrics *apps; /* uthash by name */
 };
 
 struct metrics *
@@ -66,8 +67,10 @@ metrics_free(struct metrics *m)
 
 	if (m == NULL)
 		return;
-	for (a = m->apps; a != NULL; a = next) {
-		next = a->next;
+	a = m->apps;
+	HASH_CLEAR(hh, m->apps);
+	for (; a != NULL; a = next) {
+		next = a->hh.next;
 		app_metrics_free(a);
 	}
 	mem_free(m);
@@ -76,10 +79,9 @@ metrics_free(struct metrics *m)
 static struct app_metrics *
 find_app(const struct metrics *m, const char *app)
 {
-	struct app_metrics *a = m->apps;
+	struct app_metrics *a;
 
-	while (a != NULL && strcmp(a->app, app) != 0)
-		a = a->next;
+	HASH_FIND_STR(m->apps, app, a);
 	return a;
 }
 
@@ -94,9 +96,11 @@ app_metrics_for(struct metrics *m, const char *app)
 	if (a == NULL)
 		return NULL;
 	(void)snprintf(a->app, sizeof(a->app), "%s", app);
-	a->next = m->apps;
-	m->apps = a;
-	return a;
+	HASH_ADD_STR(m->apps, app, a);
+	if (a->hh.tbl != NULL)
+		return a;
+	mem_free(a);
+	return NULL;
 }
 
 static bool
@@ -293,14 +297,11 @@ metrics_get_sums(const struct metrics *m, const char *app, int slot)
 void
 metrics_forget_app(struct metrics *m, const char *app)
 {
-	struct app_metrics **at = &m->apps, *a;
+	struct app_metrics *a = find_app(m, app);
 
-	while (*at != NULL && strcmp((*at)->app, app) != 0)
-		at = &(*at)->next;
-	a = *at;
 	if (a == NULL)
 		return;
-	*at = a->next;
+	HASH_DEL(m->apps, a);
 	app_metrics_free(a);
 }
 
