@@ -499,6 +499,7 @@ struct core {
 	struct worker *workers; /* uthash by id */
 	worker_id last_worker;
 	uint64_t last_revision;
+	uint64_t advanced_revision; /* apps with no later revision have nothing left to do */
 	unsigned alive; /* workers with a process */
 	struct timer_heap timers;
 	uint64_t now_us, last_step_us;

@@ -1,5 +1,5 @@
 /*
- * core: takes one event, lets the file that it concerns decide, then lets every app advance. This
+ * core: takes one event, lets the file that it concerns decide, then lets the apps advance. This
  * file knows who is concerned and nothing of what is decided.
  */
 #include "broodd/core/core.h"
@@ -531,16 +531,20 @@ fire_timers(struct core *c)
 
 /* --- the step ------------------------------------------------------------------------------ */
 
-/* An app that waits for another one is looked at again, since the other may have advanced after it. */
+/* Only an app that has changed since the last pass began can advance. An app that waits for another
+ * one is looked at again, since the other may have advanced after it. */
 static void
 advance_apps(struct core *c)
 {
+	uint64_t advanced = c->advanced_revision;
 	bool any_began;
 
+	c->advanced_revision = c->last_revision;
 	for (struct app *a = c->apps; a; a = a->next) {
-		if (a->ops || a->recycles)
+		if (a->ops || a->recycles || c->shutdown != SHUTDOWN_NONE)
 			app_touch(a); /* these may advance without an action */
-		app_advance(a);
+		if (a->revision > advanced)
+			app_advance(a);
 	}
 	do {
 		any_began = false;

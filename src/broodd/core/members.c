@@ -38,6 +38,7 @@ static const struct member core_rows[] = {
     REBUILT(workers),
     SAVED("last_worker", last_worker),
     REBUILT(last_revision),
+    REBUILT(advanced_revision),
     REBUILT(alive),
     REBUILT(timers),
     REBUILT(now_us),
