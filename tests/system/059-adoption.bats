@@ -157,6 +157,36 @@ kill_at_message() {
 	shut_down
 }
 
+@test "kill -9: a keeper that fell behind while apps came and went passes on the last snapshot" {
+	local app before keeper old
+
+	jobs_conf() {
+		for app; do
+			printf '[app:%s]\ncommand = sleep 600\nworkers = 1\nlisten = none\n' "$app"
+			printf 'ready = delay:1ms\nmin_uptime = 1ms\norphans = keep\n'
+		done | write_conf
+	}
+	state() {
+		ctl status --json | jq -c '[.apps[] | [.name, .generation, .slots[].worker.pid]]'
+	}
+	jobs_conf one two three
+	start_master
+	retry_until 20 keeper_knows three
+	keeper=$(find_keeper)
+	kill -STOP "$keeper"
+	run -0 ctl reload two
+	jobs_conf two three four
+	run -0 ctl apply
+	run -0 ctl scale two 3
+	run -0 ctl reload three
+	before=$(state) old=$(ctl pid)
+	kill -KILL "$old"
+	kill -CONT "$keeper"
+	retry_until 20 other_master "$old"
+	[ "$(state)" = "$before" ]
+	shut_down
+}
+
 @test "kill -9 while an upgraded master sends its first snapshot: the next master takes over" {
 	plain_build_only
 	need strace

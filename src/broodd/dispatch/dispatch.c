@@ -45,6 +45,7 @@ struct dispatch {
 	struct node_giver giver; /* hears what Node workers did with their connections */
 	uv_timer_t again; /* looks again at workers whose channel was full or that did not read */
 	uint64_t asleep_ms; /* next pause of that timer */
+	bool has_takers; /* some worker has asked for a connection */
 };
 
 static void on_again(uv_timer_t *h);
@@ -103,7 +104,7 @@ next_for(
 static void
 join_line(struct dispatch *d, struct proc *p)
 {
-	p->balance->taker.waits = p->balance->takes = true;
+	p->balance->taker.waits = p->balance->takes = d->has_takers = true;
 	DL_APPEND2(d->waiting, p->balance, taker.prev, taker.next);
 }
 
@@ -453,9 +454,11 @@ save_connection(void *arg, const char *app, const struct listener *ls, int fd)
 json_t *
 dispatch_save_takers(struct loop *l)
 {
+	const struct dispatch *d = l->balance->dispatch;
+	const struct worker *w = d && d->has_takers ? l->core->workers : NULL;
 	json_t *waiting = json_array();
 
-	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+	for (; w; w = w->by_id.next) {
 		const struct proc *p = procs_find(l, w->id);
 
 		if (p && p->balance->takes && may_have_more(w))

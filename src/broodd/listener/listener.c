@@ -786,10 +786,24 @@ static const struct field listener_fields[] = {
 
 #define LISTENER_FIELDS (sizeof(listener_fields) / sizeof(*listener_fields))
 
+/* Every snapshot hashes every listener, so this takes eight bytes at a time. */
+static uint64_t
+add_words(uint64_t hash, const char *data, size_t len)
+{
+	uint64_t word;
+
+	for (; len >= sizeof(word); data += sizeof(word), len -= sizeof(word)) {
+		memcpy(&word, data, sizeof(word));
+		hash = (hash ^ word) * HASH_MULTIPLIER;
+		hash ^= hash >> 32;
+	}
+	return fnv_add(hash, data, len);
+}
+
 uint64_t
 listener_fingerprint(const struct listener *ls)
 {
-	uint64_t hash = fnv_add(FNV_BEGIN, ls, offsetof(struct listener, hh));
+	uint64_t hash = add_words(FNV_BEGIN, (const char *)ls, offsetof(struct listener, hh));
 
 	hash = fnv_add(hash, ls->fds, ls->len * sizeof(*ls->fds));
 	if (ls->shape == LISTENER_STEERED)

@@ -39,9 +39,9 @@
 #include "broodd/compat/servers.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/adopted.h"
+#include "broodd/worker/foreign.h"
 #include "broodd/intercept/interception.h"
 #include "broodd/worker/process.h"
-#include "lib/linux/memfile.h"
 #include "lib/linux/notify.h"
 #include "lib/spawn/spawn.h"
 
@@ -270,9 +270,12 @@ add_processes(struct loop *l, enum record_kind kind, json_t *app)
 		worker_id id = (worker_id)json_integer_value(json_object_get(worker, "id"));
 		const struct worker *w = core_find_worker(l->core, id);
 		bool is_gone = w && w->drain.leftovers_only && kind == RECORD_KEPT;
-		const struct proc *p = w && w->pid != 0 && !is_gone ? procs_find(l, id) : NULL;
-		json_t *o = p ? adopted_save(p) : json_object();
+		struct proc *p = w && w->pid != 0 && !is_gone ? procs_find(l, id) : NULL;
+		json_t *o;
 
+		if (p && kind == RECORD_KEPT)
+			foreign_prepare(p);
+		o = p ? adopted_save(p) : json_object();
 		if (kind == RECORD_KEPT)
 			forget_unsent(o);
 		(void)json_array_append_new(list, o);
@@ -331,8 +334,12 @@ struct writer {
 	struct pieces *pieces;
 	record_fd_fn on_fd;
 	void *arg;
-	struct str text; /* what has not been written to fd yet */
+	/* The snapshot so far is the first `written` bytes of fd, then `reused`, then `text`. */
 	int fd;
+	size_t written;
+	struct extent reused; /* of the last snapshot */
+	struct str text;
+	size_t start; /* of the current piece */
 	int error; /* of a write; negative errno */
 };
 
@@ -354,44 +361,95 @@ note_fd(void *arg, int fd)
 		w->on_fd(w->arg, fd);
 }
 
-/* Appends a value as a piece with that key, and frees it. NULL counts as a lack of memory. */
-static void
-write_value(struct writer *w, uint64_t key, json_t *value)
+static size_t
+length_of(const struct writer *w)
 {
-	size_t start = w->text.len;
+	return w->written + w->reused.len + w->text.len;
+}
 
+static void
+end_piece(struct writer *w, uint64_t key)
+{
+	pieces_add(w->pieces, key, w->start, length_of(w) - w->start);
+}
+
+/* Appends a value, and frees it. NULL counts as a lack of memory. */
+static void
+add_value(struct writer *w, json_t *value)
+{
 	w->text.failed |= !value;
 	if (!value)
 		return;
 	rpc_add_value(&w->text, value);
 	fields_each_fd(value, note_fd, w);
-	pieces_add(w->pieces, key, &w->text, start);
 	json_decref(value);
 }
 
-/* Moves the text to the file, except for its last `keep` bytes. Call this only between pieces. */
+/* Like add_value(), and ends the piece. */
 static void
-flush_text(struct writer *w, size_t keep)
+write_value(struct writer *w, uint64_t key, json_t *value)
 {
-	size_t len = w->text.len - keep;
-
-	if (w->error == 0)
-		w->error = str_failed(&w->text) ? -ENOMEM : fd_write_all(w->fd, w->text.data, len);
-	if (w->error < 0)
-		return;
-	memmove(w->text.data, w->text.data + len, keep + 1);
-	w->text.len = keep;
-	pieces_advance(w->pieces, len);
+	add_value(w, value);
+	end_piece(w, key);
 }
 
-/* Begins the next element of an array. Returns true if the last record had it. */
-static bool
-reuse_element(struct writer *w, uint64_t key)
+/* Ends a piece that is followed by much text, which should not move when the piece changes. */
+static void
+end_padded_piece(struct writer *w, uint64_t key)
 {
+	str_addf(&w->text, "%*s", (int)pieces_padding(w->pieces, length_of(w) - w->start), "");
+	end_piece(w, key);
+}
+
+static void
+flush(struct writer *w)
+{
+	if (w->error == 0)
+		w->error = pieces_copy(w->pieces, w->reused, w->fd);
+	if (w->error == 0)
+		w->error =
+		    str_failed(&w->text) ? -ENOMEM : fd_write_all(w->fd, w->text.data, w->text.len);
+	w->written = length_of(w);
+	w->reused.len = 0;
+	str_reset(&w->text);
+}
+
+/* Begins a piece. Returns true if the last snapshot had it, which also ends it. Adjacent pieces are
+ * copied together. */
+static bool
+reuse_piece(struct writer *w, uint64_t key)
+{
+	struct extent found;
+
 	if (w->text.len > FLUSH_BYTES)
-		flush_text(w, 1); /* the last byte decides whether a comma follows */
-	json_write_key(&w->text, NULL);
-	return pieces_reuse(w->pieces, key, &w->text);
+		flush(w);
+	w->start = length_of(w);
+	if (!pieces_reuse(w->pieces, key, w->start, &found))
+		return false;
+	if (w->text.len > 0 || found.start != w->reused.start + w->reused.len ||
+	    found.is_in_place != w->reused.is_in_place) {
+		flush(w);
+		w->reused = found;
+	} else {
+		w->reused.len += found.len;
+	}
+	return true;
+}
+
+/* The same for the next element of an array. Its piece includes the comma before it, so the first
+ * element gets a different *key. */
+static bool
+reuse_element(struct writer *w, uint64_t *key)
+{
+	bool is_first = w->text.len > 0 && w->text.data[w->text.len - 1] == '[';
+
+	if (is_first && *key != 0)
+		*key = ~*key;
+	if (reuse_piece(w, *key))
+		return true;
+	if (!is_first)
+		str_add_char(&w->text, ',');
+	return false;
 }
 
 static void
@@ -400,7 +458,7 @@ write_listener(struct writer *w, const struct listener *ls)
 	uint64_t key = listener_fingerprint(ls);
 	json_t *o;
 
-	if (reuse_element(w, key))
+	if (reuse_element(w, &key))
 		return;
 	o = listener_save(ls);
 	/* The keeper does not need the connection that fills the hold-off queue: closing it leaves it queued. */
@@ -421,7 +479,7 @@ write_metrics(struct writer *w, const struct app *a)
 {
 	uint64_t key = key_of_app(w, PIECE_METRICS, a);
 
-	if (!reuse_element(w, key))
+	if (!reuse_element(w, &key))
 		write_value(w, key, snapshot_json_save_metrics(w->loop->metrics, a));
 }
 
@@ -430,7 +488,7 @@ write_epollsets(struct writer *w, const struct app *a)
 {
 	uint64_t key = key_of_app(w, PIECE_EPOLLSETS, a);
 
-	if (!reuse_element(w, key))
+	if (!reuse_element(w, &key))
 		write_value(w, key, epollsets_save(w->loop, a->name));
 }
 
@@ -440,25 +498,25 @@ write_app(struct writer *w, const struct app *a)
 	uint64_t key = key_of_app(w, PIECE_APP, a);
 	json_t *app;
 
-	if (reuse_element(w, key))
+	if (reuse_element(w, &key))
 		return;
 	app = snapshot_core_save_app(a, save_launch, NULL);
 	add_processes(w->loop, w->kind, app);
-	write_value(w, key, app);
+	add_value(w, app);
+	end_padded_piece(w, key);
 }
 
-/* Appends text to an open JSON string as a piece, and frees it. */
+/* Appends text to an open JSON string, frees it, and ends the piece. */
 static void
 write_text(struct writer *w, uint64_t key, struct str *text)
 {
 	json_t *value = str_failed(text) ? NULL : fields_text(str_text(text));
-	size_t start = w->text.len;
 
 	w->text.failed |= !value;
 	if (value)
 		json_add_escaped(&w->text, json_string_value(value), json_string_length(value),
 		    JSON_ESCAPE_REQUIRED);
-	pieces_add(w->pieces, key, &w->text, start);
+	end_piece(w, key);
 	json_decref(value);
 	str_free(text);
 }
@@ -467,7 +525,7 @@ write_text(struct writer *w, uint64_t key, struct str *text)
 static void
 write_open_object(struct writer *w, json_t *o)
 {
-	write_value(w, 0, o);
+	add_value(w, o);
 	if (!str_failed(&w->text))
 		w->text.data[--w->text.len] = '\0';
 }
@@ -489,7 +547,7 @@ write_conf(struct writer *w, const struct conf *conf)
 		uint64_t key =
 		    conf == w->loop->conf ? piece_key(PIECE_CONF_APP, conf->apps[i]->serial) : 0;
 
-		if (pieces_reuse(w->pieces, key, &w->text))
+		if (reuse_piece(w, key))
 			continue;
 		conf_print_app(conf->apps[i], false, true, &text);
 		write_text(w, key, &text);
@@ -504,14 +562,15 @@ write_launch_conf(struct writer *w, const struct launch *la)
 	uint64_t key = la ? piece_key(PIECE_CONF, la->app->serial) : 0;
 	size_t start;
 
-	if (reuse_element(w, key))
+	if (reuse_element(w, &key))
 		return;
-	start = w->text.len;
+	start = w->start; /* write_conf() begins pieces of its own */
 	if (la)
 		write_conf(w, la->conf);
 	else
 		str_add(&w->text, "null");
-	pieces_add(w->pieces, key, &w->text, start);
+	w->start = start;
+	end_piece(w, key);
 }
 
 static void
@@ -533,12 +592,14 @@ write_record(struct writer w)
 	size_t confs_len;
 	struct launch **confs = index_confs(l, &confs_len);
 
-	w.fd = confs ? memfile_new("record", "", 0, 0) : -ENOMEM;
+	w.fd = confs ? pieces_open(w.pieces) : -ENOMEM;
 	if (w.fd < 0) {
 		mem_free(confs);
 		return w.fd;
 	}
 	write_open_object(&w, save_rest(l, w.kind));
+	end_padded_piece(&w, 0);
+	write_each_app(&w, "apps", write_app);
 	json_write_open(&w.text, "launches", '{');
 	json_write_key(&w.text, "numbers");
 	write_value(&w, 0, launches_save_numbers(l));
@@ -548,16 +609,15 @@ write_record(struct writer w)
 	str_add(&w.text, "]}");
 	write_each_app(&w, "metrics", write_metrics);
 	write_each_app(&w, "epollsets", write_epollsets);
-	write_each_app(&w, "apps", write_app);
 	json_write_open(&w.text, "confs", '[');
 	write_conf(&w, l->conf);
 	for (size_t i = 1; i < confs_len; i++)
 		write_launch_conf(&w, confs[i]);
 	str_add(&w.text, "]}");
-	flush_text(&w, 0);
+	flush(&w);
 	str_free(&w.text);
 	mem_free(confs);
-	if (w.error == 0 && lseek(w.fd, 0, SEEK_SET) == 0)
+	if (w.error == 0 && ftruncate(w.fd, (off_t)w.written) == 0 && lseek(w.fd, 0, SEEK_SET) == 0)
 		return w.fd;
 	fd_close(&w.fd);
 	return w.error < 0 ? w.error : -EIO;

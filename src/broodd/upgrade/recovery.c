@@ -64,6 +64,7 @@ struct recovery {
 	struct holding *holdings; /* by number */
 	int len;
 	int keeper; /* the one that has all that; 0 = none */
+	bool is_inherited; /* an earlier master may have started it */
 	bool has_program, has_door;
 	bool has_failed; /* the current renewal lost a message, so its record must not be sent */
 	bool is_touched, is_urgent;
@@ -301,12 +302,10 @@ send_record(struct recovery *h)
 	}
 	if (!meet_keeper(h))
 		return;
-	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
-		struct proc *p = procs_find(l, w->id);
-
-		if (p)
-			foreign_prepare(p);
-	}
+	/* The keeper of an older release may skip its unread messages when the master dies. It would
+	 * then need the snapshot before the last one. */
+	if (h->is_inherited && unixsock_unread(interception_socket(l)) != 0)
+		pieces_drop_spare(h->pieces);
 	for (int fd = 0; fd <= STDERR_FILENO; fd++)
 		need(h, fd);
 	record_fd = record_write(l, RECORD_KEPT, h->pieces, need, h);
@@ -320,12 +319,7 @@ send_record(struct recovery *h)
 static void
 open_gates(struct loop *l)
 {
-	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
-		struct proc *p = procs_find(l, w->id);
-
-		if (p)
-			foreign_open_gate(p);
-	}
+	foreign_open_gates(l);
 	tracked_open_gates(l);
 }
 
@@ -523,7 +517,7 @@ recovery_init(struct loop *l)
 	if (l->options.inherited) {
 		fields_each_fd(l->options.inherited, mark_held, h);
 		/* Once `brood upgrade` has returned, a crash must not bring the old program back. */
-		h->is_touched = h->is_promised = true;
+		h->is_touched = h->is_promised = h->is_inherited = true;
 	}
 	l->master->recovery = h;
 	recovery_settle(l);

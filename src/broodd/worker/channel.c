@@ -24,6 +24,7 @@
 #include <sys/socket.h>
 #include <sys/types.h>
 
+#include "lib/linux/unixsock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
@@ -754,9 +755,7 @@ channel_send_connection(struct channel *c, const char *listener, int fd)
 bool
 channel_has_unread(const struct channel *c)
 {
-	int n = 0;
-
-	return ioctl(c->fd, SIOCOUTQ, &n) == 0 && n > 0;
+	return unixsock_unread(c->fd) > 0;
 }
 
 /* Reads back a part of the data that the worker has not read. The kernel returns a descriptor at

@@ -10,9 +10,11 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
 #include "lib/linux/pidfd.h"
 #include "lib/spawn/spawn.h"
 
@@ -37,6 +39,20 @@ foreign_open_gate(struct proc *p)
 	else if (p->is_gated && p->pid > 0 && !p->ended)
 		(void)kill(p->pid, SPAWN_GATE_SIGNAL);
 	p->is_gated = false;
+}
+
+void
+foreign_open_gates(struct loop *l)
+{
+	if (!l->process->has_gated)
+		return;
+	l->process->has_gated = false;
+	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
+		struct proc *p = procs_find(l, w->id);
+
+		if (p)
+			foreign_open_gate(p);
+	}
 }
 
 void

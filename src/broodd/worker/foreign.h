@@ -10,6 +10,7 @@
 #include <stdbool.h>
 
 struct foreign;
+struct loop;
 struct proc;
 
 /* Opens the pidfd of a worker, by which another master recognises the process. Does nothing if it is open, or if
@@ -17,6 +18,8 @@ struct proc;
 void foreign_prepare(struct proc *p);
 /* Lets a gated process (spawn_spec.is_gated) execute its program. Call this once the next master would know about it. */
 void foreign_open_gate(struct proc *p);
+/* The same for all workers. */
+void foreign_open_gates(struct loop *l);
 /* Adds what another master needs. It calls foreign_load(), which watches the process if it is no child
  * (is_child). Returns 0 or a negative errno. */
 void foreign_save(const struct proc *p, json_t *o);

@@ -19,6 +19,7 @@ struct process_state {
 	uv_timer_t ports_timer; /* ports.c; its data is NULL until a port has to wait */
 	uint64_t ports_due_us; /* when it fires; 0 = it is not running */
 	char *group; /* groups.c: where the workers' control groups are; NULL = not delegated */
+	bool has_gated; /* foreign.c: some worker may be waiting at its gate */
 	bool limits_memory; /* the kernel counts and limits the memory of each of them */
 	char *cpu_group; /* groups.c: where their CPU limits are set; NULL = nowhere */
 	struct oomwatch *oomwatch; /* oomwatch.c; NULL until a worker needs it */

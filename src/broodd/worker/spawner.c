@@ -30,6 +30,7 @@
 #include "broodd/intercept/interception.h"
 #include "broodd/worker/mark.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/processes.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/ready.h"
 #include "broodd/worker/setuidhint.h"
@@ -446,6 +447,7 @@ start_worker(struct loop *l, const struct start_request *q, pid_t *ret_pid, cons
 		proc_close(p);
 	} else {
 		*ret_pid = child.pid;
+		l->process->has_gated |= p->is_gated;
 		output_start_writers(l->output);
 	}
 	return r;

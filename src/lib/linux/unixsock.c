@@ -7,10 +7,12 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <libgen.h>
+#include <linux/sockios.h>
 #include <stddef.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -256,4 +258,12 @@ unixsock_bind(const struct unixsock_spec *spec, struct err *e)
 	r = bind_file(spec, &address, pinned.sun_path, e);
 	fd_close(&dir);
 	return r;
+}
+
+int
+unixsock_unread(int fd)
+{
+	int n = 0;
+
+	return ioctl(fd, SIOCOUTQ, &n) < 0 ? -errno : n;
 }

@@ -40,6 +40,8 @@ int unixsock_count_connections(int fd);
 int unixsock_count_matching(int fd, bool (*is_wanted)(void *arg, ino_t inode), void *arg);
 /* Returns true if fd is a connection that was accepted from the socket `listener`. */
 bool unixsock_is_connection_of(int fd, int listener);
+/* Returns the memory, in bytes, of what was sent on fd and not yet read by the peer, or a negative errno. */
+int unixsock_unread(int fd);
 /* The bound descriptor (close-on-exec, not listening yet: owner and mode are right before the
  * first client can come), or a negative errno with a text. e may be NULL. */
 int unixsock_bind(const struct unixsock_spec *spec, struct err *e);

@@ -13,4 +13,6 @@
 #define uthash_free(p, size) mem_free(p)
 #include <uthash.h>
 
+#define HASH_MULTIPLIER 0x9e3779b97f4a7c15ull /* for Fibonacci hashing: 2^64 / the golden ratio */
+
 #endif
