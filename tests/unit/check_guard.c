@@ -496,7 +496,7 @@ END_TEST
 /* A reload brings the address in: those that run do not have it. */
 START_TEST(only_seats_with_a_reader_get_connections)
 {
-	struct conf_app without = {.name = app.name, .balance = BALANCE_EVEN};
+	static struct conf_app without = {.name = app.name, .balance = BALANCE_EVEN};
 	int fd;
 
 	open_listener(BALANCE_EVEN);
