@@ -783,6 +783,45 @@ START_TEST(f1_failed_fork_leaves_nothing_behind)
 }
 END_TEST
 
+static int
+needs_trap_fd(int socket, void *word, int trap_fd)
+{
+	(void)socket;
+	(void)word;
+	return trap_fd == -EMFILE ? EMFILE : 0;
+}
+
+/* With each number of free descriptors, the program either runs or is not forked at all. */
+START_TEST(a_shortage_of_descriptors_is_reported_before_the_fork)
+{
+	char *argv[] = {"true", NULL};
+	const int fds[] = {0, 1, 2};
+	struct spawn_spec spec = spec_of("/bin/true", argv);
+	pid_t child = fork();
+	int status;
+
+	if (child == 0) {
+		const struct rlimit limit = {64, 64};
+		struct spawn_result r;
+		int error, fd = 63;
+
+		spec.fds = fds;
+		spec.fds_len = 3;
+		spec.no_new_privs = true;
+		spec.hand_over = needs_trap_fd;
+		if (setrlimit(RLIMIT_NOFILE, &limit) < 0)
+			_exit(2);
+		while (dup(STDERR_FILENO) >= 0)
+			continue;
+		while ((error = spawn_process(&spec, &r)) == -EMFILE && fd > 32)
+			(void)close(fd--);
+		_exit(error == 0 && waitpid(r.pid, &status, 0) == r.pid && status == 0 ? 0 : 1);
+	}
+	ck_assert_int_eq(waitpid(child, &status, 0), child);
+	ck_assert_int_eq(status, 0);
+}
+END_TEST
+
 START_TEST(f4_no_descriptor_is_left_after_many_spawns)
 {
 	int before = fd_count_open();
@@ -888,6 +927,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, m3_death_signal_survives_the_change_of_user);
 	tcase_add_test(t, m3_parent_check_holds_as_pid_1);
 	tcase_add_test(t, f2_no_descriptor_for_the_pipe_leaves_nothing_behind);
+	tcase_add_test(t, a_shortage_of_descriptors_is_reported_before_the_fork);
 	tcase_add_test(t, f4_no_descriptor_is_left_after_many_spawns);
 }
 

@@ -609,12 +609,42 @@ spawn_open_status(int ret[2])
 	return error;
 }
 
+/* Returns 0 if `count` more copies of fd can be open at once, or a negative errno. */
+static int
+try_copies(int fd, int count)
+{
+	int copy, r;
+
+	if (count == 0)
+		return 0;
+	copy = fcntl(fd, F_DUPFD_CLOEXEC, 0);
+	if (copy < 0)
+		return -errno;
+	r = try_copies(fd, count - 1);
+	fd_close(&copy);
+	return r;
+}
+
+/* The child inherits a table of descriptors that may be full, and opens the trap and the copies of
+ * child_place_descriptors(). Failing there would look like a broken program instead of a shortage. */
+static int
+check_room(const struct spawn_spec *spec, int status_fd)
+{
+	int count = (spec->hand_over != NULL) + (status_fd < spec->fds_len);
+
+	for (int i = 0; i < spec->fds_len; i++)
+		count += spec->fds[i] >= 0 && spec->fds[i] < spec->fds_len;
+	return try_copies(status_fd, count);
+}
+
 static pid_t
 start(const struct spawn_spec *spec, int status_fd, pid_t parent, int flags)
 {
 	struct plan plan;
-	pid_t pid = plan_init(&plan, spec);
+	pid_t pid = check_room(spec, status_fd);
 
+	if (pid == 0)
+		pid = plan_init(&plan, spec);
 	if (pid < 0)
 		return pid;
 	plan.status_fd = status_fd;
