@@ -16,6 +16,7 @@
  */
 #include "broodd/balance/draining.h"
 
+#include <errno.h>
 #include <string.h>
 #include <utlist.h>
 
@@ -371,7 +372,11 @@ finish_quiet(struct watch *x, const struct worker *w)
 	int busy = 0;
 
 	if (last.unix_len > 0 && !x->has_handler) {
-		(void)freeze_add(&frozen, w->pid); /* a late worker stops before it runs again */
+		/* A worker that has not stopped yet may still complete an accept(2) that it is in. */
+		if (freeze_add(&frozen, w->pid) == -EAGAIN) {
+			freeze_end(&frozen);
+			return false;
+		}
 		do
 			busy = quiet_look(&last, w->pid, NULL, 0, &cost_us);
 		while (last.look);
