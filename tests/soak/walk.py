@@ -127,12 +127,13 @@ def started(state, version):
 
 def reload_to(version):
     def effect(state):
+        resumed = (False, replace(state, drained=frozenset()))  # a reload resumes slots before it can fail
         if version.kind != "good":
-            return [(False, state), (False, replace(state, drained=frozenset()))]
+            return [(False, state), resumed]
         after = deployed(state, version)
         if state.stopped:  # nothing is rolled out, so the way back is not specified
             return [(True, replace(after, stopped=True, previous=p)) for p in (state.version, state.previous, None)]
-        return [(True, after)]
+        return [(True, after), resumed]
 
     return effect
 
