@@ -92,7 +92,8 @@ events_of() {
 	need jq
 	web_conf 3
 	start_master
-	begin_load -d 0 -k 4 -r 200
+	# A client that is idle for half a second may send just as the worker closes its connection.
+	begin_load -d 0 -k 4 -q 50 -r 200
 	for slot in 1 0 2; do
 		run -0 ctl drain "web.$slot"
 		run -0 ctl resume "web.$slot"
