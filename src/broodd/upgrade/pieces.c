@@ -23,7 +23,7 @@ enum { NAMED_BY_NEW = 1, NAMED_BY_REUSED = 2 };
 struct piece {
 	uint64_t key;
 	size_t start, len;
-	size_t old_start; /* in the snapshot before; NOWHERE if it is new */
+	size_t old_start; /* in the previous snapshot; NOWHERE if it is new */
 	size_t first_fd, fds_len;
 };
 
@@ -44,7 +44,7 @@ struct pieces {
 	const struct piece **table; /* last.pieces by key, with open addressing */
 	size_t table_len, table_cap; /* the length is a power of two, or 0 */
 	int fd; /* the file of the last snapshot, or -1 */
-	int spare_fd; /* the file of the one before, or negative */
+	int spare_fd; /* the file of the second-to-last snapshot, or negative */
 };
 
 static void
