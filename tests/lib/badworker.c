@@ -9,6 +9,7 @@
  *	GET /dump	what it inherited, as JSON	GET /cpu?ms=N	an answer after computing
  *	GET /crash	dies by --signal		GET /exit?code=N exits
  *	GET /hang	never answers			GET /say?TEXT	a line on stdout
+ *	GET /drain	an answer only after the worker has begun to drain
  * Every answer carries X-Worker, X-Slot and X-Generation.
  *
  * badworker --help lists the modes; all can be combined, given as options or as words of the
@@ -39,6 +40,8 @@
 #define LISTENERS_MAX 32
 #define REQUEST_MAX   2048
 #define DRAIN_IDLE_MS 500
+#define DRAIN_WORK_MS 200
+#define DUE_AT_DRAIN  (UINT64_MAX - 1)
 #define STOPPING      "{\"brood\":\"stopping\"}"
 
 struct conn {
@@ -147,6 +150,10 @@ handle(struct conn *c, const char *path)
 		c->due = UINT64_MAX;
 		return;
 	}
+	if (strncmp(path, "/drain ", 7) == 0 && stop_since == 0) {
+		c->due = DUE_AT_DRAIN;
+		return;
+	}
 	if (strncmp(path, "/crash", 6) == 0)
 		crash_now();
 	if (strncmp(path, "/exit?code=", 11) == 0)
@@ -248,6 +255,10 @@ static void
 begin_stop(void)
 {
 	stop_since = now_ms();
+	for (int i = 0; i < n_conns; i++) {
+		if (conns[i]->due == DUE_AT_DRAIN)
+			conns[i]->due = stop_since + DRAIN_WORK_MS;
+	}
 	if (opt.dump_at_stop != NULL)
 		dump_to_file(opt.dump_at_stop);
 	if (opt.ready_while_stopping)
@@ -340,6 +351,8 @@ leave_if_done(void)
 	uint64_t since = now_ms() - stop_since;
 
 	if (opt.slow_drain > 0 && since < (uint64_t)opt.slow_drain)
+		return;
+	if (opt.drain_until != NULL && access(opt.drain_until, F_OK) < 0)
 		return;
 	for (int i = n_conns - 1; i >= 0; i--) {
 		if (conns[i]->due == UINT64_MAX || (conns[i]->due == 0 && since >= DRAIN_IDLE_MS))

@@ -44,6 +44,7 @@ struct options {
 	const char *send_file, *ready_after;
 	/* leaving */
 	long slow_drain, drain_exit, leak_fds;
+	const char *drain_until;
 };
 
 extern struct options opt;

@@ -346,8 +346,9 @@ flood(int fd, long per_second, uint64_t *due)
 	return per_second > 0 ? 10 : 0;
 }
 
-/* Whole frames only: what the channel does not take now goes on where it stopped. */
-static void
+/* Whole frames only: what the channel does not take now goes on where it stopped. Returns false
+ * if the channel is full. */
+static bool
 flood_channel(void)
 {
 	static char block[65536];
@@ -366,6 +367,7 @@ flood_channel(void)
 	        : 0;
 	if (n > 0)
 		done = (done + (size_t)n) % len;
+	return n > 0;
 }
 
 int
@@ -394,6 +396,5 @@ modes_in_turn(void)
 	wait = w < wait ? w : wait;
 	if (!opt.flood_channel)
 		return wait;
-	flood_channel();
-	return 0;
+	return flood_channel() ? 0 : 1;
 }

@@ -92,6 +92,7 @@ static const struct {
     ROW("close-stderr", FLAG, false, close_stderr, "close descriptor 2 after ready"),
 
     ROW("slow-drain", NUMBER, false, slow_drain, "MS: leave that long after the stop signal"),
+    ROW("drain-until", TEXT, false, drain_until, "PATH: once stopping, exit only when PATH exists"),
     ROW("drain-exit", NUMBER, false, drain_exit, "CODE: exit with it after the stop signal (0)"),
     ROW("leak-fds", NUMBER, false, leak_fds, "N: open N descriptors and keep them"),
 #undef ROW
