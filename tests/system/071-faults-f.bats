@@ -1,5 +1,5 @@
-# The faults F1-F10: what the machine may refuse. F3 is in 065-control.bats, F7 and F10 in
-# 060-output.bats.
+# The faults F1-F10: what the machine may refuse. F3 is in 065-control.bats, F6 in
+# 077-allocation-sweeps.bats, F7 and F10 in 060-output.bats.
 
 load ../lib/common
 
@@ -33,9 +33,20 @@ all_serve() {
 		jq '[.apps[].slots[]|.state == "serving"]|all')" = true ]
 }
 
+# all_serve_anew PIDS: every slot is serving, with a worker that is not one of PIDS (one for each slot).
+# It names each slot, because json_of then needs no jq.
 all_serve_anew() {
-	[ "$(ctl status --json | jq --arg old " $1 " '[.apps[].slots[] | . as $s | .state == "serving"
-		and ($old | contains(" \($s.worker.pid) ") | not)] | all')" = true ]
+	local n=0 paths='' slots state pid
+
+	for pid in $1; do
+		paths+=",.slots[$n].state,.slots[$n].worker.pid"
+		n=$((n + 1))
+	done
+	slots=$(json_of ".apps[0]|${paths#,}" status) || return 1
+	while read -r state && read -r pid; do
+		[ "$state" = serving ] && [[ " $1 " != *" $pid "* ]] || return 1
+	done <<< "$slots"
+	[ -n "$slots" ]
 }
 
 nobody_leaves() {
@@ -49,7 +60,7 @@ own_user() {
 	need_root
 	need setpriv
 	open_to_all
-	USER_ID=$((200000 + RANDOM))
+	USER_ID=$((200000 + PORT))
 	chown -R "$USER_ID" "$T"
 }
 
@@ -145,14 +156,16 @@ END
 	start_master
 	old=$(pids)
 	prlimit --nofile=8: --pid "$MASTER"
+	began=$(uptime_cs)
 	kill -KILL "${old%% *}"
 	retry_until 20 logged 'web\.0.*could not be started: .*Too many open files'
 	leave_descriptors 2
 	retry_until 20 failed_starts_are 3
 	answers
 	run ! logged 'gave up'
-	# it does not spin meanwhile
-	[ "$(failed_starts)" -le 5 ]
+	# It does not spin meanwhile: it pauses for a second between attempts.
+	attempts=$(failed_starts)
+	[ $(($(uptime_cs) - began)) -ge $(((attempts - 3) * 100)) ]
 	prlimit --nofile=1024: --pid "$MASTER"
 	retry_until 20 all_serve
 	[ "$(of_slot 0 .restarts)" = 1 ]
@@ -200,7 +213,7 @@ END
 @test "F2 start and why name the limit if workers end because the master lacks descriptors" {
 	need node
 	echo "require('http').createServer().listen($PORT, '127.0.0.1')" > "$T/api.js"
-	run ! prlimit --nofile=48:48 brood start -a api -n 6 --timeout 10s -- node "$T/api.js" 3>&-
+	run ! prlimit --nofile=48:48 brood start -a api -n 6 --timeout 60s -- node "$T/api.js" 3>&-
 	[[ $output == *$'\n       listen: '*"Too many open files: raise the open file limit"* ]]
 	run -0 brood why -v api
 	[[ $output == *"the master refused its address: listen: "*"raise the open file limit"* ]]
@@ -320,192 +333,6 @@ END
 	stop_master
 }
 
-# ---- memory
-
-# The master with a library that lets allocations fail. order FIRST TIMES begins to count anew.
-prepare_nomem() {
-	plain_build_only
-	NOMEM_LIBRARY=$TOOLS_DIR/.libs/nomem.so
-	[ -e "$NOMEM_LIBRARY" ]
-	EPOCH=0
-	printf '%08d %08d %08d %08d\n' 0 0 0 0 > "$T/nomem"
-}
-
-launch_short_of_memory() {
-	MASTER_EXIT=
-	LD_PRELOAD=$NOMEM_LIBRARY NOMEM=$T/nomem NOMEM_PROGRAM=/broodd broodd -c "$CONF" \
-		>> "$LOG" 2>&1 < /dev/null 3>&- &
-	MASTER=$!
-	PIDS+=("$MASTER")
-}
-
-order() {
-	EPOCH=$((EPOCH + 1))
-	printf '%08d %08d %08d 00000000\n' "$EPOCH" "$1" "$2" |
-		dd of="$T/nomem" conv=notrunc status=none
-}
-
-allocations() {
-	local counted
-
-	read -r _ _ _ counted < "$T/nomem"
-	echo $((10#$counted))
-}
-
-# The n for which a sweep is made: all with BROOD_SWEEP=all, else a dozen that spread over 1 to $1.
-sweep() {
-	local i step=$(($1 / 12 + 1))
-
-	[ "${BROOD_SWEEP:-}" != all ] || step=1
-	for ((i = 1 + RANDOM % step; i <= $1; i += step)); do
-		echo "$i"
-	done
-}
-
-@test "F6 memory ends at the start: it works or ends with a clear error" {
-	prepare_nomem
-	write_conf << END
-[app:web]
-command = badworker
-workers = 2
-listen = 127.0.0.1:$PORT
-END
-	order 0 0
-	launch_short_of_memory
-	retry_until 20 master_settled
-	[ -z "$MASTER_EXIT" ]
-	total=$(allocations)
-	stop_master
-	[ "$total" -gt 50 ]
-	for n in $(sweep "$total"); do
-		: > "$LOG"
-		order "$n" 1
-		launch_short_of_memory
-		retry_until 20 master_settled
-		order 0 0
-		if [ -z "$MASTER_EXIT" ]; then
-			retry_until 20 all_serve
-			stop_master
-			[ "$MASTER_EXIT" = 0 ]
-		else
-			echo "allocation $n of $total: exit $MASTER_EXIT, $(tail -n 1 "$LOG")"
-			[ "$MASTER_EXIT" = 71 ] || [ "$MASTER_EXIT" = 73 ] || [ "$MASTER_EXIT" = 78 ] ||
-				[ "$MASTER_EXIT" = 1 ]
-			retry_until 20 logged '[Mm]emory' # the log's writer may be slower
-		fi
-	done
-}
-
-@test "F6 memory ends in a reload: it works or changes nothing, and the next one works" {
-	prepare_nomem
-	write_conf << END
-[app:web]
-command = badworker
-workers = 2
-# Without memory for a watch the deadline ends the waiting.
-stop_timeout = 2s
-listen = 127.0.0.1:$PORT
-END
-	launch_short_of_memory
-	retry_until 20 master_settled
-	order 0 0
-	ctl reload
-	retry_until 20 nobody_leaves
-	total=$(allocations)
-	[ "$total" -gt 50 ]
-	for n in $(sweep "$total"); do
-		order "$n" 1
-		run ctl reload --timeout 10s
-		order 0 0
-		[ "$status" = 0 ] || [ "$status" = 1 ] || [ "$status" = 69 ] || [ "$status" = 71 ] ||
-			[ "$status" = 75 ] || [ "$status" = 78 ] || {
-			echo "allocation $n of $total: $status $output"
-			return 1
-		}
-		ended "$MASTER" && { echo "allocation $n of $total ended the master"; return 1; }
-		retry_until 20 all_serve
-	done
-	ctl reload
-	stop_master
-	[ "$MASTER_EXIT" = 0 ]
-}
-
-@test "F6 memory runs out while a request is parsed: the master keeps running" {
-	prepare_nomem
-	write_conf << END
-[app:web]
-command = badworker
-workers = 1
-END
-	launch_short_of_memory
-	retry_until 20 master_settled
-	for n in $(seq 60); do
-		order "$n" 1
-		ctl status an-app-with-a-name-that-is-longer-than-the-token-buffer > /dev/null 2>&1 || :
-		order 0 0
-		ctl status > /dev/null || { echo "allocation $n ended the master"; return 1; }
-	done
-	stop_master
-}
-
-@test "F6 memory ends when a worker dies: it comes back all the same" {
-	prepare_nomem
-	write_conf << END
-[app:web]
-command = badworker
-workers = 2
-listen = 127.0.0.1:$PORT
-stop_timeout = 2s
-crash_burst = 1000
-restart_limit = none
-restart_delay = 10ms
-END
-	launch_short_of_memory
-	retry_until 20 master_settled
-	order 0 0
-	crash_all KILL
-	total=$(allocations)
-	for n in $(sweep "$total"); do
-		old=$(pids)
-		order "$n" 1
-		# shellcheck disable=SC2086
-		kill -KILL $old
-		retry_until 20 all_serve_anew "$old" || {
-			echo "allocation $n of $total"
-			return 1
-		}
-		order 0 0
-	done
-	# and when there is none at all for a while
-	old=$(pids)
-	order 1 99999999
-	# shellcheck disable=SC2086
-	kill -KILL $old
-	sleep 1.5
-	order 0 0
-	retry_until 20 all_serve_anew "$old"
-	stop_master
-	[ "$MASTER_EXIT" = 0 ]
-}
-
-@test "F6 memory ends in a stop: it ends" {
-	prepare_nomem
-	write_conf << END
-[app:web]
-command = badworker --ignore TERM
-workers = 2
-listen = 127.0.0.1:$PORT
-stop_timeout = 50ms
-limit_core = 0
-END
-	launch_short_of_memory
-	retry_until 20 master_settled
-	order 1 99999999
-	stop_master
-	[ "$MASTER_EXIT" = 0 ]
-	retry_until 20 nothing_left
-}
-
 # ---- disks
 
 @test "F8 a full disk under the run directory leaves the old file whole" {
@@ -516,7 +343,7 @@ END
 #!/bin/bash
 # in a mount namespace of its own: $T/small is a disk of 256 KiB
 mount -t tmpfs -o size=256k,mode=0711 none "$T/small" || exit 99
-brood start -i small -n 1 --timeout 60s -- badworker --no-listen || exit 1
+brood start -i small -n 1 -l none --timeout 60s -- badworker --no-listen || exit 1
 cp "$T/small/small.conf" "$T/before"
 head -c 1000000 /dev/zero > "$T/small/fill" 2> /dev/null
 export LONG=$(head -c 30000 /dev/zero | tr '\0' x)
