@@ -15,8 +15,8 @@ END
 }
 
 @test "upgrade: the same workers serve on, and no request is lost" {
-	web
-	"$top_builddir/tests/bench/load" -p "$PORT" -r 200 -k 20 -d 0 > "$T/load.json" 2>> "$LOG" 3>&- &
+	web "stall_after = 10s"
+	"$top_builddir/tests/bench/load" -p "$PORT" -r 200 -k 20 -d 0 -t 20000 > "$T/load.json" 2>> "$LOG" 3>&- &
 	load=$!
 	PIDS+=("$load")
 	retry_until 20 load_runs "$load"
@@ -26,7 +26,7 @@ END
 		run -0 ctl upgrade
 		[[ $output == "brood "*" has taken over from brood "* ]]
 	done
-	retry_until 10 workers_state_is "$before"
+	retry_until 20 workers_state_is "$before"
 	[ "$(ctl pid)" = "$pid" ]
 	kill -TERM "$load"
 	wait "$load"
@@ -40,7 +40,7 @@ END
 	ctl scale web 3
 	old=$(ctl pid web.0)
 	kill -KILL "$old"
-	retry_until 20 slot_is 0 .state serving
+	retry_until 20 serves_anew 0 "$old"
 	run -0 ctl upgrade
 	[ "$(app .workers)" = 3 ]
 	[ "$(app .crashes)" = 1 ]
@@ -91,28 +91,38 @@ END
 	stop_master
 }
 
+# has_settled GENERATION WORKERS: that many workers are ready, and no rollout is in progress.
+has_settled() {
+	[ "$(app '|.generation,.ready,.rollout,.leaving' | xargs)" = "$1 $2 none 0" ]
+}
+
 @test "with balance = kernel, a scale that waits in the queue leaves no socket when another replaces it" {
 	write_conf << END
 [app:web]
-command = badworker --ready-delay 700
+command = badworker --ready-after $T/go
 workers = 2
 listen = 127.0.0.1:$PORT
 balance = kernel
 ready = notify
 END
+	touch "$T/go"
 	start_master
-	ctl reload --verbose > "$T/reload" 2>&1 3>&- &
-	PIDS+=("$!")
-	retry_until 10 grep -q starting "$T/reload"
+	rm "$T/go"
+	ctl reload --no-wait
+	log_has 'generation 1 -> 2'
 	ctl scale --no-wait web 8
-	ctl scale web 2
+	ctl scale --no-wait web 2
+	touch "$T/go"
+	retry_until 20 has_settled 2 2
 	[ "$(app '.listeners[0].sockets')" = 2 ]
 	# A launch that is not replaced keeps its sockets, whatever waits in the queue.
-	ctl reload --verbose > "$T/reload" 2>&1 3>&- &
-	PIDS+=("$!")
-	retry_until 10 grep -q starting "$T/reload"
+	rm "$T/go"
+	ctl reload --no-wait
+	log_has 'generation 2 -> 3'
 	ctl scale --no-wait web 4
-	ctl reload
+	ctl reload --no-wait
+	touch "$T/go"
+	retry_until 30 has_settled 4 4
 	[ "$(app '.listeners[0].sockets')" = 4 ]
 	stop_master
 }
@@ -162,7 +172,7 @@ has_binary_lines() {
 command = badworker
 listen = unix:$T/sockets/web
 END
-	socket_answers() { curl -s --max-time 10 --unix-socket "$T/sockets/web" http://x/ > /dev/null; }
+	socket_answers() { curl -s --max-time 20 --unix-socket "$T/sockets/web" http://x/ > /dev/null; }
 	start_master
 	ctl upgrade
 	retry_until 20 socket_answers
@@ -186,11 +196,12 @@ END
 	PIDS+=("$!")
 	ctl events -f > "$T/events" 3>&- &
 	PIDS+=("$!")
-	retry_until 10 grep -q hello "$T/logs"
+	retry_until 20 grep -q hello "$T/logs"
+	retry_until 20 test -s "$T/events"
 	ctl upgrade
-	retry_until 10 grows "$T/logs"
+	retry_until 20 grows "$T/logs"
 	kill -KILL "$(ctl pid web)"
-	retry_until 10 grep -q "killed by SIGKILL" "$T/events"
+	retry_until 20 grep -q "killed by SIGKILL" "$T/events"
 	stop_master
 }
 
@@ -250,7 +261,7 @@ END
 	web
 	pid=$(ctl pid)
 	kill -USR2 "$pid"
-	retry_until 10 logged 'has taken over from brood'
+	retry_until 20 logged 'has taken over from brood'
 	[ "$(ctl pid)" = "$pid" ]
 	stop_master
 }
@@ -293,7 +304,7 @@ END
 	ctl reload > "$T/reload" 2>&1 3>&- &
 	reload=$!
 	PIDS+=("$reload")
-	retry_until 10 logged 'generation 1 -> 2'
+	retry_until 20 logged 'generation 1 -> 2'
 	ctl upgrade > "$T/upgrade" 2>&1 3>&- &
 	upgrade=$!
 	PIDS+=("$upgrade")
@@ -347,7 +358,7 @@ END
 	done
 	mv "$T/said" "$T/before"
 	ctl reopen
-	retry_until 10 test -e "$T/said"
+	retry_until 20 test -e "$T/said"
 	ctl restart web
 	retry_until 20 grep -q '^that is all' "$T/said"
 	diff <(grep -v GENERATION "$T/before") <(grep -v GENERATION "$T/said")

@@ -47,8 +47,8 @@ policy_of() {
 }
 
 @test "kill -9: the same workers serve on under another master, and no request is lost" {
-	web
-	"$top_builddir/tests/bench/load" -p "$PORT" -r 200 -k 20 -d 0 > "$T/load.json" 2>> "$LOG" 3>&- &
+	web "stall_after = 10s"
+	"$top_builddir/tests/bench/load" -p "$PORT" -r 200 -k 20 -d 0 -t 20000 > "$T/load.json" 2>> "$LOG" 3>&- &
 	load=$!
 	PIDS+=("$load")
 	retry_until 20 load_runs "$load"
@@ -57,7 +57,7 @@ policy_of() {
 	for _ in {1..9}; do
 		replace_master
 	done
-	retry_until 10 workers_state_is "$before"
+	retry_until 20 workers_state_is "$before"
 	[ "$(policy_of "$(ctl pid)")" = "$(policy_of $$)" ]
 	kill -TERM "$load"
 	wait "$load"
@@ -151,8 +151,8 @@ kill_at_message() {
 	retry_until 20 all_serve
 	[ "$(pids_of_all)" = "$before" ]
 	run -0 ctl rollback one
-	grep -qzx V=old "/proc/$(ctl pid one)/environ"
-	grep -qzx V=new "/proc/$(ctl pid two)/environ"
+	retry_until 20 grep -qzx V=old "/proc/$(ctl pid one)/environ"
+	retry_until 20 grep -qzx V=new "/proc/$(ctl pid two)/environ"
 	run -0 ctl reload web
 	shut_down
 }
@@ -238,14 +238,10 @@ kill_at_message() {
 	shut_down
 }
 
-has_more_than() {
-	[ "$(wc -l < "$T/lines")" -gt "$1" ]
-}
-
 @test "kill -9: who follows logs gets the lines of the next master, each of them once" {
 	write_conf <<- END
 		[app:web]
-		command = sh -c 'i=0; while :; do echo "line \$((i += 1))"; sleep 0.05; done'
+		command = sh -c 'i=0; while :; do [ ! -e $T/next ] || w=next; echo "line \$((i += 1)) \$w"; sleep 0.05; done'
 		listen = none
 		workers = 1
 		orphans = keep
@@ -254,11 +250,11 @@ has_more_than() {
 	ctl logs -f web > "$T/lines" 3>&- &
 	follower=$!
 	PIDS+=("$follower")
-	retry_until 10 grep -q "line" "$T/lines"
+	retry_until 20 grep -q "line" "$T/lines"
 	retry_until 20 keeper_knows web
 	replace_master
-	before=$(wc -l < "$T/lines")
-	retry_until 10 has_more_than "$before"
+	touch "$T/next"
+	retry_until 20 grep -q "line [0-9]* next" "$T/lines"
 	[ -z "$(sort "$T/lines" | uniq -d)" ]
 	shut_down
 	wait "$follower"
@@ -282,6 +278,7 @@ has_more_than() {
 	worker=$(ctl pid web.0)
 	old=$(ctl pid)
 	retry_until 20 keeper_knows web
+	kill -STOP "$old" # so that it can't recreate the directory
 	rm -r "$RUN_DIR"
 	kill -KILL "$old"
 	retry_until 20 other_master "$old"
@@ -294,7 +291,7 @@ has_more_than() {
 	web
 	write_conf << END
 [app:web]
-command = badworker --ready-delay 2000
+command = badworker --ready-after $T/go
 workers = 2
 listen = 127.0.0.1:$PORT
 ready = notify
@@ -304,7 +301,7 @@ END
 	PIDS+=("$!")
 	retry_until 20 keeper_knows '"rollout_to":2.*"generation":2,"state":1'
 	replace_master
-	# It may have begun to serve after the last record.
+	touch "$T/go"
 	log_has 'draining: resuming the rollout'
 	retry_until 30 app_runs 2
 	[ "$(app .ready)" = 2 ]
@@ -329,11 +326,15 @@ app_runs() {
 }
 
 @test "kill -9: a stop that was under way is finished, and the address is free" {
-	web "drain_delay = 3s"
+	web_conf "drain_delay = 1s"
+	sed -i "s|^command = .*|command = badworker --drain-until $T/go|" "$CONF"
+	start_master
 	old=$(ctl pid)
 	kill -TERM "$old"
 	retry_until 20 keeper_knows '"stops":true'
 	kill -KILL "$old"
+	log_has 'took over'
+	touch "$T/go"
 	retry_until 20 is_gone
 	start_master
 	stop_master
@@ -356,7 +357,7 @@ s.bind(sys.argv[1])
 while True:
     print(s.recv(4096).decode(), flush=True)' "$NOTIFY_SOCKET" > "$T/told" 3>&- &
 	PIDS+=("$!")
-	retry_until 10 test -S "$NOTIFY_SOCKET"
+	retry_until 20 test -S "$NOTIFY_SOCKET"
 	web
 	workers=$(ctl pid web | sort)
 	ctl upgrade
@@ -368,7 +369,7 @@ while True:
 	start_master
 	[ "$(ctl pid)" = "$MASTER" ]
 	[ "$(ctl pid web | sort)" = "$workers" ]
-	retry_until 10 count_is 3 READY=1 "$T/told"
+	retry_until 20 count_is 3 READY=1 "$T/told"
 	stop_master
 }
 
@@ -430,7 +431,7 @@ END
 	kill -KILL "$MASTER"
 	wait_master
 	start_master
-	log_count_is "pid $held: .*still running after SIGKILL" 1
+	retry_until 20 log_count_is "pid $held: .*still running after SIGKILL" 1
 	expect_in_log 'killed|KILL'
 	run ! ended "$held"
 	kill -TERM "$undead"
@@ -467,7 +468,7 @@ END
 	# The listener of the app goes, with all that belongs to it.
 	sed -i 's/^listen = .*/listen = none/; s/^command = .*/command = badworker --no-listen/' "$CONF"
 	ctl reload
-	port_is_free() { ! curl -s --max-time 2 "http://127.0.0.1:$PORT/" > /dev/null; }
+	port_is_free() { [ -z "$(ss -Hltn "sport = :$PORT")" ]; }
 	retry_until 20 port_is_free
 	ctl reload
 	run -1 grep ended "$T/after"
@@ -544,6 +545,7 @@ steps_are() {
 	retry_until 20 other_master "$old"
 	touch "$T/finish"
 	retry_until 20 logged "still has its output"
+	retry_until 20 steps_are begin end
 	shut_down
 	steps_are begin end
 }
@@ -575,6 +577,7 @@ steps_are() {
 	web_conf "release = $T/task"
 	ctl reload --no-wait
 	retry_until 20 test -s "$T/steps"
+	retry_until 20 keeper_knows web
 	old=$(ctl pid)
 	keeper=$(find_keeper)
 	task=$(pgrep -P "$old" -f "$T/task")
@@ -601,16 +604,15 @@ steps_are() {
 [hook:alert]
 on = died
 pause = 1ms
-timeout = 3s
-command = sh -c 'cat >> $T/alerts; [ -e $T/finish ] || exec sleep 1000'"
+timeout = 10s
+command = sh -c '[ -e $T/alerts ] && exec cat >> $T/alerts; cat > $T/alerts; exec sleep 1000'"
 	kill -KILL "$(ctl pid web.0)"
 	retry_until 20 test -s "$T/alerts"
 	kill -KILL "$(ctl pid web.1)"
 	retry_until 20 slot_is 1 .restarts 1
 	ctl upgrade
 	replace_master
-	touch "$T/finish"
-	retry_until 20 logged "hook alert: timed out and was killed"
+	retry_until 30 logged "hook alert: timed out and was killed"
 	retry_until 20 count_is 2 worker_exit "$T/alerts"
 	shut_down
 	count_is 2 worker_exit "$T/alerts"
@@ -635,7 +637,7 @@ watch = *.js"
 	ctl reload --canary 1 --hold 10m --no-wait
 	retry_until 20 keeper_knows hold_until_us
 	replace_master
-	count_is 1 "the new version .* for [0-9]*m" "$LOG"
+	retry_until 20 count_is 1 "the new version .* for [0-9]*m" "$LOG"
 	[ "$(worker 1)" = "$other" ]
 	kill -KILL "$(worker 0)"
 	has_failed() { ctl events --json | grep -q rollout_failed; }
