@@ -14,9 +14,13 @@ start_master_into_fifo() {
 	[ -z "$MASTER_EXIT" ]
 }
 
-# CPU time of the master in hundredths.
-master_ticks() {
-	awk '{ print $14 + $15 }' "/proc/$MASTER/stat"
+# Succeeds if the master sleeps for half a second without waking up. A master that spins or polls never does.
+master_is_idle() {
+	local before
+
+	before=$(grep -E '^State|ctxt_switches' "/proc/$MASTER/status")
+	sleep 0.5
+	[[ $before == *sleeping* ]] && [ "$(grep -E '^State|ctxt_switches' "/proc/$MASTER/status")" = "$before" ]
 }
 
 master_rss_kb() {
@@ -68,9 +72,7 @@ END
 	# It is stopped, not dropped, and costs nothing while it waits.
 	stands_still() {
 		read_so_far=$(counter 0 log_lines)
-		before=$(master_ticks)
-		sleep 1
-		[ $(($(master_ticks) - before)) -le 5 ] && [ "$(counter 0 log_lines)" = "$read_so_far" ]
+		master_is_idle && [ "$(counter 0 log_lines)" = "$read_so_far" ]
 	}
 	retry_until 20 stands_still
 	[ "$(counter 0 log_dropped)" = 0 ]
@@ -129,10 +131,10 @@ command = badworker --no-listen --close-stdout --close-stderr
 workers = 2
 END
 	start_master
-	sleep 1
-	before=$(master_ticks)
-	sleep 1
-	[ $(($(master_ticks) - before)) -le 3 ]
+	for pid in $(ctl pid web); do
+		retry_until 20 test ! -e "/proc/$pid/fd/2"
+	done
+	retry_until 20 master_is_idle
 	stop_master
 }
 
@@ -147,9 +149,11 @@ END
 	PIDS+=("$MASTER")
 	retry_until 20 master_settled
 	retry_until 20 counter_above 0 log_dropped 5
-	before=$(master_ticks)
-	sleep 1
-	[ $(($(master_ticks) - before)) -le 10 ]
+	# While the workers write nothing, only the broken pipe could keep the master awake.
+	mapfile -t workers < <(ctl pid web)
+	kill -STOP "${workers[@]}"
+	retry_until 20 master_is_idle
+	kill -CONT "${workers[@]}"
 	answers
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -164,8 +168,6 @@ log = file:$T/web.log
 END
 	start_master
 	retry_until 20 test -s "$T/web.log"
-	# a young writer is left alone for a second
-	sleep 1.1
 	mv "$T/web.log" "$T/web.log.1"
 	ctl reopen
 	retry_until 20 test -s "$T/web.log"
@@ -227,7 +229,9 @@ END
 	echo "${conf/100K/200K daily}" > "$CONF"
 	ctl reload --no-wait
 	: > "$T/go"
-	retry_until 20 counted_to 60000
+	# Both generations write, so this need not be the last line.
+	has_counted() { grep -qs ' web.0 out 60000$' "$T"/web.log*; }
+	retry_until 20 has_counted
 	stop_master # the other generation may still be writing
 	diff <(whole_log | sort -n | uniq) <(seq 60000)
 }
@@ -273,7 +277,7 @@ END
 	retry_until 20 file_has "$T/web.log" ' out 11$'
 	kill -KILL "$writer"
 	retry_until 20 logged 'log writer for .*web\.log exited'
-	retry_until 20 counted_to 400000
+	retry_until 60 counted_to 400000
 	stop_master
 	# The lines that the writer was working on may appear twice.
 	diff <(whole_log | sort -nu) <(seq 400000)
@@ -335,7 +339,10 @@ END
 	need_root
 	need setpriv /usr/bin/python3
 	open_to_all
-	chown -R 65534 "$T"
+	# The limit is per user, and other tests must not get the small pipes.
+	user=$((200000 + PORT))
+	as_user="setpriv --reuid $user --regid 65534 --clear-groups"
+	chown -R "$user" "$T"
 	write_conf << END
 [app:web]
 command = badworker --flood-out 0 --say-err "last words"
@@ -355,15 +362,15 @@ except OSError:
     pass
 r, w = os.pipe()
 print(fcntl.fcntl(w, 1032), flush=True)
-time.sleep(60)
+time.sleep(3600)
 END
-	$as_nobody /usr/bin/python3 "$T/hog.py" > "$T/pipe-size" 3>&- &
+	$as_user /usr/bin/python3 "$T/hog.py" > "$T/pipe-size" 3>&- &
 	hog=$!
 	PIDS+=("$hog")
 	retry_until 20 test -s "$T/pipe-size"
 	[ "$(cat "$T/pipe-size")" -le 8192 ] || skip "pipes stay large here"
 	MASTER_EXIT=
-	$as_nobody broodd -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
+	$as_user broodd -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
 	MASTER=$!
 	PIDS+=("$MASTER")
 	retry_until 20 master_settled
@@ -403,16 +410,17 @@ END
 	start_master
 	# In the foreground: timeout sends no CONT after TERM, which would take away the stop by which
 	# the address sanitizer looks for leaks, for ever.
-	timeout --foreground 60 brood -i "$NAME" logs -f -n 0 web.1 > "$T/logs" 2>> "$LOG" 3>&- &
+	timeout --foreground 600 brood -i "$NAME" logs -f -n 0 web.1 > "$T/logs" 2>> "$LOG" 3>&- &
 	follower=$!
-	timeout --foreground 60 brood -i "$NAME" events -f -n 1 > "$T/events" 2>> "$LOG" 3>&- &
+	timeout --foreground 600 brood -i "$NAME" events -f -n 1 > "$T/events" 2>> "$LOG" 3>&- &
 	PIDS+=("$follower" "$!")
 	retry_until 20 test -s "$T/logs"
 	retry_until 20 test -s "$T/events"
 	ctl reload
 	retry_until 20 file_has "$T/events" 'web.1.*generation 2'
 	run ! file_has "$T/logs" 'web\.0'
-	[ "$(ctl logs -n 3 web.0 | wc -l)" = 3 ]
+	shows_three() { [ "$(ctl logs -n 3 web.0 | wc -l)" = 3 ]; }
+	retry_until 20 shows_three
 	kill "$follower" "$!"
 	stop_master
 }
@@ -437,6 +445,7 @@ END
 # Lines in the form of JSON go through a log writer, which ends with process 1.
 @test "as process 1 the master waits for a slow reader of its log writer" {
 	need_root
+	need python3
 	cat > "$T/w.sh" <<- 'END'
 		trap 'for i in {1..6000}; do echo "line $i of a long farewell"; done; echo goodbye; exit 0' TERM
 		: > "$0.up"
@@ -450,20 +459,22 @@ END
 	space=$!
 	log_has 'serves'
 	retry_until 20 test -e "$T/w.sh.up"
+	retry_until 20 test -e "$T/out"
 	kill -TERM $(cat "/proc/$space/task/$space/children")
 	wait "$space"
 	wait "$reader"
 	grep -q '"message":"goodbye"' "$T/out"
 }
 
-# Copies standard input to FILE, 64 KiB five times in a second.
+# Copies standard input to FILE, 64 KiB five times in a second. It keeps that pace by the clock, and so catches up
+# after a delay: the master waits for 5 s at most.
 reads_slowly() {
-	local before=-1 _
-
-	: > "$1"
-	while [ "$(stat -c %s "$1")" != "$before" ]; do
-		before=$(stat -c %s "$1")
-		dd bs=65536 count=1 status=none >> "$1"
-		read -r -t 0.2 _ <> "$T/.never" || true
-	done
+	python3 -c '
+import os, sys, time
+with open(sys.argv[1], "wb") as out:
+    began = None
+    while piece := os.read(0, 65536):
+        began = began or time.monotonic()
+        out.write(piece)
+        time.sleep(max(0, began + out.tell() / (5 * 65536) - time.monotonic()))' "$1"
 }

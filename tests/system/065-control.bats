@@ -124,7 +124,7 @@ for i in range(500):
     c.connect(sys.argv[1])
     s.append(c)
 print("connected", flush=True)
-time.sleep(60)
+time.sleep(3600)
 END
 	python3 "$T/idle.py" "$RUN_DIR/$NAME.sock" > "$T/idle" 3>&- &
 	idle=$!
@@ -299,6 +299,15 @@ END
 	stop_master
 }
 
+# Succeeds if the master sleeps for half a second without waking up. A master that spins or polls never does.
+master_is_idle() {
+	local before
+
+	before=$(grep -E '^State|ctxt_switches' "/proc/$MASTER/status")
+	sleep 0.5
+	[[ $before == *sleeping* ]] && [ "$(grep -E '^State|ctxt_switches' "/proc/$MASTER/status")" = "$before" ]
+}
+
 @test "F3 no descriptor for a client is no reason to spin" {
 	need python3
 	web_conf
@@ -307,9 +316,7 @@ END
 	used=$(fd_count "$MASTER")
 	prlimit --pid "$MASTER" --nofile="$used:"
 	printf '{"jsonrpc":"2.0","id":1,"method":"ping"}\n' | raw 1 > "$T/answer"
-	before=$(awk '{ print $14 + $15 }' "/proc/$MASTER/stat")
-	sleep 1
-	[ $(($(awk '{ print $14 + $15 }' "/proc/$MASTER/stat") - before)) -le 3 ]
+	retry_until 20 master_is_idle
 	prlimit --pid "$MASTER" --nofile="$((used + 100)):"
 	ctl ping
 	stop_master

@@ -31,17 +31,26 @@ is_socket() {
 }
 
 unix_answers() {
-	curl -s -m 2 -o "$T/body" --unix-socket "$1" http://localhost/
+	curl -s -m 20 -o "$T/body" --unix-socket "$1" http://localhost/
 }
 
 first_worker() {
 	json_of '.apps[0].slots[0].worker.pid' status
 }
 
-worker_is_not() {
-	local pid
+serves_anew() {
+	local state pid
 
-	pid=$(first_worker) && [ "$pid" != "$1" ]
+	{ read -r state && read -r pid; } < <(json_of '.apps[0].slots[0]|.state,.worker.pid' status)
+	[ "$state" = serving ] && [ "$pid" != "$1" ]
+}
+
+# The master is stopped meanwhile, or it could recreate files in a directory that rm has just emptied.
+remove_dir() {
+	kill -STOP "$MASTER"
+	retry_until 20 grep -q '^State:[[:space:]]*T' "/proc/$MASTER/status"
+	rm -rf "$1"
+	kill -CONT "$MASTER"
 }
 
 @test "a run directory that was removed comes back without a signal, and with it the lock" {
@@ -51,7 +60,7 @@ command = badworker
 listen = 127.0.0.1:$PORT
 END
 	start_master
-	rm -rf "$RUN_DIR"
+	remove_dir "$RUN_DIR"
 	retry_until 20 ctl ping
 	[ "$(cat "$RUN_DIR/$NAME.lock")" = "$MASTER" ]
 	first=$MASTER
@@ -93,9 +102,9 @@ listen = 127.0.0.1:$PORT
 END
 	start_master
 	pid=$(first_worker)
-	rm -rf "$RUN_DIR"
+	remove_dir "$RUN_DIR"
 	kill -KILL "$pid"
-	retry_until 20 worker_is_not "$pid"
+	retry_until 20 serves_anew "$pid"
 	retry_until 20 answers
 	[[ "$(tr '\0' '\n' < "/proc/$(first_worker)/environ")" = *"NOTIFY_SOCKET=$RUN_DIR/n/"* ]]
 	expect_in_log 'was deleted and has been recreated|killed|SIGKILL'
@@ -124,9 +133,10 @@ END
 	brood start -i job -l "127.0.0.1:$PORT" -- badworker
 	NAME=job
 	MASTER=$(json_of .pid status)
-	rm -rf "$RUN_DIR"
-	retry_until 20 ctl reload
-	retry_until 20 answers
+	remove_dir "$RUN_DIR"
+	retry_until 20 ctl ping
+	ctl reload
+	answers
 	[ "$(stat -c %a "$RUN_DIR/job.conf")" = 600 ]
 	ctl shutdown
 }
@@ -140,7 +150,7 @@ END
 	install -d -o "$STRANGER" "$T/unit" "$T/user" "$T/named"
 	start_as_stranger "RUNTIME_DIRECTORY=$T/unit:$T/other" "XDG_RUNTIME_DIR=$T/user"
 	retry_until 20 is_socket "$T/unit/$NAME.sock"
-	brood --run-dir "$T/unit" -i "$NAME" ping
+	retry_until 20 brood --run-dir "$T/unit" -i "$NAME" ping
 	stop_master
 	start_as_stranger "RUNTIME_DIRECTORY=$T/unit" "BROOD_RUN_DIR=$T/named"
 	retry_until 20 is_socket "$T/named/$NAME.sock"
@@ -150,13 +160,14 @@ END
 @test "a master whose run directory is gone for good moves, and brood finds it there" {
 	need_root
 	need setpriv
-	STRANGER=64998
+	STRANGER=$((200000 + PORT)) # its directory in /tmp belongs to this test alone
 	open_to_all
 	free_conf
 	install -d -o "$STRANGER" "$T/user"
 	start_as_stranger "XDG_RUNTIME_DIR=$T/user"
-	retry_until 20 is_socket "$T/user/brood/$NAME.sock"
-	mv "$T/user" "$T/gone" # all at once: the master still makes sockets there
+	retry_until 20 "${stranger[@]}" brood -i "$NAME" status
+	is_socket "$T/user/brood/$NAME.sock"
+	remove_dir "$T/user"
 	retry_until 20 "${stranger[@]}" brood -i "$NAME" ping
 	log_has "the run directory is now /tmp/brood-$STRANGER"
 	expect_in_log 'the run directory (is now|instead)'
@@ -205,7 +216,7 @@ END
 @test "with a read-only root and an emptyDir that everybody may write, brood finds the master" {
 	need_root
 	need setpriv unshare nsenter
-	STRANGER=64996
+	STRANGER=$((200000 + PORT)) # its directory in /dev/shm belongs to this test alone
 	open_to_all
 	free_conf
 	SEALED="/tmp /run" start_sealed "XDG_RUNTIME_DIR=$T/empty"

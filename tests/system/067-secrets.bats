@@ -31,8 +31,9 @@ collect_everything() {
 		collect why $app
 		collect env $app.0
 	done
+	retry_until 20 answers "$HTTP"
 	for path in status.json page.json metrics readyz livez; do
-		retry_until 20 curl -sS -m 30 "http://127.0.0.1:$HTTP/$path" >> "$T/seen/http"
+		curl -sS -m 30 "http://127.0.0.1:$HTTP/$path" >> "$T/seen/http"
 	done
 }
 
