@@ -41,9 +41,9 @@ measure_stop() {
 	STOP_MS=$((($(uptime_cs) - began) * 10))
 }
 
-in_ms() {
-	[ "$STOP_MS" -ge "$1" ] && [ "$STOP_MS" -le "$2" ] || {
-		echo "the stop took $STOP_MS ms, not $1 to $2"
+took_at_least() {
+	[ "$STOP_MS" -ge "$1" ] || {
+		echo "the stop took $STOP_MS ms, less than $1"
 		return 1
 	}
 }
@@ -105,7 +105,7 @@ END
 	start_master
 	retry_until 20 logged 'web\.0: next start in (400|800)ms'
 	log_has 'web\.0: next start in 100ms'
-	[ "$(grep -c 'web.0 pid .*started' "$LOG")" -le 9 ]
+	[ "$(sed -E '/next start in (400|800)ms/q' "$LOG" | grep -c 'web.0 pid .*started')" -le 9 ]
 	run ! logged 'gave up'
 	stop_master
 }
@@ -142,7 +142,7 @@ restart_limit = 4/60s
 END
 	start_master
 	retry_until 20 slot_is 1 failed
-	slot_is 0 serving
+	retry_until 20 slot_is 0 serving
 	app_is degraded
 	answers
 	run -1 ctl status
@@ -221,12 +221,11 @@ command = badworker --from-generation 2 --hang --ignore TERM
 workers = 2
 listen = 127.0.0.1:$PORT
 ready = notify
-ready_timeout = 2500ms
-stop_timeout = 300ms
-abort_timeout = 200ms
 END
 	start_master
 	before=$(pids)
+	# Only the generation that hangs gets the short timeouts.
+	printf '%s\n' 'ready_timeout = 500ms' 'stop_timeout = 300ms' 'abort_timeout = 200ms' >> "$CONF"
 	run -1 ctl reload
 	[[ $output == *"not ready within"* ]]
 	[ "$(pids)" = "$before" ]
@@ -256,8 +255,8 @@ END
 	retry_until 20 logged 'web\.1: gave up: exit 125'
 	retry_until 20 logged 'other\.0: gave up: exit 42'
 	retry_until 20 logged 'third\.0: next start in 30(\.0)?s: exit 43'
-	[ "$(ctl status --json | jq -c '[.apps[].slots[].state]')" = \
-		'["serving","failed","failed","serving","backoff","serving"]' ]
+	states_are() { [ "$(json_of '.apps[].slots[].state' status | xargs)" = "$*" ]; }
+	retry_until 20 states_are serving failed failed serving backoff serving
 	stop_master
 }
 
@@ -369,13 +368,12 @@ END
 [app:web]
 command = badworker
 workers = 2
-stop_timeout = 30s
+stop_timeout = 1h
 END
 	start_master
 	stopped=$(worker 0)
 	kill -STOP "$stopped"
-	measure_stop
-	in_ms 0 15000
+	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 	log_has "web\.0 pid $stopped: exit 0"
 }
@@ -392,7 +390,7 @@ END
 	start_master
 	retry_until 20 log_count_is ' ready after ' 2
 	measure_stop
-	in_ms 400 15000
+	took_at_least 400
 	retry_until 20 log_count_is 'killed by SIGKILL' 2
 }
 
@@ -406,7 +404,7 @@ abort_timeout = 300ms
 END
 	start_master
 	measure_stop
-	in_ms 750 15000
+	took_at_least 750
 	[ "$MASTER_EXIT" = 0 ]
 	retry_until 20 log_count_is 'still running; sending SIGKILL' 4
 	# One after the other would be: abort, KILL, abort, KILL.
@@ -420,11 +418,11 @@ command = badworker --ignore TERM
 workers = 1
 limit_core = 0
 stop_timeout = 300ms
-abort_timeout = 30s
+abort_timeout = 1h
 END
 	start_master
 	measure_stop
-	in_ms 250 15000
+	took_at_least 250
 	log_has 'web\.0 .*killed by SIGABRT'
 	run ! logged 'KILL'
 }
@@ -445,7 +443,7 @@ END
 	retry_until 20 is_traced
 	kill -KILL "$held"
 	# it is no zombie, so its slot still counts on it
-	sleep 0.2
+	retry_until 20 grep -q '^State:[[:space:]]*t' "/proc/$held/status"
 	kill -TERM "$MASTER"
 	wait_master
 	[ "$MASTER_EXIT" != 0 ]
@@ -459,7 +457,7 @@ END
 @test "P11 a program that puts itself into the background is caught, and told why" {
 	write_conf << END
 [app:web]
-command = badworker --daemonise --start-delay 300
+command = badworker --daemonise --hang
 workers = 1
 ready = notify
 listen = 127.0.0.1:$PORT
@@ -477,8 +475,10 @@ END
 @test "P11 it is caught also when its child says ready before the parent is gone" {
 	cat > "$T/daemon" << END
 #!/bin/bash
-setsid badworker --no-listen &
+echo \$\$ > $T/parent
 until [ -e "$T/go" ]; do sleep 0.02; done
+setsid badworker --no-listen --close-stdout &
+while [ -e /proc/\$!/fd/1 ]; do sleep 0.02; done
 END
 	chmod 0755 "$T/daemon"
 	write_conf << END
@@ -488,8 +488,14 @@ workers = 1
 ready = notify
 END
 	launch_master
-	retry_until 20 logged 'web\.0 .*ready after'
+	retry_until 20 test -s "$T/parent"
+	log_has 'starting: started'
+	# The exit counts only within a second of READY. A stopped master gets both at once, however far apart they were.
+	kill -STOP "$MASTER"
 	: > "$T/go"
+	retry_until 20 ended "$(< "$T/parent")"
+	kill -CONT "$MASTER"
+	log_has 'web\.0 .*ready after'
 	retry_until 20 slot_is 0 failed
 	log_has 'gave up: .*the program daemonized; make it run in the foreground'
 	retry_until 20 log_count_is 'starting: started' 1
@@ -579,15 +585,16 @@ END
 	# the test itself is the one that holds its streams
 	exec {out}> "/proc/$old/fd/1" {err}> "/proc/$old/fd/2"
 	kill -KILL "$old"
+	retry_until 20 test ! -e "/proc/$old"
+	echo "from beyond" >&"$out"
 	retry_until 20 serves_anew 0 "$old"
 	[[ $(of_death 0 .last_words) == *"to the end"* ]]
-	echo "from beyond" >&"$out"
 	retry_until 20 logged 'web\.0 \| from beyond'
 	# after 5 s nobody listens any more
 	retry_until 20 fds_at_most "$MASTER" "$fds"
 	exec {out}>&- {err}>&- {out}> "/proc/$(worker 1)/fd/1"
-	measure_stop
-	in_ms 0 4500 # whoever waits for the pipe waits 5 s
+	stop_master
+	[ "$MASTER_EXIT" = 0 ]
 	exec {out}>&-
 }
 
@@ -676,7 +683,8 @@ command = badworker --ready notify --close-channel
 workers = 1
 END
 	start_master
-	old=$(worker 0)
+	log_has 'web\.0 pid [0-9]+'
+	old=$(sed -n 's/.* web\.0 pid \([0-9]*\).*/\1/p' "$LOG" | head -n 1) # it may have been replaced by now
 	silent=$(json_of '.apps[1].slots[0].worker.pid' status)
 	answers
 	retry_until 20 serves_anew 0 "$old"

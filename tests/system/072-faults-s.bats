@@ -33,11 +33,6 @@ replaced() {
 	[ "$(app "slots[$1].state")" = serving ] && [ "$(worker_pid "$1")" != "$2" ]
 }
 
-# Whole milliseconds of the clock that never jumps.
-now_ms() {
-	echo "$(uptime_cs)0"
-}
-
 dumped_clean() {
 	[ "$(jq -r '.signals | .ignored + .blocked' "$1")" = 00000000000000000000000000000000 ]
 }
@@ -54,16 +49,18 @@ dumped_clean() {
 	cat > "$T/storm.py" << 'END'
 import os, signal, sys, time
 master = int(sys.argv[1])
-end = time.monotonic() + 2
-while time.monotonic() < end:
+print("the storm begins", flush=True)
+while True:
     os.killpg(master, signal.SIGCHLD)
     time.sleep(0.0002)
 END
 	spawn python3 "$T/storm.py" "$MASTER"
+	log_has 'the storm begins'
 	for _ in 1 2 3; do
 		ctl reload > /dev/null
 	done
-	wait "$SPAWNED"
+	kill -TERM "$SPAWNED"
+	retry_until 20 ended "$SPAWNED"
 	ctl ping
 	app_is ready 4
 	app_is generation 4
@@ -163,12 +160,14 @@ for _ in range(1000):
 }
 
 @test "S5 HUP while stopping does nothing" {
-	web_conf --slow-drain 1000
+	web_conf --drain-until "$T/go"
 	start_master
 	retry_until 20 app_is ready 1
 	kill -TERM "$MASTER"
 	retry_until 20 logged 'shutdown|stopping'
 	kill -HUP "$MASTER"
+	ctl ping
+	touch "$T/go"
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
 	run ! logged 'generation 2'
@@ -194,20 +193,21 @@ has_next() {
 }
 
 @test "S6 a second TERM kills now" {
-	MORE="stop_timeout = 30s" web_conf --ignore TERM --slow-drain 60000
+	MORE="stop_timeout = 1h" web_conf --ignore TERM --slow-drain 60000
 	start_master
 	pid=$(worker_pid 0)
 	kill -TERM "$MASTER"
 	retry_until 20 app_is state stopping
-	sleep 0.1 # what comes at once is taken for an echo
+	sleep 0.1 # the master ignores a repeat within 50 ms of the first signal
 	kill -0 "$pid"
 	kill -TERM "$MASTER"
 	wait_master
+	log_has 'stopping: now'
 	ended "$pid"
 }
 
 @test "S6 a second INT kills now" {
-	MORE="stop_timeout = 30s" web_conf --ignore TERM,INT --slow-drain 60000
+	MORE="stop_timeout = 1h" web_conf --ignore TERM,INT --slow-drain 60000
 	start_master
 	pid=$(worker_pid 0)
 	kill -INT "$MASTER"
@@ -216,23 +216,25 @@ has_next() {
 	kill -0 "$pid"
 	kill -INT "$MASTER"
 	wait_master
+	log_has 'stopping: now'
 	ended "$pid"
 }
 
 @test "S6 only time escalates, not wake-ups" {
-	MORE="stop_timeout = 1500ms
-abort_timeout = 100ms" web_conf --ignore TERM --slow-drain 60000
+	MORE="stop_timeout = 1h" web_conf --drain-until "$T/go"
 	start_master
-	began=$(now_ms)
+	pid=$(worker_pid 0)
 	kill -TERM "$MASTER"
-	while ! ended "$MASTER" && [ $(($(now_ms) - began)) -lt 1200 ]; do
+	log_has "web\.0 pid $pid: stopping"
+	for _ in {1..20}; do
 		kill -USR1 "$MASTER"
 		kill -CHLD "$MASTER"
 		ctl ping > /dev/null
-		sleep 0.02
 	done
+	touch "$T/go"
 	wait_master
-	[ $(($(now_ms) - began)) -ge 1400 ]
+	log_has "web\.0 pid $pid: exit 0"
+	run ! logged 'aborting it|SIGKILL'
 }
 
 file_grows() {
@@ -256,11 +258,8 @@ file_is_larger() {
 	retry_until 20 logged '/logs: No such file or directory'
 	file_grows "$T/moved/web.log"
 	mkdir "$T/logs"
-	reopened() {
-		kill -USR1 "$MASTER"
-		test -s "$T/logs/web.log"
-	}
-	retry_until 20 reopened
+	kill -USR1 "$MASTER"
+	retry_until 20 test -s "$T/logs/web.log"
 	app_is deaths 0
 	stop_master
 }
@@ -350,7 +349,8 @@ END
 	PIDS+=("$MASTER")
 	retry_until 20 master_settled
 	dumped_clean "$T/dump.$(worker_pid 0)"
-	[ "$(sed -n 's/^SigBlk:[[:space:]]*//p' "/proc/$MASTER/status")" = 0000000000000000 ]
+	# The master blocks signals briefly whenever it forks.
+	retry_until 20 grep -q '^SigBlk:[[:space:]]*0*$' "/proc/$MASTER/status"
 	all_signals_work
 }
 

@@ -68,7 +68,7 @@ END
 	retry_until 20 app_is 2 ready 1
 	# 2 + 2 + 1 workers, the writers of both logs and the keeper
 	retry_until 20 family_is 8
-	get '/io?ms=1500' > "$T/answer" &
+	"$TOOLS_DIR/get" -t 60 "$PORT" /drain > "$T/answer" &
 	request=$!
 	retry_until 20 is_asked
 	kill -KILL "$MASTER"
@@ -112,22 +112,24 @@ has_next() {
 	[ "$(app 0 'slots[0].next.pid')" != null ]
 }
 
-@test "M4 a master that stood still for six seconds gives everybody his time again" {
+# A standstill is a deadline missed by more than 2 s. The workers act only after the master has noticed it.
+@test "M4 a master that stood still gives everybody his time again" {
 	write_conf << END
 [app:web]
-command = badworker --ready-delay 6500 --only-slot 1
-workers = 2
+command = badworker --ready-after $T/go
+workers = 1
 listen = 127.0.0.1:$PORT
 ready = notify
-ready_timeout = 3500ms
+ready_timeout = 6s
 restart_limit = 1/1h
 END
 	launch_master
-	retry_until 20 app_is 0 'slots[0].state' serving
-	pause 600 "$MASTER"
-	retry_until 20 app_is 0 ready 2
-	app_is 0 deaths 0
+	log_has 'starting: started'
+	pause 850 "$MASTER"
 	log_has 'master was suspended'
+	touch "$T/go"
+	retry_until 20 app_is 0 ready 1
+	app_is 0 deaths 0
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -135,17 +137,18 @@ END
 @test "M4 a whole tree that stood still goes on" {
 	write_conf << END
 [app:web]
-command = badworker --ready-delay 1500 --only-slot 1
+command = badworker --ready-after $T/go
 workers = 2
 listen = 127.0.0.1:$PORT
 ready = notify
-ready_timeout = 2500ms
+ready_timeout = 6s
 restart_limit = 1/1h
 END
 	launch_master
-	retry_until 20 app_is 0 'slots[0].state' serving
+	retry_until 20 log_count_is 'starting: started' 2
 	mapfile -t pids < <(family)
-	pause 300 "$MASTER" "${pids[@]}"
+	pause 850 "$MASTER" "${pids[@]}"
+	touch "$T/go"
 	retry_until 20 app_is 0 ready 2
 	app_is 0 deaths 0
 	stop_master
@@ -155,16 +158,18 @@ END
 @test "M4 a standstill in the middle of a stop kills nobody who would have gone" {
 	write_conf << END
 [app:web]
-command = badworker --slow-drain 5500
+command = badworker --drain-until $T/go
 workers = 1
 listen = 127.0.0.1:$PORT
-stop_timeout = 2s
+stop_timeout = 6s
 abort_timeout = 100ms
 END
 	start_master
 	kill -TERM "$MASTER"
 	retry_until 20 logged 'web\.0 pid [0-9]+: stopping'
-	pause 450 "$MASTER"
+	pause 850 "$MASTER"
+	log_has 'master was suspended'
+	touch "$T/go"
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
 	log_has 'web\.0 pid [0-9]+: exit 0'
@@ -173,21 +178,27 @@ END
 @test "M3 the master dies before its child has asked to be told of that: the child ends" {
 	plain_build_only
 	need strace
+	need_root # to attach to a process that is not a child
 	write_conf << END
 [app:web]
 command = sleep 54321
 workers = 1
 listen = none
 END
-	strace -f -qq -o /dev/null -e trace=prctl -e inject=prctl:delay_enter=1000000 \
-		"$(type -P broodd)" -c "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &
-	PIDS+=("$!")
-	retry_until 60 test -s "$RUN_DIR/$NAME.lock"
-	master=$(< "$RUN_DIR/$NAME.lock")
+	start_master
+	log_has 'starting: started'
+	# The next child is held in its first prctl() for as long as strace runs.
+	strace -f -o /dev/null -p "$MASTER" -e trace=prctl -e inject=prctl:delay_enter=600000000 2> "$T/attached" 3>&- &
+	tracer=$!
+	PIDS+=("$tracer")
+	retry_until 20 grep -qs attached "$T/attached"
+	kill -TTIN "$MASTER"
 	# Until exec the child has the title of the master.
-	has_child() { worker=$(pgrep -P "$master" -f '^broodd: master'); }
-	retry_until 60 has_child
-	kill -KILL "$master"
+	has_child() { worker=$(pgrep -P "$MASTER" -f '^broodd: master'); }
+	retry_until 20 has_child
+	kill -KILL "$MASTER"
+	retry_until 20 ended "$MASTER"
+	kill -KILL "$tracer"
 	retry_until 20 ended "$worker"
 	start_master
 	stop_master

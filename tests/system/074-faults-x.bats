@@ -345,7 +345,8 @@ END
 	[ "$(jq -r '.fds["0"].link' "$T/dump")" = /dev/null ]
 	[ "$(jq -r '[.fds | to_entries[] | select(.value.listening) | .key] | join(",")' "$T/dump")" = 3 ]
 	answers
-	ctl logs | grep -q hello
+	says_hello() { ctl logs | grep -q hello; }
+	retry_until 20 says_hello
 	ctl reload
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -475,7 +476,7 @@ signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
 os.kill(os.getpid(), signal.SIGTERM)
 os.execvp(sys.argv[1], sys.argv[1:])
 END
-	for program in broodd "brood run -n 1 --"; do
+	for program in broodd "brood run -n 1 -l none --"; do
 		# shellcheck disable=SC2086 # several words
 		[ "$program" = broodd ] && set -- broodd -c "$CONF" || set -- $program badworker --no-listen
 		unshare -fp --mount-proc python3 "$T/early.py" "$@" >> "$LOG" 2>&1 < /dev/null 3>&- &
@@ -558,7 +559,7 @@ END
 	within() {
 		nsenter -t "$MASTER" -m "$@"
 	}
-	within brood -i "$NAME" status
+	retry_until 20 within brood -i "$NAME" status
 	within brood -i "$NAME" reload
 	run ! within touch "$T/x"
 	log_is_calm
@@ -614,9 +615,9 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-# has_warned TIMES: but of workers that waited for the CPU
+# has_warned TIMES: not counting warnings about a worker or master that waited for the CPU
 has_warned() {
-	[ "$(grep -E ' (warn|error)' "$LOG" | grep -vc 'not accepting connections: ')" = "$1" ]
+	[ "$(grep -E ' (warn|error)' "$LOG" | grep -Evc 'not accepting connections: |master was suspended')" = "$1" ]
 }
 
 @test "X7 a seccomp filter that refuses what it does not know" {

@@ -26,6 +26,12 @@ start_master_with_clock() {
 	[ -z "$MASTER_EXIT" ]
 }
 
+# The master reads the file at any time, so it must never be empty.
+set_clock() {
+	echo "$1" > "$T/clock.new"
+	mv "$T/clock.new" "$T/clock"
+}
+
 deaths_above() {
 	[ "$(app deaths)" -gt "$1" ]
 }
@@ -42,8 +48,6 @@ ready = notify
 restart_delay = 300ms
 restart_delay_max = 300ms
 restart_limit = none
-stop_timeout = 1s
-abort_timeout = 100ms
 END
 	start_master_with_clock
 	year=$(date -u +%Y)
@@ -54,7 +58,7 @@ END
 	for clock in +1d -1d '@1970-01-01 00:00:10' +400d '@2038-01-19 03:14:05'; do
 		began=$(uptime_cs)
 		deaths=$(app deaths)
-		echo "$clock" > "$T/clock"
+		set_clock "$clock"
 		retry_until 20 deaths_above $((deaths + 1))
 		# Not in a hurry either: the delay is 300 ms and its jitter.
 		[ $(($(uptime_cs) - began)) -ge 15 ]
@@ -63,12 +67,13 @@ END
 	log_has '^2038-01-19T'
 	rm "$T/bad"
 	retry_until 20 app_is ready 1
-	logged '^2038-01-19T.*master was suspended' && return 1
-	echo -400d > "$T/clock"
+	# A busy machine may suspend the master for seconds; a jump of the clock would show as days.
+	run ! logged 'master was suspended for up to [0-9]{3}'
+	set_clock -400d
 	ctl reload
 	app_is generation 2
 	[ "$(app uptime_ms)" != 0 ]
-	[ "$(app 'slots[0].worker.uptime_ms')" -lt 60000 ]
+	[ "$(app 'slots[0].worker.uptime_ms')" -lt 3600000 ] # the smallest jump was a day
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -81,51 +86,60 @@ command = badworker
 workers = 1
 listen = 127.0.0.1:$PORT
 END
+	began=$(date +%s)
 	# 14 hours before Greenwich, and daylight saving all year.
 	TZ='XXX-14YYY,0/0,365/25' start_master
 	log_has '"ts":.*}$'
 	stamp=$(grep -o '"ts":"[^"]*"' "$LOG" | head -n 1 | cut -d '"' -f 4)
 	[[ $stamp == *Z ]]
 	seconds=$(date -u -d "$stamp" +%s)
-	now=$(date +%s)
-	[ $((now - seconds)) -lt 60 ]
-	[ $((now - seconds)) -ge 0 ]
+	[ "$seconds" -ge "$began" ]
+	[ "$seconds" -le "$(date +%s)" ]
 	stop_master
 }
 
-# As long as hundredths are: the wait is the fault.
-pause() {
+# overlook COMMAND...: stops the master, lets the workers act until COMMAND succeeds, and resumes the master
+# half a second after their timeout of 6 s. That is too early to count as a standstill.
+overlook() {
 	local until
 
-	kill -STOP "$2"
-	until=$(($(uptime_cs) + $1))
+	kill -STOP "$MASTER"
+	until=$(($(uptime_cs) + 650))
+	touch "$T/go"
+	retry_until 20 "$@"
 	while [ "$(uptime_cs)" -lt "$until" ]; do
-		sleep 0.02
+		sleep 0.1
 	done
-	kill -CONT "$2"
+	kill -CONT "$MASTER"
 }
 
-file_exists() {
-	[ -e "$1" ]
+# Succeeds if both workers in the log have closed their standard output.
+both_closed_stdout() {
+	local pid
+
+	for pid in $(sed -n 's/.* pid \([0-9]*\): starting: started.*/\1/p' "$LOG"); do
+		[ ! -e "/proc/$pid/fd/1" ] || return 1
+	done
 }
 
 @test "T2 who was ready in time is, however late the master looks" {
 	write_conf << END
 [app:web]
-command = badworker --start-delay 500 --dump $T/dump.%s
+command = badworker --ready-after $T/go --close-stdout --dump $T/dump.%s
 workers = 2
 listen = 127.0.0.1:$PORT
 ready = notify
-ready_timeout = 1s
+ready_timeout = 6s
 restart_limit = 1/1h
 END
 	launch_master
-	retry_until 20 file_exists "$T/dump.1"
-	# Their words wait in the socket when their time is over; 1.5 s is no standstill yet.
-	pause 170 "$MASTER"
+	retry_until 20 test -e "$T/dump.0" -a -e "$T/dump.1"
+	retry_until 20 log_count_is ' pid [0-9]+: starting: started' 2
+	# They close standard output after READY, which then waits in the socket until their time is over.
+	overlook both_closed_stdout
 	retry_until 20 app_is ready 2
 	app_is deaths 0
-	log_is_calm
+	log_is_calm ' (warn web|error)'
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -133,20 +147,22 @@ END
 @test "T2 who went in time was not in the way, however late the master looks" {
 	write_conf << END
 [app:web]
-command = badworker --slow-drain 500
+command = badworker --drain-until $T/go
 workers = 2
 listen = 127.0.0.1:$PORT
-stop_timeout = 1s
+stop_timeout = 6s
 abort_timeout = 1s
 END
 	start_master
+	mapfile -t workers < <(ctl pid web)
+	both_ended() { ended "${workers[0]}" && ended "${workers[1]}"; }
 	kill -TERM "$MASTER"
 	retry_until 20 logged 'web\.0 pid [0-9]+: stopping'
 	retry_until 20 logged 'web\.1 pid [0-9]+: stopping'
-	pause 170 "$MASTER"
+	overlook both_ended
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
-	log_is_calm
+	log_is_calm ' (warn web|error)'
 }
 
 @test "T3 timeouts at their limits" {

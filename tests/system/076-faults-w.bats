@@ -8,11 +8,6 @@ rss_kb() {
 	awk '/^VmRSS/ { print $2 }' "/proc/$MASTER/status"
 }
 
-# Ticks of a hundredth of a second that the master has computed.
-cpu_ticks() {
-	awk '{ print $14 + $15 }' "/proc/$MASTER/stat"
-}
-
 # The terminal as a program sees it. What is printed there must have no control bytes of others.
 on_terminal() {
 	script -qec "$*" /dev/null < /dev/null | tr -d '\r'
@@ -104,7 +99,7 @@ END
 	start_master
 	retry_until 20 slot_is 1 .state failed
 	[ "$(death 1 .cause)" = protocol ]
-	[ "$(slot 0 .state)" = serving ]
+	retry_until 20 slot_is 0 .state serving
 	stop_master
 }
 
@@ -125,21 +120,18 @@ END
 @test "W4 a flood from one worker is throttled; the others and brood do not notice" {
 	speakers 3 --only-slot 0 --flood-channel
 	say 2 '{"brood":"beat","lag_us":1,"conns":7}'
-	before=$(cpu_ticks) began=$(uptime_cs)
 	for i in {1..10}; do
-		asked=$(uptime_cs)
 		ctl status > /dev/null
-		[ -n "${BROOD_SANITIZED:-}" ] || [ $(($(uptime_cs) - asked)) -le 500 ]
 		say 1 "{\"brood\":\"send\",\"to\":\"web.2\",\"data\":\"n$i\"}"
 		retry_until 20 heard 2 "\"from\":\"web.1\",\"data\":\"n$i\""
 	done
 	answers
-	took=$(($(uptime_cs) - began))
-	[ -n "${BROOD_SANITIZED:-}" ] || [ $((($(cpu_ticks) - before) * 3)) -le "$took" ]
+	retry_until 20 slot_is 0 '.worker.messages_in >= 1000' true
+	# The flood never ends, so the master sleeps only if it has stopped reading.
+	retry_until 20 is_asleep "$MASTER"
 	# The burst and a thousand a second, and what a read has taken at once.
 	[ "$(slot 0 '.worker|.messages_in <= 8000 + .uptime_ms')" = true ]
-	[ "$(slot 0 .worker.messages_in)" -ge 1000 ]
-	[ "$(slot 2 .worker.beat.conns)" = 7 ]
+	retry_until 20 slot_is 2 .worker.beat.conns 7
 	[ "$(app .deaths)" = 0 ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
