@@ -319,6 +319,7 @@ END
 [app:web]
 command = badworker --flood-out 0
 listen = 127.0.0.1:$PORT
+ready = notify
 log = file:$T/small/web.log
 log_overflow = drop
 END
@@ -346,6 +347,7 @@ END
 	write_conf << END
 [app:web]
 command = badworker --flood-out 0 --say-err "last words"
+ready = notify
 listen = 127.0.0.1:$PORT
 log = file:$T/web.log
 log_overflow = drop
