@@ -8,15 +8,26 @@ start_hello() {
 	retry_until 20 answers
 }
 
-# Sends the text (printf's escapes) on one connection and prints all that comes back.
-exchange() {
+# Sends the text (printf's escapes) on a new connection, descriptor 7. printf would write line by line, and
+# could find the connection closed after the first bad one.
+send_request() {
+	printf "$1" > "$T/request"
+	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
+	cat "$T/request" >&7
+}
+
+# Prints all that comes back on descriptor 7, and closes it.
+read_answers() {
 	local answer
 
-	exec 7<> "/dev/tcp/127.0.0.1/$PORT"
-	printf "$1" >&7
 	answer=$(timeout 20 cat <&7 || true)
 	exec 7>&-
 	printf '%s\n' "$answer"
+}
+
+exchange() {
+	send_request "$1"
+	read_answers
 }
 
 GET() {
@@ -145,7 +156,12 @@ expect_statuses() {
 
 @test "a request that does not come in whole is answered with 408" {
 	BROOD_HELLO_HEADER_MS=300 start_hello
-	run -0 exchange 'GET / HTTP/1.1\r\nHost: slow'
+	# The timeout starts with accept(), which must not come before the first bytes.
+	kill -STOP "$SPAWNED"
+	send_request 'GET / HTTP/1.1\r\nHost: slow'
+	kill -CONT "$SPAWNED"
+	run -0 read_answers
+	exec 7>&-
 	expect_statuses 408
 	# the connection that never says a word is closed without an answer
 	run -0 exchange ''
@@ -229,13 +245,16 @@ hold() {
 
 @test "on TERM a request in progress is finished and the answer closes" {
 	start_hello
-	curl -si "http://127.0.0.1:$PORT/io?ms=3000" > "$T/answer" &
-	client=$!
-	retry_until 20 bash -c "curl -s http://127.0.0.1:$PORT/ | grep -q '\"connections\":2'"
+	send_request "$(GET /healthz)"
+	read -r -t 20 line <&7
+	# The server finds the request and the signal together, so it cannot answer before it drains.
+	kill -STOP "$SPAWNED"
+	printf "$(GET '/io?ms=1000')" >&7
 	kill "$SPAWNED"
-	wait "$client"
-	grep -q '^HTTP/1.1 200' "$T/answer"
-	grep -qi '^Connection: close' "$T/answer"
+	kill -CONT "$SPAWNED"
+	run -0 read_answers
+	exec 7>&-
+	[[ $output == *'HTTP/1.1 200'*'Connection: close'*waited_ms* ]]
 	retry_until 20 ended "$SPAWNED"
 	wait "$SPAWNED"
 }
@@ -270,7 +289,7 @@ hold() {
 @test "the drain has an end" {
 	BROOD_HELLO_DRAIN_MS=300 start_hello
 	curl -s "http://127.0.0.1:$PORT/io?ms=60000" &
-	retry_until 20 bash -c "curl -s http://127.0.0.1:$PORT/ | grep -q '\"connections\":2'"
+	retry_until 20 is_asked
 	kill "$SPAWNED"
 	retry_until 20 ended "$SPAWNED"
 	wait "$SPAWNED"
@@ -279,14 +298,17 @@ hold() {
 }
 
 @test "what is computed off the loop holds nobody up" {
-	start_hello
 	for by in offload thread; do
-		curl -s "http://127.0.0.1:$PORT/cpu-offload?ms=2000&by=$by" > "$T/answer" 3>&- &
-		client=$!
-		retry_until 20 bash -c "curl -s http://127.0.0.1:$PORT/ | grep -q '\"connections\":2'"
-		kill -0 "$client"
-		wait "$client"
-		grep -q '"computed_ms":2000,"by":"'"$by"'"' "$T/answer"
+		start_hello
+		server=$SPAWNED
+		[[ $(get "/cpu-offload?ms=5&by=$by") == *'"computed_ms":5,"by":"'"$by"'"'* ]]
+		spawn curl -s "http://127.0.0.1:$PORT/cpu-offload?ms=60000&by=$by"
+		retry_until 20 is_asked
+		get /healthz
+		kill -0 "$SPAWNED"
+		kill -KILL "$server"
+		retry_until 20 ended "$SPAWNED"
+		wait "$server" || true
 	done
 }
 
@@ -294,7 +316,7 @@ hold() {
 	for by in offload thread; do
 		BROOD_HELLO_DRAIN_MS=300 start_hello
 		curl -s "http://127.0.0.1:$PORT/cpu-offload?ms=60000&by=$by" &
-		retry_until 20 bash -c "curl -s http://127.0.0.1:$PORT/ | grep -q '\"connections\":2'"
+		retry_until 20 is_asked
 		kill "$SPAWNED"
 		retry_until 20 ended "$SPAWNED"
 		wait "$SPAWNED"
@@ -302,10 +324,19 @@ hold() {
 	done
 }
 
+# stays_asleep PID: its main thread sleeps, and is not scheduled once in three seconds.
+stays_asleep() {
+	local before
+
+	before=$(grep -E '^State|ctxt_switches' "/proc/$1/status")
+	[[ $before == *sleeping* ]] || return 1
+	sleep 3
+	[ "$(grep -E '^State|ctxt_switches' "/proc/$1/status")" = "$before" ]
+}
+
 @test "idle it never wakes" {
 	plain_build_only
-	need strace
 	start_hello
-	run timeout 3 strace -f -p "$SPAWNED" -o "$T/trace"
-	[ "$(grep -c 'epoll_wait' "$T/trace")" -le 1 ]
+	# It may still have to close the first connection.
+	retry_until 20 stays_asleep "$SPAWNED"
 }
