@@ -71,8 +71,8 @@ END
 	launch_master
 	wait_master
 	[ "$MASTER_EXIT" = 1 ]
-	heard_times READY=1 0
 	retry_until 20 heard_times STOPPING=1 1
+	heard_times READY=1 0
 }
 
 @test "READY=1 does not wait for an app that fails, and STATUS= names it" {
@@ -97,21 +97,31 @@ END
 	heard_times READY=1 1
 }
 
+# extends_after REGEX: the manager was asked for more time after the first line that matches.
+extends_after() {
+	sed -En "/$1/,\$p" "$T/heard" | grep -Eq 'EXTEND_TIMEOUT_USEC=[0-9]+$'
+}
+
 @test "a long start, a long reload and a long stop ask the manager for more time" {
-	web_conf --ready-delay 6000 --ignore TERM
+	web_conf --ready-after "$T/go" --ignore TERM
 	sed -i 's/^workers.*/workers = 1/' "$CONF"
-	echo 'stop_timeout = 6s' >> "$CONF"
+	echo 'stop_timeout = 1h' >> "$CONF"
 	start_manager
 	launch_master
+	retry_until 30 extends_after .
+	touch "$T/go"
 	retry_until 20 heard READY=1
-	awk '/READY=1/ { exit !n } /EXTEND_TIMEOUT_USEC=[0-9]+$/ { n++ }' "$T/heard"
-	before=$(grep -c EXTEND_TIMEOUT_USEC "$T/heard")
+	old=$(ctl pid web.0)
+	rm "$T/go"
 	kill -HUP "$MASTER"
+	retry_until 30 extends_after RELOADING=1
+	touch "$T/go"
 	retry_until 20 heard_times READY=1 2
-	[ "$(grep -c EXTEND_TIMEOUT_USEC "$T/heard")" -gt "$before" ]
-	before=$(grep -c EXTEND_TIMEOUT_USEC "$T/heard")
-	stop_master
-	[ "$(grep -c EXTEND_TIMEOUT_USEC "$T/heard")" -gt "$before" ]
+	new=$(ctl pid web.0)
+	kill -TERM "$MASTER"
+	retry_until 30 extends_after STOPPING=1
+	kill -KILL "$old" "$new"
+	wait_master
 }
 
 @test "log lines carry their priority when standard error is the journal, and only then" {
@@ -224,14 +234,19 @@ monotonic_us() {
 	run ! grep -q '[[:cntrl:]]' "$T/heard"
 }
 
+# A busy machine can stretch any one interval, but not all of them.
+watchdog_came_early() {
+	awk '/WATCHDOG=1/ { if (n++ && $1 - last < 1500000) early = 1; last = $1 }
+		END { exit !(early && n >= 4) }' "$T/heard"
+}
+
 @test "WATCHDOG=1 comes at half its interval, and only if asked for" {
 	web_conf
 	start_manager
+	from=$(monotonic_us)
 	WATCHDOG_USEC=2000000 start_master
-	retry_until 20 heard_times WATCHDOG=1 4
-	awk '/WATCHDOG=1/ { if (n++ && $1 - last > 2000000) exit 1; last = $1 }' "$T/heard"
-	[ "$(awk '/WATCHDOG=1/ { if (!first) first = $1; last = $1; n++ }
-		END { print int((last - first) / (n - 1) / 1000) }' "$T/heard")" -ge 750 ]
+	retry_until 60 watchdog_came_early
+	awk -v from="$from" '/WATCHDOG=1/ && $1 - from < n++ * 950000 { exit 1 }' "$T/heard"
 	stop_master
 }
 
@@ -248,6 +263,7 @@ monotonic_us() {
 
 @test "a manager that is gone, or does not read, holds nobody up" {
 	web_conf
+	echo 'min_uptime = 50ms' >> "$CONF"
 	start_manager
 	start_master
 	retry_until 20 heard READY=1

@@ -97,7 +97,7 @@ one_leader() {
 @test "there is one leader: at the start, when it dies, in a reload, in a scaling down" {
 	speakers 3 --messages "$T/told.%p"
 	retry_until 20 one_leader
-	grep -q '^{"brood":"hello","version":1,"app":"web","slot":0,"generation":1,"leader":\(true\|false\)}$' "$T/told.$(worker 0)"
+	retry_until 20 grep -q '^{"brood":"hello","version":1,"app":"web","slot":0,"generation":1,"leader":\(true\|false\)}$' "$T/told.$(worker 0)"
 
 	for i in 1 2 3; do
 		leader=$(app .leader) old=$(worker "$(app .leader)")
@@ -111,15 +111,16 @@ one_leader() {
 	(
 		while [ ! -e "$T/over" ]; do
 			app '|[.slots[]|.worker, .next, .leaving[]|select(.leader? == true)]|length'
+			sleep 0.02
 		done
 	) > "$T/leaders" 3>&- &
 	watcher=$!
+	retry_until 20 test -s "$T/leaders"
 	for i in 1 2 3; do
 		ctl reload
 	done
 	touch "$T/over"
 	wait "$watcher"
-	[ -s "$T/leaders" ]
 	run ! grep -Eqv '^[01]$' "$T/leaders"
 	retry_until 20 app_is .leaving 0
 	retry_until 20 one_leader
@@ -177,13 +178,15 @@ one_leader() {
 }
 
 @test "beat and status text are shown by status; ages do not come from the wall clock" {
+	began=$(uptime_cs)
 	speakers 1
 	[ "$(slot 0 .worker.beat)" = null ]
 	say 0 '{"brood":"beat","lag_us":1200,"busy":0.31,"conns":17,"requests":9120}
 {"brood":"status","text":"warming up"}'
 	retry_until 20 slot_is 0 .worker.status "warming up"
 	[ "$(slot 0 '.worker.beat|del(.age_ms)|tojson')" = '{"lag_us":1200,"busy":0.31,"conns":17,"requests":9120,"stolen":0}' ]
-	[ "$(slot 0 '.worker.beat.age_ms < 5000')" = true ]
+	age=$(slot 0 .worker.beat.age_ms)
+	[ "$age" -le $((($(uptime_cs) - began + 1) * 10)) ] # no older than the master
 	run -0 ctl status -v
 	[[ $output =~ web\ +0\ +[0-9]+\ +ready\ +1\ .*1\.2ms\ +17\ +9120\ +T0\ .*leader,\ warming\ up ]]
 	# A later one has the last word, in its own members.
@@ -226,20 +229,27 @@ one_leader() {
 	stop_master
 }
 
+# The core's tests cover an agreement that answers the drain frame: it has to come within a fixed second.
 @test "drain: who agrees gets its time and no signal" {
-	KEYS="stop_timeout = 20s"
-	speakers 1 --slow-drain 1500 --dump-at-stop "$T/at-stop.%p"
+	KEYS="stop_timeout = 1h"
+	speakers 1
 	old=$(worker 0)
 	ctl reload
-	# 1.5 s: longer than who does not answer would get before the stop signal.
 	retry_until 20 serves_anew 0 "$old"
-	heard 0 '^\{"brood":"drain","deadline_ms":20000\}$'
+	heard 0 '^\{"brood":"drain","deadline_ms":3600000\}$'
 	[ "$(death 0 '|[.cause, .code, .expected]|map(tostring)|join(" ")')" = "reload 0 true" ]
-	[ "$(ctl events --json | jq -r 'select(.event == "worker_stopping").pid')" = "" ]
+	old=$(worker 0)
+	say 0 '{"brood":"stopping"}'
+	retry_until 20 slot_is 0 '.leaving[0].step' agreed
+	sleep 1.5 # longer than a worker that does not answer gets before the stop signal
+	slot_is 0 '.leaving[0].step' agreed
+	[ "$(ctl events --json | jq -r "select(.event == \"worker_stopping\" and .pid == $old).pid")" = "" ]
+	kill -TERM "$old"
 	stop_master
 }
 
 @test "drain: who does not answer gets the stop signal after a second" {
+	KEYS="stop_timeout = 1h"
 	speakers 1 --ignore-drain
 	old=$(worker 0)
 	began=$(uptime_cs)
@@ -247,7 +257,6 @@ one_leader() {
 	retry_until 20 serves_anew 0 "$old"
 	took=$(($(uptime_cs) - began))
 	[ "$took" -ge 95 ]
-	[ "$took" -le 1500 ] # not the whole stop_timeout
 	[ "$(ctl events --json | jq -r 'select(.event == "worker_stopping").pid')" = "$old" ]
 	stop_master
 }
@@ -255,12 +264,10 @@ one_leader() {
 @test "drain: who agrees and does not end is stopped when its time is up" {
 	KEYS="stop_timeout = 1s
 abort_timeout = 300ms"
-	speakers 1 --slow-drain 60000 --ignore TERM
+	speakers 1 --slow-drain 3600000 --ignore TERM
 	old=$(worker 0)
-	began=$(uptime_cs)
 	ctl reload
 	retry_until 20 serves_anew 0 "$old"
-	[ $(($(uptime_cs) - began)) -le 3000 ] # not the 60 s that it wants
 	ctl events --json | jq -r "select(.pid == $old).event" > "$T/events"
 	grep -q stop_escalated "$T/events"
 	stop_master
@@ -274,24 +281,27 @@ s = socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM)
 def tell(text):
     s.sendto(text.encode(), os.environ["NOTIFY_SOCKET"])
 signal.signal(signal.SIGTERM, lambda *a: sys.exit(0))
-tell("EXTEND_TIMEOUT_USEC=20000000\nSTATUS=warming up")
-time.sleep(5.5)
+tell("EXTEND_TIMEOUT_USEC=3600000000\nSTATUS=warming up")
+while not os.path.exists(sys.argv[2]):
+    time.sleep(0.02)
 tell("READY=1\nSTATUS=serving\x1b[31m\nUNKNOWN=1")
 while not os.path.exists(sys.argv[1]):
     time.sleep(0.02)
 os.unlink(sys.argv[1])
 tell("STOPPING=1")
-time.sleep(60)
+time.sleep(1000)
 END
 	write_conf << END
 [app:web]
-command = python3 $T/worker.py $T/stop
+command = python3 $T/worker.py $T/stop $T/warm
 workers = 1
 ready = notify
 ready_timeout = 5s
 END
 	start_master_unready
 	retry_until 20 slot_is 0 .worker.status "warming up"
+	sleep 5.5 # longer than ready_timeout
+	touch "$T/warm"
 	retry_until 20 slot_is 0 .worker.status 'serving\x1B[31m'
 	[ "$(app .deaths)" = 0 ]
 	old=$(worker 0)
