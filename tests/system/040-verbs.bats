@@ -18,6 +18,7 @@ command = badworker $(speaking 2) --say hello --say-err oops
 workers = 2
 listen = 127.0.0.1:$PORT?name=http
 ready = channel
+stall_after = 10s
 [env:web]
 COLOUR = blue
 [app:jobs]
@@ -162,7 +163,7 @@ fails() {
 	both
 	old=$(worker 0)
 	run -0 ctl reload -v web
-	[[ $output == *"web: generation 1 -> 2"*"web.0: ready"*"web: 2/2 ready ("*" ms)"* ]]
+	[[ $output == *"web: generation 1 -> 2"*"web.0: ready"*"web: 2/2 ready ("[0-9]*"s)"* ]]
 	[[ $output != *jobs* ]]
 	[ "$(worker 0)" != "$old" ]
 	json message reload
@@ -505,7 +506,7 @@ END
 	start_master
 	retry_until 20 app_is .ready 1
 	CODE=124 json error reload --timeout 200ms
-	[ "$(app .rollout)" = forward ]
+	retry_until 20 app_is .rollout forward
 	touch "$T/go"
 	retry_until 20 app_is '|[.generation, .rollout]|map(tostring)|join(" ")' "2 none"
 	run -64 ctl reload --timeout soon
@@ -699,9 +700,16 @@ start_talkers() {
 		[ "$app" != web ] || echo "log = file:$T/web.log"
 	done > brood.conf
 	run -0 brood apply
-	retry_until 20 grep -q web-err web.log
-	retry_until 20 logs_have a a-err
-	retry_until 20 logs_have b b-err
+	retry_until 20 web_log_is_complete
+	for app in web a b; do
+		retry_until 20 logs_have "$app" "$app-out"
+		retry_until 20 logs_have "$app" "$app-err"
+	done
+}
+
+# The two streams have separate pipes, so either line may come last.
+web_log_is_complete() {
+	grep -qs web-out web.log && grep -q web-err web.log
 }
 
 @test "logs --err and --out show one stream, also from the files" {
@@ -730,7 +738,7 @@ start_talkers() {
 	[ "$(brood logs)" = "" ]
 
 	run -0 brood restart web
-	retry_until 20 grep -q web-err web.log
+	retry_until 20 web_log_is_complete
 	run -0 brood shutdown --all
 	run -0 brood flush web
 	[ ! -s web.log ]
@@ -741,7 +749,7 @@ start_talkers() {
 	[ "$(tr '\0' ' ' < "/proc/$(brood pid api)/cmdline")" = "sleep 1000 " ]
 	run -0 brood start 'WORD=hello; echo $WORD && sleep 1000' --name bot -l none --set ready=delay:10ms
 	retry_until 20 logs_have bot hello
-	run ! brood start "no-such-program 1"
+	run ! brood start "no-such-program 1" -l none
 	run -0 brood shutdown --all
 }
 

@@ -129,6 +129,7 @@ END
 	expect_in_log "bot.0: killed by SIGKILL"
 	kill -KILL "$(brood pid bot.0)"
 	retry_until 20 bot_died
+	retry_until 20 all_apps_ready
 	run -0 brood why
 	[[ ${lines[0]} == "bot.0 is "* ]]
 	[[ ${lines[1]} == "  last crash "*"killed by SIGKILL" ]]
@@ -152,12 +153,12 @@ restart_delay = 10ms
 END
 	start_master
 	for n in 1 2 3; do
-		retry_until 20 master_settled
+		retry_until 20 has_ready_worker
 		[ "$(json_of '.apps[0].crashes_often' status)" = false ]
 		touch "$HOME/crash"
 		retry_until 20 has_crashed $n
 	done
-	retry_until 20 master_settled
+	retry_until 20 has_ready_worker
 	[ "$(json_of '.apps[0].crashes_often' status)" = true ]
 	run -0 brood
 	[[ $(line shaky) == "shaky ready 1/1 "*"crashes often: see brood why" ]]
@@ -165,6 +166,10 @@ END
 	# A new program deserves another look.
 	run -0 ctl reload
 	[ "$(json_of '.apps[0].crashes_often' status)" = false ]
+}
+
+has_ready_worker() {
+	[ "$(json_of '.apps[0].ready' status)" = 1 ]
 }
 
 has_crashed() {

@@ -74,7 +74,6 @@ has_ended() {
 		listen = 127.0.0.1:$PORT
 		workers = 1
 		stop_timeout = 200ms
-		nice = 19
 		[app:bot]
 		command = sh -c 'echo polling; exec sleep 1000'
 		listen = none

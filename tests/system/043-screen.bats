@@ -19,6 +19,7 @@ setup() {
 
 teardown() {
 	brood shutdown --all > /dev/null 2>&1 || true
+	stop_all
 	terminal kill-server 2> /dev/null || true
 	retry_until 20 nothing_left
 	common_teardown
@@ -129,7 +130,9 @@ prints_variables() {
 	[[ $output == *"its port is already in use"*EADDRINUSE*"port $PORT is "*shop* ]]
 	[ "$(grep -c 'starting with' "$BROOD_STATE_DIR/twin.log")" = 1 ]
 	need python3
-	run -1 brood start -a files -- python3 -m http.server "$PORT"
+	taken=$PORT
+	free_port
+	run -1 brood start -a files --set offer="127.0.0.1:$PORT" -- python3 -m http.server "$taken"
 	[[ $output == *"its port is already in use"*"Address already in use"* ]]
 }
 
@@ -149,6 +152,8 @@ END
 	run -0 ctl reload web
 	[[ $output != *cache* ]]
 	touch "$T/broken"
+	# However late the broken program exits, it must not count as ready first.
+	sed -i 's/^ready = .*/ready = delay:50s/' "$CONF"
 	for command in reload deploy restart; do
 		run -1 ctl $command web
 		[ "$(grep -c 'exit 42' <<< "$output")" = 1 ]

@@ -89,6 +89,8 @@ END
 	start_master
 	retry_until 20 have_said 2
 	link_to 2
+	# However late the broken release exits, it must not count as ready first.
+	sed -i 's/^ready = .*/ready = delay:50s/' "$CONF"
 	run -1 ctl reload
 	: > "$SAYS"
 	retry_until 20 all_ready
@@ -109,6 +111,7 @@ END
 	link_to 1
 	cd "$T/shop/current"
 	started -c brood.conf
+	retry_until 20 says 1
 	link_to 2
 	brood reload
 	retry_until 20 says 2
@@ -188,20 +191,21 @@ END
 [app:css]
 command = python3 watch.py
 workers = 1
-ready = delay:1s
+ready = delay:50s
 END
 	start_master
 	retry_until 20 logged 'stdin closes.* stdin = open'
-	echo 'stdin = open' >> "$CONF"
+	sed -i 's/^ready = .*/ready = delay:100ms\nstdin = open/' "$CONF"
 	ctl reload
 	retry_until 20 logged 'its input is open'
 	expect_in_log '.'
 }
 
-# The first of four free ports in a row, of a range that free_port and the kernel leave alone.
+# The first of four free ports in a row, of a range that free_port and the kernel leave alone. The search
+# starts at a place that depends on $PORT, so that two runs side by side choose different ones.
 four_ports() {
-	python3 - << 'END'
-import random, socket
+	python3 - "$PORT" << 'END'
+import socket, sys
 def free(port):
     with socket.socket() as s:
         try:
@@ -209,8 +213,8 @@ def free(port):
             return True
         except OSError:
             return False
-while True:
-    base = random.randrange(32010, 32700)
+for n in range(170):
+    base = 32010 + (int(sys.argv[1]) + n) % 170 * 4
     if all(free(base + i) for i in range(4)):
         print(base)
         break

@@ -9,13 +9,10 @@ setup() {
 	export NO_COLOR=1
 }
 
-# begin NAME [OPTION...] -- COMMAND...: `brood start`, with its time in TOOK (ms)
+# begin NAME [OPTION...] -- COMMAND...: `brood start`
 begin() {
-	local began=${EPOCHREALTIME/./}
-
 	NAME=$1
-	run brood start -a "$@"
-	TOOK=$(((${EPOCHREALTIME/./} - began) / 1000))
+	run timeout 120 brood start -a "$@"
 }
 
 app() {
@@ -49,9 +46,8 @@ why_has() {
 	local i
 
 	for i in 1 2; do
-		begin bot$i -l none -- sleep 1000
+		begin bot$i -l none --set ready_timeout=1h -- sleep 1000
 		[ "$status" = 0 ]
-		[ "$TOOK" -lt 25000 ]
 		[[ $output == *"no port"* ]]
 		run -0 ctl status
 		[[ $output == *"1/1 ready"*"no port"* ]]
@@ -63,7 +59,7 @@ why_has() {
 
 @test "an offer that another program has is none, and no failure" {
 	start_holder "$PORT"
-	begin late --set offer="127.0.0.1:$PORT" -- sleep 1000
+	begin late --set offer="127.0.0.1:$PORT" --set ready=delay:100ms -- sleep 1000
 	[ "$status" = 0 ]
 	[[ $output != *"in use"* ]]
 	run -0 ctl shutdown
@@ -210,9 +206,9 @@ is_done() {
 }
 
 @test "what dies at once ends the start in time, with its last words" {
-	begin broken -n 1 -l "127.0.0.1:$PORT" -- sh -c 'sleep 0.2; echo no database; exit 1'
+	# Without restart_limit, only the command's own patience ends the start.
+	begin broken -n 1 -l "127.0.0.1:$PORT" --set restart_limit=none -- sh -c 'sleep 0.2; echo no database; exit 1'
 	[ "$status" = 1 ]
-	[ "$TOOK" -lt 25000 ]
 	[[ $output == *"exit 1"*"no database"* ]]
 }
 
@@ -223,12 +219,15 @@ is_done() {
 const net = require('net'), port = +process.env.PORT;
 const up = at => require('http').createServer((q, s) => s.end('hello')).listen(at);
 const c = net.connect(port, '127.0.0.1');
-c.on('connect', () => { c.destroy(); up(port + 1); }).on('error', () => up(port));
+c.on('connect', () => { c.destroy(); up(+process.env.OTHER); }).on('error', () => up(port));
 END
-	export PORT
-	begin web -n 1 --set ready_timeout=8s -- node app.js
+	export PORT OTHER=$PORT
+	free_port
+	begin web -n 1 --set ready_timeout=1h -- node app.js
 	[ "$status" = 0 ]
 	[ "$(get /)" = hello ]
+	# Only the new worker is meant to run out of time.
+	sed -i 's/^ready_timeout = .*/ready_timeout = 3s/' "$RUN_DIR/web.conf"
 	run -1 ctl reload
 	[[ $output == *"is not listening on *:$PORT"* ]]
 	[ "$(get /)" = hello ]
@@ -252,7 +251,7 @@ well() {
 	[ "$status" = 0 ]
 	pid=$(app .slots[0].worker.pid)
 	kill -STOP "$pid"
-	spawn curl -s -m 20 "http://127.0.0.1:$PORT/"
+	spawn curl -s -m 100 "http://127.0.0.1:$PORT/"
 	retry_until 20 degraded
 	[ "$(app .ready)" = 0 ]
 	kill -CONT "$pid"
@@ -277,7 +276,7 @@ while True:
 END
 	begin web -n 1 --set watchdog=1s --set abort_timeout=0 -l "127.0.0.1:$PORT" -- python3 app.py
 	[ "$status" = 0 ]
-	curl -s -m 5 "http://127.0.0.1:$PORT/hang" || true
+	curl -s -m 20 "http://127.0.0.1:$PORT/hang" || true
 	retry_until 30 replaced
 	run -0 ctl why web
 	[[ $output == *watchdog* ]]

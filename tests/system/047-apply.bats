@@ -79,7 +79,8 @@ plan() {
 	}
 	two "sleep 1000" "sleep 1000"
 	start_master
-	two "sh -c 'touch $T/first; exit 3'" "sh -c 'until [ -e $T/first ]; do sleep 0.05; done; sleep 0.3; exit 4'"
+	two "sh -c 'exit 3'" "sh -c 'until grep -q first.0.*exit.3 $LOG; do sleep 0.05; done; exit 4'"
+	sed -i 's/^workers = 1/&\nready = delay:50s/' "$CONF"
 	run -1 brood apply -c "$CONF"
 	[[ $output == *"brood: first.0: exit 3"*"brood why first.0"* ]]
 	stop_master

@@ -120,7 +120,7 @@ json() {
 }
 
 @test "--timeout passes: 124, and it is said that the operation goes on" {
-	fake slow=20
+	fake slow=3600
 	run brood reload --timeout 2s
 	[ "$status" -eq 124 ]
 	[[ $output == *"continues in the background"* ]]
@@ -406,23 +406,23 @@ json() {
 }
 
 @test "start gives up at --timeout and says that it goes on" {
-	fake_broodd 'exec sleep 2'
+	fake_broodd 'until [ -e "$BROOD_TEST_DIR/over" ]; do sleep 0.05; done'
 	run brood start --timeout 200ms -- true
 	[ "$status" -eq 124 ]
 	[[ $output == *"still starting"* ]]
+	touch "$T/over"
 	retry_until 20 nothing_left
 }
 
 @test "P: a second start of the same instance is told how to reach the first" {
 	fake_broodd 'exit 0'
 	: > "$RUN_DIR/web.lock"
-	spawn flock "$RUN_DIR/web.lock" sleep 30
+	spawn flock --no-fork "$RUN_DIR/web.lock" sleep 1000
 	retry_until 20 bash -c '! flock -n "$1" true' - "$RUN_DIR/web.lock"
 	run brood start -i web -- true
 	[ "$status" -eq 1 ]
 	[[ $output == *"already running"*"brood status -i web"* ]]
 	[ ! -e "$RUN_DIR/web.conf" ]
-	kill "$SPAWNED" $(children_of "$SPAWNED") || true
 }
 
 @test "reload --update-env rewrites the environment of what start made, and of nothing else" {
