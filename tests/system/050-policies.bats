@@ -20,6 +20,7 @@ command = badworker $*
 workers = $n
 listen = 127.0.0.1:$PORT
 limit_core = 0
+stall_after = 10s
 $keys
 END
 }
@@ -34,6 +35,7 @@ watch() {
 	(
 		while [ ! -e "$T/enough" ]; do
 			app "$1"
+			sleep 0.02
 		done
 	) > "$T/watched" 3>&- &
 	WATCHER=$!
@@ -99,7 +101,7 @@ restart_limit = 1/1m" --ready channel || true
 	retry_until 20 slot_is 0 .state serving
 	[ "$(slot 0 '.worker.reason|test("^ready after ([4-9][0-9][0-9]ms|[1-9][0-9.]*s)")')" = true ]
 	stop_master
-	web 1 "ready = delay:5s
+	web 1 "ready = delay:50s
 restart_limit = 1/1m" --exit-before-ready 4 || true
 	[ -n "$MASTER_EXIT" ] || wait_master
 	[ "$MASTER_EXIT" = 1 ]
@@ -262,9 +264,10 @@ max_unavailable = 1" --ready-delay 100
 }
 
 @test "draining workers do not hold up the next slot; max_generations makes the next rollout wait" {
-	web 2 "max_generations = 2" --slow-drain 5000 --until-generation 1
+	web 2 "max_generations = 2
+stop_timeout = 1h" --ignore TERM --until-generation 1
 	retry_until 20 app_is .ready 2
-	began=$(uptime_cs)
+	oldest=("$(worker 0)" "$(worker 1)")
 	ctl reload
 	[ "$(app .leaving)" = 2 ]
 	ctl reload > "$T/second" 2>&1 3>&- &
@@ -272,10 +275,12 @@ max_unavailable = 1" --ready-delay 100
 	retry_until 20 app_is .rollout waiting
 	[ "$(app .state)" = reloading ]
 	run -0 ctl status # all slots are served meanwhile
+	sleep 0.5 # a chance to go ahead too early
+	app_is .rollout waiting
+	kill -KILL "${oldest[@]}"
 	wait "$second"
 	[ "$(app '|[.generation, .ready]|map(tostring)|join(" ")')" = "3 2" ]
 	[ "$(event_count rollout_waiting)" = 1 ]
-	[ $(($(uptime_cs) - began)) -ge 240 ]
 	stop_master
 }
 
@@ -335,23 +340,23 @@ ends_by() {
 }
 
 @test "drain_delay: a stopping worker goes on serving for that time; QUIT does without" {
-	web 1 "drain_delay = 3s"
-	retry_until 20 answers
-	began=$(uptime_cs)
+	web 1 "drain_delay = 1h"
 	kill -TERM "$MASTER"
 	retry_until 20 logged 'draining: the master is stopping'
 	answers
+	kill -INT "$MASTER"
 	wait_master
-	took=$(($(uptime_cs) - began))
-	[ "$MASTER_EXIT" = 0 ]
-	[ "$took" -ge 295 ]
 
-	web 1 "drain_delay = 20s"
+	web 1 "drain_delay = 1s"
 	began=$(uptime_cs)
+	stop_master
+	[ "$MASTER_EXIT" = 0 ]
+	[ $(($(uptime_cs) - began)) -ge 95 ]
+
+	web 1 "drain_delay = 1h"
 	kill -QUIT "$MASTER"
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
-	[ $(($(uptime_cs) - began)) -le 1500 ]
 }
 
 @test "brood stop keeps drain_delay, too, and the sockets stay" {
@@ -371,23 +376,19 @@ ends_by() {
 }
 
 @test "INT stops quickly, a second one kills" {
-	web 1 "drain_delay = 20s
-stop_timeout = 30s"
-	began=$(uptime_cs)
+	web 1 "drain_delay = 1h
+stop_timeout = 2h"
 	kill -INT "$MASTER"
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
-	[ $(($(uptime_cs) - began)) -le 1500 ]
 
 	: > "$LOG"
-	web 1 "stop_timeout = 30s" --ignore TERM,ABRT
+	web 1 "stop_timeout = 1h" --ignore TERM,ABRT
 	retry_until 20 app_is .ready 1
-	began=$(uptime_cs)
 	kill -INT "$MASTER"
 	retry_until 20 logged 'stopping: quick'
 	# Within 50 ms it would be taken for an echo of the first.
 	retry_until 20 ends_by INT
 	wait_master
-	[ $(($(uptime_cs) - began)) -le 1500 ]
 	log_has 'killed by SIGKILL'
 }

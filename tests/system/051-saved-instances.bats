@@ -447,7 +447,7 @@ kill_master() {
 	touch "$T/database"
 	begin web
 	brood start -a job -n 1 -l none --set restart_delay_max=500ms --set restart_limit=none \
-		--set ready=delay:500ms -- "$T/job"
+		--set ready=notify -- "$T/job"
 	brood enable
 	brood shutdown --all
 	rm "$T/database"

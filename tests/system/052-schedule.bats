@@ -16,6 +16,10 @@ runs() {
 	[ "$(wc -l < runs)" -ge "$1" ]
 }
 
+logs_have() {
+	[[ $(ctl logs "$1") == *"$2"* ]]
+}
+
 is_scheduled() {
 	[ "$(state)" = scheduled ]
 }
@@ -65,7 +69,7 @@ bot_was_replaced() {
 
 @test "run-now runs a job at once, and says how it ended" {
 	touch runs
-	run -0 brood start -a job --schedule "0 3 1 1 *" -- sh -c 'echo run >> runs; [ ! -e broken ]'
+	run -0 brood start -a job --schedule "0 3 1 1 *" --set ready=delay:50s -- sh -c 'echo run >> runs; [ ! -e broken ]'
 	NAME=job
 	is_scheduled
 	run -0 ctl run-now job
@@ -95,8 +99,7 @@ bot_was_replaced() {
 	NAME=job
 	run -0 ctl run-now job
 	[[ $output == *"job: 1/1 done"* ]]
-	run -0 ctl logs job
-	[[ $output == *worked* ]]
+	retry_until 20 logs_have job worked
 	run -0 ctl shutdown
 	run -0 brood start -a once -l none -n 1 --set restart=never --set ready=delay:30s -- node job.js
 	[[ $output == *"once: done"* ]]
@@ -117,7 +120,7 @@ bot_was_replaced() {
 }
 
 @test "why says when a job runs next, unless it is stopped" {
-	run -0 brood start -a job --schedule "0 3 * * *" -- true
+	run -0 brood start -a job --schedule "0 3 * * *" --set ready=delay:50s -- true
 	NAME=job
 	run -0 ctl why job
 	[[ $output == *"It runs next at "*"03:00:00"*"brood run-now job"* ]]
@@ -162,16 +165,26 @@ has_warned() {
 
 @test "a run that fails after a while is tried again as often as restart_limit says" {
 	touch runs
+	mkfifo fail
 	run -0 brood start -a job --schedule @yearly --set restart=on-failure \
-		--set restart_limit=3/1m --set restart_delay=10ms -- \
-		sh -c 'echo run >> runs; sleep 1.2; exit 4'
+		--set restart_limit=3/1h --set restart_delay=10ms -- \
+		sh -c 'echo run >> runs; read -r line < fail; exit 4'
 	NAME=job
 	run -0 ctl run-now job
+	for n in 1 2 3; do
+		retry_until 20 runs $n
+		retry_until 20 is_under_way
+		echo > fail
+	done
 	retry_until 30 has_given_up
 	[ "$(wc -l < runs)" = 3 ]
 	run -0 ctl events
 	[[ $output == *"brood run-now job"* ]]
 	run -0 ctl shutdown
+}
+
+is_under_way() {
+	[ "$(json_of '.apps[0].slots[0].worker.state' status)" = ready ]
 }
 
 has_given_up() {
@@ -191,8 +204,7 @@ has_given_up() {
 	TZ=UTC start_master
 	retry_until 20 knows_times
 	run -0 ctl run-now here
-	run -0 ctl logs here
-	[[ $output == *UTC* ]]
+	retry_until 20 logs_have here UTC
 	stop_master
 }
 

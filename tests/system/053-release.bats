@@ -71,11 +71,11 @@ write_program() {
 		workers = 1
 		after = db
 		[app:db]
-		command = sh -c '[ -e fixed ] || exit 1; exec sleep 1000'
+		command = sh -c '[ -e fixed ] || exit 1; exec badworker --no-listen'
 		listen = none
 		workers = 1
 		restart = never
-		ready = delay:1s
+		ready = notify
 		[app:other]
 		command = sleep 1000
 		listen = none
@@ -88,7 +88,7 @@ write_program() {
 	touch fixed
 	run -0 ctl start db
 	run -0 ctl start web
-	run -0 ctl status
+	retry_until 20 all_ready
 	stop_master
 }
 

@@ -107,6 +107,7 @@ sent_reminder() {
 	[[ $output == *"backup: scheduled ("* ]]
 	are scheduled backup
 	run -0 brood run-now backup
+	retry_until 20 test -s backups
 	[ "$(cat backups)" = saved ]
 
 	# The machine is restarted: all has ended, and the run directory is empty.

@@ -19,9 +19,17 @@ END
 	start_master
 }
 
+# crash N: the worker exits with its --drain-exit once it is ready, which is the app's Nth death.
+crash() {
+	retry_until 20 slot_is 0 .state serving
+	kill -TERM "$(worker 0)"
+	retry_until 20 app_is .deaths "$1"
+}
+
 @test "min_uptime: a program that dies soon after it was ready waits longer each time" {
 	web "min_uptime = 5m
-restart_delay = 50ms" --exit-after-ready 3 --after 1000
+restart_delay = 50ms" --drain-exit 3
+	for n in 1 2 3; do crash $n; done
 	# The pause doubles, and up to a quarter of it is added.
 	retry_until 20 logged 'next start in (5[0-9]|6[0-2])ms: exit 3, .* after it was ready'
 	retry_until 20 logged 'next start in 1[0-2][0-9]ms: exit 3, .* after it was ready'
@@ -35,7 +43,8 @@ why_has() {
 }
 
 @test "crash_limit: a program that crashes too often is given up, and it is said" {
-	web "crash_limit = 3/10m" --exit-after-ready 3 --after 10
+	web "crash_limit = 3/10m" --drain-exit 3
+	for n in 1 2 3; do crash $n; done
 	retry_until 20 slot_is 0 .state failed
 	[ "$(app .deaths)" = 3 ]
 	log_has 'gave up: 3 crashes within 10m \(crash_limit\), last: exit 3'
@@ -44,7 +53,7 @@ why_has() {
 	run -0 ctl why web
 	[[ $output == *"3 crashes within 10m (crash_limit)"* && $output == *"The master has given up"* ]]
 	ctl start web
-	retry_until 20 app_is .deaths 6
+	for n in 4 5 6; do crash $n; done
 	stop_master
 }
 
@@ -61,7 +70,7 @@ workers = 2
 max_lifetime = 1s
 END
 	start_master
-	"$top_builddir/tests/bench/load" -p "$PORT" -r 50 -d 0 > "$T/load.json" 2>> "$LOG" 3>&- &
+	"$top_builddir/tests/bench/load" -p "$PORT" -r 50 -d 0 -t 30000 > "$T/load.json" 2>> "$LOG" 3>&- &
 	load=$!
 	PIDS+=("$load")
 	retry_until 20 load_runs "$load"
