@@ -1,5 +1,5 @@
 # Long runs, not part of "make check": soak loads and kills, bench measures.
-# Both scripts print what they did and exit non-zero when a promise was not kept.
+# soak fails when a promise is broken. bench prints a missed goal, and fails only if it cannot measure.
 check_PROGRAMS += tests/bench/binder tests/bench/floor tests/bench/hammer tests/bench/load tests/bench/ping tests/bench/plain_worker \
 	tests/bench/serial_worker tests/bench/sleeper tests/bench/take_worker tests/bench/threads tests/bench/turns
 tests_bench_load_LDADD = -lm

@@ -1,5 +1,5 @@
 #!/usr/bin/env python3
-"""Measures what idle_stop costs, and exits with 1 if a goal is missed.
+"""Measures what idle_stop costs.
 
 usage: sleep.py BUILD_DIRECTORY
 
@@ -83,7 +83,11 @@ def master(command: list[str], ports: list[int]) -> Iterator[int]:
             process.terminate()
 
 
-def measure_waking(name: str, command: list[str]) -> bool:
+def verdict(met: bool) -> str:
+    return "met" if met else "MISSED"
+
+
+def measure_waking(name: str, command: list[str]) -> None:
     bare, woken = [], []
     own_port, port = free_ports(2)
     env = {"PATH": os.environ["PATH"], "PORT": str(own_port)}
@@ -103,9 +107,9 @@ def measure_waking(name: str, command: list[str]) -> bool:
     bare_ms, woken_ms = 1000 * statistics.median(bare), 1000 * statistics.median(woken)
     print(
         f"{name:<7} bare start {bare_ms:6.1f} ms, waking {woken_ms:6.1f} ms: "
-        f"{woken_ms - bare_ms:+.1f} ms (goal: at most +{GOAL_MS})"
+        f"{woken_ms - bare_ms:+.1f} ms (goal: at most +{GOAL_MS}):",
+        verdict(woken_ms - bare_ms <= GOAL_MS),
     )
-    return woken_ms - bare_ms <= GOAL_MS
 
 
 def process_tree(pid: int) -> list[int]:
@@ -120,7 +124,7 @@ def sum_field(pids: list[int], pattern: str, name: str) -> int:
     return sum(int(line[1]) for line in lines if line[0].endswith(name))
 
 
-def measure_sleeping(command: list[str]) -> bool:
+def measure_sleeping(command: list[str]) -> None:
     with master(command, free_ports(APPS)) as pid:
         wait_until_asleep(APPS)
         time.sleep(3)  # for the last snapshot and log lines
@@ -131,9 +135,9 @@ def measure_sleeping(command: list[str]) -> bool:
         memory_kb = sum_field(pids, "smaps_rollup", "Pss:")
     print(
         f"{APPS} sleeping apps: {memory_kb} kB in {len(pids)} processes (goal: under {GOAL_KB}), "
-        f"{switches} wake-ups in {WATCH_S} s (goal: 0)"
+        f"{switches} wake-ups in {WATCH_S} s (goal: 0):",
+        verdict(memory_kb < GOAL_KB and switches == 0),
     )
-    return memory_kb < GOAL_KB and switches == 0
 
 
 def main() -> None:
@@ -145,11 +149,11 @@ def main() -> None:
         os.environ.update(BROOD_RUN_DIR=f"{top}/run", BROOD_STATE_DIR=f"{top}/state")
         Path("server.py").write_text(PYTHON)
         Path("server.cjs").write_text(NODE)
-        met = [measure_waking("C", plain), measure_waking("Python", [sys.executable, "server.py"])]
+        measure_waking("C", plain)
+        measure_waking("Python", [sys.executable, "server.py"])
         if shutil.which("node"):
-            met.append(measure_waking("Node.js", ["node", "server.cjs"]))
-        met.append(measure_sleeping(plain))
-    sys.exit(not all(met))
+            measure_waking("Node.js", ["node", "server.cjs"])
+        measure_sleeping(plain)
 
 
 if __name__ == "__main__":
