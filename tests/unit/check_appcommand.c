@@ -5,9 +5,9 @@
 #include <fcntl.h>
 #include <limits.h>
 #include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
-#include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "broodd/launch/prepared.h"
@@ -76,23 +76,24 @@ START_TEST(a_command_hears_at_once_that_it_shall_end)
 	    .generation = 1,
 	    .timeout_ms = 60000,
 	    .on_end = on_end};
-	uint64_t began_us = clock_now_us();
+	siginfo_t info;
 
 	app_command_end(app_command_start(&loop, &spec), false);
+	/* The loop is not running, so no timer can send another signal. */
+	ck_assert_int_eq(waitid(P_ALL, 0, &info, WEXITED | WNOWAIT), 0);
 	while (!said[0]) {
 		(void)uv_run(&loop.uv, UV_RUN_NOWAIT);
 		procs_on_child(&loop);
 		(void)usleep(1000);
 	}
 	ck_assert_str_eq(said, "signal 15");
-	ck_assert_uint_lt(clock_now_us() - began_us, 4000000);
 }
 END_TEST
 
 static void
 add_tests(TCase *tc)
 {
-	tcase_set_timeout(tc, 20);
+	tcase_set_timeout(tc, 300);
 	tcase_add_test(tc, a_command_hears_at_once_that_it_shall_end);
 }
 

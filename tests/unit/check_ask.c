@@ -17,6 +17,7 @@
 #include "broodd/control/control.h"
 #include "fakeloop.h"
 #include "run_suite.h"
+#include "steady_clock.h"
 
 #define SLOT 2
 
@@ -200,7 +201,7 @@ END_TEST
 static void
 add_tests(TCase *tc)
 {
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 	tcase_add_test(tc, the_answer_of_the_worker_is_passed_on);
 	tcase_add_test(tc, the_client_says_how_long_the_worker_has);
 	tcase_add_test(tc, a_probe_that_cannot_be_sent_is_an_error);
@@ -210,5 +211,6 @@ add_tests(TCase *tc)
 int
 main(void)
 {
+	ignore_stalls();
 	return run_suite("ask", set_up, tear_down, add_tests);
 }

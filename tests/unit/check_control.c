@@ -32,6 +32,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/output/source.h"
 #include "helpers/logwriter/logwriter.h"
+#include "steady_clock.h"
 
 static char dir[] = "/tmp/check_control.XXXXXX";
 static char socket_path[64], log_path[64];
@@ -511,7 +512,7 @@ START_TEST(K2_a_request_must_end)
 	/* 70 bytes take 7 s or more. The limit of 5 s counts from the first one. */
 	for (int i = 0; i < 70 && !has(got, "not complete"); i++) {
 		(void)send(fd, "x", 1, MSG_NOSIGNAL);
-		usleep(100000);
+		advance_clock(100);
 		turn();
 		if (poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) > 0)
 			got = hear(fd);
@@ -876,7 +877,7 @@ main(int argc, char **argv)
 		return logwriter_main(argv[2], &(struct rotation){0});
 	s = suite_create("control");
 	tc = tcase_create("control");
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 	tcase_add_test(tc, requests_are_answered_however_they_are_cut);
 	tcase_add_test(tc, an_operation_is_answered_when_it_is_over);
 	tcase_add_test(tc, a_failure_brings_last_words);
@@ -903,6 +904,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, notifications_are_done_and_not_answered);
 	suite_add_tcase(s, tc);
 	runner = srunner_create(s);
+	ignore_stalls();
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);
 	srunner_free(runner);

@@ -13,6 +13,7 @@
 #include "httpbed.h"
 #include "ports.h"
 #include "run_suite.h"
+#include "steady_clock.h"
 
 #define MANY ((size_t)3 << 20)
 
@@ -347,6 +348,7 @@ set_limits(void *arg)
 
 START_TEST(time_limits_end_the_waiting)
 {
+	ignore_stalls();
 	ck_assert_int_eq(run_task(set_limits), -ETIMEDOUT);
 	ck_assert_uint_eq(n_accepted, 2);
 }

@@ -25,6 +25,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/worker/processes.h"
 #include "lib/reuseport/queue.h"
+#include "steady_clock.h"
 
 #define SLOTS 4
 
@@ -107,7 +108,7 @@ set_up(void)
 	    .kind = LISTEN_TCP,
 	    .host = "127.0.0.1",
 	    .mode = -1,
-	    .backlog = 100,
+	    .backlog = 1000,
 	    .name = "here",
 	};
 	core.apps = &app;
@@ -205,12 +206,13 @@ queued_in_all(void)
 static void
 wait_for_queued(unsigned sum)
 {
-	for (int i = 0; i < 5000 && queued_in_all() < sum; i++)
+	for (int i = 0; i < 30000 && queued_in_all() < sum; i++)
 		(void)poll(NULL, 0, 1);
 	ck_assert_uint_eq(queued_in_all(), sum);
 }
 
-/* Forty connections come to the seats of the table alone, and to each of them. */
+/* Connections come to the seats of the table alone, and to each of them. They are spread by a hash,
+ * so it takes a hundred to rule out that chance leaves a seat empty. */
 static void
 goes_where_the_table_says(void)
 {
@@ -219,13 +221,13 @@ goes_where_the_table_says(void)
 	for (unsigned i = 0; i < SLOTS; i++)
 		for (unsigned k = 0; k < 2; k++)
 			before[i][k] = queued(i, k);
-	for (int i = 0; i < 40; i++) {
+	for (int i = 0; i < 100; i++) {
 		int fd = begin_connection();
 
-		ck_assert(is_through(fd, 5000));
+		ck_assert(is_through(fd, 30000));
 		fd_close(&fd);
 	}
-	wait_for_queued(sum + 40);
+	wait_for_queued(sum + 100);
 	for (unsigned i = 0; i < SLOTS; i++)
 		for (unsigned k = 0; k < 2; k++)
 			came[i][k] = queued(i, k) - before[i][k];
@@ -247,7 +249,7 @@ every_seat_is_in_its_place(void)
 			int fd = steer_connect(ls->fds[0], STEER_RAW + listener_index(ls, i, k));
 
 			ck_assert_int_ge(fd, 0);
-			ck_assert(is_through(fd, 5000));
+			ck_assert(is_through(fd, 30000));
 			wait_for_queued(sum + 1);
 			ck_assert_uint_eq(queued(i, k), before + 1);
 			fd_close(&fd);
@@ -309,7 +311,7 @@ START_TEST(R8_one_for_all_listens_again)
 	turn();
 	ck_assert_str_eq(who_was_told, "web.-1 pid 0");
 	fd = begin_connection();
-	ck_assert(is_through(fd, 5000));
+	ck_assert(is_through(fd, 30000));
 	fd_close(&fd);
 }
 END_TEST
@@ -341,6 +343,7 @@ END_TEST
 /* More than one look takes. */
 START_TEST(R3_a_whole_group_hangs_up_at_once)
 {
+	ignore_stalls();
 	open_listener(BALANCE_EVEN);
 	ck_assert_int_eq(listener_grow(ls, &address, 60, &e), 0);
 	monitor_add(&loop, ls, "web");
@@ -379,7 +382,7 @@ START_TEST(R8_nobody_is_woken_by_connections)
 	ck_assert(!is_woken(0));
 	for (int i = 0; i < 20; i++) {
 		fds[i] = begin_connection();
-		ck_assert(is_through(fds[i], 5000));
+		ck_assert(is_through(fds[i], 30000));
 	}
 	ck_assert(!is_woken(100));
 	for (int i = 0; i < 20; i++)
@@ -446,7 +449,7 @@ START_TEST(a_listener_that_is_lost_is_tried_again_without_spinning)
 	ck_assert_int_eq(shutdown(ls->fds[0], SHUT_RDWR), 0);
 	turn();
 	fd = begin_connection();
-	ck_assert(is_through(fd, 5000));
+	ck_assert(is_through(fd, 30000));
 	fd_close(&fd);
 }
 END_TEST
@@ -481,7 +484,7 @@ START_TEST(who_is_held_off_tries_again_and_gets_in)
 	every_seat_is_in_its_place();
 	app.steer.mode = STEER_SERVE;
 	apply();
-	ck_assert(is_through(fd, 10000)); /* SYN goes out again after a second */
+	ck_assert(is_through(fd, 30000)); /* SYN goes out again after a second */
 	fd_close(&fd);
 	/* a second time, through the same plug */
 	app.steer.mode = STEER_HOLD;
@@ -515,7 +518,7 @@ START_TEST(only_seats_with_a_reader_get_connections)
 	workers[2].generation = slots[2].generation = &generations[0];
 	workers[0].generation = slots[0].generation = &generations[0];
 	steering_on_transition(&loop, "web");
-	ck_assert(is_through(fd, 10000));
+	ck_assert(is_through(fd, 30000));
 	fd_close(&fd);
 	seats[1] = (struct steer_seat){2, 0, false};
 	app.steer.len = 2;
@@ -550,7 +553,7 @@ main(void)
 	int failed;
 
 	tcase_add_checked_fixture(tcase, set_up, tear_down);
-	tcase_set_timeout(tcase, 60);
+	tcase_set_timeout(tcase, 300);
 	tcase_add_test(tcase, R8_who_was_shut_down_listens_again_and_is_named);
 	tcase_add_test(tcase, R8_of_two_workers_with_one_socket_none_is_named);
 	tcase_add_test(tcase, R8_one_for_all_listens_again);

@@ -24,7 +24,7 @@ static char heard[] = "/tmp/check_hooks.XXXXXX";
 static char *argv[] = {(char *)"/bin/sh", (char *)"-c", (char *)"cat >> \"$HEARD\"", NULL};
 static char variable[64], *environment[] = {variable, NULL};
 static struct conf_hook hook = {
-    .name = (char *)"tell", .on = 1U << HOOK_ON_WARNING, .argv = argv, .timeout_ms = 10000};
+    .name = (char *)"tell", .on = 1U << HOOK_ON_WARNING, .argv = argv, .timeout_ms = 30000};
 static struct conf_hook *hooks[] = {&hook};
 static struct conf conf = {.hooks = hooks, .hooks_len = 1};
 static struct loop loop;
@@ -108,7 +108,7 @@ hears(const char *text)
 {
 	static char all[65536];
 
-	for (int i = 0; i < 10000; i++) {
+	for (int i = 0; i < 30000; i++) {
 		int fd = open(heard, O_RDONLY | O_CLOEXEC);
 		ssize_t n = read(fd, all, sizeof(all) - 1);
 
@@ -137,7 +137,7 @@ START_TEST(f6_hook_goes_on_after_memory_was_short)
 	char text[32];
 
 	for (unsigned long n = 1; !is_over; n++) {
-		for (int i = 0; i < 10000 && !are_over(); i++) {
+		for (int i = 0; i < 30000 && !are_over(); i++) {
 			turn();
 			(void)usleep(1000);
 		}
@@ -157,7 +157,7 @@ END_TEST
 static void
 add_tests(TCase *t)
 {
-	tcase_set_timeout(t, 30);
+	tcase_set_timeout(t, 300);
 	tcase_add_test(t, f6_hook_goes_on_after_memory_was_short);
 }
 

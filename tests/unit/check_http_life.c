@@ -11,6 +11,7 @@
 #include "lib/util/mem.h"
 #include "http/wheel.h"
 #include "httpbed.h"
+#include "steady_clock.h"
 
 #define H           "Host: t\r\n"
 #define GET(target) "GET " target " HTTP/1.1\r\n" H "\r\n"
@@ -160,7 +161,7 @@ START_TEST(nobody_is_called_slow_while_the_loop_was_held_up)
 	bed_turn(&b);
 	ck_assert_int_eq(send(fds[0], H "\r\n", sizeof(H "\r\n") - 1, 0), sizeof(H "\r\n") - 1);
 	ck_assert_int_eq(send(fds[1], "more", 4, 0), 4);
-	(void)usleep(2100000);
+	advance_clock(2100);
 	expect_answers(&b, fds[0], &t[0], "200 ");
 	bed_read_to_end(&b, fds[1], &t[1]);
 	ck_assert(!t[1].broken);
@@ -1071,6 +1072,7 @@ main(void)
 	tcase_add_test(tc, a_task_goes_on_behind_its_answer);
 	tcase_add_test(tc, deadlines_pass_never_early_and_each_once);
 	tcase_add_test(tc, a_wheel_with_nothing_near_rests);
+	ignore_stalls();
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
 	srunner_free(sr);

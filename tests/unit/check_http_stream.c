@@ -9,6 +9,7 @@
 
 #include "lib/util/mem.h"
 #include "httpbed.h"
+#include "steady_clock.h"
 
 #define H          "Host: t\r\n"
 #define GET_NEXT   "GET /next HTTP/1.1\r\n" H "\r\n"
@@ -657,6 +658,7 @@ main(void)
 	tcase_add_test(tc, an_upgrade_that_cannot_be_is_refused);
 	tcase_add_test(tc, a_client_that_has_gone_cannot_be_taken);
 	tcase_add_loop_test(tc, without_memory_one_upload_suffers, 0, 2);
+	ignore_stalls();
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
 	srunner_free(sr);

@@ -355,7 +355,7 @@ main(void)
 	tcase_add_test(tc, a_supervisord_conf_keeps_any_text);
 	tcase_add_test(tc, a_unit_of_systemd_keeps_any_text);
 	tcase_add_test(tc, a_file_of_variables_keeps_any_text);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 	suite_add_tcase(s, tc);
 	srunner_run_all(r, CK_ENV);
 	failed = srunner_ntests_failed(r);

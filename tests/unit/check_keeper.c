@@ -23,7 +23,7 @@
 #include "lib/linux/progsock.h"
 
 #define WORKER         7
-#define DEADLINE       10000
+#define DEADLINE       30000
 #define STILL_WAITS_MS 200
 
 static int master; /* this process's end of the keeper's socket */

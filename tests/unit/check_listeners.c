@@ -216,7 +216,7 @@ wait_for_queued(const struct listener *ls, unsigned sum)
 {
 	unsigned now = 0, len, limit;
 
-	for (int tries = 0; tries < 5000 && now < sum; tries++) {
+	for (int tries = 0; tries < 30000 && now < sum; tries++) {
 		now = 0;
 		for (unsigned i = 0; i < ls->len; i++) {
 			ck_assert_int_eq(queue_length(ls->fds[i], &len, &limit), 0);
@@ -519,7 +519,7 @@ answer(int fd)
 	int served;
 	char byte;
 
-	ck_assert(waits(fd, 5000));
+	ck_assert(waits(fd, 30000));
 	served = accept(fd, NULL, NULL);
 	ck_assert_int_ge(served, 0);
 	ck_assert_int_eq(read(served, &byte, 1), 1);

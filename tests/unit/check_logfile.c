@@ -385,7 +385,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, several_files_become_one_stream);
 	tcase_add_test(tc, a_user_can_type_times);
 	tcase_add_test(tc, a_period_ends_after_its_beginning);
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 }
 
 int

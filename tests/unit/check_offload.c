@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "lib/util/mem.h"
+#include "runtime/offload.h"
 #include "runtime_support.h"
 
 #define POOL 2 /* threads; see main() */
@@ -384,8 +385,14 @@ done_at_the_end(struct brood_loop *l, int result, void *arg)
 static void *
 open_gate_later(void *arg)
 {
+	struct brood_loop_stats stats;
+
 	(void)arg;
-	(void)usleep(30000);
+	/* An open gate would let the queued work run before it is canceled. */
+	do {
+		(void)usleep(30000);
+		offload_stats(loop, &stats);
+	} while (stats.offloads_waiting > 0);
 	let_pool_go();
 	return NULL;
 }

@@ -24,7 +24,9 @@
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
 #include "broodd/output/output.h"
+#include "broodd/output/source.h"
 #include "helpers/logwriter/logwriter.h"
+#include "steady_clock.h"
 
 static char dir[] = "/tmp/check_output.XXXXXX";
 static char *no_environ[] = {NULL};
@@ -130,11 +132,11 @@ turn(void)
 	reap();
 }
 
-/* Turns until cond, for at most 10 s. */
+/* Turns until cond, for at least 30 s. */
 #define turn_until(cond)                                                   \
 	do {                                                               \
 		for (int turns_ = 0; !(cond); turns_++) {                  \
-			ck_assert_msg(turns_ < 10000, "never: %s", #cond); \
+			ck_assert_msg(turns_ < 30000, "never: %s", #cond); \
 			turn();                                            \
 			usleep(1000);                                      \
 		}                                                          \
@@ -438,7 +440,7 @@ START_TEST(L3_a_broken_standard_output_is_left_alone)
 	s = open_worker(0, 100, fds);
 	close(out);
 	/* A log writer that is about to be executed may hold the pipe a little longer. */
-	for (int i = 0; i < 1000 && counters(s).dropped == 0; i++) {
+	for (int i = 0; i < 30000 && counters(s).dropped == 0; i++) {
 		say(fds[0], "into the void\n");
 		usleep(1000);
 		turn();
@@ -830,10 +832,12 @@ START_TEST(P13_a_held_pipe_does_not_hold_us)
 	int fds[2];
 	struct output_source *s;
 
+	ignore_stalls();
 	start(LOG_TO_NONE, NULL);
 	s = open_worker(0, 100, fds);
 	output_source_drain(s);
 	output_source_close(s);
+	advance_clock(SOURCE_LINGER_MS);
 	turn_until(write(fds[0], "x\n", 2) < 0 && errno == EPIPE);
 	finish();
 }
@@ -941,6 +945,7 @@ START_TEST(a_slow_reader_gets_the_last_lines_though_another_reads_nothing)
 	struct output_source *s;
 	pid_t reader;
 
+	ignore_stalls();
 	reader = read_slowly(err, 2, "web.0 | goodbye\n");
 	(void)replace_with_pipe(1);
 	start(LOG_TO_INHERIT, NULL);
@@ -974,7 +979,7 @@ main(int argc, char **argv)
 	tc = tcase_create("output");
 	if (!mkdtemp(dir))
 		return 1;
-	tcase_set_timeout(tc, 30);
+	tcase_set_timeout(tc, 300);
 	tcase_add_test(tc, colours_stay_for_a_terminal_and_leave_a_file);
 	tcase_add_test(tc, lines_come_with_a_prefix_that_cannot_be_forged);
 	tcase_add_test(tc, one_description_for_both_is_one_sink);

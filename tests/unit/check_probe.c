@@ -17,6 +17,7 @@
 #include "run_suite.h"
 #include "lib/reuseport/queue.h"
 #include "skip.h"
+#include "steady_clock.h"
 
 static struct fake_loop f;
 
@@ -514,7 +515,7 @@ ask(unsigned slot, const char *path, uint64_t timeout_ms)
 START_TEST(an_operator_asks_one_worker)
 {
 	answers[0] = "HTTP/1.1 404 Not Found\r\n\r\n";
-	(void)ask(1, "/x", 5000);
+	(void)ask(1, "/x", 30000);
 	for (int i = 0; i < FAKE_LONG_MS / 5 && results == 0; i++)
 		(void)fake_loop_run(&f, has_result, 5);
 	ck_assert_uint_eq(results, 1);
@@ -544,7 +545,7 @@ END_TEST
 
 START_TEST(an_operator_goes_away)
 {
-	struct probe *p = ask(1, "/", 5000);
+	struct probe *p = ask(1, "/", 30000);
 
 	fake_loop_pass(&f, 20);
 	probe_cancel(p);
@@ -603,5 +604,6 @@ add_tests(TCase *tcase)
 int
 main(void)
 {
+	ignore_stalls();
 	return run_suite("probe", set_up, tear_down, add_tests);
 }

@@ -293,7 +293,8 @@ START_TEST(a_full_queue_without_a_worker_wakes_nobody)
 	} while (f.looks != looks && seconds++ < 20);
 	ck_assert_uint_eq(f.looks, looks);
 	be(1, WORKER_STARTING);
-	fake_loop_pass(&f, 100);
+	for (int i = 0; i < 3000 && f.looks == looks; i++)
+		fake_loop_pass(&f, 10);
 	ck_assert_uint_gt(f.looks, looks);
 	ck_assert_int_eq(close(client), 0);
 }
@@ -399,7 +400,7 @@ END_TEST
 static void
 add_tests(TCase *tcase)
 {
-	tcase_set_timeout(tcase, 60);
+	tcase_set_timeout(tcase, 300);
 	tcase_add_test(tcase, an_idle_app_wakes_nobody);
 	tcase_add_test(tcase, what_waits_is_told_until_it_is_gone);
 	tcase_add_test(tcase, a_twin_that_nobody_holds_is_watched);

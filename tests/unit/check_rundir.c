@@ -6,6 +6,7 @@
 #include <signal.h>
 #include <sys/file.h>
 #include <sys/socket.h>
+#include <sys/syscall.h>
 #include <sys/un.h>
 
 #include "lib/util/err.h"
@@ -211,29 +212,32 @@ START_TEST(lock_is_held_once_and_names_the_pid)
 }
 END_TEST
 
+static int shared_fd = -1;
+
+/* Replaces the C library's function, to release the shared lock once it has been in the way. */
+int
+flock(int fd, int operation)
+{
+	int r = (int)syscall(SYS_flock, fd, operation);
+
+	if (operation == LOCK_UN)
+		fd_close(&shared_fd);
+	return r;
+}
+
 /* rundir_clean() of an instance with a shorter name has a shared lock for a moment, and `brood start`, too. */
 START_TEST(lock_is_free_while_others_look_whether_it_is_held)
 {
-	int fd = rundir_lock(test_dir, "web.app", &err), told[2];
-	char byte;
-	pid_t pid;
+	int fd = rundir_lock(test_dir, "web.app", &err);
 
 	ck_assert_int_ge(fd, 0);
 	fd_close(&fd);
-	ck_assert_int_eq(pipe2(told, O_CLOEXEC), 0);
-	pid = fork();
-	if (pid == 0) {
-		fd = open(in_dir("web.app.lock"), O_RDONLY | O_CLOEXEC);
-		(void)flock(fd, LOCK_SH);
-		(void)!write(told[1], "", 1);
-		(void)usleep(20000);
-		_exit(0);
-	}
-	ck_assert_int_eq(read(told[0], &byte, 1), 1);
+	shared_fd = open(in_dir("web.app.lock"), O_RDONLY | O_CLOEXEC);
+	ck_assert_int_eq(flock(shared_fd, LOCK_SH), 0);
 	fd = rundir_lock(test_dir, "web.app", &err);
 	ck_assert_msg(fd >= 0, "%s", err.text);
 	fd_close(&fd);
-	ck_assert_int_eq(waitpid(pid, NULL, 0), pid);
+	ck_assert_int_eq(shared_fd, -1);
 }
 END_TEST
 

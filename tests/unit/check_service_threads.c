@@ -376,7 +376,7 @@ END_TEST
 static void
 add_tests(TCase *tc)
 {
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 	tcase_add_loop_test(tc, a_spinning_handler_delays_no_other_request, 1, 3);
 	tcase_add_test(tc, bodies_stream_in_both_directions);
 	tcase_add_loop_test(tc, a_quiet_stream_is_canceled_when_its_client_leaves, 0, 2);

@@ -50,7 +50,7 @@ wait_for_exec(int status_fd, struct spawn_failure *failure)
 	int got;
 
 	while ((got = spawn_read_status(status_fd, failure)) == 0)
-		ck_assert_int_eq(poll(&p, 1, 10000), 1);
+		ck_assert_int_eq(poll(&p, 1, 30000), 1);
 	return got;
 }
 
@@ -303,7 +303,7 @@ START_TEST(s1_no_handler_of_the_parent_runs_in_the_child)
 		struct spawn_failure f;
 
 		ck_assert_int_eq(spawn_process(&spec, &r), 0);
-		while (poll(&(struct pollfd){.fd = r.status_fd, .events = POLLIN}, 1, 10000) < 0)
+		while (poll(&(struct pollfd){.fd = r.status_fd, .events = POLLIN}, 1, 30000) < 0)
 			;
 		ck_assert_int_eq(spawn_read_status(r.status_fd, &f), 1);
 		while (waitpid(r.pid, NULL, 0) < 0 && errno == EINTR)

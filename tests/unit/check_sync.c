@@ -269,7 +269,7 @@ END_TEST
 static void
 add_tests(TCase *tc)
 {
-	tcase_set_timeout(tc, 60);
+	tcase_set_timeout(tc, 300);
 	tcase_add_loop_test(tc, a_mutex_is_held_across_waits_and_a_group_is_reusable, 0, 2);
 	tcase_add_loop_test(tc, misuse_is_an_error_and_a_canceled_task_can_clean_up, 0, 2);
 	tcase_add_loop_test(tc, timers_are_channels, 0, 3);

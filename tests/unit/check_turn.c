@@ -14,6 +14,7 @@
 #include "lib/util/mem.h"
 #include "run_suite.h"
 #include "runtime/phases.h"
+#include "steady_clock.h"
 
 static struct brood_loop *loop;
 static char said[4096];
@@ -322,8 +323,10 @@ recurses(struct brood_loop *l, void *arg)
 START_TEST(ticks_that_hold_up_the_loop_are_counted)
 {
 	struct brood_loop_stats stats;
-	uint64_t until_ns = uv_hrtime() + 60000000;
+	uint64_t until_ns;
 
+	ignore_stalls();
+	until_ns = uv_hrtime() + 60000000;
 	ck_assert_int_eq(brood_next_tick(loop, recurses, &until_ns), 0);
 	ck_assert_int_eq(brood_run(loop), 0);
 	brood_loop_stats(loop, &stats);
@@ -362,6 +365,7 @@ START_TEST(lag_is_the_longest_turn_and_sleep_is_not_busy)
 	uint64_t lag_us;
 	double busy;
 
+	ignore_stalls();
 	ck_assert_uint_ne(brood_set_timeout(loop, 1, computes, NULL), 0);
 	ck_assert_uint_ne(brood_set_timeout(loop, 300, say, "end"), 0);
 	ck_assert_int_eq(brood_run(loop), 0);
@@ -415,6 +419,7 @@ polls_and_writes(struct brood_loop *l, void *arg)
 
 START_TEST(somebody_else_may_sleep)
 {
+	ignore_stalls();
 	ck_assert_int_eq(pipe(pipe_fds), 0);
 	n_slept = 0;
 	loop_set_sleep(loop, sleeps_in_poll, &n_slept);
@@ -596,7 +601,7 @@ END_TEST
 static void
 add_tests(TCase *c)
 {
-	tcase_set_timeout(c, 60);
+	tcase_set_timeout(c, 300);
 	tcase_add_test(c, a_queue_keeps_its_order_while_it_wraps_and_grows);
 	tcase_add_test(c, a_queue_that_was_long_gives_its_memory_back);
 	tcase_add_test(c, an_id_that_was_removed_names_nothing_again);

@@ -173,7 +173,7 @@ main(void)
 	SRunner *r;
 	int failed;
 
-	tcase_set_timeout(t, 60);
+	tcase_set_timeout(t, 300);
 	tcase_add_test(t, array_grows_geometrically_and_keeps_its_items);
 	tcase_add_test(t, array_is_unchanged_after_a_failure);
 	tcase_add_test(t, lines_end_at_a_newline_or_at_the_end);

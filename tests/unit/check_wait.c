@@ -605,19 +605,21 @@ visit_unix(void *arg)
 static void
 accept_all(struct brood_loop *l, void *arg)
 {
-	int conn = accept(listener, NULL, NULL);
+	int conn = accept(listener, NULL, NULL), *left = arg;
 
-	(void)arg;
-	if (conn < 0)
-		return;
-	(void)close(conn);
-	(void)brood_set_timeout(l, 1, accept_all, NULL);
+	if (conn >= 0) {
+		(void)close(conn);
+		--*left;
+	}
+	if (*left > 0)
+		(void)brood_set_timeout(l, 1, accept_all, left);
 }
 
 START_TEST(a_full_backlog_of_a_unix_socket_is_waited_for)
 {
 	struct sockaddr_un name = {.sun_family = AF_UNIX};
 	struct brood_task *visits[8];
+	int left = 8;
 
 	(void)snprintf(name.sun_path + 1, sizeof name.sun_path - 1, "check_wait.%d", getpid());
 	listener = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
@@ -627,9 +629,7 @@ START_TEST(a_full_backlog_of_a_unix_socket_is_waited_for)
 		visits[i] = brood_go(loop, 0, visit_unix, &name);
 	ck_assert_int_ne(visits[7]->state, TASK_ENDED);
 	(void)fcntl(listener, F_SETFL, O_NONBLOCK);
-	/* Again, until nobody came for a while: the last ones try every few milliseconds. */
-	for (int i = 0; i < 200; i++)
-		(void)brood_set_timeout(loop, (uint64_t)i, accept_all, NULL);
+	accept_all(loop, &left);
 	ck_assert_int_eq(brood_run(loop), 0);
 	for (int i = 0; i < 8; i++)
 		ck_assert_int_eq(brood_join(visits[i]), 0);

@@ -8,6 +8,7 @@
 #include "lib/util/mem.h"
 #include "runtime/phases.h"
 #include "worker/orders.h"
+#include "steady_clock.h"
 
 /* --- frames ---------------------------------------------------------------------------------- */
 
@@ -1031,6 +1032,7 @@ main(void)
 	tcase_add_test(tc, a_service_manager_is_told_by_its_socket);
 	suite_add_tcase(suite, tc);
 	runner = srunner_create(suite);
+	ignore_stalls();
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);
 	srunner_free(runner);

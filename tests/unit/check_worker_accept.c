@@ -11,6 +11,7 @@
 #include <uv.h>
 
 #include "lib/util/mem.h"
+#include "steady_clock.h"
 
 static int listeners[300];
 static int clients[1000];
@@ -892,6 +893,7 @@ main(void)
 	tcase_add_test(tc, wait_set_without_memory);
 	suite_add_tcase(suite, tc);
 	runner = srunner_create(suite);
+	ignore_stalls();
 	srunner_run_all(runner, CK_ENV);
 	failed = srunner_ntests_failed(runner);
 	srunner_free(runner);

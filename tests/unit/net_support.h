@@ -207,7 +207,7 @@ whose(const int *fds, unsigned n)
 {
 	int found = -1, conn;
 
-	for (int ms = 0; found < 0 && ms < 10000; ms++) {
+	for (int ms = 0; found < 0 && ms < 30000; ms++) {
 		for (unsigned i = 0; i < n; i++)
 			if (queued(fds[i]) > 0)
 				found = (int)i;

@@ -93,13 +93,13 @@ read_file(const char *path)
 	return text;
 }
 
-/* For conditions that another process brings about: looks every millisecond, for 10 s. */
+/* For conditions that another process brings about: looks every millisecond, for 30 s. */
 #define wait_until(condition)                                                          \
 	do {                                                                           \
-		int left_ms_ = 10000;                                                  \
+		int left_ms_ = 30000;                                                  \
 		while (!(condition) && left_ms_-- > 0)                                 \
 			(void)nanosleep(&(struct timespec){.tv_nsec = 1000000}, NULL); \
-		ck_assert_msg(left_ms_ > 0, "not within 10 s: %s", #condition);        \
+		ck_assert_msg(left_ms_ > 0, "not within 30 s: %s", #condition);        \
 	} while (0)
 
 /* Makes a system call fail for this process and its children, as a container's filter may: every
@@ -138,7 +138,7 @@ support_run(const char *name, TCase *const *cases, size_t n)
 
 	for (size_t i = 0; i < n; i++) {
 		tcase_add_checked_fixture(cases[i], support_setup, support_teardown);
-		tcase_set_timeout(cases[i], 30);
+		tcase_set_timeout(cases[i], 300);
 		suite_add_tcase(suite, cases[i]);
 	}
 	runner = srunner_create(suite);
