@@ -17,7 +17,7 @@ nothing_left(struct brood_loop *loop)
 void
 unref_timer(struct brood_loop *loop)
 {
-	brood_unref(loop, brood_set_timeout(loop, 1000, say, "never"));
+	brood_unref(loop, brood_set_timeout(loop, 3600000, say, "never"));
 	(void)brood_set_timeout(loop, 5, say, "timer");
 }
 

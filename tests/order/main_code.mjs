@@ -2,7 +2,8 @@
 import { setTimeout as sleep } from 'timers/promises';
 import { say } from './say.cjs';
 
+const slept = sleep(5);
 setTimeout(say, 200, 'timer');
-await sleep(5);
+await slept;
 say('main ends');
 process.exitCode = 7;

@@ -2,7 +2,7 @@
 import { setTimeout as sleep } from 'timers/promises';
 import { say } from './say.cjs';
 
-setTimeout(say, 1000, 'never');
+setTimeout(say, 3600000, 'never');
 await sleep(5);
 say('main fails');
 throw new Error('wanted');

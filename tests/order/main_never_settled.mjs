@@ -10,8 +10,8 @@ async function wait() {
 	await second;
 }
 
-setTimeout(say, 300, 'timer');
 const first = wait();
+setTimeout(say, 300, 'timer');
 second = (async () => { await first; })();
 await second;
 say('never');

@@ -2,6 +2,7 @@
 import { setTimeout as sleep } from 'timers/promises';
 import { say } from './say.cjs';
 
+const slept = sleep(5);
 setTimeout(say, 200, 'timer');
-await sleep(5);
+await slept;
 say('main ends');

@@ -6,5 +6,5 @@ setTimeout(() => {
 	say('stop');
 	process.exit(4);
 }, 5);
-await sleep(5000);
+await sleep(3600000);
 say('never');

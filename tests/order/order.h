@@ -1,6 +1,9 @@
 /*
  * order: the programs that Node runs as NAME.cjs or NAME.mjs, as functions of the same names. They
  * stand on brood.h, and where Node has a handle, on libuv.
+ *
+ * A process may be descheduled between any two lines. So of two timers, the one that must fire
+ * first is set first, unless the other is an hour long.
  */
 #ifndef BROOD_TESTS_ORDER_H
 #define BROOD_TESTS_ORDER_H

@@ -5,7 +5,7 @@ const abort = new AbortController();
 
 async function wait(name) {
 	try {
-		await sleep(5000, null, { signal: abort.signal });
+		await sleep(3600000, null, { signal: abort.signal });
 	} catch (error) {
 		say(name + ' is cancelled');
 	}

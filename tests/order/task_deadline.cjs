@@ -3,11 +3,10 @@ const { setTimeout: sleep } = require('timers/promises');
 const { say } = require('./say.cjs');
 
 async function task() {
-	const signal = AbortSignal.timeout(1000);
-	await sleep(1, null, { signal });
+	await sleep(1, null, { signal: AbortSignal.timeout(3600000) });
 	say('slept');
 	try {
-		await sleep(5000, null, { signal });
+		await sleep(3600000, null, { signal: AbortSignal.timeout(5) });
 	} catch (error) {
 		say('too late');
 	}

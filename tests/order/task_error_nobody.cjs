@@ -11,4 +11,4 @@ async function child() {
 }
 
 child();
-setTimeout(say, 1000, 'never');
+setTimeout(say, 3600000, 'never');

@@ -200,7 +200,7 @@ static int
 join_in_turn(void *arg)
 {
 	static struct child slow = {"slow", 30, 30}, fast = {"fast", 5, 5};
-	struct brood_task *first = go_child(arg, &slow), *second = go_child(arg, &fast);
+	struct brood_task *second = go_child(arg, &fast), *first = go_child(arg, &slow);
 
 	sayf("joined %d", brood_join(first));
 	sayf("joined %d", brood_join(second));
@@ -298,7 +298,7 @@ void
 task_error_nobody(struct brood_loop *loop)
 {
 	(void)brood_go(loop, 0, fail_with_queues, loop);
-	(void)brood_set_timeout(loop, 1000, say, "never");
+	(void)brood_set_timeout(loop, 3600000, say, "never");
 }
 
 static void
@@ -326,9 +326,11 @@ join_all(void *arg)
 {
 	static struct child slow = {"slow", 40, 0}, fast = {"fast", 5, 0},
 	                    middle = {"middle", 20, 0};
-	struct brood_task *tasks[] = {
-	    go_child(arg, &slow), go_child(arg, &fast), go_child(arg, &middle)};
+	struct brood_task *tasks[3];
 
+	tasks[1] = go_child(arg, &fast);
+	tasks[2] = go_child(arg, &middle);
+	tasks[0] = go_child(arg, &slow);
 	if (brood_all(tasks, 3) == 0)
 		say(arg, "all");
 	return 0;
@@ -343,8 +345,8 @@ tasks_all(struct brood_loop *loop)
 static int
 join_all_but_one(void *arg)
 {
-	static struct child slow = {"slow", 5000, 0}, fast = {"fast", 5, 0},
-	                    middle = {"middle", 20, -EIO}, slow_too = {"slow too", 5000, 0};
+	static struct child slow = {"slow", 3600000, 0}, fast = {"fast", 5, 0},
+	                    middle = {"middle", 20, -EIO}, slow_too = {"slow too", 3600000, 0};
 	struct brood_task *tasks[] = {go_child(arg, &slow), go_child(arg, &fast),
 	    go_child(arg, &middle), go_child(arg, &slow_too)};
 
@@ -362,7 +364,7 @@ tasks_all_but_one(struct brood_loop *loop)
 static int
 join_any(void *arg)
 {
-	static struct child slow = {"slow", 5000, 0}, fast = {"fast", 5, -EIO},
+	static struct child slow = {"slow", 3600000, 0}, fast = {"fast", 5, -EIO},
 	                    middle = {"middle", 20, 20};
 	struct brood_task *tasks[] = {
 	    go_child(arg, &slow), go_child(arg, &fast), go_child(arg, &middle)};
@@ -383,8 +385,10 @@ static int
 join_any_of_none(void *arg)
 {
 	static struct child slow = {"slow", 40, -EIO}, fast = {"fast", 5, -EINVAL};
-	struct brood_task *tasks[] = {go_child(arg, &slow), go_child(arg, &fast)};
+	struct brood_task *tasks[2];
 
+	tasks[1] = go_child(arg, &fast);
+	tasks[0] = go_child(arg, &slow);
 	if (brood_any(tasks, 2, NULL) == -EIO)
 		say(arg, "error: wanted");
 	return 0;
@@ -403,9 +407,9 @@ static struct brood_task *cancelled;
 static int
 wait_twice(void *arg)
 {
-	if (brood_sleep(5000) == -ECANCELED)
+	if (brood_sleep(3600000) == -ECANCELED)
 		say(arg, "this is cancelled");
-	if (brood_sleep(5000) == -ECANCELED)
+	if (brood_sleep(3600000) == -ECANCELED)
 		say(arg, "the next is cancelled");
 	return 0;
 }
@@ -429,10 +433,11 @@ task_cancelled(struct brood_loop *loop)
 static int
 wait_until_deadline(void *arg)
 {
-	brood_deadline(1000);
+	brood_deadline(3600000);
 	(void)brood_sleep(1);
 	say(arg, "slept");
-	if (brood_sleep(5000) == -ETIMEDOUT)
+	brood_deadline(5);
+	if (brood_sleep(3600000) == -ETIMEDOUT)
 		say(arg, "too late");
 	return 0;
 }
@@ -451,21 +456,21 @@ static struct child settled = {"main ends", 5, 0}, code = {"main ends", 5, 7},
 void
 main_settled(struct brood_loop *loop)
 {
-	(void)brood_set_timeout(loop, 200, say, "timer");
 	(void)brood_main(loop, child, &settled);
+	(void)brood_set_timeout(loop, 200, say, "timer");
 }
 
 void
 main_code(struct brood_loop *loop)
 {
-	(void)brood_set_timeout(loop, 200, say, "timer");
 	(void)brood_main(loop, child, &code);
+	(void)brood_set_timeout(loop, 200, say, "timer");
 }
 
 void
 main_fails(struct brood_loop *loop)
 {
-	(void)brood_set_timeout(loop, 1000, say, "never");
+	(void)brood_set_timeout(loop, 3600000, say, "never");
 	(void)brood_main(loop, child, &fails);
 }
 
@@ -491,8 +496,8 @@ wait_for_first(void *first)
 void
 main_never_settled(struct brood_loop *loop)
 {
-	(void)brood_set_timeout(loop, 300, say, "timer");
 	waits_for = brood_main(loop, wait_for_first, brood_go(loop, 0, wait_for_second, loop));
+	(void)brood_set_timeout(loop, 300, say, "timer");
 }
 
 static void
@@ -507,7 +512,7 @@ stop(struct brood_loop *loop, void *arg)
 static int
 wait_long(void *arg)
 {
-	if (brood_sleep(5000) == 0)
+	if (brood_sleep(3600000) == 0)
 		say(arg, "never");
 	return 0;
 }

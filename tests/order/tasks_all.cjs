@@ -8,7 +8,9 @@ async function child(name, ms) {
 }
 
 async function parent() {
-	await Promise.all([child('slow', 40), child('fast', 5), child('middle', 20)]);
+	const fast = child('fast', 5), middle = child('middle', 20), slow = child('slow', 40);
+
+	await Promise.all([slow, fast, middle]);
 	say('all');
 }
 

@@ -16,8 +16,8 @@ async function child(name, ms, fails) {
 }
 
 async function parent() {
-	const tasks = [child('slow', 5000, false), child('fast', 5, false), child('middle', 20, true),
-		child('slow too', 5000, false)];
+	const tasks = [child('slow', 3600000, false), child('fast', 5, false), child('middle', 20, true),
+		child('slow too', 3600000, false)];
 	try {
 		await Promise.all(tasks);
 	} catch (error) {

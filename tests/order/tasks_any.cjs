@@ -17,7 +17,7 @@ async function child(name, ms, fails) {
 }
 
 async function parent() {
-	const tasks = [child('slow', 5000, false), child('fast', 5, true), child('middle', 20, false)];
+	const tasks = [child('slow', 3600000, false), child('fast', 5, true), child('middle', 20, false)];
 	const result = await Promise.any(tasks);
 	abort.abort();
 	await Promise.allSettled(tasks);

@@ -9,8 +9,10 @@ async function child(name, ms) {
 }
 
 async function parent() {
+	const fast = child('fast', 5), slow = child('slow', 40);
+
 	try {
-		await Promise.any([child('slow', 40), child('fast', 5)]);
+		await Promise.any([slow, fast]);
 	} catch (error) {
 		say('error: wanted');
 	}

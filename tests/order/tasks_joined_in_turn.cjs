@@ -9,7 +9,7 @@ async function child(name, ms) {
 }
 
 async function parent() {
-	const slow = child('slow', 30), fast = child('fast', 5);
+	const fast = child('fast', 5), slow = child('slow', 30);
 	say('joined ' + await slow);
 	say('joined ' + await fast);
 }

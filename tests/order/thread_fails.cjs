@@ -11,5 +11,5 @@ if (isMainThread) {
 	});
 } else {
 	setTimeout(() => { throw new Error('wanted'); }, 1);
-	setTimeout(say, 1000, 'never');
+	setTimeout(say, 3600000, 'never');
 }

@@ -133,7 +133,7 @@ fail_soon(struct brood_loop *loop, struct brood_port *parent, void *arg)
 {
 	(void)parent;
 	(void)brood_set_timeout(loop, 1, fail, arg);
-	(void)brood_set_timeout(loop, 1000, say, "never");
+	(void)brood_set_timeout(loop, 3600000, say, "never");
 	return 0;
 }
 

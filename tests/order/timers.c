@@ -30,10 +30,13 @@ timers_of_one_length(struct brood_loop *loop)
 void
 timers_by_time(struct brood_loop *loop)
 {
+	first = brood_set_timeout(loop, 3600000, say, "never");
 	(void)brood_set_timeout(loop, 30, say, "timer 30");
+	spin(30);
 	(void)brood_set_timeout(loop, 10, say, "timer 10");
 	(void)brood_set_timeout(loop, 20, say, "timer 20");
-	spin(60);
+	(void)brood_set_timeout(loop, 25, clear, &first);
+	spin(30);
 }
 
 void
