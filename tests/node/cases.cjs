@@ -86,7 +86,10 @@ async function until(what, condition) {
 
 // What one worker has to say to the others, and to conformance.cjs.
 const fileOf = (name, of) => path.join(out, `${name}.${of}`);
-const note = (name, value) => fs.writeFileSync(fileOf(name, slot), JSON.stringify(value));
+const note = (name, value) => {
+	fs.writeFileSync(fileOf(name, `${slot}.new`), JSON.stringify(value));
+	fs.renameSync(fileOf(name, `${slot}.new`), fileOf(name, slot));
+};
 const noteOf = (name, of) => {
 	try {
 		return JSON.parse(fs.readFileSync(fileOf(name, of), 'utf8'));
@@ -599,15 +602,18 @@ const cases = {
 	'11 a shell that becomes node': { shell: true, serves: true },
 };
 
-// A server that answers /, takes its time for /slow, and leaves as it is told by /leave.
+// A server that answers /, holds /slow until it is disconnected, and leaves as it is told by /leave.
 async function lives({ timer, exclusive, how }) {
 	const server = http.createServer((request, response) => {
 		if (request.url === '/leave') {
 			response.end('leaving');
 			response.on('finish', () => leave(how));
+		} else if (request.url === '/slow') {
+			note('slow', true);
+			until('the server is closed', () => !server.listening)
+				.then(() => response.end(`pid ${process.pid}`));
 		} else {
-			setTimeout(() => response.end(`pid ${process.pid}`),
-				request.url === '/slow' ? 1500 : 0);
+			response.end(`pid ${process.pid}`);
 		}
 	});
 

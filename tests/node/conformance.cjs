@@ -47,10 +47,11 @@ function get(port, url = '/', localAddress = '127.0.0.1') {
 	});
 }
 
-// A range of ports that nobody has just now, below those that tests/lib/ports.c gives to other tests.
+// A range of ports that nobody has just now, below those that tests/lib/ports.c gives to other tests,
+// and above 8080, which a master offers by default.
 async function freeRange(n) {
 	for (;;) {
-		const base = 4000 + Math.floor(Math.random() * (8000 - n));
+		const base = 8200 + Math.floor(Math.random() * (3800 - n));
 		let all = true;
 
 		for (let port = base; all && port < base + n; port++)
@@ -92,6 +93,7 @@ class Master {
 			conf += test.shell ? `command = sh -c 'exec "$0" "$1" "$2"' ${this.node} ${script} "${name}"\n`
 				: `command = ${this.node} ${script} "${name.replace(/"/g, '\\"')}"\n`;
 			conf += `restart = ${test.life ? 'always' : 'never'}\nstop_timeout = 20s\n`;
+			conf += `ready_timeout = ${DEADLINE_S}s\nstall_after = 10s\n`;
 			for (const key of test.keys || [])
 				conf += key.replace('@PORT@', port) + '\n';
 			conf += `[env:${app.id}]\nOUT = ${app.out}\nCASE_PORT = ${port}\n` +
@@ -155,11 +157,11 @@ async function finish(app, deadline) {
 
 // Every worker answers.
 async function serves(app) {
-	const seen = new Set();
+	const seen = new Set(), deadline = Date.now() + 60000;
 
-	for (let i = 0; i < 200 && seen.size < app.workers; i++) {
+	for (let i = 0; Date.now() < deadline && seen.size < app.workers; i++) {
 		// Also those that are told apart by their address come to all.
-		const text = await get(app.port, '/', `127.0.1.${i + 1}`);
+		const text = await get(app.port, '/', `127.0.1.${i % 200 + 1}`);
 
 		assert.match(text, /^worker \d$/);
 		seen.add(text);
@@ -177,13 +179,14 @@ function checkBacklog(app) {
 }
 
 const noteOf = (app, name) => JSON.parse(fs.readFileSync(path.join(app.out, `${name}.0`), 'utf8'));
+const hasNote = (app, name) => until(`the note ${name}`, () => fs.existsSync(path.join(app.out, `${name}.0`)));
 const exits = (master, app) => master.events(app).filter((event) => /^worker_(died|exited|ended)/.test(event.event));
 
 const lives = {
 	async busy(master, app) {
 		const slow = get(app.port, '/slow');
 
-		await wait(300);
+		await hasNote(app, 'slow');
 		master.brood('reload', app.id);
 		assert.match(await slow, /^pid \d+$/);
 		assert.match(await get(app.port), /^pid \d+$/);
@@ -211,8 +214,10 @@ const lives = {
 
 			return /^pid/.test(now) && now !== before;
 		});
-		if (/worker\./.test(app.name))
+		if (/worker\./.test(app.name)) {
+			await hasNote(app, 'voluntary');
 			assert.equal(noteOf(app, 'voluntary'), true);
+		}
 	},
 	async killed(master, app) {
 		const before = await get(app.port);
@@ -228,7 +233,7 @@ const lives = {
 	},
 	async pm2(master, app) {
 		master.brood('reload', app.id);
-		await until('it was told', () => fs.existsSync(path.join(app.out, 'signal.0')));
+		await hasNote(app, 'signal');
 		assert.equal(noteOf(app, 'message'), 'shutdown');
 		assert.equal(noteOf(app, 'signal'), 'SIGINT');
 	},

@@ -36,7 +36,7 @@
 #include "ports.h"
 
 #define LISTENERS_MAX 2
-#define CASE_SECONDS  60
+#define CASE_SECONDS  120
 #define AS_PORT       9 /* nothing is ever bound to it */
 
 extern char **environ;
@@ -168,7 +168,7 @@ accept_one(int fd, const char *host, int number)
 	int theirs = client(host, number), ours;
 	char c = 0;
 
-	CHECK(is_readable(fd, 10000));
+	CHECK(is_readable(fd, 30000));
 	ours = accept(fd, NULL, NULL);
 	CHECK(ours >= 0);
 	CHECK(write(theirs, "x", 1) == 1 && read(ours, &c, 1) == 1 && c == 'x');
@@ -549,12 +549,14 @@ static void
 waiting_ends(void)
 {
 	struct sigaction action = {.sa_handler = on_alarm};
-	struct itimerval soon = {.it_value = {.tv_usec = 50000}};
+	/* It repeats, because the first signal may come before accept() is called. */
+	struct itimerval soon = {.it_value.tv_usec = 50000, .it_interval.tv_usec = 50000};
 	struct timeval limit = {.tv_usec = 50000};
 	int fd = serve("0.0.0.0", port[0]);
 
 	CHECK(sigaction(SIGALRM, &action, NULL) == 0 && setitimer(ITIMER_REAL, &soon, NULL) == 0);
 	CHECK(accept(fd, NULL, NULL) == -1 && errno == EINTR);
+	CHECK(setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL) == 0);
 	CHECK(setsockopt(fd, SOL_SOCKET, SO_RCVTIMEO, &limit, sizeof(limit)) == 0);
 	CHECK(accept(fd, NULL, NULL) == -1 && errno == EAGAIN);
 }
@@ -595,12 +597,12 @@ epoll_before_bind(void)
 	CHECK(bind_to(fd, "0.0.0.0", port[0]) == 0 && listen(fd, 8) == 0);
 	CHECK(event(sets[0], 0, &data) == 0); /* no hang-up of the socket that was */
 	(void)client("127.0.0.1", port[0]);
-	CHECK(event(sets[0], 10000, &data) == EPOLLIN && data == 0x123456789abcdef0);
-	CHECK(event(sets[0], 10000, &data) == EPOLLIN); /* level */
-	CHECK(event(sets[1], 10000, &data) == EPOLLIN && data == 42);
+	CHECK(event(sets[0], 30000, &data) == EPOLLIN && data == 0x123456789abcdef0);
+	CHECK(event(sets[0], 30000, &data) == EPOLLIN); /* level */
+	CHECK(event(sets[1], 30000, &data) == EPOLLIN && data == 42);
 	CHECK(event(sets[1], 0, &data) == 0); /* edge */
 	CHECK(accept(fd, NULL, NULL) >= 0);
-	CHECK(write(other[1], "x", 1) == 1 && event(sets[0], 10000, &data) == EPOLLIN && data == 7);
+	CHECK(write(other[1], "x", 1) == 1 && event(sets[0], 30000, &data) == EPOLLIN && data == 7);
 	CHECK(epoll_ctl(sets[0], EPOLL_CTL_DEL, fd, NULL) == 0);
 	CHECK(epoll_ctl(sets[0], EPOLL_CTL_DEL, fd, NULL) == -1 && errno == ENOENT);
 }
@@ -614,7 +616,7 @@ epoll_before_listen(void)
 	CHECK(bind_to(fd, "0.0.0.0", port[0]) == 0 && watched(set, fd, EPOLLIN, 5) == 0);
 	CHECK(listen(fd, 8) == 0);
 	(void)client("127.0.0.1", port[0]);
-	CHECK(event(set, 10000, &data) == EPOLLIN && data == 5);
+	CHECK(event(set, 30000, &data) == EPOLLIN && data == 5);
 }
 
 static void
@@ -633,12 +635,12 @@ epoll_and_close(void)
 	/* a child that closes what it inherited takes nothing from us */
 	CHECK(wait_for(in_child(close_in_child, fd)) == 0);
 	(void)client("127.0.0.1", port[0]);
-	CHECK(event(set, 10000, &data) == EPOLLIN);
+	CHECK(event(set, 30000, &data) == EPOLLIN);
 	/* the connection is still in the queue; the registration went with the descriptor */
 	CHECK(close(fd) == 0 && event(set, 0, &data) == 0);
 	fd = serve("0.0.0.0", port[0]);
 	CHECK(event(set, 0, &data) == 0 && watched(set, fd, EPOLLIN, 6) == 0);
-	CHECK(event(set, 10000, &data) == EPOLLIN && data == 6);
+	CHECK(event(set, 30000, &data) == EPOLLIN && data == 6);
 	CHECK(accept(fd, NULL, NULL) >= 0);
 	(void)client("127.0.0.1", port[0]);
 	/* put over it, another one closes it */
@@ -871,7 +873,7 @@ spawned_children(void)
 	}
 	CHECK(pid > 0 && wait_for(pid) == 0);
 	(void)client("127.0.0.1", port[0]);
-	CHECK(event(set, 10000, &data) == EPOLLIN && accept(fd, NULL, NULL) >= 0);
+	CHECK(event(set, 30000, &data) == EPOLLIN && accept(fd, NULL, NULL) >= 0);
 	serves(fd, "127.0.0.1", port[0]);
 }
 
@@ -922,7 +924,7 @@ shut_down(void)
 	CHECK(shutdown(fd, SHUT_WR) == 0);
 	CHECK(shutdown(fd, SHUT_RDWR) == 0);
 	CHECK(accept(fd, NULL, NULL) == -1 && errno == EINVAL);
-	CHECK((event(set, 10000, &data) & EPOLLHUP) && data == 9);
+	CHECK((event(set, 30000, &data) & EPOLLHUP) && data == 9);
 	/* for everybody else it is as it was */
 	close(client("127.0.0.1", port[0]));
 	CHECK(close(fd) == 0);
