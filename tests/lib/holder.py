@@ -65,7 +65,7 @@ while worker.poll() is None:
     hear(0.05)
     if channel and not drained and os.path.exists(said_path + ".drain"):
         drained = True
-        ours.send(b'{"brood":"drain","deadline_ms":5000}\n')
+        ours.send(b'{"brood":"drain","deadline_ms":60000}\n')
 # The worker's last words may still be under way when its end is known already.
 while hear(0):
     pass

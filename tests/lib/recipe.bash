@@ -38,21 +38,27 @@ recipe_stands() {
 }
 
 recipe_serves() {
-	local slots
+	local seen=() workers
 
 	[[ $(get /) == "slot "*", pid "* ]]
 	[ "$(app '.slots[].tier' | sort -u)" = "$1" ]
-	slots=$(for _ in {1..60}; do get /; done | cut -d, -f1 | sort -u | wc -l)
-	[ "$slots" = "$(app .workers)" ]
+	workers=$(app .workers)
+	retry_until 60 recipe_all_have_answered
+}
+
+# Asks once more, and notes the slot in the caller's `seen`.
+recipe_all_have_answered() {
+	[[ $(get /) =~ ^slot\ ([0-9]+), ]] || return 1
+	seen[BASH_REMATCH[1]]=1
+	[ "${#seen[@]}" = "$workers" ]
 }
 
 recipe_reloads() {
-	local code load
+	local answer client load
 
-	curl -s -o /dev/null --max-time 60 -w '%{http_code}' \
-		"http://127.0.0.1:$PORT/io?ms=1500" > "$T/code" 3>&- &
-	code=$!
-	PIDS+=("$code")
+	# The connection outlives the response, so is_asked cannot come too late.
+	exec {client}<> "/dev/tcp/127.0.0.1/$PORT"
+	printf 'GET /io?ms=3000 HTTP/1.1\r\nHost: x\r\n\r\n' >&"$client"
 	retry_until 20 is_asked
 	"$top_builddir/tests/bench/load" -p "$PORT" -d 0 -r 50 -t $SLOW > "$T/load" 3>&- &
 	load=$!
@@ -65,8 +71,9 @@ recipe_reloads() {
 	kill -TERM "$load"
 	wait "$load" || true
 	recipe_no_failure
-	wait "$code"
-	[ "$(cat "$T/code")" = 200 ]
+	read -r -t 60 -u "$client" answer
+	[[ $answer == *" 200 "* ]]
+	exec {client}>&-
 	[ "$(ctl events --json -n 1000 | jq -r 'select(.event == "worker_died").text')" = "" ]
 }
 
@@ -78,6 +85,7 @@ recipe_survives_a_standstill() {
 	retry_until 20 recipe_stands "$pid"
 	recipe_load 1 200
 	[ "$(jq -r ".by_worker[\"$pid\"] // 0" "$T/load")" = 0 ]
+	"$TOOLS_DIR/get" -t 60 -s 127.98.0.1 "$PORT" / # certain to arrive at the stopped worker's socket
 	kill -CONT "$pid"
 	retry_until 30 recipe_told_of_taking_over
 }

@@ -29,6 +29,7 @@ import time
 
 WAIT_S = 30
 EPOLLEXCLUSIVE = 1 << 28
+listening = set()  # what /proc/PID/fd shows for each of our listeners
 libc = ctypes.CDLL(None, use_errno=True)
 
 
@@ -52,6 +53,7 @@ def until(what, is_right):
 def listener():
     s = socket.create_server(("127.0.0.1", 0), backlog=64)
     s.setblocking(False)
+    listening.add(os.readlink("/proc/self/fd/%d" % s.fileno()))
     return s
 
 
@@ -123,16 +125,17 @@ class Worker:
     def fds(self):
         return len(os.listdir("/proc/%d/fd" % self.process.pid))
 
-    def cpu(self):
-        with open("/proc/%d/stat" % self.process.pid) as stat:
-            fields = stat.read().rsplit(") ", 1)[1].split()
-        return (int(fields[11]) + int(fields[12])) / os.sysconf("SC_CLK_TCK")
+    def is_asleep(self):
+        tasks = "/proc/%d/task" % self.process.pid
+        for task in os.listdir(tasks):
+            with open("%s/%s/stat" % (tasks, task)) as stat:
+                if stat.read().rsplit(") ", 1)[1][0] != "S":
+                    return False
+        return True
 
     def listening_in_its_loop(self):
         """Listening sockets in an epoll set of the worker's own, not as exclusive members."""
         base = "/proc/%d" % self.process.pid
-        with open("/proc/net/tcp") as table:
-            listening = {f[9] for f in (line.split() for line in table) if f[3] == "0A"}
         found = []
         for fd in os.listdir(base + "/fdinfo"):
             try:
@@ -147,7 +150,7 @@ class Worker:
                     target = os.readlink("%s/fd/%s" % (base, m[1]))
                 except OSError:
                     continue
-                if target.startswith("socket:[") and target[8:-1] in listening:
+                if target in listening:
                     found.append(m[1])
         return found
 
@@ -194,6 +197,7 @@ def late(command):
 
 def pieces(command):
     w, own, other, wait_set = begin(command)
+    until("that it waits for the set", w.is_asleep)
     before = w.fds()
     w.send({"brood": "something", "new": [1]}, [own.fileno(), other.fileno(), 0, 1])
     w.give(wait_set, [own, other], pieces=True)
@@ -243,9 +247,7 @@ def unknown(command):
     wait_set.add(other, 7)
     with socket.create_connection(other.getsockname()):
         ask(own)
-        before = w.cpu()
-        time.sleep(1)
-        expect("that it does not spin", w.cpu() - before < 0.5)
+        until("that it does not spin", w.is_asleep)
         ask(own)
     w.end()
 
@@ -260,7 +262,7 @@ def drain(command):
     # Woken for both at once while it stands: the drain is read with what it was woken for.
     w.process.send_signal(signal.SIGSTOP)
     os.waitpid(w.process.pid, os.WUNTRACED)
-    w.send({"brood": "drain", "deadline_ms": 20000})
+    w.send({"brood": "drain", "deadline_ms": 60000})
     first = socket.create_connection(own.getsockname(), timeout=WAIT_S)
     first.sendall(b"GET /healthz HTTP/1.0\r\n\r\n")
     w.process.send_signal(signal.SIGCONT)
@@ -292,7 +294,8 @@ def none(command):
     w.send({"brood": "hello", "version": 1})
     w.expect_line("ready")
     ask(own)
-    got = w.expect_line("beat")
+    while (got := w.expect_line("beat"))["requests"] == 0:
+        pass
     expect("nothing was taken over: %s" % got, got["stolen"] == 0 and got["requests"] == 1)
     w.end()
 

@@ -13,6 +13,8 @@
 #	heard N REGEX		the worker of slot N got such a line
 #	workers_state		pids and starts of the workers, and the master's number of descriptors
 #	workers_state_is STATE	whether that is the same
+#	is_asleep PID		it is waiting for something, and not for the CPU
+#	wakes_at_most PID N	it goes to sleep at most N times a second, measured for a second or more
 #	event_count NAME	how many events of that name the master knows
 
 app() {
@@ -39,6 +41,23 @@ workers_state() {
 
 is_asleep() {
 	[[ $(< "/proc/$1/stat") == *') S '* ]]
+}
+
+sleep_count() {
+	awk '/^voluntary_ctxt_switches/ { print $2 }' "/proc/$1/status"
+}
+
+# A busy machine can only lower the result: preemptions do not count, and the time that really
+# passed is measured around both samples.
+wakes_at_most() {
+	local began before count
+
+	began=$(uptime_cs)
+	before=$(sleep_count "$1")
+	sleep 1
+	count=$(($(sleep_count "$1") - before))
+	echo "woke $count times"
+	[ $((count * 100)) -le $(($2 * ($(uptime_cs) - began))) ]
 }
 
 workers_state_is() {

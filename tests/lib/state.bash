@@ -47,16 +47,16 @@ apps() {
 }
 
 unchanged() {
+	retry_until 20 app_is ready "${2:-}" || return 1 # a worker that waits for the CPU looks stalled
 	[ "$(pids "${2:-}")" = "$1" ] || {
 		echo "workers were $1, are $(pids "${2:-}")"
 		return 1
 	}
-	app_is ready "${2:-}"
 	answers "${MAIN_PORT:-$PORT}"
 }
 
 begin_load() {
-	"$top_builddir/tests/bench/load" -p "$PORT" "$@" > "$T/load" 2>> "$LOG" 3>&- &
+	"$top_builddir/tests/bench/load" -p "$PORT" -t 60000 "$@" > "$T/load" 2>> "$LOG" 3>&- &
 	LOAD=$!
 	PIDS+=("$LOAD")
 	retry_until 20 load_runs "$LOAD"
