@@ -265,7 +265,7 @@ END
 	retry_until 20 fds_at_most "$MASTER" "$fds"
 	# A death now is made good by the old configuration.
 	kill -KILL "${before% *}"
-	revived() { ready_is 2 && [ "$(pids)" != "$before" ]; }
+	revived() { [ "$(pids)" != "$before" ] && ready_is 2; }
 	retry_until 20 revived
 	# Whoever was refused can come again.
 	good_conf 'workers = 3'
@@ -366,7 +366,12 @@ END
 
 @test "C7 a removed app drains, and is back when it is configured again meanwhile" {
 	good_conf
-	printf '[app:slow]\ncommand = badworker --slow-drain 3000\nworkers = 1\n' >> "$CONF"
+	cat >> "$CONF" << END
+[app:slow]
+command = badworker --slow-drain 3600000 --once $T/once
+workers = 1
+stop_timeout = 1h
+END
 	cp "$CONF" "$T/both"
 	start_master
 	good_conf
@@ -375,7 +380,12 @@ END
 	app_leaves() { [ "$(app_field .leaving slow)" = 1 ]; }
 	retry_until 20 app_leaves
 	cp "$T/both" "$CONF"
-	ctl reload
+	# This reload ends only when the old worker is gone.
+	spawn ctl reload
+	reloaded_twice() { [ "$(app_field .generation)" = 3 ]; }
+	retry_until 20 reloaded_twice
+	kill -KILL "$old"
+	wait "$SPAWNED"
 	[ "$(apps)" = "web slow" ]
 	retry_until 20 app_is ready slow
 	[ "$(pids slow)" != "$old" ]

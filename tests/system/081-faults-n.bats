@@ -68,9 +68,9 @@ s = socket.socket()
 s.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEPORT, 1)
 s.bind(('127.0.0.1', $PORT))
 s.listen()
+open('$T/listens', 'w').close()
 signal.pause()"
-	taken() { ! freeport "$PORT"; }
-	retry_until 20 taken
+	retry_until 20 test -e "$T/listens"
 	for balance in even shared kernel; do
 		web_conf "listen = 127.0.0.1:$PORT
 balance = $balance"
@@ -138,9 +138,11 @@ listen = 127.0.0.1:$PORT
 balance = $balance
 END
 		start_master
-		for i in 1 2 3; do
-			curl -s -o /dev/null -H 'Connection: close' "http://127.0.0.1:$PORT/"
-		done
+		# Reading to the end makes the server close first.
+		exec {client}<> "/dev/tcp/127.0.0.1/$PORT"
+		printf 'GET / HTTP/1.0\r\n\r\n' >&"$client"
+		timeout 30 cat <&"$client" > /dev/null
+		exec {client}>&-
 		retry_until 20 has_time_wait
 		stop_master
 		has_time_wait
@@ -173,7 +175,7 @@ END
 		--clear-groups broodd -c '$CONF'" >> "$LOG" 2>&1 < /dev/null 3>&- &
 	MASTER=$!
 	PIDS+=("$MASTER")
-	retry_until 20 as_nobody brood -i brood ping
+	retry_until 20 as_nobody brood -i brood status
 	before=$(BROOD_RUN_DIR=$T/nobody pids)
 	sed -i "s/:$PORT$/:80/" "$CONF"
 	refused 77 "$low" as_nobody brood reload
@@ -279,12 +281,16 @@ command = $top_builddir/brood-hello
 workers = 2
 listen = 127.0.0.1:$PORT
 balance = $balance
+[env:web]
+# A client that waits for the CPU must not be taken for an idle one.
+BROOD_HELLO_IDLE_MS = 20000
 END
 		start_master
-		begin_load -r 150 -k 10 -q 10 -d 2 -t 60000
+		begin_load -r 150 -k 10 -q 10 -d 0
 		for i in 1 2 3 4; do
 			ctl reload
 		done
+		kill -TERM "$LOAD"
 		nothing_lost
 		stop_master
 		[ "$MASTER_EXIT" = 0 ]
@@ -298,19 +304,27 @@ nobody_leaves() {
 @test "N4 slow drains hold up neither the rollout nor new connections" {
 	write_conf << END
 [app:web]
-command = badworker --slow-drain 8000 --until-generation 1
+command = badworker --slow-drain 3600000 --until-generation 1
+stop_timeout = 1h
 workers = 3
 listen = 127.0.0.1:$PORT
 END
 	start_master
-	begin_load -r 100 -d 3 -t 60000
+	read -ra old < <(pids)
+	begin_load -r 100 -d 0
 	ctl reload
 	# One after the other, the first would have gone before the last began.
 	[ "$(app_field .leaving)" = 3 ]
 	# a third generation waits until the first one is gone (max_generations)
-	ctl reload
+	spawn ctl reload
 	log_has 'web: .*to finish draining \(max_generations\)'
-	ready_is 3
+	# By then they hold no request. USR1 ends them, and is not a signal that the master would send.
+	signalled() { [ "$(app_field '.slots[].leaving[0].step' | sort -u)" = signalled ]; }
+	retry_until 20 signalled
+	kill -USR1 "${old[@]}"
+	wait "$SPAWNED"
+	retry_until 20 ready_is 3
+	kill -TERM "$LOAD"
 	nothing_lost
 	retry_until 20 nobody_leaves
 	run ! logged 'aborting it|KILL'
@@ -319,6 +333,7 @@ END
 
 # A client that speaks over one connection, as a websocket does: says what it got to $T/spoken.
 begin_long() {
+	rm -f "$T/spoken"
 	spawn python3 "$BATS_TEST_DIRNAME/programs/talk.py" "$PORT" "$T/spoken"
 	TALK=$SPAWNED
 	retry_until 20 test -s "$T/spoken"
@@ -331,13 +346,15 @@ command = /usr/bin/python3 $BATS_TEST_DIRNAME/programs/echo.py
 workers = 1
 listen = 127.0.0.1:$PORT
 ready = notify
-stop_timeout = 4s
-abort_timeout = 100ms
+stop_timeout = 1h
+abort_timeout = 4s
 limit_core = 0
 END
 	start_master
 	begin_long
 	old=$(slot_pid 0)
+	# A worker keeps the stop_timeout that it was started with, so only the second has the short one.
+	sed -i 's/^stop_timeout.*/stop_timeout = 500ms/' "$CONF"
 	ctl reload
 	[ "$(slot_pid 0)" != "$old" ]
 	# it goes on with the old worker, while a new one goes to the new
@@ -346,6 +363,15 @@ END
 	retry_until 20 more
 	run ! ended "$TALK"
 	[ "$(python3 "$BATS_TEST_DIRNAME/programs/talk.py" "$PORT" - 1)" = "$(slot_pid 0)" ]
+	# one that ends in time is not cut
+	kill -TERM "$TALK"
+	log_has "web\.0 pid $old: exit 0"
+	retry_until 20 ended "$TALK"
+	[ "$(sort -u "$T/spoken")" = "$old" ]
+	begin_long
+	old=$(slot_pid 0)
+	sed -i 's/^stop_timeout.*/stop_timeout = 1h/' "$CONF"
+	ctl reload
 	retry_until 20 ended "$TALK"
 	retry_until 20 nobody_leaves
 	[ "$(sort -u "$T/spoken")" = "$old" ]
@@ -353,12 +379,6 @@ END
 	log_has "web\.0 pid $old: killed by SIGABRT: it did not exit within stop_timeout = "
 	run ctl why -v web.0
 	[[ $output == *"reload (killed by SIGABRT: it did not exit within stop_timeout = "*"); used "* ]]
-	# one that ends in time is not cut
-	begin_long
-	old=$(slot_pid 0)
-	ctl reload
-	kill -TERM "$TALK"
-	retry_until 20 logged "web\.0 pid $old: exit 0"
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
@@ -499,7 +519,7 @@ worker_sees() {
 }
 
 unix_get() {
-	curl -sS --max-time 10 --unix-socket "$1" http://x/
+	curl -sS --max-time 30 --unix-socket "$1" http://x/
 }
 
 @test "N6 a UNIX listener has its mode and owner from the start and is gone at the end" {

@@ -224,7 +224,9 @@ END
 import http.server
 http.server.HTTPServer(("127.0.0.1", $PORT), http.server.SimpleHTTPRequestHandler).serve_forever()
 END
-	run ! brood start -- python3 second.py
+	free_port # in place of the default offer, 8080
+	run ! brood start --set "offer=127.0.0.1:$PORT" -- python3 second.py
+	PORT=$MAIN_PORT
 	[[ $output == *"bind: port $PORT: Address already in use"*"port $PORT is used by brood's app web"* ]]
 	run ! brood start -l "127.0.0.1:$PORT" -- python3 second.py
 	[[ $output == *"port $PORT is used by brood's app web"* ]]

@@ -16,8 +16,13 @@ app_conf() {
 	write_conf << END
 [app:web]
 workers = 2
-stop_timeout = 10s
+stop_timeout = 1m
+stall_after = 10s
 $1
+[env:web]
+# A keep-alive client that waits for the CPU must not be taken for an idle one.
+BROOD_HELLO_IDLE_MS = 20000
+DRAIN_MS = 20000
 END
 }
 
@@ -35,7 +40,7 @@ served_by() {
 reloads_lose_nothing() {
 	local begun times=0
 
-	begin_load -d 0 -t 60000 "$@"
+	begin_load -d 0 "$@"
 	begun=$(uptime_cs)
 	while [ "$times" -lt 2 ] || [ $(($(uptime_cs) - begun)) -lt 100 ]; do
 		ctl reload > /dev/null
@@ -47,7 +52,7 @@ reloads_lose_nothing() {
 }
 
 healed() {
-	ready_is 2 && [ "$(slot_pid 0)" != "$1" ]
+	[ "$(slot_pid 0)" != "$1" ] && ready_is 2
 }
 
 # lives_well WORD LOAD-OPTION...: the whole life of the program that app_conf described.
@@ -119,14 +124,13 @@ listen = 127.0.0.1:$PORT"
 	app_conf "command = $(command -v gunicorn) --workers 1 --chdir $PROGRAMS wsgi
 ready = notify
 listen = 127.0.0.1:$PORT"
-	echo "[env:web]
-PYTHONDONTWRITEBYTECODE = 1" >> "$CONF"
+	echo "PYTHONDONTWRITEBYTECODE = 1" >> "$CONF"
 	lives_well gunicorn -r 40
 	log_has 'ready after .* \(notify\)'
 }
 
 unix_get() {
-	curl -sS --max-time 10 --unix-socket "$T/socket" http://x/
+	curl -sS --max-time 30 --unix-socket "$T/socket" http://x/
 }
 
 # Asks without a pause until it is told to end.
