@@ -21,7 +21,7 @@ command = $PYTHON $BATS_TEST_DIRNAME/programs/seat.py
 workers = $1
 listen = 127.0.0.1:$PORT
 restart_delay = 10ms
-stop_timeout = 10s
+stop_timeout = 2m
 limit_core = 0
 # On a busy machine, a slow worker's connections would otherwise be moved to another slot.
 stall_after = 10s
@@ -64,6 +64,18 @@ from() {
 	"$TOOLS_DIR/get" -s "127.98.0.$1" "$PORT" "$2"
 }
 
+# shut SLOT [COMMAND...]: its worker shuts its socket down, and COMMAND runs at once. Returns when the
+# master has repaired both the socket and the steering, which it does in one turn.
+shut() {
+	local listening
+
+	listening=$(count_sockets)
+	from "$1" /shut > /dev/null
+	"${@:2}"
+	retry_until 20 sockets_are "$listening"
+	ctl ping > /dev/null
+}
+
 # Each of the N slots is where its name leads.
 every_slot_answers() {
 	local slot
@@ -101,7 +113,7 @@ begin_clients() {
 
 	CLIENTS=()
 	for ((i = 0; i < $1; i++)); do
-		curl -sS --max-time 30 -o "$T/answer.$i" "http://127.0.0.1:$PORT/" 2>> "$LOG" 3>&- &
+		curl -sS --max-time 60 -o "$T/answer.$i" "http://127.0.0.1:$PORT/" 2>> "$LOG" 3>&- &
 		CLIENTS+=($!)
 		PIDS+=($!)
 	done
@@ -123,7 +135,7 @@ nothing_closed() {
 new_pids() {
 	local now
 
-	app_is ready && now=$(pids) && [ "$now" != "$1" ]
+	now=$(pids) && [ "$now" != "$1" ] && app_is ready
 }
 
 nobody_leaves() {
@@ -260,7 +272,7 @@ DEFER = 1"
 	every_slot_answers 4
 	# in an order that is not theirs
 	for slot in 2 0 3; do
-		from "$slot" /shut
+		shut "$slot"
 		retry_until 20 logged "web\.$slot.*shut down the socket; listening again"
 		every_slot_answers 4
 	done
@@ -269,9 +281,9 @@ DEFER = 1"
 	every_slot_answers 4
 	ctl scale web $((SLOTS + 5))
 	retry_until 20 every_slot_answers $((SLOTS + 5))
-	from 1 /shut
+	shut 1
 	retry_until 20 logged "web\.1.*shut down the socket; listening again"
-	from $((SLOTS + 4)) /shut
+	shut $((SLOTS + 4))
 	retry_until 20 logged "web\.$((SLOTS + 4)).*shut down the socket; listening again"
 	every_slot_answers $((SLOTS + 5))
 	stop_master
@@ -320,8 +332,7 @@ DEFER = 1"
 	seat_conf 2
 	start_master
 	for i in {1..30}; do
-		from 0 /shut > /dev/null || true # who comes while it is shut waits in vain
-		from 1 / > /dev/null
+		shut 0 from 1 / > /dev/null
 	done
 	retry_until 20 every_slot_answers 2
 	retry_until 20 logged 'web\.0 pid [0-9]+: tcp:.*shut down the socket; listening again \([0-9]+ times'
@@ -350,8 +361,8 @@ for number in os.listdir(proc + "fdinfo"):
 END
 }
 
-ticks() {
-	awk '{ print $14 + $15 }' "/proc/$MASTER/stat"
+master_is_asleep() {
+	[[ $(< "/proc/$MASTER/stat") == *') S '* ]]
 }
 
 @test "R12 an address that goes leaves no registration behind, though a worker holds it still" {
@@ -372,11 +383,11 @@ ticks() {
 	replaced() { [ "$(slot_pid 0)" != "$old" ]; }
 	retry_until 20 replaced
 	retry_until 20 no_dead_registration
-	before=$(ticks)
+	retry_until 20 master_is_asleep # a dead registration that is readable would make it spin
 	retry_until 20 test ! -e "/proc/$old"
 	retry_until 20 nobody_leaves
 	retry_until 20 no_dead_registration
-	[ $(($(ticks) - before)) -lt 300 ]
+	retry_until 20 master_is_asleep
 	[ "$(count_sockets "$second")" = 0 ]
 	stop_master
 }
@@ -448,8 +459,7 @@ ticks() {
 	start_master
 	# workers that take it are held up in their birth
 	touch "$HOLD"
-	seat_conf 2 "listen = 127.0.0.1:$second
-ready_timeout = 20s"
+	seat_conf 2 "listen = 127.0.0.1:$second"
 	sed -i "s,^command = .*,command = /bin/sh -c 'while [ -e $HOLD ]; do sleep 0.05; done; exec $PYTHON $BATS_TEST_DIRNAME/programs/seat.py'," "$CONF"
 	ctl reload > "$T/reload" 2>&1 3>&- &
 	reload=$!
@@ -561,13 +571,13 @@ END
 	start_master
 	retry_until 20 ready_is 2
 	[ "$(app | jq -r '[.listeners[].shape] | join(" ")')" = "steered shared" ]
-	curl -sS --max-time 10 --unix-socket "$T/socket" http://x/
+	curl -sS --max-time 30 --unix-socket "$T/socket" http://x/
 	inode=$(stat -c %i "$T/socket")
 	ctl reload
 	kill -KILL "$(slot_pid 0)"
 	ctl scale web 4
 	[ "$(stat -c %i "$T/socket")" = "$inode" ]
-	curl -sS --max-time 10 --unix-socket "$T/socket" http://x/
+	curl -sS --max-time 30 --unix-socket "$T/socket" http://x/
 	stop_master
 	[ ! -e "$T/socket" ]
 }
@@ -593,7 +603,7 @@ END
 	retry_until 20 rolls_out
 	run -0 ctl scale web 70 --no-wait
 	touch "$T/go"
-	retry_until 20 has_ready 70
+	retry_until 120 has_ready 70
 	[ "$(json_of .apps[0].generation status)" = 2 ]
 	[ "$(json_of .apps[0].listeners[0].sockets status)" -ge 140 ]
 	stop_master

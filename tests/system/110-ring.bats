@@ -77,7 +77,7 @@ workers() {
 }
 
 is_stopped() {
-	grep -q '^State:[[:space:]]*T' "/proc/$1/status"
+	[ "$(awk '/^State:/ { print $2 }' "/proc/$1"/task/*/status | sort -u)" = T ]
 }
 
 freeze() {
@@ -88,6 +88,10 @@ freeze() {
 # ask_slot N: the connection is steered to that slot; prints the slot that answers
 ask_slot() {
 	"$TOOLS_DIR/get" -t 60 -s "127.98.0.$1" "$PORT" / | pick .slot
+}
+
+answers_at_its_socket() {
+	[ "$(ask_slot "$1")" = "$1" ]
 }
 
 # Of sequential connections to slot N, while nothing else goes on: most are its own. Were its place
@@ -166,7 +170,9 @@ END
 	freeze "$pid"
 	load_for 1 200
 	answered_nothing "$pid"
-	[ "$(jq .workers "$T/load")" = 3 ]
+	for slot in 0 2 3; do
+		retry_until 20 answers_at_its_socket "$slot"
+	done
 	kill -CONT "$pid"
 	# It gets its own again.
 	retry_until 20 gets_its_own 1
@@ -359,26 +365,25 @@ all_listen() {
 	for pid in "${pids[@]}"; do
 		freeze "$pid"
 	done
-	# Connections with their requests wait; one of them computes for long.
+	# Connections with their requests wait; one of them computes until it is killed.
 	run -0 timeout 120 python3 - "$PORT" "${pids[@]}" << 'END'
 import os, select, signal, socket, sys
 port, pids = int(sys.argv[1]), [int(p) for p in sys.argv[2:]]
 clients = {}
 for i in range(30):
     c = socket.create_connection(("127.0.0.1", port), timeout=60)
-    path = "/cpu?ms=3000" if i == 7 else "/healthz"
+    path = "/cpu?ms=60000" if i == 7 else "/healthz"
     c.sendall(b"GET %s HTTP/1.0\r\n\r\n" % path.encode())
     clients[c] = path
 for pid in pids:
     os.kill(pid, signal.SIGCONT)
-order = []
-while clients:
+while len(clients) > 1:
     for c in select.select(list(clients), [], [], 60)[0]:
         data = c.recv(4096)
         assert data.startswith(b"HTTP/1.1 200"), data
-        order.append(clients.pop(c))
-assert order[-1] == "/cpu?ms=3000", order
+        assert clients.pop(c) == "/healthz", "%d waited for the long one" % len(clients)
 END
+	kill -KILL "${pids[@]}"
 }
 
 @test "4 to 8 to 3 to 4 workers under load, without a failure" {
@@ -395,7 +400,7 @@ END
 }
 
 @test "reloads and kills under load: nothing but what the killed had in hand" {
-	local i pid
+	local i pid in_hand=0
 
 	start_web 3
 	background_load 100
@@ -406,13 +411,16 @@ END
 	background_load 100
 	for i in 0 1 2; do
 		pid=$(worker "$i")
+		freeze "$pid"
+		in_hand=$((in_hand + $(ss -Htnp "sport = :$PORT" | grep -F "pid=$pid," | wc -l)))
 		kill -KILL "$pid"
 		retry_until 30 serves_anew "$i" "$pid"
 	done
 	kill -TERM "$LOADER"
 	wait "$LOADER" || true
 	# Nobody was refused and nobody waits for ever.
-	jq -e '.hard <= 6 and .hard == ([.new.why.reset, .new.why.eof, .new.why.cut] | add // 0)' "$T/load" || {
+	jq -e --argjson in_hand "$in_hand" \
+		'.hard <= $in_hand and .hard == ([.new.why.reset, .new.why.eof, .new.why.cut] | add // 0)' "$T/load" || {
 		cat "$T/load"
 		return 1
 	}
@@ -425,7 +433,7 @@ END
 	[ "$(taken_over)" = 0 ]
 	pid=$(worker 0)
 	freeze "$pid"
-	load_for 1 100
+	[ "$(ask_slot 0)" = 1 ]
 	kill -CONT "$pid"
 	retry_until 20 took_over 1
 }

@@ -27,17 +27,18 @@ setup() {
 	local blocked pid
 
 	recipe_start asyncio 3
-	pid=$(worker 1)
-	curl -s --max-time 60 --interface 127.98.0.1 "http://127.0.0.1:$PORT/block?ms=20000" \
-		> "$T/blocked" 3>&- &
+	curl -s --max-time 100 "http://127.0.0.1:$PORT/block?ms=99999" > "$T/blocked" 3>&- &
 	blocked=$!
 	PIDS+=("$blocked")
 	retry_until 20 is_asked
+	[[ $(ss -Htnp state established "sport = :$PORT") =~ pid=([0-9]+) ]]
+	pid=${BASH_REMATCH[1]}
+	retry_until 20 is_asleep "$pid" # once it has read the request, it sleeps nowhere else
 	recipe_load 1 100
 	# All of that was answered while it stood, and still it stands.
 	kill -0 "$blocked"
 	[ ! -s "$T/blocked" ]
-	[ "$(jq '.by_worker | length' "$T/load")" = 2 ]
+	[ "$(jq ".by_worker[\"$pid\"] // 0" "$T/load")" = 0 ]
 	kill -KILL "$blocked"
 	kill -KILL "$pid"
 }

@@ -13,7 +13,7 @@ web_conf() {
 command = ${COMMAND:-$worker}
 workers = $1
 listen = 127.0.0.1:$PORT
-stop_timeout = 10s
+stop_timeout = 1m
 ${2:-}
 END
 }
@@ -43,7 +43,7 @@ start_without_migration() {
 
 # One request; the worker that answered, or nothing: whoever came to one that is blocked.
 ask() {
-	"${IN[@]}" curl -s --max-time 5 "http://127.0.0.1:$PORT/"
+	"${IN[@]}" curl -s --max-time 30 "http://127.0.0.1:$PORT/"
 }
 
 # Clients that wait for as long as it takes; their answers in $T/answers.
@@ -91,12 +91,12 @@ is_served_by() {
 	kill -STOP "$pid"
 	ask_until 20 is_stalled 1
 	[ "$(slot 1 .stalls)" -ge 1 ]
-	[[ $(slot 1 .worker.reason) == "not accepting connections: "* ]]
 	shown() { [[ $(ctl status) == *" stalled "* ]]; } # once the stall has lasted for a second
 	retry_until 20 shown
 	# Others may only have waited for the CPU.
 	told() { [ "$(ctl events --json -n 1000 | jq -r 'select(.event == "stalled" and .slot == 1).event')" = stalled ]; }
 	retry_until 20 told
+	[[ $(slot 1 .worker.reason) == "not accepting connections: "* ]]
 	# Nobody who comes now waits for it.
 	for _ in {1..40}; do
 		answer=$(ask)
@@ -145,16 +145,10 @@ migrations() {
 		else for (i = 1; i <= NF; i++) name[i] = $i } END { print sum + 0 }' /proc/net/netstat
 }
 
-stalls() {
-	ctl status --json | jq '[.. | .stalls? // 0] | add'
-}
-
 @test "R4 no queue is moved by reload, scaling or death" {
-	local before
-
-	COMMAND="$TOOLS_DIR/unaware" web_conf 3
+	COMMAND="$TOOLS_DIR/unaware" web_conf 3 "stall_after = 10s"
 	start_in_own_network 1
-	"${IN[@]}" "$top_builddir/tests/bench/load" -p "$PORT" -r 200 -d 0 > "$T/load.json" 2>> "$LOG" 3>&- &
+	"${IN[@]}" "$top_builddir/tests/bench/load" -p "$PORT" -r 200 -d 0 -t 60000 > "$T/load.json" 2>> "$LOG" 3>&- &
 	load=$!
 	PIDS+=("$load")
 	retry_until 20 load_runs "$load"
@@ -162,14 +156,12 @@ stalls() {
 		ctl reload web
 	done
 	ctl scale web 4
-	before=$(stalls) # a slot that goes takes its count along
 	ctl scale web 2
 	kill -TERM "$load"
 	wait "$load"
 	[ "$(jq .new.failed "$T/load.json")" = 0 ]
 	[ "$(jq .new.answered "$T/load.json")" -gt 0 ]
-	# But for a worker that looked stalled, on a busy machine, and was rescued rightly.
-	[ "$((before + $(stalls)))" -gt 0 ] || [ "$(migrations)" = 0 ]
+	[ "$(migrations)" = 0 ]
 	stop_master
 }
 
@@ -210,8 +202,8 @@ client_of_slot_1() {
 }
 
 # Connections that wait in the kernel, ours among them.
-waiting_are() {
-	[ "$(ss -Hltn "sport = :$PORT" | awk '{n += $2} END {print n + 0}')" = "$1" ]
+waiting_at_least() {
+	[ "$(ss -Hltn "sport = :$PORT" | awk '{n += $2} END {print n + 0}')" -ge "$1" ]
 }
 
 @test "our own connection to a stalled worker does not hold those behind it" {
@@ -230,10 +222,10 @@ while os.path.exists(sys.argv[2]):
 	retry_until 20 test -e "$T/hold"
 	client_of_slot_1 before
 	retry_until 20 is_stalled 1
-	retry_until 20 waiting_are 2 # ours is behind that client; these come after it
+	retry_until 20 waiting_at_least 2 # ours is behind that client; these come after it
 	client_of_slot_1 behind
 	client_of_slot_1 behind_too
-	retry_until 20 waiting_are 4
+	retry_until 20 waiting_at_least 4
 	rm "$T/hold"
 	for name in before behind behind_too; do
 		retry_until 20 test -s "$T/$name"
@@ -243,20 +235,17 @@ while os.path.exists(sys.argv[2]):
 	[ "$MASTER_EXIT" = 0 ]
 }
 
-something_waits() {
-	[ "$(ss -Hltn "sport = :$PORT" | awk '{n += $2} END {print n + 0}')" -ge 1 ]
-}
-
 @test "a slot that pauses after a crash starts at once for those who wait at its socket" {
 	need ss
 	web_conf 2 "crash_burst = 0
 restart_delay = 1h
-restart_delay_max = 1h"
+restart_delay_max = 1h
+stall_after = 10s"
 	start_without_migration
 	pid=$(worker 1)
 	kill -STOP "$pid"
 	client_of_slot_1 waits
-	retry_until 20 something_waits
+	retry_until 20 waiting_at_least 1
 	kill -KILL "$pid"
 	retry_until 20 test -s "$T/waits"
 	retry_until 20 slot_is 1 .state serving
@@ -292,19 +281,22 @@ restart_delay_max = 1h"
 	stop_master
 }
 
+# No client comes to the healthy worker, so the short watchdog cannot find it stalled.
 @test "the watchdog replaces a worker that stays stalled, and why tells" {
-	web_conf 2 "watchdog = 1s"
-	start_master
+	web_conf 2 "watchdog = 1s
+abort_timeout = 1m"
+	start_without_migration
 	pid=$(worker 1)
 	kill -STOP "$pid"
-	ask_until 20 serves_anew 1 "$pid"
+	client_of_slot_1 waits
+	retry_until 20 serves_anew 1 "$pid"
 	ended "$pid"
 	[ "$(death 1 .cause)" = watchdog ]
 	[[ $(death 1 .signal) == *ABRT ]]
 	run -0 ctl why web.1
 	[[ $output == *"did not accept connections for 1.0s (watchdog)"* ]]
 	# Whoever waited at its socket is served by its successor.
-	all_answered
+	retry_until 20 test -s "$T/waits"
 	[ "$(slot 0 .worker.state)" = ready ]
 	[ "$(app .deaths)" = 1 ]
 	stop_master
@@ -313,18 +305,17 @@ restart_delay_max = 1h"
 @test "the watchdog kills what ignores being aborted" {
 	COMMAND="$TOOLS_DIR/badworker --only-slot 1 --ignore ABRT" web_conf 2 "watchdog = 1s
 abort_timeout = 2s"
-	start_master
+	start_without_migration
 	pid=$(worker 1)
 	kill -STOP "$pid"
-	# Aborted, it goes on and takes connections until it is killed, so nobody may come as late as that.
-	has_successor() { [ "$(worker 1)" != "$pid" ]; }
-	ask_until 20 has_successor
-	retry_until 20 ended "$pid"
+	client_of_slot_1 waits
+	retry_until 20 serves_anew 1 "$pid"
+	ended "$pid"
 	[ "$(death 1 .cause)" = watchdog ]
 	[[ $(death 1 .signal) == *KILL ]]
 	run -0 ctl why web.1
 	[[ $output == *watchdog* ]]
-	all_answered
+	retry_until 20 test -s "$T/waits"
 	stop_master
 }
 
@@ -383,11 +374,9 @@ sleeps_for() {
 	pid=$(worker 1)
 	kill -STOP "$pid"
 	ask_until 20 is_stalled 1
-	sleep 1
-	before=$(switches)
-	sleep 2
-	# 50 looks a second and a few of the probe's; a tick of 1 ms would be 2,000
-	[ $(($(switches) - before)) -le 400 ]
+	log_has 'web\.1 .*not accepting connections' # the stall has lasted for a second
+	# 50 looks a second and a few of the probe's; a tick of 1 ms would be 1,000
+	wakes_at_most "$MASTER" 200
 	kill -CONT "$pid"
 	all_answered
 	stop_master

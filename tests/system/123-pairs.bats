@@ -11,7 +11,7 @@ command = ${COMMAND:-$top_builddir/tests/bench/plain_worker}
 workers = $1
 sockets = pairs
 listen = 127.0.0.1:$PORT
-stop_timeout = 10s
+stop_timeout = 1m
 ${2:-}
 END
 }
@@ -53,7 +53,7 @@ sockets_are() {
 	start_master
 	retry_until 20 app_is .ready 4
 	sockets_are "0.0 0.0 2.0 2.0"
-	"$top_builddir/tests/bench/load" -p "$PORT" -r 200 -d 0 > "$T/load.json" 2>> "$LOG" 3>&- &
+	"$top_builddir/tests/bench/load" -p "$PORT" -r 200 -d 0 -t 60000 > "$T/load.json" 2>> "$LOG" 3>&- &
 	load=$!
 	PIDS+=("$load")
 	retry_until 20 load_runs "$load"

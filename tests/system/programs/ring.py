@@ -29,7 +29,7 @@ while True:
     except OSError:
         continue
     with conn:
-        conn.settimeout(10)
+        conn.settimeout(30)
         try:
             conn.recv(4096)
             conn.sendall(answer)

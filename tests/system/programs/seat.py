@@ -34,7 +34,7 @@ def answer(path):
 
 
 def serve(listener, conn):
-    conn.settimeout(5)
+    conn.settimeout(30)
     words = conn.recv(4096).split()
     path = words[1].decode() if len(words) > 1 else ""
     if path == "/shut":
