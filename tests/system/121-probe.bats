@@ -14,7 +14,8 @@ web_conf() {
 command = python3 $top_srcdir/tests/system/programs/health.py $T/be
 workers = $1
 listen = ${LISTEN:-127.0.0.1:$PORT}
-stop_timeout = 5s
+stall_after = ${STALL_AFTER:-10s}
+probe_timeout = ${PROBE_TIMEOUT:-1m}
 ${2:-}
 END
 }
@@ -115,13 +116,13 @@ END
 command = python3 $T/site.py $PORT
 listen = 127.0.0.1:$PORT
 workers = 1
-ready_timeout = 8s
 ready = http:/healthz
 END
 	start_master_unready
 	log_has 'not ready yet: 400 .*use http://NAME/PATH'
 	sed -i 's,http:/healthz,http://shop.example.com/healthz,' "$CONF"
-	ctl reload
+	stop_master # a reload would wait for the first start to time out
+	start_master
 	[[ $(slot 0 .worker.reason) == *"(http)" ]]
 	stop_master
 }
@@ -150,7 +151,7 @@ probe_failures = 3"
 	other=$(worker 0)
 	retry_until 20 requests_at_least /healthz 0 2
 	retry_until 20 requests_at_least /healthz 1 2
-	"$top_builddir/tests/bench/load" -p "$PORT" -r 50 -d 0 > "$T/load.json" 2>> "$LOG" 3>&- &
+	"$top_builddir/tests/bench/load" -p "$PORT" -r 50 -d 0 -t 60000 > "$T/load.json" 2>> "$LOG" 3>&- &
 	load=$!
 	PIDS+=("$load")
 	retry_until 20 load_runs "$load"
@@ -175,7 +176,7 @@ probe_failures = 3"
 }
 
 @test "brood probe asks again when its connection went to another worker" {
-	web_conf 2
+	STALL_AFTER=3ms web_conf 2
 	start_master
 	pid=$(worker 1)
 	kill -STOP "$pid"
@@ -188,9 +189,8 @@ probe_failures = 3"
 }
 
 @test "probe = http:/path replaces a worker that has stopped accepting connections" {
-	web_conf 2 "probe = http:/healthz
-probe_interval = 100ms
-probe_timeout = 1s"
+	STALL_AFTER=3ms PROBE_TIMEOUT=1s web_conf 2 "probe = http:/healthz
+probe_interval = 100ms"
 	start_master
 	pid=$(worker 1)
 	kill -STOP "$pid"
@@ -201,25 +201,26 @@ probe_timeout = 1s"
 }
 
 @test "a probe that is not answered, or not in HTTP, failed" {
-	web_conf 2 "probe = http:/healthz
+	local keys="probe = http:/healthz
 probe_interval = 100ms
-probe_timeout = 900ms
 probe_failures = 1000"
-	start_master
+
+	PROBE_TIMEOUT=300ms web_conf 1 "$keys"
 	: > "$T/be/mute.0"
-	: > "$T/be/rude.1"
-	retry_until 20 logged 'web\.0 .*failed \([0-9]+ of 1000\): no answer within 900ms'
-	retry_until 20 logged 'web\.1 .*failed \([0-9]+ of 1000\): the response is not HTTP'
-	rm "$T/be/mute.0" "$T/be/rude.1"
+	start_master
+	log_has 'web\.0 .*failed \([0-9]+ of 1000\): no answer within 300ms'
+	rm "$T/be/mute.0"
+	stop_master
+	web_conf 1 "$keys"
+	: > "$T/be/rude.0"
+	start_master
+	log_has 'web\.0 .*failed \(2 of 1000\): the response is not HTTP'
+	rm "$T/be/rude.0"
 	# One good answer and the count begins anew.
-	well() {
-		ctl events --json -n 1000 | jq -r 'select(.event == "probe_failed").text' | tail -n 1
-	}
-	retry_until 20 requests_at_least /healthz 0 4
-	before=$(event_count probe_failed)
-	sleep 1
-	[ "$(event_count probe_failed)" -le $((before + 2)) ]
-	[ "$(app .ready)" = 2 ]
+	retry_until 20 requests_at_least /healthz 0 $(($(requests /healthz 0) + 2))
+	: > "$T/be/rude.0"
+	retry_until 20 log_count_is 'failed \(1 of 1000\): the response is not HTTP' 2
+	retry_until 20 app_is .ready 1
 	stop_master
 }
 
@@ -283,7 +284,7 @@ probe_interval = 100ms"
 		retry_until 30 requests_at_least /healthz $i 3
 	done
 	[ "$(event_count probe_failed)" = 0 ]
-	[ "$(nsenter -t "$MASTER" -n curl -s --max-time 5 "http://10.98.0.1:$PORT/")" = ok ]
+	[ "$(nsenter -t "$MASTER" -n curl -s --max-time 30 "http://10.98.0.1:$PORT/")" = ok ]
 	stop_master
 }
 

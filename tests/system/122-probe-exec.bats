@@ -11,6 +11,7 @@ command = badworker --no-listen
 workers = $1
 probe = exec:sh -c '$2'
 probe_interval = 100ms
+probe_timeout = ${PROBE_TIMEOUT:-1m}
 ${3:-}
 END
 }
@@ -62,7 +63,7 @@ sleeper_is_gone() {
 }
 
 @test "a command that hangs is killed with what it started" {
-	web_conf 1 "sleep 1000 & echo \$! > $T/part; mv $T/part $T/sleeper; wait" "probe_timeout = 300ms"
+	PROBE_TIMEOUT=300ms web_conf 1 "sleep 1000 & echo \$! > $T/part; mv $T/part $T/sleeper; wait"
 	start_master
 	retry_until 20 logged 'health check sh failed \(1 of 3\): timed out after 300ms'
 	retry_until 20 sleeper_is_gone
@@ -123,8 +124,7 @@ END
 command = badworker --port $PORT
 workers = 1
 handover = after
-ready = exec:curl -sSf --max-time 2 http://127.0.0.1:$PORT/
-ready_timeout = 20s
+ready = exec:curl -sSf --max-time 20 http://127.0.0.1:$PORT/
 END
 	start_master
 	answers

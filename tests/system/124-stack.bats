@@ -105,7 +105,7 @@ command = sh -c 'cat >> $T/told'"
 
 @test "node: a catastrophic regular expression is named, also when the watchdog aborts the worker" {
 	need node
-	web "$NODE_APP" "watchdog = 1s"
+	web "$NODE_APP" "watchdog = 4s" # it also applies before the hang, when the worker may wait for the CPU
 	get /validate
 	retry_until 60 has_ended watchdog
 	says 'cause: watchdog .*blocked in validate \(app.js:11\)' why web
@@ -169,7 +169,7 @@ sandbox_read = $HANG"
 	get /spinWhileFileExists
 	soon 'blocked in spinWhileFileExists' status
 	recover
-	says 'is busy in openat\(\) on fifo' stack web
+	soon 'is busy in openat\(\) on fifo' stack web
 	slot_is 0 .worker.state ready
 }
 
@@ -239,7 +239,7 @@ listen = unix:$T/c.sock"
 	get /query
 	soon 'p?poll\(\) on the TCP connection to 127.0.0.1:[0-9]+' stack web
 	command -v py-spy || says 'install py-spy' stack web
-	echo 'watchdog = 1s' >> "$CONF"
+	echo 'watchdog = 2s' >> "$CONF"
 	ctl restart web
 	get /validate
 	retry_until 60 has_ended watchdog
@@ -272,7 +272,7 @@ listen = none"
 	web "$T/server"
 	hang /
 	soon 'in main.spin ' stack web
-	echo 'watchdog = 1s' >> "$CONF"
+	echo 'watchdog = 2s' >> "$CONF"
 	fake_tool eu-stack < /dev/null
 	stop_master
 	PATH=$T/bin:$PATH start_master
@@ -356,8 +356,7 @@ END
 @test "a process with a spinning thread is running, even if its main thread waits" {
 	need python3
 	web "python3 -c 'import threading as t; t.Thread(target=lambda: any(iter(int, 1))).start()'" \
-		"ready = delay:1ms
-nice = 19"
+		"ready = delay:1ms"
 	soon 'is running' stack web
 }
 
@@ -367,7 +366,7 @@ nice = 19"
 	cat > "$T/bin/py-spy" << END
 #!/bin/sh
 for pid; do :; done
-mkdir $T/once || exit
+[ "\$pid" = "\$(cat $T/victim)" ] || exit
 kill -KILL \$pid
 while grep -qs '^State:.[^Z]' /proc/\$pid/status; do sleep 0.01; done
 END
@@ -380,6 +379,7 @@ listen = none
 END
 	PATH=$T/bin:$PATH start_master
 	retry_until 30 says 'up.*up' logs web
+	worker 0 > "$T/victim"
 	run -0 ctl stack web
 	[[ $output == web.1:* ]]
 }

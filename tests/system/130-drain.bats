@@ -90,9 +90,10 @@ events_of() {
 
 @test "a slot that is drained under load loses no request" {
 	need jq
-	web_conf 3
+	# A client that seems idle may send just as the worker closes its connection.
+	web_conf 3 "[env:web]
+BROOD_HELLO_IDLE_MS = 20000"
 	start_master
-	# A client that is idle for half a second may send just as the worker closes its connection.
 	begin_load -d 0 -k 4 -q 50 -r 200
 	for slot in 1 0 2; do
 		run -0 ctl drain "web.$slot"
@@ -162,16 +163,16 @@ END
 	web_conf 1
 	start_master
 	old=$(slot_pid 0)
-	curl -s -o /dev/null --max-time 60 -w '%{http_code}' \
-		"http://127.0.0.1:$PORT/io?ms=5000" > "$T/code" 3>&- &
-	client=$!
-	PIDS+=("$client")
+	# The connection outlives the response, so is_asked cannot come too late.
+	exec {client}<> "/dev/tcp/127.0.0.1/$PORT"
+	printf 'GET /io?ms=3000 HTTP/1.1\r\nHost: x\r\n\r\n' >&"$client"
 	need ss
 	retry_until 20 is_asked
 	run -0 ctl drain web.0
 	ended "$old"
-	wait "$client"
-	[ "$(cat "$T/code")" = 200 ]
+	read -r -t 20 -u "$client" answer
+	[[ $answer == *" 200 "* ]]
+	exec {client}>&-
 }
 
 @test "WINCH drains everything and keeps sockets and master" {

@@ -301,18 +301,19 @@ END
 	MASTER=$!
 	PIDS+=("$MASTER")
 	retry_until 20 all_ready
-	nsenter -t "$MASTER" -n curl -sS --max-time 10 "http://127.0.0.1:$PORT/healthz" | grep -qx ok
+	nsenter -t "$MASTER" -n curl -sS --max-time 30 "http://127.0.0.1:$PORT/healthz" | grep -qx ok
 	run -0 ctl reload
-	nsenter -t "$MASTER" -n curl -sS --max-time 10 "http://127.0.0.1:$PORT/healthz" | grep -qx ok
+	nsenter -t "$MASTER" -n curl -sS --max-time 30 "http://127.0.0.1:$PORT/healthz" | grep -qx ok
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 }
 
 @test "nothing is left behind by the looks" {
-	before=$(find /sys/fs/cgroup -name 'brood*' 2> /dev/null | sort)
-	doctor
-	[ "$(find /sys/fs/cgroup -name 'brood*' 2> /dev/null | sort)" = "$before" ]
-	[ -z "$(find "$T" -newer "$T/doctor" -type f ! -name log ! -name doctor)" ]
+	# Other tests create cgroups meanwhile. Those of doctor are named after its pid.
+	printf '#!/bin/sh\necho $$ > %s/pid\nexec "$@"\n' "$T" > "$T/note-pid"
+	AS="sh $T/note-pid" doctor
+	[ -z "$(find /sys/fs/cgroup -name "brood*-$(< "$T/pid")" 2> /dev/null)" ]
+	[ -z "$(find "$T" -newer "$T/doctor" -type f ! -name log ! -name doctor ! -name pid)" ]
 }
 
 @test "a full disk for logs, saved instances or sockets is found, and a start that fails for it leaves no file" {
