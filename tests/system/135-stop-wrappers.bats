@@ -55,11 +55,11 @@ stops_well() {
 command = $T/start
 directory = $T
 workers = 1
-stop_timeout = 20s
+stop_timeout = 1m
 ${2:-}
 END
 	start_master
-	retry_until 20 said "$1 works"
+	retry_until 60 said "$1 works"
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
 	[ "$(grep -cx "$1 was asked" "$T/said")" = 1 ]
@@ -264,7 +264,9 @@ class Handler(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     def log_message(self, *args): pass
     def do_GET(self):
-        while gone: time.sleep(1)
+        while gone:
+            open("swallowed", "w").close()
+            time.sleep(1)
         self.send_response(200)
         self.send_header("Content-Length", "2")
         self.end_headers()
@@ -276,14 +278,14 @@ def bye(*_):
     os._exit(143)
 server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler, bind_and_activate=False)
 server.socket = socket.socket(fileno=3)
-threading.Thread(target=server.serve_forever, daemon=True).start()
 signal.signal(signal.SIGTERM, bye)
+threading.Thread(target=server.serve_forever, daemon=True).start()
 while True:
     signal.pause()
 END
 	cat > "$T/clients.py" << 'END'
 import http.client, os, select, sys, threading, time
-lost, answered = [], []
+lost = []
 def client():
     c = None
     while not os.path.exists("enough"):
@@ -291,13 +293,12 @@ def client():
             c.close()
             c = None
         c = c or http.client.HTTPConnection("127.0.0.1", int(sys.argv[1]), timeout=20)
-        began = time.monotonic()
         try:
             c.request("GET", "/")
             c.getresponse().read()
-            answered.append(1)
+            open("answered", "w").close()
         except Exception as e:
-            if time.monotonic() - began > 1:
+            if isinstance(e, TimeoutError):
                 lost.append(repr(e))
             c = None
         time.sleep(0.02)
@@ -309,18 +310,21 @@ END
 	write_conf << END
 [app:web]
 command = python3 $T/app.py
+directory = $T
 workers = 2
 listen = 127.0.0.1:$PORT
 drain = quiet
 END
 	start_master
 	spawn python3 "$T/clients.py" "$PORT"
+	retry_until 20 test -e "$T/answered"
 	for _ in 1 2 3; do
 		run -0 ctl reload
 	done
 	: > "$T/enough"
 	retry_until 20 test -s "$T/lost"
 	[ "$(< "$T/lost")" = 0 ]
+	[ ! -e "$T/swallowed" ]
 	stop_master
 }
 
@@ -352,7 +356,7 @@ directory = $T
 workers = 1
 listen = 127.0.0.1:$PORT
 drain = quiet
-stop_timeout = 10s
+stop_timeout = 1m
 END
 	start_master
 	for _ in 1 2 3; do

@@ -1,5 +1,6 @@
-# A reload is never worse than kill -TERM. Each test puts the same clients (stopping/clients.py) in
-# front of a program twice: once it runs alone and gets SIGTERM, and once brood reloads it.
+# A reload is never worse than kill -TERM: it loses none of the clients of stopping/clients.py, which
+# are in the middle of something. If the program has no handler, the test also shows that a plain
+# SIGTERM loses them all.
 
 load ../lib/common
 
@@ -26,43 +27,44 @@ front_port() {
 	FRONT=$PORT
 }
 
-# compare KIND COMMAND: sets ALONE and RELOADED to the numbers of clients that lost something.
-# COMMAND is run by a shell alone, and is the key `command` under brood. @PORT@ stands for its port.
-compare() {
-	local kind=$1 command=$2 program clients
+# The functions below take KIND and COMMAND, in which @PORT@ stands for the program's port.
 
-	mkdir "$T/alone" "$T/brood"
-	spawn sh -c "cd $T/alone && PORT=$PORT exec ${command//@PORT@/$PORT}"
+# Runs COMMAND without brood. Nothing lets its responses end, so all four clients are waiting.
+kill_loses_all() {
+	local program
+
+	mkdir "$T/alone"
+	spawn sh -c "cd $T/alone && PORT=$PORT exec ${2//@PORT@/$PORT}"
 	program=$SPAWNED
 	retry_until 60 listens "$PORT"
-	front_port
-	begin_clients "$T/alone" "$kind" "$FRONT"
-	clients=$SPAWNED
+	begin_clients "$T/alone" "$1" "$PORT"
 	kill -TERM "$program"
-
+	wait "$SPAWNED"
+	[ "$(< "$T/alone/lost")" = 4 ]
 	free_port
+}
+
+loses_nothing() {
+	mkdir "$T/brood"
 	write_conf <<- END
 		[app:web]
-		command = ${command//@PORT@/$PORT}
+		command = ${2//@PORT@/$PORT}
 		directory = $T/brood
 		workers = 1
-		stop_timeout = 2m
+		stop_timeout = 10m
 		[env:web]
 		PORT = $PORT
 	END
 	start_master
 	front_port
-	begin_clients "$T/brood" "$kind" "$FRONT"
+	begin_clients "$T/brood" "$1" "$FRONT"
 	ctl reload
-	wait "$SPAWNED" "$clients"
-	ALONE=$(< "$T/alone/lost") RELOADED=$(< "$T/brood/lost")
-	echo "lost after kill: $ALONE, in a reload: $RELOADED"
-	[ "$RELOADED" -le "$ALONE" ]
-}
-
-loses_nothing() {
-	compare "$@"
-	[ "$RELOADED" = 0 ]
+	# The old worker is draining. This is longer than brood waits before it takes a silent
+	# connection for idle, so a stop signal that would cut the responses has time to come.
+	sleep 1.5
+	touch "$T/brood/finish"
+	wait "$SPAWNED"
+	[ "$(< "$T/brood/lost")" = 0 ]
 }
 
 # The handler ran, and server.close() reported no error to it.
@@ -75,13 +77,13 @@ uvicorn_command() {
 }
 
 @test "no handler: a slow request is answered" {
+	kill_loses_all request "python3 $T/apps.py plain"
 	loses_nothing request "python3 $T/apps.py plain"
-	[ "$ALONE" -gt 0 ]
 }
 
 @test "no handler: a response that keeps flowing is finished" {
+	kill_loses_all stream "python3 $T/apps.py plain"
 	loses_nothing stream "python3 $T/apps.py plain"
-	[ "$ALONE" -gt 0 ]
 }
 
 @test "gunicorn finishes a stream" {
@@ -144,8 +146,8 @@ uvicorn_command() {
 
 @test "Node without a handler: a slow request is answered" {
 	need node
+	kill_loses_all request "node $T/app.cjs"
 	loses_nothing request "node $T/app.cjs"
-	[ "$ALONE" -gt 0 ]
 }
 
 @test "Node with a handler: it runs after the requests, and may close the server" {
@@ -169,8 +171,8 @@ uvicorn_command() {
 
 @test "Node behind env ends keep-alive connections with a response" {
 	need node
+	kill_loses_all keepalive "env NODE_ENV=production node $T/app.cjs"
 	loses_nothing keepalive "env NODE_ENV=production node $T/app.cjs"
-	[ "$ALONE" -gt 0 ]
 }
 
 @test "Node behind a shell script does the same, and its handler runs" {

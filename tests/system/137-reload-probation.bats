@@ -73,13 +73,14 @@ serves() {
 }
 
 @test "the old worker that is back survives an upgrade, and the next reload replaces it" {
-	web 1 'min_uptime = 3s'
+	web 1 'min_uptime = 1m'
 	before=$(pids 1)
 	echo dies > "$T/release"
 	run -1 ctl reload
 	ctl upgrade
 	[ "$(pids 1)" = "$before" ]
 	echo better > "$T/release"
+	sed -i '/^min_uptime/d' "$CONF"
 	ctl reload
 	serves better
 	retry_until 20 ended "$before"
@@ -104,27 +105,34 @@ serves() {
 }
 
 @test "a release that listens and never accepts fails to reload and to start, with its last words" {
-	web 1 'ready_timeout = 4s'
+	web 1
+	sed -i '/^workers/a ready_timeout = 4s' "$CONF"
 	echo stuck > "$T/release"
 	run -1 ctl reload
 	[[ $output == *"has not accepted a connection"*"cannot load the application"* ]]
 	serves good
 	stop_master
-	run -1 env PORT="$PORT" brood start -a stuck --set ready_timeout=3s --set restart=never -- \
-		python3 app.py
+	own=$PORT
+	free_port # in place of the default offer, 8080
+	run -1 env PORT="$own" brood start -a stuck --set "offer=127.0.0.1:$PORT" \
+		--set ready_timeout=3s --set restart=never -- python3 app.py
 	[[ $output == *"has not accepted a connection"* ]]
 	brood delete stuck
 }
 
 @test "--health checks a port that the program opens itself, at the start and in a reload" {
 	NAME=web
-	spawn env PORT="$PORT" brood run -a web -n 1 --health /health --set ready_timeout=5s -- python3 app.py
+	own=$PORT
+	free_port # in place of the default offer, 8080
+	spawn env PORT="$own" brood run -a web -n 1 --health /health --set "offer=127.0.0.1:$PORT" -- \
+		python3 app.py
+	PORT=$own
 	retry_until 30 all_ready
 	run -0 ctl config
 	[[ $output == *"ready = http:/health"*"probe = http:/health"* ]]
 	echo sick > "$T/release"
 	touch "$T/worse"
-	run -1 ctl reload
+	run -1 ctl reload --set ready_timeout=4s
 	[[ $output == *503* ]]
 	serves good
 	run -64 brood run --health http://localhost/health -- true
@@ -133,7 +141,9 @@ serves() {
 # Without the rule, the delays of the two slots would be tens of seconds by the end.
 @test "requests that crash their worker do not make the restart delay grow" {
 	web 2 $'min_uptime = 1m\ncrash_burst = 0'
-	spawn "$top_builddir/tests/bench/load" -p "$PORT" -d 0 -r 200 -u /work
+	# Clients that wait for their answers keep the queues busy, but short even on a slow machine.
+	spawn "$top_builddir/tests/bench/load" -p "$PORT" -d 0 -k 16 -q 0 -u /work
+	retry_until 20 load_runs "$SPAWNED"
 	for _ in $(seq 16); do
 		retry_until 20 all_ready
 		get /crash || true
@@ -147,10 +157,17 @@ serves() {
 @test "a worker survives having its queue moved again and again" {
 	need_root
 	web 3
-	run -0 "$top_builddir/tests/bench/load" -p "$PORT" -d 3 -r 150 -P -u /work -t 20000
-	[[ $output == *'"hard":0,"stale":0,"refused"'* ]]
+	"$top_builddir/tests/bench/load" -p "$PORT" -d 0 -r 150 -P -u /work -t 60000 > "$T/load" 3>&- &
+	load=$!
+	PIDS+=("$load")
+	retry_until 20 load_runs "$load"
+	sleep 3 # many moves, each a chance for EINVAL
+	was_rescued() { json_of '.apps[0].slots[].queue.rescued' status | grep -q '^[1-9]'; }
+	retry_until 60 was_rescued
+	kill -TERM "$load"
+	wait "$load"
+	[[ $(< "$T/load") == *'"hard":0,"stale":0,"refused"'* ]]
 	[ "$(json_of '.apps[0].deaths' status)" = 0 ]
-	ctl status --json | grep -Eq '"rescued": *[1-9]'
 }
 
 @test "a report of readiness counts when it comes just before the port" {

@@ -10,8 +10,12 @@ const server = require('http').createServer((request, response) => {
 		response.writeHead(200, {'Content-Type': 'text/event-stream'});
 		response.write('data: first\n\n');
 		goodbyes.push(() => response.end('data: goodbye\n\n'));
+	} else if (request.url === '/slow') {
+		const finish = () => fs.existsSync('finish') ? response.end('the end') : setTimeout(finish, 50);
+
+		finish();
 	} else {
-		setTimeout(() => response.end('the end'), request.url === '/slow' ? 2500 : 0);
+		setTimeout(() => response.end('the end'), 0);
 	}
 });
 

@@ -10,7 +10,15 @@ import signal
 import sys
 import time
 
-PAUSE = 2.5  # seconds; longer than brood waits before it takes a silent connection for idle
+
+def may_finish():
+    """Slow responses end when the test creates this file."""
+    return os.path.exists("finish")
+
+
+async def finish():
+    while not may_finish():
+        await asyncio.sleep(0.05)
 
 
 async def asgi(scope, receive, send):
@@ -22,7 +30,7 @@ async def asgi(scope, receive, send):
         await send({"type": "http.response.start", "status": 200})
         if scope["path"] == "/stream":
             await send({"type": "http.response.body", "body": b"first", "more_body": True})
-            await asyncio.sleep(PAUSE)
+            await finish()
         await send({"type": "http.response.body", "body": b"the end"})
 
 
@@ -30,20 +38,20 @@ def wsgi(environ, start_response):
     start_response("200 OK", [])
     if environ["PATH_INFO"] == "/stream":
         yield b"first"
-    if environ["PATH_INFO"] != "/":
-        time.sleep(PAUSE)
+    while environ["PATH_INFO"] != "/" and not may_finish():
+        time.sleep(0.05)
     yield b"the end"
 
 
 class Plain(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
-        if self.path == "/slow":
-            time.sleep(PAUSE)
+        while self.path == "/slow" and not may_finish():
+            time.sleep(0.05)
         self.send_response(200)
         self.end_headers()
-        for _ in range(int(PAUSE * 5) if self.path == "/stream" else 0):
+        while self.path == "/stream" and not may_finish():
             self.wfile.write(b"first")
-            time.sleep(0.2)
+            time.sleep(0.05)
         self.wfile.write(b"the end")
 
 
@@ -51,7 +59,8 @@ async def multiplex(port):
     calls, stop = [], asyncio.Event()
 
     async def call(writer, line):
-        await asyncio.sleep(PAUSE if line == b"slow\n" else 0)
+        if line == b"slow\n":
+            await finish()
         writer.write(line)
 
     async def serve(reader, writer):

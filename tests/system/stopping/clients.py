@@ -71,7 +71,7 @@ def keepalive(sock):
     get(sock, "/")
     answer = read_until(sock, b"the end")
     started.wait()
-    deadline = time.monotonic() + 25
+    deadline = time.monotonic() + 90
     while b"connection: close" not in answer.lower():
         if time.monotonic() > deadline:
             raise EOFError
@@ -82,7 +82,7 @@ def keepalive(sock):
 
 def run(losses):
     try:
-        with socket.create_connection(("127.0.0.1", port), 25) as sock:
+        with socket.create_connection(("127.0.0.1", port), 90) as sock:
             globals()[kind](sock)
     except (OSError, EOFError):
         losses.append(1)

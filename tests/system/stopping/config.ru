@@ -3,7 +3,7 @@ run lambda { |env|
   body = Enumerator.new do |out|
     if env["PATH_INFO"] == "/stream"
       out << "first"
-      sleep 2.5
+      sleep 0.05 until File.exist?("finish")
     end
     out << "the end"
   end
