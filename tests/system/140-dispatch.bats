@@ -11,17 +11,19 @@ setup() {
 }
 
 # web N [WORD...]: a master with N workers; WORDs are take.py's. KEYS: further lines of the app.
+# A test in which the master has to take a connection back sets STALL_AFTER.
 web() {
 	local n=$1
 
 	shift
 	write_conf << END
 [app:web]
-command = python3 $PROGRAMS/take.py $*
+command = python3 $PROGRAMS/take.py finish $*
 workers = $n
 directory = $T
 listen = 127.0.0.1:$PORT
 balance = dispatch
+stall_after = ${STALL_AFTER:-10s}
 ${KEYS:-ready = channel}
 END
 	start_master
@@ -71,7 +73,7 @@ queued_is() {
 }
 
 begin_load() {
-	"$top_builddir/tests/bench/load" -p "$PORT" -d 0 -t 20000 -r "$1" > "$T/load" 2>> "$LOG" 3>&- &
+	"$top_builddir/tests/bench/load" -p "$PORT" -d 0 -t 60000 -r "$1" > "$T/load" 2>> "$LOG" 3>&- &
 	LOAD=$!
 	PIDS+=("$LOAD")
 	retry_until 20 load_runs "$LOAD"
@@ -87,12 +89,11 @@ end_load() {
 }
 
 @test "who asks gets one after the other, all the same number" {
-	web 4
+	web 4 eager
 	ask 40
 	counts
 	[ "$(counts | wc -l)" = 4 ]
-	# Round robin: exactly ten each, unless a worker takes longer to ask again than the others to serve.
-	[ "$(counts | sort -k2n | head -n 1 | cut -d' ' -f2)" -ge 5 ]
+	[ "$(counts | cut -d' ' -f2 | sort -u)" = 10 ]
 	[ "$(cut -d' ' -f3 "$T/answers" | sort -u)" = "$PORT" ]
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
@@ -110,7 +111,7 @@ end_load() {
 }
 
 @test "a worker inside a blocking call gets nothing new" {
-	web 4
+	web 4 eager
 	block first
 	ask 30
 	counts
@@ -185,7 +186,7 @@ end_load() {
 @test "what a stopped worker asked for goes to the next, and the rest of its messages stays" {
 	local i
 
-	web 2
+	STALL_AFTER=3ms web 2
 	pid=$(worker 0)
 	kill -STOP "$pid"
 	ctl send web.0 1
@@ -205,7 +206,7 @@ end_load() {
 }
 
 @test "while nobody else is free, it waits for the stopped one" {
-	web 1
+	STALL_AFTER=3ms web 1
 	kill -STOP "$(worker 0)"
 	client late
 	sleep 0.3	# longer than stall_after many times over
@@ -216,7 +217,7 @@ end_load() {
 }
 
 @test "a stopped worker that is killed takes nothing with it" {
-	web 2
+	STALL_AFTER=3ms web 2
 	pid=$(worker 0)
 	kill -STOP "$pid"
 	ask 4
@@ -243,7 +244,7 @@ end_load() {
 	block one
 	begin_load 100
 	ctl reload --no-wait
-	# It is replaced and still blocked. It has a second to answer the request to drain.
+	# It is replaced and still blocked.
 	retry_until 20 logged 'generation 2 serves in all 1 slots'
 	release one
 	retry_until 20 app_is .leaving 0
@@ -261,20 +262,27 @@ end_load() {
 	retry_until 20 app_is .leaving 0
 	end_load
 	[ "$LOST" = 0 ]
-	ask 40
-	[ "$(counts | wc -l)" = 4 ]
+	all_have_answered() { get / >> "$T/all" && [ "$(cut -d' ' -f1 "$T/all" | sort -u | wc -l)" = 4 ]; }
+	retry_until 20 all_have_answered
 	stop_master
 }
 
 @test "with drain_delay a leaving worker is served until the delay is over" {
 	KEYS="ready = channel
-drain_delay = 2s"
+drain_delay = 1h"
 	web 1
-	begin_load 50
 	old=$(worker 0)
 	ctl scale web 0 --no-wait
 	retry_until 20 slot_is 0 '.leaving[0].step' delay
 	get / | grep -q "^0 $old "
+	kill -KILL "$old"
+	stop_master
+	# Nothing is lost when the delay ends.
+	KEYS="ready = channel
+drain_delay = 500ms"
+	web 1
+	begin_load 50
+	ctl scale web 0 --no-wait
 	ctl scale web 1
 	retry_until 20 app_is .leaving 0
 	end_load
@@ -300,10 +308,11 @@ drain_delay = 2s"
 @test "who never stops asking is read slowly and costs others nothing" {
 	write_conf << END
 [app:web]
-command = python3 $PROGRAMS/take.py
+command = python3 $PROGRAMS/take.py eager
 workers = 2
 listen = 127.0.0.1:$PORT
 balance = dispatch
+stall_after = 10s
 ready = channel
 [app:flood]
 command = badworker --flood-channel --send {"brood":"take"} --no-listen --ready channel --deaf
@@ -314,8 +323,8 @@ END
 	ask 40
 	[ "$(counts | wc -l)" = 2 ]
 	# of another balance: each is skipped
-	skipped=$(json_of '.apps[0].slots[0].worker.messages_skipped' status flood)
-	[ "$skipped" -gt 0 ]
+	skips() { [ "$(json_of '.apps[0].slots[0].worker.messages_skipped' status flood)" -gt 0 ]; }
+	retry_until 20 skips
 	stop_master
 }
 
@@ -414,7 +423,7 @@ END
 
 	web 2
 	# Nobody asks it anything from here on, so that the first free number stays so.
-	retry_until 20 eval 'before=$(fd_count "$MASTER"); sleep 0.2; [ "$before" = "$(fd_count "$MASTER")" ]'
+	retry_until 20 eval 'before=$(fd_count "$MASTER"); sleep 0.2; is_asleep "$MASTER" && [ "$before" = "$(fd_count "$MASTER")" ]'
 	while [ -e "/proc/$MASTER/fd/$free" ]; do
 		free=$((free + 1))
 	done
@@ -424,9 +433,8 @@ END
 		client "late.$i"
 	done
 	retry_until 20 logged 'unable to accept connections: Too many open files'
-	before=$(awk '/ctxt_switches/ {n += $2} END {print n}' "/proc/$MASTER/status")
-	sleep 1
-	[ $(($(awk '/ctxt_switches/ {n += $2} END {print n}' "/proc/$MASTER/status") - before)) -le 100 ]
+	retry_until 20 is_asleep "$MASTER"
+	wakes_at_most "$MASTER" 100
 	prlimit --pid "$MASTER" --nofile="$limit:"
 	for i in 1 2 3 4 5; do
 		retry_until 20 test -s "$T/late.$i"
@@ -451,9 +459,9 @@ END
 	retry_until 20 queued_is 0
 	for _ in {1..30}; do
 		run -0 curl -sSf --max-time 60 "http://127.0.0.1:$PORT/"
-		jq -r .slot <<< "$output" >> "$T/slots"
 	done
-	[ "$(sort -u "$T/slots" | wc -l)" -ge 2 ]
+	two_have_answered() { get / | pick .slot >> "$T/slots" && [ "$(sort -u "$T/slots" | wc -l)" -ge 2 ]; }
+	retry_until 20 two_have_answered
 	begin_load 200
 	ctl reload
 	end_load

@@ -6,6 +6,10 @@ GET / answers with slot, pid and the name of the listener; /env with what was in
 as / once PATH exists, as a blocking call would, and makes PATH.here when it begins; every answer
 has X-Worker and closes.
 
+Words that keep its behavior independent of when it gets the CPU:
+    eager   asks for the next connection just before it answers, so it is back in line by then
+    finish  takes TERM only while it waits for the master, so it finishes what it has
+
 Words that make it misbehave, each may be followed by =SLOT:
     early   asks before it is ready, and says ready when the file GO exists (in its directory)
     flood   asks a thousand times at once instead of once
@@ -15,6 +19,8 @@ Words that make it misbehave, each may be followed by =SLOT:
 """
 import array
 import os
+import select
+import signal
 import socket
 import sys
 import time
@@ -37,6 +43,10 @@ def wait_for(path):
 def lines():
     rest = b""
     while True:
+        if does("finish"):
+            signal.pthread_sigmask(signal.SIG_UNBLOCK, [signal.SIGTERM])
+            select.select([channel], [], [])
+            signal.pthread_sigmask(signal.SIG_BLOCK, [signal.SIGTERM])
         data, control, _, _ = channel.recvmsg(4096, socket.CMSG_SPACE(16 * 4))
         for level, kind, body in control:
             if level == socket.SOL_SOCKET and kind == socket.SCM_RIGHTS:
@@ -58,11 +68,12 @@ def inherited():
 
 
 def answer(conn, listener):
+    """Returns the response, which is empty if the client sent no request."""
     request = b""
     while b"\r\n\r\n" not in request:
         data = conn.recv(4096)
         if not data:
-            return
+            return b""
         request += data
     path = request.split()[1].decode()
     if path.startswith("/wait?"):
@@ -70,21 +81,27 @@ def answer(conn, listener):
         wait_for(path[6:])
     body = inherited() if path == "/env" else f"{SLOT} {os.getpid()} {listener}"
     body += "\n"
-    conn.sendall(("HTTP/1.1 200 OK\r\nX-Worker: %d\r\nContent-Length: %d\r\nConnection: close\r\n"
-                  "\r\n%s" % (os.getpid(), len(body), body)).encode())
+    return ("HTTP/1.1 200 OK\r\nX-Worker: %d\r\nContent-Length: %d\r\nConnection: close\r\n"
+            "\r\n%s" % (os.getpid(), len(body), body)).encode()
 
 
 def serve(line):
+    """Returns whether it still has to ask for the next connection."""
+    has_asked = False
     conn = socket.socket(fileno=waiting.pop(0))
     if does("hoard"):
         hoard.append(conn)
         return False
     try:
-        answer(conn, line.split(b'"listener":"')[1].split(b'"')[0].decode())
+        response = answer(conn, line.split(b'"listener":"')[1].split(b'"')[0].decode())
+        if does("eager"):
+            channel.sendall(TAKE)
+            has_asked = True
+        conn.sendall(response)
     except OSError:
         pass  # the client went away
     conn.close()
-    return True
+    return not has_asked
 
 
 hoard = []
