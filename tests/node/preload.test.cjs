@@ -1,6 +1,6 @@
 /*
  * preload.test: src/broodd/compat/preload.cjs under Node's own cluster module, which speaks the protocol that
- * brood's master speaks. Runs the cases that are named, or all, at the same time, and says of each
+ * brood's master speaks. Runs the cases that are named, or all, one at a time, and says of each
  * "ok NAME", or "not ok NAME" and why. PRELOAD: the path of the preload; CERT, KEY: of what TLS
  * needs; ESM: of an app.
  */
@@ -48,6 +48,8 @@ function serve(request, response) {
 function listen(server, ready, more) {
 	const options = {port: 0, host: process.env.HOST, ...more};
 
+	/* Otherwise Node itself closes a connection whose client is slow to send the next request. */
+	server.keepAliveTimeout = 0;
 	return server.listen(options, () => ready({host: options.host, port: server.address().port}));
 }
 
@@ -57,7 +59,6 @@ function up(server) {
 
 const apps = {
 	plain: () => up(http.createServer(serve)),
-	longlived: () => up(http.createServer({keepAliveTimeout: 0}, serve)),
 	environment() {
 		process.on('message', () => {}); /* stay until the disconnect */
 		const {execFileSync} = require('child_process');
@@ -180,6 +181,8 @@ class App {
 			if (!raw)
 				return;
 			raw.socket.destroy();
+			/* A full backlog would delay the next SYN by seconds, while the drain goes on. */
+			await new Promise((resolve) => setTimeout(resolve, 20));
 		}
 	}
 
@@ -193,7 +196,7 @@ App.all = [];
 class Raw {
 	static open(at, connect = net.connect) {
 		return new Promise((resolve) => {
-			const options = {...at, rejectUnauthorized: false};
+			const options = {...at, rejectUnauthorized: false, noDelay: true};
 			const socket = connect(options, () => resolve(new Raw(socket)));
 
 			socket.once('error', () => resolve(null));
@@ -322,8 +325,10 @@ const cases = {
 		const [at, ...raws] = await opened(app, heads.length);
 
 		await app.drain(at);
+		/* All at once, since the preload closes a connection that is silent for 5 s. */
+		heads.forEach((head, i) => raws[i].get(`/x?head=${head}`));
 		for (const [i, head] of heads.entries()) {
-			const answer = await raws[i].get(`/x?head=${head}`).answer();
+			const answer = await raws[i].answer();
 
 			says(answer, 'close', 'x'.slice(0, answer.body.length));
 			assert.strictEqual(/^x-form: object\r$/im.test(answer.head), head === 'object');
@@ -374,7 +379,7 @@ const cases = {
 	},
 
 	async silent_connections_end_after_5_seconds() {
-		const app = new App('longlived');
+		const app = new App('plain');
 		const [at, idle] = await opened(app);
 		const never = await Raw.open(at);
 		const partial = await Raw.open(at);
@@ -587,7 +592,10 @@ async function run(name) {
 
 async function main(names) {
 	cluster.schedulingPolicy = cluster.SCHED_NONE;
-	await Promise.all(names.map(run));
+	/* One process is the client of all cases. Side by side, they would keep each other's connections
+	 * silent for longer than the preload allows. */
+	for (const name of names)
+		await run(name);
 	for (const app of App.all)
 		app.worker.process.kill('SIGKILL');
 	process.exit();

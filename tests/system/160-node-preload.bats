@@ -1,6 +1,6 @@
 #!/usr/bin/env bats
 # src/broodd/compat/preload.cjs: how Node workers leave. First under Node's own cluster module: the cases of
-# tests/node/preload.test.cjs, which run all at the same time, before the first test. Then with the
+# tests/node/preload.test.cjs, which all run before the first test. Then with the
 # master; and which commands are Node.
 
 load ../lib/common
@@ -111,6 +111,7 @@ web() {
 	write_conf < <(
 		printf '[app:web]\ncommand = %s\n' "$1"
 		printf 'directory = %s\nlisten = 127.0.0.1:%s?as=3000\nworkers = 2\n' "$T" "$PORT"
+		echo 'stall_after = 10s'
 		cat
 	)
 }
@@ -132,6 +133,7 @@ busy() {
 	start_master
 	[ "$(get /)" = --no-warnings ]
 	busy
+	retry_until 60 app_is '|[.slots[].worker.beat.requests]|add > 100' true
 	for _ in 1 2; do
 		ctl reload web
 		retry_until 60 app_is .leaving 0
@@ -190,7 +192,8 @@ answered_by_all() {
 	echo '{"name": "shop", "version": "1.0.0", "scripts": {"start": "A=1 node app.js --flag"}}' \
 		> "$T/package.json"
 	start_master
-	retry_until 20 answers # which npm delays for longer than the master waits
+	# npm can keep quiet for so long that the master takes it for ready.
+	retry_until 60 answered_by_all 2
 	log_has 'npm keeps running as the program'\''s parent; to save memory and join the Node.js.* it directly: node app.js --flag \(with A = 1 under'
 	for command in "npm start" "node --watch app.js"; do
 		sed -i "s/^command.*/command = $command/" "$CONF"
