@@ -70,6 +70,7 @@ command = sh -c 'cat >> $T/told; until [ -e $T/go ]; do sleep 0.1; done'"
 	stop_master
 	retry_until 20 told 2
 	touch "$T/go"
+	retry_until 20 nothing_left
 }
 
 @test "a hook learns of a worker that the master had to end, by a line that names it and its last words" {
@@ -165,14 +166,22 @@ on = died
 command = sh -c 'cat >> $T/told'"
 	run -0 ctl apply
 	[ "$(json_of .apps[0].generation status)" = 1 ]
-	retry_until 20 saved_brings_workers
-	retry_until 20 all_ready
+	retry_until 20 watches_files
+	echo saved > site/notes.txt
+	retry_until 20 has_new_workers
 	dies 1
 	retry_until 20 told 1
 	stop_master
 }
 
-saved_brings_workers() {
-	echo "$EPOCHREALTIME" > site/notes.txt
-	[ "$(json_of .apps[0].generation status)" != 1 ]
+# The watcher is a process of its own, and misses what is saved before it has called inotify_add_watch().
+watches_files() {
+	local pid
+
+	pid=$(pgrep -P "$MASTER" -f watcher) &&
+		grep -qs "^inotify .* ino:$(printf %x "$(stat -c %i site)") " "/proc/$pid/fdinfo"/*
+}
+
+has_new_workers() {
+	[ "$(json_of '.apps[0]|.generation > 1 and .rollout == "none" and .leaving == 0' status)" = true ]
 }

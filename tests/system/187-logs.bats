@@ -244,6 +244,10 @@ talker() {
 	brood start -l none -a "$1" -- sh -c "echo this is $1; exec sleep 1000" > /dev/null
 }
 
+is_connected() {
+	ss -Hxp | grep -qF "(\"brood\",pid=$1,"
+}
+
 @test "a follower of all logs shows apps that start later, and says when the last master ends" {
 	local follower
 
@@ -256,6 +260,7 @@ talker() {
 	brood shutdown -i first
 	brood events -f -n 0 > seen 2>&1 3>&- &
 	PIDS+=("$!")
+	retry_until 20 is_connected "$!"
 	brood start first
 	retry_until 20 eval '[ "$(grep -c "this is first" out)" = 2 ]'
 	[ "$(grep -c 'this is second' out)" = 1 ]

@@ -31,11 +31,16 @@ start_web() {
 }
 
 # fails_later COMMAND...: with a release that fails only after the command has returned. Even with
-# --no-wait, brood reports a failure that it already knows of.
+# --no-wait, brood reports a failure that it already knows of. Sets master to the master's pid.
 fails_later() {
 	touch "$T/hold"
 	COLOR=broken "$@" --no-wait
+	master=$(brood pid)
 	rm "$T/hold"
+}
+
+rollout_is_over() {
+	[ "$(pick '.apps[0].rollout' brood status web --json)" = none ]
 }
 
 idle_app() {
@@ -61,6 +66,7 @@ files_have_color() {
 	COLOR=broken run -1 brood reload --update-env
 	files_have_color red
 	fails_later brood reload --update-env
+	retry_until 20 rollout_is_over
 	retry_until 20 files_have_color red
 	COLOR=blue brood reload --update-env --no-wait
 	retry_until 20 files_have_color blue
@@ -75,8 +81,9 @@ files_have_color() {
 	COLOR=red start_web
 	brood shutdown
 	fails_later start_web
-	retry_until 20 test ! -e "$RUN_DIR/web.sock"
-	retry_until 20 brood start web
+	# The master removes its socket before it releases the instance's lock.
+	retry_until 20 ended "$master"
+	brood start web
 	color_is red
 	brood shutdown
 	COLOR=blue start_web --no-wait
@@ -160,6 +167,7 @@ files_have_color() {
 	kill -STOP "$master" "$keeper"
 	kill -KILL "$master" "$keeper"
 	retry_until 20 ended "$master"
+	retry_until 20 ended "$keeper"
 	brood delete bot
 	ended "$worker"
 }

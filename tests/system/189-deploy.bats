@@ -26,6 +26,7 @@ command = ./serve
 workers = ${WORKERS:-1}
 listen = unix:$T/$1.sock
 min_uptime = 1ms
+stall_after = 10s
 restart_limit = 1/1m
 END
 	ln -sfn "releases/$2" "$T/$1/current"
@@ -52,6 +53,7 @@ kill_with_keeper() {
 	kill -STOP "$master" "$keeper"
 	kill -KILL "$master" "$keeper"
 	retry_until 20 ended "$master"
+	retry_until 20 ended "$keeper"
 }
 
 @test "the same line deploys two projects, whatever state they are in" {
@@ -198,6 +200,16 @@ kill_with_keeper() {
 	[ "$(brood pid web.1)" = "$second" ]
 }
 
+# A watcher misses what is saved before it has called inotify_add_watch().
+watchers_are() {
+	local pid n=0
+
+	for pid in $(pgrep -P "$master" -f watcher); do
+		! grep -qs "^inotify .* ino:$(printf %x "$(stat -c %i .)") " "/proc/$pid/fdinfo"/* || n=$((n + 1))
+	done
+	[ "$n" = "$1" ]
+}
+
 @test "run takes a Procfile, and prints one line of its own for a saved file" {
 	printf 'echo "hello from $1"; exec sleep 600\n' > job.py
 	printf 'mail: sh job.py mail\nqueue: sh job.py queue\n' > Procfile
@@ -209,6 +221,8 @@ kill_with_keeper() {
 	retry_until 20 app_has queue ready 1
 	retry_until 20 app_has mail ready 1
 	log_has '^mail.0 \| hello from mail'
+	log_has '^queue.0 \| hello from queue'
+	retry_until 20 watchers_are 2
 	echo '# saved' >> job.py
 	retry_until 20 log_count_is 'hello from' 4
 	worker=$(brood pid queue)
@@ -229,6 +243,8 @@ kill_with_keeper() {
 set -e
 mkdir -p "$T/empty/${T##*/}" && mount --bind "$T" "$T/empty/${T##*/}"
 mount -t tmpfs none /run && mount -t tmpfs none /dev/shm
+# The build directory may be below /tmp, too.
+mkdir /run/build && mount --bind "$BUILD" /run/build && PATH=/run/build:$PATH
 [ "${T%/*}" != /tmp ] || mount --rbind "$T/empty" /tmp
 [ "${T%/*}" = /tmp ] || mount -t tmpfs none /tmp
 mkdir -p /run/user/65534 && chown 65534 /run/user/65534
@@ -240,6 +256,6 @@ trap '"${other[@]}" shutdown >&2' EXIT
 brood ls --all-users --json | jq -c '[.apps[] | [.name, .user]]'
 END
 	chmod +x inside
-	T=$T run -0 --separate-stderr unshare -m ./inside
+	T=$T BUILD=$top_builddir run -0 --separate-stderr unshare -m ./inside
 	[ "$output" = $'77\n[["theirs","'"$(id -un 65534)"'"]]' ]
 }
