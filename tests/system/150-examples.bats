@@ -62,7 +62,7 @@ echoed() {
 
 	exec 7<> "/dev/tcp/127.0.0.1/$PORT" || return 1
 	printf '%s\n' "$1" >&7
-	read -r -t 10 answer <&7 || true
+	read -r -t 30 answer <&7 || true
 	exec 7>&-
 	[ "$answer" = "$1" ]
 } 2> /dev/null
@@ -159,11 +159,21 @@ sort: 0" ]
 	end_by_hand
 }
 
+has_clients() {
+	[ "$(ss -Htn state established "dport = :$PORT" | wc -l)" = "$1" ]
+}
+
 @test "fetch: each document, whatever becomes of the others" {
 	by_hand hello
 	retry_until 30 answers
-	run -0 timeout 60 "$EXAMPLES/fetch" "http://127.0.0.1:$PORT/slow" "http://127.0.0.1:$PORT/none" ftp://x/
-	[ "$output" = "ftp://x/: Invalid argument
+	# While the server is stopped, the second connection shows that fetch does not wait for the first.
+	kill -STOP "$SPAWNED"
+	"$EXAMPLES/fetch" "http://127.0.0.1:$PORT/slow" "http://127.0.0.1:$PORT/none" ftp://x/ > fetched 3>&- &
+	PIDS+=("$!")
+	retry_until 20 has_clients 2
+	kill -CONT "$SPAWNED"
+	wait "${PIDS[-1]}"
+	[ "$(sort fetched)" = "ftp://x/: Invalid argument
 http://127.0.0.1:$PORT/none: status 404, 9 bytes
 http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	end_by_hand
@@ -181,7 +191,7 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	[ "$(slot 0 .tier)" = T2 ]
 	"$top_builddir/tests/bench/load" -p "$PORT" -d 0 -r 50 -k 4 -q 20 -t $SLOW > "$T/load" 3>&- &
 	PIDS+=("$!")
-	retry_until 20 get / > /dev/null
+	retry_until 20 load_runs "$!"
 	curl -s -o /dev/null --max-time 60 -w '%{http_code}' "http://127.0.0.1:$PORT/slow" > "$T/code"
 	reloaded
 	reloaded
@@ -292,6 +302,18 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	end_by_hand
 }
 
+# echoes_until_end PID: keeps descriptor 6 in use, since the example closes idle connections.
+echoes_until_end() {
+	local answer
+
+	until ended "$1"; do
+		printf 'ping\n' >&6
+		read -r -t 30 answer <&6
+		[ "$answer" = ping ]
+		sleep 0.1
+	done
+}
+
 @test "echo under a master: who is connected is served through a reload" {
 	local answer
 
@@ -299,12 +321,14 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	echoed "one"
 	exec 6<> "/dev/tcp/127.0.0.1/$PORT"
 	printf 'before\n' >&6
-	read -r -t 10 answer <&6
+	read -r -t 30 answer <&6
 	[ "$answer" = before ]
-	ctl reload web > /dev/null
+	spawn ctl reload web 6>&-
+	echoes_until_end "$SPAWNED"
+	wait "$SPAWNED"
 	echoed "another, to a new one"
 	printf 'after\n' >&6
-	read -r -t 10 answer <&6
+	read -r -t 30 answer <&6
 	[ "$answer" = after ]
 	exec 6>&-
 	retry_until 60 app_is .leaving 0

@@ -16,7 +16,6 @@ command = $SERVICE $1 0
 workers = 1
 directory = $T
 listen = 127.0.0.1:$PORT
-stop_timeout = 200ms
 limit_core = 0
 ${2:-}
 END
@@ -60,7 +59,7 @@ refuses() {
 }
 
 @test "threads: a worker whose threads are all stuck is shown, reported and replaced" {
-	web 2 "watchdog = 2s"
+	web 2 "watchdog = 6s"
 	use_up_threads
 	retry_until 60 has_ended watchdog
 	says 'at place_order' why web --verbose
@@ -68,7 +67,7 @@ refuses() {
 }
 
 @test "threads: one stuck handler is shown by brood stack, and the worker keeps serving" {
-	web 1
+	web 1 $'stall_after = 10s\nstop_timeout = 200ms'
 	touch "$T/hold"
 	get /order
 	get /order

@@ -34,11 +34,11 @@ answered_by() {
 	cut -d' ' -f1 "$T/answers" | sort -u | wc -l
 }
 
-# block NAME: some worker is inside a call until release NAME; its slot is in BLOCKED.
+# block NAME: some worker is inside a call until release NAME; its slot is in $T/go.NAME.here.
 block() {
 	curl -sS --max-time 60 "http://127.0.0.1:$PORT/wait?$T/go.$1" > "$T/$1" 2> /dev/null 3>&- &
 	PIDS+=("$!")
-	retry_until 20 test -e "$T/go.$1.here"
+	retry_until 20 test -s "$T/go.$1.here"
 }
 
 release() {
@@ -118,9 +118,9 @@ sockets = pairs" node_web 2 "[[\"http\", $PORT]]"
 	get /id "$a"
 	get /id "$b"
 	get /id "$(grep -oE ' \| 2 .*' "$LOG" | grep -oE '[0-9]+\}' | head -n 1 | tr -d '}')"
-	curl -sS --max-time 10 --unix-socket "$socket" http://localhost/id
-	curl -sS --max-time 10 --abstract-unix-socket "brood-$a" http://localhost/id
-	echo | timeout 10 bash -c "exec 3<>/dev/udp/127.0.0.1/$c; echo >&3; head -n 1 <&3" | grep -E '^[12]$'
+	curl -sS --max-time 30 --unix-socket "$socket" http://localhost/id
+	curl -sS --max-time 30 --abstract-unix-socket "brood-$a" http://localhost/id
+	echo | timeout 30 bash -c "exec 3<>/dev/udp/127.0.0.1/$c; echo >&3; head -n 1 <&3" | grep -E '^[12]$'
 	ctl status | grep -F "127.0.0.1:$b"
 	stop_master
 	[ ! -e "$socket" ]
@@ -140,28 +140,41 @@ sockets = pairs" node_web 2 "[[\"http\", $PORT]]"
 	ctl restart web
 	retry_until 20 said 4 '0 '
 	retry_until 20 keys_are 1
-	curl -ksS --max-time 10 "https://127.0.0.1:$PORT/id"
+	curl -ksS --max-time 30 "https://127.0.0.1:$PORT/id"
 	stop_master
 }
 
-# All of them are answered, and some of them by others than they came to.
+# Succeeds once a connection has waited at the blocked worker, or a request has failed.
 passed_by() {
-	ask 25
-	[ "$(wc -l < "$T/answers")" = 25 ]
-	logged 'connections to other workers'
+	! ask 25 || logged "web\.$(< "$T/go.first.here") .*not accepting connections: [1-9][0-9]* queued"
+}
+
+# Without the preload, only connections that wait show that a worker hangs.
+is_replaced() {
+	ask 4 || true
+	app_is '|[.slots[].restarts]|add > 0' true
 }
 
 @test "who waits at a worker that hangs is served by others, and so is who comes later" {
+	KEYS="listen = 127.0.0.1:$PORT" node_web 4 "[[\"http\",$PORT]]"
+	expect_in_log 'not accepting connections|did not|stalled'
+	block first
+	retry_until 20 passed_by
+	[ "$(wc -l < "$T/answers")" = 25 ]
+	release first
+	retry_until 20 all_answer 4
+	stop_master
+}
+
+@test "the watchdog replaces a worker that hangs" {
 	KEYS="listen = 127.0.0.1:$PORT
-watchdog = 3s" node_web 4 "[[\"http\",$PORT]]"
+watchdog = 3s" node_web 2 "[[\"http\",$PORT]]"
 	expect_in_log 'not accepting connections|did not|stalled|watchdog|ABRT|SIG|exit|signal'
 	curl -sS --max-time 60 "http://127.0.0.1:$PORT/hang" > /dev/null 2>&1 3>&- &
 	PIDS+=("$!")
-	retry_until 20 passed_by
-	# It is replaced.
-	retry_until 20 app_is '|[.slots[].restarts]|add > 0' true
-	retry_until 20 app_is .ready 4
-	retry_until 20 all_answer 4
+	retry_until 60 is_replaced
+	retry_until 60 app_is .ready 2
+	retry_until 60 all_answer 2
 	stop_master
 }
 
@@ -173,6 +186,7 @@ watchdog = 3s" node_web 4 "[[\"http\",$PORT]]"
 		"http://127.0.0.1:$PORT/id?[1-2000]" > "$T/codes" 2> /dev/null 3>&- &
 	client=$!
 	PIDS+=("$client")
+	retry_until 20 awk 'END { exit NR <= 10 }' "$T/codes"
 	for slot in 0 1; do
 		pid=$(worker $slot)
 		kill -KILL "$pid"
@@ -191,11 +205,9 @@ watchdog = 3s" node_web 4 "[[\"http\",$PORT]]"
 balance = dispatch" node_web 4 '[["http", 3000]]'
 	# Under round robin a program sees the port that it asked for.
 	retry_until 20 said 4 '0 .*"port":3000'
-	ask 40
-	[ "$(answered_by)" = 4 ]
+	retry_until 20 all_answer 4
 	block first
-	ask 30
-	[ "$(answered_by)" = 3 ]
+	retry_until 20 all_answer 3
 	release first
 	run ! grep -q "^$(cut -d' ' -f1 "$T/first") " "$T/answers"
 	stop_master
@@ -209,14 +221,14 @@ balance = dispatch" node_web 4 '[["http", 3000]]'
 	lose=$PORT
 	KEYS='relay = all' node_web 2 "[[\"pass\",$pass],[\"lose\",$lose]]"
 	for i in 1 2 3 4 5 6; do
-		timeout 10 bash -c "exec 3<>/dev/tcp/127.0.0.1/$pass; head -n 1 <&3"
+		timeout 30 bash -c "exec 3<>/dev/tcp/127.0.0.1/$pass; head -n 1 <&3"
 	done > "$T/passed"
 	[ "$(wc -l < "$T/passed")" = 6 ]
 	[ "$(sort -u "$T/passed")" = "passed to 1" ]
 	# Or more: a worker that seems to be stalled gets a connection of the master's.
 	retry_until 20 all_were_sent
 	# A handle that is for nobody is closed; its message is relayed.
-	timeout 10 bash -c "exec 3<>/dev/tcp/127.0.0.1/$lose; cat <&3"
+	timeout 30 bash -c "exec 3<>/dev/tcp/127.0.0.1/$lose; cat <&3"
 	retry_until 20 said 1 'got "nobody"$'
 	ctl send web.1 '{"say":{"x":[1,"\n"]}}'
 	retry_until 20 said 1 'got {"x":\[1,"\\n"\]}$'

@@ -17,7 +17,6 @@ workers = $1
 directory = $T
 take = node
 node_preload = no
-stop_timeout = 2s
 ${KEYS:-}
 END
 	start_master
@@ -97,11 +96,14 @@ END
 
 @test "who refuses connections is asked seldom, and they go to others" {
 	KEYS='balance = dispatch' web 2 refusing "$PORT"
+	began=$(uptime_cs)
 	ask 50
+	took=$(($(uptime_cs) - began))
 	[ "$(cut -d' ' -f1,2 "$T/answers" | sort -u)" = '1 given' ]
 	[ "$(wc -l < "$T/answers")" = 50 ]
 	stop_master
-	[ "$(said | sed -n 's/^given //p')" -lt 40 ]
+	# The pause after a refusal doubles five times, up to a quarter of a second.
+	[ "$(said | sed -n 's/^given //p')" -le $((8 + took / 25)) ]
 }
 
 @test "a connection that was given to a worker that dies, or sleeps, goes to another" {

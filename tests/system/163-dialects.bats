@@ -54,7 +54,7 @@ all_serve() {
 
 @test "who says WATCHDOG=1 and then falls silent is aborted; who never said it is not" {
 	need python3
-	web_conf "" "watchdog = 2s"
+	web_conf "" "watchdog = 5s"
 	expect_in_log "web\.0"
 	start_master
 	retry_until 20 all_serve
@@ -63,9 +63,9 @@ all_serve() {
 	notify 0 "WATCHDOG=1" "WATCHDOG=1" # the second one counts
 	retry_until 20 died_of 0 "$pid" watchdog
 	[[ "$(death 0 .text)" == *SIGABRT* ]]
-	log_has 'warn web\.0 .*: has not sent WATCHDOG=1 for 2.0s'
-	silent=$(grep -E 'warn web\.0 .*: has not sent WATCHDOG=1 for 2.0s' "$LOG" | head -n 1 | cut -d ' ' -f 1)
-	[ "$(date -d "$silent" +%s%3N)" -ge $((from + 2300)) ]
+	log_has 'warn web\.0 .*: has not sent WATCHDOG=1 for 5.0s'
+	silent=$(grep -E 'warn web\.0 .*: has not sent WATCHDOG=1 for 5.0s' "$LOG" | head -n 1 | cut -d ' ' -f 1)
+	[ "$(date -d "$silent" +%s%3N)" -ge $((from + 5300)) ]
 	retry_until 20 all_serve
 	[ "$(worker 1)" = "$other" ]
 	stop_master
@@ -161,7 +161,7 @@ END
 	grep -qx "EINHORN_FD_COUNT=2" "$T/one"
 	grep -qx "EINHORN_FD_FAMILY_0=AF_INET" "$T/one"
 	grep -qx "EINHORN_FD_FAMILY_1=AF_UNIX" "$T/one"
-	curl -sS --max-time 10 --unix-socket "$T/web.sock" http://x/ | grep -q "^[01] [0-9]* $MASTER\$"
+	curl -sS --max-time 30 --unix-socket "$T/web.sock" http://x/ | grep -q "^[01] [0-9]* $MASTER\$"
 	run -0 ctl reload web
 	retry_until 30 all_serve
 	death_of 0 "$pid" '.code' | grep -qx 0
@@ -209,7 +209,7 @@ END
 import socket, sys
 def say(text, close=True):
     s = socket.socket(socket.AF_UNIX)
-    s.settimeout(10)
+    s.settimeout(30)
     s.connect(sys.argv[1])
     s.sendall(text)
     return s

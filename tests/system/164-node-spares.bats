@@ -6,6 +6,7 @@ load ../lib/node
 # web N SPARES: a master with N workers and so many spares, which are parked.
 web() {
 	KEYS="spares = $2
+stall_after = 10s
 listen = 127.0.0.1:$PORT?as=3000" node_web "$1" '[["http", 3000]]'
 	retry_until 30 parked "$2"
 }

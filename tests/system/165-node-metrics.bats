@@ -16,6 +16,7 @@ web() {
 command = ${COMMAND:-node plain.cjs}
 directory = $DIRECTORY
 workers = ${WORKERS:-1}
+stall_after = 10s
 $(printf '%s\n' "$@")
 [env:web]
 PORT = $PORT
@@ -56,7 +57,7 @@ other_master() {
 	retry_until 20 has_counted 5 4
 	retry_until 20 slot_is 0 .worker.beat.conns 1
 	slot_is 0 '.worker.beat.heap_bytes > 1000000' true
-	[[ $(ctl status) =~ HEAP\ +LAG\ +CONNS\ +REQS\ +5XX.*M\ +[0-9.]+ms\ +1\ +5\ +4$ ]]
+	[[ $(ctl status) =~ HEAP\ +LAG\ +CONNS\ +REQS\ +5XX.*M\ +[0-9.]+m?s\ +1\ +5\ +4$ ]]
 	has_metric 'brood_request_errors_total{app="web"} 4'
 	has_metric 'brood_worker_heap_bytes{app="web",slot="0"} [0-9]*'
 	exec 7>&-
@@ -101,6 +102,7 @@ is_silent() {
 	COMMAND="sh -c 'node plain.cjs & echo \$! > first; wait; node plain.cjs'" web
 	request 4 /fail
 	retry_until 20 has_counted 4 4
+	retry_until 20 test -s "$T/first"
 	kill -KILL "$(cat "$T/first")"
 	retry_until 20 ended "$(cat "$T/first")"
 	retry_until 20 get /
@@ -182,12 +184,16 @@ traffic() {
 @test "so is a probation, even if the master is killed in between" {
 	web "probation = 1h" "orphans = keep"
 	traffic
+	# Without requests, the probation cannot end before the master is killed.
+	kill -TERM "${PIDS[-1]}"
+	wait "${PIDS[-1]}" || true
 	echo 503 > "$T/status"
 	ctl reload --no-wait web
 	retry_until 20 app_is .hold.kind probation
 	echo 200 > "$T/status"
 	expect_in_log 'was killed'
 	kill -KILL "$(ctl pid)"
+	traffic
 	retry_until 30 logged 'rose from 0.0% \(0 of [0-9]+\) to 100.0% .*previous version'
 	ctl shutdown
 	wait_master

@@ -19,7 +19,7 @@ function say(text) {
 }
 
 function wait(file) {
-	fs.writeFileSync(`${file}.here`, '');
+	fs.writeFileSync(`${file}.here`, process.env.NODE_APP_INSTANCE);
 	while (!fs.existsSync(file))
 		Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 10);
 }

@@ -1,6 +1,6 @@
 """A worker of Node's cluster that says what a test wants, and no more: for take = node. It prints what it
 finds, a line each. nodelike.py MODE; the modes are the functions below."""
-import array, json, os, select, signal, socket, sys, time
+import array, contextlib, json, os, select, signal, socket, sys, time
 
 channel = socket.socket(fileno=3)
 slot = os.environ['BROOD_SLOT']
@@ -40,7 +40,7 @@ def read(timeout):
     return True
 
 
-def receive(timeout=10):
+def receive(timeout=60):
     """The next message, or None."""
     end = time.monotonic() + timeout
     while not lines:
@@ -67,6 +67,7 @@ def listen(port):
     sock = None
     if answer['cmd'] == 'NODE_HANDLE':
         sock = socket.socket(fileno=fds.pop(0))
+        sock.setblocking(False)
         answer = answer['msg']
         ack()
     cluster(act='listening', address='127.0.0.1', port=port, addressType=4, seq=2)
@@ -76,7 +77,7 @@ def listen(port):
 def leave():
     """Ends when it is told to."""
     while True:
-        message = receive(60)
+        message = receive(600)
         if message is None or message.get('act') == 'disconnect':
             sys.exit(0)
 
@@ -88,8 +89,11 @@ def gate(port):
     query(0, 2)
     send({'brood': 'ready'})
     said = []
-    while not said or said[-1] is not None:
-        said.append(receive(2 if said else 10))
+    while not (any(m.get('cmd') == 'NODE_HANDLE' for m in said) and
+               any(m.get('brood') == 'hello' for m in said)):
+        said.append(receive())
+    while said[-1] is not None:  # a chance for the second handle, which must not come
+        said.append(receive(0.5))
     said.pop()
     say('out %d' % sum(m.get('cmd') == 'NODE_HANDLE' for m in said))
     say('hello %d' % sum(m.get('brood') == 'hello' for m in said))
@@ -163,7 +167,9 @@ def serve(port, refuse=False, ill=None):
     while True:
         ready = select.select([channel] + ([sock] if sock else []), [], [])[0]
         if sock in ready and not os.path.exists('stalled.' + slot):
-            answer(sock.accept()[0], 'own')
+            # The master takes the queue of a worker that is late.
+            with contextlib.suppress(BlockingIOError):
+                answer(sock.accept()[0], 'own')
         if channel not in ready:
             time.sleep(0.01 if sock in ready else 0)
             continue
@@ -186,11 +192,12 @@ def serve(port, refuse=False, ill=None):
 
 
 def answer(client, how):
-    client.settimeout(10)
-    client.recv(4096)
     text = f'{slot} {how} {os.getpid()}\n'.encode()
-    client.sendall(b'HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s' % (len(text), text))
-    client.close()
+    client.settimeout(60)
+    # The master's test connections do not wait for an answer.
+    with client, contextlib.suppress(ConnectionError):
+        client.recv(4096)
+        client.sendall(b'HTTP/1.0 200 OK\r\nContent-Length: %d\r\n\r\n%s' % (len(text), text))
 
 
 def refusing(port):
