@@ -3,6 +3,7 @@
 #	BINDS			the program: KIND ADDRESS...
 #	serves [PORT]		a worker answers there, and it is one that the master knows
 #	both_serve		both of two workers answer
+#	has_unread PID		a message between the master and the keeper is waiting for that one of them
 #	lives_well		starts the master; a reload under load, then the death of a worker, lose nothing
 
 BINDS=$BATS_TEST_DIRNAME/programs/binds.py
@@ -19,6 +20,11 @@ serves() {
 # Each request uses its own connection.
 both_serve() {
 	[ "$(curl -sS --max-time 60 "http://127.0.0.1:$PORT/?[1-40]" | cut -d, -f1 | sort -u | wc -l)" = 2 ]
+}
+
+# The third column of ss is the number of unread bytes.
+has_unread() {
+	ss -Hxp | grep -Eq "^u_seq +[A-Z]+ +[1-9].*pid=$1,"
 }
 
 healed() {

@@ -14,7 +14,7 @@ app_conf() {
 take = bind
 command = $1
 workers = 2
-stop_timeout = 10s
+stall_after = 10s
 $(grep -q 'listen =' <<< "${2:-}" || echo "listen = *:$PORT")
 ${2:-}
 END

@@ -291,7 +291,7 @@ process.on('SIGINT', () => process.exit(0));
 END
 	cat > ecosystem.config.js << END
 module.exports = { apps: [{ name: 'web', script: './server.js', args: ['a b'], instances: 2, wait_ready: true,
-	kill_timeout: 5000, listen_timeout: 60000, env: { PORT: $PORT }, env_production: { NODE_ENV: 'production' } }] };
+	kill_timeout: 60000, listen_timeout: 60000, env: { PORT: $PORT }, env_production: { NODE_ENV: 'production' } }] };
 END
 	import pm2 ecosystem.config.js --env production
 	start_import
@@ -306,10 +306,10 @@ END
 	need node
 	cat > job.js << 'END'
 process.send('hello');
-const child = require('child_process').spawn('sh', ['-c', 'trap "echo child > ended; exit" INT; echo > up; while :; do sleep 0.1; done']);
 process.on('SIGINT', () => child.on('exit', () => process.exit(0)));
+const child = require('child_process').spawn('sh', ['-c', 'trap "echo child > ended; exit" INT; echo > up; while :; do sleep 0.1; done']);
 END
-	echo '{"apps": [{"script": "job.js"}]}' > process.json
+	echo '{"apps": [{"script": "job.js", "kill_timeout": 60000}]}' > process.json
 	import pm2 process.json
 	start_import
 	retry_until 20 test -e up
@@ -323,7 +323,8 @@ END
 require('http').createServer((req, res) => res.end('hi')).listen(process.env.PORT);
 process.on('SIGINT', () => require('fs').appendFileSync('ended', 'SIGINT\n'));
 END
-	echo "{\"apps\": [{\"script\": \"server.js\", \"exec_mode\": \"cluster\", \"env\": {\"PORT\": $PORT}}]}" > process.json
+	echo "{\"apps\": [{\"script\": \"server.js\", \"exec_mode\": \"cluster\", \"kill_timeout\": 60000,
+		\"env\": {\"PORT\": $PORT}}]}" > process.json
 	import pm2 process.json
 	start_import
 	retry_until 20 answers
@@ -431,13 +432,19 @@ END
 	stop_master
 }
 
+has_steps() {
+	[ -e steps ] && [ "$(wc -l < steps)" -ge "$1" ]
+}
+
 @test "a reload of an imported job ends the old process before the new one starts" {
 	printf '#!/bin/sh\ntrap "sleep 1; echo end >> steps; exit" TERM\necho begin >> steps\nwhile :; do sleep 0.1; done\n' > job
 	chmod +x job
-	printf '[program:job]\ncommand=%s/job\nstartsecs=1\n' "$T" > supervisord.conf
+	printf '[program:job]\ncommand=%s/job\nstartsecs=1\nstopwaitsecs=60\n' "$T" > supervisord.conf
 	import supervisord supervisord.conf
 	start_import
+	retry_until 20 has_steps 1
 	ctl reload job
+	retry_until 20 has_steps 3
 	[ "$(paste -sd " " steps)" = "begin end begin" ]
 	stop_master
 }
@@ -483,6 +490,7 @@ END
 	retry_until 20 answers
 	[ "$(get /index.html)" = hello ]
 	ctl run-now backup
+	retry_until 20 has_steps 4
 	[ "$(sort steps | paste -sd " ")" = "1 a before one two" ]
 	stop_master
 }

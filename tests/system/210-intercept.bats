@@ -11,7 +11,7 @@ app_conf() {
 [app:web]
 command = $1
 workers = 2
-stop_timeout = 10s
+stall_after = 10s
 ${2:-}
 END
 }
@@ -185,7 +185,7 @@ orphans = keep"
 	kill -STOP "$MASTER"
 	touch go
 	retry_until 20 test -e asks
-	sleep 0.2 # the question reaches the socket of the master, which can't be seen
+	retry_until 20 has_unread "$MASTER"
 	kill -KILL "$(pgrep -P "$MASTER" -f 'broodd: keeper')"
 	kill -CONT "$MASTER"
 	retry_until 20 ready_is 2

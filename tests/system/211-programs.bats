@@ -41,17 +41,23 @@ lives_under_load() {
 	kill -TERM "$LOAD"
 	nothing_lost
 	killed=$(slot_pid 0)
-	begin_load -d 0 -t 60000 -r 50
+	spawn ask_one_at_a_time
+	retry_until 20 test -s "$T/asked"
 	kill -KILL "$killed"
 	retry_until 60 healed "$killed"
 	answers
-	kill -TERM "$LOAD"
-	wait "$LOAD" || true
+	touch "$T/enough"
+	wait "$SPAWNED"
 	# one that it had just accepted, at the most
-	jq -e '.new.failed <= 1' "$T/load" > /dev/null || {
-		cat "$T/load"
-		return 1
-	}
+	[ "$(grep -c failed "$T/asked")" -le 1 ]
+}
+
+# With concurrent clients, a worker that has waited for the CPU would hold any number of connections.
+ask_one_at_a_time() {
+	until [ -e "$T/enough" ]; do
+		if "$TOOLS_DIR/get" -t 60 "$PORT" / > /dev/null; then echo ok; else echo failed; fi >> "$T/asked"
+		sleep 0.02
+	done
 }
 
 @test "python3 -m http.server" {

@@ -40,9 +40,16 @@ sample_settings() {
 			-e 's/^limit_core=.*/limit_core=0/'
 }
 
+# another_answers PORT ANSWER: an old worker on a shared socket accepts until it has handled its signal.
+another_answers() {
+	local answer
+
+	answer=$(get / "$1" 2> /dev/null) && [ "$answer" != "$2" ]
+}
+
 # try_setting NAME PORT OFFER SETTING: prints "works", "refused" or what went wrong.
 try_setting() {
-	local before after code=0 offer=(--set "offer=127.0.0.1:$3")
+	local before code=0 offer=(--set "offer=127.0.0.1:$3")
 
 	[[ $4 != offer=* ]] || offer=()
 	brood start -a "$1" "${offer[@]}" --set "${4/OWN/$2}" -- python3 -S server.py "$2" \
@@ -55,7 +62,7 @@ try_setting() {
 		echo "no answer"
 	elif ! brood reload "$1" > "$1.out" 2>&1; then
 		echo "reload failed: $(cat "$1.out")"
-	elif ! retry_until 20 answers "$2" || ! after=$(get / "$2") || [ "$before" = "$after" ]; then
+	elif ! retry_until 20 another_answers "$2" "$before"; then
 		echo "no new worker answers"
 	elif [[ $4 != workers=* && $4 != listen=* ]] &&
 		[ "$(brood status "$1" --json | jq '.apps[0].slots | length')" != 1 ]; then
@@ -99,11 +106,10 @@ try_all() {
 	local own=$PORT
 
 	free_port
-	brood start -a web --set "offer=127.0.0.1:$PORT" --set ready=http:/ --set ready_timeout=4s -- \
-		python3 -S server.py "$own"
+	brood start -a web --set "offer=127.0.0.1:$PORT" --set ready=http:/ -- python3 -S server.py "$own"
 	before=$(get / "$own")
 	sed -i 's/200 OK/500 No/' server.py
-	run ! brood reload web
+	run ! brood reload web --set ready_timeout=4s
 	[[ $output == *"500 No"* ]]
 	[ "$(get / "$own")" = "$before" ]
 	brood shutdown -i web

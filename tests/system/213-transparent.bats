@@ -12,7 +12,7 @@ app_conf() {
 [app:web]
 command = $1
 workers = ${WORKERS:-1}
-stop_timeout = 10s
+stall_after = ${STALL_AFTER:-10s}
 ${2:-}
 END
 }
@@ -57,7 +57,6 @@ walks_alike() {
 	grep -q 'epoll=0x[1-9]' alone
 	grep -q 'bind=Address .*in use' alone
 	app_conf "sh -c '$walk > $T/part; mv $T/part $T/under; exec sleep 600'" "ready = delay:1ms
-stall_after = 10s
 ${2:-}"
 	start_master
 	retry_until 120 test -e under
@@ -169,6 +168,7 @@ END
 	need_root
 	need unshare
 	unshare -n true || skip "no network namespaces"
+	unused_port
 	cat > app.py << 'END'
 import socket, sys, time
 s = socket.socket()
@@ -186,7 +186,7 @@ END
 @test "a port that the program has closed is released, and the next worker need not open it" {
 	local main=$PORT
 
-	free_port
+	unused_port
 	cat > app.py << 'END'
 import os, runpy, socket, sys
 if not os.path.exists("once"):
@@ -220,8 +220,7 @@ runpy.run_path(sys.argv.pop(1))
 END
 	free_port
 	echo "$PORT" > helper_port
-	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main" "directory = $T
-ready_timeout = 20s"
+	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main" "directory = $T"
 	start_master
 	retry_until 20 serves "$main"
 	free_port
@@ -272,7 +271,7 @@ extra = socket.create_server(("127.0.0.1", int(sys.argv.pop())))
 signal.signal(signal.SIGUSR1, lambda *_: extra.close())
 runpy.run_path(sys.argv.pop(1))
 END
-	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main $PORT"
+	STALL_AFTER=3ms app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main $PORT"
 	start_master
 	retry_until 20 serves "$main"
 	addresses_are 2
@@ -349,10 +348,9 @@ END
 }
 
 serves_pid() {
-	[ "$(timeout 5 cat < "/dev/tcp/127.0.0.1/$PORT")" = "$1" ]
+	[ "$(timeout 30 cat < "/dev/tcp/127.0.0.1/$PORT")" = "$1" ]
 }
 
-# The pauses only widen the race: the test passes however long they are.
 @test "a port stays open if its worker is exiting when the master checks for closed ports" {
 	cat > app.py << 'END'
 import os, runpy, socket, sys, time
@@ -370,7 +368,8 @@ END
 	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $PORT" "directory = $T"
 	start_master
 	retry_until 30 test -e waiting
-	run ! is_free "$PORT"
+	# Only a worker that lives until the second check, 1.5 s after the first, gives up its port.
+	! is_free "$PORT" || [ "$(json_of '.slots[0].obituaries[0].uptime_ms' why web.0)" -ge 1500 ]
 	touch go
 	retry_until 20 serves "$PORT"
 }
@@ -398,10 +397,11 @@ ready = delay:1ms"
 	worker=$(slot_pid 0)
 	kill -STOP "$MASTER"
 	touch go
-	sleep 0.3 # the keeper forwards the call
+	retry_until 20 has_unread "$MASTER"
 	kill -STOP "$keeper"
 	kill -CONT "$MASTER"
-	sleep 1 # the master answers, and checks for closed ports
+	retry_until 20 has_unread "$keeper"
+	sleep 2.5 # a chance for both checks for closed ports to release it
 	kill -CONT "$keeper"
 	retry_until 20 serves_pid "$worker"
 }

@@ -187,7 +187,7 @@ for s, path in zip(held, ["%d.sock" % os.getpid(), tempfile.mkdtemp(dir=".") + "
 open("listening", "w").close()
 time.sleep(600)
 END
-	start_app --set ready=delay:5s --no-wait
+	start_app --set ready=delay:50s --no-wait
 	retry_until 20 test -e listening
 	[ -z "$(find . -name '*.brood')" ]
 	[ "$(app | jq '[.listeners[] | select(.offered | not)] | length')" = 0 ]

@@ -41,9 +41,10 @@ ask() {
 	curl -sSf -m 60 "http://127.0.0.1:$1/"
 }
 
+# is_refused PORT [SECONDS]
 is_refused() {
 	local code=0
-	curl -s -m 0.3 "http://127.0.0.1:$1/" > /dev/null || code=$?
+	curl -s -m "${2:-30}" "http://127.0.0.1:$1/" > /dev/null || code=$?
 	[ "$code" = 7 ]
 }
 
@@ -88,7 +89,7 @@ is_held() {
 		echo "127.0.0.1:$MAIN" > ports
 		ctl restart web
 		ctl upgrade
-		retry_until 30 is_refused "$SECOND"
+		retry_until 30 is_refused "$SECOND" 0.3
 		ask "$MAIN"
 		stop_master
 	done
@@ -144,6 +145,11 @@ is_free() {
 
 @test "stop --close frees all ports, also across an upgrade, and start and rollback open them again" {
 	need python3
+	# An earlier test may have left a connection in TIME-WAIT.
+	until is_free "$SECOND" 2> /dev/null; do
+		free_port
+		SECOND=$PORT
+	done
 	echo "127.0.0.1:$MAIN 127.0.0.1:$SECOND" > ports
 	start_web "node app.js" "listen = 127.0.0.1:$MAIN"
 	run -0 ctl stop web
