@@ -3,12 +3,13 @@
 #	node_packages NAME [ARG...]	for setup_file: the recipe's packages, once for a build tree
 #	need_packages NAME		for setup: skips without them; where CI=true it fails instead
 #	node_start NAME WORKERS		a master on a copy of the recipe, with $PORT; sets DIR
-#	node_serves PATH		each worker serves
+#	node_serves PATH [PID]		each worker serves, except that one
 #	node_reloads PATH [SLOW_PATH]	twice, with new and keep-alive clients: nothing fails, what is
 #					under way is finished, nobody is ended by force
 #	node_survives_a_kill PATH	nobody's new connection fails; the worker comes back
 #
-# SOURCES=N: clients come from so many addresses.
+# SOURCES=N: clients come from so many addresses. STALL_AFTER: for tests of hangs; by default, a worker
+# that waits for the CPU keeps its connections.
 
 load ../lib/recipe
 
@@ -51,6 +52,7 @@ node_start() {
 	rm -rf "$DIR/node_modules"
 	[ ! -d "$NPM/$1/node_modules" ] || ln -s "$NPM/$1/node_modules" "$DIR/node_modules"
 	CONF=$DIR/brood.conf NAME=$1
+	sed -i "/^\[app:web]/a stall_after = ${STALL_AFTER:-10s}" "$CONF"
 	export LISTEN=127.0.0.1:$PORT WORKERS=$2
 	cd "$DIR" || return 1
 	start_master
@@ -76,9 +78,21 @@ node_load_off() {
 }
 
 node_serves() {
-	node_load -d 1 -r 100 -u "$1"
+	retry_until 60 node_all_answer_or_one_fails "$@"
 	recipe_no_failure
-	[ "$(jq -r '.by_worker|keys[]' "$T/load" | sort)" = "$(app '.slots[].worker.pid' | sort)" ]
+}
+
+# With a short stall_after, a healthy worker can be passed over for a whole second.
+node_all_answer_or_one_fails() {
+	node_load -d 1 -r 100 -u "$1"
+	recipe_no_failure || return 0
+	[ "$(jq -r '.by_worker|keys[]' "$T/load" | sort)" = \
+		"$(app '.slots[].worker.pid' | grep -vx "${2:-none}" | sort)" ]
+}
+
+# node_has_begun PID: the request of that client is under way, or it is already over.
+node_has_begun() {
+	is_asked || ended "$1"
 }
 
 node_reloads() {
@@ -89,7 +103,7 @@ node_reloads() {
 			> "$T/code" 3>&- &
 		slow=$!
 		PIDS+=("$slow")
-		retry_until 20 is_asked
+		retry_until 20 node_has_begun "$slow"
 	fi
 	node_load_on -r 50 -k 8 -q 20 -u "$1"
 	for _ in 1 2; do

@@ -4,30 +4,46 @@
 #	server_life NAME WORKERS [STALE]	the whole of it: the functions below, in their order
 #	server_serves		each slot serves
 #	server_reloads [STALE]	twice, under new and keep-alive clients: nothing fails, what is under
-#				way is finished, nobody is ended by force. STALE is for servers that close
-#				idle connections without a word: how many in a hundred requests of
-#				keep-alive clients may have met that and must be asked again (default 0).
+#				way is finished, nobody is ended by force. STALE is 1 for servers that
+#				close idle connections without a word: each worker that leaves may then
+#				make each keep-alive client ask again, once (default 0).
 #	server_survives_a_kill	of slot 0: neither new connections nor the request in slot 1 fail
 #	server_stops		in order
 
 load ../lib/recipe
 
 server_life() {
-	recipe_start "$1" "$2"
+	server_start "$1" "$2"
 	server_serves
 	server_reloads "${3:-0}"
 	server_survives_a_kill
 	server_stops
 }
 
-# Each connection is a new one.
+# Like recipe_start, but a worker that waits for the CPU keeps its connections.
+server_start() {
+	DIR=$top_srcdir/contrib/recipes/$1
+	CONF=$T/brood.conf NAME=$1
+	sed '/^\[app:web]/a stall_after = 10s' "$DIR/brood.conf" > "$CONF"
+	export LISTEN=127.0.0.1:$PORT WORKERS=$2
+	cd "$DIR" || return 1
+	start_master
+}
+
+# Workers that share a socket get no connections while they wait for the CPU.
 server_serves() {
 	local answers
 
+	retry_until 60 server_all_answer_or_one_fails
+	[ "$(grep -c '^200 [1-9]' <<< "$answers")" = 40 ]
+}
+
+# Sets answers. Each connection is a new one.
+server_all_answer_or_one_fails() {
 	answers=$(curl -sS --max-time 60 -H 'Connection: close' -o /dev/null \
 		-w '%{http_code} %header{x-worker}\n' "http://127.0.0.1:$PORT/?[1-40]")
-	[ "$(grep -c '^200 [1-9]' <<< "$answers")" = 40 ]
-	[ "$(sort -u <<< "$answers" | wc -l)" = "$(app .workers)" ]
+	[ "$(grep -c '^200 [1-9]' <<< "$answers")" != 40 ] ||
+		[ "$(sort -u <<< "$answers" | wc -l)" = "$(app .workers)" ]
 }
 
 # server_ask OPTION...: a request that takes a while, in the background; its pid is in ASKED
@@ -36,7 +52,12 @@ server_ask() {
 		"http://127.0.0.1:$PORT/io?ms=1000" > "$T/code" 3>&- &
 	ASKED=$!
 	PIDS+=("$ASKED")
-	retry_until 20 is_asked
+	retry_until 20 server_has_begun is_asked
+}
+
+# server_has_begun CONDITION: the request of server_ask is under way, or it is already over.
+server_has_begun() {
+	"$1" || ended "$ASKED"
 }
 
 server_was_answered() {
@@ -58,10 +79,10 @@ server_reloads() {
 	retry_until 60 app_is .leaving 0
 	kill -TERM "$load"
 	wait "$load" || true
-	jq -e --argjson stale "${1:-0}" '.hard == 0 and .new.answered > 0 and
-		.new.answered == .new.asked and .kept.answered > 0 and
+	jq -e --argjson stale $((${1:-0} * 2 * 8 * $(app .workers))) '.hard == 0 and
+		.new.answered > 0 and .new.answered == .new.asked and .kept.answered > 0 and
 		.kept.answered + .kept.stale == .kept.asked and
-		.kept.stale * 100 <= .kept.asked * $stale' "$T/load" > /dev/null || {
+		.kept.stale <= $stale' "$T/load" > /dev/null || {
 		cat "$T/load"
 		return 1
 	}

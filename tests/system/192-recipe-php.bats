@@ -37,7 +37,7 @@ php_is_asked() {
 @test "php-cgi: what dying workers were asked is asked again" {
 	php_start 2
 	server_ask
-	retry_until 20 php_is_asked
+	retry_until 20 server_has_begun php_is_asked
 	# Neither takes what the other was asked before: nginx asks again once.
 	kill -STOP "$(worker 0)" "$(worker 1)"
 	kill -KILL "$(worker 0)" "$(worker 1)"

@@ -111,14 +111,10 @@ enqueue_sidekiq() {
 	sed -i 's|</web-app>|<listener><listener-class>Missing</listener-class></listener>&|' "$xml"
 	# Do not wait out the recipe's two minutes: end the trial once Tomcat has refused the check.
 	spawn ctl reload
-	retry_until 120 is_refused
+	retry_until 120 logged 'not ready yet: 404'
 	ctl rollback web
 	wait "$SPAWNED" || code=$?
 	[ "$code" = 1 ]
 	[ "$(get /)" = "Hello again" ]
 	server_stops
-}
-
-is_refused() {
-	ctl status --json | grep -q 404
 }

@@ -16,7 +16,7 @@ setup() {
 @test "it serves as it is, is reloaded and killed, and no request fails" {
 	local spare
 
-	node_start express 3
+	WATCHDOG=30s node_start express 3
 	[[ $(get /) == "Hello World! This is process "* ]]
 	node_serves /ping
 	node_reloads /ping '/io?ms=1500'
@@ -41,11 +41,9 @@ is_hung() {
 
 # Nothing ends that worker, so what is in its way would never be answered.
 @test "a worker that never returns fails no ping" {
-	WATCHDOG=0 node_start express 4
+	STALL_AFTER=3ms WATCHDOG=0 node_start express 4
 	heavy
-	node_load -d 1 -r 100 -u /ping
-	recipe_no_failure
-	jq -e --arg hung "$HUNG" '.by_worker|length == 3 and .[$hung] == null' "$T/load" > /dev/null
+	node_serves /ping "$HUNG"
 	kill -0 "$SPAWNED"
 	kill -KILL "$HUNG"
 }
@@ -56,7 +54,7 @@ was_replaced() {
 }
 
 @test "with a watchdog it is replaced, and no ping fails" {
-	WATCHDOG=1s node_start express 2
+	STALL_AFTER=3ms WATCHDOG=6s node_start express 2
 	heavy
 	node_load_on -r 50 -u /ping
 	retry_until 60 was_replaced

@@ -42,7 +42,7 @@ all_workers() {
 }
 
 @test "all of a client's polls come to its worker, all clients hear all, and no request fails" {
-	STOP_TIMEOUT=3s node_start socketio 3
+	node_start socketio 3
 	[[ $(get /) == *"/socket.io/socket.io.js"* ]]
 	node_serves /ping
 	chat_start
