@@ -56,8 +56,7 @@ names_of() {
 	retry_until 20 has_the_status
 	is 200 /metrics
 	grep -q '^brood_workers_desired{app="web"} 2$' "$T/body"
-	ctl metrics > "$T/metrics"
-	[ "$(names_of "$T/body")" = "$(names_of "$T/metrics")" ]
+	retry_until 20 has_the_metrics
 	is 200 /
 	grep -q '<script src="page.js"' "$T/body"
 	is 200 /page.js
@@ -66,6 +65,11 @@ names_of() {
 	cmp "$T/body" "$top_srcdir/src/brood-httpd/page.css"
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]
+}
+
+# Some metrics appear only after the first measurement, and brood-httpd's copy may be a second old.
+has_the_metrics() {
+	is 200 /metrics && [ "$(names_of "$T/body")" = "$(names_of <(ctl metrics))" ]
 }
 
 # The same members; the times differ.

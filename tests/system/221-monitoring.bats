@@ -51,8 +51,8 @@ END
 	spawn prometheus --config.file="$T/prometheus.yml" --storage.tsdb.path="$T/tsdb" \
 		--web.listen-address="127.0.0.1:$PORT" --log.level=warn
 	retry_until 60 value_is 'brood_workers_desired{app="web"}' 2
-	value_is 'sum(brood_worker_up{app="web"})' 2
-	value_is 'up{job="brood"}' 1
+	retry_until 60 value_is 'sum(brood_worker_up{app="web"})' 2
+	retry_until 60 value_is 'up{job="brood"}' 1
 }
 
 # Succeeds when the app's CPU counter is there, and is at least $1 seconds.

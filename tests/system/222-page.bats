@@ -36,6 +36,7 @@ END
 	start_master
 	retry_until 20 answers "$HTTP"
 	retry_until 20 is_given_up
+	retry_until 20 is_serving
 	ctl run-now backup
 	# The first request starts the history, in which the plots mark what follows.
 	get /page.json "$HTTP" > /dev/null
@@ -89,7 +90,7 @@ END
 	ctl kill web.0 KILL
 	retry_until 30 page_has '.apps[0] | .crashes == 1 and .ready == 1'
 	# As nobody, brood-httpd could read only the resident size.
-	page_has '.apps[1].slots[0].worker | .memory_bytes < .rss_bytes'
+	retry_until 30 page_has '.apps[1].slots[0].worker | .memory_bytes < .rss_bytes'
 	retry_until 30 page_has '.apps[0].slots[0].worker.beat'
 	get /spin "$WEB"
 	retry_until 60 page_has '.apps[0].slots[0].worker | .blocked_in and .beat.lag_us >= 1e6'
@@ -115,6 +116,10 @@ has_marks() {
 # Asks brood-httpd, whose copy of the status may be a second old.
 is_held() {
 	get /page.json "$HTTP" | jq -e '.apps[0].hold.kind == "canary"' > /dev/null
+}
+
+is_serving() {
+	[ "$(json_of '.apps[0].ready' status)" = 4 ]
 }
 
 is_given_up() {

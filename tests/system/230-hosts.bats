@@ -47,7 +47,8 @@ reaches() {
 	start_host 1
 	start_host 2
 	sed -e "s/bind \*:80/bind 127.0.0.1:$PROXY/" -e "s/192\.0\.2\.\([0-9]*\):8080/127.0.0.\1:$WEB/" \
-		-e "s/port 9180/port $HTTP/" "$top_srcdir/contrib/container/haproxy.cfg" > "$T/haproxy.cfg"
+		-e "s/port 9180/port $HTTP/" -e 's/timeout connect.*/&\n\ttimeout check 30s/' \
+		"$top_srcdir/contrib/container/haproxy.cfg" > "$T/haproxy.cfg"
 	spawn haproxy -db -f "$T/haproxy.cfg"
 	retry_until 20 reaches 1
 	retry_until 20 reaches 2

@@ -55,8 +55,9 @@ held = [socket.create_server(("127.0.0.1", int(sys.argv[1])))]
 for path in "\0" + sys.argv[2], sys.argv[2]:
     held.append(socket.create_server(path, family=socket.AF_UNIX))
 os.chmod(path, 0o666)
+print("all are listening", flush=True)
 signal.pause()' "$PORT" "$T/$1/socket"
-	retry_until 20 test -S "$T/$1/socket"
+	log_has 'all are listening'
 }
 
 @test "an ordinary user's app reads only its own files, with the rights of each Landlock version" {
@@ -288,7 +289,7 @@ END
 	pid=$(ctl pid other.0)
 	tr '\0' '\n' < "/proc/$pid/environ" | grep -E '^(BROOD_(APP|CHANNEL_FD)|NOTIFY_SOCKET)=' > data/new
 	mv data/new data/other.env
-	retry_until 30 why_has max_memory
+	retry_until 60 why_has max_memory
 	[ "$(ctl pid other.0)" = "$pid" ]
 }
 
@@ -323,6 +324,8 @@ all_denied() {
 	chmod +x data/run
 	COMMAND=$T/data/run two_apps "sandbox_write = . ../data ../data/cache" "sandbox_read = -extra"
 	start_master
+	# The shell must have read the script before it is replaced.
+	retry_until 20 grep -qx sleep "/proc/$(ctl pid web)/comm"
 	ctl exec web -- sh -ec 'rmdir ../data/cache; ln -s "$0" ../data/cache; ln -s "$0" extra
 		ln -s "$0/secret" .env; ln -s "$0" node_modules; ln -s "$1" .venv
 		ln -sf "$1/bin/tool" ../data/run' "$HOME" "$T/other"

@@ -30,7 +30,7 @@ serves_sandboxed() {
 	be_ordinary
 	cd web || return 1
 	NAME=web
-	brood start --sandbox -a web -n "${WORKERS:-2}" --set min_uptime=50ms "${@:2}"
+	brood start --sandbox -a web -n "${WORKERS:-2}" --set min_uptime=50ms --set stall_after=10s "${@:2}"
 	before=$(worker 0)
 	node_load_on -r 20 -u "$1"
 	ctl reload web

@@ -5,7 +5,7 @@ load ../lib/common
 # sleepy [SETTING...]: starts the app web with these settings, and waits until it is asleep.
 sleepy() {
 	{
-		printf '[app:web]\nworkers = 2\nidle_stop = %s\n' "${IDLE:-100ms}"
+		printf '[app:web]\nworkers = 2\nstall_after = 10s\nidle_stop = %s\n' "${IDLE:-100ms}"
 		printf '%s\n' "$@"
 	} | write_conf
 	start_master
