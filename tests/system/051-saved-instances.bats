@@ -257,6 +257,14 @@ shape() {
 	brood delete web
 }
 
+@test "a start waits for a master that has removed its socket but has not exited yet" {
+	spawn bash -c 'exec 9> "$0" && flock 9 && echo $$ >&9 && touch "$1" && exec sleep 0.5' \
+		"$RUN_DIR/web.lock" "$T/held"
+	retry_until 20 test -e "$T/held"
+	begin web
+	brood delete web
+}
+
 @test "an instance of a configuration file comes back from that file, where it was started" {
 	mkdir "$T/shop" "$T/shop/work"
 	printf '[master]\nrun_dir = %s\n[app:web]\ncommand = badworker\nlisten = unix:%s/web\ndirectory = work\n' \

@@ -296,6 +296,9 @@ START_TEST(m1_lock_is_free_after_the_wait_for_a_killed_master)
 	}
 	wait_until(rundir_lock_signer(fd) == master);
 	fd_close(&fd);
+	/* Without its socket, a live master is on its way out. */
+	ck_assert(lastmaster_is_ending(test_dir, "web"));
+	ck_assert_int_eq(mknod(in_dir("web.sock"), S_IFSOCK | 0600, 0), 0);
 	ck_assert(!lastmaster_is_ending(test_dir, "web"));
 	(void)kill(master, SIGKILL);
 	lastmaster_await(test_dir, "web");

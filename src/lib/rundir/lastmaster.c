@@ -26,6 +26,16 @@ is_dead(pid_t pid)
 	return getsid(pid) < 0 && errno == ESRCH;
 }
 
+/* A master removes its socket before it writes its last log lines and exits. */
+static bool
+lacks_socket(const char *dir, const char *name)
+{
+	char path[PATH_MAX];
+
+	(void)snprintf(path, sizeof(path), "%s/%s.sock", dir, name);
+	return access(path, F_OK) < 0 && errno == ENOENT;
+}
+
 bool
 lastmaster_is_ending(const char *dir, const char *name)
 {
@@ -39,8 +49,9 @@ lastmaster_is_ending(const char *dir, const char *name)
 	if (fd < 0)
 		return false;
 	pid = rundir_is_foreign(dir) ? 0 : rundir_lock_signer(fd);
-	is_ending =
-	    pid > 0 && (proc_is_dying(pid) || (is_dead(pid) && flock(fd, LOCK_SH | LOCK_NB) < 0));
+	is_ending = pid > 0 && proc_is_dying(pid);
+	if (!is_ending && pid > 0 && (is_dead(pid) || lacks_socket(dir, name)))
+		is_ending = flock(fd, LOCK_SH | LOCK_NB) < 0;
 	fd_close(&fd);
 	return is_ending;
 }

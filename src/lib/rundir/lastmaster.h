@@ -13,8 +13,9 @@
 #define LASTMASTER_WAIT_MS 5000
 
 /* Returns true if the master of the instance `name` in the run directory `dir` is dying, or is dead while
- * another process has its lock: the keeper, or a child between fork and exec. Returns false for a master that
- * lives, and for a directory of another user. */
+ * another process has its lock: the keeper, or a child between fork and exec. A master that has its lock but no
+ * control socket also counts; if it is starting instead, the wait ends when the socket appears. Returns false for
+ * any other live master, and for a directory of another user. */
 bool lastmaster_is_ending(const char *dir, const char *name);
 /* Sleeps between two such looks, and adds the time to *waited_ms, which begins at 0. Returns false, without
  * sleeping, once that has reached LASTMASTER_WAIT_MS. */
