@@ -616,8 +616,13 @@ run(void)
 	for (;;) {
 		now = now_ns();
 		next = now + NS_PER_S / 10;
-		if (opt.duration_ns > 0 && now >= started_ns + opt.duration_ns)
-			stop = 1;
+		if (opt.duration_ns > 0 && now >= started_ns + opt.duration_ns && !stop) {
+			uint64_t last = started_ns + opt.duration_ns - 1;
+
+			/* A generator that was descheduled still owes what was due before the end. */
+			stop = start_due_new(last) > last && start_due_poison(last) > last;
+			now = next = last;
+		}
 		if (has_finished()) {
 			deadline = deadline > 0 ? deadline : now + opt.timeout_ns + NS_PER_S / 5;
 			if (n_waiting == 0 || now > deadline)

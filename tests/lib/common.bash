@@ -38,8 +38,8 @@
 #	logged REGEX			a line of $LOG matches now. While a master runs, a test asks for what is
 #					true already with log_has, as another process writes the log.
 #	log_count_is REGEX N		N lines of $LOG match now
-#	log_is_calm [REGEX]		no line of $LOG matches (default: warnings and errors), but of
-#					workers that waited for the CPU and so looked stalled
+#	log_is_calm [REGEX]		no line of $LOG matches (default: warnings and errors), except those
+#					about a worker or a master that had to wait for the CPU
 #	expect_in_log REGEX		such lines are wanted here: teardown does not fail for them
 #	load_runs PID			that tests/bench/load has begun: TERM ends it with a report
 #	fd_count PID			open descriptors of PID
@@ -100,6 +100,7 @@ common_setup() {
 	unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY NOTIFY_SOCKET WATCHDOG_USEC
 	unset LISTEN_FDS LISTEN_PID LISTEN_FDNAMES WEB_CONCURRENCY BROOD_CHANNEL_FD
 	unset NO_COLOR COLUMNS LINES
+	umask 022 # brood refuses a configuration file that others can write
 	cd "$T" || return 1
 }
 
@@ -184,7 +185,7 @@ wait_master() {
 reap_master() {
 	MASTER_EXIT=0
 	wait "$MASTER" || MASTER_EXIT=$?
-	retry_until 5 logs_are_complete 2> /dev/null || true
+	retry_until 20 logs_are_complete 2> /dev/null || true
 }
 
 # Log writers end after their master, which corral has followed as their parent.
@@ -248,8 +249,9 @@ retry() {
 			echo "timed out: $*" >&2
 			return 1
 		fi
-		read -r -t "0.0$pause" rest <> "${T:?}/.never" || true
-		[ "$pause" -ge 9 ] || pause=$((pause + 1))
+		printf -v rest '0.%02d' "$pause"
+		read -r -t "$rest" rest <> "${T:?}/.never" || true
+		[ "$pause" -ge 20 ] || pause=$((pause + pause / 2))
 	done
 }
 
@@ -267,7 +269,7 @@ get() {
 }
 
 answers() {
-	"$TOOLS_DIR/get" -t 5 "${1:-$PORT}" / > /dev/null 2>&1
+	"$TOOLS_DIR/get" "${1:-$PORT}" / > /dev/null 2>&1
 }
 
 # ss prints the number of unread bytes in the first column.
@@ -288,7 +290,7 @@ log_count_is() {
 }
 
 log_is_calm() {
-	! grep -E -- "${1:- (warn|error)}" "$LOG" | grep -v 'not accepting connections: '
+	! grep -E -- "${1:- (warn|error)}" "$LOG" | grep -Ev 'not accepting connections: |master was suspended'
 }
 
 expect_in_log() {

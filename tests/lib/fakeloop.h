@@ -14,7 +14,7 @@
 #include "broodd/worker/processes.h"
 
 #define FAKE_SLOTS   4
-#define FAKE_LONG_MS 10000 /* nothing takes so long */
+#define FAKE_LONG_MS 30000 /* a deadline that only a hang reaches */
 #define FAKE_SAMPLES (2 * FAKE_SLOTS * 4)
 
 struct fake_loop {

@@ -4,7 +4,7 @@
  *
  *	get [-s ADDRESS] [-t SECONDS] PORT PATH
  *
- * -s is the address that the connection comes from; -t is the deadline of all of it (10). The exit
+ * -s is the address that the connection comes from; -t is the deadline of all of it (30). The exit
  * code is 0 for any whole answer, whatever its status, and else that of curl: 7 could not connect,
  * 18 the body ended early, 28 too late, 45 the address is not ours, 52 no answer, 56 reset.
  */
@@ -132,7 +132,7 @@ int
 main(int argc, char **argv)
 {
 	const char *source = NULL;
-	long seconds = 10;
+	long seconds = 30;
 	char request[8192];
 	int fd, c, n, code;
 

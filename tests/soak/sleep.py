@@ -5,7 +5,7 @@ usage: sleep.py CYCLES     with brood, broodd, brood-hello, unaware and freeport
 
 The cycles are divided among the apps below. A client follows the master's log. It usually connects
 when the log says that the app is falling asleep, or up to a few milliseconds later. At other times it
-aims at the moment just before that. Every request must be answered.
+aims at the moment just before that. Every request must be answered. BROOD_SEED seeds these choices.
 """
 
 import os
@@ -141,6 +141,7 @@ def run(top: Path, cycles: int) -> None:
 
 
 def main() -> None:
+    random.seed(os.environ.get("BROOD_SEED", "1"))
     with tempfile.TemporaryDirectory(prefix="sleep.") as name:
         os.environ.update(BROOD_RUN_DIR=f"{name}/run", BROOD_STATE_DIR=f"{name}/state")
         run(Path(name), int(sys.argv[1]))
