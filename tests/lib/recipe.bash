@@ -10,11 +10,19 @@ load ../lib/slots
 
 SLOW=60000 # ms that an answer may take: a limit for hangs, not for speed
 
-recipe_start() {
-	DIR=$top_srcdir/contrib/recipes/$1
+# recipe_enter NAME: changes to a copy of the recipe, and sets DIR, CONF and NAME. brood would refuse the
+# original in a group-writable checkout.
+recipe_enter() {
+	cp -R "$top_srcdir/contrib/recipes" "$T/recipes"
+	chmod -R u+w "$T/recipes"
+	DIR=$T/recipes/$1
 	CONF=$DIR/brood.conf NAME=$1
-	export LISTEN=127.0.0.1:$PORT WORKERS=$2
 	cd "$DIR" || return 1
+}
+
+recipe_start() {
+	recipe_enter "$1"
+	export LISTEN=127.0.0.1:$PORT WORKERS=$2
 	start_master
 }
 

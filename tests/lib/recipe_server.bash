@@ -4,9 +4,9 @@
 #	server_life NAME WORKERS [STALE]	the whole of it: the functions below, in their order
 #	server_serves		each slot serves
 #	server_reloads [STALE]	twice, under new and keep-alive clients: nothing fails, what is under
-#				way is finished, nobody is ended by force. STALE is 1 for servers that
-#				close idle connections without a word: each worker that leaves may then
-#				make each keep-alive client ask again, once (default 0).
+#				way is finished, nobody is ended by force. STALE is for servers that close
+#				idle connections without a word: how many in a hundred requests of
+#				keep-alive clients may have met that and must be asked again (default 0).
 #	server_survives_a_kill	of slot 0: neither new connections nor the request in slot 1 fail
 #	server_stops		in order
 
@@ -22,11 +22,9 @@ server_life() {
 
 # Like recipe_start, but a worker that waits for the CPU keeps its connections.
 server_start() {
-	DIR=$top_srcdir/contrib/recipes/$1
-	CONF=$T/brood.conf NAME=$1
-	sed '/^\[app:web]/a stall_after = 10s' "$DIR/brood.conf" > "$CONF"
+	recipe_enter "$1"
+	sed -i '/^\[app:web]/a stall_after = 10s' "$CONF"
 	export LISTEN=127.0.0.1:$PORT WORKERS=$2
-	cd "$DIR" || return 1
 	start_master
 }
 
@@ -79,10 +77,10 @@ server_reloads() {
 	retry_until 60 app_is .leaving 0
 	kill -TERM "$load"
 	wait "$load" || true
-	jq -e --argjson stale $((${1:-0} * 2 * 8 * $(app .workers))) '.hard == 0 and
-		.new.answered > 0 and .new.answered == .new.asked and .kept.answered > 0 and
+	jq -e --argjson stale "${1:-0}" '.hard == 0 and .new.answered > 0 and
+		.new.answered == .new.asked and .kept.answered > 0 and
 		.kept.answered + .kept.stale == .kept.asked and
-		.kept.stale <= $stale' "$T/load" > /dev/null || {
+		.kept.stale * 100 <= .kept.asked * $stale' "$T/load" > /dev/null || {
 		cat "$T/load"
 		return 1
 	}

@@ -33,10 +33,10 @@ setup() {
 # It closes idle connections without a word when it leaves.
 @test "uvicorn: serves, is reloaded and killed, and no request fails" {
 	need uvicorn
-	server_life uvicorn 2 1
+	server_life uvicorn 2 5
 }
 
 @test "hypercorn: serves, is reloaded and killed, and no request fails" {
 	need hypercorn
-	server_life hypercorn 2 1
+	server_life hypercorn 2 5
 }

@@ -12,7 +12,7 @@ setup() {
 # It closes idle connections without a word when it leaves.
 @test "puma: serves, is reloaded and killed, and no request fails" {
 	need puma
-	server_life puma 2 1
+	server_life puma 2 5
 	run ! logged 'killed by SIGTERM'
 }
 

@@ -11,9 +11,7 @@ setup() {
 
 # php_start WORKERS: LISTEN is where php-cgi is, PORT where nginx is.
 php_start() {
-	DIR=$top_srcdir/contrib/recipes/php
-	CONF=$DIR/brood.conf NAME=php
-	cd "$DIR"
+	recipe_enter php
 	export LISTEN="unix:$T/php.sock?mode=0666" WORKERS=$1
 	start_master
 	mkdir "$T/nginx"
