@@ -843,6 +843,21 @@ START_TEST(P13_a_held_pipe_does_not_hold_us)
 }
 END_TEST
 
+START_TEST(P13_a_held_pipe_does_not_delay_the_shutdown)
+{
+	int fds[2];
+	uint64_t began_ms;
+
+	ignore_stalls();
+	start(LOG_TO_NONE, NULL);
+	output_source_close(open_worker(0, 100, fds));
+	began_ms = uv_hrtime() / 1000000;
+	finish();
+	/* On this clock, only waiting for the timer can take that long. */
+	ck_assert_uint_lt(uv_hrtime() / 1000000 - began_ms, SOURCE_LINGER_MS / 2);
+}
+END_TEST
+
 static unsigned seen;
 
 static void
@@ -1005,6 +1020,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, last_words_abridge_long_stack_traces);
 	tcase_add_test(tc, a_slow_reader_gets_the_last_lines_though_another_reads_nothing);
 	tcase_add_test(tc, P13_a_held_pipe_does_not_hold_us);
+	tcase_add_test(tc, P13_a_held_pipe_does_not_delay_the_shutdown);
 	tcase_add_test(tc, a_watcher_sees_each_line);
 	tcase_add_test(tc, lines_keep_their_numbers_under_another_master);
 	tcase_add_test(tc, a_worker_costs_less_than_8_KiB);

@@ -6,14 +6,17 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/util/clock.h"
 #include "lib/util/mem.h"
 #include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "run_suite.h"
+#include "steady_clock.h"
 
 static struct loop loop;
 static struct conf_app conf;
+static uint64_t deadline_handled_us;
 
 /* Raises the event with texts that are gone afterwards. */
 static void
@@ -46,8 +49,9 @@ perform(struct loop *l, const struct action *a)
 static void
 on_step(struct loop *l, const struct event *ev)
 {
-	(void)ev;
 	(void)l;
+	if (ev->kind == EVENT_TIME)
+		deadline_handled_us = clock_now_us();
 }
 
 static const struct loop_host host = {.perform = perform, .on_step = on_step};
@@ -60,7 +64,9 @@ set_up(void)
 	const struct event ev = {
 	    .kind = EVENT_CONFIGURE, .configure = {.targets = &target, .len = 1}};
 
-	conf = (struct conf_app){.name = (char *)"web", .ready_timeout_ms = 10000};
+	ignore_stalls();
+	conf = (struct conf_app){
+	    .name = (char *)"web", .ready_timeout_ms = 10000, .stop_timeout_ms = 10000};
 	ck_assert_int_eq(uv_loop_init(&loop.uv), 0);
 	ck_assert_int_eq(uv_timer_init(&loop.uv, &loop.timer), 0);
 	loop.uv.data = &loop;
@@ -109,9 +115,26 @@ START_TEST(f6_event_that_finds_no_memory_comes_later_with_its_text)
 }
 END_TEST
 
+/* The workers may have stood still as long as the master. */
+START_TEST(m4_deadline_that_a_short_standstill_passed_waits_as_long_again)
+{
+	const uint64_t late_us = 500000;
+	uint64_t resumed_us;
+
+	step_with(EVENT_STOPPING, "");
+	ck_assert_uint_ne(loop.armed_us, CORE_NO_DEADLINE);
+	advance_clock((int)((loop.armed_us + late_us - clock_now_us()) / 1000));
+	resumed_us = clock_now_us();
+	while (deadline_handled_us == 0)
+		(void)uv_run(&loop.uv, UV_RUN_ONCE);
+	ck_assert_uint_ge(deadline_handled_us - resumed_us, late_us - 10000);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
+	tcase_add_test(t, m4_deadline_that_a_short_standstill_passed_waits_as_long_again);
 	tcase_add_test(t, event_that_is_raised_in_a_step_keeps_its_text);
 	tcase_add_test(t, f6_event_that_finds_no_memory_comes_later_with_its_text);
 }
