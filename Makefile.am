@@ -30,7 +30,6 @@ dist_check_SCRIPTS =
 dist_man_MANS =
 EXTRA_DIST =
 CLEANFILES =
-TESTS =
 UNIT_TESTS =
 
 include src/local.mk
@@ -61,7 +60,7 @@ dist-hook:
 AM_DISTCHECK_CONFIGURE_FLAGS = \
 	--with-systemdsystemunitdir='$${prefix}/lib/systemd/system'
 
-# The result files that a whole "make check" leaves, one a line: what contrib/quickstart expects.
+# The result files that "make check" leaves, one a line: what contrib/quickstart expects.
 list-results:
 	@for log in $(TEST_LOGS); do echo "$${log%.log}.trs"; done
 
@@ -79,7 +78,7 @@ list-warnings:
 
 # Reports, for people.
 coverage:
-	$(MAKE) $(AM_MAKEFLAGS) check
+	$(MAKE) $(AM_MAKEFLAGS) check-all
 	gcovr --root $(top_srcdir) --filter $(top_srcdir)/src --html-details coverage.html --print-summary
 CLEANFILES += coverage*.html coverage.css
 

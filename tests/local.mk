@@ -30,16 +30,20 @@ AM_TESTS_ENVIRONMENT = \
 	MANDOC='$(MANDOC)'; export MANDOC; \
 	BROOD_SANITIZED='$(SANITIZE_CFLAGS)'; export BROOD_SANITIZED;
 
-# What looks at texts, at the compiler or at programs that are not ours: once is enough, in the normal
-# build.
-PLAIN_TESTS =
-# The longest is the first to start, so that it is not waited for alone at the end; the next one
-# mostly waits.
+# "make check" runs the short suite, and "make check-all" both. Plain tests look at texts, at the compiler or
+# at programs that are not ours, so a build with sanitizers leaves them out.
+SHORT_TESTS =
+SHORT_PLAIN_TESTS =
+LONG_TESTS =
+LONG_PLAIN_TESTS =
+# The longest tests start first, so that none of them runs alone at the end.
 if !SANITIZERS
-TESTS += tests/system/090-load.tap tests/node/conformance.tap
+LONG_TESTS += tests/sim/bugs.tap tests/sim/seeds.tap tests/system/090-load.tap $(LONG_PLAIN_TESTS) \
+	tests/node/conformance.tap
 endif
 
-EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h
+EXTRA_DIST += tests/README tests/lib/check-tap tests/unit/run_suite.h tests/unit/skip.h \
+	tests/unit/steady_clock.h
 include tests/lib/local.mk
 # The simulator takes longer than any unit test, so it starts before them.
 include tests/sim/local.mk
@@ -65,18 +69,17 @@ include tests/order/local.mk
 include tests/drift/local.mk
 include tests/system/local.mk
 include tests/bench/local.mk
-# The short ones come last: they fill the time until the last of the others ends.
+# The unit tests come last: they fill the time until the last of the others ends.
 if !SANITIZERS
-TESTS += $(PLAIN_TESTS)
+SHORT_TESTS += $(SHORT_PLAIN_TESTS)
 endif
-TESTS += $(UNIT_TESTS)
+SHORT_TESTS += $(UNIT_TESTS)
+TESTS = $(SHORT_TESTS)
+ALL_TESTS = $(LONG_TESTS) $(SHORT_TESTS)
 
-# A minute on two cores, to run after each change.
-check-fast:
-	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$(UNIT_TESTS) $(FAST_TESTS)'
-FAST_TESTS = tests/drift/faults.tap tests/drift/protocol.tap tests/drift/sample.tap \
-	tests/drift/verbs.tap tests/system/001-smoke.bats
-.PHONY: check-fast
+check-all:
+	$(MAKE) $(AM_MAKEFLAGS) check TESTS='$$(ALL_TESTS)'
+.PHONY: check-all
 
 # For a build with -fsanitize=thread: the tests of libbrood's tasks, threads and channels. Only what they
 # need is built.

@@ -10,7 +10,7 @@ tests_bench_plain_worker_SOURCES = tests/bench/plain_worker.c tests/bench/block.
 	tests/lib/no_leak_search.c
 tests_bench_serial_worker_SOURCES = tests/bench/serial_worker.c tests/bench/block.h
 tests_bench_take_worker_SOURCES = tests/bench/take_worker.c tests/bench/block.h
-TESTS += tests/bench/load.tap
+SHORT_TESTS += tests/bench/load.tap
 EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stack tests/bench/stall tests/bench/runtime \
 	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \

@@ -101,7 +101,7 @@ tests_fuzz_fuzz_elf_LDADD = $(SYS_LIBS)
 tests_fuzz_fuzz_elf_LDFLAGS = $(fuzz_ldflags)
 
 check_PROGRAMS += $(FUZZ_TARGETS)
-TESTS += tests/fuzz/corpora.tap
+SHORT_TESTS += tests/fuzz/corpora.tap
 EXTRA_DIST += tests/fuzz/corpora.tap tests/fuzz/driver.c tests/fuzz/corpus
 
 fuzz: $(FUZZ_TARGETS)

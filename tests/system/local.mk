@@ -1,120 +1,123 @@
 # Process tests: the real programs. NNN-subject.bats; numbers run from basic to subtle.
-# Tests start in the order of these lists: the longest first, so that none runs alone at the end.
-system_tests = \
-	tests/system/059-adoption.bats \
-	tests/system/058-upgrade.bats \
-	tests/system/188-boot.bats \
-	tests/system/240-sandbox.bats \
-	tests/system/180-import.bats \
-	tests/system/185-hooks.bats \
-	tests/system/187-logs.bats \
-	tests/system/140-dispatch.bats \
-	tests/system/100-listeners.bats \
-	tests/system/cli_client.bats \
+# tests/README says which suite a file belongs to. Tests start in the order of these lists, so the longest
+# goes first. The plain ones do not run under sanitizers: they reach little C code that the others do not.
+short_system_tests = \
 	tests/system/040-verbs.bats \
-	tests/system/047-apply.bats \
-	tests/system/048-watch.bats \
-	tests/system/053-release.bats \
-	tests/system/163-dialects.bats \
-	tests/system/130-drain.bats \
-	tests/system/076-faults-w.bats \
+	tests/system/059-adoption.bats \
 	tests/system/070-faults-p.bats \
-	tests/system/161-node.bats \
-	tests/system/121-probe.bats \
-	tests/system/122-probe-exec.bats \
-	tests/system/074-faults-x.bats \
-	tests/system/030-messages.bats \
+	tests/system/058-upgrade.bats \
+	tests/system/130-drain.bats \
 	tests/system/072-faults-s.bats \
-	tests/system/020-notify.bats \
-	tests/system/162-node-channel.bats \
-	tests/system/060-output.bats \
-	tests/system/065-control.bats \
-	tests/system/067-secrets.bats \
-	tests/system/066-rundir.bats \
-	tests/system/220-httpd.bats \
-	tests/system/243-sleep.bats \
+	tests/system/030-messages.bats \
 	tests/system/210-intercept.bats \
+	tests/system/001-smoke.bats \
+	tests/system/065-control.bats \
+	tests/system/220-httpd.bats \
+	tests/system/047-apply.bats \
+	tests/system/053-release.bats \
+	tests/system/048-watch.bats \
+	tests/system/122-probe-exec.bats
+short_plain_system_tests = \
+	tests/system/081-faults-n.bats \
+	tests/system/120-stall.bats \
+	tests/system/123-pairs.bats \
+	tests/system/131-doctor.bats \
+	tests/system/051-saved-instances.bats \
+	tests/system/044-reload-restart-wake.bats \
+	tests/system/217-differences.bats \
+	tests/system/152-libbrood-service.bats \
+	tests/system/186-encodings.bats \
+	tests/system/216-environment.bats \
+	tests/system/189-deploy.bats \
+	tests/system/054-rollback.bats \
+	tests/system/042-top.bats \
+	tests/system/214-surroundings.bats \
+	tests/system/006-run-exec.bats \
+	tests/system/055-day.bats
+long_system_tests = \
+	tests/system/100-listeners.bats \
+	tests/system/140-dispatch.bats \
 	tests/system/213-transparent.bats \
+	tests/system/188-boot.bats \
+	tests/system/180-import.bats \
+	tests/system/074-faults-x.bats \
+	tests/system/060-output.bats \
+	tests/system/187-logs.bats \
+	tests/system/121-probe.bats \
+	tests/system/076-faults-w.bats \
+	tests/system/020-notify.bats \
 	tests/system/215-unix-servers.bats \
+	tests/system/161-node.bats \
+	tests/system/163-dialects.bats \
+	tests/system/240-sandbox.bats \
+	tests/system/cli_client.bats \
 	tests/system/218-ports.bats \
 	tests/system/073-faults-m.bats \
-	tests/system/001-smoke.bats
+	tests/system/243-sleep.bats \
+	tests/system/066-rundir.bats \
+	tests/system/067-secrets.bats \
+	tests/system/185-hooks.bats \
+	tests/system/162-node-channel.bats
+long_plain_system_tests = \
+	tests/system/057-tutorial.bats \
+	tests/system/110-ring.bats \
+	tests/system/136-reload-versus-kill.bats \
+	tests/system/077-allocation-sweeps.bats \
+	tests/system/124-stack.bats \
+	tests/system/071-faults-f.bats \
+	tests/system/080-faults-c.bats \
+	tests/system/150-examples.bats \
+	tests/system/211-programs.bats \
+	tests/system/046-jobs.bats \
+	tests/system/041-list.bats \
+	tests/system/137-reload-probation.bats \
+	tests/system/203-recipe-ssr.bats \
+	tests/system/135-stop-wrappers.bats \
+	tests/system/196-recipes-releases.bats \
+	tests/system/160-node-preload.bats \
+	tests/system/050-policies.bats \
+	tests/system/090-programs.bats \
+	tests/system/181-import-complete.bats \
+	tests/system/043-screen.bats \
+	tests/system/165-node-metrics.bats \
+	tests/system/005-hello.bats \
+	tests/system/212-own-port-keys.bats \
+	tests/system/222-page.bats \
+	tests/system/052-schedule.bats \
+	tests/system/170-bind.bats \
+	tests/system/085-errors.bats \
+	tests/system/190-recipes-python.bats \
+	tests/system/164-node-spares.bats \
+	tests/system/200-recipe-express.bats \
+	tests/system/241-sandbox-apps.bats \
+	tests/system/202-recipe-socketio.bats \
+	tests/system/045-command-paths.bats \
+	tests/system/075-faults-t.bats \
+	tests/system/193-recipe-java.bats \
+	tests/system/195-recipe-server-starter.bats \
+	tests/system/056-limits.bats \
+	tests/system/221-monitoring.bats \
+	tests/system/194-recipe-go-http.bats \
+	tests/system/191-recipes-ruby.bats \
+	tests/system/112-recipe-go.bats \
+	tests/system/201-recipe-fastify.bats \
+	tests/system/151-exercise.bats \
+	tests/system/230-hosts.bats \
+	tests/system/192-recipe-php.bats \
+	tests/system/111-recipe-asyncio.bats \
+	tests/system/242-max-cpu.bats \
+	tests/system/049-node-primary.bats
+if HAVE_BATS
+SHORT_TESTS += $(short_system_tests)
+SHORT_PLAIN_TESTS += $(short_plain_system_tests)
+LONG_TESTS += $(long_system_tests)
+LONG_PLAIN_TESTS += $(long_plain_system_tests)
+endif
+EXTRA_DIST += $(short_system_tests) $(short_plain_system_tests) $(long_system_tests) \
+	$(long_plain_system_tests)
 # Real Node workers of several versions.
 EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conformance.tap \
 	tests/node/module.mjs tests/node/stacks
-# The tests below do not run under sanitizers. They test other programs, wording or policy, and reach little C
-# code that the unit tests, the simulator and the list above do not.
-plain_system_tests = \
-	tests/system/110-ring.bats \
-	tests/system/071-faults-f.bats \
-	tests/system/051-saved-instances.bats \
-	tests/system/081-faults-n.bats \
-	tests/system/052-schedule.bats \
-	tests/system/080-faults-c.bats \
-	tests/system/050-policies.bats \
-	tests/system/120-stall.bats \
-	tests/system/123-pairs.bats \
-	tests/system/054-rollback.bats \
-	tests/system/042-top.bats \
-	tests/system/044-reload-restart-wake.bats \
-	tests/system/075-faults-t.bats \
-	tests/system/005-hello.bats \
-	tests/system/006-run-exec.bats \
-	tests/system/041-list.bats \
-	tests/system/043-screen.bats \
-	tests/system/045-command-paths.bats \
-	tests/system/046-jobs.bats \
-	tests/system/049-node-primary.bats \
-	tests/system/055-day.bats \
-	tests/system/056-limits.bats \
-	tests/system/085-errors.bats \
-	tests/system/090-programs.bats \
-	tests/system/131-doctor.bats \
-	tests/system/135-stop-wrappers.bats \
-	tests/system/137-reload-probation.bats \
-	tests/system/164-node-spares.bats \
-	tests/system/214-surroundings.bats \
-	tests/system/216-environment.bats \
-	tests/system/217-differences.bats \
-	tests/system/136-reload-versus-kill.bats \
-	tests/system/124-stack.bats \
-	tests/system/170-bind.bats \
-	tests/system/057-tutorial.bats \
-	tests/system/150-examples.bats \
-	tests/system/181-import-complete.bats \
-	tests/system/186-encodings.bats \
-	tests/system/189-deploy.bats \
-	tests/system/221-monitoring.bats \
-	tests/system/222-page.bats \
-	tests/system/241-sandbox-apps.bats \
-	tests/system/242-max-cpu.bats \
-	tests/system/230-hosts.bats \
-	tests/system/212-own-port-keys.bats \
-	tests/system/160-node-preload.bats \
-	tests/system/165-node-metrics.bats \
-	tests/system/152-libbrood-service.bats \
-	tests/system/151-exercise.bats
-# Programs of other people, by their recipes in contrib.
-recipe_tests = \
-	tests/system/111-recipe-asyncio.bats \
-	tests/system/211-programs.bats \
-	tests/system/190-recipes-python.bats \
-	tests/system/200-recipe-express.bats \
-	tests/system/112-recipe-go.bats \
-	tests/system/202-recipe-socketio.bats \
-	tests/system/201-recipe-fastify.bats \
-	tests/system/191-recipes-ruby.bats \
-	tests/system/193-recipe-java.bats \
-	tests/system/195-recipe-server-starter.bats \
-	tests/system/194-recipe-go-http.bats \
-	tests/system/203-recipe-ssr.bats \
-	tests/system/196-recipes-releases.bats \
-	tests/system/192-recipe-php.bats
-if HAVE_BATS
-TESTS += $(system_tests)
-PLAIN_TESTS += $(plain_system_tests) $(recipe_tests)
-endif
-EXTRA_DIST += $(system_tests) $(plain_system_tests) $(recipe_tests)
 EXTRA_DIST += tests/lib/state.bash \
 	tests/lib/sandbox.bash \
 	tests/system/import \
@@ -166,7 +169,7 @@ tests_system_bind_cases_SOURCES = tests/system/bind_cases.c $(test_ports)
 tests_system_bind_cases_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_system_bind_cases_CFLAGS = $(WARN_CFLAGS) $(WERROR_CFLAGS) $(HARDEN_CFLAGS) -pthread
 tests_system_bind_cases_LDFLAGS = $(HARDEN_LDFLAGS) -pthread
-TESTS += tests/system/bind_cases
+SHORT_TESTS += tests/system/bind_cases
 
 # Not of bats: the load tests speak TAP themselves.
 EXTRA_DIST += tests/system/090-load.tap tests/records
