@@ -15,8 +15,9 @@ AM_BATS_LOG_FLAGS = --tap
 TAP_LOG_COMPILER = $(SHELL)
 LOG_COMPILER = $(top_srcdir)/tests/lib/check-tap
 
+# brood refuses a configuration file that others can write, hence the umask.
 AM_TESTS_ENVIRONMENT = \
-	TERM=xterm; export TERM; unset NO_COLOR; \
+	umask 022; TERM=xterm; export TERM; unset NO_COLOR; \
 	CK_TAP_LOG_FILE_NAME=-; export CK_TAP_LOG_FILE_NAME; \
 	CK_VERBOSITY=silent; export CK_VERBOSITY; \
 	CK_DEFAULT_TIMEOUT=$${CK_DEFAULT_TIMEOUT:-300}; export CK_DEFAULT_TIMEOUT; \

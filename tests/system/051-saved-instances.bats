@@ -282,7 +282,7 @@ shape() {
 	run -0 brood delete -i prod
 	[[ $output == *"prod: deleted"* ]]
 	[ -f "$T/shop/prod.conf" ]
-	run -0 brood start -c "$T/shop/prod.conf" --no-wait
+	run -0 env -C "$T/shop" brood start -c "$T/shop/prod.conf" --no-wait
 	is_saved prod
 	retry_until 20 brood ping
 	brood shutdown
