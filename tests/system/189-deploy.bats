@@ -122,6 +122,11 @@ kill_with_keeper() {
 	run -1 brood delete web
 	brood deploy spare
 	app_has spare state ready
+	# A running app that is named gets new workers, and the others keep theirs.
+	web=$(brood pid web) spare=$(brood pid spare)
+	brood deploy spare
+	[ "$(brood pid spare)" != "$spare" ]
+	[ "$(brood pid web)" = "$web" ]
 	run -1 brood deploy nobody
 }
 
