@@ -33,6 +33,8 @@ LISTEN_HOST=127.0.0.1
 unset NOTIFY_SOCKET WATCHDOG_USEC LISTEN_FDS LISTEN_PID WEB_CONCURRENCY BROOD_CHANNEL_FD
 
 cluster_clean() {
+	# A background job that is killed before its exec still has this trap.
+	[ "$BASHPID" = $$ ] || return 0
 	[ -z "$MASTER" ] || cluster_stop || true
 	[ -n "${BROOD_KEEP:-}" ] && echo "# kept: $T" || rm -rf "$T"
 }
