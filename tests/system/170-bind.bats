@@ -118,7 +118,8 @@ END
 }
 
 @test "it is ready when it listens, and not before" {
-	app_conf "python3 $BINDS late $T/gate 0.0.0.0 $PORT" "workers = 1"
+	app_conf "python3 $BINDS late $T/gate 0.0.0.0 $PORT" "workers = 1
+ready = listening"
 	sed -i '/workers = 2/d' "$CONF"
 	start_master_unready
 	retry_until 20 logged 'web.0.*started'

@@ -126,6 +126,8 @@ run_dir = $T/nobody
 command = /usr/bin/python3 $T/binds.py threads 127.0.0.1 $PORT
 workers = 2
 listen = 127.0.0.1:$PORT
+# By default an accepted probe also counts, and the master may see that first.
+ready = listening
 $1
 END
 	chmod 0644 "$T/nobody.conf" "$T/binds.py"
