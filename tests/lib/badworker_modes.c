@@ -346,7 +346,7 @@ flood(int fd, long per_second, uint64_t *due)
 	return per_second > 0 ? 10 : 0;
 }
 
-/* Whole frames only: what the channel does not take now goes on where it stopped. Returns false
+/* Whole frames only: a partial write is continued by the next call. Returns false
  * if the channel is full. */
 static bool
 flood_channel(void)

@@ -8,7 +8,7 @@
 #					under way is finished, nobody is ended by force
 #	node_survives_a_kill PATH	nobody's new connection fails; the worker comes back
 #
-# SOURCES=N: clients come from so many addresses. STALL_AFTER: for tests of hangs; by default, a worker
+# SOURCES=N: clients come from N addresses. STALL_AFTER: for tests of hangs; by default, a worker
 # that waits for the CPU keeps its connections.
 
 load ../lib/recipe
@@ -82,7 +82,7 @@ node_serves() {
 	recipe_no_failure
 }
 
-# With a short stall_after, a healthy worker can be passed over for a whole second.
+# With a short stall_after, a healthy worker may get no connection for a whole second.
 node_all_answer_or_one_fails() {
 	node_load -d 1 -r 100 -u "$1"
 	recipe_no_failure || return 0

@@ -181,7 +181,7 @@ class App {
 			if (!raw)
 				return;
 			raw.socket.destroy();
-			/* A full backlog would delay the next SYN by seconds, while the drain goes on. */
+			/* A full backlog would delay the next SYN by seconds, while the drain continues. */
 			await new Promise((resolve) => setTimeout(resolve, 20));
 		}
 	}

@@ -309,7 +309,7 @@ END
 }
 
 @test "nothing is left behind by the looks" {
-	# Other tests create cgroups meanwhile. Those of doctor are named after its pid.
+	# Other tests create cgroups meanwhile. doctor's are named after its pid.
 	printf '#!/bin/sh\necho $$ > %s/pid\nexec "$@"\n' "$T" > "$T/note-pid"
 	AS="sh $T/note-pid" doctor
 	[ -z "$(find /sys/fs/cgroup -name "brood*-$(< "$T/pid")" 2> /dev/null)" ]

@@ -192,7 +192,7 @@ answered_by_all() {
 	echo '{"name": "shop", "version": "1.0.0", "scripts": {"start": "A=1 node app.js --flag"}}' \
 		> "$T/package.json"
 	start_master
-	# npm can keep quiet for so long that the master takes it for ready.
+	# npm can stay silent until the master considers it ready.
 	retry_until 60 answered_by_all 2
 	log_has 'npm keeps running as the program'\''s parent; to save memory and join the Node.js.* it directly: node app.js --flag \(with A = 1 under'
 	for command in "npm start" "node --watch app.js"; do
