@@ -213,7 +213,16 @@ END
 @test "F2 start and why name the limit if workers end because the master lacks descriptors" {
 	need node
 	echo "require('http').createServer().listen($PORT, '127.0.0.1')" > "$T/api.js"
-	run ! prlimit --nofile=48:48 brood start -a api -n 6 --timeout 60s -- node "$T/api.js" 3>&-
+	# Whether any worker of api gets to listen depends on timing, so another app keeps the master running.
+	write_conf <<- END
+		[app:other]
+		command = sleep 3600
+		workers = 1
+		[app:api]
+		command = node $T/api.js
+		workers = 6
+	END
+	run ! prlimit --nofile=52:52 brood start -c "$CONF" --timeout 60s 3>&-
 	[[ $output == *$'\n       listen: '*"Too many open files: raise the open file limit"* ]]
 	run -0 brood why -v api
 	[[ $output == *"the master refused its address: listen: "*"raise the open file limit"* ]]
