@@ -144,9 +144,10 @@ all_ready() {
 	ctl status > /dev/null 2>&1
 }
 
+# The deadline allows for a JVM on a busy machine.
 start_master() {
 	launch_master "$@"
-	retry_until 20 master_settled && [ -z "$MASTER_EXIT" ]
+	retry_until 120 master_settled && [ -z "$MASTER_EXIT" ]
 }
 
 start_master_unready() {
