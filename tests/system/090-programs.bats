@@ -94,7 +94,8 @@ listen = 127.0.0.1:$PORT"
 @test "a Node server on {fd: 3}" {
 	need node
 	app_conf "command = $(command -v node) $PROGRAMS/server.js
-listen = 127.0.0.1:$PORT"
+listen = 127.0.0.1:$PORT
+ready = channel"
 	lives_well node -r 50
 	log_has 'ready after .* \(channel\)'
 }
