@@ -9,7 +9,7 @@
 
 #include "brood/cli.h"
 #include "brood/start/recipe.h"
-#include "brood/start/resolve.h"
+#include "brood/resolve.h"
 #include "lib/client/target.h"
 
 #define NAME_SIZE 64
@@ -77,7 +77,7 @@ is_meant(struct instance *in, const char *name, bool is_instance)
 /* Picks the instance that had the name before. f holds the error that nothing has the name now; it
  * is cleared if exactly one instance had it. */
 static int
-pick_by_old_name(struct cli *cli, const char *name, bool is_instance, struct failure *f)
+pick_by_old_name(const struct cli *cli, struct target *t, const char *name, bool is_instance, struct failure *f)
 {
 	struct instance_list l = {0};
 	struct failure ignored = {0};
@@ -86,14 +86,14 @@ pick_by_old_name(struct cli *cli, const char *name, bool is_instance, struct fai
 	size_t n = 0;
 	int r = -1;
 
-	if (instance_list_scan(cli_scope(cli), NULL, true, &l, &ignored) == 0)
+	if (instance_list_scan(target_scope(cli, t), NULL, true, &l, &ignored) == 0)
 		for (size_t i = 0; i < l.len; i++)
 			if (is_meant(&l.items[i], name, is_instance)) {
 				found = &l.items[i];
 				str_addf(&names, "%s%s", n++ > 0 ? ", " : "", found->name);
 			}
 	if (n == 1) {
-		cli->instance = *found;
+		t->instance = *found;
 		*found = (struct instance){0};
 		failure_done(f);
 		*f = (struct failure){0};
@@ -110,76 +110,46 @@ pick_by_old_name(struct cli *cli, const char *name, bool is_instance, struct fai
 	return r;
 }
 
-/* Replaces an old app name in args[0] by the present one. */
+/* Replaces an old app name by the present one. */
 static int
-rename_target(struct cli *cli, const char *target, struct failure *f)
+rename_target(const struct cli *cli, struct target *t, struct failure *f)
 {
+	const char *target = t->name;
 	const json_t *app;
 	const char *slot = "";
 	struct str name = {0};
 
-	if (!is_named_by_us(&cli->instance) || instance_named_app(&cli->instance, target))
+	if (!is_named_by_us(&t->instance) || instance_named_app(&t->instance, target))
 		return 0;
-	if (instance_get_status(&cli->instance, 0, f) < 0)
+	if (instance_get_status(&t->instance, 0, f) < 0)
 		return -1;
-	if (target_find_app(cli->instance.status, target, NULL))
+	if (target_find_app(t->instance.status, target, NULL))
 		return 0;
-	app = find_app(&cli->instance, target, &slot);
+	app = find_app(&t->instance, target, &slot);
 	if (!app)
 		return 0;
 	str_addf(&name, "%s%s", name_of(app), slot);
-	if (str_failed(&name))
+	t->name = target_keep(t, str_failed(&name) ? NULL : name.data);
+	str_free(&name);
+	if (!t->name)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
-	cli_hint(cli, "(%s means %s)", target, name.data);
-	cli->renamed = cli->args[0] = name.data;
+	cli_hint(cli, "(%s means %s)", target, t->name);
+	t->is_renamed = true;
 	return 0;
 }
 
-/* Returns true if the master in cli->instance lacks the app. If it is the only one that runs, it was
- * picked without checking its apps. */
-static bool
-may_mean_other(struct cli *cli, const char *target)
+int
+alias_pick(const struct cli *cli, struct target *t, struct failure *f)
 {
-	struct failure ignored = {0};
-	bool lacks = !cli->instance_name && strcmp(cli->instance.name, target) != 0 &&
-	             !instance_named_app(&cli->instance, target) &&
-	             instance_get_status(&cli->instance, 0, &ignored) == 0 &&
-	             !target_find_app(cli->instance.status, target, NULL);
-
-	failure_done(&ignored);
-	return lacks;
-}
-
-static int
-pick(struct cli *cli, const char *target, struct failure *f)
-{
-	const char *name = cli->instance_name;
-	int r = instance_pick(cli_scope(cli), target, &cli->instance, f);
+	const char *name = t->instance_name, *target = t->name;
+	int r = instance_pick(target_scope(cli, t), target, &t->instance, f);
 
 	if (r < 0 && name && f->exit_code == CLI_NO_MASTER) {
-		r = pick_by_old_name(cli, name, true, f);
+		r = pick_by_old_name(cli, t, name, true, f);
 		if (r == 0)
-			cli_hint(cli, "(the instance %s means %s)", name, cli->instance.name);
+			cli_hint(cli, "(the instance %s means %s)", name, t->instance.name);
 	} else if (r < 0 && !name && target && f->exit_code == CLI_USAGE) {
-		r = pick_by_old_name(cli, target, false, f);
+		r = pick_by_old_name(cli, t, target, false, f);
 	}
-	return r == 0 && target ? rename_target(cli, target, f) : r;
-}
-
-int
-alias_pick(struct cli *cli, const char *target, struct failure *f)
-{
-	int r = pick(cli, target, f);
-	struct resolved found;
-
-	if (r == 0 && (!target || !may_mean_other(cli, cli->renamed ? cli->renamed : target)))
-		return 0;
-	resolve_absent(cli, target, &found);
-	if (found.kind == RESOLVED_STOPPED || found.kind == RESOLVED_ELSEWHERE) {
-		instance_done(&cli->instance);
-		resolved_explain(&found, f);
-		r = -1;
-	}
-	resolved_done(&found);
-	return r;
+	return r == 0 && target ? rename_target(cli, t, f) : r;
 }

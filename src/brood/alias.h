@@ -8,11 +8,10 @@
 
 struct cli;
 struct failure;
+struct target;
 
-/* Fills cli->instance as instance_pick() does. target: args[0] if that names an app or slot, else
- * NULL. If nothing has the name, this picks the only app that had it before, puts its present name
- * into args[0], and tells the user. A name that only a stopped instance has is an error that says how to
- * start it. Returns 0, or -1 with f. */
-int alias_pick(struct cli *cli, const char *target, struct failure *f);
+/* Connects t->instance, as instance_pick() would, but also accepts the old names. Replaces an old
+ * t->name, and tells the user. Only resolve.c calls this. Returns 0, or -1 with f. */
+int alias_pick(const struct cli *cli, struct target *t, struct failure *f);
 
 #endif

@@ -32,6 +32,8 @@
 #define MORE_WIDTH     72 /* of the line that cli_print_more() prints */
 #define TIMEOUT_MAX_MS (UINT64_C(3650) * 24 * 3600 * 1000) /* ten years, so that no sum wraps */
 
+static json_t *held; /* takes the documents in place of stdout; NULL: they are printed */
+
 static int
 usage(int *ret_exit)
 {
@@ -479,6 +481,8 @@ cli_parse(struct cli *cli, int argc, char **argv, int *ret_exit)
 		return usage(ret_exit);
 	if (!cli->help && (check_count(cli) < 0 || take_file(cli) < 0 || check_utf8(cli) < 0))
 		return usage(ret_exit);
+	if (cli->until)
+		cli->follow = false; /* no new record would be printed */
 	if (!cli->given_run_dir && dir && *dir)
 		cli->given_run_dir = dir;
 	if (cli->given_run_dir && *cli->given_run_dir)
@@ -504,9 +508,7 @@ cli_scope(const struct cli *cli)
 void
 cli_done(struct cli *cli)
 {
-	instance_done(&cli->instance);
 	free(cli->args);
-	free(cli->renamed);
 	rundir_places_done(&cli->places);
 	free(cli->listen.items);
 	free(cli->set.items);
@@ -643,9 +645,8 @@ cli_print_json(const struct cli *cli, const json_t *v, bool compact)
 	size_t flags = compact ? JSON_COMPACT : JSON_INDENT(2);
 	char *text;
 
-	if (cli->documents)
-		return json_array_append(cli->documents, (json_t *)(uintptr_t)v) < 0 ? CLI_SYSTEM
-		                                                                     : CLI_OK;
+	if (held)
+		return json_array_append(held, (json_t *)(uintptr_t)v) < 0 ? CLI_SYSTEM : CLI_OK;
 	/* On a terminal nothing beyond ASCII is printed raw: JSON's own escapes do not cover what
 	 * could reorder or move the text. */
 	text = json_dumps(v, flags | (cli->term.live ? JSON_ENSURE_ASCII : 0) | JSON_ENCODE_ANY);
@@ -656,15 +657,52 @@ cli_print_json(const struct cli *cli, const json_t *v, bool compact)
 	return CLI_OK;
 }
 
-void
-cli_pass_documents(struct cli *cli, json_t *outer, bool is_wanted)
+json_t *
+cli_hold_documents(void)
 {
-	json_t *held = cli->documents, *last = json_array_get(held, json_array_size(held) - 1);
+	json_t *outer = held;
 
-	cli->documents = outer;
+	held = json_array();
+	return outer;
+}
+
+json_t *
+cli_release_documents(json_t *outer)
+{
+	json_t *documents = held;
+
+	held = outer;
+	return documents;
+}
+
+void
+cli_pass_documents(const struct cli *cli, json_t *outer, bool is_wanted)
+{
+	json_t *documents = cli_release_documents(outer);
+	json_t *last = json_array_get(documents, json_array_size(documents) - 1);
+
 	if (is_wanted && last)
 		(void)cli_print_json(cli, last, false);
-	json_decref(held);
+	json_decref(documents);
+}
+
+void
+cli_print_documents(void)
+{
+	held = NULL;
+}
+
+bool
+cli_describes_program(const struct cli *cli)
+{
+	return cli->workers || cli->listen.len || cli->app || cli->sandbox || cli->schedule ||
+	       cli->health || cli->env_file;
+}
+
+bool
+cli_has_program_flags(const struct cli *cli)
+{
+	return cli->watch || cli_describes_program(cli) || cli_changes_app(cli);
 }
 
 bool

@@ -1,6 +1,6 @@
 /*
- * cli: what a handler gets: the parsed command line, the terminal, the master it talks to; and
- * how it reports a failure.
+ * cli: the parsed command line and the terminal, which do not change after cli_parse(); and how a
+ * handler reports a failure. What the command acts on is in struct target (resolve.h).
  */
 #ifndef BROOD_CLI_CLI_H
 #define BROOD_CLI_CLI_H
@@ -55,14 +55,8 @@ struct cli {
 	/* arguments after the verb */
 	char **args;
 	size_t args_len;
-	char *renamed; /* owned: what naming_pick() put into args[0] */
 	size_t command_at; /* index in args of what followed "--" */
 	struct term term;
-	struct instance instance; /* of verbs with NEED_MASTER */
-	json_t *documents; /* an array that takes what --json would print; NULL: it is printed */
-	const json_t *plan; /* of `apply`, printed with the outcome of a start; NULL: none */
-	char started[64]; /* the instance that was started in the background; "": not known */
-	bool is_partly_started; /* its start has failed, but some of its workers serve */
 	uint64_t started_us;
 };
 
@@ -75,10 +69,6 @@ struct instance_scope cli_scope(const struct cli *cli);
 
 /* When an operation that begins now has to be over (monotonic microseconds; 0: never). */
 uint64_t cli_deadline_us(const struct cli *cli, uint64_t default_ms);
-
-/* Splits args[0] ("web", "web.2") into app (malloc) and slot (TARGET_ALL_SLOTS), asking the master
- * where the text alone does not tell. NULL without memory. */
-char *cli_take_target(struct cli *cli, int *ret_slot);
 
 /* "web: 4/4 ready (312 ms)", from an app object of a status result. */
 void cli_print_app(const struct cli *cli, const json_t *app);
@@ -112,13 +102,24 @@ int cli_fail_with(const struct cli *cli, const struct failure *f);
 /* Calls cli_fail_with(), then failure_done(). Returns the exit code. */
 int cli_fail_done(const struct cli *cli, struct failure *f);
 
-/* Prints v as one document (or, compact, as one line), or adds it to cli->documents. */
+/* Prints v as one document (or, compact, as one line), unless documents are being held. */
 int cli_print_json(const struct cli *cli, const json_t *v, bool compact);
-/* Ends a stretch in which cli->documents was a new array, and makes it outer again. With is_wanted, the last
- * document of that stretch is printed. */
-void cli_pass_documents(struct cli *cli, json_t *outer, bool is_wanted);
+/* Collects what --json would print from now on, for a command that consists of others. Returns the value
+ * for cli_release_documents(). */
+json_t *cli_hold_documents(void);
+/* Ends that, and returns the array of collected documents, which the caller owns. */
+json_t *cli_release_documents(json_t *outer);
+/* The same, but prints the last document if is_wanted, and drops the others. */
+void cli_pass_documents(const struct cli *cli, json_t *outer, bool is_wanted);
+/* In a child process: prints documents again, whatever the parent was holding. */
+void cli_print_documents(void);
 /* Returns true if the command line has -e, --set or --update-env. */
 bool cli_changes_app(const struct cli *cli);
+/* Returns true if the command line has an option that only makes sense with a command, apart from
+ * those and --watch. */
+bool cli_describes_program(const struct cli *cli);
+/* Returns true if it has any of these options. */
+bool cli_has_program_flags(const struct cli *cli);
 /* Flushes stdout. code, or CLI_SYSTEM when what was printed is lost; a reader that went away
  * (| head) is no failure. */
 int cli_finish_output(const struct cli *cli, int code);

@@ -1,89 +1,85 @@
 /*
- * commands: the handlers of the verbs. Each gets the parsed command line, prints, and returns
- * the exit code (enum cli_exit, or that of a program it ran).
+ * commands: the handlers of the verbs. Each gets the parsed command line and its target, prints,
+ * and returns the exit code (enum cli_exit, or that of a program it ran).
  */
 #ifndef BROOD_CLI_COMMANDS_H
 #define BROOD_CLI_COMMANDS_H
 
-#include <stdbool.h>
-
 struct cli;
+struct target;
 
 /* start.c: programs are started. */
-int cmd_run(struct cli *cli);
-int cmd_start(struct cli *cli);
-int cmd_check(struct cli *cli);
-int cmd_config(struct cli *cli);
+int cmd_run(const struct cli *cli, struct target *t);
+int cmd_start(const struct cli *cli, struct target *t);
+int cmd_check(const struct cli *cli, struct target *t);
+int cmd_config(const struct cli *cli, struct target *t);
 
 /* savedverb.c */
-int cmd_delete(struct cli *cli);
+int cmd_delete(const struct cli *cli, struct target *t);
 
 /* boot.c: saved instances start at boot. */
-int cmd_enable(struct cli *cli);
-int cmd_disable(struct cli *cli);
+int cmd_enable(const struct cli *cli, struct target *t);
+int cmd_disable(const struct cli *cli, struct target *t);
 
 /* list.c */
-int cmd_ls(struct cli *cli);
+int cmd_ls(const struct cli *cli, struct target *t);
 
 /* show.c: the state is shown. */
-int cmd_status(struct cli *cli);
-int cmd_ping(struct cli *cli);
-int cmd_version(struct cli *cli);
-int cmd_pid(struct cli *cli);
-int cmd_env(struct cli *cli);
-int cmd_exec(struct cli *cli);
+int cmd_status(const struct cli *cli, struct target *t);
+int cmd_ping(const struct cli *cli, struct target *t);
+int cmd_version(const struct cli *cli, struct target *t);
+int cmd_pid(const struct cli *cli, struct target *t);
+int cmd_env(const struct cli *cli, struct target *t);
+int cmd_exec(const struct cli *cli, struct target *t);
 
 /* explain.c */
-int cmd_why(struct cli *cli);
-/* `brood why` without an app: sums up all apps of all masters, or of that of -i. Sets *ret_code. Returns false, and
- * does nothing, for another command line, and if there are not several apps. */
-bool explain_all(struct cli *cli, int *ret_code);
-int cmd_describe(struct cli *cli);
+int cmd_why(const struct cli *cli, struct target *t);
+int cmd_describe(const struct cli *cli, struct target *t);
 
 /* deploy.c */
-int cmd_apply(struct cli *cli);
-int cmd_deploy(struct cli *cli);
+int cmd_apply(const struct cli *cli, struct target *t);
+int cmd_deploy(const struct cli *cli, struct target *t);
 
 /* change.c: the master is told to do something. */
-int cmd_reload(struct cli *cli);
-int cmd_top(struct cli *cli); /* topverb.c */
-int cmd_restart(struct cli *cli);
-int cmd_rollback(struct cli *cli);
-int cmd_run_now(struct cli *cli);
-int cmd_start_app(struct cli *cli);
-int cmd_stop(struct cli *cli);
-int cmd_shutdown(struct cli *cli);
-int cmd_scale(struct cli *cli);
-int cmd_drain(struct cli *cli);
-int cmd_resume(struct cli *cli);
-int cmd_kill(struct cli *cli);
-int cmd_signal(struct cli *cli);
-int cmd_send(struct cli *cli);
-int cmd_flush(struct cli *cli);
-int cmd_reopen(struct cli *cli);
-int cmd_upgrade(struct cli *cli);
+int cmd_reload(const struct cli *cli, struct target *t);
+int cmd_top(const struct cli *cli, struct target *t); /* topverb.c */
+int cmd_restart(const struct cli *cli, struct target *t);
+int cmd_rollback(const struct cli *cli, struct target *t);
+int cmd_run_now(const struct cli *cli, struct target *t);
+int cmd_start_app(const struct cli *cli, struct target *t);
+int cmd_stop(const struct cli *cli, struct target *t);
+int cmd_shutdown(const struct cli *cli, struct target *t);
+int cmd_scale(const struct cli *cli, struct target *t);
+int cmd_drain(const struct cli *cli, struct target *t);
+int cmd_resume(const struct cli *cli, struct target *t);
+int cmd_kill(const struct cli *cli, struct target *t);
+int cmd_signal(const struct cli *cli, struct target *t);
+int cmd_send(const struct cli *cli, struct target *t);
+int cmd_flush(const struct cli *cli, struct target *t);
+int cmd_reopen(const struct cli *cli, struct target *t);
+int cmd_upgrade(const struct cli *cli, struct target *t);
 
 /* logsverb.c */
-int cmd_logs(struct cli *cli);
+int cmd_logs(const struct cli *cli, struct target *t);
 
 /* stream.c */
-int cmd_events(struct cli *cli);
+int cmd_events(const struct cli *cli, struct target *t);
 
 /* metricsverb.c */
-int cmd_metrics(struct cli *cli);
+int cmd_metrics(const struct cli *cli, struct target *t);
 
 /* probeverb.c */
-int cmd_probe(struct cli *cli);
-int cmd_stack(struct cli *cli);
+int cmd_probe(const struct cli *cli, struct target *t);
+int cmd_stack(const struct cli *cli, struct target *t);
 
 /* doctor.c */
-int cmd_doctor(struct cli *cli);
+int cmd_doctor(const struct cli *cli, struct target *t);
 
 /* importverb.c */
-int cmd_import(struct cli *cli);
+int cmd_import(const struct cli *cli, struct target *t);
 
 /* help.c */
-int cmd_help(struct cli *cli);
-int cmd_complete(struct cli *cli);
+int cmd_help(const struct cli *cli, struct target *t);
+int cmd_complete(const struct cli *cli, struct target *t);
 
 #endif

@@ -1,6 +1,5 @@
 /*
- * everywhere: see the header. The handlers of change.c do the work; each call finds another master in
- * cli->instance.
+ * everywhere: see the header. The handlers of change.c do the work; each call gets another target.
  */
 #include "brood/everywhere.h"
 
@@ -10,6 +9,7 @@
 
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "brood/start/saved.h"
@@ -19,7 +19,7 @@
 
 static const struct action {
 	const char *verb;
-	int (*run)(struct cli *cli);
+	int (*run)(const struct cli *cli, struct target *t);
 	bool each_app; /* run() takes one app; without an app it would do something else */
 } actions[] = {
     {"start", cmd_start_app, true},
@@ -29,10 +29,9 @@ static const struct action {
 };
 
 static const struct action *
-find_action(const struct cli *cli)
+find_action(const struct cli *cli, const char *name)
 {
-	if (cli->args_len != 1 || cli->command_at != 1 || cli->dashes || cli->config ||
-	    strcmp(cli->args[0], "all") != 0)
+	if (cli->config || strcmp(name, "all") != 0)
 		return NULL;
 	for (size_t i = 0; i < sizeof(actions) / sizeof(actions[0]); i++)
 		if (strcmp(actions[i].verb, cli->verb->name) == 0)
@@ -49,85 +48,70 @@ has_app_called_all(const struct instance_list *l)
 	return false;
 }
 
-/* Runs the action for the master in cli->instance, or for one of its apps. results: NULL without --json; else
- * it takes the exit code and the document of the action. */
+/* results: NULL without --json; else it takes the exit code and the document of the action. */
 static int
-run_one(struct cli *cli, const struct action *action, const char *app, json_t *results)
+run_one(const struct cli *cli, const struct action *action, struct target *t, json_t *results)
 {
-	json_t *result;
+	json_t *outer, *documents;
 	int code;
 
 	if (!results)
-		return action->run(cli);
-	result = json_pack("{s:o, s:o*}", "name", json_shown(cli->instance.name), "app",
-	    app ? json_shown(app) : NULL);
-	cli->documents = json_array();
-	code = action->run(cli);
-	(void)json_object_set_new(result, "exit", json_integer(code));
-	(void)json_object_set(result, "result", json_array_get(cli->documents, 0));
-	(void)json_array_append_new(results, result);
-	json_decref(cli->documents);
-	cli->documents = NULL;
+		return action->run(cli, t);
+	outer = cli_hold_documents();
+	code = action->run(cli, t);
+	documents = cli_release_documents(outer);
+	(void)json_array_append_new(results,
+	    json_pack("{s:o, s:o*, s:i, s:O*}", "name", json_shown(t->instance.name), "app",
+	        t->app ? json_shown(t->app) : NULL, "exit", code, "result",
+	        json_array_get(documents, 0)));
+	json_decref(documents);
 	return code;
 }
 
-/* The first exit code that is not 0. */
+/* Takes the instance. Returns the first exit code that is not 0. */
 static int
-run_for_master(struct cli *cli, const struct action *action, json_t *results)
+run_for_master(
+    const struct cli *cli, const struct action *action, struct instance *in, json_t *results)
 {
-	const json_t *app;
-	json_t *apps;
-	int code = CLI_OK, r;
-	size_t i;
-
-	if (!action->each_app) {
-		cli->args_len = 0;
-		return run_one(cli, action, NULL, results);
-	}
+	struct target t = target_of_instance(cli->instance_name);
 	/* The handlers replace the status that they find. */
-	apps = json_incref(json_object_get(cli->instance.status, "apps"));
-	cli->args_len = 1;
-	json_array_foreach(apps, i, app)
-	{
-		char *name = strdup(text_of(app, "name"));
+	json_t *apps = json_incref(json_object_get(in->status, "apps"));
+	int code = CLI_OK, r;
 
-		if (interrupt_pending() || !name) {
-			free(name);
+	t.instance = instance_take(in);
+	if (!action->each_app)
+		code = run_one(cli, action, &t, results);
+	for (size_t i = 0; action->each_app && i < json_array_size(apps); i++) {
+		if (interrupt_pending())
 			break;
-		}
-		cli->args[0] = name;
-		r = run_one(cli, action, name, results);
+		t.name = t.app = text_of(json_array_get(apps, i), "name");
+		r = run_one(cli, action, &t, results);
 		code = code ? code : r;
-		free(name);
 	}
-	cli->args_len = 0;
+	target_done(&t);
 	json_decref(apps);
 	return code;
 }
 
-/* As savedverb_start_stopped(), which expects no argument. results: as in run_one(). */
+/* As savedverb_start_stopped(). results: as in run_one(). */
 static int
-start_stopped(struct cli *cli, json_t *results)
+start_stopped(const struct cli *cli, json_t *results)
 {
-	size_t len = cli->args_len;
-	int code;
+	json_t *outer = cli_hold_documents();
+	int code = savedverb_start_stopped(cli);
+	json_t *documents = cli_release_documents(outer);
 
-	cli->args_len = 0;
-	cli->documents = results ? json_array() : NULL;
-	code = savedverb_start_stopped(cli);
 	if (results)
 		(void)json_array_extend(
-		    results, json_object_get(json_array_get(cli->documents, 0), "instances"));
-	json_decref(cli->documents);
-	cli->documents = NULL;
-	cli->args_len = len;
+		    results, json_object_get(json_array_get(documents, 0), "instances"));
+	json_decref(documents);
 	return code;
 }
 
 bool
-everywhere_run(struct cli *cli, int *ret_code)
+everywhere_run(const struct cli *cli, const char *name, int *ret_code)
 {
-	const struct action *action = find_action(cli);
+	const struct action *action = find_action(cli, name);
 	struct failure ignored = {0};
 	struct instance_list l;
 	json_t *results;
@@ -156,9 +140,7 @@ everywhere_run(struct cli *cli, int *ret_code)
 	for (size_t i = 0; i < l.len && !interrupt_pending(); i++) {
 		if (l.items[i].state != INSTANCE_RUNNING)
 			continue;
-		instance_done(&cli->instance);
-		cli->instance = instance_take(&l.items[i]);
-		r = run_for_master(cli, action, results);
+		r = run_for_master(cli, action, &l.items[i], results);
 		code = code ? code : r;
 	}
 	if (results)
@@ -185,7 +167,7 @@ find_masters(const struct instance_list *running)
 }
 
 int
-everywhere_in_turn(struct cli *cli, fanout_job_fn fn)
+everywhere_in_turn(const struct cli *cli, fanout_job_fn fn)
 {
 	struct instance_list running;
 	struct failure f = {0};

@@ -9,14 +9,14 @@
 
 #include "brood/fanout.h"
 
-/* Carries out one of these verbs with the argument "all", one master after the other. Sets *ret_code to the
+/* Carries out one of these verbs if name is "all", one master after the other. Sets *ret_code to the
  * first exit code that is not 0. With -i only that instance counts. Returns false, and does nothing, if the
  * command line has another verb or argument, if an app is called all, or if no master runs or can be
  * started. */
-bool everywhere_run(struct cli *cli, int *ret_code);
+bool everywhere_run(const struct cli *cli, const char *name, int *ret_code);
 /* Runs fn for each master that runs in the run directories, one after the other. A master that does not answer
  * is one of them, since fn then tells why; one that belongs to somebody else is not. Returns as fanout_run(),
  * and CLI_USAGE if the command line names an instance. */
-int everywhere_in_turn(struct cli *cli, fanout_job_fn fn);
+int everywhere_in_turn(const struct cli *cli, fanout_job_fn fn);
 
 #endif

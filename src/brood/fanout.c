@@ -12,6 +12,7 @@
 
 #include "lib/util/fd.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "brood/start/saved.h"
 #include "lib/proto/printable.h"
@@ -26,14 +27,15 @@ struct fanout_job {
 static int
 do_fanout_job(const struct cli *parent, const struct saved *s, fanout_job_fn fn, int out)
 {
+	struct target t = target_of_instance(s->name);
 	struct cli cli = *parent;
 	int code;
 
 	if (dup2(out, STDOUT_FILENO) < 0 || (!cli.json && dup2(out, STDERR_FILENO) < 0))
 		return CLI_SYSTEM;
-	cli.term.live = cli.all = false;
-	cli.documents = NULL;
-	cli.instance_name = s->name;
+	cli.term.live = false;
+	cli_print_documents();
+	t.saved = *s;
 	if (saved_is_elsewhere(s)) {
 		rundir_find_places(s->file_run_dir, &cli.places);
 		cli.run_dir = cli.places.at[0];
@@ -45,7 +47,7 @@ do_fanout_job(const struct cli *parent, const struct saved *s, fanout_job_fn fn,
 		rundir_find_places(s->file_run_dir, &cli.places);
 		cli.run_dir = cli.places.at[0];
 	}
-	code = fn(&cli, s);
+	code = fn(&cli, &t);
 	(void)fflush(stdout);
 	return code;
 }

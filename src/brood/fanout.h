@@ -9,12 +9,12 @@
 #include <stdbool.h>
 
 struct cli;
-struct saved;
 struct saved_list;
+struct target;
 
-/* Does the work for one instance, in a child process. cli is as if the user had typed the verb without --all,
- * with -i and the run directory of s. Returns an exit code. */
-typedef int (*fanout_job_fn)(struct cli *cli, const struct saved *s);
+/* Does the work for one instance, in a child process. cli has the run directory of the instance, and t has its
+ * name and what is saved of it, but no connection. Returns an exit code. */
+typedef int (*fanout_job_fn)(const struct cli *cli, struct target *t);
 
 /* Runs fn for each instance of l, side by side, or in_turn: one after the other, until the user interrupts
  * it. Prints what each one prints, in the order of l; with --json one document, brood(1) has its form. An

@@ -225,11 +225,12 @@ print_json(const struct cli *cli)
 }
 
 int
-cmd_help(struct cli *cli)
+cmd_help(const struct cli *cli, struct target *target)
 {
 	/* "brood VERB --help" comes here, too. */
 	const struct verb *v = strcmp(cli->verb->name, "help") != 0 ? cli->verb : NULL;
 
+	(void)target;
 	if (!v && cli->args_len > 0) {
 		v = verb_find(cli->args[0]);
 		if (!v && !cli->json && manual_show(cli->args[0]))
@@ -323,10 +324,11 @@ print_running(const struct cli *cli, const char *what)
 }
 
 int
-cmd_complete(struct cli *cli)
+cmd_complete(const struct cli *cli, struct target *target)
 {
 	const char *what = cli->args[0];
 
+	(void)target;
 	if (strcmp(what, "apps") == 0 || strcmp(what, "slots") == 0 ||
 	    strcmp(what, "instances") == 0)
 		print_running(cli, what);

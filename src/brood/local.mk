@@ -3,6 +3,8 @@ noinst_LTLIBRARIES += src/brood/libcli.la
 src_brood_libcli_la_SOURCES = \
 	src/brood/alias.c \
 	src/brood/alias.h \
+	src/brood/arguments.c \
+	src/brood/arguments.h \
 	src/brood/cli.c \
 	src/brood/cli.h \
 	src/brood/commands.h \
@@ -21,6 +23,8 @@ src_brood_libcli_la_SOURCES = \
 	src/brood/lastwords.h \
 	src/brood/nofile.c \
 	src/brood/nofile.h \
+	src/brood/resolve.c \
+	src/brood/resolve.h \
 	src/brood/systemctl.c \
 	src/brood/systemctl.h \
 	src/brood/table.c \

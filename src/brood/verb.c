@@ -81,7 +81,7 @@ static const struct verb verbs[] = {
         "  brood start APP               start a stopped app again (`all`: every app)\n"
         "  brood start --all             start all enabled apps, as at boot\n\n"
         "Waits until the workers are ready, or reports why they failed.",
-        cmd_start, NEED_NOTHING, TARGET_APP, PROGRAM | WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
+        cmd_start, NEED_LOOKUP, TARGET_APP, PROGRAM | WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
     {"ls", list, "", "list all apps",
         "CPU is the average since each worker started. CPU and MEMORY include the workers' "
         "child processes. `brood` without a command does the same.",
@@ -103,7 +103,7 @@ static const struct verb verbs[] = {
         "line works for the first deploy and for every later one. If a new worker fails to "
         "start, the old ones keep running and brood exits with 1. See brood-deploy(7) for "
         "releases, migrations and rollbacks.",
-        cmd_deploy, NEED_NOTHING, TARGET_APP,
+        cmd_deploy, NEED_LOOKUP, TARGET_APP,
         PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0, ARGS_IN_TURN, false},
     {"apply", NULL, "[FILE]", "bring the running apps in line with a configuration file",
         "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
@@ -127,7 +127,8 @@ static const struct verb verbs[] = {
         "Use this for programs that cannot run twice at once. New connections wait in the "
         "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "
         "restarts every app in the instance. Use `all` for every app in every instance.",
-        cmd_restart, NEED_MASTER, TARGET_APP, WAITS, 0, ARGS_IN_TURN, false},
+        cmd_restart, NEED_MASTER_UNLESS_STOPPED, TARGET_APP, WAITS, 0,
+        ARGS_IN_TURN, false},
     {"run-now", NULL, "APP", "run a job immediately",
         "Runs a scheduled job, or repeats one that has finished. Returns once the job has run "
         "for a second or has exited. Exits with 1 if the job failed or is already running.",
@@ -137,12 +138,13 @@ static const struct verb verbs[] = {
         "The master keeps running. For an instance created by `brood run` or `brood start --`, "
         "leaving out APP is the same as `brood shutdown`. Use `all` for every app in every "
         "instance.",
-        cmd_stop, NEED_MASTER, TARGET_APP, WAITS | WITH(CLOSE), 0, ARGS_IN_TURN, false},
+        cmd_stop, NEED_MASTER_UNLESS_STOPPED, TARGET_APP, WAITS | WITH(CLOSE), 0,
+        ARGS_IN_TURN, false},
     {"shutdown", NULL, "", "stop an instance's apps and its master", NULL, cmd_shutdown,
         NEED_MASTER, TARGET_NONE, WAITS | WITH(ALL), 0, 0, false},
     {"delete", NULL, "[APP...]", "stop an app and remove it from the list",
         "Applies to apps created by `brood start`. Logs and configuration files are kept.",
-        cmd_delete, NEED_NOTHING, TARGET_APP, WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
+        cmd_delete, NEED_LOOKUP, TARGET_APP, WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
     {"enable", startup, "[APP]", "start an app at boot",
         "Without APP, enables everything that `brood start` has started. brood installs a "
         "systemd unit: a system unit for root, a user unit for anyone else. Without systemd, "
@@ -184,7 +186,7 @@ static const struct verb verbs[] = {
         "Shows the state of the workers, the latest crash with the worker's last words (the "
         "end of its standard error), and what happens next. --verbose adds every recorded exit "
         "and state change. Without APP, summarizes all apps.",
-        cmd_why, NEED_MASTER, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+        cmd_why, NEED_NOTHING, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
     {"stack", NULL, "APP[.SLOT]", "show where workers are right now",
         "Prints the stack of each worker without stopping it, the most suspicious thread first. "
         "Node.js, libbrood and Java need nothing installed. Python needs py-spy, Ruby needs "

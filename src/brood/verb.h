@@ -12,6 +12,7 @@
 #include "lib/client/rpcclient.h"
 
 struct cli;
+struct target;
 
 struct exit_info {
 	int code;
@@ -71,10 +72,12 @@ struct flag {
 	const char *help;
 };
 
-/* What a verb needs before its handler runs. */
+/* What a verb needs of its target before its handler runs. */
 enum verb_need {
 	NEED_NOTHING,
-	NEED_MASTER, /* cli->instance is connected */
+	NEED_LOOKUP, /* what the name stands for, running or not */
+	NEED_MASTER, /* a connection */
+	NEED_MASTER_UNLESS_STOPPED,
 };
 
 /* What its first argument is, for completions and for finding the instance by it. */
@@ -98,7 +101,7 @@ struct verb {
 	const char *arguments;
 	const char *help; /* one line */
 	const char *details; /* for `brood help VERB`, which wraps it; or NULL */
-	int (*run)(struct cli *cli);
+	int (*run)(const struct cli *cli, struct target *t);
 	enum verb_need need;
 	enum verb_target target;
 	uint64_t flags; /* FLAG_BIT()s beyond FLAGS_COMMON */

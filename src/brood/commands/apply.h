@@ -8,6 +8,7 @@
 #include <stdbool.h>
 
 struct cli;
+struct target;
 
 /* Prints the plan: what is going to happen to each app. Prints nothing with --json. */
 void apply_print_plan(const struct cli *cli, const json_t *plan);
@@ -16,9 +17,11 @@ bool apply_changes(const json_t *plan, const char *name);
 
 /* change.c: asks the connected master to apply its file, or with --dry-run for the plan alone.
  * Returns the exit code. */
-int apply_to_master(struct cli *cli);
+int apply_to_master(const struct cli *cli, struct target *t);
 /* change.c: reloads the app of the connected master, or all with NULL, and starts those that are stopped.
  * text: the new configuration of an app that has no file, or NULL. Returns the exit code. */
-int deploy_to_master(struct cli *cli, const char *app, const char *text);
+int deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text);
+/* change.c: shuts down the connected master. Returns the exit code. */
+int shut_down_master(const struct cli *cli, struct target *t);
 
 #endif

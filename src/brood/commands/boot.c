@@ -18,6 +18,7 @@
 #include "lib/util/replace.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/commands/bootcheck.h"
 #include "brood/start/saved.h"
@@ -279,34 +280,33 @@ explain_cron(const struct saved_list *l)
 
 /* Returns true if the command line means all instances. Users of PM2 type "startup systemd". */
 static bool
-means_all(const struct cli *cli, const struct saved_list *l)
+means_all(const struct target *t, const struct saved_list *l)
 {
-	if (cli->instance_name)
+	if (t->instance_name)
 		return false;
-	return cli->args_len == 0 ||
-	       (strcmp(cli->args[0], "systemd") == 0 && !saved_list_find(l, "systemd"));
+	return !t->name || (strcmp(t->name, "systemd") == 0 && !saved_list_find(l, "systemd"));
 }
 
 /* Fills ret with the instances that the command line names: all without a name. 0, or an exit code. */
 static int
-choose(const struct cli *cli, struct saved_list *ret)
+choose(const struct cli *cli, const struct target *t, struct saved_list *ret)
 {
 	struct failure f = {0};
 	struct saved *named, one;
 
 	if (saved_list_scan(cli, ret, &f) < 0)
 		return cli_fail_done(cli, &f);
-	if (means_all(cli, ret)) {
+	if (means_all(t, ret)) {
 		if (ret->len > 0)
 			return CLI_OK;
 		cli_fail(cli, CLI_FAILED, "nothing is saved yet");
 		cli_hint(cli, "`brood start -- COMMAND` saves its app automatically");
 		return CLI_FAILED;
 	}
-	named = savedverb_find(cli, ret);
+	named = saved_list_pick(ret, t->instance_name, t->name);
 	if (!named) {
 		cli_fail(cli, CLI_FAILED, "\"%s\" is not saved",
-		    cli->args_len > 0 ? cli->args[0] : cli->instance_name);
+		    t->name ? t->name : t->instance_name);
 		cli_hint(cli, "`brood ls` lists the saved and running instances");
 		saved_list_done(ret);
 		return CLI_FAILED;
@@ -545,11 +545,9 @@ enable_chosen(
 }
 
 int
-cmd_enable(struct cli *cli)
+cmd_enable(const struct cli *cli, struct target *t)
 {
-	const char *name = cli->instance_name  ? cli->instance_name
-	                   : cli->args_len > 0 ? cli->args[0]
-	                                       : NULL;
+	const char *name = t->instance_name ? t->instance_name : t->name;
 	struct boot_needs needs = {0};
 	struct failure f = {0};
 	struct saved_list l;
@@ -557,14 +555,14 @@ cmd_enable(struct cli *cli)
 
 	session_resolve_path();
 	savedverb_keep_all(cli);
-	if (name && !cli->instance_name && strcmp(name, "systemd") == 0 &&
-	    !savedverb_knows(cli, name))
+	if (name && !t->instance_name && strcmp(name, "systemd") == 0 &&
+	    target_kind_of(cli, name) == RESOLVED_NOTHING)
 		name = NULL;
 	if (served_save_all(cli, name, &f) < 0)
 		return cli_fail_done(cli, &f);
 	failure_done(&f);
 	f = (struct failure){0};
-	code = choose(cli, &l);
+	code = choose(cli, t, &l);
 	if (code != CLI_OK)
 		return code;
 	keep_bootable(cli, &l, &needs, &f);
@@ -619,11 +617,11 @@ remove_from_systemd(const struct cli *cli, const char *unit)
 }
 
 int
-cmd_disable(struct cli *cli)
+cmd_disable(const struct cli *cli, struct target *t)
 {
 	struct saved_list l;
 	struct str unit = {0};
-	int code = choose(cli, &l), r = -ENOENT;
+	int code = choose(cli, t, &l), r = -ENOENT;
 
 	if (code != CLI_OK)
 		return code;

@@ -19,6 +19,7 @@
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "brood/everywhere.h"
+#include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -103,10 +104,10 @@ cli_print_app(const struct cli *cli, const json_t *app)
 
 /* plan: of `apply`, which shows only the apps that it changed; else NULL. */
 static void
-print_summary(struct cli *cli, const char *app, const json_t *plan)
+print_summary(const struct cli *cli, struct target *t, const char *app, const json_t *plan)
 {
 	struct failure ignored = {0}; /* the operation has succeeded, even if this fails */
-	json_t *status = client_call(cli->instance.client, "status",
+	json_t *status = client_call(t->instance.client, "status",
 	    json_pack("{s:s*, s:b}", "app", app, "brief", 1), clock_now_us() + QUERY_MS * 1000,
 	    &ignored);
 	const json_t *a;
@@ -122,11 +123,11 @@ print_summary(struct cli *cli, const char *app, const json_t *plan)
 }
 
 static void
-add_instance(const struct cli *cli, char *buf, size_t size)
+add_instance(const struct target *t, char *buf, size_t size)
 {
 	*buf = '\0';
-	if (cli->instance_name)
-		(void)snprintf(buf, size, " -i %s", cli->instance_name);
+	if (t->instance_name)
+		(void)snprintf(buf, size, " -i %s", t->instance_name);
 }
 
 /* Puts the label before the reason, which stays the one of the master. */
@@ -142,11 +143,11 @@ add_label(struct failure *f, const char *label)
 
 /* Returns false if the master has no such app: its name may be misspelt. */
 static bool
-has_app(struct cli *cli, const char *app)
+has_app(struct target *t, const char *app)
 {
 	struct failure ignored = {0};
-	bool has = instance_get_status(&cli->instance, 0, &ignored) < 0 ||
-	           target_find_app(cli->instance.status, app, NULL);
+	bool has = instance_get_status(&t->instance, 0, &ignored) < 0 ||
+	           target_find_app(t->instance.status, app, NULL);
 
 	failure_done(&ignored);
 	return has;
@@ -182,13 +183,13 @@ tells_of_conflict(const char *words)
 }
 
 static int
-explain_failure(struct cli *cli, const struct change *ch, struct failure *f, const char *suspect)
+explain_failure(const struct cli *cli, struct target *t, const struct change *ch, struct failure *f, const char *suspect)
 {
 	char with[64], slot[64];
 	const char *named = find_named_slot(str_text(&f->text), slot, sizeof(slot));
 
 	suspect = named ? named : suspect;
-	add_instance(cli, with, sizeof(with));
+	add_instance(t, with, sizeof(with));
 	if (interrupt_pending())
 		failure_set(
 		    f, CLI_FAILED, "interrupted; the %s continues in the background", ch->method);
@@ -214,7 +215,7 @@ explain_failure(struct cli *cli, const struct change *ch, struct failure *f, con
 	else if (f->exit_code == CLI_NO_MASTER)
 		cli_hint(cli, "`brood ls` shows whether the master is still running");
 	else if (f->exit_code == CLI_FAILED && ch->waits &&
-	         (suspect || (ch->app && has_app(cli, ch->app)))) {
+	         (suspect || (ch->app && has_app(t, ch->app)))) {
 		const char *who = suspect ? suspect : ch->app;
 		cli_hint(cli, "for details, run `brood why%s %s` or `brood logs%s %s`", with, who,
 		    with, who);
@@ -223,7 +224,7 @@ explain_failure(struct cli *cli, const struct change *ch, struct failure *f, con
 }
 
 static void
-print_result(struct cli *cli, const struct change *ch, const json_t *result, const json_t *plan)
+print_result(const struct cli *cli, struct target *t, const struct change *ch, const json_t *result, const json_t *plan)
 {
 	const char *message = json_string_value(json_object_get(result, "message"));
 
@@ -234,7 +235,7 @@ print_result(struct cli *cli, const struct change *ch, const json_t *result, con
 	else if (ch->waits && cli->no_wait)
 		printf("%s accepted\n", ch->method);
 	else if (ch->summary)
-		print_summary(cli, ch->app, plan);
+		print_summary(cli, t, ch->app, plan);
 	else if (message) {
 		if (ch->label)
 			printf("%s: ", ch->label);
@@ -245,22 +246,22 @@ print_result(struct cli *cli, const struct change *ch, const json_t *result, con
 
 /* Returns 0, or -1 with ret_unsaved. */
 static int
-save_outcome(struct cli *cli, const struct change *ch, const json_t *result,
+save_outcome(const struct cli *cli, struct target *t, const struct change *ch, const json_t *result,
     const struct failure *f, struct failure *ret_unsaved)
 {
-	if (!ch->changes_text || served_by_owner(&cli->instance))
+	if (!ch->changes_text || served_by_owner(&t->instance))
 		return 0;
 	if (result && !cli->no_wait)
-		return served_settle(cli, &cli->instance, NULL, ret_unsaved);
+		return served_settle(cli, &t->instance, NULL, ret_unsaved);
 	if (!result && f->rpc_code != 0)
-		return ch->before ? served_settle(cli, &cli->instance, ch->before, ret_unsaved) : 0;
-	cli_hint(cli, "Run `brood save %s` once the %s has succeeded.", cli->instance.name, ch->method);
+		return ch->before ? served_settle(cli, &t->instance, ch->before, ret_unsaved) : 0;
+	cli_hint(cli, "Run `brood save %s` once the %s has succeeded.", t->instance.name, ch->method);
 	return 0;
 }
 
 /* Does it all. The exit code. */
 static int
-perform(struct cli *cli, const struct change *ch)
+perform(const struct cli *cli, struct target *t, const struct change *ch)
 {
 	struct course course = {.cli = cli, .progress = progress_new(cli)};
 	struct failure f = {0}, unsaved = {0};
@@ -271,33 +272,27 @@ perform(struct cli *cli, const struct change *ch)
 		(void)json_object_set_new(ch->params, "app", json_shown(ch->app));
 	if (ch->waits)
 		(void)json_object_set_new(ch->params, "wait", json_boolean(!cli->no_wait));
-	client_on_notification(cli->instance.client, on_progress, &course);
-	client_on_wait(cli->instance.client, progress_idle, course.progress);
-	result = client_call(cli->instance.client, ch->method, ch->params,
+	client_on_notification(t->instance.client, on_progress, &course);
+	client_on_wait(t->instance.client, progress_idle, course.progress);
+	result = client_call(t->instance.client, ch->method, ch->params,
 	    cli_deadline_us(cli, ch->waits && !cli->no_wait ? 0 : QUERY_MS), &f);
-	client_on_wait(cli->instance.client, NULL, NULL);
+	client_on_wait(t->instance.client, NULL, NULL);
 	progress_finish(course.progress, result ? "" : str_text(&f.text));
-	saved = save_outcome(cli, ch, result, &f, &unsaved);
+	saved = save_outcome(cli, t, ch, result, &f, &unsaved);
 	if (saved < 0 && !result)
 		cli_hint(cli, "warning: %s", str_text(&unsaved.text));
 	if (saved < 0 && result)
 		code = cli_fail_with(cli, &unsaved);
 	else if (result)
-		print_result(cli, ch, result, course.plan);
+		print_result(cli, t, ch, result, course.plan);
 	else
-		code = explain_failure(cli, ch, &f, progress_suspect(course.progress));
+		code = explain_failure(cli, t, ch, &f, progress_suspect(course.progress));
 	json_decref(result);
 	json_decref(course.plan);
 	failure_done(&unsaved);
 	progress_free(course.progress);
 	failure_done(&f);
 	return code;
-}
-
-static const char *
-arg_or_null(const struct cli *cli, size_t i)
-{
-	return i < cli->args_len ? cli->args[i] : NULL;
 }
 
 static void
@@ -313,10 +308,10 @@ put_list(json_t *params, const char *name, const char *const *items)
 
 /* Puts the edit into the request or, for an earlier master, into its file. Returns 0, or -1 with f. */
 static int
-add_edit(struct cli *cli, struct change *ch, const struct conf_edit *edit, struct str *before,
+add_edit(const struct cli *cli, struct target *t, struct change *ch, const struct conf_edit *edit, struct str *before,
     struct failure *f)
 {
-	struct instance *in = &cli->instance;
+	struct instance *in = &t->instance;
 
 	if (instance_get_status(in, 0, f) < 0)
 		return -1;
@@ -347,7 +342,7 @@ add_edit(struct cli *cli, struct change *ch, const struct conf_edit *edit, struc
 
 /* text: replaces the configuration, and has the options in it already; or NULL. */
 static int
-reload(struct cli *cli, struct change *ch, const char *text)
+reload(const struct cli *cli, struct target *t, struct change *ch, const char *text)
 {
 	static const char *const none[] = {NULL};
 	char *directory = cli->set.len > 0 ? cwd_as_named(getenv("PWD")) : NULL;
@@ -375,11 +370,11 @@ reload(struct cli *cli, struct change *ch, const char *text)
 	if (env.failed)
 		failure_set(&f, CLI_SYSTEM, "out of memory");
 	if (env.failed ||
-	    ((text || cli_changes_app(cli)) && add_edit(cli, ch, &edit, &before, &f) < 0)) {
+	    ((text || cli_changes_app(cli)) && add_edit(cli, t, ch, &edit, &before, &f) < 0)) {
 		json_decref(ch->params);
 		code = cli_fail_done(cli, &f);
 	} else {
-		code = perform(cli, ch);
+		code = perform(cli, t, ch);
 	}
 	mem_free(directory);
 	words_free(&env);
@@ -388,14 +383,14 @@ reload(struct cli *cli, struct change *ch, const char *text)
 }
 
 int
-cmd_reload(struct cli *cli)
+cmd_reload(const struct cli *cli, struct target *t)
 {
 	struct change ch = {
-	    .method = "reload", .app = arg_or_null(cli, 0), .waits = true, .summary = true};
+	    .method = "reload", .app = t->name, .waits = true, .summary = true};
 
 	if (cli->hold_ms > 0 && cli->canary == 0)
 		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
-	return reload(cli, &ch, NULL);
+	return reload(cli, t, &ch, NULL);
 }
 
 /* Returns true if a deploy of `only`, or of all apps with NULL, has to start this one. */
@@ -410,10 +405,10 @@ needs_start(const json_t *app, const char *only)
 
 /* An app may wait for another one, so all are told to start before the first is awaited. */
 static int
-start_stopped(struct cli *cli, const char *only)
+start_stopped(const struct cli *cli, struct target *t, const char *only)
 {
 	struct failure f = {0};
-	json_t *status = client_call(cli->instance.client, "status", json_pack("{s:b}", "brief", 1),
+	json_t *status = client_call(t->instance.client, "status", json_pack("{s:b}", "brief", 1),
 	    cli_deadline_us(cli, QUERY_MS), &f);
 	json_t *apps = json_object_get(status, "apps"), *app;
 	int code = CLI_OK;
@@ -424,14 +419,14 @@ start_stopped(struct cli *cli, const char *only)
 	json_array_foreach(apps, i, app)
 	{
 		if (needs_start(app, only) && n++ > 0)
-			json_decref(client_call(cli->instance.client, "start",
+			json_decref(client_call(t->instance.client, "start",
 			    json_pack("{s:s, s:b}", "app", text_of(app, "name"), "wait", 0),
 			    cli_deadline_us(cli, QUERY_MS), &f));
 	}
 	json_array_foreach(apps, i, app)
 	{
 		if (code == CLI_OK && needs_start(app, only))
-			code = perform(cli, &(struct change){.method = "start",
+			code = perform(cli, t, &(struct change){.method = "start",
 			                        .app = text_of(app, "name"),
 			                        .params = json_object(),
 			                        .waits = true,
@@ -443,39 +438,37 @@ start_stopped(struct cli *cli, const char *only)
 }
 
 int
-deploy_to_master(struct cli *cli, const char *app, const char *text)
+deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text)
 {
 	struct change ch = {.method = "reload", .app = app, .waits = true, .quiet = true};
-	json_t *documents = cli->documents;
-	int code;
+	json_t *documents = cli_hold_documents();
+	int code = reload(cli, t, &ch, text);
 
-	cli->documents = json_array();
-	code = reload(cli, &ch, text);
 	if (code == CLI_OK)
-		code = start_stopped(cli, app);
+		code = start_stopped(cli, t, app);
 	cli_pass_documents(cli, documents, true);
 	if (code == CLI_OK && !cli->json && cli->no_wait)
 		puts("deploy accepted");
 	else if (code == CLI_OK && !cli->json)
-		print_summary(cli, app, NULL);
+		print_summary(cli, t, app, NULL);
 	return code;
 }
 
 int
-cmd_rollback(struct cli *cli)
+cmd_rollback(const struct cli *cli, struct target *t)
 {
-	return perform(cli, &(struct change){.method = "rollback",
+	return perform(cli, t, &(struct change){.method = "rollback",
 	                        .changes_text = true,
-	                        .app = cli->args[0],
+	                        .app = t->name,
 	                        .params = json_object(),
 	                        .waits = true,
 	                        .summary = true});
 }
 
 int
-apply_to_master(struct cli *cli)
+apply_to_master(const struct cli *cli, struct target *t)
 {
-	return perform(cli, &(struct change){.method = "apply",
+	return perform(cli, t, &(struct change){.method = "apply",
 	                        .params = json_pack("{s:b}", "dry_run", cli->dry_run),
 	                        .waits = !cli->dry_run,
 	                        .summary = !cli->dry_run});
@@ -484,17 +477,17 @@ apply_to_master(struct cli *cli)
 /* The master queues the two operations, so the slot is resumed even if this process is killed while it
  * waits. */
 static int
-restart_slot(struct cli *cli, const char *app, int slot)
+restart_slot(const struct cli *cli, struct target *t, const char *app, int slot)
 {
 	struct failure f = {0};
-	json_t *accepted = client_call(cli->instance.client, "drain",
+	json_t *accepted = client_call(t->instance.client, "drain",
 	    json_pack("{s:s, s:i, s:b}", "app", app, "slot", slot, "wait", 0),
 	    cli_deadline_us(cli, QUERY_MS), &f);
 
 	if (!accepted)
 		return cli_fail_done(cli, &f);
 	json_decref(accepted);
-	return perform(cli, &(struct change){.method = "resume",
+	return perform(cli, t, &(struct change){.method = "resume",
 	                        .app = app,
 	                        .params = json_pack("{s:i}", "slot", slot),
 	                        .waits = true,
@@ -502,46 +495,40 @@ restart_slot(struct cli *cli, const char *app, int slot)
 }
 
 int
-cmd_restart(struct cli *cli)
+cmd_restart(const struct cli *cli, struct target *t)
 {
-	int slot = TARGET_ALL_SLOTS, code;
-	char *app = cli->args_len > 0 ? cli_take_target(cli, &slot) : NULL;
-	struct change ch = {.method = "restart", .app = app, .waits = true, .summary = true};
+	struct change ch = {.method = "restart", .app = t->app, .waits = true, .summary = true};
 
-	if (cli->args_len > 0 && !app)
-		return cli_fail(cli, CLI_SYSTEM, "out of memory");
-	if (slot != TARGET_ALL_SLOTS) {
-		code = restart_slot(cli, app, slot);
-	} else {
-		ch.params = app ? json_object() : json_pack("{s:b}", "all", 1);
-		code = perform(cli, &ch);
-	}
-	free(app);
-	return code;
+	if (t->kind == RESOLVED_STOPPED)
+		return savedverb_start(cli, t);
+	if (t->slot != TARGET_ALL_SLOTS)
+		return restart_slot(cli, t, t->app, t->slot);
+	ch.params = t->app ? json_object() : json_pack("{s:b}", "all", 1);
+	return perform(cli, t, &ch);
 }
 
 int
-cmd_start_app(struct cli *cli)
+cmd_start_app(const struct cli *cli, struct target *t)
 {
-	return perform(cli, &(struct change){.method = "start",
-	                        .app = cli->args[0],
+	return perform(cli, t, &(struct change){.method = "start",
+	                        .app = t->name,
 	                        .params = json_object(),
 	                        .waits = true,
 	                        .summary = true});
 }
 
 int
-cmd_run_now(struct cli *cli)
+cmd_run_now(const struct cli *cli, struct target *t)
 {
-	return perform(cli,
+	return perform(cli, t,
 	    &(struct change){
-	        .method = "run_now", .app = cli->args[0], .params = json_object(), .waits = true});
+	        .method = "run_now", .app = t->name, .params = json_object(), .waits = true});
 }
 
 /* Names the ports that a stopped app still has. With --close, an open port is an error: the master may
  * be too old for the option, or the socket may belong to the service manager. Returns the exit code. */
 static int
-report_open_ports(struct cli *cli, const char *app)
+report_open_ports(const struct cli *cli, struct target *t, const char *app)
 {
 	struct failure ignored = {0};
 	struct str addresses = {0};
@@ -550,10 +537,10 @@ report_open_ports(struct cli *cli, const char *app)
 	int code = CLI_OK;
 	size_t i;
 
-	json_decref(cli->instance.status);
-	cli->instance.status = NULL;
-	if (instance_get_status(&cli->instance, 0, &ignored) == 0)
-		stopped = target_find_app(cli->instance.status, app, NULL);
+	json_decref(t->instance.status);
+	t->instance.status = NULL;
+	if (instance_get_status(&t->instance, 0, &ignored) == 0)
+		stopped = target_find_app(t->instance.status, app, NULL);
 	failure_done(&ignored);
 	if (!stopped || strcmp(text_of(stopped, "state"), "resting") != 0)
 		return CLI_OK;
@@ -562,7 +549,7 @@ report_open_ports(struct cli *cli, const char *app)
 		str_add(&addresses, i > 0 ? ", " : "");
 		overview_add_address(&addresses, listener);
 	}
-	add_instance(cli, with, sizeof(with));
+	add_instance(t, with, sizeof(with));
 	if (addresses.len > 0 && cli->close_ports) {
 		code = CLI_FAILED;
 		cli_fail(cli, code,
@@ -580,52 +567,52 @@ report_open_ports(struct cli *cli, const char *app)
 }
 
 static int
-stop_app(struct cli *cli, const char *app)
+stop_app(const struct cli *cli, struct target *t, const char *app)
 {
-	int code = perform(cli, &(struct change){.method = "stop",
+	int code = perform(cli, t, &(struct change){.method = "stop",
 	                            .app = app,
 	                            .params = json_pack("{s:b}", "close", cli->close_ports),
 	                            .waits = true});
 
-	return code == CLI_OK && !cli->no_wait ? report_open_ports(cli, app) : code;
+	return code == CLI_OK && !cli->no_wait ? report_open_ports(cli, t, app) : code;
 }
 
 int
-cmd_stop(struct cli *cli)
+cmd_stop(const struct cli *cli, struct target *t)
 {
-	const json_t *hello = client_hello(cli->instance.client);
-
-	if (cli->args_len > 0)
-		return stop_app(cli, cli->args[0]);
-	if (json_is_true(json_object_get(hello, "adhoc")))
-		return cmd_shutdown(cli);
+	if (t->kind == RESOLVED_STOPPED)
+		return savedverb_stop(cli, t);
+	if (t->name)
+		return stop_app(cli, t, t->name);
+	if (json_is_true(json_object_get(client_hello(t->instance.client), "adhoc")))
+		return shut_down_master(cli, t);
 	cli_fail(cli, CLI_USAGE, "stop which app?");
 	cli_hint(cli,
 	    "`brood stop APP` stops one app; `brood shutdown -i %s` stops all of them and "
 	    "the master",
-	    cli->instance.name);
+	    t->instance.name);
 	return CLI_USAGE;
 }
 
 /* Until the process is gone its lock and its sockets may be there: `brood shutdown && brood
  * start` shall work. Where its pid cannot be seen the closed connection has to do. */
 static void
-wait_for_end(const struct cli *cli, int pidfd)
+wait_for_end(const struct target *t, int pidfd)
 {
 	struct pollfd p = {.fd = pidfd, .events = POLLIN};
 	struct failure f = {0};
 
-	(void)client_follow(cli->instance.client, clock_now_us() + 5000000, &f);
+	(void)client_follow(t->instance.client, clock_now_us() + 5000000, &f);
 	failure_done(&f);
 	if (pidfd >= 0)
 		(void)poll(&p, 1, 5000);
 }
 
-static int
-shut_down(struct cli *cli)
+int
+shut_down_master(const struct cli *cli, struct target *t)
 {
 	struct change ch = {.method = "shutdown", .params = json_object(), .waits = true};
-	struct client *client = cli->instance.client;
+	struct client *client = t->instance.client;
 	struct course course = {.cli = cli, .progress = progress_new(cli)};
 	struct failure f = {0};
 	pid_t pid = client_peer_pid(client);
@@ -633,7 +620,7 @@ shut_down(struct cli *cli)
 	int code = CLI_OK;
 	json_t *result;
 
-	served_save_last(cli, &cli->instance);
+	served_save_last(cli, &t->instance);
 	(void)json_object_set_new(ch.params, "wait", json_boolean(!cli->no_wait));
 	client_on_notification(client, on_progress, &course);
 	client_on_wait(client, progress_idle, course.progress);
@@ -643,13 +630,13 @@ shut_down(struct cli *cli)
 	if (!result && f.lost)
 		result = json_pack("{s:s}", "message", "has ended");
 	if (!result)
-		code = explain_failure(cli, &ch, &f, NULL);
+		code = explain_failure(cli, t, &ch, &f, NULL);
 	else if (!cli->no_wait)
-		wait_for_end(cli, pidfd);
+		wait_for_end(t, pidfd);
 	if (result && cli->json)
 		(void)cli_print_json(cli, result, false);
 	else if (result)
-		printf("%s: %s\n", cli->instance.name,
+		printf("%s: %s\n", t->instance.name,
 		    cli->no_wait ? "shutdown accepted" : "shut down");
 	fd_close(&pidfd);
 	json_decref(result);
@@ -660,9 +647,9 @@ shut_down(struct cli *cli)
 }
 
 int
-cmd_shutdown(struct cli *cli)
+cmd_shutdown(const struct cli *cli, struct target *t)
 {
-	return cli->all ? savedverb_shutdown_all(cli) : shut_down(cli);
+	return cli->all ? savedverb_shutdown_all(cli, t) : shut_down_master(cli, t);
 }
 
 static bool
@@ -675,7 +662,7 @@ is_scale(const char *text)
 }
 
 int
-cmd_scale(struct cli *cli)
+cmd_scale(const struct cli *cli, struct target *t)
 {
 	const char *count = cli->args[cli->args_len - 1];
 	struct change ch = {.method = "scale", .waits = true, .summary = true};
@@ -684,95 +671,67 @@ cmd_scale(struct cli *cli)
 
 	if (!is_scale(count))
 		return cli_fail(cli, CLI_USAGE, "scale to N, +N, -N or max, not \"%s\"", count);
-	ch.app = cli->args[0];
-	if (cli->args_len == 1) {
-		if (instance_get_status(&cli->instance, 0, &f) < 0) {
+	ch.app = t->name;
+	if (!ch.app) {
+		if (instance_get_status(&t->instance, 0, &f) < 0) {
 			int code = cli_fail_with(cli, &f);
 			failure_done(&f);
 			return code;
 		}
-		only = target_only_app(cli->instance.status);
+		only = target_only_app(t->instance.status);
 		ch.app = json_string_value(json_object_get(only, "name"));
 		if (!ch.app)
 			return cli_fail(
 			    cli, CLI_USAGE, "scale which app? `brood scale APP %s`", count);
 	}
-	/* print_summary() replaces the status that the name is part of. */
-	char *app = strdup(ch.app);
-	ch.app = app;
 	ch.params = json_pack("{s:o}", "workers", json_shown(count));
-	int code = perform(cli, &ch);
-	free(app);
-	return code;
-}
-
-/* Splits args[0] into app and slot, asking the master where the text alone does not tell. */
-char *
-cli_take_target(struct cli *cli, int *ret_slot)
-{
-	struct failure f = {0};
-
-	if (target_may_be_slot(cli->args[0]) && instance_get_status(&cli->instance, 0, &f) < 0)
-		failure_done(&f);
-	return target_split(cli->instance.status, cli->args[0], ret_slot);
+	return perform(cli, t, &ch);
 }
 
 /* A slot, or without one all of an app. */
 static int
-send_away(struct cli *cli, const char *method)
+send_away(const struct cli *cli, struct target *t, const char *method)
 {
-	struct change ch = {.method = method, .params = json_object(), .waits = true};
-	int slot = TARGET_ALL_SLOTS, code;
-	char *app = cli_take_target(cli, &slot);
+	struct change ch = {.method = method, .app = t->app, .params = json_object(), .waits = true};
 
-	ch.app = app ? app : "";
-	if (slot != TARGET_ALL_SLOTS)
-		(void)json_object_set_new(ch.params, "slot", json_integer(slot));
-	code = perform(cli, &ch);
-	free(app);
-	return code;
+	if (t->slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(ch.params, "slot", json_integer(t->slot));
+	return perform(cli, t, &ch);
 }
 
 int
-cmd_drain(struct cli *cli)
+cmd_drain(const struct cli *cli, struct target *t)
 {
-	return send_away(cli, "drain");
+	return send_away(cli, t, "drain");
 }
 
 int
-cmd_resume(struct cli *cli)
+cmd_resume(const struct cli *cli, struct target *t)
 {
-	return send_away(cli, "resume");
+	return send_away(cli, t, "resume");
 }
 
 int
-cmd_kill(struct cli *cli)
+cmd_kill(const struct cli *cli, struct target *t)
 {
-	struct change ch = {.method = "kill"};
+	struct change ch = {.method = "kill", .app = t->app};
 	char name[16];
-	int slot, code, sig = 0;
-	char *app;
+	int sig = 0;
 
 	if (cli->args_len > 1 && (sig = signal_from_string(cli->args[1])) < 0)
 		return cli_fail(cli, CLI_USAGE, "\"%s\" is not a signal", cli->args[1]);
-	app = cli_take_target(cli, &slot);
-	if (!app || slot == TARGET_ALL_SLOTS) {
-		free(app);
+	if (t->slot == TARGET_ALL_SLOTS) {
 		cli_fail(cli, CLI_USAGE, "kill requires a single worker: APP.SLOT");
-		cli_hint(
-		    cli, "`brood signal %s SIGNAL` sends a signal to all of them", cli->args[0]);
+		cli_hint(cli, "`brood signal %s SIGNAL` sends a signal to all of them", t->name);
 		return CLI_USAGE;
 	}
-	ch.app = app;
 	ch.params = json_pack(
-	    "{s:i, s:s}", "slot", slot, "signal", sig > 0 ? signal_to_string(sig, name) : "TERM");
-	code = perform(cli, &ch);
-	free(app);
-	return code;
+	    "{s:i, s:s}", "slot", t->slot, "signal", sig > 0 ? signal_to_string(sig, name) : "TERM");
+	return perform(cli, t, &ch);
 }
 
 int
-cmd_signal(struct cli *cli)
+cmd_signal(const struct cli *cli, struct target *t)
 {
 	char name[16];
 	int sig = signal_from_string(cli->args[1]);
@@ -780,33 +739,30 @@ cmd_signal(struct cli *cli)
 	if (sig <= 0)
 		return cli_fail(cli, CLI_USAGE, "\"%s\" is not a signal", cli->args[1]);
 	return perform(
-	    cli, &(struct change){.method = "signal",
-	             .app = cli->args[0],
+	    cli, t, &(struct change){.method = "signal",
+	             .app = t->name,
 	             .params = json_pack("{s:s}", "signal", signal_to_string(sig, name))});
 }
 
 int
-cmd_send(struct cli *cli)
+cmd_send(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	json_error_t error;
 	json_t *data = json_loads(cli->args[1], JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error),
 	       *result;
-	int slot, code = CLI_OK;
-	char *app;
+	int code = CLI_OK;
 
 	if (!data) {
 		cli_fail(cli, CLI_USAGE, "not JSON (column %d): %s", error.column, error.text);
-		cli_hint(cli, "a JSON string needs quotes: brood send %s '\"text\"'", cli->args[0]);
+		cli_hint(cli, "a JSON string needs quotes: brood send %s '\"text\"'", t->name);
 		return CLI_USAGE;
 	}
-	app = cli_take_target(cli, &slot);
-	json_t *params = json_pack("{s:o, s:o}", "app", json_shown(app ? app : ""), "data", data);
-	if (slot != TARGET_ALL_SLOTS)
-		(void)json_object_set_new(params, "slot", json_integer(slot));
-	free(app);
+	json_t *params = json_pack("{s:o, s:o}", "app", json_shown(t->app), "data", data);
+	if (t->slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(params, "slot", json_integer(t->slot));
 	result =
-	    client_call(cli->instance.client, "send", params, cli_deadline_us(cli, QUERY_MS), &f);
+	    client_call(t->instance.client, "send", params, cli_deadline_us(cli, QUERY_MS), &f);
 	if (!result)
 		code = cli_fail_with(cli, &f);
 	else if (cli->json)
@@ -824,17 +780,17 @@ cmd_send(struct cli *cli)
 }
 
 int
-cmd_reopen(struct cli *cli)
+cmd_reopen(const struct cli *cli, struct target *t)
 {
-	return perform(cli, &(struct change){.method = "reopen", .params = json_object()});
+	return perform(cli, t, &(struct change){.method = "reopen", .params = json_object()});
 }
 
-/* Replaces the master of cli->instance. label: as in struct change. */
+/* Replaces the master of t->instance. label: as in struct change. */
 static int
-upgrade(struct cli *cli, const char *label)
+upgrade(const struct cli *cli, struct target *t, const char *label)
 {
 	char *found = launch_find_broodd(), *program = found ? realpath(found, NULL) : NULL;
-	const char *version = text_of(client_hello(cli->instance.client), "version");
+	const char *version = text_of(client_hello(t->instance.client), "version");
 	struct str too_old = {0};
 	int code;
 
@@ -843,7 +799,7 @@ upgrade(struct cli *cli, const char *label)
 	    "running; restart it to use the installed version",
 	    version);
 	if (program)
-		code = perform(cli, &(struct change){.method = "upgrade",
+		code = perform(cli, t, &(struct change){.method = "upgrade",
 		                        .params = json_pack("{s:s}", "program", program),
 		                        .waits = true,
 		                        .label = label,
@@ -858,21 +814,18 @@ upgrade(struct cli *cli, const char *label)
 }
 
 static int
-upgrade_one(struct cli *cli, const struct saved *s)
+upgrade_one(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
-	int code;
 
-	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0)
-		return upgrade(cli, s->name);
-	add_label(&f, s->name);
-	code = cli_fail_with(cli, &f);
-	failure_done(&f);
-	return code;
+	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &f) == 0)
+		return upgrade(cli, t, t->instance_name);
+	add_label(&f, t->instance_name);
+	return cli_fail_done(cli, &f);
 }
 
 int
-cmd_upgrade(struct cli *cli)
+cmd_upgrade(const struct cli *cli, struct target *t)
 {
-	return cli->all ? everywhere_in_turn(cli, upgrade_one) : upgrade(cli, NULL);
+	return cli->all ? everywhere_in_turn(cli, upgrade_one) : upgrade(cli, t, NULL);
 }

@@ -21,6 +21,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/start/conffile.h"
 #include "lib/client/member.h"
@@ -65,7 +66,8 @@ struct finding {
 };
 
 struct doctor {
-	struct cli *cli;
+	const struct cli *cli;
+	struct instance *instance; /* of -i */
 	struct feature features[FEATURE_MAX];
 	struct finding *items;
 	size_t len;
@@ -756,15 +758,15 @@ look_at_status(struct doctor *d, const struct instance *in)
 static int
 look_at_masters(struct doctor *d)
 {
-	struct cli *cli = d->cli;
+	const struct cli *cli = d->cli;
 	struct instance_list l;
 	struct failure f = {0};
 	int code;
 
 	if (cli->instance_name) {
-		if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0 &&
-		    instance_get_status(&cli->instance, 0, &f) == 0) {
-			look_at_status(d, &cli->instance);
+		if (instance_pick(cli_scope(cli), NULL, d->instance, &f) == 0 &&
+		    instance_get_status(d->instance, 0, &f) == 0) {
+			look_at_status(d, d->instance);
 			return CLI_OK;
 		}
 		code = cli_fail_with(cli, &f);
@@ -923,9 +925,9 @@ print_json(const struct doctor *d, const struct tally *tally)
 }
 
 int
-cmd_doctor(struct cli *cli)
+cmd_doctor(const struct cli *cli, struct target *t)
 {
-	struct doctor d = {.cli = cli};
+	struct doctor d = {.cli = cli, .instance = &t->instance};
 	struct needs needs;
 	struct tally tally;
 	bool has_needs;

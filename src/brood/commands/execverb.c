@@ -11,10 +11,10 @@
 #include <unistd.h>
 
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
-#include "lib/client/target.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/landlock.h"
 #include "lib/proto/printable.h"
@@ -166,25 +166,21 @@ execute(const struct cli *cli, char *const *argv)
 }
 
 int
-cmd_exec(struct cli *cli)
+cmd_exec(const struct cli *cli, struct target *t)
 {
 	const char *own = getenv("SHELL");
 	char *shell[] = {(char *)(uintptr_t)(own && *own ? own : "/bin/sh"), NULL};
 	char **argv = cli->args + 1;
 	struct failure f = {0};
 	json_t *context;
-	int slot, code;
-	char *app = cli_take_target(cli, &slot);
+	int code;
 
-	if (!app)
-		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	if (*argv && strcmp(*argv, "--") == 0)
 		argv++;
 	if (!*argv)
 		argv = shell;
-	context = client_call(cli->instance.client, "context",
-	    json_pack("{s:o}", "app", json_shown(app)), cli_deadline_us(cli, QUERY_MS), &f);
-	free(app);
+	context = client_call(t->instance.client, "context",
+	    json_pack("{s:o}", "app", json_shown(t->app)), cli_deadline_us(cli, QUERY_MS), &f);
 	if (context) {
 		code = enter(cli, context);
 		if (code == CLI_OK)

@@ -10,6 +10,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -147,16 +148,16 @@ on_event(void *arg, const char *method, const json_t *params)
 /* Returns an object with the event in which the master or the sandbox refused something, by the process id of the worker. A
  * program often ends then, and its exit code says nothing. The object is empty if the master does not tell. */
 static json_t *
-find_refusals(struct cli *cli, const char *app)
+find_refusals(const struct cli *cli, struct target *t, const char *app)
 {
 	json_t *refusals = json_object(),
 	       *params = json_pack("{s:s, s:i}", "app", app, "lines", EVENTS_LINES);
 	struct failure ignored = {0};
 
-	client_on_notification(cli->instance.client, on_event, refusals);
+	client_on_notification(t->instance.client, on_event, refusals);
 	json_decref(client_call(
-	    cli->instance.client, "events", params, cli_deadline_us(cli, QUERY_MS), &ignored));
-	client_on_notification(cli->instance.client, NULL, NULL);
+	    t->instance.client, "events", params, cli_deadline_us(cli, QUERY_MS), &ignored));
+	client_on_notification(t->instance.client, NULL, NULL);
 	failure_done(&ignored);
 	return refusals;
 }
@@ -580,9 +581,9 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 }
 
 static void
-print_why(struct cli *cli, const json_t *why)
+print_why(const struct cli *cli, struct target *t, const json_t *why)
 {
-	json_t *refusals = find_refusals(cli, text_of(why, "app"));
+	json_t *refusals = find_refusals(cli, t, text_of(why, "app"));
 
 	if (cli->verbose) {
 		print_why_in_full(cli, refusals, why);
@@ -635,7 +636,7 @@ sum_up(const struct cli *cli, const json_t *why, bool is_well)
 
 /* Sums up the apps of one master, and adds those that have nothing to explain to quiet. Returns an exit code. */
 static int
-sum_up_master(struct cli *cli, struct instance *in, struct str *quiet)
+sum_up_master(const struct cli *cli, struct instance *in, struct str *quiet)
 {
 	struct failure f = {0};
 	const json_t *app;
@@ -663,8 +664,10 @@ sum_up_master(struct cli *cli, struct instance *in, struct str *quiet)
 	return CLI_OK;
 }
 
-bool
-explain_all(struct cli *cli, int *ret_code)
+/* Sums up all apps of all masters, or of the target's, and sets *ret_code. Returns false, and does nothing,
+ * unless there are several apps. */
+static bool
+explain_all(const struct cli *cli, const struct target *t, int *ret_code)
 {
 	struct failure ignored = {0};
 	struct instance_list l;
@@ -672,9 +675,7 @@ explain_all(struct cli *cli, int *ret_code)
 	size_t apps = 0;
 	int code;
 
-	if (cli->verb->run != cmd_why || cli->args_len > 0 || cli->json)
-		return false;
-	if (instance_list_scan(cli_scope(cli), cli->instance_name, true, &l, &ignored) < 0) {
+	if (instance_list_scan(target_scope(cli, t), t->instance_name, true, &l, &ignored) < 0) {
 		failure_done(&ignored);
 		return false;
 	}
@@ -696,9 +697,9 @@ explain_all(struct cli *cli, int *ret_code)
 	return apps > 1;
 }
 
-/* The app that is meant when none is named: the only one. NULL after explaining. malloc. */
-static char *
-only_app(struct cli *cli, int *ret_code)
+/* The app that is meant when none is named: the only one. NULL after explaining. */
+static const char *
+only_app(const struct cli *cli, struct target *t, int *ret_code)
 {
 	struct failure f = {0};
 	struct str names = {0};
@@ -706,14 +707,14 @@ only_app(struct cli *cli, int *ret_code)
 	const char *name;
 	size_t i;
 
-	if (instance_get_status(&cli->instance, 0, &f) < 0) {
+	if (instance_get_status(&t->instance, 0, &f) < 0) {
 		*ret_code = cli_fail_done(cli, &f);
 		return NULL;
 	}
-	name = json_string_value(json_object_get(target_only_app(cli->instance.status), "name"));
+	name = json_string_value(json_object_get(target_only_app(t->instance.status), "name"));
 	if (name)
-		return strdup(name);
-	json_array_foreach(json_object_get(cli->instance.status, "apps"), i, app)
+		return name;
+	json_array_foreach(json_object_get(t->instance.status, "apps"), i, app)
 	{
 		str_addf(&names, "%s%s", i ? ", " : "", text_of(app, "name"));
 	}
@@ -725,38 +726,42 @@ only_app(struct cli *cli, int *ret_code)
 
 /* Calls method for the app, and slot, that is named or the only one. NULL after explaining. */
 static json_t *
-ask(struct cli *cli, const char *method, int *ret_code)
+ask(const struct cli *cli, struct target *t, const char *method, int *ret_code)
 {
 	struct failure f = {0};
-	int slot = TARGET_ALL_SLOTS;
-	char *app = cli->args_len ? cli_take_target(cli, &slot) : only_app(cli, ret_code);
+	const char *app = t->app ? t->app : only_app(cli, t, ret_code);
 	json_t *params, *result;
 
 	if (!app)
 		return NULL;
 	params = json_pack("{s:o}", "app", json_shown(app));
-	if (slot != TARGET_ALL_SLOTS)
-		(void)json_object_set_new(params, "slot", json_integer(slot));
-	free(app);
+	if (t->slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(params, "slot", json_integer(t->slot));
 	result =
-	    client_call(cli->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &f);
+	    client_call(t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &f);
 	if (!result)
 		*ret_code = cli_fail_done(cli, &f);
 	return result;
 }
 
 int
-cmd_why(struct cli *cli)
+cmd_why(const struct cli *cli, struct target *t)
 {
+	struct failure f = {0};
 	int code = CLI_SYSTEM;
-	json_t *why = ask(cli, "why", &code);
+	json_t *why;
 
+	if (!t->name && !cli->json && explain_all(cli, t, &code))
+		return code;
+	if (target_connect(cli, t, &f) < 0)
+		return cli_fail_done(cli, &f);
+	why = ask(cli, t, "why", &code);
 	if (!why)
 		return code;
 	if (cli->json)
 		(void)cli_print_json(cli, why, false);
 	else
-		print_why(cli, why);
+		print_why(cli, t, why);
 	json_decref(why);
 	return CLI_OK;
 }
@@ -893,21 +898,21 @@ print_metrics(const struct cli *cli, const json_t *metrics)
 
 /* Sends a request whose failure only leaves a gap in the description. Returns the result or NULL. */
 static json_t *
-ask_optional(struct cli *cli, const char *method, json_t *params)
+ask_optional(const struct cli *cli, struct target *t, const char *method, json_t *params)
 {
 	struct failure ignored = {0};
 	json_t *result = client_call(
-	    cli->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &ignored);
+	    t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &ignored);
 
 	failure_done(&ignored);
 	return result;
 }
 
 static void
-print_log_file(struct cli *cli, const json_t *app)
+print_log_file(const struct cli *cli, struct target *t, const json_t *app)
 {
 	json_t *logs = ask_optional(
-	    cli, "logs", json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0));
+	    cli, t, "logs", json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0));
 	const char *path = text_of(json_array_get(json_object_get(logs, "files"), 0), "path");
 	const char *log = text_of(json_object_get(app, "config"), "log");
 
@@ -920,10 +925,10 @@ print_log_file(struct cli *cli, const json_t *app)
 
 /* Prints the settings that are not defaults, or all with --verbose. */
 static void
-print_settings(struct cli *cli, const json_t *app)
+print_settings(const struct cli *cli, struct target *t, const json_t *app)
 {
 	static const char *const shown[] = {"command", "directory", NULL};
-	json_t *changed = cli->verbose ? NULL : ask_optional(cli, "config", json_object()), *value;
+	json_t *changed = cli->verbose ? NULL : ask_optional(cli, t, "config", json_object()), *value;
 	const char *key, *title = "Settings";
 	struct words keys = {0};
 
@@ -999,7 +1004,7 @@ print_exits(const struct cli *cli, const char *label, const json_t *list, size_t
 }
 
 static void
-print_description(struct cli *cli, const json_t *app)
+print_description(const struct cli *cli, struct target *t, const json_t *app)
 {
 	const json_t *config = json_object_get(app, "config"),
 	             *runs = json_object_get(app, "last_runs");
@@ -1011,10 +1016,10 @@ print_description(struct cli *cli, const json_t *app)
 	cli_print_app_state(cli, app);
 	print_pair(cli, "command", text_of(config, "command"));
 	print_pair(cli, "directory", text_of(config, "directory"));
-	print_log_file(cli, app);
-	if (instance_get_status(&cli->instance, 0, &ignored) == 0 &&
-	    !json_is_true(json_object_get(cli->instance.status, "adhoc")))
-		print_pair(cli, "configuration", text_of(cli->instance.status, "config"));
+	print_log_file(cli, t, app);
+	if (instance_get_status(&t->instance, 0, &ignored) == 0 &&
+	    !json_is_true(json_object_get(t->instance.status, "adhoc")))
+		print_pair(cli, "configuration", text_of(t->instance.status, "config"));
 	failure_done(&ignored);
 	(void)snprintf(counts, sizeof(counts), "%lld started, %lld crashed",
 	    (long long)number_of(app, "starts"), (long long)crashes);
@@ -1022,7 +1027,7 @@ print_description(struct cli *cli, const json_t *app)
 	print_exits(cli, "last runs", runs, json_array_size(runs));
 	if (json_array_size(runs) == 0)
 		print_exits(cli, "last crash", json_object_get(app, "last_deaths"), 1);
-	print_settings(cli, app);
+	print_settings(cli, t, app);
 	print_sandbox(cli, json_object_get(app, "sandbox"));
 	if (!cli->verbose)
 		return;
@@ -1034,17 +1039,17 @@ print_description(struct cli *cli, const json_t *app)
 }
 
 int
-cmd_describe(struct cli *cli)
+cmd_describe(const struct cli *cli, struct target *t)
 {
 	int code = CLI_SYSTEM;
-	json_t *app = ask(cli, "describe", &code);
+	json_t *app = ask(cli, t, "describe", &code);
 
 	if (!app)
 		return code;
 	if (cli->json)
 		(void)cli_print_json(cli, app, false);
 	else
-		print_description(cli, app);
+		print_description(cli, t, app);
 	json_decref(app);
 	return CLI_OK;
 }

@@ -520,13 +520,14 @@ add_other_users(struct instance_list *l, const glob_t *dirs)
 }
 
 int
-cmd_ls(struct cli *cli)
+cmd_ls(const struct cli *cli, struct target *t)
 {
 	struct instance_list l;
 	struct failure f = {0};
 	glob_t dirs = {0};
 	int code = CLI_OK;
 
+	(void)t;
 	if (cli->all_users && geteuid() != 0)
 		return cli_fail(cli, CLI_PERMISSION, "only root can list the apps of all users");
 	/* With -i it lists all as well: scripts may rely on it. */

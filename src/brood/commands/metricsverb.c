@@ -5,6 +5,7 @@
 
 #include "lib/util/clock.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "lib/client/connections.h"
 #include "lib/client/overview.h"
@@ -13,23 +14,23 @@
 #define QUERY_MS 10000
 
 int
-cmd_metrics(struct cli *cli)
+cmd_metrics(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	struct str out = {0};
 	int code;
 
-	if (overview_ask(&cli->instance, true, cli_deadline_us(cli, QUERY_MS), &f) < 0) {
+	if (overview_ask(&t->instance, true, cli_deadline_us(cli, QUERY_MS), &f) < 0) {
 		code = cli_fail_with(cli, &f);
 		failure_done(&f);
 		return code;
 	}
-	connections_add(&cli->instance, 1, NULL);
+	connections_add(&t->instance, 1, NULL);
 	if (cli->json) {
-		(void)cli_print_json(cli, cli->instance.status, false);
+		(void)cli_print_json(cli, t->instance.status, false);
 		return CLI_OK;
 	}
-	promtext_add(&out, cli->instance.status, clock_wall_ms());
+	promtext_add(&out, t->instance.status, clock_wall_ms());
 	(void)fputs(str_text(&out), stdout);
 	str_free(&out);
 	return CLI_OK;

@@ -7,6 +7,7 @@
 
 #include "lib/util/clock.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
@@ -71,12 +72,11 @@ make_params(const struct cli *cli, const char *app, int slot)
 }
 
 int
-cmd_probe(struct cli *cli)
+cmd_probe(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	uint64_t deadline_us = 0;
-	int slot, code;
-	char *app;
+	int code;
 	json_t *result;
 
 	if (cli->args_len > 1 && !is_path(cli->args[1]))
@@ -84,17 +84,13 @@ cmd_probe(struct cli *cli)
 		    "\"%s\" is not a valid path: a path begins with a slash, and spaces and "
 		    "special characters must be percent-encoded",
 		    cli->args[1]);
-	app = cli_take_target(cli, &slot);
-	if (!app || slot == TARGET_ALL_SLOTS) {
-		free(app);
+	if (t->slot == TARGET_ALL_SLOTS)
 		return cli_fail(cli, CLI_USAGE, "probe requires a single worker: APP.SLOT");
-	}
 	/* Without --timeout the app's own probe_timeout bounds it, in the master. */
 	if (cli->timeout_ms)
 		deadline_us = clock_now_us() + (cli->timeout_ms + QUERY_MORE_MS) * 1000;
 	result = client_call(
-	    cli->instance.client, "probe", make_params(cli, app, slot), deadline_us, &f);
-	free(app);
+	    t->instance.client, "probe", make_params(cli, t->app, t->slot), deadline_us, &f);
 	if (!result) {
 		code = cli_fail_with(cli, &f);
 		failure_done(&f);

@@ -46,6 +46,7 @@ struct progress {
 	size_t len; /* lines on the screen */
 	size_t room; /* most that the terminal can rewrite */
 	char suspect[64];
+	bool may_have_no_port;
 	json_t *held[HELD_MAX]; /* failures that the final error may repeat */
 	size_t held_len;
 };
@@ -62,6 +63,13 @@ progress_new(const struct cli *cli)
 	if (p->room > LIVE_MAX)
 		p->room = LIVE_MAX;
 	return p;
+}
+
+void
+progress_doubt_port(struct progress *p)
+{
+	if (p)
+		p->may_have_no_port = true;
 }
 
 void
@@ -248,15 +256,6 @@ note_awaited(struct progress *p, const char *who, const json_t *event)
 	(void)snprintf(p->awaited[i].who, sizeof(p->awaited[i].who), "%s", who);
 }
 
-/* Returns true if the user starts a program and has not said where it serves. Then the master also waits for
- * a port that may never come. */
-static bool
-may_have_no_port(const struct cli *cli)
-{
-	return strcmp(cli->verb->name, "start") == 0 && !cli->config && cli->command_at == 0 &&
-	       cli->args_len > 0 && cli->listen.len == 0 && !cli->schedule;
-}
-
 /* Returns true if a worker before the i-th has the same slot and the same way to go. */
 static bool
 is_named(const struct progress *p, size_t i)
@@ -429,7 +428,7 @@ progress_show(struct progress *p, const json_t *event)
 		if (s.data)
 			show_slot(p, who, s.data, tint, event);
 	}
-	if (strcmp(name, "ready_assumed") == 0 && may_have_no_port(p->cli) &&
+	if (strcmp(name, "ready_assumed") == 0 && p->may_have_no_port &&
 	    clock_now_us() > p->cli->started_us + PORT_WAIT_US)
 		show_above(p, TINT_DIM, "a program without a port starts faster with `-l none`");
 	(void)fflush(stdout);

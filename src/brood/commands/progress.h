@@ -12,6 +12,9 @@ struct cli;
 struct progress;
 
 struct progress *progress_new(const struct cli *cli); /* NULL without memory: shows nothing */
+/* Says that the user starts a program without an address, so that the master may wait for a port that never
+ * comes. NULL p is fine. */
+void progress_doubt_port(struct progress *p);
 void progress_free(struct progress *p);
 /* event: EVENT of brood-protocol(7). NULL p is fine. */
 void progress_show(struct progress *p, const json_t *event);

@@ -9,8 +9,8 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/units.h"
-#include "brood/alias.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/commands/list.h"
 #include "lib/client/connections.h"
@@ -26,9 +26,9 @@
 #define QUERY_MS 10000
 
 static json_t *
-call(struct cli *cli, const char *method, json_t *params, struct failure *f)
+call(const struct cli *cli, struct target *t, const char *method, json_t *params, struct failure *f)
 {
-	return client_call(cli->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), f);
+	return client_call(t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), f);
 }
 
 static void
@@ -416,9 +416,9 @@ show_all(const struct cli *cli, const struct instance_list *l)
 }
 
 /* Fills l, and shows all apps unless exactly one master runs: returns the exit code. Else returns -1, with
- * that master in cli->instance if there is one. */
+ * that master in t->instance if there is one. */
 static int
-status_of_all(struct cli *cli, struct instance_list *l)
+status_of_all(const struct cli *cli, struct target *t, struct instance_list *l)
 {
 	struct instance *last = NULL;
 	struct failure ignored = {0};
@@ -433,29 +433,29 @@ status_of_all(struct cli *cli, struct instance_list *l)
 	if (n > 1 || (n == 0 && stopped_any(l)))
 		return show_all(cli, l);
 	if (last)
-		cli->instance = instance_take(last);
+		t->instance = instance_take(last);
 	return -1;
 }
 
-/* Fills in cli->instance.status, of app alone if it is not NULL. */
+/* Fills in t->instance.status, of one app if the target names one. */
 static int
-get_status(struct cli *cli, const char *app, struct failure *f)
+get_status(const struct cli *cli, struct target *t, struct failure *f)
 {
 	json_t *params;
 
-	if (!cli->instance.client && alias_pick(cli, app, f) < 0) {
+	if (!t->instance.client && target_connect(cli, t, f) < 0) {
 		if (f->exit_code == CLI_NO_MASTER)
 			f->exit_code = CLI_NOT_RUNNING;
 		return -1;
 	}
-	if (!app && cli->instance.status)
+	if (!t->name && t->instance.status)
 		return 0;
 	params = json_object();
-	if (app)
-		(void)json_object_set_new(params, "app", json_shown(cli->args[0]));
-	json_decref(cli->instance.status);
-	cli->instance.status = call(cli, "status", params, f);
-	return cli->instance.status ? 0 : -1;
+	if (t->name)
+		(void)json_object_set_new(params, "app", json_shown(t->name));
+	json_decref(t->instance.status);
+	t->instance.status = call(cli, t, "status", params, f);
+	return t->instance.status ? 0 : -1;
 }
 
 /* "stopped: bot, mails" below the slots of the only master that runs. */
@@ -476,56 +476,56 @@ print_stopped(const struct instance_list *l)
 
 /* l: the other instances, if no app and no instance is named; else NULL. */
 static int
-status_of_one(struct cli *cli, const char *app, const struct instance_list *l)
+status_of_one(const struct cli *cli, struct target *t, const struct instance_list *l)
 {
 	struct failure f = {0};
 
-	if (get_status(cli, app, &f) < 0)
+	if (get_status(cli, t, &f) < 0)
 		return cli_fail_done(cli, &f);
-	usage_add(&cli->instance, 1);
-	connections_add(&cli->instance, 1, NULL);
+	usage_add(&t->instance, 1);
+	connections_add(&t->instance, 1, NULL);
 	if (cli->json) {
 		if (l)
 			(void)json_object_set_new(
-			    cli->instance.status, "stopped", stopped_names(l));
-		(void)cli_print_json(cli, cli->instance.status, false);
+			    t->instance.status, "stopped", stopped_names(l));
+		(void)cli_print_json(cli, t->instance.status, false);
 	} else {
-		print_status(cli, cli->instance.status);
+		print_status(cli, t->instance.status);
 		if (l)
 			print_stopped(l);
 	}
-	return status_code(cli->instance.status);
+	return status_code(t->instance.status);
 }
 
 int
-cmd_status(struct cli *cli)
+cmd_status(const struct cli *cli, struct target *t)
 {
 	struct instance_list all = {0};
 	int code;
 
-	if (cli->args_len > 0 || cli->instance_name)
-		return status_of_one(cli, cli->args_len > 0 ? cli->args[0] : NULL, NULL);
-	code = status_of_all(cli, &all);
+	if (!target_is_everything(t))
+		return status_of_one(cli, t, NULL);
+	code = status_of_all(cli, t, &all);
 	if (code < 0)
-		code = status_of_one(cli, NULL, &all);
+		code = status_of_one(cli, t, &all);
 	instance_list_done(&all);
 	return code;
 }
 
 int
-cmd_ping(struct cli *cli)
+cmd_ping(const struct cli *cli, struct target *t)
 {
 	uint64_t before = clock_now_us();
 	struct failure f = {0};
-	json_t *result = call(cli, "ping", json_object(), &f);
+	json_t *result = call(cli, t, "ping", json_object(), &f);
 
 	if (!result)
 		return cli_fail_done(cli, &f);
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
 	else
-		printf("%s (pid %lld) answers in %.1f ms\n", cli->instance.name,
-		    (long long)number_of(client_hello(cli->instance.client), "pid"),
+		printf("%s (pid %lld) answers in %.1f ms\n", t->instance.name,
+		    (long long)number_of(client_hello(t->instance.client), "pid"),
 		    (double)(clock_now_us() - before) / 1000);
 	json_decref(result);
 	return CLI_OK;
@@ -533,7 +533,7 @@ cmd_ping(struct cli *cli)
 
 /* The program's own version is always to be had; a master is asked when it is clear which. */
 int
-cmd_version(struct cli *cli)
+cmd_version(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	json_t *v = json_pack("{s:s}", "brood", PACKAGE_VERSION);
@@ -542,14 +542,14 @@ cmd_version(struct cli *cli)
 
 	if (!cli->json)
 		printf("brood %s\n", PACKAGE_VERSION);
-	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) == 0)
-		hello = client_hello(cli->instance.client);
+	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &f) == 0)
+		hello = client_hello(t->instance.client);
 	else if (cli->instance_name || f.exit_code == CLI_FAILED)
 		code = cli_fail_with(cli, &f);
 	if (hello && !cli->json) {
 		printf("broodd ");
 		term_put(stdout, text_of(hello, "version"));
-		printf(" (%s, pid %lld, protocol %lld)\n", cli->instance.name,
+		printf(" (%s, pid %lld, protocol %lld)\n", t->instance.name,
 		    (long long)number_of(hello, "pid"), (long long)number_of(hello, "protocol"));
 	}
 	if (hello)
@@ -580,20 +580,20 @@ pids_of(const json_t *app, int only)
 }
 
 int
-cmd_pid(struct cli *cli)
+cmd_pid(const struct cli *cli, struct target *t)
 {
-	const char *target = cli->args_len > 0 ? cli->args[0] : NULL;
+	const char *target = t->name;
 	const json_t *app = NULL, *pid;
 	int slot = TARGET_ALL_SLOTS, code = CLI_OK;
 	struct failure f = {0};
 	json_t *pids, *doc;
 	size_t i;
 
-	if (instance_get_status(&cli->instance, cli_deadline_us(cli, QUERY_MS), &f) < 0)
+	if (instance_get_status(&t->instance, cli_deadline_us(cli, QUERY_MS), &f) < 0)
 		return cli_fail_done(cli, &f);
-	if (target && !(app = target_find_app(cli->instance.status, target, &slot)))
-		return cli_fail(cli, CLI_FAILED, "no app \"%s\" in %s", target, cli->instance.name);
-	pids = app ? pids_of(app, slot) : json_pack("[I]", number_of(cli->instance.status, "pid"));
+	if (target && !(app = target_find_app(t->instance.status, target, &slot)))
+		return cli_fail(cli, CLI_FAILED, "no app \"%s\" in %s", target, t->instance.name);
+	pids = app ? pids_of(app, slot) : json_pack("[I]", number_of(t->instance.status, "pid"));
 	if (json_array_size(pids) == 0)
 		code = cli_fail(cli, CLI_FAILED, "%s has no running worker; see `brood why %s`",
 		    target, target);
@@ -612,21 +612,16 @@ cmd_pid(struct cli *cli)
 }
 
 int
-cmd_env(struct cli *cli)
+cmd_env(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
-	int slot;
-	char *app = cli_take_target(cli, &slot);
 	const char *name;
 	json_t *params, *result, *value;
 
-	if (!app || slot == TARGET_ALL_SLOTS) {
-		free(app);
+	if (t->slot == TARGET_ALL_SLOTS)
 		return cli_fail(cli, CLI_USAGE, "env requires a single worker: APP.SLOT");
-	}
-	params = json_pack("{s:o, s:i}", "app", json_shown(app), "slot", slot);
-	free(app);
-	result = call(cli, "env", params, &f);
+	params = json_pack("{s:o, s:i}", "app", json_shown(t->app), "slot", t->slot);
+	result = call(cli, t, "env", params, &f);
 	if (!result)
 		return cli_fail_done(cli, &f);
 	if (cli->json)

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
@@ -117,10 +118,10 @@ print_worker(const struct cli *cli, const json_t *worker)
 
 /* Returns the pids of the app's workers, or NULL with *f set. */
 static json_t *
-list_pids(struct cli *cli, const char *name, int slot, struct failure *f)
+list_pids(const struct cli *cli, const struct target *t, int slot, struct failure *f)
 {
-	json_t *app = client_call(cli->instance.client, "describe",
-	    json_pack("{s:o}", "app", json_shown(name)), cli_deadline_us(cli, QUERY_MS), f);
+	json_t *app = client_call(t->instance.client, "describe",
+	    json_pack("{s:o}", "app", json_shown(t->app)), cli_deadline_us(cli, QUERY_MS), f);
 	json_t *pids = app ? json_array() : NULL;
 
 	add_pids_of_slots(pids, json_object_get(app, "slots"), slot);
@@ -131,7 +132,7 @@ list_pids(struct cli *cli, const char *name, int slot, struct failure *f)
 
 /* Returns true if the worker has exited since it was listed, as an outgoing one is meant to. */
 static bool
-has_exited(struct cli *cli, const char *name, const json_t *worker)
+has_exited(const struct cli *cli, const struct target *t, const json_t *worker)
 {
 	const json_t *process = json_array_get(json_object_get(worker, "processes"), 0);
 	struct failure ignored = {0};
@@ -140,7 +141,7 @@ has_exited(struct cli *cli, const char *name, const json_t *worker)
 
 	if (is_located(process) && strcmp(text_of(process, "state"), "gone") != 0)
 		return false;
-	pids = list_pids(cli, name, TARGET_ALL_SLOTS, &ignored);
+	pids = list_pids(cli, t, TARGET_ALL_SLOTS, &ignored);
 	is_gone = pids != NULL;
 	for (size_t i = 0; i < json_array_size(pids); i++)
 		is_gone &= !json_equal(json_array_get(pids, i), json_object_get(worker, "pid"));
@@ -150,29 +151,29 @@ has_exited(struct cli *cli, const char *name, const json_t *worker)
 }
 
 static int
-take_stacks(struct cli *cli, const char *app, const json_t *pids, struct failure *f)
+take_stacks(const struct cli *cli, const struct target *t, const json_t *pids, struct failure *f)
 {
 	json_t *results = json_array();
 	int code = CLI_OK;
 
 	for (size_t i = 0; i < json_array_size(pids); i++) {
 		json_t *params =
-		    json_pack("{s:o, s:O}", "app", json_shown(app), "pid", json_array_get(pids, i));
+		    json_pack("{s:o, s:O}", "app", json_shown(t->app), "pid", json_array_get(pids, i));
 		json_t *worker = client_call(
-		    cli->instance.client, "stack", params, cli_deadline_us(cli, QUERY_MS), f);
+		    t->instance.client, "stack", params, cli_deadline_us(cli, QUERY_MS), f);
 
 		if (!worker) {
 			json_decref(results);
 			return cli_fail_with(cli, f);
 		}
-		if (!has_exited(cli, app, worker)) {
+		if (!has_exited(cli, t, worker)) {
 			code = print_worker(cli, worker) ? code : CLI_FAILED;
 			(void)json_array_append(results, worker);
 		}
 		json_decref(worker);
 	}
 	if (json_array_size(results) == 0)
-		code = cli_fail(cli, CLI_FAILED, "%s has no running worker", cli->args[0]);
+		code = cli_fail(cli, CLI_FAILED, "%s has no running worker", t->name);
 	else if (cli->json)
 		(void)cli_print_json(cli, results, false);
 	json_decref(results);
@@ -180,19 +181,13 @@ take_stacks(struct cli *cli, const char *app, const json_t *pids, struct failure
 }
 
 int
-cmd_stack(struct cli *cli)
+cmd_stack(const struct cli *cli, struct target *t)
 {
-	int slot, code;
-	char *name = cli_take_target(cli, &slot);
 	struct failure f = {0};
-	json_t *pids;
+	json_t *pids = list_pids(cli, t, t->slot, &f);
+	int code = pids ? take_stacks(cli, t, pids, &f) : cli_fail_with(cli, &f);
 
-	if (!name)
-		return cli_fail(cli, CLI_SYSTEM, "out of memory");
-	pids = list_pids(cli, name, slot, &f);
-	code = pids ? take_stacks(cli, name, pids, &f) : cli_fail_with(cli, &f);
 	failure_done(&f);
 	json_decref(pids);
-	free(name);
 	return code;
 }

@@ -12,7 +12,7 @@
 #include "lib/client/sibling.h"
 
 int
-cmd_top(struct cli *cli)
+cmd_top(const struct cli *cli, struct target *t)
 {
 	static const char *const beside[] = {"../libexec/brood/brood-top", "brood-top", NULL};
 	char *argv[8] = {(char *)"brood", (char *)"top"}, *path;
@@ -20,7 +20,7 @@ cmd_top(struct cli *cli)
 	int code;
 
 	if (!cli->term.live || cli->json || !isatty(STDIN_FILENO))
-		return cmd_ls(cli);
+		return cmd_ls(cli, t);
 	path = sibling_find(NULL, beside, PKGLIBEXECDIR "/brood-top");
 	if (!path)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");

@@ -40,7 +40,7 @@ static const char *const formats[FORMAT_MAX] = {[FORMAT_PM2] = "pm2",
     [FORMAT_CRONTAB] = "crontab"};
 
 struct job {
-	struct cli *cli;
+	const struct cli *cli;
 	enum format format;
 	const char *file; /* as given, or "standard input" */
 	bool is_piped; /* the file was given as "-" */
@@ -551,7 +551,7 @@ static int
 find_format(struct job *j)
 {
 	const char *word = j->cli->args[0], *file = NULL, *other = NULL;
-	struct cli *cli = j->cli;
+	const struct cli *cli = j->cli;
 
 	while (j->format < FORMAT_MAX && strcasecmp(word, formats[j->format]) != 0)
 		j->format++;
@@ -597,7 +597,7 @@ find_format(struct job *j)
 }
 
 int
-cmd_import(struct cli *cli)
+cmd_import(const struct cli *cli, struct target *t)
 {
 	struct job j = {.cli = cli};
 	char host[HOST_NAME_MAX + 1] = "";
@@ -611,6 +611,7 @@ cmd_import(struct cli *cli)
 	    .is_restricted = is_restricted()};
 	int code = find_format(&j);
 
+	(void)t;
 	if (code == CLI_OK)
 		code = locate(&j);
 	if (code == CLI_OK) {

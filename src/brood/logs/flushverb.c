@@ -164,7 +164,7 @@ flush_all(struct stream *st)
 }
 
 int
-cmd_flush(struct cli *cli)
+cmd_flush(const struct cli *cli, struct target *t)
 {
 	/* Find the apps as `brood logs` does, but ask for no lines. */
 	struct stream st = {
@@ -175,5 +175,5 @@ cmd_flush(struct cli *cli)
 	    .print_history = flush_all,
 	};
 
-	return stream_run(&st);
+	return stream_run(&st, t);
 }

@@ -13,6 +13,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "brood/logs/logline.h"
 #include "brood/logs/logplace.h"
@@ -335,9 +336,9 @@ find_saved(const struct saved_list *all, const char *name)
 }
 
 int
-logs_find_ended(struct stream *st, const char *target)
+logs_find_ended(struct stream *st, const struct target *t)
 {
-	const char *name = st->cli->instance_name ? st->cli->instance_name : target;
+	const char *target = t->name, *name = t->instance_name ? t->instance_name : target;
 	struct saved_list all = {0};
 	struct failure ignored = {0};
 	const struct saved *s;
@@ -405,7 +406,7 @@ set_pattern(const struct cli *cli, struct logfilter *f)
 }
 
 int
-cmd_logs(struct cli *cli)
+cmd_logs(const struct cli *cli, struct target *t)
 {
 	struct logs l = {
 	    .st =
@@ -434,7 +435,7 @@ cmd_logs(struct cli *cli)
 	l.most = cli->since && !cli->has_lines ? SIZE_MAX : (size_t)cli->lines;
 	l.st.lines = logfilter_is_on(&l.filter) && l.most > 0 ? STREAM_ALL : cli->lines;
 	l.files = logstore_new(&l.filter);
-	code = l.files ? stream_run(&l.st) : cli_fail(cli, CLI_SYSTEM, "out of memory");
+	code = l.files ? stream_run(&l.st, t) : cli_fail(cli, CLI_SYSTEM, "out of memory");
 	logstore_free(l.files);
 	if (l.filter.has_pattern)
 		regfree(&l.filter.pattern);

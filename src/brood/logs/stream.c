@@ -12,8 +12,8 @@
 
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
-#include "brood/alias.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "brood/commands.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
@@ -198,28 +198,19 @@ forget_sources(struct stream *st)
 	free(st->sources);
 }
 
-/* Takes the instance over. Returns false without memory. */
+/* Takes the instance. t: the app and slot that are wanted, or NULL. Returns false without memory. */
 static bool
-add_running(struct stream *st, struct instance *in, const char *target)
+add_running(struct stream *st, struct instance *in, const struct target *t)
 {
-	struct failure ignored = {0};
 	struct source *s = stream_add_source(st);
-	int slot;
-	char *app;
 
 	if (!s)
 		return false;
 	s->in = instance_take(in);
-	if (!target)
-		return true;
-	if (target_may_be_slot(target) && instance_get_status(&s->in, 0, &ignored) < 0)
-		failure_done(&ignored);
-	app = target_split(s->in.status, target, &slot);
-	if (app)
-		(void)json_object_set_new(s->params, "app", json_shown(app));
-	if (slot != TARGET_ALL_SLOTS)
-		(void)json_object_set_new(s->params, "slot", json_integer(slot));
-	free(app);
+	if (t && t->app)
+		(void)json_object_set_new(s->params, "app", json_shown(t->app));
+	if (t && t->slot != TARGET_ALL_SLOTS)
+		(void)json_object_set_new(s->params, "slot", json_integer(t->slot));
 	return true;
 }
 
@@ -284,27 +275,21 @@ has_target(struct instance *in, const char *target)
 
 /* Adds what one argument names. Several have a connection each, also if they have one master. */
 static int
-add_target(struct stream *st, const char *target, bool is_only)
+add_target(struct stream *st, struct target *t)
 {
-	struct cli *cli = st->cli;
-	struct instance *in = &cli->instance;
 	struct failure f = {0};
-	int r = is_only ? alias_pick(cli, target, &f) : instance_pick(cli_scope(cli), target, in, &f);
-	int code = -1;
+	int r = target_connect(st->cli, t, &f), code = -1;
 
-	/* An old name was replaced. */
-	if (is_only && target)
-		target = cli->args[0];
-	if (st->find_others && (r < 0 || !has_target(in, target)))
-		code = st->find_others(st, target);
+	if (st->find_others && (r < 0 || !has_target(&t->instance, t->name)))
+		code = st->find_others(st, t);
 	if (code >= 0) {
-		instance_done(in);
 		failure_done(&f);
 		return code;
 	}
 	if (r < 0)
 		return fail(st, &f);
-	return add_running(st, in, target) ? CLI_OK : cli_fail(cli, CLI_SYSTEM, "out of memory");
+	return add_running(st, &t->instance, t) ? CLI_OK
+	                                        : cli_fail(st->cli, CLI_SYSTEM, "out of memory");
 }
 
 /* ---- what comes after the history */
@@ -519,18 +504,17 @@ print_all(struct stream *st)
 }
 
 int
-stream_run(struct stream *st)
+stream_run(struct stream *st, struct target *targets)
 {
 	const struct cli *cli = st->cli;
 	int code = CLI_OK;
 
-	st->follows_all = cli->args_len == 0 && !cli->instance_name;
+	st->follows_all = target_is_everything(targets);
 	if (st->follows_all && !add_all_running(st))
 		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
-	if (cli->args_len == 0 && st->sources_len == 0 && code == CLI_OK)
-		code = add_target(st, NULL, true);
-	for (size_t i = 0; i < cli->args_len && code == CLI_OK; i++)
-		code = add_target(st, cli->args[i], cli->args_len == 1);
+	if (st->sources_len == 0)
+		for (struct target *t = targets; t && code == CLI_OK; t = t->next)
+			code = add_target(st, t);
 	if (code == CLI_OK)
 		code = print_all(st);
 	forget_sources(st);
@@ -608,19 +592,17 @@ read_time(
 }
 
 int
-stream_read_period(struct cli *cli, char ret_since[], char ret_until[])
+stream_read_period(const struct cli *cli, char ret_since[], char ret_until[])
 {
 	int code = read_time(cli, "since", cli->since, "", ret_since);
 
 	if (code == CLI_OK)
 		code = read_time(cli, "until", cli->until, ret_since, ret_until);
-	if (cli->until)
-		cli->follow = false;
 	return code;
 }
 
 int
-cmd_events(struct cli *cli)
+cmd_events(const struct cli *cli, struct target *t)
 {
 	struct stream st = {
 	    .cli = cli,
@@ -633,5 +615,5 @@ cmd_events(struct cli *cli)
 	};
 	int code = stream_read_period(cli, st.since, st.until);
 
-	return code == CLI_OK ? stream_run(&st) : code;
+	return code == CLI_OK ? stream_run(&st, t) : code;
 }

@@ -16,6 +16,7 @@
 
 struct cli;
 struct stream;
+struct target;
 
 /* An instance that a stream comes from. */
 struct source {
@@ -41,7 +42,7 @@ struct record {
 };
 
 struct stream {
-	struct cli *cli;
+	const struct cli *cli;
 	const char *method; /* of the control protocol; the notifications are its singular */
 	const char *notification;
 	uint64_t lines; /* so many records are asked for */
@@ -49,9 +50,9 @@ struct stream {
 	bool color; /* the masters shall leave the colours in the lines */
 	bool failed; /* stdout takes no more */
 	bool names_instance; /* two instances have an app of one name: "instance/app.slot" */
-	/* Adds the sources of what target names (NULL: of everything) if no master that runs has it. Returns 0,
+	/* Adds the sources of the target if no master that runs has it. Returns 0,
 	 * an exit code after an error was printed, or -1 if there is nothing of that name. NULL: as -1. */
-	int (*find_others)(struct stream *st, const char *target);
+	int (*find_others)(struct stream *st, const struct target *t);
 	/* Returns true if the user wants the record. NULL: all. */
 	bool (*wants)(const struct stream *st, const json_t *record);
 	void (*print)(struct stream *st, const json_t *record);
@@ -69,19 +70,19 @@ struct stream {
 	uint64_t changed_ms; /* when a run directory changed, as far as it has seen */
 };
 
-/* Reads the times of --since and --until, "" for one that is not given. An end turns --follow off, since no new
- * record would be printed. Returns CLI_OK, or an exit code after an error was printed. */
-int stream_read_period(struct cli *cli, char ret_since[], char ret_until[]);
+/* Reads the times of --since and --until, "" for one that is not given. Returns CLI_OK, or
+ * an exit code after an error was printed. */
+int stream_read_period(const struct cli *cli, char ret_since[], char ret_until[]);
 
 /* Adds a source and returns it, or NULL if out of memory. The pointer is valid until the next call. */
 struct source *stream_add_source(struct stream *st);
 
-/* Gets the records of what the command line names, and prints them; goes on if the user wants that. Returns
+/* Gets the records of the list of targets, and prints them; goes on if the user wants that. Returns
  * the exit code. */
-int stream_run(struct stream *st);
+int stream_run(struct stream *st, struct target *targets);
 
 /* logsverb.c: a find_others() that adds the log files of instances that are not running. */
-int logs_find_ended(struct stream *st, const char *target);
+int logs_find_ended(struct stream *st, const struct target *t);
 
 /* Prints a record, as JSON or by st->print(), and notes if nobody reads any more. */
 void stream_print(struct stream *st, const json_t *record);

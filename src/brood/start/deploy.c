@@ -4,7 +4,6 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <sys/stat.h>
 #include <unistd.h>
 
 #include "brood/cli.h"
@@ -12,7 +11,7 @@
 #include "brood/commands/apply.h"
 #include "brood/start/conffile.h"
 #include "brood/start/project.h"
-#include "brood/start/resolve.h"
+#include "brood/resolve.h"
 #include "brood/start/savedverb.h"
 #include "brood/start/session.h"
 #include "brood/start/start.h"
@@ -24,9 +23,9 @@
 
 /* Has broodd look for the users, programs and directories, too. */
 static int
-test_file(const struct cli *cli)
+test_file(const struct cli *cli, const struct target *t)
 {
-	const char *args[] = {"-t", "-c", cli->config, NULL};
+	const char *args[] = {"-t", "-c", t->file, NULL};
 	struct str said = {0};
 	int code = launch_capture_broodd(cli, args, &said);
 
@@ -37,10 +36,10 @@ test_file(const struct cli *cli)
 }
 
 static int
-start_with_plan(struct cli *cli, const struct conf *conf)
+start_with_plan(const struct cli *cli, const struct target *t, const struct conf *conf)
 {
 	json_t *result = json_pack("{s:[]}", "plan"), *plan = json_object_get(result, "plan");
-	int code = cli->dry_run ? test_file(cli) : CLI_OK;
+	int code = cli->dry_run ? test_file(cli, t) : CLI_OK;
 
 	for (size_t i = 0; i < conf->apps_len; i++)
 		(void)json_array_append_new(
@@ -51,12 +50,10 @@ start_with_plan(struct cli *cli, const struct conf *conf)
 		                  : "not running; autostart = no leaves it stopped"));
 	if (code == CLI_OK)
 		apply_print_plan(cli, plan);
-	cli->plan = plan;
 	if (code == CLI_OK && !cli->dry_run)
-		code = savedverb_start_file(cli);
+		code = savedverb_start_file(cli, t, &(struct start){.plan = plan});
 	else if (code == CLI_OK && cli->json)
 		(void)cli_print_json(cli, result, false);
-	cli->plan = NULL;
 	json_decref(result);
 	return code;
 }
@@ -91,10 +88,10 @@ print_file(const struct cli *cli, const char *file)
 }
 
 static int
-start_master(struct cli *cli, bool is_system_file)
+start_master(const struct cli *cli, const struct target *t, bool is_system_file)
 {
 	struct str errors = {0};
-	struct conf *conf = conffile_load(cli->config, &errors);
+	struct conf *conf = conffile_load(t->file, &errors);
 	int code;
 
 	if (!conf) {
@@ -102,8 +99,8 @@ start_master(struct cli *cli, bool is_system_file)
 	} else if (is_system_file && is_sample(conf)) {
 		code = refuse_without_file(cli);
 	} else {
-		print_file(cli, cli->config);
-		code = start_with_plan(cli, conf);
+		print_file(cli, t->file);
+		code = start_with_plan(cli, t, conf);
 	}
 	conf_unref(conf);
 	str_free(&errors);
@@ -112,53 +109,54 @@ start_master(struct cli *cli, bool is_system_file)
 
 /* Calls to_master() for the master that runs from the file, or starts one. */
 static int
-use_file(struct cli *cli, int (*to_master)(struct cli *cli))
+use_file(const struct cli *cli, struct target *t, int (*to_master)(const struct cli *cli, struct target *t))
 {
-	bool is_default = !cli->config && !cli->instance_name;
+	bool is_default = !t->file && !t->instance_name;
 	struct failure f = {0};
 	int r;
 
 	session_resolve_path();
-	if (is_default && !(cli->config = launch_find_config()))
+	if (is_default && !(t->file = launch_find_config()))
 		return refuse_without_file(cli);
-	r = project_find_master(cli, &f);
+	r = project_find_master(cli, t, &f);
 	if (r == 0)
-		return start_master(cli, is_default && strcmp(cli->config, PROJECT_FILE) != 0);
-	if (r < 0 || instance_get_status(&cli->instance, 0, &f) < 0)
+		return start_master(cli, t, is_default && strcmp(t->file, PROJECT_FILE) != 0);
+	if (r < 0 || instance_get_status(&t->instance, 0, &f) < 0)
 		return cli_fail_done(cli, &f);
-	if (!json_is_true(json_object_get(cli->instance.status, "adhoc")))
+	if (!json_is_true(json_object_get(t->instance.status, "adhoc")))
 		print_file(
-		    cli, cli->config ? cli->config : text_of(cli->instance.status, "config"));
-	return to_master(cli);
+		    cli, t->file ? t->file : text_of(t->instance.status, "config"));
+	return to_master(cli, t);
 }
 
 int
-cmd_apply(struct cli *cli)
+cmd_apply(const struct cli *cli, struct target *t)
 {
-	return use_file(cli, apply_to_master);
+	return use_file(cli, t, apply_to_master);
 }
 
 /* --- deploy --------------------------------------------------------------------------------- */
 
 static int
-deploy_instance(struct cli *cli)
+deploy_instance(const struct cli *cli, struct target *t)
 {
-	return deploy_to_master(cli, NULL, NULL);
+	return deploy_to_master(cli, t, NULL, NULL);
 }
 
 static int
-deploy_file(struct cli *cli)
+deploy_file(const struct cli *cli, struct target *t)
 {
 	if (cli_changes_app(cli))
 		return cli_fail(cli, CLI_USAGE,
 		    "-e, --set and --update-env need an app that has no file; edit the file instead");
-	return use_file(cli, deploy_instance);
+	return use_file(cli, t, deploy_instance);
 }
 
 /* An app that is new in ./brood.conf is not known yet. */
 static int
-deploy_new_app(struct cli *cli, const char *name)
+deploy_new_app(const struct cli *cli, struct target *t)
 {
+	const char *name = t->name;
 	struct conf *conf = conffile_load(PROJECT_FILE, NULL);
 	bool has_app = conf && conf_find_app(conf, name);
 	struct failure f = {0};
@@ -170,82 +168,67 @@ deploy_new_app(struct cli *cli, const char *name)
 		cli_hint(cli, "to deploy a program: brood deploy -- COMMAND");
 		return CLI_FAILED;
 	}
-	cli->config = PROJECT_FILE;
-	r = project_find_master(cli, &f);
+	t->file = PROJECT_FILE;
+	r = project_find_master(cli, t, &f);
 	if (r < 0)
 		return cli_fail_done(cli, &f);
-	return r > 0 ? deploy_to_master(cli, name, NULL) : deploy_file(cli);
+	return r > 0 ? deploy_to_master(cli, t, name, NULL) : deploy_file(cli, t);
 }
 
 /* A master has to run before it can take changed variables or settings. */
 static int
-deploy_stopped(struct cli *cli, const struct resolved *r, const char *name)
+deploy_stopped(const struct cli *cli, struct target *t)
 {
-	json_t *documents = cli->documents;
 	struct failure f = {0};
+	json_t *documents;
 	int code;
 
 	if (!cli_changes_app(cli))
-		return savedverb_start(cli, r, name);
-	cli->documents = json_array();
-	code = savedverb_start(cli, r, name);
+		return savedverb_start(cli, t);
+	documents = cli_hold_documents();
+	code = savedverb_start(cli, t);
 	cli_pass_documents(cli, documents, code != CLI_OK);
-	instance_done(&cli->instance);
-	cli->instance_name = r->saved.name;
-	if (code == CLI_OK && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
+	t->instance_name = t->saved.name;
+	if (code == CLI_OK && target_connect(cli, t, &f) < 0)
 		return cli_fail_done(cli, &f);
-	return code == CLI_OK ? deploy_instance(cli) : code;
+	return code == CLI_OK ? deploy_instance(cli, t) : code;
 }
 
-/* name: an app, an instance or a file; NULL for the instance of -i. */
+/* The target is an app or an instance. */
 static int
-deploy_named(struct cli *cli, const char *name)
+deploy_named(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
-	struct resolved r;
-	struct stat st;
-	int code;
 
-	resolve_name(cli, name, &r);
-	if (r.kind == RESOLVED_STOPPED) {
-		code = deploy_stopped(cli, &r, name);
-	} else if (r.instance.client) {
-		cli->instance = instance_take(&r.instance);
-		code = r.kind == RESOLVED_APP ? deploy_to_master(cli, name, NULL)
-		                              : deploy_instance(cli);
-	} else if (r.kind == RESOLVED_NOTHING && !name && access(PROJECT_FILE, F_OK) == 0) {
-		cli->config = PROJECT_FILE;
-		code = deploy_file(cli);
-	} else if (r.kind != RESOLVED_NOTHING || !name) {
-		if (instance_pick(cli_scope(cli), name, &cli->instance, &f) == 0)
-			failure_set(&f, CLI_NO_MASTER, "the master of %s does not answer",
-			    name ? name : cli->instance_name);
-		resolved_explain(&r, &f);
-		code = cli_fail_done(cli, &f);
-	} else if (strchr(name, '/') || word_ends(name, ".conf") ||
-	           (stat(name, &st) == 0 && S_ISREG(st.st_mode))) {
-		cli->config = name;
-		code = deploy_file(cli);
-	} else {
-		code = deploy_new_app(cli, name);
+	if (t->kind == RESOLVED_STOPPED)
+		return deploy_stopped(cli, t);
+	if (t->instance.client)
+		return deploy_to_master(cli, t, t->kind == RESOLVED_APP ? t->name : NULL, NULL);
+	if (t->kind == RESOLVED_NOTHING && t->name)
+		return deploy_new_app(cli, t);
+	if (t->kind == RESOLVED_NOTHING && access(PROJECT_FILE, F_OK) == 0) {
+		t->file = PROJECT_FILE;
+		return deploy_file(cli, t);
 	}
-	resolved_done(&r);
-	return code;
+	if (instance_pick(target_scope(cli, t), t->name, &t->instance, &f) == 0)
+		failure_set(&f, CLI_NO_MASTER, "the master of %s does not answer",
+		    t->name ? t->name : t->instance_name);
+	target_explain(t, &f);
+	return cli_fail_done(cli, &f);
 }
 
 int
-cmd_deploy(struct cli *cli)
+cmd_deploy(const struct cli *cli, struct target *t)
 {
-	const char *name = cli->args_len > 0 ? cli->args[0] : NULL;
-
 	if (cli->hold_ms > 0 && cli->canary == 0)
 		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
-	if (cli->dashes && name && cli->command_at == 0 && !cli->config)
-		return start_or_deploy_command(cli);
-	if ((name && (cli->dashes || cli->config)) || start_describes_program(cli))
+	if (!t->name && t->words.len > 0 && !cli->config)
+		return start_or_deploy_command(cli, t);
+	if ((t->words.len > 0 && (cli->dashes || cli->config)) || cli->watch ||
+	    cli_describes_program(cli))
 		return cli_fail(
 		    cli, CLI_USAGE, "deploy takes a file, apps, or options followed by -- COMMAND");
-	if (name || (cli->instance_name && !cli->config))
-		return deploy_named(cli, name);
-	return deploy_file(cli);
+	if (t->name || (t->instance_name && !t->file))
+		return deploy_named(cli, t);
+	return deploy_file(cli, t);
 }

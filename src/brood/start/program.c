@@ -11,6 +11,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 #include "brood/cli.h"
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/shell.h"
@@ -75,85 +76,81 @@ program_advise(const char *word, struct str *out)
 	return filekind_advise(kind, path, out);
 }
 
-/* Puts the interpreter before the command. interpreter: one or more words with a blank behind each. */
+/* Puts the interpreter before the command. interpreter: words with a blank behind each; it is cut up. */
 static void
-put_before(struct cli *cli, const char *interpreter)
+put_before(struct words *command, char *interpreter)
 {
-	char **args = calloc(cli->args_len + strlen(interpreter) + 1, sizeof(*args));
-	char *words = strdup(interpreter), *rest;
 	size_t n = 0;
+	char *rest;
 
-	if (!args || !words) {
-		free(args);
-		free(words);
-		return;
-	}
-	for (char *word = strtok_r(words, " \t", &rest); word; word = strtok_r(NULL, " \t", &rest))
-		args[n++] = word;
-	memcpy(args + n, cli->args, cli->args_len * sizeof(*args));
-	cli->args_len += n;
-	free(cli->args);
-	cli->args = args;
-	cli->renamed = words;
+	for (char *word = strtok_r(interpreter, " \t", &rest); word;
+	     word = strtok_r(NULL, " \t", &rest))
+		words_insert(command, n++, word);
+}
+
+/* Replaces the first word by len others. */
+static void
+replace_first(struct words *command, char *const *words, size_t len)
+{
+	struct words all = {0};
+
+	for (size_t i = 0; i < len; i++)
+		words_add(&all, words[i]);
+	words_add_from(&all, command, 1);
+	words_free(command);
+	*command = all;
 }
 
 /* Takes a whole command in one argument, as in `brood start "npm run start"`. Returns false if it does
  * not begin with a program. */
 static bool
-take_line(struct cli *cli)
+take_line(struct words *command)
 {
-	char *shell[] = {(char *)"sh", (char *)"-c", cli->args[0]}, **words = NULL, **args = NULL;
+	char *shell[] = {(char *)"sh", (char *)"-c", command->items[0]}, **words = NULL;
 	struct shell_line l;
 	size_t len = 3, at;
 	char *found = NULL;
-	bool needs_shell;
+	bool needs_shell, is_taken;
 
-	if (cli->args_len > 1 || !strchr(cli->args[0], ' ') ||
-	    shell_line_parse(cli->args[0], &l) < 0)
+	if (command->len > 1 || !strchr(command->items[0], ' ') ||
+	    shell_line_parse(command->items[0], &l) < 0)
 		return false;
 	needs_shell = l.needs || l.names.len > 0 || l.directory.len > 0;
 	shell_line_free(&l);
-	if (!needs_shell && quote_split(cli->args[0], &words, &len, &at) == 0 && len > 0)
+	if (!needs_shell && quote_split(command->items[0], &words, &len, &at) == 0 && len > 0)
 		found = program_find(words[0]);
-	if (needs_shell || found)
-		args = calloc(len + 1, sizeof(*args));
+	is_taken = needs_shell || found;
+	if (is_taken)
+		replace_first(command, needs_shell ? shell : words, len);
 	free(found);
-	if (!args) {
-		free(words);
-		return false;
-	}
-	memcpy(args, needs_shell ? shell : words, len * sizeof(*args));
-	free(cli->args);
-	cli->args = args;
-	cli->args_len = len;
-	cli->renamed = (char *)words;
-	return true;
+	free(words);
+	return is_taken;
 }
 
 static void
-tell(const struct cli *cli)
+tell(const struct cli *cli, const struct words *words)
 {
 	struct str command = {0};
 
-	for (size_t i = 0; i < cli->args_len; i++) {
+	for (size_t i = 0; i < words->len; i++) {
 		str_add(&command, i > 0 ? " " : "");
-		quote_add_word(&command, cli->args[i]);
+		quote_add_word(&command, words->items[i]);
 	}
 	cli_hint(cli, "(this runs `%s`)", str_text(&command));
 	str_free(&command);
 }
 
 bool
-program_complete(struct cli *cli)
+program_complete(const struct cli *cli, struct words *command)
 {
-	const char *word = cli->args[0];
+	const char *word = command->items[0];
 	char *found = program_find(word);
 	bool is_complete = found != NULL;
 	struct str interpreter = {0}, local = {0};
 	enum file_is kind;
 
 	free(found);
-	if (is_complete || (access(word, F_OK) < 0 && take_line(cli)))
+	if (is_complete || (access(word, F_OK) < 0 && take_line(command)))
 		return true;
 	if (!program_look_at_file(word, &kind) || kind != FILE_IS_PROGRAM)
 		return false;
@@ -161,15 +158,20 @@ program_complete(struct cli *cli)
 	found = program_find(str_text(&local));
 	if (!found)
 		add_interpreter(&interpreter, word);
-	if (interpreter.len > 0 && !str_failed(&interpreter)) {
-		put_before(cli, interpreter.data);
-	} else if (!str_failed(&local)) {
-		cli->renamed = cli->args[0] = local.data;
-		local = (struct str){0};
-	}
+	if (interpreter.len > 0 && !str_failed(&interpreter))
+		put_before(command, interpreter.data);
+	else if (!str_failed(&local))
+		replace_first(command, &local.data, 1);
 	free(found);
 	str_free(&interpreter);
 	str_free(&local);
-	tell(cli);
+	tell(cli, command);
 	return true;
+}
+
+bool
+program_is_count(const char *name)
+{
+	return name && *name &&
+	       (strcmp(name, "max") == 0 || strspn(name, "0123456789") == strlen(name));
 }

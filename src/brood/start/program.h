@@ -11,6 +11,7 @@
 
 struct cli;
 struct str;
+struct words;
 
 /* Returns the path of the program that execvp() would execute (malloc), or NULL. */
 char *program_find(const char *command);
@@ -19,8 +20,11 @@ bool program_look_at_file(const char *path, enum file_is *ret);
 /* Appends what the file is that stands where a program or an app belongs, and what to type. Returns false if it is
  * no file, or an unknown one. */
 bool program_advise(const char *word, struct str *out);
-/* Makes cli->args a command that can be executed, and tells the user if that changes it: shop.js becomes
+/* Makes the words a command that can be executed, and tells the user if that changes it: shop.js becomes
  * node shop.js, and "npm run start" is split into words. Returns false if the first word names neither a program nor a script. */
-bool program_complete(struct cli *cli);
+bool program_complete(const struct cli *cli, struct words *command);
+/* Returns true for the value in `-i max` and `-i 4`, which is the number of workers for users of PM2. name may
+ * be NULL. */
+bool program_is_count(const char *name);
 
 #endif

@@ -12,6 +12,7 @@
 
 #include "brood/cli.h"
 #include "brood/import/import.h"
+#include "brood/resolve.h"
 #include "brood/start/conffile.h"
 #include "brood/start/saved.h"
 #include "lib/client/member.h"
@@ -19,6 +20,12 @@
 #include "lib/util/mem.h"
 
 #define DEFAULT_NAME "brood"
+
+bool
+project_is_procfile(const char *path)
+{
+	return strcmp(path_base(path), "Procfile") == 0 || word_begins(path_base(path), "Procfile.");
+}
 
 static bool
 is_same_file(const char *a, const char *b)
@@ -60,7 +67,7 @@ runs_from(struct instance *in, const char *file)
 /* --- finding the master --------------------------------------------------------------------- */
 
 static int
-find_by_file(struct cli *cli, struct instance_scope scope, struct failure *f)
+find_by_file(struct target *t, struct instance_scope scope, struct failure *f)
 {
 	struct instance_list l;
 	struct instance *found = NULL;
@@ -69,16 +76,16 @@ find_by_file(struct cli *cli, struct instance_scope scope, struct failure *f)
 	if (instance_list_scan(scope, NULL, true, &l, f) < 0)
 		return -1;
 	for (size_t i = 0; i < l.len && r >= 0; i++) {
-		if (!runs_from(&l.items[i], cli->config))
+		if (!runs_from(&l.items[i], t->file))
 			continue;
 		if (found)
 			r = failure_set(f, CLI_USAGE,
 			    "%s and %s both run from %s; choose one with -i NAME", found->name,
-			    l.items[i].name, cli->config);
+			    l.items[i].name, t->file);
 		found = &l.items[i];
 	}
 	if (r == 0 && found) {
-		cli->instance = instance_take(found);
+		t->instance = instance_take(found);
 		r = 1;
 	}
 	instance_list_done(&l);
@@ -86,36 +93,36 @@ find_by_file(struct cli *cli, struct instance_scope scope, struct failure *f)
 }
 
 static int
-find_master(struct cli *cli, struct instance_scope scope, struct failure *f)
+find_master(struct target *t, struct instance_scope scope, struct failure *f)
 {
-	if (!cli->instance_name)
-		return find_by_file(cli, scope, f);
-	if (instance_pick(scope, NULL, &cli->instance, f) < 0) {
-		if (!cli->config || f->exit_code != CLI_NO_MASTER)
+	if (!t->instance_name)
+		return find_by_file(t, scope, f);
+	if (instance_pick(scope, NULL, &t->instance, f) < 0) {
+		if (!t->file || f->exit_code != CLI_NO_MASTER)
 			return -1;
 		failure_done(f);
 		*f = (struct failure){0};
 		return 0;
 	}
-	if (!cli->config || runs_from(&cli->instance, cli->config))
+	if (!t->file || runs_from(&t->instance, t->file))
 		return 1;
-	return failure_set(f, CLI_USAGE, "%s runs from %s, not from %s", cli->instance_name,
-	    text_of(cli->instance.status, "config"), cli->config);
+	return failure_set(f, CLI_USAGE, "%s runs from %s, not from %s", t->instance_name,
+	    text_of(t->instance.status, "config"), t->file);
 }
 
 int
-project_find_master(struct cli *cli, struct failure *f)
+project_find_master(const struct cli *cli, struct target *t, struct failure *f)
 {
-	static char own_dir[PATH_MAX]; /* cli->instance points to it */
+	static char own_dir[PATH_MAX]; /* t->instance points to it */
 	const struct rundir_places own = {.at = {own_dir}, .len = 1, .own = 1, .is_given = true};
-	struct instance_scope scope = cli_scope(cli);
-	int r = find_master(cli, scope, f);
-	struct conf *conf = r == 0 ? conffile_load(cli->config, NULL) : NULL;
+	struct instance_scope scope = target_scope(cli, t);
+	int r = find_master(t, scope, f);
+	struct conf *conf = r == 0 ? conffile_load(t->file, NULL) : NULL;
 
 	if (conf && conf->master.run_dir) {
 		(void)snprintf(own_dir, sizeof(own_dir), "%s", conf->master.run_dir);
 		scope.places = &own;
-		r = find_master(cli, scope, f);
+		r = find_master(t, scope, f);
 	}
 	conf_unref(conf);
 	return r;
@@ -180,7 +187,7 @@ is_own_file(const char *file, const char *other)
 /* Adds each name that is in use to `names`, as true if it is this project's. A running master counts
  * more than a saved instance. */
 static void
-list_names(const struct cli *cli, json_t *names)
+list_names(const struct cli *cli, const char *own, json_t *names)
 {
 	struct failure ignored = {0};
 	struct instance_list running;
@@ -189,7 +196,7 @@ list_names(const struct cli *cli, json_t *names)
 	(void)saved_list_scan(cli, &saved, &ignored);
 	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
 		(void)json_object_set_new(names, s->name,
-		    json_boolean(s->is_file && is_own_file(cli->config, s->command)));
+		    json_boolean(s->is_file && is_own_file(own, s->command)));
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (size_t i = 0; i < running.len; i++) {
 		struct instance *in = &running.items[i];
@@ -199,7 +206,7 @@ list_names(const struct cli *cli, json_t *names)
 		 * whereas another would start the apps twice. */
 		if (in->state == INSTANCE_RUNNING)
 			(void)json_object_set_new(
-			    names, in->name, json_boolean(is_own_file(cli->config, file)));
+			    names, in->name, json_boolean(is_own_file(own, file)));
 		else if (in->state == INSTANCE_SILENT && !json_object_get(names, in->name))
 			(void)json_object_set_new(names, in->name, json_true());
 		mem_free(file);
@@ -211,12 +218,12 @@ list_names(const struct cli *cli, json_t *names)
 
 /* Tries "brood", "shop", "shop-2" and so on: first for one that the project has, then for a free one. */
 void
-project_name_by_directory(const struct cli *cli, char name[NAMING_SIZE])
+project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE])
 {
-	char *root = cut_to_root(directory_of(cli->config)), base[NAMING_SIZE], tried[NAMING_SIZE];
+	char *root = cut_to_root(directory_of(file)), base[NAMING_SIZE], tried[NAMING_SIZE];
 	json_t *names = json_pack("{s:b}", "all", 0);
 
-	list_names(cli, names);
+	list_names(cli, file, names);
 	naming_from_text(root ? root : "", base);
 	*name = '\0';
 	for (unsigned n = 0; n < json_object_size(names) + 100; n++) {
@@ -237,16 +244,16 @@ project_name_by_directory(const struct cli *cli, char name[NAMING_SIZE])
 }
 
 void
-project_name(const struct cli *cli, const struct conf *conf, char name[NAMING_SIZE])
+project_name(const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE])
 {
-	const char *given = cli->instance_name ? cli->instance_name : conf->master.name;
-	const char *base = path_base(cli->config);
+	const char *given = t->instance_name ? t->instance_name : conf->master.name;
+	const char *base = path_base(t->file);
 	bool has_ending = word_ends(base, ".conf") && strcmp(base, "all.conf") != 0;
 
 	if (given)
 		(void)snprintf(name, NAMING_SIZE, "%s", given);
 	else if (strcmp(base, DEFAULT_NAME ".conf") == 0 && !conf->master.run_dir)
-		project_name_by_directory(cli, name);
+		project_name_by_directory(cli, t->file, name);
 	else
 		(void)snprintf(name, NAMING_SIZE, "%.*s",
 		    (int)(strlen(base) - (has_ending ? strlen(".conf") : 0)), base);

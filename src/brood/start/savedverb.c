@@ -19,12 +19,13 @@
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/commands/apply.h"
 #include "brood/fanout.h"
 #include "lib/client/interrupt.h"
 #include "brood/logs/logplace.h"
 #include "brood/start/conffile.h"
 #include "brood/start/project.h"
-#include "brood/start/resolve.h"
+#include "brood/resolve.h"
 #include "brood/start/saved.h"
 #include "brood/start/start.h"
 #include "lib/linux/memfile.h"
@@ -146,33 +147,35 @@ end_start(
 }
 
 int
-savedverb_start_command(struct cli *cli, const char *name, const struct str *text)
+savedverb_start_command(
+    const struct cli *cli, struct start *start, const char *name, const struct str *text)
 {
 	struct instance_origin o = {.text = str_text(text)};
 	struct saved old;
 
 	savedverb_keep_killed(cli, name);
 	(void)saved_load(saved_run_dir(cli), name, &old);
-	return end_start(cli, name, &o, &old, start_from_text(cli, name, text, false));
+	return end_start(cli, name, &o, &old, start_from_text(cli, start, name, text));
 }
 
 static int
-start_project(struct cli *cli, const struct conf *conf)
+start_project(
+    const struct cli *cli, const struct target *t, struct start *start, const struct conf *conf)
 {
 	char *directory = cwd_as_named(getenv("PWD")), name[NAMING_SIZE];
-	struct instance_origin o = {.file = cli->config,
+	struct instance_origin o = {.file = t->file,
 	    .directory = directory ? directory : "/",
 	    .file_run_dir = conf->master.run_dir};
 	struct saved old;
 	int code;
 
-	project_name(cli, conf, name);
+	project_name(cli, t, conf, name);
 	(void)saved_load(saved_run_dir(cli), name, &old);
 	code = check_name_is_free(cli, conf, &old);
 	if (code == CLI_OK)
-		code = start_from_file(cli, cli->config, name_is_valid(name) ? name : NULL);
+		code = start_from_file(cli, start, t->file, name_is_valid(name) ? name : NULL);
 	code = end_start(cli, name, &o, &old, code);
-	if (code == CLI_OK && o.file_run_dir && resolve_kind(cli, name) == RESOLVED_ELSEWHERE)
+	if (code == CLI_OK && o.file_run_dir && target_kind_of(cli, name) == RESOLVED_ELSEWHERE)
 		cli_hint(
 		    cli, "%s uses its own run directory; add --run-dir %s", name, o.file_run_dir);
 	mem_free(directory);
@@ -180,13 +183,13 @@ start_project(struct cli *cli, const struct conf *conf)
 }
 
 int
-savedverb_start_file(struct cli *cli)
+savedverb_start_file(const struct cli *cli, const struct target *t, struct start *start)
 {
-	struct conf *conf = conffile_load(cli->config, NULL);
+	struct conf *conf = conffile_load(t->file, NULL);
 	/* broodd explains what is wrong with a file or a name. */
-	int code = conf && (!cli->instance_name || name_is_valid(cli->instance_name))
-	               ? start_project(cli, conf)
-	               : start_from_file(cli, cli->config, cli->instance_name);
+	int code = conf && (!t->instance_name || name_is_valid(t->instance_name))
+	               ? start_project(cli, t, start, conf)
+	               : start_from_file(cli, start, t->file, t->instance_name);
 
 	conf_unref(conf);
 	return code;
@@ -249,20 +252,8 @@ savedverb_keep_all(const struct cli *cli)
 
 /* ---- one instance */
 
-struct saved *
-savedverb_find(const struct cli *cli, const struct saved_list *l)
-{
-	return saved_list_pick(l, cli->instance_name, cli->args_len > 0 ? cli->args[0] : NULL);
-}
-
-bool
-savedverb_knows(const struct cli *cli, const char *name)
-{
-	return resolve_kind(cli, name) != RESOLVED_NOTHING;
-}
-
 static int
-start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
+start_saved(const struct cli *cli, const struct saved *s, struct start *start)
 {
 	struct failure f = {0};
 	struct str text = {0};
@@ -281,38 +272,36 @@ start_saved(struct cli *cli, const struct saved *s, bool keep_trying)
 			return cli_fail(cli, CLI_FAILED, "%s: %s", s->directory, strerror(errno));
 		if (s->directory)
 			(void)setenv("PWD", s->directory, 1);
-		return start_from_file(cli, s->command, s->name);
+		return start_from_file(cli, start, s->command, s->name);
 	}
 	code = saved_get(s, &text, &f) < 0 ? cli_fail_done(cli, &f)
-	                                   : start_from_text(cli, s->name, &text, keep_trying);
+	                                   : start_from_text(cli, start, s->name, &text);
 	str_free(&text);
 	return code;
 }
 
 int
-savedverb_start(struct cli *cli, const struct resolved *r, const char *name)
+savedverb_start(const struct cli *cli, struct target *t)
 {
-	const struct saved *s = &r->saved;
-	struct conf *conf = name && s->is_file ? saved_load_conf(s) : NULL;
-	const struct conf_app *app = conf ? conf_find_app(conf, name) : NULL;
+	const struct saved *s = &t->saved;
+	struct conf *conf = t->name && s->is_file ? saved_load_conf(s) : NULL;
+	const struct conf_app *app = conf ? conf_find_app(conf, t->name) : NULL;
 	bool stays_stopped = app && !app->autostart;
-	json_t *documents = cli->documents;
+	struct start start = {0};
 	struct failure f = {0};
+	json_t *documents;
 	int code;
 
 	conf_unref(conf);
 	if (!stays_stopped)
-		return start_saved(cli, s, false);
+		return start_saved(cli, s, &start);
 	/* The app that was asked for does not start with its master. */
-	cli->documents = json_array();
-	code = start_saved(cli, s, false);
+	documents = cli_hold_documents();
+	code = start_saved(cli, s, &start);
 	cli_pass_documents(cli, documents, code != CLI_OK);
-	instance_done(&cli->instance);
 	if (code != CLI_OK)
 		return code;
-	if (instance_pick(cli_scope(cli), name, &cli->instance, &f) < 0)
-		return cli_fail_done(cli, &f);
-	return cmd_start_app(cli);
+	return target_connect(cli, t, &f) < 0 ? cli_fail_done(cli, &f) : cmd_start_app(cli, t);
 }
 
 /* Runs `broodd --stop-orphans`. A configuration that no longer loads is replaced by an empty one,
@@ -360,9 +349,10 @@ stop_orphans(const struct cli *cli, const struct saved *s)
 	return code;
 }
 
-static int
-say_stopped(const struct cli *cli, const struct saved *s)
+int
+savedverb_stop(const struct cli *cli, const struct target *t)
 {
+	const struct saved *s = &t->saved;
 	int code = stop_orphans(cli, s);
 	json_t *doc;
 
@@ -376,23 +366,6 @@ say_stopped(const struct cli *cli, const struct saved *s)
 	(void)cli_print_json(cli, doc, false);
 	json_decref(doc);
 	return CLI_OK;
-}
-
-int
-savedverb_without_master(struct cli *cli)
-{
-	const char *name = cli->args_len > 0 ? cli->args[0] : NULL;
-	bool stops = cli->verb->run == cmd_stop;
-	struct resolved r;
-	int code = -1;
-
-	if (!stops && cli->verb->run != cmd_restart)
-		return -1;
-	resolve_absent(cli, name, &r);
-	if (r.kind == RESOLVED_STOPPED)
-		code = stops ? say_stopped(cli, &r.saved) : savedverb_start(cli, &r, name);
-	resolved_done(&r);
-	return code;
 }
 
 /* ---- all instances */
@@ -416,13 +389,14 @@ keep_chosen(const struct cli *cli, struct saved_list *l, choice_fn choice)
 
 /* Does fn for all that choice takes. Without a run directory that the user named, those in any. */
 static int
-for_all(struct cli *cli, choice_fn choice, fanout_job_fn fn, const char *none)
+for_all(const struct cli *cli, const struct target *t, choice_fn choice, fanout_job_fn fn,
+    const char *none)
 {
 	struct failure f = {0};
 	struct saved_list l;
 	int code;
 
-	if (cli->args_len > 0 || cli->instance_name)
+	if (!target_is_everything(t))
 		return cli_fail(
 		    cli, CLI_USAGE, "%s takes --all or a name, not both", cli->verb->name);
 	if ((saved_run_dir(cli) ? saved_list_scan(cli, &l, &f) : saved_list_read(&l, &f)) < 0)
@@ -445,18 +419,19 @@ is_enabled(const struct cli *cli, const struct saved *s)
 /* Reads the instance again for each attempt, since its file system may have been mounted since.
  * *ret_may_pass tells whether a later attempt could succeed. */
 static int
-try_start(struct cli *cli, const struct saved *s, bool *ret_may_pass)
+try_start(const struct cli *cli, const struct saved *s, uint64_t deadline_us, bool *ret_may_pass)
 {
+	struct start start = {.deadline_us = deadline_us, .keeps_trying = true};
 	struct saved now = {0};
 	bool is_loaded = s->fault && s->is_file && saved_load(s->run_dir, s->name, &now) == 0;
 	const struct saved *tried = is_loaded ? &now : s;
 	bool is_missing =
 	    tried->is_file &&
 	    (tried->fault || (tried->directory && access(tried->directory, F_OK) < 0));
-	int code = start_saved(cli, tried, true);
+	int code = start_saved(cli, tried, &start);
 
 	*ret_may_pass =
-	    !cli->is_partly_started && (is_missing || code == BROODD_CANNOT_CREATE ||
+	    !start.is_partial && (is_missing || code == BROODD_CANNOT_CREATE ||
 	                                   code == CLI_CONFIG || code == BROODD_NOT_FOUND);
 	saved_done(&now);
 	return code;
@@ -464,9 +439,10 @@ try_start(struct cli *cli, const struct saved *s, bool *ret_may_pass)
 
 /* While the machine boots, an address, a file system or a database may come late. */
 static int
-start_one(struct cli *cli, const struct saved *s)
+start_one(const struct cli *cli, struct target *t)
 {
-	uint64_t deadline;
+	const struct saved *s = &t->saved;
+	uint64_t deadline = cli_deadline_us(cli, START_ALL_MS);
 	bool may_pass;
 	int code;
 
@@ -475,10 +451,7 @@ start_one(struct cli *cli, const struct saved *s)
 			printf("%s: already running\n", s->name);
 		return CLI_OK;
 	}
-	if (!cli->timeout_ms)
-		cli->timeout_ms = START_ALL_MS;
-	deadline = cli_deadline_us(cli, 0);
-	while ((code = try_start(cli, s, &may_pass)) != CLI_OK && may_pass &&
+	while ((code = try_start(cli, s, deadline, &may_pass)) != CLI_OK && may_pass &&
 	       clock_now_us() + RETRY_MS * 1000 < deadline && !interrupt_pending()) {
 		/* Only the last attempt is told. */
 		(void)fflush(stdout);
@@ -496,13 +469,13 @@ is_stopped(const struct cli *cli, const struct saved *s)
 }
 
 static int
-start_again(struct cli *cli, const struct saved *s)
+start_again(const struct cli *cli, struct target *t)
 {
-	return start_saved(cli, s, false);
+	return start_saved(cli, &t->saved, &(struct start){0});
 }
 
 int
-savedverb_start_stopped(struct cli *cli)
+savedverb_start_stopped(const struct cli *cli)
 {
 	struct failure f = {0};
 	struct saved_list l;
@@ -522,27 +495,26 @@ savedverb_start_stopped(struct cli *cli)
 }
 
 int
-savedverb_start_all(struct cli *cli)
+savedverb_start_all(const struct cli *cli, const struct target *t)
 {
-	return for_all(cli, is_enabled, start_one,
+	return for_all(cli, t, is_enabled, start_one,
 	    "nothing is enabled: `brood enable` makes your apps start at boot");
 }
 
 static int
-shutdown_one(struct cli *cli, const struct saved *s)
+shutdown_one(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 
-	(void)s;
-	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
+	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0)
 		return cli_fail_done(cli, &f);
-	return cmd_shutdown(cli);
+	return shut_down_master(cli, t);
 }
 
 int
-savedverb_shutdown_all(struct cli *cli)
+savedverb_shutdown_all(const struct cli *cli, const struct target *t)
 {
-	return for_all(cli, saved_is_served, shutdown_one, "nothing from `brood start` is running");
+	return for_all(cli, t, saved_is_served, shutdown_one, "nothing from `brood start` is running");
 }
 
 /* ---- delete */
@@ -582,11 +554,11 @@ print_deleted(const char *name)
 	mem_free(log);
 }
 
-/* cli->instance: its master, if it runs. s: as in forget(). */
+/* t->instance: its master, if it runs. s: as in forget(). */
 static int
-delete_instance(struct cli *cli, const char *name, const struct saved *s)
+delete_instance(const struct cli *cli, struct target *t, const char *name, const struct saved *s)
 {
-	int code = cli->instance.client ? cmd_shutdown(cli) : s ? stop_orphans(cli, s) : CLI_OK;
+	int code = t->instance.client ? shut_down_master(cli, t) : s ? stop_orphans(cli, s) : CLI_OK;
 	json_t *doc;
 
 	if (code == CLI_OK)
@@ -598,7 +570,7 @@ delete_instance(struct cli *cli, const char *name, const struct saved *s)
 		if (s && s->enabled)
 			cli_hint(cli,
 			    "If you start %s again, run `brood enable` to start it at boot.", name);
-	} else if (!cli->instance.client) {
+	} else if (!t->instance.client) {
 		doc = json_pack("{s:s}", "message", "deleted");
 		(void)cli_print_json(cli, doc, false);
 		json_decref(doc);
@@ -608,10 +580,10 @@ delete_instance(struct cli *cli, const char *name, const struct saved *s)
 
 /* An app of a configuration file would come back with the next reload. */
 static int
-refuse_file(const struct cli *cli, const char *app, const char *instance, const char *file)
+refuse_file(const struct cli *cli, const struct target *t, const char *app, const char *instance, const char *file)
 {
 	cli_fail(cli, CLI_FAILED, "%s runs from %s", app, file);
-	if (strcmp(app, instance) != 0 || target_find_app(cli->instance.status, app, NULL))
+	if (strcmp(app, instance) != 0 || target_find_app(t->instance.status, app, NULL))
 		cli_hint(
 		    cli, "remove [app:%s] from the file, then run `brood deploy %s`", app, file);
 	cli_hint(cli, "`brood delete -i %s` stops the whole instance and keeps the file", instance);
@@ -619,13 +591,14 @@ refuse_file(const struct cli *cli, const char *app, const char *instance, const 
 }
 
 static int
-delete_one(struct cli *cli, const struct saved *s)
+delete_one(const struct cli *cli, struct target *t)
 {
+	const struct saved *s = &t->saved;
 	struct failure f = {0};
 
-	if (saved_is_served(cli, s) && instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0)
+	if (saved_is_served(cli, s) && instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0)
 		return cli_fail_done(cli, &f);
-	return delete_instance(cli, s->name, s);
+	return delete_instance(cli, t, s->name, s);
 }
 
 static bool
@@ -637,68 +610,62 @@ is_any(const struct cli *cli, const struct saved *s)
 }
 
 static int
-delete_all(struct cli *cli)
+delete_all(const struct cli *cli, const struct target *t)
 {
-	return for_all(cli, is_any, delete_one, "nothing is saved");
+	return for_all(cli, t, is_any, delete_one, "nothing is saved");
 }
 
 /* A saved instance of that name comes before a running app. */
 static int
-delete_resolved(struct cli *cli, const char *name, struct resolved *r)
+delete_resolved(const struct cli *cli, struct target *t)
 {
-	const struct saved *s = r->saved.name ? &r->saved : NULL;
-	struct instance *in = &cli->instance;
+	const char *name = t->name ? t->name : t->instance_name;
+	const struct saved *s = t->saved.name ? &t->saved : NULL;
+	struct instance *in = &t->instance;
 	struct failure f = {0};
 
-	if (s && s->is_file && cli->args_len > 0 && strcmp(name, s->name) != 0) {
-		if (!r->instance.client)
-			return refuse_file(cli, name, s->name, s->command);
+	if (s && s->is_file && t->name && strcmp(name, s->name) != 0) {
+		if (!t->instance.client)
+			return refuse_file(cli, t, name, s->name, s->command);
 		s = NULL;
 	}
 	if (s && saved_is_served(cli, s)) {
 		struct instance_scope scope = cli_scope(cli);
 
+		instance_done(in);
 		scope.instance_name = s->name;
 		if (instance_pick(scope, NULL, in, &f) < 0) {
-			resolved_explain(r, &f);
+			target_explain(t, &f);
 			return cli_fail_done(cli, &f);
 		}
-	} else if (!s && r->instance.client) {
-		*in = instance_take(&r->instance);
-	} else if (!s) {
-		return r->kind == RESOLVED_NOTHING
+	} else if (s) {
+		instance_done(in);
+	} else if (!in->client) {
+		return t->kind == RESOLVED_NOTHING
 		           ? cli_fail(cli, CLI_FAILED, "there is no \"%s\": see `brood ls`", name)
 		           : cli_fail(
 		                 cli, CLI_FAILED, "several instances have %s; add -i NAME", name);
 	}
-	if (!in->client || is_adhoc(in) || (cli->args_len == 0 && s))
-		return delete_instance(cli, s ? s->name : in->name, s);
+	if (!in->client || is_adhoc(in) || (!t->name && s))
+		return delete_instance(cli, t, s ? s->name : in->name, s);
 	if (instance_get_status(in, 0, &f) < 0)
 		return cli_fail_done(cli, &f);
-	return refuse_file(cli, name, in->name, text_of(in->status, "config"));
+	return refuse_file(cli, t, name, in->name, text_of(in->status, "config"));
 }
 
 int
-cmd_delete(struct cli *cli)
+cmd_delete(const struct cli *cli, struct target *t)
 {
-	const char *app = cli->args_len > 0 ? cli->args[0] : NULL;
-	struct resolved r;
-	int code;
+	const struct target everything = target_of_instance(NULL);
 
 	if (cli->all)
-		return delete_all(cli);
-	if (!app && !cli->instance_name) {
+		return delete_all(cli, t);
+	if (!t->name && !cli->instance_name) {
 		cli_fail(cli, CLI_USAGE, "delete what?");
 		cli_hint(cli, "see `brood ls`");
 		return CLI_USAGE;
 	}
-	resolve_name(cli, app, &r);
-	if (r.kind == RESOLVED_NOTHING && app && !cli->instance_name && strcmp(app, "all") == 0) {
-		cli->args_len = 0;
-		code = delete_all(cli);
-	} else {
-		code = delete_resolved(cli, app ? app : cli->instance_name, &r);
-	}
-	resolved_done(&r);
-	return code;
+	if (t->kind == RESOLVED_NOTHING && !t->instance_name && strcmp(t->name, "all") == 0)
+		return delete_all(cli, &everything);
+	return delete_resolved(cli, t);
 }

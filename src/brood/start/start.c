@@ -21,7 +21,6 @@
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
-#include "brood/alias.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "lib/client/interrupt.h"
@@ -32,7 +31,7 @@
 #include "brood/start/conffile.h"
 #include "brood/start/project.h"
 #include "brood/start/recipe.h"
-#include "brood/start/resolve.h"
+#include "brood/resolve.h"
 #include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
 #include "brood/start/session.h"
@@ -58,64 +57,13 @@ struct program {
 	char *directory; /* as the user wrote it, without resolving a link to a release */
 };
 
-static bool
-has_command(const struct cli *cli)
-{
-	return cli->args_len > 0;
-}
-
-bool
-start_describes_program(const struct cli *cli)
-{
-	return cli->workers || cli->listen.len || cli->app || cli->watch || cli->sandbox ||
-	       cli->schedule || cli->health || cli->env_file;
-}
-
-static bool
-has_program_flags(const struct cli *cli)
-{
-	return start_describes_program(cli) || cli_changes_app(cli);
-}
-
 static int
-refuse_mixture(const struct cli *cli)
+refuse_mixture(const struct cli *cli, const struct target *t)
 {
 	cli_fail(cli, CLI_USAGE, "%s takes -c FILE or a command with its options, not both",
 	    cli->verb->name);
-	cli_hint(cli, "put the options in %s; see brood.conf(5)", cli->config);
+	cli_hint(cli, "put the options in %s; see brood.conf(5)", t->file);
 	return CLI_USAGE;
-}
-
-static bool
-is_procfile(const char *path)
-{
-	return strcmp(path_base(path), "Procfile") == 0 || word_begins(path_base(path), "Procfile.");
-}
-
-/* Lets `brood start brood.conf` mean `brood start -c brood.conf`, unless an app has that name. */
-static void
-take_config(struct cli *cli)
-{
-	enum file_is kind;
-
-	if (cli->args_len != 1 || cli->dashes || cli->config)
-		return;
-	if ((cli->verb->run != cmd_run || !is_procfile(cli->args[0])) &&
-	    (!word_ends(cli->args[0], ".conf") || access(cli->args[0], X_OK) == 0 ||
-	        !program_look_at_file(cli->args[0], &kind) || kind != FILE_IS_UNKNOWN ||
-	        savedverb_knows(cli, cli->args[0])))
-		return;
-	cli->config = cli->args[0];
-	cli->args_len = cli->command_at = 0;
-}
-
-/* Returns true if the command line stands for the project in this directory. -a and -l describe an app of their
- * own, which is the demo server. */
-static bool
-means_project(const struct cli *cli, const char *file)
-{
-	return !has_command(cli) && !cli->config && !cli->app && cli->listen.len == 0 &&
-	       access(file, F_OK) == 0;
 }
 
 static bool
@@ -197,7 +145,7 @@ check_script(const struct program *p, const struct cli *cli)
 
 /* Fills p from the command line. An exit code. */
 static int
-prepare(struct program *p, struct cli *cli, const char *made_by)
+prepare(struct program *p, const struct cli *cli, const struct target *t, const char *made_by)
 {
 	int code;
 
@@ -205,9 +153,9 @@ prepare(struct program *p, struct cli *cli, const char *made_by)
 	p->directory = cwd_as_named(getenv("PWD"));
 	if (!p->directory)
 		return cli_fail(cli, CLI_SYSTEM, "the current directory: %s", strerror(errno));
-	if (has_command(cli) && !*cli->args[0])
+	if (t->words.len > 0 && !*t->words.items[0])
 		return cli_fail(cli, CLI_USAGE, "the command is empty");
-	if (!has_command(cli)) {
+	if (t->words.len == 0) {
 		p->argv_hello[0] = launch_find_hello();
 		if (!p->argv_hello[0])
 			return cli_fail(cli, CLI_SYSTEM, "out of memory");
@@ -218,8 +166,8 @@ prepare(struct program *p, struct cli *cli, const char *made_by)
 	    .app = p->app,
 	    .run_dir = cli->places.is_given ? cli->run_dir : NULL,
 	    .directory = p->directory,
-	    .argv = has_command(cli) ? cli->args : p->argv_hello,
-	    .hello = !has_command(cli),
+	    .argv = t->words.len > 0 ? t->words.items : p->argv_hello,
+	    .hello = t->words.len == 0,
 	    .watch = cli->watch,
 	    .sandbox = cli->sandbox,
 	    .schedule = cli->schedule,
@@ -300,7 +248,7 @@ start_forget_text(const char *run_dir, const char *name)
 /* Makes this process the master. The user of --json also gets errors as a document. broodd writes it, except for
  * those of the configuration: with -T, another broodd reads that before. */
 static int
-run_broodd(struct cli *cli, const char *const *args)
+run_broodd(const struct cli *cli, const char *const *args)
 {
 	const char *look[10] = {"-T"}, *with_json[10] = {"--json"};
 	struct str text = {0};
@@ -325,14 +273,17 @@ run_broodd(struct cli *cli, const char *const *args)
 /* Completes a command without "--" before it. Returns CLI_OK, or another code after explaining a file that is no
  * program. */
 static int
-complete_command(struct cli *cli)
+complete_command(const struct cli *cli, struct target *t)
 {
+	struct words *command = &t->words;
 	struct str advice = {0};
 	int code = CLI_OK;
 
-	if (has_command(cli) && !cli->dashes && !program_complete(cli) && cli->args_len == 1 &&
-	    program_advise(cli->args[0], &advice))
+	if (command->len > 0 && !cli->dashes && !program_complete(cli, command) &&
+	    command->len == 1 && program_advise(command->items[0], &advice))
 		code = cli_fail(cli, CLI_USAGE, "%s", str_text(&advice));
+	else if (command->failed)
+		code = cli_fail(cli, CLI_SYSTEM, "out of memory");
 	str_free(&advice);
 	return code;
 }
@@ -358,11 +309,11 @@ add_suffix_if_running(struct program *p, const struct cli *cli)
 }
 
 static int
-run_text(struct cli *cli, const char *instance, const struct str *text, bool is_dev)
+run_text(const struct cli *cli, const struct target *t, const char *instance, const struct str *text, bool is_dev)
 {
 	char path[32];
 	const char *args[] = {"--adhoc", "-i", instance, "-c", path, is_dev ? "--dev" : NULL,
-	    cli->watch && !has_command(cli) ? "--watch" : NULL, NULL};
+	    cli->watch && t->words.len == 0 ? "--watch" : NULL, NULL};
 	int fd;
 
 	savedverb_keep_killed(cli, instance);
@@ -373,16 +324,16 @@ run_text(struct cli *cli, const char *instance, const struct str *text, bool is_
 }
 
 static int
-run_program(struct cli *cli)
+run_program(const struct cli *cli, struct target *t)
 {
 	struct program p;
 	struct str text = {0};
 	struct failure f = {0};
-	int code = complete_command(cli);
+	int code = complete_command(cli, t);
 
 	if (code != CLI_OK)
 		return code;
-	code = prepare(&p, cli, "brood run");
+	code = prepare(&p, cli, t, "brood run");
 	if (code == CLI_OK) {
 		add_suffix_if_running(&p, cli);
 		p.recipe.inherit_env = true;
@@ -395,7 +346,7 @@ run_program(struct cli *cli)
 	if (code == CLI_OK)
 		code = check_settings(cli, &text, false);
 	if (code == CLI_OK)
-		code = run_text(cli, p.instance, &text, cli->watch);
+		code = run_text(cli, t, p.instance, &text, cli->watch);
 	str_free(&text);
 	program_done(&p);
 	return code;
@@ -403,56 +354,55 @@ run_program(struct cli *cli)
 
 /* Appends what `brood import` makes of the Procfile. Of its notes, only skipped lines matter here. */
 static int
-import_procfile_text(const struct cli *cli, struct str *out)
+import_procfile_text(const struct cli *cli, const struct target *t, struct str *out)
 {
-	char *args[] = {"Procfile", (char *)cli->config, NULL};
-	struct cli import = *cli;
-	const json_t *result, *note;
+	char *args[] = {"Procfile", (char *)t->file, NULL};
+	const struct cli import = {
+	    .verb = cli->verb, .args = args, .args_len = 2, .json = true, .term = cli->term};
+	json_t *outer = cli_hold_documents();
+	int code = cmd_import(&import, NULL);
+	json_t *documents = cli_release_documents(outer);
+	const json_t *result = json_array_get(documents, 0), *note;
 	size_t i;
-	int code;
 
-	import.args = args;
-	import.args_len = 2;
-	import.json = true;
-	import.documents = json_array();
-	code = cmd_import(&import);
-	result = json_array_get(import.documents, 0);
 	str_add(out, text_of(result, "config"));
 	json_array_foreach(json_object_get(result, "notes"), i, note)
 	{
 		if (word_begins(text_of(note, "text"), "skipped"))
-			cli_hint(cli, "%s:%lld: %s", cli->config, (long long)number_of(note, "line"),
+			cli_hint(cli, "%s:%lld: %s", t->file, (long long)number_of(note, "line"),
 			    text_of(note, "text"));
 	}
-	cli_pass_documents(&import, NULL, code != CLI_OK && cli->json);
+	if (code != CLI_OK && cli->json)
+		(void)cli_print_json(cli, result, false);
+	json_decref(documents);
 	return code;
 }
 
 static int
-run_procfile(struct cli *cli)
+run_procfile(const struct cli *cli, const struct target *t)
 {
 	struct str text = {0};
 	char name[NAMING_SIZE];
-	int code = import_procfile_text(cli, &text);
+	int code = import_procfile_text(cli, t, &text);
 
-	project_name_by_directory(cli, name);
+	project_name_by_directory(cli, t->file, name);
 	if (code == CLI_OK)
-		code = run_text(cli, cli->instance_name ? cli->instance_name : name, &text, true);
+		code = run_text(cli, t, cli->instance_name ? cli->instance_name : name, &text, true);
 	str_free(&text);
 	return code;
 }
 
 /* is_dev: for a developer at a terminal rather than for a container's log. */
 static int
-run_file(struct cli *cli, bool is_dev)
+run_file(const struct cli *cli, const struct target *t, bool is_dev)
 {
-	struct conf *conf = conffile_load(cli->config, NULL);
-	const char *args[8] = {"-c", cli->config}, *instance = cli->instance_name;
+	struct conf *conf = conffile_load(t->file, NULL);
+	const char *args[8] = {"-c", t->file}, *instance = cli->instance_name;
 	char name[NAMING_SIZE] = "";
 	size_t n = 2;
 
 	if (conf && !instance)
-		project_name(cli, conf, name);
+		project_name(cli, t, conf, name);
 	conf_unref(conf);
 	if (instance || name_is_valid(name)) {
 		args[n++] = "-i";
@@ -465,27 +415,20 @@ run_file(struct cli *cli, bool is_dev)
 }
 
 int
-cmd_run(struct cli *cli)
+cmd_run(const struct cli *cli, struct target *t)
 {
-	struct cli without_watch;
-	bool is_dev = cli->watch;
+	bool is_found = !cli->config && cli->args_len == 0;
 
-	take_config(cli);
-	if (means_project(cli, PROJECT_FILE) || means_project(cli, "./Procfile")) {
-		cli->config = access(PROJECT_FILE, F_OK) == 0 ? PROJECT_FILE : "./Procfile";
-		is_dev = true;
-	}
-	if (!cli->config)
-		return run_program(cli);
-	without_watch = *cli;
-	without_watch.watch = false;
-	if (has_command(cli) || has_program_flags(&without_watch))
-		return refuse_mixture(cli);
-	return is_procfile(cli->config) ? run_procfile(cli) : run_file(cli, is_dev);
+	if (!t->file)
+		return run_program(cli, t);
+	if (t->words.len > 0 || cli_describes_program(cli) || cli_changes_app(cli))
+		return refuse_mixture(cli, t);
+	return project_is_procfile(t->file) ? run_procfile(cli, t)
+	                                    : run_file(cli, t, cli->watch || is_found);
 }
 
 static int
-background(struct cli *cli, const char *const *args)
+background(const struct cli *cli, struct start *start, const char *const *args)
 {
 	char *argv[16] = {launch_find_broodd(), (char *)"--background", (char *)"--keep-orphans"};
 	size_t n = 3;
@@ -495,7 +438,7 @@ background(struct cli *cli, const char *const *args)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	for (; *args && n < 12; args++)
 		argv[n++] = (char *)*args;
-	code = launch_background(cli, argv);
+	code = launch_background(cli, start, argv);
 	free(argv[0]);
 	return code;
 }
@@ -524,7 +467,7 @@ explain_running(const struct cli *cli, const char *name, int fd)
 	    "or stop it with `brood shutdown -i %s`; to run a second one beside it: brood "
 	    "%s %s NAME ...",
 	    name, name, name, cli->verb->name,
-	    has_command(cli) && !cli->instance_name ? "-a" : "-i");
+	    cli->args_len > 0 && !cli->instance_name ? "-a" : "-i");
 	return CLI_FAILED;
 }
 
@@ -532,14 +475,14 @@ explain_running(const struct cli *cli, const char *name, int fd)
  * one, which lasts while `brood start` does, is a record lock on the same file: the two kinds do
  * not see each other. 0: *ret_fd holds it; else an exit code. */
 static int
-lock_start(const struct cli *cli, const char *name, int *ret_fd)
+lock_start(const struct cli *cli, const char *run_dir, const char *name, int *ret_fd)
 {
 	struct flock lock = {.l_type = F_WRLCK, .l_whence = SEEK_SET, .l_len = 1};
 	struct str path = {0};
 	int fd, code = CLI_OK;
 
-	lastmaster_await(cli->run_dir, name);
-	str_addf(&path, "%s/%s.lock", cli->run_dir, name);
+	lastmaster_await(run_dir, name);
+	str_addf(&path, "%s/%s.lock", run_dir, name);
 	fd = open(str_text(&path), O_RDWR | O_CREAT | O_NOFOLLOW | O_CLOEXEC, 0600);
 	if (fd < 0)
 		code = cli_fail(cli, errno == EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s: %s",
@@ -557,7 +500,7 @@ lock_start(const struct cli *cli, const char *name, int *ret_fd)
 
 /* Picks the same place as the master that is going to run there. */
 static int
-make_run_dir(struct cli *cli)
+make_run_dir(const struct cli *cli, const char **ret)
 {
 	struct err first, e;
 	int first_r = -ENOMEM, r;
@@ -566,7 +509,7 @@ make_run_dir(struct cli *cli)
 	for (size_t i = 0; i < cli->places.own; i++) {
 		r = rundir_make_for_sockets(cli->places.at[i], &e);
 		if (r == 0) {
-			cli->run_dir = cli->places.at[i];
+			*ret = cli->places.at[i];
 			return CLI_OK;
 		}
 		if (i == 0) {
@@ -592,52 +535,52 @@ mention_skipped(const struct cli *cli)
 }
 
 int
-start_from_text(struct cli *cli, const char *instance, const struct str *text, bool keep_trying)
+start_from_text(
+    const struct cli *cli, struct start *start, const char *instance, const struct str *text)
 {
+	const char *run_dir = NULL;
 	struct failure f = {0};
 	struct str path = {0};
-	int lock_fd = -1, code = make_run_dir(cli);
+	int lock_fd = -1, code = make_run_dir(cli, &run_dir);
 	bool has_failed;
 
 	if (code == CLI_OK)
-		code = lock_start(cli, instance, &lock_fd);
+		code = lock_start(cli, run_dir, instance, &lock_fd);
 	if (code != CLI_OK)
 		return code;
 	savedverb_keep_killed(cli, instance);
-	if (recipe_write(cli->run_dir, instance, str_text(text), &f) < 0)
+	if (recipe_write(run_dir, instance, str_text(text), &f) < 0)
 		code = cli_fail_done(cli, &f);
-	str_addf(&path, "%s/%s.conf", cli->run_dir, instance);
+	str_addf(&path, "%s/%s.conf", run_dir, instance);
 	if (code == CLI_OK) {
 		const char *args[] = {"--adhoc", "-i", instance, "-c", str_text(&path),
-		    keep_trying ? "--keep-trying" : NULL, NULL};
-		code = background(cli, args);
+		    start->keeps_trying ? "--keep-trying" : NULL, NULL};
+		code = background(cli, start, args);
 	}
-	has_failed = code != CLI_OK && code != CLI_TIMEOUT && !cli->is_partly_started;
+	has_failed = code != CLI_OK && code != CLI_TIMEOUT && !start->is_partial;
 	if (has_failed)
-		start_forget_text(cli->run_dir, instance);
-	(void)snprintf(cli->started, sizeof(cli->started), "%s", instance);
+		start_forget_text(run_dir, instance);
 	str_free(&path);
 	fd_close(&lock_fd);
 	/* The next start needs what a killed master left. */
-	if (has_failed && !rundir_has_socket(cli->run_dir, instance))
-		rundir_forget(cli->run_dir, instance);
+	if (has_failed && !rundir_has_socket(run_dir, instance))
+		rundir_forget(run_dir, instance);
 	return code;
 }
 
 /* Two projects can have a program of the same name, and a deploy must not replace the other one's. */
 static int
-deploy_program(struct cli *cli, const struct program *p, struct resolved *r, const char *text)
+deploy_program(const struct cli *cli, struct target *t, const struct program *p, const char *text)
 {
-	const char *other = r->saved.is_file ? NULL : r->saved.directory;
+	const char *other = t->saved.is_file ? NULL : t->saved.directory;
 	bool is_named = cli->app || cli->instance_name;
 	const json_t *app;
 	struct failure f = {0};
 
-	cli->instance = instance_take(&r->instance);
-	if (instance_get_status(&cli->instance, 0, &f) < 0)
+	if (instance_get_status(&t->instance, 0, &f) < 0)
 		return cli_fail_done(cli, &f);
-	app = target_only_app(cli->instance.status);
-	if (!json_is_true(json_object_get(cli->instance.status, "adhoc")) ||
+	app = target_only_app(t->instance.status);
+	if (!json_is_true(json_object_get(t->instance.status, "adhoc")) ||
 	    strcmp(text_of(app, "name"), p->app) != 0)
 		return cli_fail(cli, CLI_FAILED,
 		    "the instance %s runs other apps; give this one another name with -i NAME",
@@ -646,36 +589,38 @@ deploy_program(struct cli *cli, const struct program *p, struct resolved *r, con
 		return cli_fail(cli, CLI_FAILED,
 		    "%s runs in %s; add -a %s to replace it, or -a NAME to run both", p->app, other,
 		    p->app);
-	return deploy_to_master(cli, p->app, text);
+	return deploy_to_master(cli, t, p->app, text);
 }
 
 int
-start_or_deploy_command(struct cli *cli)
+start_or_deploy_command(const struct cli *cli, struct target *t)
 {
-	struct resolved r = {.kind = RESOLVED_NOTHING};
-	struct cli of_instance = *cli;
+	struct start start = {.may_have_no_port = cli->verb->run == cmd_start && t->words.len > 0 &&
+	                                          cli->listen.len == 0 && !cli->schedule};
 	struct program p;
 	struct str text = {0};
 	struct failure f = {0};
 	int code;
 
 	session_resolve_path();
-	code = prepare(&p, cli, "brood start");
+	code = prepare(&p, cli, t, "brood start");
 	/* All of it is in the file: with inherit_env a variable could never be taken away. */
 	p.recipe.environ = environ;
 	if (code == CLI_OK && recipe_add(&text, &p.recipe, &f) < 0)
 		code = cli_fail_done(cli, &f);
 	if (code == CLI_OK)
 		code = check_settings(cli, &text, true);
-	of_instance.instance_name = p.instance;
-	if (code == CLI_OK && cli->verb->run == cmd_deploy)
-		resolve_name(&of_instance, NULL, &r);
 	if (code == CLI_OK) {
+		struct target named = target_of_instance(p.instance);
+
+		if (cli->verb->run == cmd_deploy)
+			target_look_up(cli, &named);
 		mention_skipped(cli);
-		code = r.instance.client ? deploy_program(cli, &p, &r, str_text(&text))
-		                         : savedverb_start_command(cli, p.instance, &text);
+		code = named.instance.client
+		           ? deploy_program(cli, &named, &p, str_text(&text))
+		           : savedverb_start_command(cli, &start, p.instance, &text);
+		target_done(&named);
 	}
-	resolved_done(&r);
 	str_free(&text);
 	program_done(&p);
 	return code;
@@ -713,36 +658,26 @@ explain_instance(const struct cli *cli, const char *name)
 
 /* For users who leave out the "--" before a command. */
 static void
-hint_at_command(const struct cli *cli)
+hint_at_command(const struct cli *cli, const struct target *t)
 {
 	struct str command = {0};
 
-	for (size_t i = 0; i < cli->args_len; i++) {
+	for (size_t i = 0; i < t->words.len; i++) {
 		str_add_char(&command, ' ');
-		quote_add_word(&command, cli->args[i]);
+		quote_add_word(&command, t->words.items[i]);
 	}
 	cli_hint(cli, "to start this program: brood start --%s", str_text(&command));
 	str_free(&command);
 }
 
-/* Returns true for `-i max` and `-i 4`, which is the number of workers for users of PM2. */
-static bool
-names_count(const struct cli *cli)
-{
-	const char *name = cli->instance_name;
-
-	return name && *name &&
-	       (strcmp(name, "max") == 0 || strspn(name, "0123456789") == strlen(name));
-}
-
 /* Explains "brood start app.js -i max". Returns false if the command line is no such one. */
 static bool
-explain_count(const struct cli *cli)
+explain_count(const struct cli *cli, const struct target *t)
 {
-	const char *name = cli->instance_name, *file = cli->args[0];
+	const char *name = cli->instance_name, *file = t->words.items[0];
 	struct str command = {0};
 
-	if (!names_count(cli) || access(file, F_OK) != 0)
+	if (!program_is_count(name) || access(file, F_OK) != 0)
 		return false;
 	str_add(&command, filekind_interpreter(file));
 	quote_add_word(&command, file);
@@ -760,116 +695,87 @@ explain_count(const struct cli *cli)
 /* Refuses options and further words behind the name of an app. Users of PM2 type "start npm -- start",
  * so a command with "--" in its middle is repeated as it has to be. */
 static int
-refuse_more_than_app(const struct cli *cli)
+refuse_more_than_app(const struct cli *cli, const struct target *t)
 {
 	struct str command = {0};
 
-	for (size_t i = 0; cli->dashes && i < cli->args_len; i++) {
+	for (size_t i = 0; cli->dashes && i < t->words.len; i++) {
 		str_add(&command, i > 0 ? " " : "");
-		quote_add_word(&command, cli->args[i]);
+		quote_add_word(&command, t->words.items[i]);
 	}
 	cli_fail(cli, CLI_USAGE,
 	    "\"%s\" is read as the name of an app; `brood start %s-- %s` starts a program",
-	    cli->args[0], has_program_flags(cli) ? "OPTIONS " : "",
+	    t->words.items[0], cli_has_program_flags(cli) ? "OPTIONS " : "",
 	    command.len > 0 ? str_text(&command) : "COMMAND");
 	str_free(&command);
-	if (!cli->config && !has_program_flags(cli) && !cli->dashes)
-		hint_at_command(cli);
+	if (!cli->config && !cli_has_program_flags(cli) && !cli->dashes)
+		hint_at_command(cli, t);
 	return CLI_USAGE;
 }
 
 /* Says why nothing has that name, unless it is one that an app had in an earlier version. */
 static int
-wake_unknown(struct cli *cli)
+wake_unknown(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	int code;
 
-	if (alias_pick(cli, cli->args[0], &f) == 0) {
-		code = cmd_start_app(cli);
-	} else if (explain_count(cli)) {
+	if (target_connect(cli, t, &f) == 0) {
+		code = cmd_start_app(cli, t);
+	} else if (explain_count(cli, t)) {
 		failure_done(&f);
 		return CLI_USAGE;
 	} else {
 		code = cli_fail_done(cli, &f);
 	}
-	if (code != CLI_OK && !cli->renamed)
-		hint_at_file(cli, cli->args[0]);
+	if (code != CLI_OK && !t->is_renamed)
+		hint_at_file(cli, t->words.items[0]);
 	return code;
 }
 
 static int
-wake_app(struct cli *cli)
+wake_app(const struct cli *cli, struct target *t)
 {
-	const char *name = cli->args[0];
 	struct failure f = {0};
-	struct resolved r;
-	int code;
 
-	if (cli->config || has_program_flags(cli) || cli->dashes || cli->args_len > 1)
-		return refuse_more_than_app(cli);
-	resolve_name(cli, name, &r);
-	if (r.kind == RESOLVED_STOPPED)
-		code = savedverb_start(cli, &r, name);
-	else if (r.kind == RESOLVED_NOTHING)
-		code = wake_unknown(cli);
-	else if (r.kind == RESOLVED_INSTANCE && r.instance.client && !cli->instance_name)
-		code = explain_instance(cli, name);
-	else
-		code = alias_pick(cli, name, &f) < 0 ? cli_fail_done(cli, &f) : cmd_start_app(cli);
-	resolved_done(&r);
-	return code;
+	if (cli->config || cli_has_program_flags(cli) || cli->dashes || t->words.len > 1)
+		return refuse_more_than_app(cli, t);
+	if (t->kind == RESOLVED_STOPPED)
+		return savedverb_start(cli, t);
+	if (t->kind == RESOLVED_NOTHING)
+		return wake_unknown(cli, t);
+	if (t->kind == RESOLVED_INSTANCE && t->instance.client && !t->instance_name)
+		return explain_instance(cli, t->name);
+	return target_connect(cli, t, &f) < 0 ? cli_fail_done(cli, &f) : cmd_start_app(cli, t);
 }
 
 int
-start_from_file(struct cli *cli, const char *config, const char *instance)
+start_from_file(
+    const struct cli *cli, struct start *start, const char *config, const char *instance)
 {
 	const char *args[] = {"-c", config, instance ? "-i" : NULL, instance, NULL};
 
-	return background(cli, args);
-}
-
-/* Lets `brood start shop.js` and `brood start npm start` mean a command, unless one of the first two words is the name
- * of an app. A single word that names a program in PATH is more likely an app that is gone. */
-static void
-take_command(struct cli *cli)
-{
-	bool is_word = cli->args_len == 1 && !has_program_flags(cli) && !strpbrk(cli->args[0], "/ ");
-	char *program;
-
-	if (cli->command_at == 0 || cli->config || names_count(cli) ||
-	    (is_word && access(cli->args[0], F_OK) < 0) ||
-	    savedverb_knows(cli, cli->args[0]) ||
-	    (cli->args_len > 1 && !cli->dashes && savedverb_knows(cli, cli->args[1])))
-		return;
-	program = is_word ? program_find(cli->args[0]) : NULL;
-	if (!program && program_complete(cli))
-		cli->command_at = 0;
-	free(program);
+	return background(cli, start, args);
 }
 
 int
-cmd_start(struct cli *cli)
+cmd_start(const struct cli *cli, struct target *t)
 {
 	session_resolve_path();
 	if (cli->all)
-		return savedverb_start_all(cli);
-	take_config(cli);
-	take_command(cli);
-	if (cli->command_at > 0)
-		return wake_app(cli);
-	if (means_project(cli, PROJECT_FILE))
-		cli->config = PROJECT_FILE;
-	if (means_project(cli, "./Procfile")) {
+		return savedverb_start_all(cli, t);
+	if (t->name)
+		return wake_app(cli, t);
+	if (!t->file)
+		return start_or_deploy_command(cli, t);
+	if (!cli->config && strcmp(t->file, PROJECT_PROCFILE) == 0) {
 		cli_fail(cli, CLI_USAGE, "there is a Procfile here, but no brood.conf");
 		cli_hint(cli, "`brood run` runs it; `brood import Procfile -o brood.conf` converts it");
 		return CLI_USAGE;
 	}
-	if (!cli->config)
-		return start_or_deploy_command(cli);
-	if (has_command(cli) || has_program_flags(cli))
-		return refuse_mixture(cli);
-	return savedverb_start_file(cli);
+	if (t->words.len > 0 || cli_has_program_flags(cli))
+		return refuse_mixture(cli, t);
+	return savedverb_start_file(cli, t, &(struct start){0});
 }
 
 static json_t *
@@ -888,14 +794,14 @@ lines_to_json(const char *text)
 
 /* `broodd -t` or `-T` on a file. */
 static int
-ask_broodd(const struct cli *cli, const char *option)
+ask_broodd(const struct cli *cli, const struct target *t, const char *option)
 {
-	const char *args[] = {option, "-c", cli->config, NULL};
+	const char *args[] = {option, "-c", t->file, NULL};
 	struct str text = {0};
 	int code;
 	json_t *v;
 
-	if (!cli->config)
+	if (!t->file)
 		args[1] = NULL;
 	if (!cli->json)
 		return launch_exec_broodd(cli, args);
@@ -919,28 +825,28 @@ ask_broodd(const struct cli *cli, const char *option)
 }
 
 int
-cmd_check(struct cli *cli)
+cmd_check(const struct cli *cli, struct target *t)
 {
-	return ask_broodd(cli, "-t");
+	return ask_broodd(cli, t, "-t");
 }
 
 int
-cmd_config(struct cli *cli)
+cmd_config(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	const char *text;
 	json_t *result;
 
-	if (cli->config)
-		return ask_broodd(cli, "-T");
-	if (instance_pick(cli_scope(cli), NULL, &cli->instance, &f) < 0) {
+	if (t->file)
+		return ask_broodd(cli, t, "-T");
+	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0) {
 		if (f.exit_code != CLI_NO_MASTER || cli->instance_name)
 			return cli_fail_done(cli, &f);
 		failure_done(&f);
-		return ask_broodd(cli, "-T");
+		return ask_broodd(cli, t, "-T");
 	}
 	result = client_call(
-	    cli->instance.client, "config", json_object(), cli_deadline_us(cli, QUERY_MS), &f);
+	    t->instance.client, "config", json_object(), cli_deadline_us(cli, QUERY_MS), &f);
 	if (!result)
 		return cli_fail_done(cli, &f);
 	text = json_string_value(json_object_get(result, "text"));

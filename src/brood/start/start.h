@@ -5,26 +5,24 @@
 #ifndef BROOD_CLI_START_H
 #define BROOD_CLI_START_H
 
-#include <stdbool.h>
-
 struct cli;
+struct start;
 struct str;
+struct target;
 
 /* Starts a master in the background, waits for its workers, and prints the outcome. Both functions
- * return the exit code, and leave the master's name in cli->started. */
+ * return the exit code. */
 
-/* text: a configuration as recipe_add() makes it. keep_trying: the master stays if the program keeps
- * dying at its start. */
+/* text: a configuration as recipe_add() makes it. */
 int start_from_text(
-    struct cli *cli, const char *instance, const struct str *text, bool keep_trying);
+    const struct cli *cli, struct start *start, const char *instance, const struct str *text);
 /* config: the path of a configuration file. instance: NULL for the name that the file gives. */
-int start_from_file(struct cli *cli, const char *config, const char *instance);
+int start_from_file(
+    const struct cli *cli, struct start *start, const char *config, const char *instance);
 
 /* `brood start -- COMMAND`, or `brood deploy -- COMMAND`, which also replaces an app that runs. Returns the exit
  * code. */
-int start_or_deploy_command(struct cli *cli);
-/* Returns true if the command line has an option that only makes sense with a command. */
-bool start_describes_program(const struct cli *cli);
+int start_or_deploy_command(const struct cli *cli, struct target *t);
 
 /* Removes the file that an earlier start_from_text() left in run_dir, unless a master of that name
  * holds its lock. The file has an environment that nobody needs any more, and `reload --update-env`

@@ -19,6 +19,7 @@
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "brood/cli.h"
+#include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/client/usage.h"
@@ -120,7 +121,9 @@ launch_capture_broodd(const struct cli *cli, const char *const *args, struct str
 }
 
 struct launch {
-	struct cli *cli;
+	const struct cli *cli;
+	struct start *start;
+	const char *name; /* of the instance, once it is known to run; else NULL */
 	pid_t pid;
 	int ready_fd, err_fd;
 	struct frame_reader reader;
@@ -273,7 +276,7 @@ left_ms(uint64_t deadline_us)
 static int
 wait_ready(struct launch *l)
 {
-	uint64_t deadline = cli_deadline_us(l->cli, 0);
+	uint64_t deadline = l->start->deadline_us ? l->start->deadline_us : cli_deadline_us(l->cli, 0);
 
 	while (l->ready_fd >= 0 && !l->end) {
 		struct pollfd fds[2] = {
@@ -419,14 +422,14 @@ explain_failed(struct launch *l)
 	int status;
 
 	if (json_is_true(json_object_get(l->end, "unsaved"))) {
-		l->cli->is_partly_started = true;
+		l->start->is_partial = true;
 		cli_fail(l->cli, CLI_SYSTEM, "%s", text_of(l->end, "message"));
 		cli_hint(l->cli, "Fix that, then run `brood save` to save it and start it at boot.");
 		return CLI_SYSTEM;
 	}
-	l->cli->is_partly_started = json_is_true(json_object_get(l->end, "goes_on"));
+	l->start->is_partial = json_is_true(json_object_get(l->end, "goes_on"));
 	failure_set(&f, code > 0 && code < 256 ? code : CLI_FAILED, "%s: %s",
-	    l->cli->is_partly_started ? "not everything has started" : "not started",
+	    l->start->is_partial ? "not everything has started" : "not started",
 	    message ? message : "the master gave no reason");
 	if (words)
 		str_add(&f.last_words, words);
@@ -434,8 +437,8 @@ explain_failed(struct launch *l)
 	failure_done(&f);
 	if (l->refused)
 		cli_hint(l->cli, "%s", text_of(l->refused, "text"));
-	if (l->cli->is_partly_started) {
-		(void)snprintf(l->cli->started, sizeof(l->cli->started), "%s", name ? name : "");
+	if (l->start->is_partial) {
+		l->name = name;
 		cli_hint(l->cli,
 		    "some workers are running: see `brood status`, or use `brood shutdown`");
 		return code;
@@ -459,23 +462,22 @@ static void
 print_ready(struct launch *l)
 {
 	const char *name = json_string_value(json_object_get(l->end, "name"));
+	struct target t = target_of_instance(name);
 	struct failure f = {0};
 	size_t i;
 	const json_t *app;
 
-	(void)snprintf(l->cli->started, sizeof(l->cli->started), "%s", name ? name : "");
+	l->name = name;
 	if (l->cli->json) {
-		if (l->cli->plan)
-			(void)json_object_set(l->end, "plan", (json_t *)l->cli->plan);
+		if (l->start->plan)
+			(void)json_object_set(l->end, "plan", (json_t *)l->start->plan);
 		(void)cli_print_json(l->cli, l->end, false);
 		return;
 	}
-	if (name)
-		l->cli->instance_name = name;
-	if (name && instance_pick(cli_scope(l->cli), NULL, &l->cli->instance, &f) == 0 &&
-	    instance_get_status(&l->cli->instance, 0, &f) == 0) {
-		usage_add(&l->cli->instance, 1);
-		json_array_foreach(json_object_get(l->cli->instance.status, "apps"), i, app)
+	if (name && instance_pick(target_scope(l->cli, &t), NULL, &t.instance, &f) == 0 &&
+	    instance_get_status(&t.instance, 0, &f) == 0) {
+		usage_add(&t.instance, 1);
+		json_array_foreach(json_object_get(t.instance.status, "apps"), i, app)
 		{
 			cli_print_app(l->cli, app);
 		}
@@ -484,18 +486,18 @@ print_ready(struct launch *l)
 		printf(": ready (pid %lld)\n",
 		    (long long)json_integer_value(json_object_get(l->end, "pid")));
 	}
-	l->cli->instance_name = NULL;
+	target_done(&t);
 	failure_done(&f);
 }
 
 /* As the other verbs do with --no-wait. */
 static int
-print_accepted(const struct cli *cli)
+print_accepted(const struct cli *cli, const json_t *plan)
 {
 	json_t *doc = cli->json ? json_pack("{s:b}", "accepted", 1) : NULL;
 
-	if (doc && cli->plan)
-		(void)json_object_set(doc, "plan", (json_t *)(uintptr_t)cli->plan);
+	if (doc && plan)
+		(void)json_object_set(doc, "plan", (json_t *)(uintptr_t)plan);
 	if (doc)
 		(void)cli_print_json(cli, doc, false);
 	else
@@ -526,7 +528,7 @@ conclude(struct launch *l, int waited)
 		return cli_fail(l->cli, waited, "interrupted");
 	/* The output must not depend on whether the workers happened to be ready already. */
 	if (l->begun && l->cli->no_wait && !has_failed)
-		return print_accepted(l->cli);
+		return print_accepted(l->cli, l->start->plan);
 	if (!l->end)
 		return explain_death(l);
 	if (has_failed)
@@ -537,12 +539,12 @@ conclude(struct launch *l, int waited)
 
 /* A version manager may have removed the interpreter since `brood enable`. */
 static void
-warn_of_other_program(const struct cli *cli)
+warn_of_other_program(const struct cli *cli, const char *name)
 {
 	struct str gone = {0};
 	struct saved s;
 
-	if (!*cli->started || saved_load(saved_run_dir(cli), cli->started, &s) < 0)
+	if (!name || saved_load(saved_run_dir(cli), name, &s) < 0)
 		return;
 	if (bootcheck_find_gone(&s, &gone))
 		cli_hint(cli,
@@ -554,9 +556,9 @@ warn_of_other_program(const struct cli *cli)
 }
 
 int
-launch_background(struct cli *cli, char **argv)
+launch_background(const struct cli *cli, struct start *start, char **argv)
 {
-	struct launch l = {.cli = cli, .ready_fd = -1, .err_fd = -1};
+	struct launch l = {.cli = cli, .start = start, .ready_fd = -1, .err_fd = -1};
 	struct words words = {0};
 	struct str note = {0};
 	int r, code;
@@ -567,13 +569,15 @@ launch_background(struct cli *cli, char **argv)
 	str_free(&note);
 	frame_reader_init(&l.reader, READY_LINE_MAX);
 	l.progress = progress_new(cli);
+	if (start->may_have_no_port)
+		progress_doubt_port(l.progress);
 	r = start_child(&l, &words, argv);
 	words_free(&words);
 	if (r < 0)
 		code = cli_fail(cli, CLI_SYSTEM, "cannot start a process: %s", strerror(-r));
 	else
 		code = conclude(&l, wait_ready(&l));
-	warn_of_other_program(cli);
+	warn_of_other_program(cli, l.name);
 	fd_close(&l.ready_fd);
 	fd_close(&l.err_fd);
 	frame_reader_done(&l.reader);

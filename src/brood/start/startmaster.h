@@ -5,10 +5,21 @@
 #ifndef BROOD_CLI_STARTMASTER_H
 #define BROOD_CLI_STARTMASTER_H
 
+#include <jansson.h>
 #include <stdbool.h>
+#include <stdint.h>
 
 struct cli;
 struct str;
+
+/* One start of a master in the background. All zeros is a plain start. */
+struct start {
+	const json_t *plan; /* is printed with the outcome under --json; may be NULL */
+	uint64_t deadline_us; /* 0: that of --timeout */
+	bool keeps_trying; /* the master stays if a program without a file keeps dying at its start */
+	bool may_have_no_port; /* the user starts a program, and has not said where it serves */
+	bool is_partial; /* result: the start has failed, but some workers serve */
+};
 
 /* Where a program of brood is: *variable, beside this one, in the places of an installation.
  * malloc, or NULL. */
@@ -28,6 +39,6 @@ int launch_capture_broodd(const struct cli *cli, const char *const *args, struct
 
 /* Starts broodd with argv and " --ready-fd N" in a session of its own and waits until it is
  * ready, showing progress. The exit code. */
-int launch_background(struct cli *cli, char **argv);
+int launch_background(const struct cli *cli, struct start *start, char **argv);
 
 #endif

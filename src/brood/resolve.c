@@ -1,0 +1,438 @@
+/*
+ * resolve: finds the target of a command line among the running masters and the saved instances.
+ */
+#include "brood/resolve.h"
+
+#include <fnmatch.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "brood/alias.h"
+#include "brood/arguments.h"
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/proto/printable.h"
+#include "lib/rundir/lastmaster.h"
+#include "lib/util/mem.h"
+
+struct target
+target_of_instance(const char *name)
+{
+	return (struct target){
+	    .kind = RESOLVED_NOTHING, .instance_name = name, .slot = TARGET_ALL_SLOTS};
+}
+
+void
+target_done(struct target *t)
+{
+	instance_done(&t->instance);
+	saved_done(&t->saved);
+	words_free(&t->words);
+	words_free(&t->strings);
+}
+
+const char *
+target_keep(struct target *t, const char *text)
+{
+	if (text)
+		words_add(&t->strings, text);
+	t->strings.failed |= !text;
+	return t->strings.failed ? NULL : t->strings.items[t->strings.len - 1];
+}
+
+struct instance_scope
+target_scope(const struct cli *cli, const struct target *t)
+{
+	struct instance_scope scope = cli_scope(cli);
+
+	scope.instance_name = t->instance_name;
+	scope.args = (char *const *)(uintptr_t)&t->name;
+	scope.args_len = t->name ? 1 : 0;
+	return scope;
+}
+
+bool
+target_is_everything(const struct target *t)
+{
+	return !t->name && !t->instance_name;
+}
+
+/* --- looking up a name ---------------------------------------------------------------------- */
+
+/* The control socket of a master that was killed a moment ago still takes connections. */
+static void
+await_killed(const struct cli *cli, const struct saved *s)
+{
+	if (s->file_run_dir || s->run_dir)
+		lastmaster_await(s->file_run_dir ? s->file_run_dir : s->run_dir, s->name);
+	else
+		for (size_t i = 0; i < cli->places.own; i++)
+			lastmaster_await(cli->places.at[i], s->name);
+}
+
+static void
+find_saved(const struct cli *cli, struct target *t)
+{
+	struct failure ignored = {0};
+	struct saved_list l;
+	struct saved *s = saved_list_scan(cli, &l, &ignored) == 0
+	                      ? saved_list_pick(&l, t->instance_name, t->name)
+	                      : NULL;
+
+	if (s) {
+		t->saved = *s;
+		*s = (struct saved){0};
+		await_killed(cli, &t->saved);
+	}
+	saved_list_done(&l);
+	failure_done(&ignored);
+}
+
+static void
+find_running(const struct cli *cli, struct target *t)
+{
+	const char *name = t->name;
+	struct instance *found[RESOLVED_INSTANCE + 1] = {NULL};
+	size_t counts[RESOLVED_INSTANCE + 1] = {0};
+	struct failure ignored = {0};
+	struct instance_list l;
+
+	(void)instance_list_scan(target_scope(cli, t), t->instance_name, name != NULL, &l, &ignored);
+	for (size_t i = 0; i < l.len; i++) {
+		struct instance *in = &l.items[i];
+		enum resolved_kind kind = RESOLVED_INSTANCE;
+
+		if (name && target_find_app(in->status, name, NULL))
+			kind = RESOLVED_APP;
+		else if (in->state != INSTANCE_RUNNING || (name && strcmp(in->name, name) != 0))
+			continue;
+		found[kind] = in;
+		counts[kind]++;
+		t->kind = kind < t->kind ? kind : t->kind;
+	}
+	if (t->kind <= RESOLVED_INSTANCE && counts[t->kind] == 1)
+		t->instance = instance_take(found[t->kind]);
+	instance_list_done(&l);
+	failure_done(&ignored);
+}
+
+/* only_absent: asks no master, unless a saved instance without one has the name. */
+static void
+look_up(const struct cli *cli, struct target *t, bool only_absent)
+{
+	const struct saved *s = &t->saved;
+	enum resolved_kind of_saved = RESOLVED_NOTHING;
+
+	if (target_is_everything(t))
+		return;
+	find_saved(cli, t);
+	if (s->name && saved_is_elsewhere(s))
+		of_saved = RESOLVED_ELSEWHERE;
+	else if (s->name)
+		of_saved = saved_is_served(cli, s) ? RESOLVED_INSTANCE : RESOLVED_STOPPED;
+	if (!only_absent || of_saved == RESOLVED_STOPPED || of_saved == RESOLVED_ELSEWHERE)
+		find_running(cli, t);
+	if (t->kind == RESOLVED_NOTHING)
+		t->kind = of_saved;
+}
+
+void
+target_look_up(const struct cli *cli, struct target *t)
+{
+	look_up(cli, t, false);
+}
+
+enum resolved_kind
+target_kind_of(const struct cli *cli, const char *name)
+{
+	struct target t = target_of_instance(cli->instance_name);
+
+	t.name = name;
+	target_look_up(cli, &t);
+	target_done(&t);
+	return t.kind;
+}
+
+void
+target_explain(const struct target *t, struct failure *f)
+{
+	const struct saved *s = &t->saved;
+
+	if (t->kind == RESOLVED_STOPPED)
+		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
+		    s->name);
+	else if (t->kind == RESOLVED_ELSEWHERE)
+		failure_set(f, CLI_NO_MASTER, "%s uses its own run directory; add --run-dir %s",
+		    s->name, s->file_run_dir);
+}
+
+/* --- connecting ----------------------------------------------------------------------------- */
+
+/* Returns true if the master lacks the app. If it is the only one that runs, it was picked without
+ * checking its apps. */
+static bool
+may_mean_other(struct target *t)
+{
+	struct instance *in = &t->instance;
+	struct failure ignored = {0};
+	bool lacks = t->name && !t->instance_name && strcmp(in->name, t->name) != 0 &&
+	             !instance_named_app(in, t->name) &&
+	             instance_get_status(in, 0, &ignored) == 0 &&
+	             !target_find_app(in->status, t->name, NULL);
+
+	failure_done(&ignored);
+	return lacks;
+}
+
+/* Returns true, with f, if the name belongs to an instance that has no master here. */
+static bool
+is_absent(const struct cli *cli, const struct target *t, struct failure *f)
+{
+	struct target found = target_of_instance(t->instance_name);
+
+	found.name = t->name;
+	look_up(cli, &found, true);
+	target_explain(&found, f);
+	target_done(&found);
+	return found.kind == RESOLVED_STOPPED || found.kind == RESOLVED_ELSEWHERE;
+}
+
+/* An app may be called "v1.2", so the master has to say what is a slot. */
+static int
+split_name(struct target *t, struct failure *f)
+{
+	struct failure ignored = {0};
+	char *app;
+
+	if (target_may_be_slot(t->name))
+		(void)instance_get_status(&t->instance, 0, &ignored);
+	failure_done(&ignored);
+	app = target_split(t->instance.status, t->name, &t->slot);
+	t->app = target_keep(t, app);
+	free(app);
+	return t->app ? 0 : failure_set(f, CLI_SYSTEM, "out of memory");
+}
+
+int
+target_connect(const struct cli *cli, struct target *t, struct failure *f)
+{
+	int r;
+
+	instance_done(&t->instance);
+	r = alias_pick(cli, t, f);
+	if ((r < 0 || may_mean_other(t)) && is_absent(cli, t, f)) {
+		instance_done(&t->instance);
+		return -1;
+	}
+	return r == 0 && t->name ? split_name(t, f) : r;
+}
+
+/* --- patterns ------------------------------------------------------------------------------- */
+
+static void
+add_if_matches(json_t *matches, const char *pattern, const char *instance, const char *app)
+{
+	const char *slot = target_may_be_slot(pattern) ? strrchr(pattern, '.') : "";
+	char *head = mem_strndup(pattern, strlen(pattern) - strlen(slot));
+	bool is_whole = fnmatch(pattern, app, 0) == 0;
+
+	if (is_whole || (head && fnmatch(head, app, 0) == 0))
+		(void)json_array_append_new(
+		    matches, json_pack("{s:s+, s:o}", "name", app, is_whole ? "" : slot, "instance",
+		                 json_shown(instance)));
+	mem_free(head);
+}
+
+static void
+drop_needless_instances(json_t *matches)
+{
+	json_t *counts = json_object(), *match;
+	size_t i;
+
+	json_array_foreach(matches, i, match)
+	{
+		const char *name = text_of(match, "name");
+
+		(void)json_object_set_new(counts, name, json_integer(number_of(counts, name) + 1));
+	}
+	json_array_foreach(matches, i, match)
+	{
+		if (number_of(counts, text_of(match, "name")) == 1)
+			(void)json_object_del(match, "instance");
+	}
+	json_decref(counts);
+}
+
+/* Returns the apps, running or saved, that match a shell pattern, which may end in a slot number. */
+static json_t *
+match_pattern(const struct cli *cli, const char *pattern)
+{
+	const char *only = cli->instance_name;
+	json_t *matches = json_array(), *app;
+	struct failure ignored = {0};
+	struct instance_list running;
+	struct saved_list saved;
+	size_t k;
+
+	(void)instance_list_scan(cli_scope(cli), only, true, &running, &ignored);
+	for (size_t i = 0; i < running.len; i++)
+		json_array_foreach(json_object_get(running.items[i].status, "apps"), k, app)
+		{
+			add_if_matches(
+			    matches, pattern, running.items[i].name, text_of(app, "name"));
+		}
+	(void)saved_list_scan(cli, &saved, &ignored);
+	for (size_t i = 0; i < saved.len; i++) {
+		const struct saved *s = &saved.items[i];
+		const struct instance *in = instance_list_find(&running, s->name);
+
+		/* The apps of a master that does not answer count too, so that the command fails. */
+		if ((in && in->status) || (only && strcmp(only, s->name) != 0))
+			continue;
+		for (k = 0; k < s->apps.len; k++)
+			add_if_matches(matches, pattern, s->name, s->apps.items[k]);
+	}
+	drop_needless_instances(matches);
+	saved_list_done(&saved);
+	instance_list_done(&running);
+	failure_done(&ignored);
+	return matches;
+}
+
+/* --- the command line ----------------------------------------------------------------------- */
+
+/* Returns the first argument if it may name an app, or NULL. */
+static const char *
+first_name(const struct cli *cli)
+{
+	bool names_app = cli->verb->target == TARGET_APP || cli->verb->target == TARGET_SLOT ||
+	                 cli->verb->target == TARGET_APP_COMMAND;
+
+	/* `scale 4`: a lone number is no app. */
+	if (cli->args_len < cli->verb->args_min || cli->args_len == 0 || !names_app)
+		return NULL;
+	return cli->verb->args_min == 1 && cli->verb->args_max == 2 &&
+	               cli->verb->target == TARGET_APP && cli->args_len == 1
+	           ? NULL
+	           : cli->args[0];
+}
+
+/* No app has these characters in its name, but a file may. */
+static bool
+is_pattern(const char *arg)
+{
+	return strpbrk(arg, "*?[") && !strpbrk(arg, "/ ") && access(arg, F_OK) < 0;
+}
+
+/* Returns how many arguments, from the first on, name apps. `start node app.js` lacks the "--" before a
+ * command. */
+static size_t
+count_apps(const struct cli *cli)
+{
+	const struct verb *v = cli->verb;
+
+	if (v->args_max == ARGS_IN_TURN && cli->dashes)
+		return 0;
+	if (v->run == cmd_start && cli->args_len > 1 && !is_pattern(cli->args[0]) &&
+	    target_kind_of(cli, cli->args[0]) == RESOLVED_NOTHING)
+		return 0;
+	if (!first_name(cli))
+		return 0;
+	return v->args_max >= ARGS_IN_TURN && v->target != TARGET_APP_COMMAND ? cli->args_len : 1;
+}
+
+json_t *
+target_list_names(const struct cli *cli, struct failure *f)
+{
+	json_t *names = json_array();
+	size_t n = count_apps(cli);
+	int r = names ? 0 : failure_set(f, CLI_SYSTEM, "out of memory");
+
+	for (size_t i = 0; i < n && r == 0; i++) {
+		const char *arg = cli->args[i];
+		json_t *matches = is_pattern(arg)
+		                      ? match_pattern(cli, arg)
+		                      : json_pack("[{s:o}]", "name", json_string_nocheck(arg));
+		size_t len = json_array_size(matches);
+
+		if (len == 0)
+			r = failure_set(f, CLI_FAILED, "no app matches \"%s\": see `brood ls`", arg);
+		else if (len > 1 && cli->verb->target == TARGET_APP_COMMAND)
+			r = failure_set(f, CLI_USAGE, "%s takes one app, but \"%s\" matches %zu",
+			    cli->verb->name, arg, len);
+		else if (json_array_extend(names, matches) < 0)
+			r = failure_set(f, CLI_SYSTEM, "out of memory");
+		json_decref(matches);
+	}
+	if (r == 0)
+		return names;
+	json_decref(names);
+	return NULL;
+}
+
+static void
+read_command_line(const struct cli *cli, const json_t *named, struct target *t)
+{
+	t->file = cli->config;
+	t->name = named ? text_of(named, "name") : first_name(cli);
+	if (json_object_get(named, "instance"))
+		t->instance_name = text_of(named, "instance");
+	if (!verb_takes(cli->verb, FLAG_WORKERS) || cli->all)
+		return;
+	if (named)
+		words_add(&t->words, t->name);
+	for (size_t i = 0; !named && i < cli->args_len; i++)
+		words_add(&t->words, cli->args[i]);
+	if (!t->words.failed)
+		arguments_read(cli, t);
+}
+
+static bool
+looks_like_file(const char *word)
+{
+	struct stat st;
+
+	return strchr(word, '/') || word_ends(word, ".conf") ||
+	       (stat(word, &st) == 0 && S_ISREG(st.st_mode));
+}
+
+/* The argument of deploy is a file if no app has that name. */
+static void
+look_up_name(const struct cli *cli, struct target *t)
+{
+	if (!t->name && (t->file || t->words.len > 0))
+		return;
+	target_look_up(cli, t);
+	if (cli->verb->run == cmd_deploy && t->kind == RESOLVED_NOTHING && t->name && !t->file &&
+	    !cli->dashes && looks_like_file(t->name)) {
+		t->file = t->name;
+		t->name = NULL;
+		words_free(&t->words);
+	}
+}
+
+int
+target_resolve(const struct cli *cli, const json_t *named, struct target *ret, struct failure *f)
+{
+	*ret = target_of_instance(cli->instance_name);
+	read_command_line(cli, named, ret);
+	if (ret->words.failed || ret->strings.failed)
+		return failure_set(f, CLI_SYSTEM, "out of memory");
+	switch (cli->all ? NEED_NOTHING : cli->verb->need) {
+	case NEED_NOTHING:
+		break;
+	case NEED_LOOKUP:
+		look_up_name(cli, ret);
+		break;
+	case NEED_MASTER_UNLESS_STOPPED:
+		look_up(cli, ret, true);
+		return ret->kind == RESOLVED_STOPPED ? 0 : target_connect(cli, ret, f);
+	case NEED_MASTER:
+		return target_connect(cli, ret, f);
+	}
+	return 0;
+}
