@@ -55,32 +55,33 @@ take_command(const struct cli *cli, struct words *words)
 	return false;
 }
 
-/* -a and -l without a command describe an app of their own, which is the demo server. */
-static void
+/* -a and -l without a command describe an app of their own, which is the demo server. A Procfile here is
+ * nearer than a brood.conf above. */
+static bool
 take_project(const struct cli *cli, struct target *t)
 {
 	if (t->file || cli->app || cli->listen.len > 0)
-		return;
-	if (access(PROJECT_FILE, F_OK) == 0)
-		t->file = PROJECT_FILE;
-	else if (access(PROJECT_PROCFILE, F_OK) == 0)
-		t->file = PROJECT_PROCFILE;
+		return false;
+	if (access(PROJECT_FILE, F_OK) == 0 || access(PROJECT_PROCFILE, F_OK) < 0)
+		return true;
+	t->file = PROJECT_PROCFILE;
+	return false;
 }
 
-void
+bool
 arguments_read(const struct cli *cli, struct target *t)
 {
-	bool is_command = cli->verb->run == cmd_run || (cli->dashes && cli->command_at == 0);
+	bool is_deploy = cli->verb->run == cmd_deploy;
 
-	if (cli->verb->run == cmd_deploy) {
-		t->name = is_command ? NULL : t->name;
-	} else if (t->words.len == 0) {
-		take_project(cli, t);
-	} else if (is_file(cli, &t->words)) {
+	if (t->words.len == 0)
+		return is_deploy || take_project(cli, t);
+	if (!is_deploy && is_file(cli, &t->words)) {
 		t->file = target_keep(t, t->words.items[0]);
 		t->name = NULL;
 		words_free(&t->words);
-	} else if (is_command || take_command(cli, &t->words)) {
+	} else if (cli->verb->run == cmd_run || (cli->dashes && cli->command_at == 0) ||
+	           (!is_deploy && take_command(cli, &t->words))) {
 		t->name = NULL;
 	}
+	return t->name != NULL;
 }

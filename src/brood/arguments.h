@@ -5,11 +5,13 @@
 #ifndef BROOD_CLI_ARGUMENTS_H
 #define BROOD_CLI_ARGUMENTS_H
 
+#include <stdbool.h>
+
 struct cli;
 struct target;
 
 /* Decides what t->words are. If they are a command or a file, clears t->name, and sets t->file for a
- * file. */
-void arguments_read(const struct cli *cli, struct target *t);
+ * file. Returns true if the command line may be about the project that the user is in. */
+bool arguments_read(const struct cli *cli, struct target *t);
 
 #endif

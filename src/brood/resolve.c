@@ -13,8 +13,10 @@
 #include "brood/arguments.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/start/project.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
+#include "lib/conf/conf.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/lastmaster.h"
 #include "lib/util/mem.h"
@@ -50,15 +52,85 @@ target_scope(const struct cli *cli, const struct target *t)
 	struct instance_scope scope = cli_scope(cli);
 
 	scope.instance_name = t->instance_name;
+	if (t->places)
+		scope.places = t->places;
 	scope.args = (char *const *)(uintptr_t)&t->name;
 	scope.args_len = t->name ? 1 : 0;
 	return scope;
 }
 
 bool
+target_is_down(const struct target *t)
+{
+	return t->kind == RESOLVED_STOPPED || t->kind == RESOLVED_NEW;
+}
+
+bool
 target_is_everything(const struct target *t)
 {
-	return !t->name && !t->instance_name;
+	return !t->name && !t->instance_name && !t->is_here;
+}
+
+/* --- the project that the user is in -------------------------------------------------------- */
+
+/* Limits the target to the project, unless the name is not one of its apps. Without a name, the usual rules
+ * choose among several instances of one file. Returns 0, or -1 with f. */
+static int
+narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
+{
+	char *file = project_search();
+	struct project p;
+	int r = 0;
+
+	if (!file)
+		return 0;
+	project_open(cli, file, &p);
+	if (cli->instance_name)
+		t->is_here = p.instance && (!t->name || project_has(&p, t->name));
+	else
+		t->is_here = t->name ? project_has(&p, t->name) : !p.has_several;
+	t->is_outside = t->name && !t->is_here && !cli->instance_name &&
+	                !(p.instance && strcmp(p.instance, t->name) == 0);
+	if (t->is_here && p.doubt.exit_code) {
+		r = failure_set(f, p.doubt.exit_code, "%s", str_text(&p.doubt.text));
+	} else if (t->is_here) {
+		t->file = target_keep(t, file);
+		t->instance_name = p.instance ? target_keep(t, p.instance) : NULL;
+		t->places = p.places;
+		t->kind = p.instance ? RESOLVED_NOTHING : RESOLVED_NEW;
+	}
+	project_done(&p);
+	mem_free(file);
+	return t->strings.failed ? failure_set(f, CLI_SYSTEM, "out of memory") : r;
+}
+
+/* For the commands that read a file. They take one in the current directory whoever owns it, as with
+ * `sudo brood deploy`. */
+static void
+take_project_file(struct target *t)
+{
+	char *file = access(PROJECT_FILE, F_OK) == 0 ? mem_strdup(PROJECT_FILE) : project_search();
+
+	if (file)
+		t->file = target_keep(t, file);
+	mem_free(file);
+}
+
+/* Tells a user who is in one project that the name belongs to another. */
+static void
+mention_project(const struct cli *cli, struct target *t)
+{
+	struct instance *in = &t->instance;
+	bool is_running = t->is_outside && (instance_named_app(in, t->name) ||
+	                                       target_find_app(in->status, t->name, NULL));
+	char *file = is_running ? project_file_of(in) : NULL;
+
+	if (file)
+		cli_hint(cli, "(%s belongs to %s)", t->name, file);
+	else if (t->is_outside && t->kind == RESOLVED_STOPPED && t->saved.is_file)
+		cli_hint(cli, "(%s belongs to %s)", t->name, t->saved.command);
+	t->is_outside &= !file && t->kind != RESOLVED_STOPPED;
+	mem_free(file);
 }
 
 /* --- looking up a name ---------------------------------------------------------------------- */
@@ -127,7 +199,7 @@ look_up(const struct cli *cli, struct target *t, bool only_absent)
 	const struct saved *s = &t->saved;
 	enum resolved_kind of_saved = RESOLVED_NOTHING;
 
-	if (target_is_everything(t))
+	if (target_is_everything(t) || t->kind == RESOLVED_NEW)
 		return;
 	find_saved(cli, t);
 	if (s->name && saved_is_elsewhere(s))
@@ -150,9 +222,14 @@ enum resolved_kind
 target_kind_of(const struct cli *cli, const char *name)
 {
 	struct target t = target_of_instance(cli->instance_name);
+	struct failure ignored = {0};
 
 	t.name = name;
-	target_look_up(cli, &t);
+	if (!cli->instance_name && !cli->config && narrow_to_project(cli, &t, &ignored) < 0)
+		t.kind = RESOLVED_INSTANCE;
+	else
+		target_look_up(cli, &t);
+	failure_done(&ignored);
 	target_done(&t);
 	return t.kind;
 }
@@ -165,6 +242,11 @@ target_explain(const struct target *t, struct failure *f)
 	if (t->kind == RESOLVED_STOPPED)
 		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
 		    s->name);
+	else if (t->kind == RESOLVED_NEW)
+		failure_set(f, CLI_NO_MASTER,
+		    "no master is running for %s: `brood deploy` starts it, and -i NAME chooses "
+		    "another instance",
+		    t->file);
 	else if (t->kind == RESOLVED_ELSEWHERE)
 		failure_set(f, CLI_NO_MASTER, "%s uses its own run directory; add --run-dir %s",
 		    s->name, s->file_run_dir);
@@ -195,6 +277,7 @@ is_absent(const struct cli *cli, const struct target *t, struct failure *f)
 	struct target found = target_of_instance(t->instance_name);
 
 	found.name = t->name;
+	found.places = t->places;
 	look_up(cli, &found, true);
 	target_explain(&found, f);
 	target_done(&found);
@@ -223,11 +306,16 @@ target_connect(const struct cli *cli, struct target *t, struct failure *f)
 	int r;
 
 	instance_done(&t->instance);
+	if (t->kind == RESOLVED_NEW) {
+		target_explain(t, f);
+		return -1;
+	}
 	r = alias_pick(cli, t, f);
 	if ((r < 0 || may_mean_other(t)) && is_absent(cli, t, f)) {
 		instance_done(&t->instance);
 		return -1;
 	}
+	mention_project(cli, t);
 	return r == 0 && t->name ? split_name(t, f) : r;
 }
 
@@ -267,18 +355,19 @@ drop_needless_instances(json_t *matches)
 	json_decref(counts);
 }
 
-/* Returns the apps, running or saved, that match a shell pattern, which may end in a slot number. */
-static json_t *
-match_pattern(const struct cli *cli, const char *pattern)
+/* Adds the apps, running or saved, that match. */
+static void
+match_instances(
+    const struct cli *cli, struct instance_scope scope, const char *pattern, json_t *matches)
 {
-	const char *only = cli->instance_name;
-	json_t *matches = json_array(), *app;
+	const char *only = scope.instance_name;
+	const json_t *app;
 	struct failure ignored = {0};
 	struct instance_list running;
 	struct saved_list saved;
 	size_t k;
 
-	(void)instance_list_scan(cli_scope(cli), only, true, &running, &ignored);
+	(void)instance_list_scan(scope, only, true, &running, &ignored);
 	for (size_t i = 0; i < running.len; i++)
 		json_array_foreach(json_object_get(running.items[i].status, "apps"), k, app)
 		{
@@ -296,10 +385,44 @@ match_pattern(const struct cli *cli, const char *pattern)
 		for (k = 0; k < s->apps.len; k++)
 			add_if_matches(matches, pattern, s->name, s->apps.items[k]);
 	}
-	drop_needless_instances(matches);
 	saved_list_done(&saved);
 	instance_list_done(&running);
 	failure_done(&ignored);
+}
+
+/* Adds the matching apps of the project that the user is in. */
+static void
+match_project(const struct cli *cli, const char *pattern, json_t *matches)
+{
+	char *file = project_search();
+	struct instance_scope scope = cli_scope(cli);
+	struct project p;
+
+	if (!file)
+		return;
+	project_open(cli, file, &p);
+	scope.instance_name = p.instance;
+	scope.places = p.places ? p.places : scope.places;
+	if (p.instance)
+		match_instances(cli, scope, pattern, matches);
+	if (json_array_size(matches) == 0 && !p.has_several)
+		for (size_t i = 0; p.conf && i < p.conf->apps_len; i++)
+			add_if_matches(matches, pattern, "", p.conf->apps[i]->name);
+	project_done(&p);
+	mem_free(file);
+}
+
+/* Returns the apps that match a shell pattern, which may end in a slot number. */
+static json_t *
+match_pattern(const struct cli *cli, const char *pattern)
+{
+	json_t *matches = json_array();
+
+	if (!cli->instance_name)
+		match_project(cli, pattern, matches);
+	if (json_array_size(matches) == 0)
+		match_instances(cli, cli_scope(cli), pattern, matches);
+	drop_needless_instances(matches);
 	return matches;
 }
 
@@ -374,7 +497,8 @@ target_list_names(const struct cli *cli, struct failure *f)
 	return NULL;
 }
 
-static void
+/* Returns true if the command line may be about the project that the user is in. */
+static bool
 read_command_line(const struct cli *cli, const json_t *named, struct target *t)
 {
 	t->file = cli->config;
@@ -382,13 +506,35 @@ read_command_line(const struct cli *cli, const json_t *named, struct target *t)
 	if (json_object_get(named, "instance"))
 		t->instance_name = text_of(named, "instance");
 	if (!verb_takes(cli->verb, FLAG_WORKERS) || cli->all)
-		return;
+		return !cli->all;
 	if (named)
 		words_add(&t->words, t->name);
 	for (size_t i = 0; !named && i < cli->args_len; i++)
 		words_add(&t->words, cli->args[i]);
-	if (!t->words.failed)
-		arguments_read(cli, t);
+	return !t->words.failed && arguments_read(cli, t);
+}
+
+/* -i overrides the project, but `brood deploy -i NAME` in a release of that instance still means that
+ * release. Returns 0, or -1 with f. */
+static int
+find_project(const struct cli *cli, struct target *t, struct failure *f)
+{
+	const struct verb *v = cli->verb;
+	bool deploys = v->run == cmd_deploy || v->run == cmd_apply;
+	bool reads_file = !t->name && verb_takes(v, FLAG_CONFIG) && v->run != cmd_config;
+	int r = 0;
+
+	if (t->file || v->need == NEED_NOTHING || (v->need == NEED_OWNER && !t->name))
+		return 0;
+	if (deploys && cli->instance_name)
+		r = narrow_to_project(cli, t, f);
+	else if (reads_file)
+		take_project_file(t);
+	else if (!t->instance_name)
+		r = narrow_to_project(cli, t, f);
+	if (r == 0 && t->file && (verb_takes(v, FLAG_CONFIG) || t->kind == RESOLVED_NEW))
+		r = project_enter(t->file, f);
+	return r;
 }
 
 static bool
@@ -400,37 +546,53 @@ looks_like_file(const char *word)
 	       (stat(word, &st) == 0 && S_ISREG(st.st_mode));
 }
 
-/* The argument of deploy is a file if no app has that name. */
-static void
-look_up_name(const struct cli *cli, struct target *t)
+/* Returns 0, or -1 with f. */
+static int
+look_up_name(const struct cli *cli, struct target *t, struct failure *f)
 {
-	if (!t->name && (t->file || t->words.len > 0))
-		return;
+	if (!t->name && !t->is_here && (t->file || t->words.len > 0))
+		return 0;
 	target_look_up(cli, t);
-	if (cli->verb->run == cmd_deploy && t->kind == RESOLVED_NOTHING && t->name && !t->file &&
-	    !cli->dashes && looks_like_file(t->name)) {
+	mention_project(cli, t);
+	if (cli->verb->run != cmd_deploy)
+		return 0;
+	if (t->kind == RESOLVED_STOPPED && t->is_here &&
+	    project_is_other_release(t->file, t->saved.command))
+		t->kind = RESOLVED_NEW;
+	if (t->kind != RESOLVED_NOTHING || t->file || cli->dashes)
+		return 0;
+	/* An argument that names no app may be a file. An app or instance that does not exist yet may be
+	 * in the project's. */
+	if (t->name && looks_like_file(t->name)) {
 		t->file = t->name;
 		t->name = NULL;
 		words_free(&t->words);
+		return 0;
 	}
+	take_project_file(t);
+	return t->file ? project_enter(t->file, f) : 0;
 }
 
 int
 target_resolve(const struct cli *cli, const json_t *named, struct target *ret, struct failure *f)
 {
 	*ret = target_of_instance(cli->instance_name);
-	read_command_line(cli, named, ret);
+	if (read_command_line(cli, named, ret) && find_project(cli, ret, f) < 0)
+		return -1;
 	if (ret->words.failed || ret->strings.failed)
 		return failure_set(f, CLI_SYSTEM, "out of memory");
 	switch (cli->all ? NEED_NOTHING : cli->verb->need) {
 	case NEED_NOTHING:
+	case NEED_PROJECT:
 		break;
+	case NEED_OWNER:
+		return ret->kind == RESOLVED_NEW ? target_connect(cli, ret, f) : 0;
 	case NEED_LOOKUP:
-		look_up_name(cli, ret);
-		break;
+		return look_up_name(cli, ret, f);
 	case NEED_MASTER_UNLESS_STOPPED:
 		look_up(cli, ret, true);
-		return ret->kind == RESOLVED_STOPPED ? 0 : target_connect(cli, ret, f);
+		mention_project(cli, ret);
+		return target_is_down(ret) ? 0 : target_connect(cli, ret, f);
 	case NEED_MASTER:
 		return target_connect(cli, ret, f);
 	}

@@ -1,6 +1,9 @@
 /*
  * resolve: turns a command line into its target. Handlers act on the target, and pass it to each other;
  * none of them interprets names, -i or -c again.
+ *
+ * -i and -c come first. Then comes the project that the user is in (start/project.h), if it has the name or
+ * if there is no name. Any other name is looked up in all instances.
  */
 #ifndef BROOD_CLI_RESOLVE_H
 #define BROOD_CLI_RESOLVE_H
@@ -17,6 +20,7 @@ enum resolved_kind {
 	RESOLVED_INSTANCE, /* a master that runs, or at least holds its socket */
 	RESOLVED_ELSEWHERE, /* one that runs in a run directory where this command does not look */
 	RESOLVED_STOPPED, /* a saved instance without a master, or an app of one */
+	RESOLVED_NEW, /* a project that has to start from its file, or an app of one */
 	RESOLVED_NOTHING, /* also if the verb does not need to know */
 };
 
@@ -24,6 +28,11 @@ enum resolved_kind {
 struct target {
 	enum resolved_kind kind;
 	const char *file; /* the project's configuration */
+	bool is_here; /* the target is the project that the user is in, or part of it */
+	bool is_outside; /* the user is in a project that does not have the name */
+	/* From project_find_master(), if the master runs another release than that of the file. */
+	const char *release_file, *release_directory;
+	const struct rundir_places *places; /* where its master is; NULL: where all are */
 	const char *instance_name; /* only this instance counts */
 	struct instance instance; /* has a client if exactly one master that answers is meant */
 	struct saved saved; /* has a name if the lookup found a saved instance */
@@ -56,7 +65,9 @@ void target_look_up(const struct cli *cli, struct target *t);
 enum resolved_kind target_kind_of(const struct cli *cli, const char *name);
 /* If the target has no master that this command can reach, replaces f with how to reach it. */
 void target_explain(const struct target *t, struct failure *f);
-/* Returns true if no app or instance is singled out. */
+/* Returns true if the target is known to have no master. */
+bool target_is_down(const struct target *t);
+/* Returns true if no app, instance or project is singled out. */
 bool target_is_everything(const struct target *t);
 /* Returns the search scope for masters. It borrows from both arguments. */
 struct instance_scope target_scope(const struct cli *cli, const struct target *t);

@@ -73,7 +73,7 @@ static const struct verb verbs[] = {
         "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
         "With -c, runs the apps in FILE. Without COMMAND, runs ./brood.conf or ./Procfile for "
         "development, or a demo server if there is neither.",
-        cmd_run, NEED_NOTHING, TARGET_COMMAND, PROGRAM, 0, ANY_NUMBER, false},
+        cmd_run, NEED_PROJECT, TARGET_COMMAND, PROGRAM, 0, ANY_NUMBER, false},
     {"start", NULL, "[APP... | [--] [COMMAND [ARG...]]]",
         "run a program in the background, or start a stopped app",
         "  brood start -- node app.js    start a program\n"
@@ -89,7 +89,7 @@ static const struct verb verbs[] = {
     {"status", ps, "[APP]", "show an app's workers",
         "With several instances and no APP, prints one line per app, like `brood ls`. Exits "
         "with 0 if all apps are healthy, 1 if one is not, and 3 if no master is running.",
-        cmd_status, NEED_NOTHING, TARGET_APP, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+        cmd_status, NEED_PROJECT, TARGET_APP, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
     {"top", NULL, "", "watch all apps live",
         "Shows CPU, memory, requests, connections and queues, updated every two seconds. You "
         "can sort and filter the apps, follow an app's log, or restart it. Press `q` to quit. "
@@ -110,7 +110,7 @@ static const struct verb verbs[] = {
         "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
         "instance named by -i, then ./brood.conf, then the system-wide file. If no master is "
         "running it, one is started in the background.",
-        cmd_apply, NEED_NOTHING, TARGET_FILE, WITH(CONFIG) | WITH(DRY_RUN) | WAITS, 0, 1, false},
+        cmd_apply, NEED_PROJECT, TARGET_FILE, WITH(CONFIG) | WITH(DRY_RUN) | WAITS, 0, 1, false},
     {"reload", NULL, "[APP...]", "replace the workers with zero downtime",
         "Rereads the configuration and replaces every worker, even if nothing has changed. If "
         "a new worker fails to start, the old ones keep running and brood prints the reason. "
@@ -149,8 +149,8 @@ static const struct verb verbs[] = {
         "Without APP, enables everything that `brood start` has started. brood installs a "
         "systemd unit: a system unit for root, a user unit for anyone else. Without systemd, "
         "it prints a crontab line.",
-        cmd_enable, NEED_NOTHING, TARGET_APP, WITH(FORCE), 0, 1, false},
-    {"disable", NULL, "[APP]", "stop starting an app at boot", NULL, cmd_disable, NEED_NOTHING,
+        cmd_enable, NEED_OWNER, TARGET_APP, WITH(FORCE), 0, 1, false},
+    {"disable", NULL, "[APP]", "stop starting an app at boot", NULL, cmd_disable, NEED_OWNER,
         TARGET_APP, 0, 0, 1, false},
     {"scale", NULL, "[APP] N|+N|-N", "change the number of workers",
         "APP is optional if the instance has only one app.", cmd_scale, NEED_MASTER, TARGET_APP,
@@ -175,18 +175,18 @@ static const struct verb verbs[] = {
     {"logs", tail, "[APP[.SLOT]...]", "show an app's output",
         "Without APP, shows the output of all apps. Older lines are read from the log files, "
         "which also works for an app that is no longer running.",
-        cmd_logs, NEED_NOTHING, TARGET_SLOT,
+        cmd_logs, NEED_PROJECT, TARGET_SLOT,
         WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) | WITH(LEVEL) |
             WITH(GREP) | WITH(ERR) | WITH(OUT),
         0, ANY_NUMBER, false},
     {"events", NULL, "[APP...]", "show starts, crashes and reloads",
-        "Without APP, shows the events of all apps.", cmd_events, NEED_NOTHING, TARGET_APP,
+        "Without APP, shows the events of all apps.", cmd_events, NEED_PROJECT, TARGET_APP,
         WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL), 0, ANY_NUMBER, false},
     {"why", NULL, "[APP[.SLOT]]", "explain why a worker crashed or is not running",
         "Shows the state of the workers, the latest crash with the worker's last words (the "
         "end of its standard error), and what happens next. --verbose adds every recorded exit "
         "and state change. Without APP, summarizes all apps.",
-        cmd_why, NEED_NOTHING, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
+        cmd_why, NEED_PROJECT, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
     {"stack", NULL, "APP[.SLOT]", "show where workers are right now",
         "Prints the stack of each worker without stopping it, the most suspicious thread first. "
         "Node.js, libbrood and Java need nothing installed. Python needs py-spy, Ruby needs "
@@ -214,13 +214,13 @@ static const struct verb verbs[] = {
         "found.",
         cmd_exec, NEED_MASTER, TARGET_APP_COMMAND, WITH(TIMEOUT), 1, ANY_NUMBER, false},
     {"check", NULL, "[FILE]", "check a configuration file for errors",
-        "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_NOTHING,
+        "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
         TARGET_FILE, WITH(CONFIG), 0, 1, false},
     {"config", NULL, "[FILE]", "print the effective configuration",
         "With FILE, prints that file as brood understands it, including all defaults. Without "
         "FILE, prints the running master's settings that differ from the defaults, or the "
         "default file if no master is running.",
-        cmd_config, NEED_NOTHING, TARGET_FILE, WITH(CONFIG) | WITH(TIMEOUT), 0, 1, false},
+        cmd_config, NEED_PROJECT, TARGET_FILE, WITH(CONFIG) | WITH(TIMEOUT), 0, 1, false},
     {"doctor", NULL, "[FILE]", "check this system for problems",
         "Checks the kernel, this shell's limits and privileges, the configuration (FILE or the "
         "default file) and any running masters. --verbose lists every check. Exits with 0 "
@@ -251,7 +251,7 @@ static const struct verb verbs[] = {
         "Empties the log file, deletes its rotated copies, and clears the lines that the master "
         "keeps in memory. Without APP, clears the logs of all apps. A file that several apps "
         "share is cleared only for all of them together.",
-        cmd_flush, NEED_NOTHING, TARGET_APP, WITH(TIMEOUT), 0, ANY_NUMBER, false},
+        cmd_flush, NEED_PROJECT, TARGET_APP, WITH(TIMEOUT), 0, ANY_NUMBER, false},
     {"reopen", NULL, "", "reopen the log files, after external log rotation", NULL, cmd_reopen,
         NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
     {"help", NULL, "[TOPIC]", "show this list, a command, a key or a manual", NULL, cmd_help,

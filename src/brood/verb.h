@@ -75,6 +75,8 @@ struct flag {
 /* What a verb needs of its target before its handler runs. */
 enum verb_need {
 	NEED_NOTHING,
+	NEED_OWNER, /* the instance of an app that is named; without a name, all instances */
+	NEED_PROJECT, /* the instance or file of the project that the user is in */
 	NEED_LOOKUP, /* what the name stands for, running or not */
 	NEED_MASTER, /* a connection */
 	NEED_MASTER_UNLESS_STOPPED,

@@ -27,6 +27,7 @@
 #include "broodd/httpd.h"
 #include "broodd/links.h"
 #include "broodd/manager.h"
+#include "broodd/origin.h"
 #include "broodd/output/output.h"
 #include "broodd/ownconf.h"
 #include "lib/conf/conftext.h"
@@ -635,9 +636,12 @@ configure_again(struct loop *l, const char *app, const struct rollout_wish *wish
 	if (request == 0)
 		request = loop_next_request(l);
 	manager_reloading(l, request);
+	origin_follow(l, request);
 	r = read_and_configure(l, app, wish ? wish : &plain_rollout, request, e);
-	if (r < 0)
+	if (r < 0) {
 		manager_reload_failed(l, request, e->text);
+		(void)origin_settle(l, request, false);
+	}
 	return r;
 }
 
@@ -700,11 +704,13 @@ configure_apply(struct loop *l, const struct changes *changes, request_id reques
 	if (request == 0)
 		request = loop_next_request(l);
 	manager_reloading(l, request);
+	origin_follow(l, request);
 	warn_unchangeable(l, changes->conf);
 	r = configure_apps(l, changes->conf, changes, &plain_rollout, request, e);
 	if (r < 0) {
 		tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
 		manager_reload_failed(l, request, e->text);
+		(void)origin_settle(l, request, false);
 		return as_refusal(l, r);
 	}
 	share_kept_apps(l, changes);

@@ -15,6 +15,8 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/manager.h \
 	src/broodd/master.c \
 	src/broodd/master.h \
+	src/broodd/origin.c \
+	src/broodd/origin.h \
 	src/broodd/ownconf.c \
 	src/broodd/ownconf.h \
 	src/broodd/perform.c \

@@ -36,6 +36,7 @@
 #include "broodd/httpd.h"
 #include "broodd/links.h"
 #include "broodd/manager.h"
+#include "broodd/origin.h"
 #include "broodd/ownconf.h"
 #include "broodd/perform.h"
 #include "broodd/releases.h"
@@ -184,6 +185,8 @@ static const struct control_host control_host = {
     .plan_changes = configure_plan,
     .apply_changes = configure_apply,
     .upgrade = upgrade_begin,
+    .move = origin_move,
+    .drop_unused_move = origin_drop_unused,
     .add_source = ownconf_add_served,
     .before_writing = recovery_commit,
 };
@@ -425,6 +428,7 @@ finish(struct loop *l)
 	httpd_done(l);
 	if (l->control)
 		control_done(l);
+	origin_done(l);
 	interception_done(l);
 	ports_done(l);
 	forking_done(l);

@@ -26,6 +26,7 @@ struct master {
 	struct httpd *httpd; /* httpd.c */
 	struct recovery *recovery; /* recovery.c */
 	struct filewatch *filewatches; /* filewatch.c: a list */
+	struct origin *origin; /* origin.c; NULL until the first move */
 	struct ownconf *ownconf; /* ownconf.c; restore.c owns it */
 	struct saver *saver; /* saver.c */
 	struct upgrade *upgrade; /* upgrade.c: the one under way */

@@ -16,6 +16,7 @@
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
+#include "broodd/origin.h"
 #include "broodd/ownconf.h"
 #include "broodd/worker/tracked.h"
 #include "lib/conf/instancefile.h"
@@ -257,7 +258,7 @@ is_settled(const struct app *a)
 	return !a->ops && !is_trying;
 }
 
-/* An instance from a file is saved once. Returns true if there was something new to save. */
+/* An instance from a file is saved once per origin. Returns true if there was something new to save. */
 static bool
 save_if_changed(struct saver *s, bool has_succeeded)
 {
@@ -294,6 +295,8 @@ saver_deliver(struct loop *l, const struct action *reply)
 	bool is_start = s && reply->reply.request == s->start_request, has_saved;
 	struct action copy = *reply;
 
+	if (origin_settle(l, reply->reply.request, reply->reply.code == REPLY_DONE) && s)
+		s->has_tried = false;
 	/* An instance that has started in part and keeps running is saved too. */
 	if (!s || (is_start ? l->core->failed_start : reply->reply.code != REPLY_DONE)) {
 		replies_deliver(l, reply);

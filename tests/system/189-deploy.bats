@@ -238,6 +238,119 @@ watchers_are() {
 	log_count_is 'job.py: reloading' 2
 }
 
+# brood_in DIRECTORY ARG...: runs brood there
+brood_in() {
+	(cd "$T/$1" && brood "${@:2}")
+}
+
+# site NAME: writes a project whose app is called web
+site() {
+	mkdir -p "$T/$1/lib"
+	printf '#!/bin/sh\nRELEASE=%s exec badworker\n' "$1" > "$T/$1/serve"
+	chmod +x "$T/$1/serve"
+	printf '[app:web]\ncommand = ./serve\nworkers = 1\nlisten = unix:%s\nstall_after = 10s\n' \
+		"$T/$1.sock" > "$T/$1/brood.conf"
+}
+
+@test "a name means the app of the project you are in, whether or not it runs" {
+	site production
+	site staging
+	brood_in production deploy
+	live=$(brood_in production pid web)
+	# Staging has never run.
+	run -0 brood_in staging/lib stop web
+	[ "$output" = "web: not running" ]
+	run -0 brood_in staging stop 'w*'
+	run -3 brood_in staging status
+	run -3 brood_in staging status web
+	run -1 brood_in staging delete web
+	for words in 'reload web' reload 'kill web.0' 'scale 2' shutdown logs 'why web' 'enable web'; do
+		# shellcheck disable=SC2086 # these are several words
+		run -69 brood_in staging $words
+		[[ $output == *"no master is running for ./brood.conf"* ]]
+	done
+	brood_in staging/lib deploy web
+	brood_in staging/lib env web.0 | grep -qx RELEASE=staging
+	brood_in staging/lib restart 'w*'
+	brood_in staging/lib reload
+	brood_in staging/lib check
+	[ "$(brood_in staging status --json | jq -r .name)" = staging ]
+	[ "$(brood_in staging ls --json | jq '.apps | length')" = 2 ]
+	[ "$(brood_in staging pid -i brood web)" = "$live" ]
+	# A file with errors, while the project runs, is saved, and is neither.
+	echo 'no_such_key = 1' >> staging/brood.conf
+	brood_in staging stop web
+	brood_in staging shutdown
+	brood_in staging stop web
+	brood delete -i staging
+	brood_in staging stop web
+	[ "$(brood_in production pid web)" = "$live" ]
+	# A name that the project lacks is looked up everywhere.
+	printf '[app:other]\ncommand = badworker\n' > staging/brood.conf
+	run -0 --separate-stderr brood_in staging pid web
+	[ "$output" = "$live" ]
+	[[ $stderr == *"web belongs to $T/production/"*brood.conf* ]]
+}
+
+@test "the search for a project skips the files of other users" {
+	need_root
+	site production
+	site staging
+	brood_in production deploy
+	chown 65534 staging/brood.conf
+	[ "$(brood_in staging/lib pid web)" = "$(brood_in production pid web)" ]
+}
+
+@test "a deploy from a release directory makes it serve, and is saved only if it succeeds" {
+	for n in 1 2 4 5 6; do release shop $n; done
+	release shop 3 'exit 3'
+	rm shop/current
+	brood_in shop/releases/1 deploy
+	brood_in shop/releases/2 deploy
+	serves shop 2
+	run -1 brood_in shop/releases/3 deploy
+	run -0 brood_in shop/releases/4 apply --dry-run
+	[[ $output == *"reload  shop"* ]]
+	brood reload shop
+	serves shop 2
+	brood shutdown
+	brood start shop
+	serves shop 2
+	brood_in shop/releases/4 apply
+	serves shop 4
+	brood_in shop/releases/5 deploy -i brood
+	serves shop 5
+	brood shutdown
+	brood_in shop/releases/6 deploy shop
+	serves shop 6
+	brood_in shop/releases/1 deploy shop
+	serves shop 1
+	[ "$(brood ls --json | jq -c '[.apps[].instance]')" = '["brood"]' ]
+}
+
+@test "a master keeps following current, also for a shell that the link has left behind" {
+	release shop 1
+	deploy shop
+	release shop 2
+	brood_in shop/releases/2 deploy
+	serves shop 2
+	cd shop/current
+	release shop 3
+	brood deploy
+	serves shop 3
+}
+
+@test "unrelated projects in a directory called releases stay apart" {
+	release shop 1
+	release blog 2
+	rm shop/current
+	mv blog/releases/2 shop/releases/
+	brood_in shop/releases/1 deploy
+	run -69 brood_in shop/releases/2 reload
+	run brood_in shop/releases/2 deploy
+	serves shop 1
+}
+
 @test "root lists the apps of all users" {
 	need_root
 	need setpriv unshare

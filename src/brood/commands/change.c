@@ -123,10 +123,10 @@ print_summary(const struct cli *cli, struct target *t, const char *app, const js
 }
 
 static void
-add_instance(const struct target *t, char *buf, size_t size)
+add_instance(const struct cli *cli, const struct target *t, char *buf, size_t size)
 {
 	*buf = '\0';
-	if (t->instance_name)
+	if (cli->instance_name || (t->instance_name && !t->is_here))
 		(void)snprintf(buf, size, " -i %s", t->instance_name);
 }
 
@@ -189,7 +189,7 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 	const char *named = find_named_slot(str_text(&f->text), slot, sizeof(slot));
 
 	suspect = named ? named : suspect;
-	add_instance(t, with, sizeof(with));
+	add_instance(cli, t, with, sizeof(with));
 	if (interrupt_pending())
 		failure_set(
 		    f, CLI_FAILED, "interrupted; the %s continues in the background", ch->method);
@@ -306,6 +306,17 @@ put_list(json_t *params, const char *name, const char *const *items)
 		(void)json_object_set_new(params, name, list);
 }
 
+/* Makes the master read the target's file, if that is in another release than its own. Returns params. */
+static json_t *
+add_release(json_t *params, const struct target *t)
+{
+	if (t->release_file) {
+		(void)json_object_set_new(params, "file", json_shown(t->release_file));
+		(void)json_object_set_new(params, "directory", json_shown(t->release_directory));
+	}
+	return params;
+}
+
 /* Puts the edit into the request or, for an earlier master, into its file. Returns 0, or -1 with f. */
 static int
 add_edit(const struct cli *cli, struct target *t, struct change *ch, const struct conf_edit *edit, struct str *before,
@@ -360,7 +371,7 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 		    .directory = directory,
 		    .environ = cli->update_env && !env.items ? none : (const char *const *)env.items,
 		    .variables = cli->variables.items};
-	ch->params = json_pack("{s:b}", "update_env", cli->update_env);
+	ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
 	if (cli->canary > 0)
 		(void)json_object_set_new(
 		    ch->params, "canary", json_integer((json_int_t)cli->canary));
@@ -469,7 +480,7 @@ int
 apply_to_master(const struct cli *cli, struct target *t)
 {
 	return perform(cli, t, &(struct change){.method = "apply",
-	                        .params = json_pack("{s:b}", "dry_run", cli->dry_run),
+	                        .params = add_release(json_pack("{s:b}", "dry_run", cli->dry_run), t),
 	                        .waits = !cli->dry_run,
 	                        .summary = !cli->dry_run});
 }
@@ -499,7 +510,7 @@ cmd_restart(const struct cli *cli, struct target *t)
 {
 	struct change ch = {.method = "restart", .app = t->app, .waits = true, .summary = true};
 
-	if (t->kind == RESOLVED_STOPPED)
+	if (target_is_down(t))
 		return savedverb_start(cli, t);
 	if (t->slot != TARGET_ALL_SLOTS)
 		return restart_slot(cli, t, t->app, t->slot);
@@ -549,7 +560,7 @@ report_open_ports(const struct cli *cli, struct target *t, const char *app)
 		str_add(&addresses, i > 0 ? ", " : "");
 		overview_add_address(&addresses, listener);
 	}
-	add_instance(t, with, sizeof(with));
+	add_instance(cli, t, with, sizeof(with));
 	if (addresses.len > 0 && cli->close_ports) {
 		code = CLI_FAILED;
 		cli_fail(cli, code,
@@ -580,7 +591,7 @@ stop_app(const struct cli *cli, struct target *t, const char *app)
 int
 cmd_stop(const struct cli *cli, struct target *t)
 {
-	if (t->kind == RESOLVED_STOPPED)
+	if (target_is_down(t))
 		return savedverb_stop(cli, t);
 	if (t->name)
 		return stop_app(cli, t, t->name);

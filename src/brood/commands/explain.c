@@ -751,7 +751,7 @@ cmd_why(const struct cli *cli, struct target *t)
 	int code = CLI_SYSTEM;
 	json_t *why;
 
-	if (!t->name && !cli->json && explain_all(cli, t, &code))
+	if (!t->name && !cli->json && !target_is_down(t) && explain_all(cli, t, &code))
 		return code;
 	if (target_connect(cli, t, &f) < 0)
 		return cli_fail_done(cli, &f);

@@ -415,6 +415,19 @@ show_all(const struct cli *cli, const struct instance_list *l)
 	return code;
 }
 
+static void
+keep_project(struct instance_list *l, const struct target *t)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < l->len; i++)
+		if (t->instance_name && strcmp(l->items[i].name, t->instance_name) == 0)
+			l->items[kept++] = l->items[i];
+		else
+			instance_done(&l->items[i]);
+	l->len = kept;
+}
+
 /* Fills l, and shows all apps unless exactly one master runs: returns the exit code. Else returns -1, with
  * that master in t->instance if there is one. */
 static int
@@ -424,11 +437,13 @@ status_of_all(const struct cli *cli, struct target *t, struct instance_list *l)
 	struct failure ignored = {0};
 	size_t n;
 
-	if (instance_list_scan(cli_scope(cli), NULL, true, l, &ignored) < 0) {
+	if (instance_list_scan(target_scope(cli, t), t->instance_name, true, l, &ignored) < 0) {
 		failure_done(&ignored);
 		return -1;
 	}
 	stopped_add(cli, l);
+	if (t->is_here)
+		keep_project(l, t);
 	n = instance_list_count(l, &last);
 	if (n > 1 || (n == 0 && stopped_any(l)))
 		return show_all(cli, l);
@@ -503,7 +518,7 @@ cmd_status(const struct cli *cli, struct target *t)
 	struct instance_list all = {0};
 	int code;
 
-	if (!target_is_everything(t))
+	if (t->name || cli->instance_name)
 		return status_of_one(cli, t, NULL);
 	code = status_of_all(cli, t, &all);
 	if (code < 0)
@@ -542,7 +557,7 @@ cmd_version(const struct cli *cli, struct target *t)
 
 	if (!cli->json)
 		printf("brood %s\n", PACKAGE_VERSION);
-	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &f) == 0)
+	if (target_connect(cli, t, &f) == 0)
 		hello = client_hello(t->instance.client);
 	else if (cli->instance_name || f.exit_code == CLI_FAILED)
 		code = cli_fail_with(cli, &f);

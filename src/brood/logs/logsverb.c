@@ -346,6 +346,8 @@ logs_find_ended(struct stream *st, const struct target *t)
 	int code = -1;
 	char *path;
 
+	if (t->kind == RESOLVED_NEW)
+		return -1;
 	if (saved_list_scan(st->cli, &all, &ignored) < 0)
 		failure_done(&ignored);
 	s = name ? find_saved(&all, name) : NULL;

@@ -4,7 +4,6 @@
  */
 #include <stdio.h>
 #include <string.h>
-#include <unistd.h>
 
 #include "brood/cli.h"
 #include "brood/commands.h"
@@ -120,7 +119,7 @@ use_file(const struct cli *cli, struct target *t, int (*to_master)(const struct 
 		return refuse_without_file(cli);
 	r = project_find_master(cli, t, &f);
 	if (r == 0)
-		return start_master(cli, t, is_default && strcmp(t->file, PROJECT_FILE) != 0);
+		return start_master(cli, t, is_default);
 	if (r < 0 || instance_get_status(&t->instance, 0, &f) < 0)
 		return cli_fail_done(cli, &f);
 	if (!json_is_true(json_object_get(t->instance.status, "adhoc")))
@@ -144,35 +143,43 @@ deploy_instance(const struct cli *cli, struct target *t)
 }
 
 static int
-deploy_file(const struct cli *cli, struct target *t)
+refuse_changes(const struct cli *cli)
 {
-	if (cli_changes_app(cli))
-		return cli_fail(cli, CLI_USAGE,
-		    "-e, --set and --update-env need an app that has no file; edit the file instead");
-	return use_file(cli, t, deploy_instance);
+	return cli_fail(cli, CLI_USAGE,
+	    "-e, --set and --update-env need an app that has no file; edit the file instead");
 }
 
-/* An app that is new in ./brood.conf is not known yet. */
 static int
-deploy_new_app(const struct cli *cli, struct target *t)
+deploy_file(const struct cli *cli, struct target *t)
 {
-	const char *name = t->name;
-	struct conf *conf = conffile_load(PROJECT_FILE, NULL);
-	bool has_app = conf && conf_find_app(conf, name);
+	return cli_changes_app(cli) ? refuse_changes(cli) : use_file(cli, t, deploy_instance);
+}
+
+/* The master need not know the app yet. */
+static int
+deploy_from_file(const struct cli *cli, struct target *t)
+{
+	struct conf *conf = t->file && !t->is_here ? conffile_load(t->file, NULL) : NULL;
+	bool has_app = t->is_here || (conf && conf_find_app(conf, t->name));
 	struct failure f = {0};
 	int r;
 
 	conf_unref(conf);
 	if (!has_app) {
-		cli_fail(cli, CLI_FAILED, "there is no app or file \"%s\": see `brood ls`", name);
+		cli_fail(cli, CLI_FAILED, "there is no app or file \"%s\": see `brood ls`", t->name);
 		cli_hint(cli, "to deploy a program: brood deploy -- COMMAND");
 		return CLI_FAILED;
 	}
-	t->file = PROJECT_FILE;
 	r = project_find_master(cli, t, &f);
 	if (r < 0)
 		return cli_fail_done(cli, &f);
-	return r > 0 ? deploy_to_master(cli, t, name, NULL) : deploy_file(cli, t);
+	if (r > 0)
+		return deploy_to_master(cli, t, t->name, NULL);
+	if (cli_changes_app(cli))
+		return refuse_changes(cli);
+	session_resolve_path();
+	t->kind = RESOLVED_NEW;
+	return savedverb_start(cli, t);
 }
 
 /* A master has to run before it can take changed variables or settings. */
@@ -202,14 +209,12 @@ deploy_named(const struct cli *cli, struct target *t)
 
 	if (t->kind == RESOLVED_STOPPED)
 		return deploy_stopped(cli, t);
+	if (t->name && (t->is_here || t->kind == RESOLVED_NOTHING))
+		return deploy_from_file(cli, t);
+	if (!t->name && t->file)
+		return deploy_file(cli, t);
 	if (t->instance.client)
 		return deploy_to_master(cli, t, t->kind == RESOLVED_APP ? t->name : NULL, NULL);
-	if (t->kind == RESOLVED_NOTHING && t->name)
-		return deploy_new_app(cli, t);
-	if (t->kind == RESOLVED_NOTHING && access(PROJECT_FILE, F_OK) == 0) {
-		t->file = PROJECT_FILE;
-		return deploy_file(cli, t);
-	}
 	if (instance_pick(target_scope(cli, t), t->name, &t->instance, &f) == 0)
 		failure_set(&f, CLI_NO_MASTER, "the master of %s does not answer",
 		    t->name ? t->name : t->instance_name);
@@ -228,7 +233,7 @@ cmd_deploy(const struct cli *cli, struct target *t)
 	    cli_describes_program(cli))
 		return cli_fail(
 		    cli, CLI_USAGE, "deploy takes a file, apps, or options followed by -- COMMAND");
-	if (t->name || (t->instance_name && !t->file))
+	if (t->name || (t->instance_name && !cli->config))
 		return deploy_named(cli, t);
 	return deploy_file(cli, t);
 }

@@ -4,11 +4,14 @@
  */
 #include "brood/start/project.h"
 
+#include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include "brood/cli.h"
 #include "brood/import/import.h"
@@ -16,10 +19,14 @@
 #include "brood/start/conffile.h"
 #include "brood/start/saved.h"
 #include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/conf/conftext.h"
 #include "lib/util/cwd.h"
+#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 
 #define DEFAULT_NAME "brood"
+#define TEXT_MAX     (1024 * 1024)
 
 bool
 project_is_procfile(const char *path)
@@ -36,9 +43,8 @@ is_same_file(const char *a, const char *b)
 	       x.st_ino == y.st_ino;
 }
 
-/* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */
-static char *
-file_of_master(struct instance *in)
+char *
+project_file_of(struct instance *in)
 {
 	struct failure ignored = {0};
 	bool has_file = in->state == INSTANCE_RUNNING &&
@@ -54,81 +60,7 @@ file_of_master(struct instance *in)
 	return path.data;
 }
 
-static bool
-runs_from(struct instance *in, const char *file)
-{
-	char *path = file_of_master(in);
-	bool same = is_same_file(path, file);
-
-	mem_free(path);
-	return same;
-}
-
-/* --- finding the master --------------------------------------------------------------------- */
-
-static int
-find_by_file(struct target *t, struct instance_scope scope, struct failure *f)
-{
-	struct instance_list l;
-	struct instance *found = NULL;
-	int r = 0;
-
-	if (instance_list_scan(scope, NULL, true, &l, f) < 0)
-		return -1;
-	for (size_t i = 0; i < l.len && r >= 0; i++) {
-		if (!runs_from(&l.items[i], t->file))
-			continue;
-		if (found)
-			r = failure_set(f, CLI_USAGE,
-			    "%s and %s both run from %s; choose one with -i NAME", found->name,
-			    l.items[i].name, t->file);
-		found = &l.items[i];
-	}
-	if (r == 0 && found) {
-		t->instance = instance_take(found);
-		r = 1;
-	}
-	instance_list_done(&l);
-	return r;
-}
-
-static int
-find_master(struct target *t, struct instance_scope scope, struct failure *f)
-{
-	if (!t->instance_name)
-		return find_by_file(t, scope, f);
-	if (instance_pick(scope, NULL, &t->instance, f) < 0) {
-		if (!t->file || f->exit_code != CLI_NO_MASTER)
-			return -1;
-		failure_done(f);
-		*f = (struct failure){0};
-		return 0;
-	}
-	if (!t->file || runs_from(&t->instance, t->file))
-		return 1;
-	return failure_set(f, CLI_USAGE, "%s runs from %s, not from %s", t->instance_name,
-	    text_of(t->instance.status, "config"), t->file);
-}
-
-int
-project_find_master(const struct cli *cli, struct target *t, struct failure *f)
-{
-	static char own_dir[PATH_MAX]; /* t->instance points to it */
-	const struct rundir_places own = {.at = {own_dir}, .len = 1, .own = 1, .is_given = true};
-	struct instance_scope scope = target_scope(cli, t);
-	int r = find_master(t, scope, f);
-	struct conf *conf = r == 0 ? conffile_load(t->file, NULL) : NULL;
-
-	if (conf && conf->master.run_dir) {
-		(void)snprintf(own_dir, sizeof(own_dir), "%s", conf->master.run_dir);
-		scope.places = &own;
-		r = find_master(t, scope, f);
-	}
-	conf_unref(conf);
-	return r;
-}
-
-/* --- naming --------------------------------------------------------------------------------- */
+/* --- releases ------------------------------------------------------------------------------- */
 
 /* Cuts an absolute path down to the project's directory. */
 static char *
@@ -170,6 +102,404 @@ directory_of(const char *file)
 	return path;
 }
 
+/* Returns true for DIR/current and DIR/releases/NAME. */
+static bool
+is_release(const char *directory)
+{
+	char *root = cut_to_root(mem_strdup(directory));
+	bool was_cut = root && strcmp(root, directory) != 0;
+
+	mem_free(root);
+	return was_cut;
+}
+
+static bool
+are_releases(const char *a, const char *b)
+{
+	return a && b && is_release(a) && is_release(b) && project_is_same(a, b);
+}
+
+bool
+project_is_other_release(const char *file, const char *other)
+{
+	char *a = directory_of(file), *b = directory_of(other);
+	bool is_other = strcmp(path_base(file), path_base(other)) == 0 && are_releases(a, b) &&
+	                !is_same_file(a, b);
+
+	mem_free(a);
+	mem_free(b);
+	return is_other;
+}
+
+static bool
+has_current_link(const char *file)
+{
+	char *root = cut_to_root(directory_of(file));
+	struct str path = {0};
+	struct stat st;
+	bool has_link;
+
+	str_addf(&path, "%s/current", root ? root : "");
+	has_link = root && lstat(str_text(&path), &st) == 0;
+	str_free(&path);
+	mem_free(root);
+	return has_link;
+}
+
+/* --- the project that the user is in -------------------------------------------------------- */
+
+/* Anybody can put a file, or a link to one, into /tmp. */
+static bool
+is_trusted(const char *path)
+{
+	struct stat link, st;
+
+	return lstat(path, &link) == 0 && (link.st_uid == 0 || link.st_uid == geteuid()) &&
+	       stat(path, &st) == 0 && (st.st_uid == 0 || st.st_uid == geteuid()) &&
+	       S_ISREG(st.st_mode);
+}
+
+char *
+project_search(void)
+{
+	char *directory, *slash;
+	struct str path = {0};
+
+	if (is_trusted(PROJECT_FILE))
+		return mem_strdup(PROJECT_FILE);
+	directory = cwd_as_named(getenv("PWD"));
+	while (directory && !path.data && (slash = strrchr(directory, '/'))) {
+		*slash = '\0';
+		str_addf(&path, "%s/%s", directory, path_base(PROJECT_FILE));
+		if (!is_trusted(str_text(&path)))
+			str_free(&path);
+	}
+	mem_free(directory);
+	return path.data;
+}
+
+int
+project_enter(const char *file, struct failure *f)
+{
+	char *directory;
+	const char *path;
+	int r = 0;
+
+	if (*file != '/')
+		return 0;
+	directory = directory_of(file);
+	if (!directory)
+		return failure_set(f, CLI_SYSTEM, "out of memory");
+	path = *directory ? directory : "/";
+	if (chdir(path) < 0 || setenv("PWD", path, 1) < 0)
+		r = failure_set(f, CLI_SYSTEM, "%s: %s", path, strerror(errno));
+	mem_free(directory);
+	return r;
+}
+
+/* A file with errors still tells which apps it is about. */
+static bool
+has_section(const char *file, const char *app)
+{
+	int fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	struct words keys = {0};
+	struct str text = {0};
+	char buf[4096];
+	bool has;
+
+	for (ssize_t n; fd >= 0 && text.len < TEXT_MAX && (n = read(fd, buf, sizeof(buf))) > 0;)
+		str_add_n(&text, buf, (size_t)n);
+	conf_text_list_keys(str_text(&text), app, &keys);
+	has = keys.len > 0;
+	words_free(&keys);
+	str_free(&text);
+	fd_close(&fd);
+	return has;
+}
+
+static bool
+has_app(const struct project *p, const char *app)
+{
+	return (p->apps.len > 0 && word_is(app, (const char *const *)p->apps.items)) ||
+	       (!p->conf && has_section(p->file, app));
+}
+
+bool
+project_has(const struct project *p, const char *name)
+{
+	char *app = target_split(NULL, name, &(int){0});
+	bool has = has_app(p, name) || (app && has_app(p, app));
+
+	free(app);
+	return has;
+}
+
+/* --- finding the instance ------------------------------------------------------------------- */
+
+/* How well an instance fits a project. Only the best fits count. */
+enum fit { FIT_NONE, FIT_RELEASE, FIT_FILE };
+
+/* other: the instance's file, or NULL. Unrelated projects can be in a directory called "releases" too, so
+ * the path alone is no evidence. */
+static enum fit
+fit_of(const struct project *p, const char *name, const char *other, const struct words *apps)
+{
+	const char *own_name = p->conf ? p->conf->master.name : NULL;
+	bool shares_app = false;
+
+	if (is_same_file(p->file, other))
+		return FIT_FILE;
+	if (!other || !project_is_other_release(p->file, other) ||
+	    (own_name && strcmp(own_name, name) != 0))
+		return FIT_NONE;
+	for (size_t i = 0; i < apps->len && !shares_app; i++)
+		shares_app = has_app(p, apps->items[i]);
+	return shares_app || has_current_link(p->file) ? FIT_RELEASE : FIT_NONE;
+}
+
+/* The instances that fit best so far. */
+struct candidates {
+	enum fit fit;
+	struct words names, apps;
+};
+
+static void
+consider(struct candidates *c, const struct project *p, const char *name, const char *file,
+    const struct words *apps)
+{
+	enum fit fit = fit_of(p, name, file, apps);
+
+	if (fit == FIT_NONE || fit < c->fit)
+		return;
+	if (fit > c->fit) {
+		words_free(&c->names);
+		words_free(&c->apps);
+	}
+	c->fit = fit;
+	words_add(&c->names, name);
+	words_add_from(&c->apps, apps, 0);
+}
+
+static void
+consider_running(struct candidates *c, const struct project *p, struct instance_list *l)
+{
+	for (struct instance *in = l->items; in && in < l->items + l->len; in++) {
+		char *file = project_file_of(in);
+		struct words apps = {0};
+		const json_t *app;
+		size_t i;
+
+		json_array_foreach(json_object_get(in->status, "apps"), i, app)
+		{
+			words_add(&apps, text_of(app, "name"));
+		}
+		consider(c, p, in->name, file, &apps);
+		words_free(&apps);
+		mem_free(file);
+	}
+}
+
+/* Returns the run directory that the file names, or NULL. It is valid until the next call. */
+static const struct rundir_places *
+own_places(const struct conf *conf)
+{
+	static char dir[PATH_MAX];
+	static const struct rundir_places own = {.at = {dir}, .len = 1, .own = 1, .is_given = true};
+
+	if (!conf || !conf->master.run_dir)
+		return NULL;
+	(void)snprintf(dir, sizeof(dir), "%s", conf->master.run_dir);
+	return &own;
+}
+
+/* Fills l with the masters in the usual places or, if the project has its master there, with those in its
+ * own run directory. Returns 0, or -1 with f. */
+static int
+find_running(struct project *p, struct instance_scope scope, struct instance_list *l,
+    struct candidates *c, struct failure *f)
+{
+	int r = instance_list_scan(scope, scope.instance_name, true, l, f);
+	struct failure ignored = {0};
+	struct instance_list own;
+
+	consider_running(c, p, l);
+	if (c->fit != FIT_NONE || !(scope.places = own_places(p->conf)))
+		return r;
+	(void)instance_list_scan(scope, scope.instance_name, true, &own, &ignored);
+	failure_done(&ignored);
+	consider_running(c, p, &own);
+	if (c->fit == FIT_NONE) {
+		instance_list_done(&own);
+		return r;
+	}
+	instance_list_done(l);
+	*l = own;
+	p->places = scope.places;
+	return 0;
+}
+
+/* A master that does not answer and is not saved may be this project's. */
+static void
+doubt_silent(struct project *p, const struct instance_list *l, const struct saved_list *saved)
+{
+	for (const struct instance *in = l->items; in && in < l->items + l->len; in++)
+		if (in->state == INSTANCE_SILENT && !saved_list_pick(saved, in->name, NULL))
+			failure_set(&p->doubt, in->why.exit_code, "%s: %s", in->name,
+			    str_text(&in->why.text));
+}
+
+/* Takes the only candidate as the project's instance, and frees c. */
+static void
+choose(struct project *p, struct candidates *c)
+{
+	p->has_several = c->names.len > 1;
+	if (p->has_several)
+		failure_set(&p->doubt, CLI_USAGE,
+		    "%s and %s both run from %s; choose one with -i NAME", c->names.items[0],
+		    c->names.items[1], p->file);
+	else if (c->fit != FIT_NONE &&
+	         (c->names.failed || !(p->instance = mem_strdup(c->names.items[0]))))
+		failure_set(&p->doubt, CLI_SYSTEM, "out of memory");
+	words_add_from(&p->apps, &c->apps, 0);
+	words_free(&c->names);
+	words_free(&c->apps);
+}
+
+static void
+load(const char *file, struct project *ret)
+{
+	*ret = (struct project){.file = file, .conf = conffile_load(file, NULL)};
+	for (size_t i = 0; ret->conf && i < ret->conf->apps_len; i++)
+		words_add(&ret->apps, ret->conf->apps[i]->name);
+}
+
+void
+project_open(const struct cli *cli, const char *file, struct project *ret)
+{
+	struct candidates c = {0};
+	struct saved_list saved = {0};
+	struct failure ignored = {0};
+	struct instance_list running;
+
+	load(file, ret);
+	(void)find_running(ret, cli_scope(cli), &running, &c, &ignored);
+	if (c.fit == FIT_NONE)
+		(void)saved_list_scan(cli, &saved, &ignored);
+	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
+		if (s->is_file && (!cli->instance_name || strcmp(cli->instance_name, s->name) == 0))
+			consider(&c, ret, s->name, s->command, &s->apps);
+	if (c.fit == FIT_NONE)
+		doubt_silent(ret, &running, &saved);
+	choose(ret, &c);
+	saved_list_done(&saved);
+	instance_list_done(&running);
+	failure_done(&ignored);
+}
+
+void
+project_done(struct project *p)
+{
+	conf_unref(p->conf);
+	words_free(&p->apps);
+	mem_free(p->instance);
+	failure_done(&p->doubt);
+}
+
+/* A shell that entered `current` before the link moved is in an old release without knowing it. */
+static bool
+is_left_behind(const char *file, const char *master_file)
+{
+	char *directory = directory_of(master_file), *own = directory_of(file);
+	const char *pwd = getenv("PWD");
+	bool is_behind = pwd && directory && strcmp(pwd, directory) == 0 && is_same_file(own, ".");
+
+	mem_free(directory);
+	mem_free(own);
+	return is_behind;
+}
+
+/* If the master runs another release, notes where it has to go. It keeps a start directory that is no
+ * release. Returns 0, or -1 with f. */
+static int
+note_release(struct target *t, struct failure *f)
+{
+	char *file = project_file_of(&t->instance), *directory = directory_of(t->file);
+	const char *started_in = text_of(t->instance.status, "directory");
+	struct str path = {0};
+
+	if (file && directory && project_is_other_release(t->file, file) &&
+	    !is_left_behind(t->file, file)) {
+		str_addf(&path, "%s/%s", directory, path_base(t->file));
+		t->release_file = target_keep(t, path.data);
+		t->release_directory =
+		    target_keep(t, are_releases(started_in, directory) ? directory : started_in);
+	}
+	t->strings.failed |= !file || !directory;
+	str_free(&path);
+	mem_free(directory);
+	mem_free(file);
+	return t->strings.failed ? failure_set(f, CLI_SYSTEM, "out of memory") : 0;
+}
+
+static int
+find_by_file(const struct cli *cli, struct target *t, struct failure *f)
+{
+	struct candidates c = {0};
+	struct instance_list l;
+	struct project p;
+	int r;
+
+	load(t->file, &p);
+	r = find_running(&p, target_scope(cli, t), &l, &c, f);
+	choose(&p, &c);
+	if (r == 0 && p.doubt.exit_code)
+		r = failure_set(f, p.doubt.exit_code, "%s", str_text(&p.doubt.text));
+	for (size_t i = 0; r == 0 && p.instance && i < l.len; i++)
+		if (l.items[i].status && strcmp(l.items[i].name, p.instance) == 0) {
+			t->instance = instance_take(&l.items[i]);
+			r = 1;
+		}
+	instance_list_done(&l);
+	project_done(&p);
+	return r;
+}
+
+/* The user's word is enough to make another release the same project. */
+static int
+find_by_name(const struct cli *cli, struct target *t, struct failure *f)
+{
+	char *file;
+	bool is_own;
+
+	if (instance_pick(target_scope(cli, t), NULL, &t->instance, f) < 0) {
+		if (!t->file || f->exit_code != CLI_NO_MASTER)
+			return -1;
+		failure_done(f);
+		*f = (struct failure){0};
+		return find_by_file(cli, t, f);
+	}
+	if (!t->file)
+		return 1;
+	file = project_file_of(&t->instance);
+	is_own = file && (is_same_file(t->file, file) || project_is_other_release(t->file, file));
+	mem_free(file);
+	return is_own ? 1
+	              : failure_set(f, CLI_USAGE, "%s runs from %s, not from %s", t->instance_name,
+	                    text_of(t->instance.status, "config"), t->file);
+}
+
+int
+project_find_master(const struct cli *cli, struct target *t, struct failure *f)
+{
+	int r;
+
+	instance_done(&t->instance);
+	r = t->instance_name ? find_by_name(cli, t, f) : find_by_file(cli, t, f);
+	return r > 0 && t->file && note_release(t, f) < 0 ? -1 : r;
+}
+
+/* --- naming --------------------------------------------------------------------------------- */
+
 /* Returns true if other, which may be NULL, is this file, or this file in another release. */
 static bool
 is_own_file(const char *file, const char *other)
@@ -200,7 +530,7 @@ list_names(const struct cli *cli, const char *own, json_t *names)
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (size_t i = 0; i < running.len; i++) {
 		struct instance *in = &running.items[i];
-		char *file = file_of_master(in);
+		char *file = project_file_of(in);
 
 		/* A master that does not answer may be this project's. Its name makes the start fail,
 		 * whereas another would start the apps twice. */

@@ -1,6 +1,6 @@
 /*
- * project: a project is its configuration file. This finds the master that runs from a file, and
- * names the instance of one that has none yet.
+ * project: a project is its configuration file, in any of its releases. This finds the project that the
+ * user is in and the instance of a project, and names the instance of one that has none yet.
  */
 #ifndef BROOD_START_PROJECT_H
 #define BROOD_START_PROJECT_H
@@ -8,19 +8,50 @@
 #include <stdbool.h>
 
 #include "brood/start/naming.h"
+#include "lib/client/rpcclient.h"
+#include "lib/util/words.h"
 
 struct cli;
 struct conf;
-struct failure;
+struct instance;
+struct rundir_places;
 struct target;
 
 #define PROJECT_FILE     "./brood.conf"
 #define PROJECT_PROCFILE "./Procfile"
 
+/* A file, and what is known of its instance. */
+struct project {
+	const char *file;
+	struct conf *conf; /* NULL if the file has errors */
+	struct words apps; /* of the file, and of the running or saved instance */
+	char *instance; /* its name; NULL if it has none, or if that is in doubt */
+	const struct rundir_places *places; /* if it runs in a directory of its own; else NULL */
+	struct failure doubt; /* has an exit code if several masters may be meant, or a silent one */
+	bool has_several;
+};
+
 bool project_is_procfile(const char *path);
+/* Returns the nearest brood.conf in the current directory or above that belongs to the user or to root:
+ * PROJECT_FILE, or an absolute path. Returns NULL if there is none. The caller frees it. */
+char *project_search(void);
+/* Makes the directory of such a file the current one, where its master has to start. Returns 0, or -1 with
+ * f. */
+int project_enter(const char *file, struct failure *f);
+/* Finds the instance of a file, which ret borrows. With -i, only that instance counts. Call project_done()
+ * afterward. */
+void project_open(const struct cli *cli, const char *file, struct project *ret);
+void project_done(struct project *p);
+/* Returns true if the project has the app, or the app of that slot. Works for a file with errors too. */
+bool project_has(const struct project *p, const char *name);
+/* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */
+char *project_file_of(struct instance *in);
+/* Returns true if both files are in different releases of one project, as the links point now. */
+bool project_is_other_release(const char *file, const char *other);
 
 /* Connects t->instance to the master that runs from t->file, or to the one that t names, which then has to
- * run from that file. Returns 1 if there is one, 0 if there is none, or -1 with f. */
+ * run from that file. If it runs another release, sets t->release_file and t->release_directory.
+ * Returns 1 if there is one, 0 if there is none, or -1 with f. */
 int project_find_master(const struct cli *cli, struct target *t, struct failure *f);
 /* Fills name with the instance name for t->file, whose content is conf. A brood.conf is called
  * "brood", or after its directory if another project has that name. */

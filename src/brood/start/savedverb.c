@@ -65,7 +65,8 @@ mention_replaced(const struct cli *cli, const struct saved *old)
 
 	if (!old->name || old->fault || saved_load(saved_run_dir(cli), old->name, &s) < 0)
 		return;
-	if (differs(old->command, s.command) ||
+	if ((differs(old->command, s.command) &&
+	        !(s.is_file && project_is_other_release(old->command, s.command))) ||
 	    (!s.is_file && differs(old->directory, s.directory))) {
 		cli_hint(cli, "This replaces the saved instance %s%s, which ran:", old->name,
 		    old->enabled ? ", also at boot" : "");
@@ -280,28 +281,52 @@ start_saved(const struct cli *cli, const struct saved *s, struct start *start)
 	return code;
 }
 
+static int
+start_target(const struct cli *cli, const struct target *t)
+{
+	struct start start = {0};
+
+	return t->kind == RESOLVED_NEW ? savedverb_start_file(cli, t, &start)
+	                               : start_saved(cli, &t->saved, &start);
+}
+
+/* Returns true if the app that was asked for does not start with its master. */
+static bool
+stays_stopped(const struct target *t)
+{
+	const struct conf_app *app;
+	struct conf *conf = NULL;
+	bool stays;
+
+	if (t->name && t->kind == RESOLVED_NEW)
+		conf = conffile_load(t->file, NULL);
+	else if (t->name && t->saved.is_file)
+		conf = saved_load_conf(&t->saved);
+	app = conf ? conf_find_app(conf, t->name) : NULL;
+	stays = app && !app->autostart;
+	conf_unref(conf);
+	return stays;
+}
+
 int
 savedverb_start(const struct cli *cli, struct target *t)
 {
-	const struct saved *s = &t->saved;
-	struct conf *conf = t->name && s->is_file ? saved_load_conf(s) : NULL;
-	const struct conf_app *app = conf ? conf_find_app(conf, t->name) : NULL;
-	bool stays_stopped = app && !app->autostart;
-	struct start start = {0};
 	struct failure f = {0};
 	json_t *documents;
-	int code;
+	int code, r;
 
-	conf_unref(conf);
-	if (!stays_stopped)
-		return start_saved(cli, s, &start);
-	/* The app that was asked for does not start with its master. */
+	if (!stays_stopped(t))
+		return start_target(cli, t);
 	documents = cli_hold_documents();
-	code = start_saved(cli, s, &start);
+	code = start_target(cli, t);
 	cli_pass_documents(cli, documents, code != CLI_OK);
 	if (code != CLI_OK)
 		return code;
-	return target_connect(cli, t, &f) < 0 ? cli_fail_done(cli, &f) : cmd_start_app(cli, t);
+	r = t->kind == RESOLVED_NEW ? project_find_master(cli, t, &f) : target_connect(cli, t, &f);
+	if (r < 0)
+		return cli_fail_done(cli, &f);
+	return t->instance.client ? cmd_start_app(cli, t)
+	                          : cli_fail(cli, CLI_NO_MASTER, "the master has exited");
 }
 
 /* Runs `broodd --stop-orphans`. A configuration that no longer loads is replaced by an empty one,
@@ -353,13 +378,15 @@ int
 savedverb_stop(const struct cli *cli, const struct target *t)
 {
 	const struct saved *s = &t->saved;
-	int code = stop_orphans(cli, s);
+	const char *name = s->name ? s->name : t->name ? t->name : t->file;
+	int code = s->name ? stop_orphans(cli, s) : CLI_OK;
 	json_t *doc;
 
 	if (code != CLI_OK)
 		return code;
 	if (!cli->json) {
-		printf("%s: not running\n", s->name);
+		term_put(stdout, name);
+		puts(": not running");
 		return CLI_OK;
 	}
 	doc = json_pack("{s:s}", "message", "not running");
@@ -630,7 +657,7 @@ delete_resolved(const struct cli *cli, struct target *t)
 		s = NULL;
 	}
 	if (s && saved_is_served(cli, s)) {
-		struct instance_scope scope = cli_scope(cli);
+		struct instance_scope scope = target_scope(cli, t);
 
 		instance_done(in);
 		scope.instance_name = s->name;
@@ -667,5 +694,8 @@ cmd_delete(const struct cli *cli, struct target *t)
 	}
 	if (t->kind == RESOLVED_NOTHING && !t->instance_name && strcmp(t->name, "all") == 0)
 		return delete_all(cli, &everything);
+	if (t->kind == RESOLVED_NEW)
+		return cli_fail(cli, CLI_FAILED, "%s is not running or saved; it is defined in %s",
+		    t->name, t->file);
 	return delete_resolved(cli, t);
 }

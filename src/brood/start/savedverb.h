@@ -28,7 +28,7 @@ void savedverb_keep_killed(const struct cli *cli, const char *name);
 /* The same for all such instances. */
 void savedverb_keep_all(const struct cli *cli);
 
-/* start and stop for a target that is RESOLVED_STOPPED. There is nothing to stop but what a killed master
+/* start and stop for a target that is down. There is nothing to stop but what a killed master
  * left. Both return the exit code. */
 int savedverb_start(const struct cli *cli, struct target *t);
 int savedverb_stop(const struct cli *cli, const struct target *t);

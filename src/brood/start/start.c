@@ -740,7 +740,7 @@ wake_app(const struct cli *cli, struct target *t)
 
 	if (cli->config || cli_has_program_flags(cli) || cli->dashes || t->words.len > 1)
 		return refuse_more_than_app(cli, t);
-	if (t->kind == RESOLVED_STOPPED)
+	if (target_is_down(t))
 		return savedverb_start(cli, t);
 	if (t->kind == RESOLVED_NOTHING)
 		return wake_unknown(cli, t);
@@ -837,9 +837,9 @@ cmd_config(const struct cli *cli, struct target *t)
 	const char *text;
 	json_t *result;
 
-	if (t->file)
+	if (cli->config)
 		return ask_broodd(cli, t, "-T");
-	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0) {
+	if (target_connect(cli, t, &f) < 0) {
 		if (f.exit_code != CLI_NO_MASTER || cli->instance_name)
 			return cli_fail_done(cli, &f);
 		failure_done(&f);

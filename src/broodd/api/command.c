@@ -224,7 +224,8 @@ plan_reload(struct call *call)
 	if (!take_reloaded_app(call) ||
 	    !call_take_bool(call, "wait", true, &plan->wait) ||
 	    !call_take_bool(call, "update_env", false, &plan->update_env) ||
-	    !call_take_canary(call, &plan->wish) || !call_take_edit(call))
+	    !call_take_canary(call, &plan->wish) || !call_take_edit(call) ||
+	    !call_take_origin(call))
 		return;
 	if (plan->update_env && !call->ctx->adhoc)
 		call_refuse(call, RPC_FAILED, "update_env: %s takes its environment from %s",
@@ -237,7 +238,7 @@ static void
 plan_apply(struct call *call)
 {
 	if (call_take_bool(call, "wait", true, &call->plan->wait) &&
-	    call_take_bool(call, "dry_run", false, &call->plan->dry_run))
+	    call_take_bool(call, "dry_run", false, &call->plan->dry_run) && call_take_origin(call))
 		call->plan->outcome = CTL_APPLY;
 }
 
@@ -525,10 +526,11 @@ static const struct row table[] = {
         plan_describe},
     {{"why", OPERATOR, "app, slot?", "show a slot's history and how its workers exited"}, plan_why},
     {{"stack", OPERATOR, "app, pid", "show where a worker is right now"}, plan_stack},
-    {{"reload", OPERATOR, "app?, wait?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?",
+    {{"reload", OPERATOR, "app?, wait?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
          "reread the configuration and replace the workers"},
         plan_reload},
-    {{"apply", OPERATOR, "wait?, dry_run?", "reread the configuration and apply only the changes"},
+    {{"apply", OPERATOR, "wait?, dry_run?, file?, directory?",
+         "reread the configuration and apply only the changes"},
         plan_apply},
     {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},
     {{"start", OPERATOR, "app, wait?", "start a stopped app"}, plan_start},

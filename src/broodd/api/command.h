@@ -149,6 +149,7 @@ struct ctl_plan {
 	bool follow;
 	bool color;			/* LOGS: keep the colours in the lines */
 	uint64_t lines;			/* LOGS, EVENTS: how much history */
+	const char *file, *directory;	/* RELOAD, APPLY: in the request; NULL = the master's */
 	bool update_env;		/* RELOAD */
 	struct rollout_wish wish;	/* RELOAD, RESTART */
 	struct conf_edit edit;		/* RELOAD: its lists are owned, and point into edit_params */

@@ -343,6 +343,28 @@ take_texts(struct call *call, const json_t *params, const char *name, const char
 }
 
 bool
+call_take_origin(struct call *call)
+{
+	const char *file = json_string_value(call_param(call, "file"));
+	const char *directory = json_string_value(call_param(call, "directory"));
+
+	if (!call_param(call, "file"))
+		return true;
+	/* Whoever chooses the file can run anything as the master's user. */
+	if (call->role < CTL_ROLE_ADMIN)
+		return call_refuse(
+		    call, RPC_PERMISSION, "deploying from another directory requires the admin role");
+	if (call->ctx->adhoc)
+		return call_refuse(call, RPC_FAILED, "%s does not run from a file", call->ctx->name);
+	if (!file || !directory || *file != '/' || *directory != '/')
+		return call_refuse(
+		    call, RPC_INVALID_PARAMS, "file and directory: must be absolute paths");
+	call->plan->file = file;
+	call->plan->directory = directory;
+	return true;
+}
+
+bool
 call_take_edit(struct call *call)
 {
 	struct ctl_plan *plan = call->plan;

@@ -53,6 +53,8 @@ bool call_take_path(struct call *call, const char *standard);
 bool call_take_canary(struct call *call, struct rollout_wish *ret);
 /* Changes to an app that has no file. If there are any, plan->wish.edit points to them. */
 bool call_take_edit(struct call *call);
+/* The file and directory of another release. */
+bool call_take_origin(struct call *call);
 /* Milliseconds, 1 to an hour. */
 bool call_take_timeout(struct call *call, uint64_t standard_ms);
 

@@ -32,6 +32,8 @@ struct control_host {
 	int (*apply_changes)(struct loop *l, const struct changes *changes, request_id request,
 	    struct err *e);
 	int (*upgrade)(struct loop *l, const char *program, request_id request, struct err *e);
+	int (*move)(struct loop *l, const char *file, const char *directory, struct err *e);
+	void (*drop_unused_move)(struct loop *l);
 	int (*add_source)(const struct loop *l, struct str *out, struct err *e);
 	/* Called before queued output is written to the clients. May be NULL. */
 	void (*before_writing)(struct loop *l);

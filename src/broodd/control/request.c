@@ -731,6 +731,22 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 	}
 }
 
+/* Carries out a plan from another file and directory than the master's. */
+static void
+do_plan_moved(struct client *c, struct ctl_plan *plan, const json_t *id)
+{
+	struct loop *l = c->control->loop;
+	struct err e;
+	int err = c->control->host->move(l, plan->file, plan->directory, &e);
+
+	if (err < 0) {
+		answer_error(c, id, code_of_errno(err), e.text, NULL);
+		return;
+	}
+	do_plan(c, plan, id);
+	c->control->host->drop_unused_move(l);
+}
+
 void
 request_handle(struct client *c, const json_t *request)
 {
@@ -743,7 +759,10 @@ request_handle(struct client *c, const json_t *request)
 		id = json_null();
 	if (plan.request_max > 0)
 		c->reader.max = plan.request_max;
-	do_plan(c, &plan, id);
+	if (plan.file && plan.outcome != CTL_REFUSE)
+		do_plan_moved(c, &plan, id);
+	else
+		do_plan(c, &plan, id);
 	ctl_plan_done(&plan);
 	client_touch(c);
 }
