@@ -351,6 +351,30 @@ site() {
 	serves shop 1
 }
 
+@test "a deploy to an app that is down starts only the new settings, and keeps the old ones if it fails" {
+	cat > serve << END
+#!/bin/sh
+echo "\$RELEASE" >> "$T/starts"
+[ "\$RELEASE" != bad ] && exec badworker
+END
+	chmod +x serve
+	options=(-a web -n 1 -l "unix:$T/web.sock" --set restart_limit=1/1m --set stall_after=10s)
+	brood start "${options[@]}" -e RELEASE=1 -- ./serve
+	brood shutdown
+	: > starts
+	brood deploy web -e RELEASE=2 --json | jq -es 'length == 1'
+	[ "$(sort -u starts)" = 2 ]
+	for down in 'shutdown -i web' 'stop web'; do
+		# shellcheck disable=SC2086 # these are several words
+		brood $down
+		run ! brood deploy web -e RELEASE=bad
+		run ! brood deploy "${options[@]}" -e RELEASE=bad -- ./serve
+		run ! grep -r 'RELEASE.*bad' "$BROOD_STATE_DIR" --include='*.conf'
+		brood start web
+		serves web 2
+	done
+}
+
 @test "root lists the apps of all users" {
 	need_root
 	need setpriv unshare

@@ -11,9 +11,7 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
-#include "lib/util/cwd.h"
 #include "lib/util/fd.h"
-#include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "brood/commands/apply.h"
 #include "brood/cli.h"
@@ -25,15 +23,14 @@
 #include "lib/client/overview.h"
 #include "lib/client/usage.h"
 #include "brood/commands/progress.h"
+#include "brood/start/edit.h"
 #include "brood/start/saved.h"
 #include "brood/start/savedverb.h"
 #include "brood/start/served.h"
-#include "brood/start/session.h"
 #include "brood/start/startmaster.h"
 #include "lib/client/target.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/fields.h"
-#include "lib/proto/foreign.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 
@@ -277,6 +274,7 @@ perform(const struct cli *cli, struct target *t, const struct change *ch)
 	result = client_call(t->instance.client, ch->method, ch->params,
 	    cli_deadline_us(cli, ch->waits && !cli->no_wait ? 0 : QUERY_MS), &f);
 	client_on_wait(t->instance.client, NULL, NULL);
+	client_on_notification(t->instance.client, NULL, NULL);
 	progress_finish(course.progress, result ? "" : str_text(&f.text));
 	saved = save_outcome(cli, t, ch, result, &f, &unsaved);
 	if (saved < 0 && !result)
@@ -327,10 +325,7 @@ add_edit(const struct cli *cli, struct target *t, struct change *ch, const struc
 	if (instance_get_status(in, 0, f) < 0)
 		return -1;
 	if (!json_is_true(json_object_get(client_hello(in->client), "adhoc")))
-		return failure_set(f, CLI_FAILED,
-		    "--update-env and -e only apply to apps from `brood start -- COMMAND`, as does "
-		    "--set; to change %s, edit %s",
-		    ch->app ? ch->app : in->name, text_of(in->status, "config"));
+		return edit_refuse(ch->app ? ch->app : in->name, text_of(in->status, "config"), f);
 	if (ch->app && !target_find_app(in->status, ch->app, NULL))
 		return failure_set(f, CLI_USAGE, "%s has no app \"%s\"", in->name, ch->app);
 	ch->changes_text = true;
@@ -355,22 +350,12 @@ add_edit(const struct cli *cli, struct target *t, struct change *ch, const struc
 static int
 reload(const struct cli *cli, struct target *t, struct change *ch, const char *text)
 {
-	static const char *const none[] = {NULL};
-	char *directory = cli->set.len > 0 ? cwd_as_named(getenv("PWD")) : NULL;
-	struct conf_edit edit = {.text = text};
+	const struct conf_edit whole = {.text = text};
 	struct failure f = {0};
 	struct str before = {0};
-	struct words env = {0};
-	int code;
+	struct edit edit;
+	int code, r = edit_init(cli, &edit, &f);
 
-	session_resolve_path();
-	if (cli->update_env)
-		foreign_add_passable(&env, environ);
-	if (!text)
-		edit = (struct conf_edit){.settings = cli->set.items,
-		    .directory = directory,
-		    .environ = cli->update_env && !env.items ? none : (const char *const *)env.items,
-		    .variables = cli->variables.items};
 	ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
 	if (cli->canary > 0)
 		(void)json_object_set_new(
@@ -378,17 +363,15 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 	if (cli->hold_ms > 0)
 		(void)json_object_set_new(
 		    ch->params, "hold_ms", json_integer((json_int_t)cli->hold_ms));
-	if (env.failed)
-		failure_set(&f, CLI_SYSTEM, "out of memory");
-	if (env.failed ||
-	    ((text || cli_changes_app(cli)) && add_edit(cli, t, ch, &edit, &before, &f) < 0)) {
+	if (r == 0 && (text || cli_changes_app(cli)))
+		r = add_edit(cli, t, ch, text ? &whole : &edit.changes, &before, &f);
+	if (r < 0) {
 		json_decref(ch->params);
 		code = cli_fail_done(cli, &f);
 	} else {
 		code = perform(cli, t, ch);
 	}
-	mem_free(directory);
-	words_free(&env);
+	edit_done(&edit);
 	str_free(&before);
 	return code;
 }
@@ -448,20 +431,52 @@ start_stopped(const struct cli *cli, struct target *t, const char *only)
 	return code;
 }
 
+/* A stopped app accepts any text, and only its start shows that it is broken. This puts the app back as it
+ * was, stopped and with the text that served. --timeout does not cut this short. */
+static void
+restore_stopped(const struct cli *cli, struct target *t, const char *text)
+{
+	struct instance *in = &t->instance;
+	const char *app = text_of(target_only_app(in->status), "name");
+	struct change ch = {.params = json_object()};
+	struct failure f = {0};
+	struct str before = {0};
+	json_t *result = NULL;
+
+	json_decref(client_call(in->client, "stop", json_pack("{s:s}", "app", app), 0, &f));
+	if (add_edit(cli, t, &ch, &(struct conf_edit){.text = text}, &before, &f) == 0)
+		result = client_call(in->client, "reload", json_incref(ch.params), 0, &f);
+	if (result && (served_by_owner(in) || served_settle(cli, in, NULL, &f) == 0))
+		cli_hint(cli, "%s is stopped, and keeps its previous command and settings", app);
+	else
+		cli_hint(cli, "warning: the previous command and settings of %s were not restored: %s",
+		    app, str_text(&f.text));
+	json_decref(result);
+	json_decref(ch.params);
+	str_free(&before);
+	failure_done(&f);
+}
+
 int
 deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text)
 {
 	struct change ch = {.method = "reload", .app = app, .waits = true, .quiet = true};
+	struct str served = {0};
+	bool can_restore = (text || cli_changes_app(cli)) && served_get_text(&t->instance, &served);
 	json_t *documents = cli_hold_documents();
 	int code = reload(cli, t, &ch, text);
 
-	if (code == CLI_OK)
+	if (code == CLI_OK) {
 		code = start_stopped(cli, t, app);
+		if (can_restore && (code == CLI_FAILED || code == CLI_CONFIG) && !interrupt_pending())
+			restore_stopped(cli, t, str_text(&served));
+	}
 	cli_pass_documents(cli, documents, true);
 	if (code == CLI_OK && !cli->json && cli->no_wait)
 		puts("deploy accepted");
 	else if (code == CLI_OK && !cli->json)
 		print_summary(cli, t, app, NULL);
+	str_free(&served);
 	return code;
 }
 

@@ -9,6 +9,7 @@
 #include "brood/commands.h"
 #include "brood/commands/apply.h"
 #include "brood/start/conffile.h"
+#include "brood/start/edit.h"
 #include "brood/start/project.h"
 #include "brood/resolve.h"
 #include "brood/start/savedverb.h"
@@ -182,23 +183,29 @@ deploy_from_file(const struct cli *cli, struct target *t)
 	return savedverb_start(cli, t);
 }
 
-/* A master has to run before it can take changed variables or settings. */
+/* No worker may start with the settings that the command replaces. The new master saves the changed text
+ * only if it starts. */
 static int
 deploy_stopped(const struct cli *cli, struct target *t)
 {
+	const struct saved *s = &t->saved;
+	struct str text = {0}, changed = {0};
 	struct failure f = {0};
-	json_t *documents;
-	int code;
+	int code, r;
 
-	if (!cli_changes_app(cli))
+	if (!cli_changes_app(cli) || s->fault)
 		return savedverb_start(cli, t);
-	documents = cli_hold_documents();
-	code = savedverb_start(cli, t);
-	cli_pass_documents(cli, documents, code != CLI_OK);
-	t->instance_name = t->saved.name;
-	if (code == CLI_OK && target_connect(cli, t, &f) < 0)
-		return cli_fail_done(cli, &f);
-	return code == CLI_OK ? deploy_instance(cli, t) : code;
+	r = s->is_file ? edit_refuse(t->name ? t->name : s->name, s->command, &f)
+	               : saved_get(s, &text, &f);
+	if (r < 0 || edit_add_changed(cli, str_text(&text), &changed, &f) < 0) {
+		code = cli_fail_done(cli, &f);
+	} else {
+		saved_set_variables(s);
+		code = start_from_text(cli, &(struct start){0}, s->name, &changed);
+	}
+	str_free(&changed);
+	str_free(&text);
+	return code;
 }
 
 /* The target is an app or an instance. */

@@ -3,6 +3,8 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/start/conffile.c \
 	src/brood/start/conffile.h \
 	src/brood/start/deploy.c \
+	src/brood/start/edit.c \
+	src/brood/start/edit.h \
 	src/brood/start/gunicorn.c \
 	src/brood/start/gunicorn.h \
 	src/brood/start/naming.c \

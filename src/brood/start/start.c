@@ -29,6 +29,7 @@
 #include "brood/start/program.h"
 #include "brood/commands/apply.h"
 #include "brood/start/conffile.h"
+#include "brood/start/edit.h"
 #include "brood/start/project.h"
 #include "brood/start/recipe.h"
 #include "brood/resolve.h"
@@ -190,19 +191,6 @@ program_done(struct program *p)
 	mem_free(p->directory);
 }
 
-/* Refuses a --set that would have no effect. broodd reports what else is wrong with the text. */
-static int
-check_settings(const struct cli *cli, const struct str *text, bool is_background)
-{
-	const struct conf_source source = {.path = "command line", .text = str_text(text)};
-	struct conf *conf = cli->set.len > 0 ? conffile_load_source(source, NULL) : NULL;
-	struct err e;
-	int r = conf ? conf_check_settings(conf, cli->set.items, is_background, &e) : 0;
-
-	conf_unref(conf);
-	return r < 0 ? cli_fail(cli, CLI_CONFIG, "%s", e.text) : CLI_OK;
-}
-
 /* The configuration of `brood run` has no file: it lives in memory as long as the master does. */
 static int
 make_memfd(const struct cli *cli, const char *instance, const struct str *text)
@@ -343,8 +331,8 @@ run_program(const struct cli *cli, struct target *t)
 		if (recipe_add(&text, &p.recipe, &f) < 0)
 			code = cli_fail_done(cli, &f);
 	}
-	if (code == CLI_OK)
-		code = check_settings(cli, &text, false);
+	if (code == CLI_OK && edit_check_settings(cli, str_text(&text), false, &f) < 0)
+		code = cli_fail_done(cli, &f);
 	if (code == CLI_OK)
 		code = run_text(cli, t, p.instance, &text, cli->watch);
 	str_free(&text);
@@ -608,8 +596,8 @@ start_or_deploy_command(const struct cli *cli, struct target *t)
 	p.recipe.environ = environ;
 	if (code == CLI_OK && recipe_add(&text, &p.recipe, &f) < 0)
 		code = cli_fail_done(cli, &f);
-	if (code == CLI_OK)
-		code = check_settings(cli, &text, true);
+	if (code == CLI_OK && edit_check_settings(cli, str_text(&text), true, &f) < 0)
+		code = cli_fail_done(cli, &f);
 	if (code == CLI_OK) {
 		struct target named = target_of_instance(p.instance);
 

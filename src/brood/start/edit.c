@@ -1,0 +1,77 @@
+/*
+ * edit: turns the options that change an app into an edit of its text, for a master or a saved instance.
+ */
+#include "brood/start/edit.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "brood/cli.h"
+#include "brood/start/conffile.h"
+#include "brood/start/session.h"
+#include "lib/proto/foreign.h"
+#include "lib/util/cwd.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+
+int
+edit_init(const struct cli *cli, struct edit *ret, struct failure *f)
+{
+	static const char *const none[] = {NULL};
+
+	*ret = (struct edit){.directory = cli->set.len > 0 ? cwd_as_named(getenv("PWD")) : NULL};
+	ret->changes = (struct conf_edit){
+	    .settings = cli->set.items,
+	    .directory = ret->directory,
+	    .variables = cli->variables.items,
+	};
+	if (!cli->update_env)
+		return 0;
+	session_resolve_path();
+	foreign_add_passable(&ret->environment, environ);
+	ret->changes.environ =
+	    ret->environment.items ? (const char *const *)ret->environment.items : none;
+	return ret->environment.failed ? failure_set(f, CLI_SYSTEM, "out of memory") : 0;
+}
+
+void
+edit_done(struct edit *e)
+{
+	mem_free(e->directory);
+	words_free(&e->environment);
+}
+
+int
+edit_check_settings(const struct cli *cli, const char *text, bool is_background, struct failure *f)
+{
+	const struct conf_source source = {.path = "command line", .text = text};
+	struct conf *conf = cli->set.len > 0 ? conffile_load_source(source, NULL) : NULL;
+	struct err e;
+	int r = conf ? conf_check_settings(conf, cli->set.items, is_background, &e) : 0;
+
+	conf_unref(conf);
+	return r < 0 ? failure_set(f, CLI_CONFIG, "%s", e.text) : 0;
+}
+
+int
+edit_add_changed(const struct cli *cli, const char *text, struct str *out, struct failure *f)
+{
+	struct edit edit;
+	struct err e;
+	int r = edit_init(cli, &edit, f);
+
+	if (r == 0 && (r = conf_text_edit(text, &edit.changes, out, &e)) < 0)
+		r = failure_set(f, r == -ENOMEM ? CLI_SYSTEM : CLI_CONFIG, "%s", e.text);
+	edit_done(&edit);
+	return r < 0 ? -1 : edit_check_settings(cli, str_text(out), true, f);
+}
+
+int
+edit_refuse(const char *app, const char *file, struct failure *f)
+{
+	return failure_set(f, CLI_FAILED,
+	    "--update-env and -e only apply to apps from `brood start -- COMMAND`, as does --set; to "
+	    "change %s, edit %s",
+	    app, file);
+}
