@@ -24,7 +24,7 @@ static const struct group {
 } groups[] = {
     {"Start and stop", {"start", "run", "stop", "restart", "delete", "enable"},
         {"disable", "shutdown", "run-now", "exec"}},
-    {"Deploy", {"reload", "rollback", "scale", "apply"}, {"drain", "resume", "upgrade"}},
+    {"Deploy", {"deploy", "reload", "rollback", "scale", "apply"}, {"drain", "resume", "upgrade"}},
     {"Inspect", {"ls", "status", "logs", "why", "describe", "top"},
         {"events", "metrics", "probe", "pid", "env"}},
     {"Configure", {NULL}, {"check", "config", "import", "doctor"}},
@@ -135,8 +135,7 @@ print_overview(const struct term *t)
 		print_title(t, groups[i].title, false);
 		print_verbs(t, groups[i].everyday);
 	}
-	print_paragraphs(
-	    t, "\nMore: `brood help COMMAND`, `brood help --all`, `brood help tutorial`");
+	print_paragraphs(t, "More: `brood help COMMAND`, `brood help --all`, `brood help tutorial`");
 }
 
 static void

@@ -66,7 +66,7 @@ prints_variables() {
 @test "help fits one screen, and no help page has a line that wraps" {
 	need tmux
 	fits 0 help
-	[[ $screen == *start*reload*logs*why*"brood help --all"* && $screen != *reopen* ]]
+	[[ $screen == *start*"  deploy "*reload*logs*why*"brood help --all"* && $screen != *reopen* ]]
 	render 0 help --all
 	for verb in $(brood help --names | awk -F '\t' '$1 == "verb" { print $2 }'); do
 		brood help "$verb"
