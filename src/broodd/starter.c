@@ -183,6 +183,8 @@ starter_on_failed(
 	result = failure_to_json(code, message, death);
 	if (result && saver_has_failed(l))
 		(void)json_object_set_new(result, "unsaved", json_true());
+	if (result && l->port_in_use > 0)
+		(void)json_object_set_new(result, "port_in_use", json_integer(l->port_in_use));
 	if (result && goes_on) {
 		(void)json_object_set_new(result, "goes_on", json_true());
 		(void)json_object_set_new(result, "name", json_shown(l->options.name));

@@ -102,7 +102,7 @@ STATUS = {
 OBITUARY = {
     "time": TIME, "app": TEXT, "slot": COUNT, "pid": COUNT, "generation": COUNT, "cause": CAUSE,
     "text": TEXT, "code": maybe(COUNT), "signal": maybe(SIGNAL), "core_dumped": BOOL,
-    "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
+    "at_memory_limit?": BOOL, "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
     "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT,
 }
 HISTORY = {

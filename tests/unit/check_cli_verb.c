@@ -10,6 +10,7 @@
 #include "brood/cli.h"
 #include "brood/commands/progress.h"
 #include "brood/lastwords.h"
+#include "lib/client/cause.h"
 #include "lib/client/target.h"
 #include "lib/client/when.h"
 
@@ -300,6 +301,34 @@ START_TEST(last_words_keep_the_error_at_either_end_of_a_stack_trace)
 }
 END_TEST
 
+START_TEST(a_cause_comes_from_its_field_and_only_otherwise_from_words)
+{
+	static const struct {
+		const char *json, *slot;
+		bool is_memory;
+	} rows[] = {
+	    {"{\"message\":\"a.1: exit 1\",\"data\":{\"app\":\"b\",\"slot\":2}}", "b.2", false},
+	    {"{\"message\":\"v1.2: stopped\",\"data\":{\"app\":\"v1.2\"}}", "", false},
+	    {"{\"message\":\"a.1: exit 1\"}", "a.1", false},
+	    {"{\"message\":\"a.js: exit 1\"}", "", false},
+	    {"{\"at_memory_limit\":true}", "", true},
+	    {"{\"at_memory_limit\":false,\"reason\":\"max_memory.js\"}", "", false},
+	    {"{\"reason\":\"using 9M of memory (max_memory = 8M)\"}", "", true},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(*rows); i++) {
+		json_t *v = json_loads(rows[i].json, 0, NULL);
+		char slot[CAUSE_SLOT_SIZE];
+
+		ck_assert_ptr_nonnull(v);
+		cause_find_slot(v, slot);
+		ck_assert_str_eq(slot, rows[i].slot);
+		ck_assert(cause_is_memory(v) == rows[i].is_memory);
+		json_decref(v);
+	}
+}
+END_TEST
+
 int
 main(void)
 {
@@ -319,6 +348,7 @@ main(void)
 	tcase_add_test(t, names_are_utf8_and_commands_any_bytes);
 	tcase_add_test(t, who_is_taken_away_or_asked_is_one_argument);
 	tcase_add_test(t, targets_follow_the_names_that_exist);
+	tcase_add_test(t, a_cause_comes_from_its_field_and_only_otherwise_from_words);
 	tcase_add_test(t, times_are_read_strictly);
 	tcase_add_test(t, an_event_tells_who_what_and_which_process);
 	tcase_add_test(t, a_cut_line_counts_characters_and_shows_controls);

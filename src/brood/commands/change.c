@@ -150,22 +150,6 @@ has_app(struct target *t, const char *app)
 	return has;
 }
 
-/* Returns the slot that the master's reason begins with, as in "web.2: exit 1", or NULL. Another slot may have failed
- * after it. */
-static const char *
-find_named_slot(const char *reason, char *buf, size_t size)
-{
-	size_t len = strcspn(reason, ": ");
-	const char *dot = memrchr(reason, '.', len);
-
-	if (!dot || dot == reason || reason[len] != ':' || len >= size ||
-	    strspn(dot + 1, "0123456789") != (size_t)(reason + len - dot - 1) ||
-	    dot + 1 == reason + len)
-		return NULL;
-	(void)snprintf(buf, size, "%.*s", (int)len, reason);
-	return buf;
-}
-
 /* Returns true if the last words of a new worker suggest that the old one was in its way. */
 static bool
 tells_of_conflict(const char *words)
@@ -182,10 +166,9 @@ tells_of_conflict(const char *words)
 static int
 explain_failure(const struct cli *cli, struct target *t, const struct change *ch, struct failure *f, const char *suspect)
 {
-	char with[64], slot[64];
-	const char *named = find_named_slot(str_text(&f->text), slot, sizeof(slot));
+	char with[64];
 
-	suspect = named ? named : suspect;
+	suspect = *f->slot ? f->slot : suspect;
 	add_instance(cli, t, with, sizeof(with));
 	if (interrupt_pending())
 		failure_set(

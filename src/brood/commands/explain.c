@@ -11,6 +11,7 @@
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/resolve.h"
+#include "lib/client/cause.h"
 #include "brood/commands.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -127,7 +128,7 @@ static bool
 is_trouble(const json_t *o)
 {
 	return !json_is_true(json_object_get(o, "expected")) ||
-	       (strcmp(text_of(o, "cause"), "limit") == 0 && strstr(text_of(o, "reason"), "max_memory"));
+	       (strcmp(text_of(o, "cause"), "limit") == 0 && cause_is_memory(o));
 }
 
 /* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. */

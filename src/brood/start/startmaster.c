@@ -362,17 +362,6 @@ has_done_its_work(const json_t *end)
 	       json_integer_value(code) == 0;
 }
 
-/* Returns the port in "127.0.0.1:80: Address already in use" or "port 80: Address already in use", or 0. */
-static unsigned
-port_in_use(const char *text)
-{
-	const char *end = strstr(text, ": Address already in use"), *begin = end;
-
-	while (begin && begin > text && begin[-1] >= '0' && begin[-1] <= '9')
-		begin--;
-	return begin ? (unsigned)strtoul(begin, NULL, 10) : 0;
-}
-
 static bool
 has_port(const json_t *app, unsigned port)
 {
@@ -387,11 +376,10 @@ has_port(const json_t *app, unsigned port)
 	return false;
 }
 
-/* Explains which app of brood's has the port that text calls in use, if one has it. */
+/* Explains which app of brood's has the port that was in use, if one has it. */
 static void
-hint_at_holder(const struct cli *cli, const char *text)
+hint_at_holder(const struct cli *cli, unsigned port)
 {
-	unsigned port = port_in_use(text);
 	struct instance_list all = {0};
 	struct failure ignored = {0};
 	const json_t *app;
@@ -443,7 +431,7 @@ explain_failed(struct launch *l)
 		    "some workers are running: see `brood status`, or use `brood shutdown`");
 		return code;
 	}
-	hint_at_holder(l->cli, l->refused ? text_of(l->refused, "text") : message ? message : "");
+	hint_at_holder(l->cli, (unsigned)number_of(l->end, "port_in_use"));
 	if (l->elsewhere)
 		cli_hint(l->cli, "%s", text_of(l->elsewhere, "text"));
 	else if (has_done_its_work(l->end) && !has_address(l->cli))

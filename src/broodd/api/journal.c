@@ -412,6 +412,7 @@ obituary_to_json(const struct obituary *o)
 	    o->end.signal > 0 ? json_shown(signal_to_string(o->end.signal, name)) : json_null());
 	json_put(v, "core_dumped", json_boolean(o->end.core_dumped));
 	json_put(v, "expected", json_boolean(o->end.expected));
+	json_put(v, "at_memory_limit", json_boolean(o->end.at_memory_limit));
 	json_put(v, "was_ready", json_boolean(o->end.was_ready));
 	json_put_count(v, "uptime_ms", o->end.uptime_us / 1000);
 	json_put_count(v, "user_ms", o->end.user_us / 1000);

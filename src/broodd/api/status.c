@@ -490,7 +490,7 @@ has_outgrown_limit(const struct ctl_context *ctx, const struct app *a)
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct obituary *o = journal_obituary(ctx->journal, a->name, i, 0);
 
-		if (o != NULL && strstr(o->reason, "max_memory") != NULL)
+		if (o != NULL && o->end.at_memory_limit)
 			return true;
 	}
 	return false;

@@ -245,6 +245,8 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 		ret->data_len = data->len;
 	}
 	p->port_taken = r == -EADDRINUSE;
+	if (p->port_taken && q->port > 0)
+		l->port_in_use = (unsigned)q->port;
 	if (r < 0) {
 		failed->failures++;
 		if (e)

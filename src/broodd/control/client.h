@@ -43,6 +43,7 @@ struct waiter {
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
+	char failed_app[49];		/* of that failure; "" = not known */
 	char text[1024];		/* a struct err, and advice about the sandbox */
 };
 

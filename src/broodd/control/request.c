@@ -200,6 +200,22 @@ failure_data(struct loop *l, const struct waiter *w)
 	return data;
 }
 
+/* Adds the app that failed first, and its slot that died during this operation. Takes and returns data, which
+ * may be NULL. */
+static json_t *
+add_culprit(json_t *data, const struct loop *l, const struct waiter *w)
+{
+	const struct obituary *o = journal_last_death(l->journal, w->failed_app);
+
+	if (w->failed_app[0] == '\0')
+		return data;
+	data = data ? data : json_object();
+	(void)json_object_set_new(data, "app", json_shown(w->failed_app));
+	if (o && o->wall_ms >= w->since_ms)
+		(void)json_object_set_new(data, "slot", json_integer(o->slot));
+	return data;
+}
+
 /* The text is empty if the operation had nothing to do. */
 static json_t *
 result_of(const struct waiter *w)
@@ -215,12 +231,14 @@ result_of(const struct waiter *w)
 static void
 waiter_answer(struct client *c, struct waiter *w)
 {
+	struct loop *l = c->control->loop;
+
 	LL_DELETE(c->waiters, w);
 	if (w->code == REPLY_DONE)
 		request_answer(c, w->id, result_of(w));
 	else
 		answer_error(c, w->id, w->code == REPLY_BUSY ? RPC_BUSY : RPC_FAILED, w->text,
-		    w->code == REPLY_FAILED ? failure_data(c->control->loop, w) : NULL);
+		    w->code == REPLY_FAILED ? add_culprit(failure_data(l, w), l, w) : NULL);
 	waiter_free(w);
 	client_touch(c);
 }
@@ -247,6 +265,8 @@ on_reply(struct loop *l, void *arg, const struct action *reply)
 	for (size_t i = 0; i < w->len; i++)
 		if (w->requests[i] == reply->reply.request)
 			w->requests[i] = 0;
+	if (w->code == REPLY_DONE && reply->reply.code != REPLY_DONE)
+		(void)snprintf(w->failed_app, sizeof(w->failed_app), "%s", reply->app);
 	str_add(&text, reply->text);
 	sandbox_add_cause(l, reply, w->since_ms, &text);
 	waiter_settle(w->client, w, reply->reply.code, str_text(&text));

@@ -261,6 +261,7 @@ struct worker {
 	/* Why it is replaced or ended, for the exit record (worker.c, recycle.c) */
 	enum cause replace_cause; /* READY: shall be replaced for this when the timer fires */
 	char replace_reason[ACTION_TEXT_MAX]; /* or why it was ended, for a fault */
+	bool at_memory_limit; /* it has outgrown max_memory or max_memory_hard */
 	bool overran; /* the master ended it for max_memory_hard, or for `timeout` of a job */
 };
 

@@ -231,6 +231,7 @@ death_on_exited(struct worker *w, const struct event *ev)
 	d.end = ev->exited.end;
 	d.oom = oom_explains(w, ev);
 	d.at_limit = d.oom && ev->exited.oom_at_limit;
+	d.end.at_memory_limit = d.at_limit || w->at_memory_limit;
 	d.end.daemonised = has_daemonised(w, ev);
 	d.end.cause = cause_of_death(w, &d);
 	d.end.expected = w->cause != CAUSE_NONE && !ended_for_fault(w);

@@ -22,6 +22,7 @@ struct ending {
 	bool expected; /* the master had told the worker to end, or `done` */
 	bool done; /* it ended by itself with status 0, its work done: `restart` wants no other */
 	bool daemonised; /* it put itself into the background: a child of it lives on */
+	bool at_memory_limit; /* it had outgrown max_memory or max_memory_hard */
 	bool was_ready;
 	uint64_t uptime_us;
 };

@@ -350,6 +350,7 @@ static const struct member worker_rows[] = {
     SAVED("errors", responses.errors),
     BOUNDED("replace_cause", replace_cause, CAUSE_MAX - 1),
     SAVED("replace_reason", replace_reason),
+    SAVED("at_memory_limit", at_memory_limit),
     SAVED("overran", overran),
 };
 #undef T

@@ -215,12 +215,13 @@ look_at_memory(struct worker *w, const struct memory_sample *m)
 	if (conf->max_memory_hard > 0 && m->bytes > conf->max_memory_hard) {
 		describe_memory(m->bytes, "max_memory_hard", conf->max_memory_hard, text);
 		note_worker(w, NOTE_LIMIT_PASSED, true, "%s: killed", text);
-		w->overran = true;
+		w->overran = w->at_memory_limit = true;
 		worker_abort(w, CAUSE_LIMIT, text, false);
 	} else if (conf->max_memory > 0 && conf->restart != RESTART_NEVER &&
 	           w->serving.exceeded == LIMIT_NONE &&
 	           (m->bytes > conf->max_memory || passes_soon(m, conf->max_memory))) {
 		describe_memory(m->bytes, "max_memory", conf->max_memory, text);
+		w->at_memory_limit = true;
 		if (!proof_refute(w, text))
 			pass(w, LIMIT_MEMORY, text);
 	}

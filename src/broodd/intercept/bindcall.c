@@ -140,6 +140,8 @@ tell_failure(const struct inquiry *q, int error, const struct err *e)
 	const struct log_who who = who_of(q);
 
 	q->p->port_taken = error == -EADDRINUSE;
+	if (q->p->port_taken)
+		q->l->port_in_use = q->asked.port;
 	if (e->text[0])
 		tell(q->l, LOG_LEVEL_WARN, "listen_failed", &who, "bind: %s", e->text);
 }

@@ -220,6 +220,8 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 		la->listen[n] = &app->listen[n];
 		r = listener_get(t, app, la->listen[n], la->plan.nonblocking,
 		    keeps ? known->len : workers, &la->listeners[n], e);
+		if (r == -EADDRINUSE && la->listen[n]->kind != LISTEN_UNIX)
+			l->port_in_use = la->listen[n]->port;
 		if (r == 0 && t->why_shared)
 			tell_shared(l, t->why_shared);
 	}
@@ -430,6 +432,8 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 	    t, la, copy, a && a->slots_len > 0 ? a->slots_len : 1, &la->listeners[n], e};
 	r = conf->kind == LISTEN_UNIX && conf->path[0] != '@' ? sandbox_call(l, la, call_get, &call)
 	                                                      : call_get(&call);
+	if (r == -EADDRINUSE && conf->kind != LISTEN_UNIX)
+		l->port_in_use = conf->port;
 	if (r < 0) {
 		conf_listen_free(copy);
 		return r;

@@ -43,6 +43,7 @@ static const struct field death_fields[] = {
     DEATH("cause", end.cause, FIELD_UINT, CAUSE_MAX - 1),
     DEATH("expected", end.expected, FIELD_BOOL, 0),
     DEATH("done", end.done, FIELD_BOOL, 0),
+    DEATH("at_memory_limit", end.at_memory_limit, FIELD_BOOL, 0),
     DEATH("was_ready", end.was_ready, FIELD_BOOL, 0),
     DEATH("uptime_us", end.uptime_us, FIELD_UINT, NO_MOST),
     DEATH("reason", reason, FIELD_TEXT, 0),

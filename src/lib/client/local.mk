@@ -3,6 +3,8 @@ noinst_LTLIBRARIES += src/lib/client/libclient.la
 src_lib_client_libclient_la_SOURCES = \
 	src/lib/client/capture.c \
 	src/lib/client/capture.h \
+	src/lib/client/cause.c \
+	src/lib/client/cause.h \
 	src/lib/client/connections.c \
 	src/lib/client/connections.h \
 	src/lib/client/instance.c \

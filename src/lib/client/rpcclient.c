@@ -249,6 +249,7 @@ take_error(struct failure *f, const json_t *error, const char *method)
 		failure_set(
 		    f, exit_code_of(code), "%s", message ? message : "the master gave no reason");
 	f->rpc_code = code;
+	cause_find_slot(error, f->slot);
 	if (words)
 		str_add(&f->last_words, words);
 }

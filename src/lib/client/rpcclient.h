@@ -10,6 +10,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/client/cause.h"
 #include "lib/util/str.h"
 
 /* Exit codes of brood(1). Part of the interface: scripts test them. */
@@ -33,6 +34,7 @@ struct failure {
 	bool lost; /* the connection ended in the middle */
 	struct str text;
 	struct str last_words;
+	char slot[CAUSE_SLOT_SIZE]; /* that failed, according to the master: "web.2"; or "" */
 };
 
 void failure_done(struct failure *f);
