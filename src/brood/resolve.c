@@ -35,6 +35,7 @@ target_done(struct target *t)
 	saved_done(&t->saved);
 	words_free(&t->words);
 	words_free(&t->strings);
+	failure_done(&t->hidden);
 }
 
 const char *
@@ -97,6 +98,8 @@ narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 		t->file = target_keep(t, file);
 		t->instance_name = p.instance ? target_keep(t, p.instance) : NULL;
 		t->places = p.places;
+		t->hidden = p.hidden;
+		p.hidden = (struct failure){0};
 		t->kind = p.instance ? RESOLVED_NOTHING : RESOLVED_NEW;
 	}
 	project_done(&p);
@@ -242,6 +245,8 @@ target_explain(const struct target *t, struct failure *f)
 	if (t->kind == RESOLVED_STOPPED)
 		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
 		    s->name);
+	else if (t->kind == RESOLVED_NEW && t->hidden.exit_code)
+		failure_set(f, t->hidden.exit_code, "%s", str_text(&t->hidden.text));
 	else if (t->kind == RESOLVED_NEW)
 		failure_set(f, CLI_NO_MASTER,
 		    "no master is running for %s: `brood deploy` starts it, and -i NAME chooses "
@@ -592,7 +597,9 @@ target_resolve(const struct cli *cli, const json_t *named, struct target *ret, s
 	case NEED_MASTER_UNLESS_STOPPED:
 		look_up(cli, ret, true);
 		mention_project(cli, ret);
-		return target_is_down(ret) ? 0 : target_connect(cli, ret, f);
+		if (ret->kind == RESOLVED_STOPPED || (target_is_down(ret) && !ret->hidden.exit_code))
+			break;
+		return target_connect(cli, ret, f);
 	case NEED_MASTER:
 		return target_connect(cli, ret, f);
 	}

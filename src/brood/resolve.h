@@ -32,6 +32,7 @@ struct target {
 	bool is_outside; /* the user is in a project that does not have the name */
 	/* From project_find_master(), if the master runs another release than that of the file. */
 	const char *release_file, *release_directory;
+	struct failure hidden; /* RESOLVED_NEW: has an exit code if another user may be running it */
 	const struct rundir_places *places; /* where its master is; NULL: where all are */
 	const char *instance_name; /* only this instance counts */
 	struct instance instance; /* has a client if exactly one master that answers is meant */

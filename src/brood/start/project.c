@@ -348,6 +348,19 @@ doubt_silent(struct project *p, const struct instance_list *l, const struct save
 			    str_text(&in->why.text));
 }
 
+static void
+note_hidden(struct project *p, const struct instance_list *l)
+{
+	for (const struct instance *in = l->items; in && in < l->items + l->len; in++)
+		if (in->state == INSTANCE_DENIED)
+			failure_set(&p->hidden, in->why.exit_code, "%s: %s", in->name,
+			    str_text(&in->why.text));
+	if (l->closed && !p->hidden.exit_code)
+		failure_set(&p->hidden, CLI_NO_MASTER,
+		    "no master that you may list is running for %s: for one in %s, add -i NAME",
+		    p->file, l->closed);
+}
+
 /* Takes the only candidate as the project's instance, and frees c. */
 static void
 choose(struct project *p, struct candidates *c)
@@ -382,7 +395,8 @@ project_open(const struct cli *cli, const char *file, struct project *ret)
 	struct instance_list running;
 
 	load(file, ret);
-	(void)find_running(ret, cli_scope(cli), &running, &c, &ignored);
+	(void)find_running(ret, cli_scope(cli), &running, &c, &ret->hidden);
+	note_hidden(ret, &running);
 	if (c.fit == FIT_NONE)
 		(void)saved_list_scan(cli, &saved, &ignored);
 	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
@@ -403,6 +417,7 @@ project_done(struct project *p)
 	words_free(&p->apps);
 	mem_free(p->instance);
 	failure_done(&p->doubt);
+	failure_done(&p->hidden);
 }
 
 /* A shell that entered `current` before the link moved is in an old release without knowing it. */

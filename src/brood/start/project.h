@@ -29,6 +29,7 @@ struct project {
 	const struct rundir_places *places; /* if it runs in a directory of its own; else NULL */
 	struct failure doubt; /* has an exit code if several masters may be meant, or a silent one */
 	bool has_several;
+	struct failure hidden; /* has an exit code if there may be a master that the user cannot see */
 };
 
 bool project_is_procfile(const char *path);
