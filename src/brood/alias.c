@@ -77,7 +77,8 @@ is_meant(struct instance *in, const char *name, bool is_instance)
 /* Picks the instance that had the name before. f holds the error that nothing has the name now; it
  * is cleared if exactly one instance had it. */
 static int
-pick_by_old_name(const struct cli *cli, struct target *t, const char *name, bool is_instance, struct failure *f)
+pick_by_old_name(
+    const struct cli *cli, struct target *t, const char *name, bool is_instance, struct failure *f)
 {
 	struct instance_list l = {0};
 	struct failure ignored = {0};

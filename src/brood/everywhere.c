@@ -60,10 +60,10 @@ run_one(const struct cli *cli, const struct action *action, struct target *t, js
 	outer = cli_hold_documents();
 	code = action->run(cli, t);
 	documents = cli_release_documents(outer);
-	(void)json_array_append_new(results,
-	    json_pack("{s:o, s:o*, s:i, s:O*}", "name", json_shown(t->instance.name), "app",
-	        t->app ? json_shown(t->app) : NULL, "exit", code, "result",
-	        json_array_get(documents, 0)));
+	(void)json_array_append_new(
+	    results, json_pack("{s:o, s:o*, s:i, s:O*}", "name", json_shown(t->instance.name),
+	                 "app", t->app ? json_shown(t->app) : NULL, "exit", code, "result",
+	                 json_array_get(documents, 0)));
 	json_decref(documents);
 	return code;
 }

@@ -176,7 +176,8 @@ find_running(const struct cli *cli, struct target *t)
 	struct failure ignored = {0};
 	struct instance_list l;
 
-	(void)instance_list_scan(target_scope(cli, t), t->instance_name, name != NULL, &l, &ignored);
+	(void)instance_list_scan(
+	    target_scope(cli, t), t->instance_name, name != NULL, &l, &ignored);
 	for (size_t i = 0; i < l.len; i++) {
 		struct instance *in = &l.items[i];
 		enum resolved_kind kind = RESOLVED_INSTANCE;
@@ -488,7 +489,8 @@ target_list_names(const struct cli *cli, struct failure *f)
 		size_t len = json_array_size(matches);
 
 		if (len == 0)
-			r = failure_set(f, CLI_FAILED, "no app matches \"%s\": see `brood ls`", arg);
+			r = failure_set(
+			    f, CLI_FAILED, "no app matches \"%s\": see `brood ls`", arg);
 		else if (len > 1 && cli->verb->target == TARGET_APP_COMMAND)
 			r = failure_set(f, CLI_USAGE, "%s takes one app, but \"%s\" matches %zu",
 			    cli->verb->name, arg, len);
@@ -597,7 +599,8 @@ target_resolve(const struct cli *cli, const json_t *named, struct target *ret, s
 	case NEED_MASTER_UNLESS_STOPPED:
 		look_up(cli, ret, true);
 		mention_project(cli, ret);
-		if (ret->kind == RESOLVED_STOPPED || (target_is_down(ret) && !ret->hidden.exit_code))
+		if (ret->kind == RESOLVED_STOPPED ||
+		    (target_is_down(ret) && !ret->hidden.exit_code))
 			break;
 		return target_connect(cli, ret, f);
 	case NEED_MASTER:

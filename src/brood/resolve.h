@@ -32,7 +32,8 @@ struct target {
 	bool is_outside; /* the user is in a project that does not have the name */
 	/* From project_find_master(), if the master runs another release than that of the file. */
 	const char *release_file, *release_directory;
-	struct failure hidden; /* RESOLVED_NEW: has an exit code if another user may be running it */
+	struct failure
+	    hidden; /* RESOLVED_NEW: has an exit code if another user may be running it */
 	const struct rundir_places *places; /* where its master is; NULL: where all are */
 	const char *instance_name; /* only this instance counts */
 	struct instance instance; /* has a client if exactly one master that answers is meant */
@@ -52,7 +53,8 @@ struct target {
 json_t *target_list_names(const struct cli *cli, struct failure *f);
 /* Resolves the command line as far as its verb needs. named: an item of target_list_names(), or NULL if
  * there is none. Returns 0, or -1 with f. Call target_done() in either case. */
-int target_resolve(const struct cli *cli, const json_t *named, struct target *ret, struct failure *f);
+int target_resolve(
+    const struct cli *cli, const json_t *named, struct target *ret, struct failure *f);
 /* Returns the target for a whole instance, not yet connected. It borrows the name, which may be NULL. */
 struct target target_of_instance(const char *name);
 void target_done(struct target *t);

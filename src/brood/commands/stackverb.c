@@ -157,8 +157,8 @@ take_stacks(const struct cli *cli, const struct target *t, const json_t *pids, s
 	int code = CLI_OK;
 
 	for (size_t i = 0; i < json_array_size(pids); i++) {
-		json_t *params =
-		    json_pack("{s:o, s:O}", "app", json_shown(t->app), "pid", json_array_get(pids, i));
+		json_t *params = json_pack(
+		    "{s:o, s:O}", "app", json_shown(t->app), "pid", json_array_get(pids, i));
 		json_t *worker = client_call(
 		    t->instance.client, "stack", params, cli_deadline_us(cli, QUERY_MS), f);
 

@@ -109,7 +109,8 @@ start_master(const struct cli *cli, const struct target *t, bool is_system_file)
 
 /* Calls to_master() for the master that runs from the file, or starts one. */
 static int
-use_file(const struct cli *cli, struct target *t, int (*to_master)(const struct cli *cli, struct target *t))
+use_file(const struct cli *cli, struct target *t,
+    int (*to_master)(const struct cli *cli, struct target *t))
 {
 	bool is_default = !t->file && !t->instance_name;
 	struct failure f = {0};
@@ -124,8 +125,7 @@ use_file(const struct cli *cli, struct target *t, int (*to_master)(const struct 
 	if (r < 0 || instance_get_status(&t->instance, 0, &f) < 0)
 		return cli_fail_done(cli, &f);
 	if (!json_is_true(json_object_get(t->instance.status, "adhoc")))
-		print_file(
-		    cli, t->file ? t->file : text_of(t->instance.status, "config"));
+		print_file(cli, t->file ? t->file : text_of(t->instance.status, "config"));
 	return to_master(cli, t);
 }
 
@@ -167,7 +167,8 @@ deploy_from_file(const struct cli *cli, struct target *t)
 
 	conf_unref(conf);
 	if (!has_app) {
-		cli_fail(cli, CLI_FAILED, "there is no app or file \"%s\": see `brood ls`", t->name);
+		cli_fail(
+		    cli, CLI_FAILED, "there is no app or file \"%s\": see `brood ls`", t->name);
 		cli_hint(cli, "to deploy a program: brood deploy -- COMMAND");
 		return CLI_FAILED;
 	}

@@ -31,7 +31,8 @@
 bool
 project_is_procfile(const char *path)
 {
-	return strcmp(path_base(path), "Procfile") == 0 || word_begins(path_base(path), "Procfile.");
+	return strcmp(path_base(path), "Procfile") == 0 ||
+	       word_begins(path_base(path), "Procfile.");
 }
 
 static bool
@@ -334,6 +335,7 @@ find_running(struct project *p, struct instance_scope scope, struct instance_lis
 	}
 	instance_list_done(l);
 	*l = own;
+	failure_done(f);
 	p->places = scope.places;
 	return 0;
 }
@@ -540,8 +542,8 @@ list_names(const struct cli *cli, const char *own, json_t *names)
 
 	(void)saved_list_scan(cli, &saved, &ignored);
 	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
-		(void)json_object_set_new(names, s->name,
-		    json_boolean(s->is_file && is_own_file(own, s->command)));
+		(void)json_object_set_new(
+		    names, s->name, json_boolean(s->is_file && is_own_file(own, s->command)));
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (size_t i = 0; i < running.len; i++) {
 		struct instance *in = &running.items[i];
@@ -589,7 +591,8 @@ project_name_by_directory(const struct cli *cli, const char *file, char name[NAM
 }
 
 void
-project_name(const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE])
+project_name(
+    const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE])
 {
 	const char *given = t->instance_name ? t->instance_name : conf->master.name;
 	const char *base = path_base(t->file);

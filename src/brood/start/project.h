@@ -27,9 +27,11 @@ struct project {
 	struct words apps; /* of the file, and of the running or saved instance */
 	char *instance; /* its name; NULL if it has none, or if that is in doubt */
 	const struct rundir_places *places; /* if it runs in a directory of its own; else NULL */
-	struct failure doubt; /* has an exit code if several masters may be meant, or a silent one */
+	struct failure
+	    doubt; /* has an exit code if several masters may be meant, or a silent one */
 	bool has_several;
-	struct failure hidden; /* has an exit code if there may be a master that the user cannot see */
+	struct failure
+	    hidden; /* has an exit code if there may be a master that the user cannot see */
 };
 
 bool project_is_procfile(const char *path);
@@ -56,7 +58,8 @@ bool project_is_other_release(const char *file, const char *other);
 int project_find_master(const struct cli *cli, struct target *t, struct failure *f);
 /* Fills name with the instance name for t->file, whose content is conf. A brood.conf is called
  * "brood", or after its directory if another project has that name. */
-void project_name(const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE]);
+void project_name(
+    const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE]);
 /* The same as for a brood.conf, whatever the file is called. */
 void project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE]);
 /* Returns true if both absolute directories are the same, or are releases of one project: `current`

@@ -457,9 +457,8 @@ try_start(const struct cli *cli, const struct saved *s, uint64_t deadline_us, bo
 	    (tried->fault || (tried->directory && access(tried->directory, F_OK) < 0));
 	int code = start_saved(cli, tried, &start);
 
-	*ret_may_pass =
-	    !start.is_partial && (is_missing || code == BROODD_CANNOT_CREATE ||
-	                                   code == CLI_CONFIG || code == BROODD_NOT_FOUND);
+	*ret_may_pass = !start.is_partial && (is_missing || code == BROODD_CANNOT_CREATE ||
+	                                         code == CLI_CONFIG || code == BROODD_NOT_FOUND);
 	saved_done(&now);
 	return code;
 }
@@ -541,7 +540,8 @@ shutdown_one(const struct cli *cli, struct target *t)
 int
 savedverb_shutdown_all(const struct cli *cli, const struct target *t)
 {
-	return for_all(cli, t, saved_is_served, shutdown_one, "nothing from `brood start` is running");
+	return for_all(
+	    cli, t, saved_is_served, shutdown_one, "nothing from `brood start` is running");
 }
 
 /* ---- delete */
@@ -585,7 +585,9 @@ print_deleted(const char *name)
 static int
 delete_instance(const struct cli *cli, struct target *t, const char *name, const struct saved *s)
 {
-	int code = t->instance.client ? shut_down_master(cli, t) : s ? stop_orphans(cli, s) : CLI_OK;
+	int code = t->instance.client ? shut_down_master(cli, t)
+	           : s                ? stop_orphans(cli, s)
+	                              : CLI_OK;
 	json_t *doc;
 
 	if (code == CLI_OK)
@@ -607,7 +609,8 @@ delete_instance(const struct cli *cli, struct target *t, const char *name, const
 
 /* An app of a configuration file would come back with the next reload. */
 static int
-refuse_file(const struct cli *cli, const struct target *t, const char *app, const char *instance, const char *file)
+refuse_file(const struct cli *cli, const struct target *t, const char *app, const char *instance,
+    const char *file)
 {
 	cli_fail(cli, CLI_FAILED, "%s runs from %s", app, file);
 	if (strcmp(app, instance) != 0 || target_find_app(t->instance.status, app, NULL))
@@ -623,7 +626,8 @@ delete_one(const struct cli *cli, struct target *t)
 	const struct saved *s = &t->saved;
 	struct failure f = {0};
 
-	if (saved_is_served(cli, s) && instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0)
+	if (saved_is_served(cli, s) &&
+	    instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0)
 		return cli_fail_done(cli, &f);
 	return delete_instance(cli, t, s->name, s);
 }
