@@ -17,6 +17,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
 #include "broodd/origin.h"
+#include "broodd/output/handles.h"
 #include "broodd/ownconf.h"
 #include "broodd/worker/tracked.h"
 #include "lib/conf/instancefile.h"
@@ -29,6 +30,7 @@
 #include "lib/util/mem.h"
 
 #define SAID_MAX 4096
+#define RETRY_MS 5000
 
 struct saver {
 	struct loop *loop;
@@ -40,6 +42,8 @@ struct saver {
 	struct tracked *child; /* NULL = no save is under way */
 	int said_fd;
 	struct err error; /* of the last attempt; "" = it has worked */
+	uv_timer_t retry; /* runs while the last attempt has failed */
+	bool is_retry; /* the log already says that saving fails */
 	struct action *replies; /* that wait for the child */
 	size_t replies_len;
 };
@@ -124,6 +128,8 @@ deliver(const struct saver *s, struct action *reply)
 	replies_deliver(s->loop, reply);
 }
 
+static void on_retry(uv_timer_t *timer);
+
 static void
 end_save(struct saver *s)
 {
@@ -132,10 +138,13 @@ end_save(struct saver *s)
 
 	s->replies = NULL;
 	s->replies_len = 0;
-	if (*s->error.text)
+	if (*s->error.text && !s->is_retry)
 		tell(s->loop, LOG_LEVEL_ERROR, "save_failed", NULL,
-		    "the instance could not be saved: %s; fix that, then run `brood save`",
-		    s->error.text);
+		    "the instance could not be saved: %s; retrying every %d seconds", s->error.text,
+		    RETRY_MS / 1000);
+	if (*s->error.text)
+		(void)uv_timer_start(&s->retry, on_retry, RETRY_MS, 0);
+	s->is_retry = false;
 	for (size_t i = 0; i < len; i++)
 		deliver(s, &replies[i]);
 	mem_free(replies);
@@ -165,7 +174,7 @@ on_child_exit(void *arg, int wait_status)
 	}
 	str_free(&why);
 	forget_child(s);
-	if (s->is_outdated)
+	if (s->is_outdated && s->text.len > 0)
 		start_child(s);
 	else
 		end_save(s);
@@ -226,6 +235,7 @@ save(struct saver *s)
 
 	if (add_text(s->loop, &text, &e) < 0) {
 		s->error = e;
+		str_reset(&s->text);
 		end_save(s);
 	} else if (*s->error.text || strcmp(text.data, str_text(&s->text)) != 0) {
 		err_clear(&s->error);
@@ -237,6 +247,22 @@ save(struct saver *s)
 			start_child(s);
 	}
 	str_free(&text);
+}
+
+static void
+on_retry(uv_timer_t *timer)
+{
+	struct saver *s = timer->data;
+
+	if (s->child || !*s->error.text)
+		return;
+	s->is_retry = true;
+	if (s->text.len == 0) {
+		save(s);
+		return;
+	}
+	err_clear(&s->error);
+	start_child(s);
 }
 
 /* --- when to save --------------------------------------------------------------------------- */
@@ -346,6 +372,8 @@ saver_init(struct loop *l)
 		return -ENOMEM;
 	s->loop = l;
 	s->said_fd = -1;
+	(void)uv_timer_init(&l->uv, &s->retry); /* cannot fail */
+	s->retry.data = s;
 	return 0;
 }
 
@@ -358,13 +386,15 @@ saver_done(struct loop *l)
 	if (!s)
 		return;
 	/* `brood delete` removes the file once this process has ended, so the child must not outlive it. */
-	if (s->child) {
+	if (s->child)
 		(void)waitid(P_PID, (id_t)tracked_pid(s->child), &info, WEXITED | WNOWAIT);
+	if (s->text.len > 0 && (s->child || *s->error.text)) {
 		forget_child(s);
+		err_clear(&s->error);
 		(void)store(l->options.name, s->text.data, &s->error);
 		end_save(s);
 	}
 	l->master->saver = NULL;
 	str_free(&s->text);
-	mem_free(s);
+	HANDLES_CLOSE(mem_free, s, &s->retry);
 }

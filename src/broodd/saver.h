@@ -1,7 +1,8 @@
 /*
  * saver: saves the instance of a background master whenever what serves has changed, so that a
  * reboot brings back just that. A child process writes and syncs the file, and replies wait for it:
- * an operation that could not be saved is reported as failed.
+ * an operation that could not be saved is reported as failed. The save is retried until it works, and
+ * once more when the master ends.
  */
 #ifndef BROOD_MASTER_SAVER_H
 #define BROOD_MASTER_SAVER_H
