@@ -56,7 +56,7 @@ links_have_moved(const struct loop *l, const struct launch *launch)
 	/* links_resolve() would also change when the program creates a file that its command names. */
 	for (size_t i = 0; app->argv[i] && !has_moved; i++)
 		has_moved = pinned_word(&launch->files, app->argv, i) != NULL;
-	return has_moved;
+	return has_moved || pinned_link_has_moved(&launch->files);
 }
 
 void

@@ -19,8 +19,8 @@ struct loop;
 
 /* Returns a nonzero hash of the real paths of the app's directory and of the files in its command. */
 uint64_t links_resolve(const struct loop *l, const struct conf_app *app);
-/* Returns true if the app's directory, or a file in its command, is a link that has been changed since
- * `launch` was prepared. */
+/* Returns true if the app's directory, a file in its command or a path in its variables leads through a link
+ * that has been changed since `launch` was prepared. */
 bool links_have_moved(const struct loop *l, const struct launch *launch);
 /* Records that `launch` was prepared from what links_resolve() returned. */
 void links_note(struct loop *l, struct launch *launch, uint64_t target);

@@ -11,9 +11,11 @@
 
 #include "broodd/launch/input.h"
 #include "broodd/launch/pinned.h"
+#include "lib/conf/conf.h"
 
 static char dir[64];
 static struct pinned pinned;
+static struct conf_app conf;
 
 static const char *
 in_dir(const char *name)
@@ -80,7 +82,7 @@ START_TEST(a_generation_keeps_its_release_when_the_link_is_switched)
 
 	(void)snprintf(program, sizeof(program), "%s/current/python", dir);
 	(void)snprintf(app, sizeof(app), "%s/current/app", dir);
-	ck_assert_int_eq(pinned_init(&pinned, argv, "/bin/sh", dir), 0);
+	ck_assert_int_eq(pinned_init(&pinned, &conf, argv, "/bin/sh", dir), 0);
 	for (size_t i = 0; argv[i]; i++)
 		ck_assert_ptr_null(pinned_word(&pinned, argv, i));
 
@@ -94,12 +96,42 @@ START_TEST(a_generation_keeps_its_release_when_the_link_is_switched)
 }
 END_TEST
 
+static void
+assert_pinned(const char *text, const char *before, const char *after)
+{
+	char want[256], *got = pinned_text(&pinned, strdup(text));
+
+	(void)snprintf(want, sizeof(want), "%s%s%s", before, after ? in_dir("r1") : "", after ? after : "");
+	ck_assert_str_eq(got, want);
+	free(got);
+}
+
+START_TEST(links_inside_words_and_variables_keep_their_release)
+{
+	char *argv[] = {"sh", "-c", "cd current && exec ./app", "--config=current/app", NULL};
+	struct conf_env env = {(char *)"DIRS", (char *)"/usr:./current/lib"};
+	const struct conf_app app = {.env = &env, .env_len = 1};
+
+	ck_assert_int_eq(pinned_init(&pinned, &app, argv, "/bin/sh", dir), 0);
+	ck_assert(!pinned_link_has_moved(&pinned));
+	ck_assert_str_eq(pinned_release(&pinned), in_dir("r1"));
+	assert_pinned(argv[3], argv[3], NULL);
+
+	link_to("r2");
+	ck_assert(pinned_link_has_moved(&pinned));
+	assert_pinned(argv[2], "cd ", " && exec ./app");
+	assert_pinned(argv[3], "--config=", "/app");
+	assert_pinned(env.value, "/usr:", "/lib");
+	assert_pinned("--mode=current currently/app", "--mode=current currently/app", NULL);
+}
+END_TEST
+
 START_TEST(a_file_that_was_written_anew_is_not_the_same)
 {
 	char *argv[] = {"sh", "current/app", NULL};
 	const char *what = NULL;
 
-	ck_assert_int_eq(pinned_init(&pinned, argv, "/bin/sh", dir), 0);
+	ck_assert_int_eq(pinned_init(&pinned, &conf, argv, "/bin/sh", dir), 0);
 	ck_assert(pinned_is_intact(&pinned, &what));
 	ck_assert_int_eq(unlink(in_dir("r1/app")), 0);
 	ck_assert(!pinned_is_intact(&pinned, &what));
@@ -132,6 +164,7 @@ main(void)
 
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_add_test(t, a_generation_keeps_its_release_when_the_link_is_switched);
+	tcase_add_test(t, links_inside_words_and_variables_keep_their_release);
 	tcase_add_test(t, a_file_that_was_written_anew_is_not_the_same);
 	tcase_add_test(t, an_open_input_has_nothing_and_does_not_end);
 	suite_add_tcase(s, t);

@@ -608,7 +608,7 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 		resolve_binding(la);
 		la->wraps_node = wraps_node(la);
 	}
-	if (r == 0 && (r = pinned_init(&la->files, la->argv, la->program, la->directory)) < 0)
+	if (r == 0 && (r = pinned_init(&la->files, app, la->argv, la->program, la->directory)) < 0)
 		err_set(e, r, "out of memory");
 	for (size_t i = 0; i < app->env_len; i++) {
 		la->own_port |= strcmp(app->env[i].name, "PORT") == 0;
@@ -866,7 +866,7 @@ launch_follow_links(const struct loop *l, struct launch *la, struct err *e)
 	if (r == 0)
 		r = find_program(&now, geteuid() == 0, e);
 	if (r == 0)
-		r = pinned_init(&now.files, now.argv, now.program, now.directory);
+		r = pinned_init(&now.files, now.app, now.argv, now.program, now.directory);
 	if (r == 0) {
 		const struct launch old = *la;
 
@@ -878,6 +878,12 @@ launch_follow_links(const struct loop *l, struct launch *la, struct err *e)
 	free(now.directory);
 	str_free(&path);
 	return r;
+}
+
+const char *
+launch_release(const struct launch *la)
+{
+	return pinned_release(&la->files);
 }
 
 int

@@ -42,6 +42,9 @@ void launch_free(struct loop *l, struct launch *launch);
 const struct conf_app *launch_conf(const struct launch *launch);
 /* The configuration that the app is part of; the launch keeps its reference. */
 struct conf *launch_whole_conf(const struct launch *launch);
+/* Returns the real path of the release: the directory that a link in the command or a variable led to, or else the
+ * working directory. */
+const char *launch_release(const struct launch *launch);
 /* Returns true if workers run as another user than the master, and which one. */
 bool launch_user(const struct launch *launch, uid_t *ret_uid, gid_t *ret_gid);
 /* Returns a descriptor of /dev/null for reading and writing. It stays open until launch_done(). */

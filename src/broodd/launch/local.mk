@@ -9,6 +9,8 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/binder.h \
 	src/broodd/launch/dialect.c \
 	src/broodd/launch/dialect.h \
+	src/broodd/launch/dirlinks.c \
+	src/broodd/launch/dirlinks.h \
 	src/broodd/launch/environment.c \
 	src/broodd/launch/environment.h \
 	src/broodd/launch/input.c \

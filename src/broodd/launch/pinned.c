@@ -8,14 +8,21 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "broodd/launch/dirlinks.h"
+#include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "lib/util/words.h"
 
 #define NO_WORD ((size_t)-1)
+#define IN_TEXT ((size_t)-2) /* a link to a directory; `beside` is its path as the text has it */
+/* A path with other characters could change the meaning of a shell script. */
+#define PLAIN_PATH "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-+@"
 
 struct pinned_file {
-	size_t word; /* index in argv, or NO_WORD */
+	size_t word; /* index in argv, NO_WORD or IN_TEXT */
 	char *real; /* all links resolved */
 	/* The path with all links to its directory resolved, but not a link that is the file
 	 * itself: Python finds its virtual environment by the path of the link bin/python. */
@@ -116,8 +123,61 @@ add_word(struct pinned *p, const char *text, size_t word)
 	return r;
 }
 
+static const struct pinned_file *
+find_link(const struct pinned *p, const char *path, size_t len)
+{
+	const struct pinned_file *found = NULL;
+
+	for (const struct pinned_file *f = p->files; f < p->files + p->len; f++) {
+		size_t n = strlen(f->beside);
+
+		if (f->word == IN_TEXT && n <= len && strncmp(f->beside, path, n) == 0 &&
+		    (n == len || path[n] == '/') && (!found || n > strlen(found->beside)))
+			found = f;
+	}
+	return found;
+}
+
+static int
+add_link(struct pinned *p, const char *text, size_t len)
+{
+	const struct pinned_file *known = find_link(p, text, len);
+	char *name, *path;
+	size_t at = p->len;
+	int r = -ENOMEM;
+
+	if (known && strlen(known->beside) == len)
+		return 0;
+	name = mem_strndup(text, len);
+	path = name ? join(p->directory, name) : NULL;
+	if (path && ARRAY_RESIZE(p->files, p->len + 1) == 0)
+		r = add(p, path, IN_TEXT);
+	if (p->len > at) {
+		mem_free(p->files[at].beside);
+		p->files[at].beside = name;
+		name = NULL;
+	}
+	mem_free(name);
+	mem_free(path);
+	return r;
+}
+
+static int
+add_links(struct pinned *p, const char *text)
+{
+	int r = 0;
+
+	for (size_t at = 0, len; r == 0 && (len = dirlinks_next_path(text, &at)) > 0; at += len) {
+		size_t link = dirlinks_find(p->directory, text + at, len);
+
+		r = link > 0 ? add_link(p, text + at, link) : 0;
+	}
+	return r;
+}
+
 int
-pinned_init(struct pinned *p, char *const argv[], const char *program, const char *directory)
+pinned_init(struct pinned *p, const struct conf_app *app, char *const argv[], const char *program,
+    const char *directory)
 {
 	size_t n = 2;
 	int r;
@@ -134,6 +194,10 @@ pinned_init(struct pinned *p, char *const argv[], const char *program, const cha
 	for (size_t i = 0; r == 0 && argv[i]; i++)
 		if (i > 0 || strchr(argv[0], '/')) /* else the program was found in PATH */
 			r = add_word(p, argv[i], i);
+	for (size_t i = 0; r == 0 && argv[i]; i++)
+		r = add_links(p, argv[i]);
+	for (size_t i = 0; r == 0 && i < app->env_len; i++)
+		r = add_links(p, app->env[i].value);
 	return r;
 }
 
@@ -183,6 +247,59 @@ pinned_word(const struct pinned *p, char *const argv[], size_t i)
 	return word;
 }
 
+static bool
+has_moved(const struct pinned *p, const struct pinned_file *f)
+{
+	char *path = f->word == IN_TEXT ? join(p->directory, f->beside) : NULL;
+	bool moved = path && !is_same(f, path);
+
+	mem_free(path);
+	return moved;
+}
+
+const char *
+pinned_release(const struct pinned *p)
+{
+	for (const struct pinned_file *f = p->files; f < p->files + p->len; f++)
+		if (f->word == IN_TEXT && strcmp(path_base(f->beside), "current") == 0)
+			return f->real;
+	return p->directory;
+}
+
+bool
+pinned_link_has_moved(const struct pinned *p)
+{
+	for (size_t i = 0; i < p->len; i++)
+		if (has_moved(p, &p->files[i]))
+			return true;
+	return false;
+}
+
+char *
+pinned_text(const struct pinned *p, char *text)
+{
+	struct str out = {0};
+	size_t copied = 0;
+
+	for (size_t at = 0, len; text && (len = dirlinks_next_path(text, &at)) > 0; at += len) {
+		const struct pinned_file *f = find_link(p, text + at, len);
+
+		if (!f || !has_moved(p, f) || !is_same(f, f->real) ||
+		    f->real[strspn(f->real, PLAIN_PATH)] != '\0')
+			continue;
+		str_add_n(&out, text + copied, at - copied);
+		str_add(&out, f->real);
+		copied = at + strlen(f->beside);
+	}
+	if (copied == 0)
+		return text;
+	str_add(&out, text + copied);
+	free(text);
+	text = str_failed(&out) ? NULL : strdup(out.data);
+	str_free(&out);
+	return text;
+}
+
 json_t *
 pinned_save(const struct pinned *p)
 {
@@ -191,7 +308,7 @@ pinned_save(const struct pinned *p)
 	for (const struct pinned_file *f = p->files; f < p->files + p->len; f++)
 		(void)json_array_append_new(
 		    list, json_pack("[o, o, i, I, I, I, I, I]", fields_text(f->real),
-		              fields_text(f->beside), f->word == NO_WORD ? -1 : (int)f->word,
+		              fields_text(f->beside), f->word == NO_WORD ? -1 : f->word == IN_TEXT ? -2 : (int)f->word,
 		              (json_int_t)f->dev, (json_int_t)f->ino, (json_int_t)f->size,
 		              (json_int_t)f->changed.tv_sec, (json_int_t)f->changed.tv_nsec));
 	return list;
@@ -208,7 +325,7 @@ load_file(struct pinned_file *f, const json_t *saved)
 		return -EINVAL;
 	f->real = strdup(real);
 	f->beside = mem_strdup(beside);
-	f->word = word < 0 ? NO_WORD : (size_t)word;
+	f->word = word == -2 ? IN_TEXT : word < 0 ? NO_WORD : (size_t)word;
 	f->dev = (dev_t)json_integer_value(json_array_get(saved, 3));
 	f->ino = (ino_t)json_integer_value(json_array_get(saved, 4));
 	f->size = (off_t)json_integer_value(json_array_get(saved, 5));

@@ -51,6 +51,13 @@ scratch_reset(struct scratch *s)
 	*s = (struct scratch){0};
 }
 
+/* Returns a word of the command or the value of a variable as the worker gets it, or NULL if out of memory. */
+static char *
+expand(const struct launch *la, const char *text, unsigned slot, unsigned generation)
+{
+	return pinned_text(&la->files, conf_expand_worker(text, la->app->name, slot, generation));
+}
+
 static int
 fill_argv(struct scratch *s, const struct launch *la, unsigned slot, unsigned generation)
 {
@@ -65,7 +72,7 @@ fill_argv(struct scratch *s, const struct launch *la, unsigned slot, unsigned ge
 		const char *pinned = pinned_word(&la->files, la->argv, i);
 
 		s->argv[i] = pinned ? mem_strdup(pinned)
-		                    : conf_expand_worker(la->argv[i], la->app->name, slot, generation);
+		                    : expand(la, la->argv[i], slot, generation);
 		if (la->argv[i] == la->runtimes.script)
 			s->script = s->argv[i];
 		if (!s->argv[i])
@@ -203,17 +210,17 @@ add_listener_vars(struct scratch *s, const struct launch *la, struct spawn_spec 
 	add_port(s, la);
 }
 
-/* Returns the variable of the configuration if its value may contain %(slot) and the like, else
- * NULL. */
+/* Returns the variable of the configuration if its value may contain %(slot) and the like, or a
+ * link that has moved; else NULL. */
 static const struct conf_env *
-needs_expansion(const struct launch *la, const char *var)
+needs_expansion(const struct launch *la, const char *var, bool has_moved)
 {
-	for (size_t i = 0; strchr(var, '%') && i < la->app->env_len; i++) {
+	for (size_t i = 0; (has_moved || strchr(var, '%')) && i < la->app->env_len; i++) {
 		const struct conf_env *c = &la->app->env[i];
 		size_t len = strlen(c->name);
 
 		if (strncmp(var, c->name, len) == 0 && var[len] == '=')
-			return strchr(c->value, '%') ? c : NULL;
+			return strpbrk(c->value, has_moved ? "%/" : "%") ? c : NULL;
 	}
 	return NULL;
 }
@@ -221,13 +228,15 @@ needs_expansion(const struct launch *la, const char *var)
 static void
 add_expanded_vars(struct scratch *s, const struct launch *la, unsigned slot, unsigned generation)
 {
+	bool has_moved = pinned_link_has_moved(&la->files);
+
 	for (size_t i = 0; i < la->env.len; i++) {
-		const struct conf_env *c = needs_expansion(la, la->env.vars[i]);
+		const struct conf_env *c = needs_expansion(la, la->env.vars[i], has_moved);
 		char *value;
 
 		if (!c)
 			continue;
-		value = conf_expand_worker(c->value, la->app->name, slot, generation);
+		value = expand(la, c->value, slot, generation);
 		if (value)
 			add_var(s, 0, "%s=%s", c->name, value);
 		else
