@@ -63,7 +63,7 @@ enum task { TASK_RUN, TASK_TEST, TASK_DUMP, TASK_DUMP_SECRETS };
 
 struct arguments {
 	enum task task;
-	const char *config, *instance, *log_writer, *saved_name;
+	const char *config, *instance, *log_writer, *saved_name, *only;
 	struct rotation log_rotation; /* with log_writer */
 	enum logservice log_service;
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
@@ -80,6 +80,7 @@ enum long_option {
 	OPTION_ADHOC = 256,
 	OPTION_BACKGROUND,
 	OPTION_KEEP_TRYING,
+	OPTION_ONLY,
 	OPTION_KEEP_ORPHANS,
 	OPTION_JSON,
 	OPTION_STOP_ORPHANS,
@@ -110,6 +111,7 @@ static const struct option options[] = {
     {"adhoc", no_argument, NULL, OPTION_ADHOC},
     {"background", no_argument, NULL, OPTION_BACKGROUND},
     {"keep-trying", no_argument, NULL, OPTION_KEEP_TRYING},
+    {"only", required_argument, NULL, OPTION_ONLY},
     {"keep-orphans", no_argument, NULL, OPTION_KEEP_ORPHANS},
     {"dump-secrets", no_argument, NULL, OPTION_DUMP_SECRETS},
     {"stop-orphans", no_argument, NULL, OPTION_STOP_ORPHANS},
@@ -194,6 +196,9 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_BACKGROUND:
 		a->background = true;
+		break;
+	case OPTION_ONLY:
+		a->only = optarg;
 		break;
 	case OPTION_KEEP_TRYING:
 		a->keep_trying = true;
@@ -744,6 +749,7 @@ broodd_main(int argc, char **argv)
 	o.adhoc = a.adhoc;
 	o.background = a.background;
 	o.keep_trying = a.keep_trying;
+	o.only = a.only;
 	o.keep_orphans = a.keep_orphans;
 	o.json = a.json;
 	o.dev = a.dev;

@@ -294,7 +294,8 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	return 0;
 }
 
-/* Prepares the apps that changes name, or all without it. On failure nothing is prepared. */
+/* Prepares the apps that the plan changes. At the first start the others are added too, as stopped apps. On failure
+ * nothing is prepared. */
 static int
 make_targets(struct loop *l, struct conf *conf, const struct changes *changes,
     const struct rollout_wish *wish, struct core_target **ret, size_t *ret_len, struct err *e)
@@ -306,11 +307,16 @@ make_targets(struct loop *l, struct conf *conf, const struct changes *changes,
 	if (!targets)
 		return err_set(e, -ENOMEM, "out of memory");
 	for (size_t i = 0; i < conf->apps_len && r == 0; i++) {
-		if (changes && changes_find(changes, conf->apps[i]->name) == CHANGE_KEEP)
+		const struct app_change *item = &changes->items[i];
+
+		if (item->kind == CHANGE_KEEP && l->core->apps)
 			continue;
 		r = make_target(l, conf, conf->apps[i], wish, NULL, &targets[n], e);
-		if (r == 0)
-			n++;
+		if (r < 0)
+			break;
+		targets[n].starts = item->starts;
+		targets[n].rests = (targets[n].rests || item->kind == CHANGE_KEEP) && !item->starts;
+		n++;
 	}
 	if (r < 0) {
 		free_targets(l, targets, n);
@@ -322,12 +328,12 @@ make_targets(struct loop *l, struct conf *conf, const struct changes *changes,
 	return 0;
 }
 
-/* Gives the core the apps of conf: all of them, or what the changes say. */
+/* Gives the core the plan for conf. */
 static int
 configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
     const struct rollout_wish *wish, request_id request, struct err *e)
 {
-	size_t kept_max = changes ? changes->len : 0, n = 0;
+	size_t kept_max = changes->len, n = 0;
 	const char **kept = mem_calloc(kept_max + 1, sizeof(*kept));
 	struct event ev = {.kind = EVENT_CONFIGURE, .request = request};
 	struct core_target *targets = NULL;
@@ -376,7 +382,16 @@ put_in_force(struct loop *l, struct conf *conf)
 int
 configure_all(struct loop *l, request_id request, struct err *e)
 {
-	return configure_apps(l, l->conf, NULL, &plain_rollout, request, e);
+	struct changes changes;
+	int r = changes_make(l->core, l->conf, &changes);
+
+	if (r < 0)
+		return err_set(e, r, "out of memory");
+	if (l->options.only && conf_find_app(l->conf, l->options.only))
+		changes_select(&changes, l->core, l->options.only);
+	r = configure_apps(l, l->conf, &changes, &plain_rollout, request, e);
+	changes_done(&changes);
+	return r;
 }
 
 /* Apps that stay as they are share their part with the running generation, so that memory does not grow
@@ -410,6 +425,13 @@ configure_new(
 	return r;
 }
 
+static int
+refuse_removed(const struct conf *conf, const char *name, struct err *e)
+{
+	return err_set(e, -EINVAL,
+	    "%s: [app:%s] no longer exists; run `brood apply` to remove the app", conf->path, name);
+}
+
 /* Rolls out one app of conf, which need not be the configuration in force. */
 static int
 configure_one(struct loop *l, struct conf *conf, const char *name, const struct rollout_wish *wish,
@@ -425,9 +447,7 @@ configure_one(struct loop *l, struct conf *conf, const char *name, const struct 
 	int r;
 
 	if (!app)
-		return err_set(e, -EINVAL,
-		    "%s: [app:%s] no longer exists; run `brood apply` to remove the app",
-		    conf->path, name);
+		return refuse_removed(conf, name, e);
 	if (!running || running->wanted == APP_GO) {
 		r = configure_new(l, conf, name, request, e);
 	} else {
@@ -591,34 +611,184 @@ follow_sections(struct loop *l)
 	httpd_follow(l);
 }
 
+/* Checks users, programs and directories of the apps that would be started or rolled out. */
 static int
-read_and_configure(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
+check_changed(const struct changes *changes, struct err *e)
+{
+	const struct conf *conf = changes->conf;
+
+	for (size_t i = 0; i < conf->apps_len; i++)
+		if (changes_find(changes, conf->apps[i]->name) != CHANGE_KEEP &&
+		    launch_check(conf, conf->apps[i], geteuid() == 0, e) < 0)
+			return -EINVAL;
+	return 0;
+}
+
+/* After a rollback, the link still points to the release that the operator has rejected. */
+static bool
+is_rolled_back(const struct loop *l, const struct app *a)
+{
+	return a->previous && a->previous->number > a->generation->number &&
+	       !links_have_moved(l, a->previous->launch);
+}
+
+static void
+add_moved_links(const struct loop *l, struct changes *changes)
+{
+	for (size_t i = 0; i < changes->len; i++) {
+		struct app_change *item = &changes->items[i];
+		const struct app *a = core_find_app(l->core, item->app);
+
+		if (item->kind != CHANGE_KEEP || !links_have_moved(l, a->generation->launch))
+			continue;
+		str_reset(&item->why);
+		if (is_rolled_back(l, a)) {
+			str_add(&item->why, "its link points to a release that was rolled back");
+			continue;
+		}
+		item->kind = CHANGE_RELOAD;
+		str_addf(&item->why, "a link points to another release%s",
+		    a->wanted == APP_REST ? "; it remains stopped" : "");
+	}
+}
+
+/* Settings may concern [master], too. */
+static bool
+is_about_one(const char *app, const struct rollout_wish *wish)
+{
+	return app && !(wish->edit && (wish->edit->settings || wish->edit->text));
+}
+
+/* Like read_file(), for one app or (NULL) all. Returns -ENXIO if nobody knows the app. */
+static int
+read_for(struct loop *l, const char *app, const struct rollout_wish *wish, struct conf **ret,
     struct err *e)
 {
-	/* Settings may concern [master], too. */
-	bool is_one = app && !(wish->edit && (wish->edit->settings || wish->edit->text));
+	int r = read_file(l, is_about_one(app, wish) ? app : NULL, wish->edit, ret, e);
+
+	if (r < 0 || !app || core_find_app(l->core, app) || conf_find_app(*ret, app))
+		return r;
+	conf_unref(*ret);
+	return err_set(e, -ENXIO, "no app %s", app);
+}
+
+/* The deploy of one app needs the sections of its dependencies too. */
+static int
+read_for_plan(struct loop *l, const char *app, const struct rollout_wish *wish, struct conf **ret,
+    struct err *e)
+{
+	int r = read_for(l, app, wish, ret, e);
+	const struct conf_app *section = r == 0 && app ? conf_find_app(*ret, app) : NULL;
+
+	if (r < 0 || !app || (section ? !section->after : !is_about_one(app, wish)))
+		return r;
+	r = section ? 0 : refuse_removed(*ret, app, e);
+	conf_unref(*ret);
+	return r < 0 ? r : read_file(l, NULL, wish->edit, ret, e);
+}
+
+int
+configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish, bool check,
+    struct changes *ret, struct err *e)
+{
 	struct conf *conf;
-	int r = read_file(l, is_one ? app : NULL, wish->edit, &conf, e);
+	int r;
+
+	err_clear(e);
+	if (l->core->shutdown != SHUTDOWN_NONE)
+		return err_set(e, -ECANCELED, "the master is stopping");
+	r = read_for_plan(l, app, wish, &conf, e);
+	if (r < 0)
+		return r;
+	r = changes_make(l->core, conf, ret);
+	conf_unref(conf);
+	if (r < 0)
+		return err_set(e, r, "out of memory");
+	add_moved_links(l, ret);
+	if (is_about_one(app, wish))
+		changes_select(ret, l->core, app);
+	else
+		changes_widen(ret, l->core, wish->plan, app);
+	if (check && (r = check_changed(ret, e)) < 0)
+		changes_done(ret);
+	return r;
+}
+
+static int
+refuse_prepared(struct loop *l, int r, const struct err *e)
+{
+	tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
+	return as_refusal(l, r);
+}
+
+static int
+carry_out(struct loop *l, const struct changes *changes, const struct rollout_wish *wish,
+    request_id request, struct err *e)
+{
+	int r;
+
+	warn_unchangeable(l, changes->conf);
+	r = configure_apps(l, changes->conf, changes, wish, request, e);
+	if (r < 0)
+		return refuse_prepared(l, r, e);
+	share_kept_apps(l, changes);
+	put_in_force(l, changes->conf);
+	follow_sections(l);
+	return 0;
+}
+
+static int
+give_up(struct loop *l, request_id request, int r, const struct err *e)
+{
+	manager_reload_failed(l, request, e->text);
+	(void)origin_settle(l, request, false);
+	return r;
+}
+
+int
+configure_apply(struct loop *l, const struct changes *changes, const struct rollout_wish *wish,
+    request_id request, struct err *e)
+{
+	int r;
+
+	if (request == 0)
+		request = loop_next_request(l);
+	manager_reloading(l, request);
+	origin_follow(l, request);
+	r = carry_out(l, changes, wish, request, e);
+	return r < 0 ? give_up(l, request, r, e) : 0;
+}
+
+static int
+reload_one(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
+    struct err *e)
+{
+	struct conf *conf;
+	int r = read_for(l, app, wish, &conf, e);
 
 	if (r < 0)
 		return r;
-	if (app && !core_find_app(l->core, app) && !conf_find_app(conf, app)) {
-		conf_unref(conf);
-		return err_set(e, -ENXIO, "no app %s", app);
-	}
-	if (!is_one)
-		warn_unchangeable(l, conf);
-	r = is_one ? configure_one(l, conf, app, wish, request, e)
-	           : configure_apps(l, conf, NULL, wish, request, e);
+	r = configure_one(l, conf, app, wish, request, e);
 	if (r == 0)
 		put_in_force(l, conf);
 	conf_unref(conf);
-	if (r == 0 && !is_one)
-		follow_sections(l);
-	if (r == 0)
-		return 0;
-	tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
-	return as_refusal(l, r);
+	return r < 0 ? refuse_prepared(l, r, e) : 0;
+}
+
+static int
+reload_all(
+    struct loop *l, const char *app, struct rollout_wish wish, request_id request, struct err *e)
+{
+	struct changes changes;
+	int r;
+
+	wish.plan = PLAN_RELOAD;
+	r = configure_plan(l, app, &wish, false, &changes, e);
+	if (r < 0)
+		return r;
+	r = carry_out(l, &changes, &wish, request, e);
+	changes_done(&changes);
+	return r;
 }
 
 int
@@ -635,88 +805,13 @@ configure_again(struct loop *l, const char *app, const struct rollout_wish *wish
 		return err_set(e, -ECANCELED, "the master is stopping");
 	if (request == 0)
 		request = loop_next_request(l);
+	if (!wish)
+		wish = &plain_rollout;
 	manager_reloading(l, request);
 	origin_follow(l, request);
-	r = read_and_configure(l, app, wish ? wish : &plain_rollout, request, e);
-	if (r < 0) {
-		manager_reload_failed(l, request, e->text);
-		(void)origin_settle(l, request, false);
-	}
-	return r;
-}
-
-/* Checks users, programs and directories of the apps that would be started or rolled out. */
-static int
-check_changed(const struct changes *changes, struct err *e)
-{
-	const struct conf *conf = changes->conf;
-
-	for (size_t i = 0; i < conf->apps_len; i++)
-		if (changes_find(changes, conf->apps[i]->name) != CHANGE_KEEP &&
-		    launch_check(conf, conf->apps[i], geteuid() == 0, e) < 0)
-			return -EINVAL;
-	return 0;
-}
-
-static void
-add_moved_links(const struct loop *l, struct changes *changes)
-{
-	for (size_t i = 0; i < changes->len; i++) {
-		struct app_change *item = &changes->items[i];
-		const struct app *a = core_find_app(l->core, item->app);
-
-		if (item->kind != CHANGE_KEEP || !links_have_moved(l, a->generation->launch))
-			continue;
-		item->kind = CHANGE_RELOAD;
-		str_reset(&item->why);
-		str_addf(&item->why, "a link points to another release%s",
-		    a->wanted == APP_REST ? "; it remains stopped" : "");
-	}
-}
-
-int
-configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e)
-{
-	struct conf *conf;
-	int r;
-
-	err_clear(e);
-	if (l->core->shutdown != SHUTDOWN_NONE)
-		return err_set(e, -ECANCELED, "the master is stopping");
-	r = read_file(l, NULL, NULL, &conf, e);
-	if (r < 0)
-		return r;
-	r = changes_make(l->core, conf, ret);
-	conf_unref(conf);
-	if (r < 0)
-		return err_set(e, r, "out of memory");
-	add_moved_links(l, ret);
-	if (check && (r = check_changed(ret, e)) < 0)
-		changes_done(ret);
-	return r;
-}
-
-int
-configure_apply(struct loop *l, const struct changes *changes, request_id request, struct err *e)
-{
-	int r;
-
-	if (request == 0)
-		request = loop_next_request(l);
-	manager_reloading(l, request);
-	origin_follow(l, request);
-	warn_unchangeable(l, changes->conf);
-	r = configure_apps(l, changes->conf, changes, &plain_rollout, request, e);
-	if (r < 0) {
-		tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
-		manager_reload_failed(l, request, e->text);
-		(void)origin_settle(l, request, false);
-		return as_refusal(l, r);
-	}
-	share_kept_apps(l, changes);
-	put_in_force(l, changes->conf);
-	follow_sections(l);
-	return 0;
+	r = is_about_one(app, wish) ? reload_one(l, app, wish, request, e)
+	                            : reload_all(l, app, *wish, request, e);
+	return r < 0 ? give_up(l, request, r, e) : 0;
 }
 
 int

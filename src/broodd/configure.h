@@ -17,7 +17,8 @@ struct launch;
 struct loop;
 struct rollout_wish;
 
-/* Starts all apps of the configuration in force, or none. Returns 0, or a negative errno with e. */
+/* Starts all apps of the configuration in force (or options.only and its dependencies), or none.
+ * Returns 0, or a negative errno with e. */
 int configure_all(struct loop *l, request_id request, struct err *e);
 /* Reads the configuration again and rolls it out: all apps (EVENT_CONFIGURE) if app is NULL, else
  * only that app (EVENT_RELOAD, EVENT_RESTART or EVENT_START; one that is new is started).
@@ -27,14 +28,15 @@ int configure_all(struct loop *l, request_id request, struct err *e);
  * neither the master nor the configuration has that app. */
 int configure_again(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
     struct err *e);
-/* Reads the configuration again and compares it with what runs. With `check` it also looks for the
+/* Reads the configuration again and makes a plan of the kind wish->plan, for one app or (NULL) all. With `check` it also looks for the
  * users, programs and directories of changed apps. Returns 0, and changes to be given to
  * configure_apply() or changes_done() before the loop goes on; or a negative errno with e as
  * configure_again() does. */
-int configure_plan(struct loop *l, bool check, struct changes *ret, struct err *e);
+int configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish, bool check,
+    struct changes *ret, struct err *e);
 /* Carries out the changes: apps to be kept are left alone. Returns as configure_again() does. */
-int configure_apply(
-    struct loop *l, const struct changes *changes, request_id request, struct err *e);
+int configure_apply(struct loop *l, const struct changes *changes, const struct rollout_wish *wish,
+    request_id request, struct err *e);
 /* Rolls out the app of `launch` again with the configuration that it has, and opens listeners again
  * that lost their socket file. Returns 0, or a negative errno with a text if nothing has changed. */
 int configure_renew(struct loop *l, struct launch *launch, struct err *e);

@@ -99,6 +99,12 @@ report_sandbox_problems(void *arg, const struct app *app)
 	return app->generation ? sandbox_problems(arg, app->generation->launch) : NULL;
 }
 
+static const char *
+report_release(const struct generation *g)
+{
+	return launch_release(g->launch);
+}
+
 static void
 fill_context(struct loop *l)
 {
@@ -123,6 +129,7 @@ fill_context(struct loop *l)
 	    .report = procs_report,
 	    .listeners = list_listeners,
 	    .queue = report_queue,
+	    .release = report_release,
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,
 	};

@@ -268,6 +268,9 @@ do_action(struct loop *l, const struct action *a)
 	case ACTION_MEASURE:
 		memory_measure(l);
 		break;
+	case ACTION_WEIGH:
+		memory_weigh(l, a);
+		break;
 	case ACTION_WITHDRAW:
 		launch_withdraw_offer(l, a->launch);
 		break;

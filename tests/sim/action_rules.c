@@ -6,6 +6,8 @@
 #include <signal.h>
 #include <string.h>
 
+#include "broodd/core/deploy.h"
+
 void
 judge_oom_note(struct sim *s, worker_id w)
 {
@@ -283,7 +285,8 @@ judge_order(struct sim *s, const struct action *a, int app)
 			names++;
 		if (!names || !*names || b == me)
 			continue;
-		if (starts && is_coming_up(b))
+		/* A start by hand does not wait for an app that a deploy has yet to start. */
+		if (starts && is_coming_up(b) && (deploy_has_step(me->ops) || !deploy_has_step(b->ops)))
 			wrong(s, "an app starts before one that comes first is up");
 		for (int i = 0; stops && i < s->procs_len; i++)
 			if (s->procs[i].alive && !s->procs[i].unkillable &&

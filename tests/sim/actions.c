@@ -554,6 +554,16 @@ say_table(struct sim *s, const struct action *a)
 	(void)fputc('\n', s->log);
 }
 
+static void
+on_weigh(struct sim *s, const struct action *a)
+{
+	struct event ev = event_of(EVENT_WEIGHED, a->worker);
+
+	ev.weighed.bytes = 100;
+	ev.weighed.available_bytes = rnd_aside(s, 1200);
+	plan(s, 1 * MS, &ev, -1);
+}
+
 void
 perform_action(struct sim *s, const struct action *a)
 {
@@ -661,6 +671,9 @@ perform_action(struct sim *s, const struct action *a)
 		break;
 	case ACTION_SAMPLE:
 		on_sample(s, a);
+		break;
+	case ACTION_WEIGH:
+		on_weigh(s, a);
 		break;
 	case ACTION_MEASURE:
 		on_measure(s);

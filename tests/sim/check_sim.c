@@ -124,6 +124,8 @@ report_coverage(struct sim_coverage *cov)
 	tap(cov->spares_took > 0 && cov->spares_took_beside_next > 0, "spares took over");
 	printf("# %lu rollouts failed for their 5xx rate\n", cov->rollouts_with_errors);
 	tap(cov->rollouts_with_errors > 0, "rollouts failed for their 5xx rate");
+	printf("# %lu deploys succeeded, %lu failed\n", cov->deploys_done, cov->deploys_failed);
+	tap(cov->deploys_done > 0 && cov->deploys_failed > 0, "deploys succeeded and failed");
 	printf("# %lu slots were started early\n", cov->early_starts);
 	tap(cov->early_starts > 0, "slots were started early for connections that waited");
 	printf("# %lu masters were replaced\n", cov->successions);

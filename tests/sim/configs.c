@@ -79,6 +79,8 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	c->max_unavailable = rnd(s, 2);
 	if (c->max_surge + c->max_unavailable == 0)
 		c->max_surge = 1;
+	c->rollout = s->deploys && chance(s, 70) ? ROLLOUT_TOGETHER : ROLLOUT_GRADUAL;
+	c->is_service = s->deploys && chance(s, 15);
 	c->max_generations = 2 + rnd(s, 2);
 	c->probation_ms = chance(s, 15) ? 1 + rnd(s, 4000) : 0;
 	if (s->answers && rnd_aside(s, 3) == 0)
@@ -163,7 +165,7 @@ random_order(struct sim *s, struct launch *l, int app)
 	static char **const after[APPS_MAX][3] = {{0}, {web, web, web}, {web, api, both}};
 	static char *migrate[] = {(char *)"migrate", NULL};
 
-	if (chance(s, 25))
+	if (chance(s, s->deploys ? 60 : 25))
 		l->conf.after = after[app][rnd(s, 3)];
 	if (chance(s, 15))
 		l->conf.release = migrate;
@@ -181,7 +183,7 @@ launch_new(struct sim *s, const char *name)
 	l->live = true;
 	l->intact = chance(s, 75);
 	l->bad_slot = rnd(s, 5);
-	l->temper = s->room > 0 || chance(s, s->answers ? 95 : 55)
+	l->temper = s->room > 0 || chance(s, s->answers ? 95 : s->deploys ? 85 : 55)
 	                ? TEMPER_GOOD
 	                : (enum temper)rnd(s, TEMPER_MAX);
 	random_conf(s, &l->conf, name);

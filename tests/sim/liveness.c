@@ -3,6 +3,8 @@
  */
 #include "liveness.h"
 
+#include "broodd/core/deploy.h"
+#include "broodd/core/deployorder.h"
 #include "configs.h"
 #include "step.h"
 #include "timeline.h"
@@ -83,6 +85,16 @@ may_last(const struct app *a)
 	return a->ordered;
 }
 
+/* A deploy waits as long as one of its apps does, or a job that never ends. */
+static bool
+deploy_may_last(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (deploy_has_step(a->ops) && (may_last(a) || (step_of(a) && step_is_working(a))))
+			return true;
+	return false;
+}
+
 /* A worker that was told to go is gone within its timeouts, and those of the workers that share its socket. */
 static void
 check_leaving(struct sim *s)
@@ -112,7 +124,8 @@ wait_for_operations(struct sim *s)
 	check_leaving(s);
 	for (const struct app *a = s->core->apps; a; a = a->next) {
 		/* The load may have asked for fewer workers just now; check_leaving() bounds that. */
-		if (!a->ops || may_last(a) || (a->ops->automatic && !a->ops->next))
+		if (!a->ops || may_last(a) || (a->ops->automatic && !a->ops->next) ||
+		    (deploy_has_step(a->ops) && deploy_may_last(s->core)))
 			continue;
 		say(s, "%s: operation %d, %s, rollout %s", a->name, (int)a->ops->kind,
 		    a->ops->running ? "running" : "waiting",

@@ -5,6 +5,7 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/actions.c tests/sim/actions.h \
 	tests/sim/clients.c tests/sim/clients.h \
 	tests/sim/configs.c tests/sim/configs.h \
+	tests/sim/deploys.c tests/sim/deploys.h \
 	tests/sim/gate.c tests/sim/gate.h \
 	tests/sim/liveness.c tests/sim/liveness.h \
 	tests/sim/observer.c tests/sim/observer.h \

@@ -15,6 +15,9 @@ is_kept(struct sim *s, unsigned app)
 {
 	const struct app *a = core_find_app(s->core, s->names[app]);
 
+	for (const struct op *op = a ? a->ops : NULL; op; op = op->next)
+		if (op->kind == OP_REMOVE)
+			return false;
 	return a && a->wanted != APP_GO && chance(s, 20);
 }
 
@@ -32,8 +35,11 @@ configure(struct sim *s)
 			numbers[i] = core_find_app(s->core, s->names[i])->last_number;
 			kept[ev.configure.kept_len++] = s->names[i];
 		} else if (chance(s, 85) || (n == 0 && i + 1 == s->apps)) {
-			if (fill_target(s, &targets[n], s->names[i]))
-				targets[n++].rests = s->rare && rnd_aside(s, 4) == 0;
+			if (!fill_target(s, &targets[n], s->names[i]))
+				continue;
+			targets[n].rests = s->rare && rnd_aside(s, 4) == 0;
+			targets[n].starts = s->deploys && !targets[n].rests && chance(s, 50);
+			n++;
 		}
 	}
 	ev.configure.targets = targets;
@@ -60,7 +66,7 @@ operate(struct sim *s)
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		if (ev.kind != EVENT_RELOAD)
 			disturb(s, (int)i);
-	if (chance(s, 25)) {
+	if (chance(s, s->deploys ? 65 : 25)) {
 		configure(s);
 		return;
 	}
@@ -74,6 +80,13 @@ operate(struct sim *s)
 	case EVENT_START:
 		if (rnd_aside(s, 3) > 0 && !fill_target(s, &ev.target, ev.app))
 			return;
+		break;
+	case EVENT_STOP:
+	case EVENT_ROLLBACK:
+		ev.stop.apps = s->names;
+		ev.stop.len = s->apps;
+		if (s->deploys && chance(s, 60))
+			ev.app = NULL;
 		break;
 	case EVENT_SCALE:
 		ev.scale.workers = rnd(s, 7);

@@ -63,6 +63,8 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	/* A scheduled generation is up at once, so it may come and go within one step. */
 	port->is_outdated |= g->ports != port->addresses || !is_wanted ||
 	                     (!idle.is_current && (any_up || schedule_is_set(a->previous)));
+	/* A failed deploy stops the apps that it has started. */
+	port->is_outdated |= port->of->index > cookie(s, g->launch)->index;
 	if (!port->of->live) {
 		if (!port->is_outdated && !has_skipped_generation(s))
 			wrong(s, "a port closes with its generation before another one is up");

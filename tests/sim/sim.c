@@ -33,7 +33,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->ahead_us = 1700000000 * (int64_t)SEC;
 	s->cov = cov;
 	s->log = log;
-	s->apps = 1 + rnd(s, APPS_MAX);
+	s->deploys = seed % 9 < 3;
+	s->apps = s->deploys ? 2 + rnd(s, APPS_MAX - 1) : 1 + rnd(s, APPS_MAX);
 	s->short_of_memory = chance(s, 10);
 	s->room = seed % 10 == 7 ? 2 * s->apps + seed / 10 % 4 : 0;
 	s->pairs = seed % 3 == 1;

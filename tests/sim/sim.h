@@ -23,6 +23,7 @@ struct sim_coverage {
 	unsigned long spares_took, spares_took_beside_next;
 	unsigned long rollouts_with_errors; /* that failed for their 5xx rate */
 	unsigned long early_starts; /* of slots at whose sockets connections waited */
+	unsigned long deploys_done, deploys_failed;
 };
 
 /* Lives one life. NULL when every invariant held, else what did not (static text). With log,

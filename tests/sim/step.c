@@ -10,6 +10,7 @@
 #include "lib/util/mem.h"
 #include "actions.h"
 #include "clients.h"
+#include "deploys.h"
 #include "gate.h"
 #include "observer.h"
 #include "ports.h"
@@ -218,6 +219,7 @@ step(struct sim *s, struct event *ev)
 	if (rc != 0 && ev->request != 0)
 		s->answered[ev->request % REQUESTS_MAX] = true; /* the caller was told */
 	s->cov->steps++;
+	deploy_note_event(s, ev);
 	for (size_t i = 0; i < s->actions.len; i++) {
 		forgive_started(s, &s->actions.items[i]);
 		forget_runs(s, &s->actions.items[i]);
@@ -227,6 +229,7 @@ step(struct sim *s, struct event *ev)
 
 		if (s->stood_still && a.kind == ACTION_SIGNAL && !is_replaced(s, a.worker))
 			wrong(s, "workers pay for a standstill of the master");
+		deploy_note_action(s, &a);
 		perform_action(s, &a);
 	}
 	if (ev->kind == EVENT_ASKED)
@@ -239,6 +242,7 @@ step(struct sim *s, struct event *ev)
 		check_silence(s);
 		check_sleep(s, ev);
 		check_ports(s);
+		check_deploy(s);
 	}
 	if (ev->kind == EVENT_VERIFIED && !ev->verified.intact && !s->ended) {
 		const struct app *a = core_find_app(s->core, ev->app);

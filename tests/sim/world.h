@@ -184,6 +184,18 @@ struct port_watch {
 	bool is_outdated; /* another generation has been up since, or cannot use it */
 };
 
+/* A deploy of several apps (deploys.c). */
+struct deploy_watch {
+	unsigned number; /* 0 = none is followed */
+	request_id request;
+	int reply; /* 1 = success, -1 = failure, 0 = none yet */
+	const struct launch *to[APPS_MAX]; /* NULL: the app is kept or removed */
+	bool removes[APPS_MAX];
+	bool has_ended[APPS_MAX]; /* a job of the app has done its work */
+	bool went_back[APPS_MAX]; /* its rollout had replaced workers when it failed */
+	bool is_stuck[APPS_MAX]; /* and the log says that they could not be taken back */
+};
+
 struct sim {
 	uint64_t rng, aside_rng, now, order;
 	uint64_t oom_kills; /* as the kernel counts them */
@@ -242,6 +254,8 @@ struct sim {
 	struct sleep_watch sleep[APPS_MAX];
 	struct port_watch ports[APPS_MAX][2]; /* the newest, and the one before */
 	struct release_watch release;
+	struct deploy_watch deploy;
+	bool deploys; /* the operator mostly deploys the whole project, and most releases work */
 	const struct launch *current[APPS_MAX]; /* what each app ran before this step */
 	bool pairs; /* neighbours may share their sockets */
 	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */

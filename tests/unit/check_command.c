@@ -84,6 +84,7 @@ static const struct verb {
     {"stack", CTL_ROLE_OPERATOR, "{\"app\":\"web\",\"pid\":1001}", CTL_STACK},
     {"reload", CTL_ROLE_OPERATOR, "{}", CTL_RELOAD},
     {"apply", CTL_ROLE_OPERATOR, "{\"dry_run\":true}", CTL_APPLY},
+    {"deploy", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_APPLY},
     {"restart", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_RESTART},
     {"start", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_EVENT},
     {"stop", CTL_ROLE_OPERATOR, "{\"app\":\"web\"}", CTL_EVENT},

@@ -86,12 +86,15 @@ reopen_logs(struct loop *l)
 
 /* The configuration has one app, "fresh", which does not run. */
 static int
-plan_changes(struct loop *l, bool check, struct changes *ret, struct err *e)
+plan_changes(struct loop *l, const char *app, const struct rollout_wish *wish, bool check,
+    struct changes *ret, struct err *e)
 {
 	static struct conf_app fresh;
 	static struct conf_app *apps[] = {&fresh};
 	static struct conf conf = {.refs = 100, .apps = apps, .apps_len = 1};
 
+	(void)app;
+	(void)wish;
 	(void)e;
 	ck_assert(!check || applied == 0);
 	fresh = cluster.conf[0];
@@ -100,9 +103,11 @@ plan_changes(struct loop *l, bool check, struct changes *ret, struct err *e)
 }
 
 static int
-apply_changes(struct loop *l, const struct changes *changes, request_id request, struct err *e)
+apply_changes(struct loop *l, const struct changes *changes, const struct rollout_wish *wish,
+    request_id request, struct err *e)
 {
 	(void)l;
+	(void)wish;
 	(void)e;
 	ck_assert_int_eq(changes_find(changes, "fresh"), CHANGE_START);
 	ck_assert_uint_ne(request, 0);

@@ -357,9 +357,12 @@ END_TEST
 
 START_TEST(rollback_ends_the_release_command_of_a_reload)
 {
+	struct event reload = {.kind = EVENT_RELOAD, .app = "web", .request = 8};
+
 	both_run();
 	web.release = migrate;
-	configure(2, 8);
+	reload.target = (struct core_target){.conf = &web, .launch = &cookies[2], .workers = 1};
+	take(&reload);
 	ck_assert_str_eq(find(ACTION_RUN_COMMAND)->app, "web");
 	operate(EVENT_ROLLBACK, "web", 9);
 	ck_assert_ptr_nonnull(find(ACTION_END_COMMAND));

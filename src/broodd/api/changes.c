@@ -25,7 +25,7 @@ static bool
 is_being_changed(const struct app *a)
 {
 	for (const struct op *op = a->ops; op; op = op->next)
-		if (op->kind == OP_RELOAD || op->kind == OP_RESTART)
+		if (op->kind == OP_RELOAD || op->kind == OP_RESTART || op->kind == OP_REMOVE)
 			return true;
 	return false;
 }
@@ -103,6 +103,97 @@ changes_done(struct changes *c)
 	mem_free(c->items);
 	conf_unref(c->conf);
 	*c = (struct changes){0};
+}
+
+static bool
+is_running(const struct app *a)
+{
+	return a && a->wanted == APP_RUN;
+}
+
+static void
+plan_start(struct app_change *item, const struct core *core)
+{
+	const struct app *a = core_find_app(core, item->app);
+
+	item->starts = true;
+	if (is_running(a))
+		return;
+	item->kind = CHANGE_START;
+	str_reset(&item->why);
+	str_add(&item->why, "not running");
+}
+
+/* Code may have changed in place, which brood cannot see. */
+static void
+plan_reload(struct app_change *item)
+{
+	if (item->kind != CHANGE_KEEP)
+		return;
+	item->kind = CHANGE_RELOAD;
+	str_reset(&item->why);
+}
+
+void
+changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, const char *named)
+{
+	for (size_t i = 0; i < c->conf->apps_len && kind != PLAN_APPLY; i++) {
+		const struct conf_app *conf = c->conf->apps[i];
+		struct app_change *item = &c->items[i];
+		bool is_named = named && strcmp(named, item->app) == 0;
+
+		if (kind == PLAN_DEPLOY && (conf->autostart || is_named))
+			plan_start(item, core);
+		if (is_named)
+			plan_reload(item);
+		if (item->kind != CHANGE_KEEP ||
+		    (kind == PLAN_DEPLOY && !is_running(core_find_app(core, item->app))))
+			continue;
+		if (kind == PLAN_DEPLOY ? conf->is_service : conf->redeploy == TRI_NO) {
+			str_reset(&item->why);
+			str_add(&item->why, "unchanged, and redeploy = no");
+		} else {
+			plan_reload(item);
+		}
+	}
+}
+
+/* Sets `starts` for the apps that a marked one comes after. Returns true if there were new ones. */
+static bool
+mark_dependencies(struct changes *c)
+{
+	bool any = false;
+
+	for (size_t i = 0; i < c->conf->apps_len; i++) {
+		char *const *name = c->items[i].starts ? c->conf->apps[i]->after : NULL;
+
+		for (; name && *name; name++)
+			for (size_t k = 0; k < c->conf->apps_len; k++)
+				if (!c->items[k].starts && strcmp(c->items[k].app, *name) == 0)
+					any = c->items[k].starts = true;
+	}
+	return any;
+}
+
+void
+changes_select(struct changes *c, const struct core *core, const char *app)
+{
+	for (size_t i = 0; i < c->conf->apps_len; i++)
+		c->items[i].starts = strcmp(c->items[i].app, app) == 0;
+	while (mark_dependencies(c))
+		;
+	for (struct app_change *item = c->items; item < c->items + c->len; item++) {
+		bool is_named = item->starts && strcmp(item->app, app) == 0;
+
+		if (is_named || (item->starts && !is_running(core_find_app(core, item->app)))) {
+			plan_start(item, core);
+			plan_reload(item);
+		} else {
+			item->kind = CHANGE_KEEP;
+			item->starts = false;
+			str_reset(&item->why);
+		}
+	}
 }
 
 void

@@ -1,11 +1,12 @@
 /*
  * changes: what has to be done so that the apps that run are those of a configuration. This is the
- * plan of `brood apply`: it only reads the core, and whoever carries it out gives the core an event.
+ * plan of a deploy: it only reads the core, and whoever carries it out gives the core an event.
  */
 #ifndef BROOD_CTL_CHANGES_H
 #define BROOD_CTL_CHANGES_H
 
 #include <jansson.h>
+#include <stdbool.h>
 #include <stddef.h>
 
 #include "lib/util/str.h"
@@ -21,9 +22,17 @@ enum change_kind {
 	CHANGE_KIND_MAX,
 };
 
+/* The commands that deploy differ only in their plans. */
+enum plan_kind {
+	PLAN_APPLY, /* only what has changed */
+	PLAN_RELOAD, /* also unchanged apps, except those with redeploy = no */
+	PLAN_DEPLOY, /* the same except well-known databases; stopped apps start */
+};
+
 struct app_change {
 	const char *app; /* belongs to the core or to the configuration */
 	enum change_kind kind;
+	bool starts; /* even if it is stopped */
 	struct str why; /* "command, env"; empty if there is nothing to say */
 };
 
@@ -38,8 +47,12 @@ struct changes {
  * Returns 0, or -ENOMEM. Call changes_done() after success. */
 int changes_make(const struct core *core, struct conf *conf, struct changes *ret);
 void changes_done(struct changes *c);
+/* Turns the plan of `apply` into one of that kind. named: an app that is never kept, or NULL. */
+void changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, const char *named);
 /* Turns what concerns other apps than this one into CHANGE_KEEP. */
 void changes_restrict(struct changes *c, const char *app);
+/* Turns the plan of `apply` into a deploy of one app, which also starts the apps that it comes after. */
+void changes_select(struct changes *c, const struct core *core, const char *app);
 /* Returns the kind of change for that app; CHANGE_KEEP if nothing is known of it. */
 enum change_kind changes_find(const struct changes *c, const char *app);
 /* An array of {app, action, why}: see brood-protocol(7). A new reference, or NULL. */

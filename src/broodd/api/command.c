@@ -112,6 +112,7 @@ plan_hello(struct call *call)
 	json_put_text(o, "role", role_name(call->role));
 	json_put(o, "adhoc", json_boolean(call->ctx->adhoc));
 	json_put(o, "saves", json_true());
+	json_put(o, "deploys", json_true());
 	json_put(o, "apps", app_names_json(call->ctx->core));
 	if (call->role == CTL_ROLE_ADMIN && json_is_true(call_param(call, "large_requests"))) {
 		call->plan->request_max = LARGE_REQUEST_MAX;
@@ -243,6 +244,17 @@ plan_apply(struct call *call)
 }
 
 static void
+plan_deploy(struct call *call)
+{
+	plan_reload(call);
+	if (call->plan->outcome == CTL_RELOAD &&
+	    call_take_bool(call, "dry_run", false, &call->plan->dry_run)) {
+		call->plan->outcome = CTL_APPLY;
+		call->plan->wish.plan = PLAN_DEPLOY;
+	}
+}
+
+static void
 plan_restart(struct call *call)
 {
 	if (call_take_living_app(call, false) &&
@@ -271,21 +283,55 @@ plan_start(struct call *call)
 	call->plan->wish.start = true;
 }
 
+static bool
+take_stopped_apps(struct call *call, const json_t *apps)
+{
+	const json_t *name;
+	size_t i;
+
+	if (json_array_size(apps) == 0)
+		return call_refuse(call, RPC_INVALID_PARAMS, "apps: must be a list of apps");
+	json_array_foreach(apps, i, name)
+	{
+		if (!json_is_string(name) ||
+		    !core_find_app(call->ctx->core, json_string_value(name)))
+			return call_refuse(call, RPC_FAILED, "apps: item %zu is not an app", i + 1);
+	}
+	call->plan->data = apps;
+	return true;
+}
+
 static void
 plan_stop(struct call *call)
 {
-	if (call_take_living_app(call, true) &&
-	    call_take_bool(call, "wait", true, &call->plan->wait) &&
-	    call_take_bool(call, "close", false, &call->plan->close))
-		plan_event(call, EVENT_STOP);
+	const json_t *apps = call_param(call, "apps");
+
+	if (!(apps ? take_stopped_apps(call, apps) : call_take_living_app(call, true)) ||
+	    !call_take_bool(call, "wait", true, &call->plan->wait) ||
+	    !call_take_bool(call, "close", false, &call->plan->close))
+		return;
+	/* A client that stops several apps asks for each one again, to wait for it. */
+	if (!apps && !call->plan->close && call->plan->wait && call->app->wanted == APP_REST &&
+	    !call->app->ops) {
+		plan_answer(call, json_pack("{s:s+}", "message", call->app->name, ": stopped"));
+		return;
+	}
+	plan_event(call, EVENT_STOP);
+	if (apps)
+		call->plan->outcome = CTL_STOP_MANY;
 }
 
 static void
 plan_rollback(struct call *call)
 {
-	if (call_take_living_app(call, true) &&
-	    call_take_bool(call, "wait", true, &call->plan->wait))
-		plan_event(call, EVENT_ROLLBACK);
+	const struct app *only = call->ctx->core->apps;
+
+	if (!call_take_living_app(call, false) ||
+	    !call_take_bool(call, "wait", true, &call->plan->wait))
+		return;
+	if (!call->app && only && !only->next && only->previous)
+		memcpy(call->plan->app, only->name, sizeof(only->name));
+	plan_event(call, EVENT_ROLLBACK);
 }
 
 static void
@@ -532,10 +578,13 @@ static const struct row table[] = {
     {{"apply", OPERATOR, "wait?, dry_run?, file?, directory?",
          "reread the configuration and apply only the changes"},
         plan_apply},
+    {{"deploy", OPERATOR, "app?, wait?, dry_run?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
+         "reread the configuration, replace the workers and start stopped apps"},
+        plan_deploy},
     {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},
     {{"start", OPERATOR, "app, wait?", "start a stopped app"}, plan_start},
-    {{"stop", OPERATOR, "app, wait?, close?", "stop an app"}, plan_stop},
-    {{"rollback", OPERATOR, "app, wait?", "roll back the last rollout"}, plan_rollback},
+    {{"stop", OPERATOR, "app?, apps?, wait?, close?", "stop an app, or several in order"}, plan_stop},
+    {{"rollback", OPERATOR, "app?, wait?", "roll back the last rollout or deploy"}, plan_rollback},
     {{"run_now", OPERATOR, "app, wait?", "run a job now"}, plan_run_now},
     {{"shutdown", OPERATOR, "wait?", "stop the master and all workers"}, plan_shutdown},
     {{"scale", OPERATOR, "app, workers, wait?", "set the number of workers: N, +N or -N"},

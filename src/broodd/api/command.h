@@ -15,10 +15,12 @@
 #include "lib/util/str.h"
 #include "broodd/core/core.h"
 #include "broodd/core/event.h"
+#include "broodd/api/changes.h"
 #include "broodd/api/journal.h"
 #include "broodd/api/metrics.h"
 
 struct app;
+struct generation;
 
 /* A reader may ask for the state, and change nothing. */
 enum ctl_role { CTL_ROLE_NONE, CTL_ROLE_READER, CTL_ROLE_OPERATOR, CTL_ROLE_ADMIN };
@@ -100,6 +102,8 @@ struct ctl_context {
 	    void *arg, const struct app *app, struct listener_info *ret, size_t max);
 	/* False: that slot's queue can't be told from the others'. */
 	bool (*queue)(void *arg, const char *app, unsigned slot, struct slot_queue *ret);
+	/* Returns the directory of the generation's release. The function itself may be NULL. */
+	const char *(*release)(const struct generation *g);
 	/* Returns what the app's sandbox allows, or NULL. The function itself may be NULL. */
 	json_t *(*sandbox)(void *arg, const struct app *app);
 	/* The same for what it denies to running workers. */
@@ -111,7 +115,8 @@ enum ctl_outcome {
 	CTL_REFUSE, /* code and message are */
 	CTL_EVENT, /* event goes to the core; the answer is its ACTION_REPLY */
 	CTL_RELOAD, /* read the config again, then CONFIGURE or RELOAD app */
-	CTL_APPLY, /* read the config again, then CONFIGURE what differs */
+	CTL_APPLY, /* read the config again, then CONFIGURE by a plan of wish.plan */
+	CTL_STOP_MANY, /* EVENT_STOP for the apps in plan.data */
 	CTL_RESTART, /* read the config again, then RESTART app (all: each) */
 	CTL_LOGS, /* history, then follow if asked */
 	CTL_EVENTS,
@@ -131,6 +136,7 @@ enum ctl_outcome {
 struct rollout_wish {
 	bool restart; /* no rollout: stop all workers first */
 	bool start; /* no rollout: start the app unless it is up */
+	enum plan_kind plan; /* CTL_APPLY */
 	unsigned canary; /* so many slots go first; 0 = no such thing */
 	uint64_t hold_ms; /* and have to serve for so long */
 	const struct conf_edit *edit; /* changes to an app that has no file; may be NULL */
@@ -159,7 +165,7 @@ struct ctl_plan {
 					 * the configuration does not have it either */
 	bool close; /* EVENT_STOP: also close the ports */
 	bool dry_run;			/* APPLY: answer with the plan, change nothing */
-	const json_t *data;		/* SEND: inside the request */
+	const json_t *data;		/* SEND, STOP_MANY: inside the request */
 	const char *path; /* PROBE: inside the request, or of the app; UPGRADE: inside the
 					 * request, or NULL */
 	uint64_t timeout_ms;		/* PROBE */

@@ -517,6 +517,8 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 		return;
 	json_put_text(o, "program", program_of(a));
 	json_put_count(o, "generation", a->generation != NULL ? a->generation->number : 0);
+	if (ctx->release && a->generation)
+		json_put_text(o, "release", ctx->release(a->generation));
 	json_put_count(o, "most_workers", a->generation != NULL ? a->generation->most_workers : 0);
 	json_put_count(o, "done", app_count_done(a));
 	put_waits(o, a);

@@ -8,6 +8,7 @@
 
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/worker.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
@@ -25,23 +26,6 @@ names(const struct launch *la, const struct listener *ls)
 		if (la->listeners[i] == ls)
 			return true;
 	return false;
-}
-
-/* Returns the app whose workers get the connections of ls. When an address moves from one app to
- * another, this is the new app as soon as the core has steered it. */
-static const struct app *
-find_owner(const struct loop *l, const struct listener *ls)
-{
-	const struct app *owner = NULL;
-	const struct launch *la;
-
-	DL_FOREACH (l->launches->all, la) {
-		const struct app *a = names(la, ls) ? core_find_app(l->core, la->app->name) : NULL;
-
-		if (a && a->steer.mode != STEER_NONE)
-			owner = a;
-	}
-	return owner;
 }
 
 /* Returns true if workers asked for the address, which the configuration does not name. */
@@ -68,6 +52,40 @@ has(struct loop *l, const struct worker *w, const struct listener *ls)
 	if (p && was_asked_for(g->launch, ls))
 		return ports_find(p, ls) != NULL;
 	return names(g->launch, ls);
+}
+
+/* Returns how good the claim of a launch of app a to the connections of ls is. */
+static unsigned
+rank_claim(struct loop *l, const struct app *a, const struct launch *la, const struct listener *ls)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (worker_serves(w) && w->generation->launch == la && has(l, w, ls))
+			return 2;
+	}
+	return a->wanted == APP_RUN && a->generation->launch == la;
+}
+
+/* Returns the app whose workers get the connections of ls. When an address moves from one app to
+ * another, this is the new app as soon as one of its workers is serving there. */
+static const struct app *
+find_owner(struct loop *l, const struct listener *ls)
+{
+	const struct app *owner = NULL;
+	const struct launch *la;
+	unsigned best = 0;
+
+	DL_FOREACH (l->launches->all, la) {
+		const struct app *a = names(la, ls) ? core_find_app(l->core, la->app->name) : NULL;
+		unsigned rank;
+
+		if (!a || a->steer.mode == STEER_NONE || (rank = rank_claim(l, a, la, ls)) < best)
+			continue;
+		owner = a;
+		best = rank;
+	}
+	return owner;
 }
 
 struct address {
@@ -264,8 +282,8 @@ steer_app(struct loop *l, const char *name, bool only_partial)
 			struct listener *ls = la->listeners[i];
 
 			if (ls && ls->shape == LISTENER_STEERED && (ls->partial || !only_partial) &&
-			    !is_named_earlier(l, la, ls) && find_owner(l, ls) == a)
-				steer(l, a, ls);
+			    !is_named_earlier(l, la, ls))
+				steering_listener(l, ls);
 		}
 	}
 }

@@ -37,7 +37,7 @@ struct waiter {
 	struct waiter *next;
 	struct client *client;
 	json_t *id;			/* id of the request, owned */
-	json_t *changes;		/* `apply`: the plan, a reference; else NULL */
+	json_t *changes;		/* `apply`, `deploy`: the plan, a reference; else NULL */
 	char app[49];			/* "" = all */
 	uint64_t since_ms;		/* wall clock; later deaths of workers explain a failure */
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */

@@ -28,9 +28,10 @@ struct control_host {
 	    request_id request, struct err *e);
 	int (*prepare_scale)(struct loop *l, const char *app, unsigned workers, struct err *e);
 	void (*reopen_logs)(struct loop *l);
-	int (*plan_changes)(struct loop *l, bool check, struct changes *ret, struct err *e);
-	int (*apply_changes)(struct loop *l, const struct changes *changes, request_id request,
-	    struct err *e);
+	int (*plan_changes)(struct loop *l, const char *app, const struct rollout_wish *wish,
+	    bool check, struct changes *ret, struct err *e);
+	int (*apply_changes)(struct loop *l, const struct changes *changes,
+	    const struct rollout_wish *wish, request_id request, struct err *e);
 	int (*upgrade)(struct loop *l, const char *program, request_id request, struct err *e);
 	int (*move)(struct loop *l, const char *file, const char *directory, struct err *e);
 	void (*drop_unused_move)(struct loop *l);

@@ -7,4 +7,6 @@ src_broodd_control_libcontrol_la_SOURCES = \
 	src/broodd/control/control.c \
 	src/broodd/control/control.h \
 	src/broodd/control/follow.c \
+	src/broodd/control/outcome.c \
+	src/broodd/control/outcome.h \
 	src/broodd/control/request.c

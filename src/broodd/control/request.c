@@ -22,6 +22,7 @@
 #include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
+#include "broodd/control/outcome.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
@@ -175,6 +176,7 @@ words_of_failed(struct loop *l, const struct app *a)
 static json_t *
 failure_data(struct loop *l, const struct waiter *w)
 {
+	const char *name = w->failed_app[0] != '\0' ? w->failed_app : w->app;
 	const struct obituary *newest = NULL;
 	char *living = NULL;
 	const char *words;
@@ -183,7 +185,7 @@ failure_data(struct loop *l, const struct waiter *w)
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		const struct obituary *o;
 
-		if (w->app[0] != '\0' && strcmp(w->app, a->name) != 0)
+		if (name[0] != '\0' && strcmp(name, a->name) != 0)
 			continue;
 		o = journal_last_death(l->journal, a->name);
 		living = living ? living : words_of_failed(l, a);
@@ -197,6 +199,8 @@ failure_data(struct loop *l, const struct waiter *w)
 	if (words && words[0] != '\0')
 		data = json_pack("{s:o}", "last_words", json_shown(words));
 	mem_free(living);
+	if (w->app[0] == '\0')
+		data = outcome_add(l, w->changes, data);
 	return data;
 }
 
@@ -361,11 +365,36 @@ do_event(struct client *c, struct ctl_plan *plan, const json_t *id)
 			return;
 		}
 	}
-	if (plan->close)
+	if (ev.kind == EVENT_ROLLBACK && !ev.app && outcome_prepare_rollback(l, &e) < 0) {
+		plan_failed(c, w, id, RPC_FAILED, e.text);
+		return;
+	}
+	if (plan->close && ev.app)
 		ports_close_on_stop(l, plan->app);
 	ev.request = w ? w->requests[0] : 0;
 	loop_step(l, &ev);
 	plan_accepted(c, plan, id);
+}
+
+static void
+do_stop_many(struct client *c, struct ctl_plan *plan, const json_t *id)
+{
+	size_t len = json_array_size(plan->data);
+	const char **names = mem_calloc(len, sizeof(*names));
+
+	if (!names) {
+		answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
+		return;
+	}
+	for (size_t i = 0; i < len; i++) {
+		names[i] = json_string_value(json_array_get(plan->data, i));
+		if (plan->close)
+			ports_close_on_stop(c->control->loop, names[i]);
+	}
+	plan->event.stop.apps = names;
+	plan->event.stop.len = len;
+	do_event(c, plan, id);
+	mem_free(names);
 }
 
 static void
@@ -399,10 +428,12 @@ carry_out(struct client *c, const struct ctl_plan *plan, const json_t *id,
 
 	if (!plan_waiter(c, plan, id, &w))
 		return;
-	if (w)
+	if (w) {
 		w->changes = json_incref(list);
-	err =
-	    c->control->host->apply_changes(c->control->loop, changes, w ? w->requests[0] : 0, &e);
+		w->app[0] = '\0'; /* its dependencies may start too */
+	}
+	err = c->control->host->apply_changes(
+	    c->control->loop, changes, &plan->wish, w ? w->requests[0] : 0, &e);
 	if (err < 0)
 		plan_failed(c, w, id, code_of_errno(err), e.text);
 	else if (!plan->wait)
@@ -429,9 +460,14 @@ do_apply(struct client *c, const struct ctl_plan *plan, const json_t *id)
 {
 	struct changes changes;
 	struct err e;
-	int err = c->control->host->plan_changes(c->control->loop, plan->dry_run, &changes, &e);
+	int err = c->control->host->plan_changes(c->control->loop, plan->app[0] ? plan->app : NULL,
+	    &plan->wish, plan->dry_run, &changes, &e);
 	json_t *list;
 
+	if (err == -ENXIO && plan->is_new) {
+		answer_error(c, id, plan->code, plan->message, NULL);
+		return;
+	}
 	if (err < 0) {
 		answer_error(c, id, code_of_errno(err), e.text, NULL);
 		return;
@@ -697,6 +733,9 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		break;
 	case CTL_EVENT:
 		do_event(c, plan, id);
+		break;
+	case CTL_STOP_MANY:
+		do_stop_many(c, plan, id);
 		break;
 	case CTL_RELOAD:
 		do_reconfigure(c, plan, id);

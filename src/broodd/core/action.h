@@ -39,6 +39,7 @@ enum action_kind {
 	ACTION_BUSY, /* of one that serves: -> BUSY when it has used so much more CPU time */
 	ACTION_SAMPLE, /* how has a starting worker spent its time? -> SAMPLED */
 	ACTION_MEASURE, /* the memory of workers whose app limits it: -> MEMORY if any is near */
+	ACTION_WEIGH, /* how much memory does the worker use, and how much is left? -> WEIGHED */
 	ACTION_WITHDRAW, /* nobody takes the socket that launch offers: shut it down */
 	ACTION_PROBE, /* -> PROBED */
 	ACTION_TRANSITION, /* a worker or a slot changed state: log, events, progress */
@@ -61,6 +62,7 @@ enum note_kind {
 	NOTE_ROLLOUT_BACK,
 	NOTE_ROLLOUT_WAITING,
 	NOTE_ROLLOUT_HELD, /* its new workers have to prove themselves */
+	NOTE_DEPLOY_FAILED, /* because of this app */
 	NOTE_RESTART_DELAYED,
 	NOTE_SLOT_FAILED,
 	NOTE_SPAWN_WAITING,

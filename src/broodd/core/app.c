@@ -111,6 +111,15 @@ app_count_done(const struct app *a)
 }
 
 bool
+app_has_ended(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state != SLOT_EXITED || !a->slots[i]->ended_as_job)
+			return false;
+	return a->target_len > 0;
+}
+
+bool
 app_is_backing_off(const struct app *a)
 {
 	for (unsigned i = 0; i < a->target_len; i++)
@@ -294,6 +303,15 @@ app_rest(
 	for (unsigned i = 0; i < a->slots_len; i++)
 		slot_rest(a->slots[i], cause, reason, with_delay);
 	spare_rest_all(a, cause, reason);
+}
+
+void
+app_remove(struct app *a, unsigned deploy)
+{
+	a->core->deploy.last_done = a->core->deploy.last_removal = deploy;
+	app_rest(a, APP_GO, CAUSE_OPERATOR, "removed from the configuration", true);
+	opqueue_fail_all(a, "removed from the configuration");
+	release_end(a, false);
 }
 
 bool

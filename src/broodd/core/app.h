@@ -36,6 +36,8 @@ void app_start_slots(struct app *a, bool retry, const char *reason);
  * accepting for drain_delay. */
 void app_rest(
     struct app *a, enum app_wanted wanted, enum cause cause, const char *reason, bool with_delay);
+/* Stops the app for good, and fails its operations. deploy: the number of the change that removes it. */
+void app_remove(struct app *a, unsigned deploy);
 /* Makes a worker the leader if the app has none. */
 void app_elect(struct app *a);
 

@@ -326,7 +326,39 @@ enum op_kind {
 	OP_SCALE,
 	OP_DRAIN,
 	OP_RESUME,
+	OP_REMOVE,
 	OP_KIND_MAX,
+};
+
+/* How far a step of a deploy may go (deploy.h). */
+enum deploy_stage {
+	STAGE_NONE, /* it is no step, or no longer one: to its end */
+	STAGE_WAITS,
+	STAGE_RELEASE, /* its release command may run */
+	STAGE_FIRST, /* one worker may be replaced, and its predecessor stands by */
+	STAGE_ALL, /* all workers may be replaced, but the rollout stays open */
+	STAGE_HALTED, /* the deploy has failed */
+};
+
+/* The phase of a deploy in which a step runs. */
+enum deploy_role {
+	ROLE_SERVICE,
+	ROLE_JOB,
+	ROLE_APP,
+	ROLE_LAST, /* its old workers have to stop first */
+	ROLE_DEFERRED, /* it starts no worker, so it waits for the commit */
+};
+
+/* An operation's part in a deploy. */
+struct deploy_step {
+	enum deploy_stage stage;
+	enum deploy_role role;
+	unsigned round; /* steps with a higher one began later */
+	bool starts; /* as in core_target */
+	bool undoes; /* the deploy is the rollback of the last one */
+	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
+	bool was_running; /* when the deploy began */
+	struct generation *from; /* of the app at that time */
 };
 
 /* One operation on one app; the head of app->ops runs, the others wait. */
@@ -341,6 +373,9 @@ struct op {
 	bool automatic; /* SCALE: by the load */
 	bool asked; /* by an operator, and not only by the first start */
 	bool told; /* START, RESTART: the log says which app it waits for */
+	bool unordered; /* STOP: it waits for no other app, because `after` has a cycle */
+	unsigned deploy; /* the number of the change that it belongs to; 0 = it is no change */
+	struct deploy_step step;
 	struct request **requests; /* who waits for it */
 	size_t requests_len;
 	char reason[ACTION_TEXT_MAX]; /* SCALE by the load */
@@ -404,8 +439,15 @@ enum hold {
 	HOLD_OVER,
 };
 
+/* FORWARD: which new workers are serving and have proved themselves right now. */
+enum proved { PROVED_NONE, PROVED_FIRST, PROVED_ALL };
+
 struct rollout {
 	enum rollout_state state;
+	enum proved proved;
+	bool first_alone; /* FORWARD: the other slots wait for the first one */
+	unsigned surge; /* rollout = together: the replacements that fit into memory; 0 = not known */
+	uint64_t surge_bytes; /* the memory that they will need */
 	enum hold hold;
 	struct timer timer; /* the end of the hold */
 	struct generation *to; /* FORWARD: new; BACK: kept to tell who must go back */
@@ -415,6 +457,12 @@ struct rollout {
 	uint64_t started_us; /* when the way forward or back began */
 	uint64_t ready_us; /* when the first new worker became ready; 0 = none has */
 	struct error_trial trial;
+};
+
+/* The last change of an app's release, for the rollback of a project (project.c). */
+struct deployed {
+	unsigned number; /* op.deploy */
+	bool started; /* the app was not running before */
 };
 
 struct app {
@@ -449,6 +497,7 @@ struct app {
 	struct request **going; /* requests that wait for the app to be gone */
 	size_t going_len;
 	struct rollout rollout;
+	struct deployed deployed;
 	struct alarm alarm;
 	struct release release;
 	struct scaling scaling;
@@ -495,6 +544,18 @@ worker_home(const struct worker *w)
 	return w->slot->index - w->back;
 }
 
+/* Changes are numbered: each new configuration, and each reload or restart of a single app. */
+struct deploy {
+	unsigned last; /* the newest change */
+	unsigned last_done; /* the newest that has succeeded */
+	unsigned last_removal; /* the newest that has removed an app */
+	/* The deploy that is running, or ran last (deploy.c) */
+	unsigned current;
+	unsigned round; /* of the steps that began last */
+	bool had_service; /* some app was serving when it began */
+	char culprit[49]; /* the app whose step failed first; "" while none has */
+};
+
 struct core {
 	struct app *apps; /* in the order in which they came */
 	struct worker *workers; /* uthash by id */
@@ -503,6 +564,7 @@ struct core {
 	uint64_t advanced_revision; /* apps with no later revision have nothing left to do */
 	unsigned alive; /* workers with a process */
 	struct timer_heap timers;
+	struct deploy deploy;
 	uint64_t now_us, last_step_us;
 	uint64_t rng;
 	bool knows_clock; /* EVENT_CLOCK came */
@@ -563,6 +625,8 @@ const struct worker *app_find_number(const struct app *a, unsigned n);
  * status 0, and `restart` wants no other. The slot counts as healthy, like one that serves. */
 bool slot_is_done(const struct slot *s);
 unsigned app_count_done(const struct app *a); /* wanted slots that are done */
+/* Returns true if the app is a job whose workers have all ended, with or without success. */
+bool app_has_ended(const struct app *a);
 /* Returns true if the app runs at the times of the key `schedule` only; g may be NULL. */
 bool schedule_is_set(const struct generation *g);
 /* Returns the app that a has to wait for before it starts or restarts (key `after`), or NULL. */

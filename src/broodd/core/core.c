@@ -12,10 +12,12 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/oom.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/order.h"
+#include "broodd/core/project.h"
 #include "broodd/core/acceptqueue.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/release.h"
@@ -126,102 +128,6 @@ core_next_deadline(const struct core *c)
 	return due_us;
 }
 
-/* --- a whole configuration ----------------------------------------------------------------- */
-
-static void
-drop_app(struct core *c, struct app *a)
-{
-	struct app **at = &c->apps;
-
-	while (*at != a)
-		at = &(*at)->next;
-	*at = a->next;
-	app_free(a);
-}
-
-static void
-append_app(struct core *c, struct app *a)
-{
-	struct app **at = &c->apps;
-
-	while (*at)
-		at = &(*at)->next;
-	*at = a;
-}
-
-/* Returns true if the new configuration has the app, changed or not. */
-static bool
-is_configured(const struct event *ev, const char *name)
-{
-	for (size_t i = 0; i < ev->configure.len; i++)
-		if (strcmp(ev->configure.targets[i].conf->name, name) == 0)
-			return true;
-	for (size_t i = 0; i < ev->configure.kept_len; i++)
-		if (strcmp(ev->configure.kept[i], name) == 0)
-			return true;
-	return false;
-}
-
-/* One app of a new configuration. Its launch is the core's from here on, whatever comes: where
- * memory ends the request fails and the cookie goes back. */
-static void
-configure_app(struct core *c, const struct core_target *t, struct request *r)
-{
-	struct app *a = core_find_app(c, t->conf->name);
-	const struct op_args args = {.target = t, .workers = t->workers, .slot = -1};
-	enum op_kind kind = OP_RELOAD;
-	int rc = -ENOMEM;
-
-	if (!a) {
-		kind = t->rests ? OP_RELOAD : OP_START;
-		if ((a = app_new(c, t)))
-			append_app(c, a);
-	} else if (a->wanted == APP_GO) {
-		/* The app was being removed, and is wanted again. */
-		request_settle_all(c, &a->going, &a->going_len, true, "configuration changed");
-		kind = t->rests ? OP_RELOAD : OP_RESTART;
-		a->wanted = APP_REST;
-	}
-	if (a)
-		rc = opqueue_add(a, kind, &args, r);
-	if (rc != 0) {
-		if (a && !a->generation && !a->ops)
-			drop_app(c, a); /* new, and without what it should run */
-		action_push(c, ACTION_FORGET)->launch = t->launch;
-		r->pending++;
-		request_settle(
-		    c, r, true, rc == -EBUSY ? "too many pending operations" : "out of memory");
-	}
-}
-
-static void
-remove_app(struct app *a, struct request *r)
-{
-	app_rest(a, APP_GO, CAUSE_OPERATOR, "removed from the configuration", true);
-	opqueue_fail_all(a, "removed from the configuration");
-	release_end(a, false);
-	(void)request_add(&a->going, &a->going_len, r);
-}
-
-static int
-on_configure(struct core *c, const struct event *ev)
-{
-	struct request *r = request_new(ev->request);
-
-	if (!r)
-		return -ENOMEM;
-	r->first_start = !c->started && !c->apps;
-	/* Held open while operations are added, so that none of them can settle it early. */
-	r->pending = 1;
-	for (size_t i = 0; i < ev->configure.len; i++)
-		configure_app(c, &ev->configure.targets[i], r);
-	for (struct app *a = c->apps; a; a = a->next)
-		if (a->wanted != APP_GO && !is_configured(ev, a->name))
-			remove_app(a, r);
-	request_settle(c, r, false, "");
-	return 0;
-}
-
 /* --- one app ------------------------------------------------------------------------------- */
 
 static bool
@@ -240,7 +146,11 @@ on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind ki
 	    .workers = kind == OP_SCALE ? ev->scale.workers : a->target_len,
 	    .slot = kind == OP_DRAIN || kind == OP_RESUME ? ev->drain.slot : -1,
 	    .reason = kind == OP_SCALE ? ev->scale.reason : NULL,
-	    .under_way = kind == OP_ROLLBACK && a->rollout.state != ROLLOUT_NONE,
+	    .under_way =
+	        kind == OP_ROLLBACK && (a->rollout.state != ROLLOUT_NONE || deploy_has_step(a->ops)),
+	    .deploy = kind == OP_RELOAD || kind == OP_RESTART || kind == OP_ROLLBACK
+	                  ? c->deploy.last + 1
+	                  : 0,
 	};
 	struct request *r = request_new(ev->request);
 	int rc;
@@ -249,6 +159,7 @@ on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind ki
 		return -ENOMEM;
 	memcpy(r->app, a->name, sizeof(r->app));
 	rc = opqueue_add(a, kind, &args, r);
+	c->deploy.last += rc == 0 && args.deploy != 0;
 	if (rc != 0) {
 		mem_free(r);
 		if (rc != -EBUSY)
@@ -257,8 +168,8 @@ on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind ki
 			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
 		request_reply_now(
 		    c, ev->request, REPLY_BUSY, "%s: too many pending operations", a->name);
-	} else if (args.under_way) {
-		rollout_take_back(a);
+	} else if (args.under_way && deploy_stage_of(a) == STAGE_NONE) {
+		rollout_take_back(a, ROLLOUT_TAKEN_BACK);
 	}
 	return 0;
 }
@@ -325,27 +236,6 @@ on_signal(struct core *c, const struct event *ev, struct app *a)
 		    signal_to_string(ev->signal.signal, name), n, n == 1 ? "" : "s");
 }
 
-/* DRAIN or RESUME of every app: one request, answered when all have done it. */
-static int
-on_drain_all(struct core *c, const struct event *ev)
-{
-	const struct op_args args = {.slot = -1};
-	enum op_kind kind = ev->kind == EVENT_DRAIN ? OP_DRAIN : OP_RESUME;
-	struct request *r = request_new(ev->request);
-
-	if (!r)
-		return -ENOMEM;
-	r->pending = 1;
-	for (struct app *a = c->apps; a; a = a->next) {
-		if (a->wanted == APP_GO || opqueue_add(a, kind, &args, r) == 0)
-			continue;
-		r->pending++;
-		request_settle(c, r, true, "too many pending operations, or out of memory");
-	}
-	request_settle(c, r, false, "");
-	return 0;
-}
-
 static int
 on_operator_event(struct core *c, const struct event *ev)
 {
@@ -353,8 +243,9 @@ on_operator_event(struct core *c, const struct event *ev)
 	struct app *a = ev->app ? core_find_app(c, ev->app) : NULL;
 
 	if (!ev->app && c->shutdown == SHUTDOWN_NONE &&
-	    (ev->kind == EVENT_DRAIN || ev->kind == EVENT_RESUME))
-		return on_drain_all(c, ev);
+	    (ev->kind == EVENT_DRAIN || ev->kind == EVENT_RESUME || ev->kind == EVENT_STOP ||
+	        ev->kind == EVENT_ROLLBACK))
+		return project_operate(c, ev);
 	if (!a || a->wanted == APP_GO || c->shutdown != SHUTDOWN_NONE) {
 		if (with_target)
 			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
@@ -534,7 +425,7 @@ fire_timers(struct core *c)
 /* Only an app that has changed since the last pass began can advance. An app that waits for another
  * one is looked at again, since the other may have advanced after it. */
 static void
-advance_apps(struct core *c)
+advance_changed(struct core *c)
 {
 	uint64_t advanced = c->advanced_revision;
 	bool any_began;
@@ -555,6 +446,14 @@ advance_apps(struct core *c)
 			any_began |= !a->ordered;
 		}
 	} while (any_began);
+}
+
+static void
+advance_apps(struct core *c)
+{
+	do
+		advance_changed(c);
+	while (deploy_advance(c) || order_break_cycle(c));
 	for (struct app *a = c->apps; a; a = a->next)
 		order_tell(a);
 }
@@ -612,7 +511,7 @@ take_event(struct core *c, const struct event *ev)
 		return 0;
 	case EVENT_CONFIGURE:
 		if (c->shutdown == SHUTDOWN_NONE)
-			return on_configure(c, ev);
+			return project_configure(c, ev);
 		for (size_t i = 0; i < ev->configure.len; i++)
 			action_push(c, ACTION_FORGET)->launch = ev->configure.targets[i].launch;
 		request_reply_now(c, ev->request, REPLY_FAILED, "the master is stopping");
@@ -634,6 +533,10 @@ take_event(struct core *c, const struct event *ev)
 	case EVENT_VERIFIED:
 		if (ev->app && (a = core_find_app(c, ev->app)))
 			on_verified(a, ev);
+		return 0;
+	case EVENT_WEIGHED:
+		if ((w = core_find_worker(c, ev->worker)))
+			rollout_on_weighed(w, ev->weighed.bytes, ev->weighed.available_bytes);
 		return 0;
 	case EVENT_LOAD:
 		if (ev->app && (a = core_find_app(c, ev->app)))

@@ -42,9 +42,9 @@ enum event_kind {
 	EVENT_RELOAD, /* one app: roll out target */
 	EVENT_RESTART, /* one app: stop all, then start target */
 	EVENT_START, /* one app that rests; with a target (conf is not NULL) it runs that */
-	EVENT_STOP, /* one app shall rest */
+	EVENT_STOP, /* one app shall rest, or (app NULL) those of stop.apps */
 	EVENT_RUN, /* one app: run the job now */
-	EVENT_ROLLBACK, /* one app: back to what ran before the last rollout */
+	EVENT_ROLLBACK, /* back to what ran before the last rollout, or (app NULL) deploy */
 	EVENT_SCALE,
 	EVENT_KILL, /* one worker gets a signal */
 	EVENT_SIGNAL, /* all workers of an app get a signal */
@@ -59,6 +59,7 @@ enum event_kind {
 	EVENT_EXITED, /* its process was reaped */
 	EVENT_GONE, /* all processes that it left behind (exited.left) have ended, too */
 	EVENT_VERIFIED,
+	EVENT_WEIGHED, /* outcome of ACTION_WEIGH */
 	EVENT_LOAD, /* outcome of ACTION_LOAD */
 	EVENT_COMMAND_ENDED, /* of ACTION_RUN_COMMAND; each gets one */
 	EVENT_RELINKED, /* the link of an app points to another release now: target */
@@ -144,6 +145,7 @@ struct core_target {
 	void *launch; /* what the loop needs to spawn this generation */
 	unsigned workers;
 	bool rests; /* CONFIGURE: a new app waits for START */
+	bool starts; /* CONFIGURE: a stopped app is started */
 	struct socket_plan plan; /* how its workers get their sockets, and what they can do */
 	bool offered; /* the socket of `offer` is open, until ACTION_WITHDRAW */
 	bool
@@ -178,6 +180,14 @@ struct event {
 			const struct inherited_core *inherited;
 		} configure;
 		struct core_target target; /* RELOAD, RESTART, START, RELINKED */
+		struct {
+			const char *const *apps;
+			size_t len;
+		} stop;
+		struct {
+			uint64_t bytes; /* of the worker with its descendants */
+			uint64_t available_bytes; /* on the machine, or in the master's cgroup */
+		} weighed;
 		struct {
 			unsigned workers;
 			const char *reason; /* of ACTION_SCALE; NULL = an operator's word */

@@ -297,7 +297,7 @@ check_app(const struct app *a, unsigned *alive)
 	if (mine != a->alive)
 		return "the count of an app's processes is wrong";
 	if (replacing > 0 && replacing > a->rollout.to->conf->max_surge &&
-	    replacing > a->rollout.from->conf->max_surge)
+	    replacing > a->rollout.from->conf->max_surge && replacing > a->rollout.surge)
 		return "more replacements than max_surge";
 	if (a->rollout.state != ROLLOUT_NONE && (!a->ops || a->ops->kind != OP_RELOAD))
 		return "a rollout without its operation";

@@ -45,6 +45,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/pair.h"
+#include "broodd/core/proof.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/steeringset.h"
@@ -535,7 +536,9 @@ leave_on_deadline(struct worker *w)
 {
 	switch (w->step) {
 	case LEAVE_DELAY:
-		if (!w->drain.waits_for_peers)
+		if (w->drain.standby && proof_awaits_deploy(w->app))
+			worker_arm_ms(w, CORE_STANDBY_MS);
+		else if (!w->drain.waits_for_peers)
 			leave_delay_over(w);
 		else if (rollout_is_active(w->app) && !holds_up_slot(w))
 			arm_wait(w); /* the rollout replaces the others */

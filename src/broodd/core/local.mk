@@ -15,6 +15,10 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/core.h \
 	src/broodd/core/death.c \
 	src/broodd/core/death.h \
+	src/broodd/core/deploy.c \
+	src/broodd/core/deploy.h \
+	src/broodd/core/deployorder.c \
+	src/broodd/core/deployorder.h \
 	src/broodd/core/ending.h \
 	src/broodd/core/errorrate.c \
 	src/broodd/core/errorrate.h \
@@ -41,6 +45,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/pair.h \
 	src/broodd/core/portpolicy.c \
 	src/broodd/core/portpolicy.h \
+	src/broodd/core/project.c \
+	src/broodd/core/project.h \
 	src/broodd/core/proof.c \
 	src/broodd/core/proof.h \
 	src/broodd/core/acceptqueue.c \

@@ -9,8 +9,10 @@
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/opqueue.h"
+#include "broodd/core/oprequest.h"
 #include "broodd/core/release.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/schedule.h"
@@ -299,6 +301,7 @@ operation_begin(struct app *a, struct op *op)
 	case OP_RESUME:
 		begin_resume(a, op);
 		break;
+	case OP_REMOVE:
 	case OP_KIND_MAX:
 		break;
 	}
@@ -407,32 +410,63 @@ operation_is_over(struct app *a, struct op *op)
 		return drained_slots_are_over(a);
 	case OP_RESUME:
 		return slots_settled(a, op);
+	case OP_REMOVE:
 	case OP_KIND_MAX:
 		break;
 	}
 	return true;
 }
 
+bool
+operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_TEXT_MAX])
+{
+	bool failed = describe_slots(a, text);
+
+	if (op->failure[0] != '\0') {
+		text_set(text, op->failure);
+		return true;
+	}
+	if (op->kind != OP_RUN && a->wanted == APP_RUN && schedule_is_set(a->generation)) {
+		/* How the last run went is no outcome of this operation. */
+		text_format(text, "%s: scheduled", a->name);
+		return false;
+	}
+	if (op->kind == OP_RELOAD && a->wanted == APP_RUN)
+		return failed || app_count_ready(a) + app_count_done(a) < a->target_len;
+	return failed && op->kind != OP_STOP && op->kind != OP_REMOVE;
+}
+
+/* The requests wait until the app is gone. If a later deploy plans the app, that one decides what becomes of it. */
+static void
+end_removal(struct app *a, struct op *op)
+{
+	bool removes = !deploy_has_step(op->next);
+	unsigned deploy = op->deploy;
+
+	for (size_t i = 0; removes && i < op->requests_len; i++)
+		(void)request_add(&a->going, &a->going_len, op->requests[i]);
+	opqueue_end_head(a, false, "");
+	if (removes)
+		app_remove(a, deploy);
+}
+
 void
 operation_end(struct app *a, struct op *op)
 {
 	char text[ACTION_TEXT_MAX];
-	bool failed = describe_slots(a, text);
+	bool failed = operation_has_failed(a, op, text);
 
-	if (op->failure[0] != '\0') {
-		failed = true;
-		text_format(text, "%s", op->failure);
-	} else if (op->kind != OP_RUN && a->wanted == APP_RUN && schedule_is_set(a->generation)) {
-		/* How the last run went is no outcome of this operation. */
-		failed = false;
-		text_format(text, "%s: scheduled", a->name);
-	} else if (op->kind == OP_RELOAD && a->wanted == APP_RUN) {
-		failed |= app_count_ready(a) + app_count_done(a) < a->target_len;
-	} else if (op->kind == OP_STOP) {
-		failed = false;
+	if (op->kind == OP_REMOVE) {
+		end_removal(a, op);
+		return;
+	}
+	if (op->kind == OP_STOP && !failed)
 		note_app(a, NOTE_APP_STOPPED, false,
 		    "all workers have stopped%s; run `brood start %s` to start them again",
 		    app_is_empty(a) ? "" : ", except those that survived SIGKILL", a->name);
+	if (op->deploy != 0 && !failed && op->kind != OP_ROLLBACK && op->kind != OP_STOP) {
+		a->deployed = (struct deployed){op->deploy, op->kind == OP_START && !op->starting};
+		a->core->deploy.last_done = op->deploy;
 	}
 	opqueue_end_head(a, failed, text);
 }

@@ -16,6 +16,8 @@ struct op;
 void operation_begin(struct app *a, struct op *op);
 /* Returns true if that operation is over. No operation waits for a process that survives KILL. */
 bool operation_is_over(struct app *a, struct op *op);
+/* Returns true if the operation, which is over or only waits for its deploy, has failed. Writes the outcome to text. */
+bool operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_TEXT_MAX]);
 /* Ends the operation, which is over, and answers with the state of the slots. */
 void operation_end(struct app *a, struct op *op);
 /* Returns true, with the cause in text, if a slot has failed to start for CORE_PATIENCE_MS by its next attempt. */

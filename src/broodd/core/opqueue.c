@@ -12,6 +12,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/order.h"
@@ -35,12 +36,14 @@ static const char *const op_names[OP_KIND_MAX] = {
     [OP_SCALE] = "scale",
     [OP_DRAIN] = "drain",
     [OP_RESUME] = "resume",
+    [OP_REMOVE] = "deploy",
 };
 
 static void
 op_free(struct core *c, struct op *op)
 {
 	generation_unref(c, op->target);
+	generation_unref(c, op->step.from);
 	request_forget_all(&op->requests, &op->requests_len);
 	mem_free(op);
 }
@@ -62,6 +65,12 @@ op_new(enum op_kind kind, struct generation *target, const struct op_args *args,
 	op->slot = args->slot;
 	op->automatic = args->reason != NULL;
 	op->starting = args->under_way;
+	op->deploy = args->deploy;
+	op->step.stage = args->is_step ? STAGE_WAITS : STAGE_NONE;
+	op->step.starts = args->target && args->target->starts;
+	op->step.undoes = args->undoes;
+	if (args->generation)
+		op->target = generation_ref(args->generation);
 	if (args->reason)
 		text_set(op->reason, args->reason);
 	return op;
@@ -79,16 +88,27 @@ opqueue_done(struct app *a)
 }
 
 void
-opqueue_end_head(struct app *a, bool failed, const char *text)
+opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 {
-	struct op *op = a->ops;
+	struct op **at = &a->ops;
 
-	a->ops = op->next;
+	if (failed && op == a->ops && op->step.stage != STAGE_NONE)
+		deploy_on_failure(a, text);
+	while (*at != op)
+		at = &(*at)->next;
+	*at = op->next;
+	app_touch(a);
 	for (size_t i = 0; failed && i < op->requests_len; i++)
 		if (op->requests[i]->app[0] == '\0')
 			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
 	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
 	op_free(a->core, op);
+}
+
+void
+opqueue_end_head(struct app *a, bool failed, const char *text)
+{
+	opqueue_end(a, a->ops, failed, text);
 }
 
 void
@@ -117,7 +137,8 @@ find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, 
 		len++;
 	*ret_tail = tail;
 	*ret_len = len;
-	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK)
+	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK ||
+	    tail->step.stage != STAGE_NONE)
 		return NULL;
 	if (tail->running && kind != OP_START && kind != OP_STOP)
 		return NULL;
@@ -133,6 +154,7 @@ join(struct app *a, struct op *op, struct generation *target, const struct op_ar
 	if (target) {
 		generation_unref(a->core, op->target);
 		op->target = target;
+		op->deploy = args->deploy;
 	}
 	if (op->running && op->kind == OP_START)
 		operation_retry_failed(a);
@@ -172,7 +194,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 	if (t && !t->may_move && kind != OP_RESTART && a->generation)
 		target->lineage = a->generation->lineage;
 	op = find_joinable(a, kind, args->slot, &tail, &len);
-	if (op && !(op->running && target)) {
+	if (op && !(op->running && target) && !args->is_step) {
 		rc = join(a, op, target, args, r);
 	} else if (len >= OPS_MAX) {
 		rc = -EBUSY;
@@ -207,6 +229,12 @@ some_slot_waits(const struct app *a)
 	return false;
 }
 
+static bool
+is_ending(const struct op *op)
+{
+	return op->kind == OP_STOP || op->kind == OP_REMOVE;
+}
+
 /* Returns true if the head, which runs, makes room for the next operation. It does so if it only waits for slots to
  * come up, and the next one wants other slots. If the next one wants other workers in the same slots, the head makes
  * room only if some slot has trouble to come up (S5). */
@@ -217,9 +245,9 @@ head_is_superseded(const struct app *a)
 
 	if (!next || op->kind == OP_STOP || op->kind == OP_ROLLBACK ||
 	    (op->kind == OP_RELOAD && !op->starting) || op->kind == OP_DRAIN ||
-	    op->kind == OP_RESTART)
+	    op->kind == OP_RESTART || op->step.stage != STAGE_NONE)
 		return false;
-	return next->kind == OP_STOP || next->kind == OP_RESTART || next->kind == OP_SCALE ||
+	return is_ending(next) || next->kind == OP_RESTART || next->kind == OP_SCALE ||
 	       next->kind == OP_DRAIN || some_slot_waits(a);
 }
 
@@ -232,7 +260,7 @@ supersede_head(struct app *a)
 	size_t n = op->requests_len + next->requests_len;
 	char text[ACTION_TEXT_MAX];
 
-	if (next->kind != OP_STOP && ARRAY_RESIZE(next->requests, n) == 0) {
+	if (!is_ending(next) && ARRAY_RESIZE(next->requests, n) == 0) {
 		/* An operation that began under another master has no requests. */
 		if (op->requests_len > 0)
 			memcpy(next->requests + next->requests_len, op->requests,
@@ -266,6 +294,7 @@ generation_to_start(const struct app *a, const struct op *op)
 	case OP_SCALE:
 	case OP_DRAIN:
 	case OP_RESUME:
+	case OP_REMOVE:
 	case OP_KIND_MAX:
 		break;
 	}
@@ -284,24 +313,24 @@ has_order(const struct app *a, const struct op *op)
 	return any ? op->kind == OP_RESTART : op->kind == OP_START;
 }
 
-/* Answers those who wait for an app whose dependency keeps failing. The operation stays, so the app starts once the
- * dependency is up. */
-static void
-report_failing_dependency(struct app *a, struct op *op, const struct app *other)
+/* Returns true, with the cause in text, if the app waits for a dependency that keeps failing. */
+static bool
+has_failing_dependency(
+    const struct app *a, const struct op *op, const struct app *other, char text[ACTION_TEXT_MAX])
 {
-	char cause[ACTION_TEXT_MAX], text[ACTION_TEXT_MAX];
+	char cause[ACTION_TEXT_MAX];
 
-	if (op->requests_len == 0 || !operation_is_awaited(a, op))
-		return;
+	if (!operation_is_awaited(a, op))
+		return false;
 	/* Reloads of single apps can make a cycle of `after`. */
 	for (const struct app *n = a->core->apps; n && other; n = n->next) {
 		if (operation_keeps_failing(other, cause)) {
 			text_format(text, "%s is waiting for %s", a->name, cause);
-			request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
-			return;
+			return true;
 		}
 		other = app_waits_for(other);
 	}
+	return false;
 }
 
 /* The first workers of a generation wait for its release command, too. Fills text when it refuses the
@@ -314,6 +343,10 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	const char *failure;
 	enum order order = ORDER_UP;
 
+	if (op->step.stage == STAGE_WAITS || op->step.stage == STAGE_HALTED)
+		return VERDICT_WAIT;
+	if (op->kind == OP_STOP && (a->ordered = order_delays_stop(a)))
+		return VERDICT_WAIT;
 	if (op->kind == OP_START && op->target)
 		operation_choose_release(a, op);
 	g = generation_to_start(a, op);
@@ -325,12 +358,17 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 		return VERDICT_REFUSE;
 	}
 	a->ordered = order == ORDER_WAITS;
-	if (a->ordered) {
-		report_failing_dependency(a, op, other);
-		return VERDICT_WAIT;
+	if (a->ordered && has_failing_dependency(a, op, other, text)) {
+		if (op->step.stage != STAGE_NONE)
+			return VERDICT_REFUSE;
+		/* The operation stays, so the app starts once the dependency is up. */
+		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 	}
+	if (a->ordered)
+		return VERDICT_WAIT;
 	if (!release_is_missing(g))
-		return sleep_wake_for(a, op) ? VERDICT_WAIT : VERDICT_BEGIN;
+		return op->step.stage == STAGE_RELEASE || sleep_wake_for(a, op) ? VERDICT_WAIT
+		                                                                : VERDICT_BEGIN;
 	failure = release_take_failure(a, g);
 	if (failure) {
 		text_set(text, failure);
@@ -347,6 +385,7 @@ refuse_head(struct app *a, const char *text)
 {
 	unsigned failed = 0;
 
+	a->ordered = false;
 	if (a->ops->kind == OP_START)
 		a->wanted = APP_RUN;
 	for (unsigned i = 0; i < a->target_len && a->ops->kind == OP_START; i++)
@@ -407,7 +446,7 @@ yield_to_next(struct app *a)
 	const struct op *op = a->ops;
 	struct op *next = op->next;
 
-	if (!next)
+	if (!next || op->step.stage != STAGE_NONE || op->kind == OP_STOP)
 		return false;
 	if (next->kind == OP_ROLLBACK && (op->kind == OP_RELOAD || op->kind == OP_RESTART)) {
 		take_release_back(a);
@@ -415,7 +454,7 @@ yield_to_next(struct app *a)
 	}
 	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
 	 * command has run. It stays a reload if a slot is about to restart on its own. */
-	if (next->kind == OP_STOP)
+	if (next->kind == OP_STOP || (next->kind == OP_REMOVE && a->ordered))
 		release_end(a, false);
 	else if (!head_is_outdated(a))
 		return give_up_restart(a);
@@ -444,6 +483,15 @@ settle_head(struct app *a)
 	return yield_to_next(a);
 }
 
+/* A step of a deploy that has succeeded waits for the others. */
+static bool
+may_end(const struct app *a, const struct op *op)
+{
+	char text[ACTION_TEXT_MAX];
+
+	return op->step.stage == STAGE_NONE || operation_has_failed(a, op, text);
+}
+
 void
 opqueue_advance(struct app *a)
 {
@@ -469,7 +517,7 @@ opqueue_advance(struct app *a)
 			rollout_end_hold(a);
 			continue;
 		}
-		if (operation_is_over(a, op))
+		if (operation_is_over(a, op) && may_end(a, op))
 			operation_end(a, op);
 		else if (head_is_superseded(a))
 			supersede_head(a);

@@ -18,6 +18,9 @@ struct op_args {
 	int slot; /* DRAIN, RESUME: -1 = all */
 	const char *reason; /* SCALE: by the load; NULL = by an operator */
 	bool under_way; /* ROLLBACK: the rollout has failed by now */
+	struct generation *generation; /* RELOAD: one that exists, in place of target */
+	unsigned deploy; /* as in struct op */
+	bool is_step, undoes; /* of a deploy; as in struct deploy_step */
 };
 
 /* Adds an operation, or lets r wait for the last one if that does the same. Returns 0; -EBUSY if too many wait; or
@@ -27,7 +30,9 @@ int opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, st
 void opqueue_advance(struct app *a);
 /* Notes why the operation that runs has failed. The operation ends when its condition holds. */
 void opqueue_fail_head(struct app *a, const char *reason);
-/* Takes the head off the queue, and answers all who wait for it. */
+/* Takes op, which is the head or has not begun, off the queue, and answers all who wait for it. */
+void opqueue_end(struct app *a, struct op *op, bool failed, const char *text);
+/* The same for the head. */
 void opqueue_end_head(struct app *a, bool failed, const char *text);
 /* Ends all operations: the app is removed, or the master stops. */
 void opqueue_fail_all(struct app *a, const char *reason);

@@ -11,11 +11,12 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 
-/* Returns true if an operation that waits will start the app. */
+/* Returns true if an operation that waits will start the app. A deploy does not count, since it may be waiting for
+ * the app that asks. */
 static bool
 is_coming(const struct app *a)
 {
-	for (const struct op *op = a->ops; op; op = op->next)
+	for (const struct op *op = a->ops; op && op->step.stage == STAGE_NONE; op = op->next)
 		if (op->kind == OP_START || op->kind == OP_RESTART)
 			return true;
 	return false;
@@ -103,10 +104,10 @@ order_tell(struct app *a)
 	    a->wanted == APP_RUN ? "restarts" : "starts", other->name);
 }
 
-static bool
-comes_after(const struct app *a, const struct app *first)
+bool
+order_names(const struct generation *g, const struct app *first)
 {
-	char *const *names = a->generation ? a->generation->conf->after : NULL;
+	char *const *names = g ? g->conf->after : NULL;
 
 	for (; names && *names; names++)
 		if (strcmp(*names, first->name) == 0)
@@ -118,7 +119,45 @@ bool
 order_is_needed(const struct app *a)
 {
 	for (const struct app *b = a->core->apps; b; b = b->next)
-		if (b != a && comes_after(b, a) && (b->wanted == APP_RUN || app_lives(b)))
+		if (b != a && order_names(b->generation, a) && (b->wanted == APP_RUN || app_lives(b)))
 			return true;
 	return false;
+}
+
+/* Returns the first stop in the app's queue, or NULL. One that is part of a deploy may never happen. */
+static struct op *
+find_stop(const struct app *a)
+{
+	struct op *op = a->ops;
+
+	while (op && (op->kind != OP_STOP || op->step.stage != STAGE_NONE))
+		op = op->next;
+	return op;
+}
+
+bool
+order_delays_stop(const struct app *a)
+{
+	for (const struct app *b = a->core->apps; b && !a->ops->unordered; b = b->next)
+		if (b != a && order_names(b->generation, a) && find_stop(b))
+			return true;
+	return false;
+}
+
+/* After reloads of single apps, each may come after the other. */
+bool
+order_break_cycle(struct core *c)
+{
+	struct app *waits = NULL;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		const struct op *op = find_stop(a);
+
+		if (op && (op != a->ops || !a->ordered))
+			return false;
+		waits = op ? a : waits;
+	}
+	if (waits)
+		waits->ops->unordered = true;
+	return waits != NULL;
 }

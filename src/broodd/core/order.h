@@ -7,6 +7,7 @@
 #include <stdbool.h>
 
 struct app;
+struct core;
 struct generation;
 
 enum order {
@@ -20,6 +21,12 @@ enum order order_find(const struct app *a, const struct generation *g, const str
 /* Says once which app the first operation of a waits for, if it waits for one. Call this when no app can advance any
  * more. */
 void order_tell(struct app *a);
+/* Returns true if the key `after` of g names the app. g may be NULL. */
+bool order_names(const struct generation *g, const struct app *first);
+/* Returns true if the stop at the head of the app's queue has to wait for the stop of an app that comes after it. */
+bool order_delays_stop(const struct app *a);
+/* Lets one stop begin if all of them are waiting for each other. Returns true if it did. */
+bool order_break_cycle(struct core *c);
 /* Returns true if an app that comes after this one has a process. */
 bool order_is_needed(const struct app *a);
 

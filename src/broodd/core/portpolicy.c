@@ -11,6 +11,7 @@
 
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deployorder.h"
 
 /* Returns when the last worker became ready, or 0 if none is ready or another one is on its way. */
 static uint64_t
@@ -48,4 +49,25 @@ portpolicy_close_time_us(const struct app *a, const struct idle_port *port)
 		return PORT_STAYS;
 	ready_us = ready_since_us(a);
 	return ready_us == 0 ? PORT_STAYS : ready_us + PORT_GRACE_MS * UINT64_C(1000);
+}
+
+/* Only a generation that is on its way out gives up a port, so two apps that both want one still conflict. */
+bool
+portpolicy_yields(
+    const struct app *owner, const void *launch, const struct app *taker, bool is_shared)
+{
+	const struct op *step = step_of(owner);
+	bool is_restarting = false;
+
+	for (const struct op *op = owner->ops; op; op = op->next) {
+		if (op->target && op->target->launch == launch)
+			return false;
+		is_restarting |= op->kind == OP_RESTART;
+	}
+	if (owner->wanted == APP_GO || is_restarting || (is_shared && owner->alive == 0))
+		return true;
+	/* An earlier generation carries the ports through a restart, until its successor has served. */
+	if (owner->generation->launch != launch)
+		return !owner->generation->unproven || owner->ops;
+	return step && step_of(taker) && (step->kind == OP_RELOAD || step->kind == OP_REMOVE);
 }

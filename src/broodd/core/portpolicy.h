@@ -28,5 +28,9 @@ struct idle_port {
 /* Returns the time at which the generation gives up the port, which may be in the past, or
  * PORT_STAYS. The answer holds until a worker or slot of the app changes its state. */
 uint64_t portpolicy_close_time_us(const struct app *a, const struct idle_port *port);
+/* Returns true if a worker of `taker` may listen on a port that `launch`, a generation of another app, holds.
+ * is_shared: the current generation of taker has the port too. */
+bool portpolicy_yields(
+    const struct app *owner, const void *launch, const struct app *taker, bool is_shared);
 
 #endif

@@ -6,6 +6,7 @@
 
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
@@ -66,7 +67,18 @@ proof_standby_us(const struct worker *old, const struct worker *new)
 	/* If every worker is a canary, no old worker would be left to fall back on. */
 	if (r->to->canary > 0 && is_last_old(old) && until_us < now_us + r->to->hold_us)
 		until_us = now_us + r->to->hold_us;
+	if (proof_awaits_deploy(a) && until_us <= now_us)
+		until_us = now_us + CORE_STANDBY_MS * 1000ull;
 	return until_us > now_us ? until_us : 0;
+}
+
+bool
+proof_awaits_deploy(const struct app *a)
+{
+	enum deploy_stage stage = deploy_stage_of(a);
+
+	return a->rollout.state == ROLLOUT_FORWARD && a->rollout.first_alone &&
+	       (stage == STAGE_FIRST || stage == STAGE_HALTED);
 }
 
 bool

@@ -26,6 +26,9 @@ void proof_on_ready(const struct worker *w);
 uint64_t proof_due_us(const struct app *a);
 /* Returns until when `old` stands by, now that `new` is ready to take its slot; 0 if it does not. */
 uint64_t proof_standby_us(const struct worker *old, const struct worker *new);
+/* Returns true if workers stay on standby beyond that time, because the first workers of other apps in the same deploy
+ * have yet to prove themselves. */
+bool proof_awaits_deploy(const struct app *a);
 /* Returns true if any sign of ill health in a worker of g fails the rollout: during a canary or a
  * probation, and until the release has proved itself. */
 bool proof_is_pending(const struct app *a, const struct generation *g);

@@ -9,6 +9,9 @@
  * max_unavailable slots whose old worker may go before its replacement is ready. Draining workers
  * hold nobody up. A slot that was switched must serve before the next one is begun.
  *
+ * With rollout = together, the first slot goes alone. When its worker has proved itself, the others follow at once, as
+ * far as memory allows. In a deploy, a rollout goes only as far as its stage allows (deploy.h).
+ *
  * The first failure stops everything that is on its way; an old worker that still serves never
  * notices. Slots already switched go back one by one to what they ran before, if its files are
  * still what they were; each new worker serves until its replacement is ready.
@@ -27,6 +30,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/errorrate.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
@@ -119,7 +123,7 @@ count_to_move(const struct app *a)
 	unsigned n = a->target_len;
 
 	if (r->state == ROLLOUT_FORWARD)
-		n = r->to->canary > 0 ? r->to->canary : r->new_len;
+		n = r->to->canary > 0 ? r->to->canary : r->first_alone ? 1 : r->new_len;
 	return n < a->target_len ? n : a->target_len;
 }
 
@@ -143,6 +147,15 @@ count_replacing(const struct app *a)
 	for (unsigned i = 0; i < a->target_len; i++)
 		n += a->slots[i]->next != NULL;
 	return n;
+}
+
+static unsigned
+most_replacing(const struct app *a, const struct conf_app *limits)
+{
+	const struct rollout *r = &a->rollout;
+
+	return r->state == ROLLOUT_FORWARD && r->surge > limits->max_surge ? r->surge
+	                                                                   : limits->max_surge;
 }
 
 /* --- moving one slot ----------------------------------------------------------------------- */
@@ -174,7 +187,7 @@ move_slot(struct slot *s, struct generation *g, const struct conf_app *limits, c
 		slot_start_over(s, g, CAUSE_RELOAD, reason);
 		return true;
 	}
-	if (!appkind_needs_vacancy(a, g) && count_replacing(a) < limits->max_surge)
+	if (!appkind_needs_vacancy(a, g) && count_replacing(a) < most_replacing(a, limits))
 		return replace_or_retry(s, g);
 	if (count_not_serving(a) < limits->max_unavailable ||
 	    (appkind_needs_vacancy(a, g) && count_not_serving(a) == 0)) {
@@ -266,9 +279,21 @@ remember_moved(struct app *a)
 	}
 }
 
+/* Stopping all old workers at once would leave the first new one alone with the load. */
+static bool
+goes_together(const struct app *a)
+{
+	return a->rollout.to->conf->rollout != ROLLOUT_GRADUAL &&
+	       !appkind_needs_vacancy(a, a->rollout.to);
+}
+
 static void
 begin_forward(struct app *a)
 {
+	a->rollout.proved = PROVED_NONE;
+	a->rollout.first_alone = goes_together(a) || deploy_stage_of(a) == STAGE_FIRST;
+	a->rollout.surge = 0;
+	a->rollout.surge_bytes = 0;
 	a->rollout.ready_us = 0;
 	a->rollout.trial = (struct error_trial){0};
 	set_state(a, ROLLOUT_FORWARD);
@@ -327,7 +352,7 @@ static void
 start_moves(struct app *a, unsigned len)
 {
 	struct generation *to = a->rollout.to;
-	unsigned limit = to->conf->max_surge + to->conf->max_unavailable;
+	unsigned limit = most_replacing(a, to->conf) + to->conf->max_unavailable;
 	unsigned in_flight = count_in_flight(a);
 	char reason[64];
 
@@ -417,7 +442,7 @@ has_proved_canary(struct app *a)
 	return true;
 }
 
-/* All slots have moved. Returns true once the first new worker has been ready for proof_ms. */
+/* Returns true once the first new worker has been ready for proof_ms. */
 static bool
 has_proved_release(struct app *a)
 {
@@ -435,21 +460,60 @@ has_proved_release(struct app *a)
 	return false;
 }
 
+/* Returns true if the slots after the first one may move. They go one by one until EVENT_WEIGHED allows more. */
+static bool
+has_proved_first(struct app *a)
+{
+	struct rollout *r = &a->rollout;
+
+	if (r->first_alone && (!move_first(a, r->new_len > 0) || !has_proved_release(a)))
+		return false;
+	r->proved = PROVED_FIRST;
+	if (!r->first_alone || deploy_stage_of(a) == STAGE_FIRST)
+		return !r->first_alone;
+	r->first_alone = false;
+	if (goes_together(a) && r->new_len > 2 && a->slots[0]->current)
+		action_push_worker(a->slots[0]->current, ACTION_WEIGH);
+	return true;
+}
+
+/* All rollouts share half of the available memory. */
+void
+rollout_on_weighed(const struct worker *w, uint64_t bytes, uint64_t available_bytes)
+{
+	struct rollout *r = &w->app->rollout;
+	uint64_t room = available_bytes / 2;
+
+	if (r->state != ROLLOUT_FORWARD || w->generation != r->to || r->surge > 0 || bytes == 0)
+		return;
+	for (const struct app *a = w->app->core->apps; a; a = a->next)
+		if (a->rollout.state == ROLLOUT_FORWARD)
+			room -= a->rollout.surge_bytes < room ? a->rollout.surge_bytes : room;
+	r->surge = room / bytes < r->new_len ? (unsigned)(room / bytes) : r->new_len - 1;
+	r->surge_bytes = r->surge * bytes;
+}
+
 static void
 advance_forward(struct app *a)
 {
 	struct generation *to = a->rollout.to;
 
+	a->rollout.proved = PROVED_NONE;
+	if (deploy_stage_of(a) == STAGE_HALTED)
+		return;
 	grow(a);
 	if (a->rollout.state != ROLLOUT_FORWARD)
 		return;
 	make_room(a);
-	if (!has_proved_canary(a) || !move_first(a, a->rollout.new_len) || !has_proved_release(a))
+	if (!has_proved_canary(a) || !has_proved_first(a) || !move_first(a, a->rollout.new_len) ||
+	    !has_proved_release(a))
 		return;
 	app_set_target(a, a->rollout.new_len, to);
 	if (must_hold(a, to->conf->probation_ms * 1000, "is on probation"))
 		return;
-	finish_done(a);
+	a->rollout.proved = PROVED_ALL;
+	if (deploy_stage_of(a) == STAGE_NONE)
+		finish_done(a);
 }
 
 void
@@ -582,12 +646,12 @@ rollout_fail(struct app *a, const char *reason)
 }
 
 void
-rollout_take_back(struct app *a)
+rollout_take_back(struct app *a, const char *reason)
 {
 	if (a->rollout.state == ROLLOUT_FORWARD) {
-		fail_forward(a, ROLLOUT_TAKEN_BACK);
+		fail_forward(a, reason);
 	} else if (a->rollout.state == ROLLOUT_WAITING) {
-		rollout_cancel(a, ROLLOUT_TAKEN_BACK);
+		rollout_cancel(a, reason);
 		start_resting(a);
 	}
 }

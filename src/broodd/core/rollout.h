@@ -5,9 +5,11 @@
 #define BROOD_CORE_ROLLOUT_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 struct app;
 struct generation;
+struct worker;
 
 /* Begins to replace the workers of the app by `workers` workers of generation `to`. No other rollout may be active. */
 void rollout_begin(struct app *a, struct generation *to, unsigned workers);
@@ -22,8 +24,10 @@ void rollout_on_verified(struct app *a, bool intact, const char *what);
 void rollout_cancel(struct app *a, const char *reason);
 /* The reason with which a reload or restart fails when an operator goes back to the generation before. */
 #define ROLLOUT_TAKEN_BACK "rolled back by an operator"
-/* An operator wants what ran before the rollout. */
-void rollout_take_back(struct app *a);
+/* An operator or a failed deploy wants what ran before the rollout. */
+void rollout_take_back(struct app *a, const char *reason);
+/* EVENT_WEIGHED for the first new worker: decides how many others start at once. */
+void rollout_on_weighed(const struct worker *w, uint64_t bytes, uint64_t available_bytes);
 /* Returns true if slots are moving, forward or back. */
 bool rollout_is_active(const struct app *a);
 /* Returns true during the hold of a canary, and during a probation. */

@@ -240,7 +240,8 @@ bool
 sleep_wake_for(struct app *a, const struct op *op)
 {
 	if (op->kind == OP_STOP || op->kind == OP_RESTART || op->kind == OP_ROLLBACK ||
-	    op->kind == OP_DRAIN || (op->kind == OP_RESUME && !has_drained_slot(a)))
+	    op->kind == OP_REMOVE || op->kind == OP_DRAIN ||
+	    (op->kind == OP_RESUME && !has_drained_slot(a)))
 		return false;
 	wake(a, "waking up for a command");
 	return op->kind == OP_RELOAD && idle_stop_us(a) > 0 && is_waking(a, op->target);

@@ -25,6 +25,7 @@
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/death.h"
 #include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
@@ -255,7 +256,8 @@ may_start(const struct app *a)
 {
 	bool any = false;
 
-	if (a->rollout.state != ROLLOUT_NONE || a->core->shutdown != SHUTDOWN_NONE)
+	if (a->rollout.state != ROLLOUT_NONE || deploy_has_step(a->ops) ||
+	    a->core->shutdown != SHUTDOWN_NONE)
 		return false;
 	for (unsigned i = 0; i < a->target_len; i++) {
 		if (a->slots[i]->state == SLOT_STARTING)

@@ -451,6 +451,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_QUEUES:
 	case EVENT_ACTIVITY:
 	case EVENT_MEMORY:
+	case EVENT_WEIGHED:
 	case EVENT_KEEPER_LOST:
 	case EVENT_KIND_MAX:
 		break;

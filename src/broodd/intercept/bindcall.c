@@ -382,7 +382,8 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 		match_family(q, i);
 	else
 		r = asked_check(q->l, q->la, &query, &e);
-	if (r == 0)
+	is_served = is_served || r > 0;
+	if (r >= 0)
 		r = reserve(q, !is_served, ret);
 	/* The app's last release may have had the port on another host. */
 	if (r == -EADDRINUSE && !is_served &&

@@ -15,6 +15,8 @@
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
 #include "lib/util/str.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/portpolicy.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 
@@ -106,18 +108,33 @@ make_inet(
 	return -ENOMEM;
 }
 
-/* Returns true if another app has the address. Only generations of one app share addresses. */
+static bool
+has_address(const struct launch *la, const char *key)
+{
+	for (size_t i = 0; i < la->listeners_len; i++)
+		if (strcmp(la->listen[i]->key, key) == 0)
+			return true;
+	return false;
+}
+
+/* Returns true if another app has the address, and does not give it up. */
 static bool
 is_anothers(const struct loop *l, const struct launch *la, const char *key)
 {
+	const struct app *a = core_find_app(l->core, la->app->name);
+	bool has_it = a && a->generation && has_address(a->generation->launch, key);
 	const struct launch *other;
 
+	if (has_address(la, key))
+		return false;
 	DL_FOREACH (l->launches->all, other) {
-		if (strcmp(other->app->name, la->app->name) == 0)
+		const struct app *owner;
+
+		if (strcmp(other->app->name, la->app->name) == 0 || !has_address(other, key))
 			continue;
-		for (size_t i = 0; i < other->listeners_len; i++)
-			if (strcmp(other->listen[i]->key, key) == 0)
-				return true;
+		owner = core_find_app(l->core, other->app->name);
+		if (!a || !owner || !portpolicy_yields(owner, other, a, has_it))
+			return true;
 	}
 	return false;
 }
@@ -183,8 +200,12 @@ int
 asked_check(const struct loop *l, const struct launch *la, const struct node_query *q, struct err *e)
 {
 	struct conf_listen *conf;
+	const struct launch *other;
 	int r = prepare(l, la, q, &conf, e);
 
+	DL_FOREACH (l->launches->all, other)
+		if (r == 0 && has_address(other, conf->key))
+			r = 1;
 	conf_listen_free(conf);
 	return r;
 }

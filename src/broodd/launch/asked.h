@@ -12,8 +12,9 @@ struct launch;
 struct listener;
 struct loop;
 
-/* Checks that la's program may have the address that q asks for, and that no other app has it.
- * Opens nothing. Returns 0, or a negative errno with a text. */
+/* Checks that la's program may have the address that q asks for, and that no other app keeps it.
+ * Opens nothing. Returns 1 if the master has the address open already, 0 if not, or a negative errno with
+ * a text. */
 int asked_check(const struct loop *l, const struct launch *la, const struct node_query *q, struct err *e);
 /* Finds the listener of la for the address that q asks for, or opens it. Returns 0, or a negative
  * errno that the program gets, with a text if there is more to say. */

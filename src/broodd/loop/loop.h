@@ -43,6 +43,7 @@ struct loop_options {
 	const char *run_dir;		/* the run directory in use; see restore.h */
 	const char *run_dir_fault;	/* why the first place is not used; NULL = it is */
 	const char *directory;		/* start directory as the user names it; NULL = unknown */
+	const char *only;		/* the app that the first start is for; NULL = all */
 	bool owns_terminal;		/* `brood run` on a terminal: HUP stops, TTIN, TTOU, WINCH ignored */
 	bool adhoc;			/* configuration made by brood run or brood start -- COMMAND */
 	bool dev;			/* for a developer at a terminal: routine events are not logged */

@@ -91,6 +91,7 @@ text_of(struct event *ev)
 	case EVENT_SPAWNED:
 	case EVENT_EXITED:
 	case EVENT_GONE:
+	case EVENT_WEIGHED:
 	case EVENT_LOAD:
 	case EVENT_RELINKED:
 	case EVENT_READY:

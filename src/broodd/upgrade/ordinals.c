@@ -40,7 +40,12 @@ PINNED(enum shutdown_mode, SHUTDOWN_NONE == 0 && SHUTDOWN_GRACEFUL == 1 && SHUTD
                                SHUTDOWN_QUICK == 3 && SHUTDOWN_NOW == 4 && SHUTDOWN_MODE_MAX == 5);
 PINNED(enum op_kind, OP_START == 0 && OP_STOP == 1 && OP_RESTART == 2 && OP_RELOAD == 3 &&
                          OP_RUN == 4 && OP_ROLLBACK == 5 && OP_SCALE == 6 && OP_DRAIN == 7 &&
-                         OP_RESUME == 8 && OP_KIND_MAX == 9);
+                         OP_RESUME == 8 && OP_REMOVE == 9 && OP_KIND_MAX == 10);
+PINNED(enum deploy_stage, STAGE_NONE == 0 && STAGE_WAITS == 1 && STAGE_RELEASE == 2 &&
+                              STAGE_FIRST == 3 && STAGE_ALL == 4 && STAGE_HALTED == 5);
+PINNED(enum deploy_role,
+    ROLE_SERVICE == 0 && ROLE_JOB == 1 && ROLE_APP == 2 && ROLE_LAST == 3 && ROLE_DEFERRED == 4);
+PINNED(enum proved, PROVED_NONE == 0 && PROVED_FIRST == 1 && PROVED_ALL == 2);
 PINNED(enum hold, HOLD_NONE == 0 && HOLD_PROOF == 1 && HOLD_RUNS == 2 && HOLD_OVER == 3);
 PINNED(enum app_wanted, APP_RUN == 0 && APP_REST == 1 && APP_GO == 2);
 PINNED(enum app_kind,

@@ -378,7 +378,8 @@ is_news(const struct action *a)
 		/* A rollout or a release command can advance without a worker changing state. */
 		return a->note.kind == NOTE_ROLLOUT_HELD || a->note.kind == NOTE_ROLLOUT_DONE ||
 		       a->note.kind == NOTE_ROLLOUT_FAILED || a->note.kind == NOTE_ROLLOUT_BACK ||
-		       a->note.kind == NOTE_RELEASE_DONE || a->note.kind == NOTE_RELEASE_FAILED;
+		       a->note.kind == NOTE_RELEASE_DONE || a->note.kind == NOTE_RELEASE_FAILED ||
+		       a->note.kind == NOTE_DEPLOY_FAILED;
 	case ACTION_REPLY:
 	case ACTION_RUN_COMMAND:
 	case ACTION_FORGET:
@@ -426,8 +427,9 @@ recovery_note_event(struct loop *l, const struct event *ev)
 
 	if (!h)
 		return;
-	/* A queued operation and the time of a job's next run change without any action. */
-	h->is_touched |= step_is_from_operator(ev->kind) || ev->kind == EVENT_CLOCK;
+	/* A queued operation, a job's next run and the ports of a ready worker change without any action. */
+	h->is_touched |=
+	    step_is_from_operator(ev->kind) || ev->kind == EVENT_CLOCK || ev->kind == EVENT_LISTENS;
 	h->is_promised |= step_is_from_operator(ev->kind);
 }
 

@@ -23,6 +23,7 @@
 #include "broodd/worker/mark.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
+#include "lib/linux/freemem.h"
 #include "lib/linux/proc.h"
 
 #define FEW_WORKERS 32 /* the most that are sampled without a thread */
@@ -357,6 +358,18 @@ memory_measure(struct loop *l)
 		m->runs = uv_thread_create_ex(&m->thread, &options, measure_all, m) == 0;
 	else
 		look_ahead(m);
+}
+
+void
+memory_weigh(struct loop *l, const struct action *a)
+{
+	const struct event ev = {
+	    .kind = EVENT_WEIGHED,
+	    .worker = a->worker,
+	    .weighed = {add_up_tree(a->pid, proc_rss_bytes), freemem_bytes()},
+	};
+
+	loop_step(l, &ev);
 }
 
 static void

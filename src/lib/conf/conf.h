@@ -51,6 +51,7 @@ enum conf_compat { COMPAT_NONE, COMPAT_PM2, COMPAT_EINHORN, COMPAT_SERVER_STARTE
 /* The standard input of workers: empty ends at once; open never ends and has nothing to read. */
 enum conf_input { INPUT_EMPTY, INPUT_OPEN, INPUT_MAX };
 enum conf_relay { RELAY_NONE, RELAY_ALL, RELAY_MAX };
+enum conf_rollout { ROLLOUT_GRADUAL, ROLLOUT_TOGETHER, ROLLOUT_AUTO, ROLLOUT_MAX };
 enum conf_tristate { TRI_AUTO, TRI_YES, TRI_NO, TRI_MAX };
 enum conf_ready {
 	READY_AUTO,
@@ -233,6 +234,9 @@ struct conf_app {
 	char **after;			/* apps that come first, NULL-terminated; NULL = none */
 	char **release;			/* runs once before the workers of a generation; NULL = none */
 	uint64_t release_timeout_ms;
+	enum conf_tristate redeploy;
+	bool is_service;		/* redeploy = no, or auto and it is a known database */
+	enum conf_rollout rollout;	/* auto means together: with max_surge it becomes gradual */
 	unsigned max_surge, max_unavailable, max_generations;
 	uint64_t probation_ms;		/* after a rollout, in which the death of a new worker undoes it */
 	enum conf_handover handover;

@@ -364,6 +364,20 @@ note_unset(struct raw_section *s)
 	    s->app->workers_auto && !s->seen[schema_find(SECTION_APP, "workers")];
 }
 
+static void
+set_deploy(struct raw_section *s)
+{
+	struct conf_app *app = s->app;
+	bool has_surge = s->seen[schema_find(SECTION_APP, "max_surge")];
+	bool has_rollout = s->seen[schema_find(SECTION_APP, "rollout")];
+
+	app->is_service =
+	    app->redeploy == TRI_AUTO ? s->server && s->server->keeps_data : app->redeploy == TRI_NO;
+	/* broodd -T prints both keys with their defaults. */
+	if (app->rollout == ROLLOUT_AUTO && has_surge && (!has_rollout || app->max_surge != 1))
+		app->rollout = ROLLOUT_GRADUAL;
+}
+
 static struct conf_app *
 find_env_app(struct load *l, const struct raw_section *s)
 {
@@ -457,6 +471,7 @@ parse_raw(struct load *l)
 			set_concurrency(l, &s[i]);
 		set_stop_signal(&s[i]);
 		set_job(&s[i]);
+		set_deploy(&s[i]);
 		s[i].app->proof_ms = s[i].app->min_uptime_ms ? s[i].app->min_uptime_ms : CONF_PROOF_MS;
 		note_unset(&s[i]);
 		if (!s[i].app->argv && set_hello(l, s[i].app))

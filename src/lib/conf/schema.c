@@ -61,6 +61,10 @@ static const char *const relays[] = {
     [RELAY_NONE] = "none", [RELAY_ALL] = "all", [RELAY_MAX] = NULL};
 static const char *const tristates[] = {
     [TRI_AUTO] = "auto", [TRI_YES] = "yes", [TRI_NO] = "no", [TRI_MAX] = NULL};
+static const char *const rollouts[] = {[ROLLOUT_GRADUAL] = "gradual",
+    [ROLLOUT_TOGETHER] = "together",
+    [ROLLOUT_AUTO] = "auto",
+    [ROLLOUT_MAX] = NULL};
 static const char *const handovers[] = {[HANDOVER_BESIDE] = "beside",
     [HANDOVER_AFTER] = "after",
     [HANDOVER_AUTO] = "auto",
@@ -369,6 +373,14 @@ const struct key schema[] = {
     {IN_APP(release_timeout_ms), .name = "release_timeout", .type = &type_duration, .min = 1 * MS,
 	.max = 7 * DAY, .def = "10m",
 	.help = "Stop the release command and treat it as failed if it takes longer than this."},
+    {IN_APP(redeploy), .name = "redeploy", .type = &type_choice, .choices = tristates,
+	.def = "auto",
+	.help = "With no, a deploy of the project leaves the app running unless its settings or "
+		"its link have changed. auto means no for well-known databases, and yes otherwise."},
+    {IN_APP(rollout), .name = "rollout", .type = &type_choice, .choices = rollouts, .def = "auto",
+	.help = "How workers are replaced: together (one first, then all others at once, as far as "
+		"memory allows) or gradual (max_surge at a time). auto means together unless "
+		"max_surge is set."},
     {IN_APP(max_surge), .name = "max_surge", .type = &type_count, .max = CONF_WORKERS_MAX,
 	.def = "1", .help = "Maximum number of extra workers during a rollout."},
     {IN_APP(max_unavailable), .name = "max_unavailable", .type = &type_count,

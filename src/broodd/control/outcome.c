@@ -1,0 +1,124 @@
+/*
+ * outcome: goes by the workers and not by the app's generation, because a rollback may be incomplete.
+ */
+#include "broodd/control/outcome.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "broodd/api/json.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/project.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "lib/util/err.h"
+#include "lib/util/str.h"
+
+static void
+add_release(struct str *out, const struct generation *g)
+{
+	str_addf(out, "%s (generation %u)", launch_release(g->launch), g->number);
+}
+
+/* Returns how the app stands, as the words before its release. */
+static const char *
+describe(const struct app *a)
+{
+	const char *file;
+
+	if (a->wanted != APP_RUN)
+		return "is stopped, with";
+	if (schedule_is_set(a->generation))
+		return "is scheduled, with";
+	if (app_count_ready(a) > 0 || app_is_asleep(a))
+		return "runs";
+	if (app_has_ended(a))
+		return "has ended, and stays on";
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state != SLOT_FAILED)
+			return launch_verify(a->generation->launch, &file)
+			           ? "is starting"
+			           : "is starting with files that were modified in place, in";
+	return "is not running, with";
+}
+
+static json_t *
+app_to_json(const struct app *a)
+{
+	const struct generation *other = NULL;
+	json_t *o = json_object();
+	struct str text = {0};
+	unsigned others = 0;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w && w->generation != a->generation) {
+			other = w->generation;
+			others++;
+		}
+	}
+	if (other) {
+		str_addf(&text, "could not be taken back: %u of %u workers run ", others,
+		    a->target_len);
+		add_release(&text, other);
+	} else {
+		str_addf(&text, "%s ", describe(a));
+		add_release(&text, a->generation);
+	}
+	json_put_text(o, "app", a->name);
+	json_put_text(o, "release", launch_release(a->generation->launch));
+	json_put_count(o, "generation", a->generation->number);
+	json_put_count(o, "other_workers", others);
+	json_put_text(o, "text", str_text(&text));
+	str_free(&text);
+	return o;
+}
+
+static bool
+is_kept(const json_t *plan, const char *app)
+{
+	const json_t *step;
+	size_t i;
+
+	json_array_foreach(plan, i, step)
+	{
+		const char *name = json_string_value(json_object_get(step, "app"));
+		const char *action = json_string_value(json_object_get(step, "action"));
+
+		if (name && action && strcmp(name, app) == 0)
+			return strcmp(action, "keep") == 0;
+	}
+	return false;
+}
+
+json_t *
+outcome_add(const struct loop *l, const json_t *plan, json_t *data)
+{
+	json_t *apps = json_array();
+
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (a->generation && !is_kept(plan, a->name))
+			(void)json_array_append_new(apps, app_to_json(a));
+	data = data ? data : json_object();
+	json_put(data, "apps", apps);
+	return data;
+}
+
+int
+outcome_prepare_rollback(struct loop *l, struct err *e)
+{
+	const char *file = NULL;
+	struct err ignored;
+
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (project_rolls_back(a) && launch_verify(a->previous->launch, &file) != 1)
+			return err_set(e, -ESTALE, "cannot roll back %s: %s was modified in place",
+			    a->name, file ? file : "a file");
+	/* If a socket cannot be opened again, workers share one. */
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (project_rolls_back(a))
+			(void)launch_open_slots(
+			    l, a->previous->launch, a->previous->workers, &ignored);
+	return 0;
+}

@@ -1,0 +1,394 @@
+/*
+ * deploy: like an operation, a deploy waits for conditions and not for events. It only sets the stage of its
+ * steps; opqueue.c and rollout.c do the work.
+ */
+#include "broodd/core/deploy.h"
+
+#include <string.h>
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/deployorder.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/operation.h"
+#include "broodd/core/opqueue.h"
+#include "broodd/core/release.h"
+#include "broodd/core/rollout.h"
+#include "broodd/core/shortage.h"
+#include "broodd/core/slot.h"
+
+bool
+deploy_has_step(const struct op *op)
+{
+	while (op && op->step.stage == STAGE_NONE)
+		op = op->next;
+	return op != NULL;
+}
+
+bool
+deploy_is_pending(const struct core *c)
+{
+	const struct app *a = c->apps;
+
+	while (a && !deploy_has_step(a->ops))
+		a = a->next;
+	return a != NULL;
+}
+
+enum deploy_stage
+deploy_stage_of(const struct app *a)
+{
+	return a->ops ? a->ops->step.stage : STAGE_NONE;
+}
+
+static void
+set_stage(struct app *a, enum deploy_stage stage)
+{
+	a->ops->step.stage = stage;
+	app_touch(a);
+}
+
+/* --- the way back --------------------------------------------------------------------------- */
+
+static bool
+is_start(const struct op *op)
+{
+	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
+}
+
+static bool
+has_served(const struct generation *g)
+{
+	return g && (!g->unproven || schedule_is_set(g));
+}
+
+/* Stops an app that the deploy has started. One that has never run counts as failed and not as stopped, so that
+ * `apply` tries it again. */
+static void
+undo_start(struct app *a, const char *reason)
+{
+	const struct deploy_step *step = &a->ops->step;
+
+	app_rest(a, APP_REST, CAUSE_ROLLOUT_FAILED, "the deploy failed", false);
+	if (step->from) {
+		generation_assign(a->core, &a->generation, step->from);
+		operation_take_target(a, step->from);
+	}
+	if (step->was_running || !has_served(step->from))
+		a->wanted = APP_RUN;
+	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
+		if (!(step->was_running && schedule_is_set(a->generation)) && !a->slots[i]->drained)
+			slot_set_state(a->slots[i], SLOT_FAILED, reason);
+}
+
+/* If nothing served before, an app that cannot start keeps trying, as at the master's start. */
+void
+deploy_on_failure(struct app *a, const char *reason)
+{
+	struct deploy *d = &a->core->deploy;
+	const struct op *op = a->ops;
+	bool is_current = step_of(a) != NULL;
+
+	if (a->core->shutdown != SHUTDOWN_NONE)
+		return;
+	if (is_current && d->culprit[0] == '\0') {
+		memcpy(d->culprit, a->name, sizeof(d->culprit));
+		note_app(a, NOTE_DEPLOY_FAILED, true, "the deploy has failed%s",
+		    d->had_service ? "; taking back the other apps" : "");
+	}
+	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
+	    (d->had_service || !op->running || has_served(op->step.from)))
+		undo_start(a, reason);
+}
+
+void
+deploy_cancel(struct core *c, unsigned number, const char *reason)
+{
+	for (struct app *a = c->apps; a; a = a->next)
+		for (struct op *op = a->ops, *next; op; op = next) {
+			next = op->next;
+			if (op->deploy == number)
+				opqueue_end(a, op, true, reason);
+		}
+}
+
+static bool
+is_going_back(const struct app *a)
+{
+	return a->rollout.state == ROLLOUT_VERIFYING || a->rollout.state == ROLLOUT_BACK;
+}
+
+static void
+fail_step(struct app *a, const char *reason)
+{
+	app_touch(a);
+	if (a->rollout.state == ROLLOUT_NONE)
+		opqueue_end_head(a, true, reason);
+	else
+		rollout_take_back(a, reason);
+}
+
+static bool
+is_any_short(const struct core *c)
+{
+	const struct app *a = c->apps;
+
+	while (a && !app_is_short(a))
+		a = a->next;
+	return a != NULL;
+}
+
+/* Returns why the operations behind a step fail its deploy, or NULL if they wait. A shortage may last until one of
+ * them makes room. */
+static const char *
+find_interruption(const struct core *c, const struct op *step)
+{
+	for (const struct op *op = step->next; op; op = op->next) {
+		if (op->kind == OP_STOP || op->kind == OP_ROLLBACK)
+			return op->kind == OP_STOP ? "stopped by an operator" : ROLLOUT_TAKEN_BACK;
+		if (!op->automatic && is_any_short(c))
+			return "interrupted by another operation while the system could not create "
+			       "more processes";
+	}
+	return NULL;
+}
+
+/* Fails one deploy that an operator has interrupted. Returns false if there is none. */
+static bool
+fail_interrupted(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		for (struct op *op = a->ops; op; op = op->next) {
+			const char *why = op->step.stage != STAGE_NONE ? find_interruption(c, op) : NULL;
+
+			if (!why || (op == step_of(a) && is_going_back(a)))
+				continue;
+			text_format(text, "%s: %s", a->name, why);
+			if (op == step_of(a)) {
+				release_end(a, false);
+				fail_step(a, text);
+			} else {
+				deploy_cancel(c, op->deploy, text);
+			}
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Takes back the steps that began last, and ends those that have not begun. A release command or a job may finish
+ * first, because a migration that is cut short does more harm than one that is complete. */
+static bool
+advance_back(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+	unsigned last = 0;
+	bool any = false;
+
+	text_format(text, "the deploy of %s failed", c->deploy.culprit);
+	FOREACH_PLANNED (c, a)
+		if (a->ops->step.round > last)
+			last = a->ops->step.round;
+	FOREACH_PLANNED (c, a) {
+		const struct op *op = a->ops;
+
+		if (op->running && !c->deploy.had_service && !is_going_back(a))
+			set_stage(a, STAGE_NONE);
+		else if (a->release.of || is_going_back(a) || step_is_working(a) ||
+		         (op->running && op->step.round < last))
+			continue;
+		else
+			fail_step(a, text);
+		any = true;
+	}
+	return any;
+}
+
+/* Returns true if a step was still allowed to go on. */
+static bool
+halt(struct core *c)
+{
+	bool any = false;
+
+	FOREACH_PLANNED (c, a) {
+		any |= a->ops->step.stage != STAGE_HALTED;
+		set_stage(a, STAGE_HALTED);
+	}
+	return any;
+}
+
+/* --- the way forward ------------------------------------------------------------------------ */
+
+/* A rollout does not mind a job that ends with an error after it has counted as ready. A deploy does. */
+static bool
+fail_unhealthy(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+
+	FOREACH_PLANNED (c, a) {
+		if (a->rollout.state == ROLLOUT_FORWARD && step_is_complete(a) &&
+		    operation_has_failed(a, a->ops, text)) {
+			fail_step(a, text);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Takes the steps with that role to `stage` if they are not waiting for others. Returns true if there were any. */
+static bool
+begin_steps(struct core *c, enum deploy_role role, enum deploy_stage stage)
+{
+	bool any = false;
+
+	FOREACH_PLANNED (c, a) {
+		struct deploy_step *step = &a->ops->step;
+
+		if (step->role != role || step->stage >= stage || !step_may_begin(a) ||
+		    (stage == STAGE_RELEASE && !step_needs_release(a)))
+			continue;
+		c->deploy.round += !any;
+		if (step->stage < STAGE_FIRST)
+			step->round = c->deploy.round;
+		set_stage(a, stage);
+		any = true;
+	}
+	return any;
+}
+
+static bool
+all_steps(struct core *c, enum deploy_role role, bool (*holds)(struct app *a))
+{
+	FOREACH_PLANNED (c, a)
+		if (a->ops->step.role == role && !holds(a))
+			return false;
+	return true;
+}
+
+static bool
+is_idle(struct app *a)
+{
+	return a->ops->step.stage == STAGE_WAITS || step_is_complete(a);
+}
+
+static bool
+is_released(struct app *a)
+{
+	return !step_needs_release(a);
+}
+
+/* A service that comes after a job begins later than the others. */
+static bool
+begin_early_steps(struct core *c)
+{
+	bool any = begin_steps(c, ROLE_SERVICE, STAGE_ALL);
+
+	if (any || !all_steps(c, ROLE_SERVICE, is_idle))
+		return any;
+	any = begin_steps(c, ROLE_JOB, STAGE_ALL);
+	for (enum deploy_role role = ROLE_APP; role <= ROLE_DEFERRED; role++)
+		any |= begin_steps(c, role, STAGE_RELEASE);
+	return any;
+}
+
+static bool
+early_steps_are_complete(struct core *c)
+{
+	for (enum deploy_role role = ROLE_SERVICE; role <= ROLE_DEFERRED; role++)
+		if (!all_steps(c, role, role <= ROLE_JOB ? step_is_complete : is_released))
+			return false;
+	return true;
+}
+
+/* The steps become ordinary operations, which have nothing left to do that can fail. */
+static void
+commit(struct core *c)
+{
+	FOREACH_PLANNED (c, a)
+		set_stage(a, STAGE_NONE);
+}
+
+static bool
+advance_forward(struct core *c)
+{
+	if (fail_unhealthy(c) || begin_early_steps(c))
+		return true;
+	if (!early_steps_are_complete(c))
+		return false;
+	if (!all_steps(c, ROLE_APP, step_has_proved_first))
+		return begin_steps(c, ROLE_APP, STAGE_FIRST);
+	if (!all_steps(c, ROLE_APP, step_is_complete))
+		return begin_steps(c, ROLE_APP, STAGE_ALL);
+	if (!all_steps(c, ROLE_LAST, step_is_complete))
+		return begin_steps(c, ROLE_LAST, STAGE_ALL);
+	commit(c);
+	return true;
+}
+
+/* --- one deploy after the other ------------------------------------------------------------- */
+
+/* Returns the number of the oldest deploy if all its steps are at the heads of their queues, or else 0. */
+static unsigned
+find_next(const struct core *c)
+{
+	unsigned number = 0;
+	bool is_queued = false;
+
+	for (const struct app *a = c->apps; a; a = a->next) {
+		for (const struct op *op = a->ops; op; op = op->next) {
+			if (op->step.stage == STAGE_NONE || (number != 0 && op->deploy > number))
+				continue;
+			is_queued = (is_queued && op->deploy == number) || op != a->ops;
+			number = op->deploy;
+		}
+	}
+	return is_queued ? 0 : number;
+}
+
+static void
+begin(struct core *c, unsigned number)
+{
+	struct deploy *d = &c->deploy;
+
+	d->current = number;
+	d->round = 0;
+	d->culprit[0] = '\0';
+	d->had_service = false;
+	for (const struct app *a = c->apps; a; a = a->next)
+		d->had_service |= app_count_ready(a) > 0 || app_is_asleep(a);
+	FOREACH_PLANNED (c, a) {
+		struct op *op = a->ops;
+
+		if (op->kind == OP_RELOAD && op->step.starts && a->wanted != APP_RUN)
+			op->kind = OP_START;
+		op->step.was_running = a->wanted == APP_RUN;
+		generation_assign(c, &op->step.from, a->generation);
+		app_touch(a);
+	}
+	step_assign_roles(c);
+}
+
+bool
+deploy_advance(struct core *c)
+{
+	bool runs = false, is_failing = c->deploy.culprit[0] != '\0';
+	unsigned next;
+
+	if (fail_interrupted(c))
+		return true;
+	FOREACH_PLANNED (c, a) {
+		runs = true;
+		is_failing |= is_going_back(a);
+	}
+	/* The step that has failed ends first, so that its reason is the one in the reply. */
+	if (runs && is_failing)
+		return halt(c) || (c->deploy.culprit[0] != '\0' && advance_back(c));
+	if (runs)
+		return advance_forward(c);
+	next = find_next(c);
+	if (next != 0)
+		begin(c, next);
+	return next != 0;
+}

@@ -1,0 +1,180 @@
+/*
+ * deployorder: `after` always decides. An app that an early step depends on becomes early too, so the
+ * phases of a deploy never contradict it. All steps come from one configuration, which has no cycles.
+ */
+#include "broodd/core/deployorder.h"
+
+#include "broodd/core/appkind.h"
+#include "broodd/core/operation.h"
+#include "broodd/core/order.h"
+#include "broodd/core/release.h"
+
+struct op *
+step_of(const struct app *a)
+{
+	struct op *op = a->ops;
+
+	return op && op->step.stage != STAGE_NONE && op->deploy == a->core->deploy.current ? op
+	                                                                                   : NULL;
+}
+
+/* A start gives its target to the app before it begins. */
+static const struct generation *
+target_of(const struct app *a)
+{
+	return a->ops->target ? a->ops->target : a->generation;
+}
+
+/* Returns true if the step of a waits for that of `first`. A rollback reverses the order. */
+static bool
+follows(const struct app *a, const struct app *first)
+{
+	const struct op *op = a->ops;
+
+	if (a == first || op->kind == OP_REMOVE)
+		return false;
+	return op->step.undoes ? order_names(first->ops->step.from, a)
+	                       : order_names(target_of(a), first);
+}
+
+static bool
+has_follower(const struct app *first)
+{
+	FOREACH_PLANNED (first->core, a)
+		if (follows(a, first))
+			return true;
+	return false;
+}
+
+/* --- roles ---------------------------------------------------------------------------------- */
+
+static bool
+starts_workers(const struct app *a)
+{
+	const struct op *op = a->ops;
+
+	return op->kind == OP_START || op->kind == OP_RESTART ||
+	       (op->kind == OP_RELOAD && a->wanted == APP_RUN);
+}
+
+/* A program with `restart = never` may be meant to run forever. So a deploy waits for its end only if it
+ * ended the last time, or if other apps wait for that anyway. */
+static bool
+must_end(const struct app *a, const struct conf_app *conf)
+{
+	return (conf->restart != RESTART_ALWAYS && app_has_ended(a)) ||
+	       (conf->restart == RESTART_NEVER && conf->ready == READY_AUTO && has_follower(a));
+}
+
+static enum deploy_role
+own_role(const struct app *a)
+{
+	const struct generation *g = target_of(a);
+	bool serves = app_count_ready(a) > 0;
+
+	if (!starts_workers(a) || schedule_is_set(g))
+		return ROLE_DEFERRED;
+	if (!a->ops->step.undoes) {
+		if (appkind_is_job(a, g) &&
+		    (must_end(a, g->conf) || (g->conf->restart == RESTART_NEVER && !serves)))
+			return ROLE_JOB;
+		if (g->conf->is_service)
+			return ROLE_SERVICE;
+	}
+	return serves && appkind_needs_vacancy(a, g) ? ROLE_LAST : ROLE_APP;
+}
+
+/* Moves the steps that a depends on into its own phase, or an earlier one. Returns true if there were any. */
+static bool
+promote_dependencies(const struct app *a)
+{
+	enum deploy_role role = a->ops->step.role;
+	bool any = false;
+
+	if (role == ROLE_JOB || step_needs_release(a))
+		role = ROLE_SERVICE;
+	FOREACH_PLANNED (a->core, first) {
+		enum deploy_role *other = &first->ops->step.role;
+
+		if ((*other == ROLE_APP || *other == ROLE_LAST) && *other > role &&
+		    follows(a, first)) {
+			*other = role;
+			any = true;
+		}
+	}
+	return any;
+}
+
+void
+step_assign_roles(struct core *c)
+{
+	bool again = true;
+
+	FOREACH_PLANNED (c, a) {
+		struct deploy_step *step = &a->ops->step;
+
+		step->role = own_role(a);
+		step->must_end = step->role == ROLE_JOB && must_end(a, target_of(a)->conf);
+	}
+	while (again) {
+		again = false;
+		FOREACH_PLANNED (c, a)
+			again |= promote_dependencies(a);
+	}
+}
+
+/* --- progress ------------------------------------------------------------------------------- */
+
+bool
+step_needs_release(const struct app *a)
+{
+	return starts_workers(a) && release_is_missing(target_of(a));
+}
+
+bool
+step_is_working(const struct app *a)
+{
+	const struct generation *g = target_of(a);
+
+	for (unsigned i = 0; a->ops->step.must_end && i < a->target_len; i++) {
+		const struct worker *w = a->slots[i]->next ? a->slots[i]->next : a->slots[i]->current;
+
+		if (w && w->generation == g && !w->announced && appkind_is_job(a, g))
+			return true;
+	}
+	return false;
+}
+
+bool
+step_is_complete(struct app *a)
+{
+	struct op *op = a->ops;
+
+	if (op->step.role == ROLE_DEFERRED)
+		return !step_needs_release(a);
+	if (!op->running || step_is_working(a))
+		return false;
+	if (a->rollout.state == ROLLOUT_NONE)
+		return operation_is_over(a, op);
+	return a->rollout.state == ROLLOUT_FORWARD && a->rollout.proved == PROVED_ALL;
+}
+
+bool
+step_has_proved_first(struct app *a)
+{
+	return step_is_complete(a) ||
+	       (a->rollout.state == ROLLOUT_FORWARD && a->rollout.proved == PROVED_FIRST);
+}
+
+bool
+step_may_begin(const struct app *a)
+{
+	FOREACH_PLANNED (a->core, first) {
+		bool is_app = first->ops->step.role == ROLE_APP;
+
+		if (follows(a, first) &&
+		    !(is_app ? step_has_proved_first(first) : step_is_complete(first)))
+			return false;
+	}
+	return true;
+}

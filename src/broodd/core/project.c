@@ -1,0 +1,334 @@
+/*
+ * project: where several apps change at once, their operations become the steps of a deploy (deploy.h). The
+ * master's first start is no deploy, because there is nothing to go back to.
+ */
+#include "broodd/core/project.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/deploy.h"
+#include "broodd/core/operation.h"
+#include "broodd/core/opqueue.h"
+#include "broodd/core/oprequest.h"
+#include "broodd/core/rollout.h"
+
+/* Returns a request that stays open while operations are added, so that none of them can settle it early. */
+static struct request *
+open_request(request_id id)
+{
+	struct request *r = request_new(id);
+
+	if (r)
+		r->pending = 1;
+	return r;
+}
+
+/* rc: why an operation could not be added. */
+static void
+fail_request(struct core *c, struct request *r, int rc)
+{
+	r->pending++;
+	request_settle(c, r, true, rc == -EBUSY ? "too many pending operations" : "out of memory");
+}
+
+/* A deploy that lacks a step must not run. */
+static void
+close_request(struct core *c, struct request *r, const struct op_args *args)
+{
+	if (r->failed && args->is_step)
+		deploy_cancel(c, args->deploy, r->text);
+	request_settle(c, r, false, "");
+}
+
+/* --- a new configuration -------------------------------------------------------------------- */
+
+static bool
+is_removed(const struct event *ev, const struct app *a)
+{
+	for (size_t i = 0; i < ev->configure.len; i++)
+		if (strcmp(ev->configure.targets[i].conf->name, a->name) == 0)
+			return false;
+	for (size_t i = 0; i < ev->configure.kept_len; i++)
+		if (strcmp(ev->configure.kept[i], a->name) == 0)
+			return false;
+	return a->wanted != APP_GO;
+}
+
+static bool
+will_rest(const struct app *a)
+{
+	const struct op *op = a->ops;
+
+	while (op && op->kind != OP_STOP)
+		op = op->next;
+	return op || a->wanted == APP_REST;
+}
+
+/* The change of a single app needs no coordination, unless it has to be stopped again after a failure. */
+static bool
+is_deploy(const struct core *c, const struct event *ev)
+{
+	size_t changes = ev->configure.len;
+
+	for (const struct app *a = c->apps; a; a = a->next)
+		changes += is_removed(ev, a);
+	if (changes == 1 && ev->configure.len == 1 && ev->configure.targets[0].starts) {
+		const struct app *a = core_find_app(c, ev->configure.targets[0].conf->name);
+
+		if (a && will_rest(a))
+			return true;
+	}
+	return c->apps && (changes > 1 || deploy_is_pending(c));
+}
+
+static struct app *
+add_app(struct core *c, const struct core_target *t)
+{
+	struct app **at = &c->apps;
+
+	while (*at)
+		at = &(*at)->next;
+	return *at = app_new(c, t);
+}
+
+static void
+drop_app(struct core *c, struct app *a)
+{
+	struct app **at = &c->apps;
+
+	while (*at != a)
+		at = &(*at)->next;
+	*at = a->next;
+	app_free(a);
+}
+
+/* A new app may be an old one under another name, with the same ports. Its workers then need the standby sockets,
+ * or the old workers would answer their readiness checks. */
+static void
+take_standby_seats(struct app *a, const struct event *ev)
+{
+	const struct app *old = a->core->apps;
+
+	while (old && !is_removed(ev, old))
+		old = old->next;
+	for (unsigned i = 0; old && a->generation->plan.addressable && i < a->slots_len; i++)
+		if (i < old->slots_len)
+			a->slots[i]->seat = old->slots[i]->seat ^ 1;
+}
+
+/* The launch of the target is the core's from here on. If that fails, the request fails and the launch goes back. */
+static void
+configure_app(struct core *c, const struct event *ev, struct op_args args, struct request *r)
+{
+	const struct core_target *t = args.target;
+	struct app *a = core_find_app(c, t->conf->name);
+	enum op_kind kind = OP_RELOAD;
+	int rc = -ENOMEM;
+
+	if (!a) {
+		kind = t->rests ? OP_RELOAD : OP_START;
+		a = add_app(c, t);
+	} else if (a->wanted == APP_GO) {
+		/* The app was being removed, and is wanted again. */
+		request_settle_all(c, &a->going, &a->going_len, true, "configuration changed");
+		kind = t->rests ? OP_RELOAD : OP_RESTART;
+		a->wanted = APP_REST;
+	}
+	if (a)
+		rc = opqueue_add(a, kind, &args, r);
+	if (rc != 0) {
+		if (a && !a->generation && !a->ops)
+			drop_app(c, a);
+		action_push(c, ACTION_FORGET)->launch = t->launch;
+		fail_request(c, r, rc);
+	} else if (args.is_step && !a->generation) {
+		/* Its step may wait for long, and no app is shown or saved without a generation. */
+		operation_take_target(a, a->ops->target);
+		take_standby_seats(a, ev);
+	}
+}
+
+static void
+remove_app(struct app *a, const struct op_args *args, struct request *r)
+{
+	int rc = args->is_step ? opqueue_add(a, OP_REMOVE, args, r) : 0;
+
+	if (rc != 0) {
+		fail_request(a->core, r, rc);
+	} else if (!args->is_step) {
+		app_remove(a, args->deploy);
+		(void)request_add(&a->going, &a->going_len, r);
+	}
+}
+
+int
+project_configure(struct core *c, const struct event *ev)
+{
+	struct op_args args = {.slot = -1, .is_step = is_deploy(c, ev)};
+	struct request *r = open_request(ev->request);
+
+	if (!r)
+		return -ENOMEM;
+	r->first_start = !c->started && !c->apps;
+	args.deploy = ++c->deploy.last;
+	for (size_t i = 0; i < ev->configure.len; i++) {
+		struct op_args own = args;
+
+		own.target = &ev->configure.targets[i];
+		own.workers = own.target->workers;
+		configure_app(c, ev, own, r);
+	}
+	for (struct app *a = c->apps; a; a = a->next)
+		if (is_removed(ev, a))
+			remove_app(a, &args, r);
+	close_request(c, r, &args);
+	return 0;
+}
+
+/* --- rollback ------------------------------------------------------------------------------- */
+
+static bool
+is_changing(const struct app *a)
+{
+	const struct op *op = a->ops;
+
+	return deploy_has_step(op) || a->rollout.state != ROLLOUT_NONE ||
+	       (op && a->release.of && (op->kind == OP_RELOAD || op->kind == OP_RESTART));
+}
+
+/* A job that has done its work is left out: running the old migration again would not undo the new one. */
+static bool
+was_in_last_deploy(const struct app *a)
+{
+	const struct core *c = a->core;
+
+	return a->wanted != APP_GO && a->deployed.number == c->deploy.last_done &&
+	       c->deploy.last_done != 0 && (schedule_is_set(a->generation) || !app_has_ended(a));
+}
+
+bool
+project_rolls_back(const struct app *a)
+{
+	for (const struct app *other = a->core->apps; other; other = other->next)
+		if (is_changing(other))
+			return false;
+	return was_in_last_deploy(a) && !a->deployed.started && a->previous;
+}
+
+/* Returns true, with the reason in text, if the last deploy cannot be undone as a whole. */
+static bool
+refuses_rollback(const struct core *c, char text[ACTION_TEXT_MAX])
+{
+	bool any = false;
+
+	for (const struct app *a = c->apps; a; a = a->next) {
+		if (!was_in_last_deploy(a))
+			continue;
+		any |= !a->deployed.started;
+		if (!a->ops && (a->deployed.started || a->previous))
+			continue;
+		text_format(text, "cannot roll back: %s %s", a->name,
+		    a->ops ? "is busy with another operation; try again when that is over"
+		           : "has no previous release with the same addresses; deploy the earlier "
+		             "release instead");
+		return true;
+	}
+	if (c->deploy.last_removal == c->deploy.last_done && c->deploy.last_done != 0)
+		text_set(text, "cannot roll back: the last deploy removed an app; deploy the earlier "
+		               "release instead, or run `brood rollback APP`");
+	else if (!any)
+		text_set(text, "nothing to roll back to: the last deploy replaced no app");
+	else
+		return false;
+	return true;
+}
+
+/* A change that is in progress is taken back in place of the last one. Returns true if there was one. */
+static bool
+take_back_changes(struct core *c, struct request *r)
+{
+	const struct op_args args = {.slot = -1, .under_way = true};
+	bool any = false;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		int rc;
+
+		if (!is_changing(a))
+			continue;
+		any = true;
+		rc = opqueue_add(a, OP_ROLLBACK, &args, r);
+		if (rc != 0)
+			fail_request(c, r, rc);
+		else if (deploy_stage_of(a) == STAGE_NONE)
+			rollout_take_back(a, ROLLOUT_TAKEN_BACK);
+	}
+	return any;
+}
+
+static void
+roll_back(struct core *c, struct request *r)
+{
+	struct op_args args = {.slot = -1, .is_step = true, .undoes = true};
+	char text[ACTION_TEXT_MAX];
+
+	if (take_back_changes(c, r)) {
+		request_settle(c, r, false, "");
+		return;
+	}
+	if (refuses_rollback(c, text)) {
+		request_settle(c, r, true, text);
+		return;
+	}
+	args.deploy = ++c->deploy.last;
+	for (struct app *a = c->apps; a; a = a->next) {
+		int rc;
+
+		if (!was_in_last_deploy(a))
+			continue;
+		args.generation = a->deployed.started ? NULL : a->previous;
+		args.workers = args.generation ? args.generation->workers : 0;
+		rc = opqueue_add(a, args.generation ? OP_RELOAD : OP_STOP, &args, r);
+		if (rc != 0)
+			fail_request(c, r, rc);
+	}
+	close_request(c, r, &args);
+}
+
+/* --- stopping and draining ------------------------------------------------------------------ */
+
+static bool
+is_meant(const struct event *ev, const struct app *a)
+{
+	for (size_t i = 0; ev->kind == EVENT_STOP && i < ev->stop.len; i++)
+		if (strcmp(ev->stop.apps[i], a->name) == 0)
+			return true;
+	return ev->kind != EVENT_STOP;
+}
+
+int
+project_operate(struct core *c, const struct event *ev)
+{
+	const struct op_args args = {.slot = -1};
+	enum op_kind kind = ev->kind == EVENT_STOP    ? OP_STOP
+	                    : ev->kind == EVENT_DRAIN ? OP_DRAIN
+	                                              : OP_RESUME;
+	struct request *r = open_request(ev->request);
+
+	if (!r)
+		return -ENOMEM;
+	if (ev->kind == EVENT_ROLLBACK) {
+		roll_back(c, r);
+		return 0;
+	}
+	for (struct app *a = c->apps; a; a = a->next) {
+		int rc = a->wanted != APP_GO && is_meant(ev, a) ? opqueue_add(a, kind, &args, r) : 0;
+
+		if (rc != 0)
+			fail_request(c, r, rc);
+	}
+	request_settle(c, r, false, "");
+	return 0;
+}

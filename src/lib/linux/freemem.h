@@ -1,0 +1,13 @@
+/*
+ * freemem: how much more memory this process and its children can use.
+ */
+#ifndef BROOD_LINUX_FREEMEM_H
+#define BROOD_LINUX_FREEMEM_H
+
+#include <stdint.h>
+
+/* Returns MemAvailable of proc_meminfo(5) in bytes, or less if the limit of the caller's cgroup or of one
+ * above it leaves less. Returns 0 if /proc is not mounted. */
+uint64_t freemem_bytes(void);
+
+#endif
