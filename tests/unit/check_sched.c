@@ -554,6 +554,7 @@ is_reported_after_three_turns(struct brood_task *reader, int peer)
 {
 	IN_LIBRARY;
 	uv_loop_t *uv = &reader->loop->uv;
+	int n;
 
 	while (reader->state != TASK_WAITING)
 		ck_assert_int_eq(brood_sleep(1), 0);
@@ -561,7 +562,10 @@ is_reported_after_three_turns(struct brood_task *reader, int peer)
 	for (int i = 0; i < 3; i++)
 		(void)uv_run(uv, UV_RUN_NOWAIT);
 	ck_assert_int_eq(reader->state, TASK_WOKEN);
-	return poll(&(struct pollfd){.fd = uv_backend_fd(uv), .events = POLLIN}, 1, 0) != 0;
+	n = poll(&(struct pollfd){.fd = uv_backend_fd(uv), .events = POLLIN}, 1, 0);
+	/* Another thread may be the poller, and the turns have consumed its wake-up. */
+	ck_assert_int_eq(uv_async_send(&reader->loop->wake), 0);
+	return n != 0;
 }
 
 static int
