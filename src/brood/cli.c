@@ -546,14 +546,17 @@ err_line(const struct cli *cli, enum tint tint, const char *label, const char *t
 }
 
 static void
-json_error(const struct cli *cli, int code, int rpc_code, const char *text, const char *words)
+json_error(const struct cli *cli, int code, const char *text, const struct failure *f)
 {
 	json_t *e;
 
 	if (!cli->json)
 		return;
 	/* The parser, which ends with CLI_USAGE, has no code. */
-	e = json_error_document(code <= 0 ? CLI_USAGE : code, text, rpc_code, words);
+	e = json_error_document(code <= 0 ? CLI_USAGE : code, text, f ? f->rpc_code : 0,
+	    f ? str_text(&f->last_words) : NULL);
+	if (f && f->apps)
+		(void)json_object_set(json_object_get(e, "error"), "apps", f->apps);
 	(void)cli_print_json(cli, e, false);
 	json_decref(e);
 }
@@ -568,7 +571,7 @@ cli_fail(const struct cli *cli, int code, const char *fmt, ...)
 	str_vaddf(&s, fmt, ap);
 	va_end(ap);
 	err_line(cli, TINT_BAD, "brood: ", str_text(&s));
-	json_error(cli, code, 0, str_text(&s), NULL);
+	json_error(cli, code, str_text(&s), NULL);
 	str_free(&s);
 	return code;
 }
@@ -576,7 +579,7 @@ cli_fail(const struct cli *cli, int code, const char *fmt, ...)
 int
 cli_fail_as_told(const struct cli *cli, int code, const struct str *text)
 {
-	json_error(cli, code, 0, str_text(text), NULL);
+	json_error(cli, code, str_text(text), NULL);
 	return code;
 }
 
@@ -626,7 +629,7 @@ cli_fail_with(const struct cli *cli, const struct failure *f)
 		(void)fputs(str_text(&words), stderr);
 		str_free(&words);
 	}
-	json_error(cli, code, f->rpc_code, text, str_text(&f->last_words));
+	json_error(cli, code, text, f);
 	return code;
 }
 

@@ -9,6 +9,7 @@
 
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/commands/stopall.h"
 #include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
@@ -137,6 +138,8 @@ everywhere_run(const struct cli *cli, const char *name, int *ret_code)
 		return false;
 	}
 	code = started < 0 ? CLI_OK : started;
+	if (action->run == cmd_stop)
+		stopall_begin_instances(cli, &l);
 	for (size_t i = 0; i < l.len && !interrupt_pending(); i++) {
 		if (l.items[i].state != INSTANCE_RUNNING)
 			continue;

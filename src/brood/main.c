@@ -11,6 +11,7 @@
 #include "lib/util/units.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/commands/stopall.h"
 #include "brood/everywhere.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
@@ -66,6 +67,8 @@ run_for_apps(const struct cli *cli)
 
 	if (!names)
 		return cli_fail_done(cli, &f);
+	if (cli->verb->run == cmd_stop && len > 1)
+		stopall_begin_named(cli, names);
 	for (size_t i = 0; i < len && (i == 0 || !interrupt_pending()); i += step) {
 		if (!everywhere_run(cli, text_of(json_array_get(names, i), "name"), &r))
 			r = run_handler(cli, names, i, step);

@@ -100,11 +100,12 @@ static const struct verb verbs[] = {
         "  brood deploy APP              one app\n"
         "  brood deploy -- node app.js   a program that has no file\n\n"
         "Starts what is not running, applies the configuration and reloads the rest, so the same "
-        "line works for the first deploy and for every later one. If a new worker fails to "
-        "start, the old ones keep running and brood exits with 1. See brood-deploy(7) for "
-        "releases, migrations and rollbacks.",
+        "line works for the first deploy and for every later one. Migrations run first, and apps "
+        "follow in the order of `after`. If anything fails, all apps return to their previous "
+        "release and brood exits with 1. See brood-deploy(7).",
         cmd_deploy, NEED_LOOKUP, TARGET_APP,
-        PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0, ARGS_IN_TURN, false},
+        PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD) | WITH(DRY_RUN), 0,
+        ARGS_IN_TURN, false},
     {"apply", NULL, "[FILE]", "bring the running apps in line with a configuration file",
         "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
         "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
@@ -119,10 +120,11 @@ static const struct verb verbs[] = {
         cmd_reload, NEED_MASTER, TARGET_APP,
         WITH(VARIABLE) | WITH(SET) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0,
         ARGS_IN_TURN, false},
-    {"rollback", NULL, "APP", "go back to the previous release",
-        "Cancels a reload in progress, or redeploys the previous configuration and files. Each "
+    {"rollback", NULL, "[APP]", "go back to the previous release",
+        "Cancels a reload in progress, or redeploys the previous configuration and files. "
+        "Without APP, undoes the last deploy of the project. Each "
         "release needs its own directory: files that were changed in place cannot be restored.",
-        cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
+        cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 0, 1, false},
     {"restart", NULL, "[APP[.SLOT]...]", "stop the workers, then start new ones",
         "Use this for programs that cannot run twice at once. New connections wait in the "
         "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "

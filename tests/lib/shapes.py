@@ -113,7 +113,8 @@ HISTORY = {
 METRIC = {"name": TEXT, "type": one_of("counter gauge"), "labels": TEXT, "value": NUMBER}
 HELLO = {
     "protocol": COUNT, "version": TEXT, "name": TEXT, "pid": COUNT,
-    "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "request_max?": COUNT,
+    "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "deploys?": BOOL,
+    "request_max?": COUNT,
     "apps?": List({"name": TEXT}),
 }
 INSTANCE = Or(

@@ -274,6 +274,7 @@ judge_order(struct sim *s, const struct action *a, int app)
 	    !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
 	    strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
 	    !(s->rare && has_answered(s)); /* in a hurry, the other one may be reloaded again */
+	bool is_deployed = me && deploy_has_step(me->ops) && me->rollout.state == ROLLOUT_NONE;
 	bool stops = a->transition.of_worker && strcmp(a->text, "the master is stopping") == 0 &&
 	             s->core->shutdown < SHUTDOWN_QUICK;
 
@@ -286,7 +287,7 @@ judge_order(struct sim *s, const struct action *a, int app)
 		if (!names || !*names || b == me)
 			continue;
 		/* A start by hand does not wait for an app that a deploy has yet to start. */
-		if (starts && is_coming_up(b) && (deploy_has_step(me->ops) || !deploy_has_step(b->ops)))
+		if (starts && is_coming_up(b) && (is_deployed || !deploy_has_step(b->ops)))
 			wrong(s, "an app starts before one that comes first is up");
 		for (int i = 0; stops && i < s->procs_len; i++)
 			if (s->procs[i].alive && !s->procs[i].unkillable &&

@@ -212,8 +212,8 @@ restart = always"
 
 # ---- rollouts
 
-@test "a rollout goes slot by slot, and the new one is ready first" {
-	web 3 "" --ready-delay 100
+@test "a gradual rollout goes slot by slot, and the new one is ready first" {
+	web 3 "rollout = gradual" --ready-delay 100
 	retry_until 20 app_is .ready 3
 	watch .ready
 	ctl reload
@@ -315,6 +315,7 @@ command = $T/program
 workers = 3
 listen = 127.0.0.1:$PORT
 min_uptime = 1ms
+rollout = gradual
 END
 	start_master
 	retry_until 20 app_is .ready 3

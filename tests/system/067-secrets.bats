@@ -104,6 +104,10 @@ END
 		'after = ${TOKEN}' 'log = file:/no/${TOKEN}/log' 'release = ${TOKEN}' \
 		'env_file = ${TOKEN}' 'env_file = bad.env' 'include = /no/${TOKEN}' \
 		$'command = nothing\n[env:new]\nPATH = /no/${TOKEN}'
+	printf '%s\n[app:new]\ncommand = true\nrelease = false\n' "$GOOD" > "$CONF"
+	collect reload
+	grep -q 'web .*${DIR}' "$T/seen/replies"
+	echo "$GOOD" > "$CONF"
 	collect_everything
 	ctl upgrade
 	collect run-now job

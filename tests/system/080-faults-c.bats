@@ -382,7 +382,7 @@ END
 	cp "$T/both" "$CONF"
 	# This reload ends only when the old worker is gone.
 	spawn ctl reload
-	reloaded_twice() { [ "$(app_field .generation)" = 3 ]; }
+	reloaded_twice() { [ "$(app_field '.slots[0].worker.generation')" = 3 ]; }
 	retry_until 20 reloaded_twice
 	kill -KILL "$old"
 	wait "$SPAWNED"

@@ -115,12 +115,19 @@ apply_changes(struct loop *l, const struct changes *changes, const struct rollou
 	return 0;
 }
 
+static void
+drop_unused_move(struct loop *l)
+{
+	(void)l;
+}
+
 static const struct control_host control_host = {
     .reconfigure = reconfigure,
     .prepare_scale = prepare_scale,
     .reopen_logs = reopen_logs,
     .plan_changes = plan_changes,
     .apply_changes = apply_changes,
+    .drop_unused_move = drop_unused_move,
 };
 static const struct loop_host loop_host = {.on_event = control_on_event};
 

@@ -45,6 +45,8 @@ struct change {
 	/* Texts, or NULL: what stands before the result or the reason of a failure, and the reason if the
 	 * master does not know the method. */
 	const char *label, *unknown;
+	bool names_releases; /* the same, with the release of each app */
+	bool hides_plan; /* it could only name the one app */
 	bool quiet; /* a later step prints the result */
 	/* For a master that does not save (served.h): its text may change, and what it was before, or NULL. */
 	bool changes_text;
@@ -55,7 +57,8 @@ struct change {
 struct course {
 	const struct cli *cli;
 	struct progress *progress;
-	json_t *plan; /* of `apply`; else NULL */
+	bool hides_plan;
+	json_t *plan; /* of `apply` or `deploy`; else NULL */
 };
 
 static bool
@@ -67,7 +70,8 @@ on_progress(void *arg, const char *method, const json_t *params)
 		progress_show(c->progress, json_object_get(params, "event"));
 	} else if (strcmp(method, "plan") == 0 && !c->plan) {
 		c->plan = json_incref(json_object_get(params, "plan"));
-		apply_print_plan(c->cli, c->plan);
+		if (!c->hides_plan)
+			apply_print_plan(c->cli, c->plan);
 	}
 	return true;
 }
@@ -99,7 +103,7 @@ cli_print_app(const struct cli *cli, const json_t *app)
 	    age);
 }
 
-/* plan: of `apply`, which shows only the apps that it changed; else NULL. */
+/* plan: limits this to the apps that it changed; or NULL. */
 static void
 print_summary(const struct cli *cli, struct target *t, const char *app, const json_t *plan)
 {
@@ -114,6 +118,26 @@ print_summary(const struct cli *cli, struct target *t, const char *app, const js
 	{
 		if (!plan || apply_changes(plan, text_of(a, "name")))
 			cli_print_app(cli, a);
+	}
+	json_decref(status);
+	failure_done(&ignored);
+}
+
+static void
+print_releases(const struct cli *cli, struct target *t, const char *app)
+{
+	struct failure ignored = {0};
+	json_t *status = client_call(t->instance.client, "status", json_pack("{s:s*}", "app", app),
+	    clock_now_us() + QUERY_MS * 1000, &ignored);
+	const json_t *a;
+	size_t i;
+
+	json_array_foreach(json_object_get(status, "apps"), i, a)
+	{
+		cli_print_app(cli, a);
+		if (*text_of(a, "release"))
+			(void)term_printf(&cli->term, "    ", "  release %s (generation %lld)",
+			    text_of(a, "release"), (long long)number_of(a, "generation"));
 	}
 	json_decref(status);
 	failure_done(&ignored);
@@ -163,6 +187,15 @@ tells_of_conflict(const char *words)
 	return false;
 }
 
+/* Says what each app of a failed deploy runs now. With one app, the error has said that. */
+static void
+print_outcome(const struct cli *cli, const json_t *apps)
+{
+	for (size_t i = 0; json_array_size(apps) > 1 && i < json_array_size(apps); i++)
+		cli_hint(cli, "%s %s", text_of(json_array_get(apps, i), "app"),
+		    text_of(json_array_get(apps, i), "text"));
+}
+
 static int
 explain_failure(const struct cli *cli, struct target *t, const struct change *ch, struct failure *f, const char *suspect)
 {
@@ -187,7 +220,8 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 	if (ch->label)
 		add_label(f, ch->label);
 	cli_fail_with(cli, f);
-	if (strcmp(ch->method, "reload") == 0 && tells_of_conflict(str_text(&f->last_words)))
+	if ((strcmp(ch->method, "reload") == 0 || strcmp(ch->method, "deploy") == 0) &&
+	    tells_of_conflict(str_text(&f->last_words)))
 		cli_hint(cli, "if the program cannot run twice, use `brood restart`, or set "
 		              "handover = after");
 	if (interrupt_pending() || f->exit_code == CLI_TIMEOUT)
@@ -200,6 +234,7 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 		cli_hint(cli, "for details, run `brood why%s %s` or `brood logs%s %s`", with, who,
 		    with, who);
 	}
+	print_outcome(cli, f->apps);
 	return f->exit_code;
 }
 
@@ -214,6 +249,8 @@ print_result(const struct cli *cli, struct target *t, const struct change *ch, c
 		return;
 	else if (ch->waits && cli->no_wait)
 		printf("%s accepted\n", ch->method);
+	else if (ch->names_releases)
+		print_releases(cli, t, ch->app);
 	else if (ch->summary)
 		print_summary(cli, t, ch->app, plan);
 	else if (message) {
@@ -243,7 +280,8 @@ save_outcome(const struct cli *cli, struct target *t, const struct change *ch, c
 static int
 perform(const struct cli *cli, struct target *t, const struct change *ch)
 {
-	struct course course = {.cli = cli, .progress = progress_new(cli)};
+	struct course course = {
+	    .cli = cli, .progress = progress_new(cli), .hides_plan = ch->hides_plan};
 	struct failure f = {0}, unsaved = {0};
 	json_t *result;
 	int code = CLI_OK, saved;
@@ -340,6 +378,8 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 	int code, r = edit_init(cli, &edit, &f);
 
 	ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
+	if (cli->dry_run)
+		(void)json_object_set_new(ch->params, "dry_run", json_true());
 	if (cli->canary > 0)
 		(void)json_object_set_new(
 		    ch->params, "canary", json_integer((json_int_t)cli->canary));
@@ -414,64 +454,57 @@ start_stopped(const struct cli *cli, struct target *t, const char *only)
 	return code;
 }
 
-/* A stopped app accepts any text, and only its start shows that it is broken. This puts the app back as it
- * was, stopped and with the text that served. --timeout does not cut this short. */
-static void
-restore_stopped(const struct cli *cli, struct target *t, const char *text)
-{
-	struct instance *in = &t->instance;
-	const char *app = text_of(target_only_app(in->status), "name");
-	struct change ch = {.params = json_object()};
-	struct failure f = {0};
-	struct str before = {0};
-	json_t *result = NULL;
-
-	json_decref(client_call(in->client, "stop", json_pack("{s:s}", "app", app), 0, &f));
-	if (add_edit(cli, t, &ch, &(struct conf_edit){.text = text}, &before, &f) == 0)
-		result = client_call(in->client, "reload", json_incref(ch.params), 0, &f);
-	if (result && (served_by_owner(in) || served_settle(cli, in, NULL, &f) == 0))
-		cli_hint(cli, "%s is stopped, and keeps its previous command and settings", app);
-	else
-		cli_hint(cli, "warning: the previous command and settings of %s were not restored: %s",
-		    app, str_text(&f.text));
-	json_decref(result);
-	json_decref(ch.params);
-	str_free(&before);
-	failure_done(&f);
-}
-
-int
-deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text)
+/* An older master reloads all apps at once, and leaves the stopped ones to its client. */
+static int
+deploy_in_steps(const struct cli *cli, struct target *t, const char *app, const char *text)
 {
 	struct change ch = {.method = "reload", .app = app, .waits = true, .quiet = true};
-	struct str served = {0};
-	bool can_restore = (text || cli_changes_app(cli)) && served_get_text(&t->instance, &served);
-	json_t *documents = cli_hold_documents();
-	int code = reload(cli, t, &ch, text);
+	json_t *documents;
+	int code;
 
-	if (code == CLI_OK) {
+	if (cli->dry_run)
+		return cli_fail(cli, CLI_FAILED,
+		    "the master is too old to plan a deploy; run `brood upgrade -i %s` first",
+		    t->instance.name);
+	documents = cli_hold_documents();
+	code = reload(cli, t, &ch, text);
+	if (code == CLI_OK)
 		code = start_stopped(cli, t, app);
-		if (can_restore && (code == CLI_FAILED || code == CLI_CONFIG) && !interrupt_pending())
-			restore_stopped(cli, t, str_text(&served));
-	}
 	cli_pass_documents(cli, documents, true);
 	if (code == CLI_OK && !cli->json && cli->no_wait)
 		puts("deploy accepted");
 	else if (code == CLI_OK && !cli->json)
 		print_summary(cli, t, app, NULL);
-	str_free(&served);
 	return code;
+}
+
+int
+deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text)
+{
+	const json_t *hello = client_hello(t->instance.client);
+	struct change ch = {.method = "deploy",
+	    .app = app,
+	    .waits = !cli->dry_run,
+	    .summary = !cli->dry_run,
+	    .hides_plan = !cli->dry_run && json_is_true(json_object_get(hello, "adhoc"))};
+
+	if (!json_is_true(json_object_get(hello, "deploys")))
+		return deploy_in_steps(cli, t, app, text);
+	return reload(cli, t, &ch, text);
 }
 
 int
 cmd_rollback(const struct cli *cli, struct target *t)
 {
+	if (!t->name && !json_is_true(json_object_get(client_hello(t->instance.client), "deploys")))
+		return cli_fail(cli, CLI_USAGE,
+		    "the master is too old to roll back a project; run `brood rollback APP`");
 	return perform(cli, t, &(struct change){.method = "rollback",
 	                        .changes_text = true,
 	                        .app = t->name,
 	                        .params = json_object(),
 	                        .waits = true,
-	                        .summary = true});
+	                        .names_releases = true});
 }
 
 int

@@ -1017,6 +1017,7 @@ print_description(const struct cli *cli, struct target *t, const json_t *app)
 	cli_print_app_state(cli, app);
 	print_pair(cli, "command", text_of(config, "command"));
 	print_pair(cli, "directory", text_of(config, "directory"));
+	print_pair(cli, "release", text_of(app, "release"));
 	print_log_file(cli, t, app);
 	if (instance_get_status(&t->instance, 0, &ignored) == 0 &&
 	    !json_is_true(json_object_get(t->instance.status, "adhoc")))

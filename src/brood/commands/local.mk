@@ -21,4 +21,6 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/commands/progress.h \
 	src/brood/commands/show.c \
 	src/brood/commands/stackverb.c \
+	src/brood/commands/stopall.c \
+	src/brood/commands/stopall.h \
 	src/brood/commands/topverb.c

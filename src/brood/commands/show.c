@@ -308,6 +308,11 @@ cli_print_app_state(const struct cli *cli, const json_t *app)
 		str_add(&line, ", no port");
 	else if (overview_app_holds_off(app))
 		term_add(&line, t->color, TINT_WARN, ", new clients are held off");
+	/* Elsewhere the directory is the same for every release. */
+	if (strstr(text_of(app, "release"), "/releases/")) {
+		str_add(&line, ", release ");
+		term_add(&line, false, TINT_NONE, path_base(text_of(app, "release")));
+	}
 	(void)term_print_line(t, &line, "  ");
 }
 

@@ -1,6 +1,6 @@
 /*
  * deploy: `brood apply` and `brood deploy`. Both find the master that runs a project, or start one.
- * apply then changes only what differs; deploy reloads everything and starts what is stopped.
+ * apply then changes only what differs; deploy also reloads the rest and starts what is stopped.
  */
 #include <stdio.h>
 #include <string.h>
@@ -156,6 +156,20 @@ deploy_file(const struct cli *cli, struct target *t)
 	return cli_changes_app(cli) ? refuse_changes(cli) : use_file(cli, t, deploy_instance);
 }
 
+/* The dry run for an app or instance that has no master to make a plan. */
+static int
+plan_start(const struct cli *cli, const char *name)
+{
+	json_t *result = json_pack("{s:[{s:o, s:s, s:s}]}", "plan", "app", json_shown(name), "action",
+	    "start", "why", "not running");
+
+	apply_print_plan(cli, json_object_get(result, "plan"));
+	if (cli->json)
+		(void)cli_print_json(cli, result, false);
+	json_decref(result);
+	return CLI_OK;
+}
+
 /* The master need not know the app yet. */
 static int
 deploy_from_file(const struct cli *cli, struct target *t)
@@ -181,7 +195,7 @@ deploy_from_file(const struct cli *cli, struct target *t)
 		return refuse_changes(cli);
 	session_resolve_path();
 	t->kind = RESOLVED_NEW;
-	return savedverb_start(cli, t);
+	return cli->dry_run ? plan_start(cli, t->name) : savedverb_start(cli, t);
 }
 
 /* No worker may start with the settings that the command replaces. The new master saves the changed text
@@ -194,6 +208,8 @@ deploy_stopped(const struct cli *cli, struct target *t)
 	struct failure f = {0};
 	int code, r;
 
+	if (cli->dry_run)
+		return plan_start(cli, t->name ? t->name : s->name);
 	if (!cli_changes_app(cli) || s->fault)
 		return savedverb_start(cli, t);
 	r = s->is_file ? edit_refuse(t->name ? t->name : s->name, s->command, &f)
@@ -236,7 +252,9 @@ cmd_deploy(const struct cli *cli, struct target *t)
 	if (cli->hold_ms > 0 && cli->canary == 0)
 		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
 	if (!t->name && t->words.len > 0 && !cli->config)
-		return start_or_deploy_command(cli, t);
+		return cli->dry_run
+		           ? cli_fail(cli, CLI_USAGE, "--dry-run takes a file or apps, not a command")
+		           : start_or_deploy_command(cli, t);
 	if ((t->words.len > 0 && (cli->dashes || cli->config)) || cli->watch ||
 	    cli_describes_program(cli))
 		return cli_fail(

@@ -284,7 +284,8 @@ start_saved(const struct cli *cli, const struct saved *s, struct start *start)
 static int
 start_target(const struct cli *cli, const struct target *t)
 {
-	struct start start = {0};
+	/* The name may also be that of the instance, which the master then does not find among its apps. */
+	struct start start = {.only = cli->verb->run == cmd_deploy ? t->name : NULL};
 
 	return t->kind == RESOLVED_NEW ? savedverb_start_file(cli, t, &start)
 	                               : start_saved(cli, &t->saved, &start);
@@ -315,7 +316,7 @@ savedverb_start(const struct cli *cli, struct target *t)
 	json_t *documents;
 	int code, r;
 
-	if (!stays_stopped(t))
+	if (cli->verb->run == cmd_deploy || !stays_stopped(t))
 		return start_target(cli, t);
 	documents = cli_hold_documents();
 	code = start_target(cli, t);

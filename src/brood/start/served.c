@@ -101,20 +101,6 @@ read_run_file(const struct instance *in, struct str *ret, struct err *e)
 	return r;
 }
 
-bool
-served_get_text(const struct instance *in, struct str *ret)
-{
-	struct failure ignored = {0};
-	json_t *source = is_adhoc(in) ? ask_source(in, &ignored) : NULL;
-
-	str_add(ret, text_of(source, "text"));
-	if (ret->len == 0 && is_adhoc(in))
-		(void)read_run_file(in, ret, NULL);
-	json_decref(source);
-	failure_done(&ignored);
-	return ret->len > 0 && !str_failed(ret);
-}
-
 static bool
 has_run_file(const struct instance *in)
 {

@@ -27,9 +27,6 @@ void served_save_last(const struct cli *cli, struct instance *in);
 /* Appends the environment of the named instance's master. Returns false if it is not available. */
 bool served_get_environment(const struct cli *cli, const char *name, struct words *ret);
 
-/* Appends the text of an app that has no file, as its master runs it. Returns false if there is none. */
-bool served_get_text(const struct instance *in, struct str *ret);
-
 /* Returns true if the master saves its instance, and takes changes in the request. */
 bool served_by_owner(const struct instance *in);
 /* For an earlier master: rewrites the file that its next reload reads, and appends the old text to

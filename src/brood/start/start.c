@@ -741,8 +741,16 @@ int
 start_from_file(
     const struct cli *cli, struct start *start, const char *config, const char *instance)
 {
-	const char *args[] = {"-c", config, instance ? "-i" : NULL, instance, NULL};
+	const char *args[7] = {"-c", config}, **next = args + 2;
 
+	if (instance) {
+		*next++ = "-i";
+		*next++ = instance;
+	}
+	if (start->only) {
+		*next++ = "--only";
+		*next = start->only;
+	}
 	return background(cli, start, args);
 }
 

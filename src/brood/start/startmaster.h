@@ -15,6 +15,7 @@ struct str;
 /* One start of a master in the background. All zeros is a plain start. */
 struct start {
 	const json_t *plan; /* is printed with the outcome under --json; may be NULL */
+	const char *only; /* of a file: the app to start, with its dependencies; NULL = all */
 	uint64_t deadline_us; /* 0: that of --timeout */
 	bool keeps_trying; /* the master stays if a program without a file keeps dying at its start */
 	bool may_have_no_port; /* the user starts a program, and has not said where it serves */

@@ -47,7 +47,7 @@ static void
 mask_result(json_t *v)
 {
 	static const char *const quoting[] = {
-	    "file", "message", "note", "program", "reason", "target", "text", NULL};
+	    "file", "message", "note", "program", "reason", "release", "target", "text", NULL};
 	const char *name;
 	json_t *member;
 	size_t i;
@@ -96,6 +96,7 @@ answer_error(struct client *c, const json_t *id, int code, const char *message, 
 	if (must_mask(c)) {
 		secret_mask(message, &masked);
 		message = str_text(&masked);
+		mask_result(data);
 	}
 	if (id)
 		rpc_add_error(&c->out, id, code, message, data);
@@ -199,7 +200,7 @@ failure_data(struct loop *l, const struct waiter *w)
 	if (words && words[0] != '\0')
 		data = json_pack("{s:o}", "last_words", json_shown(words));
 	mem_free(living);
-	if (w->app[0] == '\0')
+	if (w->app[0] == '\0' && l->ctl.release)
 		data = outcome_add(l, w->changes, data);
 	return data;
 }

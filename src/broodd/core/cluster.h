@@ -357,7 +357,7 @@ struct deploy_step {
 	bool starts; /* as in core_target */
 	bool undoes; /* the deploy is the rollback of the last one */
 	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
-	bool was_running; /* when the deploy began */
+	bool was_running, had_served; /* when the deploy began */
 	struct generation *from; /* of the app at that time */
 };
 

@@ -74,7 +74,7 @@ undo_start(struct app *a, const char *reason)
 		generation_assign(a->core, &a->generation, step->from);
 		operation_take_target(a, step->from);
 	}
-	if (step->was_running || !has_served(step->from))
+	if (step->was_running || !step->had_served)
 		a->wanted = APP_RUN;
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
 		if (!(step->was_running && schedule_is_set(a->generation)) && !a->slots[i]->drained)
@@ -97,7 +97,7 @@ deploy_on_failure(struct app *a, const char *reason)
 		    d->had_service ? "; taking back the other apps" : "");
 	}
 	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
-	    (d->had_service || !op->running || has_served(op->step.from)))
+	    (d->had_service || !op->running || op->step.had_served))
 		undo_start(a, reason);
 }
 
@@ -364,6 +364,7 @@ begin(struct core *c, unsigned number)
 		if (op->kind == OP_RELOAD && op->step.starts && a->wanted != APP_RUN)
 			op->kind = OP_START;
 		op->step.was_running = a->wanted == APP_RUN;
+		op->step.had_served = has_served(a->generation);
 		generation_assign(c, &op->step.from, a->generation);
 		app_touch(a);
 	}

@@ -227,6 +227,7 @@ static const struct member op_rows[] = {
     SAVED("undoes", step.undoes),
     SAVED("must_end", step.must_end),
     SAVED("was_running", step.was_running),
+    SAVED("had_served", step.had_served),
     SAVED("from", step.from),
     REBUILT(requests),
     REBUILT(requests_len),

@@ -46,6 +46,7 @@ failure_done(struct failure *f)
 {
 	str_free(&f->text);
 	str_free(&f->last_words);
+	json_decref(f->apps);
 	*f = (struct failure){0};
 }
 
@@ -249,6 +250,7 @@ take_error(struct failure *f, const json_t *error, const char *method)
 		failure_set(
 		    f, exit_code_of(code), "%s", message ? message : "the master gave no reason");
 	f->rpc_code = code;
+	f->apps = json_incref(json_object_get(json_object_get(error, "data"), "apps"));
 	cause_find_slot(error, f->slot);
 	if (words)
 		str_add(&f->last_words, words);
