@@ -84,6 +84,7 @@ complete -c brood -n '__fish_seen_subcommand_from deploy' -l env -s e -x -d 'set
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l env-file -r -F -d 'read environment variables from a .env file'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l set -x -d 'set a brood.conf(5) key; master.KEY for [master]'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l update-env -d 'give the app this shell\'s environment'
+complete -c brood -n '__fish_seen_subcommand_from deploy' -l dry-run -d 'print the plan without changing anything'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l watch -d 'reload whenever a source file changes'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l schedule -x -d 'run as a cron job, such as "0 3 * * *"'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l health -x -d 'HTTP health check, at startup and every 10s'

@@ -74,7 +74,8 @@ APP = {
     "name": TEXT, "program": TEXT, "no_port": BOOL,
     "state": one_of("ready starting done degraded failed exited resting drained stopping reloading "
                     "scheduled"),
-    "generation": COUNT, "workers": COUNT, "most_workers": COUNT, "ready": COUNT, "done": COUNT,
+    "generation": COUNT, "release?": TEXT,
+    "workers": COUNT, "most_workers": COUNT, "ready": COUNT, "done": COUNT,
     "next_run": maybe(TIME), "next_restart": maybe(TIME), "waits_for": maybe(TEXT), "releasing": BOOL,
     "leaving": COUNT, "starts": COUNT, "deaths": COUNT, "crashes": COUNT,
     "ended": ENDED,
