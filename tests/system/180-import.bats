@@ -82,7 +82,7 @@ fake_node() {
 		'DATABASE_URL = postgres://me:s3cr$t@db/shop?x=$${y}&z=100%'
 	has "[app:mail-queue]" 'command = python3 queue.py --queue "mail out" --verbose' "ready = delay:5s" \
 		"restart_limit = 10/2m" "restart_delay = 4s" "restart_delay_max = 4s" "PYTHONUNBUFFERED = 1"
-	has "[app:nightly]" "command = node ./nightly.js" "take = fds" "restart = never" "max_surge = 0" "schedule = 0 3 * * *"
+	has "[app:nightly]" "command = node ./nightly.js" "take = fds" "restart = never" "handover = after" "schedule = 0 3 * * *"
 	has "[app:front]" "directory = $T/front" "command = node front.js --spa" "PORT = 4000"
 	run ! grep -q "reading the ecosystem" "$T/out.conf"
 	noted "shop-api: error_file" \
@@ -444,6 +444,24 @@ has_steps() {
 	start_import
 	retry_until 20 has_steps 1
 	ctl reload job
+	retry_until 20 has_steps 3
+	[ "$(paste -sd " " steps)" = "begin end begin" ]
+	stop_master
+}
+
+@test "a reload of a PM2 app in fork mode ends the old process before the new one starts" {
+	need node
+	cat > bot.js << 'END'
+const step = (name) => require('fs').appendFileSync('steps', name + '\n');
+process.on('SIGINT', () => setTimeout(() => { step('end'); process.exit(0); }, 1000));
+step('begin');
+setInterval(() => {}, 1000);
+END
+	echo '{"apps": [{"script": "bot.js", "kill_timeout": 60000}]}' > process.json
+	import pm2 process.json
+	start_import
+	retry_until 20 has_steps 1
+	ctl reload bot
 	retry_until 20 has_steps 3
 	[ "$(paste -sd " " steps)" = "begin end begin" ]
 	stop_master

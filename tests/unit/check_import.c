@@ -631,8 +631,8 @@ END_TEST
 
 /* --- PM2 ------------------------------------------------------------------------------------ */
 
-#define CLUSTER "take = node\ncompat = pm2\n!max_surge = 0\n"
-#define FORK    "compat = pm2\nmax_surge = 0\nmax_unavailable = 1\n"
+#define CLUSTER "take = node\ncompat = pm2\n!handover = after\n"
+#define FORK    "compat = pm2\nhandover = after\n"
 
 static const struct {
 	const char *app, *wanted;
@@ -648,7 +648,7 @@ static const struct {
     {"script: 'server.js', source_map_support: true",
         "command = node --enable-source-maps server.js"},
     {"script: 'tool'",
-        "command = ./tool\n!take = fds\ncompat = pm2\nhandover = auto\n!max_surge = 0"},
+        "command = ./tool\n!take = fds\n" FORK},
     {"script: './tool', node_args: '-x'", "command = ./tool\nnote node_args"},
     {"script: 'bin/www'", "command = node bin/www"},
     {"script: 'gunicorn', args: 'x:app', interpreter: 'none'", "command = gunicorn x:app\nnotes 0"},
@@ -730,8 +730,8 @@ static const struct {
     /* readiness */
     {"script: 'server.js', instances: 2, wait_ready: true",
         "ready = channel\nready_timeout = 3s\nready_assumed = yes\n" CLUSTER},
-    {"script: 'server.js', wait_ready: true", "ready = channel\ntake = node\n!max_surge = 0"},
-    {"script: 'x.py', wait_ready: true", "handover = auto\n!ready =\nnote wait_ready"},
+    {"script: 'server.js', wait_ready: true", "ready = channel\ntake = node\n" FORK},
+    {"script: 'x.py', wait_ready: true", FORK "!ready =\nnote wait_ready"},
     {"script: 'server.js', min_uptime: 5000", "ready = delay:5s"},
     {"script: 'server.js', min_uptime: '2m'", "ready = delay:2m\nready_timeout = 3m"},
     {"script: 'server.js', min_uptime: '9999h'", "ready = delay:12h"},

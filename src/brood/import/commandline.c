@@ -139,8 +139,8 @@ import_privileges(struct import *im, struct draft_app *app, bool is_restricted)
 {
 	if (is_restricted && draft_has_key(app, "handover") && !draft_has_key(app, "take"))
 		draft_key(&im->draft, app,
-		    "reloads have no downtime; \"no\" allows sudo and ping, but a reload then "
-		    "stops the old process before starting the new one",
+		    "the app's port stays open during a reload; \"no\" allows sudo and ping, but "
+		    "the port is then closed until the new process opens it",
 		    "no_new_privs", "yes");
 	else
 		draft_key(&im->draft, app,

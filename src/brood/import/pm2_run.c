@@ -269,22 +269,17 @@ pm2_add_mode(struct pm2 *p)
 			NOTE(p, "exec_mode", "see brood.conf(5); `take = bind` is an alternative",
 			    "Bun workers open and share their port themselves, so a reload may "
 			    "drop connections");
-	} else if (p->is_node && talks)
+		return;
+	}
+	if (p->is_node && talks)
 		KEY(p, pm2_from(p, "wait_ready", "shutdown_with_message", NULL), "take", "node");
-	else if (p->is_node) {
+	else if (p->is_node)
 		KEY(p,
 		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
-		    "node` and remove the next two lines, unless the app forks its own cluster",
+		    "node`, unless the app forks its own cluster",
 		    "take", "fds");
-	}
-	if (p->cluster || (p->is_node && talks))
-		return;
-	if (!p->is_node) {
-		import_handover(p->im, p->at.app);
-		return;
-	}
-	KEY(p, "fork mode: the old process must release the port before the new one starts",
-	    "max_surge", "0");
-	KEY(p, "fork mode: the old process must release the port before the new one starts",
-	    "max_unavailable", "1");
+	KEY(p,
+	    "fork mode: the old process exits before the new one starts. For zero-downtime "
+	    "reloads of a server that can run twice, remove this line",
+	    "handover", "after");
 }
