@@ -76,13 +76,13 @@ fake_node() {
 	import pm2 ecosystem.config.js --env production
 	[ "$(cat said)" = "$T/out.conf: 4 apps, 7 notes" ]
 	is_read
-	has "[app:shop-api]" "directory = $T" "command = node --max-old-space-size=512 ./server.js" \
+	has "[app:shop-api]" "directory = $T" "command = node --enable-source-maps --max-old-space-size=512 ./server.js" \
 		"workers = auto" "compat = pm2" "take = node" "ready = channel" "ready_timeout = 10s" "ready_assumed = yes" "stop_timeout = 5s" \
 		"max_memory = 600M" "log = file:$T/logs/api.out.log" "NODE_ENV = production" "PORT = 3000" "RELEASE = production" \
 		'DATABASE_URL = postgres://me:s3cr$t@db/shop?x=$${y}&z=100%'
 	has "[app:mail-queue]" 'command = python3 queue.py --queue "mail out" --verbose' "ready = delay:5s" \
 		"restart_limit = 10/2m" "restart_delay = 4s" "restart_delay_max = 4s" "PYTHONUNBUFFERED = 1"
-	has "[app:nightly]" "command = node ./nightly.js" "take = fds" "restart = never" "handover = after" "schedule = 0 3 * * *"
+	has "[app:nightly]" "command = node --enable-source-maps ./nightly.js" "take = fds" "restart = never" "handover = after" "schedule = 0 3 * * *"
 	has "[app:front]" "directory = $T/front" "command = node front.js --spa" "PORT = 4000"
 	run ! grep -q "reading the ecosystem" "$T/out.conf"
 	noted "shop-api: error_file" \
@@ -96,7 +96,7 @@ fake_node() {
 	cp "$FILES/ecosystem.config.mjs" .
 	import pm2 ecosystem.config.mjs
 	is_read
-	has "[app:esm]" "command = node src/main.mjs" "workers = 2" "BIG = 9007199254740993"
+	has "[app:esm]" "command = node --enable-source-maps src/main.mjs" "workers = 2" "BIG = 9007199254740993"
 	noted
 	# one that is called .js is tried both ways
 	cp "$FILES/ecosystem.config.mjs" ecosystem.config.js
@@ -110,7 +110,7 @@ fake_node() {
 	is_read
 	has "[app:worker]" "workers = auto-1" "take = node" "restart_delay = 100ms" "restart_delay_max = 15s" \
 		"no_restart_codes = 0,143" "METRICS_PORT = 9100" "QUEUES = mail,push"
-	has "[app:ws]" 'command = node ws.js --port 8081 --title "live feed"' "METRICS_PORT = 920%(slot)" \
+	has "[app:ws]" 'command = node --enable-source-maps ws.js --port 8081 --title "live feed"' "METRICS_PORT = 920%(slot)" \
 		"INSTANCE_ID = %(slot)" 'NODE_APP_INSTANCE = ""'
 	noted "worker: increment_var"
 }
@@ -127,7 +127,7 @@ fake_node() {
 exports.load = (text) => ({ apps: [{ name: /name: (.*)/.exec(text)[1], script: /script: (.*)/.exec(text)[1] }] });
 END
 	import pm2 process.yml
-	has "[app:yaml-app]" "command = node ./server.js"
+	has "[app:yaml-app]" "command = node --enable-source-maps ./server.js"
 }
 
 @test "node is asked with care" {
@@ -154,7 +154,7 @@ END
 	# its name and its text are never given to a shell
 	echo 'module.exports = {apps: [{script: "x.js"}]}' > '$(touch pwned) "; touch pwned;.js'
 	import pm2 '$(touch pwned) "; touch pwned;.js'
-	has "command = node x.js"
+	has "command = node --enable-source-maps x.js"
 	[ ! -e pwned ]
 }
 
@@ -338,7 +338,7 @@ END
 	echo '{"type": "module"}' > package.json
 	echo 'module.exports = { apps: [{ script: "x.js" }] };' > ecosystem.config.js
 	import pm2 ecosystem.config.js
-	has "command = node x.js"
+	has "command = node --enable-source-maps x.js"
 	mkdir -p pm2/bin pm2/node_modules/js-yaml bin
 	printf '#!/bin/sh\n' > pm2/bin/pm2
 	chmod +x pm2/bin/pm2
@@ -346,7 +346,7 @@ END
 	echo 'exports.load = () => ({ apps: [{ script: "y.js" }] });' > pm2/node_modules/js-yaml/index.js
 	cp "$FILES/process.yml" .
 	PATH=$T/bin:$PATH import pm2 process.yml
-	has "command = node y.js"
+	has "command = node --enable-source-maps y.js"
 }
 
 @test "files of others are recognised, with the command that works" {

@@ -631,6 +631,7 @@ END_TEST
 
 /* --- PM2 ------------------------------------------------------------------------------------ */
 
+#define NODE    "command = node --enable-source-maps "
 #define CLUSTER "take = node\ncompat = pm2\n!handover = after\n"
 #define FORK    "compat = pm2\nhandover = after\n"
 
@@ -639,33 +640,33 @@ static const struct {
 } pm2_apps[] = {
     /* what runs */
     {"script: './server.js'",
-        "[app:server]\ndirectory = /srv/app\ncommand = node ./server.js\nworkers = 1\n" FORK
+        "[app:server]\ndirectory = /srv/app\n" NODE "./server.js\nworkers = 1\n" FORK
         "take = fds\nready = delay:1s\ninherit_env = yes\nnotes 0"},
     {"name: 'web', script: 'server.js', args: ['--x', 'a b', 3], node_args: '--inspect --y'",
-        "[app:web]\ncommand = node --inspect --y server.js --x \"a b\" 3"},
+        "[app:web]\n" NODE "--inspect --y server.js --x \"a b\" 3"},
     {"script: 'server.js', args: '--n \"a b\"', interpreterArgs: ['--z']",
-        "command = node --z server.js --n \"a b\""},
-    {"script: 'server.js', source_map_support: true",
-        "command = node --enable-source-maps server.js"},
+        NODE "--z server.js --n \"a b\""},
+    {"script: 'server.js', source_map_support: false", NODE "server.js"},
+    {"script: 'server.js', disable_source_map_support: true", "command = node server.js\nnotes 0"},
     {"script: 'tool'",
         "command = ./tool\n!take = fds\n" FORK},
     {"script: './tool', node_args: '-x'", "command = ./tool\nnote node_args"},
-    {"script: 'bin/www'", "command = node bin/www"},
+    {"script: 'bin/www'", NODE "bin/www"},
     {"script: 'gunicorn', args: 'x:app', interpreter: 'none'", "command = gunicorn x:app\nnotes 0"},
     {"script: 'gunicorn'", "command = gunicorn"},
     {"script: 'gunicorn', interpreter: 'python3'", "command = python3 /usr/bin/gunicorn"},
-    {"script: './my app/x.js'", "command = node \"./my app/x.js\""},
+    {"script: './my app/x.js'", NODE "\"./my app/x.js\""},
     {"script: 'nothere'", "command = nothere\nnote script"},
     {"script: 'x.py'", "command = python3 x.py\nPYTHONUNBUFFERED = 1\n!take = fds"},
     {"script: 'x.py', interpreter: './venv/bin/python'",
         "command = ./venv/bin/python x.py\nPYTHONUNBUFFERED = 1"},
     {"script: 'x.sh'", "command = bash x.sh"},
     {"script: 'x.ts'", "command = bun x.ts"},
-    {"script: 'x.js', interpreter: 'node@18.1.0'", "command = node x.js\nnote interpreter"},
+    {"script: 'x.js', interpreter: 'node@18.1.0'", NODE "x.js\nnote interpreter"},
     {"script: 'x.js', interpreter: '/opt/node/bin/node', instances: 2",
-        "command = /opt/node/bin/node x.js\nworkers = 2\n" CLUSTER},
-    {"cmd: 'server.js'", "command = node server.js"},
-    {"exec: 'server.js', cwd: 'sub'", "command = node server.js\ndirectory = /srv/app/sub"},
+        "command = /opt/node/bin/node --enable-source-maps x.js\nworkers = 2\n" CLUSTER},
+    {"cmd: 'server.js'", NODE "server.js"},
+    {"exec: 'server.js', cwd: 'sub'", NODE "server.js\ndirectory = /srv/app/sub"},
     {"script: 'server.js', cwd: '/var/www'", "directory = /var/www"},
     {"script: 'npm', args: 'start'",
         "[app:npm]\ncommand = node_modules/.bin/next start -p 3000\nNODE_ENV = production\n"
@@ -705,7 +706,7 @@ static const struct {
     {"script: 'nodemon', args: 'server.js'", "command = node server.js\nnote script"},
     {"script: 'nodemon', args: '--exec x'", "note command"},
     {"script: 'server.js', node_args: '--watch --watch-path=src'",
-        "command = node server.js\nnote script"},
+        NODE "server.js\nnote script"},
     {"script: 'node x.js --a'", "[app:node-x]\ncommand = node x.js --a\ntake = fds"},
     {"script: 'node x.js | tee y', name: 'p'",
         "command = sh -c \"node x.js | tee y\"\nnote command"},

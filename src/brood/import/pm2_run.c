@@ -137,7 +137,7 @@ make_words(struct pm2 *p, const char *script, const char *interpreter, struct wo
 		if (!strchr(script, '/') && !bare)
 			found = import_find_in_path(p->im, script);
 		words_add(w, interpreter);
-		if (p->runs_node && pm2_is_true(pm2_get(p, "source_map_support")))
+		if (p->runs_node && !pm2_is_true(pm2_get(p, "disable_source_map_support")))
 			words_add(w, "--enable-source-maps");
 		add_words(p, "node_args", w);
 		words_add(w, found ? found : script);
