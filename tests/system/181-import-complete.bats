@@ -52,3 +52,36 @@ END
 	retry_until 20 logged 'dies\.0 .*SIGPIPE'
 	stop_master
 }
+
+@test "a oneshot with RemainAfterExit keeps its background processes until it is stopped" {
+	printf '#!/bin/sh\nsleep 300 &\nsleep 1\necho $! > tunnel.pid\n' > up
+	chmod +x up
+	printf '[Service]\nType=oneshot\nRemainAfterExit=yes\nWorkingDirectory=%s\nExecStart=%s/up\n' \
+		"$T" "$T" > tunnel.service
+	printf '[Unit]\nAfter=tunnel.service\n[Service]\nType=oneshot\nWorkingDirectory=%s\n%s\n' \
+		"$T" 'ExecStart=/bin/cp tunnel.pid first.pid' > client.service
+	brood import systemd ./tunnel.service ./client.service -o imported.conf
+	write_conf < imported.conf
+	start_master_unready
+	retry_until 20 test -s first.pid
+	ctl reload client
+	run ! ended "$(< first.pid)"
+
+	ctl reload tunnel
+	ended "$(< first.pid)"
+	run ! ended "$(< tunnel.pid)"
+	ctl stop tunnel
+	retry_until 20 ended "$(< tunnel.pid)"
+	stop_master
+}
+
+@test "a oneshot that exceeds its TimeoutSec is stopped, and fails the units that come after it" {
+	printf '[Service]\nType=oneshot\nTimeoutSec=2\nExecStart=/bin/sleep 300\n' > sync.service
+	printf '[Unit]\nRequires=sync.service\nAfter=sync.service\n[Service]\nType=oneshot\n%s\n' \
+		"ExecStart=/bin/touch $T/ran" > report.service
+	brood import systemd ./sync.service ./report.service -o imported.conf
+	run -1 brood apply --timeout 5m imported.conf
+	[[ $output == *"ran for longer than 2s (timeout)"* ]]
+	[ ! -e ran ]
+	brood shutdown --all
+}

@@ -408,6 +408,8 @@ static const struct fault faults[] = {
     {"restart_at has no @reboot", APP "restart_at = @reboot\n", "b.conf:3:14: "},
     {"overlap without a schedule", APP "overlap = queue\n",
         "b.conf:3:11: overlap requires a schedule, but [app:web] has none; add one, or "},
+    {"timeout of a server", APP "timeout = 1m\n",
+        "b.conf:3:11: timeout is for jobs, but [app:web] is always restarted; add a "},
     {"job that serves", APP "schedule = @daily\nlisten = *:1\n",
         "b.conf:4:10: [app:web] has both schedule and listen, but a scheduled job cannot serve an "
         "address; remove one "},

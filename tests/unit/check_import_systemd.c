@@ -324,6 +324,31 @@ static const struct {
         "command = sh -c \"/bin/a && { /bin/b || :; } && exec /bin/c d\"\nrestart = never\nnotes 0"},
     {"Type=oneshot\nExecStart=/bin/a ; /bin/b", "command = sh -c \"/bin/a && exec /bin/b\""},
 
+    /* RemainAfterExit */
+    {"Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/a",
+        "command = sh -c \"/bin/a && echo >&9 && exec /bin/sleep infinity\"\nready = fd:9\n"
+        "ready_timeout = 24h\nhandover = after\nrestart = never\nnotes 0"},
+    {"Type=oneshot\nRemainAfterExit=yes\nExecStartPre=/bin/a\nExecStart=/bin/b\nTimeoutSec=20",
+        "command = sh -c \"/bin/a && /bin/b && echo >&9 && exec /bin/sleep infinity\"\n"
+        "ready_timeout = 40s\n!timeout = 40s\nnotes 0"},
+    {"Type=oneshot\nRemainAfterExit=no\nExecStart=/bin/a", "command = /bin/a\nnotes 0"},
+    {"RemainAfterExit=yes\nRestart=always\nExecStart=/bin/a",
+        "command = /bin/a\nrestart = on-failure\nnote RemainAfterExit\nnotes 1"},
+
+    /* timeouts */
+    {"Type=oneshot\nTimeoutSec=2\nExecStart=/bin/a", "timeout = 2s\nstop_timeout = 2s\nnotes 0"},
+    {"Type=oneshot\nTimeoutSec=2\nExecStart=/bin/a\nExecStart=/bin/b", "timeout = 4s"},
+    {"Type=oneshot\nTimeoutStartSec=25h\nExecStart=/bin/a", "timeout = 25h"},
+    {"Type=oneshot\nTimeoutSec=0s\nExecStart=/bin/a", "!timeout = 8760h\n!timeout = 365d\nnotes 0"},
+    {"Type=oneshot\nTimeoutStartSec=5\nTimeoutSec=7\nTimeoutStopSec=9\nExecStart=/bin/a",
+        "timeout = 7s\nstop_timeout = 9s\nnotes 0"},
+    {"Type=oneshot\nTimeoutStopSec=5\nTimeoutSec=7\nTimeoutStartSec=9\nExecStart=/bin/a",
+        "timeout = 9s\nstop_timeout = 7s\nnotes 0"},
+    {"TimeoutSec=15\nExecStart=/bin/a", "!ready_timeout = 15s\nstop_timeout = 15s"},
+    {"Type=notify\nTimeoutSec=15\nExecStart=/bin/a", "ready_timeout = 15s"},
+    {"TimeoutSec=1h\nExecStartPre=/bin/a\nExecStart=/bin/b",
+        "release_timeout = 1h\nready_timeout = 1h"},
+
     /* stop */
     {"ExecStart=/bin/x", "stop_timeout = 90s\nstop_group = yes"},
     {"ExecStart=/bin/x\nKillMode=mixed", "!stop_group = yes\n!note KillMode"},
@@ -478,6 +503,14 @@ static const struct {
             {"/u/timers.target.wants/w@main.timer", ""}},
         "[app:w-main]\nschedule = 0 0 * * *"},
     /* timers */
+    {"a.timer",
+        {{"/u/a.service", "[Service]\nExecStart=/bin/x\nTimeoutSec=5\nRuntimeMaxSec=1h\n"},
+            {"/u/a.timer", "[Timer]\nOnCalendar=daily\n"}},
+        "timeout = 1h\nstop_timeout = 5s"},
+    {"a.timer",
+        {{"/u/a.service", "[Service]\nType=oneshot\nExecStart=/bin/x\nRemainAfterExit=yes\n"},
+            {"/u/a.timer", "[Timer]\nOnCalendar=daily\n"}},
+        "command = /bin/x\nnote RemainAfterExit"},
     {"a.timer",
         {{"/u/a.service", "[Service]\nType=oneshot\nExecStart=/bin/x\nTimeoutStartSec=1h\n"},
             {"/u/a.timer", "[Timer]\nOnCalendar=*-*-* 02:30:00\nRandomizedDelaySec=15min\n"}},

@@ -33,7 +33,6 @@ static const struct row service_rows[] = {
     {KIND_NOTHING, " PIDFile BusName GuessMainPID NotifyAccess ",
         "brood tracks the process that it started, and accepts its notifications", NULL},
     {KIND_NOTHING, " PermissionsStartOnly ", "there is no ExecStartPre= that it applies to", NULL},
-    {KIND_NOTHING, " RemainAfterExit ", "brood shows a job that has succeeded as done", NULL},
     {KIND_NOTHING, " SyslogIdentifier SyslogLevelPrefix ",
         "lines are labeled with the app's name, and brood detects their level", NULL},
     {KIND_NOTHING,

@@ -8,12 +8,13 @@
 #include "brood/import/systemd.h"
 
 #define DAY_MS           86400000ull
-#define START_MS         90000 /* systemd's defaults */
-#define STOP_MS          90000
+#define YEAR_MS          (365 * DAY_MS)
+#define STOP_MS          90000 /* systemd's defaults */
 #define DELAY_MS         100
 #define LIMIT_MS         10000
 #define LIMIT_BURST      5
 #define DELAY_MAX_MS     60000 /* brood's restart_delay_max */
+#define READY_MS         60000 /* brood's ready_timeout */
 #define CPU_PERCENT_MOST 100000
 #define MEMORY_LEAST     (1024 * 1024)
 #define MEMORY_MOST      (1ull << 40)
@@ -26,37 +27,74 @@ is(const struct unit_line *l, const char *value)
 	return l && strcmp(str_text(&l->value), value) == 0;
 }
 
-/* Writes a time; 0 and infinity are most_ms. false: there is no such line. */
 static bool
-add_time(struct sd *s, const struct unit_line *l, const char *ours, unsigned long long most_ms)
+is_unlimited(const struct unit_line *l)
+{
+	unsigned long long ms;
+
+	return l && sd_parse_span(str_text(&l->value), &ms) && (ms == 0 || ms == SPAN_MAX_MS);
+}
+
+/* Writes a time multiplied by n, up to most_ms; 0 and infinity are most_ms. false: there is no such line. */
+static bool
+add_multiple(
+    struct sd *s, const struct unit_line *l, size_t n, const char *ours, unsigned long long most_ms)
 {
 	unsigned long long ms;
 	char buf[32];
 
 	if (!sd_get_span(s, &s->now->unit, l, 0, most_ms, &ms))
 		return false;
-	KEY(s, sd_from(s, l), ours, "%s", import_duration(ms ? ms : most_ms, buf));
+	ms *= n;
+	KEY(s, sd_from(s, l), ours, "%s", import_duration(ms && ms < most_ms ? ms : most_ms, buf));
 	return true;
+}
+
+static bool
+add_time(struct sd *s, const struct unit_line *l, const char *ours, unsigned long long most_ms)
+{
+	return add_multiple(s, l, 1, ours, most_ms);
+}
+
+/* TimeoutSec= assigns both the start and the stop timeout, so the later line wins. */
+static const struct unit_line *
+get_timeout(const struct sd *s, const char *key)
+{
+	const struct unit_line *own = sd_get(s, key), *both = sd_get(s, "TimeoutSec");
+
+	if (!own || !both)
+		return own ? own : both;
+	sd_mark_converted(own < both ? own : both);
+	return own < both ? both : own;
 }
 
 /* --- ready --------------------------------------------------------------------------------- */
 
+/* Returns true if the start timeout would stop a server that systemd lets start at its own pace. */
+static bool
+is_too_short(const struct unit_line *type, const struct unit_line *timeout)
+{
+	unsigned long long ms;
+
+	return (!type || is(type, "simple") || is(type, "exec") || is(type, "idle")) && timeout &&
+	       sd_parse_span(str_text(&timeout->value), &ms) && ms < READY_MS;
+}
+
 static void
-add_ready(struct sd *s, bool is_job)
+add_ready(struct sd *s, const struct unit_line *timeout)
 {
 	const struct unit_line *type = sd_get(s, "Type"), *start = sd_get(s, "ExecStart");
-	const struct unit_line *timeout = sd_get(s, "TimeoutStartSec");
 	bool notifies = type && word_begins(str_text(&type->value), "notify");
 
-	if (!timeout)
-		timeout = sd_get(s, "TimeoutSec");
 	/* Only a program that reports may need for ever. */
-	if (!notifies && (is(timeout, "0") || is(timeout, "infinity")))
+	if (!notifies && is_unlimited(timeout))
 		timeout = NULL;
-	if (is_job) {
-		if (draft_has_key(s->at.app, "schedule"))
-			(void)add_time(s, timeout, "timeout", DAY_MS);
-		return;
+	if (is_too_short(type, timeout)) {
+		sd_mark_converted(timeout);
+		draft_remark(&s->im->draft, s->at.app,
+		    "The start timeout does not become ready_timeout, because systemd does not wait "
+		    "for a service of this type to become ready.");
+		timeout = NULL;
 	}
 	if (notifies)
 		sd_mark_converted(type);
@@ -68,6 +106,22 @@ add_ready(struct sd *s, bool is_job)
 	if (is(type, "dbus"))
 		NOTE(s, type, "set ready = exec:COMMAND with a command that checks for the name",
 		    "brood does not check whether the program has acquired its D-Bus name");
+}
+
+/* systemd gives each command the full start timeout, whereas brood limits all of them together. */
+static void
+add_start(struct sd *s, bool is_job)
+{
+	const struct unit_line *timeout = get_timeout(s, "TimeoutStartSec");
+
+	if (draft_has_key(s->at.app, "release"))
+		(void)add_multiple(s, timeout, s->steps, "release_timeout", 7 * DAY_MS);
+	if (!is_job)
+		add_ready(s, timeout);
+	else if (s->remains && !add_multiple(s, timeout, s->steps, "ready_timeout", DAY_MS))
+		KEY(s, "a oneshot has no start timeout by default", "ready_timeout", "24h");
+	else if (s->is_oneshot && !s->remains && !is_unlimited(timeout))
+		(void)add_multiple(s, timeout, s->steps, "timeout", YEAR_MS);
 }
 
 /* --- stop ---------------------------------------------------------------------------------- */
@@ -144,8 +198,7 @@ add_stop(struct sd *s)
 	else if (is(mode, "process") || is(mode, "none"))
 		NOTE(s, mode, "run anything that must survive as a separate app",
 		    "brood stops all of the program's processes");
-	l = sd_get(s, "TimeoutStopSec");
-	if (!add_time(s, l ? l : sd_get(s, "TimeoutSec"), "stop_timeout", DAY_MS))
+	if (!add_time(s, get_timeout(s, "TimeoutStopSec"), "stop_timeout", DAY_MS))
 		KEY(s, "TimeoutStopSec=90s is systemd's default", "stop_timeout", "%ds",
 		    STOP_MS / 1000);
 	l = sd_get(s, "WatchdogSignal");
@@ -241,6 +294,13 @@ add_restart(struct sd *s, bool is_job)
 	else if (strcmp(how, "on-success") == 0)
 		NOTE(s, l, "set restart = never if it must stay down after a failure",
 		    "brood also restarts it after a failure");
+	/* A unit that remains active after a clean exit has no reason to restart. */
+	if (strcmp(how, "always") == 0 && !is_job &&
+	    sd_is_true(sd_get(s, "RemainAfterExit"), false)) {
+		ours = "on-failure";
+		from = "Restart=always with RemainAfterExit=yes";
+		sd_mark_converted(l);
+	}
 	/* A socket unit starts its service again with the next connection. */
 	if (strcmp(ours, "never") == 0 && s->now->socket.lines_len > 0 && !is_job) {
 		ours = "always";
@@ -388,8 +448,7 @@ add_limit_of_time(struct sd *s, const char *key, const char *ours, unsigned long
 	unsigned long long ms;
 	char buf[32];
 
-	if (is(l, "0") || is(l, "infinity") ||
-	    !sd_get_span(s, &s->now->unit, l, 1000, most_ms, &ms))
+	if (is_unlimited(l) || !sd_get_span(s, &s->now->unit, l, 1000, most_ms, &ms))
 		return;
 	KEY(s, sd_from(s, l), ours, "%s", import_duration(ms, buf));
 }
@@ -470,14 +529,14 @@ add_sigpipe(struct sd *s)
 void
 sd_add_life(struct sd *s, bool is_job)
 {
-	add_ready(s, is_job);
+	add_start(s, is_job);
 	add_stop(s);
 	add_restart(s, is_job);
 	add_delay(s);
-	if (!is_job) {
-		add_limit_of_time(s, "RuntimeMaxSec", "max_lifetime", 365 * DAY_MS);
+	if (!s->is_oneshot)
+		add_limit_of_time(s, "RuntimeMaxSec", is_job ? "timeout" : "max_lifetime", YEAR_MS);
+	if (!is_job)
 		add_limit_of_time(s, "WatchdogSec", "watchdog", DAY_MS);
-	}
 	if (sd_is_true(sd_get(s, "NonBlocking"), false) && draft_has_key(s->at.app, "listen"))
 		KEY(s, sd_from(s, sd_get(s, "NonBlocking")), "nonblocking", "yes");
 	add_sigpipe(s);

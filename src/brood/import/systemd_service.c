@@ -12,6 +12,8 @@
 #include "lib/cmdline/nodewords.h"
 #include "lib/cmdline/shell.h"
 
+#define READY_FD "9" /* the highest descriptor that every shell can redirect */
+
 /* --- users --------------------------------------------------------------------------------- */
 
 /* The program's user: "" for that of the master. */
@@ -329,6 +331,7 @@ read_before(struct sd *s, const char *user)
 		add_script(s, &c.items[i],
 		    !clears && (c.items[i].is_privileged || sd_is_true(start_only, false)), user);
 	}
+	s->steps = c.len;
 	if (c.len == 1 && s->before.len == 1 && !c.items[0].may_fail)
 		words_add_from(&s->only, &c.items[0].words, 0);
 	sd_free_commands(&c);
@@ -367,13 +370,16 @@ add_job(struct sd *s, const struct commands *c)
 	for (size_t i = 0; i < c->len; i++) {
 		struct str line = {0};
 
-		if (i + 1 == c->len && !c->items[i].may_fail)
+		if (i + 1 == c->len && !c->items[i].may_fail && !s->remains)
 			str_add(&line, "exec ");
 		str_addf(&line, c->items[i].may_fail ? "{ %s || :; }" : "%s", c->items[i].script);
 		words_add(&lines, str_text(&line));
 		lines.failed |= str_failed(&line);
 		str_free(&line);
 	}
+	/* brood stops what an exited worker leaves behind, so the worker must stay. */
+	if (s->remains)
+		words_add(&lines, "echo >&" READY_FD " && exec /bin/sleep infinity");
 	s->im->draft.failed |= lines.failed;
 	write_lines(s, c->items[0].line, "command", &lines);
 	words_free(&lines);
@@ -450,7 +456,8 @@ add_command(struct sd *s, struct commands *c, char **directory, bool is_job)
 
 	if (c->len == 0)
 		return;
-	if (s->clears || (is_job && (c->len > 1 || s->before.len > 0 || c->items[0].may_fail))) {
+	if (s->clears || s->remains ||
+	    (is_job && (c->len > 1 || s->before.len > 0 || c->items[0].may_fail))) {
 		add_job(s, c);
 		return;
 	}
@@ -565,18 +572,46 @@ add_handover(struct sd *s, const struct command *c, const char *directory, const
 		import_handover(s->im, s->at.app);
 }
 
+/* Writes the keys of a oneshot that remains active, or notes how another unit differs. */
+static void
+add_remaining(struct sd *s)
+{
+	const struct unit_line *l = sd_get(s, "RemainAfterExit");
+	const char *from =
+	    "RemainAfterExit=yes: the app is ready once its commands have succeeded, "
+	    "and keeps their background processes until it is stopped";
+
+	if (!l)
+		return;
+	sd_mark_converted(l);
+	if (!sd_is_true(l, false))
+		draft_remark(&s->im->draft, s->at.app,
+		    "RemainAfterExit= is not needed: this is what brood does anyway.");
+	else if (s->remains) {
+		KEY(s, from, "ready", "fd:" READY_FD);
+		KEY(s, from, "handover", "after");
+	} else if (s->now->timer.lines_len > 0)
+		NOTE(s, l, "set schedule = @reboot if it must run only once",
+		    "the job runs at each scheduled time, whereas systemd runs it only the first time");
+	else
+		NOTE(s, l,
+		    "for a script that starts background processes, import it with Type=oneshot and "
+		    "no socket unit",
+		    "brood stops the program's remaining processes when it exits");
+}
+
 /* --- the whole ----------------------------------------------------------------------------- */
 
 /* The ExecStartPost= of a oneshot service runs after its last command, so it becomes part of the job. */
 static void
-add_post_commands(struct sd *s, bool is_oneshot, struct commands *c)
+add_post_commands(struct sd *s, struct commands *c)
 {
 	const struct unit_line *post = sd_get(s, "ExecStartPost");
 	size_t first = c->len;
 
 	if (!post || first == 0)
 		return;
-	if (!is_oneshot) {
+	if (!s->is_oneshot) {
 		NOTE(s, post, "append it to the command, as in sh -c 'JOB && POST'",
 		    "was skipped: brood runs no separate command when a job starts");
 		return;
@@ -607,6 +642,9 @@ fill_app(struct sd *s)
 		draft_remark(&s->im->draft, s->at.app, str_text(&text));
 		str_free(&text);
 	}
+	s->is_oneshot = is_oneshot;
+	s->remains = is_oneshot && !has_timer && s->now->socket.lines_len == 0 &&
+	             sd_is_true(sd_get(s, "RemainAfterExit"), false);
 	/* The place of the first key is kept. */
 	KEY(s, NULL, "command", "/bin/false");
 	read_user(s, &user);
@@ -616,9 +654,11 @@ fill_app(struct sd *s)
 	read_before(s, str_text(&user));
 	sd_read_commands(s, "ExecStart", &commands);
 	if (is_job)
-		add_post_commands(s, is_oneshot, &commands);
-	if (is_oneshot)
+		add_post_commands(s, &commands);
+	if (is_oneshot) {
 		sd_mark_converted(type);
+		s->steps += commands.len;
+	}
 	sd_mark_converted(sd_get(s, "NoNewPrivileges"));
 	if (commands.len == 0)
 		NOTE(s, sd_get(s, "ExecStart"), "set the command",
@@ -632,6 +672,7 @@ fill_app(struct sd *s)
 		sd_add_timer(s);
 	else if (!sd_add_sockets(s) && !is_job && directory && commands.len > 0)
 		add_handover(s, &commands.items[0], directory, str_text(&user));
+	add_remaining(s);
 	sd_add_life(s, is_job);
 	sd_add_sandbox(s, directory);
 	if (!sd_is_true(sd_get(s, "NoNewPrivileges"), false) && !sd_find_sandbox(s))

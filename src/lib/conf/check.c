@@ -232,15 +232,20 @@ is_changed(struct load *l, const struct raw_section *s, const char *name)
 static void
 check_schedule(struct load *l, const struct raw_section *s)
 {
-	static const char *const keys[] = {"overlap", "timeout", "missed", "jitter"};
+	static const char *const keys[] = {"overlap", "missed", "jitter"};
 	const struct conf_app *app = s->app;
-	size_t needless = app->schedule.text ? 0 : app->restart_at.text ? 2 : 4;
+	size_t needless = app->schedule.text ? 0 : app->restart_at.text ? 1 : 3;
 
 	for (size_t i = 0; i < needless; i++)
 		if (is_changed(l, s, keys[i]))
 			load_error(l, place_of_key(l, s, keys[i]),
 			    "%s requires a schedule, but [%s] has none; add one, or remove %s",
 			    keys[i], s->text, keys[i]);
+	if (!app->schedule.text && app->restart == RESTART_ALWAYS && app->timeout_ms > 0)
+		load_error(l, place_of_key(l, s, "timeout"),
+		    "timeout is for jobs, but [%s] is always restarted; add a schedule or restart = "
+		    "never, or remove timeout",
+		    s->text);
 	if (!app->schedule.text)
 		return;
 	if (app->listen_len > 0)
