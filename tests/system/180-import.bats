@@ -302,6 +302,50 @@ END
 	[ "$MASTER_EXIT" = 0 ]
 }
 
+@test "secrets that an ecosystem file takes from .env are not copied, and reach the app" {
+	need node
+	mkdir -p node_modules/dotenv config
+	cat > node_modules/dotenv/index.js << 'END'
+exports.config = ({ path }) => {
+	for (const [, name, value] of require('fs').readFileSync(path, 'utf8').matchAll(/^(\w+)=(.*)$/gm))
+		process.env[name] = value;
+};
+END
+	printf 'TEST_KEY=%s\nTEST_PASSWORD=%s\n' s3cret-key "s3cret's \$pw" > config/secrets
+	cat > server.js << 'END'
+require('http').createServer((req, res) => res.end([process.env.TEST_KEY, process.env.URL,
+	process.argv[2], require('cluster').isWorker].join(' '))).listen(process.env.PORT);
+END
+	cat > ecosystem.config.js << END
+require('dotenv').config({ path: 'config/secrets' });
+const { TEST_KEY, TEST_PASSWORD } = process.env;
+module.exports = { apps: [{ script: 'server.js', args: ['--key=' + TEST_KEY], instances: 1,
+	env: { PORT: $PORT, TEST_KEY, URL: 'db://me:' + TEST_PASSWORD + '@db' } }] };
+END
+	import pm2 ecosystem.config.js
+	noted
+	run ! grep s3cret out.conf
+	start_import
+	[ "$(get /)" = "s3cret-key db://me:s3cret's \$pw@db --key=s3cret-key true" ]
+	printf 'TEST_KEY=one\nTEST_PASSWORD=two\n' > config/secrets
+	ctl reload
+	[ "$(get /)" = "one db://me:two@db --key=one true" ]
+	stop_master
+}
+
+@test "an ecosystem file may load .env with Node's own function, below a release link" {
+	need node
+	node -e 'process.exit(!process.loadEnvFile + 0)' || skip "needs Node.js 20.12"
+	mkdir release
+	ln -s release current
+	cd current
+	echo TEST_KEY=s3cret-key > .env
+	echo 'process.loadEnvFile(); export default { script: "a.js", env: { TEST_KEY: process.env.TEST_KEY } };' > a.config.mjs
+	import pm2 a.config.mjs
+	has "dotenv = $T/current/.env"
+	run ! grep s3cret "$T/out.conf"
+}
+
 @test "a program of PM2's in fork mode can send messages, and all its processes get the signal" {
 	need node
 	cat > job.js << 'END'

@@ -18,7 +18,7 @@
 #include "brood/import/sections.h"
 #include "brood/import/splitwords.h"
 
-static char *const some_env[] = {"HOME=/home/me", "PATH=/usr/bin", "STAGE=prod", NULL};
+static char *const some_env[] = {"HOME=/home/me", "PATH=/usr/bin", "STAGE=prod", "LOCAL=x", NULL};
 
 /* --- the machine ---------------------------------------------------------------------------- */
 
@@ -40,6 +40,7 @@ static const struct file files[] = {
         "\"after\": \"node server.js # the last\", \"postafter\": \"x\","
         "\"cross\": \"cross-env A=1 B='x y' node server.js\","
         "\"control\": \"node \\u0001\"}}"},
+    {"/srv/app/.env.local", PATH_TEXT, "LOCAL=from-local\n"},
     {"/srv/app/dist/main.js", PATH_TEXT, ""},
     {"/srv/app/node_modules/.bin/nest", PATH_NODE, ""},
     {"/opt/hadoop/bin/yarn", PATH_TEXT, "#!/bin/sh"},
@@ -60,6 +61,7 @@ static const struct file files[] = {
 
 static const char *env_file; /* the text of .env */
 static const char *script; /* of an ecosystem file in JavaScript */
+static json_t *loaded; /* by that script */
 
 static const struct file *
 find(const char *path)
@@ -143,7 +145,7 @@ static struct result
 import(const char *format, const char *text, const char *environment)
 {
 	struct import im = {.world = &world, .directory = "/srv/app", .environment = environment,
-	    .source = script};
+	    .source = script, .loaded = loaded};
 	struct result r = {0};
 
 	draft_init(&im.draft, format, "the-file");
@@ -209,17 +211,13 @@ has_line(const char *text, const char *line)
 	return false;
 }
 
-/* Imports, loads, and looks for lines (one a line of wanted; "!" in front: not there; "note KEY": a
- * note about that key; "notes N": so many). */
+/* Looks for lines in the result for text (one a line of wanted; "!" in front: not there; "note KEY":
+ * a note about that key; "notes N": so many), and frees it. */
 static void
-expect(const char *format, const char *text, const char *environment, const char *wanted)
+expect_result(struct result r, const char *text, const char *wanted)
 {
-	struct result r = import(format, text, environment);
 	char line[512];
 
-	if (r.code != 0)
-		ck_abort_msg("%s: %d %s", text, r.code, r.e.text);
-	conf_unref(load(str_text(&r.config)));
 	while (*wanted) {
 		size_t len = strcspn(wanted, "\n");
 		char note[520];
@@ -243,6 +241,18 @@ expect(const char *format, const char *text, const char *environment, const char
 	for (const char *at = str_text(&r.notes); *at; at += strcspn(at, "\n") + 1)
 		ck_assert_msg(at[strcspn(at, "\n") - 1] != '|', "no remedy: %s", at);
 	result_free(&r);
+}
+
+/* Imports, loads, and looks for lines. */
+static void
+expect(const char *format, const char *text, const char *environment, const char *wanted)
+{
+	struct result r = import(format, text, environment);
+
+	if (r.code != 0)
+		ck_abort_msg("%s: %d %s", text, r.code, r.e.text);
+	conf_unref(load(str_text(&r.config)));
+	expect_result(r, text, wanted);
 }
 
 /* --- command lines -------------------------------------------------------------------------- */
@@ -875,6 +885,52 @@ START_TEST(variables_of_the_shell_are_not_written_down)
 }
 END_TEST
 
+#define DOTENV "dotenv = /srv/app/.env\n"
+
+static const struct {
+	const char *app, *wanted;
+} pm2_references[] = {
+    /* PM2 passes on what the file has loaded. */
+    {"name: 'a'", DOTENV "command = python3 x.py\nnotes 0"},
+    {"filter_env: true", "!" DOTENV},
+    {"env: {KEY: 's3cret-key', N: '7'}", DOTENV "command = python3 x.py\n!N = 7\nnotes 0"},
+    {"env: {KEY: 'other'}, env_test: {KEY: 's3cret-key'}", DOTENV "!KEY = other\nnotes 0"},
+    {"env: {URL: 's3cret-key'}, env_test: {URL: 'other'}", "command = python3 x.py\nURL = other"},
+    {"env: {URL: 'db://a b:s3cret-key@x'}",
+        "command = /bin/sh -c \"export URL='db://a b:'\\\"$KEY\\\"@x; exec python3 x.py\"\nnotes 0"},
+    {"args: ['--key=s3cret-key', '']",
+        "command = /bin/sh -c \"exec python3 x.py --key=\\\"$KEY\\\" ''\"\nnotes 0"},
+    {"args: '--in /home/me/x'", "command = python3 x.py --in ${HOME}/x\nnote command\nnotes 1"},
+    /* The environment wins over the file, as with the package dotenv. */
+    {"env: {STAGE: 'prod'}", DOTENV "STAGE = ${STAGE}\nnote env"},
+    {"env: {LOCAL: 'from-local'}", DOTENV "LOCAL = ${LOCAL}\nnote env\nnotes 2"},
+    {"filter_env: true, env: {LOCAL: 'from-local'}", "dotenv = /srv/app/.env.local\nnotes 0"},
+    {"env: {VAULT: 's3cret-of-vault'}", "note env"},
+};
+
+START_TEST(secrets_stay_references)
+{
+	struct str text = {0};
+	struct result r;
+
+	env_file = "KEY=s3cret-key\nN=7\nSTAGE=test\n";
+	script = "process.env.HOME";
+	loaded = json_pack("{s:[ss], s:{s:s, s:s, s:s}}", "files", "/srv/app/.env",
+	    "/srv/app/.env.local", "variables", "KEY", "s3cret-key", "N", "7", "VAULT",
+	    "s3cret-of-vault");
+	str_addf(&text, "{script: 'x.py', env_test: {}, %s}", pm2_references[_i].app);
+	r = import("pm2", text.data, "test");
+	ck_assert_int_eq(r.code, 0);
+	ck_assert_ptr_null(strstr(str_text(&r.config), "s3cret"));
+	ck_assert_ptr_null(strstr(str_text(&r.notes), "s3cret"));
+	expect_result(r, text.data, pm2_references[_i].wanted);
+	str_free(&text);
+	json_decref(loaded);
+	loaded = NULL;
+	env_file = script = NULL;
+}
+END_TEST
+
 START_TEST(ecosystem_files_have_several_shapes)
 {
 	expect("pm2", "{script: 'a.js'}", NULL, "[app:a]");
@@ -1318,6 +1374,7 @@ START_TEST(each_allocation_may_fail)
 
 	env_file = "A=1\n";
 	script = "process.env.HOME";
+	loaded = json_pack("{s:[s], s:{s:s}}", "files", "/srv/app/.env", "variables", "A", "1");
 	for (;;) {
 		mem_fail_at(++n, 1);
 		r = import(whole_files[_i].format, whole_files[_i].text, "q");
@@ -1331,6 +1388,8 @@ START_TEST(each_allocation_may_fail)
 	ck_assert_int_eq(r.code, 0);
 	ck_assert_uint_gt(n, 100);
 	result_free(&r);
+	json_decref(loaded);
+	loaded = NULL;
 	env_file = script = NULL;
 }
 END_TEST
@@ -1375,6 +1434,7 @@ add_formats(Suite *s)
 	LOOP(tc, each_line_of_a_crontab_is_a_job_or_a_note, crontabs);
 	LOOP(tc, each_key_of_pm2_has_its_place, pm2_apps);
 	tcase_add_test(tc, variables_of_the_shell_are_not_written_down);
+	LOOP(tc, secrets_stay_references, pm2_references);
 	tcase_add_test(tc, ecosystem_files_have_several_shapes);
 	tcase_add_test(tc, what_is_no_ecosystem_file_is_refused);
 	LOOP(tc, each_line_of_a_procfile_is_an_app, procfiles);

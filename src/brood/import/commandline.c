@@ -158,6 +158,26 @@ import_handover(struct import *im, struct draft_app *app)
 	    "handover", "auto");
 }
 
+void
+import_add_literal(struct str *out, const char *word)
+{
+	static const char safe[] =
+	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-+=./:,@%";
+
+	if (*word && word[strspn(word, safe)] == '\0') {
+		str_add(out, word);
+		return;
+	}
+	str_add_char(out, '\'');
+	for (; *word; word++) {
+		if (*word == '\'')
+			str_add(out, "'\\''");
+		else
+			str_add_char(out, *word);
+	}
+	str_add_char(out, '\'');
+}
+
 const char *
 import_duration(unsigned long long ms, char buf[32])
 {

@@ -40,6 +40,7 @@ struct draft_app {
 	struct str remarks; /* comment lines */
 	struct line *lines, *env;
 	size_t lines_len, env_len;
+	struct words command;
 };
 
 /* --- memory -------------------------------------------------------------------------------- */
@@ -69,6 +70,7 @@ free_app(struct draft_app *app)
 	if (!app)
 		return;
 	str_free(&app->remarks);
+	words_free(&app->command);
 	free_lines(app->lines, app->lines_len);
 	free_lines(app->env, app->env_len);
 	mem_free(app);
@@ -338,12 +340,24 @@ void
 draft_command(struct draft *d, const struct about *at, const char *from, const struct words *w)
 {
 	const char *why;
+	bool is_set = set_words(d, at, from, "command", w, &why);
 
-	if (set_words(d, at, from, "command", w, &why) || d->failed)
+	if (is_set && at->app) {
+		words_free(&at->app->command);
+		words_add_from(&at->app->command, w, 0);
+		d->failed |= at->app->command.failed;
+	}
+	if (is_set || d->failed)
 		return;
 	draft_note(d, at, "move the line to a script, and set command to its path",
 	    "the command is %s; using /bin/false as a placeholder", why);
 	draft_key(d, at->app, from, "command", "/bin/false");
+}
+
+const struct words *
+draft_get_command(const struct draft_app *app)
+{
+	return &app->command;
 }
 
 void

@@ -66,7 +66,9 @@ void draft_text(
     struct draft *d, const struct about *at, const char *from, const char *key, const char *text);
 void draft_command(
     struct draft *d, const struct about *at, const char *from, const struct words *w);
-/* The same for another key whose value is a command. A value that cannot be written is noted. */
+/* Returns the words that draft_command() last wrote. They are valid until its next call. */
+const struct words *draft_get_command(const struct draft_app *app);
+/* Like draft_command(), for another key whose value is a command. A value that cannot be written is noted. */
 void draft_words(struct draft *d, const struct about *at, const char *from, const char *key,
     const struct words *w);
 /* false: another app has that address, or it can't be written; that was noted. */

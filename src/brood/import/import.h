@@ -53,6 +53,9 @@ struct import {
 	 * environment and is not in this text, the file took it from the environment, and the
 	 * result does not contain it. */
 	const char *source;
+	/* pm2: what that file did while it ran, or NULL. "files" lists the absolute paths that it
+	 * read, and "variables" maps the names that it set in its environment to their values. */
+	json_t *loaded;
 };
 
 /* 0; -EINVAL with the reason, "FILE:LINE:COLUMN: text" where the place is known; -ENOMEM. */
@@ -107,6 +110,9 @@ void import_privileges(struct import *im, struct draft_app *app, bool is_restric
 /* Writes handover = auto: in a reload, a job ends before the next one starts, as under the other
  * supervisor, but a server serves until the new one is ready. */
 void import_handover(struct import *im, struct draft_app *app);
+
+/* Appends a word as a shell has to read it to get the same. */
+void import_add_literal(struct str *out, const char *word);
 
 /* "30s" out of milliseconds. */
 const char *import_duration(unsigned long long ms, char buf[32]);

@@ -20,13 +20,34 @@
 #define EXIT_NO_YAML  3
 #define EXIT_NO_NODE  127
 
-/* The value is written to descriptor 3, so that what the file prints is not in it. */
+/* The value is written to descriptor 3, so that what the file prints is not in it. With it goes what
+ * the file loaded: dotenv and its relatives use readFileSync(), and Node.js has loadEnvFile(). */
 #define PUT                                                                                  \
 	"const fs = require('fs'), file = process.argv[1];"                                  \
+	"const inherited = { ...process.env }, files = new Set();"                           \
+	"const record = (object, name, fallback) => {"                                       \
+	"  const real = object[name];"                                                       \
+	"  if (real) object[name] = function (...args) {"                                    \
+	"    const result = real.apply(this, args);"                                         \
+	"    try {"                                                                          \
+	"      let at = args[0] || fallback;"                                                \
+	"      if (at instanceof URL) at = require('url').fileURLToPath(at);"                \
+	"      at = require('path').resolve(at);"                                            \
+	"      if (!/\\.([cm]?[jt]s|json|ya?ml)$/.test(at)) files.add(at);"                  \
+	"    } catch (e) {}"                                                                 \
+	"    return result;"                                                                 \
+	"  };"                                                                               \
+	"};"                                                                                 \
+	"record(fs, 'readFileSync');"                                                        \
+	"record(process, 'loadEnvFile', '.env');"                                            \
+	"require('module').syncBuiltinESMExports();"                                         \
 	"const put = (v) => {"                                                               \
 	"  if (v && v.default && !v.apps) v = v.default;"                                    \
-	"  const text = JSON.stringify(v, (k, x) => typeof x === 'bigint' ? String(x) : x);" \
-	"  if (text === undefined) throw new Error('it exports nothing that is data');"      \
+	"  const data = JSON.stringify(v, (k, x) => typeof x === 'bigint' ? String(x) : x);" \
+	"  if (data === undefined) throw new Error('it exports nothing that is data');"      \
+	"  const variables = Object.fromEntries("                                            \
+	"    Object.entries(process.env).filter(([k, x]) => inherited[k] !== x));"           \
+	"  const text = `[${data}, ${JSON.stringify({ files: [...files], variables })}]`;"   \
 	"  const b = Buffer.from(text);"                                                     \
 	"  for (let i = 0; i < b.length;) i += fs.writeSync(3, b, i);"                       \
 	"  process.exit(0);"                                                                 \
@@ -123,7 +144,8 @@ explain(const struct str *complaint, const char *path, bool yaml, int code, stru
 }
 
 int
-import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret, struct failure *f)
+import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret,
+    json_t **ret_loaded, struct failure *f)
 {
 	const char *argv[] = {"node", "-e", yaml ? read_yaml : read_module, path, NULL};
 	struct str result = {0}, complaint = {0};
@@ -135,8 +157,11 @@ import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret,
 	    .deadline_us = deadline_us,
 	};
 	int r, code = capture_run(&node);
+	json_t *both = code == 0 ? json_loadb(str_text(&result), result.len, 0, NULL) : NULL;
 
-	*ret = code == 0 ? json_loadb(str_text(&result), result.len, JSON_DECODE_ANY, NULL) : NULL;
+	*ret = json_incref(json_array_get(both, 0));
+	*ret_loaded = json_incref(json_array_get(both, 1));
+	json_decref(both);
 	r = *ret ? 0 : explain(&complaint, path, yaml, code, f);
 	str_free(&result);
 	str_free(&complaint);

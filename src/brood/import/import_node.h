@@ -11,8 +11,9 @@
 #include "lib/client/rpcclient.h"
 
 /* Has node evaluate the file (absolute path): a module, or with yaml a text that its package
- * js-yaml reads; at the deadline it is killed. 0: *ret is a new reference. -1 with f. */
-int import_ask_node(
-    const char *path, bool yaml, uint64_t deadline_us, json_t **ret, struct failure *f);
+ * js-yaml reads; at the deadline it is killed. 0: *ret is a new reference. -1 with f.
+ * *ret_loaded is a new reference for `loaded` of struct import, or NULL. */
+int import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret,
+    json_t **ret_loaded, struct failure *f);
 
 #endif

@@ -241,7 +241,8 @@ read_pm2(struct job *j, json_t **ret)
 
 	if (code == CLI_OK && (yaml || ends_in(j->file, ".js") || ends_in(j->file, ".cjs") ||
 	                          ends_in(j->file, ".mjs"))) {
-		if (import_ask_node(j->path, yaml, cli_deadline_us(j->cli, NODE_MS), ret, &f) < 0)
+		if (import_ask_node(j->path, yaml, cli_deadline_us(j->cli, NODE_MS), ret,
+		        &j->im.loaded, &f) < 0)
 			code = cli_fail_with(j->cli, &f);
 		failure_done(&f);
 		j->source = text;
@@ -267,6 +268,7 @@ translate_pm2(struct job *j)
 		code = r < 0 ? refuse(j, r, &e) : CLI_OK;
 	}
 	json_decref(root);
+	json_decref(j->im.loaded);
 	return code;
 }
 

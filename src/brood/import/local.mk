@@ -13,6 +13,7 @@ src_brood_import_libimport_la_SOURCES = \
 	src/brood/import/pm2.h \
 	src/brood/import/pm2_env.c \
 	src/brood/import/pm2_life.c \
+	src/brood/import/pm2_refer.c \
 	src/brood/import/pm2_run.c \
 	src/brood/import/pm2_times.c \
 	src/brood/import/pm2_value.c \

@@ -161,15 +161,17 @@ fill_app(struct pm2 *p, const char *script)
 	note_rest(p);
 }
 
+/* shared has the members that are the same for all apps. */
 static void
-take_app(struct import *im, const json_t *app, size_t index, const json_t *deploy_env,
-    bool is_dump)
+take_app(const struct pm2 *shared, const json_t *app, size_t index)
 {
-	struct pm2 p = {.im = im, .app = app, .deploy_env = deploy_env, .is_dump = is_dump};
-	const char *script = json_is_object(app) ? pm2_get_text(&p, "script") : NULL;
-	char *name = json_is_object(app) ? make_name(&p, script) : NULL;
-	char place[32];
+	struct pm2 p = *shared;
+	const char *script;
+	char place[32], *name;
 
+	p.app = app;
+	script = json_is_object(app) ? pm2_get_text(&p, "script") : NULL;
+	name = json_is_object(app) ? make_name(&p, script) : NULL;
 	(void)snprintf(place, sizeof(place), "apps[%zu]", index);
 	p.at = (struct about){.name = script && name ? name : place};
 	if (!script)
@@ -178,13 +180,14 @@ take_app(struct import *im, const json_t *app, size_t index, const json_t *deplo
 		NOTE(&p, "script", "serve the files with a web server such as nginx",
 		    "skipped: `serve` is PM2's built-in file server");
 	else if (name) {
-		p.at.app = draft_add_app(&im->draft, &p.at);
+		p.at.app = draft_add_app(&p.im->draft, &p.at);
 		if (p.at.app)
 			fill_app(&p, script);
 		if (p.failed_script)
 			KEY(&p, "a line here could not be read", "command", "/bin/false");
 	}
 	str_free(&p.from);
+	str_free(&p.exports);
 	mem_free(p.directory);
 	mem_free(name);
 }
@@ -230,21 +233,24 @@ note_sections(struct import *im, const json_t *root)
 static int
 import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 {
-	const json_t *apps = json_object_get(root, "apps"), *deploy, *app;
+	const json_t *apps = json_object_get(root, "apps"), *app;
+	struct pm2 shared = {.im = im, .is_dump = is_dump};
+	struct pm2_outside *outside = pm2_find_outside(im, &shared.outside_len);
 	size_t i;
 
 	if (!pm2_is_true(apps))
 		apps = json_object_get(root, "pm2");
 	if (!pm2_is_true(apps))
 		apps = root;
-	deploy = im->environment
-	             ? json_object_get(
-	                   json_object_get(json_object_get(root, "deploy"), im->environment), "env")
-	             : NULL;
+	shared.outside = outside;
+	if (im->environment)
+		shared.deploy_env = json_object_get(
+		    json_object_get(json_object_get(root, "deploy"), im->environment), "env");
 	if (json_is_array(apps)) {
-		json_array_foreach(apps, i, app) take_app(im, app, i, deploy, is_dump);
+		json_array_foreach(apps, i, app) take_app(&shared, app, i);
 	} else if (json_is_object(apps))
-		take_app(im, apps, 0, deploy, is_dump);
+		take_app(&shared, apps, 0);
+	pm2_free_outside(outside, shared.outside_len);
 	if (im->environment)
 		note_environment(im, apps);
 	note_sections(im, root);

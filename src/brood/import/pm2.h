@@ -27,6 +27,13 @@ struct pm2_key {
 	const char *text, *remedy;
 };
 
+/* A variable from outside the ecosystem file. Its value may be a secret. */
+struct pm2_outside {
+	char *name, *value;
+	const char *file; /* the .env file that defines it; NULL: the environment */
+	bool is_secret; /* wherever the value occurs, the ecosystem file took it from here */
+};
+
 /* An app on its way. */
 struct pm2 {
 	struct import *im;
@@ -41,6 +48,11 @@ struct pm2 {
 	long long min_uptime_ms;
 	bool failed_script;
 	bool is_dump; /* the app was saved by `pm2 save` */
+	const json_t *chosen_env; /* the member env_NAME that --env names, or NULL */
+	const struct pm2_outside *outside;
+	size_t outside_len;
+	const char *dotenv; /* the .env file that brood loads for the app, or NULL */
+	struct str exports; /* shell commands that derive variables from that file's */
 };
 
 #define NOTE(p, key_, remedy, ...)                                      \
@@ -86,5 +98,21 @@ void pm2_add_times(struct pm2 *p);
 
 /* pm2_env.c */
 void pm2_add_environment(struct pm2 *p);
+/* Returns the value that the ecosystem file gives a variable in the end, or NULL. */
+const json_t *pm2_get_variable(const struct pm2 *p, const char *name);
+
+/* pm2_refer.c */
+/* Returns the variables that the ecosystem file may have used, for pm2_free_outside(). */
+struct pm2_outside *pm2_find_outside(struct import *im, size_t *ret_len);
+void pm2_free_outside(struct pm2_outside *outside, size_t len);
+/* Returns true if a string, or one in an array, contains a secret. */
+bool pm2_has_secret(const struct pm2 *p, const json_t *v);
+/* Chooses p->dotenv and writes the key. Call it before the functions below. */
+void pm2_add_dotenv(struct pm2 *p);
+/* Writes a variable, with references in place of secrets. Returns true if it wrote nothing because
+ * the variable is expected in the master's environment. */
+bool pm2_add_variable(struct pm2 *p, const struct about *at, const char *name, const char *value);
+/* Rewrites the command with references in place of secrets. Call it after the last variable. */
+void pm2_refer_in_command(struct pm2 *p);
 
 #endif

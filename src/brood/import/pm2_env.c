@@ -1,125 +1,21 @@
 /*
- * pm2_env: the environment of an app. An ecosystem file may take values from the environment of the
- * user who imports it. The result refers to such variables by name and does not contain their
- * values, which may be secrets.
+ * pm2_env: the environment of an app, from env, env_NAME and the keys that set variables.
  */
 #include <stdio.h>
 #include <string.h>
 
-#include "lib/util/mem.h"
 #include "lib/util/words.h"
 #include "brood/import/pm2.h"
 
-#define SECRET_MIN 6 /* shorter values occur in other texts by chance */
-
-static bool
-is_word_char(char c)
+const json_t *
+pm2_get_variable(const struct pm2 *p, const char *name)
 {
-	return (c >= 'a' && c <= 'z') || (c >= 'A' && c <= 'Z') || (c >= '0' && c <= '9') ||
-	       c == '_';
-}
+	const json_t *const layers[] = {p->chosen_env, pm2_get(p, "env"), p->deploy_env};
 
-/* Returns true if text contains word as a whole word. */
-static bool
-has_word(const char *text, const char *word)
-{
-	size_t len = strlen(word);
-
-	for (const char *at = text; len > 0 && (at = strstr(at, word)); at++)
-		if ((at == text || !is_word_char(at[-1])) && !is_word_char(at[len]))
-			return true;
-	return false;
-}
-
-/* Copies the next word of text that may name a variable to name. Returns the text after it, or NULL
- * at the end. */
-static const char *
-next_name(const char *text, char name[128])
-{
-	size_t len;
-
-	while (*text && !is_word_char(*text))
-		text++;
-	for (len = 0; is_word_char(text[len]); len++)
-		continue;
-	(void)snprintf(name, 128, "%.*s", len < 128 ? (int)len : 0, text);
-	return *text ? text + len : NULL;
-}
-
-/* Variables whose names the file contains, and whose values it takes from the environment. */
-struct references {
-	struct words names, values;
-};
-
-static void
-find_references(const struct pm2 *p, struct references *ret)
-{
-	const char *at = p->im->source, *value;
-	char name[128];
-
-	while (at && (at = next_name(at, name))) {
-		value =
-		    *name && !(*name >= '0' && *name <= '9') ? import_variable(p->im, name) : NULL;
-		if (!value || strlen(value) < SECRET_MIN || strstr(p->im->source, value))
-			continue;
-		words_add(&ret->names, name);
-		words_add(&ret->values, value);
-	}
-	p->im->draft.failed |= ret->names.failed || ret->values.failed;
-}
-
-static void
-references_done(struct references *r)
-{
-	words_free(&r->names);
-	words_free(&r->values);
-}
-
-/* "postgres://shop:s3cret@db" is "postgres://shop:${PW}@db" again. Returns whether there is such a part. */
-static bool
-add_with_references(const struct references *r, const char *text, struct str *out)
-{
-	bool any = false;
-
-	str_add(out, "");
-	while (*text) {
-		size_t i = 0, n = r->values.failed ? 0 : r->values.len;
-
-		while (i < n && strncmp(text, r->values.items[i], strlen(r->values.items[i])) != 0)
-			i++;
-		if (i < n && i < r->names.len) {
-			draft_add_variable(out, r->names.items[i], NULL);
-			text += strlen(r->values.items[i]);
-			any = true;
-		} else
-			str_add_char(out, *text++);
-	}
-	return any;
-}
-
-/* ...process.env, or NAME: process.env.NAME: it comes by inherit_env, and secrets stay where they are. */
-static bool
-is_of_shell(const struct pm2 *p, const char *name, const char *value)
-{
-	const char *own = import_variable(p->im, name);
-
-	return p->im->source && own && strcmp(own, value) == 0 &&
-	       !(has_word(p->im->source, name) && has_word(p->im->source, value));
-}
-
-/* Where the environment is not passed on: NAME = ${NAME:-}. */
-static void
-refer_to_shell(struct pm2 *p, const struct about *at, const char *name)
-{
-	struct str text = {0};
-
-	for (const char *c = name; *c; c++)
-		if (!is_word_char(*c))
-			return;
-	draft_add_variable(&text, name, "");
-	p->im->draft.failed |= str_failed(&text);
-	draft_env(&p->im->draft, at, name, str_text(&text));
-	str_free(&text);
+	for (size_t i = 0; i < sizeof(layers) / sizeof(layers[0]); i++)
+		if (pm2_is_given(json_object_get(layers[i], name)))
+			return json_object_get(layers[i], name);
+	return NULL;
 }
 
 static void
@@ -130,23 +26,6 @@ note_of_shell(struct pm2 *p, const char *member, unsigned n, const char *example
 		    "%u variable%s from the current environment (%.60s%s) %s not copied; workers "
 		    "inherit broodd's environment",
 		    n, n == 1 ? "" : "s", example, n == 1 ? "" : ", ...", n == 1 ? "is" : "are");
-}
-
-/* A variable of the file's own, which may have parts from the environment. */
-static void
-add_own(struct pm2 *p, const struct about *at, const struct references *refs, const char *name,
-    const char *text)
-{
-	struct str value = {0};
-
-	if (add_with_references(refs, text, &value))
-		draft_note(&p->im->draft, at, "set it in broodd's environment, or enter the value",
-		    "the value of %.60s comes from the current environment, so the file refers to "
-		    "that variable",
-		    name);
-	p->im->draft.failed |= str_failed(&value);
-	draft_env(&p->im->draft, at, name, str_text(&value));
-	str_free(&value);
 }
 
 /* Returns true if the variable of a dump belongs to the login session that ran `pm2 start`, or to PM2 itself. */
@@ -209,7 +88,6 @@ add_variables(struct pm2 *p, const char *member, const json_t *object)
 	struct about at = pm2_about(p, member);
 	struct str text = {0};
 	const char *name, *example = NULL;
-	struct references refs = {0};
 	unsigned of_shell = 0;
 	json_t *v;
 
@@ -217,28 +95,21 @@ add_variables(struct pm2 *p, const char *member, const json_t *object)
 		NOTE(p, member, "add the variables to [env:NAME]", "is not an object");
 		return;
 	}
-	find_references(p, &refs);
 	json_object_foreach((json_t *)object, name, v)
 	{
-		if (!pm2_is_given(v))
+		if (v != pm2_get_variable(p, name))
 			continue;
 		str_reset(&text);
 		str_add(&text, "");
 		pm2_add_scalar(&text, v);
-		if (is_of_shell(p, name, str_text(&text))) {
-			example = example ? example : name;
-			of_shell++;
-			if (pm2_is_true(pm2_get(p, "filter_env")))
-				refer_to_shell(p, &at, name);
-		} else if (draft_is_value(str_text(&text), text.len) &&
-		           draft_is_text(name, strlen(name)))
-			add_own(p, &at, &refs, name, str_text(&text));
-		else
+		if (!draft_is_value(str_text(&text), text.len) ||
+		    !draft_is_text(name, strlen(name)))
 			NOTE(p, member, "set it in the program",
 			    "%.100s contains unsupported characters and was skipped", name);
+		else if (pm2_add_variable(p, &at, name, str_text(&text)) && of_shell++ == 0)
+			example = name;
 	}
 	note_of_shell(p, member, of_shell, example);
-	references_done(&refs);
 	p->im->draft.failed |= str_failed(&text);
 	str_free(&text);
 }
@@ -247,19 +118,11 @@ add_variables(struct pm2 *p, const char *member, const json_t *object)
 static long long
 number_of_variable(const struct pm2 *p, const char *name)
 {
-	const json_t *v = json_object_get(pm2_get(p, "env"), name);
+	const json_t *v = pm2_get_variable(p, name);
 
-	if (strcmp(name, "PORT") == 0 && pm2_is_true(pm2_get(p, "port")))
+	if (strcmp(name, "PORT") == 0 && pm2_is_true(pm2_get(p, "port")) &&
+	    !json_object_get(p->chosen_env, name))
 		v = pm2_get(p, "port");
-	if (p->im->environment) {
-		struct str member = {0};
-		const json_t *other;
-
-		str_addf(&member, "env_%s", p->im->environment);
-		other = json_object_get(json_object_get(p->app, str_text(&member)), name);
-		v = other ? other : v;
-		str_free(&member);
-	}
 	return pm2_whole(v, 0);
 }
 
@@ -337,8 +200,11 @@ pm2_add_environment(struct pm2 *p)
 	json_t *v;
 
 	add_inheritance(p);
-	if (p->im->environment)
+	if (p->im->environment) {
 		str_addf(&chosen, "env_%s", p->im->environment);
+		p->chosen_env = json_object_get(p->app, str_text(&chosen));
+	}
+	pm2_add_dotenv(p);
 	add_variables(p, "deploy", p->deploy_env);
 	if (p->is_dump)
 		add_dumped_variables(p);
@@ -349,7 +215,8 @@ pm2_add_environment(struct pm2 *p)
 		char buf[32];
 
 		(void)snprintf(buf, sizeof(buf), "%lld", port);
-		draft_env(&p->im->draft, &at, "PORT", buf);
+		if (!pm2_is_given(json_object_get(p->chosen_env, "PORT")))
+			draft_env(&p->im->draft, &at, "PORT", buf);
 	} else if (pm2_is_true(pm2_get(p, "port"))) {
 		NOTE(p, "port", "set PORT in env", "was skipped: it is not a port number");
 	}
@@ -365,6 +232,7 @@ pm2_add_environment(struct pm2 *p)
 	}
 	add_instance_var(p);
 	add_increment(p);
+	pm2_refer_in_command(p);
 	p->im->draft.failed |= str_failed(&chosen);
 	str_free(&chosen);
 }

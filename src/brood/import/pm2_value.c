@@ -244,7 +244,9 @@ add_from(struct pm2 *p, const char *name)
 
 	if (!pm2_is_given(v))
 		return;
-	if (json_is_string(v))
+	if (pm2_has_secret(p, v))
+		str_add(&dump, "(uses variables)");
+	else if (json_is_string(v))
 		str_addf(&dump, "\"%s\"", json_string_value(v));
 	else
 		pm2_add_scalar(&dump, v);

@@ -122,8 +122,6 @@ struct commands {
 /* All command lines of that key of [Service]. */
 void sd_read_commands(struct sd *s, const char *key, struct commands *ret);
 void sd_free_commands(struct commands *c);
-/* Appends a word as a shell has to read it to get the same. */
-void sd_add_literal(struct str *out, const char *word);
 /* One line for a shell that runs lines one after the other, until one fails. */
 void sd_join_lines(struct sd *s, const struct words *lines, struct str *out);
 

@@ -11,26 +11,6 @@
 
 /* --- words for a shell --------------------------------------------------------------------- */
 
-void
-sd_add_literal(struct str *out, const char *word)
-{
-	static const char safe[] =
-	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_-+=./:,@%";
-
-	if (*word && word[strspn(word, safe)] == '\0') {
-		str_add(out, word);
-		return;
-	}
-	str_add_char(out, '\'');
-	for (; *word; word++) {
-		if (*word == '\'')
-			str_add(out, "'\\''");
-		else
-			str_add_char(out, *word);
-	}
-	str_add_char(out, '\'');
-}
-
 static void
 add_in_double_quotes(struct str *out, char c)
 {
@@ -115,7 +95,7 @@ split_variable(struct expansion *x, const char *name)
 				str_add_char(&one, *end);
 		}
 		add_word(x, str_text(&one));
-		sd_add_literal(&x->script, str_text(&one));
+		import_add_literal(&x->script, str_text(&one));
 		x->s->im->draft.failed |= str_failed(&one);
 		str_free(&one);
 	}
@@ -172,7 +152,7 @@ expand_word(struct expansion *x, const char *text)
 	if (x->needs_shell)
 		str_addf(&x->script, "\"%s\"", str_text(&x->quoted));
 	else
-		sd_add_literal(&x->script, str_text(&x->word));
+		import_add_literal(&x->script, str_text(&x->word));
 	x->command->is_shell |= x->needs_shell;
 }
 
@@ -182,7 +162,7 @@ expand(struct expansion *x, const char *word, bool literal)
 	x->needs_shell = false;
 	if (literal) {
 		add_word(x, word);
-		sd_add_literal(&x->script, word);
+		import_add_literal(&x->script, word);
 	} else if (word[0] == '$' && word[1] && !strchr("{$", word[1]))
 		split_variable(x, word + 1);
 	else

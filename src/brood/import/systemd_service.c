@@ -101,16 +101,16 @@ add_owner(struct sd *s, const char *user, struct str *command)
 
 	if (*user) {
 		str_add(command, " -o ");
-		sd_add_literal(command, user);
+		import_add_literal(command, user);
 	}
 	if (l)
 		sd_expand(s, &s->now->unit, l, str_text(&l->value), &group);
 	if (group.len > 0) {
 		str_add(command, " -g ");
-		sd_add_literal(command, str_text(&group));
+		import_add_literal(command, str_text(&group));
 	} else if (*user) {
 		str_add(command, " -g $(id -g ");
-		sd_add_literal(command, user);
+		import_add_literal(command, user);
 		str_add_char(command, ')');
 	}
 	command->failed |= str_failed(&group);
@@ -154,7 +154,7 @@ make_directories(struct sd *s, const char *user)
 			    w.items[k]);
 			str_addf(&all, "%s%s", k > 0 ? ":" : "", str_text(&path));
 			str_add_char(&command, ' ');
-			sd_add_literal(&command, str_text(&path));
+			import_add_literal(&command, str_text(&path));
 			if (i < 4)
 				add_writable(s, str_text(&path));
 			s->im->draft.failed |= str_failed(&path);
@@ -395,7 +395,7 @@ add_exec(struct sd *s, struct command *c, const struct shell_line *l)
 
 	if (l->needs && l->directory.len > 0) {
 		str_add(&line, "cd ");
-		sd_add_literal(&line, l->directory.items[0]);
+		import_add_literal(&line, l->directory.items[0]);
 		str_add(&line, " && ");
 	}
 	if (l->needs)
