@@ -18,7 +18,9 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
+#include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
 static bool
@@ -72,6 +74,32 @@ withdraw_offer(struct app *a, struct generation *g, const struct worker *w)
 {
 	action_push_app(a, ACTION_WITHDRAW)->launch = g->launch;
 	appkind_lose_offer(a, g, w);
+}
+
+void
+appkind_drop_offer(struct worker *w, const char *reason)
+{
+	struct generation *g = w->generation;
+	struct slot *s = w->slot;
+	bool is_current = s->current == w;
+
+	if (w->cause != CAUSE_NONE || s->spare)
+		return;
+	for (const struct worker *other = w->app->core->workers; other; other = other->by_id.next)
+		if (other->generation == g && worker_serves(other) && other->takes)
+			return;
+	if (g->offered)
+		withdraw_offer(w->app, g, w);
+	if (worker_serves(w)) {
+		worker_want_replacement(w, CAUSE_REQUEST, reason, 0);
+		return;
+	}
+	if (w->probing)
+		worker_probe(w, PROBE_NONE);
+	/* If w was a replacement, whatever asked for it asks again. */
+	worker_leave(w, CAUSE_REQUEST, reason, false);
+	if (is_current)
+		slot_start(s, reason);
 }
 
 void

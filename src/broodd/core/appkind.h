@@ -13,6 +13,8 @@ struct worker;
 /* Notes that the socket that was offered to g is gone, and ends the tests of its workers except w: test connections
  * that wait at the socket must not look accepted afterwards. w may be NULL. */
 void appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w);
+/* Starts the worker again without the offered socket, unless other workers are serving there. */
+void appkind_drop_offer(struct worker *w, const char *reason);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
 /* Records that the next worker of the slot need not listen at `address`. */

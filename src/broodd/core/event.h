@@ -246,6 +246,7 @@ struct event {
 		} ready;
 		struct {
 			const char *reason;
+			bool drops_offer; /* REPLACE: the offered socket displaces its address */
 		} text; /* REPLACE, PROTOCOL_FAULT */
 		struct {
 			uint64_t us;

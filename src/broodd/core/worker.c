@@ -368,10 +368,13 @@ worker_on_event(struct worker *w, const struct event *ev)
 		leave_on_stopping(w);
 		break;
 	case EVENT_REPLACE:
-		on_replace(w, CAUSE_REQUEST,
-		    ev->text.reason && ev->text.reason[0] ? ev->text.reason
-		                                          : "requested by the worker",
-		    0);
+		if (ev->text.drops_offer)
+			appkind_drop_offer(w, ev->text.reason);
+		else
+			on_replace(w, CAUSE_REQUEST,
+			    ev->text.reason && ev->text.reason[0] ? ev->text.reason
+			                                          : "requested by the worker",
+			    0);
 		break;
 	case EVENT_PROTOCOL_FAULT:
 		on_replace(w, CAUSE_PROTOCOL, ev->text.reason, 0);

@@ -30,6 +30,7 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/intercept/inspector.h"
 #include "broodd/worker/mark.h"
+#include "broodd/worker/offer.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/intercept/unixserver.h"
@@ -736,6 +737,8 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	        .call = word.call},
 	    .fd = -1,
 	};
+	if (word.call.kind == TRAP_BIND || word.call.kind == TRAP_LISTEN)
+		offer_review(l, word.worker);
 	q.w = core_find_worker(l->core, word.worker);
 	q.p = procs_find(l, word.worker);
 	if (!q.w || !q.p)
@@ -756,6 +759,8 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	}
 	if (r == 0)
 		r = progsock_open(word.call.thread, word.call.fd, trap_may_copy(), &q.socket);
+	if (r == 0 && word.call.kind == TRAP_BIND && q.socket.type == SOCK_STREAM)
+		offer_narrow(q.la, q.socket.pid, &word.address);
 	if (r == 0)
 		on_call(&q, ret);
 	else if ((r == -EPERM || r == -EACCES) && word.call.kind == TRAP_BIND &&

@@ -17,6 +17,11 @@
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
+#include "lib/cmdline/filesystem.h"
+#include "lib/cmdline/ownaddress.h"
+#include "lib/format/dotenv.h"
+
+#define DOTENV_BYTES_MAX (1024 * 1024)
 
 /* Logs once why sockets can't be steered, since the cause is the system and not the app. */
 static void
@@ -88,6 +93,12 @@ launch_is_given(const struct launch *la, size_t listener)
 	return listener < la->app->listen_len || la->listeners[listener] == la->offer;
 }
 
+bool
+launch_guesses_offer(const struct launch *la)
+{
+	return la->app->offer && la->app->listen_len == 0 && socket_plan_wants_interception(la->app);
+}
+
 /* Returns true if an offered socket is useless, because the running program does not accept on
  * it. */
 static bool
@@ -134,6 +145,43 @@ open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 	return 0;
 }
 
+/* Takes the offer back if the command is a server that it would move. PORT stays, since the command
+ * may use it. */
+static void
+withhold_offer(struct loop *l, struct launch *la)
+{
+	const struct invocation in = {la->argv, la->env.vars, la->directory, 0};
+	bool has_address;
+
+	if (!la->offer || l->launches->takes_over || !launch_guesses_offer(la) ||
+	    !ownaddress_find(&in, &has_address) || !has_address)
+		return;
+	conf_listen_free((struct conf_listen *)la->listen[--la->listeners_len]);
+	listener_put(&l->launches->listeners, la->offer);
+	la->offer = NULL;
+}
+
+/* Libraries that load a .env file leave alone the variables that are already set. */
+static bool
+dotenv_defines_port(const struct launch *la)
+{
+	struct str path = {0}, text = {0};
+	enum dotenv_item item;
+	bool found = false;
+	struct dotenv d;
+
+	str_addf(&path, "%s/.env", la->directory);
+	(void)files_of_system.read(NULL, str_text(&path), DOTENV_BYTES_MAX, &text); /* may be missing */
+	dotenv_init(&d, str_text(&text), text.len);
+	while (!found && !dotenv_failed(&d) && (item = dotenv_next(&d)) != DOTENV_END)
+		found = item == DOTENV_PAIR && strcmp(str_text(&d.name), "PORT") == 0 &&
+		        d.value.len > 0;
+	dotenv_done(&d);
+	str_free(&text);
+	str_free(&path);
+	return found;
+}
+
 /* Returns the port that the workers find in PORT, or 0 for no change of that variable. Workers of an earlier
  * generation may have chosen their address by the port of an offered socket that is shut down since. New ones
  * have to choose the same. But a port that the user set comes before one that is only offered. */
@@ -147,7 +195,7 @@ choose_port(const struct loop *l, const struct launch *la)
 		if (la->listen[i]->kind == LISTEN_TCP && la->listeners[i]->port != 0)
 			return la->listeners[i]->port;
 	if (!offer || la->app->listen_len > 0 || la->app->listen_none ||
-	    environment_get(&la->env, "PORT"))
+	    environment_get(&la->env, "PORT") || dotenv_defines_port(la))
 		return 0;
 	if (la->offer)
 		return la->offer->port;
@@ -238,8 +286,9 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 		r = open_offer(l, la, workers, e);
 	}
 	if (r == 0) {
-		launch_resolve_plan(la);
 		la->port = choose_port(l, la);
+		withhold_offer(l, la);
+		launch_resolve_plan(la);
 		return 0;
 	}
 	la->listeners_len = 0;

@@ -47,6 +47,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/ports.h"
+#include "broodd/worker/offer.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/eventloop.h"
 #include "lib/reuseport/queue.h"
@@ -208,6 +209,8 @@ finish(struct probe *p, bool ok, bool unknown, const char *what)
 
 	/* End the probe first, because the core may start another one. */
 	end(p);
+	if (ok && ev.probed.kind != PROBE_HEALTH)
+		offer_review(l, ev.worker);
 	loop_step(l, &ev);
 }
 

@@ -23,6 +23,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/mark.h \
 	src/broodd/worker/memory.c \
 	src/broodd/worker/memory.h \
+	src/broodd/worker/offer.c \
+	src/broodd/worker/offer.h \
 	src/broodd/worker/oomwatch.c \
 	src/broodd/worker/oomwatch.h \
 	src/broodd/worker/orphans.c \

@@ -14,6 +14,7 @@
 #include "lib/util/mem.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/offer.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/stacks.h"
 #include "broodd/worker/throttle.h"
@@ -46,6 +47,7 @@ tell_ready(struct proc *p, enum ready_by by)
 	    .ready = {.by = by},
 	};
 
+	offer_review(p->loop, p->worker);
 	loop_step(p->loop, &ev);
 }
 

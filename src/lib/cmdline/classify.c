@@ -164,7 +164,8 @@ classify_line(const char *line, struct command_class *c)
 		c->wrappers++;
 		r = classify_from(l.words.items, c);
 	}
-	c->script = NULL; /* it points into l */
+	c->script = NULL; /* these point into l */
+	c->arguments = NULL;
 	shell_line_free(&l);
 	return r;
 }
@@ -178,8 +179,10 @@ classify_from(char *const argv[], struct command_class *c)
 	size_t i = syntax ? classify_operand(syntax, argv) : 0;
 
 	c->kind = classify_program(argv[0]);
-	if (!syntax)
+	if (!syntax) {
 		c->server = known_server_find(argv, false);
+		c->arguments = argv + 1;
+	}
 	/* In `sudo --user postgres ./backup`, postgres is not the program. */
 	if (i == 0 || !argv[i] || word_is(argv[i - 1], account_options) ||
 	    c->wrappers >= WRAPPERS_MAX)
@@ -191,8 +194,10 @@ classify_from(char *const argv[], struct command_class *c)
 		return classify_from(argv + i, c);
 	}
 	c->script = argv[i];
-	if (c->kind == PROGRAM_NODE)
+	if (c->kind != PROGRAM_SHELL) {
 		c->server = known_server_find(argv + i, true);
+		c->arguments = argv + i + 1;
+	}
 	return 0;
 }
 

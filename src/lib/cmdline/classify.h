@@ -35,6 +35,7 @@ struct command_class {
 	enum program_kind kind; /* of the program behind them */
 	const char *script; /* an interpreter's script or module, as a word of argv; or NULL */
 	const struct known_server *server; /* known.h; or NULL */
+	char *const *arguments; /* the server's, as the end of argv; NULL behind `sh -c` */
 };
 
 /* argv must not be empty. Returns 0 or -ENOMEM. */

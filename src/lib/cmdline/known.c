@@ -10,24 +10,48 @@
 
 #include "lib/util/words.h"
 
+#define LIST(...) ((const char *const[]){__VA_ARGS__, NULL})
+
+static const struct known_address always = {0};
+static const struct known_address gunicorn = {
+    .options = LIST("--bind", "-b"),
+    .file_options = LIST("--config", "-c"),
+    .default_file = "gunicorn.conf.py",
+    .arguments_variable = "GUNICORN_CMD_ARGS=",
+    .reads_port = true,
+};
+static const struct known_address unicorn = {
+    .options = LIST("--listen", "--port", "--host", "-[lpo]"),
+    .file_options = LIST("--config-file", "-c"),
+};
+static const struct known_address uwsgi = {
+    .options = LIST("--socket", "-s", "--http", "--https", "--https2", "--http*-socket",
+        "--*cgi*-socket", "--*wsgi-socket", "--raw-socket", "--ssl-socket"),
+    .file_names = LIST("*.ini", "*.json", "*.xml", "*.yaml", "*.yml"),
+    .variable_prefix = "UWSGI_",
+    .is_declarative = true,
+};
+
 static const struct known_server servers[] = {
     {.name = "apache2", .has_workers = true},
     {.name = "caddy", .has_workers = true},
     {.name = "etcd", .keeps_data = true},
-    {.name = "forgejo", .keeps_data = true},
-    {.name = "gitea", .keeps_data = true},
+    {.name = "forgejo", .address = &always, .keeps_data = true},
+    {.name = "gitea", .address = &always, .keeps_data = true},
+    {.name = "gunicorn", .address = &gunicorn, .is_script = true},
     {.name = "haproxy", .has_workers = true},
     {.name = "httpd", .has_workers = true},
-    {.name = "mariadbd", .keeps_data = true},
+    {.name = "mariadbd", .address = &always, .keeps_data = true},
     {.name = "memcached", .has_workers = true},
     {.name = "minio", .keeps_data = true},
     {.name = "mongod", .keeps_data = true},
-    {.name = "mysqld", .keeps_data = true},
-    {.name = "n8n", .is_node = true, .keeps_data = true},
+    {.name = "mysqld", .address = &always, .keeps_data = true},
+    {.name = "n8n", .is_script = true, .keeps_data = true},
     {.name = "nats-server", .keeps_data = true},
     {.name = "nginx", .has_workers = true},
-    {.name = "node-red", .is_node = true, .keeps_data = true},
+    {.name = "node-red", .is_script = true, .keeps_data = true},
     {.name = "node-red-pi", .keeps_data = true},
+    {.name = "pgbouncer", .address = &always},
     /* On TERM, PHP-FPM kills its workers in the middle of their requests. */
     {.name = "php-fpm", .has_workers = true, .stop_signal = SIGQUIT},
     {.name = "php-fpm[0-9]*", .has_workers = true, .stop_signal = SIGQUIT},
@@ -39,12 +63,14 @@ static const struct known_server servers[] = {
     {.name = "syncthing", .keeps_data = true},
     {.name = "temporal", .keeps_data = true},
     {.name = "traefik", .has_workers = true},
+    {.name = "unicorn", .address = &unicorn, .is_script = true},
+    {.name = "unicorn_rails", .address = &unicorn, .is_script = true},
     /* On TERM, uWSGI 2.0 reloads. Debian's builds have names such as uwsgi_python3. */
-    {.name = "uwsgi", .stop_signal = SIGINT},
-    {.name = "uwsgi-core", .stop_signal = SIGINT},
-    {.name = "uwsgi_[pr]*", .stop_signal = SIGINT},
+    {.name = "uwsgi", .address = &uwsgi, .stop_signal = SIGINT},
+    {.name = "uwsgi-core", .address = &uwsgi, .stop_signal = SIGINT},
+    {.name = "uwsgi_[pr]*", .address = &uwsgi, .stop_signal = SIGINT},
     {.name = "valkey-server", .keeps_data = true, .ready = "valkey-cli -e ping"},
-    {.name = "verdaccio", .is_node = true, .keeps_data = true},
+    {.name = "verdaccio", .is_script = true, .keeps_data = true},
 };
 
 const struct known_server *
@@ -59,7 +85,7 @@ known_server_find(char *const argv[], bool is_script)
 	if (strcmp(name, "n8n") == 0 && argv[1] && word_is(argv[1], n8n_stateless))
 		return NULL;
 	for (size_t i = 0; i < sizeof(servers) / sizeof(*servers); i++)
-		if ((!is_script || servers[i].is_node) && fnmatch(servers[i].name, name, 0) == 0)
+		if ((!is_script || servers[i].is_script) && fnmatch(servers[i].name, name, 0) == 0)
 			return &servers[i];
 	return NULL;
 }

@@ -7,16 +7,30 @@
 
 #include <stdbool.h>
 
+/* How a server that takes LISTEN_FDS unasked is given an address of its own. The lists are fnmatch(3)
+ * patterns, and end with NULL. */
+struct known_address {
+	const char *const *options; /* that name an address; NULL: it always has one */
+	const char *const *file_options; /* that name its configuration file */
+	const char *const *file_names; /* of configuration files, wherever they are named */
+	const char *default_file;
+	const char *arguments_variable; /* "NAME=" of one that holds more arguments */
+	const char *variable_prefix; /* of those that stand for one long option each */
+	bool is_declarative; /* its configuration files are not programs */
+	bool reads_port; /* without an address, it listens on 0.0.0.0:$PORT */
+};
+
 struct known_server {
 	const char *name; /* of its program, as an fnmatch(3) pattern */
 	const char *ready; /* command that tells when it can answer, after it listens; or NULL */
+	const struct known_address *address; /* NULL: it ignores LISTEN_FDS */
 	int stop_signal; /* for a clean exit within stop_timeout; 0 = TERM */
-	bool is_node; /* it can also be run as `node PATH` */
+	bool is_script; /* it can also be run as `node PATH`, `python3 PATH` and so on */
 	bool keeps_data; /* two at a time would damage or lose it */
 	bool has_workers; /* it manages its own */
 };
 
-/* Returns the server that argv[0] is, or NULL. is_script: argv[0] is the script that Node.js runs. */
+/* Returns the server that argv[0] is, or NULL. is_script: argv[0] is an interpreter's script. */
 const struct known_server *known_server_find(char *const argv[], bool is_script);
 
 #endif

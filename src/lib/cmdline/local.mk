@@ -13,6 +13,8 @@ src_lib_cmdline_libcmdline_la_SOURCES = \
 	src/lib/cmdline/known.h \
 	src/lib/cmdline/nodewords.c \
 	src/lib/cmdline/nodewords.h \
+	src/lib/cmdline/ownaddress.c \
+	src/lib/cmdline/ownaddress.h \
 	src/lib/cmdline/package.c \
 	src/lib/cmdline/package.h \
 	src/lib/cmdline/run.c \

@@ -287,10 +287,17 @@ static int
 parse_offer(const struct value *v)
 {
 	struct conf_listen **field = address_field(v->key, v->base);
-	struct conf_listen *offer = mem_calloc(1, sizeof(*offer));
+	struct conf_listen *offer;
 	struct err e = {0};
-	int r = offer ? listen_parse(v->text, offer, &e) : -ENOMEM;
+	int r;
 
+	if (strcmp(v->key->name, "offer") == 0 && strcmp(v->text, "none") == 0) {
+		conf_listen_free(*field);
+		*field = NULL;
+		return 0;
+	}
+	offer = mem_calloc(1, sizeof(*offer));
+	r = offer ? listen_parse(v->text, offer, &e) : -ENOMEM;
 	if (r == 0 && offer->kind == LISTEN_TCP) {
 		conf_listen_free(*field);
 		*field = offer;

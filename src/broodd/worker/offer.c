@@ -1,0 +1,106 @@
+/*
+ * Reads a process's arguments and variables from /proc, and looks for a server and its address there.
+ */
+#include "broodd/worker/offer.h"
+
+#include <arpa/inet.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "broodd/core/cluster.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/loop/loop.h"
+#include "lib/cmdline/filesystem.h"
+#include "lib/cmdline/known.h"
+#include "lib/cmdline/ownaddress.h"
+#include "lib/linux/proc.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+
+#define LIST_BYTES_MAX (256 * 1024)
+
+/* A process title, such as the one that Bundler sets, is a single word with spaces. */
+static void
+read_list(pid_t pid, const char *name, bool may_be_title, struct words *ret)
+{
+	struct str text = {0};
+	const char *separators;
+	char path[64];
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/%s", (int)pid, name);
+	if (files_of_system.read(NULL, path, LIST_BYTES_MAX, &text) == 0 && text.len > 0) {
+		size_t first = strlen(text.data);
+		bool is_single = first + 1 >= text.len || text.data[first + 1] == '\0';
+
+		separators = may_be_title && is_single ? " " : "";
+		for (size_t at = 0, len; at < text.len; at += len + 1)
+			if ((len = strcspn(text.data + at, separators)) > 0)
+				words_add_n(ret, text.data + at, len);
+	}
+	str_free(&text);
+}
+
+/* Like ownaddress_find(). The server may have changed its directory since it read its configuration,
+ * so PWD is more reliable than /proc/PID/cwd. */
+static const struct known_server *
+inspect_process(const struct launch *la, pid_t pid, bool *ret_has_address)
+{
+	struct invocation in = {.directory = la->directory, .offered_port = la->port};
+	const struct known_server *server = NULL;
+	struct words argv = {0}, env = {0};
+
+	read_list(pid, "cmdline", true, &argv);
+	read_list(pid, "environ", false, &env);
+	for (size_t i = 0; i < env.len; i++)
+		if (word_begins(env.items[i], "PWD=/"))
+			in.directory = strchr(env.items[i], '/');
+	in.argv = argv.items;
+	in.env = env.items;
+	if (argv.len > 0 && !argv.failed && !env.failed)
+		server = ownaddress_find(&in, ret_has_address);
+	words_free(&argv);
+	words_free(&env);
+	return server;
+}
+
+/* Only the main process matters, because these servers check LISTEN_PID. */
+void
+offer_review(struct loop *l, worker_id worker)
+{
+	const struct worker *w = core_find_worker(l->core, worker);
+	const struct launch *la = w ? w->generation->launch : NULL;
+	const struct known_server *server;
+	bool has_address = false;
+	char reason[ACTION_TEXT_MAX];
+
+	if (!la || !launch_guesses_offer(la) || w->pid == 0 || w->cause != CAUSE_NONE || w->takes ||
+	    w->listens)
+		return;
+	server = inspect_process(la, w->pid, &has_address);
+	if (!server || !has_address || proc_environ_has(w->pid, "BROOD_OFFER", "1") != 1)
+		return;
+	(void)snprintf(reason, sizeof(reason),
+	    "it has an address of its own; starting it again without the offer of %s",
+	    la->app->offer->text);
+	loop_step(l, &(struct event){.kind = EVENT_REPLACE,
+	                 .worker = worker,
+	                 .text = {.reason = reason, .drops_offer = true}});
+}
+
+void
+offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *address)
+{
+	const struct known_server *server;
+	bool has_address = false;
+	struct sockaddr_in v4;
+
+	memcpy(&v4, address, sizeof(v4));
+	if (!launch_guesses_offer(la) || la->port == 0 || v4.sin_family != AF_INET ||
+	    v4.sin_port != htons(la->port) || v4.sin_addr.s_addr != htonl(INADDR_ANY))
+		return;
+	server = inspect_process(la, pid, &has_address);
+	if (server && server->address->reads_port && !has_address &&
+	    inet_pton(AF_INET, la->app->offer->host, &v4.sin_addr) == 1)
+		memcpy(address, &v4, sizeof(v4));
+}

@@ -1,0 +1,25 @@
+/*
+ * offer: keeps the offered socket and its PORT from moving a well-known server that a script has
+ * started. The command does not show such a server, so the master inspects the process.
+ */
+#ifndef BROOD_WORKER_OFFER_H
+#define BROOD_WORKER_OFFER_H
+
+#include <stdbool.h>
+#include <sys/socket.h>
+#include <sys/types.h>
+
+#include "broodd/core/event.h"
+
+struct launch;
+struct loop;
+
+/* Call this before the core learns that the worker listens, accepts or is ready. If its process has
+ * become a server with an address of its own, asks the core to start it again without the offer. */
+void offer_review(struct loop *l, worker_id worker);
+
+/* Process pid is about to bind *address. If that is all interfaces only because brood has set PORT,
+ * replaces it with the offered address. */
+void offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *address);
+
+#endif

@@ -1,0 +1,25 @@
+/*
+ * ownaddress: finds out whether a well-known server has been told where to listen. A socket in
+ * LISTEN_FDS would replace that address, or add a second one.
+ */
+#ifndef BROOD_CMDLINE_OWNADDRESS_H
+#define BROOD_CMDLINE_OWNADDRESS_H
+
+#include <stdbool.h>
+
+struct known_server;
+
+/* A program that is running, or about to. Both arrays end with NULL, and argv is not empty. */
+struct invocation {
+	char *const *argv;
+	char *const *env;
+	const char *directory; /* in which it starts */
+	unsigned offered_port; /* a PORT with this value is brood's, and not the user's; or 0 */
+};
+
+/* Returns the server that the invocation runs if it is one that takes LISTEN_FDS unasked, or NULL.
+ * *ret_has_address is then true if its arguments, variables or configuration file name an address.
+ * Whatever cannot be read counts as naming none. */
+const struct known_server *ownaddress_find(const struct invocation *in, bool *ret_has_address);
+
+#endif
