@@ -424,3 +424,27 @@ blames_once() {
 	gives "ok EACCES ok" read "$HOME/.local/share/uv/python/file" read "$HOME/.local/share/file" \
 		write '$UV_CACHE_DIR'
 }
+
+@test "another app's files stay closed in every release, whichever app is deployed first" {
+	local n secrets=(read own read .env read .env.other read other/secret)
+
+	for n in 1 2; do
+		mkdir -p "releases/$n/other"
+		touch "releases/$n"/{own,.env,.env.other,other/secret}
+		cp web/attempt.py "releases/$n/"
+	done
+	rm -r web
+	ln -s releases/1 web
+	OTHER=$T/web/other two_apps "dotenv = web/.env"
+	sed -i '/^\[app:other/a env_file = web/.env\ndotenv = web/.env.other' "$CONF"
+	start_master
+	gives "ok ok EACCES EACCES" "${secrets[@]}"
+	ln -sfn releases/2 web
+	ctl reload web
+	gives "ok ok EACCES EACCES" "${secrets[@]}"
+	ctl reload other
+	ctl rollback web
+	[ "$(ctl exec web -- pwd -P)" = "$T/releases/1" ]
+	ctl reload other
+	gives "ok ok EACCES EACCES" "${secrets[@]}"
+}

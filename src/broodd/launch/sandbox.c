@@ -27,6 +27,8 @@
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 
+#define PRIVATE_FILES(app) {(app)->env_file, (app)->dotenv, (app)->file, (app)->env_section_file}
+
 static const char *const system_paths[] = {"/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64",
     "/etc", "/proc", "/sys", "/nix/store", "/gnu/store", NULL};
 static const char *const devices[] = {
@@ -121,8 +123,7 @@ close_path(const struct launch *la, struct landlock_policy *p, const char *path)
 json_t *
 sandbox_state(const struct launch *la)
 {
-	const char *const paths[] = {
-	    la->app->env_file, la->app->dotenv, la->app->file, la->app->env_section_file};
+	const char *const paths[] = PRIVATE_FILES(la->app);
 	struct launch *cache = (struct launch *)(uintptr_t)la;
 	char real[PATH_MAX];
 	json_t *list;
@@ -152,20 +153,89 @@ sandbox_save(const struct launch *la)
 	return state;
 }
 
+/* Cuts the components that both paths end with. */
 static void
-close_private_files(const struct launch *la, const struct launch *other, struct landlock_policy *p)
+cut_common_end(char *a, char *b)
+{
+	for (char *x, *y; (x = strrchr(a, '/')) > a && (y = strrchr(b, '/')) > b && strcmp(x, y) == 0;)
+		*x = *y = '\0';
+}
+
+/* If the app's directory is reached through a link that has moved, turns a path in the release that la
+ * runs into the same path in the linked release, or the other way around. Leaves other paths alone. */
+static void
+change_release(const struct launch *la, bool to_linked, char path[PATH_MAX])
+{
+	char own[PATH_MAX], linked[PATH_MAX], moved[PATH_MAX];
+	const char *from = to_linked ? own : linked, *to = to_linked ? linked : own;
+
+	if (!la->app->directory || !realpath(la->app->directory, linked))
+		return;
+	(void)snprintf(own, sizeof(own), "%s", la->directory);
+	cut_common_end(own, linked);
+	if (landlock_is_within(path, from) &&
+	    (size_t)snprintf(moved, sizeof(moved), "%s%s", to, path + strlen(from)) < sizeof(moved))
+		memcpy(path, moved, sizeof(moved));
+}
+
+/* Apps may share their environment files, which are the first two of the list. */
+static bool
+is_own_environment(const struct launch *la, const char *path)
 {
 	const json_t *own = json_object_get(sandbox_state(la), "private");
-	const json_t *theirs = json_object_get(sandbox_state(other), "private"), *path;
-	size_t i;
+	const char *const paths[] = {json_string_value(json_array_get(own, 0)),
+	    json_string_value(json_array_get(own, 1)), la->app->env_file, la->app->dotenv};
 
-	p->failed |= !theirs;
-	json_array_foreach(theirs, i, path)
-	{
-		/* The first two are environment files, which apps may share. */
-		if (json_string_length(path) > 0 && !json_equal(path, json_array_get(own, 0)) &&
-		    !json_equal(path, json_array_get(own, 1)))
-			close_real_path(la, p, json_string_value(path));
+	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
+		if (paths[i] && strcmp(paths[i], path) == 0)
+			return true;
+	return false;
+}
+
+static void
+close_unless_shared(const struct launch *la, struct landlock_policy *p, const char *path)
+{
+	char real[PATH_MAX];
+
+	if (realpath(path, real) && !is_own_environment(la, real) && !word_is(real, shared_directories))
+		close_real_path(la, p, real);
+}
+
+/* Closes a file or directory of another app: the one that it uses, and its counterparts in the linked
+ * release and in that of la, since the apps are deployed and rolled back one at a time. */
+static void
+close_in_releases(const struct launch *la, const struct launch *other, const char *configured,
+    const char *in_use, struct landlock_policy *p)
+{
+	char linked[2][PATH_MAX];
+
+	if (configured && is_own_environment(la, configured))
+		return;
+	if (*in_use && !is_own_environment(la, in_use) && !word_is(in_use, shared_directories))
+		close_real_path(la, p, in_use);
+	(void)snprintf(linked[0], PATH_MAX, "%s", in_use);
+	change_release(other, true, linked[0]);
+	if (!configured || !realpath(configured, linked[1]))
+		linked[1][0] = '\0';
+	for (size_t i = 0; i < 2; i++) {
+		close_unless_shared(la, p, linked[i]);
+		change_release(la, false, linked[i]);
+		close_unless_shared(la, p, linked[i]);
+	}
+}
+
+static void
+close_app(const struct launch *la, const struct launch *other, struct landlock_policy *p)
+{
+	const json_t *in_use = json_object_get(sandbox_state(other), "private");
+	const char *const configured[] = PRIVATE_FILES(other->app);
+
+	p->failed |= !in_use;
+	close_in_releases(la, other, other->app->directory, other->directory, p);
+	for (size_t i = 0; i < sizeof(configured) / sizeof(*configured); i++) {
+		const char *path = json_string_value(json_array_get(in_use, i));
+
+		close_in_releases(la, other, configured[i], path ? path : "", p);
 	}
 }
 
@@ -183,13 +253,9 @@ close_others(const struct loop *l, const struct launch *la, struct landlock_poli
 	if (!la->conf->labelled && realpath(la->conf->path, real) &&
 	    word_ends(dirname(real), "/etc/brood"))
 		close_real_path(la, p, real);
-	DL_FOREACH (l->launches->all, other) {
-		if (strcmp(other->app->name, la->app->name) == 0)
-			continue;
-		if (!word_is(other->directory, shared_directories))
-			close_real_path(la, p, other->directory);
-		close_private_files(la, other, p);
-	}
+	DL_FOREACH (l->launches->all, other)
+		if (strcmp(other->app->name, la->app->name) != 0)
+			close_app(la, other, p);
 }
 
 /* Unlike sandbox_allow(), this also records a path that another rule covers, so that it is not closed. A
