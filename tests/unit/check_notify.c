@@ -267,8 +267,11 @@ START_TEST(f4_descriptors_that_come_along_are_closed)
 	ck_assert_int_eq(pipe2(ends, O_CLOEXEC | O_NONBLOCK), 0);
 	before = fd_count_open();
 	for (int i = 0; i < 5; i++) {
-		send_descriptors(worker, ends[1], i ? 253 : 1);
+		if (i == 2)
+			notify_worker_identify(fd);
+		send_descriptors(worker, ends[1], i % 2 ? 253 : 1);
 		ck_assert_int_eq(notify_worker_read(fd, &m), 1);
+		ck_assert_int_eq(m.sender, i < 2 ? 0 : getpid());
 		ck_assert(m.ready);
 		ck_assert_int_eq(fd_count_open(), before);
 	}

@@ -12,21 +12,28 @@
 #include "lib/util/clock.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "broodd/core/cluster.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/offer.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/stacks.h"
 #include "broodd/worker/throttle.h"
+#include "lib/cmdline/classify.h"
+#include "lib/cmdline/unwrap.h"
 #include "lib/linux/notify.h"
+#include "lib/linux/proc.h"
+#include "lib/util/procfs.h"
 
 #define READY_DATAGRAMS_A_TURN 16
+#define WRAPPERS_MAX           16
 
 struct readiness {
 	struct throttle throttle;
 	uv_poll_t notify, line;
 	struct proc *proc;
 	int notify_fd, line_fd;
+	pid_t reporter; /* the process whose READY=1 counted; 0 = none */
 	bool line_has_data; /* data came on fd:N, but no newline yet */
 	bool closed;
 };
@@ -51,9 +58,44 @@ tell_ready(struct proc *p, enum ready_by by)
 	loop_step(p->loop, &ev);
 }
 
-static void
-take_message(struct proc *p, const struct notify_message *m)
+/* Returns true if an ancestor of the process within the worker is known to be more than a wrapper. */
+static bool
+is_started_by_app(const struct proc *p, pid_t pid)
 {
+	for (int i = 0; i < WRAPPERS_MAX && pid != p->pid; i++) {
+		enum program_kind kind;
+		char name[256];
+
+		pid = proc_parent(pid);
+		if (pid <= 1 || pid == getpid() || procfs_read(pid, "cmdline", name, sizeof(name)) <= 0)
+			return false;
+		name[strcspn(name, " ")] = '\0'; /* a title such as "npm start" */
+		kind = classify_program(name);
+		if (kind != PROGRAM_SHELL && kind != PROGRAM_WRAPPER && !follow_is_wrapper(name))
+			return true;
+	}
+	return false;
+}
+
+/* Any process may report that a starting worker is ready, because wrappers start the server as a child.
+ * But a program that a running app starts, such as a Redis of its own, speaks only for itself. */
+static void
+take_ready(struct readiness *r, pid_t sender)
+{
+	const struct worker *w = core_find_worker(r->proc->loop->core, r->proc->worker);
+
+	if (w && w->ready_us != 0 && sender > 0 && sender != r->reporter &&
+	    is_started_by_app(r->proc, sender))
+		return;
+	if (r->reporter == 0 || sender == r->proc->pid)
+		r->reporter = sender;
+	tell_ready(r->proc, READY_BY_NOTIFY);
+}
+
+static void
+take_message(struct readiness *r, const struct notify_message *m)
+{
+	struct proc *p = r->proc;
 	struct event ev = {.worker = p->worker};
 
 	if (m->stack[0])
@@ -66,7 +108,7 @@ take_message(struct proc *p, const struct notify_message *m)
 		loop_step(p->loop, &ev);
 	}
 	if (m->ready)
-		tell_ready(p, READY_BY_NOTIFY);
+		take_ready(r, m->sender);
 	if (m->has_interval) {
 		ev.kind = EVENT_INTERVAL;
 		ev.interval.us = m->interval_us;
@@ -84,7 +126,7 @@ take_message(struct proc *p, const struct notify_message *m)
 		ev.blocked.is_blocked = m->blocked_ms > 0;
 		loop_step(p->loop, &ev);
 	}
-	if (m->stopping) {
+	if (m->stopping && (m->sender == p->pid || m->sender == r->reporter)) {
 		ev.kind = EVENT_STOPPING;
 		loop_step(p->loop, &ev);
 	}
@@ -106,7 +148,7 @@ read_notify(struct readiness *r, unsigned most)
 		if (got == 0 || got == -EAGAIN)
 			return false;
 		if (got > 0)
-			take_message(r->proc, &m);
+			take_message(r, &m);
 	}
 	return true;
 }
@@ -204,6 +246,8 @@ readiness_open(struct proc *p, int notify_fd, int ready_fd)
 	r->proc = p;
 	r->notify_fd = notify_fd;
 	r->line_fd = ready_fd;
+	if (notify_fd >= 0)
+		notify_worker_identify(notify_fd);
 	(void)throttle_init(&r->throttle, &p->loop->uv, on_refilled, r); /* cannot fail */
 	err = open_poll(r, &r->notify, &r->notify_fd, on_notify);
 	if (err == 0)
@@ -249,6 +293,7 @@ readiness_save(const struct readiness *r, json_t *o)
 		return;
 	(void)json_object_set_new(o, "notify_fd", json_integer(r->notify_fd));
 	(void)json_object_set_new(o, "line_fd", json_integer(r->line_fd));
+	(void)json_object_set_new(o, "reporter", json_integer(r->reporter));
 	(void)json_object_set_new(o, "line_has_data", json_boolean(r->line_has_data));
 }
 
@@ -265,7 +310,9 @@ readiness_load(struct proc *p, const json_t *o)
 {
 	struct readiness *r = readiness_open(p, fd_in(o, "notify_fd"), fd_in(o, "line_fd"));
 
-	if (r)
-		r->line_has_data = json_is_true(json_object_get(o, "line_has_data"));
+	if (!r)
+		return NULL;
+	r->line_has_data = json_is_true(json_object_get(o, "line_has_data"));
+	r->reporter = (pid_t)json_integer_value(json_object_get(o, "reporter"));
 	return r;
 }

@@ -127,6 +127,12 @@ notify_worker_open(const char *path, uid_t uid, gid_t gid)
 	return unixsock_bind(&spec, NULL);
 }
 
+void
+notify_worker_identify(int fd)
+{
+	(void)setsockopt(fd, SOL_SOCKET, SO_PASSCRED, &(int){1}, sizeof(int)); /* else it is unknown */
+}
+
 /* The worker's words, made harmless, cut to what fits between two characters. */
 static void
 take_status(const char *bytes, size_t len, char *ret, size_t size)
@@ -203,7 +209,18 @@ take_line(const char *line, size_t len, struct notify_message *ret)
 		    take_number(value, (size_t)(line + len - value), &ret->blocked_ms);
 }
 
-/* There is no room for control data on purpose: descriptors that a worker sends along are then
+static pid_t
+find_sender(const struct msghdr *header)
+{
+	const struct cmsghdr *c = CMSG_FIRSTHDR(header);
+	struct ucred sender = {0};
+
+	if (c && c->cmsg_level == SOL_SOCKET && c->cmsg_type == SCM_CREDENTIALS)
+		memcpy(&sender, c + 1, sizeof(sender));
+	return sender.pid;
+}
+
+/* There is room only for the credentials, which come first. Descriptors that a worker sends along are
  * dropped by the kernel and never enter our table, not even for a moment in which it is full.
  * MSG_CTRUNC says that this happened and is no fault of the text. */
 int
@@ -211,14 +228,20 @@ notify_worker_read(int fd, struct notify_message *ret)
 {
 	char bytes[DATAGRAM_MAX];
 	struct iovec part = {.iov_base = bytes, .iov_len = sizeof(bytes)};
-	struct msghdr header = {.msg_iov = &part, .msg_iovlen = 1};
+	_Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct ucred))];
+	struct msghdr header = {.msg_iov = &part, .msg_iovlen = 1, .msg_control = control};
+	socklen_t size = sizeof(int);
+	int has_credentials = 0;
 	ssize_t got;
 	size_t len;
 
+	if (getsockopt(fd, SOL_SOCKET, SO_PASSCRED, &has_credentials, &size) == 0 && has_credentials)
+		header.msg_controllen = sizeof(control);
 	got = recvmsg(fd, &header, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
 	if (got < 0)
 		return errno == EAGAIN || errno == EINTR ? 0 : -errno;
 	memset(ret, 0, sizeof(*ret));
+	ret->sender = find_sender(&header);
 	len = header.msg_flags & MSG_TRUNC ? 0 : (size_t)got;
 	if (line_value(bytes, len, LOOPWATCH_ANSWER)) {
 		(void)snprintf(ret->stack, sizeof(ret->stack), "%.*s", (int)len, bytes);

@@ -1,7 +1,7 @@
 /*
  * notify: both ends of the sd_notify protocol. Towards the service manager we send; towards each
  * worker we are the service manager, with a datagram socket of its own, so that a message's
- * origin is the socket it came by and never what it says.
+ * origin is the socket it came by and the sender that the kernel names, and never what it says.
  */
 #ifndef BROOD_SYS_NOTIFY_H
 #define BROOD_SYS_NOTIFY_H
@@ -28,7 +28,11 @@ int notify_manager_reloading(void);
  * negative errno. */
 int notify_worker_open(const char *path, uid_t uid, gid_t gid);
 
+/* Has the kernel name the sender of each datagram from now on. */
+void notify_worker_identify(int fd);
+
 struct notify_message {
+	pid_t sender; /* 0 = unknown */
 	bool ready, stopping, reloading, watchdog, watchdog_trigger;
 	char status[256];		/* "" = none; escaped */
 	uint64_t extend_us;		/* EXTEND_TIMEOUT_USEC, 0 = none */
