@@ -405,3 +405,28 @@ ready = delay:1ms"
 	kill -CONT "$keeper"
 	retry_until 20 serves_pid "$worker"
 }
+
+@test "a closed port is released if the program's io_uring is idle, and kept if the ring holds it" {
+	local main=$PORT held
+
+	python3 -c 'import ctypes; exit(ctypes.CDLL(None).syscall(425, 8, ctypes.create_string_buffer(120)) < 0)' ||
+		skip "io_uring is not allowed here"
+	cat > app.py << 'END'
+import ctypes, os, runpy, socket, sys
+libc = ctypes.CDLL(None)
+ring = libc.syscall(425, 8, ctypes.create_string_buffer(120))
+with socket.create_server(("127.0.0.1", int(sys.argv.pop()))) as extra:
+    if os.path.exists("hold"):  # IORING_REGISTER_FILES
+        assert libc.syscall(427, ring, 2, ctypes.byref(ctypes.c_int(extra.fileno())), 1) == 0
+runpy.run_path(sys.argv.pop(1))
+END
+	for held in no yes; do
+		[ $held = no ] || touch hold
+		unused_port
+		app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main $PORT" "directory = $T"
+		start_master
+		retry_until 20 serves "$main"
+		if [ $held = yes ]; then addresses_are 2; else retry_until 20 addresses_are 1; fi
+		stop_master
+	done
+}

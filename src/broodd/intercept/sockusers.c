@@ -23,6 +23,26 @@ struct search {
 	int number;
 };
 
+/* An io_uring can hold a file that has no descriptor: a registered one, or that of a request in
+ * progress. libuv keeps rings that have neither. A ring that is locked lists nothing. */
+static bool
+is_idle_ring(pid_t pid, int fd)
+{
+	bool has_no_files = false, has_no_requests = false, is_in_list = false;
+	struct procfs info;
+
+	(void)procfs_open_fdinfo(&info, pid, fd); /* then it is empty */
+	for (const char *line; (line = procfs_next_line(&info));) {
+		has_no_files |= strcmp(line, "UserFiles:\t0") == 0;
+		if (is_in_list && *line == ' ')
+			has_no_requests = false;
+		is_in_list = strcmp(line, "PollList:") == 0;
+		has_no_requests |= is_in_list;
+	}
+	procfs_close(&info);
+	return has_no_files && has_no_requests;
+}
+
 static int
 search_process(struct search *s, pid_t pid)
 {
@@ -37,8 +57,8 @@ search_process(struct search *s, pid_t pid)
 
 		if (error < 0 && error != -ENOENT)
 			r = error;
-		/* io_uring can hold a file that has no descriptor. */
-		else if (++s->entries > ENTRIES_MAX || strcmp(link, "anon_inode:[io_uring]") == 0)
+		else if (++s->entries > ENTRIES_MAX ||
+		         (strcmp(link, "anon_inode:[io_uring]") == 0 && !is_idle_ring(pid, fd)))
 			r = -E2BIG;
 		else
 			r = s->inode != 0 && procfs_socket_inode(link) == s->inode;
