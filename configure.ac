@@ -33,7 +33,7 @@ BROOD_WARNING_FLAGS
 BROOD_HARDENING_FLAGS
 
 # Libraries.  Each error names the Debian package that helps.
-BROOD_NEED_MODULE([UV],[libuv >= 1.44],[libuv1-dev])
+BROOD_NEED_MODULE([UV],[libuv >= 1.43],[libuv1-dev])
 BROOD_NEED_MODULE([JANSSON],[jansson >= 2.13],[libjansson-dev])
 BROOD_NEED_MODULE([INIH],[inih],[libinih-dev])
 AC_CHECK_HEADER([uthash.h],[],[AC_MSG_ERROR([uthash.h not found: install uthash-dev])])
