@@ -21,8 +21,11 @@
 #include "lib/spawn/cgroup.h"
 #include "lib/spawn/spawn.h"
 #include "lib/util/mem.h"
+#include "lib/util/units.h"
 
 #define STOP_UNIT "brood-shutdown.service"
+
+#define STOP_LIMIT_MARGIN_S 30
 
 /* How long to wait for a user's manager that lingering has just started. */
 #define MANAGER_TRIES   100
@@ -187,7 +190,46 @@ systemd_check_boot(void)
 	return answer;
 }
 
+/* ---- the time to stop */
+
+uint64_t
+systemd_get_stop_limit_ms(void)
+{
+	char unit[32], span[64] = "";
+	const char *const argv[] = {
+	    "systemctl", "show", "--property=TimeoutStopUSec", "--value", unit, NULL};
+	struct str said = {0};
+	uint64_t ms;
+	size_t len = 0;
+
+	(void)snprintf(unit, sizeof(unit), "user@%u.service", (unsigned)geteuid());
+	if (geteuid() != 0 && run_program(&said, argv) == 0)
+		for (const char *c = str_text(&said); *c && len + 1 < sizeof(span); c++)
+			if (*c != ' ' && *c != '\n') /* as in "1min 30s" */
+				span[len++] = *c;
+	str_free(&said);
+	return units_parse_duration_ms(span, &ms) == 0 && ms > 0 ? ms : UINT64_MAX;
+}
+
+/* Drop-ins apply in the order of their names, and Ubuntu's timeout.conf would win over the
+ * override.conf of `systemctl edit`. */
+void
+systemd_add_stop_limit_remedy(struct str *out, uint64_t stop_ms)
+{
+	str_addf(out,
+	    "have an administrator put the lines [Service] and TimeoutStopSec=%llu in "
+	    "/etc/systemd/system/user@%u.service.d/zz-brood.conf, and run `systemctl daemon-reload`",
+	    (unsigned long long)stop_ms / 1000 + STOP_LIMIT_MARGIN_S, (unsigned)geteuid());
+}
+
 /* ---- scopes */
+
+/* Each is below the slice that systemd would choose, so that the limits of that one still apply. */
+const char *
+systemd_slice(void)
+{
+	return geteuid() == 0 ? "system-brood.slice" : "app-brood.slice";
+}
 
 /* A service of the user's own may rely on the master staying in it, as Type=forking does. */
 static bool
@@ -239,8 +281,9 @@ add_scope_command(struct words *w)
 	(void)!getrandom(&id, sizeof(id), 0);
 	(void)snprintf(unit, sizeof(unit), "--unit=" CGROUP_SCOPE_PREFIX "%08x.scope", id);
 	add_systemd_run(w,
-	    (const char *const[]){"--scope", unit, "--description=brood master", "-pDelegate=yes",
-	        "-pTasksMax=infinity", ("-pBefore=" STOP_UNIT " " SYSTEMD_BOOT_UNIT), "--", NULL});
+	    (const char *const[]){"--scope", unit, "--slice", systemd_slice(),
+	        "--description=brood master", "-pDelegate=yes", "-pTasksMax=infinity",
+	        ("-pBefore=" STOP_UNIT " " SYSTEMD_BOOT_UNIT), "--", NULL});
 }
 
 /* Makes sure that the service which stops all masters at shutdown is active. brood bounds each

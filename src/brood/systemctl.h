@@ -6,6 +6,7 @@
 #define BROOD_CLI_SYSTEMCTL_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -34,6 +35,15 @@ enum systemd_boot { SYSTEMD_BOOT_OK, SYSTEMD_BOOT_NO_UNIT, SYSTEMD_BOOT_NO_LINGE
 /* Returns whether enabled instances will start at boot. Without systemd there is nothing to check,
  * and the result is SYSTEMD_BOOT_OK. Only the first call asks. */
 enum systemd_boot systemd_check_boot(void);
+
+/* Returns how long the user's manager may take to stop at shutdown, after which systemd kills all that
+ * runs under it. Returns UINT64_MAX for root, and if there is no limit or it is unknown. */
+uint64_t systemd_get_stop_limit_ms(void);
+/* Appends how an administrator raises that limit, so that apps have stop_ms to stop. */
+void systemd_add_stop_limit_remedy(struct str *out, uint64_t stop_ms);
+
+/* Returns the slice of SYSTEMD_BOOT_UNIT and of the masters' scopes. Limits for all apps belong there. */
+const char *systemd_slice(void);
 
 /* Fills the empty ret with the words that go before argv to run a master in a scope of its own,
  * with a delegated cgroup. Leaves it empty where no scope is wanted or possible. Appends to note

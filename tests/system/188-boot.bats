@@ -2,6 +2,7 @@
 # systemctl is a script here; no test touches the machine's units.
 
 load ../lib/common
+load ../lib/sandbox
 
 setup() {
 	common_setup
@@ -130,6 +131,26 @@ files_have_color() {
 	sed -i 's/${SHADE}/red/' shop.conf
 	brood enable
 	grep -qx TimeoutStopSec=4200 "$UNITS/brood.service"
+	grep -Eqx 'Slice=(system|app)-brood.slice' "$UNITS/brood.service"
+}
+
+@test "enable and doctor warn if a user's manager has less time to stop than the apps" {
+	cat > bin/systemctl << END
+#!/bin/sh
+case \$* in *TimeoutStopUSec*user@*) cat $T/limit ;; *) echo $T/units/systemd/user ;; esac
+END
+	echo '1min 30s' > limit
+	be_ordinary
+	brood start -a web -l none --set ready=delay:1ms --set stop_timeout=2m -- sleep 600
+	run -0 brood enable
+	[[ $output == *"kills your apps after 90s"*TimeoutStopSec=150*zz-brood.conf* ]]
+	run brood doctor --json
+	jq -e '.checks[] | select(.name == "shutdown") | .remedy | test("TimeoutStopSec=150")' <<< "$output"
+	for limit in 2min infinity; do
+		echo $limit > limit
+		run -0 brood enable
+		[[ $output != *TimeoutStopSec* && $(brood doctor) != *TimeoutStopSec* ]]
+	done
 }
 
 @test "enable saves an instance of brood run when it is named" {

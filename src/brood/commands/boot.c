@@ -16,6 +16,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/replace.h"
+#include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/resolve.h"
@@ -35,7 +36,6 @@
 /* brood bounds each stop itself, so systemd's limit is only a backstop. The margin covers a
  * stop_timeout that is raised after `brood enable`. */
 #define STOP_MARGIN_S 600
-#define USER_STOP_MS  120000 /* TimeoutStopSec of user@.service */
 
 /* Finds where the service manager reads the units of its administrator: /etc/systemd/system, or
  * $XDG_CONFIG_HOME/systemd/user as the manager knows it. Appends the unit's path to ret. Returns 0;
@@ -125,6 +125,8 @@ add_unit(struct str *out, const struct boot_needs *needs)
 	for (size_t i = 0; i < needs->mounts.len; i++)
 		add_mount_order(out, needs->mounts.items[i]);
 	str_add(out, "\n[Service]\nType=oneshot\nRemainAfterExit=yes\n");
+	str_addf(out, "# The apps run in scopes of their own: set limits on the slice.\nSlice=%s\n",
+	    systemd_slice());
 	/* The manager need not have the variables of the shell. */
 	add_environment(out, "BROOD_STATE_DIR", state);
 	add_environment(out, "PATH", getenv("PATH"));
@@ -409,6 +411,22 @@ are_enabled_running(const struct cli *cli)
 	return all;
 }
 
+static void
+warn_of_stop_limit(const struct cli *cli, uint64_t stop_ms)
+{
+	uint64_t limit_ms = systemd_get_stop_limit_ms();
+	struct str remedy = {0};
+	char limit[32];
+
+	if (stop_ms <= limit_ms)
+		return;
+	units_format_duration_ms(limit_ms, limit, sizeof(limit));
+	systemd_add_stop_limit_remedy(&remedy, stop_ms);
+	cli_hint(cli, "warning: at shutdown, systemd kills your apps after %s, before stop_timeout; %s",
+	    limit, str_text(&remedy));
+	str_free(&remedy);
+}
+
 static int
 add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs *needs)
 {
@@ -419,6 +437,7 @@ add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs 
 		cli_hint(cli, "run `brood start --all` from your own unit instead");
 		return CLI_FAILED;
 	}
+	warn_of_stop_limit(cli, needs->stop_ms);
 	code = write_unit(cli, unit, needs);
 	if (code == CLI_OK)
 		code = tell_systemd(cli, "daemon-reload", NULL);
@@ -435,8 +454,6 @@ add_to_systemd(const struct cli *cli, const char *unit, const struct boot_needs 
 		term_put(stdout, unit);
 		printf(" and enabled it in systemd\n");
 	}
-	if (geteuid() != 0 && needs->stop_ms > USER_STOP_MS)
-		cli_hint(cli, "warning: at shutdown, user@.service cuts stop_timeout short at 2m");
 	return CLI_OK;
 }
 

@@ -31,6 +31,7 @@
 #include "brood/commands/features.h"
 #include "brood/commands/bootcheck.h"
 #include "brood/start/saved.h"
+#include "brood/start/served.h"
 #include "brood/systemctl.h"
 #include "lib/rundir/rundir.h"
 #include "lib/util/procfs.h"
@@ -477,6 +478,32 @@ look_at_unit(struct doctor *d)
 }
 
 static void
+look_at_stop_limit(struct doctor *d, const struct saved_list *l)
+{
+	uint64_t limit_ms = l->len > 0 ? systemd_get_stop_limit_ms() : UINT64_MAX;
+	struct boot_needs needs = {0};
+	struct str remedy = {0};
+	char limit[32];
+
+	for (size_t i = 0; i < l->len && limit_ms != UINT64_MAX; i++) {
+		struct boot_report report = {0};
+
+		if (l->items[i].enabled || saved_is_served(d->cli, &l->items[i]))
+			bootcheck_run(d->cli, &l->items[i], &needs, &report);
+		bootcheck_report_done(&report);
+	}
+	words_free(&needs.mounts);
+	if (needs.stop_ms <= limit_ms)
+		return;
+	units_format_duration_ms(limit_ms, limit, sizeof(limit));
+	systemd_add_stop_limit_remedy(&remedy, needs.stop_ms);
+	advise(add(d, PART_CONFIGURATION, "shutdown", VERDICT_LIMITED,
+	           "user@.service allows %s to stop, which is less than stop_timeout", limit),
+	    false, "a reboot kills apps that are still finishing their work", str_text(&remedy));
+	str_free(&remedy);
+}
+
+static void
 look_at_boot(struct doctor *d)
 {
 	struct failure ignored = {0};
@@ -497,6 +524,7 @@ look_at_boot(struct doctor *d)
 	}
 	if (is_any_enabled)
 		look_at_unit(d);
+	look_at_stop_limit(d, &l);
 	saved_list_done(&l);
 	failure_done(&ignored);
 }

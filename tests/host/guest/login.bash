@@ -7,7 +7,7 @@ starts_and_enables() {
 	login "$1" "brood start -a web -n 1 --set max_cpu=80% --set max_memory_hard=200M -- python3 /srv/web.py \
 		${port_of[$1]} && brood enable && brood ls --json" > /run/output
 	grep -q '"boot": true' /run/output
-	[[ $(cgroup_of "$(get "${port_of[$1]}")") == */brood-*.scope/web@web@* ]]
+	[[ $(cgroup_of "$(get "${port_of[$1]}")") == *-brood.slice/brood-*.scope/web@web@* ]]
 }
 
 # Debian 13 also lists the user's manager as a session.
