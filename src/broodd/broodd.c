@@ -16,7 +16,6 @@
 #include <unistd.h>
 
 #include "lib/util/cwd.h"
-#include "lib/proto/jsonparse.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/heap.h"
@@ -769,7 +768,6 @@ main(int argc, char **argv)
 	/* Before anything is opened, or a socket may land where a terminal was expected (X6). */
 	if (fd_ensure_standard() < 0)
 		return EXIT_SYSTEM;
-	jsonparse_init();
 	if (argc < 1)
 		return broodd_main(1, no_argv);
 	proc_title_init(argc, argv);

@@ -5,6 +5,7 @@
 
 #include "lib/util/jsonwrite.h"
 #include "lib/util/str.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/jsontext.h"
 
 static bool
@@ -93,6 +94,49 @@ START_TEST(strings_are_quoted)
 }
 END_TEST
 
+/* An abandoned parse leaks, so its memory is static. Requests above 64 bytes fail. */
+static void *
+allocate_little(size_t size)
+{
+	static _Alignas(16) char arena[16][64];
+	static size_t used;
+
+	return size <= sizeof(*arena) && used < 16 ? arena[used++] : NULL;
+}
+
+static void
+free_nothing(void *p)
+{
+	(void)p;
+}
+
+START_TEST(a_parse_ends_when_the_programs_own_allocator_fails)
+{
+	char text[1024];
+	json_error_t error;
+
+	memset(text, 'a', sizeof(text));
+	text[0] = text[sizeof(text) - 1] = '"';
+	json_set_alloc_funcs(allocate_little, free_nothing);
+	jsonparse_init();
+	jsonparse_init();
+	ck_assert_ptr_null(jsonparse(text, sizeof(text), JSON_DECODE_ANY, &error));
+	ck_assert_str_eq(error.text, "out of memory");
+	ck_assert_ptr_null(json_stringn(text, sizeof(text)));
+	ck_assert_str_eq(json_string_value(json_string("small")), "small");
+	json_set_alloc_funcs(malloc, free);
+}
+END_TEST
+
+START_TEST(the_allocator_is_wrapped_from_the_start)
+{
+	json_malloc_t allocate;
+
+	json_get_alloc_funcs(&allocate, NULL);
+	ck_assert(allocate != malloc);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -106,6 +150,8 @@ main(void)
 	tcase_add_test(tc, depth_has_a_limit);
 	tcase_add_test(tc, outermost_members_are_found);
 	tcase_add_test(tc, strings_are_quoted);
+	tcase_add_test(tc, the_allocator_is_wrapped_from_the_start);
+	tcase_add_test(tc, a_parse_ends_when_the_programs_own_allocator_fails);
 	srunner_run_all(sr, CK_ENV);
 	failed = srunner_ntests_failed(sr);
 	srunner_free(sr);

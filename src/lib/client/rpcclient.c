@@ -18,6 +18,7 @@
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/proto/frame.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/msg.h"
 
 /* The master is trusted more than a worker, but a wrong program behind the socket is not. */
@@ -67,7 +68,7 @@ static bool
 on_frame(void *arg, enum frame_kind kind, const char *data, size_t len)
 {
 	struct client *c = arg;
-	json_t *v = kind == FRAME_LINE ? json_loadb(data, len, JSON_REJECT_DUPLICATES, NULL) : NULL;
+	json_t *v = kind == FRAME_LINE ? jsonparse(data, len, JSON_REJECT_DUPLICATES, NULL) : NULL;
 	const char *method;
 
 	if (!json_is_object(v)) {

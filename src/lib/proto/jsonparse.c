@@ -4,24 +4,43 @@
 #include "lib/proto/jsonparse.h"
 
 #include <setjmp.h>
-#include <stdlib.h>
 
 static _Thread_local jmp_buf *current_parse;
+static json_malloc_t wrapped_malloc;
 
 static void *
 allocate(size_t size)
 {
-	void *p = malloc(size);
+	void *p = wrapped_malloc(size);
 
 	if (!p && current_parse)
 		longjmp(*current_parse, 1);
 	return p;
 }
 
-void
+__attribute__((constructor)) void
 jsonparse_init(void)
 {
-	json_set_alloc_funcs(allocate, free);
+	json_malloc_t current_malloc;
+	json_free_t current_free;
+
+	json_get_alloc_funcs(&current_malloc, &current_free);
+	if (current_malloc == allocate)
+		return;
+	wrapped_malloc = current_malloc;
+	json_set_alloc_funcs(allocate, current_free);
+}
+
+/* Jansson may outlive a libbrood that was loaded with dlopen(). */
+__attribute__((destructor)) static void
+unwrap_allocator(void)
+{
+	json_malloc_t current_malloc;
+	json_free_t current_free;
+
+	json_get_alloc_funcs(&current_malloc, &current_free);
+	if (current_malloc == allocate)
+		json_set_alloc_funcs(wrapped_malloc, current_free);
 }
 
 json_t *

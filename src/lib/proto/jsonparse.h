@@ -10,11 +10,12 @@
 #include <jansson.h>
 #include <stddef.h>
 
-/* Sets Jansson's allocator for the whole process, so a library must not call this. */
+/* Wraps Jansson's current allocator, which works as before outside jsonparse(). This runs when the
+ * program or library is loaded; call it again after json_set_alloc_funcs(). */
 void jsonparse_init(void);
 
-/* Works like json_loadb(); error may be NULL. After jsonparse_init(), it returns NULL if memory runs
- * out. The values parsed up to that point are then leaked. */
+/* Works like json_loadb(); error may be NULL. It returns NULL if memory runs out. The values parsed
+ * up to that point are then leaked. */
 json_t *jsonparse(const char *text, size_t len, size_t flags, json_error_t *error);
 
 #endif

@@ -9,6 +9,7 @@
 #include <string.h>
 
 #include "lib/proto/frame.h"
+#include "lib/proto/jsonparse.h"
 #include "worker/orders.h"
 #include "worker/sdnotify.h"
 #include "worker/self.h"
@@ -49,7 +50,7 @@ brood_worker_send(struct brood_worker *w, const char *to, const char *json)
 		to = w->app != NULL ? w->app : "";
 	if (*to == '\0' || strlen(to) > TO_MAX)
 		return -EINVAL;
-	data = json_loads(json, JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
+	data = jsonparse(json, strlen(json), JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, NULL);
 	if (data == NULL)
 		return -EINVAL;
 	return say(w, json_pack("{s:s, s:s, s:o}", "brood", "send", "to", to, "data", data));

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "lib/proto/frame.h"
+#include "lib/proto/jsonparse.h"
 
 /* Times and ids beyond are no times and ids. */
 #define NUMBER_MAX (INT64_C(1) << 53)
@@ -111,7 +112,7 @@ control_read(const char *frame, size_t len, struct control *ret)
 	*ret = (struct control){.deadline_ms = -1, .id = -1, .from = "", .listener = ""};
 	if (frame_json_depth(frame, len, CONTROL_DEPTH_MAX) > CONTROL_DEPTH_MAX)
 		return;
-	ret->root = json_loadb(frame, len, JSON_REJECT_DUPLICATES, NULL);
+	ret->root = jsonparse(frame, len, JSON_REJECT_DUPLICATES, NULL);
 	ret->kind = kind_of(ret->root);
 	read_members(ret);
 }

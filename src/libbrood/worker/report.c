@@ -15,6 +15,7 @@
 #include "lib/util/str.h"
 #include "runtime/phases.h"
 #include "worker/self.h"
+#include "lib/proto/jsonparse.h"
 
 #define BEAT_MS        1000
 #define METRICS_MS     100
@@ -142,7 +143,7 @@ labels_are_right(json_t *labels)
 static int
 read_labels(const char *given, char **ret_labels)
 {
-	json_t *labels = json_loads(given, JSON_REJECT_DUPLICATES, NULL);
+	json_t *labels = jsonparse(given, strlen(given), JSON_REJECT_DUPLICATES, NULL);
 	char *text = labels_are_right(labels) ? json_dumps(labels, JSON_COMPACT) : NULL;
 
 	json_decref(labels);
