@@ -285,7 +285,9 @@ choose_addresses(void)
 static void
 say_addresses(const struct hello *h)
 {
-	for (size_t i = 0; i < n_addresses && getenv("LISTEN_FDS") == NULL; i++) {
+	bool is_given = getenv("LISTEN_FDS") != NULL || getenv("BROOD_DISPATCH") != NULL;
+
+	for (size_t i = 0; i < n_addresses && !is_given; i++) {
 		const char *a = addresses[i], *colon = strrchr(a, ':');
 		bool is_unix = strncmp(a, "unix:", 5) == 0;
 

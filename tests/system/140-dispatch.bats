@@ -103,7 +103,7 @@ end_load() {
 	web 1
 	run -0 get /env
 	# the channel, and this connection
-	[ "$output" = "LISTEN_FDS=0 LISTEN_FDNAMES= PORT=$PORT sockets=2" ]
+	[ "$output" = "LISTEN_FDS=None LISTEN_FDNAMES=None PORT=$PORT sockets=2" ]
 	before=$(fd_count "$MASTER")
 	ask 50
 	retry_until 20 fds_at_most "$MASTER" "$before"

@@ -237,3 +237,69 @@ END
 	grep -qx 'workers = 1' <<< "$output"
 	grep -qx 'handover = after' <<< "$output"
 }
+
+@test "an app without a socket gets no LISTEN_ variables, and PWD names its directory" {
+	mkdir elsewhere
+	NAME=web
+	brood start -a web -l none --set directory=elsewhere --set ready=delay:1ms -- sleep 600
+	pid=$(pids)
+	retry_until 20 grep -q BROOD_APP "/proc/$pid/environ"
+	[ "$(grep -zE '^(LISTEN_|BROOD_PID|PWD)' "/proc/$pid/environ" | sort -z | xargs -0)" = \
+		"BROOD_PID=$pid PWD=$T/elsewhere" ]
+	ctl shutdown
+}
+
+@test "a worker of another user can open /dev/stdout" {
+	need_root
+	open_to_all
+	write_conf << END
+[app:web]
+command = sh -c 'echo "by its" name > /dev/stdout; exec sleep 600'
+user = nobody
+workers = 1
+ready = delay:1ms
+END
+	start_master
+	log_has 'by its name'
+}
+
+has_status() {
+	ctl describe web --json | grep -qF "$1"
+}
+
+@test "the server behind a wrapper may say that it is stopping, and a program that it starts may not" {
+	need python3
+	cat > app.py << 'END'
+import os, signal, socket
+def notify(text):
+    socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM).sendto(text, os.environ["NOTIFY_SOCKET"])
+signal.pthread_sigmask(signal.SIG_BLOCK, {signal.SIGUSR1})
+print(os.getpid(), file=open("server", "w"), flush=True)
+notify(b"READY=1")
+signal.sigwait({signal.SIGUSR1})
+if os.fork() == 0:
+    for text in b"READY=1", b"STOPPING=1", b"STATUS=the child is done":
+        notify(text)
+    os._exit(0)
+signal.sigwait({signal.SIGUSR1})
+notify(b"STOPPING=1")
+signal.pause()
+END
+	write_conf << END
+[app:web]
+command = sh -c 'python3 $T/app.py; echo ended'
+directory = $T
+workers = 1
+ready = notify
+stop_timeout = 1s
+END
+	start_master
+	before=$(pids) server=$(cat server)
+	ctl upgrade
+	kill -USR1 "$server"
+	retry_until 20 has_status 'the child is done'
+	[ "$(pids)" = "$before" ]
+	kill -USR1 "$server"
+	log_has 'draining on its own'
+	expect_in_log .
+}

@@ -30,7 +30,7 @@
 #define INSPECT_ROUNDS 8 /* most ports that are tried for one worker's inspector */
 #define PID_ROOM    11 /* digits of a pid and the terminator */
 #define MESSAGE_MAX_DEFAULT 65536 /* what a worker without BROOD_MESSAGE_MAX goes by */
-#define WORKER_VARS 27 /* variables that tell workers of a generation apart */
+#define WORKER_VARS 28 /* variables that tell workers of a generation apart */
 
 void
 scratch_reset(struct scratch *s)
@@ -199,7 +199,10 @@ add_listener_vars(struct scratch *s, const struct launch *la, struct spawn_spec 
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (launch_is_inherited(la, i))
 			str_addf(&names, "%s%s", n++ > 0 ? ":" : "", la->listen[i]->name);
-	if (la->plan.listen_fds) {
+	/* sd_listen_fds(3) fails on LISTEN_FDS=0, and some programs take LISTEN_PID alone to mean a socket. */
+	if (la->plan.listen_fds && n == 0) {
+		spec->listen_pid = add_pid_var(s, "BROOD_PID");
+	} else if (la->plan.listen_fds) {
 		spec->listen_pid = add_pid_var(s, "LISTEN_PID");
 		add_var(s, 0, "LISTEN_FDS=%zu", n);
 		add_var(s, 0, "LISTEN_FDNAMES=%s", str_text(&names));
@@ -443,6 +446,17 @@ add_app_vars(struct scratch *s, const struct launch *la, unsigned generation)
 	add_var(s, 0, "BROOD_GENERATION=%u", generation);
 }
 
+/* A PWD from the caller's shell, or one through a link that has moved, would name another directory. */
+static void
+correct_pwd(struct scratch *s, const struct launch *la)
+{
+	const char *pwd = environment_get(&la->env, "PWD");
+	char real[PATH_MAX];
+
+	if (pwd && !find_own(s, "PWD=") && !(realpath(pwd, real) && strcmp(real, la->directory) == 0))
+		add_var(s, 0, "PWD=%s", la->directory);
+}
+
 /* Prepares the sandbox, if there is one. A TMPDIR that the sandbox does not let the app write to is
  * replaced by its private one. */
 static int
@@ -660,6 +674,7 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 		return r;
 	add_expanded_vars(s, la, w->slot, w->generation);
 	add_tmpdir_options(s, la);
+	correct_pwd(s, la);
 	r = add_inspect(s, la, w);
 	if (r < 0)
 		return r;
@@ -717,6 +732,7 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 		return r;
 	add_expanded_vars(s, la, w->slot, w->generation);
 	add_tmpdir_options(s, la);
+	correct_pwd(s, la);
 	r = fill_envp(s, la);
 	if (r < 0)
 		return r;

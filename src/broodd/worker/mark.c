@@ -117,7 +117,9 @@ read_environment(const struct loop *l, pid_t pid, struct mark *ret)
 	}
 	socket = proc_environ_find(bytes, len, "NOTIFY_SOCKET");
 	app = proc_environ_find(bytes, len, "BROOD_APP");
-	worker = proc_environ_find(bytes, len, "LISTEN_PID");
+	worker = proc_environ_find(bytes, len, "BROOD_PID");
+	if (!worker)
+		worker = proc_environ_find(bytes, len, "LISTEN_PID");
 	(void)snprintf(ret->app, sizeof(ret->app), "%s", app ? app : "");
 	if (worker && units_parse_uint(worker, INT32_MAX, &number) == 0)
 		ret->pid = (pid_t)number;

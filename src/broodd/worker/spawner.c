@@ -91,12 +91,14 @@ make_channel(int fds[2])
 }
 
 static int
-open_output(const struct conf_app *conf, struct ends *x, const char **ret_what)
+open_output(const struct launch *la, struct ends *x, const char **ret_what)
 {
+	uid_t uid;
+	gid_t gid;
 	int r;
 
 	*ret_what = "pipe";
-	switch (conf->log) {
+	switch (launch_conf(la)->log) {
 	case LOG_TO_PASS:
 		x->worker_out = STDOUT_FILENO;
 		x->worker_err = STDERR_FILENO;
@@ -112,6 +114,11 @@ open_output(const struct conf_app *conf, struct ends *x, const char **ret_what)
 	r = make_pipe(x->out);
 	if (r == 0)
 		r = make_pipe(x->err);
+	/* Only the owner of a pipe can open /dev/stdout. Without CAP_CHOWN, the descriptors still work. */
+	if (r == 0 && launch_user(la, &uid, &gid)) {
+		(void)!fchown(x->out[1], uid, gid);
+		(void)!fchown(x->err[1], uid, gid);
+	}
 	x->worker_out = x->out[1];
 	x->worker_err = x->err[1];
 	return r;
@@ -256,7 +263,7 @@ open_ends(struct loop *l, struct proc *p, const struct start_request *q, struct 
     const char **ret_what)
 {
 	const struct conf_app *conf = launch_conf(q->launch);
-	int r = open_output(conf, x, ret_what);
+	int r = open_output(q->launch, x, ret_what);
 
 	if (r < 0)
 		return r;

@@ -80,7 +80,7 @@ foreign_drop_variables(void)
 {
 	static const char *const of_worker[] = {"BROOD_CHANNEL_FD", "BROOD_BIND", "BROOD_APP",
 	    "NOTIFY_SOCKET", "WATCHDOG_USEC", "WATCHDOG_PID", "LISTEN_FDS", "LISTEN_PID",
-	    "LISTEN_FDNAMES"};
+	    "LISTEN_FDNAMES", "BROOD_PID"};
 	char **kept;
 
 	if (getenv("BROOD_CHANNEL_FD"))

@@ -59,7 +59,7 @@ struct spawn_spec {
 	const char *path;		/* program, absolute or with a slash */
 	char *const *argv;
 	char *const *envp;
-	/* Each points into envp, behind "LISTEN_PID=" or "WATCHDOG_PID=", with 11 bytes of room: the
+	/* Each points into envp, behind a name such as "LISTEN_PID=", with 11 bytes of room: the
 	 * child writes its own pid there. Or NULL. */
 	char *listen_pid, *watchdog_pid;
 	const char *directory;		/* NULL = stay */

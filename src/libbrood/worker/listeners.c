@@ -72,6 +72,8 @@ listeners_are_ours(void)
 	const char *text = getenv("LISTEN_PID");
 	uint64_t pid;
 
+	if (text == NULL)
+		text = getenv("BROOD_PID");
 	return text == NULL ||
 	       (units_parse_uint(text, 1 << 30, &pid) == 0 && pid == (uint64_t)getpid());
 }

@@ -26,7 +26,7 @@ struct listener_set {
 	struct listener at[LISTENERS_MAX];
 };
 
-/* Whether LISTEN_PID leaves the environment's descriptors to this process. */
+/* Whether LISTEN_PID, or else BROOD_PID, leaves the environment's descriptors to this process. */
 bool listeners_are_ours(void);
 /* How many descriptors LISTEN_FDS hands over to this process, or -EINVAL. */
 int listeners_given(void);
