@@ -273,3 +273,30 @@ END
 	ctl shutdown
 	expect_in_log .
 }
+
+# The request outlasts the three seconds after which a server that drains would get its signal.
+@test "uWSGI, which kills its workers on the stop signal, finishes a long request first" {
+	plain_build_only
+	need uwsgi
+	cat > shop.py << 'END'
+import os, time
+def application(environ, start_response):
+    open("begun", "w").close()
+    while not os.path.exists("reloaded"):
+        time.sleep(0.02)
+    time.sleep(6)
+    start_response("200 OK", [])
+    return [b"done"]
+END
+	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set stop_timeout=10m -- \
+		uwsgi --plugin python3 --master --wsgi-file shop.py --http-socket "$T/app.sock"
+	curl -sSf -m 200 --unix-socket app.sock http://localhost/ > answer 3>&- &
+	client=$!
+	PIDS+=("$client")
+	retry_until 20 test -e begun
+	ctl reload
+	touch reloaded
+	wait "$client"
+	[ "$(cat answer)" = "done" ]
+	ctl shutdown
+}

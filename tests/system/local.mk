@@ -88,6 +88,7 @@ long_plain_system_tests = \
 	tests/system/170-bind.bats \
 	tests/system/085-errors.bats \
 	tests/system/190-recipes-python.bats \
+	tests/system/219-own-address.bats \
 	tests/system/164-node-spares.bats \
 	tests/system/200-recipe-express.bats \
 	tests/system/241-sandbox-apps.bats \

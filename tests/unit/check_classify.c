@@ -2,11 +2,14 @@
  * The command classifier: wrappers, runtime, script and well-known server.
  */
 #include <check.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/known.h"
+#include "lib/cmdline/ownaddress.h"
 #include "lib/cmdline/runtimes.h"
 #include "lib/util/quote.h"
 
@@ -94,6 +97,64 @@ START_TEST(runtimes_are_found_behind_wrappers)
 }
 END_TEST
 
+static const struct {
+	const char *line, *env, *file, *text, *ending;
+	bool has_address;
+} addresses[] = {
+    {.line = "./server --bind :9"},
+    {.line = "python3 manage.py pgbouncer"},
+    {.line = "sh -c 'exec pgbouncer $FILE'", .has_address = true},
+    {.line = "gunicorn --backlog 9 shop"},
+    {.line = "gunicorn -b fd://3 shop"},
+    {.line = "python3 -b -m gunicorn shop"},
+    {.line = "python3 /usr/bin/gunicorn -b:9 shop", .has_address = true},
+    {.line = "gunicorn shop", .env = "PORT=8080"},
+    {.line = "gunicorn shop", .env = "PORT=9", .has_address = true},
+    {.line = "gunicorn shop", .env = "'GUNICORN_CMD_ARGS=-w 2 --bind=:9'", .has_address = true},
+    {.line = "gunicorn shop", .file = "gunicorn.conf.py", .text = "x = 1\nbind=':9'",
+        .has_address = true},
+    {.line = "gunicorn shop", .file = "gunicorn.conf.py", .text = "bind_host = 1\nif x:\n  bind = ':9'\n",
+        },
+    {.line = "gunicorn -c a.py shop", .file = "gunicorn.conf.py", .text = "bind = ':9'"},
+    {.line = "gunicorn -c file:a.py shop", .file = "a.py", .text = "bind = ':9'",
+        .has_address = true},
+    {.line = "bundle exec unicorn -p 9", .has_address = true},
+    {.line = "unicorn -c u.rb", .env = "PORT=9", .file = "u.rb", .text = "# listen 9\n"},
+    {.line = "unicorn -c u.rb", .file = "u.rb", .text = "listen(9)\n", .has_address = true},
+    {.line = "uwsgi --protocol http --stats :9 --chmod-socket=660"},
+    {.line = "uwsgi --http-socket fd://3"},
+    {.line = "uwsgi", .env = "UWSGI_FASTCGI_SOCKET=:9", .has_address = true},
+    {.line = "uwsgi a.ini", .file = "a.ini", .text = "[uwsgi]\nhttp = :9\n", .has_address = true},
+    {.line = "uwsgi", .env = "UWSGI_YAML=a.yml", .file = "a.yml",
+        .text = "uwsgi:\n  socket: :9\n", .has_address = true},
+    {.line = "uwsgi --xml=a.xml", .file = "a.xml", .text = "  <socket>:80</socket>",
+        .ending = ":80", .has_address = true},
+    {.line = "uwsgi --http-socket :8080", .ending = ":80"},
+};
+
+START_TEST(servers_have_their_own_addresses)
+{
+	char directory[] = "/tmp/brood-address.XXXXXX", path[128];
+	char **argv = split(addresses[_i].line);
+	char **env = split(addresses[_i].env ? addresses[_i].env : "A=b");
+	const struct invocation in = {argv, env, mkdtemp(directory), 8080, addresses[_i].ending};
+	bool has_address;
+	FILE *f;
+
+	(void)snprintf(
+	    path, sizeof(path), "%s/%s", directory, addresses[_i].file ? addresses[_i].file : "x");
+	ck_assert_ptr_nonnull(f = fopen(path, "we"));
+	ck_assert_int_ge(fputs(addresses[_i].text ? addresses[_i].text : "", f), 0);
+	ck_assert_int_eq(fclose(f), 0);
+	(void)ownaddress_find(&in, &has_address);
+	ck_assert_int_eq(unlink(path), 0);
+	ck_assert_int_eq(rmdir(directory), 0);
+	ck_assert_msg(has_address == addresses[_i].has_address, "%s", addresses[_i].line);
+	free(argv);
+	free(env);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -105,6 +166,8 @@ main(void)
 	tcase_add_loop_test(t, commands_are_classified, 0, sizeof(commands) / sizeof(*commands));
 	tcase_add_loop_test(
 	    t, runtimes_are_found_behind_wrappers, 0, sizeof(launches) / sizeof(*launches));
+	tcase_add_loop_test(
+	    t, servers_have_their_own_addresses, 0, sizeof(addresses) / sizeof(*addresses));
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);
 	srunner_run_all(runner, CK_ENV);

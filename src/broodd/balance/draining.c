@@ -17,6 +17,7 @@
 #include "broodd/balance/draining.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <string.h>
 #include <utlist.h>
 
@@ -30,6 +31,7 @@
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
+#include "lib/cmdline/known.h"
 #include "lib/reuseport/conns.h"
 #include "lib/linux/freeze.h"
 #include "lib/linux/proc.h"
@@ -346,14 +348,25 @@ is_drained(struct watch *x, int busy)
 	       wrapped_is_drained(&x->wrapped);
 }
 
-/* A program that handles its stop signal usually stops accepting and finishes its requests, so it
- * gets the signal soon even if it is never without a connection. */
+/* Returns true if the program should get its signal soon, even if it is never without a connection. A
+ * handler is no evidence that it finishes its requests: those of Go, uWSGI and Unicorn do not. A server
+ * of which only one may run needs the time to save its data; see step_quiet() in core/leave.c. */
+static bool
+is_signaled_early(const struct watch *x, const struct launch *la)
+{
+	const struct known_server *server = la->runtimes.server;
+
+	return x->has_handler && la->app->drain != DRAIN_QUIET &&
+	       (la->app->handover == HANDOVER_AFTER ||
+	           (server && server->drains && la->app->stop_signal == SIGTERM));
+}
+
 static void
 select_unix_listeners(struct watch *x, const struct launch *la)
 {
 	x->quiet.unix_fds = x->unix_fds;
 	x->quiet.unix_len = 0;
-	if (x->has_handler && la->app->drain != DRAIN_QUIET &&
+	if (is_signaled_early(x, la) &&
 	    clock_now_us() - x->began_us >= CORE_LAST_REQUESTS_MS * 1000ull)
 		return;
 	for (size_t i = 0; i < la->listeners_len; i++)

@@ -743,6 +743,11 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	q.p = procs_find(l, word.worker);
 	if (!q.w || !q.p)
 		return;
+	/* offer_review() has stopped it. A gunicorn that went on to fork would lose the signal in its child. */
+	if (word.call.kind == TRAP_LISTEN && q.w->cause == CAUSE_REQUEST && q.w->ready_us == 0) {
+		ret->word.error = ECANCELED;
+		return;
+	}
 	q.la = q.w->generation->launch;
 	if (q.la->app->schedule.text)
 		return; /* a job never runs twice, and its ports end with each run */

@@ -48,6 +48,7 @@ struct launch {
 					 * start its program directly; empty = none is known */
 	bool is_node_job;		/* a Node program that runs to its end: it has process.send(),
 					 * but is no worker of a cluster, which Node would keep alive */
+	bool binds_listeners; /* the program has to bind the addresses of `listen` itself */
 	bool wraps_node; /* a wrapper or shell starts Node, which gets the preload script */
 	bool may_steer; /* plan.picks_addresses: an address that a worker asks for
 					 * later will be steered */

@@ -3,12 +3,14 @@
  * and are monitored and steered from the first moment on.
  */
 #include <errno.h>
+#include <stdio.h>
 #include <string.h>
 #include <utlist.h>
 
 #include "lib/util/array.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "lib/util/words.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -18,6 +20,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "lib/cmdline/filesystem.h"
+#include "lib/cmdline/known.h"
 #include "lib/cmdline/ownaddress.h"
 #include "lib/format/dotenv.h"
 
@@ -56,6 +59,8 @@ launch_resolve_plan(struct launch *la)
 {
 	la->context.can_steer = is_steered(la);
 	la->plan = socket_plan_resolve(la->app, &la->context);
+	if (la->binds_listeners && la->plan.intercepted)
+		la->plan.listen_fds = false;
 	for (size_t i = 0; i < la->app->listen_len; i++)
 		la->plan.has_unix_socket |= la->app->listen[i].kind == LISTEN_UNIX;
 }
@@ -150,7 +155,7 @@ open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 static void
 withhold_offer(struct loop *l, struct launch *la)
 {
-	const struct invocation in = {la->argv, la->env.vars, la->directory, 0};
+	const struct invocation in = {.argv = la->argv, .env = la->env.vars, .directory = la->directory};
 	bool has_address;
 
 	if (!la->offer || l->launches->takes_over || !launch_guesses_offer(la) ||
@@ -159,6 +164,26 @@ withhold_offer(struct loop *l, struct launch *la)
 	conf_listen_free((struct conf_listen *)la->listen[--la->listeners_len]);
 	listener_put(&l->launches->listeners, la->offer);
 	la->offer = NULL;
+}
+
+/* uWSGI speaks its own protocol on a socket from LISTEN_FDS, even if --http-socket names that address.
+ * Returns true if the command is such a server, and would bind every address of `listen`. */
+static bool
+must_bind_listeners(const struct launch *la)
+{
+	const struct known_server *server = la->runtimes.server;
+	struct invocation in = {.argv = la->argv, .env = la->env.vars, .directory = la->directory};
+	bool is_named = server && server->address && server->address->loses_protocol;
+	char port[8];
+
+	for (size_t i = 0; i < la->app->listen_len && is_named; i++) {
+		const struct conf_listen *conf = &la->app->listen[i];
+
+		(void)snprintf(port, sizeof(port), ":%u", (unsigned)(conf->as ? conf->as : conf->port));
+		in.ending = conf->kind == LISTEN_UNIX ? path_base(conf->path) : port;
+		(void)ownaddress_find(&in, &is_named);
+	}
+	return is_named && la->app->listen_len > 0;
 }
 
 /* Libraries that load a .env file leave alone the variables that are already set. */
@@ -288,6 +313,7 @@ launch_get_listeners(struct loop *l, struct launch *la, unsigned workers, struct
 	if (r == 0) {
 		la->port = choose_port(l, la);
 		withhold_offer(l, la);
+		la->binds_listeners = must_bind_listeners(la);
 		launch_resolve_plan(la);
 		return 0;
 	}

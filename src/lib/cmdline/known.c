@@ -30,6 +30,7 @@ static const struct known_address uwsgi = {
     .file_names = LIST("*.ini", "*.json", "*.xml", "*.yaml", "*.yml"),
     .variable_prefix = "UWSGI_",
     .is_declarative = true,
+    .loses_protocol = true,
 };
 
 static const struct known_server servers[] = {
@@ -38,7 +39,7 @@ static const struct known_server servers[] = {
     {.name = "etcd", .keeps_data = true},
     {.name = "forgejo", .address = &always, .keeps_data = true},
     {.name = "gitea", .address = &always, .keeps_data = true},
-    {.name = "gunicorn", .address = &gunicorn, .is_script = true},
+    {.name = "gunicorn", .address = &gunicorn, .is_script = true, .drains = true},
     {.name = "haproxy", .has_workers = true},
     {.name = "httpd", .has_workers = true},
     {.name = "mariadbd", .address = &always, .keeps_data = true},
@@ -58,6 +59,7 @@ static const struct known_server servers[] = {
     /* On TERM, PostgreSQL waits until all clients have left, and would be aborted after stop_timeout. */
     {.name = "postgres", .keeps_data = true, .stop_signal = SIGINT, .ready = "pg_isready"},
     {.name = "prometheus", .keeps_data = true},
+    {.name = "puma", .is_script = true, .drains = true},
     {.name = "rabbitmq-server", .keeps_data = true},
     {.name = "redis-server", .keeps_data = true, .ready = "redis-cli -e ping"},
     {.name = "syncthing", .keeps_data = true},
@@ -65,6 +67,7 @@ static const struct known_server servers[] = {
     {.name = "traefik", .has_workers = true},
     {.name = "unicorn", .address = &unicorn, .is_script = true},
     {.name = "unicorn_rails", .address = &unicorn, .is_script = true},
+    {.name = "uvicorn", .is_script = true, .drains = true},
     /* On TERM, uWSGI 2.0 reloads. Debian's builds have names such as uwsgi_python3. */
     {.name = "uwsgi", .address = &uwsgi, .stop_signal = SIGINT},
     {.name = "uwsgi-core", .address = &uwsgi, .stop_signal = SIGINT},

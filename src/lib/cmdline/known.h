@@ -17,6 +17,7 @@ struct known_address {
 	const char *arguments_variable; /* "NAME=" of one that holds more arguments */
 	const char *variable_prefix; /* of those that stand for one long option each */
 	bool is_declarative; /* its configuration files are not programs */
+	bool loses_protocol; /* at an address that it also inherits, it ignores the option's protocol */
 	bool reads_port; /* without an address, it listens on 0.0.0.0:$PORT */
 };
 
@@ -27,6 +28,7 @@ struct known_server {
 	int stop_signal; /* for a clean exit within stop_timeout; 0 = TERM */
 	bool is_script; /* it can also be run as `node PATH`, `python3 PATH` and so on */
 	bool keeps_data; /* two at a time would damage or lose it */
+	bool drains; /* on TERM, it stops accepting and finishes its requests */
 	bool has_workers; /* it manages its own */
 };
 

@@ -50,15 +50,19 @@ matches_any(const char *text, const char *const *patterns)
 	return false;
 }
 
-/* fd://3 asks for the inherited socket. */
+/* fd://3 asks for the inherited socket. In a file, punctuation may follow the address. */
 static bool
-is_address(const struct known_address *rules, const struct option_use *o)
+is_address(const struct known_address *rules, const struct invocation *in, const struct option_use *o)
 {
+	const char *end = in->ending ? strstr(o->value, in->ending) : NULL;
+
+	if (in->ending && (!end || isalnum((unsigned char)end[strlen(in->ending)])))
+		return false;
 	return matches_any(o->name, rules->options) && !strstr(o->value, "fd://");
 }
 
 static bool
-file_has_address(const struct known_address *rules, const char *directory, const char *file)
+file_has_address(const struct known_address *rules, const struct invocation *in, const char *file)
 {
 	struct str path = {0}, text = {0};
 	char *rest = NULL, *line;
@@ -66,7 +70,7 @@ file_has_address(const struct known_address *rules, const char *directory, const
 
 	if (word_begins(file, "file:"))
 		file += strlen("file:");
-	str_addf(&path, "%s/%s", *file == '/' ? "" : directory, file);
+	str_addf(&path, "%s/%s", *file == '/' ? "" : in->directory, file);
 	if (files_of_system.read(NULL, str_text(&path), FILE_BYTES_MAX, &text) == 0)
 		rest = text.data;
 	while (!found && (line = strsep(&rest, "\n"))) {
@@ -77,7 +81,7 @@ file_has_address(const struct known_address *rules, const char *directory, const
 			line += strspn(line, " \t<\"");
 		(void)snprintf(
 		    o.name, sizeof(o.name), "--%.*s", (int)strcspn(line, " \t=:(>\""), line);
-		found = is_address(rules, &o);
+		found = is_address(rules, in, &o);
 	}
 	str_free(&path);
 	str_free(&text);
@@ -138,10 +142,10 @@ has_address(const struct known_address *rules, char *const *args, const struct i
 
 		if (matches_any(o.name, rules->file_options))
 			file = o.value;
-		found = is_address(rules, &o) || (matches_any(o.value, rules->file_names) &&
-		                                     file_has_address(rules, in->directory, o.value));
+		found = is_address(rules, in, &o) || (matches_any(o.value, rules->file_names) &&
+		                                     file_has_address(rules, in, o.value));
 	}
-	found = found || (file && file_has_address(rules, in->directory, file));
+	found = found || (file && file_has_address(rules, in, file));
 	words_free(&all);
 	return found;
 }

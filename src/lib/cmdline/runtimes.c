@@ -50,6 +50,7 @@ runtimes_find(char *const argv[], const char *program, struct runtimes *ret)
 	if (!is_script || !is_shell || proc_read_small(program, text, sizeof(text)) <= 0)
 		text[0] = '\0';
 	ret->script = c.script;
+	ret->server = c.server;
 	ret->is_package_runner = follow_is_wrapper(argv[0]);
 	ret->python = may_start_python(program) || may_start_python(first);
 	ret->wrapped_node = (c.wrappers > 0 && c.kind == PROGRAM_NODE) || mentions_node(text);

@@ -11,6 +11,7 @@ struct known_server;
 /* The classification of a launch's command. */
 struct runtimes {
 	const char *script; /* as in struct command_class */
+	const struct known_server *server; /* likewise */
 	bool is_package_runner; /* such as npm */
 	bool python; /* Python, a Python script, a shell, or a tool such as uv */
 	/* A shell or wrapper probably starts Node.js. This must not be true of every shell, because
