@@ -280,10 +280,10 @@ add_scope_command(struct words *w)
 
 	(void)!getrandom(&id, sizeof(id), 0);
 	(void)snprintf(unit, sizeof(unit), "--unit=" CGROUP_SCOPE_PREFIX "%08x.scope", id);
-	add_systemd_run(w,
-	    (const char *const[]){"--scope", unit, "--slice", systemd_slice(),
-	        "--description=brood master", "-pDelegate=yes", "-pTasksMax=infinity",
-	        ("-pBefore=" STOP_UNIT " " SYSTEMD_BOOT_UNIT), "--", NULL});
+	add_systemd_run(
+	    w, (const char *const[]){"--scope", unit, "--slice", systemd_slice(),
+	           "--description=brood master", "-pDelegate=yes", "-pTasksMax=infinity",
+	           ("-pBefore=" STOP_UNIT " " SYSTEMD_BOOT_UNIT), "--", NULL});
 }
 
 /* Makes sure that the service which stops all masters at shutdown is active. brood bounds each

@@ -422,7 +422,8 @@ warn_of_stop_limit(const struct cli *cli, uint64_t stop_ms)
 		return;
 	units_format_duration_ms(limit_ms, limit, sizeof(limit));
 	systemd_add_stop_limit_remedy(&remedy, stop_ms);
-	cli_hint(cli, "warning: at shutdown, systemd kills your apps after %s, before stop_timeout; %s",
+	cli_hint(cli,
+	    "warning: at shutdown, systemd kills your apps after %s, before stop_timeout; %s",
 	    limit, str_text(&remedy));
 	str_free(&remedy);
 }

@@ -27,7 +27,10 @@
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 
-#define PRIVATE_FILES(app) {(app)->env_file, (app)->dotenv, (app)->file, (app)->env_section_file}
+#define PRIVATE_FILES(app)                                                           \
+	{                                                                            \
+		(app)->env_file, (app)->dotenv, (app)->file, (app)->env_section_file \
+	}
 
 static const char *const system_paths[] = {"/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64",
     "/etc", "/proc", "/sys", "/nix/store", "/gnu/store", NULL};
@@ -157,7 +160,8 @@ sandbox_save(const struct launch *la)
 static void
 cut_common_end(char *a, char *b)
 {
-	for (char *x, *y; (x = strrchr(a, '/')) > a && (y = strrchr(b, '/')) > b && strcmp(x, y) == 0;)
+	for (char *x, *y;
+	     (x = strrchr(a, '/')) > a && (y = strrchr(b, '/')) > b && strcmp(x, y) == 0;)
 		*x = *y = '\0';
 }
 
@@ -197,7 +201,8 @@ close_unless_shared(const struct launch *la, struct landlock_policy *p, const ch
 {
 	char real[PATH_MAX];
 
-	if (realpath(path, real) && !is_own_environment(la, real) && !word_is(real, shared_directories))
+	if (realpath(path, real) && !is_own_environment(la, real) &&
+	    !word_is(real, shared_directories))
 		close_real_path(la, p, real);
 }
 

@@ -52,7 +52,8 @@ matches_any(const char *text, const char *const *patterns)
 
 /* fd://3 asks for the inherited socket. In a file, punctuation may follow the address. */
 static bool
-is_address(const struct known_address *rules, const struct invocation *in, const struct option_use *o)
+is_address(
+    const struct known_address *rules, const struct invocation *in, const struct option_use *o)
 {
 	const char *end = in->ending ? strstr(o->value, in->ending) : NULL;
 
@@ -103,7 +104,8 @@ add_as_option(struct words *out, const char *variable)
 
 	str_add(&word, "--");
 	for (; *variable && *variable != '='; variable++)
-		str_add_char(&word, *variable == '_' ? '-' : (char)tolower((unsigned char)*variable));
+		str_add_char(
+		    &word, *variable == '_' ? '-' : (char)tolower((unsigned char)*variable));
 	str_add(&word, variable);
 	words_add(out, str_text(&word));
 	str_free(&word);
@@ -143,7 +145,7 @@ has_address(const struct known_address *rules, char *const *args, const struct i
 		if (matches_any(o.name, rules->file_options))
 			file = o.value;
 		found = is_address(rules, in, &o) || (matches_any(o.value, rules->file_names) &&
-		                                     file_has_address(rules, in, o.value));
+		                                         file_has_address(rules, in, o.value));
 	}
 	found = found || (file && file_has_address(rules, in, file));
 	words_free(&all);
