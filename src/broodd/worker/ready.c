@@ -54,7 +54,6 @@ tell_ready(struct proc *p, enum ready_by by)
 	    .ready = {.by = by},
 	};
 
-	offer_review(p->loop, p->worker);
 	loop_step(p->loop, &ev);
 }
 
@@ -89,6 +88,7 @@ take_ready(struct readiness *r, pid_t sender)
 		return;
 	if (r->reporter == 0 || sender == r->proc->pid)
 		r->reporter = sender;
+	offer_review(r->proc->loop, r->proc->worker);
 	tell_ready(r->proc, READY_BY_NOTIFY);
 }
 
