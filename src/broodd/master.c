@@ -338,6 +338,7 @@ tell_serving(struct loop *l)
 			str_add(&text, k ? ", " : "serves ");
 			add_address(&text, &infos[k]);
 		}
+		advice_add_offer(l, app, &text);
 		if (n > 0 && !str_failed(&text))
 			tell(l, LOG_LEVEL_INFO, "app_serving", &who, "%s", str_text(&text));
 		str_free(&text);

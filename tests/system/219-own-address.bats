@@ -47,7 +47,8 @@ serves_only() {
 @test "gunicorn behind a script is started again for its own address, and only the first time" {
 	need gunicorn
 	script "exec gunicorn --bind 127.0.0.1:$OWN shop"
-	start_web -- ./start.sh
+	run -0 start_web -- ./start.sh
+	[[ $output != *--no-offer* ]]
 	serves_only "$OWN"
 	[ "$(wc -l < runs)" = 2 ]
 	ctl reload
@@ -58,7 +59,8 @@ serves_only() {
 @test "gunicorn without an address serves the offer, until a release names one in its configuration" {
 	need gunicorn
 	script "exec gunicorn shop"
-	start_web -n 2 -- ./start.sh
+	run -0 start_web -n 2 -- ./start.sh
+	[[ $output == *"serves 127.0.0.1:$OFFER; brood offered this address"*--no-offer* ]]
 	serves_only "$OFFER"
 	[ "$(wc -l < runs)" = 2 ]
 	echo "bind = '127.0.0.1:$OWN'" > gunicorn.conf.py

@@ -84,6 +84,18 @@ advice_on_workers(struct loop *l, const char *app)
 }
 
 void
+advice_add_offer(const struct loop *l, const char *app, struct str *out)
+{
+	const struct app *a = core_find_app(l->core, app);
+	const struct launch *la = a && a->generation ? a->generation->launch : NULL;
+
+	if (la && la->offer && a->kind == KIND_SHARES && launch_guesses_offer(la))
+		str_addf(out, "; brood offered %s, and %s withholds it",
+		    la->listeners_len > 1 ? la->app->offer->text : "this address",
+		    l->options.adhoc ? "--no-offer" : "offer = none");
+}
+
+void
 advice_on_stop_time(struct loop *l, const struct conf *conf)
 {
 	const struct conf_app *slowest = NULL;

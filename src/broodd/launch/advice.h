@@ -8,6 +8,7 @@
 struct conf;
 struct loop;
 struct obituary;
+struct str;
 
 /* Advises to set the key restart or stdin when a worker ended by itself, early and without an error: such a
  * program may have done its work, or may run until its standard input ends. The advice is logged once for
@@ -25,6 +26,10 @@ void advice_on_primary(struct loop *l, const char *app, unsigned slot);
 /* Tells the operator if brood chose to run several workers of a server, which is wrong for one that
  * keeps state in memory. Call this when the app has started. */
 void advice_on_workers(struct loop *l, const char *app);
+
+/* Continues the sentence that names the app's addresses, if its program has taken the offered socket: it may
+ * have ignored an address of its own for that. */
+void advice_add_offer(const struct loop *l, const char *app, struct str *out);
 
 /* Tells the operator of process 1, which runs in a container, that its workers may take longer to stop
  * than Docker waits. Call this once, at the start. */
