@@ -156,27 +156,31 @@ sandbox_save(const struct launch *la)
 	return state;
 }
 
-/* Cuts the components that both paths end with. */
+/* The release that a launch runs, and the one to which the link in its `directory` points now. They are
+ * equal if there is no link, or if it has not moved. */
+struct releases {
+	char running[PATH_MAX], linked[PATH_MAX];
+};
+
 static void
-cut_common_end(char *a, char *b)
+find_releases(const struct launch *la, struct releases *ret)
 {
-	for (char *x, *y;
-	     (x = strrchr(a, '/')) > a && (y = strrchr(b, '/')) > b && strcmp(x, y) == 0;)
+	char *a = ret->running, *b = ret->linked, *x, *y;
+
+	(void)snprintf(a, PATH_MAX, "%s", la->directory);
+	if (!la->app->directory || !realpath(la->app->directory, b))
+		memcpy(b, a, PATH_MAX);
+	/* The directory may be below the link. */
+	while ((x = strrchr(a, '/')) > a && (y = strrchr(b, '/')) > b && strcmp(x, y) == 0)
 		*x = *y = '\0';
 }
 
-/* If the app's directory is reached through a link that has moved, turns a path in the release that la
- * runs into the same path in the linked release, or the other way around. Leaves other paths alone. */
+/* Turns a path below one directory into the same path below the other. Leaves other paths alone. */
 static void
-change_release(const struct launch *la, bool to_linked, char path[PATH_MAX])
+move_path(char path[PATH_MAX], const char *from, const char *to)
 {
-	char own[PATH_MAX], linked[PATH_MAX], moved[PATH_MAX];
-	const char *from = to_linked ? own : linked, *to = to_linked ? linked : own;
+	char moved[PATH_MAX];
 
-	if (!la->app->directory || !realpath(la->app->directory, linked))
-		return;
-	(void)snprintf(own, sizeof(own), "%s", la->directory);
-	cut_common_end(own, linked);
 	if (landlock_is_within(path, from) &&
 	    (size_t)snprintf(moved, sizeof(moved), "%s%s", to, path + strlen(from)) < sizeof(moved))
 		memcpy(path, moved, sizeof(moved));
@@ -197,50 +201,59 @@ is_own_environment(const struct launch *la, const char *path)
 }
 
 static void
-close_unless_shared(const struct launch *la, struct landlock_policy *p, const char *path)
+close_unless_shared(const struct launch *la, struct landlock_policy *p, const char *real)
 {
-	char real[PATH_MAX];
-
-	if (realpath(path, real) && !is_own_environment(la, real) &&
-	    !word_is(real, shared_directories))
+	if (*real && !is_own_environment(la, real) && !word_is(real, shared_directories))
 		close_real_path(la, p, real);
 }
 
 /* Closes a file or directory of another app: the one that it uses, and its counterparts in the linked
- * release and in that of la, since the apps are deployed and rolled back one at a time. */
+ * release and in that of la, since apps are deployed and rolled back one at a time. releases[0] are
+ * those of la, and releases[1] those of the other app. */
 static void
-close_in_releases(const struct launch *la, const struct launch *other, const char *configured,
-    const char *in_use, struct landlock_policy *p)
+close_in_releases(const struct launch *la, struct landlock_policy *p,
+    const struct releases releases[2], const char *configured, const char *in_use)
 {
-	char linked[2][PATH_MAX];
+	char paths[4][PATH_MAX], real[PATH_MAX];
 
 	if (configured && is_own_environment(la, configured))
 		return;
-	if (*in_use && !is_own_environment(la, in_use) && !word_is(in_use, shared_directories))
-		close_real_path(la, p, in_use);
-	(void)snprintf(linked[0], PATH_MAX, "%s", in_use);
-	change_release(other, true, linked[0]);
-	if (!configured || !realpath(configured, linked[1]))
-		linked[1][0] = '\0';
+	close_unless_shared(la, p, in_use);
+	(void)snprintf(paths[0], PATH_MAX, "%s", in_use);
+	move_path(paths[0], releases[1].running, releases[1].linked);
+	if (!configured || !realpath(configured, paths[1]))
+		paths[1][0] = '\0';
 	for (size_t i = 0; i < 2; i++) {
-		close_unless_shared(la, p, linked[i]);
-		change_release(la, false, linked[i]);
-		close_unless_shared(la, p, linked[i]);
+		memcpy(paths[2 + i], paths[i], PATH_MAX);
+		move_path(paths[2 + i], releases[0].linked, releases[0].running);
 	}
+	for (size_t i = 0; i < 4; i++)
+		if (paths[i][0] && strcmp(paths[i], in_use) != 0 && realpath(paths[i], real))
+			close_unless_shared(la, p, real);
 }
 
 static void
-close_app(const struct launch *la, const struct launch *other, struct landlock_policy *p)
+close_other_apps(const struct loop *l, const struct launch *la, struct landlock_policy *p)
 {
-	const json_t *in_use = json_object_get(sandbox_state(other), "private");
-	const char *const configured[] = PRIVATE_FILES(other->app);
+	struct releases releases[2];
+	const struct launch *other;
 
-	p->failed |= !in_use;
-	close_in_releases(la, other, other->app->directory, other->directory, p);
-	for (size_t i = 0; i < sizeof(configured) / sizeof(*configured); i++) {
-		const char *path = json_string_value(json_array_get(in_use, i));
+	find_releases(la, &releases[0]);
+	DL_FOREACH (l->launches->all, other) {
+		const char *const files[] = PRIVATE_FILES(other->app);
+		const json_t *in_use;
 
-		close_in_releases(la, other, configured[i], path ? path : "", p);
+		if (strcmp(other->app->name, la->app->name) == 0)
+			continue;
+		in_use = json_object_get(sandbox_state(other), "private");
+		p->failed |= !in_use;
+		find_releases(other, &releases[1]);
+		close_in_releases(la, p, releases, other->app->directory, other->directory);
+		for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
+			const char *path = json_string_value(json_array_get(in_use, i));
+
+			close_in_releases(la, p, releases, files[i], path ? path : "");
+		}
 	}
 }
 
@@ -248,7 +261,6 @@ static void
 close_others(const struct loop *l, const struct launch *la, struct landlock_policy *p)
 {
 	char *state = rundir_state_default(), real[PATH_MAX];
-	const struct launch *other;
 
 	p->failed |= !state;
 	close_path(la, p, state);
@@ -258,9 +270,7 @@ close_others(const struct loop *l, const struct launch *la, struct landlock_poli
 	if (!la->conf->labelled && realpath(la->conf->path, real) &&
 	    word_ends(dirname(real), "/etc/brood"))
 		close_real_path(la, p, real);
-	DL_FOREACH (l->launches->all, other)
-		if (strcmp(other->app->name, la->app->name) != 0)
-			close_app(la, other, p);
+	close_other_apps(l, la, p);
 }
 
 /* Unlike sandbox_allow(), this also records a path that another rule covers, so that it is not closed. A
