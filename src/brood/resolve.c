@@ -74,6 +74,22 @@ target_is_everything(const struct target *t)
 
 /* --- the project that the user is in -------------------------------------------------------- */
 
+/* A project whose file is not in use may run its programs from the command line. Returns true if one of
+ * these is meant. */
+static bool
+narrow_to_program(const struct cli *cli, const struct project *p, struct target *t)
+{
+	struct words instances = {0};
+	size_t n;
+
+	project_list_programs(cli, p, t->name, &instances);
+	n = instances.len;
+	if (n == 1)
+		t->instance_name = target_keep(t, instances.items[0]);
+	words_free(&instances);
+	return n > 0;
+}
+
 /* Limits the target to the project, unless the name is not one of its apps. Without a name, the usual rules
  * choose among several instances of one file. Returns 0, or -1 with f. */
 static int
@@ -92,6 +108,8 @@ narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 		t->is_here = t->name ? project_has(&p, t->name) : !p.has_several;
 	t->is_outside = t->name && !t->is_here && !cli->instance_name &&
 	                !(p.instance && strcmp(p.instance, t->name) == 0);
+	if (t->is_here && !p.instance && !p.doubt.exit_code && narrow_to_program(cli, &p, t))
+		t->is_here = false;
 	if (t->is_here && p.doubt.exit_code) {
 		r = failure_set(f, p.doubt.exit_code, "%s", str_text(&p.doubt.text));
 	} else if (t->is_here) {

@@ -292,6 +292,19 @@ site() {
 	[[ $stderr == *"web belongs to $T/production/"*brood.conf* ]]
 }
 
+@test "a program started beside an unused brood.conf stands in for the project" {
+	site production
+	site staging
+	brood_in production deploy
+	live=$(brood_in production pid web)
+	brood_in staging start -a web -n 1 -l "unix:$T/staging.sock" -- ./serve
+	brood_in staging env web.0 | grep -qx RELEASE=staging
+	brood_in staging shutdown
+	brood_in staging start web
+	[ "$(brood_in staging status --json | jq -r .name)" = web ]
+	[ "$(brood_in production pid web)" = "$live" ]
+}
+
 @test "the search for a project skips the files of other users" {
 	need_root
 	site production

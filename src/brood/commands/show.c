@@ -447,7 +447,7 @@ status_of_all(const struct cli *cli, struct target *t, struct instance_list *l)
 		return -1;
 	}
 	stopped_add(cli, l);
-	if (t->is_here)
+	if (!target_is_everything(t))
 		keep_project(l, t);
 	n = instance_list_count(l, &last);
 	if (n > 1 || (n == 0 && stopped_any(l)))

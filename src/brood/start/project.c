@@ -422,6 +422,48 @@ project_done(struct project *p)
 	failure_done(&p->hidden);
 }
 
+/* Returns true if directory is top, or below it. Either may be NULL. */
+static bool
+is_within(const char *top, const char *directory)
+{
+	char *path = directory ? mem_strdup(directory) : NULL, *slash;
+	bool is_found;
+
+	while (!(is_found = is_same_file(top, path)) && path && (slash = strrchr(path, '/')))
+		*slash = '\0';
+	mem_free(path);
+	return is_found;
+}
+
+void
+project_list_programs(
+    const struct cli *cli, const struct project *p, const char *name, struct words *out)
+{
+	char *directory = directory_of(p->file);
+	struct failure ignored = {0};
+	struct instance_list running;
+	struct saved_list saved;
+	const struct saved *s;
+
+	(void)saved_list_scan(cli, &saved, &ignored);
+	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
+	for (const struct instance *in = running.items; in && in < running.items + running.len;
+	     in++) {
+		s = saved_list_pick(&saved, in->name, NULL);
+		if (json_is_true(json_object_get(in->status, "adhoc")) &&
+		    (!name || target_find_app(in->status, name, NULL)) &&
+		    is_within(directory, s ? s->directory : text_of(in->status, "directory")))
+			words_add(out, in->name);
+	}
+	for (s = saved.items; name && out->len == 0 && s && s < saved.items + saved.len; s++)
+		if (s->app && strcmp(s->app, name) == 0 && is_within(directory, s->directory))
+			words_add(out, s->name);
+	instance_list_done(&running);
+	saved_list_done(&saved);
+	failure_done(&ignored);
+	mem_free(directory);
+}
+
 /* A shell that entered `current` before the link moved is in an old release without knowing it. */
 static bool
 is_left_behind(const char *file, const char *master_file)

@@ -45,6 +45,10 @@ int project_enter(const char *file, struct failure *f);
  * afterward. */
 void project_open(const struct cli *cli, const char *file, struct project *ret);
 void project_done(struct project *p);
+/* Adds the instances without a file that were started within the project's directory and have that app. With a
+ * NULL name, adds all such instances that run. */
+void project_list_programs(
+    const struct cli *cli, const struct project *p, const char *name, struct words *out);
 /* Returns true if the project has the app, or the app of that slot. Works for a file with errors too. */
 bool project_has(const struct project *p, const char *name);
 /* Returns the absolute path of the master's file, or NULL if it has none. The caller frees it. */
