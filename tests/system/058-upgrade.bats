@@ -344,7 +344,7 @@ refused() {
 @test "M6 workers that start after an upgrade have the same limits, umask, directory and environment" {
 	write_conf << END
 [app:web]
-command = sh -c 'umask; ulimit -Sn; ulimit -Hn; pwd; env | grep -v -e "^LISTEN_PID" -e "^NOTIFY_SOCKET" -e "^BROOD_WORKER" | sort; echo that is all; exec sleep 1000'
+command = sh -c 'umask; ulimit -Sn; ulimit -Hn; pwd; env | grep -v -e "^BROOD_PID" -e "^NOTIFY_SOCKET" -e "^BROOD_WORKER" | sort; echo that is all; exec sleep 1000'
 workers = 1
 log = file:$T/said
 log_lines = raw
