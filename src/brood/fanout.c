@@ -15,6 +15,7 @@
 #include "brood/resolve.h"
 #include "lib/client/interrupt.h"
 #include "brood/start/saved.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
@@ -91,10 +92,10 @@ end_fanout_job(const struct saved *s, struct fanout_job *e, json_t *results)
 	if (e->out >= 0)
 		add_output(&out, e->out);
 	if (results)
-		(void)json_array_append_new(results,
-		    json_pack("{s:o, s:i, s:o?}", "name", json_shown(s->name), "exit", code,
-		        "result",
-		        json_loadb(str_text(&out), out.len, JSON_DISABLE_EOF_CHECK, NULL)));
+		(void)json_array_append_new(
+		    results, json_pack("{s:o, s:i, s:o?}", "name", json_shown(s->name), "exit",
+		                 code, "result",
+		                 jsonparse(str_text(&out), out.len, JSON_DISABLE_EOF_CHECK, NULL)));
 	else /* The child has escaped it. */
 		(void)fwrite(str_text(&out), 1, out.len, code == CLI_OK ? stdout : stderr);
 	fd_close(&e->out);

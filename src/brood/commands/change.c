@@ -31,6 +31,7 @@
 #include "lib/client/target.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/fields.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
 
@@ -791,7 +792,8 @@ cmd_send(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	json_error_t error;
-	json_t *data = json_loads(cli->args[1], JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error),
+	json_t *data = jsonparse(cli->args[1], strlen(cli->args[1]),
+	           JSON_DECODE_ANY | JSON_REJECT_DUPLICATES, &error),
 	       *result;
 	int code = CLI_OK;
 

@@ -11,6 +11,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/proto/jsonparse.h"
 #include "lib/client/capture.h"
 #include "brood/import/import.h"
 #include "brood/verb.h"
@@ -157,7 +158,7 @@ import_ask_node(const char *path, bool yaml, uint64_t deadline_us, json_t **ret,
 	    .deadline_us = deadline_us,
 	};
 	int r, code = capture_run(&node);
-	json_t *both = code == 0 ? json_loadb(str_text(&result), result.len, 0, NULL) : NULL;
+	json_t *both = code == 0 ? jsonparse(str_text(&result), result.len, 0, NULL) : NULL;
 
 	*ret = json_incref(json_array_get(both, 0));
 	*ret_loaded = json_incref(json_array_get(both, 1));

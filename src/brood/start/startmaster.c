@@ -30,6 +30,7 @@
 #include "lib/client/sibling.h"
 #include "lib/proto/foreign.h"
 #include "lib/proto/frame.h"
+#include "lib/proto/jsonparse.h"
 
 #define READY_LINE_MAX (1024 * 1024)
 #define SAID_MAX       4096 /* of what broodd complains about, in an error document */
@@ -194,7 +195,7 @@ static bool
 on_line(void *arg, enum frame_kind kind, const char *data, size_t len)
 {
 	struct launch *l = arg;
-	json_t *v = kind == FRAME_LINE ? json_loadb(data, len, 0, NULL) : NULL;
+	json_t *v = kind == FRAME_LINE ? jsonparse(data, len, 0, NULL) : NULL;
 
 	l->begun = true;
 	if (json_object_get(v, "event")) {
