@@ -23,6 +23,7 @@ complete -c brood -n '__fish_seen_subcommand_from run' -l watch -d 'reload whene
 complete -c brood -n '__fish_seen_subcommand_from run' -l schedule -x -d 'run as a cron job, such as "0 3 * * *"'
 complete -c brood -n '__fish_seen_subcommand_from run' -l health -x -d 'HTTP health check, at startup and every 10s'
 complete -c brood -n '__fish_seen_subcommand_from run' -l sandbox -d 'confine the app to its own files, read-only'
+complete -c brood -n '__fish_seen_subcommand_from run' -l no-offer -d 'offer the program no socket and no PORT'
 complete -c brood -n '__fish_seen_subcommand_from run' -F
 complete -c brood -n __fish_use_subcommand -a start -d 'run a program in the background, or start a stopped app'
 complete -c brood -n '__fish_seen_subcommand_from start' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
@@ -43,6 +44,7 @@ complete -c brood -n '__fish_seen_subcommand_from start' -l watch -d 'reload whe
 complete -c brood -n '__fish_seen_subcommand_from start' -l schedule -x -d 'run as a cron job, such as "0 3 * * *"'
 complete -c brood -n '__fish_seen_subcommand_from start' -l health -x -d 'HTTP health check, at startup and every 10s'
 complete -c brood -n '__fish_seen_subcommand_from start' -l sandbox -d 'confine the app to its own files, read-only'
+complete -c brood -n '__fish_seen_subcommand_from start' -l no-offer -d 'offer the program no socket and no PORT'
 complete -c brood -n '__fish_seen_subcommand_from start' -l all -d 'all saved instances (start: the enabled ones)'
 complete -c brood -n '__fish_seen_subcommand_from start' -l verbose -s v -d 'show more detail'
 complete -c brood -n '__fish_seen_subcommand_from start' -a '(brood __complete apps 2>/dev/null)'
@@ -89,6 +91,7 @@ complete -c brood -n '__fish_seen_subcommand_from deploy' -l watch -d 'reload wh
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l schedule -x -d 'run as a cron job, such as "0 3 * * *"'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l health -x -d 'HTTP health check, at startup and every 10s'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l sandbox -d 'confine the app to its own files, read-only'
+complete -c brood -n '__fish_seen_subcommand_from deploy' -l no-offer -d 'offer the program no socket and no PORT'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l canary -x -d 'replace N workers first, the rest if all goes well'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l hold -x -d 'how long to watch the canary (default 1m)'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l verbose -s v -d 'show more detail'

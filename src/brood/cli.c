@@ -149,6 +149,9 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 	case FLAG_SANDBOX:
 		cli->sandbox = true;
 		return 0;
+	case FLAG_NO_OFFER:
+		cli->no_offer = true;
+		return 0;
 	case FLAG_HEALTH:
 		cli->health = value;
 		return 0;
@@ -699,7 +702,7 @@ bool
 cli_describes_program(const struct cli *cli)
 {
 	return cli->workers || cli->listen.len || cli->app || cli->sandbox || cli->schedule ||
-	       cli->health || cli->env_file;
+	       cli->health || cli->env_file || cli->no_offer;
 }
 
 bool

@@ -12,7 +12,8 @@
 #define WAITS    (WITH(TIMEOUT) | WITH(NO_WAIT) | WITH(VERBOSE))
 #define PROGRAM                                                                              \
 	(WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
-	    WITH(SCHEDULE) | WITH(HEALTH) | WITH(SANDBOX) | WITH(VARIABLE) | WITH(ENV_FILE))
+	    WITH(SCHEDULE) | WITH(HEALTH) | WITH(SANDBOX) | WITH(NO_OFFER) | WITH(VARIABLE) | \
+	    WITH(ENV_FILE))
 #define ANY_NUMBER (~0u)
 
 static const struct flag flags[FLAG_MAX] = {
@@ -41,6 +42,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run as a cron job, such as \"0 3 * * *\""},
     [FLAG_HEALTH] = {0, "health", "PATH", "HTTP health check, at startup and every 10s"},
     [FLAG_SANDBOX] = {0, "sandbox", NULL, "confine the app to its own files, read-only"},
+    [FLAG_NO_OFFER] = {0, "no-offer", NULL, "offer the program no socket and no PORT"},
     [FLAG_CANARY] = {0, "canary", "N", "replace N workers first, the rest if all goes well"},
     [FLAG_HOLD] = {0, "hold", "DURATION", "how long to watch the canary (default 1m)"},
     [FLAG_DRY_RUN] = {0, "dry-run", NULL, "print the plan without changing anything"},

@@ -140,17 +140,21 @@ serves_only() {
 	done
 }
 
-@test "PORT is left to the app's .env, and offer = none withholds both" {
+# sees TEXT OPTION...: a program that is started with the options finds that PORT and LISTEN_FDS.
+sees() {
 	script 'echo "${PORT-unset} ${LISTEN_FDS-unset}" > part' 'mv part seen' 'exec sleep 600'
-	for expected in "$OFFER 1" "unset 1" "unset unset"; do
-		[ "$expected" != "unset 1" ] || echo "export PORT=$OWN" > .env
-		[ "$expected" != "unset unset" ] || { rm .env && OFFER=none; }
-		brood start -a web --set "offer=${OFFER/#[0-9]*/127.0.0.1:$OFFER}" --no-wait -- ./start.sh
-		retry_until 20 test -e seen
-		[ "$(cat seen)" = "$expected" ]
-		brood delete web
-		rm seen
-	done
+	brood start -a web --no-wait "${@:2}" -- ./start.sh
+	retry_until 20 test -e seen
+	[ "$(cat seen)" = "$1" ]
+	brood delete web
+	rm seen
+}
+
+@test "PORT is left to the app's .env, and --no-offer withholds the socket too" {
+	sees "$OFFER 1" --set "offer=127.0.0.1:$OFFER"
+	sees "unset unset" --no-offer
+	echo "export PORT=$OWN" > .env
+	sees "unset 1" --set "offer=127.0.0.1:$OFFER"
 }
 
 @test "Xvfb, which fails on LISTEN_FDS=0, starts without a socket" {

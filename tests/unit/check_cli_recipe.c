@@ -343,6 +343,22 @@ START_TEST(without_an_address_loopback_8080_is_offered)
 }
 END_TEST
 
+START_TEST(no_offer_withholds_the_address_and_nothing_else)
+{
+	const char *const set[] = {"offer=none", NULL};
+	char *argv[] = {"server", NULL};
+	struct recipe r = recipe_of(argv);
+	struct conf *c;
+
+	r.no_offer = _i == 0;
+	r.set = _i == 0 ? NULL : set;
+	c = through(&r);
+	ck_assert_ptr_null(c->apps[0]->offer);
+	ck_assert(c->apps[0]->workers_detect && !c->apps[0]->listen_none);
+	conf_unref(c);
+}
+END_TEST
+
 /* gunicorn ignores its own address if it is offered a socket. */
 START_TEST(gunicorn_with_an_address_is_offered_none)
 {
@@ -677,6 +693,7 @@ main(void)
 	tcase_add_test(t, paths_begin_at_the_current_directory);
 	tcase_add_test(t, node_gets_the_policy_that_its_own_cluster_would_obey);
 	tcase_add_test(t, without_an_address_loopback_8080_is_offered);
+	tcase_add_loop_test(t, no_offer_withholds_the_address_and_nothing_else, 0, 2);
 	tcase_add_test(t, gunicorn_with_an_address_is_offered_none);
 	tcase_add_test(t, hello_listens_on_loopback_8080);
 	tcase_add_test(t, no_address_is_one_worker_and_no_offer);

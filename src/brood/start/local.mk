@@ -5,8 +5,6 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/start/deploy.c \
 	src/brood/start/edit.c \
 	src/brood/start/edit.h \
-	src/brood/start/gunicorn.c \
-	src/brood/start/gunicorn.h \
 	src/brood/start/naming.c \
 	src/brood/start/naming.h \
 	src/brood/start/program.c \

@@ -8,17 +8,18 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include "lib/util/err.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
-#include "brood/start/gunicorn.h"
 #include "brood/start/program.h"
 #include "brood/verb.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/foreign.h"
 #include "lib/linux/script.h"
 #include "lib/cmdline/nodewords.h"
+#include "lib/cmdline/ownaddress.h"
 #include "lib/cmdline/unwrap.h"
 #include "lib/rundir/savedfile.h"
 
@@ -73,6 +74,19 @@ wants_dispatch(const struct recipe *r)
 	       is_nodes(r) && !follow_is_wrapper(r->argv[0]);
 }
 
+/* The master would withhold the socket but still set PORT, which gunicorn's configuration may prefer to
+ * its own default. */
+static bool
+is_gunicorn_with_address(const struct recipe *r)
+{
+	struct invocation in = {.argv = r->argv, .env = environ, .directory = r->directory};
+	bool has_address;
+
+	while (*in.argv && strcmp(path_base(*in.argv), "gunicorn") != 0)
+		in.argv++;
+	return *in.argv && ownaddress_find(&in, &has_address) && has_address;
+}
+
 /* Adds the keys for the address and the number of workers. If the user gave none, the master finds
  * out from the program's behaviour: see brood-internals(7). */
 static void
@@ -93,8 +107,8 @@ add_service(struct str *out, const struct recipe *r)
 		conf_text_add_key(out, "balance", "dispatch");
 	if (has_address)
 		return;
-	if (!none && !nodes && !sets(r, "offer") &&
-	    (sets(r, "take") || !gunicorn_names_address(r->argv)))
+	if (!none && !nodes && !r->no_offer && !sets(r, "offer") &&
+	    (sets(r, "take") || !is_gunicorn_with_address(r)))
 		conf_text_add_key(out, "offer", "127.0.0.1:8080");
 	if (!r->workers && !sets(r, "workers") && !(concurrency && *concurrency))
 		conf_text_add_key(out, "workers", none ? "1" : "detect");

@@ -20,6 +20,7 @@ struct recipe {
 	char *const *argv; /* NULL-terminated */
 	bool hello; /* argv runs brood-hello, which always gets an address */
 	bool sandbox;
+	bool no_offer;
 	bool watch; /* the key watch, and a master that stays when all workers have failed */
 	const char *schedule; /* NULL: it runs all the time */
 	const char *health; /* path for the keys ready and probe; NULL: none */

@@ -171,6 +171,7 @@ prepare(struct program *p, const struct cli *cli, const struct target *t, const 
 	    .hello = t->words.len == 0,
 	    .watch = cli->watch,
 	    .sandbox = cli->sandbox,
+	    .no_offer = cli->no_offer,
 	    .schedule = cli->schedule,
 	    .health = cli->health,
 	    .workers = cli->workers,
