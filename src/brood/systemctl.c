@@ -175,7 +175,7 @@ systemd_add_linger_command(struct str *out)
 enum systemd_boot
 systemd_check_boot(void)
 {
-	static enum systemd_boot answer = SYSTEMD_BOOT_OK;
+	static enum systemd_boot answer = SYSTEMD_BOOT_ABSENT;
 	static bool is_known;
 
 	if (!is_known && is_booted()) {
@@ -185,6 +185,8 @@ systemd_check_boot(void)
 			answer = SYSTEMD_BOOT_NO_LINGER;
 		else if (code != SYSTEMD_MISSING && code != 0)
 			answer = SYSTEMD_BOOT_NO_UNIT;
+		else if (code == 0)
+			answer = SYSTEMD_BOOT_OK;
 	}
 	is_known = true;
 	return answer;

@@ -30,10 +30,14 @@ int systemd_linger(void);
 /* Appends the command with which an administrator turns on lingering. */
 void systemd_add_linger_command(struct str *out);
 
-enum systemd_boot { SYSTEMD_BOOT_OK, SYSTEMD_BOOT_NO_UNIT, SYSTEMD_BOOT_NO_LINGER };
+enum systemd_boot {
+	SYSTEMD_BOOT_OK,
+	SYSTEMD_BOOT_NO_UNIT,
+	SYSTEMD_BOOT_NO_LINGER,
+	SYSTEMD_BOOT_ABSENT, /* the host does not run systemd */
+};
 
-/* Returns whether enabled instances will start at boot. Without systemd there is nothing to check,
- * and the result is SYSTEMD_BOOT_OK. Only the first call asks. */
+/* Returns whether systemd will start the enabled instances at boot. Only the first call asks. */
 enum systemd_boot systemd_check_boot(void);
 
 /* Returns how long the user's manager may take to stop at shutdown, after which systemd kills all that

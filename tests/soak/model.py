@@ -505,6 +505,8 @@ def main() -> None:
         (top / "bin").mkdir()
         (top / "bin/systemctl").write_text("#!/bin/sh\nexit 127\n")
         (top / "bin/systemctl").chmod(0o755)
+        (top / "bin/crontab").write_text("#!/bin/sh\necho '@reboot brood start --all'\n")
+        (top / "bin/crontab").chmod(0o755)
         os.environ["PATH"] = f"{top}/bin:{os.environ['PATH']}"
         os.environ.update(BROOD_RUN_DIR=f"{top}/run", BROOD_STATE_DIR=f"{top}/state")
         mount = ["mount", "-t", "tmpfs", "-o", "size=16m,mode=755", "none", f"{top}/state"]

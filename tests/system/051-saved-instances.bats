@@ -553,7 +553,7 @@ is_ready() {
 	run -0 brood delete --all
 }
 
-@test "ls shows which apps start at boot" {
+@test "ls shows which apps start at boot, which without systemd takes the crontab line" {
 	begin web
 	begin api
 	printf '[app:%s]\ncommand = sleep 600\nlisten = none\nworkers = 1\n' queue spare > shop.conf
@@ -562,6 +562,14 @@ is_ready() {
 	brood enable
 	brood disable api
 	brood shutdown -i web
+	printf '#!/bin/sh\nexec cat "%s/crontab"\n' "$T" > "$T/bin/crontab"
+	chmod +x "$T/bin/crontab"
+	line=$(brood enable web | grep @reboot)
+	printf '%s\n' "#$line" '@reboot backup' > "$T/crontab"
+	[ "$(brood ls --json | jq -c '[.apps[] | select(.boot).name]')" = '[]' ]
+	[[ $(brood doctor) == *"your crontab has no line for brood"* ]]
+	printf '%s\n' "$line > /dev/null" >> "$T/crontab"
+	[[ $(brood doctor) != *"your crontab"* ]]
 	run -0 brood ls
 	[[ ${lines[0]} == *BOOT* ]]
 	[ "$(row web)" = "web stopped yes web" ]

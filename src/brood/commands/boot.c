@@ -4,6 +4,8 @@
  * system's manager, for other users in their own. Where there is no systemd, the user is told what to
  * put where.
  */
+#include "brood/commands/boot.h"
+
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
@@ -13,6 +15,7 @@
 
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
+#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/replace.h"
@@ -27,6 +30,7 @@
 #include "brood/start/session.h"
 #include "brood/start/savedverb.h"
 #include "brood/systemctl.h"
+#include "lib/client/capture.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
@@ -237,6 +241,50 @@ add_cron_line(struct str *out)
 	mem_free(state);
 }
 
+/* Runs in the child. */
+static int
+exec_crontab(const void *arg)
+{
+	(void)arg;
+	(void)execlp("crontab", "crontab", "-l", (char *)NULL);
+	return 1;
+}
+
+/* The user may have edited the line, for example to redirect its output. */
+static bool
+has_cron_line(void)
+{
+	struct str table = {0}, line = {0};
+	const struct capture c = {.run = exec_crontab, .result = {CAPTURE_OUTPUT, &table, 0}};
+	bool found = false;
+
+	if (capture_run(&c) != 0)
+		str_reset(&table);
+	for (struct line_iter l = line_iter_of_string(str_text(&table)); line_iter_next(&l);) {
+		const char *text;
+
+		str_reset(&line);
+		str_add_n(&line, l.text, l.len);
+		text = str_text(&line) + strspn(str_text(&line), " \t");
+		found = found || (word_begins(text, "@reboot") && strstr(text, " start --all"));
+	}
+	str_free(&line);
+	str_free(&table);
+	return found;
+}
+
+bool
+boot_is_set_up(void)
+{
+	static int has_line = -1;
+
+	if (systemd_check_boot() != SYSTEMD_BOOT_ABSENT)
+		return systemd_check_boot() == SYSTEMD_BOOT_OK;
+	if (has_line < 0)
+		has_line = has_cron_line();
+	return has_line;
+}
+
 /* Appends what runs the instance in the foreground. */
 static void
 add_foreground(struct str *out, const struct saved *s)
@@ -269,7 +317,7 @@ explain_cron(const struct saved_list *l)
 		add_foreground(&command, &l->items[0]);
 	else
 		str_add(&command, "brood run -- COMMAND, or broodd -c FILE");
-	printf("systemd is not running. To use cron, add this line with `crontab -e`:\n  ");
+	printf("systemd is not running, so this needs the following line in `crontab -e`:\n  ");
 	term_put(stdout, str_text(&line));
 	printf("\nIn a container, run the program as the container's command:\n  ");
 	term_put(stdout, str_text(&command));
@@ -307,8 +355,8 @@ choose(const struct cli *cli, const struct target *t, struct saved_list *ret)
 	}
 	named = saved_list_pick(ret, t->instance_name, t->name);
 	if (!named) {
-		cli_fail(cli, CLI_FAILED, "\"%s\" is not saved",
-		    t->name ? t->name : t->instance_name);
+		cli_fail(
+		    cli, CLI_FAILED, "\"%s\" is not saved", t->name ? t->name : t->instance_name);
 		cli_hint(cli, "`brood ls` lists the saved and running instances");
 		saved_list_done(ret);
 		return CLI_FAILED;

@@ -29,6 +29,7 @@
 #include "lib/client/overview.h"
 #include "brood/start/startmaster.h"
 #include "brood/commands/features.h"
+#include "brood/commands/boot.h"
 #include "brood/commands/bootcheck.h"
 #include "brood/start/saved.h"
 #include "brood/start/served.h"
@@ -469,7 +470,13 @@ look_at_unit(struct doctor *d)
 
 	if (boot == SYSTEMD_BOOT_NO_LINGER)
 		systemd_add_linger_command(&remedy);
-	if (boot != SYSTEMD_BOOT_OK)
+	/* Not essential, since an init script may do what the crontab line would. */
+	if (boot == SYSTEMD_BOOT_ABSENT && !boot_is_set_up())
+		advise(add(d, PART_CONFIGURATION, "boot", VERDICT_LIMITED,
+		           "your crontab has no line for brood"),
+		    false, "enabled apps start at boot only if something runs `brood start --all`",
+		    "add the line that `brood enable` prints");
+	else if (boot != SYSTEMD_BOOT_ABSENT && boot != SYSTEMD_BOOT_OK)
 		advise(add(d, PART_CONFIGURATION, "boot", VERDICT_MISSING, "%s",
 		           remedy.len > 0 ? "lingering is off" : SYSTEMD_BOOT_UNIT " is not enabled"),
 		    true, "enabled apps do not start at boot",

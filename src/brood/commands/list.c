@@ -17,7 +17,7 @@
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
 #include "brood/start/saved.h"
-#include "brood/systemctl.h"
+#include "brood/commands/boot.h"
 #include "brood/start/stopped.h"
 #include "brood/table.h"
 #include "lib/client/usage.h"
@@ -205,8 +205,7 @@ boot_of(const struct cli *cli, const struct instance *in)
 	                           ? SAVED_NOT
 	                           : saved_get_boot(saved_run_dir(cli), in->name);
 
-	return boot == SAVED_ENABLED && systemd_check_boot() != SYSTEMD_BOOT_OK ? SAVED_DISABLED
-	                                                                        : boot;
+	return boot == SAVED_ENABLED && !boot_is_set_up() ? SAVED_DISABLED : boot;
 }
 
 /* Returns whether `brood enable` starts an app at boot, given that setting of its instance. */

@@ -1,0 +1,13 @@
+/*
+ * boot: what other commands need to know about `brood enable`.
+ */
+#ifndef BROOD_CLI_BOOT_H
+#define BROOD_CLI_BOOT_H
+
+#include <stdbool.h>
+
+/* Returns true if the enabled instances start at boot: through the systemd unit, or, without
+ * systemd, through a line in the user's crontab. Only the first call runs a program. */
+bool boot_is_set_up(void);
+
+#endif
