@@ -576,3 +576,29 @@ is_ready() {
 	[[ $(row api) == *" no api" && $(row queue) == *" yes shop" && $(row spare) == *" no shop" ]]
 	[ "$(brood ls --json | jq -c '[.apps[] | select(.boot).name]')" = '["queue","web"]' ]
 }
+
+# logged TEXT ARGUMENT...
+logged() {
+	[[ $(brood logs "${@:2}") == *"$1"* ]]
+}
+
+@test "the log of a deleted app is not taken for that of its namesakes" {
+	brood start -a web -l none -- sh -c 'echo earlier; exec sleep 600'
+	retry_until 20 logged earlier web
+	brood delete web
+	logged earlier web
+
+	brood start -a web -l none -- sh -c 'echo later; exec sleep 600'
+	retry_until 20 logged later web
+	run ! logged earlier web
+	brood shutdown -i web
+	logged later web
+	run ! logged earlier web
+	logged earlier web --since 1h
+
+	brood delete web
+	brood start -i one -a web -l none -- sleep 600
+	brood start -i two -a web -l none -- sleep 600
+	run -64 brood logs web
+	[[ $output == *one*two* && $output != *later* ]]
+}

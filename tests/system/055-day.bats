@@ -127,7 +127,7 @@ sent_reminder() {
 	for app in backup bot mails shop; do
 		[[ $output == *"$app: deleted; its log is kept: $BROOD_STATE_DIR/$app.log"* ]]
 	done
-	rm "$BROOD_STATE_DIR"/*.log
+	rm "$BROOD_STATE_DIR"/*.log*
 	run -64 brood
 	[ -z "$(find "$BROOD_STATE_DIR" "$RUN_DIR" -type f ! -name .steer)" ]
 }

@@ -274,15 +274,15 @@ START_TEST(several_files_become_one_stream)
 	write_lines("web", "web", 0, 100);
 	write_lines("bot", "bot", 50, 150);
 	ck_assert(logstore_is_empty(s));
-	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web", false, ""}),
+	ck_assert_int_eq(logstore_add(s, &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web",
+	                                     false, "", ""}),
 	    0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "bot", 1, "bot", false, ""}), 0);
+	    logstore_add(s, &(struct logstore_app){"b", "bot", 1, "bot", false, "", ""}), 0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "no", 1, "bot", false, ""}), 0);
+	    logstore_add(s, &(struct logstore_app){"b", "no", 1, "bot", false, "", ""}), 0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, ""}), -ENOENT);
+	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, "", ""}), -ENOENT);
 	ck_assert(!logstore_is_empty(s) && !logstore_has_twins(s));
 	ck_assert_uint_eq(logstore_rewind(s, 1000), 150);
 	for (char before[25] = ""; (line = logstore_peek(s, &instance)); n++) {
@@ -293,7 +293,7 @@ START_TEST(several_files_become_one_stream)
 	}
 	ck_assert_uint_eq(n, 150);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "web", 0, "bot", false, ""}), 0);
+	    logstore_add(s, &(struct logstore_app){"b", "web", 0, "bot", false, "", ""}), 0);
 	ck_assert(logstore_has_twins(s));
 	logstore_free(s);
 }

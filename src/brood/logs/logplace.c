@@ -3,9 +3,13 @@
  */
 #include "brood/logs/logplace.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
+#include "lib/util/clock.h"
+#include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/replace.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "brood/start/saved.h"
@@ -13,19 +17,55 @@
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
-char *
-logplace_own_file(const char *instance)
+/* Returns STATE_DIR/INSTANCE.ENDING, which the caller frees, or NULL. */
+static char *
+state_path(const char *instance, const char *ending)
 {
 	char *state = name_is_valid(instance) ? rundir_state_default() : NULL;
 	struct str path = {0};
 
 	if (state)
-		str_addf(&path, "%s/%s.log", state, instance);
+		str_addf(&path, "%s/%s.%s", state, instance, ending);
 	mem_free(state);
-	if (path.data && !str_failed(&path) && access(path.data, F_OK) == 0)
-		return path.data;
-	str_free(&path);
+	if (str_failed(&path))
+		str_free(&path);
+	return path.data;
+}
+
+char *
+logplace_own_file(const char *instance)
+{
+	char *path = state_path(instance, "log");
+
+	if (path && access(path, F_OK) == 0)
+		return path;
+	mem_free(path);
 	return NULL;
+}
+
+void
+logplace_note_deletion(const char *instance)
+{
+	char *log = logplace_own_file(instance), now[LOGLINE_TIME_LEN + 1];
+	char *path = log ? state_path(instance, "log.deleted") : NULL;
+
+	clock_format_wall(clock_wall_ms(), now);
+	if (path)
+		(void)replace_file(path, now, 0640, false);
+	mem_free(log);
+	mem_free(path);
+}
+
+void
+logplace_get_deletion(const char *instance, char ret[LOGLINE_TIME_LEN + 1])
+{
+	char *path = state_path(instance, "log.deleted");
+	int fd = path ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+	ssize_t n = fd < 0 ? 0 : read(fd, ret, LOGLINE_TIME_LEN);
+
+	ret[n == LOGLINE_TIME_LEN ? n : 0] = '\0';
+	fd_close(&fd);
+	mem_free(path);
 }
 
 /* own: the file that "inherit" means, or NULL. */

@@ -6,6 +6,8 @@
 
 #include <jansson.h>
 
+#include "brood/logs/logline.h"
+
 struct saved;
 
 /* Returns an array of objects with the members "app" and "path", as in the result of the method `logs`.
@@ -18,5 +20,10 @@ json_t *logplace_of_saved(const struct saved *s);
 /* Returns the path of the log that a master in the background writes if its configuration names no other:
  * malloc, or NULL if there is no such file. */
 char *logplace_own_file(const char *instance);
+
+/* The log outlives `brood delete`, and a later instance of the same name appends to it. The first
+ * function records the time of the deletion beside the log. The second copies that time, or "". */
+void logplace_note_deletion(const char *instance);
+void logplace_get_deletion(const char *instance, char ret[LOGLINE_TIME_LEN + 1]);
 
 #endif

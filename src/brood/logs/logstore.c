@@ -24,6 +24,7 @@ struct file {
 	struct file *next;
 	struct logfilter *filter;
 	char *instance, *path;
+	char after[LOGLINE_TIME_LEN + 1];
 	struct choice *choices;
 	size_t choices_len;
 	struct logfile *log;
@@ -87,7 +88,8 @@ wants(void *arg, char *text, size_t len)
 	if (chosen)
 		f->line = (struct logline){
 		    .time = "", .app = f->choices[0].app, .slot = -1, .text = text};
-	else if (!logline_from_file(text, len, &f->line))
+	else if (!logline_from_file(text, len, &f->line) ||
+	         (*f->after && strcmp(f->line.time, f->after) <= 0))
 		return false;
 	for (size_t i = 0; i < f->choices_len && !chosen; i++)
 		chosen = is_chosen(&f->choices[i], &f->line);
@@ -138,6 +140,7 @@ logstore_add(struct logstore *s, const struct logstore_app *app)
 	    .slot = app->slot,
 	    .is_raw = app->is_raw && app->app};
 	(void)snprintf(c->until, sizeof(c->until), "%s", app->until);
+	(void)snprintf(f->after, sizeof(f->after), "%s", app->after);
 	if (app->app && !c->app)
 		return -ENOMEM;
 	f->choices_len++;

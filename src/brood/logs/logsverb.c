@@ -153,19 +153,24 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 	const char *app = json_string_value(json_object_get(file, "app"));
 	const char *wanted = json_string_value(json_object_get(s->params, "app"));
 	const json_t *slot = json_object_get(s->params, "slot");
-	char until[LOGLINE_TIME_LEN + 1];
+	char after[LOGLINE_TIME_LEN + 1] = "", until[LOGLINE_TIME_LEN + 1];
 	struct logstore_app row = {
 	    .instance = s->in.name,
 	    .app = app ? app : wanted,
 	    .slot = slot ? (int)json_integer_value(slot) : TARGET_ALL_SLOTS,
 	    .path = text_of(file, "path"),
 	    .is_raw = json_is_true(json_object_get(file, "raw")),
+	    .after = after,
 	    .until = until,
 	};
 	int r;
 
 	if (app && wanted && strcmp(app, wanted) != 0)
 		return CLI_OK;
+	/* Leaves out a deleted namesake, unless the user asks for that time. */
+	if (!cli->since && !cli->until &&
+	    (s->in.client || saved_get_boot(saved_run_dir(cli), s->in.name) != SAVED_NOT))
+		logplace_get_deletion(s->in.name, after);
 	set_until(l, s, row.app, until);
 	r = logstore_add(l->files, &row);
 	if (r == 0 && *until && row.app)
@@ -347,6 +352,9 @@ logs_find_ended(struct stream *st, const struct target *t)
 	char *path;
 
 	if (t->kind == RESOLVED_NEW)
+		return -1;
+	/* Several masters have the app, so the user has to choose one. */
+	if (target && !t->instance_name && target_kind_of(st->cli, target) == RESOLVED_APP)
 		return -1;
 	if (saved_list_scan(st->cli, &all, &ignored) < 0)
 		failure_done(&ignored);

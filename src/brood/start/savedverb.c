@@ -595,6 +595,7 @@ delete_instance(const struct cli *cli, struct target *t, const char *name, const
 		code = forget(cli, name, s);
 	if (code != CLI_OK)
 		return code;
+	logplace_note_deletion(name);
 	if (!cli->json) {
 		print_deleted(name);
 		if (s && s->enabled)
