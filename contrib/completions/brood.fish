@@ -363,6 +363,7 @@ complete -c brood -n '__fish_seen_subcommand_from config' -l color -x -a 'auto a
 complete -c brood -n '__fish_seen_subcommand_from config' -l help -s h -d 'print help and exit'
 complete -c brood -n '__fish_seen_subcommand_from config' -l timeout -x -d 'stop waiting after this long (30s, 5m); exits 124'
 complete -c brood -n '__fish_seen_subcommand_from config' -l config -s c -r -F -d 'use this configuration file'
+complete -c brood -n '__fish_seen_subcommand_from config' -l secrets -d 'show the values of environment variables'
 complete -c brood -n '__fish_seen_subcommand_from config' -F
 complete -c brood -n __fish_use_subcommand -a doctor -d 'check this system for problems'
 complete -c brood -n '__fish_seen_subcommand_from doctor' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'

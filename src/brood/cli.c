@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "brood/lastwords.h"
@@ -22,6 +23,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
+#include "lib/util/words.h"
 #include "brood/elsewhere.h"
 #include "brood/import/import.h"
 #include "lib/proto/printable.h"
@@ -167,6 +169,9 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		if (units_parse_duration_ms(value, &cli->hold_ms) < 0 || cli->hold_ms == 0)
 			return cli_fail(cli, -1,
 			    "--hold must be a duration such as 30s or 5m, not \"%s\"", value);
+		return 0;
+	case FLAG_SECRETS:
+		cli->secrets = true;
 		return 0;
 	case FLAG_CLOSE:
 		cli->close_ports = true;
@@ -412,15 +417,29 @@ check_utf8(const struct cli *cli)
 	return 0;
 }
 
+/* An app is often named after its program or directory, and neither is a configuration file. */
+static bool
+may_be_app(const char *word)
+{
+	struct stat st;
+
+	return name_is_valid(word) && !word_ends(word, ".conf") &&
+	       (stat(word, &st) < 0 || !S_ISREG(st.st_mode) || (st.st_mode & S_IXUSR));
+}
+
 /* Lets `brood check brood.conf` mean `brood check -c brood.conf`. */
 static int
 take_file(struct cli *cli)
 {
-	if (cli->verb->target != TARGET_FILE || cli->args_len == 0)
+	enum verb_target target = cli->verb->target;
+
+	if ((target != TARGET_FILE && target != TARGET_FILE_OR_APP) || cli->args_len == 0)
 		return 0;
 	if (cli->config)
 		return cli_fail(cli, -1, "%s takes one file, not both %s and %s", cli->verb->name,
 		    cli->config, cli->args[0]);
+	if (target == TARGET_FILE_OR_APP && may_be_app(cli->args[0]))
+		return 0;
 	cli->config = cli->args[0];
 	cli->args_len = 0;
 	return 0;

@@ -45,6 +45,7 @@ struct cli {
 	const char *output, *environment; /* of import: --output, --env */
 	bool close_ports;
 	bool json, no_wait, update_env, follow, help, names, force, dry_run, watch, sandbox, no_offer;
+	bool secrets;
 	uint64_t canary, hold_ms; /* 0 = not given */
 	const char *health; /* path of an HTTP health check */
 	const char *schedule; /* times, as the key has them */

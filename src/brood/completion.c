@@ -28,6 +28,7 @@ bash_verb(FILE *f, const struct verb *v)
 	    [TARGET_VERB] = "verbs",
 	    [TARGET_IMPORT] = "import",
 	    [TARGET_FILE] = "files",
+	    [TARGET_FILE_OR_APP] = "files",
 	};
 
 	(void)fprintf(f, "\t%s", v->name);
@@ -217,6 +218,7 @@ zsh_verb(FILE *f, const struct verb *v)
 	    [TARGET_VERB] = "'1:verb:{_brood_verbs}'",
 	    [TARGET_IMPORT] = "'1:format:(pm2 Procfile supervisord systemd crontab)' '*:file:_files'",
 	    [TARGET_FILE] = "'1:file:_files'",
+	    [TARGET_FILE_OR_APP] = "'1:file:_files'",
 	};
 
 	(void)fprintf(f, "\t\t%s", v->name);
@@ -333,7 +335,8 @@ fish_verb(FILE *f, const struct verb *v)
 		(void)fprintf(f,
 		    "complete -c brood -n '%s' -a '(brood __complete %s 2>/dev/null)'\n", condition,
 		    v->target == TARGET_SLOT ? "slots" : "apps");
-	else if (v->target == TARGET_COMMAND || v->target == TARGET_FILE)
+	else if (v->target == TARGET_COMMAND || v->target == TARGET_FILE ||
+	         v->target == TARGET_FILE_OR_APP)
 		(void)fprintf(f, "complete -c brood -n '%s' -F\n", condition);
 	else if (v->target == TARGET_IMPORT)
 		(void)fprintf(f,

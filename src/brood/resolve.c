@@ -528,6 +528,12 @@ read_command_line(const struct cli *cli, const json_t *named, struct target *t)
 {
 	t->file = cli->config;
 	t->name = named ? text_of(named, "name") : first_name(cli);
+	if (cli->verb->target == TARGET_FILE_OR_APP && cli->args_len > 0) {
+		if (target_kind_of(cli, cli->args[0]) == RESOLVED_NOTHING)
+			t->file = cli->args[0];
+		else
+			t->name = cli->args[0];
+	}
 	if (json_object_get(named, "instance"))
 		t->instance_name = text_of(named, "instance");
 	if (!verb_takes(cli->verb, FLAG_WORKERS) || cli->all)

@@ -59,6 +59,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_ENV_FILE] = {0, "env-file", "FILE", "read environment variables from a .env file"},
     [FLAG_ALL_COMMANDS] = {0, "all", NULL, "list every command"},
     [FLAG_CLOSE] = {0, "close", NULL, "also close the app's ports"},
+    [FLAG_SECRETS] = {0, "secrets", NULL, "show the values of environment variables"},
     [FLAG_VERBOSE] = {'v', "verbose", NULL, "show more detail"},
 };
 
@@ -220,11 +221,13 @@ static const struct verb verbs[] = {
     {"check", NULL, "[FILE]", "check a configuration file for errors",
         "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
         TARGET_FILE, WITH(CONFIG), 0, 1, false},
-    {"config", NULL, "[FILE]", "print the effective configuration",
-        "With FILE, prints that file as brood understands it, including all defaults. Without "
-        "FILE, prints the running master's settings that differ from the defaults, or the "
+    {"config", NULL, "[FILE | APP]", "print the effective configuration",
+        "With FILE, prints that file as brood understands it, including all defaults. With "
+        "APP, prints that app as a brood.conf that `brood deploy` accepts. With neither, "
+        "prints the running master's settings that differ from the defaults, or the "
         "default file if no master is running.",
-        cmd_config, NEED_PROJECT, TARGET_FILE, WITH(CONFIG) | WITH(TIMEOUT), 0, 1, false},
+        cmd_config, NEED_PROJECT, TARGET_FILE_OR_APP, WITH(CONFIG) | WITH(SECRETS) | WITH(TIMEOUT),
+        0, 1, false},
     {"doctor", NULL, "[FILE]", "check this system for problems",
         "Checks the kernel, this shell's limits and privileges, the configuration (FILE or the "
         "default file) and any running masters. --verbose lists every check. Exits with 0 "

@@ -62,6 +62,7 @@ enum flag_id {
 	FLAG_ALL_COMMANDS,
 	FLAG_VERBOSE,
 	FLAG_CLOSE,
+	FLAG_SECRETS,
 	FLAG_MAX,
 };
 #define FLAG_BIT(id) (UINT64_C(1) << (id))
@@ -92,7 +93,8 @@ enum verb_target {
 	TARGET_APP_COMMAND, /* an app, and then a command */
 	TARGET_VERB,
 	TARGET_IMPORT,
-	TARGET_FILE /* a configuration file: the same as -c FILE */
+	TARGET_FILE, /* a configuration file: the same as -c FILE */
+	TARGET_FILE_OR_APP,
 };
 
 /* As args_max: any number of apps. The handler runs for one after the other. */

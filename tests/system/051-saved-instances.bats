@@ -602,3 +602,40 @@ logged() {
 	run -64 brood logs web
 	[[ $output == *one*two* && $output != *later* ]]
 }
+
+@test "config APP prints a file that deploy accepts, with secrets only on request" {
+	mkdir "$T/project"
+	cd "$T/project"
+	echo 'FLAVOR=mint' > .env
+	ln -s "$(command -v sleep)" web
+	begin web -e 'TOKEN=a $b 100%' --env-file .env --set stop_timeout=7s
+	brood scale web 2
+	brood config web > "$T/masked.conf"
+	grep -qx '#TOKEN = \*\*\*' "$T/masked.conf"
+	run ! grep -e '100%' -e mint "$T/masked.conf"
+	brood check "$T/masked.conf"
+	run -78 brood config nobody
+	brood shutdown -i web
+	[ "$(brood config web)" = "$(cat "$T/masked.conf")" ]
+
+	brood config --secrets web > brood.conf
+	brood delete web
+	[[ $(brood config web) == *"stop_timeout = 7s"* ]]
+	[[ $(brood config brood.conf) != *100%* && $(brood config --secrets brood.conf) == *100%* ]]
+	brood deploy
+	[ "$(brood pid web | wc -l)" = 2 ]
+	[ "$(brood env web.0 --json | jq -r '.environment | .TOKEN + .FLAVOR')" = 'a $b 100%mint' ]
+	[[ $(brood config web) != *100%* && $(brood config --secrets web) == *100%* ]]
+}
+
+@test "config prints the settings that a rollback went back to" {
+	printf '[app:%s]\ncommand = sleep %s\nworkers = 1\nlisten = none\n' web 601 jobs 700 > brood.conf
+	brood deploy
+	sed -i s/601/602/ brood.conf
+	brood deploy web
+	[[ $(brood config) == *"sleep 602"* ]]
+	brood rollback web
+	[[ $(brood config) == *"sleep 601"*"sleep 700"* ]]
+	run -0 brood config web
+	[[ $output == "[app:web]"*"sleep 601"* && $output != *jobs* ]]
+}

@@ -7,6 +7,7 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/commands/bootcheck.c \
 	src/brood/commands/bootcheck.h \
 	src/brood/commands/change.c \
+	src/brood/commands/configverb.c \
 	src/brood/commands/doctor.c \
 	src/brood/commands/execverb.c \
 	src/brood/commands/explain.c \

@@ -1,5 +1,5 @@
 /*
- * start: the verbs that execute broodd: run, start, check, config.
+ * start: the verbs that execute broodd: run and start.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -16,7 +16,6 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/format/filekind.h"
-#include "lib/util/lineiter.h"
 #include "lib/util/mem.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
@@ -44,8 +43,6 @@
 #include "lib/proto/printable.h"
 #include "lib/rundir/lastmaster.h"
 #include "lib/rundir/rundir.h"
-
-#define QUERY_MS 10000
 
 extern char **environ;
 
@@ -773,84 +770,4 @@ cmd_start(const struct cli *cli, struct target *t)
 	if (t->words.len > 0 || cli_has_program_flags(cli))
 		return refuse_mixture(cli, t);
 	return savedverb_start_file(cli, t, &(struct start){0});
-}
-
-static json_t *
-lines_to_json(const char *text)
-{
-	json_t *lines = json_array();
-
-	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);) {
-		struct str safe = {0};
-		str_add_escaped(&safe, l.text, l.len);
-		(void)json_array_append_new(lines, json_string(str_text(&safe)));
-		str_free(&safe);
-	}
-	return lines;
-}
-
-/* `broodd -t` or `-T` on a file. */
-static int
-ask_broodd(const struct cli *cli, const struct target *t, const char *option)
-{
-	const char *args[] = {option, "-c", t->file, NULL};
-	struct str text = {0};
-	int code;
-	json_t *v;
-
-	if (!t->file)
-		args[1] = NULL;
-	if (!cli->json)
-		return launch_exec_broodd(cli, args);
-	code = launch_capture_broodd(cli, args, &text);
-	if (strcmp(option, "-T") == 0 && code == CLI_OK)
-		v = json_pack("{s:o}", "text", json_shown(str_text(&text)));
-	else
-		v = json_pack("{s:b, s:i, s:o}", "ok", code == CLI_OK, "exit", code, "messages",
-		    lines_to_json(str_text(&text)));
-	/* The user asked for the text of the file, and gets an error as from the other verbs. */
-	if (strcmp(option, "-T") == 0 && code != CLI_OK && text.len > 0) {
-		text.data[text.len - 1] = '\0'; /* the last newline */
-		(void)json_object_set_new(v, "error",
-		    json_pack("{s:i, s:o, s:i}", "exit", code, "message", json_shown(text.data),
-		        "code", 0));
-	}
-	(void)cli_print_json(cli, v, false);
-	json_decref(v);
-	str_free(&text);
-	return code;
-}
-
-int
-cmd_check(const struct cli *cli, struct target *t)
-{
-	return ask_broodd(cli, t, "-t");
-}
-
-int
-cmd_config(const struct cli *cli, struct target *t)
-{
-	struct failure f = {0};
-	const char *text;
-	json_t *result;
-
-	if (cli->config)
-		return ask_broodd(cli, t, "-T");
-	if (target_connect(cli, t, &f) < 0) {
-		if (f.exit_code != CLI_NO_MASTER || cli->instance_name)
-			return cli_fail_done(cli, &f);
-		failure_done(&f);
-		return ask_broodd(cli, t, "-T");
-	}
-	result = client_call(
-	    t->instance.client, "config", json_object(), cli_deadline_us(cli, QUERY_MS), &f);
-	if (!result)
-		return cli_fail_done(cli, &f);
-	text = json_string_value(json_object_get(result, "text"));
-	if (cli->json)
-		(void)cli_print_json(cli, result, false);
-	else
-		term_put_lines(stdout, "", text ? text : "");
-	json_decref(result);
-	return CLI_OK;
 }

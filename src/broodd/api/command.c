@@ -548,7 +548,8 @@ plan_upgrade(struct call *call)
 static void
 plan_config(struct call *call)
 {
-	call->plan->outcome = CTL_CONFIG;
+	if (call_take_bool(call, "secrets", false, &call->plan->secrets))
+		call->plan->outcome = CTL_CONFIG;
 }
 
 static void
@@ -607,7 +608,7 @@ static const struct row table[] = {
     {{"flush", ADMIN, "app?", "forget the workers' recent output"}, plan_flush},
     {{"upgrade", ADMIN, "program?", "upgrade the master without stopping the workers"},
         plan_upgrade},
-    {{"config", ADMIN, "", "show the active configuration"}, plan_config},
+    {{"config", ADMIN, "secrets?", "show the active configuration"}, plan_config},
     {{"source", ADMIN, "", "what is needed to start this instance again"}, plan_source},
 };
 

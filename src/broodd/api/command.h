@@ -124,7 +124,7 @@ enum ctl_outcome {
 	CTL_ENV, /* environment of a worker: read /proc */
 	CTL_CONTEXT, /* what a command needs to run as the workers of an app do */
 	CTL_SOURCE, /* what the instance was started from, with secrets */
-	CTL_CONFIG, /* the configuration in force as text, secrets hidden */
+	CTL_CONFIG, /* the configuration that the apps run, as text */
 	CTL_REOPEN,
 	CTL_FLUSH,
 	CTL_UPGRADE, /* replace the program of the master by plan.path */
@@ -164,6 +164,7 @@ struct ctl_plan {
 	bool is_new;			/* RELOAD: no app has that name; code and message say so if
 					 * the configuration does not have it either */
 	bool close; /* EVENT_STOP: also close the ports */
+	bool secrets; /* CONFIG: show the values of variables */
 	bool dry_run;			/* APPLY: answer with the plan, change nothing */
 	const json_t *data;		/* SEND, STOP_MANY: inside the request */
 	const char *path; /* PROBE: inside the request, or of the app; UPGRADE: inside the

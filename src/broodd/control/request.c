@@ -674,16 +674,34 @@ do_probe(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		answer_error(c, id, code_of_errno(err == -EINVAL ? -ENOENT : err), text, NULL);
 }
 
+/* After a rollback or a failed deploy, an app runs other settings than those that were read last. */
 static void
-do_config(struct client *c, const json_t *id)
+add_running_conf(const struct loop *l, bool secrets, struct str *out)
+{
+	struct conf without_apps = *l->conf;
+
+	without_apps.apps_len = 0;
+	conf_print(&without_apps, false, secrets, out);
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		if (!a->generation || !a->generation->conf)
+			continue;
+		str_add(out, out->len > 0 ? "\n" : "");
+		conf_print_app(a->generation->conf, false, secrets, out);
+	}
+}
+
+static void
+do_config(struct client *c, const struct ctl_plan *plan, const json_t *id)
 {
 	struct str text = {0};
 
-	conf_print(c->control->loop->conf, false, false, &text);
+	add_running_conf(c->control->loop, plan->secrets, &text);
 	if (str_failed(&text))
 		answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
 	else
-		answer_text(c, id, "text", str_text(&text));
+		request_answer(c, id,
+		    json_pack("{s:o, s:o*}", "text", json_shown(str_text(&text)), "secrets",
+		        plan->secrets ? json_true() : NULL));
 	str_free(&text);
 }
 
@@ -769,7 +787,7 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		do_source(c, id);
 		break;
 	case CTL_CONFIG:
-		do_config(c, id);
+		do_config(c, plan, id);
 		break;
 	case CTL_REOPEN:
 		c->control->host->reopen_logs(c->control->loop);

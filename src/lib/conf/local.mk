@@ -13,6 +13,8 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/diff.c \
 	src/lib/conf/env.c \
 	src/lib/conf/error.c \
+	src/lib/conf/excerpt.c \
+	src/lib/conf/excerpt.h \
 	src/lib/conf/expand.c \
 	src/lib/conf/file.c \
 	src/lib/conf/hint.c \
