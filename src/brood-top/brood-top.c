@@ -61,6 +61,10 @@ run_verb(const struct top_row *r, const char *const verb[3])
 	pid = fork();
 	if (pid == 0) {
 		(void)signal(SIGINT, SIG_DFL);
+		if (verb[1]) {
+			(void)puts("Following the log. Press Ctrl-C to return to the list.");
+			(void)fflush(stdout);
+		}
 		(void)execv(brood ? brood : BINDIR "/brood", argv);
 		_exit(127);
 	}

@@ -60,6 +60,8 @@ has_ended() {
 	type_keys "*web: 2/2 ready*Press Enter*" y
 	type_keys "*web.0*ready*" Enter
 	type_keys "*bot.0*web.0*" Escape
+	type_keys "*Press Ctrl-C to return*" l
+	type_keys "*brood top*bot.0*web.0*" C-c
 	terminal send-keys q
 	retry_until 20 has_ended
 	[ "$(cat code)" = 0 ]
