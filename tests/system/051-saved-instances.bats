@@ -639,3 +639,13 @@ logged() {
 	run -0 brood config web
 	[[ $output == "[app:web]"*"sleep 601"* && $output != *jobs* ]]
 }
+
+@test "run reports routine events in a pipe, and only problems on a terminal" {
+	need script
+	local command="brood run -a job -l none --set restart=never -- sh -c 'exit 47'"
+
+	run sh -c "$command"
+	[[ $output == *starting* ]]
+	run script -qec "$command" /dev/null < /dev/null
+	[[ $output == *"exit 47"* && $output != *"starting: started"* ]]
+}

@@ -332,7 +332,7 @@ run_program(const struct cli *cli, struct target *t)
 	if (code == CLI_OK && edit_check_settings(cli, str_text(&text), false, &f) < 0)
 		code = cli_fail_done(cli, &f);
 	if (code == CLI_OK)
-		code = run_text(cli, t, p.instance, &text, cli->watch);
+		code = run_text(cli, t, p.instance, &text, cli->watch || isatty(STDERR_FILENO));
 	str_free(&text);
 	program_done(&p);
 	return code;
