@@ -308,3 +308,16 @@ probe_interval = 100ms"
 	[ "$(get /)" = ok ]
 	stop_master
 }
+
+@test "a reload mentions a failing readiness check only if it has to wait for it" {
+	web_conf 1 "ready = http:/ready"
+	start_master
+	: > "$T/be/unready"
+	ctl reload web > "$T/said" 2>&1 3>&- &
+	reload=$!
+	retry_until 30 grep -q 'web.0 is not ready yet: 503' "$T/said"
+	rm "$T/be/unready"
+	wait "$reload"
+	run ! grep 'web.0: *not ready yet\|web.0  *not ready yet' "$T/said"
+	stop_master
+}

@@ -34,6 +34,7 @@ struct awaited {
 	char who[64];
 	json_int_t pid;
 	bool ends;
+	char reason[256]; /* why it is not ready yet, or "" */
 };
 
 struct progress {
@@ -242,6 +243,9 @@ note_awaited(struct progress *p, const char *who, const json_t *event)
 		return;
 	while (i < p->awaited_len && p->awaited[i].pid != pid)
 		i++;
+	if (i < p->awaited_len && strcmp(name, "probe_again") == 0)
+		(void)snprintf(
+		    p->awaited[i].reason, sizeof(p->awaited[i].reason), "%s", text_of(event, "text"));
 	if (!ends && strcmp(name, "worker_starting") != 0) {
 		if (i < p->awaited_len &&
 		    (strcmp(name, "worker_ready") == 0 || strcmp(name, "worker_exit") == 0))
@@ -301,6 +305,8 @@ progress_idle(void *arg)
 		return (int)((p->heard_us + PATIENCE_US - now) / 1000 + 1);
 	p->has_said = true;
 	add_awaited(&text, p);
+	if (*p->awaited[0].reason && !p->cli->term.live)
+		str_addf(&text, "; %s is %s", p->awaited[0].who, p->awaited[0].reason);
 	show_above(p, TINT_DIM, str_text(&text));
 	(void)fflush(stdout);
 	str_free(&text);
@@ -388,8 +394,8 @@ is_routine(const struct progress *p, const json_t *event)
 {
 	static const char *const of_apps[] = {"master_started", "rollout_started", "rollout_done",
 	    "app_stopped", "scaled", "shutdown", NULL};
-	static const char *const of_workers[] = {
-	    "worker_starting", "worker_draining", "worker_stopping", "worker_exit", NULL};
+	static const char *const of_workers[] = {"worker_starting", "probe_again", "worker_draining",
+	    "worker_stopping", "worker_exit", NULL};
 	const char *name = text_of(event, "event");
 
 	return !p->cli->verbose && strcmp(text_of(event, "level"), "info") == 0 &&
