@@ -13,6 +13,7 @@ manuals = \
 	man/brood-import.7 \
 	man/brood-internals.7 \
 	man/brood-protocol.7 \
+	man/brood-security.7 \
 	man/brood-tutorial.7
 dist_man_MANS += $(manuals)
 EXTRA_DIST += man/manual.css man/status-page.png
