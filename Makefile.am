@@ -56,6 +56,16 @@ dist dist-all dist-xz distcheck: export TAR_OPTIONS = --sort=name --owner=0 --gr
 
 dist-hook:
 	echo "$(source_date)" > $(distdir)/.tarball-timestamp
+	$(SHELL) $(srcdir)/src/build-commit $(srcdir) > $(distdir)/.tarball-commit
+
+# The commit that `brood version` reports. A new one costs one small object and two links.
+nodist_brood_SOURCES = build-commit.c
+nodist_broodd_SOURCES = build-commit.c
+EXTRA_DIST += src/build-commit
+CLEANFILES += build-commit.c
+build-commit.c: FORCE
+	@$(SHELL) $(srcdir)/src/build-commit $(srcdir) $@
+FORCE:
 
 AM_DISTCHECK_CONFIGURE_FLAGS = \
 	--with-systemdsystemunitdir='$${prefix}/lib/systemd/system'

@@ -115,7 +115,7 @@ METRIC = {"name": TEXT, "type": one_of("counter gauge"), "labels": TEXT, "value"
 HELLO = {
     "protocol": COUNT, "version": TEXT, "name": TEXT, "pid": COUNT,
     "role": one_of("admin operator"), "adhoc": BOOL, "saves?": BOOL, "deploys?": BOOL,
-    "request_max?": COUNT,
+    "build?": TEXT, "request_max?": COUNT,
     "apps?": List({"name": TEXT}),
 }
 INSTANCE = Or(
@@ -173,7 +173,7 @@ SHAPES = {
                                "answer": one_of("ok limited missing"), "essential": BOOL,
                                "found": TEXT, "cost": maybe(TEXT), "remedy": maybe(TEXT)}),
                "summary": {"ok": COUNT, "limited": COUNT, "missing": COUNT, "essential": COUNT}},
-    "version": {"brood": TEXT, "master?": HELLO},
+    "version": {"brood": TEXT, "build": TEXT, "master?": HELLO},
     "start": {"ready": BOOL, "pid": COUNT, "name": TEXT},
     "check": {"ok": BOOL, "exit?": COUNT, "messages": List(TEXT)},
     "config": {"text": TEXT},

@@ -413,6 +413,8 @@ END
 	json version version
 	[ "$(jq .master.pid "$T/json")" = "$MASTER" ]
 	[ "$(jq -r .master.role "$T/json")" = admin ]
+	grep -qF "$(jq .build "$T/json")" "$top_builddir/build-commit.c"
+	grep -qF "$(jq .master.build "$T/json")" "$top_builddir/build-commit.c"
 	json message reopen
 
 	json config config

@@ -7,6 +7,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/build.h"
 #include "lib/util/clock.h"
 #include "lib/util/units.h"
 #include "brood/cli.h"
@@ -556,12 +557,12 @@ int
 cmd_version(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
-	json_t *v = json_pack("{s:s}", "brood", PACKAGE_VERSION);
+	json_t *v = json_pack("{s:s, s:s}", "brood", PACKAGE_VERSION, "build", build_commit);
 	const json_t *hello = NULL;
 	int code = CLI_OK;
 
 	if (!cli->json)
-		printf("brood %s\n", PACKAGE_VERSION);
+		printf("brood %s (build %s)\n", PACKAGE_VERSION, build_commit);
 	if (target_connect(cli, t, &f) == 0)
 		hello = client_hello(t->instance.client);
 	else if (cli->instance_name || f.exit_code == CLI_FAILED)
@@ -569,7 +570,9 @@ cmd_version(const struct cli *cli, struct target *t)
 	if (hello && !cli->json) {
 		printf("broodd ");
 		term_put(stdout, text_of(hello, "version"));
-		printf(" (%s, pid %lld, protocol %lld)\n", t->instance.name,
+		printf(" (build ");
+		term_put(stdout, *text_of(hello, "build") ? text_of(hello, "build") : "unknown");
+		printf(", %s, pid %lld, protocol %lld)\n", t->instance.name,
 		    (long long)number_of(hello, "pid"), (long long)number_of(hello, "protocol"));
 	}
 	if (hello)

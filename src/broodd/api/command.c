@@ -11,6 +11,7 @@
 
 #include <string.h>
 
+#include "lib/util/build.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
@@ -111,6 +112,7 @@ plan_hello(struct call *call)
 	json_put_count(o, "pid", (uint64_t)call->ctx->pid);
 	json_put_text(o, "role", role_name(call->role));
 	json_put(o, "adhoc", json_boolean(call->ctx->adhoc));
+	json_put_text(o, "build", build_commit);
 	json_put(o, "saves", json_true());
 	json_put(o, "deploys", json_true());
 	json_put(o, "apps", app_names_json(call->ctx->core));

@@ -5,6 +5,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/array.h \
 	src/lib/util/blank.c \
 	src/lib/util/blank.h \
+	src/lib/util/build.c \
+	src/lib/util/build.h \
 	src/lib/util/clock.c \
 	src/lib/util/clock.h \
 	src/lib/util/colour.c \
