@@ -30,6 +30,15 @@ $(text_manuals): %.txt: %
 	$(AM_V_GEN)$(MKDIR_P) man && $(MANDOC) -T ascii -I os=brood $< > $@.tmp && \
 		$(SED) "s/.$$(printf '\b')//g" $@.tmp > $@ && rm $@.tmp
 
+# "make web-manuals" renders man/web, which is committed so that the README can link to it. Versions
+# of mandoc differ in their output, so use that of Debian 12.
+EXTRA_DIST += man/render-web $(wildcard $(srcdir)/man/web/*.md)
+web-manuals:
+	@test "$(MANDOC)" != : || { echo "make web-manuals needs mandoc" >&2; exit 1; }
+	rm -f $(srcdir)/man/web/*.md
+	cd $(srcdir) && MANDOC=$(MANDOC) $(SHELL) man/render-web man/web $(manuals)
+.PHONY: web-manuals
+
 # "make html" writes linked pages to html/. mandoc links to a local page if its source is in the
 # current directory, and otherwise to Debian's manuals.
 html_options = style=manual.css,toc,man=%N.%S.html;https://manpages.debian.org/%N.%S
