@@ -200,10 +200,7 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 	case FLAG_VARIABLE:
 		return list_add(&cli->variables, value);
 	case FLAG_ENV_FILE:
-		if (cli->env_file)
-			return cli_fail(cli, -1, "--env-file can be given only once");
-		cli->env_file = value;
-		return 0;
+		return list_add(&cli->env_files, value);
 	case FLAG_ERR:
 		cli->err = true;
 		return 0;
@@ -535,6 +532,7 @@ cli_done(struct cli *cli)
 	free(cli->listen.items);
 	free(cli->set.items);
 	free(cli->variables.items);
+	free(cli->env_files.items);
 }
 
 uint64_t
@@ -721,7 +719,7 @@ bool
 cli_describes_program(const struct cli *cli)
 {
 	return cli->workers || cli->listen.len || cli->app || cli->sandbox || cli->schedule ||
-	       cli->health || cli->env_file || cli->no_offer;
+	       cli->health || cli->env_files.len || cli->no_offer;
 }
 
 bool

@@ -35,7 +35,7 @@ struct cli {
 	const char *app;
 	struct string_list listen, set;
 	struct string_list variables; /* NAME=VALUE, from -e */
-	const char *env_file;
+	struct string_list env_files;
 	bool verbose, timestamps;
 	bool err, out; /* logs: only these streams; neither means both */
 	uint64_t timeout_ms; /* 0: none */

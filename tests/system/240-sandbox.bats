@@ -436,7 +436,7 @@ blames_once() {
 	rm -r web
 	ln -s releases/1 web
 	OTHER=$T/web/other two_apps "dotenv = web/.env"
-	sed -i '/^\[app:other/a env_file = web/.env\ndotenv = web/.env.other' "$CONF"
+	sed -i '/^\[app:other/a env_file = web/.env\ndotenv = web/.env\ndotenv = web/.env.other' "$CONF"
 	start_master
 	gives "ok ok EACCES EACCES" "${secrets[@]}"
 	ln -sfn releases/2 web

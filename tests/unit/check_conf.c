@@ -881,6 +881,31 @@ START_TEST(dotenv_is_read_as_others_read_it)
 }
 END_TEST
 
+START_TEST(later_dotenv_files_win_and_may_refer_to_earlier_ones)
+{
+	static const char *const wanted[][2] = {{"HOST", "mine"}, {"RATE", "5%%"},
+	    {"URL", "pg://mine/5%%"}, {"QUOTED", "${HOST}"}, {"ESCAPED", "${HOST} ${HOST} $HOST"},
+	    {"EMPTY", ""}, {"DEFAULTS", "mine||b"}, {"UNSET", "ab"}, {"ODD", "${HOST:?x} ${"}};
+	const struct conf_app *app;
+
+	write_text(".env", "HOST=shared\nRATE=5%\n");
+	write_text(".env.local",
+	    "HOST=mine\nURL=pg://${HOST}/${RATE}\nQUOTED='${HOST}'\n"
+	    "ESCAPED=\"\\${HOST} $${HOST} $HOST\"\nEMPTY=\n"
+	    "DEFAULTS=${EMPTY:-${HOST}}|${EMPTY-a}|${NOWHERE-b}\nUNSET=a${NOWHERE}b\n"
+	    "ODD=${HOST:?x} ${\n");
+	assert_warnings(APP "dotenv = .env\ndotenv = .env.local\ndotenv_expand = yes\n",
+	    ".env.local:7:1: the value refers to a variable that is not set; using an empty string\n"
+	    ".env.local:8:1: only ${NAME} and ${NAME:-default} are expanded\n");
+	app = conf->apps[0];
+	ck_assert_uint_eq(app->env_len, sizeof(wanted) / sizeof(*wanted));
+	for (size_t i = 0; i < app->env_len; i++) {
+		ck_assert_str_eq(app->env[i].name, wanted[i][0]);
+		ck_assert_str_eq(app->env[i].value, wanted[i][1]);
+	}
+}
+END_TEST
+
 START_TEST(a_dotenv_file_in_utf16_is_named)
 {
 	static const char wide[] = "\xFF\xFE" "A\0=\0001\0\n";
@@ -1406,6 +1431,7 @@ main(void)
 	    an_address_of_the_page_that_an_app_has_is_warned_of, dotenv_is_read_as_others_read_it,
 	    a_comment_after_a_path_is_reported,
 	    values_are_accepted_as_people_type_them,
+	    later_dotenv_files_win_and_may_refer_to_earlier_ones,
 	    a_dotenv_file_in_utf16_is_named, values_with_comments_or_quotes_are_kept_with_a_warning,
 	    a_command_for_a_shell_is_warned_of, a_missing_program_is_explained,
 	    f6_memory_ends_anywhere_in_includes_and_env_files, everything_unset_has_its_default,

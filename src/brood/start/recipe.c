@@ -129,13 +129,13 @@ add_health(struct str *out, const struct recipe *r, const char *key)
 }
 
 static void
-add_env_file(struct str *out, const struct recipe *r)
+add_env_file(struct str *out, const struct recipe *r, const char *file)
 {
 	struct str path = {0};
 
-	if (*r->env_file != '/')
+	if (*file != '/')
 		str_addf(&path, "%s/", r->directory);
-	str_add(&path, r->env_file);
+	str_add(&path, file);
 	conf_text_add_key(out, "dotenv", str_text(&path));
 	out->failed |= str_failed(&path);
 	str_free(&path);
@@ -150,8 +150,8 @@ add_app(struct str *out, const struct recipe *r)
 		conf_text_add_key(out, "directory", r->directory);
 	if (!sets(r, "inherit_env"))
 		conf_text_add_key(out, "inherit_env", r->inherit_env ? "yes" : "no");
-	if (r->env_file)
-		add_env_file(out, r);
+	for (const char *const *file = r->env_files; file && *file; file++)
+		add_env_file(out, r, *file);
 	if (r->workers)
 		conf_text_add_key(out, "workers", r->workers);
 	if (r->watch && !sets(r, "watch"))
@@ -194,9 +194,10 @@ check_options(const struct recipe *r, struct failure *f)
 	if (r->health && (strpbrk(r->health, "\r\n") || strstr(r->health, "://")))
 		return failure_set(f, CLI_USAGE,
 		    "--health takes a path such as /healthz; brood connects to each worker itself");
-	if (r->env_file && (strpbrk(r->env_file, "\r\n") || ends_in_blank(r->env_file)))
-		return failure_set(f, CLI_USAGE,
-		    "--env-file: the path must not contain a line break or end in a space");
+	for (const char *const *file = r->env_files; file && *file; file++)
+		if (strpbrk(*file, "\r\n") || ends_in_blank(*file))
+			return failure_set(f, CLI_USAGE,
+			    "--env-file: the path must not contain a line break or end in a space");
 	return 0;
 }
 

@@ -29,7 +29,7 @@ struct recipe {
 	size_t listen_len;
 	const char *const *set; /* KEY=VALUE, master.KEY=VALUE; NULL-terminated, or NULL */
 	const char *const *variables; /* NAME=VALUE, likewise; they override environ */
-	const char *env_file; /* for the key dotenv; NULL: none */
+	const char *const *env_files; /* for the key dotenv, likewise */
 	bool inherit_env;
 	char *const *environ; /* variables to copy into [env:APP]; may be NULL */
 };

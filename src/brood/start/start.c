@@ -176,7 +176,7 @@ prepare(struct program *p, const struct cli *cli, const struct target *t, const 
 	    .listen_len = cli->listen.len,
 	    .set = cli->set.items,
 	    .variables = cli->variables.items,
-	    .env_file = cli->env_file,
+	    .env_files = cli->env_files.items,
 	};
 	code = pick_names(p, cli);
 	return code == CLI_OK ? check_script(p, cli) : code;
@@ -324,7 +324,7 @@ run_program(const struct cli *cli, struct target *t)
 		add_suffix_if_running(&p, cli);
 		p.recipe.inherit_env = true;
 		/* As with `brood start`, the caller's variables override those of the file. */
-		if (cli->env_file)
+		if (cli->env_files.len > 0)
 			p.recipe.environ = environ;
 		if (recipe_add(&text, &p.recipe, &f) < 0)
 			code = cli_fail_done(cli, &f);

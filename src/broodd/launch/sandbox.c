@@ -27,10 +27,8 @@
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
 
-#define PRIVATE_FILES(app)                                                           \
-	{                                                                            \
-		(app)->env_file, (app)->dotenv, (app)->file, (app)->env_section_file \
-	}
+/* Positions in the list "private" of sandbox_state(), which upgrade records contain. */
+enum { PRIVATE_ENV_FILE, PRIVATE_DOTENV, PRIVATE_APP, PRIVATE_ENV_SECTION, PRIVATE_MORE_DOTENV };
 
 static const char *const system_paths[] = {"/usr", "/bin", "/sbin", "/lib", "/lib32", "/lib64",
     "/etc", "/proc", "/sys", "/nix/store", "/gnu/store", NULL};
@@ -123,10 +121,27 @@ close_path(const struct launch *la, struct landlock_policy *p, const char *path)
 		close_real_path(la, p, real);
 }
 
+/* Returns the configured path for a position in that list, or NULL. */
+static const char *
+private_file(const struct conf_app *app, size_t i)
+{
+	const size_t nth = i < PRIVATE_MORE_DOTENV ? 0 : i - PRIVATE_MORE_DOTENV + 1;
+
+	switch (i) {
+	case PRIVATE_ENV_FILE:
+		return app->env_file;
+	case PRIVATE_APP:
+		return app->file;
+	case PRIVATE_ENV_SECTION:
+		return app->env_section_file;
+	default:
+		return nth < app->dotenv.len ? app->dotenv.items[nth] : NULL;
+	}
+}
+
 json_t *
 sandbox_state(const struct launch *la)
 {
-	const char *const paths[] = PRIVATE_FILES(la->app);
 	struct launch *cache = (struct launch *)(uintptr_t)la;
 	char real[PATH_MAX];
 	json_t *list;
@@ -134,13 +149,15 @@ sandbox_state(const struct launch *la)
 	if (la->sandbox)
 		return la->sandbox;
 	list = json_array();
-	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
-		if (json_array_append_new(list,
-		        json_string_nocheck(paths[i] && realpath(paths[i], real) ? real : "")) <
-		    0) {
+	for (size_t i = 0; i < PRIVATE_MORE_DOTENV || private_file(la->app, i); i++) {
+		const char *path = private_file(la->app, i);
+
+		if (json_array_append_new(
+		        list, json_string_nocheck(path && realpath(path, real) ? real : "")) < 0) {
 			json_decref(list);
 			return NULL;
 		}
+	}
 	cache->sandbox = json_pack("{s:o, s:[]}", "private", list, "rules");
 	return la->sandbox;
 }
@@ -186,17 +203,21 @@ move_path(char path[PATH_MAX], const char *from, const char *to)
 		memcpy(path, moved, sizeof(moved));
 }
 
-/* Apps may share their environment files, which are the first two of the list. */
+/* Apps may share their environment files. */
 static bool
 is_own_environment(const struct launch *la, const char *path)
 {
 	const json_t *own = json_object_get(sandbox_state(la), "private");
-	const char *const paths[] = {json_string_value(json_array_get(own, 0)),
-	    json_string_value(json_array_get(own, 1)), la->app->env_file, la->app->dotenv};
 
-	for (size_t i = 0; i < sizeof(paths) / sizeof(*paths); i++)
-		if (paths[i] && strcmp(paths[i], path) == 0)
+	for (size_t i = 0; i < json_array_size(own); i++) {
+		const char *real = json_string_value(json_array_get(own, i));
+		const char *configured = private_file(la->app, i);
+
+		if (i != PRIVATE_APP && i != PRIVATE_ENV_SECTION &&
+		    ((real && strcmp(real, path) == 0) ||
+		        (configured && strcmp(configured, path) == 0)))
 			return true;
+	}
 	return false;
 }
 
@@ -240,7 +261,6 @@ close_other_apps(const struct loop *l, const struct launch *la, struct landlock_
 
 	find_releases(la, &releases[0]);
 	DL_FOREACH (l->launches->all, other) {
-		const char *const files[] = PRIVATE_FILES(other->app);
 		const json_t *in_use;
 
 		if (strcmp(other->app->name, la->app->name) == 0)
@@ -249,10 +269,11 @@ close_other_apps(const struct loop *l, const struct launch *la, struct landlock_
 		p->failed |= !in_use;
 		find_releases(other, &releases[1]);
 		close_in_releases(la, p, releases, other->app->directory, other->directory);
-		for (size_t i = 0; i < sizeof(files) / sizeof(*files); i++) {
+		for (size_t i = 0; i < json_array_size(in_use); i++) {
 			const char *path = json_string_value(json_array_get(in_use, i));
 
-			close_in_releases(la, p, releases, files[i], path ? path : "");
+			close_in_releases(
+			    la, p, releases, private_file(other->app, i), path ? path : "");
 		}
 	}
 }

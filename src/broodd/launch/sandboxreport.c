@@ -122,21 +122,22 @@ warn_of_own_files(struct loop *l, const struct launch *la, const struct landlock
 {
 	const struct log_who who = {.app = la->app->name, .slot = -1};
 	const char *const paths[] = {la->conf->labelled ? NULL : la->conf->path, la->app->file,
-	    la->app->env_section_file, la->app->env_file, la->app->dotenv, la->app->directory};
+	    la->app->env_section_file, la->app->env_file, la->app->directory};
 	size_t len = sizeof(paths) / sizeof(*paths);
 	char real[PATH_MAX];
 
-	for (size_t i = 0; i < len; i++) {
+	for (size_t i = 0; i < len + la->app->dotenv.len; i++) {
+		const char *path = i < len ? paths[i] : la->app->dotenv.items[i - len];
 		enum sandbox_sway sway = SWAY_NONE;
 
-		if (!paths[i] || !sandbox_resolve(p, l->options.directory, paths[i], real, &sway) ||
+		if (!path || !sandbox_resolve(p, l->options.directory, path, real, &sway) ||
 		    (sway == SWAY_NONE &&
 		        (i == len - 1 || !landlock_allows(p, real, LANDLOCK_WRITE))))
 			continue;
 		tell(l, LOG_LEVEL_WARN, "sandbox_limited", &who,
 		    "sandbox_write lets the app replace %s, and so widen its sandbox at the next "
 		    "reload; name a narrower path",
-		    paths[i]);
+		    path);
 		return;
 	}
 }

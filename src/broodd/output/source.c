@@ -709,7 +709,7 @@ output_source_counters(const struct output_source *s, struct output_counters *re
 #define FRAMES_SHOWN 3
 
 /* Finds the last lines of one process in a ring buffer that other workers of the app fill, too. */
-struct words {
+struct last_words {
 	pid_t pid;
 	bool is_stderr;
 	bool is_abridged;
@@ -738,7 +738,7 @@ is_frame(const char *text, size_t len)
 
 /* Returns true if the line is to be shown. *ret_dots: dots stand in its place. */
 static bool
-is_shown(struct words *w, const struct line_record *rec, bool *ret_dots)
+is_shown(struct last_words *w, const struct line_record *rec, bool *ret_dots)
 {
 	*ret_dots = false;
 	if (rec->pid != w->pid || rec->is_stderr != w->is_stderr)
@@ -753,7 +753,7 @@ words_count(void *arg, const struct line_record *rec)
 {
 	/* A JVM prints this to stderr, which must not hide an error that it logs to stdout. */
 	static const char notice[] = "Picked up JAVA_TOOL_OPTIONS:";
-	struct words *w = arg;
+	struct last_words *w = arg;
 
 	if (rec->pid == w->pid &&
 	    !(rec->is_stderr && rec->len >= strlen(notice) && memcmp(rec->text, notice, strlen(notice)) == 0))
@@ -764,7 +764,7 @@ words_count(void *arg, const struct line_record *rec)
 static bool
 words_count_shown(void *arg, const struct line_record *rec)
 {
-	struct words *w = arg;
+	struct last_words *w = arg;
 	bool dots;
 
 	w->shown += is_shown(w, rec, &dots);
@@ -772,9 +772,9 @@ words_count_shown(void *arg, const struct line_record *rec)
 }
 
 static bool
-words_add(void *arg, const struct line_record *rec)
+words_append(void *arg, const struct line_record *rec)
 {
-	struct words *w = arg;
+	struct last_words *w = arg;
 	bool dots;
 
 	if (!is_shown(w, rec, &dots))
@@ -794,7 +794,7 @@ words_add(void *arg, const struct line_record *rec)
 void
 output_source_last_words(const struct output_source *s, size_t n, struct str *out)
 {
-	struct words w = {.pid = s->pid, .out = out};
+	struct last_words w = {.pid = s->pid, .out = out};
 
 	line_ring_walk(s->app->ring, 0, (int)s->slot, words_count, &w);
 	w.is_stderr = w.count[1] > 0;
@@ -802,7 +802,7 @@ output_source_last_words(const struct output_source *s, size_t n, struct str *ou
 	line_ring_walk(s->app->ring, 0, (int)s->slot, words_count_shown, &w);
 	w.skip = w.shown > n ? w.shown - n : 0;
 	w.frames = 0;
-	line_ring_walk(s->app->ring, 0, (int)s->slot, words_add, &w);
+	line_ring_walk(s->app->ring, 0, (int)s->slot, words_append, &w);
 }
 
 /* --- another master ------------------------------------------------------------------------ */

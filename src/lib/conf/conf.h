@@ -18,6 +18,7 @@
 #include "lib/log/log.h"
 #include "lib/log/logrecord.h"
 #include "lib/log/rotation.h"
+#include "lib/util/words.h"
 
 struct err;
 struct str;
@@ -153,7 +154,9 @@ struct conf_app {
 	struct conf_env *env;		/* env_file first, then [env:NAME], ${VAR} expanded; names
 					 * are unique, values are for conf_expand_worker() */
 	size_t env_len;
-	char *env_file, *dotenv; /* the paths that these keys were read from, or NULL */
+	char *env_file; /* the path that this key was read from, or NULL */
+	struct words dotenv; /* the same for each of these keys */
+	bool dotenv_expand;
 	char *env_section_file; /* the file that has its [env:] section, or NULL */
 	char *user, *group;		/* NULL = as the master */
 	int umask;			/* -1 = inherited */

@@ -213,6 +213,7 @@ bool quotes_variable(const struct load *l, const char *text, const char *message
 
 /* env.c */
 int env_set(struct conf_app *app, const char *name, const char *value); /* 0, -ENOMEM, -E2BIG */
+const char *env_get(const struct conf_app *app, const char *name); /* NULL if it is not set */
 bool env_name_is_valid(const char *name);
 int env_load_file(const struct value *v, const char *path);
 int env_load_dotenv(const struct value *v, const char *path);

@@ -201,6 +201,34 @@ env_load_file(const struct value *v, const char *path)
 	return load_file(v, path, &((struct conf_app *)v->base)->env_file, take_file_lines);
 }
 
+const char *
+env_get(const struct conf_app *app, const char *name)
+{
+	for (size_t i = 0; i < app->env_len; i++)
+		if (strcmp(app->env[i].name, name) == 0)
+			return app->env[i].value;
+	return NULL;
+}
+
+/* An app's own user may edit its file, and must not be able to read the master's variables that way. */
+static bool
+add_referenced(const void *arg, const char *name, struct str *out)
+{
+	const struct value *v = arg;
+	const struct conf_app *app = v->base;
+	const char *value = env_get(app, name);
+
+	if (value) {
+		for (; *value; value += 1 + (*value == '%')) /* undoes set_verbatim() */
+			str_add_char(out, *value);
+		return true;
+	}
+	value = app->user ? NULL : environ_get(v->load->src->environ, name, strlen(name));
+	if (value)
+		str_add(out, value);
+	return value != NULL;
+}
+
 /* A line that cannot be read costs that line and a warning. */
 static int
 take_dotenv(const struct value *v, const struct source_file *file, char *data, size_t len)
@@ -211,6 +239,8 @@ take_dotenv(const struct value *v, const struct source_file *file, char *data, s
 	int r = 0;
 
 	dotenv_init(&d, data, len);
+	if (((const struct conf_app *)v->base)->dotenv_expand)
+		dotenv_expand(&d, add_referenced, v);
 	while (r == 0 && !dotenv_failed(&d) && (item = dotenv_next(&d)) != DOTENV_END) {
 		at.line = d.line;
 		if (item == DOTENV_PAIR)
@@ -228,7 +258,14 @@ take_dotenv(const struct value *v, const struct source_file *file, char *data, s
 int
 env_load_dotenv(const struct value *v, const char *path)
 {
-	return load_file(v, path, &((struct conf_app *)v->base)->dotenv, take_dotenv);
+	struct conf_app *app = v->base;
+	char *full = NULL;
+	int r = load_file(v, path, &full, take_dotenv);
+
+	if (full)
+		words_add(&app->dotenv, full);
+	mem_free(full);
+	return app->dotenv.failed ? -ENOMEM : r;
 }
 
 /* Warns of comments and single quotes, which a shell or a .env file would remove. They become part

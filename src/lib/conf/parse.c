@@ -420,16 +420,17 @@ take_env_section(struct load *l, size_t index)
 	}
 }
 
-/* Takes either the `user` keys or all others. */
+/* Takes either the keys that decide how environment files are read, or all others. */
 static void
-take_keys(struct load *l, bool users)
+take_keys(struct load *l, bool early)
 {
+	static const char *const early_keys[] = {"user", "dotenv_expand", NULL};
 	const struct raw_entry *e;
 	struct raw_section *s;
 
 	for (size_t i = 0; i < l->raw.entries_len && !l->no_memory; i++) {
 		e = &l->raw.entries[i];
-		if ((strcmp(e->key, "user") == 0) != users)
+		if (word_is(e->key, early_keys) != early)
 			continue;
 		if (e->section == SECTION_TOP) {
 			if (strcmp(e->key, "include") != 0)
@@ -459,7 +460,6 @@ parse_raw(struct load *l)
 		else if (s[i].kind == SECTION_HOOK)
 			add_hook(l, &s[i]);
 	}
-	/* The permitted owner of an environment file depends on the app's user. */
 	take_keys(l, true);
 	take_keys(l, false);
 	for (size_t i = 0; i < len && !l->no_memory; i++) {

@@ -159,9 +159,12 @@ const struct key schema[] = {
     {IN_APP(env_file), .name = "env_file", .type = &type_env_file, .sample = "web.env",
 	.help = "File of NAME=VALUE environment variables, reread on every reload. The path is "
 		"relative to this file. Variables in [env:NAME] take precedence."},
-    {IN_APP(dotenv), .name = "dotenv", .type = &type_dotenv, .sample = ".env",
+    {IN_APP(dotenv), .name = "dotenv", .type = &type_dotenv, .repeats = true, .sample = ".env",
 	.help = "Like env_file, but in the .env format of dotenv, Docker Compose and foreman, "
-		"which allows inline comments, spaces around \"=\" and multiline quoted values."},
+		"which allows inline comments, spaces around \"=\" and multiline quoted values. "
+		"May be repeated; later files win."},
+    {IN_APP(dotenv_expand), .name = "dotenv_expand", .type = &type_bool, .def = "no",
+	.help = "Expand ${NAME} in dotenv files, except in single quotes."},
     {IN_APP(user), .name = "user", .type = &type_text, .sample = "www-data",
 	.help = "User to run the workers as (requires root). Defaults to the master's user."},
     {IN_APP(group), .name = "group", .type = &type_text, .sample = "www-data",

@@ -842,6 +842,12 @@ free_offer(void *field)
 }
 
 static void
+free_words(void *field)
+{
+	words_free(field);
+}
+
+static void
 free_times(void *field)
 {
 	mem_free(((struct conf_times *)field)->text);
@@ -862,5 +868,5 @@ const struct key_type type_rate = {"rate", parse_rate, print_rate, NULL};
 const struct key_type type_log = {"log", parse_log, print_log, free_pointer};
 const struct key_type type_rotation = {"rotation", parse_rotation, print_rotation, NULL};
 const struct key_type type_env_file = {"path", parse_env_file, print_nothing, free_pointer};
-const struct key_type type_dotenv = {"path", parse_dotenv, print_nothing, free_pointer};
+const struct key_type type_dotenv = {"path", parse_dotenv, print_nothing, free_words};
 const struct key_type type_include = {"pattern", parse_include, print_nothing, NULL};

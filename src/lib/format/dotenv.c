@@ -8,6 +8,9 @@
 
 #include "lib/util/blank.h"
 
+#define EXPANDED_MAX (128 * 1024) /* execve(2) refuses a longer variable */
+#define NESTING_MAX  8
+
 static bool
 is_blank(char c)
 {
@@ -70,9 +73,13 @@ add_escape(struct str *out, char c)
 
 /* Adds the text between two quotes; line breaks of Windows and of old Macs become "\n". */
 static void
-add_quoted(struct str *out, char quote, const char *text, const char *end)
+add_quoted(struct dotenv *d, char quote, const char *text, const char *end)
 {
+	struct str *out = &d->value;
+
 	for (; text < end; text++) {
+		if (d->lookup && quote == '"' && end - text > 2 && memcmp(text, "\\${", 3) == 0)
+			str_add_char(out, '$'); /* add_expanded() takes $${ literally */
 		if (quote == '"' && *text == '\\' && text + 1 < end)
 			add_escape(out, *++text);
 		else if (*text != '\r')
@@ -98,7 +105,7 @@ take_plain(struct dotenv *d, const char *text, const char *end)
 	end = plain_end(text, end);
 	/* A="{"a":1}": the outermost quotes belong to the file, as dotenv and foreman have it. */
 	if (end - text >= 2 && is_quote(*text) && end[-1] == *text) {
-		add_quoted(&d->value, *text, text + 1, end - 1);
+		add_quoted(d, *text, text + 1, end - 1);
 		return;
 	}
 	if (text < end && is_quote(*text))
@@ -133,11 +140,93 @@ take_value(struct dotenv *d, const char *text, bool *ret_good)
 		return end;
 	}
 	if (is_rest_empty(close + 1, line_end(close, d->end))) {
-		add_quoted(&d->value, *begin, begin + 1, close);
+		add_quoted(d, *begin, begin + 1, close);
 		return line_end(close, d->end);
 	}
 	take_plain(d, begin, end);
 	return end;
+}
+
+/* --- references ---------------------------------------------------------------------------- */
+
+static void add_expanded(
+    struct dotenv *d, const char *text, const char *end, unsigned depth, struct str *out);
+
+/* Returns the brace that closes the reference whose name begins at text, or NULL. */
+static const char *
+closing_brace(const char *text, const char *end)
+{
+	for (size_t open = 1; text < end; text++) {
+		open += *text == '{';
+		if (*text == '}' && --open == 0)
+			return text;
+	}
+	return NULL;
+}
+
+/* text and end enclose what is between the braces. Returns false if that is not a supported form. */
+static bool
+add_reference(struct dotenv *d, const char *text, const char *end, unsigned depth, struct str *out)
+{
+	const size_t before = out->len;
+	const char *rest = text;
+	struct str name = {0};
+	bool needs_text, is_set;
+
+	while (is_name_char(*rest) && *rest != '-')
+		rest++;
+	needs_text = *rest == ':';
+	if (rest == text || depth == NESTING_MAX || (rest < end && rest[needs_text] != '-'))
+		return false;
+	str_add_n(&name, text, (size_t)(rest - text));
+	is_set = d->lookup(d->lookup_arg, str_text(&name), out);
+	d->failed |= str_failed(&name);
+	str_free(&name);
+	if (rest < end && (!is_set || (needs_text && out->len == before)))
+		add_expanded(d, rest + needs_text + 1, end, depth + 1, out);
+	else if (!is_set)
+		d->why = "the value refers to a variable that is not set; using an empty string";
+	return true;
+}
+
+static void
+add_expanded(struct dotenv *d, const char *text, const char *end, unsigned depth, struct str *out)
+{
+	while (text < end && out->len <= EXPANDED_MAX) {
+		const char *close;
+
+		if (strncmp(text, "$${", 3) == 0) {
+			str_add(out, "${");
+			text += 3;
+			continue;
+		}
+		if (strncmp(text, "${", 2) != 0) {
+			str_add_char(out, *text++);
+			continue;
+		}
+		close = closing_brace(text + 2, end);
+		if (!close || !add_reference(d, text + 2, close, depth, out)) {
+			d->why = "only ${NAME} and ${NAME:-default} are expanded";
+			close = close ? close : end - 1;
+			str_add_n(out, text, (size_t)(close + 1 - text));
+		}
+		text = close + 1;
+	}
+}
+
+/* Returns false if the value cannot be used. */
+static bool
+expand_value(struct dotenv *d)
+{
+	struct str written = d->value;
+
+	d->value = (struct str){0};
+	add_expanded(d, str_text(&written), str_text(&written) + written.len, 0, &d->value);
+	d->failed |= str_failed(&written);
+	str_free(&written);
+	if (d->value.len > EXPANDED_MAX)
+		d->why = "the expanded value is longer than 128 KiB";
+	return d->value.len <= EXPANDED_MAX;
 }
 
 /* --- lines --------------------------------------------------------------------------------- */
@@ -204,9 +293,11 @@ take_line(struct dotenv *d, const char *text, const char *end)
 	if (good && !d->why && !is_utf8(&d->value))
 		d->why = "the value is not valid UTF-8 and is passed through unchanged; save the "
 		         "file as UTF-8";
-	if (good && !d->why && has_variable(d, value, end))
-		d->why =
-		    "${NAME} is not expanded; if that is intended, put the value in single quotes";
+	if (good && d->lookup && has_variable(d, value, end))
+		good = expand_value(d);
+	else if (good && !d->why && has_variable(d, value, end))
+		d->why = "${NAME} is not expanded; set dotenv_expand = yes, or put the value in "
+		         "single quotes";
 	d->failed |= str_failed(&d->name) || str_failed(&d->value);
 	for (const char *p = d->at; p < next; p++)
 		d->next_line += is_break(p, d->end);
@@ -260,6 +351,13 @@ dotenv_init(struct dotenv *d, const char *text, size_t len)
 	size_t mark = len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0 ? 3 : 0;
 
 	*d = (struct dotenv){.at = text + mark, .end = text + len, .next_line = 1};
+}
+
+void
+dotenv_expand(struct dotenv *d, dotenv_lookup_fn lookup, const void *arg)
+{
+	d->lookup = lookup;
+	d->lookup_arg = arg;
 }
 
 bool

@@ -7,8 +7,8 @@
  *   NAME="first\nsecond"           double quotes know \n \r \t \" \\ and \$
  *   NAME='as it is' NAME=`as it is`
  *
- * A value in quotes may go on over several lines. Variables are not expanded: ${NAME} stays as it
- * is.
+ * A value in quotes may go on over several lines. ${NAME} stays as it is, unless
+ * dotenv_expand() is called.
  */
 #ifndef BROOD_BASE_DOTENV_H
 #define BROOD_BASE_DOTENV_H
@@ -24,10 +24,15 @@ enum dotenv_item {
 	DOTENV_BAD, /* the line is invalid, for the reason in why */
 };
 
+/* Appends the value of a variable. Returns false if it is not set. */
+typedef bool (*dotenv_lookup_fn)(const void *arg, const char *name, struct str *out);
+
 struct dotenv {
 	const char *at, *end; /* the rest of the text, which the caller owns */
 	unsigned next_line;
 	bool failed;
+	dotenv_lookup_fn lookup;
+	const void *lookup_arg;
 	/* the last item: */
 	unsigned line; /* where it begins, from 1 */
 	struct str name, value;
@@ -36,6 +41,9 @@ struct dotenv {
 
 /* The text may hold any bytes. dotenv_done() frees what was read. */
 void dotenv_init(struct dotenv *d, const char *text, size_t len);
+/* From now on, expands ${NAME}, ${NAME:-default} and ${NAME-default} outside single quotes. $${ stands for
+ * a literal ${, and so does \${ in double quotes. */
+void dotenv_expand(struct dotenv *d, dotenv_lookup_fn lookup, const void *arg);
 /* The next pair or line that cannot be read. Check dotenv_failed() at the end. */
 enum dotenv_item dotenv_next(struct dotenv *d);
 bool dotenv_failed(const struct dotenv *d); /* no memory */
