@@ -24,6 +24,7 @@ complete -c brood -n '__fish_seen_subcommand_from run' -l schedule -x -d 'run as
 complete -c brood -n '__fish_seen_subcommand_from run' -l health -x -d 'HTTP health check, at startup and every 10s'
 complete -c brood -n '__fish_seen_subcommand_from run' -l sandbox -d 'confine the app to its own files, read-only'
 complete -c brood -n '__fish_seen_subcommand_from run' -l no-offer -d 'offer the program no socket and no PORT'
+complete -c brood -n '__fish_seen_subcommand_from run' -l procfile -s f -r -F -d 'run this Procfile'
 complete -c brood -n '__fish_seen_subcommand_from run' -F
 complete -c brood -n __fish_use_subcommand -a start -d 'run a program in the background, or start a stopped app'
 complete -c brood -n '__fish_seen_subcommand_from start' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'

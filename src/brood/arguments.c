@@ -55,14 +55,13 @@ take_command(const struct cli *cli, struct words *words)
 	return false;
 }
 
-/* -a and -l without a command describe an app of their own, which is the demo server. A Procfile here is
- * nearer than a brood.conf above. */
+/* -a and -l without a command describe an app of their own, which is the demo server. */
 static bool
 take_project(const struct cli *cli, struct target *t)
 {
 	if (t->file || cli->app || cli->listen.len > 0)
 		return false;
-	if (access(PROJECT_FILE, F_OK) == 0 || access(PROJECT_PROCFILE, F_OK) < 0)
+	if (!project_is_procfile_here())
 		return true;
 	t->file = PROJECT_PROCFILE;
 	return false;

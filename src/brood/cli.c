@@ -113,11 +113,13 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		cli->no_wait = true;
 		return 0;
 	case FLAG_CONFIG:
+	case FLAG_PROCFILE:
 		cli->config = value;
+		cli->is_procfile = id == FLAG_PROCFILE;
 		return 0;
 	case FLAG_WORKERS:
 		cli->workers = value;
-		return 0;
+		return list_add(&cli->counts, value);
 	case FLAG_LISTEN:
 		return list_add(&cli->listen, value);
 	case FLAG_APP:
@@ -533,6 +535,7 @@ cli_done(struct cli *cli)
 	free(cli->set.items);
 	free(cli->variables.items);
 	free(cli->env_files.items);
+	free(cli->counts.items);
 }
 
 uint64_t

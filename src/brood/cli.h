@@ -32,6 +32,8 @@ struct cli {
 	const char *instance_name;
 	const char *config;
 	const char *workers;
+	struct string_list counts; /* every -n; workers is the last */
+	bool is_procfile; /* config comes from -f */
 	const char *app;
 	struct string_list listen, set;
 	struct string_list variables; /* NAME=VALUE, from -e */

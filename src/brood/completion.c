@@ -85,7 +85,7 @@ static const char bash_find[] =
     "\"$cur\")\n"
     "\t\treturn\n"
     "\t\t;;\n"
-    "\t-c | --config | --env-file | -o | --output)\n"
+    "\t-c | --config | --procfile | --env-file | -o | --output)\n"
     "\t\tmapfile -t COMPREPLY < <(compgen -f -- \"$cur\")\n"
     "\t\treturn\n"
     "\t\t;;\n"
@@ -174,6 +174,7 @@ zsh_action(enum flag_id id)
 		return "{_brood_names instances}";
 	case FLAG_CONFIG:
 	case FLAG_ENV_FILE:
+	case FLAG_PROCFILE:
 	case FLAG_OUTPUT:
 		return "_files";
 	case FLAG_RUN_DIR:
@@ -303,7 +304,7 @@ fish_flag(FILE *f, const char *condition, enum flag_id id)
 	(void)fprintf(f, "complete -c brood -n '%s' -l %s", condition, flag->name);
 	if (flag->letter)
 		(void)fprintf(f, " -s %c", flag->letter);
-	if (id == FLAG_CONFIG || id == FLAG_ENV_FILE || id == FLAG_OUTPUT)
+	if (id == FLAG_CONFIG || id == FLAG_PROCFILE || id == FLAG_ENV_FILE || id == FLAG_OUTPUT)
 		(void)fprintf(f, " -r -F");
 	else if (id == FLAG_RUN_DIR)
 		(void)fprintf(f, " -x -a '(__fish_complete_directories)'");

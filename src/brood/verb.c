@@ -60,6 +60,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_ALL_COMMANDS] = {0, "all", NULL, "list every command"},
     [FLAG_CLOSE] = {0, "close", NULL, "also close the app's ports"},
     [FLAG_SECRETS] = {0, "secrets", NULL, "show the values of environment variables"},
+    [FLAG_PROCFILE] = {'f', "procfile", "FILE", "run this Procfile"},
     [FLAG_VERBOSE] = {'v', "verbose", NULL, "show more detail"},
 };
 
@@ -70,13 +71,14 @@ static const char *const show[] = {"show", NULL};
 static const char *const startup[] = {"startup", "save", NULL};
 
 static const struct verb verbs[] = {
-    {"run", NULL, "[--] [COMMAND [ARG...]]", "run a program in the foreground",
+    {"run", NULL, "[APP... | [--] [COMMAND [ARG...]]]", "run a program in the foreground",
         "Runs COMMAND as one or more workers until you press Ctrl-C. brood finds the port that "
         "the program opens; -l sets one. A program that can share its port gets one worker per "
         "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
         "With -c, runs the apps in FILE. Without COMMAND, runs ./brood.conf or ./Procfile for "
-        "development, or a demo server if there is neither.",
-        cmd_run, NEED_PROJECT, TARGET_COMMAND, PROGRAM, 0, ANY_NUMBER, false},
+        "development, or a demo server if there is neither. APP limits that to some of its apps. "
+        "For a Procfile, -n web=3 sets the number of workers of one line.",
+        cmd_run, NEED_PROJECT, TARGET_COMMAND, PROGRAM | WITH(PROCFILE), 0, ANY_NUMBER, false},
     {"start", NULL, "[APP... | [--] [COMMAND [ARG...]]]",
         "run a program in the background, or start a stopped app",
         "  brood start -- node app.js    start a program\n"
@@ -216,8 +218,8 @@ static const struct verb verbs[] = {
         "Runs a console, a migration or a test in this terminal, with the app's environment, "
         "directory, user and umask: `brood exec shop -- rails console`. Without COMMAND, "
         "starts a shell. Exits with the command's exit code, or 127 if the command is not "
-        "found.",
-        cmd_exec, NEED_MASTER, TARGET_APP_COMMAND, WITH(TIMEOUT), 1, ANY_NUMBER, false},
+        "found. Next to a brood.conf or Procfile, this also works if nothing is running.",
+        cmd_exec, NEED_PROJECT, TARGET_APP_COMMAND, WITH(TIMEOUT), 1, ANY_NUMBER, false},
     {"check", NULL, "[FILE]", "check a configuration file for errors",
         "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
         TARGET_FILE, WITH(CONFIG), 0, 1, false},

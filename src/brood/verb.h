@@ -63,6 +63,7 @@ enum flag_id {
 	FLAG_VERBOSE,
 	FLAG_CLOSE,
 	FLAG_SECRETS,
+	FLAG_PROCFILE,
 	FLAG_MAX,
 };
 #define FLAG_BIT(id) (UINT64_C(1) << (id))

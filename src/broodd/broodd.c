@@ -24,6 +24,7 @@
 #include "lib/util/units.h"
 #include "lib/conf/conf.h"
 #include "helpers/keeper/keeper.h"
+#include "broodd/launch/context.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/upgrade/recovery.h"
@@ -58,11 +59,11 @@ enum exit_code {
 	EXIT_CONFIG = 78,
 };
 
-enum task { TASK_RUN, TASK_TEST, TASK_DUMP, TASK_DUMP_SECRETS };
+enum task { TASK_RUN, TASK_TEST, TASK_DUMP, TASK_DUMP_SECRETS, TASK_CONTEXT };
 
 struct arguments {
 	enum task task;
-	const char *config, *instance, *log_writer, *saved_name, *only;
+	const char *config, *instance, *log_writer, *saved_name, *only, *apps, *context;
 	struct rotation log_rotation; /* with log_writer */
 	enum logservice log_service;
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
@@ -80,6 +81,8 @@ enum long_option {
 	OPTION_BACKGROUND,
 	OPTION_KEEP_TRYING,
 	OPTION_ONLY,
+	OPTION_APPS,
+	OPTION_CONTEXT,
 	OPTION_KEEP_ORPHANS,
 	OPTION_JSON,
 	OPTION_STOP_ORPHANS,
@@ -111,6 +114,8 @@ static const struct option options[] = {
     {"background", no_argument, NULL, OPTION_BACKGROUND},
     {"keep-trying", no_argument, NULL, OPTION_KEEP_TRYING},
     {"only", required_argument, NULL, OPTION_ONLY},
+    {"apps", required_argument, NULL, OPTION_APPS},
+    {"context", required_argument, NULL, OPTION_CONTEXT},
     {"keep-orphans", no_argument, NULL, OPTION_KEEP_ORPHANS},
     {"dump-secrets", no_argument, NULL, OPTION_DUMP_SECRETS},
     {"stop-orphans", no_argument, NULL, OPTION_STOP_ORPHANS},
@@ -198,6 +203,13 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_ONLY:
 		a->only = optarg;
+		break;
+	case OPTION_APPS:
+		a->apps = optarg;
+		break;
+	case OPTION_CONTEXT:
+		a->task = TASK_CONTEXT;
+		a->apps = a->context = optarg;
 		break;
 	case OPTION_KEEP_TRYING:
 		a->keep_trying = true;
@@ -358,6 +370,24 @@ dump_config(const struct conf *conf, bool with_secrets)
 	if (!str_failed(&text) && fputs(str_text(&text), stdout) != EOF && fflush(stdout) == 0)
 		code = EXIT_DONE;
 	str_free(&text);
+	return code;
+}
+
+static int
+print_context(const struct conf *conf, const char *name)
+{
+	const struct conf_app *app = conf_find_app(conf, name);
+	struct err e = {.text = "no such app"};
+	json_t *context = app ? context_without_master(conf, app, &e) : NULL;
+	int code = EXIT_DONE;
+
+	if (!context) {
+		fprintf(stderr, "%s: %s\n", name, e.text);
+		return EXIT_CONFIG;
+	}
+	if (json_dumpf(context, stdout, JSON_COMPACT) < 0 || fflush(stdout) != 0)
+		code = EXIT_SYSTEM;
+	json_decref(context);
 	return code;
 }
 
@@ -538,8 +568,9 @@ serve(struct loop_options *o, struct conf *conf)
 static int
 take_over(int record_fd, struct loop_options *o)
 {
-	const json_t *master;
+	const json_t *master, *selected;
 	struct conf *conf;
+	char *apps;
 	struct err e = {0};
 	int code;
 
@@ -551,6 +582,9 @@ take_over(int record_fd, struct loop_options *o)
 	o->source.environ = environ;
 	o->source.keeps_text = o->adhoc;
 	o->source.watches = json_is_true(json_object_get(master, "watch"));
+	selected = json_object_get(master, "selected");
+	o->source.selected = apps =
+	    json_is_string(selected) ? mem_strdup(json_string_value(selected)) : NULL;
 	o->dev = json_is_true(json_object_get(master, "dev"));
 	o->source.check_owner = geteuid() == 0 && !o->adhoc;
 	rundir_find_places(conf->master.run_dir, &o->places);
@@ -558,6 +592,7 @@ take_over(int record_fd, struct loop_options *o)
 		if (strcmp(o->places.at[i], o->run_dir) == 0)
 			o->run_dir = o->places.at[i]; /* restore.c compares the pointers */
 	code = serve(o, conf);
+	mem_free(apps);
 	json_decref((json_t *)(uintptr_t)o->inherited);
 	return code;
 }
@@ -632,6 +667,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .label = a->adhoc ? "command line" : NULL,
 	    .environ = environ,
 	    .keeps_text = a->adhoc,
+	    .selected = a->apps,
 	    .watches = a->watch,
 	    .check_owner = geteuid() == 0 && !a->adhoc,
 	    .warnings = &warnings,
@@ -650,8 +686,12 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 		*ret_conf = conf;
 		return -1;
 	}
-	code = a->task == TASK_TEST ? test_config(conf)
-	                            : dump_config(conf, a->task == TASK_DUMP_SECRETS);
+	if (a->task == TASK_CONTEXT)
+		code = print_context(conf, a->context);
+	else if (a->task == TASK_TEST)
+		code = test_config(conf);
+	else
+		code = dump_config(conf, a->task == TASK_DUMP_SECRETS);
 	conf_unref(conf);
 	return code;
 }

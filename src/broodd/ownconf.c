@@ -63,9 +63,13 @@ ownconf_add_next(const struct loop *l, const struct conf_edit *edit, struct str 
 	struct str file = {0};
 	bool was_changed = own && savedfile_read(own->path, &file, NULL) == 0 &&
 	                   strcmp(str_text(&file), str_text(&own->text)) != 0;
+	const char *text =
+	    was_changed ? str_text(&file) : text_of(l, newest_generation(l->core->apps));
+	/* The lines of a Procfile share one text. */
 	int r =
-	    add_edited(was_changed ? str_text(&file) : text_of(l, newest_generation(l->core->apps)),
-	        edit, out, e);
+	    edit && l->conf->apps_len > 1
+	        ? err_set(e, -EINVAL, "only an instance with a single app can be changed this way")
+	        : add_edited(text, edit, out, e);
 
 	str_free(&file);
 	return r;

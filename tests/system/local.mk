@@ -79,6 +79,7 @@ long_plain_system_tests = \
 	tests/system/050-policies.bats \
 	tests/system/090-programs.bats \
 	tests/system/181-import-complete.bats \
+	tests/system/182-develop.bats \
 	tests/system/043-screen.bats \
 	tests/system/165-node-metrics.bats \
 	tests/system/005-hello.bats \

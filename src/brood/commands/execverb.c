@@ -13,6 +13,9 @@
 #include "brood/cli.h"
 #include "brood/resolve.h"
 #include "brood/commands.h"
+#include "brood/start/procfileconf.h"
+#include "brood/start/project.h"
+#include "brood/start/start.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "lib/linux/confine.h"
@@ -165,30 +168,64 @@ execute(const struct cli *cli, char *const *argv)
 	return code;
 }
 
+/* Returns the file that defines the app if no master runs it, or NULL. A line of the Procfile here wins over
+ * another project's app of the same name. */
+static const char *
+find_idle_file(const struct cli *cli, struct target *t)
+{
+	struct words running = {0};
+	bool is_idle;
+
+	if (cli->instance_name || !project_is_procfile_here() ||
+	    !procfileconf_has(PROJECT_PROCFILE, t->name)) {
+		if (t->is_here)
+			target_look_up(cli, t);
+		return t->is_here && target_is_down(t) && !t->hidden.exit_code ? t->file : NULL;
+	}
+	project_list_programs(cli, &(struct project){.file = PROJECT_PROCFILE}, t->name, &running);
+	is_idle = running.len == 0;
+	if (running.len == 1) {
+		t->kind = RESOLVED_NOTHING;
+		t->instance_name = target_keep(t, running.items[0]);
+	}
+	words_free(&running);
+	return is_idle ? PROJECT_PROCFILE : NULL;
+}
+
+/* Returns CLI_OK with *ret, or another code after saying why. */
+static int
+find_context(const struct cli *cli, struct target *t, json_t **ret)
+{
+	const char *file = find_idle_file(cli, t);
+	struct failure f = {0};
+
+	if (file)
+		return start_find_context(cli, file, t->name, ret);
+	if (target_connect(cli, t, &f) == 0)
+		*ret = client_call(t->instance.client, "context",
+		    json_pack("{s:o}", "app", json_shown(t->app)), cli_deadline_us(cli, QUERY_MS),
+		    &f);
+	return *ret ? CLI_OK : cli_fail_done(cli, &f);
+}
+
 int
 cmd_exec(const struct cli *cli, struct target *t)
 {
 	const char *own = getenv("SHELL");
 	char *shell[] = {(char *)(uintptr_t)(own && *own ? own : "/bin/sh"), NULL};
 	char **argv = cli->args + 1;
-	struct failure f = {0};
-	json_t *context;
+	json_t *context = NULL;
 	int code;
 
 	if (*argv && strcmp(*argv, "--") == 0)
 		argv++;
 	if (!*argv)
 		argv = shell;
-	context = client_call(t->instance.client, "context",
-	    json_pack("{s:o}", "app", json_shown(t->app)), cli_deadline_us(cli, QUERY_MS), &f);
-	if (context) {
+	code = find_context(cli, t, &context);
+	if (code == CLI_OK)
 		code = enter(cli, context);
-		if (code == CLI_OK)
-			code = execute(cli, argv);
-	} else {
-		code = cli_fail_with(cli, &f);
-		failure_done(&f);
-	}
+	if (code == CLI_OK)
+		code = execute(cli, argv);
 	json_decref(context);
 	return code;
 }

@@ -9,13 +9,11 @@
 
 #include "lib/util/blank.h"
 #include "lib/format/dotenv.h"
+#include "lib/format/procfile.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "brood/import/import.h"
-
-#define PORT_FIRST 5000 /* foreman's */
-#define PORT_STEP  100 /* from one process type to the next */
 
 struct procfile {
 	struct import *im;
@@ -23,24 +21,6 @@ struct procfile {
 	unsigned long port; /* PORT of that, or 0 */
 	unsigned types; /* process types so far */
 };
-
-/* What a line is: name and command are parts of it. */
-struct process {
-	char *name;
-	char *command;
-	unsigned line;
-};
-
-static size_t
-name_length(const char *line)
-{
-	size_t n = 0;
-
-	while ((line[n] >= 'a' && line[n] <= 'z') || (line[n] >= 'A' && line[n] <= 'Z') ||
-	       (line[n] >= '0' && line[n] <= '9') || line[n] == '_' || line[n] == '-')
-		n++;
-	return line[n] == ':' ? n : 0;
-}
 
 /* --- .env ---------------------------------------------------------------------------------- */
 
@@ -161,7 +141,7 @@ static void
 add_port(const struct procfile *pf, const struct draft_app *app, struct str *out)
 {
 	const char *own = draft_get_env(app, "PORT"), *now = import_variable(pf->im, "PORT");
-	unsigned long base = pf->port, more = PORT_STEP * (unsigned long)(pf->types - 1);
+	unsigned long base = pf->port, more = PROCFILE_PORT_STEP * (unsigned long)(pf->types - 1);
 	char first[16];
 	uint64_t port;
 
@@ -170,13 +150,13 @@ add_port(const struct procfile *pf, const struct draft_app *app, struct str *out
 		return;
 	}
 	if (base == 0 && more == 0) {
-		(void)snprintf(first, sizeof(first), "%d", PORT_FIRST);
+		(void)snprintf(first, sizeof(first), "%d", PROCFILE_PORT_FIRST);
 		draft_add_variable(out, "PORT", first);
 		return;
 	}
 	if (base == 0 && now && units_parse_uint(now, 65535, &port) == 0)
 		base = (unsigned long)port;
-	str_addf(out, "%lu", (base ? base : PORT_FIRST) + more);
+	str_addf(out, "%lu", (base ? base : PROCFILE_PORT_FIRST) + more);
 }
 
 /* The program finds the PORT that foreman would give it. */
@@ -310,15 +290,15 @@ add_other(struct procfile *pf, const struct about *at, const struct program *pro
 }
 
 static void
-take_process(struct procfile *pf, const struct process *process)
+take_process(struct procfile *pf, const struct procfile_line *process)
 {
 	struct import *im = pf->im;
-	struct about at = {.name = process->name, .line = process->line};
+	struct about at = {.name = process->name, .line = process->number};
 	char *directory = mem_strdup(im->directory);
 	struct program program;
 	char from[64];
 
-	(void)snprintf(from, sizeof(from), "line %u", process->line);
+	(void)snprintf(from, sizeof(from), "line %u", process->number);
 	im->draft.failed |= !directory;
 	at.app = directory ? draft_add_app(&im->draft, &at) : NULL;
 	if (at.app) {
@@ -344,57 +324,25 @@ take_process(struct procfile *pf, const struct process *process)
 }
 
 static void
-take_line(struct procfile *pf, char *line, unsigned number)
+take_line(struct procfile *pf, const struct procfile_line *l)
 {
-	struct process process = {.line = number};
-	struct about at = {.line = number};
-	size_t n = name_length(line);
+	struct about at = {.line = l->number};
 
-	if (n > 0) {
-		process.name = line;
-		line[n] = '\0';
-		at.name = line;
-		process.command = line + n + 1;
-		process.command +=
-		    blank_skip(process.command, strchr(process.command, '\0')) - process.command;
-	}
-	if (n > 0 && *process.command)
+	if (l->is_joined)
+		draft_note(&pf->im->draft, &at, "join the lines in the Procfile too",
+		    "continues after a backslash, which foreman does not support; the lines were joined");
+	at.name = l->name;
+	if (*l->command)
 		pf->types++;
-	if (n > 0 && strcmp(process.name, "release") == 0)
+	if (l->name && strcmp(l->name, "release") == 0)
 		draft_note(&pf->im->draft, &at,
 		    "add its command as release = to the app that needs it",
 		    "skipped: release runs once per release and is not a long-running process");
-	else if (n > 0 && *process.command)
-		take_process(pf, &process);
-	else if (line[strspn(line, " \t")] && line[strspn(line, " \t")] != '#')
+	else if (*l->command)
+		take_process(pf, l);
+	else
 		draft_note(&pf->im->draft, &at, "use NAME: COMMAND",
 		    "skipped, as in foreman: the line is not \"name: command\"");
-}
-
-/* Joins a command that continues on the next line. foreman would run only the first line, with the
- * "\" at its end. */
-static void
-join_lines(struct procfile *pf, char *line, char **rest, unsigned *number)
-{
-	struct about at = {.line = *number};
-	size_t n = strlen(line);
-
-	if (n == 0 || line[n - 1] != '\\' || name_length(line) == 0 || !*rest)
-		return;
-	draft_note(&pf->im->draft, &at, "join the lines in the Procfile too",
-	    "continues after a backslash, which foreman does not support; the lines were joined");
-	while (n > 0 && line[n - 1] == '\\' && *rest) {
-		const char *next = strsep(rest, "\n");
-		size_t len = strlen(next);
-
-		(*number)++;
-		len = (size_t)(blank_trim(next, next + len) - next);
-		/* Both are parts of one text, and what is between them is not needed. */
-		line[n - 1] = ' ';
-		memmove(line + n, next, len);
-		n += len;
-		line[n] = '\0';
-	}
 }
 
 int
@@ -402,29 +350,17 @@ import_procfile(struct import *im, const char *text, size_t len, struct err *e)
 {
 	struct procfile pf = {.im = im};
 	struct str all = {0};
-	unsigned number = 0, first;
-	char *rest, *line;
 
 	if (!draft_is_text(text, len))
 		return err_set(
 		    e, -EINVAL, "%s: is not valid UTF-8; save it as UTF-8", im->draft.file);
-	if (len >= 3 && memcmp(text, "\xEF\xBB\xBF", 3) == 0) {
-		text += 3;
-		len -= 3;
-	}
 	str_add(&all, "");
 	str_add_n(&all, text, len);
 	im->draft.failed |= str_failed(&all);
 	find_env(&pf);
-	for (rest = all.data; !im->draft.failed && (line = strsep(&rest, "\n"));) {
-		size_t n = strlen(line);
-
-		number++;
-		line[blank_trim(line, line + n) - line] = '\0';
-		first = number;
-		join_lines(&pf, line, &rest, &number);
-		take_line(&pf, line, first);
-	}
+	for (struct procfile_line l = procfile_lines_of(all.data);
+	     !im->draft.failed && procfile_next(&l);)
+		take_line(&pf, &l);
 	str_free(&all);
 	mem_free(pf.dotenv);
 	if (im->draft.failed)

@@ -3,9 +3,13 @@
  */
 #include "brood/start/conffile.h"
 
+#include <fcntl.h>
 #include <unistd.h>
 
+#include "lib/util/fd.h"
 #include "lib/util/str.h"
+
+#define TEXT_MAX (1024 * 1024)
 
 struct conf *
 conffile_load_source(struct conf_source source, struct str *errors)
@@ -27,4 +31,15 @@ struct conf *
 conffile_load(const char *path, struct str *errors)
 {
 	return conffile_load_source((struct conf_source){.path = path}, errors);
+}
+
+void
+conffile_add_text(const char *path, struct str *out)
+{
+	int fd = open(path, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+	char buf[4096];
+
+	for (ssize_t n; fd >= 0 && out->len < TEXT_MAX && (n = read(fd, buf, sizeof(buf))) > 0;)
+		str_add_n(out, buf, (size_t)n);
+	fd_close(&fd);
 }

@@ -10,5 +10,7 @@
  * NULL. With an environ of NULL, source gets this process's environment. */
 struct conf *conffile_load_source(struct conf_source source, struct str *errors);
 struct conf *conffile_load(const char *path, struct str *errors);
+/* Appends up to 1 MiB of a file as it is, or nothing if it cannot be read. */
+void conffile_add_text(const char *path, struct str *out);
 
 #endif

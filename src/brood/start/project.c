@@ -5,7 +5,6 @@
 #include "brood/start/project.h"
 
 #include <errno.h>
-#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -17,16 +16,15 @@
 #include "brood/import/import.h"
 #include "brood/resolve.h"
 #include "brood/start/conffile.h"
+#include "brood/start/procfileconf.h"
 #include "brood/start/saved.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/conf/conftext.h"
 #include "lib/util/cwd.h"
-#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 
 #define DEFAULT_NAME "brood"
-#define TEXT_MAX     (1024 * 1024)
 
 bool
 project_is_procfile(const char *path)
@@ -202,19 +200,15 @@ project_enter(const char *file, struct failure *f)
 static bool
 has_section(const char *file, const char *app)
 {
-	int fd = open(file, O_RDONLY | O_NONBLOCK | O_CLOEXEC);
 	struct words keys = {0};
 	struct str text = {0};
-	char buf[4096];
 	bool has;
 
-	for (ssize_t n; fd >= 0 && text.len < TEXT_MAX && (n = read(fd, buf, sizeof(buf))) > 0;)
-		str_add_n(&text, buf, (size_t)n);
+	conffile_add_text(file, &text);
 	conf_text_list_keys(str_text(&text), app, &keys);
 	has = keys.len > 0;
 	words_free(&keys);
 	str_free(&text);
-	fd_close(&fd);
 	return has;
 }
 
@@ -386,6 +380,27 @@ load(const char *file, struct project *ret)
 	*ret = (struct project){.file = file, .conf = conffile_load(file, NULL)};
 	for (size_t i = 0; ret->conf && i < ret->conf->apps_len; i++)
 		words_add(&ret->apps, ret->conf->apps[i]->name);
+}
+
+bool
+project_is_procfile_here(void)
+{
+	return access(PROJECT_FILE, F_OK) < 0 && access(PROJECT_PROCFILE, F_OK) == 0;
+}
+
+bool
+project_defines(const char *file, const struct words *names)
+{
+	struct project p = {0};
+	bool has_all = true;
+
+	if (!project_is_procfile(file))
+		load(file, &p);
+	for (size_t i = 0; has_all && i < names->len; i++)
+		has_all =
+		    p.file ? has_app(&p, names->items[i]) : procfileconf_has(file, names->items[i]);
+	project_done(&p);
+	return has_all;
 }
 
 void

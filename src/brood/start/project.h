@@ -35,6 +35,10 @@ struct project {
 };
 
 bool project_is_procfile(const char *path);
+/* Returns true if PROJECT_PROCFILE is the project. It is nearer than a brood.conf above. */
+bool project_is_procfile_here(void);
+/* Returns true if each name is an app of the configuration file, or a line of the Procfile. */
+bool project_defines(const char *file, const struct words *names);
 /* Returns the nearest brood.conf in the current directory or above that belongs to the user or to root:
  * PROJECT_FILE, or an absolute path. Returns NULL if there is none. The caller frees it. */
 char *project_search(void);

@@ -25,6 +25,7 @@
 #include "lib/client/interrupt.h"
 #include "brood/start/naming.h"
 #include "brood/nofile.h"
+#include "brood/start/procfileconf.h"
 #include "brood/start/program.h"
 #include "brood/commands/apply.h"
 #include "brood/start/conffile.h"
@@ -236,11 +237,11 @@ start_forget_text(const char *run_dir, const char *name)
 static int
 run_broodd(const struct cli *cli, const char *const *args)
 {
-	const char *look[10] = {"-T"}, *with_json[10] = {"--json"};
+	const char *look[LAUNCH_ARGS_MAX + 1] = {"-T"}, *with_json[LAUNCH_ARGS_MAX + 1] = {"--json"};
 	struct str text = {0};
 	int code = CLI_OK;
 
-	for (size_t n = 1; args[n - 1] && n < 9; n++)
+	for (size_t n = 1; args[n - 1] && n < LAUNCH_ARGS_MAX; n++)
 		look[n] = with_json[n] = args[n - 1];
 	if (cli->json) {
 		code = launch_capture_broodd(cli, look, &text);
@@ -294,19 +295,41 @@ add_suffix_if_running(struct program *p, const struct cli *cli)
 	(void)unsetenv("BROOD_INSTANCE_SUFFIX");
 }
 
+/* Runs broodd with args, which has room for the options that follow from the target. is_dev: for a
+ * developer at a terminal rather than for a container's log. */
+static int
+run_target(const struct cli *cli, const struct target *t, const char **args, bool is_dev)
+{
+	const char **next = args;
+	struct str apps = {0};
+	int code;
+
+	while (*next)
+		next++;
+	if (is_dev)
+		*next++ = "--dev";
+	if (t->file && cli->watch)
+		*next++ = "--watch";
+	for (size_t i = 0; t->file && i < t->words.len; i++)
+		str_addf(&apps, "%s%s", i == 0 ? "--apps=" : ",", t->words.items[i]);
+	*next = apps.data;
+	code = str_failed(&apps) ? cli_fail(cli, CLI_SYSTEM, "out of memory") : run_broodd(cli, args);
+	str_free(&apps);
+	return code;
+}
+
 static int
 run_text(const struct cli *cli, const struct target *t, const char *instance, const struct str *text, bool is_dev)
 {
 	char path[32];
-	const char *args[] = {"--adhoc", "-i", instance, "-c", path, is_dev ? "--dev" : NULL,
-	    cli->watch && t->words.len == 0 ? "--watch" : NULL, NULL};
+	const char *args[LAUNCH_ARGS_MAX] = {"--adhoc", "-i", instance, "-c", path};
 	int fd;
 
 	savedverb_keep_killed(cli, instance);
 	start_forget_text(cli->run_dir, instance);
 	fd = make_memfd(cli, instance, text);
 	(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
-	return fd < 0 ? CLI_SYSTEM : run_broodd(cli, args);
+	return fd < 0 ? CLI_SYSTEM : run_target(cli, t, args, is_dev);
 }
 
 static int
@@ -338,79 +361,129 @@ run_program(const struct cli *cli, struct target *t)
 	return code;
 }
 
-/* Appends what `brood import` makes of the Procfile. Of its notes, only skipped lines matter here. */
-static int
-import_procfile_text(const struct cli *cli, const struct target *t, struct str *out)
+/* These options cannot apply to every line of a Procfile. */
+static bool
+describes_one_program(const struct cli *cli)
 {
-	char *args[] = {"Procfile", (char *)t->file, NULL};
-	const struct cli import = {
-	    .verb = cli->verb, .args = args, .args_len = 2, .json = true, .term = cli->term};
-	json_t *outer = cli_hold_documents();
-	int code = cmd_import(&import, NULL);
-	json_t *documents = cli_release_documents(outer);
-	const json_t *result = json_array_get(documents, 0), *note;
-	size_t i;
-
-	str_add(out, text_of(result, "config"));
-	json_array_foreach(json_object_get(result, "notes"), i, note)
-	{
-		if (word_begins(text_of(note, "text"), "skipped"))
-			cli_hint(cli, "%s:%lld: %s", t->file, (long long)number_of(note, "line"),
-			    text_of(note, "text"));
-	}
-	if (code != CLI_OK && cli->json)
-		(void)cli_print_json(cli, result, false);
-	json_decref(documents);
-	return code;
+	return cli->listen.len > 0 || cli->app || cli->sandbox || cli->schedule || cli->health;
 }
 
 static int
 run_procfile(const struct cli *cli, const struct target *t)
 {
+	struct failure f = {0};
 	struct str text = {0};
 	char name[NAMING_SIZE];
-	int code = import_procfile_text(cli, t, &text);
+	int code;
 
 	project_name_by_directory(cli, t->file, name);
-	if (code == CLI_OK)
+	if (procfileconf_add(cli, t->file, &text, &f) < 0 ||
+	    edit_check_settings(cli, str_text(&text), false, &f) < 0)
+		code = cli_fail_done(cli, &f);
+	else
 		code = run_text(cli, t, cli->instance_name ? cli->instance_name : name, &text, true);
 	str_free(&text);
 	return code;
 }
 
-/* is_dev: for a developer at a terminal rather than for a container's log. */
 static int
 run_file(const struct cli *cli, const struct target *t, bool is_dev)
 {
 	struct conf *conf = conffile_load(t->file, NULL);
-	const char *args[8] = {"-c", t->file}, *instance = cli->instance_name;
+	const char *args[LAUNCH_ARGS_MAX] = {"-c", t->file}, *instance = cli->instance_name;
 	char name[NAMING_SIZE] = "";
-	size_t n = 2;
 
 	if (conf && !instance)
 		project_name(cli, t, conf, name);
 	conf_unref(conf);
 	if (instance || name_is_valid(name)) {
-		args[n++] = "-i";
-		args[n++] = instance ? instance : name;
+		args[2] = "-i";
+		args[3] = instance ? instance : name;
 	}
-	if (is_dev)
-		args[n++] = "--dev";
-	args[n] = cli->watch ? "--watch" : NULL;
-	return run_broodd(cli, args);
+	return run_target(cli, t, args, is_dev);
+}
+
+static bool
+takes_options(const struct cli *cli, bool is_procfile)
+{
+	return is_procfile ? !describes_one_program(cli)
+	                   : !cli_describes_program(cli) && !cli_changes_app(cli);
+}
+
+/* Sets t->file if all words name apps of the project that the user is in. Otherwise they are a command.
+ * Returns 0, or -1 with f. */
+static int
+take_named_apps(const struct cli *cli, struct target *t, struct failure *f)
+{
+	char *file = project_is_procfile_here() ? mem_strdup(PROJECT_PROCFILE) : project_search();
+
+	if (file && takes_options(cli, project_is_procfile(file)) && project_defines(file, &t->words))
+		t->file = target_keep(t, file);
+	mem_free(file);
+	return t->file ? project_enter(t->file, f) : 0;
 }
 
 int
 cmd_run(const struct cli *cli, struct target *t)
 {
-	bool is_found = !cli->config && cli->args_len == 0;
+	bool is_found = !cli->config && (cli->args_len == 0 || !t->file), is_procfile;
+	struct failure f = {0};
 
+	if (!t->file && t->words.len > 0 && !cli->dashes && take_named_apps(cli, t, &f) < 0)
+		return cli_fail_done(cli, &f);
 	if (!t->file)
 		return run_program(cli, t);
-	if (t->words.len > 0 || cli_describes_program(cli) || cli_changes_app(cli))
+	is_procfile = cli->is_procfile || project_is_procfile(t->file);
+	if (!takes_options(cli, is_procfile) ||
+	    (t->words.len > 0 &&
+	        (cli->dashes || (!is_procfile && !project_defines(t->file, &t->words)))))
 		return refuse_mixture(cli, t);
-	return project_is_procfile(t->file) ? run_procfile(cli, t)
-	                                    : run_file(cli, t, cli->watch || is_found);
+	return is_procfile ? run_procfile(cli, t) : run_file(cli, t, cli->watch || is_found);
+}
+
+/* Runs broodd --context, which prints its warnings and errors, and then the result in the last line. */
+static int
+ask_for_context(const struct cli *cli, const char *const *args, json_t **ret)
+{
+	struct str said = {0};
+	int code = launch_capture_broodd(cli, args, &said);
+	const char *end = strrchr(str_text(&said), '\n');
+	size_t len = end ? (size_t)(end + 1 - said.data) : 0;
+
+	(void)fd_write_all(STDERR_FILENO, str_text(&said), len);
+	*ret = code == CLI_OK ? json_loads(str_text(&said) + len, 0, NULL) : NULL;
+	if (code != CLI_OK)
+		(void)cli_fail_as_told(cli, code, &said);
+	else if (!*ret)
+		code = cli_fail(cli, CLI_SYSTEM, "broodd did not describe the app's environment");
+	str_free(&said);
+	return code;
+}
+
+int
+start_find_context(const struct cli *cli, const char *file, const char *app, json_t **ret)
+{
+	const char *args[] = {"--context", app, "-c", file, NULL, NULL};
+	struct failure f = {0};
+	struct str text = {0};
+	char path[32];
+	int fd = -1, code;
+
+	if (!project_is_procfile(file))
+		return project_enter(file, &f) < 0 ? cli_fail_done(cli, &f)
+		                                   : ask_for_context(cli, args, ret);
+	if (procfileconf_add(cli, file, &text, &f) < 0) {
+		code = cli_fail_done(cli, &f);
+	} else {
+		fd = make_memfd(cli, app, &text);
+		(void)snprintf(path, sizeof(path), "/dev/fd/%d", fd);
+		args[3] = path;
+		args[4] = "--adhoc";
+		code = fd < 0 ? CLI_SYSTEM : ask_for_context(cli, args, ret);
+	}
+	fd_close(&fd);
+	str_free(&text);
+	return code;
 }
 
 static int

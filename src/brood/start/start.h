@@ -5,6 +5,8 @@
 #ifndef BROOD_CLI_START_H
 #define BROOD_CLI_START_H
 
+#include <jansson.h>
+
 struct cli;
 struct start;
 struct str;
@@ -23,6 +25,10 @@ int start_from_file(
 /* `brood start -- COMMAND`, or `brood deploy -- COMMAND`, which also replaces an app that runs. Returns the exit
  * code. */
 int start_or_deploy_command(const struct cli *cli, struct target *t);
+
+/* Finds what the method "context" would return for an app of a brood.conf or Procfile that has no master.
+ * Returns CLI_OK with a new reference in *ret, or another exit code after explaining it. */
+int start_find_context(const struct cli *cli, const char *file, const char *app, json_t **ret);
 
 /* Removes the file that an earlier start_from_text() left in run_dir, unless a master of that name
  * holds its lock. The file has an environment that nobody needs any more, and `reload --update-env`

@@ -82,13 +82,13 @@ launch_exec(const struct cli *cli, char *const *argv)
 int
 launch_exec_broodd(const struct cli *cli, const char *const *args)
 {
-	char *argv[12] = {launch_find_broodd()};
+	char *argv[LAUNCH_ARGS_MAX + 2] = {launch_find_broodd()};
 	size_t n = 1;
 	int code;
 
 	if (!argv[0])
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
-	for (; *args && n < 11; args++)
+	for (; *args && n <= LAUNCH_ARGS_MAX; args++)
 		argv[n++] = (char *)*args;
 	code = launch_exec(cli, argv);
 	free(argv[0]);

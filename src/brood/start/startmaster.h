@@ -12,6 +12,8 @@
 struct cli;
 struct str;
 
+#define LAUNCH_ARGS_MAX 12 /* for broodd in the foreground */
+
 /* One start of a master in the background. All zeros is a plain start. */
 struct start {
 	const json_t *plan; /* is printed with the outcome under --json; may be NULL */

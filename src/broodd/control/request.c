@@ -26,6 +26,7 @@
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
+#include "broodd/launch/context.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
@@ -34,7 +35,6 @@
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/proc.h"
-#include "lib/spawn/spawn.h"
 
 static bool
 must_mask(const struct client *c)
@@ -607,61 +607,18 @@ do_env(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	free(bytes);
 }
 
-/* Converts a variable of the environment, which may have any bytes, to text with a character for each byte. */
-static json_t *
-bytes_to_json(const char *bytes)
-{
-	struct str text = {0};
-	json_t *ret;
-
-	for (; *bytes; bytes++)
-		utf8_add(&text, (unsigned char)*bytes);
-	ret = str_failed(&text) ? NULL : json_string(str_text(&text));
-	str_free(&text);
-	return ret;
-}
-
-/* Returns whom the workers run as, which may be the user of this process. */
-static json_t *
-user_to_json(const struct spawn_spec *spec)
-{
-	int own_len = spec->change_user ? 0 : getgroups(0, NULL);
-	gid_t *own = own_len > 0 ? mem_calloc((size_t)own_len, sizeof(*own)) : NULL;
-	const gid_t *groups = own ? own : spec->groups;
-	int len = own ? getgroups(own_len, own) : spec->groups_len;
-	json_t *list = json_array();
-
-	for (int i = 0; i < len; i++)
-		(void)json_array_append_new(list, json_integer(groups[i]));
-	mem_free(own);
-	return json_pack("{s:I, s:I, s:o}", "uid",
-	    (json_int_t)(spec->change_user ? spec->uid : geteuid()), "gid",
-	    (json_int_t)(spec->change_user ? spec->gid : getegid()), "groups", list);
-}
-
 static void
 do_context(struct client *c, const struct ctl_plan *plan, const json_t *id)
 {
 	struct loop *l = c->control->loop;
-	const struct app *a = core_find_app(l->core, plan->app);
-	json_t *environment, *sandbox = NULL;
-	struct spawn_spec spec;
-	int err = launch_fill_context(l, a->generation->launch, a->generation->number, &spec);
+	const struct generation *g = core_find_app(l->core, plan->app)->generation;
+	json_t *context;
+	int err = context_of_launch(l, g->launch, g->number, &context);
 
-	if (err == 0 && spec.is_confined &&
-	    !(sandbox = sandbox_to_json(l, a->generation->launch, bytes_to_json)))
-		err = -ENOMEM;
-	if (err < 0) {
+	if (err < 0)
 		answer_error(c, id, code_of_errno(err), strerror(-err), NULL);
-		return;
-	}
-	environment = json_array();
-	for (char *const *var = spec.envp; *var; var++)
-		(void)json_array_append_new(environment, bytes_to_json(*var));
-	request_answer(c, id,
-	    json_pack("{s:s, s:o, s:i, s:o, s:o, s:o*}", "app", a->name, "directory",
-	        bytes_to_json(spec.directory), "umask", spec.umask, "user", user_to_json(&spec),
-	        "environment", environment, "sandbox", sandbox));
+	else
+		request_answer(c, id, context);
 }
 
 static void

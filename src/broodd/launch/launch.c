@@ -815,6 +815,29 @@ launch_check(const struct conf *conf, const struct conf_app *app, bool run_as_ro
 	return r;
 }
 
+struct launch *
+launch_outline(const struct conf *conf, const struct conf_app *app, struct err *e)
+{
+	struct launch *la = mem_calloc(1, sizeof(*la));
+
+	(void)err_set(e, -ENOMEM, "out of memory");
+	if (!la)
+		return NULL;
+	la->conf = conf_ref((struct conf *)conf);
+	la->app = app;
+	if (find_user(la, e) == 0 && check_directory(la, e) == 0 &&
+	    environment_make(app, environ, la->change_user ? &la->user : NULL, &la->env) == 0)
+		return la;
+	free_parts(la);
+	return NULL;
+}
+
+void
+launch_free_outline(struct launch *la)
+{
+	free_parts(la);
+}
+
 void
 launch_free(struct loop *l, struct launch *la)
 {

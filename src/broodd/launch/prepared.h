@@ -108,6 +108,10 @@ struct launch_table {
 	const struct launch_past *past; /* of the next launch, in the master before; NULL */
 };
 
+/* Returns a launch that has only a user, a directory and an environment, or NULL with e. */
+struct launch *launch_outline(const struct conf *conf, const struct conf_app *app, struct err *e);
+void launch_free_outline(struct launch *la);
+
 /* Appends la to the table. Returns 0 or -ENOMEM. */
 int launches_add(struct launch_table *t, struct launch *la);
 /* la must be in the table. */

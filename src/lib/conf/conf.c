@@ -183,6 +183,58 @@ watch_all(struct load *l)
 	}
 }
 
+/* Adds a name and, recursively, the apps that it comes after. */
+static void
+add_wanted(const struct conf *c, const char *name, struct words *wanted)
+{
+	const struct conf_app *app = conf_find_app(c, name);
+
+	if (wanted->len > 0 && word_is(name, (const char *const *)wanted->items))
+		return;
+	words_add(wanted, name);
+	for (char **other = app ? app->after : NULL; other && *other && !wanted->failed; other++)
+		add_wanted(c, *other, wanted);
+}
+
+static void
+list_selected(struct load *l, struct words *wanted)
+{
+	char *names = mem_strdup(l->src->selected), *rest = names;
+
+	wanted->failed |= !names;
+	for (const char *name; (name = strsep(&rest, ","));) {
+		if (!conf_find_app(l->conf, name))
+			load_error(l, &(struct place){.file = l->raw.files[l->is_procfile]},
+			    "there is no app named %s", name);
+		add_wanted(l->conf, name, wanted);
+	}
+	mem_free(names);
+}
+
+/* The release line of a Procfile migrates a database, so it runs only on request. */
+static void
+drop_unwanted(struct load *l)
+{
+	struct conf *c = l->conf;
+	struct words wanted = {0};
+	size_t len = 0;
+
+	if (l->src->selected)
+		list_selected(l, &wanted);
+	l->no_memory |= wanted.failed;
+	for (size_t i = 0; i < c->apps_len; i++) {
+		const char *name = c->apps[i]->name;
+
+		if (wanted.len > 0 ? word_is(name, (const char *const *)wanted.items)
+		                   : !l->is_procfile || strcmp(name, "release") != 0)
+			c->apps[len++] = c->apps[i];
+		else
+			conf_app_free(c->apps[i]);
+	}
+	c->apps_len = len;
+	words_free(&wanted);
+}
+
 /* Replaces all apps but src->only by those of src->others. Returns 0 or -ENOMEM. */
 static int
 share_others(struct load *l)
@@ -233,6 +285,8 @@ load_all(struct load *l)
 	if (l->skims && l->conf->text_hash != src->others->text_hash)
 		return -ESTALE;
 	parse_raw(l);
+	if (l->is_procfile)
+		template_set_ports(l);
 	if (!l->no_memory && !src->printed && src->watches)
 		watch_all(l);
 	for (size_t i = 0; l->has_skipped && i < src->others->warnings_len; i++)
@@ -242,6 +296,8 @@ load_all(struct load *l)
 		check_conf(l);
 	}
 	l->conf->master.exit_when_set = was_set(l, SECTION_MASTER, "exit_when");
+	if (!l->no_memory && !src->printed)
+		drop_unwanted(l);
 	return src->only ? share_others(l) : 0;
 }
 
@@ -283,7 +339,7 @@ load_unchanged(const struct conf_source *src, struct conf **ret_conf)
 int
 conf_load(const struct conf_source *src, struct conf **ret_conf, struct conf_errors *errs)
 {
-	if (src->only && load_unchanged(src, ret_conf))
+	if (src->only && !src->selected && load_unchanged(src, ret_conf))
 		return 0;
 	return load_once(src, false, ret_conf, errs);
 }

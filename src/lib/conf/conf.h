@@ -340,6 +340,9 @@ struct conf_source {
 	 * Warnings that `others` has had are never repeated; it may be NULL if `only` is. */
 	const char *only;
 	const struct conf *others;
+	/* Names separated by commas, or NULL. All apps but these, and those that they come after, are
+	 * checked and then left out. */
+	const char *selected;
 	bool keeps_text;		/* fill conf->source */
 	bool watches;			/* apps without the key `watch` get `auto`, except for jobs */
 	bool check_owner;		/* refuse a file that others may write (X4); set when root */

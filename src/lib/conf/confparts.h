@@ -93,6 +93,7 @@ struct load {
 	bool no_memory; /* all that follows is moot */
 	bool skims; /* the reader skips the sections of all apps but src->only */
 	bool has_skipped;
+	bool is_procfile; /* the apps come from a template */
 	struct raw raw;
 	struct conf *conf;
 };
@@ -220,6 +221,13 @@ int env_load_dotenv(const struct value *v, const char *path);
 /* A value of [env:NAME] as written becomes what the worker gets. */
 void env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *entry);
 void env_add_value(struct str *out, const char *value);
+
+/* template.c */
+bool template_is_used(const struct load *l, const char *text);
+/* Appends the text that a template stands for. Returns 0, -EINVAL after load_error(), or -ENOMEM. */
+int template_expand(struct load *l, const char *template, struct str *out);
+/* Gives each app the PORT that foreman would. */
+void template_set_ports(struct load *l);
 
 /* parse.c: struct raw becomes load->conf. */
 void parse_raw(struct load *l);

@@ -14,6 +14,13 @@ struct err;
 struct str;
 struct words;
 
+/* The text of `brood run` for a Procfile is a template: conf_load() copies the sections of its one app,
+ * CONF_TEMPLATE_APP, for each line. That app has no command, and two keys of its own: the absolute path
+ * of the Procfile, and CONF_TEMPLATE_COUNT followed by a line's name for the workers of that line. */
+#define CONF_TEMPLATE_APP   "*"
+#define CONF_TEMPLATE_FILE  "procfile"
+#define CONF_TEMPLATE_COUNT "workers."
+
 /* Appends a section header. kind is "master" with a NULL name, or "app". */
 void conf_text_add_section(struct str *out, const char *kind, const char *name);
 /* Appends an entry whose value, a single line, is not subject to ${VAR} expansion. */

@@ -30,4 +30,5 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/socketplan.c \
 	src/lib/conf/socketplan.h \
 	src/lib/conf/special.c \
+	src/lib/conf/template.c \
 	src/lib/conf/value.c

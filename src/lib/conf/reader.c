@@ -553,6 +553,20 @@ check_encoding(const char *data, size_t len, struct err *e)
 	return 0;
 }
 
+static int
+parse_template(struct load *l, const struct source_file *file, const char *template)
+{
+	struct str text = {0};
+	int r = template_expand(l, template, &text);
+
+	l->is_procfile = true;
+	l->skims = false; /* a line's port depends on the lines above it */
+	if (r == 0)
+		parse_text(l, file, str_text(&text), text.len);
+	str_free(&text);
+	return r;
+}
+
 int
 reader_load_file(struct load *l, const char *path, const char *label,
     const struct source_file *parent, const struct place *from)
@@ -592,8 +606,10 @@ reader_load_file(struct load *l, const char *path, const char *label,
 	if (!from && l->src->keeps_text && !(l->conf->source = mem_strdup(data)))
 		l->no_memory = true;
 	l->conf->text_hash = fnv_add(l->conf->text_hash ^ FNV_BEGIN, data, len);
-	if (!from || !was_read(l, file, from))
+	if (!from && template_is_used(l, data))
+		code = parse_template(l, file, data);
+	else if (!from || !was_read(l, file, from))
 		parse_text(l, file, data, len);
 	mem_free(data);
-	return l->no_memory ? -ENOMEM : 0;
+	return l->no_memory ? -ENOMEM : code;
 }

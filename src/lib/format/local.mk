@@ -10,4 +10,6 @@ src_lib_format_libformat_la_SOURCES = \
 	src/lib/format/filekind.c \
 	src/lib/format/filekind.h \
 	src/lib/format/pathmatch.c \
-	src/lib/format/pathmatch.h
+	src/lib/format/pathmatch.h \
+	src/lib/format/procfile.c \
+	src/lib/format/procfile.h
