@@ -31,6 +31,7 @@ int cmd_version(const struct cli *cli, struct target *t);
 int cmd_pid(const struct cli *cli, struct target *t);
 int cmd_env(const struct cli *cli, struct target *t);
 int cmd_exec(const struct cli *cli, struct target *t);
+int cmd_attach(const struct cli *cli, struct target *t);
 
 /* explain.c */
 int cmd_why(const struct cli *cli, struct target *t);

@@ -23,7 +23,7 @@ static const struct group {
 	const char *everyday[8], *rest[8];
 } groups[] = {
     {"Start and stop", {"start", "run", "stop", "restart", "delete", "enable"},
-        {"disable", "shutdown", "run-now", "exec"}},
+        {"disable", "shutdown", "run-now", "exec", "attach"}},
     {"Deploy", {"deploy", "reload", "rollback", "scale", "apply"}, {"drain", "resume", "upgrade"}},
     {"Inspect", {"ls", "status", "logs", "why", "describe", "top"},
         {"events", "metrics", "probe", "pid", "env"}},

@@ -220,6 +220,10 @@ static const struct verb verbs[] = {
         "starts a shell. Exits with the command's exit code, or 127 if the command is not "
         "found. Next to a brood.conf or Procfile, this also works if nothing is running.",
         cmd_exec, NEED_PROJECT, TARGET_APP_COMMAND, WITH(TIMEOUT), 1, ANY_NUMBER, false},
+    {"attach", NULL, "APP[.SLOT]", "connect this terminal to a worker",
+        "For a debugger or a console. The app needs `terminal = yes`, which is the default when "
+        "`brood run` runs a project on a terminal. Ctrl-] detaches, and the worker keeps running.",
+        cmd_attach, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 1, 1, false},
     {"check", NULL, "[FILE]", "check a configuration file for errors",
         "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
         TARGET_FILE, WITH(CONFIG), 0, 1, false},

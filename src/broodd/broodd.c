@@ -69,7 +69,7 @@ struct arguments {
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
-	bool stops_orphans, dev, watch;
+	bool stops_orphans, dev, watch, terminal;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -100,6 +100,7 @@ enum long_option {
 	OPTION_SAVE,
 	OPTION_DEV,
 	OPTION_WATCH,
+	OPTION_TERMINAL,
 	OPTION_LIST_SIGNALS
 };
 
@@ -133,6 +134,7 @@ static const struct option options[] = {
     {"save", required_argument, NULL, OPTION_SAVE},
     {"dev", no_argument, NULL, OPTION_DEV},
     {"watch", no_argument, NULL, OPTION_WATCH},
+    {"terminal", no_argument, NULL, OPTION_TERMINAL},
     {"list-signals", no_argument, NULL, OPTION_LIST_SIGNALS},
     {NULL, 0, NULL, 0},
 };
@@ -267,6 +269,9 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_WATCH:
 		a->watch = true;
+		break;
+	case OPTION_TERMINAL:
+		a->terminal = true;
 		break;
 	case OPTION_LIST_SIGNALS:
 		signals_print(stdout);
@@ -582,6 +587,7 @@ take_over(int record_fd, struct loop_options *o)
 	o->source.environ = environ;
 	o->source.keeps_text = o->adhoc;
 	o->source.watches = json_is_true(json_object_get(master, "watch"));
+	o->source.has_terminal = json_is_true(json_object_get(master, "terminal"));
 	selected = json_object_get(master, "selected");
 	o->source.selected = apps =
 	    json_is_string(selected) ? mem_strdup(json_string_value(selected)) : NULL;
@@ -669,6 +675,7 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .keeps_text = a->adhoc,
 	    .selected = a->apps,
 	    .watches = a->watch,
+	    .has_terminal = a->terminal,
 	    .check_owner = geteuid() == 0 && !a->adhoc,
 	    .warnings = &warnings,
 	};

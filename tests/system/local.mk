@@ -33,7 +33,8 @@ short_plain_system_tests = \
 	tests/system/042-top.bats \
 	tests/system/214-surroundings.bats \
 	tests/system/006-run-exec.bats \
-	tests/system/055-day.bats
+	tests/system/055-day.bats \
+	tests/system/183-attach.bats
 long_system_tests = \
 	tests/system/100-listeners.bats \
 	tests/system/140-dispatch.bats \

@@ -100,6 +100,8 @@ static const struct verb {
     {"send", CTL_ROLE_OPERATOR, "{\"app\":\"web\",\"data\":null}", CTL_SEND},
     {"env", CTL_ROLE_ADMIN, "{\"app\":\"web\",\"slot\":0}", CTL_ENV},
     {"context", CTL_ROLE_ADMIN, "{\"app\":\"web\"}", CTL_CONTEXT},
+    {"attach", CTL_ROLE_ADMIN, "{\"app\":\"web\",\"slot\":0}", CTL_ATTACH},
+    {"input", CTL_ROLE_ADMIN, "{\"data\":\"0d\"}", CTL_INPUT},
     {"logs", CTL_ROLE_OPERATOR, "{}", CTL_LOGS},
     {"events", CTL_ROLE_OPERATOR, "{}", CTL_EVENTS},
     {"reopen", CTL_ROLE_OPERATOR, "{}", CTL_REOPEN},

@@ -707,6 +707,32 @@ START_TEST(blocked_worker_still_gets_health_checks_and_is_aborted_by_the_watchdo
 }
 END_TEST
 
+START_TEST(attached_worker_outlasts_the_watchdog_and_health_checks)
+{
+	struct event ev = {.kind = EVENT_ATTACHED, .worker = 1, .attached.is_attached = true};
+
+	conf.probe_path = (char *)"/healthz";
+	conf.watchdog_ms = 2000;
+	app_is_up(1);
+	says_alive(1);
+	take(&ev);
+	for (unsigned i = 0; i < 10; i++) {
+		reports_blocked(1, true);
+		later(SEC);
+		ck_assert_ptr_null(find(ACTION_SIGNAL));
+		probed(1, PROBE_HEALTH, false);
+		ck_assert_ptr_null(find(ACTION_SPAWN));
+	}
+	ev.attached.is_attached = false;
+	take(&ev);
+	later(SEC);
+	ck_assert_ptr_null(find(ACTION_SIGNAL));
+	reports_blocked(1, true);
+	later(SEC);
+	ck_assert_int_eq(find(ACTION_SIGNAL)->signal.signal, SIGABRT);
+}
+END_TEST
+
 START_TEST(failing_probe_replaces_the_worker_gracefully)
 {
 	conf.probe_path = (char *)"/healthz";
@@ -1088,6 +1114,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, watchdog_aborts_what_stays_stalled);
 	tcase_add_test(t, p7_worker_that_answers_no_ping_is_aborted);
 	tcase_add_test(t, silence_of_one_that_says_watchdog_is_aborted_when_its_time_is_over);
+	tcase_add_test(t, attached_worker_outlasts_the_watchdog_and_health_checks);
 	tcase_add_test(t, one_that_says_watchdog_is_not_pinged);
 	tcase_add_test(t, a_word_before_ready_counts_from_ready_on);
 	tcase_add_test(t, interval_is_the_workers_own);

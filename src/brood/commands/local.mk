@@ -2,6 +2,7 @@
 src_brood_libcli_la_SOURCES += \
 	src/brood/commands/apply.c \
 	src/brood/commands/apply.h \
+	src/brood/commands/attachverb.c \
 	src/brood/commands/boot.c \
 	src/brood/commands/boot.h \
 	src/brood/commands/bootcheck.c \

@@ -41,6 +41,7 @@
 #include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/conf/conftext.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/lastmaster.h"
 #include "lib/rundir/rundir.h"
@@ -310,6 +311,8 @@ run_target(const struct cli *cli, const struct target *t, const char **args, boo
 		*next++ = "--dev";
 	if (t->file && cli->watch)
 		*next++ = "--watch";
+	if (t->file && is_dev && isatty(STDOUT_FILENO))
+		*next++ = "--terminal";
 	for (size_t i = 0; t->file && i < t->words.len; i++)
 		str_addf(&apps, "%s%s", i == 0 ? "--apps=" : ",", t->words.items[i]);
 	*next = apps.data;
@@ -451,7 +454,7 @@ ask_for_context(const struct cli *cli, const char *const *args, json_t **ret)
 	size_t len = end ? (size_t)(end + 1 - said.data) : 0;
 
 	(void)fd_write_all(STDERR_FILENO, str_text(&said), len);
-	*ret = code == CLI_OK ? json_loads(str_text(&said) + len, 0, NULL) : NULL;
+	*ret = code == CLI_OK ? jsonparse(str_text(&said) + len, said.len - len, 0, NULL) : NULL;
 	if (code != CLI_OK)
 		(void)cli_fail_as_told(cli, code, &said);
 	else if (!*ret)

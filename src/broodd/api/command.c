@@ -493,6 +493,37 @@ plan_env(struct call *call)
 }
 
 static void
+plan_attach(struct call *call)
+{
+	const struct worker *w;
+	const struct slot *s;
+
+	if (!call_take_app(call, true) || !call_take_slot(call, false))
+		return;
+	if (call->plan->slot < 0 && call->app->slots_len != 1) {
+		call_refuse(call, RPC_FAILED, "%s has %u workers; name one, as in %s.0",
+		    call->app->name, call->app->slots_len, call->app->name);
+		return;
+	}
+	call->plan->slot = call->plan->slot < 0 ? 0 : call->plan->slot;
+	s = app_find_place(call->app, (unsigned)call->plan->slot);
+	w = s->current != NULL ? s->current : s->next;
+	if (w == NULL || w->pid <= 0) {
+		refuse_slot(call, s);
+		return;
+	}
+	call->plan->outcome = CTL_ATTACH;
+	call->plan->worker = w->id;
+}
+
+static void
+plan_input(struct call *call)
+{
+	call->plan->outcome = CTL_INPUT;
+	call->plan->data = call->params;
+}
+
+static void
 plan_context(struct call *call)
 {
 	if (!call_take_app(call, true))
@@ -603,6 +634,8 @@ static const struct row table[] = {
     {{"env", ADMIN, "app, slot", "show a worker's environment"}, plan_env},
     {{"context", ADMIN, "app", "show what is needed to run a command in an app's environment"},
         plan_context},
+    {{"attach", ADMIN, "app, slot?", "connect to a worker's terminal"}, plan_attach},
+    {{"input", ADMIN, "data?, rows?, columns?", "type into that terminal, or resize it"}, plan_input},
     {{"logs", OPERATOR, "app?, slot?, lines?, follow?, color?", "show the workers' output"},
         plan_logs},
     {{"events", OPERATOR, "lines?, follow?, app?", "show recent events"}, plan_events},

@@ -130,6 +130,8 @@ enum ctl_outcome {
 	CTL_UPGRADE, /* replace the program of the master by plan.path */
 	CTL_PROBE, /* one request to the worker in plan.slot */
 	CTL_STACK, /* the stack of plan.worker */
+	CTL_ATTACH, /* to the terminal of plan.worker */
+	CTL_INPUT, /* for that terminal; plan.data has the parameters */
 };
 
 /* How a rollout is meant. */

@@ -26,7 +26,7 @@ static void on_ready(uv_poll_t *poll, int status, int events);
 bool
 client_is_idle(const struct client *c)
 {
-	return !c->waiters && !c->asks && !c->logs.on && !c->events.on;
+	return !c->waiters && !c->asks && !c->logs.on && !c->events.on && !c->attached;
 }
 
 /* Runs before the loop sleeps, so that all answers of this turn are written at once. */
@@ -59,6 +59,7 @@ client_drop(struct client *c)
 	ctl->clients_len--;
 	waiters_free(c);
 	asks_free(c);
+	attach_end(c);
 	c->logs.on = c->events.on = false;
 	follow_update_watch(ctl);
 	frame_reader_done(&c->reader);
@@ -140,7 +141,7 @@ client_on_eof(struct client *c)
 {
 	c->eof = true;
 	(void)uv_timer_stop(&c->deadline);
-	if (c->logs.on || c->events.on)
+	if (c->logs.on || c->events.on || c->attached)
 		client_drop(c);
 	else
 		client_touch(c);

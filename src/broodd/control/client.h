@@ -72,6 +72,8 @@ struct client {
 	struct waiter *waiters;
 	struct ask *asks;		/* unanswered probes and stacks: ask.c */
 	struct follow logs, events;
+	worker_id attached; /* to the terminal of this worker; 0 = none */
+	pid_t attached_pid;
 	bool touched;			/* clients_flush() has to look at this client */
 	bool eof;			/* the client sends nothing more, but may wait for an answer */
 	bool ending;			/* close the client when out is written */
@@ -124,6 +126,13 @@ int ask_begin(struct client *c, const struct ctl_plan *plan, const json_t *id, c
 /* The same for the stack of a worker. Returns 0 or -ENOMEM. */
 int ask_for_stack(struct client *c, const struct ctl_plan *plan, const json_t *id);
 void asks_free(struct client *c);
+
+/* attach.c. These two answer the request and return NULL, or return the reason for refusing it. */
+const char *attach_begin(struct client *c, const struct ctl_plan *plan, const json_t *id);
+const char *attach_input(struct client *c, const struct ctl_plan *plan, const json_t *id);
+void attach_end(struct client *c);
+/* Call this when the clients of another master have been taken over. */
+void attach_resume(struct control *ctl);
 
 /* follow.c */
 void follow_logs(struct client *c, const struct ctl_plan *plan, const json_t *id);

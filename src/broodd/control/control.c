@@ -387,6 +387,8 @@ static const struct field client_fields[] = {
     FOLLOW("events", events.on, FIELD_BOOL),
     FOLLOW("events_app", events.app, FIELD_TEXT),
     FOLLOW("events_slot", events.slot, FIELD_INT),
+    FIELD_OF(struct client, "attached", attached, FIELD_UINT, UINT32_MAX),
+    FOLLOW("attached_pid", attached_pid, FIELD_INT),
 };
 
 #define CLIENT_FIELDS (sizeof(client_fields) / sizeof(*client_fields))
@@ -483,4 +485,5 @@ control_load(struct loop *l)
 		load_client(l->control, o);
 	}
 	follow_update_watch(l->control);
+	attach_resume(l->control);
 }

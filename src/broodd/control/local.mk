@@ -2,6 +2,7 @@
 noinst_LTLIBRARIES += src/broodd/control/libcontrol.la
 src_broodd_control_libcontrol_la_SOURCES = \
 	src/broodd/control/ask.c \
+	src/broodd/control/attach.c \
 	src/broodd/control/client.c \
 	src/broodd/control/client.h \
 	src/broodd/control/control.c \

@@ -631,6 +631,15 @@ do_probe(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		answer_error(c, id, code_of_errno(err == -EINVAL ? -ENOENT : err), text, NULL);
 }
 
+static void
+do_terminal(struct client *c, const struct ctl_plan *plan, const json_t *id)
+{
+	const char *why = (plan->outcome == CTL_ATTACH ? attach_begin : attach_input)(c, plan, id);
+
+	if (why)
+		answer_error(c, id, RPC_FAILED, why, NULL);
+}
+
 /* After a rollback or a failed deploy, an app runs other settings than those that were read last. */
 static void
 add_running_conf(const struct loop *l, bool secrets, struct str *out)
@@ -739,6 +748,10 @@ do_plan(struct client *c, struct ctl_plan *plan, const json_t *id)
 		break;
 	case CTL_CONTEXT:
 		do_context(c, plan, id);
+		break;
+	case CTL_ATTACH:
+	case CTL_INPUT:
+		do_terminal(c, plan, id);
 		break;
 	case CTL_SOURCE:
 		do_source(c, id);

@@ -174,6 +174,7 @@ struct worker_startup {
 /* READY and STALLED (stall.c, queues.c, recycle.c). */
 struct worker_serving {
 	unsigned probe_failures; /* consecutive failed health checks */
+	bool is_attached; /* it may be at a breakpoint, so silence is no evidence */
 	unsigned queue_len; /* of its accept queue, in the last sample */
 	uint64_t queue_since_us; /* since when the queue has not become shorter; 0 = it is empty */
 	bool ping_pending; /* READY: it has not answered the last ping yet */

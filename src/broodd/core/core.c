@@ -580,6 +580,7 @@ take_event(struct core *c, const struct event *ev)
 	case EVENT_ALIVE:
 	case EVENT_INTERVAL:
 	case EVENT_TRIGGER:
+	case EVENT_ATTACHED:
 	case EVENT_BLOCKED:
 	case EVENT_ASKED:
 	case EVENT_LISTENS:

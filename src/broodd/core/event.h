@@ -51,6 +51,7 @@ enum event_kind {
 	EVENT_DRAIN, /* one slot, all of an app, or (app NULL) of every app: sockets stay */
 	EVENT_RESUME,
 	EVENT_SHUTDOWN,
+	EVENT_ATTACHED, /* somebody is at a worker's terminal, or nobody is any longer */
 	/* outcomes of actions */
 	EVENT_SPAWNED,
 	EVENT_SPAWN_FAILED, /* no process came to be */
@@ -251,6 +252,9 @@ struct event {
 		struct {
 			uint64_t us;
 		} extend;
+		struct {
+			bool is_attached;
+		} attached;
 		struct {
 			bool unasked; /* WATCHDOG=1: its silence means something from now on */
 		} alive;

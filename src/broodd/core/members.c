@@ -322,6 +322,7 @@ static const struct member worker_rows[] = {
     SAVED("idle_us", startup.idle_us),
     SAVED("probe_error", startup.probe_error),
     SAVED("probe_failures", serving.probe_failures),
+    REBUILT(serving.is_attached),
     SAVED("queue", serving.queue_len),
     SAVED("queue_since_us", serving.queue_since_us),
     SAVED("ping_pending", serving.ping_pending),

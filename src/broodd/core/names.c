@@ -109,6 +109,7 @@ static const char *const event_kinds[EVENT_KIND_MAX] = {
     [EVENT_ALIVE] = "alive",
     [EVENT_INTERVAL] = "interval",
     [EVENT_TRIGGER] = "trigger",
+    [EVENT_ATTACHED] = "attached",
     [EVENT_BLOCKED] = "blocked",
     [EVENT_ASKED] = "asked",
     [EVENT_LISTENS] = "listens",

@@ -25,7 +25,9 @@
 static uint64_t
 silent_from_us(const struct worker *w)
 {
-	return w->keeps_time && w->interval_us > 0 ? w->alive_us + w->interval_us : NEVER;
+	bool is_due = w->keeps_time && w->interval_us > 0 && !w->serving.is_attached;
+
+	return is_due ? w->alive_us + w->interval_us : NEVER;
 }
 
 static void
@@ -154,7 +156,7 @@ tell_stalled(struct worker *w, const char *reason)
 static uint64_t
 patience_ms(const struct worker *w)
 {
-	uint64_t ms = w->generation->conf->watchdog_ms;
+	uint64_t ms = w->serving.is_attached ? 0 : w->generation->conf->watchdog_ms;
 
 	return w->serving.missed_ping ? ms - ms / 2 : ms;
 }
@@ -291,6 +293,20 @@ stall_on_interval(struct worker *w, uint64_t us)
 		arm_patience(w);
 }
 
+void
+stall_on_attached(struct worker *w, bool is_attached)
+{
+	w->serving.is_attached = is_attached;
+	w->serving.probe_failures = 0;
+	w->alive_us = w->app->core->now_us;
+	if (w->state == WORKER_READY && !w->serving.cpu_probe_pending) {
+		arm_ping(w);
+	} else if (w->state == WORKER_STALLED) {
+		w->serving.stalled_us = w->app->core->now_us;
+		arm_patience(w);
+	}
+}
+
 /* Aborts a worker that serves. It passes through the state stalled, so that the log and the history tell why. */
 static void
 give_up(struct worker *w, const char *reason)
@@ -414,7 +430,7 @@ on_health(struct worker *w, const struct event *ev)
 		return;
 	}
 	arm_probe(w);
-	if (ev->probed.ok) {
+	if (ev->probed.ok || w->serving.is_attached) {
 		w->serving.probe_failures = 0;
 		return;
 	}

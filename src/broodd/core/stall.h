@@ -34,6 +34,8 @@ void stall_on_alive(struct worker *w, bool unasked);
 void stall_on_interval(struct worker *w, uint64_t us);
 /* EVENT_TRIGGER: a serving worker asks to be aborted. */
 void stall_on_trigger(struct worker *w, const char *reason);
+/* EVENT_ATTACHED: suspends the watchdog and the health checks, or lets them start over. */
+void stall_on_attached(struct worker *w, bool is_attached);
 /* EVENT_BLOCKED: the event loop of the worker is blocked, or is running again. */
 void stall_on_blocked(struct worker *w, bool is_blocked);
 /* EVENT_BUSY: tests a worker with a connection, since it has used the CPU time that ACTION_BUSY named. */

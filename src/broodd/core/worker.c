@@ -397,6 +397,9 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_TRIGGER:
 		on_trigger(w);
 		break;
+	case EVENT_ATTACHED:
+		stall_on_attached(w, ev->attached.is_attached);
+		break;
 	case EVENT_BLOCKED:
 		stall_on_blocked(w, ev->blocked.is_blocked);
 		break;

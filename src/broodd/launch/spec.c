@@ -123,7 +123,10 @@ fill_fds(struct launch_table *t, const struct launch *la, const struct launch_wo
 	    mem_calloc(2 * listeners + 5 + (wanted > 0 ? (size_t)wanted : 0), sizeof(int));
 	if (!fds)
 		return -ENOMEM;
-	fds[0] = la->app->input == INPUT_OPEN ? open_input(&t->scratch) : t->null_fd;
+	if (la->app->terminal)
+		fds[0] = w->out_fd;
+	else
+		fds[0] = la->app->input == INPUT_OPEN ? open_input(&t->scratch) : t->null_fd;
 	if (fds[0] < 0)
 		return fds[0];
 	if (la->plan.delivery == DELIVERY_STDIN && listeners > 0 && launch_is_given(la, 0))

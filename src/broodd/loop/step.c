@@ -103,6 +103,7 @@ text_of(struct event *ev)
 	case EVENT_ALIVE:
 	case EVENT_INTERVAL:
 	case EVENT_TRIGGER:
+	case EVENT_ATTACHED:
 	case EVENT_BLOCKED:
 	case EVENT_ASKED:
 	case EVENT_QUEUES:

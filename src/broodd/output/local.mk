@@ -10,4 +10,6 @@ src_broodd_output_liboutput_la_SOURCES = \
 	src/broodd/output/sink.c \
 	src/broodd/output/sink.h \
 	src/broodd/output/source.c \
-	src/broodd/output/source.h
+	src/broodd/output/source.h \
+	src/broodd/output/terminal.c \
+	src/broodd/output/terminal.h

@@ -438,6 +438,13 @@ output_watch(struct output *o, output_watch_fn fn, void *arg)
 	o->watch_arg = arg;
 }
 
+void
+output_mirror(struct output *o, output_mirror_fn fn, void *arg)
+{
+	o->mirror = fn;
+	o->mirror_arg = arg;
+}
+
 /* --- another master ------------------------------------------------------------------------- */
 
 bool

@@ -138,4 +138,13 @@ char *output_app_file(const struct output *o, const char *app, bool raw_too);
 typedef void (*output_watch_fn)(void *arg, const char *app, const struct line_record *rec);
 void output_watch(struct output *o, output_watch_fn fn, void *arg);
 
+/* Returns the master's end of the worker's terminal (terminal.h), or -1 if it has none. s may be NULL. */
+int output_source_terminal(const struct output_source *s);
+/* Appends what a terminal shows when it is attached: the worker's last lines, and its prompt. */
+void output_source_add_screen(const struct output_source *s, struct str *out);
+/* fn gets the raw bytes that workers write to their terminals, and a len of 0 at the end of one. There is one
+ * subscriber; NULL ends that. */
+typedef void (*output_mirror_fn)(void *arg, pid_t pid, const char *data, size_t len);
+void output_mirror(struct output *o, output_mirror_fn fn, void *arg);
+
 #endif

@@ -27,6 +27,7 @@ struct stream {
 	uv_poll_t poll;
 	int fd; /* -1 = closed */
 	bool is_stderr;
+	bool is_terminal;
 	bool paused; /* reading stops until its sink has room */
 	uint64_t second, second_bytes; /* read in this second of the wall clock */
 	bool is_storm; /* more than SOURCE_STORM_BYTES in this second, and nobody reads along */
@@ -44,6 +45,7 @@ struct output_source {
 	struct stream streams[2];
 	uv_timer_t linger;
 	unsigned handles;
+	int idle_terminal; /* open, but no longer read; -1 = none */
 	unsigned slot, generation;
 	pid_t pid;
 	enum conf_overflow overflow;
@@ -293,6 +295,7 @@ source_free_if_closed(struct output_source *s)
 		return;
 	line_splitter_done(&s->streams[0].splitter);
 	line_splitter_done(&s->streams[1].splitter);
+	fd_close(&s->idle_terminal);
 	DL_DELETE(o->sources, s);
 	output_app_unref(o, s->app);
 	mem_free(s);
@@ -346,6 +349,15 @@ source_end(struct output_source *s)
 		HANDLES_CLOSE(on_handle_closed, s, &s->linger);
 }
 
+static void
+stream_mirror(const struct stream *st, const char *data, size_t len)
+{
+	const struct output *o = st->source->output;
+
+	if (st->is_terminal && o->mirror)
+		o->mirror(o->mirror_arg, st->source->pid, data, len);
+}
+
 /* Closes a stream that is at its end, or that the master stops reading. libuv must not poll a
  * closed descriptor, which would keep the loop busy (L3). */
 static void
@@ -357,7 +369,13 @@ stream_close(struct stream *st)
 		return;
 	stream_finish(st);
 	HANDLES_CLOSE(on_handle_closed, s, &st->poll);
-	fd_close(&st->fd);
+	/* Closing a terminal hangs it up, which would kill a program that has only closed its streams. */
+	if (st->is_terminal)
+		s->idle_terminal = st->fd;
+	else
+		fd_close(&st->fd);
+	st->fd = -1;
+	stream_mirror(st, "", 0);
 	source_end(s);
 }
 
@@ -451,6 +469,7 @@ stream_read(struct stream *st, size_t budget, bool all)
 			return errno == EAGAIN;
 		if (n == 0)
 			return false;
+		stream_mirror(st, o->chunk, (size_t)n);
 		st->is_storm =
 		    stream_count(st, (size_t)n) > SOURCE_STORM_BYTES && stream_can_skim(st);
 		if (st->is_storm)
@@ -585,6 +604,7 @@ stream_open(struct stream *st, int fd, size_t line_max)
 		fd_close(&st->fd);
 		return;
 	}
+	st->is_terminal = isatty(fd);
 	st->poll.data = st;
 	st->source->handles++;
 	o->set.handles++;
@@ -618,6 +638,7 @@ output_source_open(struct output *o, const struct conf_app *conf, unsigned slot,
 	s->slot = slot;
 	s->generation = generation;
 	s->pid = pid;
+	s->idle_terminal = -1;
 	s->overflow = conf->log_overflow;
 	s->streams[0].source = s->streams[1].source = s;
 	s->streams[1].is_stderr = true;
@@ -663,6 +684,7 @@ output_source_close(struct output_source *s)
 {
 	s->closing = true;
 	s->tap = NULL; /* its argument does not linger */
+	stream_mirror(&s->streams[0], "", 0);
 	if (s->streams[0].fd < 0 && s->streams[1].fd < 0) {
 		source_end(s);
 		return;
@@ -703,6 +725,42 @@ output_source_counters(const struct output_source *s, struct output_counters *re
 	    .bytes = s->bytes,
 	    .dropped = s->dropped,
 	};
+}
+
+int
+output_source_terminal(const struct output_source *s)
+{
+	return s && s->streams[0].is_terminal ? s->streams[0].fd : -1;
+}
+
+struct screen {
+	pid_t pid;
+	struct str *out;
+};
+
+static bool
+add_screen_line(void *arg, const struct line_record *rec)
+{
+	const struct screen *screen = arg;
+
+	if (rec->pid == screen->pid) {
+		colour_add(screen->out, rec->text, rec->len, true);
+		str_add(screen->out, rec->partial ? "" : "\r\n");
+	}
+	return true;
+}
+
+void
+output_source_add_screen(const struct output_source *s, struct str *out)
+{
+	const struct line_splitter *prompt = &s->streams[0].splitter;
+	struct screen screen = {.pid = s->pid, .out = out};
+	struct line_ring *ring = s->app->ring;
+
+	line_ring_walk(ring, line_ring_tail_seq(ring, (int)s->slot, SOURCE_SCREEN_LINES),
+	    (int)s->slot, add_screen_line, &screen);
+	if (prompt->len > 0)
+		str_add_n(out, prompt->buf, prompt->len);
 }
 
 /* A longer stack trace is abridged to this number of frames: most languages name the error above the frames. */
@@ -823,10 +881,11 @@ output_source_save(const struct output_source *s, json_t *o)
 	fields_save(o, source_fields, SOURCE_FIELDS, s);
 	for (int i = 0; i < 2; i++) {
 		const struct stream *st = &s->streams[i];
+		int fd = st->fd < 0 && st->is_terminal ? s->idle_terminal : st->fd;
 
-		if (st->fd < 0)
+		if (fd < 0)
 			continue;
-		(void)json_object_set_new(o, stream_names[i][0], json_integer(st->fd));
+		(void)json_object_set_new(o, stream_names[i][0], json_integer(fd));
 		fields_save_bytes(o, stream_names[i][1], st->splitter.buf, st->splitter.len);
 	}
 }

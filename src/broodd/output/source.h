@@ -27,6 +27,7 @@
 #define SOURCE_STORM_BYTES (1024 * 1024)	/* of one stream in a second */
 #define SOURCE_SKIM_BYTES  4096		/* of a buffer in a storm that the ring gets */
 #define SOURCE_STORM_CHUNK 65536	/* one read in a storm */
+#define SOURCE_SCREEN_LINES 20
 
 struct output_app {
 	struct output_app *next;
@@ -53,6 +54,8 @@ struct output {
 	struct rotation rotation;	/* of the master's log, so also of state_log */
 	output_watch_fn watch;
 	void *watch_arg;
+	output_mirror_fn mirror;
+	void *mirror_arg;
 	uv_timer_t rest;		/* runs while a stream rests */
 	uint64_t turn_ms;		/* uv_now() of the current turn */
 	unsigned turn_streams, last_streams;	/* streams with data, now and before */

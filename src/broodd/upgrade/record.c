@@ -222,8 +222,8 @@ save_master(const struct loop *l, enum record_kind kind)
 	(void)json_object_set_new(m, "keep_orphans", json_boolean(o->keep_orphans));
 	(void)json_object_set_new(m, "dev", json_boolean(o->dev));
 	(void)json_object_set_new(m, "watch", json_boolean(o->source.watches));
-	if (o->source.selected)
-		(void)json_object_set_new(m, "selected", json_string(o->source.selected));
+	(void)json_object_set_new(m, "terminal", json_boolean(o->source.has_terminal));
+	put_text(m, "selected", o->source.selected);
 	(void)json_object_set_new(m, "killed", json_boolean(kind == RECORD_KEPT));
 	(void)json_object_set_new(m, "stops", json_boolean(l->core->shutdown != SHUTDOWN_NONE));
 	for (size_t i = 0; i < secret_names()->len; i++)

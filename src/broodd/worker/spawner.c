@@ -22,6 +22,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/output/output.h"
+#include "broodd/output/terminal.h"
 #include "broodd/worker/channel.h"
 #include "broodd/compat/einhorn.h"
 #include "broodd/compat/nodebeats.h"
@@ -111,16 +112,19 @@ open_output(const struct launch *la, struct ends *x, const char **ret_what)
 	case LOG_TO_MAX:
 		break;
 	}
-	r = make_pipe(x->out);
-	if (r == 0)
+	if (launch_conf(la)->terminal) {
+		*ret_what = "pseudo-terminal";
+		r = terminal_open(x->out);
+	} else if ((r = make_pipe(x->out)) == 0) {
 		r = make_pipe(x->err);
-	/* Only the owner of a pipe can open /dev/stdout. Without CAP_CHOWN, the descriptors still work. */
-	if (r == 0 && launch_user(la, &uid, &gid)) {
-		(void)!fchown(x->out[1], uid, gid);
-		(void)!fchown(x->err[1], uid, gid);
 	}
 	x->worker_out = x->out[1];
-	x->worker_err = x->err[1];
+	x->worker_err = x->err[1] >= 0 ? x->err[1] : x->out[1];
+	/* Only the owner of a pipe can open /dev/stdout. Without CAP_CHOWN, the descriptors still work. */
+	if (r == 0 && launch_user(la, &uid, &gid)) {
+		(void)!fchown(x->worker_out, uid, gid);
+		(void)!fchown(x->worker_err, uid, gid);
+	}
 	return r;
 }
 

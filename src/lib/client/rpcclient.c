@@ -646,6 +646,12 @@ client_peer_pid(const struct client *c)
 	return cred.pid;
 }
 
+int
+client_socket(const struct client *c)
+{
+	return c->fd;
+}
+
 void
 client_on_notification(struct client *c, client_notify_fn fn, void *arg)
 {

@@ -93,5 +93,7 @@ int client_follow_some(
 bool client_has_closed(const struct client *c);
 /* The pid of the master as this process sees it; 0 when it cannot see it. */
 pid_t client_peer_pid(const struct client *c);
+/* For poll(2) only: when it is readable, call client_follow_some(). */
+int client_socket(const struct client *c);
 
 #endif

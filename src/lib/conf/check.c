@@ -334,6 +334,14 @@ warn_of_copies(struct load *l, const struct raw_section *s)
 }
 
 static void
+check_terminal(struct load *l, const struct raw_section *s)
+{
+	if (s->app->terminal && s->app->log == LOG_TO_PASS)
+		load_error(l, place_of_key(l, s, "terminal"),
+		    "terminal = yes needs output that passes through brood; remove log = pass");
+}
+
+static void
 check_range(struct load *l, const struct raw_section *s)
 {
 	const struct conf_app *app = s->app;
@@ -525,6 +533,7 @@ check_conf(struct load *l)
 		check_addressable(l, s);
 		check_kind(l, s);
 		check_input(l, s);
+		check_terminal(l, s);
 		check_schedule(l, s);
 		check_idle_stop(l, s);
 		check_stall(l, s);

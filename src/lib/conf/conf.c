@@ -183,6 +183,21 @@ watch_all(struct load *l)
 	}
 }
 
+/* Nobody is there to answer a scheduled job that asks a question. */
+static void
+give_terminals(struct load *l)
+{
+	const size_t terminal = schema_find(SECTION_APP, "terminal");
+	const size_t input = schema_find(SECTION_APP, "stdin");
+
+	for (size_t i = 0; i < l->raw.sections_len; i++) {
+		const struct raw_section *s = &l->raw.sections[i];
+
+		if (s->kind == SECTION_APP && !s->seen[terminal] && !s->seen[input])
+			s->app->terminal = s->app->log != LOG_TO_PASS && !s->app->schedule.text;
+	}
+}
+
 /* Adds a name and, recursively, the apps that it comes after. */
 static void
 add_wanted(const struct conf *c, const char *name, struct words *wanted)
@@ -289,6 +304,8 @@ load_all(struct load *l)
 		template_set_ports(l);
 	if (!l->no_memory && !src->printed && src->watches)
 		watch_all(l);
+	if (!l->no_memory && !src->printed && src->has_terminal)
+		give_terminals(l);
 	for (size_t i = 0; l->has_skipped && i < src->others->warnings_len; i++)
 		load_remember_warning(l, src->others->warnings[i]);
 	if (!l->has_skipped && !l->no_memory && !src->printed) {

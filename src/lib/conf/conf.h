@@ -175,6 +175,7 @@ struct conf_app {
 	unsigned max_cpu; /* percent of one CPU for each worker; 0 = no limit */
 	bool ignore_sigpipe;
 	enum conf_input input;		/* the key stdin */
+	bool terminal; /* the standard streams are a pseudo-terminal */
 	/* workers = auto, auto*2, auto-1, N: count = auto ? cpus * mul + add : n, at least 1
 	 * (0 allowed when given as a plain number: a paused app). detect is auto, once the first
 	 * worker has shown that it shares its port. */
@@ -345,6 +346,7 @@ struct conf_source {
 	const char *selected;
 	bool keeps_text;		/* fill conf->source */
 	bool watches;			/* apps without the key `watch` get `auto`, except for jobs */
+	bool has_terminal; /* apps without the key `terminal` get `yes`, where that can work */
 	bool check_owner;		/* refuse a file that others may write (X4); set when root */
 	struct conf_errors *warnings;	/* what is usable but hardly meant is added here, or NULL */
 };

@@ -210,6 +210,10 @@ const struct key schema[] = {
     {IN_APP(input), .name = "stdin", .type = &type_choice, .choices = inputs, .def = "empty",
 	.help = "The workers' standard input: empty (immediate end of file) or open (never "
 		"closes, for programs that exit when it does, such as bundlers in watch mode)."},
+    {IN_APP(terminal), .name = "terminal", .type = &type_bool, .def = "no",
+	.help = "Give each worker a pseudo-terminal, so that its output is colored and unbuffered, "
+		"and `brood attach` can connect to it. Defaults to yes when `brood run` runs a "
+		"project on a terminal."},
     {.section = SECTION_APP, .name = "workers", .type = &type_workers, .def = "auto",
 	.help = "Number of workers: a number, auto (one per available CPU), auto*2 or auto-1. 0 "
 		"pauses the app. A range such as 2-8 scales with the load. detect means auto if "
