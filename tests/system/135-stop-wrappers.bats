@@ -454,3 +454,40 @@ END
 	printf '#!/bin/sh\nexec sh -c "python3 job.py below; true"\n' > "$T/start"
 	stops_well below 'stop_signal = INT'
 }
+
+# stopped_by COMMAND: starts a shell that notes its stop signal, with that stop_command
+stopped_by() {
+	echo 'trap "echo signaled >> order; exit" TERM; touch up; until [ -e quit ]; do sleep 0.1; done' > job
+	write_conf <<- END
+		[app:job]
+		command = sh job
+		directory = $T
+		workers = 1
+		ready = exec:test -e up
+		stop_command = sh -c '$1'
+		stop_timeout = ${2:-2m}
+	END
+	start_master
+	worker=$(ctl pid job)
+}
+
+@test "stop_command replaces the signal, and the stop waits for it to finish" {
+	stopped_by 'touch quit; while [ -e /proc/$MAINPID ]; do sleep 0.1; done; sleep 1; echo $MAINPID >> order'
+	ctl stop job
+	[ "$(cat order)" = "$worker" ]
+	run ! logged 'left 1 process'
+}
+
+@test "a worker that outlives its stop_command gets the signal" {
+	stopped_by 'echo asked >> order; echo no luck; exit 3'
+	ctl stop job
+	[ "$(cat order)" = $'asked\nsignaled' ]
+	log_has 'stop_command failed: exit 3: no luck'
+}
+
+@test "a stop_command that hangs is ended within stop_timeout" {
+	stopped_by 'exec sleep 600' 4s
+	ctl stop job
+	ended "$worker"
+	log_has 'stop_command failed: stopped after'
+}

@@ -357,7 +357,14 @@ static const struct {
     {"ExecStart=/bin/x\nTimeoutSec=infinity", "stop_timeout = 24h\n!ready_timeout = 24h"},
     {"ExecStart=/bin/x\nExecStop=/bin/kill -s QUIT $MAINPID",
         "stop_signal = QUIT\n!stop_group = yes"},
-    {"ExecStart=/bin/x\nExecStop=/bin/x stop", "note ExecStop"},
+    {"ExecStart=/bin/x\nExecStop=/bin/x stop",
+        "stop_command = /bin/x stop\nhandover = after\ntake = fds\nstop_group = yes\n!note ExecStop"},
+    {"ExecStart=/bin/x\nExecStop=-/bin/x flush\nExecStop=/bin/x stop $MAINPID",
+        "stop_command = sh -c \"{ /bin/x flush || :; } && /bin/x stop $MAINPID\"\n!take = fds\n"
+        "!note ExecStop"},
+    {"Type=oneshot\nRemainAfterExit=yes\nExecStart=/bin/x up\nExecStop=/bin/x down",
+        "stop_command = /bin/x down"},
+    {"Type=oneshot\nExecStart=/bin/x\nExecStop=/bin/x down", "note ExecStop"},
     {"ExecStart=/bin/x\nKillMode=process", "note KillMode"},
 
     /* restart */

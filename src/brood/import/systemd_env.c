@@ -55,7 +55,7 @@ const char *
 sd_variable(const struct sd *s, const char *name, bool *ret_changes)
 {
 	static const char *const of_user[] = {
-	    "HOME", "USER", "LOGNAME", "SHELL", "PATH", "LANG", "TZ", NULL};
+	    "HOME", "USER", "LOGNAME", "SHELL", "PATH", "LANG", "TZ", "MAINPID", NULL};
 	size_t i = find(&s->in_files.names, name);
 
 	*ret_changes = true;

@@ -165,32 +165,80 @@ add_signal(struct sd *s, const struct unit_line *l, const char *ours, int sig)
 		NOTE(s, l, "set the signal manually", "is not a valid signal");
 }
 
-/* Returns true if ExecStop= became the stop signal, which it sends to the main process only. */
-static bool
-add_stop_command(struct sd *s)
+/* The command may connect to the program's own address, where it must find neither brood's socket nor the
+ * next worker. */
+static void
+keep_address(struct sd *s)
 {
-	const struct unit_line *stop = sd_get(s, "ExecStop");
-	int sig = stop ? find_signal(str_text(&stop->value)) : 0;
+	const char *from =
+	    "its ExecStop may connect to the program, and must reach the old process";
 
-	if (sig > 0 && !sd_get(s, "KillSignal"))
-		add_signal(s, stop, "stop_signal", sig);
-	else if (stop && sig == 0)
-		NOTE(s, stop,
-		    "set stop_signal = SIGNAL if the program shuts down gracefully on a signal "
-		    "other than TERM",
-		    "brood stops programs with a signal, not a command");
-	return sig > 0 && !sd_get(s, "KillSignal");
+	KEY(s, from, "handover", "after");
+	if (!draft_has_key(s->at.app, "listen"))
+		KEY(s, from, "take", "fds");
 }
 
 static void
-add_stop(struct sd *s)
+write_stop_command(struct sd *s, const struct commands *c)
+{
+	struct about at = sd_about(s, &s->now->unit, c->items[0].line);
+	struct str script = {0};
+	struct words w = {0};
+
+	for (const struct command *one = c->items; one < c->items + c->len; one++) {
+		str_addf(&script, one->may_fail ? "%s{ %s || :; }" : "%s%s",
+		    one > c->items ? " && " : "", one->script);
+		sd_mark_converted(one->line);
+		if (one->is_privileged && draft_has_key(s->at.app, "user"))
+			NOTE(s, one->line, "check that it works without root",
+			    "the command runs as the app's user");
+	}
+	if (c->len == 1 && !c->items[0].may_fail) {
+		words_add_from(&w, &c->items[0].words, 0);
+	} else {
+		words_add(&w, "sh");
+		words_add(&w, "-c");
+		words_add(&w, str_text(&script));
+	}
+	s->im->draft.failed |= str_failed(&script) || w.failed;
+	draft_words(&s->im->draft, &at, sd_from(s, c->items[0].line), "stop_command", &w);
+	if (!strstr(str_text(&script), "MAINPID"))
+		keep_address(s);
+	words_free(&w);
+	str_free(&script);
+}
+
+/* Returns true if ExecStop= became the stop signal, which it sends to the main process only. */
+static bool
+add_stop_command(struct sd *s, bool is_job)
+{
+	const struct unit_line *stop = sd_get(s, "ExecStop");
+	bool is_only = stop && unit_next(&s->now->unit, "Service", "ExecStop", NULL) == stop;
+	int sig = is_only && !sd_get(s, "KillSignal") ? find_signal(str_text(&stop->value)) : 0;
+	struct commands c = {0};
+
+	if (sig > 0)
+		add_signal(s, stop, "stop_signal", sig);
+	else if (stop && is_job && !s->remains)
+		NOTE(s, stop, "append it to command",
+		    "brood runs no stop_command after a job has ended by itself");
+	else
+		sd_read_commands(s, "ExecStop", &c);
+	if (c.len > 0)
+		write_stop_command(s, &c);
+	sd_free_commands(&c);
+	return sig > 0;
+}
+
+static void
+add_stop(struct sd *s, bool is_job)
 {
 	const struct unit_line *signal = sd_get(s, "KillSignal"), *mode = sd_get(s, "KillMode"), *l;
 	bool main_only;
 
 	if (signal)
 		add_signal(s, signal, "stop_signal", signal_from_string(str_text(&signal->value)));
-	main_only = add_stop_command(s);
+	main_only = add_stop_command(s, is_job);
 	if (is(mode, "control-group"))
 		KEY(s, sd_from(s, mode), "stop_group", "yes");
 	else if (!mode && !main_only)
@@ -530,7 +578,7 @@ void
 sd_add_life(struct sd *s, bool is_job)
 {
 	add_start(s, is_job);
-	add_stop(s);
+	add_stop(s, is_job);
 	add_restart(s, is_job);
 	add_delay(s);
 	if (!s->is_oneshot)

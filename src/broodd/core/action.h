@@ -138,6 +138,8 @@ struct action {
 		struct {
 			int signal;
 			bool group;
+			/* If not 0, stop_command runs first, for at most this long. */
+			uint64_t command_ms;
 		} signal;
 		struct {
 			uint64_t deadline_ms;

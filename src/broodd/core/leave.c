@@ -97,13 +97,14 @@ begin(struct worker *w, enum cause cause)
 	link_leaving(w);
 }
 
-static void
+static struct action *
 send_signal(struct worker *w, int sig, bool group)
 {
 	struct action *act = action_push_worker(w, ACTION_SIGNAL);
 
 	act->signal.signal = sig;
 	act->signal.group = group;
+	return act;
 }
 
 void
@@ -167,6 +168,7 @@ step_signal(struct worker *w, const char *reason)
 	bool released = w->mute || w->drain.leftovers_only ||
 	                w->step == LEAVE_AGREED; /* needs no ACTION_RELEASE */
 	uint64_t due_us, least_us = c->now_us + conf->abort_timeout_ms * 1000;
+	struct action *act;
 
 	if (!worker_set_state(w, WORKER_STOPPING, reason))
 		return;
@@ -175,14 +177,19 @@ step_signal(struct worker *w, const char *reason)
 	if (watched)
 		watch(w, WATCH_NONE);
 	w->step = LEAVE_SIGNALLED;
-	send_signal(w, conf->stop_signal, conf->stop_group);
-	if (w->generation->plan.stops_accepting && !released)
-		action_push_worker(w, ACTION_RELEASE);
 	due_us = w->drain.started_us + conf->stop_timeout_ms * 1000;
 	if (w->drain.started_us != c->now_us && due_us < least_us)
 		due_us = least_us;
 	if (c->shutdown >= SHUTDOWN_QUICK && due_us > c->now_us + CORE_QUICK_STOP_MS * 1000)
 		due_us = c->now_us + CORE_QUICK_STOP_MS * 1000;
+	act = send_signal(w, conf->stop_signal, conf->stop_group);
+	/* As in systemd, the command is only for a program that has started. The signal gets the other half
+	 * of the time. */
+	if (conf->stop_command && w->ready_us != 0 && !w->drain.leftovers_only &&
+	    due_us > c->now_us)
+		act->signal.command_ms = (due_us - c->now_us) / 2000;
+	if (w->generation->plan.stops_accepting && !released)
+		action_push_worker(w, ACTION_RELEASE);
 	timer_arm(&c->timers, &w->timer, due_us);
 }
 
@@ -350,7 +357,9 @@ leave_left_behind(struct worker *w, unsigned left, const char *reason)
 	w->drain.leftovers_only = true;
 	w->speaks = w->has_epollset = w->probing = false;
 	link_leaving(w);
-	if (w->step < LEAVE_KILLED)
+	/* A stop_command that is still running counts as one of them. */
+	if (w->step < LEAVE_KILLED &&
+	    !(left == 1 && w->step == LEAVE_SIGNALLED && w->generation->conf->stop_command))
 		note_worker(w, NOTE_LEFT_BEHIND, false,
 		    "exited and left %u process%s running; stopping %s", left,
 		    left == 1 ? "" : "es", left == 1 ? "it" : "them");

@@ -67,6 +67,7 @@ struct launch_worker {
 	int out_fd, err_fd, channel_fd, ready_fd;
 	const char *notify_path, *einhorn_path, *metrics_path; /* or NULL */
 	unsigned restarts; /* restarts of its slot */
+	pid_t pid; /* for a command: MAINPID, or 0 */
 };
 /* Returns true if the workers get the preload script for Node. */
 bool launch_preloads_node(const struct launch *la);

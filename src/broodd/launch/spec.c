@@ -730,6 +730,8 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 		add_number_vars(s, la, w);
 		add_port(s, la);
 	}
+	if (w->pid > 0)
+		add_var(s, 0, "MAINPID=%d", (int)w->pid);
 	r = add_sandbox(l, la, w, is_for_worker, ret);
 	if (r < 0)
 		return r;

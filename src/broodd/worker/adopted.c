@@ -23,6 +23,7 @@
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/ready.h"
 #include "broodd/worker/setuidhint.h"
+#include "broodd/worker/stopcommand.h"
 
 #define OF(name, member, kind, most) FIELD_OF(struct proc, name, member, kind, most)
 #define REPORT(name, member)         OF(name, report.member, FIELD_UINT, UINT64_MAX)
@@ -82,6 +83,7 @@ adopted_save(const struct proc *p)
 	readiness_save(p->readiness, o);
 	einhorn_save(p->einhorn, o);
 	nodebeats_save(p->nodebeats, o);
+	stopcommand_save(p, o);
 	if (p->output)
 		output_source_save(p->output, o);
 	if (!p->node)
@@ -137,6 +139,7 @@ adopted_load(
 	}
 	groups_set_memory(p, launch_conf(la));
 	open_parts(p, la, o);
+	stopcommand_load(p, la, is_child, o);
 	foreign_open_gate(p);
 	return 0;
 }

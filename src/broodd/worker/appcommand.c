@@ -129,12 +129,17 @@ start(struct app_command *c, const struct app_command_spec *spec)
 	const struct conf_app *conf = launch_conf(spec->launch);
 	int out[2] = {-1, -1}, err[2] = {-1, -1};
 	bool passes = conf->log == LOG_TO_PASS;
+	struct launch_worker w = spec->worker ? *spec->worker : (struct launch_worker){0};
 	struct spawn_spec child;
 	int r = passes ? 0 : open_pipes(out, err);
 
-	if (r == 0)
+	w.out_fd = passes ? STDOUT_FILENO : out[1];
+	w.err_fd = passes ? STDERR_FILENO : err[1];
+	if (r == 0 && spec->worker)
+		r = launch_fill_probe(c->loop, spec->launch, spec->argv, &w, &child);
+	else if (r == 0)
 		r = launch_fill_command(c->loop, spec->launch, spec->argv, spec->generation,
-		    passes ? STDOUT_FILENO : out[1], passes ? STDERR_FILENO : err[1], &child);
+		    w.out_fd, w.err_fd, &child);
 	if (r == 0 && launch_outlives_master(c->loop, conf)) {
 		child.death_signal = 0;
 		child.is_gated = true;
@@ -142,7 +147,7 @@ start(struct app_command *c, const struct app_command_spec *spec)
 	if (r == 0)
 		r = tracked_start(c->loop, &child, on_exit_of_command, c, &c->process);
 	if (r == 0 && !passes) {
-		c->output = output_source_open(c->loop->output, conf, 0, spec->generation,
+		c->output = output_source_open(c->loop->output, conf, w.slot, spec->generation,
 		    tracked_pid(c->process), out[0], err[0]);
 		out[0] = err[0] = -1; /* it closes them also if it fails */
 	}
@@ -211,7 +216,8 @@ app_command_load(
 	if (!c->process)
 		fail_later(c, "lost when the master was replaced");
 	if (json_object_get(o, "out_fd") || json_object_get(o, "err_fd"))
-		c->output = output_source_load(l->output, launch_conf(spec->launch), 0,
-		    c->generation, c->process ? tracked_pid(c->process) : 0, o);
+		c->output = output_source_load(l->output, launch_conf(spec->launch),
+		    spec->worker ? spec->worker->slot : 0, c->generation,
+		    c->process ? tracked_pid(c->process) : 0, o);
 	return c;
 }

@@ -1,7 +1,7 @@
 /*
  * appcommand: runs a command that belongs to an app and is no worker, such as that of the key `release`:
  * as the app's user, in its directory, with its environment and without any socket. Its output goes to the
- * app's log, labelled as slot 0.
+ * app's log, labelled as slot 0 or as its worker's.
  */
 #ifndef BROOD_PROCESS_APPCOMMAND_H
 #define BROOD_PROCESS_APPCOMMAND_H
@@ -12,6 +12,7 @@
 
 struct loop;
 struct launch;
+struct launch_worker;
 struct app_command;
 
 /* Called once, and never by app_command_start(). ok: the command ended with status 0. what says how else
@@ -23,6 +24,7 @@ struct app_command_spec {
 	struct launch *launch; /* used during app_command_start() only */
 	char *const *argv;
 	unsigned generation;
+	const struct launch_worker *worker; /* that the command is about, or NULL */
 	uint64_t timeout_ms; /* then it is told to end */
 	app_command_fn on_end;
 	void *arg;

@@ -45,6 +45,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/spawner.h \
 	src/broodd/worker/stacks.c \
 	src/broodd/worker/stacks.h \
+	src/broodd/worker/stopcommand.c \
+	src/broodd/worker/stopcommand.h \
 	src/broodd/worker/strays.c \
 	src/broodd/worker/strays.h \
 	src/broodd/worker/throttle.c \

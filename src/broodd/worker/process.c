@@ -38,6 +38,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/output/output.h"
+#include "broodd/worker/appcommand.h"
 #include "broodd/worker/channel.h"
 #include "broodd/intercept/bindings.h"
 #include "broodd/worker/ports.h"
@@ -54,6 +55,7 @@
 #include "broodd/worker/shellchild.h"
 #include "broodd/worker/spawner.h"
 #include "broodd/worker/stacks.h"
+#include "broodd/worker/stopcommand.h"
 #include "broodd/worker/strays.h"
 #include "lib/spawn/cgroup.h"
 #include "lib/linux/proc.h"
@@ -295,6 +297,9 @@ proc_close(struct proc *p)
 	struct procs *ps = p->loop->process->all;
 
 	stop_serving(p);
+	if (p->stop_command)
+		app_command_drop(p->stop_command);
+	p->stop_command = NULL;
 	stacks_forget(p);
 	strays_forget(p);
 	if (p->pid > 0)
@@ -425,8 +430,15 @@ procs_signal(struct loop *l, const struct action *a)
 		return;
 	if (a->signal.signal == SIGKILL)
 		groups_kill(p);
+	if (a->signal.signal == SIGKILL && p->stop_command)
+		app_command_end(p->stop_command, true);
 	if (p->ended) {
 		strays_signal(p, a->signal.signal);
+		return;
+	}
+	if (a->signal.command_ms > 0 && stopcommand_start(p, a->signal.command_ms)) {
+		if (!p->foreign)
+			(void)kill(-p->pid, SIGCONT); /* a stopped process could not answer it */
 		return;
 	}
 	w = core_find_worker(l->core, a->worker);
@@ -494,7 +506,7 @@ tell_core(struct proc *p)
 	add_oom_kills(p, &ev);
 	ev.exited.end = p->end;
 	ev.exited.port_taken = p->port_taken;
-	ev.exited.left = strays_count(p, &ev.exited.left_lives);
+	ev.exited.left = strays_count(p, &ev.exited.left_lives) + (p->stop_command && p->remains);
 	loop_step(p->loop, &ev);
 	/* Clients may wait for the next worker, and nobody waits until this one is tidied away. After many deaths
 	 * the loop has to look at other things between two starts. */
@@ -564,22 +576,29 @@ reap_worker(struct proc *p)
 	note_end(p);
 }
 
-/* Tells the core which workers have ended, and for which of them no process is left. */
-static void
-tell_ends(struct loop *l)
+void
+procs_report_gone(struct loop *l)
 {
-	struct procs *ps = l->process->all;
 	struct proc *p;
 
-	strays_look(l, ps->dead, ps->dead_len);
-	for (unsigned i = 0; i < ps->dead_len; i++)
-		tell_core(ps->dead[i]);
 	while ((p = strays_find_gone(l))) {
 		const struct event ev = {.kind = EVENT_GONE, .worker = p->worker};
 
 		proc_close(p);
 		loop_step(l, &ev);
 	}
+}
+
+/* Tells the core which workers have ended, and for which of them no process is left. */
+static void
+tell_ends(struct loop *l)
+{
+	struct procs *ps = l->process->all;
+
+	strays_look(l, ps->dead, ps->dead_len);
+	for (unsigned i = 0; i < ps->dead_len; i++)
+		tell_core(ps->dead[i]);
+	procs_report_gone(l);
 }
 
 void

@@ -56,6 +56,7 @@ struct proc {
 	int oom_watch; /* oomwatch.c: of its control group; 0 = none */
 	struct readiness *readiness;
 	struct output_source *output;
+	struct app_command *stop_command; /* while it runs */
 	struct threaddump *dump;	/* stacks.c: what it prints once the watchdog has aborted it */
 	struct balance_worker *balance;	/* what src/balance keeps of it */
 	struct remains *remains;	/* processes that it left behind; NULL while it lives */
@@ -83,6 +84,8 @@ void procs_spawn(struct loop *l, const struct action *a);
 /* Performs ACTION_SIGNAL: signals a worker's process that is not reaped yet, so that its pid can't
  * belong to another process (S11), or the processes that the worker left behind. */
 void procs_signal(struct loop *l, const struct action *a);
+/* Tells the core of each ended worker that has no process left. */
+void procs_report_gone(struct loop *l);
 /* Reaps children. Call this after SIGCHLD, or if one may have been missed. */
 void procs_on_child(struct loop *l);
 

@@ -228,7 +228,7 @@ strays_find_gone(struct loop *l)
 	struct remains *r;
 
 	DL_FOREACH (l->process->remains, r)
-		if (!r->strays)
+		if (!r->strays && !r->proc->stop_command)
 			return r->proc;
 	return NULL;
 }

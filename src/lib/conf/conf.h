@@ -209,6 +209,7 @@ struct conf_app {
 	bool ready_assumed;		/* who lives then counts as ready */
 	enum conf_drain drain;
 	int stop_signal;
+	char **stop_command; /* runs before stop_signal; NULL = none */
 	bool stop_group;		/* stop_signal goes to the worker's process group */
 	uint64_t drain_delay_ms, stop_timeout_ms;
 	int abort_signal;

@@ -288,6 +288,11 @@ const struct key schema[] = {
     {IN_APP(stop_signal), .name = "stop_signal", .type = &type_signal, .def = "TERM",
 	.help = "Signal that asks a worker to stop. Defaults to INT with compat = pm2 and for "
 		"postgres and uwsgi, to QUIT for php-fpm, and to USR2 with compat = einhorn."},
+    {IN_APP(stop_command), .name = "stop_command", .type = &type_argv, .raw = true,
+	RUNS(stop_command, "stop_command = "),
+	.sample = "sh -c 'kill -INT $MAINPID'",
+	.help = "Command that asks a worker to stop. The worker gets stop_signal only if it is "
+		"still running afterward."},
     {IN_APP(stop_group), .name = "stop_group", .type = &type_bool, .def = "no",
 	.help = "Send the stop signal to the worker's entire process group instead of only the "
 		"worker."},
