@@ -23,8 +23,8 @@
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
-static bool
-has_address(const struct addresses *at, const char *address)
+bool
+addresses_contain(const struct addresses *at, const char *address)
 {
 	for (unsigned i = 0; i < at->len; i++)
 		if (strncmp(at->text[i], address, sizeof(at->text[i]) - 1) == 0)
@@ -35,7 +35,7 @@ has_address(const struct addresses *at, const char *address)
 static void
 add_address(struct addresses *at, const char *address)
 {
-	if (at->len < ADDRESSES_MAX && !has_address(at, address))
+	if (at->len < ADDRESSES_MAX && !addresses_contain(at, address))
 		(void)snprintf(at->text[at->len++], sizeof(at->text[0]), "%s", address);
 }
 
@@ -171,40 +171,9 @@ bool
 appkind_remembers(const struct app *a, const char *address)
 {
 	for (unsigned i = 0; i < a->slots_len; i++)
-		if (has_address(&a->slots[i]->at, address))
+		if (addresses_contain(&a->slots[i]->at, address))
 			return true;
 	return false;
-}
-
-const char *
-appkind_missing(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-	const struct slot *s = w->slot;
-	bool may_move = (g->may_move && s->at_generation != g->number) ||
-	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
-	bool is_restart = s->current == w && s->at_generation == g->number;
-
-	if (s->spare || s->at.len == 0 || !g->plan.picks_addresses)
-		return NULL;
-	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
-	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
-		return NULL;
-	if (may_move || is_restart || has_address(&s->at, ADDRESS_UNSHARED))
-		return w->listens ? NULL : s->at.text[0];
-	for (unsigned i = 0; i < s->at.len; i++)
-		if (!has_address(&w->at, s->at.text[i]))
-			return s->at.text[i];
-	return NULL;
-}
-
-bool
-appkind_is_settled(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return !g->offered || !g->plan.addressable || g->plan.asks_to_listen ||
-	       w->app->kind == KIND_SHARES || w->takes || w->speaks || w->judged;
 }
 
 bool

@@ -6,6 +6,7 @@
 
 #include <stdbool.h>
 
+struct addresses;
 struct app;
 struct generation;
 struct worker;
@@ -15,6 +16,8 @@ struct worker;
 void appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w);
 /* Starts the worker again without the offered socket, unless other workers are serving there. */
 void appkind_drop_offer(struct worker *w, const char *reason);
+/* Returns true if the list has the address, which is written as in EVENT_LISTENS. */
+bool addresses_contain(const struct addresses *at, const char *address);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
 /* Records that the next worker of the slot need not listen at `address`. */
@@ -27,13 +30,6 @@ void appkind_settle(struct worker *w);
 /* Shuts down the socket that is offered to an app whose workers have all done their work, so that another
  * program can have the address. */
 void appkind_advance(struct app *a);
-/* Returns an address where the previous worker of the slot listened and w does not, or NULL if
- * there is none. After a crash, or a change of command or addresses, w may listen at any address
- * instead. */
-const char *appkind_missing(const struct worker *w);
-/* Returns true if the master knows whether the worker accepts on the offered socket, or need not
- * know. */
-bool appkind_is_settled(const struct worker *w);
 /* Returns true if the worker listens on a port of its own and did not accept on the offered socket
  * in time. Probes then go to its own port. */
 bool appkind_ignores_offer(const struct worker *w);

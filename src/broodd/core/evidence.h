@@ -1,38 +1,43 @@
 /*
- * evidence: what the workers of an app have shown, and later workers therefore have to show before
- * they are ready under `ready = auto`.
+ * evidence: what a worker has shown. This is the second of the gate's three questions (readiness.h).
+ * The answer depends only on the worker's events, and it only grows.
  *
- * Each slot keeps its own evidence, because a program may listen or report in one slot only. The
- * evidence belongs to a lineage: the generations since the last restart or change of the command.
- * Only ready workers add to it, so a failed rollout erases nothing.
+ * A slot remembers the evidence of its workers, because their successors have to show it too. Each
+ * slot keeps its own, since a program may listen or report in one slot only. The evidence belongs
+ * to a lineage: the generations since the last restart or change of the command. Only ready workers
+ * add to it, so a failed rollout erases nothing.
  */
 #ifndef BROOD_CORE_EVIDENCE_H
 #define BROOD_CORE_EVIDENCE_H
 
-#include <stdbool.h>
+#include "broodd/core/event.h"
 
 struct generation;
 struct slot;
 struct worker;
 
-/* These bits are saved in snapshots. */
+/* Sets of signs, which are the values of enum ready_by. */
+#define SIGN(by)      (1u << (by))
+#define SIGNS_ANY     (SIGN(READY_BY_MAX) - 1)
+#define SIGNS_REPORTS (SIGN(READY_BY_NOTIFY) | SIGN(READY_BY_CHANNEL) | SIGN(READY_BY_FD))
+
 enum evidence {
+	/* Slots remember these bits, and snapshots save them. */
 	EVIDENCE_SERVED = 1,
 	EVIDENCE_LISTEN = 2,
 	EVIDENCE_ACCEPT = 4,
 	EVIDENCE_REPORT = 8,
 	EVIDENCE_ALL = 15,
+	/* These matter only while the worker is starting. */
+	EVIDENCE_SIGN = 16, /* a sign of readiness that counts */
+	EVIDENCE_OFFER = 32, /* whether it uses the offered socket */
 };
 
+/* Returns the bits that the worker has shown. `counted` is the set of signs that earn EVIDENCE_SIGN. */
+unsigned evidence_shown(const struct worker *w, unsigned counted);
 /* Adds what a serving worker has shown to the evidence of its slot. */
 void evidence_record(const struct worker *w);
-/* Returns the bits that a new worker of g has to show in slot s. A slot without evidence of its own
- * borrows what all the other slots have shown. */
-unsigned evidence_owed(const struct slot *s, const struct generation *g);
-/* Returns true if the starting worker owes something only because other slots have shown it. */
-bool evidence_is_borrowed(const struct worker *w);
-/* Returns true if a worker of g that owes these bits may accept connections before it is ready, so
- * that clients have to be kept away from its socket. */
-bool evidence_needs_gate(const struct generation *g, unsigned owed);
+/* Returns what the workers of g's lineage have shown in the slot, or 0 if none has served there. */
+unsigned evidence_of_slot(const struct slot *s, const struct generation *g);
 
 #endif

@@ -63,6 +63,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/relink.h \
 	src/broodd/core/oprequest.c \
 	src/broodd/core/oprequest.h \
+	src/broodd/core/requirement.c \
+	src/broodd/core/requirement.h \
 	src/broodd/core/restart.c \
 	src/broodd/core/restart.h \
 	src/broodd/core/resume.c \
@@ -93,6 +95,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/steeringset.h \
 	src/broodd/core/snapshot.c \
 	src/broodd/core/snapshot.h \
+	src/broodd/core/testplan.c \
+	src/broodd/core/testplan.h \
 	src/broodd/core/timer.c \
 	src/broodd/core/timer.h \
 	src/broodd/core/worker.c \

@@ -1,15 +1,6 @@
 /*
- * The gate that every worker passes, whatever it was started for. find_gap() names the first thing
- * that a starting worker still lacks, and a worker that lacks nothing is ready. A gap is closed by
- * evidence, or else its deadline decides:
- *
- *   the worker has yet to                     deadline            and then it
- *   ----------------------------------------  ------------------  -------------------------
- *   show whether it uses the offered socket   CORE_TAKE_MS        loses the offer
- *   listen where its predecessor did          ready_timeout       fails
- *   pass the configured check                 ready_timeout       fails
- *   report, listen or accept (evidence.h)     ready_timeout       fails
- *   settle, if nothing else can be expected   quiet_ms() of idle  is ready
+ * The gate that every worker passes, whatever it was started for. This file records what a starting
+ * worker shows, starts the probes that testplan.c chooses, and keeps the deadline.
  *
  * No deadline is judged by the clock alone. The master first samples the worker's processes: time
  * spent waiting for a CPU counts toward no deadline, and time spent loading is not idle time.
@@ -27,13 +18,12 @@
 #include "broodd/core/pair.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/relink.h"
+#include "broodd/core/requirement.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/stall.h"
+#include "broodd/core/testplan.h"
 #include "broodd/core/worker.h"
 #include "lib/util/units.h"
-
-#define SIGN(by) (1u << (by))
-#define REPORTS  (SIGN(READY_BY_NOTIFY) | SIGN(READY_BY_CHANNEL) | SIGN(READY_BY_FD))
 
 #define QUIET_PART      10 /* a worker that is busy for less than 1/10 of the time is idle */
 #define SAMPLE_MIN_US   500000 /* a shorter sample could fall into a pause of a loading program */
@@ -41,210 +31,17 @@
 #define SAMPLE_RETRY_MS 1000
 #define STRETCH_MAX     20 /* times ready_timeout */
 
-enum gap {
-	GAP_NONE,
-	GAP_OFFER,
-	GAP_ADDRESS,
-	GAP_CHECK,
-	GAP_REPORT,
-	GAP_LISTEN,
-	GAP_ACCEPT,
-	GAP_NEIGHBOR, /* another worker on its socket would answer the test (pair.c) */
-	GAP_SETTLE,
-};
-
-/* --- what the worker lacks ------------------------------------------------------------------- */
-
-/* Returns the signs that count under the worker's `ready` setting. */
-static unsigned
-counted_signs(const struct worker *w)
-{
-	static const unsigned counted[READY_MAX] = {
-	    [READY_AUTO] = ~0u,
-	    [READY_NOTIFY] = SIGN(READY_BY_NOTIFY),
-	    [READY_CHANNEL] = SIGN(READY_BY_CHANNEL),
-	    [READY_FD] = SIGN(READY_BY_FD),
-	    [READY_DELAY] = SIGN(READY_BY_TIME),
-	    [READY_TCP] = SIGN(READY_BY_ACCEPT),
-	    [READY_HTTP] = SIGN(READY_BY_HTTP),
-	    [READY_EXEC] = SIGN(READY_BY_EXEC),
-	    [READY_LISTENING] = SIGN(READY_BY_LISTENING) | SIGN(READY_BY_CHANNEL),
-	};
-	enum conf_ready ready = w->generation->conf->ready;
-
-	/* A worker with an epoll set accepts nothing before it is ready, so it cannot be probed. */
-	if (w->has_epollset && (ready == READY_TCP || ready == READY_HTTP || ready == READY_EXEC))
-		return ~0u;
-	return counted[ready];
-}
-
-/* Returns the probe that `ready` asks for, or PROBE_NONE. */
-static enum probe_kind
-configured_probe(const struct worker *w)
-{
-	switch (w->generation->conf->ready) {
-	case READY_TCP:
-		return PROBE_ACCEPT;
-	case READY_HTTP:
-		return PROBE_HTTP;
-	case READY_EXEC:
-		return PROBE_READY;
-	default:
-		return PROBE_NONE;
-	}
-}
-
 static bool
 is_probed_by_connection(const struct worker *w)
 {
-	return configured_probe(w) == PROBE_ACCEPT || configured_probe(w) == PROBE_HTTP;
+	return testplan_probe(w) == PROBE_ACCEPT || testplan_probe(w) == PROBE_HTTP;
 }
 
+/* Returns true if the master knows whether the worker uses the offered socket, or need not know. */
 static bool
-is_replacement(const struct worker *w)
+is_offer_settled(const struct worker *w)
 {
-	const struct rollout *r = &w->app->rollout;
-
-	return r->state == ROLLOUT_FORWARD && r->to == w->generation;
-}
-
-/* Returns true if an accepted connection would say something about the worker. Node.js and libbrood
- * tell the master themselves, and an Einhorn worker accepts long before its acknowledgment. */
-static bool
-accept_is_evidence(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return !g->plan.asks_to_listen && !g->epollsets &&
-	       !(g->plan.acks_startup && (w->startup.owed & EVIDENCE_REPORT));
-}
-
-/* Returns true if the master can connect to a socket that only this worker reads. */
-static bool
-is_testable(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return accept_is_evidence(w) && g->plan.addressable && !w->startup.covered &&
-	       (g->conf->listen_len > 0 || g->offered || w->listens);
-}
-
-/* Returns true if the worker still has to show that it accepts connections. */
-static bool
-is_on_trial(const struct worker *w)
-{
-	return w->generation->conf->ready == READY_AUTO && !w->startup.accepted &&
-	       !w->startup.untestable &&
-	       (is_replacement(w) || w->generation->unproven ||
-	           (w->startup.owed & EVIDENCE_ACCEPT));
-}
-
-/* Returns true if the master has to look for a process that waits for connections, because other
- * workers share the socket and could accept a test connection. */
-static bool
-must_be_seen(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return is_on_trial(w) && accept_is_evidence(w) && g->conf->listen_len > 0 &&
-	       g->plan.topology != TOPOLOGY_DISPATCHED &&
-	       (!g->plan.addressable || w->startup.covered) &&
-	       (w->startup.signs != 0 || (is_replacement(w) && !w->startup.covered));
-}
-
-static bool
-is_being_tested(const struct worker *w)
-{
-	return w->probing || timer_is_armed(&w->check);
-}
-
-/* Some servers, such as gunicorn, listen and send READY=1 before they have loaded the app. */
-static enum gap
-gap_after_sign(const struct worker *w)
-{
-	bool is_server = w->listens || w->takes || (w->startup.owed & EVIDENCE_ACCEPT);
-
-	if ((w->startup.signs & (SIGN(READY_BY_CHANNEL) | SIGN(READY_BY_FD))) || !is_on_trial(w) ||
-	    (!is_testable(w) && !must_be_seen(w)))
-		return GAP_NONE;
-	if (!is_server)
-		return w->generation->conf->listen_len > 0 ? GAP_SETTLE : GAP_NONE;
-	return is_replacement(w) || is_testable(w) ? GAP_ACCEPT : GAP_SETTLE;
-}
-
-/* For a worker that asks before it listens. Another one may have listened since it was started. */
-static bool
-will_listen(const struct worker *w)
-{
-	return w->asked || w->generation->conf->listen_len > 0 ||
-	       (evidence_owed(w->slot, w->generation) & EVIDENCE_LISTEN);
-}
-
-static enum gap
-gap_without_sign(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-	bool may_ignore_offer = g->offered && !g->plan.expects_offer &&
-	                        w->app->kind != KIND_SHARES && !w->takes && !w->listens;
-
-	if (g->epollsets)
-		return GAP_REPORT;
-	if ((w->startup.owed & EVIDENCE_LISTEN) || (g->plan.asks_to_listen && will_listen(w)))
-		return GAP_LISTEN;
-	if (w->startup.covered)
-		return GAP_NEIGHBOR;
-	return is_testable(w) && is_being_tested(w) && !may_ignore_offer ? GAP_ACCEPT : GAP_SETTLE;
-}
-
-/* A server that began to listen while no worker was ready may be waiting for an answer from its own
- * port, where clients are held. It is not failed for a missing report. */
-static bool
-may_await_itself(const struct worker *w)
-{
-	return w->startup.signs != 0 && !is_replacement(w) &&
-	       (app_count_ready(w->app) == 0 || w->startup.wait == WAIT_SETTLE);
-}
-
-static enum gap
-find_gap(const struct worker *w)
-{
-	unsigned signs = w->startup.signs;
-
-	if (signs != 0 && !appkind_is_settled(w))
-		return GAP_OFFER;
-	if (appkind_missing(w))
-		return GAP_ADDRESS;
-	if (w->generation->conf->ready != READY_AUTO) {
-		if (signs & counted_signs(w))
-			return GAP_NONE;
-		return configured_probe(w) != PROBE_NONE && !w->probing ? GAP_SETTLE : GAP_CHECK;
-	}
-	if ((w->startup.owed & EVIDENCE_REPORT) && !(signs & REPORTS))
-		return may_await_itself(w) ? GAP_SETTLE : GAP_REPORT;
-	return signs != 0 ? gap_after_sign(w) : gap_without_sign(w);
-}
-
-/* Returns how long a worker must be idle to count as settled. The wait is longer if it may still
- * listen, accept or report, and shorter if it is a known job or cannot be tested. */
-static uint64_t
-quiet_ms(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-	const struct conf_app *conf = g->conf;
-	uint64_t long_ms =
-	    conf->ready_timeout_ms < CORE_SHOW_MS ? conf->ready_timeout_ms : CORE_SHOW_MS;
-	bool may_listen = g->plan.asks_to_listen || conf->offer || w->app->kind == KIND_BINDS ||
-	                  conf->handover == HANDOVER_AUTO;
-
-	if (long_ms < CORE_ALIVE_READY_MS || w->startup.untestable || conf->ready != READY_AUTO)
-		return CORE_ALIVE_READY_MS;
-	if (w->startup.signs != 0)
-		return w->listens || w->takes || w->startup.owed != 0 ? long_ms
-		                                                      : CORE_ALIVE_READY_MS;
-	if (must_be_seen(w) ||
-	    (may_listen && !conf->listen_none && w->app->kind != KIND_JOB && !schedule_is_set(g)))
-		return long_ms;
-	return CORE_ALIVE_READY_MS;
+	return !(requirement_unmet(w) & EVIDENCE_OFFER);
 }
 
 static enum ready_wait
@@ -263,7 +60,7 @@ worker_is_ready_by_age(const struct worker *w)
 bool
 ready_relies_on_neighbor(const struct worker *w)
 {
-	return !w->startup.sampling && find_gap(w) == GAP_NEIGHBOR;
+	return !w->startup.sampling && testplan_gap(w) == GAP_NEIGHBOR;
 }
 
 /* --- passing the gate ------------------------------------------------------------------------ */
@@ -272,7 +69,7 @@ static void
 become_ready(struct worker *w)
 {
 	struct core *c = w->app->core;
-	unsigned signs = w->startup.signs & counted_signs(w);
+	unsigned signs = w->startup.signs & requirement_signs(w);
 	enum ready_by by = signs != 0 ? (enum ready_by)__builtin_ctz(signs) : READY_BY_TIME;
 	char age[32], text[ACTION_TEXT_MAX];
 	size_t at = c->out->len;
@@ -291,7 +88,7 @@ become_ready(struct worker *w)
 	if (by == READY_BY_ACCEPT && c->now_us - w->start_us > w->generation->boot_us)
 		w->generation->boot_us = c->now_us - w->start_us;
 	w->app->ever_ready = true;
-	w->announced = (signs & REPORTS) != 0;
+	w->announced = (signs & SIGNS_REPORTS) != 0;
 	w->listens |= (signs & SIGN(READY_BY_LISTENING)) != 0;
 	w->takes |= by == READY_BY_CHANNEL ||
 	            ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->listens);
@@ -323,7 +120,7 @@ begin_wait(struct worker *w, enum ready_wait wait)
 	else if (wait == WAIT_OFFER)
 		due_us = c->now_us + CORE_TAKE_MS * 1000;
 	else if (wait == WAIT_SETTLE)
-		due_us = c->now_us + quiet_ms(w) * 1000;
+		due_us = c->now_us + testplan_quiet_ms(w) * 1000;
 	w->startup.wait = wait;
 	w->startup.sampling = false;
 	w->startup.idle_us = 0;
@@ -336,15 +133,14 @@ static bool
 advance(struct worker *w)
 {
 	struct core *c = w->app->core;
-	enum gap gap = find_gap(w);
+	enum gap gap = testplan_gap(w);
 	enum ready_wait wait = wait_for(gap);
 
 	if (gap == GAP_NONE) {
 		become_ready(w);
 		return true;
 	}
-	if (w->startup.signs != 0 && (gap == GAP_ACCEPT || gap == GAP_SETTLE) && !w->probing &&
-	    gap_after_sign(w) != GAP_NONE)
+	if ((gap == GAP_ACCEPT || gap == GAP_SETTLE) && !w->probing && testplan_confirms_sign(w))
 		timer_arm(&c->timers, &w->check, c->now_us);
 	if (w->generation->conf->ready == READY_DELAY && !(w->startup.signs & SIGN(READY_BY_TIME)))
 		wait = WAIT_DELAY;
@@ -374,17 +170,16 @@ ready_await(struct worker *w)
 	struct core *c = w->app->core;
 	/* A program that speaks up by itself gets time for that before the master tests it. */
 	bool speaks_up =
-	    (w->startup.owed & (EVIDENCE_REPORT | EVIDENCE_LISTEN)) && appkind_is_settled(w);
+	    (w->startup.owed & (EVIDENCE_REPORT | EVIDENCE_LISTEN)) && is_offer_settled(w);
 
 	if (w->slot->spare) {
 		begin_wait(w, WAIT_TIMEOUT);
 		return;
 	}
 	w->startup.covered = pair_covers(w);
-	if (configured_probe(w) != PROBE_NONE)
-		worker_probe(w, configured_probe(w));
-	else if (must_be_seen(w) || (is_testable(w) && (w->generation->conf->ready == READY_AUTO ||
-	                                                   !appkind_is_settled(w))))
+	if (testplan_probe(w) != PROBE_NONE)
+		worker_probe(w, testplan_probe(w));
+	else if (testplan_tests_at_start(w))
 		timer_arm(&c->timers, &w->check,
 		    c->now_us + (speaks_up ? CORE_ALIVE_READY_MS : CORE_TEST_AFTER_MS) * 1000);
 	w->startup.wait = WAIT_NONE;
@@ -404,7 +199,7 @@ static void
 restart_probe(struct worker *w)
 {
 	if (w->probing && is_probed_by_connection(w))
-		worker_probe(w, configured_probe(w));
+		worker_probe(w, testplan_probe(w));
 	else if (w->probing && w->generation->conf->ready == READY_AUTO)
 		worker_probe(w, PROBE_ACCEPT);
 }
@@ -451,13 +246,13 @@ ready_on_report(struct worker *w, enum ready_by by)
 {
 	if (worker_serves(w)) {
 		/* Too late for this worker, but its successors will have to do the same. */
-		w->announced |= (SIGN(by) & REPORTS) != 0;
+		w->announced |= (SIGN(by) & SIGNS_REPORTS) != 0;
 		w->startup.signs |= SIGN(by);
 		evidence_record(w);
-	} else if (w->slot->spare && w->cause == CAUSE_NONE && (SIGN(by) & REPORTS)) {
+	} else if (w->slot->spare && w->cause == CAUSE_NONE && (SIGN(by) & SIGNS_REPORTS)) {
 		w->startup.signs |= SIGN(by); /* counts when it has a slot */
 	} else if (w->state == WORKER_STARTING && !w->slot->spare &&
-	           (counted_signs(w) & SIGN(by))) {
+	           (requirement_signs(w) & SIGN(by))) {
 		on_sign(w, by);
 	} else {
 		ignore_report(w, by);
@@ -472,8 +267,8 @@ ready_on_tested(struct worker *w, const struct event *ev)
 	if (ev->probed.unknown) {
 		note_worker(w, NOTE_READY_ASSUMED, false, "cannot be probed (%s)",
 		    ev->probed.what ? ev->probed.what : "?");
-		w->judged = w->startup.untestable = appkind_is_settled(w);
-		if (find_gap(w) == GAP_NONE || find_gap(w) == GAP_SETTLE)
+		w->judged = w->startup.untestable = is_offer_settled(w);
+		if (testplan_gap(w) == GAP_NONE || testplan_gap(w) == GAP_SETTLE)
 			begin_wait(w, WAIT_SETTLE);
 	} else if (ev->probed.ok && ev->probed.kind == PROBE_READY) {
 		on_sign(w, READY_BY_EXEC);
@@ -481,7 +276,7 @@ ready_on_tested(struct worker *w, const struct event *ev)
 		w->startup.accepted = true;
 		w->takes |= (w->generation->offered && !appkind_ignores_offer(w)) ||
 		            w->generation->conf->listen_len > 0;
-		w->startup.signs |= counted_signs(w) & SIGN(by);
+		w->startup.signs |= requirement_signs(w) & SIGN(by);
 		ready_recall(w);
 	}
 }
@@ -505,7 +300,7 @@ ready_on_listens(struct worker *w, const char *address, bool no_offer)
 		timer_drop(&w->app->core->timers, &w->check);
 		if (w->probing)
 			worker_probe(
-			    w, w->state == WORKER_STARTING ? configured_probe(w) : PROBE_NONE);
+			    w, w->state == WORKER_STARTING ? testplan_probe(w) : PROBE_NONE);
 	}
 	appkind_listens(w, address);
 	if (worker_serves(w))
@@ -513,8 +308,8 @@ ready_on_listens(struct worker *w, const char *address, bool no_offer)
 	if (w->state != WORKER_STARTING || w->slot->spare)
 		return;
 	/* Where listen() does not count, it still starts the deadline for the offer. */
-	if ((counted_signs(w) & SIGN(READY_BY_LISTENING)) ||
-	    (is_probed_by_connection(w) && !appkind_is_settled(w)))
+	if ((requirement_signs(w) & SIGN(READY_BY_LISTENING)) ||
+	    (is_probed_by_connection(w) && !is_offer_settled(w)))
 		w->startup.signs |= SIGN(READY_BY_LISTENING);
 	ready_recall(w);
 	if (is_first && w->state == WORKER_STARTING && w->generation->conf->listen_len == 0 &&
@@ -544,7 +339,7 @@ ready_fail(struct worker *w, enum cause cause, const char *reason)
 	struct death d = death_of(w, cause, reason);
 
 	/* A program that may never listen is no use as a spare. */
-	d.permanent = w->slot->spare && cause == CAUSE_READY_TIMEOUT && !will_listen(w);
+	d.permanent = w->slot->spare && cause == CAUSE_READY_TIMEOUT && !testplan_expects_listen(w);
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
 	text_set(w->replace_reason, reason);
@@ -571,7 +366,7 @@ static void
 fail_late(struct worker *w, enum gap gap)
 {
 	const struct conf_app *conf = w->generation->conf;
-	const char *missing = appkind_missing(w);
+	const char *missing = requirement_missing_address(w);
 	char limit[32], text[ACTION_TEXT_MAX];
 
 	units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
@@ -594,13 +389,13 @@ static void
 time_out(struct worker *w)
 {
 	const struct conf_app *conf = w->generation->conf;
-	enum gap gap = find_gap(w);
+	enum gap gap = testplan_gap(w);
 	char limit[32];
 
 	if (gap == GAP_NEIGHBOR && pair_is_served(w)) {
 		become_ready(w);
-	} else if (gap != GAP_ADDRESS && gap != GAP_CHECK && evidence_is_borrowed(w) &&
-	           !is_replacement(w)) {
+	} else if (gap != GAP_ADDRESS && gap != GAP_CHECK && requirement_is_borrowed(w) &&
+	           !requirement_is_for_rollout(w)) {
 		/* A program may do something in one slot only. */
 		w->startup.owed = 0;
 		ready_recall(w);
@@ -624,7 +419,7 @@ settle(struct worker *w, uint64_t window_us, uint64_t busy_us, bool is_active)
 {
 	struct core *c = w->app->core;
 	struct generation *g = w->generation;
-	uint64_t timeout_ms = g->conf->ready_timeout_ms, quiet_us = quiet_ms(w) * 1000;
+	uint64_t timeout_ms = g->conf->ready_timeout_ms, quiet_us = testplan_quiet_ms(w) * 1000;
 	bool is_job = g->conf->listen_none || w->app->kind == KIND_JOB;
 	uint64_t most_ms = is_job ? CORE_JOB_LOADING_MS : CORE_LOADING_MAX_MS;
 	uint64_t cap_ms = timeout_ms < most_ms ? timeout_ms : most_ms;

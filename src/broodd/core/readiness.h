@@ -1,10 +1,13 @@
 /*
  * readiness: decides when a worker that starts counts as ready, or that its start has failed.
  *
- * Programs show that they are ready in many ways: by a report (NOTIFY_SOCKET, the channel, a descriptor), by
- * listen(), or by accepting a connection with which the master tests them. The key `ready` says which one counts.
- * With `ready = auto` a worker has to show what its predecessors did, and a program that shows nothing is ready
- * once it is idle.
+ * The decision comes from three questions, each answered by a module that changes no worker:
+ *
+ *   requirement.h   What must this worker show?
+ *   evidence.h      What has it shown?
+ *   testplan.h      How can the rest be tested?
+ *
+ * A worker is ready when it has shown all that it must, as far as that can be tested.
  */
 #ifndef BROOD_CORE_READINESS_H
 #define BROOD_CORE_READINESS_H

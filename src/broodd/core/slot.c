@@ -12,11 +12,11 @@
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/pair.h"
 #include "broodd/core/proof.h"
+#include "broodd/core/requirement.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/spare.h"
 #include "broodd/core/steeringset.h"
@@ -245,7 +245,7 @@ static bool
 wants_aside(const struct slot *s, const struct generation *g)
 {
 	return g->moves_queues && g->plan.affinity != AFFINITY_CLIENT && !s->spare &&
-	       !shares_sockets(s, g) && evidence_needs_gate(g, evidence_owed(s, g));
+	       !shares_sockets(s, g) && requirement_needs_gate(g, requirement_inherit(s, g));
 }
 
 /* An old worker that still has the other seat could answer the readiness check. */

@@ -27,10 +27,10 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/death.h"
-#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/random.h"
 #include "broodd/core/readiness.h"
+#include "broodd/core/requirement.h"
 #include "broodd/core/restart.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
@@ -135,7 +135,7 @@ promote(struct worker *w, struct slot *s, const char *reason)
 
 	w->slot = s;
 	w->seat = slot_starting_seat(s);
-	w->startup.owed = evidence_owed(s, w->generation);
+	w->startup.owed = requirement_inherit(s, w->generation);
 	w->back = s->back;
 	w->app->shares |= w->back > 0;
 	w->promoted = true;

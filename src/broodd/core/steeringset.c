@@ -20,7 +20,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/evidence.h"
+#include "broodd/core/requirement.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
@@ -154,7 +154,7 @@ is_unsafe(const struct slot *s)
 		const struct worker *w = workers[i];
 
 		if (w && !worker_serves(w) && w->seat == s->seat && w->back == s->back &&
-		    evidence_needs_gate(w->generation, w->startup.owed))
+		    requirement_needs_gate(w->generation, w->startup.owed))
 			return true;
 	}
 	return false;

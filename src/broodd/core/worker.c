@@ -12,7 +12,6 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/errorrate.h"
-#include "broodd/core/evidence.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/oom.h"
@@ -20,6 +19,7 @@
 #include "broodd/core/proof.h"
 #include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
+#include "broodd/core/requirement.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
@@ -144,7 +144,7 @@ worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
 	w->interval_us = g->conf->watchdog_ms * 1000;
 	w->seat = seat;
 	w->back = back;
-	w->startup.owed = evidence_owed(s, g);
+	w->startup.owed = requirement_inherit(s, g);
 	s->app->shares |= back > 0;
 	w->number = spare_number(s, g);
 	if (s->app->starts++ == 0)

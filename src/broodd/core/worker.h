@@ -6,7 +6,7 @@
  * worker.c has the states and the events that change them. Other files have the parts of this life:
  *
  *   spawn.c     idle: how the worker gets its process
- *   ready.c     starting: when it counts as ready
+ *   readiness.c starting: when it counts as ready
  *   spare.c     parked: a spare has booted, and waits between two times of starting until a slot needs it
  *   stall.c     ready and stalled: whether it accepts connections; queues.c sees that, too
  *   recycle.c   ready: the limits after which another worker replaces it
