@@ -98,7 +98,8 @@ judge_room(struct sim *s, const struct action *a)
 	     old = old->next_leaving)
 		if (old->drain.leftovers_only && !old->drain.written_off &&
 		    !old->generation->plan.asks_to_listen &&
-		    old->generation->conf->listen_len == 0 && !old->listens && !old->takes)
+		    old->generation->conf->listen_len == 0 && !old->shown.listens &&
+		    !old->shown.takes)
 			wrong(s, "a worker is started beside what the last one left behind");
 }
 

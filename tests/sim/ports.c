@@ -22,7 +22,7 @@ static bool
 is_leased(const struct sim *s, const struct launch *l)
 {
 	for (const struct worker *w = s->core->workers; w; w = w->by_id.next)
-		if (w->generation->launch == l && w->at.len > 0)
+		if (w->generation->launch == l && w->shown.at.len > 0)
 			return true;
 	return false;
 }
@@ -93,7 +93,7 @@ check_ports(struct sim *s)
 				ports[k].of = NULL;
 			else if (ports[k].of)
 				check_port(s, a, &ports[k]);
-		if (!w || w->at.len == 0 || w->generation != a->generation ||
+		if (!w || w->shown.at.len == 0 || w->generation != a->generation ||
 		    a->rollout.state != ROLLOUT_NONE || !w->generation->plan.picks_addresses ||
 		    w->generation->launch == ports[0].of)
 			continue;

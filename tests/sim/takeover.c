@@ -85,9 +85,9 @@ clean_up(struct sim *s, const struct inherited_core *x)
 		}
 		if (!w->keeps_time)
 			p->said_us = 0;
-		p->asked &= w->asked;
+		p->asked &= w->shown.asked;
 		p->answered &= w->answered;
-		p->listens &= w->listens;
+		p->listens &= w->shown.listens;
 		p->set_given &= w->has_epollset;
 		p->set_joined &= p->set_given && w->state != WORKER_STARTING;
 		p->set_cut &= w->cause != CAUSE_NONE;

@@ -96,8 +96,8 @@ worker(void)
 
 START_TEST(event_that_is_raised_in_a_step_keeps_its_text)
 {
-	ck_assert_uint_eq(worker()->at.len, 1);
-	ck_assert_str_eq(worker()->at.text[0], "tcp:*:3000");
+	ck_assert_uint_eq(worker()->shown.at.len, 1);
+	ck_assert_str_eq(worker()->shown.at.text[0], "tcp:*:3000");
 }
 END_TEST
 
@@ -107,11 +107,11 @@ START_TEST(f6_event_that_finds_no_memory_comes_later_with_its_text)
 	mem_fail_at(1, 1);
 	step_with(EVENT_LISTENS, "tcp:*:4000");
 	mem_fail_at(0, 0);
-	ck_assert_uint_eq(worker()->at.len, 1);
-	for (int turns = 0; turns < 10 && worker()->at.len == 1; turns++)
+	ck_assert_uint_eq(worker()->shown.at.len, 1);
+	for (int turns = 0; turns < 10 && worker()->shown.at.len == 1; turns++)
 		(void)uv_run(&loop.uv, UV_RUN_ONCE);
-	ck_assert_uint_eq(worker()->at.len, 2);
-	ck_assert_str_eq(worker()->at.text[1], "tcp:*:4000");
+	ck_assert_uint_eq(worker()->shown.at.len, 2);
+	ck_assert_str_eq(worker()->shown.at.text[1], "tcp:*:4000");
 }
 END_TEST
 

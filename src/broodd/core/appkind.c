@@ -44,17 +44,18 @@ kind_of(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 
-	if (w->takes || g->epollsets)
+	if (w->shown.takes || g->epollsets)
 		return KIND_SHARES;
 	/* Earlier workers accepted on the offered socket, so this one was not tested; or workers
 	 * share one socket, and a test can't tell which of them accepts. */
-	if (g->offered && (w->app->kind == KIND_SHARES || (!g->plan.addressable && !w->listens)))
+	if (g->offered &&
+	    (w->app->kind == KIND_SHARES || (!g->plan.addressable && !w->shown.listens)))
 		return KIND_SHARES;
 	if (g->plan.asks_to_listen)
-		return w->listens ? KIND_SHARES : KIND_JOB;
-	if (w->speaks && (!w->listens || g->offered || g->conf->listen_len > 0))
+		return w->shown.listens ? KIND_SHARES : KIND_JOB;
+	if (w->speaks && (!w->shown.listens || g->offered || g->conf->listen_len > 0))
 		return KIND_SHARES;
-	if (w->listens)
+	if (w->shown.listens)
 		return KIND_BINDS;
 	return g->conf->listen_len > 0 ? KIND_SHARES : KIND_JOB;
 }
@@ -86,7 +87,7 @@ appkind_drop_offer(struct worker *w, const char *reason)
 	if (w->cause != CAUSE_NONE || s->spare)
 		return;
 	for (const struct worker *other = w->app->core->workers; other; other = other->by_id.next)
-		if (other->generation == g && worker_serves(other) && other->takes)
+		if (other->generation == g && worker_serves(other) && other->shown.takes)
 			return;
 	if (g->offered)
 		withdraw_offer(w->app, g, w);
@@ -127,7 +128,7 @@ appkind_settle(struct worker *w)
 		withdraw_offer(w->app, g, w);
 	if (s->current != w)
 		return;
-	s->at = w->at;
+	s->at = w->shown.at;
 	s->at_generation = g->number;
 	s->at_number = w->number;
 }
@@ -147,7 +148,7 @@ remove_address(struct addresses *at, const char *address)
 void
 appkind_forget(struct worker *w, const char *address)
 {
-	remove_address(&w->at, address);
+	remove_address(&w->shown.at, address);
 	if (worker_serves(w) && w->slot->current == w)
 		remove_address(&w->slot->at, address);
 }
@@ -161,8 +162,8 @@ appkind_listens(struct worker *w, const char *address)
 	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
 	 * there, too, and could not do so in time. */
 	if (address && c->now_us <= w->start_us + timeout_us)
-		add_address(&w->at, address);
-	w->listens = true;
+		add_address(&w->shown.at, address);
+	w->shown.listens = true;
 	if (worker_serves(w))
 		appkind_settle(w);
 }
@@ -179,7 +180,7 @@ appkind_remembers(const struct app *a, const char *address)
 bool
 appkind_ignores_offer(const struct worker *w)
 {
-	return w->listens && w->judged && !w->takes;
+	return w->shown.listens && w->shown.judged && !w->shown.takes;
 }
 
 bool

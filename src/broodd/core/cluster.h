@@ -159,14 +159,12 @@ enum ready_wait {
 
 /* STARTING and PARKED (readiness.c). */
 struct worker_startup {
-	unsigned signs; /* bits of enum ready_by: the signs of readiness that it has given */
 	unsigned owed; /* bits of enum evidence: what it has to show */
 	enum ready_wait wait;
 	bool sampling; /* ACTION_SAMPLE is out and not answered */
 	uint64_t sampled_age_us, run_us, wait_us; /* the last sample, and its time after start_us */
 	uint64_t idle_us; /* WAIT_SETTLE: so far */
 	bool covered; /* another worker on its socket would accept the test connection */
-	bool accepted; /* it has accepted a test connection */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
 };
@@ -196,6 +194,18 @@ struct worker_drain {
 	bool
 	    leftovers_only; /* its process was reaped, and its leftover processes are being stopped */
 	bool written_off; /* it has survived SIGKILL for CORE_KILL_WAIT_MS */
+};
+
+/* What the program has shown (evidence.h). No phase resets it, and only `at` can shrink. */
+struct worker_shown {
+	unsigned signs; /* bits of enum ready_by: the signs of readiness that it has given */
+	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
+	bool asked; /* it called listen(), which waits for the master (plan.asks_to_listen) */
+	bool listens; /* EVENT_LISTENS came */
+	bool accepted; /* it has accepted a test connection */
+	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
+	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
+	struct addresses at; /* addresses where it began to listen within ready_timeout */
 };
 
 struct worker {
@@ -244,15 +254,12 @@ struct worker {
 	bool has_epollset; /* one that the master filled; it may hold sockets of other slots */
 	unsigned neighbours; /* as it asked: 0 = all (T2) */
 
-	/* What the program has shown, which stays true in later phases (worker.c, appkind.c) */
+	struct worker_shown shown;
+
+	/* What the program tells the master (worker.c, errorrate.c, stall.c) */
 	bool speaks; /* sent a control message */
 	bool mute; /* closed its channel */
-	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
-	bool asked, answered; /* it called listen() (plan.asks_to_listen); that may be answered */
-	bool listens; /* EVENT_LISTENS came */
-	struct addresses at; /* addresses where it began to listen within ready_timeout */
-	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
-	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
+	bool answered; /* the listen() of shown.asked may return */
 	bool counts_responses; /* it reports its requests and 5xx responses */
 	struct responses responses; /* in its last report */
 	bool keeps_time; /* it says by itself that it is alive (WATCHDOG=1), and is not pinged */
@@ -447,7 +454,8 @@ struct rollout {
 	enum rollout_state state;
 	enum proved proved;
 	bool first_alone; /* FORWARD: the other slots wait for the first one */
-	unsigned surge; /* rollout = together: the replacements that fit into memory; 0 = not known */
+	unsigned
+	    surge; /* rollout = together: the replacements that fit into memory; 0 = not known */
 	uint64_t surge_bytes; /* the memory that they will need */
 	enum hold hold;
 	struct timer timer; /* the end of the hold */

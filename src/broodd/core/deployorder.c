@@ -139,7 +139,7 @@ step_is_working(const struct app *a)
 	for (unsigned i = 0; a->ops->step.must_end && i < a->target_len; i++) {
 		const struct worker *w = a->slots[i]->next ? a->slots[i]->next : a->slots[i]->current;
 
-		if (w && w->generation == g && !w->announced && appkind_is_job(a, g))
+		if (w && w->generation == g && !w->shown.announced && appkind_is_job(a, g))
 			return true;
 	}
 	return false;

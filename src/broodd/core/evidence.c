@@ -8,16 +8,16 @@
 unsigned
 evidence_shown(const struct worker *w, unsigned counted)
 {
-	unsigned signs = w->startup.signs, shown = 0;
+	unsigned signs = w->shown.signs, shown = 0;
 
 	if (signs & counted)
 		shown |= EVIDENCE_SIGN;
 	if (signs & SIGNS_REPORTS)
 		shown |= EVIDENCE_REPORT;
 	/* READY=1 is not enough: gunicorn and others send it before they have loaded the app. */
-	if (w->startup.accepted || (signs & (SIGN(READY_BY_CHANNEL) | SIGN(READY_BY_FD))))
+	if (w->shown.accepted || (signs & (SIGN(READY_BY_CHANNEL) | SIGN(READY_BY_FD))))
 		shown |= EVIDENCE_ACCEPT;
-	if (w->takes || w->speaks || w->judged)
+	if (w->shown.takes || w->speaks || w->shown.judged)
 		shown |= EVIDENCE_OFFER;
 	return shown;
 }
@@ -34,11 +34,11 @@ evidence_record(const struct worker *w)
 	struct slot *s = w->slot;
 	unsigned shown = evidence_of_slot(s, w->generation) | EVIDENCE_SERVED;
 
-	if (w->listens || (w->startup.signs & SIGN(READY_BY_LISTENING)))
+	if (w->shown.listens || (w->shown.signs & SIGN(READY_BY_LISTENING)))
 		shown |= EVIDENCE_LISTEN;
-	if (w->startup.accepted)
+	if (w->shown.accepted)
 		shown |= EVIDENCE_ACCEPT;
-	if (w->announced)
+	if (w->shown.announced)
 		shown |= EVIDENCE_REPORT;
 	s->evidence = shown;
 	s->lineage = w->generation->lineage;

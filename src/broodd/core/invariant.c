@@ -35,7 +35,7 @@ check_answered(const struct worker *w)
 {
 	if (w->state == WORKER_PARKED)
 		return "a slot's worker is parked";
-	if (w->answered != w->asked)
+	if (w->answered != w->shown.asked)
 		return "a worker's listen() is not answered, or was before it asked";
 	return NULL;
 }

@@ -249,7 +249,8 @@ step_quiet(struct worker *w, bool has_handler)
 	w->step = LEAVE_QUIET;
 	watch(w, WATCH_QUIET);
 	w->drain.short_wait = conf->drain == DRAIN_AUTO && conf->handover == HANDOVER_AFTER &&
-	                      has_handler && w->listens && is_last(w) && last_us < signal_due_us(w);
+	                      has_handler && w->shown.listens && is_last(w) &&
+	                      last_us < signal_due_us(w);
 	if (w->drain.short_wait)
 		worker_arm_ms(w, CORE_LAST_REQUESTS_MS);
 	else
@@ -385,7 +386,7 @@ leave_blocks(const struct slot *s)
 		if (w->cause == CAUSE_REQUEST && w->ready_us == 0)
 			return true; /* appkind_drop_offer(): it may hold its port or a lock */
 		if (w->drain.leftovers_only && g->conf->listen_len == 0 &&
-		    !g->plan.asks_to_listen && !w->listens && !w->takes)
+		    !g->plan.asks_to_listen && !w->shown.listens && !w->shown.takes)
 			return true;
 	}
 	return false;

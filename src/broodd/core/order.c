@@ -31,7 +31,7 @@ is_at_work(const struct slot *s)
 	const struct conf_app *conf = w ? w->generation->conf : NULL;
 
 	return conf && conf->restart == RESTART_NEVER && conf->ready == READY_AUTO &&
-	       !w->announced && appkind_is_job(s->app, w->generation);
+	       !w->shown.announced && appkind_is_job(s->app, w->generation);
 }
 
 /* A server is up when one of its workers serves, and a job that ends when it has done its work. */

@@ -140,7 +140,7 @@ proof_reinstate(struct slot *s)
 	s->current = w;
 	s->seat = w->seat;
 	s->back = w->back;
-	s->at = w->at;
+	s->at = w->shown.at;
 	s->at_generation = w->generation->number;
 	s->at_number = w->number;
 	worker_set_state(w, WORKER_READY, reason);

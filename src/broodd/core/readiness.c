@@ -69,7 +69,7 @@ static void
 become_ready(struct worker *w)
 {
 	struct core *c = w->app->core;
-	unsigned signs = w->startup.signs & requirement_signs(w);
+	unsigned signs = w->shown.signs & requirement_signs(w);
 	enum ready_by by = signs != 0 ? (enum ready_by)__builtin_ctz(signs) : READY_BY_TIME;
 	char age[32], text[ACTION_TEXT_MAX];
 	size_t at = c->out->len;
@@ -88,10 +88,10 @@ become_ready(struct worker *w)
 	if (by == READY_BY_ACCEPT && c->now_us - w->start_us > w->generation->boot_us)
 		w->generation->boot_us = c->now_us - w->start_us;
 	w->app->ever_ready = true;
-	w->announced = (signs & SIGNS_REPORTS) != 0;
-	w->listens |= (signs & SIGN(READY_BY_LISTENING)) != 0;
-	w->takes |= by == READY_BY_CHANNEL ||
-	            ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->listens);
+	w->shown.announced = (signs & SIGNS_REPORTS) != 0;
+	w->shown.listens |= (signs & SIGN(READY_BY_LISTENING)) != 0;
+	w->shown.takes |= by == READY_BY_CHANNEL ||
+	                  ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->shown.listens);
 	timer_drop(&c->timers, &w->check);
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
@@ -142,7 +142,7 @@ advance(struct worker *w)
 	}
 	if ((gap == GAP_ACCEPT || gap == GAP_SETTLE) && !w->probing && testplan_confirms_sign(w))
 		timer_arm(&c->timers, &w->check, c->now_us);
-	if (w->generation->conf->ready == READY_DELAY && !(w->startup.signs & SIGN(READY_BY_TIME)))
+	if (w->generation->conf->ready == READY_DELAY && !(w->shown.signs & SIGN(READY_BY_TIME)))
 		wait = WAIT_DELAY;
 	if (wait == w->startup.wait)
 		return false;
@@ -160,7 +160,7 @@ ready_recall(struct worker *w)
 static void
 on_sign(struct worker *w, enum ready_by by)
 {
-	w->startup.signs |= SIGN(by);
+	w->shown.signs |= SIGN(by);
 	ready_recall(w);
 }
 
@@ -216,7 +216,7 @@ ready_end_test(struct worker *w)
 	timer_drop(&w->app->core->timers, &w->check);
 	if (w->probing)
 		worker_probe(w, PROBE_NONE);
-	if (w->startup.signs != 0) {
+	if (w->shown.signs != 0) {
 		w->startup.wait = WAIT_NONE;
 		worker_arm_ms(w, 0);
 	}
@@ -246,11 +246,11 @@ ready_on_report(struct worker *w, enum ready_by by)
 {
 	if (worker_serves(w)) {
 		/* Too late for this worker, but its successors will have to do the same. */
-		w->announced |= (SIGN(by) & SIGNS_REPORTS) != 0;
-		w->startup.signs |= SIGN(by);
+		w->shown.announced |= (SIGN(by) & SIGNS_REPORTS) != 0;
+		w->shown.signs |= SIGN(by);
 		evidence_record(w);
 	} else if (w->slot->spare && w->cause == CAUSE_NONE && (SIGN(by) & SIGNS_REPORTS)) {
-		w->startup.signs |= SIGN(by); /* counts when it has a slot */
+		w->shown.signs |= SIGN(by); /* counts when it has a slot */
 	} else if (w->state == WORKER_STARTING && !w->slot->spare &&
 	           (requirement_signs(w) & SIGN(by))) {
 		on_sign(w, by);
@@ -267,16 +267,16 @@ ready_on_tested(struct worker *w, const struct event *ev)
 	if (ev->probed.unknown) {
 		note_worker(w, NOTE_READY_ASSUMED, false, "cannot be probed (%s)",
 		    ev->probed.what ? ev->probed.what : "?");
-		w->judged = w->startup.untestable = is_offer_settled(w);
+		w->shown.judged = w->startup.untestable = is_offer_settled(w);
 		if (testplan_gap(w) == GAP_NONE || testplan_gap(w) == GAP_SETTLE)
 			begin_wait(w, WAIT_SETTLE);
 	} else if (ev->probed.ok && ev->probed.kind == PROBE_READY) {
 		on_sign(w, READY_BY_EXEC);
 	} else if (ev->probed.ok) {
-		w->startup.accepted = true;
-		w->takes |= (w->generation->offered && !appkind_ignores_offer(w)) ||
-		            w->generation->conf->listen_len > 0;
-		w->startup.signs |= requirement_signs(w) & SIGN(by);
+		w->shown.accepted = true;
+		w->shown.takes |= (w->generation->offered && !appkind_ignores_offer(w)) ||
+		                  w->generation->conf->listen_len > 0;
+		w->shown.signs |= requirement_signs(w) & SIGN(by);
 		ready_recall(w);
 	}
 }
@@ -284,14 +284,14 @@ ready_on_tested(struct worker *w, const struct event *ev)
 void
 ready_on_inherited(struct worker *w)
 {
-	w->takes = true;
+	w->shown.takes = true;
 	ready_recall(w);
 }
 
 void
 ready_on_listens(struct worker *w, const char *address, bool no_offer)
 {
-	bool is_first = !w->listens;
+	bool is_first = !w->shown.listens;
 
 	if (no_offer && w->generation->offered) {
 		/* The program's own socket would accept the test connections now. A probe that `ready`
@@ -310,7 +310,7 @@ ready_on_listens(struct worker *w, const char *address, bool no_offer)
 	/* Where listen() does not count, it still starts the deadline for the offer. */
 	if ((requirement_signs(w) & SIGN(READY_BY_LISTENING)) ||
 	    (is_probed_by_connection(w) && !is_offer_settled(w)))
-		w->startup.signs |= SIGN(READY_BY_LISTENING);
+		w->shown.signs |= SIGN(READY_BY_LISTENING);
 	ready_recall(w);
 	if (is_first && w->state == WORKER_STARTING && w->generation->conf->listen_len == 0 &&
 	    !w->generation->offered)
@@ -357,7 +357,7 @@ explain_gap(const struct worker *w, enum gap gap)
 		       "intended, run `brood restart`";
 	if (gap == GAP_LISTEN)
 		return ": it did not listen";
-	if (w->listens || w->takes)
+	if (w->shown.listens || w->shown.takes)
 		return ": it is listening but has not accepted a connection";
 	return ": it neither reported ready nor accepted a connection";
 }
@@ -439,7 +439,7 @@ settle(struct worker *w, uint64_t window_us, uint64_t busy_us, bool is_active)
 		return;
 	}
 	units_format_age_ms((c->now_us - w->spawned_us) / 1000, age, sizeof(age));
-	if (w->startup.signs == 0 && g->conf->ready == READY_AUTO && !schedule_is_set(g))
+	if (w->shown.signs == 0 && g->conf->ready == READY_AUTO && !schedule_is_set(g))
 		note_worker(w, NOTE_READY_ASSUMED, false,
 		    "still running after %s with no readiness signal; assuming it is ready", age);
 	become_ready(w);
@@ -494,7 +494,7 @@ ready_on_sampled(struct worker *w, const struct event *ev)
 	} else if (w->slot->spare) {
 		fail_late(w, GAP_LISTEN);
 	} else if (up->wait == WAIT_OFFER) {
-		w->judged = true;
+		w->shown.judged = true;
 		restart_probe(w);
 		ready_recall(w);
 	} else if (!advance(w)) {
@@ -506,7 +506,7 @@ void
 ready_on_deadline(struct worker *w)
 {
 	if (w->startup.wait == WAIT_DELAY)
-		w->startup.signs |= SIGN(READY_BY_TIME);
+		w->shown.signs |= SIGN(READY_BY_TIME);
 	/* New evidence from other workers may have changed the gap. */
 	if (!w->slot->spare && advance(w))
 		return;

@@ -120,9 +120,9 @@ requirement_missing_address(const struct worker *w)
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
 		return NULL;
 	if (may_move || is_restart || addresses_contain(&s->at, ADDRESS_UNSHARED))
-		return w->listens ? NULL : s->at.text[0];
+		return w->shown.listens ? NULL : s->at.text[0];
 	for (unsigned i = 0; i < s->at.len; i++)
-		if (!addresses_contain(&w->at, s->at.text[i]))
+		if (!addresses_contain(&w->shown.at, s->at.text[i]))
 			return s->at.text[i];
 	return NULL;
 }

@@ -48,7 +48,8 @@ uses_our_sockets(const struct app *a)
 	const struct generation *g = a->generation;
 	const struct worker *w = a->leader;
 
-	return !g->offered || g->plan.addressable || (w && (w->takes || w->speaks || w->listens));
+	return !g->offered || g->plan.addressable ||
+	       (w && (w->shown.takes || w->speaks || w->shown.listens));
 }
 
 /* Returns why no connection could wake the app, or NULL. */

@@ -61,7 +61,8 @@ is_watched_by_cpu(const struct worker *w)
 	const struct generation *g = w->generation;
 
 	return g->conf->watchdog_ms > 0 && g->plan.addressable && !w->speaks && !w->has_epollset &&
-	       silent_from_us(w) == NEVER && (w->takes || w->listens || g->conf->listen_len > 0);
+	       silent_from_us(w) == NEVER &&
+	       (w->shown.takes || w->shown.listens || g->conf->listen_len > 0);
 }
 
 static void

@@ -42,7 +42,7 @@ is_testable(const struct worker *w)
 	const struct generation *g = w->generation;
 
 	return accept_is_evidence(w) && g->plan.addressable && !w->startup.covered &&
-	       (g->conf->listen_len > 0 || g->offered || w->listens);
+	       (g->conf->listen_len > 0 || g->offered || w->shown.listens);
 }
 
 /* Returns true if the worker still has to show that it accepts connections. */
@@ -62,7 +62,7 @@ must_be_seen(const struct worker *w)
 	return is_on_trial(w) && accept_is_evidence(w) && g->conf->listen_len > 0 &&
 	       g->plan.topology != TOPOLOGY_DISPATCHED &&
 	       (!g->plan.addressable || w->startup.covered) &&
-	       (w->startup.signs != 0 || (requirement_is_for_rollout(w) && !w->startup.covered));
+	       (w->shown.signs != 0 || (requirement_is_for_rollout(w) && !w->startup.covered));
 }
 
 bool
@@ -79,7 +79,7 @@ testplan_tests_at_start(const struct worker *w)
 static enum gap
 gap_after_sign(const struct worker *w)
 {
-	bool is_server = w->listens || w->takes || (w->startup.owed & EVIDENCE_ACCEPT);
+	bool is_server = w->shown.listens || w->shown.takes || (w->startup.owed & EVIDENCE_ACCEPT);
 
 	if (!is_on_trial(w) || (!is_testable(w) && !must_be_seen(w)))
 		return GAP_NONE;
@@ -91,14 +91,14 @@ gap_after_sign(const struct worker *w)
 bool
 testplan_confirms_sign(const struct worker *w)
 {
-	return w->startup.signs != 0 && gap_after_sign(w) != GAP_NONE;
+	return w->shown.signs != 0 && gap_after_sign(w) != GAP_NONE;
 }
 
 /* Another worker may have listened since this one was started. */
 bool
 testplan_expects_listen(const struct worker *w)
 {
-	return w->asked || w->generation->conf->listen_len > 0 ||
+	return w->shown.asked || w->generation->conf->listen_len > 0 ||
 	       (requirement_inherit(w->slot, w->generation) & EVIDENCE_LISTEN);
 }
 
@@ -107,7 +107,7 @@ gap_without_sign(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 	bool may_ignore_offer = g->offered && !g->plan.expects_offer &&
-	                        w->app->kind != KIND_SHARES && !w->takes && !w->listens;
+	                        w->app->kind != KIND_SHARES && !w->shown.takes && !w->shown.listens;
 	bool is_being_tested = w->probing || timer_is_armed(&w->check);
 
 	if (g->epollsets)
@@ -125,7 +125,7 @@ gap_without_sign(const struct worker *w)
 static bool
 may_await_itself(const struct worker *w)
 {
-	return w->startup.signs != 0 && !requirement_is_for_rollout(w) &&
+	return w->shown.signs != 0 && !requirement_is_for_rollout(w) &&
 	       (app_count_ready(w->app) == 0 || w->startup.wait == WAIT_SETTLE);
 }
 
@@ -134,7 +134,7 @@ testplan_gap(const struct worker *w)
 {
 	unsigned unmet = requirement_unmet(w);
 
-	if ((unmet & EVIDENCE_OFFER) && w->startup.signs != 0)
+	if ((unmet & EVIDENCE_OFFER) && w->shown.signs != 0)
 		return GAP_OFFER;
 	if (requirement_missing_address(w))
 		return GAP_ADDRESS;
@@ -161,9 +161,10 @@ testplan_quiet_ms(const struct worker *w)
 
 	if (long_ms < CORE_ALIVE_READY_MS || w->startup.untestable || conf->ready != READY_AUTO)
 		return CORE_ALIVE_READY_MS;
-	if (w->startup.signs != 0)
-		return w->listens || w->takes || w->startup.owed != 0 ? long_ms
-		                                                      : CORE_ALIVE_READY_MS;
+	if (w->shown.signs != 0)
+		return w->shown.listens || w->shown.takes || w->startup.owed != 0
+		           ? long_ms
+		           : CORE_ALIVE_READY_MS;
 	if (must_be_seen(w) ||
 	    (may_listen && !conf->listen_none && w->app->kind != KIND_JOB && !schedule_is_set(g)))
 		return long_ms;

@@ -86,7 +86,7 @@ worker_is_steered(const struct worker *w)
 	const struct generation *g = w->generation;
 
 	return g->plan.addressable &&
-	       (!g->plan.intercepted || g->conf->listen_len > 0 || g->offered || w->listens);
+	       (!g->plan.intercepted || g->conf->listen_len > 0 || g->offered || w->shown.listens);
 }
 
 bool
@@ -298,11 +298,11 @@ on_asked(struct worker *w)
 	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
 		return;
 	if (w->slot->spare) {
-		w->asked = true;
+		w->shown.asked = true;
 		spare_park(w);
 		return;
 	}
-	w->asked = true;
+	w->shown.asked = true;
 	worker_answer(w);
 	ready_recall(w);
 }

@@ -341,7 +341,7 @@ match_family(const struct inquiry *q, size_t i)
 		const struct proc *p =
 		    w->generation->launch == q->la ? procs_find(q->l, w->id) : NULL;
 
-		if (p && (ports_find(p, ls) || w->takes))
+		if (p && (ports_find(p, ls) || w->shown.takes))
 			return;
 	}
 	launch_narrow_listener(q->l, q->la, i, wants_v6_only ? "::" : "0.0.0.0");

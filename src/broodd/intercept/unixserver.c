@@ -211,7 +211,7 @@ is_address(struct loop *l, const struct worker *w, pid_t pid, const char *path)
 	const struct launch *la = w->generation->launch;
 	const struct conf_app *app = la->app;
 
-	return w->state == WORKER_STARTING && !w->takes && app->listen_len == 0 &&
+	return w->state == WORKER_STARTING && !w->shown.takes && app->listen_len == 0 &&
 	       !app->listen_none && !app->schedule.text && app->handover != HANDOVER_AFTER &&
 	       !has_tcp_port(l, la) && is_main_program(w, pid) && !is_temporary(la, pid, path);
 }
@@ -247,7 +247,8 @@ is_in_use(struct loop *l, const struct listener *ls)
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next) {
 		const struct proc *p = procs_find(l, w->id);
 
-		if (p && strcmp(w->app->name, ls->app) == 0 && (ports_find(p, ls) || w->takes))
+		if (p && strcmp(w->app->name, ls->app) == 0 &&
+		    (ports_find(p, ls) || w->shown.takes))
 			return true;
 	}
 	return false;

@@ -639,7 +639,7 @@ is_to_be_watched(const struct probe *p, const struct aim *aim)
 	    aim->conf->ready != READY_AUTO)
 		return false;
 	return !aim->listener || w->startup.covered ||
-	       (w->startup.signs != 0 && !w->app->ever_ready &&
+	       (w->shown.signs != 0 && !w->app->ever_ready &&
 	           (!w->generation->offered || appkind_ignores_offer(w)) && age_ms < CORE_SHOW_MS &&
 	           age_ms < aim->conf->ready_timeout_ms / 2);
 }
@@ -670,7 +670,7 @@ watch(struct probe *p)
 static bool
 is_too_early(const struct probe *p, const struct aim *aim)
 {
-	return p->kind == PROBE_READY && !aim->worker->listens &&
+	return p->kind == PROBE_READY && !aim->worker->shown.listens &&
 	       clock_now_us() - p->began_us < LISTEN_WAIT_MS * 1000;
 }
 
@@ -682,7 +682,7 @@ awaits_port(const struct probe *p, const struct aim *aim)
 {
 	const struct worker *w = aim->worker;
 	const struct launch *la = w->generation->launch;
-	bool is_early = p->kind == PROBE_HTTP && !w->listens && !w->generation->offered;
+	bool is_early = p->kind == PROBE_HTTP && !w->shown.listens && !w->generation->offered;
 
 	return (!aim->listener || is_early) && la->may_steer && !p->fn &&
 	       w->state == WORKER_STARTING &&

@@ -74,8 +74,8 @@ offer_review(struct loop *l, worker_id worker)
 	bool has_address = false;
 	char reason[ACTION_TEXT_MAX];
 
-	if (!la || !launch_guesses_offer(la) || w->pid == 0 || w->cause != CAUSE_NONE || w->takes ||
-	    w->listens)
+	if (!la || !launch_guesses_offer(la) || w->pid == 0 || w->cause != CAUSE_NONE ||
+	    w->shown.takes || w->shown.listens)
 		return;
 	server = inspect_process(la, w->pid, &has_address);
 	if (!server || !has_address || proc_environ_has(w->pid, "BROOD_OFFER", "1") != 1)
