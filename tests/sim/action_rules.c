@@ -134,6 +134,7 @@ judge_run(struct sim *s, const struct action *a)
 void
 judge_time(struct sim *s, const struct action *a, const struct launch *l)
 {
+	const struct worker *w = core_find_worker(s->core, a->worker);
 	int app = app_index(s, a->app);
 	int64_t *last, time;
 
@@ -144,7 +145,8 @@ judge_time(struct sim *s, const struct action *a, const struct launch *l)
 		    s->procs[i].slot == (unsigned)a->slot &&
 		    s->procs[i].launch->conf.schedule.text && strcmp(s->procs[i].app, a->app) == 0)
 			wrong(s, "a job runs beside its last run");
-	if ((unsigned)a->slot >= core_find_app(s->core, a->app)->target_len &&
+	/* The app may have been scaled down later in the same step. */
+	if (w && w->cause != CAUSE_SCALE && (unsigned)a->slot >= w->app->target_len &&
 	    l->conf.overlap != OVERLAP_ALLOW)
 		wrong(s, "a job takes an extra slot although its runs may not overlap");
 	last = &s->time_run[app][a->slot];
