@@ -118,7 +118,7 @@ END
 	stop_master
 }
 
-@test "ready = exec: the command reaches a server whose clients are held off" {
+@test "ready = exec: the command reaches a server that has to stop first" {
 	write_conf << END
 [app:db]
 command = badworker --port $PORT
@@ -129,7 +129,6 @@ END
 	start_master
 	answers
 	run -0 ctl reload
-	log_has 'no worker is ready; holding off new clients'
 	answers
 	stop_master
 	[ "$MASTER_EXIT" = 0 ]

@@ -53,6 +53,7 @@ long_system_tests = \
 	tests/system/240-sandbox.bats \
 	tests/system/cli_client.bats \
 	tests/system/218-ports.bats \
+	tests/system/244-readiness.bats \
 	tests/system/073-faults-m.bats \
 	tests/system/243-sleep.bats \
 	tests/system/066-rundir.bats \

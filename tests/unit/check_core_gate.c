@@ -236,6 +236,82 @@ START_TEST(clients_wait_for_the_check_after_a_crash)
 }
 END_TEST
 
+static void
+start_server(struct core_target t, enum probe_kind probe)
+{
+	configure_as(t, 0, 0);
+	spawned(1);
+	probed(1, probe, true);
+	ck_assert_str_eq(table(), "0.0");
+}
+
+/* _i: 0 = a restart, 1 = a reload that stops the old worker first */
+START_TEST(clients_queue_while_the_old_worker_ends)
+{
+	conf.listen_len = 1;
+	conf.balance = BALANCE_EVEN;
+	conf.handover = HANDOVER_AFTER;
+	start_server(target(STEERED, 0), PROBE_ACCEPT);
+	command(_i == 0 ? EVENT_RESTART : EVENT_RELOAD, target(STEERED, 1));
+	ck_assert_str_eq(table(), "0.1");
+	simple(EVENT_EMPTIED, 1);
+	simple(EVENT_QUIET, 1);
+	later(CORE_SPAWN_RETRY_MS * MS);
+	ck_assert_str_eq(table(), "0.1");
+	exited(1, 0, 0);
+	ck_assert_str_eq(table(), "0.1");
+	ck_assert_uint_eq(worker(2)->seat, 1);
+}
+END_TEST
+
+/* _i: whether the master can move an accept queue. */
+START_TEST(clients_queue_for_a_check_only_if_they_can_be_moved)
+{
+	struct core_target t = target(STEERED, 1);
+
+	conf.listen_len = 1;
+	conf.balance = BALANCE_EVEN;
+	conf.ready = READY_HTTP;
+	start_server(target(STEERED, 0), PROBE_HTTP);
+	t.moves_queues = _i;
+	command(EVENT_RESTART, t);
+	ck_assert_str_eq(table(), _i ? "0.1" : "held off");
+	exited(1, 0, 0);
+	ck_assert_int_eq(core->apps->steer.seats[0].held, !_i);
+	ck_assert_int_eq(worker(2)->seat != core->apps->steer.seats[0].seat, _i);
+}
+END_TEST
+
+START_TEST(clients_do_not_queue_at_a_slot_that_a_restart_removes)
+{
+	struct core_target t = target(STEERED, 0);
+
+	conf.listen_len = 1;
+	conf.balance = BALANCE_EVEN;
+	t.workers = 2;
+	configure_as(t, 0, 0);
+	for (worker_id id = 1; id <= 2; id++) {
+		spawned(id);
+		probed(id, PROBE_ACCEPT, true);
+	}
+	command(EVENT_RESTART, target(STEERED, 1));
+	ck_assert_str_eq(table(), "held off");
+}
+END_TEST
+
+START_TEST(clients_queue_as_soon_as_a_stopped_app_starts)
+{
+	conf.listen_len = 1;
+	conf.balance = BALANCE_EVEN;
+	start_server(target(STEERED, 0), PROBE_ACCEPT);
+	command(EVENT_STOP, (struct core_target){0});
+	exited(1, 0, 0);
+	ck_assert_str_eq(table(), "held off");
+	command(EVENT_START, (struct core_target){0});
+	ck_assert_str_eq(table(), "0.0");
+}
+END_TEST
+
 /* --- failed starts --------------------------------------------------------------------------- */
 
 START_TEST(a_restart_fails_soon_and_the_app_keeps_trying)
@@ -315,6 +391,10 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);
 	tcase_add_test(tc, a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one);
 	tcase_add_loop_test(tc, clients_wait_for_the_check_after_a_crash, 0, 2);
+	tcase_add_loop_test(tc, clients_queue_while_the_old_worker_ends, 0, 2);
+	tcase_add_loop_test(tc, clients_queue_for_a_check_only_if_they_can_be_moved, 0, 2);
+	tcase_add_test(tc, clients_do_not_queue_at_a_slot_that_a_restart_removes);
+	tcase_add_test(tc, clients_queue_as_soon_as_a_stopped_app_starts);
 	tcase_add_test(tc, a_restart_fails_soon_and_the_app_keeps_trying);
 	tcase_add_test(tc, a_first_start_that_nobody_waits_for_keeps_trying);
 	tcase_add_loop_test(tc, the_default_limit_spares_an_app_that_has_served, 0, 2);

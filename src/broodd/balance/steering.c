@@ -108,10 +108,16 @@ is_read(
     struct loop *l, const struct app *a, const struct steer_seat *seat, const struct listener *ls)
 {
 	const struct worker *w = app_find_reader(a, seat->slot, seat->seat);
-	const struct generation *g = a->slots[seat->slot]->generation;
+	const struct slot *s = a->slots[seat->slot];
+	const struct generation *g = s->generation;
+	bool has_reader = w && w->step <= LEAVE_DELAY;
 	struct address at = {l, ls};
 
-	if (w && w->step <= LEAVE_DELAY)
+	/* A new generation has yet to ask for the ports that the slot served. */
+	if ((!has_reader || w->ready_us == 0) && g && g->plan.picks_addresses &&
+	    addresses_contain(&s->at, ls->key))
+		return true;
+	if (has_reader)
 		return app_find_reader_that(a, seat->slot, seat->seat, accepts, &at) != NULL;
 	return g && names(g->launch, ls);
 }

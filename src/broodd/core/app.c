@@ -315,6 +315,12 @@ app_remove(struct app *a, unsigned deploy)
 }
 
 bool
+app_is_restarting(const struct app *a)
+{
+	return a->wanted == APP_REST && a->ops && a->ops->kind == OP_RESTART && a->ops->running;
+}
+
+bool
 app_lives(const struct app *a)
 {
 	for (unsigned i = 0; i < a->slots_len; i++)

@@ -21,6 +21,8 @@ void app_note_asked(struct app *a, unsigned slots);
 bool app_is_empty(const struct app *a);
 /* Returns true if the app has a process that can end: one that survived KILL does not count. */
 bool app_lives(const struct app *a);
+/* Returns true while a restart is waiting for the old workers to end. */
+bool app_is_restarting(const struct app *a);
 
 /* Adds resting slots that run g until there are len, without changing the target. Returns false if
  * app_reserve() has left no room for them, or if out of memory. */

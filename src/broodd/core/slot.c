@@ -264,16 +264,37 @@ slot_starting_seat(const struct slot *s)
 	return !s->next && slot_starts_aside(s, s->generation) ? s->seat ^ 1 : s->seat;
 }
 
+/* New clients wait at the seat that the leaving worker does not read. */
+static void
+move_clients_aside(struct slot *s)
+{
+	if (s->generation && !shares_sockets(s, s->generation))
+		slot_pick_seat(s);
+}
+
+bool
+slot_can_queue(const struct slot *s, const struct generation *g)
+{
+	for (const struct worker *w = s->leaving; w; w = w->next_leaving)
+		if (w->seat == s->seat && !w->drain.written_off)
+			return false;
+	return !shares_sockets(s, g) &&
+	       (wants_aside(s, g) || !requirement_needs_gate(g, requirement_inherit(s, g)));
+}
+
 void
 slot_start(struct slot *s, const char *reason)
 {
 	struct worker *w;
 
+	if (s->state == SLOT_RESTING && !s->spare)
+		s->app->held_off = false; /* a stopped app is coming back */
 	/* A client may wake the app while its idle worker is still on its way out. */
 	s->blocked =
 	    leave_blocks(s) || (s->state == SLOT_SLEEPING && wants_aside(s, s->generation) &&
 	                           !slot_starts_aside(s, s->generation));
 	if (s->blocked) {
+		move_clients_aside(s);
 		slot_set_state(
 		    s, SLOT_BACKOFF, "waiting for the previous worker and its children to exit");
 		timer_arm(&s->app->core->timers, &s->timer,
@@ -325,6 +346,8 @@ slot_rest(struct slot *s, enum cause cause, const char *reason, bool with_delay)
 		worker_leave(s->next, cause, reason, false);
 	if (s->current)
 		worker_leave(s->current, cause, reason, with_delay);
+	if (app_is_restarting(s->app))
+		move_clients_aside(s);
 	slot_set_state(s, SLOT_RESTING, reason);
 }
 

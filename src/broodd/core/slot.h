@@ -65,6 +65,9 @@ void slot_pick_seat(struct slot *s);
 /* Returns true if a worker of g starts on the seat where clients do not wait: it may accept connections before it is
  * ready, and the master can move the waiting clients to it afterward. */
 bool slot_starts_aside(const struct slot *s, const struct generation *g);
+/* Returns true if clients can wait at the slot's seat for a worker of g: no old worker would accept them, and the new
+ * one would not before it is ready. */
+bool slot_can_queue(const struct slot *s, const struct generation *g);
 /* Returns the seat of the slot's next worker. Call slot_pick_seat() first. */
 unsigned slot_starting_seat(const struct slot *s);
 /* Starts a worker of the slot's generation now. */

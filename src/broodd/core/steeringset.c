@@ -6,7 +6,8 @@
  *                                 what waited at their sockets (slot_on_waiting())
  *   all that serve are stalled    all of them: no worker is better than another (R7)
  *   nobody serves                 the seats of the slots that will serve again: connections wait
- *                                 there; or nobody, when that may last (held off)
+ *                                 there, also while the old worker of a restart is ending; or nobody,
+ *                                 when the app is stopped or keeps failing (held off)
  *
  * No client reaches a worker before it is ready. Such a worker starts on the other seat if the master can move the
  * waiting clients to it later (slot_starting_seat()). Otherwise its seat is `held`.
@@ -19,6 +20,8 @@
 
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/requirement.h"
 #include "broodd/core/slot.h"
@@ -64,18 +67,36 @@ somebody_serves(const struct app *a)
 	return false;
 }
 
+static bool
+can_queue_for_restart(const struct app *a)
+{
+	const struct generation *g = a->ops->target ? a->ops->target : a->generation;
+
+	/* Clients would be stranded at the slots that do not come back. */
+	if (!g->moves_queues && !a->scaled && appkind_workers(a, g) < a->target_len)
+		return false;
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (!slot_can_queue(a->slots[i], g))
+			return false;
+	return true;
+}
+
 /* Returns true if no worker will serve for a while. Call this if none serves now. */
 static bool
 service_is_far(const struct app *a)
 {
 	if (app_is_asleep(a))
 		return false;
-	if (a->wanted != APP_RUN || a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0)
+	if (a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0)
 		return true;
+	if (a->wanted != APP_RUN)
+		return !app_is_restarting(a) || !can_queue_for_restart(a);
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
 
 		if (s->drained || s->state == SLOT_STARTING || s->state == SLOT_RESTING)
+			return false;
+		if (s->state == SLOT_BACKOFF && s->blocked && slot_can_queue(s, s->generation))
 			return false;
 		if (s->state == SLOT_BACKOFF &&
 		    s->timer.due_us <= a->core->now_us + CORE_HOLD_OFF_MS * 1000)

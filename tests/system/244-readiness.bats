@@ -1,0 +1,60 @@
+# When a new worker takes over, what its clients see until then, and how a broken release fails.
+
+load ../lib/common
+load ../lib/state
+
+setup() {
+	common_setup
+	need node python3 curl
+	MAIN=$PORT
+	free_port
+	SIDE=$PORT
+	PORT=$MAIN
+	# Opens its main port once the file "hold" is gone.
+	cat > app.js <<- 'END'
+		const fs = require('fs'), {env} = process;
+		const serve = (options) => require('http').createServer((q, r) => r.end(`${process.pid}`))
+			.listen({host: '127.0.0.1', ...options});
+		if (fs.existsSync('broken')) throw new Error('no database');
+		fs.writeFileSync('loading', '');
+		if (env.SIDE) serve({port: +env.SIDE});
+		(function start() {
+			if (fs.existsSync('hold')) return setTimeout(start, 20);
+			serve({port: +env.MAIN, ...JSON.parse(env.OPTIONS ?? '{}')});
+		})();
+	END
+}
+
+# start_web COMMAND [LINE...]
+start_web() {
+	printf '%s\n' '[app:web]' "command = $1" "directory = $T" 'workers = 1' "${@:2}" | write_conf
+	start_master
+}
+
+ask() {
+	curl -sSf -m 60 "http://127.0.0.1:$MAIN/"
+}
+
+@test "connect() succeeds during a restart and a stop-first reload, and the request is answered later" {
+	local command way answer
+
+	for command in 'node app.js' 'sh -c "node app.js; exit"'; do
+		start_web "$command" 'handover = after' 'ready_timeout = 10m' '[env:web]' "MAIN = $MAIN"
+		for way in restart reload; do
+			retry_until 30 ask
+			rm loading
+			touch hold
+			ctl "$way" --no-wait web
+			retry_until 30 test -e loading
+			timeout 20 bash -c ": <> /dev/tcp/127.0.0.1/$MAIN"
+			exec 6<> "/dev/tcp/127.0.0.1/$MAIN"
+			printf 'GET / HTTP/1.0\r\n\r\n' >&6
+			rm hold
+			read -r -t 60 answer <&6
+			exec 6<&-
+			[[ $answer == *' 200 '* ]]
+			retry_until 30 ready_is 1
+		done
+		stop_master
+	done
+}
