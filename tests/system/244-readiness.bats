@@ -58,3 +58,15 @@ ask() {
 		stop_master
 	done
 }
+
+@test "a reload names handover = after if the node name is taken, and never advises a restart" {
+	expect_in_log .
+	start_web 'node app.js' '[env:web]' "MAIN = $MAIN"
+	touch broken
+	run -1 ctl reload
+	[[ $output == *'no database'* && $output != *handover* ]]
+	echo "console.error('the name chat@host seems to be in use by another Erlang node'); process.exit(1);" > app.js
+	run -1 ctl reload
+	[[ $output == *'handover = after'* && $output != *'brood restart'* ]]
+	ask
+}

@@ -471,6 +471,7 @@ START_TEST(program_that_moved_fails_the_rollout)
 	later(60 * SEC);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
 	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "is not listening on *:3000"));
+	ck_assert_ptr_null(strstr(find(ACTION_REPLY)->text, "restart"));
 	ck_assert_int_eq(current(0)->id, 1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }

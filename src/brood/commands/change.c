@@ -180,7 +180,8 @@ static bool
 tells_of_conflict(const char *words)
 {
 	static const char *const signs[] = {" lock", ".lock", "flock", "lockfile", "already running",
-	    "pid file", "pidfile", "already in use", "EADDRINUSE", "temporarily unavailable"};
+	    "pid file", "pidfile", "already in use", "EADDRINUSE", "temporarily unavailable",
+	    "in use by another", "another node", "another instance"};
 
 	for (size_t i = 0; i < sizeof(signs) / sizeof(*signs); i++)
 		if (strcasestr(words, signs[i]))
@@ -223,8 +224,7 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 	cli_fail_with(cli, f);
 	if ((strcmp(ch->method, "reload") == 0 || strcmp(ch->method, "deploy") == 0) &&
 	    tells_of_conflict(str_text(&f->last_words)))
-		cli_hint(cli, "if the program cannot run twice, use `brood restart`, or set "
-		              "handover = after");
+		cli_hint(cli, "if the program cannot run twice, set handover = after");
 	if (interrupt_pending() || f->exit_code == CLI_TIMEOUT)
 		cli_hint(cli, "follow it with `brood events%s -f` or `brood status%s`", with, with);
 	else if (f->exit_code == CLI_NO_MASTER)

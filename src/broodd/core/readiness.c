@@ -353,8 +353,7 @@ explain_gap(const struct worker *w, enum gap gap)
 	if (gap == GAP_CHECK)
 		return "";
 	if (gap == GAP_REPORT && (w->startup.owed & EVIDENCE_REPORT))
-		return ": the old workers reported readiness, but this one did not; if that is "
-		       "intended, run `brood restart`";
+		return ": the old workers reported readiness, but this one did not";
 	if (gap == GAP_LISTEN)
 		return ": it did not listen";
 	if (w->shown.listens || w->shown.takes)
@@ -374,9 +373,8 @@ fail_late(struct worker *w, enum gap gap)
 		text_format(text, "spare did not listen within %s", limit);
 	else if (missing)
 		text_format(text,
-		    "not ready within %s: it is not listening on %s, as the previous worker did; "
-		    "if that is intended, run `brood restart %s`",
-		    limit, strncmp(missing, "tcp:", 4) == 0 ? missing + 4 : missing, w->app->name);
+		    "not ready within %s: it is not listening on %s, as the previous worker did",
+		    limit, strncmp(missing, "tcp:", 4) == 0 ? missing + 4 : missing);
 	else
 		text_format(text, "not ready within %s (ready = %s%s)%s%s", limit,
 		    conf_ready_to_string(conf->ready), explain_gap(w, gap),
