@@ -207,6 +207,67 @@ START_TEST(a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one)
 }
 END_TEST
 
+/* --- addresses ------------------------------------------------------------------------------- */
+
+static void
+listens(worker_id id, const char *address)
+{
+	take(&(struct event){.kind = EVENT_LISTENS, .worker = id, .listens.address = address});
+}
+
+static void
+start_with_two_ports(unsigned workers)
+{
+	struct core_target t = target(INTERCEPTED, 0);
+
+	t.workers = workers;
+	configure_as(t, 0, 0);
+	for (worker_id id = 1; id <= workers; id++) {
+		spawned(id);
+		listens(id, "tcp:*:9100");
+		listens(id, "tcp:*:3000");
+	}
+}
+
+/* _i: 0 = a reload that may change the addresses, 1 = a restart, 2 = a crash */
+START_TEST(a_side_port_does_not_make_a_worker_ready)
+{
+	struct core_target t = target(INTERCEPTED, 1);
+
+	start_with_two_ports(1);
+	t.may_move = true;
+	if (_i < 2)
+		command(_i == 0 ? EVENT_RELOAD : EVENT_RESTART, t);
+	if (_i > 0)
+		exited(1, 0, SIGKILL);
+	spawned(2);
+	listens(2, "tcp:*:9100");
+	later((CORE_SHOW_MS - 1) * MS);
+	ck_assert_int_eq(worker(2)->state, WORKER_STARTING);
+	listens(2, "tcp:*:3000");
+	ck_assert_int_eq(worker(2)->state, WORKER_READY);
+}
+END_TEST
+
+START_TEST(only_the_first_worker_waits_for_a_port_that_is_gone)
+{
+	struct core_target t = target(INTERCEPTED, 1);
+
+	start_with_two_ports(2);
+	t.workers = 2;
+	t.may_move = true;
+	command(EVENT_RELOAD, t);
+	spawned(3);
+	listens(3, "tcp:*:3000");
+	ck_assert_int_eq(worker(3)->state, WORKER_STARTING);
+	later(CORE_SHOW_MS * MS);
+	ck_assert_int_eq(worker(3)->state, WORKER_READY);
+	spawned(4);
+	listens(4, "tcp:*:3000");
+	ck_assert_int_eq(worker(4)->state, WORKER_READY);
+}
+END_TEST
+
 /* --- clients --------------------------------------------------------------------------------- */
 
 /* _i: whether the master can move an accept queue. */
@@ -390,6 +451,8 @@ add_tests(TCase *tc)
 	    tc, a_listening_server_owes_its_report_while_another_worker_is_ready, 0, 2);
 	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);
 	tcase_add_test(tc, a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one);
+	tcase_add_loop_test(tc, a_side_port_does_not_make_a_worker_ready, 0, 3);
+	tcase_add_test(tc, only_the_first_worker_waits_for_a_port_that_is_gone);
 	tcase_add_loop_test(tc, clients_wait_for_the_check_after_a_crash, 0, 2);
 	tcase_add_loop_test(tc, clients_queue_while_the_old_worker_ends, 0, 2);
 	tcase_add_loop_test(tc, clients_queue_for_a_check_only_if_they_can_be_moved, 0, 2);

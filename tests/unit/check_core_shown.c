@@ -487,13 +487,16 @@ START_TEST(program_may_move_when_its_configuration_says_so)
 	later(10 * SEC);
 	ck_assert_int_eq(current(0)->id, 1); /* it has to listen somewhere */
 	listens(2, "tcp:*:4000");
+	later(CORE_SHOW_MS * MS);
 	ck_assert_int_eq(current(0)->id, 2);
+	exited(1, 0, 0);
 	ck_assert_str_eq(core->apps->slots[0]->at.text[0], "tcp:*:4000");
-	/* After a crash no old worker is at stake, so any address will do. */
+	/* After a crash no old worker is at stake, so any address will do in the end. */
 	exited(2, 0, SIGSEGV);
 	spawned(3);
 	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
 	listens(3, "tcp:*:5000");
+	later(CORE_SHOW_MS * MS);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }
 END_TEST
@@ -511,7 +514,9 @@ START_TEST(stopped_and_started_program_may_move)
 	take(&ev);
 	spawned(2);
 	listens(2, "tcp:*:3001");
+	later(0);
 	accepts(2);
+	later(CORE_SHOW_MS * MS);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 }
 END_TEST

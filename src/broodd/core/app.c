@@ -287,7 +287,7 @@ app_start_slots(struct app *a, bool retry, const char *reason)
 		slot_set_generation(s, a->generation);
 		/* Stopped and started by an operator, it may listen elsewhere. */
 		if (retry)
-			s->at.len = 0;
+			s->at_generation = 0;
 		slot_start(s, reason);
 	}
 }

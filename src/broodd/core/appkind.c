@@ -172,7 +172,7 @@ bool
 appkind_remembers(const struct app *a, const char *address)
 {
 	for (unsigned i = 0; i < a->slots_len; i++)
-		if (addresses_contain(&a->slots[i]->at, address))
+		if (a->slots[i]->at_generation != 0 && addresses_contain(&a->slots[i]->at, address))
 			return true;
 	return false;
 }

@@ -302,7 +302,7 @@ struct slot {
 	unsigned seat, back;
 	unsigned evidence, lineage; /* what its workers have shown, and of which generations */
 	struct addresses at; /* addresses where its next worker has to listen */
-	unsigned at_generation, at_number; /* of that worker */
+	unsigned at_generation, at_number; /* of the last one; generation 0 = they may all go */
 	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
 	unsigned queue_len[2]; /* in the last sample */
 

@@ -114,7 +114,7 @@ requirement_missing_address(const struct worker *w)
 	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
 	bool is_restart = s->current == w && s->at_generation == g->number;
 
-	if (s->spare || s->at.len == 0 || !g->plan.picks_addresses)
+	if (s->spare || s->at.len == 0 || s->at_generation == 0 || !g->plan.picks_addresses)
 		return NULL;
 	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
@@ -125,4 +125,36 @@ requirement_missing_address(const struct worker *w)
 		if (!addresses_contain(&w->shown.at, s->at.text[i]))
 			return s->at.text[i];
 	return NULL;
+}
+
+/* Returns true if a worker of g has become ready in another slot without the address. */
+static bool
+is_given_up(const struct slot *s, const struct generation *g, const char *address)
+{
+	const struct app *a = s->app;
+
+	for (unsigned i = 0; i < a->slots_len && s->at_generation != g->number; i++)
+		if (a->slots[i]->at_generation == g->number &&
+		    !addresses_contain(&a->slots[i]->at, address))
+			return true;
+	return false;
+}
+
+bool
+requirement_awaits_address(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+	const struct slot *s = w->slot;
+	/* Its addresses may depend on its number, or on `listen`. Then they can only be counted. */
+	bool has_moved =
+	    s->at_number != w->number || (g->conf->listen_len > 0 && s->at_generation < g->ports);
+
+	if (s->spare || !g->plan.picks_addresses || !w->shown.listens ||
+	    (has_moved && w->shown.at.len >= s->at.len))
+		return false;
+	for (unsigned i = 0; i < s->at.len; i++)
+		if (!addresses_contain(&w->shown.at, s->at.text[i]) &&
+		    !is_given_up(s, g, s->at.text[i]))
+			return true;
+	return false;
 }

@@ -133,6 +133,7 @@ enum gap
 testplan_gap(const struct worker *w)
 {
 	unsigned unmet = requirement_unmet(w);
+	enum gap gap;
 
 	if ((unmet & EVIDENCE_OFFER) && w->shown.signs != 0)
 		return GAP_OFFER;
@@ -140,11 +141,12 @@ testplan_gap(const struct worker *w)
 		return GAP_ADDRESS;
 	if (unmet & EVIDENCE_REPORT)
 		return may_await_itself(w) ? GAP_SETTLE : GAP_REPORT;
-	if (!(unmet & EVIDENCE_SIGN))
-		return gap_after_sign(w);
-	if (w->generation->conf->ready == READY_AUTO)
+	if ((unmet & EVIDENCE_SIGN) && w->generation->conf->ready == READY_AUTO)
 		return gap_without_sign(w);
-	return testplan_probe(w) != PROBE_NONE && !w->probing ? GAP_SETTLE : GAP_CHECK;
+	if (unmet & EVIDENCE_SIGN)
+		return testplan_probe(w) != PROBE_NONE && !w->probing ? GAP_SETTLE : GAP_CHECK;
+	gap = gap_after_sign(w);
+	return gap == GAP_NONE && requirement_awaits_address(w) ? GAP_SETTLE : gap;
 }
 
 /* The wait is longer if the worker may still listen, accept or report, and shorter if it is a known
@@ -159,6 +161,8 @@ testplan_quiet_ms(const struct worker *w)
 	bool may_listen = g->plan.asks_to_listen || conf->offer || w->app->kind == KIND_BINDS ||
 	                  conf->handover == HANDOVER_AUTO;
 
+	if (requirement_awaits_address(w))
+		return long_ms;
 	if (long_ms < CORE_ALIVE_READY_MS || w->startup.untestable || conf->ready != READY_AUTO)
 		return CORE_ALIVE_READY_MS;
 	if (w->shown.signs != 0)

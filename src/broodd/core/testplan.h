@@ -9,6 +9,7 @@
  *   listen where its predecessor did          ready_timeout       fails
  *   pass the configured check                 ready_timeout       fails
  *   report, listen or accept                  ready_timeout       fails
+ *   open a port that may be gone for good     some idle time      gives it up
  *   settle, if nothing else can be expected   some idle time      is ready
  */
 #ifndef BROOD_CORE_TESTPLAN_H
