@@ -457,7 +457,7 @@ END
 require("http").createServer((q, r) => r.end("open")).listen({port: $port, host: "127.0.0.1", exclusive: true});
 require("child_process").spawn("python3", ["-m", "http.server", "$child"]);
 END
-	run -0 brood start -l none -- node gate.js
+	run -0 brood start -l none --set node_preload=no -- node gate.js
 	retry_until 20 answers "$child"
 	run -0 brood ls
 	[[ $(line gate | cut -d ' ' -f 4 | tr , '\n' | sort -n | xargs) == $(printf '%s\n' "$port" "$child" | sort -n | xargs) ]]

@@ -227,6 +227,7 @@ answered_by_all() {
 
 @test "master: a port that Node opens without the cluster: the log says how to share it" {
 	web "node app.js" <<- END
+		node_preload = no
 		[env:web]
 		PORT = $PORT
 	END

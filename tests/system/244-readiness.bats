@@ -70,3 +70,23 @@ ask() {
 	[[ $output == *'handover = after'* && $output != *'brood restart'* ]]
 	ask
 }
+
+@test "a Node.js server with exclusive or reusePort is reloaded like any other" {
+	local option before
+
+	expect_in_log .
+	for option in exclusive reusePort; do
+		start_web 'node app.js' 'handover = auto' '[env:web]' "MAIN = $MAIN" \
+			"OPTIONS = {\"$option\": true}"
+		retry_until 30 ask
+		[ "$(json_of '.apps[0].listeners[0].port' status)" = "$MAIN" ]
+		ctl reload
+		retry_until 30 left_all
+		before=$(ask)
+		touch broken
+		run -1 ctl reload
+		[ "$(ask)" = "$before" ]
+		rm broken
+		stop_master
+	done
+}

@@ -20,7 +20,9 @@
  * and the servers stay open: see broodd/balance/wrapped.h.
  *
  * Nothing changes for a server that the app closes by itself, for one that the disconnect does not
- * close (listen({exclusive: true})), and for connections that were upgraded.
+ * close (listen({port: 0, exclusive: true})), and for connections that were upgraded.
+ *
+ * A TCP server with `exclusive` or `reusePort` gets its port from the master too: see shareOwnPorts().
  *
  * Metrics are the job of metrics.cjs, which this file loads.
  *
@@ -494,6 +496,21 @@ function releaseChannel() {
 	own.forEach(() => channel.unrefCounted());
 }
 
+/* With `exclusive` or `reusePort`, Node binds the port without asking the master, which could then
+ * neither see the server nor keep its port open. Port 0 stays private to the worker. */
+function shareOwnPorts() {
+	const {prototype} = require('net').Server;
+	const original = prototype.listen;
+
+	prototype.listen = function listen(...args) {
+		const [options] = args;
+
+		if ((options?.exclusive || options?.reusePort) && Number(options.port) > 0)
+			args[0] = {...options, exclusive: false, reusePort: false};
+		return original.apply(this, args);
+	};
+}
+
 function watchAllSessions() {
 	serverSocket.subscribe((message) => attempt(watchSessions, message));
 }
@@ -535,6 +552,7 @@ function main() {
 	if (!isClusterWorker())
 		return;
 	attempt(releaseChannel);
+	attempt(shareOwnPorts);
 	/* Run before the listener of the cluster module, which exists already. */
 	process.prependListener('internalMessage', (message) => {
 		if (message?.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')
