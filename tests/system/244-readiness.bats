@@ -90,3 +90,12 @@ ask() {
 		stop_master
 	done
 }
+
+@test "a release whose health check keeps answering 500 fails with its error" {
+	expect_in_log .
+	start_web 'node app.js' 'ready = http:/' 'probe_timeout = 1m' '[env:web]' "MAIN = $MAIN"
+	sed -i "s/r.end(.*))$/(console.error('no such view'), r.writeHead(500).end()))/" app.js
+	run -1 ctl reload
+	[[ $output == *'health check has been failing'*500*'no such view'* ]]
+	ask
+}

@@ -375,6 +375,34 @@ END_TEST
 
 /* --- failed starts --------------------------------------------------------------------------- */
 
+static void
+answers(worker_id id, int status, unsigned seconds)
+{
+	for (unsigned i = 0; i < seconds && worker(id)->state == WORKER_STARTING; i++) {
+		take(&(struct event){.kind = EVENT_PROBED,
+		    .worker = id,
+		    .probed = {.kind = PROBE_HTTP, .again = true, .status = status, .what = "?"}});
+		later(SEC);
+	}
+}
+
+/* _i: whether ready_timeout has its default. */
+START_TEST(a_check_that_keeps_answering_500_fails_the_start)
+{
+	conf.listen_len = 1;
+	conf.ready = READY_HTTP;
+	conf.ready_timeout_unset = _i;
+	configure_as(target(STEERED, 0), 0, 0);
+	spawned(1);
+	answers(1, 500, 9);
+	answers(1, 503, 20);
+	answers(1, 500, 10);
+	ck_assert_int_eq(worker(1)->state, WORKER_STARTING);
+	answers(1, 500, 1);
+	ck_assert_int_eq(worker(1)->cause, _i ? CAUSE_READY_TIMEOUT : CAUSE_NONE);
+}
+END_TEST
+
 START_TEST(a_restart_fails_soon_and_the_app_keeps_trying)
 {
 	start_reporting_job();
@@ -458,6 +486,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, clients_queue_for_a_check_only_if_they_can_be_moved, 0, 2);
 	tcase_add_test(tc, clients_do_not_queue_at_a_slot_that_a_restart_removes);
 	tcase_add_test(tc, clients_queue_as_soon_as_a_stopped_app_starts);
+	tcase_add_loop_test(tc, a_check_that_keeps_answering_500_fails_the_start, 0, 2);
 	tcase_add_test(tc, a_restart_fails_soon_and_the_app_keeps_trying);
 	tcase_add_test(tc, a_first_start_that_nobody_waits_for_keeps_trying);
 	tcase_add_loop_test(tc, the_default_limit_spares_an_app_that_has_served, 0, 2);

@@ -167,6 +167,7 @@ struct worker_startup {
 	bool covered; /* another worker on its socket would accept the test connection */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
+	uint64_t erring_us; /* since when that probe has been getting status 500; 0 = it is not */
 };
 
 /* READY and STALLED (stall.c, queues.c, recycle.c). */

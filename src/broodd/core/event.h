@@ -312,8 +312,9 @@ struct event {
 			enum probe_kind kind;
 			bool ok;
 			bool unknown; /* the worker can't be addressed here */
-			/* An attempt failed for a new reason, and the next one follows. */
+			/* An attempt got a bad response or failed for a new reason, and the next one follows. */
 			bool again;
+			int status; /* of that response, or 0 */
 			const char *what; /* "503 Service Unavailable", "no answer within 5s" */
 		} probed;
 	};

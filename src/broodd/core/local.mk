@@ -10,6 +10,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/appkind.h \
 	src/broodd/core/backoff.c \
 	src/broodd/core/backoff.h \
+	src/broodd/core/badstart.c \
+	src/broodd/core/badstart.h \
 	src/broodd/core/cluster.h \
 	src/broodd/core/core.c \
 	src/broodd/core/core.h \

@@ -319,6 +319,7 @@ static const struct member worker_rows[] = {
     SAVED("wait_us", startup.wait_us),
     SAVED("idle_us", startup.idle_us),
     SAVED("probe_error", startup.probe_error),
+    SAVED("erring_us", startup.erring_us),
     SAVED("probe_failures", serving.probe_failures),
     REBUILT(serving.is_attached),
     SAVED("queue", serving.queue_len),

@@ -9,6 +9,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/appkind.h"
+#include "broodd/core/badstart.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/errorrate.h"
@@ -224,6 +225,7 @@ on_probed(struct worker *w, const struct event *ev)
 	if (ev->probed.again) {
 		(void)snprintf(
 		    w->startup.probe_error, sizeof(w->startup.probe_error), "%s", ev->probed.what);
+		badstart_on_attempt(w, ev->probed.status);
 		return;
 	}
 	w->probing = false;

@@ -88,6 +88,7 @@ struct probe {
 	bool seen; /* the connection was seen in the queue */
 	bool taken; /* a worker has accepted the connection */
 	bool empty; /* the queue was empty at the last look */
+	int status; /* of the response in this attempt, or 0 */
 	char said[WHAT_MAX]; /* result of the last attempt */
 };
 
@@ -270,10 +271,11 @@ report_reason(struct probe *p)
 	const struct event ev = {
 	    .kind = EVENT_PROBED,
 	    .worker = p->worker,
-	    .probed = {.kind = p->kind, .again = true, .what = what},
+	    .probed = {.kind = p->kind, .again = true, .status = p->status, .what = what},
 	};
 
 	(void)snprintf(what, sizeof(what), "%s", p->said);
+	p->status = 0;
 	loop_step(p->l, &ev);
 }
 
@@ -292,7 +294,7 @@ fail(struct probe *p, const char *what)
 	case PROBE_READY:
 		is_new = say(p, what);
 		dial_again(p);
-		if (is_new)
+		if (is_new || p->status != 0)
 			report_reason(p);
 		break;
 	case PROBE_HEALTH:
@@ -463,6 +465,7 @@ judge(struct probe *p, const char *line, size_t len)
 			finish_request(p, status, what);
 		} else if (status < 200 || status > 399) {
 			add_host_hint(p, &aim, status, what);
+			p->status = status;
 			fail(p, what);
 		} else {
 			finish(p, true, false, what);

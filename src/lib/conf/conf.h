@@ -207,6 +207,7 @@ struct conf_app {
 	char **ready_argv; /* READY_EXEC */
 	uint64_t ready_timeout_ms;
 	bool ready_assumed;		/* who lives then counts as ready */
+	bool ready_timeout_unset; /* then a start that is evidently broken fails sooner */
 	enum conf_drain drain;
 	int stop_signal;
 	char **stop_command; /* runs before stop_signal; NULL = none */
