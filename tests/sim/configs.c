@@ -85,6 +85,7 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	c->probation_ms = chance(s, 15) ? 1 + rnd(s, 4000) : 0;
 	if (s->answers && rnd_aside(s, 3) == 0)
 		c->probation_ms = 4000 + rnd_aside(s, 10000);
+	c->ready_timeout_unset = s->rare;
 	c->listen_len = 1;
 	if (s->limits && chance(s, 70))
 		random_limits(s, c);
@@ -183,7 +184,9 @@ launch_new(struct sim *s, const char *name)
 	l->live = true;
 	l->intact = chance(s, 75);
 	l->bad_slot = rnd(s, 5);
-	l->temper = s->room > 0 || chance(s, s->answers ? 95 : s->deploys ? 85 : 55)
+	l->temper = s->room > 0 || chance(s, s->answers   ? 95
+	                                     : s->deploys ? 85
+	                                                  : 55)
 	                ? TEMPER_GOOD
 	                : (enum temper)rnd(s, TEMPER_MAX);
 	random_conf(s, &l->conf, name);

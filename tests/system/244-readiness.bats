@@ -99,3 +99,23 @@ ask() {
 	[[ $output == *'health check has been failing'*500*'no such view'* ]]
 	ask
 }
+
+@test "a prefork server whose children keep dying fails with their error" {
+	expect_in_log .
+	cat > server.py <<- END
+		import os, socket, time
+		server = socket.socket()
+		server.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+		server.bind(("127.0.0.1", $MAIN))
+		while os.fork(): time.sleep(0.5); os.wait()
+		assert not os.path.exists("broken"), "no database"
+		server.listen()
+		while True: server.accept()[0].close()
+	END
+	start_web 'python3 server.py'
+	log_has 'serves 127.0.0.1'
+	touch broken
+	run -1 ctl reload
+	[[ $output == *'child processes keep dying'*'no database'* ]]
+	ready_is 1
+}

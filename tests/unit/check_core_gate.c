@@ -403,6 +403,22 @@ START_TEST(a_check_that_keeps_answering_500_fails_the_start)
 }
 END_TEST
 
+/* _i: 0 = they keep dying, 1 = one stays alive, 2 = the server responds, 3 = ready_timeout is set */
+START_TEST(children_that_keep_dying_fail_the_start)
+{
+	conf.listen_len = 1;
+	conf.ready = READY_HTTP;
+	conf.ready_timeout_unset = _i != 3;
+	configure_as(target(STEERED, 0), 0, 0);
+	spawned(1);
+	for (pid_t child = 100; child < 107; child++) {
+		cpu_sample.sampled.eldest_child = _i == 1 ? 100 : child;
+		answers(1, _i == 2 ? 503 : 0, 1);
+	}
+	ck_assert_int_eq(worker(1)->cause, _i == 0 ? CAUSE_READY_TIMEOUT : CAUSE_NONE);
+}
+END_TEST
+
 START_TEST(a_restart_fails_soon_and_the_app_keeps_trying)
 {
 	start_reporting_job();
@@ -487,6 +503,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, clients_do_not_queue_at_a_slot_that_a_restart_removes);
 	tcase_add_test(tc, clients_queue_as_soon_as_a_stopped_app_starts);
 	tcase_add_loop_test(tc, a_check_that_keeps_answering_500_fails_the_start, 0, 2);
+	tcase_add_loop_test(tc, children_that_keep_dying_fail_the_start, 0, 4);
 	tcase_add_test(tc, a_restart_fails_soon_and_the_app_keeps_trying);
 	tcase_add_test(tc, a_first_start_that_nobody_waits_for_keeps_trying);
 	tcase_add_loop_test(tc, the_default_limit_spares_an_app_that_has_served, 0, 2);

@@ -1,5 +1,5 @@
 /*
- * Fails a starting worker whose health check keeps answering 500.
+ * Fails a starting worker whose health check keeps answering 500, or whose children keep dying.
  */
 #include "broodd/core/badstart.h"
 
@@ -9,6 +9,8 @@
 
 #define SERVER_ERROR   500 /* 502, 503 and 504 mean that it is waiting for something */
 #define SERVER_ERROR_S 10
+#define SAMPLE_US      1000000
+#define TURNOVERS_MAX  5
 
 static bool
 may_fail_early(const struct worker *w)
@@ -26,6 +28,9 @@ badstart_on_attempt(struct worker *w, int status)
 	uint64_t now_us = w->app->core->now_us;
 	char text[ACTION_TEXT_MAX];
 
+	/* A server that responds may be forking a child for each request. */
+	if (status != 0)
+		up->turnovers = 0;
 	if (status != SERVER_ERROR || !may_fail_early(w)) {
 		up->erring_us = 0;
 	} else if (up->erring_us == 0) {
@@ -35,4 +40,36 @@ badstart_on_attempt(struct worker *w, int status)
 		    SERVER_ERROR_S, up->probe_error);
 		ready_fail(w, CAUSE_READY_TIMEOUT, text);
 	}
+}
+
+void
+badstart_watch(struct worker *w)
+{
+	struct core *c = w->app->core;
+
+	if (may_fail_early(w))
+		timer_arm(&c->timers, &w->life, c->now_us + SAMPLE_US);
+}
+
+void
+badstart_on_timer(struct worker *w)
+{
+	if (w->startup.wait == WAIT_TIMEOUT)
+		action_push_worker(w, ACTION_SAMPLE);
+	badstart_watch(w);
+}
+
+/* One child that stays alive is enough to keep the worker: it may still be loading. A worker that
+ * only has to settle may be a job that forks for each task. */
+void
+badstart_on_child(struct worker *w, pid_t child)
+{
+	struct worker_startup *up = &w->startup;
+
+	if (child == 0 || !may_fail_early(w) || up->wait != WAIT_TIMEOUT)
+		return;
+	up->turnovers += up->eldest_child != 0 && up->eldest_child != child;
+	up->eldest_child = child;
+	if (up->turnovers >= TURNOVERS_MAX)
+		ready_fail(w, CAUSE_READY_TIMEOUT, "not ready: its child processes keep dying");
 }

@@ -168,6 +168,8 @@ struct worker_startup {
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
 	uint64_t erring_us; /* since when that probe has been getting status 500; 0 = it is not */
+	pid_t eldest_child; /* the last one that EVENT_SAMPLED has named */
+	unsigned turnovers; /* how often that has changed */
 };
 
 /* READY and STALLED (stall.c, queues.c, recycle.c). */
@@ -236,7 +238,8 @@ struct worker {
 	struct timer check; /* STARTING: time for a test; READY: next ping; STALLED: the watchdog's
 			     * patience ends; both: it should have said that it is alive */
 	struct timer probe; /* READY: next health probe */
-	struct timer life; /* READY: expires_us, or the time to see whether it counts requests */
+	struct timer life; /* STARTING: next sample of its children; READY: expires_us, or the time
+			    * to see whether it counts requests */
 	bool probing; /* ACTION_PROBE is out and not answered */
 	enum probe_kind probe_kind; /* of the last ACTION_PROBE */
 

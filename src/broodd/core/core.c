@@ -11,6 +11,7 @@
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
+#include "broodd/core/badstart.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/oom.h"
@@ -405,7 +406,10 @@ fire_timers(struct core *c)
 			stall_on_probe_due(t->owner);
 			break;
 		case TIMER_LIFE:
-			recycle_on_life(t->owner);
+			if (((struct worker *)t->owner)->state == WORKER_STARTING)
+				badstart_on_timer(t->owner);
+			else
+				recycle_on_life(t->owner);
 			break;
 		case TIMER_MEASURE:
 			recycle_on_measure_due(t->owner);

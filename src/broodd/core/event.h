@@ -301,6 +301,7 @@ struct event {
 			/* How long its processes have run, and have waited for a CPU, in all. */
 			uint64_t run_us, wait_us;
 			bool is_active; /* a thread is runnable or waiting for the disk right now */
+			pid_t eldest_child; /* of those that a prefork server has started, or 0 */
 		} sampled;
 		struct {
 			bool has_handler; /* the program handles its stop signal */

@@ -320,6 +320,8 @@ static const struct member worker_rows[] = {
     SAVED("idle_us", startup.idle_us),
     SAVED("probe_error", startup.probe_error),
     SAVED("erring_us", startup.erring_us),
+    SAVED("eldest_child", startup.eldest_child),
+    SAVED("turnovers", startup.turnovers),
     SAVED("probe_failures", serving.probe_failures),
     REBUILT(serving.is_attached),
     SAVED("queue", serving.queue_len),

@@ -11,6 +11,7 @@
 
 #include "broodd/core/actionlist.h"
 #include "broodd/core/appkind.h"
+#include "broodd/core/badstart.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/evidence.h"
@@ -177,6 +178,7 @@ ready_await(struct worker *w)
 		return;
 	}
 	w->startup.covered = pair_covers(w);
+	badstart_watch(w);
 	if (testplan_probe(w) != PROBE_NONE)
 		worker_probe(w, testplan_probe(w));
 	else if (testplan_tests_at_start(w))

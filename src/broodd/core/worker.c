@@ -56,6 +56,8 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 	act->transition.from = (int)w->state;
 	act->transition.to = (int)to;
 	text_set(act->text, reason);
+	if (w->state == WORKER_STARTING)
+		timer_drop(&c->timers, &w->life);
 	w->state = to;
 	w->since_us = c->now_us;
 	text_set(w->reason, reason);
@@ -429,6 +431,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		stall_on_busy(w);
 		break;
 	case EVENT_SAMPLED:
+		badstart_on_child(w, ev->sampled.eldest_child);
 		ready_on_sampled(w, ev);
 		break;
 	case EVENT_OOM_KILLS:

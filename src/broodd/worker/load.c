@@ -10,11 +10,13 @@
 
 #include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/prefork.h"
 #include "broodd/worker/process.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
 #define PROCESSES_MAX 256
+#define WRAPPERS_MAX  4 /* a server is among the first processes of its worker */
 #define THREADS_MAX   256 /* of one process; this bounds the time that a sample takes */
 
 /* Returns the processor time in microseconds that the process has used since the last call. */
@@ -90,5 +92,8 @@ load_sample(struct loop *l, const struct action *a)
 	sample_process(a->pid, &ev);
 	for (int i = 0; i < len && i < PROCESSES_MAX; i++)
 		sample_process(pids[i], &ev);
+	ev.sampled.eldest_child = prefork_find_eldest(a->pid);
+	for (int i = 0; i < len && i < WRAPPERS_MAX && ev.sampled.eldest_child == 0; i++)
+		ev.sampled.eldest_child = prefork_find_eldest(pids[i]);
 	loop_step(l, &ev);
 }

@@ -31,6 +31,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/orphans.h \
 	src/broodd/worker/ports.c \
 	src/broodd/worker/ports.h \
+	src/broodd/worker/prefork.c \
+	src/broodd/worker/prefork.h \
 	src/broodd/worker/process.c \
 	src/broodd/worker/process.h \
 	src/broodd/worker/processes.h \
