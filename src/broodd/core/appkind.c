@@ -23,13 +23,21 @@
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
+/* Returns the index of the address, or at->len. */
+static unsigned
+find_address(const struct addresses *at, const char *address)
+{
+	unsigned i = 0;
+
+	while (i < at->len && strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
+		i++;
+	return i;
+}
+
 bool
 addresses_contain(const struct addresses *at, const char *address)
 {
-	for (unsigned i = 0; i < at->len; i++)
-		if (strncmp(at->text[i], address, sizeof(at->text[i]) - 1) == 0)
-			return true;
-	return false;
+	return find_address(at, address) < at->len;
 }
 
 static void
@@ -136,12 +144,10 @@ appkind_settle(struct worker *w)
 static void
 remove_address(struct addresses *at, const char *address)
 {
-	for (unsigned i = 0; i < at->len; i++) {
-		if (strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
-			continue;
+	unsigned i = find_address(at, address);
+
+	if (i < at->len)
 		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
-		return;
-	}
 }
 
 /* A worker that is starting has not replaced the addresses of its slot yet. */
@@ -207,6 +213,12 @@ appkind_is_job(const struct app *a, const struct generation *g)
 {
 	return schedule_is_set(g) ||
 	       (a->kind != KIND_SHARES && a->kind != KIND_BINDS && g->conf->listen_len == 0);
+}
+
+bool
+appkind_is_known_job(const struct app *a, const struct generation *g)
+{
+	return schedule_is_set(g) || g->conf->listen_none || a->kind == KIND_JOB;
 }
 
 unsigned

@@ -37,6 +37,8 @@ bool appkind_ignores_offer(const struct worker *w);
 bool appkind_needs_vacancy(const struct app *a, const struct generation *g);
 /* Returns true if nothing has shown that the program of generation g serves a port. */
 bool appkind_is_job(const struct app *a, const struct generation *g);
+/* Returns true if the configuration says, or a worker has shown, that it serves none. */
+bool appkind_is_known_job(const struct app *a, const struct generation *g);
 /* Returns how many workers g asks for, given the kind of the app. */
 unsigned appkind_workers(const struct app *a, const struct generation *g);
 

@@ -420,7 +420,7 @@ settle(struct worker *w, uint64_t window_us, uint64_t busy_us, bool is_active)
 	struct core *c = w->app->core;
 	struct generation *g = w->generation;
 	uint64_t timeout_ms = g->conf->ready_timeout_ms, quiet_us = testplan_quiet_ms(w) * 1000;
-	bool is_job = g->conf->listen_none || w->app->kind == KIND_JOB;
+	bool is_job = appkind_is_known_job(w->app, g);
 	uint64_t most_ms = is_job ? CORE_JOB_LOADING_MS : CORE_LOADING_MAX_MS;
 	uint64_t cap_ms = timeout_ms < most_ms ? timeout_ms : most_ms;
 	bool is_quiet = !is_active && busy_us * QUIET_PART <= window_us;

@@ -3,6 +3,7 @@
  */
 #include "broodd/core/testplan.h"
 
+#include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/evidence.h"
 #include "broodd/core/requirement.h"
@@ -169,8 +170,7 @@ testplan_quiet_ms(const struct worker *w)
 		return w->shown.listens || w->shown.takes || w->startup.owed != 0
 		           ? long_ms
 		           : CORE_ALIVE_READY_MS;
-	if (must_be_seen(w) ||
-	    (may_listen && !conf->listen_none && w->app->kind != KIND_JOB && !schedule_is_set(g)))
+	if (must_be_seen(w) || (may_listen && !appkind_is_known_job(w->app, g)))
 		return long_ms;
 	return CORE_ALIVE_READY_MS;
 }
