@@ -50,10 +50,16 @@ EXTRA_DIST += \
 	contrib/recipes/go-http/main.go \
 	contrib/recipes/gunicorn/app.py \
 	contrib/recipes/gunicorn/brood.conf \
+	contrib/recipes/h3/app.mjs \
+	contrib/recipes/h3/brood.conf \
+	contrib/recipes/h3/package-lock.json \
+	contrib/recipes/h3/package.json \
 	contrib/recipes/hypercorn/app.py \
 	contrib/recipes/hypercorn/brood.conf \
 	contrib/recipes/java/Server.java \
 	contrib/recipes/java/brood.conf \
+	contrib/recipes/metrics-port/app.js \
+	contrib/recipes/metrics-port/brood.conf \
 	contrib/recipes/php/brood.conf \
 	contrib/recipes/php/index.php \
 	contrib/recipes/php/nginx.conf \
@@ -91,6 +97,7 @@ EXTRA_DIST += \
 	contrib/recipes/unicorn/config.ru \
 	contrib/recipes/uwsgi/app.py \
 	contrib/recipes/uwsgi/brood.conf \
+	contrib/recipes/uvicorn-workers/brood.conf \
 	contrib/recipes/uvicorn/app.py \
 	contrib/recipes/uvicorn/brood.conf
 

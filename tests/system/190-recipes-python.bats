@@ -36,6 +36,13 @@ setup() {
 	server_life uvicorn 2 5
 }
 
+@test "uvicorn --workers: is reloaded, and no request fails" {
+	need uvicorn
+	server_start uvicorn-workers 2
+	server_reloads 5
+	server_stops
+}
+
 @test "hypercorn: serves, is reloaded and killed, and no request fails" {
 	need hypercorn
 	server_life hypercorn 2 5

@@ -106,6 +106,7 @@ long_plain_system_tests = \
 	tests/system/191-recipes-ruby.bats \
 	tests/system/112-recipe-go.bats \
 	tests/system/201-recipe-fastify.bats \
+	tests/system/204-recipes-ports.bats \
 	tests/system/151-exercise.bats \
 	tests/system/230-hosts.bats \
 	tests/system/192-recipe-php.bats \
