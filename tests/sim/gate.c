@@ -166,6 +166,9 @@ judge_previous(struct sim *s, const struct app *a)
 	const struct launch *before = s->current[i];
 
 	s->current[i] = now;
+	/* A scheduled release serves at once, so it can come and go within one step. */
+	if (a->previous && a->previous->conf->schedule.text && a->previous->unproven)
+		return;
 	if (before && before != now && before->ready_at != 0 && a->previous &&
 	    a->previous->launch != before && a->wanted == APP_RUN && !s->answered_now &&
 	    !s->began_now[i] && s->core->shutdown == SHUTDOWN_NONE && s->event != EVENT_CONFIGURE)
