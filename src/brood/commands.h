@@ -5,6 +5,9 @@
 #ifndef BROOD_CLI_COMMANDS_H
 #define BROOD_CLI_COMMANDS_H
 
+#include <jansson.h>
+#include <stdbool.h>
+
 struct cli;
 struct target;
 
@@ -40,6 +43,9 @@ int cmd_describe(const struct cli *cli, struct target *t);
 /* deploy.c */
 int cmd_apply(const struct cli *cli, struct target *t);
 int cmd_deploy(const struct cli *cli, struct target *t);
+/* Deploys the apps from target_list_names() in one request. Returns false, and does nothing, unless one running
+ * master has them all. */
+bool deploy_together(const struct cli *cli, const json_t *names, int *ret_code);
 
 /* change.c: the master is told to do something. */
 int cmd_reload(const struct cli *cli, struct target *t);

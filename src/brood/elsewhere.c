@@ -37,7 +37,7 @@ elsewhere_answer(const char *word)
 	    {"startOrReload", start_or_reload},
 	    {"startOrRestart", start_or_reload},
 	    {"startOrGracefulReload", start_or_reload},
-	    {"gracefulReload", "`brood reload APP` replaces the workers one by one"},
+	    {"gracefulReload", "`brood reload APP` replaces the workers without downtime"},
 	    {"id", "`brood ls` lists the apps; they have names, not numeric IDs"},
 	    /* supervisorctl */
 	    {"avail", "`brood ls` lists all apps"},

@@ -69,6 +69,8 @@ run_for_apps(const struct cli *cli)
 		return cli_fail_done(cli, &f);
 	if (cli->verb->run == cmd_stop && len > 1)
 		stopall_begin_named(cli, names);
+	if (cli->verb->run == cmd_deploy && len > 1 && deploy_together(cli, names, &code))
+		len = 0;
 	for (size_t i = 0; i < len && (i == 0 || !interrupt_pending()); i += step) {
 		if (!everywhere_run(cli, text_of(json_array_get(names, i), "name"), &r))
 			r = run_handler(cli, names, i, step);

@@ -43,6 +43,7 @@ struct target {
 	int slot; /* or TARGET_ALL_SLOTS */
 	bool is_renamed; /* the user typed a name that the app had in an earlier version */
 	struct words words; /* arguments of run, start and deploy: a command if name is NULL */
+	const json_t *together; /* deploy: the names of all the apps that go in one request */
 	struct target *next; /* for the verbs that take several apps at once */
 	struct words strings;
 };

@@ -387,8 +387,8 @@ configure_all(struct loop *l, request_id request, struct err *e)
 
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	if (l->options.only && conf_find_app(l->conf, l->options.only))
-		changes_select(&changes, l->core, l->options.only);
+	if (l->options.only && changes_name(&changes, l->options.only))
+		changes_select(&changes, l->core);
 	r = configure_apps(l, l->conf, &changes, &plain_rollout, request, e);
 	changes_done(&changes);
 	return r;
@@ -687,6 +687,23 @@ read_for_plan(struct loop *l, const char *app, const struct rollout_wish *wish, 
 	return r < 0 ? r : read_file(l, NULL, wish->edit, ret, e);
 }
 
+/* Limits the plan to app (or NULL) and apps (an array of names, or NULL). */
+static int
+select_apps(
+    const struct loop *l, const char *app, const json_t *apps, struct changes *c, struct err *e)
+{
+	if (app)
+		(void)changes_name(c, app);
+	for (size_t i = 0; i < json_array_size(apps); i++) {
+		const char *name = json_string_value(json_array_get(apps, i));
+
+		if (!changes_name(c, name))
+			return err_set(e, -EINVAL, "%s has no [app:%s]", c->conf->path, name);
+	}
+	changes_select(c, l->core);
+	return 0;
+}
+
 int
 configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish, bool check,
     struct changes *ret, struct err *e)
@@ -705,11 +722,11 @@ configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish,
 	if (r < 0)
 		return err_set(e, r, "out of memory");
 	add_moved_links(l, ret);
-	if (is_about_one(app, wish))
-		changes_select(ret, l->core, app);
+	if (wish->apps || is_about_one(app, wish))
+		r = select_apps(l, app, wish->apps, ret, e);
 	else
 		changes_widen(ret, l->core, wish->plan, app);
-	if (check && (r = check_changed(ret, e)) < 0)
+	if (r < 0 || (check && (r = check_changed(ret, e)) < 0))
 		changes_done(ret);
 	return r;
 }

@@ -113,6 +113,22 @@ started() {
 	run ! brood env db.0
 }
 
+@test "the apps that are named deploy as a whole, and the others are kept" {
+	{ app web; app db; app jobs 'handover = after'; } > brood.conf
+	release 1
+	brood deploy
+	release 2
+	echo 'exit 1' > current/jobs
+	run -1 brood deploy web jobs
+	[ "$(started 2)" = web ]
+	retry_until 20 runs 1 web db jobs
+	release 3
+	brood deploy jobs web
+	[ "$(started 3)" = "web jobs" ]
+	runs 3 web jobs
+	runs 1 db
+}
+
 @test "redeploy = no keeps an app unless it is named or has changed" {
 	local pids
 

@@ -381,6 +381,8 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 	ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
 	if (cli->dry_run)
 		(void)json_object_set_new(ch->params, "dry_run", json_true());
+	if (t->together)
+		(void)json_object_set_new(ch->params, "apps", json_deep_copy(t->together));
 	if (cli->canary > 0)
 		(void)json_object_set_new(
 		    ch->params, "canary", json_integer((json_int_t)cli->canary));
@@ -484,7 +486,7 @@ deploy_to_master(const struct cli *cli, struct target *t, const char *app, const
 {
 	const json_t *hello = client_hello(t->instance.client);
 	struct change ch = {.method = "deploy",
-	    .app = app,
+	    .app = t->together ? NULL : app,
 	    .waits = !cli->dry_run,
 	    .summary = !cli->dry_run,
 	    .hides_plan = !cli->dry_run && json_is_true(json_object_get(hello, "adhoc"))};

@@ -263,3 +263,57 @@ cmd_deploy(const struct cli *cli, struct target *t)
 		return deploy_named(cli, t);
 	return deploy_file(cli, t);
 }
+
+/* --- several apps --------------------------------------------------------------------------- */
+
+/* Returns true if a master that can deploy several apps at once runs the target's project. */
+static bool
+has_deploying_master(const struct cli *cli, struct target *t)
+{
+	struct failure ignored = {0};
+	bool runs = t->is_here ? project_find_master(cli, t, &ignored) > 0
+	                       : t->kind == RESOLVED_APP && t->instance.client;
+
+	failure_done(&ignored);
+	return runs && json_is_true(json_object_get(client_hello(t->instance.client), "deploys"));
+}
+
+static bool
+is_in_project_of(const struct cli *cli, const json_t *named, const struct target *first)
+{
+	struct failure ignored = {0};
+	struct target t;
+	bool is_in = target_resolve(cli, named, &t, &ignored) == 0 && t.name;
+
+	if (is_in && !(t.is_here && first->is_here))
+		is_in = t.kind == RESOLVED_APP && t.instance.client &&
+		        strcmp(t.instance.name, first->instance.name) == 0;
+	target_done(&t);
+	failure_done(&ignored);
+	return is_in;
+}
+
+bool
+deploy_together(const struct cli *cli, const json_t *names, int *ret_code)
+{
+	json_t *apps = json_array();
+	struct failure ignored = {0};
+	struct target first;
+	bool is_one = target_resolve(cli, json_array_get(names, 0), &first, &ignored) == 0 &&
+	              apps && first.name && !cli_changes_app(cli) &&
+	              has_deploying_master(cli, &first);
+
+	for (size_t i = 0; is_one && i < json_array_size(names); i++) {
+		const json_t *named = json_array_get(names, i);
+
+		is_one = is_in_project_of(cli, named, &first) &&
+		         json_array_append(apps, json_object_get(named, "name")) == 0;
+	}
+	first.together = apps;
+	if (is_one)
+		*ret_code = cmd_deploy(cli, &first);
+	target_done(&first);
+	failure_done(&ignored);
+	json_decref(apps);
+	return is_one;
+}

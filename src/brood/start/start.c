@@ -712,7 +712,7 @@ explain_instance(const struct cli *cli, const char *name)
 	cli_fail(cli, CLI_FAILED, "%s is already running", name);
 	cli_hint(cli,
 	    "`brood status -i %s` shows its apps, `brood restart -i %s` stops and starts them, "
-	    "`brood reload -i %s` replaces their workers one by one",
+	    "`brood reload -i %s` replaces their workers without downtime",
 	    name, name, name);
 	cli_hint(cli, "`brood start -i %s APP` starts one that was stopped", name);
 	return CLI_FAILED;

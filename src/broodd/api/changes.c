@@ -175,17 +175,25 @@ mark_dependencies(struct changes *c)
 	return any;
 }
 
-void
-changes_select(struct changes *c, const struct core *core, const char *app)
+bool
+changes_name(struct changes *c, const char *app)
 {
-	for (size_t i = 0; i < c->conf->apps_len; i++)
-		c->items[i].starts = strcmp(c->items[i].app, app) == 0;
+	for (size_t i = 0; i < c->conf->apps_len; i++) {
+		if (strcmp(c->items[i].app, app) == 0) {
+			c->items[i].is_named = c->items[i].starts = true;
+			return true;
+		}
+	}
+	return false;
+}
+
+void
+changes_select(struct changes *c, const struct core *core)
+{
 	while (mark_dependencies(c))
 		;
 	for (struct app_change *item = c->items; item < c->items + c->len; item++) {
-		bool is_named = item->starts && strcmp(item->app, app) == 0;
-
-		if (is_named || (item->starts && !is_running(core_find_app(core, item->app)))) {
+		if (item->is_named || (item->starts && !is_running(core_find_app(core, item->app)))) {
 			plan_start(item, core);
 			plan_reload(item);
 		} else {

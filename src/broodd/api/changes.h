@@ -32,6 +32,7 @@ enum plan_kind {
 struct app_change {
 	const char *app; /* belongs to the core or to the configuration */
 	enum change_kind kind;
+	bool is_named; /* by changes_name() */
 	bool starts; /* even if it is stopped */
 	struct str why; /* "command, env"; empty if there is nothing to say */
 };
@@ -51,8 +52,10 @@ void changes_done(struct changes *c);
 void changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, const char *named);
 /* Turns what concerns other apps than this one into CHANGE_KEEP. */
 void changes_restrict(struct changes *c, const char *app);
-/* Turns the plan of `apply` into a deploy of one app, which also starts the apps that it comes after. */
-void changes_select(struct changes *c, const struct core *core, const char *app);
+/* Marks an app for changes_select(). Returns false if the configuration does not have it. */
+bool changes_name(struct changes *c, const char *app);
+/* Turns the plan of `apply` into a deploy of the marked apps, which also starts the apps that they come after. */
+void changes_select(struct changes *c, const struct core *core);
 /* Returns the kind of change for that app; CHANGE_KEEP if nothing is known of it. */
 enum change_kind changes_find(const struct changes *c, const char *app);
 /* An array of {app, action, why}: see brood-protocol(7). A new reference, or NULL. */

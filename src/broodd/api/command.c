@@ -14,6 +14,7 @@
 #include "lib/util/build.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "lib/util/units.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/json.h"
 #include "broodd/api/params.h"
@@ -245,11 +246,29 @@ plan_apply(struct call *call)
 		call->plan->outcome = CTL_APPLY;
 }
 
+static bool
+take_deployed_apps(struct call *call)
+{
+	const json_t *apps = call_param(call, "apps");
+	bool is_valid = json_array_size(apps) > 0 && call->plan->app[0] == '\0';
+
+	for (size_t i = 0; is_valid && i < json_array_size(apps); i++) {
+		const char *name = json_string_value(json_array_get(apps, i));
+
+		is_valid = name && name_is_valid(name);
+	}
+	if (apps && !is_valid)
+		return call_refuse(
+		    call, RPC_INVALID_PARAMS, "apps: must be a list of apps, in place of app");
+	call->plan->wish.apps = apps;
+	return true;
+}
+
 static void
 plan_deploy(struct call *call)
 {
 	plan_reload(call);
-	if (call->plan->outcome == CTL_RELOAD &&
+	if (call->plan->outcome == CTL_RELOAD && take_deployed_apps(call) &&
 	    call_take_bool(call, "dry_run", false, &call->plan->dry_run)) {
 		call->plan->outcome = CTL_APPLY;
 		call->plan->wish.plan = PLAN_DEPLOY;
@@ -612,7 +631,7 @@ static const struct row table[] = {
     {{"apply", OPERATOR, "wait?, dry_run?, file?, directory?",
          "reread the configuration and apply only the changes"},
         plan_apply},
-    {{"deploy", OPERATOR, "app?, wait?, dry_run?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
+    {{"deploy", OPERATOR, "app?, apps?, wait?, dry_run?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
          "reread the configuration, replace the workers and start stopped apps"},
         plan_deploy},
     {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},

@@ -139,6 +139,7 @@ struct rollout_wish {
 	bool restart; /* no rollout: stop all workers first */
 	bool start; /* no rollout: start the app unless it is up */
 	enum plan_kind plan; /* CTL_APPLY */
+	const json_t *apps; /* CTL_APPLY: the names to deploy, inside the request; or NULL */
 	unsigned canary; /* so many slots go first; 0 = no such thing */
 	uint64_t hold_ms; /* and have to serve for so long */
 	const struct conf_edit *edit; /* changes to an app that has no file; may be NULL */
