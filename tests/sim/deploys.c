@@ -105,7 +105,8 @@ count_workers(const struct app *a, const struct launch *l, bool others)
 	unsigned n = 0;
 
 	for (unsigned i = 0; i < a->target_len; i++)
-		n += a->slots[i]->current && (a->slots[i]->current->generation->launch == l) != others;
+		n += a->slots[i]->current &&
+		     (a->slots[i]->current->generation->launch == l) != others;
 	return n;
 }
 

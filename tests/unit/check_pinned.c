@@ -101,7 +101,8 @@ assert_pinned(const char *text, const char *before, const char *after)
 {
 	char want[256], *got = pinned_text(&pinned, strdup(text));
 
-	(void)snprintf(want, sizeof(want), "%s%s%s", before, after ? in_dir("r1") : "", after ? after : "");
+	(void)snprintf(
+	    want, sizeof(want), "%s%s%s", before, after ? in_dir("r1") : "", after ? after : "");
 	ck_assert_str_eq(got, want);
 	free(got);
 }

@@ -36,7 +36,8 @@ stopall_begin_instances(const struct cli *cli, const struct instance_list *l)
 			continue;
 		apps = json_array();
 		for (size_t i = 0; i < json_array_size(all); i++)
-			(void)json_array_append(apps, json_object_get(json_array_get(all, i), "name"));
+			(void)json_array_append(
+			    apps, json_object_get(json_array_get(all, i), "name"));
 		send_stop(cli, in, apps);
 	}
 }

@@ -160,8 +160,8 @@ deploy_file(const struct cli *cli, struct target *t)
 static int
 plan_start(const struct cli *cli, const char *name)
 {
-	json_t *result = json_pack("{s:[{s:o, s:s, s:s}]}", "plan", "app", json_shown(name), "action",
-	    "start", "why", "not running");
+	json_t *result = json_pack("{s:[{s:o, s:s, s:s}]}", "plan", "app", json_shown(name),
+	    "action", "start", "why", "not running");
 
 	apply_print_plan(cli, json_object_get(result, "plan"));
 	if (cli->json)
@@ -252,9 +252,9 @@ cmd_deploy(const struct cli *cli, struct target *t)
 	if (cli->hold_ms > 0 && cli->canary == 0)
 		return cli_fail(cli, CLI_USAGE, "--hold requires --canary N");
 	if (!t->name && t->words.len > 0 && !cli->config)
-		return cli->dry_run
-		           ? cli_fail(cli, CLI_USAGE, "--dry-run takes a file or apps, not a command")
-		           : start_or_deploy_command(cli, t);
+		return cli->dry_run ? cli_fail(cli, CLI_USAGE,
+		                          "--dry-run takes a file or apps, not a command")
+		                    : start_or_deploy_command(cli, t);
 	if ((t->words.len > 0 && (cli->dashes || cli->config)) || cli->watch ||
 	    cli_describes_program(cli))
 		return cli_fail(

@@ -193,7 +193,8 @@ changes_select(struct changes *c, const struct core *core)
 	while (mark_dependencies(c))
 		;
 	for (struct app_change *item = c->items; item < c->items + c->len; item++) {
-		if (item->is_named || (item->starts && !is_running(core_find_app(core, item->app)))) {
+		if (item->is_named ||
+		    (item->starts && !is_running(core_find_app(core, item->app)))) {
 			plan_start(item, core);
 			plan_reload(item);
 		} else {

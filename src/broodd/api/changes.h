@@ -49,7 +49,8 @@ struct changes {
 int changes_make(const struct core *core, struct conf *conf, struct changes *ret);
 void changes_done(struct changes *c);
 /* Turns the plan of `apply` into one of that kind. named: an app that is never kept, or NULL. */
-void changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, const char *named);
+void changes_widen(
+    struct changes *c, const struct core *core, enum plan_kind kind, const char *named);
 /* Turns what concerns other apps than this one into CHANGE_KEEP. */
 void changes_restrict(struct changes *c, const char *app);
 /* Marks an app for changes_select(). Returns false if the configuration does not have it. */

@@ -59,8 +59,8 @@ app_to_json(const struct app *a)
 		}
 	}
 	if (other) {
-		str_addf(&text, "could not be taken back: %u of %u workers run ", others,
-		    a->target_len);
+		str_addf(
+		    &text, "could not be taken back: %u of %u workers run ", others, a->target_len);
 		add_release(&text, other);
 	} else {
 		str_addf(&text, "%s ", describe(a));

@@ -161,7 +161,8 @@ fail_interrupted(struct core *c)
 
 	for (struct app *a = c->apps; a; a = a->next) {
 		for (struct op *op = a->ops; op; op = op->next) {
-			const char *why = op->step.stage != STAGE_NONE ? find_interruption(c, op) : NULL;
+			const char *why =
+			    op->step.stage != STAGE_NONE ? find_interruption(c, op) : NULL;
 
 			if (!why || (op == step_of(a) && is_going_back(a)))
 				continue;

@@ -137,7 +137,8 @@ step_is_working(const struct app *a)
 	const struct generation *g = target_of(a);
 
 	for (unsigned i = 0; a->ops->step.must_end && i < a->target_len; i++) {
-		const struct worker *w = a->slots[i]->next ? a->slots[i]->next : a->slots[i]->current;
+		const struct worker *w =
+		    a->slots[i]->next ? a->slots[i]->next : a->slots[i]->current;
 
 		if (w && w->generation == g && !w->shown.announced && appkind_is_job(a, g))
 			return true;

@@ -12,7 +12,7 @@
 struct op *step_of(const struct app *a);
 
 /* Loops over the apps `a` that have such a step. */
-#define FOREACH_PLANNED(c, a) \
+#define FOREACH_PLANNED(c, a)                           \
 	for (struct app *a = (c)->apps; a; a = a->next) \
 		if (step_of(a))
 

@@ -119,7 +119,8 @@ bool
 order_is_needed(const struct app *a)
 {
 	for (const struct app *b = a->core->apps; b; b = b->next)
-		if (b != a && order_names(b->generation, a) && (b->wanted == APP_RUN || app_lives(b)))
+		if (b != a && order_names(b->generation, a) &&
+		    (b->wanted == APP_RUN || app_lives(b)))
 			return true;
 	return false;
 }

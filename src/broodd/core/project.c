@@ -237,8 +237,9 @@ refuses_rollback(const struct core *c, char text[ACTION_TEXT_MAX])
 		return true;
 	}
 	if (c->deploy.last_removal == c->deploy.last_done && c->deploy.last_done != 0)
-		text_set(text, "cannot roll back: the last deploy removed an app; deploy the earlier "
-		               "release instead, or run `brood rollback APP`");
+		text_set(text,
+		    "cannot roll back: the last deploy removed an app; deploy the earlier "
+		    "release instead, or run `brood rollback APP`");
 	else if (!any)
 		text_set(text, "nothing to roll back to: the last deploy replaced no app");
 	else
@@ -324,7 +325,8 @@ project_operate(struct core *c, const struct event *ev)
 		return 0;
 	}
 	for (struct app *a = c->apps; a; a = a->next) {
-		int rc = a->wanted != APP_GO && is_meant(ev, a) ? opqueue_add(a, kind, &args, r) : 0;
+		int rc =
+		    a->wanted != APP_GO && is_meant(ev, a) ? opqueue_add(a, kind, &args, r) : 0;
 
 		if (rc != 0)
 			fail_request(c, r, rc);

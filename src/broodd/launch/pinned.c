@@ -308,7 +308,10 @@ pinned_save(const struct pinned *p)
 	for (const struct pinned_file *f = p->files; f < p->files + p->len; f++)
 		(void)json_array_append_new(
 		    list, json_pack("[o, o, i, I, I, I, I, I]", fields_text(f->real),
-		              fields_text(f->beside), f->word == NO_WORD ? -1 : f->word == IN_TEXT ? -2 : (int)f->word,
+		              fields_text(f->beside),
+		              f->word == NO_WORD   ? -1
+		              : f->word == IN_TEXT ? -2
+		                                   : (int)f->word,
 		              (json_int_t)f->dev, (json_int_t)f->ino, (json_int_t)f->size,
 		              (json_int_t)f->changed.tv_sec, (json_int_t)f->changed.tv_nsec));
 	return list;

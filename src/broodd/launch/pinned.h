@@ -25,8 +25,8 @@ struct pinned {
 /* Remembers program and directory (real paths; directory must live as long as p), each word of
  * argv that names a file, and each link to a directory inside those words or the app's variables, as seen
  * from directory. 0 or -ENOMEM; pinned_done() in both cases. */
-int pinned_init(struct pinned *p, const struct conf_app *app, char *const argv[], const char *program,
-    const char *directory);
+int pinned_init(struct pinned *p, const struct conf_app *app, char *const argv[],
+    const char *program, const char *directory);
 void pinned_done(struct pinned *p);
 
 /* Returns true if all paths still lead to the same files (device, inode, size, time of change) as
