@@ -475,6 +475,9 @@ on_transition(struct sim *s, const struct action *a)
 
 	if (app >= 0)
 		judge_order(s, a, app);
+	/* A deploy stops an app that it has started, without a rollout to fail. */
+	if (app >= 0 && strcmp(a->text, "the deploy failed") == 0)
+		s->fewer_now[app] = true;
 
 	if (a->transition.of_worker)
 		s->cov->worker[a->transition.from][a->transition.to]++;

@@ -117,6 +117,9 @@ judge_success(struct sim *s, const struct app *a, int app)
 
 	if (s->deploy.removes[app] && a && a->wanted != APP_GO)
 		wrong(s, "a deploy has succeeded, and an app that it was to remove is still there");
+	if (to && a && a->rollout.to && a->rollout.to->launch == to && !to->conf.schedule.text &&
+	    a->rollout.state == ROLLOUT_FORWARD && a->rollout.proved != PROVED_ALL)
+		wrong(s, "a deploy has committed before one of its rollouts was complete");
 	if (!to || (a && (a->ops || to->conf.schedule.text)))
 		return;
 	if (!a || a->generation->launch != to || count_workers(a, to, true) > 0)
