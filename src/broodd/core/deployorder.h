@@ -12,9 +12,11 @@
 struct op *step_of(const struct app *a);
 
 /* Loops over the apps `a` that have such a step. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a new variable */
 #define FOREACH_PLANNED(c, a)                           \
 	for (struct app *a = (c)->apps; a; a = a->next) \
 		if (step_of(a))
+/* NOLINTEND(bugprone-macro-parentheses) */
 
 /* Gives each step of the running deploy its role. Call this once, before any step begins. */
 void step_assign_roles(struct core *c);

@@ -97,11 +97,12 @@ add_app(struct core *c, const struct core_target *t)
 static void
 drop_app(struct core *c, struct app *a)
 {
-	struct app **at = &c->apps;
-
-	while (*at != a)
-		at = &(*at)->next;
-	*at = a->next;
+	for (struct app **at = &c->apps; *at; at = &(*at)->next) {
+		if (*at == a) {
+			*at = a->next;
+			break;
+		}
+	}
 	app_free(a);
 }
 
