@@ -111,6 +111,12 @@ appkind_drop_offer(struct worker *w, const char *reason)
 		slot_start(s, reason);
 }
 
+bool
+worker_has_lost_offer(const struct worker *w)
+{
+	return w->cause == CAUSE_REQUEST && w->ready_us == 0;
+}
+
 void
 appkind_advance(struct app *a)
 {

@@ -638,6 +638,8 @@ const struct worker *app_find_number(const struct app *a, unsigned n);
  * status 0, and `restart` wants no other. The slot counts as healthy, like one that serves. */
 bool slot_is_done(const struct slot *s);
 unsigned app_count_done(const struct app *a); /* wanted slots that are done */
+/* Returns true if the worker was stopped while starting, to start again without the offered socket. */
+bool worker_has_lost_offer(const struct worker *w);
 /* Returns true if the app is a job whose workers have all ended, with or without success. */
 bool app_has_ended(const struct app *a);
 /* Returns true if the app runs at the times of the key `schedule` only; g may be NULL. */

@@ -56,12 +56,6 @@ is_start(const struct op *op)
 	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
 }
 
-static bool
-has_served(const struct generation *g)
-{
-	return g && (!g->unproven || schedule_is_set(g));
-}
-
 /* Stops an app that the deploy has started. One that has never run counts as failed and not as stopped, so that
  * `apply` tries it again. */
 static void
@@ -365,7 +359,7 @@ begin(struct core *c, unsigned number)
 		if (op->kind == OP_RELOAD && op->step.starts && a->wanted != APP_RUN)
 			op->kind = OP_START;
 		op->step.was_running = a->wanted == APP_RUN;
-		op->step.had_served = has_served(a->generation);
+		op->step.had_served = generation_has_served(a->generation);
 		generation_assign(c, &op->step.from, a->generation);
 		app_touch(a);
 	}

@@ -60,13 +60,19 @@ generation_assign(struct core *c, struct generation **at, struct generation *g)
 	generation_unref(c, old);
 }
 
+bool
+generation_has_served(const struct generation *g)
+{
+	return g && (!g->unproven || schedule_is_set(g));
+}
+
 /* A generation is kept for rollbacks only if it has the same addresses. Otherwise its ports would stay open
  * with no worker on them. */
 void
 generation_make_current(struct app *a, struct generation *g)
 {
 	struct generation *old = a->generation;
-	bool has_served = old && old != g && (!old->unproven || schedule_is_set(old));
+	bool has_served = old != g && generation_has_served(old);
 	struct generation *back = has_served ? old : a->previous;
 
 	generation_ref(g);

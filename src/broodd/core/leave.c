@@ -383,8 +383,8 @@ leave_blocks(const struct slot *s)
 			continue;
 		if (!s->spare && appkind_needs_vacancy(s->app, s->generation))
 			return true;
-		if (w->cause == CAUSE_REQUEST && w->ready_us == 0)
-			return true; /* appkind_drop_offer(): it may hold its port or a lock */
+		if (worker_has_lost_offer(w))
+			return true; /* it may hold its port or a lock */
 		if (w->drain.leftovers_only && g->conf->listen_len == 0 &&
 		    !g->plan.asks_to_listen && !w->shown.listens && !w->shown.takes)
 			return true;

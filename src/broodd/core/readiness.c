@@ -232,8 +232,8 @@ ignore_report(struct worker *w, enum ready_by by)
 	/* Every server calls listen(); that says nothing about a mismatch with the ready key. */
 	if (by == READY_BY_LISTENING)
 		return;
-	if (w->cause == CAUSE_REQUEST && w->ready_us == 0)
-		return; /* appkind_drop_offer() */
+	if (worker_has_lost_offer(w))
+		return;
 	if (w->state == WORKER_STARTING && !w->slot->spare)
 		note_worker(w, NOTE_IGNORED, false,
 		    "reported ready (%s): ignored because ready = %s", ready_by_to_string(by),

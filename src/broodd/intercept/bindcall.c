@@ -743,8 +743,8 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	q.p = procs_find(l, word.worker);
 	if (!q.w || !q.p)
 		return;
-	/* offer_review() has stopped it. A gunicorn that went on to fork would lose the signal in its child. */
-	if (word.call.kind == TRAP_LISTEN && q.w->cause == CAUSE_REQUEST && q.w->ready_us == 0) {
+	/* If gunicorn forked now, its child would miss the stop signal. */
+	if (word.call.kind == TRAP_LISTEN && worker_has_lost_offer(q.w)) {
 		ret->word.error = ECANCELED;
 		return;
 	}
