@@ -719,6 +719,15 @@ cli_print_documents(void)
 }
 
 bool
+cli_has_setting(const struct cli *cli, const char *head)
+{
+	for (size_t i = 0; i < cli->set.len; i++)
+		if (word_begins(cli->set.items[i], head))
+			return true;
+	return false;
+}
+
+bool
 cli_describes_program(const struct cli *cli)
 {
 	return cli->workers || cli->listen.len || cli->app || cli->sandbox || cli->schedule ||

@@ -50,7 +50,7 @@ ask_broodd(const struct cli *cli, const struct target *t, const char *option)
 	else
 		v = json_pack("{s:b, s:i, s:o}", "ok", code == CLI_OK, "exit", code, "messages",
 		    lines_to_json(str_text(&text)));
-	/* The user asked for the text of the file, and gets an error as from the other verbs. */
+	/* The user asked for the text of the file, and gets the same error as from other commands. */
 	if (is_dump && code != CLI_OK && text.len > 0) {
 		text.data[text.len - 1] = '\0'; /* the last newline */
 		(void)json_object_set_new(v, "error",
@@ -80,9 +80,6 @@ ask_master(const struct cli *cli, const struct target *t, const char *method, st
 	    client_call(t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), f);
 	int r = result ? 0 : -1;
 
-	if (result && wants_secrets && !json_is_true(json_object_get(result, "secrets")))
-		r = failure_set(
-		    f, CLI_FAILED, "the master is too old for --secrets: run `brood upgrade`");
 	str_add(text, text_of(result, "text"));
 	json_decref(result);
 	return r;

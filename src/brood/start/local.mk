@@ -17,7 +17,6 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/start/pyapp.h \
 	src/brood/start/recipe.c \
 	src/brood/start/recipe.h \
-	src/brood/resolve.h \
 	src/brood/start/saved.c \
 	src/brood/start/saved.h \
 	src/brood/start/savedverb.c \

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "brood/cli.h"
+#include "brood/start/recipe.h"
 #include "brood/import/import.h"
 #include "brood/start/conffile.h"
 #include "lib/conf/conftext.h"
@@ -36,7 +37,7 @@ add_count(char *item, const char *file, struct str *out, struct failure *f)
 {
 	const char *name = strchr(item, '=') ? strsep(&item, "=") : "all";
 
-	if (!*item || item[strspn(item, "abcdefghijklmnopqrstuvwxyz0123456789*-+")])
+	if (!*item || !recipe_may_be_count(item))
 		return failure_set(f, CLI_USAGE, "\"%s\" is not a valid number of workers", item);
 	if (strcmp(name, "all") == 0)
 		conf_text_add_key(out, "workers", item);
@@ -81,15 +82,6 @@ add_path(const char *key, const char *cwd, const char *file, bool is_parent, str
 	return r;
 }
 
-static bool
-is_set(const struct cli *cli, const char *head)
-{
-	for (size_t i = 0; i < cli->set.len; i++)
-		if (word_begins(cli->set.items[i], head))
-			return true;
-	return false;
-}
-
 static int
 add_keys(
     const struct cli *cli, const char *file, const char *cwd, struct str *out, struct failure *f)
@@ -98,10 +90,10 @@ add_keys(
 
 	conf_text_add_section(out, "app", CONF_TEMPLATE_APP);
 	r = add_path(CONF_TEMPLATE_FILE, cwd, file, false, out, f);
-	if (r == 0 && !is_set(cli, "directory="))
+	if (r == 0 && !cli_has_setting(cli, "directory="))
 		r = add_path("directory", cwd, file, true, out, f);
 	/* Other users need no_new_privs to intercept bind(). */
-	if (geteuid() == 0 && !is_set(cli, "no_new_privs="))
+	if (geteuid() == 0 && !cli_has_setting(cli, "no_new_privs="))
 		conf_text_add_key(out, "no_new_privs", "no");
 	for (size_t i = 0; r == 0 && i < cli->env_files.len; i++)
 		r = add_path("dotenv", cwd, cli->env_files.items[i], false, out, f);

@@ -185,8 +185,7 @@ check_options(const struct recipe *r, struct failure *f)
 	if (strpbrk(r->directory, "\r\n") || ends_in_blank(r->directory))
 		return failure_set(f, CLI_USAGE,
 		    "the name of the current directory must not contain a line break or end in a space");
-	if (r->workers &&
-	    strspn(r->workers, "abcdefghijklmnopqrstuvwxyz0123456789*-+") != strlen(r->workers))
+	if (r->workers && !recipe_may_be_count(r->workers))
 		return failure_set(
 		    f, CLI_USAGE, "\"%s\" is not a valid number of workers", r->workers);
 	if (r->schedule && strpbrk(r->schedule, "\r\n"))
@@ -269,4 +268,10 @@ recipe_write(const char *run_dir, const char *instance, const char *text, struct
 	                      : savedfile_write(path.data, text, false, &e);
 	str_free(&path);
 	return r < 0 ? failure_set(f, r == -EACCES ? CLI_PERMISSION : CLI_SYSTEM, "%s", e.text) : 0;
+}
+
+bool
+recipe_may_be_count(const char *text)
+{
+	return text[strspn(text, "abcdefghijklmnopqrstuvwxyz0123456789*-+")] == '\0';
 }

@@ -37,6 +37,8 @@ struct recipe {
 /* Appends the INI text. 0, or -1 with f (a --set that is none, no memory). */
 int recipe_add(struct str *out, const struct recipe *r, struct failure *f);
 
+/* Returns true if text has only characters that the key `workers` can contain. */
+bool recipe_may_be_count(const char *text);
 /* "/opt/My Server.sh" -> "My-Server.sh": something that name_is_valid(), and does not begin with a dash. */
 void recipe_name_from_command(const char *command, char *buf, size_t size);
 

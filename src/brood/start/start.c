@@ -112,20 +112,11 @@ pick_names(struct program *p, const struct cli *cli)
 	return CLI_OK;
 }
 
-static bool
-has_setting(const struct cli *cli, const char *head)
-{
-	for (size_t i = 0; i < cli->set.len; i++)
-		if (word_begins(cli->set.items[i], head))
-			return true;
-	return false;
-}
-
 /* Returns true if the command may find another directory than that of the user, or files that are not there yet. */
 static bool
 changes_files(const struct cli *cli)
 {
-	return has_setting(cli, "directory=") || has_setting(cli, "release=") || cli->watch ||
+	return cli_has_setting(cli, "directory=") || cli_has_setting(cli, "release=") || cli->watch ||
 	       cli->schedule;
 }
 
@@ -647,7 +638,7 @@ deploy_program(const struct cli *cli, struct target *t, const struct program *p,
 		return cli_fail(cli, CLI_FAILED,
 		    "the instance %s runs other apps; give this one another name with -i NAME",
 		    p->instance);
-	if (!is_named && other && !has_setting(cli, "directory=") && !project_is_same(other, p->directory))
+	if (!is_named && other && !cli_has_setting(cli, "directory=") && !project_is_same(other, p->directory))
 		return cli_fail(cli, CLI_FAILED,
 		    "%s runs in %s; add -a %s to replace it, or -a NAME to run both", p->app, other,
 		    p->app);
