@@ -306,7 +306,7 @@ deploy_together(const struct cli *cli, const json_t *names, int *ret_code)
 	for (size_t i = 0; is_one && i < json_array_size(names); i++) {
 		const json_t *named = json_array_get(names, i);
 
-		is_one = is_in_project_of(cli, named, &first) &&
+		is_one = (i == 0 || is_in_project_of(cli, named, &first)) &&
 		         json_array_append(apps, json_object_get(named, "name")) == 0;
 	}
 	first.together = apps;

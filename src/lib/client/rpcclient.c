@@ -345,7 +345,7 @@ find_ignored_param(json_t *params, const char *list)
 {
 	/* Known since the first release, or only a matter of presentation. */
 	static const char safe[] = "app, slot, wait, update_env, workers, all, signal, data, path, "
-	                           "timeout_ms, lines, follow, brief, rows, color";
+	                           "timeout_ms, lines, follow, brief, rows, columns, color";
 	const char *name;
 	json_t *value;
 
