@@ -1,5 +1,5 @@
 /*
- * commands: the handlers of the verbs. Each gets the parsed command line and its target, prints,
+ * commands: the handlers of the commands. Each gets the parsed command line and its target, prints,
  * and returns the exit code (enum cli_exit, or that of a program it ran).
  */
 #ifndef BROOD_CLI_COMMANDS_H
@@ -14,6 +14,8 @@ struct target;
 /* start.c: programs are started. */
 int cmd_run(const struct cli *cli, struct target *t);
 int cmd_start(const struct cli *cli, struct target *t);
+
+/* configverb.c */
 int cmd_check(const struct cli *cli, struct target *t);
 int cmd_config(const struct cli *cli, struct target *t);
 

@@ -459,7 +459,7 @@ first_name(const struct cli *cli)
 	bool names_app = cli->verb->target == TARGET_APP || cli->verb->target == TARGET_SLOT ||
 	                 cli->verb->target == TARGET_APP_COMMAND;
 
-	/* `scale 4`: a lone number is no app. */
+	/* `scale 4`: a lone number is not an app name. */
 	if (cli->args_len < cli->verb->args_min || cli->args_len == 0 || !names_app)
 		return NULL;
 	return cli->verb->args_min == 1 && cli->verb->args_max == 2 &&

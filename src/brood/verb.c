@@ -75,14 +75,14 @@ static const struct verb verbs[] = {
         "Runs COMMAND as one or more workers until you press Ctrl-C. brood finds the port that "
         "the program opens; -l sets one. A program that can share its port gets one worker per "
         "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
-        "With -c, runs the apps in FILE. Without COMMAND, runs ./brood.conf or ./Procfile for "
+        "With -c, runs the apps in FILE. Without COMMAND, runs brood.conf or ./Procfile for "
         "development, or a demo server if there is neither. APP limits that to some of its apps. "
         "For a Procfile, -n web=3 sets the number of workers of one line.",
         cmd_run, NEED_PROJECT, TARGET_COMMAND, PROGRAM | WITH(PROCFILE), 0, ANY_NUMBER, false},
     {"start", NULL, "[APP... | [--] [COMMAND [ARG...]]]",
         "run a program in the background, or start a stopped app",
         "  brood start -- node app.js    start a program\n"
-        "  brood start [-c FILE]         start the apps in ./brood.conf or FILE\n"
+        "  brood start [-c FILE]         start the apps in brood.conf or FILE\n"
         "  brood start APP               start a stopped app again (`all`: every app)\n"
         "  brood start --all             start all enabled apps, as at boot\n\n"
         "Waits until the workers are ready, or reports why they failed.",
@@ -101,7 +101,7 @@ static const struct verb verbs[] = {
         "In a pipe, this is the same as `brood ls`.",
         cmd_top, NEED_NOTHING, TARGET_NONE, 0, 0, 0, false},
     {"deploy", NULL, "[FILE | APP... | -- COMMAND [ARG...]]", "make what is on disk serve",
-        "  brood deploy                  the apps in ./brood.conf\n"
+        "  brood deploy                  the apps in the nearest brood.conf\n"
         "  brood deploy APP              one app\n"
         "  brood deploy -- node app.js   a program that has no file\n\n"
         "Starts what is not running, applies the configuration and reloads the rest, so the same "
@@ -114,7 +114,7 @@ static const struct verb verbs[] = {
     {"apply", NULL, "[FILE]", "bring the running apps in line with a configuration file",
         "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
         "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
-        "instance named by -i, then ./brood.conf, then the system-wide file. If no master is "
+        "instance named by -i, then the nearest brood.conf, then the system-wide file. If no master is "
         "running it, one is started in the background.",
         cmd_apply, NEED_PROJECT, TARGET_FILE, WITH(CONFIG) | WITH(DRY_RUN) | WAITS, 0, 1, false},
     {"reload", NULL, "[APP...]", "replace the workers with zero downtime",
@@ -180,19 +180,19 @@ static const struct verb verbs[] = {
         "SIGNAL is a name, such as HUP, or a number.", cmd_signal, NEED_MASTER, TARGET_APP,
         WITH(TIMEOUT), 2, 2, false},
     {"logs", tail, "[APP[.SLOT]...]", "show an app's output",
-        "Without APP, shows the output of all apps. Older lines are read from the log files, "
+        "Without APP, shows the whole project, or all apps outside one. Older lines are read from the log files, "
         "which also works for an app that is no longer running.",
         cmd_logs, NEED_PROJECT, TARGET_SLOT,
         WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) | WITH(LEVEL) |
             WITH(GREP) | WITH(ERR) | WITH(OUT),
         0, ANY_NUMBER, false},
     {"events", NULL, "[APP...]", "show starts, crashes and reloads",
-        "Without APP, shows the events of all apps.", cmd_events, NEED_PROJECT, TARGET_APP,
+        "Without APP, covers the project, or all apps outside one.", cmd_events, NEED_PROJECT, TARGET_APP,
         WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL), 0, ANY_NUMBER, false},
     {"why", NULL, "[APP[.SLOT]]", "explain why a worker crashed or is not running",
         "Shows the state of the workers, the latest crash with the worker's last words (the "
         "end of its standard error), and what happens next. --verbose adds every recorded exit "
-        "and state change. Without APP, summarizes all apps.",
+        "and state change. Without APP, summarizes the project, or all apps outside one.",
         cmd_why, NEED_PROJECT, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
     {"stack", NULL, "APP[.SLOT]", "show where workers are right now",
         "Prints the stack of each worker without stopping it, the most suspicious thread first. "
@@ -225,7 +225,7 @@ static const struct verb verbs[] = {
         "`brood run` runs a project on a terminal. Ctrl-] detaches, and the worker keeps running.",
         cmd_attach, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 1, 1, false},
     {"check", NULL, "[FILE]", "check a configuration file for errors",
-        "FILE defaults to ./brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
+        "FILE defaults to the nearest brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
         TARGET_FILE, WITH(CONFIG), 0, 1, false},
     {"config", NULL, "[FILE | APP]", "print the effective configuration",
         "With FILE, prints that file as brood understands it, including all defaults. With "
@@ -262,7 +262,7 @@ static const struct verb verbs[] = {
         cmd_upgrade, NEED_MASTER, TARGET_NONE, WITH(TIMEOUT) | WITH(ALL), 0, 0, false},
     {"flush", NULL, "[APP...]", "clear an app's logs",
         "Empties the log file, deletes its rotated copies, and clears the lines that the master "
-        "keeps in memory. Without APP, clears the logs of all apps. A file that several apps "
+        "keeps in memory. Without APP, clears the logs of the project, or of all apps outside one. A file that several apps "
         "share is cleared only for all of them together.",
         cmd_flush, NEED_PROJECT, TARGET_APP, WITH(TIMEOUT), 0, ANY_NUMBER, false},
     {"reopen", NULL, "", "reopen the log files, after external log rotation", NULL, cmd_reopen,

@@ -17,9 +17,9 @@ struct loop;
 int origin_move(struct loop *l, const char *file, const char *directory, struct err *e);
 /* Lets a move that was just made depend on the outcome of this request. Does nothing otherwise. */
 void origin_follow(struct loop *l, request_id request);
-/* Takes back a move that no request has followed, as after a dry run. */
+/* Undoes a move that no request has followed, as after a dry run. */
 void origin_drop_unused(struct loop *l);
-/* Keeps or takes back the move that depends on this request. Returns true if one was kept. */
+/* Keeps or undoes the move that depends on this request. Returns true if one was kept. */
 bool origin_settle(struct loop *l, request_id request, bool has_succeeded);
 void origin_done(struct loop *l);
 

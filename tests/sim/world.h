@@ -193,7 +193,7 @@ struct deploy_watch {
 	bool removes[APPS_MAX];
 	bool has_ended[APPS_MAX]; /* a job of the app has done its work */
 	bool went_back[APPS_MAX]; /* its rollout had replaced workers when it failed */
-	bool is_stuck[APPS_MAX]; /* and the log says that they could not be taken back */
+	bool is_stuck[APPS_MAX]; /* and the log says that they could not be rolled back */
 };
 
 struct sim {

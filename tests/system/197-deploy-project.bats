@@ -156,7 +156,7 @@ started() {
 	runs_in api.0 1
 }
 
-@test "a deploy goes on after its client and the master were killed" {
+@test "a deploy continues after its client and the master were killed" {
 	local master
 
 	project

@@ -43,10 +43,10 @@ struct change {
 	json_t *params; /* stolen */
 	bool waits; /* may take as long as workers take */
 	bool summary; /* ends with what is ready now */
+	bool names_releases; /* the same, with the release of each app */
 	/* Texts, or NULL: what stands before the result or the reason of a failure, and the reason if the
 	 * master does not know the method. */
 	const char *label, *unknown;
-	bool names_releases; /* the same, with the release of each app */
 	bool hides_plan; /* it could only name the one app */
 	bool quiet; /* a later step prints the result */
 	/* For a master that does not save (served.h): its text may change, and what it was before, or NULL. */

@@ -64,7 +64,7 @@ stopall_begin_named(const struct cli *cli, const json_t *names)
 			instance_done(&t->instance);
 			continue;
 		}
-		/* A master takes only so many connections. */
+		/* A master limits its clients, so keep one connection to each. */
 		while (!is_same_master(&t->instance, &targets[first].instance))
 			first++;
 		if (first < i) {

@@ -377,7 +377,7 @@ has_port(const json_t *app, unsigned port)
 	return false;
 }
 
-/* Explains which app of brood's has the port that was in use, if one has it. */
+/* Names the app that holds the port in use, if there is one. */
 static void
 hint_at_holder(const struct cli *cli, unsigned port)
 {

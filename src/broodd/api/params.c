@@ -350,7 +350,7 @@ call_take_origin(struct call *call)
 
 	if (!call_param(call, "file"))
 		return true;
-	/* Whoever chooses the file can run anything as the master's user. */
+	/* A client that chooses the file can run anything as the master's user. */
 	if (call->role < CTL_ROLE_ADMIN)
 		return call_refuse(
 		    call, RPC_PERMISSION, "deploying from another directory requires the admin role");

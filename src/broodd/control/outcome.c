@@ -20,7 +20,7 @@ add_release(struct str *out, const struct generation *g)
 	str_addf(out, "%s (generation %u)", launch_release(g->launch), g->number);
 }
 
-/* Returns how the app stands, as the words before its release. */
+/* Returns the words that describe the app's state, and lead up to its release. */
 static const char *
 describe(const struct app *a)
 {
@@ -59,8 +59,8 @@ app_to_json(const struct app *a)
 		}
 	}
 	if (other) {
-		str_addf(
-		    &text, "could not be taken back: %u of %u workers run ", others, a->target_len);
+		str_addf(&text, "could not be rolled back: %u of %u workers run ", others,
+		    a->target_len);
 		add_release(&text, other);
 	} else {
 		str_addf(&text, "%s ", describe(a));

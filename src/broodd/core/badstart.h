@@ -1,5 +1,5 @@
 /*
- * badstart: evidence that a starting worker has failed although its process lives on, so that nobody
+ * badstart: evidence that a starting worker has failed although its process keeps running, so that nobody
  * has to wait for ready_timeout. A user who sets ready_timeout or ready_assumed gets the whole wait.
  */
 #ifndef BROOD_CORE_BADSTART_H

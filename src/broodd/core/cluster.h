@@ -458,8 +458,7 @@ struct rollout {
 	enum rollout_state state;
 	enum proved proved;
 	bool first_alone; /* FORWARD: the other slots wait for the first one */
-	unsigned
-	    surge; /* rollout = together: the replacements that fit into memory; 0 = not known */
+	unsigned surge; /* rollout = together: how many new workers fit in memory; 0 = unknown */
 	uint64_t surge_bytes; /* the memory that they will need */
 	enum hold hold;
 	struct timer timer; /* the end of the hold */

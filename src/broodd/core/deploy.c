@@ -56,7 +56,7 @@ is_start(const struct op *op)
 	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
 }
 
-/* Stops an app that the deploy has started. One that has never run counts as failed and not as stopped, so that
+/* Stops an app that the deploy has started. An app that has never run counts as failed and not as stopped, so that
  * `apply` tries it again. */
 static void
 undo_start(struct app *a, const char *reason)
@@ -88,7 +88,7 @@ deploy_on_failure(struct app *a, const char *reason)
 	if (is_current && d->culprit[0] == '\0') {
 		memcpy(d->culprit, a->name, sizeof(d->culprit));
 		note_app(a, NOTE_DEPLOY_FAILED, true, "the deploy has failed%s",
-		    d->had_service ? "; taking back the other apps" : "");
+		    d->had_service ? "; rolling back the other apps" : "");
 	}
 	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
 	    (d->had_service || !op->running || op->step.had_served))
@@ -173,7 +173,7 @@ fail_interrupted(struct core *c)
 	return false;
 }
 
-/* Takes back the steps that began last, and ends those that have not begun. A release command or a job may finish
+/* Rolls back the steps that began last, and ends those that have not begun. A release command or a job may finish
  * first, because a migration that is cut short does more harm than one that is complete. */
 static bool
 advance_back(struct core *c)
@@ -201,7 +201,7 @@ advance_back(struct core *c)
 	return any;
 }
 
-/* Returns true if a step was still allowed to go on. */
+/* Returns true if a step was still allowed to continue. */
 static bool
 halt(struct core *c)
 {

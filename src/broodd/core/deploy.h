@@ -22,12 +22,12 @@
 
 /* Returns true if a deploy is running or waiting. */
 bool deploy_is_pending(const struct core *c);
-/* Returns true if op, or an operation behind it, is a step of a deploy. op may be NULL. */
+/* Returns true if op, or an operation queued after it, is a step of a deploy. op may be NULL. */
 bool deploy_has_step(const struct op *op);
 /* Returns how far the app's current operation may go. */
 enum deploy_stage deploy_stage_of(const struct app *a);
 
-/* Lets the steps go on, or takes them back. Call this when no app can advance any more. Returns true if
+/* Advances the steps, or rolls them back. Call this when no app can advance any more. Returns true if
  * something has changed, so that the apps have to advance again. */
 bool deploy_advance(struct core *c);
 /* The step at the head of the app's queue is about to end with this failure, which fails its deploy. */

@@ -125,7 +125,7 @@ order_is_needed(const struct app *a)
 	return false;
 }
 
-/* Returns the first stop in the app's queue, or NULL. One that is part of a deploy may never happen. */
+/* Returns the first stop in the app's queue, or NULL. Stops within a deploy are skipped: they may never run. */
 static struct op *
 find_stop(const struct app *a)
 {

@@ -146,7 +146,7 @@ configure_app(struct core *c, const struct event *ev, struct op_args args, struc
 		action_push(c, ACTION_FORGET)->launch = t->launch;
 		fail_request(c, r, rc);
 	} else if (args.is_step && !a->generation) {
-		/* Its step may wait for long, and no app is shown or saved without a generation. */
+		/* The step may wait a long time, and an app needs a generation to be shown or saved. */
 		operation_take_target(a, a->ops->target);
 		take_standby_seats(a, ev);
 	}
@@ -248,7 +248,7 @@ refuses_rollback(const struct core *c, char text[ACTION_TEXT_MAX])
 	return true;
 }
 
-/* A change that is in progress is taken back in place of the last one. Returns true if there was one. */
+/* A change that is in progress is rolled back in place of the last one. Returns true if there was one. */
 static bool
 take_back_changes(struct core *c, struct request *r)
 {

@@ -145,7 +145,7 @@ requirement_awaits_address(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 	const struct slot *s = w->slot;
-	/* Its addresses may depend on its number, or on `listen`. Then they can only be counted. */
+	/* A worker's addresses may depend on its number, or on `listen`. Then they can only be counted. */
 	bool has_moved =
 	    s->at_number != w->number || (g->conf->listen_len > 0 && s->at_generation < g->ports);
 

@@ -264,7 +264,7 @@ slot_starting_seat(const struct slot *s)
 	return !s->next && slot_starts_aside(s, s->generation) ? s->seat ^ 1 : s->seat;
 }
 
-/* New clients wait at the seat that the leaving worker does not read. */
+/* New clients wait at the seat that the draining worker does not read. */
 static void
 move_clients_aside(struct slot *s)
 {

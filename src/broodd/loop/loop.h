@@ -97,7 +97,7 @@ struct loop {
 	bool ending;
 	int exit_code;
 	request_id last_request;
-	unsigned port_in_use;		/* the last one that could not be opened for that; 0 = none */
+	unsigned port_in_use;		/* the last port that failed with EADDRINUSE; 0 = none */
 
 	/* The state of each folder, the lower ones first. */
 	struct output *output;

@@ -17,8 +17,7 @@ struct known_address {
 	const char *arguments_variable; /* "NAME=" of one that holds more arguments */
 	const char *variable_prefix; /* of those that stand for one long option each */
 	bool is_declarative; /* its configuration files are not programs */
-	bool
-	    loses_protocol; /* at an address that it also inherits, it ignores the option's protocol */
+	bool loses_protocol; /* on an inherited socket, it ignores the option's protocol */
 	bool reads_port; /* without an address, it listens on 0.0.0.0:$PORT */
 };
 

@@ -183,7 +183,7 @@ watch_all(struct load *l)
 	}
 }
 
-/* Nobody is there to answer a scheduled job that asks a question. */
+/* A scheduled job gets no terminal, because nobody would answer its prompts. */
 static void
 give_terminals(struct load *l)
 {

@@ -7,7 +7,7 @@
  *   NAME="first\nsecond"           double quotes know \n \r \t \" \\ and \$
  *   NAME='as it is' NAME=`as it is`
  *
- * A value in quotes may go on over several lines. ${NAME} stays as it is, unless
+ * A value in quotes may span several lines. ${NAME} stays as it is, unless
  * dotenv_expand() is called.
  */
 #ifndef BROOD_BASE_DOTENV_H
