@@ -361,6 +361,47 @@ START_TEST(f2_rollout_that_gets_no_process_fails_in_time)
 }
 END_TEST
 
+static void
+finds_no_keeper(worker_id w)
+{
+	struct event ev = {.kind = EVENT_EXEC_FAILED, .worker = w};
+
+	ev.exec_failed.error = EPIPE;
+	ev.exec_failed.transient = true;
+	ev.exec_failed.stage = "set up bind() interception";
+	spawned(w);
+	take(&ev);
+	exited(w, 125, 0);
+}
+
+/* _i: the old worker stops first. */
+START_TEST(rollout_survives_a_keeper_that_dies_during_a_start)
+{
+	conf.handover = _i ? HANDOVER_AFTER : HANDOVER_BESIDE;
+	app_is_up(1);
+	configure(1, 1, 9);
+	if (_i)
+		exited(1, 0, 0);
+	finds_no_keeper(2);
+	ck_assert_ptr_null(find(ACTION_REPLY));
+	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
+	spawned(3);
+	ready(3);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+}
+END_TEST
+
+START_TEST(rollout_fails_if_every_keeper_dies)
+{
+	app_is_up(1);
+	configure(1, 1, 9);
+	finds_no_keeper(2);
+	finds_no_keeper(3);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
+	ck_assert_int_eq(core->apps->slots[0]->current->id, 1);
+}
+END_TEST
+
 START_TEST(w7_ready_while_stopping_is_ignored)
 {
 	configure(1, 0, 7);
@@ -1084,6 +1125,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, f2_reload_to_fewer_workers_ends_a_shortage);
 	tcase_add_test(t, f2_scale_to_fewer_workers_ends_a_shortage);
 	tcase_add_test(t, f2_rollout_that_gets_no_process_fails_in_time);
+	tcase_add_loop_test(t, rollout_survives_a_keeper_that_dies_during_a_start, 0, 2);
+	tcase_add_test(t, rollout_fails_if_every_keeper_dies);
 	tcase_add_test(t, w7_ready_while_stopping_is_ignored);
 	tcase_add_test(t, rollout_starts_one_replacement_and_keeps_the_old_worker);
 	tcase_add_test(t, draining_worker_does_not_hold_up_the_rollout);

@@ -283,6 +283,7 @@ struct slot {
 	bool spare; /* it is such a place, in app->spares */
 	enum slot_state state;
 	char reason[ACTION_TEXT_MAX];
+	unsigned cause_at; /* SLOT_BACKOFF: the offset in reason of why the last worker ended */
 	uint64_t since_us;
 	struct timer timer; /* SLOT_BACKOFF: next start */
 	bool drained; /* by an operator: wants no worker until resumed */
@@ -298,6 +299,7 @@ struct slot {
 	struct generation *before; /* what it ran before the rollout that switched it */
 	/* The slot had a job of `before` that had ended, and `restart` wanted no other. */
 	bool before_ended;
+	bool retried; /* the rollout has forgiven one failed start here (restart.c) */
 	bool ended_as_job; /* SLOT_EXITED: its app was no server then; a rollout may change that */
 
 	/* Where they accept and listen (pair.c, appkind.c) */

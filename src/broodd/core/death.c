@@ -4,14 +4,13 @@
  */
 #include "broodd/core/death.h"
 
-#include <string.h>
-
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/oom.h"
+#include "broodd/core/recycle.h"
 #include "broodd/core/restart.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
@@ -30,6 +29,7 @@ death_of(const struct worker *w, enum cause cause, const char *reason)
 	    .generation = generation_ref(w->generation),
 	    .end = {.cause = cause, .code = -1, .was_ready = was_ready},
 	    .ready_for_us = was_ready ? w->app->core->now_us - w->ready_us : 0,
+	    .lacked_keeper = !was_ready && (w->spawn.exec_transient || recycle_is_cut_off(w)),
 	    .start_us = w->start_us,
 	    .reason = reason,
 	};
@@ -83,6 +83,12 @@ cause_of_death(const struct worker *w, const struct death *d)
 	return CAUSE_EXIT;
 }
 
+static bool
+exited_after_bad_message(const struct worker *w, const struct death *d)
+{
+	return d->end.signal == 0 && (w->cause == CAUSE_PROTOCOL || left_for_fault(w));
+}
+
 static void
 describe_death(const struct worker *w, const struct death *d, char text[ACTION_TEXT_MAX])
 {
@@ -104,7 +110,7 @@ describe_death(const struct worker *w, const struct death *d, char text[ACTION_T
 		    "exit %d, but a child is still running: the program daemonized; make it run in "
 		    "the foreground",
 		    d->end.code);
-	else if (w->cause == CAUSE_PROTOCOL || left_for_fault(w))
+	else if (exited_after_bad_message(w, d))
 		text_format(text, "exit %d after its channel was closed: %s", d->end.code,
 		    w->replace_reason);
 	else if (d->end.code < 0)
@@ -145,7 +151,9 @@ describe_end(const struct worker *w, const struct death *d, char text[ACTION_TEX
 		text_format(text, "%s: it did not exit within stop_timeout = %s", how, limit);
 		return;
 	}
-	if (w->cause == CAUSE_LIMIT || (ended_for_fault(w) && !strstr(how, w->replace_reason)))
+	if (w->cause == CAUSE_LIMIT ||
+	    (ended_for_fault(w) && w->replace_reason[0] != '\0' && w->spawn.exec_error == 0 &&
+	        !exited_after_bad_message(w, d)))
 		text_format(text, "%s: %s", how, w->replace_reason);
 	else
 		text_set(text, how);

@@ -22,6 +22,7 @@ struct death {
 	struct generation *generation;
 	struct ending end;
 	bool permanent; /* another start would fail, too */
+	bool lacked_keeper; /* the keeper died during the start, which may explain the failure */
 	bool oom; /* the kernel killed the process for want of memory */
 	bool at_limit; /* oom: the worker had reached max_memory_hard */
 	uint64_t start_us; /* as in struct worker */

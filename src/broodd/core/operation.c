@@ -314,14 +314,14 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 
 	for (unsigned i = 0; i < a->target_len && !schedule_is_set(a->generation); i++) {
 		const struct slot *s = a->slots[i];
-		const char *cause = strstr(s->reason, ": "); /* after "next start in 6.4s" */
 
-		if (s->state != SLOT_BACKOFF || s->blocked || s->backoff.boot_run == 0 || !cause ||
+		if (s->state != SLOT_BACKOFF || s->blocked || s->backoff.boot_run == 0 ||
 		    s->timer.due_us <= s->trying_us + CORE_PATIENCE_MS * 1000ull)
 			continue;
-		text_format(text, "%s.%u: %u failed start%s within %us, last%s", a->name, s->index,
-		    s->backoff.boot_run, s->backoff.boot_run == 1 ? "" : "s",
-		    (unsigned)((c->now_us - s->trying_us + 999999) / 1000000), cause);
+		text_format(text, "%s.%u: %u failed start%s within %us, last: %s", a->name,
+		    s->index, s->backoff.boot_run, s->backoff.boot_run == 1 ? "" : "s",
+		    (unsigned)((c->now_us - s->trying_us + 999999) / 1000000),
+		    s->reason + s->cause_at);
 		return true;
 	}
 	return false;

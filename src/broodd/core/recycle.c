@@ -124,14 +124,20 @@ pass(struct worker *w, enum limit limit, const char *text)
 }
 
 /* A job that is meant to finish is left alone, because it may never call bind(). */
-static void
-replace_if_cut_off(struct worker *w)
+bool
+recycle_is_cut_off(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 	bool finishes = g->conf->restart == RESTART_NEVER || g->conf->schedule.text ||
 	                (g->conf->restart != RESTART_ALWAYS && appkind_is_job(w->app, g));
 
-	if (w->lost_keeper && !finishes && w->serving.exceeded == LIMIT_NONE)
+	return w->lost_keeper && !finishes;
+}
+
+static void
+replace_if_cut_off(struct worker *w)
+{
+	if (recycle_is_cut_off(w) && w->serving.exceeded == LIMIT_NONE)
 		pass(w, LIMIT_KEEPER, "has lost its keeper, so bind() would fail");
 }
 

@@ -4,6 +4,7 @@
 #ifndef BROOD_CORE_RECYCLE_H
 #define BROOD_CORE_RECYCLE_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -22,6 +23,8 @@ void recycle_on_requests(struct worker *w, uint64_t n);
 void recycle_on_memory(struct core *c, const struct memory_sample *items, size_t len);
 /* EVENT_KEEPER_LOST */
 void recycle_on_keeper_lost(struct core *c);
+/* Returns true if the worker has outlived its keeper, and another should run in its place. */
+bool recycle_is_cut_off(const struct worker *w);
 void recycle_on_life(struct worker *w); /* timer */
 void recycle_on_measure_due(struct core *c); /* timer */
 /* Begins to replace a worker that has passed a limit, if its app has none under way. */

@@ -162,6 +162,17 @@ fail_rollout(struct slot *s, const struct death *d)
 	rollout_fail(s->app, text);
 }
 
+/* A start without a keeper says nothing about the release. Each slot gets only one more try, so that the rollout
+ * ends even if every keeper dies. */
+static bool
+takes_second_try(struct slot *s, const struct death *d)
+{
+	if (!d->lacked_keeper || d->end.done || s->retried || !rollout_is_active(s->app))
+		return false;
+	s->retried = true;
+	return true;
+}
+
 /* Says after which time a worker died, if that was too early. */
 static void
 describe_crash(const struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
@@ -371,6 +382,10 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 		slot_set_state(s, SLOT_RESTING, d->reason);
 		return;
 	}
+	if (!s->next && takes_second_try(s, d)) {
+		slot_start(s, d->reason);
+		return;
+	}
 	if (refutes_release(s, d)) {
 		fail_release(s, d);
 		return;
@@ -427,7 +442,7 @@ restart_on_next_gone(struct slot *s, const struct death *d)
 	    (r->state == ROLLOUT_BACK && d->generation == s->before)) {
 		if (d->end.done)
 			end_with_next(s, d);
-		else
+		else if (!takes_second_try(s, d))
 			fail_rollout(s, d);
 	} else if (s->current && s->current->replace_cause != CAUSE_NONE) {
 		/* The old one goes on; it is tried again when the worst delay has passed. */

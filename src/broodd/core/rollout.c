@@ -202,8 +202,10 @@ move_slot(struct slot *s, struct generation *g, const struct conf_app *limits, c
 static void
 forget_before(struct app *a)
 {
-	for (unsigned i = 0; i < a->slots_len; i++)
+	for (unsigned i = 0; i < a->slots_len; i++) {
 		generation_assign(a->core, &a->slots[i]->before, NULL);
+		a->slots[i]->retried = false;
+	}
 }
 
 static void

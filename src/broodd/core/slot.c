@@ -214,6 +214,7 @@ slot_back_off(struct slot *s, uint64_t delay_us, const char *reason)
 	text_format(text, "next start in %s: %s", delay, reason);
 	s->blocked = s->early = false;
 	slot_set_state(s, SLOT_BACKOFF, text);
+	s->cause_at = (unsigned)(strlen("next start in : ") + strlen(delay));
 	timer_arm(&c->timers, &s->timer, c->now_us + delay_us);
 	note_slot(s, NOTE_RESTART_DELAYED, false, "%s", text);
 }
