@@ -70,6 +70,24 @@ shows() {
 	shows second 'exit code 0'
 }
 
+@test "piped input reaches the worker in full, although it ends at once" {
+	write_conf <<- 'END'
+		[app:reader]
+		command = sh -c 'until [ -e go ]; do sleep 0.1; done; exec cat > got'
+		workers = 1
+		terminal = yes
+		ready = delay:1ms
+		log = none
+	END
+	start_master
+	seq 5000 > sent
+	ctl attach reader < sent > echoed 3>&- &
+	retry_until 60 test -s echoed
+	touch go
+	wait $!
+	retry_until 60 cmp -s sent got
+}
+
 @test "a client that does not read holds up nobody" {
 	write_conf <<- 'END'
 		[app:loud]

@@ -32,6 +32,7 @@ struct attachment {
 	struct winsize size; /* as the worker knows it */
 	bool is_shown; /* the screen is ready for output */
 	struct str early; /* output from before that */
+	bool is_at_eof; /* the input has ended, so the user detaches when all of it is taken */
 	bool is_leaving; /* the user has detached */
 	bool has_ended; /* the worker's terminal has */
 };
@@ -61,7 +62,8 @@ read_keys(struct attachment *a)
 
 	if (n > 0)
 		str_add_n(&a->typed, keys, detach ? (size_t)(detach - keys) : (size_t)n);
-	a->is_leaving |= n <= 0 || detach;
+	a->is_at_eof = n <= 0;
+	a->is_leaving |= detach != NULL;
 }
 
 /* Sends the keys, and the window's size if it has changed. Returns 0, or -1 with f. */
@@ -94,9 +96,11 @@ relay(struct attachment *a, struct failure *f)
 {
 	while (send_input(a, f) == 0) {
 		struct pollfd fds[] = {{.fd = client_socket(a->client), .events = POLLIN},
-		    {.fd = a->typed.len < TYPED_MAX ? STDIN_FILENO : -1, .events = POLLIN}};
+		    {.fd = !a->is_at_eof && a->typed.len < TYPED_MAX ? STDIN_FILENO : -1,
+		        .events = POLLIN}};
 
-		if (a->is_leaving || a->has_ended || interrupt_pending())
+		if (a->is_leaving || (a->is_at_eof && a->typed.len == 0) || a->has_ended ||
+		    interrupt_pending())
 			return 0;
 		if (client_has_closed(a->client))
 			return failure_set(
