@@ -565,7 +565,7 @@ is_ready() {
 	printf '#!/bin/sh\nexec cat "%s/crontab"\n' "$T" > "$T/bin/crontab"
 	chmod +x "$T/bin/crontab"
 	line=$(brood enable web | grep @reboot)
-	printf '%s\n' "#$line" '@reboot backup' > "$T/crontab"
+	printf '%s\n' "#$line" '@reboot podman start --all' > "$T/crontab"
 	[ "$(brood ls --json | jq -c '[.apps[] | select(.boot).name]')" = '[]' ]
 	[[ $(brood doctor) == *"your crontab has no line for brood"* ]]
 	printf '%s\n' "$line > /dev/null" >> "$T/crontab"

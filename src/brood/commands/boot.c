@@ -266,7 +266,8 @@ has_cron_line(void)
 		str_reset(&line);
 		str_add_n(&line, l.text, l.len);
 		text = str_text(&line) + strspn(str_text(&line), " \t");
-		found = found || (word_begins(text, "@reboot") && strstr(text, " start --all"));
+		found = found || (word_begins(text, "@reboot") && strcasestr(text, "brood") &&
+		                     strstr(text, " start --all"));
 	}
 	str_free(&line);
 	str_free(&table);
