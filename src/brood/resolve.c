@@ -91,7 +91,7 @@ narrow_to_program(const struct cli *cli, const struct project *p, struct target 
 }
 
 /* Limits the target to the project, unless the name is not one of its apps. Without a name, the usual rules
- * choose among several instances of one file. Returns 0, or -1 with f. */
+ * choose among several instances of one file, unless the command would then clear every log. Returns 0, or -1 with f. */
 static int
 narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 {
@@ -105,7 +105,8 @@ narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 	if (cli->instance_name)
 		t->is_here = p.instance && (!t->name || project_has(&p, t->name));
 	else
-		t->is_here = t->name ? project_has(&p, t->name) : !p.has_several;
+		t->is_here = t->name ? project_has(&p, t->name)
+		                     : !p.has_several || cli->verb->run == cmd_flush;
 	t->is_outside = t->name && !t->is_here && !cli->instance_name &&
 	                !(p.instance && strcmp(p.instance, t->name) == 0);
 	if (t->is_here && !p.instance && !p.doubt.exit_code && narrow_to_program(cli, &p, t))

@@ -156,6 +156,43 @@ started() {
 	runs_in api.0 1
 }
 
+@test "without a master, deploy APP checks the name and the file before it starts anything" {
+	{ app api; app db; app web 'after = db'; } > brood.conf
+	release 1
+	for _ in new saved; do
+		run -0 brood deploy web --dry-run --json
+		[ "$(jq -c '[.plan[].app]' <<< "$output")" = '["db","web"]' ]
+		run -1 brood deploy web.1
+		[[ $output == *'no app "web.1"'* ]]
+		run ! brood ping
+		echo 'user = no-such-user' >> brood.conf
+		run -78 brood deploy web --dry-run
+		sed -i '$d' brood.conf
+		brood deploy db
+		brood shutdown
+	done
+	run -64 brood deploy --dry-run -- badworker
+	[[ $output == *"not a command"* ]]
+}
+
+@test "status names a release that is not in releases/" {
+	app web > brood.conf
+	release 1
+	mv releases/1 v1
+	ln -sfn v1 current
+	brood deploy
+	[[ $(COLUMNS=500 brood status web) == *", in $T/shop/v1"* ]]
+}
+
+@test "flush does not guess between two instances of a project" {
+	printf '[app:idle]\ncommand = sleep 600\nworkers = 1\nready = delay:1ms\n' > brood.conf
+	brood start -c brood.conf -i one
+	brood start -c brood.conf -i two
+	run -64 brood flush
+	[[ $output == *"choose one with -i NAME"* ]]
+	brood flush -i one
+}
+
 @test "a deploy continues after its client and the master were killed" {
 	local master
 

@@ -1014,7 +1014,7 @@ print_description(const struct cli *cli, struct target *t, const json_t *app)
 	struct failure ignored = {0};
 	char counts[64];
 
-	cli_print_app_state(cli, app);
+	cli_print_app_state(cli, app, text_of(app, "release")); /* that has a line of its own */
 	print_pair(cli, "command", text_of(config, "command"));
 	print_pair(cli, "directory", text_of(config, "directory"));
 	print_pair(cli, "release", text_of(app, "release"));

@@ -274,8 +274,23 @@ add_activity(struct str *out, const json_t *app)
 		str_add(out, ", waiting for older workers to exit");
 }
 
+/* A directory in releases/ is known by its name alone. */
+static void
+add_release(struct str *line, const char *path, const char *implied)
+{
+	const char *name = strstr(path, "/releases/");
+
+	if (name) {
+		str_add(line, ", release ");
+		term_add(line, false, TINT_NONE, name + strlen("/releases/"));
+	} else if (*path && strcmp(path, implied) != 0) {
+		str_add(line, ", in ");
+		term_add(line, false, TINT_NONE, path);
+	}
+}
+
 void
-cli_print_app_state(const struct cli *cli, const json_t *app)
+cli_print_app_state(const struct cli *cli, const json_t *app, const char *implied)
 {
 	const struct term *t = &cli->term;
 	const char *state = text_of(app, "state");
@@ -309,11 +324,7 @@ cli_print_app_state(const struct cli *cli, const json_t *app)
 		str_add(&line, ", no port");
 	else if (overview_app_holds_off(app))
 		term_add(&line, t->color, TINT_WARN, ", new clients are held off");
-	/* Elsewhere the directory is the same for every release. */
-	if (strstr(text_of(app, "release"), "/releases/")) {
-		str_add(&line, ", release ");
-		term_add(&line, false, TINT_NONE, path_base(text_of(app, "release")));
-	}
+	add_release(&line, text_of(app, "release"), implied);
 	(void)term_print_line(t, &line, "  ");
 }
 
@@ -333,7 +344,7 @@ print_status(const struct cli *cli, const json_t *status)
 		    text_of(status, "config"), is_stopping ? ", stopping" : "");
 	json_array_foreach(json_object_get(status, "apps"), i, app)
 	{
-		cli_print_app_state(cli, app);
+		cli_print_app_state(cli, app, text_of(status, "directory"));
 		wt.app = app;
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
 		{

@@ -23,9 +23,9 @@
 
 /* Has broodd look for the users, programs and directories, too. */
 static int
-test_file(const struct cli *cli, const struct target *t)
+test_file(const struct cli *cli, const char *file)
 {
-	const char *args[] = {"-t", "-c", t->file, NULL};
+	const char *args[] = {"-t", "-c", file, NULL};
 	struct str said = {0};
 	int code = launch_capture_broodd(cli, args, &said);
 
@@ -39,7 +39,7 @@ static int
 start_with_plan(const struct cli *cli, const struct target *t, const struct conf *conf)
 {
 	json_t *result = json_pack("{s:[]}", "plan"), *plan = json_object_get(result, "plan");
-	int code = cli->dry_run ? test_file(cli, t) : CLI_OK;
+	int code = cli->dry_run ? test_file(cli, t->file) : CLI_OK;
 
 	for (size_t i = 0; i < conf->apps_len; i++)
 		(void)json_array_append_new(
@@ -156,18 +156,52 @@ deploy_file(const struct cli *cli, struct target *t)
 	return cli_changes_app(cli) ? refuse_changes(cli) : use_file(cli, t, deploy_instance);
 }
 
+/* Adds the app to the plan, after the apps that it depends on. conf may be NULL. */
+static void
+add_start(json_t *plan, json_t *seen, const struct conf *conf, const char *name)
+{
+	const struct conf_app *app = conf ? conf_find_app(conf, name) : NULL;
+
+	if (json_object_get(seen, name) || json_object_set_new_nocheck(seen, name, json_true()) < 0)
+		return;
+	for (char *const *other = app ? app->after : NULL; other && *other; other++)
+		add_start(plan, seen, conf, *other);
+	(void)json_array_append_new(plan, json_pack("{s:o, s:s, s:s}", "app", json_shown(name),
+	                                      "action", "start", "why", "not running"));
+}
+
 /* The dry run for an app or instance that has no master to make a plan. */
 static int
-plan_start(const struct cli *cli, const char *name)
+plan_start(const struct cli *cli, const struct conf *conf, const char *name)
 {
-	json_t *result = json_pack("{s:[{s:o, s:s, s:s}]}", "plan", "app", json_shown(name),
-	    "action", "start", "why", "not running");
+	json_t *result = json_pack("{s:[]}", "plan"), *seen = json_object();
 
+	add_start(json_object_get(result, "plan"), seen, conf, name);
+	json_decref(seen);
 	apply_print_plan(cli, json_object_get(result, "plan"));
 	if (cli->json)
 		(void)cli_print_json(cli, result, false);
 	json_decref(result);
 	return CLI_OK;
+}
+
+/* Starts an app or instance whose file has no master. Left to itself, broodd would start all the apps
+ * if the name were none of them. */
+static int
+deploy_down(const struct cli *cli, struct target *t, const char *file, const char *name)
+{
+	struct conf *conf = conffile_load(file, NULL);
+	bool is_instance = t->kind == RESOLVED_STOPPED && strcmp(name, t->saved.name) == 0;
+	int code;
+
+	if (conf && !is_instance && !conf_find_app(conf, name))
+		code = cli_fail(cli, CLI_FAILED, "there is no app \"%s\" in %s", name, file);
+	else if (!cli->dry_run)
+		code = savedverb_start(cli, t);
+	else if ((code = test_file(cli, file)) == CLI_OK)
+		code = plan_start(cli, conf, name);
+	conf_unref(conf);
+	return code;
 }
 
 /* The master need not know the app yet. */
@@ -195,7 +229,7 @@ deploy_from_file(const struct cli *cli, struct target *t)
 		return refuse_changes(cli);
 	session_resolve_path();
 	t->kind = RESOLVED_NEW;
-	return cli->dry_run ? plan_start(cli, t->name) : savedverb_start(cli, t);
+	return deploy_down(cli, t, t->file, t->name);
 }
 
 /* No worker may start with the settings that the command replaces. The new master saves the changed text
@@ -204,16 +238,20 @@ static int
 deploy_stopped(const struct cli *cli, struct target *t)
 {
 	const struct saved *s = &t->saved;
+	const char *name = t->name ? t->name : s->name;
 	struct str text = {0}, changed = {0};
 	struct failure f = {0};
 	int code, r;
 
-	if (cli->dry_run)
-		return plan_start(cli, t->name ? t->name : s->name);
+	if (s->is_file && !s->fault && !cli_changes_app(cli)) {
+		code = savedverb_enter(cli, s);
+		return code == CLI_OK ? deploy_down(cli, t, s->command, name) : code;
+	}
+	if (cli->dry_run && !s->is_file && !s->fault)
+		return plan_start(cli, NULL, name);
 	if (!cli_changes_app(cli) || s->fault)
 		return savedverb_start(cli, t);
-	r = s->is_file ? edit_refuse(t->name ? t->name : s->name, s->command, &f)
-	               : saved_get(s, &text, &f);
+	r = s->is_file ? edit_refuse(name, s->command, &f) : saved_get(s, &text, &f);
 	if (r < 0 || edit_add_changed(cli, str_text(&text), &changed, &f) < 0) {
 		code = cli_fail_done(cli, &f);
 	} else {
@@ -287,7 +325,7 @@ is_in_project_of(const struct cli *cli, const json_t *named, const struct target
 
 	if (is_in && !(t.is_here && first->is_here))
 		is_in = t.kind == RESOLVED_APP && t.instance.client &&
-		        strcmp(t.instance.name, first->instance.name) == 0;
+		        strcmp(t.instance.socket, first->instance.socket) == 0;
 	target_done(&t);
 	failure_done(&ignored);
 	return is_in;

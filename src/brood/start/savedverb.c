@@ -253,6 +253,18 @@ savedverb_keep_all(const struct cli *cli)
 
 /* ---- one instance */
 
+int
+savedverb_enter(const struct cli *cli, const struct saved *s)
+{
+	saved_set_variables(s);
+	if (!s->is_file || !s->directory)
+		return CLI_OK;
+	if (chdir(s->directory) < 0)
+		return cli_fail(cli, CLI_FAILED, "%s: %s", s->directory, strerror(errno));
+	(void)setenv("PWD", s->directory, 1);
+	return CLI_OK;
+}
+
 static int
 start_saved(const struct cli *cli, const struct saved *s, struct start *start)
 {
@@ -266,15 +278,11 @@ start_saved(const struct cli *cli, const struct saved *s, struct start *start)
 		cli_hint(cli, "`brood delete %s` removes it", s->name);
 		return code;
 	}
-	saved_set_variables(s);
-	if (s->is_file) {
-		/* Relative paths in the file begin where broodd starts. */
-		if (s->directory && chdir(s->directory) < 0)
-			return cli_fail(cli, CLI_FAILED, "%s: %s", s->directory, strerror(errno));
-		if (s->directory)
-			(void)setenv("PWD", s->directory, 1);
+	code = savedverb_enter(cli, s);
+	if (code != CLI_OK)
+		return code;
+	if (s->is_file)
 		return start_from_file(cli, start, s->command, s->name);
-	}
 	code = saved_get(s, &text, &f) < 0 ? cli_fail_done(cli, &f)
 	                                   : start_from_text(cli, start, s->name, &text);
 	str_free(&text);

@@ -7,6 +7,7 @@
 struct cli;
 struct failure;
 struct instance_origin;
+struct saved;
 struct start;
 struct str;
 struct target;
@@ -27,6 +28,10 @@ int savedverb_start_file(const struct cli *cli, const struct target *t, struct s
 void savedverb_keep_killed(const struct cli *cli, const char *name);
 /* The same for all such instances. */
 void savedverb_keep_all(const struct cli *cli);
+
+/* Takes on the variables of a saved instance, and the directory where its file's relative paths begin. Returns the
+ * exit code. */
+int savedverb_enter(const struct cli *cli, const struct saved *s);
 
 /* start and stop for a target that is down. There is nothing to stop but what a killed master
  * left. Both return the exit code. */

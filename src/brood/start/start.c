@@ -359,7 +359,8 @@ run_program(const struct cli *cli, struct target *t)
 static bool
 describes_one_program(const struct cli *cli)
 {
-	return cli->listen.len > 0 || cli->app || cli->sandbox || cli->schedule || cli->health;
+	return cli->listen.len > 0 || cli->app || cli->sandbox || cli->schedule || cli->health ||
+	       cli->no_offer;
 }
 
 static int
