@@ -339,7 +339,7 @@ tell_serving(struct loop *l)
 			add_address(&text, &infos[k]);
 		}
 		advice_add_offer(l, app, &text);
-		if (n > 0 && !str_failed(&text))
+		if (n > 0 && !infos[0].offered && !str_failed(&text))
 			tell(l, LOG_LEVEL_INFO, "app_serving", &who, "%s", str_text(&text));
 		str_free(&text);
 		advice_on_workers(l, app);

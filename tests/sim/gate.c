@@ -33,6 +33,7 @@ on_sample(struct sim *s, const struct action *a)
 	busy_us = ev.sampled.is_active ? s->now - p->born_at : p->load_us;
 	ev.sampled.run_us = busy_us / p->slowdown;
 	ev.sampled.wait_us = busy_us - ev.sampled.run_us;
+	ev.sampled.is_connected = a->worker % 3 != 0;
 	if (p->launch->temper == TEMPER_NEVER_READY)
 		ev.sampled.eldest_child = (pid_t)(s->now / SEC);
 	plan(s, 0, &ev, (int)(p - s->procs));

@@ -97,8 +97,9 @@ look_ahead(struct sim *s, const struct event *ev)
 		const struct worker *x =
 		    s->procs[i].alive ? core_find_worker(s->core, s->procs[i].worker) : NULL;
 
-		s->procs[i].stood_by = x && x->drain.standby && x->step == LEAVE_DELAY &&
-		                       !x->mute && x->generation == x->slot->before;
+		s->procs[i].stood_by = x && x->drain.delay == DELAY_STANDBY &&
+		                       x->step == LEAVE_DELAY && !x->mute &&
+		                       x->generation == x->slot->before;
 	}
 	if (!w || w->slot->spare || w->slot->current != w || w->app->wanted != APP_RUN)
 		return o;

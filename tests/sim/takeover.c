@@ -85,8 +85,8 @@ clean_up(struct sim *s, const struct inherited_core *x)
 		}
 		if (!w->keeps_time)
 			p->said_us = 0;
-		p->asked &= w->shown.asked;
-		p->answered &= w->answered;
+		p->asked &= w->listen_call != CALL_NONE;
+		p->answered &= w->listen_call == CALL_ANSWERED;
 		p->listens &= w->shown.listens;
 		p->set_given &= w->has_epollset;
 		p->set_joined &= p->set_given && w->state != WORKER_STARTING;

@@ -27,6 +27,10 @@ refuses() {
 	! (exec 6<> "/dev/tcp/127.0.0.1/${1:-$PORT}") 2> /dev/null
 }
 
+has_all_workers() {
+	[ "$(app .ready)" = "$(cpus)" ]
+}
+
 why_has() {
 	ctl why -v 2> /dev/null | grep -q "$1"
 }
@@ -39,6 +43,56 @@ why_has() {
 	grep -q 'starts faster with `-l none`' out
 	grep -q "queue: 1/1 ready" out
 	refuses
+	run -0 ctl shutdown
+}
+
+# Starts a program that is connected to a broker. Once the file "go" exists, it serves the offered socket.
+begin_consumer() {
+	local offered=$PORT
+
+	free_port
+	spawn python3 -m http.server -b 127.0.0.1 "$PORT"
+	retry_until 60 answers
+	cat > consumer.py <<- END
+		import os, socket, time
+		broker = socket.create_connection(("127.0.0.1", $PORT))
+		while not os.path.exists("go"): time.sleep(0.3)
+		server = socket.socket(fileno=3)
+		while True:
+		    with server.accept()[0] as client:
+		        if client.recv(999): client.send(b"HTTP/1.0 200 OK\r\n\r\nhello")
+	END
+	PORT=$offered
+	begin queue --set offer="127.0.0.1:$PORT" -- python3 consumer.py
+	[ "$status" = 0 ]
+	[[ $output == *"no port"* ]]
+}
+
+@test "a program that waits for work is ready while it still has the offer, and may take it then" {
+	begin_consumer
+	touch go
+	retry_until 60 answers
+	retry_until 60 has_all_workers
+	[ "$(app .no_port)" = false ]
+	run -0 ctl reload
+	answers
+	run -0 ctl shutdown
+}
+
+@test "the next program gets the address that was offered to a queue worker" {
+	begin_consumer
+	run -0 ctl upgrade
+	begin web -n 1 --set offer="127.0.0.1:$PORT" -- unaware
+	[ "$status" = 0 ]
+	answers
+	run -0 ctl shutdown
+	NAME=queue run -0 ctl shutdown
+}
+
+@test "a deploy of a queue worker frees the address that it was offered" {
+	begin_consumer
+	run -0 ctl deploy queue
+	retry_until 60 refuses
 	run -0 ctl shutdown
 }
 

@@ -118,4 +118,8 @@ ask() {
 	run -1 ctl reload
 	[[ $output == *'child processes keep dying'*'no database'* ]]
 	ready_is 1
+	# Now each child is reaped at once, so it exists only for a moment.
+	sed -i 's/time.sleep(0.5); os.wait()/os.wait(); time.sleep(0.5)/; s/^assert/time.sleep(0.02); &/' server.py
+	run -1 ctl reload
+	[[ $output == *'child processes keep dying'*'no database'* ]]
 }

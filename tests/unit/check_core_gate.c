@@ -419,6 +419,24 @@ START_TEST(children_that_keep_dying_fail_the_start)
 }
 END_TEST
 
+START_TEST(missed_children_are_sampled_more_often_for_a_while)
+{
+	conf.listen_len = 1;
+	conf.ready = READY_HTTP;
+	conf.ready_timeout_unset = true;
+	configure_as(target(STEERED, 0), 0, 0);
+	spawned(1);
+	for (int i = 0; i < 2; i++) {
+		cpu_sample.sampled.reaped += 100;
+		later(SEC);
+	}
+	ck_assert_uint_le(worker(1)->life.due_us - core->now_us, 10 * MS);
+	later(SEC);
+	ck_assert_uint_eq(worker(1)->life.due_us - core->now_us, SEC);
+	ck_assert_int_eq(worker(1)->cause, CAUSE_NONE);
+}
+END_TEST
+
 START_TEST(a_restart_fails_soon_and_the_app_keeps_trying)
 {
 	start_reporting_job();
@@ -504,6 +522,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, clients_queue_as_soon_as_a_stopped_app_starts);
 	tcase_add_loop_test(tc, a_check_that_keeps_answering_500_fails_the_start, 0, 2);
 	tcase_add_loop_test(tc, children_that_keep_dying_fail_the_start, 0, 4);
+	tcase_add_test(tc, missed_children_are_sampled_more_often_for_a_while);
 	tcase_add_test(tc, a_restart_fails_soon_and_the_app_keeps_trying);
 	tcase_add_test(tc, a_first_start_that_nobody_waits_for_keeps_trying);
 	tcase_add_loop_test(tc, the_default_limit_spares_an_app_that_has_served, 0, 2);

@@ -55,14 +55,20 @@ current(unsigned slot)
 	return core->apps->slots[slot]->current;
 }
 
+static void
+idles(unsigned half_seconds)
+{
+	while (half_seconds-- > 0)
+		later(500 * MS);
+}
+
 /* Starts a job, which is ready after CORE_SHOW_MS. */
 static void
 job_is_up(void)
 {
 	configure_offered(0, 4);
 	spawned(1);
-	later(CORE_TEST_AFTER_MS * MS);
-	later((CORE_SHOW_MS - CORE_TEST_AFTER_MS) * MS);
+	idles(CORE_SHOW_MS / 500);
 }
 
 START_TEST(program_that_shows_nothing_is_a_job_and_runs_once)
@@ -72,14 +78,79 @@ START_TEST(program_that_shows_nothing_is_a_job_and_runs_once)
 	spawned(1);
 	later(CORE_TEST_AFTER_MS * MS);
 	ck_assert_int_eq(find(ACTION_PROBE)->probe.kind, PROBE_ACCEPT);
-	later((CORE_SHOW_MS - CORE_TEST_AFTER_MS) * MS - 1);
+	idles(CORE_SHOW_MS / 500 - 1);
 	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-	later(1);
+	idles(1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 	ck_assert_int_eq(core->apps->kind, KIND_JOB);
 	ck_assert_ptr_eq(find(ACTION_WITHDRAW)->launch, &cookies[0]);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
 	ck_assert_ptr_null(find(ACTION_SPAWN));
+}
+END_TEST
+
+/* Starts a queue worker, which is ready after three samples. */
+static void
+consumer_is_up(void)
+{
+	configure_offered(0, 4);
+	spawned(1);
+	cpu_sample.sampled.is_connected = true;
+	later(CORE_TEST_AFTER_MS * MS);
+	idles(2);
+	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
+	idles(1);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+	ck_assert_int_eq(core->apps->kind, KIND_JOB);
+	ck_assert(core->apps->generation->offered && current(0)->probing);
+}
+
+START_TEST(consumer_is_ready_early_and_loses_the_offer_later)
+{
+	consumer_is_up();
+	idles(12);
+	ck_assert(core->apps->generation->offered);
+	idles(1);
+	ck_assert_ptr_eq(find(ACTION_WITHDRAW)->launch, &cookies[0]);
+	ck_assert(!current(0)->probing);
+}
+END_TEST
+
+START_TEST(lingering_worker_that_accepts_is_a_server)
+{
+	consumer_is_up();
+	cpu_sample.sampled.is_active = true;
+	idles(40); /* loading does not use up the offer */
+	accepts(1);
+	ck_assert_int_eq(core->apps->kind, KIND_SHARES);
+	ck_assert(core->apps->generation->offered);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 3);
+}
+END_TEST
+
+/* _i: 0 = it listens elsewhere, 1 = it is stopped, 2 = it crashes */
+START_TEST(lingering_ends_early)
+{
+	consumer_is_up();
+	if (_i == 1)
+		take(&(struct event){.kind = EVENT_STOP, .app = "web"});
+	if (_i == 0)
+		listens(1, "tcp:*:3000");
+	else
+		exited(1, 1, 0);
+	ck_assert_int_eq(core->apps->generation->offered, _i == 2);
+}
+END_TEST
+
+START_TEST(brief_connection_is_not_waiting_for_work)
+{
+	configure_offered(0, 4);
+	spawned(1);
+	for (int i = 0; i < 15; i++) {
+		cpu_sample.sampled.is_connected = i % 3 != 0;
+		idles(1);
+	}
+	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
 }
 END_TEST
 
@@ -204,11 +275,13 @@ START_TEST(silent_program_that_computes_may_listen_late_beside_an_offer)
 	configure_offered(0, 1);
 	spawned(1);
 	later(CORE_TEST_AFTER_MS * MS);
-	cpu_sample.sampled.run_us = CORE_SHOW_MS * MS;
-	later((CORE_SHOW_MS - CORE_TEST_AFTER_MS) * MS);
-	later((CORE_SHOW_MS - 1) * MS);
+	for (int i = 0; i < CORE_SHOW_MS / 500; i++) {
+		cpu_sample.sampled.run_us += 520 * MS;
+		idles(1);
+	}
+	idles(CORE_SHOW_MS / 500 - 1);
 	ck_assert_int_eq(current(0)->state, WORKER_STARTING);
-	later(MS);
+	idles(1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
 	ck_assert_int_eq(core->apps->kind, KIND_JOB);
 }
@@ -658,6 +731,10 @@ add_tests(TCase *t)
 	tcase_add_test(t, m4_standstill_of_the_master_fails_no_start);
 	tcase_add_test(t, m4_standstill_of_the_master_leaves_the_first_start_its_time);
 	tcase_add_test(t, program_that_shows_nothing_is_a_job_and_runs_once);
+	tcase_add_test(t, consumer_is_ready_early_and_loses_the_offer_later);
+	tcase_add_test(t, lingering_worker_that_accepts_is_a_server);
+	tcase_add_loop_test(t, lingering_ends_early, 0, 3);
+	tcase_add_test(t, brief_connection_is_not_waiting_for_work);
 	tcase_add_test(t, offer_ends_with_a_job_that_has_done_its_work);
 	tcase_add_test(t, program_that_takes_the_offer_gets_all_its_workers);
 	tcase_add_test(t, refused_replacement_of_a_job_waits_for_the_old_process);

@@ -7,6 +7,8 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/start/edit.h \
 	src/brood/start/naming.c \
 	src/brood/start/naming.h \
+	src/brood/start/offerwait.c \
+	src/brood/start/offerwait.h \
 	src/brood/start/procfileconf.c \
 	src/brood/start/procfileconf.h \
 	src/brood/start/program.c \

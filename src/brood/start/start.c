@@ -25,6 +25,7 @@
 #include "lib/client/interrupt.h"
 #include "brood/start/naming.h"
 #include "brood/nofile.h"
+#include "brood/start/offerwait.h"
 #include "brood/start/procfileconf.h"
 #include "brood/start/program.h"
 #include "brood/commands/apply.h"
@@ -243,6 +244,7 @@ run_broodd(const struct cli *cli, const char *const *args)
 		(void)fd_write_all(STDERR_FILENO, str_text(&text), text.len);
 		(void)cli_fail_as_told(cli, code, &text);
 	} else {
+		offerwait_run(cli);
 		code = launch_exec_broodd(cli, args);
 	}
 	str_free(&text);
@@ -492,6 +494,7 @@ background(const struct cli *cli, struct start *start, const char *const *args)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	for (; *args && n < 12; args++)
 		argv[n++] = (char *)*args;
+	offerwait_run(cli);
 	code = launch_background(cli, start, argv);
 	free(argv[0]);
 	return code;

@@ -16,6 +16,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/settle.h"
 #include "broodd/api/command.h"
 #include "broodd/api/json.h"
 #include "lib/proto/msg.h"
@@ -187,12 +188,14 @@ slot_head_json(const struct slot *s, uint64_t now_us)
 	json_put_count(o, "restarts", s->restarts);
 	json_put_count(o, "stalls", s->stalls);
 	json_put(o, "drained", json_boolean(s->drained));
+	if (next_us > 0 && worker_is_ready_by_age(s->current)) {
+		json_put(o, "ready_then", json_true());
+		next_us += settle_extra_us(s->current);
+	}
 	if (next_us > 0)
 		json_put_count(o, "next_ms", age_ms(next_us, now_us));
 	else
 		json_put(o, "next_ms", json_null());
-	if (next_us > 0 && worker_is_ready_by_age(s->current))
-		json_put(o, "ready_then", json_true());
 	return o;
 }
 

@@ -8,6 +8,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/pair.h"
+#include "broodd/core/settle.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/stall.h"
 #include "broodd/core/steeringset.h"
@@ -190,7 +191,7 @@ look_at_workers(struct app *a, const struct queue_sample *q)
 		struct worker *w = a->slots[i]->current;
 
 		if (worker_serves(w) && worker_home(w) == q->slot && w->seat == q->seat &&
-		    !w->has_epollset)
+		    !w->has_epollset && !settle_is_lingering(w))
 			look_at_own(w, q->len);
 	}
 }

@@ -20,6 +20,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
+#include "broodd/core/settle.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
@@ -117,15 +118,28 @@ worker_has_lost_offer(const struct worker *w)
 	return w->cause == CAUSE_REQUEST && w->ready_us == 0;
 }
 
+static bool
+has_lingering_worker(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len && a->kind == KIND_JOB; i++)
+		if (settle_is_lingering(a->slots[i]->current))
+			return true;
+	return false;
+}
+
+/* A job that has crashed while it lingered keeps the offer for its next worker. */
 void
 appkind_advance(struct app *a)
 {
 	struct generation *g = a->generation;
 
-	if (!g || !g->offered || a->kind == KIND_SHARES || a->target_len == 0 ||
-	    app_count_done(a) < a->target_len || !app_is_empty(a))
+	if (!g || !g->offered || a->kind == KIND_SHARES)
 		return;
-	a->kind = KIND_JOB;
+	if (a->target_len > 0 && app_count_done(a) >= a->target_len && app_is_empty(a))
+		a->kind = KIND_JOB;
+	else if (a->kind != KIND_JOB || has_lingering_worker(a) ||
+	         (a->wanted == APP_RUN && app_count_ready(a) == 0))
+		return;
 	withdraw_offer(a, g, NULL);
 }
 
@@ -138,7 +152,7 @@ appkind_settle(struct worker *w)
 	struct slot *s = w->slot;
 
 	w->app->kind = kind_of(w);
-	if (g->offered && w->app->kind != KIND_SHARES)
+	if (g->offered && w->app->kind != KIND_SHARES && !has_lingering_worker(w->app))
 		withdraw_offer(w->app, g, w);
 	if (s->current != w)
 		return;

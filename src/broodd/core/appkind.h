@@ -27,8 +27,8 @@ bool appkind_remembers(const struct app *a, const char *address);
 /* Updates the kind of the app, and the addresses where the slot's next worker has to listen. Call
  * this when a worker becomes ready, and when a ready worker begins to listen. */
 void appkind_settle(struct worker *w);
-/* Shuts down the socket that is offered to an app whose workers have all done their work, so that another
- * program can have the address. */
+/* Shuts down the socket that is offered to an app whose workers have all done their work or have stopped
+ * lingering (settle.h), so that another program can have the address. */
 void appkind_advance(struct app *a);
 /* Returns true if the worker listens on a port of its own and did not accept on the offered socket
  * in time. Probes then go to its own port. */

@@ -10,6 +10,7 @@
 #define SERVER_ERROR   500 /* 502, 503 and 504 mean that it is waiting for something */
 #define SERVER_ERROR_S 10
 #define SAMPLE_US      1000000
+#define CLOSELY_US     5000 /* between samples, for SAMPLE_US after a child was missed */
 #define TURNOVERS_MAX  5
 
 static bool
@@ -46,9 +47,11 @@ void
 badstart_watch(struct worker *w)
 {
 	struct core *c = w->app->core;
+	uint64_t missed_us = w->startup.missed_us;
+	bool is_close = missed_us != 0 && c->now_us < missed_us + SAMPLE_US;
 
 	if (may_fail_early(w))
-		timer_arm(&c->timers, &w->life, c->now_us + SAMPLE_US);
+		timer_arm(&c->timers, &w->life, c->now_us + (is_close ? CLOSELY_US : SAMPLE_US));
 }
 
 void
@@ -62,11 +65,19 @@ badstart_on_timer(struct worker *w)
 /* One child that stays alive is enough to keep the worker: it may still be loading. A worker that
  * only has to settle may be a job that forks for each task. */
 void
-badstart_on_child(struct worker *w, pid_t child)
+badstart_on_sampled(struct worker *w, const struct event *ev)
 {
 	struct worker_startup *up = &w->startup;
+	pid_t child = ev->sampled.eldest_child;
 
-	if (child == 0 || !may_fail_early(w) || up->wait != WAIT_TIMEOUT)
+	if (!may_fail_early(w) || up->wait != WAIT_TIMEOUT)
+		return;
+	if (child == 0 && up->reaped != 0 && ev->sampled.reaped > up->reaped) {
+		up->missed_us = w->app->core->now_us;
+		badstart_watch(w);
+	}
+	up->reaped = ev->sampled.reaped;
+	if (child == 0)
 		return;
 	up->turnovers += up->eldest_child != 0 && up->eldest_child != child;
 	up->eldest_child = child;

@@ -5,8 +5,7 @@
 #ifndef BROOD_CORE_BADSTART_H
 #define BROOD_CORE_BADSTART_H
 
-#include <sys/types.h>
-
+struct event;
 struct worker;
 
 /* An attempt of the readiness check has failed with this HTTP status, or 0 if there was no response.
@@ -15,7 +14,8 @@ void badstart_on_attempt(struct worker *w, int status);
 /* Begins to sample the children of a starting worker, by its timer `life`. */
 void badstart_watch(struct worker *w);
 void badstart_on_timer(struct worker *w);
-/* EVENT_SAMPLED has named the oldest child of a prefork server, or 0. This may fail the worker. */
-void badstart_on_child(struct worker *w, pid_t child);
+/* EVENT_SAMPLED: counts the children that a prefork server has replaced, which may fail the worker. If children
+ * have come and gone between two samples, the next samples come sooner. */
+void badstart_on_sampled(struct worker *w, const struct event *ev);
 
 #endif

@@ -155,6 +155,7 @@ enum ready_wait {
 	WAIT_OFFER = 2,
 	WAIT_SETTLE = 3,
 	WAIT_DELAY = 4,
+	WAIT_LINGER = 5, /* it is ready already (settle.h) */
 };
 
 /* STARTING and PARKED (readiness.c). */
@@ -163,13 +164,17 @@ struct worker_startup {
 	enum ready_wait wait;
 	bool sampling; /* ACTION_SAMPLE is out and not answered */
 	uint64_t sampled_age_us, run_us, wait_us; /* the last sample, and its time after start_us */
-	uint64_t idle_us; /* WAIT_SETTLE: so far */
+	uint64_t idle_us; /* WAIT_SETTLE and WAIT_LINGER: so far */
+	bool is_connected; /* to another server, in the last sample */
+	uint64_t awaiting_us; /* how long it has been both idle and connected, without a break */
 	bool covered; /* another worker on its socket would accept the test connection */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
 	uint64_t erring_us; /* since when that probe has been getting status 500; 0 = it is not */
 	pid_t eldest_child; /* the last one that EVENT_SAMPLED has named */
 	unsigned turnovers; /* how often that has changed */
+	uint64_t reaped; /* as in the last EVENT_SAMPLED */
+	uint64_t missed_us; /* when a sample last showed that a child had lived unseen, or 0 */
 };
 
 /* READY and STALLED (stall.c, queues.c, recycle.c). */
@@ -188,11 +193,17 @@ struct worker_serving {
 	enum limit exceeded; /* it keeps serving until it is its slot's turn to replace it */
 };
 
+/* Why a draining worker is still in the step LEAVE_DELAY. */
+enum drain_delay {
+	DELAY_CONFIGURED,
+	DELAY_STANDBY, /* it takes its slot back if the rollout fails (proof.c) */
+	DELAY_FOR_PEERS, /* until the others on its socket drain too (pair.c) */
+};
+
 /* DRAINING and STOPPING (leave.c). */
 struct worker_drain {
 	uint64_t started_us; /* when stop_timeout began */
-	bool waits_for_peers; /* LEAVE_DELAY: until the others on its socket drain too */
-	bool standby; /* LEAVE_DELAY: it takes its slot back if the rollout fails (proof.c) */
+	enum drain_delay delay; /* LEAVE_DELAY */
 	bool short_wait; /* LEAVE_QUIET: the step lasts only CORE_LAST_REQUESTS_MS */
 	bool
 	    leftovers_only; /* its process was reaped, and its leftover processes are being stopped */
@@ -203,12 +214,18 @@ struct worker_drain {
 struct worker_shown {
 	unsigned signs; /* bits of enum ready_by: the signs of readiness that it has given */
 	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
-	bool asked; /* it called listen(), which waits for the master (plan.asks_to_listen) */
 	bool listens; /* EVENT_LISTENS came */
 	bool accepted; /* it has accepted a test connection */
 	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
 	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
 	struct addresses at; /* addresses where it began to listen within ready_timeout */
+};
+
+/* A listen() that waits for the master's answer (plan.asks_to_listen). Only a spare has to wait for long. */
+enum listen_call {
+	CALL_NONE,
+	CALL_WAITING,
+	CALL_ANSWERED,
 };
 
 struct worker {
@@ -263,7 +280,7 @@ struct worker {
 	/* What the program tells the master (worker.c, errorrate.c, stall.c) */
 	bool speaks; /* sent a control message */
 	bool mute; /* closed its channel */
-	bool answered; /* the listen() of shown.asked may return */
+	enum listen_call listen_call;
 	bool counts_responses; /* it reports its requests and 5xx responses */
 	struct responses responses; /* in its last report */
 	bool keeps_time; /* it says by itself that it is alive (WATCHDOG=1), and is not pinged */

@@ -301,7 +301,9 @@ struct event {
 			/* How long its processes have run, and have waited for a CPU, in all. */
 			uint64_t run_us, wait_us;
 			bool is_active; /* a thread is runnable or waiting for the disk right now */
+			bool is_connected; /* it has a TCP connection */
 			pid_t eldest_child; /* of those that a prefork server has started, or 0 */
+			uint64_t reaped; /* changes whenever such a server has reaped a child */
 		} sampled;
 		struct {
 			bool has_handler; /* the program handles its stop signal */

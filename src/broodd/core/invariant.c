@@ -35,8 +35,8 @@ check_answered(const struct worker *w)
 {
 	if (w->state == WORKER_PARKED)
 		return "a slot's worker is parked";
-	if (w->answered != w->shown.asked)
-		return "a worker's listen() is not answered, or was before it asked";
+	if (w->listen_call == CALL_WAITING)
+		return "a worker's listen() is not answered";
 	return NULL;
 }
 
@@ -53,6 +53,8 @@ check_current(const struct slot *s)
 			return "a worker is stalled without a beginning, or the reverse";
 		if (w->replace_cause != CAUSE_NONE && !s->next && !timer_is_armed(&w->timer))
 			return "a worker shall be replaced, and nothing will do it";
+		if (w->startup.wait == WAIT_LINGER && !timer_is_armed(&w->timer))
+			return "a worker lingers without a deadline";
 		return NULL;
 	case SLOT_STARTING:
 		if (!w || (w->state != WORKER_IDLE && w->state != WORKER_STARTING))
@@ -129,7 +131,8 @@ check_spare(const struct slot *place)
 		return "a spare does what only a slot's worker does";
 	if (w->state != WORKER_PARKED && !w->spawn.pending && !timer_is_armed(&w->timer))
 		return "a starting spare has no deadline";
-	if (w->answered || w->leads || w->has_epollset || w->probing || w->promoted)
+	if (w->listen_call == CALL_ANSWERED || w->leads || w->has_epollset || w->probing ||
+	    w->promoted)
 		return "a spare is treated like a slot's worker";
 	if (w->number != place->index || w->generation != place->generation)
 		return "a spare is not what its place says";

@@ -292,9 +292,8 @@ arm_wait(struct worker *w)
 void
 leave_delay_over(struct worker *w)
 {
-	w->drain.standby = false;
-	w->drain.waits_for_peers = pair_must_wait(w);
-	if (w->drain.waits_for_peers)
+	w->drain.delay = pair_must_wait(w) ? DELAY_FOR_PEERS : DELAY_CONFIGURED;
+	if (w->drain.delay == DELAY_FOR_PEERS)
 		arm_wait(w);
 	else
 		step_cut(w);
@@ -505,7 +504,7 @@ leave_stand_by(struct worker *w, const char *reason, uint64_t until_us)
 	begin(w, CAUSE_RELOAD);
 	worker_set_state(w, WORKER_DRAINING, reason);
 	w->step = LEAVE_DELAY;
-	w->drain.standby = true;
+	w->drain.delay = DELAY_STANDBY;
 	timer_arm(&w->app->core->timers, &w->timer, until_us);
 }
 
@@ -548,9 +547,9 @@ leave_on_deadline(struct worker *w)
 {
 	switch (w->step) {
 	case LEAVE_DELAY:
-		if (w->drain.standby && proof_awaits_deploy(w->app))
+		if (w->drain.delay == DELAY_STANDBY && proof_awaits_deploy(w->app))
 			worker_arm_ms(w, CORE_STANDBY_MS);
-		else if (!w->drain.waits_for_peers)
+		else if (w->drain.delay != DELAY_FOR_PEERS)
 			leave_delay_over(w);
 		else if (rollout_is_active(w->app) && !holds_up_slot(w))
 			arm_wait(w); /* the rollout replaces the others */

@@ -77,6 +77,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/scaling.h \
 	src/broodd/core/schedule.c \
 	src/broodd/core/schedule.h \
+	src/broodd/core/settle.c \
+	src/broodd/core/settle.h \
 	src/broodd/core/shortage.c \
 	src/broodd/core/shortage.h \
 	src/broodd/core/shutdown.c \

@@ -23,6 +23,7 @@
 #define SAVED(name, member) ROW(name, member, KIND_OF(member), UINT32_MAX)
 /* An enum, or a number that is used as an index. */
 #define BOUNDED(name, member, max) ROW(name, member, MEMBER_UINT, max)
+#define STATE(name, member, bits)  ROW(name, member, MEMBER_STATE, bits)
 #define REBUILT(member)            ROW(#member, member, MEMBER_REBUILT, 0)
 
 #define TABLE(type, rows)                                                   \
@@ -314,16 +315,20 @@ static const struct member worker_rows[] = {
     SAVED("covered", startup.covered),
     SAVED("untestable", startup.untestable),
     BOUNDED("owed", startup.owed, EVIDENCE_ALL),
-    BOUNDED("wait", startup.wait, WAIT_DELAY),
+    BOUNDED("wait", startup.wait, WAIT_LINGER),
     SAVED("sampling", startup.sampling),
     SAVED("sampled_age_us", startup.sampled_age_us),
     SAVED("run_us", startup.run_us),
     SAVED("wait_us", startup.wait_us),
     SAVED("idle_us", startup.idle_us),
+    SAVED("connected", startup.is_connected),
+    SAVED("awaiting_us", startup.awaiting_us),
     SAVED("probe_error", startup.probe_error),
     SAVED("erring_us", startup.erring_us),
     SAVED("eldest_child", startup.eldest_child),
     SAVED("turnovers", startup.turnovers),
+    SAVED("reaped", startup.reaped),
+    SAVED("missed_us", startup.missed_us),
     SAVED("probe_failures", serving.probe_failures),
     REBUILT(serving.is_attached),
     SAVED("queue", serving.queue_len),
@@ -338,8 +343,8 @@ static const struct member worker_rows[] = {
     SAVED("ends_us", serving.expires_us),
     BOUNDED("passed", serving.exceeded, LIMIT_KEEPER),
     SAVED("asked_us", drain.started_us),
-    SAVED("waits", drain.waits_for_peers),
-    SAVED("standby", drain.standby),
+    STATE("waits", drain.delay, 1 << DELAY_FOR_PEERS),
+    STATE("standby", drain.delay, 1 << DELAY_STANDBY),
     SAVED("hurries", drain.short_wait),
     SAVED("leftovers_only", drain.leftovers_only),
     SAVED("written_off", drain.written_off),
@@ -363,7 +368,6 @@ static const struct member worker_rows[] = {
     SAVED("neighbours", neighbours),
     BOUNDED("said", shown.signs, SIGNS_ANY),
     SAVED("announced", shown.announced),
-    SAVED("asked", shown.asked),
     SAVED("listens", shown.listens),
     SAVED("accepted", shown.accepted),
     SAVED("takes", shown.takes),
@@ -371,7 +375,8 @@ static const struct member worker_rows[] = {
     SAVED("at", shown.at),
     SAVED("speaks", speaks),
     SAVED("mute", mute),
-    SAVED("answered", answered),
+    STATE("asked", listen_call, 1 << CALL_WAITING | 1 << CALL_ANSWERED),
+    STATE("answered", listen_call, 1 << CALL_ANSWERED),
     SAVED("keeps_time", keeps_time),
     SAVED("alive_us", alive_us),
     SAVED("interval_us", interval_us),

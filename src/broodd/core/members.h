@@ -15,6 +15,7 @@ enum member_kind {
 	MEMBER_BOOL,
 	MEMBER_INT,
 	MEMBER_UINT, /* up to 32 bits, or an enum */
+	MEMBER_STATE, /* a boolean that tells whether an enum has one of some values */
 	MEMBER_WIDE, /* 64 bits, signed or not */
 	MEMBER_TEXT, /* an array of char */
 	MEMBER_TIMER, /* struct timer */
@@ -29,7 +30,9 @@ struct member {
 	const char *name;
 	enum member_kind kind;
 	size_t offset, size;
-	uint64_t max; /* MEMBER_UINT: the largest valid value */
+	/* MEMBER_UINT: the largest valid value. MEMBER_STATE: a bit for each of those values; "true" restores the
+	 * lowest, unless a later row for the member is true, too. */
+	uint64_t max;
 };
 
 struct member_table {

@@ -8,7 +8,7 @@
  *
  * All users of a socket must drain together. A worker that drained alone would keep accepting until
  * its stop signal, and some programs exit on that at once. So it keeps serving (LEAVE_DELAY with
- * `waits_for_peers`) until the others have been replaced by workers on the other seat, either by a
+ * DELAY_FOR_PEERS) until the others have been replaced by workers on the other seat, either by a
  * rollout or one at a time by pair_advance(). The exception is a worker that stops accepting on
  * request: it can drain alone, and its replacement can use the same socket.
  *
@@ -61,7 +61,8 @@ closes_servers(const struct worker *w)
 static bool
 stays(const struct worker *w)
 {
-	return w->cause == CAUSE_NONE || (w->step == LEAVE_DELAY && !w->drain.waits_for_peers);
+	return w->cause == CAUSE_NONE ||
+	       (w->step == LEAVE_DELAY && w->drain.delay != DELAY_FOR_PEERS);
 }
 
 /* Counts the workers other than w that stay on a socket. With `any`, also counts draining workers that
@@ -362,7 +363,7 @@ pair_advance(struct app *a)
 		if (s->next)
 			advance_start(s->next);
 		for (struct worker *w = s->leaving; w; w = w->next_leaving) {
-			if (!w->drain.waits_for_peers || w->step != LEAVE_DELAY)
+			if (w->drain.delay != DELAY_FOR_PEERS || w->step != LEAVE_DELAY)
 				continue;
 			if (pair_must_wait(w))
 				replace_others(w);

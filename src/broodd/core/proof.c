@@ -109,7 +109,7 @@ proof_refute(struct worker *w, const char *reason)
 bool
 proof_stands_by(const struct worker *w)
 {
-	return w->drain.standby && w->step == LEAVE_DELAY;
+	return w->drain.delay == DELAY_STANDBY && w->step == LEAVE_DELAY;
 }
 
 static struct worker *
@@ -136,7 +136,7 @@ proof_reinstate(struct slot *s)
 	leave_unlink(w);
 	w->cause = CAUSE_NONE;
 	w->step = LEAVE_NONE;
-	w->drain.standby = false;
+	w->drain.delay = DELAY_CONFIGURED;
 	s->current = w;
 	s->seat = w->seat;
 	s->back = w->back;

@@ -20,14 +20,13 @@
 #include "broodd/core/recycle.h"
 #include "broodd/core/relink.h"
 #include "broodd/core/requirement.h"
+#include "broodd/core/settle.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/stall.h"
 #include "broodd/core/testplan.h"
 #include "broodd/core/worker.h"
 #include "lib/util/units.h"
 
-#define QUIET_PART      10 /* a worker that is busy for less than 1/10 of the time is idle */
-#define SAMPLE_MIN_US   500000 /* a shorter sample could fall into a pause of a loading program */
 #define STARVED_MIN_US  100000 /* a deadline is not postponed by less */
 #define SAMPLE_RETRY_MS 1000
 #define STRETCH_MAX     20 /* times ready_timeout */
@@ -94,7 +93,7 @@ become_ready(struct worker *w)
 	w->shown.takes |= by == READY_BY_CHANNEL ||
 	                  ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->shown.listens);
 	timer_drop(&c->timers, &w->check);
-	if (w->probing)
+	if (w->probing && !settle_is_lingering(w))
 		worker_probe(w, PROBE_NONE);
 	/* Join the shared epoll set before the old worker leaves it, so that somebody always
 	 * accepts. */
@@ -120,12 +119,13 @@ begin_wait(struct worker *w, enum ready_wait wait)
 		due_us = w->start_us + conf->ready_delay_ms * 1000;
 	else if (wait == WAIT_OFFER)
 		due_us = c->now_us + CORE_TAKE_MS * 1000;
-	else if (wait == WAIT_SETTLE)
-		due_us = c->now_us + testplan_quiet_ms(w) * 1000;
 	w->startup.wait = wait;
 	w->startup.sampling = false;
 	w->startup.idle_us = 0;
-	timer_arm(&c->timers, &w->timer, due_us > c->now_us ? due_us : c->now_us);
+	if (wait == WAIT_SETTLE)
+		settle_arm(w);
+	else
+		timer_arm(&c->timers, &w->timer, due_us > c->now_us ? due_us : c->now_us);
 }
 
 /* Makes the worker ready if it lacks nothing, or waits for what it lacks. Returns false if the
@@ -412,37 +412,19 @@ time_out(struct worker *w)
 	}
 }
 
-/* Counts a sample toward the idle time. A program that never goes idle is ready after
- * a cap, and the later workers of its generation do not wait for that again. */
 static void
-settle(struct worker *w, uint64_t window_us, uint64_t busy_us, bool is_active)
+on_settled(struct worker *w)
 {
-	struct core *c = w->app->core;
-	struct generation *g = w->generation;
-	uint64_t timeout_ms = g->conf->ready_timeout_ms, quiet_us = testplan_quiet_ms(w) * 1000;
-	bool is_job = appkind_is_known_job(w->app, g);
-	uint64_t most_ms = is_job ? CORE_JOB_LOADING_MS : CORE_LOADING_MAX_MS;
-	uint64_t cap_ms = timeout_ms < most_ms ? timeout_ms : most_ms;
-	bool is_quiet = !is_active && busy_us * QUIET_PART <= window_us;
+	const struct generation *g = w->generation;
 	char age[32];
 
-	w->startup.idle_us += is_quiet ? window_us : window_us - busy_us;
-	if (c->now_us >= w->start_us + cap_ms * 1000) {
-		g->never_idles |= is_active;
-	} else if ((!is_quiet || w->startup.idle_us < quiet_us) && !g->never_idles &&
-	           !schedule_is_set(g)) {
-		uint64_t left_us =
-		    quiet_us > w->startup.idle_us ? quiet_us - w->startup.idle_us : 0;
-
-		timer_arm(&c->timers, &w->timer,
-		    c->now_us + (left_us > SAMPLE_MIN_US ? left_us : SAMPLE_MIN_US));
-		return;
-	}
-	units_format_age_ms((c->now_us - w->spawned_us) / 1000, age, sizeof(age));
+	units_format_age_ms((w->app->core->now_us - w->spawned_us) / 1000, age, sizeof(age));
 	if (w->shown.signs == 0 && g->conf->ready == READY_AUTO && !schedule_is_set(g))
 		note_worker(w, NOTE_READY_ASSUMED, false,
 		    "still running after %s with no readiness signal; assuming it is ready", age);
 	become_ready(w);
+	if (settle_is_lingering(w))
+		settle_arm(w);
 }
 
 /* Returns by how much a counter has grown. It falls when a thread or a process ends. */
@@ -473,7 +455,7 @@ ready_on_sampled(struct worker *w, const struct event *ev)
 	struct worker_startup *up = &w->startup;
 	uint64_t window_us, run_us, wait_us, busy_us, starved_us;
 
-	if (w->state != WORKER_STARTING || !up->sampling)
+	if ((w->state != WORKER_STARTING && !settle_is_lingering(w)) || !up->sampling)
 		return;
 	up->sampling = false;
 	timer_drop(&c->timers, &w->timer);
@@ -487,8 +469,9 @@ ready_on_sampled(struct worker *w, const struct event *ev)
 		starved_us = 0;
 	w->start_us += starved_us;
 	up->sampled_age_us -= starved_us;
-	if (up->wait == WAIT_SETTLE) {
-		settle(w, window_us, busy_us, ev->sampled.is_active);
+	if (up->wait == WAIT_SETTLE || up->wait == WAIT_LINGER) {
+		if (settle_on_sample(w, ev, window_us, busy_us))
+			on_settled(w);
 	} else if (starved_us >= STARVED_MIN_US) {
 		timer_arm(&c->timers, &w->timer, c->now_us + starved_us);
 	} else if (w->slot->spare) {
@@ -508,7 +491,7 @@ ready_on_deadline(struct worker *w)
 	if (w->startup.wait == WAIT_DELAY)
 		w->shown.signs |= SIGN(READY_BY_TIME);
 	/* New evidence from other workers may have changed the gap. */
-	if (!w->slot->spare && advance(w))
+	if (w->state == WORKER_STARTING && !w->slot->spare && advance(w))
 		return;
 	w->startup.sampling = true;
 	action_push_worker(w, ACTION_SAMPLE);

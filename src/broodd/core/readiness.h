@@ -45,7 +45,7 @@ void ready_on_inherited(struct worker *w);
 /* EVENT_LISTENS: the program listens on a socket that it bound itself, which is a sign of readiness. no_offer: it has
  * taken the address of the offered socket, or its port. */
 void ready_on_listens(struct worker *w, const char *address, bool no_offer);
-/* The deadline of the start has passed. */
+/* The timer of a starting or lingering worker has fired. */
 void ready_on_deadline(struct worker *w);
 /* EVENT_SAMPLED: decides what the deadline means, given how the worker has spent its time. */
 void ready_on_sampled(struct worker *w, const struct event *ev);

@@ -17,6 +17,7 @@
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
+#include "broodd/core/settle.h"
 #include "broodd/core/spawn.h"
 #include "broodd/core/stall.h"
 #include "broodd/core/steeringset.h"
@@ -69,6 +70,8 @@ restart_watchdog(struct worker *w)
 	w->alive_us = w->app->core->now_us;
 	stall_begin(w);
 	recycle_begin(w);
+	if (settle_is_lingering(w))
+		worker_probe(w, PROBE_ACCEPT);
 }
 
 static void

@@ -99,7 +99,7 @@ testplan_confirms_sign(const struct worker *w)
 bool
 testplan_expects_listen(const struct worker *w)
 {
-	return w->shown.asked || w->generation->conf->listen_len > 0 ||
+	return w->listen_call != CALL_NONE || w->generation->conf->listen_len > 0 ||
 	       (requirement_inherit(w->slot, w->generation) & EVIDENCE_LISTEN);
 }
 
@@ -150,6 +150,14 @@ testplan_gap(const struct worker *w)
 	return gap == GAP_NONE && requirement_awaits_address(w) ? GAP_SETTLE : gap;
 }
 
+uint64_t
+testplan_long_ms(const struct worker *w)
+{
+	uint64_t timeout_ms = w->generation->conf->ready_timeout_ms;
+
+	return timeout_ms < CORE_SHOW_MS ? timeout_ms : CORE_SHOW_MS;
+}
+
 /* The wait is longer if the worker may still listen, accept or report, and shorter if it is a known
  * job or cannot be tested. */
 uint64_t
@@ -157,8 +165,7 @@ testplan_quiet_ms(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 	const struct conf_app *conf = g->conf;
-	uint64_t long_ms =
-	    conf->ready_timeout_ms < CORE_SHOW_MS ? conf->ready_timeout_ms : CORE_SHOW_MS;
+	uint64_t long_ms = testplan_long_ms(w);
 	bool may_listen = g->plan.asks_to_listen || conf->offer || w->app->kind == KIND_BINDS ||
 	                  conf->handover == HANDOVER_AUTO;
 

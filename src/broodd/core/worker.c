@@ -22,6 +22,7 @@
 #include "broodd/core/recycle.h"
 #include "broodd/core/requirement.h"
 #include "broodd/core/rollout.h"
+#include "broodd/core/settle.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
 #include "broodd/core/spawn.h"
@@ -58,6 +59,8 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 	text_set(act->text, reason);
 	if (w->state == WORKER_STARTING)
 		timer_drop(&c->timers, &w->life);
+	if (settle_is_lingering(w) && !serves)
+		w->startup.wait = WAIT_NONE;
 	w->state = to;
 	w->since_us = c->now_us;
 	text_set(w->reason, reason);
@@ -179,6 +182,8 @@ worker_want_replacement(struct worker *w, enum cause cause, const char *reason, 
 	struct core *c = w->app->core;
 
 	app_touch(w->app);
+	if (settle_is_lingering(w))
+		w->startup.wait = WAIT_NONE; /* the timer has another use now */
 	w->replace_cause = cause;
 	text_set(w->replace_reason, reason);
 	timer_arm(&c->timers, &w->timer, c->now_us + after_us);
@@ -233,6 +238,8 @@ on_probed(struct worker *w, const struct event *ev)
 	w->probing = false;
 	if (w->state == WORKER_STARTING)
 		ready_on_tested(w, ev);
+	else if (settle_is_lingering(w) && ev->probed.kind == PROBE_ACCEPT && ev->probed.ok)
+		settle_on_accepted(w);
 	else
 		stall_on_probed(w, ev);
 }
@@ -288,9 +295,9 @@ on_epollset(struct worker *w, unsigned neighbours)
 void
 worker_answer(struct worker *w)
 {
-	if (w->answered)
+	if (w->listen_call == CALL_ANSWERED)
 		return;
-	w->answered = true;
+	w->listen_call = CALL_ANSWERED;
 	action_push_worker(w, ACTION_ANSWER);
 }
 
@@ -302,11 +309,10 @@ on_asked(struct worker *w)
 	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
 		return;
 	if (w->slot->spare) {
-		w->shown.asked = true;
+		w->listen_call = CALL_WAITING;
 		spare_park(w);
 		return;
 	}
-	w->shown.asked = true;
 	worker_answer(w);
 	ready_recall(w);
 }
@@ -431,7 +437,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		stall_on_busy(w);
 		break;
 	case EVENT_SAMPLED:
-		badstart_on_child(w, ev->sampled.eldest_child);
+		badstart_on_sampled(w, ev);
 		ready_on_sampled(w, ev);
 		break;
 	case EVENT_OOM_KILLS:
@@ -481,7 +487,10 @@ worker_on_timer(struct worker *w)
 		break;
 	case WORKER_READY:
 	case WORKER_STALLED:
-		on_replace_due(w);
+		if (settle_is_lingering(w))
+			ready_on_deadline(w);
+		else
+			on_replace_due(w);
 		break;
 	case WORKER_DRAINING:
 	case WORKER_STOPPING:

@@ -50,8 +50,8 @@ PINNED(enum hold, HOLD_NONE == 0 && HOLD_PROOF == 1 && HOLD_RUNS == 2 && HOLD_OV
 PINNED(enum app_wanted, APP_RUN == 0 && APP_REST == 1 && APP_GO == 2);
 PINNED(enum app_kind,
     KIND_UNKNOWN == 0 && KIND_JOB == 1 && KIND_BINDS == 2 && KIND_SHARES == 3 && KIND_MAX == 4);
-PINNED(enum ready_wait,
-    WAIT_NONE == 0 && WAIT_TIMEOUT == 1 && WAIT_OFFER == 2 && WAIT_SETTLE == 3 && WAIT_DELAY == 4);
+PINNED(enum ready_wait, WAIT_NONE == 0 && WAIT_TIMEOUT == 1 && WAIT_OFFER == 2 &&
+                            WAIT_SETTLE == 3 && WAIT_DELAY == 4 && WAIT_LINGER == 5);
 PINNED(enum limit, LIMIT_NONE == 0 && LIMIT_LIFETIME == 1 && LIMIT_REQUESTS == 2 &&
                        LIMIT_MEMORY == 3 && LIMIT_KEEPER == 4);
 PINNED(enum evidence, EVIDENCE_SERVED == 1 && EVIDENCE_LISTEN == 2 && EVIDENCE_ACCEPT == 4 &&

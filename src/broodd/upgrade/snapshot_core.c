@@ -155,6 +155,10 @@ save_members(struct saver *s, json_t *o, const struct member_table *t, const voi
 			f = plain_field(m);
 			fields_save(o, &f, 1, from);
 			break;
+		case MEMBER_STATE:
+			(void)json_object_set_new(
+			    o, m->name, json_boolean(m->max >> *(const unsigned *)at & 1));
+			break;
 		case MEMBER_WIDE:
 			put_number(o, m->name, *(const uint64_t *)at);
 			break;
@@ -352,6 +356,10 @@ load_member(struct inherited_app *x, const json_t *o, const struct member *m, vo
 	case MEMBER_UINT:
 	case MEMBER_TEXT:
 		return !fields_load(o, &f, 1, to);
+	case MEMBER_STATE:
+		if (json_is_true(value))
+			*(unsigned *)at = (unsigned)__builtin_ctzll(m->max);
+		return json_is_boolean(value);
 	case MEMBER_WIDE:
 		*(uint64_t *)at = get_number(o, m->name);
 		return json_is_integer(value);

@@ -12,6 +12,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/worker/prefork.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/tcpfds.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
@@ -86,14 +87,20 @@ void
 load_sample(struct loop *l, const struct action *a)
 {
 	struct event ev = {.kind = EVENT_SAMPLED, .worker = a->worker};
-	pid_t pids[PROCESSES_MAX];
-	int len = proc_descendants(a->pid, pids, PROCESSES_MAX);
+	const struct worker *w = core_find_worker(l->core, a->worker);
+	bool settles = w && w->startup.wait == WAIT_SETTLE;
+	pid_t pids[1 + PROCESSES_MAX] = {a->pid};
+	int len = proc_descendants(a->pid, pids + 1, PROCESSES_MAX);
 
-	sample_process(a->pid, &ev);
-	for (int i = 0; i < len && i < PROCESSES_MAX; i++)
+	len = len > 0 ? 1 + len : 1;
+	for (int i = 0; i < len && i <= PROCESSES_MAX; i++)
 		sample_process(pids[i], &ev);
-	ev.sampled.eldest_child = prefork_find_eldest(a->pid);
-	for (int i = 0; i < len && i < WRAPPERS_MAX && ev.sampled.eldest_child == 0; i++)
-		ev.sampled.eldest_child = prefork_find_eldest(pids[i]);
+	for (int i = 0; i < len && i <= WRAPPERS_MAX; i++) {
+		if (settles)
+			ev.sampled.is_connected =
+			    ev.sampled.is_connected || tcpfds_is_connected(pids[i]);
+		else if (ev.sampled.eldest_child == 0)
+			ev.sampled.eldest_child = prefork_find_eldest(pids[i], &ev.sampled.reaped);
+	}
 	loop_step(l, &ev);
 }

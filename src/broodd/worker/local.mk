@@ -51,6 +51,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/stopcommand.h \
 	src/broodd/worker/strays.c \
 	src/broodd/worker/strays.h \
+	src/broodd/worker/tcpfds.c \
+	src/broodd/worker/tcpfds.h \
 	src/broodd/worker/throttle.c \
 	src/broodd/worker/throttle.h \
 	src/broodd/worker/tracked.c \

@@ -222,7 +222,8 @@ int
 procfs_parse_stat(const char *text, struct procfs_stat *ret)
 {
 	/* Field numbers as in proc_pid_stat(5). */
-	enum { PARENT = 4, FLAGS = 9, UTIME = 14, CSTIME = 17, THREADS = 20, RSS = 24, EXIT = 52 };
+	enum { PARENT = 4, FLAGS = 9, CMINFLT = 11, UTIME = 14, CSTIME = 17 };
+	enum { THREADS = 20, RSS = 24, EXIT = 52 };
 	/* A process chooses its name, which may contain spaces and parentheses. */
 	const char *name_end = strrchr(text, ')'), *at;
 	long long field[EXIT + 1] = {[EXIT] = -1};
@@ -245,6 +246,7 @@ procfs_parse_stat(const char *text, struct procfs_stat *ret)
 	    .parent = (pid_t)field[PARENT],
 	    .flags = (unsigned)field[FLAGS],
 	    .threads = (unsigned)field[THREADS],
+	    .child_faults = (uint64_t)field[CMINFLT],
 	    .rss_pages = field[RSS] > 0 ? (uint64_t)field[RSS] : 0,
 	    .wait_status = (int)field[EXIT],
 	};

@@ -65,6 +65,7 @@ struct procfs_stat {
 	unsigned flags; /* the kernel's PF_* bits */
 	unsigned threads;
 	uint64_t cpu_ticks; /* user and system time, including that of reaped children */
+	uint64_t child_faults; /* the minor page faults of its reaped children */
 	uint64_t rss_pages;
 	int wait_status; /* of a zombie; -1 if the field is missing */
 };

@@ -1,0 +1,75 @@
+/*
+ * Polls the status of the user's masters.
+ */
+#include "brood/start/offerwait.h"
+
+#include <poll.h>
+#include <string.h>
+
+#include "brood/cli.h"
+#include "lib/client/instance.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/util/clock.h"
+#include "lib/util/words.h"
+
+#define POLL_MS     100
+#define WAIT_MAX_US UINT64_C(30000000) /* as long as a master lets a program load */
+
+/* Returns the address that is still offered to a ready app without a port, or NULL. */
+static const char *
+offered_to(const json_t *app)
+{
+	const json_t *listener;
+	size_t i;
+
+	if (!json_is_true(json_object_get(app, "no_port")) || number_of(app, "ready") == 0)
+		return NULL;
+	json_array_foreach(json_object_get(app, "listeners"), i, listener)
+	{
+		if (json_is_true(json_object_get(listener, "offered")) &&
+		    word_begins(text_of(listener, "address"), "tcp:"))
+			return text_of(listener, "address");
+	}
+	return NULL;
+}
+
+static bool
+is_any_offered(const struct cli *cli, bool tells)
+{
+	struct instance_list all = {0};
+	struct failure ignored = {0};
+	const json_t *app;
+	bool found = false;
+	size_t i;
+
+	(void)instance_list_scan_briefly(cli_scope(cli), &all, &ignored);
+	for (size_t k = 0; k < all.len; k++)
+		json_array_foreach(json_object_get(all.items[k].status, "apps"), i, app)
+		{
+			const char *address = offered_to(app);
+
+			found = found || address != NULL;
+			if (address && tells)
+				cli_hint(cli,
+				    "waiting a few seconds, until %s has taken or given up %s",
+				    text_of(app, "name"), address + strlen("tcp:"));
+		}
+	instance_list_done(&all);
+	failure_done(&ignored);
+	return found;
+}
+
+void
+offerwait_run(const struct cli *cli)
+{
+	uint64_t until_us = clock_now_us() + WAIT_MAX_US;
+
+	if (cli->listen.len > 0 && strcmp(cli->listen.items[0], "none") == 0)
+		return;
+	for (bool is_first = true; is_any_offered(cli, is_first); is_first = false) {
+		if (interrupt_pending() || clock_now_us() >= until_us)
+			return;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+}

@@ -1,0 +1,31 @@
+/*
+ * settle: decides when a worker that gives no sign of readiness has been idle for long enough.
+ *
+ * A program that may still open a port has to be idle for a long time (testplan_quiet_ms()), unless it is
+ * evidently waiting for work: idle, and connected to another server. Since that may also be a server in the
+ * middle of a query, such a worker lingers. It is ready, but keeps the offered socket and is tested there
+ * until it has been idle for the long time, too.
+ */
+#ifndef BROOD_CORE_SETTLE_H
+#define BROOD_CORE_SETTLE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct event;
+struct worker;
+
+/* Sets the worker's timer for the next sample. */
+void settle_arm(struct worker *w);
+/* Returns how long a starting worker must stay idle after that sample. */
+uint64_t settle_extra_us(const struct worker *w);
+/* Counts EVENT_SAMPLED, which covers window_us, of which the worker was busy for busy_us. Returns true if a
+ * starting worker has settled and must now be made ready. */
+bool settle_on_sample(
+    struct worker *w, const struct event *ev, uint64_t window_us, uint64_t busy_us);
+/* Returns true if the worker is ready, and may yet turn out to use the offered socket. */
+bool settle_is_lingering(const struct worker *w);
+/* A lingering worker has accepted the test connection, so it is a server. */
+void settle_on_accepted(struct worker *w);
+
+#endif

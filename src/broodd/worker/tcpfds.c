@@ -1,0 +1,67 @@
+/*
+ * Reads /proc/PID/fd. The tables in /proc/net would take too long on a host with many connections.
+ */
+#include "broodd/worker/tcpfds.h"
+
+#include <stdio.h>
+#include <sys/socket.h>
+#include <sys/xattr.h>
+
+#include "lib/linux/borrow.h"
+#include "lib/util/fd.h"
+#include "lib/util/procfs.h"
+#include "lib/util/words.h"
+
+#define FDS_MAX 128 /* bounds the time that a search takes */
+
+/* The attribute also covers a socket that is bound and not yet listening. */
+static bool
+is_tcp(pid_t pid, int fd)
+{
+	char path[64], name[32] = "";
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd/%d", (int)pid, fd);
+	return getxattr(path, "system.sockprotoname", name, sizeof(name) - 1) > 0 &&
+	       word_begins(name, "TCP");
+}
+
+void
+tcpfds_list(pid_t pid, struct tcpfds *ret)
+{
+	char link[PROCFS_LINK_SIZE];
+	struct procfs fds;
+
+	ret->len = 0;
+	(void)procfs_open(&fds, pid, "fd");
+	for (int n = 0; n < FDS_MAX && ret->len < TCPFDS_MAX; n++) {
+		int fd = procfs_next_entry(&fds);
+
+		if (fd < 0)
+			break;
+		if (procfs_fd_link(&fds, fd, link) == 0 && procfs_socket_inode(link) != 0 &&
+		    is_tcp(pid, fd)) {
+			ret->items[ret->len].number = fd;
+			ret->items[ret->len++].inode = procfs_socket_inode(link);
+		}
+	}
+	procfs_close(&fds);
+}
+
+bool
+tcpfds_is_connected(pid_t pid)
+{
+	struct tcpfds all;
+	bool found = false;
+
+	tcpfds_list(pid, &all);
+	for (size_t i = 0; i < all.len && !found; i++) {
+		struct sockaddr_storage peer;
+		socklen_t len = sizeof(peer);
+		int fd = -1;
+
+		found = borrow_fd(pid, all.items[i].number, all.items[i].inode, &fd) == 0 &&
+		        getpeername(fd, (struct sockaddr *)&peer, &len) == 0;
+		fd_close(&fd);
+	}
+	return found;
+}

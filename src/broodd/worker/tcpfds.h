@@ -1,0 +1,26 @@
+/*
+ * tcpfds: finds the TCP sockets among the first descriptors of a process.
+ */
+#ifndef BROOD_WORKER_TCPFDS_H
+#define BROOD_WORKER_TCPFDS_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <sys/types.h>
+
+#define TCPFDS_MAX 16
+
+struct tcpfds {
+	struct {
+		int number;
+		ino_t inode;
+	} items[TCPFDS_MAX];
+	size_t len;
+};
+
+/* Fills *ret, which stays empty if /proc does not tell. */
+void tcpfds_list(pid_t pid, struct tcpfds *ret);
+/* Returns true if process pid is known to have an established TCP connection. */
+bool tcpfds_is_connected(pid_t pid);
+
+#endif
