@@ -71,6 +71,23 @@ START_TEST(neighbours_share_a_socket_and_nobody_is_alone)
 }
 END_TEST
 
+START_TEST(empty_slot_sends_no_clients_to_its_starting_neighbor)
+{
+	const struct steer_table *t;
+
+	conf.ready = READY_NOTIFY;
+	configure(2, 0);
+	spawned(1);
+	spawned(2);
+	exited(2, 1, 0);
+	t = &core->apps->steer;
+	ck_assert_ptr_null(slot_worker(1));
+	ck_assert_uint_eq(t->len, 2);
+	for (unsigned i = 0; i < t->len; i++)
+		ck_assert(t->seats[i].held || t->seats[i].seat != slot_worker(0)->seat);
+}
+END_TEST
+
 START_TEST(second_worker_is_ready_after_twice_the_time_of_the_first)
 {
 	configure(2, 0);
@@ -264,6 +281,7 @@ static void
 add_tests(TCase *t)
 {
 	tcase_add_loop_test(t, neighbours_share_a_socket_and_nobody_is_alone, 1, 7);
+	tcase_add_test(t, empty_slot_sends_no_clients_to_its_starting_neighbor);
 	tcase_add_test(t, second_worker_is_ready_after_twice_the_time_of_the_first);
 	tcase_add_test(t, second_worker_is_tested_if_the_first_one_dies);
 	tcase_add_test(t, second_worker_is_not_ready_while_the_first_one_is_not);

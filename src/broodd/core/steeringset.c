@@ -23,6 +23,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/pair.h"
 #include "broodd/core/requirement.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
@@ -165,16 +166,19 @@ add_serving(struct steer_table *t, const struct app *a, enum worker_state state,
 	}
 }
 
-/* Returns true if a worker could accept from the slot's seat before it is ready. */
+/* Returns true if a worker could accept from the slot's seat before it is ready. That may be a neighbor's. */
 static bool
 is_unsafe(const struct slot *s)
 {
-	const struct worker *const workers[] = {s->current, s->next};
+	const struct worker *reader = app_find_reader(s->app, slot_home(s), s->seat);
+	const struct worker *const workers[] = {
+	    s->current, s->next, reader && reader->cause == CAUSE_NONE ? reader : NULL};
 
-	for (size_t i = 0; i < 2; i++) {
+	for (size_t i = 0; i < 3; i++) {
 		const struct worker *w = workers[i];
 
-		if (w && !worker_serves(w) && w->seat == s->seat && w->back == s->back &&
+		if (w && !worker_serves(w) && w->seat == s->seat &&
+		    worker_home(w) == slot_home(s) &&
 		    requirement_needs_gate(w->generation, w->startup.owed))
 			return true;
 	}
