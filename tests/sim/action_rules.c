@@ -277,7 +277,8 @@ judge_order(struct sim *s, const struct action *a, int app)
 	    !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
 	    strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
 	    !(s->rare && has_answered(s)); /* in a hurry, the other one may be reloaded again */
-	bool is_deployed = me && deploy_has_step(me->ops) && me->rollout.state == ROLLOUT_NONE;
+	bool is_deployed = me && deploy_has_step(me->ops) && me->ops->kind != OP_REMOVE &&
+	                   me->rollout.state == ROLLOUT_NONE;
 	bool stops = a->transition.of_worker && strcmp(a->text, "the master is stopping") == 0 &&
 	             s->core->shutdown < SHUTDOWN_QUICK;
 
