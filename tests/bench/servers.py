@@ -1,4 +1,5 @@
 """The Python programs of tests/bench/defaults. A request for /crash kills the process.
+The servers take 3 s to boot if the file "slow" exists.
 
     servers.py asyncio       an event loop
     servers.py serial        one connection at a time
@@ -62,6 +63,9 @@ def spread(port):
         time.sleep(0.002)
     print(f"{max(workers.values()) * 4 / len(connections):.2f}")
 
+
+if os.path.exists("slow"):
+    time.sleep(3)
 
 if __name__ == "__main__":
     if sys.argv[1] == "spread":

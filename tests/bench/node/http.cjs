@@ -2,7 +2,12 @@
 // a worker more than the work on it.
 'use strict';
 
+const fs = require('node:fs');
 const http = require('node:http');
+
+// A release that takes 3 s to boot, for tests/bench/defaults.
+if (fs.existsSync('slow'))
+	Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3000);
 
 http.createServer((req, res) => {
 	const block = /^\/block\?ms=(\d+)$/.exec(req.url);
