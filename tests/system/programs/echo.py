@@ -5,6 +5,18 @@ import selectors
 import signal
 import socket
 
+
+def answer(client):
+    """Returns False if the client has gone. One that is killed before it has read a reply resets the connection."""
+    try:
+        if not client.recv(64):
+            return False
+        client.sendall(b"%d\n" % os.getpid())
+    except ConnectionError:
+        return False
+    return True
+
+
 poll = selectors.DefaultSelector()
 listener = socket.socket(fileno=3)
 listener.setblocking(False)
@@ -30,8 +42,6 @@ while not draining or len(poll.get_map()) > 1:
             except BlockingIOError:
                 continue  # a sibling was faster
             poll.register(conn, selectors.EVENT_READ)
-        elif key.fileobj.recv(64):
-            key.fileobj.sendall(b"%d\n" % os.getpid())
-        else:
+        elif not answer(key.fileobj):
             poll.unregister(key.fileobj)
             key.fileobj.close()
