@@ -64,7 +64,7 @@ shows() {
 	screen resize-window -t second -x 77 -y 30
 	shows second 'columns: 77'
 	screen send-keys -t second C-c
-	shows second 'interrupted'
+	shows second '^\^Cinterrupted'
 	[ "$(ctl pid job)" = "$worker" ]
 	screen send-keys -t second Enter
 	shows second 'exit code 0'

@@ -8,7 +8,6 @@
 #include <signal.h>
 #include <stdbool.h>
 #include <stdlib.h>
-#include <string.h>
 #include <sys/ioctl.h>
 #include <termios.h>
 #include <unistd.h>
@@ -42,29 +41,53 @@ kernel_sends_signals(int fd)
 	return tcgetpgrp(fd) > 0;
 }
 
-static bool
-has_key(const char *data, size_t len, cc_t key)
+/* Returns the signal that the key stands for, or 0. */
+static int
+signal_of(const struct termios *mode, char key)
 {
-	return key != _POSIX_VDISABLE && memchr(data, key, len);
+	if (!(mode->c_lflag & ISIG) || (cc_t)key == _POSIX_VDISABLE)
+		return 0;
+	if ((cc_t)key == mode->c_cc[VINTR])
+		return SIGINT;
+	return (cc_t)key == mode->c_cc[VQUIT] ? SIGQUIT : 0;
+}
+
+/* Discards the unread input and echoes the key, as the kernel would. The key is not written, because the kernel
+ * handles it later, and would then also discard what the program has printed in response to the signal. */
+static void
+take_signal_key(int fd, const struct termios *mode, char key)
+{
+	const char echo[] = {'^', (char)(key ^ 0x40)};
+	int peer = ioctl(fd, TIOCGPTPEER, O_RDWR | O_NOCTTY | O_NONBLOCK | O_CLOEXEC);
+
+	if (peer < 0)
+		return;
+	if (!(mode->c_lflag & NOFLSH))
+		(void)tcflush(peer, TCIFLUSH);
+	if ((mode->c_lflag & ECHO) && (mode->c_lflag & ECHOCTL))
+		(void)!write(peer, echo, sizeof(echo));
+	(void)close(peer);
 }
 
 size_t
 terminal_type(int fd, const char *data, size_t len, int *ret_signal)
 {
 	struct termios mode;
-	bool has_signals = tcgetattr(fd, &mode) == 0 && (mode.c_lflag & ISIG);
-	ssize_t n = write(fd, data, len);
+	size_t plain = 0;
+	ssize_t n;
 
 	*ret_signal = 0;
-	if (n <= 0)
-		return 0;
-	if (!has_signals || kernel_sends_signals(fd))
-		return (size_t)n;
-	if (has_key(data, (size_t)n, mode.c_cc[VINTR]))
-		*ret_signal = SIGINT;
-	else if (has_key(data, (size_t)n, mode.c_cc[VQUIT]))
-		*ret_signal = SIGQUIT;
-	return (size_t)n;
+	if (kernel_sends_signals(fd) || tcgetattr(fd, &mode) < 0)
+		mode = (struct termios){0};
+	while (plain < len && signal_of(&mode, data[plain]) == 0)
+		plain++;
+	if (plain == 0 && len > 0) {
+		*ret_signal = signal_of(&mode, data[0]);
+		take_signal_key(fd, &mode, data[0]);
+		return 1;
+	}
+	n = write(fd, data, plain);
+	return n > 0 ? (size_t)n : 0;
 }
 
 int

@@ -13,8 +13,8 @@
 /* ends[0] is the master's and does not block; ends[1] is the worker's. Returns 0 or a negative errno. The
  * caller closes the ends that are not -1 in either case. */
 int terminal_open(int ends[2]);
-/* Types as much of data as fits, and returns how much that was. *ret_signal is what the caller has to send
- * to the worker's process group, or 0. */
+/* Types as much of data as fits, and returns how much that was; a key such as Ctrl-C may take a call of its
+ * own. *ret_signal is what the caller has to send to the worker's process group, or 0. */
 size_t terminal_type(int fd, const char *data, size_t len, int *ret_signal);
 /* Returns the signal that the caller has to send, or 0. */
 int terminal_resize(int fd, unsigned short rows, unsigned short columns);
