@@ -22,6 +22,7 @@ include src/brood-top/local.mk
 include src/brood-hello/local.mk
 include src/brood-httpd/local.mk
 include src/brood-bind/local.mk
+include src/brood-connect/local.mk
 include src/brood-node/local.mk
 include src/brood-stack/local.mk
 

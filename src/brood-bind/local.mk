@@ -24,7 +24,7 @@ src_brood_bind_brood_bind_la_LIBADD = -ldl
 # A module is found by its path; libtool's description of it is nobody's. Without that libtool would
 # not find the module either, to take it away.
 install-exec-hook:
-	rm -f $(DESTDIR)$(pkglibexecdir)/brood-bind.la $(DESTDIR)$(pkglibexecdir)/brood-node.la
+	rm -f $(DESTDIR)$(pkglibexecdir)/brood-*.la
 uninstall-hook:
-	rm -f $(DESTDIR)$(pkglibexecdir)/brood-bind.so $(DESTDIR)$(pkglibexecdir)/brood-node.so
+	rm -f $(DESTDIR)$(pkglibexecdir)/brood-*.so
 	-rmdir $(DESTDIR)$(pkglibexecdir) $(DESTDIR)$(docdir) 2>/dev/null

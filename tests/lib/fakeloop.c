@@ -72,7 +72,7 @@ steer_again(struct fake_loop *f)
 		    (uint16_t)listener_index(f->ls, f->targets[i].slot, f->targets[i].seat);
 	for (unsigned i = 0; i < FAKE_SLOTS; i++)
 		slots[i] = (uint16_t)listener_index(f->ls, i, f->slots[i].seat);
-	ck_assert_int_eq(listener_steer(f->ls, AFFINITY_NONE, targets, n, slots, FAKE_SLOTS), 0);
+	ck_assert_int_eq(listener_steer(f->ls, AFFINITY_NONE, targets, n, slots, FAKE_SLOTS, NULL), 0);
 }
 
 static void
@@ -320,7 +320,7 @@ fake_loop_connect_client(struct fake_loop *f, unsigned slot, unsigned seat)
 
 	to.sin_addr.s_addr = htonl(INADDR_LOOPBACK);
 	ck_assert_int_ge(fd, 0);
-	ck_assert_int_eq(listener_steer(f->ls, AFFINITY_NONE, &place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(f->ls, AFFINITY_NONE, &place, 1, NULL, 0, NULL), 0);
 	ck_assert_int_eq(connect(fd, (struct sockaddr *)&to, sizeof(to)), 0);
 	steer_again(f);
 	return fd;

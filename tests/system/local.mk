@@ -54,6 +54,7 @@ long_system_tests = \
 	tests/system/cli_client.bats \
 	tests/system/218-ports.bats \
 	tests/system/244-readiness.bats \
+	tests/system/245-own-connections.bats \
 	tests/system/073-faults-m.bats \
 	tests/system/243-sleep.bats \
 	tests/system/066-rundir.bats \

@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/core/steeringset.h"
 #include "core_support.h"
 
 static void
@@ -968,6 +969,41 @@ START_TEST(only_worker_is_stalled_after_a_second)
 }
 END_TEST
 
+START_TEST(queue_of_a_starting_worker_is_moved_only_if_it_may_hold_clients)
+{
+	app_is_up(2);
+	later(60 * SEC);
+	exited(1, 0, SIGKILL);
+	spawned(3);
+	look((unsigned[]){1, 0}, 2);
+	simple(EVENT_LISTENS, 3);
+	ck_assert_int_eq(core_find_worker(core, 3)->state, WORKER_STARTING);
+	look((unsigned[]){1, 0}, 2);
+	ck_assert_ptr_nonnull(find(ACTION_REDISTRIBUTE));
+	look((unsigned[]){0, 0}, 2);
+	for (int i = 0; i < 40; i++) {
+		look((unsigned[]){1, 0}, 2);
+		ck_assert_ptr_null(find(ACTION_REDISTRIBUTE));
+	}
+}
+END_TEST
+
+START_TEST(new_worker_keeps_its_own_connections_while_an_old_one_serves)
+{
+	app_is_up(2);
+	configure(2, 1);
+	spawned(3);
+	ck_assert(steer_keeps_own(core_find_worker(core, 3)));
+	probed(3, PROBE_ACCEPT, true);
+	ck_assert(steer_keeps_own(core_find_worker(core, 3)));
+	ck_assert(!steer_keeps_own(core_find_worker(core, 2)));
+	exited(1, 0, 0);
+	spawned(4);
+	probed(4, PROBE_ACCEPT, true);
+	ck_assert(!steer_keeps_own(core_find_worker(core, 3)));
+}
+END_TEST
+
 START_TEST(paused_slot_starts_for_connections_that_wait_and_gets_no_others)
 {
 	conf.crash_burst = 0;
@@ -1109,6 +1145,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, r7_a_long_stall_after_is_doubled_too);
 	tcase_add_test(t, r7_where_all_are_slow_it_takes_longer_to_be_stalled);
 	tcase_add_test(t, r9_stranded_connection_is_kicked_to_one_neighbour_after_the_other);
+	tcase_add_test(t, queue_of_a_starting_worker_is_moved_only_if_it_may_hold_clients);
+	tcase_add_test(t, new_worker_keeps_its_own_connections_while_an_old_one_serves);
 	tcase_add_test(t, sticky_stranded_connections_are_their_own_slots);
 	tcase_add_test(t, sticky_clients_stay_with_their_slots);
 	tcase_add_test(t, watchdog_aborts_what_stays_stalled);

@@ -253,7 +253,7 @@ steer_to_first(struct listener *ls, unsigned workers)
 
 	for (unsigned i = 0; i < workers; i++)
 		targets[i] = (uint16_t)listener_index(ls, i, 0);
-	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, targets, workers, targets, workers), 0);
+	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, targets, workers, targets, workers, NULL), 0);
 }
 
 /* A connection to the place of each seat comes to the socket of that seat. */
@@ -420,7 +420,7 @@ START_TEST(the_plug_has_a_place_of_its_own)
 	ck_assert_uint_eq(ls->plug_place, 4);
 	ck_assert_int_eq(listener_open_plug(ls, 0), 0);
 	ck_assert_uint_eq(ls->members, 5);
-	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &ls->plug_place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &ls->plug_place, 1, NULL, 0, NULL), 0);
 	ck_assert(is_refused_or_late(ls));
 	ck_assert_int_eq(listener_grow(ls, &address, 4, &e), 0);
 	ck_assert_uint_eq(listener_index(ls, 2, 0), 5);
@@ -431,7 +431,7 @@ START_TEST(the_plug_has_a_place_of_its_own)
 	ck_assert_int_eq(listen(ls->fds[1], 100), 0);
 	listener_joined_group(ls, 1);
 	every_seat_is_in_its_place(ls);
-	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &ls->plug_place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &ls->plug_place, 1, NULL, 0, NULL), 0);
 	ck_assert(is_refused_or_late(ls));
 }
 END_TEST
@@ -462,7 +462,7 @@ START_TEST(the_plug_is_found_in_the_first_place_after_an_upgrade)
 	ck_assert_uint_eq(ls->plug_place, 0);
 	ls = hand_over(ls);
 	every_seat_is_in_its_place(ls);
-	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &ls->plug_place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &ls->plug_place, 1, NULL, 0, NULL), 0);
 	ck_assert(is_refused_or_late(ls));
 }
 END_TEST
@@ -534,7 +534,7 @@ START_TEST(R1_what_is_queued_survives_death_and_scaling)
 	int fd = listener_fd(ls, 3, 0), clients[20];
 	char byte;
 
-	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &place, 1, NULL, 0, NULL), 0);
 	for (int i = 0; i < 20; i++) {
 		clients[i] = connect_to(ls);
 		ck_assert_int_eq(write(clients[i], "a", 1), 1);
@@ -573,7 +573,7 @@ START_TEST(R2_what_is_half_open_survives_death_and_scaling)
 
 	ck_assert_int_eq(
 	    setsockopt(fd, IPPROTO_TCP, TCP_DEFER_ACCEPT, &seconds, sizeof(seconds)), 0);
-	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &place, 1, NULL, 0), 0);
+	ck_assert_int_eq(listener_steer(ls, AFFINITY_NONE, &place, 1, NULL, 0, NULL), 0);
 	for (int i = 0; i < 10; i++) {
 		clients[i] = connect_to(ls);
 		ck_assert_uint_eq(state_of(clients[i]), TCP_ESTABLISHED);

@@ -5,18 +5,21 @@
  */
 #include "sys_support.h"
 
+#include <netdb.h>
+#include <netinet/tcp.h>
 #include <pthread.h>
 #include <stdatomic.h>
 
 #include "net_support.h"
 #include "lib/reuseport/ebpf.h"
+#include "lib/util/ownmark.h"
 #include "skip.h"
 
 /* --- programs ------------------------------------------------------------------------------ */
 
 struct packet {
 	uint8_t header[60];
-	uint32_t random, cpu;
+	uint32_t random, cpu, ifindex;
 };
 
 static uint32_t
@@ -29,6 +32,8 @@ load_from(const struct packet *p, const struct sock_filter *f)
 		return p->random;
 	if (f->k == (uint32_t)(SKF_AD_OFF + SKF_AD_CPU))
 		return p->cpu;
+	if (f->k == (uint32_t)(SKF_AD_OFF + SKF_AD_IFINDEX))
+		return p->ifindex;
 	at = f->k - (uint32_t)SKF_NET_OFF;
 	ck_assert_uint_le(at + size, sizeof(p->header));
 	for (size_t i = 0; i < size; i++)
@@ -478,6 +483,78 @@ START_TEST(r3_names_reach_their_sockets_80_of_80)
 }
 END_TEST
 
+START_TEST(a_mark_counts_only_in_a_local_syn)
+{
+	const uint16_t target = 1;
+	struct steer_marks marks = {1, {{0x6007, 2}}};
+	const struct steer_spec spec = {
+	    .targets = &target, .targets_len = 1, .marks = &marks, .sockets = 3};
+	struct packet p = packet_v4(INADDR_LOOPBACK);
+	int len = must_compile(&spec);
+
+	memcpy(p.header + 40, (const uint8_t[]){2, 4, 0x60, 0x07}, 4);
+	p.header[32] = 0x60;
+	p.ifindex = 1;
+	ck_assert_uint_eq(run(code, len, &p), 2);
+	p.ifindex = 2;
+	ck_assert_uint_eq(run(code, len, &p), target);
+	p.ifindex = 1;
+	p.header[32] = 0x50; /* no options, so those bytes are data */
+	ck_assert_uint_eq(run(code, len, &p), target);
+	marks.items[0].index = 3;
+	ck_assert_int_eq(steer_compile(&spec, code), -EINVAL);
+}
+END_TEST
+
+/* Returns the member that gets a connection with that worker's mark. */
+static int
+hit_as_worker(unsigned worker, const char *host, uint16_t port, const int *fds, unsigned n)
+{
+	const struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_STREAM};
+	int mark = ownmark_of(worker), fd, member;
+	struct addrinfo *to;
+	char service[8];
+
+	(void)snprintf(service, sizeof(service), "%u", (unsigned)port);
+	ck_assert_int_eq(getaddrinfo(host, service, &hints, &to), 0);
+	fd = socket(to->ai_family, SOCK_STREAM, 0);
+	ck_assert_int_eq(setsockopt(fd, IPPROTO_TCP, TCP_MAXSEG, &mark, sizeof(mark)), 0);
+	ck_assert_int_eq(connect(fd, to->ai_addr, to->ai_addrlen), 0);
+	member = whose(fds, n);
+	fd_close(&fd);
+	freeaddrinfo(to);
+	return member;
+}
+
+/* With two targets, root gets an eBPF program. With one, the program is always classic. */
+START_TEST(marked_connections_reach_their_worker)
+{
+	const struct reach *kind = &kinds[_i / 2];
+	const uint16_t targets[] = {1, 1};
+	const struct steer_marks marks = {2, {{ownmark_of(7), 2}, {ownmark_of(7999), 3}}};
+	const struct steer_spec spec = {.targets = targets,
+	    .targets_len = 1 + (unsigned)_i % 2,
+	    .marks = &marks,
+	    .sockets = 4,
+	    .v6only = is_v6only(kind)};
+	uint16_t port;
+	int fds[4];
+
+	if (!can_try(kind))
+		return;
+	port = open_group(kind->host, 4, fds);
+	must_attach(fds[0], &spec);
+	if (ebpf_check() == 0 && _i % 2 == 1)
+		ck_assert_int_eq(ebpf_attach(fds[0], code, (unsigned)must_compile(&spec)), 0);
+	ck_assert_int_eq(hit_as_worker(7, kind->client, port, fds, 4), 2);
+	ck_assert_int_eq(hit_as_worker(7999, kind->client, port, fds, 4), 3);
+	ck_assert_int_eq(hit_as_worker(8, kind->client, port, fds, 4), 1);
+	ck_assert_int_eq(hit(NULL, kind->client, port, fds, 4), 1);
+	ck_assert_int_eq(hit_name(STEER_RAW + 2, fds, 4), 2);
+	close_fds(fds, 4);
+}
+END_TEST
+
 START_TEST(names_that_do_not_exist_follow_the_table)
 {
 	const uint16_t target = 2, slot = 1;
@@ -831,6 +908,8 @@ main(void)
 	tcase_add_test(t, r5_ebpf_sends_each_source_where_the_classic_program_did);
 	tcase_add_loop_test(t, r3_names_reach_their_sockets_80_of_80, 0, 2 * (int)KINDS);
 	tcase_add_loop_test(t, names_that_do_not_exist_follow_the_table, 0, (int)KINDS);
+	tcase_add_test(t, a_mark_counts_only_in_a_local_syn);
+	tcase_add_loop_test(t, marked_connections_reach_their_worker, 0, 2 * (int)KINDS);
 	tcase_add_test(t, only_the_reserved_addresses_are_names);
 	tcase_add_test(t, names_work_on_specific_addresses);
 	tcase_add_loop_test(t, sticky_sources_stay, 0, 3);

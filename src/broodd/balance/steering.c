@@ -8,6 +8,7 @@
 
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -16,6 +17,7 @@
 #include "broodd/compat/node.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
+#include "lib/util/ownmark.h"
 
 #define HELD LISTENER_NOWHERE /* stands for the hold-off socket, which may not be open yet */
 
@@ -165,6 +167,19 @@ fill_new_targets(struct loop *l, const struct app *a, const struct listener *ls,
 	return n;
 }
 
+/* A worker gets its own connections only once it is listening. Until then, they are meant for whoever serves. */
+static void
+add_mark(struct loop *l, const struct worker *w, const struct listener *ls, struct steer_marks *marks)
+{
+	const struct proc *p =
+	    w && marks->len < STEER_MARKS_MAX && steer_keeps_own(w) ? procs_find(l, w->id) : NULL;
+	unsigned place =
+	    p && ports_find(p, ls) ? listener_index(ls, worker_home(w), w->seat) : LISTENER_NOWHERE;
+
+	if (place != LISTENER_NOWHERE)
+		marks->items[marks->len++] = (struct steer_mark){ownmark_of(w->id), (uint16_t)place};
+}
+
 /* Where neighbours share their sockets, each place comes twice. Then one of the two is enough, and makes a
  * shorter program. Returns the new length. */
 static unsigned
@@ -205,8 +220,14 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 	unsigned slots_len = fill_slots(a, ls, len > 0 && targets[0] != HELD ? targets[0] : 0, slots);
 	unsigned new_len =
 	    len == 0 || app_count_ready(a) == 0 ? fill_new_targets(l, a, ls, targets) : 0;
+	struct steer_marks marks = {0};
 
-	ls->partial = new_len > 0 || (a->steer.mode == STEER_SERVE && len < a->steer.len);
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		add_mark(l, a->slots[i]->current, ls, &marks);
+		add_mark(l, a->slots[i]->next, ls, &marks);
+	}
+	ls->partial =
+	    new_len > 0 || marks.len > 0 || (a->steer.mode == STEER_SERVE && len < a->steer.len);
 	len = halve(targets, new_len > 0 ? new_len : len);
 	if (len == 0)
 		targets[len++] = HELD;
@@ -218,7 +239,8 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 		if (targets[i] == HELD)
 			targets[i] = ls->plug_place;
 	}
-	return listener_steer(ls, a->generation->plan.affinity, targets, len, slots, slots_len);
+	return listener_steer(
+	    ls, a->generation->plan.affinity, targets, len, slots, slots_len, &marks);
 }
 
 static bool

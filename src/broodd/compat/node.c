@@ -252,6 +252,9 @@ answer(struct node *n, const struct node_query *q, uint64_t seq)
 
 	a.data = s.data;
 	a.data_len = s.data_len;
+	/* The program may connect to the port as soon as it has the answer. */
+	if (r == 0)
+		n->proc->loop->balancer->steer(n->proc->loop, s.listener);
 	if (r == 0 && s.plain)
 		answer_plain(n, &a, &s);
 	else if (r == 0 && (r = answer_shared(n, &a, &s, node_query_is_udp(q))) < 0)
@@ -260,7 +263,6 @@ answer(struct node *n, const struct node_query *q, uint64_t seq)
 		answer_error(n, &a, r);
 		return;
 	}
-	n->proc->loop->balancer->steer(n->proc->loop, s.listener);
 	n->proc->loop->balancer->settle_dispatch(n->proc->loop);
 }
 

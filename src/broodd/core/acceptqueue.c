@@ -224,6 +224,23 @@ is_steered_to(const struct app *a, const struct queue_sample *q)
 	return false;
 }
 
+/* Returns true if the queue holds only a starting worker's connections to itself, which must not be moved. Call
+ * this for every sample, because it keeps track of whether clients have been queued there. */
+static bool
+track_own_queue(struct slot *s, const struct queue_sample *q)
+{
+	struct worker *w = s->next && s->next->seat == q->seat ? s->next : s->current;
+	bool listens;
+
+	if (!w || w->state != WORKER_STARTING || worker_home(w) != q->slot || w->seat != q->seat ||
+	    !steer_keeps_own(w))
+		return false;
+	listens = w->shown.listens || w->shown.takes || w->listen_call == CALL_ANSWERED;
+	w->startup.has_clients =
+	    is_steered_to(s->app, q) || (q->len > 0 && (w->startup.has_clients || !listens));
+	return !w->startup.has_clients;
+}
+
 static void
 look_at_seat(struct app *a, const struct queue_sample *q)
 {
@@ -254,8 +271,9 @@ help_seat(struct app *a, const struct queue_sample *q)
 	    (!reader || reader->state == WORKER_STALLED) && a->generation->plan.addressable;
 	/* A parked seat has no slot that could count: it is always the second look. */
 	unsigned looks = s && q->seat < 2 ? s->queued[q->seat] : 2;
+	bool is_own = s && track_own_queue(s, q) && !reader;
 
-	if (q->len == 0 || looks < 2)
+	if (q->len == 0 || looks < 2 || is_own)
 		return;
 	if ((!reader || reader->has_epollset) && has_ring(a)) {
 		kick(a, q->slot, q->seat, looks - 1);

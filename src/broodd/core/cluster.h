@@ -168,6 +168,7 @@ struct worker_startup {
 	bool is_connected; /* to another server, in the last sample */
 	uint64_t awaiting_us; /* how long it has been both idle and connected, without a break */
 	bool covered; /* another worker on its socket would accept the test connection */
+	bool has_clients; /* its queue may hold connections other than its own (acceptqueue.c) */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
 	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
 	uint64_t erring_us; /* since when that probe has been getting status 500; 0 = it is not */

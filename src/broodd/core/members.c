@@ -313,6 +313,7 @@ static const struct member worker_rows[] = {
     SAVED("exec_error", spawn.exec_error),
     SAVED("exec_transient", spawn.exec_transient),
     SAVED("covered", startup.covered),
+    SAVED("has_clients", startup.has_clients),
     SAVED("untestable", startup.untestable),
     BOUNDED("owed", startup.owed, EVIDENCE_ALL),
     BOUNDED("wait", startup.wait, WAIT_LINGER),

@@ -35,6 +35,26 @@ steer_touch(struct app *a)
 	a->steer_stale = true;
 }
 
+/* A program may finish its startup with such a request just after it has become ready. The rule does not hold
+ * forever, because a server that handles one request at a time needs another worker to answer. */
+bool
+steer_keeps_own(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	if (w->has_epollset)
+		return false; /* it accepts nothing until it is ready */
+	if (!worker_serves(w) || !requirement_is_for_rollout(w))
+		return w->state == WORKER_STARTING;
+	for (unsigned i = a->slots_len; i-- > 0;) {
+		const struct worker *other = a->slots[i]->current;
+
+		if (worker_serves(other) && other->generation != w->generation)
+			return true;
+	}
+	return false;
+}
+
 bool
 epollset_has_other(const struct worker *w)
 {

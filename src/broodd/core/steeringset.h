@@ -15,6 +15,9 @@ void steer_touch(struct app *a);
 void steer_settle(struct app *a);
 /* Rebuilds the table of a restored app for its new master, without deciding anything again. */
 void steer_resume(struct app *a);
+/* Returns true if the connections that a slot's worker makes to its own port must reach that worker. The answer
+ * changes only with the state of one of the app's workers. */
+bool steer_keeps_own(const struct worker *w);
 /* Returns true if another worker of the app uses the shared epoll set. */
 bool epollset_has_other(const struct worker *w);
 

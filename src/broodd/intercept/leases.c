@@ -32,6 +32,8 @@ leases_add(struct proc *p, const struct lease *lease)
 
 	if (!known) {
 		(void)ports_add(p, lease);
+		/* The program may connect to the port as soon as listen() returns. */
+		p->loop->balancer->steer(p->loop, lease->listener);
 		return;
 	}
 	known->pid = lease->pid;

@@ -27,6 +27,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "lib/cmdline/nodewords.h"
+#include "lib/linux/confine.h"
 #include "lib/linux/elf.h"
 #include "lib/linux/script.h"
 #include "lib/spawn/spawn.h"
@@ -203,6 +204,23 @@ check_module(const struct launch *la, struct err *e)
 		    name);
 	str_free(&path);
 	return r;
+}
+
+static int
+try_reading(void *path)
+{
+	int fd = open(path, O_RDONLY | O_CLOEXEC);
+
+	return fd < 0 ? -errno : close(fd);
+}
+
+bool
+binder_can_mark(const struct launch *la, const char *module)
+{
+	const struct cred_user *user = worker_uid(la) != geteuid() ? &la->user : NULL;
+
+	return !strpbrk(module, ": ") && check_program(la, NULL) == 0 &&
+	       confine_call(user, 0, try_reading, (void *)module) == 0;
 }
 
 /* --- advice to use take = bind -------------------------------------------------------------- */

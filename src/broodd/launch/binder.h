@@ -1,9 +1,10 @@
 /*
- * binder: checks whether brood-bind.so works in a program (take = bind).
+ * binder: checks whether brood-bind.so (take = bind) and brood-connect.so work in a program.
  */
 #ifndef BROOD_LAUNCH_BINDER_H
 #define BROOD_LAUNCH_BINDER_H
 
+#include <stdbool.h>
 #include <sys/types.h>
 
 struct err;
@@ -15,6 +16,9 @@ struct loop;
  * it must call bind() of that library. Returns 0, or a negative errno with a text, such as -ENOEXEC
  * or -EPERM. Programs that this program executes are not checked. */
 int binder_check(const struct launch *la, struct err *e);
+
+/* Returns true if the workers can load brood-connect.so from that path without a complaint from the loader. */
+bool binder_can_mark(const struct launch *la, const char *module);
 
 /* Logs an advice if a worker died before it was ready because its address was in use: the program
  * called bind() itself, while the master has that address open and passed it as descriptor 3 and

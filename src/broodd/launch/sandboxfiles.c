@@ -20,6 +20,7 @@
 #include "lib/proto/jsonparse.h"
 #include "lib/util/pathsearch.h"
 #include "lib/util/words.h"
+#include "lib/util/ownmark.h"
 
 #define LINKS_MAX          40
 #define MANIFEST_BYTES_MAX (256 * 1024)
@@ -40,7 +41,7 @@ static const char *const shared_files[] = {
 /* Interpreters that a shell script may start and a version manager may provide. */
 static const char *const interpreters[] = {"python3", "python", "node", "ruby", "java", NULL};
 /* The directories of these files have everything that brood loads into workers. */
-static const char *const own_files[] = {"node-preload.cjs", "brood-bind.so", NULL};
+static const char *const own_files[] = {"node-preload.cjs", "brood-bind.so", OWNMARK_MODULE, NULL};
 
 /* Follows path from the directory in at, where "" is the root. One walk yields both the result and the
  * sway, so the app cannot swap a link in between. */

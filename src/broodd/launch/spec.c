@@ -14,6 +14,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
+#include "broodd/launch/binder.h"
 #include "broodd/launch/dialect.h"
 #include "broodd/launch/input.h"
 #include "broodd/launch/launch.h"
@@ -26,11 +27,12 @@
 #include "lib/rundir/apptmp.h"
 #include "lib/reuseport/listen.h"
 #include "lib/cmdline/inspect.h"
+#include "lib/util/ownmark.h"
 
 #define INSPECT_ROUNDS 8 /* most ports that are tried for one worker's inspector */
 #define PID_ROOM    11 /* digits of a pid and the terminator */
 #define MESSAGE_MAX_DEFAULT 65536 /* what a worker without BROOD_MESSAGE_MAX goes by */
-#define WORKER_VARS 28 /* variables that tell workers of a generation apart */
+#define WORKER_VARS 30 /* variables that tell workers of a generation apart */
 
 void
 scratch_reset(struct scratch *s)
@@ -423,6 +425,35 @@ add_binder(struct scratch *s, const struct launch *la, const struct numbers *num
 	str_free(&module);
 }
 
+/* Has a server load brood-connect.so, if its ports are known and steered. */
+static void
+add_own_ports(struct launch_table *t, const struct launch *la, unsigned worker)
+{
+	struct str ports = {0}, module = {0};
+	const struct launch *any;
+
+	if (!la->plan.intercepted && !launch_preloads_node(la))
+		return;
+	LAUNCHES_FOREACH_OF (t, la->app->name, any) {
+		for (size_t i = 0; i < any->listeners_len; i++) {
+			const struct listener *ls = any->listeners[i];
+
+			if (ls && ls->shape == LISTENER_STEERED &&
+			    (ls->has_served || i < any->app->listen_len))
+				str_addf(&ports, ",%u", (unsigned)ls->port);
+		}
+	}
+	if (ports.len > 0 && binder_can_mark(la, launch_libexec(OWNMARK_MODULE, &module))) {
+		add_var(&t->scratch, 0, "BROOD_OWN_PORTS=%u%s", (unsigned)ownmark_of(worker),
+		    str_text(&ports));
+		add_to_list(&t->scratch, la, "LD_PRELOAD", "", ":", str_text(&module));
+	}
+	if (str_failed(&ports) || str_failed(&module))
+		t->scratch.own_vars[t->scratch.own_vars_len++] = NULL; /* shows as a failure */
+	str_free(&ports);
+	str_free(&module);
+}
+
 static int
 fill_envp(struct scratch *s, const struct launch *la)
 {
@@ -685,6 +716,7 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	if (w->metrics_path)
 		add_var(s, 0, "BROOD_METRICS_FIFO=%s", w->metrics_path);
 	add_binder(s, la, &numbers);
+	add_own_ports(l->launches, la, w->worker);
 	r = fill_envp(s, la);
 	if (r < 0)
 		return r;

@@ -166,12 +166,15 @@ identify(const struct steer_spec *spec)
 
 	hash = fnv_add(hash, spec->targets, spec->targets_len * sizeof(*spec->targets));
 	hash = fnv_add(hash, spec->slots, spec->slots_len * sizeof(*spec->slots));
+	if (spec->marks)
+		hash = fnv_add(hash, spec->marks->items, spec->marks->len * sizeof(struct steer_mark));
 	return hash | 1;
 }
 
 int
 listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_t *targets,
-    unsigned targets_len, const uint16_t *slots, unsigned slots_len)
+    unsigned targets_len, const uint16_t *slots, unsigned slots_len,
+    const struct steer_marks *marks)
 {
 	struct steer_spec spec = {
 	    .by = steer_by(affinity),
@@ -179,6 +182,7 @@ listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_
 	    .targets_len = targets_len,
 	    .slots = slots,
 	    .slots_len = slots_len,
+	    .marks = marks,
 	    .sockets = ls->members,
 	    .v6only = ls->v6only,
 	};
@@ -191,10 +195,13 @@ listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_
 	r = steer_attach(ls->fds[0], &spec);
 	ls->program = r == 0 ? program : 0;
 	/* With thousands of slots whose seats alternate, the program exceeds its maximum length or
-	 * net.core.optmem_max. First leave out the part that lets the master connect to a single
-	 * slot. If that is not enough, leave out targets: some workers then get no new connections,
-	 * which is better than to keep the old program, which sends connections to seats that no
-	 * worker reads. */
+	 * net.core.optmem_max. First leave out the marks, then the part that lets the master
+	 * connect to a single slot, and then targets. Some workers get no new connections in that
+	 * case, but the old program would send connections to seats that no worker reads. */
+	if (is_too_long(r) && marks && marks->len > 0) {
+		spec.marks = NULL;
+		r = steer_attach(ls->fds[0], &spec);
+	}
 	if (is_too_long(r) && slots_len > 0) {
 		spec.slots_len = 0;
 		r = steer_attach(ls->fds[0], &spec);

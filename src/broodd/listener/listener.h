@@ -82,8 +82,8 @@ struct listener {
 	int *fds;
 	unsigned len, cap;
 	uint64_t serial; /* changes when a socket is opened, which may get a number it had before */
-	bool partial;			/* STEERED: no worker accepts here for some of the seats
-					 * that serve, or the last steering failed */
+	bool partial;			/* STEERED: the program depends on more than the core's
+					 * table, or the last steering failed */
 	unsigned refs;			/* launches that use it */
 	uint64_t hangups;		/* how often a worker shut one of its sockets down */
 	char app[49];			/* the app whose workers have it, for log lines */
@@ -203,10 +203,11 @@ void listener_note_opening(struct listener *ls);
 int listener_open_plug(struct listener *ls, uint16_t now);
 /* STEERED: replaces the program of the group, unless it is the same. New connections go to `targets`,
  * which are places in the group; slots[i] is the place of slot i in use, for connections that the
- * master opens to one slot. If the program would be too long, it covers fewer of them. Returns 0 or a
- * negative errno. */
+ * master opens to one slot. marks may be NULL. If the program would be too long, it covers fewer of
+ * them. Returns 0 or a negative errno. */
 int listener_steer(struct listener *ls, enum socket_affinity affinity, const uint16_t *targets,
-    unsigned targets_len, const uint16_t *slots, unsigned slots_len);
+    unsigned targets_len, const uint16_t *slots, unsigned slots_len,
+    const struct steer_marks *marks);
 
 /* Adds the address of conf in the form that brood-bind.so reads, "tcp:127.0.0.1:8080?as=3000".
  * `port` is the port that the master has open. (address.c) */

@@ -25,6 +25,7 @@
 #define COUNT_MAX     18 /* and for the one that counts */
 #define RANDOM_NUMBER ((uint32_t)(SKF_AD_OFF + SKF_AD_RANDOM))
 #define CPU_NUMBER    ((uint32_t)(SKF_AD_OFF + SKF_AD_CPU))
+#define IFINDEX       ((uint32_t)(SKF_AD_OFF + SKF_AD_IFINDEX))
 #define ACCUMULATOR   BPF_REG_0
 #define INDEX         BPF_REG_7
 
@@ -108,6 +109,11 @@ translate_one(struct translation *t, const struct sock_filter *in, unsigned next
 	case BPF_LD | BPF_W | BPF_ABS:
 		if (in->k == RANDOM_NUMBER) {
 			put_count(t);
+			return true;
+		}
+		if (in->k == IFINDEX) {
+			put(t, BPF_LDX | BPF_W | BPF_MEM, ACCUMULATOR, BPF_REG_6, 0);
+			set_offset(t, offsetof(struct __sk_buff, ifindex));
 			return true;
 		}
 		if (in->k == CPU_NUMBER) {

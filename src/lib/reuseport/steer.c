@@ -9,6 +9,8 @@
  * front: a connection costs a compare an entry at most, some 0.3 us for a thousand entries without
  * order, and one or two compares for the table of an app at rest.
  *
+ * While workers are starting, a test for their marks comes before both parts.
+ *
  * Jumps over more than 255 instructions exist only without condition, so each condition that leads
  * away is a short one over a long one.
  */
@@ -33,6 +35,14 @@
 #define VERSION_V4    0x40u
 #define VERSION_MASK  0xf0u
 
+#define PLAIN_V4         0x45u /* the first byte of an IPv4 header without options */
+#define VERSION_V6       0x60u
+#define LOOPBACK_IFINDEX 1 /* in every network namespace */
+#define TCP_DATA_OFFSET  12
+#define TCP_OPTIONS      20
+#define TCP_HAS_OPTIONS  0x60u /* a header of six words or more */
+#define TCP_MSS_OPTION   0x02040000u /* kind and length; Linux sends it first */
+
 #define TO_TABLE_MAX 12
 
 /* Among more targets two connections seldom meet by chance, and the kernel checks each program of eBPF. */
@@ -42,7 +52,7 @@ struct program {
 	struct sock_filter *code;
 	unsigned len;
 	bool full;
-	unsigned to_table[TO_TABLE_MAX]; /* jumps to the second part */
+	unsigned to_table[TO_TABLE_MAX]; /* jumps to the next part */
 	unsigned to_table_len;
 };
 
@@ -74,7 +84,7 @@ emit_to_table(struct program *p)
 	emit(p, BPF_JMP | BPF_JA, 0);
 }
 
-/* On to the table unless the accumulator compares so. */
+/* Skips to the next part unless the comparison with the accumulator holds. */
 static void
 need(struct program *p, uint16_t compare, uint32_t k)
 {
@@ -90,11 +100,12 @@ need_less(struct program *p, uint32_t k)
 }
 
 static void
-table_begins_here(struct program *p)
+end_part(struct program *p)
 {
 	for (unsigned i = 0; i < p->to_table_len; i++)
 		if (p->to_table[i] < STEER_PROGRAM_MAX)
 			p->code[p->to_table[i]].k = p->len - p->to_table[i] - 1;
+	p->to_table_len = 0;
 }
 
 /* Returns list[accumulator], which is known to be less than len. */
@@ -118,6 +129,35 @@ emit_list(struct program *p, const uint16_t *list, unsigned len)
 			emit(p, BPF_ALU | BPF_ADD | BPF_K, offset);
 		emit(p, BPF_RET | BPF_A, 0);
 	}
+}
+
+static void
+load_first_option(struct program *p, int ip_header_bytes)
+{
+	load(p, BPF_B, SKF_NET_OFF + ip_header_bytes + TCP_DATA_OFFSET);
+	need(p, BPF_JGE, TCP_HAS_OPTIONS);
+	load(p, BPF_W, SKF_NET_OFF + ip_header_bytes + TCP_OPTIONS);
+}
+
+/* Only packets from this machine count, or any client could choose a worker that is not ready. */
+static void
+emit_marks(struct program *p, const struct steer_marks *marks)
+{
+	enum { NEED = 2, LOAD_OPTION = NEED + 2 }; /* instructions */
+
+	load(p, BPF_W, SKF_AD_OFF + SKF_AD_IFINDEX);
+	need(p, BPF_JEQ, LOOPBACK_IFINDEX);
+	load(p, BPF_B, NET_VERSION);
+	emit_jump(p, BPF_JMP | BPF_JEQ | BPF_K, PLAIN_V4, 0, LOAD_OPTION + 1);
+	load_first_option(p, 20);
+	emit(p, BPF_JMP | BPF_JA, NEED + LOAD_OPTION);
+	need(p, BPF_JGE, VERSION_V6);
+	load_first_option(p, 40);
+	for (unsigned i = 0; i < marks->len; i++) {
+		emit_jump(p, BPF_JMP | BPF_JEQ | BPF_K, TCP_MSS_OPTION | marks->items[i].mark, 0, 1);
+		emit(p, BPF_RET | BPF_K, marks->items[i].index);
+	}
+	end_part(p);
 }
 
 /* The source address without STEER_NET. */
@@ -168,7 +208,7 @@ emit_names(struct program *p, const struct steer_spec *spec)
 			need_less(p, spec->slots_len);
 		emit_list(p, spec->slots, spec->slots_len < raw ? spec->slots_len : raw);
 	}
-	table_begins_here(p);
+	end_part(p);
 }
 
 /* A ^= A >> shift, by way of X. */
@@ -248,6 +288,11 @@ steer_compile(const struct steer_spec *spec, struct sock_filter *prog)
 	if (spec->targets_len == 0 || !all_below(spec->targets, spec->targets_len, spec->sockets) ||
 	    !all_below(spec->slots, spec->slots_len, spec->sockets))
 		return -EINVAL;
+	for (unsigned i = 0; spec->marks && i < spec->marks->len; i++)
+		if (spec->marks->items[i].index >= spec->sockets)
+			return -EINVAL;
+	if (spec->marks && spec->marks->len > 0)
+		emit_marks(&p, spec->marks);
 	if (spec->sockets > 1) /* else every name is that of the only one */
 		emit_names(&p, spec);
 	emit_table(&p, spec);

@@ -32,12 +32,23 @@ enum steer_by {
 #define STEER_PORT_RAW 2048
 #define STEER_PORT_MAX 65535
 
+#define STEER_MARKS_MAX 256
+
+/* Local connections with one of these marks (lib/util/ownmark.h) go to its index, whatever the table says. */
+struct steer_marks {
+	unsigned len;
+	struct steer_mark {
+		uint16_t mark, index;
+	} items[STEER_MARKS_MAX];
+};
+
 struct steer_spec {
 	enum steer_by by;
 	const uint16_t *targets; /* indices that new connections go to, at least one */
 	unsigned targets_len;
 	const uint16_t *slots; /* slot -> index in use, for connections to one slot */
 	unsigned slots_len;
+	const struct steer_marks *marks; /* or NULL */
 	unsigned sockets; /* in the group */
 	bool v6only;
 };
@@ -47,7 +58,7 @@ struct steer_spec {
 /* Writes the program into prog[STEER_PROGRAM_MAX]; returns its length, -EINVAL for an empty table
  * or an index that is not in the group, -E2BIG when the table needs more instructions than the
  * kernel takes. A run of successive indices costs three instructions at most, any other entry two:
- * 2,000 slots and targets together always fit. */
+ * 2,000 slots, marks and targets together always fit. */
 int steer_compile(const struct steer_spec *spec, struct sock_filter *prog);
 /* Compiles and attaches to the group of fd, replacing what is attached. 0 or negative errno;
  * -ENOMEM also where net.core.optmem_max has no room for so long a program. */

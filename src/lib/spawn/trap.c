@@ -28,6 +28,7 @@
 #include "lib/linux/borrow.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
+#include "lib/util/ownmark.h"
 
 #ifndef SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV /* Linux 5.19 */
 #define SECCOMP_FILTER_FLAG_WAIT_KILLABLE_RECV (1UL << 5)
@@ -107,7 +108,7 @@ trap_install(unsigned with)
 	const unsigned nr_unlinkat = with & TRAP_WITH_UNLINK ? SYS_unlinkat : SYS_bind;
 	const unsigned nr_setsockopt = with & TRAP_WITH_OPTIONS ? SYS_setsockopt : SYS_bind;
 	/* All architectures above are little-endian, so an int argument is the first word. */
-	enum { HEAD = 10, PER_OPTION = 4, ALLOW = HEAD + PER_OPTION * TRAP_OPTIONS, NOTIFY };
+	enum { HEAD = 12, PER_OPTION = 4, ALLOW = HEAD + PER_OPTION * TRAP_OPTIONS, NOTIFY };
 	struct sock_filter code[NOTIFY + 1] = {
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, arch)),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, NATIVE_ARCH, 0, ALLOW - 2),
@@ -118,7 +119,9 @@ trap_install(unsigned with)
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, nr_unlinkat, 0, 2),
 	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[0])),
 	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, (unsigned)AT_FDCWD, NOTIFY - 9, ALLOW - 9),
-	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, nr_setsockopt, 0, ALLOW - HEAD),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, nr_setsockopt, 0, ALLOW - 10),
+	    BPF_STMT(BPF_LD | BPF_W | BPF_ABS, offsetof(struct seccomp_data, args[4])),
+	    BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, OWNMARK_OPTION_BYTES, ALLOW - HEAD, 0),
 	    [ALLOW] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_ALLOW),
 	    [NOTIFY] = BPF_STMT(BPF_RET | BPF_K, SECCOMP_RET_USER_NOTIF),
 	};
