@@ -5,6 +5,7 @@
 #include "brood/start/recipe.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -17,8 +18,7 @@
 #include "brood/verb.h"
 #include "lib/conf/conftext.h"
 #include "lib/proto/foreign.h"
-#include "lib/linux/script.h"
-#include "lib/cmdline/nodewords.h"
+#include "lib/cmdline/filesystem.h"
 #include "lib/cmdline/ownaddress.h"
 #include "lib/cmdline/unwrap.h"
 #include "lib/rundir/savedfile.h"
@@ -41,27 +41,20 @@ sets(const struct recipe *r, const char *key)
 	return find_set(r, key) != NULL;
 }
 
-static int
-read_script(const char *command, struct script *ret)
-{
-	char *path = strchr(command, '/') ? strdup(command) : program_find(command);
-	int r = path ? script_read(path, ret) : -ENOENT;
-
-	free(path);
-	return r;
-}
-
-/* Programs of Node's say themselves where they listen (take = node). */
+/* Node.js programs tell the master where they listen (take = node). */
 static bool
 is_nodes(const struct recipe *r)
 {
-	const char *take = find_set(r, "take");
-	struct script script;
+	const char *take = find_set(r, "take"), *command = r->argv[0];
+	char real[PATH_MAX], *found;
+	const char *program;
 
 	if (take && strcmp(take, "auto") != 0)
 		return strcmp(take, "node") == 0;
-	return nodewords_is_node(r->argv[0]) ||
-	       (read_script(r->argv[0], &script) == 1 && nodewords_is_node(script.interpreter));
+	found = strchr(command, '/') ? strdup(command) : program_find(command);
+	program = found ? realpath(found, real) : NULL;
+	free(found);
+	return follow_runs_node(&files_of_system, command, program, NULL);
 }
 
 /* Returns true if the master shall accept for the program's workers, as Node's own cluster would. */

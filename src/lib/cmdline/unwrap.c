@@ -198,6 +198,20 @@ walk(struct trail *t)
 	return t->words.failed ? STEP_LOST : s;
 }
 
+static bool
+is_node_binary(const char *command, const char *program)
+{
+	return nodewords_is_node(command) || (program && nodewords_is_node(program));
+}
+
+bool
+follow_runs_node(
+    const struct files *files, const char *command, const char *program, struct str *options)
+{
+	return is_node_binary(command, program) ||
+	       (program && files_kind(files, program, options) == FILE_NODE);
+}
+
 /* The first words of the trail: false if the command has nothing to do with Node. */
 static bool
 begin(struct trail *t, char *const argv[], const char *program)
@@ -205,12 +219,10 @@ begin(struct trail *t, char *const argv[], const char *program)
 	const char *name = path_base(argv[0]);
 	const struct wrapper *l = wrapper_find(name);
 	struct str options = {0};
-	bool runs = program && files_kind(t->files, program, &options) == FILE_NODE;
-	bool is_node = nodewords_is_node(name) || (program && nodewords_is_node(program));
 
-	if (is_node) {
+	if (is_node_binary(name, program)) {
 		words_add(&t->words, nodewords_is_node(name) ? argv[0] : "node");
-	} else if (runs) {
+	} else if (follow_runs_node(t->files, name, program, &options)) {
 		words_add(&t->words, "node");
 		add_options(&t->words, &options);
 		words_add(&t->words, program);

@@ -30,6 +30,10 @@ enum follow follow(struct trail *t, char *const argv[], const char *program);
  * has to be done; nothing if the trail is lost. */
 void follow_write_line(const struct trail *t, struct str *ret);
 
+/* Returns true if the command is Node.js, or a script whose #! line runs it. program: its real path, or NULL if
+ * that is not known. The options in that line are appended to `options`, which may be NULL. */
+bool follow_runs_node(
+    const struct files *files, const char *command, const char *program, struct str *options);
 /* Returns true if a program of that name or path is a wrapper such as npm. Another program may have
  * the same name. */
 bool follow_is_wrapper(const char *program);
