@@ -698,6 +698,18 @@ START_TEST(f6_no_memory_is_an_errno)
 }
 END_TEST
 
+START_TEST(a_distant_client_gets_time_to_retransmit_its_first_request)
+{
+	struct quiet_conn distant = {.rtt_ms = 200, .rto_ms = 600, .heard_ms = 9200};
+	const struct quiet_conn local = {.rto_ms = 200, .heard_ms = 1000};
+
+	ck_assert(quiet_is_fresh(&distant));
+	distant.heard_ms = 12000;
+	ck_assert(!quiet_is_fresh(&distant));
+	ck_assert(!quiet_is_fresh(&local));
+}
+END_TEST
+
 int
 main(void)
 {
@@ -725,5 +737,6 @@ main(void)
 	tcase_add_loop_test(t, all_idle_connections_are_closed_if_the_signal_would_kill, 0, SIGNAL_WAYS);
 	tcase_add_test(t, closing_a_connection_leaves_no_stale_epoll_event);
 	tcase_add_test(t, f6_no_memory_is_an_errno);
+	tcase_add_test(t, a_distant_client_gets_time_to_retransmit_its_first_request);
 	return support_main("conns", t);
 }

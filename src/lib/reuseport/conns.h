@@ -51,6 +51,7 @@ struct quiet_conn {
 	uint32_t unread, unsent; /* bytes that we did not read, that the network did not take yet */
 	uint32_t spoke_ms, heard_ms; /* ago; both count from its beginning at first, in 4 ms steps */
 	uint32_t rto_ms; /* after which what is lost is sent again, as far as this side knows */
+	uint32_t rtt_ms; /* the smoothed round-trip time */
 	uint32_t acked_ms; /* since the last acknowledgment arrived, with or without data */
 	uint32_t unacked; /* segments that were sent and are not acknowledged yet */
 	uint32_t bare_acks; /* segments without data that have arrived */

@@ -43,6 +43,8 @@
 
 #define SLOW_ANSWER_MS 100 /* a response that was still being sent after this may be a stream */
 #define FRESH_RTOS     5 /* a request may be lost, and lost again when it is sent again */
+#define DISTANT_RTT_MS 5 /* beyond the local network, where packet loss is common */
+#define DISTANT_MS     9000 /* two retransmissions, from the 3 s of RFC 6298, section 5.7 */
 
 enum sender { SENDER_CLIENT, SENDER_WORKER, SENDER_UNKNOWN };
 
@@ -103,10 +105,13 @@ quiet_judge(struct quiet_conn *now, const struct quiet_conn *before)
 	now->inside = is_busy || now->guessed;
 }
 
+/* A client that lost a packet of the handshake has a much longer timeout than this side's. */
 bool
 quiet_is_fresh(const struct quiet_conn *c)
 {
-	return c->received == 0 && c->sent == 0 && c->heard_ms < FRESH_RTOS * c->rto_ms;
+	uint32_t wait_ms = FRESH_RTOS * c->rto_ms + (c->rtt_ms >= DISTANT_RTT_MS ? DISTANT_MS : 0);
+
+	return c->received == 0 && c->sent == 0 && c->heard_ms < wait_ms;
 }
 
 bool
@@ -215,6 +220,7 @@ add_conn(struct quiet_look *k, uint32_t inode, const struct tcp_info *info, uint
 	    .unacked = info->tcpi_unacked,
 	    .bare_acks = info->tcpi_segs_in - info->tcpi_data_segs_in,
 	    .rto_ms = info->tcpi_rto / 1000,
+	    .rtt_ms = info->tcpi_rtt / 1000,
 	    .sent = info->tcpi_bytes_sent,
 	    .received = info->tcpi_bytes_received > end ? info->tcpi_bytes_received - end : 0,
 	};
