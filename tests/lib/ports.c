@@ -17,10 +17,10 @@
 /* Claims older than this are from killed tests and are ignored. */
 #define CLAIM_S 3600
 
-/* With SO_REUSEADDR, so that what is left of closed connections does not count, and without
- * SO_REUSEPORT, so that it never joins a group of listeners. */
+/* With `reuse` set to 1, connections in TIME_WAIT do not count. SO_REUSEPORT stays off, so that the
+ * socket never joins a group of listeners. */
 static bool
-can_listen(int family, int port)
+can_listen(int family, int port, int reuse)
 {
 	struct sockaddr_in in4 = {.sin_family = AF_INET, .sin_port = htons((uint16_t)port)};
 	struct sockaddr_in6 in6 = {.sin6_family = AF_INET6, .sin6_port = htons((uint16_t)port)};
@@ -35,7 +35,7 @@ can_listen(int family, int port)
 	fd = socket(family, SOCK_STREAM, 0);
 	if (fd < 0)
 		return true; /* a machine without that family has nobody listening on it */
-	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on));
+	(void)setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &reuse, sizeof(reuse));
 	if (family == AF_INET6)
 		(void)setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &on, sizeof(on));
 	rc = bind(fd, sa, len);
@@ -48,7 +48,7 @@ can_listen(int family, int port)
 bool
 port_is_free(int port)
 {
-	return can_listen(AF_INET, port) && can_listen(AF_INET6, port);
+	return can_listen(AF_INET, port, 1) && can_listen(AF_INET6, port, 1);
 }
 
 /* The directory that claims the port; 0: the one around all of them. */
@@ -90,7 +90,7 @@ port_claim(void)
 		claim_path(port, path, sizeof(path));
 		if (!claim(path))
 			continue;
-		if (port_is_free(port))
+		if (can_listen(AF_INET, port, 0) && can_listen(AF_INET6, port, 0))
 			return port;
 		port_release(port);
 	}

@@ -10,7 +10,8 @@
 /* Returns true if no process listens on the port, on any address of either family. */
 bool port_is_free(int port);
 
-/* Claims a free port that no other test has. Returns it, or 0 with a message on stderr. */
+/* Claims a port that no other test has, and that can be bound even without SO_REUSEADDR. Returns it, or 0
+ * with a message on stderr. */
 int port_claim(void);
 
 /* Lets other tests have a claimed port. */
