@@ -25,20 +25,12 @@ confine_masters() {
 	PATH=$T/bin:$PATH
 }
 
-# An earlier test may have left a connection in TIME-WAIT, which makes some binds fail.
-unused_port() {
-	free_port
-	while [ -n "$(ss -Htan "sport = :$PORT")" ]; do
-		free_port
-	done
-}
-
 three_ports() {
-	unused_port
+	free_port
 	A=$PORT
-	unused_port
+	free_port
 	B=$PORT
-	unused_port
+	free_port
 	C=$PORT
 }
 
@@ -168,7 +160,7 @@ END
 	need_root
 	need unshare
 	unshare -n true || skip "no network namespaces"
-	unused_port
+	free_port
 	cat > app.py << 'END'
 import socket, sys, time
 s = socket.socket()
@@ -186,7 +178,7 @@ END
 @test "a port that the program has closed is released, and the next worker need not open it" {
 	local main=$PORT
 
-	unused_port
+	free_port
 	cat > app.py << 'END'
 import os, runpy, socket, sys
 if not os.path.exists("once"):
@@ -422,7 +414,7 @@ runpy.run_path(sys.argv.pop(1))
 END
 	for held in no yes; do
 		[ $held = no ] || touch hold
-		unused_port
+		free_port
 		app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main $PORT" "directory = $T"
 		start_master
 		retry_until 20 serves "$main"
