@@ -425,7 +425,7 @@ add_binder(struct scratch *s, const struct launch *la, const struct numbers *num
 	str_free(&module);
 }
 
-/* Has a server load brood-connect.so, if its ports are known and steered. */
+/* Preloads brood-connect.so if the app's ports are known and steered. */
 static void
 add_own_ports(struct launch_table *t, const struct launch *la, unsigned worker)
 {
