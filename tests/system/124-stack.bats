@@ -266,20 +266,38 @@ listen = none"
 	[[ $(< "$T/rbspy.args") == "snapshot --nonblocking "* ]]
 }
 
-@test "Go: eu-stack finds the running goroutine, and an abort finds it among a thousand" {
-	need go eu-stack
+# go_web ARGUMENT [LINES]: an aborted Go program prints the stack of another thread only if it can preempt
+# that thread within a few milliseconds. Without preemption, the dump does not depend on the machine's load.
+# A garbage collection would then wait for the loop forever.
+go_web() {
 	(cd "$HANG" && GOCACHE=$T/cache go build -o "$T/server" main.go)
-	web "$T/server"
+	PATH=$T/bin:$PATH web "env GODEBUG=asyncpreemptoff=1 GOGC=off GOMAXPROCS=2 $T/server $1" "${2:-}"
 	hang /
+}
+
+@test "Go: eu-stack finds the running goroutine" {
+	need go eu-stack
+	go_web other-thread
 	soon 'in main.spin ' stack web
-	echo 'watchdog = 2s' >> "$CONF"
+}
+
+@test "Go: an abort finds the running goroutine among a thousand" {
+	need go
 	fake_tool eu-stack < /dev/null
-	stop_master
-	PATH=$T/bin:$PATH start_master
-	hang /
+	go_web "" "watchdog = 2s"
 	retry_until 60 has_ended watchdog
+	ctl why web
 	# The compiler attributes the loop's jump instruction to line 1.
-	says 'blocked in main.spin \(main.go:1[456]?\)' why web
+	says 'blocked in main.spin \(main.go:1[678]?\)' why web
+}
+
+@test "Go: a sleeping goroutine is not blamed when the dump lacks the running one" {
+	need go
+	fake_tool eu-stack < /dev/null
+	go_web other-thread "watchdog = 2s"
+	retry_until 60 has_ended watchdog
+	ctl why web
+	says 'blocked in a running goroutine \(Go did not print its stack\)' why web
 }
 
 @test "Java: the stuck thread is named without a dump in the log, and after an abort" {

@@ -34,6 +34,19 @@ static const struct {
         "main.(*cart).add (cart.go:17)",
         "    at sync.(*Mutex).Lock (/usr/local/go/src/sync/mutex.go:90)\n"
         "    at main.(*cart).add (/src/cart.go:17)\n"},
+    /* A running goroutine without a stack comes before one that waits, unless it is the runtime's own. */
+    {"goroutine 1 [sleep]:\nmain.main()\n\t/src/main.go:40 +0x45\n\n"
+     "goroutine 6 [running]:\n\tgoroutine running on other thread; stack unavailable\n"
+     "created by net/http.(*Server).Serve\n\t/usr/local/go/src/net/http/server.go:3102 +0x4db\n",
+        "a running goroutine (Go did not print its stack)",
+        "    at a running goroutine (Go did not print its stack)\n"},
+    {"goroutine 1 [sleep]:\nmain.main()\n\t/src/main.go:40 +0x45\n\n"
+     "goroutine 6 [running]:\n\tgoroutine running on other thread; stack unavailable\n"
+     "created by runtime.gcBgMarkStartWorkers\n",
+        "main.main (main.go:40)", "    at main.main (/src/main.go:40)\n"},
+    {"goroutine 1 [running]:\n\tgoroutine running on other thread; stack unavailable\n\n"
+     "goroutine 6 [runnable]:\nmain.spin()\n\t/src/main.go:14 +0x45\n",
+        "main.spin (main.go:14)", "    at main.spin (/src/main.go:14)\n"},
     {"\"main\" #1 prio=5 tid=0x7f nid=0x10 runnable  [0x7f]\n"
      "\tat sun.nio.ch.Net.accept(java.base@17/Native Method)\n\tat Shop.main(Shop.java:5)\n\n"
      "\"pool-1\" #9 prio=5 tid=0x7f nid=0x11 waiting on condition  [0x7f]\n"

@@ -283,7 +283,7 @@ keep_stack(struct stall_stack *s, const json_t *process, const json_t *thread)
 	const char *note = json_string_value(json_object_get(process, "note"));
 	struct str place = {0}, wait = {0}, text = {0};
 
-	if (s->has_frames && !thread)
+	if (s->has_frames && (!thread || threaddump_lacks_stack(thread)))
 		return;
 	threaddump_add_wait(&wait, process);
 	threaddump_add_culprit(&place, thread);

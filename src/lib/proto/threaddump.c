@@ -12,6 +12,10 @@
 
 #define LINE_BYTES_MAX 1024
 
+/* An aborted Go program gives its threads a few milliseconds to stop, which is too short on a busy machine.
+ * This frame stands in for the stack of a goroutine that has kept running. */
+static const char missing_stack[] = "a running goroutine (Go did not print its stack)";
+
 static json_t *
 escaped_string(const char *text)
 {
@@ -71,6 +75,14 @@ find_app_frame(const json_t *frames)
 	return i;
 }
 
+bool
+threaddump_lacks_stack(const json_t *thread)
+{
+	const json_t *frame = json_array_get(json_object_get(thread, "frames"), 0);
+
+	return strcmp(member_text(frame, "function"), missing_stack) == 0;
+}
+
 /* Code of the app counts most, then running, then depth: a request handler is deeper than a main
  * function or a timer. A thread that is waiting for work comes last. */
 int
@@ -86,6 +98,8 @@ threaddump_rank(const json_t *thread)
 	                                 "<module>") == 0;
 	int rank = (int)len;
 
+	if (threaddump_lacks_stack(thread))
+		return 400; /* just below a thread that is known to be running the app's code */
 	for (size_t i = 0; i < app; i++)
 		if (matches_any(member_text(json_array_get(frames, i), "function"), waits))
 			return rank + (app < len && !is_starter ? 50 : 0);
@@ -252,11 +266,16 @@ read_go_frame(struct threaddump *d, char *line, char *text)
 {
 	char *arguments = strrchr(line, '(');
 
-	if (text != line) {
+	if (word_ends(text, "; stack unavailable")) {
+		(void)threaddump_add_frame(d, missing_stack, "", 0);
+	} else if (text != line) {
 		long number = cut_number(text);
 
 		set_source(last_frame(d), text, number);
 	} else if (!*line || word_begins(line, "created by ")) {
+		/* The garbage collector is not a suspect. */
+		if (word_begins(line, "created by runtime.") && threaddump_lacks_stack(d->thread))
+			(void)json_array_clear(json_object_get(d->thread, "frames"));
 		end_thread(d);
 	} else if (arguments) {
 		*arguments = '\0';

@@ -43,6 +43,8 @@ json_t *threaddump_add_frame(
 /* Returns the threads that have frames, most suspicious first, as a new reference. Empties d. */
 json_t *threaddump_finish(struct threaddump *d);
 
+/* Returns true if the dump has left out the stack of this running thread. Its only frame says so. */
+bool threaddump_lacks_stack(const json_t *thread);
 /* Returns a number that is higher for a more suspicious thread, and 0 for NULL. */
 int threaddump_rank(const json_t *thread);
 /* Appends "FUNCTION (FILE:LINE)" of the innermost frame in the app's own code, or else of the innermost

@@ -1,8 +1,10 @@
 // A server that stops accepting after a connection sends anything, among many idle goroutines.
+// It serves on the main thread, or on another one if it has an argument.
 package main
 
 import (
 	"os"
+	"runtime"
 	"syscall"
 	"time"
 )
@@ -28,11 +30,18 @@ func serve() {
 	}
 }
 
+func init() {
+	runtime.LockOSThread()
+}
+
 func main() {
-	go serve()
 	for i := 0; i < 1000; i++ {
 		go time.Sleep(time.Hour)
 	}
+	if len(os.Args) == 1 {
+		serve()
+	}
+	go serve()
 	time.Sleep(time.Hour)
 	os.Exit(1)
 }
