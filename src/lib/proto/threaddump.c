@@ -13,7 +13,7 @@
 #define LINE_BYTES_MAX 1024
 
 /* An aborted Go program gives its threads a few milliseconds to stop, which is too short on a busy machine.
- * This frame stands in for the stack of a goroutine that has kept running. */
+ * This frame is a placeholder for the stack of a goroutine that has kept running. */
 static const char missing_stack[] = "a running goroutine (Go did not print its stack)";
 
 static json_t *
