@@ -9,7 +9,7 @@
 'use strict';
 
 const diagnostics = require('diagnostics_channel');
-const {closeSync, constants, fstatSync, openSync, writeSync} = require('fs');
+const {constants, openSync, writeSync} = require('fs');
 
 const BEAT_MS = 1000;
 const SAMPLE_MS = 25;		/* resolution of the lag while the process is active */
@@ -216,13 +216,10 @@ function beginIfServer(delayMs) {
 		setTimeout(guarded(beginIfServer), delayMs, 2 * delayMs).unref();
 }
 
-/* The FIFO is opened at once, because the app may drop its privileges later. */
+/* The FIFO is opened at once, because the app may drop its privileges later. Never stat it: in Node 20,
+ * realpathSync() looks at the result of the last stat call, and stops following links if that was a FIFO. */
 exports.start = (path, isWrapped) => {
 	fifo = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
-	if (!fstatSync(fifo).isFIFO()) {
-		closeSync(fifo);
-		return;
-	}
 	subscribe('net.server.socket', onConnection);
 	subscribe('http.server.response.finish', onResponse);
 	if (isWrapped)
