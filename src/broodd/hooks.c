@@ -211,7 +211,7 @@ start(struct hook *h, const struct conf_hook *conf)
 	int fds[3] = {-1, launch_null_fd(h->loop), -1}, error;
 	char *path = NULL;
 
-	error = spawn_resolve(conf->argv[0], NULL, getenv("PATH"), &path);
+	error = spawn_locate(conf->argv[0], NULL, getenv("PATH"), &path);
 	if (error == 0)
 		error = fds[0] = memfile_new("events", h->lines.data, h->lines.len, 0);
 	if (error >= 0)

@@ -873,6 +873,29 @@ START_TEST(resolve_follows_path_and_directory)
 }
 END_TEST
 
+static void
+assert_locates(const char *command, const char *list, const char *expected)
+{
+	char *path = NULL;
+
+	ck_assert_int_eq(spawn_locate(command, test_dir, list, &path), 0);
+	ck_assert_str_eq(path, expected);
+	free(path);
+}
+
+START_TEST(locate_keeps_the_name_that_a_shell_would_execute)
+{
+	ck_assert_int_eq(mkdir(in_dir("bin"), 0755), 0);
+	write_file(in_dir("wrapper"), "#!/bin/sh\n", 0755);
+	ck_assert_int_eq(symlink("../wrapper", in_dir("bin/tool")), 0);
+	assert_locates("./bin/tool", "/bin", "./bin/tool");
+	assert_locates("tool", "/no/such:bin", "bin/tool");
+	assert_locates("wrapper", "/no/such:", "wrapper");
+	assert_locates("bin/tool", NULL, "bin/tool");
+	assert_locates("sh", "/bin", "/bin/sh");
+}
+END_TEST
+
 START_TEST(resolve_says_why_a_file_does_not_do)
 {
 	char *path;
@@ -941,6 +964,7 @@ main(void)
 	tcase_add_test(t, f1_failed_fork_leaves_nothing_behind);
 	tcase_add_test(t, every_stage_has_a_name);
 	tcase_add_test(t, resolve_follows_path_and_directory);
+	tcase_add_test(t, locate_keeps_the_name_that_a_shell_would_execute);
 	tcase_add_test(t, resolve_says_why_a_file_does_not_do);
 	return support_run("spawn", &t, 1);
 }

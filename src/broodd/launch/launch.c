@@ -38,7 +38,7 @@
 #include "lib/cmdline/runtimes.h"
 #include "lib/cmdline/unwrap.h"
 
-static char *const embedded_argv[] = {PKGLIBEXECDIR "/brood-hello", NULL};
+static char *const embedded_argv[] = {LIBEXEC_HELLO, NULL};
 
 int
 launch_init(struct loop *l, struct err *e)

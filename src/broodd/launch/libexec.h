@@ -7,6 +7,9 @@
 
 struct str;
 
+/* The command of the built-in worker. */
+#define LIBEXEC_HELLO PKGLIBEXECDIR "/brood-hello"
+
 /* Returns the path of brood's file `name`. It looks in the directories of BROOD_LIBEXEC_DIR (a list
  * like PATH), then near the master's own program (a tree that is not installed, or an installation that
  * was moved), and else returns the installed path without checking that the file exists. `out` keeps the

@@ -28,7 +28,7 @@ struct launch {
 	size_t conf_index; /* in the snapshot's array of configurations; 0 = the one in force */
 	size_t app_index; /* where the search for app in that configuration starts */
 	char *const *argv;		/* command of the app, or that of the embedded worker */
-	char *program;			/* real path */
+	char *program;			/* real path, for inspection; workers execute argv[0] */
 	char *directory;		/* real path */
 	struct runtimes runtimes; /* of argv, classified once */
 	bool change_user;
@@ -73,7 +73,7 @@ struct launch {
 struct scratch {
 	char **argv;
 	const char *script; /* the word of argv that runtimes.script has become, or NULL */
-	char *path;			/* of a command that is no worker; malloc() */
+	char *path;			/* for execve(); malloc() */
 	char **envp;
 	char **own_vars;		/* strings of envp that are made for one worker */
 	size_t own_vars_len;

@@ -266,6 +266,15 @@ find_own(const struct scratch *s, const char *var)
 	return NULL;
 }
 
+/* Returns the value that the worker gets for a variable, or NULL. */
+static const char *
+get_var(const struct scratch *s, const struct launch *la, const char *name)
+{
+	char **own = find_own(s, name);
+
+	return own ? *own + strlen(name) + 1 : environment_get(&la->env, name);
+}
+
 /* Adds our words to a variable that is a list. The configuration may have set a part of it, and
  * ours go before or after that. */
 static void
@@ -273,7 +282,7 @@ add_to_list(struct scratch *s, const struct launch *la, const char *name, const 
     const char *separator, const char *after)
 {
 	char **own = find_own(s, name), *old = own ? *own : NULL;
-	const char *theirs = old ? old + strlen(name) + 1 : environment_get(&la->env, name);
+	const char *theirs = get_var(s, la, name);
 
 	add_var(s, 0, "%s=%s%s%s%s", name, before, theirs ? theirs : "",
 	    theirs && theirs[0] ? separator : "", after);
@@ -375,8 +384,7 @@ insert_word(struct scratch *s, size_t at, char *word)
 static int
 add_inspect(struct scratch *s, const struct launch *la, const struct launch_worker *w)
 {
-	char **own = find_own(s, "NODE_OPTIONS=");
-	const char *options = own ? strchr(*own, '=') + 1 : environment_get(&la->env, "NODE_OPTIONS");
+	const char *options = get_var(s, la, "NODE_OPTIONS");
 	struct str option = {0};
 	struct inspect in;
 	unsigned port;
@@ -528,8 +536,7 @@ add_sandbox(struct loop *l, const struct launch *la, const struct launch_worker 
 static void
 add_tmpdir_options(struct scratch *s, const struct launch *la)
 {
-	char **own = find_own(s, "TMPDIR=");
-	const char *tmpdir = own ? strchr(*own, '=') + 1 : environment_get(&la->env, "TMPDIR");
+	const char *tmpdir = get_var(s, la, "TMPDIR");
 	struct str option = {0};
 
 	if (la->app->sandbox == SANDBOX_NO || !tmpdir || strchr(tmpdir, '"'))
@@ -670,13 +677,27 @@ fill_limits(const struct loop *l, const struct launch *la, unsigned slot, struct
 }
 
 static void
-use_scratch(const struct scratch *s, const struct launch *la, const char *program, struct spawn_spec *spec)
+use_scratch(const struct scratch *s, const struct launch *la, struct spawn_spec *spec)
 {
-	spec->path = program;
+	spec->path = s->path;
 	spec->argv = s->argv;
 	spec->envp = s->envp;
 	spec->directory = la->directory;
 	spec->fds = s->fds;
+}
+
+/* Finds the program by the name and the PATH that the worker gets, as a shell would. If it is gone,
+ * execve() of the file that the launch found reports why. The built-in worker moves with brood. */
+static int
+locate_program(struct scratch *s, const struct launch *la)
+{
+	int r = -ENOENT;
+
+	if (strcmp(la->argv[0], LIBEXEC_HELLO) != 0)
+		r = spawn_locate(s->argv[0], la->directory, get_var(s, la, "PATH"), &s->path);
+	if (r < 0 && r != -ENOMEM)
+		r = (s->path = strdup(la->program)) ? 0 : -ENOMEM;
+	return r;
 }
 
 int
@@ -718,12 +739,14 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	add_binder(s, la, &numbers);
 	add_own_ports(l->launches, la, w->worker);
 	r = fill_envp(s, la);
+	if (r == 0)
+		r = locate_program(s, la);
 	if (r < 0)
 		return r;
 	fill_limits(l, la, w->slot, &spec);
 	if (launch_outlives_master(l, la->app))
 		spec.death_signal = 0;
-	use_scratch(s, la, la->program, &spec);
+	use_scratch(s, la, &spec);
 	*ret = spec;
 	return 0;
 }
@@ -774,7 +797,7 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 	if (r < 0)
 		return r;
 	fill_limits(l, la, w->slot, ret);
-	use_scratch(s, la, NULL, ret);
+	use_scratch(s, la, ret);
 	return 0;
 }
 
@@ -789,8 +812,7 @@ fill_command(struct loop *l, struct launch *la, char *const *argv, const struct 
 	if (r == 0)
 		r = copy_argv(s, la, argv, w);
 	if (r == 0)
-		r = spawn_resolve(
-		    s->argv[0], la->directory, environment_get(&la->env, "PATH"), &s->path);
+		r = spawn_locate(s->argv[0], la->directory, get_var(s, la, "PATH"), &s->path);
 	if (r < 0)
 		return r;
 	s->fds = mem_calloc(3, sizeof(int));
@@ -799,7 +821,7 @@ fill_command(struct loop *l, struct launch *la, char *const *argv, const struct 
 	s->fds[0] = l->launches->null_fd;
 	s->fds[1] = w->out_fd;
 	s->fds[2] = w->err_fd;
-	use_scratch(s, la, s->path, &spec);
+	use_scratch(s, la, &spec);
 	spec.fds_len = 3;
 	*ret = spec;
 	return 0;

@@ -132,7 +132,7 @@ weigh_scope(struct loop *l, const struct conf_app *conf)
 	(void)snprintf(property, sizeof(property), "CPUWeight=%u", weight);
 	(void)snprintf(
 	    runtime, sizeof(runtime), "XDG_RUNTIME_DIR=/run/user/%u", (unsigned)geteuid());
-	if (spawn_resolve(argv[0], NULL, getenv("PATH"), &path) == 0) {
+	if (spawn_locate(argv[0], NULL, getenv("PATH"), &path) == 0) {
 		const int fds[3] = {launch_null_fd(l), launch_null_fd(l), launch_null_fd(l)};
 		const struct spawn_spec spec = spawn_plain(path, argv, envp, fds, 3);
 

@@ -30,37 +30,47 @@ check_program(const char *path)
 	return access(path, X_OK) < 0 ? -errno : 0;
 }
 
-int
-spawn_find(const char *command, const char *directory, const char *path_list, char **ret_path)
+static int
+search(struct path_search *s)
 {
-	struct path_search s = {
-	    .name = command, .list = path_list ? path_list : DEFAULT_PATH, .base = directory};
-	int worst = strlen(command) < PATH_MAX ? -ENOENT : -ENAMETOOLONG;
+	int worst = strlen(s->name) < PATH_MAX ? -ENOENT : -ENAMETOOLONG;
 
-	while (command[0] != '\0' && path_search_next(&s)) {
-		int error = check_program(s.path);
+	if (!s->list)
+		s->list = DEFAULT_PATH;
+	while (s->name[0] != '\0' && path_search_next(s)) {
+		int error = check_program(s->path);
 
 		if (error == 0)
-			return (*ret_path = strdup(s.path)) ? 0 : -ENOMEM;
-		if (error != -ENOENT && (error != -ENOTDIR || strchr(command, '/')))
+			return 0;
+		if (error != -ENOENT && (error != -ENOTDIR || strchr(s->name, '/')))
 			worst = error;
 	}
 	return worst;
 }
 
 int
+spawn_locate(const char *command, const char *directory, const char *path_list, char **ret_path)
+{
+	struct path_search s = {.name = command, .list = path_list, .base = directory};
+	int r = search(&s);
+
+	return r < 0 || (*ret_path = strdup(s.path + s.base_len)) ? r : -ENOMEM;
+}
+
+int
+spawn_find(const char *command, const char *directory, const char *path_list, char **ret_path)
+{
+	struct path_search s = {.name = command, .list = path_list, .base = directory};
+	int r = search(&s);
+
+	return r < 0 || (*ret_path = strdup(s.path)) ? r : -ENOMEM;
+}
+
+int
 spawn_resolve(const char *command, const char *directory, const char *path_list, char **ret_path)
 {
-	char *path = NULL, *real;
-	int r = spawn_find(command, directory, path_list, &path);
+	struct path_search s = {.name = command, .list = path_list, .base = directory};
+	int r = search(&s);
 
-	if (r < 0)
-		return r;
-	real = realpath(path, NULL);
-	if (real)
-		*ret_path = real;
-	else
-		r = -errno;
-	free(path);
-	return r;
+	return r < 0 || (*ret_path = realpath(s.path, NULL)) ? r : -errno;
 }

@@ -172,11 +172,15 @@ int spawn_failure_exit_code(const struct spawn_failure *f);
 /* Failure that time may heal (EAGAIN, ENOMEM, EMFILE, ENFILE of fork, pipe and the like). */
 bool spawn_errno_is_transient(int error);
 
-/* Finds `command` as execvp would (PATH from envp, or the given default), without a shell
- * fallback: a regular file with an x bit for us. 0: *ret_path is the real path (malloc).
- * -ENOENT, -EACCES, -EISDIR, ... otherwise. directory: base for relative names, or NULL. */
-int spawn_resolve(const char *command, const char *directory, const char *path_list, char **ret_path);
-/* The same, but symbolic links in the path are kept: that of a virtualenv leads out of it. */
+/* These find `command` as execvp() would for a process in `directory` (NULL: the current one): a
+ * regular file that we may execute. path_list is the value of PATH, or NULL for a default. They
+ * return 0 with *ret_path (malloc), or -ENOENT, -EACCES, -EISDIR and the like.
+ *
+ * spawn_locate() returns what that process would pass to execve(), and what a script sees as $0.
+ * spawn_find() returns the same with `directory` before a relative path.
+ * spawn_resolve() returns the real path. Use it to inspect a program, never to execute one. */
+int spawn_locate(const char *command, const char *directory, const char *path_list, char **ret_path);
 int spawn_find(const char *command, const char *directory, const char *path_list, char **ret_path);
+int spawn_resolve(const char *command, const char *directory, const char *path_list, char **ret_path);
 
 #endif

@@ -18,6 +18,7 @@ path_search_next(struct path_search *s)
 		const char *base = s->base && *(len > 0 ? dir : s->name) != '/' ? s->base : "";
 
 		s->list = dir[len] == ':' ? dir + len + 1 : NULL;
+		s->base_len = *base ? strlen(base) + 1 : 0;
 		if (snprintf(s->path, sizeof(s->path), "%s%s%.*s%s%s", base, *base ? "/" : "", len,
 		        dir, len > 0 ? "/" : "", s->name) < (int)sizeof(s->path))
 			return true;

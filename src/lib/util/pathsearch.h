@@ -7,6 +7,7 @@
 
 #include <limits.h>
 #include <stdbool.h>
+#include <stddef.h>
 
 /* Set the first three members, and leave the rest zero. */
 struct path_search {
@@ -15,6 +16,7 @@ struct path_search {
 	const char *base; /* relative candidates start here; NULL leaves them relative */
 	bool has_begun;
 	char path[PATH_MAX]; /* the current candidate */
+	size_t base_len; /* how much of path is base and the slash after it */
 };
 
 /* Moves on to the next candidate that fits in s->path. Returns false if there is none. */
