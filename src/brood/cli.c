@@ -87,6 +87,14 @@ set_lines(struct cli *cli, const char *value)
 	return 0;
 }
 
+static int
+add_setting(struct cli *cli, const char *setting)
+{
+	if (word_begins(setting, "mode=") && cli_has_setting(cli, "mode="))
+		return cli_fail(cli, -1, "use only one of --single, --plain and --set mode");
+	return list_add(&cli->set, setting);
+}
+
 /* value is NULL for flags without one. 0, or -1 after saying why. */
 static int
 set_flag(struct cli *cli, enum flag_id id, const char *value)
@@ -126,7 +134,7 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		cli->app = value;
 		return 0;
 	case FLAG_SET:
-		return list_add(&cli->set, value);
+		return add_setting(cli, value);
 	case FLAG_UPDATE_ENV:
 		cli->update_env = true;
 		return 0;
@@ -153,6 +161,10 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 	case FLAG_SANDBOX:
 		cli->sandbox = true;
 		return 0;
+	case FLAG_SINGLE:
+		return add_setting(cli, "mode=single");
+	case FLAG_PLAIN:
+		return add_setting(cli, "mode=plain");
 	case FLAG_NO_OFFER:
 		cli->no_offer = true;
 		return 0;

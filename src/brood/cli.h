@@ -35,7 +35,8 @@ struct cli {
 	struct string_list counts; /* every -n; workers is the last */
 	bool is_procfile; /* config comes from -f */
 	const char *app;
-	struct string_list listen, set;
+	struct string_list listen;
+	struct string_list set; /* KEY=VALUE, from --set, --single and --plain */
 	struct string_list variables; /* NAME=VALUE, from -e */
 	struct string_list env_files;
 	bool verbose, timestamps;

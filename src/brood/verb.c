@@ -13,7 +13,7 @@
 #define PROGRAM                                                                              \
 	(WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
 	    WITH(SCHEDULE) | WITH(HEALTH) | WITH(SANDBOX) | WITH(NO_OFFER) | WITH(VARIABLE) | \
-	    WITH(ENV_FILE))
+	    WITH(ENV_FILE) | WITH(SINGLE) | WITH(PLAIN))
 #define ANY_NUMBER (~0u)
 
 static const struct flag flags[FLAG_MAX] = {
@@ -42,6 +42,8 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run as a cron job, such as \"0 3 * * *\""},
     [FLAG_HEALTH] = {0, "health", "PATH", "HTTP health check, at startup and every 10s"},
     [FLAG_SANDBOX] = {0, "sandbox", NULL, "confine the app to its own files, read-only"},
+    [FLAG_SINGLE] = {0, "single", NULL, "never run two copies: for a program with state"},
+    [FLAG_PLAIN] = {0, "plain", NULL, "like --single, and leave its sockets alone"},
     [FLAG_NO_OFFER] = {0, "no-offer", NULL, "offer the program no socket and no PORT"},
     [FLAG_CANARY] = {0, "canary", "N", "replace N workers first, the rest if all goes well"},
     [FLAG_HOLD] = {0, "hold", "DURATION", "how long to watch the canary (default 1m)"},

@@ -146,6 +146,9 @@ deploy_instance(const struct cli *cli, struct target *t)
 static int
 refuse_changes(const struct cli *cli)
 {
+	if (cli_has_setting(cli, "mode="))
+		return cli_fail(cli, CLI_USAGE,
+		    "--single and --plain need an app that has no file; set mode in the file instead");
 	return cli_fail(cli, CLI_USAGE,
 	    "-e, --set and --update-env need an app that has no file; edit the file instead");
 }

@@ -80,6 +80,15 @@ is_gunicorn_with_address(const struct recipe *r)
 	return *in.argv && ownaddress_find(&in, &has_address) && has_address;
 }
 
+/* Returns true if the mode decides the keys workers, handover and offer. */
+static bool
+is_single(const struct recipe *r)
+{
+	const char *mode = find_set(r, "mode");
+
+	return mode && strcasecmp(mode, "cluster") != 0;
+}
+
 /* Adds the keys for the address and the number of workers. If the user gave none, the master finds
  * out from the program's behaviour: see brood-internals(7). */
 static void
@@ -96,6 +105,8 @@ add_service(struct str *out, const struct recipe *r)
 		conf_text_add_key(out, "listen", "127.0.0.1:8080");
 		has_address = true;
 	}
+	if (is_single(r))
+		return;
 	if (wants_dispatch(r))
 		conf_text_add_key(out, "balance", "dispatch");
 	if (has_address)

@@ -1,5 +1,6 @@
 /*
- * The table of well-known servers. brood-internals(7) lists them, too.
+ * The table of well-known servers. brood-internals(7) lists them, too. The list of databases is
+ * closed: any other program that keeps state gets `mode = single` from its user.
  */
 #include "lib/cmdline/known.h"
 
@@ -35,6 +36,7 @@ static const struct known_address uwsgi = {
 
 static const struct known_server servers[] = {
     {.name = "apache2", .has_workers = true},
+    {.name = "beanstalkd", .address = &always, .keeps_data = true},
     {.name = "caddy", .has_workers = true},
     {.name = "etcd", .keeps_data = true},
     {.name = "forgejo", .address = &always, .keeps_data = true},
@@ -42,10 +44,14 @@ static const struct known_server servers[] = {
     {.name = "gunicorn", .address = &gunicorn, .is_script = true, .drains = true},
     {.name = "haproxy", .has_workers = true},
     {.name = "httpd", .has_workers = true},
+    {.name = "influxd", .keeps_data = true},
+    {.name = "influxdb3", .keeps_data = true},
     {.name = "mariadbd", .address = &always, .keeps_data = true},
+    {.name = "meilisearch", .keeps_data = true},
     {.name = "memcached", .has_workers = true},
     {.name = "minio", .keeps_data = true},
     {.name = "mongod", .keeps_data = true},
+    {.name = "mosquitto", .keeps_data = true},
     {.name = "mysqld", .address = &always, .keeps_data = true},
     {.name = "n8n", .is_script = true, .keeps_data = true},
     {.name = "nats-server", .keeps_data = true},
@@ -59,7 +65,9 @@ static const struct known_server servers[] = {
     /* On TERM, PostgreSQL waits until all clients have left, and would be aborted after stop_timeout. */
     {.name = "postgres", .keeps_data = true, .stop_signal = SIGINT, .ready = "pg_isready"},
     {.name = "prometheus", .keeps_data = true},
+    {.name = "prometheus-pushgateway", .keeps_data = true},
     {.name = "puma", .is_script = true, .drains = true},
+    {.name = "pushgateway", .keeps_data = true},
     {.name = "rabbitmq-server", .keeps_data = true},
     {.name = "redis-server", .keeps_data = true, .ready = "redis-cli -e ping"},
     {.name = "syncthing", .keeps_data = true},

@@ -161,7 +161,13 @@ check_addressable(struct load *l, const struct raw_section *s)
 	if (steered && may_serve_tcp(app))
 		return;
 	for (size_t i = 0; i < sizeof(users) / sizeof(users[0]); i++) {
-		if (users[i].wanted)
+		if (users[i].wanted && app->mode == MODE_PLAIN && app->listen_len == 0)
+			load_error(l, place_of_key(l, s, users[i].key),
+			    "%s = %s needs the program's socket, which mode = plain leaves alone; use "
+			    "mode = single%s",
+			    users[i].key, users[i].value,
+			    strcmp(users[i].key, "drain") == 0 ? "" : ", or an exec: check");
+		else if (users[i].wanted)
 			load_error(l, place_of_key(l, s, users[i].key),
 			    "%s = %s must reach each worker individually, which requires balance = "
 			    "even, sticky or cpu and a TCP listen%s",
@@ -179,7 +185,12 @@ check_kind(struct load *l, const struct raw_section *s)
 {
 	const struct conf_app *app = s->app;
 
-	if (app->spares > 0 && app->take != TAKE_AUTO && app->take != TAKE_NODE)
+	if (app->spares > 0 && app->one_worker)
+		load_error(l, place_of_key(l, s, "spares"),
+		    "a spare is a second copy of the program, which mode = %s rules out; remove one "
+		    "of them",
+		    conf_mode_to_string(app->mode));
+	else if (app->spares > 0 && app->take != TAKE_AUTO && app->take != TAKE_NODE)
 		load_error(
 		    l, place_of_key(l, s, "spares"), "spares requires take = node; remove it");
 	if (app->compat == COMPAT_PM2 && app->take != TAKE_AUTO && app->take != TAKE_NODE &&
@@ -331,6 +342,35 @@ warn_of_copies(struct load *l, const struct raw_section *s)
 		    "[%s] runs once per CPU; set workers = 1 if it must run only once (a "
 		    "migration, for example), or workers = auto to confirm",
 		    s->text);
+}
+
+/* Without interception, a program that binds the address itself finds it in use. */
+static void
+warn_of_plain_listen(struct load *l, const struct raw_section *s)
+{
+	if (s->app->mode == MODE_PLAIN && s->app->listen_len > 0 && !app_has_key(s->app, "take"))
+		load_warning(l, place_of_key(l, s, "listen"),
+		    "with mode = plain, the program gets this address only through LISTEN_FDS; remove "
+		    "listen if it opens the port itself, or set take = fds to confirm");
+}
+
+/* A command such as `nginx -s quit` reads a PID file, which the successor has written by then. */
+static void
+warn_of_stop_command(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+	bool may_overlap = app->handover == HANDOVER_AUTO
+	                       ? !app->listen_none
+	                       : app->handover == HANDOVER_BESIDE && !app_has_key(app, "handover");
+
+	if (!app->stop_command || !may_overlap || app->schedule.text)
+		return;
+	for (char *const *word = app->stop_command; *word; word++)
+		if (strstr(*word, "MAINPID"))
+			return;
+	load_warning(l, place_of_key(l, s, "stop_command"),
+	    "in a reload, stop_command runs while the new worker is up and may stop that one; set "
+	    "handover = after, or handover = beside if the command uses $MAINPID");
 }
 
 static void
@@ -547,6 +587,8 @@ check_conf(struct load *l)
 		warn_of_copies(l, s);
 		warn_of_early_start(l, s);
 		warn_of_split_data(l, s);
+		warn_of_plain_listen(l, s);
+		warn_of_stop_command(l, s);
 	}
 	check_order(l);
 	if (apps == 0)

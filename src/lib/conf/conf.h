@@ -30,6 +30,8 @@ enum conf_exit_when {
 	EXIT_WHEN_ANY_FAILED,
 	EXIT_WHEN_MAX
 };
+/* A set of defaults for other keys (mode.c). Each mode includes those of the one before it. */
+enum conf_mode { MODE_CLUSTER, MODE_SINGLE, MODE_PLAIN, MODE_MAX };
 /* even, sticky and cpu are steered (core/steer); the master itself accepts for dispatch. */
 enum conf_balance {
 	BALANCE_SHARED,
@@ -176,6 +178,9 @@ struct conf_app {
 	bool ignore_sigpipe;
 	enum conf_input input;		/* the key stdin */
 	bool terminal; /* the standard streams are a pseudo-terminal */
+	enum conf_mode mode; /* for display and messages; decisions follow the keys that it implies */
+	bool one_worker; /* the user's mode allows no second worker, spare or canary */
+	bool copies_chosen; /* the user has decided whether several copies may run */
 	/* workers = auto, auto*2, auto-1, N: count = auto ? cpus * mul + add : n, at least 1
 	 * (0 allowed when given as a plain number: a paused app). detect is auto, once the first
 	 * worker has shown that it shares its port. */
@@ -412,6 +417,7 @@ void conf_add_place(
     const struct conf *c, const struct conf_app *app, const char *message, struct str *out);
 /* Name of an enum's value as written in the file. */
 const char *conf_ready_to_string(enum conf_ready r);
+const char *conf_mode_to_string(enum conf_mode m);
 const char *conf_balance_to_string(enum conf_balance b);
 
 /* A program that an app runs beside its workers, such as its release command. */

@@ -229,6 +229,16 @@ int template_expand(struct load *l, const char *template, struct str *out);
 /* Gives each app the PORT that foreman would. */
 void template_set_ports(struct load *l);
 
+/* mode.c */
+/* Returns true if the app's section sets the key. */
+bool app_has_key(const struct conf_app *app, const char *key);
+/* Returns true if the mode changes the default of the key. */
+bool mode_implies(enum conf_mode mode, const char *key);
+/* Finds the app's mode, and sets the keys that it implies. s->server must be known. */
+void mode_set_defaults(struct load *l, const struct raw_section *s);
+/* Sets one_worker and copies_chosen, once the number of workers is final. */
+void mode_note_choices(const struct load *l, struct conf_app *app);
+
 /* parse.c: struct raw becomes load->conf. */
 void parse_raw(struct load *l);
 /* check.c */

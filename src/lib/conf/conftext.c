@@ -238,6 +238,16 @@ check_setting(const char *setting, bool is_new, struct err *e)
 	return 0;
 }
 
+/* A new mode would have no effect beside the keys that `brood start` or `brood scale` has written. */
+static bool
+is_reset_by(const char *setting, const char *key)
+{
+	static const char *const keys[] = {"workers", "handover", "offer", NULL};
+
+	return (strcasecmp(setting, "mode=single") == 0 || strcasecmp(setting, "mode=plain") == 0) &&
+	       word_is(key, keys);
+}
+
 static bool
 is_replaced(const struct conf_edit *edit, enum section_kind kind, const char *key)
 {
@@ -248,6 +258,8 @@ is_replaced(const struct conf_edit *edit, enum section_kind kind, const char *ke
 			return true;
 		/* An address is offered only to an app that has none. */
 		if (setting && word_begins(setting, "listen=") && strcmp(key, "offer") == 0)
+			return true;
+		if (setting && is_reset_by(setting, key))
 			return true;
 	}
 	return false;

@@ -23,6 +23,7 @@ src_lib_conf_libconf_la_SOURCES = \
 	src/lib/conf/instancefile.c \
 	src/lib/conf/instancefile.h \
 	src/lib/conf/list.c \
+	src/lib/conf/mode.c \
 	src/lib/conf/parse.c \
 	src/lib/conf/print.c \
 	src/lib/conf/reader.c \

@@ -273,31 +273,15 @@ differs_by_slot(const struct conf_app *app)
 	return false;
 }
 
-/* Two copies of a database would each have a part of the data, and a new copy has to find what the old one has
- * saved. */
-static bool
-set_server(struct load *l, struct raw_section *s)
+static void
+find_server(struct load *l, struct raw_section *s)
 {
 	struct conf_app *app = s->app;
-	const struct known_server *known = NULL;
-	bool has_count = s->seen[schema_find(SECTION_APP, "workers")];
 
 	if (app->argv && app->argv[0] &&
-	    runtimes_find_server(app->argv, app->directory ? app->directory : ".", &known) < 0)
+	    runtimes_find_server(app->argv, app->directory ? app->directory : ".", &s->server) < 0)
 		l->no_memory = true;
-	s->server = known;
-	if (!known)
-		return false;
-	app->splits_data = known->keeps_data && !differs_by_slot(app);
-	if (known->keeps_data &&
-	    (!s->seen[schema_find(SECTION_APP, "handover")] || app->handover == HANDOVER_AUTO))
-		app->handover = HANDOVER_AFTER;
-	if (known->keeps_data ? has_count && !app->workers_detect
-	                      : has_count || !known->has_workers || app->listen_len > 0)
-		return false;
-	app->workers_auto = app->workers_detect = false;
-	app->workers_n = 1;
-	return true;
+	app->splits_data = s->server && s->server->keeps_data && !differs_by_slot(app);
 }
 
 /* WEB_CONCURRENCY is how platforms say it; an app that says it itself has its way. */
@@ -308,7 +292,7 @@ set_concurrency(struct load *l, struct raw_section *s)
 	    environ_get(l->src->environ, "WEB_CONCURRENCY", strlen("WEB_CONCURRENCY"));
 	uint64_t n;
 
-	if (!text || *text == '\0' || s->seen[schema_find(SECTION_APP, "workers")])
+	if (!text || *text == '\0')
 		return;
 	if (units_parse_uint(text, CONF_WORKERS_MAX, &n) || n == 0) {
 		load_error(l, &s->at,
@@ -319,6 +303,22 @@ set_concurrency(struct load *l, struct raw_section *s)
 	}
 	s->app->workers_auto = false;
 	s->app->workers_n = (unsigned)n;
+}
+
+/* One copy is enough of a server that manages its own workers. */
+static void
+set_workers(struct load *l, struct raw_section *s)
+{
+	struct conf_app *app = s->app;
+
+	if (app_has_key(app, "workers") || mode_implies(app->mode, "workers"))
+		return;
+	if (s->server && s->server->has_workers && app->listen_len == 0) {
+		app->workers_auto = false;
+		app->workers_n = 1;
+	} else {
+		set_concurrency(l, s);
+	}
 }
 
 /* The signal that those programs know; one that says it itself has its way. */
@@ -468,13 +468,15 @@ parse_raw(struct load *l)
 			take_env_section(l, i);
 		if (s[i].kind != SECTION_APP)
 			continue;
-		if (!set_server(l, &s[i]))
-			set_concurrency(l, &s[i]);
+		find_server(l, &s[i]);
+		mode_set_defaults(l, &s[i]);
+		set_workers(l, &s[i]);
 		set_stop_signal(&s[i]);
 		set_job(&s[i]);
 		set_deploy(&s[i]);
 		s[i].app->proof_ms = s[i].app->min_uptime_ms ? s[i].app->min_uptime_ms : CONF_PROOF_MS;
 		note_unset(&s[i]);
+		mode_note_choices(l, s[i].app);
 		if (!s[i].app->argv && set_hello(l, s[i].app))
 			l->no_memory = true;
 	}

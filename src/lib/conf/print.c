@@ -19,13 +19,22 @@ is_needed(const struct key *key, const void *base)
 
 	if (key->section != SECTION_APP)
 		return false;
-	if (key->type == &type_workers)
+	if (key->type == &type_workers || mode_implies(app->mode, key->name))
 		return true;
 	if (strcmp(key->name, "restart") == 0)
 		return app->schedule.text != NULL;
 	if (strcmp(key->name, "stop_signal") == 0)
 		return app->compat != COMPAT_NONE;
 	return strcmp(key->name, "orphans") == 0 && app->orphans_set;
+}
+
+/* A database's mode is its default. Written down, it would forbid more workers. */
+static bool
+is_omitted(const struct key *key, const void *base, const char *value)
+{
+	if (key->section == SECTION_APP && strcmp(key->name, "mode") == 0)
+		return !app_has_key(base, "mode");
+	return key->def && !is_needed(key, base) && strcmp(value, key->def) == 0;
 }
 
 static void
@@ -38,7 +47,7 @@ print_key(const struct key *key, const void *base, bool all, struct str *out)
 	if (str_failed(&text))
 		out->failed = true;
 	rest = text.data;
-	if (!all && key->def && !is_needed(key, base) && strcmp(str_text(&text), key->def) == 0)
+	if (!all && is_omitted(key, base, str_text(&text)))
 		rest = NULL;
 	while (rest && (line = strsep(&rest, "\n"))) {
 		str_addf(out, "%s = ", key->name);

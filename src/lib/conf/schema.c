@@ -36,6 +36,8 @@ static const char *const exit_whens[] = {[EXIT_WHEN_NEVER] = "never",
     [EXIT_WHEN_ALL_EXITED] = "all-exited",
     [EXIT_WHEN_ANY_FAILED] = "any-failed",
     [EXIT_WHEN_MAX] = NULL};
+static const char *const modes[] = {
+    [MODE_CLUSTER] = "cluster", [MODE_SINGLE] = "single", [MODE_PLAIN] = "plain", [MODE_MAX] = NULL};
 static const char *const balances[] = {[BALANCE_SHARED] = "shared",
     [BALANCE_KERNEL] = "kernel",
     [BALANCE_EVEN] = "even",
@@ -214,6 +216,11 @@ const struct key schema[] = {
 	.help = "Give each worker a pseudo-terminal, so that its output is colored and unbuffered, "
 		"and `brood attach` can connect to it. Defaults to yes when `brood run` runs a "
 		"project on a terminal."},
+    {IN_APP(mode), .name = "mode", .type = &type_choice, .choices = modes, .def = "cluster",
+	.help = "How the program runs: cluster (copies may run side by side), single (never two "
+		"copies, for a program that keeps state) or plain (single, and the program keeps "
+		"its own sockets, as under supervisord). This only sets the defaults of other keys. "
+		"Well-known databases default to single."},
     {.section = SECTION_APP, .name = "workers", .type = &type_workers, .def = "auto",
 	.help = "Number of workers: a number, auto (one per available CPU), auto*2 or auto-1. 0 "
 		"pauses the app. A range such as 2-8 scales with the load. detect means auto if "
@@ -518,6 +525,12 @@ const char *
 conf_ready_to_string(enum conf_ready r)
 {
 	return readies[r];
+}
+
+const char *
+conf_mode_to_string(enum conf_mode m)
+{
+	return modes[m];
 }
 
 const char *

@@ -1,0 +1,97 @@
+/*
+ * mode: the defaults that the key `mode` stands for. A key that is written keeps its value.
+ */
+#include <errno.h>
+#include <string.h>
+
+#include "lib/cmdline/known.h"
+#include "lib/conf/confparts.h"
+#include "lib/util/str.h"
+
+struct implied {
+	enum conf_mode mode; /* the first one that implies it; later modes do too */
+	const char *key, *value;
+	const char *undecided; /* a value that leaves the decision to brood, so the mode wins */
+};
+
+static const struct implied implied[] = {
+    {MODE_SINGLE, "workers", "1", "detect"},
+    {MODE_SINGLE, "handover", "after", "auto"},
+    {MODE_PLAIN, "take", "fds", NULL},
+    {MODE_PLAIN, "node_preload", "no", NULL},
+    {MODE_PLAIN, "drain", "self", NULL},
+    {MODE_PLAIN, "no_new_privs", "no", NULL},
+    {MODE_PLAIN, "ready", "delay:1s", NULL},
+};
+#define IMPLIED_END (implied + sizeof(implied) / sizeof(*implied))
+
+bool
+app_has_key(const struct conf_app *app, const char *key)
+{
+	return app->places && app->places[schema_find(SECTION_APP, key)].line > 0;
+}
+
+bool
+mode_implies(enum conf_mode mode, const char *key)
+{
+	for (const struct implied *row = implied; row < IMPLIED_END; row++)
+		if (strcmp(row->key, key) == 0)
+			return row->mode <= mode;
+	return false;
+}
+
+/* The sandbox cannot do without no_new_privs. And ready = auto makes a test connection only to an
+ * address of `listen`; otherwise it is better than a delay, because it waits while a program loads. */
+static bool
+is_applicable(const struct conf_app *app, const struct implied *row)
+{
+	if (strcmp(row->key, "no_new_privs") == 0)
+		return app->sandbox == SANDBOX_NO;
+	return strcmp(row->key, "ready") != 0 || app->listen_len > 0;
+}
+
+static bool
+is_decided(struct load *l, const struct conf_app *app, const struct implied *row)
+{
+	const struct key *key = &schema[schema_find(SECTION_APP, row->key)];
+	struct str value = {0};
+	bool differs;
+
+	if (!app_has_key(app, row->key) || !row->undecided)
+		return app_has_key(app, row->key);
+	key->type->print(key, app, &value);
+	l->no_memory |= str_failed(&value);
+	differs = strcmp(str_text(&value), row->undecided) != 0;
+	str_free(&value);
+	return differs;
+}
+
+void
+mode_set_defaults(struct load *l, const struct raw_section *s)
+{
+	struct conf_app *app = s->app;
+
+	if (!app_has_key(app, "mode") && s->server && s->server->keeps_data)
+		app->mode = MODE_SINGLE;
+	for (const struct implied *row = implied; row < IMPLIED_END; row++) {
+		const struct key *key = &schema[schema_find(SECTION_APP, row->key)];
+		const struct value v = {.load = l, .key = key, .text = row->value, .base = app};
+
+		if (row->mode <= app->mode && is_applicable(app, row) && !is_decided(l, app, row))
+			l->no_memory |= key->type->parse(&v) == -ENOMEM;
+	}
+}
+
+/* `brood start` writes handover = auto and workers = detect by itself, so these choose nothing. */
+void
+mode_note_choices(const struct load *l, struct conf_app *app)
+{
+	bool has_mode = app_has_key(app, "mode");
+	bool has_handover =
+	    app_has_key(app, "handover") && !(app->handover == HANDOVER_AUTO && l->conf->labelled);
+	bool has_several = app->workers_auto ? app_has_key(app, "workers") && !app->workers_detect
+	                                     : app->workers_n > 1 || app->workers_most > 0;
+
+	app->copies_chosen = has_mode || has_handover || has_several;
+	app->one_worker = has_mode && app->mode != MODE_CLUSTER && !has_several;
+}
