@@ -15,6 +15,7 @@
 #include <sys/types.h>
 #include <uv.h>
 
+#include "lib/util/err.h"
 #include "lib/util/str.h"
 #include "broodd/core/action.h"
 #include "broodd/core/event.h"
@@ -97,6 +98,7 @@ struct control {
 	bool is_lost;			/* the socket cannot be made, and the log has said so */
 	struct client *clients;
 	unsigned clients_len;
+	struct err refusal;		/* why the current request could not begin, or "" */
 	char chunk[CLIENT_CHUNK_BYTES];
 };
 

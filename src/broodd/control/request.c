@@ -89,7 +89,7 @@ answer_text(struct client *c, const json_t *id, const char *key, const char *tex
 
 /* Takes over data. */
 static void
-answer_error(struct client *c, const json_t *id, int code, const char *message, json_t *data)
+send_error(struct client *c, const json_t *id, int code, const char *message, json_t *data)
 {
 	struct str masked = {0};
 
@@ -103,6 +103,14 @@ answer_error(struct client *c, const json_t *id, int code, const char *message, 
 	else
 		json_decref(data);
 	str_free(&masked);
+}
+
+/* Refuses the request that is being handled. Takes over data. */
+static void
+answer_error(struct client *c, const json_t *id, int code, const char *message, json_t *data)
+{
+	(void)err_set(&c->control->refusal, 0, "%s", message);
+	send_error(c, id, code, message, data);
 }
 
 static void on_reply(struct loop *l, void *arg, const struct action *reply);
@@ -242,7 +250,7 @@ waiter_answer(struct client *c, struct waiter *w)
 	if (w->code == REPLY_DONE)
 		request_answer(c, w->id, result_of(w));
 	else
-		answer_error(c, w->id, w->code == REPLY_BUSY ? RPC_BUSY : RPC_FAILED, w->text,
+		send_error(c, w->id, w->code == REPLY_BUSY ? RPC_BUSY : RPC_FAILED, w->text,
 		    w->code == REPLY_FAILED ? add_culprit(failure_data(l, w), l, w) : NULL);
 	waiter_free(w);
 	client_touch(c);
@@ -373,6 +381,9 @@ do_event(struct client *c, struct ctl_plan *plan, const json_t *id)
 	if (plan->close && ev.app)
 		ports_close_on_stop(l, plan->app);
 	ev.request = w ? w->requests[0] : 0;
+	/* The history needs the outcome even if the client does not wait for it. */
+	if (!w && (ev.kind == EVENT_ROLLBACK || ev.kind == EVENT_START))
+		ev.request = loop_next_request(l);
 	loop_step(l, &ev);
 	plan_accepted(c, plan, id);
 }
@@ -496,6 +507,7 @@ restart_one(struct client *c, struct waiter *w, const char *app, size_t i)
 
 	if (c->control->host->reconfigure(c->control->loop, app, &wish, request, &e) == 0)
 		return true;
+	c->control->refusal = e;
 	if (w) {
 		replies_forget(c->control->loop, request);
 		w->requests[i] = 0;
@@ -799,8 +811,12 @@ void
 request_handle(struct client *c, const json_t *request)
 {
 	const json_t *id = json_object_get(request, "id");
+	struct control *ctl = c->control;
+	bool is_recorded = c->role >= CTL_ROLE_OPERATOR && ctl->host->begin_request &&
+	                   ctl->host->begin_request(ctl->loop, request, c->fd);
 	struct ctl_plan plan;
 
+	err_clear(&ctl->refusal);
 	ctl_dispatch(&c->control->loop->ctl, c->role, request, &plan);
 	/* An invalid request is answered even if it has no id. */
 	if (!id && plan.outcome == CTL_REFUSE && plan.code == RPC_INVALID_REQUEST)
@@ -811,6 +827,8 @@ request_handle(struct client *c, const json_t *request)
 		do_plan_moved(c, &plan, id);
 	else
 		do_plan(c, &plan, id);
+	if (is_recorded)
+		ctl->host->end_request(ctl->loop, ctl->refusal.text);
 	ctl_plan_done(&plan);
 	client_touch(c);
 }
