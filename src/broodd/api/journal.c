@@ -28,7 +28,7 @@ struct event_record {
 	uint32_t generation;
 	uint32_t size; /* of all of it */
 	char level;
-	char texts[]; /* event, app, text; each terminated */
+	char texts[]; /* event, app, text, release; each terminated */
 };
 
 /* An obituary is in two lists: the array of its slot, and the order of all that have words. */
@@ -84,7 +84,9 @@ event_record_new(const struct journal_event *e)
 	size_t event_len = strnlen(e->event, sizeof(e->event) - 1);
 	size_t app_len = strnlen(e->app, sizeof(e->app) - 1);
 	size_t text_len = strlen(text);
-	size_t size = sizeof(struct event_record) + event_len + app_len + text_len + 3;
+	const char *release = e->release != NULL ? e->release : "";
+	size_t release_len = strlen(release);
+	size_t size = sizeof(struct event_record) + event_len + app_len + text_len + release_len + 4;
 	struct event_record *r = mem_calloc(1, size);
 	char *at;
 
@@ -103,6 +105,7 @@ event_record_new(const struct journal_event *e)
 	memcpy(at, e->app, app_len);
 	at += app_len + 1;
 	memcpy(at, text, text_len);
+	memcpy(at + text_len + 1, release, release_len);
 	return r;
 }
 
@@ -139,6 +142,7 @@ event_from_record(const struct event_record *r, struct journal_event *ret)
 	    .generation = r->generation,
 	    .text = app + strlen(app) + 1,
 	};
+	ret->release = ret->text + strlen(ret->text) + 1;
 	memcpy(ret->event, event, strlen(event));
 	memcpy(ret->app, app, strlen(app));
 }
@@ -389,6 +393,8 @@ journal_event_to_json(const struct journal_event *e)
 		json_put_count(o, "pid", (uint64_t)e->pid);
 	if (e->generation > 0)
 		json_put_count(o, "generation", e->generation);
+	if (e->release != NULL && e->release[0] != '\0')
+		json_put_text(o, "release", e->release);
 	json_put_text(o, "text", e->text != NULL ? e->text : "");
 	return o;
 }

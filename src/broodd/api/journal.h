@@ -30,6 +30,7 @@ struct journal_event {
 	pid_t pid;
 	unsigned generation;
 	const char *text;		/* copied */
+	const char *release;		/* directory of the release that it is about; copied; may be NULL */
 };
 
 /* One record of a worker's end. */

@@ -13,6 +13,7 @@
 #include "lib/util/colour.h"
 #include "lib/util/mem.h"
 #include "lib/util/secret.h"
+#include "broodd/api/json.h"
 #include "broodd/control/client.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/journal.h"
@@ -338,6 +339,7 @@ struct event_walk {
 	struct client *client;
 	struct follow filter;
 	uint64_t count, skip, sent;
+	uint64_t oldest_ms; /* of any event, whatever the filter */
 };
 
 static bool
@@ -345,6 +347,8 @@ event_count(void *arg, const struct journal_event *e)
 {
 	struct event_walk *w = arg;
 
+	if (w->oldest_ms == 0)
+		w->oldest_ms = e->wall_ms;
 	w->count += follow_wants(&w->filter, e->app, e->slot);
 	return true;
 }
@@ -379,7 +383,9 @@ follow_events(struct client *c, const struct ctl_plan *plan, const json_t *id)
 	w.skip = w.count > plan->lines ? w.count - plan->lines : 0;
 	journal_walk_events(journal, 0, event_send, &w);
 	if (id)
-		rpc_add_result(&c->out, id, json_pack("{s:I}", "lines", (json_int_t)w.sent));
+		rpc_add_result(&c->out, id,
+		    json_pack("{s:I, s:o*}", "lines", (json_int_t)w.sent, "oldest",
+		        w.oldest_ms != 0 ? json_wall_time(w.oldest_ms) : NULL));
 	if (plan->follow)
 		follow_start(&c->events, plan);
 }
