@@ -312,6 +312,17 @@ function causesOf(app) {
 		first + (others.length > 0 ? " and " + others.length + " more " : " ") + cause);
 }
 
+/* A directory in releases/ is known by its name alone. */
+const releaseName = (path) => path.replace(/^.*\/releases\//, "");
+
+/* The sentences of release_add_warnings() in lib/client. */
+function releaseWarningsOf(app) {
+	return [app.rejected_release && "The link points to release " + releaseName(app.rejected_release) +
+		", which was rejected. Point it at a good release before the next deploy, reload or restart.",
+	app.other_release && "Some workers are running release " + releaseName(app.other_release) + " instead of " +
+		releaseName(app.release) + ". Deploy a good release to replace them all."].filter(Boolean);
+}
+
 function makeRow() {
 	const row = make("tr", "", ...COLUMNS.map(([, className]) => make("td", className)));
 
@@ -405,7 +416,8 @@ class App {
 
 		this.rank = rank;
 		setClass(this.mark, "mark " + className);
-		setText(this.state, (app.hold && app.state === "reloading" ? app.hold.kind : labelOf(app.state)) + (app.crashes_often ? ", crashes often" : ""));
+		setText(this.state, (app.hold && app.state === "reloading" ? app.hold.kind : labelOf(app.state)) + (app.crashes_often ? ", crashes often" : "") +
+			(app.other_release ? ", two releases" : app.rejected_release ? ", link to a rejected release" : ""));
 		setClass(this.state, className);
 		setText(this.place, app.listeners.map(addressOf).join(" "));
 		/* An app in trouble opens once, except on a phone, where it would push the others off the screen. */
@@ -447,7 +459,7 @@ class App {
 	}
 
 	drawCauses(app) {
-		const causes = causesOf(app);
+		const causes = releaseWarningsOf(app).concat(causesOf(app));
 
 		this.causes.hidden = causes.length === 0;
 		each(this.causes, causes.slice(0, CAUSES_MAX), () => make("li"), setText);
@@ -544,6 +556,7 @@ class App {
 		setText(this.facts, [app.waits_for && "waiting for " + app.waits_for,
 			app.releasing && "running its release command",
 			app.next_run && "next run " + new Date(app.next_run).toLocaleString(),
+			app.release && (app.release.includes("/releases/") ? "release " : "in ") + releaseName(app.release),
 			places ? "on " + places : "no port",
 			plural(app.starts, "start"), app.crashes + (app.crashes === 1 ? " crash" : " crashes")].filter(Boolean).join(" · "));
 	}
