@@ -69,7 +69,7 @@ struct arguments {
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
-	bool stops_orphans, dev, watch, terminal;
+	bool stops_orphans, run, dev, watch, terminal;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -98,6 +98,7 @@ enum long_option {
 	OPTION_TAKE_OVER,
 	OPTION_SUCCEED,
 	OPTION_SAVE,
+	OPTION_RUN,
 	OPTION_DEV,
 	OPTION_WATCH,
 	OPTION_TERMINAL,
@@ -132,6 +133,7 @@ static const struct option options[] = {
     {"take-over", required_argument, NULL, OPTION_TAKE_OVER},
     {"succeed", required_argument, NULL, OPTION_SUCCEED},
     {"save", required_argument, NULL, OPTION_SAVE},
+    {"run", no_argument, NULL, OPTION_RUN},
     {"dev", no_argument, NULL, OPTION_DEV},
     {"watch", no_argument, NULL, OPTION_WATCH},
     {"terminal", no_argument, NULL, OPTION_TERMINAL},
@@ -263,6 +265,9 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_SAVE:
 		a->saved_name = optarg;
+		break;
+	case OPTION_RUN:
+		a->run = true;
 		break;
 	case OPTION_DEV:
 		a->dev = true;
@@ -521,7 +526,7 @@ await_last_master(const struct rundir_places *p, const char *name)
 static bool
 owns_terminal(const struct arguments *a)
 {
-	if ((!a->adhoc && !a->dev) || a->background)
+	if ((!a->run && !a->adhoc && !a->dev) || a->background)
 		return false;
 	for (int fd = 0; fd <= 2; fd++)
 		if (isatty(fd) && tcgetpgrp(fd) == getpgrp())

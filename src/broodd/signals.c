@@ -84,8 +84,8 @@ struct signals {
 	bool reload_again; /* another reload follows, since HUP came meanwhile (S4) */
 };
 
-/* libuv does not report who sent a signal. For TERM, a handler in front of libuv's queues the
- * senders, and on_signal() is called once for each. */
+/* libuv does not report who sent a signal, so a handler in front of libuv's looks at that. For TERM,
+ * it queues the senders, and on_signal() is called once for each. */
 static void (*libuv_handler)(int number);
 static volatile pid_t term_senders[TERM_SENDERS];
 static volatile sig_atomic_t term_next;
@@ -189,6 +189,9 @@ stop(struct loop *l, int number, enum shutdown_mode mode)
 	 * signal to the process and then to its group, so the master gets it twice. Only a real
 	 * second request kills the workers. */
 	if (s->ended_by == number && now_us - s->ended_us < ECHO_US)
+		return;
+	/* Closing a window is no request to kill. It sends HUP twice, from the shell and from the kernel. */
+	if (s->ended_by && number == SIGHUP)
 		return;
 	ev.shutdown.mode = s->ended_by ? SHUTDOWN_NOW : mode;
 	s->ended_by = number;
@@ -303,16 +306,28 @@ on_term(int number, siginfo_t *info, void *context)
 	libuv_handler(number);
 }
 
+/* The kernel sends WINCH when a window is resized, and TTIN or TTOU when any process of a background job uses
+ * the terminal. Only from kill(2) are they commands. */
 static void
-watch_term_senders(void)
+on_terminal_signal(int number, siginfo_t *info, void *context)
+{
+	(void)context;
+	if (info->si_code != SI_KERNEL)
+		libuv_handler(number);
+}
+
+static void
+watch_sender(int number, void (*handler)(int number, siginfo_t *info, void *context))
 {
 	struct sigaction sa;
 
-	(void)sigaction(SIGTERM, NULL, &sa); /* neither call can fail */
+	(void)sigaction(number, NULL, &sa); /* neither call can fail */
+	if (sa.sa_handler == SIG_IGN)
+		return;
 	libuv_handler = sa.sa_handler;
-	sa.sa_sigaction = on_term;
+	sa.sa_sigaction = handler;
 	sa.sa_flags |= SA_SIGINFO;
-	(void)sigaction(SIGTERM, &sa, NULL);
+	(void)sigaction(number, &sa, NULL);
 }
 
 /* A program that finds LISTEN_FDS may take its parent for its own previous release and terminate
@@ -373,8 +388,12 @@ signals_init(struct loop *l, struct err *e)
 		s->handles[i].data = s;
 		r = uv_signal_start(&s->handles[i], on_signal, rows[i].number);
 	}
-	if (r == 0)
-		watch_term_senders();
+	if (r == 0) {
+		watch_sender(SIGTERM, on_term);
+		watch_sender(SIGWINCH, on_terminal_signal);
+		watch_sender(SIGTTIN, on_terminal_signal);
+		watch_sender(SIGTTOU, on_terminal_signal);
+	}
 	sigemptyset(&none);
 	(void)sigprocmask(SIG_SETMASK, &none, NULL);
 	return r < 0 ? err_set(e, r, "signal handlers: %s", strerror(-r)) : 0;
