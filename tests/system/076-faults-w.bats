@@ -280,8 +280,8 @@ END
 		jq . <<< "$out" > /dev/null
 	done
 	[[ $(ctl status) == *'a\x1B]0;owned\x07b\x9B31mc\u{202E}d\x0Ae'* ]]
-	[[ $(ctl logs web) == *'words \x1B[2Jof\x07 it'* ]]
-	[[ $(ctl why web.1) == *'words \x1B[2Jof\x07 it'* ]]
+	[[ $(ctl logs web) == *'words of\x07 it'* ]]
+	[[ $(ctl why web.1) == *'words of\x07 it'* ]]
 	no_controls "$(cat "$LOG")"
 	no_controls "$(cat "$T/out.log")"
 	run ! logged '^web\.0: forged|^[^2]'

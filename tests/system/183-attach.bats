@@ -46,7 +46,7 @@ shows() {
 	END
 	echo 'job: exec python3 job.py' > Procfile
 	window run 'brood run'
-	shows run '^job.0 \| terminals: 3 .*x1B\]0;title'
+	shows run '^job.0 \| terminals: 3 *$'
 	retry_until 60 all_ready
 	worker=$(ctl pid job)
 	window first 'brood attach job'

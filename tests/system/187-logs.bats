@@ -113,7 +113,7 @@ END
 
 @test "log_lines: valid JSON whatever a program writes, or the bytes as they are" {
 	cat > json.sh << 'END'
-printf 'say "hi" \377\t\033[2J\n'
+printf 'say "hi" \377\t\033[2J\033\n'
 exec sleep 1000
 END
 	cat > raw.sh << 'END'
@@ -138,11 +138,11 @@ END
 	retry_until 20 test -s "$T/json.log"
 	retry_until 20 test -s "$T/raw.log"
 	[ "$(jq -r '[.app, .slot, .stream, .message] | join(" ")' "$T/json.log")" = \
-		$'json 0 out say "hi" \\xFF\t\\x1B[2J' ]
+		$'json 0 out say "hi" \\xFF\t\\x1B' ]
 	[ "$(jq .pid "$T/json.log")" = "$(ctl pid json.0)" ]
 	[ "$(cat "$T/raw.log")" = $'\e[32mgreen\e[0m' ]
 	run -0 ctl logs json --since 1h
-	[ "$output" = $'json.0 | say "hi" \\xFF\t\\x1B[2J' ]
+	[ "$output" = $'json.0 | say "hi" \\xFF\t\\x1B' ]
 	run -0 ctl logs raw
 	[ "$output" = 'raw.0 | green' ]
 	stop_master

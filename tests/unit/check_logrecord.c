@@ -20,7 +20,7 @@ static const struct {
         TIME " web.2 out a\n" TIME " web.2 out b\n" TIME " web.2 out \n"},
     {LOGRECORD_TEXT, true, true, "a", TIME " web.2 err+ a\n"},
     {LOGRECORD_TEXT, true, false, "\033[31mred\033[0m \033[2J \xff\n",
-        TIME " web.2 err red \\x1B[2J \\xFF\n"},
+        TIME " web.2 err red  \\xFF\n"},
     {LOGRECORD_JSON, false, false, "say \"hi\" \\ \t\033[31mred\xff\n",
         "{\"time\":\"" TIME "\",\"app\":\"web\",\"slot\":2,\"pid\":812,\"stream\":\"out\","
         "\"message\":\"say \\\"hi\\\" \\\\ \\tred\\\\xFF\"}\n"},

@@ -24,7 +24,9 @@
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
 #include "broodd/output/output.h"
+#include "broodd/output/screenline.h"
 #include "broodd/output/source.h"
+#include "broodd/output/terminal.h"
 #include "helpers/logwriter/logwriter.h"
 #include "steady_clock.h"
 
@@ -213,7 +215,12 @@ START_TEST(colours_stay_for_a_terminal_and_leave_a_file)
 	    {"plain", "plain", "plain"},
 	    {"\033[32m[Nest] 12\033[39m up", "\033[32m[Nest] 12\033[39m up\033[0m", "[Nest] 12 up"},
 	    {"\033[1;38:5:9mx", "\033[1;38:5:9mx\033[0m", "x"},
-	    {"a\033[2Jb\033]0;t\007", "a\\x1B[2Jb\\x1B]0;t\\x07", "a\\x1B[2Jb\\x1B]0;t\\x07"},
+	    {"a\033[2Jb\033]0;t\007", "ab", "ab"},
+	    {"\033c\0337\033(B\033[?25l\033[>4;2m\033[2 qa", "a", "a"},
+	    {"\033]8;;http://a/\033\\link\033]8;;\033\\", "link", "link"},
+	    /* Removing a sequence must not join its neighbors into another one. */
+	    {"\033\033[K[2J \xc2\033[K\x9b", "\\x1B[2J \\xC2\\x9B", "\\x1B[2J \\xC2\\x9B"},
+	    {"\033]0;no end", "\\x1B]0;no end", "\\x1B]0;no end"},
 	    {"cut \033[3", "cut \\x1B[3", "cut \\x1B[3"},
 	};
 
@@ -226,6 +233,90 @@ START_TEST(colours_stay_for_a_terminal_and_leave_a_file)
 			str_free(&out);
 		}
 	}
+}
+END_TEST
+
+START_TEST(a_line_is_rendered_in_its_last_state)
+{
+	static const char *const rows[][2] = {
+	    {"10%\r50%\rdone\r", "done"},
+	    {"|\033[1G\033[0K/\033[1G\033[0K", ""},
+	    {"old\033[2K\033[Gnew\033[K", "new"},
+	    {"old\r\033[32mnew", "\033[32mnew"},
+	    {"\033[32m\rnew", "\033[32mnew"},
+	    {"\bcaf\xc3\xa9\b \be\a", "cafe"},
+	    {"\033[1G\033[0J> \033[3Gx", "> x"},
+	};
+	struct str out = {0};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct screenline seen = screenline_render(&out, rows[i][0], strlen(rows[i][0]));
+
+		ck_assert_str_eq(str_text(&out), rows[i][1]);
+		ck_assert_int_eq(seen.has_text, out.len > 0);
+	}
+	str_free(&out);
+}
+END_TEST
+
+static struct output_source *
+open_worker_on_terminal(int *ret_fd)
+{
+	int ends[2];
+
+	ck_assert_int_eq(terminal_open(ends), 0);
+	*ret_fd = ends[1];
+	return output_source_open(output, &app, 0, 1, 100, ends[0], -1);
+}
+
+static bool
+is_readable(int fd)
+{
+	return poll(&(struct pollfd){.fd = fd, .events = POLLIN}, 1, 0) == 1;
+}
+
+START_TEST(clearing_the_screen_adds_no_empty_lines)
+{
+	int out = replace_with_pipe(1), fd;
+	struct output_source *s;
+
+	start(LOG_TO_INHERIT, NULL);
+	s = open_worker_on_terminal(&fd);
+	say(fd, "one\n\n\ntwo\n");
+	for (int i = 0; i < 39; i++)
+		say(fd, "\n");
+	say(fd, "\033[1;1H\033[0Jthree\n\n\033c\nfour\n");
+	turn_until(counters(s).lines >= 6);
+	ck_assert_str_eq(slurp(out),
+	    "web.0 | one\nweb.0 | \nweb.0 | \nweb.0 | two\nweb.0 | three\nweb.0 | four\n");
+	finish();
+}
+END_TEST
+
+START_TEST(a_prompt_is_shown_once_and_recorded_with_its_answer)
+{
+	int out = replace_with_pipe(1), fd;
+	struct output_source *s;
+	struct str words = {0};
+
+	start(LOG_TO_INHERIT, NULL);
+	s = open_worker_on_terminal(&fd);
+	say(fd, "\nContinue? \033[3");
+	turn_until(is_readable(out));
+	ck_assert_str_eq(slurp(out), "web.0 | \nweb.0 + Continue? \n");
+	say(fd, "2myes\n");
+	turn_until(counters(s).lines == 2);
+	ck_assert_str_eq(slurp(out), "web.0 | yes\n");
+	say(fd, "Name: Ren\xc3");
+	turn_until(is_readable(out));
+	ck_assert_str_eq(slurp(out), "web.0 + Name: Ren\n");
+	say(fd, "\xa9\n");
+	turn_until(counters(s).lines == 3);
+	ck_assert_str_eq(slurp(out), "web.0 | \xc3\xa9\n");
+	output_source_last_words(s, 2, &words);
+	ck_assert_str_eq(str_text(&words), "Continue? yes\nName: Ren\xc3\xa9\n");
+	str_free(&words);
+	finish();
 }
 END_TEST
 
@@ -996,6 +1087,9 @@ main(int argc, char **argv)
 		return 1;
 	tcase_set_timeout(tc, 300);
 	tcase_add_test(tc, colours_stay_for_a_terminal_and_leave_a_file);
+	tcase_add_test(tc, a_line_is_rendered_in_its_last_state);
+	tcase_add_test(tc, clearing_the_screen_adds_no_empty_lines);
+	tcase_add_test(tc, a_prompt_is_shown_once_and_recorded_with_its_answer);
 	tcase_add_test(tc, lines_come_with_a_prefix_that_cannot_be_forged);
 	tcase_add_test(tc, one_description_for_both_is_one_sink);
 	tcase_add_test(tc, shared_descriptions_stay_blocking);

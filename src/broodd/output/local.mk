@@ -7,6 +7,8 @@ src_broodd_output_liboutput_la_SOURCES = \
 	src/broodd/output/logproc.h \
 	src/broodd/output/output.c \
 	src/broodd/output/output.h \
+	src/broodd/output/screenline.c \
+	src/broodd/output/screenline.h \
 	src/broodd/output/sink.c \
 	src/broodd/output/sink.h \
 	src/broodd/output/source.c \

@@ -180,6 +180,7 @@ on_all_closed(void *arg)
 		mem_free(a);
 	}
 	str_free(&o->line);
+	str_free(&o->rendered);
 	str_free(&o->batch);
 	mem_free(o->state_log);
 	mem_free(o);

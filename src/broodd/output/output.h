@@ -16,6 +16,10 @@
  * master reads up to 1 MB in a turn. This does not apply while somebody follows the log, nor if the
  * master itself writes the lines to its standard output.
  *
+ * Output that a person watches, because the worker or the sink is a terminal, is shown as a terminal would
+ * show it (screenline.h). An unfinished line, such as a prompt, is shown after a moment, as a line that was
+ * cut. The ring buffer and log files get it only when it is complete.
+ *
  * Format of a line, where TEXT is escaped:
  *   standard output, error   app.slot | TEXT        + for |: the line was cut, more follows
  *                            app.slot ! N lines lost

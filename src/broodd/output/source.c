@@ -20,6 +20,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
+#include "broodd/output/screenline.h"
 #include "broodd/output/source.h"
 
 struct stream {
@@ -35,6 +36,9 @@ struct stream {
 	bool rests; /* in a storm: reading goes on when output.rest is over */
 	uint32_t skipped; /* lines since the last one that is in the ring */
 	struct line_splitter splitter;
+	size_t shown; /* bytes of the unfinished line that the sink has already got */
+	uint64_t show_at_ms; /* uv_now() at which it gets the rest; 0 = not planned */
+	unsigned blanks; /* empty lines that are held back */
 	uint64_t lost; /* lost lines, not reported yet */
 };
 
@@ -43,7 +47,7 @@ struct output_source {
 	struct output_app *app;
 	struct output_source *prev, *next;
 	struct stream streams[2];
-	uv_timer_t linger;
+	uv_timer_t linger; /* until the source is closing, it runs for unfinished lines */
 	unsigned handles;
 	int idle_terminal; /* open, but no longer read; -1 = none */
 	unsigned slot, generation;
@@ -201,48 +205,54 @@ stream_end_batch(struct stream *st, bool partial)
 
 /* Lines for a log writer are collected: stream_feed() sends them in one record. */
 static void
-stream_to_batch(struct stream *st, const struct line_record *rec)
+stream_to_batch(struct stream *st, const char *text, size_t len, bool partial)
 {
 	struct output *o = st->source->output;
 
-	if (rec->partial)
+	if (partial)
 		stream_end_batch(st, false);
 	if (o->batch_lines == 0) {
 		str_reset(&o->batch);
 		set_head(st, &o->batch, 0, 0, false);
 	}
-	str_add_n(&o->batch, rec->text, rec->len);
-	if (!rec->partial)
+	str_add_n(&o->batch, text, len);
+	if (!partial)
 		str_add_char(&o->batch, '\n');
 	o->batch_lines++;
-	if (rec->partial || o->batch.len > SOURCE_BATCH_BYTES)
-		stream_end_batch(st, rec->partial);
+	if (partial || o->batch.len > SOURCE_BATCH_BYTES)
+		stream_end_batch(st, partial);
 }
 
+/* Writes a line with its prefix to a sink that takes no records. */
 static void
-stream_to_sink(struct stream *st, const struct line_record *rec)
+stream_print(struct stream *st, const char *text, size_t len, bool partial)
 {
 	struct sink *sink = stream_sink(st);
 	struct output *o = st->source->output;
 
-	if (!sink)
-		return;
-	if (sink->takes_records) {
-		stream_to_batch(st, rec);
-		return;
-	}
 	stream_tell_lost(st, sink);
-	add_prefix(st, sink, rec->partial ? '+' : '|');
-	colour_add(&o->line, rec->text, rec->len, sink->is_terminal && !o->no_colour);
+	add_prefix(st, sink, partial ? '+' : '|');
+	colour_add(&o->line, text, len, sink->is_terminal && !o->no_colour);
 	str_add_char(&o->line, '\n');
 	if (!stream_put(st, sink, &o->line))
 		count_lost(st, 1);
 }
 
 static void
-on_line(void *arg, const char *line, size_t len, bool partial)
+stream_to_sink(struct stream *st, const char *text, size_t len, bool partial)
 {
-	struct stream *st = arg;
+	const struct sink *sink = stream_sink(st);
+
+	if (sink && sink->takes_records)
+		stream_to_batch(st, text, len, partial);
+	else if (sink)
+		stream_print(st, text, len, partial);
+}
+
+/* Gives a line to the ring buffer, and to those who follow the stream. */
+static void
+stream_record(struct stream *st, const char *line, size_t len, bool partial)
+{
 	struct output_source *s = st->source;
 	struct output *o = s->output;
 	struct line_record rec = {
@@ -267,7 +277,99 @@ on_line(void *arg, const char *line, size_t len, bool partial)
 		if (o->watch)
 			o->watch(o->watch_arg, s->app->name, &rec);
 	}
-	stream_to_sink(st, &rec);
+}
+
+/* Returns true if the master itself prints the stream for a person to read. */
+static bool
+stream_is_watched(const struct stream *st)
+{
+	const struct sink *sink = stream_sink(st);
+
+	return sink && !sink->takes_records && (st->is_terminal || sink->is_terminal);
+}
+
+/* Points *line and *len to what a terminal would show, which is valid until the next call. Without memory,
+ * they stay as they are. */
+static struct screenline
+render_line(struct output *o, const char **line, size_t *len)
+{
+	struct screenline result = screenline_render(&o->rendered, *line, *len);
+
+	if (str_failed(&o->rendered)) {
+		str_free(&o->rendered);
+		return (struct screenline){.has_text = true};
+	}
+	*line = str_text(&o->rendered);
+	*len = o->rendered.len;
+	return result;
+}
+
+static void
+stream_release_blanks(struct stream *st)
+{
+	for (; st->blanks > 0; st->blanks--) {
+		stream_record(st, "", 0, false);
+		stream_to_sink(st, "", 0, false);
+	}
+}
+
+/* Prints what the sink has not got yet of the first len bytes of a line. Returns false if none of that is
+ * visible. */
+static bool
+stream_print_rest(struct stream *st, const char *line, size_t len, bool partial)
+{
+	struct screenline seen;
+
+	if (len <= st->shown)
+		return false;
+	line += st->shown;
+	len -= st->shown;
+	seen = render_line(st->source->output, &line, &len);
+	if (!seen.has_text)
+		return false;
+	if (seen.clears_screen)
+		st->blanks = 0;
+	stream_release_blanks(st);
+	stream_print(st, line, len, partial);
+	return true;
+}
+
+/* Before vite clears the screen, it scrolls the old content away with a screenful of empty lines. So empty lines
+ * wait for the next text, and are dropped if that clears the screen or never comes. Returns false for a line that
+ * is held back or dropped. */
+static bool
+stream_admit(struct stream *st, struct screenline seen)
+{
+	if (seen.clears_screen)
+		st->blanks = 0;
+	if (!seen.has_text && st->blanks < SOURCE_BLANKS_MAX) {
+		st->blanks += !seen.clears_screen;
+		return false;
+	}
+	stream_release_blanks(st);
+	return true;
+}
+
+static void
+on_line(void *arg, const char *line, size_t len, bool partial)
+{
+	struct stream *st = arg;
+	struct output *o = st->source->output;
+	bool is_rendered = st->is_terminal && st->source->app->form != LOGRECORD_RAW;
+	bool is_printed = st->shown > 0 && stream_is_watched(st);
+
+	if (is_printed)
+		(void)stream_print_rest(st, line, len, partial);
+	st->shown = 0;
+	st->show_at_ms = 0;
+	if (is_rendered && !stream_admit(st, render_line(o, &line, &len)))
+		return;
+	stream_record(st, line, len, partial);
+	if (is_printed)
+		return;
+	if (!is_rendered && stream_is_watched(st))
+		(void)render_line(o, &line, &len);
+	stream_to_sink(st, line, len, partial);
 }
 
 /* Cuts data into lines. The sink gets them at once. */
@@ -441,14 +543,15 @@ stream_skim(struct stream *st, const char *data, size_t n)
 	stream_feed(st, end, (size_t)(data + n - end));
 }
 
-/* Returns true if lines in a storm need not be looked at one by one: nobody follows them, and no line gets a
- * prefix here. */
+/* Returns true if lines in a storm need not be looked at one by one: nobody follows them, and no line is
+ * rendered or gets a prefix here. */
 static bool
 stream_can_skim(const struct stream *st)
 {
 	const struct sink *sink = stream_sink(st);
 
-	return !st->source->output->watch && !st->source->tap && (!sink || sink->takes_records);
+	return !st->source->output->watch && !st->source->tap && !st->is_terminal &&
+	       (!sink || sink->takes_records);
 }
 
 /* Reads at most `budget` bytes. With `all` it continues even if the sink is full. Returns false if
@@ -542,6 +645,57 @@ turn_budget(const struct stream *st)
 }
 
 static void
+stream_show_prompt(struct stream *st)
+{
+	size_t len;
+
+	st->show_at_ms = 0;
+	if (st->splitter.len == 0 || !stream_is_watched(st) || stream_must_wait(st))
+		return;
+	len = screenline_complete_length(st->splitter.buf, st->splitter.len);
+	if (stream_print_rest(st, st->splitter.buf, len, true))
+		st->shown = len;
+	sink_flush(stream_sink(st));
+}
+
+/* Shows the unfinished lines that are due, and waits for the next one. */
+static void
+on_prompt_due(uv_timer_t *timer)
+{
+	struct output_source *s = timer->data;
+	uint64_t now_ms = uv_now(timer->loop), next_ms = UINT64_MAX;
+
+	s->output->wall_ms = clock_wall_ms();
+	for (int i = 0; i < 2; i++) {
+		struct stream *st = &s->streams[i];
+
+		if (st->show_at_ms > 0 && st->show_at_ms <= now_ms)
+			stream_show_prompt(st);
+		if (st->show_at_ms > 0 && st->show_at_ms < next_ms)
+			next_ms = st->show_at_ms;
+	}
+	if (next_ms != UINT64_MAX)
+		(void)uv_timer_start(timer, on_prompt_due, next_ms - now_ms, 0);
+}
+
+/* Once a part of a line is shown, the rest waits for silence. Otherwise every frame of a spinner, and every key
+ * that is typed at a prompt, would get a line of its own. */
+static void
+stream_plan_prompt(struct stream *st)
+{
+	struct output_source *s = st->source;
+	uint64_t now_ms = uv_now(s->output->host.uv);
+
+	if (s->closing || st->splitter.len <= st->shown || !stream_is_watched(st))
+		return;
+	if (st->shown > 0)
+		st->show_at_ms = now_ms + SOURCE_PROMPT_MORE_MS;
+	else if (st->show_at_ms == 0)
+		st->show_at_ms = now_ms + SOURCE_PROMPT_MS;
+	(void)uv_timer_start(&s->linger, on_prompt_due, 0, 0);
+}
+
+static void
 on_readable(uv_poll_t *poll, int status, int events)
 {
 	struct stream *st = poll->data;
@@ -557,6 +711,8 @@ on_readable(uv_poll_t *poll, int status, int events)
 		stream_close(st);
 	else if (st->is_storm)
 		stream_rest(st);
+	else
+		stream_plan_prompt(st);
 	if (sink)
 		sink_flush(sink);
 }
@@ -645,6 +801,7 @@ output_source_open(struct output *o, const struct conf_app *conf, unsigned slot,
 	app->sources++;
 	DL_APPEND(o->sources, s);
 	(void)uv_timer_init(o->host.uv, &s->linger);
+	s->linger.data = s;
 	s->handles = 1;
 	o->set.handles++;
 	stream_open(&s->streams[0], out_fd, conf->log_line_max);
@@ -690,7 +847,6 @@ output_source_close(struct output_source *s)
 		return;
 	}
 	/* Other processes still hold the pipes (P13): read their output for a while. */
-	s->linger.data = s;
 	(void)uv_timer_start(&s->linger, on_linger_over, SOURCE_LINGER_MS, 0);
 }
 

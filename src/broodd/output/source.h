@@ -28,6 +28,9 @@
 #define SOURCE_SKIM_BYTES  4096		/* of a buffer in a storm that the ring gets */
 #define SOURCE_STORM_CHUNK 65536	/* one read in a storm */
 #define SOURCE_SCREEN_LINES 20
+#define SOURCE_PROMPT_MS   250	/* until an unfinished line is shown */
+#define SOURCE_PROMPT_MORE_MS 2000	/* of silence, until more of the same line is shown */
+#define SOURCE_BLANKS_MAX  500	/* empty lines that are held back; more than a screen has */
 
 struct output_app {
 	struct output_app *next;
@@ -62,6 +65,7 @@ struct output {
 	uint64_t wall_ms;		/* time of the lines that are being read */
 	bool no_colour;
 	struct str line;		/* buffer for the line that is being formatted */
+	struct str rendered;		/* buffer for screenline_render() */
 	struct str batch;		/* a record for a log writer that is being filled */
 	uint64_t batch_lines;		/* lines in it */
 	char chunk[SOURCE_STORM_CHUNK];

@@ -2,8 +2,9 @@
  * terminal: the pseudo-terminal of a worker with `terminal = yes`. The master reads its end like a pipe.
  *
  * It is not made the worker's controlling terminal. The kernel would then send SIGHUP to the worker's
- * children when a wrapper exits, before they have had their stop signal. So the master sends the signals for
- * Ctrl-C and for a new size itself, unless the program has taken control of the terminal, as bash does.
+ * children when a wrapper exits, before they have had their stop signal; lib/spawn keeps bash from making it one.
+ * So the master sends the signals for Ctrl-C and for a new size itself, unless a process has started a session
+ * of its own and taken control of the terminal.
  */
 #ifndef BROOD_OUTPUT_TERMINAL_H
 #define BROOD_OUTPUT_TERMINAL_H
