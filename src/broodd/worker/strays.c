@@ -289,6 +289,8 @@ sort_out(struct loop *l, pid_t pid)
 	const struct log_who who = {.slot = -1, .pid = pid};
 	struct mark m;
 
+	if (!r) /* a worker on a terminal leads only its process group */
+		r = find_remains(l, getpgid(pid), 0);
 	if (!r && (is_zombie(pid) || is_independent(l, pid) || !mark_read(l, pid, &m)))
 		return;
 	if (!r)
