@@ -79,6 +79,7 @@ install_prefix() {
 install_brood() {
 	if [ -e files/brood.deb ]; then
 		dpkg -i files/brood.deb
+		brood version | grep -F "(build $(cat files/commit))"
 		ln -s /usr/lib/*/brood/brood-hello $hello
 	else
 		install_prefix
