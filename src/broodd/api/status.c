@@ -16,6 +16,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/settle.h"
 #include "broodd/api/command.h"
 #include "broodd/api/json.h"
@@ -516,6 +517,8 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 		json_put(o, "at_memory_limit", json_true());
 	if (a->generation != NULL && !a->generation->conf->autostart)
 		json_put(o, "no_autostart", json_true());
+	if (app_is_migration(a))
+		json_put(o, "step", json_true());
 	if (ctx->is_brief)
 		return;
 	json_put_text(o, "program", program_of(a));

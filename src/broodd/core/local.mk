@@ -34,6 +34,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/leave.h \
 	src/broodd/core/members.c \
 	src/broodd/core/members.h \
+	src/broodd/core/migration.c \
+	src/broodd/core/migration.h \
 	src/broodd/core/names.c \
 	src/broodd/core/oom.c \
 	src/broodd/core/oom.h \

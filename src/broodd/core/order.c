@@ -116,6 +116,20 @@ order_names(const struct generation *g, const struct app *first)
 }
 
 bool
+order_has_follower(const struct app *first)
+{
+	for (const struct app *a = first->core->apps; a; a = a->next) {
+		const struct op *op = a->ops;
+
+		while (op && !order_names(op->target, first))
+			op = op->next;
+		if (a != first && (op || order_names(a->generation, first)))
+			return true;
+	}
+	return false;
+}
+
+bool
 order_is_needed(const struct app *a)
 {
 	for (const struct app *b = a->core->apps; b; b = b->next)

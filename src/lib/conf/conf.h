@@ -380,6 +380,14 @@ const struct conf_app *conf_find_app(const struct conf *c, const char *name);
 /* Number of slots that app asks for on a machine with `cpus` usable CPUs. */
 unsigned conf_app_workers(const struct conf_app *app, unsigned cpus);
 
+/* Returns true if nothing in its settings suggests that the app is a daemon, or a scheduled job. */
+static inline bool
+conf_app_runs_once(const struct conf_app *app)
+{
+	return app->restart == RESTART_NEVER && app->ready == READY_AUTO && app->listen_len == 0 &&
+	       !app->schedule.text;
+}
+
 /* Replaces %(slot), %(app), %(generation) and %% in text. Caller frees. NULL without memory. */
 char *conf_expand_worker(const char *text, const char *app, unsigned slot, unsigned generation);
 
