@@ -258,10 +258,16 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	/* Resolved first, so that a link which moves meanwhile counts as new the next time. */
 	bool is_known = json_object_get(saved, "link_seen") != NULL;
 	uint64_t link_target = is_known ? 0 : links_resolve(l, app);
-	struct conf *part = conf_part(conf, app);
 	struct launch *launch;
+	struct conf *part;
 	int r;
 
+	if (running && wish->canary > 0 && app->one_worker)
+		return err_set(e, -EINVAL,
+		    "app %s: a canary needs a second worker, which mode = %s rules out; leave out "
+		    "--canary, or name only the other apps",
+		    app->name, conf_mode_to_string(app->mode));
+	part = conf_part(conf, app);
 	if (!part)
 		return err_set(e, -ENOMEM, "out of memory");
 	if (running && (slots_of(running, app) > sockets || keeps_scale(running, app, workers)))

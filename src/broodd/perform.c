@@ -279,6 +279,8 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_TRANSITION:
 		tell_transition(l, a);
+		if (a->transition.is_first)
+			advice_on_copies(l, a->app);
 		ports_on_transition(l, a);
 		queues_settle(l, a->app);
 		steering_on_transition(l, a->app);

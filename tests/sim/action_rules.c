@@ -116,6 +116,25 @@ judge_vacancy(struct sim *s, const struct action *a, const struct launch *l)
 			wrong(s, "a worker starts before the old process of its slot has ended");
 }
 
+static bool
+is_single(const struct launch *l)
+{
+	return l->conf.one_worker && !l->conf.schedule.text;
+}
+
+/* A process that survives SIGKILL is the only exception. */
+void
+judge_single(struct sim *s, const struct action *a, const struct launch *l)
+{
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++) {
+		const struct worker *w = p->alive ? core_find_worker(s->core, p->worker) : NULL;
+
+		if (w && !w->drain.written_off && strcmp(p->app, a->app) == 0 &&
+		    (is_single(l) || is_single(p->launch)))
+			wrong(s, "two copies run of a program that has mode = single");
+	}
+}
+
 void
 judge_run(struct sim *s, const struct action *a)
 {

@@ -24,6 +24,9 @@ void judge_room(struct sim *s, const struct action *a);
  * learned the kind of the app only after the start, in the same step. */
 void judge_vacancy(struct sim *s, const struct action *a, const struct launch *l);
 
+/* With `mode = single`, no two processes of an app run at once, whatever starts them. */
+void judge_single(struct sim *s, const struct action *a, const struct launch *l);
+
 /* A migration or an import runs once for each reload, whatever becomes of the rollout, unless
  * `restart_at` runs it again. */
 void judge_run(struct sim *s, const struct action *a);

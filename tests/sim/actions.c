@@ -42,6 +42,8 @@ on_spawn(struct sim *s, const struct action *a)
 		judge_time(s, a, l);
 	if (l)
 		judge_number(s, a, l);
+	if (l)
+		judge_single(s, a, l);
 	if (l && !l->node)
 		judge_vacancy(s, a, l);
 	if (l && !l->live)

@@ -103,7 +103,6 @@ random_adhoc(struct sim *s, struct launch *l)
 	l->may_move = chance(s, 20);
 	l->offered = chance(s, 70);
 	l->conf.listen_len = 0;
-	l->conf.workers_unset = !l->offered;
 	l->conf.offer = &offer;
 	l->conf.ready = chance(s, 80) ? READY_AUTO : l->conf.ready;
 	l->conf.handover = chance(s, 80) ? HANDOVER_AUTO : HANDOVER_AFTER;
@@ -222,6 +221,18 @@ plan_of(const struct launch *l, bool steered)
 	return plan;
 }
 
+/* What `mode = single` leaves of a configuration. */
+static void
+make_single(struct launch *l, struct core_target *t)
+{
+	l->conf.one_worker = true;
+	l->conf.handover = HANDOVER_AFTER;
+	l->conf.spares = 0;
+	t->workers = t->workers > 0;
+	t->shared_workers = t->most_workers = t->canary = 0;
+	t->plan = plan_of(l, t->plan.addressable);
+}
+
 bool
 fill_target(struct sim *s, struct core_target *t, const char *name)
 {
@@ -247,5 +258,7 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 		t->shared_workers = t->workers;
 		t->workers = 1;
 	}
+	if (s->singles && rnd_aside(s, 2) == 0)
+		make_single(l, t);
 	return true;
 }

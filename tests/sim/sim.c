@@ -39,6 +39,7 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->room = seed % 10 == 7 ? 2 * s->apps + seed / 10 % 4 : 0;
 	s->pairs = seed % 3 == 1;
 	s->sleeps = seed % 11 == 0;
+	s->singles = seed % 13 == 5;
 	s->proves = seed % 7 < 3;
 	s->answers = seed % 17 == 12;
 	s->has_outages = seed % 34 == 12;

@@ -123,7 +123,7 @@ check_limits(struct sim *s, const struct app *a, int app)
 		n += s->gap[app][i] || (t->next && w && w->replace_cause == CAUSE_LIMIT &&
 		                           t->next->generation == w->generation);
 		if (w && w->state != WORKER_STARTING && timer_is_armed(&w->life) &&
-		    conf->max_lifetime_ms == 0 && conf->max_requests == 0 && !conf->workers_unset)
+		    conf->max_lifetime_ms == 0 && conf->max_requests == 0)
 			wrong(s, "a timer runs for a limit that is not set");
 	}
 	if (n > 1)

@@ -250,6 +250,7 @@ struct sim {
 	bool answers, has_outages; /* workers report their responses; see responses.c */
 	struct trial_watch trials[APPS_MAX];
 	bool proves; /* a release has to stay up for a while */
+	bool singles; /* half of the releases have mode = single */
 	bool sleeps; /* apps may have idle_stop */
 	struct sleep_watch sleep[APPS_MAX];
 	struct port_watch ports[APPS_MAX][2]; /* the newest, and the one before */

@@ -836,12 +836,6 @@ START_TEST(apps_that_run_too_often_or_too_early_are_warned_of)
 	static const char web[] = "[app:web]\ncommand = ./web\nafter = db\n";
 	char text[256];
 
-	assert_warnings(APP "restart = never\n",
-	    "b.conf:3:11: [app:web] runs once per CPU; set workers = 1 if it must run only once (a "
-	    "migration, for example), or workers = auto to confirm\n");
-	conf_unref(conf);
-	assert_warnings(APP "restart = never\nworkers = auto\n", "");
-	conf_unref(conf);
 	snprintf(text, sizeof(text), "%s[app:db]\ncommand = postgres\n", web);
 	assert_warnings(text, "b.conf:4:2: [app:db] listens before it is ready, so apps that "
 	                      "depend on it start too early; set ready = exec:pg_isready\n");

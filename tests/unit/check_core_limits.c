@@ -341,52 +341,9 @@ START_TEST(limits_hold_while_a_rollout_waits_for_an_old_generation)
 }
 END_TEST
 
-/* Workers that are ready serve for ten seconds. Returns true if the log says that there is more than one. */
-static bool
-copies_are_reported(void)
-{
-	bool said = false;
-
-	for (int i = 0; i < 10; i++) {
-		later(1 * SEC);
-		said |= has_note(NOTE_COPIES);
-	}
-	return said;
-}
-
-START_TEST(copies_of_a_bot_that_nobody_asked_for_are_reported)
-{
-	app_is_up(2);
-	ck_assert(!copies_are_reported()); /* the configuration says workers = auto or 2 */
-	conf.workers_unset = true;
-	configure_as((struct core_target){.workers = 2}, 1, 0);
-	for (worker_id w = 3; w <= 4; w++) {
-		spawned(w);
-		gets_ready(w, READY_BY_NOTIFY);
-		later(0);
-	}
-	ck_assert(copies_are_reported());
-	ck_assert(!copies_are_reported());
-}
-END_TEST
-
-START_TEST(copies_of_a_server_are_no_news)
-{
-	struct event ev = {.kind = EVENT_LISTENS, .worker = 1};
-
-	conf.workers_unset = true;
-	app_is_up(2);
-	later(5 * SEC);
-	take(&ev);
-	ck_assert(!copies_are_reported());
-}
-END_TEST
-
 static void
 add_tests(TCase *t)
 {
-	tcase_add_test(t, copies_of_a_bot_that_nobody_asked_for_are_reported);
-	tcase_add_test(t, copies_of_a_server_are_no_news);
 	tcase_add_test(t, slot_that_gave_up_does_not_keep_old_workers);
 	tcase_add_test(t, limits_hold_while_a_rollout_waits_for_an_old_generation);
 	tcase_add_test(t, death_soon_after_ready_waits_longer_each_time);

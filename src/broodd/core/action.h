@@ -83,7 +83,6 @@ enum note_kind {
 	NOTE_SPARE_SERVES, /* it takes a slot over */
 	NOTE_SPARE_FAILED, /* none is started in its place, until an operator acts */
 	NOTE_LIMIT_PASSED, /* of its lifetime, its requests or its memory */
-	NOTE_COPIES, /* a program without a port runs several times, and nobody has asked for that */
 	NOTE_UNCOUNTED, /* max_requests, and the program does not report its requests */
 	NOTE_PROCESS_KILLED, /* by the kernel, for want of memory: one that the worker had started */
 	NOTE_DRAINED,
@@ -183,6 +182,7 @@ struct action {
 			int from, to; /* enum worker_state or enum slot_state */
 			enum ready_by ready_by; /* to = WORKER_READY */
 			bool is_silent; /* nobody has to hear of it: for the debug log only */
+			bool is_first; /* to = WORKER_READY: no worker of the app was ever ready */
 		} transition;
 		struct {
 			enum note_kind kind;

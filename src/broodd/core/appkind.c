@@ -229,6 +229,12 @@ appkind_needs_vacancy(const struct app *a, const struct generation *g)
 }
 
 bool
+appkind_runs_alone(const struct generation *g)
+{
+	return g->conf->one_worker && g->conf->handover == HANDOVER_AFTER && !schedule_is_set(g);
+}
+
+bool
 appkind_is_job(const struct app *a, const struct generation *g)
 {
 	return schedule_is_set(g) ||

@@ -35,6 +35,8 @@ void appkind_advance(struct app *a);
 bool appkind_ignores_offer(const struct worker *w);
 /* Returns true if the old process of a slot has to end before one of generation g starts there. */
 bool appkind_needs_vacancy(const struct app *a, const struct generation *g);
+/* Returns true if a worker of g must be the only process of its app, in any slot and of any generation. */
+bool appkind_runs_alone(const struct generation *g);
 /* Returns true if nothing has shown that the program of generation g serves a port. */
 bool appkind_is_job(const struct app *a, const struct generation *g);
 /* Returns true if the configuration says, or a worker has shown, that it serves none. */

@@ -130,7 +130,6 @@ struct generation {
 	uint64_t hold_us;
 	struct recent_responses recent;
 	bool told_uncounted; /* the log says that max_requests has no effect */
-	bool told_copies; /* the log says that a program without a port runs several times */
 	unsigned refs; /* slots, workers, app, rollout, queued operations */
 };
 

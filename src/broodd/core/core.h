@@ -59,8 +59,7 @@ struct core;
 #define CORE_FIRST_MEASURE_MS      1000 /* from a worker's readiness */
 #define CORE_NEAR_LIMIT_PART       20 /* a worker within 1/20 of a limit is near it */
 #define CORE_OOM_WAIT_MS           3000 /* a process that the kernel has killed ends within this time */
-#define CORE_COUNT_MS \
-	10000 /* by then a program that counts its requests has spoken, and a server listens */
+#define CORE_COUNT_MS              10000 /* by then a program that counts its requests has spoken */
 #define CORE_NO_DEADLINE UINT64_MAX
 #define CORE_NO_ALARM    INT64_MAX
 

@@ -370,11 +370,29 @@ leave_left_behind(struct worker *w, unsigned left, const char *reason)
 		    w, w->step == LEAVE_KILLED ? 9 : w->generation->conf->stop_signal, false);
 }
 
+/* Returns true if a worker is leaving one of the slots, and either it or a worker of g has to run alone. */
+static bool
+has_rival(struct slot *const *slots, unsigned len, const struct generation *g)
+{
+	for (unsigned i = 0; i < len; i++)
+		for (const struct worker *w = slots[i]->leaving; w; w = w->next_leaving)
+			if (!w->drain.written_off &&
+			    (appkind_runs_alone(g) || appkind_runs_alone(w->generation)))
+				return true;
+	return false;
+}
+
 /* Two workers can accept on the master's sockets at a time. Two programs can't use the same port or
  * file of their own. */
 bool
 leave_blocks(const struct slot *s)
 {
+	const struct app *a = s->app;
+
+	/* A worker that runs alone is always in the first slot. */
+	if (has_rival(a->slots, s->index == 0 ? a->slots_len : 1, s->generation) ||
+	    has_rival(a->spares, a->spares_len, s->generation))
+		return true;
 	for (const struct worker *w = s->leaving; w; w = w->next_leaving) {
 		const struct generation *g = w->generation;
 

@@ -198,7 +198,6 @@ static const struct member generation_rows[] = {
     BOUNDED("canary", canary, CONF_WORKERS_MAX),
     SAVED("hold_us", hold_us),
     SAVED("told_uncounted", told_uncounted),
-    SAVED("told_copies", told_copies),
     SAVED("previous_responses", recent.previous.all),
     SAVED("previous_errors", recent.previous.errors),
     SAVED("responses", recent.current.all),

@@ -193,7 +193,6 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_SPARE_SERVES] = "spare_serves",
     [NOTE_SPARE_FAILED] = "spare_failed",
     [NOTE_LIMIT_PASSED] = "limit_passed",
-    [NOTE_COPIES] = "runs_in_copies",
     [NOTE_UNCOUNTED] = "requests_uncounted",
     [NOTE_PROCESS_KILLED] = "process_killed",
     [NOTE_DRAINED] = "drained",

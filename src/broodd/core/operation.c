@@ -49,6 +49,8 @@ operation_retry_failed(struct app *a)
 static unsigned
 workers_of(struct app *a, const struct generation *g)
 {
+	if (g->conf->one_worker && a->target_len > 1)
+		a->scaled = false;
 	if (a->scaled && a->generation && g->workers == a->generation->workers &&
 	    (!g->ends_scale || g->number <= a->generation->number))
 		return a->target_len;
@@ -107,6 +109,11 @@ begin_scale(struct app *a, const struct op *op)
 	bool splits_data =
 	    op->workers > 1 && op->workers > a->target_len && a->generation->conf->splits_data;
 
+	if (op->workers > 1 && a->generation->conf->one_worker) {
+		opqueue_fail_head(a, "cannot run more than one worker with mode = single or plain; change "
+		                     "the mode, or set workers in the configuration");
+		return;
+	}
 	note_app(a, NOTE_SCALED, false, "%u -> %u workers%s%s%s", a->target_len, op->workers,
 	    op->automatic ? ": " : "", op->reason,
 	    splits_data ? ", each with its own data, so clients will see different data" : "");

@@ -80,6 +80,7 @@ become_ready(struct worker *w)
 		return;
 	if (at < c->out->len) {
 		c->out->items[at].transition.ready_by = by;
+		c->out->items[at].transition.is_first = !w->app->ever_ready;
 		/* A scheduled job is not expected to get ready, but to end. */
 		c->out->items[at].transition.is_silent =
 		    by == READY_BY_TIME && schedule_is_set(w->generation);

@@ -43,36 +43,15 @@ with_jitter(struct core *c, uint64_t limit)
 	return limit - limit * (core_random(c) % 1024) / 10240;
 }
 
-/* Returns true if several workers run a program without a port, and only because that is the default. A server has one
- * for each CPU, but a bot would answer as often. */
-static bool
-runs_in_copies(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return g->conf->workers_unset && !g->told_copies && !w->app->scaled &&
-	       w->app->target_len > 1 && appkind_is_job(w->app, g);
-}
-
-static void
-tell_copies(struct worker *w)
-{
-	w->generation->told_copies = true;
-	note_app(w->app, NOTE_COPIES, true,
-	    "running %u copies (one per CPU) of a program that serves no port; set workers = 1 if "
-	    "only one may run, or workers = auto to confirm",
-	    w->app->target_len);
-}
-
 /* Arms the timer for the end of max_lifetime, and before that for a look at whether the program counts
- * its requests, and whether it is a server. */
+ * its requests. */
 static void
 arm_life(struct worker *w)
 {
 	struct core *c = w->app->core;
 	uint64_t count_us = w->ready_us + CORE_COUNT_MS * 1000ull, due_us = w->serving.expires_us;
 
-	if ((w->serving.max_requests > 0 || runs_in_copies(w)) && c->now_us < count_us &&
+	if (w->serving.max_requests > 0 && c->now_us < count_us &&
 	    (due_us == 0 || count_us < due_us))
 		due_us = count_us;
 	if (due_us != 0)
@@ -90,8 +69,6 @@ recycle_begin(struct worker *w)
 
 	if (is_measured(conf))
 		timer_arm(&c->timers, &c->measure, c->now_us + CORE_FIRST_MEASURE_MS * 1000ull);
-	if (conf->listen_none && runs_in_copies(w))
-		tell_copies(w);
 	/* A worker that was taken over from another core has its limits already. */
 	if (is_replaced && conf->max_lifetime_ms > 0 && w->serving.expires_us == 0)
 		w->serving.expires_us = c->now_us + with_jitter(c, conf->max_lifetime_ms * 1000);
@@ -169,8 +146,6 @@ recycle_on_life(struct worker *w)
 	if (w->serving.max_requests > 0 && !w->speaks && !w->counts_responses &&
 	    !w->generation->told_uncounted && c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
 		tell_uncounted(w);
-	if (runs_in_copies(w) && c->now_us >= w->ready_us + CORE_COUNT_MS * 1000ull)
-		tell_copies(w);
 	if (w->serving.expires_us == 0 || c->now_us < w->serving.expires_us) {
 		arm_life(w);
 		return;

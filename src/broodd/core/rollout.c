@@ -38,6 +38,7 @@
 #include "broodd/core/proof.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"
+#include "broodd/core/spare.h"
 #include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
@@ -183,7 +184,8 @@ move_slot(struct slot *s, struct generation *g, const struct conf_app *limits, c
 {
 	struct app *a = s->app;
 
-	if (s->state != SLOT_SERVING && !slot_is_taken_over(s)) {
+	if ((s->state != SLOT_SERVING && !slot_is_taken_over(s)) ||
+	    appkind_runs_alone(s->generation)) {
 		slot_start_over(s, g, CAUSE_RELOAD, reason);
 		return true;
 	}
@@ -214,6 +216,8 @@ finish(struct app *a, struct generation *runs)
 	struct core *c = a->core;
 
 	generation_assign(c, &a->generation, runs);
+	if (runs->conf->one_worker && a->target_len > 1)
+		app_set_target(a, 1, runs);
 	steer_touch(a); /* it may balance in another way */
 	forget_before(a);
 	proof_dismiss(a);
@@ -339,10 +343,14 @@ grow(struct app *a)
 
 /* The slots beyond new_len stop at the end of a rollout. Where the system refuses processes, they stop
  * before that, the last one first, since the replacements need the room. The app keeps as many workers
- * as the new configuration asks for. */
+ * as the new configuration asks for. A program that runs alone needs them all gone, and the spares too. */
 static void
 make_room(struct app *a)
 {
+	if (appkind_runs_alone(a->rollout.to)) {
+		app_set_target(a, a->rollout.new_len, a->rollout.to);
+		spare_rest_all(a, CAUSE_RELOAD, "only one copy of the program can run");
+	}
 	while (a->target_len > a->rollout.new_len && app_is_short(a) &&
 	       (a->slots[a->target_len - 1]->state != SLOT_SERVING ||
 	           app_count_ready(a) > a->rollout.new_len))
@@ -574,7 +582,9 @@ withdraw(struct slot *s, struct generation *to)
 	}
 	if (proof_reinstate(s))
 		return false;
-	if (s->state == SLOT_SERVING)
+	/* A worker that runs alone cannot wait for its turn while the old slots come back. */
+	if (s->state == SLOT_SERVING &&
+	    (!appkind_runs_alone(to) || appkind_runs_alone(s->app->rollout.from)))
 		return true;
 	if (s->current)
 		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);

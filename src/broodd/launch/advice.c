@@ -68,19 +68,33 @@ advice_on_primary(struct loop *l, const char *app, unsigned slot)
 }
 
 void
-advice_on_workers(struct loop *l, const char *app)
+advice_on_copies(struct loop *l, const char *app)
 {
 	const struct app *a = core_find_app(l->core, app);
-	const struct conf_app *conf = a && a->generation ? a->generation->conf : NULL;
+	const struct generation *g = a ? a->generation : NULL;
+	const char *cure = l->options.adhoc ? "--single" : "mode = single";
 	const struct log_who who = {.app = app, .slot = -1};
+	unsigned copies;
 
-	if (!conf || !(conf->workers_unset || conf->workers_detect) || a->scaled ||
-	    a->target_len < 2 || a->wanted != APP_RUN || appkind_is_job(a, a->generation) ||
-	    a->generation->plan.affinity == AFFINITY_CLIENT)
+	if (!g || g->conf->copies_chosen)
 		return;
-	tell(l, LOG_LEVEL_INFO, "workers_chosen", &who,
-	    "its %u workers share no memory; if it keeps state there, use %s", a->target_len,
-	    l->options.adhoc ? "-n 1 or --set balance=sticky" : "workers = 1 or balance = sticky");
+	copies = appkind_workers(a, g);
+	if (copies > 1 && appkind_is_job(a, g))
+		tell(l, LOG_LEVEL_WARN, "runs_in_copies", &who,
+		    "runs %u copies, one per CPU; if only one may run, use %s", copies, cure);
+	else if (copies > 1)
+		tell(l, LOG_LEVEL_INFO, "workers_chosen", &who,
+		    "runs %u copies; if it keeps state in memory or files, use %s", copies, cure);
+	else if (!appkind_needs_vacancy(a, g) && g->conf->restart != RESTART_NEVER)
+		tell(l, LOG_LEVEL_INFO, "workers_chosen", &who,
+		    "a deploy briefly runs two copies; if it keeps state, use %s", cure);
+}
+
+void
+advice_on_workers(struct loop *l, const char *app)
+{
+	(void)l;
+	(void)app;
 }
 
 void

@@ -23,8 +23,11 @@ void advice_on_pid_file(struct loop *l, const struct obituary *o);
  * generation. */
 void advice_on_primary(struct loop *l, const char *app, unsigned slot);
 
-/* Tells the operator if brood chose to run several workers of a server, which is wrong for one that
- * keeps state in memory. Call this when the app has started. */
+/* Names the setting for a program that keeps state if the app runs several copies, or will during a
+ * deploy, and the user has not chosen that. Call this when its first worker is ready. */
+void advice_on_copies(struct loop *l, const char *app);
+
+/* Does nothing; advice_on_copies() replaces it. */
 void advice_on_workers(struct loop *l, const char *app);
 
 /* Continues the sentence that names the app's addresses, if its program has taken the offered socket: it may

@@ -330,20 +330,6 @@ warn_of_split_data(struct load *l, const struct raw_section *s)
 		    s->server->name);
 }
 
-/* A job that ends runs once for each CPU by default, like a server. */
-static void
-warn_of_copies(struct load *l, const struct raw_section *s)
-{
-	const struct conf_app *app = s->app;
-
-	if (app->restart == RESTART_NEVER && app->workers_unset && app->listen_len == 0 &&
-	    !app->schedule.text)
-		load_warning(l, place_of_key(l, s, "restart"),
-		    "[%s] runs once per CPU; set workers = 1 if it must run only once (a "
-		    "migration, for example), or workers = auto to confirm",
-		    s->text);
-}
-
 /* Without interception, a program that binds the address itself finds it in use. */
 static void
 warn_of_plain_listen(struct load *l, const struct raw_section *s)
@@ -584,7 +570,6 @@ check_conf(struct load *l)
 		check_rotation(l, s);
 		check_release(l, s);
 		check_range(l, s);
-		warn_of_copies(l, s);
 		warn_of_early_start(l, s);
 		warn_of_split_data(l, s);
 		warn_of_plain_listen(l, s);

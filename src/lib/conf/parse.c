@@ -361,8 +361,6 @@ note_unset(struct raw_section *s)
 	s->app->orphans_set = s->seen[schema_find(SECTION_APP, "orphans")] != 0;
 	s->app->restart_limit_unset = !s->seen[schema_find(SECTION_APP, "restart_limit")];
 	s->app->ready_timeout_unset = !s->seen[schema_find(SECTION_APP, "ready_timeout")];
-	s->app->workers_unset =
-	    s->app->workers_auto && !s->seen[schema_find(SECTION_APP, "workers")];
 }
 
 static void
