@@ -300,11 +300,11 @@ run_target(const struct cli *cli, const struct target *t, const char **args, boo
 
 	while (*next)
 		next++;
-	if (is_dev)
-		*next++ = "--dev";
+	*next++ = is_dev ? "--dev" : "--run";
 	if (t->file && cli->watch)
 		*next++ = "--watch";
-	if (t->file && is_dev && isatty(STDOUT_FILENO))
+	/* Also under `brood run | tee log`, because watchers exit when their input ends. */
+	if (t->file && is_dev && (isatty(STDOUT_FILENO) || isatty(STDIN_FILENO)))
 		*next++ = "--terminal";
 	for (size_t i = 0; t->file && i < t->words.len; i++)
 		str_addf(&apps, "%s%s", i == 0 ? "--apps=" : ",", t->words.items[i]);
