@@ -69,6 +69,14 @@ serves_only() {
 	[ "$(curl -sS -m 30 "http://127.0.0.1:$OWN/")" = ok ]
 }
 
+@test "gunicorn keeps the UNIX socket that a configuration module names" {
+	need gunicorn
+	echo "bind = 'unix:$T/shop.sock'" > settings.py
+	run -0 start_web -n 1 -- gunicorn -c python:settings shop
+	[ "$(curl -sS -m 30 --unix-socket "$T/shop.sock" http://shop/)" = ok ]
+	listens_only ""
+}
+
 @test "PORT does not open gunicorn to the network, also after a reload" {
 	need gunicorn
 	script "gunicorn shop" "echo ended"

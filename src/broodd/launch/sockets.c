@@ -176,6 +176,7 @@ must_bind_listeners(const struct launch *la)
 	bool is_named = server && server->address && server->address->loses_protocol;
 	char port[8];
 
+	in.needs_proof = true;
 	for (size_t i = 0; i < la->app->listen_len && is_named; i++) {
 		const struct conf_listen *conf = &la->app->listen[i];
 

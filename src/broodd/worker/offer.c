@@ -44,9 +44,10 @@ read_list(pid_t pid, const char *name, bool may_be_title, struct words *ret)
 /* Like ownaddress_find(). The server may have changed its directory since it read its configuration,
  * so PWD is more reliable than /proc/PID/cwd. */
 static const struct known_server *
-inspect_process(const struct launch *la, pid_t pid, bool *ret_has_address)
+inspect_process(const struct launch *la, pid_t pid, bool needs_proof, bool *ret_has_address)
 {
-	struct invocation in = {.directory = la->directory, .offered_port = la->port};
+	struct invocation in = {
+	    .directory = la->directory, .offered_port = la->port, .needs_proof = needs_proof};
 	const struct known_server *server = NULL;
 	struct words argv = {0}, env = {0};
 
@@ -77,7 +78,7 @@ offer_review(struct loop *l, worker_id worker)
 	if (!la || !launch_guesses_offer(la) || w->pid == 0 || w->cause != CAUSE_NONE ||
 	    w->shown.takes || w->shown.listens)
 		return;
-	server = inspect_process(la, w->pid, &has_address);
+	server = inspect_process(la, w->pid, false, &has_address);
 	if (!server || !has_address || proc_environ_has(w->pid, "BROOD_OFFER", "1") != 1)
 		return;
 	(void)snprintf(reason, sizeof(reason),
@@ -99,7 +100,7 @@ offer_narrow(const struct launch *la, pid_t pid, struct sockaddr_storage *addres
 	if (!launch_guesses_offer(la) || la->port == 0 || v4.sin_family != AF_INET ||
 	    v4.sin_port != htons(la->port) || v4.sin_addr.s_addr != htonl(INADDR_ANY))
 		return;
-	server = inspect_process(la, pid, &has_address);
+	server = inspect_process(la, pid, true, &has_address);
 	if (server && server->address->reads_port && !has_address &&
 	    inet_pton(AF_INET, la->app->offer->host, &v4.sin_addr) == 1)
 		memcpy(address, &v4, sizeof(v4));

@@ -5,7 +5,9 @@
 #include "lib/cmdline/ownaddress.h"
 
 #include <ctype.h>
+#include <errno.h>
 #include <fnmatch.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -63,30 +65,51 @@ is_address(
 }
 
 static bool
+line_has_address(const struct known_address *rules, const struct invocation *in, const char *line)
+{
+	static const char *const includes[] = {"from * import [*]*", "exec(*", "instance_eval*",
+	    "include[ =:>]*", "inherit[ =:>]*", "ini[ =:>]*", NULL};
+	struct option_use o = {.value = line};
+
+	/* In a file that is a program, an indented line may never run. */
+	if (rules->is_declarative || !in->needs_proof)
+		line += strspn(line, " \t<\"");
+	(void)snprintf(o.name, sizeof(o.name), "--%.*s", (int)strcspn(line, " \t=:(>\""), line);
+	return is_address(rules, in, &o) || (!in->needs_proof && matches_any(line, includes));
+}
+
+static bool
 file_has_address(const struct known_address *rules, const struct invocation *in, const char *file)
 {
+	bool is_optional = file == rules->default_file, found = false;
 	struct str path = {0}, text = {0};
 	char *rest = NULL, *line;
-	bool found = false;
+	int r;
 
 	if (word_begins(file, "file:"))
 		file += strlen("file:");
 	str_addf(&path, "%s/%s", *file == '/' ? "" : in->directory, file);
-	if (files_of_system.read(NULL, str_text(&path), FILE_BYTES_MAX, &text) == 0)
+	r = files_of_system.read(NULL, str_text(&path), FILE_BYTES_MAX, &text);
+	if (r == 0)
 		rest = text.data;
-	while (!found && (line = strsep(&rest, "\n"))) {
-		struct option_use o = {.value = line};
-
-		/* In a file that is a program, an indented line may never run. */
-		if (rules->is_declarative)
-			line += strspn(line, " \t<\"");
-		(void)snprintf(
-		    o.name, sizeof(o.name), "--%.*s", (int)strcspn(line, " \t=:(>\""), line);
-		found = is_address(rules, in, &o);
-	}
+	else /* such as python:MODULE, a URL or FILE:SECTION */
+		found = !in->needs_proof && !(r == -ENOENT && is_optional);
+	while (!found && (line = strsep(&rest, "\n")))
+		found = line_has_address(rules, in, line);
 	str_free(&path);
 	str_free(&text);
 	return found;
+}
+
+/* uWSGI's files may be followed by the name of a section: shop.ini:production. */
+static bool
+is_config_file(const struct known_address *rules, const char *word)
+{
+	const char *colon = strrchr(word, ':');
+	char file[PATH_MAX];
+
+	(void)snprintf(file, sizeof(file), "%.*s", colon ? (int)(colon - word) : 0, word);
+	return matches_any(word, rules->file_names) || matches_any(file, rules->file_names);
 }
 
 static void
@@ -144,8 +167,8 @@ has_address(const struct known_address *rules, char *const *args, const struct i
 
 		if (matches_any(o.name, rules->file_options))
 			file = o.value;
-		found = is_address(rules, in, &o) || (matches_any(o.value, rules->file_names) &&
-		                                         file_has_address(rules, in, o.value));
+		found = is_address(rules, in, &o) ||
+		        (is_config_file(rules, o.value) && file_has_address(rules, in, o.value));
 	}
 	found = found || (file && file_has_address(rules, in, file));
 	words_free(&all);

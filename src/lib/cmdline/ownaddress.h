@@ -16,11 +16,12 @@ struct invocation {
 	const char *directory; /* in which it starts */
 	unsigned offered_port; /* a PORT with this value is brood's, and not the user's; or 0 */
 	const char *ending; /* only addresses that end with this count, such as ":80"; or NULL */
+	bool needs_proof; /* configuration that cannot be read or followed names no address */
 };
 
 /* Returns the server that the invocation runs if it is one that takes LISTEN_FDS unasked, or NULL.
  * *ret_has_address is then true if its arguments, variables or configuration file name an address.
- * Whatever cannot be read counts as naming none. */
+ * Unless in->needs_proof is set, so does a file that cannot be read or that includes another. */
 const struct known_server *ownaddress_find(const struct invocation *in, bool *ret_has_address);
 
 #endif
