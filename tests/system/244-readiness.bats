@@ -100,6 +100,20 @@ ask() {
 	ask
 }
 
+@test "a server that runs one process pool after another before it binds is left to start" {
+	cat > server.py <<- END
+		import os, socket, time
+		for batch in range(8):
+		    if os.fork() == 0: time.sleep(1); os._exit(0)
+		    os.wait()
+		server = socket.create_server(("127.0.0.1", $MAIN))
+		while True: server.accept()[0].close()
+	END
+	start_web 'python3 server.py' "listen = 127.0.0.1:$MAIN"
+	ready_is 1
+	run ! log_has 'keep dying'
+}
+
 @test "a prefork server whose children keep dying fails with their error" {
 	expect_in_log .
 	cat > server.py <<- END

@@ -82,5 +82,6 @@ badstart_on_sampled(struct worker *w, const struct event *ev)
 	up->turnovers += up->eldest_child != 0 && up->eldest_child != child;
 	up->eldest_child = child;
 	if (up->turnovers >= TURNOVERS_MAX)
-		ready_fail(w, CAUSE_READY_TIMEOUT, "not ready: its child processes keep dying");
+		ready_fail(w, CAUSE_READY_TIMEOUT,
+		    "not ready: its child processes keep dying; if that is normal, set ready_timeout");
 }

@@ -88,7 +88,7 @@ load_sample(struct loop *l, const struct action *a)
 {
 	struct event ev = {.kind = EVENT_SAMPLED, .worker = a->worker};
 	const struct worker *w = core_find_worker(l->core, a->worker);
-	bool settles = w && w->startup.wait == WAIT_SETTLE;
+	bool settles = w && w->startup.wait == WAIT_SETTLE, may_prefork = w && prefork_is_possible(l, w);
 	pid_t pids[1 + PROCESSES_MAX] = {a->pid};
 	int len = proc_descendants(a->pid, pids + 1, PROCESSES_MAX);
 
@@ -99,7 +99,7 @@ load_sample(struct loop *l, const struct action *a)
 		if (settles)
 			ev.sampled.is_connected =
 			    ev.sampled.is_connected || tcpfds_is_connected(pids[i]);
-		else if (ev.sampled.eldest_child == 0)
+		else if (may_prefork && ev.sampled.eldest_child == 0)
 			ev.sampled.eldest_child = prefork_find_eldest(pids[i], &ev.sampled.reaped);
 	}
 	loop_step(l, &ev);

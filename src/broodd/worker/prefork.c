@@ -7,12 +7,29 @@
 #include <limits.h>
 #include <string.h>
 
+#include "broodd/core/cluster.h"
+#include "broodd/intercept/bindings.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/worker/process.h"
 #include "broodd/worker/tcpfds.h"
 #include "lib/cmdline/classify.h"
+#include "lib/cmdline/known.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
 #define CHILDREN_MAX 8 /* bounds the time that a search takes */
+
+bool
+prefork_is_possible(struct loop *l, const struct worker *w)
+{
+	const struct launch *la = w->generation->launch;
+	const struct proc *p = procs_find(l, w->id);
+
+	for (const struct binding *b = p ? p->bindings : NULL; b; b = b->next)
+		if (b->at.kind == BIND_TCP && b->at.port != 0)
+			return true;
+	return w->shown.listens || (la->runtimes.server && !la->runtimes.server->keeps_data);
+}
 
 static bool
 is_server_child(pid_t child, const char *program, const struct tcpfds *parents)

@@ -4,8 +4,16 @@
 #ifndef BROOD_WORKER_PREFORK_H
 #define BROOD_WORKER_PREFORK_H
 
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/types.h>
+
+struct loop;
+struct worker;
+
+/* Returns true if w has called bind() or listen() for a port, or runs a well-known server. Until
+ * then, its children are more likely a process pool, which inherits the master's socket as well. */
+bool prefork_is_possible(struct loop *l, const struct worker *w);
 
 /* Returns the oldest such child of process pid, or 0 if there is none or /proc does not tell. It may
  * be a child that has failed and has not been reaped yet. If the process could be such a server, adds
