@@ -131,8 +131,8 @@ tracked_pid(const struct tracked *t)
 }
 
 /* The pid of a process that is not our child can be reused as soon as it has ended. */
-static bool
-is_alive(const struct tracked *t)
+bool
+tracked_is_alive(const struct tracked *t)
 {
 	return !t->has_ended && !(t->is_foreign && pidfd_has_ended(t->pid_fd));
 }
@@ -141,7 +141,7 @@ is_alive(const struct tracked *t)
 void
 tracked_signal(const struct tracked *t, int signal)
 {
-	if (is_alive(t) && kill(-t->pid, signal) < 0)
+	if (tracked_is_alive(t) && kill(-t->pid, signal) < 0)
 		(void)kill(t->pid, signal);
 }
 
@@ -206,7 +206,7 @@ tracked_exec_failed(const struct tracked *t, struct spawn_failure *ret)
 static void
 open_gate(struct tracked *t)
 {
-	if (t->is_gated && is_alive(t))
+	if (t->is_gated && tracked_is_alive(t))
 		(void)kill(t->pid, SPAWN_GATE_SIGNAL);
 	t->is_gated = false;
 }
@@ -241,6 +241,21 @@ watch_foreign(struct tracked *t)
 	t->is_foreign = true;
 	t->poll.data = t;
 	return uv_poll_start(&t->poll, UV_READABLE, on_foreign_exit);
+}
+
+struct tracked *
+tracked_watch(struct loop *l, pid_t pid, tracked_fn fn, void *arg)
+{
+	struct tracked *t = tracked_new(l, fn, arg);
+
+	if (!t)
+		return NULL;
+	t->pid = pid;
+	t->pid_fd = pidfd_open_process(pid);
+	if (watch_foreign(t) == 0)
+		return t;
+	tracked_free(t);
+	return NULL;
 }
 
 static void

@@ -26,9 +26,13 @@ typedef void (*tracked_fn)(void *arg, int wait_status);
 /* Starts a process. Returns 0 with *ret, which the caller frees with tracked_free(), or a negative errno. */
 int tracked_start(
     struct loop *l, const struct spawn_spec *spec, tracked_fn fn, void *arg, struct tracked **ret);
+/* Tracks a process that is not a child of the master. Returns NULL if it is gone, or if memory or
+ * descriptors are short. */
+struct tracked *tracked_watch(struct loop *l, pid_t pid, tracked_fn fn, void *arg);
 /* Stops tracking the process, which keeps running. t may be NULL. */
 void tracked_free(struct tracked *t);
 pid_t tracked_pid(const struct tracked *t);
+bool tracked_is_alive(const struct tracked *t);
 /* Signals the process and its process group, unless it has ended. */
 void tracked_signal(const struct tracked *t, int signal);
 /* Sends SIGTERM, and SIGKILL after grace_ms; with 0, only SIGKILL. A second call cannot extend the grace period. */
