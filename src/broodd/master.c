@@ -20,6 +20,7 @@
 #include "broodd/core/core.h"
 #include "lib/proto/printable.h"
 #include "broodd/launch/advice.h"
+#include "broodd/launch/extras.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "lib/proto/printable.h"
@@ -99,6 +100,12 @@ report_sandbox_problems(void *arg, const struct app *app)
 	return app->generation ? sandbox_problems(arg, app->generation->launch) : NULL;
 }
 
+static json_t *
+report_added(const struct app *app)
+{
+	return app->generation ? extras_to_json(app->generation->launch, json_shown) : NULL;
+}
+
 static const char *
 report_release(const struct generation *g)
 {
@@ -130,6 +137,7 @@ fill_context(struct loop *l)
 	    .listeners = list_listeners,
 	    .queue = report_queue,
 	    .release = report_release,
+	    .added = report_added,
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,
 	};

@@ -5,10 +5,12 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/known.h"
+#include "lib/cmdline/mentions.h"
 #include "lib/cmdline/ownaddress.h"
 #include "lib/cmdline/runtimes.h"
 #include "lib/util/quote.h"
@@ -99,7 +101,7 @@ END_TEST
 
 static const struct {
 	const char *line, *env, *file, *text, *ending;
-	bool has_address;
+	bool has_address, needs_proof;
 } addresses[] = {
     {.line = "./server --bind :9"},
     {.line = "python3 manage.py pgbouncer"},
@@ -117,8 +119,25 @@ static const struct {
         .has_address = true},
     {.line = "gunicorn shop",
         .file = "gunicorn.conf.py",
-        .text = "bind_host = 1\nif x:\n  bind = ':9'\n"},
-    {.line = "gunicorn -c a.py shop", .file = "gunicorn.conf.py", .text = "bind = ':9'"},
+        .text = "bind_host = 1\nif x:\n  bind = ':9'\n",
+        .needs_proof = true},
+    {.line = "gunicorn shop",
+        .file = "gunicorn.conf.py",
+        .text = "if x:\n  bind = ':9'\n",
+        .has_address = true},
+    {.line = "gunicorn shop",
+        .file = "gunicorn.conf.py",
+        .text = "from base import *\n",
+        .has_address = true},
+    {.line = "gunicorn shop", .file = "gunicorn.conf.py", .text = "from os import environ\n"},
+    {.line = "gunicorn -c python:shop.settings shop", .has_address = true},
+    {.line = "gunicorn -c python:shop.settings shop", .needs_proof = true},
+    {.line = "gunicorn -c a.py shop",
+        .file = "gunicorn.conf.py",
+        .text = "bind = ':9'",
+        .needs_proof = true},
+    {.line = "uwsgi --ini a.ini:production", .file = "a.ini", .has_address = true},
+    {.line = "uwsgi a.ini", .file = "a.ini", .text = "ini = base.ini\n", .has_address = true},
     {.line = "gunicorn -c file:a.py shop",
         .file = "a.py",
         .text = "bind = ':9'",
@@ -148,7 +167,8 @@ START_TEST(servers_have_their_own_addresses)
 	char directory[] = "/tmp/brood-address.XXXXXX", path[128];
 	char **argv = split(addresses[_i].line);
 	char **env = split(addresses[_i].env ? addresses[_i].env : "A=b");
-	const struct invocation in = {argv, env, mkdtemp(directory), 8080, addresses[_i].ending};
+	const struct invocation in = {
+	    argv, env, mkdtemp(directory), 8080, addresses[_i].ending, addresses[_i].needs_proof};
 	bool has_address;
 	FILE *f;
 
@@ -166,6 +186,62 @@ START_TEST(servers_have_their_own_addresses)
 }
 END_TEST
 
+#define SETS_V "#!/bin/sh\n: ${VAR=1}\n"
+
+/* The files "a" and "sub/b" are executable. */
+static const struct {
+	const char *line, *a, *b, *inner;
+	bool is_mentioned;
+} mentions[] = {
+    {.line = "sh -c 'VAR=1 exec server'", .is_mentioned = true},
+    {.line = "./a", .a = SETS_V, .is_mentioned = true},
+    {.line = "./a", .a = "#!/usr/bin/env node\nprocess.env.VAR"},
+    {.line = "./a", .a = "#!/bin/sh\nexec ./a\n"},
+    {.line = "b", .b = SETS_V, .is_mentioned = true},
+    {.line = "nice -n 1 b", .b = SETS_V, .is_mentioned = true},
+    {.line = "server b", .b = SETS_V},
+    {.line = "bash -e a", .a = "VAR=1", .is_mentioned = true},
+    {.line = "sh -c 'cd sub && exec ./b'", .b = SETS_V, .is_mentioned = true},
+    {.line = "./a", .a = "#!/bin/sh\n. sub/b\n", .b = "VAR=1", .is_mentioned = true},
+    {.line = "./a", .a = "#!/bin/sh\ncat sub/b /dev/stdin\n", .b = "VAR=1"},
+    {.line = "npm start", .inner = "./a", .a = SETS_V, .is_mentioned = true},
+    {.line = "npm start", .inner = "node --env-file a x.js", .a = "VAR=1", .is_mentioned = true},
+    {.line = "node --env-file=a x.js", .a = "VAR=1", .is_mentioned = true},
+    {.line = "node --env-file=a x.js", .a = "OTHER=1"},
+    {.line = "node --env-file=none x.js", .is_mentioned = true},
+    {.line = "node --env-file-if-exists=none x.js"},
+};
+
+static void
+write_program(const char *path, const char *text)
+{
+	FILE *f = fopen(path, "we");
+
+	ck_assert_ptr_nonnull(f);
+	ck_assert_int_ge(fputs(text ? text : "", f), 0);
+	ck_assert_int_eq(fclose(f), 0);
+	ck_assert_int_eq(chmod(path, 0755), 0);
+}
+
+START_TEST(variables_are_found_in_scripts_and_env_files)
+{
+	char directory[] = "/tmp/brood-mentions.XXXXXX";
+	char **argv = split(mentions[_i].line);
+	const struct mentions_command command = {
+	    argv, mentions[_i].inner ? mentions[_i].inner : "", mkdtemp(directory), "/none:sub"};
+	bool is_mentioned;
+
+	ck_assert(chdir(directory) == 0 && mkdir("sub", 0755) == 0);
+	write_program("a", mentions[_i].a);
+	write_program("sub/b", mentions[_i].b);
+	is_mentioned = mentions_variable(&command, "VAR");
+	ck_assert(unlink("a") == 0 && unlink("sub/b") == 0 && rmdir("sub") == 0);
+	ck_assert(chdir("/") == 0 && rmdir(directory) == 0);
+	ck_assert_msg(is_mentioned == mentions[_i].is_mentioned, "%s", mentions[_i].line);
+	free(argv);
+}
+END_TEST
+
 int
 main(void)
 {
@@ -179,6 +255,8 @@ main(void)
 	    t, runtimes_are_found_behind_wrappers, 0, sizeof(launches) / sizeof(*launches));
 	tcase_add_loop_test(
 	    t, servers_have_their_own_addresses, 0, sizeof(addresses) / sizeof(*addresses));
+	tcase_add_loop_test(t, variables_are_found_in_scripts_and_env_files, 0,
+	    sizeof(mentions) / sizeof(*mentions));
 	suite_add_tcase(s, t);
 	runner = srunner_create(s);
 	srunner_run_all(runner, CK_ENV);

@@ -967,6 +967,17 @@ print_list(const struct cli *cli, const char *label, const json_t *list, const c
 	str_free(&text);
 }
 
+/* Prints what distinguishes the app's workers from the same command in a shell. */
+static void
+print_added(const struct cli *cli, const json_t *added)
+{
+	if (!added)
+		return;
+	heading(cli, "Added by brood");
+	print_list(cli, "seccomp filter", json_object_get(added, "filter"), "none");
+	print_list(cli, "preloads", json_object_get(added, "preloads"), "none");
+}
+
 static void
 print_sandbox(const struct cli *cli, const json_t *sandbox)
 {
@@ -1030,6 +1041,7 @@ print_description(const struct cli *cli, struct target *t, const json_t *app)
 	if (json_array_size(runs) == 0)
 		print_exits(cli, "last crash", json_object_get(app, "last_deaths"), 1);
 	print_settings(cli, t, app);
+	print_added(cli, json_object_get(app, "added"));
 	print_sandbox(cli, json_object_get(app, "sandbox"));
 	if (!cli->verbose)
 		return;

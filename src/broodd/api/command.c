@@ -187,6 +187,8 @@ plan_describe(struct call *call)
 		(void)json_object_clear(json_object_get(app, "config"));
 	else if (call->ctx->sandbox)
 		json_put(app, "sandbox", call->ctx->sandbox(call->ctx->arg, call->app));
+	if (call->role >= CTL_ROLE_ADMIN && call->ctx->added)
+		json_put(app, "added", call->ctx->added(call->app));
 	plan_answer(call, app);
 }
 

@@ -104,6 +104,8 @@ struct ctl_context {
 	bool (*queue)(void *arg, const char *app, unsigned slot, struct slot_queue *ret);
 	/* Returns the directory of the generation's release. The function itself may be NULL. */
 	const char *(*release)(const struct generation *g);
+	/* Returns what the master has added to the app's workers, or NULL. The function itself may be NULL. */
+	json_t *(*added)(const struct app *app);
 	/* Returns what the app's sandbox allows, or NULL. The function itself may be NULL. */
 	json_t *(*sandbox)(void *arg, const struct app *app);
 	/* The same for what it denies to running workers. */

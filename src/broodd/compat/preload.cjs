@@ -1,6 +1,6 @@
 /*
  * node-preload: lets a Node worker leave without an error for keep-alive clients. Node loads this
- * file before the app (NODE_OPTIONS="--require ...").
+ * file before the app, by --require in NODE_OPTIONS or on its command line (broodd/launch/extras.h).
  *
  * A worker that is told to disconnect closes its servers, and since Node 20 it also closes idle
  * keep-alive connections at once. A client whose next request is already on its way gets a reset.
@@ -102,7 +102,10 @@ function withoutThis(options) {
 function cleanEnvironment() {
 	const options = process.env.NODE_OPTIONS;
 	const left = options && withoutThis(options);
+	const [, path] = /^--require=(.*)$/s.exec(process.execArgv[0] ?? '') ?? [];
 
+	if (path !== undefined && isThisFile(path))
+		process.execArgv.shift();
 	if (left === options)
 		return;
 	if (left === '')

@@ -750,7 +750,7 @@ bindcall_decide(struct loop *l, const struct keeper_word *question, struct bindc
 	}
 	q.la = q.w->generation->launch;
 	if (q.la->app->schedule.text)
-		return; /* a job never runs twice, and its ports end with each run */
+		return; /* a job has the filter only if an earlier version started it */
 	if (q.la->plan.topology == TOPOLOGY_DISPATCHED && q.w->speaks)
 		return; /* it is served by the master, and its other ports are its own */
 	r = complete(&q, &word) ? 0 : -EPERM;

@@ -10,7 +10,7 @@
 
 #include "broodd/core/cluster.h"
 #include "broodd/intercept/unixserver.h"
-#include "broodd/launch/binder.h"
+#include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
@@ -71,7 +71,7 @@ add_module(struct preload *p, bool has_paths, struct spawn_spec *spec)
 		else
 			p->envp[n++] = *e;
 	str_addf(&p->modules, "LD_PRELOAD=%s%s%s", theirs, *theirs ? ":" : "",
-	    launch_libexec("brood-bind.so", &module));
+	    launch_libexec(EXTRAS_BIND_MODULE, &module));
 	p->envp[n++] = p->modules.data;
 	if (has_paths)
 		p->envp[n++] = p->paths.data;
@@ -89,12 +89,11 @@ preload_prepare(struct preload *p, struct loop *l, const struct worker *w, struc
 	bool has_paths, loads;
 
 	preload_done(p);
-	/* The master leaves the calls of a scheduled job to the kernel. */
-	spec->traps = trap_may_copy() || la->app->schedule.text ? 0 : TRAP_WITH_OPTIONS;
+	spec->traps = trap_may_copy() ? 0 : TRAP_WITH_OPTIONS;
 	str_add(&p->paths, "BROOD_BIND=");
 	has_paths = unixserver_add_paths(l, la->app->name, &p->paths) > 0;
-	loads =
-	    (has_paths || spec->traps != 0) && !la->plan.preloads && binder_check(la, NULL) == 0;
+	loads = (has_paths || spec->traps != 0) && !la->plan.preloads &&
+	        extras_can_preload(la, EXTRAS_BIND_MODULE);
 	if (loads)
 		add_module(p, has_paths, spec);
 	if (has_paths ? !loads || listens_without_libc(l, w->app) : unixserver_is_expected(l, w))

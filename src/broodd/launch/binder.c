@@ -22,6 +22,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "broodd/launch/environment.h"
+#include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
@@ -180,33 +181,6 @@ binder_warn_of_privileges(struct loop *l, const struct launch *la)
 /* --- the module ----------------------------------------------------------------------------- */
 
 static int
-check_module(const struct launch *la, struct err *e)
-{
-	struct str path = {0};
-	const char *name = launch_libexec("brood-bind.so", &path);
-	struct stat st;
-	int r = 0;
-
-	if (str_failed(&path))
-		r = err_set(e, -ENOMEM, "out of memory");
-	else if (stat(name, &st) != 0)
-		r = err_set(
-		    e, -errno, "take = bind: %s: %s; reinstall brood", name, strerror(errno));
-	else if (strpbrk(name, ": "))
-		r = err_set(e, -EINVAL,
-		    "take = bind: %s: LD_PRELOAD paths cannot contain a space or colon; install "
-		    "brood elsewhere",
-		    name);
-	else if (la->change_user && la->user.uid != 0 && st.st_uid != la->user.uid &&
-	         !(st.st_mode & S_IROTH))
-		r = err_set(e, -EACCES,
-		    "take = bind: %s is not readable by the worker's user; fix it with chmod o+r",
-		    name);
-	str_free(&path);
-	return r;
-}
-
-static int
 try_reading(void *path)
 {
 	int fd = open(path, O_RDONLY | O_CLOEXEC);
@@ -214,13 +188,46 @@ try_reading(void *path)
 	return fd < 0 ? -errno : close(fd);
 }
 
-bool
-binder_can_mark(const struct launch *la, const char *module)
+int
+binder_check_access(const struct launch *la, const char *name)
 {
 	const struct cred_user *user = worker_uid(la) != geteuid() ? &la->user : NULL;
+	struct str path = {0};
+	int r;
 
-	return !strpbrk(module, ": ") && check_program(la, NULL) == 0 &&
-	       confine_call(user, 0, try_reading, (void *)module) == 0;
+	(void)launch_libexec(name, &path);
+	r = str_failed(&path) ? -ENOMEM : confine_call(user, 0, try_reading, path.data);
+	str_free(&path);
+	return r;
+}
+
+static int
+check_module(const struct launch *la, const char *module, struct err *e)
+{
+	struct str path = {0};
+	const char *name = launch_libexec(module, &path);
+	int r = binder_check_access(la, module);
+
+	if (r == -EACCES)
+		err_set(e, r,
+		    "take = bind: %s is not readable by the worker's user; fix it with chmod o+r, "
+		    "or install brood elsewhere",
+		    name);
+	else if (r < 0)
+		err_set(e, r, "take = bind: %s: %s; reinstall brood", name, strerror(-r));
+	else if (strpbrk(name, ": "))
+		r = err_set(e, -EINVAL,
+		    "take = bind: %s: LD_PRELOAD paths cannot contain a space or colon; install "
+		    "brood elsewhere",
+		    name);
+	str_free(&path);
+	return r;
+}
+
+bool
+binder_can_load(const struct launch *la, const char *module)
+{
+	return check_program(la, NULL) == 0 && check_module(la, module, NULL) == 0;
 }
 
 /* --- advice to use take = bind -------------------------------------------------------------- */
@@ -278,13 +285,17 @@ binder_hint(struct loop *l, const char *app, const char *last_words)
 		return;
 	if (la->plan.delivery == DELIVERY_NODE_CLUSTER)
 		hint_at_sharing(l, la, &who, last_words);
-	if (la->context.take != TAKE_FDS || la->plan.intercepted || la->listeners_len == 0 ||
+	if (la->context.take != TAKE_FDS || la->plan.intercepted ||
+	    (la->listeners_len == 0 && !la->app->listen_none) ||
 	    (!strstr(last_words, "ddress already in use") && !strstr(last_words, "EADDRINUSE")))
 		return;
 	la->told_bind = true;
-	tell(l, LOG_LEVEL_WARN, "binds_itself", &who,
-	    "the program tries to bind an address that the master already has open; set take = "
-	    "bind, or have it use the socket on descriptor 3 (LISTEN_FDS)");
+	tell(l, LOG_LEVEL_WARN, "binds_itself", &who, "%s",
+	    la->app->listen_none
+	        ? "the program opens a port, which workers cannot share with listen = none; remove "
+	          "that setting"
+	        : "the program tries to bind an address that the master already has open; set take "
+	          "= bind, or have it use the socket on descriptor 3 (LISTEN_FDS)");
 }
 
 void
@@ -313,5 +324,5 @@ binder_check(const struct launch *la, struct err *e)
 
 	if (r < 0)
 		return err_wrap(e, r, "command = %s", la->argv[0]);
-	return check_module(la, e);
+	return check_module(la, EXTRAS_BIND_MODULE, e);
 }

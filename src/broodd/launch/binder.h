@@ -17,8 +17,10 @@ struct loop;
  * or -EPERM. Programs that this program executes are not checked. */
 int binder_check(const struct launch *la, struct err *e);
 
-/* Returns true if the workers can load brood-connect.so from that path without a complaint from the loader. */
-bool binder_can_mark(const struct launch *la, const char *module);
+/* Returns 0 if the workers' user can read that file of brood's (libexec.h), or a negative errno. */
+int binder_check_access(const struct launch *la, const char *name);
+/* Returns true if the workers can load that module of brood's without a complaint from the loader. */
+bool binder_can_load(const struct launch *la, const char *module);
 
 /* Logs an advice if a worker died before it was ready because its address was in use: the program
  * called bind() itself, while the master has that address open and passed it as descriptor 3 and

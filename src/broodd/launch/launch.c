@@ -24,6 +24,7 @@
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/binder.h"
+#include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
@@ -348,6 +349,14 @@ is_master(const struct launch *la)
 	return strcmp(name, "broodd") == 0 || strcmp(name, "brood") == 0;
 }
 
+/* Returns true if the app has no port to share: a scheduled job never runs twice, and its ports end
+ * with each run. */
+static bool
+keeps_its_sockets(const struct conf_app *app)
+{
+	return app->schedule.text || app->listen_none;
+}
+
 /* Returns true if the master intercepts bind() of workers that are not in Node's cluster, where the
  * system allows it. */
 static bool
@@ -428,7 +437,8 @@ resolve_take(struct launch *la, struct err *e)
 		la->is_node_job = command != FOLLOW_WRAPPER;
 		command = FOLLOW_OTHER;
 	} else if (la->context.take == TAKE_AUTO && command == FOLLOW_WRAPPER &&
-	           !trail.supervised && wants_interception(la) && can_intercept(la))
+	           !trail.supervised && wants_interception(la) &&
+	           (keeps_its_sockets(la->app) || can_intercept(la)))
 		la->context.take = TAKE_FDS;
 	else if (la->context.take == TAKE_AUTO)
 		la->context.take = command == FOLLOW_OTHER || is_eval ? TAKE_FDS : TAKE_NODE;
@@ -454,11 +464,13 @@ resolve_take(struct launch *la, struct err *e)
 /* Finds out how a program that calls bind() itself can get the master's sockets, and resolves the
  * plan. brood-bind.so is only the fallback, so the program is inspected only if that is needed. */
 static void
-resolve_binding(struct launch *la)
+resolve_binding(struct launch *la, const struct launch_past *past)
 {
 	struct socket_context *ctx = &la->context;
 
-	if (ctx->take == TAKE_FDS && wants_interception(la)) {
+	if (keeps_its_sockets(la->app) && !(past && past->may_intercept)) {
+		ctx->can_intercept = ctx->can_preload = false;
+	} else if (ctx->take == TAKE_FDS && wants_interception(la)) {
 		ctx->can_intercept = can_intercept(la);
 		ctx->can_preload = !ctx->can_intercept && can_preload(la);
 	} else if (socket_plan_expects_offer(la->app)) {
@@ -605,7 +617,7 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 	if (r == 0 && la->env.failed)
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r == 0) {
-		resolve_binding(la);
+		resolve_binding(la, past);
 		la->wraps_node = wraps_node(la);
 	}
 	if (r == 0 && (r = pinned_init(&la->files, app, la->argv, la->program, la->directory)) < 0)
@@ -631,24 +643,6 @@ listener_exit_code(int r)
 	if (r == -EINVAL || r == -ENOENT || r == -ESRCH)
 		return 78;
 	return code_of(r, 73);
-}
-
-/* Warns if the preload script for Node is missing. Workers then start without it. */
-static void
-tell_of_preload(const struct launch *la)
-{
-	struct str path = {0};
-	const char *file;
-
-	if (la->plan.delivery != DELIVERY_NODE_CLUSTER || !la->app->node_preload)
-		return;
-	file = launch_libexec("node-preload.cjs", &path);
-	if (access(file, R_OK) != 0)
-		log_warn("preload_missing", NULL,
-		    "app %s: node_preload = yes, but %s: %s; its keep-alive clients may lose a "
-		    "request when a worker drains",
-		    la->app->name, file, strerror(errno));
-	str_free(&path);
 }
 
 /* Names the shorter command if a wrapper such as npm stays as the parent of the program. A command of a package
@@ -714,7 +708,7 @@ launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, un
 		return r;
 	}
 	launch_settle_listeners(l, la);
-	tell_of_preload(la);
+	extras_explain_node(l, la);
 	tell_of_wrapper(la);
 	tell_of_rights(la);
 	binder_warn_of_privileges(l, la);

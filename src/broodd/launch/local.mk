@@ -15,6 +15,8 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/dirlinks.h \
 	src/broodd/launch/environment.c \
 	src/broodd/launch/environment.h \
+	src/broodd/launch/extras.c \
+	src/broodd/launch/extras.h \
 	src/broodd/launch/input.c \
 	src/broodd/launch/input.h \
 	src/broodd/launch/launch.c \

@@ -50,6 +50,7 @@ struct launch {
 					 * but is no worker of a cluster, which Node would keep alive */
 	bool binds_listeners; /* the program has to bind the addresses of `listen` itself */
 	bool wraps_node; /* a wrapper or shell starts Node, which gets the preload script */
+	unsigned extras; /* extras.c: what the latest worker got */
 	bool may_steer; /* plan.picks_addresses: an address that a worker asks for
 					 * later will be steered */
 	/* The listeners of the workers: first those of the configuration (app->listen_len), then
@@ -91,6 +92,7 @@ struct launch_past {
 	const char *program;
 	enum conf_take take;
 	bool is_closed, was_steered; /* its listeners were closed, and are not opened again */
+	bool may_intercept; /* earlier versions also intercept apps that have no port to share */
 	bool is_final; /* nothing is looked for, since something is gone */
 };
 

@@ -14,8 +14,8 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/launch/binder.h"
 #include "broodd/launch/dialect.h"
+#include "broodd/launch/extras.h"
 #include "broodd/launch/input.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"
@@ -292,59 +292,6 @@ add_to_list(struct scratch *s, const struct launch *la, const char *name, const 
 	mem_free(old);
 }
 
-/* Returns true if the program runs under the permission model of Node 20. It ends the worker because it may not
- * read the file that NODE_OPTIONS names. Later versions read it. */
-static bool
-has_early_permissions(const struct launch *la)
-{
-	static const char option[] = "--experimental-permission";
-
-	for (size_t i = 1; la->argv[i] && (la->wraps_node || la->argv[i][0] == '-'); i++)
-		if (strstr(la->argv[i], option))
-			return true;
-	return strstr(str_text(&la->direct), option) != NULL;
-}
-
-bool
-launch_preloads_node(const struct launch *la)
-{
-	return (la->plan.delivery == DELIVERY_NODE_CLUSTER || la->wraps_node) &&
-	       la->app->node_preload && !has_early_permissions(la);
-}
-
-/* Adds the preload script for Node to NODE_OPTIONS, quoted as Node expects it. Node does not start
- * if it can't read a file that is named there, so the option is left out if the file is missing. */
-static void
-add_preload(struct scratch *s, const struct launch *la)
-{
-	struct str path = {0}, word = {0};
-	const char *file;
-
-	/* A job has no metrics and nothing to drain, but it has a stack. */
-	if (!launch_preloads_node(la) &&
-	    !(la->is_node_job && la->app->node_preload && !has_early_permissions(la)))
-		return;
-	file = launch_libexec("node-preload.cjs", &path);
-	if (!str_failed(&path) && access(file, R_OK) != 0) {
-		str_free(&path);
-		return;
-	}
-	str_add(&word, "--require=\"");
-	for (const char *c = file; *c; c++) {
-		if (*c == '"' || *c == '\\')
-			str_add_char(&word, '\\');
-		str_add_char(&word, *c);
-	}
-	str_add_char(&word, '"');
-	add_to_list(s, la, "NODE_OPTIONS", "", " ", str_text(&word));
-	if (la->wraps_node)
-		add_var(s, 0, "BROOD_NODE_WRAPPED=1");
-	if (str_failed(&path) || str_failed(&word))
-		s->own_vars[s->own_vars_len++] = NULL; /* shows as a failure */
-	str_free(&path);
-	str_free(&word);
-}
-
 /* Returns the port for a worker's inspector: the first free port of those for its slot, since a
  * worker and its successor may run at the same time. */
 static unsigned
@@ -378,6 +325,52 @@ insert_word(struct scratch *s, size_t at, char *word)
 	memmove(s->argv + at + 1, s->argv + at, (n + 1 - at) * sizeof(*s->argv));
 	s->argv[at] = word;
 	return 0;
+}
+
+/* Node splits NODE_OPTIONS at spaces outside double quotes. */
+static int
+add_node_option(struct scratch *s, const struct launch *la, const char *file)
+{
+	struct str word = {0};
+	int r;
+
+	str_add(&word, "--require=\"");
+	for (const char *c = file; *c; c++) {
+		if (*c == '"' || *c == '\\')
+			str_add_char(&word, '\\');
+		str_add_char(&word, *c);
+	}
+	str_add_char(&word, '"');
+	add_to_list(s, la, "NODE_OPTIONS", "", " ", str_text(&word));
+	r = str_failed(&word) ? -ENOMEM : 0;
+	str_free(&word);
+	return r;
+}
+
+/* Adds the preload script for Node, and the variables that it reads. */
+static int
+add_preload(struct scratch *s, const struct launch *la, const struct launch_worker *w)
+{
+	enum extras_node way = extras_choose_node(la);
+	struct str path = {0}, word = {0};
+	int r;
+
+	if (way == EXTRAS_NODE_NONE)
+		return 0;
+	if (la->wraps_node)
+		add_var(s, 0, "BROOD_NODE_WRAPPED=1");
+	if (w->metrics_path)
+		add_var(s, 0, "BROOD_METRICS_FIFO=%s", w->metrics_path);
+	str_addf(&word, "--require=%s", launch_libexec(EXTRAS_NODE_SCRIPT, &path));
+	if (str_failed(&path) || str_failed(&word))
+		r = -ENOMEM;
+	else if (way == EXTRAS_NODE_ARGUMENT)
+		r = insert_word(s, 1, mem_strdup(word.data));
+	else
+		r = add_node_option(s, la, path.data);
+	str_free(&path);
+	str_free(&word);
+	return r;
 }
 
 /* Gives each worker its own inspector port for --inspect, counting up as Node's cluster does. */
@@ -424,7 +417,7 @@ add_binder(struct scratch *s, const struct launch *la, const struct numbers *num
 	}
 	str_addf(&text, "%04d=channel", numbers->channel);
 	add_var(s, 0, "BROOD_BIND=%s", str_text(&text));
-	(void)launch_libexec("brood-bind.so", &module);
+	(void)launch_libexec(EXTRAS_BIND_MODULE, &module);
 	str_add_char(&module, ':');
 	add_to_list(s, la, "LD_PRELOAD", str_text(&module), "", "");
 	if (str_failed(&text) || str_failed(&module))
@@ -451,10 +444,10 @@ add_own_ports(struct launch_table *t, const struct launch *la, unsigned worker)
 				str_addf(&ports, ",%u", (unsigned)ls->port);
 		}
 	}
-	if (ports.len > 0 && binder_can_mark(la, launch_libexec(OWNMARK_MODULE, &module))) {
+	if (ports.len > 0 && extras_can_preload(la, OWNMARK_MODULE)) {
 		add_var(&t->scratch, 0, "BROOD_OWN_PORTS=%u%s", (unsigned)ownmark_of(worker),
 		    str_text(&ports));
-		add_to_list(&t->scratch, la, "LD_PRELOAD", "", ":", str_text(&module));
+		add_to_list(&t->scratch, la, "LD_PRELOAD", "", ":", launch_libexec(OWNMARK_MODULE, &module));
 	}
 	if (str_failed(&ports) || str_failed(&module))
 		t->scratch.own_vars[t->scratch.own_vars_len++] = NULL; /* shows as a failure */
@@ -731,11 +724,10 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	add_tmpdir_options(s, la);
 	correct_pwd(s, la);
 	r = add_inspect(s, la, w);
+	if (r == 0)
+		r = add_preload(s, la, w);
 	if (r < 0)
 		return r;
-	add_preload(s, la);
-	if (w->metrics_path)
-		add_var(s, 0, "BROOD_METRICS_FIFO=%s", w->metrics_path);
 	add_binder(s, la, &numbers);
 	add_own_ports(l->launches, la, w->worker);
 	r = fill_envp(s, la);

@@ -79,6 +79,8 @@ launch_save(const struct launch *la)
 	    (int)la->port, "link_target", (json_int_t)la->link_target, "link_seen",
 	    (json_int_t)la->link_seen, "sandbox", sandbox_save(la));
 	(void)json_object_set_new(o, "closes_on_stop", json_boolean(la->closes_on_stop));
+	(void)json_object_set_new(o, "intercepted", json_boolean(la->plan.intercepted));
+	(void)json_object_set_new(o, "extras", json_integer(la->extras));
 	if (la->is_closed)
 		(void)json_object_set_new(
 		    o, "closed", json_pack("{s:b}", "steered", la->context.can_steer));
@@ -125,6 +127,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	    .directory = json_string_value(json_object_get(o, "directory")),
 	    .program = json_string_value(json_object_get(o, "program")),
 	    .take = take > TAKE_AUTO && take < TAKE_MAX ? (enum conf_take)take : TAKE_FDS,
+	    .may_intercept = !json_is_false(json_object_get(o, "intercepted")),
 	    .is_closed = json_object_get(o, "closed") != NULL,
 	    .was_steered = json_is_true(json_object_get(json_object_get(o, "closed"), "steered")),
 	};
@@ -160,6 +163,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 	{
 		ask_again(l, *ret, json_string_value(text));
 	}
+	(*ret)->extras = (unsigned)json_integer_value(json_object_get(o, "extras"));
 	launch_resolve_plan(*ret);
 	return 0;
 }

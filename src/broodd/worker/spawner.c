@@ -18,6 +18,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
+#include "broodd/launch/extras.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
@@ -374,6 +375,7 @@ prepare(struct loop *l, struct proc *p, const struct start_request *q, struct en
 	note_channel(p, spec, x->channel[1]);
 	if (launch_plan(q->launch)->intercepted)
 		interception_prepare(l, q->worker, spec);
+	extras_record(q->launch, spec);
 	*ret_what = "event loop";
 	channel = x->channel[0];
 	notify = x->notify;

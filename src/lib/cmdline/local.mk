@@ -11,6 +11,8 @@ src_lib_cmdline_libcmdline_la_SOURCES = \
 	src/lib/cmdline/inspect.h \
 	src/lib/cmdline/known.c \
 	src/lib/cmdline/known.h \
+	src/lib/cmdline/mentions.c \
+	src/lib/cmdline/mentions.h \
 	src/lib/cmdline/nodewords.c \
 	src/lib/cmdline/nodewords.h \
 	src/lib/cmdline/ownaddress.c \

@@ -1,0 +1,120 @@
+# What brood adds to a program never displaces the program's own settings, and `describe` lists it.
+
+load ../lib/common
+load ../lib/state
+
+setup() {
+	common_setup
+	need node python3 jq curl
+	NAME=web
+	unset NODE_OPTIONS
+	cat > app.js <<- END
+		const {env, execArgv} = process;
+		require('http').createServer((q, r) => r.end(\`\${env.NODE_OPTIONS} \${execArgv}\`))
+			.listen($PORT, '127.0.0.1');
+	END
+	cat > app.py <<- END
+		import http.server, os
+		class Handler(http.server.BaseHTTPRequestHandler):
+		    def do_GET(self):
+		        self.send_response(200); self.end_headers()
+		        self.wfile.write(os.environ.get("LD_PRELOAD", "").encode())
+		http.server.HTTPServer(("127.0.0.1", $PORT), Handler).serve_forever()
+	END
+}
+
+teardown() {
+	ctl shutdown > /dev/null 2>&1 || true
+	common_teardown
+}
+
+start_web() {
+	brood start -a web -n 1 "$@"
+}
+
+ask() {
+	curl -sSf -m 60 "http://127.0.0.1:$PORT/"
+}
+
+# added_is FILTER PRELOADS: both are lists of names, separated by spaces.
+added_is() {
+	run -0 ctl describe web --json
+	[ "$(jq -r '.added.filter | join(" ")' <<< "$output" | sed 's/ setsockopt//')" = "$1" ]
+	[ "$(jq -r '.added.preloads[] | sub(".*/"; "")' <<< "$output" | grep -v bind | xargs)" = "$2" ]
+}
+
+has_filter() {
+	[ "$(grep Seccomp_filters "/proc/$1/status")" != "$(grep Seccomp_filters /proc/self/status)" ]
+}
+
+@test "describe lists what the latest worker got, also after an upgrade" {
+	start_web -- python3 app.py
+	added_is 'bind listen' ''
+	ctl reload
+	added_is 'bind listen' brood-connect.so
+	ctl upgrade
+	added_is 'bind listen' brood-connect.so
+	run -0 ctl describe web
+	[[ $output == *'seccomp filter'*'bind listen'*preloads*/brood-connect.so* ]]
+}
+
+@test "a script that sets LD_PRELOAD only if it is unset keeps its library in every generation" {
+	# shellcheck disable=SC2016 # for the script
+	echo 'export LD_PRELOAD=${LD_PRELOAD-libm.so.6}' > env.sh
+	printf '%s\n' '#!/bin/sh' '. ./env.sh' 'exec python3 app.py' > start
+	chmod +x start
+	start_web -- sh -c 'exec ./start'
+	ctl reload
+	retry_until 20 left_all
+	[ "$(ask)" = libm.so.6 ]
+	added_is 'bind listen' ''
+}
+
+@test "NODE_OPTIONS in an --env-file applies, and Node.js still gets the preload script" {
+	echo NODE_OPTIONS=--no-warnings > .env
+	# Node.js 18 has no such option, but passes it on after the script.
+	start_web -- node app.js --env-file=.env
+	[ "$(ask)" = "$(node -p 'process.env.NODE_OPTIONS + " "' -- --env-file=.env)" ]
+	added_is '' node-preload.cjs
+	grep -qa node-preload.cjs "/proc/$(slot_pid 0)/cmdline"
+	retry_until 20 eval '[ "$(app_field .slots[0].worker.requests)" = 1 ]'
+}
+
+@test "a script that gives NODE_OPTIONS a default keeps it" {
+	# shellcheck disable=SC2016 # for the inner shell
+	start_web -- sh -c 'NODE_OPTIONS=${NODE_OPTIONS:---no-warnings} exec node app.js'
+	[ "$(ask)" = '--no-warnings ' ]
+	added_is 'bind listen' ''
+}
+
+@test "workers start without the files that their user cannot read" {
+	need_root
+	chmod 0755 "$T"
+	mkdir -m 0700 private
+	cp "$top_builddir"/{node-preload.cjs,src/brood-bind/.libs/brood-bind.so} private
+	cp "$(find "$top_builddir" -name brood-connect.so | head -n 1)" private
+	BROOD_LIBEXEC_DIR=$T/private run -0 start_web -l "127.0.0.1:$PORT" --set user=nobody -- node app.js
+	[ "$(ask)" = 'undefined ' ]
+	added_is '' ''
+	run -0 ctl events
+	[[ $output == *'node-preload.cjs: Permission denied'* ]]
+}
+
+@test "a scheduled job and an app with listen = none have no seccomp filter" {
+	start_web -l none --set ready=delay:10ms -- sleep 600
+	run ! has_filter "$(slot_pid 0)"
+	added_is '' ''
+	brood delete web
+	brood start -a web --schedule '0 3 1 1 *' -- sleep 600
+	ctl run-now --no-wait web
+	retry_until 20 eval '[ "$(cat "/proc/$(slot_pid 0)/comm")" = sleep ]'
+	run ! has_filter "$(slot_pid 0)"
+	added_is '' ''
+}
+
+@test "an app with listen = none that opens a port is told why a second worker fails" {
+	start_web -l none -- python3 app.py
+	retry_until 20 ask
+	ctl scale --no-wait web 2
+	retry_until 20 eval 'ctl events | grep -q "cannot share with listen = none"'
+}
