@@ -104,6 +104,7 @@ static const struct verb {
     {"input", CTL_ROLE_ADMIN, "{\"data\":\"0d\"}", CTL_INPUT},
     {"logs", CTL_ROLE_OPERATOR, "{}", CTL_LOGS},
     {"events", CTL_ROLE_OPERATOR, "{}", CTL_EVENTS},
+    {"history", CTL_ROLE_OPERATOR, "{}", CTL_ANSWER},
     {"reopen", CTL_ROLE_OPERATOR, "{}", CTL_REOPEN},
     {"flush", CTL_ROLE_ADMIN, "{}", CTL_FLUSH},
     {"upgrade", CTL_ROLE_ADMIN, "{\"program\":\"/sbin/broodd\"}", CTL_UPGRADE},

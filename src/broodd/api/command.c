@@ -573,6 +573,15 @@ plan_events(struct call *call)
 }
 
 static void
+plan_history(struct call *call)
+{
+	const struct ctl_context *ctx = call->ctx;
+
+	plan_answer(call,
+	    json_pack("{s:o}", "history", ctx->history ? ctx->history(ctx->arg) : json_array()));
+}
+
+static void
 plan_reopen(struct call *call)
 {
 	call->plan->outcome = CTL_REOPEN;
@@ -660,6 +669,7 @@ static const struct row table[] = {
     {{"logs", OPERATOR, "app?, slot?, lines?, follow?, color?", "show the workers' output"},
         plan_logs},
     {{"events", OPERATOR, "lines?, follow?, app?", "show recent events"}, plan_events},
+    {{"history", OPERATOR, "", "list past deploys, rollbacks and starts"}, plan_history},
     {{"reopen", OPERATOR, "", "reopen log files"}, plan_reopen},
     {{"flush", ADMIN, "app?", "forget the workers' recent output"}, plan_flush},
     {{"upgrade", ADMIN, "program?", "upgrade the master without stopping the workers"},

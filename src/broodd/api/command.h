@@ -110,6 +110,8 @@ struct ctl_context {
 	json_t *(*sandbox)(void *arg, const struct app *app);
 	/* The same for what it denies to running workers. */
 	json_t *(*sandbox_problems)(void *arg, const struct app *app);
+	/* Returns the entries of the history. The function itself may be NULL. */
+	json_t *(*history)(void *arg);
 };
 
 enum ctl_outcome {
