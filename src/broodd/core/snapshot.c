@@ -106,6 +106,7 @@ inherited_done(struct inherited_core *x)
 	for (size_t i = 0; i < x->apps_len; i++)
 		inherited_app_done(&x->apps[i]);
 	mem_free(x->apps);
+	mem_free(x->waits);
 	x->apps = NULL;
 	x->apps_len = 0;
 }
@@ -468,6 +469,28 @@ restore_app(struct restorer *r, const struct inherited_app *x, struct app **ret)
 	return rc;
 }
 
+/* A request for which no operation exists, or no memory, gets no reply. */
+static void
+restore_waits(struct core *c, const struct inherited_core *x)
+{
+	struct request *r = NULL;
+
+	for (const struct inherited_wait *w = x->waits; w && w < x->waits + x->waits_len; w++) {
+		const struct app *a = core_find_app(c, w->app);
+		struct op *op = a ? a->ops : NULL;
+
+		for (size_t i = 0; op && i < w->op; i++)
+			op = op->next;
+		if (op && (!r || r->id != w->request))
+			r = request_new(w->request);
+		if (op && r && request_add(&op->requests, &op->requests_len, r) != 0 &&
+		    r->pending == 0) {
+			mem_free(r);
+			r = NULL;
+		}
+	}
+}
+
 static int
 compare_ranks(const void *a, const void *b)
 {
@@ -513,6 +536,7 @@ snapshot_restore(struct core *c, const struct inherited_core *x)
 	}
 	if (rc == 0) {
 		restore_order(&r);
+		restore_waits(c, x);
 		resume_core(c, x->it.now_us, x->is_stale);
 	}
 	a = c->apps;

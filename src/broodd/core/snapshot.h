@@ -49,12 +49,22 @@ struct inherited_app {
 	size_t workers_len;
 };
 
+/* A snapshot has no requests, because they end with their clients. The new master can make its own wait for
+ * the restored operations. */
+struct inherited_wait {
+	request_id request;
+	char app[49];
+	size_t op; /* index in the app's queue */
+};
+
 struct inherited_core {
 	struct core it; /* it.now_us is the time of the snapshot */
 	/* The old master may have acted after it took the snapshot, or the snapshot is incomplete. */
 	bool is_stale;
 	struct inherited_app *apps;
 	size_t apps_len;
+	struct inherited_wait *waits; /* those of one request are adjacent */
+	size_t waits_len;
 };
 
 /* Returns why an upgrade has to wait, such as an operation whose client would get no reply; NULL if it
