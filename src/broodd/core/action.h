@@ -132,7 +132,7 @@ struct action {
 	int slot; /* -1 = none; of a spare: its number */
 	unsigned seat; /* of the worker: which of its slot's twin sockets */
 	unsigned generation;
-	void *launch; /* SPAWN, VERIFY, FORGET, OUTPUT */
+	void *launch; /* SPAWN, VERIFY, FORGET, OUTPUT; of the worker, or that a NOTE is about */
 	union {
 		struct {
 			int signal;

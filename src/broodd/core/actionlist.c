@@ -117,6 +117,7 @@ action_push_worker(struct worker *w, enum action_kind kind)
 	act->pid = w->pid;
 	act->seat = w->seat;
 	act->generation = w->generation->number;
+	act->launch = w->generation->launch;
 	return act;
 }
 
@@ -131,13 +132,27 @@ fill_note(struct action *act, enum note_kind kind, bool bad, const char *fmt, va
 	(void)vsnprintf(act->text, sizeof(act->text), fmt, ap);
 }
 
+/* Returns the generation that the app is moving to, if the note is about that, or else NULL. */
+static const struct generation *
+generation_of_note(const struct app *a, enum note_kind kind)
+{
+	if (kind >= NOTE_ROLLOUT_STARTED && kind <= NOTE_ROLLOUT_HELD)
+		return a->rollout.to;
+	if (kind >= NOTE_RELEASE_STARTED && kind <= NOTE_RELEASE_FAILED)
+		return a->release.of;
+	return kind == NOTE_DEPLOY_FAILED && a->ops ? a->ops->target : NULL;
+}
+
 void
 note_app(struct app *a, enum note_kind kind, bool bad, const char *fmt, ...)
 {
+	const struct generation *g = generation_of_note(a, kind);
+	struct action *act = action_push_app(a, ACTION_NOTE);
 	va_list ap;
 
+	act->launch = g ? g->launch : NULL;
 	va_start(ap, fmt);
-	fill_note(action_push_app(a, ACTION_NOTE), kind, bad, fmt, ap);
+	fill_note(act, kind, bad, fmt, ap);
 	va_end(ap);
 }
 

@@ -56,6 +56,8 @@ save_event(void *arg, const struct journal_event *e)
 
 	fields_save(o, event_fields, LEN(event_fields), e);
 	(void)json_object_set_new(o, "text", fields_text(e->text));
+	if (*e->release)
+		(void)json_object_set_new(o, "release", fields_text(e->release));
 	(void)json_array_append_new(arg, o);
 	return true;
 }
@@ -94,7 +96,8 @@ snapshot_json_save_journal(const struct journal *j, const struct core *core)
 static void
 load_event(const json_t *o, struct journal *j)
 {
-	struct journal_event e = {.text = json_string_value(json_object_get(o, "text"))};
+	struct journal_event e = {.text = json_string_value(json_object_get(o, "text")),
+	    .release = json_string_value(json_object_get(o, "release"))};
 
 	e.text = e.text ? e.text : "";
 	if (fields_load(o, event_fields, LEN(event_fields), &e))
