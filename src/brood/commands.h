@@ -54,6 +54,7 @@ int cmd_reload(const struct cli *cli, struct target *t);
 int cmd_top(const struct cli *cli, struct target *t); /* topverb.c */
 int cmd_restart(const struct cli *cli, struct target *t);
 int cmd_rollback(const struct cli *cli, struct target *t);
+int cmd_history(const struct cli *cli, struct target *t); /* historyverb.c */
 int cmd_run_now(const struct cli *cli, struct target *t);
 int cmd_start_app(const struct cli *cli, struct target *t);
 int cmd_stop(const struct cli *cli, struct target *t);

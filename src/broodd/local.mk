@@ -1,10 +1,16 @@
 # broodd(8), the master. All but broodd.c is a library, so that the tests can link it.
 noinst_LTLIBRARIES += src/broodd/libmaster.la
 src_broodd_libmaster_la_SOURCES = \
+	src/broodd/commitid.c \
+	src/broodd/commitid.h \
 	src/broodd/configure.c \
 	src/broodd/configure.h \
 	src/broodd/filewatch.c \
 	src/broodd/filewatch.h \
+	src/broodd/history.c \
+	src/broodd/history.h \
+	src/broodd/historyfile.c \
+	src/broodd/historyfile.h \
 	src/broodd/hooks.c \
 	src/broodd/hooks.h \
 	src/broodd/httpd.c \

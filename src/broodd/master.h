@@ -21,6 +21,7 @@ struct master {
 	struct manager *manager; /* manager.c */
 	struct starter *starter; /* starter.c */
 	struct restore *restore; /* restore.c */
+	struct history *history; /* history.c */
 	struct hook *hooks; /* hooks.c */
 	struct running_release *releases; /* releases.c: a list */
 	struct httpd *httpd; /* httpd.c */

@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "broodd/core/cluster.h"
+#include "broodd/history.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
@@ -76,18 +77,29 @@ has_plain_name(const char *run_dir, const char *name)
 	return is_plain;
 }
 
-static int
-store(const char *name, const char *text, struct err *e)
+void
+saver_add_path(struct str *out, const char *name, const char *ending)
 {
 	const char *run_dir = given_run_dir();
 	struct str path = {0};
-	int r;
 
 	savedfile_add_path(&path, run_dir, name, SAVEDFILE_CONF);
-	if (run_dir && access(str_text(&path), F_OK) < 0 && has_plain_name(run_dir, name)) {
-		str_reset(&path);
-		savedfile_add_path(&path, NULL, name, SAVEDFILE_CONF);
-	}
+	if (run_dir && access(str_text(&path), F_OK) < 0 && has_plain_name(run_dir, name))
+		run_dir = NULL;
+	savedfile_add_path(out, run_dir, name, ending);
+	out->failed |= str_failed(&path);
+	str_free(&path);
+}
+
+static int
+store(const char *name, const char *text, struct err *e)
+{
+	struct str path = {0};
+	int r;
+
+	if (strchr(name, '/'))
+		return savedfile_write(name, text, true, e);
+	saver_add_path(&path, name, SAVEDFILE_CONF);
 	r = str_failed(&path) ? err_set(e, -ENOMEM, "out of memory")
 	                      : savedfile_write(path.data, text, true, e);
 	str_free(&path);
@@ -124,6 +136,7 @@ deliver(const struct saver *s, struct action *reply)
 		(void)snprintf(reply->text, sizeof(reply->text),
 		    "%s is running but could not be saved: %.*s", s->loop->options.name,
 		    (int)sizeof(reply->text) - 90, s->error.text);
+		history_on_action(s->loop, reply);
 	}
 	replies_deliver(s->loop, reply);
 }

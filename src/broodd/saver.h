@@ -13,6 +13,7 @@
 
 struct action;
 struct loop;
+struct str;
 
 /* Returns 0 or -ENOMEM. A master in the foreground gets no saver, and the rest does nothing. */
 int saver_init(struct loop *l);
@@ -28,7 +29,11 @@ bool saver_is_busy(const struct loop *l);
 /* Returns true if the last save has failed. */
 bool saver_has_failed(const struct loop *l);
 
-/* `broodd --save NAME`: saves the text in standard input. Returns the exit status. */
+/* Appends the path of one of the instance's files, as savedfile_add_path() does. */
+void saver_add_path(struct str *out, const char *name, const char *ending);
+
+/* `broodd --save NAME`: saves the text in standard input, as the instance or, if NAME is a path, in that
+ * file. Returns the exit status. */
 int saver_main(const char *name);
 
 #endif

@@ -74,7 +74,7 @@ APP = {
     "name": TEXT, "program": TEXT, "no_port": BOOL,
     "state": one_of("ready starting done degraded failed exited resting drained stopping reloading "
                     "scheduled"),
-    "generation": COUNT, "release?": TEXT,
+    "generation": COUNT, "release?": TEXT, "rejected_release?": TEXT, "other_release?": TEXT,
     "workers": COUNT, "most_workers": COUNT, "ready": COUNT, "done": COUNT,
     "next_run": maybe(TIME), "next_restart": maybe(TIME), "waits_for": maybe(TEXT), "releasing": BOOL,
     "leaving": COUNT, "starts": COUNT, "deaths": COUNT, "crashes": COUNT,
@@ -150,6 +150,8 @@ SHAPES = {
                  "sandbox?": {"abi": COUNT, "read": List(TEXT), "write": List(TEXT),
                               "sockets": List(TEXT), "closed": List(TEXT),
                               "ports": maybe(List(COUNT)), "unrestricted": TEXT},
+                 "added?": {"filter": List(TEXT), "preloads": List(TEXT),
+                            "paths?": List({"link": TEXT, "target": TEXT})},
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
             "waits_for": maybe(TEXT), "releasing": BOOL,
@@ -186,7 +188,13 @@ SHAPES = {
             "instance?": TEXT},
     "event": {"seq": COUNT, "time": TIME, "event": re.compile("[a-z_]+$"),
               "level": one_of("error warn info"), "text": TEXT, "app?": TEXT, "slot?": COUNT,
-              "pid?": COUNT, "generation?": COUNT, "instance?": TEXT},
+              "pid?": COUNT, "generation?": COUNT, "release?": TEXT, "instance?": TEXT},
+    "history": {"instance": TEXT, "history": List({
+        "id": COUNT, "time": TIME, "uid?": COUNT, "user?": TEXT, "signal?": TEXT, "app?": TEXT,
+        "command": one_of("deploy apply reload restart start rollback"),
+        "release?": TEXT, "commit?": TEXT,
+        "releases": List({"release": TEXT, "commit?": TEXT, "apps": List(TEXT)}),
+        "duration_ms?": COUNT, "outcome": one_of("ok failed running unknown"), "cause?": TEXT})},
 }
 
 

@@ -14,6 +14,7 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/commands/explain.c \
 	src/brood/commands/features.c \
 	src/brood/commands/features.h \
+	src/brood/commands/historyverb.c \
 	src/brood/commands/list.c \
 	src/brood/commands/list.h \
 	src/brood/commands/metricsverb.c \

@@ -31,6 +31,7 @@
 #include "broodd/upgrade/snapshot_json.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
+#include "broodd/history.h"
 #include "broodd/hooks.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -316,6 +317,7 @@ save_rest(struct loop *l, enum record_kind kind)
 	    "conf", 0, "core", snapshot_core_save(l->core, clock_now_us()));
 
 	(void)json_object_set_new(record, "hooks", hooks_save(l));
+	(void)json_object_set_new(record, "history", history_save(l)); /* fails for NULL */
 	(void)json_object_set_new(record, "releases", save_releases(l, kind));
 	if (kind == RECORD_PASSED) {
 		add_passing(l, record);

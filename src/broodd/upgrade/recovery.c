@@ -443,6 +443,14 @@ recovery_touch(struct loop *l)
 }
 
 void
+recovery_promise(struct loop *l)
+{
+	if (l->master->recovery)
+		l->master->recovery->is_promised = true;
+	recovery_touch(l);
+}
+
+void
 recovery_on_port_closed(struct loop *l)
 {
 	if (l->master->recovery)

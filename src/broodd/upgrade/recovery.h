@@ -25,6 +25,8 @@ void recovery_note_event(struct loop *l, const struct event *ev);
 void recovery_settle(struct loop *l);
 /* Schedules a renewal, for a change outside the core. */
 void recovery_touch(struct loop *l);
+/* The same for one that a client is about to hear of. */
+void recovery_promise(struct loop *l);
 /* The same for a port that an app has lost without an event. */
 void recovery_on_port_closed(struct loop *l);
 /* Renews the record now if it lacks what an operator asked for. Call this before writing to clients. */

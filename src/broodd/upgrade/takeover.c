@@ -23,6 +23,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
+#include "broodd/history.h"
 #include "broodd/hooks.h"
 #include "broodd/httpd.h"
 #include "broodd/upgrade/record.h"
@@ -175,6 +176,7 @@ load_apps(struct loop *l, const json_t *record, struct err *e)
 	for (size_t i = 0; i < x.apps_len && r == 0; i++)
 		r = load_app(l, &confs, json_array_get(list, i), &x, &x.apps[i], e);
 	record_confs_done(&confs);
+	history_resume(l, &x);
 	if (r == 0)
 		r = configure_inherited(l, l->conf, &x, e);
 	inherited_done(&x);

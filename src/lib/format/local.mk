@@ -12,4 +12,5 @@ src_lib_format_libformat_la_SOURCES = \
 	src/lib/format/pathmatch.c \
 	src/lib/format/pathmatch.h \
 	src/lib/format/procfile.c \
-	src/lib/format/procfile.h
+	src/lib/format/procfile.h \
+	src/lib/format/releasename.h

@@ -3,6 +3,7 @@
  *
  *   NAME.conf      its text (lib/conf/instancefile.h), which includes secrets
  *   NAME.enabled   an empty file that exists if the instance starts at boot
+ *   NAME.history   its last deploys, rollbacks and starts (lib/proto/historytext.h)
  *
  * If the user named a run directory, an instance of the same name can exist in another one. The
  * files are then called NAME@HASH, after that directory. Each file is replaced by rename(), so
@@ -18,6 +19,7 @@ struct str;
 
 #define SAVEDFILE_CONF    ".conf"
 #define SAVEDFILE_ENABLED ".enabled"
+#define SAVEDFILE_HISTORY ".history"
 
 /* These functions set out->failed when out of memory. run_dir is the directory the user gave, or NULL. */
 void savedfile_add_directory(struct str *out);

@@ -1,0 +1,597 @@
+/*
+ * history: an entry is stored as its line of the file, which takes a tenth of the memory of a JSON tree.
+ * It is parsed for each of its few changes.
+ */
+#include "broodd/history.h"
+
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broodd/api/json.h"
+#include "broodd/commitid.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/snapshot.h"
+#include "broodd/historyfile.h"
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/master.h"
+#include "broodd/upgrade/recovery.h"
+#include "lib/linux/cred.h"
+#include "lib/proto/historytext.h"
+#include "lib/proto/jsonparse.h"
+#include "lib/proto/msg.h"
+#include "lib/util/array.h"
+#include "lib/util/clock.h"
+#include "lib/util/mem.h"
+#include "lib/util/secret.h"
+#include "lib/util/units.h"
+#include "lib/util/words.h"
+
+#define TEXT_BYTES_MAX (960 * 1024) /* savedfile_write() takes 1 MiB */
+
+struct entry {
+	json_int_t id;
+	char *line; /* without its newline */
+	request_id first, last; /* its requests; first is 0 if it has none */
+	uint64_t since_us;
+	bool is_running;
+	bool is_unwritten;
+	bool was_queued; /* behind another operation, when it began */
+};
+
+struct history {
+	struct entry entries[HISTORY_ENTRIES_MAX]; /* oldest first */
+	size_t len;
+	json_int_t last_id;
+	struct historyfile *file;
+	/* Between history_begin_*() and history_end(), the generation number of each app, by name. The
+	 * command's entry is the last one. */
+	json_t *before;
+};
+
+static const char *
+text_of(const json_t *object, const char *key)
+{
+	const char *text = json_string_value(json_object_get(object, key));
+
+	return text ? text : "";
+}
+
+static json_t *
+json_masked(const char *text)
+{
+	struct str masked = {0};
+	json_t *value;
+
+	secret_mask(text, &masked);
+	value = json_shown(str_text(&masked));
+	str_free(&masked);
+	return value;
+}
+
+/* --- the list ------------------------------------------------------------------------------- */
+
+static json_t *
+parse_entry(const struct entry *e)
+{
+	return jsonparse(e->line, strlen(e->line), 0, NULL);
+}
+
+static char *
+print_entry(const json_t *object)
+{
+	struct str text = {0};
+	char *line;
+
+	if (object)
+		rpc_add_value(&text, object);
+	line = text.len > 0 && !str_failed(&text) ? mem_strdup(text.data) : NULL;
+	str_free(&text);
+	return line;
+}
+
+static void
+mark_unwritten(struct history *h, struct entry *e)
+{
+	for (size_t i = 0; historyfile_is_current(h->file) && i < h->len; i++)
+		h->entries[i].is_unwritten = false;
+	e->is_unwritten = true;
+	historyfile_touch(h->file);
+}
+
+/* Takes over object, which may be NULL. */
+static void
+update_entry(struct history *h, struct entry *e, json_t *object)
+{
+	char *line = print_entry(object);
+
+	json_decref(object);
+	if (line && strcmp(line, e->line) != 0) {
+		mem_free(e->line);
+		e->line = line;
+		mark_unwritten(h, e);
+	} else {
+		mem_free(line);
+	}
+}
+
+/* Adds an entry, or replaces the one with its id. Returns NULL if it is too old, or memory is short. */
+static struct entry *
+put_entry(struct history *h, const json_t *object)
+{
+	json_int_t id = json_integer_value(json_object_get(object, "id"));
+	struct entry *e = h->entries;
+	char *line;
+
+	while (e < h->entries + h->len && e->id != id)
+		e++;
+	if ((e == h->entries + h->len && id <= h->last_id) || !(line = print_entry(object)))
+		return NULL;
+	if (e < h->entries + h->len) {
+		mem_free(e->line);
+	} else if (h->len < HISTORY_ENTRIES_MAX) {
+		h->len++;
+	} else {
+		mem_free(h->entries[0].line);
+		memmove(h->entries, h->entries + 1, (h->len - 1) * sizeof(*e));
+		e--;
+	}
+	*e = (struct entry){.id = id, .line = line};
+	h->last_id = id > h->last_id ? id : h->last_id;
+	return e;
+}
+
+/* With very many apps, fewer entries fit. */
+static void
+add_text(const struct loop *l, struct str *out)
+{
+	const struct history *h = l->master->history;
+	size_t first = h->len, bytes = 0;
+
+	while (first > 0 && (bytes += strlen(h->entries[first - 1].line) + 1) <= TEXT_BYTES_MAX)
+		first--;
+	for (size_t i = first; i < h->len; i++)
+		str_addf(out, "%s\n", h->entries[i].line);
+}
+
+json_t *
+history_to_json(void *arg)
+{
+	const struct loop *l = arg;
+	struct str text = {0};
+	unsigned damaged;
+	json_t *entries;
+
+	if (l->master->history)
+		add_text(l, &text);
+	entries = str_failed(&text) ? NULL : historytext_parse(str_text(&text), text.len, &damaged);
+	str_free(&text);
+	return entries;
+}
+
+/* --- requests ------------------------------------------------------------------------------- */
+
+static bool
+covers(const struct entry *e, request_id id)
+{
+	return e->first != 0 && id >= e->first && id <= e->last;
+}
+
+static bool
+covers_any(const struct entry *e, struct request *const *requests, size_t len)
+{
+	for (size_t i = 0; i < len; i++)
+		if (covers(e, requests[i]->id))
+			return true;
+	return false;
+}
+
+static const struct op *
+find_op(const struct entry *e, const struct app *a)
+{
+	const struct op *op = a->ops;
+
+	while (op && !covers_any(e, op->requests, op->requests_len))
+		op = op->next;
+	return op;
+}
+
+static bool
+is_waiting(const struct entry *e, const struct core *c)
+{
+	const struct app *a = c->apps;
+
+	while (a && !find_op(e, a) && !covers_any(e, a->going, a->going_len))
+		a = a->next;
+	return a != NULL;
+}
+
+/* --- releases ------------------------------------------------------------------------------- */
+
+static void
+remove_app(json_t *releases, const char *app)
+{
+	for (size_t i = json_array_size(releases); i-- > 0;) {
+		json_t *apps = json_object_get(json_array_get(releases, i), "apps");
+
+		for (size_t k = json_array_size(apps); k-- > 0;)
+			if (strcmp(json_string_value(json_array_get(apps, k)), app) == 0)
+				(void)json_array_remove(apps, k);
+		if (json_array_size(apps) == 0)
+			(void)json_array_remove(releases, i);
+	}
+}
+
+static json_t *
+find_release(const json_t *releases, const json_t *path)
+{
+	for (size_t i = 0; i < json_array_size(releases); i++)
+		if (json_equal(json_object_get(json_array_get(releases, i), "release"), path))
+			return json_array_get(releases, i);
+	return NULL;
+}
+
+static bool
+has_app(const json_t *release, const char *app)
+{
+	const json_t *apps = json_object_get(release, "apps");
+
+	for (size_t i = 0; i < json_array_size(apps); i++)
+		if (strcmp(json_string_value(json_array_get(apps, i)), app) == 0)
+			return true;
+	return false;
+}
+
+/* Lists the app under the release of g. A release that an app moves to comes first. is_new is false if
+ * the workers stay as they are: the files may have changed since they started, so the commit is unknown. */
+static void
+put_release(json_t *releases, const struct app *a, const struct generation *g, bool is_new)
+{
+	const char *directory = launch_release(g->launch);
+	json_t *path = json_masked(directory), *release = find_release(releases, path);
+	bool moves = a->generation && strcmp(directory, launch_release(a->generation->launch)) != 0;
+	char commit[COMMITID_SIZE];
+
+	if (!has_app(release, a->name)) {
+		remove_app(releases, a->name);
+		if (!release) {
+			release = json_pack("{s:O, s:s*, s:[]}", "release", path, "commit",
+			    is_new && commitid_find(directory, commit) ? commit : NULL, "apps");
+			if (json_array_insert_new(
+			        releases, moves ? 0 : json_array_size(releases), release) < 0)
+				release = NULL;
+		}
+		(void)json_array_append_new(json_object_get(release, "apps"), json_string(a->name));
+	}
+	json_decref(path);
+}
+
+/* An operation that had nothing to wait for is already over, and shows in the app's generation. */
+static void
+put_releases(const struct loop *l, struct entry *e, json_t *object)
+{
+	json_t *releases = json_object_get(object, "releases");
+
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		const struct op *op = find_op(e, a);
+		const struct generation *g = op && op->target ? op->target : a->generation;
+		const json_t *before = json_object_get(l->master->history->before, a->name);
+		bool is_new = g && (g != a->generation || g->number != json_integer_value(before));
+
+		e->was_queued |= op && op != a->ops;
+		if (g && (op ? op->kind != OP_REMOVE && op->kind != OP_STOP : is_new))
+			put_release(releases, a, g, is_new);
+	}
+}
+
+/* A later command that joins an operation changes its target, and a queued rollback has none yet. */
+static void
+follow_rollout(struct loop *l, const char *app)
+{
+	struct history *h = l->master->history;
+	const struct app *a = core_find_app(l->core, app);
+
+	for (struct entry *e = h->entries; a && e < h->entries + h->len; e++) {
+		json_t *object;
+
+		if (!e->is_running || (!e->was_queued && e->id == h->last_id) || !a->ops ||
+		    !a->ops->target || find_op(e, a) != a->ops)
+			continue;
+		object = parse_entry(e);
+		put_release(json_object_get(object, "releases"), a, a->ops->target, true);
+		update_entry(h, e, object);
+	}
+}
+
+/* --- outcomes ------------------------------------------------------------------------------- */
+
+/* Cuts off the output that follows how a command ended, as in "exit 1: cannot reach postgres://...". */
+static void
+cut_output(char *text)
+{
+	static const char *const endings[] = {"exit ", "signal ", "stopped after "};
+
+	for (size_t i = 0; i < sizeof(endings) / sizeof(*endings); i++) {
+		for (char *at = text; (at = strstr(at, endings[i]));) {
+			at += strlen(endings[i]);
+			at += strcspn(at, " :");
+			if (*at == ':')
+				*at = '\0';
+		}
+	}
+}
+
+/* Keeps the first failure. failure may be NULL. */
+static void
+put_cause(json_t *object, const char *failure)
+{
+	char cause[512];
+
+	if (!failure || json_object_get(object, "cause"))
+		return;
+	(void)snprintf(cause, sizeof(cause), "%s", failure);
+	cut_output(cause);
+	json_put(object, "cause", json_masked(cause));
+}
+
+/* Takes over object, notes the failure unless that is NULL, and ends the entry if it waits for nothing more. */
+static void
+settle_entry(struct loop *l, struct entry *e, json_t *object, const char *failure)
+{
+	struct history *h = l->master->history;
+	bool has_begun = !h->before || e != &h->entries[h->len - 1];
+
+	put_cause(object, failure);
+	if (e->is_running && has_begun && !is_waiting(e, l->core)) {
+		e->is_running = false;
+		json_put_count(object, "duration_ms", (clock_now_us() - e->since_us) / 1000);
+	}
+	if (!e->is_running)
+		json_put_text(object, "outcome", json_object_get(object, "cause") ? "failed" : "ok");
+	update_entry(h, e, object);
+}
+
+void
+history_on_action(struct loop *l, const struct action *a)
+{
+	struct history *h = l->master->history;
+
+	if (h && a->kind == ACTION_NOTE && a->note.kind == NOTE_ROLLOUT_STARTED)
+		follow_rollout(l, a->app);
+	for (size_t i = 0; h && a->kind == ACTION_REPLY && i < h->len; i++) {
+		struct entry *e = &h->entries[i];
+
+		if (covers(e, a->reply.request))
+			settle_entry(l, e, parse_entry(e), a->reply.code == REPLY_DONE ? NULL : a->text);
+	}
+}
+
+/* --- commands ------------------------------------------------------------------------------- */
+
+/* Takes over details, an object with further members. Returns false if there is no entry. */
+static bool
+begin_entry(struct loop *l, const char *command, json_t *details)
+{
+	struct history *h = l->master->history;
+	json_t *object = !h ? NULL
+	                    : json_pack("{s:I, s:o, s:s, s:[], s:s}", "id", h->last_id + 1, "time",
+	                          json_wall_time(clock_wall_ms()), "command", command, "releases",
+	                          "outcome", "running");
+	struct entry *e = NULL;
+
+	if (h && json_object_update(object, details) == 0 && (h->before = json_object()))
+		e = put_entry(h, object);
+	json_decref(details);
+	json_decref(object);
+	if (!e) {
+		if (h) {
+			json_decref(h->before);
+			h->before = NULL;
+		}
+		return false;
+	}
+	e->first = l->last_request + 1;
+	e->last = UINT32_MAX;
+	e->since_us = clock_now_us();
+	e->is_running = true;
+	mark_unwritten(h, e);
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		json_put_count(h->before, a->name, a->generation ? a->generation->number : 0);
+	return true;
+}
+
+bool
+history_begin_request(struct loop *l, const json_t *request, int client_fd)
+{
+	static const char *const methods[] = {
+	    "deploy", "apply", "reload", "restart", "start", "rollback", NULL};
+	const json_t *params = json_object_get(request, "params");
+	const char *method = text_of(request, "method"), *app = text_of(params, "app");
+	bool has_dry_run = strcmp(method, "deploy") == 0 || strcmp(method, "apply") == 0;
+	struct cred_peer peer;
+
+	if (!word_is(method, methods) ||
+	    (has_dry_run && json_is_true(json_object_get(params, "dry_run"))))
+		return false;
+	return begin_entry(l, method,
+	    json_pack("{s:o*, s:s*}", "uid",
+	        cred_peer(client_fd, &peer) == 0 ? json_integer(peer.uid) : NULL, "app",
+	        name_is_valid(app) ? app : NULL));
+}
+
+void
+history_begin_start(struct loop *l)
+{
+	(void)begin_entry(l, "start", json_pack("{s:I}", "uid", (json_int_t)getuid()));
+}
+
+void
+history_begin_hangup(struct loop *l)
+{
+	(void)begin_entry(l, "reload", json_pack("{s:s}", "signal", "HUP"));
+}
+
+void
+history_end(struct loop *l, const char *refusal)
+{
+	struct history *h = l->master->history;
+	struct entry *e;
+	json_t *object;
+
+	if (!h || !h->before)
+		return;
+	e = &h->entries[h->len - 1];
+	e->last = l->last_request;
+	object = parse_entry(e);
+	put_releases(l, e, object);
+	json_decref(h->before);
+	h->before = NULL;
+	settle_entry(l, e, object, *refusal ? refusal : NULL);
+	recovery_promise(l);
+}
+
+/* --- another master ------------------------------------------------------------------------- */
+
+/* Appends the operations that the entry waits for, as [APP, INDEX]. Returns its first failure in the
+ * core, or NULL. */
+static const char *
+save_waits(const struct entry *e, const struct core *c, json_t *waits)
+{
+	const char *failure = NULL;
+
+	for (const struct app *a = c->apps; a; a = a->next) {
+		int index = 0;
+
+		for (const struct op *op = a->ops; op; op = op->next, index++) {
+			for (size_t i = 0; i < op->requests_len; i++) {
+				if (!covers(e, op->requests[i]->id))
+					continue;
+				(void)json_array_append_new(waits, json_pack("[s, i]", a->name, index));
+				if (op->requests[i]->failed && !failure)
+					failure = op->requests[i]->text;
+			}
+		}
+	}
+	return failure;
+}
+
+json_t *
+history_save(const struct loop *l)
+{
+	const struct history *h = l->master->history;
+	json_t *list = NULL;
+
+	for (size_t i = 0; h && i < h->len; i++) {
+		const struct entry *e = &h->entries[i];
+		json_t *saved, *waits;
+		const char *failure;
+
+		if (!e->is_running && (!e->is_unwritten || historyfile_is_current(h->file)))
+			continue;
+		saved = json_pack("{s:s}", "line", e->line);
+		if (e->is_running && is_waiting(e, l->core)) {
+			failure = save_waits(e, l->core, waits = json_array());
+			json_put(saved, "waits", waits);
+			json_put(saved, "failure", failure ? json_shown(failure) : NULL);
+			json_put_count(saved, "since_us", e->since_us);
+		}
+		list = list ? list : json_array();
+		(void)json_array_append_new(list, saved);
+	}
+	return list;
+}
+
+static void
+add_waits(struct inherited_core *x, request_id id, const json_t *waits)
+{
+	for (size_t i = 0; i < json_array_size(waits); i++) {
+		const json_t *wait = json_array_get(waits, i);
+		const char *app = json_string_value(json_array_get(wait, 0));
+		struct inherited_wait *item;
+
+		if (!app || ARRAY_RESIZE(x->waits, x->waits_len + 1) < 0)
+			continue;
+		item = &x->waits[x->waits_len++];
+		*item = (struct inherited_wait){
+		    .request = id, .op = (size_t)json_integer_value(json_array_get(wait, 1))};
+		(void)snprintf(item->app, sizeof(item->app), "%s", app);
+	}
+}
+
+/* Returns the entry of a snapshot's item, as a new reference, or NULL. */
+static json_t *
+parse_saved(const json_t *saved)
+{
+	const char *line = text_of(saved, "line");
+	unsigned damaged;
+	json_t *list = historytext_parse(line, strlen(line), &damaged);
+	json_t *object = json_incref(json_array_get(list, 0));
+
+	json_decref(list);
+	return object;
+}
+
+void
+history_resume(struct loop *l, struct inherited_core *x)
+{
+	const json_t *list = json_object_get(l->options.inherited, "history");
+	struct history *h = l->master->history;
+
+	for (size_t i = 0; h && i < json_array_size(list); i++) {
+		const json_t *saved = json_array_get(list, i), *waits = json_object_get(saved, "waits");
+		json_t *object = parse_saved(saved);
+		struct entry *e;
+
+		if (!waits)
+			historytext_abandon(object);
+		put_cause(object, json_string_value(json_object_get(saved, "failure")));
+		e = put_entry(h, object);
+		if (e)
+			mark_unwritten(h, e);
+		if (e && waits) {
+			e->first = e->last = loop_next_request(l);
+			e->since_us = (uint64_t)json_integer_value(json_object_get(saved, "since_us"));
+			e->is_running = true;
+			add_waits(x, e->first, waits);
+			/* Without waits, only the workers of a removed app were left to stop. */
+			if (json_array_size(waits) == 0)
+				settle_entry(l, e, json_incref(object), NULL);
+		}
+		json_decref(object);
+	}
+}
+
+/* --- life ----------------------------------------------------------------------------------- */
+
+void
+history_init(struct loop *l)
+{
+	struct history *h = l->master->history = mem_calloc(1, sizeof(*h));
+	json_t *entries;
+
+	if (!h)
+		return;
+	h->file = historyfile_new(l, add_text);
+	entries = historyfile_read(h->file);
+	for (size_t i = 0; i < json_array_size(entries); i++) {
+		historytext_abandon(json_array_get(entries, i));
+		(void)put_entry(h, json_array_get(entries, i));
+	}
+	json_decref(entries);
+}
+
+void
+history_done(struct loop *l)
+{
+	struct history *h = l->master->history;
+
+	if (!h)
+		return;
+	historyfile_free(h->file);
+	for (size_t i = 0; i < h->len; i++)
+		mem_free(h->entries[i].line);
+	json_decref(h->before);
+	mem_free(h);
+	l->master->history = NULL;
+}
