@@ -7,7 +7,9 @@
 
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
+#include "lib/client/releasewarn.h"
 #include "lib/client/when.h"
+#include "lib/format/releasename.h"
 #include "lib/util/clock.h"
 #include "lib/util/lineiter.h"
 #include "lib/util/units.h"
@@ -50,6 +52,16 @@ add_quoted(struct str *out, const char *text, bool wants_last)
 	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
 		if (l.number > skip && l.number <= skip + QUOTED_MAX)
 			str_addf(out, "  | %.*s\n", (int)l.len, l.text);
+}
+
+static void
+add_release(struct str *out, const json_t *app)
+{
+	const char *release = text_of(app, "release");
+
+	if (release_name(release) != release)
+		str_addf(out, "Release %s\n", release_name(release));
+	release_add_warnings(out, app);
 }
 
 static void
@@ -126,6 +138,7 @@ top_details_take(struct top_details *d, const struct top_row *row)
 	str_reset(&d->log);
 	if (!row)
 		return;
+	add_release(&d->cause, row->status);
 	add_rollout(&d->cause, row->status);
 	why = ask_about(row, "why", NULL);
 	add_cause(&d->cause, row, why);

@@ -18,6 +18,8 @@ src_lib_client_libclient_la_SOURCES = \
 	src/lib/client/ownports.h \
 	src/lib/client/promtext.c \
 	src/lib/client/promtext.h \
+	src/lib/client/releasewarn.c \
+	src/lib/client/releasewarn.h \
 	src/lib/client/rpcclient.c \
 	src/lib/client/rpcclient.h \
 	src/lib/client/sibling.c \
