@@ -12,9 +12,11 @@
 
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
+#include "lib/util/mem.h"
 #include "brood/cli.h"
 #include "brood/resolve.h"
 #include "brood/commands.h"
+#include "brood/logs/logplace.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
 #include "brood/commands/progress.h"
@@ -558,6 +560,22 @@ is_in_period(const struct stream *st, const json_t *event)
 	return strcmp(time, st->since) >= 0 && (!*st->until || strcmp(time, st->until) <= 0);
 }
 
+/* A master has only its own latest events. Its log has the rest. */
+static void
+mention_log(const struct stream *st, const struct source *s)
+{
+	const char *oldest = text_of(s->result, "oldest");
+	char *log, clock[32];
+
+	if (!(*st->since || *st->until) || strcmp(st->since, oldest) >= 0)
+		return;
+	log = logplace_own_file(s->in.name);
+	when_format(oldest, clock, sizeof(clock));
+	cli_hint(st->cli, "(any events of %s before %s are only in its log%s%s)", s->in.name, clock,
+	    log ? ": " : "", log ? log : "");
+	mem_free(log);
+}
+
 /* Prints the newest events of all masters together, or all of the period. */
 static int
 print_events(struct stream *st)
@@ -566,6 +584,8 @@ print_events(struct stream *st)
 
 	if (st->cli->since && !st->cli->has_lines)
 		most = have;
+	for (size_t i = 0; have <= most && i < st->sources_len; i++)
+		mention_log(st, &st->sources[i]);
 	for (size_t i = have > most ? have - most : 0; i < st->kept_len && !st->failed; i++)
 		stream_print(st, st->kept[i].json);
 	return CLI_OK;
