@@ -33,6 +33,7 @@
 #include "broodd/configure.h"
 #include "broodd/filewatch.h"
 #include "broodd/upgrade/recovery.h"
+#include "broodd/history.h"
 #include "broodd/hooks.h"
 #include "broodd/httpd.h"
 #include "broodd/links.h"
@@ -140,6 +141,7 @@ fill_context(struct loop *l)
 	    .added = report_added,
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,
+	    .history = history_to_json,
 	};
 }
 
@@ -203,6 +205,8 @@ static const struct control_host control_host = {
     .move = origin_move,
     .drop_unused_move = origin_drop_unused,
     .add_source = ownconf_add_served,
+    .begin_request = history_begin_request,
+    .end_request = history_end,
     .before_writing = recovery_commit,
 };
 
@@ -272,6 +276,7 @@ init_all(struct loop *l, const struct conf *conf, int *ret_code, struct err *e)
 	r = restore_init(l);
 	if (r < 0 || (r = saver_init(l)) < 0)
 		return err_set(e, r, "out of memory");
+	history_init(l);
 	r = manager_init(l, l->options.watchdog_us);
 	if (r < 0)
 		err_set(e, r, "service manager: %s", strerror(-r));
@@ -396,11 +401,13 @@ first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
 	    PACKAGE_VERSION, (int)getpid(), l->options.name, l->ctl.config_path);
 	tell_run_dir(l);
 	advice_on_stop_time(l, conf);
+	history_begin_start(l);
 	request = replies_expect(l, on_started, NULL);
 	if (request == 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	saver_expect_start(l, request);
 	r = configure_all(l, request, e);
+	history_end(l, r < 0 ? e->text : "");
 	if (r < 0) {
 		*ret_code = launch_exit_code(l);
 		/* 126 and 127 are for users who typed the command, as in a shell. For a
@@ -432,6 +439,7 @@ static void
 finish(struct loop *l)
 {
 	saver_done(l);
+	history_done(l);
 	signals_done(l);
 	upgrade_done(l);
 	filewatch_done(l);
