@@ -16,6 +16,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/stat.h>
@@ -41,6 +42,7 @@ struct plan {
 	int *sources; /* scratch copy of spec->fds that the child may change */
 	int status_fd;
 	pid_t parent;
+	bool has_terminal; /* see fork_through_leader() */
 	char oom_score[16];
 };
 
@@ -430,7 +432,7 @@ child_prepare(struct plan *plan, int *stage)
 	if (spec->ignore_sigpipe)
 		(void)sigaction(SIGPIPE, &(struct sigaction){.sa_handler = SIG_IGN}, NULL);
 	*stage = SPAWN_STAGE_SESSION;
-	if (setsid() < 0)
+	if ((plan->has_terminal ? setpgid(0, 0) : setsid()) < 0)
 		return errno;
 	if (spec->group_fd > 0)
 		(void)!write(spec->group_fd, "0", 1); /* it can go on without a group of its own */
@@ -561,11 +563,58 @@ plan_init(struct plan *plan, const struct spawn_spec *spec)
 		(void)snprintf(plan->oom_score, sizeof(plan->oom_score), "%d", spec->oom_score_adj);
 	if (spec->fds_len == 0)
 		return 0;
+	plan->has_terminal = isatty(spec->fds[0]);
 	plan->sources = mem_alloc((size_t)spec->fds_len * sizeof(int));
 	if (!plan->sources)
 		return -ENOMEM;
 	memcpy(plan->sources, spec->fds, (size_t)spec->fds_len * sizeof(int));
 	return 0;
+}
+
+/* fork() with the flags of clone(2). Returns 0 in the child, and its pid or a negative errno in the caller. */
+static pid_t
+fork_with(int flags)
+{
+	pid_t pid;
+
+	if (flags != 0)
+#ifdef __s390__ /* the stack comes first */
+		pid = (pid_t)syscall(SYS_clone, 0, flags | SIGCHLD, 0, 0, 0);
+#else
+		pid = (pid_t)syscall(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0);
+#endif
+	else
+		pid = fork();
+	return pid < 0 ? -errno : pid;
+}
+
+/* Like fork_with(), but the child is in a new session that it does not lead. A leader that opens a terminal, as
+ * bash does, makes it the controlling terminal, and its exit then kills its children with SIGHUP. So an
+ * intermediate process starts the session, forks the child as its own sibling, and exits. CLONE_VFORK suspends
+ * the caller until then. */
+static pid_t
+fork_through_leader(int flags)
+{
+	pid_t *result =
+	    mmap(NULL, sizeof(*result), PROT_READ | PROT_WRITE, MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+	pid_t leader, pid;
+
+	if (result == MAP_FAILED)
+		return -errno;
+	*result = -ECHILD;
+	leader = fork_with(flags | CLONE_VFORK);
+	if (leader == 0) {
+		pid = setsid() < 0 ? -errno : fork_with(CLONE_PARENT);
+		if (pid == 0)
+			return 0;
+		*result = pid;
+		_exit(0);
+	}
+	if (leader > 0 && !(flags & CLONE_PARENT))
+		(void)waitpid(leader, NULL, 0);
+	pid = leader < 0 ? leader : *result;
+	(void)munmap(result, sizeof(*result));
+	return pid;
 }
 
 /* With all signals blocked no handler of the parent can run in the child on the descriptors that
@@ -575,23 +624,14 @@ fork_blocked(struct plan *plan, int flags)
 {
 	sigset_t all, old;
 	pid_t pid;
-	int error;
 
 	(void)sigfillset(&all);
 	(void)sigprocmask(SIG_SETMASK, &all, &old);
-	if (flags != 0)
-#ifdef __s390__ /* the stack comes first */
-		pid = (pid_t)syscall(SYS_clone, 0, flags | SIGCHLD, 0, 0, 0);
-#else
-		pid = (pid_t)syscall(SYS_clone, flags | SIGCHLD, 0, 0, 0, 0);
-#endif
-	else
-		pid = fork();
+	pid = plan->has_terminal ? fork_through_leader(flags) : fork_with(flags);
 	if (pid == 0)
 		child_run(plan);
-	error = errno;
 	(void)sigprocmask(SIG_SETMASK, &old, NULL);
-	return pid < 0 ? -error : pid;
+	return pid;
 }
 
 int

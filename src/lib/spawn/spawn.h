@@ -4,7 +4,8 @@
  * The parent prepares all strings and numbers; the child makes only async-signal-safe system
  * calls, in this order, and reports the stage at which one failed with its errno through a
  * close-on-exec pipe:
- *   signal dispositions 1..64 to default; new session; rlimits; oom_score_adj; nice; affinity;
+ *   signal dispositions 1..64 to default; new session (with a terminal as descriptor 0, the child
+ *   leads only a process group in it); rlimits; oom_score_adj; nice; affinity;
  *   umask; PDEATHSIG; chroot-free directory change comes after the ids; setgroups, setgid,
  *   setuid, each verified; no_new_privs; the trap for bind() and listen(), before the ids change where
  *   that takes privilege; PDEATHSIG again (setuid clears it) and the parent
