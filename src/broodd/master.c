@@ -355,7 +355,6 @@ tell_serving(struct loop *l)
 		if (n > 0 && !infos[0].offered && !str_failed(&text))
 			tell(l, LOG_LEVEL_INFO, "app_serving", &who, "%s", str_text(&text));
 		str_free(&text);
-		advice_on_workers(l, app);
 	}
 }
 
