@@ -409,11 +409,12 @@ adopt_child(
 	setuidhint_watch(p, la);
 }
 
-/* A server that the next master does not know about is simply replaced, but a job would be cut off and run again. */
+/* A server that the next master does not know about is simply replaced. But a job would be cut off
+ * and run again, and a single program would run twice. */
 static bool
 must_run_once(const struct loop *l, const struct conf_app *conf)
 {
-	return (conf->schedule.text || conf->restart == RESTART_NEVER) &&
+	return (conf->schedule.text || conf->restart == RESTART_NEVER || conf->one_worker) &&
 	       launch_outlives_master(l, conf);
 }
 
