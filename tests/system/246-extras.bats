@@ -55,7 +55,7 @@ has_filter() {
 	ctl upgrade
 	added_is 'bind listen' brood-connect.so
 	run -0 ctl describe web
-	[[ $output == *'seccomp filter'*'bind listen'*preloads*/brood-connect.so* ]]
+	[[ $output == *mode*cluster*'seccomp filter'*'bind listen'*preloads*/brood-connect.so* ]]
 }
 
 @test "a script that sets LD_PRELOAD only if it is unset keeps its library in every generation" {
@@ -77,7 +77,7 @@ has_filter() {
 	[ "$(ask)" = "$(node -p 'process.env.NODE_OPTIONS + " "' -- --env-file=.env)" ]
 	added_is '' node-preload.cjs
 	grep -qa node-preload.cjs "/proc/$(slot_pid 0)/cmdline"
-	retry_until 20 eval '[ "$(app_field .slots[0].worker.requests)" = 1 ]'
+	retry_until 20 eval '[ "$(app_field .slots[0].worker.beat.requests)" = 1 ]'
 }
 
 @test "a script that gives NODE_OPTIONS a default keeps it" {

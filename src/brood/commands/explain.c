@@ -928,7 +928,7 @@ print_log_file(const struct cli *cli, struct target *t, const json_t *app)
 static void
 print_settings(const struct cli *cli, struct target *t, const json_t *app)
 {
-	static const char *const shown[] = {"command", "directory", NULL};
+	static const char *const shown[] = {"command", "directory", "mode", NULL};
 	json_t *changed = cli->verbose ? NULL : ask_optional(cli, t, "config", json_object()), *value;
 	const char *key, *title = "Settings";
 	struct words keys = {0};
@@ -1029,6 +1029,7 @@ print_description(const struct cli *cli, struct target *t, const json_t *app)
 	print_pair(cli, "command", text_of(config, "command"));
 	print_pair(cli, "directory", text_of(config, "directory"));
 	print_pair(cli, "release", text_of(app, "release"));
+	print_pair(cli, "mode", text_of(config, "mode"));
 	print_log_file(cli, t, app);
 	if (instance_get_status(&t->instance, 0, &ignored) == 0 &&
 	    !json_is_true(json_object_get(t->instance.status, "adhoc")))
