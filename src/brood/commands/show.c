@@ -17,6 +17,9 @@
 #include "lib/client/connections.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
+#include "lib/client/releasewarn.h"
+#include "lib/format/releasename.h"
+#include "lib/util/lineiter.h"
 #include "brood/start/stopped.h"
 #include "brood/table.h"
 #include "lib/client/target.h"
@@ -278,15 +281,26 @@ add_activity(struct str *out, const json_t *app)
 static void
 add_release(struct str *line, const char *path, const char *implied)
 {
-	const char *name = strstr(path, "/releases/");
+	const char *name = release_name(path);
 
-	if (name) {
+	if (name != path) {
 		str_add(line, ", release ");
-		term_add(line, false, TINT_NONE, name + strlen("/releases/"));
+		term_add(line, false, TINT_NONE, name);
 	} else if (*path && strcmp(path, implied) != 0) {
 		str_add(line, ", in ");
 		term_add(line, false, TINT_NONE, path);
 	}
+}
+
+static void
+print_release_warnings(const struct term *t, const json_t *app)
+{
+	struct str text = {0};
+
+	release_add_warnings(&text, app);
+	for (struct line_iter l = line_iter_of_string(str_text(&text)); line_iter_next(&l);)
+		(void)term_printf(t, "  ", "  %.*s", (int)l.len, l.text);
+	str_free(&text);
 }
 
 void
@@ -326,6 +340,7 @@ cli_print_app_state(const struct cli *cli, const json_t *app, const char *implie
 		term_add(&line, t->color, TINT_WARN, ", new clients are held off");
 	add_release(&line, text_of(app, "release"), implied);
 	(void)term_print_line(t, &line, "  ");
+	print_release_warnings(t, app);
 }
 
 static void
