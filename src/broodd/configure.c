@@ -247,6 +247,28 @@ sets_workers(const struct conf_edit *edit)
 	return false;
 }
 
+/* Refuses what the app's mode rules out. A socket of `listen` or `offer` stays open for the way back, so a
+ * plain program could not bind that port. */
+static int
+check_mode(const struct app *running, const struct conf_app *app, const struct rollout_wish *wish,
+    struct err *e)
+{
+	struct listener_info first;
+
+	if (wish->canary > 0 && app->one_worker)
+		return err_set(e, -EINVAL,
+		    "app %s: a canary needs a second worker, which mode = %s rules out; leave out "
+		    "--canary, or name only the other apps",
+		    app->name, conf_mode_to_string(app->mode));
+	if (app->mode == MODE_PLAIN && app->listen_len == 0 && !app->offer &&
+	    launch_listeners(running, &first, 1) > 0 && !first.asked)
+		return err_set(e, -EINVAL,
+		    "app %s: cannot change to mode = plain while brood holds %s; run `brood stop "
+		    "--close %s` first",
+		    app->name, first.key, app->name);
+	return 0;
+}
+
 /* saved: of launch_save(), if another master had the app; else NULL. */
 static int
 make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
@@ -262,11 +284,8 @@ make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
 	struct conf *part;
 	int r;
 
-	if (running && wish->canary > 0 && app->one_worker)
-		return err_set(e, -EINVAL,
-		    "app %s: a canary needs a second worker, which mode = %s rules out; leave out "
-		    "--canary, or name only the other apps",
-		    app->name, conf_mode_to_string(app->mode));
+	if (running && (r = check_mode(running, app, wish, e)) < 0)
+		return r;
 	part = conf_part(conf, app);
 	if (!part)
 		return err_set(e, -ENOMEM, "out of memory");

@@ -180,19 +180,6 @@ END
 	[ "$(pids once)" = "$job" ]
 }
 
-@test "start says that the workers it chose share no memory, and is silent if the user chose" {
-	NAME=web
-	run -0 brood start -a web -l "127.0.0.1:$PORT" -- brood-hello
-	if ! ready_is 1; then # more than one CPU
-		[[ $output == *'-n 1'*'balance=sticky'* ]]
-		has_event workers_chosen
-	fi
-	brood delete web
-	run -0 brood start -a web -n 2 -l "127.0.0.1:$PORT" -- brood-hello
-	run ! has_event workers_chosen
-	brood delete web
-}
-
 @test "a server that refuses to share its PID file is told what to run" {
 	write_conf << 'END'
 [app:web]

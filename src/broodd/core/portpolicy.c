@@ -34,13 +34,22 @@ ready_since_us(const struct app *a)
 	return since_us;
 }
 
+/* A worker that runs alone starts after all the old ones have exited, while the app still has their generation. */
+static bool
+binds_by_itself(const struct app *a)
+{
+	const struct generation *g = a->target_len > 0 ? a->slots[0]->generation : NULL;
+
+	return g && appkind_runs_alone(g) && !g->plan.picks_addresses;
+}
+
 uint64_t
 portpolicy_close_time_us(const struct app *a, const struct idle_port *port)
 {
 	bool is_expected = appkind_remembers(a, port->address);
 	uint64_t ready_us;
 
-	if (port->is_abandoned && !is_expected)
+	if ((port->is_abandoned && !is_expected) || binds_by_itself(a))
 		return 0;
 	if (!port->is_current &&
 	    (!a->generation->plan.picks_addresses || schedule_is_set(a->generation)))

@@ -236,6 +236,8 @@ bool app_has_key(const struct conf_app *app, const char *key);
 bool mode_implies(enum conf_mode mode, const char *key);
 /* Finds the app's mode, and sets the keys that it implies. s->server must be known. */
 void mode_set_defaults(struct load *l, const struct raw_section *s);
+/* Appends a comment line for each key that the mode has set. */
+void mode_add_implied(const struct conf_app *app, struct str *out);
 /* Sets one_worker and copies_chosen, once the number of workers is final. */
 void mode_note_choices(const struct load *l, struct conf_app *app);
 

@@ -6,6 +6,7 @@
 #include <string.h>
 
 #include "lib/conf/conflines.h"
+#include "lib/conf/confparts.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
@@ -21,6 +22,19 @@ is_wanted(const struct conf_lines *l, const struct conf_excerpt *wanted)
 	if (strcmp(l->section, "master") == 0)
 		return wanted->with_master && strcmp(l->key, "name") != 0;
 	return is_section(l, "app:", wanted->app) || is_section(l, "env:", wanted->app);
+}
+
+static void
+add_implied(const char *text, const char *name, struct str *out)
+{
+	const struct conf_source source = {.path = name, .printed = text, .label = name};
+	struct conf_errors errs = {0};
+	struct conf *conf = NULL;
+
+	if (conf_load(&source, &conf, &errs) == 0 && conf_find_app(conf, name))
+		mode_add_implied(conf_find_app(conf, name), out);
+	conf_errors_free(&errs);
+	conf_unref(conf);
 }
 
 bool
@@ -46,6 +60,8 @@ conf_add_excerpt(const char *text, const struct conf_excerpt *wanted, struct str
 			str_addf(out, "#%s = ***\n", l.key);
 		else
 			str_addf(out, "%.*s\n", (int)l.line.len, l.line.text);
+		if (is_section(&l, "app:", wanted->app) && strcmp(l.key, "mode") == 0)
+			add_implied(text, wanted->app, out);
 	}
 	out->failed |= l.failed;
 	return found;

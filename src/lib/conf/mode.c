@@ -82,6 +82,14 @@ mode_set_defaults(struct load *l, const struct raw_section *s)
 	}
 }
 
+void
+mode_add_implied(const struct conf_app *app, struct str *out)
+{
+	for (const struct implied *row = implied; row < IMPLIED_END; row++)
+		if (row->mode <= app->mode && is_applicable(app, row) && !app_has_key(app, row->key))
+			str_addf(out, "#   implies %s = %s\n", row->key, row->value);
+}
+
 /* `brood start` writes handover = auto and workers = detect by itself, so these choose nothing. */
 void
 mode_note_choices(const struct load *l, struct conf_app *app)
