@@ -132,6 +132,10 @@ static const struct verb verbs[] = {
         "Without APP, undoes the last deploy of the project. Each "
         "release needs its own directory: files that were changed in place cannot be restored.",
         cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 0, 1, false},
+    {"history", NULL, "[APP]", "list past deploys, rollbacks and starts",
+        "Shows the last 100, oldest first, with the user, release, commit and outcome of each. "
+        "This also works if the master is not running.",
+        cmd_history, NEED_PROJECT, TARGET_APP, WITH(TIMEOUT), 0, 1, false},
     {"restart", NULL, "[APP[.SLOT]...]", "stop the workers, then start new ones",
         "Use this for programs that cannot run twice at once. New connections wait in the "
         "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "

@@ -27,6 +27,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
+#include "broodd/history.h"
 #include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/master.h"
@@ -132,6 +133,12 @@ add_sums(struct loop *l, const struct action *a)
 		metrics_add_sums(l->metrics, a->app, a->slot, &sums);
 }
 
+static const char *
+release_of(const struct action *a)
+{
+	return a->launch ? launch_release(a->launch) : NULL;
+}
+
 static void
 bury(struct loop *l, const struct action *a)
 {
@@ -153,7 +160,7 @@ bury(struct loop *l, const struct action *a)
 		binder_hint(l, o.app, o.last_words);
 	advice_on_pid_file(l, &o);
 	sandbox_explain_death(l, &o);
-	tell_obituary(l, &o); /* the journal owns o.last_words afterwards */
+	tell_obituary(l, &o, release_of(a)); /* the journal owns o.last_words afterwards */
 	advice_on_input(l, &o);
 }
 
@@ -278,7 +285,7 @@ do_action(struct loop *l, const struct action *a)
 		probe_begin(l, a);
 		break;
 	case ACTION_TRANSITION:
-		tell_transition(l, a);
+		tell_transition(l, a, release_of(a));
 		if (a->transition.is_first)
 			advice_on_copies(l, a->app);
 		ports_on_transition(l, a);
@@ -288,7 +295,7 @@ do_action(struct loop *l, const struct action *a)
 			leases_on_stall(l, a->worker);
 		break;
 	case ACTION_NOTE:
-		tell_note(l, a);
+		tell_note(l, a, release_of(a));
 		stacks_on_note(l, a);
 		if (a->note.kind == NOTE_APP_STOPPED)
 			ports_on_stopped(l, a->app);
@@ -331,6 +338,7 @@ do_action(struct loop *l, const struct action *a)
 void
 perform(struct loop *l, const struct action *a)
 {
+	history_on_action(l, a);
 	rescue_before_action(l, a);
 	do_action(l, a);
 	rescue_after_action(l, a);

@@ -510,10 +510,15 @@ int
 saved_forget(const struct saved *s, struct failure *f)
 {
 	struct saved copy = *s;
+	struct str history = {0};
 	struct err e = {0};
 
 	/* The next instance with this name must not find itself enabled. */
 	if (saved_enable(&copy, false, f) < 0)
 		return -1;
+	/* A master ignores a history that has outlived its saved instance. */
+	str_addf(&history, "%.*s" SAVEDFILE_HISTORY, (int)(strlen(s->path) - strlen(CONF)), s->path);
+	(void)savedfile_remove(str_text(&history), NULL);
+	str_free(&history);
 	return pass_on(f, savedfile_remove(s->path, &e), &e);
 }

@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "lib/format/releasename.h"
 #include "lib/util/clock.h"
 #include "lib/util/secret.h"
 #include "lib/util/str.h"
@@ -32,7 +33,7 @@ static const char *const worker_events[WORKER_STATE_MAX] = {
 
 static void
 record(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
-    const char *text)
+    const char *release, const char *text)
 {
 	struct journal_event e = {
 	    .wall_ms = clock_wall_ms(),
@@ -41,6 +42,7 @@ record(struct loop *l, enum log_level level, const char *event, const struct log
 	    .pid = who ? who->pid : 0,
 	    .generation = who ? who->generation : 0,
 	    .text = text,
+	    .release = release,
 	};
 
 	snprintf(e.event, sizeof(e.event), "%s", event);
@@ -59,26 +61,62 @@ is_routine(enum log_level level, const char *event)
 	return level == LOG_LEVEL_INFO && !word_is(event, notable);
 }
 
-void
-tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
-    const char *fmt, ...)
+static void vtell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
+    const char *release, const char *fmt, va_list ap) __attribute__((format(printf, 6, 0)));
+static void tell_about(struct loop *l, enum log_level level, const char *event,
+    const struct log_who *who, const char *release, const char *fmt, ...)
+    __attribute__((format(printf, 6, 7)));
+
+static void
+vtell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
+    const char *release, const char *fmt, va_list ap)
 {
 	struct str masked = {0};
 	char text[1024];
-	va_list ap;
 
-	va_start(ap, fmt);
 	vsnprintf(text, sizeof(text), fmt, ap);
-	va_end(ap);
 	if (secret_names()->len > 0) {
 		secret_mask(text, &masked);
 		snprintf(text, sizeof(text), "%s", str_text(&masked));
-		str_free(&masked);
+		str_reset(&masked);
+		secret_mask(release ? release : "", &masked);
+		release = str_text(&masked);
 	}
 	log_write(l->options.dev && is_routine(level, event) ? LOG_LEVEL_DEBUG : level, event, who, "%s",
 	    text);
 	if (level != LOG_LEVEL_DEBUG)
-		record(l, level, event, who, text);
+		record(l, level, event, who, release, text);
+	str_free(&masked);
+}
+
+void
+tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
+    const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vtell(l, level, event, who, NULL, fmt, ap);
+	va_end(ap);
+}
+
+/* Like tell(), for an event about the release in that directory, which may be NULL. */
+static void
+tell_about(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
+    const char *release, const char *fmt, ...)
+{
+	va_list ap;
+
+	va_start(ap, fmt);
+	vtell(l, level, event, who, release, fmt, ap);
+	va_end(ap);
+}
+
+/* Returns true for a directory in releases/. release may be NULL. */
+static bool
+has_name(const char *release)
+{
+	return release && release_name(release) != release;
 }
 
 static struct log_who
@@ -93,7 +131,7 @@ who_of(const struct action *a)
 }
 
 void
-tell_transition(struct loop *l, const struct action *a)
+tell_transition(struct loop *l, const struct action *a, const char *release)
 {
 	struct log_who who = who_of(a);
 	const char *event, *from, *to;
@@ -125,27 +163,35 @@ tell_transition(struct loop *l, const struct action *a)
 	if (level == LOG_LEVEL_DEBUG)
 		tell(l, level, event, &who, "%s -> %s (%s)", from, to, a->text);
 	else if (a->transition.to == WORKER_READY)
-		tell(l, level, event, &who, "%s", a->text); /* the text contains "ready" */
+		/* The text contains "ready". */
+		tell_about(l, level, event, &who, release, "%s", a->text);
+	else if (a->transition.to == WORKER_STARTING && has_name(release))
+		tell_about(l, level, event, &who, release, "%s%s%s (release %s)", to,
+		    a->text[0] ? ": " : "", a->text, release_name(release));
 	else
-		tell(l, level, event, &who, "%s%s%s", to, a->text[0] ? ": " : "", a->text);
+		tell_about(
+		    l, level, event, &who, release, "%s%s%s", to, a->text[0] ? ": " : "", a->text);
 }
 
 void
-tell_note(struct loop *l, const struct action *a)
+tell_note(struct loop *l, const struct action *a, const char *release)
 {
+	enum log_level level = a->note.bad ? LOG_LEVEL_WARN : LOG_LEVEL_INFO;
+	const char *event = note_kind_to_string(a->note.kind), *home = l->options.directory;
 	struct log_who who = who_of(a);
 
-	if (a->note.kind == NOTE_SHUTDOWN) {
-		tell(l, LOG_LEVEL_INFO, note_kind_to_string(a->note.kind), NULL, "stopping: %s",
-		    a->text);
-		return;
-	}
-	tell(l, a->note.bad ? LOG_LEVEL_WARN : LOG_LEVEL_INFO, note_kind_to_string(a->note.kind),
-	    &who, "%s", a->text);
+	if (a->note.kind == NOTE_SHUTDOWN)
+		tell(l, LOG_LEVEL_INFO, event, NULL, "stopping: %s", a->text);
+	else if (release && a->worker == 0 &&
+	         (has_name(release) || (home && strcmp(release, home) != 0)))
+		tell_about(l, level, event, &who, release, "%s (%srelease %s)", a->text,
+		    a->note.bad ? "failed " : "", release_name(release));
+	else
+		tell_about(l, level, event, &who, release, "%s", a->text);
 }
 
 void
-tell_obituary(struct loop *l, struct obituary *o)
+tell_obituary(struct loop *l, struct obituary *o, const char *release)
 {
 	struct log_who who = {
 	    .app = o->app,
@@ -165,7 +211,7 @@ tell_obituary(struct loop *l, struct obituary *o)
 	units_format_age_ms(o->end.uptime_us / 1000, age, sizeof(age));
 	/* First the record, since hooks take the last words from there. */
 	journal_add_obituary(l->journal, o);
-	tell(l, o->end.expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "worker_exit", &who,
+	tell_about(l, o->end.expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "worker_exit", &who, release,
 	    "%s (after %s%s%s%s)", text, age,
 	    o->end.was_ready || o->end.done ? "" : ", never ready", with_cause ? ", " : "",
 	    o->end.done      ? "done"

@@ -18,10 +18,11 @@ struct obituary;
 void tell(struct loop *l, enum log_level level, const char *event, const struct log_who *who,
     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 
-/* ACTION_TRANSITION and ACTION_NOTE are performed here. */
-void tell_transition(struct loop *l, const struct action *a);
-void tell_note(struct loop *l, const struct action *a);
+/* ACTION_TRANSITION and ACTION_NOTE are performed here. release: the directory of the release that the
+ * event is about, or NULL. */
+void tell_transition(struct loop *l, const struct action *a, const char *release);
+void tell_note(struct loop *l, const struct action *a, const char *release);
 /* Reports o and adds it to the journal, which takes over o->last_words. */
-void tell_obituary(struct loop *l, struct obituary *o);
+void tell_obituary(struct loop *l, struct obituary *o, const char *release);
 
 #endif
