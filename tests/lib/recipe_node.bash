@@ -8,6 +8,7 @@
 #					under way is finished, nobody is ended by force
 #	node_survives_a_kill PATH	nobody's new connection fails; the worker comes back
 #
+# PACKAGES_IN: the directory that contains NAME, if it is not a recipe.
 # SOURCES=N: clients come from N addresses. STALL_AFTER: for tests of hangs; by default, a worker
 # that waits for the CPU keeps its connections.
 
@@ -17,7 +18,7 @@ NPM=$top_builddir/tests/npm
 
 # Bats files of one build tree run at the same time.
 node_packages() {
-	local from=$top_srcdir/contrib/recipes/$1 to=$NPM/$1
+	local from=$top_srcdir/${PACKAGES_IN:-contrib/recipes}/$1 to=$NPM/$1
 
 	shift
 	command -v npm > /dev/null && [ -f "$from/package-lock.json" ] || return 0

@@ -51,6 +51,15 @@ has_skipped_generation(const struct sim *s)
 	return forgotten > 1 && has_answered(s);
 }
 
+/* A single program that does not ask the master for its port has to bind it, even during a rollout. */
+static bool
+needs_port_free(const struct app *a)
+{
+	const struct generation *g = a->target_len > 0 ? a->slots[0]->generation : NULL;
+
+	return g && g->conf->one_worker && !g->plan.picks_addresses;
+}
+
 static void
 check_port(struct sim *s, const struct app *a, struct port_watch *port)
 {
@@ -72,7 +81,7 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	} else if (is_leased(s, port->of)) {
 		return;
 	} else if (portpolicy_close_time_us(a, &idle) <= s->now) {
-		if (is_wanted && !any_up)
+		if (is_wanted && !any_up && !needs_port_free(a))
 			wrong(s, "a port is closed while its clients have to wait");
 		port->of = NULL;
 	} else if (!idle.is_current && has_been_fully_up(s, a)) {

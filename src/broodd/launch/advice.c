@@ -91,13 +91,6 @@ advice_on_copies(struct loop *l, const char *app)
 }
 
 void
-advice_on_workers(struct loop *l, const char *app)
-{
-	(void)l;
-	(void)app;
-}
-
-void
 advice_add_offer(const struct loop *l, const char *app, struct str *out)
 {
 	const struct app *a = core_find_app(l->core, app);

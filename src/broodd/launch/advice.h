@@ -27,9 +27,6 @@ void advice_on_primary(struct loop *l, const char *app, unsigned slot);
  * deploy, and the user has not chosen that. Call this when its first worker is ready. */
 void advice_on_copies(struct loop *l, const char *app);
 
-/* Does nothing; advice_on_copies() replaces it. */
-void advice_on_workers(struct loop *l, const char *app);
-
 /* Continues the sentence that names the app's addresses, if its program has taken the offered socket: it may
  * have ignored an address of its own for that. */
 void advice_add_offer(const struct loop *l, const char *app, struct str *out);
