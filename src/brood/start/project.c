@@ -158,23 +158,51 @@ is_trusted(const char *path)
 	       S_ISREG(st.st_mode);
 }
 
+/* Returns the file of the current release if directory holds `current` and `releases`, or else NULL. */
+static char *
+file_of_current(const char *directory)
+{
+	struct str path = {0};
+	struct stat st;
+	bool is_root;
+
+	str_addf(&path, "%s/releases/", directory);
+	is_root = stat(str_text(&path), &st) == 0;
+	str_reset(&path);
+	str_addf(&path, "%s/current", directory);
+	is_root = is_root && lstat(str_text(&path), &st) == 0 &&
+	          (st.st_uid == 0 || st.st_uid == geteuid());
+	str_addf(&path, "/%s", path_base(PROJECT_FILE));
+	if (!is_root || !is_trusted(str_text(&path)))
+		str_free(&path);
+	return path.data;
+}
+
 char *
 project_search(void)
 {
-	char *directory, *slash;
+	char *directory, *slash, *file;
+	bool is_in_release = false;
 	struct str path = {0};
 
 	if (is_trusted(PROJECT_FILE))
 		return mem_strdup(PROJECT_FILE);
 	directory = cwd_as_named(getenv("PWD"));
-	while (directory && !path.data && (slash = strrchr(directory, '/'))) {
+	file = directory ? file_of_current(directory) : NULL;
+	while (directory && !file && (slash = strrchr(directory, '/'))) {
+		/* A release that lacks the file must not deploy another one. */
+		is_in_release |= is_release(directory);
 		*slash = '\0';
+		str_reset(&path);
 		str_addf(&path, "%s/%s", directory, path_base(PROJECT_FILE));
-		if (!is_trusted(str_text(&path)))
-			str_free(&path);
+		if (is_trusted(str_text(&path)))
+			file = mem_strdup(path.data);
+		else if (!is_in_release)
+			file = file_of_current(directory);
 	}
+	str_free(&path);
 	mem_free(directory);
-	return path.data;
+	return file;
 }
 
 int
@@ -460,6 +488,8 @@ project_list_programs(
 	struct saved_list saved;
 	const struct saved *s;
 
+	if (has_current_link(p->file))
+		cut_to_root(directory);
 	(void)saved_list_scan(cli, &saved, &ignored);
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (const struct instance *in = running.items; in && in < running.items + running.len;

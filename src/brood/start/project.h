@@ -40,7 +40,8 @@ bool project_is_procfile_here(void);
 /* Returns true if each name is an app of the configuration file, or a line of the Procfile. */
 bool project_defines(const char *file, const struct words *names);
 /* Returns the nearest brood.conf in the current directory or above that belongs to the user or to root:
- * PROJECT_FILE, or an absolute path. Returns NULL if there is none. The caller frees it. */
+ * PROJECT_FILE, or an absolute path. A directory with `current` and `releases` but no brood.conf stands for
+ * current/brood.conf. Returns NULL if there is none. The caller frees it. */
 char *project_search(void);
 /* Makes the directory of such a file the current one, where its master has to start. Returns 0, or -1 with
  * f. */
