@@ -56,13 +56,11 @@ is_above(pid_t above, pid_t pid)
 	return false;
 }
 
-/* Returns true if a worker of this master lives that the process belongs to. */
+/* Returns true if the process belongs to a worker of this master. If that has ended, strays.c stops it. */
 static bool
 belongs_to_worker(struct loop *l, pid_t pid, const struct mark *m)
 {
-	const struct proc *p = m->worker ? procs_find(l, m->worker) : NULL;
-
-	return (p && !p->ended) || procs_is_worker(l, pid) ||
+	return (m->worker && procs_find(l, m->worker)) || procs_is_worker(l, pid) ||
 	       (m->pid && procs_is_worker(l, m->pid));
 }
 

@@ -1,7 +1,8 @@
 /*
  * strays: see the header. A stray is found by its descent, never by its name: it is a child of the
  * master that the master did not start, in the session of an ended worker or with a worker's
- * environment.
+ * environment. What an adopted worker (foreign.h) leaves behind does not become a child of this
+ * master, so it is searched for among all processes, and watched with a pidfd.
  */
 #include "broodd/worker/strays.h"
 
@@ -21,6 +22,7 @@
 #include "broodd/worker/mark.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
+#include "broodd/worker/tracked.h"
 #include "lib/linux/proc.h"
 
 #define CHILDREN_MAX 8192
@@ -31,6 +33,7 @@ struct stray {
 	int signal; /* the last one that strays.c sent to it; 0 = none */
 	bool is_filter; /* reads the output of another stray of the same worker */
 	bool seen; /* in this look */
+	struct tracked *watch; /* if it is not a child; otherwise NULL */
 	struct stray *next;
 };
 
@@ -189,6 +192,7 @@ drop_unseen(struct remains *r)
 		if (s->seen)
 			continue;
 		LL_DELETE(r->strays, s);
+		tracked_free(s->watch);
 		mem_free(s);
 	}
 }
@@ -215,8 +219,10 @@ strays_forget(struct proc *p)
 
 	if (!r)
 		return;
-	LL_FOREACH_SAFE (r->strays, s, next)
+	LL_FOREACH_SAFE (r->strays, s, next) {
+		tracked_free(s->watch);
 		mem_free(s);
+	}
 	DL_DELETE(p->loop->process->remains, r);
 	mem_free(r);
 	p->remains = NULL;
@@ -305,6 +311,47 @@ sort_out(struct loop *l, pid_t pid)
 		    m.app);
 }
 
+/* Returns the ended, adopted worker that a living process descends from, or NULL. */
+static struct remains *
+find_foreign_remains(struct loop *l, pid_t pid)
+{
+	const struct proc *p;
+	struct mark m;
+
+	if (!mark_read(l, pid, &m) || !m.is_of_instance || !(p = procs_find(l, m.worker)))
+		return NULL;
+	return p->foreign && !proc_has_ended(pid) ? p->remains : NULL;
+}
+
+static void
+on_foreign_exit(void *arg, int wait_status)
+{
+	struct loop *l = arg;
+
+	(void)wait_status;
+	strays_look(l, NULL, 0);
+	procs_report_gone(l);
+}
+
+/* Adds the process if it is among the uppermost that an adopted worker has left behind. */
+static void
+sort_out_foreign(void *arg, pid_t pid)
+{
+	struct loop *l = arg;
+	struct remains *r = find_foreign_remains(l, pid);
+	struct stray *s;
+
+	if (!r || is_known(l, pid) || mark_is_master(pid) || kill(pid, 0) != 0 ||
+	    proc_parent(pid) == getpid() || find_foreign_remains(l, proc_parent(pid)) == r)
+		return;
+	add_stray(r, pid);
+	LL_SEARCH_SCALAR(r->strays, s, pid, pid);
+	if (s) {
+		s->watch = tracked_watch(l, pid, on_foreign_exit, l);
+		s->seen = s->watch != NULL;
+	}
+}
+
 void
 strays_look(struct loop *l, struct proc *const *dead, unsigned dead_len)
 {
@@ -312,12 +359,20 @@ strays_look(struct loop *l, struct proc *const *dead, unsigned dead_len)
 	int n = proc_children(children, CHILDREN_MAX);
 	struct remains *r;
 	struct stray *s;
+	bool lost_foreign = false;
 
-	for (unsigned i = 0; i < dead_len; i++)
+	for (unsigned i = 0; i < dead_len; i++) {
 		add_remains(l, dead[i]);
-	DL_FOREACH (l->process->remains, r)
-		LL_FOREACH (r->strays, s)
-			s->seen = false;
+		lost_foreign |= dead[i]->foreign != NULL;
+	}
+	DL_FOREACH (l->process->remains, r) {
+		LL_FOREACH (r->strays, s) {
+			s->seen = s->watch && tracked_is_alive(s->watch);
+			lost_foreign |= s->watch && !s->seen;
+		}
+	}
+	if (lost_foreign)
+		(void)proc_each(sort_out_foreign, l); /* without /proc, nothing is found */
 	for (int i = 0; i < n && i < CHILDREN_MAX; i++)
 		if (!procs_is_worker(l, children[i]) && !procs_is_helper(l, children[i]) &&
 		    !is_known(l, children[i]))
