@@ -19,6 +19,7 @@
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
+#include "broodd/history.h"
 #include "broodd/master.h"
 #include "broodd/restore.h"
 #include "broodd/upgrade/upgrade.h"
@@ -164,15 +165,19 @@ reload(struct loop *l)
 	struct signals *s = l->master->signals;
 	request_id request;
 	struct err e;
+	int r;
 
 	if (s->reload != 0) {
 		s->reload_again = true;
 		return;
 	}
+	history_begin_hangup(l);
 	/* Set s->reload first, because the reply may come before configure_again() returns. */
 	request = s->reload = replies_expect(l, on_reloaded, s);
 	/* configure_again() has logged the errors. */
-	if (configure_again(l, NULL, NULL, request, &e) < 0 && s->reload == request) {
+	r = configure_again(l, NULL, NULL, request, &e);
+	history_end(l, r < 0 ? e.text : "");
+	if (r < 0 && s->reload == request) {
 		replies_forget(l, request);
 		s->reload = 0;
 	}
