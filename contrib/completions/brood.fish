@@ -75,7 +75,7 @@ complete -c brood -n '__fish_seen_subcommand_from top' -l run-dir -x -a '(__fish
 complete -c brood -n '__fish_seen_subcommand_from top' -l json -d 'print JSON'
 complete -c brood -n '__fish_seen_subcommand_from top' -l color -x -a 'auto always never' -d 'auto, always or never'
 complete -c brood -n '__fish_seen_subcommand_from top' -l help -s h -d 'print help and exit'
-complete -c brood -n __fish_use_subcommand -a deploy -d 'make what is on disk serve'
+complete -c brood -n __fish_use_subcommand -a deploy -d 'start or update apps, and roll back on failure'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l instance -s i -x -a '(brood __complete instances 2>/dev/null)' -d 'the instance to use or to start'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l run-dir -x -a '(__fish_complete_directories)' -d 'directory of the control sockets (BROOD_RUN_DIR)'
 complete -c brood -n '__fish_seen_subcommand_from deploy' -l json -d 'print JSON'

@@ -8,7 +8,6 @@
 #include <unistd.h>
 
 #include "brood/cli.h"
-#include "brood/commands.h"
 #include "brood/resolve.h"
 #include "brood/start/program.h"
 #include "brood/start/project.h"
@@ -28,7 +27,7 @@ is_file(const struct cli *cli, const struct words *words)
 
 	if (words->len != 1 || cli->dashes || cli->config)
 		return false;
-	if (cli->verb->run == cmd_run && project_is_procfile(word))
+	if (verb_takes(cli->verb, FLAG_PROCFILE) && project_is_procfile(word))
 		return true;
 	return word_ends(word, ".conf") && access(word, X_OK) < 0 &&
 	       program_look_at_file(word, &kind) && kind == FILE_IS_UNKNOWN && !is_known(cli, word);
@@ -70,16 +69,18 @@ take_project(const struct cli *cli, struct target *t)
 bool
 arguments_read(const struct cli *cli, struct target *t)
 {
-	bool is_deploy = cli->verb->run == cmd_deploy;
+	const struct verb *v = cli->verb;
+	/* With FIND_NEW, only a lookup can tell a file from an app; resolve.c does that. */
+	bool looks_up = v->find & FIND_NEW;
 
 	if (t->words.len == 0)
-		return is_deploy || take_project(cli, t);
-	if (!is_deploy && is_file(cli, &t->words)) {
+		return looks_up || take_project(cli, t);
+	if (!looks_up && is_file(cli, &t->words)) {
 		t->file = target_keep(t, t->words.items[0]);
 		t->name = NULL;
 		words_free(&t->words);
-	} else if (cli->verb->run == cmd_run || (cli->dashes && cli->command_at == 0) ||
-	           (!is_deploy && take_command(cli, &t->words))) {
+	} else if (v->target == TARGET_COMMAND || (cli->dashes && cli->command_at == 0) ||
+	           ((v->find & FIND_COMMAND) && take_command(cli, &t->words))) {
 		t->name = NULL;
 	}
 	return t->name != NULL;

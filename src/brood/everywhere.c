@@ -21,12 +21,14 @@
 static const struct action {
 	const char *verb;
 	int (*run)(const struct cli *cli, struct target *t);
+	void (*begin)(const struct cli *cli, const struct instance_list *l); /* may be NULL */
 	bool each_app; /* run() takes one app; without an app it would do something else */
+	bool starts_saved; /* instances without a master count too */
 } actions[] = {
-    {"start", cmd_start_app, true},
-    {"stop", cmd_stop, true},
-    {"restart", cmd_restart, false},
-    {"reload", cmd_reload, false},
+    {.verb = "start", .run = cmd_start_app, .each_app = true, .starts_saved = true},
+    {.verb = "stop", .run = cmd_stop, .begin = stopall_begin_instances, .each_app = true},
+    {.verb = "restart", .run = cmd_restart},
+    {.verb = "reload", .run = cmd_reload},
 };
 
 static const struct action *
@@ -130,7 +132,7 @@ everywhere_run(const struct cli *cli, const char *name, int *ret_code)
 	}
 	results = cli->json ? json_array() : NULL;
 	/* The list is from before, so that these are not told to start once more. */
-	if (action->run == cmd_start_app && !cli->instance_name)
+	if (action->starts_saved && !cli->instance_name)
 		started = start_stopped(cli, results);
 	if (started < 0 && instance_list_count(&l, NULL) == 0) {
 		json_decref(results);
@@ -138,8 +140,8 @@ everywhere_run(const struct cli *cli, const char *name, int *ret_code)
 		return false;
 	}
 	code = started < 0 ? CLI_OK : started;
-	if (action->run == cmd_stop)
-		stopall_begin_instances(cli, &l);
+	if (action->begin)
+		action->begin(cli, &l);
 	for (size_t i = 0; i < l.len && !interrupt_pending(); i++) {
 		if (l.items[i].state != INSTANCE_RUNNING)
 			continue;

@@ -11,7 +11,6 @@
 #include "lib/util/units.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
-#include "brood/commands/stopall.h"
 #include "brood/everywhere.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
@@ -23,8 +22,8 @@ put_app_first(struct cli *cli)
 {
 	char *first = cli->args[0];
 
-	if (cli->help || cli->verb->run != cmd_signal || signal_from_string(first) <= 0 ||
-	    signal_from_string(cli->args[1]) > 0)
+	if (cli->help || !(cli->verb->find & FIND_EITHER_ORDER) ||
+	    signal_from_string(first) <= 0 || signal_from_string(cli->args[1]) > 0)
 		return;
 	cli->args[0] = cli->args[1];
 	cli->args[1] = first;
@@ -58,18 +57,15 @@ run_handler(const struct cli *parsed, const json_t *names, size_t first, size_t 
 static int
 run_for_apps(const struct cli *cli)
 {
-	bool takes_all = cli->verb->run == cmd_logs || cli->verb->run == cmd_events;
 	struct failure f = {0};
 	json_t *names = target_list_names(cli, &f);
 	size_t len = json_array_size(names) > 0 ? json_array_size(names) : 1;
-	size_t step = takes_all ? len : 1;
+	size_t step = (cli->verb->find & FIND_ALL_AT_ONCE) ? len : 1;
 	int code = CLI_OK, r;
 
 	if (!names)
 		return cli_fail_done(cli, &f);
-	if (cli->verb->run == cmd_stop && len > 1)
-		stopall_begin_named(cli, names);
-	if (cli->verb->run == cmd_deploy && len > 1 && deploy_together(cli, names, &code))
+	if (len > 1 && cli->verb->run_several && cli->verb->run_several(cli, names, &code))
 		len = 0;
 	for (size_t i = 0; i < len && (i == 0 || !interrupt_pending()); i += step) {
 		if (!everywhere_run(cli, text_of(json_array_get(names, i), "name"), &r))

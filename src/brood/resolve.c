@@ -12,7 +12,6 @@
 #include "brood/alias.h"
 #include "brood/arguments.h"
 #include "brood/cli.h"
-#include "brood/commands.h"
 #include "brood/start/project.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
@@ -106,7 +105,7 @@ narrow_to_project(const struct cli *cli, struct target *t, struct failure *f)
 		t->is_here = p.instance && (!t->name || project_has(&p, t->name));
 	else
 		t->is_here = t->name ? project_has(&p, t->name)
-		                     : !p.has_several || cli->verb->run == cmd_flush;
+		                     : !p.has_several || (cli->verb->find & FIND_ONE_INSTANCE);
 	t->is_outside = t->name && !t->is_here && !cli->instance_name &&
 	                !(p.instance && strcmp(p.instance, t->name) == 0);
 	if (t->is_here && !p.instance && !p.doubt.exit_code && narrow_to_program(cli, &p, t))
@@ -262,7 +261,10 @@ target_explain(const struct target *t, struct failure *f)
 {
 	const struct saved *s = &t->saved;
 
-	if (t->kind == RESOLVED_STOPPED)
+	if (t->kind == RESOLVED_STOPPED && s->is_file && strcmp(s->name, PROJECT_DEFAULT_NAME) == 0)
+		failure_set(f, CLI_NO_MASTER, "the project in %s is stopped: `brood start %s` starts it",
+		    s->command, s->name);
+	else if (t->kind == RESOLVED_STOPPED)
 		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
 		    s->name);
 	else if (t->kind == RESOLVED_NEW && t->hidden.exit_code)
@@ -485,7 +487,7 @@ count_apps(const struct cli *cli)
 
 	if (v->args_max == ARGS_IN_TURN && cli->dashes)
 		return 0;
-	if (v->run == cmd_start && cli->args_len > 1 && !is_pattern(cli->args[0]) &&
+	if ((v->find & FIND_COMMAND) && cli->args_len > 1 && !is_pattern(cli->args[0]) &&
 	    target_kind_of(cli, cli->args[0]) == RESOLVED_NOTHING)
 		return 0;
 	if (!first_name(cli))
@@ -552,13 +554,12 @@ static int
 find_project(const struct cli *cli, struct target *t, struct failure *f)
 {
 	const struct verb *v = cli->verb;
-	bool deploys = v->run == cmd_deploy || v->run == cmd_apply;
-	bool reads_file = !t->name && verb_takes(v, FLAG_CONFIG) && v->run != cmd_config;
+	bool reads_file = !t->name && verb_takes(v, FLAG_CONFIG) && v->target != TARGET_FILE_OR_APP;
 	int r = 0;
 
 	if (t->file || v->need == NEED_NOTHING || (v->need == NEED_OWNER && !t->name))
 		return 0;
-	if (deploys && cli->instance_name)
+	if ((v->find & FIND_RELEASE) && cli->instance_name)
 		r = narrow_to_project(cli, t, f);
 	else if (reads_file)
 		take_project_file(t);
@@ -586,7 +587,7 @@ look_up_name(const struct cli *cli, struct target *t, struct failure *f)
 		return 0;
 	target_look_up(cli, t);
 	mention_project(cli, t);
-	if (cli->verb->run != cmd_deploy)
+	if (!(cli->verb->find & FIND_NEW))
 		return 0;
 	if (t->kind == RESOLVED_STOPPED && t->is_here &&
 	    project_is_other_release(t->file, t->saved.command))

@@ -7,6 +7,7 @@
 
 #include "lib/util/str.h"
 #include "brood/commands.h"
+#include "brood/commands/stopall.h"
 
 #define WITH(id) FLAG_BIT(FLAG_##id)
 #define WAITS    (WITH(TIMEOUT) | WITH(NO_WAIT) | WITH(VERBOSE))
@@ -72,212 +73,300 @@ static const char *const tail[] = {"tail", NULL};
 static const char *const show[] = {"show", NULL};
 static const char *const startup[] = {"startup", "save", NULL};
 
+/* clang-format off */
 static const struct verb verbs[] = {
-    {"run", NULL, "[APP... | [--] [COMMAND [ARG...]]]", "run a program in the foreground",
-        "Runs COMMAND as one or more workers until you press Ctrl-C. brood finds the port that "
-        "the program opens; -l sets one. A program that can share its port gets one worker per "
-        "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
-        "With -c, runs the apps in FILE. Without COMMAND, runs brood.conf or ./Procfile for "
-        "development, or a demo server if there is neither. APP limits that to some of its apps. "
-        "For a Procfile, -n web=3 sets the number of workers of one line.",
-        cmd_run, NEED_PROJECT, TARGET_COMMAND, PROGRAM | WITH(PROCFILE), 0, ANY_NUMBER, false},
-    {"start", NULL, "[APP... | [--] [COMMAND [ARG...]]]",
-        "run a program in the background, or start a stopped app",
-        "  brood start -- node app.js    start a program\n"
-        "  brood start [-c FILE]         start the apps in brood.conf or FILE\n"
-        "  brood start APP               start a stopped app again (`all`: every app)\n"
-        "  brood start --all             start all enabled apps, as at boot\n\n"
-        "Waits until the workers are ready, or reports why they failed.",
-        cmd_start, NEED_LOOKUP, TARGET_APP, PROGRAM | WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
-    {"ls", list, "", "list all apps",
-        "CPU is the average since each worker started. CPU and MEMORY include the workers' "
-        "child processes. `brood` without a command does the same.",
-        cmd_ls, NEED_NOTHING, TARGET_NONE, WITH(ALL_USERS), 0, 0, false},
-    {"status", ps, "[APP]", "show an app's workers",
-        "With several instances and no APP, prints one line per app, like `brood ls`. Exits "
-        "with 0 if all apps are healthy, 1 if one is not, and 3 if no master is running.",
-        cmd_status, NEED_PROJECT, TARGET_APP, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
-    {"top", NULL, "", "watch all apps live",
-        "Shows CPU, memory, requests, connections and queues, updated every two seconds. You "
-        "can sort and filter the apps, follow an app's log, or restart it. Press `q` to quit. "
-        "In a pipe, this is the same as `brood ls`.",
-        cmd_top, NEED_NOTHING, TARGET_NONE, 0, 0, 0, false},
-    {"deploy", NULL, "[FILE | APP... | -- COMMAND [ARG...]]", "make what is on disk serve",
-        "  brood deploy                  the apps in the nearest brood.conf\n"
-        "  brood deploy APP              one app\n"
-        "  brood deploy -- node app.js   a program that has no file\n\n"
-        "Starts what is not running, applies the configuration and reloads the rest, so the same "
-        "line works for the first deploy and for every later one. Migrations run first, and apps "
-        "follow in the order of `after`. If anything fails, all apps return to their previous "
-        "release and brood exits with 1. See brood-deploy(7).",
-        cmd_deploy, NEED_LOOKUP, TARGET_APP,
-        PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD) | WITH(DRY_RUN), 0,
-        ARGS_IN_TURN, false},
-    {"apply", NULL, "[FILE]", "bring the running apps in line with a configuration file",
-        "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
-        "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
-        "instance named by -i, then the nearest brood.conf, then the system-wide file. If no master is "
-        "running it, one is started in the background.",
-        cmd_apply, NEED_PROJECT, TARGET_FILE, WITH(CONFIG) | WITH(DRY_RUN) | WAITS, 0, 1, false},
-    {"reload", NULL, "[APP...]", "replace the workers with zero downtime",
-        "Rereads the configuration and replaces every worker, even if nothing has changed. If "
-        "a new worker fails to start, the old ones keep running and brood prints the reason. "
-        "An APP that is new in the configuration is started. Use `all` for every app in every "
-        "instance.",
-        cmd_reload, NEED_MASTER, TARGET_APP,
-        WITH(VARIABLE) | WITH(SET) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD), 0,
-        ARGS_IN_TURN, false},
-    {"rollback", NULL, "[APP]", "go back to the previous release",
-        "Cancels a reload in progress, or redeploys the previous configuration and files. "
-        "Without APP, undoes the last deploy of the project. Each "
-        "release needs its own directory: files that were changed in place cannot be restored.",
-        cmd_rollback, NEED_MASTER, TARGET_APP, WAITS, 0, 1, false},
-    {"history", NULL, "[APP]", "list past deploys, rollbacks and starts",
-        "Shows the last 100, oldest first, with the user, release, commit and outcome of each. "
-        "This also works if the master is not running.",
-        cmd_history, NEED_PROJECT, TARGET_APP, WITH(TIMEOUT), 0, 1, false},
-    {"restart", NULL, "[APP[.SLOT]...]", "stop the workers, then start new ones",
-        "Use this for programs that cannot run twice at once. New connections wait in the "
-        "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "
-        "restarts every app in the instance. Use `all` for every app in every instance.",
-        cmd_restart, NEED_MASTER_UNLESS_STOPPED, TARGET_APP, WAITS, 0,
-        ARGS_IN_TURN, false},
-    {"run-now", NULL, "APP", "run a job immediately",
-        "Runs a scheduled job, or repeats one that has finished. Returns once the job has run "
-        "for a second or has exited. Exits with 1 if the job failed or is already running.",
-        cmd_run_now, NEED_MASTER, TARGET_APP, WAITS, 1, 1, false},
-    {"stop", NULL, "[APP...]", "stop an app",
-        "The app's ports stay open, and clients wait for the next start, unless you add --close. "
-        "The master keeps running. For an instance created by `brood run` or `brood start --`, "
-        "leaving out APP is the same as `brood shutdown`. Use `all` for every app in every "
-        "instance.",
-        cmd_stop, NEED_MASTER_UNLESS_STOPPED, TARGET_APP, WAITS | WITH(CLOSE), 0,
-        ARGS_IN_TURN, false},
-    {"shutdown", NULL, "", "stop an instance's apps and its master", NULL, cmd_shutdown,
-        NEED_MASTER, TARGET_NONE, WAITS | WITH(ALL), 0, 0, false},
-    {"delete", NULL, "[APP...]", "stop an app and remove it from the list",
-        "Applies to apps created by `brood start`. Logs and configuration files are kept.",
-        cmd_delete, NEED_LOOKUP, TARGET_APP, WAITS | WITH(ALL), 0, ARGS_IN_TURN, false},
-    {"enable", startup, "[APP]", "start an app at boot",
-        "Without APP, enables everything that `brood start` has started. brood installs a "
-        "systemd unit: a system unit for root, a user unit for anyone else. Without systemd, "
-        "it prints a crontab line.",
-        cmd_enable, NEED_OWNER, TARGET_APP, WITH(FORCE), 0, 1, false},
-    {"disable", NULL, "[APP]", "stop starting an app at boot", NULL, cmd_disable, NEED_OWNER,
-        TARGET_APP, 0, 0, 1, false},
-    {"scale", NULL, "[APP] N|+N|-N", "change the number of workers",
-        "APP is optional if the instance has only one app.", cmd_scale, NEED_MASTER, TARGET_APP,
-        WAITS, 1, 2, false},
-    {"drain", NULL, "APP[.SLOT]", "take workers out of service, keeping the port open",
-        "The workers finish their requests and exit. New connections go to the other slots, or "
-        "wait, until you resume, reload, restart or start the app.",
-        cmd_drain, NEED_MASTER, TARGET_SLOT, WAITS, 1, 1, false},
-    {"resume", NULL, "APP[.SLOT]", "put drained workers back into service", NULL, cmd_resume,
-        NEED_MASTER, TARGET_SLOT, WAITS, 1, 1, false},
-    {"probe", NULL, "APP.SLOT [PATH]", "send an HTTP request to one worker",
-        "Requests PATH and prints how long the worker took to accept the connection and to "
-        "respond. PATH defaults to the app's `probe` or `ready` path, or /. Exits with 0 for a "
-        "status from 200 to 399.",
-        cmd_probe, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 1, 2, false},
-    {"kill", NULL, "APP.SLOT [SIGNAL]", "send a signal to one worker (default: TERM)",
-        "If the worker exits, the master replaces it.", cmd_kill, NEED_MASTER, TARGET_SLOT,
-        WITH(TIMEOUT), 1, 2, false},
-    {"signal", NULL, "APP SIGNAL", "send a signal to all workers of an app",
-        "SIGNAL is a name, such as HUP, or a number.", cmd_signal, NEED_MASTER, TARGET_APP,
-        WITH(TIMEOUT), 2, 2, false},
-    {"logs", tail, "[APP[.SLOT]...]", "show an app's output",
-        "Without APP, shows the whole project, or all apps outside one. Older lines are read from the log files, "
-        "which also works for an app that is no longer running.",
-        cmd_logs, NEED_PROJECT, TARGET_SLOT,
-        WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) | WITH(LEVEL) |
-            WITH(GREP) | WITH(ERR) | WITH(OUT),
-        0, ANY_NUMBER, false},
-    {"events", NULL, "[APP...]", "show starts, crashes and reloads",
-        "Without APP, covers the project, or all apps outside one.", cmd_events, NEED_PROJECT, TARGET_APP,
-        WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL), 0, ANY_NUMBER, false},
-    {"why", NULL, "[APP[.SLOT]]", "explain why a worker crashed or is not running",
-        "Shows the state of the workers, the latest crash with the worker's last words (the "
-        "end of its standard error), and what happens next. --verbose adds every recorded exit "
-        "and state change. Without APP, summarizes the project, or all apps outside one.",
-        cmd_why, NEED_PROJECT, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
-    {"stack", NULL, "APP[.SLOT]", "show where workers are right now",
-        "Prints the stack of each worker without stopping it, the most suspicious thread first. "
-        "Node.js, libbrood and Java need nothing installed. Python needs py-spy, Ruby needs "
-        "rbspy, and Go and native code need eu-stack. --verbose shows more threads and frames.",
-        cmd_stack, NEED_MASTER, TARGET_SLOT, WITH(VERBOSE) | WITH(TIMEOUT), 1, 1, false},
-    {"describe", show, "[APP]", "show an app's command, address, log file and settings",
-        "--verbose adds every setting, the sockets and each slot's counters. APP is optional "
-        "if the instance has only one app.",
-        cmd_describe, NEED_MASTER, TARGET_APP, WITH(VERBOSE) | WITH(TIMEOUT), 0, 1, false},
-    {"metrics", NULL, "", "print metrics for Prometheus",
-        "Uses the text format, which suits node_exporter's textfile collector.", cmd_metrics,
-        NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"send", NULL, "APP[.SLOT] JSON", "send a JSON message to workers",
-        "Only workers that use the control channel receive it; see brood-protocol(7).", cmd_send,
-        NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 2, 2, false},
-    {"pid", NULL, "[APP[.SLOT]]", "print the PIDs of workers, or of the master",
-        "Prints one PID per line. Without APP, prints the master's PID.", cmd_pid, NEED_MASTER,
-        TARGET_SLOT, WITH(TIMEOUT), 0, 1, false},
-    {"env", NULL, "APP.SLOT", "print a worker's environment variables", NULL, cmd_env, NEED_MASTER,
-        TARGET_SLOT, WITH(TIMEOUT), 1, 1, false},
-    {"exec", NULL, "APP [COMMAND [ARG...]]", "run a command in an app's environment",
-        "Runs a console, a migration or a test in this terminal, with the app's environment, "
-        "directory, user and umask: `brood exec shop -- rails console`. Without COMMAND, "
-        "starts a shell. Exits with the command's exit code, or 127 if the command is not "
-        "found. Next to a brood.conf or Procfile, this also works if nothing is running.",
-        cmd_exec, NEED_PROJECT, TARGET_APP_COMMAND, WITH(TIMEOUT), 1, ANY_NUMBER, false},
-    {"attach", NULL, "APP[.SLOT]", "connect this terminal to a worker",
-        "For a debugger or a console. The app needs `terminal = yes`, which is the default when "
-        "`brood run` runs a project on a terminal. Ctrl-] detaches, and the worker keeps running.",
-        cmd_attach, NEED_MASTER, TARGET_SLOT, WITH(TIMEOUT), 1, 1, false},
-    {"check", NULL, "[FILE]", "check a configuration file for errors",
-        "FILE defaults to the nearest brood.conf, then the system-wide file.", cmd_check, NEED_PROJECT,
-        TARGET_FILE, WITH(CONFIG), 0, 1, false},
-    {"config", NULL, "[FILE | APP]", "print the effective configuration",
-        "With FILE, prints that file as brood understands it, including all defaults. With "
-        "APP, prints that app as a brood.conf that `brood deploy` accepts. With neither, "
-        "prints the running master's settings that differ from the defaults, or the "
-        "default file if no master is running.",
-        cmd_config, NEED_PROJECT, TARGET_FILE_OR_APP, WITH(CONFIG) | WITH(SECRETS) | WITH(TIMEOUT),
-        0, 1, false},
-    {"doctor", NULL, "[FILE]", "check this system for problems",
-        "Checks the kernel, this shell's limits and privileges, the configuration (FILE or the "
-        "default file) and any running masters. --verbose lists every check. Exits with 0 "
-        "unless something essential is missing.",
-        cmd_doctor, NEED_NOTHING, TARGET_FILE, WITH(VERBOSE) | WITH(CONFIG) | WITH(TIMEOUT), 0, 1,
-        false},
-    {"import", NULL, "pm2|Procfile|supervisord|systemd|crontab FILE",
-        "convert another process manager's file to a brood.conf",
-        "  pm2 FILE          an ecosystem file (JavaScript and YAML need Node.js)\n"
-        "  Procfile [FILE]   ./Procfile by default\n"
-        "  supervisord FILE  a configuration and the files it includes\n"
-        "  systemd FILE...   service units, with their sockets and timers\n"
-        "  crontab FILE      the output of `crontab -l`, or a file in /etc/cron.d\n\n"
-        "FILE may be - for standard input. The format is optional if the file's name makes it clear. Settings that have no "
-        "equivalent are reported on standard error and in comments.",
-        cmd_import, NEED_NOTHING, TARGET_IMPORT,
-        WITH(OUTPUT) | WITH(FORCE) | WITH(ENV) | WITH(TIMEOUT), 1, ANY_NUMBER, false},
-    {"ping", NULL, "", "check that the master is responding", NULL, cmd_ping, NEED_MASTER,
-        TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"version", NULL, "", "print the versions of brood and the running master", NULL, cmd_version,
-        NEED_NOTHING, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"upgrade", NULL, "", "upgrade the master without stopping the workers",
-        "Switches to the broodd that was installed with this brood, or the one named by "
-        "BROOD_BROODD. The new binary first checks that it can take over; if it cannot, the "
-        "old master keeps running.",
-        cmd_upgrade, NEED_MASTER, TARGET_NONE, WITH(TIMEOUT) | WITH(ALL), 0, 0, false},
-    {"flush", NULL, "[APP...]", "clear an app's logs",
-        "Empties the log file, deletes its rotated copies, and clears the lines that the master "
-        "keeps in memory. Without APP, clears the logs of the project, or of all apps outside one. A file that several apps "
-        "share is cleared only for all of them together.",
-        cmd_flush, NEED_PROJECT, TARGET_APP, WITH(TIMEOUT), 0, ANY_NUMBER, false},
-    {"reopen", NULL, "", "reopen the log files, after external log rotation", NULL, cmd_reopen,
-        NEED_MASTER, TARGET_NONE, WITH(TIMEOUT), 0, 0, false},
-    {"help", NULL, "[TOPIC]", "show this list, a command, a key or a manual", NULL, cmd_help,
-        NEED_NOTHING, TARGET_VERB, WITH(ALL_COMMANDS) | WITH(NAMES), 0, 1, false},
-    {"__complete", NULL, "bash|zsh|fish|apps|slots|instances", "for shell completions", NULL,
-        cmd_complete, NEED_NOTHING, TARGET_NONE, 0, 1, 1, true},
+    {.name = "run", .arguments = "[APP... | [--] [COMMAND [ARG...]]]",
+        .help = "run a program in the foreground",
+        .details =
+            "Runs COMMAND as one or more workers until you press Ctrl-C. brood finds the port that "
+            "the program opens; -l sets one. A program that can share its port gets one worker per "
+            "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
+            "With -c, runs the apps in FILE. Without COMMAND, runs brood.conf, Procfile or Procfile.dev "
+            "for development, or a demo server if there is none. APP limits that to some of its apps. "
+            "For a Procfile, -n web=3 sets the number of workers of one line.",
+        .run = cmd_run, .need = NEED_PROJECT, .target = TARGET_COMMAND,
+        .flags = PROGRAM | WITH(PROCFILE), .args_max = ANY_NUMBER},
+    {.name = "start", .arguments = "[APP... | [--] [COMMAND [ARG...]]]",
+        .help = "run a program in the background, or start a stopped app",
+        .details =
+            "  brood start -- node app.js    start a program\n"
+            "  brood start [-c FILE]         start the stopped apps of brood.conf or FILE\n"
+            "  brood start APP               start a stopped app again (`all`: every app)\n"
+            "  brood start --all             start all enabled apps, as at boot\n\n"
+            "Waits until the workers are ready, or reports why they failed.",
+        .run = cmd_start, .need = NEED_LOOKUP, .target = TARGET_APP, .find = FIND_COMMAND,
+        .flags = PROGRAM | WAITS | WITH(ALL), .args_max = ARGS_IN_TURN},
+    {.name = "ls", .aliases = list, .arguments = "", .help = "list all apps",
+        .details =
+            "CPU is the average since each worker started. CPU and MEMORY include the workers' "
+            "child processes. `brood` without a command does the same.",
+        .run = cmd_ls,
+        .flags = WITH(ALL_USERS)},
+    {.name = "status", .aliases = ps, .arguments = "[APP]", .help = "show an app's workers",
+        .details =
+            "With several instances and no APP, prints one line per app, like `brood ls`. Exits "
+            "with 0 if all apps are healthy, 1 if one is not, and 3 if no master is running.",
+        .run = cmd_status, .need = NEED_PROJECT, .target = TARGET_APP,
+        .flags = WITH(VERBOSE) | WITH(TIMEOUT), .args_max = 1},
+    {.name = "top", .arguments = "", .help = "watch all apps live",
+        .details =
+            "Shows CPU, memory, requests, connections and queues, updated every two seconds. You "
+            "can sort and filter the apps, follow an app's log, or restart it. Press `q` to quit. "
+            "In a pipe, this is the same as `brood ls`.",
+        .run = cmd_top},
+    {.name = "deploy", .arguments = "[FILE | APP... | -- COMMAND [ARG...]]",
+        .help = "start or update apps, and roll back on failure",
+        .details =
+            "  brood deploy                  the apps in the nearest brood.conf\n"
+            "  brood deploy APP              one app\n"
+            "  brood deploy -- node app.js   a program that has no file\n\n"
+            "Starts what is not running, applies the configuration and reloads the rest, so the same "
+            "line works for the first deploy and for every later one. Migrations run first, and apps "
+            "follow in the order of `after`. If anything fails, all apps return to their previous "
+            "release and brood exits with 1. See brood-deploy(7).",
+        .run = cmd_deploy, .run_several = deploy_together, .need = NEED_LOOKUP,
+        .target = TARGET_APP, .find = FIND_NEW | FIND_RELEASE,
+        .flags = PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD) | WITH(DRY_RUN),
+        .args_max = ARGS_IN_TURN},
+    {.name = "apply", .arguments = "[FILE]",
+        .help = "bring the running apps in line with a configuration file",
+        .details =
+            "Prints a plan, then starts new apps, reloads changed ones and removes those that are "
+            "no longer in the file. Other apps are left alone. FILE defaults to the file of the "
+            "instance named by -i, then the nearest brood.conf, then the system-wide file. If no master is "
+            "running it, one is started in the background.",
+        .run = cmd_apply, .need = NEED_PROJECT, .target = TARGET_FILE, .find = FIND_RELEASE,
+        .flags = WITH(CONFIG) | WITH(DRY_RUN) | WAITS, .args_max = 1},
+    {.name = "reload", .arguments = "[APP...]", .help = "replace the workers with zero downtime",
+        .details =
+            "Rereads the configuration and replaces every worker, even if nothing has changed. If "
+            "a new worker fails to start, the old ones keep running and brood prints the reason. "
+            "An APP that is new in the configuration is started. Use `all` for every app in every "
+            "instance.",
+        .run = cmd_reload, .need = NEED_MASTER, .target = TARGET_APP,
+        .flags = WITH(VARIABLE) | WITH(SET) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD),
+        .args_max = ARGS_IN_TURN},
+    {.name = "rollback", .arguments = "[APP]", .help = "go back to the previous release",
+        .details =
+            "Cancels a reload in progress, or redeploys the previous configuration and files. "
+            "Without APP, undoes the last deploy of the project. Each "
+            "release needs its own directory: files that were changed in place cannot be restored.",
+        .run = cmd_rollback, .need = NEED_MASTER, .target = TARGET_APP,
+        .flags = WAITS, .args_max = 1},
+    {.name = "history", .arguments = "[APP]", .help = "list past deploys, rollbacks and starts",
+        .details =
+            "Shows the last 100, oldest first, with the user, release, commit and outcome of each. "
+            "This also works if the master is not running.",
+        .run = cmd_history, .need = NEED_PROJECT, .target = TARGET_APP,
+        .flags = WITH(TIMEOUT), .args_max = 1},
+    {.name = "restart", .arguments = "[APP[.SLOT]...]",
+        .help = "stop the workers, then start new ones",
+        .details =
+            "Use this for programs that cannot run twice at once. New connections wait in the "
+            "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "
+            "restarts every app in the instance. Use `all` for every app in every instance.",
+        .run = cmd_restart, .need = NEED_MASTER_UNLESS_STOPPED, .target = TARGET_APP,
+        .flags = WAITS, .args_max = ARGS_IN_TURN},
+    {.name = "run-now", .arguments = "APP", .help = "run a job immediately",
+        .details =
+            "Runs a scheduled job, or repeats one that has finished. Returns once the job has run "
+            "for a second or has exited. Exits with 1 if the job failed or is already running.",
+        .run = cmd_run_now, .need = NEED_MASTER, .target = TARGET_APP,
+        .flags = WAITS, .args_min = 1, .args_max = 1},
+    {.name = "stop", .arguments = "[APP...]", .help = "stop an app",
+        .details =
+            "The app's ports stay open, and clients wait for the next start, unless you add --close. "
+            "The master keeps running. For an instance created by `brood run` or `brood start --`, "
+            "leaving out APP is the same as `brood shutdown`. Use `all` for every app in every "
+            "instance.",
+        .run = cmd_stop, .run_several = stopall_begin_named, .need = NEED_MASTER_UNLESS_STOPPED,
+        .target = TARGET_APP,
+        .flags = WAITS | WITH(CLOSE), .args_max = ARGS_IN_TURN},
+    {.name = "shutdown", .arguments = "", .help = "stop an instance's apps and its master",
+        .run = cmd_shutdown, .need = NEED_MASTER,
+        .flags = WAITS | WITH(ALL)},
+    {.name = "delete", .arguments = "[APP...]",
+        .help = "stop an app and remove it from the list",
+        .details =
+            "Applies to apps created by `brood start`. Logs and configuration files are kept.",
+        .run = cmd_delete, .need = NEED_LOOKUP, .target = TARGET_APP,
+        .flags = WAITS | WITH(ALL), .args_max = ARGS_IN_TURN},
+    {.name = "enable", .aliases = startup, .arguments = "[APP]", .help = "start an app at boot",
+        .details =
+            "Without APP, enables everything that `brood start` has started. brood installs a "
+            "systemd unit: a system unit for root, a user unit for anyone else. Without systemd, "
+            "it prints a crontab line.",
+        .run = cmd_enable, .need = NEED_OWNER, .target = TARGET_APP,
+        .flags = WITH(FORCE), .args_max = 1},
+    {.name = "disable", .arguments = "[APP]", .help = "stop starting an app at boot",
+        .run = cmd_disable, .need = NEED_OWNER, .target = TARGET_APP,
+        .args_max = 1},
+    {.name = "scale", .arguments = "[APP] N|+N|-N", .help = "change the number of workers",
+        .details = "APP is optional if the instance has only one app.",
+        .run = cmd_scale, .need = NEED_MASTER, .target = TARGET_APP,
+        .flags = WAITS, .args_min = 1, .args_max = 2},
+    {.name = "drain", .arguments = "APP[.SLOT]",
+        .help = "take workers out of service, keeping the port open",
+        .details =
+            "The workers finish their requests and exit. New connections go to the other slots, or "
+            "wait, until you resume, reload, restart or start the app.",
+        .run = cmd_drain, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WAITS, .args_min = 1, .args_max = 1},
+    {.name = "resume", .arguments = "APP[.SLOT]",
+        .help = "put drained workers back into service",
+        .run = cmd_resume, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WAITS, .args_min = 1, .args_max = 1},
+    {.name = "probe", .arguments = "APP.SLOT [PATH]",
+        .help = "send an HTTP request to one worker",
+        .details =
+            "Requests PATH and prints how long the worker took to accept the connection and to "
+            "respond. PATH defaults to the app's `probe` or `ready` path, or /. Exits with 0 for a "
+            "status from 200 to 399.",
+        .run = cmd_probe, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(TIMEOUT), .args_min = 1, .args_max = 2},
+    {.name = "kill", .arguments = "APP.SLOT [SIGNAL]",
+        .help = "send a signal to one worker (default: TERM)",
+        .details = "If the worker exits, the master replaces it.",
+        .run = cmd_kill, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(TIMEOUT), .args_min = 1, .args_max = 2},
+    {.name = "signal", .arguments = "APP SIGNAL",
+        .help = "send a signal to all workers of an app",
+        .details = "SIGNAL is a name, such as HUP, or a number.",
+        .run = cmd_signal, .need = NEED_MASTER, .target = TARGET_APP, .find = FIND_EITHER_ORDER,
+        .flags = WITH(TIMEOUT), .args_min = 2, .args_max = 2},
+    {.name = "logs", .aliases = tail, .arguments = "[APP[.SLOT]...]",
+        .help = "show an app's output",
+        .details =
+            "Without APP, shows the whole project, or all apps outside one. Older lines are read from the log files, "
+            "which also works for an app that is no longer running.",
+        .run = cmd_logs, .need = NEED_PROJECT, .target = TARGET_SLOT, .find = FIND_ALL_AT_ONCE,
+        .flags = WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) |
+            WITH(LEVEL) | WITH(GREP) | WITH(ERR) | WITH(OUT), .args_max = ANY_NUMBER},
+    {.name = "events", .arguments = "[APP...]", .help = "show starts, crashes and reloads",
+        .details = "Without APP, covers the project, or all apps outside one.",
+        .run = cmd_events, .need = NEED_PROJECT, .target = TARGET_APP, .find = FIND_ALL_AT_ONCE,
+        .flags = WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL), .args_max = ANY_NUMBER},
+    {.name = "why", .arguments = "[APP[.SLOT]]",
+        .help = "explain why a worker crashed or is not running",
+        .details =
+            "Shows the state of the workers, the latest crash with the worker's last words (the "
+            "end of its standard error), and what happens next. --verbose adds every recorded exit "
+            "and state change. Without APP, summarizes the project, or all apps outside one.",
+        .run = cmd_why, .need = NEED_PROJECT, .target = TARGET_SLOT,
+        .flags = WITH(VERBOSE) | WITH(TIMEOUT), .args_max = 1},
+    {.name = "stack", .arguments = "APP[.SLOT]", .help = "show where workers are right now",
+        .details =
+            "Prints the stack of each worker without stopping it, the most suspicious thread first. "
+            "Node.js, libbrood and Java need nothing installed. Python needs py-spy, Ruby needs "
+            "rbspy, and Go and native code need eu-stack. --verbose shows more threads and frames.",
+        .run = cmd_stack, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(VERBOSE) | WITH(TIMEOUT), .args_min = 1, .args_max = 1},
+    {.name = "describe", .aliases = show, .arguments = "[APP]",
+        .help = "show an app's command, address, log file and settings",
+        .details =
+            "--verbose adds every setting, the sockets and each slot's counters. APP is optional "
+            "if the instance has only one app.",
+        .run = cmd_describe, .need = NEED_MASTER, .target = TARGET_APP,
+        .flags = WITH(VERBOSE) | WITH(TIMEOUT), .args_max = 1},
+    {.name = "metrics", .arguments = "", .help = "print metrics for Prometheus",
+        .details = "Uses the text format, which suits node_exporter's textfile collector.",
+        .run = cmd_metrics, .need = NEED_MASTER,
+        .flags = WITH(TIMEOUT)},
+    {.name = "send", .arguments = "APP[.SLOT] JSON", .help = "send a JSON message to workers",
+        .details = "Only workers that use the control channel receive it; see brood-protocol(7).",
+        .run = cmd_send, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(TIMEOUT), .args_min = 2, .args_max = 2},
+    {.name = "pid", .arguments = "[APP[.SLOT]]",
+        .help = "print the PIDs of workers, or of the master",
+        .details = "Prints one PID per line. Without APP, prints the master's PID.",
+        .run = cmd_pid, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(TIMEOUT), .args_max = 1},
+    {.name = "env", .arguments = "APP.SLOT", .help = "print a worker's environment variables",
+        .run = cmd_env, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(TIMEOUT), .args_min = 1, .args_max = 1},
+    {.name = "exec", .arguments = "APP [COMMAND [ARG...]]",
+        .help = "run a command in an app's environment",
+        .details =
+            "Runs a console, a migration or a test in this terminal, with the app's environment, "
+            "directory, user and umask: `brood exec shop -- rails console`. Without COMMAND, "
+            "starts a shell. Exits with the command's exit code, or 127 if the command is not "
+            "found. Next to a brood.conf or Procfile, this also works if nothing is running.",
+        .run = cmd_exec, .need = NEED_PROJECT, .target = TARGET_APP_COMMAND,
+        .flags = WITH(TIMEOUT), .args_min = 1, .args_max = ANY_NUMBER},
+    {.name = "attach", .arguments = "APP[.SLOT]", .help = "connect this terminal to a worker",
+        .details =
+            "For a debugger or a console. The app needs `terminal = yes`, which is the default when "
+            "`brood run` runs a project on a terminal. Ctrl-] detaches, and the worker keeps running.",
+        .run = cmd_attach, .need = NEED_MASTER, .target = TARGET_SLOT,
+        .flags = WITH(TIMEOUT), .args_min = 1, .args_max = 1},
+    {.name = "check", .arguments = "[FILE]", .help = "check a configuration file for errors",
+        .details = "FILE defaults to the nearest brood.conf, then the system-wide file.",
+        .run = cmd_check, .need = NEED_PROJECT, .target = TARGET_FILE,
+        .flags = WITH(CONFIG), .args_max = 1},
+    {.name = "config", .arguments = "[FILE | APP]", .help = "print the effective configuration",
+        .details =
+            "With FILE, prints that file as brood understands it, including all defaults. With "
+            "APP, prints that app as a brood.conf that `brood deploy` accepts. With neither, "
+            "prints the running master's settings that differ from the defaults, or the "
+            "default file if no master is running.",
+        .run = cmd_config, .need = NEED_PROJECT, .target = TARGET_FILE_OR_APP,
+        .flags = WITH(CONFIG) | WITH(SECRETS) | WITH(TIMEOUT), .args_max = 1},
+    {.name = "doctor", .arguments = "[FILE]", .help = "check this system for problems",
+        .details =
+            "Checks the kernel, this shell's limits and privileges, the configuration (FILE or the "
+            "default file) and any running masters. --verbose lists every check. Exits with 0 "
+            "unless something essential is missing.",
+        .run = cmd_doctor, .target = TARGET_FILE,
+        .flags = WITH(VERBOSE) | WITH(CONFIG) | WITH(TIMEOUT), .args_max = 1},
+    {.name = "import", .arguments = "pm2|Procfile|supervisord|systemd|crontab FILE",
+        .help = "convert another process manager's file to a brood.conf",
+        .details =
+            "  pm2 FILE          an ecosystem file (JavaScript and YAML need Node.js)\n"
+            "  Procfile [FILE]   ./Procfile by default\n"
+            "  supervisord FILE  a configuration and the files it includes\n"
+            "  systemd FILE...   service units, with their sockets and timers\n"
+            "  crontab FILE      the output of `crontab -l`, or a file in /etc/cron.d\n\n"
+            "FILE may be - for standard input. The format is optional if the file's name makes it clear. Settings that have no "
+            "equivalent are reported on standard error and in comments.",
+        .run = cmd_import, .target = TARGET_IMPORT,
+        .flags = WITH(OUTPUT) | WITH(FORCE) | WITH(ENV) | WITH(TIMEOUT), .args_min = 1,
+        .args_max = ANY_NUMBER},
+    {.name = "ping", .arguments = "", .help = "check that the master is responding",
+        .run = cmd_ping, .need = NEED_MASTER,
+        .flags = WITH(TIMEOUT)},
+    {.name = "version", .arguments = "",
+        .help = "print the versions of brood and the running master",
+        .run = cmd_version,
+        .flags = WITH(TIMEOUT)},
+    {.name = "upgrade", .arguments = "",
+        .help = "upgrade the master without stopping the workers",
+        .details =
+            "Switches to the broodd that was installed with this brood, or the one named by "
+            "BROOD_BROODD. The new binary first checks that it can take over; if it cannot, the "
+            "old master keeps running.",
+        .run = cmd_upgrade, .need = NEED_MASTER,
+        .flags = WITH(TIMEOUT) | WITH(ALL)},
+    {.name = "flush", .arguments = "[APP...]", .help = "clear an app's logs",
+        .details =
+            "Empties the log file, deletes its rotated copies, and clears the lines that the master "
+            "keeps in memory. Without APP, clears the logs of the project, or of all apps outside one. A file that several apps "
+            "share is cleared only for all of them together.",
+        .run = cmd_flush, .need = NEED_PROJECT, .target = TARGET_APP, .find = FIND_ONE_INSTANCE,
+        .flags = WITH(TIMEOUT), .args_max = ANY_NUMBER},
+    {.name = "reopen", .arguments = "",
+        .help = "reopen the log files, after external log rotation",
+        .run = cmd_reopen, .need = NEED_MASTER,
+        .flags = WITH(TIMEOUT)},
+    {.name = "help", .arguments = "[TOPIC]",
+        .help = "show this list, a command, a key or a manual",
+        .run = cmd_help, .target = TARGET_VERB,
+        .flags = WITH(ALL_COMMANDS) | WITH(NAMES), .args_max = 1},
+    {.name = "__complete", .arguments = "bash|zsh|fish|apps|slots|instances",
+        .help = "for shell completions",
+        .run = cmd_complete,
+        .args_min = 1, .args_max = 1, .hidden = true},
 };
+/* clang-format on */
 #define VERBS_LEN (sizeof(verbs) / sizeof(verbs[0]))
 
 /* `brood help --names` prints these texts for scripts, so they do not change. */

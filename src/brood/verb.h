@@ -5,6 +5,7 @@
 #ifndef BROOD_CLI_VERB_H
 #define BROOD_CLI_VERB_H
 
+#include <jansson.h>
 #include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
@@ -100,6 +101,16 @@ enum verb_target {
 	TARGET_FILE_OR_APP,
 };
 
+/* Further rules for finding its target. resolve.c follows these, and knows no verb by name. */
+enum verb_find {
+	FIND_COMMAND = 1 << 0, /* arguments that name no app are a command, even without "--" */
+	FIND_NEW = 1 << 1, /* a name that nothing has may be a file, or an app that the file adds */
+	FIND_RELEASE = 1 << 2, /* the release that the user is in counts, even with -i */
+	FIND_ONE_INSTANCE = 1 << 3, /* it is an error if several instances run the project's file */
+	FIND_ALL_AT_ONCE = 1 << 4, /* the handler gets all named apps, linked by target.next */
+	FIND_EITHER_ORDER = 1 << 5, /* the signal may come before the app */
+};
+
 /* As args_max: any number of apps. The handler runs for one after the other. */
 #define ARGS_IN_TURN (~0u - 1)
 
@@ -110,8 +121,12 @@ struct verb {
 	const char *help; /* one line */
 	const char *details; /* for `brood help VERB`, which wraps it; or NULL */
 	int (*run)(const struct cli *cli, struct target *t);
+	/* Is called first if several apps are named, with those of target_list_names(); may be NULL.
+	 * Returns true, with the exit code, if nothing is left for run() to do. */
+	bool (*run_several)(const struct cli *cli, const json_t *names, int *ret_code);
 	enum verb_need need;
 	enum verb_target target;
+	unsigned find; /* bits of enum verb_find */
 	uint64_t flags; /* FLAG_BIT()s beyond FLAGS_COMMON */
 	unsigned args_min, args_max;
 	bool hidden;

@@ -48,8 +48,8 @@ is_same_master(const struct instance *a, const struct instance *b)
 	return b->client && strcmp(a->name, b->name) == 0 && strcmp(a->run_dir, b->run_dir) == 0;
 }
 
-void
-stopall_begin_named(const struct cli *cli, const json_t *names)
+bool
+stopall_begin_named(const struct cli *cli, const json_t *names, int *ret_code)
 {
 	size_t len = json_array_size(names);
 	struct target *targets = calloc(len + 1, sizeof(*targets));
@@ -85,4 +85,6 @@ stopall_begin_named(const struct cli *cli, const json_t *names)
 		target_done(&targets[i]);
 	free(targets);
 	failure_done(&ignored);
+	*ret_code = CLI_OK;
+	return false;
 }

@@ -200,7 +200,7 @@ deploy_down(const struct cli *cli, struct target *t, const char *file, const cha
 	if (conf && !is_instance && !conf_find_app(conf, name))
 		code = cli_fail(cli, CLI_FAILED, "there is no app \"%s\" in %s", name, file);
 	else if (!cli->dry_run)
-		code = savedverb_start(cli, t);
+		code = savedverb_deploy(cli, t);
 	else if ((code = test_file(cli, file)) == CLI_OK)
 		code = plan_start(cli, conf, name);
 	conf_unref(conf);
@@ -253,7 +253,7 @@ deploy_stopped(const struct cli *cli, struct target *t)
 	if (cli->dry_run && !s->is_file && !s->fault)
 		return plan_start(cli, NULL, name);
 	if (!cli_changes_app(cli) || s->fault)
-		return savedverb_start(cli, t);
+		return savedverb_deploy(cli, t);
 	r = s->is_file ? edit_refuse(name, s->command, &f) : saved_get(s, &text, &f);
 	if (r < 0 || edit_add_changed(cli, str_text(&text), &changed, &f) < 0) {
 		code = cli_fail_done(cli, &f);
@@ -295,7 +295,7 @@ cmd_deploy(const struct cli *cli, struct target *t)
 	if (!t->name && t->words.len > 0 && !cli->config)
 		return cli->dry_run ? cli_fail(cli, CLI_USAGE,
 		                          "--dry-run takes a file or apps, not a command")
-		                    : start_or_deploy_command(cli, t);
+		                    : start_command(cli, t, true);
 	if ((t->words.len > 0 && (cli->dashes || cli->config)) || cli->watch ||
 	    cli_describes_program(cli))
 		return cli_fail(

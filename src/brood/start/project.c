@@ -24,8 +24,6 @@
 #include "lib/util/cwd.h"
 #include "lib/util/mem.h"
 
-#define DEFAULT_NAME "brood"
-
 bool
 project_is_procfile(const char *path)
 {
@@ -664,7 +662,7 @@ project_name_by_directory(const struct cli *cli, const char *file, char name[NAM
 		const json_t *is_own;
 
 		if (n < 2)
-			(void)snprintf(tried, sizeof(tried), "%s", n == 0 ? DEFAULT_NAME : base);
+			(void)snprintf(tried, sizeof(tried), "%s", n == 0 ? PROJECT_DEFAULT_NAME : base);
 		else
 			(void)snprintf(tried, sizeof(tried), "%.37s-%u", base, n);
 		is_own = json_object_get(names, tried);
@@ -687,7 +685,7 @@ project_name(
 
 	if (given)
 		(void)snprintf(name, NAMING_SIZE, "%s", given);
-	else if (strcmp(base, DEFAULT_NAME ".conf") == 0 && !conf->master.run_dir)
+	else if (strcmp(base, PROJECT_DEFAULT_NAME ".conf") == 0 && !conf->master.run_dir)
 		project_name_by_directory(cli, t->file, name);
 	else
 		(void)snprintf(name, NAMING_SIZE, "%.*s",

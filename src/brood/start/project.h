@@ -17,8 +17,8 @@ struct instance;
 struct rundir_places;
 struct target;
 
-#define PROJECT_FILE     "./brood.conf"
-#define PROJECT_PROCFILE "./Procfile"
+#define PROJECT_FILE         "./brood.conf"
+#define PROJECT_DEFAULT_NAME "brood" /* of the instance of a brood.conf */
 
 /* A file, and what is known of its instance. */
 struct project {

@@ -290,13 +290,19 @@ start_saved(const struct cli *cli, const struct saved *s, struct start *start)
 }
 
 static int
-start_target(const struct cli *cli, const struct target *t)
+start_target(const struct cli *cli, const struct target *t, const char *only)
 {
-	/* The name may also be that of the instance, which the master then does not find among its apps. */
-	struct start start = {.only = cli->verb->run == cmd_deploy ? t->name : NULL};
+	struct start start = {.only = only};
 
 	return t->kind == RESOLVED_NEW ? savedverb_start_file(cli, t, &start)
 	                               : start_saved(cli, &t->saved, &start);
+}
+
+/* The name may also be that of the instance, which the master then does not find among its apps. */
+int
+savedverb_deploy(const struct cli *cli, const struct target *t)
+{
+	return start_target(cli, t, t->name);
 }
 
 /* Returns true if the app that was asked for does not start with its master. */
@@ -324,10 +330,10 @@ savedverb_start(const struct cli *cli, struct target *t)
 	json_t *documents;
 	int code, r;
 
-	if (cli->verb->run == cmd_deploy || !stays_stopped(t))
-		return start_target(cli, t);
+	if (!stays_stopped(t))
+		return start_target(cli, t, NULL);
 	documents = cli_hold_documents();
-	code = start_target(cli, t);
+	code = start_target(cli, t, NULL);
 	cli_pass_documents(cli, documents, code != CLI_OK);
 	if (code != CLI_OK)
 		return code;

@@ -33,6 +33,8 @@ void savedverb_keep_all(const struct cli *cli);
  * exit code. */
 int savedverb_enter(const struct cli *cli, const struct saved *s);
 
+/* Like savedverb_start(), but starts only the named app and those that it depends on. */
+int savedverb_deploy(const struct cli *cli, const struct target *t);
 /* start and stop for a target that is down. There is nothing to stop but what a killed master
  * left. Both return the exit code. */
 int savedverb_start(const struct cli *cli, struct target *t);

@@ -650,9 +650,9 @@ deploy_program(const struct cli *cli, struct target *t, const struct program *p,
 }
 
 int
-start_or_deploy_command(const struct cli *cli, struct target *t)
+start_command(const struct cli *cli, struct target *t, bool replaces)
 {
-	struct start start = {.may_have_no_port = cli->verb->run == cmd_start && t->words.len > 0 &&
+	struct start start = {.may_have_no_port = !replaces && t->words.len > 0 &&
 	                                          cli->listen.len == 0 && !cli->schedule};
 	struct program p;
 	struct str text = {0};
@@ -670,7 +670,7 @@ start_or_deploy_command(const struct cli *cli, struct target *t)
 	if (code == CLI_OK) {
 		struct target named = target_of_instance(p.instance);
 
-		if (cli->verb->run == cmd_deploy)
+		if (replaces)
 			target_look_up(cli, &named);
 		mention_skipped(cli);
 		code = named.instance.client
@@ -832,7 +832,7 @@ cmd_start(const struct cli *cli, struct target *t)
 	if (t->name)
 		return wake_app(cli, t);
 	if (!t->file)
-		return start_or_deploy_command(cli, t);
+		return start_command(cli, t, false);
 	if (!cli->config && strcmp(t->file, PROJECT_PROCFILE) == 0) {
 		cli_fail(cli, CLI_USAGE, "there is a Procfile here, but no brood.conf");
 		cli_hint(cli, "`brood run` runs it; `brood import Procfile -o brood.conf` converts it");

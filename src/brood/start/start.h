@@ -22,9 +22,9 @@ int start_from_text(
 int start_from_file(
     const struct cli *cli, struct start *start, const char *config, const char *instance);
 
-/* `brood start -- COMMAND`, or `brood deploy -- COMMAND`, which also replaces an app that runs. Returns the exit
- * code. */
-int start_or_deploy_command(const struct cli *cli, struct target *t);
+/* Starts the command in t->words. With `replaces`, as for `brood deploy`, a running app of that name gets a
+ * rollout instead of being an error. Returns the exit code. */
+int start_command(const struct cli *cli, struct target *t, bool replaces);
 
 /* Finds what the method "context" would return for an app of a brood.conf or Procfile that has no master.
  * Returns CLI_OK with a new reference in *ret, or another exit code after explaining it. */
