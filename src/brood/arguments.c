@@ -60,10 +60,8 @@ take_project(const struct cli *cli, struct target *t)
 {
 	if (t->file || cli->app || cli->listen.len > 0)
 		return false;
-	if (!project_is_procfile_here())
-		return true;
-	t->file = PROJECT_PROCFILE;
-	return false;
+	t->file = project_find_procfile();
+	return !t->file;
 }
 
 bool

@@ -90,8 +90,8 @@ const char *
 elsewhere_option(const char *option)
 {
 	static const char port[] =
-	    "brood finds the port that your program opens; to set one, use -l: brood start "
-	    "-l 127.0.0.1:3000 -- COMMAND";
+	    "brood finds the port that your program opens; to set one, use -l 127.0.0.1:3000, "
+	    "or -e PORT=3000 for a Procfile";
 	static const char variable[] = "to change a variable, run `brood reload -e NAME=VALUE APP`";
 	static const char background[] =
 	    "`brood start` runs in the background, `brood run` in this terminal";

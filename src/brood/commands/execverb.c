@@ -173,23 +173,23 @@ execute(const struct cli *cli, char *const *argv)
 static const char *
 find_idle_file(const struct cli *cli, struct target *t)
 {
+	const char *procfile = cli->instance_name ? NULL : project_find_procfile();
 	struct words running = {0};
 	bool is_idle;
 
-	if (cli->instance_name || !project_is_procfile_here() ||
-	    !procfileconf_has(PROJECT_PROCFILE, t->name)) {
+	if (!procfile || !procfileconf_has(procfile, t->name)) {
 		if (t->is_here)
 			target_look_up(cli, t);
 		return t->is_here && target_is_down(t) && !t->hidden.exit_code ? t->file : NULL;
 	}
-	project_list_programs(cli, &(struct project){.file = PROJECT_PROCFILE}, t->name, &running);
+	project_list_programs(cli, &(struct project){.file = procfile}, t->name, &running);
 	is_idle = running.len == 0;
 	if (running.len == 1) {
 		t->kind = RESOLVED_NOTHING;
 		t->instance_name = target_keep(t, running.items[0]);
 	}
 	words_free(&running);
-	return is_idle ? PROJECT_PROCFILE : NULL;
+	return is_idle ? procfile : NULL;
 }
 
 /* Returns CLI_OK with *ret, or another code after saying why. */

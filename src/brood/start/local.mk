@@ -32,4 +32,6 @@ src_brood_libcli_la_SOURCES += \
 	src/brood/start/startmaster.c \
 	src/brood/start/startmaster.h \
 	src/brood/start/stopped.c \
-	src/brood/start/stopped.h
+	src/brood/start/stopped.h \
+	src/brood/start/wake.c \
+	src/brood/start/wake.h

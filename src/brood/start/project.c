@@ -408,10 +408,22 @@ load(const char *file, struct project *ret)
 		words_add(&ret->apps, ret->conf->apps[i]->name);
 }
 
-bool
-project_is_procfile_here(void)
+const char *
+project_find_procfile(void)
 {
-	return access(PROJECT_FILE, F_OK) < 0 && access(PROJECT_PROCFILE, F_OK) == 0;
+	char *above;
+	bool is_alone;
+
+	if (access(PROJECT_FILE, F_OK) == 0)
+		return NULL;
+	if (access("Procfile", F_OK) == 0)
+		return "./Procfile";
+	if (access("Procfile.dev", F_OK) < 0)
+		return NULL;
+	above = project_search();
+	is_alone = !above;
+	mem_free(above);
+	return is_alone ? "./Procfile.dev" : NULL;
 }
 
 bool

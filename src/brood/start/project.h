@@ -35,8 +35,9 @@ struct project {
 };
 
 bool project_is_procfile(const char *path);
-/* Returns true if PROJECT_PROCFILE is the project. It is nearer than a brood.conf above. */
-bool project_is_procfile_here(void);
+/* Returns "./Procfile" or "./Procfile.dev" if that is the project, else NULL. A Procfile is nearer than a
+ * brood.conf above; Procfile.dev counts only if there is neither. */
+const char *project_find_procfile(void);
 /* Returns true if each name is an app of the configuration file, or a line of the Procfile. */
 bool project_defines(const char *file, const struct words *names);
 /* Returns the nearest brood.conf in the current directory or above that belongs to the user or to root:

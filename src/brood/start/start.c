@@ -39,6 +39,7 @@
 #include "brood/start/session.h"
 #include "brood/start/start.h"
 #include "brood/start/startmaster.h"
+#include "brood/start/wake.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
 #include "lib/conf/conftext.h"
@@ -412,7 +413,8 @@ takes_options(const struct cli *cli, bool is_procfile)
 static int
 take_named_apps(const struct cli *cli, struct target *t, struct failure *f)
 {
-	char *file = project_is_procfile_here() ? mem_strdup(PROJECT_PROCFILE) : project_search();
+	const char *procfile = project_find_procfile();
+	char *file = procfile ? mem_strdup(procfile) : project_search();
 
 	if (file && takes_options(cli, project_is_procfile(file)) && project_defines(file, &t->words))
 		t->file = target_keep(t, file);
@@ -826,6 +828,8 @@ start_from_file(
 int
 cmd_start(const struct cli *cli, struct target *t)
 {
+	int code;
+
 	session_resolve_path();
 	if (cli->all)
 		return savedverb_start_all(cli, t);
@@ -833,12 +837,14 @@ cmd_start(const struct cli *cli, struct target *t)
 		return wake_app(cli, t);
 	if (!t->file)
 		return start_command(cli, t, false);
-	if (!cli->config && strcmp(t->file, PROJECT_PROCFILE) == 0) {
-		cli_fail(cli, CLI_USAGE, "there is a Procfile here, but no brood.conf");
-		cli_hint(cli, "`brood run` runs it; `brood import Procfile -o brood.conf` converts it");
+	if (!cli->config && project_is_procfile(t->file)) {
+		cli_fail(cli, CLI_USAGE, "there is a %s here, but no brood.conf", path_base(t->file));
+		cli_hint(cli, "`brood run` runs it; `brood import %s -o brood.conf` converts it",
+		    path_base(t->file));
 		return CLI_USAGE;
 	}
 	if (t->words.len > 0 || cli_has_program_flags(cli))
 		return refuse_mixture(cli, t);
-	return savedverb_start_file(cli, t, &(struct start){0});
+	code = wake_project(cli, t);
+	return code >= 0 ? code : savedverb_start_file(cli, t, &(struct start){0});
 }

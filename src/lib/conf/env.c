@@ -7,6 +7,8 @@
  */
 #include <errno.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <sys/sysmacros.h>
 
 #include "lib/util/array.h"
 #include "lib/util/blank.h"
@@ -167,6 +169,15 @@ take_file_lines(const struct value *v, const struct source_file *file, char *dat
 	return r;
 }
 
+/* foreman's users name /dev/null to keep .env from being read. */
+static bool
+is_null_device(const char *path)
+{
+	struct stat st;
+
+	return stat(path, &st) == 0 && S_ISCHR(st.st_mode) && st.st_rdev == makedev(1, 3);
+}
+
 /* Reads the file that v names, and gives its text, which may be changed, to take. */
 static int
 load_file(const struct value *v, const char *path, char **ret_path,
@@ -180,6 +191,8 @@ load_file(const struct value *v, const char *path, char **ret_path,
 	int r;
 
 	mem_free(full);
+	if (file && is_null_device(file->path))
+		return 0;
 	if (!file || set_text(ret_path, file->path) < 0)
 		return -ENOMEM;
 	r = file_read(file->path, v->load->src->check_owner, ((struct conf_app *)v->base)->user,

@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/cmdline/shell.h"
@@ -48,13 +49,15 @@ find_value(struct load *l, const char *template, const char *key, struct str *ou
 	return is_found;
 }
 
+/* A directory called .env is a Python virtualenv. */
 static void
 add_env_files(const char *procfile, struct str *out)
 {
 	for (size_t i = 0; i < sizeof(env_files) / sizeof(*env_files); i++) {
 		char *path = path_beside(procfile, env_files[i]);
+		struct stat st;
 
-		if (path && access(path, R_OK) == 0)
+		if (path && access(path, R_OK) == 0 && stat(path, &st) == 0 && !S_ISDIR(st.st_mode))
 			conf_text_add_key(out, "dotenv", path);
 		out->failed |= !path;
 		mem_free(path);

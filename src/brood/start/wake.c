@@ -1,0 +1,94 @@
+/*
+ * wake: starts the stopped apps of a running project.
+ */
+#include "brood/start/wake.h"
+
+#include "brood/cli.h"
+#include "brood/commands.h"
+#include "brood/resolve.h"
+#include "brood/start/conffile.h"
+#include "brood/start/project.h"
+#include "lib/client/interrupt.h"
+#include "lib/client/member.h"
+#include "lib/client/target.h"
+#include "lib/conf/conf.h"
+
+static bool
+is_stopped(const json_t *status, const struct conf_app *app)
+{
+	static const char *const states[] = {"resting", "stopping", "failed", NULL};
+	const json_t *running = target_find_app(status, app->name, NULL);
+
+	return app->autostart && running && word_is(text_of(running, "state"), states);
+}
+
+static bool
+is_listed(const struct words *names, const char *name)
+{
+	return names->len > 0 && word_is(name, (const char *const *)names->items);
+}
+
+static bool
+follows_listed(const struct conf_app *app, const struct words *names)
+{
+	for (char *const *first = app->after; first && *first; first++)
+		if (!is_listed(names, *first))
+			return false;
+	return true;
+}
+
+/* Lists all apps in the order of `after`, which has no cycle in a configuration that loads. */
+static void
+list_in_order(const struct conf *conf, struct words *out)
+{
+	for (size_t round = 0; round < conf->apps_len && out->len < conf->apps_len; round++)
+		for (size_t i = 0; i < conf->apps_len; i++)
+			if (!is_listed(out, conf->apps[i]->name) &&
+			    follows_listed(conf->apps[i], out))
+				words_add(out, conf->apps[i]->name);
+}
+
+/* With --json, the result is one document: that of the first failure, or else of the last app. */
+static int
+start_stopped(const struct cli *cli, struct target *t, const struct conf *conf)
+{
+	/* Each start replaces the instance's status. */
+	json_t *status = json_incref(t->instance.status), *outer = cli_hold_documents();
+	struct words names = {0};
+	int code = -1;
+
+	list_in_order(conf, &names);
+	for (size_t i = 0; i < names.len && !interrupt_pending(); i++) {
+		const struct conf_app *app = conf_find_app(conf, names.items[i]);
+		json_t *inner;
+		int r;
+
+		if (!is_stopped(status, app))
+			continue;
+		t->name = t->app = app->name;
+		inner = cli_hold_documents();
+		r = cmd_start_app(cli, t);
+		cli_pass_documents(cli, inner, code <= CLI_OK);
+		code = code > CLI_OK ? code : r;
+	}
+	t->name = t->app = NULL;
+	cli_pass_documents(cli, outer, true);
+	words_free(&names);
+	json_decref(status);
+	return code;
+}
+
+int
+wake_project(const struct cli *cli, struct target *t)
+{
+	struct conf *conf = conffile_load(t->file, NULL);
+	struct failure ignored = {0};
+	int code = -1;
+
+	if (conf && project_find_master(cli, t, &ignored) > 0 &&
+	    instance_get_status(&t->instance, 0, &ignored) == 0)
+		code = start_stopped(cli, t, conf);
+	failure_done(&ignored);
+	conf_unref(conf);
+	return code;
+}
