@@ -63,8 +63,7 @@ find_inherited(const struct inherited_core *x, worker_id worker)
 {
 	for (const struct inherited_app *a = x->apps; a < x->apps + x->apps_len; a++)
 		for (size_t i = 0; i < a->workers_len; i++)
-			if (a->workers[i].it.id == worker &&
-			    inherited_has_process(x, &a->workers[i]))
+			if (a->workers[i].it.id == worker && a->workers[i].it.pid != 0)
 				return &a->workers[i].it;
 	return NULL;
 }

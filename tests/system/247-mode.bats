@@ -80,6 +80,25 @@ is_replaced() {
 	refused 1 'mode = single' brood scale web 2
 }
 
+@test "a master that recovers waits for a program whose shell has already exited" {
+	brood start -a web --single -- bash -c "python3 $LEDGER $PORT; true"
+	add_entry 1
+	master=$(ctl pid)
+	touch hold
+	brood deploy web --no-wait
+	retry_until 20 test -e stopping
+	# The answer to a command comes after the snapshot for the next master.
+	brood resume web --no-wait
+	kill -KILL "$master"
+	retry_until 20 ended "$master"
+	retry_until 20 ctl ping
+	run ctl status --json
+	[[ $output == *"waiting for the previous worker"* ]]
+	rm hold
+	retry_until 30 ready_is 1
+	add_entry 2
+}
+
 @test "a deploy changes the mode of a running app, in every direction" {
 	write_app 'workers = 2'
 	brood deploy

@@ -226,6 +226,18 @@ death_on_gone(struct worker *w)
 	slot_on_left_gone(s);
 }
 
+/* A master that recovers from a crash sees the exit once more, and finds what is still running. */
+static void
+recount_leftovers(struct worker *w, unsigned left)
+{
+	if (left == 0) {
+		death_on_gone(w);
+		return;
+	}
+	leave_unlink(w);
+	leave_left_behind(w, left, w->reason);
+}
+
 void
 death_on_exited(struct worker *w, const struct event *ev)
 {
@@ -233,8 +245,12 @@ death_on_exited(struct worker *w, const struct event *ev)
 	char text[ACTION_TEXT_MAX];
 	struct death d;
 
-	if (w->pid == 0 || w->drain.leftovers_only)
+	if (w->pid == 0)
 		return;
+	if (w->drain.leftovers_only) {
+		recount_leftovers(w, ev->exited.left);
+		return;
+	}
 	d = death_of(w, CAUSE_NONE, "");
 	d.end = ev->exited.end;
 	d.oom = oom_explains(w, ev);

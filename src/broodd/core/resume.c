@@ -12,7 +12,6 @@
 
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/death.h"
 #include "broodd/core/evidence.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
@@ -116,8 +115,6 @@ discard_stale_parts(struct slot *s)
 		next = w->next_leaving;
 		if (w->state == WORKER_IDLE)
 			spawn_again(w);
-		else if (w->drain.leftovers_only)
-			death_on_gone(w); /* the new master stops them as orphans */
 	}
 }
 

@@ -81,12 +81,6 @@ inherited_find_generation(struct inherited_app *x, uint64_t number)
 	return &x->generations[0].it;
 }
 
-bool
-inherited_has_process(const struct inherited_core *x, const struct inherited_worker *w)
-{
-	return w->it.pid != 0 && !(x->is_stale && w->it.drain.leftovers_only);
-}
-
 static void
 inherited_app_done(struct inherited_app *x)
 {

@@ -73,8 +73,6 @@ const char *core_why_busy(const struct core *c);
 
 /* Returns the generation with this number, or the app's first if there is none. Returns NULL for 0. */
 struct generation *inherited_find_generation(struct inherited_app *x, uint64_t number);
-/* Returns true if the new master has to adopt the worker's process. */
-bool inherited_has_process(const struct inherited_core *x, const struct inherited_worker *w);
 /* Frees the arrays of a description, but not the launches of its generations. */
 void inherited_done(struct inherited_core *x);
 /* Returns NULL, or what is wrong with a description that came from elsewhere. */

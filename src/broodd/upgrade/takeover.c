@@ -138,7 +138,7 @@ launch_of(const struct inherited_app *x, const struct inherited_worker *w)
 
 static int
 load_app(struct loop *l, struct record_confs *confs, const json_t *saved,
-    const struct inherited_core *core, struct inherited_app *x, struct err *e)
+    struct inherited_app *x, struct err *e)
 {
 	const json_t *generations = json_object_get(saved, "generations");
 	const json_t *processes = json_object_get(saved, "processes");
@@ -154,7 +154,7 @@ load_app(struct loop *l, struct record_confs *confs, const json_t *saved,
 	for (size_t i = 0; i < x->workers_len && r == 0; i++) {
 		const struct inherited_worker *w = &x->workers[i];
 
-		if (inherited_has_process(core, w))
+		if (w->it.pid != 0)
 			r = adopted_load(l, w->it.id, w->it.pid, launch_of(x, w), is_child,
 			    json_array_get(processes, i));
 	}
@@ -174,7 +174,7 @@ load_apps(struct loop *l, const json_t *record, struct err *e)
 		return r;
 	record_share_conf(&confs, l->conf);
 	for (size_t i = 0; i < x.apps_len && r == 0; i++)
-		r = load_app(l, &confs, json_array_get(list, i), &x, &x.apps[i], e);
+		r = load_app(l, &confs, json_array_get(list, i), &x.apps[i], e);
 	record_confs_done(&confs);
 	history_resume(l, &x);
 	if (r == 0)

@@ -4,6 +4,7 @@
 #include "broodd/worker/adopted.h"
 
 #include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
@@ -127,6 +128,8 @@ adopted_load(
 
 	if (!p)
 		return -ENOMEM;
+	/* The record has no details of a worker that has only leftover processes. */
+	(void)snprintf(p->app, sizeof(p->app), "%s", launch_conf(la)->name);
 	(void)fields_load(o, proc_fields, PROC_FIELDS, p);
 	p->channel_number = (int)json_integer_value(json_object_get(o, "channel_number"));
 	p->notify_path = path ? strdup(path) : NULL;
