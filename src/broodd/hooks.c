@@ -201,6 +201,7 @@ start_program(struct hook *h, const struct conf_hook *conf, const char *path, co
 {
 	struct spawn_spec spec = spawn_plain(path, conf->argv, h->loop->options.environ, fds, 3);
 
+	spec.umask = (int)h->loop->options.umask; /* the master's own is for its files */
 	spec.is_gated = recovery_is_active(h->loop);
 	return tracked_start(h->loop, &spec, on_exit_of_hook, h, &h->process);
 }
