@@ -33,7 +33,7 @@ from_shell() {
 
 # Prints the names that the manual lists.
 listed() {
-	sed -n '/^\.Sh WHAT A WORKER INHERITS/,/^\.El/s/^\.It //p' "$top_srcdir/man/brood-internals.7" |
+	sed -n '/^\.Sh DIFFERENCES FROM A SHELL/,/^\.El/s/^\.It //p' "$top_srcdir/man/brood-internals.7" |
 		tr ' ' '\n'
 }
 

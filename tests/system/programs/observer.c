@@ -1,19 +1,24 @@
 /*
- * observer FILE: writes what a process can find out about its environment, one "NAME VALUE" per
- * line, and exits. The names are those that brood-internals(7) uses.
+ * observer FILE [PORT [WORD...]]: writes what a process can find out about its environment, one
+ * "NAME VALUE" per line, and exits. The names are those that brood-internals(7) uses. With a PORT, it
+ * serves that instead of exiting, until SIGUSR2 makes it exit with code 3.
  */
 #ifndef _GNU_SOURCE
 #define _GNU_SOURCE
 #endif
 #include <dirent.h>
 #include <fcntl.h>
+#include <netinet/in.h>
 #include <sched.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/auxv.h>
 #include <sys/personality.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/time.h>
 #include <unistd.h>
@@ -137,21 +142,68 @@ write_process(void)
 	write_first_line("coredump_filter", "/proc/self/coredump_filter");
 }
 
+static void
+write_arguments(char **argv)
+{
+	/* The path that execve() got, which a script would see as $0. */
+	(void)fprintf(out, "program %s\n", (char *)getauxval(AT_EXECFN)); // NOLINT(*-int-to-ptr)
+	for (int i = 0; argv[i]; i++)
+		(void)fprintf(out, "argument-%d %s\n", i, argv[i]);
+}
+
+static void
+on_signal(int signal)
+{
+	(void)signal;
+	_exit(3);
+}
+
+/* Returns the listening socket, or -1. */
+static int
+open_port(const char *port)
+{
+	const struct sockaddr_in address = {.sin_family = AF_INET,
+	    .sin_port = htons((uint16_t)strtol(port, NULL, 10)),
+	    .sin_addr = {htonl(INADDR_LOOPBACK)}};
+	int fd = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+	struct stat before, after;
+
+	if (fd < 0 || fstat(fd, &before) < 0 ||
+	    setsockopt(fd, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
+	    bind(fd, (const struct sockaddr *)&address, sizeof(address)) < 0 || listen(fd, 8) < 0 ||
+	    fstat(fd, &after) < 0 || signal(SIGUSR2, on_signal) == SIG_ERR)
+		return -1;
+	(void)fprintf(out, "listener %s\n", before.st_ino == after.st_ino ? "own" : "replaced");
+	(void)fprintf(out, "server %d\n", (int)getpid());
+	(void)puts("observer: standard output");
+	(void)fputs("observer: standard error\n", stderr);
+	return fflush(stdout) == 0 ? fd : -1;
+}
+
 int
 main(int argc, char **argv)
 {
 	char path[4096];
+	int fd = -1;
 
-	if (argc != 2)
+	if (argc < 2)
 		return 2;
 	(void)snprintf(path, sizeof(path), "%s.new", argv[1]);
 	out = fopen(path, "we");
 	if (!out)
 		return 1;
+	write_arguments(argv);
 	write_variables();
 	write_descriptors();
 	write_status();
 	write_limits();
 	write_process();
-	return fclose(out) == 0 && rename(path, argv[1]) == 0 ? 0 : 1;
+	if ((argc > 2 && (fd = open_port(argv[2])) < 0) || fclose(out) != 0 ||
+	    rename(path, argv[1]) < 0) {
+		perror("observer");
+		return 1;
+	}
+	while (fd >= 0)
+		(void)close(accept(fd, NULL, NULL));
+	return 0;
 }
