@@ -1,0 +1,226 @@
+# history: every deploy, rollback and start is on record with its release and its true outcome, and
+# events name the release.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	export NO_COLOR=1
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# release NAME [SHELL]: adds a release whose workers run SHELL first, and points `current` at it
+release() {
+	mkdir -p "releases/$1"
+	printf '#!/bin/sh\n%s\nexec badworker\n' "${2:-}" > "releases/$1/serve"
+	chmod +x "releases/$1/serve"
+	ln -sfn "releases/$1" current
+}
+
+# project APP...: writes brood.conf, with $KEYS in each section
+project() {
+	local app
+
+	for app; do
+		cat << END
+[app:$app]
+command = ./serve
+directory = current
+workers = 1
+listen = unix:$T/$app.sock
+min_uptime = 1ms
+stall_after = 10s
+ready_timeout = 1h
+${KEYS:-}
+END
+	done > brood.conf
+}
+
+# Prints "COMMAND RELEASE OUTCOME" for each entry, separated by commas.
+summary() {
+	brood history --json "$@" |
+		jq -r '[.history[] | "\(.command) \(.release // "-" | sub(".*/"; "")) \(.outcome)"] | join(", ")'
+}
+
+last_is() {
+	[[ $(summary) == *"$1" ]]
+}
+
+last() {
+	brood history --json | jq -r ".history[-1] | $1"
+}
+
+history_file() {
+	echo "$(dirname "$(find "$T" -path '*/saved/*.conf')")/$(basename "$(find "$T" -path '*/saved/*.conf')" .conf).history"
+}
+
+# Waits at the start of each worker until the file `go` exists.
+GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
+
+@test "each command is listed at once, with or without a master, until the instance is deleted" {
+	local all="start amber ok, deploy birch ok, deploy cedar failed, deploy - failed, rollback amber ok"
+
+	project web api
+	release amber
+	brood deploy
+	release birch
+	echo 0123456789abcdef0123456789abcdef01234567 > current/REVISION
+	brood deploy --dry-run
+	brood deploy
+	[ "$(last '[.user, .commit, .releases[0].apps[]] | join(" ")')" = "$(id -un) $(< current/REVISION) web api" ]
+	release cedar 'exit 37'
+	run -1 brood deploy
+	[[ $(last .cause) == *"exit 37"* ]]
+	echo 'workres = 2' >> brood.conf
+	run -78 brood deploy
+	[[ $(last .cause) == *workres* ]]
+	project web api
+	brood rollback
+	[ "$(summary)" = "$all" ]
+	brood history --json | python3 "$TESTS_DIR/lib/shapes.py" history
+	[[ $(brood history) == *"deploy "*"web,api "*"birch "*"0123456789 "*" ok"* ]]
+
+	release delta
+	brood restart api
+	brood shutdown
+	[ "$(summary web)" = "$all" ]
+	[ "$(cd / && summary api)" = "$all, restart delta ok" ]
+	run -1 brood history -i brood nosuch
+	brood start
+	[ "$(summary)" = "$all, restart delta ok, start delta ok" ]
+	brood delete -i brood
+	[ -z "$(find "$T" -name '*.history*')" ]
+}
+
+@test "commands that nobody waits for get their outcome, and an upgrade keeps it" {
+	project web
+	release amber
+	brood deploy
+	release birch "$GATE"
+	brood reload --no-wait
+	last_is "reload birch running"
+	touch go
+	retry_until 30 last_is "reload birch ok"
+	brood rollback --no-wait
+	retry_until 30 last_is "rollback amber ok"
+	release cedar 'exit 37'
+	kill -HUP "$(brood pid)"
+	retry_until 30 last_is "reload cedar failed"
+	[ "$(last '[.signal, .user]' | jq -c .)" = '["HUP",null]' ]
+	brood upgrade
+	[ "$(summary)" = "start amber ok, reload birch ok, rollback amber ok, reload cedar failed" ]
+	[ "$(brood events --json | jq -rs 'map(select(.event == "rollout_failed"))[0].release')" = "$(realpath releases/cedar)" ]
+}
+
+@test "a deploy whose master is killed gets its outcome from the next master" {
+	local ending master
+
+	project web api
+	release amber
+	brood deploy
+	for ending in "ok:" "failed:exit 37"; do
+		rm -f go waiting
+		release "${ending%:*}" "$GATE; ${ending#*:}"
+		brood deploy --no-wait
+		retry_until 30 test -e waiting
+		master=$(brood pid)
+		kill -KILL "$master"
+		retry_until 30 ended "$master"
+		retry_until 30 last_is "deploy ${ending%:*} running"
+		touch go
+		retry_until 30 last_is "deploy ${ending%:*} ${ending%:*}"
+	done
+	[[ $(last .cause) == *"exit 37"* ]]
+	[ "$(summary)" = "start amber ok, deploy ok ok, deploy failed failed" ]
+}
+
+@test "the outcome is unknown if no master takes over" {
+	local master
+
+	KEYS='orphans = leave' project web
+	release amber
+	brood deploy
+	release birch "$GATE"
+	brood deploy --no-wait
+	retry_until 30 grep -q birch "$(history_file)"
+	master=$(brood pid)
+	kill -KILL "$master"
+	retry_until 30 ended "$master"
+	retry_until 30 last_is "deploy birch unknown"
+	touch go
+	brood deploy
+	[ "$(summary)" = "start amber ok, deploy birch unknown, start birch ok" ]
+}
+
+@test "a file that is damaged or cannot be written costs only entries" {
+	local file
+
+	project web
+	release amber
+	brood deploy
+	brood reload
+	brood shutdown
+	file=$(history_file)
+	sed -i '1s/"time/\x00\xff/' "$file"
+	run -0 brood history
+	[[ $output == *"1 damaged line"*reload* ]]
+	brood start
+	brood events --json | grep -q history_damaged
+	[ "$(summary)" = "reload amber ok, start amber ok" ]
+	brood shutdown
+
+	rm "$file"
+	mkdir "$file"
+	brood start
+	brood reload
+	retry_until 30 eval 'brood events --json | grep -q history_failed'
+	[ "$(summary)" = "start amber ok, reload amber ok" ]
+	rmdir "$file"
+	brood shutdown
+	[ "$(summary)" = "start amber ok, reload amber ok" ]
+}
+
+@test "only the last 100 entries are kept, and they hold no secrets" {
+	export TOKEN=hunter2-swordfish
+
+	echo 'DATABASE=postgres://shop:opensesame@db' > .env
+	# shellcheck disable=SC2016 # brood expands it
+	KEYS=$'release = ./migrate\nenv_file = '$T/.env project web
+	release amber
+	printf '#!/bin/sh\n' > current/migrate
+	chmod +x current/migrate
+	brood deploy
+	for _ in {1..100}; do
+		brood start web > /dev/null
+	done
+	# shellcheck disable=SC2016 # the script expands it
+	echo 'echo "cannot reach $DATABASE" >&2; exit 3' >> current/migrate
+	run -1 brood deploy
+	[[ $output == *opensesame* && $(last .cause) == *"exit 3" ]]
+	# shellcheck disable=SC2016 # brood expands it
+	sed -i 's|\./serve|./${TOKEN}|' brood.conf
+	run ! brood deploy
+	brood shutdown
+	[ "$(brood history --json | jq -c '.history | [length, .[0].id]')" = '[100,4]' ]
+	run -1 grep -e opensesame -e "$TOKEN" "$(history_file)"
+}
+
+@test "events and hooks name the release, and --since says where older events are" {
+	project web
+	printf '[hook:note]\ncommand = sh -c "cat >> %s/hooked"\non = rollout-done\n' "$T" >> brood.conf
+	release amber
+	brood deploy
+	release birch
+	brood deploy
+	retry_until 30 grep -q birch hooked
+	[ "$(jq -r .release hooked)" = "$(realpath releases/birch)" ]
+	run -0 brood events web --since 1h
+	[[ $output == *"only in its log: $T/"*"(release amber)"*"generation 1 -> 2"*"(release birch)"* ]]
+	run -0 brood events --since "$(brood events -n 1 --json | jq -r .time)"
+	[[ $output != *"only in its log"* ]]
+}
