@@ -348,7 +348,8 @@ settle_entry(struct loop *l, struct entry *e, json_t *object, const char *failur
 		json_put_count(object, "duration_ms", (clock_now_us() - e->since_us) / 1000);
 	}
 	if (!e->is_running)
-		json_put_text(object, "outcome", json_object_get(object, "cause") ? "failed" : "ok");
+		json_put_text(
+		    object, "outcome", json_object_get(object, "cause") ? "failed" : "ok");
 	update_entry(h, e, object);
 }
 
@@ -363,7 +364,8 @@ history_on_action(struct loop *l, const struct action *a)
 		struct entry *e = &h->entries[i];
 
 		if (covers(e, a->reply.request))
-			settle_entry(l, e, parse_entry(e), a->reply.code == REPLY_DONE ? NULL : a->text);
+			settle_entry(
+			    l, e, parse_entry(e), a->reply.code == REPLY_DONE ? NULL : a->text);
 	}
 }
 
@@ -467,7 +469,8 @@ save_waits(const struct entry *e, const struct core *c, json_t *waits)
 			for (size_t i = 0; i < op->requests_len; i++) {
 				if (!covers(e, op->requests[i]->id))
 					continue;
-				(void)json_array_append_new(waits, json_pack("[s, i]", a->name, index));
+				(void)json_array_append_new(
+				    waits, json_pack("[s, i]", a->name, index));
 				if (op->requests[i]->failed && !failure)
 					failure = op->requests[i]->text;
 			}
@@ -539,7 +542,8 @@ history_resume(struct loop *l, struct inherited_core *x)
 	struct history *h = l->master->history;
 
 	for (size_t i = 0; h && i < json_array_size(list); i++) {
-		const json_t *saved = json_array_get(list, i), *waits = json_object_get(saved, "waits");
+		const json_t *saved = json_array_get(list, i),
+		             *waits = json_object_get(saved, "waits");
 		json_t *object = parse_saved(saved);
 		struct entry *e;
 
@@ -551,7 +555,8 @@ history_resume(struct loop *l, struct inherited_core *x)
 			mark_unwritten(h, e);
 		if (e && waits) {
 			e->first = e->last = loop_next_request(l);
-			e->since_us = (uint64_t)json_integer_value(json_object_get(saved, "since_us"));
+			e->since_us =
+			    (uint64_t)json_integer_value(json_object_get(saved, "since_us"));
 			e->is_running = true;
 			add_waits(x, e->first, waits);
 			/* Without waits, only the workers of a removed app were left to stop. */

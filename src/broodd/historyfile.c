@@ -161,7 +161,8 @@ historyfile_read(struct historyfile *f)
 		    e.text);
 	if (damaged > 0)
 		tell(f->loop, LOG_LEVEL_WARN, "history_damaged", NULL,
-		    "%s: dropped %u damaged line%s", f->path.data, damaged, damaged == 1 ? "" : "s");
+		    "%s: dropped %u damaged line%s", f->path.data, damaged,
+		    damaged == 1 ? "" : "s");
 	str_free(&text);
 	return entries;
 }

@@ -41,6 +41,11 @@ tests_fuzz_fuzz_einhorn_SOURCES = tests/fuzz/fuzz_einhorn.c $(fuzz_driver)
 tests_fuzz_fuzz_einhorn_LDADD = $(PROTO_LIBS)
 tests_fuzz_fuzz_einhorn_LDFLAGS = $(fuzz_ldflags)
 
+FUZZ_TARGETS += tests/fuzz/fuzz_history
+tests_fuzz_fuzz_history_SOURCES = tests/fuzz/fuzz_history.c $(fuzz_driver)
+tests_fuzz_fuzz_history_LDADD = $(PROTO_LIBS)
+tests_fuzz_fuzz_history_LDFLAGS = $(fuzz_ldflags)
+
 FUZZ_TARGETS += tests/fuzz/fuzz_threaddump
 tests_fuzz_fuzz_threaddump_SOURCES = tests/fuzz/fuzz_threaddump.c $(fuzz_driver)
 tests_fuzz_fuzz_threaddump_LDADD = $(PROTO_LIBS)

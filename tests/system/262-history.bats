@@ -56,7 +56,7 @@ last() {
 }
 
 history_file() {
-	echo "$(dirname "$(find "$T" -path '*/saved/*.conf')")/$(basename "$(find "$T" -path '*/saved/*.conf')" .conf).history"
+	find "$T" -path '*/saved/*.conf' | sed 's/conf$/history/'
 }
 
 # Waits at the start of each worker until the file `go` exists.
@@ -189,7 +189,6 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	export TOKEN=hunter2-swordfish
 
 	echo 'DATABASE=postgres://shop:opensesame@db' > .env
-	# shellcheck disable=SC2016 # brood expands it
 	KEYS=$'release = ./migrate\nenv_file = '$T/.env project web
 	release amber
 	printf '#!/bin/sh\n' > current/migrate
@@ -208,6 +207,45 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	brood shutdown
 	[ "$(brood history --json | jq -c '.history | [length, .[0].id]')" = '[100,4]' ]
 	run -1 grep -e opensesame -e "$TOKEN" "$(history_file)"
+}
+
+@test "the commit comes from REVISION or git's HEAD, and is a hexadecimal id or nothing" {
+	local id=89abcdef0123456789abcdef0123456789abcdef
+
+	commit_is() {
+		brood restart web
+		[ "$(last .commit)" = "$1" ]
+	}
+	project web
+	release amber
+	brood deploy
+	mkdir -p current/.git/refs/heads
+	echo "$id" > current/.git/HEAD
+	commit_is "$id"
+	echo 'ref: refs/heads/main' > current/.git/HEAD
+	commit_is null
+	printf '# pack-refs\n%s refs/heads/main2\n%s refs/heads/main\n' "${id/8/1}" "${id/8/2}" > current/.git/packed-refs
+	commit_is "${id/8/2}"
+	echo "$id" > current/.git/refs/heads/main
+	commit_is "$id"
+
+	# A worktree
+	mv current/.git repository
+	mkdir -p repository/worktrees/amber
+	mv repository/HEAD repository/worktrees/amber
+	echo ../.. > repository/worktrees/amber/commondir
+	echo "gitdir: $T/repository/worktrees/amber" > current/.git
+	commit_is "$id"
+	printf 'c0ffee1\r\n' > current/REVISION
+	commit_is c0ffee1
+	rm current/.git
+	echo 'v1.2 c0ffee1' > current/REVISION
+	commit_is null
+	ln -sf "$T/repository/refs/heads/main" current/REVISION
+	commit_is null
+	rm current/REVISION
+	mkfifo current/REVISION
+	commit_is null
 }
 
 @test "events and hooks name the release, and --since says where older events are" {

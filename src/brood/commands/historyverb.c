@@ -3,7 +3,6 @@
  * Without one, this reads the file.
  */
 #include <errno.h>
-#include <pwd.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -16,6 +15,7 @@
 #include "lib/client/target.h"
 #include "lib/client/when.h"
 #include "lib/format/releasename.h"
+#include "lib/linux/cred.h"
 #include "lib/proto/historytext.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
@@ -66,8 +66,9 @@ read_stopped(const struct cli *cli, const struct target *t, struct listing *ret)
 	bool is_found;
 
 	if (t->kind != RESOLVED_NEW && saved_list_scan(cli, &all, &ignored) == 0)
-		s = !name && !t->name && all.len == 1 ? all.items
-		                                      : saved_list_pick(&all, name, name ? NULL : t->name);
+		s = !name && !t->name && all.len == 1
+		        ? all.items
+		        : saved_list_pick(&all, name, name ? NULL : t->name);
 	if (s) {
 		name = s->name;
 		str_add_n(&path, s->path, strlen(s->path) - strlen(SAVEDFILE_CONF));
@@ -95,7 +96,8 @@ ask_master(const struct cli *cli, struct target *t, struct listing *ret, struct 
 	uint64_t deadline_us = cli_deadline_us(cli, QUERY_MS);
 	json_t *result;
 
-	if (target_connect(cli, t, f) < 0 || (t->name && instance_get_status(in, deadline_us, f) < 0))
+	if (target_connect(cli, t, f) < 0 ||
+	    (t->name && instance_get_status(in, deadline_us, f) < 0))
 		return -1;
 	result = client_call(in->client, "history", json_object(), deadline_us, f);
 	if (!result && f->rpc_code == RPC_METHOD_NOT_FOUND)
@@ -141,11 +143,15 @@ find_release(const json_t *entry, const char *app)
 static void
 add_members(json_t *entry, json_t *release)
 {
-	const json_t *uid = json_object_get(entry, "uid");
-	const struct passwd *user = uid ? getpwuid((uid_t)json_integer_value(uid)) : NULL;
+	struct cred_user user;
+	char uid[24];
 
-	if (user)
-		(void)json_object_set_new(entry, "user", json_shown(user->pw_name));
+	(void)snprintf(uid, sizeof(uid), "%lld", (long long)number_of(entry, "uid"));
+	if (json_object_get(entry, "uid") && cred_lookup(uid, NULL, &user) == 0) {
+		if (user.name)
+			(void)json_object_set_new(entry, "user", json_shown(user.name));
+		cred_user_free(&user);
+	}
 	/* These two fail if the member is missing. */
 	(void)json_object_set(entry, "release", json_object_get(release, "release"));
 	(void)json_object_set(entry, "commit", json_object_get(release, "commit"));
@@ -224,8 +230,9 @@ add_entry(struct table *tb, const json_t *entry, const char *app)
 		table_add(tb, text_of(entry, "user"));
 	table_addf(tb, "%s%s%s", text_of(entry, "command"), *named ? " " : "", named);
 	add_release(tb, find_release(entry, app), app);
-	table_add(tb,
-	    json_object_get(entry, "duration_ms") ? age_text(number_of(entry, "duration_ms"), buf) : "");
+	table_add(tb, json_object_get(entry, "duration_ms")
+	                  ? age_text(number_of(entry, "duration_ms"), buf)
+	                  : "");
 	add_outcome(tb, entry);
 	for (size_t i = 1; !app && i < json_array_size(releases); i++) {
 		table_add_row(tb);
@@ -262,12 +269,14 @@ print_listing(const struct cli *cli, struct listing *l, const char *name)
 		app = NULL;
 	select_entries(l, app);
 	if (app && !l->knows_app)
-		return cli_fail(cli, CLI_FAILED, "%s has no app \"%s\": see `brood ls`", l->instance, app);
+		return cli_fail(
+		    cli, CLI_FAILED, "%s has no app \"%s\": see `brood ls`", l->instance, app);
 	if (!cli->json) {
 		print_table(cli, l, app);
 		return CLI_OK;
 	}
-	document = json_pack("{s:o, s:O}", "instance", json_shown(l->instance), "history", l->entries);
+	document =
+	    json_pack("{s:o, s:O}", "instance", json_shown(l->instance), "history", l->entries);
 	if (!document)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	(void)cli_print_json(cli, document, false);

@@ -10,7 +10,8 @@
 void
 release_add_warnings(struct str *out, const json_t *app)
 {
-	const char *rejected = text_of(app, "rejected_release"), *other = text_of(app, "other_release");
+	const char *rejected = text_of(app, "rejected_release"),
+	           *other = text_of(app, "other_release");
 
 	if (*rejected)
 		str_addf(out,
