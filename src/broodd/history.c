@@ -45,8 +45,8 @@ struct history {
 	size_t len;
 	json_int_t last_id;
 	struct historyfile *file;
-	/* Between history_begin_*() and history_end(), the generation number of each app, by name. The
-	 * command's entry is the last one. */
+	/* Between history_begin_*() and history_end(), [GENERATION, HAD_OPERATION] for each app, by name.
+	 * The command's entry is the last one. */
 	json_t *before;
 };
 
@@ -267,7 +267,8 @@ put_release(json_t *releases, const struct app *a, const struct generation *g, b
 	json_decref(path);
 }
 
-/* An operation that had nothing to wait for is already over, and shows in the app's generation. */
+/* An operation that had nothing to wait for is already over. It has changed the app's generation, or it
+ * was a rollback that canceled another operation. */
 static void
 put_releases(const struct loop *l, struct entry *e, json_t *object)
 {
@@ -277,10 +278,13 @@ put_releases(const struct loop *l, struct entry *e, json_t *object)
 		const struct op *op = find_op(e, a);
 		const struct generation *g = op && op->target ? op->target : a->generation;
 		const json_t *before = json_object_get(l->master->history->before, a->name);
-		bool is_new = g && (g != a->generation || g->number != json_integer_value(before));
+		json_int_t number = json_integer_value(json_array_get(before, 0));
+		bool was_canceled = json_is_true(json_array_get(before, 1)) && !a->ops;
+		bool is_new = g && (g != a->generation || g->number != number);
 
 		e->was_queued |= op && op != a->ops;
-		if (g && (op ? op->kind != OP_REMOVE && op->kind != OP_STOP : is_new))
+		if (g &&
+		    (op ? op->kind != OP_REMOVE && op->kind != OP_STOP : is_new || was_canceled))
 			put_release(releases, a, g, is_new);
 	}
 }
@@ -320,6 +324,21 @@ cut_output(char *text)
 				*at = '\0';
 		}
 	}
+}
+
+/* An error in the configuration may quote a setting, as in "key = value: reason". */
+static void
+add_without_values(struct str *out, const char *text)
+{
+	const char *value;
+
+	while ((value = strstr(text, " = "))) {
+		str_addf(out, "%.*s = ...", (int)(value - text), text);
+		text = strstr(value, ": ");
+		if (!text)
+			return;
+	}
+	str_add(out, text);
 }
 
 /* Keeps the first failure. failure may be NULL. */
@@ -399,7 +418,9 @@ begin_entry(struct loop *l, const char *command, json_t *details)
 	e->is_running = true;
 	mark_unwritten(h, e);
 	for (const struct app *a = l->core->apps; a; a = a->next)
-		json_put_count(h->before, a->name, a->generation ? a->generation->number : 0);
+		json_put(h->before, a->name,
+		    json_pack("[I, b]", (json_int_t)(a->generation ? a->generation->number : 0),
+		        a->ops != NULL));
 	return true;
 }
 
@@ -438,6 +459,7 @@ void
 history_end(struct loop *l, const char *refusal)
 {
 	struct history *h = l->master->history;
+	struct str cause = {0};
 	struct entry *e;
 	json_t *object;
 
@@ -449,7 +471,9 @@ history_end(struct loop *l, const char *refusal)
 	put_releases(l, e, object);
 	json_decref(h->before);
 	h->before = NULL;
-	settle_entry(l, e, object, *refusal ? refusal : NULL);
+	add_without_values(&cause, refusal);
+	settle_entry(l, e, object, *refusal ? str_text(&cause) : NULL);
+	str_free(&cause);
 	recovery_promise(l);
 }
 

@@ -98,23 +98,29 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 }
 
 @test "commands that nobody waits for get their outcome, and an upgrade keeps it" {
+	local before
+
 	project web
 	release amber
 	brood deploy
 	release birch "$GATE"
+	brood reload --no-wait
+	brood rollback
+	last_is "reload birch failed, rollback amber ok"
 	brood reload --no-wait
 	last_is "reload birch running"
 	touch go
 	retry_until 30 last_is "reload birch ok"
 	brood rollback --no-wait
 	retry_until 30 last_is "rollback amber ok"
+	before=$(summary)
 	release cedar 'exit 37'
 	kill -HUP "$(brood pid)"
 	retry_until 30 last_is "reload cedar failed"
 	[ "$(last '[.signal, .user]' | jq -c .)" = '["HUP",null]' ]
 	brood upgrade
-	[ "$(summary)" = "start amber ok, reload birch ok, rollback amber ok, reload cedar failed" ]
-	[ "$(brood events --json | jq -rs 'map(select(.event == "rollout_failed"))[0].release')" = "$(realpath releases/cedar)" ]
+	[ "$(summary)" = "$before, reload cedar failed" ]
+	[ "$(brood events --json | jq -rs 'map(select(.event == "rollout_failed"))[-1].release')" = "$(realpath releases/cedar)" ]
 }
 
 @test "a deploy whose master is killed gets its outcome from the next master" {
@@ -204,8 +210,11 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	# shellcheck disable=SC2016 # brood expands it
 	sed -i 's|\./serve|./${TOKEN}|' brood.conf
 	run ! brood deploy
+	sed -i 's|^command.*|command = PASSWORD=opensesame ./serve|' brood.conf
+	run ! brood deploy
+	[[ $output == *opensesame* ]]
 	brood shutdown
-	[ "$(brood history --json | jq -c '.history | [length, .[0].id]')" = '[100,4]' ]
+	[ "$(brood history brood --json | jq -c '.history | [length, .[0].id]')" = '[100,5]' ]
 	run -1 grep -e opensesame -e "$TOKEN" "$(history_file)"
 }
 

@@ -79,7 +79,8 @@ read_stopped(const struct cli *cli, const struct target *t, struct listing *ret)
 	is_found = s ? !saved_is_elsewhere(s) : name && access(str_text(&path), F_OK) == 0;
 	if (is_found) {
 		(void)snprintf(ret->instance, sizeof(ret->instance), "%s", name);
-		ret->knows_app = !s || !t->name || saved_list_pick(&all, name, t->name);
+		ret->knows_app = s && t->name && s->apps.len > 0 &&
+		                 word_is(t->name, (const char *const *)s->apps.items);
 		read_file(cli, str_text(&path), ret);
 	}
 	str_free(&path);
@@ -248,7 +249,7 @@ print_table(const struct cli *cli, const struct listing *l, const char *app)
 {
 	static const struct column columns[] = {{.name = "TIME"}, {.name = "USER"},
 	    {.name = "COMMAND"}, {.name = "APPS"}, {.name = "RELEASE"}, {.name = "COMMIT"},
-	    {.name = "TOOK", .right = true}, {.name = "OUTCOME", .cut = true}};
+	    {.name = "TOOK", .right = true}, {.name = "OUTCOME"}};
 	struct table *tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(*columns));
 
 	for (size_t i = 0; i < json_array_size(l->entries); i++)
