@@ -7,7 +7,10 @@
 #include <string.h>
 
 #include "lib/proto/printable.h"
+#include "lib/util/clock.h"
 #include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "broodd/api/journal.h"
 #include "broodd/core/action.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
@@ -20,6 +23,7 @@ struct running_release {
 	struct loop *loop;
 	struct app_command *command;
 	char app[49];
+	unsigned generation;
 };
 
 static void
@@ -34,6 +38,26 @@ report(struct loop *l, const char *app, bool ok, const char *what)
 	loop_step(l, &ev);
 }
 
+/* Keeps the command's last words for the answer to the operation, and for `brood why`. */
+static void
+record_failure(const struct running_release *r, const char *what)
+{
+	struct obituary o = {
+	    .wall_ms = clock_wall_ms(),
+	    .generation = r->generation,
+	    .end = {.cause = CAUSE_EXIT, .code = -1},
+	    .is_release = true,
+	};
+	struct str words = {0};
+
+	(void)snprintf(o.app, sizeof(o.app), "%s", r->app);
+	(void)snprintf(o.reason, sizeof(o.reason), "%s", what);
+	app_command_last_words(r->command, JOURNAL_LAST_LINES, &words);
+	o.last_words = mem_strdup(str_text(&words));
+	str_free(&words);
+	journal_add_obituary(r->loop->journal, &o);
+}
+
 static void
 on_end(void *arg, bool ok, const char *what)
 {
@@ -42,6 +66,10 @@ on_end(void *arg, bool ok, const char *what)
 	while (*at != r)
 		at = &(*at)->next;
 	*at = r->next;
+	if (ok)
+		journal_forget_failed_release(r->loop->journal, r->app);
+	else
+		record_failure(r, what);
 	report(r->loop, r->app, ok, what);
 	mem_free(r);
 }
@@ -89,6 +117,7 @@ releases_run(struct loop *l, const struct action *a)
 		return;
 	}
 	r->loop = l;
+	r->generation = a->generation;
 	(void)snprintf(r->app, sizeof(r->app), "%s", a->app);
 	r->next = l->master->releases;
 	l->master->releases = r;

@@ -48,6 +48,7 @@ struct app_records {
 	char app[49];
 	struct slot_records *slots;
 	size_t slots_len;
+	struct obituary_record *release; /* or NULL */
 };
 
 struct journal {
@@ -230,6 +231,7 @@ app_records_free(struct journal *j, struct app_records *a)
 		for (size_t k = 0; k < JOURNAL_OBITUARIES; k++)
 			obituary_record_free(j, a->slots[i].items[k]);
 	}
+	obituary_record_free(j, a->release);
 	mem_free(a->slots);
 	mem_free(a);
 }
@@ -325,10 +327,34 @@ journal_add_obituary(struct journal *j, struct obituary *o)
 	if (r->o.last_words != NULL)
 		r->o.last_words = shorten_words(r->o.last_words);
 	r->seq = ++j->obituaries;
-	obituary_record_free(j, s->items[JOURNAL_OBITUARIES - 1]);
-	memmove(s->items + 1, s->items, (JOURNAL_OBITUARIES - 1) * sizeof(s->items[0]));
-	s->items[0] = r;
+	if (o->is_release) {
+		journal_forget_failed_release(j, o->app);
+		find_app(j, o->app)->release = r;
+	} else {
+		obituary_record_free(j, s->items[JOURNAL_OBITUARIES - 1]);
+		memmove(s->items + 1, s->items, (JOURNAL_OBITUARIES - 1) * sizeof(s->items[0]));
+		s->items[0] = r;
+	}
 	keep_words(j, r);
+}
+
+const struct obituary *
+journal_failed_release(const struct journal *j, const char *app)
+{
+	const struct app_records *a = find_app(j, app);
+
+	return a != NULL && a->release != NULL ? &a->release->o : NULL;
+}
+
+void
+journal_forget_failed_release(struct journal *j, const char *app)
+{
+	struct app_records *a = find_app(j, app);
+
+	if (a == NULL)
+		return;
+	obituary_record_free(j, a->release);
+	a->release = NULL;
 }
 
 void
@@ -357,7 +383,7 @@ const struct obituary *
 journal_last_death(const struct journal *j, const char *app)
 {
 	const struct app_records *a = find_app(j, app);
-	const struct obituary_record *newest = NULL;
+	const struct obituary_record *newest = a != NULL ? a->release : NULL;
 
 	for (size_t i = 0; a != NULL && i < a->slots_len; i++) {
 		for (size_t k = 0; k < JOURNAL_OBITUARIES; k++) {

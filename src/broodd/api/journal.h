@@ -41,6 +41,7 @@ struct obituary {
 	pid_t pid;
 	unsigned generation;
 	struct ending end;
+	bool is_release;		/* of a failed release command, not of a worker */
 	char reason[ACTION_TEXT_MAX];
 	char *last_words;		/* up to JOURNAL_LAST_LINES lines of stderr, escaped; owned */
 };
@@ -49,7 +50,7 @@ struct journal *journal_new(void);
 void journal_free(struct journal *j);
 /* Copies. Without memory the record is lost, counted. */
 void journal_add_event(struct journal *j, struct journal_event *e);
-/* Steals last_words. */
+/* Steals last_words. An app keeps only the latest record of its release command, apart from the slots. */
 void journal_add_obituary(struct journal *j, struct obituary *o);
 /* Forgets an app that was removed. */
 void journal_forget_app(struct journal *j, const char *app);
@@ -61,7 +62,10 @@ void journal_count_from(struct journal *j, uint64_t seq);
 /* Newest first, index 0..; NULL beyond the end. */
 const struct obituary *journal_obituary(const struct journal *j, const char *app, unsigned slot,
     unsigned index);
-/* Newest obituary of the app that was not expected, or NULL. */
+/* Returns the record of the app's release command if its last run failed, or NULL. */
+const struct obituary *journal_failed_release(const struct journal *j, const char *app);
+void journal_forget_failed_release(struct journal *j, const char *app);
+/* Newest obituary of the app that was not expected, or NULL. It may be that of the release command. */
 const struct obituary *journal_last_death(const struct journal *j, const char *app);
 
 json_t *journal_event_to_json(const struct journal_event *e);

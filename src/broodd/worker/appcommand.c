@@ -51,18 +51,11 @@ finish(struct app_command *c, bool ok, const char *what)
 	dispose(c);
 }
 
-static void
-add_last_words(struct app_command *c, struct str *out)
+void
+app_command_last_words(const struct app_command *c, size_t n, struct str *out)
 {
-	struct str words = {0};
-
-	if (!c->output)
-		return;
-	output_source_drain(c->output);
-	output_source_last_words(c->output, 1, &words);
-	if (words.len > 0)
-		str_addf(out, ": %.*s", (int)strcspn(words.data, "\n"), words.data);
-	str_free(&words);
+	if (c->output)
+		output_source_last_words(c->output, n, out);
 }
 
 static void
@@ -77,7 +70,8 @@ on_exit_of_command(void *arg, int wait_status)
 		str_addf(&what, "stopped after %s", age);
 	else if (wait_status != 0)
 		tracked_add_end(c->process, wait_status, &what);
-	add_last_words(c, &what);
+	if (c->output)
+		output_source_drain(c->output);
 	finish(c, wait_status == 0, str_text(&what));
 	str_free(&what);
 }

@@ -8,16 +8,18 @@
 
 #include <jansson.h>
 #include <stdbool.h>
+#include <stddef.h>
 #include <stdint.h>
 
 struct loop;
 struct launch;
 struct launch_worker;
 struct app_command;
+struct str;
 
 /* Called once, and never by app_command_start(). ok: the command ended with status 0. what says how else
- * it ended: "exit 1: " and the last line that it wrote, "stopped after 10m". It is valid during the call,
- * in which the command must not be used any more. */
+ * it ended: "exit 1", "stopped after 10m". It is valid during the call, in which only
+ * app_command_last_words() may still use the command. */
 typedef void (*app_command_fn)(void *arg, bool ok, const char *what);
 
 struct app_command_spec {
@@ -38,6 +40,8 @@ json_t *app_command_save(const struct app_command *c);
  * is_child is as in tracked_load(). */
 struct app_command *app_command_load(
     struct loop *l, const struct app_command_spec *spec, const json_t *o, bool is_child);
+/* Appends up to n of the command's last lines, as output_source_last_words() does. */
+void app_command_last_words(const struct app_command *c, size_t n, struct str *out);
 /* Sends TERM to the command and all processes of its session, and KILL after 5 seconds; with `now` KILL
  * at once. */
 void app_command_end(struct app_command *c, bool now);

@@ -3,12 +3,15 @@
  */
 #include "broodd/worker/stopcommand.h"
 
+#include <string.h>
+
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/worker/appcommand.h"
 #include "broodd/worker/process.h"
+#include "lib/util/str.h"
 
 static void
 on_command_end(void *arg, bool ok, const char *what)
@@ -17,11 +20,15 @@ on_command_end(void *arg, bool ok, const char *what)
 	const struct worker *w = core_find_worker(p->loop->core, p->worker);
 	const struct log_who who = {.app = p->app, .slot = (int)p->slot, .pid = p->pid};
 	struct action a = {.kind = ACTION_SIGNAL, .worker = p->worker};
+	struct str words = {0};
 
+	app_command_last_words(p->stop_command, 1, &words);
 	p->stop_command = NULL;
 	if (!ok)
 		tell(p->loop, LOG_LEVEL_WARN, "stop_command_failed", &who,
-		    "stop_command failed: %s", what);
+		    "stop_command failed: %s%s%.*s", what, words.len > 0 ? ": " : "",
+		    (int)strcspn(str_text(&words), "\n"), str_text(&words));
+	str_free(&words);
 	if (p->ended) {
 		procs_report_gone(p->loop);
 	} else if (w) {
