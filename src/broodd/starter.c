@@ -1,10 +1,11 @@
 /*
- * starter: see the header. Each line is a JSON object: any number of {"event":{...}}, then one with
- * "ready" or "failed".
+ * starter: see the header. Each line is a JSON object: any number with "event" or "output"
+ * (api/stepfeed.h), then one with "ready" or "failed".
  */
 #include "broodd/starter.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <jansson.h>
 #include <stdlib.h>
 #include <string.h>
@@ -16,16 +17,18 @@
 #include "lib/util/str.h"
 #include "lib/proto/outq.h"
 #include "lib/proto/printable.h"
+#include "broodd/api/stepfeed.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
 #include "broodd/saver.h"
 
-#define STARTER_QUEUE_BYTES (64 * 1024)
+#define STARTER_QUEUE_BYTES (2 * STEPFEED_BACKLOG_BYTES)
 
 struct starter {
 	uv_poll_t poll;
 	struct outq queue;
+	struct stepfeed feed;
 	int fd;
 	bool finished; /* the result is queued */
 	bool closing;
@@ -156,8 +159,19 @@ failure_to_json(int code, const char *message, const struct obituary *death)
 void
 starter_on_event(struct loop *l, const struct journal_event *e)
 {
-	if (l->master->starter && !l->master->starter->finished)
-		put(l, json_pack("{s:o}", "event", journal_event_to_json(e)), true);
+	struct starter *s = l->master->starter;
+
+	if (s && !s->finished)
+		put(l, stepfeed_event(&s->feed, l->core, e), true);
+}
+
+void
+starter_on_step_line(struct loop *l, const char *app, const struct line_record *rec)
+{
+	struct starter *s = l->master->starter;
+
+	if (s && !s->finished)
+		put(l, stepfeed_line(&s->feed, s->queue.bytes, app, rec), false);
 }
 
 void
@@ -197,8 +211,10 @@ starter_done(struct loop *l)
 {
 	if (!l->master->starter)
 		return;
-	/* If the result is still queued, write it now. The reader waits for nothing else, so a
-	 * blocking write is short. */
+	/* If the result is still queued, write it now. The pipe is enlarged to take the whole queue,
+	 * because the reader may be stuck behind a pager. */
+	if (!outq_is_empty(&l->master->starter->queue))
+		(void)fcntl(l->master->starter->fd, F_SETPIPE_SZ, (int)(2 * STARTER_QUEUE_BYTES));
 	if (fd_set_nonblocking(l->master->starter->fd, false) == 0 && l->master->starter->finished)
 		(void)flush(l->master->starter);
 	starter_close(l);

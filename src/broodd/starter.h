@@ -8,12 +8,14 @@
 
 #include "broodd/api/journal.h"
 
+struct line_record;
 struct loop;
 
 /* Takes over fd; -1 = nobody waits. Returns 0 or a negative errno. */
 int starter_init(struct loop *l, int fd);
 void starter_done(struct loop *l);
 void starter_on_event(struct loop *l, const struct journal_event *e);
+void starter_on_step_line(struct loop *l, const char *app, const struct line_record *rec);
 /* These report the result of the start. The descriptor is closed when the line is written. */
 void starter_on_ready(struct loop *l);
 /* death: of the worker that explains the failure; NULL: none does. goes_on: the master does not end, since

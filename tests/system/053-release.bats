@@ -156,7 +156,7 @@ web_has_failed() {
 	before=$(json_of ".apps[0].slots[0].worker.pid" status)
 	touch broken
 	run -1 ctl reload
-	[[ $output == *"brood: web: release = sh: exit 1: no such table"* ]]
+	[[ $output == *"web | no such table"*"brood: web: release = sh: exit 1"* ]]
 	[ "$(json_of ".apps[0].slots[0].worker.pid" status)" = "$before" ]
 	run -1 ctl restart web
 	[ "$(json_of ".apps[0].slots[0].worker.pid" status)" = "$before" ]
@@ -190,7 +190,7 @@ has_workers() {
 
 @test "a first start whose release fails ends with its last words" {
 	run -1 brood start -a web -l "127.0.0.1:$PORT" --set release="sh -c 'echo no such table; exit 3'" -- brood-hello
-	[[ $output == *"exit 3: no such table"* ]]
+	[[ $output == *"web | no such table"*"exit 3"* ]]
 }
 
 @test "a release command that takes too long is stopped with all that it started" {

@@ -67,8 +67,8 @@ on_progress(void *arg, const char *method, const json_t *params)
 {
 	struct course *c = arg;
 
-	if (strcmp(method, "progress") == 0) {
-		progress_show(c->progress, json_object_get(params, "event"));
+	if (strcmp(method, "progress") == 0 || strcmp(method, "output") == 0) {
+		progress_show_message(c->progress, params);
 	} else if (strcmp(method, "plan") == 0 && !c->plan) {
 		c->plan = json_incref(json_object_get(params, "plan"));
 		if (!c->hides_plan)
@@ -199,11 +199,11 @@ print_outcome(const struct cli *cli, const json_t *apps)
 }
 
 static int
-explain_failure(const struct cli *cli, struct target *t, const struct change *ch, struct failure *f, const char *suspect)
+explain_failure(const struct cli *cli, struct target *t, const struct change *ch, struct failure *f, const struct progress *progress)
 {
+	const char *suspect = *f->slot ? f->slot : progress_suspect(progress);
 	char with[64];
 
-	suspect = *f->slot ? f->slot : suspect;
 	add_instance(cli, t, with, sizeof(with));
 	if (interrupt_pending())
 		failure_set(
@@ -221,9 +221,11 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 	}
 	if (ch->label)
 		add_label(f, ch->label);
+	progress_drop_repeated(progress, &f->last_words);
 	cli_fail_with(cli, f);
 	if ((strcmp(ch->method, "reload") == 0 || strcmp(ch->method, "deploy") == 0) &&
-	    tells_of_conflict(str_text(&f->last_words)))
+	    tells_of_conflict(str_text(&f->last_words)) &&
+	    !progress_step_wrote(progress, &f->last_words))
 		cli_hint(cli, "if the program cannot run twice, set handover = after");
 	if (interrupt_pending() || f->exit_code == CLI_TIMEOUT)
 		cli_hint(cli, "follow it with `brood events%s -f` or `brood status%s`", with, with);
@@ -306,7 +308,7 @@ perform(const struct cli *cli, struct target *t, const struct change *ch)
 	else if (result)
 		print_result(cli, t, ch, result, course.plan);
 	else
-		code = explain_failure(cli, t, ch, &f, progress_suspect(course.progress));
+		code = explain_failure(cli, t, ch, &f, course.progress);
 	json_decref(result);
 	json_decref(course.plan);
 	failure_done(&unsaved);

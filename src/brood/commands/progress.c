@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
 
 #include "lib/util/clock.h"
 #include "lib/util/str.h"
@@ -21,6 +23,7 @@
 #define PATIENCE_US 1500000
 #define PORT_WAIT_US 4000000 /* a start that took longer has waited for a port */
 #define HELD_MAX 16
+#define STEP_TAIL_BYTES 8192 /* twice what the master keeps of last words */
 
 struct live_line {
 	char who[64]; /* "web.2" */
@@ -34,6 +37,7 @@ struct awaited {
 	char who[64];
 	json_int_t pid;
 	bool ends;
+	bool is_step;
 	char reason[256]; /* why it is not ready yet, or "" */
 };
 
@@ -50,6 +54,7 @@ struct progress {
 	bool may_have_no_port;
 	json_t *held[HELD_MAX]; /* failures that the final error may repeat */
 	size_t held_len;
+	struct str step_tail; /* the latest lines of steps */
 };
 
 struct progress *
@@ -80,6 +85,8 @@ progress_free(struct progress *p)
 		free(p->lines[i].text);
 	for (size_t i = 0; p && i < p->held_len; i++)
 		json_decref(p->held[i]);
+	if (p)
+		str_free(&p->step_tail);
 	free(p);
 }
 
@@ -232,7 +239,7 @@ show_above(const struct progress *p, enum tint tint, const char *text)
 
 /* Notes whether the worker of the event is on its way up or down. */
 static void
-note_awaited(struct progress *p, const char *who, const json_t *event)
+note_awaited(struct progress *p, const char *who, const json_t *event, bool is_step)
 {
 	const char *name = text_of(event, "event");
 	json_int_t pid = number_of(event, "pid");
@@ -256,7 +263,7 @@ note_awaited(struct progress *p, const char *who, const json_t *event)
 		return;
 	if (i == p->awaited_len)
 		p->awaited_len++;
-	p->awaited[i] = (struct awaited){.pid = pid, .ends = ends};
+	p->awaited[i] = (struct awaited){.pid = pid, .ends = ends, .is_step = is_step && !ends};
 	(void)snprintf(p->awaited[i].who, sizeof(p->awaited[i].who), "%s", who);
 }
 
@@ -271,25 +278,28 @@ is_named(const struct progress *p, size_t i)
 	return false;
 }
 
-/* Workers that start come first: a reload does not wait for the end of those that they replace. */
+/* Steps come first, and then workers that start: a reload does not wait for the end of those that they replace. */
 static void
 add_awaited(struct str *out, const struct progress *p)
 {
 	size_t n = 0;
-	bool ends = true;
+	bool ends = true, is_step = false;
 
-	for (size_t i = 0; i < p->awaited_len; i++)
+	for (size_t i = 0; i < p->awaited_len; i++) {
 		ends &= p->awaited[i].ends;
+		is_step |= p->awaited[i].is_step;
+	}
 	str_add(out, "waiting for ");
 	for (size_t i = 0; i < p->awaited_len; i++) {
-		if (p->awaited[i].ends != ends || is_named(p, i))
+		if (p->awaited[i].ends != ends || p->awaited[i].is_step != is_step ||
+		    is_named(p, i))
 			continue;
 		if (n++ < NAMED_MAX)
 			str_addf(out, "%s%s", n > 1 ? ", " : "", p->awaited[i].who);
 	}
 	if (n > NAMED_MAX)
 		str_addf(out, " and %zu more", n - NAMED_MAX);
-	str_add(out, ends ? " to shut down" : " to become ready");
+	str_add(out, ends ? " to shut down" : is_step ? " to finish" : " to become ready");
 }
 
 int
@@ -402,8 +412,8 @@ is_routine(const struct progress *p, const json_t *event)
 	       (word_is(name, of_apps) || (!p->cli->term.live && word_is(name, of_workers)));
 }
 
-void
-progress_show(struct progress *p, const json_t *event)
+static void
+take_event(struct progress *p, const json_t *event, bool is_step)
 {
 	bool has_slot = json_is_integer(json_object_get(event, "slot")), is_held;
 	const char *name = text_of(event, "event");
@@ -411,10 +421,10 @@ progress_show(struct progress *p, const json_t *event)
 	struct str s = {0};
 	char who[64];
 
-	if (!p || !json_is_object(event))
+	if (!json_is_object(event))
 		return;
 	name_slot(event, who, sizeof(who));
-	note_awaited(p, who, event);
+	note_awaited(p, who, event, is_step);
 	p->heard_us = clock_now_us();
 	p->has_said = false;
 	if (has_slot && (tint == TINT_BAD || tint == TINT_WARN))
@@ -438,4 +448,85 @@ progress_show(struct progress *p, const json_t *event)
 	    clock_now_us() > p->cli->started_us + PORT_WAIT_US)
 		show_above(p, TINT_DIM, "a program without a port starts faster with `-l none`");
 	(void)fflush(stdout);
+}
+
+void
+progress_show(struct progress *p, const json_t *event)
+{
+	if (p)
+		take_event(p, event, false);
+}
+
+/* --- the output of steps --------------------------------------------------------------------- */
+
+static void
+take_step_line(struct progress *p, const json_t *output)
+{
+	struct str line = {0};
+
+	str_addf(&p->step_tail, "%s\n", text_of(output, "line"));
+	if (p->step_tail.len > 2 * STEP_TAIL_BYTES)
+		str_consume(&p->step_tail, p->step_tail.len - STEP_TAIL_BYTES);
+	p->has_said = true; /* the output shows what the operation waits for */
+	if (p->cli->json)
+		return;
+	str_addf(&line, "%s %c %s", text_of(output, "app"),
+	    json_is_true(json_object_get(output, "partial")) ? '+' : '|', text_of(output, "line"));
+	show_above(p, TINT_NONE, str_text(&line));
+	str_free(&line);
+}
+
+void
+progress_show_message(struct progress *p, const json_t *message)
+{
+	long long skipped = number_of(message, "skipped");
+	char text[80];
+
+	if (!p)
+		return;
+	if (skipped > 0 && !p->cli->json) {
+		(void)snprintf(text, sizeof(text), "(%lld line%s of output not shown)", skipped,
+		    skipped == 1 ? "" : "s");
+		show_above(p, TINT_DIM, text);
+	}
+	if (json_is_object(json_object_get(message, "output")))
+		take_step_line(p, json_object_get(message, "output"));
+	take_event(
+	    p, json_object_get(message, "event"), json_is_true(json_object_get(message, "step")));
+	(void)fflush(stdout);
+}
+
+bool
+progress_step_wrote(const struct progress *p, const struct str *words)
+{
+	static const char omission[] = "    ...\n"; /* stands for frames of a long stack trace */
+	size_t len;
+
+	if (!p || words->len == 0)
+		return false;
+	for (const char *line = str_text(words); *line; line += len) {
+		len = strcspn(line, "\n");
+		len += line[len] == '\n';
+		if (!word_begins(line, omission) &&
+		    !memmem(str_text(&p->step_tail), p->step_tail.len, line, len))
+			return false;
+	}
+	return true;
+}
+
+/* Progress goes to standard output, and errors to standard error. A script may keep only one of them. */
+static bool
+has_one_output(void)
+{
+	struct stat out, err;
+
+	return fstat(STDOUT_FILENO, &out) == 0 && fstat(STDERR_FILENO, &err) == 0 &&
+	       out.st_dev == err.st_dev && out.st_ino == err.st_ino;
+}
+
+void
+progress_drop_repeated(const struct progress *p, struct str *words)
+{
+	if (progress_step_wrote(p, words) && !p->cli->json && has_one_output())
+		str_reset(words);
 }

@@ -10,6 +10,7 @@
 
 struct cli;
 struct progress;
+struct str;
 
 struct progress *progress_new(const struct cli *cli); /* NULL without memory: shows nothing */
 /* Says that the user starts a program without an address, so that the master may wait for a port that never
@@ -18,6 +19,13 @@ void progress_doubt_port(struct progress *p);
 void progress_free(struct progress *p);
 /* event: EVENT of brood-protocol(7). NULL p is fine. */
 void progress_show(struct progress *p, const json_t *event);
+/* Shows the event or the line of a step's output in a notification's parameters, or in a line from
+ * --ready-fd. Other messages are ignored. NULL p is fine. */
+void progress_show_message(struct progress *p, const json_t *message);
+/* Returns true if all these last words are among the latest lines of a step. NULL p is fine. */
+bool progress_step_wrote(const struct progress *p, const struct str *words);
+/* Empties the last words of a failure if they would only repeat the lines above them. NULL p is fine. */
+void progress_drop_repeated(const struct progress *p, struct str *words);
 /* Shows the failures that progress_show() has held back, except those that error names. Call this
  * before printing the outcome; error is its message, or "" on success. NULL p is fine. */
 void progress_finish(struct progress *p, const char *error);
@@ -28,7 +36,6 @@ int progress_idle(void *arg);
 const char *progress_suspect(const struct progress *p);
 
 /* One event as text without its newline: "web.2: ready after 14 ms (pid 812, generation 8)". */
-struct str;
 void event_add_text(struct str *out, const json_t *event, bool with_generation);
 
 #endif

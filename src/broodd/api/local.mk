@@ -13,4 +13,6 @@ src_broodd_api_libapi_la_SOURCES = \
 	src/broodd/api/metrics.h \
 	src/broodd/api/params.c \
 	src/broodd/api/params.h \
-	src/broodd/api/status.c
+	src/broodd/api/status.c \
+	src/broodd/api/stepfeed.c \
+	src/broodd/api/stepfeed.h

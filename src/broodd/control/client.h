@@ -20,6 +20,7 @@
 #include "broodd/core/action.h"
 #include "broodd/core/event.h"
 #include "broodd/api/command.h"
+#include "broodd/api/stepfeed.h"
 #include "lib/proto/frame.h"
 
 struct control_host;
@@ -44,6 +45,7 @@ struct waiter {
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
+	struct stepfeed feed;
 	char failed_app[49];		/* of that failure; "" = not known */
 	char text[1024];		/* a struct err, and advice about the sandbox */
 };
@@ -119,7 +121,9 @@ void clients_flush(struct control *ctl);
 void request_handle(struct client *c, const json_t *request);
 /* Takes over result, and hides secrets in it as the client's role demands. id NULL: sends nothing. */
 void request_answer(struct client *c, const json_t *id, json_t *result);
-void request_progress(struct client *c, const struct journal_event *e, const json_t *event);
+/* These two send an event, or a line of a step, to the requests of c that wait for an operation on its app. */
+void request_progress(struct client *c, const struct journal_event *e);
+void request_step_line(struct client *c, const char *app, const struct line_record *rec);
 void waiters_free(struct client *c);
 
 /* ask.c: asks a worker on behalf of c, which gets the answer later. Returns 0, or a negative errno
@@ -144,7 +148,7 @@ void follow_events(struct client *c, const struct ctl_plan *plan, const json_t *
 void follow_on_event(struct client *c, const struct journal_event *e, const json_t *event);
 /* When c has room again, reports how many lines it lost, and sends the newest of them that the master still has. */
 void follow_tell_lost(struct client *c);
-/* Subscribes to the lines of workers while any client follows them. */
+/* Subscribes to the lines of workers while any client follows them, or a step is running. */
 void follow_update_watch(struct control *ctl);
 
 #endif

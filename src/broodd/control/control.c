@@ -22,6 +22,7 @@
 #include "lib/proto/msg.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
+#include "broodd/output/output.h"
 #include "lib/linux/confine.h"
 #include "lib/linux/cred.h"
 #include "lib/rundir/apptmp.h"
@@ -294,6 +295,8 @@ control_done(struct loop *l)
 	clients_flush(ctl);
 	while (ctl->clients)
 		client_drop(ctl->clients);
+	if (l->output)
+		output_watch(l->output, NULL, NULL);
 	stop_listening(ctl);
 	fd_close(&ctl->spare_fd);
 	HANDLES_CLOSE(control_free, ctl, &ctl->retry, &ctl->flush);
@@ -320,14 +323,15 @@ control_on_event(struct loop *l, const struct journal_event *e)
 
 	if (!l->control)
 		return;
+	follow_update_watch(l->control); /* a step may have started or ended */
 	DL_FOREACH (l->control->clients, c) {
-		if (!c->events.on && !c->waiters)
+		request_progress(c, e);
+		if (!c->events.on)
 			continue;
 		if (!event)
 			event = journal_event_to_json(e);
 		if (!event)
 			return;
-		request_progress(c, e, event);
 		follow_on_event(c, e, event);
 	}
 	json_decref(event);

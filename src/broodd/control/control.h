@@ -18,6 +18,7 @@
 
 struct changes;
 struct err;
+struct line_record;
 struct loop;
 struct rollout_wish;
 struct str;
@@ -41,6 +42,8 @@ struct control_host {
 	void (*end_request)(struct loop *l, const char *refusal);
 	/* Called before queued output is written to the clients. May be NULL. */
 	void (*before_writing)(struct loop *l);
+	/* Called for each line that a step writes (api/stepfeed.h). May be NULL. */
+	void (*on_step_line)(struct loop *l, const char *app, const struct line_record *rec);
 };
 
 /* Listens on RUN_DIR/NAME.sock. Members of the group gid are operators; (gid_t)-1 admits only the

@@ -15,6 +15,7 @@
 #include "lib/util/secret.h"
 #include "broodd/api/json.h"
 #include "broodd/control/client.h"
+#include "broodd/control/control.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/journal.h"
 #include "lib/proto/lines.h"
@@ -97,10 +98,15 @@ static void
 on_line(void *arg, const char *app, const struct line_record *rec)
 {
 	struct control *ctl = arg;
+	bool is_of_step = stepfeed_wants_line(ctl->loop->core, app, rec);
 	json_t *lines[2] = {NULL, NULL}, **line;
 	struct client *c;
 
+	if (is_of_step && ctl->host->on_step_line)
+		ctl->host->on_step_line(ctl->loop, app, rec);
 	DL_FOREACH (ctl->clients, c) {
+		if (is_of_step)
+			request_step_line(c, app, rec);
 		if (!follow_wants(&c->logs, app, (int)rec->slot))
 			continue;
 		if (c->logs.lost > 0 || c->out.len > CLIENT_FOLLOW_BYTES) {
@@ -120,13 +126,13 @@ on_line(void *arg, const char *app, const struct line_record *rec)
 void
 follow_update_watch(struct control *ctl)
 {
+	bool is_needed = stepfeed_is_active(ctl->loop->core);
 	struct client *c;
 
 	DL_FOREACH (ctl->clients, c)
-		if (c->logs.on)
-			break;
+		is_needed |= c->logs.on;
 	if (ctl->loop->output)
-		output_watch(ctl->loop->output, c ? on_line : NULL, ctl);
+		output_watch(ctl->loop->output, is_needed ? on_line : NULL, ctl);
 }
 
 void

@@ -224,7 +224,7 @@ add_culprit(json_t *data, const struct loop *l, const struct waiter *w)
 		return data;
 	data = data ? data : json_object();
 	(void)json_object_set_new(data, "app", json_shown(w->failed_app));
-	if (o && o->wall_ms >= w->since_ms)
+	if (o && o->wall_ms >= w->since_ms && !o->is_release)
 		(void)json_object_set_new(data, "slot", json_integer(o->slot));
 	return data;
 }
@@ -286,21 +286,41 @@ on_reply(struct loop *l, void *arg, const struct action *reply)
 	str_free(&text);
 }
 
-/* Sends an event as progress to the requests of c that wait for an operation on that app. */
-void
-request_progress(struct client *c, const struct journal_event *e, const json_t *event)
+static bool
+waiter_follows(const struct waiter *w, const char *app)
 {
-	struct waiter *w;
+	return w->app[0] == '\0' || app[0] == '\0' || strcmp(w->app, app) == 0;
+}
 
-	LL_FOREACH (c->waiters, w) {
-		if (w->app[0] != '\0' && e->app[0] != '\0' && strcmp(w->app, e->app) != 0)
-			continue;
-		if (c->out.len > CLIENT_FOLLOW_BYTES)
-			return;
-		rpc_add_notification(&c->out, "progress",
-		    json_pack("{s:O, s:O}", "id", w->id, "event", (json_t *)event));
-		client_touch(c);
-	}
+/* Takes over params, which may be NULL. */
+static void
+waiter_notify(const struct waiter *w, const char *method, json_t *params)
+{
+	if (!params)
+		return;
+	(void)json_object_set(params, "id", w->id);
+	rpc_add_notification(&w->client->out, method, params);
+	client_touch(w->client);
+}
+
+void
+request_progress(struct client *c, const struct journal_event *e)
+{
+	const struct core *core = c->control->loop->core;
+
+	for (struct waiter *w = c->waiters; w; w = w->next)
+		if (waiter_follows(w, e->app) && c->out.len <= CLIENT_FOLLOW_BYTES)
+			waiter_notify(w, "progress", stepfeed_event(&w->feed, core, e));
+}
+
+void
+request_step_line(struct client *c, const char *app, const struct line_record *rec)
+{
+	if (c->role < CTL_ROLE_OPERATOR) /* as for `logs` */
+		return;
+	for (struct waiter *w = c->waiters; w; w = w->next)
+		if (waiter_follows(w, app))
+			waiter_notify(w, "output", stepfeed_line(&w->feed, c->out.len, app, rec));
 }
 
 static int

@@ -1,0 +1,87 @@
+/*
+ * stepfeed: decides which lines are a step's, and which of them a slow reader loses. brood-protocol(7)
+ * describes the messages.
+ */
+#include "broodd/api/stepfeed.h"
+
+#include "broodd/api/journal.h"
+#include "broodd/api/json.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
+#include "lib/proto/lines.h"
+#include "lib/util/colour.h"
+#include "lib/util/str.h"
+
+/* log_line_max allows 1 MiB, which would overflow a reader's queue once it is escaped. */
+#define LINE_BYTES_MAX 16384
+
+bool
+stepfeed_is_active(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->release.of || (app_is_migration(a) && app_count_alive(a) > 0))
+			return true;
+	return false;
+}
+
+bool
+stepfeed_wants_line(const struct core *c, const char *app, const struct line_record *rec)
+{
+	const struct app *a = core_find_app(c, app);
+
+	/* A release command shares the log with the workers, but its generation has none yet. */
+	return a && (app_is_migration(a) ||
+	                (a->release.of && a->release.of->number == rec->generation));
+}
+
+/* Takes over value. */
+static json_t *
+message_new(struct stepfeed *f, const char *name, json_t *value)
+{
+	json_t *message = json_pack("{s:o}", name, value);
+
+	if (message && f->skipped > 0) {
+		json_put_count(message, "skipped", f->skipped);
+		f->skipped = 0;
+	}
+	return message;
+}
+
+static json_t *
+line_to_json(const char *app, const struct line_record *rec)
+{
+	bool is_cut = rec->len > LINE_BYTES_MAX;
+	struct str text = {0};
+	json_t *o;
+
+	colour_add(&text, rec->text, is_cut ? LINE_BYTES_MAX : rec->len, false);
+	o = json_pack("{s:s, s:i, s:i, s:s, s:s, s:b}", "app", app, "slot", (int)rec->slot, "pid",
+	    (int)rec->pid, "stream", rec->is_stderr ? "err" : "out", "line", str_text(&text),
+	    "partial", rec->partial || is_cut);
+	str_free(&text);
+	return o;
+}
+
+json_t *
+stepfeed_line(
+    struct stepfeed *f, size_t backlog_bytes, const char *app, const struct line_record *rec)
+{
+	/* A reader that has fallen behind must catch up first, or it would get every other line. */
+	bool has_room = backlog_bytes <= (f->skipped > 0 ? 0 : STEPFEED_BACKLOG_BYTES);
+	json_t *message = has_room ? message_new(f, "output", line_to_json(app, rec)) : NULL;
+
+	if (!message)
+		f->skipped++;
+	return message;
+}
+
+json_t *
+stepfeed_event(struct stepfeed *f, const struct core *c, const struct journal_event *e)
+{
+	const struct app *a = core_find_app(c, e->app);
+	json_t *message = message_new(f, "event", journal_event_to_json(e));
+
+	if (message && a && app_is_migration(a))
+		json_put(message, "step", json_true());
+	return message;
+}
