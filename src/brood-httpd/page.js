@@ -19,8 +19,9 @@ const LOOKS = {
 	ready: ["good", 3], done: ["good", 3], scheduled: ["good", 3], resting: ["rest", 3],
 	drained: ["rest", 3], sleeping: ["good", 3],
 };
-/* An app that crashes often is well for a moment now and then. */
-const looksOf = (app) => (!app.crashes_often && LOOKS[app.state]) || ["warn", 1];
+/* An app that crashes often is well for a moment now and then. A migration says nothing about health. */
+const looksOf = (app) => app.step ? [LOOKS[app.state]?.[0] ?? "busy", 3]
+	: (!app.crashes_often && LOOKS[app.state]) || ["warn", 1];
 
 const labelOf = (state) => state === "resting" ? "stopped" : state;
 
@@ -262,6 +263,8 @@ const HAS_CRASHED = ["failed", "backoff", "exited", "starting"];
 
 /* The state of a slot in one word, as overview_slot_label() has it. */
 function stateOf(app, slot) {
+	if (app.step && slot.worker)
+		return "running";
 	if (slot.state === "serving")
 		return slot.worker && !slot.worker.brief_stall ? slot.worker.state : "ready";
 	if (slot.state === "resting")
@@ -454,7 +457,7 @@ class App {
 
 		setText(this.numbers[0].value, isDue ? new Date(app.next_run).toLocaleTimeString([],
 			{hour: "2-digit", minute: "2-digit", hourCycle: "h23"}) : app.ready + app.done + "/" + app.workers);
-		setText(this.numbers[0].title, isDue ? "next run" : app.done > 0 && app.ready === 0 ? "done" : "ready");
+		setText(this.numbers[0].title, isDue ? "next run" : app.step || (app.done > 0 && app.ready === 0) ? "done" : "ready");
 		[0, 1, 2].forEach((i) => setText(this.numbers[i + 1].value, now(i)));
 	}
 
@@ -568,8 +571,9 @@ const apps = new Map();
 let step = 0, newsAt = 0, host = "";
 
 function verdictOf(page) {
-	const wrong = page.apps.filter((app) => looksOf(app)[1] < 2);
-	const moving = page.apps.filter((app) => looksOf(app)[1] === 2);
+	const judged = page.apps.filter((app) => !app.step);
+	const wrong = judged.filter((app) => looksOf(app)[1] < 2);
+	const moving = judged.filter((app) => looksOf(app)[1] === 2);
 	const names = (list) => list.map(({name}) => name).join(", ");
 	const blocked = wrong[0]?.slots.find(({worker}) => worker?.blocked_in);
 
@@ -583,13 +587,13 @@ function verdictOf(page) {
 			(wrong[0].state === "degraded" ? " is " : " has ") + wrong[0].state) + ": " +
 			wrong[0].ready + " of " + plural(wrong[0].workers, "worker") + " ready.";
 	if (wrong.length > 1)
-		return wrong.length + " of " + page.apps.length + " apps need attention: " + names(wrong) + ".";
+		return wrong.length + " of " + judged.length + " apps need attention: " + names(wrong) + ".";
 	if (moving.length === 1 && moving[0].rollout !== "none")
 		return aboutRollout(moving[0]).text;
 	if (moving.length > 0)
 		return names(moving) + (moving.length === 1 ? " is " + moving[0].state : " are changing") + ".";
-	return page.apps.length === 1 ? page.apps[0].name + " is " + labelOf(page.apps[0].state) + "."
-		: "All " + page.apps.length + " apps are healthy.";
+	return judged.length === 1 ? judged[0].name + " is " + labelOf(judged[0].state) + "."
+		: "All " + judged.length + " apps are healthy.";
 }
 
 /* The tab shows the state, too. */
@@ -607,7 +611,7 @@ function drawTab(worst, name) {
 }
 
 function drawTabOf(page) {
-	drawTab(page.apps.map(looksOf).sort((a, b) => a[1] - b[1])[0] || ["good", 3],
+	drawTab(page.apps.filter((app) => !app.step).map(looksOf).sort((a, b) => a[1] - b[1])[0] || ["good", 3],
 		page.name + (host ? " on " + host : ""));
 }
 

@@ -77,8 +77,9 @@ make_readyz(const struct answer *a, struct visit *v, struct str *out)
 	}
 	json_array_foreach(json_object_get(a->status, "apps"), i, app)
 	{
-		/* A scheduled job serves no requests, so the outcome of its last run does not matter here. */
-		if (overview_app_is_well(app) || json_is_string(json_object_get(app, "next_run")))
+		/* Neither a scheduled job nor an app that a deploy is adding or removing is in service. */
+		if (overview_app_is_well(app) || json_is_string(json_object_get(app, "next_run")) ||
+		    json_is_true(json_object_get(app, "transient")))
 			continue;
 		is_ready = false;
 		str_addf(out, "%s: %s, %lld of %lld workers are ready\n", text_of(app, "name"),

@@ -169,8 +169,8 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 	    .state = term_state_label(text_of(app, "state")),
 	    .status = app,
 	    .client = in->client,
-	    .is_in_trouble =
-	        is_in_trouble(text_of(app, "state")) || overview_app_crashes_often(app),
+	    .is_in_trouble = (is_in_trouble(text_of(app, "state")) && !overview_app_is_step(app)) ||
+	                     overview_app_crashes_often(app),
 	    .slot = -1,
 	    .idle = overview_app_is_idle(app),
 	    .ready = number_of(app, "ready"),

@@ -115,7 +115,7 @@ note_of(const json_t *app)
 {
 	const char *trouble;
 
-	if (overview_app_is_idle(app))
+	if (overview_app_is_idle(app) && strcmp(text_of(app, "state"), "failed") != 0)
 		return "";
 	trouble = find_trouble(json_object_get(app, "slots"));
 	if (!*trouble)
@@ -426,6 +426,8 @@ instance_to_json(const struct instance *in)
 	json_array_foreach(json_object_get(s, "apps"), i, app)
 	{
 		(void)json_array_append(names, json_object_get(app, "name"));
+		if (overview_app_is_step(app))
+			continue;
 		ready += number_of(app, "ready");
 		workers += number_of(app, "workers");
 	}

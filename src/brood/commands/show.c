@@ -380,12 +380,16 @@ print_status(const struct cli *cli, const json_t *status)
 static int
 status_code(const json_t *status)
 {
-	const json_t *app;
+	const json_t *apps = json_object_get(status, "apps"), *app;
 	size_t i;
 
 	if (strcmp(text_of(status, "state"), "stopping") == 0)
 		return CLI_FAILED;
-	json_array_foreach(json_object_get(status, "apps"), i, app)
+	/* A migration does not count toward the health of the others, but `status migrate` asks about it. */
+	if (json_array_size(apps) == 1 &&
+	    strcmp(text_of(json_array_get(apps, 0), "state"), "failed") == 0)
+		return CLI_FAILED;
+	json_array_foreach(apps, i, app)
 	{
 		if (!overview_app_is_well(app))
 			return CLI_FAILED;

@@ -16,6 +16,8 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
+#include "broodd/core/deployorder.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/settle.h"
 #include "broodd/api/command.h"
@@ -500,6 +502,17 @@ has_outgrown_limit(const struct ctl_context *ctx, const struct app *a)
 	return false;
 }
 
+/* Returns true while a deploy is adding the app to a project that already serves, or the app is being removed. */
+static bool
+is_transient(const struct app *a)
+{
+	if (a->wanted == APP_GO)
+		return true;
+	if (step_of(a) != NULL)
+		return a->core->deploy.had_service && !step_of(a)->step.was_running;
+	return deploy_has_step(a->ops) && a->wanted != APP_RUN;
+}
+
 /* Adds all that is told of an app but its slots and spares. */
 static void
 put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
@@ -521,6 +534,8 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 		json_put(o, "step", json_true());
 	if (ctx->is_brief)
 		return;
+	if (is_transient(a))
+		json_put(o, "transient", json_true());
 	json_put_text(o, "program", program_of(a));
 	json_put_count(o, "generation", a->generation != NULL ? a->generation->number : 0);
 	if (ctx->release && a->generation)
@@ -730,6 +745,21 @@ slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_
 	return o;
 }
 
+static void
+put_failed_release(json_t *why, const struct obituary *failure)
+{
+	json_t *o;
+
+	if (failure == NULL)
+		return;
+	o = json_object();
+	json_put(o, "time", json_wall_time(failure->wall_ms));
+	json_put_count(o, "generation", failure->generation);
+	json_put_text(o, "text", failure->reason);
+	json_put_text(o, "last_words", failure->last_words != NULL ? failure->last_words : "");
+	json_put(why, "failed_release_command", o);
+}
+
 /* 0: in trouble now; 1: somebody died or was blocked here; 2: nothing to tell. */
 static unsigned
 why_rank(const struct ctl_context *ctx, const struct slot *s)
@@ -781,6 +811,7 @@ ctl_why_json(const struct ctl_context *ctx, const char *app, int slot)
 	}
 	json_put_text(o, "app", a->name);
 	put_waits(o, a);
+	put_failed_release(o, journal_failed_release(ctx->journal, a->name));
 	json_put(o, "slots", slots);
 	json_put_count(o, "omitted", wanted - shown);
 	return o;

@@ -50,12 +50,18 @@ overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struc
 }
 
 bool
+overview_app_is_step(const json_t *app)
+{
+	return json_is_true(json_object_get(app, "step"));
+}
+
+bool
 overview_app_is_idle(const json_t *app)
 {
 	const char *state = text_of(app, "state");
 
-	return strcmp(state, "done") == 0 || strcmp(state, "scheduled") == 0 ||
-	       strcmp(state, "sleeping") == 0;
+	return overview_app_is_step(app) || strcmp(state, "done") == 0 ||
+	       strcmp(state, "scheduled") == 0 || strcmp(state, "sleeping") == 0;
 }
 
 bool
@@ -83,6 +89,8 @@ overview_slot_label(const json_t *app, const json_t *slot)
 	const char *state = text_of(slot, "state");
 	bool is_resting = strcmp(state, "resting") == 0;
 
+	if (overview_app_is_step(app) && json_is_object(worker))
+		return "running";
 	if (strcmp(state, "serving") == 0)
 		return overview_is_stalled(worker) ? "stalled" : "ready";
 	if (is_resting && json_is_true(json_object_get(slot, "drained")))
@@ -97,7 +105,7 @@ overview_slot_label(const json_t *app, const json_t *slot)
 bool
 overview_app_crashes_often(const json_t *app)
 {
-	return json_is_true(json_object_get(app, "crashes_often"));
+	return json_is_true(json_object_get(app, "crashes_often")) && !overview_app_is_step(app);
 }
 
 bool

@@ -16,7 +16,10 @@ struct str;
  * app also gets the members metrics and last_deaths of the answer to `describe`. Returns 0, or -1 with f.
  */
 int overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struct failure *f);
-/* Returns true for a job that has done its work, or waits for its next time. It has no worker, and is well. */
+/* Returns true for a migration: an app that is running, done or failed, but never ready. */
+bool overview_app_is_step(const json_t *app);
+/* Returns true for an app that is not expected to have ready workers, and so is well: a migration, a sleeping
+ * app, or a job that is done or waiting for its next run. */
 bool overview_app_is_idle(const json_t *app);
 /* Returns true if nobody has to look after the app. An app that rests or is drained is well, since an
  * operator wanted that. So is an app during a rollout, as long as all slots serve. */

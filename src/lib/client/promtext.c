@@ -9,6 +9,7 @@
 
 #include "lib/util/str.h"
 #include "lib/client/member.h"
+#include "lib/client/overview.h"
 #include "lib/client/when.h"
 
 #define PREFIX "brood_"
@@ -310,6 +311,9 @@ add_times(struct str *out, const json_t *apps, uint64_t now_ms)
 	add_head(out, PREFIX "worker_up", "gauge", "Whether the slot is serving.");
 	json_array_foreach(apps, i, app)
 	{
+		/* A migration never serves, so its 0 would set off an alert. */
+		if (overview_app_is_step(app))
+			continue;
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
 		{
 			add_sample(out, "worker_up", app, number_of(slot, "slot"),
