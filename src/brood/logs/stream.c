@@ -567,7 +567,7 @@ mention_log(const struct stream *st, const struct source *s)
 	const char *oldest = text_of(s->result, "oldest");
 	char *log, clock[32];
 
-	if (!(*st->since || *st->until) || strcmp(st->since, oldest) >= 0)
+	if (!*st->since || strcmp(st->since, oldest) >= 0)
 		return;
 	log = logplace_own_file(s->in.name);
 	when_format(oldest, clock, sizeof(clock));
