@@ -30,8 +30,8 @@ stepfeed_wants_line(const struct core *c, const char *app, const struct line_rec
 	const struct app *a = core_find_app(c, app);
 
 	/* A release command shares the log with the workers, but its generation has none yet. */
-	return a && (app_is_migration(a) ||
-	                (a->release.of && a->release.of->number == rec->generation));
+	return a &&
+	       (app_is_migration(a) || (a->release.of && a->release.of->number == rec->generation));
 }
 
 /* Takes over value. */

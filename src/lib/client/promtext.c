@@ -221,7 +221,9 @@ add_family(struct str *out, const struct family *f, const json_t *apps)
 	json_array_foreach(apps, i, app)
 	{
 		if (f->place == IN_APP) {
-			add_value(out, f, app, -1, app);
+			/* Alerts compare the desired workers with those that serve. */
+			if (!overview_app_is_step(app) || strcmp(f->member, "workers") != 0)
+				add_value(out, f, app, -1, app);
 			continue;
 		}
 		json_array_foreach(json_object_get(app, "slots"), k, slot)
