@@ -33,10 +33,27 @@ EXTRA_DIST += \
 	contrib/recipes/asyncio/brood_asyncio.py \
 	contrib/recipes/celery/brood.conf \
 	contrib/recipes/celery/tasks.py \
+	contrib/recipes/django-celery/app/manage.py \
+	contrib/recipes/django-celery/app/notes/__init__.py \
+	contrib/recipes/django-celery/app/notes/migrations/0001_initial.py \
+	contrib/recipes/django-celery/app/notes/migrations/__init__.py \
+	contrib/recipes/django-celery/app/notes/models.py \
+	contrib/recipes/django-celery/app/notes/settings.py \
+	contrib/recipes/django-celery/app/notes/tasks.py \
+	contrib/recipes/django-celery/app/notes/urls.py \
+	contrib/recipes/django-celery/app/notes/wsgi.py \
+	contrib/recipes/django-celery/brood.conf \
 	contrib/recipes/express/app.js \
 	contrib/recipes/express/brood.conf \
 	contrib/recipes/express/package-lock.json \
 	contrib/recipes/express/package.json \
+	contrib/recipes/express-knex/app/knexfile.js \
+	contrib/recipes/express-knex/app/migrations/001_notes.js \
+	contrib/recipes/express-knex/app/package-lock.json \
+	contrib/recipes/express-knex/app/package.json \
+	contrib/recipes/express-knex/app/web.js \
+	contrib/recipes/express-knex/app/worker.js \
+	contrib/recipes/express-knex/brood.conf \
 	contrib/recipes/fastify/app.js \
 	contrib/recipes/fastify/brood.conf \
 	contrib/recipes/fastify/package-lock.json \
