@@ -208,6 +208,7 @@ static const struct control_host control_host = {
     .begin_request = history_begin_request,
     .end_request = history_end,
     .before_writing = recovery_commit,
+    .on_step_line = starter_on_step_line,
 };
 
 static int
