@@ -46,6 +46,7 @@ static const struct field death_fields[] = {
     DEATH("at_memory_limit", end.at_memory_limit, FIELD_BOOL, 0),
     DEATH("was_ready", end.was_ready, FIELD_BOOL, 0),
     DEATH("uptime_us", end.uptime_us, FIELD_UINT, NO_MOST),
+    DEATH("is_release", is_release, FIELD_BOOL, 0),
     DEATH("reason", reason, FIELD_TEXT, 0),
 };
 
@@ -62,21 +63,28 @@ save_event(void *arg, const struct journal_event *e)
 	return true;
 }
 
+/* o may be NULL. */
 static void
-save_deaths(json_t *list, const struct journal *j, const char *app, unsigned slot)
+save_death(json_t *list, const struct obituary *o)
 {
-	/* The oldest first, as they will be added. */
-	for (unsigned i = JOURNAL_OBITUARIES; i-- > 0;) {
-		const struct obituary *o = journal_obituary(j, app, slot, i);
-		json_t *death = o ? json_object() : NULL;
+	json_t *death = o ? json_object() : NULL;
 
-		if (!death)
-			continue;
-		fields_save(death, death_fields, LEN(death_fields), o);
-		if (o->last_words)
-			(void)json_object_set_new(death, "last_words", fields_text(o->last_words));
-		(void)json_array_append_new(list, death);
-	}
+	if (!death)
+		return;
+	fields_save(death, death_fields, LEN(death_fields), o);
+	if (o->last_words)
+		(void)json_object_set_new(death, "last_words", fields_text(o->last_words));
+	(void)json_array_append_new(list, death);
+}
+
+static void
+save_deaths(json_t *list, const struct journal *j, const struct app *a)
+{
+	save_death(list, journal_failed_release(j, a->name));
+	/* The oldest first, as they will be added. */
+	for (unsigned slot = 0; slot < a->slots_len; slot++)
+		for (unsigned i = JOURNAL_OBITUARIES; i-- > 0;)
+			save_death(list, journal_obituary(j, a->name, slot, i));
 }
 
 json_t *
@@ -86,8 +94,7 @@ snapshot_json_save_journal(const struct journal *j, const struct core *core)
 
 	journal_walk_events(j, 0, save_event, events);
 	for (const struct app *a = core->apps; a; a = a->next)
-		for (unsigned i = 0; i < a->slots_len; i++)
-			save_deaths(deaths, j, a->name, i);
+		save_deaths(deaths, j, a);
 	(void)json_object_set_new(o, "events", events);
 	(void)json_object_set_new(o, "deaths", deaths);
 	return o;
