@@ -6,7 +6,7 @@
  * memory, so a client sees an outcome as soon as it has the reply; historyfile.h writes them later. The
  * snapshot has those that the file lacks, and names the operations that running ones wait for.
  *
- * Nothing here fails a command. If memory is short, the entry is lost.
+ * The history never fails a command. If memory is short, the entry is lost.
  */
 #ifndef BROOD_BROODD_HISTORY_H
 #define BROOD_BROODD_HISTORY_H

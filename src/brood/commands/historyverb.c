@@ -153,7 +153,7 @@ add_members(json_t *entry, json_t *release)
 			(void)json_object_set_new(entry, "user", json_shown(user.name));
 		cred_user_free(&user);
 	}
-	/* These two fail if the member is missing. */
+	/* json_object_set() ignores a missing member. */
 	(void)json_object_set(entry, "release", json_object_get(release, "release"));
 	(void)json_object_set(entry, "commit", json_object_get(release, "commit"));
 }
