@@ -544,6 +544,32 @@ print_sandbox_problems(const struct cli *cli, const json_t *why)
 	return rows;
 }
 
+/* Prints the failure of the release command's last run, if it failed. Returns the number of rows. */
+static size_t
+print_failed_release(const struct cli *cli, const json_t *why)
+{
+	const json_t *o = json_object_get(why, "failed_release_command");
+	const struct term *t = &cli->term;
+	struct str words = {0};
+	char ago[48], clock[32];
+	size_t rows;
+
+	if (!o)
+		return 0;
+	when_format_ago(text_of(o, "time"), ago, sizeof(ago));
+	when_format(text_of(o, "time"), clock, sizeof(clock));
+	(void)putchar('\n');
+	rows = 1 + term_printf(t, "  ", "%s's release command failed %s (%s): %s",
+	               text_of(why, "app"), ago, clock, text_of(o, "text"));
+	lastwords_add(&words, text_of(o, "last_words"), DEATH_PREFIX, t->live ? t->width : 0,
+	    t->live && !cli->verbose ? t->height / 2 : 0);
+	for (const char *p = str_text(&words); (p = strchr(p, '\n')); p++)
+		rows++;
+	(void)fputs(str_text(&words), stdout);
+	str_free(&words);
+	return rows;
+}
+
 /* Prints one screen: the state, the latest crash with its last words, and what happens next. */
 static void
 print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *why)
@@ -555,6 +581,7 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 	struct str outlook = {0}, end = {0};
 
 	rows += print_sandbox_problems(cli, why);
+	rows += print_failed_release(cli, why);
 	for (size_t i = 0, shown = 0; i < json_array_size(slots) && shown == 0; i++)
 		rows += shown = print_last_stall(cli, text_of(why, "app"), json_array_get(slots, i));
 	if (o && *find_stop_reason(slots, o)) {
@@ -589,6 +616,7 @@ print_why(const struct cli *cli, struct target *t, const json_t *why)
 	if (cli->verbose) {
 		print_why_in_full(cli, refusals, why);
 		(void)print_sandbox_problems(cli, why);
+		(void)print_failed_release(cli, why);
 	} else {
 		print_why_briefly(cli, refusals, why);
 	}
@@ -620,10 +648,13 @@ print_last_death(const struct term *t, const json_t *slot)
 static bool
 sum_up(const struct cli *cli, const json_t *why, bool is_well)
 {
-	const json_t *slot;
-	bool any = false;
+	const json_t *release = json_object_get(why, "failed_release_command"), *slot;
+	bool any = release != NULL;
 	size_t i;
 
+	if (release)
+		(void)term_printf(&cli->term, "  ", "%s's release command failed: %s",
+		    text_of(why, "app"), text_of(release, "text"));
 	json_array_foreach(json_object_get(why, "slots"), i, slot)
 	{
 		if (!has_death(slot) && (is_well || strcmp(state_of(slot), "serving") == 0))
