@@ -857,6 +857,74 @@ START_TEST(apps_that_run_too_often_or_too_early_are_warned_of)
 }
 END_TEST
 
+static const struct {
+	const char *text;
+	unsigned workers; /* with WEB_CONCURRENCY=3 */
+	enum conf_handover handover;
+	bool one_worker, copies_chosen;
+} modes[] = {
+    {APP, 3, HANDOVER_BESIDE, false, true},
+    {APP "workers = 1\n", 1, HANDOVER_BESIDE, false, false},
+    {APP "workers = 1\nmode = cluster\n", 1, HANDOVER_BESIDE, false, true},
+    {APP "mode = single\n", 1, HANDOVER_AFTER, true, true},
+    {APP "mode = single\nworkers = detect\nhandover = auto\n", 1, HANDOVER_AFTER, true, true},
+    {APP "mode = single\nworkers = 2\n", 2, HANDOVER_AFTER, false, true},
+    {APP "handover = beside\nmode = plain\n", 1, HANDOVER_BESIDE, true, true},
+    {"[app:db]\ncommand = mosquitto\n", 1, HANDOVER_AFTER, false, false},
+    {"[app:db]\ncommand = mosquitto\nhandover = beside\n", 1, HANDOVER_BESIDE, false, true},
+    {"[app:db]\ncommand = mosquitto\nmode = cluster\n", 3, HANDOVER_BESIDE, false, true},
+};
+
+/* The second round loads the printed text, as a master does after an upgrade. */
+START_TEST(mode_sets_only_the_keys_that_are_not_written)
+{
+	static char *const concurrency[] = {"WEB_CONCURRENCY=3", NULL};
+	struct str printed = {0};
+
+	source.environ = concurrency;
+	load_text(modes[_i].text);
+	ck_assert_int_eq(conf->apps[0]->copies_chosen, modes[_i].copies_chosen);
+	for (int round = 0; round < 2; round++) {
+		ck_assert_uint_eq(conf_app_workers(conf->apps[0], 8), modes[_i].workers);
+		ck_assert_int_eq(conf->apps[0]->handover, modes[_i].handover);
+		ck_assert_int_eq(conf->apps[0]->one_worker, modes[_i].one_worker);
+		str_reset(&printed);
+		conf_print(conf, false, true, &printed);
+		conf_unref(conf);
+		load_text(str_text(&printed));
+	}
+	str_free(&printed);
+}
+END_TEST
+
+START_TEST(plain_mode_turns_the_extras_off)
+{
+	const struct conf_app *app;
+
+	load_text(APP "mode = plain\n[app:boxed]\nmode = plain\nsandbox = try\nlisten = *:81\n");
+	app = conf->apps[0];
+	ck_assert(app->take == TAKE_FDS && app->drain == DRAIN_SELF && app->ready == READY_AUTO);
+	ck_assert(!app->node_preload && !app->no_new_privs);
+	ck_assert(conf->apps[1]->no_new_privs && conf->apps[1]->ready == READY_DELAY);
+}
+END_TEST
+
+START_TEST(stop_command_beside_a_successor_is_warned_of)
+{
+	static const char *const safe[] = {APP "stop_command = nginx -s quit\nmode = single\n",
+	    APP "stop_command = ./stop\nhandover = beside\n",
+	    APP "stop_command = sh -c 'kill -INT $MAINPID'\n"};
+
+	for (size_t i = 0; i < sizeof(safe) / sizeof(*safe); i++) {
+		assert_warnings(safe[i], "");
+		conf_unref(conf);
+	}
+	assert_warnings(APP "stop_command = nginx -s quit\n",
+	    "b.conf:3:16: in a reload, stop_command runs while the new worker is up and may stop that "
+	    "one; set handover = after, or handover = beside if the command uses $MAINPID\n");
+}
+END_TEST
+
 START_TEST(dotenv_is_read_as_others_read_it)
 {
 	const struct conf_app *app;
@@ -1434,6 +1502,7 @@ main(void)
 	    limits_of_deaths_are_taken, limits_of_workers_are_taken, hello_can_be_somewhere_else,
 	    one_app_is_loaded_and_the_others_are_shared, only_new_warnings_are_given,
 	    sections_of_similar_names_are_told_apart_in_unchanged_text,
+	    plain_mode_turns_the_extras_off, stop_command_beside_a_successor_is_warned_of,
 	    web_concurrency_counts_where_workers_is_not_set};
 	Suite *s = suite_create("conf");
 	TCase *t = tcase_create("conf");
@@ -1446,6 +1515,7 @@ main(void)
 		tcase_add_test(t, tests[i]);
 	tcase_add_loop_test(t, c4_command_arrives_exactly, 0, ROWS(commands));
 	tcase_add_loop_test(t, c4_variable_arrives_exactly, 0, ROWS(variables));
+	tcase_add_loop_test(t, mode_sets_only_the_keys_that_are_not_written, 0, ROWS(modes));
 	tcase_add_loop_test(t, workers_are_counted, 0, ROWS(counts));
 	tcase_add_loop_test(t, worker_variables_are_filled_in, 0, ROWS(expansions));
 	suite_add_tcase(s, t);
