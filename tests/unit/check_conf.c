@@ -1405,7 +1405,7 @@ START_TEST(only_new_warnings_are_given)
 	struct conf *next;
 
 	source.warnings = &warnings;
-	write_text("b.conf", "[app:db]\ncommand = true\nrestart = never\n" APP);
+	write_text("b.conf", "[app:db]\ncommand = true\nstop_command = x\n" APP);
 	ck_assert_int_eq(conf_load(&source, &conf, &errs), 0);
 	ck_assert_uint_eq(warnings.len, 1);
 	conf_errors_free(&warnings);
@@ -1416,7 +1416,7 @@ START_TEST(only_new_warnings_are_given)
 	conf_unref(conf);
 	conf = next;
 
-	write_text("b.conf", "[app:db]\ncommand = true\nrestart = never\n" APP "restart = never\n");
+	write_text("b.conf", "[app:db]\ncommand = true\nstop_command = x\n" APP "stop_command = x\n");
 	ck_assert_int_eq(load_only("web", &next), 0);
 	ck_assert_uint_eq(warnings.len, 1);
 	ck_assert_ptr_nonnull(strstr(warnings.text[0], "[app:web]"));
