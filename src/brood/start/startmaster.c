@@ -198,10 +198,10 @@ on_line(void *arg, enum frame_kind kind, const char *data, size_t len)
 	json_t *v = kind == FRAME_LINE ? jsonparse(data, len, 0, NULL) : NULL;
 
 	l->begun = true;
+	progress_show_message(l->progress, v);
 	if (json_object_get(v, "event")) {
 		json_t *event = json_object_get(v, "event");
 
-		progress_show(l->progress, event);
 		if (!l->elsewhere && strcmp(text_of(event, "event"), "listener_unused") == 0)
 			l->elsewhere = json_incref(event);
 		if (!l->refused && strcmp(text_of(event, "event"), "listen_failed") == 0)
@@ -422,6 +422,7 @@ explain_failed(struct launch *l)
 	    message ? message : "the master gave no reason");
 	if (words)
 		str_add(&f.last_words, words);
+	progress_drop_repeated(l->progress, &f.last_words);
 	code = cli_fail_with(l->cli, &f);
 	failure_done(&f);
 	if (l->refused)
