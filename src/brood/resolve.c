@@ -262,8 +262,9 @@ target_explain(const struct target *t, struct failure *f)
 	const struct saved *s = &t->saved;
 
 	if (t->kind == RESOLVED_STOPPED && s->is_file && strcmp(s->name, PROJECT_DEFAULT_NAME) == 0)
-		failure_set(f, CLI_NO_MASTER, "the project in %s is stopped: `brood start %s` starts it",
-		    s->command, s->name);
+		failure_set(f, CLI_NO_MASTER,
+		    "the project in %s is stopped: `brood start %s` starts it", s->command,
+		    s->name);
 	else if (t->kind == RESOLVED_STOPPED)
 		failure_set(f, CLI_NO_MASTER, "%s is stopped: `brood start %s` starts it", s->name,
 		    s->name);

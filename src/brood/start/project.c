@@ -674,7 +674,8 @@ project_name_by_directory(const struct cli *cli, const char *file, char name[NAM
 		const json_t *is_own;
 
 		if (n < 2)
-			(void)snprintf(tried, sizeof(tried), "%s", n == 0 ? PROJECT_DEFAULT_NAME : base);
+			(void)snprintf(
+			    tried, sizeof(tried), "%s", n == 0 ? PROJECT_DEFAULT_NAME : base);
 		else
 			(void)snprintf(tried, sizeof(tried), "%.37s-%u", base, n);
 		is_own = json_object_get(names, tried);

@@ -517,7 +517,8 @@ saved_forget(const struct saved *s, struct failure *f)
 	if (saved_enable(&copy, false, f) < 0)
 		return -1;
 	/* A master ignores a history that has outlived its saved instance. */
-	str_addf(&history, "%.*s" SAVEDFILE_HISTORY, (int)(strlen(s->path) - strlen(CONF)), s->path);
+	str_addf(
+	    &history, "%.*s" SAVEDFILE_HISTORY, (int)(strlen(s->path) - strlen(CONF)), s->path);
 	(void)savedfile_remove(str_text(&history), NULL);
 	str_free(&history);
 	return pass_on(f, savedfile_remove(s->path, &e), &e);

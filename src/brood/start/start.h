@@ -6,6 +6,7 @@
 #define BROOD_CLI_START_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct cli;
 struct start;

@@ -60,8 +60,8 @@ struct core;
 #define CORE_NEAR_LIMIT_PART       20 /* a worker within 1/20 of a limit is near it */
 #define CORE_OOM_WAIT_MS           3000 /* a process that the kernel has killed ends within this time */
 #define CORE_COUNT_MS              10000 /* by then a program that counts its requests has spoken */
-#define CORE_NO_DEADLINE UINT64_MAX
-#define CORE_NO_ALARM    INT64_MAX
+#define CORE_NO_DEADLINE           UINT64_MAX
+#define CORE_NO_ALARM              INT64_MAX
 
 /* seed: for jitter; any number. NULL without memory. */
 struct core *core_new(uint64_t seed);

@@ -110,8 +110,9 @@ begin_scale(struct app *a, const struct op *op)
 	    op->workers > 1 && op->workers > a->target_len && a->generation->conf->splits_data;
 
 	if (op->workers > 1 && a->generation->conf->one_worker) {
-		opqueue_fail_head(a, "cannot run more than one worker with mode = single or plain; change "
-		                     "the mode, or set workers in the configuration");
+		opqueue_fail_head(a,
+		    "cannot run more than one worker with mode = single or plain; change "
+		    "the mode, or set workers in the configuration");
 		return;
 	}
 	note_app(a, NOTE_SCALED, false, "%u -> %u workers%s%s%s", a->target_len, op->workers,

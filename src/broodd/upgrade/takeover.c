@@ -137,8 +137,8 @@ launch_of(const struct inherited_app *x, const struct inherited_worker *w)
 }
 
 static int
-load_app(struct loop *l, struct record_confs *confs, const json_t *saved,
-    struct inherited_app *x, struct err *e)
+load_app(struct loop *l, struct record_confs *confs, const json_t *saved, struct inherited_app *x,
+    struct err *e)
 {
 	const json_t *generations = json_object_get(saved, "generations");
 	const json_t *processes = json_object_get(saved, "processes");

@@ -244,7 +244,8 @@ is_reset_by(const char *setting, const char *key)
 {
 	static const char *const keys[] = {"workers", "handover", "offer", NULL};
 
-	return (strcasecmp(setting, "mode=single") == 0 || strcasecmp(setting, "mode=plain") == 0) &&
+	return (strcasecmp(setting, "mode=single") == 0 ||
+	           strcasecmp(setting, "mode=plain") == 0) &&
 	       word_is(key, keys);
 }
 

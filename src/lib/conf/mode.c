@@ -86,7 +86,8 @@ void
 mode_add_implied(const struct conf_app *app, struct str *out)
 {
 	for (const struct implied *row = implied; row < IMPLIED_END; row++)
-		if (row->mode <= app->mode && is_applicable(app, row) && !app_has_key(app, row->key))
+		if (row->mode <= app->mode && is_applicable(app, row) &&
+		    !app_has_key(app, row->key))
 			str_addf(out, "#   implies %s = %s\n", row->key, row->value);
 }
 
