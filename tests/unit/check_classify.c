@@ -200,6 +200,8 @@ static const struct {
     {.line = "b", .b = SETS_V, .is_mentioned = true},
     {.line = "nice -n 1 b", .b = SETS_V, .is_mentioned = true},
     {.line = "server b", .b = SETS_V},
+    {.line = "bash -lc ./a", .a = "a binary with VAR"},
+    {.line = "./a", .a = "#!/bin/sh\nsub/b\n", .b = "a binary with VAR"},
     {.line = "bash -e a", .a = "VAR=1", .is_mentioned = true},
     {.line = "sh -c 'cd sub && exec ./b'", .b = SETS_V, .is_mentioned = true},
     {.line = "./a", .a = "#!/bin/sh\n. sub/b\n", .b = "VAR=1", .is_mentioned = true},

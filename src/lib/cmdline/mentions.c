@@ -27,7 +27,7 @@ struct search {
 	const char *path_list; /* NULL if a word without a slash is not a command */
 	struct words files; /* shell scripts, in the order in which they were found */
 	char directory[PATH_MAX]; /* follows `cd` */
-	char previous[32]; /* the last word that was not a short option */
+	char previous[32]; /* the last word, apart from short options other than a shell's -c */
 	unsigned lookups;
 	bool found;
 };
@@ -82,15 +82,18 @@ follow_word(struct search *s, const char *word)
 {
 	static const char *const readers[] = {".", "source", NULL};
 	struct path_search p = {.name = word, .list = "", .base = s->directory};
+	bool is_read =
+	    word_is(s->previous, readers) || classify_program(s->previous) == PROGRAM_SHELL;
 
 	if (word_begins(s->previous, "--env-file"))
 		search_env_file(s, word, word_ends(s->previous, "-if-exists"));
 	else if (strcmp(s->previous, "cd") == 0 && locate(s, &p, S_IFDIR))
 		memcpy(s->directory, p.path, sizeof(s->directory));
 	else if (*word != '-')
-		add_script(s, word,
-		    word_is(s->previous, readers) || classify_program(s->previous) == PROGRAM_SHELL);
-	if (*word != '-' || word[1] == '-' || strcmp(word, "-c") == 0)
+		add_script(s, word, is_read);
+	if (word_begins(word, "#!"))
+		s->previous[0] = '\0';
+	else if (*word != '-' || word[1] == '-' || word_ends(word, "c"))
 		(void)snprintf(s->previous, sizeof(s->previous), "%s", path_base(word));
 }
 
