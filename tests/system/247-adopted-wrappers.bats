@@ -1,5 +1,5 @@
-# After the master was killed, what a worker leaves behind is no child of the next master. It is still
-# stopped and waited for.
+# The leftover processes of an adopted worker are not children of the new master, which still has to
+# stop them and wait for them.
 
 load ../lib/common
 load ../lib/state

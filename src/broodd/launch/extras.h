@@ -1,6 +1,6 @@
 /*
- * extras: what the master adds to a program that did not ask for it: the Node.js preload script,
- * two modules in LD_PRELOAD, and a seccomp filter.
+ * extras: decides on and reports the things that the master adds to a program unasked: the Node.js
+ * preload script, two modules in LD_PRELOAD, and a seccomp filter.
  *
  * An extra must never stop a program or displace one of its own settings, so it is left out when in
  * doubt. The checks read files, and are repeated for each worker because the files may change.

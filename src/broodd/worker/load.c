@@ -88,7 +88,8 @@ load_sample(struct loop *l, const struct action *a)
 {
 	struct event ev = {.kind = EVENT_SAMPLED, .worker = a->worker};
 	const struct worker *w = core_find_worker(l->core, a->worker);
-	bool settles = w && w->startup.wait == WAIT_SETTLE, may_prefork = w && prefork_is_possible(l, w);
+	bool settles = w && w->startup.wait == WAIT_SETTLE;
+	bool may_prefork = w && prefork_is_possible(l, w);
 	pid_t pids[1 + PROCESSES_MAX] = {a->pid};
 	int len = proc_descendants(a->pid, pids + 1, PROCESSES_MAX);
 

@@ -177,7 +177,8 @@ open_port(const char *port)
 	(void)fprintf(out, "server %d\n", (int)getpid());
 	(void)puts("observer: standard output");
 	(void)fputs("observer: standard error\n", stderr);
-	return fflush(stdout) == 0 ? fd : -1;
+	(void)fflush(stdout);
+	return fd;
 }
 
 int
@@ -203,7 +204,8 @@ main(int argc, char **argv)
 		perror("observer");
 		return 1;
 	}
-	while (fd >= 0)
+	if (fd < 0)
+		return 0;
+	for (;;)
 		(void)close(accept(fd, NULL, NULL));
-	return 0;
 }
