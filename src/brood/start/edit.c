@@ -71,7 +71,7 @@ int
 edit_refuse(const char *app, const char *file, struct failure *f)
 {
 	return failure_set(f, CLI_FAILED,
-	    "--update-env and -e only apply to apps from `brood start -- COMMAND`, as does --set; to "
-	    "change %s, edit %s",
+	    "--update-env and -e only apply to apps from `brood start -- COMMAND`, as do --set, "
+	    "--single and --plain; to change %s, edit %s",
 	    app, file);
 }
