@@ -450,13 +450,6 @@ take_event(struct progress *p, const json_t *event, bool is_step)
 	(void)fflush(stdout);
 }
 
-void
-progress_show(struct progress *p, const json_t *event)
-{
-	if (p)
-		take_event(p, event, false);
-}
-
 /* --- the output of steps --------------------------------------------------------------------- */
 
 static void

@@ -17,8 +17,6 @@ struct progress *progress_new(const struct cli *cli); /* NULL without memory: sh
  * comes. NULL p is fine. */
 void progress_doubt_port(struct progress *p);
 void progress_free(struct progress *p);
-/* event: EVENT of brood-protocol(7). NULL p is fine. */
-void progress_show(struct progress *p, const json_t *event);
 /* Shows the event or the line of a step's output in a notification's parameters, or in a line from
  * --ready-fd. Other messages are ignored. NULL p is fine. */
 void progress_show_message(struct progress *p, const json_t *message);
