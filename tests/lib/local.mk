@@ -23,7 +23,8 @@ EXTRA_DIST += \
 	tests/lib/ring_master.py \
 	tests/lib/sendfds.h \
 	tests/lib/shapes.py \
-	tests/lib/slots.bash
+	tests/lib/slots.bash \
+	tests/lib/stack.bash
 
 # The worker that misbehaves as told, and a network that is slow and loses packets.
 check_PROGRAMS += tests/lib/badworker tests/lib/slowlink
