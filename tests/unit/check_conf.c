@@ -920,8 +920,8 @@ START_TEST(stop_command_beside_a_successor_is_warned_of)
 		conf_unref(conf);
 	}
 	assert_warnings(APP "stop_command = nginx -s quit\n",
-	    "b.conf:3:16: in a reload, stop_command runs while the new worker is up and may stop that "
-	    "one; set handover = after, or handover = beside if the command uses $MAINPID\n");
+	    "b.conf:3:16: in a reload of [app:web], stop_command runs while the new worker is up and "
+	    "may stop that one; set handover = after, or handover = beside if the command uses $MAINPID\n");
 }
 END_TEST
 

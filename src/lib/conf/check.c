@@ -355,8 +355,9 @@ warn_of_stop_command(struct load *l, const struct raw_section *s)
 		if (strstr(*word, "MAINPID"))
 			return;
 	load_warning(l, place_of_key(l, s, "stop_command"),
-	    "in a reload, stop_command runs while the new worker is up and may stop that one; set "
-	    "handover = after, or handover = beside if the command uses $MAINPID");
+	    "in a reload of [%s], stop_command runs while the new worker is up and may stop that "
+	    "one; set handover = after, or handover = beside if the command uses $MAINPID",
+	    s->text);
 }
 
 static void
