@@ -5,6 +5,8 @@ src_lib_cmdline_libcmdline_la_SOURCES = \
 	src/lib/cmdline/appfiles.h \
 	src/lib/cmdline/classify.c \
 	src/lib/cmdline/classify.h \
+	src/lib/cmdline/codeword.c \
+	src/lib/cmdline/codeword.h \
 	src/lib/cmdline/filesystem.c \
 	src/lib/cmdline/filesystem.h \
 	src/lib/cmdline/inspect.c \

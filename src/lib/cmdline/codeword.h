@@ -1,0 +1,19 @@
+/*
+ * codeword: finds the word of a command that names the app's own code, behind wrappers and `sh -c`.
+ * It reads no files.
+ */
+#ifndef BROOD_CMDLINE_CODEWORD_H
+#define BROOD_CMDLINE_CODEWORD_H
+
+#include <stdbool.h>
+
+struct code_word {
+	char *text; /* the script, or a program that is no interpreter; NULL if there is neither */
+	bool is_in_path; /* it is a program that is looked up in PATH */
+	const char *line; /* the word of argv that a shell parses, or NULL */
+};
+
+/* argv must not be empty. Returns 0 or -ENOMEM. The caller frees ret->text with mem_free(). */
+int code_word_find(char *const argv[], struct code_word *ret);
+
+#endif
