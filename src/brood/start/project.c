@@ -23,6 +23,7 @@
 #include "lib/conf/conftext.h"
 #include "lib/util/cwd.h"
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
 
 bool
 project_is_procfile(const char *path)
@@ -59,33 +60,6 @@ project_file_of(struct instance *in)
 
 /* --- releases ------------------------------------------------------------------------------- */
 
-/* Cuts an absolute path down to the project's directory. */
-static char *
-cut_to_root(char *directory)
-{
-	char *slash = directory ? strrchr(directory, '/') : NULL;
-
-	if (!slash)
-		return directory;
-	*slash = '\0';
-	if (word_ends(directory, "/releases"))
-		*strrchr(directory, '/') = '\0';
-	else if (strcmp(slash + 1, "current") != 0)
-		*slash = '/';
-	return directory;
-}
-
-bool
-project_is_same(const char *a, const char *b)
-{
-	char *x = cut_to_root(mem_strdup(a)), *y = cut_to_root(mem_strdup(b));
-	bool same = x && y && (strcmp(x, y) == 0 || is_same_file(x, y));
-
-	mem_free(x);
-	mem_free(y);
-	return same;
-}
-
 /* Returns the absolute directory of a file, as the user names it, or NULL. The caller frees it. */
 static char *
 directory_of(const char *file)
@@ -103,7 +77,7 @@ directory_of(const char *file)
 static bool
 is_release(const char *directory)
 {
-	char *root = cut_to_root(mem_strdup(directory));
+	char *root = project_cut_to_root(mem_strdup(directory));
 	bool was_cut = root && strcmp(root, directory) != 0;
 
 	mem_free(root);
@@ -131,7 +105,7 @@ project_is_other_release(const char *file, const char *other)
 static bool
 has_current_link(const char *file)
 {
-	char *root = cut_to_root(directory_of(file));
+	char *root = project_cut_to_root(directory_of(file));
 	struct str path = {0};
 	struct stat st;
 	bool has_link;
@@ -499,7 +473,7 @@ project_list_programs(
 	const struct saved *s;
 
 	if (has_current_link(p->file))
-		cut_to_root(directory);
+		project_cut_to_root(directory);
 	(void)saved_list_scan(cli, &saved, &ignored);
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (const struct instance *in = running.items; in && in < running.items + running.len;
@@ -664,7 +638,7 @@ list_names(const struct cli *cli, const char *own, json_t *names)
 void
 project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE])
 {
-	char *root = cut_to_root(directory_of(file)), base[NAMING_SIZE], tried[NAMING_SIZE];
+	char *root = project_cut_to_root(directory_of(file)), base[NAMING_SIZE], tried[NAMING_SIZE];
 	json_t *names = json_pack("{s:b}", "all", 0);
 
 	list_names(cli, file, names);

@@ -72,8 +72,5 @@ void project_name(
     const struct cli *cli, const struct target *t, const struct conf *conf, char name[NAMING_SIZE]);
 /* The same as for a brood.conf, whatever the file is called. */
 void project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE]);
-/* Returns true if both absolute directories are the same, or are releases of one project: `current`
- * or `releases/NAME` in the same directory. */
-bool project_is_same(const char *a, const char *b);
 
 #endif

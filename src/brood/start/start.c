@@ -17,6 +17,7 @@
 #include "lib/util/fd.h"
 #include "lib/format/filekind.h"
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
 #include "lib/util/quote.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"

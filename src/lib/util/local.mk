@@ -39,6 +39,8 @@ src_lib_util_libutil_la_SOURCES = \
 	src/lib/util/pathsearch.h \
 	src/lib/util/procfs.c \
 	src/lib/util/procfs.h \
+	src/lib/util/projectdir.c \
+	src/lib/util/projectdir.h \
 	src/lib/util/quote.c \
 	src/lib/util/quote.h \
 	src/lib/util/replace.c \
