@@ -30,6 +30,8 @@
 #include "broodd/upgrade/recovery.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/record.h"
+#include "broodd/releasechoice.h"
+#include "broodd/releasefile.h"
 #include "broodd/saver.h"
 #include "broodd/signals.h"
 #include "broodd/upgrade/takeover.h"
@@ -69,7 +71,7 @@ struct arguments {
 	const char *watched; /* directory of the watcher, whose patterns are the other arguments */
 	char *const *patterns;
 	bool adhoc, background, keep_trying, keep_orphans, keeper, forkserver, checks_record, json;
-	bool stops_orphans, run, dev, watch, terminal;
+	bool stops_orphans, deploy, run, dev, watch, terminal;
 	int keeper_fd; /* --succeed; -1 = none */
 	int record_fd; /* --take-over; -1 = none */
 	int ready_fd;
@@ -80,6 +82,7 @@ enum long_option {
 	OPTION_ADHOC = 256,
 	OPTION_BACKGROUND,
 	OPTION_KEEP_TRYING,
+	OPTION_DEPLOY,
 	OPTION_ONLY,
 	OPTION_APPS,
 	OPTION_CONTEXT,
@@ -115,6 +118,7 @@ static const struct option options[] = {
     {"adhoc", no_argument, NULL, OPTION_ADHOC},
     {"background", no_argument, NULL, OPTION_BACKGROUND},
     {"keep-trying", no_argument, NULL, OPTION_KEEP_TRYING},
+    {"deploy", no_argument, NULL, OPTION_DEPLOY},
     {"only", required_argument, NULL, OPTION_ONLY},
     {"apps", required_argument, NULL, OPTION_APPS},
     {"context", required_argument, NULL, OPTION_CONTEXT},
@@ -204,6 +208,9 @@ take_option(struct arguments *a, int option)
 		break;
 	case OPTION_BACKGROUND:
 		a->background = true;
+		break;
+	case OPTION_DEPLOY:
+		a->deploy = true;
 		break;
 	case OPTION_ONLY:
 		a->only = optarg;
@@ -588,6 +595,9 @@ take_over(int record_fd, struct loop_options *o)
 		log_error("start_failed", NULL, "%s", e.text);
 		return EXIT_SYSTEM;
 	}
+	if (o->recalled)
+		recalled_done(o->recalled);
+	o->recalled = NULL;
 	master = json_object_get(o->inherited, "master");
 	o->source.environ = environ;
 	o->source.keeps_text = o->adhoc;
@@ -684,7 +694,11 @@ load(const struct arguments *a, struct loop_options *o, struct conf **ret_conf)
 	    .check_owner = geteuid() == 0 && !a->adhoc,
 	    .warnings = &warnings,
 	};
-	r = conf_load(&o->source, &conf, &errs);
+	recalled_keep_if_same(&o->recalled, &o->source, o->directory, NULL);
+	r = o->recalled ? release_load_conf(o, NULL, !a->deploy, &o->source, &conf, &errs)
+	                : conf_load(&o->source, &conf, &errs);
+	if (r == 0)
+		recalled_keep_if_same(&o->recalled, &o->source, o->directory, conf);
 	o->source.warnings = NULL;
 	print_errors(&warnings, "warning: ");
 	print_errors(&errs, "");
@@ -754,26 +768,34 @@ seed_json(void)
 	json_object_seed(seed);
 }
 
+/* Only a background master has a saved instance. */
+static void
+recall(const struct arguments *a, struct loop_options *o, struct recalled *recalled, struct err *e)
+{
+	int r = a->task == TASK_RUN && a->background && a->instance
+	            ? saver_recall(a->instance, recalled, e)
+	            : -ENOENT;
+
+	o->recalled = r == 0 ? recalled : NULL;
+	o->recall_fault = r < 0 && r != -ENOENT ? e->text : NULL;
+}
+
 static int
-broodd_main(int argc, char **argv)
+run_master(struct arguments a, char *directory, struct recalled *recalled)
 {
 	struct loop_options o = {.lock_fd = -1, .name_fd = -1};
-	struct arguments a;
+	bool takes_over = a.record_fd >= 0 || a.keeper_fd >= 0;
 	struct conf *conf = NULL;
-	bool takes_over;
-	char *directory;
+	struct err fault;
 	int code;
 
-	signals_hold_early();
-	a = parse_arguments(argc, argv);
-	takes_over = a.record_fd >= 0 || a.keeper_fd >= 0;
-	code = a.exit_code >= 0 ? a.exit_code : help(&a);
-	if (code >= 0)
-		return code;
 	/* What a large answer, a storm or a start of many took goes back to the system, from the
 	 * top of the heap or as a mapping of its own, and leaves no holes between small things. */
 	heap_keep_small();
 	if (!takes_over) {
+		o.directory = directory;
+		o.adhoc = a.adhoc;
+		recall(&a, &o, recalled, &fault);
 		code = load(&a, &o, &conf);
 		if (code >= 0)
 			return code;
@@ -796,8 +818,7 @@ broodd_main(int argc, char **argv)
 	if (takes_over)
 		return take_over(a.record_fd, &o);
 	o.source.environ = environ;
-	o.directory = directory = cwd_as_named(getenv("PWD"));
-	o.adhoc = a.adhoc;
+	o.is_deploy = a.deploy;
 	o.background = a.background;
 	o.keep_trying = a.keep_trying;
 	o.only = a.only;
@@ -807,7 +828,25 @@ broodd_main(int argc, char **argv)
 	o.only_stops_orphans = a.stops_orphans;
 	o.ready_fd = a.ready_fd;
 	o.owns_terminal = owns_terminal(&a);
-	code = run(&a, &o, conf);
+	return run(&a, &o, conf);
+}
+
+static int
+broodd_main(int argc, char **argv)
+{
+	struct recalled recalled = {0};
+	struct arguments a;
+	char *directory;
+	int code;
+
+	signals_hold_early();
+	a = parse_arguments(argc, argv);
+	code = a.exit_code >= 0 ? a.exit_code : help(&a);
+	if (code >= 0)
+		return code;
+	directory = cwd_as_named(getenv("PWD"));
+	code = run_master(a, directory, &recalled);
+	recalled_done(&recalled);
 	mem_free(directory);
 	return code;
 }

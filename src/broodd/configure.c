@@ -17,7 +17,6 @@
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
-#include "broodd/balance/migrate.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
@@ -25,11 +24,13 @@
 #include "broodd/loop/tell.h"
 #include "broodd/filewatch.h"
 #include "broodd/httpd.h"
-#include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/origin.h"
 #include "broodd/output/output.h"
 #include "broodd/ownconf.h"
+#include "broodd/releasechoice.h"
+#include "broodd/releasefile.h"
+#include "broodd/targets.h"
 #include "lib/conf/conftext.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
@@ -37,7 +38,7 @@
 #define FDS_OF_MASTER 128
 #define FDS_OF_WORKER 6
 
-static const struct rollout_wish plain_rollout;
+static const struct rollout_wish plain_rollout, automatic_rollout = {.is_automatic = true};
 
 /* Reports each error of the configuration in the log, and all of them in e, cut to its size. */
 static int
@@ -137,236 +138,21 @@ check_limits(struct loop *l, const struct conf_app *app, const struct launch *la
 		    app->oom_score_adj);
 }
 
-static void
-free_targets(struct loop *l, struct core_target *targets, size_t len)
-{
-	for (size_t i = 0; i < len; i++)
-		launch_free(l, targets[i].launch);
-	mem_free(targets);
-}
-
-/* Returns true if a variable of that name usually tells a program where to listen. */
-static bool
-names_address(const char *name)
-{
-	static const char *const ends[] = {"PORT", "HOST", "ADDR", "BIND", "LISTEN", "URL"};
-	size_t len = strlen(name);
-
-	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
-		size_t n = strlen(ends[i]);
-
-		if (len >= n && strcasecmp(name + len - n, ends[i]) == 0)
-			return true;
-	}
-	return false;
-}
-
-static bool
-has_variable(const struct conf_app *app, const struct conf_env *env)
-{
-	for (size_t i = 0; i < app->env_len; i++)
-		if (strcmp(app->env[i].name, env->name) == 0)
-			return strcmp(app->env[i].value, env->value) == 0;
-	return false;
-}
-
-static bool
-has_addresses_of(const struct conf_app *a, const struct conf_app *b)
-{
-	for (size_t i = 0; i < b->env_len; i++)
-		if (names_address(b->env[i].name) && !has_variable(a, &b->env[i]))
-			return false;
-	return true;
-}
-
-/* Returns true if the new configuration changes a key or variable that decides where the program
- * listens. */
-static bool
-may_move(const struct app *running, const struct conf_app *now)
-{
-	static const char *const keys[] = {"command", "directory", "listen", "take", "compat"};
-	const struct conf_app *before =
-	    running && running->generation ? running->generation->conf : now;
-	struct str diff = {0};
-	bool moves = !has_addresses_of(before, now) || !has_addresses_of(now, before);
-	char *rest, *key;
-
-	(void)conf_app_diff(before, now, &diff);
-	rest = diff.data;
-	while ((key = rest ? strsep(&rest, ", ") : NULL))
-		for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
-			moves = moves || strcmp(key, keys[i]) == 0;
-	str_free(&diff);
-	return moves;
-}
-
-/* Returns true if the running generation has the same `listen` addresses, so that it can come back. */
-static bool
-has_same_listeners(const struct app *running, const struct conf_app *now)
-{
-	const struct conf_app *before =
-	    running && running->generation ? running->generation->conf : NULL;
-
-	if (!before || before->listen_len != now->listen_len)
-		return false;
-	for (size_t i = 0; i < now->listen_len; i++)
-		if (strcmp(before->listen[i].text, now->listen[i].text) != 0)
-			return false;
-	return true;
-}
-
-/* Returns true if the core keeps the number of workers that an operator chose. With balance = kernel,
- * connections would go to further sockets, too. */
-static bool
-keeps_scale(const struct app *running, const struct conf_app *app, unsigned workers)
-{
-	return socket_plan_topology(app) == TOPOLOGY_HASHED && running->scaled &&
-	       running->generation && running->generation->workers == workers;
-}
-
-/* Returns for how many slots the app needs sockets: also for those that an operator added, whose workers are still
- * stopping, or, unless connections would go there at once, that it gets by an operation that waits. */
-static unsigned
-slots_of(const struct app *a, const struct conf_app *conf)
-{
-	unsigned n = a->slots_len;
-
-	for (const struct op *op = a->ops; op && socket_plan_topology(conf) != TOPOLOGY_HASHED;
-	     op = op->next)
-		if (op->kind == OP_SCALE && op->workers > n)
-			n = op->workers;
-	return n;
-}
-
-static bool
-sets_workers(const struct conf_edit *edit)
-{
-	for (const char *const *s = edit ? edit->settings : NULL; s && *s; s++)
-		if (word_begins(*s, "workers="))
-			return true;
-	return false;
-}
-
-/* Refuses what the app's mode rules out. A socket of `listen` or `offer` stays open for the way back, so a
- * plain program could not bind that port. */
-static int
-check_mode(const struct app *running, const struct conf_app *app, const struct rollout_wish *wish,
-    struct err *e)
-{
-	struct listener_info first;
-
-	if (wish->canary > 0 && app->one_worker)
-		return err_set(e, -EINVAL,
-		    "app %s: a canary needs a second worker, which mode = %s rules out; leave out "
-		    "--canary, or name only the other apps",
-		    app->name, conf_mode_to_string(app->mode));
-	if (app->mode == MODE_PLAIN && app->listen_len == 0 && !app->offer &&
-	    launch_listeners(running, &first, 1) > 0 && !first.asked)
-		return err_set(e, -EINVAL,
-		    "app %s: cannot change to mode = plain while brood holds %s; run `brood stop "
-		    "--close %s` first",
-		    app->name, first.key, app->name);
-	return 0;
-}
-
-/* saved: of launch_save(), if another master had the app; else NULL. */
-static int
-make_target(struct loop *l, struct conf *conf, const struct conf_app *app,
-    const struct rollout_wish *wish, const json_t *saved, struct core_target *ret, struct err *e)
-{
-	const struct app *running = core_find_app(l->core, app->name);
-	unsigned workers = conf_app_workers(app, l->ctl.cpus), sockets = workers;
-	unsigned shared = app->workers_detect ? workers : 0;
-	/* Resolved first, so that a link which moves meanwhile counts as new the next time. */
-	bool is_known = json_object_get(saved, "link_seen") != NULL;
-	uint64_t link_target = is_known ? 0 : links_resolve(l, app);
-	struct launch *launch;
-	struct conf *part;
-	int r;
-
-	if (running && (r = check_mode(running, app, wish, e)) < 0)
-		return r;
-	part = conf_part(conf, app);
-	if (!part)
-		return err_set(e, -ENOMEM, "out of memory");
-	if (running && (slots_of(running, app) > sockets || keeps_scale(running, app, workers)))
-		sockets = slots_of(running, app);
-	if (app->workers_most > sockets && socket_plan_topology(app) != TOPOLOGY_HASHED)
-		sockets = app->workers_most;
-	r = saved ? launch_load(l, part, app, sockets, saved, &launch, e)
-	          : launch_prepare(l, part, app, sockets, &launch, e);
-	conf_unref(part);
-	if (r < 0)
-		return r;
-	if (!is_known)
-		links_note(l, launch, link_target);
-	*ret = (struct core_target){
-	    .conf = app,
-	    .launch = launch,
-	    .workers = shared ? 1 : workers,
-	    .rests = !app->autostart,
-	    .shared_workers = shared,
-	    .plan = *launch_plan(launch),
-	    .offered = launch_is_offered(launch),
-	    .ends_scale = sets_workers(wish->edit),
-	    .may_move = may_move(running, app),
-	    .same_ports = has_same_listeners(running, app),
-	    .moves_queues = launch_plan(launch)->takes_handoff || migrate_is_available(),
-	    .most_workers = app->workers_most,
-	    .canary = wish->canary,
-	    .hold_ms = wish->hold_ms,
-	};
-	return 0;
-}
-
-/* Prepares the apps that the plan changes. At the first start the others are added too, as stopped apps. On failure
- * nothing is prepared. */
-static int
-make_targets(struct loop *l, struct conf *conf, const struct changes *changes,
-    const struct rollout_wish *wish, struct core_target **ret, size_t *ret_len, struct err *e)
-{
-	struct core_target *targets = mem_calloc(conf->apps_len + 1, sizeof(*targets));
-	size_t n = 0;
-	int r = 0;
-
-	if (!targets)
-		return err_set(e, -ENOMEM, "out of memory");
-	for (size_t i = 0; i < conf->apps_len && r == 0; i++) {
-		const struct app_change *item = &changes->items[i];
-
-		if (item->kind == CHANGE_KEEP && l->core->apps)
-			continue;
-		r = make_target(l, conf, conf->apps[i], wish, NULL, &targets[n], e);
-		if (r < 0)
-			break;
-		targets[n].starts = item->starts;
-		targets[n].rests = (targets[n].rests || item->kind == CHANGE_KEEP) && !item->starts;
-		n++;
-	}
-	if (r < 0) {
-		free_targets(l, targets, n);
-		output_drop_prepared(l->output);
-		return r;
-	}
-	*ret = targets;
-	*ret_len = n;
-	return 0;
-}
-
 /* Gives the core the plan for conf. */
 static int
 configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
     const struct rollout_wish *wish, request_id request, struct err *e)
 {
-	size_t kept_max = changes->len, n = 0;
+	size_t kept_max = changes->len;
 	const char **kept = mem_calloc(kept_max + 1, sizeof(*kept));
 	struct event ev = {.kind = EVENT_CONFIGURE, .request = request};
-	struct core_target *targets = NULL;
+	const struct recalled *recalled = l->options.recalled;
+	struct targets targets;
 	int r;
 
 	if (!kept)
 		return err_set(e, -ENOMEM, "out of memory");
-	r = make_targets(l, conf, changes, wish, &targets, &n, e);
+	r = targets_make(l, conf, changes, wish, &targets, e);
 	if (r < 0) {
 		mem_free(kept);
 		return r;
@@ -374,26 +160,31 @@ configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
 	for (size_t i = 0; i < kept_max; i++)
 		if (changes->items[i].kind == CHANGE_KEEP)
 			kept[ev.configure.kept_len++] = changes->items[i].app;
-	check_descriptors(l, targets, n);
-	for (size_t i = 0; i < n; i++)
-		check_limits(l, targets[i].conf, targets[i].launch);
+	check_descriptors(l, targets.items, targets.len);
+	for (size_t i = 0; i < targets.len; i++)
+		check_limits(l, targets.items[i].conf, targets.items[i].launch);
 	core_set_exit_when(l->core, exit_when_of(l, conf));
 	core_set_awaited(l->core, l->options.background && !l->options.keep_trying);
-	ev.configure.targets = targets;
-	ev.configure.len = n;
+	ev.configure.targets = targets.items;
+	ev.configure.len = targets.len;
 	ev.configure.kept = kept;
-	output_use_prepared(l->output);
+	ev.configure.last_change = recalled ? recalled->last_change : 0;
+	ev.configure.last_removal = recalled ? recalled->last_removal : 0;
+	/* The file that was read is not that of the request if its release was rejected. */
+	if (targets.len == 0 && strcmp(conf->path, l->options.source.path) == 0)
+		origin_keep(l);
 	r = step_now(l, &ev);
 	mem_free(kept);
-	if (r < 0) {
-		free_targets(l, targets, n);
-		return err_set(e, r, "out of memory");
+	if (r < 0)
+		targets_discard(l, &targets);
+	for (size_t i = 0; r == 0 && i < targets.len; i++)
+		filewatch_follow(l, conf, targets.items[i].conf);
+	if (r == 0) {
+		filewatch_prune(l, conf);
+		release_warn_of_services(l);
 	}
-	for (size_t i = 0; i < n; i++)
-		filewatch_follow(l, conf, targets[i].conf);
-	filewatch_prune(l, conf);
-	mem_free(targets);
-	return 0;
+	targets_done(&targets);
+	return r < 0 ? err_set(e, r, "out of memory") : 0;
 }
 
 static void
@@ -414,7 +205,8 @@ configure_all(struct loop *l, request_id request, struct err *e)
 		return err_set(e, r, "out of memory");
 	if (l->options.only && changes_name(&changes, l->options.only))
 		changes_select(&changes, l->core);
-	r = configure_apps(l, l->conf, &changes, &plain_rollout, request, e);
+	r = configure_apps(l, l->conf, &changes,
+	    l->options.is_deploy ? &plain_rollout : &automatic_rollout, request, e);
 	changes_done(&changes);
 	return r;
 }
@@ -476,7 +268,7 @@ configure_one(struct loop *l, struct conf *conf, const char *name, const struct 
 	if (!running || running->wanted == APP_GO) {
 		r = configure_new(l, conf, name, request, e);
 	} else {
-		r = make_target(l, conf, app, wish, NULL, &ev.target, e);
+		r = target_make(l, conf, app, wish, &ev.target, e);
 		if (r < 0)
 			output_drop_prepared(l->output);
 		else
@@ -501,7 +293,7 @@ configure_renew(struct loop *l, struct launch *launch, struct err *e)
 
 	if (r == 0)
 		r = configure_one(
-		    l, conf, launch_conf(launch)->name, &plain_rollout, loop_next_request(l), e);
+		    l, conf, launch_conf(launch)->name, &automatic_rollout, loop_next_request(l), e);
 	conf_unref(conf);
 	return r;
 }
@@ -526,8 +318,8 @@ warn_unchangeable(struct loop *l, const struct conf *now)
 }
 
 static int
-load_with_warnings(
-    struct loop *l, const char *text, const char *app, struct conf **ret, struct conf_errors *errs)
+load_with_warnings(struct loop *l, const char *text, const char *app, bool is_automatic,
+    struct conf **ret, struct conf_errors *errs)
 {
 	struct conf_source source = l->options.source;
 	struct conf_errors warnings = {0};
@@ -537,7 +329,7 @@ load_with_warnings(
 	source.only = app;
 	source.others = l->conf;
 	source.warnings = &warnings;
-	r = conf_load(&source, ret, errs);
+	r = release_load_conf(&l->options, l->core, is_automatic, &source, ret, errs);
 	for (size_t i = 0; i < warnings.len; i++)
 		tell(l, LOG_LEVEL_WARN, "config_warning", NULL, "%s", warnings.text[i]);
 	conf_errors_free(&warnings);
@@ -554,32 +346,21 @@ as_refusal(const struct loop *l, int r)
 	return r != -ENOMEM && (code == 78 || code == 126 || code == 127) ? -EINVAL : r;
 }
 
-/* Enters the start directory again, because its path may contain a link to the current release. The
- * configuration file and its relative paths then belong to the release that the link leads to
- * now. */
-static void
-enter_directory(const struct loop *l)
-{
-	if (l->options.directory && chdir(l->options.directory) < 0)
-		log_debug("directory_gone", NULL, "%s: %s", l->options.directory, strerror(errno));
-}
-
 /* Reads the configuration again. app: the only one that may differ from the configuration in force, or
- * NULL. edit: for an app that has no file, or NULL. Returns 0 with a reference, -EINVAL if the
- * configuration is wrong, or -ENOMEM. */
+ * NULL. Returns 0 with a reference, -EINVAL if the configuration is wrong, or -ENOMEM. */
 static int
-read_file(
-    struct loop *l, const char *app, const struct conf_edit *edit, struct conf **ret, struct err *e)
+read_file(struct loop *l, const char *app, const struct rollout_wish *wish, struct conf **ret,
+    struct err *e)
 {
+	const struct conf_edit *edit = wish->edit;
 	struct conf_errors errs = {0};
 	struct str text = {0};
 	int r = l->options.adhoc ? ownconf_add_next(l, edit, &text, e) : 0;
 
-	enter_directory(l);
 	/* The master of an earlier `brood run` has handed down only the descriptor. */
 	if (r == -ENOENT && !edit)
 		r = 0;
-	if (r == 0 && (r = load_with_warnings(l, text.data, app, ret, &errs)) < 0)
+	if (r == 0 && (r = load_with_warnings(l, text.data, app, wish->is_automatic, ret, &errs)) < 0)
 		(void)config_refused(l, r, &errs, e);
 	if (r == 0 && edit &&
 	    (r = conf_check_settings(*ret, edit->settings, l->options.background, e)) < 0)
@@ -602,8 +383,9 @@ differs_only_in_env(const struct conf_app *before, const struct conf_app *now)
 	return only;
 }
 
-void
-configure_relink(struct loop *l, struct launch *running)
+/* Prepares the app of `running` for the release that its links point to now, and offers that to the core. */
+static void
+relink(struct loop *l, struct launch *running)
 {
 	const struct conf_app *app = launch_conf(running), *now = NULL;
 	const struct log_who who = {.app = app->name, .slot = -1};
@@ -613,19 +395,30 @@ configure_relink(struct loop *l, struct launch *running)
 	int r;
 
 	/* A release brings its own environment files. Other changes wait for a reload. */
-	if (read_file(l, app->name, NULL, &fresh, &e) == 0)
+	if (read_file(l, app->name, &plain_rollout, &fresh, &e) == 0)
 		now = conf_find_app(fresh, app->name);
 	if (differs_only_in_env(app, now)) {
 		conf = fresh;
 		app = now;
 	}
-	r = make_target(l, conf, app, &plain_rollout, NULL, &ev.target, &e);
+	r = target_make(l, conf, app, &plain_rollout, &ev.target, &e);
 	output_drop_prepared(l->output);
-	if (r < 0)
+	if (r < 0) {
 		tell(l, LOG_LEVEL_ERROR, "config_refused", &who, "%s; keeping the current release", e.text);
-	else if (step_now(l, &ev) < 0)
+		release_refuse(l, app->name);
+	} else if (step_now(l, &ev) < 0) {
 		launch_free(l, ev.target.launch);
+	}
 	conf_unref(fresh);
+}
+
+void
+configure_before_event(struct loop *l, const struct event *ev)
+{
+	struct launch *running = release_find_relinked(l, ev);
+
+	if (running)
+		relink(l, running);
 }
 
 /* Applies what a new configuration says outside of the sections of apps. */
@@ -649,34 +442,6 @@ check_changed(const struct changes *changes, struct err *e)
 	return 0;
 }
 
-/* After a rollback, the link still points to the release that the operator has rejected. */
-static bool
-is_rolled_back(const struct loop *l, const struct app *a)
-{
-	return a->previous && a->previous->number > a->generation->number &&
-	       !links_have_moved(l, a->previous->launch);
-}
-
-static void
-add_moved_links(const struct loop *l, struct changes *changes)
-{
-	for (size_t i = 0; i < changes->len; i++) {
-		struct app_change *item = &changes->items[i];
-		const struct app *a = core_find_app(l->core, item->app);
-
-		if (item->kind != CHANGE_KEEP || !links_have_moved(l, a->generation->launch))
-			continue;
-		str_reset(&item->why);
-		if (is_rolled_back(l, a)) {
-			str_add(&item->why, "its link points to a release that was rolled back");
-			continue;
-		}
-		item->kind = CHANGE_RELOAD;
-		str_addf(&item->why, "a link points to another release%s",
-		    a->wanted == APP_REST ? "; it remains stopped" : "");
-	}
-}
-
 /* Settings may concern [master], too. */
 static bool
 is_about_one(const char *app, const struct rollout_wish *wish)
@@ -689,7 +454,7 @@ static int
 read_for(struct loop *l, const char *app, const struct rollout_wish *wish, struct conf **ret,
     struct err *e)
 {
-	int r = read_file(l, is_about_one(app, wish) ? app : NULL, wish->edit, ret, e);
+	int r = read_file(l, is_about_one(app, wish) ? app : NULL, wish, ret, e);
 
 	if (r < 0 || !app || core_find_app(l->core, app) || conf_find_app(*ret, app))
 		return r;
@@ -709,7 +474,7 @@ read_for_plan(struct loop *l, const char *app, const struct rollout_wish *wish, 
 		return r;
 	r = section ? 0 : refuse_removed(*ret, app, e);
 	conf_unref(*ret);
-	return r < 0 ? r : read_file(l, NULL, wish->edit, ret, e);
+	return r < 0 ? r : read_file(l, NULL, wish, ret, e);
 }
 
 /* Limits the plan to app (or NULL) and apps (an array of names, or NULL). */
@@ -740,13 +505,15 @@ configure_plan(struct loop *l, const char *app, const struct rollout_wish *wish,
 	if (l->core->shutdown != SHUTDOWN_NONE)
 		return err_set(e, -ECANCELED, "the master is stopping");
 	r = read_for_plan(l, app, wish, &conf, e);
+	if (r == -EINVAL && !check)
+		release_refuse(l, app);
 	if (r < 0)
 		return r;
 	r = changes_make(l->core, conf, ret);
 	conf_unref(conf);
 	if (r < 0)
 		return err_set(e, r, "out of memory");
-	add_moved_links(l, ret);
+	release_add_changes(l, wish->is_automatic, ret);
 	if (wish->apps || is_about_one(app, wish))
 		r = select_apps(l, app, wish->apps, ret, e);
 	else
@@ -780,10 +547,11 @@ carry_out(struct loop *l, const struct changes *changes, const struct rollout_wi
 }
 
 static int
-give_up(struct loop *l, request_id request, int r, const struct err *e)
+give_up(struct loop *l, const char *app, request_id request, int r, const struct err *e)
 {
 	manager_reload_failed(l, request, e->text);
-	(void)origin_settle(l, request, false);
+	if (r == -EINVAL)
+		release_refuse(l, app);
 	return r;
 }
 
@@ -796,9 +564,8 @@ configure_apply(struct loop *l, const struct changes *changes, const struct roll
 	if (request == 0)
 		request = loop_next_request(l);
 	manager_reloading(l, request);
-	origin_follow(l, request);
 	r = carry_out(l, changes, wish, request, e);
-	return r < 0 ? give_up(l, request, r, e) : 0;
+	return r < 0 ? give_up(l, NULL, request, r, e) : 0;
 }
 
 static int
@@ -850,10 +617,9 @@ configure_again(struct loop *l, const char *app, const struct rollout_wish *wish
 	if (!wish)
 		wish = &plain_rollout;
 	manager_reloading(l, request);
-	origin_follow(l, request);
 	r = is_about_one(app, wish) ? reload_one(l, app, wish, request, e)
 	                            : reload_all(l, app, *wish, request, e);
-	return r < 0 ? give_up(l, request, r, e) : 0;
+	return r < 0 ? give_up(l, app, request, r, e) : 0;
 }
 
 int
@@ -870,13 +636,6 @@ configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e
 		if (op->target)
 			r = launch_open_slots(l, op->target->launch, workers, e);
 	return r;
-}
-
-int
-configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
-    const json_t *saved, struct core_target *ret, struct err *e)
-{
-	return make_target(l, conf, app, &plain_rollout, saved, ret, e);
 }
 
 int

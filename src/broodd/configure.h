@@ -40,17 +40,12 @@ int configure_apply(struct loop *l, const struct changes *changes, const struct 
 /* Rolls out the app of `launch` again with the configuration that it has, and opens listeners again
  * that lost their socket file. Returns 0, or a negative errno with a text if nothing has changed. */
 int configure_renew(struct loop *l, struct launch *launch, struct err *e);
-/* Prepares the app of `running` again, for the release that its links point to now, and offers that to the core
- * (EVENT_RELINKED). Logs a failure. */
-void configure_relink(struct loop *l, struct launch *running);
+/* Offers the core another release (EVENT_RELINKED) if ev reports an exit with 0 and a link has moved. */
+void configure_before_event(struct loop *l, const struct event *ev);
 /* Opens the sockets that the app needs for `workers` workers. Call this before the core gets
  * EVENT_SCALE. Returns 0, or a negative errno with e. */
 int configure_scale(struct loop *l, const char *app, unsigned workers, struct err *e);
 
-/* Makes the target of an app of another master. saved: its launch, from launch_save(). Returns 0 or a negative
- * errno with e. */
-int configure_inherited_target(struct loop *l, struct conf *conf, const struct conf_app *app,
-    const json_t *saved, struct core_target *ret, struct err *e);
 /* Restores the core from the description of an old one. Returns 0 or a negative errno with e. */
 int configure_inherited(
     struct loop *l, struct conf *conf, const struct inherited_core *x, struct err *e);

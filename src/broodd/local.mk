@@ -15,8 +15,6 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/hooks.h \
 	src/broodd/httpd.c \
 	src/broodd/httpd.h \
-	src/broodd/links.c \
-	src/broodd/links.h \
 	src/broodd/manager.c \
 	src/broodd/manager.h \
 	src/broodd/master.c \
@@ -27,6 +25,10 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/ownconf.h \
 	src/broodd/perform.c \
 	src/broodd/perform.h \
+	src/broodd/releasechoice.c \
+	src/broodd/releasechoice.h \
+	src/broodd/releasefile.c \
+	src/broodd/releasefile.h \
 	src/broodd/releases.c \
 	src/broodd/releases.h \
 	src/broodd/restore.c \
@@ -37,6 +39,8 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/signals.h \
 	src/broodd/starter.c \
 	src/broodd/starter.h \
+	src/broodd/targets.c \
+	src/broodd/targets.h \
 	src/broodd/watchloop.c \
 	src/broodd/watchloop.h
 

@@ -36,11 +36,12 @@
 #include "broodd/history.h"
 #include "broodd/hooks.h"
 #include "broodd/httpd.h"
-#include "broodd/links.h"
 #include "broodd/manager.h"
 #include "broodd/origin.h"
 #include "broodd/ownconf.h"
 #include "broodd/perform.h"
+#include "broodd/releasechoice.h"
+#include "broodd/releasefile.h"
 #include "broodd/releases.h"
 #include "broodd/restore.h"
 #include "broodd/saver.h"
@@ -114,6 +115,12 @@ report_release(const struct generation *g)
 }
 
 static void
+report_rejected(void *arg, const struct app *app, struct str *out)
+{
+	release_add_rejected(arg, app, out);
+}
+
+static void
 fill_context(struct loop *l)
 {
 	const struct conf_source *source = &l->options.source;
@@ -138,6 +145,7 @@ fill_context(struct loop *l)
 	    .listeners = list_listeners,
 	    .queue = report_queue,
 	    .release = report_release,
+	    .add_rejected = report_rejected,
 	    .added = report_added,
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,
@@ -203,7 +211,7 @@ static const struct control_host control_host = {
     .apply_changes = configure_apply,
     .upgrade = upgrade_begin,
     .move = origin_move,
-    .drop_unused_move = origin_drop_unused,
+    .end_move = origin_update,
     .add_source = ownconf_add_served,
     .begin_request = history_begin_request,
     .end_request = history_end,
@@ -406,7 +414,14 @@ first_start(struct loop *l, struct conf *conf, int *ret_code, struct err *e)
 	if (request == 0)
 		return err_set(e, -ENOMEM, "out of memory");
 	saver_expect_start(l, request);
+	if (l->options.recall_fault)
+		tell(l, LOG_LEVEL_WARN, "releases_lost", NULL,
+		    "%s; starting what is on disk, with no release to roll back to",
+		    l->options.recall_fault);
 	r = configure_all(l, request, e);
+	if (l->options.recalled)
+		recalled_done(l->options.recalled);
+	l->options.recalled = NULL;
 	history_end(l, r < 0 ? e->text : "");
 	if (r < 0) {
 		*ret_code = launch_exit_code(l);
@@ -493,6 +508,9 @@ on_event(struct loop *l, const struct journal_event *e)
 static void
 on_step(struct loop *l, const struct event *ev)
 {
+	if (l->master->release_changes != l->core->release_changes)
+		origin_update(l);
+	l->master->release_changes = l->core->release_changes;
 	manager_touch(l);
 	saver_on_step(l);
 	recovery_note_event(l, ev);
@@ -501,7 +519,7 @@ on_step(struct loop *l, const struct event *ev)
 
 static const struct loop_host loop_host = {
     .perform = perform,
-    .before_event = links_before_event,
+    .before_event = configure_before_event,
     .on_step = on_step,
     .on_event = on_event,
     .restore_run_dir = restore_run_dir,

@@ -27,7 +27,8 @@ struct master {
 	struct httpd *httpd; /* httpd.c */
 	struct recovery *recovery; /* recovery.c */
 	struct filewatch *filewatches; /* filewatch.c: a list */
-	struct origin *origin; /* origin.c; NULL until the first move */
+	char *origin_file, *origin_directory; /* origin.c; NULL until the first move */
+	uint64_t release_changes; /* of the core, when the origin was last updated */
 	struct ownconf *ownconf; /* ownconf.c; restore.c owns it */
 	struct saver *saver; /* saver.c */
 	struct upgrade *upgrade; /* upgrade.c: the one under way */

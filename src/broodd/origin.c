@@ -1,5 +1,5 @@
 /*
- * origin: switches the paths in the master's options, and remembers the ones to go back to.
+ * Derives the paths in the master's options from the releases of its apps.
  */
 #include "broodd/origin.h"
 
@@ -7,112 +7,89 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "broodd/core/cluster.h"
+#include "broodd/core/rollback.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
 #include "lib/log/log.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 
-struct paths {
-	char *file, *directory;
-};
-
-struct origin {
-	struct paths served, tried; /* tried.file is NULL unless a move awaits its outcome */
-	request_id request; /* that decides it; 0 = none yet */
-};
-
-static void
-paths_done(struct paths *p)
+static const struct release *
+release_of(const struct generation *g)
 {
-	mem_free(p->file);
-	mem_free(p->directory);
-	*p = (struct paths){0};
+	const struct release *r = g ? launch_get_release(g->launch) : NULL;
+
+	return r && r->file ? r : NULL;
+}
+
+const struct release *
+origin_of_served(const struct core *c)
+{
+	return release_of(rollback_find_newest(c, false));
+}
+
+static bool
+is_origin(const struct release *r, const char *file, const char *directory)
+{
+	return directory && strcmp(r->file, file) == 0 && strcmp(r->base, directory) == 0;
 }
 
 static int
-paths_init(struct paths *p, const char *file, const char *directory)
+use_paths(struct loop *l, const char *file, const char *directory)
 {
-	*p = (struct paths){mem_strdup(file), directory ? mem_strdup(directory) : NULL};
-	if (p->file && (p->directory || !directory))
-		return 0;
-	paths_done(p);
-	return -ENOMEM;
+	struct master *m = l->master;
+	char *own_file = mem_strdup(file), *own_directory = mem_strdup(directory);
+	bool has_copies = own_file && own_directory;
+
+	mem_free(has_copies ? m->origin_file : own_file);
+	mem_free(has_copies ? m->origin_directory : own_directory);
+	if (!has_copies)
+		return -ENOMEM;
+	l->options.source.path = l->ctl.config_path = m->origin_file = own_file;
+	l->options.directory = l->ctl.directory = m->origin_directory = own_directory;
+	return 0;
 }
 
-static void
-use_paths(struct loop *l, const struct paths *p)
+void
+origin_update(struct loop *l)
 {
-	l->options.source.path = l->ctl.config_path = p->file;
-	l->options.directory = l->ctl.directory = p->directory;
+	const struct release *r = release_of(rollback_find_newest(l->core, true));
+
+	if (!r || is_origin(r, l->options.source.path, l->options.directory))
+		return;
+	if (use_paths(l, r->file, r->base) == 0 && chdir(r->base) < 0)
+		log_debug("directory_gone", NULL, "%s: %s", r->base, strerror(errno));
 }
 
 int
 origin_move(struct loop *l, const char *file, const char *directory, struct err *e)
 {
-	struct origin *o = l->master->origin;
+	const struct release *pending = release_of(rollback_find_newest(l->core, true));
+	const struct release *served = origin_of_served(l->core);
 
-	if (!o && !(o = l->master->origin = mem_calloc(1, sizeof(*o))))
-		return err_set(e, -ENOMEM, "out of memory");
-	if (o->tried.file)
-		return err_set(e, -EBUSY, "%s is still being deployed", o->tried.file);
-	if ((!o->served.file &&
-	        paths_init(&o->served, l->options.source.path, l->options.directory) < 0) ||
-	    paths_init(&o->tried, file, directory) < 0)
-		return err_set(e, -ENOMEM, "out of memory");
-	if (chdir(directory) < 0) {
-		paths_done(&o->tried);
+	if (pending && served && !is_origin(pending, served->file, served->base))
+		return err_set(e, -EBUSY, "%s is still being deployed", pending->file);
+	if (chdir(directory) < 0)
 		return err_set(e, -EINVAL, "%s: %s", directory, strerror(errno));
-	}
-	use_paths(l, &o->tried);
-	return 0;
+	return use_paths(l, file, directory) < 0 ? err_set(e, -ENOMEM, "out of memory") : 0;
 }
 
 void
-origin_follow(struct loop *l, request_id request)
+origin_keep(struct loop *l)
 {
-	struct origin *o = l->master->origin;
+	const struct generation *g = rollback_find_newest(l->core, true);
 
-	if (o && o->tried.file && o->request == 0)
-		o->request = request;
-}
-
-void
-origin_drop_unused(struct loop *l)
-{
-	(void)origin_settle(l, 0, false);
-}
-
-bool
-origin_settle(struct loop *l, request_id request, bool has_succeeded)
-{
-	struct origin *o = l->master->origin;
-
-	if (!o || !o->tried.file || o->request != request)
-		return false;
-	o->request = 0;
-	if (has_succeeded) {
-		paths_done(&o->served);
-		o->served = o->tried;
-		o->tried = (struct paths){0};
-		return true;
-	}
-	use_paths(l, &o->served);
-	paths_done(&o->tried);
-	if (o->served.directory && chdir(o->served.directory) < 0)
-		log_debug("directory_gone", NULL, "%s: %s", o->served.directory, strerror(errno));
-	return false;
+	if (release_of(g) && l->options.directory)
+		(void)release_set_origin(
+		    launch_get_release(g->launch), l->options.source.path, l->options.directory);
 }
 
 void
 origin_done(struct loop *l)
 {
-	struct origin *o = l->master->origin;
-
-	if (!o)
-		return;
-	paths_done(&o->served);
-	paths_done(&o->tried);
-	mem_free(o);
-	l->master->origin = NULL;
+	mem_free(l->master->origin_file);
+	mem_free(l->master->origin_directory);
 }

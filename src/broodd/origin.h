@@ -1,26 +1,25 @@
 /*
- * origin: the file and the directory that the master runs from. A deploy from another release directory
- * moves them. The move lasts only if that operation succeeds.
+ * origin: the configuration file and the directory that the master runs from. They are those of the
+ * project's newest release, so a deploy from another directory moves them, and a failure or a rollback
+ * moves them back.
  */
 #ifndef BROOD_MASTER_ORIGIN_H
 #define BROOD_MASTER_ORIGIN_H
 
-#include <stdbool.h>
-
-#include "broodd/core/event.h"
-
+struct core;
 struct err;
 struct loop;
+struct release;
 
-/* Makes the next reading of the configuration use these absolute paths. Returns 0, or a negative errno with
- * e: -EBUSY while an earlier move awaits its outcome. */
+/* Returns the release whose file and base the next boot has to use, or NULL if no app has one. */
+const struct release *origin_of_served(const struct core *c);
+/* Updates the master's options after the releases have changed, or after a request that moved them. */
+void origin_update(struct loop *l);
+/* Makes the current request use these absolute paths. Returns 0, or a negative errno with e: -EBUSY while
+ * a deploy from another place is under way. */
 int origin_move(struct loop *l, const char *file, const char *directory, struct err *e);
-/* Lets a move that was just made depend on the outcome of this request. Does nothing otherwise. */
-void origin_follow(struct loop *l, request_id request);
-/* Undoes a move that no request has followed, as after a dry run. */
-void origin_drop_unused(struct loop *l);
-/* Keeps or undoes the move that depends on this request. Returns true if one was kept. */
-bool origin_settle(struct loop *l, request_id request, bool has_succeeded);
+/* Makes a move last although the request has changed no app. */
+void origin_keep(struct loop *l);
 void origin_done(struct loop *l);
 
 #endif

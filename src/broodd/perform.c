@@ -28,7 +28,8 @@
 #include "broodd/configure.h"
 #include "broodd/upgrade/recovery.h"
 #include "broodd/history.h"
-#include "broodd/links.h"
+#include "broodd/launch/release.h"
+#include "broodd/releasechoice.h"
 #include "broodd/manager.h"
 #include "broodd/master.h"
 #include "broodd/releases.h"
@@ -52,17 +53,17 @@ static void
 verify(struct loop *l, const struct action *a)
 {
 	const char *what = NULL;
-	bool intact = launch_verify(a->launch, &what) == 1;
+	int r = release_verify(launch_get_release(a->launch), a->verify.keeps_code, &what);
 	const struct event ev = {
 	    .kind = EVENT_VERIFIED,
 	    .app = a->app,
 	    .worker = a->worker,
-	    .verified = {.intact = intact, .what = what},
+	    .verified = {.intact = r == 0, .is_gone = r == -ENOENT, .what = what},
 	};
 	struct err e;
 
 	/* The sockets of its slots may have been closed. If one cannot be opened again, workers share one. */
-	if (intact && a->verify.workers > 0)
+	if (r == 0 && a->verify.workers > 0)
 		(void)launch_open_slots(l, a->launch, a->verify.workers, &e);
 	loop_step(l, &ev);
 }
@@ -184,7 +185,7 @@ refresh_launch(struct loop *l, const struct action *a)
 
 	ev.spawn_failed.what = r < 0 ? "listen" : "directory or command";
 	if (r == 0 && launch_conf(a->launch)->schedule.text)
-		r = links_follow(l, a->launch, &e);
+		r = release_follow(l, a->launch, &e);
 	if (r == 0)
 		return true;
 	tell(l, LOG_LEVEL_ERROR, "config_refused", &who, "%s", *e.text ? e.text : strerror(-r));

@@ -13,6 +13,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/history.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
@@ -20,6 +21,7 @@
 #include "broodd/origin.h"
 #include "broodd/output/handles.h"
 #include "broodd/ownconf.h"
+#include "broodd/releasefile.h"
 #include "broodd/worker/tracked.h"
 #include "lib/conf/instancefile.h"
 #include "lib/linux/memfile.h"
@@ -38,7 +40,9 @@ struct saver {
 	request_id start_request; /* 0 once it has been answered, and after a takeover */
 	bool has_tried;
 	unsigned generation, scale; /* what the last attempt was for; scale 0 = none, else plus 1 */
-	struct str text; /* of the last attempt */
+	uint64_t release_changes; /* of the core, at the last attempt */
+	struct str instance; /* its text; empty until the first start has succeeded */
+	struct str text; /* of the last attempt: `instance`, a NUL, and the releases */
 	bool is_outdated; /* the child is writing an older text */
 	struct tracked *child; /* NULL = no save is under way */
 	int said_fd;
@@ -91,18 +95,42 @@ saver_add_path(struct str *out, const char *name, const char *ending)
 	str_free(&path);
 }
 
+/* A name with a slash is the path of a single file. Releases are only kept beside a saved instance. */
 static int
-store(const char *name, const char *text, struct err *e)
+store(const char *name, const struct str *text, struct err *e)
 {
-	struct str path = {0};
-	int r;
+	size_t len = strlen(text->data);
+	struct str instance = {0}, releases = {0};
+	int r = 0;
 
 	if (strchr(name, '/'))
-		return savedfile_write(name, text, true, e);
-	saver_add_path(&path, name, SAVEDFILE_CONF);
-	r = str_failed(&path) ? err_set(e, -ENOMEM, "out of memory")
-	                      : savedfile_write(path.data, text, true, e);
+		return savedfile_write(name, text->data, true, e);
+	saver_add_path(&instance, name, SAVEDFILE_CONF);
+	saver_add_path(&releases, name, SAVEDFILE_RELEASES);
+	if (str_failed(&instance) || str_failed(&releases))
+		r = err_set(e, -ENOMEM, "out of memory");
+	if (r == 0 && len > 0)
+		r = savedfile_write(instance.data, text->data, true, e);
+	if (r == 0 && len + 1 < text->len && access(instance.data, F_OK) == 0)
+		r = savedfile_write(releases.data, text->data + len + 1, true, e);
+	str_free(&instance);
+	str_free(&releases);
+	return r;
+}
+
+int
+saver_recall(const char *name, struct recalled *ret, struct err *e)
+{
+	struct str path = {0}, text = {0};
+	int r;
+
+	*ret = (struct recalled){0};
+	saver_add_path(&path, name, SAVEDFILE_RELEASES);
+	r = savedfile_read(str_text(&path), &text, e);
+	if (r == 0 && (r = releasefile_parse(str_text(&text), ret, e)) < 0)
+		(void)err_wrap(e, r, "%s", str_text(&path));
 	str_free(&path);
+	str_free(&text);
 	return r;
 }
 
@@ -119,7 +147,7 @@ saver_main(const char *name)
 		str_add_n(&text, buf, (size_t)n);
 	r = n < 0 || text.len == 0 || str_failed(&text)
 	        ? err_set(&e, -EIO, "cannot read the instance")
-	        : store(name, text.data, &e);
+	        : store(name, &text, &e);
 	if (r < 0)
 		(void)fprintf(stderr, "%s\n", e.text);
 	str_free(&text);
@@ -215,7 +243,7 @@ start_child(struct saver *s)
 		return;
 	/* Out of processes or descriptors. One short stall is better than a wrong boot. */
 	forget_child(s);
-	(void)store(l->options.name, s->text.data, &s->error);
+	(void)store(l->options.name, &s->text, &s->error);
 	end_save(s);
 }
 
@@ -223,8 +251,11 @@ static int
 add_text(struct loop *l, struct str *out, struct err *e)
 {
 	const struct loop_options *o = &l->options;
-	struct instance_origin origin = {.file = o->source.path,
-	    .directory = o->directory ? o->directory : "/",
+	const struct release *served = o->directory ? origin_of_served(l->core) : NULL;
+	struct instance_origin origin = {.file = served ? served->file : o->source.path,
+	    .directory = served         ? served->base
+	                 : o->directory ? o->directory
+	                                : "/",
 	    .run_dir = given_run_dir(),
 	    .file_run_dir = l->conf->master.run_dir ? o->run_dir : NULL,
 	    .environ = (const char *const *)o->environ};
@@ -240,26 +271,47 @@ add_text(struct loop *l, struct str *out, struct err *e)
 	return r;
 }
 
-static void
-save(struct saver *s)
+/* Makes s->text. Returns 1 if it has changed, 0 if not, or a negative errno with e. */
+static int
+make_text(struct saver *s, bool with_instance, struct err *e)
 {
 	struct str text = {0};
-	struct err e = {0};
+	int r = 0;
 
-	if (add_text(s->loop, &text, &e) < 0) {
+	s->release_changes = s->loop->core->release_changes;
+	if (with_instance) {
+		str_free(&s->instance);
+		if ((r = add_text(s->loop, &s->instance, e)) < 0)
+			str_free(&s->instance);
+	}
+	str_add_n(&text, str_text(&s->instance), s->instance.len + 1);
+	releasefile_make(s->loop->core, &text);
+	if (r == 0 && str_failed(&text))
+		r = err_set(e, -ENOMEM, "out of memory");
+	if (r < 0)
+		str_free(&text);
+	else
+		r = text.len != s->text.len || memcmp(text.data, s->text.data, text.len) != 0;
+	str_free(&s->text);
+	s->text = text;
+	return r;
+}
+
+static void
+save(struct saver *s, bool with_instance)
+{
+	struct err e = {0};
+	int r = make_text(s, with_instance, &e);
+
+	if (r < 0) {
 		s->error = e;
-		str_reset(&s->text);
 		end_save(s);
-	} else if (*s->error.text || strcmp(text.data, str_text(&s->text)) != 0) {
+	} else if (r > 0 || *s->error.text) {
 		err_clear(&s->error);
-		str_free(&s->text);
-		s->text = text;
-		text = (struct str){0};
 		s->is_outdated = true;
 		if (!s->child)
 			start_child(s);
 	}
-	str_free(&text);
 }
 
 static void
@@ -271,7 +323,7 @@ on_retry(uv_timer_t *timer)
 		return;
 	s->is_retry = true;
 	if (s->text.len == 0) {
-		save(s);
+		save(s, true);
 		return;
 	}
 	err_clear(&s->error);
@@ -297,26 +349,42 @@ is_settled(const struct app *a)
 	return !a->ops && !is_trying;
 }
 
-/* An instance from a file is saved once per origin. Returns true if there was something new to save. */
 static bool
-save_if_changed(struct saver *s, bool has_succeeded)
+is_changing(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->ops && a->ops->deploy != 0)
+			return true;
+	return false;
+}
+
+/* The releases wait for the end of a deploy, unless a reply is due. Returns true if there was something new
+ * to save. */
+static bool
+save_if_changed(struct saver *s, bool has_succeeded, bool has_reply)
 {
 	const struct loop *l = s->loop;
 	const struct app *a = l->core->apps;
 	unsigned generation = 0, scale = 0;
+	bool is_new;
 
 	if (l->options.adhoc && a && a->generation) {
 		generation = a->generation->number;
 		scale = a->scaled ? a->target_len + 1 : 0;
 	}
-	if (s->start_request != 0 || l->core->shutdown != SHUTDOWN_NONE ||
-	    (s->has_tried && generation == s->generation && scale == s->scale) ||
-	    (!has_succeeded && a && !is_settled(a)))
+	if (s->start_request != 0 || l->core->shutdown != SHUTDOWN_NONE)
 		return false;
-	s->has_tried = true;
-	s->generation = generation;
-	s->scale = scale;
-	save(s);
+	is_new = (!s->has_tried || generation != s->generation || scale != s->scale) &&
+	         (has_succeeded || !a || is_settled(a));
+	if (is_new) {
+		s->has_tried = true;
+		s->generation = generation;
+		s->scale = scale;
+	} else if (s->release_changes == l->core->release_changes ||
+	           (!has_reply && is_changing(l->core))) {
+		return false;
+	}
+	save(s, is_new || !l->options.adhoc);
 	return true;
 }
 
@@ -324,7 +392,7 @@ void
 saver_on_step(struct loop *l)
 {
 	if (l->master->saver)
-		(void)save_if_changed(l->master->saver, false);
+		(void)save_if_changed(l->master->saver, false, false);
 }
 
 void
@@ -334,16 +402,14 @@ saver_deliver(struct loop *l, const struct action *reply)
 	bool is_start = s && reply->reply.request == s->start_request, has_saved;
 	struct action copy = *reply;
 
-	if (origin_settle(l, reply->reply.request, reply->reply.code == REPLY_DONE) && s)
-		s->has_tried = false;
 	/* An instance that has started in part and keeps running is saved too. */
-	if (!s || (is_start ? l->core->failed_start : reply->reply.code != REPLY_DONE)) {
+	if (!s || (is_start && l->core->failed_start)) {
 		replies_deliver(l, reply);
 		return;
 	}
 	if (is_start)
 		s->start_request = 0;
-	has_saved = save_if_changed(s, true);
+	has_saved = save_if_changed(s, is_start || reply->reply.code == REPLY_DONE, true);
 	if (s->child && (is_start || l->core->shutdown == SHUTDOWN_NONE) &&
 	    ARRAY_RESIZE(s->replies, s->replies_len + 1) == 0)
 		s->replies[s->replies_len++] = copy;
@@ -390,24 +456,41 @@ saver_init(struct loop *l)
 	return 0;
 }
 
+/* A start or a deploy that has ended in a shutdown may have rejected a release. */
+static bool
+has_unsaved_releases(struct saver *s)
+{
+	const struct core *c = s->loop->core;
+	struct err ignored;
+
+	for (const struct app *a = c->apps; a && s->release_changes != c->release_changes;
+	     a = a->next)
+		if (a->served && a->rejected[0] != 0)
+			return make_text(s, false, &ignored) > 0;
+	return false;
+}
+
 void
 saver_done(struct loop *l)
 {
 	struct saver *s = l->master->saver;
 	siginfo_t info;
+	bool is_due;
 
 	if (!s)
 		return;
+	is_due = has_unsaved_releases(s) || s->child || *s->error.text;
 	/* `brood delete` removes the file once this process has ended, so the child must not outlive it. */
 	if (s->child)
 		(void)waitid(P_PID, (id_t)tracked_pid(s->child), &info, WEXITED | WNOWAIT);
-	if (s->text.len > 0 && (s->child || *s->error.text)) {
+	if (s->text.len > 0 && is_due) {
 		forget_child(s);
 		err_clear(&s->error);
-		(void)store(l->options.name, s->text.data, &s->error);
+		(void)store(l->options.name, &s->text, &s->error);
 		end_save(s);
 	}
 	l->master->saver = NULL;
+	str_free(&s->instance);
 	str_free(&s->text);
 	HANDLES_CLOSE(mem_free, s, &s->retry);
 }

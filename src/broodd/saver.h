@@ -12,7 +12,9 @@
 #include "broodd/core/event.h"
 
 struct action;
+struct err;
 struct loop;
+struct recalled;
 struct str;
 
 /* Returns 0 or -ENOMEM. A master in the foreground gets no saver, and the rest does nothing. */
@@ -31,6 +33,10 @@ bool saver_has_failed(const struct loop *l);
 
 /* Appends the path of one of the instance's files, as savedfile_add_path() does. */
 void saver_add_path(struct str *out, const char *name, const char *ending);
+
+/* Reads the releases that were saved with the instance. Returns 0, or a negative errno with e and *ret empty:
+ * -ENOENT if there are none. */
+int saver_recall(const char *name, struct recalled *ret, struct err *e);
 
 /* `broodd --save NAME`: saves the text in standard input, as the instance or, if NAME is a path, in that
  * file. Returns the exit status. */

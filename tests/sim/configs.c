@@ -7,6 +7,8 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "releases.h"
+
 static void
 random_limits(struct sim *s, struct conf_app *c)
 {
@@ -80,8 +82,11 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	if (c->max_surge + c->max_unavailable == 0)
 		c->max_surge = 1;
 	c->rollout = s->deploys && chance(s, 70) ? ROLLOUT_TOGETHER : ROLLOUT_GRADUAL;
+	if (c->rollout == ROLLOUT_TOGETHER && rnd_aside(s, 2) == 0)
+		c->rollout = ROLLOUT_AUTO;
 	c->is_service = s->deploys && chance(s, 15);
 	c->max_generations = 2 + rnd(s, 2);
+	c->max_generations_unset = rnd_aside(s, 2) == 0;
 	c->probation_ms = chance(s, 15) ? 1 + rnd(s, 4000) : 0;
 	if (s->answers && rnd_aside(s, 3) == 0)
 		c->probation_ms = 4000 + rnd_aside(s, 10000);
@@ -189,6 +194,9 @@ launch_new(struct sim *s, const char *name)
 	                ? TEMPER_GOOD
 	                : (enum temper)rnd(s, TEMPER_MAX);
 	random_conf(s, &l->conf, name);
+	if (l->conf.rollout == ROLLOUT_AUTO && l->temper == TEMPER_GOOD && s->room == 0 &&
+	    rnd_aside(s, 3) == 0)
+		l->temper = TEMPER_LIMITED;
 	l->node = app_index(s, name) >= 0 && chance(s, s->node[app_index(s, name)] ? 90 : 5);
 	if (l->node)
 		random_node_conf(s, &l->conf);
@@ -241,7 +249,8 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 
 	if (!l)
 		return false;
-	*t = (struct core_target){.launch = l, .conf = &l->conf};
+	l->release = choose_release(s, &l->conf);
+	*t = (struct core_target){.launch = l, .conf = &l->conf, .release = l->release};
 	t->workers = chance(s, 90) ? 1 + rnd(s, 5) : 0;
 	t->plan = plan_of(l, app >= 0 && s->steered[app]);
 	t->may_move = l->may_move;

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broodd/core/deploy.h"
+#include "releases.h"
 
 static bool
 is_planned(const struct sim *s, int app)
@@ -36,6 +37,7 @@ follow(struct sim *s, const struct event *ev)
 		if (w.to[i] ? !is_planned(s, i) : is_step(s, i) && !is_planned(s, i))
 			return;
 		w.removes[i] = !w.to[i] && is_planned(s, i);
+		w.adds[i] = w.to[i] && core_find_app(s->core, s->names[i])->last_number == 1;
 	}
 	if (s->core->deploy.current == w.number && deploy_is_pending(s->core))
 		s->deploy = w;
@@ -50,6 +52,7 @@ deploy_note_event(struct sim *s, const struct event *ev)
 	    ev->kind == EVENT_SHUTDOWN || ev->kind == EVENT_SCALE ||
 	    (ev->kind == EVENT_ROLLBACK && s->deploy.number == 0))
 		s->deploy = (struct deploy_watch){0};
+	s->deploy.is_disturbed |= ev->request != 0;
 	if (is_new && ev->request != 0 && !s->answered[ev->request % REQUESTS_MAX])
 		follow(s, ev);
 }
@@ -133,6 +136,11 @@ judge_failure(struct sim *s, const struct app *a, int app)
 
 	if (s->deploy.removes[app] && (!a || a->wanted == APP_GO))
 		wrong(s, "a deploy has failed, and has removed an app");
+	if (s->deploy.adds[app] && s->core->deploy.had_service && a && a->wanted != APP_GO &&
+	    !s->deploy.is_disturbed)
+		wrong(s, "a deploy has failed, and an app that it added is still there");
+	if (to && s->core->deploy.had_service)
+		expect_rejection(s, a, to->release.code);
 	if (to && a && s->core->deploy.had_service && !s->deploy.is_stuck[app] &&
 	    count_workers(a, to, false) > 0)
 		wrong(s, "a deploy has failed, and an app is silently left on the new release");

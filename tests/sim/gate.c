@@ -6,6 +6,7 @@
 #include <stdlib.h>
 
 #include "broodd/core/relink.h"
+#include "releases.h"
 #include "step.h"
 
 /* --- the gate -------------------------------------------------------------------------------- */
@@ -96,9 +97,12 @@ fill_relinked(struct sim *s, struct core_target *t, const struct generation *g)
 	l->offered = g->offered;
 	l->withdrawn = l->may_move = l->hit_cap = false;
 	l->ready_at = l->responses = 0;
+	choose_code(s);
+	l->release = choose_release(s, &l->conf);
 	s->launches[s->launches_len++] = l;
 	*t = (struct core_target){.conf = &l->conf,
 	    .launch = l,
+	    .release = l->release,
 	    .workers = g->workers,
 	    .plan = g->plan,
 	    .offered = g->offered,
@@ -158,24 +162,6 @@ expect_release(struct sim *s, const struct event *ev)
 		r->wanted = a->slots[0]->generation->launch;
 }
 
-/* A rollback returns to the last release that served before the current one, if to any. */
-static void
-judge_previous(struct sim *s, const struct app *a)
-{
-	int i = app_index(s, a->name);
-	const struct launch *now = a->generation ? a->generation->launch : NULL;
-	const struct launch *before = s->current[i];
-
-	s->current[i] = now;
-	/* A scheduled release serves at once, so it can come and go within one step. */
-	if (a->previous && a->previous->conf->schedule.text && a->previous->unproven)
-		return;
-	if (before && before != now && before->ready_at != 0 && a->previous &&
-	    a->previous->launch != before && a->wanted == APP_RUN && !s->answered_now &&
-	    !s->began_now[i] && s->core->shutdown == SHUTDOWN_NONE && s->event != EVENT_CONFIGURE)
-		wrong(s, "a rollback would skip a release that has served");
-}
-
 void
 judge_release(struct sim *s)
 {
@@ -183,7 +169,6 @@ judge_release(struct sim *s)
 
 	s->release = (struct release_watch){0};
 	for (const struct app *a = s->core->apps; a; a = a->next) {
-		judge_previous(s, a);
 		if (a == r.app && r.wanted && a->wanted == APP_RUN && r.slot < a->target_len &&
 		    (r.wanted->live || s->event == EVENT_START) &&
 		    a->slots[r.slot]->generation->launch != r.wanted)

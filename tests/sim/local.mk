@@ -8,10 +8,12 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/deploys.c tests/sim/deploys.h \
 	tests/sim/gate.c tests/sim/gate.h \
 	tests/sim/liveness.c tests/sim/liveness.h \
+	tests/sim/migrations.c tests/sim/migrations.h \
 	tests/sim/observer.c tests/sim/observer.h \
 	tests/sim/operator.c tests/sim/operator.h \
 	tests/sim/ports.c tests/sim/ports.h \
 	tests/sim/programs.c tests/sim/programs.h \
+	tests/sim/releases.c tests/sim/releases.h \
 	tests/sim/responses.c tests/sim/responses.h \
 	tests/sim/saved.c tests/sim/saved.h \
 	tests/sim/sim.c tests/sim/sim.h \

@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "configs.h"
+#include "releases.h"
 #include "step.h"
 
 /* Returns true if the configuration keeps the app as it runs, as `brood apply` does. */
@@ -16,20 +17,22 @@ is_kept(struct sim *s, unsigned app)
 	const struct app *a = core_find_app(s->core, s->names[app]);
 
 	for (const struct op *op = a ? a->ops : NULL; op; op = op->next)
-		if (op->kind == OP_REMOVE)
+		if (op->kind == OP_REMOVE || op->step.adds)
 			return false;
-	return a && a->wanted != APP_GO && chance(s, 20);
+	return a && a->wanted != APP_GO && a->doomed == 0 && chance(s, 20);
 }
 
 void
 configure(struct sim *s)
 {
 	struct core_target targets[APPS_MAX];
+	struct app_past past[APPS_MAX];
 	const char *kept[APPS_MAX];
 	unsigned numbers[APPS_MAX] = {0};
 	struct event ev = {.kind = EVENT_CONFIGURE, .request = next_request(s)};
 	size_t n = 0;
 
+	choose_code(s);
 	for (unsigned i = 0; i < s->apps; i++) {
 		if (is_kept(s, i)) {
 			numbers[i] = core_find_app(s->core, s->names[i])->last_number;
@@ -45,6 +48,8 @@ configure(struct sim *s)
 	ev.configure.targets = targets;
 	ev.configure.len = n;
 	ev.configure.kept = kept;
+	if (s->is_saved && ev.request == 1)
+		recall_releases(s, &ev, targets, past);
 	step(s, &ev);
 	for (size_t i = 0; i < ev.configure.kept_len && !s->ended; i++) {
 		const struct app *a = core_find_app(s->core, kept[i]);
@@ -61,15 +66,19 @@ operate(struct sim *s)
 	    EVENT_RESTART, EVENT_START, EVENT_STOP, EVENT_SCALE, EVENT_SCALE, EVENT_KILL,
 	    EVENT_KILL, EVENT_SIGNAL, EVENT_DRAIN, EVENT_RESUME, EVENT_RUN, EVENT_ROLLBACK};
 	struct event ev = {.kind = kinds[rnd(s, s->answers && chance(s, 60) ? 3 : 15)]};
+	bool goes_back = s->rolls_back && rnd_aside(s, 3) == 0;
 
+	if (goes_back)
+		ev.kind = EVENT_ROLLBACK;
 	forgive_all(s);
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		if (ev.kind != EVENT_RELOAD)
 			disturb(s, (int)i);
-	if (chance(s, s->deploys ? 65 : 25)) {
+	if (!goes_back && chance(s, s->deploys ? 65 : 25)) {
 		configure(s);
 		return;
 	}
+	choose_code(s);
 	ev.app = chance(s, 98) ? s->names[rnd(s, s->apps)] : "nobody";
 	switch (ev.kind) {
 	case EVENT_RELOAD:

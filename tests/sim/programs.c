@@ -5,6 +5,7 @@
 
 #include <errno.h>
 #include <signal.h>
+#include <string.h>
 
 void
 plan_exit(struct sim *s, int i, uint64_t in_us, int code, int sig)
@@ -144,6 +145,18 @@ plan_blocked_reports(struct sim *s, int i)
 		plan(s, p->stalls_to - s->now, &ev, i);
 }
 
+/* As when each process holds connections to a database that allows few. */
+static bool
+is_over_limit(const struct sim *s, const struct proc *p)
+{
+	const struct app *a = core_find_app(s->core, p->app);
+	unsigned n = 0;
+
+	for (const struct proc *other = s->procs; other < s->procs + s->procs_len; other++)
+		n += other->alive && other != p && strcmp(other->app, p->app) == 0;
+	return a && n > a->target_len;
+}
+
 void
 plan_life(struct sim *s, int i)
 {
@@ -160,6 +173,10 @@ plan_life(struct sim *s, int i)
 	p->unkillable = s->room == 0 && chance(s, 1) && chance(s, 30);
 	if (p->launch->temper == TEMPER_ONE_BAD_SLOT && p->slot == p->launch->bad_slot) {
 		plan_exit(s, i, rnd(s, 300) * MS, 1, 0);
+		return;
+	}
+	if (p->launch->temper == TEMPER_LIMITED && is_over_limit(s, p)) {
+		plan_exit(s, i, boot / 2, 1, 0);
 		return;
 	}
 	switch (p->launch->temper) {
@@ -198,6 +215,7 @@ plan_life(struct sim *s, int i)
 	case TEMPER_GOOD:
 	case TEMPER_STUBBORN:
 	case TEMPER_ONE_BAD_SLOT:
+	case TEMPER_LIMITED:
 	case TEMPER_MAX:
 		break;
 	}

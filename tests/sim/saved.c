@@ -37,6 +37,7 @@ target_of(const struct generation *g)
 	return (struct core_target){
 	    .conf = g->conf,
 	    .launch = g->launch,
+	    .release = g->release,
 	    .workers = g->workers,
 	    .plan = g->plan,
 	    .offered = g->offered,

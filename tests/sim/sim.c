@@ -40,6 +40,8 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->pairs = seed % 3 == 1;
 	s->sleeps = seed % 11 == 0;
 	s->singles = seed % 13 == 5;
+	s->is_saved = seed % 5 == 2;
+	s->rolls_back = seed % 19 < 6;
 	s->proves = seed % 7 < 3;
 	s->answers = seed % 17 == 12;
 	s->has_outages = seed % 34 == 12;

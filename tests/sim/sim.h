@@ -24,6 +24,8 @@ struct sim_coverage {
 	unsigned long rollouts_with_errors; /* that failed for their 5xx rate */
 	unsigned long early_starts; /* of slots at whose sockets connections waited */
 	unsigned long deploys_done, deploys_failed;
+	unsigned long rollbacks, rejections, slowed_starts;
+	unsigned long migrations_retried;
 };
 
 /* Lives one life. NULL when every invariant held, else what did not (static text). With log,

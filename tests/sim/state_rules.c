@@ -151,7 +151,8 @@ check_generations(struct sim *s, const struct app *a)
 				seen[n++] = w->generation->number;
 		}
 	}
-	if (n + 2 > a->rollout.to->conf->max_generations)
+	if (n + 2 > a->rollout.to->conf->max_generations &&
+	    !a->rollout.to->conf->max_generations_unset)
 		wrong(s, "more generations alive than max_generations");
 }
 

@@ -12,8 +12,10 @@
 #include "clients.h"
 #include "deploys.h"
 #include "gate.h"
+#include "migrations.h"
 #include "observer.h"
 #include "ports.h"
+#include "releases.h"
 #include "saved.h"
 #include "state_rules.h"
 #include "twin.h"
@@ -169,6 +171,17 @@ plan_shortage(struct sim *s, const struct event *ev)
 	return first;
 }
 
+/* The core has refused the event, so its launches are still the master's. */
+static void
+take_back(struct sim *s, const struct core_target *t)
+{
+	cookie(s, t->launch)->live = false;
+	if (t->past && t->past->served.launch)
+		cookie(s, t->past->served.launch)->live = false;
+	if (t->past && t->past->previous.launch)
+		cookie(s, t->past->previous.launch)->live = false;
+}
+
 void
 step(struct sim *s, struct event *ev)
 {
@@ -199,6 +212,8 @@ step(struct sim *s, struct event *ev)
 		note_watched(s, ev);
 	note_jobs(s, ev);
 	expect_release(s, ev);
+	releases_before_step(s, ev);
+	migrations_before_step(s, ev);
 	s->actions.len = 0;
 	direct_output(s, ev, true);
 	first_failure = plan_shortage(s, ev);
@@ -214,7 +229,7 @@ step(struct sim *s, struct event *ev)
 		cookie(s, ev->target.launch)->live = false;
 	if (rc != 0 && ev->kind == EVENT_CONFIGURE)
 		for (size_t i = 0; i < ev->configure.len; i++)
-			cookie(s, ev->configure.targets[i].launch)->live = false;
+			take_back(s, &ev->configure.targets[i]);
 	if (rc != 0)
 		direct_output(s, ev, false);
 	if (rc != 0 && ev->request != 0)
@@ -231,6 +246,8 @@ step(struct sim *s, struct event *ev)
 		if (s->stood_still && a.kind == ACTION_SIGNAL && !is_replaced(s, a.worker))
 			wrong(s, "workers pay for a standstill of the master");
 		deploy_note_action(s, &a);
+		releases_note_action(s, &a);
+		migrations_note_action(s, &a);
 		perform_action(s, &a);
 	}
 	if (ev->kind == EVENT_ASKED)
@@ -243,6 +260,8 @@ step(struct sim *s, struct event *ev)
 		check_silence(s);
 		check_sleep(s, ev);
 		check_ports(s);
+		check_migrations(s);
+		check_releases(s, ev);
 		check_deploy(s);
 	}
 	if (ev->kind == EVENT_VERIFIED && !ev->verified.intact && !s->ended) {

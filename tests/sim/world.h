@@ -17,6 +17,7 @@
 #define SPARES_MAX   3
 #define DEATHS_MAX   112
 #define CRASHES_MAX  8 /* more than any crash_limit here */
+#define CODES_MAX    REJECTED_MAX /* directories that the project's link can point to */
 #define MS           1000ull
 #define SEC          1000000ull
 
@@ -33,6 +34,7 @@ enum temper {
 	TEMPER_DAEMON,
 	TEMPER_ONE_BAD_SLOT, /* crashes at boot in one slot only */
 	TEMPER_WORKS, /* does its work and ends, sometimes with an error */
+	TEMPER_LIMITED, /* cannot start while the app has more than one process too many */
 	TEMPER_MAX,
 };
 
@@ -51,6 +53,9 @@ struct launch {
 	bool offered, withdrawn, may_move;
 	bool hit_cap; /* a worker has loaded for as long as the core waits */
 	bool released; /* its release command has ended well */
+	bool retries; /* a saved instance has started it */
+	unsigned failures; /* of its release command */
+	struct release_id release;
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	uint64_t responses; /* of all its workers */
 	enum manner manner;
@@ -190,10 +195,37 @@ struct deploy_watch {
 	request_id request;
 	int reply; /* 1 = success, -1 = failure, 0 = none yet */
 	const struct launch *to[APPS_MAX]; /* NULL: the app is kept or removed */
-	bool removes[APPS_MAX];
+	bool is_disturbed; /* another command has come since */
+	bool removes[APPS_MAX], adds[APPS_MAX];
 	bool has_ended[APPS_MAX]; /* a job of the app has done its work */
 	bool went_back[APPS_MAX]; /* its rollout had replaced workers when it failed */
 	bool is_stuck[APPS_MAX]; /* and the log says that they could not be rolled back */
+};
+
+/* The numbers of an app's releases after the last step; 0 = none. */
+struct app_releases {
+	uint64_t served, previous;
+	bool had_queue; /* several operations may end in the next step */
+};
+
+/* What has served and what was turned down (releases.c). */
+struct releases_watch {
+	uint64_t code; /* that the link points to */
+	struct app_releases apps[APPS_MAX];
+	bool rejected[CODES_MAX + 1];
+	unsigned replies; /* in this step */
+	const struct app *limited; /* whose rollout has to survive this step; only compared */
+	request_id rollback; /* that found the master idle; 0 = none is followed */
+	bool has_rolled_back;
+	struct release_id before[APPS_MAX]; /* when it was asked for */
+};
+
+/* The migrations of an app, written either way (migrations.c). */
+struct migration_watch {
+	uint64_t served; /* the code that served before this step; UINT64_MAX = none */
+	struct launch *failed; /* whose release command fails in this step, or NULL */
+	worker_id worker; /* that this step is about, if it is a migration; or 0 */
+	bool must_retry;
 };
 
 struct sim {
@@ -255,9 +287,12 @@ struct sim {
 	struct sleep_watch sleep[APPS_MAX];
 	struct port_watch ports[APPS_MAX][2]; /* the newest, and the one before */
 	struct release_watch release;
+	struct releases_watch releases;
 	struct deploy_watch deploy;
+	bool rolls_back; /* the operator often does */
+	struct migration_watch migrations[APPS_MAX];
+	bool is_saved; /* the first start is that of a saved instance */
 	bool deploys; /* the operator mostly deploys the whole project, and most releases work */
-	const struct launch *current[APPS_MAX]; /* what each app ran before this step */
 	bool pairs; /* neighbours may share their sockets */
 	bool migrates; /* ACTION_REDISTRIBUTE moves what waits */
 	bool quiet_since_rollout[APPS_MAX]; /* nothing died and nobody interfered */

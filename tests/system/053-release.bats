@@ -54,9 +54,9 @@ write_program() {
 		restart = never
 	END
 	start_master_unready
-	retry_until 20 grep -q "db.0.*: ready after" log
+	retry_until 20 grep -q "db.0.*: starting" log
 	run ctl status
-	[[ $output == *"web: "*"waiting for db"* ]]
+	[[ $output == *"web: "*"waiting for db"*"db: running"* ]]
 	touch migrated
 	retry_until 20 grep -q "web.0.*: ready after" log
 	[ "$(head -n 1 diary)" = "db is done" ]

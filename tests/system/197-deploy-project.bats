@@ -95,7 +95,7 @@ started() {
 	[ "$(brood pid web)" = "$pids" ]
 }
 
-@test "the last app fails: all return to their release, a new one stops, and none is removed" {
+@test "the last app fails: all return to their release, and only a new one is removed" {
 	{ app web; app db; app jobs 'handover = after'; } > brood.conf
 	release 1
 	brood deploy
@@ -103,7 +103,7 @@ started() {
 	release 2
 	echo 'exit 1' > current/jobs
 	run -1 brood deploy --json
-	[[ $output == *'"apps"'*'"api"'*"is not running"* ]]
+	[[ $output == *'"apps"'*'"web"'*"runs"* ]]
 	retry_until 20 runs 1 web db jobs
 	run ! brood env api.0
 

@@ -127,7 +127,7 @@ static const struct control_host control_host = {
     .reopen_logs = reopen_logs,
     .plan_changes = plan_changes,
     .apply_changes = apply_changes,
-    .drop_unused_move = drop_unused_move,
+    .end_move = drop_unused_move,
 };
 static const struct loop_host loop_host = {.on_event = control_on_event};
 

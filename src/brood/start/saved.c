@@ -506,20 +506,30 @@ saved_enable(struct saved *s, bool on, struct failure *f)
 	return r;
 }
 
+static int
+remove_beside(const struct saved *s, const char *ending, struct err *e)
+{
+	struct str path = {0};
+	int r;
+
+	str_addf(&path, "%.*s%s", (int)(strlen(s->path) - strlen(CONF)), s->path, ending);
+	r = savedfile_remove(str_text(&path), e);
+	str_free(&path);
+	return r;
+}
+
 int
 saved_forget(const struct saved *s, struct failure *f)
 {
 	struct saved copy = *s;
-	struct str history = {0};
 	struct err e = {0};
+	int r;
 
-	/* The next instance with this name must not find itself enabled. */
+	/* The next instance with this name must not find itself enabled, nor these releases. */
 	if (saved_enable(&copy, false, f) < 0)
 		return -1;
+	r = remove_beside(s, SAVEDFILE_RELEASES, &e);
 	/* A master ignores a history that has outlived its saved instance. */
-	str_addf(
-	    &history, "%.*s" SAVEDFILE_HISTORY, (int)(strlen(s->path) - strlen(CONF)), s->path);
-	(void)savedfile_remove(str_text(&history), NULL);
-	str_free(&history);
-	return pass_on(f, savedfile_remove(s->path, &e), &e);
+	(void)remove_beside(s, SAVEDFILE_HISTORY, NULL);
+	return pass_on(f, r < 0 ? r : savedfile_remove(s->path, &e), &e);
 }

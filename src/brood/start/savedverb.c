@@ -154,6 +154,7 @@ savedverb_start_command(
 	struct instance_origin o = {.text = str_text(text)};
 	struct saved old;
 
+	start->is_typed = true;
 	savedverb_keep_killed(cli, name);
 	(void)saved_load(saved_run_dir(cli), name, &old);
 	return end_start(cli, name, &o, &old, start_from_text(cli, start, name, text));

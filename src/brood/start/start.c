@@ -495,6 +495,8 @@ background(const struct cli *cli, struct start *start, const char *const *args)
 
 	if (!argv[0])
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	if (start->is_typed || cli->verb->run == cmd_deploy)
+		argv[n++] = (char *)"--deploy";
 	for (; *args && n < 12; args++)
 		argv[n++] = (char *)*args;
 	offerwait_run(cli);

@@ -10,6 +10,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
 #include "broodd/api/json.h"
 
 static const char *const kinds[CHANGE_KIND_MAX] = {
@@ -19,15 +20,16 @@ static const char *const kinds[CHANGE_KIND_MAX] = {
     [CHANGE_REMOVE] = "remove",
 };
 
-/* Returns true if a reload or restart of the app is not over. It may fail, so nobody knows which
- * configuration the app will have. */
+/* Returns true if a reload or restart of the app is not over, or the deploy that adds it. That may fail, so
+ * nobody knows which configuration the app will have. */
 static bool
 is_being_changed(const struct app *a)
 {
 	for (const struct op *op = a->ops; op; op = op->next)
-		if (op->kind == OP_RELOAD || op->kind == OP_RESTART || op->kind == OP_REMOVE)
+		if (op->kind == OP_RELOAD || op->kind == OP_RESTART || op->kind == OP_REMOVE ||
+		    (op->step.adds && op->step.stage != STAGE_NONE))
 			return true;
-	return false;
+	return a->doomed != 0;
 }
 
 static bool
@@ -37,6 +39,16 @@ has_failed(const struct app *a)
 		if (a->slots[i]->state == SLOT_FAILED)
 			return true;
 	return false;
+}
+
+/* Returns true if the app has no worker, and waits to be restarted. */
+static bool
+is_down(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state != SLOT_FAILED && a->slots[i]->state != SLOT_BACKOFF)
+			return false;
+	return a->target_len > 0;
 }
 
 /* Decides about an app that runs, or rests, and that the configuration has. */
@@ -149,7 +161,9 @@ changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, c
 		if (item->kind != CHANGE_KEEP ||
 		    (kind == PLAN_DEPLOY && !is_running(core_find_app(core, item->app))))
 			continue;
-		if (kind == PLAN_DEPLOY ? conf->is_service : conf->redeploy == TRI_NO) {
+		if (kind == PLAN_DEPLOY
+		        ? conf->is_service && !is_down(core_find_app(core, item->app))
+		        : conf->redeploy == TRI_NO) {
 			str_reset(&item->why);
 			str_add(&item->why, "unchanged, and redeploy = no");
 		} else {
@@ -187,6 +201,14 @@ changes_name(struct changes *c, const char *app)
 	return false;
 }
 
+/* Returns true if what comes after the app cannot start until the plan has run or restarted it. */
+static bool
+is_needed_first(const struct app *a, const struct conf_app *conf, bool has_moved)
+{
+	return !is_running(a) || migration_fits(a, conf) ||
+	       (conf->release && !conf->is_service && has_moved) || is_down(a);
+}
+
 void
 changes_select(struct changes *c, const struct core *core)
 {
@@ -194,7 +216,9 @@ changes_select(struct changes *c, const struct core *core)
 		;
 	for (struct app_change *item = c->items; item < c->items + c->len; item++) {
 		if (item->is_named ||
-		    (item->starts && !is_running(core_find_app(core, item->app)))) {
+		    (item->starts &&
+		        is_needed_first(core_find_app(core, item->app),
+		            c->conf->apps[item - c->items], item->kind != CHANGE_KEEP))) {
 			plan_start(item, core);
 			plan_reload(item);
 		} else {

@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/rollback.h"
 #include "broodd/api/json.h"
 #include "broodd/api/params.h"
 #include "lib/proto/msg.h"
@@ -243,6 +244,7 @@ plan_reload(struct call *call)
 static void
 plan_apply(struct call *call)
 {
+	call->plan->wish.is_automatic = true;
 	if (call_take_bool(call, "wait", true, &call->plan->wait) &&
 	    call_take_bool(call, "dry_run", false, &call->plan->dry_run) && call_take_origin(call))
 		call->plan->outcome = CTL_APPLY;
@@ -352,7 +354,7 @@ plan_rollback(struct call *call)
 	if (!call_take_living_app(call, false) ||
 	    !call_take_bool(call, "wait", true, &call->plan->wait))
 		return;
-	if (!call->app && only && !only->next && only->previous)
+	if (!call->app && only && !only->next && rollback_target(only))
 		memcpy(call->plan->app, only->name, sizeof(only->name));
 	plan_event(call, EVENT_ROLLBACK);
 }

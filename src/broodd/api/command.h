@@ -104,6 +104,8 @@ struct ctl_context {
 	bool (*queue)(void *arg, const char *app, unsigned slot, struct slot_queue *ret);
 	/* Returns the directory of the generation's release. The function itself may be NULL. */
 	const char *(*release)(const struct generation *g);
+	/* Appends that of a rejected release, if the app's link points to one. It may be NULL too. */
+	void (*add_rejected)(void *arg, const struct app *app, struct str *out);
 	/* Returns what the master has added to the app's workers, or NULL. The function itself may be NULL. */
 	json_t *(*added)(const struct app *app);
 	/* Returns what the app's sandbox allows, or NULL. The function itself may be NULL. */
@@ -142,6 +144,7 @@ enum ctl_outcome {
 struct rollout_wish {
 	bool restart; /* no rollout: stop all workers first */
 	bool start; /* no rollout: start the app unless it is up */
+	bool is_automatic; /* it starts no rejected release (broodd/releasechoice.h) */
 	enum plan_kind plan; /* CTL_APPLY */
 	const json_t *apps; /* CTL_APPLY: the names to deploy, inside the request; or NULL */
 	unsigned canary; /* so many slots go first; 0 = no such thing */

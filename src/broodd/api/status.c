@@ -19,6 +19,7 @@
 #include "broodd/core/deploy.h"
 #include "broodd/core/deployorder.h"
 #include "broodd/core/migration.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/settle.h"
 #include "broodd/api/command.h"
 #include "broodd/api/json.h"
@@ -344,12 +345,17 @@ app_state(const struct app *a, uint64_t now_us)
 
 	if (a->core->shutdown != SHUTDOWN_NONE || a->wanted == APP_GO)
 		return "stopping";
-	if (a->wanted == APP_REST && (a->release.of != NULL || app_waits_for(a) != NULL))
+	if (a->wanted == APP_REST &&
+	    (a->release.of != NULL || timer_is_armed(&a->release.timer) || app_waits_for(a) != NULL))
 		return "starting";
 	if (a->wanted == APP_REST || t.all == 0)
 		return app_count_alive(a) > 0 ? "stopping" : "resting";
+	if (migration_is_running(a))
+		return "running";
 	if (a->rollout.state != ROLLOUT_NONE)
 		return "reloading";
+	if (app_is_migration(a) && t.of[SLOT_EXITED] == t.all && a->slots[0]->last_code != 0)
+		return "failed";
 	if (schedule_is_set(a->generation) && t.of[SLOT_RESTING] - t.drained + t.done == t.all)
 		return "scheduled";
 	if (t.of[SLOT_SLEEPING] > 0)
@@ -506,11 +512,28 @@ has_outgrown_limit(const struct ctl_context *ctx, const struct app *a)
 static bool
 is_transient(const struct app *a)
 {
-	if (a->wanted == APP_GO)
+	if (a->wanted == APP_GO || a->doomed != 0)
 		return true;
 	if (step_of(a) != NULL)
 		return a->core->deploy.had_service && !step_of(a)->step.was_running;
 	return deploy_has_step(a->ops) && a->wanted != APP_RUN;
+}
+
+/* Adds the app's release, one that a failed rollback has left running, and a rejected one that is linked. */
+static void
+put_releases(json_t *o, const struct ctl_context *ctx, const struct app *a)
+{
+	const struct generation *other = rollback_find_other(a);
+	struct str rejected = {0};
+
+	json_put_text(o, "release", ctx->release(a->generation));
+	if (other)
+		json_put_text(o, "other_release", ctx->release(other));
+	if (ctx->add_rejected)
+		ctx->add_rejected(ctx->arg, a, &rejected);
+	if (rejected.len > 0)
+		json_put_text(o, "rejected_release", rejected.data);
+	str_free(&rejected);
 }
 
 /* Adds all that is told of an app but its slots and spares. */
@@ -539,7 +562,7 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 	json_put_text(o, "program", program_of(a));
 	json_put_count(o, "generation", a->generation != NULL ? a->generation->number : 0);
 	if (ctx->release && a->generation)
-		json_put_text(o, "release", ctx->release(a->generation));
+		put_releases(o, ctx, a);
 	json_put_count(o, "most_workers", a->generation != NULL ? a->generation->most_workers : 0);
 	json_put_count(o, "done", app_count_done(a));
 	put_waits(o, a);

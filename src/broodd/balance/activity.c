@@ -17,6 +17,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/arrivals.h"
 #include "lib/linux/freeze.h"
@@ -110,10 +111,11 @@ static int
 check_files(const struct app *a, struct err *e)
 {
 	const char *path = NULL;
+	int r = release_verify(launch_get_release(a->generation->launch), false, &path);
 
-	if (launch_verify(a->generation->launch, &path) == 1 || !path)
+	if (r == 0)
 		return 0;
-	if (access(path, F_OK) < 0 && errno == ENOENT)
+	if (r == -ENOENT)
 		return err_set(e, -ENOENT, "%s no longer exists; restore it or reload", path);
 	if (a->rollout.reason[0] != '\0')
 		return err_set(e, -ESTALE,

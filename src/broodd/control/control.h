@@ -35,7 +35,7 @@ struct control_host {
 	    const struct rollout_wish *wish, request_id request, struct err *e);
 	int (*upgrade)(struct loop *l, const char *program, request_id request, struct err *e);
 	int (*move)(struct loop *l, const char *file, const char *directory, struct err *e);
-	void (*drop_unused_move)(struct loop *l);
+	void (*end_move)(struct loop *l);
 	int (*add_source)(const struct loop *l, struct str *out, struct err *e);
 	/* Called around each request, for the history: see broodd/history.h. Both may be NULL. */
 	bool (*begin_request)(struct loop *l, const json_t *request, int client_fd);

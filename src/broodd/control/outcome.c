@@ -9,7 +9,9 @@
 #include "broodd/api/json.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/project.h"
+#include "broodd/core/rollback.h"
 #include "broodd/launch/launch.h"
+#include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "lib/util/err.h"
 #include "lib/util/str.h"
@@ -36,7 +38,8 @@ describe(const struct app *a)
 		return "has ended, and stays on";
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (a->slots[i]->state != SLOT_FAILED)
-			return launch_verify(a->generation->launch, &file)
+			return release_verify(
+			           launch_get_release(a->generation->launch), false, &file) == 0
 			           ? "is starting"
 			           : "is starting with files that were modified in place, in";
 	return "is not running, with";
@@ -111,14 +114,20 @@ outcome_prepare_rollback(struct loop *l, struct err *e)
 	const char *file = NULL;
 	struct err ignored;
 
-	for (const struct app *a = l->core->apps; a; a = a->next)
-		if (project_rolls_back(a) && launch_verify(a->previous->launch, &file) != 1)
-			return err_set(e, -ESTALE, "cannot roll back %s: %s was modified in place",
-			    a->name, file ? file : "a file");
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		int r = project_rolls_back(a)
+		            ? release_verify(launch_get_release(rollback_target(a)->launch),
+		                  rollback_keeps_code(a), &file)
+		            : 0;
+
+		if (r < 0)
+			return err_set(e, -ESTALE, "cannot roll back %s: %s %s", a->name, file,
+			    r == -ENOENT ? "no longer exists" : "was modified in place");
+	}
 	/* If a socket cannot be opened again, workers share one. */
 	for (const struct app *a = l->core->apps; a; a = a->next)
 		if (project_rolls_back(a))
 			(void)launch_open_slots(
-			    l, a->previous->launch, a->previous->workers, &ignored);
+			    l, rollback_target(a)->launch, rollback_target(a)->workers, &ignored);
 	return 0;
 }

@@ -824,7 +824,7 @@ do_plan_moved(struct client *c, struct ctl_plan *plan, const json_t *id)
 		return;
 	}
 	do_plan(c, plan, id);
-	c->control->host->drop_unused_move(l);
+	c->control->host->end_move(l);
 }
 
 void

@@ -62,6 +62,7 @@ enum note_kind {
 	NOTE_ROLLOUT_BACK,
 	NOTE_ROLLOUT_WAITING,
 	NOTE_ROLLOUT_HELD, /* its new workers have to prove themselves */
+	NOTE_ROLLBACK, /* what an operator's rollback does, if that is not obvious */
 	NOTE_DEPLOY_FAILED, /* because of this app */
 	NOTE_RESTART_DELAYED,
 	NOTE_SLOT_FAILED,
@@ -90,6 +91,7 @@ enum note_kind {
 	NOTE_RELEASE_STARTED, /* the command of the key `release` */
 	NOTE_RELEASE_DONE,
 	NOTE_RELEASE_FAILED,
+	NOTE_STEP_EXCUSED, /* a migration has failed on a newer schema, and holds nothing back */
 	NOTE_RUN_SKIPPED, /* the time of a schedule came, and the job was not run */
 	NOTE_ORDER_WAITING, /* an app starts or restarts when another one is up (key `after`) */
 	NOTE_APP_SLEEPING,
@@ -176,6 +178,8 @@ struct action {
 		} slot_gone;
 		struct {
 			unsigned workers; /* that are to run with it, 0 = no more than there are */
+			bool
+			    keeps_code; /* it runs the code that serves, so that may have changed */
 		} verify;
 		struct {
 			bool of_worker; /* else of the slot */

@@ -18,6 +18,7 @@
 #include "broodd/core/recycle.h"
 #include "broodd/core/release.h"
 #include "broodd/core/oprequest.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/scaling.h"
 #include "broodd/core/schedule.h"
@@ -57,6 +58,7 @@ app_new(struct core *c, const struct core_target *t)
 	app_touch(a);
 	timer_init(&a->alarm.timer, TIMER_APP, a);
 	timer_init(&a->rollout.timer, TIMER_HOLD, a);
+	timer_init(&a->release.timer, TIMER_RELEASE, a);
 	timer_init(&a->scaling.timer, TIMER_LOAD, a);
 	timer_init(&a->sleep.timer, TIMER_SLEEP, a);
 	(void)snprintf(a->name, sizeof(a->name), "%s", t->conf->name);
@@ -68,6 +70,7 @@ app_free(struct app *a)
 {
 	timer_drop(&a->core->timers, &a->alarm.timer);
 	timer_drop(&a->core->timers, &a->rollout.timer);
+	timer_drop(&a->core->timers, &a->release.timer);
 	timer_drop(&a->core->timers, &a->scaling.timer);
 	timer_drop(&a->core->timers, &a->sleep.timer);
 	opqueue_done(a);
@@ -79,7 +82,9 @@ app_free(struct app *a)
 	generation_unref(a->core, a->rollout.to);
 	generation_unref(a->core, a->rollout.from);
 	generation_unref(a->core, a->generation);
+	generation_unref(a->core, a->served);
 	generation_unref(a->core, a->previous);
+	generation_unref(a->core, a->retired);
 	generation_unref(a->core, a->linked);
 	generation_unref(a->core, a->release.of);
 	mem_free(a->steer.seats);
@@ -221,6 +226,15 @@ app_set_target(struct app *a, unsigned target_len, struct generation *g)
 	}
 }
 
+int
+app_reserve_for(struct app *a, const struct core_target *t)
+{
+	if (app_reserve(a, t->workers) != 0 || app_reserve(a, t->shared_workers) != 0 ||
+	    app_reserve(a, t->most_workers) != 0)
+		return -ENOMEM;
+	return t->plan.asks_to_listen ? spare_reserve(a, t->conf->spares) : 0;
+}
+
 void
 app_note_asked(struct app *a, unsigned slots)
 {
@@ -308,7 +322,8 @@ app_rest(
 void
 app_remove(struct app *a, unsigned deploy)
 {
-	a->core->deploy.last_done = a->core->deploy.last_removal = deploy;
+	if (deploy != 0)
+		a->core->deploy.last_removal = deploy;
 	app_rest(a, APP_GO, CAUSE_OPERATOR, "removed from the configuration", true);
 	opqueue_fail_all(a, "removed from the configuration");
 	release_end(a, false);
@@ -415,6 +430,7 @@ app_advance(struct app *a)
 {
 	appkind_advance(a); /* before an operation ends that reports the addresses */
 	opqueue_advance(a);
+	rollback_settle(a);
 	pair_advance(a);
 	schedule_advance(a);
 	scaling_advance(a);

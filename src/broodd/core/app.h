@@ -14,6 +14,8 @@ struct app *app_new(struct core *c, const struct core_target *t);
 void app_free(struct app *a);
 /* Reserves memory for `slots` slots and their timers. Returns 0 or -ENOMEM. */
 int app_reserve(struct app *a, unsigned slots);
+/* Does that for all the slots and spares that t can need. Returns 0 or -ENOMEM. */
+int app_reserve_for(struct app *a, const struct core_target *t);
 /* An operation needs sockets for so many slots. The master keeps them until the queue of operations is empty. */
 void app_note_asked(struct app *a, unsigned slots);
 
@@ -38,7 +40,8 @@ void app_start_slots(struct app *a, bool retry, const char *reason);
  * accepting for drain_delay. */
 void app_rest(
     struct app *a, enum app_wanted wanted, enum cause cause, const char *reason, bool with_delay);
-/* Stops the app for good, and fails its operations. deploy: the number of the change that removes it. */
+/* Stops the app for good, and fails its operations. deploy: the number of the change that removes it, or 0
+ * if a failed deploy had only just added it. */
 void app_remove(struct app *a, unsigned deploy);
 /* Makes a worker the leader if the app has none. */
 void app_elect(struct app *a);

@@ -181,11 +181,11 @@ backoff_after_memory(struct backoff *b, const struct conf_app *conf, uint64_t re
 	return doubled(CORE_MEMORY_DELAY_MS, b->memory_run - 2, conf->restart_delay_max_ms) * 1000;
 }
 
-static uint64_t
-after_failed_start(struct backoff *b, const struct conf_app *conf, uint32_t random)
+uint64_t
+backoff_delay_us(const struct conf_app *conf, unsigned failures, uint32_t random)
 {
 	uint64_t delay_us =
-	    doubled(conf->restart_delay_ms, b->failed_run++, conf->restart_delay_max_ms) * 1000;
+	    doubled(conf->restart_delay_ms, failures, conf->restart_delay_max_ms) * 1000;
 
 	/* Jitter keeps slots that died together from starting together for ever. */
 	return delay_us + (delay_us / 4) * (random % 1024) / 1024;
@@ -196,7 +196,7 @@ backoff_after_early_death(
     struct backoff *b, const struct conf_app *conf, uint64_t now_us, uint32_t random)
 {
 	note_crash(b, now_us);
-	return after_failed_start(b, conf, random);
+	return backoff_delay_us(conf, b->failed_run++, random);
 }
 
 uint64_t
@@ -207,7 +207,7 @@ backoff_after_boot_death(struct backoff *b, const struct conf_app *conf, uint64_
 	/* Without min_uptime a worker that got ready has ended the run. */
 	if (b->boot_run++ == 0 && conf->min_uptime_ms == 0)
 		b->failed_run = 0;
-	return after_failed_start(b, conf, random);
+	return backoff_delay_us(conf, b->failed_run++, random);
 }
 
 bool

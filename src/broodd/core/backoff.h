@@ -69,7 +69,9 @@ void backoff_clear(struct backoff *b);
 /* A worker died that had been ready for ready_us. Returns the delay in microseconds. */
 uint64_t backoff_after_crash(
     struct backoff *b, const struct conf_app *conf, uint64_t now_us, uint64_t ready_us);
-/* The same for a death within min_uptime, which counts as a failed start. random is any 32-bit
+/* Returns the delay after a failed start that follows `failures` others in a row. */
+uint64_t backoff_delay_us(const struct conf_app *conf, unsigned failures, uint32_t random);
+/* Like backoff_after_crash(), for a death within min_uptime, which counts as a failed start. random is any 32-bit
  * number. */
 uint64_t backoff_after_early_death(
     struct backoff *b, const struct conf_app *conf, uint64_t now_us, uint32_t random);

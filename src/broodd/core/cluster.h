@@ -112,6 +112,9 @@ struct generation {
 	unsigned number;
 	const struct conf_app *conf;
 	void *launch;
+	struct release_id release;
+	struct deployed brought; /* the change that last asked for it */
+	bool retries; /* as in core_target, until its migration has succeeded */
 	unsigned workers; /* slots that its configuration asks for */
 	unsigned shared_workers; /* as in core_target */
 	struct socket_plan plan;
@@ -316,7 +319,9 @@ struct slot {
 	struct generation *before; /* what it ran before the rollout that switched it */
 	/* The slot had a job of `before` that had ended, and `restart` wanted no other. */
 	bool before_ended;
+	bool before_done; /* and had done its work */
 	bool retried; /* the rollout has forgiven one failed start here (restart.c) */
+	bool excused; /* SLOT_EXITED: its migration has failed, and counts as done (migration.h) */
 	bool ended_as_job; /* SLOT_EXITED: its app was no server then; a rollout may change that */
 
 	/* Where they accept and listen (pair.c, appkind.c) */
@@ -386,7 +391,9 @@ struct deploy_step {
 	enum deploy_role role;
 	unsigned round; /* steps with a higher one began later */
 	bool starts; /* as in core_target */
-	bool undoes; /* the deploy is the rollback of the last one */
+	bool undoes; /* it belongs to a rollback, of the project or of this app alone */
+	bool adds; /* the deploy has added the app */
+	bool skips; /* a job that has ended goes back without running: that would undo nothing */
 	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
 	bool was_running, had_served; /* when the deploy began */
 	struct generation *from; /* of the app at that time */
@@ -404,6 +411,7 @@ struct op {
 	bool automatic; /* SCALE: by the load */
 	bool asked; /* by an operator, and not only by the first start */
 	bool told; /* START, RESTART: the log says which app it waits for */
+	bool retried; /* START: it has started a failed migration again */
 	bool unordered; /* STOP: it waits for no other app, because `after` has a cycle */
 	unsigned deploy; /* the number of the change that it belongs to; 0 = it is no change */
 	struct deploy_step step;
@@ -435,12 +443,15 @@ struct alarm {
 };
 
 /* The command of the key `release` (release.c). */
-struct release {
+struct release_command {
 	struct generation *of; /* for which it runs; NULL = none does */
 	bool given_up; /* it was told to end */
 	uint64_t since_us;
 	unsigned failed; /* the generation whose command failed, until that is told; 0 = none */
 	char failure[ACTION_TEXT_MAX];
+	struct timer timer; /* the next attempt, if the generation retries */
+	unsigned attempts; /* that have failed in a row */
+	uint64_t trying_us; /* when the first of them began */
 };
 
 /* The load of an app whose number of workers follows the load (scaling.c). */
@@ -477,6 +488,7 @@ struct rollout {
 	enum rollout_state state;
 	enum proved proved;
 	bool first_alone; /* FORWARD: the other slots wait for the first one */
+	bool is_slowed; /* a later worker has failed to start, so they go one at a time */
 	unsigned surge; /* rollout = together: how many new workers fit in memory; 0 = unknown */
 	uint64_t surge_bytes; /* the memory that they will need */
 	enum hold hold;
@@ -490,12 +502,6 @@ struct rollout {
 	struct error_trial trial;
 };
 
-/* The last change of an app's release, for the rollback of a project (project.c). */
-struct deployed {
-	unsigned number; /* op.deploy */
-	bool started; /* the app was not running before */
-};
-
 struct app {
 	struct core *core;
 	struct app *next;
@@ -505,7 +511,14 @@ struct app {
 
 	/* Generations */
 	struct generation *generation; /* what it runs, or was last told to run */
-	struct generation *previous; /* the last one that served before it; NULL = no way back */
+	struct generation *served, *previous; /* rollback.h; either may be NULL */
+	/* The generation that `served` replaced with the same release. It keeps ports open that the new
+	 * workers have yet to ask for. */
+	struct generation *retired;
+	bool has_served; /* some release has, even if `served` was dropped for its addresses */
+	struct deployed deployed; /* the change that brought the release of `served` */
+	uint64_t rejected[REJECTED_MAX]; /* as in release_id.code, newest first; 0 = none */
+	uint64_t migrated; /* likewise: the newest code whose migration has run (migration.h) */
 	struct generation
 	    *linked; /* for workers that exit with 0, until it has served (relink.h) */
 	unsigned last_number; /* of the newest generation ever */
@@ -527,10 +540,10 @@ struct app {
 	bool ordered; /* the head of its operations waits for other apps */
 	struct request **going; /* requests that wait for the app to be gone */
 	size_t going_len;
+	unsigned doomed; /* the failed deploy that added it, and removes it when it is over; or 0 */
 	struct rollout rollout;
-	struct deployed deployed;
 	struct alarm alarm;
-	struct release release;
+	struct release_command release;
 	struct scaling scaling;
 	struct sleep sleep;
 	bool recycles; /* some worker has passed a limit, or some slot is being recycled */
@@ -578,7 +591,6 @@ worker_home(const struct worker *w)
 /* Changes are numbered: each new configuration, and each reload or restart of a single app. */
 struct deploy {
 	unsigned last; /* the newest change */
-	unsigned last_done; /* the newest that has succeeded */
 	unsigned last_removal; /* the newest that has removed an app */
 	/* The deploy that is running, or ran last (deploy.c) */
 	unsigned current;
@@ -603,6 +615,8 @@ struct core {
 	enum conf_exit_when exit_when;
 	bool awaited; /* see core_set_awaited() */
 	enum shutdown_mode shutdown;
+	uint64_t release_changes; /* grows whenever the master may have to save the releases */
+	bool knows_releases; /* false only in the snapshot of an older master */
 	bool started; /* the first start is over */
 	uint64_t oom_kills; /* that explained the death of a worker */
 	/* By then the workers that EVENT_OOM_KILLS was about have ended, or live on (oom.c). */

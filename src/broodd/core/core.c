@@ -24,6 +24,7 @@
 #include "broodd/core/release.h"
 #include "broodd/core/relink.h"
 #include "broodd/core/oprequest.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/scaling.h"
 #include "broodd/core/schedule.h"
@@ -47,6 +48,7 @@ core_new(uint64_t seed)
 	if (!c)
 		return NULL;
 	c->rng = seed * 2 + 1;
+	c->knows_releases = true;
 	timer_init(&c->measure, TIMER_MEASURE, c);
 	timer_init(&c->oom, TIMER_OOM, c);
 	return c;
@@ -149,9 +151,7 @@ on_app_op(struct core *c, const struct event *ev, struct app *a, enum op_kind ki
 	    .reason = kind == OP_SCALE ? ev->scale.reason : NULL,
 	    .under_way =
 	        kind == OP_ROLLBACK && (a->rollout.state != ROLLOUT_NONE || deploy_has_step(a->ops)),
-	    .deploy = kind == OP_RELOAD || kind == OP_RESTART || kind == OP_ROLLBACK
-	                  ? c->deploy.last + 1
-	                  : 0,
+	    .deploy = with_target || kind == OP_ROLLBACK ? c->deploy.last + 1 : 0,
 	};
 	struct request *r = request_new(ev->request);
 	int rc;
@@ -330,6 +330,7 @@ app_of_timer(const struct timer *t)
 		return ((struct slot *)t->owner)->app;
 	case TIMER_APP:
 	case TIMER_HOLD:
+	case TIMER_RELEASE:
 	case TIMER_LOAD:
 	case TIMER_SLEEP:
 		return t->owner;
@@ -365,6 +366,7 @@ forgive_standstill(struct core *c)
 		a->rollout.started_us += gap_us;
 		a->rollout.ready_us += a->rollout.ready_us ? gap_us : 0;
 		a->first_us += gap_us;
+		a->release.trying_us += gap_us;
 		for (unsigned i = 0; i < a->slots_len; i++)
 			a->slots[i]->trying_us += gap_us;
 	}
@@ -396,6 +398,8 @@ fire_timers(struct core *c)
 		case TIMER_HOLD:
 			rollout_on_timer(t->owner);
 			break;
+		case TIMER_RELEASE:
+			break; /* the operation that waits for it goes on */
 		case TIMER_LOAD:
 			scaling_on_timer(t->owner);
 			break;
@@ -497,8 +501,13 @@ on_queues(struct app *a, const struct event *ev)
 static void
 on_verified(struct app *a, const struct event *ev)
 {
-	operation_on_verified(a, ev->verified.intact, ev->verified.what);
-	rollout_on_verified(a, ev->verified.intact, ev->verified.what);
+	char fault[ACTION_TEXT_MAX];
+
+	text_format(fault, "cannot roll back: %s %s",
+	    ev->verified.what ? ev->verified.what : "a file",
+	    ev->verified.is_gone ? "no longer exists" : "was modified in place");
+	operation_on_verified(a, ev->verified.intact ? NULL : fault);
+	rollout_on_verified(a, ev->verified.intact ? NULL : fault);
 }
 
 static int
@@ -553,6 +562,10 @@ take_event(struct core *c, const struct event *ev)
 	case EVENT_RELINKED:
 		if (!(a = core_find_app(c, ev->app)) || relink_offer(a, &ev->target) < 0)
 			action_push(c, ACTION_FORGET)->launch = ev->target.launch;
+		return 0;
+	case EVENT_REFUSED:
+		if ((a = core_find_app(c, ev->app)))
+			rollback_reject(a, ev->target.release.code);
 		return 0;
 	case EVENT_QUEUES:
 		if (ev->app && (a = core_find_app(c, ev->app)))

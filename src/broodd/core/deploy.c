@@ -10,6 +10,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/deployorder.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/release.h"
@@ -56,19 +57,20 @@ is_start(const struct op *op)
 	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
 }
 
-/* Stops an app that the deploy has started. An app that has never run counts as failed and not as stopped, so that
- * `apply` tries it again. */
+/* Stops an app that the deploy has started. One that has never run counts as failed if nothing served before,
+ * so that `apply` tries it again, and if it is a migration, so that no app starts without it. */
 static void
 undo_start(struct app *a, const char *reason)
 {
 	const struct deploy_step *step = &a->ops->step;
+	bool is_left_stopped = a->core->deploy.had_service && (step->adds || !app_is_migration(a));
 
 	app_rest(a, APP_REST, CAUSE_ROLLOUT_FAILED, "the deploy failed", false);
 	if (step->from) {
 		generation_assign(a->core, &a->generation, step->from);
 		operation_take_target(a, step->from);
 	}
-	if (step->was_running || !step->had_served)
+	if (step->was_running || (!step->had_served && !is_left_stopped))
 		a->wanted = APP_RUN;
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
 		if (!(step->was_running && schedule_is_set(a->generation)) && !a->slots[i]->drained)
@@ -90,6 +92,8 @@ deploy_on_failure(struct app *a, const char *reason)
 		note_app(a, NOTE_DEPLOY_FAILED, true, "the deploy has failed%s",
 		    d->had_service ? "; rolling back the other apps" : "");
 	}
+	if (is_current && op->step.adds && d->had_service)
+		a->doomed = d->current;
 	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
 	    (d->had_service || !op->running || op->step.had_served))
 		undo_start(a, reason);
@@ -110,6 +114,13 @@ static bool
 is_going_back(const struct app *a)
 {
 	return a->rollout.state == ROLLOUT_VERIFYING || a->rollout.state == ROLLOUT_BACK;
+}
+
+/* Such an app may need as long as its stop_timeout to go back, and holds up no other meanwhile. */
+static bool
+waits_for_own_worker(const struct app *a)
+{
+	return a->ops->step.role == ROLE_LAST && is_going_back(a);
 }
 
 static void
@@ -173,6 +184,26 @@ fail_interrupted(struct core *c)
 	return false;
 }
 
+/* Apps that a failed deploy has added stay until it is over, so that its reply can quote their last words. One
+ * that an operator has asked for since then is kept. Returns true if any was removed. */
+static bool
+remove_added(struct core *c)
+{
+	bool any = false;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (a->doomed == 0)
+			continue;
+		a->doomed = 0;
+		app_touch(a);
+		if (a->ops || a->wanted != APP_REST)
+			continue;
+		app_remove(a, 0);
+		any = true;
+	}
+	return any;
+}
+
 /* Rolls back the steps that began last, and ends those that have not begun. A release command or a job may finish
  * first, because a migration that is cut short does more harm than one that is complete. */
 static bool
@@ -184,7 +215,7 @@ advance_back(struct core *c)
 
 	text_format(text, "the deploy of %s failed", c->deploy.culprit);
 	FOREACH_PLANNED (c, a)
-		if (a->ops->step.round > last)
+		if (a->ops->step.round > last && !waits_for_own_worker(a))
 			last = a->ops->step.round;
 	FOREACH_PLANNED (c, a) {
 		const struct op *op = a->ops;
@@ -297,6 +328,21 @@ early_steps_are_complete(struct core *c)
 	return true;
 }
 
+bool
+deploy_lets_job_run(const struct app *job)
+{
+	const struct op *op = step_of(job);
+
+	if (!op || op->kind != OP_RELOAD || op->running || op->step.role != ROLE_DEFERRED)
+		return false;
+	if (op->step.stage != STAGE_HALTED)
+		return early_steps_are_complete(job->core);
+	FOREACH_PLANNED (job->core, a)
+		if (a->release.of || step_is_working(a))
+			return false;
+	return true;
+}
+
 /* The steps become ordinary operations, which have nothing left to do that can fail. */
 static void
 commit(struct core *c)
@@ -383,6 +429,8 @@ deploy_advance(struct core *c)
 		return halt(c) || (c->deploy.culprit[0] != '\0' && advance_back(c));
 	if (runs)
 		return advance_forward(c);
+	if (remove_added(c))
+		return true;
 	next = find_next(c);
 	if (next != 0)
 		begin(c, next);

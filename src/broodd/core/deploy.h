@@ -26,6 +26,8 @@ bool deploy_is_pending(const struct core *c);
 bool deploy_has_step(const struct op *op);
 /* Returns how far the app's current operation may go. */
 enum deploy_stage deploy_stage_of(const struct app *a);
+/* Returns true if the scheduled job only waits for a deploy whose migrations are over. */
+bool deploy_lets_job_run(const struct app *job);
 
 /* Advances the steps, or rolls them back. Call this when no app can advance any more. Returns true if
  * something has changed, so that the apps have to advance again. */

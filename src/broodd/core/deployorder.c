@@ -5,6 +5,7 @@
 #include "broodd/core/deployorder.h"
 
 #include "broodd/core/appkind.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/order.h"
 #include "broodd/core/release.h"
@@ -25,7 +26,8 @@ target_of(const struct app *a)
 	return a->ops->target ? a->ops->target : a->generation;
 }
 
-/* Returns true if the step of a waits for that of `first`. A rollback reverses the order. */
+/* Returns true if the step of a waits for that of `first`. A rollback reverses the order, but does not
+ * wait for an app whose old workers have to stop first. */
 static bool
 follows(const struct app *a, const struct app *first)
 {
@@ -33,17 +35,9 @@ follows(const struct app *a, const struct app *first)
 
 	if (a == first || op->kind == OP_REMOVE)
 		return false;
-	return op->step.undoes ? order_names(first->ops->step.from, a)
-	                       : order_names(target_of(a), first);
-}
-
-static bool
-has_follower(const struct app *first)
-{
-	FOREACH_PLANNED (first->core, a)
-		if (follows(a, first))
-			return true;
-	return false;
+	if (op->step.undoes)
+		return first->ops->step.role != ROLE_LAST && order_names(first->ops->step.from, a);
+	return order_names(target_of(a), first);
 }
 
 /* --- roles ---------------------------------------------------------------------------------- */
@@ -54,16 +48,15 @@ starts_workers(const struct app *a)
 	const struct op *op = a->ops;
 
 	return op->kind == OP_START || op->kind == OP_RESTART ||
-	       (op->kind == OP_RELOAD && a->wanted == APP_RUN);
+	       (op->kind == OP_RELOAD && a->wanted == APP_RUN && !op->step.skips);
 }
 
 /* A program with `restart = never` may be meant to run forever. So a deploy waits for its end only if it
- * ended the last time, or if other apps wait for that anyway. */
+ * ended the last time, or if it is a migration. */
 static bool
-must_end(const struct app *a, const struct conf_app *conf)
+must_end(const struct app *a, const struct generation *g)
 {
-	return (conf->restart != RESTART_ALWAYS && app_has_ended(a)) ||
-	       (conf->restart == RESTART_NEVER && conf->ready == READY_AUTO && has_follower(a));
+	return (g->conf->restart != RESTART_ALWAYS && app_has_ended(a)) || migration_is_of(a, g);
 }
 
 static enum deploy_role
@@ -76,7 +69,7 @@ own_role(const struct app *a)
 		return ROLE_DEFERRED;
 	if (!a->ops->step.undoes) {
 		if (appkind_is_job(a, g) &&
-		    (must_end(a, g->conf) || (g->conf->restart == RESTART_NEVER && !serves)))
+		    (must_end(a, g) || (g->conf->restart == RESTART_NEVER && !serves)))
 			return ROLE_JOB;
 		if (g->conf->is_service)
 			return ROLE_SERVICE;
@@ -113,8 +106,10 @@ step_assign_roles(struct core *c)
 	FOREACH_PLANNED (c, a) {
 		struct deploy_step *step = &a->ops->step;
 
+		step->skips = step->undoes && a->ops->kind == OP_RELOAD && app_has_ended(a) &&
+		              !schedule_is_set(a->generation) && !schedule_is_set(target_of(a));
 		step->role = own_role(a);
-		step->must_end = step->role == ROLE_JOB && must_end(a, target_of(a)->conf);
+		step->must_end = step->role == ROLE_JOB && must_end(a, target_of(a));
 	}
 	while (again) {
 		again = false;

@@ -17,6 +17,7 @@
 #include "lib/format/cron.h"
 #include "broodd/core/ending.h"
 
+struct app_past;
 struct conf_app;
 struct inherited_core;
 
@@ -64,6 +65,7 @@ enum event_kind {
 	EVENT_LOAD, /* outcome of ACTION_LOAD */
 	EVENT_COMMAND_ENDED, /* of ACTION_RUN_COMMAND; each gets one */
 	EVENT_RELINKED, /* the link of an app points to another release now: target */
+	EVENT_REFUSED, /* an operator asked for target.release, and it could not be prepared */
 	/* workers */
 	EVENT_READY,
 	EVENT_SPOKE, /* first control message: it understands brood */
@@ -140,6 +142,21 @@ enum shutdown_mode {
 	SHUTDOWN_MODE_MAX,
 };
 
+/* A release as the core sees it (rollback.h). Equal numbers mean equal things, also for a later master. */
+struct release_id {
+	uint64_t number; /* of the code, the configuration file and the settings together */
+	uint64_t code; /* of the code's directory alone; 0 = the app is a service that has none */
+};
+
+#define REJECTED_MAX 4 /* per app */
+
+/* The change that gave an app its release, for the rollback of a project (project.c). */
+struct deployed {
+	unsigned number; /* as in struct op */
+	bool is_first; /* the app had no release before */
+	bool is_rollback;
+};
+
 /* The new configuration of an app, and how many workers it gets. */
 struct core_target {
 	const struct conf_app *conf; /* lives as long as launch */
@@ -158,6 +175,19 @@ struct core_target {
 	uint64_t hold_ms; /* and have to serve for so long before the others follow */
 	bool same_ports; /* it listens where the running generation does */
 	bool moves_queues; /* ACTION_REDISTRIBUTE works for its sockets */
+	struct release_id release;
+	bool retries; /* a saved instance is starting, so a failed migration is tried again */
+	const struct app_past *past; /* at the master's first start; may be NULL */
+};
+
+/* What an earlier master has saved of an app. The members are those of struct app. A target without
+ * conf stands for none; the others have the addresses of the target that is to run. */
+struct app_past {
+	bool is_served; /* that target is the release that served, and `served` is none */
+	struct core_target served, previous;
+	struct deployed deployed;
+	uint64_t rejected[REJECTED_MAX];
+	uint64_t migrated;
 };
 
 struct event {
@@ -177,10 +207,12 @@ struct event {
 			size_t len;
 			const char *const *kept; /* names of apps that stay as they are */
 			size_t kept_len;
+			/* As in struct deploy, of the earlier master that the targets' past is from. */
+			unsigned last_change, last_removal;
 			/* Instead of all that, for an empty core: what to restore (snapshot.h). */
 			const struct inherited_core *inherited;
 		} configure;
-		struct core_target target; /* RELOAD, RESTART, START, RELINKED */
+		struct core_target target; /* RELOAD, RESTART, START, RELINKED, REFUSED */
 		struct {
 			const char *const *apps;
 			size_t len;
@@ -236,7 +268,8 @@ struct event {
 		} exited;
 		struct {
 			bool intact;
-			const char *what; /* the file that changed */
+			bool is_gone;
+			const char *what; /* the file that has changed, or is gone */
 		} verified;
 		struct {
 			bool ok; /* with status 0 */

@@ -18,6 +18,8 @@ generation_new(const struct core_target *t, unsigned number)
 	g->number = number;
 	g->conf = t->conf;
 	g->launch = t->launch;
+	g->release = t->release;
+	g->retries = t->retries;
 	g->workers = t->workers;
 	g->plan = t->plan;
 	g->offered = t->offered;
@@ -64,22 +66,4 @@ bool
 generation_has_served(const struct generation *g)
 {
 	return g && (!g->unproven || schedule_is_set(g));
-}
-
-/* A generation is kept for rollbacks only if it has the same addresses. Otherwise its ports would stay open
- * with no worker on them. */
-void
-generation_make_current(struct app *a, struct generation *g)
-{
-	struct generation *old = a->generation;
-	bool has_served = old != g && generation_has_served(old);
-	struct generation *back = has_served ? old : a->previous;
-
-	generation_ref(g);
-	generation_assign(
-	    a->core, &a->previous, back && back != g && back->ports == g->ports ? back : NULL);
-	generation_assign(a->core, &a->linked, NULL);
-	a->generation = g;
-	generation_unref(a->core, old);
-	g->canary = 0; /* it was for this time */
 }

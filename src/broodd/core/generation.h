@@ -6,7 +6,6 @@
 
 #include <stdbool.h>
 
-struct app;
 struct core;
 struct core_target;
 struct generation;
@@ -21,7 +20,5 @@ void generation_unref(struct core *c, struct generation *g);
 void generation_assign(struct core *c, struct generation **at, struct generation *g);
 /* Returns true if a worker of g has served, or if g is scheduled and needs none. g may be NULL. */
 bool generation_has_served(const struct generation *g);
-/* Makes g the generation of the app. The last one that has served becomes the target of a rollback. */
-void generation_make_current(struct app *a, struct generation *g);
 
 #endif

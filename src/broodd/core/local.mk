@@ -73,6 +73,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/restart.h \
 	src/broodd/core/resume.c \
 	src/broodd/core/resume.h \
+	src/broodd/core/rollback.c \
+	src/broodd/core/rollback.h \
 	src/broodd/core/rollout.c \
 	src/broodd/core/rollout.h \
 	src/broodd/core/scaling.c \

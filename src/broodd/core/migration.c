@@ -3,9 +3,11 @@
  */
 #include "broodd/core/migration.h"
 
+#include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/evidence.h"
 #include "broodd/core/order.h"
+#include "broodd/core/rollback.h"
 
 static bool
 has_shown_service(const struct app *a)
@@ -21,7 +23,75 @@ migration_fits(const struct app *a, const struct conf_app *conf)
 }
 
 bool
+migration_is_of(const struct app *a, const struct generation *g)
+{
+	return g && migration_fits(a, g->conf) && order_has_follower(a);
+}
+
+bool
 app_is_migration(const struct app *a)
 {
-	return a->generation && migration_fits(a, a->generation->conf) && order_has_follower(a);
+	return migration_is_of(a, a->generation);
+}
+
+bool
+migration_is_worker(const struct worker *w)
+{
+	return w && w->state == WORKER_STARTING && w->shown.signs == 0 && !w->shown.listens &&
+	       !w->shown.takes && migration_is_of(w->app, w->generation);
+}
+
+bool
+migration_is_running(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (migration_is_worker(a->slots[i]->current) ||
+		    migration_is_worker(a->slots[i]->next))
+			return true;
+	return false;
+}
+
+/* --- failures ------------------------------------------------------------------------------- */
+
+static bool
+has_succeeded_before(const struct app *a, const struct generation *g)
+{
+	return g && a->served && a->served->release.code == g->release.code;
+}
+
+void
+migration_note_run(struct app *a, const struct generation *g)
+{
+	if (has_succeeded_before(a, g))
+		return;
+	a->migrated = g->release.code;
+	rollback_touch(a);
+}
+
+bool
+migration_is_behind(const struct app *a, const struct generation *g)
+{
+	return has_succeeded_before(a, g) && a->migrated != 0 && a->migrated != g->release.code;
+}
+
+/* As for a worker, the default restart_limit does not apply to what has worked before. An excuse comes in
+ * time for whoever waits for the start: the next delay would be as long as all the earlier ones. */
+enum migration_verdict
+migration_judge(struct app *a, const struct generation *g, unsigned attempts, uint64_t trying_us,
+    const char *reason)
+{
+	const struct conf_app *conf = g->conf;
+	bool has_limit =
+	    conf->restart_limit > 0 && !(conf->restart_limit_unset && has_succeeded_before(a, g));
+	bool retries = g->retries && !(has_limit && attempts >= conf->restart_limit);
+
+	if (!migration_is_behind(a, g))
+		return retries ? MIGRATION_RETRIES : MIGRATION_FAILS;
+	if (retries && a->core->now_us < trying_us + CORE_PATIENCE_MS * UINT64_C(1000) / 2)
+		return MIGRATION_RETRIES;
+	note_app(a, NOTE_STEP_EXCUSED, true,
+	    "going on although the migration has failed, because a newer release has migrated the "
+	    "database since it last succeeded: %s",
+	    reason);
+	return MIGRATION_EXCUSED;
 }

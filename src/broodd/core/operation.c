@@ -11,9 +11,11 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/release.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/schedule.h"
 #include "broodd/core/slot.h"
@@ -85,7 +87,7 @@ operation_take_target(struct app *a, struct generation *g)
 {
 	unsigned n = workers_of(a, g);
 
-	generation_make_current(a, g);
+	rollback_make_current(a, g);
 	app_set_target(a, n, g);
 	for (unsigned i = 0; i < a->target_len; i++)
 		slot_set_generation(a->slots[i], g);
@@ -193,7 +195,7 @@ reload_schedule(struct app *a, struct op *op)
 
 	for (unsigned i = 0; i < a->slots_len && !keeps; i++)
 		slot_rest(a->slots[i], CAUSE_RELOAD, "reload", true);
-	generation_make_current(a, op->target);
+	rollback_make_current(a, op->target);
 	app_set_target(a, n, op->target);
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (!a->slots[i]->current)
@@ -205,7 +207,9 @@ reload_schedule(struct app *a, struct op *op)
 static void
 begin_reload(struct app *a, struct op *op)
 {
-	if (a->wanted != APP_RUN) {
+	if (op->step.undoes)
+		rollback_begin(a, op);
+	if (a->wanted != APP_RUN || op->step.skips) {
 		operation_take_target(a, op->target);
 	} else if (release_is_missing(a->generation)) {
 		/* The app's first start has failed: there is no worker to replace, and no way back. */
@@ -239,46 +243,44 @@ begin_run(struct app *a)
 static void
 begin_rollback(struct app *a, const struct op *op)
 {
-	struct action *act;
-
 	if (op->starting)
 		return;
-	if (!a->previous) {
-		opqueue_fail_head(a, "nothing to roll back to: there has been no rollout since the "
-		                     "master started, or the addresses changed; run `brood reload` "
-		                     "to load the current configuration");
+	if (!rollback_target(a)) {
+		opqueue_fail_head(a,
+		    "nothing to roll back to: no other release with the same addresses "
+		    "has served; " ROLLBACK_IN_PLACE);
 		return;
 	}
-	app_note_asked(a, a->previous->workers);
-	act = action_push_app(a, ACTION_VERIFY);
-	act->launch = a->previous->launch;
-	act->verify.workers = a->previous->workers;
+	app_note_asked(a, rollback_target(a)->workers);
+	rollback_verify(a);
 }
 
 void
-operation_on_verified(struct app *a, bool intact, const char *what)
+operation_on_verified(struct app *a, const char *fault)
 {
 	struct op *op = a->ops;
-	char text[ACTION_TEXT_MAX];
 
-	if (!op || op->kind != OP_ROLLBACK || !op->running || op->starting || !a->previous)
+	if (!op || op->kind != OP_ROLLBACK || !op->running || op->starting)
 		return;
-	if (!intact) {
-		text_format(
-		    text, "cannot roll back: %s was modified in place", what ? what : "a file");
-		opqueue_fail_head(a, text);
+	if (fault || !rollback_target(a)) {
+		opqueue_fail_head(
+		    a, fault ? fault : "the previous version can no longer be started");
 		return;
 	}
 	/* From here on it is a reload, of what ran before. */
 	op->kind = OP_RELOAD;
 	op->running = false;
-	generation_assign(a->core, &op->target, a->previous);
+	op->step.undoes = true;
+	generation_assign(a->core, &op->target, rollback_target(a));
 }
 
 void
 operation_begin(struct app *a, struct op *op)
 {
 	op->running = true;
+	rollback_settle(a);
+	if (op->step.undoes && op->target)
+		op->target->brought = (struct deployed){.number = op->deploy, .is_rollback = true};
 	if (op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD)
 		forget_drained(a, NULL);
 	switch (op->kind) {
@@ -320,6 +322,15 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 {
 	const struct core *c = a->core;
 
+	/* It is about to be excused. */
+	if (migration_is_behind(a, a->generation) &&
+	    (a->release.attempts > 0 || app_is_migration(a)))
+		return false;
+	if (timer_is_armed(&a->release.timer) &&
+	    a->release.timer.due_us > a->release.trying_us + CORE_PATIENCE_MS * 1000ull) {
+		text_format(text, "%s; still retrying", a->release.failure);
+		return true;
+	}
 	for (unsigned i = 0; i < a->target_len && !schedule_is_set(a->generation); i++) {
 		const struct slot *s = a->slots[i];
 
@@ -439,6 +450,8 @@ operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_
 		text_format(text, "%s: scheduled", a->name);
 		return false;
 	}
+	if (op->step.skips)
+		return false;
 	if (op->kind == OP_RELOAD && a->wanted == APP_RUN)
 		return failed || app_count_ready(a) + app_count_done(a) < a->target_len;
 	return failed && op->kind != OP_STOP && op->kind != OP_REMOVE;
@@ -472,9 +485,9 @@ operation_end(struct app *a, struct op *op)
 		note_app(a, NOTE_APP_STOPPED, false,
 		    "all workers have stopped%s; run `brood start %s` to start them again",
 		    app_is_empty(a) ? "" : ", except those that survived SIGKILL", a->name);
-	if (op->deploy != 0 && !failed && op->kind != OP_ROLLBACK && op->kind != OP_STOP) {
-		a->deployed = (struct deployed){op->deploy, op->kind == OP_START && !op->starting};
-		a->core->deploy.last_done = op->deploy;
-	}
+	if (op->kind == OP_STOP && op->step.undoes && !failed)
+		rollback_forget(a);
+	if (op->step.stage == STAGE_NONE)
+		rollback_settle(a);
 	opqueue_end_head(a, failed, text);
 }

@@ -30,7 +30,7 @@ void operation_choose_release(struct app *a, struct op *op);
 void operation_take_target(struct app *a, struct generation *g);
 /* Starts the slots again that have failed since the current start began: somebody has asked for a start again. */
 void operation_retry_failed(struct app *a);
-/* EVENT_VERIFIED for a rollback, not for a rollout. */
-void operation_on_verified(struct app *a, bool intact, const char *what);
+/* EVENT_VERIFIED for a rollback, not for a rollout. fault: why the files are of no use, or NULL. */
+void operation_on_verified(struct app *a, const char *fault);
 
 #endif

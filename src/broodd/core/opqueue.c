@@ -14,10 +14,12 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/order.h"
 #include "broodd/core/release.h"
 #include "broodd/core/oprequest.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/sleep.h"
@@ -69,6 +71,7 @@ op_new(enum op_kind kind, struct generation *target, const struct op_args *args,
 	op->step.stage = args->is_step ? STAGE_WAITS : STAGE_NONE;
 	op->step.starts = args->target && args->target->starts;
 	op->step.undoes = args->undoes;
+	op->step.adds = args->adds;
 	if (args->generation)
 		op->target = generation_ref(args->generation);
 	if (args->reason)
@@ -90,10 +93,20 @@ opqueue_done(struct app *a)
 void
 opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 {
+	/* A start gives its target to the app before it begins. */
+	const struct generation *g =
+	    op->kind == OP_START && !op->target ? a->generation : op->target;
+	uint64_t code = g ? g->release.code : 0;
 	struct op **at = &a->ops;
 
+	if (op == a->ops)
+		timer_drop(&a->core->timers, &a->release.timer);
 	if (failed && op == a->ops && op->step.stage != STAGE_NONE)
 		deploy_on_failure(a, text);
+	if (failed && op->deploy != 0 && !op->step.undoes)
+		rollback_reject(a, code);
+	if (op->deploy != 0)
+		rollback_touch(a);
 	while (*at != op)
 		at = &(*at)->next;
 	*at = op->next;
@@ -182,13 +195,14 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		app_note_asked(a, t->shared_workers);
 		a->output_number = 0; /* the output goes where t says, which may be refused here */
 	}
-	if (app_reserve(a, t ? t->workers : args->workers) != 0 ||
-	    (t && app_reserve(a, t->shared_workers) != 0) ||
-	    (t && app_reserve(a, t->most_workers) != 0) ||
-	    (t && t->plan.asks_to_listen && spare_reserve(a, t->conf->spares) != 0))
+	if ((t ? app_reserve_for(a, t) : app_reserve(a, args->workers)) != 0)
 		return -ENOMEM;
 	if (t && !(target = generation_new(t, a->last_number + 1)))
 		return -ENOMEM;
+	if (t)
+		target->brought.number = args->deploy;
+	if (args->deploy != 0)
+		rollback_touch(a);
 	if (t && t->same_ports && a->generation)
 		target->ports = a->generation->ports;
 	if (t && !t->may_move && kind != OP_RESTART && a->generation)
@@ -286,7 +300,7 @@ generation_to_start(const struct app *a, const struct op *op)
 	case OP_RESTART:
 		return op->target;
 	case OP_RELOAD:
-		return a->wanted == APP_RUN ? op->target : NULL;
+		return a->wanted == APP_RUN && !op->step.skips ? op->target : NULL;
 	case OP_RUN:
 		return a->wanted == APP_RUN ? a->generation : NULL;
 	case OP_STOP:
@@ -333,6 +347,35 @@ has_failing_dependency(
 	return false;
 }
 
+/* An operator's start gives the failed migration that it waits for another attempt. Returns true if it did. */
+static bool
+retry_migration(struct op *op, const struct app *failed)
+{
+	struct app *other = core_find_app(failed->core, failed->name);
+
+	if (op->kind != OP_START || !op->asked || op->retried || op->step.from || other->ops ||
+	    !app_is_migration(other) || release_is_missing(other->generation) ||
+	    order_find(other, other->generation, &failed) != ORDER_UP)
+		return false;
+	op->retried = true;
+	operation_retry_failed(other);
+	return true;
+}
+
+/* Runs the release command of g, unless it is running or waiting for its next attempt. */
+static void
+await_release(struct app *a, struct op *op, struct generation *g)
+{
+	char text[ACTION_TEXT_MAX];
+
+	if (a->release.of)
+		return;
+	if (!timer_is_armed(&a->release.timer))
+		release_begin(a, g);
+	else if (operation_is_awaited(a, op) && operation_keeps_failing(a, text))
+		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
+}
+
 /* The first workers of a generation wait for its release command, too. Fills text when it refuses the
  * operation. */
 static enum verdict
@@ -351,6 +394,13 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 		operation_choose_release(a, op);
 	g = generation_to_start(a, op);
 	if (has_order(a, op))
+		order = order_find(a, g, &other);
+	/* The apps that it was waiting for may have given way to the same deploy. */
+	if (op->told && op->kind == OP_START && g->conf->after && op->step.stage == STAGE_NONE &&
+	    op->next && op->next->step.stage != STAGE_NONE && op->next->kind == OP_RELOAD &&
+	    !a->release.of)
+		return VERDICT_WAIT;
+	if (order == ORDER_FAILED && retry_migration(op, other))
 		order = order_find(a, g, &other);
 	if (order == ORDER_FAILED) {
 		text_format(text, "%s depends on %s, which failed%s", a->name, other->name,
@@ -374,8 +424,7 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 		text_set(text, failure);
 		return VERDICT_REFUSE;
 	}
-	if (!a->release.of)
-		release_begin(a, g);
+	await_release(a, op, g);
 	return VERDICT_WAIT;
 }
 
@@ -515,6 +564,12 @@ opqueue_advance(struct app *a)
 		}
 		if (op->next && rollout_is_held(a)) {
 			rollout_end_hold(a);
+			continue;
+		}
+		/* No timeout ends a migration, so nothing else would let the stop through. */
+		if (op->next && is_ending(op->next) && op->step.stage == STAGE_NONE &&
+		    a->rollout.state == ROLLOUT_FORWARD && migration_is_running(a)) {
+			rollout_fail(a, "stopped by an operator");
 			continue;
 		}
 		if (operation_is_over(a, op) && may_end(a, op))

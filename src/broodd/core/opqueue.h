@@ -20,7 +20,7 @@ struct op_args {
 	bool under_way; /* ROLLBACK: the rollout has failed by now */
 	struct generation *generation; /* RELOAD: one that exists, in place of target */
 	unsigned deploy; /* as in struct op */
-	bool is_step, undoes; /* of a deploy; as in struct deploy_step */
+	bool is_step, undoes, adds; /* of a deploy; as in struct deploy_step */
 };
 
 /* Adds an operation, or lets r wait for the last one if that does the same. Returns 0; -EBUSY if too many wait; or

@@ -8,47 +8,40 @@
 
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
-#include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
+#include "broodd/core/migration.h"
 
-/* Returns true if an operation that waits will start the app. A deploy does not count, since it may be waiting for
- * the app that asks. */
+/* Returns true if an operation that waits will start the app. A deploy counts only for a migration, and not if it
+ * may be waiting for the app that asks. */
 static bool
-is_coming(const struct app *a)
+is_coming(const struct app *a, const struct app *asker)
 {
-	for (const struct op *op = a->ops; op && op->step.stage == STAGE_NONE; op = op->next)
-		if (op->kind == OP_START || op->kind == OP_RESTART)
+	bool counts_deploy = !deploy_has_step(asker->ops) && app_is_migration(a);
+
+	for (const struct op *op = a->ops; op && (counts_deploy || op->step.stage == STAGE_NONE);
+	     op = op->next)
+		if (op->kind == OP_START || op->kind == OP_RESTART || op->step.starts)
 			return true;
 	return false;
 }
 
-/* Returns true if the worker of a serving slot is a job that ends, such as a migration: `restart` wants no other
- * worker, and it only counts as ready because it has said nothing for a while. */
-static bool
-is_at_work(const struct slot *s)
-{
-	const struct worker *w = s->current;
-	const struct conf_app *conf = w ? w->generation->conf : NULL;
-
-	return conf && conf->restart == RESTART_NEVER && conf->ready == READY_AUTO &&
-	       !w->shown.announced && appkind_is_job(s->app, w->generation);
-}
-
-/* A server is up when one of its workers serves, and a job that ends when it has done its work. */
+/* A server is up when one of its workers serves, and a migration when it has done its work. It may have been
+ * taken for a daemon before any app came after it. */
 static enum order
-state_of(const struct app *a)
+state_of(const struct app *a, const struct app *asker)
 {
 	unsigned ended = 0, done = 0;
 
 	if (a->wanted != APP_RUN)
-		return a->wanted == APP_REST && is_coming(a) ? ORDER_WAITS : ORDER_UP;
+		return a->wanted == APP_REST && is_coming(a, asker) ? ORDER_WAITS : ORDER_UP;
 	if (schedule_is_set(a->generation) || app_is_asleep(a))
 		return ORDER_UP;
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
 		bool is_done = s->drained || slot_is_done(s);
 
-		if (s->state == SLOT_SERVING && !is_at_work(s))
+		if (s->state == SLOT_SERVING && !migration_fits(a, s->generation->conf))
 			return ORDER_UP;
 		done += is_done;
 		ended += is_done || s->state == SLOT_FAILED || s->state == SLOT_EXITED;
@@ -67,7 +60,7 @@ order_find(const struct app *a, const struct generation *g, const struct app **r
 	*ret = NULL;
 	for (; names && *names; names++) {
 		const struct app *b = core_find_app(a->core, *names);
-		enum order state = b && b != a ? state_of(b) : ORDER_UP;
+		enum order state = b && b != a ? state_of(b, a) : ORDER_UP;
 
 		if (state <= worst)
 			continue;

@@ -13,6 +13,7 @@
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/oprequest.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 
 /* Returns a request that stays open while operations are added, so that none of them can settle it early. */
@@ -67,7 +68,7 @@ will_rest(const struct app *a)
 	return op || a->wanted == APP_REST;
 }
 
-/* The change of a single app needs no coordination, unless it has to be stopped again after a failure. */
+/* The change of a single app needs no coordination, unless it has to be stopped or removed after a failure. */
 static bool
 is_deploy(const struct core *c, const struct event *ev)
 {
@@ -78,7 +79,7 @@ is_deploy(const struct core *c, const struct event *ev)
 	if (changes == 1 && ev->configure.len == 1 && ev->configure.targets[0].starts) {
 		const struct app *a = core_find_app(c, ev->configure.targets[0].conf->name);
 
-		if (a && will_rest(a))
+		if (a ? will_rest(a) : core_serves(c))
 			return true;
 	}
 	return c->apps && (changes > 1 || deploy_is_pending(c));
@@ -131,7 +132,9 @@ configure_app(struct core *c, const struct event *ev, struct op_args args, struc
 
 	if (!a) {
 		kind = t->rests ? OP_RELOAD : OP_START;
-		a = add_app(c, t);
+		if ((a = add_app(c, t)))
+			a->last_number = rollback_count_recalled(t->past);
+		args.adds = true;
 	} else if (a->wanted == APP_GO) {
 		/* The app was being removed, and is wanted again. */
 		request_settle_all(c, &a->going, &a->going_len, true, "configuration changed");
@@ -140,6 +143,7 @@ configure_app(struct core *c, const struct event *ev, struct op_args args, struc
 	}
 	if (a)
 		rc = opqueue_add(a, kind, &args, r);
+	rollback_recall(c, rc == 0 && args.adds ? a : NULL, t->past);
 	if (rc != 0) {
 		if (a && !a->generation && !a->ops)
 			drop_app(c, a);
@@ -174,6 +178,10 @@ project_configure(struct core *c, const struct event *ev)
 	if (!r)
 		return -ENOMEM;
 	r->first_start = !c->started && !c->apps;
+	if (r->first_start) {
+		c->deploy.last = ev->configure.last_change;
+		c->deploy.last_removal = ev->configure.last_removal;
+	}
 	args.deploy = ++c->deploy.last;
 	for (size_t i = 0; i < ev->configure.len; i++) {
 		struct op_args own = args;
@@ -200,14 +208,42 @@ is_changing(const struct app *a)
 	       (op && a->release.of && (op->kind == OP_RELOAD || op->kind == OP_RESTART));
 }
 
-/* A job that has done its work is left out: running the old migration again would not undo the new one. */
+/* Returns true if the app has run no other release than its own. */
 static bool
-was_in_last_deploy(const struct app *a)
+is_on_first_release(const struct app *a)
 {
-	const struct core *c = a->core;
+	return !rollback_target(a) && (!a->has_served || a->deployed.is_first);
+}
 
-	return a->wanted != APP_GO && a->deployed.number == c->deploy.last_done &&
-	       c->deploy.last_done != 0 && (schedule_is_set(a->generation) || !app_has_ended(a));
+/* Returns the number of the newest change that replaced a release, or 0. */
+static unsigned
+find_last_change(const struct core *c)
+{
+	unsigned last = 0;
+
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->wanted != APP_GO && !is_on_first_release(a) && rollback_change_of(a) > last)
+			last = rollback_change_of(a);
+	return last;
+}
+
+/* Returns true if a rollback of that change concerns the app: it was part of the change, or runs code that the
+ * change brought to another app. */
+static bool
+is_undone(const struct app *a, unsigned change)
+{
+	if (a->wanted == APP_GO || change == 0)
+		return false;
+	if (rollback_change_of(a) == change)
+		return true;
+	if (!rollback_target(a) || rollback_keeps_code(a))
+		return false;
+	for (const struct app *other = a->core->apps; other; other = other->next)
+		if (rollback_change_of(other) == change && rollback_target(other) &&
+		    !rollback_keeps_code(other) &&
+		    other->generation->release.code == a->generation->release.code)
+			return true;
+	return false;
 }
 
 bool
@@ -216,20 +252,16 @@ project_rolls_back(const struct app *a)
 	for (const struct app *other = a->core->apps; other; other = other->next)
 		if (is_changing(other))
 			return false;
-	return was_in_last_deploy(a) && !a->deployed.started && a->previous;
+	return rollback_target(a) && is_undone(a, find_last_change(a->core));
 }
 
-/* Returns true, with the reason in text, if the last deploy cannot be undone as a whole. */
+/* Returns true, with the reason in text, if the change cannot be undone as a whole. */
 static bool
-refuses_rollback(const struct core *c, char text[ACTION_TEXT_MAX])
+refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MAX])
 {
-	bool any = false;
-
 	for (const struct app *a = c->apps; a; a = a->next) {
-		if (!was_in_last_deploy(a))
-			continue;
-		any |= !a->deployed.started;
-		if (!a->ops && (a->deployed.started || a->previous))
+		if (!is_undone(a, change) ||
+		    (!a->ops && (rollback_target(a) || is_on_first_release(a))))
 			continue;
 		text_format(text, "cannot roll back: %s %s", a->name,
 		    a->ops ? "is busy with another operation; try again when that is over"
@@ -237,12 +269,13 @@ refuses_rollback(const struct core *c, char text[ACTION_TEXT_MAX])
 		             "release instead");
 		return true;
 	}
-	if (c->deploy.last_removal == c->deploy.last_done && c->deploy.last_done != 0)
+	if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
 		text_set(text,
 		    "cannot roll back: the last deploy removed an app; deploy the earlier "
 		    "release instead, or run `brood rollback APP`");
-	else if (!any)
-		text_set(text, "nothing to roll back to: the last deploy replaced no app");
+	else if (change == 0)
+		text_set(text,
+		    "nothing to roll back to: no deploy has replaced a release; " ROLLBACK_IN_PLACE);
 	else
 		return false;
 	return true;
@@ -274,13 +307,14 @@ static void
 roll_back(struct core *c, struct request *r)
 {
 	struct op_args args = {.slot = -1, .is_step = true, .undoes = true};
+	unsigned change = find_last_change(c);
 	char text[ACTION_TEXT_MAX];
 
 	if (take_back_changes(c, r)) {
 		request_settle(c, r, false, "");
 		return;
 	}
-	if (refuses_rollback(c, text)) {
+	if (refuses_rollback(c, change, text)) {
 		request_settle(c, r, true, text);
 		return;
 	}
@@ -288,9 +322,9 @@ roll_back(struct core *c, struct request *r)
 	for (struct app *a = c->apps; a; a = a->next) {
 		int rc;
 
-		if (!was_in_last_deploy(a))
+		if (!is_undone(a, change))
 			continue;
-		args.generation = a->deployed.started ? NULL : a->previous;
+		args.generation = rollback_target(a);
 		args.workers = args.generation ? args.generation->workers : 0;
 		rc = opqueue_add(a, args.generation ? OP_RELOAD : OP_STOP, &args, r);
 		if (rc != 0)

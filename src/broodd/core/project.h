@@ -15,7 +15,7 @@ struct event;
 int project_configure(struct core *c, const struct event *ev);
 /* Takes EVENT_ROLLBACK, EVENT_STOP, EVENT_DRAIN or EVENT_RESUME without an app. Returns 0 or -ENOMEM. */
 int project_operate(struct core *c, const struct event *ev);
-/* Returns true if a rollback of the project would return the app to its previous generation now. The caller
+/* Returns true if a rollback of the project would return the app to rollback_target() now. The caller
  * checks that the files of that generation are intact before it sends the event. */
 bool project_rolls_back(const struct app *a);
 

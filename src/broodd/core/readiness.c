@@ -16,6 +16,7 @@
 #include "broodd/core/death.h"
 #include "broodd/core/evidence.h"
 #include "broodd/core/leave.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/pair.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/relink.h"
@@ -54,7 +55,8 @@ bool
 worker_is_ready_by_age(const struct worker *w)
 {
 	return w && w->state == WORKER_STARTING &&
-	       (w->startup.wait == WAIT_SETTLE || w->startup.wait == WAIT_DELAY);
+	       (w->startup.wait == WAIT_SETTLE || w->startup.wait == WAIT_DELAY) &&
+	       !migration_is_worker(w);
 }
 
 bool
@@ -419,6 +421,12 @@ on_settled(struct worker *w)
 	const struct generation *g = w->generation;
 	char age[32];
 
+	/* Only its exit says how it went. It may still turn out to be a daemon. */
+	if (migration_is_worker(w)) {
+		w->startup.wait = WAIT_SETTLE;
+		worker_arm_ms(w, g->conf->ready_timeout_ms);
+		return;
+	}
 	units_format_age_ms((w->app->core->now_us - w->spawned_us) / 1000, age, sizeof(age));
 	if (w->shown.signs == 0 && g->conf->ready == READY_AUTO && !schedule_is_set(g))
 		note_worker(w, NOTE_READY_ASSUMED, false,

@@ -9,6 +9,8 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/migration.h"
+#include "broodd/core/random.h"
 
 bool
 release_is_missing(const struct generation *g)
@@ -35,6 +37,10 @@ release_begin(struct app *a, struct generation *g)
 	a->release.of = generation_ref(g);
 	a->release.since_us = a->core->now_us;
 	a->release.given_up = false;
+	if (!g->retries || a->release.attempts == 0) {
+		a->release.attempts = 0;
+		a->release.trying_us = a->core->now_us;
+	}
 	note_app(a, NOTE_RELEASE_STARTED, false, "running %s before starting workers",
 	    g->conf->release[0]);
 }
@@ -48,6 +54,35 @@ release_end(struct app *a, bool now)
 	action_push_app(a, ACTION_END_COMMAND)->end_command.now = now;
 }
 
+static void
+on_failure(struct app *a, struct generation *g, const char *what)
+{
+	struct release_command *r = &a->release;
+	struct core *c = a->core;
+	uint64_t delay_us;
+	char delay[32];
+
+	/* An operator who started several apps gets this text, too, so it names the app. */
+	text_format(r->failure, "%s: release = %s: %s", a->name, g->conf->release[0], what);
+	switch (migration_judge(a, g, ++r->attempts, r->trying_us, what)) {
+	case MIGRATION_EXCUSED:
+		g->released = true;
+		break;
+	case MIGRATION_RETRIES:
+		delay_us = backoff_delay_us(g->conf, r->attempts - 1, core_random(c));
+		timer_arm(&c->timers, &r->timer, c->now_us + delay_us);
+		units_format_age_ms(delay_us / 1000, delay, sizeof(delay));
+		note_app(a, NOTE_RELEASE_FAILED, true, "release = %s: %s; next attempt in %s",
+		    g->conf->release[0], what, delay);
+		break;
+	case MIGRATION_FAILS:
+		r->failed = g->number;
+		note_app(a, NOTE_RELEASE_FAILED, true,
+		    "release = %s: %s; the new version was not started", g->conf->release[0], what);
+		break;
+	}
+}
+
 void
 release_on_ended(struct app *a, bool ok, const char *what)
 {
@@ -58,6 +93,7 @@ release_on_ended(struct app *a, bool ok, const char *what)
 		return;
 	units_format_age_ms((a->core->now_us - a->release.since_us) / 1000, age, sizeof(age));
 	g->released = ok;
+	migration_note_run(a, g);
 	if (!ok && a->release.given_up) {
 		note_app(a, NOTE_RELEASE_FAILED, true, "%s was stopped after %s",
 		    g->conf->release[0], age);
@@ -65,13 +101,10 @@ release_on_ended(struct app *a, bool ok, const char *what)
 		note_app(
 		    a, NOTE_RELEASE_DONE, false, "%s finished after %s", g->conf->release[0], age);
 	} else {
-		/* An operator who started several apps gets this text, too, so it names the app. */
-		text_format(
-		    a->release.failure, "%s: release = %s: %s", a->name, g->conf->release[0], what);
-		a->release.failed = g->number;
-		note_app(a, NOTE_RELEASE_FAILED, true,
-		    "release = %s: %s; the new version was not started", g->conf->release[0], what);
+		on_failure(a, g, what);
 	}
+	if (!timer_is_armed(&a->release.timer))
+		a->release.attempts = 0;
 	a->release.of = NULL;
 	generation_unref(a->core, g);
 }

@@ -9,6 +9,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/slot.h"
 
 /* An operation chooses the release itself. Code with a `release` command needs a reload, which runs
@@ -32,12 +33,13 @@ relink_offer(struct app *a, const struct core_target *t)
 {
 	struct generation *g;
 
-	if (!may_follow(a))
+	if (!may_follow(a) || rollback_is_rejected(a->core, a, t->release.code))
 		return -EBUSY;
 	g = generation_new(t, a->last_number + 1);
 	if (!g)
 		return -ENOMEM;
 	a->last_number++;
+	g->brought.number = ++a->core->deploy.last;
 	g->ports = a->generation->ports;
 	g->lineage = a->generation->lineage;
 	generation_unref(a->core, a->linked);
@@ -48,9 +50,9 @@ relink_offer(struct app *a, const struct core_target *t)
 void
 relink_on_served(struct app *a, struct generation *g)
 {
-	g->unproven = false;
+	g->unproven = g->retries = false;
 	if (g == a->linked)
-		generation_make_current(a, g);
+		rollback_make_current(a, g);
 }
 
 void
@@ -60,6 +62,8 @@ relink_on_death(struct slot *s, const struct death *d)
 	bool is_clean = d->end.cause == CAUSE_EXIT && d->end.code == 0 && !d->end.daemonised;
 	struct generation *g = s->generation;
 
+	if (a->linked && rollback_is_rejected(a->core, a, a->linked->release.code))
+		generation_assign(a->core, &a->linked, NULL);
 	if (is_clean && may_follow(a)) {
 		g = a->linked ? a->linked : a->generation;
 	} else if (!is_clean && g->unproven && g != a->generation &&
@@ -67,6 +71,7 @@ relink_on_death(struct slot *s, const struct death *d)
 		note_slot(s, NOTE_ROLLOUT_FAILED, true,
 		    "the linked release failed to start (%s); going back to the previous version",
 		    d->reason);
+		rollback_reject(a, g->release.code);
 		if (g == a->linked)
 			generation_assign(a->core, &a->linked, NULL);
 		g = a->generation;

@@ -3,8 +3,8 @@
  * points to now. Queue workers are deployed this way. The other slots keep their workers, and their
  * release after a crash.
  *
- * The master prepares the new release just before it reports such an exit, and offers each target of
- * the link only once. So a release that a failed reload or a rollback has rejected does not return.
+ * The master prepares the new release just before it reports such an exit. A rejected one
+ * (rollback.h) is not followed.
  */
 #ifndef BROOD_CORE_RELINK_H
 #define BROOD_CORE_RELINK_H

@@ -13,6 +13,7 @@
 #include "broodd/core/death.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/proof.h"
 #include "broodd/core/random.h"
 #include "broodd/core/relink.h"
@@ -158,7 +159,11 @@ fail_rollout(struct slot *s, const struct death *d)
 {
 	char text[ACTION_TEXT_MAX];
 
-	text_format(text, "%s.%u: %s", s->app->name, s->index, d->reason);
+	text_format(text, "%s.%u: %s%s", s->app->name, s->index, d->reason,
+	    s->app->rollout.is_slowed && !d->end.was_ready
+	        ? "; if there is no room for an extra worker, set max_surge = 0 and "
+	          "max_unavailable = 1"
+	        : "");
 	rollout_fail(s->app, text);
 }
 
@@ -330,6 +335,38 @@ restart_by_policy(struct slot *s, const struct death *d)
 	}
 }
 
+/* The worker of a migration has failed. Returns true if it is tried again, or excused. */
+static bool
+spares_migration(struct slot *s, const struct death *d)
+{
+	struct generation *g = d->generation;
+	struct app *a = s->app;
+	bool unused;
+
+	if (s->backoff.boot_run == 0)
+		s->trying_us = d->start_us;
+	g->retries &= !d->permanent && d->end.cause != CAUSE_OPERATOR && !rollout_is_active(a);
+	switch (migration_judge(a, g, s->backoff.boot_run + 1, s->trying_us, d->reason)) {
+	case MIGRATION_FAILS:
+		g->retries = false;
+		return false;
+	case MIGRATION_RETRIES:
+		s->restarts++;
+		slot_back_off(s,
+		    backoff_after_boot_death(
+		        &s->backoff, g->conf, a->core->now_us, core_random(a->core), &unused),
+		    d->reason);
+		break;
+	case MIGRATION_EXCUSED:
+		backoff_on_ready(&s->backoff);
+		relink_on_served(a, g);
+		slot_set_state(s, SLOT_EXITED, d->reason);
+		s->excused = true;
+		break;
+	}
+	return true;
+}
+
 /* The current worker has ended while its replacement starts. */
 static void
 go_on_with_next(struct slot *s, const struct death *d)
@@ -386,6 +423,13 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 		slot_start(s, d->reason);
 		return;
 	}
+	if (!s->next && !d->end.was_ready && migration_is_of(a, d->generation)) {
+		migration_note_run(a, d->generation);
+		if (d->end.done)
+			backoff_on_ready(&s->backoff);
+		else if (!restart_is_wanted(d->generation->conf, d) && spares_migration(s, d))
+			return;
+	}
 	if (refutes_release(s, d)) {
 		fail_release(s, d);
 		return;
@@ -406,6 +450,10 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 	}
 	if (!d->end.was_ready && a->rollout.state == ROLLOUT_FORWARD &&
 	    d->generation == a->rollout.to) {
+		if (rollout_slow_down(s, d->reason)) {
+			slot_set_state(s, SLOT_RESTING, d->reason);
+			return;
+		}
 		slot_set_state(s, SLOT_FAILED, d->reason);
 		fail_rollout(s, d);
 		return;
@@ -442,7 +490,7 @@ restart_on_next_gone(struct slot *s, const struct death *d)
 	    (r->state == ROLLOUT_BACK && d->generation == s->before)) {
 		if (d->end.done)
 			end_with_next(s, d);
-		else if (!takes_second_try(s, d))
+		else if (!takes_second_try(s, d) && !rollout_slow_down(s, d->reason))
 			fail_rollout(s, d);
 	} else if (s->current && s->current->replace_cause != CAUSE_NONE) {
 		/* The old one goes on; it is tried again when the worst delay has passed. */

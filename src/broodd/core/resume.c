@@ -16,6 +16,7 @@
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/settle.h"
 #include "broodd/core/spawn.h"
 #include "broodd/core/stall.h"
@@ -148,18 +149,14 @@ static void
 resume_verify(struct app *a)
 {
 	const struct op *op = a->ops;
-	struct action *act;
 
 	if (a->rollout.state == ROLLOUT_VERIFYING) {
 		action_push_app(a, ACTION_VERIFY)->launch = a->rollout.from->launch;
 	} else if (op && op->kind == OP_ROLLBACK && op->running && !op->starting) {
-		if (!a->previous) {
+		if (rollback_target(a))
+			rollback_verify(a);
+		else
 			text_set(a->ops->failure, "the previous version can no longer be started");
-			return;
-		}
-		act = action_push_app(a, ACTION_VERIFY);
-		act->launch = a->previous->launch;
-		act->verify.workers = a->previous->workers;
 	}
 }
 
@@ -187,6 +184,8 @@ resume_app(struct app *a, bool is_stale)
 	/* Older snapshots do not say by which schedule the next run was found. */
 	if (a->alarm.due_s != 0 && a->alarm.cron.minutes == 0 && a->alarm.cron.every_s == 0)
 		a->alarm.cron = conf->schedule.text ? conf->schedule.cron : conf->restart_at.cron;
+	if (!a->core->knows_releases)
+		rollback_convert(a);
 	a->output_number = a->generation->number;
 	if (is_stale)
 		steer_touch(a);
@@ -210,4 +209,5 @@ resume_core(struct core *c, uint64_t saved_us, bool is_stale)
 		resume_worker(w, is_stale);
 	for (struct app *a = c->apps; a; a = a->next)
 		resume_app(a, is_stale);
+	c->knows_releases = true;
 }

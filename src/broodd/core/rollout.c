@@ -12,7 +12,10 @@
  * With rollout = together, the first slot goes alone. When its worker has proved itself, the others follow at once, as
  * far as memory allows. In a deploy, a rollout goes only as far as its stage allows (deploy.h).
  *
- * The first failure stops everything that is on its way; an old worker that still serves never
+ * With rollout = auto, a later worker that fails to start may only have met a limit, such as the connections that a
+ * database allows. The rollout then goes on one worker at a time, each after the last one's predecessor has exited.
+ *
+ * Any other failure stops everything that is on its way; an old worker that still serves never
  * notices. Slots already switched go back one by one to what they ran before, if its files are
  * still what they were; each new worker serves until its replacement is ready.
  *
@@ -34,8 +37,10 @@
 #include "broodd/core/errorrate.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/proof.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
@@ -59,6 +64,7 @@ static void
 set_state(struct app *a, enum rollout_state to)
 {
 	a->rollout.hold = HOLD_NONE;
+	a->rollout.is_slowed = false;
 	timer_drop(&a->core->timers, &a->rollout.timer);
 	if (rollout_state_is_legal(a->rollout.state, to))
 		a->rollout.state = to;
@@ -77,6 +83,19 @@ max_generations(const struct generation *g)
 
 /* --- counting ------------------------------------------------------------------------------ */
 
+/* Unless the user has set a limit, no rollout waits for a worker that is finishing a job, and a rollback waits for
+ * no worker at all. */
+static bool
+counts_toward_limit(const struct worker *w)
+{
+	const struct app *a = w->app;
+	bool is_working = !w->shown.listens && !w->shown.takes && appkind_is_job(a, w->generation);
+
+	return !w->drain.written_off && w->generation != a->generation &&
+	       (!a->rollout.to->conf->max_generations_unset ||
+	           !(is_working || a->ops->step.undoes));
+}
+
 /* Returns how many generations beside that of the app the leaving workers have, up to CONF_GENERATIONS_MAX. */
 static unsigned
 count_generations_of_leaving(const struct app *a)
@@ -86,7 +105,7 @@ count_generations_of_leaving(const struct app *a)
 
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving) {
-			bool known = w->generation == a->generation || w->drain.written_off;
+			bool known = !counts_toward_limit(w);
 
 			for (unsigned k = 0; k < n && !known; k++)
 				known = seen[k] == w->generation;
@@ -157,6 +176,20 @@ most_replacing(const struct app *a, const struct conf_app *limits)
 
 	return r->state == ROLLOUT_FORWARD && r->surge > limits->max_surge ? r->surge
 	                                                                   : limits->max_surge;
+}
+
+/* Returns true if a slowed rollout has to wait for a worker to start, or to exit. */
+static bool
+must_pause(const struct app *a, unsigned in_flight)
+{
+	const struct rollout *r = &a->rollout;
+
+	for (unsigned i = 0; r->is_slowed && i < a->slots_len; i++)
+		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
+			if (!w->drain.written_off && w->since_us >= r->started_us &&
+			    (w->generation == r->from || w->generation == r->to))
+				return true;
+	return r->is_slowed && in_flight > 0;
 }
 
 /* --- moving one slot ----------------------------------------------------------------------- */
@@ -232,7 +265,7 @@ finish_done(struct app *a)
 	char age[32];
 
 	units_format_age_ms((a->core->now_us - a->rollout.started_us) / 1000, age, sizeof(age));
-	generation_make_current(a, a->rollout.to);
+	rollback_make_current(a, a->rollout.to);
 	note_app(a, NOTE_ROLLOUT_DONE, false, "generation %u %s in all %u slots after %s",
 	    a->rollout.to->number,
 	    a->target_len > 0 && app_count_done(a) == a->target_len ? "finished its work"
@@ -367,7 +400,7 @@ start_moves(struct app *a, unsigned len)
 	char reason[64];
 
 	(void)snprintf(reason, sizeof(reason), "rollout to generation %u", to->number);
-	for (unsigned i = 0; i < len && in_flight < limit; i++) {
+	for (unsigned i = 0; i < len && in_flight < limit && !must_pause(a, in_flight); i++) {
 		struct slot *s = a->slots[i];
 
 		if (s->generation == to && s->state == SLOT_RESTING)
@@ -549,6 +582,35 @@ rollout_end_hold(struct app *a)
 
 /* --- failure and the way back -------------------------------------------------------------- */
 
+bool
+rollout_slow_down(struct slot *failed, const char *reason)
+{
+	static const char together[] = "it was started together with a worker that failed";
+	struct app *a = failed->app;
+	struct rollout *r = &a->rollout;
+	bool is_back = r->state == ROLLOUT_BACK;
+	const struct generation *g = is_back ? r->from : r->to;
+
+	if (r->is_slowed || g->conf->rollout != ROLLOUT_AUTO ||
+	    (!is_back && (r->first_alone || r->hold != HOLD_NONE || g->canary > 0 ||
+	                     r->ready_us == 0 || !goes_together(a))))
+		return false;
+	r->is_slowed = true;
+	note_app(a, NOTE_ROLLOUT_WAITING, true,
+	    "%s.%u did not start (%s); continuing one worker at a time, in case it met a limit",
+	    a->name, failed->index, reason);
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->next && s->next->generation == g)
+			worker_leave(s->next, CAUSE_ROLLOUT_FAILED, together, false);
+		else if (!is_back && s->current && s->current->generation == g &&
+		         s->state == SLOT_STARTING && !slot_is_taken_over(s))
+			slot_rest(s, CAUSE_ROLLOUT_FAILED, together, false);
+	}
+	return true;
+}
+
 /* Leaves the slot without a worker, as it was before the rollout: a migration runs once for each
  * reload, however that ends. */
 static void
@@ -564,6 +626,12 @@ end_again(struct slot *s)
 	generation_assign(s->app->core, &s->before, NULL);
 	slot_set_state(s, SLOT_EXITED, reason);
 	s->ended_as_job = true; /* also if the rollout showed that the program is a server */
+	/* The failure belongs to the deploy that the migration ran for. */
+	if (s->before_done && migration_is_of(s->app, s->generation)) {
+		s->last_code = s->last_signal = 0;
+		text_format(
+		    s->reason, "done for this release; the last deploy failed (%s)", reason);
+	}
 }
 
 /* Takes back what is on its way in one slot. True when the slot stays switched and serves. */
@@ -708,7 +776,7 @@ advance_back(struct app *a)
 		any = true;
 		if (s->next)
 			continue;
-		if (in_flight >= limit)
+		if (in_flight >= limit || must_pause(a, in_flight))
 			return;
 		in_flight +=
 		    move_slot(s, s->before, limits, "rolling back to the previous version");
@@ -720,17 +788,14 @@ advance_back(struct app *a)
 }
 
 void
-rollout_on_verified(struct app *a, bool intact, const char *what)
+rollout_on_verified(struct app *a, const char *fault)
 {
 	char text[ACTION_TEXT_MAX];
 
 	if (a->rollout.state != ROLLOUT_VERIFYING)
 		return;
-	if (!intact) {
-		text_format(text,
-		    "cannot roll back: %s was modified in place; updated workers keep running the "
-		    "new version",
-		    what ? what : "a file");
+	if (fault) {
+		text_format(text, "%s; updated workers keep running the new version", fault);
 		finish_failed(a, text);
 		return;
 	}

@@ -9,6 +9,7 @@
 
 struct app;
 struct generation;
+struct slot;
 struct worker;
 
 /* Begins to replace the workers of the app by `workers` workers of generation `to`. No other rollout may be active. */
@@ -17,8 +18,11 @@ void rollout_begin(struct app *a, struct generation *to, unsigned workers);
 void rollout_advance(struct app *a);
 /* A new worker has failed: the slots go back to the old generation. On the way back, the rollout ends where it is. */
 void rollout_fail(struct app *a, const char *reason);
-/* EVENT_VERIFIED: the way back is open if the files of the old generation are intact. */
-void rollout_on_verified(struct app *a, bool intact, const char *what);
+/* The slot's new worker has failed to start, on the way forward or back. Returns true if the rollout goes on one
+ * worker at a time instead of failing. */
+bool rollout_slow_down(struct slot *failed, const char *reason);
+/* EVENT_VERIFIED: the way back is open, unless `fault` says what is wrong with the old generation's files. */
+void rollout_on_verified(struct app *a, const char *fault);
 /* Ends the rollout without going back to the old generation, since the app is being stopped or
  * removed. */
 void rollout_cancel(struct app *a, const char *reason);

@@ -16,6 +16,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
+#include "broodd/core/deploy.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/random.h"
 #include "broodd/core/release.h"
@@ -133,7 +134,8 @@ schedule_run(struct app *a, const char *reason)
 static bool
 may_run(const struct app *a)
 {
-	return !a->ops && (a->generation->conf->overlap == OVERLAP_ALLOW || !schedule_runs(a));
+	return (!a->ops || deploy_lets_job_run(a)) &&
+	       (a->generation->conf->overlap == OVERLAP_ALLOW || !schedule_runs(a));
 }
 
 static void

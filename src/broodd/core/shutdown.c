@@ -8,6 +8,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/leave.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/order.h"
 #include "broodd/core/release.h"
@@ -138,7 +139,7 @@ all_ended(const struct core *c, unsigned *ret_failed, unsigned *ret_exited)
 				++*ret_failed;
 			else if (s->state != SLOT_EXITED)
 				return false;
-			else if (s->last_code != 0)
+			else if (s->last_code != 0 && !s->excused)
 				++*ret_failed;
 			else
 				++*ret_exited;
@@ -156,7 +157,8 @@ any_app_failed(const struct core *c)
 
 		for (unsigned i = 0; i < a->target_len; i++)
 			failed += a->slots[i]->state == SLOT_FAILED;
-		if (a->wanted == APP_RUN && !a->ops && failed > 0 && failed == a->target_len)
+		if (a->wanted == APP_RUN && !a->ops && failed > 0 && failed == a->target_len &&
+		    !app_is_migration(a))
 			return true;
 	}
 	return false;
@@ -165,7 +167,7 @@ any_app_failed(const struct core *c)
 void
 shutdown_check_exit_when(struct core *c)
 {
-	unsigned failed, exited;
+	unsigned failed = 0, exited = 0;
 
 	if (c->shutdown != SHUTDOWN_NONE)
 		return;

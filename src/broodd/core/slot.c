@@ -22,7 +22,7 @@
 #include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
-#define TIMERS_OF_APP 4
+#define TIMERS_OF_APP 5
 
 int
 slot_reserve_timers(struct core *c)
@@ -96,7 +96,7 @@ slot_lives(const struct slot *s)
 bool
 slot_is_done(const struct slot *s)
 {
-	return s->state == SLOT_EXITED && s->last_code == 0 &&
+	return s->state == SLOT_EXITED && (s->last_code == 0 || s->excused) &&
 	       appkind_is_job(s->app, s->generation);
 }
 
@@ -157,6 +157,7 @@ slot_set_state(struct slot *s, enum slot_state to, const char *reason)
 	text_set(act->text, reason);
 	timer_drop(&c->timers, &s->timer);
 	s->state = to;
+	s->excused = false;
 	s->ended_as_job = to == SLOT_EXITED && appkind_is_job(s->app, s->generation);
 	s->since_us = c->now_us;
 	text_set(s->reason, reason);
@@ -184,6 +185,7 @@ slot_adopt(struct slot *s, struct generation *g)
 		return;
 	keep = generation_ref(g);
 	s->before_ended = g != s->before && s->state == SLOT_EXITED && s->ended_as_job;
+	s->before_done = slot_is_done(s);
 	generation_assign(c, &s->before, g == s->before ? NULL : s->generation);
 	slot_set_generation(s, g);
 	generation_unref(c, keep);

@@ -434,8 +434,12 @@ restore_parts(struct restorer *r, struct app *a)
 	if (rc == 0)
 		rc = restore_slots(r, a);
 	from.slots_cap = a->slots_cap;
+	if (is_lost(x, from.served))
+		from.served = NULL;
 	if (is_lost(x, from.previous))
 		from.previous = NULL;
+	if (is_lost(x, from.retired))
+		from.retired = NULL;
 	if (is_lost(x, from.release.of))
 		from.release.of = NULL;
 	if (rc == 0)

@@ -19,6 +19,7 @@ enum timer_owner {
 	TIMER_SLOT,
 	TIMER_APP,
 	TIMER_HOLD,
+	TIMER_RELEASE,
 	TIMER_LOAD,
 	TIMER_SLEEP,
 };

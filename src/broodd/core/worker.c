@@ -458,6 +458,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 	case EVENT_LOAD:
 	case EVENT_COMMAND_ENDED:
 	case EVENT_RELINKED:
+	case EVENT_REFUSED:
 	case EVENT_SCALE:
 	case EVENT_KILL:
 	case EVENT_SIGNAL:

@@ -27,6 +27,8 @@
 #include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/release.h"
+#include "broodd/launch/releaselink.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
@@ -99,7 +101,8 @@ launch_settle(struct loop *l)
 static void
 free_parts(struct launch *la)
 {
-	pinned_done(&la->files);
+	release_unref(la->release);
+	release_unref(la->running);
 	while (la->listeners_len > la->app->listen_len)
 		conf_listen_free((struct conf_listen *)la->listen[--la->listeners_len]);
 	mem_free(la->listeners);
@@ -175,14 +178,13 @@ find_user(struct launch *la, struct err *e)
 	return check_rights(la, e);
 }
 
-/* found: where the directory was when another master looked, or NULL. */
 static int
-find_directory(struct launch *la, const char *found, struct err *e)
+find_directory(struct launch *la, struct err *e)
 {
-	const char *name = found ? found : la->app->directory ? la->app->directory : ".";
+	const char *name = la->app->directory ? la->app->directory : ".";
 	struct stat st;
 
-	la->directory = realpath(name, NULL);
+	la->directory = realpath(la->running ? la->running->directory : name, NULL);
 	if (!la->directory || stat(la->directory, &st) != 0)
 		return explain(
 		    e, err_set(e, -errno, "directory = %s: %s", name, strerror(errno)), name);
@@ -272,6 +274,25 @@ add_mode_hint(const struct launch *la, struct str *out)
 	return is_plain;
 }
 
+/* Like spawn_resolve(), in the launch's release. */
+static int
+resolve_program(const struct launch *la, const char *name, char **ret)
+{
+	const char *path_list = environment_get(&la->env, "PATH");
+	char *pinned_name, *pinned_list;
+	int r = -ENOMEM;
+
+	if (!la->running || !release_has_moved(la->running))
+		return spawn_resolve(name, la->directory, path_list, ret);
+	pinned_name = release_pin_text(la->running, strdup(name));
+	pinned_list = path_list ? release_pin_text(la->running, strdup(path_list)) : NULL;
+	if (pinned_name && (pinned_list || !path_list))
+		r = spawn_resolve(pinned_name, la->directory, pinned_list, ret);
+	free(pinned_name);
+	free(pinned_list);
+	return r;
+}
+
 static int
 find_program(struct launch *la, bool run_as_root, struct err *e)
 {
@@ -282,7 +303,7 @@ find_program(struct launch *la, bool run_as_root, struct err *e)
 	/* The built-in worker moves with the installation. */
 	if (strcmp(name, embedded_argv[0]) == 0)
 		name = launch_libexec("brood-hello", &hello);
-	r = spawn_resolve(name, la->directory, path_list, &la->program);
+	r = resolve_program(la, name, &la->program);
 	str_free(&hello);
 	if (r == -ENOENT && la->argv == la->app->argv &&
 	    (conf_add_command_hint(la->app, &hint) || add_file_hint(la, &hint) ||
@@ -317,7 +338,7 @@ find_command(const struct launch *la, const char *key, char *const *argv, bool r
 
 	if (!name || strchr(name, '%'))
 		return 0;
-	r = spawn_resolve(name, la->directory, path_list, &program);
+	r = resolve_program(la, name, &program);
 	if (r == -ENOENT)
 		return err_set(e, r, "%s%s: not found (%s %s)", key, name,
 		    strchr(name, '/') ? "directory" : "PATH",
@@ -572,7 +593,7 @@ find_files(struct launch *la, bool run_as_root, int *ret_code, struct err *e)
 static int
 take_past(struct launch *la, const struct launch_past *past, struct err *e)
 {
-	la->directory = strdup(past->directory);
+	la->directory = strdup(la->release->directory);
 	la->program = strdup(past->program);
 	la->context.take = past->take;
 	return la->directory && la->program ? 0 : err_set(e, -ENOMEM, "out of memory");
@@ -580,9 +601,10 @@ take_past(struct launch *la, const struct launch_past *past, struct err *e)
 
 /* Prepares everything but listeners and log files. *ret_code is the exit code for a failure. */
 static int
-prepare(struct conf *conf, const struct conf_app *app, const struct launch_past *past,
-    char *const *environ_from, bool run_as_root, struct launch **ret, int *ret_code, struct err *e)
+prepare(const struct loop *l, struct conf *conf, const struct conf_app *app,
+    struct release *release, struct launch **ret, int *ret_code, struct err *e)
 {
+	const struct launch_past *past = l->launches->past;
 	struct launch *la = mem_calloc(1, sizeof(*la));
 	int r;
 
@@ -592,11 +614,12 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 	la->conf = conf_ref(conf);
 	la->app = app;
 	la->argv = app->argv && app->argv[0] ? app->argv : embedded_argv;
+	la->release = release_ref(release);
+	la->running = release_ref(release);
 	*ret_code = 78;
 	r = find_user(la, e);
 	if (r == 0)
-		r = past && past->is_final ? take_past(la, past, e)
-		                           : find_directory(la, past ? past->directory : NULL, e);
+		r = past && past->is_final ? take_past(la, past, e) : find_directory(la, e);
 	if (r == 0)
 		r = find_cpus(la, e);
 	/* A missing path is no reason to give up the workers of another master. */
@@ -604,12 +627,12 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 		r = sandbox_check(la, e);
 	if (r == 0) {
 		r = environment_make(
-		    app, environ_from, la->change_user ? &la->user : NULL, &la->env);
+		    app, l->options.environ, la->change_user ? &la->user : NULL, &la->env);
 		if (r < 0)
 			err_set(e, r, "environment: %s", strerror(-r));
 	}
 	if (r == 0 && !la->program)
-		r = find_files(la, run_as_root, ret_code, e);
+		r = find_files(la, geteuid() == 0, ret_code, e);
 	if (r == 0 && (r = runtimes_find(la->argv, la->program, &la->runtimes)) < 0)
 		err_set(e, r, "out of memory");
 	if (r == 0 && la->runtimes.python)
@@ -620,8 +643,6 @@ prepare(struct conf *conf, const struct conf_app *app, const struct launch_past 
 		resolve_binding(la, past);
 		la->wraps_node = wraps_node(la);
 	}
-	if (r == 0 && (r = pinned_init(&la->files, app, la->argv, la->program, la->directory)) < 0)
-		err_set(e, r, "out of memory");
 	for (size_t i = 0; i < app->env_len; i++) {
 		la->own_port |= strcmp(app->env[i].name, "PORT") == 0;
 		la->own_instance |= strcmp(app->env[i].name, "NODE_APP_INSTANCE") == 0;
@@ -676,15 +697,14 @@ tell_of_rights(const struct launch *la)
 }
 
 int
-launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, unsigned workers,
-    struct launch **ret, struct err *e)
+launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app,
+    struct release *release, unsigned workers, struct launch **ret, struct err *e)
 {
 	struct launch *la = NULL;
 	struct str place = {0};
 	int code, r;
 
-	r = prepare(
-	    conf, app, l->launches->past, l->options.environ, geteuid() == 0, &la, &code, e);
+	r = prepare(l, conf, app, release, &la, &code, e);
 	if (r == 0) {
 		r = output_app_prepare(l->output, app, e);
 		code = code_of(r, 73);
@@ -742,12 +762,6 @@ check_log(struct launch *la, struct err *e)
 	return r < 0 ? err_wrap(e, r, "log") : 0;
 }
 
-static int
-check_directory(struct launch *la, struct err *e)
-{
-	return find_directory(la, NULL, e);
-}
-
 /* Checks the directories of UNIX sockets. Ports are not checked, because a running master has them
  * open. */
 static int
@@ -769,7 +783,7 @@ launch_check(const struct conf *conf, const struct conf_app *app, bool run_as_ro
 	struct launch *la = mem_calloc(1, sizeof(*la));
 	int (*const checks[])(struct launch *, struct err *) = {
 	    find_user,
-	    check_directory,
+	    find_directory,
 	    find_cpus,
 	    check_log,
 	    check_sockets,
@@ -819,7 +833,7 @@ launch_outline(const struct conf *conf, const struct conf_app *app, struct err *
 		return NULL;
 	la->conf = conf_ref((struct conf *)conf);
 	la->app = app;
-	if (find_user(la, e) == 0 && check_directory(la, e) == 0 &&
+	if (find_user(la, e) == 0 && find_directory(la, e) == 0 &&
 	    environment_make(app, environ, la->change_user ? &la->user : NULL, &la->env) == 0)
 		return la;
 	free_parts(la);
@@ -866,47 +880,49 @@ launch_user(const struct launch *la, uid_t *ret_uid, gid_t *ret_gid)
 }
 
 int
-launch_follow_links(const struct loop *l, struct launch *la, struct err *e)
+launch_follow(struct launch *la, struct release *release, struct err *e)
 {
-	const char *name = la->app->directory ? la->app->directory : ".";
 	struct launch now = *la;
-	struct str path = {0};
 	int r;
 
-	/* The master's own directory may have been reached through the link, too. */
-	if (*name != '/' && l->options.directory)
-		str_addf(&path, "%s/", l->options.directory);
-	str_add(&path, name);
 	now.program = now.directory = NULL;
-	now.files = (struct pinned){0};
-	r = str_failed(&path) ? -ENOMEM : find_directory(&now, path.data, e);
+	now.running = release_ref(release);
+	r = find_directory(&now, e);
 	if (r == 0)
 		r = find_program(&now, geteuid() == 0, e);
-	if (r == 0)
-		r = pinned_init(&now.files, now.app, now.argv, now.program, now.directory);
 	if (r == 0) {
 		const struct launch old = *la;
 
 		*la = now;
 		now = old;
 	}
-	pinned_done(&now.files);
+	release_unref(now.running);
 	free(now.program);
 	free(now.directory);
-	str_free(&path);
 	return r;
+}
+
+struct release *
+launch_get_release(const struct launch *la)
+{
+	return la->release;
 }
 
 const char *
 launch_release(const struct launch *la)
 {
-	return pinned_release(&la->files);
+	return la->running->root;
 }
 
-int
-launch_verify(const struct launch *la, const char **ret_what)
+void
+launch_each_substitution(const struct launch *la,
+    void (*fn)(void *arg, const char *link, const char *target), void *arg)
 {
-	return pinned_is_intact(&la->files, ret_what);
+	const struct release *r = la->running;
+
+	for (size_t i = 0; i < r->links.len; i++)
+		if (release_link_has_moved(r, i))
+			fn(arg, r->links.items[i], r->targets.items[i]);
 }
 
 void

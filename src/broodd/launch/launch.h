@@ -21,6 +21,7 @@ struct loop;
 struct err;
 struct launch;
 struct listener;
+struct release;
 
 int launch_init(struct loop *l, struct err *e);
 /* Closes the sockets of the service manager that no app uses. Call this after the first
@@ -29,11 +30,11 @@ void launch_settle(struct loop *l);
 /* Returns the exit code of broodd for the last failure of launch_prepare(). */
 int launch_exit_code(const struct loop *l);
 
-/* Prepares `app` for `workers` slots. `app` is part of conf, of which the launch keeps a reference.
+/* Prepares `app` for `workers` slots. `app` is part of conf. The launch keeps a reference to conf and release.
  * Opens listeners that are not open yet, and uses the others as they are. On failure nothing has
  * changed. */
-int launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app, unsigned workers,
-    struct launch **ret, struct err *e);
+int launch_prepare(struct loop *l, struct conf *conf, const struct conf_app *app,
+    struct release *release, unsigned workers, struct launch **ret, struct err *e);
 /* Checks an app for broodd -t, which must work beside the running instance, so it opens no port.
  * Writes all errors to e, one on each line. */
 int launch_check(const struct conf *conf, const struct conf_app *app, bool run_as_root, struct err *e);
@@ -42,21 +43,20 @@ void launch_free(struct loop *l, struct launch *launch);
 const struct conf_app *launch_conf(const struct launch *launch);
 /* The configuration that the app is part of; the launch keeps its reference. */
 struct conf *launch_whole_conf(const struct launch *launch);
-/* Returns the real path of the release: the directory that a link in the command or a variable led to, or else the
- * working directory. */
+/* Returns the release that it was prepared for; the launch keeps its reference. */
+struct release *launch_get_release(const struct launch *launch);
+/* Returns the directory of the release that its workers run, for messages. */
 const char *launch_release(const struct launch *launch);
 /* Returns true if workers run as another user than the master, and which one. */
 bool launch_user(const struct launch *launch, uid_t *ret_uid, gid_t *ret_gid);
 /* Returns a descriptor of /dev/null for reading and writing. It stays open until launch_done(). */
 int launch_null_fd(const struct loop *l);
-/* Returns 1 if program, directory and the files of the command are the same (device, inode, size,
- * mtime) as when the launch was prepared. Otherwise returns 0, and *ret_what is the path of one
- * that is not. */
-int launch_verify(const struct launch *launch, const char **ret_what);
+/* Calls fn for each link that a new worker would get replaced now. */
+void launch_each_substitution(const struct launch *launch,
+    void (*fn)(void *arg, const char *link, const char *target), void *arg);
 
-/* Resolves the directory, the program and the files of the command again, since each run of a
- * scheduled job follows the link to the current release. On failure the launch is unchanged. */
-int launch_follow_links(const struct loop *l, struct launch *launch, struct err *e);
+/* Makes the next runs of a scheduled job use another release. On failure the launch is unchanged. */
+int launch_follow(struct launch *launch, struct release *release, struct err *e);
 
 /* The values that differ from worker to worker. */
 struct launch_worker {
@@ -144,6 +144,10 @@ void launches_settle(struct loop *l);
 json_t *launch_save(const struct launch *launch);
 int launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsigned workers,
     const json_t *o, struct launch **ret, struct err *e);
+/* Prepares a release that an earlier master has saved, as the way back from `like`, which must have the same
+ * `listen`. It opens no socket until it has a worker. */
+int launch_recall(struct loop *l, struct conf *conf, struct release *release,
+    const struct launch *like, struct launch **ret, struct err *e);
 /* Closes all listeners and removes the files of UNIX sockets. This is the last thing that a master
  * does. */
 void launch_done(struct loop *l);

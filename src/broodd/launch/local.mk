@@ -11,8 +11,6 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/context.h \
 	src/broodd/launch/dialect.c \
 	src/broodd/launch/dialect.h \
-	src/broodd/launch/dirlinks.c \
-	src/broodd/launch/dirlinks.h \
 	src/broodd/launch/environment.c \
 	src/broodd/launch/environment.h \
 	src/broodd/launch/extras.c \
@@ -23,9 +21,13 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/launch.h \
 	src/broodd/launch/libexec.c \
 	src/broodd/launch/libexec.h \
-	src/broodd/launch/pinned.c \
-	src/broodd/launch/pinned.h \
+	src/broodd/launch/pathscan.c \
+	src/broodd/launch/pathscan.h \
 	src/broodd/launch/prepared.h \
+	src/broodd/launch/release.c \
+	src/broodd/launch/release.h \
+	src/broodd/launch/releaselink.c \
+	src/broodd/launch/releaselink.h \
 	src/broodd/launch/sandbox.c \
 	src/broodd/launch/sandbox.h \
 	src/broodd/launch/sandboxfiles.c \

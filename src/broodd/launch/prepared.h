@@ -17,10 +17,11 @@
 #include "lib/conf/conf.h"
 #include "broodd/launch/dialect.h"
 #include "broodd/launch/environment.h"
-#include "broodd/launch/pinned.h"
 #include "broodd/listener/listener.h"
 #include "lib/cmdline/runtimes.h"
 #include "lib/linux/cred.h"
+
+struct release;
 
 struct launch {
 	struct conf *conf;
@@ -40,8 +41,10 @@ struct launch {
 	bool own_port, own_instance;	/* PORT, NODE_APP_INSTANCE named by the configuration */
 	cpu_set_t cpus;			/* cpu_affinity: the CPUs of the list, or those that auto
 					 * deals out */
-	struct pinned files;		/* program, directory and files of the command */
-	uint64_t link_target, link_seen; /* its own release, and the app's newest (links.h) */
+	struct release *release; /* of its generation */
+	struct release *running; /* the same, unless a scheduled job has followed the link since */
+	bool told_rejected; /* the log says that it does not follow its link */
+	bool told_pinned; /* the log says that a link of `running` is replaced */
 	struct socket_context context; /* its `take` is never TAKE_AUTO */
 	struct socket_plan plan; /* resolved from app and context */
 	struct str direct; /* the command is a wrapper such as npm, and this one would
@@ -72,6 +75,7 @@ struct launch {
 
 /* The memory of what launch_fill_spec() returns. It is valid until the next call. */
 struct scratch {
+	const struct release *pins; /* whose links are replaced; NULL = none has moved */
 	char **argv;
 	const char *script; /* the word of argv that runtimes.script has become, or NULL */
 	char *path;			/* for execve(); malloc() */
@@ -85,10 +89,8 @@ struct scratch {
 	int ruleset_fd;			/* of the sandbox; 0 = none */
 };
 
-/* The program and directory that another master found for a launch, whose workers may run although these files are
- * gone by now. */
+/* What another master found for a launch, whose workers may run although its files are gone by now. */
 struct launch_past {
-	const char *directory; /* NULL: it is found anew */
 	const char *program;
 	enum conf_take take;
 	bool is_closed, was_steered; /* its listeners were closed, and are not opened again */

@@ -687,8 +687,8 @@ launch_listeners(const struct app *app, struct listener_info *ret, size_t max)
 	size_t n;
 
 	/* If the last start failed, the ports that stay open are the previous generation's. */
-	if (la && la->listeners_len == 0 && app->wanted == APP_REST && app->previous)
-		la = app->previous->launch;
+	if (la && la->listeners_len == 0 && app->wanted == APP_REST && app->served)
+		la = app->served->launch;
 	n = la ? la->listeners_len : 0;
 	for (size_t i = 0; i < n && i < max; i++) {
 		bool asked = !launch_is_given(la, i);

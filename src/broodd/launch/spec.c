@@ -20,9 +20,11 @@
 #include "broodd/launch/launch.h"
 #include "broodd/launch/libexec.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/releaselink.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/loop/loop.h"
+#include "broodd/loop/tell.h"
 #include "lib/linux/landlock.h"
 #include "lib/rundir/apptmp.h"
 #include "lib/reuseport/listen.h"
@@ -53,33 +55,50 @@ scratch_reset(struct scratch *s)
 	*s = (struct scratch){0};
 }
 
-/* Returns a word of the command or the value of a variable as the worker gets it, or NULL if out of memory. */
-static char *
-expand(const struct launch *la, const char *text, unsigned slot, unsigned generation)
+static void
+add_substitution(void *arg, const char *link, const char *target)
 {
-	return pinned_text(&la->files, conf_expand_worker(text, la->app->name, slot, generation));
+	struct str *text = arg;
+
+	str_addf(text, "%s%s for %s", text->len > 0 ? ", and " : "", target, link);
+}
+
+/* Decides whether this process gets release links replaced, and says so the first time. */
+static void
+choose_pins(struct loop *l, struct launch *la)
+{
+	const struct log_who who = {.app = la->app->name, .slot = -1};
+	struct str text = {0};
+
+	if (la->running)
+		launch_each_substitution(la, add_substitution, &text);
+	l->launches->scratch.pins = text.len > 0 || str_failed(&text) ? la->running : NULL;
+	if (text.len > 0 && !la->told_pinned)
+		tell(l, LOG_LEVEL_INFO, "release_pinned", &who,
+		    "a link has moved away from the release that is running; new processes get %s",
+		    text.data);
+	la->told_pinned = text.len > 0;
+	str_free(&text);
 }
 
 static int
-fill_argv(struct scratch *s, const struct launch *la, unsigned slot, unsigned generation)
+fill_argv(struct scratch *s, const struct launch *la, char *const *argv, const struct launch_worker *w)
 {
 	size_t n = 0;
 
-	while (la->argv[n])
+	while (argv[n])
 		n++;
 	s->argv = mem_calloc(n + 1, sizeof(*s->argv));
 	if (!s->argv)
 		return -ENOMEM;
-	for (size_t i = 0; i < n; i++) {
-		const char *pinned = pinned_word(&la->files, la->argv, i);
-
-		s->argv[i] = pinned ? mem_strdup(pinned)
-		                    : expand(la, la->argv[i], slot, generation);
-		if (la->argv[i] == la->runtimes.script)
-			s->script = s->argv[i];
-		if (!s->argv[i])
+	for (size_t i = 0; i < n; i++)
+		if (!(s->argv[i] = conf_expand_worker(argv[i], la->app->name, w->slot, w->generation)))
 			return -ENOMEM;
-	}
+	if (s->pins && release_pin_command(s->pins, s->argv) < 0)
+		return -ENOMEM;
+	for (size_t i = 0; i < n; i++)
+		if (argv[i] == la->runtimes.script)
+			s->script = s->argv[i];
 	return 0;
 }
 
@@ -218,37 +237,36 @@ add_listener_vars(struct scratch *s, const struct launch *la, struct spawn_spec 
 	add_port(s, la);
 }
 
-/* Returns the variable of the configuration if its value may contain %(slot) and the like, or a
- * link that has moved; else NULL. */
-static const struct conf_env *
-needs_expansion(const struct launch *la, const char *var, bool has_moved)
+/* Returns true if var is from the configuration, and may contain %(slot) and the like. */
+static bool
+needs_expansion(const struct launch *la, const char *var, size_t name_len)
 {
-	for (size_t i = 0; (has_moved || strchr(var, '%')) && i < la->app->env_len; i++) {
-		const struct conf_env *c = &la->app->env[i];
-		size_t len = strlen(c->name);
-
-		if (strncmp(var, c->name, len) == 0 && var[len] == '=')
-			return strpbrk(c->value, has_moved ? "%/" : "%") ? c : NULL;
-	}
-	return NULL;
+	for (size_t i = 0; strchr(var, '%') && i < la->app->env_len; i++)
+		if (strncmp(var, la->app->env[i].name, name_len) == 0 &&
+		    la->app->env[i].name[name_len] == '\0')
+			return true;
+	return false;
 }
 
 static void
 add_expanded_vars(struct scratch *s, const struct launch *la, unsigned slot, unsigned generation)
 {
-	bool has_moved = pinned_link_has_moved(&la->files);
-
 	for (size_t i = 0; i < la->env.len; i++) {
-		const struct conf_env *c = needs_expansion(la, la->env.vars[i], has_moved);
+		const char *var = la->env.vars[i];
+		size_t len = strcspn(var, "=");
+		bool expands = needs_expansion(la, var, len);
 		char *value;
 
-		if (!c)
+		if (var[len] == '\0' || (!expands && !s->pins))
 			continue;
-		value = expand(la, c->value, slot, generation);
-		if (value)
-			add_var(s, 0, "%s=%s", c->name, value);
-		else
+		value = expands ? conf_expand_worker(var + len + 1, la->app->name, slot, generation)
+		                : strdup(var + len + 1);
+		if (s->pins)
+			value = release_pin_text(s->pins, value);
+		if (!value)
 			s->own_vars[s->own_vars_len++] = NULL;
+		else if (strcmp(value, var + len + 1) != 0)
+			add_var(s, 0, "%.*s=%s", (int)len, var, value);
 		free(value);
 	}
 }
@@ -702,13 +720,14 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	int r;
 
 	scratch_reset(s);
+	choose_pins(l, la);
 	sandbox_note_start(l, la);
 	r = fill_fds(l->launches, la, w, &spec.fds_len, &numbers);
 	if (r == 0)
-		r = fill_argv(s, la, w->slot, w->generation);
+		r = fill_argv(s, la, la->argv, w);
 	if (r < 0)
 		return r;
-	s->own_vars = mem_calloc(WORKER_VARS + DIALECT_VARS_MAX + la->app->env_len, sizeof(*s->own_vars));
+	s->own_vars = mem_calloc(WORKER_VARS + DIALECT_VARS_MAX + la->env.len, sizeof(*s->own_vars));
 	if (!s->own_vars)
 		return -ENOMEM;
 	add_listener_vars(s, la, &spec);
@@ -743,22 +762,6 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	return 0;
 }
 
-static int
-copy_argv(struct scratch *s, const struct launch *la, char *const *argv, const struct launch_worker *w)
-{
-	size_t n = 0;
-
-	while (argv[n])
-		n++;
-	s->argv = mem_calloc(n + 1, sizeof(*s->argv));
-	for (size_t i = 0; s->argv && i < n; i++) {
-		s->argv[i] = conf_expand_worker(argv[i], la->app->name, w->slot, w->generation);
-		if (!s->argv[i])
-			return -ENOMEM;
-	}
-	return s->argv ? 0 : -ENOMEM;
-}
-
 /* Fills *ret, but for arguments and descriptors, for a command that is no worker; is_for_worker: but for one. */
 static int
 fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, bool is_for_worker,
@@ -769,7 +772,8 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 
 	*ret = (struct spawn_spec){0};
 	scratch_reset(s);
-	s->own_vars = mem_calloc(WORKER_VARS + la->app->env_len, sizeof(*s->own_vars));
+	choose_pins(l, la);
+	s->own_vars = mem_calloc(WORKER_VARS + la->env.len, sizeof(*s->own_vars));
 	if (!s->own_vars)
 		return -ENOMEM;
 	add_app_vars(s, la, w->generation);
@@ -802,7 +806,7 @@ fill_command(struct loop *l, struct launch *la, char *const *argv, const struct 
 	int r = fill_context(l, la, w, is_for_worker, &spec);
 
 	if (r == 0)
-		r = copy_argv(s, la, argv, w);
+		r = fill_argv(s, la, argv, w);
 	if (r == 0)
 		r = spawn_locate(s->argv[0], la->directory, get_var(s, la, "PATH"), &s->path);
 	if (r < 0)

@@ -33,6 +33,7 @@ struct master;
 struct output;
 struct process_state;
 struct protocol;
+struct recalled;
 struct servers;
 struct step_queue;
 
@@ -43,6 +44,9 @@ struct loop_options {
 	const char *run_dir;		/* the run directory in use; see restore.h */
 	const char *run_dir_fault;	/* why the first place is not used; NULL = it is */
 	const char *directory;		/* start directory as the user names it; NULL = unknown */
+	struct recalled *recalled;	/* until the first start: broodd/releasefile.h; NULL = nothing */
+	const char *recall_fault;	/* why that could not be read, or NULL */
+	bool is_deploy;			/* the first start takes what is on disk, even a rejected release */
 	const char *only;		/* the app that the first start is for; NULL = all */
 	bool owns_terminal;		/* `brood run` on a terminal: HUP stops, TTIN, TTOU, WINCH ignored */
 	bool adhoc;			/* configuration made by brood run or brood start -- COMMAND */

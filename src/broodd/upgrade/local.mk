@@ -8,6 +8,8 @@ src_broodd_libmaster_la_SOURCES += \
 	src/broodd/upgrade/snapshot_launch.c \
 	src/broodd/upgrade/snapshot_old.c \
 	src/broodd/upgrade/snapshot_old.h \
+	src/broodd/upgrade/snapshot_release.c \
+	src/broodd/upgrade/snapshot_release.h \
 	src/broodd/upgrade/recovery.c \
 	src/broodd/upgrade/recovery.h \
 	src/broodd/upgrade/pieces.c \

@@ -111,8 +111,8 @@ load_envs(const json_t *envs, struct conf *conf)
 	return r;
 }
 
-static int
-parse_conf(const json_t *o, struct conf **ret, struct err *e)
+int
+record_parse_conf(const json_t *o, struct conf **ret, struct err *e)
 {
 	const json_t *envs = json_object_get(o, "envs");
 	const char *text = json_string_value(json_object_get(o, envs ? "keys" : "text"));
@@ -152,7 +152,8 @@ record_load_conf(struct record_confs *all, const json_t *index, struct conf **re
 		all->parsed = mem_calloc(json_array_size(list), sizeof(struct conf *));
 	if (!all->parsed)
 		return err_set(e, -ENOMEM, "out of memory");
-	if (!all->parsed[i] && (r = parse_conf(json_array_get(list, i), &all->parsed[i], e)) < 0)
+	if (!all->parsed[i] &&
+	    (r = record_parse_conf(json_array_get(list, i), &all->parsed[i], e)) < 0)
 		return r;
 	*ret = all->parsed[i];
 	return 0;

@@ -54,6 +54,9 @@ struct record_confs {
 	struct conf **parsed;
 };
 
+/* Parses one saved configuration: {"name", "text", "source"}. Returns 0 with a reference, or a negative errno
+ * with a text. */
+int record_parse_conf(const json_t *o, struct conf **ret, struct err *e);
 /* Supplies the configuration that record_open() returned. Call this before record_load_conf(). */
 void record_share_conf(struct record_confs *all, struct conf *in_force);
 /* Returns 0 with a configuration that is valid until record_confs_done(), or a negative errno with a text. */

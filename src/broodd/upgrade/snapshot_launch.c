@@ -12,9 +12,11 @@
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/launch/release.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
+#include "broodd/upgrade/snapshot_release.h"
 
 json_t *
 launches_save_numbers(const struct loop *l)
@@ -73,11 +75,10 @@ launch_save(const struct launch *la)
 	for (size_t i = 0; i < la->listeners_len; i++)
 		if (!launch_is_given(la, i))
 			(void)json_array_append_new(asked, fields_text(la->listen[i]->text));
-	o = json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:I, s:I, s:o*}", "files",
-	    pinned_save(&la->files), "directory", fields_text(la->directory), "program",
-	    fields_text(la->program), "take", (int)la->context.take, "asked", asked, "port",
-	    (int)la->port, "link_target", (json_int_t)la->link_target, "link_seen",
-	    (json_int_t)la->link_seen, "sandbox", sandbox_save(la));
+	o = json_pack("{s:o, s:o, s:o, s:i, s:o, s:i, s:o*}", "release", release_save(la->release),
+	    "directory", fields_text(la->directory), "program", fields_text(la->program), "take",
+	    (int)la->context.take, "asked", asked, "port", (int)la->port, "sandbox",
+	    sandbox_save(la));
 	(void)json_object_set_new(o, "closes_on_stop", json_boolean(la->closes_on_stop));
 	(void)json_object_set_new(o, "intercepted", json_boolean(la->plan.intercepted));
 	(void)json_object_set_new(o, "extras", json_integer(la->extras));
@@ -101,21 +102,25 @@ ask_again(struct loop *l, struct launch *la, const char *text)
 	conf_listen_free(conf);
 }
 
-/* A link to the release may lead elsewhere by now, and files may have been edited. The generation must keep running
- * what it ran, and a rollout must not go back to it as if nothing had changed. Older records list no files. */
-static void
-keep_release(struct launch *la, const json_t *o)
+static int
+prepare_past(struct loop *l, struct conf *conf, const struct conf_app *app, struct release *release,
+    const struct launch_past *past, unsigned workers, struct launch **ret, struct err *e)
 {
-	const char *saved = json_string_value(json_object_get(o, "program"));
-	char *program;
+	int r;
 
-	if (!saved || pinned_load(&la->files, json_object_get(o, "files")) < 0)
-		return;
-	program = access(saved, X_OK) == 0 ? strdup(saved) : NULL;
-	if (program) {
-		free(la->program);
-		la->program = program;
-	}
+	l->launches->past = past;
+	r = launch_prepare(l, conf, app, release, workers, ret, e);
+	l->launches->past = NULL;
+	return r;
+}
+
+int
+launch_recall(struct loop *l, struct conf *conf, struct release *release, const struct launch *like,
+    struct launch **ret, struct err *e)
+{
+	const struct launch_past past = {.is_closed = true, .was_steered = like->context.can_steer};
+
+	return prepare_past(l, conf, conf->apps[0], release, &past, 0, ret, e);
 }
 
 int
@@ -124,39 +129,28 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 {
 	json_int_t take = json_integer_value(json_object_get(o, "take"));
 	struct launch_past past = {
-	    .directory = json_string_value(json_object_get(o, "directory")),
 	    .program = json_string_value(json_object_get(o, "program")),
 	    .take = take > TAKE_AUTO && take < TAKE_MAX ? (enum conf_take)take : TAKE_FDS,
-	    .may_intercept = !json_is_false(json_object_get(o, "intercepted")),
 	    .is_closed = json_object_get(o, "closed") != NULL,
 	    .was_steered = json_is_true(json_object_get(json_object_get(o, "closed"), "steered")),
 	};
-	const char *directory = past.directory;
+	struct release *release = snapshot_release_load(&l->options, o, app);
 	const json_t *text;
 	size_t i;
 	int r;
 
-	l->launches->past = &past;
-	r = launch_prepare(l, conf, app, workers, ret, e);
-	/* The directory of an old release may be gone, although its workers live. */
-	if (r < 0 && directory) {
-		past.directory = NULL;
-		r = launch_prepare(l, conf, app, workers, ret, e);
-	}
-	/* The first launch of an app is that of its running generation, which the app cannot do without. */
-	if (r < 0 && directory && past.program && !launches_of(l->launches, app->name)) {
-		past.directory = directory;
-		past.is_final = true;
-		r = launch_prepare(l, conf, app, workers, ret, e);
-	}
-	l->launches->past = NULL;
+	if (!release)
+		return err_set(e, -ENOMEM, "out of memory");
+	r = prepare_past(l, conf, app, release, &past, workers, ret, e);
+	/* The files of a release may be gone, although its workers live or a rollback has to say so. */
+	past.is_final = true;
+	if (r < 0 && past.program)
+		r = prepare_past(l, conf, app, release, &past, workers, ret, e);
+	release_unref(release);
 	if (r < 0)
 		return r;
-	keep_release(*ret, o);
 	(*ret)->closes_on_stop = json_is_true(json_object_get(o, "closes_on_stop"));
 	(*ret)->sandbox = json_incref(json_object_get(o, "sandbox"));
-	(*ret)->link_target = (uint64_t)json_integer_value(json_object_get(o, "link_target"));
-	(*ret)->link_seen = (uint64_t)json_integer_value(json_object_get(o, "link_seen"));
 	if ((*ret)->port == 0)
 		(*ret)->port = (uint16_t)json_integer_value(json_object_get(o, "port"));
 	json_array_foreach(json_object_get(o, "asked"), i, text)

@@ -28,6 +28,7 @@
 #include "broodd/httpd.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/restore.h"
+#include "broodd/targets.h"
 #include "broodd/compat/servers.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/adopted.h"
@@ -112,7 +113,7 @@ load_generation(struct loop *l, struct record_confs *confs, const char *app, con
 
 	if (r < 0)
 		return r;
-	return configure_inherited_target(l, conf, conf_find_app(conf, app), saved, ret, e);
+	return target_load(l, conf, conf_find_app(conf, app), saved, ret, e);
 }
 
 /* An old release may have lost its files. The core does without such a generation. */

@@ -248,6 +248,7 @@ struct conf_app {
 	bool is_service;		/* redeploy = no, or auto and it is a known database */
 	enum conf_rollout rollout;	/* auto means together: with max_surge it becomes gradual */
 	unsigned max_surge, max_unavailable, max_generations;
+	bool max_generations_unset; /* then old work never delays a rollback */
 	uint64_t probation_ms;		/* after a rollout, in which the death of a new worker undoes it */
 	enum conf_handover handover;
 	char **watch;			/* patterns of files (lib/format/pathmatch.h), NULL-terminated; a saved
@@ -350,6 +351,9 @@ struct conf_source {
 	/* Names separated by commas, or NULL. All apps but these, and those that they come after, are
 	 * checked and then left out. */
 	const char *selected;
+	/* If not NULL, each file is read from the path that this returns (malloc(); NULL = no memory). */
+	char *(*locate)(const void *arg, const char *path);
+	const void *locate_arg;
 	bool keeps_text;		/* fill conf->source */
 	bool watches;			/* apps without the key `watch` get `auto`, except for jobs */
 	bool has_terminal; /* apps without the key `terminal` get `yes`, where that can work */

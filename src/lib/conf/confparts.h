@@ -174,8 +174,8 @@ void load_remember_warning(struct load *l, uint64_t hash);
 
 /* file.c. A regular file in one read; *ret_data is terminated. On error e says what and what to
  * do. user: who may own the file besides root, or NULL. ret_dev and ret_ino may be NULL. */
-int file_read(const char *path, bool check_owner, const char *user, char **ret_data,
-    size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino, struct err *e);
+int file_read(const struct conf_source *src, const char *path, bool check_owner, const char *user,
+    char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino, struct err *e);
 
 /* reader.c: notes a file, whose places can then be named until the load ends. label: for messages, or
  * NULL = path. parent: whose include it is, or NULL. Returns NULL without memory. */

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <pwd.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -162,14 +163,18 @@ read_whole(int fd, const struct stat *before, char *data, struct err *e)
 }
 
 int
-file_read(const char *path, bool check_owner, const char *user, char **ret_data, size_t *ret_len,
-    dev_t *ret_dev, ino_t *ret_ino, struct err *e)
+file_read(const struct conf_source *src, const char *path, bool check_owner, const char *user,
+    char **ret_data, size_t *ret_len, dev_t *ret_dev, ino_t *ret_ino, struct err *e)
 {
+	char *located = src->locate ? src->locate(src->locate_arg, path) : NULL;
 	char *data = NULL;
 	struct stat st;
 	int fd = -1, r;
 
-	r = open_path(path, &fd, e);
+	if (src->locate && !located)
+		return -ENOMEM;
+	r = open_path(located ? located : path, &fd, e);
+	free(located);
 	if (r)
 		return r;
 	r = fstat(fd, &st) == -1 ? err_set(e, -errno, "cannot be read: %s", strerror(errno))

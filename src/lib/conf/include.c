@@ -67,14 +67,13 @@ static void
 include_pattern(struct load *l, const struct raw_entry *entry, const char *pattern)
 {
 	char *full = pattern_beside(entry->at.file->path, pattern);
+	char *located = full && l->src->locate ? l->src->locate(l->src->locate_arg, full) : NULL;
 	glob_t found = {0};
-	int r;
+	int r = GLOB_NOSPACE;
 
-	if (!full) {
-		l->no_memory = true;
-		return;
-	}
-	r = glob(full, GLOB_NOSORT, on_unreadable, &found);
+	if (l->src->locate ? located : full)
+		r = glob(located ? located : full, GLOB_NOSORT, on_unreadable, &found);
+	free(located);
 	mem_free(full);
 	if (r == GLOB_NOSPACE)
 		l->no_memory = true;

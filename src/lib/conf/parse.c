@@ -355,11 +355,35 @@ set_job(struct raw_section *s)
 	app->offer = NULL;
 }
 
+static bool
+has_follower(const struct conf *conf, const char *name)
+{
+	for (size_t i = 0; conf && i < conf->apps_len; i++)
+		if (conf->apps[i]->after && word_is(name, (const char *const *)conf->apps[i]->after))
+			return true;
+	return false;
+}
+
+/* Copies of a migration would collide. */
+static void
+set_migration(const struct load *l, struct raw_section *s)
+{
+	struct conf_app *app = s->app;
+
+	if (s->seen[schema_find(SECTION_APP, "workers")] || !conf_app_runs_once(app) ||
+	    !(has_follower(l->conf, app->name) ||
+	        (l->skims && has_follower(l->src->others, app->name))))
+		return;
+	app->workers_auto = app->workers_detect = false;
+	app->workers_n = 1;
+}
+
 static void
 note_unset(struct raw_section *s)
 {
 	s->app->orphans_set = s->seen[schema_find(SECTION_APP, "orphans")] != 0;
 	s->app->restart_limit_unset = !s->seen[schema_find(SECTION_APP, "restart_limit")];
+	s->app->max_generations_unset = !s->seen[schema_find(SECTION_APP, "max_generations")];
 	s->app->ready_timeout_unset = !s->seen[schema_find(SECTION_APP, "ready_timeout")];
 }
 
@@ -471,6 +495,7 @@ parse_raw(struct load *l)
 		set_workers(l, &s[i]);
 		set_stop_signal(&s[i]);
 		set_job(&s[i]);
+		set_migration(l, &s[i]);
 		set_deploy(&s[i]);
 		s[i].app->proof_ms = s[i].app->min_uptime_ms ? s[i].app->min_uptime_ms : CONF_PROOF_MS;
 		note_unset(&s[i]);

@@ -23,6 +23,8 @@ is_needed(const struct key *key, const void *base)
 		return true;
 	if (strcmp(key->name, "restart") == 0)
 		return app->schedule.text != NULL;
+	if (strcmp(key->name, "max_generations") == 0)
+		return !app->max_generations_unset;
 	if (strcmp(key->name, "stop_signal") == 0)
 		return app->compat != COMPAT_NONE;
 	return strcmp(key->name, "orphans") == 0 && app->orphans_set;

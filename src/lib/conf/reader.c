@@ -589,7 +589,7 @@ reader_load_file(struct load *l, const char *path, const char *label,
 		code = data ? 0 : -ENOMEM;
 	} else {
 		code = file_read(
-		    path, l->src->check_owner, NULL, &data, &len, &file->dev, &file->ino, &e);
+		    l->src, path, l->src->check_owner, NULL, &data, &len, &file->dev, &file->ino, &e);
 	}
 	if (code == 0 && len == 0) {
 		mem_free(data);

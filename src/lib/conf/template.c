@@ -163,7 +163,7 @@ template_expand(struct load *l, const char *template, struct str *out)
 			str_addf(out, "%.*s\n", (int)t.line.len, t.line.text);
 	(void)find_value(l, template, CONF_TEMPLATE_FILE, &path);
 	file = load_add_file(l, str_text(&path), NULL, NULL);
-	r = file ? file_read(file->path, false, NULL, &text, &(size_t){0}, NULL, NULL, &e)
+	r = file ? file_read(l->src, file->path, false, NULL, &text, &(size_t){0}, NULL, NULL, &e)
 	         : -ENOMEM;
 	if (r == 0)
 		add_apps(l, template, file, text, out);

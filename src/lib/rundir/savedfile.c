@@ -23,7 +23,14 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 
-#define FILE_MAX (1024L * 1024)
+#define FILE_MAX     (1024L * 1024)
+#define RELEASES_MAX (64 * FILE_MAX) /* two configurations, with their environment files */
+
+static long
+size_limit_of(const char *path)
+{
+	return word_ends(path, SAVEDFILE_RELEASES) ? RELEASES_MAX : FILE_MAX;
+}
 
 void
 savedfile_add_directory(struct str *out)
@@ -63,7 +70,7 @@ savedfile_read(const char *path, struct str *out, struct err *e)
 
 	if (fd < 0 || fstat(fd, &st) < 0)
 		r = fail_at(e, path, -errno);
-	else if (!S_ISREG(st.st_mode) || st.st_size > FILE_MAX)
+	else if (!S_ISREG(st.st_mode) || st.st_size > size_limit_of(path))
 		r = err_set(e, -EINVAL, "%s: was not written by brood", path);
 	else if (st.st_uid != geteuid())
 		r = err_set(e, -EPERM, "%s: belongs to uid %u", path, (unsigned)st.st_uid);
@@ -141,7 +148,7 @@ savedfile_write(const char *path, const char *text, bool is_durable, struct err 
 	str_free(&old);
 	if (is_same)
 		return 0;
-	if (strlen(text) > FILE_MAX)
+	if (strlen(text) > (size_t)size_limit_of(path))
 		return fail_at(e, path, -EFBIG);
 	if (is_durable && (r = make_directory(path, e)) < 0)
 		return r;

@@ -2,6 +2,7 @@
  * savedfile: the files of saved instances. STATE_DIR/saved has for each instance:
  *
  *   NAME.conf      its text (lib/conf/instancefile.h), which includes secrets
+ *   NAME.releases  what served, came before and was rejected (broodd/releasefile.h), with secrets too
  *   NAME.enabled   an empty file that exists if the instance starts at boot
  *   NAME.history   its last deploys, rollbacks and starts (lib/proto/historytext.h)
  *
@@ -17,9 +18,10 @@
 struct err;
 struct str;
 
-#define SAVEDFILE_CONF    ".conf"
-#define SAVEDFILE_ENABLED ".enabled"
-#define SAVEDFILE_HISTORY ".history"
+#define SAVEDFILE_CONF     ".conf"
+#define SAVEDFILE_ENABLED  ".enabled"
+#define SAVEDFILE_HISTORY  ".history"
+#define SAVEDFILE_RELEASES ".releases"
 
 /* These functions set out->failed when out of memory. run_dir is the directory the user gave, or NULL. */
 void savedfile_add_directory(struct str *out);

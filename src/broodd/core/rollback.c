@@ -1,0 +1,376 @@
+/*
+ * Keeps track of which release has served, which one came before it, and which ones were rejected.
+ */
+#include "broodd/core/rollback.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broodd/core/actionlist.h"
+#include "broodd/core/app.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/deploy.h"
+#include "broodd/core/generation.h"
+#include "broodd/core/release.h"
+
+#define NAMES_MAX 160 /* bytes of a note that list variables */
+
+static bool
+is_same_release(const struct generation *a, const struct generation *b)
+{
+	return a && b && a->release.number == b->release.number;
+}
+
+void
+rollback_touch(struct app *a)
+{
+	a->core->release_changes++;
+	app_touch(a);
+}
+
+/* --- rejected code -------------------------------------------------------------------------- */
+
+static bool
+serves(const struct app *a, uint64_t code)
+{
+	return a->served && a->served->release.code == code;
+}
+
+static void
+remove_rejection(struct app *a, uint64_t code)
+{
+	for (unsigned i = 0; i < REJECTED_MAX; i++) {
+		if (a->rejected[i] != code)
+			continue;
+		memmove(
+		    a->rejected + i, a->rejected + i + 1, (REJECTED_MAX - 1 - i) * sizeof(code));
+		a->rejected[REJECTED_MAX - 1] = 0;
+		rollback_touch(a);
+	}
+}
+
+static void
+add_rejection(struct app *a, uint64_t code)
+{
+	if (code == 0)
+		return;
+	remove_rejection(a, code);
+	memmove(a->rejected + 1, a->rejected, (REJECTED_MAX - 1) * sizeof(code));
+	a->rejected[0] = code;
+	rollback_touch(a);
+}
+
+void
+rollback_reject(struct app *a, uint64_t code)
+{
+	if (a->served && !serves(a, code))
+		add_rejection(a, code);
+}
+
+bool
+rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code)
+{
+	bool is_listed = false;
+
+	if (code == 0)
+		return false;
+	for (const struct app *other = c->apps; other; other = other->next) {
+		if ((other == a || !a || !a->served) && serves(other, code))
+			return false;
+		for (unsigned i = 0; i < REJECTED_MAX; i++)
+			is_listed |= other->rejected[i] == code;
+	}
+	return is_listed;
+}
+
+/* --- the release that serves ---------------------------------------------------------------- */
+
+/* A scheduled job needs no worker to serve. An app that a failed deploy has added proves nothing. */
+static bool
+has_taken_over(const struct app *a, const struct generation *g)
+{
+	return g && g != a->served && !release_is_missing(g) && a->doomed == 0 &&
+	       a->wanted != APP_GO &&
+	       (!g->unproven || (schedule_is_set(g) && (a->wanted == APP_RUN || a->served)));
+}
+
+/* Returns true if a deploy that is not over may have brought g. */
+static bool
+is_provisional(const struct app *a, const struct generation *g)
+{
+	return deploy_stage_of(a) != STAGE_NONE && (a->ops->step.from != g || a->ops->step.adds);
+}
+
+void
+rollback_settle(struct app *a)
+{
+	struct generation *g = a->generation, *old = a->served;
+	struct core *c = a->core;
+	bool is_same = is_same_release(g, old);
+
+	if (!has_taken_over(a, g) || is_provisional(a, g))
+		return;
+	for (struct app *each = c->apps; each && !serves(a, g->release.code); each = each->next)
+		remove_rejection(each, g->release.code);
+	generation_assign(c, &a->retired, is_same ? old : NULL);
+	if (!is_same) {
+		generation_assign(c, &a->previous, old);
+		a->deployed = g->brought;
+		a->deployed.is_first = !a->has_served;
+	}
+	generation_assign(c, &a->served, g);
+	a->has_served = true;
+	rollback_touch(a);
+}
+
+/* A generation with other addresses would keep its ports open, with no worker on them. */
+static void
+drop_if_elsewhere(struct app *a, struct generation **at)
+{
+	if (*at && (*at)->ports != a->generation->ports)
+		generation_assign(a->core, at, NULL);
+}
+
+void
+rollback_make_current(struct app *a, struct generation *g)
+{
+	rollback_settle(a);
+	generation_assign(a->core, &a->generation, g);
+	generation_assign(a->core, &a->linked, NULL);
+	g->canary = 0; /* it was for this time */
+	drop_if_elsewhere(a, &a->served);
+	drop_if_elsewhere(a, &a->previous);
+	drop_if_elsewhere(a, &a->retired);
+	rollback_touch(a);
+}
+
+/* --- going back ----------------------------------------------------------------------------- */
+
+/* Returns true if the app was given another release, which has not served yet. */
+static bool
+is_on_trial(const struct app *a)
+{
+	return a->has_served && a->generation && !is_same_release(a->generation, a->served);
+}
+
+struct generation *
+rollback_target(const struct app *a)
+{
+	return is_on_trial(a) ? a->served : a->previous;
+}
+
+bool
+rollback_keeps_code(const struct app *a)
+{
+	return rollback_target(a)->release.code == a->generation->release.code;
+}
+
+unsigned
+rollback_change_of(const struct app *a)
+{
+	return is_on_trial(a) || (!a->has_served && a->generation) ? a->generation->brought.number
+	                                                           : a->deployed.number;
+}
+
+const struct generation *
+rollback_find_other(const struct app *a)
+{
+	for (unsigned i = 0; !a->ops && i < a->target_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w && w->generation->release.code != a->generation->release.code)
+			return w->generation;
+	}
+	return NULL;
+}
+
+/* Returns the generation that the app is meant to stay with. */
+static const struct generation *
+find_lasting(const struct app *a)
+{
+	const struct generation *g = a->generation;
+	bool is_doubtful = g && (a->ops || rollback_is_rejected(a->core, a, g->release.code));
+
+	return is_doubtful && (a->served || is_provisional(a, g)) ? a->served : g;
+}
+
+const struct generation *
+rollback_find_newest(const struct core *c, bool with_pending)
+{
+	const struct generation *newest = NULL;
+	uint64_t most = 0;
+
+	for (const struct app *a = c->apps; a; a = a->next) {
+		const struct generation *g = find_lasting(a);
+		uint64_t change = g == a->served ? a->deployed.number : rollback_change_of(a);
+
+		for (const struct op *op = a->ops; op && with_pending; op = op->next) {
+			if (op->target && op->deploy != 0) {
+				g = op->target;
+				change = op->deploy;
+			}
+		}
+		if (g && a->wanted != APP_GO && (change << 32 | g->brought.number) >= most) {
+			most = change << 32 | g->brought.number;
+			newest = g;
+		}
+	}
+	return newest;
+}
+
+void
+rollback_verify(struct app *a)
+{
+	const struct generation *g = rollback_target(a);
+	struct action *act = action_push_app(a, ACTION_VERIFY);
+
+	act->launch = g->launch;
+	act->verify.workers = g->workers;
+	act->verify.keeps_code = rollback_keeps_code(a);
+}
+
+static const char *
+find_variable(const struct conf_app *conf, const char *name, size_t guess)
+{
+	for (size_t i = 0; i < conf->env_len; i++) {
+		const struct conf_env *env = &conf->env[(guess + i) % conf->env_len];
+
+		if (strcmp(env->name, name) == 0)
+			return env->value;
+	}
+	return NULL;
+}
+
+/* Appends the names of the variables of `conf` that `other` lacks, or with `values` has another value for.
+ * Returns how many did not fit. */
+static unsigned
+list_variables(
+    const struct conf_app *conf, const struct conf_app *other, bool values, char names[NAMES_MAX])
+{
+	unsigned left_out = 0;
+
+	for (size_t i = 0; i < conf->env_len; i++) {
+		const struct conf_env *env = &conf->env[i];
+		const char *value = find_variable(other, env->name, i);
+		size_t len = strlen(names);
+
+		if (value && (!values || strcmp(value, env->value) == 0))
+			continue;
+		if (len + strlen(", ") + strlen(env->name) < NAMES_MAX)
+			(void)snprintf(
+			    names + len, NAMES_MAX - len, "%s%s", len > 0 ? ", " : "", env->name);
+		else
+			left_out++;
+	}
+	return left_out;
+}
+
+static void
+report_variables(struct app *a, const struct conf_app *from, const struct conf_app *to)
+{
+	char names[NAMES_MAX] = "";
+	unsigned more = list_variables(to, from, true, names);
+
+	more += list_variables(from, to, false, names);
+	if (more > 0)
+		note_app(a, NOTE_ROLLBACK, false, "these variables go back too: %s and %u more",
+		    names, more);
+	else if (names[0] != '\0')
+		note_app(a, NOTE_ROLLBACK, false, "these variables go back too: %s", names);
+}
+
+void
+rollback_begin(struct app *a, const struct op *op)
+{
+	const struct generation *from = a->generation, *to = op->target;
+
+	if (a->deployed.is_rollback && !is_on_trial(a))
+		note_app(a, NOTE_ROLLBACK, false, "undoing the last rollback");
+	if (to->release.code != from->release.code)
+		add_rejection(a, from->release.code);
+	else if (to->release.code != 0)
+		note_app(a, NOTE_ROLLBACK, true,
+		    "only the settings go back; the code is in the same directory and stays as it "
+		    "is");
+	report_variables(a, from->conf, to->conf);
+}
+
+void
+rollback_forget(struct app *a)
+{
+	add_rejection(a, a->generation->release.code);
+	generation_assign(a->core, &a->served, NULL);
+	generation_assign(a->core, &a->retired, NULL);
+	a->generation->unproven = true;
+	a->has_served = false;
+	rollback_touch(a);
+}
+
+/* --- what an earlier master knew ------------------------------------------------------------ */
+
+unsigned
+rollback_count_recalled(const struct app_past *past)
+{
+	return past ? (past->previous.conf != NULL) + (past->served.conf != NULL) : 0;
+}
+
+/* Returns the generation, or NULL if there is none. */
+static struct generation *
+recall_generation(struct core *c, struct app *a, const struct core_target *t, unsigned number)
+{
+	struct generation *g =
+	    a && t->conf && app_reserve_for(a, t) == 0 ? generation_new(t, number) : NULL;
+
+	if (g) {
+		g->ports = a->ops->target->ports;
+		g->released = true;
+		g->unproven = false;
+	} else if (t->conf) {
+		action_push(c, ACTION_FORGET)->launch = t->launch;
+	}
+	return g;
+}
+
+void
+rollback_recall(struct core *c, struct app *a, const struct app_past *past)
+{
+	struct generation *previous, *served;
+
+	if (!past)
+		return;
+	previous = recall_generation(c, a, &past->previous, 1);
+	served = recall_generation(c, a, &past->served, rollback_count_recalled(past));
+	if (!a)
+		return;
+	a->previous = previous;
+	a->served = past->is_served ? generation_ref(a->ops->target) : served;
+	a->has_served = past->is_served || past->served.conf;
+	a->deployed = past->deployed;
+	a->migrated = past->migrated;
+	memcpy(a->rejected, past->rejected, sizeof(a->rejected));
+}
+
+/* Such a master also counted a restart as a change, and a worker's start as a success. */
+void
+rollback_convert(struct app *a)
+{
+	struct generation *g = a->generation;
+	bool is_served = generation_has_served(g);
+
+	a->has_served = is_served || a->previous;
+	a->deployed.is_first &= !a->previous;
+	g->brought.number = a->deployed.number;
+	generation_assign(a->core, &a->served, is_served ? g : a->previous);
+	if (is_served && is_same_release(g, a->previous))
+		generation_assign(a->core, &a->retired, a->previous);
+	if (!is_served || a->retired)
+		generation_assign(a->core, &a->previous, NULL);
+	for (struct op *op = a->ops; op; op = op->next)
+		if (op->target)
+			op->target->brought.number = op->deploy;
+	/* Only a rollback leaves a newer generation behind. */
+	if (a->previous && a->previous->number > g->number) {
+		a->deployed.is_rollback = true;
+		rollback_reject(a, a->previous->release.code);
+	}
+}

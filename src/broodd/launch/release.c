@@ -1,0 +1,412 @@
+/*
+ * Resolves a release, and gives it the numbers by which the core tells it from others.
+ */
+#include "broodd/launch/release.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broodd/launch/pathscan.h"
+#include "broodd/launch/releaselink.h"
+#include "lib/cmdline/codeword.h"
+#include "lib/conf/conf.h"
+#include "lib/proto/fields.h"
+#include "lib/spawn/spawn.h"
+#include "lib/util/fnv.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+#define NS_PER_S UINT64_C(1000000000)
+
+struct release *
+release_ref(struct release *r)
+{
+	r->refs++;
+	return r;
+}
+
+void
+release_unref(struct release *r)
+{
+	if (!r || --r->refs > 0)
+		return;
+	mem_free(r->file);
+	mem_free(r->base);
+	mem_free(r->config);
+	mem_free(r->directory);
+	mem_free(r->code);
+	mem_free(r->root);
+	words_free(&r->links);
+	words_free(&r->targets);
+	mem_free(r);
+}
+
+/* Replaces *to with a copy of text, which may be NULL. A failure is reported in r->links.failed. */
+static void
+set_path(struct release *r, char **to, const char *text)
+{
+	char *copy = text ? mem_strdup(text) : NULL;
+
+	r->links.failed |= text && !copy;
+	mem_free(*to);
+	*to = copy;
+}
+
+int
+release_set_origin(struct release *r, const char *file, const char *base)
+{
+	char *new_file = file ? mem_strdup(file) : NULL, *new_base = mem_strdup(base);
+	bool has_failed = !new_base || (file && !new_file);
+
+	mem_free(has_failed ? new_file : r->file);
+	mem_free(has_failed ? new_base : r->base);
+	if (has_failed)
+		return -ENOMEM;
+	r->file = new_file;
+	r->base = new_base;
+	return 0;
+}
+
+/* --- identity ------------------------------------------------------------------------------- */
+
+/* Returns the length of the beginning of path that ends in releases/NAME, or 0. */
+static size_t
+measure_release(const char *path)
+{
+	const char *name = NULL;
+
+	for (const char *at = path; at && (at = strstr(at, "/releases/")); at++)
+		name = at + strlen("/releases/");
+	return name ? (size_t)(name - path) + strcspn(name, "/") : 0;
+}
+
+/* Returns a copy of the directory that holds this release and no other, or NULL if none is known. */
+static char *
+find_root(const struct release *r)
+{
+	for (size_t i = 0; i < r->links.len; i++) {
+		const char *target = r->targets.items[i];
+
+		if (strcmp(path_base(r->links.items[i]), "current") == 0 ||
+		    measure_release(target) == strlen(target) || strcmp(target, r->directory) == 0)
+			return mem_strdup(target);
+	}
+	if (measure_release(r->directory) > 0)
+		return mem_strndup(r->directory, measure_release(r->directory));
+	return measure_release(r->code) > 0 ? mem_strndup(r->code, measure_release(r->code)) : NULL;
+}
+
+static uint64_t
+hash_text(uint64_t hash, const char *text)
+{
+	return text ? fnv_add(hash, text, strlen(text) + 1) : hash;
+}
+
+/* A program from PATH is the system's, and its upgrade is no new release. */
+static uint64_t
+hash_paths(const struct release *r, const struct code_word *word)
+{
+	uint64_t hash = hash_text(FNV_BEGIN, r->directory);
+
+	for (size_t i = 0; i < r->links.len; i++)
+		if (!path_is_inside(r->directory, r->targets.items[i]))
+			hash = hash_text(hash, r->targets.items[i]);
+	return word->is_in_path ? hash : hash_text(hash, r->code);
+}
+
+static int
+find_word(const struct conf_app *app, struct code_word *ret)
+{
+	*ret = (struct code_word){0};
+	return app->argv && app->argv[0] ? code_word_find(app->argv, ret) : 0;
+}
+
+/* Sets root and id, and returns r. Without memory it drops the reference and returns NULL. */
+static struct release *
+identify(struct release *r, const struct conf_app *app, bool is_service)
+{
+	struct str settings = {0};
+	struct code_word word;
+	bool is_whole = find_word(app, &word) == 0 && !r->links.failed;
+
+	conf_print_app(app, false, true, &settings);
+	r->id.number = hash_text(FNV_BEGIN, str_text(&settings));
+	if (is_whole && !is_service) {
+		r->paths = hash_paths(r, &word);
+		r->root = find_root(r);
+		r->id.code = (r->root ? hash_text(FNV_BEGIN, r->root) : r->paths) | 1;
+		r->id.number =
+		    fnv_add(hash_text(r->id.number, r->config), &r->paths, sizeof(r->paths));
+	}
+	if (!r->root)
+		set_path(r, &r->root, r->directory);
+	is_whole = is_whole && !r->links.failed && !str_failed(&settings);
+	str_free(&settings);
+	mem_free(word.text);
+	if (is_whole)
+		return r;
+	release_unref(r);
+	return NULL;
+}
+
+/* --- resolving ------------------------------------------------------------------------------ */
+
+/* Sets *to to the real path of `path` as seen from directory. Returns false, with *to as the path is
+ * written, if there is no such file. */
+static bool
+resolve(struct release *r, bool is_pinned, const char *directory, const char *path, char **to)
+{
+	char named[PATH_MAX], real[PATH_MAX], *pinned = NULL;
+	bool fits = path_join_n(directory, path, strlen(path), named), exists;
+
+	if (fits && is_pinned)
+		r->links.failed |= !(pinned = release_pin_path(r, "/", strdup(named)));
+	exists = fits && realpath(pinned ? pinned : named, real);
+	set_path(r, to, exists ? real : fits ? named : path);
+	free(pinned);
+	return exists;
+}
+
+/* Adds the links of one path. Those behind a link that has moved belong to another release. */
+static void
+add_links(struct release *r, const struct release_source *from, const char *directory,
+    const char *path, size_t len, bool leads_to_code)
+{
+	char named[PATH_MAX], *pinned;
+
+	if (!path_join_n(directory, path, len, named))
+		return;
+	pinned = from->is_pinned ? release_pin_path(r, "/", strdup(named)) : strdup(named);
+	if (pinned)
+		release_add_links(r, from, "/", pinned, strlen(pinned), leads_to_code);
+	r->links.failed |= !pinned;
+	free(pinned);
+}
+
+static void
+add_links_in_text(struct release *r, const struct release_source *from, const char *text,
+    bool is_shell, struct path_scan *s)
+{
+	for (path_scan_begin(s, text, is_shell, r->directory); path_scan_next(s);)
+		if (path_scan_is_path(s))
+			add_links(r, from, s->directory, text + s->at, s->len, s->follows_cd);
+}
+
+static const char *
+path_list_of(const struct conf_app *app)
+{
+	for (size_t i = 0; i < app->env_len; i++)
+		if (strcmp(app->env[i].name, "PATH") == 0)
+			return app->env[i].value;
+	return getenv("PATH");
+}
+
+static void
+find_in_path(struct release *r, bool is_pinned, const struct conf_app *app, const char *name)
+{
+	char *list = path_list_of(app) ? strdup(path_list_of(app)) : NULL, *real = NULL;
+
+	if (is_pinned)
+		list = release_pin_text(r, list);
+	if (spawn_resolve(name, r->directory, list, &real) == 0)
+		set_path(r, &r->code, real);
+	free(real);
+	free(list);
+}
+
+static bool
+is_in_release(const struct release *r, const char *real)
+{
+	return real && (path_is_inside(real, r->directory) || measure_release(real) > 0);
+}
+
+/* Returns true if the program, the script or the operand of a `cd` is part of what is deployed. */
+static bool
+find_code(struct release *r, const struct release_source *from, const struct conf_app *app)
+{
+	struct code_word word;
+	struct path_scan s;
+	char real[PATH_MAX];
+	bool enters_release;
+
+	r->links.failed |= find_word(app, &word) < 0;
+	add_links_in_text(r, from, word.line ? word.line : "", true, &s);
+	enters_release =
+	    strcmp(s.directory, r->directory) != 0 && is_in_release(r, realpath(s.directory, real));
+	if (word.text && word.is_in_path) {
+		find_in_path(r, from->is_pinned, app, word.text);
+	} else if (word.text) {
+		add_links(r, from, s.directory, word.text, strlen(word.text), true);
+		if (!resolve(r, from->is_pinned, s.directory, word.text, &r->code))
+			set_path(r, &r->code, NULL);
+	}
+	for (char *const *arg = app->argv; arg && *arg; arg++)
+		if (*arg != word.line)
+			add_links_in_text(r, from, *arg, false, &s);
+	for (size_t i = 0; i < app->env_len; i++)
+		if (strcmp(app->env[i].name, "PWD") != 0 && strcmp(app->env[i].name, "OLDPWD") != 0)
+			add_links_in_text(r, from, app->env[i].value, false, &s);
+	add_links_in_text(r, from, path_list_of(app) ? path_list_of(app) : "", false, &s);
+	mem_free(word.text);
+	return enters_release || is_in_release(r, r->code);
+}
+
+static struct release_stamp
+stamp_of(const char *path)
+{
+	struct stat st;
+
+	if (!path || stat(path, &st) != 0)
+		return (struct release_stamp){0};
+	if (S_ISDIR(st.st_mode))
+		return (struct release_stamp){.inode = st.st_ino};
+	return (struct release_stamp){.size = (uint64_t)st.st_size,
+	    .modified_ns = (uint64_t)st.st_mtim.tv_sec * NS_PER_S + (uint64_t)st.st_mtim.tv_nsec};
+}
+
+/* A service stays where its data is, and no link of it is ever replaced. */
+static void
+make_service(struct release *r, const struct release *known)
+{
+	words_free(&r->links);
+	words_free(&r->targets);
+	if (known && known->id.code == 0 && access(known->directory, F_OK) == 0)
+		set_path(r, &r->directory, known->directory);
+}
+
+struct release *
+release_find(const struct release_source *from, const struct conf_app *app)
+{
+	const char *directory = app->directory ? app->directory : ".";
+	struct release *r = mem_calloc(1, sizeof(*r));
+	bool is_service;
+
+	if (!r)
+		return NULL;
+	r->refs = 1;
+	if (from->is_pinned) {
+		words_add_from(&r->links, &from->known->links, 0);
+		words_add_from(&r->targets, &from->known->targets, 0);
+	}
+	if (r->links.failed || r->targets.failed ||
+	    release_set_origin(r, from->file, from->base) < 0) {
+		release_unref(r);
+		return NULL;
+	}
+	add_links(r, from, from->base, directory, strlen(directory), true);
+	(void)resolve(r, from->is_pinned, from->base, from->directory ? from->directory : directory,
+	    &r->directory);
+	is_service = !r->links.failed && !find_code(r, from, app) && !r->links.failed &&
+	             app->is_service && !app->directory;
+	if (is_service)
+		make_service(r, from->directory ? NULL : from->known);
+	if (from->file && !r->links.failed)
+		(void)resolve(r, from->is_pinned, from->base, from->file, &r->config);
+	r->directory_stamp = stamp_of(r->directory);
+	r->code_stamp = stamp_of(r->code);
+	return identify(r, app, is_service);
+}
+
+/* --- checking ------------------------------------------------------------------------------- */
+
+static int
+check_file(const char *path, const struct release_stamp *stamp, const char **ret_path)
+{
+	struct release_stamp now = stamp_of(path);
+
+	*ret_path = path;
+	if (access(path, F_OK) != 0)
+		return -ENOENT;
+	return stamp && memcmp(&now, stamp, sizeof(now)) != 0 ? -ESTALE : 0;
+}
+
+int
+release_verify(const struct release *r, bool may_differ, const char **ret_path)
+{
+	/* What releases share, such as a virtual environment, changes with each deploy. */
+	bool is_shared = r->code && r->id.code == (hash_text(FNV_BEGIN, r->root) | 1) &&
+	                 !path_is_inside(r->code, r->root);
+	int rc = check_file(r->root, NULL, ret_path);
+
+	if (rc == 0)
+		rc = check_file(r->directory, may_differ ? NULL : &r->directory_stamp, ret_path);
+	if (rc == 0 && r->code && !is_shared && !may_differ)
+		rc = check_file(r->code, &r->code_stamp, ret_path);
+	return rc;
+}
+
+/* --- storing -------------------------------------------------------------------------------- */
+
+static const struct {
+	const char *name;
+	size_t offset;
+} path_members[] = {
+    {"file", offsetof(struct release, file)},
+    {"base", offsetof(struct release, base)},
+    {"config", offsetof(struct release, config)},
+    {"directory", offsetof(struct release, directory)},
+    {"code", offsetof(struct release, code)},
+};
+
+static json_t *
+save_stamp(const struct release_stamp *s)
+{
+	return json_pack(
+	    "[I, I, I]", (json_int_t)s->inode, (json_int_t)s->size, (json_int_t)s->modified_ns);
+}
+
+static struct release_stamp
+load_stamp(const json_t *list)
+{
+	return (struct release_stamp){(uint64_t)json_integer_value(json_array_get(list, 0)),
+	    (uint64_t)json_integer_value(json_array_get(list, 1)),
+	    (uint64_t)json_integer_value(json_array_get(list, 2))};
+}
+
+json_t *
+release_save(const struct release *r)
+{
+	json_t *links = json_array(), *o;
+
+	for (size_t i = 0; i < r->links.len; i++)
+		(void)json_array_append_new(
+		    links, json_pack("[o, o]", fields_text(r->links.items[i]),
+		               fields_text(r->targets.items[i])));
+	o = json_pack("{s:o, s:o, s:o, s:b}", "links", links, "directory_stamp",
+	    save_stamp(&r->directory_stamp), "code_stamp", save_stamp(&r->code_stamp), "service",
+	    r->id.code == 0);
+	for (size_t i = 0; i < sizeof(path_members) / sizeof(*path_members); i++)
+		(void)json_object_set_new(o, path_members[i].name,
+		    fields_text(*(char *const *)((const char *)r + path_members[i].offset)));
+	return o;
+}
+
+/* The numbers are computed again, because another version may print the settings differently. */
+struct release *
+release_load(const json_t *o, const struct conf_app *app)
+{
+	const json_t *links = json_object_get(o, "links");
+	struct release *r = mem_calloc(1, sizeof(*r));
+
+	if (!r)
+		return NULL;
+	r->refs = 1;
+	for (size_t i = 0; i < sizeof(path_members) / sizeof(*path_members); i++)
+		set_path(r, (char **)((char *)r + path_members[i].offset),
+		    json_string_value(json_object_get(o, path_members[i].name)));
+	for (size_t i = 0; i < json_array_size(links) && !r->links.failed; i++) {
+		const char *link = json_string_value(json_array_get(json_array_get(links, i), 0));
+		const char *target = json_string_value(json_array_get(json_array_get(links, i), 1));
+
+		words_add(&r->links, link ? link : "");
+		words_add(&r->targets, target ? target : "");
+		r->links.failed |= !link || !target || r->targets.failed;
+	}
+	r->links.failed |= !r->base || !r->directory;
+	r->directory_stamp = load_stamp(json_object_get(o, "directory_stamp"));
+	r->code_stamp = load_stamp(json_object_get(o, "code_stamp"));
+	return identify(r, app, json_is_true(json_object_get(o, "service")));
+}

@@ -1,0 +1,71 @@
+/*
+ * release: the code and the settings that an app runs, as one value. It is resolved once per launch, and
+ * is kept in the snapshot and with the saved instance. (The key `release` is unrelated: it names a
+ * command, see broodd/releasecommand.h.)
+ *
+ * A release link is a link on the way to the app's directory, program or script, to the operand of a `cd`,
+ * or to another app's directory. A link named "current" that leads into "releases" is one, too. The user may
+ * move such a link at any time. While it leads away from a release, that release's workers get its old
+ * target instead. No other link is ever replaced.
+ */
+#ifndef BROOD_LAUNCH_RELEASE_H
+#define BROOD_LAUNCH_RELEASE_H
+
+#include <jansson.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "broodd/core/event.h"
+#include "lib/util/words.h"
+
+struct conf;
+struct conf_app;
+
+/* Shows whether a file was replaced in place. All zero if there was none. */
+struct release_stamp {
+	uint64_t inode; /* of a directory */
+	uint64_t size, modified_ns; /* of any other file */
+};
+
+/* All paths are absolute. Only `file` and `base` are as the user names them; the others are real. */
+struct release {
+	unsigned refs;
+	struct release_id id;
+	uint64_t paths; /* a hash of where its paths lead; 0 for a service */
+	char *file; /* the configuration file; NULL if the app has none */
+	char *base; /* the directory that the project was started or deployed in */
+	char *config; /* where `file` led; NULL likewise */
+	char *directory; /* the working directory; it may not exist */
+	char *code; /* the script or program; NULL if it was not found */
+	char *root; /* releases/N or the like; else the same as `directory` */
+	struct release_stamp directory_stamp, code_stamp;
+	struct words links, targets; /* the release links, and where each one led */
+};
+
+struct release_source {
+	const char *file, *base; /* as in struct release; file may be relative to base, or NULL */
+	const struct conf *conf; /* for the directories of the other apps; may be NULL */
+	/* An earlier release of the app or its project, or NULL. Its links count here too, and a service
+	 * keeps its directory. */
+	const struct release *known;
+	const char *directory; /* the real working directory, if that is known already; or NULL */
+	bool is_pinned; /* those links are taken to lead where they led then */
+};
+
+/* Resolves the release of app. A missing file is no error. Returns one reference, or NULL without memory. */
+struct release *release_find(const struct release_source *from, const struct conf_app *app);
+struct release *release_ref(struct release *r);
+void release_unref(struct release *r); /* NULL is fine */
+/* Changes `file` and `base`, which are no part of the release's identity. Returns 0 or -ENOMEM. */
+int release_set_origin(struct release *r, const char *file, const char *base);
+
+/* Returns 0 if the code is still on disk as it was, else -ENOENT or -ESTALE with the file in *ret_path,
+ * which lives as long as r. With may_differ, the files only have to exist. */
+int release_verify(const struct release *r, bool may_differ, const char **ret_path);
+
+/* Returns a new reference, or NULL without memory. */
+json_t *release_save(const struct release *r);
+/* Returns one reference to the release that was saved for app, or NULL if o is not one. */
+struct release *release_load(const json_t *o, const struct conf_app *app);
+
+#endif

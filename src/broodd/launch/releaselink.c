@@ -1,0 +1,235 @@
+/*
+ * A link is known by its place: the real path of its directory, followed by its name. So it is
+ * recognized however a path spells it.
+ */
+#include "broodd/launch/releaselink.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broodd/launch/pathscan.h"
+#include "broodd/launch/release.h"
+#include "lib/cmdline/codeword.h"
+#include "lib/conf/conf.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+
+/* A path with other characters could change the meaning of the text around it. */
+#define PLAIN_PATH "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789/._-+@"
+
+/* The links in one path, from left to right. */
+struct link_walk {
+	const char *directory, *path;
+	size_t len;
+	size_t end; /* the link ends here in path */
+	char named[PATH_MAX]; /* the path up to there, made absolute */
+	char place[PATH_MAX];
+};
+
+static bool
+find_place(struct link_walk *w)
+{
+	char *slash = strrchr(w->named, '/'), parent[PATH_MAX] = "";
+	bool is_found;
+
+	*slash = '\0';
+	is_found = slash == w->named || realpath(w->named, parent);
+	*slash = '/';
+	return is_found && path_join_n(parent, slash + 1, strlen(slash + 1), w->place);
+}
+
+/* Moves to the next link. Returns false if there is none. */
+static bool
+next_link(struct link_walk *w)
+{
+	struct stat st;
+
+	while (++w->end <= w->len) {
+		if ((w->end < w->len && w->path[w->end] != '/') || w->path[w->end - 1] == '/')
+			continue;
+		if (!path_join_n(w->directory, w->path, w->end, w->named) ||
+		    lstat(w->named, &st) != 0)
+			return false;
+		if (S_ISLNK(st.st_mode))
+			return find_place(w);
+	}
+	return false;
+}
+
+/* Returns the index of the link, or the number of links. */
+static size_t
+index_of(const struct release *r, const char *place)
+{
+	size_t i = 0;
+
+	while (i < r->links.len && strcmp(r->links.items[i], place) != 0)
+		i++;
+	return i;
+}
+
+/* --- finding -------------------------------------------------------------------------------- */
+
+static bool
+counts_anywhere(const struct release_source *from, const struct link_walk *w, const char *target)
+{
+	char directory[PATH_MAX];
+
+	if ((strcmp(path_base(w->place), "current") == 0 && strstr(target, "/releases/")) ||
+	    (from->known && index_of(from->known, w->place) < from->known->links.len))
+		return true;
+	for (size_t i = 0; from->conf && i < from->conf->apps_len; i++) {
+		const char *name = from->conf->apps[i]->directory;
+
+		if (name && path_join_n(from->base, name, strlen(name), directory) &&
+		    path_is_inside(directory, w->named))
+			return true;
+	}
+	return false;
+}
+
+void
+release_add_links(struct release *r, const struct release_source *from, const char *directory,
+    const char *path, size_t len, bool leads_to_code)
+{
+	struct link_walk w = {.directory = directory, .path = path, .len = len};
+	char target[PATH_MAX];
+
+	while (!r->links.failed && next_link(&w) && realpath(w.named, target)) {
+		if (index_of(r, w.place) < r->links.len ||
+		    !(leads_to_code || counts_anywhere(from, &w, target)))
+			continue;
+		words_add(&r->targets, target);
+		r->links.failed = r->targets.failed;
+		if (!r->links.failed)
+			words_add(&r->links, w.place);
+	}
+}
+
+/* --- replacing ------------------------------------------------------------------------------ */
+
+bool
+release_link_has_moved(const struct release *r, size_t i)
+{
+	char now[PATH_MAX];
+
+	return !(realpath(r->links.items[i], now) && strcmp(now, r->targets.items[i]) == 0) &&
+	       access(r->targets.items[i], F_OK) == 0;
+}
+
+bool
+release_has_moved(const struct release *r)
+{
+	for (size_t i = 0; i < r->links.len; i++)
+		if (release_link_has_moved(r, i))
+			return true;
+	return false;
+}
+
+/* Returns the old target of the first link in the path that has moved, or NULL. */
+static const char *
+find_moved(const struct release *r, struct link_walk *w)
+{
+	while (next_link(w)) {
+		size_t i = index_of(r, w->place);
+
+		if (i < r->links.len && release_link_has_moved(r, i))
+			return r->targets.items[i];
+	}
+	return NULL;
+}
+
+/* Completes out with the rest of text, and returns it in place of text. */
+static char *
+finish_text(struct str *out, char *text, size_t copied)
+{
+	if (copied == 0)
+		return text;
+	str_add(out, text + copied);
+	free(text);
+	text = str_failed(out) ? NULL : strdup(out->data);
+	str_free(out);
+	return text;
+}
+
+char *
+release_pin_path(const struct release *r, const char *directory, char *path)
+{
+	struct link_walk w = {.directory = directory, .path = path, .len = path ? strlen(path) : 0};
+	const char *target = find_moved(r, &w);
+	struct str out = {0};
+
+	if (!target)
+		return path;
+	str_add(&out, target);
+	return finish_text(&out, path, w.end);
+}
+
+static bool
+is_word(const struct path_scan *s, const char *word)
+{
+	return word && strlen(word) == s->len && strncmp(s->text + s->at, word, s->len) == 0;
+}
+
+/* script: a word that is a path although it has no slash, or NULL. */
+static char *
+pin_inside(const struct release *r, char *text, bool is_shell, const char *script)
+{
+	struct str out = {0};
+	struct path_scan s;
+	size_t copied = 0;
+
+	if (!text)
+		return NULL;
+	for (path_scan_begin(&s, text, is_shell, r->directory); path_scan_next(&s);) {
+		struct link_walk w = {.directory = s.directory, .path = text + s.at, .len = s.len};
+		const char *target =
+		    path_scan_is_path(&s) || is_word(&s, script) ? find_moved(r, &w) : NULL;
+
+		if (!target || target[strspn(target, PLAIN_PATH)] != '\0')
+			continue;
+		str_add_n(&out, text + copied, s.at - copied);
+		str_add(&out, target);
+		copied = s.at + w.end;
+	}
+	return finish_text(&out, text, copied);
+}
+
+char *
+release_pin_text(const struct release *r, char *text)
+{
+	if (text && strchr(text, '/'))
+		text = release_pin_path(r, r->directory, text);
+	return pin_inside(r, text, false, NULL);
+}
+
+int
+release_pin_command(const struct release *r, char **argv)
+{
+	struct code_word code;
+	int rc = code_word_find(argv, &code);
+	const char *script = code.is_in_path ? NULL : code.text;
+
+	for (char **word = argv; rc == 0 && *word; word++) {
+		char *copy = strdup(*word);
+
+		if (*word == code.line) {
+			code.line = NULL;
+			copy = pin_inside(r, copy, true, script);
+		} else if (script && strcmp(*word, script) == 0) {
+			copy = release_pin_path(r, r->directory, copy);
+		} else {
+			copy = release_pin_text(r, copy);
+		}
+		if (!copy) {
+			rc = -ENOMEM;
+			break;
+		}
+		free(*word);
+		*word = copy;
+	}
+	mem_free(code.text);
+	return rc;
+}

@@ -1,0 +1,33 @@
+/*
+ * releaselink: finds the release links (release.h) in paths, and replaces those that have moved.
+ */
+#ifndef BROOD_LAUNCH_RELEASELINK_H
+#define BROOD_LAUNCH_RELEASELINK_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+struct release;
+struct release_source;
+
+/* Adds the links in the first len bytes of path, as seen from directory, to r. With leads_to_code they
+ * all count; otherwise only those that are release links anywhere. r->links.failed reports a failure. */
+void release_add_links(struct release *r, const struct release_source *from, const char *directory,
+    const char *path, size_t len, bool leads_to_code);
+
+/* Returns true if the i-th link leads elsewhere now, and its old target still exists. */
+bool release_link_has_moved(const struct release *r, size_t i);
+/* Returns true if some link does. */
+bool release_has_moved(const struct release *r);
+
+/* The next functions replace each link that has moved with its old target. They take a string from
+ * malloc(), which may be NULL, and return one. They return NULL without memory. */
+
+/* path is one path, as seen from directory. */
+char *release_pin_path(const struct release *r, const char *directory, char *path);
+/* text is the value of a variable. */
+char *release_pin_text(const struct release *r, char *text);
+/* Does that to each word of a command, which must not be empty. Returns 0 or -ENOMEM. */
+int release_pin_command(const struct release *r, char **argv);
+
+#endif

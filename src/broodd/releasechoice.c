@@ -1,0 +1,400 @@
+/*
+ * What has served and what was rejected is known to the core. At the first start it comes from the saved
+ * instance instead (options.recalled).
+ */
+#include "broodd/releasechoice.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "broodd/api/changes.h"
+#include "broodd/core/cluster.h"
+#include "broodd/core/relink.h"
+#include "broodd/core/rollback.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/prepared.h"
+#include "broodd/launch/release.h"
+#include "broodd/launch/releaselink.h"
+#include "broodd/loop/loop.h"
+#include "broodd/loop/step.h"
+#include "broodd/loop/tell.h"
+#include "broodd/releasefile.h"
+#include "lib/util/err.h"
+
+struct memory {
+	const struct loop_options *options;
+	const struct core *core;
+};
+
+/* An app with the release that has served. All zero is before the first one. */
+struct served {
+	const struct conf_app *conf;
+	const struct release *release;
+	const struct app *app;
+	size_t index;
+};
+
+static struct memory
+memory_of(const struct loop *l)
+{
+	return (struct memory){&l->options, l->core};
+}
+
+static bool
+next_served(const struct memory *m, struct served *s)
+{
+	const struct recalled *all = m->options->recalled;
+
+	if (all && s->index < all->len) {
+		s->conf = all->apps[s->index].served.conf->apps[0];
+		s->release = all->apps[s->index++].served.release;
+		return true;
+	}
+	if (all || !m->core)
+		return false;
+	do
+		s->app = s->app ? s->app->next : m->core->apps;
+	while (s->app && !s->app->served);
+	if (s->app) {
+		s->conf = s->app->served->conf;
+		s->release = launch_get_release(s->app->served->launch);
+	}
+	return s->app != NULL;
+}
+
+static const struct release *
+find_served(const struct memory *m, const char *name)
+{
+	const struct recalled_app *recalled = recalled_find(m->options->recalled, name);
+	const struct app *a = m->core ? core_find_app(m->core, name) : NULL;
+
+	if (recalled)
+		return recalled->served.release;
+	return a && a->served ? launch_get_release(a->served->launch) : NULL;
+}
+
+static bool
+is_rejected(const struct memory *m, const char *name, const struct release *r)
+{
+	const struct recalled *all = m->options->recalled;
+	const struct release *own = all ? find_served(m, name) : NULL;
+	bool is_listed = false;
+
+	if (!all)
+		return m->core &&
+		       rollback_is_rejected(m->core, core_find_app(m->core, name), r->id.code);
+	for (size_t i = 0; i < all->len && r->id.code != 0; i++) {
+		if ((own ? own : all->apps[i].served.release)->id.code == r->id.code)
+			return false;
+		for (size_t k = 0; k < REJECTED_MAX; k++)
+			is_listed |= all->apps[i].past.rejected[k] == r->id.code;
+	}
+	return is_listed;
+}
+
+static bool
+is_on_disk(const struct release *r)
+{
+	const char *path;
+
+	return release_verify(r, true, &path) == 0;
+}
+
+static struct release *
+find_on_disk(const struct memory *m, const struct conf *conf, const struct conf_app *app,
+    const struct release *known)
+{
+	const struct loop_options *o = m->options;
+	const struct release_source from = {.file = o->adhoc ? NULL : o->source.path,
+	    .base = o->directory ? o->directory : ".",
+	    .conf = conf,
+	    .known = known};
+
+	return release_find(&from, app);
+}
+
+/* Resolves r again from where it was deployed, so that only its links can make a difference. */
+static struct release *
+find_again(const struct release *r, const struct conf_app *app, bool is_pinned)
+{
+	const struct release_source from = {
+	    .file = r->file, .base = r->base, .known = r, .is_pinned = is_pinned};
+
+	return release_find(&from, app);
+}
+
+/* Returns true if `served` is the way back from `now`: a link or the project's directory has moved since. */
+static bool
+leads_back(const struct release *served, const struct release *now, bool is_own)
+{
+	if (served->id.code == 0 || !is_on_disk(served))
+		return false;
+	for (size_t i = 0; i < served->links.len; i++)
+		if (release_link_has_moved(served, i) &&
+		    (is_own || (now->links.len > 0 && word_is(served->links.items[i],
+		                                          (const char *const *)now->links.items))))
+			return true;
+	return strcmp(served->base, now->base) != 0;
+}
+
+/* A scheduled job follows its link without a deploy, so another app's release may be newer than its own. */
+static const struct release *
+find_way_back(const struct memory *m, const struct conf_app *app, const struct release *now)
+{
+	const struct release *own = find_served(m, app->name);
+	bool has_own = own && leads_back(own, now, true);
+
+	for (struct served s = {0}; (!has_own || app->schedule.text) && next_served(m, &s);)
+		if (!s.conf->schedule.text && leads_back(s.release, now, false) &&
+		    !is_rejected(m, NULL, s.release))
+			return s.release;
+	return has_own ? own : NULL;
+}
+
+/* Returns the release that something automatic has to take instead of `now`, or NULL. */
+static const struct release *
+find_substitute(const struct memory *m, const struct conf_app *app, const struct release *now)
+{
+	return is_rejected(m, app->name, now) || !is_on_disk(now) ? find_way_back(m, app, now)
+	                                                          : NULL;
+}
+
+static void
+tell_rejected(
+    struct loop *l, const char *app, const struct release *now, const struct release *served)
+{
+	const struct log_who who = {.app = app, .slot = -1};
+
+	tell(l, LOG_LEVEL_WARN, "release_rejected", &who, "not starting %s, which %s; keeping %s",
+	    now->root, is_on_disk(now) ? "was rejected" : "does not exist", served->root);
+}
+
+struct release *
+release_choose(struct loop *l, const struct conf *conf, const struct conf_app *app,
+    bool is_automatic, bool *ret_rests)
+{
+	const struct memory m = memory_of(l);
+	const struct app *a = core_find_app(l->core, app->name);
+	const struct release *known = a && a->generation ? launch_get_release(a->generation->launch)
+	                                                 : find_served(&m, app->name);
+	struct release *now = find_on_disk(&m, conf, app, known), *chosen;
+	const struct release *served = now && is_automatic ? find_substitute(&m, app, now) : NULL;
+
+	*ret_rests = served && !known && l->options.recalled;
+	if (!served)
+		return now;
+	tell_rejected(l, app->name, now, served);
+	if (*ret_rests)
+		return now;
+	chosen = find_again(served, app, true);
+	release_unref(now);
+	return chosen;
+}
+
+/* --- the configuration ---------------------------------------------------------------------- */
+
+static char *
+locate_file(const void *arg, const char *path)
+{
+	const struct release *r = arg;
+
+	return release_pin_path(r, r->base, strdup(path));
+}
+
+static int
+load_from(const struct release *served, const char *directory, struct conf_source source,
+    struct conf **ret, struct conf_errors *errs)
+{
+	char *pinned = served ? locate_file(served, served->base) : NULL;
+
+	if (served) {
+		source.path = served->file ? served->file : source.path;
+		source.locate = locate_file;
+		source.locate_arg = served;
+		directory = pinned;
+	}
+	/* The path may contain a link. Relative paths belong to the release that it leads to. */
+	if (directory && chdir(directory) < 0)
+		log_debug("directory_gone", NULL, "%s: %s", directory, strerror(errno));
+	free(pinned);
+	return conf_load(&source, ret, errs);
+}
+
+static const struct release *
+find_served_project(const struct memory *m)
+{
+	const struct release *found = NULL;
+
+	for (struct served s = {0}; !found && next_served(m, &s);) {
+		struct release *now = find_on_disk(m, NULL, s.conf, s.release);
+
+		found = now ? find_substitute(m, s.conf, now) : NULL;
+		release_unref(now);
+	}
+	return found;
+}
+
+/* A deploy script may have moved the link to a release whose configuration never reached the master. */
+static void
+reject_recalled(const struct memory *m)
+{
+	struct recalled *all = m->options->recalled;
+
+	for (struct recalled_app *a = all->apps; a < all->apps + all->len; a++) {
+		struct release *now =
+		    find_on_disk(m, NULL, a->served.conf->apps[0], a->served.release);
+
+		if (now && now->id.code != a->served.release->id.code)
+			a->past.rejected[REJECTED_MAX - 1] = now->id.code;
+		release_unref(now);
+	}
+}
+
+int
+release_load_conf(const struct loop_options *o, const struct core *c, bool is_automatic,
+    const struct conf_source *source, struct conf **ret, struct conf_errors *errs)
+{
+	const struct memory m = {o, c};
+	const struct release *served = is_automatic ? find_served_project(&m) : NULL;
+	int r = load_from(served, o->directory, *source, ret, errs);
+
+	if (r == 0 || r == -ENOMEM || served || !is_automatic || !o->recalled)
+		return r;
+	reject_recalled(&m);
+	served = find_served_project(&m);
+	if (!served)
+		return r;
+	conf_errors_free(errs);
+	*errs = (struct conf_errors){0};
+	return load_from(served, o->directory, *source, ret, errs);
+}
+
+void
+release_add_changes(struct loop *l, bool is_automatic, struct changes *changes)
+{
+	const struct memory m = memory_of(l);
+
+	for (struct app_change *item = changes->items; item < changes->items + changes->len;
+	     item++) {
+		const struct app *a = core_find_app(l->core, item->app);
+		const struct release *running =
+		    item->kind == CHANGE_KEEP ? launch_get_release(a->generation->launch) : NULL;
+		struct release *now =
+		    running ? find_on_disk(&m, changes->conf, a->generation->conf, running) : NULL;
+		bool has_moved = now && now->paths != running->paths;
+
+		if (has_moved)
+			str_reset(&item->why);
+		if (has_moved && is_automatic && is_rejected(&m, a->name, now)) {
+			str_add(&item->why, "its link points to a release that was rejected");
+		} else if (has_moved) {
+			item->kind = CHANGE_RELOAD;
+			str_addf(&item->why, "a link points to another release%s",
+			    a->wanted == APP_REST ? "; it remains stopped" : "");
+		}
+		release_unref(now);
+	}
+}
+
+void
+release_warn_of_services(struct loop *l)
+{
+	for (const struct app *a = l->core->apps; a; a = a->next) {
+		const struct generation *g =
+		    a->ops && a->ops->target ? a->ops->target : a->generation;
+		const struct release *r = g ? launch_get_release(g->launch) : NULL;
+		const struct log_who who = {.app = a->name, .slot = -1};
+
+		if (r && r->id.code == 0 && strstr(r->directory, "/releases/"))
+			tell(l, LOG_LEVEL_WARN, "config_warning", &who,
+			    "it stays in %s, so pruning that release deletes any data that it keeps "
+			    "there; move the data, and set `directory`",
+			    r->directory);
+	}
+}
+
+void
+release_refuse(struct loop *l, const char *app)
+{
+	const struct memory m = memory_of(l);
+
+	for (struct served s = {0}; !l->options.recalled && next_served(&m, &s);) {
+		struct event ev = {.kind = EVENT_REFUSED, .app = s.app->name};
+		struct release *now = !app || strcmp(app, s.app->name) == 0
+		                          ? find_on_disk(&m, NULL, s.conf, s.release)
+		                          : NULL;
+
+		if (now && now->id.code != s.release->id.code) {
+			ev.target.release = now->id;
+			(void)step_now(l, &ev);
+		}
+		release_unref(now);
+	}
+}
+
+/* --- following a link without a deploy ------------------------------------------------------ */
+
+int
+release_follow(struct loop *l, struct launch *la, struct err *e)
+{
+	const struct memory m = memory_of(l);
+	struct release *now = find_again(la->release, la->app, false);
+	const struct release *served =
+	    now && is_rejected(&m, la->app->name, now) ? find_way_back(&m, la->app, now) : NULL;
+	int r = 0;
+
+	if (served && !la->told_rejected)
+		tell_rejected(l, la->app->name, now, served);
+	la->told_rejected = served != NULL;
+	if (served) {
+		release_unref(now);
+		now = find_again(served, la->app, true);
+	}
+	if (!now)
+		return err_set(e, -ENOMEM, "out of memory");
+	r = launch_follow(la, now, e);
+	release_unref(now);
+	return r;
+}
+
+struct launch *
+release_find_relinked(struct loop *l, const struct event *ev)
+{
+	const struct memory m = memory_of(l);
+	const struct worker *w = ev->kind == EVENT_EXITED && ev->exited.end.code == 0
+	                             ? core_find_worker(l->core, ev->worker)
+	                             : NULL;
+	const struct release *newest;
+	struct release *now;
+	struct launch *la;
+	bool has_moved, is_refused;
+
+	if (!w || !relink_applies(w))
+		return NULL;
+	la = w->app->generation->launch;
+	newest = w->app->linked ? launch_get_release(w->app->linked->launch) : la->release;
+	now = find_again(la->release, la->app, false);
+	has_moved = now && now->paths != newest->paths;
+	is_refused = has_moved && is_rejected(&m, la->app->name, now);
+	if (is_refused && !la->told_rejected)
+		tell_rejected(l, la->app->name, now, la->release);
+	la->told_rejected = is_refused;
+	release_unref(now);
+	return has_moved && !is_refused ? la : NULL;
+}
+
+void
+release_add_rejected(const struct loop *l, const struct app *a, struct str *out)
+{
+	const struct memory m = memory_of(l);
+	struct release *now = NULL;
+
+	/* Most apps have no rejection, and their status needs no look at the disk. */
+	if (a->served && a->rejected[0] != 0 && !a->ops)
+		now = find_again(launch_get_release(a->served->launch), a->served->conf, false);
+	if (now && is_rejected(&m, a->name, now))
+		str_add(out, now->root);
+	release_unref(now);
+}

@@ -1,0 +1,47 @@
+/*
+ * releasechoice: chooses the release that an app is started with. An operator's command takes what is on
+ * disk. So does everything automatic, unless that release was rejected: then it takes the one that served.
+ */
+#ifndef BROOD_MASTER_RELEASECHOICE_H
+#define BROOD_MASTER_RELEASECHOICE_H
+
+#include <stdbool.h>
+
+struct app;
+struct changes;
+struct conf;
+struct conf_app;
+struct conf_errors;
+struct conf_source;
+struct core;
+struct err;
+struct event;
+struct launch;
+struct loop;
+struct loop_options;
+struct release;
+struct str;
+
+/* Returns one reference to the release that app, a section of conf, is to run, or NULL without memory.
+ * *ret_rests is set if a boot has to leave the app stopped, because only a rejected release has had it. */
+struct release *release_choose(struct loop *l, const struct conf *conf, const struct conf_app *app,
+    bool is_automatic, bool *ret_rests);
+/* Enters the project's directory and calls conf_load(). With is_automatic, the files of a rejected release
+ * are taken from the one that served. c is NULL before the master has a core. */
+int release_load_conf(const struct loop_options *o, const struct core *c, bool is_automatic,
+    const struct conf_source *source, struct conf **ret, struct conf_errors *errs);
+/* Plans a reload for each unchanged app that would run another release now. */
+void release_add_changes(struct loop *l, bool is_automatic, struct changes *changes);
+/* Warns of each service whose working directory lies inside a release. */
+void release_warn_of_services(struct loop *l);
+/* Rejects what is on disk for one app or (NULL) all, because it could not be read or prepared. */
+void release_refuse(struct loop *l, const char *app);
+
+/* Moves the launch of a scheduled job to the release of its next run. Returns 0, or a negative errno with e. */
+int release_follow(struct loop *l, struct launch *launch, struct err *e);
+/* Returns the launch to prepare again if ev reports an exit with 0 after a link has moved, or NULL. */
+struct launch *release_find_relinked(struct loop *l, const struct event *ev);
+/* Appends the directory of the release that the app's link points to, if that was rejected. */
+void release_add_rejected(const struct loop *l, const struct app *a, struct str *out);
+
+#endif

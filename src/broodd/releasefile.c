@@ -1,0 +1,223 @@
+/*
+ * The file is one JSON object: {"version": 1, "last_removal": N, "apps": [...]}. A reader ignores the
+ * members that it does not know.
+ */
+#include "broodd/releasefile.h"
+
+#include <errno.h>
+#include <jansson.h>
+#include <limits.h>
+#include <string.h>
+
+#include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/pathscan.h"
+#include "broodd/launch/release.h"
+#include "broodd/upgrade/record.h"
+#include "lib/conf/conf.h"
+#include "lib/proto/fields.h"
+#include "lib/proto/msg.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
+#include "lib/util/str.h"
+
+#define FILE_VERSION 1
+
+static const struct field change_fields[] = {
+    FIELD_OF(struct deployed, "change", number, FIELD_UINT, INT_MAX),
+    FIELD_OF(struct deployed, "first", is_first, FIELD_BOOL, 0),
+    FIELD_OF(struct deployed, "back", is_rollback, FIELD_BOOL, 0),
+};
+
+#define CHANGE_FIELDS (sizeof(change_fields) / sizeof(*change_fields))
+
+/* --- saving --------------------------------------------------------------------------------- */
+
+static json_t *
+save_kept(const struct generation *g)
+{
+	const struct conf *conf = launch_whole_conf(g->launch);
+	struct str text = {0};
+	json_t *o;
+
+	conf_print_app(g->conf, false, true, &text);
+	o = json_pack("{s:o, s:o, s:o*, s:o}", "name", fields_text(conf->path), "text",
+	    str_failed(&text) ? NULL : fields_text(text.data), "source", fields_text(conf->source),
+	    "release", release_save(launch_get_release(g->launch)));
+	str_free(&text);
+	return o;
+}
+
+static json_t *
+save_app(const struct app *a)
+{
+	json_t *rejected = json_array(), *o;
+
+	for (size_t i = 0; i < REJECTED_MAX && a->rejected[i] != 0; i++)
+		(void)json_array_append_new(rejected, json_integer((json_int_t)a->rejected[i]));
+	o = json_pack("{s:o, s:o, s:I}", "served", save_kept(a->served), "rejected", rejected,
+	    "migrated", (json_int_t)a->migrated);
+	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
+	if (a->previous && json_object_set_new(o, "previous", save_kept(a->previous)) < 0) {
+		json_decref(o);
+		return NULL;
+	}
+	return o;
+}
+
+void
+releasefile_make(const struct core *c, struct str *out)
+{
+	const char *separator = "";
+
+	str_addf(out, "{\"version\":%d,\"last_removal\":%u,\"apps\":[", FILE_VERSION,
+	    c->deploy.last_removal);
+	for (const struct app *a = c->apps; a; a = a->next) {
+		json_t *o;
+
+		if (!a->served)
+			continue;
+		o = save_app(a);
+		str_addf(out, "%s\n", separator);
+		if (o)
+			rpc_add_value(out, o);
+		out->failed |= !o;
+		json_decref(o);
+		separator = ",";
+	}
+	str_add(out, "\n]}\n");
+}
+
+/* --- loading -------------------------------------------------------------------------------- */
+
+static int
+load_kept(const json_t *o, struct kept_release *ret, struct err *e)
+{
+	int r = record_parse_conf(o, &ret->conf, e);
+
+	if (r < 0)
+		return r;
+	if (ret->conf->apps_len == 1)
+		ret->release = release_load(json_object_get(o, "release"), ret->conf->apps[0]);
+	return ret->release ? 0 : err_set(e, -EINVAL, "a release is missing");
+}
+
+static int
+load_app(const json_t *o, struct recalled_app *ret, struct err *e)
+{
+	const json_t *rejected = json_object_get(o, "rejected");
+	const json_t *previous = json_object_get(o, "previous");
+	const char *wrong = fields_load(o, change_fields, CHANGE_FIELDS, &ret->past.deployed);
+	int r = wrong ? err_set(e, -EINVAL, "\"%s\" is invalid", wrong)
+	              : load_kept(json_object_get(o, "served"), &ret->served, e);
+
+	if (r < 0 || (previous && (r = load_kept(previous, &ret->previous, e)) < 0))
+		return r;
+	ret->name = ret->served.conf->apps[0]->name;
+	if (previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0)
+		return err_set(
+		    e, -EINVAL, "the previous release of %s is another app's", ret->name);
+	for (size_t i = 0; i < REJECTED_MAX; i++)
+		ret->past.rejected[i] = (uint64_t)json_integer_value(json_array_get(rejected, i));
+	ret->past.migrated = (uint64_t)json_integer_value(json_object_get(o, "migrated"));
+	return 0;
+}
+
+static int
+load_apps(const json_t *o, struct recalled *ret, struct err *e)
+{
+	const json_t *apps = json_object_get(o, "apps");
+	int r = 0;
+
+	if (json_integer_value(json_object_get(o, "version")) != FILE_VERSION ||
+	    !json_is_array(apps))
+		return err_set(e, -EINVAL, "it has an unknown format");
+	ret->apps = mem_calloc(json_array_size(apps) + 1, sizeof(*ret->apps));
+	if (!ret->apps)
+		return err_set(e, -ENOMEM, "out of memory");
+	ret->last_removal =
+	    (unsigned)json_integer_value(json_object_get(o, "last_removal")) & INT_MAX;
+	ret->last_change = ret->last_removal;
+	for (; r == 0 && ret->len < json_array_size(apps); ret->len++) {
+		struct recalled_app *a = &ret->apps[ret->len];
+
+		r = load_app(json_array_get(apps, ret->len), a, e);
+		if (a->past.deployed.number > ret->last_change)
+			ret->last_change = a->past.deployed.number;
+	}
+	return r;
+}
+
+int
+releasefile_parse(const char *text, struct recalled *ret, struct err *e)
+{
+	json_error_t error;
+	json_t *o = json_loads(text, 0, &error);
+	int r;
+
+	*ret = (struct recalled){0};
+	if (!o)
+		return err_set(e, -EINVAL, "line %d is damaged", error.line);
+	fields_restore_texts(o);
+	r = load_apps(o, ret, e);
+	if (r < 0)
+		recalled_done(ret);
+	json_decref(o);
+	return r;
+}
+
+void
+recalled_done(struct recalled *all)
+{
+	for (struct recalled_app *a = all->apps; a && a < all->apps + all->len; a++) {
+		release_unref(a->served.release);
+		release_unref(a->previous.release);
+		conf_unref(a->served.conf);
+		conf_unref(a->previous.conf);
+	}
+	mem_free(all->apps);
+	*all = (struct recalled){0};
+}
+
+static bool
+find_directory_of(const char *base, const char *file, char ret[PATH_MAX])
+{
+	if (!base || !file || !path_join_n(base, file, strlen(file), ret))
+		return false;
+	ret[path_base(ret) - ret - 1] = '\0';
+	return true;
+}
+
+/* An app without a file belongs to its working directory. */
+static bool
+is_same_project(const struct kept_release *kept, const struct conf_source *source,
+    const char *directory, const struct conf *conf)
+{
+	const char *had = kept->conf->apps[0]->directory;
+	const char *has = conf && conf->apps_len > 0 ? conf->apps[0]->directory : NULL;
+	char before[PATH_MAX], now[PATH_MAX];
+
+	if (source->keeps_text)
+		return !kept->release->file && (!had || !has || project_is_same(had, has));
+	return find_directory_of(kept->release->base, kept->release->file, before) &&
+	       find_directory_of(directory, source->path, now) && project_is_same(before, now);
+}
+
+void
+recalled_keep_if_same(struct recalled **all, const struct conf_source *source,
+    const char *directory, const struct conf *conf)
+{
+	if (*all && (*all)->len > 0 &&
+	    !is_same_project(&(*all)->apps[0].served, source, directory, conf))
+		*all = NULL;
+}
+
+const struct recalled_app *
+recalled_find(const struct recalled *all, const char *name)
+{
+	for (size_t i = 0; all && i < all->len; i++)
+		if (strcmp(all->apps[i].name, name) == 0)
+			return &all->apps[i];
+	return NULL;
+}

@@ -1,0 +1,325 @@
+/*
+ * Turns the section of an app into a target: chooses its release, prepares its launch, and compares it
+ * with what is running.
+ */
+#include "broodd/targets.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "broodd/api/changes.h"
+#include "broodd/balance/migrate.h"
+#include "broodd/core/cluster.h"
+#include "broodd/launch/launch.h"
+#include "broodd/launch/release.h"
+#include "broodd/loop/loop.h"
+#include "broodd/output/output.h"
+#include "broodd/releasechoice.h"
+#include "broodd/releasefile.h"
+#include "lib/conf/conftext.h"
+#include "lib/util/err.h"
+#include "lib/util/mem.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+
+/* Returns true if a variable of that name usually tells a program where to listen. */
+static bool
+names_address(const char *name)
+{
+	static const char *const ends[] = {"PORT", "HOST", "ADDR", "BIND", "LISTEN", "URL"};
+	size_t len = strlen(name);
+
+	for (size_t i = 0; i < sizeof(ends) / sizeof(ends[0]); i++) {
+		size_t n = strlen(ends[i]);
+
+		if (len >= n && strcasecmp(name + len - n, ends[i]) == 0)
+			return true;
+	}
+	return false;
+}
+
+static bool
+has_variable(const struct conf_app *app, const struct conf_env *env)
+{
+	for (size_t i = 0; i < app->env_len; i++)
+		if (strcmp(app->env[i].name, env->name) == 0)
+			return strcmp(app->env[i].value, env->value) == 0;
+	return false;
+}
+
+static bool
+has_addresses_of(const struct conf_app *a, const struct conf_app *b)
+{
+	for (size_t i = 0; i < b->env_len; i++)
+		if (names_address(b->env[i].name) && !has_variable(a, &b->env[i]))
+			return false;
+	return true;
+}
+
+/* Returns true if the new configuration changes a key or variable that decides where the program
+ * listens. */
+static bool
+may_move(const struct app *running, const struct conf_app *now)
+{
+	static const char *const keys[] = {"command", "directory", "listen", "take", "compat"};
+	const struct conf_app *before =
+	    running && running->generation ? running->generation->conf : now;
+	struct str diff = {0};
+	bool moves = !has_addresses_of(before, now) || !has_addresses_of(now, before);
+	char *rest, *key;
+
+	(void)conf_app_diff(before, now, &diff);
+	rest = diff.data;
+	while ((key = rest ? strsep(&rest, ", ") : NULL))
+		for (size_t i = 0; i < sizeof(keys) / sizeof(keys[0]); i++)
+			moves = moves || strcmp(key, keys[i]) == 0;
+	str_free(&diff);
+	return moves;
+}
+
+/* Returns true if `before`, which may be NULL, has the same `listen` addresses, so that it can come back. */
+static bool
+has_same_listeners(const struct conf_app *before, const struct conf_app *now)
+{
+	if (!before || before->listen_len != now->listen_len)
+		return false;
+	for (size_t i = 0; i < now->listen_len; i++)
+		if (strcmp(before->listen[i].text, now->listen[i].text) != 0)
+			return false;
+	return true;
+}
+
+/* Returns true if the core keeps the number of workers that an operator chose. With balance = kernel,
+ * connections would go to further sockets, too. */
+static bool
+keeps_scale(const struct app *running, const struct conf_app *app, unsigned workers)
+{
+	return socket_plan_topology(app) == TOPOLOGY_HASHED && running->scaled &&
+	       running->generation && running->generation->workers == workers;
+}
+
+/* Returns for how many slots the app needs sockets: also for those that an operator added, whose workers are still
+ * stopping, or, unless connections would go there at once, that it gets by an operation that waits. */
+static unsigned
+slots_of(const struct app *a, const struct conf_app *conf)
+{
+	unsigned n = a->slots_len;
+
+	for (const struct op *op = a->ops; op && socket_plan_topology(conf) != TOPOLOGY_HASHED;
+	     op = op->next)
+		if (op->kind == OP_SCALE && op->workers > n)
+			n = op->workers;
+	return n;
+}
+
+static bool
+sets_workers(const struct conf_edit *edit)
+{
+	for (const char *const *s = edit ? edit->settings : NULL; s && *s; s++)
+		if (word_begins(*s, "workers="))
+			return true;
+	return false;
+}
+
+/* Refuses what the app's mode rules out. A socket of `listen` or `offer` stays open for the way back, so a
+ * plain program could not bind that port. */
+static int
+check_mode(const struct app *running, const struct conf_app *app, const struct rollout_wish *wish,
+    struct err *e)
+{
+	struct listener_info first;
+
+	if (wish->canary > 0 && app->one_worker)
+		return err_set(e, -EINVAL,
+		    "app %s: a canary needs a second worker, which mode = %s rules out; leave out "
+		    "--canary, or name only the other apps",
+		    app->name, conf_mode_to_string(app->mode));
+	if (app->mode == MODE_PLAIN && app->listen_len == 0 && !app->offer &&
+	    launch_listeners(running, &first, 1) > 0 && !first.asked)
+		return err_set(e, -EINVAL,
+		    "app %s: cannot change to mode = plain while brood holds %s; run `brood stop "
+		    "--close %s` first",
+		    app->name, first.key, app->name);
+	return 0;
+}
+
+static unsigned
+count_sockets(const struct loop *l, const struct conf_app *app)
+{
+	const struct app *running = core_find_app(l->core, app->name);
+	unsigned n = conf_app_workers(app, l->ctl.cpus);
+
+	if (running && (slots_of(running, app) > n || keeps_scale(running, app, n)))
+		n = slots_of(running, app);
+	if (app->workers_most > n && socket_plan_topology(app) != TOPOLOGY_HASHED)
+		n = app->workers_most;
+	return n;
+}
+
+static struct core_target
+describe(const struct loop *l, struct launch *launch)
+{
+	const struct conf_app *app = launch_conf(launch);
+	const struct app *running = core_find_app(l->core, app->name);
+	unsigned workers = conf_app_workers(app, l->ctl.cpus);
+
+	return (struct core_target){
+	    .conf = app,
+	    .launch = launch,
+	    .release = launch_get_release(launch)->id,
+	    .workers = app->workers_detect ? 1 : workers,
+	    .rests = !app->autostart,
+	    .shared_workers = app->workers_detect ? workers : 0,
+	    .plan = *launch_plan(launch),
+	    .offered = launch_is_offered(launch),
+	    .may_move = may_move(running, app),
+	    .same_ports = has_same_listeners(
+	        running && running->generation ? running->generation->conf : NULL, app),
+	    .moves_queues = launch_plan(launch)->takes_handoff || migrate_is_available(),
+	    .most_workers = app->workers_most,
+	};
+}
+
+int
+target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
+    const struct rollout_wish *wish, struct core_target *ret, struct err *e)
+{
+	const struct app *running = core_find_app(l->core, app->name);
+	struct release *release;
+	struct launch *launch;
+	struct conf *part;
+	bool rests;
+	int r;
+
+	if (running && (r = check_mode(running, app, wish, e)) < 0)
+		return r;
+	release = release_choose(l, conf, app, wish->is_automatic, &rests);
+	part = release ? conf_part(conf, app) : NULL;
+	r = part ? launch_prepare(l, part, app, release, count_sockets(l, app), &launch, e)
+	         : -ENOMEM;
+	conf_unref(part);
+	release_unref(release);
+	if (r < 0)
+		return part ? r : err_set(e, r, "out of memory");
+	*ret = describe(l, launch);
+	ret->rests |= rests;
+	ret->ends_scale = sets_workers(wish->edit);
+	ret->canary = wish->canary;
+	ret->hold_ms = wish->hold_ms;
+	return 0;
+}
+
+int
+target_load(struct loop *l, struct conf *conf, const struct conf_app *app, const json_t *saved,
+    struct core_target *ret, struct err *e)
+{
+	struct conf *part = conf_part(conf, app);
+	struct launch *launch;
+	int r;
+
+	if (!part)
+		return err_set(e, -ENOMEM, "out of memory");
+	r = launch_load(l, part, app, count_sockets(l, app), saved, &launch, e);
+	conf_unref(part);
+	if (r == 0)
+		*ret = describe(l, launch);
+	return r;
+}
+
+/* --- what the saved instance remembers ------------------------------------------------------ */
+
+/* A release that cannot be prepared any more is no way back, and is left out. */
+static struct core_target
+recall_release(struct loop *l, const struct kept_release *kept, const struct core_target *t)
+{
+	struct launch *launch;
+	struct err e = {0};
+
+	if (!kept->conf || !has_same_listeners(kept->conf->apps[0], t->conf))
+		return (struct core_target){0};
+	if (launch_recall(l, kept->conf, kept->release, t->launch, &launch, &e) == 0)
+		return describe(l, launch);
+	log_debug("generation_gone", NULL, "%s", e.text);
+	return (struct core_target){0};
+}
+
+static void
+recall_apps(struct loop *l, bool is_automatic, const struct targets *all)
+{
+	for (size_t i = 0; i < all->len; i++) {
+		struct core_target *t = &all->items[i];
+		const struct recalled_app *saved =
+		    recalled_find(l->options.recalled, t->conf->name);
+		struct app_past *past = &all->pasts[i];
+
+		if (!saved)
+			continue;
+		*past = saved->past;
+		past->is_served = is_automatic && t->release.code == saved->served.release->id.code;
+		if (!past->is_served)
+			past->served = recall_release(l, &saved->served, t);
+		past->previous = recall_release(l, &saved->previous, t);
+		t->past = past;
+	}
+}
+
+/* --- a whole plan --------------------------------------------------------------------------- */
+
+int
+targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
+    const struct rollout_wish *wish, struct targets *ret, struct err *e)
+{
+	const struct loop_options *o = &l->options;
+	struct targets all = {.items = mem_calloc(conf->apps_len + 1, sizeof(*all.items)),
+	    .pasts = mem_calloc(o->recalled ? conf->apps_len + 1 : 1, sizeof(*all.pasts))};
+	int r = 0;
+
+	if (!all.items || !all.pasts) {
+		targets_done(&all);
+		return err_set(e, -ENOMEM, "out of memory");
+	}
+	for (size_t i = 0; i < conf->apps_len && r == 0; i++) {
+		const struct app_change *item = &changes->items[i];
+		struct core_target *t = &all.items[all.len];
+
+		if ((item->kind == CHANGE_KEEP && l->core->apps) ||
+		    (r = target_make(l, conf, conf->apps[i], wish, t, e)) < 0)
+			continue;
+		t->starts = item->starts;
+		t->rests = (t->rests || item->kind == CHANGE_KEEP) && !item->starts;
+		t->retries =
+		    wish->is_automatic && !l->core->started && (o->recalled || o->keep_trying);
+		all.len++;
+	}
+	if (r < 0) {
+		targets_discard(l, &all);
+		targets_done(&all);
+		output_drop_prepared(l->output);
+		return r;
+	}
+	output_use_prepared(l->output);
+	recall_apps(l, wish->is_automatic, &all);
+	output_drop_prepared(l->output);
+	*ret = all;
+	return 0;
+}
+
+void
+targets_discard(struct loop *l, const struct targets *t)
+{
+	for (size_t i = 0; i < t->len; i++) {
+		const struct app_past *past = t->items[i].past;
+
+		launch_free(l, t->items[i].launch);
+		launch_free(l, past ? past->served.launch : NULL);
+		launch_free(l, past ? past->previous.launch : NULL);
+	}
+}
+
+void
+targets_done(struct targets *t)
+{
+	mem_free(t->items);
+	mem_free(t->pasts);
+	*t = (struct targets){0};
+}

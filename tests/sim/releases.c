@@ -1,0 +1,278 @@
+/*
+ * Keeps its own record of the releases that have served or were turned down, and compares the core's with it.
+ */
+#include "releases.h"
+
+#include <string.h>
+
+#include "broodd/core/app.h"
+#include "broodd/core/deploy.h"
+#include "broodd/core/rollback.h"
+#include "broodd/core/snapshot.h"
+#include "configs.h"
+
+void
+choose_code(struct sim *s)
+{
+	if (s->releases.code == 0 || rnd_aside(s, 3) > 0)
+		s->releases.code = 1 + rnd_aside(s, CODES_MAX);
+}
+
+struct release_id
+choose_release(struct sim *s, const struct conf_app *conf)
+{
+	uint64_t code = conf->is_service ? 0 : s->releases.code;
+
+	return (struct release_id){.number = 10 * code + 1 + (rnd_aside(s, 4) == 0), .code = code};
+}
+
+/* --- a saved instance ------------------------------------------------------------------------ */
+
+static void
+recall_one(
+    struct sim *s, const char *name, const struct core_target *other, struct core_target *ret)
+{
+	struct launch *l;
+
+	choose_code(s);
+	if (rnd_aside(s, 4) == 0 || !fill_target(s, ret, name))
+		return;
+	l = ret->launch;
+	l->released = true;
+	l->ready_at = s->now;
+	if (other->conf && other->release.number == l->release.number)
+		ret->release.number = ++l->release.number;
+}
+
+void
+recall_releases(struct sim *s, struct event *ev, struct core_target *targets, struct app_past *past)
+{
+	for (size_t i = 0; i < ev->configure.len; i++) {
+		struct core_target *t = &targets[i];
+
+		past[i] = (struct app_past){.is_served = rnd_aside(s, 3) > 0, .deployed.number = 1};
+		if (!past[i].is_served)
+			recall_one(s, t->conf->name, &past[i].previous, &past[i].served);
+		if (past[i].is_served || past[i].served.conf)
+			recall_one(s, t->conf->name, past[i].is_served ? t : &past[i].served,
+			    &past[i].previous);
+		past[i].migrated = rnd_aside(s, CODES_MAX + 1);
+		t->past = &past[i];
+		t->retries = ((struct launch *)t->launch)->retries = true;
+	}
+	ev->configure.last_change = 1;
+}
+
+static void
+check_recalled(struct sim *s, const struct event *ev)
+{
+	for (const struct core_target *t = ev->configure.targets;
+	     t < ev->configure.targets + ev->configure.len; t++) {
+		const struct app *a = t->past ? core_find_app(s->core, t->conf->name) : NULL;
+
+		if (a && t->past->is_served &&
+		    (a->previous ? a->previous->launch : NULL) != t->past->previous.launch)
+			wrong(s, "a saved instance has lost the way back");
+	}
+}
+
+/* --- served and previous --------------------------------------------------------------------- */
+
+static bool
+is_idle(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->ops || a->wanted == APP_GO)
+			return false;
+	return c->shutdown == SHUTDOWN_NONE;
+}
+
+static uint64_t
+number_of(const struct generation *g)
+{
+	return g ? g->release.number : 0;
+}
+
+static void
+check_previous(struct sim *s, const struct app *a, struct app_releases *seen)
+{
+	const struct launch *l = a->generation ? a->generation->launch : NULL;
+	uint64_t served = number_of(a->served), previous = number_of(a->previous);
+
+	if (served != 0 && served == previous)
+		wrong(s, "a restart has used up the way back");
+	/* Several scheduled releases can come and go within one step, since they serve at once. */
+	if (seen->served != 0 && served != 0 && previous != 0 && s->releases.replies <= 1 &&
+	    !seen->had_queue &&
+	    previous != (served == seen->served ? seen->previous : seen->served))
+		wrong(s, "a rollback would skip a release that has served");
+	if (l && !a->ops && app_count_ready(a) > 0 && a->slots[0]->current &&
+	    a->slots[0]->current->generation == a->generation &&
+	    a->slots[0]->state == SLOT_SERVING && a->served != a->generation)
+		wrong(s, "a release serves, and is not remembered");
+	if (served != seen->served && a->served)
+		s->releases.rejected[a->served->release.code] = false;
+	*seen = (struct app_releases){
+	    .served = served, .previous = previous, .had_queue = a->ops && a->ops->next};
+}
+
+/* --- rejected code --------------------------------------------------------------------------- */
+
+static bool
+is_served_anywhere(const struct sim *s, uint64_t code)
+{
+	for (const struct app *a = s->core->apps; a; a = a->next)
+		if (a->served && a->served->release.code == code)
+			return true;
+	return false;
+}
+
+void
+expect_rejection(struct sim *s, const struct app *a, uint64_t code)
+{
+	if (code == 0 || !a || !a->served || is_served_anywhere(s, code))
+		return;
+	s->releases.rejected[code] = true;
+	s->cov->rejections++;
+}
+
+static void
+check_rejected(struct sim *s, const struct app *a)
+{
+	if (a->served && rollback_is_rejected(s->core, a, a->served->release.code))
+		wrong(s, "the code that serves is rejected");
+	for (uint64_t code = 1; code <= CODES_MAX; code++)
+		if (s->releases.rejected[code] && !is_served_anywhere(s, code) &&
+		    !rollback_is_rejected(s->core, a, code))
+			wrong(s, "code that was turned down is not rejected for the whole project");
+}
+
+/* --- a tight limit --------------------------------------------------------------------------- */
+
+/* Returns true if the worker is about to fail to start in a rollout whose first worker has proved itself. */
+static bool
+meets_limit(const struct worker *w, const struct event *ev)
+{
+	const struct rollout *r = w ? &w->app->rollout : NULL;
+
+	return w && ev->kind == EVENT_EXITED && ev->exited.end.code == 1 && w == w->slot->next &&
+	       w->state == WORKER_STARTING && w->pid > 0 && r->state == ROLLOUT_FORWARD &&
+	       w->generation == r->to && r->to->conf->rollout == ROLLOUT_AUTO &&
+	       r->to->canary == 0 && r->to->conf->probation_ms == 0 && r->hold == HOLD_NONE &&
+	       !r->first_alone && r->ready_us != 0 && !r->is_slowed &&
+	       w->generation->plan.inherits && w->generation->conf->listen_len > 0 &&
+	       w->generation->conf->handover != HANDOVER_AFTER && !deploy_is_pending(w->app->core);
+}
+
+static void
+judge_slowed_start(struct sim *s, const struct app *a, const struct action *spawn)
+{
+	const struct worker *w = core_find_worker(s->core, spawn->worker);
+
+	if (!a->rollout.is_slowed || !w || w != w->slot->next || w->spawn.failures > 0 ||
+	    w->generation != a->rollout.to || w->slot->retried)
+		return;
+	s->cov->slowed_starts++;
+	for (unsigned i = 0; i < a->slots_len; i++)
+		for (const struct worker *old = a->slots[i]->leaving; old; old = old->next_leaving)
+			if (old->generation == a->rollout.from && old->cause == CAUSE_RELOAD &&
+			    !old->drain.written_off && old->since_us < s->now &&
+			    old->since_us >= a->rollout.started_us)
+				wrong(s,
+				    "a slowed rollout starts a worker before the last old one has exited");
+}
+
+/* --- a rollback ------------------------------------------------------------------------------ */
+
+void
+releases_before_step(struct sim *s, const struct event *ev)
+{
+	const struct worker *worker = core_find_worker(s->core, ev->worker);
+	struct releases_watch *w = &s->releases;
+
+	w->replies = 0;
+	w->limited = meets_limit(worker, ev) ? worker->app : NULL;
+	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE)
+		w->rollback = 0;
+	if (ev->kind != EVENT_ROLLBACK || !is_idle(s->core))
+		return;
+	w->rollback = ev->request;
+	w->has_rolled_back = false;
+	for (unsigned i = 0; i < s->apps; i++) {
+		const struct app *a = core_find_app(s->core, s->names[i]);
+
+		w->before[i] = a && a->generation ? a->generation->release : (struct release_id){0};
+	}
+}
+
+static void
+judge_rollback(struct sim *s)
+{
+	bool has_changed = false;
+
+	for (unsigned i = 0; i < s->apps; i++) {
+		const struct app *a = core_find_app(s->core, s->names[i]);
+
+		if (!a || !a->generation ||
+		    a->generation->release.number == s->releases.before[i].number)
+			continue;
+		has_changed = true;
+		expect_rejection(s, a, s->releases.before[i].code);
+	}
+	if (!has_changed)
+		wrong(s, "a rollback has succeeded, and no app runs another release");
+	s->cov->rollbacks++;
+	s->releases.rollback = 0;
+}
+
+void
+releases_note_action(struct sim *s, const struct action *a)
+{
+	const struct app *app = core_find_app(s->core, a->app);
+	struct releases_watch *w = &s->releases;
+
+	w->replies += a->kind == ACTION_REPLY;
+	if (a->kind == ACTION_REPLY && a->reply.request == w->rollback)
+		w->has_rolled_back = a->reply.code == REPLY_DONE;
+	if (a->kind == ACTION_SPAWN && app)
+		judge_slowed_start(s, app, a);
+	if (app && app == w->limited &&
+	    (a->kind == ACTION_VERIFY ||
+	        (a->kind == ACTION_NOTE && a->note.kind == NOTE_ROLLOUT_FAILED)))
+		wrong(
+		    s, "a rollout fails at once although a later worker may only have met a limit");
+	if (a->kind == ACTION_NOTE && a->note.kind == NOTE_ROLLOUT_WAITING && app &&
+	    app->rollout.state == ROLLOUT_WAITING && app->ops->step.undoes &&
+	    app->rollout.to->conf->max_generations_unset && s->releases.replies == 0)
+		wrong(s, "a rollback waits for old workers although no limit was set");
+}
+
+void
+check_releases(struct sim *s, const struct event *ev)
+{
+	struct releases_watch *w = &s->releases;
+	bool is_stale = ev->kind == EVENT_CONFIGURE && ev->configure.inherited &&
+	                ev->configure.inherited->is_stale;
+
+	if (ev->kind == EVENT_CONFIGURE && !ev->configure.inherited)
+		check_recalled(s, ev);
+	/* An app takes its memory with it, and a killed master may not have saved the last steps. */
+	for (unsigned i = 0; i < s->apps; i++) {
+		const struct app *a = core_find_app(s->core, s->names[i]);
+
+		if ((!a && w->apps[i].served != 0) || is_stale) {
+			memset(w->rejected, 0, sizeof(w->rejected));
+			w->apps[i] = (struct app_releases){0};
+		}
+		if (a)
+			check_previous(s, a, &w->apps[i]);
+	}
+	if (w->rollback != 0 && w->has_rolled_back)
+		judge_rollback(s);
+	for (const struct app *a = s->core->apps; a; a = a->next)
+		check_rejected(s, a);
+	if (ev->kind == EVENT_RELINKED && w->rejected[ev->target.release.code] &&
+	    !is_served_anywhere(s, ev->target.release.code) &&
+	    ((const struct launch *)ev->target.launch)->live)
+		wrong(s, "a worker that exits with 0 follows its link to a rejected release");
+}

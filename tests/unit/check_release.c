@@ -1,0 +1,367 @@
+/*
+ * release: which links count, when two releases are the same, and what a worker gets after a link has moved.
+ */
+#include <check.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <ftw.h>
+#include <limits.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "broodd/launch/input.h"
+#include "broodd/launch/release.h"
+#include "broodd/launch/releaselink.h"
+#include "broodd/releasefile.h"
+#include "lib/conf/conf.h"
+#include "lib/util/err.h"
+#include "lib/util/str.h"
+
+#define KEPT_MAX 8
+
+static char dir[PATH_MAX];
+static struct conf *confs[KEPT_MAX];
+static struct release *releases[KEPT_MAX];
+static size_t kept;
+
+/* Returns text with the test's directory in place of each "@". The result lasts for a few more calls. */
+static const char *
+placed(const char *text)
+{
+	static char texts[8][2 * PATH_MAX];
+	static unsigned next;
+	char *out = texts[next++ % 8];
+	size_t len = 0;
+
+	for (; *text; text++)
+		len += (size_t)snprintf(out + len, sizeof(texts[0]) - len, "%.*s",
+		    *text == '@' ? (int)strlen(dir) : 1, *text == '@' ? dir : text);
+	out[len] = '\0';
+	return out;
+}
+
+static void
+write_file(const char *path, const char *text)
+{
+	int fd = open(path, O_WRONLY | O_CREAT | O_TRUNC, 0755);
+
+	ck_assert_int_ge(fd, 0);
+	ck_assert_int_eq(write(fd, text, strlen(text)), (ssize_t)strlen(text));
+	ck_assert_int_eq(close(fd), 0);
+}
+
+static void
+point(const char *link, const char *target)
+{
+	(void)unlink(link);
+	ck_assert_int_eq(symlink(target, link), 0);
+}
+
+static void
+setup(void)
+{
+	static const char *const directories[] = {
+	    "releases", "releases/1", "releases/2", "blue", "green", "data"};
+	char name[] = "/tmp/check_release.XXXXXX";
+
+	ck_assert_ptr_nonnull(mkdtemp(name));
+	ck_assert_ptr_nonnull(realpath(name, dir));
+	ck_assert_int_eq(chdir(dir), 0);
+	for (size_t i = 0; i < sizeof(directories) / sizeof(*directories); i++) {
+		char app[32];
+
+		ck_assert_int_eq(mkdir(directories[i], 0755), 0);
+		(void)snprintf(app, sizeof(app), "%s/app", directories[i]);
+		write_file(app, "code");
+	}
+	point("current", "releases/1");
+	point("live", "blue");
+}
+
+static int
+remove_entry(const char *path, const struct stat *st, int kind, struct FTW *at)
+{
+	(void)st, (void)kind, (void)at;
+	return remove(path);
+}
+
+static void
+teardown(void)
+{
+	for (; kept > 0; kept--) {
+		release_unref(releases[kept - 1]);
+		conf_unref(confs[kept - 1]);
+	}
+	ck_assert_int_eq(chdir("/"), 0);
+	ck_assert_int_eq(nftw(dir, remove_entry, 8, FTW_DEPTH | FTW_PHYS), 0);
+}
+
+/* Resolves the first app of a configuration whose text follows "[app:web]". */
+static struct release *
+find_from(struct release_source from, const char *keys)
+{
+	char *no_environ[] = {NULL}, text[4096];
+	const struct conf_source source = {
+	    .path = "brood.conf", .text = text, .environ = no_environ};
+	struct conf_errors errs = {0};
+
+	(void)snprintf(text, sizeof(text), "[app:web]\n%.4000s\n", placed(keys));
+	ck_assert_uint_lt(kept, KEPT_MAX);
+	ck_assert_msg(conf_load(&source, &confs[kept], &errs) == 0, "%s", errs.text[0]);
+	conf_errors_free(&errs);
+	from.conf = confs[kept];
+	from.base = from.base ? from.base : dir;
+	releases[kept] = release_find(&from, confs[kept]->apps[0]);
+	ck_assert_ptr_nonnull(releases[kept]);
+	return releases[kept++];
+}
+
+static struct release *
+find(const char *keys)
+{
+	return find_from((struct release_source){0}, keys);
+}
+
+/* Returns the command of the last app as a worker gets it, with "|" between its words. */
+static const char *
+command_now(void)
+{
+	static char text[4 * PATH_MAX];
+	char *const *argv = confs[kept - 1]->apps[0]->argv, *words[16] = {NULL};
+	size_t len = 0;
+
+	for (size_t i = 0; argv[i]; i++)
+		words[i] = strdup(argv[i]);
+	ck_assert_int_eq(release_pin_command(releases[kept - 1], words), 0);
+	for (size_t i = 0; words[i]; i++) {
+		len += (size_t)snprintf(
+		    text + len, sizeof(text) - len, "%s%s", i > 0 ? "|" : "", words[i]);
+		free(words[i]);
+	}
+	return text;
+}
+
+static const struct {
+	const char *keys, *link, *target, *command;
+} moves[] = {
+    {"command = sh current/app --port 1", "current", "releases/2", "sh|@/releases/1/app|--port|1"},
+    {"command = @/live/app", "live", "green", "@/blue/app"},
+    {"command = nice sh live/app --ini=@/live/x", "live", "green",
+        "nice|sh|@/blue/app|--ini=@/blue/x"},
+    {"command = sh -c 'cd live && exec sh app live'", "live", "green",
+        "sh|-c|cd @/blue && exec sh app live"},
+    {"command = sh -c 'exec sh live/app $$PORT'", "live", "green",
+        "sh|-c|exec sh @/blue/app $PORT"},
+    {"command = sleep --chdir @/current current", "current", "releases/2",
+        "sleep|--chdir|@/releases/1|current"},
+    {"command = sleep @/live/x\n[app:other]\ncommand = sleep 1\ndirectory = live", "live", "green",
+        "sleep|@/blue/x"},
+    /* These links lead to no code. */
+    {"command = sh -c 'rm -rf @/live'", "live", "green", "sh|-c|rm -rf @/live"},
+    {"command = sh blue/app --cert @/live/app", "live", "green", "sh|blue/app|--cert|@/live/app"},
+    {"command = live/python3 data/app", "live", "green", "live/python3|data/app"},
+};
+
+START_TEST(only_a_release_link_is_replaced)
+{
+	struct release *r = find(moves[_i].keys);
+
+	ck_assert(!release_has_moved(r));
+	ck_assert_ptr_null(strstr(command_now(), "/blue"));
+	point(moves[_i].link, moves[_i].target);
+	ck_assert_str_eq(command_now(), placed(moves[_i].command));
+}
+END_TEST
+
+START_TEST(a_script_may_be_a_link_itself)
+{
+	point("app.sh", "blue/app");
+	(void)find("command = sh app.sh");
+	point("app.sh", "green/app");
+	ck_assert_str_eq(command_now(), placed("sh|@/blue/app"));
+}
+END_TEST
+
+START_TEST(a_variable_keeps_its_release)
+{
+	struct release *r = find("command = sleep 1\n[env:web]\nDIRS = /usr:./current/lib");
+	char *value;
+
+	point("current", "releases/2");
+	value = release_pin_text(r, strdup("/usr:./current/lib:currently/lib"));
+	ck_assert_str_eq(value, placed("/usr:@/releases/1/lib:currently/lib"));
+	free(value);
+}
+END_TEST
+
+START_TEST(a_target_cannot_change_a_shell_command)
+{
+	ck_assert_int_eq(rename("blue", "a;b"), 0);
+	point("live", "a;b");
+	(void)find("command = sh -c 'cd live && exec sh app'");
+	point("live", "green");
+	ck_assert_str_eq(command_now(), "sh|-c|cd live && exec sh app");
+	point("live", "a;b");
+	(void)find("command = sh live/app");
+	point("live", "green");
+	ck_assert_str_eq(command_now(), placed("sh|@/a;b/app"));
+}
+END_TEST
+
+START_TEST(equal_parts_are_the_same_release)
+{
+	const char *keys = "command = sh app\ndirectory = current";
+	struct release *first = find(keys), *again = find(keys), *other;
+
+	ck_assert_str_eq(first->root, placed("@/releases/1"));
+	ck_assert_uint_eq(again->id.number, first->id.number);
+	other = find("command = sleep 1\ndirectory = releases/1");
+	ck_assert_uint_ne(other->id.number, first->id.number);
+	ck_assert_uint_eq(other->id.code, first->id.code);
+
+	point("current", "releases/2");
+	other = find(keys);
+	ck_assert_uint_ne(other->id.number, first->id.number);
+	ck_assert_uint_ne(other->id.code, first->id.code);
+	again = find_from((struct release_source){.known = first, .is_pinned = true}, keys);
+	ck_assert_uint_eq(again->id.number, first->id.number);
+	ck_assert_str_eq(again->directory, first->directory);
+}
+END_TEST
+
+START_TEST(a_service_keeps_its_first_directory)
+{
+	const char *keys = "command = sh @/data/app\nredeploy = no";
+	struct release *first =
+	    find_from((struct release_source){.base = placed("@/current")}, keys);
+	struct release *next = find_from(
+	    (struct release_source){.base = placed("@/releases/2"), .known = first}, keys);
+
+	ck_assert_uint_eq(first->id.code, 0);
+	ck_assert_uint_eq(next->id.number, first->id.number);
+	ck_assert_str_eq(next->directory, placed("@/releases/1"));
+	ck_assert_uint_ne(find("command = sh current/app\nredeploy = no")->id.code, 0);
+}
+END_TEST
+
+START_TEST(only_the_code_can_block_a_rollback)
+{
+	struct release *r = find("command = sh app --log @/data/app\ndirectory = current");
+	const char *path;
+
+	write_file("data/app", "a line of the log");
+	ck_assert_int_eq(release_verify(r, false, &path), 0);
+	write_file("releases/1/app", "other code");
+	ck_assert_int_eq(release_verify(r, false, &path), -ESTALE);
+	ck_assert_str_eq(path, placed("@/releases/1/app"));
+	ck_assert_int_eq(release_verify(r, true, &path), 0);
+	ck_assert_int_eq(rename("releases/1", "pruned"), 0);
+	ck_assert_int_eq(release_verify(r, true, &path), -ENOENT);
+}
+END_TEST
+
+START_TEST(a_saved_release_is_the_same_release)
+{
+	struct release *r = find("command = sh live/app\ndirectory = ."), *loaded;
+	json_t *saved = release_save(r);
+	const char *path;
+
+	point("live", "green");
+	loaded = release_load(saved, confs[0]->apps[0]);
+	ck_assert_uint_eq(loaded->id.number, r->id.number);
+	ck_assert_uint_eq(loaded->id.code, r->id.code);
+	ck_assert(release_has_moved(loaded));
+	ck_assert_int_eq(release_verify(loaded, false, &path), 0);
+	release_unref(loaded);
+	ck_assert_int_eq(json_object_del(saved, "directory"), 0);
+	ck_assert_ptr_null(release_load(saved, confs[0]->apps[0]));
+	json_decref(saved);
+}
+END_TEST
+
+/* Version 1 of NAME.releases, which every later version has to read. */
+static const char saved_text[] =
+    "{\"version\":1,\"last_removal\":2,\"apps\":[\n"
+    "{\"served\":{\"name\":\"./brood.conf\",\"text\":\"[app:web]\\ncommand = sh app\\n\",\"release\":"
+    "{\"links\":[[\"/srv/current\",\"/srv/releases/1\"]],\"directory_stamp\":[7,0,0],"
+    "\"code_stamp\":[0,4,5],\"service\":false,\"file\":\"./brood.conf\",\"base\":\"/srv/current\","
+    "\"directory\":\"/srv/releases/1\"}},\"rejected\":[-3],\"migrated\":5,\"change\":4,\"back\":true}\n]}\n";
+
+START_TEST(a_release_file_is_read)
+{
+	struct recalled all;
+	struct err e;
+
+	ck_assert_int_eq(releasefile_parse(saved_text, &all, &e), 0);
+	ck_assert_uint_eq(all.last_change, 4);
+	ck_assert_str_eq(recalled_find(&all, "web")->served.release->root, "/srv/releases/1");
+	ck_assert_uint_eq(all.apps[0].past.rejected[0], (uint64_t)-3);
+	ck_assert(all.apps[0].past.deployed.is_rollback);
+	recalled_done(&all);
+}
+END_TEST
+
+START_TEST(a_damaged_release_file_is_read_or_refused)
+{
+	static const char bytes[] = {'\0', '"', '0', 'x', '[', '/'};
+	char text[sizeof(saved_text)];
+
+	for (size_t at = 0; at < strlen(saved_text); at++) {
+		struct recalled all;
+		struct err e = {0};
+
+		memcpy(text, saved_text, sizeof(text));
+		text[at] = bytes[_i];
+		if (releasefile_parse(text, &all, &e) < 0)
+			ck_assert(e.text[0] != '\0' && all.len == 0);
+		else
+			ck_assert_ptr_nonnull(all.apps[0].served.release->directory);
+		recalled_done(&all);
+	}
+}
+END_TEST
+
+START_TEST(an_open_input_has_nothing_and_does_not_end)
+{
+	int fd = input_open(), flags;
+	char c;
+
+	ck_assert_int_ge(fd, 0);
+	flags = fcntl(fd, F_GETFL);
+	ck_assert_int_eq(fcntl(fd, F_SETFL, flags | O_NONBLOCK), 0);
+	ck_assert_int_eq(read(fd, &c, 1), -1); /* 0 would be its end */
+	ck_assert_int_eq(close(fd), 0);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("release");
+	TCase *t = tcase_create("release");
+	SRunner *runner;
+	int failed;
+
+	tcase_add_checked_fixture(t, setup, teardown);
+	tcase_set_timeout(t, 60);
+	tcase_add_loop_test(t, only_a_release_link_is_replaced, 0, sizeof(moves) / sizeof(*moves));
+	tcase_add_test(t, a_script_may_be_a_link_itself);
+	tcase_add_test(t, a_variable_keeps_its_release);
+	tcase_add_test(t, a_target_cannot_change_a_shell_command);
+	tcase_add_test(t, equal_parts_are_the_same_release);
+	tcase_add_test(t, a_service_keeps_its_first_directory);
+	tcase_add_test(t, only_the_code_can_block_a_rollback);
+	tcase_add_test(t, a_saved_release_is_the_same_release);
+	tcase_add_test(t, a_release_file_is_read);
+	tcase_add_loop_test(t, a_damaged_release_file_is_read_or_refused, 0, 6);
+	tcase_add_test(t, an_open_input_has_nothing_and_does_not_end);
+	suite_add_tcase(s, t);
+	runner = srunner_create(s);
+	srunner_run_all(runner, CK_ENV);
+	failed = srunner_ntests_failed(runner);
+	srunner_free(runner);
+	return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
