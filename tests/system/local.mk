@@ -14,6 +14,7 @@ short_system_tests = \
 	tests/system/065-control.bats \
 	tests/system/220-httpd.bats \
 	tests/system/047-apply.bats \
+	tests/system/262-history.bats \
 	tests/system/053-release.bats \
 	tests/system/048-watch.bats \
 	tests/system/122-probe-exec.bats
@@ -27,6 +28,8 @@ short_plain_system_tests = \
 	tests/system/217-differences.bats \
 	tests/system/152-libbrood-service.bats \
 	tests/system/186-encodings.bats \
+	tests/system/247-mode.bats \
+	tests/system/248-installed.bats \
 	tests/system/216-environment.bats \
 	tests/system/189-deploy.bats \
 	tests/system/054-rollback.bats \
@@ -34,6 +37,9 @@ short_plain_system_tests = \
 	tests/system/214-surroundings.bats \
 	tests/system/006-run-exec.bats \
 	tests/system/055-day.bats \
+	tests/system/249-project-files.bats \
+	tests/system/184-run-terminal.bats \
+	tests/system/263-project-root.bats \
 	tests/system/183-attach.bats
 long_system_tests = \
 	tests/system/100-listeners.bats \
@@ -59,11 +65,13 @@ long_system_tests = \
 	tests/system/243-sleep.bats \
 	tests/system/066-rundir.bats \
 	tests/system/067-secrets.bats \
+	tests/system/247-adopted-wrappers.bats \
 	tests/system/185-hooks.bats \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \
 	tests/system/057-tutorial.bats \
 	tests/system/110-ring.bats \
+	tests/system/249-installed-commands.bats \
 	tests/system/136-reload-versus-kill.bats \
 	tests/system/077-allocation-sweeps.bats \
 	tests/system/124-stack.bats \
@@ -81,6 +89,8 @@ long_plain_system_tests = \
 	tests/system/160-node-preload.bats \
 	tests/system/050-policies.bats \
 	tests/system/090-programs.bats \
+	tests/system/248-stateful.bats \
+	tests/system/246-extras.bats \
 	tests/system/181-import-complete.bats \
 	tests/system/182-develop.bats \
 	tests/system/043-screen.bats \
@@ -126,7 +136,12 @@ EXTRA_DIST += $(short_system_tests) $(short_plain_system_tests) $(long_system_te
 EXTRA_DIST += tests/node/cases.cjs tests/node/conformance.cjs tests/node/conformance.tap \
 	tests/node/module.mjs tests/node/stacks
 EXTRA_DIST += tests/lib/state.bash \
+	tests/lib/differential.bash \
 	tests/lib/sandbox.bash \
+	tests/system/json-server/package-lock.json \
+	tests/system/json-server/package.json \
+	tests/system/tools/package-lock.json \
+	tests/system/tools/package.json \
 	tests/system/import \
 	tests/system/saved \
 	tests/system/stopping \
@@ -145,10 +160,12 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/hang/main.go \
 	tests/system/programs/health.py \
 	tests/system/programs/keeps_asking.py \
+	tests/system/programs/ledger.py \
 	tests/system/programs/look.cjs \
 	tests/system/programs/nodelike.py \
 	tests/system/programs/notify.py \
 	tests/system/programs/observer.c \
+	tests/system/programs/observer.cjs \
 	tests/system/programs/pages.js \
 	tests/system/programs/plain.cjs \
 	tests/system/programs/ring.py \
