@@ -697,6 +697,7 @@ watch = *.js"
 @test "kill -9: queued operations are still performed, and a rollback is still possible" {
 	write_task
 	web
+	web_conf "stop_timeout = 9s"
 	ctl reload
 	replace_master
 	ctl rollback web

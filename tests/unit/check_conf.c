@@ -1419,7 +1419,8 @@ START_TEST(only_new_warnings_are_given)
 	write_text("b.conf", "[app:db]\ncommand = true\nstop_command = x\n" APP "stop_command = x\n");
 	ck_assert_int_eq(load_only("web", &next), 0);
 	ck_assert_uint_eq(warnings.len, 1);
-	ck_assert_ptr_nonnull(strstr(warnings.text[0], "[app:web]"));
+	ck_assert_ptr_nonnull(strstr(warnings.text[0], "stop_command"));
+	ck_assert_ptr_null(strstr(warnings.text[0], "b.conf:3:"));
 	conf_errors_free(&warnings);
 	conf_unref(next);
 }
