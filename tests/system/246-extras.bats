@@ -58,6 +58,20 @@ has_filter() {
 	[[ $output == *mode*cluster*'seccomp filter'*'bind listen'*preloads*/brood-connect.so* ]]
 }
 
+@test "describe lists a release link only while it leads away from the serving release" {
+	mkdir -p releases/{1,2}
+	cp app.py releases/1
+	cp app.py releases/2
+	ln -s releases/1 current
+	start_web -- python3 "$T/current/app.py"
+	[ "$(ctl describe web --json | jq -c .added.paths)" = '[]' ]
+	ln -sfn releases/2 current
+	run -0 ctl describe web
+	[[ $output == *"substituted paths"*"$T/current -> $T/releases/1"* ]]
+	ctl reload
+	[ "$(ctl describe web --json | jq -c .added.paths)" = '[]' ]
+}
+
 @test "a script that sets LD_PRELOAD only if it is unset keeps its library in every generation" {
 	# shellcheck disable=SC2016 # for the script
 	echo 'export LD_PRELOAD=${LD_PRELOAD-libm.so.6}' > env.sh

@@ -1002,11 +1002,24 @@ print_list(const struct cli *cli, const char *label, const json_t *list, const c
 static void
 print_added(const struct cli *cli, const json_t *added)
 {
+	const json_t *paths = json_object_get(added, "paths"), *path;
+	struct str text = {0};
+	size_t i;
+
 	if (!added)
 		return;
 	heading(cli, "Added by brood");
 	print_list(cli, "seccomp filter", json_object_get(added, "filter"), "none");
 	print_list(cli, "preloads", json_object_get(added, "preloads"), "none");
+	if (json_array_size(paths) == 0)
+		print_pair(cli, "substituted paths", "none");
+	json_array_foreach(paths, i, path)
+	{
+		str_reset(&text);
+		str_addf(&text, "%s -> %s", text_of(path, "link"), text_of(path, "target"));
+		print_pair(cli, i == 0 ? "substituted paths" : "", str_text(&text));
+	}
+	str_free(&text);
 }
 
 static void

@@ -144,9 +144,24 @@ extras_record(struct launch *la, const struct spawn_spec *spec)
 			la->extras |= find_preloads(*var);
 }
 
+struct path_list {
+	json_t *items;
+	json_t *(*shown)(const char *text);
+};
+
+static void
+add_path(void *arg, const char *link, const char *target)
+{
+	const struct path_list *list = arg;
+
+	(void)json_array_append_new(list->items,
+	    json_pack("{s:o, s:o}", "link", list->shown(link), "target", list->shown(target)));
+}
+
 json_t *
 extras_to_json(const struct launch *la, json_t *(*shown)(const char *text))
 {
+	struct path_list paths = {.shown = shown};
 	json_t *filter, *files;
 	struct str path = {0};
 
@@ -154,6 +169,8 @@ extras_to_json(const struct launch *la, json_t *(*shown)(const char *text))
 		return NULL;
 	filter = json_array();
 	files = json_array();
+	paths.items = json_array();
+	launch_each_substitution(la, add_path, &paths);
 	for (const struct extra *x = calls; x->name; x++)
 		if (la->extras & x->bit)
 			(void)json_array_append_new(filter, json_string(x->name));
@@ -161,5 +178,6 @@ extras_to_json(const struct launch *la, json_t *(*shown)(const char *text))
 		if (la->extras & x->bit)
 			(void)json_array_append_new(files, shown(launch_libexec(x->name, &path)));
 	str_free(&path);
-	return json_pack("{s:o, s:o}", "filter", filter, "preloads", files);
+	return json_pack(
+	    "{s:o, s:o, s:o}", "filter", filter, "preloads", files, "paths", paths.items);
 }

@@ -34,8 +34,9 @@ bool extras_can_preload(const struct launch *la, const char *module);
 
 /* Records in la->extras what a worker is about to get. */
 void extras_record(struct launch *la, const struct spawn_spec *spec);
-/* Returns the member "added" of `describe`, for the latest worker of la, as a new reference; or NULL
- * if there has been none. shown converts text that may not be UTF-8. */
+/* Returns the member "added" of `describe` as a new reference: the extras of la's latest worker, and
+ * the links that the next one would get replaced. Returns NULL if no worker has been started. shown
+ * converts text that may not be UTF-8. */
 json_t *extras_to_json(const struct launch *la, json_t *(*shown)(const char *text));
 
 #endif
