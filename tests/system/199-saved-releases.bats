@@ -1,0 +1,89 @@
+# NAME.releases, beside a saved instance, remembers its releases. Losing that file loses nothing else.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	mkdir shop
+	cd shop || return
+	cat > brood.conf << END
+[app:web]
+command = sh web.sh
+directory = current
+listen = 127.0.0.1:$PORT
+workers = 1
+min_uptime = 1ms
+END
+	deploy 1
+	deploy 2
+	brood shutdown
+	RELEASES=$(find "$BROOD_STATE_DIR" -name '*.releases')
+	[ -s "$RELEASES" ]
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+deploy() {
+	mkdir -p "releases/$1"
+	echo "exec badworker --body $1" > "releases/$1/web.sh"
+	ln -sfn "releases/$1" current
+	brood deploy
+}
+
+warnings() {
+	cat "$BROOD_STATE_DIR/brood.log" | grep -c " warn.*${RELEASES##*/}"
+}
+
+has_more_warnings_than() {
+	[ "$(warnings)" -gt "$1" ]
+}
+
+starts_without_way_back() {
+	brood start all
+	[ "$(get /)" = 2 ]
+	brood status
+	run -1 brood rollback
+	[ "$(get /)" = 2 ]
+}
+
+@test "with the file intact, a rollback works after a shutdown" {
+	brood start all
+	brood rollback
+	[ "$(get /)" = 1 ]
+	run -1 warnings
+}
+
+@test "an instance without the file, as earlier versions saved it, starts with no warning" {
+	rm "$RELEASES"
+	starts_without_way_back
+	run -1 warnings
+}
+
+@test "a damaged file costs only the way back, with a warning" {
+	: > "$T/empty"
+	head -c "$(($(wc -c < "$RELEASES") / 2))" "$RELEASES" > "$T/truncated"
+	head -c 4096 /dev/zero > "$T/zeroed"
+	printf '\xff\xfe%s\n' 'not what brood wrote' > "$T/garbage"
+	echo '[1, 2]' > "$T/other-json"
+	for damage in empty truncated zeroed garbage other-json; do
+		echo "the file is $damage"
+		before=$(warnings) || true
+		cat "$T/$damage" > "$RELEASES"
+		starts_without_way_back
+		retry_until 20 has_more_warnings_than "$before"
+		brood shutdown
+	done
+}
+
+@test "the next deploy replaces a damaged file" {
+	echo damaged > "$RELEASES"
+	brood start all
+	deploy 3
+	brood shutdown
+	brood start all
+	brood rollback
+	[ "$(get /)" = 2 ]
+}
