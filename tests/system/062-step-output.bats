@@ -150,6 +150,20 @@ shows_last_words() {
 	shows_last_words app
 }
 
+@test "a failed deploy shows the last words of a step that it has added and removed again" {
+	local step
+
+	project release
+	brood deploy
+	cp "$CONF" before.conf
+	echo 'echo no such table >&2; exit 1' > bad.sh
+	for step in 'release = sh bad.sh' $'after = prepare\n[app:prepare]\ncommand = sh bad.sh\nrestart = never'; do
+		printf '%s\n' '[app:added]' 'command = sleep 1000' "$step" | cat before.conf - > "$CONF"
+		run -1 --separate-stderr brood deploy
+		[[ $stderr == *"| no such table"* && $stderr != *"brood why"* ]]
+	done
+}
+
 @test "a migration that cannot get a lock is not taken for a program that cannot run twice" {
 	project release
 	brood deploy
@@ -189,6 +203,9 @@ shows_last_words() {
 	brood status
 	echo > gate
 	wait "$DEPLOY" || [ $? = 1 ]
+	is_ready_when '.apps[] | select(.name == "migrate") | .state == "done"'
+	echo 'exit 1' > migrate.sh
+	brood restart migrate || true
 	is_ready_when '.apps[] | select(.name == "migrate") | .state == "failed"'
 	brood status
 	run -1 brood status migrate

@@ -163,14 +163,16 @@ add_label(struct failure *f, const char *label)
 	str_free(&reason);
 }
 
-/* Returns false if the master has no such app: its name may be misspelt. */
+/* Returns false if the master has no such app: its name may be misspelled, or a failed deploy has removed it. */
 static bool
 has_app(struct target *t, const char *app)
 {
 	struct failure ignored = {0};
-	bool has = instance_get_status(&t->instance, 0, &ignored) < 0 ||
-	           target_find_app(t->instance.status, app, NULL);
+	json_t *status = client_call(t->instance.client, "status", json_pack("{s:b}", "brief", 1),
+	    clock_now_us() + QUERY_MS * 1000, &ignored);
+	bool has = !status || target_find_app(status, app, NULL);
 
+	json_decref(status);
 	failure_done(&ignored);
 	return has;
 }
@@ -202,6 +204,7 @@ static int
 explain_failure(const struct cli *cli, struct target *t, const struct change *ch, struct failure *f, const struct progress *progress)
 {
 	const char *suspect = *f->slot ? f->slot : progress_suspect(progress);
+	const char *who = suspect ? suspect : ch->app;
 	char with[64];
 
 	add_instance(cli, t, with, sizeof(with));
@@ -231,12 +234,9 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 		cli_hint(cli, "follow it with `brood events%s -f` or `brood status%s`", with, with);
 	else if (f->exit_code == CLI_NO_MASTER)
 		cli_hint(cli, "`brood ls` shows whether the master is still running");
-	else if (f->exit_code == CLI_FAILED && ch->waits &&
-	         (suspect || (ch->app && has_app(t, ch->app)))) {
-		const char *who = suspect ? suspect : ch->app;
+	else if (f->exit_code == CLI_FAILED && ch->waits && who && has_app(t, who))
 		cli_hint(cli, "for details, run `brood why%s %s` or `brood logs%s %s`", with, who,
 		    with, who);
-	}
 	print_outcome(cli, f->apps);
 	return f->exit_code;
 }

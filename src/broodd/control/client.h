@@ -46,6 +46,7 @@ struct waiter {
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
 	struct stepfeed feed;
+	json_t *last_words;		/* by app, of the deaths during the operation; or NULL */
 	char failed_app[49];		/* of that failure; "" = not known */
 	char text[1024];		/* a struct err, and advice about the sandbox */
 };

@@ -122,6 +122,7 @@ waiter_free(struct waiter *w)
 		replies_forget(w->client->control->loop, w->requests[i]);
 	json_decref(w->id);
 	json_decref(w->changes);
+	json_decref(w->last_words);
 	mem_free(w->requests);
 	mem_free(w);
 }
@@ -205,6 +206,8 @@ failure_data(struct loop *l, const struct waiter *w)
 			newest = o;
 	}
 	words = newest ? newest->last_words : living;
+	if (!core_find_app(l->core, name) && json_object_get(w->last_words, name))
+		words = json_string_value(json_object_get(w->last_words, name));
 	if (words && words[0] != '\0')
 		data = json_pack("{s:o}", "last_words", json_shown(words));
 	mem_free(living);
@@ -303,14 +306,30 @@ waiter_notify(const struct waiter *w, const char *method, json_t *params)
 	client_touch(w->client);
 }
 
+/* A failed deploy removes the apps that it added, and their records, before it answers. */
+static void
+waiter_keep_last_words(struct waiter *w, const char *app)
+{
+	const struct obituary *o = journal_last_death(w->client->control->loop->journal, app);
+
+	if (!o || !o->last_words || o->wall_ms < w->since_ms)
+		return;
+	if (!w->last_words)
+		w->last_words = json_object();
+	(void)json_object_set_new(w->last_words, app, json_shown(o->last_words));
+}
+
 void
 request_progress(struct client *c, const struct journal_event *e)
 {
 	const struct core *core = c->control->loop->core;
 
-	for (struct waiter *w = c->waiters; w; w = w->next)
+	for (struct waiter *w = c->waiters; w; w = w->next) {
+		if (w->changes && e->level != 'i')
+			waiter_keep_last_words(w, e->app);
 		if (waiter_follows(w, e->app) && c->out.len <= CLIENT_FOLLOW_BYTES)
 			waiter_notify(w, "progress", stepfeed_event(&w->feed, core, e));
+	}
 }
 
 void
