@@ -35,6 +35,7 @@ EXTRA_DIST += \
 	contrib/recipes/celery/tasks.py \
 	contrib/recipes/django-celery/app/manage.py \
 	contrib/recipes/django-celery/app/notes/__init__.py \
+	contrib/recipes/django-celery/app/notes/broker.py \
 	contrib/recipes/django-celery/app/notes/migrations/0001_initial.py \
 	contrib/recipes/django-celery/app/notes/migrations/__init__.py \
 	contrib/recipes/django-celery/app/notes/models.py \

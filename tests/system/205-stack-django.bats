@@ -9,6 +9,7 @@ STEP=web TABLE=notes_note MIGRATED="web |   Applying notes.0002_title... OK"
 setup() {
 	common_setup
 	need gunicorn celery django-admin
+	/usr/bin/python3 -c 'import psycopg2' 2> /dev/null || need python3-psycopg2
 	stack_open django-celery
 }
 
