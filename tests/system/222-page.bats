@@ -125,3 +125,30 @@ is_serving() {
 is_given_up() {
 	[ "$(json_of '.apps[1].state' status)" = failed ] && [ "$(json_of '.apps[1].slots[0].state' status)" = failed ]
 }
+
+@test "the page lists a failed migration, but judges only what serves" {
+	need chromium node
+	write_conf << END
+[app:migrate]
+command = test ! -e broken
+restart = never
+[app:web]
+command = brood-hello
+workers = 1
+listen = 127.0.0.1:0
+after = migrate
+[http]
+listen = 127.0.0.1:$HTTP
+END
+	start_master
+	touch broken
+	ctl restart migrate || true
+	retry_until 20 answers "$HTTP"
+	TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" "$T" \
+		"$T/profile" > "$T/seen"
+	stop_master
+	retry_until 60 nothing_left
+	[ "$(seen '.views[0].title')" = "brood on $(uname -n) – brood" ]
+	[[ $(seen '.views[0].text') == *"web is ready."* ]]
+	[[ $(seen '.views[0].summaries[]') == *"migrate failed"* ]]
+}
