@@ -165,7 +165,7 @@ judge_time(struct sim *s, const struct action *a, const struct launch *l)
 		    s->procs[i].launch->conf.schedule.text && strcmp(s->procs[i].app, a->app) == 0)
 			wrong(s, "a job runs beside its last run");
 	/* The app may have been scaled down later in the same step. */
-	if (w && w->cause != CAUSE_SCALE && (unsigned)a->slot >= w->app->target_len &&
+	if (w && w->cause == CAUSE_NONE && (unsigned)a->slot >= w->app->target_len &&
 	    l->conf.overlap != OVERLAP_ALLOW)
 		wrong(s, "a job takes an extra slot although its runs may not overlap");
 	last = &s->time_run[app][a->slot];

@@ -5,6 +5,7 @@
 
 #include "broodd/core/deploy.h"
 #include "broodd/core/deployorder.h"
+#include "broodd/core/migration.h"
 #include "configs.h"
 #include "step.h"
 #include "timeline.h"
@@ -75,10 +76,12 @@ find_way_out(struct sim *s)
 }
 
 /* Returns true if the first operation of the app may take for ever: a slot of it, or the app that it comes after,
- * is tried again and again. */
+ * is tried again and again. A migration has no timeout. */
 static bool
 may_last(const struct app *a)
 {
+	if (migration_is_running(a) || timer_is_armed(&a->release.timer) || a->release.attempts > 0)
+		return true;
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (a->slots[i]->state == SLOT_BACKOFF || a->slots[i]->state == SLOT_STARTING)
 			return a->rollout.state == ROLLOUT_NONE;

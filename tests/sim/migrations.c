@@ -29,8 +29,9 @@ is_migration(const struct sim *s, const struct worker *w)
 
 	return l && l->temper == TEMPER_WORKS && l->adhoc && l->manner == MANNER_JOB &&
 	       conf_app_runs_once(&l->conf) && w->shown.signs == 0 && !w->shown.listens &&
-	       !w->shown.takes && w->app->kind != KIND_SHARES && w->app->kind != KIND_BINDS &&
-	       !(w->app->slots[0]->evidence & EVIDENCE_REPORT) && has_follower(s, w->app);
+	       !w->shown.takes && !w->has_epollset && !w->speaks && w->app->kind != KIND_SHARES &&
+	       w->app->kind != KIND_BINDS && !(w->app->slots[0]->evidence & EVIDENCE_REPORT) &&
+	       has_follower(s, w->app);
 }
 
 void
@@ -92,7 +93,8 @@ migrations_note_action(struct sim *s, const struct action *a)
 	if (a->kind == ACTION_NOTE && a->note.kind == NOTE_READY_ASSUMED &&
 	    a->worker == s->migrations[app_index(s, a->app)].worker)
 		wrong(s, "a running migration counts as ready");
-	if (a->kind == ACTION_SPAWN && w && w->spawn.failures == 0 && w->slot->restarts == 0)
+	if (a->kind == ACTION_SPAWN && w && w->spawn.failures == 0 && w->slot->since_us == s->now &&
+	    strcmp(w->slot->reason, "scheduled run") == 0)
 		judge_job(s, app);
 }
 

@@ -106,7 +106,7 @@ check_previous(struct sim *s, const struct app *a, struct app_releases *seen)
 	    !seen->had_queue &&
 	    previous != (served == seen->served ? seen->previous : seen->served))
 		wrong(s, "a rollback would skip a release that has served");
-	if (l && !a->ops && app_count_ready(a) > 0 && a->slots[0]->current &&
+	if (l && !a->ops && a->doomed == 0 && app_count_ready(a) > 0 && a->slots[0]->current &&
 	    a->slots[0]->current->generation == a->generation &&
 	    a->slots[0]->state == SLOT_SERVING && a->served != a->generation)
 		wrong(s, "a release serves, and is not remembered");
@@ -194,6 +194,11 @@ releases_before_step(struct sim *s, const struct event *ev)
 	w->limited = meets_limit(worker, ev) ? worker->app : NULL;
 	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE)
 		w->rollback = 0;
+	/* An operator may deploy the code again. */
+	if (has_target(ev) && ev->request != 0)
+		w->rejected[ev->target.release.code] = false;
+	for (size_t i = 0; ev->kind == EVENT_CONFIGURE && i < ev->configure.len; i++)
+		w->rejected[ev->configure.targets[i].release.code] = false;
 	if (ev->kind != EVENT_ROLLBACK || !is_idle(s->core))
 		return;
 	w->rollback = ev->request;
