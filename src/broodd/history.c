@@ -270,10 +270,8 @@ put_release(json_t *releases, const struct app *a, const struct generation *g, b
 /* An operation that had nothing to wait for is already over. It has changed the app's generation, or it
  * was a rollback that canceled another operation. */
 static void
-put_releases(const struct loop *l, struct entry *e, json_t *object)
+put_releases_of(const struct loop *l, struct entry *e, json_t *releases, bool of_services)
 {
-	json_t *releases = json_object_get(object, "releases");
-
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		const struct op *op = find_op(e, a);
 		const struct generation *g = op && op->target ? op->target : a->generation;
@@ -283,10 +281,18 @@ put_releases(const struct loop *l, struct entry *e, json_t *object)
 		bool is_new = g && (g != a->generation || g->number != number);
 
 		e->was_queued |= op && op != a->ops;
-		if (g &&
+		if (g && (g->release.code == 0) == of_services &&
 		    (op ? op->kind != OP_REMOVE && op->kind != OP_STOP : is_new || was_canceled))
 			put_release(releases, a, g, is_new);
 	}
+}
+
+/* The first release is the entry's headline, and a service has none. */
+static void
+put_releases(const struct loop *l, struct entry *e, json_t *object)
+{
+	put_releases_of(l, e, json_object_get(object, "releases"), false);
+	put_releases_of(l, e, json_object_get(object, "releases"), true);
 }
 
 /* A later command that joins an operation changes its target, and a queued rollback has none yet. */

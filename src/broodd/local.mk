@@ -29,8 +29,8 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/releasechoice.h \
 	src/broodd/releasefile.c \
 	src/broodd/releasefile.h \
-	src/broodd/releases.c \
-	src/broodd/releases.h \
+	src/broodd/releaserun.c \
+	src/broodd/releaserun.h \
 	src/broodd/restore.c \
 	src/broodd/restore.h \
 	src/broodd/saver.c \

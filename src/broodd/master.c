@@ -42,7 +42,7 @@
 #include "broodd/perform.h"
 #include "broodd/releasechoice.h"
 #include "broodd/releasefile.h"
-#include "broodd/releases.h"
+#include "broodd/releaserun.h"
 #include "broodd/restore.h"
 #include "broodd/saver.h"
 #include "broodd/signals.h"
@@ -463,7 +463,7 @@ finish(struct loop *l)
 	restore_done(l);
 	starter_done(l);
 	hooks_done(l);
-	releases_done(l);
+	releaserun_done(l);
 	httpd_done(l);
 	if (l->control)
 		control_done(l);

@@ -32,7 +32,7 @@
 #include "broodd/releasechoice.h"
 #include "broodd/manager.h"
 #include "broodd/master.h"
-#include "broodd/releases.h"
+#include "broodd/releaserun.h"
 #include "broodd/saver.h"
 #include "broodd/signals.h"
 #include "broodd/starter.h"
@@ -311,10 +311,10 @@ do_action(struct loop *l, const struct action *a)
 		activity_request(l, a);
 		break;
 	case ACTION_RUN_COMMAND:
-		releases_run(l, a);
+		releaserun_run(l, a);
 		break;
 	case ACTION_END_COMMAND:
-		releases_end(l, a);
+		releaserun_end(l, a);
 		break;
 	case ACTION_OBITUARY:
 		bury(l, a);

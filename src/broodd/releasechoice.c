@@ -148,7 +148,7 @@ find_way_back(const struct memory *m, const struct conf_app *app, const struct r
 
 	for (struct served s = {0}; (!has_own || app->schedule.text) && next_served(m, &s);)
 		if (!s.conf->schedule.text && leads_back(s.release, now, false) &&
-		    !is_rejected(m, NULL, s.release))
+		    !is_rejected(m, app->name, s.release))
 			return s.release;
 	return has_own ? own : NULL;
 }

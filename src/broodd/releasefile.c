@@ -16,6 +16,7 @@
 #include "broodd/upgrade/record.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/proto/msg.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
@@ -152,8 +153,8 @@ load_apps(const json_t *o, struct recalled *ret, struct err *e)
 int
 releasefile_parse(const char *text, struct recalled *ret, struct err *e)
 {
-	json_error_t error;
-	json_t *o = json_loads(text, 0, &error);
+	json_error_t error = {0};
+	json_t *o = jsonparse(text, strlen(text), 0, &error);
 	int r;
 
 	*ret = (struct recalled){0};
@@ -186,6 +187,8 @@ find_directory_of(const char *base, const char *file, char ret[PATH_MAX])
 	if (!base || !file || !path_join_n(base, file, strlen(file), ret))
 		return false;
 	ret[path_base(ret) - ret - 1] = '\0';
+	while (word_ends(ret, "/."))
+		ret[strlen(ret) - strlen("/.")] = '\0';
 	return true;
 }
 
@@ -208,8 +211,11 @@ void
 recalled_keep_if_same(struct recalled **all, const struct conf_source *source,
     const char *directory, const struct conf *conf)
 {
-	if (*all && (*all)->len > 0 &&
-	    !is_same_project(&(*all)->apps[0].served, source, directory, conf))
+	bool is_same = *all && (*all)->len == 0;
+
+	for (size_t i = 0; *all && i < (*all)->len && !is_same; i++)
+		is_same = is_same_project(&(*all)->apps[i].served, source, directory, conf);
+	if (!is_same)
 		*all = NULL;
 }
 

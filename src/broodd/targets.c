@@ -255,9 +255,10 @@ recall_apps(struct loop *l, bool is_automatic, const struct targets *all)
 		if (!saved)
 			continue;
 		*past = saved->past;
-		past->is_served = is_automatic && t->release.code == saved->served.release->id.code;
-		if (!past->is_served)
+		if (!is_automatic || t->release.number != saved->served.release->id.number)
 			past->served = recall_release(l, &saved->served, t);
+		past->is_served = is_automatic && !past->served.conf &&
+		                  t->release.code == saved->served.release->id.code;
 		past->previous = recall_release(l, &saved->previous, t);
 		t->past = past;
 	}

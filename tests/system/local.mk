@@ -15,6 +15,8 @@ short_system_tests = \
 	tests/system/220-httpd.bats \
 	tests/system/047-apply.bats \
 	tests/system/262-history.bats \
+	tests/system/062-step-output.bats \
+	tests/system/264-releases.bats \
 	tests/system/053-release.bats \
 	tests/system/048-watch.bats \
 	tests/system/122-probe-exec.bats
@@ -72,6 +74,8 @@ long_plain_system_tests = \
 	tests/system/057-tutorial.bats \
 	tests/system/110-ring.bats \
 	tests/system/249-installed-commands.bats \
+	tests/system/205-stack-django.bats \
+	tests/system/206-stack-express.bats \
 	tests/system/136-reload-versus-kill.bats \
 	tests/system/077-allocation-sweeps.bats \
 	tests/system/124-stack.bats \
@@ -120,6 +124,7 @@ long_plain_system_tests = \
 	tests/system/204-recipes-ports.bats \
 	tests/system/151-exercise.bats \
 	tests/system/230-hosts.bats \
+	tests/system/231-hosts-migration.bats \
 	tests/system/192-recipe-php.bats \
 	tests/system/111-recipe-asyncio.bats \
 	tests/system/242-max-cpu.bats \

@@ -1,7 +1,7 @@
 /*
  * check_core_order: the keys `after` and `release`: what an app waits for before it starts.
  */
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "core_support.h"
 
 static struct conf_app db, web; /* web comes after db */
@@ -393,7 +393,7 @@ START_TEST(backoff_does_not_start_a_generation_before_its_release_command)
 	later(200 * MS);
 	is_spawned("db");
 	gets_ready(3, READY_BY_CHANNEL);
-	ck_assert(release_any_runs(core));
+	ck_assert(releasecommand_any_runs(core));
 	later(2 * SEC);
 	ck_assert_ptr_eq(find(ACTION_SPAWN)->launch, &cookies[0]);
 	is_spawned("web");

@@ -16,7 +16,7 @@
 #include "broodd/core/opqueue.h"
 #include "broodd/core/pair.h"
 #include "broodd/core/recycle.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
@@ -290,7 +290,7 @@ app_elect(struct app *a)
 void
 app_start_slots(struct app *a, bool retry, const char *reason)
 {
-	if (schedule_is_set(a->generation) || release_is_missing(a->generation))
+	if (schedule_is_set(a->generation) || releasecommand_is_missing(a->generation))
 		return;
 	for (unsigned i = 0; i < a->target_len; i++) {
 		struct slot *s = a->slots[i];
@@ -326,7 +326,7 @@ app_remove(struct app *a, unsigned deploy)
 		a->core->deploy.last_removal = deploy;
 	app_rest(a, APP_GO, CAUSE_OPERATOR, "removed from the configuration", true);
 	opqueue_fail_all(a, "removed from the configuration");
-	release_end(a, false);
+	releasecommand_end(a, false);
 }
 
 bool

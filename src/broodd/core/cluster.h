@@ -442,7 +442,7 @@ struct alarm {
 	struct timer timer; /* `timeout` of the run that ends first */
 };
 
-/* The command of the key `release` (release.c). */
+/* The command of the key `release` (releasecommand.c). */
 struct release_command {
 	struct generation *of; /* for which it runs; NULL = none does */
 	bool given_up; /* it was told to end */
@@ -535,7 +535,7 @@ struct app {
 	struct slot **spares; /* places for spares; those not wanted rest */
 	unsigned spares_len;
 
-	/* Operations and rollouts (opqueue.c, rollout.c, schedule.c, release.c, scaling.c) */
+	/* Operations and rollouts (opqueue.c, rollout.c, schedule.c, releasecommand.c, scaling.c) */
 	struct op *ops;
 	bool ordered; /* the head of its operations waits for other apps */
 	struct request **going; /* requests that wait for the app to be gone */

@@ -21,7 +21,7 @@
 #include "broodd/core/project.h"
 #include "broodd/core/acceptqueue.h"
 #include "broodd/core/recycle.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/relink.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/rollback.h"
@@ -557,7 +557,7 @@ take_event(struct core *c, const struct event *ev)
 		return 0;
 	case EVENT_COMMAND_ENDED:
 		if (ev->app && (a = core_find_app(c, ev->app)))
-			release_on_ended(a, ev->command_ended.ok, ev->command_ended.what);
+			releasecommand_on_ended(a, ev->command_ended.ok, ev->command_ended.what);
 		return 0;
 	case EVENT_RELINKED:
 		if (!(a = core_find_app(c, ev->app)) || relink_offer(a, &ev->target) < 0)

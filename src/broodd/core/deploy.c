@@ -13,7 +13,7 @@
 #include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"
@@ -173,7 +173,7 @@ fail_interrupted(struct core *c)
 				continue;
 			text_format(text, "%s: %s", a->name, why);
 			if (op == step_of(a)) {
-				release_end(a, false);
+				releasecommand_end(a, false);
 				fail_step(a, text);
 			} else {
 				deploy_cancel(c, op->deploy, text);
@@ -185,7 +185,7 @@ fail_interrupted(struct core *c)
 }
 
 /* Apps that a failed deploy has added stay until it is over, so that its reply can quote their last words. One
- * that an operator has asked for since then is kept. Returns true if any was removed. */
+ * that an operator has asked for since then is kept. Returns true if there were any. */
 static bool
 remove_added(struct core *c)
 {
@@ -196,9 +196,8 @@ remove_added(struct core *c)
 			continue;
 		a->doomed = 0;
 		app_touch(a);
-		if (a->ops || a->wanted != APP_REST)
-			continue;
-		app_remove(a, 0);
+		if (!a->ops && a->wanted == APP_REST)
+			app_remove(a, 0);
 		any = true;
 	}
 	return any;

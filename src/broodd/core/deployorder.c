@@ -8,7 +8,7 @@
 #include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/order.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 
 struct op *
 step_of(const struct app *a)
@@ -107,6 +107,7 @@ step_assign_roles(struct core *c)
 		struct deploy_step *step = &a->ops->step;
 
 		step->skips = step->undoes && a->ops->kind == OP_RELOAD && app_has_ended(a) &&
+		              target_of(a)->conf->restart != RESTART_ALWAYS &&
 		              !schedule_is_set(a->generation) && !schedule_is_set(target_of(a));
 		step->role = own_role(a);
 		step->must_end = step->role == ROLE_JOB && must_end(a, target_of(a));
@@ -123,7 +124,7 @@ step_assign_roles(struct core *c)
 bool
 step_needs_release(const struct app *a)
 {
-	return starts_workers(a) && release_is_missing(target_of(a));
+	return starts_workers(a) && releasecommand_is_missing(target_of(a));
 }
 
 bool

@@ -3,7 +3,7 @@
  * each event, by debug builds of the master, and on demand. It reads and never repairs.
  */
 #include "broodd/core/cluster.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/spare.h"
@@ -325,7 +325,7 @@ core_check(const struct core *c)
 	if (alive != c->alive)
 		return "the count of processes is wrong";
 	if (c->shutdown != SHUTDOWN_NONE && !c->exited && c->alive <= c->written_off &&
-	    c->pending_spawns == 0 && !release_any_runs(c) && !c->unanswered)
+	    c->pending_spawns == 0 && !releasecommand_any_runs(c) && !c->unanswered)
 		return "the master stops, nothing is left, and it does not end";
 	return NULL;
 }

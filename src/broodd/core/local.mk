@@ -61,8 +61,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/readiness.h \
 	src/broodd/core/recycle.c \
 	src/broodd/core/recycle.h \
-	src/broodd/core/release.c \
-	src/broodd/core/release.h \
+	src/broodd/core/releasecommand.c \
+	src/broodd/core/releasecommand.h \
 	src/broodd/core/relink.c \
 	src/broodd/core/relink.h \
 	src/broodd/core/oprequest.c \

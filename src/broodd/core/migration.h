@@ -1,6 +1,6 @@
 /*
  * migration: the work that has to succeed before an app's new code starts. It is written as a `release`
- * command (release.h), or as an app that others come after. The manuals call both a step.
+ * command (releasecommand.h), or as an app that others come after. The manuals call both a step.
  *
  * A migration gets one attempt, except when a saved instance starts, because the database may be late.
  * Tools such as Alembic refuse a schema that is newer than their files. So after a rollback or a failed

@@ -14,7 +14,7 @@
 #include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/oprequest.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/schedule.h"
@@ -67,7 +67,7 @@ app_keeps_release(const struct app *a)
 {
 	return a->wanted == APP_RUN &&
 	       (app_count_ready(a) > 0 || app_is_asleep(a) ||
-	           (schedule_is_set(a->generation) && !release_is_missing(a->generation)));
+	           (schedule_is_set(a->generation) && !releasecommand_is_missing(a->generation)));
 }
 
 /* A start leaves an app that is up on its release, and only fills the slots that have no worker. */
@@ -210,8 +210,13 @@ begin_reload(struct app *a, struct op *op)
 	if (op->step.undoes)
 		rollback_begin(a, op);
 	if (a->wanted != APP_RUN || op->step.skips) {
+		unsigned had = a->target_len;
+
 		operation_take_target(a, op->target);
-	} else if (release_is_missing(a->generation)) {
+		/* A further slot would wait for a run that never comes. */
+		if (op->step.skips && a->target_len > had)
+			app_set_target(a, had, op->target);
+	} else if (releasecommand_is_missing(a->generation)) {
 		/* The app's first start has failed: there is no worker to replace, and no way back. */
 		operation_take_target(a, op->target);
 		begin_start(a, "reload");

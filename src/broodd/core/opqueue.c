@@ -17,7 +17,7 @@
 #include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/order.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
@@ -354,7 +354,7 @@ retry_migration(struct op *op, const struct app *failed)
 	struct app *other = core_find_app(failed->core, failed->name);
 
 	if (op->kind != OP_START || !op->asked || op->retried || op->step.from || other->ops ||
-	    !app_is_migration(other) || release_is_missing(other->generation) ||
+	    !app_is_migration(other) || releasecommand_is_missing(other->generation) ||
 	    order_find(other, other->generation, &failed) != ORDER_UP)
 		return false;
 	op->retried = true;
@@ -371,7 +371,7 @@ await_release(struct app *a, struct op *op, struct generation *g)
 	if (a->release.of)
 		return;
 	if (!timer_is_armed(&a->release.timer))
-		release_begin(a, g);
+		releasecommand_begin(a, g);
 	else if (operation_is_awaited(a, op) && operation_keeps_failing(a, text))
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 }
@@ -416,10 +416,10 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	}
 	if (a->ordered)
 		return VERDICT_WAIT;
-	if (!release_is_missing(g))
+	if (!releasecommand_is_missing(g))
 		return op->step.stage == STAGE_RELEASE || sleep_wake_for(a, op) ? VERDICT_WAIT
 		                                                                : VERDICT_BEGIN;
-	failure = release_take_failure(a, g);
+	failure = releasecommand_take_failure(a, g);
 	if (failure) {
 		text_set(text, failure);
 		return VERDICT_REFUSE;
@@ -453,7 +453,7 @@ refuse_head(struct app *a, const char *text)
 static void
 take_release_back(struct app *a)
 {
-	release_end(a, false);
+	releasecommand_end(a, false);
 	a->ops->next->starting = true;
 	opqueue_end_head(a, true, ROLLOUT_TAKEN_BACK);
 }
@@ -504,7 +504,7 @@ yield_to_next(struct app *a)
 	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
 	 * command has run. It stays a reload if a slot is about to restart on its own. */
 	if (next->kind == OP_STOP || (next->kind == OP_REMOVE && a->ordered))
-		release_end(a, false);
+		releasecommand_end(a, false);
 	else if (!head_is_outdated(a))
 		return give_up_restart(a);
 	else if (op->kind == OP_START && next->kind == OP_RELOAD && !some_slot_waits(a))

@@ -59,7 +59,7 @@ proof_standby_us(const struct worker *old, const struct worker *new)
 	uint64_t now_us = a->core->now_us, until_us;
 
 	if (r->state != ROLLOUT_FORWARD || new->generation != r->to || old->generation == r->to ||
-	    !worker_serves(old))
+	    !worker_serves(old) || r->is_slowed)
 		return 0;
 	until_us = proof_due_us(a);
 	if (!is_last_old(old) && uptime_us(a) > CORE_STANDBY_MS * 1000ull)

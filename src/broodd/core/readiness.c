@@ -24,6 +24,7 @@
 #include "broodd/core/settle.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/stall.h"
+#include "broodd/core/steeringset.h"
 #include "broodd/core/testplan.h"
 #include "broodd/core/worker.h"
 #include "lib/util/units.h"
@@ -401,6 +402,7 @@ time_out(struct worker *w)
 	           !requirement_is_for_rollout(w)) {
 		/* A program may do something in one slot only. */
 		w->startup.owed = 0;
+		steer_touch(w->app);
 		ready_recall(w);
 		if (w->state == WORKER_STARTING && !timer_is_armed(&w->timer))
 			fail_late(w, gap);

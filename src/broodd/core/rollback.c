@@ -11,7 +11,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 
 #define NAMES_MAX 160 /* bytes of a note that list variables */
 
@@ -85,20 +85,29 @@ rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code)
 
 /* --- the release that serves ---------------------------------------------------------------- */
 
-/* A scheduled job needs no worker to serve. An app that a failed deploy has added proves nothing. */
+/* A scheduled job needs no worker to serve. So it clears no rejection unless an operation has brought it. */
+static bool
+is_scheduled(const struct app *a, const struct generation *g)
+{
+	bool is_brought = a->ops && a->ops->running && a->ops->deploy == g->brought.number;
+
+	return schedule_is_set(g) && (a->wanted == APP_RUN || a->served) &&
+	       (is_brought || !rollback_is_rejected(a->core, a, g->release.code));
+}
+
+/* An app that a failed deploy has added proves nothing. */
 static bool
 has_taken_over(const struct app *a, const struct generation *g)
 {
-	return g && g != a->served && !release_is_missing(g) && a->doomed == 0 &&
-	       a->wanted != APP_GO &&
-	       (!g->unproven || (schedule_is_set(g) && (a->wanted == APP_RUN || a->served)));
+	return g && g != a->served && !releasecommand_is_missing(g) && a->doomed == 0 &&
+	       a->wanted != APP_GO && (!g->unproven || is_scheduled(a, g));
 }
 
-/* Returns true if a deploy that is not over may have brought g. */
+/* Returns true if g belongs to a deploy that is not over. */
 static bool
 is_provisional(const struct app *a, const struct generation *g)
 {
-	return deploy_stage_of(a) != STAGE_NONE && (a->ops->step.from != g || a->ops->step.adds);
+	return deploy_stage_of(a) != STAGE_NONE && a->ops->deploy == g->brought.number;
 }
 
 void

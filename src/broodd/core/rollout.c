@@ -608,6 +608,7 @@ rollout_slow_down(struct slot *failed, const char *reason)
 		         s->state == SLOT_STARTING && !slot_is_taken_over(s))
 			slot_rest(s, CAUSE_ROLLOUT_FAILED, together, false);
 	}
+	proof_dismiss(a); /* workers on standby take up room, too */
 	return true;
 }
 

@@ -19,7 +19,7 @@
 #include "broodd/core/deploy.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/random.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
 
@@ -43,7 +43,7 @@ cron_of(const struct app *a)
 {
 	const struct conf_app *conf = a->generation ? a->generation->conf : NULL;
 
-	if (!conf || a->core->shutdown != SHUTDOWN_NONE || release_is_missing(a->generation))
+	if (!conf || a->core->shutdown != SHUTDOWN_NONE || releasecommand_is_missing(a->generation))
 		return NULL;
 	/* A run whose time comes while the last one is being stopped begins afterwards. */
 	if (a->wanted != APP_RUN && !(conf->schedule.text && is_restarted(a)))

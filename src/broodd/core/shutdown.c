@@ -11,7 +11,7 @@
 #include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/order.h"
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/rollout.h"
 
@@ -57,7 +57,7 @@ shutdown_begin(struct core *c, enum shutdown_mode mode, struct request *r)
 	for (struct app *a = c->apps; a; a = a->next) {
 		if (first)
 			end_changes(a);
-		release_end(a, mode >= SHUTDOWN_QUICK);
+		releasecommand_end(a, mode >= SHUTDOWN_QUICK);
 	}
 	shutdown_in_order(c);
 	hurry_all(c, mode);
@@ -109,7 +109,7 @@ void
 shutdown_advance(struct core *c)
 {
 	if (c->shutdown == SHUTDOWN_NONE || c->exited || c->pending_spawns > 0 ||
-	    c->alive > c->written_off || release_any_runs(c))
+	    c->alive > c->written_off || releasecommand_any_runs(c))
 		return;
 	for (struct app *a = c->apps; a; a = a->next)
 		request_settle_all(c, &a->going, &a->going_len, false, "");

@@ -35,7 +35,7 @@
 #include "broodd/hooks.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
-#include "broodd/releases.h"
+#include "broodd/releaserun.h"
 #include "broodd/loop/loop.h"
 #include "broodd/compat/servers.h"
 #include "broodd/output/output.h"
@@ -251,7 +251,7 @@ forget_unsent(json_t *process)
 static json_t *
 save_releases(const struct loop *l, enum record_kind kind)
 {
-	json_t *list = releases_save(l), *o;
+	json_t *list = releaserun_save(l), *o;
 	size_t i;
 
 	json_array_foreach(list, i, o)

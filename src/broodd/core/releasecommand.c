@@ -1,9 +1,9 @@
 /*
- * release: the command of the key `release`, for instance the migration of a database. It runs once for
+ * releasecommand: the command of the key `release`, for instance the migration of a database. It runs once for
  * each generation, before the first worker of that generation starts. The operation that wants such a
  * worker waits at the head of the queue meanwhile, and the workers of the old generation go on.
  */
-#include "broodd/core/release.h"
+#include "broodd/core/releasecommand.h"
 
 #include "lib/util/units.h"
 #include "broodd/core/actionlist.h"
@@ -13,13 +13,13 @@
 #include "broodd/core/random.h"
 
 bool
-release_is_missing(const struct generation *g)
+releasecommand_is_missing(const struct generation *g)
 {
 	return g && g->conf->release && !g->released;
 }
 
 bool
-release_any_runs(const struct core *c)
+releasecommand_any_runs(const struct core *c)
 {
 	for (const struct app *a = c->apps; a; a = a->next)
 		if (a->release.of)
@@ -28,7 +28,7 @@ release_any_runs(const struct core *c)
 }
 
 void
-release_begin(struct app *a, struct generation *g)
+releasecommand_begin(struct app *a, struct generation *g)
 {
 	struct action *act = action_push_app(a, ACTION_RUN_COMMAND);
 
@@ -46,7 +46,7 @@ release_begin(struct app *a, struct generation *g)
 }
 
 void
-release_end(struct app *a, bool now)
+releasecommand_end(struct app *a, bool now)
 {
 	if (!a->release.of || (a->release.given_up && !now))
 		return;
@@ -84,7 +84,7 @@ on_failure(struct app *a, struct generation *g, const char *what)
 }
 
 void
-release_on_ended(struct app *a, bool ok, const char *what)
+releasecommand_on_ended(struct app *a, bool ok, const char *what)
 {
 	struct generation *g = a->release.of;
 	char age[32];
@@ -110,7 +110,7 @@ release_on_ended(struct app *a, bool ok, const char *what)
 }
 
 const char *
-release_take_failure(struct app *a, const struct generation *g)
+releasecommand_take_failure(struct app *a, const struct generation *g)
 {
 	if (a->release.failed != g->number || a->release.of)
 		return NULL;

@@ -1,7 +1,7 @@
 /*
- * releases: see the header.
+ * Starts the command, watches it, and tells the core how it ended.
  */
-#include "broodd/releases.h"
+#include "broodd/releaserun.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -92,7 +92,7 @@ find_saved(const json_t *record, const char *app)
 }
 
 void
-releases_run(struct loop *l, const struct action *a)
+releaserun_run(struct loop *l, const struct action *a)
 {
 	const struct conf_app *conf = launch_conf(a->launch);
 	const json_t *record = l->options.inherited;
@@ -124,7 +124,7 @@ releases_run(struct loop *l, const struct action *a)
 }
 
 void
-releases_end(struct loop *l, const struct action *a)
+releaserun_end(struct loop *l, const struct action *a)
 {
 	for (struct running_release *r = l->master->releases; r; r = r->next)
 		if (strcmp(r->app, a->app) == 0)
@@ -132,7 +132,7 @@ releases_end(struct loop *l, const struct action *a)
 }
 
 json_t *
-releases_save(const struct loop *l)
+releaserun_save(const struct loop *l)
 {
 	json_t *list = json_array();
 
@@ -147,7 +147,7 @@ releases_save(const struct loop *l)
 }
 
 void
-releases_done(struct loop *l)
+releaserun_done(struct loop *l)
 {
 	struct running_release *next;
 
