@@ -30,6 +30,7 @@
 #include "broodd/upgrade/recovery.h"
 #include "broodd/master.h"
 #include "broodd/upgrade/record.h"
+#include "broodd/launch/release.h"
 #include "broodd/releasechoice.h"
 #include "broodd/releasefile.h"
 #include "broodd/saver.h"
@@ -772,12 +773,17 @@ seed_json(void)
 static void
 recall(const struct arguments *a, struct loop_options *o, struct recalled *recalled, struct err *e)
 {
+	const char *pwd = getenv("PWD");
 	int r = a->task == TASK_RUN && a->background && a->instance
 	            ? saver_recall(a->instance, recalled, e)
 	            : -ENOENT;
 
-	o->recalled = r == 0 ? recalled : NULL;
+	o->recalled = r != -ENOENT ? recalled : NULL;
 	o->recall_fault = r < 0 && r != -ENOENT ? e->text : NULL;
+	/* The project's directory may be a link that leads nowhere now. */
+	for (size_t i = 0; pwd && i < recalled->len && access(pwd, F_OK) != 0; i++)
+		if (strcmp(recalled->apps[i].served.release->base, pwd) == 0)
+			o->directory = pwd;
 }
 
 static int

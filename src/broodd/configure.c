@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
 #include "broodd/api/changes.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
@@ -249,6 +250,23 @@ refuse_removed(const struct conf *conf, const char *name, struct err *e)
 	    "%s: [app:%s] no longer exists; run `brood apply` to remove the app", conf->path, name);
 }
 
+/* Only a deploy runs the migrations that an app comes after. */
+static void
+warn_of_migrations(struct loop *l, const struct app *running, const struct core_target *t)
+{
+	const struct log_who who = {.app = running->name, .slot = -1};
+	uint64_t before = running->generation ? running->generation->release.code : t->release.code;
+
+	for (char *const *name = t->conf->after; name && *name && before != t->release.code; name++) {
+		const struct app *first = core_find_app(l->core, *name);
+
+		if (first && app_is_migration(first) && first->generation->release.code == before)
+			tell(l, LOG_LEVEL_WARN, "config_warning", &who,
+			    "starting %s, for which %s has not run; `brood deploy %s` runs it first",
+			    launch_release(t->launch), *name, running->name);
+	}
+}
+
 /* Rolls out one app of conf, which need not be the configuration in force. */
 static int
 configure_one(struct loop *l, struct conf *conf, const char *name, const struct rollout_wish *wish,
@@ -273,8 +291,10 @@ configure_one(struct loop *l, struct conf *conf, const char *name, const struct 
 			output_drop_prepared(l->output);
 		else
 			output_use_prepared(l->output);
-		if (r == 0)
+		if (r == 0) {
 			check_limits(l, app, ev.target.launch);
+			warn_of_migrations(l, running, &ev.target);
+		}
 		if (r == 0 && (r = step_now(l, &ev)) < 0) {
 			launch_free(l, ev.target.launch);
 			(void)err_set(e, r, "out of memory");

@@ -21,6 +21,7 @@
 #include "lib/proto/historytext.h"
 #include "lib/proto/jsonparse.h"
 #include "lib/proto/msg.h"
+#include "lib/proto/printable.h"
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
@@ -262,7 +263,7 @@ put_release(json_t *releases, const struct app *a, const struct generation *g, b
 			        releases, moves ? 0 : json_array_size(releases), release) < 0)
 				release = NULL;
 		}
-		(void)json_array_append_new(json_object_get(release, "apps"), json_string(a->name));
+		(void)json_array_append_new(json_object_get(release, "apps"), json_shown(a->name));
 	}
 	json_decref(path);
 }

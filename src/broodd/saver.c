@@ -125,9 +125,13 @@ saver_recall(const char *name, struct recalled *ret, struct err *e)
 	int r;
 
 	*ret = (struct recalled){0};
+	saver_add_path(&path, name, SAVEDFILE_CONF);
+	r = access(str_text(&path), F_OK) == 0 ? 0 : -ENOENT;
+	str_reset(&path);
 	saver_add_path(&path, name, SAVEDFILE_RELEASES);
-	r = savedfile_read(str_text(&path), &text, e);
-	if (r == 0 && (r = releasefile_parse(str_text(&text), ret, e)) < 0)
+	if (r == 0 && (r = savedfile_read(str_text(&path), &text, e)) == -ENOENT)
+		r = 0; /* an earlier version has saved the instance */
+	else if (r == 0 && (r = releasefile_parse(str_text(&text), ret, e)) < 0)
 		(void)err_wrap(e, r, "%s", str_text(&path));
 	str_free(&path);
 	str_free(&text);

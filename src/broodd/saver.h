@@ -35,7 +35,7 @@ bool saver_has_failed(const struct loop *l);
 void saver_add_path(struct str *out, const char *name, const char *ending);
 
 /* Reads the releases that were saved with the instance. Returns 0, or a negative errno with e and *ret empty:
- * -ENOENT if there are none. */
+ * -ENOENT if there is no saved instance. */
 int saver_recall(const char *name, struct recalled *ret, struct err *e);
 
 /* `broodd --save NAME`: saves the text in standard input, as the instance or, if NAME is a path, in that

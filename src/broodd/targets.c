@@ -289,7 +289,7 @@ targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
 		t->starts = item->starts;
 		t->rests = (t->rests || item->kind == CHANGE_KEEP) && !item->starts;
 		t->retries =
-		    wish->is_automatic && !l->core->started && (o->recalled || o->keep_trying);
+		    wish->is_automatic && o->recalled;
 		all.len++;
 	}
 	if (r < 0) {

@@ -108,7 +108,7 @@ check_migrations(struct sim *s)
 
 		if (is_retried && !m->failed->retries)
 			wrong(s, "a migration gets a second attempt in a deploy");
-		if (a && m->must_retry && !is_retried && !m->failed->released &&
+		if (a && m->failed && m->must_retry && !is_retried && !m->failed->released &&
 		    s->core->shutdown == SHUTDOWN_NONE)
 			wrong(
 			    s, "a saved instance gives up after the first failure of a migration");

@@ -95,10 +95,16 @@ reboot() {
 	runs 2
 }
 
-@test "a boot survives a link to a release whose configuration is broken, or to nothing" {
+@test "a boot survives a link to a release whose configuration is broken or missing, or to nothing" {
 	release 1
 	in_current deploy
 	KEYS='no such key = 1' release 2
+	reboot
+	runs 1
+	rm current/brood.conf
+	reboot
+	runs 1
+	rm -r releases/2
 	reboot
 	runs 1
 
@@ -197,6 +203,9 @@ boots_after_rollback() {
 	in_current deploy web
 	[ "$(cat "$T/schema")" = 2 ]
 	runs 2
+	release 3
+	run -0 in_current reload web
+	[[ $output == *"for which migrate has not run"* ]]
 }
 
 @test "a deploy of several apps gets through a limit that has room for one more worker" {

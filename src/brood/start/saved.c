@@ -20,6 +20,7 @@
 #include "brood/cli.h"
 #include "brood/start/conffile.h"
 #include "lib/conf/instancefile.h"
+#include "lib/proto/jsonparse.h"
 #include "lib/rundir/rundir.h"
 #include "lib/rundir/savedfile.h"
 
@@ -109,6 +110,38 @@ look_into_file(struct saved *s)
 	conf_unref(conf);
 }
 
+static void
+add_path_beside(const struct saved *s, const char *ending, struct str *out)
+{
+	str_addf(out, "%.*s%s", (int)(strlen(s->path) - strlen(CONF)), s->path, ending);
+}
+
+/* Returns true if the release that served still has its configuration, although a link no longer leads there. */
+static bool
+has_served_copy(const struct saved *s)
+{
+	struct str path = {0}, text = {0};
+	const json_t *apps;
+	json_t *releases = NULL;
+	bool has_copy = false;
+
+	add_path_beside(s, SAVEDFILE_RELEASES, &path);
+	if (savedfile_read(str_text(&path), &text, NULL) == 0)
+		releases = jsonparse(str_text(&text), text.len, 0, NULL);
+	apps = json_object_get(releases, "apps");
+	for (size_t i = 0; i < json_array_size(apps) && !has_copy; i++) {
+		const char *config;
+
+		has_copy = json_unpack(json_array_get(apps, i), "{s:{s:{s:s}}}", "served", "release",
+		               "config", &config) == 0 &&
+		           access(config, R_OK) == 0;
+	}
+	json_decref(releases);
+	str_free(&path);
+	str_free(&text);
+	return has_copy;
+}
+
 /* Fills in what the file says. A file that cannot be used sets s->fault. */
 static void
 look_into(struct saved *s)
@@ -133,6 +166,9 @@ look_into(struct saved *s)
 		(void)err_set(&e, -errno, "%s: %s", s->command, strerror(errno));
 	else if (s->is_file)
 		look_into_file(s);
+	s->has_moved = s->is_file && *e.text && has_served_copy(s);
+	if (s->has_moved)
+		err_clear(&e);
 	if (s->app)
 		words_add(&s->apps, s->app);
 	s->fault = *e.text ? mem_strdup(e.text) : NULL;
@@ -512,7 +548,7 @@ remove_beside(const struct saved *s, const char *ending, struct err *e)
 	struct str path = {0};
 	int r;
 
-	str_addf(&path, "%.*s%s", (int)(strlen(s->path) - strlen(CONF)), s->path, ending);
+	add_path_beside(s, ending, &path);
 	r = savedfile_remove(str_text(&path), e);
 	str_free(&path);
 	return r;

@@ -260,7 +260,7 @@ savedverb_enter(const struct cli *cli, const struct saved *s)
 	saved_set_variables(s);
 	if (!s->is_file || !s->directory)
 		return CLI_OK;
-	if (chdir(s->directory) < 0)
+	if (chdir(s->directory) < 0 && !s->has_moved)
 		return cli_fail(cli, CLI_FAILED, "%s: %s", s->directory, strerror(errno));
 	(void)setenv("PWD", s->directory, 1);
 	return CLI_OK;

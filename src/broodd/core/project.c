@@ -10,6 +10,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/oprequest.h"
@@ -215,6 +216,14 @@ is_on_first_release(const struct app *a)
 	return !rollback_target(a) && (!a->has_served || a->deployed.is_first);
 }
 
+/* A rollback runs no migration, so going back to its earlier settings would change nothing. */
+static bool
+has_nothing_to_undo(const struct app *a)
+{
+	return is_on_first_release(a) ||
+	       (rollback_target(a) && rollback_keeps_code(a) && app_is_migration(a));
+}
+
 /* Returns the number of the newest change that replaced a release, or 0. */
 static unsigned
 find_last_change(const struct core *c)
@@ -222,7 +231,7 @@ find_last_change(const struct core *c)
 	unsigned last = 0;
 
 	for (const struct app *a = c->apps; a; a = a->next)
-		if (a->wanted != APP_GO && !is_on_first_release(a) && rollback_change_of(a) > last)
+		if (a->wanted != APP_GO && !has_nothing_to_undo(a) && rollback_change_of(a) > last)
 			last = rollback_change_of(a);
 	return last;
 }

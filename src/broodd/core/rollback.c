@@ -9,7 +9,6 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
-#include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/releasecommand.h"
 
@@ -107,7 +106,7 @@ has_taken_over(const struct app *a, const struct generation *g)
 static bool
 is_provisional(const struct app *a, const struct generation *g)
 {
-	return deploy_stage_of(a) != STAGE_NONE && a->ops->deploy == g->brought.number;
+	return a->ops && a->ops->step.stage != STAGE_NONE && a->ops->deploy == g->brought.number;
 }
 
 void
@@ -372,6 +371,10 @@ rollback_convert(struct app *a)
 	generation_assign(a->core, &a->served, is_served ? g : a->previous);
 	if (is_served && is_same_release(g, a->previous))
 		generation_assign(a->core, &a->retired, a->previous);
+	/* It may have restarted a service, which no rollback has to undo. */
+	if (a->retired && g->release.code == 0)
+		a->deployed = (struct deployed){.is_first = true};
+	a->migrated = g->release.code;
 	if (!is_served || a->retired)
 		generation_assign(a->core, &a->previous, NULL);
 	for (struct op *op = a->ops; op; op = op->next)
@@ -380,6 +383,7 @@ rollback_convert(struct app *a)
 	/* Only a rollback leaves a newer generation behind. */
 	if (a->previous && a->previous->number > g->number) {
 		a->deployed.is_rollback = true;
+		a->migrated = a->previous->release.code;
 		rollback_reject(a, a->previous->release.code);
 	}
 }

@@ -629,9 +629,10 @@ end_again(struct slot *s)
 	s->ended_as_job = true; /* also if the rollout showed that the program is a server */
 	/* The failure belongs to the deploy that the migration ran for. */
 	if (s->before_done && migration_is_of(s->app, s->generation)) {
+		if (s->last_code != 0)
+			text_format(s->reason, "done for this release; the last deploy failed (%s)",
+			    reason);
 		s->last_code = s->last_signal = 0;
-		text_format(
-		    s->reason, "done for this release; the last deploy failed (%s)", reason);
 	}
 }
 

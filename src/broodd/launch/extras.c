@@ -12,6 +12,7 @@
 #include "broodd/loop/tell.h"
 #include "lib/cmdline/mentions.h"
 #include "lib/cmdline/nodewords.h"
+#include "lib/proto/printable.h"
 #include "lib/spawn/spawn.h"
 #include "lib/spawn/trap.h"
 #include "lib/util/ownmark.h"
@@ -173,7 +174,7 @@ extras_to_json(const struct launch *la, json_t *(*shown)(const char *text))
 	launch_each_substitution(la, add_path, &paths);
 	for (const struct extra *x = calls; x->name; x++)
 		if (la->extras & x->bit)
-			(void)json_array_append_new(filter, json_string(x->name));
+			(void)json_array_append_new(filter, json_shown(x->name));
 	for (const struct extra *x = preloads; x->name; x++)
 		if (la->extras & x->bit)
 			(void)json_array_append_new(files, shown(launch_libexec(x->name, &path)));

@@ -7,6 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
 #include "lib/format/releasename.h"
 #include "lib/util/clock.h"
 #include "lib/util/secret.h"
@@ -201,6 +203,8 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release)
 	};
 	/* The cause is added only if the text does not contain it. */
 	bool with_cause = o->end.expected || o->end.cause == CAUSE_OPERATOR;
+	const struct app *app = core_find_app(l->core, o->app);
+	bool lacks_readiness = !o->end.was_ready && !o->end.done && !(app && app_is_migration(app));
 	char text[ACTION_TEXT_MAX], age[32];
 
 	/* Prefer the core's text: it says more about an exec that failed. */
@@ -213,7 +217,7 @@ tell_obituary(struct loop *l, struct obituary *o, const char *release)
 	journal_add_obituary(l->journal, o);
 	tell_about(l, o->end.expected ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "worker_exit", &who, release,
 	    "%s (after %s%s%s%s)", text, age,
-	    o->end.was_ready || o->end.done ? "" : ", never ready", with_cause ? ", " : "",
+	    lacks_readiness ? ", never ready" : "", with_cause ? ", " : "",
 	    o->end.done      ? "done"
 	    : with_cause ? cause_to_string(o->end.cause)
 	                 : "");
