@@ -316,7 +316,7 @@ release_warn_of_services(struct loop *l)
 }
 
 void
-release_refuse(struct loop *l, const char *app)
+release_refuse(struct loop *l, const char *app, bool has_run)
 {
 	const struct memory m = memory_of(l);
 
@@ -327,7 +327,8 @@ release_refuse(struct loop *l, const char *app)
 		                          : NULL;
 
 		if (now && now->id.code != s.release->id.code) {
-			ev.target.release = now->id;
+			ev.refused.code = now->id.code;
+			ev.refused.has_run = has_run;
 			(void)step_now(l, &ev);
 		}
 		release_unref(now);

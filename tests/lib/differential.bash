@@ -89,9 +89,10 @@ listed_differences() {
 		tr ' ' '\n' | grep -vxE 'descriptors|ignored-signals'
 }
 
-# Yarn puts a new temporary directory in PATH each time.
+# Yarn puts a new temporary directory in PATH each time. Signals 32 and 33 are glibc's own: make leaves them
+# ignored, and no shell can reset them.
 read_record() {
-	sed -E 's,/yarn--[0-9.-]+,/yarn,g' "$@"
+	sed -E 's,/yarn--[0-9.-]+,/yarn,g; s,(SigIgn:\s0{7})[01][08],\100,' "$@"
 }
 
 same_record() {

@@ -565,7 +565,9 @@ take_event(struct core *c, const struct event *ev)
 		return 0;
 	case EVENT_REFUSED:
 		if ((a = core_find_app(c, ev->app)))
-			rollback_reject(a, ev->target.release.code);
+			rollback_reject(a, ev->refused.code);
+		if (a && ev->refused.has_run)
+			a->migrated = ev->refused.code;
 		return 0;
 	case EVENT_QUEUES:
 		if (ev->app && (a = core_find_app(c, ev->app)))

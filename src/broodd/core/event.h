@@ -65,7 +65,7 @@ enum event_kind {
 	EVENT_LOAD, /* outcome of ACTION_LOAD */
 	EVENT_COMMAND_ENDED, /* of ACTION_RUN_COMMAND; each gets one */
 	EVENT_RELINKED, /* the link of an app points to another release now: target */
-	EVENT_REFUSED, /* an operator asked for target.release, and it could not be prepared */
+	EVENT_REFUSED, /* an operator asked for a release, and it could not be prepared */
 	/* workers */
 	EVENT_READY,
 	EVENT_SPOKE, /* first control message: it understands brood */
@@ -212,7 +212,11 @@ struct event {
 			/* Instead of all that, for an empty core: what to restore (snapshot.h). */
 			const struct inherited_core *inherited;
 		} configure;
-		struct core_target target; /* RELOAD, RESTART, START, RELINKED, REFUSED */
+		struct core_target target; /* RELOAD, RESTART, START, RELINKED */
+		struct {
+			uint64_t code; /* as in struct release_id */
+			bool has_run; /* under an older master, so its migration may have, too */
+		} refused;
 		struct {
 			const char *const *apps;
 			size_t len;

@@ -174,7 +174,7 @@ reject_failed_links(struct loop *l, const json_t *apps)
 
 		if (name && json_integer_value(json_object_get(running, "link_seen")) !=
 		                json_integer_value(json_object_get(running, "link_target")))
-			release_refuse(l, name);
+			release_refuse(l, name, true);
 	}
 }
 
