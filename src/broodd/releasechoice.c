@@ -32,6 +32,7 @@ struct memory {
 struct served {
 	const struct conf_app *conf;
 	const struct release *release;
+	unsigned change; /* that brought it; a higher one is newer */
 	const struct app *app;
 	size_t index;
 };
@@ -49,6 +50,7 @@ next_served(const struct memory *m, struct served *s)
 
 	if (all && s->index < all->len) {
 		s->conf = all->apps[s->index].served.conf->apps[0];
+		s->change = all->apps[s->index].past.deployed.number;
 		s->release = all->apps[s->index++].served.release;
 		return true;
 	}
@@ -59,6 +61,7 @@ next_served(const struct memory *m, struct served *s)
 	while (s->app && !s->app->served);
 	if (s->app) {
 		s->conf = s->app->served->conf;
+		s->change = s->app->deployed.number;
 		s->release = launch_get_release(s->app->served->launch);
 	}
 	return s->app != NULL;
@@ -143,14 +146,19 @@ leads_back(const struct release *served, const struct release *now, bool is_own)
 static const struct release *
 find_way_back(const struct memory *m, const struct conf_app *app, const struct release *now)
 {
-	const struct release *own = find_served(m, app->name);
-	bool has_own = own && leads_back(own, now, true);
+	const struct release *own = find_served(m, app->name), *newest = NULL;
+	unsigned change = 0;
 
-	for (struct served s = {0}; (!has_own || app->schedule.text) && next_served(m, &s);)
-		if (!s.conf->schedule.text && leads_back(s.release, now, false) &&
-		    !is_rejected(m, app->name, s.release))
-			return s.release;
-	return has_own ? own : NULL;
+	if (own && !app->schedule.text && leads_back(own, now, true))
+		return own;
+	for (struct served s = {0}; next_served(m, &s);) {
+		if ((newest && s.change <= change) || !leads_back(s.release, now, s.release == own) ||
+		    is_rejected(m, app->name, s.release))
+			continue;
+		newest = s.release;
+		change = s.change;
+	}
+	return newest;
 }
 
 /* Returns the release that something automatic has to take instead of `now`, or NULL. */

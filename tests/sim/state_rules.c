@@ -225,6 +225,20 @@ forgive_start(struct sim *s, const struct app *a, int app)
 	s->starts_before[app] = starts;
 }
 
+/* The slots that have yet to move may be waiting for the one that gave up. */
+static void
+check_given_up(struct sim *s, const struct app *a)
+{
+	const struct rollout *r = &a->rollout;
+
+	if (r->state != ROLLOUT_FORWARD || r->first_alone || r->to->canary > 0 ||
+	    a->ops->step.stage == STAGE_HALTED)
+		return;
+	for (unsigned i = 0; i < r->new_len && i < a->target_len; i++)
+		if (a->slots[i]->generation == r->to && a->slots[i]->state == SLOT_FAILED)
+			wrong(s, "a rollout goes on although a slot that it has moved gave up");
+}
+
 /* When nothing is under way, each wanted slot has a worker, or waits for one, or has ended. An app that has never
  * started, since another one or its release command had failed, may have slots that were added later. */
 static void
@@ -274,6 +288,7 @@ check_world(struct sim *s)
 		check_limits(s, a, i);
 		check_ready_kept(s, a, (unsigned)i);
 		check_canary(s, a);
+		check_given_up(s, a);
 		check_output(s, a, i);
 		if (s->rollout_before[i] != a->rollout.state) {
 			count_rollout_step(s, s->rollout_before[i], a->rollout.state);

@@ -62,7 +62,8 @@ has_succeeded_before(const struct app *a, const struct generation *g)
 void
 migration_note_run(struct app *a, const struct generation *g)
 {
-	if (has_succeeded_before(a, g))
+	/* Code that has served brings no newer schema. */
+	if (has_succeeded_before(a, g) || (a->previous && a->previous->release.code == g->release.code))
 		return;
 	a->migrated = g->release.code;
 	rollback_touch(a);

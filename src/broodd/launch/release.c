@@ -162,6 +162,9 @@ resolve(struct release *r, bool is_pinned, const char *directory, const char *pa
 	char named[PATH_MAX], real[PATH_MAX], *pinned = NULL;
 	bool fits = path_join_n(directory, path, strlen(path), named), exists;
 
+	/* For such an ending, realpath() makes a system call that old containers refuse. */
+	while (fits && strlen(named) > 1 && (word_ends(named, "/.") || word_ends(named, "/")))
+		named[strlen(named) - 1] = '\0';
 	if (fits && is_pinned)
 		r->links.failed |= !(pinned = release_pin_path(r, "/", strdup(named)));
 	exists = fits && realpath(pinned ? pinned : named, real);
