@@ -152,7 +152,8 @@ find_way_back(const struct memory *m, const struct conf_app *app, const struct r
 	if (own && !app->schedule.text && leads_back(own, now, true))
 		return own;
 	for (struct served s = {0}; next_served(m, &s);) {
-		if ((newest && s.change <= change) || !leads_back(s.release, now, s.release == own) ||
+		if ((newest && s.change <= change) ||
+		    !leads_back(s.release, now, s.release == own) ||
 		    is_rejected(m, app->name, s.release))
 			continue;
 		newest = s.release;

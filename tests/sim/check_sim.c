@@ -16,13 +16,12 @@
 
 /* Lives in which an invariant did not hold once, through a fault of the core or of the simulator. In the last one, a
  * slot takes a rare step, from backoff to exited. */
-static const uint64_t once_wrong[] = {210371, 269666,
-    30043603, 30128863, 30128962, 30177167, 70013083, 90020397,
-    90037479, 90039333, 91054089, 91054619, 92052959, 93020467, 93024167, 94060379, 94147325,
-    95038837, 95152964, 95160496, 96079751, 97024710, 98013582, 1010881, 152356, 2068931, 2181031,
-    2192431, 2243181, 2315906, 97060311, 100036781, 100051715, 5768, 5900, 17534, 18833, 101031034,
-    5095006, 110009481, 219832, 241258, 417646, 9619, 11650, 8526, 21353, 9792, 17565, 503038, 10856,
-    8333, 16823, 17444, 5132, 5549, 7629};
+static const uint64_t once_wrong[] = {210371, 269666, 30043603, 30128863, 30128962, 30177167,
+    70013083, 90020397, 90037479, 90039333, 91054089, 91054619, 92052959, 93020467, 93024167,
+    94060379, 94147325, 95038837, 95152964, 95160496, 96079751, 97024710, 98013582, 1010881, 152356,
+    2068931, 2181031, 2192431, 2243181, 2315906, 97060311, 100036781, 100051715, 5768, 5900, 17534,
+    18833, 101031034, 5095006, 110009481, 219832, 241258, 417646, 9619, 11650, 8526, 21353, 9792,
+    17565, 503038, 10856, 8333, 16823, 17444, 5132, 5549, 7629};
 
 static unsigned test_number, failures;
 
@@ -126,7 +125,8 @@ report_coverage(struct sim_coverage *cov)
 	tap(cov->rollouts_with_errors > 0, "rollouts failed for their 5xx rate");
 	printf("# %lu deploys succeeded, %lu failed\n", cov->deploys_done, cov->deploys_failed);
 	tap(cov->deploys_done > 0 && cov->deploys_failed > 0, "deploys succeeded and failed");
-	printf("# %lu rollbacks, %lu rejections, %lu starts in slowed rollouts, %lu retried migrations\n",
+	printf(
+	    "# %lu rollbacks, %lu rejections, %lu starts in slowed rollouts, %lu retried migrations\n",
 	    cov->rollbacks, cov->rejections, cov->slowed_starts, cov->migrations_retried);
 	tap(cov->rollbacks > 0 && cov->rejections > 0, "releases were rolled back and rejected");
 	tap(cov->slowed_starts > 0, "rollouts met a limit");

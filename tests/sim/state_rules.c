@@ -236,7 +236,7 @@ check_given_up(struct sim *s, const struct app *a)
 		return;
 	for (unsigned i = 0; i < r->new_len && i < a->target_len; i++)
 		if (a->slots[i]->generation == r->to && a->slots[i]->state == SLOT_FAILED)
-			wrong(s, "a rollout goes on although a slot that it has moved gave up");
+			wrong(s, "a rollout continues although a slot that it has moved gave up");
 }
 
 /* When nothing is under way, each wanted slot has a worker, or waits for one, or has ended. An app that has never

@@ -164,7 +164,7 @@ is_free() {
 	is_refused "$MAIN"
 	[ "$(app | jq '.listeners | length')" = 0 ]
 
-	echo "stop_timeout = 9s" >> "$CONF" # another release, so that there is a way back
+	echo "stop_timeout = 9s" >> "$CONF" # another release, so that it can be rolled back
 	ctl start web
 	ask "$MAIN"
 	ctl rollback web

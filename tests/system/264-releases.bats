@@ -165,7 +165,7 @@ boots_after_rollback() {
 	reboot
 	runs 1
 	[ "$(cat "$T/schema")" = 2 ]
-	brood events | grep -q "going on although the migration has failed"
+	brood events | grep -q "continuing although the migration has failed"
 
 	release 3
 	in_current deploy

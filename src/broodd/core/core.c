@@ -399,7 +399,7 @@ fire_timers(struct core *c)
 			rollout_on_timer(t->owner);
 			break;
 		case TIMER_RELEASE:
-			break; /* the operation that waits for it goes on */
+			break; /* the operation that waits for it continues */
 		case TIMER_LOAD:
 			scaling_on_timer(t->owner);
 			break;

@@ -63,7 +63,8 @@ void
 migration_note_run(struct app *a, const struct generation *g)
 {
 	/* Code that has served brings no newer schema. */
-	if (has_succeeded_before(a, g) || (a->previous && a->previous->release.code == g->release.code))
+	if (has_succeeded_before(a, g) ||
+	    (a->previous && a->previous->release.code == g->release.code))
 		return;
 	a->migrated = g->release.code;
 	rollback_touch(a);
@@ -91,7 +92,7 @@ migration_judge(struct app *a, const struct generation *g, unsigned attempts, ui
 	if (retries && a->core->now_us < trying_us + CORE_PATIENCE_MS * UINT64_C(1000) / 2)
 		return MIGRATION_RETRIES;
 	note_app(a, NOTE_STEP_EXCUSED, true,
-	    "going on although the migration has failed, because a newer release has migrated the "
+	    "continuing although the migration has failed, because a newer release has migrated the "
 	    "database since it last succeeded: %s",
 	    reason);
 	return MIGRATION_EXCUSED;

@@ -13,7 +13,7 @@
  * far as memory allows. In a deploy, a rollout goes only as far as its stage allows (deploy.h).
  *
  * With rollout = auto, a later worker that fails to start may only have met a limit, such as the connections that a
- * database allows. The rollout then goes on one worker at a time, each after the last one's predecessor has exited.
+ * database allows. The rollout then continues one worker at a time, each after the last one's predecessor has exited.
  *
  * Any other failure stops everything that is on its way; an old worker that still serves never
  * notices. Slots already switched go back one by one to what they ran before, if its files are

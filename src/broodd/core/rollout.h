@@ -18,7 +18,7 @@ void rollout_begin(struct app *a, struct generation *to, unsigned workers);
 void rollout_advance(struct app *a);
 /* A new worker has failed: the slots go back to the old generation. On the way back, the rollout ends where it is. */
 void rollout_fail(struct app *a, const char *reason);
-/* The slot's new worker has failed to start, on the way forward or back. Returns true if the rollout goes on one
+/* The slot's new worker has failed to start, on the way forward or back. Returns true if the rollout continues one
  * worker at a time instead of failing. */
 bool rollout_slow_down(struct slot *failed, const char *reason);
 /* EVENT_VERIFIED: the way back is open, unless `fault` says what is wrong with the old generation's files. */

@@ -48,20 +48,20 @@ take_word(char *const argv[], struct code_word *ret, const char **ret_line)
 	return ret->text ? 0 : -ENOMEM;
 }
 
-/* A last command that needs expansions is split at blanks and quotes, which is enough for its paths. */
+/* A last command that needs expansions is split at whitespace and quotes, which is enough for its paths. */
 static int
 take_from_line(const char *line, struct code_word *ret)
 {
-	static const char blanks[] = " \t\n'\"";
+	static const char separators[] = " \t\n'\"";
 	const char *nested = NULL;
 	struct shell_line l;
 	int r = shell_line_parse(line, &l);
 
 	if (r < 0)
 		return r == -ENOMEM ? r : 0;
-	for (const char *at = l.program; at && *(at += strspn(at, blanks));
-	     at += strcspn(at, blanks))
-		words_add_n(&l.words, at, strcspn(at, blanks));
+	for (const char *at = l.program; at && *(at += strspn(at, separators));
+	     at += strcspn(at, separators))
+		words_add_n(&l.words, at, strcspn(at, separators));
 	if (l.words.failed)
 		r = -ENOMEM;
 	else if (l.words.len > 0)
