@@ -15,7 +15,7 @@ EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tes
 	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
-	tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
+	tests/soak/project.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
 
 soak: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
@@ -32,6 +32,8 @@ soak: all $(check_PROGRAMS)
 		PATH=$(abs_top_builddir):$$PATH \
 			python3 $(abs_top_srcdir)/tests/soak/walk.py $$seed 5 || exit; \
 	done
+	PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
+		python3 $(abs_top_srcdir)/tests/soak/project.py --jobs 4 $$(seq 0 15)
 
 bench: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \

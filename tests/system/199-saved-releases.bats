@@ -34,7 +34,7 @@ deploy() {
 }
 
 warnings() {
-	cat "$BROOD_STATE_DIR/brood.log" | grep -c " warn.*${RELEASES##*/}"
+	grep -c " warn.*${RELEASES##*/}" "$BROOD_STATE_DIR/brood.log"
 }
 
 has_more_warnings_than() {
