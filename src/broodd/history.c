@@ -11,6 +11,7 @@
 #include "broodd/api/json.h"
 #include "broodd/commitid.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/snapshot.h"
 #include "broodd/historyfile.h"
 #include "broodd/launch/launch.h"
@@ -271,7 +272,7 @@ put_release(json_t *releases, const struct app *a, const struct generation *g, b
 /* An operation that had nothing to wait for is already over. It has changed the app's generation, or it
  * was a rollback that canceled another operation. */
 static void
-put_releases_of(const struct loop *l, struct entry *e, json_t *releases, bool of_services)
+put_releases_of(const struct loop *l, struct entry *e, json_t *releases, bool of_helpers)
 {
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		const struct op *op = find_op(e, a);
@@ -282,13 +283,13 @@ put_releases_of(const struct loop *l, struct entry *e, json_t *releases, bool of
 		bool is_new = g && (g != a->generation || g->number != number);
 
 		e->was_queued |= op && op != a->ops;
-		if (g && (g->release.code == 0) == of_services &&
+		if (g && (g->release.code == 0 || migration_is_of(a, g)) == of_helpers &&
 		    (op ? op->kind != OP_REMOVE && op->kind != OP_STOP : is_new || was_canceled))
 			put_release(releases, a, g, is_new);
 	}
 }
 
-/* The first release is the entry's headline, and a service has none. */
+/* The first release is the entry's headline. A service has none, and a migration's may be behind. */
 static void
 put_releases(const struct loop *l, struct entry *e, json_t *object)
 {

@@ -152,6 +152,9 @@ find_way_back(const struct memory *m, const struct conf_app *app, const struct r
 	if (own && !app->schedule.text && leads_back(own, now, true))
 		return own;
 	for (struct served s = {0}; next_served(m, &s);) {
+		/* A migration stays behind when the other apps are restarted. */
+		if (s.release != own && conf_app_runs_once(s.conf))
+			continue;
 		if ((newest && s.change <= change) ||
 		    !leads_back(s.release, now, s.release == own) ||
 		    is_rejected(m, app->name, s.release))
