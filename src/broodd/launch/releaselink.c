@@ -75,15 +75,18 @@ index_of(const struct release *r, const char *place)
 static bool
 counts_anywhere(const struct release_source *from, const struct link_walk *w, const char *target)
 {
+	const char *link = path_base(w->place);
+	bool is_in_base = strstr(from->base, link) != NULL;
 	char directory[PATH_MAX];
 
-	if ((strcmp(path_base(w->place), "current") == 0 && strstr(target, "/releases/")) ||
+	if ((strcmp(link, "current") == 0 && strstr(target, "/releases/")) ||
 	    (from->known && index_of(from->known, w->place) < from->known->links.len))
 		return true;
 	for (size_t i = 0; from->conf && i < from->conf->apps_len; i++) {
 		const char *name = from->conf->apps[i]->directory;
 
-		if (name && path_join_n(from->base, name, strlen(name), directory) &&
+		if (name && (is_in_base || strstr(name, link)) &&
+		    path_join_n(from->base, name, strlen(name), directory) &&
 		    path_is_inside(directory, w->named))
 			return true;
 	}
