@@ -380,7 +380,7 @@ END
 
 @test "words of PM2 and supervisorctl: one line with the command that does it" {
 	run -64 brood start app.js --port 3000
-	[[ $output == *"unknown option --port"*"brood start -l 127.0.0.1:3000 -- COMMAND"* ]]
+	[[ $output == *"unknown option --port"*"-l 127.0.0.1:3000"*"-e PORT=3000"* ]]
 	run -64 brood kill
 	[[ $output == *'`brood shutdown --all` stops everything'* ]]
 	for word in monit dash info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
