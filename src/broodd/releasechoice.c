@@ -152,11 +152,12 @@ find_way_back(const struct memory *m, const struct conf_app *app, const struct r
 	if (own && !app->schedule.text && leads_back(own, now, true))
 		return own;
 	for (struct served s = {0}; next_served(m, &s);) {
+		bool is_own = strcmp(s.conf->name, app->name) == 0;
+
 		/* A migration stays behind when the other apps are restarted. */
-		if (s.release != own && conf_app_runs_once(s.conf))
+		if (!is_own && conf_app_runs_once(s.conf))
 			continue;
-		if ((newest && s.change <= change) ||
-		    !leads_back(s.release, now, s.release == own) ||
+		if ((newest && s.change <= change) || !leads_back(s.release, now, is_own) ||
 		    is_rejected(m, app->name, s.release))
 			continue;
 		newest = s.release;

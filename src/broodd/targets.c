@@ -288,8 +288,7 @@ targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
 			continue;
 		t->starts = item->starts;
 		t->rests = (t->rests || item->kind == CHANGE_KEEP) && !item->starts;
-		t->retries =
-		    wish->is_automatic && o->recalled;
+		t->retries = wish->is_automatic && o->recalled;
 		all.len++;
 	}
 	if (r < 0) {

@@ -132,8 +132,8 @@ has_served_copy(const struct saved *s)
 	for (size_t i = 0; i < json_array_size(apps) && !has_copy; i++) {
 		const char *config;
 
-		has_copy = json_unpack(json_array_get(apps, i), "{s:{s:{s:s}}}", "served", "release",
-		               "config", &config) == 0 &&
+		has_copy = json_unpack(json_array_get(apps, i), "{s:{s:{s:s}}}", "served",
+		               "release", "config", &config) == 0 &&
 		           access(config, R_OK) == 0;
 	}
 	json_decref(releases);

@@ -25,7 +25,7 @@ struct saved {
 	char *run_dir; /* that the user named; NULL: none */
 	char *file_run_dir; /* that the configuration file names; NULL: none, or not known */
 	char *fault; /* why it cannot be started, for people; NULL: nothing is wrong with it */
-	bool has_moved; /* its link leads to no configuration, so the master takes the release that served */
+	bool has_moved; /* only the release that served has a configuration */
 	struct words variables; /* NAME=value for its master; see saved_set_variables() */
 	bool has_variables; /* false: they were not recorded */
 	bool is_file; /* made by `brood start -c FILE` */

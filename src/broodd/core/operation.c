@@ -284,8 +284,6 @@ operation_begin(struct app *a, struct op *op)
 {
 	op->running = true;
 	rollback_settle(a);
-	if (op->step.undoes && op->target)
-		op->target->brought = (struct deployed){.number = op->deploy, .is_rollback = true};
 	if (op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD)
 		forget_drained(a, NULL);
 	switch (op->kind) {

@@ -292,6 +292,7 @@ rollback_begin(struct app *a, const struct op *op)
 {
 	const struct generation *from = a->generation, *to = op->target;
 
+	op->target->brought = (struct deployed){.number = op->deploy, .is_rollback = true};
 	if (a->deployed.is_rollback && !is_on_trial(a))
 		note_app(a, NOTE_ROLLBACK, false, "undoing the last rollback");
 	if (to->release.code != from->release.code)
