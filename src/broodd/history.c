@@ -252,7 +252,8 @@ put_release(json_t *releases, const struct app *a, const struct generation *g, b
 {
 	const char *directory = launch_release(g->launch);
 	json_t *path = json_masked(directory), *release = find_release(releases, path);
-	bool moves = a->generation && strcmp(directory, launch_release(a->generation->launch)) != 0;
+	bool moves = a->generation && !migration_is_of(a, g) &&
+	             strcmp(directory, launch_release(a->generation->launch)) != 0;
 	char commit[COMMITID_SIZE];
 
 	if (!has_app(release, a->name)) {
