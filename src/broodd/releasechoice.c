@@ -1,6 +1,6 @@
 /*
- * What has served and what was rejected is known to the core. At the first start it comes from the saved
- * instance instead (options.recalled).
+ * The core knows the served and rejected releases. At the first start, they come from the saved instance
+ * instead (options.recalled).
  */
 #include "broodd/releasechoice.h"
 

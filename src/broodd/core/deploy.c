@@ -184,8 +184,8 @@ fail_interrupted(struct core *c)
 	return false;
 }
 
-/* Apps that a failed deploy has added stay until it is over, so that its reply can quote their last words. One
- * that an operator has asked for since then is kept. Returns true if there were any. */
+/* Apps that a failed deploy has added stay until it is over, so that its reply can quote their last words. An
+ * app is kept if an operator has asked for it since. Returns true if there were any. */
 static bool
 remove_added(struct core *c)
 {

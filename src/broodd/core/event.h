@@ -180,7 +180,7 @@ struct core_target {
 	const struct app_past *past; /* at the master's first start; may be NULL */
 };
 
-/* What an earlier master has saved of an app. The members are those of struct app. A target without
+/* The releases of an app, as an earlier master saved them. The members are those of struct app. A target without
  * conf stands for none; the others have the addresses of the target that is to run. */
 struct app_past {
 	bool is_served; /* that target is the release that served, and `served` is none */

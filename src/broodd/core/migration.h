@@ -17,7 +17,7 @@ struct conf_app;
 struct generation;
 struct worker;
 
-/* What follows the failure of a migration. */
+/* How the failure of a migration is handled. */
 enum migration_verdict { MIGRATION_FAILS, MIGRATION_RETRIES, MIGRATION_EXCUSED };
 
 /* Returns true if an app with these settings is a migration as soon as another one comes after it. a is

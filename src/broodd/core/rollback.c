@@ -359,7 +359,7 @@ rollback_recall(struct core *c, struct app *a, const struct app_past *past)
 	memcpy(a->rejected, past->rejected, sizeof(a->rejected));
 }
 
-/* Such a master also counted a restart as a change, and a worker's start as a success. */
+/* An older master also counted a restart as a change, and a worker's start as a success. */
 void
 rollback_convert(struct app *a)
 {
@@ -372,7 +372,7 @@ rollback_convert(struct app *a)
 	generation_assign(a->core, &a->served, is_served ? g : a->previous);
 	if (is_served && is_same_release(g, a->previous))
 		generation_assign(a->core, &a->retired, a->previous);
-	/* It may have restarted a service, which no rollback has to undo. */
+	/* A rollback need not undo the restart of a service. */
 	if (a->retired && g->release.code == 0)
 		a->deployed = (struct deployed){.is_first = true};
 	a->migrated = g->release.code;

@@ -173,7 +173,7 @@ resolve(struct release *r, bool is_pinned, const char *directory, const char *pa
 	return exists;
 }
 
-/* Adds the links of one path. Those behind a link that has moved belong to another release. */
+/* Adds the links of one path. Links behind a moved link belong to another release. */
 static void
 add_links(struct release *r, const struct release_source *from, const char *directory,
     const char *path, size_t len, bool leads_to_code)
