@@ -57,6 +57,16 @@ is_saved() {
 	compgen -G "$SAVED/$1@*.conf" > /dev/null
 }
 
+has_recorded_outcome() {
+	grep -hs '' "$SAVED/$1"@*.history | jq -se '.[-1].outcome == "ok" and length == '"$2" > /dev/null
+}
+
+# unsave NAME: removes what a running master has saved. No reply waits for the history file, so this does.
+unsave() {
+	retry_until 20 has_recorded_outcome "$1" "$(brood -i "$1" history --json | jq '.history | length')"
+	rm -r "$SAVED"
+}
+
 @test "start NAME runs an instance that was shut down, as it was started before" {
 	cd /
 	COLOUR='two words' begin web
@@ -378,11 +388,11 @@ is_elsewhere() {
 
 @test "an instance that an earlier version started is saved when it ends" {
 	begin web
-	rm -r "$SAVED"
+	unsave web
 	brood shutdown
 	brood start web
 	[ "$(state_of web)" = ready ]
-	rm -r "$SAVED"
+	unsave web
 	run -0 brood enable
 	is_saved web
 }
@@ -405,8 +415,8 @@ kill_master() {
 # a text.
 @test "an instance of the first released version can be started after its master was killed" {
 	begin shop
+	unsave shop
 	kill_master shop
-	rm -r "$SAVED"
 	sed "s|@T@|$T|g; s|@RUN_DIR@|$RUN_DIR|g; s|@PATH@|$PATH|g" "$BATS_TEST_DIRNAME/saved/format-1.conf" > "$RUN_DIR/shop.conf"
 	run -0 brood ls
 	[ "$(row shop)" = "shop stopped its master was killed" ]
