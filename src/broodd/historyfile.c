@@ -4,29 +4,21 @@
 #include "broodd/historyfile.h"
 
 #include <errno.h>
-#include <signal.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
-#include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/output/handles.h"
+#include "broodd/savejob.h"
 #include "broodd/saver.h"
-#include "broodd/worker/tracked.h"
-#include "lib/linux/memfile.h"
 #include "lib/linux/notify.h"
-#include "lib/linux/proc.h"
 #include "lib/proto/historytext.h"
 #include "lib/rundir/savedfile.h"
-#include "lib/spawn/spawn.h"
 #include "lib/util/err.h"
-#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 
-#define SAID_MAX 4096
 #define DELAY_MS 20 /* lets workers start first, and joins the writes of a short command */
 
 struct historyfile {
@@ -34,8 +26,7 @@ struct historyfile {
 	historyfile_text_fn add_text;
 	struct str path, saved_path;
 	uv_timer_t timer; /* until the next write */
-	struct tracked *child; /* NULL = no write is under way */
-	int said_fd;
+	struct savejob job;
 	bool is_touched; /* since the last write began */
 	bool has_failed; /* the last write */
 	bool has_instance; /* as last seen */
@@ -57,53 +48,15 @@ report_failure(struct historyfile *f, const char *why)
 }
 
 static void
-forget_child(struct historyfile *f)
-{
-	tracked_free(f->child);
-	f->child = NULL;
-	fd_close(&f->said_fd);
-}
-
-static void
-on_child_exit(void *arg, int wait_status)
+on_saved(void *arg, const char *failure)
 {
 	struct historyfile *f = arg;
-	struct str why = {0};
 
-	if (wait_status == 0) {
-		f->has_failed = false;
-	} else {
-		memfile_add_last_line(f->said_fd, &why);
-		if (why.len == 0)
-			tracked_add_end(f->child, wait_status, &why);
-		report_failure(f, str_text(&why));
-	}
-	str_free(&why);
-	forget_child(f);
+	if (failure)
+		report_failure(f, failure);
+	f->has_failed = failure != NULL;
 	if (f->is_touched)
 		historyfile_touch(f);
-}
-
-static int
-start_child(struct historyfile *f, const struct str *text)
-{
-	struct loop *l = f->loop;
-	char *argv[] = {"broodd", "--save", f->path.data, NULL};
-	int fd = memfile_new("history", text->data, text->len, 0), r = fd;
-
-	if (r >= 0)
-		r = f->said_fd = memfile_new("said", "", 0, SAID_MAX);
-	if (r >= 0) {
-		const int fds[] = {fd, launch_null_fd(l), f->said_fd};
-		const struct spawn_spec spec =
-		    spawn_plain(proc_self_path(), argv, l->options.environ, fds, 3);
-
-		r = tracked_start(l, &spec, on_child_exit, f, &f->child);
-	}
-	fd_close(&fd);
-	if (r < 0)
-		forget_child(f);
-	return r;
 }
 
 static void
@@ -123,7 +76,7 @@ on_timer(uv_timer_t *timer)
 		return;
 	f->is_touched = false;
 	f->add_text(f->loop, &text);
-	r = str_failed(&text) || text.len == 0 ? -ENOMEM : start_child(f, &text);
+	r = str_failed(&text) || text.len == 0 ? -ENOMEM : savejob_start(f->loop, &f->job, f->path.data, &text);
 	if (r < 0)
 		report_failure(f, strerror(-r));
 	str_free(&text);
@@ -135,14 +88,14 @@ historyfile_touch(struct historyfile *f)
 	if (!f)
 		return;
 	f->is_touched = true;
-	if (!f->child && !uv_is_active((uv_handle_t *)&f->timer))
+	if (!savejob_is_running(&f->job) && !uv_is_active((uv_handle_t *)&f->timer))
 		(void)uv_timer_start(&f->timer, on_timer, DELAY_MS, 0);
 }
 
 bool
 historyfile_is_current(const struct historyfile *f)
 {
-	return f && !f->is_touched && !f->child && !f->has_failed;
+	return f && !f->is_touched && !savejob_is_running(&f->job) && !f->has_failed;
 }
 
 json_t *
@@ -185,7 +138,7 @@ historyfile_new(struct loop *l, historyfile_text_fn add_text)
 
 	if (!f)
 		return NULL;
-	*f = (struct historyfile){.loop = l, .add_text = add_text, .said_fd = -1};
+	*f = (struct historyfile){.loop = l, .add_text = add_text, .job = {.on_done = on_saved, .arg = f}};
 	saver_add_path(&f->path, l->options.name, SAVEDFILE_HISTORY);
 	saver_add_path(&f->saved_path, l->options.name, SAVEDFILE_CONF);
 	if (str_failed(&f->path) || str_failed(&f->saved_path)) {
@@ -201,17 +154,12 @@ void
 historyfile_free(struct historyfile *f)
 {
 	struct str text = {0};
-	siginfo_t info;
 	struct err e;
 
 	if (!f)
 		return;
 	/* `brood delete` removes the file once this process has ended, so the child must not outlive it. */
-	if (f->child) {
-		tracked_signal(f->child, SIGKILL);
-		(void)waitid(P_PID, (id_t)tracked_pid(f->child), &info, WEXITED | WNOWAIT);
-	}
-	forget_child(f);
+	savejob_wait(&f->job);
 	f->add_text(f->loop, &text);
 	if (text.len > 0 && !str_failed(&text) && has_instance(f) &&
 	    savedfile_write(f->path.data, text.data, true, &e) < 0)

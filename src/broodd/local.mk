@@ -33,6 +33,8 @@ src_broodd_libmaster_la_SOURCES = \
 	src/broodd/releaserun.h \
 	src/broodd/restore.c \
 	src/broodd/restore.h \
+	src/broodd/savejob.c \
+	src/broodd/savejob.h \
 	src/broodd/saver.c \
 	src/broodd/saver.h \
 	src/broodd/signals.c \

@@ -7,7 +7,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 #include "broodd/core/cluster.h"
@@ -22,17 +21,13 @@
 #include "broodd/output/handles.h"
 #include "broodd/ownconf.h"
 #include "broodd/releasefile.h"
-#include "broodd/worker/tracked.h"
+#include "broodd/savejob.h"
 #include "lib/conf/instancefile.h"
-#include "lib/linux/memfile.h"
-#include "lib/linux/proc.h"
 #include "lib/rundir/savedfile.h"
 #include "lib/util/array.h"
 #include "lib/util/err.h"
-#include "lib/util/fd.h"
 #include "lib/util/mem.h"
 
-#define SAID_MAX 4096
 #define RETRY_MS 5000
 
 struct saver {
@@ -44,8 +39,7 @@ struct saver {
 	struct str instance; /* its text; empty until the first start has succeeded */
 	struct str text; /* of the last attempt: `instance`, a NUL, and the releases */
 	bool is_outdated; /* the child is writing an older text */
-	struct tracked *child; /* NULL = no save is under way */
-	int said_fd;
+	struct savejob job;
 	struct err error; /* of the last attempt; "" = it has worked */
 	uv_timer_t retry; /* runs while the last attempt has failed */
 	bool is_retry; /* the log already says that saving fails */
@@ -196,59 +190,29 @@ end_save(struct saver *s)
 }
 
 static void
-forget_child(struct saver *s)
+start_child(struct saver *s)
 {
-	tracked_free(s->child);
-	s->child = NULL;
-	fd_close(&s->said_fd);
+	const char *name = s->loop->options.name;
+
+	s->is_outdated = false;
+	if (savejob_start(s->loop, &s->job, name, &s->text) == 0)
+		return;
+	/* Out of processes or descriptors. One short stall is better than a wrong boot. */
+	(void)store(name, &s->text, &s->error);
+	end_save(s);
 }
 
-static void start_child(struct saver *s);
-
 static void
-on_child_exit(void *arg, int wait_status)
+on_saved(void *arg, const char *failure)
 {
 	struct saver *s = arg;
-	struct str why = {0};
 
-	if (wait_status != 0 && !s->is_outdated) {
-		memfile_add_last_line(s->said_fd, &why);
-		if (why.len == 0)
-			tracked_add_end(s->child, wait_status, &why);
-		(void)err_set(&s->error, -EIO, "%s", why.len > 0 ? why.data : "out of memory");
-	}
-	str_free(&why);
-	forget_child(s);
+	if (failure && !s->is_outdated)
+		(void)err_set(&s->error, -EIO, "%s", failure);
 	if (s->is_outdated && s->text.len > 0)
 		start_child(s);
 	else
 		end_save(s);
-}
-
-static void
-start_child(struct saver *s)
-{
-	struct loop *l = s->loop;
-	char *argv[] = {"broodd", "--save", (char *)l->options.name, NULL};
-	int fd = memfile_new("instance", s->text.data, s->text.len, 0), r = fd;
-
-	s->is_outdated = false;
-	if (r >= 0)
-		r = s->said_fd = memfile_new("said", "", 0, SAID_MAX);
-	if (r >= 0) {
-		const int fds[] = {fd, launch_null_fd(l), s->said_fd};
-		const struct spawn_spec spec =
-		    spawn_plain(proc_self_path(), argv, l->options.environ, fds, 3);
-
-		r = tracked_start(l, &spec, on_child_exit, s, &s->child);
-	}
-	fd_close(&fd);
-	if (r >= 0)
-		return;
-	/* Out of processes or descriptors. One short stall is better than a wrong boot. */
-	forget_child(s);
-	(void)store(l->options.name, &s->text, &s->error);
-	end_save(s);
 }
 
 static int
@@ -313,7 +277,7 @@ save(struct saver *s, bool with_instance)
 	} else if (r > 0 || *s->error.text) {
 		err_clear(&s->error);
 		s->is_outdated = true;
-		if (!s->child)
+		if (!savejob_is_running(&s->job))
 			start_child(s);
 	}
 }
@@ -323,7 +287,7 @@ on_retry(uv_timer_t *timer)
 {
 	struct saver *s = timer->data;
 
-	if (s->child || !*s->error.text)
+	if (savejob_is_running(&s->job) || !*s->error.text)
 		return;
 	s->is_retry = true;
 	if (s->text.len == 0) {
@@ -414,7 +378,7 @@ saver_deliver(struct loop *l, const struct action *reply)
 	if (is_start)
 		s->start_request = 0;
 	has_saved = save_if_changed(s, is_start || reply->reply.code == REPLY_DONE, true);
-	if (s->child && (is_start || l->core->shutdown == SHUTDOWN_NONE) &&
+	if (savejob_is_running(&s->job) && (is_start || l->core->shutdown == SHUTDOWN_NONE) &&
 	    ARRAY_RESIZE(s->replies, s->replies_len + 1) == 0)
 		s->replies[s->replies_len++] = copy;
 	else if (has_saved)
@@ -433,7 +397,7 @@ saver_expect_start(struct loop *l, request_id request)
 bool
 saver_is_busy(const struct loop *l)
 {
-	return l->master->saver && l->master->saver->child;
+	return l->master->saver && savejob_is_running(&l->master->saver->job);
 }
 
 bool
@@ -454,7 +418,7 @@ saver_init(struct loop *l)
 	if (!s)
 		return -ENOMEM;
 	s->loop = l;
-	s->said_fd = -1;
+	s->job = (struct savejob){.on_done = on_saved, .arg = s};
 	(void)uv_timer_init(&l->uv, &s->retry); /* cannot fail */
 	s->retry.data = s;
 	return 0;
@@ -478,17 +442,14 @@ void
 saver_done(struct loop *l)
 {
 	struct saver *s = l->master->saver;
-	siginfo_t info;
 	bool is_due;
 
 	if (!s)
 		return;
-	is_due = has_unsaved_releases(s) || s->child || *s->error.text;
+	is_due = has_unsaved_releases(s) || savejob_is_running(&s->job) || *s->error.text;
 	/* `brood delete` removes the file once this process has ended, so the child must not outlive it. */
-	if (s->child)
-		(void)waitid(P_PID, (id_t)tracked_pid(s->child), &info, WEXITED | WNOWAIT);
+	savejob_wait(&s->job);
 	if (s->text.len > 0 && is_due) {
-		forget_child(s);
 		err_clear(&s->error);
 		(void)store(l->options.name, &s->text, &s->error);
 		end_save(s);

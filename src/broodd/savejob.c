@@ -1,0 +1,83 @@
+/*
+ * savejob: the text goes to the child in a memory file, and its error message comes back in another.
+ */
+#include "broodd/savejob.h"
+
+#include <sys/wait.h>
+
+#include "broodd/launch/launch.h"
+#include "broodd/loop/loop.h"
+#include "broodd/worker/tracked.h"
+#include "lib/linux/memfile.h"
+#include "lib/linux/proc.h"
+#include "lib/spawn/spawn.h"
+#include "lib/util/fd.h"
+#include "lib/util/str.h"
+
+#define SAID_MAX 4096
+
+static void
+forget_child(struct savejob *job)
+{
+	tracked_free(job->child);
+	job->child = NULL;
+	fd_close(&job->said_fd);
+}
+
+static void
+on_child_exit(void *arg, int wait_status)
+{
+	struct savejob *job = arg;
+	struct str why = {0};
+
+	if (wait_status != 0) {
+		memfile_add_last_line(job->said_fd, &why);
+		if (why.len == 0)
+			tracked_add_end(job->child, wait_status, &why);
+	}
+	forget_child(job);
+	if (wait_status == 0)
+		job->on_done(job->arg, NULL);
+	else
+		job->on_done(job->arg, why.len > 0 ? why.data : "out of memory");
+	str_free(&why);
+}
+
+int
+savejob_start(struct loop *l, struct savejob *job, const char *name, const struct str *text)
+{
+	char *argv[] = {"broodd", "--save", (char *)name, NULL};
+	int fd = memfile_new("save", text->data, text->len, 0), r = fd;
+
+	job->said_fd = -1;
+	if (r >= 0)
+		r = job->said_fd = memfile_new("said", "", 0, SAID_MAX);
+	if (r >= 0) {
+		const int fds[] = {fd, launch_null_fd(l), job->said_fd};
+		const struct spawn_spec spec =
+		    spawn_plain(proc_self_path(), argv, l->options.environ, fds, 3);
+
+		r = tracked_start(l, &spec, on_child_exit, job, &job->child);
+	}
+	fd_close(&fd);
+	if (r < 0)
+		forget_child(job);
+	return r;
+}
+
+bool
+savejob_is_running(const struct savejob *job)
+{
+	return job->child != NULL;
+}
+
+void
+savejob_wait(struct savejob *job)
+{
+	siginfo_t info;
+
+	if (!job->child)
+		return;
+	(void)waitid(P_PID, (id_t)tracked_pid(job->child), &info, WEXITED | WNOWAIT);
+	forget_child(job);
+}
