@@ -44,13 +44,13 @@ release_unref(struct release *r)
 	mem_free(r);
 }
 
-/* Replaces *to with a copy of text, which may be NULL. A failure is reported in r->links.failed. */
+/* Replaces *to with a copy of text, which may be NULL. Sets r->is_incomplete without memory. */
 static void
 set_path(struct release *r, char **to, const char *text)
 {
 	char *copy = text ? mem_strdup(text) : NULL;
 
-	r->links.failed |= text && !copy;
+	r->is_incomplete |= text && !copy;
 	mem_free(*to);
 	*to = copy;
 }
@@ -130,11 +130,11 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 {
 	struct str settings = {0};
 	struct code_word word;
-	bool is_whole = find_word(app, &word) == 0 && !r->links.failed;
 
+	r->is_incomplete |= find_word(app, &word) < 0;
 	conf_print_app(app, false, true, &settings);
 	r->id.number = hash_text(FNV_BEGIN, str_text(&settings));
-	if (is_whole && !is_service) {
+	if (!r->is_incomplete && !is_service) {
 		r->paths = hash_paths(r, &word);
 		r->root = find_root(r);
 		r->id.code = (r->root ? hash_text(FNV_BEGIN, r->root) : r->paths) | 1;
@@ -143,10 +143,10 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 	}
 	if (!r->root)
 		set_path(r, &r->root, r->directory);
-	is_whole = is_whole && !r->links.failed && !str_failed(&settings);
+	r->is_incomplete |= str_failed(&settings);
 	str_free(&settings);
 	mem_free(word.text);
-	if (is_whole)
+	if (!r->is_incomplete)
 		return r;
 	release_unref(r);
 	return NULL;
@@ -166,7 +166,7 @@ resolve(struct release *r, bool is_pinned, const char *directory, const char *pa
 	while (fits && strlen(named) > 1 && (word_ends(named, "/.") || word_ends(named, "/")))
 		named[strlen(named) - 1] = '\0';
 	if (fits && is_pinned)
-		r->links.failed |= !(pinned = release_pin_path(r, "/", strdup(named)));
+		r->is_incomplete |= !(pinned = release_pin_path(r, "/", strdup(named)));
 	exists = fits && realpath(pinned ? pinned : named, real);
 	set_path(r, to, exists ? real : fits ? named : path);
 	free(pinned);
@@ -185,7 +185,7 @@ add_links(struct release *r, const struct release_source *from, const char *dire
 	pinned = from->is_pinned ? release_pin_path(r, "/", strdup(named)) : strdup(named);
 	if (pinned)
 		release_add_links(r, from, "/", pinned, strlen(pinned), leads_to_code);
-	r->links.failed |= !pinned;
+	r->is_incomplete |= !pinned;
 	free(pinned);
 }
 
@@ -235,7 +235,7 @@ find_code(struct release *r, const struct release_source *from, const struct con
 	char real[PATH_MAX];
 	bool enters_release;
 
-	r->links.failed |= find_word(app, &word) < 0;
+	r->is_incomplete |= find_word(app, &word) < 0;
 	add_links_in_text(r, from, word.line ? word.line : "", true, &s);
 	enters_release =
 	    strcmp(s.directory, r->directory) != 0 && is_in_release(r, realpath(s.directory, real));
@@ -302,11 +302,11 @@ release_find(const struct release_source *from, const struct conf_app *app)
 	add_links(r, from, from->base, directory, strlen(directory), true);
 	(void)resolve(r, from->is_pinned, from->base, from->directory ? from->directory : directory,
 	    &r->directory);
-	is_service = !r->links.failed && !find_code(r, from, app) && !r->links.failed &&
+	is_service = !r->is_incomplete && !find_code(r, from, app) && !r->is_incomplete &&
 	             app->is_service && !app->directory;
 	if (is_service)
 		make_service(r, from->directory ? NULL : from->known);
-	if (from->file && !r->links.failed)
+	if (from->file && !r->is_incomplete)
 		(void)resolve(r, from->is_pinned, from->base, from->file, &r->config);
 	r->directory_stamp = stamp_of(r->directory);
 	r->code_stamp = stamp_of(r->code);
@@ -400,15 +400,15 @@ release_load(const json_t *o, const struct conf_app *app)
 	for (size_t i = 0; i < sizeof(path_members) / sizeof(*path_members); i++)
 		set_path(r, (char **)((char *)r + path_members[i].offset),
 		    json_string_value(json_object_get(o, path_members[i].name)));
-	for (size_t i = 0; i < json_array_size(links) && !r->links.failed; i++) {
+	for (size_t i = 0; i < json_array_size(links) && !r->is_incomplete; i++) {
 		const char *link = json_string_value(json_array_get(json_array_get(links, i), 0));
 		const char *target = json_string_value(json_array_get(json_array_get(links, i), 1));
 
 		words_add(&r->links, link ? link : "");
 		words_add(&r->targets, target ? target : "");
-		r->links.failed |= !link || !target || r->targets.failed;
+		r->is_incomplete |= !link || !target || r->links.failed || r->targets.failed;
 	}
-	r->links.failed |= !r->base || !r->directory;
+	r->is_incomplete |= !r->base || !r->directory;
 	r->directory_stamp = load_stamp(json_object_get(o, "directory_stamp"));
 	r->code_stamp = load_stamp(json_object_get(o, "code_stamp"));
 	return identify(r, app, json_is_true(json_object_get(o, "service")));

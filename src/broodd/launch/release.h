@@ -40,6 +40,8 @@ struct release {
 	char *root; /* releases/N or the like; else the same as `directory` */
 	struct release_stamp directory_stamp, code_stamp;
 	struct words links, targets; /* the release links, and where each one led */
+	bool
+	    is_incomplete; /* only while it is being built: memory was short, or a part is missing */
 };
 
 struct release_source {

@@ -100,14 +100,14 @@ release_add_links(struct release *r, const struct release_source *from, const ch
 	struct link_walk w = {.directory = directory, .path = path, .len = len};
 	char target[PATH_MAX];
 
-	while (!r->links.failed && next_link(&w) && realpath(w.named, target)) {
+	while (!r->is_incomplete && next_link(&w) && realpath(w.named, target)) {
 		if (index_of(r, w.place) < r->links.len ||
 		    !(leads_to_code || counts_anywhere(from, &w, target)))
 			continue;
 		words_add(&r->targets, target);
-		r->links.failed = r->targets.failed;
-		if (!r->links.failed)
+		if (!r->targets.failed)
 			words_add(&r->links, w.place);
+		r->is_incomplete = r->links.failed || r->targets.failed;
 	}
 }
 

@@ -11,7 +11,7 @@ struct release;
 struct release_source;
 
 /* Adds the links in the first len bytes of path, as seen from directory, to r. With leads_to_code they
- * all count; otherwise only those that are release links anywhere. r->links.failed reports a failure. */
+ * all count; otherwise only those that are release links anywhere. Sets r->is_incomplete without memory. */
 void release_add_links(struct release *r, const struct release_source *from, const char *directory,
     const char *path, size_t len, bool leads_to_code);
 
