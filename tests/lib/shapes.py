@@ -154,7 +154,7 @@ SHAPES = {
                             "paths?": List({"link": TEXT, "target": TEXT})},
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
-            "waits_for": maybe(TEXT), "releasing": BOOL,
+            "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL,
             "sandbox_problems?": List({"text": TEXT, "message?": TEXT}),
             "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(OBITUARY),
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},

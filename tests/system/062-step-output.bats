@@ -135,7 +135,7 @@ shows_last_words() {
 	run -1 brood deploy
 	brood upgrade
 	run -0 brood why "$STEP"
-	[[ $output == *"| no such table"*"| see the manual"* ]]
+	[[ $output == *"| no such table"*"| see the manual"* && $output != *"never ready"* ]]
 }
 
 @test "a failed release command shows its last words once, and why repeats them until it succeeds" {

@@ -193,10 +193,13 @@ add_cause(struct str *out, const struct cli *cli, const json_t *o)
 /* Prints how a worker ended. rows_used: what other output needs of the screen, so that the last words
  * are shortened to fit; 0: print them in full. */
 static void
-print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o, size_t rows_used)
+print_obituary(const struct cli *cli, const json_t *refusals, const json_t *app, const json_t *o,
+    size_t rows_used)
 {
 	const struct term *t = &cli->term;
 	bool expected = json_is_true(json_object_get(o, "expected"));
+	bool lacks_readiness = !json_is_true(json_object_get(o, "was_ready")) && !expected &&
+	                       !overview_app_is_step(app);
 	bool shortens = t->live && rows_used > 0;
 	const json_t *refusal;
 	char ago[48], clock[32], buf[32], pid[24];
@@ -208,7 +211,7 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o, s
 	rows_used += term_printf(t, "  ", "%s.%lld %s %s (%s), %s after starting%s",
 	    text_of(o, "app"), (long long)number_of(o, "slot"), expected ? "exited" : "crashed",
 	    ago, clock, age_text(number_of(o, "uptime_ms"), buf),
-	    json_is_true(json_object_get(o, "was_ready")) || expected ? "" : ", never ready");
+	    lacks_readiness ? ", never ready" : "");
 	if (cli->verbose)
 		printf("  pid %s, generation %lld\n", pid, (long long)number_of(o, "generation"));
 	add_cause(&line, cli, o);
@@ -231,8 +234,8 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *o, s
 }
 
 static void
-print_obituaries(
-    const struct cli *cli, const json_t *refusals, const json_t *list, const char *title)
+print_obituaries(const struct cli *cli, const json_t *refusals, const json_t *app,
+    const json_t *list, const char *title)
 {
 	size_t i;
 	const json_t *o;
@@ -242,7 +245,7 @@ print_obituaries(
 	heading(cli, title);
 	json_array_foreach(list, i, o)
 	{
-		print_obituary(cli, refusals, o, 0);
+		print_obituary(cli, refusals, app, o, 0);
 	}
 }
 
@@ -416,7 +419,7 @@ explain_slot(const struct cli *cli, const json_t *refusals, const json_t *why, c
 		(void)term_print_line(&cli->term, &outlook, "");
 	str_free(&outlook);
 	(void)print_last_stall(cli, text_of(why, "app"), slot);
-	print_obituaries(cli, refusals, json_object_get(slot, "obituaries"), "Recent exits");
+	print_obituaries(cli, refusals, why, json_object_get(slot, "obituaries"), "Recent exits");
 	print_history(cli, json_object_get(slot, "history"));
 }
 
@@ -601,7 +604,7 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 	}
 	if (o) {
 		(void)putchar('\n');
-		print_obituary(cli, refusals, o, rows + 1);
+		print_obituary(cli, refusals, why, o, rows + 1);
 	}
 	(void)fputs(str_text(&end), stdout);
 	str_free(&outlook);
@@ -1094,7 +1097,7 @@ print_description(const struct cli *cli, struct target *t, const json_t *app)
 	print_workers(cli, app);
 	print_ways(cli, json_object_get(app, "slots"));
 	print_metrics(cli, json_object_get(app, "metrics"));
-	print_obituaries(cli, NULL, json_object_get(app, "last_deaths"), "Recent crashes");
+	print_obituaries(cli, NULL, app, json_object_get(app, "last_deaths"), "Recent crashes");
 }
 
 int

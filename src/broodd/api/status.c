@@ -834,6 +834,8 @@ ctl_why_json(const struct ctl_context *ctx, const char *app, int slot)
 	}
 	json_put_text(o, "app", a->name);
 	put_waits(o, a);
+	if (app_is_migration(a))
+		json_put(o, "step", json_true());
 	put_failed_release(o, journal_failed_release(ctx->journal, a->name));
 	json_put(o, "slots", slots);
 	json_put_count(o, "omitted", wanted - shown);
