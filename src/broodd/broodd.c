@@ -769,13 +769,13 @@ seed_json(void)
 	json_object_seed(seed);
 }
 
-/* Only a background master has a saved instance. */
+/* The releases decide which configuration is read, so a name in the configuration comes too late. */
 static void
 recall(const struct arguments *a, struct loop_options *o, struct recalled *recalled, struct err *e)
 {
 	const char *pwd = getenv("PWD");
-	int r = a->task == TASK_RUN && a->background && a->instance
-	            ? saver_recall(a->instance, recalled, e)
+	int r = a->task == TASK_RUN && saver_keeps_files(o) && a->instance
+	            ? saver_recall(o, a->instance, recalled, e)
 	            : -ENOENT;
 
 	o->recalled = r != -ENOENT ? recalled : NULL;
@@ -798,8 +798,10 @@ run_master(struct arguments a, char *directory, struct recalled *recalled)
 	/* What a large answer, a storm or a start of many took goes back to the system, from the
 	 * top of the heap or as a mapping of its own, and leaves no holes between small things. */
 	heap_keep_small();
+	o.watchdog_us = notify_manager_init();
 	if (!takes_over) {
 		o.directory = directory;
+		o.background = a.background;
 		o.adhoc = a.adhoc;
 		recall(&a, &o, recalled, &fault);
 		code = load(&a, &o, &conf);
@@ -816,7 +818,6 @@ run_master(struct arguments a, char *directory, struct recalled *recalled)
 	if (a.keeper_fd >= 0 && (a.record_fd = keeper_inherit(&a.keeper_fd, true)) < 0)
 		return EXIT_SYSTEM;
 	seed_json();
-	o.watchdog_us = notify_manager_init();
 	o.inherited_fds = listen_inherited();
 	if (o.inherited_fds < 0)
 		o.inherited_fds = 0; /* they were meant for somebody else */
@@ -825,7 +826,6 @@ run_master(struct arguments a, char *directory, struct recalled *recalled)
 		return take_over(a.record_fd, &o);
 	o.source.environ = environ;
 	o.is_deploy = a.deploy;
-	o.background = a.background;
 	o.keep_trying = a.keep_trying;
 	o.only = a.only;
 	o.keep_orphans = a.keep_orphans;

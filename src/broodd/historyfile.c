@@ -12,7 +12,6 @@
 #include "broodd/output/handles.h"
 #include "broodd/savejob.h"
 #include "broodd/saver.h"
-#include "lib/linux/notify.h"
 #include "lib/proto/historytext.h"
 #include "lib/rundir/savedfile.h"
 #include "lib/util/err.h"
@@ -76,7 +75,9 @@ on_timer(uv_timer_t *timer)
 		return;
 	f->is_touched = false;
 	f->add_text(f->loop, &text);
-	r = str_failed(&text) || text.len == 0 ? -ENOMEM : savejob_start(f->loop, &f->job, f->path.data, &text);
+	r = str_failed(&text) || text.len == 0
+	        ? -ENOMEM
+	        : savejob_start(f->loop, &f->job, f->path.data, &text);
 	if (r < 0)
 		report_failure(f, strerror(-r));
 	str_free(&text);
@@ -133,12 +134,12 @@ free_memory(void *arg)
 struct historyfile *
 historyfile_new(struct loop *l, historyfile_text_fn add_text)
 {
-	bool is_wanted = l->options.background || (notify_manager_present() && !l->options.adhoc);
-	struct historyfile *f = is_wanted ? mem_calloc(1, sizeof(*f)) : NULL;
+	struct historyfile *f = saver_keeps_files(&l->options) ? mem_calloc(1, sizeof(*f)) : NULL;
 
 	if (!f)
 		return NULL;
-	*f = (struct historyfile){.loop = l, .add_text = add_text, .job = {.on_done = on_saved, .arg = f}};
+	*f = (struct historyfile){
+	    .loop = l, .add_text = add_text, .job = {.on_done = on_saved, .arg = f}};
 	saver_add_path(&f->path, l->options.name, SAVEDFILE_HISTORY);
 	saver_add_path(&f->saved_path, l->options.name, SAVEDFILE_CONF);
 	if (str_failed(&f->path) || str_failed(&f->saved_path)) {

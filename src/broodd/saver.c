@@ -23,6 +23,7 @@
 #include "broodd/releasefile.h"
 #include "broodd/savejob.h"
 #include "lib/conf/instancefile.h"
+#include "lib/linux/notify.h"
 #include "lib/rundir/savedfile.h"
 #include "lib/util/array.h"
 #include "lib/util/err.h"
@@ -32,12 +33,14 @@
 
 struct saver {
 	struct loop *loop;
+	struct str name; /* for store() */
 	request_id start_request; /* 0 once it has been answered, and after a takeover */
 	bool has_tried;
 	unsigned generation, scale; /* what the last attempt was for; scale 0 = none, else plus 1 */
 	uint64_t release_changes; /* of the core, at the last attempt */
 	struct str instance; /* its text; empty until the first start has succeeded */
-	struct str text; /* of the last attempt: `instance`, a NUL, and the releases */
+	struct str
+	    text; /* of the last attempt: the releases, after `instance` and a NUL if there is one */
 	bool is_outdated; /* the child is writing an older text */
 	struct savejob job;
 	struct err error; /* of the last attempt; "" = it has worked */
@@ -89,7 +92,7 @@ saver_add_path(struct str *out, const char *name, const char *ending)
 	str_free(&path);
 }
 
-/* A name with a slash is the path of a single file. Releases are only kept beside a saved instance. */
+/* A name with a slash is the path of a single file. Otherwise, the releases are only kept if the instance is. */
 static int
 store(const char *name, const struct str *text, struct err *e)
 {
@@ -112,14 +115,20 @@ store(const char *name, const struct str *text, struct err *e)
 	return r;
 }
 
+bool
+saver_keeps_files(const struct loop_options *o)
+{
+	return o->background || (notify_manager_present() && !o->adhoc);
+}
+
 int
-saver_recall(const char *name, struct recalled *ret, struct err *e)
+saver_recall(const struct loop_options *o, const char *name, struct recalled *ret, struct err *e)
 {
 	struct str path = {0}, text = {0};
 	int r;
 
 	*ret = (struct recalled){0};
-	saver_add_path(&path, name, SAVEDFILE_CONF);
+	saver_add_path(&path, name, o->background ? SAVEDFILE_CONF : SAVEDFILE_RELEASES);
 	r = access(str_text(&path), F_OK) == 0 ? 0 : -ENOENT;
 	str_reset(&path);
 	saver_add_path(&path, name, SAVEDFILE_RELEASES);
@@ -177,6 +186,14 @@ end_save(struct saver *s)
 
 	s->replies = NULL;
 	s->replies_len = 0;
+	/* A unit starts without the file, and its master may have nowhere to write. */
+	if (*s->error.text && !s->loop->options.background) {
+		tell(s->loop, LOG_LEVEL_WARN, "save_failed", NULL,
+		    "the releases could not be saved: %s; the next master may not know which to "
+		    "roll back to, or which were rejected",
+		    s->error.text);
+		err_clear(&s->error);
+	}
 	if (*s->error.text && !s->is_retry)
 		tell(s->loop, LOG_LEVEL_ERROR, "save_failed", NULL,
 		    "the instance could not be saved: %s; retrying every %d seconds", s->error.text,
@@ -192,13 +209,11 @@ end_save(struct saver *s)
 static void
 start_child(struct saver *s)
 {
-	const char *name = s->loop->options.name;
-
 	s->is_outdated = false;
-	if (savejob_start(s->loop, &s->job, name, &s->text) == 0)
+	if (savejob_start(s->loop, &s->job, s->name.data, &s->text) == 0)
 		return;
 	/* Out of processes or descriptors. One short stall is better than a wrong boot. */
-	(void)store(name, &s->text, &s->error);
+	(void)store(s->name.data, &s->text, &s->error);
 	end_save(s);
 }
 
@@ -243,16 +258,18 @@ add_text(struct loop *l, struct str *out, struct err *e)
 static int
 make_text(struct saver *s, bool with_instance, struct err *e)
 {
+	bool has_instance = s->loop->options.background;
 	struct str text = {0};
 	int r = 0;
 
 	s->release_changes = s->loop->core->release_changes;
-	if (with_instance) {
+	if (has_instance && with_instance) {
 		str_free(&s->instance);
 		if ((r = add_text(s->loop, &s->instance, e)) < 0)
 			str_free(&s->instance);
 	}
-	str_add_n(&text, str_text(&s->instance), s->instance.len + 1);
+	if (has_instance)
+		str_add_n(&text, str_text(&s->instance), s->instance.len + 1);
 	releasefile_make(s->loop->core, &text);
 	if (r == 0 && str_failed(&text))
 		r = err_set(e, -ENOMEM, "out of memory");
@@ -412,7 +429,7 @@ saver_init(struct loop *l)
 	const struct loop_options *o = &l->options;
 	struct saver *s;
 
-	if (!o->background || (!o->adhoc && !instancefile_can_name(o->source.path)))
+	if (!saver_keeps_files(o) || (!o->adhoc && !instancefile_can_name(o->source.path)))
 		return 0;
 	s = l->master->saver = mem_calloc(1, sizeof(*s));
 	if (!s)
@@ -421,7 +438,11 @@ saver_init(struct loop *l)
 	s->job = (struct savejob){.on_done = on_saved, .arg = s};
 	(void)uv_timer_init(&l->uv, &s->retry); /* cannot fail */
 	s->retry.data = s;
-	return 0;
+	if (o->background)
+		str_add(&s->name, o->name);
+	else
+		saver_add_path(&s->name, o->name, SAVEDFILE_RELEASES);
+	return str_failed(&s->name) ? -ENOMEM : 0;
 }
 
 /* A start or a deploy that has ended in a shutdown may have rejected a release. */
@@ -451,10 +472,11 @@ saver_done(struct loop *l)
 	savejob_wait(&s->job);
 	if (s->text.len > 0 && is_due) {
 		err_clear(&s->error);
-		(void)store(l->options.name, &s->text, &s->error);
+		(void)store(s->name.data, &s->text, &s->error);
 		end_save(s);
 	}
 	l->master->saver = NULL;
+	str_free(&s->name);
 	str_free(&s->instance);
 	str_free(&s->text);
 	HANDLES_CLOSE(mem_free, s, &s->retry);

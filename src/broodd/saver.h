@@ -3,6 +3,9 @@
  * reboot brings back just that. A child process writes and syncs the file, and replies wait for it:
  * an operation that could not be saved is reported as failed. The save is retried until it works, and
  * once more when the master ends.
+ *
+ * A master that a service manager runs in the foreground has a unit instead of a saved instance. It saves
+ * only its releases, and a failure is only a warning.
  */
 #ifndef BROOD_MASTER_SAVER_H
 #define BROOD_MASTER_SAVER_H
@@ -14,10 +17,13 @@
 struct action;
 struct err;
 struct loop;
+struct loop_options;
 struct recalled;
 struct str;
 
-/* Returns 0 or -ENOMEM. A master in the foreground gets no saver, and the rest does nothing. */
+/* Returns true if the master has files that outlast it. Call this after notify_manager_init(). */
+bool saver_keeps_files(const struct loop_options *o);
+/* Returns 0 or -ENOMEM. A master that keeps no files gets no saver, and the rest does nothing. */
 int saver_init(struct loop *l);
 /* Finishes a save that is under way, blocking, and delivers the replies that wait for it. */
 void saver_done(struct loop *l);
@@ -34,9 +40,10 @@ bool saver_has_failed(const struct loop *l);
 /* Appends the path of one of the instance's files, as savedfile_add_path() does. */
 void saver_add_path(struct str *out, const char *name, const char *ending);
 
-/* Reads the releases that were saved with the instance. Returns 0, or a negative errno with e and *ret empty:
- * -ENOENT if there is no saved instance. */
-int saver_recall(const char *name, struct recalled *ret, struct err *e);
+/* Reads the releases that the last master of that name has saved. Returns 0, or a negative errno with e and
+ * *ret empty: -ENOENT if it has saved nothing. */
+int saver_recall(
+    const struct loop_options *o, const char *name, struct recalled *ret, struct err *e);
 
 /* `broodd --save NAME`: saves the text in standard input, as the instance or, if NAME is a path, in that
  * file. Returns the exit status. */

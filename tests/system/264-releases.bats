@@ -95,6 +95,73 @@ reboot() {
 	runs 2
 }
 
+# Starts the master as broodd@.service does, with the variables that differ each time.
+start_unit() {
+	cd / || return
+	NOTIFY_SOCKET=$T/manager.sock INVOCATION_ID=$RANDOM JOURNAL_STREAM=8:$RANDOM \
+		spawn broodd --keep-orphans -c "$T/shop/current/brood.conf" -i shop
+	cd "$T/shop" || return
+}
+
+unit_runs() {
+	[[ $(brood history --json 2> /dev/null | jq -r '.history[-1].outcome') != running ]] && brood status && runs "$1"
+}
+
+stop_unit() {
+	kill -TERM "$SPAWNED"
+	wait "$SPAWNED"
+}
+
+@test "a unit's master keeps its releases across restarts, and has no saved instance" {
+	KEYS="directory = $T/shop/current"
+	release 1
+	start_unit
+	retry_until 30 unit_runs 1
+	release 2
+	brood reload
+	release 3 'exit 1'
+	run -1 brood reload
+	for _ in 1 2; do
+		stop_unit
+		start_unit
+		retry_until 30 unit_runs 2
+	done
+	web_has .rejected_release "$(pwd -P)/releases/3"
+	brood rollback
+	runs 1
+	stop_unit
+	[ -z "$(find "$BROOD_STATE_DIR" -name '*.conf')" ]
+}
+
+@test "a unit that is restarted into a broken release fails, and its next start runs the one that served" {
+	KEYS="directory = $T/shop/current"$'\nrestart_limit = 2/1m'
+	release 1
+	start_unit
+	retry_until 30 unit_runs 1
+	stop_unit
+	release 2 'exit 1'
+	start_unit
+	retry_until 30 ended "$SPAWNED"
+	wait "$SPAWNED" || [ $? = 1 ]
+	start_unit
+	retry_until 30 unit_runs 1
+}
+
+@test "a unit's master that cannot save its releases only warns" {
+	KEYS="directory = $T/shop/current"
+	mkdir -p "$BROOD_STATE_DIR"
+	touch "$BROOD_STATE_DIR/saved"
+	release 1
+	start_unit
+	retry_until 30 unit_runs 1
+	release 2
+	brood reload
+	brood rollback
+	runs 1
+	log_has 'the releases could not be saved'
+	stop_unit
+}
+
 @test "a boot survives a link to a release whose configuration is broken or missing, or to nothing" {
 	release 1
 	in_current deploy

@@ -55,3 +55,29 @@ rolls_back_after_reboot() {
 	shop_runs 1
 	brood -i shop delete
 }
+
+# unit_runs N: the same as shop_runs, for the template unit.
+unit_runs() {
+	[ "$(readlink "/proc/$(get 8085)/cwd")" = "$shop/releases/$1" ]
+}
+
+unit_reload_fails() {
+	printf '%s\n' '[app:store]' 'command = python3 web.py 8085' "directory = $shop/current" 'workers = 1' \
+		> /etc/brood/store.conf
+	ln -sfn releases/1 $shop/current
+	systemctl enable --now broodd@store
+	ln -sfn releases/2 $shop/current
+	systemctl reload broodd@store
+	ln -sfn releases/3 $shop/current
+	fails systemctl reload broodd@store
+	unit_runs 2
+}
+
+unit_rolls_back_after_reboot() {
+	serves 8085
+	retry systemctl is-active broodd@store
+	unit_runs 2
+	brood -i store rollback
+	unit_runs 1
+	systemctl disable --now broodd@store
+}
