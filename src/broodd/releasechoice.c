@@ -128,6 +128,12 @@ find_again(const struct release *r, const struct conf_app *app, bool is_pinned)
 	return release_find(&from, app);
 }
 
+static bool
+has_link(const struct release *r, const char *link)
+{
+	return r->links.len > 0 && word_is(link, (const char *const *)r->links.items);
+}
+
 /* Returns true if `served` is the way back from `now`: a link or the project's directory has moved since. */
 static bool
 leads_back(const struct release *served, const struct release *now, bool is_own)
@@ -136,8 +142,7 @@ leads_back(const struct release *served, const struct release *now, bool is_own)
 		return false;
 	for (size_t i = 0; i < served->links.len; i++)
 		if (release_link_has_moved(served, i) &&
-		    (is_own || (now->links.len > 0 && word_is(served->links.items[i],
-		                                          (const char *const *)now->links.items))))
+		    (is_own || has_link(now, served->links.items[i])))
 			return true;
 	return strcmp(served->base, now->base) != 0;
 }
@@ -166,10 +171,24 @@ find_way_back(const struct memory *m, const struct conf_app *app, const struct r
 	return newest;
 }
 
+/* A migration is for the code of the apps that come after it, and a restart of those leaves it behind.
+ * Returns the first such app that has the same link, or else `app`. */
+static const struct conf_app *
+find_follower(const struct memory *m, const struct conf_app *app, const struct release *now)
+{
+	for (struct served s = {0}; conf_app_runs_once(app) && next_served(m, &s);)
+		if (s.conf->after && word_is(app->name, (const char *const *)s.conf->after) &&
+		    !conf_app_runs_once(s.conf) && s.release->links.len > 0 &&
+		    has_link(now, s.release->links.items[0]))
+			return s.conf;
+	return app;
+}
+
 /* Returns the release that something automatic has to take instead of `now`, or NULL. */
 static const struct release *
 find_substitute(const struct memory *m, const struct conf_app *app, const struct release *now)
 {
+	app = find_follower(m, app, now);
 	return is_rejected(m, app->name, now) || !is_on_disk(now) ? find_way_back(m, app, now)
 	                                                          : NULL;
 }

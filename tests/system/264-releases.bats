@@ -255,6 +255,38 @@ boots_after_rollback() {
 	boots_after_rollback
 }
 
+@test "at boot, a migration app runs for the code that a restart has moved its apps to" {
+	KEYS=$'after = migrate\n[app:migrate]\ncommand = sh migrate\nrestart = never'
+	echo 0 > "$T/schema"
+	touch "$T/database"
+	release 1
+	in_current deploy
+	release 2
+	in_current restart web
+	release 3 'exit 1'
+	run -1 in_current restart web
+	rm releases/1/brood.conf
+	reboot
+	runs 2
+	[ "$(cat "$T/schema")" = 2 ]
+}
+
+@test "after a rollback by hand, a boot excuses the old migration, but a deploy does not" {
+	KEYS=$'after = migrate\n[app:migrate]\ncommand = sh migrate\nrestart = never'
+	echo 0 > "$T/schema"
+	touch "$T/database"
+	for n in 1 2 3; do
+		release $n
+		in_current deploy
+	done
+	ln -sfn releases/1 current
+	in_current restart web
+	run -1 in_current deploy
+	reboot || true # on a busy machine it may have stopped waiting
+	retry_until 30 runs 1
+	[ "$(cat "$T/schema")" = 3 ]
+}
+
 @test "a deploy of one app runs the migration that it comes after, even right after a failure" {
 	KEYS=$'after = migrate\n[app:migrate]\ncommand = sh migrate\nrestart = never'
 	echo 0 > "$T/schema"

@@ -59,11 +59,28 @@ has_succeeded_before(const struct app *a, const struct generation *g)
 	return g && a->served && a->served->release.code == g->release.code;
 }
 
+/* A restart can move the apps to code that their migration has never had. */
+static bool
+follower_serves(const struct app *a, const struct generation *g)
+{
+	for (const struct app *b = a->core->apps; b; b = b->next)
+		if (order_names(b->served, a) && b->served->release.code == g->release.code)
+			return true;
+	return false;
+}
+
+/* A boot brings back whatever has served. A deploy must not skip a migration that has never succeeded. */
+static bool
+has_code_served(const struct app *a, const struct generation *g)
+{
+	return has_succeeded_before(a, g) || (g && g->retries && follower_serves(a, g));
+}
+
 void
-migration_note_run(struct app *a, const struct generation *g)
+migration_note_run(struct app *a, const struct generation *g, bool has_succeeded)
 {
 	/* Code that has served brings no newer schema. */
-	if (has_succeeded_before(a, g) ||
+	if (has_succeeded_before(a, g) || (!has_succeeded && follower_serves(a, g)) ||
 	    (a->previous && a->previous->release.code == g->release.code))
 		return;
 	a->migrated = g->release.code;
@@ -73,7 +90,7 @@ migration_note_run(struct app *a, const struct generation *g)
 bool
 migration_is_behind(const struct app *a, const struct generation *g)
 {
-	return has_succeeded_before(a, g) && a->migrated != 0 && a->migrated != g->release.code;
+	return has_code_served(a, g) && a->migrated != 0 && a->migrated != g->release.code;
 }
 
 /* As for a worker, the default restart_limit does not apply to what has worked before. An excuse comes in
@@ -84,7 +101,7 @@ migration_judge(struct app *a, const struct generation *g, unsigned attempts, ui
 {
 	const struct conf_app *conf = g->conf;
 	bool has_limit =
-	    conf->restart_limit > 0 && !(conf->restart_limit_unset && has_succeeded_before(a, g));
+	    conf->restart_limit > 0 && !(conf->restart_limit_unset && has_code_served(a, g));
 	bool retries = g->retries && !(has_limit && attempts >= conf->restart_limit);
 
 	if (!migration_is_behind(a, g))
@@ -92,8 +109,8 @@ migration_judge(struct app *a, const struct generation *g, unsigned attempts, ui
 	if (retries && a->core->now_us < trying_us + CORE_PATIENCE_MS * UINT64_C(1000) / 2)
 		return MIGRATION_RETRIES;
 	note_app(a, NOTE_STEP_EXCUSED, true,
-	    "continuing although the migration has failed, because a newer release has migrated the "
-	    "database since it last succeeded: %s",
+	    "continuing although the migration has failed, because this code has served before and "
+	    "the database was last migrated by another release: %s",
 	    reason);
 	return MIGRATION_EXCUSED;
 }

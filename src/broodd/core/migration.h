@@ -32,9 +32,9 @@ bool migration_is_worker(const struct worker *w);
 /* Returns true if the app has such a worker. */
 bool migration_is_running(const struct app *a);
 
-/* The migration of g has ended, with or without success, and may have changed the schema. */
-void migration_note_run(struct app *a, const struct generation *g);
-/* Returns true if g has the code that serves, and the migration of other code has run since. */
+/* The migration of g has ended. Even a failed one may have changed the schema. */
+void migration_note_run(struct app *a, const struct generation *g, bool has_succeeded);
+/* Returns true if g has the code that serves, and the last migration to run was that of other code. */
 bool migration_is_behind(const struct app *a, const struct generation *g);
 /* Decides about a migration of g that has failed `attempts` times in a row, from trying_us on. Reports
  * an excuse, with `reason` as the failure. */

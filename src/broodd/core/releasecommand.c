@@ -93,7 +93,7 @@ releasecommand_on_ended(struct app *a, bool ok, const char *what)
 		return;
 	units_format_age_ms((a->core->now_us - a->release.since_us) / 1000, age, sizeof(age));
 	g->released = ok;
-	migration_note_run(a, g);
+	migration_note_run(a, g, ok);
 	if (!ok && a->release.given_up) {
 		note_app(a, NOTE_RELEASE_FAILED, true, "%s was stopped after %s",
 		    g->conf->release[0], age);

@@ -424,7 +424,7 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 		return;
 	}
 	if (!s->next && !d->end.was_ready && migration_is_of(a, d->generation)) {
-		migration_note_run(a, d->generation);
+		migration_note_run(a, d->generation, d->end.done);
 		if (d->end.done)
 			backoff_on_ready(&s->backoff);
 		else if (!restart_is_wanted(d->generation->conf, d) && spares_migration(s, d))
