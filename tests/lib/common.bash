@@ -412,4 +412,6 @@ kill_left() {
 show_log() {
 	echo "--- the master's log (its end)"
 	tail -n 60 "$LOG"
+	# Masters in the background
+	tail -v -n 40 "$BROOD_STATE_DIR"/*.log 2> /dev/null || true
 }

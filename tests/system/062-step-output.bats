@@ -231,18 +231,19 @@ shows_last_words() {
 	cp "$CONF" before.conf
 	cat >> "$CONF" <<- END
 		[app:added]
-		command = sh -c 'trap "read -r _ < gate; exit" TERM; while :; do sleep 0.1; done'
+		command = sh -c 'trap : TERM; touch trapped; until [ -e may-exit ]; do sleep 0.1; done'
 		listen = none
 		workers = 1
 		ready = exec:test -e is-ready
 	END
 	begin_deploy
 	is_ready_when '.apps[] | select(.name == "added") | .slots[0].state == "starting"'
+	retry_until 20 test -e trapped
 	touch is-ready
 	wait "$DEPLOY"
 	cp before.conf "$CONF"
 	begin_deploy
 	is_ready_when '.apps[] | select(.name == "added") | .state == "stopping"'
-	echo > gate
+	touch may-exit
 	wait "$DEPLOY"
 }
