@@ -120,6 +120,19 @@ check_members(struct sim *s)
 	}
 }
 
+/* Most bytes are in text buffers, and fnv_add() alone would take a third of the simulator's time. */
+static uint64_t
+hash_words(uint64_t hash, const char *bytes, size_t len)
+{
+	uint64_t word;
+
+	for (; len >= sizeof(word); bytes += sizeof(word), len -= sizeof(word)) {
+		memcpy(&word, bytes, sizeof(word));
+		hash = ((hash << 5 | hash >> 59) ^ word) * UINT64_C(0x100000001b3);
+	}
+	return len > 0 ? fnv_add(hash, bytes, len) : hash;
+}
+
 /* A timer's position in the heap is left out, since it only orders equal deadlines. */
 static uint64_t
 hash_members(uint64_t hash, const struct member_table *t, const void *from)
@@ -131,7 +144,7 @@ hash_members(uint64_t hash, const struct member_table *t, const void *from)
 		if (m->kind == MEMBER_TIMER && timer_is_armed(timer))
 			hash = fnv_add(hash, &timer->due_us, sizeof(timer->due_us));
 		else if (m->kind != MEMBER_TIMER && m->kind != MEMBER_REBUILT)
-			hash = fnv_add(hash, at, m->size);
+			hash = hash_words(hash, at, m->size);
 	}
 	return hash;
 }
