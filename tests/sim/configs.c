@@ -229,7 +229,7 @@ plan_of(const struct launch *l, bool steered)
 	return plan;
 }
 
-/* What `mode = single` leaves of a configuration. */
+/* Restricts a configuration as `mode = single` does. */
 static void
 make_single(struct launch *l, struct core_target *t)
 {

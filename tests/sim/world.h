@@ -208,7 +208,7 @@ struct app_releases {
 	bool had_queue; /* several operations may end in the next step */
 };
 
-/* What has served and what was turned down (releases.c). */
+/* The releases that have served, and those that were rejected (releases.c). */
 struct releases_watch {
 	uint64_t code; /* that the link points to */
 	struct app_releases apps[APPS_MAX];

@@ -20,8 +20,8 @@ static const char *const kinds[CHANGE_KIND_MAX] = {
     [CHANGE_REMOVE] = "remove",
 };
 
-/* Returns true if a reload or restart of the app is not over, or the deploy that adds it. That may fail, so
- * nobody knows which configuration the app will have. */
+/* Returns true if a reload or restart of the app is not over, or the deploy that adds it. Such an operation may
+ * fail, so the configuration that the app will have is unknown. */
 static bool
 is_being_changed(const struct app *a)
 {

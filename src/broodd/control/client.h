@@ -122,7 +122,7 @@ void clients_flush(struct control *ctl);
 void request_handle(struct client *c, const json_t *request);
 /* Takes over result, and hides secrets in it as the client's role demands. id NULL: sends nothing. */
 void request_answer(struct client *c, const json_t *id, json_t *result);
-/* These two send an event, or a line of a step, to the requests of c that wait for an operation on its app. */
+/* These functions send an event, or a line of a step, to the requests of c that wait for an operation on its app. */
 void request_progress(struct client *c, const struct journal_event *e);
 void request_step_line(struct client *c, const char *app, const struct line_record *rec);
 void waiters_free(struct client *c);

@@ -57,8 +57,8 @@ is_start(const struct op *op)
 	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
 }
 
-/* Stops an app that the deploy has started. One that has never run counts as failed if nothing served before,
- * so that `apply` tries it again, and if it is a migration, so that no app starts without it. */
+/* Stops an app that the deploy has started. An app that has never run counts as failed in two cases: if nothing
+ * served before, so that `apply` tries it again, and if it is a migration, so that no app starts without it. */
 static void
 undo_start(struct app *a, const char *reason)
 {

@@ -17,9 +17,9 @@ struct loop;
  * or -EPERM. Programs that this program executes are not checked. */
 int binder_check(const struct launch *la, struct err *e);
 
-/* Returns 0 if the workers' user can read that file of brood's (libexec.h), or a negative errno. */
+/* Returns 0 if the workers' user can read that installed file (libexec.h), or a negative errno. */
 int binder_check_access(const struct launch *la, const char *name);
-/* Returns true if the workers can load that module of brood's without a complaint from the loader. */
+/* Returns true if the workers can load that installed module without a complaint from the loader. */
 bool binder_can_load(const struct launch *la, const char *module);
 
 /* Logs an advice if a worker died before it was ready because its address was in use: the program

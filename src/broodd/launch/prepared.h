@@ -89,7 +89,7 @@ struct scratch {
 	int ruleset_fd;			/* of the sandbox; 0 = none */
 };
 
-/* What another master found for a launch, whose workers may run although its files are gone by now. */
+/* The paths that an earlier master resolved for a launch. Its workers may still run after the files are gone. */
 struct launch_past {
 	const char *program;
 	enum conf_take take;

@@ -329,7 +329,7 @@ check_file(const char *path, const struct release_stamp *stamp, const char **ret
 int
 release_verify(const struct release *r, bool may_differ, const char **ret_path)
 {
-	/* What releases share, such as a virtual environment, changes with each deploy. */
+	/* Files that releases share, such as a virtual environment, change with each deploy. */
 	bool is_shared = r->code && r->id.code == (hash_text(FNV_BEGIN, r->root) | 1) &&
 	                 !path_is_inside(r->code, r->root);
 	int rc = check_file(r->root, NULL, ret_path);

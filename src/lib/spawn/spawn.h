@@ -173,7 +173,7 @@ int spawn_failure_exit_code(const struct spawn_failure *f);
 /* Failure that time may heal (EAGAIN, ENOMEM, EMFILE, ENFILE of fork, pipe and the like). */
 bool spawn_errno_is_transient(int error);
 
-/* These find `command` as execvp() would for a process in `directory` (NULL: the current one): a
+/* These functions find `command` as execvp() would in `directory` (NULL: the current one): a
  * regular file that we may execute. path_list is the value of PATH, or NULL for a default. They
  * return 0 with *ret_path (malloc), or -ENOENT, -EACCES, -EISDIR and the like.
  *
