@@ -7,6 +7,7 @@
 
 #include "broodd/core/app.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/pair.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/snapshot.h"
 #include "configs.h"
@@ -176,8 +177,8 @@ judge_slowed_start(struct sim *s, const struct app *a, const struct action *spaw
 	for (unsigned i = 0; i < a->slots_len; i++)
 		for (const struct worker *old = a->slots[i]->leaving; old; old = old->next_leaving)
 			if (old->generation == a->rollout.from && old->cause == CAUSE_RELOAD &&
-			    !old->drain.written_off && old->since_us < s->now &&
-			    old->since_us >= a->rollout.started_us)
+			    !old->drain.written_off && !pair_is_waiting(old) &&
+			    old->since_us < s->now && old->since_us >= a->rollout.started_us)
 				wrong(s,
 				    "a slowed rollout starts a worker before the last old one has exited");
 }

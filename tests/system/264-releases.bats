@@ -323,3 +323,13 @@ boots_after_rollback() {
 	in_current rollback
 	runs 1
 }
+
+@test "a slowed rollout does not wait for a worker that shares its socket with the next one" {
+	for n in 1 2; do
+		release $n "[ $n = 1 ] || [ \$BROOD_SLOT != 1 ] || ! mkdir $T/failed || exit 1"
+		sed -i "s/workers = 2/workers = 4\nsockets = pairs/; s/= 1ms/= 300ms/; s/unix:.*/127.0.0.1:$PORT/" current/brood.conf
+		in_current deploy --timeout 40s
+	done
+	runs 2
+	brood events | grep -q "continuing one worker at a time"
+}

@@ -352,6 +352,12 @@ replace_others(const struct worker *w)
 		    first, CAUSE_REQUEST, "a worker that shares its socket is draining", 0);
 }
 
+bool
+pair_is_waiting(const struct worker *w)
+{
+	return w->drain.delay == DELAY_FOR_PEERS && w->step == LEAVE_DELAY;
+}
+
 void
 pair_advance(struct app *a)
 {
@@ -363,7 +369,7 @@ pair_advance(struct app *a)
 		if (s->next)
 			advance_start(s->next);
 		for (struct worker *w = s->leaving; w; w = w->next_leaving) {
-			if (w->drain.delay != DELAY_FOR_PEERS || w->step != LEAVE_DELAY)
+			if (!pair_is_waiting(w))
 				continue;
 			if (pair_must_wait(w))
 				replace_others(w);

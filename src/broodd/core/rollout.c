@@ -39,6 +39,7 @@
 #include "broodd/core/leave.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
+#include "broodd/core/pair.h"
 #include "broodd/core/proof.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/shortage.h"
@@ -186,7 +187,8 @@ must_pause(const struct app *a, unsigned in_flight)
 
 	for (unsigned i = 0; r->is_slowed && i < a->slots_len; i++)
 		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
-			if (!w->drain.written_off && w->since_us >= r->started_us &&
+			if (!w->drain.written_off && !pair_is_waiting(w) &&
+			    w->since_us >= r->started_us &&
 			    (w->generation == r->from || w->generation == r->to))
 				return true;
 	return r->is_slowed && in_flight > 0;
