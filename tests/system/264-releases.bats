@@ -331,5 +331,5 @@ boots_after_rollback() {
 		in_current deploy --timeout 40s
 	done
 	runs 2
-	brood events | grep -q "continuing one worker at a time"
+	brood events | grep -q "continuing one worker at a time.*(release 2)"
 }

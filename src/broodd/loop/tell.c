@@ -180,6 +180,7 @@ tell_note(struct loop *l, const struct action *a, const char *release)
 {
 	enum log_level level = a->note.bad ? LOG_LEVEL_WARN : LOG_LEVEL_INFO;
 	const char *event = note_kind_to_string(a->note.kind), *home = l->options.directory;
+	bool has_failed = a->note.bad && a->note.kind != NOTE_ROLLOUT_WAITING;
 	struct log_who who = who_of(a);
 
 	if (a->note.kind == NOTE_SHUTDOWN)
@@ -187,7 +188,7 @@ tell_note(struct loop *l, const struct action *a, const char *release)
 	else if (release && a->worker == 0 &&
 	         (has_name(release) || (home && strcmp(release, home) != 0)))
 		tell_about(l, level, event, &who, release, "%s (%srelease %s)", a->text,
-		    a->note.bad ? "failed " : "", release_name(release));
+		    has_failed ? "failed " : "", release_name(release));
 	else
 		tell_about(l, level, event, &who, release, "%s", a->text);
 }
