@@ -39,7 +39,10 @@ state_of(const struct app *a, const struct app *asker)
 		return ORDER_UP;
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
-		bool is_done = s->drained || slot_is_done(s);
+		/* A deploy starts the other slots only after the apps that come after this one. */
+		bool is_held =
+		    i > 0 && s->state == SLOT_RESTING && deploy_stage_of(a) == STAGE_FIRST;
+		bool is_done = s->drained || slot_is_done(s) || is_held;
 
 		if (s->state == SLOT_SERVING && !migration_fits(a, s->generation->conf))
 			return ORDER_UP;
