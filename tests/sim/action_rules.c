@@ -144,6 +144,9 @@ judge_run(struct sim *s, const struct action *a)
 	/* A worker that is replaced for its health starts again. */
 	if (w->slot->current && w->slot->current->replace_cause != CAUSE_NONE)
 		return;
+	/* So does one whose start failed for lack of a keeper. */
+	if (w->slot->retried)
+		return;
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && !w->slot->spare &&
 	    !schedule_is_set(w->generation) && !w->generation->conf->restart_at.text &&
 	    s->runs[app][a->slot].once && s->runs[app][a->slot].ran)

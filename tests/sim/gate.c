@@ -132,7 +132,7 @@ static void
 expect_after_exit(struct release_watch *r, const struct worker *w, const struct event *ev)
 {
 	if (w->slot->current != w || w->slot->spare || w->slot->next || w->app->ops ||
-	    w->ready_us == 0 || ev->exited.left_lives)
+	    w->ready_us == 0 || ev->exited.left_lives || w->app->alarm.run_waits)
 		return;
 	r->app = w->app;
 	r->slot = w->slot->index;

@@ -113,7 +113,7 @@ look_ahead(struct sim *s, const struct event *ev)
 	    w->app->rollout.state == ROLLOUT_FORWARD)
 		o.refuted = w->generation;
 	if (ev->kind == EVENT_EXITED && has_served(s, w) && w->app->accepted_us >= w->ready_us &&
-	    !w->app->ops && !schedule_is_set(w->generation))
+	    !w->app->ops && !w->app->linked && !schedule_is_set(w->generation))
 		o.restart_by = s->now + w->generation->conf->restart_delay_ms * MS;
 	return o;
 }

@@ -62,7 +62,8 @@ add_rejection(struct app *a, uint64_t code)
 void
 rollback_reject(struct app *a, uint64_t code)
 {
-	if (a->served && !serves(a, code))
+	/* `served` is dropped while the app tries other addresses. */
+	if (a->has_served && !serves(a, code))
 		add_rejection(a, code);
 }
 
