@@ -59,11 +59,12 @@ has_succeeded_before(const struct app *a, const struct generation *g)
 	return g && a->served && a->served->release.code == g->release.code;
 }
 
-/* A restart can move the apps to code that their migration has never had. */
+/* A restart can move the apps to code that their migration app has never had. A release command moves with
+ * its app. */
 static bool
 follower_serves(const struct app *a, const struct generation *g)
 {
-	for (const struct app *b = a->core->apps; b; b = b->next)
+	for (const struct app *b = a->core->apps; b && migration_fits(a, g->conf); b = b->next)
 		if (order_names(b->served, a) && b->served->release.code == g->release.code)
 			return true;
 	return false;
