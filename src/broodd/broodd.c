@@ -769,7 +769,7 @@ seed_json(void)
 	json_object_seed(seed);
 }
 
-/* The releases decide which configuration is read, so a name in the configuration comes too late. */
+/* The instance must be named with -i, because its releases decide which configuration file is read. */
 static void
 recall(const struct arguments *a, struct loop_options *o, struct recalled *recalled, struct err *e)
 {

@@ -39,8 +39,8 @@ struct saver {
 	unsigned generation, scale; /* what the last attempt was for; scale 0 = none, else plus 1 */
 	uint64_t release_changes; /* of the core, at the last attempt */
 	struct str instance; /* its text; empty until the first start has succeeded */
-	struct str
-	    text; /* of the last attempt: the releases, after `instance` and a NUL if there is one */
+	/* Of the last attempt: the releases, which a background master puts after `instance` and a NUL. */
+	struct str text;
 	bool is_outdated; /* the child is writing an older text */
 	struct savejob job;
 	struct err error; /* of the last attempt; "" = it has worked */
@@ -186,7 +186,7 @@ end_save(struct saver *s)
 
 	s->replies = NULL;
 	s->replies_len = 0;
-	/* A unit starts without the file, and its master may have nowhere to write. */
+	/* A unit also starts without this file, and may have no writable state directory. */
 	if (*s->error.text && !s->loop->options.background) {
 		tell(s->loop, LOG_LEVEL_WARN, "save_failed", NULL,
 		    "the releases could not be saved: %s; the next master may not know which to "

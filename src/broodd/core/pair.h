@@ -25,7 +25,7 @@ bool pair_is_served(const struct worker *w);
 bool pair_has_successor(const struct worker *w);
 /* Returns true if the draining worker w must keep serving, because others still use its socket. */
 bool pair_must_wait(const struct worker *w);
-/* Returns true if w is doing so, and will not exit until they have been replaced. */
+/* Returns true if w is draining, but will not exit until the others on its socket have been replaced. */
 bool pair_is_waiting(const struct worker *w);
 /* Advances starting workers that cannot be tested, and draining ones that are waiting for peers. */
 void pair_advance(struct app *a);
