@@ -39,7 +39,7 @@ struct saver {
 	unsigned generation, scale; /* what the last attempt was for; scale 0 = none, else plus 1 */
 	uint64_t release_changes; /* of the core, at the last attempt */
 	struct str instance; /* its text; empty until the first start has succeeded */
-	/* Of the last attempt: the releases, which a background master puts after `instance` and a NUL. */
+	/* The text of the last attempt is the releases. A background master prepends `instance` and a NUL. */
 	struct str text;
 	bool is_outdated; /* the child is writing an older text */
 	struct savejob job;

@@ -20,8 +20,8 @@ static const char *const kinds[CHANGE_KIND_MAX] = {
     [CHANGE_REMOVE] = "remove",
 };
 
-/* Returns true if a reload or restart of the app is not over, or the deploy that adds it. Such an operation may
- * fail, so the configuration that the app will have is unknown. */
+/* Returns true if the app is being reloaded, restarted or added by a deploy. Its final configuration is
+ * unknown until that operation has succeeded or failed. */
 static bool
 is_being_changed(const struct app *a)
 {

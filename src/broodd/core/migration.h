@@ -2,7 +2,7 @@
  * migration: the work that has to succeed before an app's new code starts. It is written as a `release`
  * command (releasecommand.h), or as an app that others come after. The manuals call both a step.
  *
- * A migration gets one attempt, except when a saved instance starts, because the database may be late.
+ * A migration gets one attempt, except at boot, when the database may be late.
  * Tools such as Alembic refuse a schema that is newer than their files. So after a rollback or a failed
  * deploy, a failure of the serving code's own migration is excused: it is reported, and holds nothing back.
  */

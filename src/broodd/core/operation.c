@@ -325,7 +325,7 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 {
 	const struct core *c = a->core;
 
-	/* This failure will be excused, so keep waiting. */
+	/* The migration's failure will be excused, so keep waiting. */
 	if (migration_is_behind(a, a->generation) &&
 	    (a->release.attempts > 0 || app_is_migration(a)))
 		return false;
