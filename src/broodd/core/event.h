@@ -176,7 +176,7 @@ struct core_target {
 	bool same_ports; /* it listens where the running generation does */
 	bool moves_queues; /* ACTION_REDISTRIBUTE works for its sockets */
 	struct release_id release;
-	bool retries; /* a saved instance or a unit is starting, so a failed migration is tried again */
+	bool retries; /* this start counts as a boot, so a failed migration is tried again */
 	const struct app_past *past; /* at the master's first start; may be NULL */
 };
 
