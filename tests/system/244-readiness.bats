@@ -111,7 +111,8 @@ ask() {
 	END
 	start_web 'python3 server.py' "listen = 127.0.0.1:$MAIN"
 	ready_is 1
-	run ! log_has 'keep dying'
+	stop_master
+	run ! logged 'keep dying'
 }
 
 @test "a prefork server whose children keep dying fails with their error" {
