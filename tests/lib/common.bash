@@ -30,6 +30,7 @@
 #	retry_until SECONDS COMMAND...	until COMMAND succeeds; fails when the time is over
 #	ctl VERB...			brood -i $NAME VERB...
 #	json_of PATH VERB...		what stands at PATH in the answer of ctl VERB... --json (see pick.c)
+#	json_holds ARG...		jq ARG..., which must give a result that is neither false nor null
 #	get PATH [PORT]			body of http://127.0.0.1:PORT/PATH (see get.c)
 #	answers [PORT]			something answers HTTP there
 #	is_asked [PORT]			a process there has read a request, and keeps the connection open
@@ -216,6 +217,13 @@ json_of() {
 
 	shift
 	pick "$path" brood -i "$NAME" "$@" --json
+}
+
+# "jq -e" is not enough: jq 1.6 exits 0 on empty input, as after a refused connection.
+json_holds() {
+	local result
+
+	result=$(jq --exit-status "$@") && [ -n "$result" ] && printf '%s\n' "$result"
 }
 
 # ---- waiting and asking

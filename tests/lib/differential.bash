@@ -119,7 +119,7 @@ crash_server() {
 
 # Sets EXIT to the latest exit record in a member of `describe`.
 has_exited() {
-	EXIT=$(ctl describe web --json | jq -e ".$1[0]")
+	EXIT=$(ctl describe web --json | json_holds ".$1[0]")
 }
 
 same_output() {

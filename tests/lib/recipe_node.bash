@@ -112,13 +112,13 @@ node_reloads() {
 	done
 	retry_until 60 app_is .leaving 0
 	node_load_off
-	jq -e '.kept.answered > 0 and .kept.answered == .kept.asked' "$T/load" > /dev/null
+	json_holds '.kept.answered > 0 and .kept.answered == .kept.asked' "$T/load" > /dev/null
 	if [ -n "${2:-}" ]; then
 		wait "$slow"
 		[ "$(cat "$T/code")" = 200 ]
 	fi
 	[ "$(ctl events --json -n 1000 | jq -r 'select(.event == "worker_died").text')" = "" ]
-	ctl why web --json | jq -e '[.slots[].obituaries[]|select(.cause == "reload" and .was_ready)]|
+	ctl why web --json | json_holds '[.slots[].obituaries[]|select(.cause == "reload" and .was_ready)]|
 		length > 0 and all(.code == 0)' > /dev/null
 }
 

@@ -77,7 +77,7 @@ server_reloads() {
 	retry_until 60 app_is .leaving 0
 	kill -TERM "$load"
 	wait "$load" || true
-	jq -e --argjson stale "${1:-0}" '.hard == 0 and .new.answered > 0 and
+	json_holds --argjson stale "${1:-0}" '.hard == 0 and .new.answered > 0 and
 		.new.answered == .new.asked and .kept.answered > 0 and
 		.kept.answered + .kept.stale == .kept.asked and
 		.kept.stale * 100 <= .kept.asked * $stale' "$T/load" > /dev/null || {

@@ -64,7 +64,7 @@ begin_load() {
 
 nothing_lost() {
 	wait "$LOAD"
-	jq -e '.new.answered > 0 and ([.new, .kept | .failed, .stale] | add) == 0' "$T/load" \
+	json_holds '.new.answered > 0 and ([.new, .kept | .failed, .stale] | add) == 0' "$T/load" \
 		> /dev/null || {
 		cat "$T/load"
 		return 1

@@ -73,7 +73,7 @@ fails() {
 	ctl metrics > "$T/metrics"
 	grep -qx 'brood_worker_up{app="web",slot="0"} 1' "$T/metrics"
 	grep -q '^brood_worker_resident_memory_bytes{app="web",slot="0"} [1-9]' "$T/metrics"
-	ctl metrics --json | jq -e '.apps[0].metrics | type == "array"' > /dev/null
+	ctl metrics --json | json_holds '.apps[0].metrics | type == "array"' > /dev/null
 	[ "$(jq -r '.config.workers' "$T/json")" = 2 ]
 	run ! grep -q blue "$T/json"
 	run -0 ctl describe -v web

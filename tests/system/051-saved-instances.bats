@@ -58,7 +58,7 @@ is_saved() {
 }
 
 has_recorded_outcome() {
-	grep -hs '' "$SAVED/$1"@*.history | jq -se '.[-1].outcome == "ok" and length == '"$2" > /dev/null
+	grep -hs '' "$SAVED/$1"@*.history | json_holds -s '.[-1].outcome == "ok" and length == '"$2" > /dev/null
 }
 
 # unsave NAME: removes what a running master has saved. No reply waits for the history file, so this does.

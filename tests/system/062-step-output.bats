@@ -56,7 +56,7 @@ is_ready_when() {
 }
 
 page_matches() {
-	get /status.json "$HTTP" | jq -e "$1" > /dev/null
+	get /status.json "$HTTP" | json_holds "$1" > /dev/null
 }
 
 shows_output_as_it_comes() {

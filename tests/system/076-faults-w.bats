@@ -211,7 +211,7 @@ END
 	say 0 '{"brood":"send","to":"web.1","data":3}'
 	retry_until 20 heard 1 '"data":3'
 	run ! heard 1 '"data":2'
-	ctl describe web --json | jq -e '.metrics|length == 1 and .[0].value >= 5'
+	ctl describe web --json | json_holds '.metrics|length == 1 and .[0].value >= 5'
 	[ "$(slot 0 .worker.messages_skipped)" -ge 2 ]
 	[ "$(app .deaths)" = 0 ]
 	stop_master

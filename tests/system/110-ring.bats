@@ -34,7 +34,7 @@ load_for() {
 }
 
 no_failure() {
-	jq -e '.hard == 0 and .stale == 0 and .new.answered > 0 and .new.answered == .new.asked' \
+	json_holds '.hard == 0 and .stale == 0 and .new.answered > 0 and .new.answered == .new.asked' \
 		"$T/load" > /dev/null || {
 		cat "$T/load"
 		return 1
@@ -419,7 +419,7 @@ END
 	kill -TERM "$LOADER"
 	wait "$LOADER" || true
 	# Nobody was refused and nobody waits for ever.
-	jq -e --argjson in_hand "$in_hand" \
+	json_holds --argjson in_hand "$in_hand" \
 		'.hard <= $in_hand and .hard == ([.new.why.reset, .new.why.eof, .new.why.cut] | add // 0)' "$T/load" || {
 		cat "$T/load"
 		return 1

@@ -19,7 +19,7 @@ doctor() {
 	local code=0
 
 	$AS brood doctor --json "$@" > "$T/doctor" 2>> "$LOG" || code=$?
-	[ "$code" = "${CODE:-0}" ] && jq -e . "$T/doctor" > /dev/null && return 0
+	[ "$code" = "${CODE:-0}" ] && json_holds . "$T/doctor" > /dev/null && return 0
 	echo "exit code $code, wanted ${CODE:-0}"
 	cat "$T/doctor"
 	return 1
@@ -38,7 +38,7 @@ answer_is() {
 
 # Whoever lacks something learns what it costs and what to do; the sums are right.
 is_sound() {
-	jq -e '
+	json_holds '
 		([.checks[] | select(.answer != "ok") | select(.found == null or .cost == null or
 			.remedy == null)] == []) and
 		([.checks[] | select(.answer == "ok") | select(.essential or .cost != null)] == []) and
@@ -266,7 +266,7 @@ probe = http:/healthz"
 	has_all_features
 	# loopback that is down has no 127.98.0.1 to connect from
 	AS="unshare -n bash -c" run -0 unshare -n bash -c 'ip link set lo up && brood doctor --json'
-	jq -e '.ok' <<< "$output"
+	json_holds '.ok' <<< "$output"
 }
 
 @test "a read-only /proc/sys, as containers have it: works, and says what to ask for" {

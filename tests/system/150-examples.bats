@@ -197,7 +197,7 @@ http://127.0.0.1:$PORT/slow: status 200, 5 bytes" ]
 	reloaded
 	kill -TERM "${PIDS[-1]}"
 	wait "${PIDS[-1]}" || true
-	jq -e '.hard == 0 and .stale == 0 and .new.answered > 0 and .new.answered == .new.asked' \
+	json_holds '.hard == 0 and .stale == 0 and .new.answered > 0 and .new.answered == .new.asked' \
 		"$T/load" > /dev/null || { cat "$T/load"; return 1; }
 	[ "$(cat "$T/code")" = 200 ]
 	drained

@@ -141,8 +141,8 @@ busy() {
 	kill -TERM "$LOAD"
 	wait "$LOAD" || :
 	cat "$T/load"
-	jq -e '.new.failed + .kept.failed == 0 and .kept.answered > 20 and .kept.answered == .kept.asked' "$T/load"
-	ctl why web --json | jq -e '[.slots[].obituaries[]|select(.cause == "reload")]|
+	json_holds '.new.failed + .kept.failed == 0 and .kept.answered > 20 and .kept.answered == .kept.asked' "$T/load"
+	ctl why web --json | json_holds '[.slots[].obituaries[]|select(.cause == "reload")]|
 		length == 4 and all(.code == 0)'
 	run ! grep -E 'stop signal|KILL' "$LOG"
 }
@@ -203,7 +203,7 @@ answered_by_all() {
 		kill -TERM "$LOAD"
 		wait "$LOAD" || :
 		cat "$T/load"
-		jq -e '.new.failed + .kept.failed == 0 and .new.answered > 0' "$T/load"
+		json_holds '.new.failed + .kept.failed == 0 and .new.answered > 0' "$T/load"
 		retry_until 20 answered_by_all 2
 	done
 	log_is_calm '^[0-9TZ:.-]+ (warn|error)' # npm and Node have warnings of their own

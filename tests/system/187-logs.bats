@@ -149,7 +149,7 @@ END
 	# Standard output can have this form, too: for a container.
 	run -0 brood run -a j -n 1 -l none --set log_lines=json --set restart=never \
 		--set master.exit_when=all-exited -- echo hello
-	grep '^{' <<< "$output" | jq -e '.message == "hello"'
+	grep '^{' <<< "$output" | json_holds '.message == "hello"'
 }
 
 @test "log = syslog and journal send each line, and a missing daemon holds up nobody" {

@@ -145,7 +145,7 @@ END
 	run -0 brood enable
 	[[ $output == *"kills your apps after 90s"*TimeoutStopSec=150*zz-brood.conf* ]]
 	run brood doctor --json
-	jq -e '.checks[] | select(.name == "shutdown") | .remedy | test("TimeoutStopSec=150")' <<< "$output"
+	json_holds '.checks[] | select(.name == "shutdown") | .remedy | test("TimeoutStopSec=150")' <<< "$output"
 	for limit in 2min infinity; do
 		echo $limit > limit
 		run -0 brood enable
@@ -264,7 +264,7 @@ END
 	rm -r version
 	run -0 brood start --all
 	[[ $output == *"$T/version/interpreter"* ]]
-	brood doctor --json | jq -e '.checks[] | select(.name == "program") | .answer == "limited"'
+	brood doctor --json | json_holds '.checks[] | select(.name == "program") | .answer == "limited"'
 	brood enable -i bot
-	brood doctor --json | jq -e '[.checks[] | select(.name == "program")] == []'
+	brood doctor --json | json_holds '[.checks[] | select(.name == "program")] == []'
 }

@@ -70,7 +70,7 @@ kill_with_keeper() {
 		deploy $project
 		serves $project 2
 		WORKERS=2 release $project 3
-		deploy $project --json | jq -es 'length == 1'
+		deploy $project --json | json_holds -s 'length == 1'
 		serves $project 3
 		app_has $project ready 2
 		release $project 4 'exit 3'
@@ -375,7 +375,7 @@ END
 	brood start "${options[@]}" -e RELEASE=1 -- ./serve
 	brood shutdown
 	: > starts
-	brood deploy web -e RELEASE=2 --json | jq -es 'length == 1'
+	brood deploy web -e RELEASE=2 --json | json_holds -s 'length == 1'
 	[ "$(sort -u starts)" = 2 ]
 	for down in 'shutdown -i web' 'stop web'; do
 		# shellcheck disable=SC2086 # these are several words

@@ -27,7 +27,7 @@ chat_start() {
 order() {
 	echo "$2" >&8
 	retry_until 90 answered "$1"
-	sed -n "$1p" "$T/answers" | jq -e "$3" > /dev/null || {
+	sed -n "$1p" "$T/answers" | json_holds "$3" > /dev/null || {
 		cat "$T/answers"
 		return 1
 	}

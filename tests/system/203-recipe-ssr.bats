@@ -21,7 +21,7 @@ pages_off() {
 	kill -TERM "$PAGES"
 	wait "$PAGES"
 	[ -s "$T/pages" ]
-	jq -e '.pages > 0 and .failed == 0 and .stale == 0' "$T/pages" > /dev/null || {
+	json_holds '.pages > 0 and .failed == 0 and .stale == 0' "$T/pages" > /dev/null || {
 		cat "$T/pages"
 		return 1
 	}

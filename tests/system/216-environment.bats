@@ -5,7 +5,7 @@ load ../lib/state
 
 # has_event NAME [APP]
 has_event() {
-	ctl events --json | jq -es --arg name "$1" --arg app "${2:-web}" \
+	ctl events --json | json_holds -s --arg name "$1" --arg app "${2:-web}" \
 		'any(.. | objects; .event == $name and .app == $app)'
 }
 

@@ -106,16 +106,17 @@ END
 }
 
 page_has() {
-	get /page.json "$HTTP" | jq -e "$1" > /dev/null
+	get /page.json "$HTTP" | json_holds "$1" > /dev/null
 }
 
 has_marks() {
-	get /page.json "$HTTP" | jq -e '.apps[0] | .ready == 4 and .history.deploys and .history.crashes' > /dev/null
+	get /page.json "$HTTP" |
+		json_holds '.apps[0] | .ready == 4 and .history.deploys and .history.crashes' > /dev/null
 }
 
 # Asks brood-httpd, whose copy of the status may be a second old.
 is_held() {
-	get /page.json "$HTTP" | jq -e '.apps[0].hold.kind == "canary"' > /dev/null
+	get /page.json "$HTTP" | json_holds '.apps[0].hold.kind == "canary"' > /dev/null
 }
 
 is_serving() {

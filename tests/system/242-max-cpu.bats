@@ -96,7 +96,8 @@ is_throttled_more() {
 	start_master
 	log_has 'max_cpu is not enforced.*Delegate=yes'
 	need jq
-	brood doctor --json | jq -e '.checks[] | select(.name == "web" and .answer == "missing") | .found | test("max_cpu")'
+	brood doctor --json |
+		json_holds '.checks[] | select(.name == "web" and .answer == "missing") | .found | test("max_cpu")'
 }
 
 has_nice() {

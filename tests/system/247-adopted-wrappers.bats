@@ -67,7 +67,7 @@ adopt() {
 @test "a scheduled job's background task may finish" {
 	adopt "sh -c 'sh job.sh & until [ -e leave ]; do sleep 0.1; done'" 'schedule = 0 3 1 1 *'
 	touch leave
-	retry_until 20 eval 'ctl describe web --json | jq -e ".last_runs[0]"'
+	retry_until 20 eval 'ctl describe web --json | json_holds ".last_runs[0]"'
 	touch finish
 	retry_until 20 grep -qs job order
 	[ "$(< order)" = job ]

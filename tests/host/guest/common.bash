@@ -19,6 +19,13 @@ fails() {
 	! "$@"
 }
 
+# "jq -e" is not enough: jq 1.6 exits 0 on empty input, as after a refused connection.
+json_holds() {
+	local result
+
+	result=$(jq --exit-status "$@") && [ -n "$result" ] && printf '%s\n' "$result"
+}
+
 # login USER COMMAND...: in an ssh session of its own.
 login() {
 	# shellcheck disable=SC2029

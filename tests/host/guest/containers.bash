@@ -65,7 +65,7 @@ engine_runs_confined() {
 }
 
 has_two_workers() {
-	"${engine[@]}" exec web brood ls --json | jq -e '.apps[0].ready == 2'
+	"${engine[@]}" exec web brood ls --json | json_holds '.apps[0].ready == 2'
 }
 
 # The image borrows the guest's Python.
@@ -73,7 +73,8 @@ engine_intercepts() {
 	start_container "$1" --volume /usr:/usr:ro --volume /srv:/srv:ro --workdir /tmp brood \
 		brood run -n 2 -- python3 /srv/web.py 8080
 	retry has_two_workers
-	"${engine[@]}" exec web brood doctor --json | jq -e '.checks[] | select(.name == "bind-interception") | .answer == "ok"'
+	"${engine[@]}" exec web brood doctor --json |
+		json_holds '.checks[] | select(.name == "bind-interception") | .answer == "ok"'
 	"${engine[@]}" exec web brood reload
 	get 8080
 	stop_container

@@ -124,7 +124,7 @@ change_master() {
 }
 
 has_none_leaving() {
-	brood status -i "$1" --json | jq -e '[.. | .leaving? | numbers] | add == 0'
+	brood status -i "$1" --json | json_holds '[.. | .leaving? | numbers] | add == 0'
 }
 
 master_changes_lose_nothing() {

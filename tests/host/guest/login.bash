@@ -85,8 +85,8 @@ lost_unit_is_noticed() {
 	systemctl disable brood.service
 	rm /etc/systemd/system/brood.service
 	sync
-	brood ls --json | jq -e '.apps[0].boot == false'
-	{ brood doctor --json || :; } | jq -e '.checks[] | select(.name == "boot") | .answer == "missing"'
+	brood ls --json | json_holds '.apps[0].boot == false'
+	{ brood doctor --json || :; } | json_holds '.checks[] | select(.name == "boot") | .answer == "missing"'
 	mount -o remount,commit=600 / # or ext4 might happen to write its journal in time
 	brood enable
 }

@@ -13,7 +13,7 @@ add_release() {
 # shop_runs N: the process that answers was started in that release, and status agrees.
 shop_runs() {
 	[ "$(readlink "/proc/$(get 8084)/cwd")" = "$shop/releases/$1" ]
-	brood -i shop status --json | jq -e --arg release "$shop/releases/$1" '.apps[0].release == $release'
+	brood -i shop status --json | json_holds --arg release "$shop/releases/$1" '.apps[0].release == $release'
 }
 
 deploy_fails() {
@@ -46,7 +46,7 @@ served_release_is_back() {
 	retry brood -i shop status
 	shop_runs 2
 	[ "$(readlink $shop/current)" = releases/3 ]
-	brood -i shop status --json | jq -e --arg release $shop/releases/3 '.apps[0].rejected_release == $release'
+	brood -i shop status --json | json_holds --arg release $shop/releases/3 '.apps[0].rejected_release == $release'
 }
 
 rolls_back_after_reboot() {

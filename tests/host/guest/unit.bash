@@ -46,7 +46,7 @@ unit_starts() {
 unit_reloads() {
 	systemctl reload broodd@site
 	get 8001
-	brood -i site status --json | jq -e '.apps[0].generation == 2'
+	brood -i site status --json | json_holds '.apps[0].generation == 2'
 	retry has_none_leaving site
 }
 
