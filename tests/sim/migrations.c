@@ -93,6 +93,9 @@ migrations_note_action(struct sim *s, const struct action *a)
 	if (a->kind == ACTION_NOTE && a->note.kind == NOTE_READY_ASSUMED &&
 	    a->worker == s->migrations[app_index(s, a->app)].worker)
 		wrong(s, "a running migration counts as ready");
+	if (a->kind == ACTION_SIGNAL && w && w->cause == CAUSE_READY_TIMEOUT &&
+	    s->event == EVENT_SAMPLED && a->worker == s->migrations[app_index(s, a->app)].worker)
+		wrong(s, "a running migration is stopped for not being ready");
 	if (a->kind == ACTION_SPAWN && w && w->spawn.failures == 0 && w->slot->since_us == s->now &&
 	    strcmp(w->slot->reason, "scheduled run") == 0)
 		judge_job(s, app);

@@ -114,6 +114,19 @@ shows_output_as_it_comes() {
 	wait "$DEPLOY"
 }
 
+@test "ready_timeout neither stops a migration that was offered a socket nor counts it as done" {
+	project app
+	free_port
+	sed -i "/^restart = never/a offer = 127.0.0.1:$PORT\\ntake = bind\\nready_timeout = 100ms" "$CONF"
+	echo 'sleep 1; echo migrated >> order' > migrate.sh
+	sed -i "s/^command = brood-hello/command = sh -c 'echo started >> order; exec brood-hello'/" "$CONF"
+	brood deploy
+	brood shutdown
+	sed -i '/^restart = never/a ready_assumed = yes' "$CONF"
+	brood deploy
+	[ "$(xargs < order)" = 'migrated started migrated started' ]
+}
+
 shows_last_words() {
 	project "$1"
 	echo 'exec >&2; echo no such table; echo see the manual; [ ! -e broken ]' > migrate.sh

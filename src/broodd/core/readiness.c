@@ -396,7 +396,9 @@ time_out(struct worker *w)
 	enum gap gap = testplan_gap(w);
 	char limit[32];
 
-	if (gap == GAP_NEIGHBOR && pair_is_served(w)) {
+	if (migration_is_worker(w)) {
+		worker_arm_ms(w, conf->ready_timeout_ms); /* only its exit says how it went */
+	} else if (gap == GAP_NEIGHBOR && pair_is_served(w)) {
 		become_ready(w);
 	} else if (gap != GAP_ADDRESS && gap != GAP_CHECK && requirement_is_borrowed(w) &&
 	           !requirement_is_for_rollout(w)) {
