@@ -295,10 +295,11 @@ void
 judge_order(struct sim *s, const struct action *a, int app)
 {
 	const struct app *me = core_find_app(s->core, a->app);
-	bool starts =
-	    !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
-	    strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
-	    !(s->rare && has_answered(s)); /* in a hurry, the other one may be reloaded again */
+	/* In a hurry, or after a failed allocation, the next operation may begin in the same step. */
+	bool is_redone = (s->rare || s->short_of_memory) && has_answered(s);
+	bool starts = !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
+	              strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
+	              !is_redone;
 	bool is_deployed = me && deploy_has_step(me->ops) && me->ops->kind != OP_REMOVE &&
 	                   me->rollout.state == ROLLOUT_NONE;
 	bool stops = a->transition.of_worker && strcmp(a->text, "the master is stopping") == 0 &&

@@ -538,7 +538,8 @@ on_obituary(struct sim *s, const struct action *a)
 
 	if (app < 0)
 		return;
-	if (died_by_itself(a) || a->obituary.done)
+	if (died_by_itself(a) || a->obituary.done ||
+	    strstr(a->text, "after its channel was closed"))
 		disturb(s, app);
 	judge_proof(s, a);
 	if (a->slot >= 0 && a->slot < 64 && (died_by_itself(a) || a->obituary.done) &&

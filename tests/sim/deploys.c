@@ -38,6 +38,7 @@ follow(struct sim *s, const struct event *ev)
 			return;
 		w.removes[i] = !w.to[i] && is_planned(s, i);
 		w.adds[i] = w.to[i] && core_find_app(s->core, s->names[i])->last_number == 1;
+		w.had_served[i] = w.to[i] && core_find_app(s->core, s->names[i])->has_served;
 	}
 	if (s->core->deploy.current == w.number && deploy_is_pending(s->core))
 		s->deploy = w;
@@ -139,7 +140,7 @@ judge_failure(struct sim *s, const struct app *a, int app)
 	if (s->deploy.adds[app] && s->core->deploy.had_service && a && a->wanted != APP_GO &&
 	    !s->deploy.is_disturbed)
 		wrong(s, "a deploy has failed, and an app that it added is still there");
-	if (to && s->core->deploy.had_service)
+	if (to && s->core->deploy.had_service && s->deploy.had_served[app])
 		expect_rejection(s, a, to->release.code);
 	if (to && a && s->core->deploy.had_service && !s->deploy.is_stuck[app] &&
 	    count_workers(a, to, false) > 0)

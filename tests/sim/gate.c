@@ -35,6 +35,10 @@ on_sample(struct sim *s, const struct action *a)
 	ev.sampled.run_us = busy_us / p->slowdown;
 	ev.sampled.wait_us = busy_us - ev.sampled.run_us;
 	ev.sampled.is_connected = a->worker % 3 != 0;
+	/* The cap counts only the CPU time that the process has had. */
+	if (ev.sampled.is_active &&
+	    ev.sampled.run_us + 10 * MS >= p->launch->conf.ready_timeout_ms * MS)
+		p->launch->hit_cap = true;
 	if (p->launch->temper == TEMPER_NEVER_READY)
 		ev.sampled.eldest_child = (pid_t)(s->now / SEC);
 	plan(s, 0, &ev, (int)(p - s->procs));
@@ -51,9 +55,6 @@ judge_gate(struct sim *s, const struct action *a)
 	    conf->ready_assumed || conf->schedule.text || w->startup.covered ||
 	    s->now >= p->born_at + p->load_us)
 		return;
-	/* The cap counts only the CPU time that the process has had. */
-	if ((s->now - p->born_at) / p->slowdown + 10 * MS >= conf->ready_timeout_ms * MS)
-		p->launch->hit_cap = true;
 	if (!p->launch->hit_cap)
 		wrong(s, "a worker that is still loading counts as ready");
 }

@@ -74,6 +74,8 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	                     (!idle.is_current && (any_up || schedule_is_set(a->previous)));
 	/* A failed deploy stops the apps that it has started. */
 	port->is_outdated |= port->of->index > cookie(s, g->launch)->index || !a->has_served;
+	port->is_outdated |=
+	    a->wanted == APP_REST && s->core->deploy.culprit[0] != '\0' && has_answered(s);
 	if (!port->of->live) {
 		if (!port->is_outdated && !has_skipped_generation(s))
 			wrong(s, "a port closes with its generation before another one is up");

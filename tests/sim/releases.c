@@ -95,16 +95,18 @@ number_of(const struct generation *g)
 }
 
 static void
-check_previous(struct sim *s, const struct app *a, struct app_releases *seen)
+check_previous(struct sim *s, const struct app *a, struct app_releases *seen, bool brings_release)
 {
 	const struct launch *l = a->generation ? a->generation->launch : NULL;
 	uint64_t served = number_of(a->served), previous = number_of(a->previous);
+	/* A new release can end the wait for the pending one, and replace it in the same step. */
+	bool is_passed = brings_release && previous == seen->pending;
 
 	if (served != 0 && served == previous)
 		wrong(s, "a restart has used up the way back");
 	/* Several scheduled releases can come and go within one step, since they serve at once. */
 	if (seen->served != 0 && served != 0 && previous != 0 && s->releases.replies <= 1 &&
-	    !seen->had_queue &&
+	    !seen->had_queue && !is_passed &&
 	    previous != (served == seen->served ? seen->previous : seen->served))
 		wrong(s, "a rollback would skip a release that has served");
 	if (l && !a->ops && a->doomed == 0 && app_count_ready(a) > 0 && a->slots[0]->current &&
@@ -113,8 +115,11 @@ check_previous(struct sim *s, const struct app *a, struct app_releases *seen)
 		wrong(s, "a release serves, and is not remembered");
 	if (served != seen->served && a->served)
 		s->releases.rejected[a->served->release.code] = false;
-	*seen = (struct app_releases){
-	    .served = served, .previous = previous, .had_queue = a->ops && a->ops->next};
+	*seen = (struct app_releases){.served = served,
+	    .previous = previous,
+	    .pending = a->ops ? number_of(a->ops->target ? a->ops->target : a->generation) : 0,
+	    .exists = true,
+	    .had_queue = a->ops && a->ops->next};
 }
 
 /* --- rejected code --------------------------------------------------------------------------- */
@@ -189,6 +194,7 @@ void
 releases_before_step(struct sim *s, const struct event *ev)
 {
 	const struct worker *worker = core_find_worker(s->core, ev->worker);
+	const struct app *app = ev->kind == EVENT_VERIFIED ? core_find_app(s->core, ev->app) : NULL;
 	struct releases_watch *w = &s->releases;
 
 	w->replies = 0;
@@ -200,6 +206,9 @@ releases_before_step(struct sim *s, const struct event *ev)
 		w->rejected[ev->target.release.code] = false;
 	for (size_t i = 0; ev->kind == EVENT_CONFIGURE && i < ev->configure.len; i++)
 		w->rejected[ev->configure.targets[i].release.code] = false;
+	/* A stopped app goes back at once, and the next operation may replace that release. */
+	if (app && app->ops && app->ops->next && rollback_target(app))
+		w->rejected[rollback_target(app)->release.code] = false;
 	if (ev->kind != EVENT_ROLLBACK || !is_idle(s->core))
 		return;
 	w->rollback = ev->request;
@@ -266,12 +275,13 @@ check_releases(struct sim *s, const struct event *ev)
 	for (unsigned i = 0; i < s->apps; i++) {
 		const struct app *a = core_find_app(s->core, s->names[i]);
 
-		if ((!a && w->apps[i].served != 0) || is_stale) {
+		if ((!a && w->apps[i].exists) || is_stale) {
 			memset(w->rejected, 0, sizeof(w->rejected));
 			w->apps[i] = (struct app_releases){0};
 		}
 		if (a)
-			check_previous(s, a, &w->apps[i]);
+			check_previous(
+			    s, a, &w->apps[i], has_target(ev) || ev->kind == EVENT_CONFIGURE);
 	}
 	if (w->rollback != 0 && w->has_rolled_back)
 		judge_rollback(s);

@@ -88,6 +88,16 @@ is_replaced(const struct sim *s, worker_id worker)
 	return w && w->cause == CAUSE_RELOAD;
 }
 
+/* After a rollback that was refused, a slot goes back to the app's generation when its worker exits. */
+static uint64_t
+longest_delay_ms(const struct worker *w)
+{
+	uint64_t own_ms = w->generation->conf->restart_delay_ms;
+	uint64_t next_ms = w->app->generation->conf->restart_delay_ms;
+
+	return own_ms > next_ms ? own_ms : next_ms;
+}
+
 /* Before a step: a canary that is ill fails its rollout, and a worker that served is soon replaced. */
 static struct outlook
 look_ahead(struct sim *s, const struct event *ev)
@@ -101,7 +111,7 @@ look_ahead(struct sim *s, const struct event *ev)
 
 		s->procs[i].stood_by = x && x->drain.delay == DELAY_STANDBY &&
 		                       x->step == LEAVE_DELAY && !x->mute &&
-		                       x->generation == x->slot->before;
+		                       x->timer.due_us > s->now && x->generation == x->slot->before;
 	}
 	if (!w || w->slot->spare || w->slot->current != w || w->app->wanted != APP_RUN)
 		return o;
@@ -114,7 +124,7 @@ look_ahead(struct sim *s, const struct event *ev)
 		o.refuted = w->generation;
 	if (ev->kind == EVENT_EXITED && has_served(s, w) && w->app->accepted_us >= w->ready_us &&
 	    !w->app->ops && !w->app->linked && !schedule_is_set(w->generation))
-		o.restart_by = s->now + w->generation->conf->restart_delay_ms * MS;
+		o.restart_by = s->now + longest_delay_ms(w) * MS;
 	return o;
 }
 

@@ -197,6 +197,7 @@ struct deploy_watch {
 	const struct launch *to[APPS_MAX]; /* NULL: the app is kept or removed */
 	bool is_disturbed; /* another command has come since */
 	bool removes[APPS_MAX], adds[APPS_MAX];
+	bool had_served[APPS_MAX]; /* if not, it has nothing else to run, and rejects nothing */
 	bool has_ended[APPS_MAX]; /* a job of the app has done its work */
 	bool went_back[APPS_MAX]; /* its rollout had replaced workers when it failed */
 	bool is_stuck[APPS_MAX]; /* and the log says that they could not be rolled back */
@@ -205,6 +206,8 @@ struct deploy_watch {
 /* The numbers of an app's releases after the last step; 0 = none. */
 struct app_releases {
 	uint64_t served, previous;
+	uint64_t pending; /* that an operation is bringing */
+	bool exists;
 	bool had_queue; /* several operations may end in the next step */
 };
 
