@@ -277,6 +277,14 @@ open_connection(struct client *c)
 	return epoll_ctl(epoll_fd, EPOLL_CTL_ADD, c->fd, &e) < 0 ? errno : 0;
 }
 
+static bool
+was_closed(const struct client *c)
+{
+	char byte;
+
+	return recv(c->fd, &byte, 1, MSG_PEEK) >= 0 || errno != EAGAIN;
+}
+
 static void
 begin(struct client *c, uint64_t scheduled_ns)
 {
@@ -288,6 +296,9 @@ begin(struct client *c, uint64_t scheduled_ns)
 		add_time(&lag, (c->asked_ns - scheduled_ns) / 1000);
 	tallies[c->kind].asked++;
 	wait_for_answer(c);
+	/* A generator that was descheduled has not yet seen a close that came in the meantime. */
+	if (c->state == RESTING && c->asked_ns > scheduled_ns + SLOW_US * 1000ull && was_closed(c))
+		disconnect(c);
 	if (c->state == RESTING)
 		ask(c);
 	else
