@@ -342,10 +342,11 @@ echoes_until_end() {
 	end_by_hand
 }
 
-# Whether it has a handler for TERM.
+# Whether it has a handler for TERM. The shell that is about to execute it has one too.
 speaks_sigterm() {
 	local caught
 
+	[ "$(< "/proc/$1/comm")" = chat ] || return 1
 	caught=$(sed -n 's/^SigCgt:[[:space:]]*//p' "/proc/$1/status")
 	[ $((0x${caught:-0} & 1 << 14)) != 0 ]
 }
