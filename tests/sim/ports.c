@@ -9,6 +9,8 @@
  */
 #include "ports.h"
 
+#include <string.h>
+
 #include "broodd/core/cluster.h"
 #include "broodd/core/portpolicy.h"
 
@@ -51,6 +53,18 @@ has_skipped_generation(const struct sim *s)
 	return forgotten > 1 && has_answered(s);
 }
 
+/* The next operation may take the app down again in the same step. */
+static bool
+has_completed_rollout(const struct sim *s, const struct app *a)
+{
+	for (const struct action *act = s->actions.items; act < s->actions.items + s->actions.len;
+	     act++)
+		if (act->kind == ACTION_NOTE && act->note.kind == NOTE_ROLLOUT_DONE &&
+		    strcmp(act->app, a->name) == 0)
+			return true;
+	return false;
+}
+
 /* A single program that does not ask the master for its port has to bind it, even during a rollout. */
 static bool
 needs_port_free(const struct app *a)
@@ -77,7 +91,8 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	port->is_outdated |=
 	    a->wanted == APP_REST && s->core->deploy.culprit[0] != '\0' && has_answered(s);
 	if (!port->of->live) {
-		if (!port->is_outdated && !has_skipped_generation(s))
+		if (!port->is_outdated && !has_skipped_generation(s) &&
+		    !has_completed_rollout(s, a))
 			wrong(s, "a port closes with its generation before another one is up");
 		port->of = NULL;
 	} else if (is_leased(s, port->of)) {
