@@ -196,8 +196,8 @@ put_in_force(struct loop *l, struct conf *conf)
 	l->conf = conf;
 }
 
-int
-configure_all(struct loop *l, request_id request, struct err *e)
+static int
+start_all(struct loop *l, request_id request, struct err *e)
 {
 	struct changes changes;
 	int r = changes_make(l->core, l->conf, &changes);
@@ -390,6 +390,24 @@ read_file(struct loop *l, const char *app, const struct rollout_wish *wish, stru
 	conf_errors_free(&errs);
 	str_free(&text);
 	return r == 0 || r == -ENOMEM ? r : -EINVAL;
+}
+
+int
+configure_all(struct loop *l, request_id request, struct err *e)
+{
+	struct conf *conf;
+	int r = start_all(l, request, e);
+
+	if (r == 0 || r == -ENOMEM || l->options.is_deploy || !release_fall_back(&l->options))
+		return r;
+	tell(l, LOG_LEVEL_ERROR, "config_refused", NULL, "%s", e->text);
+	r = read_file(l, NULL, &automatic_rollout, &conf, e);
+	if (r < 0)
+		return r;
+	put_in_force(l, conf);
+	conf_unref(conf);
+	output_reconfigure(l->output, l->conf);
+	return start_all(l, request, e);
 }
 
 /* Returns true if the app of `now` differs from `before` in nothing but its environment. */

@@ -17,7 +17,8 @@ struct launch;
 struct loop;
 struct rollout_wish;
 
-/* Starts all apps of the configuration in force (or options.only and its dependencies), or none.
+/* Starts all apps of the configuration in force (or options.only and its dependencies), or none. If a
+ * saved instance cannot be prepared, falls back to the release that has served.
  * Returns 0, or a negative errno with e. */
 int configure_all(struct loop *l, request_id request, struct err *e);
 /* Reads the configuration again and rolls it out: all apps (EVENT_CONFIGURE) if app is NULL, else

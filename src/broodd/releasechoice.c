@@ -268,20 +268,26 @@ find_served_project(const struct memory *m)
 	return found;
 }
 
-/* A deploy script may have moved the link to a release whose configuration never reached the master. */
-static void
-reject_recalled(const struct memory *m)
+bool
+release_fall_back(const struct loop_options *o)
 {
-	struct recalled *all = m->options->recalled;
+	const struct memory m = {o, NULL};
+	struct recalled *all = o->recalled;
 
+	if (!all || find_served_project(&m))
+		return false;
 	for (struct recalled_app *a = all->apps; a < all->apps + all->len; a++) {
+		uint64_t *rejected = a->past.rejected;
 		struct release *now =
-		    find_on_disk(m, NULL, a->served.conf->apps[0], a->served.release);
+		    find_on_disk(&m, NULL, a->served.conf->apps[0], a->served.release);
 
-		if (now && now->id.code != a->served.release->id.code)
-			a->past.rejected[REJECTED_MAX - 1] = now->id.code;
+		if (now && now->id.code != a->served.release->id.code) {
+			memmove(rejected + 1, rejected, (REJECTED_MAX - 1) * sizeof(*rejected));
+			rejected[0] = now->id.code;
+		}
 		release_unref(now);
 	}
+	return find_served_project(&m) != NULL;
 }
 
 int
@@ -292,12 +298,9 @@ release_load_conf(const struct loop_options *o, const struct core *c, bool is_au
 	const struct release *served = is_automatic ? find_served_project(&m) : NULL;
 	int r = load_from(served, o->directory, *source, ret, errs);
 
-	if (r == 0 || r == -ENOMEM || served || !is_automatic || !o->recalled)
+	if (r == 0 || r == -ENOMEM || !is_automatic || !release_fall_back(o))
 		return r;
-	reject_recalled(&m);
 	served = find_served_project(&m);
-	if (!served)
-		return r;
 	conf_errors_free(errs);
 	*errs = (struct conf_errors){0};
 	return load_from(served, o->directory, *source, ret, errs);

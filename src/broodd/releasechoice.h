@@ -30,6 +30,9 @@ struct release *release_choose(struct loop *l, const struct conf *conf, const st
  * are taken from the one that served. c is NULL before the master has a core. */
 int release_load_conf(const struct loop_options *o, const struct core *c, bool is_automatic,
     const struct conf_source *source, struct conf **ret, struct conf_errors *errs);
+/* For a first start that has failed before any worker was started: rejects what is on disk, which a deploy
+ * script may have linked without telling the master. Returns true if a new attempt gets another release. */
+bool release_fall_back(const struct loop_options *o);
 /* Plans a reload for each unchanged app that would run another release now. */
 void release_add_changes(struct loop *l, bool is_automatic, struct changes *changes);
 /* Warns of each service whose working directory lies inside a release. */

@@ -184,6 +184,55 @@ stop_unit() {
 	runs 1
 }
 
+@test "a boot survives a release with a missing program or user, even if its deploy had no master to tell" {
+	local n=1 fault
+
+	release 1
+	in_current deploy
+	for fault in 'command = ./missing' $'command = true\nuser = no-such-user'; do
+		brood shutdown --all
+		KEYS=$'[app:added]\n'$fault release $((++n))
+		run -78 in_current deploy
+		(cd / && brood start all)
+		runs 1
+		web_has .rejected_release "$(pwd -P)/releases/$n"
+		brood events --json | grep -q config_refused
+	done
+}
+
+@test "a unit that falls back to the release that served keeps the socket of its service manager" {
+	need python3
+	KEYS="directory = $T/shop/current"
+	release 1
+	start_unit
+	retry_until 30 unit_runs 1
+	stop_unit
+	KEYS+=$'\n[app:added]\ncommand = ./missing' release 2
+	NOTIFY_SOCKET=$T/manager.sock spawn python3 -c 'if True:
+		import os, socket, sys
+		s = socket.socket(socket.AF_UNIX)
+		s.bind(sys.argv[1])
+		s.listen()
+		os.link(sys.argv[1], sys.argv[1] + ".passed")
+		os.dup2(os.dup2(s.detach(), 100, inheritable=False), 3)
+		os.environ.update(LISTEN_PID=str(os.getpid()), LISTEN_FDS="1")
+		os.execvp(sys.argv[2], sys.argv[2:])' "$T/web.sock" broodd -c "$T/shop/current/brood.conf" -i shop
+	retry_until 30 unit_runs 1
+	[ "$T/web.sock" -ef "$T/web.sock.passed" ]
+	stop_unit
+}
+
+@test "a rollback after a failed restart at another address says why it cannot go back" {
+	KEYS='restart_limit = 1/1m'
+	release 1
+	in_current deploy
+	release 2 'exit 1'
+	sed -i 's/web.sock/other.sock/' current/brood.conf
+	run -1 in_current restart web
+	run -1 in_current rollback
+	[[ $output == *"no previous release with the same addresses"* ]]
+}
+
 @test "a rollback of settings says that the code stays, and names the variables without their values" {
 	KEYS=$'[env:web]\nTOKEN = first-secret' release 1
 	in_current deploy

@@ -213,7 +213,7 @@ is_changing(const struct app *a)
 static bool
 is_on_first_release(const struct app *a)
 {
-	return !rollback_target(a) && (!a->has_served || a->deployed.is_first);
+	return !rollback_target(a) && (!a->has_served || (a->served && a->deployed.is_first));
 }
 
 /* A rollback runs no migration, so going back to its earlier settings would change nothing. */

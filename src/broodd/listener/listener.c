@@ -164,6 +164,7 @@ listeners_adopt(struct listener_table *t, int first, int count, struct err *e)
 {
 	unsigned bad = 0;
 
+	t->keeps_inherited = true;
 	for (int i = 0; i < count; i++) {
 		int fd = first + i;
 
@@ -181,6 +182,7 @@ listeners_close_unused(struct listener_table *t)
 	struct listener *ls, *next;
 	unsigned n = 0;
 
+	t->keeps_inherited = false;
 	HASH_ITER (hh, t->by_key, ls, next) {
 		if (ls->refs > 0)
 			continue;
@@ -676,7 +678,7 @@ listener_get(struct listener_table *t, const struct conf_app *app, const struct 
 void
 listener_put(struct listener_table *t, struct listener *ls)
 {
-	if (ls && --ls->refs == 0)
+	if (ls && --ls->refs == 0 && !(ls->inherited && t->keeps_inherited))
 		listener_free(t, ls);
 }
 

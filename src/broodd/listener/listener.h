@@ -104,6 +104,7 @@ struct listener_table {
 	unsigned cpus;			/* number of CPUs: a steered group has at least twice as
 					 * many slots */
 	const char *steer_cache; /* see steer_may_swap() */
+	bool keeps_inherited; /* until listeners_close_unused(): a first start may be retried */
 	bool reuses_address; /* a UDP listener that is opened now gets SO_REUSEADDR */
 	const char *why_shared;		/* why the last steered address got one shared socket, or
 					 * NULL */
