@@ -62,6 +62,7 @@
 #define WORKERS_SHOWN  64
 #define EXCLUDED_MAX   64
 #define SLOW_US        5000
+#define SILENT_MS      500 /* a drain waits about a second for the first request of a connection */
 #define NS_PER_S       1000000000ull
 #define HISTOGRAM_SUB  64
 #define HISTOGRAM_SIZE (40 * HISTOGRAM_SUB)
@@ -491,6 +492,18 @@ on_readable(struct client *c)
 		fail(c, c->head_len > 0 ? CUT : reason_of_errno(errno));
 }
 
+/* Returns true if the generator was descheduled for long after the handshake, which sets tcpi_last_data_sent. */
+static bool
+has_overslept(const struct client *c)
+{
+	struct tcp_info info;
+	socklen_t len = sizeof info;
+
+	return now_ns() - c->asked_ns >= SILENT_MS * 1000000ull &&
+	       getsockopt(c->fd, IPPROTO_TCP, TCP_INFO, &info, &len) == 0 &&
+	       info.tcpi_last_data_sent >= SILENT_MS;
+}
+
 static void
 on_connected(struct client *c)
 {
@@ -504,7 +517,13 @@ on_connected(struct client *c)
 		return;
 	}
 	(void)epoll_ctl(epoll_fd, EPOLL_CTL_MOD, c->fd, &e);
-	ask(c);
+	if (!has_overslept(c)) {
+		ask(c);
+		return;
+	}
+	disconnect(c);
+	if ((error = open_connection(c)) != 0)
+		fail(c, reason_of_errno(error));
 }
 
 /* The time to the next new connection. A generator of its own, so that a run can be repeated
