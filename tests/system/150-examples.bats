@@ -342,7 +342,7 @@ echoes_until_end() {
 	end_by_hand
 }
 
-# Whether it has a handler for TERM. The shell that is about to execute it has one too.
+# Succeeds once chat has a handler for TERM. The shell that is about to execute it has one too.
 speaks_sigterm() {
 	local caught
 

@@ -209,11 +209,13 @@ is_changing(const struct app *a)
 	       (op && a->release.of && (op->kind == OP_RELOAD || op->kind == OP_RESTART));
 }
 
-/* Returns true if the app has run no other release than its own. */
+/* Returns true if the app has run no other release than its own. One that is trying other addresses has. */
 static bool
 is_on_first_release(const struct app *a)
 {
-	return !rollback_target(a) && (!a->has_served || (a->served && a->deployed.is_first));
+	bool has_moved = !a->served && a->wanted == APP_RUN;
+
+	return !rollback_target(a) && (!a->has_served || (a->deployed.is_first && !has_moved));
 }
 
 /* A rollback runs no migration, so going back to its earlier settings would change nothing. */
