@@ -565,7 +565,9 @@ leave_on_deadline(struct worker *w)
 {
 	switch (w->step) {
 	case LEAVE_DELAY:
-		if (w->drain.delay == DELAY_STANDBY && proof_awaits_deploy(w->app))
+		/* The deploy cannot proceed while the slot is waiting for this worker to exit. */
+		if (w->drain.delay == DELAY_STANDBY && proof_awaits_deploy(w->app) &&
+		    !holds_up_slot(w))
 			worker_arm_ms(w, CORE_STANDBY_MS);
 		else if (w->drain.delay != DELAY_FOR_PEERS)
 			leave_delay_over(w);
