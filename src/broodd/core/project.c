@@ -209,10 +209,11 @@ is_changing(const struct app *a)
 	       (op && a->release.of && (op->kind == OP_RELOAD || op->kind == OP_RESTART));
 }
 
-/* Returns true if the app has run no other release than its own. One that is trying other addresses has. */
+/* Returns true if the app has run no other release than its own. */
 static bool
 is_on_first_release(const struct app *a)
 {
+	/* `served` is dropped while the app tries other addresses. */
 	bool has_moved = !a->served && a->wanted == APP_RUN;
 
 	return !rollback_target(a) && (!a->has_served || (a->deployed.is_first && !has_moved));
