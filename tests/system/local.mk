@@ -16,8 +16,8 @@ short_system_tests = \
 	tests/system/047-apply.bats \
 	tests/system/262-history.bats \
 	tests/system/062-step-output.bats \
-	tests/system/264-releases.bats \
-	tests/system/053-release.bats \
+	tests/system/264-rollback-and-boot.bats \
+	tests/system/053-start-order-and-release-command.bats \
 	tests/system/048-watch.bats \
 	tests/system/122-probe-exec.bats
 short_plain_system_tests = \
@@ -34,7 +34,7 @@ short_plain_system_tests = \
 	tests/system/248-installed.bats \
 	tests/system/216-environment.bats \
 	tests/system/189-deploy.bats \
-	tests/system/054-rollback.bats \
+	tests/system/054-probation-and-canary.bats \
 	tests/system/042-top.bats \
 	tests/system/214-surroundings.bats \
 	tests/system/006-run-exec.bats \

@@ -1,4 +1,4 @@
-# Releases that have to prove themselves, the way back, and a number of workers that follows the load.
+# Probation and canaries, the return to the old generation, and scaling with the load.
 
 load ../lib/common
 

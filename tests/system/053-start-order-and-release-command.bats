@@ -1,4 +1,4 @@
-# Order and releases: the keys after and release.
+# The order in which apps start and stop (the key after), and the command that precedes new code (the key release).
 
 load ../lib/common
 
