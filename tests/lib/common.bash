@@ -29,6 +29,7 @@
 #	spawn COMMAND...		any other background process; its pid is in SPAWNED
 #	retry_until SECONDS COMMAND...	until COMMAND succeeds; fails when the time is over
 #	ctl VERB...			brood -i $NAME VERB...
+#	run_failing COMMAND...		like "run !", but a crash or a missing program fails the test
 #	json_of PATH VERB...		what stands at PATH in the answer of ctl VERB... --json (see pick.c)
 #	json_holds ARG...		jq ARG..., which must give a result that is neither false nor null
 #	get PATH [PORT]			body of http://127.0.0.1:PORT/PATH (see get.c)
@@ -210,6 +211,14 @@ spawn() {
 
 ctl() {
 	brood -i "$NAME" "$@"
+}
+
+# brood's own exit codes end at 78. Higher ones come from a sanitizer, the shell or a signal.
+run_failing() {
+	run "$@"
+	((status >= 1 && status <= 78)) && return 0
+	printf 'expected an error, but the exit code was %d:\n%s\n' "$status" "$output" >&2
+	return 1
 }
 
 json_of() {

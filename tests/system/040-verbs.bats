@@ -751,7 +751,7 @@ web_log_is_complete() {
 	[ "$(tr '\0' ' ' < "/proc/$(brood pid api)/cmdline")" = "sleep 1000 " ]
 	run -0 brood start 'WORD=hello; echo $WORD && sleep 1000' --name bot -l none --set ready=delay:10ms
 	retry_until 20 logs_have bot hello
-	run ! brood start "no-such-program 1" -l none
+	run_failing brood start "no-such-program 1" -l none
 	run -0 brood shutdown --all
 }
 

@@ -93,7 +93,7 @@ has_ended() {
 	ctl run-now cron
 	terminal new-session -d -x 80 -y 24 "brood top; echo \$? > code"
 	retry_until 20 shows "*mail *stopped*"
-	run ! ctl start mail
+	run_failing ctl start mail
 	type_keys "*by name*mail.0 crashed*exit*3*| no such mailbox*L reload  R restart" n
 	type_keys "*cron.0 *scheduled*" w
 	type_keys "*bot.1 | polling*" w Home

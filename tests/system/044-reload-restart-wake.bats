@@ -106,8 +106,16 @@ walk() {
 		crash) signal_workers KILL ;;
 		exit) signal_workers USR2 ;;
 		scale) ctl scale web +1 ;;
-		start) ctl stop web && send_clients && ctl start web && clients_get "$wanted" ;;
-		restart) ctl restart web --no-wait && retry_until 30 is_replaced "$wanted" ;;
+		start)
+			ctl stop web
+			send_clients
+			ctl start web
+			clients_get "$wanted"
+			;;
+		restart)
+			ctl restart web --no-wait
+			retry_until 30 is_replaced "$wanted"
+			;;
 		*) ctl "$step" web ;;
 		esac
 		serves "$wanted"

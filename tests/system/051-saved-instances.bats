@@ -99,7 +99,7 @@ unsave() {
 	run -0 brood restart web
 	[[ $output == *"web: 1/1 ready"* ]]
 	[ "$(state_of web)" = ready ]
-	run ! brood stop nobody
+	run_failing brood stop nobody
 }
 
 # row APP: its line in $output, with single blanks
@@ -307,7 +307,7 @@ shape() {
 # shellcheck disable=SC2153 # common.bash sets NAME
 is_elsewhere() {
 	for verb in stop start restart status delete; do
-		run ! brood "$verb" "$NAME"
+		run_failing brood "$verb" "$NAME"
 		[[ $output == *"$NAME uses its own run directory; add --run-dir $T/own"* ]]
 	done
 }
@@ -351,7 +351,7 @@ is_elsewhere() {
 	[[ $output == *"web: shut down"*"web: deleted"* ]]
 	run ! grep -rqs SECRET "$SAVED" "$RUN_DIR"
 	run ! is_saved web
-	run ! brood start web
+	run_failing brood start web
 	[ "$(state_of api)" = ready ]
 	brood shutdown
 	run -0 brood delete api --json

@@ -222,7 +222,7 @@ END
 		command = node $T/api.js
 		workers = 6
 	END
-	run ! prlimit --nofile=52:52 brood start -c "$CONF" --timeout 60s 3>&-
+	run_failing prlimit --nofile=52:52 brood start -c "$CONF" --timeout 60s 3>&-
 	[[ $output == *$'\n       listen: '*"Too many open files: raise the open file limit"* ]]
 	run -0 brood why -v api
 	[[ $output == *"the master refused its address: listen: "*"raise the open file limit"* ]]

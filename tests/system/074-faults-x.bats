@@ -129,7 +129,7 @@ fails_with() {
 	ctl shutdown
 	wait_master
 	[ "$MASTER_EXIT" = 0 ]
-	run ! ctl shutdown
+	run_failing ctl shutdown
 	kill -0 "$stranger"
 }
 
@@ -275,7 +275,7 @@ END
 	start_master
 	# Nor at a reload, and what runs goes on.
 	chmod 0666 "$CONF"
-	run ! ctl reload
+	run_failing ctl reload
 	[[ $output == *"is writable by others"* ]]
 	app_is generation 1
 	answers

@@ -210,7 +210,7 @@ END
 		[[ $output == *"node would not find sever.js"*"did you mean server.js?"* ]]
 		[ "${#lines[@]}" = 2 ]
 	done
-	run ! brood start sever.js
+	run_failing brood start sever.js
 	[[ $output == *"did you mean server.js?"* ]]
 	run -64 brood server.js
 	[[ $output == *'`brood run -- node server.js`'* ]]
@@ -225,10 +225,10 @@ import http.server
 http.server.HTTPServer(("127.0.0.1", $PORT), http.server.SimpleHTTPRequestHandler).serve_forever()
 END
 	free_port # in place of the default offer, 8080
-	run ! brood start --set "offer=127.0.0.1:$PORT" -- python3 second.py
+	run_failing brood start --set "offer=127.0.0.1:$PORT" -- python3 second.py
 	PORT=$MAIN_PORT
 	[[ $output == *"bind: port $PORT: Address already in use"*"port $PORT is used by brood's app web"* ]]
-	run ! brood start -l "127.0.0.1:$PORT" -- python3 second.py
+	run_failing brood start -l "127.0.0.1:$PORT" -- python3 second.py
 	[[ $output == *"port $PORT is used by brood's app web"* ]]
 	ends_well
 }
@@ -236,6 +236,6 @@ END
 @test "a name with a blank, a state directory that is none: the remedy" {
 	run -64 brood start -a "my shop" -- sleep 1000
 	[[ $output == *"for instance: -a my-shop"* ]]
-	BROOD_STATE_DIR=/dev/null/brood run ! brood start -l none -- sleep 1000
+	BROOD_STATE_DIR=/dev/null/brood run_failing brood start -l none -- sleep 1000
 	[[ $output == *"; set HOME or BROOD_STATE_DIR to a writable directory"* ]]
 }

@@ -380,8 +380,8 @@ END
 	for down in 'shutdown -i web' 'stop web'; do
 		# shellcheck disable=SC2086 # these are several words
 		brood $down
-		run ! brood deploy web -e RELEASE=bad
-		run ! brood deploy "${options[@]}" -e RELEASE=bad -- ./serve
+		run_failing brood deploy web -e RELEASE=bad
+		run_failing brood deploy "${options[@]}" -e RELEASE=bad -- ./serve
 		run ! grep -r 'RELEASE.*bad' "$BROOD_STATE_DIR" --include='*.conf'
 		brood start web
 		serves web 2

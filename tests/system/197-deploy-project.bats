@@ -105,12 +105,12 @@ started() {
 	run -1 brood deploy --json
 	[[ $output == *'"apps"'*'"web"'*"runs"* ]]
 	retry_until 20 runs 1 web db jobs
-	run ! brood env api.0
+	run_failing brood env api.0
 
 	release 3
 	brood apply
 	runs 3 web api jobs
-	run ! brood env db.0
+	run_failing brood env db.0
 }
 
 @test "the apps that are named deploy as a whole, and the others are kept" {
@@ -164,7 +164,7 @@ started() {
 		[ "$(jq -c '[.plan[].app]' <<< "$output")" = '["db","web"]' ]
 		run -1 brood deploy web.1
 		[[ $output == *'no app "web.1"'* ]]
-		run ! brood ping
+		run_failing brood ping
 		echo 'user = no-such-user' >> brood.conf
 		run -78 brood deploy web --dry-run
 		sed -i '$d' brood.conf

@@ -109,7 +109,7 @@ try_all() {
 	brood start -a web --set "offer=127.0.0.1:$PORT" --set ready=http:/ -- python3 -S server.py "$own"
 	before=$(get / "$own")
 	sed -i 's/200 OK/500 No/' server.py
-	run ! brood reload web --set ready_timeout=4s
+	run_failing brood reload web --set ready_timeout=4s
 	[[ $output == *"500 No"* ]]
 	[ "$(get / "$own")" = "$before" ]
 	brood shutdown -i web
@@ -147,7 +147,7 @@ while True:
 END
 	brood start -a web -n 1 --set "offer=127.0.0.1:$PORT" --set take=stdin -- python3 -S slow.py
 	[ "$(get /)" = ok ]
-	run ! brood start -a other --set "offer=127.0.0.1:$PORT" --set take=stdin -- python3 -S slow.py
+	run_failing brood start -a other --set "offer=127.0.0.1:$PORT" --set take=stdin -- python3 -S slow.py
 	[[ $output == *"in use"*"choose one with listen"* ]]
 	brood shutdown -i web
 	expect_in_log .

@@ -92,7 +92,7 @@ END
 	reloads_without_loss
 	before=$(pids)
 	sed -i '1i broken(' app.py
-	run ! ctl reload
+	run_failing ctl reload
 	[ "$(ask)" = "$before" ]
 	[ "$(stat -c %a app.sock)" = 660 ]
 	ctl shutdown
@@ -205,7 +205,7 @@ END
 	PYTHONDONTWRITEBYTECODE=1 brood start -a web -- gunicorn --bind "unix:$T/app.sock" shop:app
 	reloads_without_loss
 	echo 'broken(' >> shop.py
-	run ! ctl reload
+	run_failing ctl reload
 	[ "$(ask)" = ok ]
 	ctl shutdown
 	expect_in_log .
@@ -268,7 +268,7 @@ END
 	[ "$(stat -c %a app.sock)" = 640 ]
 	before=$(pids)
 	echo 'broken = yes' >> fpm.conf
-	run ! ctl reload
+	run_failing ctl reload
 	[ "$(pids)" = "$before" ]
 	ctl shutdown
 	expect_in_log .

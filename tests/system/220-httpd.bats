@@ -99,7 +99,7 @@ END
 	http_conf $'[app:report]\ncommand = false\nschedule = 0 3 1 1 *'
 	start_master_unready
 	retry_until 20 is 200 /readyz
-	run ! ctl run-now report
+	run_failing ctl run-now report
 	retry_until 20 shows_failed_job
 	is 200 /readyz
 }

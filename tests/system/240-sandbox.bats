@@ -197,7 +197,7 @@ wakes_confined() {
 	gives EACCES read ../other/secret
 	ctl exec web -- sh -ec 'cd "$TMPDIR"; mkdir -p a/b; ln -s "$0" a/link; chmod 0500 a' "$T/other"
 	two_apps "sandbox_read = missing"
-	run ! ctl reload web
+	run_failing ctl reload web
 	[[ $output == *"sandbox_read = missing: No such file"*"prefix it with -"* ]]
 	SANDBOX=no two_apps "min_uptime = 10ms"
 	ctl reload web
@@ -210,7 +210,7 @@ wakes_confined() {
 
 @test "yes refuses a kernel that falls short, try warns, and doctor explains" {
 	cd web
-	BROOD_LANDLOCK_ABI=5 run ! brood start --sandbox -a web -l none -- sleep 600
+	BROOD_LANDLOCK_ABI=5 run_failing brood start --sandbox -a web -l none -- sleep 600
 	[[ $output == *"cannot restrict signals"*"sandbox = try"* ]]
 	BROOD_LANDLOCK_ABI=0 run -0 brood start --set sandbox=try --set ready=delay:1ms -n 1 -a web \
 		-l none -- sleep 600

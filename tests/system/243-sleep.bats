@@ -214,7 +214,7 @@ survives() {
 	local setting
 	for setting in "listen = none" "listen = udp:127.0.0.1:$PORT" "schedule = 0 3 * * *"; do
 		printf '[app:web]\ncommand = sleep 100\nidle_stop = 1m\n%s\n' "$setting" | write_conf
-		run ! broodd -t -c "$CONF"
+		run_failing broodd -t -c "$CONF"
 		[[ $output == *"idle_stop is for TCP and UNIX socket servers"* ]]
 	done
 

@@ -209,9 +209,9 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	[[ $output == *opensesame* && $(last .cause) == *"exit 3" ]]
 	# shellcheck disable=SC2016 # brood expands it
 	sed -i 's|\./serve|./${TOKEN}|' brood.conf
-	run ! brood deploy
+	run_failing brood deploy
 	sed -i 's|^command.*|command = PASSWORD=opensesame ./serve|' brood.conf
-	run ! brood deploy
+	run_failing brood deploy
 	[[ $output == *opensesame* ]]
 	brood shutdown
 	[ "$(brood history brood --json | jq -c '.history | [length, .[0].id]')" = '[100,5]' ]

@@ -36,7 +36,7 @@ serves() {
 	(cd blog/current && brood deploy)
 	release shop 1
 	cd shop
-	run ! brood reload
+	run_failing brood reload
 	[[ $output == *"$T/shop/current/brood.conf"* ]]
 	brood deploy
 	serves shop 1
