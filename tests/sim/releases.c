@@ -24,7 +24,10 @@ choose_release(struct sim *s, const struct conf_app *conf)
 {
 	uint64_t code = conf->is_service ? 0 : s->releases.code;
 
-	return (struct release_id){.number = 10 * code + 1 + (rnd_aside(s, 4) == 0), .code = code};
+	/* Codes 1 and 2 are two scripts in one directory. */
+	return (struct release_id){.number = 10 * code + 1 + (rnd_aside(s, 4) == 0),
+	    .code = code,
+	    .place = 100 + (code == 2 ? 1 : code)};
 }
 
 /* --- a saved instance ------------------------------------------------------------------------ */

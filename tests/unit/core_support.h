@@ -110,7 +110,7 @@ configure_as(struct core_target target, int cookie, request_id request)
 
 	target.conf = &conf;
 	target.launch = &cookies[cookie];
-	target.release = (struct release_id){(uint64_t)cookie + 1, (uint64_t)cookie + 1};
+	target.release.number = target.release.code = target.release.place = (uint64_t)cookie + 1;
 	ev.configure.targets = &target;
 	ev.configure.len = 1;
 	take(&ev);

@@ -146,6 +146,9 @@ enum shutdown_mode {
 struct release_id {
 	uint64_t number; /* of the code, the configuration file and the settings together */
 	uint64_t code; /* of the code's directory alone; 0 = the app is a service that has none */
+	/* Of the real directory and the targets of the release links, whatever the script is called.
+	 * Releases with the same one are "in the same place": they overwrite each other. Never 0. */
+	uint64_t place;
 };
 
 #define REJECTED_MAX 4 /* per app */

@@ -117,6 +117,18 @@ hash_paths(const struct release *r, const struct code_word *word)
 	return word->is_in_path ? hash : hash_text(hash, r->code);
 }
 
+/* The sum does not depend on the order of the links. The root tells releases/1/app from releases/2/app. */
+static uint64_t
+hash_place(const struct release *r)
+{
+	uint64_t sum = hash_text(hash_text(FNV_BEGIN, r->directory), r->root);
+
+	for (size_t i = 0; i < r->links.len; i++)
+		if (!path_is_inside(r->directory, r->targets.items[i]))
+			sum += hash_text(FNV_BEGIN, r->targets.items[i]);
+	return sum | 1;
+}
+
 static int
 find_word(const struct conf_app *app, struct code_word *ret)
 {
@@ -146,8 +158,10 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 	r->is_incomplete |= str_failed(&settings);
 	str_free(&settings);
 	mem_free(word.text);
-	if (!r->is_incomplete)
+	if (!r->is_incomplete) {
+		r->id.place = hash_place(r);
 		return r;
+	}
 	release_unref(r);
 	return NULL;
 }
