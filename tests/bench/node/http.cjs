@@ -5,9 +5,10 @@
 const fs = require('node:fs');
 const http = require('node:http');
 
-// A release that takes 3 s to boot, for tests/bench/defaults.
-if (fs.existsSync('slow'))
-	Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 3000);
+// A release that is slow to boot, for tests/bench/defaults.
+const bootMs = fs.existsSync('slow') ? 3000 : Number(process.env.BOOT_MS ?? 0);
+
+Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, bootMs);
 
 http.createServer((req, res) => {
 	const block = /^\/block\?ms=(\d+)$/.exec(req.url);
