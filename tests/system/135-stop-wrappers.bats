@@ -329,6 +329,44 @@ END
 }
 
 # Python runs handlers in the main thread only, and a signal that another thread takes does not end its pause().
+@test "a drain closes an idle connection while another one is still busy" {
+	cat > "$T/app.py" << 'END'
+import http.server, os, socket, time
+class Handler(http.server.BaseHTTPRequestHandler):
+    protocol_version = "HTTP/1.1"
+    def do_GET(self):
+        while self.path == "/busy" and not os.path.exists("finish"):
+            open("busy", "w").close()
+            time.sleep(0.1)
+        self.wfile.write(b"HTTP/1.1 200 OK\r\nContent-Length: 3\r\n\r\nok\n")
+server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler, bind_and_activate=False)
+server.socket = socket.socket(fileno=3)
+server.serve_forever()
+END
+	write_conf << END
+[app:web]
+command = python3 $T/app.py
+directory = $T
+workers = 1
+listen = 127.0.0.1:$PORT
+stop_timeout = 1h
+END
+	start_master
+	exec {idle}<> "/dev/tcp/127.0.0.1/$PORT" {busy}<> "/dev/tcp/127.0.0.1/$PORT"
+	# The builtin would send each line separately.
+	env printf 'GET / HTTP/1.1\r\nHost: x\r\n\r\n' >&"$idle"
+	read -r -t 20 -u "$idle" answer
+	env printf 'GET /busy HTTP/1.1\r\nHost: x\r\n\r\n' >&"$busy"
+	retry_until 20 test -e "$T/busy"
+	ctl reload --no-wait
+	run timeout 60 cat <&"$idle"
+	touch "$T/finish"
+	[ "$status" = 0 ]
+	read -r -t 20 -u "$busy" answer
+	[[ $answer == *" 200 "* ]]
+	exec {idle}>&- {busy}>&-
+}
+
 @test "after its idle connections are closed, a threaded worker gets the stop signal in its main thread" {
 	need python3
 	cat > "$T/app.py" << 'END'
