@@ -279,6 +279,15 @@ operation_on_verified(struct app *a, const char *fault)
 	generation_assign(a->core, &op->target, rollback_target(a));
 }
 
+static bool
+has_starting_slot(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
+			return true;
+	return false;
+}
+
 void
 operation_begin(struct app *a, struct op *op)
 {
@@ -307,12 +316,14 @@ operation_begin(struct app *a, struct op *op)
 		break;
 	case OP_SCALE:
 		begin_scale(a, op);
+		op->starting = has_starting_slot(a);
 		break;
 	case OP_DRAIN:
 		begin_drain(a, op);
 		break;
 	case OP_RESUME:
 		begin_resume(a, op);
+		op->starting = has_starting_slot(a);
 		break;
 	case OP_REMOVE:
 	case OP_KIND_MAX:
@@ -364,10 +375,7 @@ slots_settled(const struct app *a, struct op *op)
 	if (op->failure[0] == '\0' && operation_is_awaited(a, op) &&
 	    operation_keeps_failing(a, op->failure))
 		return true;
-	for (unsigned i = 0; i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
-			return false;
-	return true;
+	return !has_starting_slot(a);
 }
 
 /* Fills text with the state of the slots. Returns true if one has failed. */
@@ -439,9 +447,29 @@ operation_is_over(struct app *a, struct op *op)
 	return true;
 }
 
+/* Returns a slot whose server has exited for good, if the operation started workers and none is ready. A
+ * program that has served and then exited with 0 was not meant to keep running. */
+static const struct slot *
+find_dead_server(const struct app *a, const struct op *op)
+{
+	bool has_started = op->kind == OP_START || (op->starting && op->kind != OP_ROLLBACK);
+
+	if (!has_started || app_count_ready(a) > 0)
+		return NULL;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+
+		if (s->state == SLOT_EXITED && !slot_is_done(s) &&
+		    (s->last_code != 0 || !generation_has_served(s->generation)))
+			return s;
+	}
+	return NULL;
+}
+
 bool
 operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_TEXT_MAX])
 {
+	const struct slot *dead = find_dead_server(a, op);
 	bool failed = describe_slots(a, text);
 
 	if (op->failure[0] != '\0') {
@@ -455,6 +483,10 @@ operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_
 	}
 	if (op->step.skips)
 		return false;
+	if (dead && !failed) {
+		text_format(text, "%s.%u: %s; no worker is ready", a->name, dead->index, dead->reason);
+		return true;
+	}
 	if (op->kind == OP_RELOAD && a->wanted == APP_RUN)
 		return failed || app_count_ready(a) + app_count_done(a) < a->target_len;
 	return failed && op->kind != OP_STOP && op->kind != OP_REMOVE;

@@ -277,12 +277,13 @@ finish_done(struct app *a)
 	finish(a, a->rollout.to);
 }
 
+/* ending: what runs now, or "" if there is nothing to add to the reason. */
 static void
 finish_failed(struct app *a, const char *ending)
 {
 	char text[ACTION_TEXT_MAX];
 
-	text_format(text, "%s; %s", a->rollout.reason, ending);
+	text_format(text, "%s%s%s", a->rollout.reason, *ending ? "; " : "", ending);
 	note_app(a, NOTE_ROLLOUT_FAILED, true, "%s", text);
 	opqueue_fail_head(a, text);
 	finish(a, a->rollout.from);
@@ -675,17 +676,19 @@ start_resting(struct app *a)
 			slot_start(a->slots[i], "rolling back to the previous version");
 }
 
-/* Returns true if the old process of some slot had to end before the new one started, or could not be woken, so
- * that the slot has none. */
-static bool
-has_vacancy(const struct app *a)
+/* Says what is left of the previous version once all new workers are withdrawn. */
+static const char *
+describe_previous(const struct app *a)
 {
-	if (!appkind_needs_vacancy(a, a->rollout.to) && a->rollout.from->conf->idle_stop_ms == 0)
-		return false;
+	bool serves = app_count_ready(a) > 0, restarts = false;
+
 	for (unsigned i = 0; i < a->target_len; i++)
-		if (!worker_serves(a->slots[i]->current))
-			return true;
-	return false;
+		restarts |= a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF;
+	if (restarts && (!serves || appkind_needs_vacancy(a, a->rollout.to)))
+		return "restarting the previous version's command with the files now on disk";
+	if (serves)
+		return "the previous version is still running";
+	return app_has_ended(a) ? "" : "no worker is ready";
 }
 
 static void
@@ -704,10 +707,7 @@ fail_forward(struct app *a, const char *reason)
 		app_set_target(a, a->rollout.old_len, a->rollout.from);
 	start_resting(a);
 	if (switched == 0) {
-		finish_failed(
-		    a, has_vacancy(a)
-		           ? "restarting the previous version's command with the files now on disk"
-		           : "the previous version is still running");
+		finish_failed(a, describe_previous(a));
 		return;
 	}
 	action_push_app(a, ACTION_VERIFY)->launch = a->rollout.from->launch;
