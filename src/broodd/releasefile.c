@@ -59,6 +59,7 @@ save_app(const struct app *a)
 		(void)json_array_append_new(rejected, json_integer((json_int_t)a->rejected[i]));
 	o = json_pack("{s:o, s:o, s:I}", "served", save_kept(a->served), "rejected", rejected,
 	    "migrated", (json_int_t)a->migrated);
+	(void)json_object_set_new(o, "migrated_place", json_integer((json_int_t)a->migrated_place));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
 	if (a->previous && json_object_set_new(o, "previous", save_kept(a->previous)) < 0) {
 		json_decref(o);
@@ -122,6 +123,8 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	for (size_t i = 0; i < REJECTED_MAX; i++)
 		ret->past.rejected[i] = (uint64_t)json_integer_value(json_array_get(rejected, i));
 	ret->past.migrated = (uint64_t)json_integer_value(json_object_get(o, "migrated"));
+	ret->past.migrated_place =
+	    (uint64_t)json_integer_value(json_object_get(o, "migrated_place"));
 	return 0;
 }
 

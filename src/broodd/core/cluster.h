@@ -407,7 +407,7 @@ struct op {
 	int slot; /* DRAIN, RESUME: -1 = all */
 	bool running;
 	bool starting; /* START: of a restart; RELOAD: without a rollout; ROLLBACK: the rollout that
-			* it took back was under way */
+			* it took back was under way; SCALE, RESUME: it waits for new workers */
 	bool automatic; /* SCALE: by the load */
 	bool asked; /* by an operator, and not only by the first start */
 	bool told; /* START, RESTART: the log says which app it waits for */
@@ -519,6 +519,7 @@ struct app {
 	struct deployed deployed; /* the change that brought the release of `served` */
 	uint64_t rejected[REJECTED_MAX]; /* as in release_id.code, newest first; 0 = none */
 	uint64_t migrated; /* likewise: the newest code whose migration has run (migration.h) */
+	uint64_t migrated_place; /* its release_id.place; 0 = an older master did not record it */
 	struct generation
 	    *linked; /* for workers that exit with 0, until it has served (relink.h) */
 	unsigned last_number; /* of the newest generation ever */

@@ -149,6 +149,7 @@ struct release_id {
 	/* Of the real directory and the targets of the release links, whatever the script is called.
 	 * Releases with the same one are "in the same place": they overwrite each other. Never 0. */
 	uint64_t place;
+	bool has_root; /* a directory holds this release and no other, and `code` stands for that */
 };
 
 #define REJECTED_MAX 4 /* per app */
@@ -190,7 +191,7 @@ struct app_past {
 	struct core_target served, previous;
 	struct deployed deployed;
 	uint64_t rejected[REJECTED_MAX];
-	uint64_t migrated;
+	uint64_t migrated, migrated_place;
 };
 
 struct event {

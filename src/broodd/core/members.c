@@ -95,6 +95,7 @@ static const struct member app_rows[] = {
     SAVED("rejected2", rejected[2]),
     SAVED("rejected3", rejected[3]),
     SAVED("migrated", migrated),
+    SAVED("migrated_place", migrated_place),
     SAVED("linked", linked),
     SAVED("last_number", last_number),
     REBUILT(output_number),

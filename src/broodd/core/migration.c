@@ -80,18 +80,45 @@ has_code_served(const struct app *a, const struct generation *g)
 void
 migration_note_run(struct app *a, const struct generation *g, bool has_succeeded)
 {
-	/* Code that has served brings no newer schema. */
-	if (has_succeeded_before(a, g) || (!has_succeeded && follower_serves(a, g)) ||
-	    (a->previous && a->previous->release.code == g->release.code))
+	bool has_served = has_succeeded_before(a, g) || follower_serves(a, g) ||
+	                  (a->previous && a->previous->release.code == g->release.code);
+
+	/* Old code that refuses the schema does not change it, and will refuse it at the next boot too. */
+	if (has_served && !has_succeeded)
 		return;
 	a->migrated = g->release.code;
+	a->migrated_place = g->release.place;
 	rollback_touch(a);
+}
+
+static bool
+was_migrated_elsewhere(const struct app *a, const struct release_id *r)
+{
+	if (a->migrated == 0 || a->migrated == r->code)
+		return false;
+	if (a->migrated_place != 0)
+		return a->migrated_place != r->place;
+	/* Without release directories, another code may be just another script in the same place. */
+	return r->has_root || (a->previous && a->previous->release.place != r->place);
 }
 
 bool
 migration_is_behind(const struct app *a, const struct generation *g)
 {
-	return has_code_served(a, g) && a->migrated != 0 && a->migrated != g->release.code;
+	return has_code_served(a, g) && was_migrated_elsewhere(a, &g->release);
+}
+
+/* Deploy tools roll back by deploying the previous release. But its directory may also hold new code, so
+ * only the user can decide to skip the migration. */
+const char *
+migration_advise(const struct app *a, const struct generation *g)
+{
+	const struct generation *back = rollback_target(a);
+
+	if (!back || back->release.place != g->release.place ||
+	    a->generation->release.place == g->release.place || a->deployed.is_rollback)
+		return "";
+	return "; to go back to this release without migrating, run `brood rollback`";
 }
 
 /* As for a worker, the default restart_limit does not apply to what has worked before. An excuse comes in

@@ -1,6 +1,6 @@
 /*
  * migration: the work that has to succeed before an app's new code starts. It is written as a `release`
- * command (releasecommand.h), or as an app that others come after. The manuals call both a step.
+ * command (releasecommand.h), or as an app that others come after.
  *
  * A migration gets one attempt, except at boot, when the database may be late.
  * Tools such as Alembic refuse a schema that is newer than their files. So after a rollback or a failed
@@ -34,8 +34,10 @@ bool migration_is_running(const struct app *a);
 
 /* The migration of g has ended. Even a failed one may have changed the schema. */
 void migration_note_run(struct app *a, const struct generation *g, bool has_succeeded);
-/* Returns true if g has the code that serves, and the last migration to run was that of other code. */
+/* Returns true if g has the code that serves, and the last migration to run was in another place. */
 bool migration_is_behind(const struct app *a, const struct generation *g);
+/* Returns static text to append to the message about a failed migration of g; usually "". */
+const char *migration_advise(const struct app *a, const struct generation *g);
 /* Decides about a migration of g that has failed `attempts` times in a row, from trying_us on. Reports
  * an excuse, with `reason` as the failure. */
 enum migration_verdict migration_judge(struct app *a, const struct generation *g, unsigned attempts,

@@ -59,11 +59,13 @@ on_failure(struct app *a, struct generation *g, const char *what)
 {
 	struct release_command *r = &a->release;
 	struct core *c = a->core;
+	const char *advice = migration_advise(a, g);
 	uint64_t delay_us;
 	char delay[32];
 
 	/* An operator who started several apps gets this text, too, so it names the app. */
-	text_format(r->failure, "%s: release = %s: %s", a->name, g->conf->release[0], what);
+	text_format(r->failure, "%s: release = %s: %.*s%s", a->name, g->conf->release[0],
+	    *advice ? ACTION_TEXT_MAX / 3 : ACTION_TEXT_MAX, what, advice);
 	switch (migration_judge(a, g, ++r->attempts, r->trying_us, what)) {
 	case MIGRATION_EXCUSED:
 		g->released = true;

@@ -157,13 +157,15 @@ is_hopeless(struct app *a, const struct conf_app *conf)
 static void
 fail_rollout(struct slot *s, const struct death *d)
 {
+	const char *advice = "";
 	char text[ACTION_TEXT_MAX];
 
-	text_format(text, "%s.%u: %s%s", s->app->name, s->index, d->reason,
-	    s->app->rollout.is_slowed && !d->end.was_ready
-	        ? "; if there is no room for an extra worker, set max_surge = 0 and "
-	          "max_unavailable = 1"
-	        : "");
+	if (migration_is_of(s->app, d->generation))
+		advice = migration_advise(s->app, d->generation);
+	else if (s->app->rollout.is_slowed && !d->end.was_ready)
+		advice = "; if there is no room for an extra worker, set max_surge = 0 and "
+		         "max_unavailable = 1";
+	text_format(text, "%s.%u: %s%s", s->app->name, s->index, d->reason, advice);
 	rollout_fail(s->app, text);
 }
 

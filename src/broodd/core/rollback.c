@@ -357,6 +357,7 @@ rollback_recall(struct core *c, struct app *a, const struct app_past *past)
 	a->has_served = past->is_served || past->served.conf;
 	a->deployed = past->deployed;
 	a->migrated = past->migrated;
+	a->migrated_place = past->migrated_place;
 	memcpy(a->rejected, past->rejected, sizeof(a->rejected));
 }
 

@@ -149,6 +149,7 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 	if (!r->is_incomplete && !is_service) {
 		r->paths = hash_paths(r, &word);
 		r->root = find_root(r);
+		r->id.has_root = r->root != NULL;
 		r->id.code = (r->root ? hash_text(FNV_BEGIN, r->root) : r->paths) | 1;
 		r->id.number =
 		    fnv_add(hash_text(r->id.number, r->config), &r->paths, sizeof(r->paths));
