@@ -146,6 +146,21 @@ plan_reload(struct app_change *item)
 	str_reset(&item->why);
 }
 
+/* Returns true if the program of a known database has shown that it is a migration, like `influxd backup`. */
+static bool
+is_database_tool(const struct app *a, const struct conf_app *conf)
+{
+	return conf->redeploy == TRI_AUTO && app_is_migration(a) && app_has_ended(a) &&
+	       app_count_done(a) == a->target_len;
+}
+
+/* Returns true if a deploy leaves the running app alone unless it has changed. */
+static bool
+is_kept_service(const struct app *a, const struct conf_app *conf)
+{
+	return conf->is_service && !is_down(a) && !is_database_tool(a, conf);
+}
+
 void
 changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, const char *named)
 {
@@ -161,9 +176,8 @@ changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, c
 		if (item->kind != CHANGE_KEEP ||
 		    (kind == PLAN_DEPLOY && !is_running(core_find_app(core, item->app))))
 			continue;
-		if (kind == PLAN_DEPLOY
-		        ? conf->is_service && !is_down(core_find_app(core, item->app))
-		        : conf->redeploy == TRI_NO) {
+		if (kind == PLAN_DEPLOY ? is_kept_service(core_find_app(core, item->app), conf)
+		                        : conf->redeploy == TRI_NO) {
 			str_reset(&item->why);
 			str_add(&item->why, "unchanged, and redeploy = no");
 		} else {
@@ -205,8 +219,12 @@ changes_name(struct changes *c, const char *app)
 static bool
 is_needed_first(const struct app *a, const struct conf_app *conf, bool has_moved)
 {
-	return !is_running(a) || migration_fits(a, conf) ||
-	       (conf->release && !conf->is_service && has_moved) || is_down(a);
+	if (!is_running(a) || is_down(a))
+		return true;
+	if (!is_kept_service(a, conf))
+		return migration_fits(a, conf) || (conf->release && has_moved);
+	/* A job with redeploy = no runs again only if it has failed. */
+	return migration_fits(a, conf) && app_has_ended(a) && app_count_done(a) < a->target_len;
 }
 
 void
