@@ -334,12 +334,11 @@ deploy_lets_job_run(const struct app *job)
 
 	if (!op || op->kind != OP_RELOAD || op->running || op->step.role != ROLE_DEFERRED)
 		return false;
-	if (op->step.stage != STAGE_HALTED)
-		return early_steps_are_complete(job->core);
+	/* The release command of an earlier, canceled deploy may still be stopping. */
 	FOREACH_PLANNED (job->core, a)
 		if (a->release.of || step_is_working(a))
 			return false;
-	return true;
+	return op->step.stage == STAGE_HALTED || early_steps_are_complete(job->core);
 }
 
 /* The steps become ordinary operations, which have nothing left to do that can fail. */
