@@ -12,6 +12,12 @@
 #include "broodd/core/deploy.h"
 #include "broodd/core/migration.h"
 
+static bool
+starts_app(const struct op *op)
+{
+	return op->kind == OP_START || op->kind == OP_RESTART || op->step.starts;
+}
+
 /* Returns true if an operation that waits will start the app. A deploy counts only for a migration, and not if it
  * may be waiting for the app that asks. */
 static bool
@@ -21,7 +27,7 @@ is_coming(const struct app *a, const struct app *asker)
 
 	for (const struct op *op = a->ops; op && (counts_deploy || op->step.stage == STAGE_NONE);
 	     op = op->next)
-		if (op->kind == OP_START || op->kind == OP_RESTART || op->step.starts)
+		if (starts_app(op))
 			return true;
 	return false;
 }
@@ -111,15 +117,27 @@ order_names(const struct generation *g, const struct app *first)
 	return false;
 }
 
+/* An app with autostart = no waits for nothing until somebody starts it. */
+static bool
+will_follow(const struct app *a, const struct generation *g, const struct app *first)
+{
+	if (!order_names(g, first))
+		return false;
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (starts_app(op))
+			return true;
+	return g->conf->autostart || a->wanted == APP_RUN;
+}
+
 bool
 order_has_follower(const struct app *first)
 {
 	for (const struct app *a = first->core->apps; a; a = a->next) {
 		const struct op *op = a->ops;
 
-		while (op && !order_names(op->target, first))
+		while (op && !will_follow(a, op->target, first))
 			op = op->next;
-		if (a != first && (op || order_names(a->generation, first)))
+		if (a != first && (op || will_follow(a, a->generation, first)))
 			return true;
 	}
 	return false;

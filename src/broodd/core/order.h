@@ -23,7 +23,8 @@ enum order order_find(const struct app *a, const struct generation *g, const str
 void order_tell(struct app *a);
 /* Returns true if the key `after` of g names the app. g may be NULL. */
 bool order_names(const struct generation *g, const struct app *first);
-/* Returns true if another app comes after this one, now or once its operations are over. */
+/* Returns true if another app comes after this one, now or once its operations are over. A stopped app with
+ * autostart = no does not count. */
 bool order_has_follower(const struct app *first);
 /* Returns true if the stop at the head of the app's queue has to wait for the stop of an app that comes after it. */
 bool order_delays_stop(const struct app *a);

@@ -167,7 +167,7 @@ testplan_quiet_ms(const struct worker *w)
 	const struct conf_app *conf = g->conf;
 	uint64_t long_ms = testplan_long_ms(w);
 	bool may_listen = g->plan.asks_to_listen || conf->offer || w->app->kind == KIND_BINDS ||
-	                  conf->handover == HANDOVER_AUTO;
+	                  conf->handover == HANDOVER_AUTO || conf->may_be_server;
 
 	if (requirement_awaits_address(w))
 		return long_ms;

@@ -103,4 +103,5 @@ mode_note_choices(const struct load *l, struct conf_app *app)
 
 	app->copies_chosen = has_mode || has_handover || has_several;
 	app->one_worker = has_mode && app->mode != MODE_CLUSTER && !has_several;
+	app->may_be_server = l->conf->labelled && app->mode == MODE_SINGLE && app->listen_len == 0;
 }
