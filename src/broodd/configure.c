@@ -147,7 +147,6 @@ configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
 	size_t kept_max = changes->len;
 	const char **kept = mem_calloc(kept_max + 1, sizeof(*kept));
 	struct event ev = {.kind = EVENT_CONFIGURE, .request = request};
-	const struct recalled *recalled = l->options.recalled;
 	struct targets targets;
 	int r;
 
@@ -169,8 +168,8 @@ configure_apps(struct loop *l, struct conf *conf, const struct changes *changes,
 	ev.configure.targets = targets.items;
 	ev.configure.len = targets.len;
 	ev.configure.kept = kept;
-	ev.configure.last_change = recalled ? recalled->last_change : 0;
-	ev.configure.last_removal = recalled ? recalled->last_removal : 0;
+	if (l->options.recalled)
+		recalled_fill_event(l->options.recalled, conf, &ev);
 	/* The file that was read is not that of the request if its release was rejected. */
 	if (targets.len == 0 && strcmp(conf->path, l->options.source.path) == 0)
 		origin_keep(l);

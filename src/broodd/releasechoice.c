@@ -78,23 +78,27 @@ find_served(const struct memory *m, const char *name)
 	return a && a->served ? launch_get_release(a->served->launch) : NULL;
 }
 
+static enum rejection
+find_rejection(const struct memory *m, const char *name, const struct release *r)
+{
+	const struct recalled *all = m->options->recalled;
+	const struct release *own = find_served(m, name);
+	struct rejection_test t = {.code = r->id.code, .own = own ? &own->id.code : NULL};
+
+	if (!all && m->core)
+		return rollback_find_rejection(m->core, core_find_app(m->core, name), t.code);
+	if (all)
+		rejection_test_add(&t, &all->rejected, 0);
+	for (size_t i = 0; all && i < all->len; i++)
+		rejection_test_add(
+		    &t, &all->apps[i].past.rejected, all->apps[i].served.release->id.code);
+	return t.result;
+}
+
 static bool
 is_rejected(const struct memory *m, const char *name, const struct release *r)
 {
-	const struct recalled *all = m->options->recalled;
-	const struct release *own = all ? find_served(m, name) : NULL;
-	bool is_listed = false;
-
-	if (!all)
-		return m->core &&
-		       rollback_is_rejected(m->core, core_find_app(m->core, name), r->id.code);
-	for (size_t i = 0; i < all->len && r->id.code != 0; i++) {
-		if ((own ? own : all->apps[i].served.release)->id.code == r->id.code)
-			return false;
-		for (size_t k = 0; k < REJECTED_MAX; k++)
-			is_listed |= all->apps[i].past.rejected[k] == r->id.code;
-	}
-	return is_listed;
+	return find_rejection(m, name, r) != REJECTION_NONE;
 }
 
 static bool
@@ -277,14 +281,11 @@ release_fall_back(const struct loop_options *o)
 	if (!all || find_served_project(&m))
 		return false;
 	for (struct recalled_app *a = all->apps; a < all->apps + all->len; a++) {
-		uint64_t *rejected = a->past.rejected;
 		struct release *now =
 		    find_on_disk(&m, NULL, a->served.conf->apps[0], a->served.release);
 
-		if (now && now->id.code != a->served.release->id.code) {
-			memmove(rejected + 1, rejected, (REJECTED_MAX - 1) * sizeof(*rejected));
-			rejected[0] = now->id.code;
-		}
+		if (now && now->id.code != a->served.release->id.code)
+			rejections_set(&a->past.rejected, now->id.code, REJECTION_FAILED);
 		release_unref(now);
 	}
 	return find_served_project(&m) != NULL;
@@ -428,7 +429,7 @@ release_add_rejected(const struct loop *l, const struct app *a, struct str *out)
 	struct release *now = NULL;
 
 	/* Most apps have no rejection, and their status needs no look at the disk. */
-	if (a->served && a->rejected[0] != 0 && !a->ops)
+	if (a->served && a->rejected.code[0] != 0 && !a->ops)
 		now = find_again(launch_get_release(a->served->launch), a->served->conf, false);
 	if (now && is_rejected(&m, a->name, now))
 		str_add(out, now->root);

@@ -1,6 +1,6 @@
 /*
- * The file is one JSON object: {"version": 1, "last_removal": N, "apps": [...]}. A reader ignores the
- * members that it does not know.
+ * The file is one JSON object: {"version": 1, "last_removal": N, ..., "apps": [...]}. A reader ignores
+ * the members that it does not know, and takes a missing one as zero or empty.
  */
 #include "broodd/releasefile.h"
 
@@ -50,45 +50,65 @@ save_kept(const struct generation *g)
 	return o;
 }
 
+/* Returns an object with two parallel arrays, or NULL. */
+static json_t *
+save_rejections(const struct rejections *list)
+{
+	json_t *codes = json_array(), *failed = json_array();
+
+	for (size_t i = 0; i < REJECTED_MAX && list->code[i] != 0; i++) {
+		(void)json_array_append_new(codes, json_integer((json_int_t)list->code[i]));
+		(void)json_array_append_new(failed, json_boolean(list->has_failed[i]));
+	}
+	return json_pack("{s:o, s:o}", "rejected", codes, "failed", failed);
+}
+
 static json_t *
 save_app(const struct app *a)
 {
-	json_t *rejected = json_array(), *o;
+	json_t *o = json_pack(
+	    "{s:o, s:I}", "served", save_kept(a->served), "migrated", (json_int_t)a->migrated);
 
-	for (size_t i = 0; i < REJECTED_MAX && a->rejected[i] != 0; i++)
-		(void)json_array_append_new(rejected, json_integer((json_int_t)a->rejected[i]));
-	o = json_pack("{s:o, s:o, s:I}", "served", save_kept(a->served), "rejected", rejected,
-	    "migrated", (json_int_t)a->migrated);
 	(void)json_object_set_new(o, "migrated_place", json_integer((json_int_t)a->migrated_place));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
-	if (a->previous && json_object_set_new(o, "previous", save_kept(a->previous)) < 0) {
+	if (json_object_update_new(o, save_rejections(&a->rejected)) < 0 ||
+	    (a->previous && json_object_set_new(o, "previous", save_kept(a->previous)) < 0)) {
 		json_decref(o);
 		return NULL;
 	}
 	return o;
 }
 
+/* Takes over o, which is NULL if memory was short. */
+static void
+add_object(struct str *out, json_t *o)
+{
+	if (o)
+		rpc_add_value(out, o);
+	out->failed |= !o;
+	json_decref(o);
+}
+
 void
 releasefile_make(const struct core *c, struct str *out)
 {
+	struct rejections others = c->rejected;
 	const char *separator = "";
 
-	str_addf(out, "{\"version\":%d,\"last_removal\":%u,\"apps\":[", FILE_VERSION,
-	    c->deploy.last_removal);
+	str_addf(out, "{\"version\":%d,\"last_removal\":%u,\"last_overwrite\":%u,\"apps\":[",
+	    FILE_VERSION, c->deploy.last_removal, c->deploy.last_overwrite);
 	for (const struct app *a = c->apps; a; a = a->next) {
-		json_t *o;
-
-		if (!a->served)
+		if (!a->served) {
+			rejections_merge(&others, &a->rejected);
 			continue;
-		o = save_app(a);
+		}
 		str_addf(out, "%s\n", separator);
-		if (o)
-			rpc_add_value(out, o);
-		out->failed |= !o;
-		json_decref(o);
+		add_object(out, save_app(a));
 		separator = ",";
 	}
-	str_add(out, "\n]}\n");
+	str_add(out, "\n],\"others\":");
+	add_object(out, save_rejections(&others));
+	str_add(out, "}\n");
 }
 
 /* --- loading -------------------------------------------------------------------------------- */
@@ -105,10 +125,20 @@ load_kept(const json_t *o, struct kept_release *ret, struct err *e)
 	return ret->release ? 0 : err_set(e, -EINVAL, "a release is missing");
 }
 
+static void
+load_rejections(const json_t *o, struct rejections *ret)
+{
+	const json_t *codes = json_object_get(o, "rejected");
+
+	for (size_t i = 0; i < REJECTED_MAX; i++) {
+		ret->code[i] = (uint64_t)json_integer_value(json_array_get(codes, i));
+		ret->has_failed[i] = json_is_true(json_array_get(json_object_get(o, "failed"), i));
+	}
+}
+
 static int
 load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 {
-	const json_t *rejected = json_object_get(o, "rejected");
 	const json_t *previous = json_object_get(o, "previous");
 	const char *wrong = fields_load(o, change_fields, CHANGE_FIELDS, &ret->past.deployed);
 	int r = wrong ? err_set(e, -EINVAL, "\"%s\" is invalid", wrong)
@@ -120,8 +150,7 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	if (previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0)
 		return err_set(
 		    e, -EINVAL, "the previous release of %s is another app's", ret->name);
-	for (size_t i = 0; i < REJECTED_MAX; i++)
-		ret->past.rejected[i] = (uint64_t)json_integer_value(json_array_get(rejected, i));
+	load_rejections(o, &ret->past.rejected);
 	ret->past.migrated = (uint64_t)json_integer_value(json_object_get(o, "migrated"));
 	ret->past.migrated_place =
 	    (uint64_t)json_integer_value(json_object_get(o, "migrated_place"));
@@ -142,7 +171,11 @@ load_apps(const json_t *o, struct recalled *ret, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	ret->last_removal =
 	    (unsigned)json_integer_value(json_object_get(o, "last_removal")) & INT_MAX;
-	ret->last_change = ret->last_removal;
+	ret->last_overwrite =
+	    (unsigned)json_integer_value(json_object_get(o, "last_overwrite")) & INT_MAX;
+	ret->last_change =
+	    ret->last_removal > ret->last_overwrite ? ret->last_removal : ret->last_overwrite;
+	load_rejections(json_object_get(o, "others"), &ret->rejected);
 	for (; r == 0 && ret->len < json_array_size(apps); ret->len++) {
 		struct recalled_app *a = &ret->apps[ret->len];
 
@@ -220,6 +253,18 @@ recalled_keep_if_same(struct recalled **all, const struct conf_source *source,
 		is_same = is_same_project(&(*all)->apps[i].served, source, directory, conf);
 	if (!is_same)
 		*all = NULL;
+}
+
+void
+recalled_fill_event(struct recalled *all, const struct conf *conf, struct event *ev)
+{
+	for (size_t i = 0; i < all->len; i++)
+		if (!conf_find_app(conf, all->apps[i].name))
+			rejections_merge(&all->rejected, &all->apps[i].past.rejected);
+	ev->configure.last_change = all->last_change;
+	ev->configure.last_removal = all->last_removal;
+	ev->configure.last_overwrite = all->last_overwrite;
+	ev->configure.rejected = &all->rejected;
 }
 
 const struct recalled_app *

@@ -33,7 +33,8 @@ struct recalled_app {
 struct recalled {
 	struct recalled_app *apps;
 	size_t len;
-	unsigned last_change, last_removal; /* as in EVENT_CONFIGURE */
+	unsigned last_change, last_removal, last_overwrite; /* as in EVENT_CONFIGURE */
+	struct rejections rejected; /* by apps that are not listed */
 };
 
 /* Appends the text of the file. Sets out->failed without memory. */
@@ -45,6 +46,9 @@ void recalled_done(struct recalled *all);
  * the current one, or NULL. conf is NULL until it has been loaded from source. */
 void recalled_keep_if_same(struct recalled **all, const struct conf_source *source,
     const char *directory, const struct conf *conf);
+/* Adds what concerns the whole project to the first EVENT_CONFIGURE, which then points into `all`. That
+ * includes the rejections of apps that conf no longer has. */
+void recalled_fill_event(struct recalled *all, const struct conf *conf, struct event *ev);
 /* Returns the app with that name, or NULL. all may be NULL. */
 const struct recalled_app *recalled_find(const struct recalled *all, const char *name);
 

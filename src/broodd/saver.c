@@ -454,7 +454,7 @@ has_unsaved_releases(struct saver *s)
 
 	for (const struct app *a = c->apps; a && s->release_changes != c->release_changes;
 	     a = a->next)
-		if (a->served && a->rejected[0] != 0)
+		if (a->served && a->rejected.code[0] != 0)
 			return make_text(s, false, &ignored) > 0;
 	return false;
 }

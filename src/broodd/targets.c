@@ -204,6 +204,7 @@ target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
 		return part ? r : err_set(e, r, "out of memory");
 	*ret = describe(l, launch);
 	ret->rests |= rests;
+	ret->intent = wish->is_automatic || wish->start ? INTENT_START : INTENT_DEPLOY;
 	ret->ends_scale = sets_workers(wish->edit);
 	ret->canary = wish->canary;
 	ret->hold_ms = wish->hold_ms;
@@ -267,6 +268,15 @@ recall_apps(struct loop *l, bool is_automatic, const struct targets *all)
 
 /* --- a whole plan --------------------------------------------------------------------------- */
 
+static bool
+deploys_all(const struct loop *l, const struct changes *changes, const struct rollout_wish *wish)
+{
+	for (size_t i = 0; i < changes->len; i++)
+		if (changes->items[i].is_named)
+			return false;
+	return !wish->is_automatic && (wish->plan != PLAN_APPLY || !l->core->apps);
+}
+
 int
 targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
     const struct rollout_wish *wish, struct targets *ret, struct err *e)
@@ -274,6 +284,7 @@ targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
 	const struct loop_options *o = &l->options;
 	struct targets all = {.items = mem_calloc(conf->apps_len + 1, sizeof(*all.items)),
 	    .pasts = mem_calloc(o->recalled ? conf->apps_len + 1 : 1, sizeof(*all.pasts))};
+	bool is_whole = deploys_all(l, changes, wish);
 	int r = 0;
 
 	if (!all.items || !all.pasts) {
@@ -287,6 +298,7 @@ targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
 		if ((item->kind == CHANGE_KEEP && l->core->apps) ||
 		    (r = target_make(l, conf, conf->apps[i], wish, t, e)) < 0)
 			continue;
+		t->intent = is_whole ? INTENT_DEPLOY_ALL : t->intent;
 		t->starts = item->starts;
 		t->rests = (t->rests || item->kind == CHANGE_KEEP) && !item->starts;
 		t->retries = wish->is_automatic && o->recalled;

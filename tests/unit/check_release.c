@@ -298,7 +298,8 @@ START_TEST(a_release_file_is_read)
 	ck_assert_int_eq(releasefile_parse(saved_text, &all, &e), 0);
 	ck_assert_uint_eq(all.last_change, 4);
 	ck_assert_str_eq(recalled_find(&all, "web")->served.release->root, "/srv/releases/1");
-	ck_assert_uint_eq(all.apps[0].past.rejected[0], (uint64_t)-3);
+	ck_assert_int_eq(
+	    rejections_find(&all.apps[0].past.rejected, (uint64_t)-3), REJECTION_ROLLED_BACK);
 	ck_assert(all.apps[0].past.deployed.is_rollback);
 	recalled_done(&all);
 }

@@ -114,6 +114,7 @@ struct generation {
 	void *launch;
 	struct release_id release;
 	struct deployed brought; /* the change that last asked for it */
+	enum intent intent; /* of that change */
 	bool retries; /* as in core_target, until its migration has succeeded */
 	unsigned workers; /* slots that its configuration asks for */
 	unsigned shared_workers; /* as in core_target */
@@ -517,8 +518,8 @@ struct app {
 	struct generation *retired;
 	bool has_served; /* some release has, even if `served` was dropped for its addresses */
 	struct deployed deployed; /* the change that brought the release of `served` */
-	uint64_t rejected[REJECTED_MAX]; /* as in release_id.code, newest first; 0 = none */
-	uint64_t migrated; /* likewise: the newest code whose migration has run (migration.h) */
+	struct rejections rejected;
+	uint64_t migrated; /* the newest code whose migration has run (migration.h) */
 	uint64_t migrated_place; /* its release_id.place; 0 = an older master did not record it */
 	struct generation
 	    *linked; /* for workers that exit with 0, until it has served (relink.h) */
@@ -593,6 +594,7 @@ worker_home(const struct worker *w)
 struct deploy {
 	unsigned last; /* the newest change */
 	unsigned last_removal; /* the newest that has removed an app */
+	unsigned last_overwrite; /* a rollback of the project undoes no older change than this */
 	/* The deploy that is running, or ran last (deploy.c) */
 	unsigned current;
 	unsigned round; /* of the steps that began last */
@@ -609,6 +611,7 @@ struct core {
 	unsigned alive; /* workers with a process */
 	struct timer_heap timers;
 	struct deploy deploy;
+	struct rejections rejected; /* by apps that have been removed since */
 	uint64_t now_us, last_step_us;
 	uint64_t rng;
 	bool knows_clock; /* EVENT_CLOCK came */

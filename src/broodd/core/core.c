@@ -485,6 +485,7 @@ remove_gone_apps(struct core *c)
 			continue;
 		}
 		*at = a->next;
+		rollback_on_removed(a);
 		action_push_app(a, ACTION_APP_GONE);
 		app_free(a);
 	}
@@ -565,7 +566,7 @@ take_event(struct core *c, const struct event *ev)
 		return 0;
 	case EVENT_REFUSED:
 		if ((a = core_find_app(c, ev->app)))
-			rollback_reject(a, ev->refused.code);
+			rollback_on_refused(a, ev);
 		if (a && ev->refused.has_run)
 			a->migrated = ev->refused.code;
 		return 0;

@@ -16,6 +16,7 @@
 #include "lib/conf/socketplan.h"
 #include "lib/format/cron.h"
 #include "broodd/core/ending.h"
+#include "broodd/core/rejection.h"
 
 struct app_past;
 struct conf_app;
@@ -152,7 +153,12 @@ struct release_id {
 	bool has_root; /* a directory holds this release and no other, and `code` stands for that */
 };
 
-#define REJECTED_MAX 4 /* per app */
+/* What the command that brings a release says about it (rollback.h). These values are saved in snapshots. */
+enum intent {
+	INTENT_START, /* a start, or anything automatic */
+	INTENT_DEPLOY, /* a deploy, reload or restart: the files may have been overwritten */
+	INTENT_DEPLOY_ALL, /* the same, of the whole project */
+};
 
 /* The change that gave an app its release, for the rollback of a project (project.c). */
 struct deployed {
@@ -180,6 +186,7 @@ struct core_target {
 	bool same_ports; /* it listens where the running generation does */
 	bool moves_queues; /* ACTION_REDISTRIBUTE works for its sockets */
 	struct release_id release;
+	enum intent intent;
 	bool retries; /* this start counts as a boot, so a failed migration is tried again */
 	const struct app_past *past; /* at the master's first start; may be NULL */
 };
@@ -190,7 +197,7 @@ struct app_past {
 	bool is_served; /* that target is the release that served, and `served` is none */
 	struct core_target served, previous;
 	struct deployed deployed;
-	uint64_t rejected[REJECTED_MAX];
+	struct rejections rejected;
 	uint64_t migrated, migrated_place;
 };
 
@@ -212,7 +219,8 @@ struct event {
 			const char *const *kept; /* names of apps that stay as they are */
 			size_t kept_len;
 			/* As in struct deploy, of the earlier master that the targets' past is from. */
-			unsigned last_change, last_removal;
+			unsigned last_change, last_removal, last_overwrite;
+			const struct rejections *rejected; /* as in struct core; may be NULL */
 			/* Instead of all that, for an empty core: what to restore (snapshot.h). */
 			const struct inherited_core *inherited;
 		} configure;

@@ -19,6 +19,7 @@ generation_new(const struct core_target *t, unsigned number)
 	g->conf = t->conf;
 	g->launch = t->launch;
 	g->release = t->release;
+	g->intent = t->intent;
 	g->retries = t->retries;
 	g->workers = t->workers;
 	g->plan = t->plan;

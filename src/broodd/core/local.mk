@@ -61,6 +61,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/readiness.h \
 	src/broodd/core/recycle.c \
 	src/broodd/core/recycle.h \
+	src/broodd/core/rejection.c \
+	src/broodd/core/rejection.h \
 	src/broodd/core/releasecommand.c \
 	src/broodd/core/releasecommand.h \
 	src/broodd/core/relink.c \

@@ -26,6 +26,9 @@
 #define STATE(name, member, bits)  ROW(name, member, MEMBER_STATE, bits)
 #define REBUILT(member)            ROW(#member, member, MEMBER_REBUILT, 0)
 
+#define REJECTION(i) SAVED("rejected" #i, rejected.code[i]), SAVED("failed" #i, rejected.has_failed[i])
+#define REJECTIONS   REJECTION(0), REJECTION(1), REJECTION(2), REJECTION(3)
+
 #define TABLE(type, rows)                                                   \
 	{                                                                   \
 #type, sizeof(type), rows, sizeof(rows) / sizeof((rows)[0]) \
@@ -44,10 +47,12 @@ static const struct member core_rows[] = {
     REBUILT(timers),
     SAVED("deploy_last", deploy.last),
     SAVED("deploy_last_removal", deploy.last_removal),
+    SAVED("deploy_last_overwrite", deploy.last_overwrite),
     SAVED("deploy", deploy.current),
     SAVED("deploy_round", deploy.round),
     SAVED("deploy_had_service", deploy.had_service),
     SAVED("deploy_culprit", deploy.culprit),
+    REJECTIONS,
     REBUILT(now_us),
     REBUILT(last_step_us),
     SAVED("random", rng),
@@ -90,10 +95,7 @@ static const struct member app_rows[] = {
     SAVED("deployed", deployed.number),
     SAVED("deployed_started", deployed.is_first),
     SAVED("deployed_back", deployed.is_rollback),
-    SAVED("rejected0", rejected[0]),
-    SAVED("rejected1", rejected[1]),
-    SAVED("rejected2", rejected[2]),
-    SAVED("rejected3", rejected[3]),
+    REJECTIONS,
     SAVED("migrated", migrated),
     SAVED("migrated_place", migrated_place),
     SAVED("linked", linked),
@@ -206,6 +208,7 @@ static const struct member generation_rows[] = {
     REBUILT(moves_queues),
     SAVED("brought", brought.number),
     SAVED("brought_back", brought.is_rollback),
+    BOUNDED("intent", intent, INTENT_DEPLOY_ALL),
     SAVED("retries", retries),
     SAVED("may_move", may_move),
     SAVED("boot_us", boot_us),

@@ -252,8 +252,8 @@ begin_rollback(struct app *a, const struct op *op)
 		return;
 	if (!rollback_target(a)) {
 		opqueue_fail_head(a,
-		    "nothing to roll back to: no other release with the same addresses "
-		    "has served; " ROLLBACK_IN_PLACE);
+		    "nothing to roll back to: there is no previous release with the same "
+		    "addresses; " ROLLBACK_IN_PLACE);
 		return;
 	}
 	app_note_asked(a, rollback_target(a)->workers);

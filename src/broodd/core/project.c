@@ -182,6 +182,9 @@ project_configure(struct core *c, const struct event *ev)
 	if (r->first_start) {
 		c->deploy.last = ev->configure.last_change;
 		c->deploy.last_removal = ev->configure.last_removal;
+		c->deploy.last_overwrite = ev->configure.last_overwrite;
+		if (ev->configure.rejected)
+			rejections_merge(&c->rejected, ev->configure.rejected);
 	}
 	args.deploy = ++c->deploy.last;
 	for (size_t i = 0; i < ev->configure.len; i++) {
@@ -227,7 +230,7 @@ has_nothing_to_undo(const struct app *a)
 	       (rollback_target(a) && rollback_keeps_code(a) && app_is_migration(a));
 }
 
-/* Returns the number of the newest change that replaced a release, or 0. */
+/* Returns the number of the newest change that replaced a release, or 0 if none is left to undo. */
 static unsigned
 find_last_change(const struct core *c)
 {
@@ -236,7 +239,7 @@ find_last_change(const struct core *c)
 	for (const struct app *a = c->apps; a; a = a->next)
 		if (a->wanted != APP_GO && !has_nothing_to_undo(a) && rollback_change_of(a) > last)
 			last = rollback_change_of(a);
-	return last;
+	return last < c->deploy.last_overwrite ? 0 : last;
 }
 
 /* Returns true if a rollback of that change concerns the app: it was part of the change, or runs code that the
@@ -281,7 +284,11 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 		             "release instead");
 		return true;
 	}
-	if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
+	if (change == 0 && c->deploy.last_overwrite > c->deploy.last_removal)
+		text_set(text,
+		    "nothing to roll back to: the last deploy or restart changed no "
+		    "settings; " ROLLBACK_IN_PLACE);
+	else if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
 		text_set(text,
 		    "cannot roll back: the last deploy removed an app; deploy the earlier "
 		    "release instead, or run `brood rollback APP`");

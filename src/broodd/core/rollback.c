@@ -36,51 +36,78 @@ serves(const struct app *a, uint64_t code)
 }
 
 static void
-remove_rejection(struct app *a, uint64_t code)
+set_rejection(struct app *a, uint64_t code, enum rejection why)
 {
-	for (unsigned i = 0; i < REJECTED_MAX; i++) {
-		if (a->rejected[i] != code)
-			continue;
-		memmove(
-		    a->rejected + i, a->rejected + i + 1, (REJECTED_MAX - 1 - i) * sizeof(code));
-		a->rejected[REJECTED_MAX - 1] = 0;
-		rollback_touch(a);
-	}
+	if (why == REJECTION_NONE && rejections_find(&a->rejected, code) == REJECTION_NONE)
+		return;
+	rejections_set(&a->rejected, code, why);
+	rollback_touch(a);
 }
 
 static void
-add_rejection(struct app *a, uint64_t code)
+reject_unless_served(struct app *a, uint64_t code, enum rejection why)
 {
-	if (code == 0)
-		return;
-	remove_rejection(a, code);
-	memmove(a->rejected + 1, a->rejected, (REJECTED_MAX - 1) * sizeof(code));
-	a->rejected[0] = code;
-	rollback_touch(a);
+	/* `served` is dropped while the app tries other addresses. */
+	if (a->has_served && !serves(a, code))
+		set_rejection(a, code, why);
 }
 
 void
 rollback_reject(struct app *a, uint64_t code)
 {
-	/* `served` is dropped while the app tries other addresses. */
-	if (a->has_served && !serves(a, code))
-		add_rejection(a, code);
+	const struct op *op = a->ops;
+
+	/* An operation also fails if a rollback cancels it. */
+	while (op && op->kind != OP_ROLLBACK)
+		op = op->next;
+	reject_unless_served(a, code, op ? REJECTION_ROLLED_BACK : REJECTION_FAILED);
+}
+
+/* An older master did not tell a failure from a rollback. */
+void
+rollback_on_refused(struct app *a, const struct event *ev)
+{
+	if (rejections_find(&a->rejected, ev->refused.code) == REJECTION_NONE)
+		reject_unless_served(a, ev->refused.code,
+		    ev->refused.has_run ? REJECTION_ROLLED_BACK : REJECTION_FAILED);
+}
+
+void
+rollback_on_removed(struct app *a)
+{
+	rejections_merge(&a->core->rejected, &a->rejected);
+	rollback_touch(a);
+}
+
+enum rejection
+rollback_find_rejection(const struct core *c, const struct app *a, uint64_t code)
+{
+	struct rejection_test t = {
+	    .code = code, .own = a && a->served ? &a->served->release.code : NULL};
+
+	rejection_test_add(&t, &c->rejected, 0);
+	for (const struct app *b = c->apps; b; b = b->next)
+		rejection_test_add(&t, &b->rejected, b->served ? b->served->release.code : 0);
+	return t.result;
 }
 
 bool
 rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code)
 {
-	bool is_listed = false;
+	return rollback_find_rejection(c, a, code) != REJECTION_NONE;
+}
 
-	if (code == 0)
-		return false;
-	for (const struct app *other = c->apps; other; other = other->next) {
-		if ((other == a || !a || !a->served) && serves(other, code))
-			return false;
-		for (unsigned i = 0; i < REJECTED_MAX; i++)
-			is_listed |= other->rejected[i] == code;
-	}
-	return is_listed;
+/* g is about to count as served. */
+static void
+clear_rejections(struct app *a, const struct generation *g)
+{
+	if (!serves(a, g->release.code))
+		set_rejection(a, g->release.code, REJECTION_NONE);
+	if (g->intent != INTENT_DEPLOY_ALL)
+		return;
+	rejections_set(&a->core->rejected, g->release.code, REJECTION_NONE);
+	for (struct app *each = a->core->apps; each; each = each->next)
+		set_rejection(each, g->release.code, REJECTION_NONE);
 }
 
 /* --- the release that serves ---------------------------------------------------------------- */
@@ -110,6 +137,28 @@ is_provisional(const struct app *a, const struct generation *g)
 	return a->ops && a->ops->step.stage != STAGE_NONE && a->ops->deploy == g->brought.number;
 }
 
+static bool
+is_in_same_place(const struct generation *a, const struct generation *b)
+{
+	return a && b && a->release.place == b->release.place;
+}
+
+/* g has the settings that served, so it may have brought new code. A rollback in that place would keep this code,
+ * and undo some older change of settings instead. */
+static void
+note_overwrite(struct app *a, const struct generation *g)
+{
+	struct core *c = a->core;
+
+	if (a->previous && !is_in_same_place(a->previous, g))
+		return;
+	for (const struct app *b = c->apps; b; b = b->next)
+		if (is_in_same_place(b->previous, g) && is_in_same_place(b->served, g) &&
+		    g->brought.number > c->deploy.last_overwrite)
+			c->deploy.last_overwrite = g->brought.number;
+	generation_assign(c, &a->previous, NULL);
+}
+
 void
 rollback_settle(struct app *a)
 {
@@ -119,8 +168,9 @@ rollback_settle(struct app *a)
 
 	if (!has_taken_over(a, g) || is_provisional(a, g))
 		return;
-	for (struct app *each = c->apps; each && !serves(a, g->release.code); each = each->next)
-		remove_rejection(each, g->release.code);
+	clear_rejections(a, g);
+	if (is_same && g->intent != INTENT_START && g->release.code != 0)
+		note_overwrite(a, g);
 	generation_assign(c, &a->retired, is_same ? old : NULL);
 	if (!is_same) {
 		generation_assign(c, &a->previous, old);
@@ -294,10 +344,13 @@ rollback_begin(struct app *a, const struct op *op)
 	const struct generation *from = a->generation, *to = op->target;
 
 	op->target->brought = (struct deployed){.number = op->deploy, .is_rollback = true};
+	op->target->intent = op->step.stage != STAGE_NONE && to->release.code != from->release.code
+	                         ? INTENT_DEPLOY_ALL
+	                         : INTENT_START;
 	if (a->deployed.is_rollback && !is_on_trial(a))
 		note_app(a, NOTE_ROLLBACK, false, "undoing the last rollback");
 	if (to->release.code != from->release.code)
-		add_rejection(a, from->release.code);
+		set_rejection(a, from->release.code, REJECTION_ROLLED_BACK);
 	else if (to->release.code != 0)
 		note_app(a, NOTE_ROLLBACK, true,
 		    "only the settings go back; the code is in the same directory and stays as it "
@@ -308,7 +361,7 @@ rollback_begin(struct app *a, const struct op *op)
 void
 rollback_forget(struct app *a)
 {
-	add_rejection(a, a->generation->release.code);
+	set_rejection(a, a->generation->release.code, REJECTION_ROLLED_BACK);
 	generation_assign(a->core, &a->served, NULL);
 	generation_assign(a->core, &a->retired, NULL);
 	a->generation->unproven = true;
@@ -358,7 +411,7 @@ rollback_recall(struct core *c, struct app *a, const struct app_past *past)
 	a->deployed = past->deployed;
 	a->migrated = past->migrated;
 	a->migrated_place = past->migrated_place;
-	memcpy(a->rejected, past->rejected, sizeof(a->rejected));
+	rejections_merge(&a->rejected, &past->rejected);
 }
 
 /* An older master also counted a restart as a change, and a worker's start as a success. */
@@ -387,6 +440,6 @@ rollback_convert(struct app *a)
 	if (a->previous && a->previous->number > g->number) {
 		a->deployed.is_rollback = true;
 		a->migrated = a->previous->release.code;
-		rollback_reject(a, a->previous->release.code);
+		reject_unless_served(a, a->previous->release.code, REJECTION_ROLLED_BACK);
 	}
 }

@@ -4,9 +4,10 @@
  *
  *   served     the newest generation that has served. It differs from the app's generation only while
  *              that one is starting, has failed to start, or belongs to a deploy that is not over.
- *   previous   the last generation of the release before that. Only another release moves it.
- *   rejected   code that a failed operation or a rollback has turned down. Nothing automatic starts it,
- *              in any app, until it has served again.
+ *   previous   the last generation of the release before that. Only another release moves it. If it is in
+ *              the same place, a deploy with equal settings drops it, because that may have brought new code.
+ *   rejected   code that a failed operation or a rollback has turned down (rejection.h). An app drops its
+ *              entry when it serves that code, and a deploy of the whole project drops those of all apps.
  */
 #ifndef BROOD_CORE_ROLLBACK_H
 #define BROOD_CORE_ROLLBACK_H
@@ -15,10 +16,12 @@
 #include <stdint.h>
 
 #include "broodd/core/action.h"
+#include "broodd/core/rejection.h"
 
 struct app;
 struct app_past;
 struct core;
+struct event;
 struct generation;
 struct op;
 
@@ -53,7 +56,12 @@ void rollback_forget(struct app *a);
 
 /* Rejects `code`, unless the app serves it or has nothing else to run. */
 void rollback_reject(struct app *a, uint64_t code);
-/* Returns true if nothing automatic may start that code in the app. a may be NULL for a new app. */
+/* EVENT_REFUSED. An earlier rejection of that code keeps its reason. */
+void rollback_on_refused(struct app *a, const struct event *ev);
+/* The app is about to be freed. The project keeps its rejections, and is saved without its settings. */
+void rollback_on_removed(struct app *a);
+/* Returns why nothing automatic may start that code in the app. a may be NULL for a new app. */
+enum rejection rollback_find_rejection(const struct core *c, const struct app *a, uint64_t code);
 bool rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code);
 
 /* Returns how many generation numbers rollback_recall() needs, counted from 1. past may be NULL. */

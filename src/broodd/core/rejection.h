@@ -1,0 +1,42 @@
+/*
+ * rejection: lists of code that was turned down, and the test that keeps anything automatic from starting
+ * it. The core applies the test to its apps (rollback.h), and a boot to the saved ones.
+ *
+ * Code that any list of the project has is rejected for every app, except one that serves it. An app that
+ * has never served may also start what another one serves.
+ */
+#ifndef BROOD_CORE_REJECTION_H
+#define BROOD_CORE_REJECTION_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#define REJECTED_MAX 4 /* per list */
+
+/* Why code was turned down. If lists disagree, the higher value wins. */
+enum rejection { REJECTION_NONE, REJECTION_FAILED, REJECTION_ROLLED_BACK };
+
+/* Newest first. All zero is empty. */
+struct rejections {
+	uint64_t code[REJECTED_MAX]; /* as in struct release_id; 0 = none */
+	bool has_failed[REJECTED_MAX]; /* else it was rolled back */
+};
+
+enum rejection rejections_find(const struct rejections *list, uint64_t code);
+/* Puts the code first, which may push out the oldest. REJECTION_NONE removes it. Code 0 is ignored. */
+void rejections_set(struct rejections *list, uint64_t code, enum rejection why);
+/* Adds all of `from`, as the newest entries. */
+void rejections_merge(struct rejections *list, const struct rejections *from);
+
+/* Set the first two members, pass each list of the project to rejection_test_add(), and read `result`. */
+struct rejection_test {
+	uint64_t code;
+	const uint64_t *own; /* the code that the app serves; NULL if it has never served */
+	bool is_exempt;
+	enum rejection result;
+};
+
+/* served: the code that the owner of the list serves, or 0. */
+void rejection_test_add(struct rejection_test *t, const struct rejections *list, uint64_t served);
+
+#endif
