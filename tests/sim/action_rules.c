@@ -300,8 +300,9 @@ judge_order(struct sim *s, const struct action *a, int app)
 	bool starts = !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
 	              strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
 	              !is_redone;
+	/* A start by hand may have given way to a deploy in this step. */
 	bool is_deployed = me && deploy_has_step(me->ops) && me->ops->kind != OP_REMOVE &&
-	                   me->rollout.state == ROLLOUT_NONE;
+	                   me->ops->step.stage != STAGE_WAITS && me->rollout.state == ROLLOUT_NONE;
 	bool stops = a->transition.of_worker && strcmp(a->text, "the master is stopping") == 0 &&
 	             s->core->shutdown < SHUTDOWN_QUICK;
 

@@ -34,7 +34,7 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 
 	memset(c, 0, sizeof(*c));
 	c->name = (char *)name;
-	c->autostart = true;
+	c->autostart = s->launches_len % 4 != 1;
 	c->ready = ready[rnd(s, 8)];
 	if (c->ready == READY_HTTP && rnd_aside(s, 2) == 0)
 		c->ready = READY_EXEC;

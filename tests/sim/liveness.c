@@ -3,10 +3,12 @@
  */
 #include "liveness.h"
 
+#include <string.h>
+
 #include "broodd/core/deploy.h"
 #include "broodd/core/deployorder.h"
-#include "broodd/core/migration.h"
 #include "configs.h"
+#include "migrations.h"
 #include "step.h"
 #include "timeline.h"
 
@@ -75,12 +77,24 @@ find_way_out(struct sim *s)
 		wrong(s, "fewer workers were asked for in a shortage, and it never ended");
 }
 
-/* Returns true if the first operation of the app may take for ever: a slot of it, or the app that it comes after,
- * is tried again and again. A migration has no timeout. */
+/* A migration has no timeout, and a saved instance retries one that has failed. */
 static bool
-may_last(const struct app *a)
+is_migrating(const struct sim *s, const struct app *a)
 {
-	if (migration_is_running(a) || timer_is_armed(&a->release.timer) || a->release.attempts > 0)
+	const struct launch *l = a->generation ? a->generation->launch : NULL;
+
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++)
+		if (strcmp(p->app, a->name) == 0 && may_be_migration(s, p))
+			return true;
+	return l && l->retries && l->conf.release && !l->released;
+}
+
+/* Returns true if the first operation of the app may take for ever: a slot of it, or the app that it comes after,
+ * is tried again and again. */
+static bool
+may_last(const struct sim *s, const struct app *a)
+{
+	if (is_migrating(s, a))
 		return true;
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (a->slots[i]->state == SLOT_BACKOFF || a->slots[i]->state == SLOT_STARTING)
@@ -90,10 +104,11 @@ may_last(const struct app *a)
 
 /* A deploy waits as long as one of its apps does, or a job that never ends. */
 static bool
-deploy_may_last(const struct core *c)
+deploy_may_last(const struct sim *s)
 {
-	for (const struct app *a = c->apps; a; a = a->next)
-		if (deploy_has_step(a->ops) && (may_last(a) || (step_of(a) && step_is_working(a))))
+	for (const struct app *a = s->core->apps; a; a = a->next)
+		if (deploy_has_step(a->ops) &&
+		    (may_last(s, a) || (step_of(a) && step_is_working(a))))
 			return true;
 	return false;
 }
@@ -115,6 +130,19 @@ check_leaving(struct sim *s)
 	}
 }
 
+/* Any process but a migration becomes ready, or is stopped, however slow the machine is. */
+static void
+check_starting(struct sim *s)
+{
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++) {
+		const struct worker *w = p->alive ? core_find_worker(s->core, p->worker) : NULL;
+
+		if (w && w->state == WORKER_STARTING && w->since_us + 250 * SEC < s->now &&
+		    !may_be_migration(s, p))
+			wrong(s, "a worker that is no migration is starting forever");
+	}
+}
+
 void
 wait_for_operations(struct sim *s)
 {
@@ -125,10 +153,11 @@ wait_for_operations(struct sim *s)
 	if (s->ended || s->wrong || s->procs_len >= PROCS_MAX / 2)
 		return;
 	check_leaving(s);
+	check_starting(s);
 	for (const struct app *a = s->core->apps; a; a = a->next) {
 		/* The load may have asked for fewer workers just now; check_leaving() bounds that. */
-		if (!a->ops || may_last(a) || (a->ops->automatic && !a->ops->next) ||
-		    (deploy_has_step(a->ops) && deploy_may_last(s->core)))
+		if (!a->ops || may_last(s, a) || (a->ops->automatic && !a->ops->next) ||
+		    (deploy_has_step(a->ops) && deploy_may_last(s)))
 			continue;
 		say(s, "%s: operation %d, %s, rollout %s", a->name, (int)a->ops->kind,
 		    a->ops->running ? "running" : "waiting",

@@ -11,6 +11,7 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/migrations.c tests/sim/migrations.h \
 	tests/sim/observer.c tests/sim/observer.h \
 	tests/sim/operator.c tests/sim/operator.h \
+	tests/sim/outcomes.c tests/sim/outcomes.h \
 	tests/sim/ports.c tests/sim/ports.h \
 	tests/sim/programs.c tests/sim/programs.h \
 	tests/sim/releases.c tests/sim/releases.h \

@@ -176,10 +176,6 @@ forgive_started(struct sim *s, const struct action *a)
 	/* The operation "start" may have waited in the queue. */
 	if (a->kind == ACTION_TRANSITION && app >= 0 && strcmp(a->text, "retry requested") == 0)
 		memset(s->spare_watch[app], 0, sizeof(s->spare_watch[app]));
-	/* A start that found no memory says so in place of who asked for it. */
-	if (a->kind == ACTION_TRANSITION && !a->transition.of_worker && app >= 0 && a->slot >= 0 &&
-	    a->slot < 64 && a->transition.from == SLOT_RESTING && a->transition.to == SLOT_BACKOFF)
-		s->listened[app][a->slot] = NULL;
 	if (app >= 0 && (a->kind == ACTION_VERIFY ||
 	                    (a->kind == ACTION_NOTE && a->note.kind == NOTE_ROLLOUT_FAILED))) {
 		memset(s->watch[app], 0, sizeof(s->watch[app]));

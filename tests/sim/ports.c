@@ -53,13 +53,13 @@ has_skipped_generation(const struct sim *s)
 	return forgotten > 1 && has_answered(s);
 }
 
-/* The next operation may take the app down again in the same step. */
+/* The state may not show what the note reports, because the next operation can begin in the same step. */
 static bool
-has_completed_rollout(const struct sim *s, const struct app *a)
+has_note(const struct sim *s, const struct app *a, enum note_kind kind)
 {
 	for (const struct action *act = s->actions.items; act < s->actions.items + s->actions.len;
 	     act++)
-		if (act->kind == ACTION_NOTE && act->note.kind == NOTE_ROLLOUT_DONE &&
+		if (act->kind == ACTION_NOTE && act->note.kind == kind &&
 		    strcmp(act->app, a->name) == 0)
 			return true;
 	return false;
@@ -89,10 +89,11 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	/* A failed deploy stops the apps that it has started. */
 	port->is_outdated |= port->of->index > cookie(s, g->launch)->index || !a->has_served;
 	port->is_outdated |=
-	    a->wanted == APP_REST && s->core->deploy.culprit[0] != '\0' && has_answered(s);
+	    a->wanted == APP_REST && has_answered(s) &&
+	    (s->core->deploy.culprit[0] != '\0' || has_note(s, a, NOTE_DEPLOY_FAILED));
 	if (!port->of->live) {
 		if (!port->is_outdated && !has_skipped_generation(s) &&
-		    !has_completed_rollout(s, a))
+		    !has_note(s, a, NOTE_ROLLOUT_DONE))
 			wrong(s, "a port closes with its generation before another one is up");
 		port->of = NULL;
 	} else if (is_leased(s, port->of)) {

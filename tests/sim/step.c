@@ -14,6 +14,7 @@
 #include "gate.h"
 #include "migrations.h"
 #include "observer.h"
+#include "outcomes.h"
 #include "ports.h"
 #include "releases.h"
 #include "saved.h"
@@ -128,6 +129,17 @@ look_ahead(struct sim *s, const struct event *ev)
 	return o;
 }
 
+/* The next rollout may replace it again in the same step. */
+static bool
+was_reinstated(const struct sim *s, const struct worker *w)
+{
+	for (const struct action *a = s->actions.items; a < s->actions.items + s->actions.len; a++)
+		if (a->kind == ACTION_TRANSITION && a->transition.of_worker && a->worker == w->id &&
+		    a->transition.to == WORKER_READY)
+			return true;
+	return false;
+}
+
 static void
 judge_outlook(struct sim *s, const struct outlook *o)
 {
@@ -150,7 +162,8 @@ judge_outlook(struct sim *s, const struct outlook *o)
 		    s->failed_now[app_index(s, w->app->name)] &&
 		    !schedule_is_set(
 		        w->app->generation) && /* a reload to a job may follow at once */
-		    w->slot->index < w->app->target_len)
+		    w->slot->index < w->app->target_len &&
+		    !was_reinstated(s, w))
 			wrong(s,
 			    "a rollout failed, and a worker on standby did not get its slot back");
 	}
@@ -258,6 +271,7 @@ step(struct sim *s, struct event *ev)
 		deploy_note_action(s, &a);
 		releases_note_action(s, &a);
 		migrations_note_action(s, &a);
+		outcomes_note_action(s, &a);
 		perform_action(s, &a);
 	}
 	if (ev->kind == EVENT_ASKED)

@@ -70,6 +70,7 @@ struct proc {
 	bool ended; /* itself, while something that it left behind lives */
 	bool speaks, unkillable;
 	bool ever_ready;
+	bool serves; /* as its last transition says (outcomes.c) */
 	bool stood_by; /* before this step it was waiting for a new release to prove itself */
 	unsigned seat;
 	uint64_t born_at, load_us; /* it is busy loading for so long */
@@ -229,6 +230,10 @@ struct migration_watch {
 	struct launch *failed; /* whose release command fails in this step, or NULL */
 	worker_id worker; /* that this step is about, if it is a migration; or 0 */
 	bool must_retry;
+	uint64_t
+	    place; /* a bit for the place of the command or worker that this step is about, or 0 */
+	/* Such bits for the last migration that succeeded, and for all that were attempted since. */
+	uint64_t attempted;
 };
 
 struct sim {
