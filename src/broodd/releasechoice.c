@@ -272,6 +272,92 @@ find_served_project(const struct memory *m)
 	return found;
 }
 
+static bool
+has_same_file(const struct release *a, const struct release *b)
+{
+	return a->config && b->config && strcmp(a->config, b->config) == 0;
+}
+
+/* Returns true if the app would run the code of s in place of what is on disk, with the same file as that. */
+static bool
+stands_in(const struct memory *m, const struct served *s, const struct conf_app *app)
+{
+	struct release *now = find_on_disk(m, NULL, app, s->release);
+	const struct release *other = now ? find_substitute(m, app, now) : NULL;
+	bool does = other && other->id.code == s->release->id.code && has_same_file(now, other);
+
+	release_unref(now);
+	return does;
+}
+
+/* Returns true if the command was edited after a rollback, and so is meant for the code that runs. */
+static bool
+is_edited(const struct app *a, const struct conf_app *app)
+{
+	char *const *was = a && a->previous ? a->previous->conf->argv : NULL, *const *is = app->argv;
+
+	if (!was || !is || !a->deployed.is_rollback || !app_keeps_release(a))
+		return false;
+	for (; *was && *is && strcmp(*was, *is) == 0; is++)
+		was++;
+	return *was || *is;
+}
+
+/* A file that the releases share has the commands of the newest one, which older code may not understand. */
+static const struct conf_app *
+find_stand_in(const void *arg, const struct conf_app *app)
+{
+	for (struct served s = {0}; next_served(arg, &s);)
+		if (strcmp(s.conf->name, app->name) == 0 && !is_edited(s.app, app) &&
+		    stands_in(arg, &s, app) && stands_in(arg, &s, s.conf))
+			return s.conf;
+	return NULL;
+}
+
+/* An app that has moved on to the rejected release by itself keeps the section of that release's file. */
+static void
+load_moved_apps(const struct memory *m, const struct release *served, struct conf_source source,
+    struct conf **conf)
+{
+	const char *only = source.only;
+
+	for (struct served s = {0}; served->config && next_served(m, &s);) {
+		struct conf_errors errs = {0};
+		struct release *now;
+
+		if (s.release->id.code == 0 || has_same_file(s.release, served) ||
+		    (only && strcmp(only, s.conf->name) != 0))
+			continue;
+		now = find_on_disk(m, NULL, s.conf, s.release);
+		source.only = s.conf->name;
+		source.others = *conf;
+		if (now && now->id.code == s.release->id.code && has_same_file(now, s.release) &&
+		    !find_substitute(m, s.conf, now)) {
+			struct conf *before = *conf;
+
+			if (load_from(s.release, NULL, source, conf, &errs) == 0)
+				conf_unref(before);
+		}
+		conf_errors_free(&errs);
+		release_unref(now);
+	}
+}
+
+static int
+load_automatic(
+    const struct memory *m, struct conf_source source, struct conf **ret, struct conf_errors *errs)
+{
+	const struct release *served = find_served_project(m);
+	int r;
+
+	source.find_stand_in = served ? find_stand_in : NULL;
+	source.stand_in_arg = m;
+	r = load_from(served, m->options->directory, source, ret, errs);
+	if (r == 0 && served)
+		load_moved_apps(m, served, source, ret);
+	return r;
+}
+
 bool
 release_fall_back(const struct loop_options *o)
 {
@@ -296,15 +382,14 @@ release_load_conf(const struct loop_options *o, const struct core *c, bool is_au
     const struct conf_source *source, struct conf **ret, struct conf_errors *errs)
 {
 	const struct memory m = {o, c};
-	const struct release *served = is_automatic ? find_served_project(&m) : NULL;
-	int r = load_from(served, o->directory, *source, ret, errs);
+	int r = is_automatic ? load_automatic(&m, *source, ret, errs)
+	                     : load_from(NULL, o->directory, *source, ret, errs);
 
 	if (r == 0 || r == -ENOMEM || !is_automatic || !release_fall_back(o))
 		return r;
-	served = find_served_project(&m);
 	conf_errors_free(errs);
 	*errs = (struct conf_errors){0};
-	return load_from(served, o->directory, *source, ret, errs);
+	return load_automatic(&m, *source, ret, errs);
 }
 
 void

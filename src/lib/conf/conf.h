@@ -358,6 +358,10 @@ struct conf_source {
 	/* If not NULL, each file is read from the path that this returns (malloc(); NULL = no memory). */
 	char *(*locate)(const void *arg, const char *path);
 	const void *locate_arg;
+	/* If not NULL, this is called for each app once its keys have been read. If it returns another app,
+	 * that one's directory and commands replace those in the file. */
+	const struct conf_app *(*find_stand_in)(const void *arg, const struct conf_app *app);
+	const void *stand_in_arg;
 	bool keeps_text;		/* fill conf->source */
 	bool watches;			/* apps without the key `watch` get `auto`, except for jobs */
 	bool has_terminal; /* apps without the key `terminal` get `yes`, where that can work */

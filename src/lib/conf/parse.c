@@ -12,6 +12,7 @@
 #include "lib/util/blank.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "lib/util/quote.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "lib/cmdline/known.h"
@@ -471,6 +472,48 @@ take_keys(struct load *l, bool early)
 	}
 }
 
+/* from may be NULL. */
+static void
+copy_command(struct load *l, char ***to, char *const *from)
+{
+	struct str line = {0};
+	size_t len, at;
+
+	for (char *const *word = from; word && *word; word++) {
+		quote_add_word(&line, *word);
+		str_add_char(&line, ' ');
+	}
+	mem_free(*to);
+	*to = NULL;
+	if (from && (str_failed(&line) || quote_split(str_text(&line), to, &len, &at) < 0))
+		l->no_memory = true;
+	str_free(&line);
+}
+
+/* This comes before the defaults that depend on the program. */
+static void
+take_stand_in(struct load *l, struct conf_app *app)
+{
+	const struct conf_app *old =
+	    l->src->find_stand_in ? l->src->find_stand_in(l->src->stand_in_arg, app) : NULL;
+
+	if (!old)
+		return;
+	mem_free(app->directory);
+	app->directory = NULL;
+	if (old->directory && set_text(&app->directory, old->directory) < 0)
+		l->no_memory = true;
+	copy_command(l, &app->argv, old->argv);
+	if (app->release)
+		copy_command(l, &app->release, old->release);
+	if (app->ready_argv && old->ready_argv)
+		copy_command(l, &app->ready_argv, old->ready_argv);
+	if (app->probe_argv && old->probe_argv)
+		copy_command(l, &app->probe_argv, old->probe_argv);
+	if (app->stop_command && old->stop_command)
+		copy_command(l, &app->stop_command, old->stop_command);
+}
+
 void
 parse_raw(struct load *l)
 {
@@ -492,6 +535,7 @@ parse_raw(struct load *l)
 			take_env_section(l, i);
 		if (s[i].kind != SECTION_APP)
 			continue;
+		take_stand_in(l, s[i].app);
 		find_server(l, &s[i]);
 		mode_set_defaults(l, &s[i]);
 		set_workers(l, &s[i]);
