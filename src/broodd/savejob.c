@@ -30,6 +30,7 @@ on_child_exit(void *arg, int wait_status)
 	struct savejob *job = arg;
 	struct str why = {0};
 
+	job->exit_code = WIFEXITED(wait_status) ? WEXITSTATUS(wait_status) : -1;
 	if (wait_status != 0) {
 		memfile_add_last_line(job->said_fd, &why);
 		if (why.len == 0)

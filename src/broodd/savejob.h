@@ -19,6 +19,7 @@ struct savejob {
 	void *arg;
 	struct tracked *child; /* NULL while the job is idle */
 	int said_fd; /* the child's standard error */
+	int exit_code; /* of the child, for on_done; -1 if it was killed */
 };
 
 /* Starts an idle job that saves a copy of text under name. Returns 0 or a negative errno. */

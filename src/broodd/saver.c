@@ -29,7 +29,8 @@
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 
-#define RETRY_MS 5000
+#define RETRY_MS         5000
+#define EXIT_NO_RELEASES 3 /* the instance was saved, but its releases were not */
 
 struct saver {
 	struct loop *loop;
@@ -44,6 +45,7 @@ struct saver {
 	bool is_outdated; /* the child is writing an older text */
 	struct savejob job;
 	struct err error; /* of the last attempt; "" = it has worked */
+	bool is_harmless; /* that error fails no command */
 	uv_timer_t retry; /* runs while the last attempt has failed */
 	bool is_retry; /* the log already says that saving fails */
 	struct action *replies; /* that wait for the child */
@@ -92,7 +94,8 @@ saver_add_path(struct str *out, const char *name, const char *ending)
 	str_free(&path);
 }
 
-/* A name with a slash is the path of a single file. Otherwise, the releases are only kept if the instance is. */
+/* A name with a slash is the path of a single file. Otherwise, the releases are only kept if the instance is.
+ * Returns EXIT_SUCCESS, or EXIT_FAILURE or EXIT_NO_RELEASES with e. */
 static int
 store(const char *name, const struct str *text, struct err *e)
 {
@@ -101,18 +104,19 @@ store(const char *name, const struct str *text, struct err *e)
 	int r = 0;
 
 	if (strchr(name, '/'))
-		return savedfile_write(name, text->data, true, e);
+		return savedfile_write(name, text->data, true, e) < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
 	saver_add_path(&instance, name, SAVEDFILE_CONF);
 	saver_add_path(&releases, name, SAVEDFILE_RELEASES);
 	if (str_failed(&instance) || str_failed(&releases))
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r == 0 && len > 0)
 		r = savedfile_write(instance.data, text->data, true, e);
-	if (r == 0 && len + 1 < text->len && access(instance.data, F_OK) == 0)
-		r = savedfile_write(releases.data, text->data + len + 1, true, e);
+	if (r == 0 && len + 1 < text->len && access(instance.data, F_OK) == 0 &&
+	    savedfile_write(releases.data, text->data + len + 1, true, e) < 0)
+		r = EXIT_NO_RELEASES;
 	str_free(&instance);
 	str_free(&releases);
-	return r;
+	return r < 0 ? EXIT_FAILURE : r;
 }
 
 bool
@@ -155,10 +159,10 @@ saver_main(const char *name)
 	r = n < 0 || text.len == 0 || str_failed(&text)
 	        ? err_set(&e, -EIO, "cannot read the instance")
 	        : store(name, &text, &e);
-	if (r < 0)
+	if (r != EXIT_SUCCESS)
 		(void)fprintf(stderr, "%s\n", e.text);
 	str_free(&text);
-	return r < 0 ? EXIT_FAILURE : EXIT_SUCCESS;
+	return r < 0 ? EXIT_FAILURE : r;
 }
 
 /* --- one save ------------------------------------------------------------------------------- */
@@ -166,7 +170,7 @@ saver_main(const char *name)
 static void
 deliver(const struct saver *s, struct action *reply)
 {
-	if (*s->error.text && reply->reply.code == REPLY_DONE) {
+	if (*s->error.text && !s->is_harmless && reply->reply.code == REPLY_DONE) {
 		reply->reply.code = REPLY_FAILED;
 		(void)snprintf(reply->text, sizeof(reply->text),
 		    "%s is running but could not be saved: %.*s", s->loop->options.name,
@@ -178,26 +182,39 @@ deliver(const struct saver *s, struct action *reply)
 
 static void on_retry(uv_timer_t *timer);
 
+/* Without its record, the next boot would undo a rollback. */
+static bool
+has_just_rolled_back(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->deployed.is_rollback && a->deployed.number == c->deploy.last)
+			return true;
+	return false;
+}
+
+/* code: as store() returns it. */
 static void
-end_save(struct saver *s)
+end_save(struct saver *s, int code)
 {
 	struct action *replies = s->replies;
 	size_t len = s->replies_len;
 
 	s->replies = NULL;
 	s->replies_len = 0;
-	/* A unit also starts without this file, and may have no writable state directory. */
-	if (*s->error.text && !s->loop->options.background) {
+	s->is_harmless = !s->loop->options.background ||
+	                 (code == EXIT_NO_RELEASES && !has_just_rolled_back(s->loop->core));
+	if (*s->error.text && !s->is_retry && s->is_harmless)
 		tell(s->loop, LOG_LEVEL_WARN, "save_failed", NULL,
 		    "the releases could not be saved: %s; the next master may not know which to "
 		    "roll back to, or which were rejected",
 		    s->error.text);
-		err_clear(&s->error);
-	}
-	if (*s->error.text && !s->is_retry)
+	else if (*s->error.text && !s->is_retry)
 		tell(s->loop, LOG_LEVEL_ERROR, "save_failed", NULL,
 		    "the instance could not be saved: %s; retrying every %d seconds", s->error.text,
 		    RETRY_MS / 1000);
+	/* A unit may never have a writable state directory. */
+	if (!s->loop->options.background)
+		err_clear(&s->error);
 	if (*s->error.text)
 		(void)uv_timer_start(&s->retry, on_retry, RETRY_MS, 0);
 	s->is_retry = false;
@@ -213,8 +230,7 @@ start_child(struct saver *s)
 	if (savejob_start(s->loop, &s->job, s->name.data, &s->text) == 0)
 		return;
 	/* Out of processes or descriptors. One short stall is better than a wrong boot. */
-	(void)store(s->name.data, &s->text, &s->error);
-	end_save(s);
+	end_save(s, store(s->name.data, &s->text, &s->error));
 }
 
 static void
@@ -227,7 +243,7 @@ on_saved(void *arg, const char *failure)
 	if (s->is_outdated && s->text.len > 0)
 		start_child(s);
 	else
-		end_save(s);
+		end_save(s, s->text.len > 0 ? s->job.exit_code : EXIT_FAILURE);
 }
 
 static int
@@ -290,7 +306,7 @@ save(struct saver *s, bool with_instance)
 
 	if (r < 0) {
 		s->error = e;
-		end_save(s);
+		end_save(s, EXIT_FAILURE);
 	} else if (r > 0 || *s->error.text) {
 		err_clear(&s->error);
 		s->is_outdated = true;
@@ -420,7 +436,7 @@ saver_is_busy(const struct loop *l)
 bool
 saver_has_failed(const struct loop *l)
 {
-	return l->master->saver && *l->master->saver->error.text;
+	return l->master->saver && *l->master->saver->error.text && !l->master->saver->is_harmless;
 }
 
 int
@@ -472,8 +488,7 @@ saver_done(struct loop *l)
 	savejob_wait(&s->job);
 	if (s->text.len > 0 && is_due) {
 		err_clear(&s->error);
-		(void)store(s->name.data, &s->text, &s->error);
-		end_save(s);
+		end_save(s, store(s->name.data, &s->text, &s->error));
 	}
 	l->master->saver = NULL;
 	str_free(&s->name);

@@ -2,7 +2,7 @@
  * saver: saves the instance of a background master whenever what serves has changed, so that a
  * reboot brings back just that. A child process writes and syncs the file, and replies wait for it:
  * an operation that could not be saved is reported as failed. The save is retried until it works, and
- * once more when the master ends.
+ * once more when the master ends. If only the releases are missing, that is a warning, except after a rollback.
  *
  * A master that a service manager runs in the foreground has a unit instead of a saved instance. It saves
  * only its releases, and a failure is only a warning.
@@ -34,7 +34,7 @@ void saver_deliver(struct loop *l, const struct action *reply);
 /* Saves the outcome of operations that have no reply. Call this after each step. */
 void saver_on_step(struct loop *l);
 bool saver_is_busy(const struct loop *l);
-/* Returns true if the last save has failed. */
+/* Returns true if the last save has failed, with more than a warning. */
 bool saver_has_failed(const struct loop *l);
 
 /* Appends the path of one of the instance's files, as savedfile_add_path() does. */
