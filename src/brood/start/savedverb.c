@@ -663,6 +663,28 @@ delete_all(const struct cli *cli, const struct target *t)
 	return for_all(cli, t, is_any, delete_one, "nothing is saved");
 }
 
+/* A unit's master has no saved instance, but it leaves its history, and its releases with their secrets.
+ * Returns the exit code, or -1 if there are no such files. */
+static int
+delete_unit_files(const struct cli *cli, struct target *t, const char *name)
+{
+	static const char *const endings[] = {SAVEDFILE_RELEASES, SAVEDFILE_HISTORY};
+	struct str path = {0};
+	struct err e = {0};
+	int code = -1;
+
+	for (size_t i = 0; i < sizeof(endings) / sizeof(*endings) && code <= CLI_OK; i++) {
+		str_reset(&path);
+		savedfile_add_path(&path, saved_run_dir(cli), name, endings[i]);
+		if (name_is_valid(name) && access(str_text(&path), F_OK) == 0)
+			code = savedfile_remove(str_text(&path), &e) < 0
+			           ? cli_fail(cli, CLI_FAILED, "%s", e.text)
+			           : CLI_OK;
+	}
+	str_free(&path);
+	return code == CLI_OK ? delete_instance(cli, t, name, NULL) : code;
+}
+
 /* A saved instance of that name comes before a running app. */
 static int
 delete_resolved(const struct cli *cli, struct target *t)
@@ -689,6 +711,11 @@ delete_resolved(const struct cli *cli, struct target *t)
 	} else if (s) {
 		instance_done(in);
 	} else if (!in->client) {
+		bool is_instance = t->kind == RESOLVED_NOTHING && !(t->name && t->instance_name);
+		int code = is_instance ? delete_unit_files(cli, t, name) : -1;
+
+		if (code >= 0)
+			return code;
 		return t->kind == RESOLVED_NOTHING
 		           ? cli_fail(cli, CLI_FAILED, "there is no \"%s\": see `brood ls`", name)
 		           : cli_fail(
