@@ -204,19 +204,16 @@ tell_systemd(const struct cli *cli, const char *verb, const char *unit)
 static void
 add_shell_word(struct str *out, const char *text, bool in_crontab)
 {
-	static const char plain[] =
-	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:@+,=-";
-	bool quoted = !*text || text[strspn(text, plain)];
+	struct str word = {0};
 
-	str_add(out, quoted ? "'" : "");
-	for (; *text; text++) {
-		if (*text == '\'')
-			str_add(out, "'\\'");
-		else if (*text == '%' && in_crontab)
+	quote_add_shell_word(&word, text);
+	for (text = str_text(&word); *text; text++) {
+		if (*text == '%' && in_crontab)
 			str_add_char(out, '\\');
 		str_add_char(out, *text);
 	}
-	str_add(out, quoted ? "'" : "");
+	out->failed |= str_failed(&word);
+	str_free(&word);
 }
 
 /* cron need not have the variables of the shell. */

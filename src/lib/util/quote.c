@@ -207,3 +207,19 @@ quote_add_word(struct str *out, const char *word)
 		word += add_inside(out, word);
 	str_add_char(out, '"');
 }
+
+void
+quote_add_shell_word(struct str *out, const char *word)
+{
+	static const char plain[] =
+	    "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789_./:@+,=-";
+	const char *quote = !*word || word[strspn(word, plain)] ? "'" : "";
+
+	str_add(out, quote);
+	for (; *word; word++) {
+		if (*word == '\'')
+			str_add(out, "'\\'");
+		str_add_char(out, *word);
+	}
+	str_add(out, quote);
+}

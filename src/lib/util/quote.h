@@ -17,5 +17,7 @@ struct str;
 int quote_split(const char *text, char ***ret_argv, size_t *ret_argc, size_t *ret_at);
 /* Appends word quoted so that quote_split() gives it back as one word. */
 void quote_add_word(struct str *out, const char *word);
+/* Appends word quoted for a POSIX shell, as in a command that the user is to paste. */
+void quote_add_shell_word(struct str *out, const char *word);
 
 #endif
