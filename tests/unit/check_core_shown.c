@@ -544,9 +544,37 @@ START_TEST(program_that_moved_fails_the_rollout)
 	later(60 * SEC);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
 	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "is not listening on *:3000"));
-	ck_assert_ptr_null(strstr(find(ACTION_REPLY)->text, "restart"));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "asked for *:3001"));
+	ck_assert_ptr_nonnull(strstr(find(ACTION_REPLY)->text, "brood restart web"));
 	ck_assert_int_eq(current(0)->id, 1);
 	ck_assert_int_eq(current(0)->state, WORKER_READY);
+}
+END_TEST
+
+/* _i: whether it goes on to listen at the old address */
+START_TEST(worker_with_a_decoy_is_ready_only_at_the_old_address)
+{
+	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED), .may_move = true};
+	struct event decoy = {.kind = EVENT_LISTENS, .worker = 2, .listens = {.is_decoy = true}};
+
+	server_is_up();
+	configure_as(t, 1, 2);
+	spawned(2);
+	decoy.listens.address = "tcp:0.0.0.0:3000";
+	take(&decoy);
+	decoy.listens.address = "tcp:127.0.0.1:3000";
+	take(&decoy);
+	listens(2, "tcp:*:9100");
+	later(CORE_SHOW_MS * MS);
+	ck_assert_int_eq(current(0)->id, 1);
+	if (_i) {
+		listens(2, "tcp:*:3000");
+	} else {
+		later(60 * SEC);
+		ck_assert_ptr_nonnull(
+		    strstr(find(ACTION_REPLY)->text, "on *:3000, but asked for 127.0.0.1:3000"));
+	}
+	ck_assert_int_eq(current(0)->id, _i ? 2 : 1);
 }
 END_TEST
 
@@ -757,6 +785,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, new_worker_is_ready_when_it_listens_where_the_old_one_does);
 	tcase_add_test(t, new_worker_that_listens_and_never_accepts_fails_the_rollout);
 	tcase_add_test(t, program_that_moved_fails_the_rollout);
+	tcase_add_loop_test(t, worker_with_a_decoy_is_ready_only_at_the_old_address, 0, 2);
 	tcase_add_test(t, program_may_move_when_its_configuration_says_so);
 	tcase_add_test(t, stopped_and_started_program_may_move);
 	tcase_add_test(t, first_start_of_what_dies_gives_up_in_time);

@@ -170,6 +170,30 @@ remove_address(struct addresses *at, const char *address)
 		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
 }
 
+const char *
+appkind_find_decoy(const struct worker *w, const char *address)
+{
+	const char *port = strrchr(address, ':');
+
+	for (unsigned i = 0; port && i < w->shown.decoys.len; i++) {
+		const char *decoy = w->shown.decoys.text[i], *other = strrchr(decoy, ':');
+
+		if (other && strcmp(other, port) == 0)
+			return decoy;
+	}
+	return NULL;
+}
+
+void
+appkind_add_decoy(struct worker *w, const char *address)
+{
+	const char *earlier = appkind_find_decoy(w, address);
+
+	if (earlier)
+		remove_address(&w->shown.decoys, earlier);
+	add_address(&w->shown.decoys, address);
+}
+
 /* A worker that is starting has not replaced the addresses of its slot yet. */
 void
 appkind_forget(struct worker *w, const char *address)

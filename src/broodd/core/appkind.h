@@ -20,6 +20,10 @@ void appkind_drop_offer(struct worker *w, const char *reason);
 bool addresses_contain(const struct addresses *at, const char *address);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
+/* Records that the worker asked for a TCP address, and got a socket that no client can reach. */
+void appkind_add_decoy(struct worker *w, const char *address);
+/* Returns the address of the worker's last decoy on the same port as `address`, or NULL. */
+const char *appkind_find_decoy(const struct worker *w, const char *address);
 /* Records that the next worker of the slot need not listen at `address`. */
 void appkind_forget(struct worker *w, const char *address);
 /* Returns true if the next worker of some slot is expected to listen at `address`. */

@@ -223,6 +223,7 @@ struct worker_shown {
 	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
 	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
 	struct addresses at; /* addresses where it began to listen within ready_timeout */
+	struct addresses decoys; /* for each port, the last address for which it got a decoy */
 };
 
 /* A listen() that waits for the master's answer (plan.asks_to_listen). Only a spare has to wait for long. */

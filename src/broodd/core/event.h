@@ -323,6 +323,7 @@ struct event {
 			bool no_offer; /* the program bound the address of `offer`, or its port */
 			bool inherited; /* it listens on a socket that the master gave it */
 			bool forget; /* it has closed the address, or only a helper listens there */
+			bool is_decoy; /* no client can reach its socket (worker/overlap.h) */
 		} listens;
 		struct {
 			const struct queue_sample *items;

@@ -401,6 +401,7 @@ static const struct member worker_rows[] = {
     SAVED("takes", shown.takes),
     SAVED("judged", shown.judged),
     SAVED("at", shown.at),
+    SAVED("decoys", shown.decoys),
     SAVED("speaks", speaks),
     SAVED("mute", mute),
     STATE("asked", listen_call, 1 << CALL_WAITING | 1 << CALL_ANSWERED),

@@ -367,20 +367,32 @@ explain_gap(const struct worker *w, enum gap gap)
 	return ": it neither reported ready nor accepted a connection";
 }
 
+static const char *
+without_scheme(const char *address)
+{
+	return strncmp(address, "tcp:", 4) == 0 ? address + 4 : address;
+}
+
 static void
 fail_late(struct worker *w, enum gap gap)
 {
 	const struct conf_app *conf = w->generation->conf;
 	const char *missing = requirement_missing_address(w);
+	const char *instead = missing ? requirement_new_address(w, missing) : NULL;
 	char limit[32], text[ACTION_TEXT_MAX];
 
 	units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
 	if (w->slot->spare)
 		text_format(text, "spare did not listen within %s", limit);
+	else if (instead)
+		text_format(text,
+		    "not ready within %s: it is not listening on %s, but asked for %s; to change "
+		    "the address, run: brood restart %s",
+		    limit, without_scheme(missing), without_scheme(instead), w->app->name);
 	else if (missing)
 		text_format(text,
 		    "not ready within %s: it is not listening on %s, as the previous worker did",
-		    limit, strncmp(missing, "tcp:", 4) == 0 ? missing + 4 : missing);
+		    limit, without_scheme(missing));
 	else
 		text_format(text, "not ready within %s (ready = %s%s)%s%s", limit,
 		    conf_ready_to_string(conf->ready), explain_gap(w, gap),

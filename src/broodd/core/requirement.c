@@ -116,6 +116,11 @@ requirement_missing_address(const struct worker *w)
 
 	if (s->spare || s->at.len == 0 || s->at_generation == 0 || !g->plan.picks_addresses)
 		return NULL;
+	/* Only listening at the old address shows that a decoy was a test, and not its server. */
+	for (unsigned i = 0; i < s->at.len; i++)
+		if (appkind_find_decoy(w, s->at.text[i]) &&
+		    !addresses_contain(&w->shown.at, s->at.text[i]))
+			return s->at.text[i];
 	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
 		return NULL;
@@ -125,6 +130,17 @@ requirement_missing_address(const struct worker *w)
 		if (!addresses_contain(&w->shown.at, s->at.text[i]))
 			return s->at.text[i];
 	return NULL;
+}
+
+const char *
+requirement_new_address(const struct worker *w, const char *missing)
+{
+	const char *found = appkind_find_decoy(w, missing);
+
+	for (unsigned i = 0; !found && i < w->shown.at.len; i++)
+		if (!addresses_contain(&w->slot->at, w->shown.at.text[i]))
+			found = w->shown.at.text[i];
+	return found;
 }
 
 /* Returns true if a worker of g has become ready in another slot without the address. */

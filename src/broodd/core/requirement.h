@@ -39,6 +39,8 @@ unsigned requirement_unmet(const struct worker *w);
  * there is none. After a crash, or a change of command or addresses, w may listen at any address
  * instead. */
 const char *requirement_missing_address(const struct worker *w);
+/* Returns the address that w has asked for instead of the missing one, or NULL. */
+const char *requirement_new_address(const struct worker *w, const char *missing);
 /* Returns true if w is listening, but not yet everywhere that the previous worker did. Where its
  * addresses may change, it has to settle before the others are given up. */
 bool requirement_awaits_address(const struct worker *w);
