@@ -2,6 +2,7 @@
  * data: datagrams come with their sender's address, which is told as the program's socket would
  * have it; and descriptors come with messages, which are new ones then.
  */
+#include <stdlib.h>
 #include <string.h>
 
 #include "brood-bind/bind.h"
@@ -15,7 +16,6 @@ ssize_t shim_recvfrom_chk(int fd, void *buf, size_t len, size_t buf_len, int fla
 ssize_t shim_recvmsg(int fd, struct msghdr *m, int flags) SHIM(recvmsg);
 int shim_recvmmsg(int fd, struct mmsghdr *m, unsigned n, int flags, struct timespec *timeout)
     SHIM(recvmmsg);
-void __chk_fail(void) __attribute__((noreturn));
 
 ssize_t
 shim_recvfrom(int fd, void *buf, size_t len, int flags, struct sockaddr *sa, socklen_t *sa_len)
@@ -39,7 +39,7 @@ shim_recvfrom_chk(int fd, void *buf, size_t len, size_t buf_len, int flags, stru
     socklen_t *sa_len)
 {
 	if (len > buf_len)
-		__chk_fail();
+		abort(); /* as __chk_fail() does, which only glibc has */
 	return shim_recvfrom(fd, buf, len, flags, sa, sa_len);
 }
 

@@ -15,6 +15,10 @@
 #include "lib/linux/proc.h"
 #include "skip.h"
 
+#ifndef SYS_mkdir /* aarch64 and riscv64 have only the newer call */
+#define SYS_mkdir SYS_mkdirat
+#endif
+
 static struct feature f;
 
 static enum feature_answer

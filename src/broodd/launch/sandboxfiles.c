@@ -127,6 +127,15 @@ allow_all(struct sandbox_draft *d, const char *base, const char *const *paths)
 
 /* --- programs -------------------------------------------------------------------------------- */
 
+/* dirname() may return a constant and leave its argument unchanged, as musl's does for "/srv". */
+static char *
+go_to_parent(char path[PATH_MAX])
+{
+	const char *parent = dirname(path);
+
+	return memmove(path, parent, strlen(parent) + 1);
+}
+
 /* Allows a program, and the installation that it is part of if its path is PREFIX/bin/NAME or
  * PREFIX/shims/NAME. */
 static void
@@ -141,7 +150,7 @@ allow_installation(struct sandbox_draft *d, const char *program)
 		return;
 	is_bin = word_ends(prefix, "/bin");
 	is_shim = word_ends(prefix, "/shims");
-	if ((is_bin || is_shim) && !sandbox_is_too_wide(d->loop, dirname(prefix)) &&
+	if ((is_bin || is_shim) && !sandbox_is_too_wide(d->loop, go_to_parent(prefix)) &&
 	    resolve_trusted(d, prefix, is_bin ? "lib" : "versions", part))
 		allow_all(d, prefix, is_bin ? runtime_parts : manager_parts);
 }
@@ -271,7 +280,7 @@ sandbox_allow_project(struct sandbox_draft *d)
 	allow_all(d, directory, shared_files);
 	(void)snprintf(above, sizeof(above), "%s", directory);
 	while (above[1]) {
-		allow_all(d, dirname(above), version_files);
+		allow_all(d, go_to_parent(above), version_files);
 		if (!is_node || !resolve_trusted(d, above, "package.json", real) ||
 		    sandbox_is_too_wide(d->loop, above))
 			continue;

@@ -56,11 +56,15 @@ read_memory(uintptr_t address, void *buf, size_t size)
 	return n > 0 ? (size_t)n : 0;
 }
 
+/* lr is the link register, or 0. On aarch64, a leaf function keeps its return address only there. */
 static void
-copy_stack(uintptr_t sp, uintptr_t pc)
+copy_stack(uintptr_t sp, uintptr_t pc, uintptr_t lr)
 {
+	size_t bytes = read_memory(sp, sample.words + 1, sizeof(sample.words) - sizeof(lr));
+
 	sample.pc = pc;
-	sample.len = read_memory(sp, sample.words, sizeof(sample.words)) / sizeof(uintptr_t);
+	sample.words[0] = lr;
+	sample.len = 1 + bytes / sizeof(lr);
 }
 
 /* call_target() returns the function called by the instruction before an address, CALL_UNKNOWN for a call
@@ -68,6 +72,7 @@ copy_stack(uintptr_t sp, uintptr_t pc)
 #if defined(__x86_64__)
 #define CONTEXT_SP(c) ((c)->uc_mcontext.gregs[REG_RSP])
 #define CONTEXT_PC(c) ((c)->uc_mcontext.gregs[REG_RIP])
+#define CONTEXT_LR(c) 0
 
 static uintptr_t
 add_displacement(uintptr_t address, const uint8_t *bytes)
@@ -110,6 +115,7 @@ follow_plt(uintptr_t address)
 #elif defined(__aarch64__)
 #define CONTEXT_SP(c) ((c)->uc_mcontext.sp)
 #define CONTEXT_PC(c) ((c)->uc_mcontext.pc)
+#define CONTEXT_LR(c) ((c)->uc_mcontext.regs[30])
 
 static uintptr_t
 call_target(uintptr_t address)
@@ -141,6 +147,7 @@ follow_plt(uintptr_t address)
 #else
 #define CONTEXT_SP(c)        ((void)(c), 0)
 #define CONTEXT_PC(c)        0
+#define CONTEXT_LR(c)        0
 #define call_target(address) 0
 #define follow_plt(address)  (address)
 #endif
@@ -240,7 +247,7 @@ on_sample_signal(int signo, siginfo_t *info, void *context)
 
 	(void)signo;
 	(void)info;
-	copy_stack((uintptr_t)CONTEXT_SP(c), (uintptr_t)CONTEXT_PC(c));
+	copy_stack((uintptr_t)CONTEXT_SP(c), (uintptr_t)CONTEXT_PC(c), (uintptr_t)CONTEXT_LR(c));
 	atomic_store(&sample.is_pending, false);
 	errno = error;
 }
@@ -295,7 +302,7 @@ sample_waiting(pid_t thread)
 
 	if (!loopwatch_is_in_kernel(thread, &sp, &pc))
 		return false;
-	copy_stack(sp, pc);
+	copy_stack(sp, pc, 0);
 	return true;
 }
 
