@@ -258,21 +258,23 @@ class Model:
 
     def __init__(self):
         self.serving = self.previous = None
-        self.rejected = set()  # directories
+        self.rejected = {}  # by directory: whether it failed, or else was rolled back
         self.disk = None  # the release that a deploy would take
         self.code = {}  # by directory; a pruned one has none
         self.version = None  # that the workers run: code that is overwritten in place is ahead of it
         self.schema = 0
 
-    def accept(self, release):
+    def accept(self, release, may_overwrite=False):
         if release != self.serving:
             self.previous, self.serving = self.serving, release
-        self.rejected.discard(release.directory)
+        elif may_overwrite and self.previous and self.previous.directory == release.directory:
+            self.previous = None
+        self.rejected.pop(release.directory, None)
         self.version = self.code[release.directory].version
 
-    def reject(self, directory):
+    def reject(self, directory, has_failed=False):
         if directory != self.serving.directory:
-            self.rejected.add(directory)
+            self.rejected[directory] = has_failed
 
     def can_migrate(self, code):
         return code.broken != "migrate" and code.schema >= self.schema
@@ -289,9 +291,9 @@ class Model:
         if not is_interrupted and self.can_migrate(code):
             self.schema = code.schema
         if succeeds:
-            self.accept(self.disk)
+            self.accept(self.disk, may_overwrite=True)
         else:
-            self.reject(self.disk.directory)
+            self.reject(self.disk.directory, has_failed=True)
         return 0 if succeeds else 1
 
     def rollback(self):
@@ -405,7 +407,7 @@ class Walk:
             self.may_replace.add(app)
             if app == "web" and release != model.serving:
                 eventually(lambda: self.verify_two_releases(release))
-        return model.accept(release)
+        return model.accept(release, may_overwrite="restart" in commands)
 
     def boot(self, while_down=lambda: None, failures=0):
         model, project = self.model, self.project
@@ -486,6 +488,7 @@ class Walk:
             elif meanwhile == "rollback":
                 project.brood("rollback")
                 project.finish(deploy, self.expect_deploy(is_interrupted=True))
+                model.reject(model.disk.directory)
                 self.expect_entry("rollback")
         finally:
             (project.data / "slow").unlink()
@@ -530,7 +533,7 @@ class Walk:
         return model.is_deployable(model.disk) and self.random.choice(steps)()
 
     def step_reload(self):
-        self.model.accept(self.reread())
+        self.model.accept(self.reread(), may_overwrite=True)
         self.project.brood("reload")
         self.expect_entry("reload", release=self.model.serving)
         self.may_replace |= {"web", "worker"}
@@ -542,8 +545,9 @@ class Walk:
             return False
         if self.project.layout == "no-link":
             self.switch_to(model.serving)
-        self.expect_entry("apply")
-        return self.project.brood("apply")
+        code = 1 if model.rejected.get(model.disk.directory) else 0
+        self.expect_entry("apply", code)
+        return self.project.brood("apply", code=code)
 
     def step_crash(self):
         app = self.random.choice(["web", "worker", "db"])
