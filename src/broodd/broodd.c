@@ -850,7 +850,7 @@ broodd_main(int argc, char **argv)
 	code = a.exit_code >= 0 ? a.exit_code : help(&a);
 	if (code >= 0)
 		return code;
-	directory = cwd_as_named(getenv("PWD"));
+	directory = cwd_as_linked(getenv("PWD"));
 	code = run_master(a, directory, &recalled);
 	recalled_done(&recalled);
 	mem_free(directory);

@@ -64,7 +64,9 @@ project_file_of(struct instance *in)
 static char *
 directory_of(const char *file)
 {
-	char *cwd = cwd_as_named(getenv("PWD")), *path = import_path(cwd ? cwd : "/", file);
+	/* import_path() resolves ".." in the text, which is wrong behind a link. */
+	char *cwd = (strstr(file, "../") ? cwd_as_named : cwd_as_linked)(getenv("PWD"));
+	char *path = import_path(cwd ? cwd : "/", file);
 	char *slash = path ? strrchr(path, '/') : NULL;
 
 	if (slash)
@@ -77,25 +79,17 @@ directory_of(const char *file)
 static bool
 is_release(const char *directory)
 {
-	char *root = project_cut_to_root(mem_strdup(directory));
-	bool was_cut = root && strcmp(root, directory) != 0;
+	struct project_path p = project_split(directory, PROJECT_AS_NAMED);
 
-	mem_free(root);
-	return was_cut;
-}
-
-static bool
-are_releases(const char *a, const char *b)
-{
-	return a && b && is_release(a) && is_release(b) && project_is_same(a, b);
+	return p.release_len > 0 && !*p.remainder;
 }
 
 bool
 project_is_other_release(const char *file, const char *other)
 {
 	char *a = directory_of(file), *b = directory_of(other);
-	bool is_other = strcmp(path_base(file), path_base(other)) == 0 && are_releases(a, b) &&
-	                !is_same_file(a, b);
+	bool is_other = a && b && strcmp(path_base(file), path_base(other)) == 0 &&
+	                project_has_both(a, b) && project_is_same(a, b) && !is_same_file(a, b);
 
 	mem_free(a);
 	mem_free(b);
@@ -105,15 +99,12 @@ project_is_other_release(const char *file, const char *other)
 static bool
 has_current_link(const char *file)
 {
-	char *root = project_cut_to_root(directory_of(file));
-	struct str path = {0};
-	struct stat st;
-	bool has_link;
+	char *directory = directory_of(file);
+	char *link = directory ? project_find_current(directory) : NULL;
+	bool has_link = link != NULL;
 
-	str_addf(&path, "%s/current", root ? root : "");
-	has_link = root && lstat(str_text(&path), &st) == 0;
-	str_free(&path);
-	mem_free(root);
+	mem_free(link);
+	mem_free(directory);
 	return has_link;
 }
 
@@ -159,7 +150,7 @@ project_search(void)
 
 	if (is_trusted(PROJECT_FILE))
 		return mem_strdup(PROJECT_FILE);
-	directory = cwd_as_named(getenv("PWD"));
+	directory = cwd_as_linked(getenv("PWD"));
 	file = directory ? file_of_current(directory) : NULL;
 	while (directory && !file && (slash = strrchr(directory, '/'))) {
 		/* A release that lacks the file must not deploy another one. */
@@ -493,21 +484,37 @@ project_list_programs(
 	mem_free(directory);
 }
 
+/* Appends the directory that corresponds to `path` in the release of `other`. That is `path` itself unless
+ * both are in releases of one project. */
+static void
+add_in_release_of(struct str *out, const char *path, const char *other)
+{
+	if (project_has_both(path, other)) {
+		str_add_n(out, other, project_split(other, PROJECT_AS_NAMED).release_len);
+		path = project_split(path, PROJECT_AS_NAMED).remainder;
+	}
+	str_add(out, path);
+}
+
 /* A shell that entered `current` before the link moved is in an old release without knowing it. */
 static bool
-is_left_behind(const char *file, const char *master_file)
+is_left_behind(const char *directory, const char *master_file)
 {
-	char *directory = directory_of(master_file), *own = directory_of(file);
 	const char *pwd = getenv("PWD");
-	bool is_behind = pwd && directory && strcmp(pwd, directory) == 0 && is_same_file(own, ".");
+	char *link = pwd ? project_find_current(pwd) : NULL;
+	struct str here = {0};
+	bool is_behind;
 
-	mem_free(directory);
-	mem_free(own);
+	if (link && word_begins(pwd, link) && word_begins(master_file, link))
+		add_in_release_of(&here, pwd, directory);
+	is_behind = is_same_file(here.data, ".");
+	str_free(&here);
+	mem_free(link);
 	return is_behind;
 }
 
-/* If the master runs another release, notes where it has to go. It keeps a start directory that is no
- * release. Returns 0, or -1 with f. */
+/* If the master runs another release, notes where it has to go. Its start directory moves with the file,
+ * unless that is in no release. Returns 0, or -1 with f. */
 static int
 note_release(struct target *t, struct failure *f)
 {
@@ -516,13 +523,14 @@ note_release(struct target *t, struct failure *f)
 	struct str path = {0};
 
 	if (file && directory && project_is_other_release(t->file, file) &&
-	    !is_left_behind(t->file, file)) {
+	    !is_left_behind(directory, file)) {
 		str_addf(&path, "%s/%s", directory, path_base(t->file));
 		t->release_file = target_keep(t, path.data);
-		t->release_directory =
-		    target_keep(t, are_releases(started_in, directory) ? directory : started_in);
+		str_reset(&path);
+		add_in_release_of(&path, started_in, directory);
+		t->release_directory = target_keep(t, path.data);
 	}
-	t->strings.failed |= !file || !directory;
+	t->strings.failed |= !file || !directory || str_failed(&path);
 	str_free(&path);
 	mem_free(directory);
 	mem_free(file);
@@ -588,22 +596,21 @@ project_find_master(const struct cli *cli, struct target *t, struct failure *f)
 
 /* --- naming --------------------------------------------------------------------------------- */
 
-/* Returns true if other, which may be NULL, is this file, or this file in another release. */
-static bool
-is_own_file(const char *file, const char *other)
+/* Returns how well other, which may be NULL, fits this file, as a JSON number. */
+static json_t *
+rate_file(const char *file, const char *other)
 {
 	char *a = directory_of(file), *b = other ? directory_of(other) : NULL;
-	bool same =
-	    is_same_file(file, other) ||
-	    (a && b && strcmp(path_base(file), path_base(other)) == 0 && project_is_same(a, b));
+	bool is_own =
+	    a && b && strcmp(path_base(file), path_base(other)) == 0 && project_is_same(a, b);
 
 	mem_free(a);
 	mem_free(b);
-	return same;
+	return json_integer(is_same_file(file, other) ? FIT_FILE : is_own ? FIT_RELEASE : FIT_NONE);
 }
 
-/* Adds each name that is in use to `names`, as true if it is this project's. A running master counts
- * more than a saved instance. */
+/* Adds each name that is in use to `names`, with its enum fit. A running master counts more than a saved
+ * instance. */
 static void
 list_names(const struct cli *cli, const char *own, json_t *names)
 {
@@ -614,7 +621,7 @@ list_names(const struct cli *cli, const char *own, json_t *names)
 	(void)saved_list_scan(cli, &saved, &ignored);
 	for (const struct saved *s = saved.items; s && s < saved.items + saved.len; s++)
 		(void)json_object_set_new(
-		    names, s->name, json_boolean(s->is_file && is_own_file(own, s->command)));
+		    names, s->name, rate_file(own, s->is_file ? s->command : NULL));
 	(void)instance_list_scan(cli_scope(cli), NULL, true, &running, &ignored);
 	for (size_t i = 0; i < running.len; i++) {
 		struct instance *in = &running.items[i];
@@ -623,10 +630,9 @@ list_names(const struct cli *cli, const char *own, json_t *names)
 		/* A master that does not answer may be this project's. Its name makes the start fail,
 		 * whereas another would start the apps twice. */
 		if (in->state == INSTANCE_RUNNING)
-			(void)json_object_set_new(
-			    names, in->name, json_boolean(is_own_file(own, file)));
+			(void)json_object_set_new(names, in->name, rate_file(own, file));
 		else if (in->state == INSTANCE_SILENT && !json_object_get(names, in->name))
-			(void)json_object_set_new(names, in->name, json_true());
+			(void)json_object_set_new(names, in->name, json_integer(FIT_FILE));
 		mem_free(file);
 	}
 	saved_list_done(&saved);
@@ -639,24 +645,25 @@ void
 project_name_by_directory(const struct cli *cli, const char *file, char name[NAMING_SIZE])
 {
 	char *root = project_cut_to_root(directory_of(file)), base[NAMING_SIZE], tried[NAMING_SIZE];
-	json_t *names = json_pack("{s:b}", "all", 0);
+	json_t *names = json_pack("{s:i}", "all", FIT_NONE);
+	json_int_t best = FIT_NONE;
 
 	list_names(cli, file, names);
 	naming_from_text(root ? root : "", base);
 	*name = '\0';
 	for (unsigned n = 0; n < json_object_size(names) + 100; n++) {
-		const json_t *is_own;
+		const json_t *fit;
 
 		if (n < 2)
 			(void)snprintf(
 			    tried, sizeof(tried), "%s", n == 0 ? PROJECT_DEFAULT_NAME : base);
 		else
 			(void)snprintf(tried, sizeof(tried), "%.37s-%u", base, n);
-		is_own = json_object_get(names, tried);
-		if (json_is_true(is_own) || (!is_own && !*name))
+		fit = json_object_get(names, tried);
+		if (fit ? json_integer_value(fit) > best : !*name) {
+			best = json_integer_value(fit);
 			memcpy(name, tried, sizeof(tried));
-		if (json_is_true(is_own))
-			break;
+		}
 	}
 	json_decref(names);
 	mem_free(root);

@@ -164,7 +164,7 @@ static int
 start_project(
     const struct cli *cli, const struct target *t, struct start *start, const struct conf *conf)
 {
-	char *directory = cwd_as_named(getenv("PWD")), name[NAMING_SIZE];
+	char *directory = cwd_as_linked(getenv("PWD")), name[NAMING_SIZE];
 	struct instance_origin o = {.file = t->file,
 	    .directory = directory ? directory : "/",
 	    .file_run_dir = conf->master.run_dir};

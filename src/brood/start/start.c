@@ -58,6 +58,7 @@ struct program {
 	char app[64];
 	char instance[64];
 	char *directory; /* as the user wrote it, without resolving a link to a release */
+	char *linked; /* the same for the configuration; the name of the app does not depend on it */
 };
 
 static int
@@ -145,7 +146,8 @@ prepare(struct program *p, const struct cli *cli, const struct target *t, const 
 
 	*p = (struct program){0};
 	p->directory = cwd_as_named(getenv("PWD"));
-	if (!p->directory)
+	p->linked = cwd_as_linked(getenv("PWD"));
+	if (!p->directory || !p->linked)
 		return cli_fail(cli, CLI_SYSTEM, "the current directory: %s", strerror(errno));
 	if (t->words.len > 0 && !*t->words.items[0])
 		return cli_fail(cli, CLI_USAGE, "the command is empty");
@@ -159,7 +161,7 @@ prepare(struct program *p, const struct cli *cli, const struct target *t, const 
 	    .instance = p->instance,
 	    .app = p->app,
 	    .run_dir = cli->places.is_given ? cli->run_dir : NULL,
-	    .directory = p->directory,
+	    .directory = p->linked,
 	    .argv = t->words.len > 0 ? t->words.items : p->argv_hello,
 	    .hello = t->words.len == 0,
 	    .watch = cli->watch,
@@ -183,6 +185,7 @@ program_done(struct program *p)
 {
 	free(p->argv_hello[0]);
 	mem_free(p->directory);
+	mem_free(p->linked);
 }
 
 /* The configuration of `brood run` has no file: it lives in memory as long as the master does. */

@@ -15,6 +15,7 @@
 #include "broodd/loop/loop.h"
 #include "lib/conf/conf.h"
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
 
 /* `now` lies below `target`. Returns the length of the same part of `then`, or 0 if they end differently. */
 static size_t
@@ -48,14 +49,17 @@ find_old_target(const struct release *now, size_t i, const json_t *saved, const 
 static void
 move_origin_back(struct release *now, const struct conf_app *app, const char *directory)
 {
-	size_t parent = (size_t)(path_base(now->base) - now->base), len = strlen(directory);
+	struct project_path then = project_split(directory, PROJECT_REAL);
+	struct project_path at = project_split(now->base, PROJECT_REAL);
 	char base[PATH_MAX], file[PATH_MAX];
 
-	if (strstr(now->base, "/releases/") && strncmp(directory, now->base, parent) == 0)
-		len = parent + strcspn(directory + parent, "/");
-	else if (app->directory)
+	if (at.release_len > 0 && then.release_len > 0 && project_has_both(now->base, directory))
+		(void)snprintf(
+		    base, sizeof(base), "%.*s%s", (int)then.release_len, directory, at.remainder);
+	else if (!app->directory)
+		(void)snprintf(base, sizeof(base), "%s", directory);
+	else
 		return;
-	(void)snprintf(base, sizeof(base), "%.*s", (int)len, directory);
 	if (now->file && path_is_inside(now->file, now->base) &&
 	    snprintf(file, sizeof(file), "%s%s", base, now->file + strlen(now->base)) < PATH_MAX &&
 	    access(file, F_OK) == 0)

@@ -4,17 +4,13 @@
 #ifndef BROOD_FORMAT_RELEASENAME_H
 #define BROOD_FORMAT_RELEASENAME_H
 
-#include <string.h>
+#include "lib/util/projectdir.h"
 
 /* Returns the part of path after the last "/releases/", or path itself if it has none. */
 static inline const char *
 release_name(const char *path)
 {
-	const char *name = path, *at;
-
-	while ((at = strstr(name, "/releases/")) && at[strlen("/releases/")] != '\0')
-		name = at + strlen("/releases/");
-	return name;
+	return project_split(path, PROJECT_REAL).name;
 }
 
 #endif

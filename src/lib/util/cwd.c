@@ -11,6 +11,8 @@
 #include <unistd.h>
 
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
+#include "lib/util/str.h"
 
 static bool
 has_dots(const char *path)
@@ -49,4 +51,33 @@ cwd_as_named(const char *pwd)
 	if (!copy)
 		errno = ENOMEM;
 	return copy;
+}
+
+/* Anybody can create /tmp/current, and move it later. */
+static bool
+is_trusted_link(const char *path)
+{
+	struct stat link, target;
+
+	return lstat(path, &link) == 0 && stat(path, &target) == 0 &&
+	       (link.st_uid == 0 || link.st_uid == geteuid() || link.st_uid == target.st_uid);
+}
+
+char *
+cwd_as_linked(const char *pwd)
+{
+	char *cwd = cwd_as_named(pwd), *current;
+	struct str linked = {0};
+
+	if (!cwd || (pwd && strcmp(cwd, pwd) == 0) || !(current = project_find_current(cwd)))
+		return cwd;
+	str_addf(&linked, "%s%s", current, project_split(cwd, PROJECT_AS_NAMED).remainder);
+	if (!str_failed(&linked) && is_trusted_link(current) && leads_here(linked.data)) {
+		mem_free(cwd);
+		cwd = linked.data;
+	} else {
+		str_free(&linked);
+	}
+	mem_free(current);
+	return cwd;
 }

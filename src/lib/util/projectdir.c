@@ -7,27 +7,66 @@
 #include <sys/stat.h>
 
 #include "lib/util/mem.h"
+#include "lib/util/str.h"
 #include "lib/util/words.h"
+
+#define RELEASES "/releases/"
+#define CURRENT  "/current"
+
+struct project_path
+project_split(const char *path, enum project_spelling spelling)
+{
+	struct project_path p = {.project_len = strlen(path), .name = path, .remainder = ""};
+
+	for (const char *at = path; (at = strchr(at, '/')); at++) {
+		bool is_current = word_begins(at, CURRENT "/") || strcmp(at, CURRENT) == 0;
+
+		if (word_begins(at, RELEASES) && at[strlen(RELEASES)] != '\0')
+			p.name = at + strlen(RELEASES);
+		else if (is_current && spelling == PROJECT_AS_NAMED && p.name != at + 1)
+			p.name = at + 1;
+		else
+			continue;
+		p.project_len = (size_t)(at - path);
+		p.remainder = p.name + strcspn(p.name, "/");
+		p.release_len = (size_t)(p.remainder - path);
+	}
+	return p;
+}
+
+char *
+project_find_current(const char *path)
+{
+	struct project_path p = project_split(path, PROJECT_AS_NAMED);
+	struct str link = {0};
+	struct stat st;
+
+	str_addf(&link, "%.*s" CURRENT, (int)p.project_len, path);
+	if (p.release_len == 0 || str_failed(&link) || lstat(link.data, &st) != 0)
+		str_free(&link);
+	return link.data;
+}
+
+static size_t
+measure_root(const char *directory)
+{
+	struct project_path p = project_split(directory, PROJECT_AS_NAMED);
+
+	return *p.remainder ? strlen(directory) : p.project_len;
+}
 
 char *
 project_cut_to_root(char *directory)
 {
-	char *slash = directory ? strrchr(directory, '/') : NULL;
-
-	if (!slash)
-		return directory;
-	*slash = '\0';
-	if (word_ends(directory, "/releases"))
-		directory[strlen(directory) - strlen("/releases")] = '\0';
-	else if (strcmp(slash + 1, "current") != 0)
-		*slash = '/';
+	if (directory)
+		directory[measure_root(directory)] = '\0';
 	return directory;
 }
 
-bool
-project_is_same(const char *a, const char *b)
+static bool
+is_same_directory(const char *a, size_t a_len, const char *b, size_t b_len)
 {
-	char *x = project_cut_to_root(mem_strdup(a)), *y = project_cut_to_root(mem_strdup(b));
+	char *x = mem_strndup(a, a_len), *y = mem_strndup(b, b_len);
 	struct stat one, other;
 	bool is_same =
 	    x && y &&
@@ -36,5 +75,31 @@ project_is_same(const char *a, const char *b)
 
 	mem_free(x);
 	mem_free(y);
+	return is_same;
+}
+
+bool
+project_has_both(const char *a, const char *b)
+{
+	struct project_path x = project_split(a, PROJECT_AS_NAMED);
+	struct project_path y = project_split(b, PROJECT_AS_NAMED);
+
+	return x.release_len > 0 && y.release_len > 0 &&
+	       is_same_directory(a, x.project_len, b, y.project_len);
+}
+
+bool
+project_is_same(const char *a, const char *b)
+{
+	char *current;
+	bool is_same;
+
+	if (is_same_directory(a, measure_root(a), b, measure_root(b)))
+		return true;
+	current = project_find_current(a);
+	is_same = current && project_has_both(a, b) &&
+	          strcmp(project_split(a, PROJECT_AS_NAMED).remainder,
+	              project_split(b, PROJECT_AS_NAMED).remainder) == 0;
+	mem_free(current);
 	return is_same;
 }

@@ -5,10 +5,33 @@
 #define BROOD_BASE_PROJECTDIR_H
 
 #include <stdbool.h>
+#include <stddef.h>
 
+/* The parts of PROJECT/releases/NAME/REMAINDER or PROJECT/current/REMAINDER. The pointers are into the path. */
+struct project_path {
+	size_t project_len; /* the whole path if it has no release */
+	size_t release_len; /* from the start of the path to the end of the name; 0 = no release */
+	const char
+	    *name; /* NAME or "current", and what follows; the whole path if it has no release */
+	const char *remainder; /* "", or it begins with a slash */
+};
+
+enum project_spelling {
+	PROJECT_REAL, /* the path has no links, so a "current" in it is an ordinary directory */
+	PROJECT_AS_NAMED,
+};
+
+/* Splits an absolute path at its last release. Reads no files. */
+struct project_path project_split(const char *path, enum project_spelling spelling);
+/* Returns PROJECT/current if the absolute path has a release and that file exists, or else NULL. The caller
+ * frees it with mem_free(). */
+char *project_find_current(const char *path);
 /* Cuts DIR/current and DIR/releases/NAME down to DIR, in place. directory is absolute or NULL, and is returned. */
 char *project_cut_to_root(char *directory);
-/* Returns true if two absolute directories are the same, or belong to the same project. */
+/* Returns true if two absolute directories are in releases of one project, at any depth. */
+bool project_has_both(const char *a, const char *b);
+/* Returns true if two absolute directories are the same, or differ only in their release. Below a release's
+ * top level, that requires the project's `current` to exist. */
 bool project_is_same(const char *a, const char *b);
 
 #endif
