@@ -18,6 +18,7 @@
 #include "broodd/releasefile.h"
 #include "lib/conf/conf.h"
 #include "lib/util/err.h"
+#include "lib/util/projectdir.h"
 #include "lib/util/str.h"
 
 #define KEPT_MAX 8
@@ -77,6 +78,7 @@ setup(void)
 		(void)snprintf(app, sizeof(app), "%s/app", directories[i]);
 		write_file(app, "code");
 	}
+	write_file("blue/python3", "");
 	point("current", "releases/1");
 	point("live", "blue");
 }
@@ -162,7 +164,6 @@ static const struct {
     /* These links lead to no code. */
     {"command = sh -c 'rm -rf @/live'", "live", "green", "sh|-c|rm -rf @/live"},
     {"command = sh blue/app --cert @/live/app", "live", "green", "sh|blue/app|--cert|@/live/app"},
-    {"command = live/python3 data/app", "live", "green", "live/python3|data/app"},
 };
 
 START_TEST(only_a_release_link_is_replaced)
@@ -173,6 +174,120 @@ START_TEST(only_a_release_link_is_replaced)
 	ck_assert_ptr_null(strstr(command_now(), "/blue"));
 	point(moves[_i].link, moves[_i].target);
 	ck_assert_str_eq(command_now(), placed(moves[_i].command));
+}
+END_TEST
+
+/* Commands, and what they become once "live" has left "blue". NULL: the link does not count. */
+static const char *const spellings[][2] = {
+    {"bash -lc 'cd live && exec sh app'", "bash|-lc|cd @/blue && exec sh app"},
+    {"bash -euo pipefail -c 'sh live/app'", "bash|-euo|pipefail|-c|sh @/blue/app"},
+    {"bash -c +x -- 'sh live/app'", "bash|-c|+x|--|sh @/blue/app"},
+    {"bash --norc -O extglob live/app -c x", "bash|--norc|-O|extglob|@/blue/app|-c|x"},
+    {"bash -lc 'cd ~/shop && sh live/app'", "bash|-lc|cd ~/shop && sh @/blue/app"},
+    {"env -C live sh app live", "env|-C|@/blue|sh|app|live"},
+    {"env -C data sh ../live/app", "env|-C|data|sh|@/blue/app"},
+    {"gunicorn shop:app --chdir live", "gunicorn|shop:app|--chdir|@/blue"},
+    {"gunicorn --chdir=live shop:app", "gunicorn|--chdir=@/blue|shop:app"},
+    {"npm run web --prefix live", "npm|run|web|--prefix|@/blue"},
+    {"sh -c 'pnpm -C live start'", "sh|-c|pnpm -C @/blue start"},
+    {"nice yarn --cwd @/live start", "nice|yarn|--cwd|@/blue|start"},
+    {"uv run --frozen --project live web", "uv|run|--frozen|--project|@/blue|web"},
+    {"poetry --directory=live run web", "poetry|--directory=@/blue|run|web"},
+    {"live/python3 -m shop", "@/blue/python3|-m|shop"},
+    {"@/live/python3 -m shop\ndirectory = data", NULL},
+    {"env A=1 puma -C live", NULL},
+    {"npm start -- --prefix live", NULL},
+    {"sh -c 'npm ci && tar -C live -x'", NULL},
+    {"uv run python -m http.server --directory live", NULL},
+    {"env -C live redis-server\ndirectory = .", NULL},
+    {"bash -lc 'cd live && exec redis-server'", NULL},
+};
+
+START_TEST(a_link_counts_however_the_command_enters_it)
+{
+	char keys[128];
+	struct release *r;
+
+	(void)snprintf(keys, sizeof(keys), "command = %s", spellings[_i][0]);
+	r = find(keys);
+	point("live", "green");
+	ck_assert_int_eq(release_has_moved(r), spellings[_i][1] != NULL);
+	if (spellings[_i][1])
+		ck_assert_str_eq(command_now(), placed(spellings[_i][1]));
+}
+END_TEST
+
+START_TEST(the_link_of_a_version_manager_does_not_count)
+{
+	ck_assert_int_eq(mkdir(".pyenv", 0755), 0);
+	point(".pyenv/default", "../blue");
+	point("data/current", "../blue");
+	point("data/python3", "../blue/python3");
+	ck_assert_uint_eq(find("command = .pyenv/default/python3 -m shop")->links.len, 0);
+	ck_assert_uint_eq(find("command = data/current/python3 -m shop")->links.len, 0);
+	ck_assert_uint_eq(find("command = data/python3 -m shop")->links.len, 0);
+}
+END_TEST
+
+START_TEST(a_target_with_a_colon_cannot_split_a_list)
+{
+	ck_assert_int_eq(rename("blue", "10:00"), 0);
+	point("live", "10:00");
+	(void)find("command = sh -c 'cd live && LIB=@/live sh app'");
+	point("live", "green");
+	ck_assert_str_eq(command_now(), placed("sh|-c|cd @/10:00 && LIB=@/live sh app"));
+}
+END_TEST
+
+START_TEST(options_do_not_take_a_service_from_its_directory)
+{
+	ck_assert_uint_eq(find("command = bash -lc 'exec data/app'\nredeploy = no")->id.code, 0);
+	ck_assert_uint_eq(find("command = env -C data sh app\nredeploy = no")->id.code, 0);
+}
+END_TEST
+
+START_TEST(a_release_that_was_saved_with_fewer_links_is_the_same_release)
+{
+	struct release *r = find("command = bash -lc 'cd live && exec sh app'"), *loaded;
+	json_t *saved = release_save(r);
+
+	ck_assert_int_eq(json_object_del(saved, "options_read"), 0);
+	ck_assert_int_eq(json_object_del(saved, "code"), 0);
+	ck_assert_int_eq(json_array_clear(json_object_get(saved, "links")), 0);
+	loaded = release_load(saved, confs[0]->apps[0]);
+	ck_assert_uint_eq(loaded->id.number, r->id.number);
+	release_unref(loaded);
+	json_decref(saved);
+}
+END_TEST
+
+/* A path, its project and its remainder. */
+static const char *const splits[][3] = {
+    {"/shop/releases/7", "/shop", ""},
+    {"/shop/current/config", "/shop", "/config"},
+    {"/shop/releases/current/a/b", "/shop", "/a/b"},
+    {"/releases/shop/releases/7/releases", "/releases/shop", "/releases"},
+    {"/shop/releases/", "/shop/releases/", ""},
+    {"/shop/currently", "/shop/currently", ""},
+};
+
+START_TEST(a_path_is_split_at_its_last_release)
+{
+	struct project_path p = project_split(splits[_i][0], PROJECT_AS_NAMED);
+
+	ck_assert_uint_eq(p.project_len, strlen(splits[_i][1]));
+	ck_assert_str_eq(p.remainder, splits[_i][2]);
+}
+END_TEST
+
+START_TEST(one_project_needs_equal_remainders_and_below_the_top_a_link)
+{
+	ck_assert(project_is_same(placed("@/releases/2/api"), placed("@/current/api")));
+	ck_assert(!project_is_same(placed("@/releases/1/api"), placed("@/releases/2/admin")));
+	ck_assert(!project_is_same(placed("@/releases/1/api"), placed("@/releases/2")));
+	ck_assert_int_eq(unlink("current"), 0);
+	ck_assert(!project_is_same(placed("@/releases/1/api"), placed("@/releases/2/api")));
+	ck_assert(project_is_same(placed("@/releases/1"), placed("@/releases/2")));
 }
 END_TEST
 
@@ -349,6 +464,15 @@ main(void)
 	tcase_add_checked_fixture(t, setup, teardown);
 	tcase_set_timeout(t, 60);
 	tcase_add_loop_test(t, only_a_release_link_is_replaced, 0, sizeof(moves) / sizeof(*moves));
+	tcase_add_loop_test(t, a_link_counts_however_the_command_enters_it, 0,
+	    sizeof(spellings) / sizeof(*spellings));
+	tcase_add_test(t, the_link_of_a_version_manager_does_not_count);
+	tcase_add_test(t, a_target_with_a_colon_cannot_split_a_list);
+	tcase_add_test(t, options_do_not_take_a_service_from_its_directory);
+	tcase_add_test(t, a_release_that_was_saved_with_fewer_links_is_the_same_release);
+	tcase_add_loop_test(
+	    t, a_path_is_split_at_its_last_release, 0, sizeof(splits) / sizeof(*splits));
+	tcase_add_test(t, one_project_needs_equal_remainders_and_below_the_top_a_link);
 	tcase_add_test(t, a_script_may_be_a_link_itself);
 	tcase_add_test(t, a_variable_keeps_its_release);
 	tcase_add_test(t, a_target_cannot_change_a_shell_command);

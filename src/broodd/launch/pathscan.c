@@ -5,38 +5,114 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
+
+#include "lib/cmdline/classify.h"
+#include "lib/util/words.h"
 
 #define SEPARATORS " \t\n=:,;'\"()<>|&`"
 
+/* --chdir counts for every program. */
+static const struct directory_options {
+	const char *program;
+	const char *entering[3]; /* the rest of the command runs in that directory */
+	const char *others[5];
+	bool follow_operands; /* elsewhere, such options belong to the command that is run */
+} directory_options[] = {
+    {"env", .entering = {"-C", "--chdir"}},
+    {"npm", .others = {"-C", "--prefix"}, .follow_operands = true},
+    {"pnpm", .others = {"-C", "--dir", "--prefix"}},
+    {"poetry", .others = {"-C", "--directory", "-P", "--project"}},
+    {"uv", .entering = {"--directory"}, .others = {"--project"}},
+    {"yarn", .others = {"--cwd"}},
+};
+
 void
-path_scan_begin(struct path_scan *s, const char *text, bool is_shell, const char *directory)
+path_scan_begin(struct path_scan *s, const char *directory, bool reads_options)
+{
+	*s = (struct path_scan){.reads_options = reads_options};
+	(void)snprintf(s->directory, sizeof(s->directory), "%s", directory);
+}
+
+void
+path_scan_feed(struct path_scan *s, const char *text, bool is_shell)
 {
 	s->text = text;
 	s->is_shell = is_shell;
 	s->at = s->len = 0;
-	s->follows_cd = false;
-	(void)snprintf(s->directory, sizeof(s->directory), "%s", directory);
+}
+
+/* Notes what a word of a command means for the next one. */
+static void
+read_option(struct path_scan *s, const char *word)
+{
+	const struct directory_options *p = s->program;
+	bool is_operand =
+	    word[0] != '-' && strcmp(word, "run") != 0 && !(s->at > 0 && s->text[s->at - 1] == '=');
+
+	s->is_entered = p && word_is(word, p->entering);
+	s->is_directory =
+	    s->is_entered || (p && word_is(word, p->others)) || strcmp(word, "--chdir") == 0;
+	if (p && (strcmp(word, "--") == 0 || (is_operand && !p->follow_operands)))
+		s->program = NULL;
+	for (size_t i = 0; i < sizeof(directory_options) / sizeof(*directory_options); i++)
+		if (is_operand && strcmp(path_base(word), directory_options[i].program) == 0)
+			s->program = &directory_options[i];
+}
+
+static void
+leave_word(struct path_scan *s)
+{
+	char word[PATH_MAX], next[PATH_MAX];
+
+	(void)snprintf(word, sizeof(word), "%.*s", (int)s->len, s->text + s->at);
+	if (s->is_directory) {
+		/* Only the shell knows where `cd ~/shop` leads; usually that is the project. */
+		bool is_expanded = s->reads_options && (word[0] == '~' || word[0] == '$');
+
+		if (s->is_entered && !is_expanded && path_join_n(s->directory, word, s->len, next))
+			memcpy(s->directory, next, strlen(next) + 1);
+		s->is_directory = s->is_entered = false;
+	} else if (s->is_shell && strcmp(word, "cd") == 0) {
+		s->is_directory = s->is_entered = true;
+	} else if (s->reads_options) {
+		read_option(s, word);
+	}
+	s->at += s->len;
 }
 
 bool
 path_scan_next(struct path_scan *s)
 {
-	const char *word = s->text + s->at;
-	char next[PATH_MAX];
+	size_t gap;
 
-	if (s->follows_cd && path_join_n(s->directory, word, s->len, next))
-		memcpy(s->directory, next, strlen(next) + 1);
-	s->follows_cd = s->is_shell && s->len == strlen("cd") && strncmp(word, "cd", s->len) == 0;
-	s->at += s->len;
-	s->at += strspn(s->text + s->at, SEPARATORS);
-	s->len = strcspn(s->text + s->at, SEPARATORS);
+	if (s->len > 0)
+		leave_word(s);
+	gap = strspn(s->text + s->at, SEPARATORS);
+	if (strcspn(s->text + s->at, ";|&\n") < gap)
+		s->program = NULL;
+	s->at += gap;
+	/* A blank before it shows that the argument is a command itself, as for `su -c`. */
+	s->is_whole = s->is_directory && !s->is_shell && !memchr(s->text, ' ', s->at);
+	s->len = strcspn(s->text + s->at, s->is_whole ? "" : SEPARATORS);
 	return s->len > 0;
 }
 
 bool
 path_scan_is_path(const struct path_scan *s)
 {
-	return s->follows_cd || memchr(s->text + s->at, '/', s->len);
+	return s->is_directory || memchr(s->text + s->at, '/', s->len);
+}
+
+bool
+path_scan_is_interpreter(const struct path_scan *s)
+{
+	char path[PATH_MAX];
+	struct stat st;
+
+	return path_join_n(s->directory, s->text + s->at, s->len, path) &&
+	       classify_program(path) != PROGRAM_OTHER && stat(path, &st) == 0 &&
+	       S_ISREG(st.st_mode) && (st.st_mode & S_IXUSR);
 }
 
 bool

@@ -17,6 +17,7 @@
 #include "lib/spawn/spawn.h"
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
 #include "lib/util/str.h"
 
 #define NS_PER_S UINT64_C(1000000000)
@@ -76,11 +77,7 @@ release_set_origin(struct release *r, const char *file, const char *base)
 static size_t
 measure_release(const char *path)
 {
-	const char *name = NULL;
-
-	for (const char *at = path; at && (at = strstr(at, "/releases/")); at++)
-		name = at + strlen("/releases/");
-	return name ? (size_t)(name - path) + strcspn(name, "/") : 0;
+	return path ? project_split(path, PROJECT_REAL).release_len : 0;
 }
 
 /* Returns a copy of the directory that holds this release and no other, or NULL if none is known. */
@@ -129,11 +126,30 @@ hash_place(const struct release *r)
 	return sum | 1;
 }
 
+bool
+release_is_database(const struct conf_app *app)
+{
+	struct code_word word = {0};
+
+	if (app->argv && app->argv[0] && code_word_find(app->argv, CODE_READ_FULL, &word) == 0)
+		mem_free(word.text);
+	return word.keeps_data || (app->is_service && app->redeploy == TRI_AUTO);
+}
+
+/* A database's directories hold data. And finding code in a service's command would make it move with the
+ * next deploy, away from what it has stored. So those commands get no closer look. */
+static enum code_reading
+reading_of(const struct conf_app *app)
+{
+	return (app->is_service && !app->directory) || release_is_database(app) ? CODE_READ_PLAIN
+	                                                                        : CODE_READ_FULL;
+}
+
 static int
 find_word(const struct conf_app *app, struct code_word *ret)
 {
 	*ret = (struct code_word){0};
-	return app->argv && app->argv[0] ? code_word_find(app->argv, ret) : 0;
+	return app->argv && app->argv[0] ? code_word_find(app->argv, reading_of(app), ret) : 0;
 }
 
 /* Sets root and id, and returns r. Without memory it drops the reference and returns NULL. */
@@ -191,7 +207,7 @@ resolve(struct release *r, bool is_pinned, const char *directory, const char *pa
 /* Adds the links of one path. Links behind a moved link belong to another release. */
 static void
 add_links(struct release *r, const struct release_source *from, const char *directory,
-    const char *path, size_t len, bool leads_to_code)
+    const char *path, size_t len, enum path_end end)
 {
 	char named[PATH_MAX], *pinned;
 
@@ -199,18 +215,46 @@ add_links(struct release *r, const struct release_source *from, const char *dire
 		return;
 	pinned = from->is_pinned ? release_pin_path(r, "/", strdup(named)) : strdup(named);
 	if (pinned)
-		release_add_links(r, from, "/", pinned, strlen(pinned), leads_to_code);
+		release_add_links(r, from, pinned, end);
 	r->is_incomplete |= !pinned;
 	free(pinned);
 }
 
 static void
-add_links_in_text(struct release *r, const struct release_source *from, const char *text,
-    bool is_shell, struct path_scan *s)
+add_links_in_word(struct release *r, const struct release_source *from, const struct path_scan *s)
 {
-	for (path_scan_begin(s, text, is_shell, r->directory); path_scan_next(s);)
-		if (path_scan_is_path(s))
-			add_links(r, from, s->directory, text + s->at, s->len, s->follows_cd);
+	enum path_end end = PATH_TO_ANYTHING;
+
+	if (!path_scan_is_path(s))
+		return;
+	if (s->is_directory)
+		end = PATH_TO_CODE;
+	else if (s->reads_options && path_scan_is_interpreter(s))
+		end = PATH_TO_INTERPRETER;
+	add_links(r, from, s->directory, s->text + s->at, s->len, end);
+}
+
+static void
+add_links_in_value(struct release *r, const struct release_source *from, const char *value)
+{
+	struct path_scan s;
+
+	path_scan_begin(&s, r->directory, false);
+	for (path_scan_feed(&s, value ? value : "", false); path_scan_next(&s);)
+		add_links_in_word(r, from, &s);
+}
+
+/* Without with_arguments, takes only the shell's line and the directories to enter. Leaves the directory that
+ * the command ends up in in s. */
+static void
+add_links_in_command(struct release *r, const struct release_source *from,
+    const struct conf_app *app, const char *line, bool with_arguments, struct path_scan *s)
+{
+	path_scan_begin(s, r->directory, reading_of(app) == CODE_READ_FULL);
+	for (char *const *arg = app->argv; arg && *arg; arg++)
+		for (path_scan_feed(s, *arg, *arg == line); path_scan_next(s);)
+			if (with_arguments || s->is_shell || s->is_directory)
+				add_links_in_word(r, from, s);
 }
 
 static const char *
@@ -251,23 +295,22 @@ find_code(struct release *r, const struct release_source *from, const struct con
 	bool enters_release;
 
 	r->is_incomplete |= find_word(app, &word) < 0;
-	add_links_in_text(r, from, word.line ? word.line : "", true, &s);
+	/* The order of the links is part of the numbers that are saved. */
+	add_links_in_command(r, from, app, word.line, false, &s);
 	enters_release =
 	    strcmp(s.directory, r->directory) != 0 && is_in_release(r, realpath(s.directory, real));
 	if (word.text && word.is_in_path) {
 		find_in_path(r, from->is_pinned, app, word.text);
 	} else if (word.text) {
-		add_links(r, from, s.directory, word.text, strlen(word.text), true);
+		add_links(r, from, s.directory, word.text, strlen(word.text), PATH_TO_CODE);
 		if (!resolve(r, from->is_pinned, s.directory, word.text, &r->code))
 			set_path(r, &r->code, NULL);
 	}
-	for (char *const *arg = app->argv; arg && *arg; arg++)
-		if (*arg != word.line)
-			add_links_in_text(r, from, *arg, false, &s);
+	add_links_in_command(r, from, app, word.line, true, &s);
 	for (size_t i = 0; i < app->env_len; i++)
 		if (strcmp(app->env[i].name, "PWD") != 0 && strcmp(app->env[i].name, "OLDPWD") != 0)
-			add_links_in_text(r, from, app->env[i].value, false, &s);
-	add_links_in_text(r, from, path_list_of(app) ? path_list_of(app) : "", false, &s);
+			add_links_in_value(r, from, app->env[i].value);
+	add_links_in_value(r, from, path_list_of(app));
 	mem_free(word.text);
 	return enters_release || is_in_release(r, r->code);
 }
@@ -295,6 +338,22 @@ make_service(struct release *r, const struct release *known)
 		set_path(r, &r->directory, known->directory);
 }
 
+int
+release_move_service(struct release *r, const char *directory)
+{
+	char *new_directory = mem_strdup(directory), *new_root = mem_strdup(directory);
+	bool has_failed = !new_directory || !new_root;
+
+	mem_free(has_failed ? new_directory : r->directory);
+	mem_free(has_failed ? new_root : r->root);
+	if (has_failed)
+		return -ENOMEM;
+	r->directory = new_directory;
+	r->root = new_root;
+	r->directory_stamp = stamp_of(directory);
+	return 0;
+}
+
 struct release *
 release_find(const struct release_source *from, const struct conf_app *app)
 {
@@ -314,7 +373,7 @@ release_find(const struct release_source *from, const struct conf_app *app)
 		release_unref(r);
 		return NULL;
 	}
-	add_links(r, from, from->base, directory, strlen(directory), true);
+	add_links(r, from, from->base, directory, strlen(directory), PATH_TO_CODE);
 	(void)resolve(r, from->is_pinned, from->base, from->directory ? from->directory : directory,
 	    &r->directory);
 	is_service = !r->is_incomplete && !find_code(r, from, app) && !r->is_incomplete &&
@@ -396,10 +455,29 @@ release_save(const struct release *r)
 	o = json_pack("{s:o, s:o, s:o, s:b}", "links", links, "directory_stamp",
 	    save_stamp(&r->directory_stamp), "code_stamp", save_stamp(&r->code_stamp), "service",
 	    r->id.code == 0);
+	(void)json_object_set_new(o, "options_read", json_true());
 	for (size_t i = 0; i < sizeof(path_members) / sizeof(*path_members); i++)
 		(void)json_object_set_new(o, path_members[i].name,
 		    fields_text(*(char *const *)((const char *)r + path_members[i].offset)));
 	return o;
+}
+
+/* 0.3.0 saw fewer links and scripts in a command. Without them, the same files would be another release now,
+ * which would displace the previous one. */
+static void
+complete_saved(struct release *r, const struct conf_app *app)
+{
+	const struct release_source from = {.file = r->file, .base = r->base, .is_pinned = true};
+	char *code = r->code;
+
+	r->code = NULL;
+	(void)find_code(r, &from, app);
+	if (code) {
+		mem_free(r->code);
+		r->code = code;
+	} else {
+		r->code_stamp = stamp_of(r->code);
+	}
 }
 
 /* The numbers are computed again, because another version may print the settings differently. */
@@ -426,5 +504,8 @@ release_load(const json_t *o, const struct conf_app *app)
 	r->is_incomplete |= !r->base || !r->directory;
 	r->directory_stamp = load_stamp(json_object_get(o, "directory_stamp"));
 	r->code_stamp = load_stamp(json_object_get(o, "code_stamp"));
+	if (!r->is_incomplete && !json_object_get(o, "options_read") &&
+	    reading_of(app) == CODE_READ_FULL && r->directory[0] == '/')
+		complete_saved(r, app);
 	return identify(r, app, json_is_true(json_object_get(o, "service")));
 }

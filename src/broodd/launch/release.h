@@ -3,10 +3,10 @@
  * is kept in the snapshot and with the saved instance. (The key `release` is unrelated: it names a
  * command, see broodd/core/releasecommand.h.)
  *
- * A release link is a link on the way to the app's directory, program or script, to the operand of a `cd`,
- * or to another app's directory. A link named "current" that leads into "releases" is one, too. The user may
- * move such a link at any time. While it leads away from a release, that release's workers get its old
- * target instead. No other link is ever replaced.
+ * A release link is a link on the way to the app's directory, program or script, to the operand of a `cd` or
+ * of an option such as --chdir, or to another app's directory. So is a "current" that leads into "releases",
+ * and a project's link on the way to an interpreter. The user may move such a link at any time. While it leads
+ * away from a release, that release's workers get its old target instead. No other link is ever replaced.
  */
 #ifndef BROOD_LAUNCH_RELEASE_H
 #define BROOD_LAUNCH_RELEASE_H
@@ -60,6 +60,10 @@ struct release *release_ref(struct release *r);
 void release_unref(struct release *r); /* NULL is fine */
 /* Changes `file` and `base`, which are no part of the release's identity. Returns 0 or -ENOMEM. */
 int release_set_origin(struct release *r, const char *file, const char *base);
+/* Gives a service another working directory, which must be a real path. Returns 0 or -ENOMEM. */
+int release_move_service(struct release *r, const char *directory);
+/* Returns true if the app's program is a known database. */
+bool release_is_database(const struct conf_app *app);
 
 /* Returns 0 if the code is still on disk as it was, else -ENOENT or -ESTALE with the file in *ret_path,
  * which lives as long as r. With may_differ, the files only have to exist. */

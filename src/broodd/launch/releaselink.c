@@ -15,6 +15,7 @@
 #include "lib/cmdline/codeword.h"
 #include "lib/conf/conf.h"
 #include "lib/util/mem.h"
+#include "lib/util/projectdir.h"
 #include "lib/util/str.h"
 
 /* A path with other characters could change the meaning of the text around it. */
@@ -79,7 +80,7 @@ counts_anywhere(const struct release_source *from, const struct link_walk *w, co
 	bool is_in_base = strstr(from->base, link) != NULL;
 	char directory[PATH_MAX];
 
-	if ((strcmp(link, "current") == 0 && strstr(target, "/releases/")) ||
+	if ((strcmp(link, "current") == 0 && project_split(target, PROJECT_REAL).release_len > 0) ||
 	    (from->known && index_of(from->known, w->place) < from->known->links.len))
 		return true;
 	for (size_t i = 0; from->conf && i < from->conf->apps_len; i++) {
@@ -93,16 +94,42 @@ counts_anywhere(const struct release_source *from, const struct link_walk *w, co
 	return false;
 }
 
-void
-release_add_links(struct release *r, const struct release_source *from, const char *directory,
-    const char *path, size_t len, bool leads_to_code)
+/* A project may be a home directory. The links of version managers, such as .nvm/current and
+ * java/current, are no part of it. */
+static bool
+is_in_project_of(const char *directory, const char *place)
 {
-	struct link_walk w = {.directory = directory, .path = path, .len = len};
+	char project[PATH_MAX];
+	const char *hidden;
+
+	if (!realpath(directory, project))
+		return false;
+	project[project_split(project, PROJECT_REAL).project_len] = '\0';
+	if (!path_is_inside(place, project))
+		return false;
+	place += strlen(project);
+	hidden = strstr(place, "/.");
+	return !(hidden && strchr(hidden + 1, '/')) && !word_ends(place + 1, "/current");
+}
+
+static bool
+counts_for_interpreter(const struct release *r, const struct link_walk *w)
+{
+	return w->end < w->len && (is_in_project_of(r->directory, w->place) ||
+	                              (r->file && is_in_project_of(r->base, w->place)));
+}
+
+void
+release_add_links(
+    struct release *r, const struct release_source *from, const char *path, enum path_end end)
+{
+	struct link_walk w = {.directory = "/", .path = path, .len = strlen(path)};
 	char target[PATH_MAX];
 
 	while (!r->is_incomplete && next_link(&w) && realpath(w.named, target)) {
 		if (index_of(r, w.place) < r->links.len ||
-		    !(leads_to_code || counts_anywhere(from, &w, target)))
+		    !(end == PATH_TO_CODE || counts_anywhere(from, &w, target) ||
+		        (end == PATH_TO_INTERPRETER && counts_for_interpreter(r, &w))))
 			continue;
 		words_add(&r->targets, target);
 		if (!r->targets.failed)
@@ -176,55 +203,72 @@ is_word(const struct path_scan *s, const char *word)
 	return word && strlen(word) == s->len && strncmp(s->text + s->at, word, s->len) == 0;
 }
 
-/* script: a word that is a path although it has no slash, or NULL. */
+/* A colon, as in a timestamp, would split a list of paths. */
+static bool
+can_insert(const struct path_scan *s, bool is_one_path, const char *target)
+{
+	return s->is_whole || !target[strspn(target, is_one_path ? PLAIN_PATH ":" : PLAIN_PATH)];
+}
+
+/* Continues the scan with text. script: a word that is a path although it has no slash, or NULL. */
 static char *
-pin_inside(const struct release *r, char *text, bool is_shell, const char *script)
+pin_inside(
+    const struct release *r, struct path_scan *s, char *text, bool is_shell, const char *script)
 {
 	struct str out = {0};
-	struct path_scan s;
 	size_t copied = 0;
 
 	if (!text)
 		return NULL;
-	for (path_scan_begin(&s, text, is_shell, r->directory); path_scan_next(&s);) {
-		struct link_walk w = {.directory = s.directory, .path = text + s.at, .len = s.len};
-		const char *target =
-		    path_scan_is_path(&s) || is_word(&s, script) ? find_moved(r, &w) : NULL;
+	for (path_scan_feed(s, text, is_shell); path_scan_next(s);) {
+		struct link_walk w = {
+		    .directory = s->directory, .path = text + s->at, .len = s->len};
+		bool is_one_path = s->is_directory || is_word(s, script);
+		const char *target = is_one_path || path_scan_is_path(s) ? find_moved(r, &w) : NULL;
 
-		if (!target || target[strspn(target, PLAIN_PATH)] != '\0')
+		if (!target || !can_insert(s, is_one_path, target))
 			continue;
-		str_add_n(&out, text + copied, s.at - copied);
+		str_add_n(&out, text + copied, s->at - copied);
 		str_add(&out, target);
-		copied = s.at + w.end;
+		copied = s->at + w.end;
 	}
 	return finish_text(&out, text, copied);
+}
+
+static char *
+pin_argument(const struct release *r, struct path_scan *s, char *text, bool is_path)
+{
+	if (text && (is_path || strchr(text, '/')))
+		text = release_pin_path(r, s->directory, text);
+	return pin_inside(r, s, text, false, NULL);
 }
 
 char *
 release_pin_text(const struct release *r, char *text)
 {
-	if (text && strchr(text, '/'))
-		text = release_pin_path(r, r->directory, text);
-	return pin_inside(r, text, false, NULL);
+	struct path_scan s;
+
+	path_scan_begin(&s, r->directory, false);
+	return pin_argument(r, &s, text, false);
 }
 
 int
 release_pin_command(const struct release *r, char **argv)
 {
 	struct code_word code;
-	int rc = code_word_find(argv, &code);
+	int rc = code_word_find(argv, CODE_READ_FULL, &code);
 	const char *script = code.is_in_path ? NULL : code.text;
+	struct path_scan s;
 
+	path_scan_begin(&s, r->directory, true);
 	for (char **word = argv; rc == 0 && *word; word++) {
 		char *copy = strdup(*word);
 
 		if (*word == code.line) {
 			code.line = NULL;
-			copy = pin_inside(r, copy, true, script);
-		} else if (script && strcmp(*word, script) == 0) {
-			copy = release_pin_path(r, r->directory, copy);
+			copy = pin_inside(r, &s, copy, true, script);
 		} else {
-			copy = release_pin_text(r, copy);
+			copy = pin_argument(r, &s, copy, script && strcmp(*word, script) == 0);
 		}
 		if (!copy) {
 			rc = -ENOMEM;

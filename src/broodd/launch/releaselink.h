@@ -10,10 +10,16 @@
 struct release;
 struct release_source;
 
-/* Adds the links in the first len bytes of path, as seen from directory, to r. With leads_to_code they
- * all count; otherwise only those that are release links anywhere. Sets r->is_incomplete without memory. */
-void release_add_links(struct release *r, const struct release_source *from, const char *directory,
-    const char *path, size_t len, bool leads_to_code);
+/* What a path leads to decides which of its links count. */
+enum path_end {
+	PATH_TO_ANYTHING, /* only those that are release links anywhere */
+	PATH_TO_INTERPRETER, /* also the project's own links to directories */
+	PATH_TO_CODE, /* all */
+};
+
+/* Adds the release links in an absolute path to r. Sets r->is_incomplete without memory. */
+void release_add_links(
+    struct release *r, const struct release_source *from, const char *path, enum path_end end);
 
 /* Returns true if the i-th link leads elsewhere now, and its old target still exists. */
 bool release_link_has_moved(const struct release *r, size_t i);

@@ -11,9 +11,15 @@ struct code_word {
 	char *text; /* the script, or a program that is no interpreter; NULL if there is neither */
 	bool is_in_path; /* it is a program that is looked up in PATH */
 	const char *line; /* the word of argv that a shell parses, or NULL */
+	bool keeps_data; /* it is a known database */
+};
+
+enum code_reading {
+	CODE_READ_FULL, /* a shell's options are read as the shell reads them: -lc, -euo pipefail */
+	CODE_READ_PLAIN, /* only a separate -c introduces a command */
 };
 
 /* argv must not be empty. Returns 0 or -ENOMEM. The caller frees ret->text with mem_free(). */
-int code_word_find(char *const argv[], struct code_word *ret);
+int code_word_find(char *const argv[], enum code_reading reading, struct code_word *ret);
 
 #endif
