@@ -18,6 +18,7 @@
 #include "lib/util/heap.h"
 #include "lib/util/str.h"
 #include "broodd/control/control.h"
+#include "broodd/control/rollbackcheck.h"
 #include "broodd/core/cluster.h"
 #include "broodd/launch/advice.h"
 #include "broodd/launch/binder.h"
@@ -339,7 +340,9 @@ do_action(struct loop *l, const struct action *a)
 void
 perform(struct loop *l, const struct action *a)
 {
-	history_on_action(l, a);
+	struct action failed;
+
+	history_on_action(l, rollbackcheck_review(l, a, &failed));
 	rescue_before_action(l, a);
 	do_action(l, a);
 	rescue_after_action(l, a);

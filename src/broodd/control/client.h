@@ -45,6 +45,7 @@ struct waiter {
 	request_id *requests;		/* ids of the operations; 0 = that one has ended */
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
+	bool is_overruled;		/* by request_overrule() */
 	struct stepfeed feed;
 	json_t *last_words;		/* by app, of the deaths during the operation; or NULL */
 	char failed_app[49];		/* of that failure; "" = not known */
@@ -101,6 +102,7 @@ struct control {
 	bool is_lost;			/* the socket cannot be made, and the log has said so */
 	struct client *clients;
 	unsigned clients_len;
+	struct abandoned *abandoned;	/* rollbackcheck.c: a list */
 	struct err refusal;		/* why the current request could not begin, or "" */
 	char chunk[CLIENT_CHUNK_BYTES];
 };
@@ -126,6 +128,8 @@ void request_answer(struct client *c, const json_t *id, json_t *result);
 void request_progress(struct client *c, const struct journal_event *e);
 void request_step_line(struct client *c, const char *app, const struct line_record *rec);
 void waiters_free(struct client *c);
+/* Makes a request of one operation fail with text alone, although the core reports success. */
+void request_overrule(struct control *ctl, request_id request, const char *text);
 
 /* ask.c: asks a worker on behalf of c, which gets the answer later. Returns 0, or a negative errno
  * with the reason. */

@@ -17,6 +17,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "broodd/control/client.h"
+#include "broodd/control/rollbackcheck.h"
 #include "broodd/control/control.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
@@ -295,6 +296,7 @@ control_done(struct loop *l)
 	clients_flush(ctl);
 	while (ctl->clients)
 		client_drop(ctl->clients);
+	rollbackcheck_forget(ctl, 0);
 	if (l->output)
 		output_watch(l->output, NULL, NULL);
 	stop_listening(ctl);

@@ -23,6 +23,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/api/changes.h"
 #include "broodd/control/outcome.h"
+#include "broodd/control/rollbackcheck.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/printable.h"
@@ -252,6 +253,8 @@ waiter_answer(struct client *c, struct waiter *w)
 	LL_DELETE(c->waiters, w);
 	if (w->code == REPLY_DONE)
 		request_answer(c, w->id, result_of(w));
+	else if (w->is_overruled)
+		send_error(c, w->id, RPC_FAILED, w->text, NULL);
 	else
 		send_error(c, w->id, w->code == REPLY_BUSY ? RPC_BUSY : RPC_FAILED, w->text,
 		    w->code == REPLY_FAILED ? add_culprit(failure_data(l, w), l, w) : NULL);
@@ -287,6 +290,20 @@ on_reply(struct loop *l, void *arg, const struct action *reply)
 	sandbox_add_cause(l, reply, w->since_ms, &text);
 	waiter_settle(w->client, w, reply->reply.code, str_text(&text));
 	str_free(&text);
+}
+
+void
+request_overrule(struct control *ctl, request_id request, const char *text)
+{
+	for (struct client *c = ctl->clients; c; c = c->next) {
+		for (struct waiter *w = c->waiters; w; w = w->next) {
+			if (w->len != 1 || w->requests[0] != request)
+				continue;
+			w->code = REPLY_FAILED;
+			w->is_overruled = true;
+			(void)snprintf(w->text, sizeof(w->text), "%s", text);
+		}
+	}
 }
 
 static bool
@@ -423,6 +440,8 @@ do_event(struct client *c, struct ctl_plan *plan, const json_t *id)
 	/* The history needs the outcome even if the client does not wait for it. */
 	if (!w && (ev.kind == EVENT_ROLLBACK || ev.kind == EVENT_START))
 		ev.request = loop_next_request(l);
+	if (ev.kind == EVENT_ROLLBACK)
+		rollbackcheck_begin(l, &ev);
 	loop_step(l, &ev);
 	plan_accepted(c, plan, id);
 }
