@@ -20,6 +20,7 @@
 #include "broodd/api/changes.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
+#include "broodd/launch/servicedir.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "broodd/loop/tell.h"
@@ -527,6 +528,9 @@ select_apps(
 		if (!changes_name(c, name))
 			return err_set(e, -EINVAL, "%s has no [app:%s]", c->conf->path, name);
 	}
+	for (size_t i = 0; i < c->conf->apps_len; i++)
+		if (c->items[i].is_named && servicedir_check_deploy(l, c->conf->apps[i], e) < 0)
+			return -ESTALE;
 	changes_select(c, l->core);
 	return 0;
 }

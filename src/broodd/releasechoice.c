@@ -22,6 +22,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/releasefile.h"
 #include "lib/util/err.h"
+#include "lib/util/projectdir.h"
 
 struct memory {
 	const struct loop_options *options;
@@ -294,7 +295,8 @@ stands_in(const struct memory *m, const struct served *s, const struct conf_app 
 static bool
 is_edited(const struct app *a, const struct conf_app *app)
 {
-	char *const *was = a && a->previous ? a->previous->conf->argv : NULL, *const *is = app->argv;
+	char *const *was = a && a->previous ? a->previous->conf->argv : NULL, *const *is =
+	                                                                          app->argv;
 
 	if (!was || !is || !a->deployed.is_rollback || !app_keeps_release(a))
 		return false;
@@ -428,7 +430,8 @@ release_warn_of_services(struct loop *l)
 		const struct release *r = g ? launch_get_release(g->launch) : NULL;
 		const struct log_who who = {.app = a->name, .slot = -1};
 
-		if (r && r->id.code == 0 && strstr(r->directory, "/releases/"))
+		if (r && r->id.code == 0 &&
+		    project_split(r->directory, PROJECT_REAL).release_len > 0)
 			tell(l, LOG_LEVEL_WARN, "config_warning", &who,
 			    "it stays in %s, so pruning that release deletes any data that it keeps "
 			    "there; move the data, and set `directory`",

@@ -34,6 +34,8 @@ src_broodd_launch_liblaunch_la_SOURCES = \
 	src/broodd/launch/sandboxfiles.h \
 	src/broodd/launch/sandboxreport.c \
 	src/broodd/launch/sandboxreport.h \
+	src/broodd/launch/servicedir.c \
+	src/broodd/launch/servicedir.h \
 	src/broodd/launch/sockets.c \
 	src/broodd/launch/spec.c \
 	src/broodd/launch/table.c

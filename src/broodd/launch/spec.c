@@ -23,6 +23,7 @@
 #include "broodd/launch/releaselink.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/launch/sandboxreport.h"
+#include "broodd/launch/servicedir.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "lib/linux/landlock.h"
@@ -720,6 +721,7 @@ launch_fill_spec(struct loop *l, struct launch *la, const struct launch_worker *
 	int r;
 
 	scratch_reset(s);
+	servicedir_refresh(l, la, true);
 	choose_pins(l, la);
 	sandbox_note_start(l, la);
 	r = fill_fds(l->launches, la, w, &spec.fds_len, &numbers);
@@ -772,6 +774,7 @@ fill_context(struct loop *l, struct launch *la, const struct launch_worker *w, b
 
 	*ret = (struct spawn_spec){0};
 	scratch_reset(s);
+	servicedir_refresh(l, la, false);
 	choose_pins(l, la);
 	s->own_vars = mem_calloc(WORKER_VARS + la->env.len, sizeof(*s->own_vars));
 	if (!s->own_vars)
