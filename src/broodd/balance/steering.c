@@ -232,8 +232,13 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 	if (len == 0)
 		targets[len++] = HELD;
 	for (unsigned i = 0; i < len; i++) {
-		int r = targets[i] == HELD ? listener_open_plug(ls, slots_len > 0 ? slots[0] : 0) : 0;
+		uint16_t first = slots_len > 0 ? slots[0] : 0;
+		int r;
 
+		/* The connection that fills a new hold-off socket could end up at the rival. */
+		if (targets[i] == HELD && ls->has_rival && ls->plug[0] < 0)
+			targets[i] = first;
+		r = targets[i] == HELD ? listener_open_plug(ls, first) : 0;
 		if (r < 0)
 			return r;
 		if (targets[i] == HELD)

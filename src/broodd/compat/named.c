@@ -10,7 +10,9 @@
 #include "lib/conf/conf.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/prepared.h"
+#include "broodd/worker/overlap.h"
 #include "broodd/worker/ports.h"
+#include "lib/util/err.h"
 
 #define FD_FIRST 3 /* listen({fd: 3}) means the first address of the configuration */
 
@@ -88,12 +90,19 @@ find_by_fd(const struct launch *la, const struct node_query *q, struct listener 
 
 int
 named_listener(struct loop *l, struct launch *la, const struct proc *p, const struct node_query *q,
-    struct listener **ret, struct err *e)
+    struct listener **ret, int *ret_decoy, struct err *e)
 {
 	if (q->too_long)
 		return -ENAMETOOLONG;
 	if (q->fd >= 0)
 		return find_by_fd(la, q, ret);
 	*ret = find_named(la, q, p);
-	return *ret ? 0 : ports_open(l, la, q, ret, e);
+	if (*ret)
+		return 0;
+	/* Two servers may share an open listener, as they do with the option reusePort. */
+	if (overlap_is_held(p, q) && asked_check(l, la, q, NULL) == 0)
+		return err_set(
+		    e, -EADDRINUSE, "port %d: this worker is already listening there", q->port);
+	*ret_decoy = overlap_open_decoy(p, q);
+	return *ret_decoy >= 0 ? 0 : ports_open(l, la, q, ret, e);
 }

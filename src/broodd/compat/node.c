@@ -253,12 +253,14 @@ answer(struct node *n, const struct node_query *q, uint64_t seq)
 	a.data = s.data;
 	a.data_len = s.data_len;
 	/* The program may connect to the port as soon as it has the answer. */
-	if (r == 0)
+	if (r == 0 && s.listener)
 		n->proc->loop->balancer->steer(n->proc->loop, s.listener);
 	if (r == 0 && s.plain)
 		answer_plain(n, &a, &s);
 	else if (r == 0 && (r = answer_shared(n, &a, &s, node_query_is_udp(q))) < 0)
 		servers_close(n->proc, q->key);
+	if (!s.listener)
+		fd_close(&s.fd);
 	if (r < 0) {
 		answer_error(n, &a, r);
 		return;

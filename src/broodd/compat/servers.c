@@ -230,11 +230,13 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 	struct err why = {{0}}, *e = fails_often(failed) ? NULL : &why;
 	int r = -EINVAL;
 
-	*ret = (struct server_answer){.data = q->data, .data_len = q->data_len};
+	*ret = (struct server_answer){.fd = -1, .data = q->data, .data_len = q->data_len};
 	if (w && is_held(p, q))
 		r = err_set(e, -EADDRINUSE, "%s: this worker is already listening there", q->key);
 	else if (w)
-		r = named_listener(l, w->generation->launch, p, q, &ret->listener, e);
+		r = named_listener(l, w->generation->launch, p, q, &ret->listener, &ret->fd, e);
+	if (r == 0 && !ret->listener)
+		return 0;
 	if (r == 0)
 		r = add_lease(p, q, ret->listener);
 	if (r == 0)
@@ -260,6 +262,8 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 	if (ret->plain)
 		fill_name(q, ret);
 	look_later(l, w->generation->launch);
+	if (ret->listener->has_rival)
+		ports_review(l, p->app);
 	/* A worker that blocks in accept() serves nobody, and Node does not make the socket
 	 * non-blocking itself. */
 	(void)fd_set_nonblocking(ret->fd, true);

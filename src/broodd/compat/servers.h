@@ -30,8 +30,8 @@ struct server_failures {
 
 /* The answer to a worker: a socket, or (plain) that connections will come over the channel. */
 struct server_answer {
-	struct listener *listener;
-	int fd; /* the listener's */
+	struct listener *listener; /* NULL for a decoy (broodd/worker/overlap.h) */
+	int fd; /* the listener's, or the decoy, which the caller must close */
 	bool plain;
 	bool any_port; /* the socket has another port than the program asked for */
 	uint16_t port; /* plain: the port that the program is told */

@@ -31,6 +31,7 @@
 #include "broodd/intercept/inspector.h"
 #include "broodd/worker/mark.h"
 #include "broodd/worker/offer.h"
+#include "broodd/worker/overlap.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/intercept/unixserver.h"
@@ -77,7 +78,8 @@ score(const struct conf_listen *conf, const struct listener *ls, const struct bi
 	return n;
 }
 
-/* Finds the listener of la that matches the address best. Returns false if none matches. */
+/* Finds the listener of la that matches the address best. Returns false if none matches. Only
+ * `listen` can make a program serve at an address other than the one that it bound. */
 static bool
 find(const struct launch *la, const struct bind_address *asked, size_t *ret)
 {
@@ -86,7 +88,8 @@ find(const struct launch *la, const struct bind_address *asked, size_t *ret)
 	for (size_t i = 0; i < la->listeners_len; i++) {
 		unsigned n = score(la->listen[i], la->listeners[i], asked);
 
-		if (n <= best)
+		if (n <= best || (i >= la->app->listen_len &&
+		                     listener_match(la->listeners[i], asked) != LISTENER_EQUALS))
 			continue;
 		best = n;
 		*ret = i;
@@ -94,17 +97,16 @@ find(const struct launch *la, const struct bind_address *asked, size_t *ret)
 	return best > 0;
 }
 
-/* Returns true if any generation of the app has opened the address, so that the new one may use it,
- * too. */
+/* Returns true if any generation of the app has opened the address, or one that overlaps it. */
 static bool
 is_served_by_app(const struct inquiry *q)
 {
 	const struct launch *la;
-	size_t i;
 
 	LAUNCHES_FOREACH_OF (q->l->launches, q->la->app->name, la)
-		if (find(la, &q->asked, &i))
-			return true;
+		for (size_t i = 0; i < la->listeners_len; i++)
+			if (score(la->listen[i], la->listeners[i], &q->asked) > 0)
+				return true;
 	return false;
 }
 
@@ -213,6 +215,7 @@ replace_socket(const struct inquiry *q, int fd, bool reset, struct bindcall_answ
 	sockopts_read(q->socket.fd, &options);
 	sockopts_write(&options, fd, reset);
 	ret->fd = fd;
+	ret->bound = q->asked;
 	ret->word.cloexec = q->socket.cloexec;
 	for (unsigned i = 0; i < q->uses.duplicates_len; i++)
 		ret->word.duplicates[i] = (struct keeper_duplicate){
@@ -362,7 +365,6 @@ reserve(const struct inquiry *q, bool exclusive, struct bindcall_answer *ret)
 		return 0;
 	}
 	ret->is_ours = true;
-	ret->bound_port = q->asked.port;
 	q->binding->inode = inode_of(fd);
 	q->binding->state = BINDING_RESERVED;
 	return 0;
@@ -384,12 +386,9 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 	else
 		r = asked_check(q->l, q->la, &query, &e);
 	is_served = is_served || r > 0;
+	overlap_allow(q->l, q->p->app, &query);
 	if (r >= 0)
 		r = reserve(q, !is_served, ret);
-	/* The app's last release may have had the port on another host. */
-	if (r == -EADDRINUSE && !is_served &&
-	    ports_make_room(q->l, q->la->app->name, q->asked.port, NULL))
-		r = reserve(q, true, ret);
 	if (r == 0)
 		return;
 	if (found || (is_served && ports_open(q->l, q->la, &query, &ls, &e) == 0)) {
@@ -474,6 +473,25 @@ listen_unshared(const struct inquiry *q, struct bindcall_answer *ret)
 		    (unsigned)q->asked.port, q->binding->obstacle);
 }
 
+/* Returns false if the call needs a real listener (worker/overlap.h). */
+static bool
+give_decoy(const struct inquiry *q, const struct node_query *query, struct bindcall_answer *ret)
+{
+	int fd = overlap_open_decoy(q->p, query);
+
+	if (fd < 0)
+		return false;
+	ret->is_ours = replace_socket(q, fd, false, ret);
+	if (!ret->is_ours) {
+		fd_close(&fd);
+		return true;
+	}
+	q->binding->inode = inode_of(fd);
+	q->binding->state = BINDING_LISTENING;
+	q->binding->reuse_port = false; /* the program must not keep it beside the real socket */
+	return true;
+}
+
 static void
 on_listen(struct inquiry *q, struct bindcall_answer *ret)
 {
@@ -508,6 +526,8 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 		return;
 	}
 	make_query(q, &query);
+	if (!obstacle && !ls && give_decoy(q, &query, ret))
+		return;
 	if (obstacle)
 		r = err_set(&e, -EADDRINUSE, "port %u cannot be shared with the program: %s",
 		    (unsigned)q->asked.port, obstacle);
@@ -790,6 +810,6 @@ bindcall_finish(struct loop *l, const struct bindcall_answer *answer)
 		loop_step(l, &ev);
 	}
 	leases_settle(l, worker);
-	if (answer->bound_port != 0)
-		leases_release_closed(l, worker, answer->bound_port);
+	if (answer->bound.port != 0)
+		leases_release_closed(l, worker, &answer->bound);
 }

@@ -19,6 +19,7 @@
 
 #include "broodd/core/event.h"
 #include "helpers/keeper/keeper.h"
+#include "lib/bindmatch/match.h"
 
 struct loop;
 
@@ -27,7 +28,7 @@ struct bindcall_answer {
 	struct keeper_word word; /* for the keeper */
 	int fd; /* takes the place of the program's descriptor; -1 = none */
 	bool is_ours; /* fd was opened for this answer; the caller closes it after sending */
-	uint16_t bound_port; /* the call was a bind() to this port, and the master performed it */
+	struct bind_address bound; /* the master gave the program this address; port 0 = none */
 	const char *address; /* the program listens, but has no lease: for EVENT_LISTENS */
 };
 

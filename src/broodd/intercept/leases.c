@@ -5,6 +5,7 @@
  */
 #include "broodd/intercept/leases.h"
 
+#include <errno.h>
 #include <sys/stat.h>
 #include <utlist.h>
 
@@ -107,28 +108,36 @@ leases_settle(struct loop *l, worker_id worker)
 
 /* --- closed ports ----------------------------------------------------------------------------- */
 
-static bool
-is_closed(struct loop *l, const struct worker *w, struct lease *lease)
+/* Returns 1 if the worker has the socket of the lease, 0 if not, or a negative errno if unknown. */
+static int
+find_socket(struct loop *l, const struct worker *w, struct lease *lease)
 {
 	struct stat st;
 
 	/* The keeper has not yet put the listener in the place of the program's socket. */
 	if (lease->origin != 0 && progsock_inode(lease->pid, lease->number) == lease->origin)
-		return false;
-	return lease->pid > 0 &&
-	       fstat(listener_fd(lease->listener, worker_home(w), w->seat), &st) == 0 &&
-	       sockusers_find(l, w->pid, st.st_ino, &lease->pid, &lease->number) == 0;
+		return 1;
+	if (lease->pid <= 0 || fstat(listener_fd(lease->listener, worker_home(w), w->seat), &st) != 0)
+		return -ESRCH;
+	return sockusers_find(l, w->pid, st.st_ino, &lease->pid, &lease->number);
 }
 
 /* A worker that is exiting also loses its sockets, before the master learns of the exit. So a closed
  * socket counts only if the worker survives: it is calling bind(), or it lives until the next check. */
 static void
-check_lease(struct proc *p, const struct worker *w, struct lease *lease, bool is_binding)
+check_lease(struct proc *p, const struct worker *w, struct lease *lease,
+    const struct bind_address *bound)
 {
+	enum listener_match match = bound ? listener_match(lease->listener, bound) : LISTENER_APART;
 	bool looked_closed = lease->looks_closed;
+	int found;
 
-	lease->looks_closed = is_closed(p->loop, w, lease);
-	if (lease->looks_closed && (looked_closed || is_binding))
+	if (match == LISTENER_EQUALS)
+		return;
+	found = find_socket(p->loop, w, lease);
+	/* On its own, the program could not bind an overlapping address with the socket still open. */
+	lease->looks_closed = found == 0 || (found < 0 && match == LISTENER_OVERLAPS);
+	if (lease->looks_closed && (looked_closed || bound))
 		ports_release(p, lease);
 	else if (lease->looks_closed)
 		interception_review_soon(p->loop);
@@ -137,7 +146,7 @@ check_lease(struct proc *p, const struct worker *w, struct lease *lease, bool is
 /* A worker that is stopping closes its sockets, too, but its successor needs them. The same goes for
  * a server that closes its only port after serving for a while, since it is about to exit. */
 static void
-end_closed_leases(struct loop *l, const struct worker *w, uint16_t except, bool is_binding)
+end_closed_leases(struct loop *l, const struct worker *w, const struct bind_address *bound)
 {
 	struct proc *p = procs_find(l, w->id);
 	struct lease *lease, *next;
@@ -148,18 +157,18 @@ end_closed_leases(struct loop *l, const struct worker *w, uint16_t except, bool 
 	    clock_now_us() - w->ready_us > SERVED_US)
 		return;
 	LL_FOREACH_SAFE (p->leases, lease, next)
-		if (is_asked(lease) && (except == 0 || lease->listener->port != except))
-			check_lease(p, w, lease, is_binding);
+		if (is_asked(lease))
+			check_lease(p, w, lease, bound);
 }
 
 void
-leases_release_closed(struct loop *l, worker_id worker, uint16_t port)
+leases_release_closed(struct loop *l, worker_id worker, const struct bind_address *bound)
 {
 	const struct worker *w = core_find_worker(l->core, worker);
 
 	if (!w)
 		return;
-	end_closed_leases(l, w, port, true);
+	end_closed_leases(l, w, bound);
 	ports_review(l, w->app->name);
 }
 
@@ -176,6 +185,6 @@ void
 leases_review(struct loop *l)
 {
 	for (const struct worker *w = l->core->workers; w; w = w->by_id.next)
-		end_closed_leases(l, w, 0, false);
+		end_closed_leases(l, w, NULL);
 	ports_review(l, NULL);
 }

@@ -8,10 +8,9 @@
 #ifndef BROOD_PROCESS_LEASES_H
 #define BROOD_PROCESS_LEASES_H
 
-#include <stdint.h>
-
 #include "broodd/core/event.h"
 
+struct bind_address;
 struct lease;
 struct loop;
 struct proc;
@@ -21,9 +20,9 @@ struct proc;
 void leases_add(struct proc *p, const struct lease *lease);
 /* Tells the core and the steering about a new lease; call this after the call was answered. */
 void leases_settle(struct loop *l, worker_id worker);
-/* Ends the worker's leases on ports that its program has closed, except `port`, which it is
- * binding again. Closes the listeners that nobody needs any longer. */
-void leases_release_closed(struct loop *l, worker_id worker, uint16_t port);
+/* Ends the worker's leases on ports that its program has closed, except on the address that it has
+ * just bound. Closes the listeners that nobody needs any longer. */
+void leases_release_closed(struct loop *l, worker_id worker, const struct bind_address *bound);
 /* Does the same for all ports of all workers. */
 void leases_review(struct loop *l);
 /* Connections are waiting for the worker. The reason may be that it has closed one of its ports. */

@@ -4,6 +4,7 @@
  */
 #include "broodd/launch/asked.h"
 
+#include <arpa/inet.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -28,9 +29,12 @@
 static bool
 is_dual(const struct node_query *q)
 {
+	struct in6_addr host;
+
 	if (q->address[0] == '\0')
 		return q->type == NODE_ADDRESS_TCP || (q->type == NODE_ADDRESS_UDP6 && !q->v6only);
-	return strcmp(q->address, "::") == 0 && !q->v6only;
+	return inet_pton(AF_INET6, q->address, &host) == 1 && IN6_IS_ADDR_UNSPECIFIED(&host) &&
+	       !q->v6only;
 }
 
 const char *

@@ -376,6 +376,40 @@ listener_domain(const struct listener *ls)
 	return domain;
 }
 
+struct bind_address
+listener_address(const struct listener *ls)
+{
+	struct sockaddr_storage name;
+	socklen_t len = sizeof(name);
+	struct bind_address at = {0};
+
+	if (getsockname(ls->fds[0], (struct sockaddr *)&name, &len) == 0)
+		(void)sockaddr_to_address(
+		    (struct sockaddr *)&name, len, BIND_TCP, is_v6only(ls->fds[0]), &at);
+	return at;
+}
+
+enum listener_match
+listener_match(const struct listener *ls, const struct bind_address *at)
+{
+	struct bind_address own;
+
+	if (ls->kind != LISTEN_TCP || ls->port != at->port)
+		return LISTENER_APART;
+	own = listener_address(ls);
+	if (!bind_overlap(&own, at))
+		return LISTENER_APART;
+	return own.families == at->families && own.any == at->any ? LISTENER_EQUALS
+	                                                          : LISTENER_OVERLAPS;
+}
+
+void
+listener_mute(const struct listener *ls, bool is_muted)
+{
+	for (unsigned i = 0; i < ls->len; i++)
+		listen_mute(ls->fds[i], is_muted);
+}
+
 const char *
 listener_host(const struct listener *ls, const struct conf_listen *conf)
 {
@@ -496,6 +530,8 @@ open_new(struct listener_table *t, const struct conf_app *app, const struct conf
 		return r;
 	}
 	spec.reuse_address = t->reuses_address;
+	spec.overlap = t->opens_rival ? LISTEN_MUTED : LISTEN_ALONE;
+	ls->has_rival = t->opens_rival;
 	ls->asked = shape_asked(app, conf);
 	ls->shape = shape;
 	spec.steered = ls->shape == LISTENER_STEERED;
@@ -778,6 +814,7 @@ static const struct field listener_fields[] = {
     OF("offered", offered, FIELD_BOOL, 0),
     OF("is_transient", is_transient, FIELD_BOOL, 0),
     OF("has_served", has_served, FIELD_BOOL, 0),
+    OF("has_rival", has_rival, FIELD_BOOL, 0),
     OF("backlog", backlog, FIELD_INT, 0),
     OF("port", port, FIELD_UINT, UINT16_MAX),
     OF("partial", partial, FIELD_BOOL, 0),
@@ -877,6 +914,8 @@ listener_load(struct listener_table *t, const json_t *o, struct err *e)
 	ls->plug_place = 0; /* fields_save() leaves out what is 0 */
 	bad = fields_load(o, listener_fields, LISTENER_FIELDS, ls);
 	bad = bad ? bad : load_sockets(ls, o);
+	if (ls->kind == LISTEN_TCP)
+		listener_mute(ls, false); /* the last master may have been killed during a trial */
 	if (ls->shape == LISTENER_STEERED)
 		(void)steer_may_swap(t->steer_cache); /* as it may since the group was made */
 	if (!bad && path && !(ls->path = mem_strdup(path)))

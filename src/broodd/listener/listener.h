@@ -30,6 +30,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/bindmatch/match.h"
 #include "lib/conf/socketplan.h"
 #include "lib/util/hash.h"
 #include "lib/conf/conf.h"
@@ -77,6 +78,9 @@ struct listener {
 	bool offered; /* for programs that may open another one by themselves */
 	bool is_transient; /* a program closed it, or only a helper uses it (broodd/worker/ports.h) */
 	bool has_served; /* a ready worker has listened here, so its clients wait for a ready one */
+	uint64_t served_us; /* since when; 0 = before this master took over */
+	bool has_rival; /* another listener of the app overlaps it (broodd/worker/overlap.h) */
+	uint64_t trial_end_us; /* it was opened beside a rival, and may be a test; 0 = no */
 	int backlog;
 	uint16_t port;
 	int *fds;
@@ -106,6 +110,7 @@ struct listener_table {
 	const char *steer_cache; /* see steer_may_swap() */
 	bool keeps_inherited; /* until listeners_close_unused(): a first start may be retried */
 	bool reuses_address; /* a UDP listener that is opened now gets SO_REUSEADDR */
+	bool opens_rival; /* a TCP listener that is opened now overlaps another, and is muted */
 	const char *why_shared;		/* why the last steered address got one shared socket, or
 					 * NULL */
 };
@@ -173,6 +178,13 @@ int listener_narrow(
     struct listener_table *t, struct listener *ls, const struct conf_listen *conf, const char *host);
 /* Returns the host that the sockets are bound to: conf->host, unless they were narrowed. */
 const char *listener_host(const struct listener *ls, const struct conf_listen *conf);
+/* TCP: returns the address that the sockets are bound to. */
+struct bind_address listener_address(const struct listener *ls);
+/* Compares a listener's address with `at`. Only TCP addresses overlap or are equal. */
+enum listener_match { LISTENER_APART, LISTENER_OVERLAPS, LISTENER_EQUALS };
+enum listener_match listener_match(const struct listener *ls, const struct bind_address *at);
+/* TCP: calls listen_mute() for all sockets. */
+void listener_mute(const struct listener *ls, bool is_muted);
 /* Returns the address family of the sockets. */
 int listener_domain(const struct listener *ls);
 /* Returns the socket for a seat of a slot (seat 0 if the listener has no twin sockets). */

@@ -29,6 +29,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/oomwatch.h \
 	src/broodd/worker/orphans.c \
 	src/broodd/worker/orphans.h \
+	src/broodd/worker/overlap.c \
+	src/broodd/worker/overlap.h \
 	src/broodd/worker/ports.c \
 	src/broodd/worker/ports.h \
 	src/broodd/worker/prefork.c \

@@ -19,6 +19,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"
+#include "broodd/worker/overlap.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/processes.h"
 #include "lib/proto/fields.h"
@@ -94,6 +95,9 @@ ports_release(struct proc *p, struct lease *lease)
 	if (w && (w->state == WORKER_STARTING || worker_serves(w)) &&
 	    !ports_find(p, lease->listener))
 		ports_forget(p, lease);
+	/* The program may only have tested a port where earlier workers served. */
+	if (w && lease->listener->has_served && lease->listener->served_us < w->spawned_us)
+		lease->listener->is_transient = false;
 	mem_free(lease);
 }
 
@@ -114,6 +118,22 @@ static void
 drop_listener(struct loop *l, struct launch *la, struct listener *ls)
 {
 	launch_drop_listener(l, la, ls);
+	l->host->on_port_closed(l);
+	l->balancer->settle_dispatch(l);
+}
+
+void
+ports_drop(struct loop *l, struct listener *ls)
+{
+	struct launch *la;
+	unsigned refs = ls->refs;
+
+	for (la = l->launches->all; la && refs > 0; la = la->next) {
+		size_t before = la->listeners_len;
+
+		launch_drop_listener(l, la, ls);
+		refs -= la->listeners_len < before;
+	}
 	l->host->on_port_closed(l);
 	l->balancer->settle_dispatch(l);
 }
@@ -146,15 +166,16 @@ ports_open(struct loop *l, struct launch *la, const struct node_query *q, struct
     struct err *e)
 {
 	bool is_path = q->type == NODE_ADDRESS_PATH;
-	int r = asked_open(l, la, q, ret, e);
+	int r = overlap_open(l, la, q, ret, e);
+	bool is_in_way = r == -EINVAL || (r == -EADDRINUSE && q->type != NODE_ADDRESS_TCP);
 
-	if ((r != -EADDRINUSE && r != -EINVAL) ||
+	if (!is_in_way ||
 	    !ports_make_room(
 	        l, la->app->name, is_path ? 0 : (uint16_t)q->port, is_path ? q->address : NULL))
 		return r;
 	if (e)
 		err_clear(e);
-	return asked_open(l, la, q, ret, e);
+	return overlap_open(l, la, q, ret, e);
 }
 
 /* Returns when the next port of la is due. Without room for new ports, none waits for a worker. */
@@ -221,6 +242,7 @@ ports_review(struct loop *l, const char *app)
 		if (a && a->generation)
 			review_at(l, review_launch(l, a, la));
 	}
+	review_at(l, overlap_review(l));
 }
 
 void
@@ -229,8 +251,12 @@ ports_on_transition(struct loop *l, const struct action *a)
 	const struct worker *w = core_find_worker(l->core, a->worker);
 	const struct proc *p = w && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
 
-	for (const struct lease *lease = p ? p->leases : NULL; lease; lease = lease->next)
-		lease->listener->has_served |= ports_address(lease) != NULL;
+	for (const struct lease *lease = p ? p->leases : NULL; lease; lease = lease->next) {
+		if (lease->listener->has_served || !ports_address(lease))
+			continue;
+		lease->listener->has_served = true;
+		lease->listener->served_us = clock_now_us();
+	}
 	ports_review(l, a->app);
 }
 

@@ -45,12 +45,15 @@ struct lease {
 };
 
 /* Finds or opens the listener of la for an address that `listen` does not name, like asked_open().
- * If one of the app's unused ports is in the way, it is closed. */
+ * If one of the app's unused ports is in the way, it is closed, unless both can be open (overlap.h).
+ * The caller must lease the listener, and then call ports_review(). */
 int ports_open(struct loop *l, struct launch *la, const struct node_query *q, struct listener **ret,
     struct err *e);
 /* Closes the app's listeners on that port or path (NULL for a port) that have no lease, because the
  * program needs the address in another form. Returns true if there was one. */
 bool ports_make_room(struct loop *l, const char *app, uint16_t port, const char *path);
+/* Closes and frees a listener that has no lease, and that no configuration names. */
+void ports_drop(struct loop *l, struct listener *ls);
 
 /* Adds a copy of lease to p. Returns 0 or -ENOMEM. */
 int ports_add(struct proc *p, const struct lease *lease);

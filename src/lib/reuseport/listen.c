@@ -9,6 +9,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <limits.h>
+#include <linux/filter.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <stddef.h>
@@ -132,6 +133,29 @@ set_option(int fd, int level, int option, int value)
 	return setsockopt(fd, level, option, &value, sizeof(value)) < 0 ? -errno : 0;
 }
 
+/* Only SYN is dropped, because a connection whose handshake is under way inherits the filter. */
+void
+listen_mute(int fd, bool is_muted)
+{
+	enum { LENGTH = 4, FLAGS_OFFSET = 13 };
+	struct sock_filter drop_syn[LENGTH] = {
+	    BPF_STMT(BPF_LD | BPF_B | BPF_ABS, FLAGS_OFFSET),
+	    BPF_JUMP(BPF_JMP | BPF_JSET | BPF_K, TH_SYN, 0, 1),
+	    BPF_STMT(BPF_RET | BPF_K, 0),
+	    BPF_STMT(BPF_RET | BPF_K, UINT32_MAX),
+	};
+	const struct sock_fprog program = {LENGTH, drop_syn};
+	struct sock_filter attached[LENGTH] = {{0}};
+	socklen_t len = LENGTH; /* in instructions */
+
+	if (getsockopt(fd, SOL_SOCKET, SO_GET_FILTER, attached, &len) != 0)
+		return;
+	if (is_muted && len == 0)
+		(void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
+	else if (!is_muted && memcmp(attached, drop_syn, sizeof(attached)) == 0)
+		(void)set_option(fd, SOL_SOCKET, SO_DETACH_FILTER, 0);
+}
+
 /* SO_REUSEADDR lets a stream socket pass over TIME_WAIT (N2); on a datagram socket it would let
  * a stranger share the port. Connections inherit TCP_NODELAY: a program that did not open the socket
  * itself may not know that it is TCP, and an answer in two writes would wait for the client's delayed
@@ -149,12 +173,17 @@ open_bound(const struct target *t, int *ret_fd)
 		return -errno;
 	if (!udp || t->spec->reuse_address)
 		error = set_option(fd, SOL_SOCKET, SO_REUSEADDR, 1);
-	if (error == 0 && t->group)
+	if (error == 0 && (t->group || t->spec->overlap != LISTEN_ALONE))
 		error = set_option(fd, SOL_SOCKET, SO_REUSEPORT, 1);
 	if (error == 0 && v6)
 		error = set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, !t->dual);
 	if (error == 0 && !udp)
 		error = set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
+	if (t->spec->overlap == LISTEN_MUTED)
+		listen_mute(fd, true);
+	/* No packet arrives on an interface that does not exist. */
+	if (error == 0 && t->spec->overlap == LISTEN_DECOY)
+		error = set_option(fd, SOL_SOCKET, SO_BINDTOIFINDEX, INT_MAX);
 	if (error == 0 && bind(fd, &t->address.any, t->len) < 0)
 		error = -errno;
 	if (error < 0)
@@ -262,6 +291,9 @@ open_inet(struct target *t, unsigned count, int *fds, uint16_t *ret_port)
 	for (unsigned i = 0; error == 0 && i < count; i++)
 		error = open_bound_or_v4(t, &fds[i]);
 	fd_close(&picker);
+	/* Once a socket has a program, the kernel does not let it start listening beside others. */
+	if (error == 0 && t->spec->overlap == LISTEN_MUTED)
+		error = start_listening(t->spec, fds[0]);
 	if (error == 0 && t->spec->steered)
 		error = steer_to_first(fds[0]);
 	for (unsigned i = 0; error == 0 && i < count && tcp; i++)
@@ -454,7 +486,7 @@ listen_open(
 		                             : open_unix(spec, &fds[0], e);
 	} else {
 		error = target_init(&target, spec, count > 1);
-		if (error == 0 && count > 1)
+		if (error == 0 && count > 1 && spec->overlap == LISTEN_ALONE)
 			error = probe_port(&target);
 		if (error == 0)
 			error = open_inet(&target, count, fds, &port);

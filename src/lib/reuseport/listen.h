@@ -14,6 +14,13 @@ struct err;
 
 enum listen_type { LISTEN_TYPE_TCP, LISTEN_TYPE_UDP, LISTEN_TYPE_UNIX };
 
+/* TCP: whether the address may overlap that of our other listeners, which then need SO_REUSEPORT. */
+enum listen_overlap {
+	LISTEN_ALONE,
+	LISTEN_MUTED, /* it may, and starts out muted; see listen_mute() */
+	LISTEN_DECOY, /* it may, and connections are routed as if it did not exist */
+};
+
 struct listen_spec {
 	enum listen_type type;
 	const char *host;		/* numeric, or "*" = dual stack (IPv4 only where IPv6 is off) */
@@ -25,6 +32,7 @@ struct listen_spec {
 	int backlog;			/* -1 = net.core.somaxconn */
 	bool nonblocking;
 	bool reuse_address; /* UDP: other programs may bind the address, too */
+	enum listen_overlap overlap;
 	bool steered;			/* listen_open(): the group gets a program that names its first
 					 * member, before that listens */
 };
@@ -42,6 +50,9 @@ int listen_open(const struct listen_spec *spec, unsigned count, int *fds, uint16
     struct err *e);
 /* One more member for a group that is open, its last. Only the user who opened it can (R26). */
 int listen_append(const struct listen_spec *spec, uint16_t port, int *ret_fd, struct err *e);
+/* Makes a TCP listener drop connection attempts, so that clients retry, or take them again. Its queue
+ * is not affected. Does nothing if the program has attached a socket filter of its own. */
+void listen_mute(int fd, bool is_muted);
 /* Returns true if a socket is bound to that TCP port now. host as in listen_spec; false if the host
  * can't be tested. */
 bool listen_is_taken(const char *host, uint16_t port);
