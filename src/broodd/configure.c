@@ -246,7 +246,7 @@ configure_new(
 static int
 refuse_removed(const struct conf *conf, const char *name, struct err *e)
 {
-	return err_set(e, -EINVAL,
+	return err_set(e, -EDOM,
 	    "%s: [app:%s] no longer exists; run `brood apply` to remove the app", conf->path, name);
 }
 
@@ -363,11 +363,12 @@ as_refusal(const struct loop *l, int r)
 {
 	int code = launch_exit_code(l);
 
-	return r != -ENOMEM && (code == 78 || code == 126 || code == 127) ? -EINVAL : r;
+	return r != -ENOMEM && r != -EDOM && (code == 78 || code == 126 || code == 127) ? -EINVAL : r;
 }
 
 /* Reads the configuration again. app: the only one that may differ from the configuration in force, or
- * NULL. Returns 0 with a reference, -EINVAL if the configuration is wrong, or -ENOMEM. */
+ * NULL. Returns 0 with a reference, -EINVAL if the configuration is wrong, -EDOM if the
+ * command's own settings may be the cause, or -ENOMEM. */
 static int
 read_file(struct loop *l, const char *app, const struct rollout_wish *wish, struct conf **ret,
     struct err *e)
@@ -389,7 +390,7 @@ read_file(struct loop *l, const char *app, const struct rollout_wish *wish, stru
 		l->ctl.cpus = proc_usable_cpus();
 	conf_errors_free(&errs);
 	str_free(&text);
-	return r == 0 || r == -ENOMEM ? r : -EINVAL;
+	return r == 0 || r == -ENOMEM ? r : edit && edit->settings && *edit->settings ? -EDOM : -EINVAL;
 }
 
 int

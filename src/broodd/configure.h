@@ -26,7 +26,8 @@ int configure_all(struct loop *l, request_id request, struct err *e);
  * wish may be NULL for a plain rollout. The
  * outcome comes as ACTION_REPLY to request. Returns 0, or a negative errno with e if nothing was
  * changed. -EINVAL means that the configuration is wrong; e lists the errors. -ENXIO means that
- * neither the master nor the configuration has that app. */
+ * neither the master nor the configuration has that app. -EDOM means that the command's own options are
+ * wrong, which rejects no release. */
 int configure_again(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
     struct err *e);
 /* Reads the configuration again and makes a plan of the kind wish->plan, for one app or (NULL) all. With `check` it also looks for the

@@ -115,12 +115,6 @@ report_release(const struct generation *g)
 }
 
 static void
-report_rejected(void *arg, const struct app *app, struct str *out)
-{
-	release_add_rejected(arg, app, out);
-}
-
-static void
 fill_context(struct loop *l)
 {
 	const struct conf_source *source = &l->options.source;
@@ -145,7 +139,7 @@ fill_context(struct loop *l)
 	    .listeners = list_listeners,
 	    .queue = report_queue,
 	    .release = report_release,
-	    .add_rejected = report_rejected,
+	    .add_rejected = release_add_rejected,
 	    .added = report_added,
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,

@@ -394,11 +394,29 @@ release_load_conf(const struct loop_options *o, const struct core *c, bool is_au
 	return load_automatic(&m, *source, ret, errs);
 }
 
+static void
+find_skipped(const struct memory *m, struct changes *changes)
+{
+	for (size_t i = 0; i < changes->conf->apps_len && changes->skipped.len == 0; i++) {
+		const struct conf_app *app = changes->conf->apps[i];
+		const struct release *own = find_served(m, app->name);
+		struct release *now = own ? find_on_disk(m, changes->conf, app, own) : NULL;
+
+		if (now && now->id.place != own->id.place &&
+		    find_rejection(m, find_follower(m, app, now)->name, now) == REJECTION_FAILED &&
+		    (changes->items[i].kind == CHANGE_KEEP || find_substitute(m, app, now)))
+			str_add(&changes->skipped, now->root);
+		release_unref(now);
+	}
+}
+
 void
 release_add_changes(struct loop *l, bool is_automatic, struct changes *changes)
 {
 	const struct memory m = memory_of(l);
 
+	if (is_automatic)
+		find_skipped(&m, changes);
 	for (struct app_change *item = changes->items; item < changes->items + changes->len;
 	     item++) {
 		const struct app *a = core_find_app(l->core, item->app);
@@ -410,7 +428,8 @@ release_add_changes(struct loop *l, bool is_automatic, struct changes *changes)
 
 		if (has_moved)
 			str_reset(&item->why);
-		if (has_moved && is_automatic && is_rejected(&m, a->name, now)) {
+		if (has_moved && is_automatic &&
+		    is_rejected(&m, find_follower(&m, a->generation->conf, now)->name, now)) {
 			str_add(&item->why, "its link points to a release that was rejected");
 		} else if (has_moved) {
 			item->kind = CHANGE_RELOAD;
@@ -510,16 +529,17 @@ release_find_relinked(struct loop *l, const struct event *ev)
 	return has_moved && !is_refused ? la : NULL;
 }
 
-void
-release_add_rejected(const struct loop *l, const struct app *a, struct str *out)
+enum rejection
+release_add_rejected(const struct app *a, struct str *out)
 {
-	const struct memory m = memory_of(l);
-	struct release *now = NULL;
+	const struct generation *g = a->served;
+	struct release *now =
+	    g ? release_find_linked(launch_get_release(g->launch), g->conf) : NULL;
+	enum rejection why =
+	    now ? rollback_find_rejection(a->core, a, now->id.code) : REJECTION_NONE;
 
-	/* Most apps have no rejection, and their status needs no look at the disk. */
-	if (a->served && a->rejected.code[0] != 0 && !a->ops)
-		now = find_again(launch_get_release(a->served->launch), a->served->conf, false);
-	if (now && is_rejected(&m, a->name, now))
+	if (why != REJECTION_NONE)
 		str_add(out, now->root);
 	release_unref(now);
+	return why;
 }

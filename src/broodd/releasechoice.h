@@ -7,6 +7,8 @@
 
 #include <stdbool.h>
 
+#include "broodd/core/rejection.h"
+
 struct app;
 struct changes;
 struct conf;
@@ -27,13 +29,13 @@ struct str;
 struct release *release_choose(struct loop *l, const struct conf *conf, const struct conf_app *app,
     bool is_automatic, bool *ret_rests);
 /* Enters the project's directory and calls conf_load(). With is_automatic, the files of a rejected release
- * are taken from the one that served. c is NULL before the master has a core. */
+ * are taken from the one that served, and so are its commands. c is NULL before the master has a core. */
 int release_load_conf(const struct loop_options *o, const struct core *c, bool is_automatic,
     const struct conf_source *source, struct conf **ret, struct conf_errors *errs);
 /* For a first start that has failed before any worker was started: rejects what is on disk, which a deploy
  * script may have linked without telling the master. Returns true if a new attempt gets another release. */
 bool release_fall_back(const struct loop_options *o);
-/* Plans a reload for each unchanged app that would run another release now. */
+/* Plans a reload for each unchanged app that would run another release now, and sets changes->skipped. */
 void release_add_changes(struct loop *l, bool is_automatic, struct changes *changes);
 /* Warns of each service whose working directory lies inside a release. */
 void release_warn_of_services(struct loop *l);
@@ -45,7 +47,8 @@ void release_refuse(struct loop *l, const char *app, bool has_run);
 int release_follow(struct loop *l, struct launch *launch, struct err *e);
 /* Returns the launch to prepare again if ev reports an exit with 0 after a link has moved, or NULL. */
 struct launch *release_find_relinked(struct loop *l, const struct event *ev);
-/* Appends the directory of the release that the app's link points to, if that was rejected. */
-void release_add_rejected(const struct loop *l, const struct app *a, struct str *out);
+/* Appends the directory of the release that the app's link points to, if that was rejected, and returns why.
+ * Looks up no path but the release links. */
+enum rejection release_add_rejected(const struct app *a, struct str *out);
 
 #endif

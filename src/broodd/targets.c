@@ -130,7 +130,7 @@ check_mode(const struct app *running, const struct conf_app *app, const struct r
 	struct listener_info first;
 
 	if (wish->canary > 0 && app->one_worker)
-		return err_set(e, -EINVAL,
+		return err_set(e, -EDOM,
 		    "app %s: a canary needs a second worker, which mode = %s rules out; leave out "
 		    "--canary, or name only the other apps",
 		    app->name, conf_mode_to_string(app->mode));

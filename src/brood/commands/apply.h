@@ -21,6 +21,8 @@ int apply_to_master(const struct cli *cli, struct target *t);
 /* change.c: reloads the app of the connected master, or all with NULL, and starts those that are stopped.
  * text: the new configuration of an app that has no file, or NULL. Returns the exit code. */
 int deploy_to_master(const struct cli *cli, struct target *t, const char *app, const char *text);
+/* Starts the app t->name, with is_automatic not on a rejected release. Returns the exit code. */
+int start_on_master(const struct cli *cli, struct target *t, bool is_automatic);
 /* change.c: shuts down the connected master. Returns the exit code. */
 int shut_down_master(const struct cli *cli, struct target *t);
 

@@ -238,6 +238,8 @@ explain_failure(const struct cli *cli, struct target *t, const struct change *ch
 		cli_hint(cli, "for details, run `brood why%s %s` or `brood logs%s %s`", with, who,
 		    with, who);
 	print_outcome(cli, f->apps);
+	if (f->hint.len > 0)
+		cli_hint(cli, "%s", str_text(&f->hint));
 	return f->exit_code;
 }
 
@@ -555,13 +557,19 @@ cmd_restart(const struct cli *cli, struct target *t)
 }
 
 int
-cmd_start_app(const struct cli *cli, struct target *t)
+start_on_master(const struct cli *cli, struct target *t, bool is_automatic)
 {
 	return perform(cli, t, &(struct change){.method = "start",
 	                        .app = t->name,
-	                        .params = json_object(),
+	                        .params = json_pack("{s:b}", "automatic", is_automatic),
 	                        .waits = true,
 	                        .summary = true});
+}
+
+int
+cmd_start_app(const struct cli *cli, struct target *t)
+{
+	return start_on_master(cli, t, false);
 }
 
 int

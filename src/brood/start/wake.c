@@ -4,7 +4,7 @@
 #include "brood/start/wake.h"
 
 #include "brood/cli.h"
-#include "brood/commands.h"
+#include "brood/commands/apply.h"
 #include "brood/resolve.h"
 #include "brood/start/conffile.h"
 #include "brood/start/project.h"
@@ -67,7 +67,7 @@ start_stopped(const struct cli *cli, struct target *t, const struct conf *conf)
 			continue;
 		t->name = t->app = app->name;
 		inner = cli_hold_documents();
-		r = cmd_start_app(cli, t);
+		r = start_on_master(cli, t, true);
 		cli_pass_documents(cli, inner, code <= CLI_OK);
 		code = code > CLI_OK ? code : r;
 	}

@@ -112,6 +112,7 @@ changes_done(struct changes *c)
 {
 	for (size_t i = 0; i < c->len; i++)
 		str_free(&c->items[i].why);
+	str_free(&c->skipped);
 	mem_free(c->items);
 	conf_unref(c->conf);
 	*c = (struct changes){0};

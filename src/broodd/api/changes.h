@@ -42,6 +42,7 @@ struct changes {
 	struct conf *conf; /* a reference */
 	struct app_change *items; /* apps of conf in its order, then those that it does not have */
 	size_t len;
+	struct str skipped; /* the directory of a release that is left out because it has failed */
 };
 
 /* Compares the apps of core with those of conf. An app that an operator stopped stays stopped.

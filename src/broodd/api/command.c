@@ -296,6 +296,7 @@ plan_start(struct call *call)
 	const struct app *a;
 
 	if (!call_take_living_app(call, true) ||
+	    !call_take_bool(call, "automatic", false, &call->plan->wish.is_automatic) ||
 	    !call_take_bool(call, "wait", true, &call->plan->wait))
 		return;
 	a = core_find_app(call->ctx->core, call->plan->app);
@@ -648,7 +649,7 @@ static const struct row table[] = {
          "reread the configuration, replace the workers and start stopped apps"},
         plan_deploy},
     {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},
-    {{"start", OPERATOR, "app, wait?", "start a stopped app"}, plan_start},
+    {{"start", OPERATOR, "app, wait?, automatic?", "start a stopped app"}, plan_start},
     {{"stop", OPERATOR, "app?, apps?, wait?, close?", "stop an app, or several in order"}, plan_stop},
     {{"rollback", OPERATOR, "app?, wait?", "roll back the last rollout or deploy"}, plan_rollback},
     {{"run_now", OPERATOR, "app, wait?", "run a job now"}, plan_run_now},

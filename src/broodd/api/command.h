@@ -104,8 +104,9 @@ struct ctl_context {
 	bool (*queue)(void *arg, const char *app, unsigned slot, struct slot_queue *ret);
 	/* Returns the directory of the generation's release. The function itself may be NULL. */
 	const char *(*release)(const struct generation *g);
-	/* Appends that of a rejected release, if the app's link points to one. It may be NULL too. */
-	void (*add_rejected)(void *arg, const struct app *app, struct str *out);
+	/* Appends that of a rejected release, if the app's link points to one, and returns why it was
+	 * rejected. It may be NULL too. */
+	enum rejection (*add_rejected)(const struct app *app, struct str *out);
 	/* Returns what the master has added to the app's workers, or NULL. The function itself may be NULL. */
 	json_t *(*added)(const struct app *app);
 	/* Returns what the app's sandbox allows, or NULL. The function itself may be NULL. */

@@ -529,8 +529,9 @@ put_releases(json_t *o, const struct ctl_context *ctx, const struct app *a)
 	json_put_text(o, "release", ctx->release(a->generation));
 	if (other)
 		json_put_text(o, "other_release", ctx->release(other));
-	if (ctx->add_rejected)
-		ctx->add_rejected(ctx->arg, a, &rejected);
+	/* Most apps have no rejection, and their status needs no disk access. */
+	if (ctx->add_rejected && !a->ops && (a->rejected.code[0] || a->core->rejected.code[0]))
+		(void)ctx->add_rejected(a, &rejected);
 	if (rejected.len > 0)
 		json_put_text(o, "rejected_release", rejected.data);
 	str_free(&rejected);

@@ -21,6 +21,7 @@
 #include "broodd/core/event.h"
 #include "broodd/api/command.h"
 #include "broodd/api/stepfeed.h"
+#include "broodd/control/diskhint.h"
 #include "lib/proto/frame.h"
 
 struct control_host;
@@ -46,6 +47,8 @@ struct waiter {
 	size_t len, pending;
 	enum reply_code code;		/* REPLY_DONE, or the code of the first failure */
 	bool is_overruled;		/* by request_overrule() */
+	struct err skipped;		/* why it fails even if its operations succeed; or "" */
+	enum diskhint hint;		/* that goes with a failure */
 	struct stepfeed feed;
 	json_t *last_words;		/* by app, of the deaths during the operation; or NULL */
 	char failed_app[49];		/* of that failure; "" = not known */

@@ -7,6 +7,8 @@ src_broodd_control_libcontrol_la_SOURCES = \
 	src/broodd/control/client.h \
 	src/broodd/control/control.c \
 	src/broodd/control/control.h \
+	src/broodd/control/diskhint.c \
+	src/broodd/control/diskhint.h \
 	src/broodd/control/follow.c \
 	src/broodd/control/outcome.c \
 	src/broodd/control/outcome.h \

@@ -48,7 +48,7 @@ static void
 mask_result(json_t *v)
 {
 	static const char *const quoting[] = {
-	    "file", "message", "note", "program", "reason", "release", "target", "text", NULL};
+	    "file", "hint", "message", "note", "program", "reason", "release", "target", "text", NULL};
 	const char *name;
 	json_t *member;
 	size_t i;
@@ -214,7 +214,7 @@ failure_data(struct loop *l, const struct waiter *w)
 	mem_free(living);
 	if (w->app[0] == '\0' && l->ctl.release)
 		data = outcome_add(l, w->changes, data);
-	return data;
+	return diskhint_add(l, w->hint, name, data);
 }
 
 /* Adds the app that failed first, and its slot that died during this operation. Takes and returns data, which
@@ -251,7 +251,9 @@ waiter_answer(struct client *c, struct waiter *w)
 	struct loop *l = c->control->loop;
 
 	LL_DELETE(c->waiters, w);
-	if (w->code == REPLY_DONE)
+	if (w->code == REPLY_DONE && w->skipped.text[0] != '\0')
+		send_error(c, w->id, RPC_FAILED, w->skipped.text, json_pack("{s:O*}", "plan", w->changes));
+	else if (w->code == REPLY_DONE)
 		request_answer(c, w->id, result_of(w));
 	else if (w->is_overruled)
 		send_error(c, w->id, RPC_FAILED, w->text, NULL);
@@ -363,6 +365,7 @@ static int
 code_of_errno(int err)
 {
 	switch (err) {
+	case -EDOM:
 	case -EINVAL:
 		return RPC_CONFIG;
 	case -EBUSY:
@@ -380,6 +383,17 @@ code_of_errno(int err)
 	}
 }
 
+static enum diskhint
+hint_of(const struct ctl_plan *plan)
+{
+	if (plan->outcome == CTL_EVENT && plan->event.kind == EVENT_ROLLBACK)
+		return DISKHINT_ROLLBACK;
+	if ((plan->outcome == CTL_APPLY && !plan->dry_run) ||
+	    (plan->outcome == CTL_RELOAD && !plan->wish.start))
+		return DISKHINT_DEPLOY;
+	return DISKHINT_NONE;
+}
+
 /* Creates the waiter for the operation of plan; *ret is NULL if the client does not wait for it.
  * Returns false if memory is short, after an error was sent. */
 static bool
@@ -391,6 +405,8 @@ plan_waiter(struct client *c, const struct ctl_plan *plan, const json_t *id, str
 	*ret = waiter_new(c, id, plan->app, 1);
 	if (!*ret)
 		answer_error(c, id, RPC_SYSTEM, "out of memory", NULL);
+	else
+		(*ret)->hint = hint_of(plan);
 	return *ret != NULL;
 }
 
@@ -398,11 +414,26 @@ plan_waiter(struct client *c, const struct ctl_plan *plan, const json_t *id, str
 static void
 plan_failed(struct client *c, struct waiter *w, const json_t *id, int code, const char *message)
 {
+	json_t *data = NULL;
+
+	if (w)
+		data = diskhint_add(c->control->loop, w->hint, w->app, NULL);
 	if (w) {
 		LL_DELETE(c->waiters, w);
 		waiter_free(w);
 	}
-	answer_error(c, id, code, message, NULL);
+	answer_error(c, id, code, message, data);
+}
+
+/* Makes the request fail although its operation goes ahead. w may be NULL. */
+static void
+note_skipped(struct client *c, struct waiter *w, const struct str *release)
+{
+	(void)err_set(&c->control->refusal, 0,
+	    "skipped %s, which failed before; run `brood deploy` to try it again",
+	    str_text(release));
+	if (w)
+		w->skipped = c->control->refusal;
 }
 
 static void
@@ -471,18 +502,28 @@ static void
 do_reconfigure(struct client *c, struct ctl_plan *plan, const json_t *id)
 {
 	const char *app = plan->app[0] != '\0' ? plan->app : NULL;
+	const struct ctl_context *ctx = &c->control->loop->ctl;
+	struct str linked = {0};
 	struct waiter *w;
 	struct err e;
+	bool skips;
 	int err;
 
 	if (!plan_waiter(c, plan, id, &w))
 		return;
+	skips = plan->wish.is_automatic && ctx->add_rejected &&
+	        ctx->add_rejected(core_find_app(ctx->core, plan->app), &linked) == REJECTION_FAILED;
+	if (skips)
+		note_skipped(c, w, &linked);
+	str_free(&linked);
 	err = c->control->host->reconfigure(
 	    c->control->loop, app, &plan->wish, w ? w->requests[0] : 0, &e);
 	if (err == -ENXIO && plan->is_new)
 		plan_failed(c, w, id, plan->code, plan->message);
 	else if (err < 0)
 		plan_failed(c, w, id, code_of_errno(err), e.text);
+	else if (skips && !plan->wait)
+		send_error(c, id, RPC_FAILED, c->control->refusal.text, NULL);
 	else
 		plan_accepted(c, plan, id);
 }
@@ -502,10 +543,14 @@ carry_out(struct client *c, const struct ctl_plan *plan, const json_t *id,
 		w->changes = json_incref(list);
 		w->app[0] = '\0'; /* its dependencies may start too */
 	}
+	if (changes->skipped.len > 0)
+		note_skipped(c, w, &changes->skipped);
 	err = c->control->host->apply_changes(
 	    c->control->loop, changes, &plan->wish, w ? w->requests[0] : 0, &e);
 	if (err < 0)
 		plan_failed(c, w, id, code_of_errno(err), e.text);
+	else if (!plan->wait && changes->skipped.len > 0)
+		send_error(c, id, RPC_FAILED, c->control->refusal.text, NULL);
 	else if (!plan->wait)
 		request_answer(c, id, json_pack("{s:b, s:O}", "accepted", 1, "plan", list));
 }
@@ -539,7 +584,8 @@ do_apply(struct client *c, const struct ctl_plan *plan, const json_t *id)
 		return;
 	}
 	if (err < 0) {
-		answer_error(c, id, code_of_errno(err), e.text, NULL);
+		answer_error(c, id, code_of_errno(err), e.text,
+		    diskhint_add(c->control->loop, hint_of(plan), plan->app, NULL));
 		return;
 	}
 	list = changes_json(&changes);

@@ -145,6 +145,36 @@ reading_of(const struct conf_app *app)
 	                                                                        : CODE_READ_FULL;
 }
 
+/* An app without a file takes its environment from the shell, where these differ with each login. */
+static bool
+is_login_variable(const char *name)
+{
+	static const char *const names[] = {"SSH_AGENT_PID", "SSH_AUTH_SOCK", "SSH_CLIENT",
+	    "SSH_CONNECTION", "SSH_ORIGINAL_COMMAND", "SSH_TTY", "SSH_USER_AUTH", "GPG_TTY",
+	    "MOTD_SHOWN", "OLDPWD", "SHLVL", "STY", "SUDO_COMMAND", "SUDO_GID", "SUDO_TTY",
+	    "SUDO_UID", "SUDO_USER", "TERM", "TMUX", "TMUX_PANE", "WINDOWID", "_", NULL};
+
+	return word_is(name, names) || word_begins(name, "XDG_SESSION_");
+}
+
+static uint64_t
+hash_settings(struct release *r, const struct conf_app *app)
+{
+	struct conf_app without_env = *app;
+	struct str keys = {0};
+	uint64_t hash;
+
+	without_env.env_len = 0;
+	conf_print_app(&without_env, false, true, &keys);
+	hash = hash_text(FNV_BEGIN, str_text(&keys));
+	r->is_incomplete |= str_failed(&keys);
+	str_free(&keys);
+	for (size_t i = 0; i < app->env_len; i++)
+		if (!is_login_variable(app->env[i].name))
+			hash = hash_text(hash_text(hash, app->env[i].name), app->env[i].value);
+	return hash;
+}
+
 static int
 find_word(const struct conf_app *app, struct code_word *ret)
 {
@@ -156,12 +186,10 @@ find_word(const struct conf_app *app, struct code_word *ret)
 static struct release *
 identify(struct release *r, const struct conf_app *app, bool is_service)
 {
-	struct str settings = {0};
 	struct code_word word;
 
 	r->is_incomplete |= find_word(app, &word) < 0;
-	conf_print_app(app, false, true, &settings);
-	r->id.number = hash_text(FNV_BEGIN, str_text(&settings));
+	r->id.number = hash_settings(r, app);
 	if (!r->is_incomplete && !is_service) {
 		r->paths = hash_paths(r, &word);
 		r->root = find_root(r);
@@ -172,8 +200,6 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 	}
 	if (!r->root)
 		set_path(r, &r->root, r->directory);
-	r->is_incomplete |= str_failed(&settings);
-	str_free(&settings);
 	mem_free(word.text);
 	if (!r->is_incomplete) {
 		r->id.place = hash_place(r);
@@ -385,6 +411,47 @@ release_find(const struct release_source *from, const struct conf_app *app)
 	r->directory_stamp = stamp_of(r->directory);
 	r->code_stamp = stamp_of(r->code);
 	return identify(r, app, is_service);
+}
+
+/* Moves *path, which may be NULL, from the directory `from` to the directory `to`. */
+static void
+move_path(struct release *r, char **path, const char *from, const char *to)
+{
+	char moved[PATH_MAX];
+
+	if (*path && !r->is_incomplete && path_is_inside(*path, from) &&
+	    snprintf(moved, sizeof(moved), "%s%s", to, *path + strlen(from)) < PATH_MAX)
+		set_path(r, path, moved);
+}
+
+struct release *
+release_find_linked(const struct release *old, const struct conf_app *app)
+{
+	struct release *r = mem_calloc(1, sizeof(*r));
+	char target[PATH_MAX];
+
+	if (!r)
+		return NULL;
+	r->refs = 1;
+	words_add_from(&r->links, &old->links, 0);
+	words_add_from(&r->targets, &old->targets, 0);
+	r->is_incomplete = r->links.failed || r->targets.failed;
+	set_path(r, &r->directory, old->directory);
+	set_path(r, &r->code, old->code);
+	for (size_t i = 0; i < r->links.len && !r->is_incomplete; i++) {
+		const char *was = r->targets.items[i];
+
+		if (!realpath(r->links.items[i], target))
+			continue;
+		move_path(r, &r->directory, was, target);
+		move_path(r, &r->code, was, target);
+		for (size_t k = i + 1; k < r->links.len; k++) {
+			move_path(r, &r->links.items[k], was, target);
+			move_path(r, &r->targets.items[k], was, target);
+		}
+		set_path(r, &r->targets.items[i], target);
+	}
+	return identify(r, app, old->id.code == 0);
 }
 
 /* --- checking ------------------------------------------------------------------------------- */

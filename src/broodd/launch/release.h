@@ -56,6 +56,9 @@ struct release_source {
 
 /* Resolves the release of app. A missing file is no error. Returns one reference, or NULL without memory. */
 struct release *release_find(const struct release_source *from, const struct conf_app *app);
+/* Returns one reference to what the links of `old`, a release of app, lead to now, or NULL without memory. It
+ * looks up no other path, since any might be on a mount that hangs. Only `root` and `id.code` are reliable. */
+struct release *release_find_linked(const struct release *old, const struct conf_app *app);
 struct release *release_ref(struct release *r);
 void release_unref(struct release *r); /* NULL is fine */
 /* Changes `file` and `base`, which are no part of the release's identity. Returns 0 or -ENOMEM. */

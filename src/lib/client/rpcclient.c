@@ -47,6 +47,7 @@ failure_done(struct failure *f)
 {
 	str_free(&f->text);
 	str_free(&f->last_words);
+	str_free(&f->hint);
 	json_decref(f->apps);
 	*f = (struct failure){0};
 }
@@ -241,6 +242,7 @@ take_error(struct failure *f, const json_t *error, const char *method)
 	const char *message = json_string_value(json_object_get(error, "message"));
 	const char *words =
 	    json_string_value(json_object_get(json_object_get(error, "data"), "last_words"));
+	const char *hint = json_string_value(json_object_get(json_object_get(error, "data"), "hint"));
 
 	if (code == RPC_METHOD_NOT_FOUND)
 		failure_set(f, exit_code_of(code),
@@ -255,6 +257,8 @@ take_error(struct failure *f, const json_t *error, const char *method)
 	cause_find_slot(error, f->slot);
 	if (words)
 		str_add(&f->last_words, words);
+	if (hint)
+		str_add(&f->hint, hint);
 }
 
 /* Sends a request. Its id (> 0), or 0 with f. */

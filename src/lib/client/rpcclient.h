@@ -34,6 +34,7 @@ struct failure {
 	bool lost; /* the connection ended in the middle */
 	struct str text;
 	struct str last_words;
+	struct str hint; /* the master's advice, if any */
 	json_t *apps; /* what each app runs after a failed deploy, a reference; or NULL */
 	char slot[CAUSE_SLOT_SIZE]; /* that failed, according to the master: "web.2"; or "" */
 };
