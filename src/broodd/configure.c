@@ -34,6 +34,7 @@
 #include "broodd/releasefile.h"
 #include "broodd/targets.h"
 #include "lib/conf/conftext.h"
+#include "lib/linux/notify.h"
 #include "lib/linux/proc.h"
 #include "lib/spawn/spawn.h"
 
@@ -204,6 +205,10 @@ start_all(struct loop *l, request_id request, struct err *e)
 
 	if (r < 0)
 		return err_set(e, r, "out of memory");
+	if (l->options.keep_trying)
+		core_set_boot(l->core, BOOT_UNMANAGED);
+	else if (!l->options.background && notify_manager_present())
+		core_set_boot(l->core, BOOT_MANAGED);
 	if (l->options.only && changes_name(&changes, l->options.only))
 		changes_select(&changes, l->core);
 	r = configure_apps(l, l->conf, &changes,

@@ -67,7 +67,8 @@ is_wanted(const struct conf_hook *conf, const struct journal_event *e)
 {
 	bool happened[HOOK_ON_MAX] = {
 	    [HOOK_ON_DIED] = e->level != 'i' && is_event(e, "worker_exit", NULL),
-	    [HOOK_ON_FAILED] = is_event(e, "slot_failed", "start_failed"),
+	    [HOOK_ON_FAILED] =
+	        is_event(e, "slot_failed", "start_failed") || is_event(e, "outage", NULL),
 	    [HOOK_ON_ROLLOUT_FAILED] = is_event(e, "rollout_failed", "rollout_back"),
 	    [HOOK_ON_ROLLOUT_DONE] = is_event(e, "rollout_done", NULL),
 	    [HOOK_ON_STALLED] = is_event(e, "stalled", "stranded") || is_event(e, "blocked", NULL),
@@ -126,7 +127,9 @@ add_words(struct loop *l, const struct journal_event *e, json_t *object)
 	str_free(&line);
 	if (is_event(e, "worker_exit", NULL))
 		o = journal_obituary(l->journal, e->app, (unsigned)e->slot, 0);
-	if (o && o->pid == e->pid && o->last_words)
+	else if (is_event(e, "outage", NULL))
+		o = journal_last_death(l->journal, e->app);
+	if (o && (e->pid == 0 || o->pid == e->pid) && o->last_words)
 		json_put_text(object, "last_words", o->last_words);
 	if (p && p->report.stall.text)
 		json_put_text(object, "stack", p->report.stall.text);

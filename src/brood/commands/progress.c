@@ -354,7 +354,7 @@ static bool
 hold_failure(struct progress *p, const json_t *event)
 {
 	static const char *const failures[] = {"worker_exit", "restart_delayed", "slot_failed",
-	    "rollout_failed", "release_failed", "listen_failed", NULL};
+	    "rollout_failed", "release_failed", "listen_failed", "outage", NULL};
 
 	if (p->cli->verbose || !word_is(text_of(event, "event"), failures) ||
 	    (tint_of(event) == TINT_NONE && strcmp(text_of(event, "event"), "worker_exit") == 0) ||

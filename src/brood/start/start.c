@@ -500,6 +500,8 @@ background(const struct cli *cli, struct start *start, const char *const *args)
 		return cli_fail(cli, CLI_SYSTEM, "out of memory");
 	if (start->is_typed || cli->verb->run == cmd_deploy)
 		argv[n++] = (char *)"--deploy";
+	if (start->keeps_trying)
+		argv[n++] = (char *)"--keep-trying";
 	for (; *args && n < 12; args++)
 		argv[n++] = (char *)*args;
 	offerwait_run(cli);
@@ -618,8 +620,8 @@ start_from_text(
 		code = cli_fail_done(cli, &f);
 	str_addf(&path, "%s/%s.conf", run_dir, instance);
 	if (code == CLI_OK) {
-		const char *args[] = {"--adhoc", "-i", instance, "-c", str_text(&path),
-		    start->keeps_trying ? "--keep-trying" : NULL, NULL};
+		const char *args[] = {"--adhoc", "-i", instance, "-c", str_text(&path), NULL};
+
 		code = background(cli, start, args);
 	}
 	has_failed = code != CLI_OK && code != CLI_TIMEOUT && !start->is_partial;

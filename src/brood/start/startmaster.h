@@ -20,7 +20,7 @@ struct start {
 	const char *only; /* of a file: the app to start, with its dependencies; NULL = all */
 	uint64_t deadline_us; /* 0: that of --timeout */
 	bool is_typed; /* the user has typed the command, so it is no start of a saved instance */
-	bool keeps_trying; /* the master stays if a program without a file keeps dying at its start */
+	bool keeps_trying; /* this is a boot: the master stays, and retries the apps that fail */
 	bool may_have_no_port; /* the user starts a program, and has not said where it serves */
 	bool is_partial; /* result: the start has failed, but some workers serve */
 };

@@ -10,6 +10,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/giveup.h"
 #include "broodd/core/migration.h"
 #include "broodd/api/json.h"
 
@@ -36,7 +37,7 @@ static bool
 has_failed(const struct app *a)
 {
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_FAILED)
+		if (a->slots[i]->state == SLOT_FAILED || giveup_is_waived(a->slots[i]))
 			return true;
 	return false;
 }

@@ -66,6 +66,7 @@ enum note_kind {
 	NOTE_DEPLOY_FAILED, /* because of this app */
 	NOTE_RESTART_DELAYED,
 	NOTE_SLOT_FAILED,
+	NOTE_OUTAGE, /* the app keeps failing, and is still being retried */
 	NOTE_SPAWN_WAITING,
 	NOTE_READY_ASSUMED,
 	NOTE_STOP_ESCALATED,

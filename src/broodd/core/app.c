@@ -14,6 +14,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/opqueue.h"
+#include "broodd/core/outage.h"
 #include "broodd/core/pair.h"
 #include "broodd/core/recycle.h"
 #include "broodd/core/releasecommand.h"
@@ -55,12 +56,14 @@ app_new(struct core *c, const struct core_target *t)
 		return NULL;
 	a->core = c;
 	a->wanted = APP_REST;
+	a->is_from_boot = c->boot != BOOT_NONE && !c->started && c->exit_when == EXIT_WHEN_NEVER;
 	app_touch(a);
 	timer_init(&a->alarm.timer, TIMER_APP, a);
 	timer_init(&a->rollout.timer, TIMER_HOLD, a);
 	timer_init(&a->release.timer, TIMER_RELEASE, a);
 	timer_init(&a->scaling.timer, TIMER_LOAD, a);
 	timer_init(&a->sleep.timer, TIMER_SLEEP, a);
+	timer_init(&a->outage.timer, TIMER_OUTAGE, a);
 	(void)snprintf(a->name, sizeof(a->name), "%s", t->conf->name);
 	return a;
 }
@@ -73,6 +76,7 @@ app_free(struct app *a)
 	timer_drop(&a->core->timers, &a->release.timer);
 	timer_drop(&a->core->timers, &a->scaling.timer);
 	timer_drop(&a->core->timers, &a->sleep.timer);
+	timer_drop(&a->core->timers, &a->outage.timer);
 	opqueue_done(a);
 	request_forget_all(&a->going, &a->going_len);
 	for (unsigned i = 0; i < a->slots_len; i++)
@@ -437,4 +441,5 @@ app_advance(struct app *a)
 	recycle_advance(a);
 	spare_advance(a);
 	sleep_advance(a);
+	outage_advance(a);
 }

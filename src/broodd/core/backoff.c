@@ -221,6 +221,17 @@ backoff_is_over(const struct backoff *b, const struct conf_app *conf, uint64_t n
 	       has_within(&b->boot, b->boot.all, before, conf->crash_window_ms, now_us);
 }
 
+bool
+backoff_is_last_start(const struct backoff *b, const struct conf_app *conf, uint64_t now_us)
+{
+	unsigned before = conf->restart_limit - 1;
+
+	if (conf->restart_limit == 0)
+		return false;
+	return before == 0 ||
+	       has_within(&b->boot, b->boot.len, before, conf->restart_window_ms, now_us);
+}
+
 void
 backoff_on_ready(struct backoff *b)
 {

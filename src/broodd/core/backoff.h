@@ -45,6 +45,7 @@ struct backoff {
 	unsigned boot_run; /* deaths before ready in a row */
 	unsigned failed_run; /* the same, with those within min_uptime */
 	unsigned memory_run; /* workers in a row that soon outgrew max_memory */
+	bool is_waived; /* the slot would have given up if its app had not served (giveup.h) */
 	struct boot_budget boot;
 };
 
@@ -88,6 +89,8 @@ void backoff_on_ready(struct backoff *b);
 /* Returns true if one more death, now, is the one that reaches crash_limit. Call this before the death is
  * noted. */
 bool backoff_is_over(const struct backoff *b, const struct conf_app *conf, uint64_t now_us);
+/* The same for one more failed start and restart_limit. */
+bool backoff_is_last_start(const struct backoff *b, const struct conf_app *conf, uint64_t now_us);
 
 void crash_log_note(struct crash_log *l, uint64_t now_us);
 /* Returns true if CORE_OFTEN_CRASHES crashes lie within the last CORE_OFTEN_MS. */

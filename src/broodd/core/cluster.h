@@ -396,6 +396,7 @@ struct deploy_step {
 	bool undoes; /* it belongs to a rollback, of the project or of this app alone */
 	bool adds; /* the deploy has added the app */
 	bool skips; /* a job that has ended goes back without running: that would undo nothing */
+	bool resumes_boot; /* it has replaced a waiting start, which resumes if the deploy fails */
 	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
 	bool was_running, had_served; /* when the deploy began */
 	struct generation *from; /* of the app at that time */
@@ -471,6 +472,15 @@ struct sleep {
 	struct timer timer; /* the next sample; armed while the app is serving */
 	uint64_t idle_us; /* time of the first sample since the last client; 0 = none yet */
 	unsigned warned; /* the generation for which the log says why it stays awake */
+};
+
+/* The failures of an app since a worker was last ready for CORE_STEADY_MS (outage.c). */
+struct outage {
+	uint64_t due_us; /* when it is to be reported; 0 = there is none */
+	uint64_t steady_us; /* when it ends if the oldest ready worker stays; 0 = none is ready */
+	bool is_reported;
+	char cause[ACTION_TEXT_MAX]; /* the last failure */
+	struct timer timer; /* due_us, while no worker is ready */
 };
 
 enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
@@ -549,11 +559,13 @@ struct app {
 	struct release_command release;
 	struct scaling scaling;
 	struct sleep sleep;
+	struct outage outage;
 	bool recycles; /* some worker has passed a limit, or some slot is being recycled */
 
 	/* Kind of the program, as its workers have shown (appkind.c) */
 	enum app_kind kind; /* decided by the last worker that became ready */
 	bool ever_ready; /* any worker of it, ever */
+	bool is_from_boot; /* a boot has started it, so it counts as having served (giveup.h) */
 	uint64_t first_us; /* its first worker was started */
 	struct boot_budget boot; /* deaths before the app was ever ready */
 	struct worker *leader;
@@ -619,6 +631,7 @@ struct core {
 	int64_t ahead_s; /* wall_s - boot_s of the last one */
 	enum conf_exit_when exit_when;
 	bool awaited; /* see core_set_awaited() */
+	enum boot boot;
 	enum shutdown_mode shutdown;
 	uint64_t release_changes; /* grows whenever the master may have to save the releases */
 	bool knows_releases; /* false only in the snapshot of an older master */

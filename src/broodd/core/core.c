@@ -18,6 +18,7 @@
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/order.h"
+#include "broodd/core/outage.h"
 #include "broodd/core/project.h"
 #include "broodd/core/acceptqueue.h"
 #include "broodd/core/recycle.h"
@@ -90,6 +91,12 @@ void
 core_set_awaited(struct core *c, bool awaited)
 {
 	c->awaited = awaited;
+}
+
+void
+core_set_boot(struct core *c, enum boot boot)
+{
+	c->boot = boot;
 }
 
 struct app *
@@ -333,6 +340,7 @@ app_of_timer(const struct timer *t)
 	case TIMER_RELEASE:
 	case TIMER_LOAD:
 	case TIMER_SLEEP:
+	case TIMER_OUTAGE:
 		return t->owner;
 	case TIMER_MEASURE:
 	case TIMER_OOM:
@@ -366,6 +374,7 @@ forgive_standstill(struct core *c)
 		a->rollout.started_us += gap_us;
 		a->rollout.ready_us += a->rollout.ready_us ? gap_us : 0;
 		a->first_us += gap_us;
+		a->outage.due_us += a->outage.due_us ? gap_us : 0;
 		a->release.trying_us += gap_us;
 		for (unsigned i = 0; i < a->slots_len; i++)
 			a->slots[i]->trying_us += gap_us;
@@ -400,6 +409,9 @@ fire_timers(struct core *c)
 			break;
 		case TIMER_RELEASE:
 			break; /* the operation that waits for it continues */
+		case TIMER_OUTAGE:
+			outage_report(t->owner, app_of_timer(t)->outage.cause);
+			break;
 		case TIMER_LOAD:
 			scaling_on_timer(t->owner);
 			break;

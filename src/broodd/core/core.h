@@ -39,6 +39,8 @@ struct core;
 #define CORE_SHORTAGE_TELL_MS   60000 /* from one log line of an app about that to the next */
 #define CORE_CRASH_DELAY_MAX_MS 1000 /* ceiling of the delay between deaths after ready */
 #define CORE_CRASH_FORGET_MS    10000 /* uptime after which crashes are forgotten */
+#define CORE_OUTAGE_MS          30000 /* an app that has been failing for this long is reported */
+#define CORE_STEADY_MS          10000 /* a worker that stays ready for this long ends an outage */
 #define CORE_STANDBY_MS         1000 /* how long all old workers stand by in a rollout */
 #define CORE_MEMORY_FORGET_MS   60000 /* a worker that outgrows max_memory sooner is a warning sign */
 #define CORE_MEMORY_DELAY_MS    1000 /* first delay before such a worker is replaced */
@@ -72,6 +74,15 @@ void core_set_exit_when(struct core *c, enum conf_exit_when when);
 /* Says whether somebody waits for the outcome of the first start. It then fails like any other command, after
  * CORE_PATIENCE_MS, and a slot gives up if the master can't open enough descriptors for its worker. */
 void core_set_awaited(struct core *c, bool awaited);
+
+/* Whether the first start brings back apps that have served. These values are saved in snapshots. */
+enum boot {
+	BOOT_NONE = 0, /* someone has typed it */
+	BOOT_MANAGED = 1, /* a service manager starts another master if this one exits */
+	BOOT_UNMANAGED = 2, /* nothing would, so the master stays even if no app comes up */
+};
+/* Call this before the first EVENT_CONFIGURE. */
+void core_set_boot(struct core *c, enum boot boot);
 
 /* Takes one event at now_us (monotonic, never less than before) and appends actions to out.
  * 0, or a negative errno when the event could not be taken (-ENOMEM: nothing changed, launch

@@ -188,18 +188,6 @@ is_permanent(const struct worker *w, const struct death *d)
 	       (w->ready_us == 0 && (code == 126 || code == 127));
 }
 
-/* Returns true if a port conflict ended the app's first start, and somebody is watching who can resolve it.
- * Retrying would only delay the news. An unattended master keeps trying, because the port may come free. */
-static bool
-ends_start_for_port(const struct worker *w, const struct event *ev)
-{
-	const struct core *c = w->app->core;
-
-	return ev->exited.port_taken && w->cause == CAUSE_NONE && ev->exited.end.code != 0 &&
-	       !c->started && !w->app->ever_ready &&
-	       (c->awaited || c->exit_when != EXIT_WHEN_NEVER);
-}
-
 /* Frees a worker after its process and all processes that it left behind have ended. */
 static void
 bury(struct worker *w, const char *reason)
@@ -263,10 +251,11 @@ death_on_exited(struct worker *w, const struct event *ev)
 	d.end.uptime_us = c->now_us - w->spawned_us;
 	d.permanent = is_permanent(w, &d);
 	describe_end(w, &d, text);
-	if (ends_start_for_port(w, ev)) {
+	d.port_taken = ev->exited.port_taken && w->cause == CAUSE_NONE && d.end.code != 0 &&
+	               !d.end.was_ready;
+	if (d.port_taken) {
 		char end[ACTION_TEXT_MAX];
 
-		d.permanent = true;
 		text_set(end, text);
 		text_format(text, "%s: its port is already in use", end);
 	}

@@ -21,7 +21,8 @@ struct death {
 	bool was_current, was_next;
 	struct generation *generation;
 	struct ending end;
-	bool permanent; /* another start would fail, too */
+	bool permanent; /* another start would fail too, until something changes (giveup.h) */
+	bool port_taken; /* it failed to start after its port was refused */
 	bool lacked_keeper; /* the keeper died during the start, which may explain the failure */
 	bool oom; /* the kernel killed the process for want of memory */
 	bool at_limit; /* oom: the worker had reached max_memory_hard */

@@ -70,6 +70,9 @@ undo_start(struct app *a, const char *reason)
 		generation_assign(a->core, &a->generation, step->from);
 		operation_take_target(a, step->from);
 	}
+	if (step->resumes_boot && !a->ops->next &&
+	    opqueue_add(a, OP_START, &(struct op_args){.slot = -1}, NULL) == 0)
+		return;
 	if (step->was_running || (!step->had_served && !is_left_stopped))
 		a->wanted = APP_RUN;
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)

@@ -29,6 +29,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/evidence.h \
 	src/broodd/core/generation.c \
 	src/broodd/core/generation.h \
+	src/broodd/core/giveup.c \
+	src/broodd/core/giveup.h \
 	src/broodd/core/invariant.c \
 	src/broodd/core/leave.c \
 	src/broodd/core/leave.h \
@@ -45,6 +47,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/opqueue.h \
 	src/broodd/core/order.c \
 	src/broodd/core/order.h \
+	src/broodd/core/outage.c \
+	src/broodd/core/outage.h \
 	src/broodd/core/pair.c \
 	src/broodd/core/pair.h \
 	src/broodd/core/portpolicy.c \

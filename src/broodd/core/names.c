@@ -176,6 +176,7 @@ static const char *const note_kinds[NOTE_KIND_MAX] = {
     [NOTE_ROLLOUT_HELD] = "rollout_held",
     [NOTE_RESTART_DELAYED] = "restart_delayed",
     [NOTE_SLOT_FAILED] = "slot_failed",
+    [NOTE_OUTAGE] = "outage",
     [NOTE_SPAWN_WAITING] = "spawn_waiting",
     [NOTE_READY_ASSUMED] = "ready_assumed",
     [NOTE_STOP_ESCALATED] = "stop_escalated",

@@ -11,6 +11,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/giveup.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/oprequest.h"
@@ -331,6 +332,16 @@ operation_begin(struct app *a, struct op *op)
 	}
 }
 
+/* Returns true if some worker is starting in a slot that has not failed yet. */
+static bool
+has_first_attempt(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_STARTING && !slot_is_failing(a->slots[i]))
+			return true;
+	return false;
+}
+
 bool
 operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 {
@@ -349,7 +360,8 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 		const struct slot *s = a->slots[i];
 
 		if (s->state != SLOT_BACKOFF || s->blocked || s->backoff.boot_run == 0 ||
-		    s->timer.due_us <= s->trying_us + CORE_PATIENCE_MS * 1000ull)
+		    (s->timer.due_us <= s->trying_us + CORE_PATIENCE_MS * 1000ull &&
+		        (!giveup_is_waived(s) || has_first_attempt(a))))
 			continue;
 		text_format(text, "%s.%u: %u failed start%s within %us, last: %s", a->name,
 		    s->index, s->backoff.boot_run, s->backoff.boot_run == 1 ? "" : "s",
@@ -360,11 +372,15 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 	return false;
 }
 
-/* A master that nobody waits for, as at boot, keeps its first start going however long it takes. */
+/* A master that nobody waits for, as at boot, keeps its first start going however long it takes. But
+ * saves and upgrades wait for its end, so an app that is down must not hold it up while others are serving. */
 bool
 operation_is_awaited(const struct app *a, const struct op *op)
 {
-	return op->asked || a->core->started || a->core->awaited;
+	const struct core *c = a->core;
+
+	return op->asked || c->started || c->awaited ||
+	       (c->boot == BOOT_UNMANAGED && app_count_ready(a) == 0 && core_serves(c));
 }
 
 /* Returns true if no wanted slot is about to start: each serves, has given up, or has ended. An operation also stops

@@ -509,6 +509,7 @@ yield_to_next(struct app *a)
 		return give_up_restart(a);
 	else if (op->kind == OP_START && next->kind == OP_RELOAD && !some_slot_waits(a))
 		next->kind = OP_START;
+	next->step.resumes_boot = op->kind == OP_START && !op->asked && a->is_from_boot;
 	supersede_head(a);
 	return true;
 }

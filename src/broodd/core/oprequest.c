@@ -49,7 +49,9 @@ settle_first_start(struct core *c, const struct request *r)
 			enum slot_state state = a->slots[i]->state;
 
 			if (state == SLOT_SERVING || state == SLOT_EXITED ||
-			    (state == SLOT_BACKOFF && !c->awaited))
+			    (state == SLOT_BACKOFF && !c->awaited) ||
+			    ((state == SLOT_BACKOFF || state == SLOT_STARTING) &&
+			        c->boot == BOOT_UNMANAGED))
 				return;
 		}
 	}

@@ -12,8 +12,10 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/giveup.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/migration.h"
+#include "broodd/core/outage.h"
 #include "broodd/core/proof.h"
 #include "broodd/core/random.h"
 #include "broodd/core/relink.h"
@@ -103,53 +105,6 @@ line_up(const struct slot *s, uint64_t delay_us)
 	uint64_t from_us = s->owed_us > s->early_us ? s->owed_us : s->early_us;
 
 	return delay_us > 0 && from_us > now_us ? from_us - now_us + delay_us : delay_us;
-}
-
-/* --- giving up ------------------------------------------------------------------------------- */
-
-static void
-give_up(struct slot *s, const char *reason)
-{
-	slot_set_state(s, SLOT_FAILED, reason);
-	if (schedule_is_set(s->generation))
-		note_slot(s, NOTE_SLOT_FAILED, true,
-		    "gave up: %s; run `brood run-now %s` to retry before the next scheduled run",
-		    reason, s->app->name);
-	else
-		note_slot(s, NOTE_SLOT_FAILED, true,
-		    "gave up: %s; run `brood reload` or `brood start` to retry", reason);
-}
-
-static void
-give_up_crashing(struct slot *s, const struct death *d)
-{
-	const struct conf_app *conf = s->generation->conf;
-	char text[ACTION_TEXT_MAX], window[32];
-
-	units_format_duration_ms(conf->crash_window_ms, window, sizeof(window));
-	text_format(text, "%u crashes within %s (crash_limit), last: %s", conf->crash_limit, window,
-	    d->reason);
-	give_up(s, text);
-}
-
-/* Returns true if a master that ends with its apps (exit_when) has seen enough of one that has never served. Its slots
- * share restart_limit then, since the program is at fault and not a slot. Many slots use that up in a moment, so what
- * the program needs, such as a database, gets CORE_PATIENCE_MS to start. While no other app has served, the deaths
- * count no matter within which time, because the growing pauses may never leave room for the limit. */
-static bool
-is_hopeless(struct app *a, const struct conf_app *conf)
-{
-	const struct core *c = a->core;
-	bool spent = !a->ever_ready && boot_budget_spend(&a->boot, conf, c->now_us);
-
-	if (c->exit_when == EXIT_WHEN_NEVER ||
-	    boot_budget_age_us(&a->boot, c->now_us) < CORE_PATIENCE_MS * 1000ull)
-		return false;
-	for (const struct app *other = c->apps; other; other = other->next)
-		if (other->ever_ready)
-			return spent;
-	return spent ||
-	       (!c->started && conf->restart_limit > 0 && a->boot.len >= conf->restart_limit);
 }
 
 /* --- rollouts -------------------------------------------------------------------------------- */
@@ -269,68 +224,32 @@ take_over(struct slot *s, const struct death *d)
 	return true;
 }
 
-/* A run of a job has failed. It is tried again restart_limit times, however long the tries take. */
-static void
-retry_run(struct slot *s, const struct death *d)
+/* The pause after a failed start, or a failed run of a scheduled job. */
+static uint64_t
+delay_after_failure(struct slot *s, const struct death *d)
 {
 	struct core *c = s->app->core;
-	const struct conf_app *conf = s->generation->conf;
 	bool unused;
-	uint64_t delay_us =
-	    backoff_after_boot_death(&s->backoff, conf, c->now_us, core_random(c), &unused);
-	char text[ACTION_TEXT_MAX];
 
-	if (conf->restart_limit > 0 && s->backoff.boot_run >= conf->restart_limit) {
-		text_format(text, "%u attempts failed (restart_limit), last: %s",
-		    conf->restart_limit, d->reason);
-		give_up(s, text);
-	} else if (delay_us == 0) {
-		slot_start(s, d->reason);
-	} else {
-		slot_back_off(s, delay_us, d->reason);
-	}
+	if (s->backoff.boot_run == 0)
+		s->trying_us = d->start_us;
+	return backoff_after_boot_death(
+	    &s->backoff, s->generation->conf, c->now_us, core_random(c), &unused);
 }
 
 static void
 restart_by_policy(struct slot *s, const struct death *d)
 {
-	struct core *c = s->app->core;
-	const struct conf_app *conf = s->generation->conf;
-	uint64_t delay_us;
-	bool spent = false, hopeless = false;
+	bool is_run = schedule_is_set(s->generation);
+	uint64_t delay_us =
+	    d->end.was_ready && !is_run ? delay_after_crash(s, d) : delay_after_failure(s, d);
 	char text[ACTION_TEXT_MAX];
 
 	s->restarts++;
-	if (backoff_is_over(&s->backoff, conf, c->now_us)) {
-		give_up_crashing(s, d);
-		return;
-	}
-	if (schedule_is_set(s->generation)) {
-		retry_run(s, d);
-		return;
-	}
-	if (d->end.was_ready) {
-		delay_us = delay_after_crash(s, d);
-	} else {
-		if (s->backoff.boot_run == 0)
-			s->trying_us = d->start_us;
-		delay_us =
-		    backoff_after_boot_death(&s->backoff, conf, c->now_us, core_random(c), &spent);
-		hopeless = is_hopeless(s->app, conf);
-		/* The program can start, so something that it needs is down, and will come back. */
-		spent &= !s->app->ever_ready || !conf->restart_limit_unset;
-	}
-	if (spent) {
-		text_format(text, "%u failed starts within %us, last: %s", conf->restart_limit,
-		    (unsigned)(conf->restart_window_ms / 1000), d->reason);
-		give_up(s, text);
-	} else if (hopeless) {
-		text_format(text, "%llu failed starts within %us, last: %s",
-		    (unsigned long long)s->restarts,
-		    (unsigned)((c->now_us - s->app->first_us + 999999) / 1000000), d->reason);
-		give_up(s, text);
-	} else if (delay_us == 0) {
+	if (delay_us == 0) {
 		slot_start(s, d->reason);
+	} else if (is_run) {
+		slot_back_off(s, delay_us, d->reason);
 	} else if (!fail_crashing_rollout(s, d)) {
 		describe_crash(s, d, text);
 		slot_back_off(s, was_serving(s, d) ? delay_us : line_up(s, delay_us), text);
@@ -421,6 +340,7 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 		slot_set_state(s, SLOT_RESTING, d->reason);
 		return;
 	}
+	outage_on_death(a, d);
 	if (!s->next && takes_second_try(s, d)) {
 		slot_start(s, d->reason);
 		return;
@@ -463,9 +383,9 @@ restart_on_current_gone(struct slot *s, const struct death *d)
 	if (!d->end.was_ready && a->rollout.state == ROLLOUT_BACK &&
 	    d->generation == s->generation && !s->before)
 		fail_rollout(s, d);
-	if (d->permanent && d->generation == s->generation)
-		give_up(s, d->reason);
-	else if (!restart_is_wanted(s->generation->conf, d))
+	if (giveup_judge(s, d))
+		return;
+	if (!restart_is_wanted(s->generation->conf, d))
 		slot_set_state(s, SLOT_EXITED, d->reason);
 	else
 		restart_by_policy(s, d);

@@ -1,6 +1,6 @@
 /*
  * restart: decides what follows when the worker of a slot has died: a spare or a replacement takes its place, another
- * worker starts now or after a pause, or the slot gives up. backoff.c knows how long the pause is.
+ * worker starts now or after a pause, or the slot gives up (giveup.c). backoff.c knows how long the pause is.
  */
 #ifndef BROOD_CORE_RESTART_H
 #define BROOD_CORE_RESTART_H

@@ -22,7 +22,7 @@
 #include "broodd/core/steeringset.h"
 #include "broodd/core/worker.h"
 
-#define TIMERS_OF_APP 5
+#define TIMERS_OF_APP 6
 
 int
 slot_reserve_timers(struct core *c)

@@ -22,6 +22,7 @@ enum timer_owner {
 	TIMER_RELEASE,
 	TIMER_LOAD,
 	TIMER_SLEEP,
+	TIMER_OUTAGE,
 };
 
 struct timer {

@@ -1,0 +1,25 @@
+/*
+ * giveup: decides whether a slot stops trying after its worker has died.
+ *
+ * A setting always counts, and so does a program that daemonizes. Every other reason is only a guess that the
+ * next start would fail too: a missing program, exit codes 125 to 127, a taken port, the default restart_limit.
+ * An app that has served is exempt from those, because a build, a mount or a database may just be late. Its
+ * slot keeps retrying, but commands and hooks learn of the failure as early as if it had given up.
+ */
+#ifndef BROOD_CORE_GIVEUP_H
+#define BROOD_CORE_GIVEUP_H
+
+#include <stdbool.h>
+
+struct death;
+struct slot;
+
+/* Judges the death of the slot's current worker, before the back-off counts it. Returns true if the slot has
+ * given up, and is now SLOT_FAILED. */
+bool giveup_judge(struct slot *s, const struct death *d);
+/* Returns true if the slot's app is exempt: it has served, and nothing outside the master would restart it. */
+bool giveup_is_exempt(const struct slot *s);
+/* Returns true if the slot is waiting for a start that it gets only because it is exempt. */
+bool giveup_is_waived(const struct slot *s);
+
+#endif

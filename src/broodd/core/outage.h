@@ -1,0 +1,20 @@
+/*
+ * outage: reports an app that keeps failing, since its slots may never give up.
+ *
+ * An outage begins with a failure, and ends when a worker has been ready for CORE_STEADY_MS or the app is no
+ * longer being tried. It is reported once, if the app is still failing after CORE_OUTAGE_MS.
+ */
+#ifndef BROOD_CORE_OUTAGE_H
+#define BROOD_CORE_OUTAGE_H
+
+struct app;
+struct death;
+
+/* Notes that the current worker of a wanted slot has ended, or has failed to start. */
+void outage_on_death(struct app *a, const struct death *d);
+/* Reports the outage now, unless that has been done. cause is the last failure, for people. */
+void outage_report(struct app *a, const char *cause);
+/* Ends the outage, or arms TIMER_OUTAGE for its report. Call this after every change of the app. */
+void outage_advance(struct app *a);
+
+#endif
