@@ -33,6 +33,15 @@ static const struct field change_fields[] = {
 
 #define CHANGE_FIELDS (sizeof(change_fields) / sizeof(*change_fields))
 
+static const struct field offer_fields[] = {
+    FIELD_OF(struct offer_use, "offer", is_known, FIELD_BOOL, 0),
+    FIELD_OF(struct offer_use, "offer_port", port, FIELD_UINT, UINT16_MAX),
+    FIELD_OF(struct offer_use, "offer_held", holds_port, FIELD_BOOL, 0),
+    FIELD_OF(struct offer_use, "offer_taken", takes_socket, FIELD_BOOL, 0),
+};
+
+#define OFFER_FIELDS (sizeof(offer_fields) / sizeof(*offer_fields))
+
 /* --- saving --------------------------------------------------------------------------------- */
 
 static json_t *
@@ -66,11 +75,14 @@ save_rejections(const struct rejections *list)
 static json_t *
 save_app(const struct app *a)
 {
+	const struct offer_use offer = launch_get_offer_use(a->served->launch, a);
 	json_t *o = json_pack(
 	    "{s:o, s:I}", "served", save_kept(a->served), "migrated", (json_int_t)a->migrated);
 
 	(void)json_object_set_new(o, "migrated_place", json_integer((json_int_t)a->migrated_place));
 	fields_save(o, change_fields, CHANGE_FIELDS, &a->deployed);
+	if (offer.is_known)
+		fields_save(o, offer_fields, OFFER_FIELDS, &offer);
 	if (json_object_update_new(o, save_rejections(&a->rejected)) < 0 ||
 	    (a->previous && json_object_set_new(o, "previous", save_kept(a->previous)) < 0)) {
 		json_decref(o);
@@ -147,6 +159,8 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	if (r < 0 || (previous && (r = load_kept(previous, &ret->previous, e)) < 0))
 		return r;
 	ret->name = ret->served.conf->apps[0]->name;
+	if (fields_load(o, offer_fields, OFFER_FIELDS, &ret->offer))
+		ret->offer.is_known = false;
 	if (previous && strcmp(ret->previous.conf->apps[0]->name, ret->name) != 0)
 		return err_set(
 		    e, -EINVAL, "the previous release of %s is another app's", ret->name);

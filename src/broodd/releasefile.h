@@ -9,6 +9,7 @@
 #include <stddef.h>
 
 #include "broodd/core/event.h"
+#include "broodd/launch/launch.h"
 
 struct conf;
 struct conf_source;
@@ -26,6 +27,7 @@ struct kept_release {
 struct recalled_app {
 	const char *name; /* belongs to served.conf */
 	struct kept_release served, previous;
+	struct offer_use offer; /* by the served release */
 	struct app_past past; /* without its targets */
 };
 

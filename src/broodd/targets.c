@@ -181,6 +181,29 @@ describe(const struct loop *l, struct launch *launch)
 	};
 }
 
+static bool
+is_same_command(char *const *a, char *const *b)
+{
+	if (!a || !b)
+		return a == b;
+	while (*a && *b && strcmp(*a, *b) == 0)
+		a++, b++;
+	return !*a && !*b;
+}
+
+/* Returns how the saved app used its offer, or NULL if that says nothing about this start. */
+static const struct offer_use *
+recall_offer_use(const struct loop *l, const struct conf_app *app)
+{
+	const struct recalled_app *saved = recalled_find(l->options.recalled, app->name);
+	const struct conf_app *before = saved ? saved->served.conf->apps[0] : NULL;
+
+	if (!saved || !saved->offer.is_known || l->options.is_deploy || !app->offer ||
+	    !before->offer || strcmp(before->offer->key, app->offer->key) != 0)
+		return NULL;
+	return is_same_command(before->argv, app->argv) ? &saved->offer : NULL;
+}
+
 int
 target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
     const struct rollout_wish *wish, struct core_target *ret, struct err *e)
@@ -196,8 +219,10 @@ target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
 		return r;
 	release = release_choose(l, conf, app, wish->is_automatic, &rests);
 	part = release ? conf_part(conf, app) : NULL;
+	launch_repeat_offer_use(l, recall_offer_use(l, app));
 	r = part ? launch_prepare(l, part, app, release, count_sockets(l, app), &launch, e)
 	         : -ENOMEM;
+	launch_repeat_offer_use(l, NULL);
 	conf_unref(part);
 	release_unref(release);
 	if (r < 0)

@@ -7,14 +7,18 @@
 #include <string.h>
 
 #include "brood/cli.h"
+#include "brood/start/saved.h"
 #include "lib/client/instance.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
+#include "lib/conf/conf.h"
 #include "lib/util/clock.h"
+#include "lib/util/mem.h"
 #include "lib/util/words.h"
 
 #define POLL_MS     100
 #define WAIT_MAX_US UINT64_C(30000000) /* as long as a master lets a program load */
+#define OWNER_POLLS 50 /* its master may be unable to start */
 
 /* Returns the address that is still offered to a ready app without a port, or NULL. */
 static const char *
@@ -69,6 +73,56 @@ offerwait_run(const struct cli *cli)
 		return;
 	for (bool is_first = true; is_any_offered(cli, is_first); is_first = false) {
 		if (interrupt_pending() || clock_now_us() >= until_us)
+			return;
+		(void)poll(NULL, 0, POLL_MS);
+	}
+}
+
+static bool
+has_tcp_port(const struct conf *conf, unsigned port)
+{
+	for (size_t i = 0; conf && i < conf->apps_len; i++)
+		for (size_t k = 0; k < conf->apps[i]->listen_len; k++)
+			if (conf->apps[i]->listen[k].kind == LISTEN_TCP &&
+			    conf->apps[i]->listen[k].port == port)
+				return true;
+	return false;
+}
+
+static bool
+is_offered_port_of(const struct conf *conf, const struct conf *owner)
+{
+	for (size_t i = 0; conf && i < conf->apps_len; i++)
+		if (conf->apps[i]->offer && conf->apps[i]->listen_len == 0 &&
+		    has_tcp_port(owner, conf->apps[i]->offer->port))
+			return true;
+	return false;
+}
+
+void
+offerwait_find_owners(struct saved_list *l)
+{
+	struct conf **confs = l->len > 1 ? mem_calloc(l->len, sizeof(struct conf *)) : NULL;
+
+	if (!confs)
+		return;
+	for (size_t i = 0; i < l->len; i++)
+		confs[i] = l->items[i].fault ? NULL : saved_load_conf(&l->items[i]);
+	for (size_t i = 0; i < l->len; i++)
+		for (size_t k = 0; k < l->len; k++)
+			if (k != i && is_offered_port_of(confs[i], confs[k]))
+				l->items[i].port_owner = &l->items[k];
+	for (size_t i = 0; i < l->len; i++)
+		conf_unref(confs[i]);
+	mem_free(confs);
+}
+
+/* offerwait_run() then asks that master for its status, which it answers only with its ports open. */
+void
+offerwait_for_owner(const struct cli *cli, const struct saved *s)
+{
+	for (int i = 0; s->port_owner && i < OWNER_POLLS; i++) {
+		if (saved_is_served(cli, s->port_owner) || interrupt_pending())
 			return;
 		(void)poll(NULL, 0, POLL_MS);
 	}

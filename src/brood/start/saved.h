@@ -31,6 +31,7 @@ struct saved {
 	bool is_file; /* made by `brood start -c FILE` */
 	bool enabled; /* starts at boot */
 	char *path; /* of NAME.conf */
+	const struct saved *port_owner; /* see offerwait_find_owners(); or NULL */
 };
 
 struct saved_list {

@@ -24,6 +24,7 @@
 #include "lib/client/interrupt.h"
 #include "brood/logs/logplace.h"
 #include "brood/start/conffile.h"
+#include "brood/start/offerwait.h"
 #include "brood/start/project.h"
 #include "brood/resolve.h"
 #include "brood/start/saved.h"
@@ -445,6 +446,8 @@ for_all(const struct cli *cli, const struct target *t, choice_fn choice, fanout_
 	if ((saved_run_dir(cli) ? saved_list_scan(cli, &l, &f) : saved_list_read(&l, &f)) < 0)
 		return cli_fail_done(cli, &f);
 	keep_chosen(cli, &l, choice);
+	if (cli->verb->run == cmd_start)
+		offerwait_find_owners(&l);
 	if (l.len == 0 && !cli->json)
 		puts(none);
 	code = l.len > 0 || cli->json ? fanout_run(cli, &l, fn, false) : CLI_OK;
@@ -493,6 +496,7 @@ start_one(const struct cli *cli, struct target *t)
 			printf("%s: already running\n", s->name);
 		return CLI_OK;
 	}
+	offerwait_for_owner(cli, s);
 	while ((code = try_start(cli, s, deadline, &may_pass)) != CLI_OK && may_pass &&
 	       clock_now_us() + RETRY_MS * 1000 < deadline && !interrupt_pending()) {
 		/* Only the last attempt is told. */

@@ -20,6 +20,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
+#include "broodd/core/rollback.h"
 #include "broodd/core/settle.h"
 #include "broodd/core/slot.h"
 #include "broodd/core/worker.h"
@@ -73,6 +74,7 @@ void
 appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w)
 {
 	g->offered = false;
+	rollback_touch(a); /* the saved instance remembers how the offer was used */
 	for (struct worker *other = a->core->workers; other; other = other->by_id.next)
 		if (other != w && other->generation == g)
 			ready_end_test(other);

@@ -23,6 +23,14 @@ struct launch;
 struct listener;
 struct release;
 
+/* How an app has used the key `offer`. Saved instances remember it, so that apps do not race for the port. */
+struct offer_use {
+	bool is_known;
+	unsigned port; /* that brood put in PORT; 0 = none */
+	bool holds_port; /* it listens on the offered port, or still may */
+	bool takes_socket; /* it accepts on the offered socket, instead of binding the port */
+};
+
 int launch_init(struct loop *l, struct err *e);
 /* Closes the sockets of the service manager that no app uses. Call this after the first
  * configuration is prepared. */
@@ -94,6 +102,10 @@ const struct socket_plan *launch_plan(const struct launch *launch);
 bool launch_runs_package(const struct launch *launch);
 /* Returns true if the socket of the key `offer` is open for the workers of `launch`. */
 bool launch_is_offered(const struct launch *launch);
+/* Returns what the app's workers have made of the key `offer` in this launch. */
+struct offer_use launch_get_offer_use(const struct launch *launch, const struct app *app);
+/* Makes launch_prepare() repeat that use, until this is called with NULL. use is borrowed. */
+void launch_repeat_offer_use(struct loop *l, const struct offer_use *use);
 /* Shuts down the socket of the key `offer`, because no worker accepts on it. This also ends the
  * copies that workers hold, so any program that sets SO_REUSEADDR can bind the port. Does nothing
  * if no socket is offered. */

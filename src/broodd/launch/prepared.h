@@ -109,6 +109,7 @@ struct launch_table {
 	struct dialect_numbers numbers;	/* numbers of slots, for PM2 */
 	bool told_shared;		/* it is logged that this system cannot steer */
 	bool takes_over; /* the listeners of another master are open, and no others are offered */
+	const struct offer_use *offer_use; /* for the next launch to repeat, or NULL */
 	const struct launch_past *past; /* of the next launch, in the master before; NULL */
 };
 

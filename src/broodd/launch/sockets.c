@@ -92,6 +92,25 @@ launch_is_offered(const struct launch *la)
 	return la->offer != NULL;
 }
 
+struct offer_use
+launch_get_offer_use(const struct launch *la, const struct app *app)
+{
+	struct offer_use use = {.is_known = la->app->offer && !la->is_closed,
+	    .port = la->port,
+	    .holds_port = la->offer != NULL,
+	    .takes_socket = la->offer && app->kind == KIND_SHARES};
+
+	for (size_t i = 0; use.is_known && i < la->listeners_len; i++)
+		use.holds_port |= la->listeners[i]->port == la->app->offer->port;
+	return use;
+}
+
+void
+launch_repeat_offer_use(struct loop *l, const struct offer_use *use)
+{
+	l->launches->offer_use = use;
+}
+
 bool
 launch_is_given(const struct launch *la, size_t listener)
 {
@@ -110,17 +129,21 @@ static bool
 is_offer_vain(const struct loop *l, const struct launch *la)
 {
 	const struct app *a = core_find_app(l->core, la->app->name);
+	const struct offer_use *use = l->launches->offer_use;
 
+	if (use && !use->holds_port && !la->plan.expects_offer)
+		return true;
 	return (la->context.take != TAKE_FDS && !la->plan.expects_offer) ||
 	       (a && (a->kind == KIND_JOB || a->kind == KIND_BINDS));
 }
 
 /* Opens the socket of the key `offer`. The user did not ask for that address, so if it is taken,
- * the app gets no socket. That is only an error if its settings need one. */
+ * the app gets no socket. That is only an error if its settings need one, or at boot if it has served there. */
 static int
 open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 {
 	const struct conf_listen *conf = la->app->offer;
+	const struct offer_use *use = l->launches->offer_use;
 	struct listener_table *t = &l->launches->listeners;
 	struct listener *known;
 	struct conf_listen *copy = NULL;
@@ -138,6 +161,8 @@ open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 	}
 	if (r < 0) {
 		conf_listen_free(copy);
+		if (use && use->takes_socket && l->core->boot != BOOT_NONE)
+			return err_set(e, r, "offer = %s: %s", conf->text, strerror(-r));
 		if (!la->plan.expects_offer)
 			return 0;
 		return err_set(e, r,
@@ -215,6 +240,7 @@ static uint16_t
 choose_port(const struct loop *l, const struct launch *la)
 {
 	const struct conf_listen *offer = la->app->offer;
+	const struct offer_use *use = l->launches->offer_use;
 	const struct launch *other;
 
 	for (size_t i = 0; i < la->app->listen_len; i++)
@@ -225,6 +251,9 @@ choose_port(const struct loop *l, const struct launch *la)
 		return 0;
 	if (la->offer)
 		return la->offer->port;
+	/* An app whose port is taken may move only if someone is there to read the new address. */
+	if (use && (!use->holds_port || l->core->boot != BOOT_NONE))
+		return (uint16_t)use->port;
 	LAUNCHES_FOREACH_OF (l->launches, la->app->name, other)
 		if (other->port != 0 && other->app->listen_len == 0 && other->app->offer &&
 		    strcmp(other->app->offer->key, offer->key) == 0)
