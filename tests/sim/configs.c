@@ -252,6 +252,7 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 		return false;
 	l->release = choose_release(s, &l->conf);
 	*t = (struct core_target){.launch = l, .conf = &l->conf, .release = l->release};
+	t->intent = l->intent = (enum intent)(l->index % (INTENT_DEPLOY_ALL + 1));
 	t->workers = chance(s, 90) ? 1 + rnd(s, 5) : 0;
 	t->plan = plan_of(l, app >= 0 && s->steered[app]);
 	t->may_move = l->may_move;

@@ -98,6 +98,7 @@ fill_relinked(struct sim *s, struct core_target *t, const struct generation *g)
 	l->offered = g->offered;
 	l->withdrawn = l->may_move = l->hit_cap = false;
 	l->ready_at = l->responses = 0;
+	l->intent = INTENT_START;
 	choose_code(s);
 	l->release = choose_release(s, &l->conf);
 	s->launches[s->launches_len++] = l;

@@ -12,6 +12,8 @@
 #include "broodd/core/snapshot.h"
 #include "configs.h"
 
+#define BY_REMOVED_APPS (1U << APPS_MAX)
+
 void
 choose_code(struct sim *s)
 {
@@ -97,6 +99,39 @@ number_of(const struct generation *g)
 	return g ? g->release.number : 0;
 }
 
+/* The app serves that code, or soon may. */
+static void
+allow_code(struct sim *s, const char *name, uint64_t code, bool is_whole)
+{
+	if (app_index(s, name) >= 0)
+		s->releases.rejected[code] &= is_whole ? 0 : ~(1U << app_index(s, name));
+}
+
+static void
+allow_target(struct sim *s, const char *name, const struct core_target *t)
+{
+	allow_code(s, name, t->release.code, t->intent == INTENT_DEPLOY_ALL);
+}
+
+/* Another generation has become the one that served. */
+static void
+check_served(struct sim *s, const struct app *a, const struct app_releases *seen)
+{
+	const struct launch *l = a->served->launch;
+	const struct launch *previous = a->previous ? a->previous->launch : NULL;
+	bool is_back = a->served->number < seen->generation || a->deployed.is_rollback;
+
+	allow_code(s, a->name, l->release.code, l->intent == INTENT_DEPLOY_ALL || is_back);
+	if (l->release.number != seen->served || l->release.code == 0 || l->intent == INTENT_START ||
+	    seen->had_queue || s->releases.replies > 1)
+		return;
+	if (previous && previous->release.number == seen->previous &&
+	    previous->release.place == l->release.place)
+		wrong(s, "a deploy with equal settings has kept a previous release in the same place");
+	s->releases.is_overwritten |= l == s->releases.newest && seen->previous != 0 && !previous &&
+	                              seen->previous_place == l->release.place;
+}
+
 static void
 check_previous(struct sim *s, const struct app *a, struct app_releases *seen, bool brings_release)
 {
@@ -116,12 +151,13 @@ check_previous(struct sim *s, const struct app *a, struct app_releases *seen, bo
 	    a->slots[0]->current->generation == a->generation &&
 	    a->slots[0]->state == SLOT_SERVING && a->served != a->generation)
 		wrong(s, "a release serves, and is not remembered");
-	if (served != seen->served && a->served)
-		s->releases.rejected[a->served->release.code] = false;
+	if (a->served && a->served->number != seen->generation)
+		check_served(s, a, seen);
 	*seen = (struct app_releases){.served = served,
 	    .previous = previous,
+	    .previous_place = a->previous ? a->previous->release.place : 0,
+	    .generation = a->served ? a->served->number : 0,
 	    .pending = a->ops ? number_of(a->ops->target ? a->ops->target : a->generation) : 0,
-	    .exists = true,
 	    .had_queue = a->ops && a->ops->next};
 }
 
@@ -141,7 +177,7 @@ expect_rejection(struct sim *s, const struct app *a, uint64_t code)
 {
 	if (code == 0 || !a || !a->served || is_served_anywhere(s, code))
 		return;
-	s->releases.rejected[code] = true;
+	s->releases.rejected[code] |= 1U << app_index(s, a->name);
 	s->cov->rejections++;
 }
 
@@ -151,7 +187,8 @@ check_rejected(struct sim *s, const struct app *a)
 	if (a->served && rollback_is_rejected(s->core, a, a->served->release.code))
 		wrong(s, "the code that serves is rejected");
 	for (uint64_t code = 1; code <= CODES_MAX; code++)
-		if (s->releases.rejected[code] && !is_served_anywhere(s, code) &&
+		if (s->releases.rejected[code] &&
+		    !(a->served ? a->served->release.code == code : is_served_anywhere(s, code)) &&
 		    !rollback_is_rejected(s->core, a, code))
 			wrong(s, "code that was turned down is not rejected for the whole project");
 }
@@ -204,14 +241,19 @@ releases_before_step(struct sim *s, const struct event *ev)
 	w->limited = meets_limit(worker, ev) ? worker->app : NULL;
 	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE)
 		w->rollback = 0;
+	if (has_target(ev) || ev->kind == EVENT_CONFIGURE || ev->kind == EVENT_RELINKED ||
+	    (ev->kind == EVENT_ROLLBACK && (ev->app || !w->is_overwritten))) {
+		w->newest = has_target(ev) && ev->target.same_ports ? ev->target.launch : NULL;
+		w->is_overwritten = false;
+	}
 	/* An operator may deploy the code again. */
 	if (has_target(ev) && ev->request != 0)
-		w->rejected[ev->target.release.code] = false;
+		allow_target(s, ev->app, &ev->target);
 	for (size_t i = 0; ev->kind == EVENT_CONFIGURE && i < ev->configure.len; i++)
-		w->rejected[ev->configure.targets[i].release.code] = false;
+		allow_target(s, ev->configure.targets[i].conf->name, &ev->configure.targets[i]);
 	/* A stopped app goes back at once, and the next operation may replace that release. */
 	if (app && app->ops && app->ops->next && rollback_target(app))
-		w->rejected[rollback_target(app)->release.code] = false;
+		allow_code(s, app->name, rollback_target(app)->release.code, false);
 	if (ev->kind != EVENT_ROLLBACK || !is_idle(s->core))
 		return;
 	w->rollback = ev->request;
@@ -239,6 +281,8 @@ judge_rollback(struct sim *s)
 	}
 	if (!has_changed)
 		wrong(s, "a rollback has succeeded, and no app runs another release");
+	if (s->releases.is_overwritten)
+		wrong(s, "a rollback has undone a change from before the code was overwritten");
 	s->cov->rollbacks++;
 	s->releases.rollback = 0;
 }
@@ -274,14 +318,17 @@ check_releases(struct sim *s, const struct event *ev)
 
 	if (ev->kind == EVENT_CONFIGURE && !ev->configure.inherited)
 		check_recalled(s, ev);
-	/* An app takes its memory with it, and a killed master may not have saved the last steps. */
+	/* A killed master may not have saved the last steps. */
+	if (is_stale)
+		memset(w->rejected, 0, sizeof(w->rejected));
 	for (unsigned i = 0; i < s->apps; i++) {
 		const struct app *a = core_find_app(s->core, s->names[i]);
 
-		if ((!a && w->apps[i].exists) || is_stale) {
-			memset(w->rejected, 0, sizeof(w->rejected));
+		for (unsigned code = 1; !a && code <= CODES_MAX; code++)
+			if (w->rejected[code] & 1U << i)
+				w->rejected[code] |= BY_REMOVED_APPS;
+		if (!a || is_stale)
 			w->apps[i] = (struct app_releases){0};
-		}
 		if (a)
 			check_previous(
 			    s, a, &w->apps[i], has_target(ev) || ev->kind == EVENT_CONFIGURE);

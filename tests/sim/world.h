@@ -56,6 +56,7 @@ struct launch {
 	bool retries; /* a saved instance has started it */
 	unsigned failures; /* of its release command */
 	struct release_id release;
+	enum intent intent;
 	uint64_t ready_at; /* when its first worker became ready; 0 = none has */
 	uint64_t responses; /* of all its workers */
 	enum manner manner;
@@ -207,8 +208,9 @@ struct deploy_watch {
 /* The numbers of an app's releases after the last step; 0 = none. */
 struct app_releases {
 	uint64_t served, previous;
+	uint64_t previous_place;
+	unsigned generation; /* of `served` */
 	uint64_t pending; /* that an operation is bringing */
-	bool exists;
 	bool had_queue; /* several operations may end in the next step */
 };
 
@@ -216,7 +218,9 @@ struct app_releases {
 struct releases_watch {
 	uint64_t code; /* that the link points to */
 	struct app_releases apps[APPS_MAX];
-	bool rejected[CODES_MAX + 1];
+	unsigned rejected[CODES_MAX + 1]; /* a bit for each app that did, and one for removed apps */
+	const struct launch *newest; /* if the last change was that of one app; only compared */
+	bool is_overwritten; /* that change has dropped a previous release */
 	unsigned replies; /* in this step */
 	const struct app *limited; /* whose rollout has to survive this step; only compared */
 	request_id rollback; /* that found the master idle; 0 = none is followed */
