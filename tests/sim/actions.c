@@ -507,8 +507,11 @@ on_transition(struct sim *s, const struct action *a)
 	if (a->transition.of_worker)
 		judge_standby(s, a);
 	if (a->transition.of_worker && a->transition.to == WORKER_READY &&
-	    a->transition.from == WORKER_STARTING)
+	    a->transition.from == WORKER_STARTING) {
 		judge_gate(s, a);
+		if (find_proc(s, a->pid) >= 0)
+			s->procs[find_proc(s, a->pid)].ever_ready = true;
+	}
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && a->transition.of_worker &&
 	    a->transition.to == WORKER_READY && a->transition.from == WORKER_STARTING)
 		judge_address(s, a, app);

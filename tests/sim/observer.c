@@ -90,7 +90,7 @@ note_boot_death(struct sim *s, struct slot_watch *watch, const struct worker *w)
 	if (watch->deaths_len == DEATHS_MAX)
 		memmove(watch->deaths, watch->deaths + 1, --watch->deaths_len * sizeof(uint64_t));
 	watch->deaths[watch->deaths_len++] = s->now;
-	if (conf->restart_limit > 0 && watch->deaths_len > most &&
+	if (conf->restart_limit > 0 && !conf->restart_limit_unset && watch->deaths_len > most &&
 	    s->now - watch->deaths[watch->deaths_len - 1 - most] <= conf->restart_window_ms * MS)
 		wrong(s, "more deaths before ready than restart_limit allows");
 }

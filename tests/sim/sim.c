@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "clients.h"
+#include "comeback.h"
 #include "liveness.h"
 #include "operator.h"
 #include "takeover.h"
@@ -16,23 +17,54 @@
 #include "wallclock.h"
 #include "world.h"
 
-const char *
-sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
+static struct sim *
+sim_new(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
 	static const char *const names[APPS_MAX] = {"web", "api", "jobs"};
 	struct sim *s = calloc(1, sizeof(*s));
-	const char *what;
-	unsigned acts;
 
 	s->agenda = calloc(AGENDA_MAX, sizeof(*s->agenda));
 	s->procs = calloc(PROCS_MAX + 1, sizeof(*s->procs));
 	s->rng = seed * 0x2545f4914f6cdd1dull + 12345;
 	s->aside_rng = s->twin.rng = seed;
-	s->patient = seed % 16 == 0;
 	s->now = 1000 * SEC;
 	s->ahead_us = 1700000000 * (int64_t)SEC;
 	s->cov = cov;
 	s->log = log;
+	memcpy(s->names, names, sizeof(names));
+	s->core = core_new(seed);
+	return s;
+}
+
+/* Stops the master and frees s. Returns the first rule that was broken, or NULL. */
+static const char *
+sim_finish(struct sim *s)
+{
+	const char *what;
+
+	if (!s->wrong)
+		stop_the_master(s);
+	if (!s->wrong)
+		check_end(s);
+	what = s->wrong;
+	twin_drop(s);
+	core_free(s->core);
+	action_list_done(&s->actions);
+	for (unsigned i = 0; i < s->launches_len; i++)
+		free(s->launches[i]);
+	free(s->agenda);
+	free(s->procs);
+	free(s);
+	return what;
+}
+
+static const char *
+live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+	unsigned acts;
+
+	s->patient = seed % 16 == 0;
 	s->deploys = seed % 9 < 3;
 	s->apps = s->deploys ? 2 + rnd(s, APPS_MAX - 1) : 1 + rnd(s, APPS_MAX);
 	s->short_of_memory = chance(s, 10);
@@ -50,8 +82,6 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		s->steered[i] = chance(s, 65), s->node[i] = chance(s, 40),
 		s->tasks[i] = chance(s, 20);
-	memcpy(s->names, names, sizeof(names));
-	s->core = core_new(seed);
 	core_set_exit_when(s->core, (enum conf_exit_when)rnd(s, 10) == 0
 	                                ? EXIT_WHEN_ALL_EXITED
 	                                : (enum conf_exit_when)rnd(s, 2));
@@ -84,19 +114,33 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		find_way_out(s);
 	else if (!s->wrong && !s->ended && rnd_aside(s, 3) == 0)
 		wait_for_operations(s);
-	if (!s->wrong)
-		stop_the_master(s);
-	if (!s->wrong)
-		check_end(s);
-	what = s->wrong;
 	cov->lives++;
-	twin_drop(s);
-	core_free(s->core);
-	action_list_done(&s->actions);
-	for (unsigned i = 0; i < s->launches_len; i++)
-		free(s->launches[i]);
-	free(s->agenda);
-	free(s->procs);
-	free(s);
-	return what;
+	return sim_finish(s);
+}
+
+static const char *
+live_with_outages(
+    uint64_t seed, enum boot boot, bool served[APPS_MAX], struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with outages begins%s", boot == BOOT_NONE ? "" : ", at boot");
+	s->apps = 1 + rnd(s, APPS_MAX);
+	for (unsigned i = 0; i < APPS_MAX; i++)
+		s->steered[i] = chance(s, 65), s->node[i] = chance(s, 40);
+	live_through_outages(s, boot, served);
+	return sim_finish(s);
+}
+
+const char *
+sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	const char *what = live_at_random(seed, cov, log);
+	enum boot boot = seed % 3 == 0 ? BOOT_MANAGED : BOOT_UNMANAGED;
+	bool served[APPS_MAX] = {0};
+
+	if (what || seed % 20 != 1)
+		return what;
+	what = live_with_outages(seed, BOOT_NONE, served, cov, log);
+	return what ? what : live_with_outages(seed, boot, served, cov, log);
 }

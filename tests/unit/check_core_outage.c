@@ -1,0 +1,219 @@
+/*
+ * Tests of core/giveup.c and core/outage.c: who is retried, when commands fail, and when an outage is reported.
+ */
+#include "core_support.h"
+
+static unsigned reports, starts;
+static uint64_t reported_us;
+
+static void
+setup(void)
+{
+	core_support_setup();
+	conf.ready = READY_NOTIFY;
+	conf.ready_timeout_ms = 3600000;
+	conf.restart_delay_max_ms = 60000;
+	conf.restart_limit_unset = true;
+	reports = starts = 0;
+}
+
+static const struct slot *
+slot(void)
+{
+	return core->apps->slots[0];
+}
+
+static void
+start(unsigned workers)
+{
+	configure_as((struct core_target){.workers = workers}, 0, 1);
+}
+
+static void
+count_reports(void)
+{
+	if (has_note(NOTE_OUTAGE)) {
+		reports++;
+		reported_us = now;
+	}
+}
+
+/* Waits for the next worker of the first slot, and gives it a process. */
+static worker_id
+next_worker(void)
+{
+	while (!slot()->current) {
+		ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
+		later(core_next_deadline(core) - now);
+		count_reports();
+	}
+	starts++;
+	spawned(slot()->current->id);
+	return slot()->current->id;
+}
+
+static void
+serve_and_exit(uint64_t ready_us, int code)
+{
+	worker_id w = next_worker();
+
+	gets_ready(w, READY_BY_NOTIFY);
+	later(ready_us);
+	exited(w, code, 0);
+	count_reports();
+}
+
+static void
+fail_for(uint64_t us, int code)
+{
+	for (uint64_t until = now + us; now <= until && !core->exited;) {
+		exited(next_worker(), code, 0);
+		count_reports();
+	}
+}
+
+START_TEST(a_day_of_failures_costs_one_start_a_minute_and_one_report)
+{
+	static const int codes[] = {1, 125, 126, 127};
+
+	start(1);
+	serve_and_exit(60 * SEC, 1);
+	fail_for(86400 * SEC, codes[_i]);
+	ck_assert_uint_le(starts, 1440);
+	ck_assert_uint_eq(reports, 1);
+	ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
+}
+END_TEST
+
+START_TEST(a_setting_still_gives_up)
+{
+	conf.no_restart_codes[127] = _i == 0;
+	conf.crash_limit = _i == 1 ? 2 : 0;
+	conf.crash_window_ms = 60000;
+	conf.restart_limit = 1;
+	conf.restart_limit_unset = _i != 2;
+	core_set_exit_when(core, _i == 3 ? EXIT_WHEN_ALL_FAILED : EXIT_WHEN_NEVER);
+	start(1);
+	serve_and_exit(60 * SEC, 1);
+	exited(next_worker(), 127, 0);
+	ck_assert(has_note(NOTE_SLOT_FAILED));
+}
+END_TEST
+
+START_TEST(a_typed_start_fails_at_once_and_the_slot_keeps_trying)
+{
+	start(1);
+	serve_and_exit(60 * SEC, 1);
+	exited(next_worker(), 127, 0);
+	ck_assert(has_note(NOTE_OUTAGE));
+	take(&(struct event){.kind = EVENT_START, .app = "web", .request = 2});
+	exited(next_worker(), 127, 0);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_FAILED);
+	ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
+}
+END_TEST
+
+START_TEST(a_master_in_which_nothing_serves_stays_only_if_nothing_would_restart_it)
+{
+	enum boot boot = (enum boot)(_i / 2);
+	bool is_missing = _i % 2;
+
+	conf.restart_delay_max_ms = 1000;
+	core_set_boot(core, boot);
+	start(1);
+	fail_for(600 * SEC, is_missing ? 127 : 1);
+	ck_assert_int_eq(core->exited, boot != BOOT_UNMANAGED);
+	if (core->exited) {
+		ck_assert_int_eq(core->exit_code, 1);
+		ck_assert_uint_le(starts, is_missing ? 1 : conf.restart_limit);
+	}
+}
+END_TEST
+
+START_TEST(a_boot_ends_although_one_slot_keeps_failing)
+{
+	core_set_boot(core, _i ? BOOT_MANAGED : BOOT_UNMANAGED);
+	start(2);
+	spawned(2);
+	gets_ready(2, READY_BY_NOTIFY);
+	fail_for(600 * SEC, 127);
+	ck_assert(core->started);
+	ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
+	ck_assert_uint_eq(reports, 1);
+}
+END_TEST
+
+START_TEST(each_outage_is_reported_after_30_seconds)
+{
+	start(1);
+	for (unsigned outage = 1; outage <= 2; outage++) {
+		uint64_t began_us;
+
+		serve_and_exit(10 * SEC, 1);
+		began_us = now;
+		fail_for(100 * SEC, 1);
+		serve_and_exit(9 * SEC, 1);
+		fail_for(100 * SEC, 1);
+		ck_assert_uint_eq(reports, outage);
+		ck_assert_uint_eq(reported_us, began_us + 30 * SEC);
+	}
+}
+END_TEST
+
+/* _i: the exit code. */
+START_TEST(short_lives_are_an_outage_unless_they_end_well)
+{
+	start(1);
+	for (int i = 0; i < 20; i++)
+		serve_and_exit(5 * SEC, _i);
+	ck_assert_uint_eq(reports, (unsigned)_i);
+}
+END_TEST
+
+START_TEST(a_slow_start_after_one_crash_is_no_outage)
+{
+	worker_id w;
+
+	start(1);
+	serve_and_exit(60 * SEC, 1);
+	w = next_worker();
+	ck_assert(!timer_is_armed(&core->apps->outage.timer));
+	later(100 * SEC);
+	count_reports();
+	gets_ready(w, READY_BY_NOTIFY);
+	count_reports();
+	ck_assert_uint_eq(reports, 0);
+	ck_assert_uint_eq(core_next_deadline(core), CORE_NO_DEADLINE);
+}
+END_TEST
+
+START_TEST(a_failing_slot_beside_a_ready_one_is_no_outage)
+{
+	start(2);
+	spawned(2);
+	gets_ready(2, READY_BY_NOTIFY);
+	fail_for(600 * SEC, 1);
+	ck_assert_uint_eq(reports, 0);
+}
+END_TEST
+
+static void
+add_tests(TCase *t)
+{
+	tcase_add_loop_test(t, a_day_of_failures_costs_one_start_a_minute_and_one_report, 0, 4);
+	tcase_add_loop_test(t, a_setting_still_gives_up, 0, 4);
+	tcase_add_test(t, a_typed_start_fails_at_once_and_the_slot_keeps_trying);
+	tcase_add_loop_test(
+	    t, a_master_in_which_nothing_serves_stays_only_if_nothing_would_restart_it, 0, 6);
+	tcase_add_loop_test(t, a_boot_ends_although_one_slot_keeps_failing, 0, 2);
+	tcase_add_test(t, each_outage_is_reported_after_30_seconds);
+	tcase_add_loop_test(t, short_lives_are_an_outage_unless_they_end_well, 0, 2);
+	tcase_add_test(t, a_slow_start_after_one_crash_is_no_outage);
+	tcase_add_test(t, a_failing_slot_beside_a_ready_one_is_no_outage);
+}
+
+int
+main(void)
+{
+	return run_suite("core outage", setup, teardown, add_tests);
+}
