@@ -474,7 +474,7 @@ const struct key schema[] = {
     {IN_HOOK(on), .name = "on", .type = &type_choices, .choices = hook_events,
 	.sample = "died failed rollout-failed",
 	.help = "Events that trigger the hook, separated by spaces: died (a worker exited "
-		"unexpectedly), failed (a slot gave up), rollout-failed, rollout-done, stalled, "
+		"unexpectedly), failed (an app is down), rollout-failed, rollout-done, stalled, "
 		"recovered, or warning (every warning in `brood events`)."},
     {IN_HOOK(argv), .name = "command", .type = &type_argv, .raw = true,
 	.sample = "mail -s trouble you@example.com",
