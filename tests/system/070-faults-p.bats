@@ -235,11 +235,13 @@ END
 	stop_master
 }
 
-@test "P4 exit 125 and the configured codes are permanent" {
+@test "P4 only the configured codes are permanent in an app that has served" {
 	write_conf << END
 [app:web]
 command = badworker --only-slot 1 --exit-after-ready 125 --after 100
 workers = 2
+crash_burst = 0
+restart_delay = 30s
 [app:other]
 command = badworker --only-slot 0 --exit-after-ready 42 --after 100
 workers = 2
@@ -252,11 +254,11 @@ crash_burst = 0
 restart_delay = 30s
 END
 	start_master
-	retry_until 20 logged 'web\.1: gave up: exit 125'
+	retry_until 20 logged 'web\.1: next start in 30(\.0)?s: exit 125'
 	retry_until 20 logged 'other\.0: gave up: exit 42'
 	retry_until 20 logged 'third\.0: next start in 30(\.0)?s: exit 43'
 	states_are() { [ "$(json_of '.apps[].slots[].state' status | xargs)" = "$*" ]; }
-	retry_until 20 states_are serving failed failed serving backoff serving
+	retry_until 20 states_are serving backoff failed serving backoff serving
 	stop_master
 }
 

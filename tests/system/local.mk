@@ -68,6 +68,7 @@ long_system_tests = \
 	tests/system/066-rundir.bats \
 	tests/system/067-secrets.bats \
 	tests/system/247-adopted-wrappers.bats \
+	tests/system/179-comeback.bats \
 	tests/system/185-hooks.bats \
 	tests/system/162-node-channel.bats
 long_plain_system_tests = \

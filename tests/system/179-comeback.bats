@@ -1,0 +1,239 @@
+# An app that has served comes back by itself once the cause of its failure is gone, and its outage is reported.
+# systemctl is a script here; no test touches the machine's units.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq python3
+	mkdir bin volume data
+	printf '#!/bin/sh\necho %s/units/systemd/system %s/units/systemd/user\n' "$T" "$T" > bin/systemctl
+	printf '#!/bin/sh\necho yes\n' > bin/loginctl
+	cat > volume/web << END
+#!/bin/sh
+[ -e $T/database ] || { echo 'no database'; exit 1; }
+exec python3 -S $T/server.py web $PORT
+END
+	# server.py NAME DEFAULT-PORT: answers with its name, and appends what is posted to a file.
+	cat > server.py << END
+import http.server, os, socketserver, sys
+class Handler(http.server.BaseHTTPRequestHandler):
+    def do_GET(self):
+        self.send_response(200 if os.path.exists("$T/health") else 503)
+        self.end_headers()
+        self.wfile.write(sys.argv[1].encode())
+    def do_POST(self):
+        assert self.headers["content-type"] == "application/json"
+        with open("$T" + self.path, "ab") as file:
+            file.write(self.rfile.read(int(self.headers["content-length"])))
+        self.do_GET()
+socketserver.TCPServer.allow_reuse_address = True
+socketserver.TCPServer(("127.0.0.1", int(os.environ.get("PORT", sys.argv[2]))), Handler).serve_forever()
+END
+	chmod +x bin/* volume/web
+	touch database health
+	export PATH=$T/bin:$PATH NO_COLOR=1
+	export -n PORT
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# deploy_web [LINE...]: the short delays use up the default restart_limit in a moment.
+deploy_web() {
+	printf '%s\n' '[app:web]' "command = $T/volume/web" "directory = $T/data" 'workers = 1' \
+		'restart_delay = 10ms' 'restart_delay_max = 100ms' "$@" > brood.conf
+	brood deploy
+	brood enable
+}
+
+boot() {
+	spawn env -C / brood start --all --timeout 5m
+	BOOT=$SPAWNED
+}
+
+# serves NAME [PORT]
+serves() {
+	[ "$(get / "${2:-$PORT}")" = "$1" ]
+}
+
+# has_failed TIMES
+has_failed() {
+	brood status web --json | json_holds ".apps[0].slots[0].restarts >= $1"
+}
+
+# comes_back_after COMMAND...: which removes the cause, once the default restart_limit has been passed.
+comes_back_after() {
+	retry_until 60 has_failed 11
+	"$@"
+	retry_until 30 serves web
+}
+
+hold_port() {
+	spawn python3 -S server.py holder "$PORT"
+	HOLDER=$SPAWNED
+	retry_until 20 serves holder
+}
+
+# start_offered NAME COMMAND...
+start_offered() {
+	brood start -a "$1" -n 1 --set "offer=127.0.0.1:$PORT" --set restart_delay_max=100ms -- "${@:2}"
+}
+
+@test "a boot waits for a late database, but a typed start does not" {
+	deploy_web
+	brood shutdown
+	rm database
+	run -1 brood start
+	[[ $output == *"not started"*"no database"* ]]
+	boot
+	comes_back_after touch database
+	wait "$BOOT"
+}
+
+@test "a boot of an instance without saved releases survives the death of its master" {
+	deploy_web
+	brood shutdown
+	rm database "$(find "$BROOD_STATE_DIR" -name '*.releases')"
+	boot
+	retry_until 20 has_failed 2
+	kill -KILL "$(brood pid)"
+	comes_back_after touch database
+}
+
+@test "a boot waits for a health check" {
+	deploy_web 'ready = http:/'
+	brood shutdown
+	rm health
+	echo 'ready_timeout = 9s' >> brood.conf # longer than a typed start keeps retrying
+	boot
+	retry_until 60 has_failed 1
+	touch health
+	wait "$BOOT"
+	serves web
+}
+
+@test "a boot waits for a port that is taken" {
+	deploy_web
+	brood shutdown
+	hold_port
+	boot
+	comes_back_after kill "$HOLDER"
+}
+
+@test "a crash while the program is missing is retried" {
+	deploy_web
+	mv volume away
+	kill -KILL "$(brood pid web)"
+	comes_back_after mv away volume
+}
+
+@test "a crash while the directory is missing is retried" {
+	deploy_web
+	mv data away
+	kill -KILL "$(brood pid web)"
+	comes_back_after mv away data
+}
+
+@test "status and why name the cause and the next attempt, and apply does not wait for it" {
+	deploy_web
+	sed -i 's/= 10*ms$/= 1h/' brood.conf
+	brood deploy
+	mv data away
+	brood kill web.0
+	retry_until 20 has_failed 2
+	for verb in status why; do
+		run brood $verb web
+		[[ $output == *"next start in "*"No such file or directory"* ]]
+	done
+	mv away data
+	brood apply
+	serves web
+}
+
+@test "an app that is down after a boot does not hold up an upgrade" {
+	deploy_web '[app:other]' 'command = badworker --no-listen' 'workers = 1'
+	brood shutdown
+	rm database
+	run -1 brood start --all --timeout 5m
+	brood upgrade
+	comes_back_after touch database
+}
+
+@test "the offered port goes to the app that had it, whichever starts first" {
+	local own fixed
+
+	own=$(free_port) fixed=$(free_port)
+	start_offered fixed env -u PORT python3 -S server.py fixed "$fixed"
+	start_offered web volume/web
+	start_offered api python3 -S server.py api "$own"
+	brood enable
+	brood shutdown --all
+	brood start api
+	serves api "$own"
+	brood shutdown --all
+	brood start --all --timeout 5m
+	serves web
+	serves api "$own"
+	serves fixed "$fixed"
+}
+
+@test "at boot an app waits for its offered port; a typed start moves it" {
+	local own
+
+	own=$(free_port)
+	start_offered web python3 -S server.py web "$own"
+	brood enable
+	brood shutdown
+	hold_port
+	boot
+	retry_until 20 has_failed 1
+	kill "$HOLDER"
+	wait "$BOOT"
+	serves web
+	brood shutdown
+	hold_port
+	brood start web
+	serves web "$own"
+}
+
+@test "at boot a configured address wins over an offer that nothing remembers" {
+	local own
+
+	own=$(free_port)
+	brood start -a web -n 1 -l "127.0.0.1:$PORT" -- volume/web
+	start_offered api python3 -S server.py api "$own"
+	brood enable
+	brood shutdown --all
+	find "$BROOD_STATE_DIR" -name '*.releases' -delete
+	brood start --all --timeout 1m
+	serves web
+	serves api "$own"
+}
+
+@test "the chat and paging recipes of the how-to work after a boot" {
+	local port recipes
+
+	need curl
+	port=$(free_port)
+	export no_proxy=127.0.0.1
+	spawn python3 -S server.py alerts "$port"
+	retry_until 20 serves alerts "$port"
+	echo "http://127.0.0.1:$port/chat" > chat-url
+	echo secret > pagerduty-key
+	recipes=$(sed -e '/^\[hook:chat\]/,/^\.Ed/!d' -e '/^\.Ed/d' -e 's/\\e/\\/g' -e "s|/etc/brood|$T|" \
+		-e "s|https://[^']*|http://127.0.0.1:$port/page|" "$top_srcdir/man/brood-howto.7")
+	deploy_web "$recipes"
+	brood shutdown
+	boot
+	wait "$BOOT"
+	rm database
+	kill -KILL "$(brood pid web)"
+	retry_until 90 test -s page
+	json_holds -s 'length == 1 and .[0].routing_key == "secret" and
+		(.[0].payload.summary | test("^web: .*exit 1"))' page
+	retry_until 20 test -s chat
+	json_holds -s '.[0].text | test("^web.0: .*SIGKILL")' chat
+}
