@@ -45,6 +45,7 @@
 #include "broodd/intercept/leases.h"
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
+#include "broodd/worker/launcherhint.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/stacks.h"
@@ -290,6 +291,7 @@ do_action(struct loop *l, const struct action *a)
 		tell_transition(l, a, release_of(a));
 		if (a->transition.is_first)
 			advice_on_copies(l, a->app);
+		launcherhint_on_transition(l, a);
 		ports_on_transition(l, a);
 		queues_settle(l, a->app);
 		steering_on_transition(l, a->app);

@@ -101,6 +101,12 @@ has_filter() {
 	added_is 'bind listen' ''
 }
 
+@test "a script that appends to NODE_OPTIONS gets the preload script" {
+	# shellcheck disable=SC2016 # for the inner shell
+	start_web -- sh -c 'NODE_OPTIONS="$NODE_OPTIONS --no-warnings" exec node app.js'
+	[[ $(ask) == *node-preload.cjs*--no-warnings* ]]
+}
+
 @test "workers start without the files that their user cannot read" {
 	need_root
 	chmod 0755 "$T"
@@ -114,8 +120,8 @@ has_filter() {
 	[[ $output == *'node-preload.cjs: Permission denied'* ]]
 }
 
-@test "a scheduled job and an app with listen = none have no seccomp filter" {
-	start_web -l none --set ready=delay:10ms -- sleep 600
+@test "a scheduled job and an app with mode = plain have no seccomp filter" {
+	start_web -l none --set mode=plain --set ready=delay:10ms -- sleep 600
 	run ! has_filter "$(slot_pid 0)"
 	added_is '' ''
 	brood delete web
@@ -126,9 +132,52 @@ has_filter() {
 	added_is '' ''
 }
 
-@test "an app with listen = none that opens a port is told why a second worker fails" {
-	start_web -l none -- python3 app.py
+@test "an app with listen = none shares a side port in a reload" {
+	start_web -l none --set handover=beside -- python3 app.py
+	retry_until 20 ask
+	ctl reload
+	retry_until 20 left_all
+	ask
+}
+
+@test "without the filter, such an app is told why a second worker fails" {
+	start_web -l none --set take=fds -- python3 app.py
 	retry_until 20 ask
 	ctl scale --no-wait web 2
-	retry_until 20 eval 'ctl events | grep -q "cannot share with listen = none"'
+	retry_until 20 eval 'ctl events | grep -q "cannot share without bind"'
+}
+
+# install_launcher PACKAGE: ./launch runs its arguments as a child.
+install_launcher() {
+	mkdir -p "node_modules/$1"
+	cat > "node_modules/$1/cli.js" <<- 'END'
+		#!/usr/bin/env node
+		require('child_process').spawn(process.argv[2], process.argv.slice(3), {stdio: 'inherit'});
+	END
+	chmod +x "node_modules/$1/cli.js"
+	ln -sf "node_modules/$1/cli.js" launch
+}
+
+@test "the port behind dotenvx or turbo is shared, and neither is refused as a cluster worker" {
+	for package in @dotenvx/dotenvx turbo; do
+		install_launcher "$package"
+		start_web -- ./launch node app.js
+		added_is 'bind listen' node-preload.cjs
+		ask
+		brood delete web
+	done
+	start_web --set take=node --set ready=delay:10ms -- ./launch node app.js
+	retry_until 20 ask
+}
+
+@test "an unknown launcher gets a warning, and its remedy works" {
+	install_launcher other
+	start_web --set ready=delay:10ms -- ./launch node app.js
+	retry_until 20 ask
+	ctl reload
+	run -0 ctl events
+	[[ $output == *env*'before the command'* ]]
+	brood delete web
+	start_web -- env ./launch node app.js
+	added_is 'bind listen' node-preload.cjs
 }

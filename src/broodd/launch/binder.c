@@ -292,8 +292,8 @@ binder_hint(struct loop *l, const char *app, const char *last_words)
 	la->told_bind = true;
 	tell(l, LOG_LEVEL_WARN, "binds_itself", &who, "%s",
 	    la->app->listen_none
-	        ? "the program opens a port, which workers cannot share with listen = none; remove "
-	          "that setting"
+	        ? "the program opens a port, which workers cannot share without bind() "
+	          "interception; set mode = single"
 	        : "the program tries to bind an address that the master already has open; set take "
 	          "= bind, or have it use the socket on descriptor 3 (LISTEN_FDS)");
 }

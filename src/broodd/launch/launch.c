@@ -370,14 +370,6 @@ is_master(const struct launch *la)
 	return strcmp(name, "broodd") == 0 || strcmp(name, "brood") == 0;
 }
 
-/* Returns true if the app has no port to share: a scheduled job never runs twice, and its ports end
- * with each run. */
-static bool
-keeps_its_sockets(const struct conf_app *app)
-{
-	return app->schedule.text || app->listen_none;
-}
-
 /* Returns true if the master intercepts bind() of workers that are not in Node's cluster, where the
  * system allows it. */
 static bool
@@ -451,6 +443,8 @@ resolve_take(struct launch *la, struct err *e)
 	if (la->context.take != TAKE_AUTO && la->context.take != TAKE_NODE)
 		return 0;
 	command = follow(&trail, la->argv, la->program);
+	if (trail.ends_in_launcher && wants_interception(la) && can_intercept(la))
+		command = FOLLOW_WRAPPER;
 	is_eval = command == FOLLOW_NODE && nodewords_is_node(la->argv[0]) &&
 	          nodewords_is_bare_eval(la->argv);
 	if (la->context.take == TAKE_AUTO && command != FOLLOW_OTHER && runs_to_its_end(la->app)) {
@@ -459,7 +453,7 @@ resolve_take(struct launch *la, struct err *e)
 		command = FOLLOW_OTHER;
 	} else if (la->context.take == TAKE_AUTO && command == FOLLOW_WRAPPER &&
 	           !trail.supervised && wants_interception(la) &&
-	           (keeps_its_sockets(la->app) || can_intercept(la)))
+	           (la->app->listen_none || can_intercept(la)))
 		la->context.take = TAKE_FDS;
 	else if (la->context.take == TAKE_AUTO)
 		la->context.take = command == FOLLOW_OTHER || is_eval ? TAKE_FDS : TAKE_NODE;
@@ -485,11 +479,12 @@ resolve_take(struct launch *la, struct err *e)
 /* Finds out how a program that calls bind() itself can get the master's sockets, and resolves the
  * plan. brood-bind.so is only the fallback, so the program is inspected only if that is needed. */
 static void
-resolve_binding(struct launch *la, const struct launch_past *past)
+resolve_binding(struct launch *la)
 {
 	struct socket_context *ctx = &la->context;
 
-	if (keeps_its_sockets(la->app) && !(past && past->may_intercept)) {
+	/* A scheduled job never runs twice, and its ports end with each run. */
+	if (la->app->schedule.text) {
 		ctx->can_intercept = ctx->can_preload = false;
 	} else if (ctx->take == TAKE_FDS && wants_interception(la)) {
 		ctx->can_intercept = can_intercept(la);
@@ -633,6 +628,9 @@ prepare(const struct loop *l, struct conf *conf, const struct conf_app *app,
 	}
 	if (r == 0 && !la->program)
 		r = find_files(la, geteuid() == 0, ret_code, e);
+	/* Running cluster workers still need their protocol, however the command is judged now. */
+	if (past && past->take == TAKE_NODE)
+		la->context.take = TAKE_NODE;
 	if (r == 0 && (r = runtimes_find(la->argv, la->program, &la->runtimes)) < 0)
 		err_set(e, r, "out of memory");
 	if (r == 0 && la->runtimes.python)
@@ -640,7 +638,7 @@ prepare(const struct loop *l, struct conf *conf, const struct conf_app *app,
 	if (r == 0 && la->env.failed)
 		r = err_set(e, -ENOMEM, "out of memory");
 	if (r == 0) {
-		resolve_binding(la, past);
+		resolve_binding(la);
 		la->wraps_node = wraps_node(la);
 	}
 	for (size_t i = 0; i < app->env_len; i++) {

@@ -94,7 +94,6 @@ struct launch_past {
 	const char *program;
 	enum conf_take take;
 	bool is_closed, was_steered; /* its listeners were closed, and are not opened again */
-	bool may_intercept; /* earlier versions also intercept apps that have no port to share */
 	bool is_final; /* nothing is looked for, since something is gone */
 };
 

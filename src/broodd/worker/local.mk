@@ -17,6 +17,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/forking.h \
 	src/broodd/worker/groups.c \
 	src/broodd/worker/groups.h \
+	src/broodd/worker/launcherhint.c \
+	src/broodd/worker/launcherhint.h \
 	src/broodd/worker/load.c \
 	src/broodd/worker/load.h \
 	src/broodd/worker/mark.c \

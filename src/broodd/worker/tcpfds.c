@@ -47,21 +47,49 @@ tcpfds_list(pid_t pid, struct tcpfds *ret)
 	procfs_close(&fds);
 }
 
-bool
-tcpfds_is_connected(pid_t pid)
+static bool
+has_peer(int fd)
+{
+	struct sockaddr_storage peer;
+	socklen_t len = sizeof(peer);
+
+	return getpeername(fd, (struct sockaddr *)&peer, &len) == 0;
+}
+
+static bool
+is_listener(int fd)
+{
+	int accepts = 0;
+	socklen_t len = sizeof(accepts);
+
+	return getsockopt(fd, SOL_SOCKET, SO_ACCEPTCONN, &accepts, &len) == 0 && accepts;
+}
+
+static bool
+has_socket(pid_t pid, bool (*matches)(int fd))
 {
 	struct tcpfds all;
 	bool found = false;
 
 	tcpfds_list(pid, &all);
 	for (size_t i = 0; i < all.len && !found; i++) {
-		struct sockaddr_storage peer;
-		socklen_t len = sizeof(peer);
 		int fd = -1;
 
 		found = borrow_fd(pid, all.items[i].number, all.items[i].inode, &fd) == 0 &&
-		        getpeername(fd, (struct sockaddr *)&peer, &len) == 0;
+		        matches(fd);
 		fd_close(&fd);
 	}
 	return found;
+}
+
+bool
+tcpfds_is_connected(pid_t pid)
+{
+	return has_socket(pid, has_peer);
+}
+
+bool
+tcpfds_is_listening(pid_t pid)
+{
+	return has_socket(pid, is_listener);
 }

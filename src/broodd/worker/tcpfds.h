@@ -22,5 +22,7 @@ struct tcpfds {
 void tcpfds_list(pid_t pid, struct tcpfds *ret);
 /* Returns true if process pid is known to have an established TCP connection. */
 bool tcpfds_is_connected(pid_t pid);
+/* Returns true if it is known to have a listening TCP socket. */
+bool tcpfds_is_listening(pid_t pid);
 
 #endif

@@ -25,6 +25,7 @@ struct trail {
 	struct words before; /* scripts of package.json that a wrapper would run before it */
 	struct words beside; /* others that some would run before, or after it */
 	bool supervised; /* pm2 or forever would start it, and go to the background */
+	bool ends_in_launcher; /* words runs a script of wrapper_is_launcher() */
 	bool watches; /* it would be started again when files change */
 	bool lost; /* nobody here knows what comes of words */
 	const char *why; /* lost: what is the matter */

@@ -39,6 +39,7 @@ is_wrapper_script(struct trail *t, size_t script, struct words *next)
 	char *path = files_real(t->files, t->directory, w->items[script]);
 	const struct wrapper *l = path ? wrapper_at(path) : NULL;
 
+	t->ends_in_launcher = path && wrapper_is_launcher(path);
 	mem_free(path);
 	if (!l)
 		return false;

@@ -413,3 +413,12 @@ wrapper_at(const char *path)
 		len += 1 + strcspn(package + len + 1, "/");
 	return find(package, len);
 }
+
+bool
+wrapper_is_launcher(const char *path)
+{
+	const char *package = package_of(path);
+
+	return package &&
+	       (word_begins(package, "@dotenvx/dotenvx/") || word_begins(package, "turbo/"));
+}

@@ -21,5 +21,8 @@ struct wrapper {
 const struct wrapper *wrapper_find(const char *name);
 /* The wrapper whose script path is, as it was installed. A file of the app may have any name. */
 const struct wrapper *wrapper_at(const char *path);
+/* Returns true if the real path is a script of dotenvx or turbo. They start the app as a child too, but
+ * a command cannot be rewritten without them, so they are never removed or refused. */
+bool wrapper_is_launcher(const char *path);
 
 #endif
