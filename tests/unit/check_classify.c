@@ -188,9 +188,9 @@ END_TEST
 
 #define SETS_V "#!/bin/sh\n: ${VAR=1}\n"
 
-/* The files "a" and "sub/b" are executable. */
+/* The files "a" and "sub/b" are executable. `scripts` are those of package.json. */
 static const struct {
-	const char *line, *a, *b, *inner;
+	const char *line, *a, *b, *inner, *scripts, *dotenv;
 	bool is_mentioned;
 } mentions[] = {
     {.line = "sh -c 'VAR=1 exec server'", .is_mentioned = true},
@@ -212,6 +212,26 @@ static const struct {
     {.line = "node --env-file=a x.js", .a = "OTHER=1"},
     {.line = "node --env-file=none x.js", .is_mentioned = true},
     {.line = "node --env-file-if-exists=none x.js"},
+    {.line = "node --env-file=a x.js", .a = "# VAR=1"},
+    {.line = "node --env-file=a x.js", .a = "VAR=$VAR x", .is_mentioned = true},
+    {.line = "sh a", .a = "# don't set VAR\nserver # or use --env-file none"},
+    {.line = "sh a", .a = "echo ' #' $#; VAR=1", .is_mentioned = true},
+    {.line = "sh a", .a = "export VAR=\"$VAR x\""},
+    {.line = "sh a", .a = "VAR=\"x ${VAR:-}\"; export VAR"},
+    {.line = "sh a", .a = "VAR=\"${VAR:+$VAR }x\"\nVAR+=' y'\nMY_VAR=1"},
+    {.line = "sh a", .a = "VAR=${VAR:-x}", .is_mentioned = true},
+    {.line = "sh a", .a = "[ -n \"$VAR\" ] || VAR=\"$VAR x\"", .is_mentioned = true},
+    {.line = "npm start", .scripts = "\"start\": \"x && sh a\"", .a = SETS_V, .is_mentioned = true},
+    {.line = "npm run --silent web",
+        .scripts = "\"web\": \"x && yarn go\", \"go\": \"node --env-file=a x.js\"",
+        .a = "VAR=1",
+        .is_mentioned = true},
+    {.line = "npm start", .scripts = "\"start\": \"npm start\", \"test\": \"sh a\"", .a = SETS_V},
+    {.line = "npm start", .scripts = "\"start\": \"VAR=1 build && serve\""},
+    {.line = "dotenvx run -- node x.js", .dotenv = "VAR=1", .is_mentioned = true},
+    {.line = "dotenvx run -- node x.js", .dotenv = "OTHER=1"},
+    {.line = "dotenvx run -f sub/b -- node x.js", .b = "VAR=1", .is_mentioned = true},
+    {.line = "dotenvx run -- node a", .a = "process.env.VAR"},
 };
 
 static void
@@ -231,12 +251,18 @@ START_TEST(variables_are_found_in_scripts_and_env_files)
 	char **argv = split(mentions[_i].line);
 	const struct mentions_command command = {
 	    argv, mentions[_i].inner ? mentions[_i].inner : "", mkdtemp(directory), "/none:sub"};
+	char package[256];
 	bool is_mentioned;
 
 	ck_assert(chdir(directory) == 0 && mkdir("sub", 0755) == 0);
 	write_program("a", mentions[_i].a);
 	write_program("sub/b", mentions[_i].b);
+	(void)snprintf(package, sizeof(package), "{\"scripts\": {%s}}",
+	    mentions[_i].scripts ? mentions[_i].scripts : "");
+	write_program("package.json", package);
+	write_program(".env.production", mentions[_i].dotenv);
 	is_mentioned = mentions_variable(&command, "VAR");
+	ck_assert(unlink("package.json") == 0 && unlink(".env.production") == 0);
 	ck_assert(unlink("a") == 0 && unlink("sub/b") == 0 && rmdir("sub") == 0);
 	ck_assert(chdir("/") == 0 && rmdir(directory) == 0);
 	ck_assert_msg(is_mentioned == mentions[_i].is_mentioned, "%s", mentions[_i].line);

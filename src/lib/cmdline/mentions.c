@@ -4,6 +4,8 @@
  */
 #include "lib/cmdline/mentions.h"
 
+#include <ctype.h>
+#include <dirent.h>
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
@@ -12,7 +14,9 @@
 
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/filesystem.h"
+#include "lib/cmdline/package.h"
 #include "lib/linux/script.h"
+#include "lib/util/mem.h"
 #include "lib/util/pathsearch.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -26,11 +30,76 @@ struct search {
 	const char *name;
 	const char *path_list; /* NULL if a word without a slash is not a command */
 	struct words files; /* shell scripts, in the order in which they were found */
+	size_t files_done;
+	struct words npm_scripts; /* their text */
 	char directory[PATH_MAX]; /* follows `cd` */
 	char previous[32]; /* the last word, apart from short options other than a shell's -c */
 	unsigned lookups;
+	bool expects_npm_script; /* the next operand names one */
+	bool in_dotenvx; /* among its options */
+	bool ignores_overwrite; /* NAME=VALUE does not count */
 	bool found;
 };
+
+/* Replaces comments with spaces. A #! line stays. */
+static void
+blank_comments(char *text)
+{
+	char quote = '\0';
+
+	for (char *c = text; c && *c; c++) {
+		if (*c == '\\' && c[1])
+			c++;
+		else if (*c == '\n' || *c == quote)
+			quote = '\0';
+		else if (!quote && (*c == '"' || *c == '\''))
+			quote = *c;
+		else if (!quote && *c == '#' && (c == text ? c[1] != '!' : strchr(" \t\n", c[-1]) != NULL))
+			memset(c, ' ', strcspn(c, "\n"));
+	}
+}
+
+static bool
+is_name_char(char c)
+{
+	return isalnum((unsigned char)c) || c == '_';
+}
+
+/* Returns true if the text after "${NAME" supplies a value for when it is unset. */
+static bool
+has_default(const char *rest)
+{
+	rest += *rest == ':';
+	return (*rest == '-' || *rest == '=') && rest[1] != '}';
+}
+
+/* Returns true if shell code does more with the variable than extend or export it. */
+static bool
+uses_variable(const struct search *s, const char *text)
+{
+	const char *assignment_end = text;
+	size_t len = strlen(s->name);
+
+	for (const char *at = text; (at = strstr(at, s->name)); at += len) {
+		const char *rest = at + len, *before = at > text ? at - 1 : " ";
+
+		if (is_name_char(*before) || is_name_char(*rest) || word_begins(rest, "+="))
+			continue;
+		if (*before == '$' || *before == '{') {
+			if (at >= assignment_end || (*before == '{' && has_default(rest)))
+				return true;
+		} else if (*rest == '=') {
+			size_t value_len = strcspn(rest, ";&|\n");
+
+			assignment_end = rest + value_len;
+			if (!s->ignores_overwrite && !memmem(rest, value_len, s->name, len))
+				return true;
+		} else if (assignment_end == text) { /* not the `export NAME` after an assignment */
+			return true;
+		}
+	}
+	return false;
+}
 
 static bool
 locate(struct search *s, struct path_search *p, mode_t type)
@@ -53,10 +122,63 @@ search_env_file(struct search *s, const char *word, bool is_optional)
 
 	if (!locate(s, &p, S_IFREG))
 		s->found |= !is_optional || strchr(word, '$');
-	else if (files_of_system.read(NULL, p.path, FILE_BYTES_MAX, &text) < 0 ||
-	         strstr(str_text(&text), s->name))
+	else if (files_of_system.read(NULL, p.path, FILE_BYTES_MAX, &text) < 0)
 		s->found = true;
+	blank_comments(text.data);
+	s->found |= strstr(str_text(&text), s->name) != NULL;
 	str_free(&text);
+}
+
+/* dotenvx chooses among the .env* files by its options and by the keys in its environment. */
+static void
+search_dotenv_files(struct search *s)
+{
+	DIR *dir = opendir(s->directory);
+
+	if (!dir)
+		return;
+	for (const struct dirent *entry; (entry = readdir(dir));)
+		if (word_begins(entry->d_name, ".env") && !word_ends(entry->d_name, ".example"))
+			search_env_file(s, entry->d_name, true);
+	(void)closedir(dir);
+}
+
+static void
+add_npm_script(struct search *s, const char *name)
+{
+	static const char *const hooks[] = {"pre", "", NULL};
+
+	for (const char *const *hook = hooks; *hook && s->lookups++ < LOOKUPS_MAX; hook++) {
+		char full[256], *text;
+
+		(void)snprintf(full, sizeof(full), "%.3s%.250s", *hook, name);
+		text = package_script(&files_of_system, s->directory, full);
+		if (text)
+			words_add(&s->npm_scripts, text);
+		mem_free(text);
+	}
+}
+
+static void
+follow_node_tools(struct search *s, const char *word)
+{
+	static const char *const runners[] = {"npm", "pnpm", "yarn", "yarnpkg", "--run", NULL};
+	static const char *const verbs[] = {"run", "run-script", NULL};
+	static const char *const dotenvx[] = {"dotenvx", "dotenvx.js", NULL};
+
+	if (word_is(path_base(word), dotenvx)) {
+		s->in_dotenvx = true;
+		search_dotenv_files(s);
+	} else if (word_is(path_base(word), runners)) {
+		s->expects_npm_script = true;
+	} else if (s->expects_npm_script && *word != '-' && !word_is(word, verbs)) {
+		s->expects_npm_script = false;
+		add_npm_script(s, word);
+	} else if (strcmp(word, "--") == 0 || classify_program(word) != PROGRAM_OTHER) {
+		s->in_dotenvx = false;
+	} else if (s->in_dotenvx && *word != '-' && !strchr(word, '$')) {
+		search_env_file(s, word, true);
+	}
 }
 
 /* is_script: a shell reads the file, whatever its first line says. */
@@ -85,6 +207,7 @@ follow_word(struct search *s, const char *word)
 	bool is_read =
 	    word_is(s->previous, readers) || classify_program(s->previous) == PROGRAM_SHELL;
 
+	follow_node_tools(s, word);
 	if (word_begins(s->previous, "--env-file"))
 		search_env_file(s, word, word_ends(s->previous, "-if-exists"));
 	else if (strcmp(s->previous, "cd") == 0 && locate(s, &p, S_IFDIR))
@@ -98,15 +221,35 @@ follow_word(struct search *s, const char *word)
 }
 
 static void
-search_text(struct search *s, const char *text)
+search_text(struct search *s, const char *code)
 {
-	char word[PATH_MAX];
+	char word[PATH_MAX], *copy = mem_strdup(code);
+	const char *text = copy ? copy : "";
 
-	s->found |= strstr(text, s->name) != NULL;
+	blank_comments(copy);
+	s->found |= !copy || uses_variable(s, text);
 	for (size_t len; !s->found && (len = strcspn(text += strspn(text, SEPARATORS), SEPARATORS));
 	     text += len) {
 		(void)snprintf(word, sizeof(word), "%.*s", (int)len, text);
 		follow_word(s, word);
+	}
+	mem_free(copy);
+}
+
+/* Searches a command line, and then the shell scripts that are queued. */
+static void
+search_line(struct search *s, const char *line)
+{
+	s->previous[0] = '\0';
+	search_text(s, line);
+	while (s->files_done < s->files.len && !s->found) {
+		const char *path = s->files.items[s->files_done++];
+		struct str text = {0};
+
+		s->found = files_of_system.read(NULL, path, FILE_BYTES_MAX, &text) < 0;
+		s->previous[0] = '\0';
+		search_text(s, str_text(&text));
+		str_free(&text);
 	}
 }
 
@@ -118,22 +261,20 @@ mentions_variable(const struct mentions_command *command, const char *name)
 
 	(void)snprintf(s.directory, sizeof(s.directory), "%s", command->directory);
 	add_script(&s, command->argv[0], false);
+	follow_node_tools(&s, command->argv[0]);
 	(void)snprintf(s.previous, sizeof(s.previous), "%s", path_base(command->argv[0]));
 	if (kind != PROGRAM_SHELL && kind != PROGRAM_WRAPPER)
 		s.path_list = NULL;
 	for (char *const *word = command->argv + 1; *word; word++)
 		search_text(&s, *word);
 	s.path_list = NULL;
-	search_text(&s, command->inner);
-	for (size_t i = 0; i < s.files.len && !s.found; i++) {
-		struct str text = {0};
-
-		s.found = files_of_system.read(NULL, s.files.items[i], FILE_BYTES_MAX, &text) < 0;
-		s.previous[0] = '\0';
-		search_text(&s, str_text(&text));
-		str_free(&text);
-	}
-	s.found |= s.files.failed;
+	search_line(&s, command->inner);
+	/* In "NAME=VALUE build && serve", the build gets its value anyway, and the server needs ours. */
+	s.ignores_overwrite = true;
+	for (size_t i = 0; i < s.npm_scripts.len && !s.found; i++)
+		search_line(&s, s.npm_scripts.items[i]);
+	s.found |= s.files.failed || s.npm_scripts.failed;
+	words_free(&s.npm_scripts);
 	words_free(&s.files);
 	return s.found;
 }

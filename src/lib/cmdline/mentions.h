@@ -17,9 +17,10 @@ struct mentions_command {
 	const char *path_list; /* its PATH */
 };
 
-/* Returns true if the name occurs in the command, in a shell script that it runs or sources, or in
- * an --env-file. A script or file that cannot be read counts too, and so does a lack of memory. The
- * shell's syntax is not parsed, so the search follows only paths that are spelled out. */
+/* Returns true if the name occurs in the command, in a shell or npm script that it runs or sources,
+ * or in an environment file of Node.js or dotenvx. Comments, and assignments that keep the old value,
+ * do not count. A script or file that cannot be read does, and so does a lack of memory. The shell's
+ * syntax is not parsed, so the search follows only paths that are spelled out. */
 bool mentions_variable(const struct mentions_command *command, const char *name);
 
 #endif
