@@ -102,6 +102,7 @@ long_plain_system_tests = \
 	tests/system/182-develop.bats \
 	tests/system/043-screen.bats \
 	tests/system/165-node-metrics.bats \
+	tests/system/166-node-single.bats \
 	tests/system/005-hello.bats \
 	tests/system/212-own-port-keys.bats \
 	tests/system/222-page.bats \

@@ -376,13 +376,13 @@ START_TEST(other_lines_are_nodes_own_bytes)
 	node_add_connection(&out, true, "k", 3);
 	ck_assert(node_is_connection(out.data, out.len));
 	ck_assert_int_eq(written()[0], 2);
-	node_add_disconnect(&out, false, 5, 0);
+	node_add_disconnect(&out, false, 5, 0, false);
 	ck_assert(!node_is_connection(out.data, out.len));
 	ck_assert_str_eq(written(), "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":5}");
-	node_add_disconnect(&out, false, 5, 15);
+	node_add_disconnect(&out, false, 5, 15, false);
 	ck_assert_str_eq(
 	    written(), "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":5,\"signal\":15}");
-	node_add_disconnect(&out, true, 5, 0);
+	node_add_disconnect(&out, true, 5, 0, false);
 	ck_assert_str_eq(
 	    written(), "\x02{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":5}");
 	node_add_ack(&out, false, 0, 6);

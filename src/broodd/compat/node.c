@@ -20,6 +20,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/leave.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/msg.h"
 #include "lib/proto/nodecluster.h"
@@ -782,11 +783,11 @@ node_take(struct node *n, enum frame_kind kind, const char **data, size_t *len, 
 
 /* signal: the stop signal if the worker has not had it yet, else 0. */
 static void
-disconnect(struct node *n, int signal)
+disconnect(struct node *n, int signal, bool hurry)
 {
 	struct str line = {0};
 
-	node_add_disconnect(&line, n->bun, n->seq++, signal);
+	node_add_disconnect(&line, n->bun, n->seq++, signal, hurry);
 	say(n, &line);
 	n->leaves = true;
 	settle_queries(n);
@@ -797,7 +798,7 @@ static void
 disconnect_if_released(struct node *n)
 {
 	if (n->released && !n->leaves && !n->ended && !n->proc->leases)
-		disconnect(n, 0);
+		disconnect(n, 0, false);
 }
 
 static void
@@ -810,7 +811,7 @@ node_drain(struct node *n)
 		node_add_user(&line, "\"shutdown\"", strlen("\"shutdown\""));
 		say(n, &line);
 	}
-	disconnect(n, w ? w->generation->conf->stop_signal : 0);
+	disconnect(n, w ? w->generation->conf->stop_signal : 0, w && leave_keeps_clients_waiting(w));
 }
 
 void

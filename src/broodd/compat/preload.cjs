@@ -15,6 +15,8 @@
  *
  *   - If the app handles its stop signal, the master is told to send it as soon as the HTTP requests
  *     are done, and the process stays alive until it arrives.
+ *   - If the master says "hurry", new clients are waiting for this process to exit. Idle connections
+ *     are then closed sooner, and an app without a handler gets its signal too: see isOverdue().
  *
  * Behind a wrapper such as npm there is no channel. SIGURG then takes the place of the disconnect,
  * and the servers stay open: see broodd/balance/wrapped.h.
@@ -37,6 +39,9 @@
 
 const QUIET_MS = 5000;		/* the default of keepAliveTimeout */
 const SWEEP_MS = 500;
+/* With "hurry". Each limit takes effect at the next sweep. */
+const HURRY_MS = 1250;		/* for idle and upgraded connections */
+const HURRY_STREAM_MS = 7250;	/* for event streams, some of which end by themselves */
 const SIGNAL_MS = 3000;		/* the master sends its signal within this time */
 
 /* Calls f and ignores exceptions, because an error in this file must not harm the app. */
@@ -116,11 +121,12 @@ function cleanEnvironment() {
 
 /* -- Internals of Node. */
 
-/* Returns the sockets of a server on which HTTP/1 is spoken, or null if Node does not tell. */
-function connections(server) {
+/* Returns the sockets of a server on which HTTP/1 is spoken, or null if Node does not tell.
+ * which = 'idle' leaves out those on which a request is arriving. */
+function connections(server, which = 'all') {
 	for (const symbol of Object.getOwnPropertySymbols(server))
 		if (symbol.description === 'http.server.connections')
-			return server[symbol].all().map((parser) => parser.socket).filter(Boolean);
+			return server[symbol][which]().map((parser) => parser.socket).filter(Boolean);
 	return null;
 }
 
@@ -235,7 +241,9 @@ function follow(response, socket) {
 
 const draining = new Map();		/* server -> time of the disconnect */
 const quiet = new WeakMap();		/* socket -> {bytes, since} */
+const otherServers = new Set();		/* those that do not speak HTTP */
 let timer = null;
+let hurry = false;
 
 /* Closes connections that have been idle for QUIET_MS. It runs right after Node has read what has
  * come, so that few requests can arrive in the moment of closing. */
@@ -244,15 +252,17 @@ function sweep() {
 
 	for (const [server, since] of draining) {
 		const sockets = answeringWorks() ? connections(server) : null;
+		const idle = new Set(hurry ? attempt(connections, server, 'idle') : null);
 
 		if (!sockets && now - since >= QUIET_MS)
 			server.closeIdleConnections?.();
 		for (const socket of sockets ?? []) {
 			const last = quiet.get(socket);
+			const isHurried = hurry && (socket.bytesRead === 0 || idle.has(socket));
 
 			if (!last || answering(socket) || last.bytes !== socket.bytesRead)
 				quiet.set(socket, {bytes: socket.bytesRead, since: now});
-			else if (now - last.since >= QUIET_MS)
+			else if (now - last.since >= (isHurried ? HURRY_MS : QUIET_MS))
 				socket.destroy();
 		}
 	}
@@ -273,15 +283,29 @@ function hasRequests(server) {
 	return sockets.some((socket) => !socket.destroyed && !isEventStream(answering(socket)));
 }
 
-let onDone = null;
+function requestsAreDone() {
+	return ![...draining.keys()].some(hasRequests);
+}
+
+/* Returns true if only upgraded connections and event streams keep the process alive, and they have
+ * had their time. Without any connection, it exits by itself. */
+function isOverdue() {
+	const limit = (server) => connections(server)?.some(answering) ? HURRY_STREAM_MS : HURRY_MS;
+
+	return draining.size > 0 && requestsAreDone() &&
+	    [...otherServers].every((server) => server._connections === 0) &&
+	    [...draining].every(([server, since]) => performance.now() - since >= limit(server));
+}
+
+let awaited = null;		/* {when, run} */
 
 function checkDone() {
-	const done = onDone;
+	const {when, run} = awaited ?? {};
 
-	if (!done || [...draining.keys()].some(hasRequests))
+	if (!when?.())
 		return;
-	onDone = null;
-	done();
+	awaited = null;
+	run();
 }
 
 function onClosed(server) {
@@ -366,9 +390,9 @@ function replace(object, name, make) {
 	});
 }
 
-/* Called once all servers have been taken. Calls done, if there is one, when their requests are over. */
-function followRequests(done) {
-	onDone = done;
+/* Called once all servers have been taken. Calls end.run() as soon as end.when() is true. end may be null. */
+function followRequests(end) {
+	awaited = end;
 	requestStart.subscribe(({response, socket, server}) => {
 		if (draining.has(server))
 			attempt(follow, response, socket);
@@ -390,17 +414,18 @@ function allowClose(server) {
 	};
 }
 
-/* Without servers and channel, the process would exit before its handler has run. Returns the
- * function that asks the master for the signal, or null if the app has no handler. */
+/* Without servers and channel, the process would exit before its handler has run. Returns when
+ * and how to ask the master for the signal, for followRequests(). */
 function awaitSignal(number) {
 	const {signals} = require('os').constants;
 	const name = Object.keys(signals).find((key) =>
 		signals[key] === number && process.listenerCount(key) > 0);
+	const run = () => process.send({cmd: 'NODE_CLUSTER', act: 'drained'}, () => {});
 	let arrived = false;
 	let hold;
 
 	if (name === undefined)
-		return null;
+		return hurry ? {when: isOverdue, run} : null;
 	/* This listener is gone before those of the app run, some of which count listeners. */
 	process.prependOnceListener(name, () => {
 		arrived = true;
@@ -410,13 +435,13 @@ function awaitSignal(number) {
 		if (!arrived)
 			hold = setTimeout(() => {}, SIGNAL_MS);
 	});
-	return () => process.send({cmd: 'NODE_CLUSTER', act: 'drained'}, () => {});
+	return {when: requestsAreDone, run};
 }
 
 /* Called when the worker is told to disconnect. Node's cluster module closes its servers right
  * after this, in the same turn, which tells them from others. Any later close() finds Node
  * unchanged. */
-function begin(signal) {
+function begin(message) {
 	const keepIdle = (closeIdle) => function (...args) {
 		return attempt(take, this) ? undefined : closeIdle.apply(this, args);
 	};
@@ -424,17 +449,19 @@ function begin(signal) {
 	if (begun)
 		return;
 	begun = true;
+	hurry = message.hurry === true;
 	holdChannel();
 	for (const name of ['http', 'https'])
 		if (loaded(name))
 			replace(require(name).Server.prototype, 'closeIdleConnections', keepIdle);
 	replace(require('net').Server.prototype, 'close', (close) => function (...args) {
-		attempt(take, this);
+		if (!attempt(take, this))
+			otherServers.add(this);
 		attempt(closeSessions, this);
 		process.nextTick(attempt, allowClose, this);
 		return close.apply(this, args);
 	});
-	process.nextTick(attempt, followRequests, awaitSignal(signal));
+	process.nextTick(attempt, followRequests, awaitSignal(message.signal));
 }
 
 /* Behind a wrapper, the master has steered new connections away already. */
@@ -450,7 +477,7 @@ function beginWrapped() {
 		if (server instanceof Server && take(server))
 			attempt(closeSessions, server);
 	}
-	followRequests(() => process.off('SIGURG', onUrgent));
+	followRequests({when: requestsAreDone, run: () => process.off('SIGURG', onUrgent)});
 }
 
 function onUrgent() {
@@ -559,7 +586,7 @@ function main() {
 	/* Run before the listener of the cluster module, which exists already. */
 	process.prependListener('internalMessage', (message) => {
 		if (message?.cmd === 'NODE_CLUSTER' && message.act === 'disconnect')
-			attempt(begin, message.signal);
+			attempt(begin, message);
 	});
 	if (parseInt(process.versions.node, 10) < 24)
 		watchAllSessions();

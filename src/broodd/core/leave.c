@@ -229,6 +229,15 @@ is_last(const struct worker *w)
 	return !w->slot->drained;
 }
 
+bool
+leave_keeps_clients_waiting(const struct worker *w)
+{
+	const struct app *a = w->app;
+	bool has_successor = a->wanted == APP_RUN || (a->ops && a->ops->kind == OP_RESTART);
+
+	return w->generation->conf->handover == HANDOVER_AFTER && has_successor && is_last(w);
+}
+
 /* Waits until no request is inside, for a program that may die at once of the stop signal. The worker
  * was steered when it was cut off; its address may have been withdrawn since then.
  *

@@ -542,12 +542,14 @@ node_is_connection(const char *line, size_t len)
 }
 
 void
-node_add_disconnect(struct str *out, bool prefix, uint64_t seq, int signal)
+node_add_disconnect(struct str *out, bool prefix, uint64_t seq, int signal, bool hurry)
 {
 	begin(out, prefix);
 	str_addf(out, "{\"cmd\":\"NODE_CLUSTER\",\"act\":\"disconnect\",\"seq\":%" PRIu64, seq);
 	if (signal != 0)
 		str_addf(out, ",\"signal\":%d", signal);
+	if (hurry)
+		str_add(out, ",\"hurry\":true");
 	str_add(out, "}\n");
 }
 

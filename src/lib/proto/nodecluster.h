@@ -113,8 +113,9 @@ void node_add_answer_plain(struct str *out, bool prefix, const struct node_answe
 void node_add_answer_error(struct str *out, bool prefix, const struct node_answer *a);
 /* Goes with the connection. */
 void node_add_connection(struct str *out, bool prefix, const char *key, uint64_t seq);
-/* signal: the stop signal that is still to come, for the preload script; or 0. */
-void node_add_disconnect(struct str *out, bool prefix, uint64_t seq, int signal);
+/* signal: the stop signal that is still to come, for the preload script; or 0. hurry: tells
+ * that script that new clients are waiting for the worker to exit. */
+void node_add_disconnect(struct str *out, bool prefix, uint64_t seq, int signal, bool hurry);
 void node_add_ack(struct str *out, bool prefix, uint64_t ack, uint64_t seq);
 void node_add_handle_ack(struct str *out, bool prefix, bool arrived);
 void node_add_socket_count(struct str *out, bool prefix, const char *key);
