@@ -4,6 +4,7 @@
 #include "broodd/signals.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <signal.h>
 #include <string.h>
 #include <unistd.h>
@@ -50,7 +51,7 @@ static const struct signal_row {
 	const char *help;
 } rows[] = {
     {SIGHUP, SIGNAL_RELOAD, SIGNAL_STOP, "reload", "reload",
-        "reload; same as TERM under brood run in a terminal"},
+        "reload; in a terminal, stops brood run (with -c, only on a hangup)"},
     {SIGUSR1, SIGNAL_REOPEN, SIGNAL_REOPEN, "reopen", "reopen", "reopen log files"},
     {SIGUSR2, SIGNAL_UPGRADE, SIGNAL_UPGRADE, "upgrade", "upgrade",
         "upgrade the master to the installed version; workers keep running"},
@@ -91,6 +92,7 @@ static void (*libuv_handler)(int number);
 static volatile pid_t term_senders[TERM_SENDERS];
 static volatile sig_atomic_t term_next;
 static int term_first;
+static volatile sig_atomic_t has_hung_up;
 
 static bool
 is_stop(enum signal_action action)
@@ -299,6 +301,9 @@ act(struct loop *l, const struct signal_row *row, enum signal_action action)
 static enum signal_action
 action_of(const struct loop *l, const struct signal_row *row)
 {
+	/* `brood run -c FILE` reloads like any master for as long as its terminal is there. */
+	if (row->number == SIGHUP && !l->options.adhoc && !l->options.dev && !has_hung_up)
+		return row->action;
 	return l->options.owns_terminal ? row->on_terminal : row->action;
 }
 
@@ -319,6 +324,30 @@ on_terminal_signal(int number, siginfo_t *info, void *context)
 	(void)context;
 	if (info->si_code != SI_KERNEL)
 		libuv_handler(number);
+}
+
+/* Returns true for an interactive shell that has this master as one of its jobs. */
+static bool
+is_own_shell(pid_t pid)
+{
+	return pid > 0 && getpgid(pid) != getpgrp() &&
+	       (pid == getsid(0) || (pid == getppid() && getsid(pid) == getsid(0)));
+}
+
+/* Tells a hangup from `kill -HUP`. Some terminal emulators signal the shell before they close the
+ * terminal, and the shell passes that on to its jobs. */
+static void
+on_hup(int number, siginfo_t *info, void *context)
+{
+	int saved_errno = errno, tty = open("/dev/tty", O_RDONLY | O_NONBLOCK | O_CLOEXEC);
+
+	(void)context;
+	if (tty < 0 || info->si_code == SI_KERNEL || is_own_shell(info->si_pid))
+		has_hung_up = true;
+	if (tty >= 0)
+		(void)close(tty);
+	errno = saved_errno;
+	libuv_handler(number);
 }
 
 static void
@@ -394,6 +423,8 @@ signals_init(struct loop *l, struct err *e)
 		r = uv_signal_start(&s->handles[i], on_signal, rows[i].number);
 	}
 	if (r == 0) {
+		if (l->options.owns_terminal)
+			watch_sender(SIGHUP, on_hup);
 		watch_sender(SIGTERM, on_term);
 		watch_sender(SIGWINCH, on_terminal_signal);
 		watch_sender(SIGTTIN, on_terminal_signal);

@@ -80,6 +80,20 @@ job_conf() {
 	[ -e finished ]
 }
 
+@test "brood run -c FILE reloads on kill -HUP, and stops when its shell is hung up" {
+	job_conf
+	touch may-finish
+	type_command "brood run -c $CONF"
+	shows working
+	retry_until 60 all_ready
+	master=$(ctl pid)
+	kill -HUP "$master"
+	retry_until 60 test -e finished
+	retry_until 60 all_ready
+	kill -HUP "$(screen display-message -p '#{pane_pid}')"
+	retry_until 60 ended "$master"
+}
+
 @test "broodd in a terminal ignores a resize, but still obeys kill -WINCH" {
 	job_conf
 	type_command "broodd -c $CONF"
