@@ -271,3 +271,16 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	run -0 brood events --since "$(brood events -n 1 --json | jq -r .time)"
 	[[ $output != *"only in its log"* ]]
 }
+
+@test "a mistyped variable keeps its value out of the history and the events" {
+	release 1
+	project web
+	brood deploy
+	printf '%s\n' '[env:web]' 'TOKEN: c2VjcmV0==' >> brood.conf
+	run_failing brood reload
+	[[ $output == *'not a valid variable name'* ]]
+	brood history --json > seen
+	brood events --json >> seen
+	grep -q 'not a valid variable name' seen
+	run -1 grep c2VjcmV0 seen
+}

@@ -330,6 +330,20 @@ warn_of_split_data(struct load *l, const struct raw_section *s)
 		    s->server->name);
 }
 
+/* The master gives this advice once a worker is ready, which a short job never is. */
+static void
+warn_of_copies(struct load *l, const struct raw_section *s)
+{
+	const struct conf_app *app = s->app;
+
+	if (app->restart == RESTART_NEVER && app->listen_len == 0 && app->workers_auto &&
+	    !app->workers_detect && !app_has_key(app, "workers") && !app_has_key(app, "mode"))
+		load_warning(l, place_of_key(l, s, "restart"),
+		    "[%s] runs once per CPU; set workers = 1 if it must run only once, or "
+		    "workers = auto to confirm",
+		    s->text);
+}
+
 /* Without interception, a program that binds the address itself finds it in use. */
 static void
 warn_of_plain_listen(struct load *l, const struct raw_section *s)
@@ -571,6 +585,7 @@ check_conf(struct load *l)
 		check_rotation(l, s);
 		check_release(l, s);
 		check_range(l, s);
+		warn_of_copies(l, s);
 		warn_of_early_start(l, s);
 		warn_of_split_data(l, s);
 		warn_of_plain_listen(l, s);

@@ -358,8 +358,10 @@ env_take_entry(struct load *l, struct conf_app *app, const struct raw_entry *ent
 	struct str value = {0};
 	int r;
 
+	/* In a line such as "TOKEN: c2VjcmV0==", the key contains the value, so it is not quoted. */
 	if (!env_name_is_valid(entry->key)) {
-		load_error(l, &entry->at, "\"%s\" is not a valid variable name", entry->key);
+		load_error(l, &entry->at,
+		    "the text before \"=\" is not a valid variable name; expected NAME = VALUE");
 		return;
 	}
 	if (is_twice(l, entry)) {

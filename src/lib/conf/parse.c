@@ -59,6 +59,13 @@ is_time_zone(const char *key)
 	       strcmp(key, "tz") == 0 || strcmp(key, "CRON_TZ") == 0;
 }
 
+/* Returns how much of an unknown key to quote. In "TOKEN: c2VjcmV0==", the rest is a value. */
+static int
+quotable_len(const char *key)
+{
+	return (int)strcspn(key, ": \t");
+}
+
 static void
 complain_of_key(struct load *l, const struct raw_section *s, const struct raw_entry *e)
 {
@@ -77,8 +84,8 @@ complain_of_key(struct load *l, const struct raw_section *s, const struct raw_en
 		load_error(
 		    l, &e->at, "unknown key %s in [%s]; did you mean %s?", e->key, s->text, near);
 	else
-		load_error(l, &e->at, "unknown key %s in [%s]; brood.conf(5) lists all keys",
-		    e->key, s->text);
+		load_error(l, &e->at, "unknown key %.*s in [%s]; brood.conf(5) lists all keys",
+		    quotable_len(e->key), e->key, s->text);
 }
 
 /* Trims in place and refuses what could not be printed on one line and read back. */
@@ -461,9 +468,9 @@ take_keys(struct load *l, bool early)
 		if (e->section == SECTION_TOP) {
 			if (strcmp(e->key, "include") != 0)
 				load_error(l, &e->at,
-				    "%s is outside any section; add [master] or [app:NAME] above "
+				    "%.*s is outside any section; add [master] or [app:NAME] above "
 				    "it",
-				    e->key);
+				    quotable_len(e->key), e->key);
 			continue;
 		}
 		s = &l->raw.sections[e->section];
