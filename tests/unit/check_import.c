@@ -651,7 +651,7 @@ static const struct {
     /* what runs */
     {"script: './server.js'",
         "[app:server]\ndirectory = /srv/app\n" NODE "./server.js\nworkers = 1\n" FORK
-        "take = fds\nready = delay:1s\ninherit_env = yes\nnotes 0"},
+        "take = fds\n!ready = delay:1s\ninherit_env = yes\nnotes 0"},
     {"name: 'web', script: 'server.js', args: ['--x', 'a b', 3], node_args: '--inspect --y'",
         "[app:web]\n" NODE "--inspect --y server.js --x \"a b\" 3"},
     {"script: 'server.js', args: '--n \"a b\"', interpreterArgs: ['--z']",
@@ -711,6 +711,8 @@ static const struct {
     {"script: 'npx', args: 'dotenv-cli x'", "command = npx dotenv-cli x\nnote command"},
     {"script: 'server.js', node_args: '--run deep'",
         "command = node server.js --deep server.js\nnotes 0"},
+    {"script: 'npm', args: 'start --workspace=web', instances: 2", "workers = 2\n!take = fds"},
+    {"script: 'npm', args: 'start --workspace=web'", "take = fds"},
     {"script: 'npx', args: '--what'", "note command"},
     {"script: 'npx', args: 'gone a.ts'", "command = gone a.ts\nnote command"},
     {"script: 'nodemon', args: 'server.js'", "command = node server.js\nnote script"},
@@ -989,6 +991,10 @@ static const struct {
         "command = /opt/hadoop/bin/yarn resourcemanager\nnote command"},
     {"web: cd /opt/hadoop && bin/yarn resourcemanager",
         "command = bin/yarn resourcemanager\n!take = node\nnote listen\nnotes 1"},
+    {"web: ./migrate && node server.js", "workers = 1"},
+    {"web: ./migrate; node server.js", "workers = 1"},
+    {"web: bin/start.sh", "workers = 1"},
+    {"web: node server.js $PORT 2>&1", "!workers = 1"},
     {"web: cd sub && ./run", "directory = /srv/app/sub\ncommand = ./run"},
     {"worker: A=1 env B='x y' rake work",
         "[env:worker]\nA = 1\nB = x y\ncommand = rake work\nworkers = 1\nready = delay:1s\n"

@@ -565,6 +565,15 @@ static const struct {
             {"/u/b.service", "[Unit]\nAfter=a.service\nBefore=c.service\n" SERVICE},
             {"/u/c.service", SERVICE}},
         "after = b c\nafter = b\n!after = a\nnotes 0"},
+    /* followers wait for the exit of a oneshot only */
+    {"a.service b.service",
+        {{"/u/a.service", "[Unit]\nAfter=b.service\n" SERVICE},
+            {"/u/b.service", "[Service]\nExecStart=/bin/x\n"}},
+        "after = b\nrestart = never\nready = delay:1s"},
+    {"a.service b.service",
+        {{"/u/a.service", "[Unit]\nAfter=b.service\n" SERVICE},
+            {"/u/b.service", "[Service]\nType=oneshot\nExecStart=/bin/x\n"}},
+        "after = b\nrestart = never\n!ready = delay:1s"},
     /* two names of one service */
     {"a.service alias.service", {{"/u/a.service", SERVICE}, {"/u/alias.service", SERVICE}},
         "[app:a]\n![app:alias]\nnotes 0"},

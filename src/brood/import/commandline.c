@@ -18,6 +18,7 @@
 #include "lib/cmdline/shell.h"
 #include "lib/cmdline/trail.h"
 #include "lib/cmdline/unwrap.h"
+#include "lib/cmdline/wrappers.h"
 
 enum path_kind
 import_kind(const struct import *im, const char *path)
@@ -270,6 +271,11 @@ find_program(
 static void
 note_lost(struct import *im, const struct about *at, const struct trail *t)
 {
+	if (im->has_instances && !t->supervised) {
+		draft_remark(&im->draft, at->app,
+		    "The command starts the program as a child; brood shares the port that it opens.");
+		return;
+	}
 	draft_note(&im->draft, at, "set command to the program that it starts, and remove take",
 	    "%.40s runs the program as a child, so workers cannot share a port, and the program "
 	    "could not be determined: %s",
@@ -339,11 +345,14 @@ follow_wrappers(struct import *im, const struct about *at, const char *directory
 }
 
 static bool
-is_node(const struct import *im, const char *directory, const char *program)
+is_node(struct import *im, const char *directory, const char *program)
 {
 	char *path = strchr(program, '/') ? import_path(directory, program) : NULL;
 	bool is = nodewords_is_node(program) || (path && import_kind(im, path) == PATH_NODE);
+	char *real = is && path ? find_real(im, path) : NULL;
 
+	is &= !real || !wrapper_is_launcher(real);
+	mem_free(real);
 	mem_free(path);
 	return is;
 }

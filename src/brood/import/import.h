@@ -56,6 +56,8 @@ struct import {
 	/* pm2: what that file did while it ran, or NULL. "files" lists the absolute paths that it
 	 * read, and "variables" maps the names that it set in its environment to their values. */
 	json_t *loaded;
+	/* pm2: the app at hand may have several instances, which must be able to share a port. */
+	bool has_instances;
 };
 
 /* 0; -EINVAL with the reason, "FILE:LINE:COLUMN: text" where the place is known; -ENOMEM. */

@@ -70,13 +70,14 @@ pm2_add_ready(struct pm2 *p)
 		NOTE(p, "wait_ready", "see ready in brood.conf(5): notify or fd:N",
 		    "process.send() requires Node.js; this app counts as ready once it has been "
 		    "running briefly");
+	/* PM2's default of one second would pass a release that is still loading. */
 	if (!draft_has_key(p->at.app, "ready") && !p->cluster &&
-	    (p->is_node || pm2_is_given(pm2_get(p, "min_uptime")))) {
+	    pm2_is_given(pm2_get(p, "min_uptime"))) {
 		const char *source = pm2_from(p, "min_uptime", NULL, NULL);
 
 		if (p->min_uptime_ms > PM2_DAY_MS / 2)
 			p->min_uptime_ms = PM2_DAY_MS / 2;
-		KEY(p, *source ? source : "min_uptime: 1000 is PM2's default", "ready", "delay:%s",
+		KEY(p, source, "ready", "delay:%s",
 		    import_duration((unsigned long long)p->min_uptime_ms, buf));
 		if (p->min_uptime_ms >= READY_MS)
 			pm2_add_duration(p, source, "ready_timeout", p->min_uptime_ms + READY_MS);

@@ -157,6 +157,23 @@ make_words(struct pm2 *p, const char *script, const char *interpreter, struct wo
 	add_words(p, "args", w);
 }
 
+static void
+read_instances(struct pm2 *p)
+{
+	const json_t *v = pm2_get(p, "instances");
+	long long n = 1;
+
+	if (json_is_string(v) && strcmp(json_string_value(v), "max") == 0)
+		n = 0;
+	else if (pm2_is_given(v))
+		n = pm2_whole(v, 1);
+	if (n > WORKERS_MAX || n < -WORKERS_MAX) {
+		NOTE(p, "instances", "fix workers", "is out of range; using one worker");
+		n = 1;
+	}
+	p->instances = (long)n;
+}
+
 void
 pm2_add_command(struct pm2 *p, const char *script)
 {
@@ -165,6 +182,8 @@ pm2_add_command(struct pm2 *p, const char *script)
 	struct words w = {0};
 	struct program program;
 
+	read_instances(p);
+	p->im->has_instances = p->instances != 1;
 	/* "my app/server.js" is a path if there is such a file. */
 	if (strchr(script, ' ') && script_kind(p, script) == PATH_NONE) {
 		/* PM2 gives these to bash -c, and forgets args. */
@@ -199,23 +218,6 @@ pm2_add_command(struct pm2 *p, const char *script)
 
 /* --- how many, and in which mode ----------------------------------------------------------- */
 
-static void
-read_instances(struct pm2 *p)
-{
-	const json_t *v = pm2_get(p, "instances");
-	long long n = 1;
-
-	if (json_is_string(v) && strcmp(json_string_value(v), "max") == 0)
-		n = 0;
-	else if (pm2_is_given(v))
-		n = pm2_whole(v, 1);
-	if (n > WORKERS_MAX || n < -WORKERS_MAX) {
-		NOTE(p, "instances", "fix workers", "is out of range; using one worker");
-		n = 1;
-	}
-	p->instances = (long)n;
-}
-
 /* p->cluster says by now whether the program could be one for it. */
 void
 pm2_read_mode(struct pm2 *p)
@@ -223,7 +225,6 @@ pm2_read_mode(struct pm2 *p)
 	const char *mode = pm2_get_text(p, "exec_mode");
 	bool can = p->cluster;
 
-	read_instances(p);
 	if (pm2_is_true(pm2_get(p, "execute_command")))
 		mode = "fork";
 	if (mode && strncmp(mode, "cluster", 7) != 0 && strncmp(mode, "fork", 4) != 0) {

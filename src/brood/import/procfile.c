@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/cmdline/classify.h"
 #include "lib/util/blank.h"
 #include "lib/format/dotenv.h"
 #include "lib/format/procfile.h"
@@ -204,8 +205,19 @@ find_own_workers(const char *command)
 	return 0;
 }
 
+/* Returns true if something, such as a migration, may run before the server. At this point, only a
+ * wrapper whose script is not a single command has set `take`. */
+static bool
+may_run_several(const struct about *at, const struct program *program, const char *command)
+{
+	return (program->shell && (strstr(command, "&&") || strchr(command, ';'))) ||
+	       classify_program(program->name) == PROGRAM_SHELL || word_ends(program->name, ".sh") ||
+	       draft_has_key(at->app, "take");
+}
+
 static void
-add_web_workers(struct import *im, const struct about *at, const char *command)
+add_web_workers(
+    struct import *im, const struct about *at, const struct program *program, const char *command)
 {
 	unsigned own = find_own_workers(command);
 
@@ -213,6 +225,11 @@ add_web_workers(struct import *im, const struct about *at, const char *command)
 		draft_key(&im->draft, at->app,
 		    "it starts its own workers. Use 1 in its command and workers = N here, so that "
 		    "brood can replace them one at a time",
+		    "workers", "1");
+	else if (may_run_several(at, program, command))
+		draft_key(&im->draft, at->app,
+		    "one, as in foreman, because each worker runs the whole command. Before you raise "
+		    "this, move any migration to `release =`",
 		    "workers", "1");
 	else
 		draft_remark(&im->draft, at->app,
@@ -250,7 +267,7 @@ add_web(
 	struct about mine = *at;
 	struct str address = {0};
 
-	add_web_workers(im, at, command);
+	add_web_workers(im, at, program, command);
 	if (names_own_port(command)) {
 		draft_remark(&im->draft, at->app,
 		    "The command names its own port, so there is no listen: brood detects the port.");

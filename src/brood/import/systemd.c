@@ -583,6 +583,17 @@ note_others(struct sd *s, const struct words *others)
 	str_free(&names);
 }
 
+/* brood takes an app with restart = never and no port for a migration, whose followers wait until it
+ * exits. systemd does that only for a oneshot. */
+static void
+mark_as_daemon(struct sd *s, const struct service *v)
+{
+	if (v->is_unrestarted && !draft_has_key(v->app, "ready") && !draft_has_key(v->app, "listen"))
+		draft_key(&s->im->draft, v->app,
+		    "the apps after this one wait until it has started, not until it exits", "ready",
+		    "delay:1s");
+}
+
 static void
 write_after(struct sd *s, const struct order *o, size_t i)
 {
@@ -597,6 +608,7 @@ write_after(struct sd *s, const struct order *o, size_t i)
 	for (size_t k = 0; k < s->services_len && n < AFTER_MAX; k++) {
 		if (!o->first[i * s->services_len + k])
 			continue;
+		mark_as_daemon(s, s->services[k]);
 		str_addf(&names, "%s%s", n > 0 ? " " : "", draft_app_name(s->services[k]->app));
 		n++;
 	}

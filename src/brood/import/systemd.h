@@ -21,6 +21,7 @@ struct service {
 	char *directory; /* of the file, absolute */
 	char *real; /* where links lead from the file, or NULL */
 	bool of_user; /* of a user's own systemd */
+	bool is_unrestarted; /* a daemon that became restart = never */
 	struct unit unit, socket, timer; /* the last two without lines if there are none */
 	struct draft_app *app; /* NULL: left out */
 	const struct draft_app *preparation; /* the job that the app waits for, or NULL */

@@ -363,7 +363,8 @@ add_restart(struct sd *s, bool is_job)
 	else if (codes.len > 0)
 		draft_remark(&s->im->draft, s->at.app,
 		    "Exit codes that prevent a restart are not needed: the app is never restarted.");
-	if (!l && !is_job && strcmp(ours, "never") == 0)
+	s->now->is_unrestarted = !is_job && strcmp(ours, "never") == 0;
+	if (!l && s->now->is_unrestarted)
 		note_no_restart(s);
 	note_differences(s, is_job, strcmp(ours, "never") != 0);
 	s->im->draft.failed |= str_failed(&codes);
