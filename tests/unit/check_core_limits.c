@@ -311,6 +311,7 @@ START_TEST(slot_that_gave_up_does_not_keep_old_workers)
 {
 	conf.max_requests = 1000;
 	conf.handover = HANDOVER_AFTER;
+	conf.no_restart_codes[125] = true;
 	app_is_up(2);
 	exited(2, 125, 0);
 	ck_assert_int_eq(slot(1)->state, SLOT_FAILED);
