@@ -46,6 +46,7 @@
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
 #include "broodd/worker/launcherhint.h"
+#include "broodd/worker/oomscore.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/stacks.h"
@@ -280,6 +281,9 @@ do_action(struct loop *l, const struct action *a)
 		break;
 	case ACTION_WEIGH:
 		memory_weigh(l, a);
+		break;
+	case ACTION_OOM_SCORE:
+		oomscore_apply(l, a);
 		break;
 	case ACTION_WITHDRAW:
 		launch_withdraw_offer(l, a->launch);

@@ -125,8 +125,12 @@ fake_cluster_step(struct fake_cluster *f, const struct event *ev)
 		abort();
 	for (; done < list.len; done++) {
 		struct event spawned = {.kind = EVENT_SPAWNED, .worker = list.items[done].worker};
+		const struct action a = list.items[done];
+		const struct event weighed = {.kind = EVENT_WEIGHED, .app = a.app};
 
-		if (list.items[done].kind != ACTION_SPAWN)
+		if (a.kind == ACTION_WEIGH && core_step(f->core, f->now_us, &weighed, &list) < 0)
+			abort();
+		if (a.kind != ACTION_SPAWN)
 			continue;
 		spawned.spawned.pid = f->last_pid = f->last_pid > 0 ? f->last_pid + 1 : 1000;
 		if (core_step(f->core, f->now_us, &spawned, &list) < 0)

@@ -10,6 +10,7 @@
 #include "action_rules.h"
 #include "clients.h"
 #include "gate.h"
+#include "machine.h"
 #include "programs.h"
 #include "responses.h"
 
@@ -567,16 +568,6 @@ say_table(struct sim *s, const struct action *a)
 	(void)fputc('\n', s->log);
 }
 
-static void
-on_weigh(struct sim *s, const struct action *a)
-{
-	struct event ev = event_of(EVENT_WEIGHED, a->worker);
-
-	ev.weighed.bytes = 100;
-	ev.weighed.available_bytes = rnd_aside(s, 1200);
-	plan(s, 1 * MS, &ev, -1);
-}
-
 void
 perform_action(struct sim *s, const struct action *a)
 {
@@ -686,7 +677,10 @@ perform_action(struct sim *s, const struct action *a)
 		on_sample(s, a);
 		break;
 	case ACTION_WEIGH:
-		on_weigh(s, a);
+		machine_weigh(s, a);
+		break;
+	case ACTION_OOM_SCORE:
+		machine_set_score(s, a);
 		break;
 	case ACTION_MEASURE:
 		on_measure(s);

@@ -131,6 +131,7 @@ report_coverage(struct sim_coverage *cov)
 	    cov->rollbacks, cov->rejections, cov->slowed_starts, cov->migrations_retried);
 	tap(cov->rollbacks > 0 && cov->rejections > 0, "releases were rolled back and rejected");
 	tap(cov->slowed_starts > 0, "rollouts met a limit");
+	tap(cov->memory_waits > 0 && cov->expendables > 0, "rollouts ran out of memory");
 	tap(cov->migrations_retried > 0, "migrations were retried");
 	printf("# %lu slots were started early\n", cov->early_starts);
 	tap(cov->early_starts > 0, "slots were started early for connections that waited");

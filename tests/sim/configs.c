@@ -3,6 +3,7 @@
  */
 #include "configs.h"
 
+#include <limits.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
@@ -79,6 +80,7 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	c->crash_limit = c->restart_limit < 65 && chance(s, 25) ? 1 + rnd(s, CRASHES_MAX - 1) : 0;
 	c->crash_window_ms = 1000 + rnd(s, 60000);
 	c->max_surge = rnd(s, 3);
+	c->oom_score_adj = s->is_small && rnd_aside(s, 4) == 0 ? 0 : INT_MIN;
 	c->max_unavailable = rnd(s, 2);
 	if (c->max_surge + c->max_unavailable == 0)
 		c->max_surge = 1;

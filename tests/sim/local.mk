@@ -13,6 +13,7 @@ tests_sim_check_sim_SOURCES = tests/sim/check_sim.c \
 	tests/sim/observer.c tests/sim/observer.h \
 	tests/sim/operator.c tests/sim/operator.h \
 	tests/sim/outcomes.c tests/sim/outcomes.h \
+	tests/sim/machine.c tests/sim/machine.h \
 	tests/sim/ports.c tests/sim/ports.h \
 	tests/sim/programs.c tests/sim/programs.h \
 	tests/sim/releases.c tests/sim/releases.h \

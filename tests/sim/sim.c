@@ -69,6 +69,8 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->apps = s->deploys ? 2 + rnd(s, APPS_MAX - 1) : 1 + rnd(s, APPS_MAX);
 	s->short_of_memory = chance(s, 10);
 	s->room = seed % 10 == 7 ? 2 * s->apps + seed / 10 % 4 : 0;
+	s->is_small = seed % 23 < 6;
+	s->extra_workers = (unsigned)(seed % 23 % 3);
 	s->pairs = seed % 3 == 1;
 	s->sleeps = seed % 11 == 0;
 	s->singles = seed % 13 == 5;

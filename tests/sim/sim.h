@@ -25,6 +25,7 @@ struct sim_coverage {
 	unsigned long early_starts; /* of slots at whose sockets connections waited */
 	unsigned long deploys_done, deploys_failed;
 	unsigned long rollbacks, rejections, slowed_starts;
+	unsigned long memory_waits, expendables;
 	unsigned long migrations_retried;
 };
 

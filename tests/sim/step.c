@@ -12,6 +12,7 @@
 #include "clients.h"
 #include "deploys.h"
 #include "gate.h"
+#include "machine.h"
 #include "migrations.h"
 #include "observer.h"
 #include "outcomes.h"
@@ -284,6 +285,7 @@ step(struct sim *s, struct event *ev)
 		check_silence(s);
 		check_sleep(s, ev);
 		check_ports(s);
+		check_machine(s, ev);
 		check_migrations(s);
 		check_releases(s, ev);
 		check_deploy(s);

@@ -22,6 +22,7 @@ forget_outcomes(struct sim *s)
 		case EVENT_SPAWNED:
 		case EVENT_SPAWN_FAILED:
 		case EVENT_VERIFIED:
+		case EVENT_WEIGHED:
 		case EVENT_COMMAND_ENDED:
 		case EVENT_PROBED:
 		case EVENT_BUSY:

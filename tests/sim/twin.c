@@ -24,6 +24,7 @@ is_repetition(const struct sim *s, const struct action *a)
 	case ACTION_WATCH:
 	case ACTION_BUSY:
 	case ACTION_VERIFY:
+	case ACTION_WEIGH:
 	case ACTION_STEER:
 	case ACTION_OUTPUT:
 		return true;

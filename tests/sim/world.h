@@ -72,6 +72,7 @@ struct proc {
 	bool speaks, unkillable;
 	bool ever_ready;
 	bool serves; /* as its last transition says (outcomes.c) */
+	bool is_expendable; /* the OOM killer's first choice */
 	bool stood_by; /* before this step it was waiting for a new release to prove itself */
 	unsigned seat;
 	uint64_t born_at, load_us; /* it is busy loading for so long */
@@ -328,6 +329,8 @@ struct sim {
 	bool rare; /* a life in which rare things happen, too: its other draws are its own */
 	uint64_t famine_to; /* there is no memory at all until then */
 	unsigned room; /* processes that the system has room for; 0 = for all */
+	bool is_small; /* the machine has memory only for the slots and extra_workers */
+	unsigned extra_workers;
 };
 
 /* Fails the simulation. Only the first failure is kept; `what` must be a static string, and is

@@ -975,16 +975,13 @@ START_TEST(f6_rollout_that_finds_no_memory_goes_on_when_there_is_some)
 {
 	struct core_target t = {.conf = &conf, .launch = &cookies[1], .workers = 2};
 	struct event ev = {.kind = EVENT_RELOAD, .app = "web", .request = 9, .target = t};
-	bool had_to_wait = false;
 
 	app_is_up(2);
-	for (unsigned long n = 1; !had_to_wait && n < 50; n++) {
-		mem_fail_at(n, 1);
-		actions.len = 0;
-		had_to_wait = core_step(core, now, &ev, &actions) == 0 && !find(ACTION_SPAWN);
-		mem_fail_at(0, 0);
-	}
-	ck_assert(had_to_wait);
+	ck_assert_int_eq(core_step(core, now, &ev, &actions), 0);
+	mem_fail_at(1, 1);
+	take(&(struct event){.kind = EVENT_WEIGHED, .app = "web"});
+	mem_fail_at(0, 0);
+	ck_assert_ptr_null(find(ACTION_SPAWN));
 	ck_assert_ptr_null(find(ACTION_REPLY));
 	ck_assert(core_next_deadline(core) <= now + SEC);
 	now += SEC;

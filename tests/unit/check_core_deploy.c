@@ -1,6 +1,8 @@
 /*
- * check_core_deploy: a deploy of two apps, and rollout = together.
+ * check_core_deploy: a deploy of two apps, rollout = together, and low memory.
  */
+#include <limits.h>
+
 #include "core_support.h"
 
 static struct conf_app api, web;
@@ -14,6 +16,7 @@ setup(void)
 	conf.listen_len = 1;
 	conf.proof_ms = 1000;
 	conf.rollout = ROLLOUT_TOGETHER;
+	conf.oom_score_adj = INT_MIN;
 	api = web = conf;
 	api.name = (char *)"api";
 	last = 0;
@@ -60,10 +63,10 @@ serving(const char *app, unsigned slot)
 }
 
 static void
-weighs(worker_id w, uint64_t bytes, uint64_t available_bytes)
+leave_room_for(uint64_t workers)
 {
-	take(&(struct event){
-	    .kind = EVENT_WEIGHED, .worker = w, .weighed = {bytes, available_bytes}});
+	weight.weighed.rss_bytes = weight.weighed.pss_bytes = 100;
+	weight.weighed.available_bytes = weight.weighed.with_swap_bytes = 100 * workers;
 }
 
 START_TEST(a_predecessor_stands_by_until_all_first_workers_have_proved_themselves)
@@ -88,17 +91,75 @@ END_TEST
 START_TEST(the_other_workers_share_half_of_the_available_memory)
 {
 	both_run(5);
+	leave_room_for(12);
 	configure(2, 5, 7);
 	spawn_all();
 	gets_ready(11, READY_BY_CHANNEL);
 	gets_ready(12, READY_BY_CHANNEL);
 	later(1 * SEC);
-	ck_assert_uint_eq(count(ACTION_WEIGH), 2);
+	ck_assert_uint_eq(spawn_all(), 4 + 2);
+}
+END_TEST
+
+START_TEST(apps_take_turns_with_room_for_one_worker)
+{
+	both_run(2);
+	leave_room_for(2);
+	configure(2, 2, 7);
 	ck_assert_uint_eq(spawn_all(), 2);
-	weighs(11, 100, 1200);
-	ck_assert_uint_eq(spawn_all(), 3);
-	weighs(12, 100, 1200);
+	gets_ready(5, READY_BY_CHANNEL);
+	gets_ready(6, READY_BY_CHANNEL);
+	leave_room_for(0);
+	later(1 * SEC);
+	ck_assert(has_note(NOTE_ROLLOUT_WAITING));
+	ck_assert_uint_eq(spawn_all(), 0);
+
+	leave_room_for(1);
+	exited(1, 0, 0);
 	ck_assert_uint_eq(spawn_all(), 1);
+	leave_room_for(0);
+	gets_ready(7, READY_BY_CHANNEL);
+	ck_assert_uint_eq(spawn_all(), 0);
+	leave_room_for(1);
+	exited(2, 0, 0);
+	ck_assert_uint_eq(spawn_all(), 1);
+	ck_assert_ptr_null(find(ACTION_OOM_SCORE));
+}
+END_TEST
+
+START_TEST(a_deploy_does_not_wait_for_the_memory_of_its_own_standby)
+{
+	both_run(1);
+	leave_room_for(1);
+	configure(2, 1, 7);
+	ck_assert_uint_eq(spawn_all(), 1);
+	leave_room_for(0);
+	gets_ready(3, READY_BY_CHANNEL);
+	ck_assert(has_note(NOTE_ROLLOUT_WAITING));
+	ck_assert_uint_eq(spawn_all(), 1);
+	ck_assert(find(ACTION_OOM_SCORE)->oom_score.is_expendable);
+	gets_ready(4, READY_BY_CHANNEL);
+	ck_assert(!find(ACTION_OOM_SCORE)->oom_score.is_expendable);
+	later(1 * SEC);
+	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
+}
+END_TEST
+
+START_TEST(a_rollout_does_not_wait_for_the_memory_of_a_job)
+{
+	api.listen_len = web.listen_len = 0;
+	api.listen_none = web.listen_none = true;
+	api.handover = web.handover = HANDOVER_BESIDE;
+	both_run(2);
+	configure(2, 2, 7);
+	spawn_all();
+	gets_ready(5, READY_BY_CHANNEL);
+	gets_ready(6, READY_BY_CHANNEL);
+	leave_room_for(0);
+	later(1 * SEC);
+	later(CORE_STANDBY_MS * MS);
+	ck_assert_uint_eq(spawn_all(), 1);
+	ck_assert_ptr_nonnull(core_find_worker(core, 1));
 }
 END_TEST
 
@@ -154,6 +215,9 @@ add_tests(TCase *t)
 {
 	tcase_add_test(t, a_predecessor_stands_by_until_all_first_workers_have_proved_themselves);
 	tcase_add_test(t, the_other_workers_share_half_of_the_available_memory);
+	tcase_add_test(t, apps_take_turns_with_room_for_one_worker);
+	tcase_add_test(t, a_deploy_does_not_wait_for_the_memory_of_its_own_standby);
+	tcase_add_test(t, a_rollout_does_not_wait_for_the_memory_of_a_job);
 	tcase_add_test(t, a_second_deploy_waits_for_the_first);
 	tcase_add_test(t, stopping_a_planned_app_fails_the_deploy);
 	tcase_add_test(t, stops_that_wait_for_each_other_still_end);

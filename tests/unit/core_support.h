@@ -22,6 +22,7 @@ static struct action_list actions; /* of the last event */
 static uint64_t now;
 static struct conf_app conf;
 static struct event cpu_sample; /* how starting workers have spent their time; idle by default */
+static struct event weight; /* of a worker, and the free memory; unknown by default */
 static int cookies[16]; /* launches: only their addresses matter */
 
 /* --- the fixture: setup() of a program calls this first, and then configures what it is about - */
@@ -32,6 +33,7 @@ core_support_setup(void)
 	now = 100 * SEC;
 	core = core_new(1);
 	cpu_sample = (struct event){.kind = EVENT_SAMPLED};
+	weight = (struct event){.kind = EVENT_WEIGHED};
 	memset(&conf, 0, sizeof(conf));
 	conf.name = (char *)"web";
 	conf.ready_timeout_ms = 10000;
@@ -58,13 +60,17 @@ teardown(void)
 
 /* --- events ---------------------------------------------------------------------------------- */
 
-/* Also answers each ACTION_SAMPLE with cpu_sample, as the master does. */
+/* Also answers each ACTION_SAMPLE with cpu_sample and each ACTION_WEIGH with weight, as the master does. */
 static inline void
 take(const struct event *ev)
 {
 	actions.len = 0;
 	ck_assert_int_eq(core_step(core, now, ev, &actions), 0);
 	for (size_t i = 0; i < actions.len; i++) {
+		if (actions.items[i].kind == ACTION_WEIGH) {
+			weight.app = core_find_app(core, actions.items[i].app)->name;
+			ck_assert_int_eq(core_step(core, now, &weight, &actions), 0);
+		}
 		cpu_sample.worker = actions.items[i].worker;
 		if (actions.items[i].kind == ACTION_SAMPLE)
 			ck_assert_int_eq(core_step(core, now, &cpu_sample, &actions), 0);

@@ -40,6 +40,7 @@ enum action_kind {
 	ACTION_SAMPLE, /* how has a starting worker spent its time? -> SAMPLED */
 	ACTION_MEASURE, /* the memory of workers whose app limits it: -> MEMORY if any is near */
 	ACTION_WEIGH, /* how much memory does the worker use, and how much is left? -> WEIGHED */
+	ACTION_OOM_SCORE, /* make the worker the OOM killer's first choice, or undo that */
 	ACTION_WITHDRAW, /* nobody takes the socket that launch offers: shut it down */
 	ACTION_PROBE, /* -> PROBED */
 	ACTION_TRANSITION, /* a worker or a slot changed state: log, events, progress */
@@ -149,6 +150,9 @@ struct action {
 		struct {
 			bool leads;
 		} leader;
+		struct {
+			bool is_expendable;
+		} oom_score;
 		struct {
 			bool alone; /* nobody else may read its seat: it may be any program */
 			unsigned number; /* by which it will know itself */

@@ -149,6 +149,8 @@ struct worker_spawn {
 	unsigned failures; /* how often the system has refused to create the process */
 	int exec_error; /* errno of EVENT_EXEC_FAILED, or 0 */
 	bool exec_transient; /* the next start may succeed despite exec_error */
+	bool is_expendable; /* it may not fit in memory, and is not ready yet (headroom.h) */
+	uint64_t reserved_bytes; /* the memory that its rollout expects it to need, or 0 */
 };
 
 /* The purpose of a starting worker's timer. These values are saved in snapshots. */
@@ -496,6 +498,22 @@ enum hold {
 /* FORWARD: which new workers are serving and have proved themselves right now. */
 enum proved { PROVED_NONE, PROVED_FIRST, PROVED_ALL };
 
+/* These values are saved in snapshots. */
+enum headroom_state {
+	HEADROOM_UNKNOWN = 0,
+	HEADROOM_WEIGHING = 1, /* ACTION_WEIGH is out and not answered */
+	HEADROOM_KNOWN = 2,
+	HEADROOM_WAITING = 3, /* until `awaited` changes */
+};
+
+/* FORWARD: whether the next worker fits in memory (headroom.c). */
+struct headroom {
+	enum headroom_state state;
+	unsigned awaited; /* starts and exits of workers */
+	uint64_t worker_bytes, free_bytes;
+	bool has_waited, has_warned; /* each is logged once per rollout */
+};
+
 struct rollout {
 	enum rollout_state state;
 	enum proved proved;
@@ -503,6 +521,7 @@ struct rollout {
 	bool is_slowed; /* a later worker has failed to start, so they go one at a time */
 	unsigned surge; /* rollout = together: how many new workers fit in memory; 0 = unknown */
 	uint64_t surge_bytes; /* the memory that they will need */
+	struct headroom headroom;
 	enum hold hold;
 	struct timer timer; /* the end of the hold */
 	struct generation *to; /* FORWARD: new; BACK: kept to tell who must go back */

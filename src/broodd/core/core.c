@@ -561,8 +561,8 @@ take_event(struct core *c, const struct event *ev)
 			on_verified(a, ev);
 		return 0;
 	case EVENT_WEIGHED:
-		if ((w = core_find_worker(c, ev->worker)))
-			rollout_on_weighed(w, ev->weighed.bytes, ev->weighed.available_bytes);
+		if (ev->app && (a = core_find_app(c, ev->app)))
+			rollout_on_weighed(a, ev);
 		return 0;
 	case EVENT_LOAD:
 		if (ev->app && (a = core_find_app(c, ev->app)))

@@ -234,8 +234,10 @@ struct event {
 			size_t len;
 		} stop;
 		struct {
-			uint64_t bytes; /* of the worker with its descendants */
+			uint64_t rss_bytes; /* of the worker with its descendants; 0 = unknown */
+			uint64_t pss_bytes; /* or the RSS, if all the app's workers fit even so */
 			uint64_t available_bytes; /* on the machine, or in the master's cgroup */
+			uint64_t with_swap_bytes; /* the same, plus free swap */
 		} weighed;
 		struct {
 			unsigned workers;

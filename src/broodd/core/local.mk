@@ -31,6 +31,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/generation.h \
 	src/broodd/core/giveup.c \
 	src/broodd/core/giveup.h \
+	src/broodd/core/headroom.c \
+	src/broodd/core/headroom.h \
 	src/broodd/core/invariant.c \
 	src/broodd/core/leave.c \
 	src/broodd/core/leave.h \

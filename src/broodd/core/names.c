@@ -153,6 +153,7 @@ static const char *const action_kinds[ACTION_KIND_MAX] = {
     [ACTION_SAMPLE] = "sample",
     [ACTION_MEASURE] = "measure",
     [ACTION_WEIGH] = "weigh",
+    [ACTION_OOM_SCORE] = "oom_score",
     [ACTION_WITHDRAW] = "withdraw",
     [ACTION_PROBE] = "probe",
     [ACTION_TRANSITION] = "transition",

@@ -13,6 +13,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/evidence.h"
+#include "broodd/core/headroom.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/readiness.h"
 #include "broodd/core/recycle.h"
@@ -192,6 +193,7 @@ resume_app(struct app *a, bool is_stale)
 	steer_resume(a);
 	resume_verify(a);
 	resume_release(a);
+	headroom_resume(a);
 	for (unsigned i = 0; is_stale && i < a->slots_len; i++)
 		discard_stale_parts(a->slots[i]);
 	for (unsigned i = 0; is_stale && i < a->spares_len; i++)

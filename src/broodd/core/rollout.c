@@ -7,7 +7,7 @@
  *
  * Slot by slot, at most max_surge replacements on their way beside their old workers, plus at most
  * max_unavailable slots whose old worker may go before its replacement is ready. Draining workers
- * hold nobody up. A slot that was switched must serve before the next one is begun.
+ * hold nobody up unless memory is low (headroom.h). A slot that was switched must serve before the next one is begun.
  *
  * With rollout = together, the first slot goes alone. When its worker has proved itself, the others follow at once, as
  * far as memory allows. In a deploy, a rollout goes only as far as its stage allows (deploy.h).
@@ -36,6 +36,7 @@
 #include "broodd/core/deploy.h"
 #include "broodd/core/errorrate.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/headroom.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/opqueue.h"
@@ -66,6 +67,7 @@ set_state(struct app *a, enum rollout_state to)
 {
 	a->rollout.hold = HOLD_NONE;
 	a->rollout.is_slowed = false;
+	a->rollout.headroom = (struct headroom){0};
 	timer_drop(&a->core->timers, &a->rollout.timer);
 	if (rollout_state_is_legal(a->rollout.state, to))
 		a->rollout.state = to;
@@ -90,11 +92,10 @@ static bool
 counts_toward_limit(const struct worker *w)
 {
 	const struct app *a = w->app;
-	bool is_working = !w->shown.listens && !w->shown.takes && appkind_is_job(a, w->generation);
 
 	return !w->drain.written_off && w->generation != a->generation &&
 	       (!a->rollout.to->conf->max_generations_unset ||
-	           !(is_working || a->ops->step.undoes));
+	           !(worker_has_job(w) || a->ops->step.undoes));
 }
 
 /* Returns how many generations beside that of the app the leaving workers have, up to CONF_GENERATIONS_MAX. */
@@ -400,23 +401,30 @@ start_moves(struct app *a, unsigned len)
 	struct generation *to = a->rollout.to;
 	unsigned limit = most_replacing(a, to->conf) + to->conf->max_unavailable;
 	unsigned in_flight = count_in_flight(a);
+	bool has_started = false;
 	char reason[64];
 
 	(void)snprintf(reason, sizeof(reason), "rollout to generation %u", to->number);
 	for (unsigned i = 0; i < len && in_flight < limit && !must_pause(a, in_flight); i++) {
 		struct slot *s = a->slots[i];
 
-		if (s->generation == to && s->state == SLOT_RESTING)
-			slot_start(s, reason);
-		else if (s->generation == to || s->next)
+		if (s->next || (s->generation == to && s->state != SLOT_RESTING))
 			continue;
+		if (!headroom_admits(a))
+			return;
+		if (s->generation == to)
+			slot_start(s, reason);
 		else if (!move_slot(s, to, to->conf, reason)) {
 			if (timer_is_armed(&s->timer))
-				return; /* no memory */
+				break; /* no memory */
 			continue; /* another slot may have to move first */
 		}
+		headroom_charge(s->next ? s->next : s->current);
+		has_started = true;
 		in_flight++;
 	}
+	if (has_started)
+		headroom_expire(a);
 }
 
 /* Returns the first of len slots that has moved and given up since, or NULL. */
@@ -506,7 +514,7 @@ has_proved_release(struct app *a)
 	return false;
 }
 
-/* Returns true if the slots after the first one may move. They go one by one until EVENT_WEIGHED allows more. */
+/* Returns true if the slots after the first one may move. */
 static bool
 has_proved_first(struct app *a)
 {
@@ -518,23 +526,22 @@ has_proved_first(struct app *a)
 	if (!r->first_alone || deploy_stage_of(a) == STAGE_FIRST)
 		return !r->first_alone;
 	r->first_alone = false;
-	if (goes_together(a) && r->new_len > 2 && a->slots[0]->current)
-		action_push_worker(a->slots[0]->current, ACTION_WEIGH);
 	return true;
 }
 
 /* All rollouts share half of the available memory. */
 void
-rollout_on_weighed(const struct worker *w, uint64_t bytes, uint64_t available_bytes)
+rollout_on_weighed(struct app *a, const struct event *ev)
 {
-	struct rollout *r = &w->app->rollout;
-	uint64_t room = available_bytes / 2;
+	struct rollout *r = &a->rollout;
+	uint64_t room = ev->weighed.available_bytes / 2, bytes = ev->weighed.rss_bytes;
 
-	if (r->state != ROLLOUT_FORWARD || w->generation != r->to || r->surge > 0 || bytes == 0)
+	if (!headroom_on_weighed(a, ev) || !goes_together(a) || r->first_alone || r->new_len <= 2 ||
+	    r->surge > 0 || bytes == 0)
 		return;
-	for (const struct app *a = w->app->core->apps; a; a = a->next)
-		if (a->rollout.state == ROLLOUT_FORWARD)
-			room -= a->rollout.surge_bytes < room ? a->rollout.surge_bytes : room;
+	for (const struct app *x = a->core->apps; x; x = x->next)
+		if (x->rollout.state == ROLLOUT_FORWARD)
+			room -= x->rollout.surge_bytes < room ? x->rollout.surge_bytes : room;
 	r->surge = room / bytes < r->new_len ? (unsigned)(room / bytes) : r->new_len - 1;
 	r->surge_bytes = r->surge * bytes;
 }

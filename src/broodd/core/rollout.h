@@ -5,12 +5,11 @@
 #define BROOD_CORE_ROLLOUT_H
 
 #include <stdbool.h>
-#include <stdint.h>
 
 struct app;
+struct event;
 struct generation;
 struct slot;
-struct worker;
 
 /* Begins to replace the workers of the app by `workers` workers of generation `to`. No other rollout may be active. */
 void rollout_begin(struct app *a, struct generation *to, unsigned workers);
@@ -30,8 +29,8 @@ void rollout_cancel(struct app *a, const char *reason);
 #define ROLLOUT_TAKEN_BACK "rolled back by an operator"
 /* An operator or a failed deploy wants what ran before the rollout. */
 void rollout_take_back(struct app *a, const char *reason);
-/* EVENT_WEIGHED for the first new worker: decides how many others start at once. */
-void rollout_on_weighed(const struct worker *w, uint64_t bytes, uint64_t available_bytes);
+/* EVENT_WEIGHED: decides how many workers start at once. */
+void rollout_on_weighed(struct app *a, const struct event *ev);
 /* Returns true if slots are moving, forward or back. */
 bool rollout_is_active(const struct app *a);
 /* Returns true during the hold of a canary, and during a probation. */

@@ -14,6 +14,7 @@
 #include "broodd/core/death.h"
 #include "broodd/core/errorrate.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/headroom.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/oom.h"
 #include "broodd/core/pair.h"
@@ -75,6 +76,7 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 		stall_end(w);
 		recycle_end(w);
 	}
+	headroom_on_transition(w);
 	steer_touch(w->app);
 	return true;
 }
@@ -100,6 +102,12 @@ worker_runs_once(const struct worker *w)
 {
 	return w->generation->conf->restart == RESTART_NEVER &&
 	       appkind_is_job(w->app, w->generation);
+}
+
+bool
+worker_has_job(const struct worker *w)
+{
+	return !w->shown.listens && !w->shown.takes && appkind_is_job(w->app, w->generation);
 }
 
 void

@@ -43,6 +43,8 @@ bool worker_serves(const struct worker *w);
 bool worker_is_steered(const struct worker *w);
 /* Returns true if the worker runs a job that must not be begun anew, such as a migration. */
 bool worker_runs_once(const struct worker *w);
+/* Returns true if the worker serves no port, so that it may be finishing a long job when it is stopped. */
+bool worker_has_job(const struct worker *w);
 
 /* The only function that writes the state. Returns false, and changes nothing, if names.c does not allow the step.
  * Each state has a deadline of its own, so the deadline of the state before is dropped. */

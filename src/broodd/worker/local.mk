@@ -27,6 +27,8 @@ src_broodd_worker_libworker_la_SOURCES = \
 	src/broodd/worker/memory.h \
 	src/broodd/worker/offer.c \
 	src/broodd/worker/offer.h \
+	src/broodd/worker/oomscore.c \
+	src/broodd/worker/oomscore.h \
 	src/broodd/worker/oomwatch.c \
 	src/broodd/worker/oomwatch.h \
 	src/broodd/worker/orphans.c \

@@ -1,5 +1,6 @@
 /*
- * memory: samples the memory use of workers that have max_memory or max_memory_hard.
+ * memory: samples the memory use of workers that have max_memory or max_memory_hard, and weighs a
+ * worker for a rollout.
  *
  * A worker's use includes all its descendants, even those re-parented to the master. RSS is cheap to
  * read, but counts a shared page once per process, so it serves as an upper bound. PSS is read only
@@ -12,6 +13,7 @@
 #include "broodd/worker/memory.h"
 
 #include <unistd.h>
+#include <utlist.h>
 #include <uv.h>
 
 #include "lib/util/array.h"
@@ -59,6 +61,16 @@ struct seen {
 	double rate; /* growth in bytes per millisecond */
 };
 
+/* An ACTION_WEIGH whose PSS is being read. */
+struct weighing {
+	struct loop *loop;
+	struct action action;
+	uint64_t rss_bytes, pss_bytes;
+	uv_async_t ready; /* the thread has finished */
+	uv_thread_t thread;
+	struct weighing *next;
+};
+
 struct memory {
 	struct loop *loop;
 	uv_timer_t sooner; /* for a sample before the core asks for one */
@@ -74,7 +86,11 @@ struct memory {
 	size_t len, cap;
 	struct orphan orphans[ORPHANS_MAX]; /* likewise */
 	size_t orphans_len;
+	struct weighing *weighings;
 };
+
+static const uv_thread_options_t thread_options = {
+    .flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES};
 
 static uint64_t
 add_up_tree(pid_t pid, uint64_t (*bytes_of)(pid_t pid))
@@ -338,8 +354,6 @@ needs_thread(struct memory *m)
 void
 memory_measure(struct loop *l)
 {
-	const uv_thread_options_t options = {
-	    .flags = UV_THREAD_HAS_STACK_SIZE, .stack_size = STACK_BYTES};
 	struct memory *m = get(l);
 	uint64_t now_us = clock_now_us();
 
@@ -355,21 +369,81 @@ memory_measure(struct loop *l)
 			break; /* the others are measured next time */
 	find_orphans(m);
 	if (needs_thread(m))
-		m->runs = uv_thread_create_ex(&m->thread, &options, measure_all, m) == 0;
+		m->runs = uv_thread_create_ex(&m->thread, &thread_options, measure_all, m) == 0;
 	else
 		look_ahead(m);
+}
+
+static void
+report_weight(struct loop *l, const char *app, uint64_t rss_bytes, uint64_t pss_bytes)
+{
+	const struct event ev = {
+	    .kind = EVENT_WEIGHED,
+	    .app = app,
+	    .weighed = {rss_bytes, pss_bytes, freemem_bytes(), freemem_with_swap_bytes()},
+	};
+
+	loop_step(l, &ev);
+}
+
+static void
+weigh_exactly(void *arg)
+{
+	struct weighing *w = arg;
+
+	w->pss_bytes = add_up_tree(w->action.pid, exact_bytes);
+	(void)uv_async_send(&w->ready); /* cannot fail before the handle is closed */
+}
+
+/* w stays valid until the loop's next turn. */
+static void
+end_weighing(struct weighing *w)
+{
+	(void)uv_thread_join(&w->thread);
+	LL_DELETE(w->loop->process->memory->weighings, w);
+	HANDLES_CLOSE(mem_free, w, &w->ready);
+}
+
+static void
+on_weighed(uv_async_t *handle)
+{
+	struct weighing *w = handle->data;
+
+	end_weighing(w);
+	report_weight(w->loop, w->action.app, w->rss_bytes, w->pss_bytes);
+}
+
+/* Returns false if no thread can be started. */
+static bool
+begin_weighing(struct loop *l, const struct action *a, uint64_t rss_bytes)
+{
+	struct memory *m = get(l);
+	struct weighing *w = m ? mem_calloc(1, sizeof(*w)) : NULL;
+
+	if (w)
+		*w = (struct weighing){.loop = l, .action = *a, .rss_bytes = rss_bytes};
+	if (!w || uv_async_init(&l->uv, &w->ready, on_weighed) != 0) {
+		mem_free(w);
+		return false;
+	}
+	w->ready.data = w;
+	if (uv_thread_create_ex(&w->thread, &thread_options, weigh_exactly, w) != 0) {
+		HANDLES_CLOSE(mem_free, w, &w->ready);
+		return false;
+	}
+	LL_PREPEND(m->weighings, w);
+	return true;
 }
 
 void
 memory_weigh(struct loop *l, const struct action *a)
 {
-	const struct event ev = {
-	    .kind = EVENT_WEIGHED,
-	    .worker = a->worker,
-	    .weighed = {add_up_tree(a->pid, proc_rss_bytes), freemem_bytes()},
-	};
+	const struct app *app = core_find_app(l->core, a->app);
+	uint64_t rss_bytes = a->pid > 0 ? add_up_tree(a->pid, proc_rss_bytes) : 0;
 
-	loop_step(l, &ev);
+	if (!app || rss_bytes * app->target_len <= freemem_with_swap_bytes() ||
+	    !begin_weighing(l, a, rss_bytes))
+		report_weight(l, a->app, rss_bytes, rss_bytes);
 }
 
 static void
@@ -397,6 +471,8 @@ memory_done(struct loop *l)
 
 	if (!m)
 		return;
+	while (m->weighings)
+		end_weighing(m->weighings);
 	l->process->memory = NULL;
 	join(m);
 	HANDLES_CLOSE(memory_free, m, &m->ready, &m->sooner);

@@ -11,10 +11,18 @@
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 
-struct hierarchy {
+/* A limit that a cgroup may have. */
+struct limit {
 	const char *controller; /* NULL = version 2 */
-	const char *mount, *limit_file, *used_label;
+	const char *limit_file, *used_file, *used_label;
 };
+
+static const struct limit memory_v1 = {
+    "memory", "memory.limit_in_bytes", "memory.stat", "total_rss "};
+static const struct limit memory_and_swap_v1 = {
+    "memory", "memory.memsw.limit_in_bytes", "memory.stat", "total_rss "};
+static const struct limit memory_v2 = {NULL, "memory.max", "memory.stat", "anon "};
+static const struct limit swap_v2 = {NULL, "memory.swap.max", "memory.swap.current", ""};
 
 /* Returns the number after label in a file, or UINT64_MAX if there is none, as for "max". */
 static uint64_t
@@ -32,20 +40,26 @@ read_number(const char *dir, const char *name, const char *label)
 	return end == at ? UINT64_MAX : n;
 }
 
+/* Returns bytes, or the least room that the limit leaves in the caller's cgroup and those above it. */
 static uint64_t
-least_room(const struct hierarchy *h, const char *cgroup, uint64_t bytes)
+least_room(const struct limit *h, uint64_t bytes)
 {
-	char dir[PATH_MAX];
+	const char *mount = h->controller ? PROCFS_CGROUP_ROOT "/memory" : PROCFS_CGROUP_ROOT;
+	char cgroup[PATH_MAX / 2], dir[PATH_MAX];
 
-	(void)snprintf(dir, sizeof(dir), "%s%s/", h->mount, cgroup);
-	for (char *slash; (slash = strrchr(dir + strlen(h->mount), '/'));) {
+	if (procfs_own_cgroup(h->controller, cgroup, sizeof(cgroup)) < 0)
+		return bytes;
+	(void)snprintf(dir, sizeof(dir), "%s%s/", mount, cgroup);
+	for (char *slash; (slash = strrchr(dir + strlen(mount), '/'));) {
 		uint64_t limit, used;
 
 		*slash = '\0';
 		limit = read_number(dir, h->limit_file, "");
 		if (limit == UINT64_MAX)
 			continue;
-		used = read_number(dir, "memory.stat", h->used_label);
+		used = read_number(dir, h->used_file, h->used_label);
+		if (used == UINT64_MAX)
+			used = 0; /* an unreadable file is no evidence of a shortage */
 		limit = used < limit ? limit - used : 0;
 		bytes = limit < bytes ? limit : bytes;
 	}
@@ -55,16 +69,18 @@ least_room(const struct hierarchy *h, const char *cgroup, uint64_t bytes)
 uint64_t
 freemem_bytes(void)
 {
-	static const struct hierarchy hierarchies[] = {
-	    {"memory", PROCFS_CGROUP_ROOT "/memory", "memory.limit_in_bytes", "total_rss "},
-	    {NULL, PROCFS_CGROUP_ROOT, "memory.max", "anon "},
-	};
-	char cgroup[PATH_MAX / 2];
 	uint64_t kib = 0;
 
 	(void)procfs_field(PROCFS_ROOT, "meminfo", "MemAvailable:", 10, &kib);
-	for (size_t i = 0; i < sizeof(hierarchies) / sizeof(*hierarchies); i++)
-		if (procfs_own_cgroup(hierarchies[i].controller, cgroup, sizeof(cgroup)) == 0)
-			return least_room(&hierarchies[i], cgroup, kib * 1024);
-	return kib * 1024;
+	return least_room(&memory_v1, least_room(&memory_v2, kib * 1024));
+}
+
+uint64_t
+freemem_with_swap_bytes(void)
+{
+	uint64_t kib;
+
+	if (procfs_field(PROCFS_ROOT, "meminfo", "SwapFree:", 10, &kib) < 0)
+		return UINT64_MAX;
+	return least_room(&memory_and_swap_v1, freemem_bytes() + least_room(&swap_v2, kib * 1024));
 }

@@ -9,5 +9,7 @@
 /* Returns MemAvailable of proc_meminfo(5) in bytes, or less if the limit of the caller's cgroup or of one
  * above it leaves less. Returns 0 if /proc is not mounted. */
 uint64_t freemem_bytes(void);
+/* The same, plus the free swap that the cgroups allow. Returns UINT64_MAX if /proc/meminfo cannot be read. */
+uint64_t freemem_with_swap_bytes(void);
 
 #endif

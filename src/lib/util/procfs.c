@@ -165,6 +165,19 @@ procfs_readlink(pid_t pid, const char *name, char *buf, size_t size)
 }
 
 int
+procfs_write(pid_t pid, const char *name, const char *text)
+{
+	char path[PATH_SIZE];
+	int fd = open(make_path(path, pid, name), O_WRONLY | O_CLOEXEC), r;
+
+	if (fd < 0)
+		return -errno;
+	r = write(fd, text, strlen(text)) < 0 ? -errno : 0;
+	(void)close(fd);
+	return r;
+}
+
+int
 procfs_field(pid_t pid, const char *name, const char *label, int base, uint64_t *ret)
 {
 	size_t len = strlen(label);

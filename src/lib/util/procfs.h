@@ -49,6 +49,8 @@ ino_t procfs_socket_inode(const char *link);
  * They return the length or an error. */
 ssize_t procfs_read(pid_t pid, const char *name, char *buf, size_t size);
 ssize_t procfs_readlink(pid_t pid, const char *name, char *buf, size_t size);
+/* Writes text to a file with one call. Returns 0 or an error. */
+int procfs_write(pid_t pid, const char *name, const char *text);
 
 /* Parses the number after label in the first line that starts with it, such as "Umask:" in
  * "status". Returns 0, -ENODATA if there is no such number, or an error from opening the file. */
