@@ -170,6 +170,11 @@ install_launcher() {
 	retry_until 20 ask
 }
 
+@test "the preload script stays active in turbo's filtered environment" {
+	start_web -- env -u BROOD_APP -u BROOD_NODE_WRAPPED TURBO_HASH=1 node app.js
+	[[ $(ask) == *node-preload.cjs* ]]
+}
+
 @test "an unknown launcher gets a warning, and its remedy works" {
 	install_launcher other
 	start_web --set ready=delay:10ms -- ./launch node app.js

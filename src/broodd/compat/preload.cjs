@@ -568,6 +568,9 @@ function loadAddon() {
 }
 
 function main() {
+	/* turbo passes NODE_OPTIONS on to its tasks, but filters out brood's own variables. */
+	if (process.env.TURBO_HASH && !process.env.BROOD_APP)
+		process.env.BROOD_NODE_WRAPPED = '1';
 	attempt(loadAddon);
 	attempt(startMetrics, Boolean(process.env.BROOD_NODE_WRAPPED));
 	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
