@@ -16,12 +16,14 @@
 
 #define COLUMNS_MAX 24
 #define GAP         2 /* blanks between two columns */
+#define NOTE_INDENT "  "
 
 /* Small, because a fresh page of memory takes the kernel longer than we need for the cells in it. */
 struct cell {
 	uint32_t at, len; /* in the text of the table */
 	uint32_t width; /* on the terminal */
 	enum tint tint;
+	bool is_note; /* stands for its whole row, and widens no column */
 };
 
 struct table {
@@ -170,6 +172,25 @@ table_add_number(struct table *tb, bool shown, long long n)
 	str_free(&s);
 }
 
+void
+table_add_note(struct table *tb, const char *text)
+{
+	struct str line = {0};
+	size_t at;
+
+	table_add_row(tb);
+	if (!tb || str_failed(&tb->text))
+		return;
+	at = tb->text.len;
+	str_add(&line, NOTE_INDENT);
+	(void)add_shown(&line, text);
+	(void)term_add_wrapped(
+	    &tb->text, str_text(&line), tb->term.live ? tb->term.width : 0, NOTE_INDENT);
+	tb->cells[(tb->rows - 1) * tb->columns_len] = (struct cell){
+	    .at = (uint32_t)at, .len = (uint32_t)(tb->text.len - at), .is_note = true};
+	str_free(&line);
+}
+
 /* Sets the widths of the columns, and returns that of the table. On a terminal that is too narrow, the columns that may
  * be cut shrink, but not below their names. */
 static size_t
@@ -304,6 +325,10 @@ table_print(struct table *tb)
 		gap = choose_widths(tb, widths);
 		for (const struct cell *row = tb->cells, *end = row + tb->rows * tb->columns_len;
 		     row < end; row += tb->columns_len) {
+			if (row->is_note) {
+				str_add_n(&out, tb->text.data + row->at, row->len);
+				continue;
+			}
 			for (size_t i = 0; i < tb->columns_len; i++) {
 				if (tb->is_hidden[i])
 					continue;

@@ -30,6 +30,8 @@ void table_add_tinted(struct table *tb, enum tint tint, const char *text);
 void table_addf(struct table *tb, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
 /* Adds n, or an empty cell if it is not shown. */
 void table_add_number(struct table *tb, bool shown, long long n);
+/* Adds an indented line of text below the last row, which ends that row. A terminal gets it wrapped. */
+void table_add_note(struct table *tb, const char *text);
 /* Prints the table to stdout, unless it has no rows, and frees it. Empty columns are left out. */
 void table_print(struct table *tb);
 

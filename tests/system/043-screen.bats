@@ -66,7 +66,7 @@ prints_variables() {
 @test "help fits one screen, and no help page has a line that wraps" {
 	need tmux
 	fits 0 help
-	[[ $screen == *start*"  deploy "*reload*logs*why*"brood help --all"* && $screen != *reopen* ]]
+	[[ $screen == *start*"  deploy "*reload*history*logs*why*"brood help --all"* && $screen != *reopen* ]]
 	render 0 help --all
 	for verb in $(brood help --names | awk -F '\t' '$1 == "verb" { print $2 }'); do
 		brood help "$verb"
@@ -93,6 +93,9 @@ prints_variables() {
 	touch broken
 	render 1 reload
 	[[ $screen == *"brood: "*SyntaxError*"shop.js:2"*"brood why"* ]]
+	fits 0 history
+	[[ $screen == *OUTCOME*" failed"$'\n  '*"exit 1"* ]]
+	[[ $(brood history) == *" failed: "*"exit 1"* ]]
 	fits 0 why
 	[[ $screen == *"crashed "*"cause: "*SyntaxError*"shop.js:2"* ]]
 	for verb in status describe why doctor; do
@@ -172,4 +175,13 @@ max_memory = 30M
 END
 	start_master
 	retry_until 30 sh -c "brood ls | grep -q '^fat .*memory limit'"
+}
+
+@test "a TypeScript file that npx cannot run gets the command for Node.js itself" {
+	mkdir bin
+	printf '#!/bin/sh\nexit 1\n' > bin/npx
+	chmod +x bin/npx
+	touch app.ts
+	PATH=$T/bin:$PATH run -1 brood start --set restart_limit=1/1h app.ts
+	[[ $output == *'`npx tsx app.ts`'*'`node app.ts`'* ]]
 }

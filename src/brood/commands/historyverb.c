@@ -198,9 +198,8 @@ add_release(struct table *tb, const json_t *release, const char *app)
 }
 
 static void
-add_outcome(struct table *tb, const json_t *entry)
+add_outcome(struct table *tb, const char *outcome, const char *cause)
 {
-	const char *outcome = text_of(entry, "outcome"), *cause = text_of(entry, "cause");
 	struct str text = {0};
 
 	str_addf(&text, "%s%s%s", outcome, *cause ? ": " : "", cause);
@@ -212,12 +211,13 @@ add_outcome(struct table *tb, const json_t *entry)
 	str_free(&text);
 }
 
-/* Without an app, each further release of the entry gets a row of its own. */
+/* Without an app, each further release of the entry gets a row of its own. A terminal has no room for the
+ * cause in the row; in a pipe it stays there, so that grep finds the whole entry. */
 static void
-add_entry(struct table *tb, const json_t *entry, const char *app)
+add_entry(struct table *tb, const json_t *entry, const char *app, bool is_terminal)
 {
 	const json_t *releases = json_object_get(entry, "releases");
-	const char *named = text_of(entry, "app");
+	const char *named = text_of(entry, "app"), *cause = text_of(entry, "cause");
 	char buf[32];
 
 	table_add_row(tb);
@@ -234,7 +234,7 @@ add_entry(struct table *tb, const json_t *entry, const char *app)
 	table_add(tb, json_object_get(entry, "duration_ms")
 	                  ? age_text(number_of(entry, "duration_ms"), buf)
 	                  : "");
-	add_outcome(tb, entry);
+	add_outcome(tb, text_of(entry, "outcome"), is_terminal ? "" : cause);
 	for (size_t i = 1; !app && i < json_array_size(releases); i++) {
 		table_add_row(tb);
 		table_add(tb, "");
@@ -242,6 +242,8 @@ add_entry(struct table *tb, const json_t *entry, const char *app)
 		table_add(tb, "");
 		add_release(tb, json_array_get(releases, i), NULL);
 	}
+	if (is_terminal && *cause)
+		table_add_note(tb, cause);
 }
 
 static void
@@ -250,10 +252,12 @@ print_table(const struct cli *cli, const struct listing *l, const char *app)
 	static const struct column columns[] = {{.name = "TIME"}, {.name = "USER"},
 	    {.name = "COMMAND"}, {.name = "APPS"}, {.name = "RELEASE"}, {.name = "COMMIT"},
 	    {.name = "TOOK", .right = true}, {.name = "OUTCOME"}};
+	static const char *const spare[] = {"TOOK", "APPS", "RELEASE", "COMMIT", "USER", NULL};
 	struct table *tb = table_new(&cli->term, columns, sizeof(columns) / sizeof(*columns));
 
 	for (size_t i = 0; i < json_array_size(l->entries); i++)
-		add_entry(tb, json_array_get(l->entries, i), app);
+		add_entry(tb, json_array_get(l->entries, i), app, cli->term.live);
+	table_set_spare(tb, spare);
 	table_print(tb);
 	if (json_array_size(l->entries) == 0)
 		cli_hint(cli, "%s has no history yet", app ? app : l->instance);

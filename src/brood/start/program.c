@@ -130,13 +130,20 @@ take_line(struct words *command)
 static void
 tell(const struct cli *cli, const struct words *words)
 {
+	static const char tsx[] = "npx tsx ";
 	struct str command = {0};
 
 	for (size_t i = 0; i < words->len; i++) {
 		str_add(&command, i > 0 ? " " : "");
 		quote_add_word(&command, words->items[i]);
 	}
-	cli_hint(cli, "(this runs `%s`)", str_text(&command));
+	if (word_begins(str_text(&command), tsx))
+		cli_hint(cli,
+		    "(this runs `%s`, which downloads tsx if it is missing; with Node.js 22.18 or "
+		    "later, you can use `node %s` instead)",
+		    str_text(&command), str_text(&command) + strlen(tsx));
+	else
+		cli_hint(cli, "(this runs `%s`)", str_text(&command));
 	str_free(&command);
 }
 
