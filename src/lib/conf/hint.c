@@ -265,8 +265,9 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 
 	if (text[0] == '[' && strchr("\"'", text[1 + strspn(text + 1, " \t")])) {
 		load_warning(l, &at,
-		    "command: list syntax is not supported, so brackets and commas become part of "
-		    "the arguments; separate arguments with spaces");
+		    "%s: list syntax is not supported, so brackets and commas become part of "
+		    "the arguments; separate arguments with spaces",
+		    e->key);
 		return;
 	}
 	/* No program has such a name, and conf_add_command_hint() says what to write. */
@@ -279,19 +280,19 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 			continue;
 		if (*word == '#') {
 			load_warning(l, &at,
-			    "command: \"%.40s\" is passed to the program as arguments; move a "
+			    "%s: \"%.40s\" is passed to the program as arguments; move a "
 			    "comment to its own line",
-			    word);
+			    e->key, word);
 			return;
 		}
 		if (!is_operator(word, (size_t)(end - word)))
 			continue;
 		quote_add_word(&quoted, text);
 		load_warning(l, &at,
-		    "command: \"%.*s\" is passed as an argument because there is no shell; for a "
-		    "shell, use command = %s -c %s; to pass it literally, put it in quotes",
-		    (int)(end - word), word, strstr(text, "source ") ? "bash" : "sh",
-		    str_text(&quoted));
+		    "%s: \"%.*s\" is passed as an argument because there is no shell; for a "
+		    "shell, use %s = %s -c %s; to pass it literally, put it in quotes",
+		    e->key, (int)(end - word), word, e->key,
+		    strstr(text, "source ") ? "bash" : "sh", str_text(&quoted));
 		str_free(&quoted);
 		return;
 	}
@@ -299,6 +300,7 @@ hint_warn_of_shell(struct load *l, const struct raw_entry *e)
 	if (word) {
 		at.col = e->value_at.col + (unsigned)(word - text);
 		load_warning(l, &at,
-		    "command: a no-break space does not separate arguments; use a regular space");
+		    "%s: a no-break space does not separate arguments; use a regular space",
+		    e->key);
 	}
 }
