@@ -29,6 +29,13 @@ start_host() {
 	HOSTS[$1]=$MASTER
 }
 
+start_haproxy() {
+	sed -e "s/bind \*:80/bind 127.0.0.1:$PROXY/" -e "s/192\.0\.2\.\([0-9]*\):8080/127.0.0.\1:$WEB/" \
+		-e "s/port 9180/port $HTTP/" -e 's/timeout connect.*/&\n\ttimeout check 30s\n\toption log-health-checks/' \
+		"$top_srcdir/contrib/container/haproxy.cfg" > "$T/haproxy.cfg"
+	spawn haproxy -db -f "$T/haproxy.cfg"
+}
+
 # Asks again and again, and notes each request that no host answers.
 ask_all_the_time() {
 	local page
@@ -46,10 +53,7 @@ reaches() {
 @test "a host leaves HAProxy and comes back, and no client notices" {
 	start_host 1
 	start_host 2
-	sed -e "s/bind \*:80/bind 127.0.0.1:$PROXY/" -e "s/192\.0\.2\.\([0-9]*\):8080/127.0.0.\1:$WEB/" \
-		-e "s/port 9180/port $HTTP/" -e 's/timeout connect.*/&\n\ttimeout check 30s/' \
-		"$top_srcdir/contrib/container/haproxy.cfg" > "$T/haproxy.cfg"
-	spawn haproxy -db -f "$T/haproxy.cfg"
+	start_haproxy
 	retry_until 20 reaches 1
 	retry_until 20 reaches 2
 	spawn ask_all_the_time
@@ -66,4 +70,47 @@ reaches() {
 		cat "$T/failures"
 		return 1
 	}
+}
+
+# start_broken_host N APP: a host with the apps web and mail-web, of which APP has failed
+start_broken_host() {
+	write_conf "host$1" <<- END
+		[http]
+		listen = 127.0.0.1$1:$HTTP
+		[app:mail-web]
+		command = sleep 1000
+		workers = 1
+		listen = none
+		restart = never
+		[app:web]
+		command = brood-hello
+		workers = 1
+		listen = 127.0.0.1$1:$WEB
+		restart = never
+		stall_after = 10s
+	END
+	start_master
+	break_app "$1" "$2"
+}
+
+break_app() {
+	brood -i "host$1" kill "$2.0" KILL
+	retry_until 20 is_reported "$1" "$2"
+}
+
+is_reported() {
+	curl -s "http://127.0.0.1$1:$HTTP/readyz" | grep -q "^$2: "
+}
+
+@test "HAProxy drops a host for its web app, but not for a failed queue worker" {
+	need curl
+	start_broken_host 1 mail-web
+	start_broken_host 2 web
+	start_haproxy
+	log_has 'hosts/web2 failed, reason: Layer7'
+	log_has 'hosts/web1 succeeded.* code: 503'
+	reaches ''
+	# Now the web app's line is not the first.
+	break_app 1 web
+	log_has 'hosts/web1 is DOWN'
 }
