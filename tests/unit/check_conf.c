@@ -1020,6 +1020,34 @@ START_TEST(values_are_accepted_as_people_type_them)
 }
 END_TEST
 
+START_TEST(the_advice_to_use_a_shell_names_the_key)
+{
+	assert_warnings(APP "release = a && b\n",
+	    "b.conf:3:13: release: \"&&\" is passed as an argument because there is no shell; for a "
+	    "shell, use release = sh -c \"a && b\"; to pass it literally, put it in quotes\n");
+}
+END_TEST
+
+START_TEST(several_workers_in_single_mode_are_warned_of)
+{
+	assert_warnings(APP "mode = single\nworkers = 4\n",
+	    "b.conf:4:11: the number of workers overrides mode = single, so several copies of web may "
+	    "run at once; leave out the number, or replace the mode with handover = after\n");
+	conf_unref(conf);
+	assert_warnings(APP "mode = single\nworkers = 1\n", "");
+	conf_unref(conf);
+	assert_warnings(APP "mode = plain\nworkers = 4\n", "");
+}
+END_TEST
+
+START_TEST(a_watch_outside_the_directory_is_warned_of)
+{
+	assert_warnings(APP "watch = ./src ../x !../y a..b\n",
+	    "b.conf:3:9: watch: \"../x\" never matches, because only files under the app's directory "
+	    "are watched; run the app from a directory that contains them all\n");
+}
+END_TEST
+
 /* Each loads, and the program would get what was meant for a shell. */
 START_TEST(a_command_for_a_shell_is_warned_of)
 {
@@ -1496,6 +1524,8 @@ main(void)
 	    values_are_accepted_as_people_type_them,
 	    later_dotenv_files_win_and_may_refer_to_earlier_ones,
 	    a_dotenv_file_in_utf16_is_named, values_with_comments_or_quotes_are_kept_with_a_warning,
+	    the_advice_to_use_a_shell_names_the_key, several_workers_in_single_mode_are_warned_of,
+	    a_watch_outside_the_directory_is_warned_of,
 	    a_command_for_a_shell_is_warned_of, a_missing_program_is_explained,
 	    f6_memory_ends_anywhere_in_includes_and_env_files, everything_unset_has_its_default,
 	    apps_that_run_too_often_or_too_early_are_warned_of, steering_keys_are_taken,

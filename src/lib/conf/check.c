@@ -344,6 +344,31 @@ warn_of_copies(struct load *l, const struct raw_section *s)
 		    s->text);
 }
 
+/* The mode only sets defaults, so the number wins. */
+static void
+warn_of_single_copies(struct load *l, const struct raw_section *s)
+{
+	if (s->app->mode == MODE_SINGLE && app_has_key(s->app, "mode") && !s->app->one_worker)
+		load_warning(l, place_of_key(l, s, "workers"),
+		    "the number of workers overrides mode = single, so several copies of %s may run at "
+		    "once; leave out the number, or replace the mode with handover = after",
+		    s->app->name);
+}
+
+static void
+warn_of_outside_watch(struct load *l, const struct raw_section *s)
+{
+	for (char *const *pattern = s->app->watch; pattern && *pattern; pattern++) {
+		const char *path = *pattern + (word_begins(*pattern, "./") ? 2 : 0);
+
+		if (strcmp(path, "..") == 0 || word_begins(path, "../"))
+			load_warning(l, place_of_key(l, s, "watch"),
+			    "watch: \"%s\" never matches, because only files under the app's directory "
+			    "are watched; run the app from a directory that contains them all",
+			    *pattern);
+	}
+}
+
 /* Without interception, a program that binds the address itself finds it in use. */
 static void
 warn_of_plain_listen(struct load *l, const struct raw_section *s)
@@ -588,6 +613,8 @@ check_conf(struct load *l)
 		warn_of_copies(l, s);
 		warn_of_early_start(l, s);
 		warn_of_split_data(l, s);
+		warn_of_single_copies(l, s);
+		warn_of_outside_watch(l, s);
 		warn_of_plain_listen(l, s);
 		warn_of_stop_command(l, s);
 	}
