@@ -33,7 +33,7 @@ web() {
 
 @test "messages to a primary that does not run are named once, with what to set" {
 	web 'workers = 2'
-	retry_until 20 logged 'messages to the cluster primary .*relay = all.*take = bind with workers = 1'
+	retry_until 20 logged 'messages to the cluster primary .*env node.*take = bind with workers = 1.*relay = all'
 	retry_until 20 have_sent 2
 	log_count_is 'messages to the cluster primary' 1
 }
@@ -46,4 +46,15 @@ have_sent() {
 @test "with take = bind and one worker the primary runs, and forks its own workers" {
 	web 'workers = 1' 'take = bind'
 	retry_until 20 logged 'requests: 7'
+}
+
+@test "behind env, each worker is its own primary, which is where log4js writes" {
+	cat > app.js <<- END
+		console.log('primary:', require('cluster').isPrimary);
+		require('http').createServer((request, response) => response.end()).listen($PORT, '127.0.0.1');
+	END
+	printf '[app:web]\ncommand = env node app.js\nworkers = 2\n' | write_conf
+	start_master
+	all_ready
+	retry_until 20 log_count_is 'primary: true' 2
 }

@@ -61,10 +61,11 @@ advice_on_primary(struct loop *l, const char *app, unsigned slot)
 	la->told_primary = true;
 	tell(l, LOG_LEVEL_INFO, "primary_missing", &who,
 	    "is sending messages to the cluster primary (cluster.isPrimary), but brood replaces "
-	    "the primary, so nobody reads them; use %s to relay them to the other workers, or %s "
-	    "to run the program's own primary",
-	    l->options.adhoc ? "--set relay=all" : "relay = all",
-	    l->options.adhoc ? "-n 1 --set take=bind" : "take = bind with workers = 1");
+	    "the primary, so nobody reads them; for a logger such as log4js, which loses its logs "
+	    "this way, run `env node` instead of `node`; use %s to run the program's own primary, "
+	    "or %s if the messages are meant for the other workers",
+	    l->options.adhoc ? "-n 1 --set take=bind" : "take = bind with workers = 1",
+	    l->options.adhoc ? "--set relay=all" : "relay = all");
 }
 
 void
