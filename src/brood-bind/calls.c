@@ -16,6 +16,7 @@
 #include <sched.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/syscall.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -412,10 +413,13 @@ leave_shared(const struct bind_listener *l, int fd)
 }
 
 static bool
-is_unbound_in_worker(void)
+is_unbound_in_worker(const char *path)
 {
 	int fd = real()->socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
-	bool is_unbound = fd >= 0 && real()->listen(fd, BIND_ASK_BACKLOG) != 0 && errno == ENOTCONN;
+	struct stat st;
+	uint32_t file = stat(path, &st) == 0 ? (uint32_t)st.st_ino : 0;
+	bool is_unbound =
+	    fd >= 0 && syscall(SYS_listen, fd, BIND_ASK_BACKLOG, file) != 0 && errno == ENOTCONN;
 
 	if (fd >= 0)
 		(void)real()->close(fd);
@@ -442,7 +446,7 @@ shim_connect(int fd, const struct sockaddr *sa, socklen_t len)
 	    sockaddr_to_address(sa, len, BIND_UNIX, false, &asked)) {
 		l = files_listener(AT_FDCWD, asked.path);
 		if (l && !l->claimed && option(fd, SOL_SOCKET, SO_TYPE) == SOCK_STREAM &&
-		    (!l->trapped || is_unbound_in_worker())) {
+		    (!l->trapped || is_unbound_in_worker(asked.path))) {
 			errno = ECONNREFUSED;
 			return -1;
 		}

@@ -300,3 +300,74 @@ END
 	[ "$(cat answer)" = "done" ]
 	ctl shutdown
 }
+
+# php_says SOCKET TEXT: index.php, run by the pool at SOCKET, prints TEXT.
+php_says() {
+	python3 - "$@" << 'END'
+import os, socket, struct, sys
+def record(kind, body=b""):
+    return struct.pack(">BBHHxx", 1, kind, 1, len(body)) + body
+params = {b"REQUEST_METHOD": b"GET", b"SCRIPT_FILENAME": os.getcwdb() + b"/index.php"}
+pairs = b"".join(struct.pack(">II", len(k) | 1 << 31, len(v) | 1 << 31) + k + v for k, v in params.items())
+with socket.socket(socket.AF_UNIX) as c:
+    c.settimeout(60)
+    c.connect(sys.argv[1])
+    c.sendall(record(1, b"\0\1" + bytes(6)) + record(4, pairs) + record(4) + record(5))
+    assert sys.argv[2].encode() in c.recv(4096)
+END
+}
+
+@test "php-fpm with two pools survives a crash and a deploy" {
+	local fpm=(/usr/sbin/php-fpm*) pool old
+
+	need "${fpm[0]}"
+	echo '<?php echo getenv("POOL");' > index.php
+	printf '%s\n' '[global]' "error_log = $T/fpm.log" > fpm.conf
+	for pool in shop blog; do
+		printf '%s\n' "[$pool]" "listen = $T/$pool.sock" 'pm = static' 'pm.max_children = 1' \
+			"env[POOL] = $pool-first" >> fpm.conf
+	done
+	brood start -a web --no-offer -- "${fpm[0]}" -n -R -F -y "$T/fpm.conf"
+	old=$(pids)
+	kill -KILL -- "-$old"
+	retry_until 30 ended "$old"
+	retry_until 60 php_says blog.sock blog-first
+	php_says shop.sock shop-first
+	sed -i 's/-first$/-second/' fpm.conf
+	ctl deploy web
+	retry_until 30 left_all
+	php_says shop.sock shop-second
+	php_says blog.sock blog-second
+	[ "$(json_of '.apps[0].crashes' status)" = 1 ]
+	ctl shutdown
+	expect_in_log .
+}
+
+@test "a socket in a directory that each release links to outlives the first release and an upgrade" {
+	local command n inode
+
+	need node
+	sed -i 's,"app.sock","sockets/app.sock",' app.py
+	echo "require('http').createServer((q, s) => s.end(String(process.pid))).listen('sockets/app.sock');" > app.js
+	for command in "python3 app.py" "node app.js"; do
+		NAME=${command%% *} inode=
+		for n in 1 2 3; do
+			mkdir -p "$NAME/releases/$n" "$NAME/shared"
+			ln -sfn "releases/$n" "$NAME/current"
+			ln -s ../../shared "$NAME/current/sockets"
+			cp app.py app.js "$NAME/current"
+			touch "$NAME/current/jealous"
+			printf '%s\n' '[app:web]' "command = $command" 'workers = 1' > "$NAME/current/brood.conf"
+			(cd "$NAME/current" && ctl deploy)
+			retry_until 30 left_all
+			rm -rf "$NAME/releases/$((n - 1))"
+			[ $n != 2 ] || ctl upgrade
+			ln -sf "$NAME/shared/app.sock" .
+			is_served
+			[ "$(stat -Lc %i app.sock)" = "${inode:=$(stat -Lc %i app.sock)}" ]
+		done
+		ctl shutdown
+		[ -z "$(ls -A "$NAME/shared")" ]
+	done
+	expect_in_log .
+}

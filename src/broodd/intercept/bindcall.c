@@ -678,7 +678,10 @@ on_unix_call(struct inquiry *q, struct bindcall_answer *ret)
 	struct listener *ls = NULL;
 
 	if (word->call.kind == TRAP_LISTEN && (int)word->call.address == BIND_ASK_BACKLOG) {
-		ret->word.error = has_bound_path(q->p) ? EISCONN : ENOTCONN;
+		bool is_hidden =
+		    !has_bound_path(q->p) || leases_hide_file(q->p, word->call.address_len);
+
+		ret->word.error = is_hidden ? ENOTCONN : EISCONN;
 		return;
 	}
 	q->binding = bindings_get(q->p, q->socket.pid, q->socket.number, q->socket.inode);

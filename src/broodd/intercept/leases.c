@@ -11,6 +11,7 @@
 
 #include "lib/util/clock.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/portpolicy.h"
 #include "broodd/core/worker.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -22,6 +23,7 @@
 #include "broodd/intercept/sockusers.h"
 #include "lib/linux/proc.h"
 #include "lib/linux/progsock.h"
+#include "lib/reuseport/listen.h"
 
 #define DEPTH_MAX 64
 #define SERVED_US 5000000
@@ -170,6 +172,41 @@ leases_release_closed(struct loop *l, worker_id worker, const struct bind_addres
 		return;
 	end_closed_leases(l, w, bound);
 	ports_review(l, w->app->name);
+}
+
+static bool
+is_leased_in_other_slot(struct loop *l, const struct worker *w, const struct listener *ls)
+{
+	for (const struct worker *other = l->core->workers; other; other = other->by_id.next) {
+		const struct proc *p = other->slot != w->slot ? procs_find(l, other->id) : NULL;
+
+		if (p && ports_find(p, ls))
+			return true;
+	}
+	return false;
+}
+
+/* Once a worker has had time to open its own sockets, it can be a client of those of other workers. */
+bool
+leases_hide_file(const struct proc *p, uint32_t file)
+{
+	struct loop *l = p->loop;
+	const struct worker *w = core_find_worker(l->core, p->worker);
+
+	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next) {
+		struct lease *lease = ports_find(p, ls);
+		dev_t device;
+		ino_t inode;
+
+		if (!ls->has_spare_link || ls->is_lost || !launches_serve(l, p->app, ls) ||
+		    !listen_get_file(ls->fds[0], &device, &inode) || (uint32_t)inode != file)
+			continue;
+		if (lease)
+			return find_socket(l, w, lease) == 0;
+		return w->ready_us == 0 || !is_leased_in_other_slot(l, w, ls) ||
+		       clock_now_us() < w->ready_us + PORT_GRACE_MS * UINT64_C(1000);
+	}
+	return false;
 }
 
 void

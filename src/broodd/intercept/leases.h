@@ -8,6 +8,9 @@
 #ifndef BROOD_PROCESS_LEASES_H
 #define BROOD_PROCESS_LEASES_H
 
+#include <stdbool.h>
+#include <stdint.h>
+
 #include "broodd/core/event.h"
 
 struct bind_address;
@@ -25,6 +28,10 @@ void leases_settle(struct loop *l, worker_id worker);
 void leases_release_closed(struct loop *l, worker_id worker, const struct bind_address *bound);
 /* Does the same for all ports of all workers. */
 void leases_review(struct loop *l);
+/* Returns true if a connection from p to the UNIX socket with that inode number (its low 32 bits) should be
+ * refused, because p may be checking for another server before it binds the path. False if the socket is
+ * unknown. */
+bool leases_hide_file(const struct proc *p, uint32_t file);
 /* Connections are waiting for the worker. The reason may be that it has closed one of its ports. */
 void leases_on_stall(struct loop *l, worker_id worker);
 

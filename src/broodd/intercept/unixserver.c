@@ -17,6 +17,7 @@
 #include <utlist.h>
 #include <uv.h>
 
+#include "lib/util/clock.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -25,6 +26,7 @@
 #include "lib/cmdline/classify.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/worker.h"
+#include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
@@ -205,13 +207,24 @@ has_tcp_port(struct loop *l, const struct launch *own)
 	return false;
 }
 
+/* A worker can be ready with its first socket, while the same process is still opening the others. */
+static bool
+is_opening_sockets(struct loop *l, const struct worker *w, pid_t pid)
+{
+	const struct proc *p = procs_find(l, w->id);
+
+	return w->state == WORKER_STARTING ||
+	       (worker_serves(w) && p && p->leases && p->leases->pid == pid &&
+	           clock_now_us() < w->ready_us + CORE_SHOW_MS * UINT64_C(1000));
+}
+
 static bool
 is_address(struct loop *l, const struct worker *w, pid_t pid, const char *path)
 {
 	const struct launch *la = w->generation->launch;
 	const struct conf_app *app = la->app;
 
-	return w->state == WORKER_STARTING && !w->shown.takes && app->listen_len == 0 &&
+	return is_opening_sockets(l, w, pid) && !w->shown.takes && app->listen_len == 0 &&
 	       !app->listen_none && !app->schedule.text && app->handover != HANDOVER_AFTER &&
 	       !has_tcp_port(l, la) && is_main_program(w, pid) && !is_temporary(la, pid, path);
 }
@@ -283,7 +296,8 @@ struct listener *
 unixserver_join(struct loop *l, const struct worker *w, pid_t pid, const char *path)
 {
 	struct launch *la = w->generation->launch;
-	struct conf_listen *conf = make_conf(path);
+	const struct listener *alias = asked_find_alias(l, la->app->name, path);
+	struct conf_listen *conf = make_conf(alias ? alias->key + strlen("unix:") : path);
 	struct listener *ls = conf ? listener_find(&l->launches->listeners, conf->key) : NULL;
 	size_t i = 0;
 
@@ -319,7 +333,8 @@ take_over_file(void *arg)
 {
 	struct takeover *t = arg;
 	struct listener_table *table = &t->loop->launches->listeners;
-	struct listener *old = listener_find(table, t->conf->key);
+	const struct listener *alias = asked_find_alias(t->loop, t->launch->app->name, t->conf->path);
+	struct listener *old = listener_find(table, alias ? alias->key : t->conf->key);
 
 	if (!old || (launches_serve(t->loop, t->launch->app->name, old) &&
 	                listener_give_up(old, NULL) == 0))
@@ -368,7 +383,7 @@ bool
 unixserver_protects(const struct loop *l, const char *app, const char *path)
 {
 	for (const struct listener *ls = l->launches->listeners.by_key; ls; ls = ls->hh.next)
-		if (is_protected(l, app, ls) && strcmp(ls->path, path) == 0)
+		if (is_protected(l, app, ls) && listener_has_path(ls, path))
 			return !listener_has_lost_file(ls);
 	return false;
 }

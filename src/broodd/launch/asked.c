@@ -49,12 +49,35 @@ asked_host(const struct node_query *q)
 
 /* --- listen entries for requests ------------------------------------------------------------ */
 
+const struct listener *
+asked_find_alias(const struct loop *l, const char *app, const char *path)
+{
+	const struct launch *la;
+
+	LAUNCHES_FOREACH_OF (l->launches, app, la) {
+		for (size_t i = 0; i < la->listeners_len; i++) {
+			struct listener *ls = la->listeners[i];
+
+			/* A program that calls bind() replaces a lost socket under its own name. */
+			if ((ls->has_spare_link && ls->is_lost) ||
+			    !listener_has_path(ls, path) || strcmp(ls->key + strlen("unix:"), path) == 0)
+				continue;
+			if (!launch_is_given(la, i))
+				listener_resolve_path(ls);
+			return ls;
+		}
+	}
+	return NULL;
+}
+
 static int
 make_unix(const struct loop *l, const struct launch *la, const struct node_query *q,
     struct conf_listen **ret)
 {
 	const char *base = strrchr(q->address, '/');
 	mode_t umask = la->app->umask >= 0 ? (mode_t)la->app->umask : l->options.umask;
+	const struct listener *alias =
+	    q->abstract ? NULL : asked_find_alias(l, la->app->name, q->address);
 	struct conf_listen conf;
 	struct str key = {0};
 
@@ -73,6 +96,10 @@ make_unix(const struct loop *l, const struct launch *la, const struct node_query
 	    .group = la->app->group,
 	    .backlog = q->backlog,
 	};
+	if (alias) {
+		conf.key = conf.text = alias->key;
+		conf.path = alias->path;
+	}
 	*ret = conf_listen_copy(&conf);
 	str_free(&key);
 	return *ret ? 0 : -ENOMEM;

@@ -20,6 +20,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/fnv.h"
 #include "lib/util/mem.h"
+#include "lib/util/words.h"
 #include "lib/proto/fields.h"
 #include "lib/linux/cred.h"
 #include "lib/reuseport/listen.h"
@@ -496,15 +497,50 @@ listener_narrow(
 	return 0;
 }
 
+static bool
+stat_directory(const char *path, struct stat *ret)
+{
+	char copy[PATH_MAX];
+
+	(void)snprintf(copy, sizeof(copy), "%s", path);
+	return stat(dirname(copy), ret) == 0;
+}
+
+bool
+listener_has_path(const struct listener *ls, const char *path)
+{
+	struct stat ours, theirs;
+
+	if (!ls->path || ls->path[0] != '/' || strcmp(path_base(ls->path), path_base(path)) != 0)
+		return false;
+	return strcmp(ls->path, path) == 0 ||
+	       (stat_directory(ls->path, &ours) && stat_directory(path, &theirs) &&
+	           ours.st_dev == theirs.st_dev && ours.st_ino == theirs.st_ino);
+}
+
+void
+listener_resolve_path(struct listener *ls)
+{
+	char copy[PATH_MAX], real[PATH_MAX], *path;
+
+	(void)snprintf(copy, sizeof(copy), "%s", ls->path);
+	if (!realpath(dirname(copy), real) ||
+	    snprintf(copy, sizeof(copy), "%s/%s", real, path_base(ls->path)) >= BIND_PATH_MAX)
+		return;
+	path = mem_strdup(copy);
+	if (!path)
+		return;
+	mem_free(ls->path);
+	ls->path = path;
+}
+
 /* Remembers mode and owner of the directory, so that listener_give_up() can make it again. */
 static void
 note_directory(struct listener *ls)
 {
-	char copy[PATH_MAX];
 	struct stat st;
 
-	(void)snprintf(copy, sizeof(copy), "%s", ls->path);
-	if (stat(dirname(copy), &st) < 0)
+	if (!stat_directory(ls->path, &st))
 		return;
 	ls->directory_mode = st.st_mode & 07777;
 	ls->directory_uid = st.st_uid;

@@ -142,6 +142,11 @@ json_t *listener_save(const struct listener *ls);
 int listener_load(struct listener_table *t, const json_t *o, struct err *e);
 /* Returns the listener that new launches use for the address, or NULL if none is open. */
 struct listener *listener_find(const struct listener_table *t, const char *key);
+/* Returns true if ls is a UNIX listener whose path equals the absolute `path`, or has the same name in the
+ * same directory. */
+bool listener_has_path(const struct listener *ls, const char *path);
+/* UNIX: resolves the symbolic links in ls->path, if the result fits a socket address. The key stays. */
+void listener_resolve_path(struct listener *ls);
 /* UNIX: returns true if somebody removed the file of the socket, or put another in its place. */
 bool listener_has_lost_file(const struct listener *ls);
 /* The mode and owner that a program has given to the file of its socket. -1 = the master's. */

@@ -150,7 +150,7 @@ ports_make_room(struct loop *l, const char *app, uint16_t port, const char *path
 			struct listener *ls = la->listeners[i];
 
 			if (launch_is_given(la, i) || ls->port != port ||
-			    (ls->path && (!path || strcmp(ls->path, path) != 0)) ||
+			    (ls->path && (!path || !listener_has_path(ls, path))) ||
 			    ports_is_leased(l, la, ls))
 				continue;
 			drop_listener(l, la, ls);

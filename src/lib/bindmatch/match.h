@@ -15,8 +15,9 @@
 #define BIND_PATH_MAX      108
 #define BIND_FDS_MAX       (1 << 20) /* above these addresses are not translated */
 
-/* listen() with this backlog asks the master whether any process of the worker has bound a trapped path.
- * It fails with ENOTCONN if none has. */
+/* listen() with this backlog asks the master whether the worker is listening at a trapped path, and
+ * fails with ENOTCONN if not. A third argument has the low 32 bits of the file's inode number. Older
+ * modules leave it undefined, and older masters ignore it; the answer is then for any path. */
 #define BIND_ASK_BACKLOG (-0x62726f6f)
 
 /* --- match.c -------------------------------------------------------------------------------- */
