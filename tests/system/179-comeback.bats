@@ -77,6 +77,14 @@ hold_port() {
 	retry_until 20 serves holder
 }
 
+# spare_port VARIABLE: like free_port, but leaves PORT alone.
+spare_port() {
+	local PORT
+
+	free_port
+	printf -v "$1" %s "$PORT"
+}
+
 # start_offered NAME COMMAND...
 start_offered() {
 	brood start -a "$1" -n 1 --set "offer=127.0.0.1:$PORT" --set restart_delay_max=100ms -- "${@:2}"
@@ -165,7 +173,8 @@ start_offered() {
 @test "the offered port goes to the app that had it, whichever starts first" {
 	local own fixed
 
-	own=$(free_port) fixed=$(free_port)
+	spare_port own
+	spare_port fixed
 	start_offered fixed env -u PORT python3 -S server.py fixed "$fixed"
 	start_offered web volume/web
 	start_offered api python3 -S server.py api "$own"
@@ -183,7 +192,7 @@ start_offered() {
 @test "at boot an app waits for its offered port; a typed start moves it" {
 	local own
 
-	own=$(free_port)
+	spare_port own
 	start_offered web python3 -S server.py web "$own"
 	brood enable
 	brood shutdown
@@ -202,7 +211,7 @@ start_offered() {
 @test "at boot a configured address wins over an offer that nothing remembers" {
 	local own
 
-	own=$(free_port)
+	spare_port own
 	brood start -a web -n 1 -l "127.0.0.1:$PORT" -- volume/web
 	start_offered api python3 -S server.py api "$own"
 	brood enable
@@ -217,7 +226,7 @@ start_offered() {
 	local port recipes
 
 	need curl
-	port=$(free_port)
+	spare_port port
 	export no_proxy=127.0.0.1
 	spawn python3 -S server.py alerts "$port"
 	retry_until 20 serves alerts "$port"
