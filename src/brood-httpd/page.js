@@ -453,7 +453,7 @@ class App {
 			return value === null ? "–" : FIGURES[i].text(value);
 		};
 
-		const isDue = app.state === "scheduled" && app.next_run;
+		const isDue = ["scheduled", "failed", "exited"].includes(app.state) && app.next_run;
 
 		setText(this.numbers[0].value, isDue ? new Date(app.next_run).toLocaleTimeString([],
 			{hour: "2-digit", minute: "2-digit", hourCycle: "h23"}) : app.ready + app.done + "/" + app.workers);
@@ -570,11 +570,23 @@ class App {
 const apps = new Map();
 let step = 0, newsAt = 0, host = "";
 
+const namesOf = (list) => list.map(({name}) => name).join(", ");
+
+/* Sentences about what the page shows in red, although it takes no app out of service. */
+function warningsOf(page) {
+	return [
+		["Migration failed", (app) => app.step && app.state === "failed"],
+		["Running two releases", (app) => app.other_release],
+		["Linked to a rejected release", (app) => app.rejected_release && !app.step],
+	].filter(([, test]) => page.apps.some(test))
+		.map(([title, test]) => title + ": " + namesOf(page.apps.filter(test)) + ".");
+}
+
 function verdictOf(page) {
 	const judged = page.apps.filter((app) => !app.step);
 	const wrong = judged.filter((app) => looksOf(app)[1] < 2);
 	const moving = judged.filter((app) => looksOf(app)[1] === 2);
-	const names = (list) => list.map(({name}) => name).join(", ");
+	const warnings = warningsOf(page);
 	const blocked = wrong[0]?.slots.find(({worker}) => worker?.blocked_in);
 
 	if (page.state === "stopping")
@@ -582,18 +594,21 @@ function verdictOf(page) {
 	if (wrong.length === 1 && blocked)
 		return wrong[0].name + " is blocked in " + blocked.worker.blocked_in + ": " + wrong[0].ready + " of " +
 			plural(wrong[0].workers, "worker") + " ready.";
+	if (wrong.length === 1 && wrong[0].next_run && ["failed", "exited"].includes(wrong[0].state))
+		return "The last run of " + wrong[0].name + " failed.";
 	if (wrong.length === 1)
 		return wrong[0].name + (wrong[0].crashes_often ? " crashes often" :
 			(wrong[0].state === "degraded" ? " is " : " has ") + wrong[0].state) + ": " +
 			wrong[0].ready + " of " + plural(wrong[0].workers, "worker") + " ready.";
 	if (wrong.length > 1)
-		return wrong.length + " of " + judged.length + " apps need attention: " + names(wrong) + ".";
+		return wrong.length + " of " + judged.length + " apps need attention: " + namesOf(wrong) + ".";
 	if (moving.length === 1 && moving[0].rollout !== "none")
 		return aboutRollout(moving[0]).text;
 	if (moving.length > 0)
-		return names(moving) + (moving.length === 1 ? " is " + moving[0].state : " are changing") + ".";
-	return judged.length === 1 ? judged[0].name + " is " + labelOf(judged[0].state) + "."
-		: "All " + judged.length + " apps are healthy.";
+		return namesOf(moving) + (moving.length === 1 ? " is " + moving[0].state : " are changing") + ".";
+	if (judged.length === 1)
+		return [judged[0].name + " is " + labelOf(judged[0].state) + ".", ...warnings].join(" ");
+	return warnings.join(" ") || "All " + judged.length + " apps are healthy.";
 }
 
 /* The tab shows the state, too. */

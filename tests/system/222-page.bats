@@ -150,6 +150,49 @@ END
 	stop_master
 	retry_until 60 nothing_left
 	[ "$(seen '.views[0].title')" = "brood on $(uname -n) – brood" ]
-	[[ $(seen '.views[0].text') == *"web is ready."* ]]
+	[[ $(seen '.views[0].text') == *"web is ready. Migration failed: migrate."* ]]
 	[[ $(seen '.views[0].summaries[]') == *"migrate failed"* ]]
+}
+
+# look_once NAME: keeps one picture of the page under that name
+look_once() {
+	mkdir -p "$PICTURES-$1"
+	SIZES=desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium "http://127.0.0.1:$HTTP/" \
+		"$PICTURES-$1" "$T/profile-$1" > "$T/seen"
+}
+
+@test "the headline reports a link to a rejected release, and a scheduled job's failed run" {
+	need chromium node
+	mkdir -p releases/{1,2}
+	echo 'exec brood-hello' > releases/1/web.sh
+	echo 'exit 1' > releases/2/web.sh
+	ln -s releases/1 current
+	write_conf << END
+[app:web]
+command = sh web.sh
+directory = current
+workers = 1
+listen = 127.0.0.1:$WEB
+stall_after = 10s
+[app:backup]
+command = false
+schedule = 0 3 1 1 *
+[http]
+listen = 127.0.0.1:$HTTP
+END
+	start_master
+	ln -sfn releases/2 current
+	run -1 ctl deploy web
+	retry_until 20 page_has '.apps[0] | .state == "ready" and .rejected_release'
+	look_once rejected
+	[[ $(seen '.views[0].text') == *"Linked to a rejected release: web."* ]]
+	[[ $(seen '.views[0].text') != *healthy* ]]
+
+	ctl run-now backup || true
+	retry_until 20 page_has '.apps[1].last_runs[0]'
+	look_once job
+	stop_master
+	retry_until 60 nothing_left
+	[[ $(seen '.views[0].text') == *"The last run of backup failed."* ]]
+	[[ $(seen '.views[0].summaries[0]') == backup*"next run"* ]]
 }
