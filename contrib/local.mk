@@ -28,9 +28,20 @@ EXTRA_DIST += \
 	contrib/container/nginx.conf
 EXTRA_DIST += \
 	contrib/recipes/README \
+	contrib/recipes/ansible/ansible.cfg \
+	contrib/recipes/ansible/app/brood.conf \
+	contrib/recipes/ansible/app/migrate.sh \
+	contrib/recipes/ansible/app/scheduled.conf \
+	contrib/recipes/ansible/app/web.js \
+	contrib/recipes/ansible/deploy.yml \
+	contrib/recipes/ansible/inventory.ini \
 	contrib/recipes/asyncio/app.py \
 	contrib/recipes/asyncio/brood.conf \
 	contrib/recipes/asyncio/brood_asyncio.py \
+	contrib/recipes/capistrano/Capfile \
+	contrib/recipes/capistrano/brood.rake \
+	contrib/recipes/capistrano/config/deploy.rb \
+	contrib/recipes/capistrano/config/deploy/production.rb \
 	contrib/recipes/celery/brood.conf \
 	contrib/recipes/celery/tasks.py \
 	contrib/recipes/django-celery/app/manage.py \
