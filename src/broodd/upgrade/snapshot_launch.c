@@ -9,6 +9,7 @@
 
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "lib/util/words.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -88,15 +89,35 @@ launch_save(const struct launch *la)
 	return o;
 }
 
+/* The record has only the path of a UNIX socket, but a Node.js worker also asks for a mode and an owner. */
+static struct conf_listen *
+describe_unix(const struct launch *la, const struct listener *ls)
+{
+	return conf_listen_copy(&(struct conf_listen){
+	    .kind = LISTEN_UNIX,
+	    .key = ls->key,
+	    .text = ls->key,
+	    .path = ls->path,
+	    .name = (char *)path_base(ls->path),
+	    .mode = ls->mode,
+	    .owner = ls->uid != (uid_t)-1 ? la->app->user : NULL,
+	    .group = ls->gid != (gid_t)-1 ? la->app->group : NULL,
+	    .backlog = ls->backlog,
+	});
+}
+
 /* Opens an address that workers asked for, which is open. */
 static void
 ask_again(struct loop *l, struct launch *la, const char *text)
 {
 	struct conf_listen *conf;
-	struct listener *ls;
+	struct listener *ls = text ? listener_find(&l->launches->listeners, text) : NULL;
 	struct err e;
 
-	conf = text ? conf_listen_new(text, &e) : NULL;
+	if (ls && ls->path && !ls->has_spare_link)
+		conf = describe_unix(la, ls);
+	else
+		conf = text ? conf_listen_new(text, &e) : NULL;
 	if (conf && launch_add_listener(l, la, conf, &ls, &e) < 0)
 		log_warn("listener_lost", NULL, "%s: %s", text, e.text);
 	conf_listen_free(conf);
