@@ -535,6 +535,26 @@ START_TEST(new_worker_that_listens_and_never_accepts_fails_the_rollout)
 }
 END_TEST
 
+START_TEST(closed_test_socket_does_not_excuse_a_worker_from_accepting)
+{
+	server_is_up();
+	configure_offered(1, 0);
+	spawned(2);
+	listens(2, "tcp:*:3000");
+	later(0);
+	take(&(struct event){.kind = EVENT_LISTENS,
+	    .worker = 2,
+	    .listens = {.address = "tcp:*:3000", .forget = true}});
+	take(&(struct event){
+	    .kind = EVENT_PROBED, .worker = 2, .probed = {.kind = PROBE_ACCEPT, .unknown = true}});
+	listens(2, "tcp:*:3000");
+	later(0);
+	ck_assert_int_eq(current(0)->id, 1);
+	accepts(2);
+	ck_assert_int_eq(current(0)->id, 2);
+}
+END_TEST
+
 START_TEST(program_that_moved_fails_the_rollout)
 {
 	server_is_up();
@@ -570,7 +590,7 @@ START_TEST(worker_with_a_decoy_is_ready_only_at_the_old_address)
 	if (_i) {
 		listens(2, "tcp:*:3000");
 	} else {
-		later(60 * SEC);
+		later(60 * SEC - CORE_SHOW_MS * MS);
 		ck_assert_ptr_nonnull(
 		    strstr(find(ACTION_REPLY)->text, "on *:3000, but asked for 127.0.0.1:3000"));
 	}
@@ -784,6 +804,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, job_whose_new_release_dies_goes_back);
 	tcase_add_test(t, new_worker_is_ready_when_it_listens_where_the_old_one_does);
 	tcase_add_test(t, new_worker_that_listens_and_never_accepts_fails_the_rollout);
+	tcase_add_test(t, closed_test_socket_does_not_excuse_a_worker_from_accepting);
 	tcase_add_test(t, program_that_moved_fails_the_rollout);
 	tcase_add_loop_test(t, worker_with_a_decoy_is_ready_only_at_the_old_address, 0, 2);
 	tcase_add_test(t, program_may_move_when_its_configuration_says_so);

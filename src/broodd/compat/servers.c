@@ -262,6 +262,7 @@ servers_open(struct loop *l, struct proc *p, struct server_failures *failed,
 	if (ret->plain)
 		fill_name(q, ret);
 	look_later(l, w->generation->launch);
+	ports_note_served(l, p->worker);
 	if (ret->listener->has_rival)
 		ports_review(l, p->app);
 	/* A worker that blocks in accept() serves nobody, and Node does not make the socket

@@ -297,7 +297,9 @@ ready_on_inherited(struct worker *w)
 void
 ready_on_listens(struct worker *w, const char *address, bool no_offer)
 {
-	bool is_first = !w->shown.listens;
+	/* Sockets that it has closed again were tests, and say nothing about this one. */
+	bool follows_tests = w->shown.listens && w->shown.at.len == 0 && address && !w->shown.takes;
+	bool is_first = !w->shown.listens || follows_tests;
 
 	if (no_offer && w->generation->offered) {
 		/* The program's own socket would accept the test connections now. A probe that `ready`
@@ -313,6 +315,8 @@ ready_on_listens(struct worker *w, const char *address, bool no_offer)
 		evidence_record(w);
 	if (w->state != WORKER_STARTING || w->slot->spare)
 		return;
+	if (follows_tests)
+		w->startup.untestable = w->shown.accepted = false;
 	/* Where listen() does not count, it still starts the deadline for the offer. */
 	if ((requirement_signs(w) & SIGN(READY_BY_LISTENING)) ||
 	    (is_probed_by_connection(w) && !is_offer_settled(w)))

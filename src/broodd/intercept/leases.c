@@ -95,6 +95,7 @@ leases_settle(struct loop *l, worker_id worker)
 	la = core_find_worker(l->core, worker)->generation->launch;
 	lease->settled = true;
 	mark_helpers(p, la, lease);
+	ports_note_served(l, worker);
 	lease->listener->is_transient = lease->is_helpers;
 	if (is_asked(lease))
 		interception_review_soon(l);

@@ -246,9 +246,9 @@ ports_review(struct loop *l, const char *app)
 }
 
 void
-ports_on_transition(struct loop *l, const struct action *a)
+ports_note_served(struct loop *l, worker_id worker)
 {
-	const struct worker *w = core_find_worker(l->core, a->worker);
+	const struct worker *w = core_find_worker(l->core, worker);
 	const struct proc *p = w && w->ready_us != 0 ? procs_find(l, w->id) : NULL;
 
 	for (const struct lease *lease = p ? p->leases : NULL; lease; lease = lease->next) {
@@ -257,6 +257,12 @@ ports_on_transition(struct loop *l, const struct action *a)
 		lease->listener->has_served = true;
 		lease->listener->served_us = clock_now_us();
 	}
+}
+
+void
+ports_on_transition(struct loop *l, const struct action *a)
+{
+	ports_note_served(l, a->worker);
 	ports_review(l, a->app);
 }
 
@@ -352,7 +358,8 @@ ports_load(struct proc *p, const json_t *list)
 		};
 
 		(void)fields_load(o, lease_fields, LEASE_FIELDS, &lease); /* all are optional */
-		if (lease.listener)
+		/* A listener that no launch could take over is about to be freed. */
+		if (lease.listener && lease.listener->refs > 0)
 			(void)ports_add(p, &lease);
 	}
 }

@@ -14,6 +14,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "broodd/core/event.h"
 #include "lib/proto/nodecluster.h"
 
 struct action;
@@ -74,6 +75,8 @@ void ports_release_all(struct proc *p);
 /* Closes the ports of the app (NULL: of all apps) that are due, and sets a timer for later ones.
  * Call this when leases have changed. */
 void ports_review(struct loop *l, const char *app);
+/* If the worker has been ready, records that the app has served on its ports. Call this for a new lease. */
+void ports_note_served(struct loop *l, worker_id worker);
 /* Call this for each ACTION_TRANSITION. */
 void ports_on_transition(struct loop *l, const struct action *a);
 /* Has all ports of the app closed, those of `listen` too, when ports_on_stopped() is next called. */
