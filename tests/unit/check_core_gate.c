@@ -71,7 +71,8 @@ fail_starts(uint64_t most)
 		exited(id, 1, 0);
 		if (find(ACTION_REPLY) || core_next_deadline(core) == CORE_NO_DEADLINE)
 			break;
-		to_next_deadline();
+		while (core->apps->slots[0]->state == SLOT_BACKOFF)
+			to_next_deadline();
 	}
 	return now - began;
 }

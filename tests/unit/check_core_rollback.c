@@ -440,7 +440,7 @@ START_TEST(restart_at_another_address_closes_the_way_back)
 	ck_assert_ptr_nonnull(core->apps->previous);
 	ev.target.conf = &conf;
 	ev.target.launch = &cookies[2];
-	ev.target.release = (struct release_id){3, 3, 3};
+	ev.target.release = (struct release_id){.number = 3, .code = 3, .place = 3};
 	ev.target.same_ports = false;
 	take(&ev);
 	for (worker_id w = 1; w <= 4; w++)

@@ -684,7 +684,8 @@ START_TEST(first_start_ends_after_restart_limit)
 		if (w == 10)
 			break;
 		ck_assert_ptr_null(find(ACTION_EXIT));
-		later(core_next_deadline(core) - now);
+		while (core->apps->slots[0]->state == SLOT_BACKOFF)
+			later(core_next_deadline(core) - now);
 		ck_assert_ptr_nonnull(find(ACTION_SPAWN));
 	}
 	ck_assert_ptr_nonnull(find(ACTION_EXIT));

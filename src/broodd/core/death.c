@@ -251,8 +251,8 @@ death_on_exited(struct worker *w, const struct event *ev)
 	d.end.uptime_us = c->now_us - w->spawned_us;
 	d.permanent = is_permanent(w, &d);
 	describe_end(w, &d, text);
-	d.port_taken = ev->exited.port_taken && w->cause == CAUSE_NONE && d.end.code != 0 &&
-	               !d.end.was_ready;
+	d.port_taken =
+	    ev->exited.port_taken && w->cause == CAUSE_NONE && d.end.code != 0 && !d.end.was_ready;
 	if (d.port_taken) {
 		char end[ACTION_TEXT_MAX];
 

@@ -12,18 +12,17 @@
 #include "broodd/core/slot.h"
 #include "lib/util/units.h"
 
-/* What an earlier master saved does not count during a first start that someone has typed. */
+/* Returns true if the app has served, and nothing outside the master would restart it. What an earlier
+ * master saved does not count during a first start that someone has typed. */
 static bool
-has_served(const struct app *a)
+is_exempt(const struct slot *s)
 {
-	return a->ever_ready || a->is_from_boot || (a->has_served && a->core->started);
-}
+	const struct app *a = s->app;
+	const struct core *c = a->core;
+	bool has_served = a->is_from_boot || a->ever_ready || (a->has_served && c->started);
 
-bool
-giveup_is_exempt(const struct slot *s)
-{
-	return has_served(s->app) && s->app->core->exit_when == EXIT_WHEN_NEVER &&
-	       !schedule_is_set(s->generation) && !migration_is_of(s->app, s->generation);
+	return has_served && c->exit_when == EXIT_WHEN_NEVER && !schedule_is_set(s->generation) &&
+	       !migration_is_of(a, s->generation);
 }
 
 bool
@@ -115,7 +114,7 @@ reaches_limit(struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
 	}
 	/* At boot, even a migration waits for its database. */
 	if (conf->restart_limit_unset &&
-	    (giveup_is_exempt(s) || (a->is_from_boot && s->generation->retries))) {
+	    (is_exempt(s) || (a->is_from_boot && s->generation->retries))) {
 		waive(s, d);
 		return false;
 	}
@@ -142,9 +141,11 @@ giveup_judge(struct slot *s, const struct death *d)
 {
 	const struct conf_app *conf = s->generation->conf;
 	bool is_permanent = looks_permanent(s, d);
+	/* A typed first start that asks for more workers than can ever fit (shortage.c). */
+	bool is_too_many = d->end.cause == CAUSE_SPAWN && !s->app->is_from_boot;
 	char text[ACTION_TEXT_MAX];
 
-	if (is_permanent && (forbids_restart(conf, d) || !giveup_is_exempt(s))) {
+	if (is_permanent && (is_too_many || forbids_restart(conf, d) || !is_exempt(s))) {
 		give_up(s, d->reason);
 		return true;
 	}

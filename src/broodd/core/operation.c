@@ -500,7 +500,8 @@ operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_
 	if (op->step.skips)
 		return false;
 	if (dead && !failed) {
-		text_format(text, "%s.%u: %s; no worker is ready", a->name, dead->index, dead->reason);
+		text_format(
+		    text, "%s.%u: %s; no worker is ready", a->name, dead->index, dead->reason);
 		return true;
 	}
 	if (op->kind == OP_RELOAD && a->wanted == APP_RUN)
