@@ -184,6 +184,7 @@ static const char *const spellings[][2] = {
     {"bash -c +x -- 'sh live/app'", "bash|-c|+x|--|sh @/blue/app"},
     {"bash --norc -O extglob live/app -c x", "bash|--norc|-O|extglob|@/blue/app|-c|x"},
     {"bash -lc 'cd ~/shop && sh live/app'", "bash|-lc|cd ~/shop && sh @/blue/app"},
+    {"bash -lc '(cd data; make); cd live'", "bash|-lc|(cd data; make); cd @/blue"},
     {"env -C live sh app live", "env|-C|@/blue|sh|app|live"},
     {"env -C data sh ../live/app", "env|-C|data|sh|@/blue/app"},
     {"gunicorn shop:app --chdir live", "gunicorn|shop:app|--chdir|@/blue"},
@@ -258,6 +259,20 @@ START_TEST(a_release_that_was_saved_with_fewer_links_is_the_same_release)
 	ck_assert_uint_eq(loaded->id.number, r->id.number);
 	release_unref(loaded);
 	json_decref(saved);
+}
+END_TEST
+
+START_TEST(neighboring_releases_are_in_different_places)
+{
+	char targets[][16] = {"releases/?0", "releases/?1"};
+
+	for (size_t i = 0; i < 2; i++) {
+		*strchr(targets[i], '?') = (char)('a' + _i);
+		ck_assert_int_eq(mkdir(targets[i], 0755), 0);
+		point("live", targets[i]);
+		(void)find("command = env -C live sleep 1");
+	}
+	ck_assert_uint_ne(releases[0]->id.place, releases[1]->id.place);
 }
 END_TEST
 
@@ -473,6 +488,7 @@ main(void)
 	tcase_add_loop_test(
 	    t, a_path_is_split_at_its_last_release, 0, sizeof(splits) / sizeof(*splits));
 	tcase_add_test(t, one_project_needs_equal_remainders_and_below_the_top_a_link);
+	tcase_add_loop_test(t, neighboring_releases_are_in_different_places, 0, 16);
 	tcase_add_test(t, a_script_may_be_a_link_itself);
 	tcase_add_test(t, a_variable_keeps_its_release);
 	tcase_add_test(t, a_target_cannot_change_a_shell_command);

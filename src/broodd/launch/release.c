@@ -120,9 +120,13 @@ hash_place(const struct release *r)
 {
 	uint64_t sum = hash_text(hash_text(FNV_BEGIN, r->directory), r->root);
 
-	for (size_t i = 0; i < r->links.len; i++)
+	for (size_t i = 0; i < r->links.len; i++) {
+		uint64_t hash = hash_text(FNV_BEGIN, r->targets.items[i]);
+
+		/* FNV barely mixes a path's last character, so plain hashes often cancel out. */
 		if (!path_is_inside(r->directory, r->targets.items[i]))
-			sum += hash_text(FNV_BEGIN, r->targets.items[i]);
+			sum += fnv_add(FNV_BEGIN, &hash, sizeof(hash));
+	}
 	return sum | 1;
 }
 
