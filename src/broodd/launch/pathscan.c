@@ -81,17 +81,25 @@ leave_word(struct path_scan *s)
 	s->at += s->len;
 }
 
+static void
+read_separator(struct path_scan *s, char c)
+{
+	if (strchr(";|&\n", c))
+		s->program = NULL;
+	else if (c == '(' && s->depth++ == 0)
+		memcpy(s->outer_directory, s->directory, sizeof(s->directory));
+	else if (c == ')' && s->depth > 0 && --s->depth == 0)
+		memcpy(s->directory, s->outer_directory, sizeof(s->directory));
+}
+
 bool
 path_scan_next(struct path_scan *s)
 {
-	size_t gap;
-
 	if (s->len > 0)
 		leave_word(s);
-	gap = strspn(s->text + s->at, SEPARATORS);
-	if (strcspn(s->text + s->at, ";|&\n") < gap)
-		s->program = NULL;
-	s->at += gap;
+	for (; s->text[s->at] && strchr(SEPARATORS, s->text[s->at]); s->at++)
+		if (s->reads_options)
+			read_separator(s, s->text[s->at]);
 	/* A blank before it shows that the argument is a command itself, as for `su -c`. */
 	s->is_whole = s->is_directory && !s->is_shell && !memchr(s->text, ' ', s->at);
 	s->len = strcspn(s->text + s->at, s->is_whole ? "" : SEPARATORS);

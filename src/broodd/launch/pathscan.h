@@ -19,6 +19,8 @@ struct path_scan {
 	bool is_whole; /* it is the rest of an argument, so none of its characters is special */
 	const struct directory_options *program; /* whose options are being read; or NULL */
 	char directory[PATH_MAX]; /* where a relative path leads from, after each `cd` so far */
+	unsigned depth; /* of subshells */
+	char outer_directory[PATH_MAX]; /* to return to when the last one ends */
 };
 
 /* Begins the scan of a command or a variable. directory is absolute. */
