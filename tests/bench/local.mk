@@ -33,7 +33,7 @@ soak: all $(check_PROGRAMS)
 			python3 $(abs_top_srcdir)/tests/soak/walk.py $$seed 5 || exit; \
 	done
 	PATH=$(abs_top_builddir):$(abs_top_builddir)/tests/lib:$$PATH \
-		python3 $(abs_top_srcdir)/tests/soak/project.py --jobs 4 $$(seq 0 15)
+		python3 $(abs_top_srcdir)/tests/soak/project.py --jobs 4 $$(seq 0 16)
 
 bench: all $(check_PROGRAMS)
 	top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \

@@ -14,7 +14,9 @@ A small model predicts which release serves. After every step, these must agree 
     succeeded, and none starts that the step did not ask for.
 
 The seed also selects the layout and the way the migration is written, so any eight seeds in a row
-cover every combination. A failure prints the seed and the steps so far, and keeps its directory.
+cover every combination. From 8 on, every fourth seed also spells the commands, the link and the releases
+in other ways; 8, 12 and 16 cover those. A failure prints the seed and the steps so far, and
+keeps its directory.
 """
 
 import argparse
@@ -43,6 +45,16 @@ LAYOUTS = (
     "in-place",  # there is one directory, which each version overwrites
 )
 MIGRATIONS = ("release", "app")
+# With shared-conf: the link, the name of a release, and the commands that the programs take turns with.
+# Without commands, the apps have `directory`.
+SPELLINGS = (
+    ("current", "{}", ()),
+    ("live", "v{}", ("bash --noprofile -lc 'cd {path} && exec sh {script}'", "env -C {link} sh {script}",
+                     "bash -euo pipefail -c 'exec sh {link}/{script}'")),
+    ("current", "10:0{}", ("sh -c 'cd {link} && exec sh {script}'", "nice sh {path}/{script}",
+                           "env --chdir={path} sh {script}")),
+    ("live", "{}", ("{link}/python3 -m {script}", "./npm --prefix {link} {script}", "sh {link}/{script}")),
+)
 
 # --- the project -------------------------------------------------------------------------------
 
@@ -81,6 +93,9 @@ note migrated
 """,
 }
 DATABASE = 'echo "$$ $(pwd -P)" > {data}/db; echo >&3; exec sleep 3600\n'
+# Stand-ins, which find the code as the real programs do.
+PYTHON = '#!/bin/sh\nexec sh "${0%/*}/$2"\n'
+NPM = '#!/bin/sh\nexec sh "$2/$3"\n'
 QUICK = "min_uptime = 1ms\nrestart_delay = 10ms\nrestart_delay_max = 50ms\n"
 
 
@@ -140,7 +155,8 @@ def fetch(port, path):
 class Project:
     """The files of the project, and the operator's shell."""
 
-    def __init__(self, layout, migration):
+    def __init__(self, layout, migration, spelling):
+        self.link, self.release_name, self.commands = spelling if layout == "shared-conf" else SPELLINGS[0]
         self.layout, self.migration = layout, migration
         self.has_link = layout in ("shared-conf", "own-conf")
         self.has_one_conf = layout in ("shared-conf", "in-place")
@@ -171,7 +187,7 @@ class Project:
         os.write(self.queue, f"{task}\n".encode())
 
     def directory_of(self, version):
-        return self.root if self.layout == "in-place" else self.root / "releases" / str(version)
+        return self.root if self.layout == "in-place" else self.root / "releases" / self.release_name.format(version)
 
     def write_code(self, code, only_module):
         directory = self.directory_of(code.version)
@@ -180,14 +196,23 @@ class Project:
         write(directory / "REVISION", f"{code.version:040x}\n")
         for name, text in SCRIPTS.items():
             if not only_module or not (directory / f"{name}.sh").exists():
-                write(directory / f"{name}.sh", f". ./module.sh\n{text}\n")
+                write(directory / f"{name}.sh", f'cd -P "$(dirname "$0")"\n. ./module.sh\n{text}\n')
+        for path, text in (directory / "python3", PYTHON), (self.root / "npm", NPM):
+            if self.commands and not path.exists():
+                write(path, text)
+                path.chmod(0o755)
         return directory
+
+    def command(self, name):
+        commands = self.commands or ["sh {script}"]
+        return commands[(*APPS, "migrate", "extra").index(name) % len(commands)].format(
+            link=self.link, path=self.root / self.link, script=f"{name}.sh")
 
     def write_conf(self, release, with_extra=False):
         def app(name, keys, color=release.color):
-            directory = "directory = current\n" if self.layout == "shared-conf" else ""
+            directory = "directory = current\n" if self.layout == "shared-conf" and not self.commands else ""
             env = f"[env:{name}]\nCOLOR = {color}\n" if color else ""
-            return f"[app:{name}]\ncommand = sh {name}.sh\n{directory}{keys}\n{env}\n"
+            return f"[app:{name}]\ncommand = {self.command(name)}\n{directory}{keys}\n{env}\n"
 
         portless = f"workers = 1\nlisten = none\nready = fd:3\n{QUICK}"
         web = f"workers = 2\nlisten = 127.0.0.1:{self.web_port}\nready = notify\nstall_after = 10s\n{QUICK}"
@@ -197,7 +222,7 @@ class Project:
             text += app("migrate", "restart = never\nrestart_delay = 10ms\nrestart_delay_max = 50ms\nafter = db", None)
             text += app("web", web + "after = migrate")
         else:
-            text += app("web", web + "after = db\nrelease = sh migrate.sh")
+            text += app("web", web + "after = db\nrelease = " + self.command("migrate"))
         after = "after = migrate" if self.migration == "app" else "after = web"
         text += app("worker", portless + after) + app("job", "schedule = 0 0 29 2 *")
         if with_extra:
@@ -208,8 +233,8 @@ class Project:
     def switch_to(self, directory):
         if self.has_link:
             (self.root / "next").symlink_to(directory.relative_to(self.root))
-            (self.root / "next").rename(self.root / "current")
-            self.transcript.append(f"$ ln -sfn releases/{directory.name} current")
+            (self.root / "next").rename(self.root / self.link)
+            self.transcript.append(f"$ ln -sfn releases/{directory.name} {self.link}")
         self.cwd = {"own-conf": self.root / "current", "no-link": directory}.get(self.layout, self.root)
 
     def remove(self, directory):
@@ -322,7 +347,8 @@ class Walk:
 
     def __init__(self, seed):
         self.random = random.Random(seed)
-        self.project = Project(LAYOUTS[seed % 4], MIGRATIONS[seed // 4 % 2])
+        self.project = Project(LAYOUTS[seed % 4], MIGRATIONS[seed // 4 % 2],
+                               SPELLINGS[max(seed // 4 - 1, 0) % len(SPELLINGS)])
         self.model = Model()
         self.steps = []
         self.last_version = self.last_schema = 0

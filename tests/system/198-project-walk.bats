@@ -2,7 +2,7 @@
 
 load ../lib/common
 
-# walk SEED...: "make soak" takes 100 steps with each of 16 seeds.
+# walk SEED...: "make soak" takes 100 steps with each of 17 seeds.
 walk() {
 	need python3
 	TMPDIR=$T python3 "$TESTS_DIR/soak/project.py" --steps 25 "$@" 3>&-
@@ -22,4 +22,8 @@ walk() {
 
 @test "so does one that is changed in place" {
 	walk 3 7
+}
+
+@test "so does one whose commands reach the link through shells, options and an interpreter" {
+	walk --steps 12 8 12 16
 }
