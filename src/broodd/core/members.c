@@ -26,8 +26,9 @@
 #define STATE(name, member, bits)  ROW(name, member, MEMBER_STATE, bits)
 #define REBUILT(member)            ROW(#member, member, MEMBER_REBUILT, 0)
 
-#define REJECTION(i) SAVED("rejected" #i, rejected.code[i]), SAVED("failed" #i, rejected.has_failed[i])
-#define REJECTIONS   REJECTION(0), REJECTION(1), REJECTION(2), REJECTION(3)
+#define REJECTION(i) \
+	SAVED("rejected" #i, rejected.code[i]), SAVED("failed" #i, rejected.has_failed[i])
+#define REJECTIONS REJECTION(0), REJECTION(1), REJECTION(2), REJECTION(3)
 
 #define TABLE(type, rows)                                                   \
 	{                                                                   \

@@ -120,7 +120,8 @@ find_socket(struct loop *l, const struct worker *w, struct lease *lease)
 	/* The keeper has not yet put the listener in the place of the program's socket. */
 	if (lease->origin != 0 && progsock_inode(lease->pid, lease->number) == lease->origin)
 		return 1;
-	if (lease->pid <= 0 || fstat(listener_fd(lease->listener, worker_home(w), w->seat), &st) != 0)
+	if (lease->pid <= 0 ||
+	    fstat(listener_fd(lease->listener, worker_home(w), w->seat), &st) != 0)
 		return -ESRCH;
 	return sockusers_find(l, w->pid, st.st_ino, &lease->pid, &lease->number);
 }
@@ -128,8 +129,8 @@ find_socket(struct loop *l, const struct worker *w, struct lease *lease)
 /* A worker that is exiting also loses its sockets, before the master learns of the exit. So a closed
  * socket counts only if the worker survives: it is calling bind(), or it lives until the next check. */
 static void
-check_lease(struct proc *p, const struct worker *w, struct lease *lease,
-    const struct bind_address *bound)
+check_lease(
+    struct proc *p, const struct worker *w, struct lease *lease, const struct bind_address *bound)
 {
 	enum listener_match match = bound ? listener_match(lease->listener, bound) : LISTENER_APART;
 	bool looked_closed = lease->looks_closed;

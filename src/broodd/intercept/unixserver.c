@@ -333,7 +333,8 @@ take_over_file(void *arg)
 {
 	struct takeover *t = arg;
 	struct listener_table *table = &t->loop->launches->listeners;
-	const struct listener *alias = asked_find_alias(t->loop, t->launch->app->name, t->conf->path);
+	const struct listener *alias =
+	    asked_find_alias(t->loop, t->launch->app->name, t->conf->path);
 	struct listener *old = listener_find(table, alias ? alias->key : t->conf->key);
 
 	if (!old || (launches_serve(t->loop, t->launch->app->name, old) &&

@@ -169,9 +169,8 @@ ports_open(struct loop *l, struct launch *la, const struct node_query *q, struct
 	int r = overlap_open(l, la, q, ret, e);
 	bool is_in_way = r == -EINVAL || (r == -EADDRINUSE && q->type != NODE_ADDRESS_TCP);
 
-	if (!is_in_way ||
-	    !ports_make_room(
-	        l, la->app->name, is_path ? 0 : (uint16_t)q->port, is_path ? q->address : NULL))
+	if (!is_in_way || !ports_make_room(l, la->app->name, is_path ? 0 : (uint16_t)q->port,
+	                      is_path ? q->address : NULL))
 		return r;
 	if (e)
 		err_clear(e);
