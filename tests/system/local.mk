@@ -28,6 +28,7 @@ short_plain_system_tests = \
 	tests/system/051-saved-instances.bats \
 	tests/system/044-reload-restart-wake.bats \
 	tests/system/217-differences.bats \
+	tests/system/208-addresses.bats \
 	tests/system/152-libbrood-service.bats \
 	tests/system/186-encodings.bats \
 	tests/system/247-mode.bats \
@@ -62,6 +63,7 @@ long_system_tests = \
 	tests/system/240-sandbox.bats \
 	tests/system/cli_client.bats \
 	tests/system/218-ports.bats \
+	tests/system/209-port-tests.bats \
 	tests/system/244-readiness.bats \
 	tests/system/245-own-connections.bats \
 	tests/system/073-faults-m.bats \
@@ -153,11 +155,14 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/json-server/package.json \
 	tests/system/tools/package-lock.json \
 	tests/system/tools/package.json \
+	tests/system/vite/package-lock.json \
+	tests/system/vite/package.json \
 	tests/system/import \
 	tests/system/saved \
 	tests/system/stopping \
 	tests/node/app.mjs \
 	tests/node/preload.test.cjs \
+	tests/system/programs/addresswalk.py \
 	tests/system/programs/asio_server.cc \
 	tests/system/programs/attempt.py \
 	tests/system/programs/binds.py \
@@ -177,6 +182,8 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/notify.py \
 	tests/system/programs/observer.c \
 	tests/system/programs/observer.cjs \
+	tests/system/programs/socketcalls.cjs \
+	tests/system/programs/socketcalls.py \
 	tests/system/programs/pages.js \
 	tests/system/programs/plain.cjs \
 	tests/system/programs/ring.py \
