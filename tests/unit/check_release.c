@@ -412,6 +412,34 @@ START_TEST(a_saved_release_is_the_same_release)
 }
 END_TEST
 
+static const char *const linked_apps[] = {"command = sh app\ndirectory = current",
+    "command = sh current/app", "command = sh app\ndirectory = live", "command = sh live/app"};
+
+START_TEST(the_links_alone_identify_the_linked_code)
+{
+	const struct release *old = find(linked_apps[_i]), *now;
+	struct release *linked;
+
+	point("current", "releases/2");
+	point("live", "green");
+	now = find(linked_apps[_i]);
+	linked = release_find_linked(old, confs[0]->apps[0]);
+	ck_assert_uint_eq(linked->id.code, now->id.code);
+	ck_assert_str_eq(linked->root, now->root);
+	ck_assert_uint_ne(old->id.place, now->id.place);
+	release_unref(linked);
+}
+END_TEST
+
+START_TEST(the_place_does_not_depend_on_the_script)
+{
+	uint64_t place = find("command = sh data/app")->id.place;
+
+	ck_assert_uint_eq(find("command = sh data/missing")->id.place, place);
+	ck_assert_uint_ne(find("command = sh releases/1/app")->id.place, place);
+}
+END_TEST
+
 /* Version 1 of NAME.releases, which every later version has to read. */
 static const char saved_text[] =
     "{\"version\":1,\"last_removal\":2,\"apps\":[\n"
@@ -496,6 +524,9 @@ main(void)
 	tcase_add_test(t, a_service_keeps_its_first_directory);
 	tcase_add_test(t, only_the_code_can_block_a_rollback);
 	tcase_add_test(t, a_saved_release_is_the_same_release);
+	tcase_add_loop_test(t, the_links_alone_identify_the_linked_code, 0,
+	    sizeof(linked_apps) / sizeof(*linked_apps));
+	tcase_add_test(t, the_place_does_not_depend_on_the_script);
 	tcase_add_test(t, a_release_file_is_read);
 	tcase_add_loop_test(t, a_damaged_release_file_is_read_or_refused, 0, 6);
 	tcase_add_test(t, an_open_input_has_nothing_and_does_not_end);
