@@ -239,7 +239,8 @@ releases_before_step(struct sim *s, const struct event *ev)
 
 	w->replies = 0;
 	w->limited = meets_limit(worker, ev) ? worker->app : NULL;
-	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE)
+	/* A worker that follows its link also changes a release, and rejects nothing. */
+	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE || (worker && worker->app->linked))
 		w->rollback = 0;
 	if (has_target(ev) || ev->kind == EVENT_CONFIGURE || ev->kind == EVENT_RELINKED ||
 	    (ev->kind == EVENT_ROLLBACK && (ev->app || !w->is_overwritten))) {

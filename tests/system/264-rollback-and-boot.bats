@@ -79,7 +79,7 @@ reboot() {
 	web_has .rejected_release "$(pwd -P)/releases/2"
 	run -0 brood status
 	[[ $output == *"rejected"* ]]
-	in_current apply
+	run -1 in_current apply
 	in_current run-now job
 	runs 1
 	reboot

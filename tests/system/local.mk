@@ -43,6 +43,7 @@ short_plain_system_tests = \
 	tests/system/249-project-files.bats \
 	tests/system/184-run-terminal.bats \
 	tests/system/263-project-root.bats \
+	tests/system/265-rejected-releases.bats \
 	tests/system/267-release-paths.bats \
 	tests/system/183-attach.bats
 long_system_tests = \

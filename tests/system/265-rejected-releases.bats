@@ -1,0 +1,237 @@
+# What a failed deploy or a rollback leaves behind: who may start the rejected release, what the commands say
+# about it, and what is stored.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	export NO_COLOR=1
+	mkdir shop
+	cd shop || return
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# app NAME [KEY...]: prints a section.
+app() {
+	printf '%s\n' "[app:$1]" "command = sh ${SCRIPT:-app}" 'workers = 1' 'listen = none' 'ready = fd:3' \
+		'min_uptime = 1ms' "${@:2}"
+}
+
+# write_code DIRECTORY VERSION [SHELL]: the script runs SHELL, and then notes its version and $TOKEN.
+write_code() {
+	mkdir -p "$1"
+	printf '%s\n' "${3:-}" "echo $2 \$TOKEN > $T/\$BROOD_APP.runs; echo >&3; exec sleep 600" > "$1/${SCRIPT:-app}"
+	echo "abcdef$2" > "$1/REVISION"
+}
+
+# release N [SHELL]
+release() {
+	write_code "releases/$1" "$@"
+	ln -sfn "releases/$1" current
+}
+
+# runs APP TEXT
+runs() {
+	[ "$(cat "$T/$1.runs")" = "$2" ]
+}
+
+reboot() {
+	brood shutdown --all
+	rm "$T"/*.runs
+	(cd / && brood start all)
+}
+
+@test "after a deploy in place with equal settings, a rollback undoes no older change, even after a boot" {
+	write_code . 1
+	echo TOKEN=revoked > .env
+	app web 'dotenv = .env' > brood.conf
+	brood deploy
+	echo TOKEN=valid > .env
+	app api >> brood.conf
+	brood deploy
+	write_code . 2
+	brood deploy api
+	reboot
+	run -1 brood rollback
+	[[ $output == *"check out the old code"*"last good commit is abcdef1"* ]]
+	brood deploy
+	run -1 brood rollback web
+	runs web '2 valid'
+
+	write_code . 3 'exit 1'
+	run -1 brood deploy
+	[[ $output == *"would start the files as they are now; the last good commit is abcdef2"* ]]
+}
+
+@test "a repeated deploy from another login keeps the way back" {
+	local login
+
+	for login in 1 2 3; do
+		[ $login = 3 ] || release $login
+		(cd current && SSH_CLIENT=$login XDG_SESSION_ID=$login brood deploy -a web -n 1 --set listen=none \
+			--set ready=fd:3 --set min_uptime=1ms -- sh app)
+	done
+	brood rollback web
+	runs web 1
+}
+
+@test "a failed deploy prints a command that moves the link back" {
+	mkdir "it's \$here"
+	cd "it's \$here"
+	app web 'directory = current' > brood.conf
+	release 1
+	brood deploy
+	release 2 'exit 1'
+	run -1 brood deploy
+	eval "$(grep 'move the link back' <<< "$output" | cut -d '`' -f 2)"
+	[ current -ef releases/1 ]
+}
+
+@test "apply and a bare start exit 1 if they skip a release that failed, and 0 after a rollback" {
+	app web 'directory = current' > brood.conf
+	release 1
+	brood apply
+	release 2 "[ -e $T/library ] || exit 1"
+	run -1 brood apply
+	touch "$T/library"
+	reboot
+	brood upgrade
+	printf '[env:web]\nTOKEN = new\n' >> brood.conf
+	run -1 brood apply
+	[[ $output == *"skipped "*"releases/2"*"brood deploy"* ]]
+	runs web '1 new'
+	run -1 brood apply --no-wait
+	brood stop web
+	rm "$T/web.runs"
+	run -1 brood start
+	runs web '1 new'
+
+	brood deploy
+	runs web '2 new'
+	brood rollback
+	brood apply
+	brood stop web
+	brood start
+	runs web '1 new'
+}
+
+@test "a restart clears a rejection for one app, and a deploy for all" {
+	for n in 1 2; do
+		release $n
+		{ app web '[env:web]' "TOKEN = t$n"; app api '[env:api]' "TOKEN = t$n"; } > current/brood.conf
+		(cd current && brood deploy)
+	done
+	cd current
+	brood rollback
+	brood restart web
+	brood apply
+	runs api '1 t1'
+	reboot
+	runs web '2 t2'
+	runs api '1 t1'
+	brood deploy
+	reboot
+	runs api '2 t2'
+}
+
+@test "a removed app leaves its rejections behind, but not its secrets" {
+	{ app web 'directory = current'; app api 'directory = current' '[env:api]' 'TOKEN = plum-kettle'; } > brood.conf
+	release 1
+	brood deploy
+	release 2 "[ \$BROOD_APP = web ] || exit 1"
+	run -1 brood deploy api
+	grep -rq plum-kettle "$BROOD_STATE_DIR"
+	app web 'directory = current' > brood.conf
+	run -1 brood apply
+	run -1 grep -r plum-kettle "$BROOD_STATE_DIR"
+	reboot
+	runs web 1
+	brood deploy
+	app api 'directory = current' 'autostart = no' >> brood.conf
+	release 3
+	brood apply
+	ln -sfn releases/2 current
+	brood apply
+	runs web 2
+}
+
+@test "an impossible canary rejects nothing" {
+	app web 'directory = current' 'mode = single' | grep -v ^workers > brood.conf
+	release 1
+	brood deploy
+	release 2
+	run -78 brood deploy --canary 1
+	brood apply
+	runs web 2
+}
+
+@test "a release that stands in runs its own commands, with the environment files reread" {
+	echo TOKEN=old > .env
+	for n in 1 2; do
+		SCRIPT=app$n release $n
+		SCRIPT=app$n app web 'directory = current' 'dotenv = .env' "release = test -e app$n" > brood.conf
+		brood deploy
+	done
+	brood rollback
+	brood apply
+	echo TOKEN=new > .env
+	for _ in 1 2; do
+		reboot
+		runs web '1 new'
+		brood apply
+	done
+	brood deploy
+	runs web '2 new'
+}
+
+@test "if the releases cannot be saved, a deploy warns and a rollback fails" {
+	local file
+
+	app web 'directory = current' > brood.conf
+	release 1
+	brood deploy
+	file=$(find "$BROOD_STATE_DIR" -name '*.releases')
+	rm "$file"
+	mkdir "$file"
+	release 2
+	run -0 brood deploy
+	[[ $output == *"the releases could not be saved"* ]]
+	run -1 brood rollback
+	rmdir "$file"
+	reboot
+	runs web 1
+}
+
+@test "delete removes the secrets that a unit's master has stored" {
+	write_code . 1
+	app web '[env:web]' 'TOKEN = plum-kettle' > brood.conf
+	NOTIFY_SOCKET=$T/manager.sock spawn broodd -c "$PWD/brood.conf" -i shop
+	retry_until 30 grep -rqs plum-kettle "$BROOD_STATE_DIR"
+	kill -TERM "$SPAWNED"
+	wait "$SPAWNED"
+	brood delete -i shop
+	run -1 grep -r plum-kettle "$BROOD_STATE_DIR"
+	run -1 brood delete -i shop
+}
+
+@test "status looks up the release link, and no path that might be on a hung mount" {
+	local before
+
+	need strace
+	app web 'directory = current' '[env:web]' "UPLOADS = $T/mount/uploads" > brood.conf
+	release 1
+	spawn strace -D -o "$T/trace" -e trace=%file broodd -c "$PWD/brood.conf" -i shop
+	retry_until 30 brood status -i shop
+	release 2 'exit 1'
+	run -1 brood deploy
+	before=$(grep -c "$T/mount" "$T/trace")
+	run -0 brood status -i shop
+	[[ $output == *"release 2, which was rejected"* ]]
+	[ "$(grep -c "$T/mount" "$T/trace")" = "$before" ]
+	brood shutdown -i shop
+}
