@@ -6,7 +6,7 @@ load ../lib/state
 setup() {
 	common_setup
 	need node curl
-	NAME=chat
+	NAME=web
 	cat > chat.js <<- 'END'
 		const fs = require('fs'), port = process.argv[2];
 		const whenReleased = (f) => fs.existsSync('released') ? f() : setTimeout(whenReleased, 20, f);
@@ -23,12 +23,13 @@ setup() {
 				whenReleased(() => response.end('finished'));
 		}).on('upgrade', () => fs.writeFileSync('websocket.open', '')).listen(port, '127.0.0.1');
 	END
-	brood start --single --set stop_timeout=1h -- node chat.js "$PORT"
+	brood start -a web --single --set stop_timeout=1h -- node chat.js "$PORT"
 	OLD=$(slot_pid 0)
 }
 
 teardown() {
-	ctl shutdown --now > /dev/null 2>&1 || true
+	kill "${PIDS[@]}" 2> /dev/null || true
+	ctl shutdown > /dev/null 2>&1 || true
 	common_teardown
 }
 
@@ -49,7 +50,7 @@ outlasts_websocket() {
 	timeout 60 cat <&"$idle"
 	touch released
 	retry_until 60 ended "$OLD"
-	retry_until 20 grep -q finished "$1"
+	retry_until 20 grep -qs finished "$1"
 }
 
 @test "a reload waits for a request, but not for a WebSocket" {
@@ -62,6 +63,6 @@ outlasts_websocket() {
 
 @test "a restart does not wait for the end of an event stream" {
 	connect events 127.0.0.1
-	ctl restart --no-wait chat
+	ctl restart --no-wait web
 	retry_until 60 ended "$OLD"
 }

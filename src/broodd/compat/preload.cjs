@@ -290,10 +290,11 @@ function requestsAreDone() {
 /* Returns true if only upgraded connections and event streams keep the process alive, and they have
  * had their time. Without any connection, it exits by itself. */
 function isOverdue() {
+	const isInUse = (server) => server._connections > 0;
 	const limit = (server) => connections(server)?.some(answering) ? HURRY_STREAM_MS : HURRY_MS;
 
-	return draining.size > 0 && requestsAreDone() &&
-	    [...otherServers].every((server) => server._connections === 0) &&
+	return [...draining.keys()].some(isInUse) && ![...otherServers].some(isInUse) &&
+	    requestsAreDone() &&
 	    [...draining].every(([server, since]) => performance.now() - since >= limit(server));
 }
 
