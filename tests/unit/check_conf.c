@@ -329,7 +329,9 @@ static const struct fault faults[] = {
     {"env of no app", APP "[env:wbe]\nA = 1\n",
         "b.conf:3:2: [env:wbe]: there is no [app:wbe]; did you mean [env:web]?\n"},
     {"name of a variable", APP "[env:web]\na b = 1\n",
-        "b.conf:4:1: \"a b\" is not a valid variable name\n"},
+        "b.conf:4:1: the text before \"=\" is not a valid variable name; expected NAME = VALUE\n"},
+    {"a mistyped variable is not quoted", APP "TOKEN: c2VjcmV0==\n",
+        "b.conf:3:1: unknown key TOKEN in [app:web]"},
     {"no step for a rollout", APP "max_surge = 0\n",
         "b.conf:3:13: a rollout cannot start with both max_surge = 0 and max_unavailable = 0"},
     {"duplicate listener", APP "listen = 127.0.0.1:80\nlisten = 127.0.0.1:80?name=x\n",
@@ -836,6 +838,12 @@ START_TEST(apps_that_run_too_often_or_too_early_are_warned_of)
 	static const char web[] = "[app:web]\ncommand = ./web\nafter = db\n";
 	char text[256];
 
+	assert_warnings(APP "restart = never\n",
+	    "b.conf:3:11: [app:web] runs once per CPU; set workers = 1 if it must run only once, or "
+	    "workers = auto to confirm\n");
+	conf_unref(conf);
+	assert_warnings(APP "restart = never\nworkers = auto\n", "");
+	conf_unref(conf);
 	snprintf(text, sizeof(text), "%s[app:db]\ncommand = postgres\n", web);
 	assert_warnings(text, "b.conf:4:2: [app:db] listens before it is ready, so apps that "
 	                      "depend on it start too early; set ready = exec:pg_isready\n");

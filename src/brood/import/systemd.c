@@ -588,10 +588,11 @@ note_others(struct sd *s, const struct words *others)
 static void
 mark_as_daemon(struct sd *s, const struct service *v)
 {
-	if (v->is_unrestarted && !draft_has_key(v->app, "ready") && !draft_has_key(v->app, "listen"))
+	if (v->is_unrestarted && !draft_has_key(v->app, "ready") &&
+	    !draft_has_key(v->app, "listen"))
 		draft_key(&s->im->draft, v->app,
-		    "the apps after this one wait until it has started, not until it exits", "ready",
-		    "delay:1s");
+		    "the apps after this one wait until it has started, not until it exits",
+		    "ready", "delay:1s");
 }
 
 static void

@@ -54,7 +54,8 @@ blank_comments(char *text)
 			quote = '\0';
 		else if (!quote && (*c == '"' || *c == '\''))
 			quote = *c;
-		else if (!quote && *c == '#' && (c == text ? c[1] != '!' : strchr(" \t\n", c[-1]) != NULL))
+		else if (!quote && *c == '#' &&
+		         (c == text ? c[1] != '!' : strchr(" \t\n", c[-1]) != NULL))
 			memset(c, ' ', strcspn(c, "\n"));
 	}
 }
