@@ -122,12 +122,13 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	bool is_back = a->served->number < seen->generation || a->deployed.is_rollback;
 
 	allow_code(s, a->name, l->release.code, l->intent == INTENT_DEPLOY_ALL || is_back);
-	if (l->release.number != seen->served || l->release.code == 0 || l->intent == INTENT_START ||
-	    seen->had_queue || s->releases.replies > 1)
+	if (l->release.number != seen->served || l->release.code == 0 ||
+	    l->intent == INTENT_START || seen->had_queue || s->releases.replies > 1)
 		return;
 	if (previous && previous->release.number == seen->previous &&
 	    previous->release.place == l->release.place)
-		wrong(s, "a deploy with equal settings has kept a previous release in the same place");
+		wrong(s,
+		    "a deploy with equal settings has kept a previous release in the same place");
 	s->releases.is_overwritten |= l == s->releases.newest && seen->previous != 0 && !previous &&
 	                              seen->previous_place == l->release.place;
 }

@@ -219,7 +219,8 @@ struct app_releases {
 struct releases_watch {
 	uint64_t code; /* that the link points to */
 	struct app_releases apps[APPS_MAX];
-	unsigned rejected[CODES_MAX + 1]; /* a bit for each app that did, and one for removed apps */
+	unsigned
+	    rejected[CODES_MAX + 1]; /* a bit for each app that did, and one for removed apps */
 	const struct launch *newest; /* if the last change was that of one app; only compared */
 	bool is_overwritten; /* that change has dropped a previous release */
 	unsigned replies; /* in this step */

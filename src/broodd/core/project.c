@@ -285,9 +285,8 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 		return true;
 	}
 	if (change == 0 && c->deploy.last_overwrite > c->deploy.last_removal)
-		text_set(text,
-		    "nothing to roll back to: the last deploy or restart changed no "
-		    "settings; " ROLLBACK_IN_PLACE);
+		text_set(text, "nothing to roll back to: the last deploy or restart changed no "
+		               "settings; " ROLLBACK_IN_PLACE);
 	else if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)
 		text_set(text,
 		    "cannot roll back: the last deploy removed an app; deploy the earlier "
