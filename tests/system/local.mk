@@ -51,6 +51,7 @@ long_system_tests = \
 	tests/system/140-dispatch.bats \
 	tests/system/213-transparent.bats \
 	tests/system/188-boot.bats \
+	tests/system/268-migrations.bats \
 	tests/system/180-import.bats \
 	tests/system/074-faults-x.bats \
 	tests/system/060-output.bats \

@@ -119,6 +119,35 @@ START_TEST(program_that_reports_readiness_is_up_even_if_it_runs_once)
 }
 END_TEST
 
+/* The serving release has code 1 and place 10. 0.3.0 saved only the code of the last migration. */
+static const struct {
+	uint64_t code, place;
+	bool has_root, is_excused;
+} last_migrations[] = {
+    {.code = 2, .place = 20, .is_excused = true},
+    {.code = 2, .place = 10},
+    {.code = 2, .has_root = true, .is_excused = true},
+    {.code = 1, .has_root = true},
+    {.code = 2},
+};
+
+START_TEST(saved_migration_excuses_a_failure_only_in_another_place)
+{
+	const struct app_past past = {.is_served = true,
+	    .migrated = last_migrations[_i].code,
+	    .migrated_place = last_migrations[_i].place};
+	struct core_target t = {.conf = &db, .launch = cookies, .workers = 1, .past = &past};
+	const struct event ev = {.kind = EVENT_CONFIGURE, .configure = {.targets = &t, .len = 1}};
+
+	t.release = (struct release_id){
+	    .number = 1, .code = 1, .place = 10, .has_root = last_migrations[_i].has_root};
+	db.release = migrate;
+	take(&ev);
+	command_ends("db", false);
+	ck_assert_uint_eq(count(ACTION_SPAWN), last_migrations[_i].is_excused);
+}
+END_TEST
+
 START_TEST(app_fails_with_the_one_before_it)
 {
 	const struct slot *s;
@@ -441,6 +470,8 @@ add_tests(TCase *t)
 	tcase_add_test(t, job_before_it_has_to_be_done);
 	tcase_add_test(t, job_that_takes_long_is_not_done_when_it_counts_as_ready);
 	tcase_add_test(t, program_that_reports_readiness_is_up_even_if_it_runs_once);
+	tcase_add_loop_test(t, saved_migration_excuses_a_failure_only_in_another_place, 0,
+	    sizeof(last_migrations) / sizeof(*last_migrations));
 	tcase_add_test(t, app_fails_with_the_one_before_it);
 	tcase_add_test(t, stopped_app_is_not_waited_for);
 	tcase_add_test(t, restart_after_an_app_that_has_failed_leaves_the_workers_alone);

@@ -690,7 +690,8 @@ describe_previous(const struct app *a)
 	bool serves = app_count_ready(a) > 0, restarts = false;
 
 	for (unsigned i = 0; i < a->target_len; i++)
-		restarts |= a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF;
+		restarts |=
+		    a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF;
 	if (restarts && (!serves || appkind_needs_vacancy(a, a->rollout.to)))
 		return "restarting the previous version's command with the files now on disk";
 	if (serves)

@@ -1,0 +1,163 @@
+# What counts as a migration, when a deploy runs it, and what its failure means.
+
+load ../lib/common
+
+setup() {
+	common_setup
+	need jq
+	echo 'exec badworker' > web
+	echo true > migrate
+}
+
+teardown() {
+	brood shutdown --all > /dev/null 2>&1 || true
+	common_teardown
+}
+
+# project LINE...: writes brood.conf. The lines continue the section of the web app.
+project() {
+	printf '%s\n' '[app:web]' 'command = sh web' "listen = unix:$T/web.sock" 'workers = 1' \
+		'min_uptime = 1ms' "$@" > brood.conf
+}
+
+# release N: adds a release whose migration refuses a newer schema, and links to it.
+release() {
+	mkdir -p "releases/$1"
+	cp web "releases/$1"
+	echo "[ ! -e $T/schema.$(($1 + 1)) ] && touch $T/schema.$1" > "releases/$1/migrate"
+	ln -sfn "releases/$1" current
+}
+
+runs_release() {
+	[ "/proc/$(brood pid web)/cwd" -ef "releases/$1" ]
+}
+
+# The next deploy has a migration that fails, and must leave the worker alone.
+failure_stops_deploy() {
+	local before
+
+	before=$(brood pid web)
+	echo false > "$1"
+	run -1 brood deploy
+	[[ $output != *"without migrating"* ]]
+	[ "$(brood pid web)" = "$before" ]
+}
+
+@test "a deploy with a missing script excuses no later migration in that directory" {
+	project 'release = sh migrate'
+	brood deploy
+	mv web away
+	run_failing brood deploy
+	mv away web
+	failure_stops_deploy migrate
+}
+
+@test "an excuse ends when the serving release's migration succeeds" {
+	project 'directory = current' 'release = sh migrate'
+	release 1
+	brood deploy
+	release 2
+	failure_stops_deploy current/migrate
+	ln -sfn releases/1 current
+	brood deploy
+	failure_stops_deploy current/migrate
+}
+
+goes_back_as_advised() {
+	for n in 1 2; do
+		release $n
+		brood deploy
+	done
+	ln -sfn releases/1 current
+	run -1 brood deploy
+	[[ $output == *"without migrating"*"brood rollback"* ]]
+	runs_release 2
+	brood rollback
+	runs_release 1
+	brood restart web
+	brood deploy
+}
+
+@test "the previous release's failed release command names brood rollback, which works" {
+	project 'directory = current' 'release = sh migrate'
+	goes_back_as_advised
+}
+
+@test "the previous release's failed migration app names brood rollback, which works" {
+	project 'directory = current' 'after = migrate' \
+		'[app:migrate]' 'command = sh migrate' 'directory = current' 'restart = never'
+	goes_back_as_advised
+}
+
+@test "every deploy runs a database's tool, but not a job with redeploy = no" {
+	cp /bin/sh influxd
+	echo 'echo >> backups' > backup
+	project 'after = backup seed' \
+		'[app:backup]' "command = $T/influxd backup" 'restart = never' \
+		'[app:seed]' "command = sh -c 'echo >> seeds'" 'restart = never' 'redeploy = no'
+	brood deploy
+	brood deploy
+	brood deploy web
+	[ "$(wc -l < backups)" = 3 ]
+	[ "$(wc -l < seeds)" = 1 ]
+	brood deploy seed
+	[ "$(wc -l < seeds)" = 2 ]
+}
+
+has_workers() {
+	brood status --json | json_holds "[.. | objects | select(.name? == \"$1\") | .ready][0] == $2"
+}
+
+# keeps_its_workers LINE...
+keeps_its_workers() {
+	need python3
+	export WEB_CONCURRENCY=3
+	project 'after = api migrate' \
+		'[app:migrate]' "command = sh -c 'echo >> runs'" 'restart = never' \
+		'[app:api]' "command = python3 -m http.server -b 127.0.0.1 $PORT" 'restart = never' "$@"
+	for n in 1 2; do
+		brood deploy
+		retry_until 20 has_workers api 3
+		[ "$(wc -l < runs)" = $n ]
+	done
+}
+
+@test "a server with restart = never and a follower keeps its workers, and a migration runs once" {
+	keeps_its_workers
+}
+
+@test "such a server also starts with listen = none" {
+	keeps_its_workers 'listen = none'
+}
+
+@test "a follower with autostart = no makes no migration of a daemon" {
+	project 'after = daemon' 'autostart = no' '[app:daemon]' 'command = sleep 600' 'restart = never'
+	brood deploy
+	has_workers daemon 1
+}
+
+@test "a command that starts a server with restart = never fails if no worker becomes ready" {
+	project 'restart = never'
+	brood deploy
+	echo 'exit 3' > web
+	run -1 brood restart web
+	[[ $output == *"exit 3; no worker is ready"* ]]
+	run -1 brood start web
+	run -1 brood scale web 2
+	brood scale web 1
+	echo 'exit 0' > web
+	run -1 brood restart web
+	brood stop web
+}
+
+@test "a failed deploy does not claim that a worker which it has stopped is still running" {
+	project 'max_surge = 0' 'max_unavailable = 1'
+	brood deploy
+	echo 'exit 3' > web
+	run -1 brood deploy
+	[[ $output == *"files now on disk"* && $output != *"still running"* ]]
+}
+
+@test "--single waits for a program that is idle before it fails" {
+	run -1 brood start -a late --single --set restart=never -- sh -c 'sleep 2; exit 3'
+}
