@@ -453,7 +453,12 @@ slot_on_timer(struct slot *s)
 	if (s->state == SLOT_BACKOFF && s->spare) {
 		slot_set_state(s, SLOT_RESTING, "retrying"); /* when the app has time for it */
 	} else if (s->state == SLOT_BACKOFF) {
-		slot_start(s, "retrying");
+		char text[ACTION_TEXT_MAX] = "retrying";
+
+		/* An attempt may last until ready_timeout, and status should still name the cause. */
+		if (s->backoff.boot_run > 0 && s->app->outage.is_reported)
+			text_format(text, "retrying after: %s", s->app->outage.cause);
+		slot_start(s, text);
 	} else if (s->state == SLOT_SERVING) {
 		settle_early(s);
 		steer_touch(s->app);

@@ -148,7 +148,7 @@ spawn_on_failed(struct worker *w, const struct event *ev)
 		shortage_on_refusal(w, text, ev->spawn_failed.error);
 }
 
-/* Returns what to do about an error of exec(), or "". The file is there, as the master has found it before. */
+/* Returns what to do about an error of exec(), or "". The master has found the file before. */
 static const char *
 exec_remedy(const char *stage, int error)
 {
@@ -156,7 +156,8 @@ exec_remedy(const char *stage, int error)
 		return "";
 	return error == ENOEXEC ? "; a script must start with a line such as #!/bin/sh"
 	       : error == ENOENT
-	           ? "; the script's interpreter is missing, or the file has Windows line endings"
+	           ? "; the script's interpreter is missing, or the file is gone or has "
+	             "Windows line endings"
 	           : "";
 }
 
