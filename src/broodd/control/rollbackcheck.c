@@ -17,9 +17,9 @@
 #include "broodd/launch/release.h"
 #include "broodd/launch/releaselink.h"
 #include "broodd/loop/loop.h"
-#include "broodd/loop/tell.h"
 #include "lib/cmdline/codeword.h"
 #include "lib/linux/proc.h"
+#include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
 #include "lib/util/projectdir.h"
@@ -221,7 +221,7 @@ rollbackcheck_review(struct loop *l, const struct action *a, struct action *fail
 		(void)snprintf(failed->text, sizeof(failed->text), "%s", str_text(&text));
 		a = failed;
 		add_remedy(&text, in.restored, l->options.name, note->is_alone ? note->app : NULL);
-		tell(l, LOG_LEVEL_WARN, "rollback", NULL, "%s", str_text(&text));
+		log_warn("rollback", NULL, "%s", str_text(&text));
 		request_overrule(l->control, a->reply.request, str_text(&text));
 		str_free(&text);
 	}
