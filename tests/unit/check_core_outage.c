@@ -81,7 +81,8 @@ START_TEST(a_day_of_failures_costs_one_start_a_minute_and_one_report)
 	fail_for(86400 * SEC, codes[_i]);
 	ck_assert_uint_le(starts, 1440);
 	ck_assert_uint_eq(reports, 1);
-	ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
+	next_worker();
+	ck_assert_ptr_nonnull(strstr(slot()->reason, "exit 1"));
 }
 END_TEST
 
