@@ -179,7 +179,7 @@ judge_time(struct sim *s, const struct action *a, const struct launch *l)
 	/* After an operation, a run that overlapped, or a lack of memory or processes, a start may come
 	 * when the next time has passed, too. */
 	if (s->event != EVENT_CLOCK || core_find_worker(s->core, a->worker)->spawn.failures > 0 ||
-	    strcmp(core_find_worker(s->core, a->worker)->slot->reason, "retrying") == 0)
+	    strncmp(core_find_worker(s->core, a->worker)->slot->reason, "retrying", 8) == 0)
 		time = 0;
 	else if (*last == time)
 		wrong(s, "a job runs twice for one time of its schedule");

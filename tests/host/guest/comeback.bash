@@ -38,7 +38,7 @@ comes_up() {
 
 enabled_site_comes_up() {
 	comes_up 8086
-	grep 'keeps failing' "$(state_dir)/cart.log"
+	brood -i cart status --json | json_holds '.apps[0].slots[0].restarts > 0'
 	brood -i cart delete
 }
 
