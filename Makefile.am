@@ -45,7 +45,8 @@ EXTRA_DIST += HACKING src/README src/broodd/core/README autogen.sh .clang-format
 	.ci/run tests/lint/old-files tests/lint/run tests/portability/archive tests/portability/container \
 	tests/portability/cross tests/portability/debian13 tests/portability/kubernetes tests/portability/compilers \
 	tests/portability/package tests/portability/roots.bash tests/portability/user-inside \
-	tests/host/guest tests/host/run tests/host/vm
+	tests/portability/exercise tests/portability/fileserver.c tests/portability/leaf.c tests/portability/musl \
+	tests/host/arm64 tests/host/guest tests/host/run tests/host/vm
 
 # The tarball depends on nothing but the files in it: same names, same order, same owner, same
 # time. The time is that of the last commit; a tarball carries it along in a file.

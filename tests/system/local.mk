@@ -138,6 +138,7 @@ long_plain_system_tests = \
 	tests/system/192-recipe-php.bats \
 	tests/system/111-recipe-asyncio.bats \
 	tests/system/242-max-cpu.bats \
+	tests/system/271-low-memory.bats \
 	tests/system/049-node-primary.bats
 if HAVE_BATS
 SHORT_TESTS += $(short_system_tests)
