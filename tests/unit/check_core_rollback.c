@@ -2,6 +2,8 @@
  * check_core_rollback: rollouts that have to prove themselves, the way back, and a number of workers that
  * follows the load.
  */
+#include <limits.h>
+
 #include "core_support.h"
 
 static struct core_target target;
@@ -116,6 +118,26 @@ START_TEST(output_returns_with_a_failed_rollout)
 	exited(3, 1, 0);
 	ck_assert(has_note(NOTE_ROLLOUT_FAILED));
 	ck_assert_int_eq(output_of(), 0);
+}
+END_TEST
+
+START_TEST(rollback_neither_waits_for_memory_nor_risks_its_workers)
+{
+	conf.oom_score_adj = INT_MIN;
+	app_serves();
+	configure_as(target, 1, 7);
+	gets_up(3);
+	gets_up(4);
+	exited(1, 0, 0);
+	exited(2, 0, 0);
+	weight.weighed.pss_bytes = 100;
+	operate(EVENT_ROLLBACK, 8);
+	is_intact(true);
+	ck_assert(has_note(NOTE_ROLLOUT_WAITING)); /* the warning */
+	spawned(5);
+	ck_assert_ptr_null(find(ACTION_OOM_SCORE));
+	gets_ready(5, READY_BY_CHANNEL);
+	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
 }
 END_TEST
 
@@ -561,6 +583,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, death_on_probation_brings_the_old_generation_back);
 	tcase_add_test(t, next_operation_ends_the_probation);
 	tcase_add_test(t, output_returns_with_a_failed_rollout);
+	tcase_add_test(t, rollback_neither_waits_for_memory_nor_risks_its_workers);
 	tcase_add_test(t, output_returns_with_an_operators_rollback);
 	tcase_add_test(t, canary_goes_first_and_the_others_follow);
 	tcase_add_test(t, canary_does_not_wait_for_slots_that_come_after_it);
