@@ -138,7 +138,8 @@ class Client:
                 "cpus": 2, "apps": wanted}
 
     def help(self, request, params):
-        return {"methods": [{"name": "reload", "params": "app?, wait?, update_env?"}]}
+        return {"methods": [{"name": "reload", "params": "app?, wait?, update_env?"},
+                            {"name": "start", "params": "app, wait?"}]}
 
     def ping(self, request, params):
         return {"pong": True}

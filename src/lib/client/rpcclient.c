@@ -347,9 +347,9 @@ lists_param(const char *list, const char *name)
 static const char *
 find_ignored_param(json_t *params, const char *list)
 {
-	/* Known since the first release, or only a matter of presentation. */
+	/* Known since the first release, only a matter of presentation, or not the user's choice. */
 	static const char safe[] = "app, slot, wait, update_env, workers, all, signal, data, path, "
-	                           "timeout_ms, lines, follow, brief, rows, columns, color";
+	                           "timeout_ms, lines, follow, brief, rows, columns, color, automatic";
 	const char *name;
 	json_t *value;
 
