@@ -291,18 +291,37 @@ stands_in(const struct memory *m, const struct served *s, const struct conf_app 
 	return does;
 }
 
-/* Returns true if the command was edited after a rollback, and so is meant for the code that runs. */
+/* Either may be NULL. */
+static bool
+commands_differ(char *const *a, char *const *b)
+{
+	if (!a || !b)
+		return a != b;
+	for (; *a && *b && strcmp(*a, *b) == 0; b++)
+		a++;
+	return *a || *b;
+}
+
+/* Returns true if the commands may have been edited after a rollback, and so are meant for the code that runs.
+ * `apply` exits 0 then, so it must not ignore them. */
 static bool
 is_edited(const struct app *a, const struct conf_app *app)
 {
-	char *const *was = a && a->previous ? a->previous->conf->argv : NULL, *const *is =
-	                                                                          app->argv;
+	struct str linked = {0};
+	bool is_rolled_back = a && release_add_rejected(a, &linked) != REJECTION_FAILED;
+	const struct conf_app *was;
 
-	if (!was || !is || !a->deployed.is_rollback || !app_keeps_release(a))
+	str_free(&linked);
+	if (!is_rolled_back)
 		return false;
-	for (; *was && *is && strcmp(*was, *is) == 0; is++)
-		was++;
-	return *was || *is;
+	if (!a->previous || !a->deployed.is_rollback)
+		return a->wanted == APP_RUN;
+	was = a->previous->conf;
+	return commands_differ(was->argv, app->argv) ||
+	       commands_differ(was->release, app->release) ||
+	       commands_differ(was->ready_argv, app->ready_argv) ||
+	       commands_differ(was->probe_argv, app->probe_argv) ||
+	       commands_differ(was->stop_command, app->stop_command);
 }
 
 /* A file that the releases share has the commands of the newest one, which older code may not understand. */

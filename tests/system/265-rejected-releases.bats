@@ -179,14 +179,32 @@ reboot() {
 	done
 	brood rollback
 	brood apply
+	reboot
+	brood apply
 	echo TOKEN=new > .env
 	for _ in 1 2; do
 		reboot
 		runs web '1 new'
-		brood apply
+		# The change of settings has displaced release 2, so its commands count as an edit.
+		run -1 brood apply
 	done
 	brood deploy
 	runs web '2 new'
+}
+
+@test "after a rollback, apply takes every edit of a command" {
+	app web 'directory = current' 'release = true' > brood.conf
+	for n in 1 2; do
+		release $n
+		brood deploy
+	done
+	brood rollback
+	sed -i 's/= true/= touch migrated/' brood.conf
+	brood apply
+	[ -e releases/1/migrated ]
+	sed -i 's/sh app/env TOKEN=edited sh app/' brood.conf
+	brood apply
+	runs web '1 edited'
 }
 
 @test "if the releases cannot be saved, a deploy warns and a rollback fails" {
