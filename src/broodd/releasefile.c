@@ -10,6 +10,7 @@
 #include <string.h>
 
 #include "broodd/core/cluster.h"
+#include "broodd/core/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/pathscan.h"
 #include "broodd/launch/release.h"
@@ -168,6 +169,10 @@ load_app(const json_t *o, struct recalled_app *ret, struct err *e)
 	ret->past.migrated = (uint64_t)json_integer_value(json_object_get(o, "migrated"));
 	ret->past.migrated_place =
 	    (uint64_t)json_integer_value(json_object_get(o, "migrated_place"));
+	rollback_renumber(&ret->served.release->id, &ret->past.migrated, &ret->past.rejected);
+	if (previous)
+		rollback_renumber(
+		    &ret->previous.release->id, &ret->past.migrated, &ret->past.rejected);
 	return 0;
 }
 

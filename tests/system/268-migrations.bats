@@ -130,6 +130,21 @@ keeps_its_workers() {
 	keeps_its_workers 'listen = none'
 }
 
+@test "a migration is not excused because 0.3.0 saw no link in the command" {
+	local file
+
+	project 'release = sh current/migrate'
+	release 1
+	# The link is hidden, so the release is saved without it.
+	sed -i "s|sh web|bash -ec 'cd curren? \&\& exec sh web'|" brood.conf
+	brood deploy
+	brood shutdown
+	file=$(find "$BROOD_STATE_DIR" -name '*.releases')
+	sed -i 's/curren?/current/g; s/options_read/unknown1/g; s/migrated_place/unknown2/g' "$file" brood.conf
+	echo false > current/migrate
+	run -1 brood deploy
+}
+
 @test "a follower with autostart = no makes no migration of a daemon" {
 	project 'after = daemon' 'autostart = no' '[app:daemon]' 'command = sleep 600' 'restart = never'
 	brood deploy

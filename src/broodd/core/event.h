@@ -150,6 +150,7 @@ struct release_id {
 	/* Of the real directory and the targets of the release links, whatever the script is called.
 	 * Releases with the same one are "in the same place": they overwrite each other. Never 0. */
 	uint64_t place;
+	uint64_t former_code; /* `code` as 0.3.0 computed it, if that saved the release; else 0 */
 	bool has_root; /* a directory holds this release and no other, and `code` stands for that */
 };
 

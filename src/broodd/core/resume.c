@@ -187,6 +187,10 @@ resume_app(struct app *a, bool is_stale)
 		a->alarm.cron = conf->schedule.text ? conf->schedule.cron : conf->restart_at.cron;
 	if (!a->core->knows_releases)
 		rollback_convert(a);
+	if (a->served)
+		rollback_renumber(&a->served->release, &a->migrated, &a->rejected);
+	if (a->previous)
+		rollback_renumber(&a->previous->release, &a->migrated, &a->rejected);
 	a->output_number = a->generation->number;
 	if (is_stale)
 		steer_touch(a);

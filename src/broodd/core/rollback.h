@@ -69,6 +69,8 @@ unsigned rollback_count_recalled(const struct app_past *past);
 /* Gives a new app, whose first operation is queued, the releases that an earlier master saved. Takes
  * over their launches, and gives them back if a is NULL. past may be NULL. */
 void rollback_recall(struct core *c, struct app *a, const struct app_past *past);
+/* Updates what an older master recorded about r under its former code. */
+void rollback_renumber(const struct release_id *r, uint64_t *migrated, struct rejections *rejected);
 /* Completes an app from the snapshot of a master that knew only generations. */
 void rollback_convert(struct app *a);
 

@@ -541,6 +541,8 @@ complete_saved(struct release *r, const struct conf_app *app)
 	const struct release_source from = {.file = r->file, .base = r->base, .is_pinned = true};
 	char *code = r->code;
 
+	r->id.former_code = r->id.code;
+	set_path(r, &r->root, NULL);
 	r->code = NULL;
 	(void)find_code(r, &from, app);
 	if (code) {
@@ -575,8 +577,10 @@ release_load(const json_t *o, const struct conf_app *app)
 	r->is_incomplete |= !r->base || !r->directory;
 	r->directory_stamp = load_stamp(json_object_get(o, "directory_stamp"));
 	r->code_stamp = load_stamp(json_object_get(o, "code_stamp"));
-	if (!r->is_incomplete && !json_object_get(o, "options_read") &&
-	    reading_of(app) == CODE_READ_FULL && r->directory[0] == '/')
-		complete_saved(r, app);
-	return identify(r, app, json_is_true(json_object_get(o, "service")));
+	r = identify(r, app, json_is_true(json_object_get(o, "service")));
+	if (!r || json_object_get(o, "options_read") || reading_of(app) != CODE_READ_FULL ||
+	    r->directory[0] != '/')
+		return r;
+	complete_saved(r, app);
+	return identify(r, app, r->id.code == 0);
 }
