@@ -246,3 +246,17 @@ start_offered() {
 	retry_until 20 test -s chat
 	json_holds -s '.[0].text | test("^web.0: .*SIGKILL")' chat
 }
+
+why_says() {
+	[[ $(brood why web) == *"$1"* ]]
+}
+
+@test "why names the next attempt of a release command that fails at boot" {
+	deploy_web "release = test -e $T/database"
+	brood shutdown --all
+	rm database
+	boot
+	retry_until 30 why_says 'command runs again in'
+	touch database
+	retry_until 30 serves web
+}

@@ -322,6 +322,10 @@ add_outlook(struct str *out, const json_t *why, const json_t *slot)
 	else if (is_drained)
 		str_addf(&s, "It stays out of service until you run `brood resume %s.%lld`.", app,
 		    number);
+	else if (strcmp(state, "resting") == 0 && json_object_get(why, "failed_release_command") &&
+	         json_is_integer(json_object_get(slot, "next_ms")))
+		str_addf(&s, "The `release` command runs again in %s.",
+		    age_text(number_of(slot, "next_ms"), buf));
 	else if (strcmp(state, "resting") == 0)
 		str_addf(&s,
 		    "It stays stopped until you run `brood start %s` or `brood scale %s N`.", app,

@@ -196,6 +196,8 @@ slot_head_json(const struct slot *s, uint64_t now_us)
 		json_put(o, "ready_then", json_true());
 		next_us += settle_extra_us(s->current);
 	}
+	if (s->state == SLOT_RESTING && timer_is_armed(&s->app->release.timer))
+		next_us = s->app->release.timer.due_us;
 	if (next_us > 0)
 		json_put_count(o, "next_ms", age_ms(next_us, now_us));
 	else
