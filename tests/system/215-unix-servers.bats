@@ -371,3 +371,33 @@ END
 	done
 	expect_in_log .
 }
+
+# survives_own_unlink [OPTION...]
+survives_own_unlink() {
+	need node
+	cat > app.js << 'END'
+const fs = require("fs"), path = `${__dirname}/app.sock`;
+fs.rmSync(path, {force: true});
+require("http").createServer((q, r) => r.end(`${process.pid}`)).listen(path, () => fs.chmodSync(path, 0o660));
+END
+	brood start -a web -n 1 "$@" app.js
+	is_served
+	ctl upgrade
+	ctl kill web.0 KILL
+	retry_until 20 is_served
+	ctl reload
+	retry_until 20 left_all
+	is_served
+	[ "$(stat -c %a app.sock)" = 660 ]
+	ctl shutdown
+	[ -z "$(find . -maxdepth 1 -type s)" ]
+	expect_in_log SIGKILL
+}
+
+@test "a Node.js app that deletes its socket file before it listens survives a crash and a reload" {
+	survives_own_unlink
+}
+
+@test "a Node.js app may also delete a socket file that listen names" {
+	survives_own_unlink -l "unix:$T/app.sock"
+}

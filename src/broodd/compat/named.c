@@ -92,17 +92,26 @@ int
 named_listener(struct loop *l, struct launch *la, const struct proc *p, const struct node_query *q,
     struct listener **ret, int *ret_decoy, struct err *e)
 {
+	int r;
+
 	if (q->too_long)
 		return -ENAMETOOLONG;
 	if (q->fd >= 0)
 		return find_by_fd(la, q, ret);
 	*ret = find_named(la, q, p);
-	if (*ret)
+	if (*ret) {
+		listener_keep_file(*ret);
 		return 0;
+	}
 	/* Two servers may share an open listener, as they do with the option reusePort. */
 	if (overlap_is_held(p, q) && asked_check(l, la, q, NULL) == 0)
 		return err_set(
 		    e, -EADDRINUSE, "port %d: this worker is already listening there", q->port);
 	*ret_decoy = overlap_open_decoy(p, q);
-	return *ret_decoy >= 0 ? 0 : ports_open(l, la, q, ret, e);
+	if (*ret_decoy >= 0)
+		return 0;
+	r = ports_open(l, la, q, ret, e);
+	if (r == 0)
+		listener_keep_file(*ret);
+	return r;
 }

@@ -200,7 +200,7 @@ leases_hide_file(const struct proc *p, uint32_t file)
 		dev_t device;
 		ino_t inode;
 
-		if (!ls->has_spare_link || ls->is_lost || !launches_serve(l, p->app, ls) ||
+		if (!ls->is_trapped || ls->is_lost || !launches_serve(l, p->app, ls) ||
 		    !listen_get_file(ls->fds[0], &device, &inode) || (uint32_t)inode != file)
 			continue;
 		if (lease)

@@ -68,7 +68,7 @@ on_link_count(uv_poll_t *poll, int status, int events)
 	(void)events;
 	(void)!read(u->inotify_fd, ignored, sizeof(ignored));
 	for (struct listener *ls = u->loop->launches->listeners.by_key; ls; ls = ls->hh.next)
-		if (ls->has_spare_link && is_changing_workers(u->loop, ls->app))
+		if (ls->is_trapped && is_changing_workers(u->loop, ls->app))
 			listener_restore_file(ls);
 }
 
@@ -276,7 +276,7 @@ join_named(struct loop *l, const struct launch *la, size_t i, pid_t pid)
 	struct listener_file file = {
 	    conf->mode < 0 ? default_mode(pid) : (mode_t)conf->mode, ls->uid, ls->gid};
 
-	if (ls->has_spare_link || ls->inherited || ls->is_lost)
+	if (ls->is_trapped || ls->inherited || ls->is_lost)
 		return ls->is_lost ? NULL : ls;
 	if (!listener_has_lost_file(ls)) {
 		listener_add_spare_link(ls);
@@ -305,7 +305,7 @@ unixserver_join(struct loop *l, const struct worker *w, pid_t pid, const char *p
 		i++;
 	if (ls && i < la->app->listen_len) {
 		ls = join_named(l, la, i, pid);
-	} else if (ls && ls->has_spare_link && launches_serve(l, la->app->name, ls)) {
+	} else if (ls && ls->is_trapped && launches_serve(l, la->app->name, ls)) {
 		listener_restore_file(ls);
 		if (listener_has_lost_file(ls) || launch_add_listener(l, la, conf, &ls, NULL) < 0)
 			ls = NULL;
@@ -313,7 +313,7 @@ unixserver_join(struct loop *l, const struct worker *w, pid_t pid, const char *p
 		ls = NULL;
 	}
 	conf_listen_free(conf);
-	if (ls && ls->has_spare_link)
+	if (ls && ls->is_trapped)
 		watch_file(l, ls);
 	return ls;
 }
@@ -377,7 +377,7 @@ unixserver_open(struct loop *l, const struct worker *w, pid_t pid, const char *p
 static bool
 is_protected(const struct loop *l, const char *app, const struct listener *ls)
 {
-	return ls->has_spare_link && !ls->is_lost && launches_serve(l, app, ls);
+	return ls->is_trapped && !ls->is_lost && launches_serve(l, app, ls);
 }
 
 bool

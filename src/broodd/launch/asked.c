@@ -59,7 +59,7 @@ asked_find_alias(const struct loop *l, const char *app, const char *path)
 			struct listener *ls = la->listeners[i];
 
 			/* A program that calls bind() replaces a lost socket under its own name. */
-			if ((ls->has_spare_link && ls->is_lost) ||
+			if ((ls->is_trapped && ls->is_lost) ||
 			    !listener_has_path(ls, path) || strcmp(ls->key + strlen("unix:"), path) == 0)
 				continue;
 			if (!launch_is_given(la, i))

@@ -517,7 +517,7 @@ launch_add_listener(struct loop *l, struct launch *la, const struct conf_listen 
 
 	for (size_t i = 0; i < n; i++) {
 		if (strcmp(la->listen[i]->key, conf->key) != 0 ||
-		    (la->listeners[i]->is_lost && la->listeners[i]->has_spare_link))
+		    (la->listeners[i]->is_lost && la->listeners[i]->is_trapped))
 			continue;
 		*ret = la->listeners[i];
 		return 0;
@@ -652,6 +652,13 @@ launch_close_slots(struct loop *l, const char *app, unsigned workers)
 		for (size_t i = 0; i < la->listeners_len; i++)
 			close_slots(l, app, la->listeners[i], workers);
 	}
+}
+
+void
+launch_keep_files(const struct launch *la)
+{
+	for (size_t i = 0; i < la->listeners_len; i++)
+		listener_keep_file(la->listeners[i]);
 }
 
 const char *

@@ -51,10 +51,16 @@ close_socket(const struct listener *ls, int *fd)
 	fd_close(fd);
 }
 
+static bool
+owns_file(const struct listener *ls)
+{
+	return ls->path && !ls->inherited && ls->len > 0 && ls->path[0] != '@';
+}
+
 static void
 listener_free(struct listener_table *t, struct listener *ls)
 {
-	if (ls->has_spare_link && ls->len > 0)
+	if (owns_file(ls))
 		(void)listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_REMOVE);
 	if (ls->path && !ls->inherited && ls->len > 0)
 		listen_unlink(ls->path, ls->fds[0]);
@@ -596,21 +602,28 @@ open_new(struct listener_table *t, const struct conf_app *app, const struct conf
 bool
 listener_has_lost_file(const struct listener *ls)
 {
-	return ls->path && !ls->inherited && ls->len > 0 && ls->path[0] != '@' &&
-	       !listen_has_file(ls->path, ls->fds[0]);
+	return owns_file(ls) && !listen_has_file(ls->path, ls->fds[0]);
 }
 
 void
 listener_add_spare_link(struct listener *ls)
 {
-	ls->has_spare_link = listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_ADD) == 0;
+	ls->is_trapped = listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_ADD) == 0;
 }
 
 void
 listener_restore_file(const struct listener *ls)
 {
-	if (ls->has_spare_link && !ls->is_lost && listener_has_lost_file(ls))
+	if (!ls->is_lost && listener_has_lost_file(ls))
 		(void)listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_RESTORE);
+}
+
+void
+listener_keep_file(const struct listener *ls)
+{
+	listener_restore_file(ls);
+	if (owns_file(ls))
+		(void)listen_change_spare(ls->path, ls->fds[0], LISTEN_SPARE_ADD);
 }
 
 int
@@ -832,7 +845,7 @@ listener_shrink(struct listener *ls, unsigned workers)
 
 static const struct field listener_fields[] = {
     OF("is_lost", is_lost, FIELD_BOOL, 0),
-    OF("has_spare_link", has_spare_link, FIELD_BOOL, 0),
+    OF("has_spare_link", is_trapped, FIELD_BOOL, 0),
     OF("directory_mode", directory_mode, FIELD_UINT, 07777),
     OF("directory_uid", directory_uid, FIELD_UINT, UINT32_MAX),
     OF("directory_gid", directory_gid, FIELD_UINT, UINT32_MAX),

@@ -51,7 +51,7 @@ struct listener {
 	char *key;
 	char *path;			/* UNIX */
 	bool is_lost;			/* UNIX: its file is gone, so new launches do not use it */
-	bool has_spare_link; /* UNIX: the file has a second name, from which it can be restored */
+	bool is_trapped;		/* UNIX: workers bind() it, and its file has a spare link */
 	mode_t directory_mode;		/* of the directory of path when the socket was opened */
 	uid_t directory_uid;
 	gid_t directory_gid;
@@ -162,10 +162,13 @@ struct listener *listener_open_unix(struct listener_table *t, const struct conf_
  * negative errno. */
 int listener_rebind(
     struct listener *ls, const struct conf_listen *conf, const struct listener_file *file);
-/* UNIX: links the file to .NAME.brood in the same directory, if the file system allows it. */
+/* UNIX: links the file to .NAME.brood in the same directory, and sets is_trapped if that works. */
 void listener_add_spare_link(struct listener *ls);
 /* UNIX: restores the file from its spare link, if it has one and the path does not lead to it. */
 void listener_restore_file(const struct listener *ls);
+/* Restores the file, or gives it a spare link, without setting is_trapped. Does nothing if ls has no
+ * file of its own. */
+void listener_keep_file(const struct listener *ls);
 /* Makes the next listener_get() of the address open a new socket, and makes the directory again if it
  * is missing. Workers keep the old socket. Returns 0, or a negative errno with a text. */
 int listener_give_up(struct listener *ls, struct err *e);

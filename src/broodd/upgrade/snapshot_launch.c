@@ -114,7 +114,7 @@ ask_again(struct loop *l, struct launch *la, const char *text)
 	struct listener *ls = text ? listener_find(&l->launches->listeners, text) : NULL;
 	struct err e;
 
-	if (ls && ls->path && !ls->has_spare_link)
+	if (ls && ls->path && !ls->is_trapped)
 		conf = describe_unix(la, ls);
 	else
 		conf = text ? conf_listen_new(text, &e) : NULL;

@@ -572,6 +572,8 @@ link_file(int dir, const char *from, const char *to, int fd)
 
 	if (!is_file_of(dir, from, fd))
 		return -ENOENT;
+	if (is_file_of(dir, to, fd))
+		return 0;
 	if (fstatat(dir, to, &st, AT_SYMLINK_NOFOLLOW) == 0 && S_ISSOCK(st.st_mode))
 		(void)unlinkat(dir, to, 0);
 	return linkat(dir, from, dir, to, 0) == 0 ? 0 : -errno;
@@ -587,8 +589,6 @@ listen_change_spare(const char *path, int fd, enum listen_spare change)
 
 	if (!slash)
 		return -EINVAL;
-	if (change == LISTEN_SPARE_RESTORE && unixsock_is_live(path, SOCK_STREAM))
-		return -EADDRINUSE;
 	(void)snprintf(directory, sizeof(directory), "%.*s", (int)(slash + 1 - path), path);
 	(void)snprintf(spare, sizeof(spare), ".%s.brood", slash + 1);
 	dir = open(directory, O_PATH | O_DIRECTORY | O_CLOEXEC);
@@ -597,7 +597,9 @@ listen_change_spare(const char *path, int fd, enum listen_spare change)
 	if (change == LISTEN_SPARE_ADD)
 		r = link_file(dir, slash + 1, spare, fd);
 	else if (change == LISTEN_SPARE_RESTORE)
-		r = link_file(dir, spare, slash + 1, fd);
+		r = is_file_of(dir, spare, fd) && unixsock_is_live(path, SOCK_STREAM)
+		        ? -EADDRINUSE
+		        : link_file(dir, spare, slash + 1, fd);
 	else if (is_file_of(dir, spare, fd) && unlinkat(dir, spare, 0) != 0)
 		r = -errno;
 	fd_close(&dir);
