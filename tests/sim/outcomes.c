@@ -16,24 +16,28 @@ may_serve(const struct sim *s, const char *app)
 	return false;
 }
 
-/* Returns true if the app is a server whose workers have all exited with an error, the last one just now. */
+/* Returns true if the worker is the last one of a server that nothing restarts. */
 static bool
-has_just_died(const struct sim *s, const struct app *a)
+is_last_chance(const struct worker *w)
 {
+	const struct app *a = w->app;
+
 	for (unsigned i = 0; i < a->target_len; i++)
-		if (a->slots[i]->state != SLOT_EXITED || a->slots[i]->last_code == 0)
+		if (a->slots[i] != w->slot && a->slots[i]->state != SLOT_EXITED)
 			return false;
-	return a->target_len > 0 && a->generation->conf->listen_len > 0 && s->event == EVENT_EXITED;
+	return w == w->slot->current && !w->slot->next && !w->slot->spare &&
+	       w->generation->conf->restart == RESTART_NEVER && w->generation->conf->listen_len > 0;
 }
 
-/* Later replies of the step belong to the operations behind the start. So may the first one, if the start's
- * request also waits for other apps, or was lost with a master. */
-static void
-judge_success(struct sim *s)
+void
+outcomes_before_step(struct sim *s, const struct event *ev)
 {
-	if (s->releases.replies == 1 && s->apps == 1 && !s->stood && s->starts_before[0] &&
-	    s->core->apps && has_just_died(s, s->core->apps))
-		wrong(s, "a start succeeds although its server is down");
+	const struct worker *w = core_find_worker(s->core, ev->worker);
+	const struct op *op = w ? w->app->ops : NULL;
+
+	if (ev->kind == EVENT_EXITED && ev->exited.end.code > 0 && op && op->kind == OP_START &&
+	    op->running && op->requests_len > 0 && is_last_chance(w))
+		s->failed_start = op->requests[0]->id;
 }
 
 void
@@ -48,6 +52,7 @@ outcomes_note_action(struct sim *s, const struct action *a)
 	if (a->kind == ACTION_NOTE && strstr(a->text, "the previous version is still running") &&
 	    a->note.kind == NOTE_ROLLOUT_FAILED && !may_serve(s, a->app))
 		wrong(s, "the previous version is said to be running, and no worker is ready");
-	if (a->kind == ACTION_REPLY && a->reply.code == REPLY_DONE)
-		judge_success(s);
+	if (a->kind == ACTION_REPLY && a->reply.code == REPLY_DONE && s->failed_start != 0 &&
+	    a->reply.request == s->failed_start)
+		wrong(s, "a start succeeds although its server is down");
 }

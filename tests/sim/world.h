@@ -305,6 +305,7 @@ struct sim {
 	struct deploy_watch deploy;
 	bool rolls_back; /* the operator often does */
 	struct migration_watch migrations[APPS_MAX];
+	request_id failed_start; /* the last start whose server has died; 0 = none (outcomes.c) */
 	bool is_saved; /* the first start is that of a saved instance */
 	bool deploys; /* the operator mostly deploys the whole project, and most releases work */
 	bool pairs; /* neighbours may share their sockets */
