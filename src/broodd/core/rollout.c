@@ -635,6 +635,9 @@ end_again(struct slot *s)
 		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);
 	slot_set_generation(s, s->before);
 	generation_assign(s->app->core, &s->before, NULL);
+	/* In a slowed rollout, it was waiting for another attempt. */
+	if (s->state == SLOT_RESTING)
+		slot_set_state(s, SLOT_FAILED, reason);
 	slot_set_state(s, SLOT_EXITED, reason);
 	s->ended_as_job = true; /* also if the rollout showed that the program is a server */
 	/* The failure belongs to the deploy that the migration ran for. */
