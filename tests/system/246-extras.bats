@@ -140,7 +140,37 @@ has_filter() {
 	ask
 }
 
-@test "without the filter, such an app is told why a second worker fails" {
+@test "a side port neither makes a job run twice nor is required of its next release" {
+	start_web -l none -- flock -n lock python3 app.py
+	retry_until 20 ask
+	ctl reload
+	retry_until 20 ask
+	echo 'import time; time.sleep(600)' > app.py
+	ctl reload
+}
+
+@test "a port that a running job opens is not required of its next worker" {
+	start_web -l none --set handover=beside --set ready=delay:10ms -- \
+		sh -c 'until rm task 2> /dev/null; do sleep 0.1; done; python3 app.py'
+	touch task
+	retry_until 20 ask
+	ctl reload
+}
+
+@test "a migration with take = fds is awaited although it listens, and then frees its port" {
+	cat > migrate.py <<- END
+		import socket
+		with socket.create_server(("127.0.0.1", $PORT)):
+		    open("migrated", "w").close()
+	END
+	printf '%s\n' '[app:migrate]' 'command = python3 migrate.py' 'workers = 1' 'take = fds' \
+		'restart = never' '[app:web]' "command = sh -c 'rm migrated && exec python3 app.py'" \
+		'workers = 1' 'after = migrate' > brood.conf
+	ctl deploy
+	ask
+}
+
+@test "without the filter, a job with a port is told why a second worker fails" {
 	start_web -l none --set take=fds -- python3 app.py
 	retry_until 20 ask
 	ctl scale --no-wait web 2

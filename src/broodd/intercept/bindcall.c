@@ -169,8 +169,24 @@ inode_of(int fd)
 	return fstat(fd, &st) == 0 ? st.st_ino : 0;
 }
 
-/* Returns true if the app has `listen`, and the call is for another port. Such a port is shared where
- * possible, and is otherwise left to the kernel without affecting how the app is run. The same port on
+/* Returns true if a port must not turn a job with listen = none into a server. That would run two copies
+ * of it, or require a port that only one of its tasks has opened. */
+static bool
+stays_job(const struct worker *w)
+{
+	const struct conf_app *app = w->generation->conf;
+	bool needs_port = app->ready == READY_LISTENING || app->ready == READY_TCP ||
+	                  app->ready == READY_HTTP || app->probe_path;
+
+	/* Only its port tells a server with restart = never from a migration. */
+	if (!app->listen_none || needs_port || conf_app_runs_once(app) ||
+	    w->app->kind == KIND_BINDS)
+		return false;
+	return app->handover != HANDOVER_BESIDE || w->ready_us != 0;
+}
+
+/* Returns true if the call is for a job's port, or for one that `listen` omits. Such a port is shared
+ * where possible, and is otherwise left to the kernel without affecting how the app is run. The same port on
  * another host does not count: servers that listen on localhost open both 127.0.0.1 and ::1. */
 static bool
 is_extra_port(const struct inquiry *q)
@@ -182,7 +198,7 @@ is_extra_port(const struct inquiry *q)
 		    (q->la->listeners[i]->port == q->asked.port ||
 		        app->listen[i].as == q->asked.port))
 			return false;
-	return app->listen_len > 0;
+	return app->listen_len > 0 || stays_job(q->w);
 }
 
 static void
@@ -506,7 +522,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 	if (find(q->la, &q->asked, &i))
 		ls = q->la->listeners[i];
 	named = ls && i < q->la->app->listen_len;
-	if (is_extra_port(q))
+	if (q->la->app->listen_len > 0 && is_extra_port(q))
 		advise_on_port(q);
 	if (q->binding->state == BINDING_UNSHARED) {
 		listen_unshared(q, ret);

@@ -36,7 +36,7 @@ struct lease {
 	bool named; /* by the configuration */
 	bool inherited; /* the program bound nothing: the worker got the socket at its start */
 	bool is_helpers; /* only a helper process listens there */
-	bool is_extra; /* the app has `listen`, and this is another port */
+	bool is_extra; /* a side port of a job, or of an app with `listen` */
 	pid_t pid; /* the process that listens; 0 = not known */
 	int number; /* its descriptor, where the search for the socket starts */
 	ino_t origin; /* of the socket at that descriptor when listen() was called; 0 = not known */
