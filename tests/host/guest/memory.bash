@@ -1,10 +1,10 @@
 # memory.bash: deploys on a machine that is really out of memory. Redis is its largest process.
 # shellcheck shell=bash
 
-# write_release NUMBER: a server with 60 MB of data, which takes four seconds to stop.
+# write_release NUMBER: a server with 100 MB of data, which takes four seconds to stop.
 write_release() {
 	cat > shop.js <<- END
-		global.cache = Buffer.alloc(60 << 20, 1);
+		global.cache = Buffer.alloc(100 << 20, 1);
 		const server = require('http').createServer((q, r) => r.end('release $1')).listen(8080);
 		process.on('SIGTERM', () => { server.close(); setTimeout(process.exit, 4000); });
 	END
@@ -26,14 +26,29 @@ leave_room() {
 	echo "# a worker uses $worker_kb kB, and $(read_field MemAvailable: /proc/meminfo) kB are available"
 }
 
+# Before the kernel kills anything, it evicts and rereads the programs' code, which takes the emulator many minutes.
+lock_code() {
+	local files
+
+	mapfile -t files < <(awk '$6 ~ /^\/usr\// && !seen[$6]++ { print $6 }' <(cat /proc/[0-9]*/maps))
+	systemd-run -p OOMScoreAdjust=-1000 python3 -c '
+import ctypes, mmap, os, signal, sys
+maps = [mmap.mmap(os.open(name, os.O_RDONLY), 0, prot=mmap.PROT_READ) for name in sys.argv[1:]]
+assert ctypes.CDLL(None).mlockall(1) == 0
+os.mkdir("/run/locked")
+signal.pause()' "${files[@]}" "$(command -v brood)" "$(command -v broodd)"
+	retry test -e /run/locked
+}
+
 redis_has_data() {
-	[ "$(redis-cli strlen data)" = 130000001 ]
+	[ "$(redis-cli strlen data)" = 170000001 ]
 }
 
 small_server_starts() {
+	echo never > /sys/kernel/mm/transparent_hugepage/enabled # shrinks the reserves of the kernel
 	mount -t tmpfs -o size=100% none /mnt
 	systemd-run redis-server --save ''
-	retry redis-cli setrange data 130000000 x
+	retry redis-cli setrange data 170000000 x
 	write_release 1
 	printf '[app:shop]\ncommand = node shop.js\nworkers = 4\n' > shop.conf
 	login root brood deploy -c shop.conf
@@ -53,7 +68,9 @@ deploy_waits_for_memory() {
 deploy_without_memory_harms_nothing() {
 	local workers
 
-	leave_room 30
+	rm /mnt/ballast
+	lock_code
+	leave_room 10 # the kernel can find tens of MB more than it calls available
 	workers=$(brood pid shop)
 	write_release 3
 	fails brood deploy -c shop.conf &> said
