@@ -12,6 +12,7 @@
 #include "broodd/launch/prepared.h"
 #include "broodd/worker/overlap.h"
 #include "broodd/worker/ports.h"
+#include "lib/reuseport/listen.h"
 #include "lib/util/err.h"
 
 #define FD_FIRST 3 /* listen({fd: 3}) means the first address of the configuration */
@@ -103,8 +104,10 @@ named_listener(struct loop *l, struct launch *la, const struct proc *p, const st
 		listener_keep_file(*ret);
 		return 0;
 	}
-	/* Two servers may share an open listener, as they do with the option reusePort. */
-	if (overlap_is_held(p, q) && asked_check(l, la, q, NULL) == 0)
+	/* Two servers may share an open listener, as they do with the option reusePort. An address
+	 * that this host lacks must fail with its own error. */
+	if (overlap_is_held(p, q) && asked_check(l, la, q, NULL) == 0 &&
+	    listen_is_taken(asked_host(q), (uint16_t)q->port))
 		return err_set(
 		    e, -EADDRINUSE, "port %d: this worker is already listening there", q->port);
 	*ret_decoy = overlap_open_decoy(p, q);

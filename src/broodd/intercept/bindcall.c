@@ -404,7 +404,7 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 	is_served = is_served || r > 0;
 	overlap_allow(q->l, q->p->app, &query);
 	if (r >= 0)
-		r = reserve(q, !is_served, ret);
+		r = reserve(q, !is_served && !overlap_has_decoy(q->l, q->p->app, &query), ret);
 	if (r == 0)
 		return;
 	if (found || (is_served && ports_open(q->l, q->la, &query, &ls, &e) == 0)) {

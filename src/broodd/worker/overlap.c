@@ -109,6 +109,18 @@ overlap_is_held(const struct proc *p, const struct node_query *q)
 	return false;
 }
 
+bool
+overlap_has_decoy(const struct loop *l, const char *app, const struct node_query *q)
+{
+	const struct wanted wanted = parse_query(q);
+
+	for (const struct worker *w = l->core->workers; w && wanted.at.port != 0; w = w->by_id.next)
+		if (w->state == WORKER_STARTING && strcmp(w->app->name, app) == 0 &&
+		    appkind_find_decoy(w, wanted.key))
+			return true;
+	return false;
+}
+
 static bool
 replaces_user_of_rival(struct loop *l, const struct worker *w, const struct bind_address *at)
 {
@@ -156,7 +168,8 @@ overlap_open(struct loop *l, struct launch *la, const struct node_query *q, stru
 	const char *app = la->app->name;
 	int r;
 
-	if (!next_rival(l, app, &wanted.at, NULL) || asked_check(l, la, q, NULL) != 0)
+	if ((!next_rival(l, app, &wanted.at, NULL) && !overlap_has_decoy(l, app, q)) ||
+	    asked_check(l, la, q, NULL) != 0)
 		return asked_open(l, la, q, ret, e);
 	overlap_allow(l, app, q);
 	l->launches->listeners.opens_rival = true;

@@ -29,6 +29,9 @@ struct proc;
 void overlap_allow(struct loop *l, const char *app, const struct node_query *q);
 /* Returns true if p has a lease on a TCP listener that overlaps the address of q, or equals it. */
 bool overlap_is_held(const struct proc *p, const struct node_query *q);
+/* Returns true if a starting worker of the app may have a decoy on the port of q. A bind() without
+ * SO_REUSEPORT could conflict with it. */
+bool overlap_has_decoy(const struct loop *l, const char *app, const struct node_query *q);
 /* If the worker has to get a decoy for q, tells the core, and returns a listening socket that the
  * caller must close. Otherwise returns -1. */
 int overlap_open_decoy(const struct proc *p, const struct node_query *q);
