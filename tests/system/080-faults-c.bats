@@ -249,7 +249,8 @@ END
 	good_conf $'workers = 5\nwokers = 7'
 	refused 78 'brood.conf:8:1: .*wokers.*workers' ctl reload
 	# said once, on the error stream
-	[ "${#lines[@]}" = 1 ]
+	[ "${#lines[@]}" = 2 ]
+	[[ ${lines[1]} == *"the files as they are now" ]]
 	refused 78 'brood.conf:8:1: .*wokers' ctl reload web
 	refused 78 'brood.conf:8:1: .*wokers' ctl restart web
 	refused 78 'brood.conf:8:1: .*wokers' ctl reload --json

@@ -24,6 +24,12 @@ running() {
 	before=$(pids)
 }
 
+# A failed reload also says what is left on disk.
+one_line_and_disk_hint() {
+	[ "${#lines[@]}" = 2 ]
+	[[ ${lines[1]} == *"the files as they are now" ]]
+}
+
 # The answer is one line, with what may follow it as explanation.
 one_line() {
 	[ "${#lines[@]}" = 1 ] || {
@@ -48,7 +54,7 @@ ends_well() {
 	running
 	sed 's/^workers/wokers/' "$T/good" > "$CONF"
 	refused 78 "$said" ctl reload
-	one_line
+	one_line_and_disk_hint
 	ends_well
 }
 
@@ -90,7 +96,7 @@ ends_well() {
 	running
 	sed 's/badworker/badwroker/' "$T/good" > "$CONF"
 	refused 78 "$said" ctl reload
-	one_line
+	one_line_and_disk_hint
 	ends_well
 }
 
@@ -103,7 +109,7 @@ ends_well() {
 	mv "$CONF" "$T/kept"
 	mkdir "$CONF"
 	refused 78 "brood.conf: is a directory; expected a regular file" ctl reload
-	one_line
+	one_line_and_disk_hint
 	ends_well
 }
 

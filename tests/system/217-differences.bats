@@ -71,17 +71,18 @@ from_the_command_line() {
 	compare run
 	ctl shutdown
 	wait "$SPAWNED"
-	from_shell brood start "${once[@]}" -l "127.0.0.1:$PORT" -- "${COMMAND[@]}"
+	# The program exits without serving its port, so each start fails.
+	run -1 from_shell brood start "${once[@]}" -l "127.0.0.1:$PORT" -- "${COMMAND[@]}"
 	compare start
-	ctl restart brood
+	run -1 ctl restart brood
 	compare restart
 	ctl upgrade
-	ctl restart brood
+	run -1 ctl restart brood
 	compare upgrade
 	master=$(ctl pid)
 	kill -KILL "$master"
 	retry_until 20 other_master "$master"
-	ctl restart brood
+	run -1 ctl restart brood
 	compare "crash recovery"
 	brood delete brood
 	from_shell brood start -a brood --schedule '0 3 1 1 *' -- "${COMMAND[@]}"
@@ -125,7 +126,7 @@ under_each_way() {
 	COMMAND=(sh -c 'exec node app.js')
 	from_shell "${COMMAND[@]}"
 	mv seen alone
-	from_shell brood start -a brood -n 1 -l "127.0.0.1:$PORT" --set restart=on-failure -- "${COMMAND[@]}"
+	run -1 from_shell brood start -a brood -n 1 -l "127.0.0.1:$PORT" --set restart=on-failure -- "${COMMAND[@]}"
 	compare shell
 	brood delete brood
 }
