@@ -567,6 +567,21 @@ START_TEST(canary_of_a_stopped_app_is_forgotten)
 }
 END_TEST
 
+START_TEST(code_that_an_app_serves_is_rejected_only_for_other_apps)
+{
+	const uint64_t good = 1, bad = 2;
+	struct rejection_test serving = {.code = bad, .own = &bad};
+	struct rejection_test other = {.code = bad, .own = &good};
+	struct rejections list = {0};
+
+	rejections_set(&list, bad, REJECTION_FAILED);
+	rejection_test_add(&serving, &list, good);
+	rejection_test_add(&other, &list, good);
+	ck_assert_int_eq(serving.result, REJECTION_NONE);
+	ck_assert_int_eq(other.result, REJECTION_FAILED);
+}
+END_TEST
+
 static void
 add_tests(TCase *t)
 {
@@ -596,6 +611,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, rollback_takes_a_rollout_back_that_is_under_way);
 	tcase_add_test(t, number_of_workers_follows_the_load);
 	tcase_add_test(t, no_range_means_no_look);
+	tcase_add_test(t, code_that_an_app_serves_is_rejected_only_for_other_apps);
 }
 
 int
