@@ -37,15 +37,17 @@ int
 main(int argc, char **argv)
 {
 	struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(INADDR_LOOPBACK)}};
-	int listener = socket(AF_INET, SOCK_STREAM, 0), on = 1;
+	int listener, on = 1;
 
 	if (argc != 2)
 		return 64;
 	at.sin_port = htons((uint16_t)strtoul(argv[1], NULL, 10));
 	(void)signal(SIGPIPE, SIG_IGN);
+	listener = socket(AF_INET, SOCK_STREAM, 0);
 	if (setsockopt(listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof(on)) < 0 ||
 	    bind(listener, (struct sockaddr *)&at, sizeof(at)) < 0 || listen(listener, 64) < 0) {
 		perror("fileserver");
+		(void)close(listener);
 		return 1;
 	}
 	for (;;) {
