@@ -120,7 +120,7 @@ migrations_before_step(struct sim *s, const struct event *ev)
 
 		*m = (struct migration_watch){
 		    .served = a && a->served ? a->served->release.code : UINT64_MAX,
-		    .worker = is_migration(s, w) ? w->id : 0,
+		    .worker = w && is_migration(s, w) ? w->id : 0,
 		    .attempted = m->attempted};
 		if (w && w->app == a && runs_once(w->generation->launch))
 			note_attempt(m, w->generation->launch, finishes_migration(s, w, ev));

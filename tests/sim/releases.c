@@ -239,7 +239,7 @@ releases_before_step(struct sim *s, const struct event *ev)
 	struct releases_watch *w = &s->releases;
 
 	w->replies = 0;
-	w->limited = meets_limit(worker, ev) ? worker->app : NULL;
+	w->limited = worker && meets_limit(worker, ev) ? worker->app : NULL;
 	/* A worker that follows its link also changes a release, and rejects nothing. */
 	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE || (worker && worker->app->linked))
 		w->rollback = 0;

@@ -240,6 +240,7 @@ reboot() {
 @test "status looks up the release link, and no path that might be on a hung mount" {
 	local before
 
+	plain_build_only
 	need strace
 	app web 'directory = current' '[env:web]' "UPLOADS = $T/mount/uploads" > brood.conf
 	release 1
