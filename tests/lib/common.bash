@@ -102,6 +102,7 @@ common_setup() {
 	unset http_proxy https_proxy HTTP_PROXY HTTPS_PROXY NOTIFY_SOCKET WATCHDOG_USEC
 	unset LISTEN_FDS LISTEN_PID LISTEN_FDNAMES WEB_CONCURRENCY BROOD_CHANNEL_FD
 	unset NO_COLOR COLUMNS LINES
+	export -n NODE_EXTRA_CA_CERTS # Node.js parses them at every start, which can take 200 ms
 	umask 022 # brood refuses a configuration file that others can write
 	cd "$T" || return 1
 }

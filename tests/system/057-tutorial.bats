@@ -38,8 +38,9 @@ need_pm2() {
 	# Without this file, PM2 reports its installation over the network.
 	mkdir "$PM2_HOME" && touch "$PM2_HOME/touch"
 	[ -x "$dir/node_modules/.bin/pm2" ] ||
-		HOME=$REAL_HOME npm install --prefix "$dir" --prefer-offline --ignore-scripts --no-audit --no-fund \
-			"pm2@$version" || need "$dir/node_modules/.bin/pm2"
+		HOME=$REAL_HOME NODE_EXTRA_CA_CERTS=${NODE_EXTRA_CA_CERTS:-} npm install --prefix "$dir" \
+			--prefer-offline --ignore-scripts --no-audit --no-fund "pm2@$version" ||
+		need "$dir/node_modules/.bin/pm2"
 }
 
 @test "README.md: the bad release under PM2" {
