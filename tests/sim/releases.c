@@ -121,6 +121,8 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	const struct launch *previous = a->previous ? a->previous->launch : NULL;
 	bool is_back = a->served->number < seen->generation || a->deployed.is_rollback;
 
+	if (a->doomed != 0)
+		wrong(s, "an app that a failed deploy added counts as having served");
 	allow_code(s, a->name, l->release.code, l->intent == INTENT_DEPLOY_ALL || is_back);
 	if (l->release.number != seen->served || l->release.code == 0 ||
 	    l->intent == INTENT_START || seen->had_queue || s->releases.replies > 1)
