@@ -569,11 +569,11 @@ static const struct {
     {"a.service b.service",
         {{"/u/a.service", "[Unit]\nAfter=b.service\n" SERVICE},
             {"/u/b.service", "[Service]\nExecStart=/bin/x\n"}},
-        "after = b\nrestart = never\nready = delay:1s"},
+        "after = b\nrestart = on-failure\ncrash_limit = 1/1s\n!ready = delay:1s"},
     {"a.service b.service",
         {{"/u/a.service", "[Unit]\nAfter=b.service\n" SERVICE},
             {"/u/b.service", "[Service]\nType=oneshot\nExecStart=/bin/x\n"}},
-        "after = b\nrestart = never\n!ready = delay:1s"},
+        "after = b\nrestart = never\n!crash_limit = 1/1s"},
     /* two names of one service */
     {"a.service alias.service", {{"/u/a.service", SERVICE}, {"/u/alias.service", SERVICE}},
         "[app:a]\n![app:alias]\nnotes 0"},

@@ -584,15 +584,16 @@ note_others(struct sd *s, const struct words *others)
 }
 
 /* brood takes an app with restart = never and no port for a migration, whose followers wait until it
- * exits. systemd does that only for a oneshot. */
+ * exits. systemd does that only for a oneshot. A `ready` key would have to know whether it listens. */
 static void
 mark_as_daemon(struct sd *s, const struct service *v)
 {
-	if (v->is_unrestarted && !draft_has_key(v->app, "ready") &&
-	    !draft_has_key(v->app, "listen"))
-		draft_key(&s->im->draft, v->app,
-		    "the apps after this one wait until it has started, not until it exits",
-		    "ready", "delay:1s");
+	if (!v->is_unrestarted || draft_has_key(v->app, "ready") || draft_has_key(v->app, "listen"))
+		return;
+	draft_key(&s->im->draft, v->app,
+	    "with `never`, other apps would wait for its exit. To allow restarts, remove crash_limit",
+	    "restart", "on-failure");
+	draft_key(&s->im->draft, v->app, "Restart=no", "crash_limit", "1/1s");
 }
 
 static void
