@@ -98,6 +98,63 @@ finishes_by_hand() {
 	runs 1
 }
 
+@test "a rollback succeeds if the directory that it leaves holds a shared interpreter" {
+	mkdir old home
+	cp /bin/sh home
+	echo 'echo >&3; sleep 600; exit' | tee old/web > home/web
+	printf '%s\n' '[app:web]' "command = $SHOP/home/sh web" 'listen = none' 'ready = fd:3' \
+		'workers = 1' 'min_uptime = 1ms' 'directory = old' > brood.conf
+	brood deploy
+	sed -i 's/= old/= home/' brood.conf
+	brood deploy
+	brood rollback
+	works_in web old
+}
+
+@test "so does one whose abandoned release links to the interpreter of the restored one" {
+	COMMAND='venv/sh web' SERVER='echo >&3; sleep 600; exit'
+	WEB=$'listen = none\nready = fd:3\nworkers = 1\nmin_uptime = 1ms'
+	release 1
+	install -D /bin/sh current/venv/sh
+	brood deploy
+	release 2
+	ln -s ../1/venv current
+	brood deploy
+	brood rollback
+	runs 1
+}
+
+@test "a rollback that a restart in place rules out names an app that can still go back" {
+	for n in 1 2; do
+		release $n
+		printf '%s\n' '[app:web]' 'command = sh web' 'directory = current' "$WEB" \
+			'[app:tool]' "command = sleep 60$n" 'directory = .' "$SERVICE" > brood.conf
+		brood deploy
+	done
+	brood restart tool
+	run -1 brood rollback
+	[[ $output == *"brood rollback web"* ]]
+	brood rollback web
+	runs 1
+}
+
+@test "a failed release stays rejected although 0.3.0 saw no script in the command" {
+	mkdir -p {blue,green}/api
+	echo 'exec badworker' > blue/api/web
+	echo 'exit 1' > green/api/web
+	# The script is hidden, so the release is saved without it.
+	printf '%s\n' '[app:web]' "command = bash -ec 'exec sh we?'" 'directory = live/api' "$WEB" > brood.conf
+	ln -s blue live
+	brood deploy
+	ln -sfn green live
+	run -1 brood deploy
+	brood shutdown
+	sed -i 's/we?/web/g; s/options_read/unknown/g' "$(find "$BROOD_STATE_DIR" -name '*.releases')" brood.conf
+	echo 'exec badworker' > green/api/web
+	brood start all
+	works_in web blue/api
+}
+
 @test "a file below the top of each release is one project, whose start directory moves with it" {
 	FILE=config/brood.conf
 	release 1
@@ -155,6 +212,10 @@ finishes_by_hand() {
 	run -1 brood deploy chat
 	[[ $output == *"stays in $SHOP/releases/1"*"directory = ."* ]]
 	[ "$(brood pid chat.0)" = "$pid" ]
+	brood stop chat
+	run -0 brood deploy chat
+	[[ $output == *"stays in $SHOP/releases/1"* ]]
+	works_in chat releases/1
 	brood deploy store
 	works_in store releases/1
 	echo 'directory = .' >> current/brood.conf

@@ -91,26 +91,32 @@ is_only_in(const struct inspection *in, const char *place)
 	       !(r->code && path_is_inside(r->code, place));
 }
 
+/* An ordinary working directory, such as a home, may hold an interpreter that both releases use. */
 static bool
-is_abandoned(const struct inspection *in)
+is_abandoned(const struct inspection *in, bool is_program)
 {
 	char now[PATH_MAX];
 
+	/* A release may link to the virtual environment of the one before it. */
+	if (in->restored->id.has_root && path_is_inside(in->found, in->restored->root) &&
+	    !path_is_inside(in->left->root, in->restored->root))
+		return false;
 	for (size_t i = 0; i < in->left->links.len; i++)
 		if (is_only_in(in, in->left->targets.items[i]) ||
 		    (realpath(in->left->links.items[i], now) && is_only_in(in, now)))
 			return true;
-	return is_only_in(in, in->left->root);
+	return (!is_program || in->left->id.has_root) && is_only_in(in, in->left->root);
 }
 
 /* The directory counts too, because a virtual environment's python is a link to the system's. */
 static bool
-names_abandoned(struct inspection *in, const char *cwd, const char *word)
+names_abandoned(struct inspection *in, const char *cwd, const char *word, bool is_program)
 {
 	char path[PATH_MAX];
 
 	return path_join_n(cwd, word, strlen(word), path) && realpath(path, in->found) &&
-	       (is_abandoned(in) || (realpath(dirname(path), in->found) && is_abandoned(in)));
+	       (is_abandoned(in, is_program) ||
+	           (realpath(dirname(path), in->found) && is_abandoned(in, is_program)));
 }
 
 static bool
@@ -127,9 +133,9 @@ command_names_abandoned(struct inspection *in, pid_t pid, const char *cwd)
 	if (!argv[0] || code_word_find(argv, CODE_READ_FULL, &word) < 0)
 		return false;
 	/* What `sh -c` runs is a process of its own. */
-	is_found =
-	    (word.text && !word.line && !word.is_in_path && names_abandoned(in, cwd, word.text)) ||
-	    (strchr(argv[0], '/') && names_abandoned(in, cwd, argv[0]));
+	is_found = (word.text && !word.line && !word.is_in_path &&
+	               names_abandoned(in, cwd, word.text, false)) ||
+	           (strchr(argv[0], '/') && names_abandoned(in, cwd, argv[0], true));
 	mem_free(word.text);
 	return is_found;
 }
@@ -145,9 +151,9 @@ worker_runs_abandoned(struct inspection *in, pid_t worker)
 		if (procfs_readlink(pids[i], "cwd", cwd, sizeof(cwd)) <= 0)
 			cwd[0] = '\0';
 		memcpy(in->found, cwd, strlen(cwd) + 1);
-		if (is_abandoned(in) || command_names_abandoned(in, pids[i], cwd) ||
+		if (is_abandoned(in, false) || command_names_abandoned(in, pids[i], cwd) ||
 		    (procfs_readlink(pids[i], "exe", in->found, sizeof(in->found)) > 0 &&
-		        is_abandoned(in)))
+		        is_abandoned(in, true)))
 			return true;
 	}
 	return false;

@@ -150,7 +150,11 @@ struct release_id {
 	/* Of the real directory and the targets of the release links, whatever the script is called.
 	 * Releases with the same one are "in the same place": they overwrite each other. Never 0. */
 	uint64_t place;
-	uint64_t former_code; /* `code` as 0.3.0 computed it, if that saved the release; else 0 */
+	/* If 0.3.0 saved the release: how it computed `code`, and the code that the links lead to. Else 0. */
+	struct code_change {
+		uint64_t former, now;
+	} own, linked;
+	bool has_runtime_link; /* a link counts only for its interpreter; not saved */
 	bool has_root; /* a directory holds this release and no other, and `code` stands for that */
 };
 

@@ -105,7 +105,12 @@ was_migrated_elsewhere(const struct app *a, const struct release_id *r)
 bool
 migration_is_behind(const struct app *a, const struct generation *g)
 {
-	return has_code_served(a, g) && was_migrated_elsewhere(a, &g->release);
+	if (!has_code_served(a, g))
+		return false;
+	/* With only a `venv` link to tell releases apart, a deploy may have overwritten the code. */
+	if (g->release.has_runtime_link && !g->release.has_root && !g->retries)
+		return false;
+	return was_migrated_elsewhere(a, &g->release);
 }
 
 /* Deploy tools roll back by deploying the previous release. But its directory may also hold new code, so

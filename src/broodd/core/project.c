@@ -270,10 +270,24 @@ project_rolls_back(const struct app *a)
 	return rollback_target(a) && is_undone(a, find_last_change(a->core));
 }
 
+/* Returns an app whose previous release is in another place, or NULL. */
+static const struct app *
+find_moved_app(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (rollback_target(a) && !app_is_migration(a) &&
+		    rollback_target(a)->release.place != a->generation->release.place)
+			return a;
+	return NULL;
+}
+
 /* Returns true, with the reason in text, if the change cannot be undone as a whole. */
 static bool
 refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MAX])
 {
+	bool is_overwritten = change == 0 && c->deploy.last_overwrite > c->deploy.last_removal;
+	const struct app *moved = find_moved_app(c);
+
 	for (const struct app *a = c->apps; a; a = a->next) {
 		if (!is_undone(a, change) ||
 		    (!a->ops && (rollback_target(a) || is_on_first_release(a))))
@@ -284,7 +298,12 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 		             "release instead");
 		return true;
 	}
-	if (change == 0 && c->deploy.last_overwrite > c->deploy.last_removal)
+	if (is_overwritten && moved)
+		text_format(text,
+		    "cannot roll back all apps: one was restarted in place and may have new code; "
+		    "name each app instead, as in `brood rollback %s`",
+		    moved->name);
+	else if (is_overwritten)
 		text_set(text, "nothing to roll back to: the last deploy or restart changed no "
 		               "settings; " ROLLBACK_IN_PLACE);
 	else if (c->deploy.last_removal >= change && c->deploy.last_removal != 0)

@@ -414,17 +414,24 @@ rollback_recall(struct core *c, struct app *a, const struct app_past *past)
 	rejections_merge(&a->rejected, &past->rejected);
 }
 
+static void
+renumber_code(struct code_change code, uint64_t *migrated, struct rejections *rejected)
+{
+	enum rejection why = rejections_find(rejected, code.former);
+
+	if (code.former == 0 || code.former == code.now)
+		return;
+	if (*migrated == code.former)
+		*migrated = code.now;
+	if (why != REJECTION_NONE)
+		rejections_set(rejected, code.now, why);
+}
+
 void
 rollback_renumber(const struct release_id *r, uint64_t *migrated, struct rejections *rejected)
 {
-	enum rejection why = rejections_find(rejected, r->former_code);
-
-	if (r->former_code == 0 || r->former_code == r->code)
-		return;
-	if (*migrated == r->former_code)
-		*migrated = r->code;
-	if (why != REJECTION_NONE)
-		rejections_set(rejected, r->code, why);
+	renumber_code(r->own, migrated, rejected);
+	renumber_code(r->linked, migrated, rejected);
 }
 
 /* An older master also counted a restart as a change, and a worker's start as a success. */

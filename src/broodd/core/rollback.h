@@ -26,8 +26,7 @@ struct generation;
 struct op;
 
 /* Ends the message of a rollback that has no release to return to. */
-#define ROLLBACK_IN_PLACE \
-	"if the code was overwritten in place, check out the old code and run `brood deploy`"
+#define ROLLBACK_IN_PLACE "check out the old code or move its link back, and run `brood deploy`"
 
 /* Counts a change of what this header describes, or of an operation that brings a release. */
 void rollback_touch(struct app *a);

@@ -533,6 +533,17 @@ release_save(const struct release *r)
 	return o;
 }
 
+/* Returns 0 without memory. */
+static uint64_t
+find_linked_code(const struct release *r, const struct conf_app *app)
+{
+	struct release *linked = release_find_linked(r, app);
+	uint64_t code = linked ? linked->id.code : 0;
+
+	release_unref(linked);
+	return code;
+}
+
 /* 0.3.0 saw fewer links and scripts in a command. Without them, the same files would be another release now,
  * which would displace the previous one. */
 static void
@@ -541,7 +552,8 @@ complete_saved(struct release *r, const struct conf_app *app)
 	const struct release_source from = {.file = r->file, .base = r->base, .is_pinned = true};
 	char *code = r->code;
 
-	r->id.former_code = r->id.code;
+	r->id.own.former = r->id.code;
+	r->id.linked.former = find_linked_code(r, app);
 	set_path(r, &r->root, NULL);
 	r->code = NULL;
 	(void)find_code(r, &from, app);
@@ -582,5 +594,10 @@ release_load(const json_t *o, const struct conf_app *app)
 	    r->directory[0] != '/')
 		return r;
 	complete_saved(r, app);
-	return identify(r, app, r->id.code == 0);
+	r = identify(r, app, r->id.code == 0);
+	if (r) {
+		r->id.own.now = r->id.code;
+		r->id.linked.now = find_linked_code(r, app);
+	}
+	return r;
 }

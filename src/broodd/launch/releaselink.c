@@ -131,6 +131,7 @@ release_add_links(
 		    !(end == PATH_TO_CODE || counts_anywhere(from, &w, target) ||
 		        (end == PATH_TO_INTERPRETER && counts_for_interpreter(r, &w))))
 			continue;
+		r->id.has_runtime_link |= end == PATH_TO_INTERPRETER;
 		words_add(&r->targets, target);
 		if (!r->targets.failed)
 			words_add(&r->links, w.place);

@@ -111,7 +111,7 @@ servicedir_check_deploy(const struct loop *l, const struct conf_app *app, struct
 	struct str keys = {0};
 	bool has_changed;
 
-	if (!r || r->id.code != 0 || !l->options.directory ||
+	if (!r || r->id.code != 0 || a->wanted != APP_RUN || !l->options.directory ||
 	    !realpath(l->options.directory, newest) || strcmp(newest, r->directory) == 0 ||
 	    access(r->directory, F_OK) != 0)
 		return 0;

@@ -16,7 +16,7 @@ struct loop;
  * the release that serves, with a warning. The move lasts only once a worker has started there. */
 void servicedir_refresh(struct loop *l, struct launch *la, bool is_worker);
 /* app is the new configuration of an app that a deploy names. Returns -ESTALE with e if the deploy would
- * only restart the code of an older release, or else 0. */
+ * only restart the code of an older release, or else 0. It may start a stopped service there. */
 int servicedir_check_deploy(const struct loop *l, const struct conf_app *app, struct err *e);
 
 #endif
