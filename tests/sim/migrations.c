@@ -48,11 +48,26 @@ runs_once(const struct launch *l)
 	       !l->conf.schedule.text && l->conf.ready == READY_AUTO;
 }
 
+/* Even a stopped app with autostart = no is a follower of one that has ended before. */
+static bool
+has_stopped_follower(const struct sim *s, const char *first)
+{
+	bool has_ended = false;
+
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++)
+		has_ended |= !p->alive && strcmp(p->app, first) == 0;
+	for (const struct app *a = s->core->apps; a && has_ended; a = a->next)
+		if (comes_after(a->generation, first))
+			return true;
+	return false;
+}
+
 bool
 may_be_migration(const struct sim *s, const struct proc *p)
 {
 	return p->alive && !p->ever_ready && !p->listens && runs_once(p->launch) &&
-	       (has_follower(s, p->app) || may_get_follower(s, p->app));
+	       (has_follower(s, p->app) || may_get_follower(s, p->app) ||
+	           has_stopped_follower(s, p->app));
 }
 
 /* Returns true for a process that only does its work and ends, and that another app comes after. */

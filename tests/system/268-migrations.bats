@@ -122,12 +122,95 @@ keeps_its_workers() {
 	done
 }
 
-@test "a server with restart = never and a follower keeps its workers, and a migration runs once" {
-	keeps_its_workers
+@test "a server with restart = never, a follower and a health check keeps its workers" {
+	keeps_its_workers 'probe = http:/'
+	echo 'stop_timeout = 20s' >> brood.conf
+	brood deploy
+	brood shutdown
+	brood start all
+	brood rollback api
+	has_workers api 3
 }
 
-@test "such a server also starts with listen = none" {
-	keeps_its_workers 'listen = none'
+@test "such a server also starts with listen = none and several workers" {
+	keeps_its_workers 'listen = none' 'workers = 3'
+}
+
+# listening_migration LINE...: it accepts connections until the file `over` exists, and then fails.
+listening_migration() {
+	need python3
+	export WEB_CONCURRENCY=3
+	cat > migrate <<- END
+		import os, select, socket
+		print(file=open("runs", "a"), flush=True)
+		server = socket.create_server(("127.0.0.1", $PORT))
+		while not os.path.exists("over"):
+		    if select.select([server], [], [], 0.05)[0]:
+		        server.accept()
+		raise SystemExit(3)
+	END
+	project 'after = migrate' '[app:migrate]' 'command = python3 migrate' 'restart = never' "$@"
+}
+
+@test "a port alone starts no copies of what may be a migration" {
+	listening_migration
+	run -0 brood deploy
+	[[ $output == *"only one worker"*"listen = none"* ]]
+	has_workers migrate 1
+	[ "$(wc -l < runs)" = 1 ]
+}
+
+@test "a migration with listen = none is waited for although it opens a port" {
+	local deploy code=0
+
+	listening_migration 'listen = none'
+	brood deploy > said 2>&1 3>&- &
+	deploy=$!
+	retry_until 30 grep -q 'ready = listening' said
+	touch over
+	wait "$deploy" || code=$?
+	[ "$code" = 1 ]
+	[ "$(wc -l < runs)" = 1 ]
+	rm over
+	echo 'ready = listening' >> brood.conf
+	brood deploy
+	has_workers web 1
+}
+
+@test "jobs with listen = none finish although they open a port, and a migration frees it" {
+	local job="python3 -c 'import socket, time; s = socket.create_server((\"127.0.0.1\", $PORT)); time.sleep(0.3)'"
+
+	need python3
+	project '[app:migrate]' "command = $job" 'restart = never' 'listen = none' \
+		'[app:report]' "command = $job" 'restart = on-failure' 'listen = none' 'workers = 1' \
+		'after = migrate'
+	brood deploy
+	brood reload report
+}
+
+@test "a link to an interpreter excuses no migration of code that is overwritten in place" {
+	mkdir -p {old,new}/bin
+	ln -s /bin/sh old/bin
+	ln -s /bin/sh new/bin
+	project 'release = sh migrate'
+	sed -i 's|sh web|venv/bin/&|' brood.conf
+	ln -s old venv
+	brood deploy
+	for target in new old; do
+		ln -sfn $target venv
+		failure_stops_deploy migrate
+	done
+}
+
+@test "a deploy waits for a migration that has run before, although its follower is stopped" {
+	project 'after = migrate' 'autostart = no' '[app:migrate]' 'command = sh migrate' \
+		'restart = never' 'listen = none' 'min_uptime = 1ms'
+	brood deploy web
+	brood stop web
+	# A daemon would be ready after one idle second.
+	echo 'sleep 3; exit 3' > migrate
+	run -1 brood deploy
+	[[ $output == *"exit 3"* ]]
 }
 
 @test "a migration is not excused because 0.3.0 saw no link in the command" {

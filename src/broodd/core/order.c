@@ -117,7 +117,17 @@ order_names(const struct generation *g, const struct app *first)
 	return false;
 }
 
-/* An app with autostart = no waits for nothing until somebody starts it. */
+/* Returns true if an earlier run has shown that the app is no daemon. */
+static bool
+has_run_to_end(const struct app *a)
+{
+	const struct slot *s = a->target_len > 0 ? a->slots[0] : NULL;
+
+	return (s && (slot_is_done(s) || (s->before && s->before_done))) ||
+	       (a->migrated_place != 0 && a->generation && !a->generation->conf->release);
+}
+
+/* An app with autostart = no must not make a start wait for the exit of what may be a daemon. */
 static bool
 will_follow(const struct app *a, const struct generation *g, const struct app *first)
 {
@@ -126,7 +136,7 @@ will_follow(const struct app *a, const struct generation *g, const struct app *f
 	for (const struct op *op = a->ops; op; op = op->next)
 		if (starts_app(op))
 			return true;
-	return g->conf->autostart || a->wanted == APP_RUN;
+	return g->conf->autostart || a->wanted == APP_RUN || has_run_to_end(first);
 }
 
 bool

@@ -24,7 +24,7 @@ void order_tell(struct app *a);
 /* Returns true if the key `after` of g names the app. g may be NULL. */
 bool order_names(const struct generation *g, const struct app *first);
 /* Returns true if another app comes after this one, now or once its operations are over. A stopped app with
- * autostart = no does not count. */
+ * autostart = no counts only if this one has run to its end before. */
 bool order_has_follower(const struct app *first);
 /* Returns true if the stop at the head of the app's queue has to wait for the stop of an app that comes after it. */
 bool order_delays_stop(const struct app *a);

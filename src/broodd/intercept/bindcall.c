@@ -20,6 +20,7 @@
 #include "lib/bindmatch/match.h"
 #include "lib/bindmatch/sockopts.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/migration.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/launch.h"
@@ -178,11 +179,13 @@ stays_job(const struct worker *w)
 	bool needs_port = app->ready == READY_LISTENING || app->ready == READY_TCP ||
 	                  app->ready == READY_HTTP || app->probe_path;
 
-	/* Only its port tells a server with restart = never from a migration. */
-	if (!app->listen_none || needs_port || conf_app_runs_once(app) ||
-	    w->app->kind == KIND_BINDS)
+	if (!app->listen_none || needs_port || w->app->kind == KIND_BINDS)
 		return false;
-	return app->handover != HANDOVER_BESIDE || w->ready_us != 0;
+	/* A job that is meant to finish, such as a migration, has neither copies nor a health check. */
+	if (app->restart != RESTART_ALWAYS && !app->workers_auto && app->workers_n == 1 &&
+	    !app->probe_argv)
+		return true;
+	return !conf_app_runs_once(app) && (app->handover != HANDOVER_BESIDE || w->ready_us != 0);
 }
 
 /* Returns true if the call is for a job's port, or for one that `listen` omits. Such a port is shared
@@ -440,6 +443,11 @@ on_bind(struct inquiry *q, struct bindcall_answer *ret)
 		ret->word.error = EADDRINUSE;
 		return;
 	}
+	/* A migration's port must close when it exits, because the next app may need it. */
+	if (!found && migration_is_worker(q->w) && stays_job(q->w)) {
+		leave_unshared(q, NULL, is_served_by_app(q));
+		return;
+	}
 	obstacle = find_obstacle(q);
 	if (obstacle || (unshareable && !named)) {
 		leave_unshared(q, obstacle ? obstacle : unshareable, named || is_served_by_app(q));
@@ -472,6 +480,18 @@ advise_on_port(const struct inquiry *q)
 	    "listen = %s: the program listens on port %u; if that is its main port, append ?as=%u "
 	    "to the address",
 	    q->la->app->listen[0].text, (unsigned)q->asked.port, (unsigned)q->asked.port);
+}
+
+static void
+warn_of_migration_port(const struct inquiry *q)
+{
+	const struct log_who who = who_of(q);
+
+	if (migration_is_worker(q->w) && stays_job(q->w) && should_warn(q))
+		tell(q->l, LOG_LEVEL_WARN, "config_warning", &who,
+		    "it listens on port %u, but counts as a migration, so other apps wait for its "
+		    "exit; if it is a server, set `ready = listening`",
+		    (unsigned)q->asked.port);
 }
 
 static void
@@ -524,6 +544,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 	named = ls && i < q->la->app->listen_len;
 	if (q->la->app->listen_len > 0 && is_extra_port(q))
 		advise_on_port(q);
+	warn_of_migration_port(q);
 	if (q->binding->state == BINDING_UNSHARED) {
 		listen_unshared(q, ret);
 		return;

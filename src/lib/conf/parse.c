@@ -372,18 +372,18 @@ has_follower(const struct conf *conf, const char *name)
 	return false;
 }
 
-/* Copies of a migration would collide. The app gets its usual workers if it turns out to be a server. */
+/* Copies of a migration would collide. It may open a port too, so only the settings can show a server. */
 static void
 set_migration(const struct load *l, struct raw_section *s)
 {
 	struct conf_app *app = s->app;
 
 	if (s->seen[schema_find(SECTION_APP, "workers")] || !conf_app_runs_once(app) ||
+	    app->probe_path || (s->server && !s->server->keeps_data) ||
 	    !(has_follower(l->conf, app->name) ||
 	        (l->skims && has_follower(l->src->others, app->name))))
 		return;
-	app->server_workers_auto = app->workers_auto;
-	app->server_workers = app->workers_auto ? 1 : app->workers_n;
+	app->workers_reduced = app->workers_auto || app->workers_n > 1;
 	app->workers_auto = app->workers_detect = false;
 	app->workers_n = 1;
 }
