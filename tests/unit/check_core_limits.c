@@ -307,14 +307,23 @@ START_TEST(worker_that_asked_to_go_is_replaced_though_a_rollout_failed)
 }
 END_TEST
 
-START_TEST(slot_that_gave_up_does_not_keep_old_workers)
+/* _i: 0 = it gives up, 1 = it is retried forever, 2 = the same in its turn to be recycled */
+START_TEST(slot_that_cannot_start_does_not_keep_old_workers)
 {
 	conf.max_requests = 1000;
 	conf.handover = HANDOVER_AFTER;
-	conf.no_restart_codes[125] = true;
+	conf.no_restart_codes[125] = _i == 0;
 	app_is_up(2);
-	exited(2, 125, 0);
-	ck_assert_int_eq(slot(1)->state, SLOT_FAILED);
+	if (_i == 2) {
+		has_served(2, 1000);
+		later(0);
+	}
+	exited(2, _i == 2 ? 0 : 125, 0);
+	if (slot(1)->current) {
+		spawned(3);
+		exited(3, 125, 0);
+	}
+	ck_assert_int_eq(slot(1)->state, _i == 0 ? SLOT_FAILED : SLOT_BACKOFF);
 	has_served(1, 1000);
 	later(0);
 	ck_assert_int_eq(find(ACTION_SIGNAL)->signal.signal, SIGTERM);
@@ -345,7 +354,7 @@ END_TEST
 static void
 add_tests(TCase *t)
 {
-	tcase_add_test(t, slot_that_gave_up_does_not_keep_old_workers);
+	tcase_add_loop_test(t, slot_that_cannot_start_does_not_keep_old_workers, 0, 3);
 	tcase_add_test(t, limits_hold_while_a_rollout_waits_for_an_old_generation);
 	tcase_add_test(t, death_soon_after_ready_waits_longer_each_time);
 	tcase_add_test(t, worker_that_an_operator_kills_is_replaced_at_once);

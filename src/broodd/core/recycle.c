@@ -22,6 +22,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/giveup.h"
 #include "broodd/core/leave.h"
 #include "broodd/core/proof.h"
 #include "broodd/core/random.h"
@@ -239,12 +240,14 @@ recycle_on_measure_due(struct core *c)
 static bool
 has_turn(const struct slot *s)
 {
+	if (giveup_is_waived(s))
+		return false;
 	return s->recycled && (s->next || s->state == SLOT_STARTING || s->state == SLOT_BACKOFF ||
 	                          (s->current && s->current->replace_cause == CAUSE_LIMIT));
 }
 
-/* Returns true if another slot is about to serve. A slot that has given up or ended does not count, since only an
- * operator brings it back. */
+/* Returns true if another slot is about to serve. A slot that has given up or ended does not count, and neither
+ * does one whose failure looks permanent, since it may never come back. */
 static bool
 other_comes_up(const struct slot *s)
 {
@@ -254,7 +257,7 @@ other_comes_up(const struct slot *s)
 		enum slot_state state = a->slots[i]->state;
 
 		if (a->slots[i] != s && slot_is_wanted(a->slots[i]) && state != SLOT_SERVING &&
-		    state != SLOT_FAILED && state != SLOT_EXITED)
+		    state != SLOT_FAILED && state != SLOT_EXITED && !giveup_is_waived(a->slots[i]))
 			return true;
 	}
 	return false;
