@@ -582,8 +582,10 @@ START_TEST(worker_with_a_decoy_is_ready_only_at_the_old_address)
 	spawned(2);
 	decoy.listens.address = "tcp:0.0.0.0:3000";
 	take(&decoy);
+	ck_assert(has_note(NOTE_ROLLOUT_WAITING));
 	decoy.listens.address = "tcp:127.0.0.1:3000";
 	take(&decoy);
+	ck_assert(!has_note(NOTE_ROLLOUT_WAITING));
 	listens(2, "tcp:*:9100");
 	later(CORE_SHOW_MS * MS);
 	ck_assert_int_eq(current(0)->id, 1);

@@ -377,6 +377,21 @@ without_scheme(const char *address)
 	return strncmp(address, "tcp:", 4) == 0 ? address + 4 : address;
 }
 
+void
+ready_on_decoy(struct worker *w, const char *address)
+{
+	bool is_first = w->shown.decoys.len == 0;
+	const char *missing;
+
+	appkind_add_decoy(w, address);
+	missing = requirement_missing_address(w);
+	if (is_first && missing)
+		note_worker(w, NOTE_ROLLOUT_WAITING, false,
+		    "asked for %s; waiting for it to listen on %s (to change the address, run: "
+		    "brood restart %s)",
+		    without_scheme(address), without_scheme(missing), w->app->name);
+}
+
 static void
 fail_late(struct worker *w, enum gap gap)
 {

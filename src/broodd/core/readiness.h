@@ -42,6 +42,9 @@ void ready_on_tested(struct worker *w, const struct event *ev);
 void ready_on_extend(struct worker *w, uint64_t us);
 /* EVENT_LISTENS: the program listens on a socket that it got from the master, so it will accept there. */
 void ready_on_inherited(struct worker *w);
+/* EVENT_LISTENS: the program got a decoy for the address. If that is no port test, it will not get ready, so
+ * the user is told now rather than at ready_timeout. */
+void ready_on_decoy(struct worker *w, const char *address);
 /* EVENT_LISTENS: the program listens on a socket that it bound itself, which is a sign of readiness. no_offer: it has
  * taken the address of the offered socket, or its port. */
 void ready_on_listens(struct worker *w, const char *address, bool no_offer);

@@ -428,7 +428,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		if (ev->listens.forget)
 			appkind_forget(w, ev->listens.address);
 		else if (ev->listens.is_decoy)
-			appkind_add_decoy(w, ev->listens.address);
+			ready_on_decoy(w, ev->listens.address);
 		else if (ev->listens.inherited)
 			ready_on_inherited(w);
 		else
