@@ -111,6 +111,18 @@ start_offered() {
 	comes_back_after touch database
 }
 
+@test "an outage at boot holds up no upgrade, and fails a second start --all" {
+	deploy_web
+	brood shutdown
+	rm database
+	boot
+	retry_until 60 has_failed 11
+	brood upgrade --timeout 60s
+	run -1 brood start --all
+	[[ $output == *"no database"* ]]
+	comes_back_after touch database
+}
+
 @test "a boot waits for a health check" {
 	deploy_web 'ready = http:/'
 	brood shutdown

@@ -28,6 +28,7 @@
 #include "brood/start/project.h"
 #include "brood/resolve.h"
 #include "brood/start/saved.h"
+#include "brood/start/wake.h"
 #include "brood/start/start.h"
 #include "lib/linux/memfile.h"
 #include "lib/util/fd.h"
@@ -492,6 +493,9 @@ start_one(const struct cli *cli, struct target *t)
 	int code;
 
 	if (saved_is_served(cli, s)) {
+		code = wake_from_outage(cli, t);
+		if (code >= 0)
+			return code;
 		if (!cli->json)
 			printf("%s: already running\n", s->name);
 		return CLI_OK;
