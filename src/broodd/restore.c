@@ -328,6 +328,16 @@ renew_listeners(struct restore *r, const struct app *a, const char *path)
 	r->told = e;
 }
 
+/* A rollout of the serving settings would wait for such a change, and then undo it. */
+static bool
+is_changing(const struct app *a)
+{
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (op->target && op->target != a->generation)
+			return true;
+	return false;
+}
+
 static enum condition
 look_at_listeners(struct restore *r)
 {
@@ -343,8 +353,11 @@ look_at_listeners(struct restore *r)
 		if (!path)
 			continue;
 		c = CONDITION_BROKEN;
-		/* A stopped app gets new sockets when it starts. */
-		if (may_renew && a->alive > 0)
+		if (a->alive == 0)
+			continue; /* a stopped app gets new sockets when it starts */
+		if (is_changing(a))
+			r->pauses = 0; /* keep checking, however long it takes */
+		else if (may_renew)
 			renew_listeners(r, a, path);
 	}
 	return c;

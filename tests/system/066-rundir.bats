@@ -129,6 +129,34 @@ END
 	[ ! -e "$T/sockets/web" ]
 }
 
+@test "a UNIX listener that is removed during a reload does not bring back the old command" {
+	need curl
+	mkdir "$T/sockets"
+	write_conf << END
+[app:web]
+command = sh -c 'echo old > $T/started; exec badworker'
+listen = unix:$T/sockets/web
+workers = 1
+ready = exec:test ! -e $T/hold
+END
+	start_master
+	log_has 'ready after'
+	touch "$T/hold"
+	sed -i 's/echo old/echo new/' "$CONF"
+	ctl reload 3>&- &
+	local reload=$!
+	retry_until 20 grep -q new "$T/started"
+	# The check that recreates the control socket also finds that the listener is gone.
+	rm "$T/sockets/web" "$BROOD_RUN_DIR"/*.sock
+	log_has 'was deleted and has been recreated'
+	rm "$T/hold"
+	wait "$reload"
+	log_has 'generation 3 serves'
+	retry_until 20 unix_answers "$T/sockets/web"
+	[ "$(< "$T/started")" = new ]
+	expect_in_log 'was removed|was deleted'
+}
+
 @test "a reload finds the configuration of \`brood start -- COMMAND\` after the run directory was removed" {
 	brood start -i job -l "127.0.0.1:$PORT" -- badworker
 	NAME=job
