@@ -138,3 +138,22 @@ ask() {
 	run -1 ctl reload
 	[[ $output == *'child processes keep dying'*'no database'* ]]
 }
+
+@test "so does a well-known one on a UNIX socket" {
+	expect_in_log .
+	cat > unicorn <<- END
+		import os, socket
+		server = socket.socket(socket.AF_UNIX)
+		server.bind("$T/web.sock")
+		server.listen()
+		while os.fork(): os.wait()
+		if os.path.exists("broken"): os.system("sleep 0.5"); raise Exception("no database")
+		while True: server.accept()[0].close()
+	END
+	start_web 'python3 unicorn'
+	log_has 'serves unix:'
+	touch broken
+	run -1 ctl reload
+	[[ $output == *'child processes keep dying'*'no database'* ]]
+	ready_is 1
+}

@@ -101,7 +101,8 @@ load_sample(struct loop *l, const struct action *a)
 			ev.sampled.is_connected =
 			    ev.sampled.is_connected || tcpfds_is_connected(pids[i]);
 		else if (may_prefork && ev.sampled.eldest_child == 0)
-			ev.sampled.eldest_child = prefork_find_eldest(pids[i], &ev.sampled.reaped);
+			ev.sampled.eldest_child =
+			    prefork_find_eldest(w, pids[i], &ev.sampled.reaped);
 	}
 	loop_step(l, &ev);
 }

@@ -1,6 +1,9 @@
 /*
  * A server's child runs the same program as its parent and shares one of its TCP sockets. That rules
  * out the commands with which a start script polls for its database.
+ *
+ * On a UNIX socket, a new worker gets requests at once, so a healthy server may already be recycling
+ * its children. There, only servers that are known to respawn broken children are examined.
  */
 #include "broodd/worker/prefork.h"
 
@@ -48,7 +51,7 @@ is_server_child(pid_t child, const char *program, const struct tcpfds *parents)
 		for (size_t k = 0; k < parents->len; k++)
 			if (own.items[i].inode == parents->items[k].inode)
 				return true;
-	return false;
+	return parents->len == 0;
 }
 
 /* The program of a script's shell may have any name, such as busybox, so this reads argv[0]. */
@@ -62,8 +65,10 @@ is_shell(pid_t pid)
 }
 
 pid_t
-prefork_find_eldest(pid_t pid, uint64_t *reaped)
+prefork_find_eldest(const struct worker *w, pid_t pid, uint64_t *reaped)
 {
+	const struct launch *la = w->generation->launch;
+	const struct known_server *server = la->runtimes.server;
 	pid_t children[CHILDREN_MAX];
 	int len = proc_children_of(pid, 0, children, CHILDREN_MAX);
 	struct procfs_stat st;
@@ -74,8 +79,10 @@ prefork_find_eldest(pid_t pid, uint64_t *reaped)
 	    procfs_readlink(pid, "exe", program, sizeof(program)) <= 0 || is_shell(pid))
 		return 0;
 	tcpfds_list(pid, &sockets);
-	*reaped += sockets.len > 0 ? st.child_faults : 0;
-	for (int i = 0; i < len && i < CHILDREN_MAX && sockets.len > 0; i++)
+	if (sockets.len == 0 && !(w->shown.listens && server && server->respawns))
+		return 0;
+	*reaped += st.child_faults;
+	for (int i = 0; i < len && i < CHILDREN_MAX; i++)
 		if (is_server_child(children[i], program, &sockets))
 			return children[i];
 	return 0;

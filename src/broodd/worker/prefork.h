@@ -15,9 +15,9 @@ struct worker;
  * then, its children are more likely a process pool, which inherits the master's socket as well. */
 bool prefork_is_possible(struct loop *l, const struct worker *w);
 
-/* Returns the oldest such child of process pid, or 0 if there is none or /proc does not tell. It may
- * be a child that has failed and has not been reaped yet. If the process could be such a server, adds
+/* Returns the oldest such child of w's process pid, or 0 if there is none or /proc does not tell. It
+ * may be a child that has failed and has not been reaped yet. If the process could be such a server, adds
  * to *reaped a number that grows with each child that it reaps. */
-pid_t prefork_find_eldest(pid_t pid, uint64_t *reaped);
+pid_t prefork_find_eldest(const struct worker *w, pid_t pid, uint64_t *reaped);
 
 #endif

@@ -30,6 +30,7 @@ struct known_server {
 	bool keeps_data; /* two at a time would damage or lose it */
 	bool drains; /* on TERM, it stops accepting and finishes its requests */
 	bool has_workers; /* it manages its own */
+	bool respawns; /* it keeps forking children that cannot load the app */
 };
 
 /* Returns the server that argv[0] is, or NULL. is_script: argv[0] is an interpreter's script. */
