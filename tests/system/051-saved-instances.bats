@@ -244,7 +244,7 @@ shape() {
 	printf '[app:bad]\ncommand = sh -c "exit 4"\nworkers = 1\nrestart_delay = 10ms\nrestart_limit = 2/1m\n' \
 		>> "$T/two.conf"
 	run -1 timeout 60 brood start -c "$T/two.conf"
-	[[ $output == *"not everything has started: bad: "*"exit 4"*"some workers are running"* ]]
+	[[ $output == *"not everything has started: bad: "*"exit 4"*"the master keeps running"* ]]
 	[ "$(state_of two)" = ready ]
 	brood shutdown
 	run -1 timeout 60 brood start two

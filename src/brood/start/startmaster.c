@@ -430,7 +430,7 @@ explain_failed(struct launch *l)
 	if (l->start->is_partial) {
 		l->name = name;
 		cli_hint(l->cli,
-		    "some workers are running: see `brood status`, or use `brood shutdown`");
+		    "the master keeps running: see `brood status`, or use `brood shutdown`");
 		return code;
 	}
 	hint_at_holder(l->cli, (unsigned)number_of(l->end, "port_in_use"));
