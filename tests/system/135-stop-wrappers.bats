@@ -328,7 +328,6 @@ END
 	stop_master
 }
 
-# Python runs handlers in the main thread only, and a signal that another thread takes does not end its pause().
 @test "a drain closes an idle connection while another one is still busy" {
 	cat > "$T/app.py" << 'END'
 import http.server, os, socket, time
@@ -367,6 +366,7 @@ END
 	exec {idle}>&- {busy}>&-
 }
 
+# Python runs handlers in the main thread only, and a signal that another thread takes does not end its pause().
 @test "after its idle connections are closed, a threaded worker gets the stop signal in its main thread" {
 	need python3
 	cat > "$T/app.py" << 'END'
