@@ -162,6 +162,7 @@ describe(const struct loop *l, struct launch *launch)
 	const struct conf_app *app = launch_conf(launch);
 	const struct app *running = core_find_app(l->core, app->name);
 	unsigned workers = conf_app_workers(app, l->ctl.cpus);
+	unsigned as_server = app->server_workers_auto ? l->ctl.cpus : app->server_workers;
 
 	return (struct core_target){
 	    .conf = app,
@@ -169,7 +170,7 @@ describe(const struct loop *l, struct launch *launch)
 	    .release = launch_get_release(launch)->id,
 	    .workers = app->workers_detect ? 1 : workers,
 	    .rests = !app->autostart,
-	    .shared_workers = app->workers_detect ? workers : 0,
+	    .shared_workers = app->workers_detect ? workers : as_server,
 	    .plan = *launch_plan(launch),
 	    .offered = launch_is_offered(launch),
 	    .may_move = may_move(running, app),

@@ -122,7 +122,11 @@ keeps_its_workers() {
 	done
 }
 
-@test "a server with restart = never, a follower and a health check keeps its workers" {
+@test "a server with restart = never and a follower keeps its workers, and a migration runs once" {
+	keeps_its_workers
+}
+
+@test "with a health check, such a server also keeps them in a rollback after a boot" {
 	keeps_its_workers 'probe = http:/'
 	echo 'stop_timeout = 20s' >> brood.conf
 	brood deploy
@@ -150,14 +154,6 @@ listening_migration() {
 		raise SystemExit(3)
 	END
 	project 'after = migrate' '[app:migrate]' 'command = python3 migrate' 'restart = never' "$@"
-}
-
-@test "a port alone starts no copies of what may be a migration" {
-	listening_migration
-	run -0 brood deploy
-	[[ $output == *"only one worker"*"listen = none"* ]]
-	has_workers migrate 1
-	[ "$(wc -l < runs)" = 1 ]
 }
 
 @test "a migration with listen = none is waited for although it opens a port" {

@@ -371,7 +371,7 @@ static void
 grow_shared(struct app *a)
 {
 	const struct generation *g = a->generation;
-	unsigned n = g && a->kind == KIND_SHARES ? g->shared_workers : 0;
+	unsigned n = g ? appkind_shared_workers(a, g) : 0;
 
 	if (a->wanted != APP_RUN || a->scaled || a->rollout.state != ROLLOUT_NONE ||
 	    a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0 || a->target_len >= n ||

@@ -274,7 +274,17 @@ appkind_is_known_job(const struct app *a, const struct generation *g)
 }
 
 unsigned
+appkind_shared_workers(const struct app *a, const struct generation *g)
+{
+	/* `workers = detect` leaves a program that binds its own port at one worker. */
+	bool is_server = a->kind == KIND_BINDS && g->conf->server_workers > 0 &&
+	                 !appkind_remembers(a, ADDRESS_UNSHARED);
+
+	return a->kind == KIND_SHARES || is_server ? g->shared_workers : 0;
+}
+
+unsigned
 appkind_workers(const struct app *a, const struct generation *g)
 {
-	return a->kind == KIND_SHARES && g->shared_workers > 0 ? g->shared_workers : g->workers;
+	return appkind_shared_workers(a, g) > 0 ? g->shared_workers : g->workers;
 }

@@ -47,5 +47,7 @@ bool appkind_is_job(const struct app *a, const struct generation *g);
 bool appkind_is_known_job(const struct app *a, const struct generation *g);
 /* Returns how many workers g asks for, given the kind of the app. */
 unsigned appkind_workers(const struct app *a, const struct generation *g);
+/* Returns the number of workers to which the app grows because of what its program has shown, or 0. */
+unsigned appkind_shared_workers(const struct app *a, const struct generation *g);
 
 #endif

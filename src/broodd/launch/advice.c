@@ -77,10 +77,6 @@ advice_on_copies(struct loop *l, const char *app)
 	const struct log_who who = {.app = app, .slot = -1};
 	unsigned copies;
 
-	if (g && g->conf->workers_reduced && !appkind_is_job(a, g))
-		tell(l, LOG_LEVEL_WARN, "config_warning", &who,
-		    "it listens, so no app waits for its exit, but it gets only one worker; set "
-		    "`workers` if it is a server, or `listen = none` if it is a migration");
 	if (!g || g->conf->copies_chosen)
 		return;
 	copies = appkind_workers(a, g);

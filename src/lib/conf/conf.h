@@ -189,7 +189,9 @@ struct conf_app {
 	int workers_add;
 	unsigned workers_n;
 	unsigned workers_most;		/* 2-8: as the load asks for, from workers_n to this; 0 = no range */
-	bool workers_reduced; /* the default became one, because the app may be a migration */
+	/* An app that may be a migration has one worker, and this many once it listens; 0 = it is no such app. */
+	unsigned server_workers;
+	bool server_workers_auto; /* one per CPU instead */
 	bool may_be_server; /* --single without an address: nothing says whether it will listen */
 	bool autostart; /* the workers start with the master */
 	struct conf_listen *listen;

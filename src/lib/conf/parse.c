@@ -372,7 +372,7 @@ has_follower(const struct conf *conf, const char *name)
 	return false;
 }
 
-/* Copies of a migration would collide. It may open a port too, so only the settings can show a server. */
+/* Copies of a migration would collide. The app gets its usual workers if it turns out to be a server. */
 static void
 set_migration(const struct load *l, struct raw_section *s)
 {
@@ -383,7 +383,8 @@ set_migration(const struct load *l, struct raw_section *s)
 	    !(has_follower(l->conf, app->name) ||
 	        (l->skims && has_follower(l->src->others, app->name))))
 		return;
-	app->workers_reduced = app->workers_auto || app->workers_n > 1;
+	app->server_workers_auto = app->workers_auto;
+	app->server_workers = app->workers_auto ? 1 : app->workers_n;
 	app->workers_auto = app->workers_detect = false;
 	app->workers_n = 1;
 }
