@@ -521,7 +521,7 @@ on_transition(struct sim *s, const struct action *a)
 	    a->transition.to == WORKER_READY && a->transition.from != WORKER_STARTING &&
 	    a->transition.from != WORKER_STALLED)
 		s->listened[app][a->slot] = NULL;
-	/* A start may listen elsewhere. One that has to wait gives that as its reason, not who asked for it. */
+	/* A start may listen elsewhere. If it has to wait, its reason names the wait instead of the operator. */
 	if (app >= 0 && a->slot >= 0 && a->slot < 64 && !a->transition.of_worker &&
 	    a->transition.from == SLOT_RESTING && a->transition.to == SLOT_BACKOFF)
 		s->listened[app][a->slot] = NULL;

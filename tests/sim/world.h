@@ -238,7 +238,7 @@ struct migration_watch {
 	bool must_retry;
 	uint64_t
 	    place; /* a bit for the place of the command or worker that this step is about, or 0 */
-	/* Such bits for the last migration that succeeded, and for all that were attempted since. */
+	/* The places of the last successful migration and of every later attempt, as bits. */
 	uint64_t attempted;
 };
 

@@ -55,8 +55,8 @@ find_commit(const json_t *entry, const char *app)
 	return NULL;
 }
 
-/* Whoever asks for a rollback wants to leave the newest commit, even if its deploy succeeded. What came before
- * an earlier rollback is no better. */
+/* A rollback means that the newest commit is bad, even if its deploy succeeded. So is a commit that an earlier
+ * rollback abandoned. */
 static const char *
 find_good_commit(const json_t *entries, const char *app, enum diskhint kind)
 {

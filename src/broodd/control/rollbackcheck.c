@@ -132,7 +132,7 @@ command_names_abandoned(struct inspection *in, pid_t pid, const char *cwd)
 		argv[n++] = line + at;
 	if (!argv[0] || code_word_find(argv, CODE_READ_FULL, &word) < 0)
 		return false;
-	/* What `sh -c` runs is a process of its own. */
+	/* The command of `sh -c` is checked as a separate process. */
 	is_found = (word.text && !word.line && !word.is_in_path &&
 	               names_abandoned(in, cwd, word.text, false)) ||
 	           (strchr(argv[0], '/') && names_abandoned(in, cwd, argv[0], true));

@@ -147,7 +147,7 @@ enum shutdown_mode {
 struct release_id {
 	uint64_t number; /* of the code, the configuration file and the settings together */
 	uint64_t code; /* of the code's directory alone; 0 = the app is a service that has none */
-	/* Of the real directory and the targets of the release links, whatever the script is called.
+	/* A hash of the real directory and the release links' targets, without the script's name.
 	 * Releases with the same one are "in the same place": they overwrite each other. Never 0. */
 	uint64_t place;
 	/* If 0.3.0 saved the release: how it computed `code`, and the code that the links lead to. Else 0. */
@@ -158,7 +158,7 @@ struct release_id {
 	bool has_root; /* a directory holds this release and no other, and `code` stands for that */
 };
 
-/* What the command that brings a release says about it (rollback.h). These values are saved in snapshots. */
+/* The kind of command that brings a release (rollback.h). These values are saved in snapshots. */
 enum intent {
 	INTENT_START, /* a start, or anything automatic */
 	INTENT_DEPLOY, /* a deploy, reload or restart: the files may have been overwritten */

@@ -12,8 +12,8 @@
 #include "broodd/core/slot.h"
 #include "lib/util/units.h"
 
-/* Returns true if the app has served, and nothing outside the master would restart it. What an earlier
- * master saved does not count during a first start that someone has typed. */
+/* Returns true if the app has served, and nothing outside the master would restart it. An earlier
+ * master's record does not count during a first start that someone has typed. */
 static bool
 is_exempt(const struct slot *s)
 {

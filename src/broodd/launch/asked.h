@@ -21,7 +21,7 @@ int asked_check(const struct loop *l, const struct launch *la, const struct node
 int asked_open(struct loop *l, struct launch *la, const struct node_query *q, struct listener **ret,
     struct err *e);
 /* Returns the app's UNIX listener that the absolute `path` leads to under another name, or NULL. Unless
- * `listen` names it, its own path is resolved, since that may lead through a release that will be deleted. */
+ * `listen` names it, its own path is resolved, since it may contain a release that will be deleted. */
 const struct listener *asked_find_alias(const struct loop *l, const char *app, const char *path);
 /* Returns the host of q as struct conf_listen has it: "*" for all addresses of both families. The
  * text belongs to q, or is constant. */

@@ -100,7 +100,7 @@ path_scan_next(struct path_scan *s)
 	for (; s->text[s->at] && strchr(SEPARATORS, s->text[s->at]); s->at++)
 		if (s->reads_options)
 			read_separator(s, s->text[s->at]);
-	/* A blank before it shows that the argument is a command itself, as for `su -c`. */
+	/* A space before it shows that the argument is a command itself, as for `su -c`. */
 	s->is_whole = s->is_directory && !s->is_shell && !memchr(s->text, ' ', s->at);
 	s->len = strcspn(s->text + s->at, s->is_whole ? "" : SEPARATORS);
 	return s->len > 0;

@@ -10,7 +10,7 @@
 struct release;
 struct release_source;
 
-/* What a path leads to decides which of its links count. */
+/* The kind of file at the end of a path decides which of its links count. */
 enum path_end {
 	PATH_TO_ANYTHING, /* only those that are release links anywhere */
 	PATH_TO_INTERPRETER, /* also the project's own links to directories */

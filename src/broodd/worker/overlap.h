@@ -7,7 +7,7 @@
  *
  *   - A worker that is replacing one that serves on the rival gets a decoy, which no connection can
  *     reach. It is not ready until it listens on the rival, too.
- *   - Any other worker gets a real listener beside the rival, on trial. That is muted, so that its
+ *   - Any other worker gets a real listener beside the rival, on trial. It is muted, so that its
  *     clients retry. If the program keeps it open, it supersedes the rivals that nobody uses.
  *
  * The addresses of `listen` and `offer` are never rivals.
