@@ -302,6 +302,21 @@ deploys_all(const struct loop *l, const struct changes *changes, const struct ro
 	return !wish->is_automatic && (wish->plan != PLAN_APPLY || !l->core->apps);
 }
 
+/* Returns true if a deploy of named apps moves t's app to other code, and leaves only scheduled jobs and
+ * services behind. The jobs follow their link, unless its release stays rejected. */
+static bool
+completes_deploy(const struct loop *l, const struct changes *changes, const struct core_target *t)
+{
+	const struct app *own = core_find_app(l->core, t->conf->name);
+
+	for (const struct app *a = l->core->apps; a; a = a->next)
+		if (changes_find(changes, a->name) == CHANGE_KEEP && a->served &&
+		    a->served->release.code != t->release.code && !a->served->conf->schedule.text &&
+		    !a->served->conf->is_service)
+			return false;
+	return own && own->served && own->served->release.code != t->release.code;
+}
+
 int
 targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
     const struct rollout_wish *wish, struct targets *ret, struct err *e)
@@ -323,7 +338,8 @@ targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
 		if ((item->kind == CHANGE_KEEP && l->core->apps) ||
 		    (r = target_make(l, conf, conf->apps[i], wish, t, e)) < 0)
 			continue;
-		t->intent = is_whole ? INTENT_DEPLOY_ALL : t->intent;
+		if (is_whole || (item->is_named && completes_deploy(l, changes, t)))
+			t->intent = INTENT_DEPLOY_ALL;
 		t->starts = item->starts;
 		t->rests = (t->rests || item->kind == CHANGE_KEEP) && !item->starts;
 		t->retries = wish->is_automatic && o->recalled;

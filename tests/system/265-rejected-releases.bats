@@ -139,6 +139,27 @@ reboot() {
 	runs api '2 t2'
 }
 
+@test "a scheduled job follows a failed release once the other apps have been deployed by name" {
+	{
+		app web 'directory = current'
+		app api 'directory = current'
+		printf '%s\n' '[app:job]' "command = cp REVISION $T/job.runs" 'directory = current' \
+			'schedule = 0 3 1 1 *'
+	} > brood.conf
+	release 1
+	brood deploy
+	release 2 'exit 1'
+	run -1 brood deploy
+	release 2
+	brood deploy web
+	brood run-now job
+	runs job abcdef1
+	brood deploy api
+	brood run-now job
+	runs job abcdef2
+	brood apply
+}
+
 @test "a removed app leaves its rejections behind, but not its secrets" {
 	{ app web 'directory = current'; app api 'directory = current' '[env:api]' 'TOKEN = plum-kettle'; } > brood.conf
 	release 1
