@@ -126,6 +126,14 @@ keeps_its_workers() {
 	keeps_its_workers
 }
 
+@test "a migration runs once although its program is a known server" {
+	printf '%s\n' '#!/bin/sh' 'echo >> runs' > gunicorn
+	chmod +x gunicorn
+	project 'after = check' '[app:check]' 'command = ./gunicorn --check-config app' 'restart = never'
+	WEB_CONCURRENCY=3 brood deploy
+	[ "$(wc -l < runs)" = 1 ]
+}
+
 @test "with a health check, such a server also keeps them in a rollback after a boot" {
 	keeps_its_workers 'probe = http:/'
 	echo 'stop_timeout = 20s' >> brood.conf

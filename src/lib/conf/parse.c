@@ -379,7 +379,7 @@ set_migration(const struct load *l, struct raw_section *s)
 	struct conf_app *app = s->app;
 
 	if (s->seen[schema_find(SECTION_APP, "workers")] || !conf_app_runs_once(app) ||
-	    app->probe_path || (s->server && !s->server->keeps_data) ||
+	    app->probe_path || (app->listen_none && s->server && !s->server->keeps_data) ||
 	    !(has_follower(l->conf, app->name) ||
 	        (l->skims && has_follower(l->src->others, app->name))))
 		return;
