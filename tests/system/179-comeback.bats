@@ -118,9 +118,22 @@ start_offered() {
 	boot
 	retry_until 60 has_failed 11
 	brood upgrade --timeout 60s
-	run -1 brood start --all
-	[[ $output == *"no database"* ]]
+	run -1 brood start --all --timeout 3s
+	[[ $output == *"still retrying"* ]]
 	comes_back_after touch database
+}
+
+@test "a second start --all does not end the retries of a migration" {
+	deploy_web 'after = migrate' '[app:migrate]' "command = test -e $T/database" 'restart = never' \
+		'restart_delay_max = 100ms'
+	brood shutdown
+	rm database
+	boot
+	retry_until 60 eval "brood status migrate --json | json_holds '.apps[0].starts > 2'"
+	run -1 brood start --all --timeout 3s
+	touch database
+	brood start --all
+	retry_until 60 serves web
 }
 
 @test "a boot waits for a health check" {

@@ -28,7 +28,6 @@
 #include "brood/start/project.h"
 #include "brood/resolve.h"
 #include "brood/start/saved.h"
-#include "brood/start/wake.h"
 #include "brood/start/start.h"
 #include "lib/linux/memfile.h"
 #include "lib/util/fd.h"
@@ -483,6 +482,38 @@ try_start(const struct cli *cli, const struct saved *s, uint64_t deadline_us, bo
 	return code;
 }
 
+static bool
+is_retried(const json_t *app)
+{
+	static const char *const states[] = {"backoff", "starting", NULL};
+	const json_t *slot = json_array_get(json_object_get(app, "slots"), 0);
+
+	return number_of(app, "crashes") > 0 && !*text_of(app, "next_run") &&
+	       word_is(text_of(slot, "state"), states);
+}
+
+/* Returns true if no worker of t's instance is ready, and its master is retrying an unscheduled app. */
+static bool
+is_in_outage(const struct cli *cli, struct target *t)
+{
+	struct instance *in = &t->instance;
+	struct failure ignored = {0};
+	const json_t *apps = NULL;
+	bool serves = false, retries = false;
+
+	json_decref(in->status);
+	in->status = NULL;
+	if ((in->client || instance_pick(target_scope(cli, t), NULL, in, &ignored) == 0) &&
+	    instance_get_status(in, 0, &ignored) == 0)
+		apps = json_object_get(in->status, "apps");
+	for (size_t i = 0; i < json_array_size(apps); i++) {
+		serves |= number_of(json_array_get(apps, i), "ready") > 0;
+		retries |= is_retried(json_array_get(apps, i));
+	}
+	failure_done(&ignored);
+	return retries && !serves;
+}
+
 /* While the machine boots, an address, a file system or a database may come late. */
 static int
 start_one(const struct cli *cli, struct target *t)
@@ -493,9 +524,14 @@ start_one(const struct cli *cli, struct target *t)
 	int code;
 
 	if (saved_is_served(cli, s)) {
-		code = wake_from_outage(cli, t);
-		if (code >= 0)
-			return code;
+		/* Only wait: a new start would end the boot's retries of a migration. */
+		while (is_in_outage(cli, t)) {
+			if (clock_now_us() + RETRY_MS * 1000 >= deadline || interrupt_pending())
+				return cli_fail(cli, CLI_FAILED,
+				    "no worker is ready; still retrying (see `brood -i %s why`)",
+				    s->name);
+			(void)poll(NULL, 0, RETRY_MS);
+		}
 		if (!cli->json)
 			printf("%s: already running\n", s->name);
 		return CLI_OK;

@@ -50,38 +50,31 @@ list_in_order(const struct conf *conf, struct words *out)
 
 /* With --json, the result is one document: that of the first failure, or else of the last app. */
 static int
-start_apps(const struct cli *cli, struct target *t, const struct words *names)
+start_stopped(const struct cli *cli, struct target *t, const struct conf *conf)
 {
-	json_t *outer = cli_hold_documents();
+	/* Each start replaces the instance's status. */
+	json_t *status = json_incref(t->instance.status), *outer = cli_hold_documents();
+	struct words names = {0};
 	int code = -1;
 
-	for (size_t i = 0; i < names->len && !interrupt_pending(); i++) {
-		json_t *inner = cli_hold_documents();
+	list_in_order(conf, &names);
+	for (size_t i = 0; i < names.len && !interrupt_pending(); i++) {
+		const struct conf_app *app = conf_find_app(conf, names.items[i]);
+		json_t *inner;
 		int r;
 
-		t->name = t->app = names->items[i];
+		if (!is_stopped(status, app))
+			continue;
+		t->name = t->app = app->name;
+		inner = cli_hold_documents();
 		r = start_on_master(cli, t, true);
 		cli_pass_documents(cli, inner, code <= CLI_OK);
 		code = code > CLI_OK ? code : r;
 	}
 	t->name = t->app = NULL;
 	cli_pass_documents(cli, outer, true);
-	return code;
-}
-
-static int
-start_stopped(const struct cli *cli, struct target *t, const struct conf *conf)
-{
-	struct words all = {0}, stopped = {0};
-	int code;
-
-	list_in_order(conf, &all);
-	for (size_t i = 0; i < all.len; i++)
-		if (is_stopped(t->instance.status, conf_find_app(conf, all.items[i])))
-			words_add(&stopped, all.items[i]);
-	code = start_apps(cli, t, &stopped);
-	words_free(&stopped);
-	words_free(&all);
+	words_free(&names);
+	json_decref(status);
 	return code;
 }
 
@@ -97,39 +90,5 @@ wake_project(const struct cli *cli, struct target *t)
 		code = start_stopped(cli, t, conf);
 	failure_done(&ignored);
 	conf_unref(conf);
-	return code;
-}
-
-static bool
-is_retried(const json_t *app)
-{
-	static const char *const states[] = {"backoff", "starting", NULL};
-	const json_t *slot = json_array_get(json_object_get(app, "slots"), 0);
-
-	return number_of(slot, "restarts") > 0 && word_is(text_of(slot, "state"), states);
-}
-
-int
-wake_from_outage(const struct cli *cli, struct target *t)
-{
-	struct failure ignored = {0};
-	struct words names = {0};
-	const json_t *apps = NULL;
-	bool serves = false;
-	int code;
-
-	if (instance_pick(target_scope(cli, t), NULL, &t->instance, &ignored) == 0 &&
-	    instance_get_status(&t->instance, 0, &ignored) == 0)
-		apps = json_object_get(t->instance.status, "apps");
-	for (size_t i = 0; i < json_array_size(apps); i++) {
-		const json_t *app = json_array_get(apps, i);
-
-		serves |= number_of(app, "ready") > 0;
-		if (is_retried(app))
-			words_add(&names, text_of(app, "name"));
-	}
-	code = serves ? -1 : start_apps(cli, t, &names);
-	words_free(&names);
-	failure_done(&ignored);
 	return code;
 }

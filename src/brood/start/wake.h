@@ -11,8 +11,5 @@ struct target;
  * first start, apps with autostart = no are left alone. Returns the first exit code that is not 0,
  * or -1 without printing anything if no master runs the file or there is nothing to start. */
 int wake_project(const struct cli *cli, struct target *t);
-/* If no worker of t's instance is ready, starts the apps that its master is retrying, without waiting for
- * the next attempt. Returns the same as wake_project(). */
-int wake_from_outage(const struct cli *cli, struct target *t);
 
 #endif
