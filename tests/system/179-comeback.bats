@@ -120,7 +120,19 @@ start_offered() {
 	brood upgrade --timeout 60s
 	run -1 brood start --all --timeout 3s
 	[[ $output == *"still retrying"* ]]
+	brood start --all --no-wait
 	comes_back_after touch database
+}
+
+@test "a pause between successful runs does not fail a second start --all" {
+	printf '%s\n' '[app:poll]' "command = sh -c 'echo >&3; until test -e finish; do sleep 0.1; done'" \
+		'workers = 1' 'listen = none' 'ready = fd:3' 'restart_delay = 10m' \
+		'restart_delay_max = 10m' > brood.conf
+	brood start
+	brood enable
+	touch finish
+	retry_until 30 eval "brood status --json | json_holds '.apps[0].slots[0].state == \"backoff\"'"
+	brood start --all --timeout 3s
 }
 
 @test "a second start --all does not end the retries of a migration" {

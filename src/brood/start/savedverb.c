@@ -488,6 +488,9 @@ is_retried(const json_t *app)
 	static const char *const states[] = {"backoff", "starting", NULL};
 	const json_t *slot = json_array_get(json_object_get(app, "slots"), 0);
 
+	/* A script that exits 0 and runs again after restart_delay is only pausing. */
+	if (strstr(text_of(slot, "reason"), ": exit 0"))
+		return false;
 	return number_of(app, "crashes") > 0 && !*text_of(app, "next_run") &&
 	       word_is(text_of(slot, "state"), states);
 }
@@ -525,7 +528,7 @@ start_one(const struct cli *cli, struct target *t)
 
 	if (saved_is_served(cli, s)) {
 		/* Only wait: a new start would end the boot's retries of a migration. */
-		while (is_in_outage(cli, t)) {
+		while (!cli->no_wait && is_in_outage(cli, t)) {
 			if (clock_now_us() + RETRY_MS * 1000 >= deadline || interrupt_pending())
 				return cli_fail(cli, CLI_FAILED,
 				    "no worker is ready; still retrying (see `brood -i %s why`)",
