@@ -97,7 +97,7 @@ is_abandoned(const struct inspection *in, bool is_program)
 {
 	char now[PATH_MAX];
 
-	/* A release may link to the virtual environment of the one before it. */
+	/* A release may link to the previous release's virtual environment. */
 	if (in->restored->id.has_root && path_is_inside(in->found, in->restored->root) &&
 	    !path_is_inside(in->left->root, in->restored->root))
 		return false;
