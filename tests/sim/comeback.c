@@ -117,18 +117,21 @@ void
 live_through_outages(struct sim *s, enum boot boot, bool served[APPS_MAX])
 {
 	bool is_up[APPS_MAX] = {0};
+	bool may_exit = boot == BOOT_MANAGED; /* the service manager boots again */
 
 	s->calm = true;
 	core_set_boot(s->core, boot);
 	configure_servers(s, boot != BOOT_NONE);
 	if (boot == BOOT_NONE) {
 		await_apps(s, served);
+		/* A typed first start may still fail until all its workers are ready. */
+		may_exit = !s->answered[s->asked % REQUESTS_MAX];
 		begin_outage(s);
 	}
 	endure_outage(s);
 	await_apps(s, is_up);
-	if (boot == BOOT_MANAGED && s->ended && s->exit_code != 0)
-		return; /* the service manager boots again */
+	if (may_exit && s->ended && s->exit_code != 0)
+		return;
 	for (unsigned app = 0; app < s->apps; app++) {
 		if (served[app] && !is_up[app]) {
 			say(s, "%s is still down", s->names[app]);

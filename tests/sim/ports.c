@@ -86,14 +86,14 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	/* A scheduled generation is up at once, so it may come and go within one step. */
 	port->is_outdated |= g->ports != port->addresses || !is_wanted ||
 	                     (!idle.is_current && (any_up || schedule_is_set(a->previous)));
+	port->is_outdated |= !idle.is_current && has_note(s, a, NOTE_ROLLOUT_DONE);
 	/* A failed deploy stops the apps that it has started. */
 	port->is_outdated |= port->of->index > cookie(s, g->launch)->index || !a->has_served;
 	port->is_outdated |=
 	    a->wanted == APP_REST && has_answered(s) &&
 	    (s->core->deploy.culprit[0] != '\0' || has_note(s, a, NOTE_DEPLOY_FAILED));
 	if (!port->of->live) {
-		if (!port->is_outdated && !has_skipped_generation(s) &&
-		    !has_note(s, a, NOTE_ROLLOUT_DONE))
+		if (!port->is_outdated && !has_skipped_generation(s))
 			wrong(s, "a port closes with its generation before another one is up");
 		port->of = NULL;
 	} else if (is_leased(s, port->of)) {
