@@ -80,6 +80,16 @@ undo_start(struct app *a, const char *reason)
 			slot_set_state(a->slots[i], SLOT_FAILED, reason);
 }
 
+/* The removal may have canceled a start that was waiting for another app. Nothing else starts those slots, so they
+ * must not look stopped on purpose. */
+static void
+undo_removal(struct app *a, const char *reason)
+{
+	for (unsigned i = 0; i < a->target_len && !schedule_is_set(a->generation); i++)
+		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained)
+			slot_set_state(a->slots[i], SLOT_FAILED, reason);
+}
+
 /* If nothing served before, an app that cannot start keeps trying, as at the master's start. */
 void
 deploy_on_failure(struct app *a, const char *reason)
@@ -100,6 +110,8 @@ deploy_on_failure(struct app *a, const char *reason)
 	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
 	    (d->had_service || !op->running || op->step.had_served))
 		undo_start(a, reason);
+	else if (op->kind == OP_REMOVE && a->wanted == APP_RUN)
+		undo_removal(a, reason);
 }
 
 void
