@@ -53,6 +53,20 @@ has_skipped_generation(const struct sim *s)
 	return forgotten > 1 && has_answered(s);
 }
 
+/* Returns true if the app was given a schedule between these two of its launches. */
+static bool
+has_schedule_between(const struct sim *s, const struct launch *first, const struct launch *last)
+{
+	for (unsigned i = 0; i < s->launches_len; i++) {
+		const struct launch *l = s->launches[i];
+
+		if (l->index > first->index && l->index < last->index && l->conf.schedule.text &&
+		    strcmp(l->conf.name, first->conf.name) == 0)
+			return true;
+	}
+	return false;
+}
+
 /* The state may not show what the note reports, because the next operation can begin in the same step. */
 static bool
 has_note(const struct sim *s, const struct app *a, enum note_kind kind)
@@ -93,7 +107,8 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	    a->wanted == APP_REST && has_answered(s) &&
 	    (s->core->deploy.culprit[0] != '\0' || has_note(s, a, NOTE_DEPLOY_FAILED));
 	if (!port->of->live) {
-		if (!port->is_outdated && !has_skipped_generation(s))
+		if (!port->is_outdated && !has_skipped_generation(s) &&
+		    !has_schedule_between(s, port->of, g->launch))
 			wrong(s, "a port closes with its generation before another one is up");
 		port->of = NULL;
 	} else if (is_leased(s, port->of)) {

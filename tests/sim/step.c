@@ -40,6 +40,7 @@ expect_taker(struct sim *s, const struct event *ev)
 
 	if (!w || t->spare || t->current != w || w->ready_us == 0 || w->pid == 0 ||
 	    w->app->wanted != APP_RUN || t->index >= w->app->target_len || t->drained ||
+	    ev->exited.end.code == 127 || /* ready by a delay, but never executed */
 	    (t->next && is_final(ev, w->generation->conf)) ||
 	    backoff_is_over(&t->backoff, w->generation->conf, s->now)) /* crash_limit */
 		return;
