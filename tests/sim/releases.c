@@ -143,6 +143,9 @@ check_previous(struct sim *s, const struct app *a, struct app_releases *seen, bo
 	/* A new release can end the wait for the pending one, and replace it in the same step. */
 	bool is_passed = brings_release && previous == seen->pending;
 
+	/* So can a job's exit, if a scheduled release was waiting for it. */
+	is_passed |=
+	    schedule_is_set(a->served) && a->previous && a->previous->number > seen->generation;
 	if (served != 0 && served == previous)
 		wrong(s, "a restart has used up the way back");
 	/* Several scheduled releases can come and go within one step, since they serve at once. */
