@@ -160,7 +160,8 @@ class Project:
         self.layout, self.migration = layout, migration
         self.has_link = layout in ("shared-conf", "own-conf")
         self.has_one_conf = layout in ("shared-conf", "in-place")
-        self.top = Path(tempfile.mkdtemp(prefix="project.")).resolve()
+        # A test cannot set TMPDIR instead: freeport would miss the ports that other tests have claimed.
+        self.top = Path(tempfile.mkdtemp(prefix="project.", dir=os.environ.get("BROOD_TEST_DIR"))).resolve()
         self.root, self.data = self.top / "shop", self.top / "data"
         self.cwd = self.root
         self.web_port, self.page_port = (int(subprocess.check_output("freeport")) for _ in range(2))
@@ -438,6 +439,9 @@ class Walk:
     def boot(self, while_down=lambda: None, failures=0):
         model, project = self.model, self.project
         project.brood("shutdown")
+        # The keeper can outlive the master for a moment, and holds the instance's name along with its lock.
+        for lock in (project.top / "run").glob("*.lock"):
+            subprocess.run(["flock", "--timeout", str(DEADLINE_S), lock, "true"], check=True)
         shutil.rmtree(project.top / "run")
         while_down()
         if project.layout == "no-link":

@@ -5,7 +5,7 @@ load ../lib/common
 # walk SEED...: "make soak" takes 100 steps with each of 17 seeds.
 walk() {
 	need python3
-	TMPDIR=$T python3 "$TESTS_DIR/soak/project.py" --steps 25 "$@" 3>&-
+	python3 "$TESTS_DIR/soak/project.py" --steps 25 "$@" 3>&-
 }
 
 @test "a project with a current link and one brood.conf runs the release that the model predicts" {

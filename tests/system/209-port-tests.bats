@@ -114,7 +114,7 @@ has_queued_client() {
 
 # Version 0.3.0 leaves the same state behind: it kept the second program on 0.0.0.0.
 @test "a reload that changes the host fails and names both, and a restart closes the old one" {
-	local command old
+	local command limit old
 
 	for command in "${ADAPTERS[@]}"; do
 		echo 0.0.0.0 > hosts
@@ -122,11 +122,15 @@ has_queued_client() {
 		old=$(ask 127.0.0.2)
 		ctl upgrade
 		echo 0.0.0.0 127.0.0.1 > hosts
-		echo "ready_timeout = 5s" >> "$CONF"
-		run -1 ctl reload web
+		# On a busy machine, the time can run out before the worker has asked for its address.
+		for limit in 5s 30s; do
+			echo "ready_timeout = $limit" >> "$CONF"
+			run -1 ctl reload web
+			sed -i /ready_timeout/d "$CONF"
+			[[ $output != *"but asked for"* ]] || break
+		done
 		[[ $output == *"0.0.0.0:$PORT"*"127.0.0.1:$PORT"*"brood restart web"* ]]
 		[ "$(ask 127.0.0.1)" = "$old" ]
-		sed -i /ready_timeout/d "$CONF"
 		ctl restart web
 		ask 127.0.0.1
 		is_refused 127.0.0.2

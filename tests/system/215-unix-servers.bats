@@ -43,7 +43,9 @@ ask() {
 }
 
 is_served() {
-	[[ " $(pids) " == *" $(ask) "* ]]
+	local pid
+
+	pid=$(ask) && [[ " $(pids) " == *" $pid "* ]]
 }
 
 # Reloads while a client connects as fast as it can. Every request has to be answered, and the

@@ -239,7 +239,7 @@ listening_migration() {
 }
 
 @test "a command that starts a server with restart = never fails if no worker becomes ready" {
-	project 'restart = never'
+	project 'restart = never' 'ready = notify'
 	brood deploy
 	echo 'exit 3' > web
 	run -1 brood restart web

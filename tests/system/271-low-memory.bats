@@ -32,6 +32,8 @@ END
 	MASTER=$!
 	PIDS+=("$MASTER")
 	retry_until 60 all_ready
+	# The readiness check can pass before the script has run.
+	retry_until 60 answers
 }
 
 begin_reload() {
