@@ -218,16 +218,31 @@ kill_at_message() {
 	shut_down
 }
 
+# Each reply sends a snapshot, until the keeper's socket is full.
+is_full() {
+	for _ in {1..10}; do ctl scale web 2 > /dev/null; done
+	ss -Hxmp | grep "pid=$MASTER," | grep -oE ',t[0-9]+,tb[0-9]+' | awk -F ',tb?' '$2 >= $3' | grep -q .
+}
+
+@test "a keeper whose socket was full does not take a shutdown for a crash" {
+	web
+	retry_until 20 keeper_knows web
+	keeper=$(find_keeper)
+	kill -STOP "$keeper"
+	retry_until 60 is_full
+	kill -TERM "$MASTER"
+	log_has 'exit code 0'
+	kill -CONT "$keeper"
+	wait_master
+	retry_until 20 ended "$keeper"
+	run_failing ctl ping
+}
+
 @test "a snapshot that a stopped keeper had no room for is sent again" {
 	web
 	retry_until 20 keeper_knows web
 	keeper=$(find_keeper)
 	kill -STOP "$keeper"
-	# Each reply sends a snapshot, until the keeper's socket is full.
-	is_full() {
-		for _ in {1..10}; do ctl scale web 2 > /dev/null; done
-		ss -Hxmp | grep "pid=$MASTER," | grep -oE ',t[0-9]+,tb[0-9]+' | awk -F ',tb?' '$2 >= $3' | grep -q .
-	}
 	retry_until 60 is_full
 	ctl stop web
 	kill -CONT "$keeper"

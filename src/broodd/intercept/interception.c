@@ -30,6 +30,7 @@
 
 #define WORDS_A_TURN 64
 #define FAREWELL_MS  1000
+#define SEND_TRIES   10 /* of the last message, if the keeper's socket is full */
 /* After a listen(), the master checks twice whether the port was only opened for a moment. */
 #define REVIEW_MS       500
 #define REVIEW_AGAIN_MS 1500
@@ -326,6 +327,11 @@ say_farewell(const struct interception *x)
 	struct pollfd p = {.fd = x->socket, .events = POLLIN};
 	int fd, r = keeper_send(x->socket, &word, -1);
 
+	/* Without this message, the keeper would take the exit for a crash, and start a new master. */
+	for (int i = 0; i < SEND_TRIES && r == -EAGAIN; i++) {
+		(void)poll(&(struct pollfd){.fd = x->socket, .events = POLLOUT}, 1, FAREWELL_MS);
+		r = keeper_send(x->socket, &word, -1);
+	}
 	while (r >= 0 && poll(&p, 1, FAREWELL_MS) > 0) {
 		r = keeper_receive(x->socket, &word, &fd);
 		fd_close(&fd);
