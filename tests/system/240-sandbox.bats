@@ -135,7 +135,9 @@ all_confined() {
 	ctl exec web -- sh -c 'touch "$TMPDIR/kept"'
 	retry_until 30 app_is .state sleeping
 	gives EACCES read ../other/secret
+	exec {client}<> "/dev/tcp/127.0.0.1/$PORT" # keeps it awake while the worker is inspected
 	retry_until 30 wakes_confined
+	exec {client}>&-
 	[ -e "$RUN_DIR/t/brood/web/kept" ]
 }
 
