@@ -5,6 +5,7 @@
 
 #include <stdlib.h>
 
+#include "broodd/core/ownport.h"
 #include "broodd/core/relink.h"
 #include "releases.h"
 #include "step.h"
@@ -25,6 +26,7 @@ void
 on_sample(struct sim *s, const struct action *a)
 {
 	struct proc *p = proc_of(s, a, "a process is sampled that is not there");
+	const struct worker *w = core_find_worker(s->core, a->worker);
 	struct event ev = event_of(EVENT_SAMPLED, a->worker);
 	uint64_t busy_us;
 
@@ -35,6 +37,7 @@ on_sample(struct sim *s, const struct action *a)
 	ev.sampled.run_us = busy_us / p->slowdown;
 	ev.sampled.wait_us = busy_us - ev.sampled.run_us;
 	ev.sampled.is_connected = a->worker % 3 != 0;
+	ev.sampled.is_listening = w && ownport_is_possible(w) && a->worker % 4 != 0;
 	/* The cap counts only the CPU time that the process has had. */
 	if (ev.sampled.is_active &&
 	    ev.sampled.run_us + 10 * MS >= p->launch->conf.ready_timeout_ms * MS)

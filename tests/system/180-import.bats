@@ -511,6 +511,21 @@ END
 	stop_master
 }
 
+@test "a PM2 app in fork mode does not pass a release that is idle before it fails" {
+	need node
+	echo "require('http').createServer((q, r) => r.end()).listen($PORT, '127.0.0.1');" > web.js
+	echo '{"apps": [{"script": "web.js"}]}' > process.json
+	import pm2 process.json
+	start_import
+	retry_until 20 answers
+	echo 'setTimeout(() => process.exit(3), 4000);' > web.js
+	for _ in first repeated; do
+		run -1 ctl reload web
+		[[ $output == *"exit 3"* ]]
+	done
+	stop_master
+}
+
 @test "the name of a file tells its format, or that brood does not read it" {
 	brood import "$FILES/supervisord.conf" > "$T/alone" 2> /dev/null
 	brood import supervisord "$FILES/supervisord.conf" > "$T/named" 2> /dev/null

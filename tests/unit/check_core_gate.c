@@ -208,6 +208,48 @@ START_TEST(a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one)
 }
 END_TEST
 
+/* Its first worker opens a port only after it has counted as ready. */
+static void
+reload_server_with_own_port(void)
+{
+	conf.handover = HANDOVER_AFTER;
+	configure_as(target(0, 0), 0, 0);
+	spawned(1);
+	later(CORE_ALIVE_READY_MS * MS);
+	cpu_sample.sampled.is_listening = true;
+	command(EVENT_RELOAD, target(0, 1));
+	cpu_sample.sampled.is_listening = false;
+	exited(1, 0, SIGTERM);
+	spawned(2);
+	for (int i = 0; i < 8; i++)
+		to_next_deadline();
+	ck_assert_int_eq(worker(2)->state, WORKER_STARTING);
+}
+
+START_TEST(a_reload_waits_for_a_port_that_the_program_opens_alone)
+{
+	reload_server_with_own_port();
+	cpu_sample.sampled.is_listening = true;
+	to_next_deadline();
+	ck_assert_int_eq(worker(2)->state, WORKER_READY);
+}
+END_TEST
+
+START_TEST(such_a_port_that_is_gone_delays_only_one_reload)
+{
+	reload_server_with_own_port();
+	while (now < worker(2)->start_us + conf.ready_timeout_ms * MS)
+		to_next_deadline();
+	ck_assert_int_eq(worker(2)->state, WORKER_READY);
+	later(SEC);
+	command(EVENT_RELOAD, target(0, 2));
+	exited(2, 0, SIGTERM);
+	spawned(3);
+	later(CORE_ALIVE_READY_MS * MS);
+	ck_assert_int_eq(worker(3)->state, WORKER_READY);
+}
+END_TEST
+
 /* --- addresses ------------------------------------------------------------------------------- */
 
 static void
@@ -514,6 +556,8 @@ add_tests(TCase *tc)
 	    tc, a_listening_server_owes_its_report_while_another_worker_is_ready, 0, 2);
 	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);
 	tcase_add_test(tc, a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one);
+	tcase_add_test(tc, a_reload_waits_for_a_port_that_the_program_opens_alone);
+	tcase_add_test(tc, such_a_port_that_is_gone_delays_only_one_reload);
 	tcase_add_loop_test(tc, a_side_port_does_not_make_a_worker_ready, 0, 3);
 	tcase_add_test(tc, only_the_first_worker_waits_for_a_port_that_is_gone);
 	tcase_add_loop_test(tc, clients_wait_for_the_check_after_a_crash, 0, 2);

@@ -276,9 +276,8 @@ pm2_add_mode(struct pm2 *p)
 		KEY(p, pm2_from(p, "wait_ready", "shutdown_with_message", NULL), "take", "node");
 	else if (p->is_node)
 		KEY(p,
-		    "fork mode: the app opens its own port, so a deploy cannot tell whether it "
-		    "listens. For that check, and for zero-downtime reloads, set `take = node`, "
-		    "unless the app forks its own cluster",
+		    "fork mode: the app opens its own port. For zero-downtime reloads, set `take = "
+		    "node`, unless the app forks its own cluster",
 		    "take", "fds");
 	KEY(p,
 	    "fork mode: the old process exits before the new one starts. For zero-downtime "

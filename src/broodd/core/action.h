@@ -37,7 +37,7 @@ enum action_kind {
 	ACTION_REDISTRIBUTE, /* give the queue of `seat` to the others, where that is safe */
 	ACTION_WATCH, /* of a leaving worker: -> EMPTIED or QUIET */
 	ACTION_BUSY, /* of one that serves: -> BUSY when it has used so much more CPU time */
-	ACTION_SAMPLE, /* how has a starting worker spent its time? -> SAMPLED */
+	ACTION_SAMPLE, /* what have the processes of a worker been doing? -> SAMPLED */
 	ACTION_MEASURE, /* the memory of workers whose app limits it: -> MEMORY if any is near */
 	ACTION_WEIGH, /* how much memory does the worker use, and how much is left? -> WEIGHED */
 	ACTION_OOM_SCORE, /* make the worker the OOM killer's first choice, or undo that */

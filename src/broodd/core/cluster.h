@@ -172,6 +172,7 @@ struct worker_startup {
 	uint64_t idle_us; /* WAIT_SETTLE and WAIT_LINGER: so far */
 	bool is_connected; /* to another server, in the last sample */
 	uint64_t awaiting_us; /* how long it has been both idle and connected, without a break */
+	bool awaits_port; /* it is idle, and only a port is missing (ownport.h) */
 	bool covered; /* another worker on its socket would accept the test connection */
 	bool has_clients; /* its queue may hold connections other than its own (acceptqueue.c) */
 	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
@@ -335,6 +336,7 @@ struct slot {
 	unsigned evidence, lineage; /* what its workers have shown, and of which generations */
 	struct addresses at; /* addresses where its next worker has to listen */
 	unsigned at_generation, at_number; /* of the last one; generation 0 = they may all go */
+	bool had_port; /* a sample has shown one of its workers listening (ownport.h) */
 	unsigned queued[2]; /* looks in a row in which that seat's queue was not empty */
 	unsigned queue_len[2]; /* in the last sample */
 

@@ -359,6 +359,7 @@ struct event {
 			uint64_t run_us, wait_us;
 			bool is_active; /* a thread is runnable or waiting for the disk right now */
 			bool is_connected; /* it has a TCP connection */
+			bool is_listening; /* on a TCP port that it has opened without the master */
 			pid_t eldest_child; /* of those that a prefork server has started, or 0 */
 			uint64_t reaped; /* changes whenever such a server has reaped a child */
 		} sampled;

@@ -51,6 +51,8 @@ src_broodd_core_libcore_la_SOURCES = \
 	src/broodd/core/order.h \
 	src/broodd/core/outage.c \
 	src/broodd/core/outage.h \
+	src/broodd/core/ownport.c \
+	src/broodd/core/ownport.h \
 	src/broodd/core/pair.c \
 	src/broodd/core/pair.h \
 	src/broodd/core/portpolicy.c \

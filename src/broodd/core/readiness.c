@@ -57,7 +57,7 @@ worker_is_ready_by_age(const struct worker *w)
 {
 	return w && w->state == WORKER_STARTING &&
 	       (w->startup.wait == WAIT_SETTLE || w->startup.wait == WAIT_DELAY) &&
-	       !migration_is_worker(w);
+	       !w->startup.awaits_port && !migration_is_worker(w);
 }
 
 bool

@@ -6,6 +6,7 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/evidence.h"
+#include "broodd/core/ownport.h"
 #include "broodd/core/stall.h"
 #include "broodd/core/testplan.h"
 #include "broodd/core/worker.h"
@@ -126,7 +127,8 @@ settle_on_sample(struct worker *w, const struct event *ev, uint64_t window_us, u
 		stop_lingering(w);
 		return false;
 	}
-	if (!is_over && !(may_be_consumer(w) && up->awaiting_us >= AWAITING_US)) {
+	is_over |= may_be_consumer(w) && up->awaiting_us >= AWAITING_US;
+	if (!is_over || (!ev->sampled.is_listening && ownport_holds_back(w))) {
 		settle_arm(w);
 		return false;
 	}

@@ -14,6 +14,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/leave.h"
+#include "broodd/core/ownport.h"
 #include "broodd/core/pair.h"
 #include "broodd/core/proof.h"
 #include "broodd/core/requirement.h"
@@ -319,6 +320,7 @@ slot_start(struct slot *s, const char *reason)
 void
 slot_start_over(struct slot *s, struct generation *g, enum cause cause, const char *reason)
 {
+	ownport_sample(s->current);
 	if (s->next)
 		worker_leave(s->next, cause, reason, false);
 	if (s->current)

@@ -447,6 +447,7 @@ worker_on_event(struct worker *w, const struct event *ev)
 		stall_on_busy(w);
 		break;
 	case EVENT_SAMPLED:
+		w->slot->had_port |= ev->sampled.is_listening;
 		badstart_on_sampled(w, ev);
 		ready_on_sampled(w, ev);
 		break;

@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broodd/core/cluster.h"
+#include "broodd/core/ownport.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/prefork.h"
 #include "broodd/worker/process.h"
@@ -83,6 +84,16 @@ sample_process(pid_t pid, struct event *ev)
 	procfs_close(&threads);
 }
 
+/* A descendant with an ephemeral port is a tool that comes and goes, such as a headless browser. */
+static bool
+is_listening(const pid_t *pids, int len)
+{
+	for (int i = 1; i < len && i <= WRAPPERS_MAX; i++)
+		if (tcpfds_has_fixed_port(pids[i]))
+			return true;
+	return tcpfds_is_listening(pids[0]);
+}
+
 void
 load_sample(struct loop *l, const struct action *a)
 {
@@ -96,6 +107,7 @@ load_sample(struct loop *l, const struct action *a)
 	len = len > 0 ? 1 + len : 1;
 	for (int i = 0; i < len && i <= PROCESSES_MAX; i++)
 		sample_process(pids[i], &ev);
+	ev.sampled.is_listening = w && ownport_is_possible(w) && is_listening(pids, len);
 	for (int i = 0; i < len && i <= WRAPPERS_MAX; i++) {
 		if (settles)
 			ev.sampled.is_connected =

@@ -3,6 +3,7 @@
  */
 #include "broodd/worker/tcpfds.h"
 
+#include <netinet/in.h>
 #include <stdio.h>
 #include <sys/socket.h>
 #include <sys/xattr.h>
@@ -12,7 +13,8 @@
 #include "lib/util/procfs.h"
 #include "lib/util/words.h"
 
-#define FDS_MAX 128 /* bounds the time that a search takes */
+#define FDS_MAX       128 /* bounds the time that a search takes */
+#define EPHEMERAL_MIN 32768 /* the default of net.ipv4.ip_local_port_range */
 
 /* The attribute also covers a socket that is bound and not yet listening. */
 static bool
@@ -66,6 +68,16 @@ is_listener(int fd)
 }
 
 static bool
+is_fixed_listener(int fd)
+{
+	struct sockaddr_in6 at = {0}; /* sockaddr_in has its port at the same offset */
+	socklen_t len = sizeof(at);
+
+	return is_listener(fd) && getsockname(fd, (struct sockaddr *)&at, &len) == 0 &&
+	       ntohs(at.sin6_port) < EPHEMERAL_MIN;
+}
+
+static bool
 has_socket(pid_t pid, bool (*matches)(int fd))
 {
 	struct tcpfds all;
@@ -92,4 +104,10 @@ bool
 tcpfds_is_listening(pid_t pid)
 {
 	return has_socket(pid, is_listener);
+}
+
+bool
+tcpfds_has_fixed_port(pid_t pid)
+{
+	return has_socket(pid, is_fixed_listener);
 }

@@ -24,5 +24,7 @@ void tcpfds_list(pid_t pid, struct tcpfds *ret);
 bool tcpfds_is_connected(pid_t pid);
 /* Returns true if it is known to have a listening TCP socket. */
 bool tcpfds_is_listening(pid_t pid);
+/* The same, but only for ports below the default range of ephemeral ports. */
+bool tcpfds_has_fixed_port(pid_t pid);
 
 #endif
