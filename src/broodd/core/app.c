@@ -310,6 +310,19 @@ app_start_slots(struct app *a, bool retry, const char *reason)
 	}
 }
 
+unsigned
+app_fail_resting(struct app *a, const char *reason)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained) {
+			slot_set_state(a->slots[i], SLOT_FAILED, reason);
+			n++;
+		}
+	return n;
+}
+
 void
 app_rest(
     struct app *a, enum app_wanted wanted, enum cause cause, const char *reason, bool with_delay)

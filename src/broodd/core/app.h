@@ -40,6 +40,9 @@ void app_start_slots(struct app *a, bool retry, const char *reason);
  * accepting for drain_delay. */
 void app_rest(
     struct app *a, enum app_wanted wanted, enum cause cause, const char *reason, bool with_delay);
+/* Marks the resting slots as failed, except drained ones, so that they do not look stopped on purpose. Returns
+ * their number. */
+unsigned app_fail_resting(struct app *a, const char *reason);
 /* Stops the app for good, and fails its operations. deploy: the number of the change that removes it, or 0
  * if a failed deploy had only just added it. */
 void app_remove(struct app *a, unsigned deploy);

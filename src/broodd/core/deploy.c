@@ -80,14 +80,12 @@ undo_start(struct app *a, const char *reason)
 			slot_set_state(a->slots[i], SLOT_FAILED, reason);
 }
 
-/* The removal may have canceled a start that was waiting for another app. Nothing else starts those slots, so they
- * must not look stopped on purpose. */
+/* The removal may have canceled a start that was waiting for another app. */
 static void
 undo_removal(struct app *a, const char *reason)
 {
-	for (unsigned i = 0; i < a->target_len && !schedule_is_set(a->generation); i++)
-		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained)
-			slot_set_state(a->slots[i], SLOT_FAILED, reason);
+	if (!schedule_is_set(a->generation))
+		(void)app_fail_resting(a, reason);
 }
 
 /* If nothing served before, an app that cannot start keeps trying, as at the master's start. */

@@ -432,17 +432,10 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 static void
 refuse_head(struct app *a, const char *text)
 {
-	unsigned failed = 0;
-
 	a->ordered = false;
 	if (a->ops->kind == OP_START)
 		a->wanted = APP_RUN;
-	for (unsigned i = 0; i < a->target_len && a->ops->kind == OP_START; i++)
-		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained) {
-			slot_set_state(a->slots[i], SLOT_FAILED, text);
-			failed++;
-		}
-	if (failed > 0)
+	if (a->ops->kind == OP_START && app_fail_resting(a, text) > 0)
 		note_app(a, NOTE_SLOT_FAILED, true,
 		    "not started: %s; run `brood start %s` to retry", text, a->name);
 	opqueue_end_head(a, true, text);
