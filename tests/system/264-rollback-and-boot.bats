@@ -276,7 +276,7 @@ boots_after_rollback() {
 	in_current deploy
 	release 2
 	in_current deploy
-	(cd releases/1 && ! brood deploy)
+	(cd releases/1 && run -1 brood deploy)
 	in_current rollback
 	reboot
 	runs 1
