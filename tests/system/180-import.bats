@@ -513,7 +513,17 @@ END
 
 @test "a PM2 app in fork mode does not pass a release that is idle before it fails" {
 	need node
-	echo "require('http').createServer((q, r) => r.end()).listen($PORT, '127.0.0.1');" > web.js
+	# The listener comes after a pool of connections, as to a database.
+	cat > web.js << END
+const net = require('net');
+let accepted = 0;
+const database = net.createServer(() => {
+  if (++accepted < 20) return;
+  require('http').createServer((q, r) => r.end()).listen($PORT, '127.0.0.1', () => database.close());
+}).listen(0, '127.0.0.1', () => {
+  for (let i = 0; i < 20; i++) net.connect(database.address().port, '127.0.0.1');
+});
+END
 	echo '{"apps": [{"script": "web.js"}]}' > process.json
 	import pm2 process.json
 	start_import

@@ -13,7 +13,6 @@
 #include "lib/util/procfs.h"
 #include "lib/util/words.h"
 
-#define FDS_MAX       128 /* bounds the time that a search takes */
 #define EPHEMERAL_MIN 32768 /* the default of net.ipv4.ip_local_port_range */
 
 /* The attribute also covers a socket that is bound and not yet listening. */
@@ -35,7 +34,7 @@ tcpfds_list(pid_t pid, struct tcpfds *ret)
 
 	ret->len = 0;
 	(void)procfs_open(&fds, pid, "fd");
-	for (int n = 0; n < FDS_MAX && ret->len < TCPFDS_MAX; n++) {
+	for (int n = 0; n < TCPFDS_MAX; n++) {
 		int fd = procfs_next_entry(&fds);
 
 		if (fd < 0)

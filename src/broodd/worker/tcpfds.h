@@ -8,7 +8,7 @@
 #include <stddef.h>
 #include <sys/types.h>
 
-#define TCPFDS_MAX 16
+#define TCPFDS_MAX 128 /* descriptors to examine; this bounds the time that a search takes */
 
 struct tcpfds {
 	struct {
