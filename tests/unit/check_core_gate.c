@@ -210,14 +210,18 @@ END_TEST
 
 /* Its first worker opens a port only after it has counted as ready. */
 static void
-reload_server_with_own_port(void)
+reload_server_with_own_port(enum intent intent)
 {
+	struct core_target next;
+
 	conf.handover = HANDOVER_AFTER;
 	configure_as(target(0, 0), 0, 0);
 	spawned(1);
 	later(CORE_ALIVE_READY_MS * MS);
 	cpu_sample.sampled.is_listening = true;
-	command(EVENT_RELOAD, target(0, 1));
+	next = target(0, 1);
+	next.intent = intent;
+	command(EVENT_RELOAD, next);
 	cpu_sample.sampled.is_listening = false;
 	exited(1, 0, SIGTERM);
 	spawned(2);
@@ -228,16 +232,28 @@ reload_server_with_own_port(void)
 
 START_TEST(a_reload_waits_for_a_port_that_the_program_opens_alone)
 {
-	reload_server_with_own_port();
+	reload_server_with_own_port(INTENT_DEPLOY);
 	cpu_sample.sampled.is_listening = true;
 	to_next_deadline();
 	ck_assert_int_eq(worker(2)->state, WORKER_READY);
 }
 END_TEST
 
+START_TEST(only_a_reload_by_watch_gives_way_to_the_next_one)
+{
+	static char pattern[] = "*.js", *patterns[] = {pattern, NULL};
+
+	conf.watch = patterns;
+	reload_server_with_own_port(_i ? INTENT_DEPLOY : INTENT_START);
+	command(EVENT_RELOAD, target(0, 2));
+	to_next_deadline();
+	ck_assert_int_eq(worker(2)->state == WORKER_STARTING, _i);
+}
+END_TEST
+
 START_TEST(such_a_port_that_is_gone_delays_only_one_reload)
 {
-	reload_server_with_own_port();
+	reload_server_with_own_port(INTENT_DEPLOY);
 	while (now < worker(2)->start_us + conf.ready_timeout_ms * MS)
 		to_next_deadline();
 	ck_assert_int_eq(worker(2)->state, WORKER_READY);
@@ -557,6 +573,7 @@ add_tests(TCase *tc)
 	tcase_add_loop_test(tc, restart_and_a_changed_command_erase_the_evidence, 0, 2);
 	tcase_add_test(tc, a_report_needs_an_accepted_connection_once_a_worker_has_accepted_one);
 	tcase_add_test(tc, a_reload_waits_for_a_port_that_the_program_opens_alone);
+	tcase_add_loop_test(tc, only_a_reload_by_watch_gives_way_to_the_next_one, 0, 2);
 	tcase_add_test(tc, such_a_port_that_is_gone_delays_only_one_reload);
 	tcase_add_loop_test(tc, a_side_port_does_not_make_a_worker_ready, 0, 3);
 	tcase_add_test(tc, only_the_first_worker_waits_for_a_port_that_is_gone);

@@ -35,10 +35,19 @@ is_port_expected(const struct worker *w)
 	       w->generation->unproven && appkind_needs_vacancy(w->app, w->generation);
 }
 
+/* No command awaits the result of a reload that `watch` began, so it need not hold up the next save. */
+static bool
+is_superseded(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return g->conf->watch && g->intent == INTENT_START && w->app->ops && w->app->ops->next;
+}
+
 bool
 ownport_holds_back(struct worker *w)
 {
-	if (!is_port_expected(w))
+	if (!is_port_expected(w) || is_superseded(w))
 		return false;
 	if (w->app->core->now_us >= w->start_us + w->generation->conf->ready_timeout_ms * 1000) {
 		note_worker(w, NOTE_ROLLOUT_WAITING, true,
