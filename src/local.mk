@@ -1,5 +1,5 @@
 # Each folder or layer is a convenience library. A program or a test links only what it may use, so the
-# linker enforces the rules of src/README.
+# linker enforces the rules of src/README. libtool is slow, so it builds only the parts of libbrood.so.
 
 include src/lib/util/local.mk
 include src/lib/format/local.mk
@@ -28,22 +28,23 @@ include src/brood-stack/local.mk
 
 # Each library with everything below it, for the LDADD of a program or a test.
 BASE_LIBS = src/lib/log/liblog.la src/lib/format/libformat.la src/lib/util/libutil.la
-SYS_LIBS = src/lib/reuseport/libreuseport.la src/lib/rundir/librundir.la \
-	src/lib/spawn/libspawn.la src/lib/linux/liblinux.la $(BASE_LIBS)
+sys_libs = src/lib/reuseport/libreuseport.a src/lib/rundir/librundir.a src/lib/spawn/libspawn.a \
+	src/lib/linux/liblinux.a
+SYS_LIBS = $(sys_libs) $(BASE_LIBS)
 PROTO_LIBS = src/lib/proto/libproto.la $(BASE_LIBS) $(JANSSON_LIBS)
-CMDLINE_LIBS = src/lib/cmdline/libcmdline.la src/lib/proto/libproto.la $(SYS_LIBS) $(JANSSON_LIBS)
-CLIENT_LIBS = src/lib/client/libclient.la $(SYS_LIBS) $(PROTO_LIBS) -lpthread
+CMDLINE_LIBS = src/lib/cmdline/libcmdline.a $(sys_libs) $(PROTO_LIBS)
+CLIENT_LIBS = src/lib/client/libclient.a $(sys_libs) $(PROTO_LIBS) -lpthread
 
-IMPORT_LIBS = src/brood/import/libimport.la $(CMDLINE_LIBS)
-CLI_LIBS = src/brood/libcli.la $(IMPORT_LIBS) $(CONF_LIBS) $(CLIENT_LIBS)
+IMPORT_LIBS = src/brood/import/libimport.a $(CMDLINE_LIBS)
+CLI_LIBS = src/brood/libcli.a src/brood/import/libimport.a src/lib/client/libclient.a $(CONF_LIBS) -lpthread
 
-HELPERS_LIBS = src/helpers/libhelpers.la $(SYS_LIBS)
-CONF_LIBS = src/lib/conf/libconf.la $(CMDLINE_LIBS) $(INIH_LIBS)
-CORE_LIBS = src/broodd/core/libcore.la $(CONF_LIBS)
-API_LIBS = src/broodd/api/libapi.la $(CORE_LIBS) $(PROTO_LIBS)
-OUTPUT_LIBS = src/broodd/output/liboutput.la $(HELPERS_LIBS) $(PROTO_LIBS) $(UV_LIBS)
-MASTER_LIBS = src/broodd/libmaster.la src/broodd/control/libcontrol.la \
-	src/broodd/balance/libbalance.la src/broodd/worker/libworker.la \
-	src/broodd/launch/liblaunch.la src/broodd/listener/liblistener.la \
-	src/broodd/loop/libloop.la $(OUTPUT_LIBS) $(API_LIBS) $(CMDLINE_LIBS) \
-	src/lib/bindmatch/libbindmatch.la
+HELPERS_LIBS = src/helpers/libhelpers.a $(SYS_LIBS)
+CONF_LIBS = src/lib/conf/libconf.a $(CMDLINE_LIBS) $(INIH_LIBS)
+CORE_LIBS = src/broodd/core/libcore.a $(CONF_LIBS)
+API_LIBS = src/broodd/api/libapi.a $(CORE_LIBS)
+OUTPUT_LIBS = src/broodd/output/liboutput.a $(HELPERS_LIBS) $(PROTO_LIBS) $(UV_LIBS)
+MASTER_LIBS = src/broodd/libmaster.a src/broodd/control/libcontrol.a \
+	src/broodd/balance/libbalance.a src/broodd/worker/libworker.a \
+	src/broodd/launch/liblaunch.a src/broodd/listener/liblistener.a \
+	src/broodd/loop/libloop.a src/broodd/output/liboutput.a src/helpers/libhelpers.a \
+	$(API_LIBS) src/lib/bindmatch/libbindmatch.a $(UV_LIBS)

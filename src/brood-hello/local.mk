@@ -1,7 +1,7 @@
 # brood-hello: the embedded worker, a program on brood.h. All but brood-hello.c is a library, so that the
 # tests link what they try.
-noinst_LTLIBRARIES += src/brood-hello/libhello.la
-src_brood_hello_libhello_la_SOURCES = \
+noinst_LIBRARIES += src/brood-hello/libhello.a
+src_brood_hello_libhello_a_SOURCES = \
 	src/brood-hello/answer.c \
 	src/brood-hello/hello.h \
 	src/brood-hello/page.c \
@@ -14,4 +14,4 @@ brood_hello_SOURCES = src/brood-hello/brood-hello.c
 if SANITIZERS
 brood_hello_SOURCES += tests/lib/no_leak_search.c
 endif
-brood_hello_LDADD = src/brood-hello/libhello.la $(SERVICE_LIBS)
+brood_hello_LDADD = src/brood-hello/libhello.a $(SERVICE_LIBS)

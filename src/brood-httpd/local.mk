@@ -1,7 +1,7 @@
 # brood-httpd: the state of a master over HTTP. It is written on brood.h, and asks the master as brood(1)
 # does. All but brood-httpd.c is a library, so that the tests link what they try.
-noinst_LTLIBRARIES += src/brood-httpd/libhttpd.la
-src_brood_httpd_libhttpd_la_SOURCES = \
+noinst_LIBRARIES += src/brood-httpd/libhttpd.a
+src_brood_httpd_libhttpd_a_SOURCES = \
 	src/brood-httpd/asker.c \
 	src/brood-httpd/asker.h \
 	src/brood-httpd/assets.h \
@@ -13,7 +13,7 @@ src_brood_httpd_libhttpd_la_SOURCES = \
 	src/brood-httpd/meter.c \
 	src/brood-httpd/meter.h \
 	src/brood-httpd/site.c
-nodist_src_brood_httpd_libhttpd_la_SOURCES = src/brood-httpd/assets.c
+nodist_src_brood_httpd_libhttpd_a_SOURCES = src/brood-httpd/assets.c
 
 # The page as arrays of bytes.
 httpd_assets = src/brood-httpd/page.html src/brood-httpd/page.css src/brood-httpd/page.js
@@ -30,4 +30,4 @@ src/brood-httpd/assets.c: $(httpd_assets)
 
 sbin_PROGRAMS += brood-httpd
 brood_httpd_SOURCES = src/brood-httpd/brood-httpd.c
-brood_httpd_LDADD = src/brood-httpd/libhttpd.la $(CLIENT_LIBS) $(SERVICE_LIBS) -lm
+brood_httpd_LDADD = src/brood-httpd/libhttpd.a $(CLIENT_LIBS) $(SERVICE_LIBS) -lm

@@ -1,6 +1,6 @@
 # brood(1), the CLI. All but main.c is a library, so that the tests can link it.
-noinst_LTLIBRARIES += src/brood/libcli.la
-src_brood_libcli_la_SOURCES = \
+noinst_LIBRARIES += src/brood/libcli.a
+src_brood_libcli_a_SOURCES = \
 	src/brood/alias.c \
 	src/brood/alias.h \
 	src/brood/arguments.c \

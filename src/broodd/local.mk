@@ -1,6 +1,6 @@
 # broodd(8), the master. All but broodd.c is a library, so that the tests can link it.
-noinst_LTLIBRARIES += src/broodd/libmaster.la
-src_broodd_libmaster_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/libmaster.a
+src_broodd_libmaster_a_SOURCES = \
 	src/broodd/commitid.c \
 	src/broodd/commitid.h \
 	src/broodd/configure.c \

@@ -1,6 +1,6 @@
 # Processes that broodd starts from its own binary.
-noinst_LTLIBRARIES += src/helpers/libhelpers.la
-src_helpers_libhelpers_la_SOURCES = \
+noinst_LIBRARIES += src/helpers/libhelpers.a
+src_helpers_libhelpers_a_SOURCES = \
 	src/helpers/forkserver/forkserver.c \
 	src/helpers/forkserver/forkserver.h \
 	src/helpers/keeper/fdstore.c \

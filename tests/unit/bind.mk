@@ -3,5 +3,5 @@ if HAVE_CHECK
 check_PROGRAMS += tests/unit/check_bind
 UNIT_TESTS += tests/unit/check_bind
 tests_unit_check_bind_SOURCES = tests/unit/check_bind.c
-tests_unit_check_bind_LDADD = src/lib/bindmatch/libbindmatch.la $(CHECK_LIBS)
+tests_unit_check_bind_LDADD = src/lib/bindmatch/libbindmatch.a $(CHECK_LIBS)
 endif

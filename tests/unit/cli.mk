@@ -20,7 +20,7 @@ tests_unit_check_naming_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_promtext_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_saved_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_table_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
-tests_unit_check_top_LDADD = src/brood-top/libtop.la $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_top_LDADD = src/brood-top/libtop.a $(CLI_LIBS) $(CHECK_LIBS)
 check_PROGRAMS += $(cli_checks)
 UNIT_TESTS += $(cli_checks)
 endif

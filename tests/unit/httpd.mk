@@ -2,6 +2,6 @@
 if HAVE_CHECK
 check_PROGRAMS += tests/unit/check_httpd
 UNIT_TESTS += tests/unit/check_httpd
-tests_unit_check_httpd_LDADD = src/brood-httpd/libhttpd.la src/lib/util/libutil.la \
+tests_unit_check_httpd_LDADD = src/brood-httpd/libhttpd.a src/lib/util/libutil.la \
 	$(JANSSON_LIBS) $(CHECK_LIBS) -lm
 endif

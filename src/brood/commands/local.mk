@@ -1,5 +1,5 @@
 # Commands that query or change a running master.
-src_brood_libcli_la_SOURCES += \
+src_brood_libcli_a_SOURCES += \
 	src/brood/commands/apply.c \
 	src/brood/commands/apply.h \
 	src/brood/commands/attachverb.c \

@@ -1,6 +1,6 @@
 # Converts other supervisors' files into a configuration: text in, text out.
-noinst_LTLIBRARIES += src/brood/import/libimport.la
-src_brood_import_libimport_la_SOURCES = \
+noinst_LIBRARIES += src/brood/import/libimport.a
+src_brood_import_libimport_a_SOURCES = \
 	src/brood/import/bundler.c \
 	src/brood/import/bundler.h \
 	src/brood/import/commandline.c \
@@ -42,6 +42,6 @@ src_brood_import_libimport_la_SOURCES = \
 	src/brood/import/systemd_value.c
 
 # The command itself.
-src_brood_libcli_la_SOURCES += src/brood/import/importverb.c \
+src_brood_libcli_a_SOURCES += src/brood/import/importverb.c \
 	src/brood/import/import_node.c \
 	src/brood/import/import_node.h

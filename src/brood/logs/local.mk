@@ -1,5 +1,5 @@
 # brood logs, brood flush and brood events.
-src_brood_libcli_la_SOURCES += \
+src_brood_libcli_a_SOURCES += \
 	src/brood/logs/flushverb.c \
 	src/brood/logs/logfile.c \
 	src/brood/logs/logfile.h \

@@ -1,5 +1,5 @@
 # brood run, brood start and saved instances.
-src_brood_libcli_la_SOURCES += \
+src_brood_libcli_a_SOURCES += \
 	src/brood/start/conffile.c \
 	src/brood/start/conffile.h \
 	src/brood/start/deploy.c \

@@ -1,6 +1,6 @@
 # Control commands and the state of the core as JSON. No I/O.
-noinst_LTLIBRARIES += src/broodd/api/libapi.la
-src_broodd_api_libapi_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/api/libapi.a
+src_broodd_api_libapi_a_SOURCES = \
 	src/broodd/api/changes.c \
 	src/broodd/api/changes.h \
 	src/broodd/api/command.c \

@@ -1,6 +1,6 @@
 # Brings each connection to a worker that accepts it.
-noinst_LTLIBRARIES += src/broodd/balance/libbalance.la
-src_broodd_balance_libbalance_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/balance/libbalance.a
+src_broodd_balance_libbalance_a_SOURCES = \
 	src/broodd/balance/activity.c \
 	src/broodd/balance/activity.h \
 	src/broodd/balance/backlog.c \

@@ -1,5 +1,5 @@
 # The protocols of Node's cluster and of Einhorn. Linked as one layer with worker/.
-src_broodd_worker_libworker_la_SOURCES += \
+src_broodd_worker_libworker_a_SOURCES += \
 	src/broodd/compat/einhorn.c \
 	src/broodd/compat/einhorn.h \
 	src/broodd/compat/named.c \

@@ -1,6 +1,6 @@
 # The control socket: clients, requests and followers.
-noinst_LTLIBRARIES += src/broodd/control/libcontrol.la
-src_broodd_control_libcontrol_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/control/libcontrol.a
+src_broodd_control_libcontrol_a_SOURCES = \
 	src/broodd/control/ask.c \
 	src/broodd/control/attach.c \
 	src/broodd/control/client.c \

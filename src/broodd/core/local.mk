@@ -1,6 +1,6 @@
 # All decisions. No system call, no libuv, no clock.
-noinst_LTLIBRARIES += src/broodd/core/libcore.la
-src_broodd_core_libcore_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/core/libcore.a
+src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/action.h \
 	src/broodd/core/actionlist.c \
 	src/broodd/core/actionlist.h \

@@ -1,5 +1,5 @@
 # The master accepts connections and hands them over. Linked as one layer with balance/.
-src_broodd_balance_libbalance_la_SOURCES += \
+src_broodd_balance_libbalance_a_SOURCES += \
 	src/broodd/dispatch/deliver.c \
 	src/broodd/dispatch/deliver.h \
 	src/broodd/dispatch/dispatch.c \

@@ -1,5 +1,5 @@
 # Interception of bind() and listen(). Linked as one layer with worker/.
-src_broodd_worker_libworker_la_SOURCES += \
+src_broodd_worker_libworker_a_SOURCES += \
 	src/broodd/intercept/bindcall.c \
 	src/broodd/intercept/bindcall.h \
 	src/broodd/intercept/bindings.c \

@@ -1,6 +1,6 @@
 # A configuration prepared for starting workers.
-noinst_LTLIBRARIES += src/broodd/launch/liblaunch.la
-src_broodd_launch_liblaunch_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/launch/liblaunch.a
+src_broodd_launch_liblaunch_a_SOURCES = \
 	src/broodd/launch/advice.c \
 	src/broodd/launch/advice.h \
 	src/broodd/launch/asked.c \

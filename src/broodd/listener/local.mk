@@ -1,6 +1,6 @@
 # Listening sockets: opened, shared and monitored.
-noinst_LTLIBRARIES += src/broodd/listener/liblistener.la
-src_broodd_listener_liblistener_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/listener/liblistener.a
+src_broodd_listener_liblistener_a_SOURCES = \
 	src/broodd/listener/address.c \
 	src/broodd/listener/group.c \
 	src/broodd/listener/listener.c \

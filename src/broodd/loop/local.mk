@@ -1,6 +1,6 @@
 # The event loop, its steps and tell(), which every folder of the master uses.
-noinst_LTLIBRARIES += src/broodd/loop/libloop.la
-src_broodd_loop_libloop_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/loop/libloop.a
+src_broodd_loop_libloop_a_SOURCES = \
 	src/broodd/loop/alarm.c \
 	src/broodd/loop/alarm.h \
 	src/broodd/loop/balancer.h \

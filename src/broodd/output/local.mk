@@ -1,6 +1,6 @@
 # Reads the output of workers and passes it to the log writer.
-noinst_LTLIBRARIES += src/broodd/output/liboutput.la
-src_broodd_output_liboutput_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/output/liboutput.a
+src_broodd_output_liboutput_a_SOURCES = \
 	src/broodd/output/handles.c \
 	src/broodd/output/handles.h \
 	src/broodd/output/logproc.c \

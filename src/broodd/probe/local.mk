@@ -1,5 +1,5 @@
 # Health checks. Linked as one layer with balance/.
-src_broodd_balance_libbalance_la_SOURCES += \
+src_broodd_balance_libbalance_a_SOURCES += \
 	src/broodd/probe/dial.c \
 	src/broodd/probe/dial.h \
 	src/broodd/probe/probe.c \

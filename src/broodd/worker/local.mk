@@ -1,6 +1,6 @@
 # Worker processes: start, channel, readiness, exit and leftover processes.
-noinst_LTLIBRARIES += src/broodd/worker/libworker.la
-src_broodd_worker_libworker_la_SOURCES = \
+noinst_LIBRARIES += src/broodd/worker/libworker.a
+src_broodd_worker_libworker_a_SOURCES = \
 	src/broodd/worker/adopted.c \
 	src/broodd/worker/adopted.h \
 	src/broodd/worker/appcommand.c \

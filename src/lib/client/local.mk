@@ -1,6 +1,6 @@
 # Finds masters and queries them over the control socket.
-noinst_LTLIBRARIES += src/lib/client/libclient.la
-src_lib_client_libclient_la_SOURCES = \
+noinst_LIBRARIES += src/lib/client/libclient.a
+src_lib_client_libclient_a_SOURCES = \
 	src/lib/client/capture.c \
 	src/lib/client/capture.h \
 	src/lib/client/cause.c \

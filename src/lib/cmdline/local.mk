@@ -1,6 +1,6 @@
 # Classifies commands, and resolves npm, shell and other wrappers to the program that they run.
-noinst_LTLIBRARIES += src/lib/cmdline/libcmdline.la
-src_lib_cmdline_libcmdline_la_SOURCES = \
+noinst_LIBRARIES += src/lib/cmdline/libcmdline.a
+src_lib_cmdline_libcmdline_a_SOURCES = \
 	src/lib/cmdline/appfiles.c \
 	src/lib/cmdline/appfiles.h \
 	src/lib/cmdline/classify.c \

@@ -1,6 +1,6 @@
 # INI text becomes one validated struct conf.
-noinst_LTLIBRARIES += src/lib/conf/libconf.la
-src_lib_conf_libconf_la_SOURCES = \
+noinst_LIBRARIES += src/lib/conf/libconf.a
+src_lib_conf_libconf_a_SOURCES = \
 	src/lib/conf/addr.c \
 	src/lib/conf/after.c \
 	src/lib/conf/check.c \

@@ -1,6 +1,6 @@
 # Checked wrappers of Linux system calls and /proc.
-noinst_LTLIBRARIES += src/lib/linux/liblinux.la
-src_lib_linux_liblinux_la_SOURCES = \
+noinst_LIBRARIES += src/lib/linux/liblinux.a
+src_lib_linux_liblinux_a_SOURCES = \
 	src/lib/linux/accounts.c \
 	src/lib/linux/arrivals.c \
 	src/lib/linux/arrivals.h \

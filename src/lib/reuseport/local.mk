@@ -1,6 +1,6 @@
 # Listening sockets, SO_REUSEPORT steering and connection state.
-noinst_LTLIBRARIES += src/lib/reuseport/libreuseport.la
-src_lib_reuseport_libreuseport_la_SOURCES = \
+noinst_LIBRARIES += src/lib/reuseport/libreuseport.a
+src_lib_reuseport_libreuseport_a_SOURCES = \
 	src/lib/reuseport/conns.c \
 	src/lib/reuseport/conns.h \
 	src/lib/reuseport/diag.c \

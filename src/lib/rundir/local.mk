@@ -1,6 +1,6 @@
 # The run directory: sockets, locks and instance names.
-noinst_LTLIBRARIES += src/lib/rundir/librundir.la
-src_lib_rundir_librundir_la_SOURCES = \
+noinst_LIBRARIES += src/lib/rundir/librundir.a
+src_lib_rundir_librundir_a_SOURCES = \
 	src/lib/rundir/apptmp.c \
 	src/lib/rundir/apptmp.h \
 	src/lib/rundir/lastmaster.c \

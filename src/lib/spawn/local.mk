@@ -1,6 +1,6 @@
 # What a child does between fork and exec.
-noinst_LTLIBRARIES += src/lib/spawn/libspawn.la
-src_lib_spawn_libspawn_la_SOURCES = \
+noinst_LIBRARIES += src/lib/spawn/libspawn.a
+src_lib_spawn_libspawn_a_SOURCES = \
 	src/lib/spawn/cgroup.c \
 	src/lib/spawn/cgroup.h \
 	src/lib/spawn/resolve.c \
