@@ -78,7 +78,21 @@ teardown() {
 	common_teardown
 }
 
+# bats saves a stack trace before every command, which can take a third of a test's CPU time. In helper
+# functions, it is enough to save one after a failure.
+trace_only_failures() {
+	# These two remove the DEBUG trap, so they must inherit it.
+	declare -ft bats_error_trap bats_check_status_from_trap || return 0
+	set +T
+	trap 'bats_error_trap; [ "$FUNCNAME" = "$BATS_TEST_NAME" ] || bats_debug_trap "$BASH_SOURCE"' ERR
+}
+
 common_setup() {
+	trace_only_failures
+	open_test_bed
+}
+
+open_test_bed() {
 	local bed
 
 	mapfile -t bed < <(exec "$TOOLS_DIR/bed" open "${BROOD_CORRAL:-$PPID}")
@@ -119,6 +133,7 @@ common_teardown() {
 	"$TOOLS_DIR/bed" close "${passed[@]}" "${known[@]}" "${ports[@]}" "${wanted[@]}" \
 		"$T" "${BROOD_CORRAL:-$PPID}" $$ || code=1
 	[ $code = 1 ] || [ ${#passed[@]} = 0 ] || return 0
+	[ ${#passed[@]} = 0 ] || echo "the test itself passed, but the checks of common_teardown did not"
 	kill_left
 	show_log
 	[ -n "${BROOD_KEEP:-}" ] || rm -rf "$T"
