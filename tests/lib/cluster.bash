@@ -97,8 +97,12 @@ cluster_stop() {
 	return $status
 }
 
+# The main thread can be a zombie while other threads still hold the sockets.
 gone() {
-	[ ! -e "/proc/$1/stat" ] || grep -q '^State:.Z' "/proc/$1/status" 2> /dev/null
+	local status=
+
+	{ read -r -d '' status < "/proc/$1/status"; } 2> /dev/null || true
+	[[ -z $status || $status == *$'\nState:\tZ'*$'\nThreads:\t1\n'* ]]
 }
 
 children_of_master() {

@@ -289,13 +289,12 @@ retry() {
 	done
 }
 
-# A zombie has ended; only its parent has not looked yet.
+# A zombie has ended, unless other threads of it still hold its files and sockets.
 ended() {
-	local stat=
+	local status=
 
-	{ read -r -d '' stat < "/proc/$1/stat"; } 2> /dev/null || true
-	stat=${stat##*) } # a name may have anything in it
-	[ -z "$stat" ] || [ "${stat%% *}" = Z ]
+	{ read -r -d '' status < "/proc/$1/status"; } 2> /dev/null || true
+	[[ -z $status || $status == *$'\nState:\tZ'*$'\nThreads:\t1\n'* ]]
 }
 
 get() {
