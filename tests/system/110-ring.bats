@@ -429,7 +429,8 @@ END
 @test "what a worker took over is counted" {
 	local pid
 
-	start_web 2
+	# With ready = auto, a worker may take the connection that tests the other one.
+	start_web 2 $'ready = channel\nstall_after = 10s'
 	[ "$(taken_over)" = 0 ]
 	pid=$(worker 0)
 	freeze "$pid"
