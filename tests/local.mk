@@ -24,7 +24,7 @@ AM_TESTS_ENVIRONMENT = \
 	top_srcdir=`cd $(top_srcdir) && pwd`; export top_srcdir; \
 	top_builddir=`pwd`; export top_builddir; \
 	CC='$(CC)'; export CC; \
-	BUILD_CFLAGS='$(BUILD_CFLAGS) $(CFLAGS) $(AM_LDFLAGS) $(LDFLAGS)'; export BUILD_CFLAGS; \
+	BUILD_CFLAGS='$(BUILD_CFLAGS) $(CFLAGS) $(BUILD_LDFLAGS) $(LDFLAGS)'; export BUILD_CFLAGS; \
 	UV_LIBS='$(UV_LIBS)'; JANSSON_LIBS='$(JANSSON_LIBS)'; INIH_LIBS='$(INIH_LIBS)'; \
 	export UV_LIBS JANSSON_LIBS INIH_LIBS; \
 	FUZZ_TARGETS='$(FUZZ_TARGETS)'; export FUZZ_TARGETS; \

@@ -158,8 +158,13 @@ launch_master() {
 	PIDS+=("$MASTER")
 }
 
+# The leak check takes half the time of a short command, and finds nothing new in one that is polled.
+without_leak_check() {
+	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 "$@"
+}
+
 all_ready() {
-	ctl status > /dev/null 2>&1
+	without_leak_check ctl status > /dev/null 2>&1
 }
 
 # The deadline allows for a JVM on a busy machine.
@@ -180,7 +185,8 @@ master_settled() {
 		reap_master
 		return 0
 	fi
-	status=$(brood -i "$NAME" status --json 2> /dev/null) || [[ $status =~ \"deaths\":\ *[1-9] ]]
+	status=$(without_leak_check brood -i "$NAME" status --json 2> /dev/null) ||
+		[[ $status =~ \"deaths\":\ *[1-9] ]]
 }
 
 master_answers_or_ended() {

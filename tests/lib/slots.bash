@@ -18,7 +18,7 @@
 #	event_count NAME	how many events of that name the master knows
 
 app() {
-	json_of ".apps[0]$1" status web
+	without_leak_check json_of ".apps[0]$1" status web
 }
 
 slot() {
