@@ -140,6 +140,8 @@ long_plain_system_tests = \
 	tests/system/242-max-cpu.bats \
 	tests/system/271-low-memory.bats \
 	tests/system/049-node-primary.bats
+# These check no more in the normal build than under sanitizers.
+fully_sanitized_tests = $(shell cd $(srcdir) && grep -LE 'plain_build_only|BROOD_SANITIZED' $(long_system_tests))
 if HAVE_BATS
 SHORT_TESTS += $(short_system_tests)
 SHORT_PLAIN_TESTS += $(short_plain_system_tests)
@@ -212,7 +214,7 @@ tests_system_service_worker_LDADD = $(SERVICE_LIBS)
 check_PROGRAMS += tests/system/bind_cases
 tests_system_bind_cases_SOURCES = tests/system/bind_cases.c $(test_ports)
 tests_system_bind_cases_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
-tests_system_bind_cases_CFLAGS = $(WARN_CFLAGS) $(WERROR_CFLAGS) $(HARDEN_CFLAGS) -pthread
+tests_system_bind_cases_CFLAGS = $(plain_cflags) -pthread
 tests_system_bind_cases_LDFLAGS = $(HARDEN_LDFLAGS) -pthread
 SHORT_TESTS += tests/system/bind_cases
 
