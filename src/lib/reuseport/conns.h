@@ -59,7 +59,6 @@ struct quiet_conn {
 	bool inside; /* the verdict: a request is in flight */
 	bool guessed; /* it counts as in flight because the evidence is ambiguous */
 	bool streams; /* the worker seems to send its response in pieces */
-	bool reused; /* the client has sent another request since the first sample */
 	bool closing; /* a scan has closed it */
 	bool spared; /* idle, but not a safe moment to close it */
 };

@@ -99,8 +99,6 @@ quiet_judge(struct quiet_conn *now, const struct quiet_conn *before)
 	enum sender last = last_sender(now, before);
 	bool is_busy = now->unread > 0 || now->unsent > 0 || last == SENDER_CLIENT;
 
-	now->reused = before &&
-	              (before->reused || (before->sent > 0 && now->received != before->received));
 	now->streams = is_streaming(now, before);
 	now->guessed = !is_busy && (last == SENDER_UNKNOWN || now->streams) &&
 	               now->spoke_ms < QUIET_DOUBT_MS;
@@ -138,7 +136,6 @@ struct quiet_look {
 	struct procfs fds; /* of the process that is being looked at */
 	int pidfd; /* of it; -1 when it lets no copy be made */
 	bool may_close; /* its idle connections */
-	bool is_running; /* a thread of the worker was runnable when this scan began */
 	bool has_frozen; /* the worker, from the first connection closed to the end of the slice */
 	struct freeze frozen;
 
@@ -268,14 +265,6 @@ has_port(const struct quiet_look *k, int fd)
 	return false;
 }
 
-/* A runnable worker may be between the headers and the body, because the client that its first write
- * wakes can preempt it. Reused connections are exempt, or a worker under steady load would never drain. */
-static bool
-may_be_mid_response(const struct quiet_look *k, const struct quiet_conn *c)
-{
-	return k->is_running && !c->reused && c->spoke_ms < QUIET_DOUBT_MS;
-}
-
 /* Returns true if the connection that was added last is idle and due to be closed. */
 static bool
 wants_to_close(struct quiet_look *k, int fd)
@@ -285,7 +274,7 @@ wants_to_close(struct quiet_look *k, int fd)
 
 	if (c->inside || quiet_is_fresh(c) || ioctl(fd, SIOCINQ, &unread) < 0 || unread > 0)
 		return false;
-	c->spared = may_be_mid_response(k, c) || (k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c));
+	c->spared = k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c);
 	return !c->spared;
 }
 
@@ -456,8 +445,6 @@ open_process(struct quiet_look *k)
 	int error;
 
 	k->may_close = may_close_for(k, pid);
-	if (k->may_close && k->pids_at == 0)
-		k->is_running = !freeze_has_resumed(pid);
 	k->pidfd = (int)syscall(SYS_pidfd_open, pid, 0);
 	error = procfs_open(&k->fds, pid, "fd");
 	if (error == 0)

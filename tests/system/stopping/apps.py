@@ -43,20 +43,12 @@ def wsgi(environ, start_response):
     yield b"the end"
 
 
-def spin(seconds):
-    deadline = time.monotonic() + seconds
-    while time.monotonic() < deadline:
-        pass
-
-
 class Plain(http.server.BaseHTTPRequestHandler):
     def do_GET(self):
         while self.path == "/slow" and not may_finish():
             time.sleep(0.05)
         self.send_response(200)
         self.end_headers()
-        if self.path == "/slow":
-            spin(0.05)  # like a server that is preempted between its two writes
         while self.path == "/stream" and not may_finish():
             self.wfile.write(b"first")
             time.sleep(0.05)
