@@ -31,7 +31,7 @@ AC_DEFUN([BROOD_ARG_SANITIZERS],[
 	SANITIZE_LDFLAGS=
 	AS_IF([test "x$enable_sanitizers" = xyes],[
 		SANITIZE_CFLAGS="-fsanitize=address,undefined -fno-sanitize-recover=all -fno-omit-frame-pointer"
-		dnl These make a program start and exit a third faster.
+		dnl Static runtimes and fixed addresses speed up short-lived programs.
 		BROOD_TRY_LDFLAG([SANITIZE_LDFLAGS],[$SANITIZE_CFLAGS -static-libasan -static-libubsan -no-pie])])
 	AC_SUBST([SANITIZE_CFLAGS])
 	AC_SUBST([SANITIZE_LDFLAGS])

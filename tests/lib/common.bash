@@ -158,7 +158,7 @@ launch_master() {
 	PIDS+=("$MASTER")
 }
 
-# The leak check takes half the time of a short command, and finds nothing new in one that is polled.
+# For polled commands, in which the leak check would take half the time.
 without_leak_check() {
 	ASAN_OPTIONS=${ASAN_OPTIONS:-}:detect_leaks=0 "$@"
 }

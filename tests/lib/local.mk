@@ -7,7 +7,7 @@ tests_lib_bed_SOURCES = tests/lib/bed.c $(test_ports) $(test_processes)
 tests_lib_descendants_SOURCES = tests/lib/descendants.c $(test_processes)
 tests_lib_freeport_SOURCES = tests/lib/freeport.c $(test_ports)
 tests_lib_pick_LDADD = $(JANSSON_LIBS)
-# These run thousands of times, and sanitizers would make each run ten times as slow.
+# The most frequently used helpers are built without sanitizers, which slow down every start.
 plain_cflags = $(WARN_CFLAGS) $(WERROR_CFLAGS) $(HARDEN_CFLAGS)
 tests_lib_bed_CFLAGS = $(plain_cflags)
 tests_lib_bed_LDFLAGS = $(HARDEN_LDFLAGS)

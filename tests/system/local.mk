@@ -140,7 +140,7 @@ long_plain_system_tests = \
 	tests/system/242-max-cpu.bats \
 	tests/system/271-low-memory.bats \
 	tests/system/049-node-primary.bats
-# These check no more in the normal build than under sanitizers.
+# The long tests that skip nothing under sanitizers.
 fully_sanitized_tests = $(shell cd $(srcdir) && grep -LE 'plain_build_only|BROOD_SANITIZED' $(long_system_tests))
 if HAVE_BATS
 SHORT_TESTS += $(short_system_tests)
