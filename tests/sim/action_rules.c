@@ -192,6 +192,8 @@ judge_stop(struct sim *s, const struct proc *p, const struct action *a)
 	const struct worker *w = core_find_worker(s->core, p->worker);
 	const struct conf_app *conf = &p->launch->conf;
 
+	if (s->event == EVENT_KILL)
+		return; /* an operator's SIGTERM is not the stop signal */
 	if (w && a->signal.signal == SIGTERM && w->step == LEAVE_SIGNALLED && !s->stood &&
 	    w->since_us == s->now && !w->speaks && w->drain.started_us != 0 &&
 	    w->cause != CAUSE_NONE && !p->deaf && !p->stops &&

@@ -57,6 +57,16 @@ expect_taker(struct sim *s, const struct event *ev)
 		s->taker.read |= w->seat == t->seat && w->state == WORKER_DRAINING;
 }
 
+/* A rollout that was waiting for the slot may stop the spare in the step in which it takes over. */
+static const struct worker *
+find_replaced_taker(const struct sim *s, const struct slot *t)
+{
+	for (const struct worker *w = t->leaving; w; w = w->next_leaving)
+		if (w->promoted && w->ready_us == s->now)
+			return w;
+	return NULL;
+}
+
 static void
 judge_taker(struct sim *s)
 {
@@ -72,7 +82,9 @@ judge_taker(struct sim *s)
 			wrong(s, "a spare took the place of one that nobody shall follow");
 		return;
 	}
-	if (!w || !w->promoted || w->generation->number != s->taker.generation)
+	if ((!w || !w->promoted) && s->taker.slot < a->slots_len)
+		w = find_replaced_taker(s, a->slots[s->taker.slot]);
+	if (!w || w->generation->number != s->taker.generation)
 		wrong(s, "a spare was there, and did not take the place of one that died");
 	else if (w->seat != s->taker.seat && !s->taker.read && !a->shares &&
 	         !w->generation->moves_queues)
