@@ -536,6 +536,20 @@ END
 	stop_master
 }
 
+@test "a PM2 app in fork mode is not held back if it opens many files before it listens" {
+	need node
+	echo "require('http').createServer((q, r) => r.end()).listen($PORT, '127.0.0.1');" > web.js
+	echo '{"apps": [{"script": "web.js"}]}' > process.json
+	import pm2 process.json
+	start_import
+	retry_until 20 answers
+	sed -i "1i for (let i = 0; i < 200; i++) require('fs').openSync('/dev/null');" web.js
+	run -0 ctl reload web
+	retry_until 20 answers
+	run ! logged 'not listening after ready_timeout'
+	stop_master
+}
+
 @test "the name of a file tells its format, or that brood does not read it" {
 	brood import "$FILES/supervisord.conf" > "$T/alone" 2> /dev/null
 	brood import supervisord "$FILES/supervisord.conf" > "$T/named" 2> /dev/null

@@ -128,7 +128,8 @@ settle_on_sample(struct worker *w, const struct event *ev, uint64_t window_us, u
 		return false;
 	}
 	is_over |= may_be_consumer(w) && up->awaiting_us >= AWAITING_US;
-	if (!is_over || (!ev->sampled.is_listening && ownport_holds_back(w))) {
+	if (!is_over ||
+	    (!ev->sampled.is_listening && !ev->sampled.is_partial && ownport_holds_back(w))) {
 		settle_arm(w);
 		return false;
 	}

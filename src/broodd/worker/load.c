@@ -85,13 +85,14 @@ sample_process(pid_t pid, struct event *ev)
 }
 
 /* A descendant with an ephemeral port is a tool that comes and goes, such as a headless browser. */
-static bool
-is_listening(const pid_t *pids, int len)
+static void
+sample_ports(const pid_t *pids, int len, struct event *ev)
 {
-	for (int i = 1; i < len && i <= WRAPPERS_MAX; i++)
-		if (tcpfds_has_fixed_port(pids[i]))
-			return true;
-	return tcpfds_is_listening(pids[0]);
+	for (int i = 0; i < len && i <= WRAPPERS_MAX && !ev->sampled.is_listening; i++) {
+		ev->sampled.is_listening =
+		    i == 0 ? tcpfds_is_listening(pids[i]) : tcpfds_has_fixed_port(pids[i]);
+		ev->sampled.is_partial |= tcpfds_is_partial(pids[i]);
+	}
 }
 
 void
@@ -107,7 +108,8 @@ load_sample(struct loop *l, const struct action *a)
 	len = len > 0 ? 1 + len : 1;
 	for (int i = 0; i < len && i <= PROCESSES_MAX; i++)
 		sample_process(pids[i], &ev);
-	ev.sampled.is_listening = w && ownport_is_possible(w) && is_listening(pids, len);
+	if (w && ownport_is_possible(w))
+		sample_ports(pids, len, &ev);
 	for (int i = 0; i < len && i <= WRAPPERS_MAX; i++) {
 		if (settles)
 			ev.sampled.is_connected =

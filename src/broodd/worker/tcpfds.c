@@ -110,3 +110,16 @@ tcpfds_has_fixed_port(pid_t pid)
 {
 	return has_socket(pid, is_fixed_listener);
 }
+
+bool
+tcpfds_is_partial(pid_t pid)
+{
+	struct procfs fds;
+	int count = 0;
+
+	(void)procfs_open(&fds, pid, "fd");
+	while (count <= TCPFDS_MAX && procfs_next_entry(&fds) >= 0)
+		count++;
+	procfs_close(&fds);
+	return count > TCPFDS_MAX;
+}

@@ -26,5 +26,7 @@ bool tcpfds_is_connected(pid_t pid);
 bool tcpfds_is_listening(pid_t pid);
 /* The same, but only for ports below the default range of ephemeral ports. */
 bool tcpfds_has_fixed_port(pid_t pid);
+/* Returns true if it has more than TCPFDS_MAX descriptors, so that the functions above may miss a socket. */
+bool tcpfds_is_partial(pid_t pid);
 
 #endif
