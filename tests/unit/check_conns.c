@@ -12,7 +12,9 @@
 #include <sys/syscall.h>
 
 #include "lib/linux/proc.h"
+#include "lib/util/clock.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "net_support.h"
 #include "lib/reuseport/conns.h"
 #include "skip.h"
@@ -579,7 +581,7 @@ START_TEST(an_idle_connection_is_closed_in_a_calm_moment)
 	wait_until(look() == 0 && quiet.seen_len == 1 && quiet.seen[0].spoke_ms > 30);
 	quiet.closes = CLOSING_CALM;
 	ck_assert_int_eq(look(), 0);
-	ck_assert(quiet.seen[0].spared != quiet_is_calm(&quiet.seen[0]));
+	ck_assert(quiet.seen[0].spared || quiet_is_calm(&quiet.seen[0]));
 	ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), quiet.seen[0].spared ? -1 : 0);
 	wait_until(look() == 0 && quiet.seen_len == 0);
 	wait_until(recv(client, text, sizeof(text), MSG_DONTWAIT) == 0);
@@ -609,9 +611,67 @@ START_TEST(all_idle_connections_are_closed_if_the_signal_would_kill)
 	ck_assert_int_eq(sigprocmask(_i == SIGNAL_IS_BLOCKED ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL), 0);
 	quiet.signal = SIGUSR2;
 	quiet.closes = CLOSING_ALL;
-	wait_until(look() == 0);
+	wait_until(look() == 0 && (quiet.seen_len == 0 || !quiet.seen[0].spared));
 	ck_assert_int_eq(recv(server, text, sizeof(text), MSG_DONTWAIT), _i == SIGNAL_KILLS ? 0 : -1);
 	end_looks();
+}
+END_TEST
+
+enum { WORKER_SLEEPS, WORKER_IS_RUNNABLE, WORKER_IS_OVERLOADED, WORKER_WAYS };
+
+/* Without an earlier sample, a runnable thread may have been waiting for a CPU since its last write. */
+START_TEST(a_connection_stays_open_until_the_worker_has_run)
+{
+	const struct quiet_conn *c;
+	struct procfs_stat st;
+	pid_t worker;
+
+	accept_one("127.0.0.1", "127.0.0.1");
+	worker = fork();
+	while (worker == 0)
+		(void)poll(NULL, 0, _i == WORKER_SLEEPS ? -1 : 0);
+	wait_until(procfs_stat(worker, &st) == 0 && st.state == (_i == WORKER_SLEEPS ? 'S' : 'R'));
+	pass_on(client, server, "GET");
+	pass_on(server, client, "200");
+	wait_until(look_at(worker) == 0 && quiet.seen_len == 1 && quiet.seen[0].spoke_ms > 4);
+	if (_i == WORKER_IS_OVERLOADED)
+		quiet.seen[0].deferred_us = clock_now_us() - QUIET_DOUBT_MS * 1000ull;
+	quiet.closes = CLOSING_ALL;
+	ck_assert_int_eq(look_at(worker), 0);
+	c = &quiet.seen[0];
+	ck_assert_int_eq(c->spared, _i == WORKER_IS_RUNNABLE && c->spoke_ms < QUIET_DOUBT_MS);
+	ck_assert_int_eq(c->closing, !c->spared);
+	wait_until(look_at(worker) == 0 && quiet.seen_len == 0);
+	ck_assert_int_eq(kill(worker, SIGKILL), 0);
+	ck_assert_int_eq(waitpid(worker, NULL, 0), worker);
+	end_looks();
+}
+END_TEST
+
+/* This thread samples itself, so it is always runnable. */
+START_TEST(a_wait_for_the_cpu_lasts_until_the_thread_has_run)
+{
+	const pid_t self = getpid();
+	struct cpuwait now = {0};
+	bool has_waited = false, has_run = false;
+
+	(void)cpuwait_sample(&now, &self, 1);
+	while (!has_waited || !has_run) {
+		const struct cpuwait before = now;
+		uint64_t waited_us = cpuwait_sample(&now, &self, 1);
+		uint64_t interval_us = now.sampled_us - before.sampled_us;
+		uint64_t ran_us = now.runnable[0].cpu_us - before.runnable[0].cpu_us;
+
+		ck_assert_uint_eq(now.len, 1);
+		if (ran_us < 400)
+			ck_assert_uint_eq(waited_us, before.runnable[0].waited_us + interval_us);
+		else if (ran_us >= 1000)
+			ck_assert_uint_le(waited_us, interval_us);
+		has_waited |= ran_us < 400;
+		has_run |= ran_us >= 1000;
+		while (has_waited && clock_cpu_us() < now.runnable[0].cpu_us + 2000)
+			continue;
+	}
 }
 END_TEST
 
@@ -735,6 +795,8 @@ main(void)
 	tcase_add_loop_test(t, many_connections_are_looked_at_in_slices, 0, 2);
 	tcase_add_test(t, an_idle_connection_is_closed_in_a_calm_moment);
 	tcase_add_loop_test(t, all_idle_connections_are_closed_if_the_signal_would_kill, 0, SIGNAL_WAYS);
+	tcase_add_loop_test(t, a_connection_stays_open_until_the_worker_has_run, 0, WORKER_WAYS);
+	tcase_add_test(t, a_wait_for_the_cpu_lasts_until_the_thread_has_run);
 	tcase_add_test(t, closing_a_connection_leaves_no_stale_epoll_event);
 	tcase_add_test(t, f6_no_memory_is_an_errno);
 	tcase_add_test(t, a_distant_client_gets_time_to_retransmit_its_first_request);

@@ -8,6 +8,8 @@ src_lib_linux_liblinux_a_SOURCES = \
 	src/lib/linux/borrow.h \
 	src/lib/linux/confine.c \
 	src/lib/linux/confine.h \
+	src/lib/linux/cpuwait.c \
+	src/lib/linux/cpuwait.h \
 	src/lib/linux/freemem.c \
 	src/lib/linux/freemem.h \
 	src/lib/linux/cred.c \

@@ -11,6 +11,8 @@
 #include <stdint.h>
 #include <sys/types.h>
 
+#include "lib/linux/cpuwait.h"
+
 /* 0, or a negative errno where connections can't be listed (-EOPNOTSUPP: no inet_diag). */
 int conns_available(void);
 
@@ -56,6 +58,7 @@ struct quiet_conn {
 	uint32_t unacked; /* segments that were sent and are not acknowledged yet */
 	uint32_t bare_acks; /* segments without data that have arrived */
 	uint64_t sent, received; /* bytes since its beginning */
+	uint64_t deferred_us; /* when a preempted worker first kept it from being closed; 0 = never */
 	bool inside; /* the verdict: a request is in flight */
 	bool guessed; /* it counts as in flight because the evidence is ambiguous */
 	bool streams; /* the worker seems to send its response in pieces */
@@ -105,6 +108,7 @@ struct quiet {
 	 * the worker holds counts as a request. The caller may change them between looks. */
 	const int *unix_fds;
 	size_t unix_len;
+	struct cpuwait cpuwait; /* of the worker, sampled only when a connection is due to be closed */
 	uint64_t frozen_us; /* when the worker was last frozen (lib/linux/freeze.h); 0 = never */
 };
 

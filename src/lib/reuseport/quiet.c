@@ -35,9 +35,10 @@
 #define TREE_MAX    1024
 #define SLICE_US    1500
 #define FDS_A_SLICE 64
+#define TICK_MS     4 /* the resolution of the times in struct tcp_info */
 
-/* Since the last answer; see quiet_is_calm(). The kernel counts in steps of 4 ms. */
-#define PAUSES_MS  4
+/* Since the last answer; see quiet_is_calm(). */
+#define PAUSES_MS  TICK_MS
 #define ASKS_MS    24
 #define IS_RARE_MS 200
 
@@ -99,6 +100,7 @@ quiet_judge(struct quiet_conn *now, const struct quiet_conn *before)
 	enum sender last = last_sender(now, before);
 	bool is_busy = now->unread > 0 || now->unsent > 0 || last == SENDER_CLIENT;
 
+	now->deferred_us = before ? before->deferred_us : 0;
 	now->streams = is_streaming(now, before);
 	now->guessed = !is_busy && (last == SENDER_UNKNOWN || now->streams) &&
 	               now->spoke_ms < QUIET_DOUBT_MS;
@@ -138,6 +140,8 @@ struct quiet_look {
 	bool may_close; /* its idle connections */
 	bool has_frozen; /* the worker, from the first connection closed to the end of the slice */
 	struct freeze frozen;
+	bool has_sampled; /* waited_us is from the current call */
+	uint64_t waited_us; /* how long a thread of the worker may have been waiting for a CPU */
 
 	uint32_t *inodes; /* sockets to be found in the list */
 	size_t inodes_len, inodes_cap;
@@ -265,6 +269,27 @@ has_port(const struct quiet_look *k, int fd)
 	return false;
 }
 
+/* Returns true if the worker may not have run since its last write on c. The client that the headers wake
+ * often preempts the server before it writes the body. An overloaded worker always has a thread waiting,
+ * so this defers a close by at most QUIET_DOUBT_MS. */
+static bool
+may_be_mid_response(struct quiet_look *k, struct quiet_conn *c)
+{
+	uint64_t now_us = clock_now_us();
+
+	if (c->spoke_ms >= QUIET_DOUBT_MS ||
+	    (c->deferred_us != 0 && now_us - c->deferred_us >= QUIET_DOUBT_MS * 1000ull))
+		return false;
+	if (!k->has_sampled)
+		k->waited_us = cpuwait_sample(&k->quiet->cpuwait, k->pids, k->pids_len);
+	k->has_sampled = true;
+	if (c->spoke_ms >= k->waited_us / 1000 + TICK_MS)
+		return false;
+	if (c->deferred_us == 0)
+		c->deferred_us = now_us;
+	return true;
+}
+
 /* Returns true if the connection that was added last is idle and due to be closed. */
 static bool
 wants_to_close(struct quiet_look *k, int fd)
@@ -274,7 +299,8 @@ wants_to_close(struct quiet_look *k, int fd)
 
 	if (c->inside || quiet_is_fresh(c) || ioctl(fd, SIOCINQ, &unread) < 0 || unread > 0)
 		return false;
-	c->spared = k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c);
+	c->spared =
+	    (k->quiet->closes == CLOSING_CALM && !quiet_is_calm(c)) || may_be_mid_response(k, c);
 	return !c->spared;
 }
 
@@ -564,6 +590,7 @@ quiet_look(
 	if (r == 0) {
 		q->look->ports = ports;
 		q->look->ports_len = ports_len;
+		q->look->has_sampled = false;
 		r = look_on(q, began_us + SLICE_US);
 	}
 	*ret_cost_us = clock_cpu_us() - cpu_us;
