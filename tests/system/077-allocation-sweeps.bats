@@ -88,6 +88,10 @@ END
 		retry_until 20 master_settled
 		order 0 0
 		if [ -z "$MASTER_EXIT" ]; then
+			if [ "$(json_of '.apps[0].workers' status)" != 2 ]; then
+				log_has 'out of memory: [01] slots instead of 2'
+				ctl scale web 2
+			fi
 			retry_until 20 all_serve
 			stop_master
 			[ "$MASTER_EXIT" = 0 ]
