@@ -195,6 +195,33 @@ END
 	serves "$main"
 }
 
+@test "a client that connects while a new port is being opened is served" {
+	local main=$PORT
+
+	cat > app.py << 'END'
+import runpy, socket, subprocess, sys, time
+port = open("helper_port").read().strip()
+subprocess.Popen([sys.executable, sys.argv[1], "threads", "127.0.0.1", port])
+while (client := socket.socket()).connect_ex(("127.0.0.1", int(port))) != 0:
+    client.close()
+    time.sleep(0.0002)  # waking up preempts the master
+client.send(b"GET / HTTP/1.0\r\n\r\n")
+assert client.recv(99).startswith(b"HTTP/1.1 200")
+runpy.run_path(sys.argv.pop(1))
+END
+	free_port
+	echo "$PORT" > helper_port
+	app_conf "python3 $T/app.py $BINDS threads 127.0.0.1 $main" "directory = $T"
+	start_master
+	for _ in 1 2 3 4 5; do
+		retry_until 20 serves "$main"
+		retry_until 20 left_all
+		free_port
+		echo "$PORT" > helper_port
+		run -0 ctl reload
+	done
+}
+
 @test "the port of a helper process is reachable while its worker starts, and is not required again" {
 	local main=$PORT
 

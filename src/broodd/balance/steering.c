@@ -232,7 +232,9 @@ attach(struct loop *l, const struct app *a, struct listener *ls)
 	if (len == 0)
 		targets[len++] = HELD;
 	for (unsigned i = 0; i < len; i++) {
-		uint16_t first = slots_len > 0 ? slots[0] : 0;
+		/* A new group keeps its first socket until the hold-off socket is open. */
+		uint16_t first =
+		    slots_len > 0 && ls->program != LISTENER_FIRST_PROGRAM ? slots[0] : 0;
 		int r;
 
 		/* The connection that fills a new hold-off socket could end up at the rival. */

@@ -113,7 +113,7 @@ named_listener(struct loop *l, struct launch *la, const struct proc *p, const st
 	*ret_decoy = overlap_open_decoy(p, q);
 	if (*ret_decoy >= 0)
 		return 0;
-	r = ports_open(l, la, q, ret, e);
+	r = ports_open(p, q, ret, e);
 	if (r == 0)
 		listener_keep_file(*ret);
 	return r;

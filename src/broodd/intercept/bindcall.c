@@ -410,7 +410,7 @@ bind_tcp(const struct inquiry *q, bool found, size_t i, struct bindcall_answer *
 		r = reserve(q, !is_served && !overlap_has_decoy(q->l, q->p->app, &query), ret);
 	if (r == 0)
 		return;
-	if (found || (is_served && ports_open(q->l, q->la, &query, &ls, &e) == 0)) {
+	if (found || (is_served && ports_open(q->p, &query, &ls, &e) == 0)) {
 		/* No second socket can be bound beside the listening one, which does not share its
 		 * port: give the program the listening socket now. */
 		give_listener(q, ls, named, ret);
@@ -569,7 +569,7 @@ on_listen(struct inquiry *q, struct bindcall_answer *ret)
 		r = err_set(&e, -EADDRINUSE, "port %u cannot be shared with the program: %s",
 		    (unsigned)q->asked.port, obstacle);
 	else if (!ls)
-		r = ports_open(q->l, q->la, &query, &ls, &e);
+		r = ports_open(q->p, &query, &ls, &e);
 	if (r == 0 && ls) {
 		give_listener(q, ls, named, ret);
 	} else if (!is_extra_port(q)) {

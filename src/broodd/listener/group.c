@@ -107,6 +107,18 @@ listener_joined_group(struct listener *ls, unsigned i)
 }
 
 void
+listener_assign_first(struct listener *ls, unsigned slot, unsigned seat)
+{
+	unsigned i = position(ls, slot, seat);
+	int first = ls->fds[0];
+
+	ls->fds[0] = ls->fds[i];
+	ls->places[0] = ls->places[i];
+	ls->fds[i] = first;
+	ls->places[i] = 0;
+}
+
+void
 listener_note_opening(struct listener *ls)
 {
 	static uint64_t last_serial;

@@ -430,11 +430,12 @@ listener_host(const struct listener *ls, const struct conf_listen *conf)
 /* Fills the map of places of a new group. Its program sends all connections to the first one until the core says
  * which seats serve. */
 static void
-begin_steering(struct listener *ls)
+begin_steering(const struct listener_table *t, struct listener *ls)
 {
 	ls->v6only = is_v6only(ls->fds[0]);
 	for (unsigned i = 0; i < ls->len; i++)
 		listener_joined_group(ls, i);
+	listener_assign_first(ls, t->first_slot, t->first_seat);
 	ls->program = LISTENER_FIRST_PROGRAM;
 }
 
@@ -459,7 +460,7 @@ open_sockets(struct listener_table *t, struct listener *ls, const struct listen_
 		return r == -ENOTSUP ? r : err_wrap(e, r, "listen");
 	ls->len = count;
 	if (ls->shape == LISTENER_STEERED)
-		begin_steering(ls);
+		begin_steering(t, ls);
 	return 0;
 }
 

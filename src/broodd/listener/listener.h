@@ -111,6 +111,7 @@ struct listener_table {
 	bool keeps_inherited; /* until listeners_close_unused(): a first start may be retried */
 	bool reuses_address; /* a UDP listener that is opened now gets SO_REUSEADDR */
 	bool opens_rival; /* a TCP listener that is opened now overlaps another, and is muted */
+	unsigned first_slot, first_seat; /* a group that is opened now sends its first connections there */
 	const char *why_shared;		/* why the last steered address got one shared socket, or
 					 * NULL */
 };
@@ -125,7 +126,7 @@ void listeners_done(struct listener_table *t);
 
 /* Returns a reference to the listener of conf, and opens it first if it is not open. Per-slot and
  * steered listeners then have sockets for at least `workers` slots. A steered listener that is
- * opened here sends connections to seat 0 of the first `workers` slots. Returns 0, or a negative
+ * opened here sends connections to t->first_seat of t->first_slot. Returns 0, or a negative
  * errno with a text; then nothing has changed. */
 int listener_get(struct listener_table *t, const struct conf_app *app,
     const struct conf_listen *conf, bool nonblocking, unsigned workers, struct listener **ret,
@@ -217,6 +218,9 @@ const char *listener_shape_to_string(enum listener_shape shape);
  * calls must come in the order in which this happened. */
 void listener_left_group(struct listener *ls, unsigned i);
 void listener_joined_group(struct listener *ls, unsigned i);
+/* STEERED: gives the first socket of a new group, and with it the connections that arrive before the first
+ * listener_steer(), to that seat. */
+void listener_assign_first(struct listener *ls, unsigned slot, unsigned seat);
 /* Call this before sockets are opened for ls. It changes the fingerprint. */
 void listener_note_opening(struct listener *ls);
 /* STEERED: opens the hold-off socket, unless it is open. Until the next listener_steer() new

@@ -161,9 +161,9 @@ ports_make_room(struct loop *l, const char *app, uint16_t port, const char *path
 }
 
 /* EINVAL means that the open listener has another balance or mode than the app wants now. */
-int
-ports_open(struct loop *l, struct launch *la, const struct node_query *q, struct listener **ret,
-    struct err *e)
+static int
+open_or_replace(struct loop *l, struct launch *la, const struct node_query *q,
+    struct listener **ret, struct err *e)
 {
 	bool is_path = q->type == NODE_ADDRESS_PATH;
 	int r = overlap_open(l, la, q, ret, e);
@@ -175,6 +175,21 @@ ports_open(struct loop *l, struct launch *la, const struct node_query *q, struct
 	if (e)
 		err_clear(e);
 	return overlap_open(l, la, q, ret, e);
+}
+
+/* A client may connect as soon as the sockets are listening, and would wait forever at another seat. */
+int
+ports_open(const struct proc *p, const struct node_query *q, struct listener **ret, struct err *e)
+{
+	const struct worker *w = core_find_worker(p->loop->core, p->worker);
+	struct listener_table *t = &p->loop->launches->listeners;
+	int r;
+
+	t->first_slot = worker_home(w);
+	t->first_seat = w->seat;
+	r = open_or_replace(p->loop, w->generation->launch, q, ret, e);
+	t->first_slot = t->first_seat = 0;
+	return r;
 }
 
 /* Returns when the next port of la is due. Without room for new ports, none waits for a worker. */

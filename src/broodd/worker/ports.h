@@ -45,11 +45,11 @@ struct lease {
 	struct lease *next;
 };
 
-/* Finds or opens the listener of la for an address that `listen` does not name, like asked_open().
+/* Finds or opens the listener of a worker for an address that `listen` does not name, like asked_open().
  * If one of the app's unused ports is in the way, it is closed, unless both can be open (overlap.h).
  * The caller must lease the listener, and then call ports_review(). */
-int ports_open(struct loop *l, struct launch *la, const struct node_query *q, struct listener **ret,
-    struct err *e);
+int ports_open(
+    const struct proc *p, const struct node_query *q, struct listener **ret, struct err *e);
 /* Closes the app's listeners on that port or path (NULL for a port) that have no lease, because the
  * program needs the address in another form. Returns true if there was one. */
 bool ports_make_room(struct loop *l, const char *app, uint16_t port, const char *path);
