@@ -4,6 +4,7 @@ load ../lib/common
 load ../lib/recipe_node
 
 setup_file() {
+	prefer_recent_node
 	node_packages h3 --omit=dev
 }
 
@@ -14,8 +15,7 @@ setup() {
 }
 
 @test "h3: its workers share the port, and no request fails in a reload" {
-	node -e 'process.exit(+(process.versions.node.localeCompare("20.19", "en", {numeric: true}) < 0))' ||
-		skip "h3 needs Node.js 20.19"
+	is_recent_node || skip "h3 needs Node.js 20.19"
 	need_packages h3
 	node_start h3 2
 	node_serves /

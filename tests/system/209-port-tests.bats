@@ -4,6 +4,7 @@ load ../lib/common
 load ../lib/recipe_node
 
 setup_file() {
+	prefer_recent_node
 	PACKAGES_IN=tests/system node_packages vite
 }
 
@@ -144,8 +145,7 @@ has_queued_client() {
 	local way old
 
 	plain_build_only
-	node -e 'process.exit(+(process.versions.node.localeCompare("20.19", "en", {numeric: true}) < 0))' ||
-		skip "Vite needs Node.js 20.19"
+	is_recent_node || skip "Vite needs Node.js 20.19"
 	need_packages vite
 	cp "$NPM/vite/package.json" .
 	ln -s "$NPM/vite/node_modules" .
