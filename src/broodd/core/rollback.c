@@ -97,10 +97,14 @@ rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code)
 	return rollback_find_rejection(c, a, code) != REJECTION_NONE;
 }
 
-/* g is about to count as served. */
+/* g is about to count as served. A worker of it may become ready while a rollback is replacing it. */
 static void
 clear_rejections(struct app *a, const struct generation *g)
 {
+	const struct op *op = a->ops;
+
+	if (op && op->running && op->step.undoes && op->deploy != g->brought.number)
+		return;
 	if (!serves(a, g->release.code))
 		set_rejection(a, g->release.code, REJECTION_NONE);
 	if (g->intent != INTENT_DEPLOY_ALL)
