@@ -150,7 +150,7 @@ check_awake(struct sim *s, const struct app *a, struct sleep_watch *w)
 		is_replacing |= a->slots[i]->next || a->slots[i]->leaving;
 	if (w->was_asleep && a->rollout.state == ROLLOUT_FORWARD && a->alive == 0 &&
 	    a->slots[0]->state == SLOT_STARTING && a->slots[0]->before && !s->stood &&
-	    !s->short_of_memory && !s->rare && !has_answered(s))
+	    !s->was_short && !s->short_of_memory && !s->rare && !has_answered(s))
 		wrong(s, "a rollout begins before the sleeping app is serving again");
 	if (!could_sleep(a) || is_replacing || s->stood || w->arrived || s->now <= w->busy_to ||
 	    has_answered(s))

@@ -25,6 +25,13 @@ is_step(const struct sim *s, int app)
 	return a && deploy_has_step(a->ops);
 }
 
+/* An app never rejects the code that has served last, and one that has not served has nothing else to run. */
+static bool
+may_reject(const struct app *a, const struct launch *to)
+{
+	return a->has_served && !(a->served && a->served->release.code == to->release.code);
+}
+
 static void
 follow(struct sim *s, const struct event *ev)
 {
@@ -38,7 +45,8 @@ follow(struct sim *s, const struct event *ev)
 			return;
 		w.removes[i] = !w.to[i] && is_planned(s, i);
 		w.adds[i] = w.to[i] && core_find_app(s->core, s->names[i])->last_number == 1;
-		w.had_served[i] = w.to[i] && core_find_app(s->core, s->names[i])->has_served;
+		w.may_reject[i] =
+		    w.to[i] && may_reject(core_find_app(s->core, s->names[i]), w.to[i]);
 	}
 	if (s->core->deploy.current == w.number && deploy_is_pending(s->core))
 		s->deploy = w;
@@ -140,7 +148,7 @@ judge_failure(struct sim *s, const struct app *a, int app)
 	if (s->deploy.adds[app] && s->core->deploy.had_service && a && a->wanted != APP_GO &&
 	    !s->deploy.is_disturbed)
 		wrong(s, "a deploy has failed, and an app that it added is still there");
-	if (to && s->core->deploy.had_service && s->deploy.had_served[app])
+	if (to && s->core->deploy.had_service && s->deploy.may_reject[app])
 		expect_rejection(s, a, to->release.code);
 	if (to && a && s->core->deploy.had_service && !s->deploy.is_stuck[app] &&
 	    count_workers(a, to, false) > 0)

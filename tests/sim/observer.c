@@ -102,6 +102,8 @@ note_crash(struct sim *s, const struct worker *w)
 	const struct conf_app *conf = w->generation->conf;
 	struct crash_watch *c = &s->crashes[app_index(s, w->app->name)][w->slot->index];
 
+	if (conf->restart == RESTART_NEVER && cookie(s, w->generation->launch)->retries)
+		return; /* only restart_limit ends the retries of a migration at boot */
 	if (c->generation != w->generation->number)
 		c->len = 0;
 	c->generation = w->generation->number;

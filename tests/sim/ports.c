@@ -79,6 +79,18 @@ has_note(const struct sim *s, const struct app *a, enum note_kind kind)
 	return false;
 }
 
+/* The next operation may start the app again in the same step. */
+static bool
+is_stopped_by_deploy(const struct sim *s, const struct app *a)
+{
+	for (const struct action *act = s->actions.items; act < s->actions.items + s->actions.len;
+	     act++)
+		if (act->kind == ACTION_TRANSITION && !act->transition.of_worker &&
+		    strcmp(act->app, a->name) == 0 && strcmp(act->text, "the deploy failed") == 0)
+			return true;
+	return false;
+}
+
 /* A single program that does not ask the master for its port has to bind it, even during a rollout. */
 static bool
 needs_port_free(const struct app *a)
@@ -103,6 +115,7 @@ check_port(struct sim *s, const struct app *a, struct port_watch *port)
 	port->is_outdated |= !idle.is_current && has_note(s, a, NOTE_ROLLOUT_DONE);
 	/* A failed deploy stops the apps that it has started. */
 	port->is_outdated |= port->of->index > cookie(s, g->launch)->index || !a->has_served;
+	port->is_outdated |= is_stopped_by_deploy(s, a);
 	port->is_outdated |=
 	    a->wanted == APP_REST && has_answered(s) &&
 	    (s->core->deploy.culprit[0] != '\0' || has_note(s, a, NOTE_DEPLOY_FAILED));

@@ -224,7 +224,6 @@ step(struct sim *s, struct event *ev)
 {
 	struct outlook outlook = look_ahead(s, ev);
 	unsigned long first_failure;
-	bool was_short = false;
 	int rc, tries = 0;
 
 	if (s->stood_still)
@@ -255,13 +254,14 @@ step(struct sim *s, struct event *ev)
 	s->actions.len = 0;
 	direct_output(s, ev, true);
 	first_failure = plan_shortage(s, ev);
+	s->was_short = false;
 	do {
 		rc = core_step(s->core, s->now, ev, &s->actions);
-		was_short |= first_failure > 0 && mem_calls() >= first_failure;
+		s->was_short |= first_failure > 0 && mem_calls() >= first_failure;
 		mem_fail_at(0, 0);
 	} while (rc == -ENOMEM && ev->request == 0 && tries++ < 3 && ev->kind != EVENT_CONFIGURE &&
 	         !has_target(ev));
-	twin_follow(s, ev, was_short);
+	twin_follow(s, ev, s->was_short);
 	check_revisions(s);
 	if (rc != 0 && has_target(ev))
 		cookie(s, ev->target.launch)->live = false;

@@ -200,7 +200,7 @@ struct deploy_watch {
 	const struct launch *to[APPS_MAX]; /* NULL: the app is kept or removed */
 	bool is_disturbed; /* another command has come since */
 	bool removes[APPS_MAX], adds[APPS_MAX];
-	bool had_served[APPS_MAX]; /* if not, it has nothing else to run, and rejects nothing */
+	bool may_reject[APPS_MAX]; /* the new code, judged when the deploy began */
 	bool has_ended[APPS_MAX]; /* a job of the app has done its work */
 	bool went_back[APPS_MAX]; /* its rollout had replaced workers when it failed */
 	bool is_stuck[APPS_MAX]; /* and the log says that they could not be rolled back */
@@ -325,6 +325,7 @@ struct sim {
 	unsigned entries[APPS_MAX][64]; /* in the history of each slot */
 	uint64_t stop_bound_us;
 	bool short_of_memory; /* a life in which allocations fail often */
+	bool was_short; /* an allocation failed in this step */
 	bool stood_still; /* this step comes after a standstill */
 	uint64_t stepped_at;
 	bool calm; /* no faults of memory or fork any more */
