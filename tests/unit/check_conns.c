@@ -641,6 +641,8 @@ START_TEST(a_connection_stays_open_until_the_worker_has_run)
 	c = &quiet.seen[0];
 	ck_assert_int_eq(c->spared, _i == WORKER_IS_RUNNABLE && c->spoke_ms < QUIET_DOUBT_MS);
 	ck_assert_int_eq(c->closing, !c->spared);
+	ck_assert_uint_ne(quiet.cpuwait.sampled_us, 0); /* even if the verdict did not need it */
+	ck_assert(c->spared || quiet.cpuwait.sampled_us <= quiet.frozen_us);
 	wait_until(look_at(worker) == 0 && quiet.seen_len == 0);
 	ck_assert_int_eq(kill(worker, SIGKILL), 0);
 	ck_assert_int_eq(waitpid(worker, NULL, 0), worker);

@@ -10,7 +10,6 @@
 #include "lib/util/clock.h"
 #include "lib/util/procfs.h"
 
-#define THREADS_MAX 256 /* bounds the time that a sample takes */
 #define PROGRESS_US 500 /* less CPU time than this, as for handling a signal, does not end a wait */
 
 /* Returns false if the thread is not runnable, or if the kernel has no scheduler statistics. */
@@ -46,29 +45,41 @@ estimate_wait(const struct cpuwait_thread *t, const struct cpuwait *before, uint
 	return interval_us;
 }
 
+static bool
+has_too_many_threads(const pid_t *pids, size_t pids_len)
+{
+	struct procfs_stat st;
+	unsigned threads = 0;
+
+	for (size_t i = 0; i < pids_len && threads <= CPUWAIT_THREADS_MAX; i++)
+		if (procfs_stat(pids[i], &st) == 0)
+			threads += st.threads;
+	return threads > CPUWAIT_THREADS_MAX;
+}
+
 uint64_t
 cpuwait_sample(struct cpuwait *w, const pid_t *pids, size_t pids_len)
 {
 	const struct cpuwait before = *w;
 	uint64_t longest_us = 0;
-	unsigned examined = 0;
 
 	w->sampled_us = clock_now_us();
 	w->len = 0;
-	for (size_t i = 0; i < pids_len && examined < THREADS_MAX; i++) {
+	if (has_too_many_threads(pids, pids_len))
+		return 0;
+	for (size_t i = 0; i < pids_len; i++) {
 		struct cpuwait_thread t;
 		struct procfs threads;
 		int id;
 
 		(void)procfs_open(&threads, pids[i], "task"); /* it may have exited */
-		while ((id = procfs_next_entry(&threads)) > 0 && examined++ < THREADS_MAX) {
+		while (w->len < CPUWAIT_THREADS_MAX && (id = procfs_next_entry(&threads)) > 0) {
 			if (!read_runnable(pids[i], id, &t))
 				continue;
 			t.waited_us = estimate_wait(&t, &before, w->sampled_us - before.sampled_us);
 			if (t.waited_us > longest_us)
 				longest_us = t.waited_us;
-			if (w->len < CPUWAIT_RUNNABLE_MAX)
-				w->runnable[w->len++] = t;
+			w->runnable[w->len++] = t;
 		}
 		procfs_close(&threads);
 	}

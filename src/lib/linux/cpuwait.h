@@ -9,7 +9,7 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#define CPUWAIT_RUNNABLE_MAX 32
+#define CPUWAIT_THREADS_MAX 32 /* with more, a sample is slow, and one of them is always waiting */
 
 struct cpuwait_thread {
 	pid_t id;
@@ -20,13 +20,13 @@ struct cpuwait_thread {
 /* The previous sample. All zero means that there is none. */
 struct cpuwait {
 	uint64_t sampled_us; /* clock_now_us() */
-	struct cpuwait_thread runnable[CPUWAIT_RUNNABLE_MAX];
+	struct cpuwait_thread runnable[CPUWAIT_THREADS_MAX];
 	size_t len;
 };
 
-/* Samples the first 256 threads of the processes, and replaces *w. Returns an upper bound of the longest
- * current wait, in microseconds: 0 if no thread is runnable or /proc does not tell, and the age of the
- * previous sample for a thread that was not in it. */
+/* Samples the threads of the processes, and replaces *w. Returns an upper bound of the longest current
+ * wait, in microseconds. For a thread that was not in the previous sample, that is the sample's age.
+ * Returns 0 if no thread is runnable, /proc is unreadable, or there are too many threads. */
 uint64_t cpuwait_sample(struct cpuwait *w, const pid_t *pids, size_t pids_len);
 
 #endif

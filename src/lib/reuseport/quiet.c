@@ -275,19 +275,15 @@ has_port(const struct quiet_look *k, int fd)
 static bool
 may_be_mid_response(struct quiet_look *k, struct quiet_conn *c)
 {
-	uint64_t now_us = clock_now_us();
-
-	if (c->spoke_ms >= QUIET_DOUBT_MS ||
-	    (c->deferred_us != 0 && now_us - c->deferred_us >= QUIET_DOUBT_MS * 1000ull))
-		return false;
+	/* Sample before the first freeze. Later, a request could arrive between the checks and the close. */
 	if (!k->has_sampled)
 		k->waited_us = cpuwait_sample(&k->quiet->cpuwait, k->pids, k->pids_len);
 	k->has_sampled = true;
-	if (c->spoke_ms >= k->waited_us / 1000 + TICK_MS)
+	if (c->spoke_ms >= QUIET_DOUBT_MS || c->spoke_ms >= k->waited_us / 1000 + TICK_MS)
 		return false;
 	if (c->deferred_us == 0)
-		c->deferred_us = now_us;
-	return true;
+		c->deferred_us = clock_now_us();
+	return clock_now_us() - c->deferred_us < QUIET_DOUBT_MS * 1000ull;
 }
 
 /* Returns true if the connection that was added last is idle and due to be closed. */
