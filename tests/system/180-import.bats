@@ -2,8 +2,13 @@
 # master takes; and what is not the same is said, with what to do.
 
 load ../lib/common
+load ../lib/recipe_node
 
 FILES=$BATS_TEST_DIRNAME/import
+
+setup_file() {
+	prefer_recent_node
+}
 
 setup() {
 	common_setup
@@ -546,6 +551,26 @@ END
 	sed -i "1i for (let i = 0; i < 200; i++) require('fs').openSync('/dev/null');" web.js
 	run -0 ctl reload web
 	retry_until 20 answers
+	run ! logged 'not listening after ready_timeout'
+	stop_master
+}
+
+@test "a server is not held back if it moves behind a wrapper and to an ephemeral port" {
+	need node
+	echo "require('http').createServer((q, r) => r.end()).listen($PORT, '127.0.0.1');" > web.js
+	echo 'exec node web.js' > start.sh
+	write_conf <<- END
+		[app:web]
+		command = sh start.sh
+		directory = $PWD
+		mode = plain
+	END
+	start_master
+	retry_until 20 answers
+	sed -i "s/listen($PORT/listen(0/" web.js
+	echo 'node web.js; exit' > start.sh
+	run -0 ctl reload web
+	[[ $output != *'not listening after ready_timeout'* ]]
 	run ! logged 'not listening after ready_timeout'
 	stop_master
 }

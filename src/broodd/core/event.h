@@ -360,7 +360,7 @@ struct event {
 			bool is_active; /* a thread is runnable or waiting for the disk right now */
 			bool is_connected; /* it has a TCP connection */
 			bool is_listening; /* on a TCP port that it has opened without the master */
-			bool is_partial; /* it has too many descriptors to rule that out */
+			bool may_listen; /* the sample cannot rule that out */
 			pid_t eldest_child; /* of those that a prefork server has started, or 0 */
 			uint64_t reaped; /* changes whenever such a server has reaped a child */
 		} sampled;

@@ -129,7 +129,7 @@ settle_on_sample(struct worker *w, const struct event *ev, uint64_t window_us, u
 	}
 	is_over |= may_be_consumer(w) && up->awaiting_us >= AWAITING_US;
 	if (!is_over ||
-	    (!ev->sampled.is_listening && !ev->sampled.is_partial && ownport_holds_back(w))) {
+	    (!ev->sampled.is_listening && !ev->sampled.may_listen && ownport_holds_back(w))) {
 		settle_arm(w);
 		return false;
 	}

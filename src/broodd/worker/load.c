@@ -84,14 +84,15 @@ sample_process(pid_t pid, struct event *ev)
 	procfs_close(&threads);
 }
 
-/* A descendant with an ephemeral port is a tool that comes and goes, such as a headless browser. */
+/* A descendant with an ephemeral port may be a tool that comes and goes, such as a headless browser. */
 static void
 sample_ports(const pid_t *pids, int len, struct event *ev)
 {
 	for (int i = 0; i < len && i <= WRAPPERS_MAX && !ev->sampled.is_listening; i++) {
-		ev->sampled.is_listening =
-		    i == 0 ? tcpfds_is_listening(pids[i]) : tcpfds_has_fixed_port(pids[i]);
-		ev->sampled.is_partial |= tcpfds_is_partial(pids[i]);
+		bool has_port = tcpfds_is_listening(pids[i]);
+
+		ev->sampled.is_listening = has_port && (i == 0 || tcpfds_has_fixed_port(pids[i]));
+		ev->sampled.may_listen |= has_port || tcpfds_is_partial(pids[i]);
 	}
 }
 
