@@ -48,6 +48,7 @@ tell_time(struct sim *s)
 {
 	struct event ev = {.kind = EVENT_CLOCK};
 	const struct app *due[APPS_MAX] = {0};
+	const uint64_t changes = s->core->release_changes;
 
 	ev.clock.wall_s = ((int64_t)s->now + s->ahead_us) / (int64_t)SEC;
 	ev.clock.boot_s = (int64_t)((s->now + s->slept_us) / SEC);
@@ -63,7 +64,8 @@ tell_time(struct sim *s)
 		    due[i]->slots[0]->state != SLOT_BACKOFF)
 			wrong(s, "the time of a job came, and it does not run");
 	/* A reload may have brought another schedule, and the core asks for the time once more. */
-	if (core_next_alarm(s->core) <= ev.clock.wall_s && !has_answered(s))
+	if (core_next_alarm(s->core) <= ev.clock.wall_s && !has_answered(s) &&
+	    s->core->release_changes == changes)
 		wrong(s, "the next time of a schedule has passed already");
 }
 
