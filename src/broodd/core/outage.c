@@ -94,7 +94,7 @@ outage_advance(struct app *a)
 	if (!is_tried && o->steady_us == 0)
 		end_outage(a);
 	/* While a worker is ready or on its first attempt, the next failure decides. */
-	if (!is_failing || o->steady_us != 0 || o->is_reported)
+	if (o->due_us == 0 || !is_failing || o->steady_us != 0 || o->is_reported)
 		timer_drop(&c->timers, &o->timer);
 	else if (!timer_is_armed(&o->timer))
 		timer_arm(&c->timers, &o->timer, o->due_us > c->now_us ? o->due_us : c->now_us);
