@@ -148,6 +148,18 @@ start_offered() {
 	retry_until 60 serves web
 }
 
+@test "a reload that fails during an outage at boot does not end the master" {
+	deploy_web "release = test -e $T/database"
+	brood shutdown
+	rm database
+	boot
+	retry_until 60 why_says 'command runs again in'
+	run -1 brood reload web
+	touch database
+	brood reload web
+	retry_until 60 serves web
+}
+
 @test "a boot waits for a health check" {
 	deploy_web 'ready = http:/'
 	brood shutdown

@@ -435,6 +435,7 @@ struct request {
 	unsigned pending;
 	bool failed;
 	bool first_start; /* of the master: its failure ends the master */
+	bool was_joined; /* an operator's command has joined or replaced one of its operations */
 	char app[49]; /* whose failure it was, "" = none */
 	char text[ACTION_TEXT_MAX];
 	struct request *next; /* in core->unanswered */

@@ -111,9 +111,11 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 		at = &(*at)->next;
 	*at = op->next;
 	app_touch(a);
-	for (size_t i = 0; failed && i < op->requests_len; i++)
+	for (size_t i = 0; failed && i < op->requests_len; i++) {
+		op->requests[i]->was_joined |= op->asked;
 		if (op->requests[i]->app[0] == '\0')
 			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
+	}
 	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
 	op_free(a->core, op);
 }

@@ -40,7 +40,8 @@ static void
 settle_first_start(struct core *c, const struct request *r)
 {
 	c->started = true;
-	if (!r->failed || c->shutdown != SHUTDOWN_NONE)
+	if (!r->failed || c->shutdown != SHUTDOWN_NONE ||
+	    (r->was_joined && c->boot == BOOT_UNMANAGED))
 		return;
 	for (struct app *a = c->apps; a; a = a->next) {
 		if ((a->ops && (a->ops->next || !app_waits_for(a))) || app_is_asleep(a))
