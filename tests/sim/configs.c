@@ -39,6 +39,8 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 	c->ready = ready[rnd(s, 8)];
 	if (c->ready == READY_HTTP && rnd_aside(s, 2) == 0)
 		c->ready = READY_EXEC;
+	if (c->ready == READY_DELAY && s->launches_len % 2 == 0)
+		c->ready = READY_UPTIME;
 	c->compat = chance(s, 10) ? COMPAT_EINHORN : COMPAT_NONE;
 	c->balance = balance[rnd(s, 4)];
 	c->sockets = s->pairs ? SOCKETS_PAIRS : rnd_aside(s, 2) == 0 ? SOCKETS_AUTO : SOCKETS_OWN;
@@ -125,6 +127,8 @@ random_node_conf(struct sim *s, struct conf_app *c)
 	c->ready = ready[rnd(s, 8)];
 	if (c->ready == READY_HTTP && rnd_aside(s, 2) == 0)
 		c->ready = READY_EXEC;
+	if (c->ready == READY_DELAY && s->launches_len % 2 == 0)
+		c->ready = READY_UPTIME;
 	c->spares = chance(s, 75) ? 1 + rnd(s, SPARES_MAX) : 0;
 	c->listen_len = chance(s, 50);
 }

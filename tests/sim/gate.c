@@ -72,9 +72,23 @@ has_check(const struct worker *w)
 	           ready == READY_FD || ready == READY_DELAY);
 }
 
+static void
+check_uptime(struct sim *s, const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len && !a->steer_stale && !a->shares; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w && w->state == WORKER_STARTING && a->generation->plan.addressable &&
+		    w->generation->conf->ready == READY_UPTIME &&
+		    (a->steer.mode == STEER_HOLD || w->seat != w->slot->seat))
+			wrong(s, "clients wait for a worker with ready = uptime");
+	}
+}
+
 void
 check_gate(struct sim *s, const struct app *a)
 {
+	check_uptime(s, a);
 	for (unsigned i = 0; i < a->steer.len && !a->steer_stale && !a->shares; i++) {
 		const struct steer_seat *seat = &a->steer.seats[i];
 		const struct worker *w = a->slots[seat->slot]->current;

@@ -292,7 +292,7 @@ help_seat(struct app *a, const struct queue_sample *q)
 static void
 look_at_fullness(struct app *a, const struct queue_sample *items, size_t len)
 {
-	if (a->held_off || a->steer.mode != STEER_SERVE)
+	if (a->held_off || a->steer.mode != STEER_SERVE || steer_admits_early(a))
 		return;
 	for (unsigned i = 0; i < a->slots_len; i++)
 		if (worker_serves(a->slots[i]->current) || a->slots[i]->leaving)

@@ -147,7 +147,8 @@ advance(struct worker *w)
 	}
 	if ((gap == GAP_ACCEPT || gap == GAP_SETTLE) && !w->probing && testplan_confirms_sign(w))
 		timer_arm(&c->timers, &w->check, c->now_us);
-	if (w->generation->conf->ready == READY_DELAY && !(w->shown.signs & SIGN(READY_BY_TIME)))
+	if (conf_app_has_ready_delay(w->generation->conf) &&
+	    !(w->shown.signs & SIGN(READY_BY_TIME)))
 		wait = WAIT_DELAY;
 	if (wait == w->startup.wait)
 		return false;
@@ -334,7 +335,7 @@ ready_on_extend(struct worker *w, uint64_t us)
 	const uint64_t most_us = 3600ull * 1000000;
 	uint64_t due_us = c->now_us + (us < most_us ? us : most_us);
 
-	if (w->state != WORKER_STARTING || w->generation->conf->ready == READY_DELAY ||
+	if (w->state != WORKER_STARTING || conf_app_has_ready_delay(w->generation->conf) ||
 	    !timer_is_armed(&w->timer) || (w->timer.due_us >= due_us && !w->startup.sampling))
 		return;
 	w->startup.sampling = false;

@@ -47,6 +47,7 @@ requirement_needs_gate(const struct generation *g, unsigned owed)
 	case READY_LISTENING:
 	case READY_TCP: /* a worker that accepts a client has passed these two */
 	case READY_EXEC: /* the command may connect like a client */
+	case READY_UPTIME:
 	case READY_MAX:
 		break;
 	}
@@ -70,6 +71,7 @@ requirement_signs(const struct worker *w)
 	    [READY_CHANNEL] = SIGN(READY_BY_CHANNEL),
 	    [READY_FD] = SIGN(READY_BY_FD),
 	    [READY_DELAY] = SIGN(READY_BY_TIME),
+	    [READY_UPTIME] = SIGN(READY_BY_TIME),
 	    [READY_TCP] = SIGN(READY_BY_ACCEPT),
 	    [READY_HTTP] = SIGN(READY_BY_HTTP),
 	    [READY_EXEC] = SIGN(READY_BY_EXEC),

@@ -10,7 +10,8 @@
  *                                 when the app is stopped or keeps failing (held off)
  *
  * No client reaches a worker before it is ready. Such a worker starts on the other seat if the master can move the
- * waiting clients to it later (slot_starting_seat()). Otherwise its seat is `held`.
+ * waiting clients to it later (slot_starting_seat()). Otherwise its seat is `held`. The exceptions are
+ * in requirement_needs_gate().
  *
  * A sticky app keeps its clients with their slots, whatever becomes of the workers.
  */
@@ -136,14 +137,15 @@ may_have_clients(const struct app *a)
 	       a->kind == KIND_BINDS;
 }
 
-/* Returns true if a worker starts that becomes ready when a command has reached it, which may connect like a client. */
-static bool
-awaits_command(const struct app *a)
+bool
+steer_admits_early(const struct app *a)
 {
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		const struct worker *w = a->slots[i]->current;
 
-		if (w && w->state == WORKER_STARTING && w->generation->conf->ready == READY_EXEC)
+		if (w && w->state == WORKER_STARTING &&
+		    (w->generation->conf->ready == READY_EXEC ||
+		        w->generation->conf->ready == READY_UPTIME))
 			return true;
 	}
 	return false;
@@ -154,7 +156,7 @@ settle_held_off(struct app *a)
 {
 	bool before = a->held_off;
 
-	if (somebody_serves(a) || awaits_command(a))
+	if (somebody_serves(a) || steer_admits_early(a))
 		a->held_off = false;
 	else if (service_is_far(a))
 		a->held_off = true;

@@ -18,6 +18,9 @@ void steer_resume(struct app *a);
 /* Returns true if the connections that a slot's worker makes to its own port must reach that worker. The answer
  * changes only with the state of one of the app's workers. */
 bool steer_keeps_own(const struct worker *w);
+/* Returns true if clients must not be held off even though no worker is ready: a starting one may already serve them
+ * (ready = uptime:), or its check may connect like a client (ready = exec:). */
+bool steer_admits_early(const struct app *a);
 /* Returns true if another worker of the app uses the shared epoll set. */
 bool epollset_has_other(const struct worker *w);
 

@@ -60,10 +60,10 @@ check_ready(struct load *l, const struct raw_section *s)
 	int listeners = app->listen_len > 0 ? (int)app->listen_len : app->offer != NULL;
 	int first = 3 + (may_ask_itself(app) ? 1 : listeners);
 
-	if (app->ready == READY_DELAY && app->ready_delay_ms > app->ready_timeout_ms)
+	if (conf_app_has_ready_delay(app) && app->ready_delay_ms > app->ready_timeout_ms)
 		load_error(l, place_of_key(l, s, "ready"),
-		    "ready = delay is longer than ready_timeout; "
-		    "raise ready_timeout");
+		    "ready = %s is longer than ready_timeout; raise ready_timeout",
+		    conf_ready_to_string(app->ready));
 	if (app->ready != READY_FD)
 		return;
 	if (app->ready_fd < 3)

@@ -66,6 +66,7 @@ enum conf_ready {
 	READY_HTTP, /* it answers one with a status of 200 to 399 */
 	READY_EXEC, /* a command that asks it ends with 0 */
 	READY_LISTENING, /* it listens at an address of its own choice (take = node, bind) */
+	READY_UPTIME, /* like READY_DELAY, but clients do not wait for it */
 	READY_MAX,
 };
 /* auto: self for a worker that uses the channel; else as quiet, but idle connections are closed only
@@ -210,7 +211,7 @@ struct conf_app {
 	unsigned spares;		/* take = node: workers that wait to take over */
 	enum conf_ready ready;
 	int ready_fd;			/* READY_FD */
-	uint64_t ready_delay_ms;	/* READY_DELAY */
+	uint64_t ready_delay_ms;	/* READY_DELAY, READY_UPTIME */
 	char *ready_path; /* READY_HTTP: /PATH, or //HOST/PATH to name the host */
 	char **ready_argv; /* READY_EXEC */
 	uint64_t ready_timeout_ms;
@@ -397,6 +398,13 @@ conf_app_runs_once(const struct conf_app *app)
 {
 	return app->restart == RESTART_NEVER && app->ready == READY_AUTO && app->listen_len == 0 &&
 	       !app->schedule.text;
+}
+
+/* Returns true if a worker is ready once it has run for ready_delay_ms. */
+static inline bool
+conf_app_has_ready_delay(const struct conf_app *app)
+{
+	return app->ready == READY_DELAY || app->ready == READY_UPTIME;
 }
 
 /* Replaces %(slot), %(app), %(generation) and %% in text. Caller frees. NULL without memory. */

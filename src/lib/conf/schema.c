@@ -80,6 +80,7 @@ static const char *const readies[] = {[READY_AUTO] = "auto",
     [READY_HTTP] = "http",
     [READY_EXEC] = "exec",
     [READY_LISTENING] = "listening",
+    [READY_UPTIME] = "uptime",
     [READY_MAX] = NULL};
 static const char *const drains[] = {
     [DRAIN_AUTO] = "auto", [DRAIN_SELF] = "self", [DRAIN_QUIET] = "quiet", [DRAIN_MAX] = NULL};
@@ -274,7 +275,8 @@ const struct key schema[] = {
     {IN_APP(ready_path), .name = "ready", .type = &type_ready, .def = "auto",
 	RUNS(ready_argv, "ready = exec:"),
 	.help = "How to tell that a worker is ready: notify (it sends READY=1 to NOTIFY_SOCKET), "
-		"channel, fd:N (it writes a line to descriptor N), delay:DURATION, tcp (it "
+		"channel, fd:N (it writes a line to descriptor N), delay:DURATION, "
+		"uptime:DURATION (the same, but clients do not wait for it), tcp (it "
 		"accepts a connection), http:/PATH (it answers a request), exec:COMMAND (a "
 		"command such as exec:pg_isready exits 0), listening (it calls listen(), with "
 		"take = node or bind), or auto. With auto, a worker is ready once it reports, "

@@ -378,6 +378,20 @@ parse_exec(const struct value *v, char ***ret_argv)
 }
 
 static int
+parse_ready_delay(const struct value *v, enum conf_ready ready)
+{
+	const char *name = conf_ready_to_string(ready);
+	struct conf_app *app = v->base;
+	uint64_t ms;
+
+	if (units_parse_duration_ms(v->text + strlen(name) + 1, &ms) || ms > READY_DELAY_MAX_MS)
+		return value_error(v, "expected %s:DURATION up to 24h, such as %s:2s", name, name);
+	app->ready = ready;
+	app->ready_delay_ms = ms;
+	return 0;
+}
+
+static int
 parse_ready(const struct value *v)
 {
 	struct conf_app *app = v->base;
@@ -390,14 +404,10 @@ parse_ready(const struct value *v)
 		app->ready_fd = (int)value;
 		return 0;
 	}
-	if (strncmp(v->text, "delay:", 6) == 0) {
-		if (units_parse_duration_ms(v->text + 6, &value) || value > READY_DELAY_MAX_MS)
-			return value_error(
-			    v, "expected delay:DURATION up to 24h, such as delay:2s");
-		app->ready = READY_DELAY;
-		app->ready_delay_ms = value;
-		return 0;
-	}
+	if (strncmp(v->text, "delay:", 6) == 0)
+		return parse_ready_delay(v, READY_DELAY);
+	if (strncmp(v->text, "uptime:", 7) == 0)
+		return parse_ready_delay(v, READY_UPTIME);
 	if (strncmp(v->text, "http:", 5) == 0) {
 		app->ready = READY_HTTP;
 		return parse_http_path(v, &app->ready_path);
@@ -407,15 +417,16 @@ parse_ready(const struct value *v)
 		return parse_exec(v, &app->ready_argv);
 	}
 	for (int i = READY_AUTO; i < READY_MAX; i++) {
-		if (i == READY_FD || i == READY_DELAY || i == READY_HTTP || i == READY_EXEC)
+		if (i == READY_FD || i == READY_DELAY || i == READY_UPTIME || i == READY_HTTP ||
+		    i == READY_EXEC)
 			continue;
 		if (strcmp(v->text, conf_ready_to_string((enum conf_ready)i)) == 0) {
 			app->ready = (enum conf_ready)i;
 			return 0;
 		}
 	}
-	return value_error(v, "expected auto, notify, channel, fd:N, delay:DURATION, tcp, "
-	                      "http:/PATH, exec:COMMAND or listening");
+	return value_error(v, "expected auto, notify, channel, fd:N, delay:DURATION, "
+	                      "uptime:DURATION, tcp, http:/PATH, exec:COMMAND or listening");
 }
 
 static void
@@ -428,7 +439,7 @@ print_ready(const struct key *key, const void *base, struct str *out)
 	str_add(out, conf_ready_to_string(app->ready));
 	if (app->ready == READY_FD)
 		str_addf(out, ":%d", app->ready_fd);
-	if (app->ready == READY_DELAY) {
+	if (conf_app_has_ready_delay(app)) {
 		units_format_duration_ms(app->ready_delay_ms, buf, sizeof(buf));
 		str_addf(out, ":%s", buf);
 	}
