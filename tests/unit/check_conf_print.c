@@ -93,6 +93,7 @@ static const char *const lines[] = {
     "workers = 0", "workers = detect", "autostart = no", "offer = 127.0.0.1:80", "handover = auto",
     "listen = *:8080?name=x&backlog=3", "listen = unix:/a b?mode=0660&owner=u", "balance = shared",
     "take = fds", "nonblocking = no", "ready = fd:90", "ready = delay:1500ms", "ready = notify",
+    "ready = uptime:2s",
     "ready_timeout = 90s", "drain = self", "drain_delay = 1500ms", "stop_signal = SIGRTMIN+3",
     "stop_timeout = 0", "abort_signal = 9", "abort_timeout = 1h", "restart = on-failure",
     "no_restart_codes = 255,0, 3-5", "restart_delay = 1ms", "restart_delay_max = 1h",
@@ -104,6 +105,7 @@ static const char *const lines[] = {
     "probe = none", "probe = exec:a 'b c' $${X} %(slot)", "probe_interval = 1500ms",
     "probe_timeout = 1m", "probe_failures = 1", "message_max = 1M", "orphans = leave",
     "log = file:/a b $HOME", "log = none", "log = journal", "log_lines = json",
+    "log_err = file:/e", "log_err = inherit", "log_time = local",
     "sandbox_read = /a 'b c' -d $${X}", "sandbox_write = none", "sandbox_write = ./none",
     "sandbox_connect = 443 5432", "sandbox_connect = none", "max_cpu = 250%",
     "log_line_max = 200", "log_overflow = drop"};

@@ -275,14 +275,14 @@ START_TEST(several_files_become_one_stream)
 	write_lines("bot", "bot", 50, 150);
 	ck_assert(logstore_is_empty(s));
 	ck_assert_int_eq(logstore_add(s, &(struct logstore_app){"a", "web", TARGET_ALL_SLOTS, "web",
-	                                     false, "", ""}),
+	                                     false, "", "", ""}),
 	    0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "bot", 1, "bot", false, "", ""}), 0);
+	    logstore_add(s, &(struct logstore_app){"b", "bot", 1, "bot", false, "", "", ""}), 0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "no", 1, "bot", false, "", ""}), 0);
+	    logstore_add(s, &(struct logstore_app){"b", "no", 1, "bot", false, "", "", ""}), 0);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, "", ""}), -ENOENT);
+	    logstore_add(s, &(struct logstore_app){"b", "x", 1, "x", false, "", "", ""}), -ENOENT);
 	ck_assert(!logstore_is_empty(s) && !logstore_has_twins(s));
 	ck_assert_uint_eq(logstore_rewind(s, 1000), 150);
 	for (char before[25] = ""; (line = logstore_peek(s, &instance)); n++) {
@@ -293,8 +293,49 @@ START_TEST(several_files_become_one_stream)
 	}
 	ck_assert_uint_eq(n, 150);
 	ck_assert_int_eq(
-	    logstore_add(s, &(struct logstore_app){"b", "web", 0, "bot", false, "", ""}), 0);
+	    logstore_add(s, &(struct logstore_app){"b", "web", 0, "bot", false, "", "", ""}), 0);
 	ck_assert(logstore_has_twins(s));
+	logstore_free(s);
+}
+END_TEST
+
+/* Two hours of lines around the end of daylight saving time: the even ones in local time, the odd ones in UTC. */
+START_TEST(local_times_merge_across_a_repeated_hour)
+{
+	static const char *const paths[] = {"out", "err"};
+	struct logfilter filter = {.level = -1, .since = "2025-11-02T04:15:00.000Z"};
+	struct logstore *s = logstore_new(&filter);
+	char stamp[CLOCK_STAMP_SIZE];
+	const struct logline *line;
+	const char *instance;
+	uint64_t begin_ms;
+	long n = 2700;
+
+	ck_assert_int_eq(setenv("TZ", "NST3:30NDT,M3.2.0,M11.1.0", 1), 0);
+	tzset();
+	ck_assert_int_eq(when_parse("2025-11-02T03:30:00Z", &begin_ms), 0);
+	clock_format_stamp(begin_ms, true, stamp);
+	ck_assert_str_eq(stamp, "2025-11-02T01:00:00.000-02:30");
+	clock_format_stamp(begin_ms + 3600000, true, stamp);
+	ck_assert_str_eq(stamp, "2025-11-02T01:00:00.000-03:30");
+	for (unsigned k = 0; k < 2; k++) {
+		const struct logstore_app app = {"a", "web", 0, paths[k], false, paths[k], "", ""};
+		FILE *f = fopen(paths[k], "we");
+
+		ck_assert_ptr_nonnull(f);
+		for (uint64_t i = k; i < 7200; i += 2) {
+			clock_format_stamp(begin_ms + i * 1000, k == 0, stamp);
+			(void)fprintf(f, "%s web.0 %s %" PRIu64 "\n", stamp, paths[k], i);
+		}
+		ck_assert_int_eq(fclose(f), 0);
+		ck_assert_int_eq(logstore_add(s, &app), 0);
+	}
+	(void)logstore_rewind(s, SIZE_MAX);
+	for (; (line = logstore_peek(s, &instance)); n++) {
+		ck_assert_int_eq(strtol(line->text, NULL, 10), n);
+		logstore_take(s);
+	}
+	ck_assert_int_eq(n, 7200);
 	logstore_free(s);
 }
 END_TEST
@@ -321,6 +362,9 @@ START_TEST(a_user_can_type_times)
 	    {"today", "2026-11-20T23:00:00.000Z"},
 	    {"yesterday", "2026-11-19T23:00:00.000Z"},
 	    {"2026-11-21T02:29:00.123Z", "2026-11-21T02:29:00.123Z"},
+	    {"2026-11-21T02:29:00.123+05:30", "2026-11-20T20:59:00.123Z"},
+	    {"2026-11-21T02:29:00-03:30", "2026-11-21T05:59:00.000Z"},
+	    {"2026-11-21T02:29:00+25:00", NULL},
 	    {"tomorrow", NULL},
 	    {"11:15x", NULL},
 	    {"", NULL},
@@ -383,6 +427,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, lines_are_those_that_the_master_writes);
 	tcase_add_test(tc, level_and_pattern_choose_lines);
 	tcase_add_test(tc, several_files_become_one_stream);
+	tcase_add_test(tc, local_times_merge_across_a_repeated_hour);
 	tcase_add_test(tc, a_user_can_type_times);
 	tcase_add_test(tc, a_period_ends_after_its_beginning);
 	tcase_set_timeout(tc, 300);

@@ -394,13 +394,19 @@ look_at_space(struct doctor *d)
 }
 
 static void
+look_at_log(struct doctor *d, const char *path)
+{
+	if (path && *path == '/')
+		judge_space(d, "log", path, true, false, "lines for this log are dropped");
+}
+
+static void
 look_at_logs(struct doctor *d, const struct conf *conf)
 {
-	for (size_t i = 0; i <= conf->apps_len; i++) {
-		const char *path = i > 0 ? conf->apps[i - 1]->log_path : conf->master.log_path;
-
-		if (path && *path == '/')
-			judge_space(d, "log", path, true, false, "lines for this log are dropped");
+	look_at_log(d, conf->master.log_path);
+	for (size_t i = 0; i < conf->apps_len; i++) {
+		look_at_log(d, conf->apps[i]->log_path);
+		look_at_log(d, conf->apps[i]->log_err_path);
 	}
 }
 

@@ -952,13 +952,16 @@ print_log_file(const struct cli *cli, struct target *t, const json_t *app)
 {
 	json_t *logs = ask_optional(
 	    cli, t, "logs", json_pack("{s:s, s:i}", "app", text_of(app, "name"), "lines", 0));
-	const char *path = text_of(json_array_get(json_object_get(logs, "files"), 0), "path");
+	const json_t *files = json_object_get(logs, "files"), *first = json_array_get(files, 0);
+	const json_t *last = json_array_get(files, json_array_size(files) - 1);
 	const char *log = text_of(json_object_get(app, "config"), "log");
 
-	if (*path)
-		print_pair(cli, "log file", path);
+	if (first && strcmp(text_of(first, "stream"), "err") != 0)
+		print_pair(cli, "log file", text_of(first, "path"));
 	else
 		print_pair(cli, "log", strcmp(log, "inherit") == 0 ? "same as the master's" : log);
+	if (strcmp(text_of(last, "stream"), "err") == 0)
+		print_pair(cli, "error log", text_of(last, "path"));
 	json_decref(logs);
 }
 

@@ -7,30 +7,50 @@
 #include <string.h>
 
 #include "lib/log/linelevel.h"
+#include "lib/util/clock.h"
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "lib/client/member.h"
+#include "lib/client/when.h"
 #include "lib/proto/printable.h"
 
 #define SLOT_MAX   1000000
 #define JSON_BEGIN "{\"time\":\""
 
+/* Returns true if the line begins like shape, in which 0 stands for any digit and + for either sign. */
+static bool
+has_shape(const char *line, size_t len, const char *shape)
+{
+	if (len < strlen(shape))
+		return false;
+	for (; *shape; shape++, line++)
+		if (*line != *shape && !(*shape == '0' && *line >= '0' && *line <= '9') &&
+		    !(*shape == '+' && *line == '-'))
+			return false;
+	return true;
+}
+
 bool
 logline_get_time(const char *line, size_t len, char ret[LOGLINE_TIME_LEN + 1])
 {
-	static const char shape[] = "0000-00-00T00:00:00.000Z";
+	char local[CLOCK_STAMP_SIZE] = "";
+	uint64_t ms;
 
 	if (len > strlen(JSON_BEGIN) && memcmp(line, JSON_BEGIN, strlen(JSON_BEGIN)) == 0) {
 		line += strlen(JSON_BEGIN);
 		len -= strlen(JSON_BEGIN);
 	}
-	if (len < LOGLINE_TIME_LEN)
+	if (has_shape(line, len, "0000-00-00T00:00:00.000Z")) {
+		memcpy(ret, line, LOGLINE_TIME_LEN);
+		ret[LOGLINE_TIME_LEN] = '\0';
+		return true;
+	}
+	if (!has_shape(line, len, "0000-00-00T00:00:00.000+00:00"))
 		return false;
-	for (size_t i = 0; i < LOGLINE_TIME_LEN; i++)
-		if (shape[i] == '0' ? line[i] < '0' || line[i] > '9' : line[i] != shape[i])
-			return false;
-	memcpy(ret, line, LOGLINE_TIME_LEN);
-	ret[LOGLINE_TIME_LEN] = '\0';
+	memcpy(local, line, sizeof(local) - 1);
+	if (when_parse(local, &ms) < 0)
+		return false;
+	clock_format_wall(ms, ret);
 	return true;
 }
 
@@ -153,6 +173,8 @@ logline_from_file(char *text, size_t len, struct logline *ret)
 	if (!logline_get_time(text, len, time) ||
 	    !(*text == '{' ? from_json(text, &line) : from_text(text, &line)))
 		return false;
+	/* Local times go backward when daylight saving time ends. UTC is shorter, so it fits in their place. */
+	memcpy(text + (line.time - text), time, sizeof(time));
 	*ret = line;
 	return true;
 }

@@ -34,8 +34,8 @@ void logline_from_record(const json_t *record, struct logline *ret);
 /* Returns the same members as in such a notification; a number that is not known is 0. A new reference. */
 json_t *logline_to_json(const struct logline *line);
 
-/* Copies the time at which a line of a log file begins, whoever wrote it. Returns false if it begins
- * with none. */
+/* Copies the time at which a line of a log file begins, whoever wrote it, as UTC. Returns false if it
+ * begins with none. */
 bool logline_get_time(const char *line, size_t len, char ret[LOGLINE_TIME_LEN + 1]);
 
 #define LOGFILTER_RUNS 64

@@ -4,6 +4,7 @@
 #include "brood/logs/logplace.h"
 
 #include <fcntl.h>
+#include <string.h>
 #include <unistd.h>
 
 #include "lib/util/clock.h"
@@ -68,20 +69,22 @@ logplace_get_deletion(const char *instance, char ret[LOGLINE_TIME_LEN + 1])
 	mem_free(path);
 }
 
-/* own: the file that "inherit" means, or NULL. */
+/* own: the file that "inherit" means, or NULL. stream: NULL if both go there. */
 static void
-add_place(json_t *places, const struct saved *s, const struct conf_app *app, const char *own)
+add_place(json_t *places, const struct saved *s, const struct conf_app *app, const char *own,
+    const char *stream)
 {
+	struct conf_log log = conf_app_log(app, stream && strcmp(stream, "err") == 0);
 	struct str path = {0};
 
-	if (app->log == LOG_TO_FILE && *app->log_path != '/' && s->directory)
+	if (log.kind == LOG_TO_FILE && *log.path != '/' && s->directory)
 		str_addf(&path, "%s/", s->directory);
-	if (app->log == LOG_TO_FILE || (app->log == LOG_TO_INHERIT && own))
-		str_add(&path, app->log == LOG_TO_FILE ? app->log_path : own);
+	if (log.kind == LOG_TO_FILE || (log.kind == LOG_TO_INHERIT && own))
+		str_add(&path, log.kind == LOG_TO_FILE ? log.path : own);
 	if (path.len > 0 && !str_failed(&path))
 		(void)json_array_append_new(
-		    places, json_pack("{s:o, s:o, s:o*}", "app", json_shown(app->name), "path",
-		                json_shown(path.data), "raw",
+		    places, json_pack("{s:o, s:o, s:s*, s:o*}", "app", json_shown(app->name),
+		                "path", json_shown(path.data), "stream", stream, "raw",
 		                app->log_lines == LOGRECORD_RAW ? json_true() : NULL));
 	str_free(&path);
 }
@@ -93,8 +96,13 @@ logplace_of_saved(const struct saved *s)
 	struct conf *conf = saved_load_conf(s);
 	json_t *places = json_array();
 
-	for (size_t i = 0; conf && i < conf->apps_len; i++)
-		add_place(places, s, conf->apps[i], own);
+	for (size_t i = 0; conf && i < conf->apps_len; i++) {
+		const struct conf_app *app = conf->apps[i];
+
+		add_place(places, s, app, own, app->log_err_set ? "out" : NULL);
+		if (app->log_err_set)
+			add_place(places, s, app, own, "err");
+	}
 	if (!conf && own)
 		(void)json_array_append_new(places, json_pack("{s:o}", "path", json_shown(own)));
 	conf_unref(conf);

@@ -16,7 +16,7 @@
 struct choice {
 	char *app; /* NULL: any */
 	int slot;
-	bool is_raw;
+	bool is_raw, is_stderr;
 	char until[LOGLINE_TIME_LEN + 1];
 };
 
@@ -86,8 +86,11 @@ wants(void *arg, char *text, size_t len)
 	bool chosen = f->choices_len > 0 && f->choices[0].is_raw;
 
 	if (chosen)
-		f->line = (struct logline){
-		    .time = "", .app = f->choices[0].app, .slot = -1, .text = text};
+		f->line = (struct logline){.time = "",
+		    .app = f->choices[0].app,
+		    .slot = -1,
+		    .is_stderr = f->choices[0].is_stderr,
+		    .text = text};
 	else if (!logline_from_file(text, len, &f->line) ||
 	         (*f->after && strcmp(f->line.time, f->after) <= 0))
 		return false;
@@ -138,7 +141,8 @@ logstore_add(struct logstore *s, const struct logstore_app *app)
 	c = &f->choices[f->choices_len];
 	*c = (struct choice){.app = app->app ? mem_strdup(app->app) : NULL,
 	    .slot = app->slot,
-	    .is_raw = app->is_raw && app->app};
+	    .is_raw = app->is_raw && app->app,
+	    .is_stderr = strcmp(app->stream, "err") == 0};
 	(void)snprintf(c->until, sizeof(c->until), "%s", app->until);
 	(void)snprintf(f->after, sizeof(f->after), "%s", app->after);
 	if (app->app && !c->app)

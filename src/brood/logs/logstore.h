@@ -18,6 +18,7 @@ struct logstore_app {
 	int slot; /* TARGET_ALL_SLOTS: all */
 	const char *path;
 	bool is_raw; /* the lines do not say whose they are, as with log_lines = raw */
+	const char *stream; /* "out" or "err" if only that one goes to the file, else "" */
 	const char *after; /* lines up to this time are left out of the whole file. "": none */
 	const char *until; /* the last time; the master has the lines after it. "": no limit */
 };

@@ -129,15 +129,16 @@ set_until(
 
 /* Drops the records of the master that set_until() leaves to the file. */
 static void
-drop_doubles(struct stream *st, const struct source *s, const char *app, const char *until)
+drop_doubles(struct stream *st, const struct source *s, const struct logstore_app *file)
 {
 	size_t kept = 0;
 
 	for (size_t i = 0; i < st->kept_len; i++) {
 		struct record *r = &st->kept[i];
 
-		if (r->from == s && strcmp(r->time, until) <= 0 &&
-		    strcmp(text_of(r->json, "app"), app) == 0)
+		if (r->from == s && strcmp(r->time, file->until) <= 0 &&
+		    strcmp(text_of(r->json, "app"), file->app) == 0 &&
+		    (!*file->stream || strcmp(text_of(r->json, "stream"), file->stream) == 0))
 			json_decref(r->json);
 		else
 			st->kept[kept++] = *r;
@@ -160,6 +161,7 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 	    .slot = slot ? (int)json_integer_value(slot) : TARGET_ALL_SLOTS,
 	    .path = text_of(file, "path"),
 	    .is_raw = json_is_true(json_object_get(file, "raw")),
+	    .stream = text_of(file, "stream"),
 	    .after = after,
 	    .until = until,
 	};
@@ -174,7 +176,7 @@ add_file(struct logs *l, struct source *s, const json_t *file)
 	set_until(l, s, row.app, until);
 	r = logstore_add(l->files, &row);
 	if (r == 0 && *until && row.app)
-		drop_doubles(&l->st, s, row.app, until);
+		drop_doubles(&l->st, s, &row);
 	if (r == 0 || (r == -ENOENT && s->in.client))
 		return CLI_OK;
 	if (!s->in.client)

@@ -280,6 +280,22 @@ follow_tell_lost(struct client *c)
 	c->events.lost = 0;
 }
 
+/* Does nothing if path is NULL. stream is NULL for a file that gets both streams. */
+static void
+add_log_file(
+    const struct client *c, json_t *files, const char *app, const char *path, const char *stream)
+{
+	struct str masked = {0};
+
+	/* The path may contain an expanded variable. */
+	if (path && c->role < CTL_ROLE_ADMIN)
+		secret_mask(path, &masked);
+	if (path && (c->role == CTL_ROLE_ADMIN || strcmp(path, str_text(&masked)) == 0))
+		(void)json_array_append_new(files, json_pack("{s:s, s:o, s:s*}", "app", app, "path",
+		                                       json_shown(path), "stream", stream));
+	str_free(&masked);
+}
+
 /* Returns the log files of the apps, for clients that want older lines than the master has. */
 static json_t *
 files_to_json(const struct client *c, const char *only, bool raw_too)
@@ -288,19 +304,20 @@ files_to_json(const struct client *c, const char *only, bool raw_too)
 	json_t *files = json_array();
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
-		char *path = only[0] == '\0' || strcmp(only, a->name) == 0
-		                 ? output_app_file(l->output, a->name, raw_too)
-		                 : NULL;
-		struct str masked = {0};
+		char *out, *err;
 
-		/* The path may contain an expanded variable. */
-		if (path && c->role < CTL_ROLE_ADMIN)
-			secret_mask(path, &masked);
-		if (path && (c->role == CTL_ROLE_ADMIN || strcmp(path, str_text(&masked)) == 0))
-			(void)json_array_append_new(files,
-			    json_pack("{s:s, s:o}", "app", a->name, "path", json_shown(path)));
-		str_free(&masked);
-		mem_free(path);
+		if (only[0] != '\0' && strcmp(only, a->name) != 0)
+			continue;
+		out = output_app_file(l->output, a->name, false, raw_too);
+		err = output_app_file(l->output, a->name, true, raw_too);
+		if (out && err && strcmp(out, err) == 0) {
+			add_log_file(c, files, a->name, out, NULL);
+		} else {
+			add_log_file(c, files, a->name, out, "out");
+			add_log_file(c, files, a->name, err, "err");
+		}
+		mem_free(out);
+		mem_free(err);
 	}
 	return files;
 }

@@ -753,11 +753,15 @@ gather(const struct launch *la, int r, const struct err *part, struct err *e, in
 static int
 check_log(struct launch *la, struct err *e)
 {
-	int r = la->app->log == LOG_TO_FILE ? logwriter_test(la->app->log_path, e) : 0;
+	for (int i = 0; i < 2; i++) {
+		struct conf_log log = conf_app_log(la->app, i == 1);
+		int r = log.kind == LOG_TO_FILE ? logwriter_test(log.path, e) : 0;
 
-	if (r == -ENOENT && la->app->log_mkdir)
-		return 0; /* output_app_prepare() creates it; a check changes nothing */
-	return r < 0 ? err_wrap(e, r, "log") : 0;
+		/* output_app_prepare() creates the directory; a check changes nothing. */
+		if (r < 0 && !(r == -ENOENT && la->app->log_mkdir))
+			return err_wrap(e, r, "%s", log.key);
+	}
+	return 0;
 }
 
 /* Checks the directories of UNIX sockets. Ports are not checked, because a running master has them

@@ -147,6 +147,7 @@ set_master_log(struct output *o, const struct conf *conf, struct sink *sink)
 
 	log_set_level(conf->master.log_level);
 	log_set_format(conf->master.log_format);
+	log_set_local_time(conf->master.log_time == LOG_TIME_LOCAL);
 	log_set_terminal(sink && sink->is_terminal);
 	log_set_priorities(is_journal(sink));
 	o->master = sink;
@@ -324,28 +325,34 @@ output_app_prepare(struct output *o, const struct conf_app *conf, struct err *e)
 {
 	struct output_app *a = find_app(o, conf->name);
 	struct sink *sinks[2] = {NULL, NULL};
+	struct conf_log log = {0};
 	int err = 0;
 
 	if (!a)
 		a = add_app(o, conf->name);
 	if (!a)
 		return err_set(e, -ENOMEM, "out of memory");
-	if (conf->log == LOG_TO_FILE && conf->log_mkdir)
-		err = logwriter_make_directory(conf->log_path, e);
-	for (int i = 0; i < 2 && err == 0; i++)
-		err = open_sink(o, conf->log, conf->log_path, &conf->log_rotation, i + 1,
-		    conf->log_lines != LOGRECORD_TEXT, &sinks[i], e);
+	for (int i = 0; i < 2 && err == 0; i++) {
+		log = conf_app_log(conf, i == 1);
+		a->next_rotations[i] = rotation_of(o, log.kind, &conf->log_rotation);
+		if (log.kind == LOG_TO_FILE && conf->log_mkdir)
+			err = logwriter_make_directory(log.path, e);
+		if (err == 0)
+			err = open_sink(o, log.kind, log.path, &conf->log_rotation, i + 1,
+			    conf->log_lines != LOGRECORD_TEXT, &sinks[i], e);
+	}
 	for (int i = 0; i < 2; i++) {
 		sink_unref(a->next_sinks[i]);
 		a->next_sinks[i] = sinks[i];
 	}
 	if (err < 0) {
 		drop_prepared(o, a);
-		return err_wrap(e, err, "log");
+		return err_wrap(e, err, "%s", log.key);
 	}
 	a->is_prepared = true;
 	a->next_form = conf->log_lines;
-	a->next_rotation = rotation_of(o, conf->log, &conf->log_rotation);
+	a->next_has_local_time =
+	    conf->log_time == LOG_TIME_LOCAL && conf->log_lines == LOGRECORD_TEXT;
 	return 0;
 }
 
@@ -359,11 +366,12 @@ output_use_prepared(struct output *o)
 			continue;
 		a->gone = false;
 		a->form = a->next_form;
+		a->has_local_time = a->next_has_local_time;
 		for (int i = 0; i < 2; i++) {
 			old = a->sinks[i];
 			a->sinks[i] = a->next_sinks[i];
 			a->next_sinks[i] = old;
-			sink_set_rotation(a->sinks[i], &a->next_rotation);
+			sink_set_rotation(a->sinks[i], &a->next_rotations[i]);
 		}
 	}
 	/* Resume before the old sinks are released: streams that waited for them continue with the
@@ -412,11 +420,11 @@ output_ring(const struct output *o, const char *app)
 }
 
 char *
-output_app_file(const struct output *o, const char *app, bool raw_too)
+output_app_file(const struct output *o, const char *app, bool is_stderr, bool raw_too)
 {
 	const struct output_app *a = find_app(o, app);
-	const char *path =
-	    a && a->sinks[0] && (raw_too || a->form != LOGRECORD_RAW) ? a->sinks[0]->path : NULL;
+	const struct sink *sink = a ? a->sinks[is_stderr] : NULL;
+	const char *path = sink && (raw_too || a->form != LOGRECORD_RAW) ? sink->path : NULL;
 	char *directory, *full = NULL;
 	size_t size;
 

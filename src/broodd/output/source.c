@@ -110,6 +110,7 @@ make_head(const struct stream *st, uint64_t lost, size_t bytes, bool partial)
 	head.is_stderr = st->is_stderr;
 	head.is_partial = partial;
 	head.form = (uint8_t)s->app->form;
+	head.has_local_time = s->app->has_local_time;
 	memcpy(head.app, s->app->name, sizeof(head.app));
 	head.slot = s->slot;
 	head.pid = s->pid;

@@ -38,10 +38,12 @@ struct output_app {
 	struct line_ring *ring;
 	struct sink *sinks[2];		/* for stdout, stderr; NULL = nowhere */
 	enum logrecord_form form;	/* of the lines in them */
-	bool is_prepared; /* next_sinks and next_form are to take their place */
+	bool has_local_time;
+	bool is_prepared; /* the next_ members are to take their place */
 	struct sink *next_sinks[2];
 	enum logrecord_form next_form;
-	struct rotation next_rotation;
+	bool next_has_local_time;
+	struct rotation next_rotations[2];
 	unsigned sources;		/* number of sources that are not freed */
 	bool gone; /* the app was removed, or is not accepted yet; free this with its last source */
 };

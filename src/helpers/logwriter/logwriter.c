@@ -54,6 +54,7 @@ struct writer {
 	bool reported_missing; /* the failure to open path again was reported */
 	struct logfeed feed;
 	enum logrecord_form form; /* of the last record */
+	bool has_local_time; /* likewise */
 	struct str out; /* lines in their form that were not written yet */
 };
 
@@ -405,7 +406,7 @@ write_bytes(struct writer *w, const char *bytes, size_t len, size_t *ret_done)
 static int
 say_lost(struct writer *w)
 {
-	char text[256], stamp[25];
+	char text[256], stamp[CLOCK_STAMP_SIZE];
 	size_t done;
 	int len, error;
 
@@ -417,7 +418,7 @@ say_lost(struct writer *w)
 	}
 	if (w->lost == 0)
 		return 0;
-	clock_format_wall(clock_wall_ms(), stamp);
+	clock_format_stamp(clock_wall_ms(), w->has_local_time, stamp);
 	len = snprintf(text, sizeof(text),
 	    w->form == LOGRECORD_JSON
 	        ? "{\"time\":\"%s\",\"stream\":\"lost\",\"message\":\"%" PRIu64 " line%s: %s\"}\n"
@@ -507,6 +508,7 @@ writer_add(struct writer *w, const struct logfeed_item *item)
 	size_t left = item->len;
 
 	w->form = (enum logrecord_form)item->record.form;
+	w->has_local_time = item->record.has_local_time;
 	if (item->record.lost > 0)
 		logrecord_add_lost(&w->out, &item->record);
 	while (left > 0) {

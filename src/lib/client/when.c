@@ -24,17 +24,34 @@ is_real_date(const struct tm *tm)
 	return date.tm_mday == tm->tm_mday;
 }
 
+/* Parses an offset from UTC, such as "+05:30". */
+static bool
+parse_offset(const char *text, int *ret_s)
+{
+	struct tm tm = {0};
+	const char *end = *text == '+' || *text == '-' ? strptime(text + 1, "%H:%M", &tm) : NULL;
+
+	if (!end || *end != '\0')
+		return false;
+	*ret_s = (*text == '-' ? -60 : 60) * (tm.tm_hour * 60 + tm.tm_min);
+	return true;
+}
+
 int
 when_parse(const char *text, uint64_t *ret_ms)
 {
 	struct tm tm = {0};
 	unsigned ms = 0;
 	const char *rest = strptime(text, "%Y-%m-%dT%H:%M:%S", &tm);
+	int offset_s = 0;
 	time_t t;
 
-	if (!rest || !is_real_date(&tm) || (*rest != 'Z' && sscanf(rest, ".%3uZ", &ms) != 1))
+	if (!rest || !is_real_date(&tm) || (*rest == '.' && sscanf(rest, ".%3u", &ms) != 1))
 		return -EINVAL;
-	t = timegm(&tm);
+	if (!parse_offset(rest + strspn(rest, ".0123456789"), &offset_s) && *rest != 'Z' &&
+	    *rest != '.')
+		return -EINVAL;
+	t = timegm(&tm) - offset_s;
 	if (t < 0)
 		return -EINVAL;
 	*ret_ms = (uint64_t)t * 1000 + ms;

@@ -7,7 +7,7 @@
 #include <stddef.h>
 #include <stdint.h>
 
-/* Milliseconds since 1970, or -EINVAL. */
+/* Milliseconds since 1970, or -EINVAL. An offset such as +05:30 may replace the Z. */
 int when_parse(const char *text, uint64_t *ret_ms);
 /* Reads what a person types: "10m" or "3d", so long before now_ms; "14:30", the last time that a clock showed
  * that; "2026-11-21", with " 14:30" or " 14:30:05" behind it if needed; "today", "yesterday"; or a time of the

@@ -471,34 +471,51 @@ check_name(struct load *l, const struct raw_section *s)
 }
 
 static bool
-writes_to(enum conf_log_kind kind, const char *path, const struct conf_app *app)
+writes_to(struct conf_log log, const char *path)
 {
-	return kind == LOG_TO_FILE && path && strcmp(path, app->log_path) == 0;
+	return log.kind == LOG_TO_FILE && log.path && strcmp(log.path, path) == 0;
 }
 
 /* One process writes a file, whoever the lines are from, and it knows one rotation. */
 static void
-check_rotation(struct load *l, const struct raw_section *s)
+check_rotation(struct load *l, const struct raw_section *s, struct conf_log log)
 {
 	const struct conf_master *master = &l->conf->master;
 	const struct conf_app *app = s->app;
 	const char *other = NULL;
 
-	if (app->log != LOG_TO_FILE || !app->log_path)
+	if (log.kind != LOG_TO_FILE || !log.path)
 		return;
-	if (writes_to(master->log, master->log_path, app) &&
+	if (writes_to((struct conf_log){"log", master->log, master->log_path}, log.path) &&
 	    !rotation_equal(&master->log_rotation, &app->log_rotation))
 		other = "master";
 	for (const struct raw_section *at = l->raw.sections; at < s; at++) {
-		if (at->kind == SECTION_APP && writes_to(at->app->log, at->app->log_path, app) &&
+		if (at->kind == SECTION_APP &&
+		    (writes_to(conf_app_log(at->app, false), log.path) ||
+		        writes_to(conf_app_log(at->app, true), log.path)) &&
 		    !rotation_equal(&at->app->log_rotation, &app->log_rotation))
 			other = at->text;
 	}
 	if (other)
-		load_error(l, place_of_key(l, s, "log"),
+		load_error(l, place_of_key(l, s, log.key),
 		    "[%s] also writes to %s, but with a different log_rotate, log_keep or "
 		    "log_compress; use the same settings or separate files",
-		    other, app->log_path);
+		    other, log.path);
+}
+
+static void
+check_logs(struct load *l, const struct raw_section *s)
+{
+	check_rotation(l, s, conf_app_log(s->app, false));
+	if (!s->app->log_err_set)
+		return;
+	check_rotation(l, s, conf_app_log(s->app, true));
+	if (s->app->log == LOG_TO_PASS)
+		load_error(l, place_of_key(l, s, "log_err"),
+		    "log_err needs output that passes through brood; remove log = pass");
+	else if (s->app->terminal)
+		load_error(l, place_of_key(l, s, "log_err"),
+		    "a terminal has no separate standard error; remove log_err or terminal = yes");
 }
 
 static void
@@ -607,7 +624,7 @@ check_conf(struct load *l)
 		check_sandbox(l, s);
 		check_ready(l, s);
 		check_rollout(l, s);
-		check_rotation(l, s);
+		check_logs(l, s);
 		check_release(l, s);
 		check_range(l, s);
 		warn_of_copies(l, s);

@@ -194,7 +194,8 @@ give_terminals(struct load *l)
 		const struct raw_section *s = &l->raw.sections[i];
 
 		if (s->kind == SECTION_APP && !s->seen[terminal] && !s->seen[input])
-			s->app->terminal = s->app->log != LOG_TO_PASS && !s->app->schedule.text;
+			s->app->terminal = s->app->log != LOG_TO_PASS && !s->app->log_err_set &&
+			                   !s->app->schedule.text;
 	}
 }
 

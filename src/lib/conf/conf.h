@@ -87,6 +87,7 @@ enum conf_log_kind {
 	LOG_TO_FILE,
 	LOG_TO_MAX,
 };
+enum conf_log_time { LOG_TIME_UTC, LOG_TIME_LOCAL, LOG_TIME_MAX };
 enum conf_overflow { OVERFLOW_BLOCK, OVERFLOW_DROP, OVERFLOW_MAX };
 enum conf_listen_kind { LISTEN_TCP, LISTEN_UNIX, LISTEN_UDP, LISTEN_KIND_MAX };
 
@@ -269,7 +270,11 @@ struct conf_app {
 	bool orphans_set; /* else broodd --keep-orphans means `keep` */
 	enum conf_log_kind log;
 	char *log_path;			/* LOG_TO_FILE */
-	bool log_mkdir;			/* its directory is created if it is missing */
+	bool log_err_set; /* else standard error follows `log`; see conf_app_log() */
+	enum conf_log_kind log_err;
+	char *log_err_path;
+	bool log_mkdir;			/* missing directories of these files are created */
+	enum conf_log_time log_time;
 	struct rotation log_rotation;
 	enum logrecord_form log_lines;
 	size_t log_line_max;
@@ -284,6 +289,7 @@ struct conf_master {
 	struct rotation log_rotation;
 	enum log_level log_level;
 	enum log_format log_format;
+	enum conf_log_time log_time;
 	char *control_group;		/* NULL: owner only */
 	enum conf_exit_when exit_when;
 	bool exit_when_set;
@@ -405,6 +411,21 @@ static inline bool
 conf_app_has_ready_delay(const struct conf_app *app)
 {
 	return app->ready == READY_DELAY || app->ready == READY_UPTIME;
+}
+
+/* Where one of an app's two output streams goes. */
+struct conf_log {
+	const char *key; /* the key that decides this, for messages */
+	enum conf_log_kind kind;
+	const char *path; /* LOG_TO_FILE */
+};
+
+static inline struct conf_log
+conf_app_log(const struct conf_app *app, bool is_stderr)
+{
+	if (is_stderr && app->log_err_set)
+		return (struct conf_log){"log_err", app->log_err, app->log_err_path};
+	return (struct conf_log){"log", app->log, app->log_path};
 }
 
 /* Replaces %(slot), %(app), %(generation) and %% in text. Caller frees. NULL without memory. */

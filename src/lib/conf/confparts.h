@@ -151,7 +151,8 @@ const char *schema_section_name(enum section_kind section);
 extern const struct key_type type_text, type_name, type_path, type_bool, type_count, type_integer,
     type_duration, type_size, type_bytes, type_limit, type_choice, type_choices, type_octal, type_signal;
 extern const struct key_type type_argv, type_workers, type_listen, type_offer, type_ready, type_codes,
-    type_rate, type_log, type_rotation, type_affinity, type_env_file, type_dotenv, type_include, type_probe,
+    type_rate, type_log, type_log_err, type_rotation, type_affinity, type_env_file, type_dotenv,
+    type_include, type_probe,
     type_patterns, type_times, type_names;
 extern const struct key_type type_sandbox, type_paths, type_ports, type_percent;
 /* "FILE:LINE:COL: key = value: text". Always returns -EINVAL. */

@@ -32,7 +32,8 @@ static const struct {
     {"port", "listen"}, {"socket", "listen"}, {"uid", "user"}, {"gid", "group"},
     {"environment", "env_file"}, {"stdout_logfile", "log"}, {"autorestart", "restart"},
     {"graceful_timeout", "stop_timeout"}, {"kill_timeout", "stop_timeout"},
-    {"stopwaitsecs", "stop_timeout"}, {"stopsignal", "stop_signal"}};
+    {"stopwaitsecs", "stop_timeout"}, {"stopsignal", "stop_signal"},
+    {"stderr_logfile", "log_err"}, {"error_file", "log_err"}, {"log_date_format", "log_time"}};
 
 static const char *
 nearest_key(enum section_kind section, const char *word)

@@ -31,6 +31,8 @@ static const char *const log_forms[] = {[LOGRECORD_TEXT] = "text",
     [LOGRECORD_JSON] = "json",
     [LOGRECORD_RAW] = "raw",
     [LOGRECORD_FORM_MAX] = NULL};
+static const char *const log_times[] = {
+    [LOG_TIME_UTC] = "utc", [LOG_TIME_LOCAL] = "local", [LOG_TIME_MAX] = NULL};
 static const char *const exit_whens[] = {[EXIT_WHEN_NEVER] = "never",
     [EXIT_WHEN_ALL_FAILED] = "all-failed",
     [EXIT_WHEN_ALL_EXITED] = "all-exited",
@@ -144,6 +146,8 @@ const struct key schema[] = {
 	.def = "info", .help = "Minimum level to log: error, warn, info or debug."},
     {IN_MASTER(log_format), .name = "log_format", .type = &type_choice, .choices = log_formats,
 	.def = "text", .help = "Format of the master's log: text, logfmt or json."},
+    {IN_MASTER(log_time), .name = "log_time", .type = &type_choice, .choices = log_times,
+	.def = "utc", .help = "Timestamps in the master's log: utc or local. JSON stays in UTC."},
     {IN_MASTER(exit_when), .name = "exit_when", .type = &type_choice, .choices = exit_whens,
 	.def = "never",
 	.help = "When the master exits on its own: never, all-failed (every slot gave up), "
@@ -452,6 +456,13 @@ const struct key schema[] = {
 	.help = "Destination of the workers' output: inherit (the master's output, line by "
 		"line), pass (the master's descriptors directly, bypassing \"brood logs\"), "
 		"none, syslog, journal or file:PATH."},
+    {IN_APP(log_err_path), .name = "log_err", .type = &type_log_err, .sample = "file:error.log",
+	.help = "A separate destination for the workers' standard error. Takes the same values "
+		"as log."},
+    {IN_APP(log_time), .name = "log_time", .type = &type_choice, .choices = log_times,
+	.def = "utc",
+	.help = "Timestamps in log files: utc, or local (the master's time zone, with its "
+		"offset). JSON stays in UTC."},
     {IN_APP(log_lines), .name = "log_lines", .type = &type_choice, .choices = log_forms,
 	.def = "text",
 	.help = "Format of log lines: text (prefixed with the time, app and slot), json (one "

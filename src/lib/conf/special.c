@@ -674,8 +674,11 @@ log_fields(const struct key *key, const void *base, enum conf_log_kind **ret_kin
 	struct conf_app *app = (struct conf_app *)base;
 	struct conf_master *master = (struct conf_master *)base;
 
-	*ret_kind = key->section == SECTION_APP ? &app->log : &master->log;
-	*ret_path = key->section == SECTION_APP ? &app->log_path : &master->log_path;
+	if (key->section == SECTION_APP)
+		*ret_kind = key->type == &type_log_err ? &app->log_err : &app->log;
+	else
+		*ret_kind = &master->log;
+	*ret_path = (char **)((char *)base + key->offset);
 }
 
 static const char *const log_kinds[] = {[LOG_TO_INHERIT] = "inherit",
@@ -723,6 +726,24 @@ print_log(const struct key *key, const void *base, struct str *out)
 	str_add(out, log_kinds[*kind]);
 	if (*kind == LOG_TO_FILE)
 		str_add(out, *path);
+}
+
+static int
+parse_log_err(const struct value *v)
+{
+	struct conf_app *app = v->base;
+
+	app->log_err_set = true;
+	return parse_log(v);
+}
+
+static void
+print_log_err(const struct key *key, const void *base, struct str *out)
+{
+	const struct conf_app *app = base;
+
+	if (app->log_err_set)
+		print_log(key, base, out);
 }
 
 /* Leaves log_keep and log_compress, which are members of the same struct, alone. */
@@ -877,6 +898,7 @@ const struct key_type type_times = {"times", parse_times, print_times, free_time
 const struct key_type type_names = {"names", parse_names, print_names, free_pointer};
 const struct key_type type_rate = {"rate", parse_rate, print_rate, NULL};
 const struct key_type type_log = {"log", parse_log, print_log, free_pointer};
+const struct key_type type_log_err = {"log", parse_log_err, print_log_err, free_pointer};
 const struct key_type type_rotation = {"rotation", parse_rotation, print_rotation, NULL};
 const struct key_type type_env_file = {"path", parse_env_file, print_nothing, free_pointer};
 const struct key_type type_dotenv = {"path", parse_dotenv, print_nothing, free_words};

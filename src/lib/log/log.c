@@ -35,7 +35,7 @@ struct entry {
 static struct {
 	enum log_level level;
 	enum log_format format;
-	bool terminal, priorities;
+	bool terminal, priorities, local_time;
 	log_sink sink;
 	void *arg;
 	bool writing; /* a sink that logs would overwrite its own line */
@@ -84,6 +84,12 @@ void
 log_set_format(enum log_format format)
 {
 	logger.format = format;
+}
+
+void
+log_set_local_time(bool is_local)
+{
+	logger.local_time = is_local;
 }
 
 void
@@ -186,9 +192,10 @@ static void
 emit(const struct entry *e)
 {
 	struct str *s = &logger.line;
-	char ts[25];
+	char ts[CLOCK_STAMP_SIZE];
 
-	clock_format_wall(clock_wall_ms(), ts);
+	clock_format_stamp(
+	    clock_wall_ms(), logger.local_time && logger.format != LOG_FORMAT_JSON, ts);
 	str_reset(s);
 	if (logger.priorities)
 		str_addf(s, "<%d>", level_priorities[e->level]);

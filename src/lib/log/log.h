@@ -31,6 +31,8 @@ typedef void (*log_sink)(void *arg, enum log_level level, const char *line, size
 void log_set_level(enum log_level level);
 enum log_level log_get_level(void);
 void log_set_format(enum log_format format);
+/* Writes timestamps in local time, except in JSON. */
+void log_set_local_time(bool is_local);
 /* Short times (HH:MM:SS.mmm) and colour, for a person at a terminal. Text format only. */
 void log_set_terminal(bool terminal);
 /* Begins each line with its priority as the journal of systemd reads it: "<3>" for an error, "<4>"

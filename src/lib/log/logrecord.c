@@ -49,10 +49,10 @@ logrecord_take_line(const char **at, size_t *left, const char **ret_line, size_t
 static size_t
 make_prefix(const struct logrecord *r, const char *stream, char prefix[PREFIX_SIZE])
 {
-	char time[25];
+	char time[CLOCK_STAMP_SIZE];
 	int n;
 
-	clock_format_wall(r->wall_ms, time);
+	clock_format_stamp(r->wall_ms, r->has_local_time, time);
 	if (r->form == LOGRECORD_JSON)
 		n = snprintf(prefix, PREFIX_SIZE,
 		    "{\"time\":\"%s\",\"app\":\"%s\",\"slot\":%" PRIu32 ",\"pid\":%" PRId32

@@ -32,6 +32,7 @@ struct logrecord {
 	bool is_partial; /* the piece of a line; more follows */
 	uint8_t form; /* enum logrecord_form */
 	char app[LOGRECORD_APP_SIZE];
+	bool has_local_time; /* TIME has the local offset; only in the form text */
 	uint32_t slot;
 	int32_t pid;
 	uint32_t len;

@@ -4,6 +4,8 @@
  */
 #include "lib/util/clock.h"
 
+#include <stdlib.h>
+#include <string.h>
 #include <time.h>
 
 #define LAST_MS UINT64_C(253402300799999) /* 9999-12-31T23:59:59.999Z */
@@ -71,4 +73,24 @@ clock_format_wall(uint64_t wall_ms, char buf[25])
 	put(&buf, ms / 1000 % 60, 2, '.');
 	put(&buf, ms % 1000, 3, 'Z');
 	*buf = '\0';
+}
+
+void
+clock_format_stamp(uint64_t wall_ms, bool is_local, char buf[CLOCK_STAMP_SIZE])
+{
+	const time_t seconds = (time_t)(wall_ms / 1000);
+	struct tm tm;
+	long minutes;
+
+	/* A machine without a hardware clock boots in 1970, when the local year may be 1969. */
+	if (!is_local || !localtime_r(&seconds, &tm) || tm.tm_year < 70) {
+		clock_format_wall(wall_ms, buf);
+		return;
+	}
+	minutes = tm.tm_gmtoff / 60;
+	clock_format_wall((uint64_t)((int64_t)wall_ms + minutes * 60000), buf);
+	buf += strcspn(buf, "Z");
+	*buf++ = minutes < 0 ? '-' : '+';
+	put(&buf, (uint64_t)labs(minutes) / 60, 2, ':');
+	put(&buf, (uint64_t)labs(minutes) % 60, 2, '\0');
 }
