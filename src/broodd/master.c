@@ -376,10 +376,10 @@ on_started(struct loop *l, void *arg, const struct action *reply)
 	str_add(&text, reply->text);
 	sandbox_add_cause(l, reply, l->ctl.started_wall_ms, &text);
 	/* A start that the operator stopped has not failed. */
-	if (l->core->shutdown == SHUTDOWN_NONE || l->core->failed_start)
+	if (l->core->shutdown == SHUTDOWN_NONE || core_start_is_fatal(l->core))
 		tell(l, LOG_LEVEL_ERROR, "start_failed", NULL, "%s", str_text(&text));
 	starter_on_failed(l, 1, str_text(&text), last_death(l, reply->app),
-	    l->core->shutdown == SHUTDOWN_NONE && !l->core->failed_start);
+	    l->core->shutdown == SHUTDOWN_NONE && !core_start_is_fatal(l->core));
 	str_free(&text);
 }
 

@@ -404,7 +404,7 @@ saver_deliver(struct loop *l, const struct action *reply)
 	struct action copy = *reply;
 
 	/* An instance that has started in part and keeps running is saved too. */
-	if (!s || (is_start && l->core->failed_start)) {
+	if (!s || (is_start && core_start_is_fatal(l->core))) {
 		replies_deliver(l, reply);
 		return;
 	}

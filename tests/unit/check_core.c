@@ -328,7 +328,7 @@ START_TEST(f2_reload_to_fewer_workers_ends_a_shortage)
 	ready(4);
 	ck_assert_int_eq(find(ACTION_REPLY)->reply.code, REPLY_DONE);
 	ck_assert_uint_eq(core->apps->slots[0]->generation->number, 2);
-	ck_assert(core->started);
+	ck_assert(core->first_start.is_over);
 }
 END_TEST
 
@@ -553,7 +553,7 @@ START_TEST(first_start_is_over_when_all_that_is_left_fails)
 	later(SEC);
 	ck_assert_uint_eq(count(ACTION_SPAWN), 1);
 	ck_assert_int_eq(core_start_stage(core), START_OVER);
-	ck_assert(!core->started);
+	ck_assert(!core->first_start.is_over);
 }
 END_TEST
 

@@ -513,7 +513,7 @@ START_TEST(a_first_start_that_nobody_waits_for_keeps_trying)
 	conf.restart_limit = 0;
 	configure_as(target(INTERCEPTED, 0), 0, 1);
 	ck_assert_uint_ge(fail_starts(100 * SEC), 100 * SEC);
-	ck_assert(!core->started);
+	ck_assert(!core->first_start.is_over);
 }
 END_TEST
 

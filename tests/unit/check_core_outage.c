@@ -138,7 +138,7 @@ START_TEST(a_boot_ends_although_one_slot_keeps_failing)
 	spawned(2);
 	gets_ready(2, READY_BY_NOTIFY);
 	fail_for(600 * SEC, 127);
-	ck_assert(core->started);
+	ck_assert(core->first_start.is_over);
 	ck_assert_int_eq(slot()->state, SLOT_BACKOFF);
 	ck_assert_uint_eq(reports, 1);
 }

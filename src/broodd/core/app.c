@@ -12,6 +12,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/outage.h"
@@ -56,7 +57,7 @@ app_new(struct core *c, const struct core_target *t)
 		return NULL;
 	a->core = c;
 	a->wanted = APP_REST;
-	a->is_from_boot = c->boot != BOOT_NONE && !c->started && c->exit_when == EXIT_WHEN_NEVER;
+	a->is_from_boot = firststart_is_booting(c);
 	app_touch(a);
 	timer_init(&a->alarm.timer, TIMER_APP, a);
 	timer_init(&a->rollout.timer, TIMER_HOLD, a);

@@ -434,8 +434,6 @@ struct request {
 	request_id id;
 	unsigned pending;
 	bool failed;
-	bool first_start; /* of the master: its failure ends the master */
-	bool was_joined; /* an operator's command has joined or replaced one of its operations */
 	char app[49]; /* whose failure it was, "" = none */
 	char text[ACTION_TEXT_MAX];
 	struct request *next; /* in core->unanswered */
@@ -637,6 +635,16 @@ struct deploy {
 	char culprit[49]; /* the app whose step failed first; "" while none has */
 };
 
+/* The master's first start. Only firststart.c uses the members. */
+struct first_start {
+	enum boot boot;
+	struct request *request; /* while it is under way; otherwise NULL */
+	bool is_awaited; /* see core_set_awaited() */
+	bool was_joined; /* an operator's command has joined or replaced one of its operations */
+	bool is_over;
+	bool is_fatal; /* nothing came of it, so the master exits */
+};
+
 struct core {
 	struct app *apps; /* in the order in which they came */
 	struct worker *workers; /* uthash by id */
@@ -652,12 +660,10 @@ struct core {
 	bool knows_clock; /* EVENT_CLOCK came */
 	int64_t ahead_s; /* wall_s - boot_s of the last one */
 	enum conf_exit_when exit_when;
-	bool awaited; /* see core_set_awaited() */
-	enum boot boot;
+	struct first_start first_start;
 	enum shutdown_mode shutdown;
 	uint64_t release_changes; /* grows whenever the master may have to save the releases */
 	bool knows_releases; /* false only in the snapshot of an older master */
-	bool started; /* the first start is over */
 	uint64_t oom_kills; /* that explained the death of a worker */
 	/* By then the workers that EVENT_OOM_KILLS was about have ended, or live on (oom.c). */
 	struct timer oom;
@@ -667,7 +673,6 @@ struct core {
 	struct request **stopping; /* requests that wait for the end */
 	size_t stopping_len;
 	struct request *unanswered; /* settled when there was no memory for the answer */
-	bool failed_start;
 	bool exited; /* ACTION_EXIT was given */
 	int exit_code;
 	struct action_list *out; /* during a step */

@@ -87,18 +87,6 @@ core_set_exit_when(struct core *c, enum conf_exit_when when)
 	c->exit_when = when;
 }
 
-void
-core_set_awaited(struct core *c, bool awaited)
-{
-	c->awaited = awaited;
-}
-
-void
-core_set_boot(struct core *c, enum boot boot)
-{
-	c->boot = boot;
-}
-
 struct app *
 core_find_app(const struct core *c, const char *name)
 {

@@ -83,6 +83,12 @@ enum boot {
 };
 /* Call this before the first EVENT_CONFIGURE. */
 void core_set_boot(struct core *c, enum boot boot);
+/* Returns true if the first start is, or was, a boot. */
+bool core_is_from_boot(const struct core *c);
+/* Lets a boot end although its apps keep failing. They are still retried. */
+void core_hurry_boot(struct core *c);
+/* Returns true if the master is exiting because nothing came of its first start. */
+bool core_start_is_fatal(const struct core *c);
 
 /* Takes one event at now_us (monotonic, never less than before) and appends actions to out.
  * 0, or a negative errno when the event could not be taken (-ENOMEM: nothing changed, launch

@@ -6,6 +6,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/outage.h"
 #include "broodd/core/restart.h"
@@ -19,7 +20,8 @@ is_exempt(const struct slot *s)
 {
 	const struct app *a = s->app;
 	const struct core *c = a->core;
-	bool has_served = a->is_from_boot || a->ever_ready || (a->has_served && c->started);
+	bool has_served =
+	    a->is_from_boot || a->ever_ready || (a->has_served && firststart_is_over(c));
 
 	return has_served && c->exit_when == EXIT_WHEN_NEVER && !schedule_is_set(s->generation) &&
 	       !migration_is_of(a, s->generation);
@@ -37,7 +39,8 @@ static bool
 looks_permanent(const struct slot *s, const struct death *d)
 {
 	const struct core *c = s->app->core;
-	bool is_watched = !c->started && (c->awaited || c->exit_when != EXIT_WHEN_NEVER);
+	bool is_watched =
+	    firststart_is_awaited(c) || (!firststart_is_over(c) && c->exit_when != EXIT_WHEN_NEVER);
 
 	return d->generation == s->generation &&
 	       (d->permanent || (d->port_taken && is_watched && !s->app->ever_ready));
@@ -65,20 +68,18 @@ spends_shared_limit(struct app *a, const struct conf_app *conf)
 	for (const struct app *other = c->apps; other; other = other->next)
 		if (other->ever_ready)
 			return spent;
-	return spent ||
-	       (!c->started && conf->restart_limit > 0 && a->boot.len >= conf->restart_limit);
+	return spent || (!firststart_is_over(c) && conf->restart_limit > 0 &&
+	                    a->boot.len >= conf->restart_limit);
 }
 
-/* Keeps the slot trying. A first start still ends, unless its master has to stay and has nothing else to do. */
+/* Keeps the slot trying. */
 static void
 waive(struct slot *s, const struct death *d)
 {
-	struct core *c = s->app->core;
-
 	if (!s->backoff.is_waived)
 		outage_report(s->app, d->reason);
 	s->backoff.is_waived = true;
-	c->awaited |= c->boot == BOOT_MANAGED || (c->boot == BOOT_UNMANAGED && core_serves(c));
+	firststart_on_waived(s->app->core);
 }
 
 /* Returns true, with the reason in text, if this death reaches crash_limit or restart_limit. */

@@ -27,6 +27,8 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/event.h \
 	src/broodd/core/evidence.c \
 	src/broodd/core/evidence.h \
+	src/broodd/core/firststart.c \
+	src/broodd/core/firststart.h \
 	src/broodd/core/generation.c \
 	src/broodd/core/generation.h \
 	src/broodd/core/giveup.c \
@@ -105,7 +107,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/spare.h \
 	src/broodd/core/spawn.c \
 	src/broodd/core/spawn.h \
-	src/broodd/core/stage.c \
 	src/broodd/core/stall.c \
 	src/broodd/core/stall.h \
 	src/broodd/core/state.h \

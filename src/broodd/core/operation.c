@@ -10,6 +10,7 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/giveup.h"
 #include "broodd/core/migration.h"
@@ -372,23 +373,12 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 	return false;
 }
 
-/* A master that nobody waits for, as at boot, keeps its first start going however long it takes. But
- * saves and upgrades wait for its end, so an app that is down must not hold it up while others are serving. */
-bool
-operation_is_awaited(const struct app *a, const struct op *op)
-{
-	const struct core *c = a->core;
-
-	return op->asked || c->started || c->awaited ||
-	       (c->boot == BOOT_UNMANAGED && app_count_ready(a) == 0 && core_serves(c));
-}
-
 /* Returns true if no wanted slot is about to start: each serves, has given up, or has ended. An operation also stops
  * waiting for slots that keep failing; they carry on by the app's restart policy. */
 static bool
 slots_settled(const struct app *a, struct op *op)
 {
-	if (op->failure[0] == '\0' && operation_is_awaited(a, op) &&
+	if (op->failure[0] == '\0' && !firststart_is_patient(a, op) &&
 	    operation_keeps_failing(a, op->failure))
 		return true;
 	return !has_starting_slot(a);

@@ -22,8 +22,6 @@ bool operation_has_failed(const struct app *a, const struct op *op, char text[AC
 void operation_end(struct app *a, struct op *op);
 /* Returns true, with the cause in text, if a slot has failed to start for CORE_PATIENCE_MS by its next attempt. */
 bool operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX]);
-/* Returns false if op is only the first start of a master that nobody waits for. */
-bool operation_is_awaited(const struct app *a, const struct op *op);
 /* Takes or drops the target of a start that is about to begin. */
 void operation_choose_release(struct app *a, struct op *op);
 /* Makes g the generation of the app and of its slots, without a rollout. */

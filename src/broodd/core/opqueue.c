@@ -13,6 +13,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
@@ -111,11 +112,11 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 		at = &(*at)->next;
 	*at = op->next;
 	app_touch(a);
-	for (size_t i = 0; failed && i < op->requests_len; i++) {
-		op->requests[i]->was_joined |= op->asked;
+	if (failed)
+		firststart_on_failed_op(a->core, op);
+	for (size_t i = 0; failed && i < op->requests_len; i++)
 		if (op->requests[i]->app[0] == '\0')
 			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
-	}
 	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
 	op_free(a->core, op);
 }
@@ -226,7 +227,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		mem_free(target); /* the launch stays the caller's */
 		return rc;
 	}
-	op->asked |= r && !r->first_start;
+	op->asked |= r && !firststart_owns(a->core, r);
 	if (target)
 		a->output_number = a->last_number = target->number;
 	return 0;
@@ -336,7 +337,7 @@ has_failing_dependency(
 {
 	char cause[ACTION_TEXT_MAX];
 
-	if (!operation_is_awaited(a, op))
+	if (firststart_is_patient(a, op))
 		return false;
 	/* Reloads of single apps can make a cycle of `after`. */
 	for (const struct app *n = a->core->apps; n && other; n = n->next) {
@@ -374,7 +375,7 @@ await_release(struct app *a, struct op *op, struct generation *g)
 		return;
 	if (!timer_is_armed(&a->release.timer))
 		releasecommand_begin(a, g);
-	else if (operation_is_awaited(a, op) && operation_keeps_failing(a, text))
+	else if (!firststart_is_patient(a, op) && operation_keeps_failing(a, text))
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 }
 

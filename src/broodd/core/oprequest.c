@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/firststart.h"
 
 struct request *
 request_new(request_id id)
@@ -32,31 +33,6 @@ request_add(struct request ***list, size_t *len, struct request *r)
 	(*list)[(*len)++] = r;
 	r->pending++;
 	return 0;
-}
-
-/* The first start ends the master when nothing at all came of it, and nobody has asked for
- * anything else meanwhile. */
-static void
-settle_first_start(struct core *c, const struct request *r)
-{
-	c->started = true;
-	if (!r->failed || c->shutdown != SHUTDOWN_NONE ||
-	    (r->was_joined && c->boot == BOOT_UNMANAGED))
-		return;
-	for (struct app *a = c->apps; a; a = a->next) {
-		if ((a->ops && (a->ops->next || !app_waits_for(a))) || app_is_asleep(a))
-			return;
-		for (unsigned i = 0; i < a->slots_len; i++) {
-			enum slot_state state = a->slots[i]->state;
-
-			if (state == SLOT_SERVING || state == SLOT_EXITED ||
-			    (state == SLOT_BACKOFF && !c->awaited) ||
-			    ((state == SLOT_BACKOFF || state == SLOT_STARTING) &&
-			        c->boot == BOOT_UNMANAGED))
-				return;
-		}
-	}
-	c->failed_start = true;
 }
 
 static void
@@ -93,8 +69,8 @@ request_settle(struct core *c, struct request *r, bool failed, const char *text)
 	}
 	if (--r->pending > 0)
 		return;
-	if (r->first_start)
-		settle_first_start(c, r);
+	if (firststart_owns(c, r))
+		firststart_end(c, r->failed);
 	if (r->id == 0) {
 		mem_free(r);
 	} else if (action_has_room(c)) {

@@ -10,6 +10,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
@@ -178,8 +179,7 @@ project_configure(struct core *c, const struct event *ev)
 
 	if (!r)
 		return -ENOMEM;
-	r->first_start = !c->started && !c->apps;
-	if (r->first_start) {
+	if (firststart_begin(c, r)) {
 		c->deploy.last = ev->configure.last_change;
 		c->deploy.last_removal = ev->configure.last_removal;
 		c->deploy.last_overwrite = ev->configure.last_overwrite;

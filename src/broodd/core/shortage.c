@@ -13,6 +13,7 @@
 
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/worker.h"
 
 static const char *
@@ -45,7 +46,7 @@ shortage_is_lasting(const struct worker *w, int error)
 {
 	const struct core *c = w->app->core;
 
-	return error == EMFILE && c->awaited && !c->started &&
+	return error == EMFILE && firststart_is_awaited(c) &&
 	       w->spawn.failures >= CORE_SHORTAGE_TRIES && !may_free_descriptors(c);
 }
 

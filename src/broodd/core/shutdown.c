@@ -171,7 +171,7 @@ shutdown_check_exit_when(struct core *c)
 
 	if (c->shutdown != SHUTDOWN_NONE)
 		return;
-	if (c->failed_start) {
+	if (core_start_is_fatal(c)) {
 		c->exit_code = 1;
 		shutdown_begin(c, SHUTDOWN_NO_DELAY, NULL);
 		return;

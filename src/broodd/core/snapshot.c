@@ -13,6 +13,7 @@
 #include "lib/util/mem.h"
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/members.h"
 #include "broodd/core/oprequest.h"
@@ -59,7 +60,7 @@ core_why_busy(const struct core *c)
 {
 	if (c->shutdown != SHUTDOWN_NONE)
 		return "the master is stopping";
-	if (!c->started)
+	if (!firststart_is_over(c))
 		return "startup has not finished";
 	for (const struct app *a = c->apps; a; a = a->next) {
 		const char *why = why_app_is_busy(a);
@@ -525,9 +526,9 @@ snapshot_restore(struct core *c, const struct inherited_core *x)
 
 	if (!r.first_start)
 		return -ENOMEM;
-	r.first_start->first_start = !x->it.started;
 	r.first_start->pending = 1;
 	rc = slot_reserve_timers(c) == 0 ? copy_members(&r, &core_members, c, &x->it) : -ENOMEM;
+	(void)firststart_begin(c, r.first_start);
 	for (size_t i = 0; i < x->apps_len && rc == 0; i++) {
 		rc = restore_app(&r, &x->apps[i], tail);
 		tail = *tail ? &(*tail)->next : tail;

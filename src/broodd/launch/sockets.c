@@ -161,7 +161,7 @@ open_offer(struct loop *l, struct launch *la, unsigned workers, struct err *e)
 	}
 	if (r < 0) {
 		conf_listen_free(copy);
-		if (use && use->takes_socket && l->core->boot != BOOT_NONE)
+		if (use && use->takes_socket && core_is_from_boot(l->core))
 			return err_set(e, r, "offer = %s: %s", conf->text, strerror(-r));
 		if (!la->plan.expects_offer)
 			return 0;
@@ -252,7 +252,7 @@ choose_port(const struct loop *l, const struct launch *la)
 	if (la->offer)
 		return la->offer->port;
 	/* An app whose port is taken may move only if someone is there to read the new address. */
-	if (use && (!use->holds_port || l->core->boot != BOOT_NONE))
+	if (use && (!use->holds_port || core_is_from_boot(l->core)))
 		return (uint16_t)use->port;
 	LAUNCHES_FOREACH_OF (l->launches, la->app->name, other)
 		if (other->port != 0 && other->app->listen_len == 0 && other->app->offer &&

@@ -13,6 +13,7 @@
 #include "lib/proto/fields.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
+#include "broodd/core/firststart.h"
 #include "broodd/core/members.h"
 #include "broodd/upgrade/snapshot_old.h"
 
@@ -222,15 +223,15 @@ save_slots(struct saver *s, json_t *app, struct slot *const *slots, unsigned len
 }
 
 static void
-save_op(struct saver *s, json_t *app, const struct op *op)
+save_op(struct saver *s, json_t *app, const struct core *c, const struct op *op)
 {
 	json_t *o = save_item(s, app, "queue", &op_members, op);
 
 	for (size_t i = 0; i < op->requests_len; i++) {
 		const struct request *r = op->requests[i];
 
-		put_flag(o, "first_start", r->first_start);
-		put_flag(o, "first_start_failed", r->first_start && r->failed);
+		put_flag(o, "first_start", firststart_owns(c, r));
+		put_flag(o, "first_start_failed", firststart_owns(c, r) && r->failed);
 	}
 }
 
@@ -245,7 +246,7 @@ snapshot_core_save_app(const struct app *a, snapshot_generation_fn fn, void *arg
 	save_slots(s, app, a->slots, a->slots_len);
 	save_slots(s, app, a->spares, a->spares_len);
 	for (const struct op *op = a->ops; op; op = op->next)
-		save_op(s, app, op);
+		save_op(s, app, a->core, op);
 	for (unsigned i = 0; i < a->slots_cap; i++)
 		if (a->last_seats[i] != 0)
 			put_item(app, "standby_seats", json_integer(i));
@@ -485,7 +486,7 @@ snapshot_core_load(const json_t *record, uint64_t now_us, struct inherited_core 
 	             *apps = json_object_get(record, "apps");
 	const char *bad;
 
-	*ret = (struct inherited_core){.is_stale = !core, .it.started = !core};
+	*ret = (struct inherited_core){.is_stale = !core, .it.first_start.is_over = !core};
 	ret->it.now_us = get_number(core, "now_us");
 	bad = load_members(NULL, core, &core_members, &ret->it);
 	if (bad)

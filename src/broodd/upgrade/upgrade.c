@@ -220,9 +220,7 @@ on_checked(void *arg, int wait_status)
 
 	memfile_add_last_line(u->said_fd, &said);
 	if (wait_status == 0 && strcmp(str_text(&said), RECORD_ACCEPTED) == 0) {
-		/* Otherwise a boot would last as long as its apps keep failing. They are still retried. */
-		if (u->loop->core->boot == BOOT_UNMANAGED)
-			core_set_awaited(u->loop->core, true);
+		core_hurry_boot(u->loop->core);
 		u->since_us = clock_now_us();
 		(void)uv_timer_start(&u->timer, on_look, 0, LOOK_MS);
 		str_free(&said);
