@@ -26,6 +26,7 @@
 #include "lib/util/words.h"
 #include "brood/elsewhere.h"
 #include "brood/import/import.h"
+#include "brood/start/program.h"
 #include "lib/proto/printable.h"
 #include "lib/rundir/rundir.h"
 
@@ -215,6 +216,11 @@ set_flag(struct cli *cli, enum flag_id id, const char *value)
 		return list_add(&cli->variables, value);
 	case FLAG_ENV_FILE:
 		return list_add(&cli->env_files, value);
+	case FLAG_ONLY:
+		return list_add(&cli->only, value);
+	case FLAG_TIME:
+	case FLAG_NOSTREAM:
+		return 0;
 	case FLAG_ERR:
 		cli->err = true;
 		return 0;
@@ -314,6 +320,21 @@ is_option(const char *word)
 	return word[0] == '-' && word[1] && !(word[1] >= '0' && word[1] <= '9');
 }
 
+/* Returns true if the words begin with the FILE or "start FILE" of pm2-runtime. Unlike a command, these may
+ * be followed by options. */
+static bool
+begins_with_file(const struct cli *cli, char *const *words)
+{
+	bool has_start = strcmp(*words, "start") == 0;
+
+	if (cli->verb->file != FILE_RUNS || cli->config)
+		return false;
+	while (program_foreign_kind(*words) == FILE_IS_UNKNOWN)
+		if (!has_start || !*++words)
+			return false;
+	return true;
+}
+
 /* Options and arguments after the verb, in any order up to "--"; for a verb that takes a command
  * up to its first word. */
 static int
@@ -332,6 +353,8 @@ parse_rest(struct cli *cli, int argc, char **argv)
 		if (is_option(argv[i]))
 			n = argv[i][1] == '-' ? parse_long(cli, argv + i, argc - i)
 			                      : parse_short(cli, argv + i, argc - i);
+		else if (begins_with_file(cli, argv + i))
+			cli->config = strcmp(argv[i], "start") == 0 ? NULL : argv[i];
 		else if (cli->verb->target == TARGET_COMMAND ||
 		         cli->verb->target == TARGET_APP_COMMAND) {
 			cli->command_at = cli->verb->target == TARGET_APP_COMMAND;
@@ -548,6 +571,7 @@ cli_done(struct cli *cli)
 	free(cli->variables.items);
 	free(cli->env_files.items);
 	free(cli->counts.items);
+	free(cli->only.items);
 }
 
 uint64_t

@@ -45,7 +45,8 @@ struct cli {
 	uint64_t lines;
 	bool has_lines; /* the user gave that number */
 	const char *since, *until, *level, *pattern; /* of logs; NULL: not given */
-	const char *output, *environment; /* of import: --output, --env */
+	const char *output, *environment; /* --output, and PM2's --env NAME */
+	struct string_list only; /* every --only */
 	bool close_ports;
 	bool json, no_wait, update_env, follow, help, names, force, dry_run, watch, sandbox, no_offer;
 	bool secrets;

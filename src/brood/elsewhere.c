@@ -11,17 +11,18 @@ const char *
 elsewhere_answer(const char *word)
 {
 	static const char apply[] = "`brood apply` brings the running apps in line with the file";
-	static const char start_or_reload[] =
-	    "`brood deploy` starts new apps and reloads the others; convert the ecosystem "
-	    "file with `brood import pm2 FILE -o brood.conf`";
 	static const char delete[] = "`brood delete APP` stops and removes an app";
-	static const char top[] = "`brood top` shows all apps, live";
+	static const char modules[] =
+	    "brood has no modules. In place of pm2-logrotate, it rotates its own log files; for "
+	    "others, use `--set log_rotate=10M --set log_keep=30`";
 	static const struct {
 		const char *word, *answer;
 	} rows[] = {
 	    /* PM2 */
-	    {"monit", top},
-	    {"dash", top},
+	    {"dash", "`brood top` shows all apps, live"},
+	    {"install", modules},
+	    {"uninstall", modules},
+	    {"set", modules},
 	    {"info", "`brood describe APP` shows the details of an app"},
 	    {"jlist", "`brood ls --json` prints the list as JSON"},
 	    {"prettylist", "`brood ls --json` prints the list as JSON"},
@@ -34,9 +35,7 @@ elsewhere_answer(const char *word)
 	    {"reset", "`brood ls` counts restarts since the master started"},
 	    {"sendSignal", "`brood signal APP SIGNAL` does that"},
 	    {"reloadLogs", "`brood reopen` reopens the log files"},
-	    {"startOrReload", start_or_reload},
-	    {"startOrRestart", start_or_reload},
-	    {"startOrGracefulReload", start_or_reload},
+	    {"startOrGracefulReload", "`brood deploy FILE` starts new apps and reloads the others"},
 	    {"gracefulReload", "`brood reload APP` replaces the workers without downtime"},
 	    {"id", "`brood ls` lists the apps; they have names, not numeric IDs"},
 	    /* supervisorctl */
@@ -93,6 +92,8 @@ elsewhere_option(const char *option)
 	    "brood finds the port that your program opens; to set one, use -l 127.0.0.1:3000, "
 	    "or -e PORT=3000 for a Procfile";
 	static const char variable[] = "to change a variable, run `brood reload -e NAME=VALUE APP`";
+	static const char boot[] =
+	    "to start a user's apps at boot, run `brood enable` as that user, without options";
 	static const char background[] =
 	    "`brood start` runs in the background, `brood run` in this terminal";
 	static const struct {
@@ -120,7 +121,9 @@ elsewhere_option(const char *option)
 	    {"v", "`brood --version` prints the version"},
 	    {"only", "name the app itself: `brood reload APP`"},
 	    {"tail", "-n sets the number of lines: brood logs -n 3"},
-	    {"nostream", "`brood logs` follows only with -f"},
+	    {"no-daemon", background},
+	    {"u", boot},
+	    {"hp", boot},
 	};
 
 	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++)

@@ -33,6 +33,7 @@ src_brood_libcli_a_SOURCES = \
 	src/brood/verb.h
 
 include src/brood/commands/local.mk
+include src/brood/direct/local.mk
 include src/brood/import/local.mk
 include src/brood/logs/local.mk
 include src/brood/start/local.mk

@@ -11,6 +11,7 @@
 #include "lib/util/units.h"
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "brood/direct/direct.h"
 #include "brood/everywhere.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
@@ -55,16 +56,12 @@ run_handler(const struct cli *parsed, const json_t *names, size_t first, size_t 
 
 /* Runs the verb for each app, unless it takes them all at once. Returns the first exit code that is not 0. */
 static int
-run_for_apps(const struct cli *cli)
+run_for_apps(const struct cli *cli, const json_t *names)
 {
-	struct failure f = {0};
-	json_t *names = target_list_names(cli, &f);
 	size_t len = json_array_size(names) > 0 ? json_array_size(names) : 1;
 	size_t step = (cli->verb->find & FIND_ALL_AT_ONCE) ? len : 1;
 	int code = CLI_OK, r;
 
-	if (!names)
-		return cli_fail_done(cli, &f);
 	if (len > 1 && cli->verb->run_several && cli->verb->run_several(cli, names, &code))
 		len = 0;
 	for (size_t i = 0; i < len && (i == 0 || !interrupt_pending()); i += step) {
@@ -72,6 +69,23 @@ run_for_apps(const struct cli *cli)
 			r = run_handler(cli, names, i, step);
 		code = code ? code : r;
 	}
+	return code;
+}
+
+static int
+run_command(const struct cli *cli)
+{
+	const char *file = direct_find_file(cli);
+	struct failure f = {0};
+	json_t *names = NULL;
+	int code = CLI_OK;
+
+	if (file)
+		code = direct_run(cli, file, &names);
+	else if (direct_check_no_file(cli, &f) < 0 || !(names = target_list_names(cli, &f)))
+		code = cli_fail_done(cli, &f);
+	if (names)
+		code = run_for_apps(cli, names);
 	json_decref(names);
 	return code;
 }
@@ -94,7 +108,7 @@ main(int argc, char **argv)
 	interrupt_init();
 	if (cli_parse(&cli, argc, argv, &code) == 0) {
 		put_app_first(&cli);
-		code = cli_finish_output(&cli, cli.help ? cmd_help(&cli, NULL) : run_for_apps(&cli));
+		code = cli_finish_output(&cli, cli.help ? cmd_help(&cli, NULL) : run_command(&cli));
 	}
 	if (interrupt_pending() && !cli.follow)
 		die_by_signal(interrupt_signal());

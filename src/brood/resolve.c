@@ -12,6 +12,7 @@
 #include "brood/alias.h"
 #include "brood/arguments.h"
 #include "brood/cli.h"
+#include "brood/direct/roster.h"
 #include "brood/start/project.h"
 #include "lib/client/member.h"
 #include "lib/client/target.h"
@@ -479,6 +480,31 @@ is_pattern(const char *arg)
 	return strpbrk(arg, "*?[") && !strpbrk(arg, "/ ") && access(arg, F_OK) < 0;
 }
 
+/* Returns the apps that an argument stands for, as target_list_names() does. */
+static json_t *
+match_argument(const struct cli *cli, const char *arg)
+{
+	json_t *matches = roster_match_spelling(cli, arg);
+
+	if (matches)
+		return matches;
+	/* supervisorctl's name for all processes of a program. */
+	if (word_ends(arg, ":*") && is_pattern(arg) && strlen(arg) > 2)
+		return json_pack("[{s:o}]", "name", json_stringn_nocheck(arg, strlen(arg) - 2));
+	return is_pattern(arg) ? match_pattern(cli, arg)
+	                       : json_pack("[{s:o}]", "name", json_string_nocheck(arg));
+}
+
+static bool
+names_apps(const struct cli *cli, const char *arg)
+{
+	json_t *spelled = roster_match_spelling(cli, arg);
+	bool names = spelled || is_pattern(arg) || target_kind_of(cli, arg) != RESOLVED_NOTHING;
+
+	json_decref(spelled);
+	return names;
+}
+
 /* Returns how many arguments, from the first on, name apps. `start node app.js` lacks the "--" before a
  * command. */
 static size_t
@@ -488,8 +514,7 @@ count_apps(const struct cli *cli)
 
 	if (v->args_max == ARGS_IN_TURN && cli->dashes)
 		return 0;
-	if ((v->find & FIND_COMMAND) && cli->args_len > 1 && !is_pattern(cli->args[0]) &&
-	    target_kind_of(cli, cli->args[0]) == RESOLVED_NOTHING)
+	if ((v->find & FIND_COMMAND) && cli->args_len > 1 && !names_apps(cli, cli->args[0]))
 		return 0;
 	if (!first_name(cli))
 		return 0;
@@ -505,9 +530,7 @@ target_list_names(const struct cli *cli, struct failure *f)
 
 	for (size_t i = 0; i < n && r == 0; i++) {
 		const char *arg = cli->args[i];
-		json_t *matches = is_pattern(arg)
-		                      ? match_pattern(cli, arg)
-		                      : json_pack("[{s:o}]", "name", json_string_nocheck(arg));
+		json_t *matches = match_argument(cli, arg);
 		size_t len = json_array_size(matches);
 
 		if (len == 0)

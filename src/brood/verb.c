@@ -14,7 +14,8 @@
 #define PROGRAM                                                                              \
 	(WITH(CONFIG) | WITH(WORKERS) | WITH(LISTEN) | WITH(APP) | WITH(SET) | WITH(WATCH) | \
 	    WITH(SCHEDULE) | WITH(HEALTH) | WITH(SANDBOX) | WITH(NO_OFFER) | WITH(VARIABLE) | \
-	    WITH(ENV_FILE) | WITH(SINGLE) | WITH(PLAIN))
+	    WITH(ENV_FILE) | WITH(SINGLE) | WITH(PLAIN) | WITH(ONLY) | WITH(TIME))
+#define SELECTS    (WITH(ONLY) | WITH(ENV))
 #define ANY_NUMBER (~0u)
 
 static const struct flag flags[FLAG_MAX] = {
@@ -38,7 +39,7 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_NAMES] = {0, "names", NULL, "list commands and options for scripts"},
     [FLAG_OUTPUT] = {'o', "output", "FILE", "write to FILE instead of standard output"},
     [FLAG_FORCE] = {0, "force", NULL, "overwrite an existing file, or skip the boot check"},
-    [FLAG_ENV] = {0, "env", "NAME", "PM2: also import the variables in env_NAME"},
+    [FLAG_ENV] = {0, "env", "NAME", "ecosystem file: use its env_NAME section"},
     [FLAG_WATCH] = {0, "watch", NULL, "reload whenever a source file changes"},
     [FLAG_SCHEDULE] = {0, "schedule", "TIMES", "run as a cron job, such as \"0 3 * * *\""},
     [FLAG_HEALTH] = {0, "health", "PATH", "HTTP health check, at startup and every 10s"},
@@ -58,12 +59,15 @@ static const struct flag flags[FLAG_MAX] = {
     [FLAG_ERR] = {0, "err", NULL, "only standard error"},
     [FLAG_OUT] = {0, "out", NULL, "only standard output"},
     [FLAG_TIMESTAMPS] = {'t', "timestamps", NULL, "show timestamps (the default on a terminal)"},
-    [FLAG_VARIABLE] = {'e', "env", "NAME=VALUE", "set an environment variable; repeatable"},
+    [FLAG_VARIABLE] = {'e', "env", "NAME=VALUE", "set a variable; NAME alone selects PM2's env_NAME"},
     [FLAG_ENV_FILE] = {0, "env-file", "FILE", "read environment variables from a .env file"},
     [FLAG_ALL_COMMANDS] = {0, "all", NULL, "list every command"},
     [FLAG_CLOSE] = {0, "close", NULL, "also close the app's ports"},
     [FLAG_SECRETS] = {0, "secrets", NULL, "show the values of environment variables"},
     [FLAG_PROCFILE] = {'f', "procfile", "FILE", "run this Procfile"},
+    [FLAG_ONLY] = {0, "only", "APP,...", "ecosystem file: only these apps"},
+    [FLAG_TIME] = {0, "time", NULL, "no effect: log files always have timestamps"},
+    [FLAG_NOSTREAM] = {0, "nostream", NULL, "print and exit (the default)"},
     [FLAG_VERBOSE] = {'v', "verbose", NULL, "show more detail"},
 };
 
@@ -72,6 +76,8 @@ static const char *const list[] = {"list", NULL};
 static const char *const tail[] = {"tail", NULL};
 static const char *const show[] = {"show", NULL};
 static const char *const startup[] = {"startup", "save", NULL};
+static const char *const monit[] = {"monit", NULL};
+static const char *const start_or[] = {"startOrReload", "startOrRestart", NULL};
 
 /* clang-format off */
 static const struct verb verbs[] = {
@@ -83,19 +89,22 @@ static const struct verb verbs[] = {
             "CPU, and any other gets one worker. Workers inherit your environment and directory.\n\n"
             "With -c, runs the apps in FILE. Without COMMAND, runs brood.conf, Procfile or Procfile.dev "
             "for development, or a demo server if there is none. APP limits that to some of its apps. "
-            "For a Procfile, -n web=3 sets the number of workers of one line.",
-        .run = cmd_run, .need = NEED_PROJECT, .target = TARGET_COMMAND,
+            "For a Procfile, -n web=3 sets the number of workers of one line.\n\n"
+            "`brood run FILE` also runs a PM2 ecosystem file or a supervisord.conf as it is.",
+        .run = cmd_run, .need = NEED_PROJECT, .target = TARGET_COMMAND, .file = FILE_RUNS,
         .flags = PROGRAM | WITH(PROCFILE), .args_max = ANY_NUMBER},
     {.name = "start", .arguments = "[APP... | [--] [COMMAND [ARG...]]]",
         .help = "run a program in the background, or start a stopped app",
         .details =
             "  brood start -- node app.js    start a program\n"
             "  brood start [-c FILE]         start the stopped apps of brood.conf or FILE\n"
+            "  brood start ecosystem.json    start or replace the apps of a PM2 file\n"
             "  brood start APP               start a stopped app again (`all`: every app)\n"
             "  brood start --all             start all enabled apps, as at boot\n\n"
             "Waits until the workers are ready, or reports why they failed.",
         .run = cmd_start, .need = NEED_LOOKUP, .target = TARGET_APP, .find = FIND_COMMAND,
-        .flags = PROGRAM | WAITS | WITH(ALL), .args_max = ARGS_IN_TURN},
+        .file = FILE_DEPLOYS,
+        .flags = PROGRAM | WAITS | WITH(ALL) | WITH(UPDATE_ENV), .args_max = ARGS_IN_TURN},
     {.name = "ls", .aliases = list, .arguments = "", .help = "list all apps",
         .details =
             "CPU is the average since each worker started. CPU and MEMORY include the workers' "
@@ -106,15 +115,15 @@ static const struct verb verbs[] = {
         .details =
             "With several instances and no APP, prints one line per app, like `brood ls`. Exits "
             "with 0 if all apps are healthy, 1 if one is not, and 3 if no master is running.",
-        .run = cmd_status, .need = NEED_PROJECT, .target = TARGET_APP,
-        .flags = WITH(VERBOSE) | WITH(TIMEOUT), .args_max = 1},
-    {.name = "top", .arguments = "", .help = "watch all apps live",
+        .run = cmd_status, .need = NEED_PROJECT, .target = TARGET_APP, .file = FILE_NAMES_ALL,
+        .flags = SELECTS | WITH(VERBOSE) | WITH(TIMEOUT), .args_max = 1},
+    {.name = "top", .aliases = monit, .arguments = "", .help = "watch all apps live",
         .details =
             "Shows CPU, memory, requests, connections and queues, updated every two seconds. You "
             "can sort and filter the apps, follow an app's log, or restart it. Press `q` to quit. "
             "In a pipe, this is the same as `brood ls`.",
         .run = cmd_top},
-    {.name = "deploy", .arguments = "[FILE | APP... | -- COMMAND [ARG...]]",
+    {.name = "deploy", .aliases = start_or, .arguments = "[FILE | APP... | -- COMMAND [ARG...]]",
         .help = "start or update apps, and roll back on failure",
         .details =
             "  brood deploy                  the apps in the nearest brood.conf\n"
@@ -125,7 +134,7 @@ static const struct verb verbs[] = {
             "follow in the order of `after`. If anything fails, all apps return to their previous "
             "release and brood exits with 1. See brood-deploy(7).",
         .run = cmd_deploy, .run_several = deploy_together, .need = NEED_LOOKUP,
-        .target = TARGET_APP, .find = FIND_NEW | FIND_RELEASE,
+        .target = TARGET_APP, .find = FIND_NEW | FIND_RELEASE, .file = FILE_DEPLOYS,
         .flags = PROGRAM | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD) | WITH(DRY_RUN),
         .args_max = ARGS_IN_TURN},
     {.name = "apply", .arguments = "[FILE]",
@@ -143,9 +152,9 @@ static const struct verb verbs[] = {
             "a new worker fails to start, the old ones keep running and brood prints the reason. "
             "An APP that is new in the configuration is started. Use `all` for every app in every "
             "instance.",
-        .run = cmd_reload, .need = NEED_MASTER, .target = TARGET_APP,
-        .flags = WITH(VARIABLE) | WITH(SET) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD),
-        .args_max = ARGS_IN_TURN},
+        .run = cmd_reload, .need = NEED_MASTER, .target = TARGET_APP, .file = FILE_DEPLOYS,
+        .flags = WITH(VARIABLE) | WITH(SET) | WAITS | WITH(UPDATE_ENV) | WITH(CANARY) | WITH(HOLD) |
+            WITH(ONLY) | WITH(TIME), .args_max = ARGS_IN_TURN},
     {.name = "rollback", .arguments = "[APP]", .help = "go back to the previous release",
         .details =
             "Cancels a reload in progress, or redeploys the previous configuration and files. "
@@ -166,7 +175,9 @@ static const struct verb verbs[] = {
             "queue until a worker is ready; `brood reload` avoids that pause. Without APP, "
             "restarts every app in the instance. Use `all` for every app in every instance.",
         .run = cmd_restart, .need = NEED_MASTER_UNLESS_STOPPED, .target = TARGET_APP,
-        .flags = WAITS, .args_max = ARGS_IN_TURN},
+        .file = FILE_DEPLOYS,
+        .flags = WAITS | WITH(VARIABLE) | WITH(UPDATE_ENV) | WITH(ONLY) | WITH(TIME),
+        .args_max = ARGS_IN_TURN},
     {.name = "run-now", .arguments = "APP", .help = "run a job immediately",
         .details =
             "Runs a scheduled job, or repeats one that has finished. Returns once the job has run "
@@ -180,8 +191,8 @@ static const struct verb verbs[] = {
             "leaving out APP is the same as `brood shutdown`. Use `all` for every app in every "
             "instance.",
         .run = cmd_stop, .run_several = stopall_begin_named, .need = NEED_MASTER_UNLESS_STOPPED,
-        .target = TARGET_APP,
-        .flags = WAITS | WITH(CLOSE), .args_max = ARGS_IN_TURN},
+        .target = TARGET_APP, .file = FILE_NAMES_PRESENT,
+        .flags = SELECTS | WAITS | WITH(CLOSE), .args_max = ARGS_IN_TURN},
     {.name = "shutdown", .arguments = "", .help = "stop an instance's apps and its master",
         .run = cmd_shutdown, .need = NEED_MASTER,
         .flags = WAITS | WITH(ALL)},
@@ -189,8 +200,8 @@ static const struct verb verbs[] = {
         .help = "stop an app and remove it from the list",
         .details =
             "Applies to apps created by `brood start`. Logs and configuration files are kept.",
-        .run = cmd_delete, .need = NEED_LOOKUP, .target = TARGET_APP,
-        .flags = WAITS | WITH(ALL), .args_max = ARGS_IN_TURN},
+        .run = cmd_delete, .need = NEED_LOOKUP, .target = TARGET_APP, .file = FILE_NAMES_PRESENT,
+        .flags = SELECTS | WAITS | WITH(ALL), .args_max = ARGS_IN_TURN},
     {.name = "enable", .aliases = startup, .arguments = "[APP]", .help = "start an app at boot",
         .details =
             "Without APP, enables everything that `brood start` has started. brood installs a "
@@ -240,8 +251,10 @@ static const struct verb verbs[] = {
             "Without APP, shows the whole project, or all apps outside one. Older lines are read from the log files, "
             "which also works for an app that is no longer running.",
         .run = cmd_logs, .need = NEED_PROJECT, .target = TARGET_SLOT, .find = FIND_ALL_AT_ONCE,
+        .file = FILE_NAMES_PRESENT,
         .flags = WITH(TIMESTAMPS) | WITH(FOLLOW) | WITH(LINES) | WITH(SINCE) | WITH(UNTIL) |
-            WITH(LEVEL) | WITH(GREP) | WITH(ERR) | WITH(OUT), .args_max = ANY_NUMBER},
+            WITH(LEVEL) | WITH(GREP) | WITH(ERR) | WITH(OUT) | WITH(NOSTREAM) | SELECTS,
+        .args_max = ANY_NUMBER},
     {.name = "events", .arguments = "[APP...]", .help = "show starts, crashes and reloads",
         .details = "Without APP, covers the project, or all apps outside one.",
         .run = cmd_events, .need = NEED_PROJECT, .target = TARGET_APP, .find = FIND_ALL_AT_ONCE,
@@ -444,7 +457,8 @@ flag_info(enum flag_id id)
 static const struct {
 	const char *name;
 	enum flag_id id;
-} synonyms[] = {{"name", FLAG_APP}, {"instances", FLAG_WORKERS}, {"timestamp", FLAG_TIMESTAMPS}};
+} synonyms[] = {{"name", FLAG_APP}, {"instances", FLAG_WORKERS}, {"timestamp", FLAG_TIMESTAMPS},
+    {"time", FLAG_TIMESTAMPS}};
 
 int
 flag_find(const struct verb *v, const char *name, size_t len)

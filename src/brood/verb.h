@@ -67,6 +67,9 @@ enum flag_id {
 	FLAG_CLOSE,
 	FLAG_SECRETS,
 	FLAG_PROCFILE,
+	FLAG_ONLY,
+	FLAG_TIME,
+	FLAG_NOSTREAM,
 	FLAG_MAX,
 };
 #define FLAG_BIT(id) (UINT64_C(1) << (id))
@@ -111,6 +114,15 @@ enum verb_find {
 	FIND_EITHER_ORDER = 1 << 5, /* the signal may come before the app */
 };
 
+/* What a verb does with a PM2 ecosystem file in place of its apps. */
+enum verb_file {
+	FILE_REFUSED,
+	FILE_RUNS, /* in one foreground master; also a supervisord.conf */
+	FILE_DEPLOYS, /* starts or replaces each app */
+	FILE_NAMES_ALL, /* the file stands for the names of its apps */
+	FILE_NAMES_PRESENT, /* likewise, without the apps that are neither running nor saved */
+};
+
 /* As args_max: any number of apps. The handler runs for one after the other. */
 #define ARGS_IN_TURN (~0u - 1)
 
@@ -126,6 +138,7 @@ struct verb {
 	bool (*run_several)(const struct cli *cli, const json_t *names, int *ret_code);
 	enum verb_need need;
 	enum verb_target target;
+	enum verb_file file;
 	unsigned find; /* bits of enum verb_find */
 	uint64_t flags; /* FLAG_BIT()s beyond FLAGS_COMMON */
 	unsigned args_min, args_max;

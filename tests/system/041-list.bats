@@ -383,8 +383,8 @@ END
 	[[ $output == *"unknown option --port"*"-l 127.0.0.1:3000"*"-e PORT=3000"* ]]
 	run -64 brood kill
 	[[ $output == *'`brood shutdown --all` stops everything'* ]]
-	for word in monit dash info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
-		startOrReload startOrRestart startOrGracefulReload gracefulReload id reloadLogs avail reread update add remove clear fg maintail; do
+	for word in install set dash info jlist prettylist resurrect unstartup cleardump dump reset sendSignal \
+		startOrGracefulReload gracefulReload id reloadLogs avail reread update add remove clear fg maintail; do
 		run -64 brood $word
 		[ "${#lines[@]}" = 1 ]
 		[[ $output == "brood: there is no \`brood $word\`: "*"\`"* ]]

@@ -407,7 +407,7 @@ END
 	[[ $output == *'brood start -n auto -- node app.js' ]]
 	run -64 brood start app.js -i 4
 	[[ $output == *'brood start -n 4 -- node app.js' ]]
-	run -69 brood start ecosystem.config.js
+	run -78 brood check ecosystem.config.js
 	[[ $output == *'`brood import pm2 ecosystem.config.js -o brood.conf`'* ]]
 	run -78 broodd -t -c app.js
 	[[ $output == "app.js: is a program; "* ]]

@@ -382,7 +382,8 @@ reload(const struct cli *cli, struct target *t, struct change *ch, const char *t
 	struct edit edit;
 	int code, r = edit_init(cli, &edit, &f);
 
-	ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
+	if (!ch->params)
+		ch->params = add_release(json_pack("{s:b}", "update_env", cli->update_env), t);
 	if (cli->dry_run)
 		(void)json_object_set_new(ch->params, "dry_run", json_true());
 	if (t->together)
@@ -543,11 +544,31 @@ restart_slot(const struct cli *cli, struct target *t, const char *app, int slot)
 	                        .summary = true});
 }
 
+/* Restarts with -e or --update-env. */
+static int
+restart_changed(const struct cli *cli, struct target *t, struct change *ch)
+{
+	struct failure f = {0};
+
+	if (target_is_down(t))
+		return cmd_deploy(cli, t);
+	if (t->slot != TARGET_ALL_SLOTS)
+		return cli_fail(cli, CLI_USAGE, "-e and --update-env apply to a whole app, not to a slot");
+	if (instance_get_status(&t->instance, 0, &f) < 0)
+		return cli_fail_done(cli, &f);
+	if (!ch->app)
+		ch->app = json_string_value(json_object_get(target_only_app(t->instance.status), "name"));
+	ch->params = json_object();
+	return reload(cli, t, ch, NULL);
+}
+
 int
 cmd_restart(const struct cli *cli, struct target *t)
 {
 	struct change ch = {.method = "restart", .app = t->app, .waits = true, .summary = true};
 
+	if (cli_changes_app(cli))
+		return restart_changed(cli, t, &ch);
 	if (target_is_down(t))
 		return savedverb_start(cli, t);
 	if (t->slot != TARGET_ALL_SLOTS)

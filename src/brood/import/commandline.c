@@ -425,12 +425,12 @@ give_to_shell(struct import *im, const struct about *at, const char *from, struc
 	words_add(&w, l->script ? l->script : "");
 	add_command(im, at, from, &w);
 	words_free(&w);
-	if (l->is_exec)
+	if (l->is_exec && !im->is_direct)
 		draft_note(&im->draft, at,
 		    "no action needed; a plain command starts faster and does not need /bin/sh",
 		    "contains %s, so it runs through a shell, which then execs the program",
 		    l->needs);
-	else
+	else if (!im->is_direct)
 		draft_note(&im->draft, at,
 		    "move the line to a script that ends with `exec PROGRAM`",
 		    "contains %s, so a shell stays between brood and the program and receives its "

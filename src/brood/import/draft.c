@@ -37,6 +37,7 @@ struct line {
 
 struct draft_app {
 	char name[NAME_BYTES_MAX + 1];
+	char *spelling;
 	struct str remarks; /* comment lines */
 	struct line *lines, *env;
 	size_t lines_len, env_len;
@@ -69,6 +70,7 @@ free_app(struct draft_app *app)
 {
 	if (!app)
 		return;
+	mem_free(app->spelling);
 	str_free(&app->remarks);
 	words_free(&app->command);
 	free_lines(app->lines, app->lines_len);
@@ -271,6 +273,14 @@ bool
 draft_has_key(const struct draft_app *app, const char *key)
 {
 	return app && find_line(app->lines, app->lines_len, key);
+}
+
+const char *
+draft_get_key(const struct draft_app *app, const char *key)
+{
+	const struct line *l = find_line(app->lines, app->lines_len, key);
+
+	return l ? str_text(&l->value) : NULL;
 }
 
 void
@@ -481,6 +491,12 @@ draft_app_name(const struct draft_app *app)
 	return app->name;
 }
 
+const char *
+draft_app_spelling(const struct draft_app *app)
+{
+	return app->spelling;
+}
+
 static bool
 is_used(const struct draft *d, const char *name)
 {
@@ -563,6 +579,7 @@ draft_add_app(struct draft *d, const struct about *at)
 		d->failed = true;
 		return NULL;
 	}
+	app->spelling = copy(d, at->name);
 	clean_name(at->name, name);
 	memcpy(app->name, name, sizeof(name));
 	make_unique(d, app->name);
@@ -611,6 +628,7 @@ draft_note(struct draft *d, const struct about *at, const char *remedy, const ch
 	    .name = copy(d, at->name),
 	    .key = copy(d, at->key),
 	    .line = at->line,
+	    .weight = at->weight,
 	    .text = copy(d, str_text(&text)),
 	    .remedy = copy(d, remedy)};
 	d->failed |= str_failed(&text);
@@ -713,6 +731,19 @@ add_lines(const struct line *lines, size_t len, struct str *out)
 		from = lines[i].from;
 		str_addf(out, "%s = %s\n", lines[i].key, str_text(&lines[i].value));
 	}
+}
+
+void
+draft_render_keys(const struct draft_app *app, struct str *out)
+{
+	for (size_t i = 0; i < app->lines_len; i++)
+		str_addf(out, "%s = %s\n", app->lines[i].key, str_text(&app->lines[i].value));
+}
+
+void
+draft_render_variables(const struct draft_app *app, struct str *out)
+{
+	add_lines(app->env, app->env_len, out);
 }
 
 static void

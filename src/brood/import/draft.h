@@ -19,6 +19,13 @@
 
 struct draft_app;
 
+/* What a note means for a file that runs directly. */
+enum note_weight {
+	NOTE_PLAIN, /* worth saying once */
+	NOTE_WARNING, /* worth saying every time */
+	NOTE_ERROR, /* the app cannot start */
+};
+
 /* One thing that was not translated, or not as it was. */
 struct draft_note {
 	const struct draft_app *app; /* NULL: none, or one that was left out */
@@ -26,6 +33,7 @@ struct draft_note {
 	    *key; /* name: of the app, in the file's words; name and key may be NULL */
 	unsigned line; /* 0: not known */
 	char *text, *remedy; /* remedy may be NULL */
+	enum note_weight weight;
 };
 
 struct draft {
@@ -45,6 +53,7 @@ struct about {
 	struct draft_app *app;
 	const char *name; /* of an app that is not in the draft */
 	const char *key;
+	enum note_weight weight; /* of a note about it */
 };
 
 void draft_init(struct draft *d, const char *format, const char *file);
@@ -54,12 +63,16 @@ void draft_done(struct draft *d);
  * memory, or beyond DRAFT_APPS_MAX (noted). */
 struct draft_app *draft_add_app(struct draft *d, const struct about *at);
 const char *draft_app_name(const struct draft_app *app);
+/* Returns the name as the source file spells it. */
+const char *draft_app_spelling(const struct draft_app *app);
 
 /* from: where the value comes from, in the foreign file's words; NULL for no comment. The value is
  * in the language of brood.conf. A key that is there already is replaced. */
 void draft_key(struct draft *d, struct draft_app *app, const char *from, const char *key,
     const char *fmt, ...) __attribute__((format(printf, 5, 6)));
 bool draft_has_key(const struct draft_app *app, const char *key);
+/* Returns the value as it is written, or NULL. */
+const char *draft_get_key(const struct draft_app *app, const char *key);
 /* The value is any text, with holes for variables. One that cannot stand in a line is noted
  * instead. */
 void draft_text(
@@ -96,6 +109,9 @@ bool draft_is_text(const char *text, size_t len);
  * holes. */
 bool draft_is_value(const char *text, size_t len);
 
+/* Append the entries of [app:NAME] or [master], and those of [env:NAME], without comments. */
+void draft_render_keys(const struct draft_app *app, struct str *out);
+void draft_render_variables(const struct draft_app *app, struct str *out);
 /* The whole file. 0, -ENOMEM, or -E2BIG: larger than broodd reads. */
 int draft_render(const struct draft *d, struct str *out);
 

@@ -47,7 +47,11 @@ struct world {
 struct import {
 	struct draft draft;
 	const struct world *world;
-	const char *directory; /* of the file, absolute */
+	const char *directory; /* where relative paths begin; absolute */
+	const char *file_directory; /* of the file; NULL: the same */
+	/* The result runs right away, in the caller's environment, and nobody reads or edits it. So it may
+	 * contain secrets, and needs no notes about the conversion itself. */
+	bool is_direct;
 	const char *environment; /* pm2: --env, or NULL */
 	/* pm2: the text of a file that node evaluated, or NULL. If a value is the same as in the
 	 * environment and is not in this text, the file took it from the environment, and the

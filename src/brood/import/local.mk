@@ -43,5 +43,7 @@ src_brood_import_libimport_a_SOURCES = \
 
 # The command itself.
 src_brood_libcli_a_SOURCES += src/brood/import/importverb.c \
+	src/brood/import/importfile.c \
+	src/brood/import/importfile.h \
 	src/brood/import/import_node.c \
 	src/brood/import/import_node.h

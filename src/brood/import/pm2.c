@@ -174,6 +174,8 @@ take_app(const struct pm2 *shared, const json_t *app, size_t index)
 	name = json_is_object(app) ? make_name(&p, script) : NULL;
 	(void)snprintf(place, sizeof(place), "apps[%zu]", index);
 	p.at = (struct about){.name = script && name ? name : place};
+	if (!script || strcmp(script, "serve") == 0)
+		p.at.weight = NOTE_ERROR;
 	if (!script)
 		NOTE(&p, "script", "add one", "skipped: it has no script to run");
 	else if (strcmp(script, "serve") == 0)
@@ -196,7 +198,7 @@ take_app(const struct pm2 *shared, const json_t *app, size_t index)
 static void
 note_environment(struct import *im, const json_t *apps)
 {
-	struct about at = {.key = "env"};
+	struct about at = {.key = "env", .weight = NOTE_WARNING};
 	struct str member = {0};
 	bool found = false;
 	const json_t *app;
@@ -220,7 +222,7 @@ note_sections(struct import *im, const json_t *root)
 {
 	struct about at = {.key = "deploy"};
 
-	if (pm2_is_true(json_object_get(root, "deploy")))
+	if (!im->is_direct && pm2_is_true(json_object_get(root, "deploy")))
 		draft_note(&im->draft, &at,
 		    "deploy as before, but replace `pm2 reload` with `brood reload`",
 		    "brood does not deploy");

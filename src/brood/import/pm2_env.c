@@ -21,7 +21,7 @@ pm2_get_variable(const struct pm2 *p, const char *name)
 static void
 note_of_shell(struct pm2 *p, const char *member, unsigned n, const char *example)
 {
-	if (n > 0)
+	if (n > 0 && !p->im->is_direct)
 		NOTE(p, member, "set them in broodd's environment, or add them to [env:NAME]",
 		    "%u variable%s from the current environment (%.60s%s) %s not copied; workers "
 		    "inherit broodd's environment",
@@ -191,6 +191,22 @@ add_inheritance(struct pm2 *p)
 		    "and LANG are passed");
 }
 
+/* Under PM2, an app inherits what the file has put into process.env, as dotenv does. */
+static void
+add_assigned_variables(struct pm2 *p)
+{
+	struct about at = pm2_about(p, "env");
+	const char *name;
+	json_t *v;
+
+	json_object_foreach(json_object_get(p->im->loaded, "variables"), name, v)
+	{
+		if (json_is_string(v) && !draft_get_env(p->at.app, name) &&
+		    draft_is_value(json_string_value(v), json_string_length(v)))
+			draft_env(&p->im->draft, &at, name, json_string_value(v));
+	}
+}
+
 void
 pm2_add_environment(struct pm2 *p)
 {
@@ -226,10 +242,12 @@ pm2_add_environment(struct pm2 *p)
 			continue;
 		if (chosen.len && strcmp(member, chosen.data) == 0)
 			add_variables(p, member, v);
-		else
+		else if (!p->im->is_direct)
 			NOTE(p, member, "to use them, import again with --env and its name",
 			    "these variables were not imported");
 	}
+	if (p->im->is_direct && !pm2_is_true(pm2_get(p, "filter_env")))
+		add_assigned_variables(p);
 	add_instance_var(p);
 	add_increment(p);
 	pm2_refer_in_command(p);

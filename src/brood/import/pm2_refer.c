@@ -131,7 +131,7 @@ pm2_find_outside(struct import *im, size_t *ret_len)
 	struct search s = {.im = im};
 	const char *name;
 
-	if (im->source) {
+	if (im->source && !im->is_direct) {
 		for (size_t i = 0; i < json_array_size(files); i++)
 			search_file(&s, json_string_value(json_array_get(files, i)));
 		json_object_foreach(variables, name, v)
@@ -389,6 +389,9 @@ pm2_add_variable(struct pm2 *p, const struct about *at, const char *name, const 
 	bool is_literal = !source || (has_word(source, name) && has_word(source, value));
 	struct referring r;
 
+	/* pass_on() would refer to the master's environment, which may be that of an earlier shell. */
+	if (p->im->is_direct && pm2_is_true(pm2_get(p, "filter_env")))
+		is_literal = true;
 	if (!is_literal && is_same(get_from_dotenv(p, name), value))
 		return false;
 	if (!is_literal && is_same(assigned ? assigned : import_variable(p->im, name), value)) {

@@ -124,6 +124,18 @@ ends_in(const char *text, const char *end)
 	return len >= n && strcmp(text + len - n, end) == 0;
 }
 
+/* PM2 refuses a missing script too. Otherwise a failed build would stop a running app in fork mode. */
+static void
+require_script(struct pm2 *p, const char *script)
+{
+	struct about at = pm2_about(p, "script");
+
+	at.weight = NOTE_ERROR;
+	if (script_kind(p, script) == PATH_NONE)
+		draft_note(&p->im->draft, &at, NULL, "%s was not found (the app's directory is %s)",
+		    script, p->directory);
+}
+
 /* [interpreter, its arguments,] script, arguments. */
 static void
 make_words(struct pm2 *p, const char *script, const char *interpreter, struct words *w)
@@ -136,6 +148,8 @@ make_words(struct pm2 *p, const char *script, const char *interpreter, struct wo
 		/* gunicorn, uvicorn: an interpreter does not look in PATH, and PM2 does it for it. */
 		if (!strchr(script, '/') && !bare)
 			found = import_find_in_path(p->im, script);
+		if (p->im->is_direct && !found)
+			require_script(p, script);
 		words_add(w, interpreter);
 		if (p->runs_node && !pm2_is_true(pm2_get(p, "disable_source_map_support")))
 			words_add(w, "--enable-source-maps");

@@ -141,6 +141,8 @@ take_other(struct sup *s, const struct ini_section *section)
 	else if (begins(name, "eventlistener:"))
 		NOTE(s, NULL, "add a [hook:NAME] section to run a program on events",
 		    "skipped: brood has no event listeners");
+	else if (begins(name, "group:") && s->im->is_direct)
+		return; /* commands accept GROUP:* */
 	else if (begins(name, "group:"))
 		NOTE(s, NULL, "list the apps by name, or run a separate master for the group",
 		    "brood has no groups; these programs become ordinary apps");
@@ -262,7 +264,8 @@ int
 import_supervisord(struct import *im, const char *text, size_t len, struct err *e)
 {
 	struct sup s = {.im = im};
-	int r = ini_add(&s.ini, im->draft.file, im->directory, text, len, e);
+	const char *here = im->file_directory ? im->file_directory : im->directory;
+	int r = ini_add(&s.ini, im->draft.file, here, text, len, e);
 
 	if (r == 0)
 		r = read_includes(&s, e);

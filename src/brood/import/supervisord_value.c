@@ -315,7 +315,7 @@ sup_full_path(struct sup *s, const char *key, const char *path)
 
 	if (*path == '~' && (path[1] == '/' || !path[1]) && home)
 		return import_path(home, path + 1 + (path[1] == '/'));
-	if (*path != '/' && *path != '\002')
+	if (*path != '/' && *path != '\002' && !s->im->is_direct)
 		NOTE(s, key, "use an absolute path",
 		    "is relative to supervisord's working directory; assuming the directory of its "
 		    "configuration");

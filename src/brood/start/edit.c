@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "brood/cli.h"
+#include "brood/commands.h"
 #include "brood/start/conffile.h"
 #include "brood/start/session.h"
 #include "lib/proto/foreign.h"
@@ -25,6 +26,7 @@ edit_init(const struct cli *cli, struct edit *ret, struct failure *f)
 	    .settings = cli->set.items,
 	    .directory = ret->directory,
 	    .variables = cli->variables.items,
+	    .keeps_inherited = cli->verb->run == cmd_restart,
 	};
 	if (!cli->update_env)
 		return 0;

@@ -6,6 +6,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #include "lib/util/fd.h"
@@ -13,6 +14,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "brood/cli.h"
+#include "brood/start/conffile.h"
 #include "lib/cmdline/classify.h"
 #include "lib/cmdline/shell.h"
 #include "lib/linux/script.h"
@@ -62,6 +64,27 @@ program_look_at_file(const char *path, enum file_is *ret)
 	fd_close(&fd);
 	*ret = n < 0 ? FILE_IS_UNKNOWN : filekind_guess(path, head, (size_t)n);
 	return n >= 0;
+}
+
+enum file_is
+program_foreign_kind(const char *path)
+{
+	struct str text = {0};
+	struct script script;
+	enum file_is kind;
+	struct stat st;
+
+	/* Reading would drain a pipe. A container's entry point may embed a supervisord.conf. */
+	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || !program_look_at_file(path, &kind) ||
+	    (access(path, X_OK) == 0 && script_read(path, &script) == 1))
+		return FILE_IS_UNKNOWN;
+	/* The first section may follow pages of comments. */
+	if (kind == FILE_IS_UNKNOWN) {
+		conffile_add_text(path, &text);
+		kind = filekind_guess(path, str_text(&text), text.len);
+		str_free(&text);
+	}
+	return kind == FILE_IS_PM2 || kind == FILE_IS_SUPERVISORD ? kind : FILE_IS_UNKNOWN;
 }
 
 bool

@@ -17,6 +17,8 @@ struct words;
 char *program_find(const char *command);
 /* Returns false if there is no such file, or nobody may read it. */
 bool program_look_at_file(const char *path, enum file_is *ret);
+/* Returns FILE_IS_PM2 or FILE_IS_SUPERVISORD if path is such a file, else FILE_IS_UNKNOWN. */
+enum file_is program_foreign_kind(const char *path);
 /* Appends what the file is that stands where a program or an app belongs, and what to type. Returns false if it is
  * no file, or an unknown one. */
 bool program_advise(const char *word, struct str *out);

@@ -32,6 +32,7 @@ struct saved {
 	bool enabled; /* starts at boot */
 	char *path; /* of NAME.conf */
 	const struct saved *port_owner; /* see offerwait_find_owners(); or NULL */
+	char *next_text; /* for a fanout job that deploys it; saved_done() does not free it */
 };
 
 struct saved_list {

@@ -86,6 +86,17 @@ served_get_environment(const struct cli *cli, const char *name, struct words *re
 	return ret->len > before && !ret->failed;
 }
 
+void
+served_get_text(const struct instance *in, struct str *out)
+{
+	struct failure ignored = {0};
+	json_t *source = is_adhoc(in) ? ask_source(in, &ignored) : NULL;
+
+	str_add(out, text_of(source, "text"));
+	json_decref(source);
+	failure_done(&ignored);
+}
+
 /* ---- saving */
 
 /* Returns 0, or a negative errno with e. */

@@ -27,6 +27,9 @@ void served_save_last(const struct cli *cli, struct instance *in);
 /* Appends the environment of the named instance's master. Returns false if it is not available. */
 bool served_get_environment(const struct cli *cli, const char *name, struct words *ret);
 
+/* Appends the text of a running instance that has no file, if the master provides it. */
+void served_get_text(const struct instance *in, struct str *out);
+
 /* Returns true if the master saves its instance, and takes changes in the request. */
 bool served_by_owner(const struct instance *in);
 /* For an earlier master: rewrites the file that its next reload reads, and appends the old text to

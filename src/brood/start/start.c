@@ -333,6 +333,12 @@ run_text(const struct cli *cli, const struct target *t, const char *instance, co
 	return fd < 0 ? CLI_SYSTEM : run_target(cli, t, args, is_dev);
 }
 
+int
+start_run_text(const struct cli *cli, const char *file, const char *instance, const struct str *text)
+{
+	return run_text(cli, &(struct target){.file = file}, instance, text, cli->watch);
+}
+
 static int
 run_program(const struct cli *cli, struct target *t)
 {
@@ -805,6 +811,10 @@ wake_app(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 
+	if (cli->update_env && t->kind != RESOLVED_NOTHING)
+		return cli_fail(cli, CLI_USAGE,
+		    "to give an app this shell's environment, run `brood restart %s --update-env`",
+		    t->name);
 	if (cli->config || cli_has_program_flags(cli) || cli->dashes || t->words.len > 1)
 		return refuse_more_than_app(cli, t);
 	if (target_is_down(t))

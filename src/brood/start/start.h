@@ -27,6 +27,10 @@ int start_from_file(
  * rollout instead of being an error. Returns the exit code. */
 int start_command(const struct cli *cli, struct target *t, bool replaces);
 
+/* Makes this process the master of text, the translation of a file. Returns only an error's exit code. */
+int start_run_text(
+    const struct cli *cli, const char *file, const char *instance, const struct str *text);
+
 /* Finds what the method "context" would return for an app of a brood.conf or Procfile that has no master.
  * Returns CLI_OK with a new reference in *ret, or another exit code after explaining it. */
 int start_find_context(const struct cli *cli, const char *file, const char *app, json_t **ret);

@@ -282,10 +282,12 @@ plan_deploy(struct call *call)
 static void
 plan_restart(struct call *call)
 {
-	if (call_take_living_app(call, false) &&
-	    call_take_bool(call, "wait", true, &call->plan->wait))
-	{
+	bool has_edit = call_param(call, "environment") || call_param(call, "variables");
+
+	if (call_take_living_app(call, has_edit) &&
+	    call_take_bool(call, "wait", true, &call->plan->wait) && call_take_edit(call)) {
 		call->plan->outcome = CTL_RESTART;
+		call->plan->edit.keeps_inherited = true;
 		call->plan->wish.restart = true;
 	}
 }
@@ -648,7 +650,8 @@ static const struct row table[] = {
     {{"deploy", OPERATOR, "app?, apps?, wait?, dry_run?, update_env?, canary?, hold_ms?, text?, settings?, directory?, environment?, variables?, file?",
          "reread the configuration, replace the workers and start stopped apps"},
         plan_deploy},
-    {{"restart", OPERATOR, "app?, wait?", "stop all workers, then start them"}, plan_restart},
+    {{"restart", OPERATOR, "app?, wait?, environment?, variables?",
+	"stop all workers, then start them"}, plan_restart},
     {{"start", OPERATOR, "app, wait?, automatic?", "start a stopped app"}, plan_start},
     {{"stop", OPERATOR, "app?, apps?, wait?, close?", "stop an app, or several in order"}, plan_stop},
     {{"rollback", OPERATOR, "app?, wait?", "roll back the last rollout or deploy"}, plan_rollback},

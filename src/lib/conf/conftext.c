@@ -17,6 +17,7 @@
 #define MASTER_PREFIX "master."
 /* In [env:APP], separates the inherited variables from those that outlast --update-env. */
 #define GIVEN_MARK "# Set with -e:\n"
+#define MEMO_MARK  "# Memo: "
 
 static void
 add_doubled(struct str *out, const char *text, const char *chars)
@@ -59,6 +60,27 @@ conf_text_add_command(struct str *out, char *const *argv)
 	str_add_char(out, '\n');
 	out->failed |= str_failed(&quoted);
 	str_free(&quoted);
+}
+
+void
+conf_text_add_given_section(struct str *out, const char *app)
+{
+	conf_text_add_section(out, "env", app);
+	str_add(out, GIVEN_MARK);
+}
+
+void
+conf_text_add_memo(struct str *out, const char *memo)
+{
+	str_addf(out, MEMO_MARK "%s\n", memo);
+}
+
+void
+conf_text_get_memo(const char *text, struct str *out)
+{
+	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
+		if (word_begins(l.text, MEMO_MARK))
+			str_add_n(out, l.text + strlen(MEMO_MARK), l.len - strlen(MEMO_MARK));
 }
 
 void
@@ -357,6 +379,25 @@ split(const char *text, const struct conf_edit *edit, struct parts *p)
 	}
 }
 
+static void
+parts_done(struct parts *p)
+{
+	str_free(&p->head);
+	str_free(&p->inherited);
+	str_free(&p->given);
+}
+
+static void
+add_inherited(struct str *out, const char *text)
+{
+	struct parts p = {0};
+
+	split(text, &(struct conf_edit){0}, &p);
+	str_add(out, str_text(&p.inherited));
+	out->failed |= str_failed(&p.head) || str_failed(&p.inherited);
+	parts_done(&p);
+}
+
 int
 conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, struct err *e)
 {
@@ -373,6 +414,8 @@ conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, 
 		str_reset(&p.inherited);
 	for (const char *const *entry = edit->environ; entry && *entry; entry++)
 		(void)add_variable(&p.inherited, *entry);
+	if (edit->keeps_inherited)
+		add_inherited(&p.inherited, text);
 	str_add(out, str_text(&p.head));
 	if (p.inherited.len > 0 || p.given.len > 0)
 		add_env_section(out, &p);
@@ -382,8 +425,6 @@ conf_text_edit(const char *text, const struct conf_edit *edit, struct str *out, 
 	else if (r == 0 && p.apps != 1)
 		r = err_set(
 		    e, -EINVAL, "only an instance with a single app can be changed this way");
-	str_free(&p.head);
-	str_free(&p.inherited);
-	str_free(&p.given);
+	parts_done(&p);
 	return r;
 }

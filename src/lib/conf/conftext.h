@@ -26,6 +26,12 @@ void conf_text_add_section(struct str *out, const char *kind, const char *name);
 /* Appends an entry whose value, a single line, is not subject to ${VAR} expansion. */
 void conf_text_add_key(struct str *out, const char *key, const char *value);
 void conf_text_add_command(struct str *out, char *const *argv);
+/* Appends the header of [env:APP], for entries that count as the `variables` of struct conf_edit. */
+void conf_text_add_given_section(struct str *out, const char *app);
+/* A memo is one line that the CLI leaves for itself in a comment. It is saved and rolled back with the
+ * text, and survives edits. The second function appends the memo of text, if there is one. */
+void conf_text_add_memo(struct str *out, const char *memo);
+void conf_text_get_memo(const char *text, struct str *out);
 /* Returns true if the NAME=VALUE entry can be written to an [env:] section. */
 bool conf_text_can_hold(const char *entry);
 /* Adds the keys that text sets for the app. */
@@ -41,6 +47,7 @@ struct conf_edit {
 	const char *directory; /* where relative paths in settings begin */
 	/* Replaces the inherited variables. Entries that cannot be written are left out. */
 	const char *const *environ;
+	bool keeps_inherited; /* those of the original text stay, unless environ sets them */
 	/* NAME=VALUE. These override the inherited variables, also after later edits. */
 	const char *const *variables;
 };

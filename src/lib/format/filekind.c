@@ -12,6 +12,8 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 
+#define BOM "\xEF\xBB\xBF"
+
 static bool
 ends_in_one_of(const char *name, const char *const *ends)
 {
@@ -57,8 +59,17 @@ filekind_guess(const char *path, const char *text, size_t len)
 	static const char *const scripts[] = {
 	    ".js", ".cjs", ".mjs", ".ts", ".py", ".rb", ".sh", ".pl", ".php", NULL};
 	static const char *const data[] = {".js", ".cjs", ".mjs", ".json", ".yml", ".yaml", NULL};
+	static const char *const javascript[] = {".js", ".cjs", ".mjs", NULL};
 	const char *name = path_base(path);
 
+	if (ends_in_one_of(name, javascript) && !strstr(name, "ecosystem") && !strstr(name, ".config."))
+		return FILE_IS_PROGRAM;
+	if (strcmp(name, "package.json") == 0)
+		return FILE_IS_PACKAGE;
+	if (len >= strlen(BOM) && memcmp(text, BOM, strlen(BOM)) == 0) {
+		text += strlen(BOM);
+		len -= strlen(BOM);
+	}
 	if (is_brood_conf(text, len))
 		return FILE_IS_UNKNOWN;
 	if (has_line(text, len, "[program:") || has_line(text, len, "[supervisord]"))
@@ -70,8 +81,6 @@ filekind_guess(const char *path, const char *text, size_t len)
 	    (mentions(name, strlen(name), "ecosystem") ||
 	        (mentions(text, len, "apps") && mentions(text, len, "script"))))
 		return FILE_IS_PM2;
-	if (strcmp(name, "package.json") == 0)
-		return FILE_IS_PACKAGE;
 	if (word_ends(name, "compose.yml") || word_ends(name, "compose.yaml") ||
 	    has_line(text, len, "services:"))
 		return FILE_IS_COMPOSE;
@@ -101,10 +110,11 @@ filekind_advise(enum file_is kind, const char *path, struct str *out)
 {
 	static const struct {
 		const char *what, *format;
-	} rows[] = {[FILE_IS_PM2] = {"a PM2 ecosystem file", "pm2"},
-	    [FILE_IS_PROCFILE] = {"a Procfile", "Procfile"},
-	    [FILE_IS_SUPERVISORD] = {"a supervisord configuration", "supervisord"},
-	    [FILE_IS_UNIT] = {"a systemd unit", "systemd"}};
+		const char *verb; /* that runs the file as it is; may be NULL */
+	} rows[] = {[FILE_IS_PM2] = {"a PM2 ecosystem file", "pm2", "start"},
+	    [FILE_IS_PROCFILE] = {"a Procfile", "Procfile", NULL},
+	    [FILE_IS_SUPERVISORD] = {"a supervisord configuration", "supervisord", "run"},
+	    [FILE_IS_UNIT] = {"a systemd unit", "systemd", NULL}};
 
 	if (kind == FILE_IS_UNKNOWN)
 		return false;
@@ -124,8 +134,13 @@ filekind_advise(enum file_is kind, const char *path, struct str *out)
 		str_add(out, "`");
 		return true;
 	}
-	str_addf(
-	    out, "is %s; convert it with `brood import %s ", rows[kind].what, rows[kind].format);
+	str_addf(out, "is %s; ", rows[kind].what);
+	if (rows[kind].verb) {
+		str_addf(out, "use `brood %s ", rows[kind].verb);
+		quote_add_word(out, path);
+		str_add(out, "`, or ");
+	}
+	str_addf(out, "convert it with `brood import %s ", rows[kind].format);
 	quote_add_word(out, path);
 	str_add(out, " -o brood.conf`, then run `brood start -c brood.conf`");
 	return true;

@@ -1,0 +1,273 @@
+/*
+ * direct: checks the command line, and hands the file's apps to the code that starts any other app.
+ */
+#include "brood/direct/direct.h"
+
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/cli.h"
+#include "brood/commands/apply.h"
+#include "brood/direct/fileapps.h"
+#include "brood/fanout.h"
+#include "brood/resolve.h"
+#include "brood/start/program.h"
+#include "brood/start/project.h"
+#include "brood/start/savedverb.h"
+#include "brood/start/session.h"
+#include "brood/start/start.h"
+#include "brood/start/startmaster.h"
+#include "lib/client/member.h"
+#include "lib/util/mem.h"
+
+/* --- the command line ----------------------------------------------------------------------- */
+
+/* Returns the word that may be a file, or NULL. */
+static const char *
+find_operand(const struct cli *cli)
+{
+	if (cli->verb->file == FILE_REFUSED || cli->is_procfile)
+		return NULL;
+	if (cli->config)
+		return cli->config;
+	return cli->args_len > 0 && !(cli->dashes && cli->command_at == 0) ? cli->args[0] : NULL;
+}
+
+const char *
+direct_find_file(const struct cli *cli)
+{
+	const char *word = find_operand(cli);
+
+	if (!word || program_foreign_kind(word) == FILE_IS_UNKNOWN)
+		return NULL;
+	return cli->config || target_kind_of(cli, word) == RESOLVED_NOTHING ? word : NULL;
+}
+
+int
+direct_check_no_file(const struct cli *cli, struct failure *f)
+{
+	const char *word = find_operand(cli);
+	bool selects = cli->only.len > 0 || (cli->environment && cli->verb->file != FILE_REFUSED);
+
+	/* The errors about these options would hide that the user is in the wrong directory. */
+	if ((selects || cli_changes_app(cli)) && word && filekind_guess(word, "", 0) == FILE_IS_PM2 &&
+	    access(word, R_OK) < 0 && !strchr(word, ' ') && cli->verb->file != FILE_RUNS &&
+	    target_kind_of(cli, word) == RESOLVED_NOTHING)
+		return failure_set(f, CLI_USAGE, "cannot read %s: check the path", word);
+	if (selects)
+		return failure_set(f, CLI_USAGE,
+		    "%s needs an ecosystem file, as in `brood %s ecosystem.config.js`",
+		    cli->only.len > 0 ? "--only" : "--env", cli->verb->name);
+	return 0;
+}
+
+static int
+refuse_supervisord(const struct cli *cli, const char *file)
+{
+	struct str advice = {0};
+
+	(void)filekind_advise(FILE_IS_SUPERVISORD, file, &advice);
+	cli_fail(cli, CLI_CONFIG, "%s %s", file, str_text(&advice));
+	str_free(&advice);
+	return CLI_CONFIG;
+}
+
+static int
+check_command_line(const struct cli *cli, const char *file)
+{
+	bool is_pm2 = program_foreign_kind(file) == FILE_IS_PM2, runs = cli->verb->file == FILE_RUNS;
+	size_t operands = cli->config ? 0 : 1;
+
+	if (!is_pm2 && !runs)
+		return refuse_supervisord(cli, file);
+	if (!is_pm2 && cli->environment)
+		return cli_fail(cli, CLI_USAGE, "--env expects NAME=VALUE with a supervisord.conf");
+	/* `pm2 deploy FILE production` means another machine, and must not start anything on this one. */
+	if (cli->args_len > operands)
+		return cli_fail(cli, CLI_USAGE,
+		    "unexpected argument \"%s\": %s runs on this machine, with --only APP to "
+		    "select apps and --env NAME to select variables",
+		    cli->args[operands], file);
+	if (cli->dry_run)
+		return cli_fail(cli, CLI_USAGE,
+		    "--dry-run needs a brood.conf; `brood import pm2 %s` shows what would run", file);
+	if (cli_describes_program(cli) || cli->all || (runs ? cli->set.len > 0 : !!cli->instance_name))
+		return cli_fail(cli, CLI_USAGE,
+		    "%s describes its apps, so options such as --name, -n and %s do not apply; edit "
+		    "the file, or select apps with --only",
+		    file, runs ? "--set" : "-i");
+	return CLI_OK;
+}
+
+/* Tells PM2's --env NAME from brood's --env NAME=VALUE. cli borrows from variables afterward. */
+static void
+split_env_options(struct cli *cli, struct words *variables)
+{
+	for (size_t i = 0; i < cli->variables.len; i++) {
+		if (strchr(cli->variables.items[i], '='))
+			words_add(variables, cli->variables.items[i]);
+		else
+			cli->environment = cli->variables.items[i];
+	}
+	cli->variables = (struct string_list){(const char **)(void *)variables->items, variables->len};
+}
+
+/* --- a master for each app ------------------------------------------------------------------ */
+
+/* Appends why the name belongs to something else. Returns false if it does not. */
+static bool
+add_conflict(const struct fileapp *app, struct str *out)
+{
+	if (json_object_get(app->known, "file"))
+		str_addf(out, "%s belongs to %s; use that file, or rename the app", app->name,
+		    text_of(app->known, "file"));
+	else if (app->known && strcmp(text_of(app->known, "spelling"), app->spelling) != 0)
+		str_addf(out, "%s is brood's name for the app \"%s\"; rename one of them", app->name,
+		    text_of(app->known, "spelling"));
+	else
+		return false;
+	return true;
+}
+
+/* Returns why the app must be left alone (mem_free()), or NULL. */
+static char *
+find_obstacle(const struct fileapps *fa, const struct fileapp *app)
+{
+	struct str why = {0};
+	const char *other;
+	json_t *entry;
+
+	if (!add_conflict(app, &why) && app->is_broken)
+		str_addf(&why, "%s was skipped because of the error above", app->name);
+	json_object_foreach(fa->roster, other, entry)
+	{
+		const char *instance = text_of(entry, "instance");
+
+		if (why.len == 0 && (entry == app->known) != (strcmp(instance, app->name) == 0))
+			str_addf(&why,
+			    "%s was skipped: the instance %s runs %s; see `brood status -i %s`",
+			    app->name, instance, other, instance);
+	}
+	return why.data;
+}
+
+static int
+deploy_app(const struct cli *cli, struct target *t)
+{
+	const struct saved *s = &t->saved;
+	struct failure f = {0};
+	struct str text = {0};
+	int code;
+
+	if (s->fault)
+		return cli_fail(cli, CLI_FAILED, "%s", s->fault);
+	if (saved_is_served(cli, s))
+		return instance_pick(target_scope(cli, t), NULL, &t->instance, &f) < 0
+		           ? cli_fail_done(cli, &f)
+		           : deploy_to_master(cli, t, NULL, s->next_text);
+	str_add(&text, s->next_text);
+	code = savedverb_start_command(cli, &(struct start){0}, s->name, &text);
+	str_free(&text);
+	return code;
+}
+
+/* All texts are made first, so that an error changes nothing. The apps then start side by side, because
+ * any of them may need another. */
+static int
+deploy_apps(const struct cli *cli, const struct fileapps *fa)
+{
+	struct saved_list jobs = {.items = calloc(fa->len, sizeof(*jobs.items))};
+	int code = CLI_OK;
+
+	if (!jobs.items)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	fileapps_print_notes(fa);
+	for (; jobs.len < fa->len && code == CLI_OK; jobs.len++) {
+		struct fileapp *app = &fa->items[jobs.len];
+		struct str text = {0};
+
+		code = fileapps_add_instance(fa, app, &text);
+		jobs.items[jobs.len] = (struct saved){
+		    .name = app->name, .fault = find_obstacle(fa, app), .next_text = text.data};
+	}
+	if (code == CLI_OK)
+		code = fanout_run(cli, &jobs, deploy_app, false);
+	for (size_t i = 0; i < jobs.len; i++) {
+		mem_free(jobs.items[i].fault);
+		mem_free(jobs.items[i].next_text);
+	}
+	free(jobs.items);
+	return code == CLI_OK && fa->is_incomplete ? CLI_FAILED : code;
+}
+
+/* --- the other verbs ------------------------------------------------------------------------ */
+
+static int
+run_in_foreground(const struct cli *cli, const struct fileapps *fa)
+{
+	const char *instance =
+	    cli->instance_name ? cli->instance_name : draft_get_key(fa->draft.master, "name");
+	struct str text = {0};
+	char name[NAMING_SIZE];
+	int code = fileapps_add_foreground(fa, &text);
+
+	fileapps_print_notes(fa);
+	project_name_by_directory(cli, fa->file.file, name);
+	if (code == CLI_OK)
+		code = start_run_text(cli, fa->file.file, instance ? instance : name, &text);
+	str_free(&text);
+	return code;
+}
+
+static int
+list_names(const struct cli *cli, const struct fileapps *fa, json_t **ret_names)
+{
+	json_t *names = json_array();
+	struct str why = {0};
+	int code = CLI_OK;
+
+	for (size_t i = 0; i < fa->len && code == CLI_OK; i++) {
+		const struct fileapp *app = &fa->items[i];
+		const char *instance = app->known ? text_of(app->known, "instance") : app->name;
+
+		if (add_conflict(app, &why))
+			code = cli_fail(cli, CLI_FAILED, "%s", str_text(&why));
+		else if (!app->known && cli->verb->file == FILE_NAMES_PRESENT)
+			cli_hint(cli, "(%s is not running)", app->name);
+		else if (json_array_append_new(names,
+		             json_pack("{s:s, s:s}", "name", app->name, "instance", instance)) < 0)
+			code = cli_fail(cli, CLI_SYSTEM, "out of memory");
+	}
+	/* To a handler, no name would mean every app. */
+	if (code == CLI_OK && json_array_size(names) > 0)
+		*ret_names = json_incref(names);
+	json_decref(names);
+	str_free(&why);
+	return code;
+}
+
+int
+direct_run(const struct cli *parsed, const char *file, json_t **ret_names)
+{
+	struct words variables = {0};
+	struct fileapps fa = {0};
+	struct cli cli = *parsed;
+	int code;
+
+	split_env_options(&cli, &variables);
+	session_resolve_path();
+	code = variables.failed ? cli_fail(&cli, CLI_SYSTEM, "out of memory")
+	                        : check_command_line(&cli, file);
+	if (code == CLI_OK)
+		code = fileapps_load(&cli, file, &fa);
+	if (code == CLI_OK && cli.verb->file == FILE_RUNS)
+		code = run_in_foreground(&cli, &fa);
+	else if (code == CLI_OK && cli.verb->file == FILE_DEPLOYS)
+		code = deploy_apps(&cli, &fa);
+	else if (code == CLI_OK)
+		code = list_names(&cli, &fa, ret_names);
+	fileapps_done(&fa);
+	words_free(&variables);
+	return code;
+}

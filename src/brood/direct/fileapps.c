@@ -1,0 +1,335 @@
+/*
+ * fileapps: selects and names the apps of a draft, and combines them with the command line and with what
+ * earlier commands left. The importer has decided what each setting means.
+ */
+#include "brood/direct/fileapps.h"
+
+#include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+#include "brood/cli.h"
+#include "brood/direct/roster.h"
+#include "brood/start/edit.h"
+#include "brood/start/program.h"
+#include "lib/client/member.h"
+#include "lib/conf/conftext.h"
+#include "lib/proto/foreign.h"
+#include "lib/util/err.h"
+#include "lib/util/fnv.h"
+#include "lib/util/units.h"
+
+/* --- names ---------------------------------------------------------------------------------- */
+
+static bool
+is_name_taken(const struct fileapps *fa, const char *name)
+{
+	for (size_t i = 0; i < fa->len; i++)
+		if (strcmp(fa->items[i].name, name) == 0 || strcmp(fa->items[i].spelling, name) == 0)
+			return true;
+	return json_object_get(fa->roster, name) != NULL;
+}
+
+/* "My App" and "My/App" both become My-App, and may be in different files. The first one to start keeps
+ * that name for as long as it exists, however the files change. */
+static void
+choose_name(const struct fileapps *fa, struct fileapp *app)
+{
+	const char *base = draft_app_name(fa->draft.apps[app->index]), *other;
+	bool is_final = name_is_valid(app->spelling);
+	char name[NAMING_SIZE];
+	json_t *entry;
+
+	(void)snprintf(name, sizeof(name), "%s", is_final ? app->spelling : base);
+	for (unsigned n = 2; !is_final && is_name_taken(fa, name); n++)
+		(void)snprintf(name, sizeof(name), "%.37s-%u", base, n);
+	json_object_foreach(fa->roster, other, entry)
+	{
+		if (strcmp(text_of(entry, "spelling"), app->spelling) == 0)
+			(void)snprintf(name, sizeof(name), "%s", other);
+	}
+	memcpy(app->name, name, sizeof(name));
+	app->known = json_object_get(fa->roster, name);
+}
+
+static int
+name_apps(struct fileapps *fa)
+{
+	const struct draft *d = &fa->draft;
+
+	fa->items = calloc(d->apps_len, sizeof(*fa->items));
+	if (!fa->items)
+		return cli_fail(fa->file.cli, CLI_SYSTEM, "out of memory");
+	for (; fa->len < d->apps_len; fa->len++) {
+		const char *spelling = draft_app_spelling(d->apps[fa->len]);
+
+		/* PM2 allows a name twice. The importer has numbered the second one. */
+		for (size_t i = 0; i < fa->len; i++)
+			if (strcmp(fa->items[i].spelling, spelling) == 0)
+				spelling = draft_app_name(d->apps[fa->len]);
+		fa->items[fa->len] = (struct fileapp){.index = fa->len, .spelling = spelling};
+	}
+	for (size_t i = 0; i < fa->len; i++)
+		choose_name(fa, &fa->items[i]);
+	return CLI_OK;
+}
+
+/* --- --only --------------------------------------------------------------------------------- */
+
+static void
+split_names(const char *list, struct words *out)
+{
+	for (bool has_more = true; has_more;) {
+		const char *name = list + strspn(list, " "), *end = strchrnul(name, ',');
+
+		has_more = *end && end[1];
+		list = end + has_more;
+		while (end > name && end[-1] == ' ')
+			end--;
+		words_add_n(out, name, (size_t)(end - name));
+	}
+}
+
+static bool
+is_selected(const struct fileapps *fa, const char *name)
+{
+	return fa->only.len == 0 || word_is(name, (const char *const *)fa->only.items);
+}
+
+static int
+require_app(const struct fileapps *fa, const char *name)
+{
+	struct str all = {0};
+
+	for (size_t i = 0; i < fa->len; i++)
+		if (strcmp(fa->items[i].name, name) == 0 || strcmp(fa->items[i].spelling, name) == 0)
+			return CLI_OK;
+	for (size_t i = 0; i < fa->len; i++)
+		str_addf(&all, "%s%s", i > 0 ? ", " : "", fa->items[i].spelling);
+	cli_fail(fa->file.cli, CLI_USAGE, "--only: %s has no app \"%s\"; its apps are %s",
+	    fa->file.file, name, str_text(&all));
+	str_free(&all);
+	return CLI_USAGE;
+}
+
+/* source: NULL for the apps that are not in the draft. */
+static bool
+has_error(const struct draft *d, const struct draft_app *source)
+{
+	for (size_t i = 0; i < d->notes_len; i++)
+		if (d->notes[i].app == source && d->notes[i].weight == NOTE_ERROR)
+			return true;
+	return false;
+}
+
+static int
+select_apps(struct fileapps *fa)
+{
+	const struct cli *cli = fa->file.cli;
+	size_t kept = 0;
+
+	for (size_t i = 0; i < cli->only.len; i++)
+		split_names(cli->only.items[i], &fa->only);
+	if (fa->only.failed)
+		return cli_fail(cli, CLI_SYSTEM, "out of memory");
+	for (size_t i = 0; i < fa->only.len; i++)
+		if (require_app(fa, fa->only.items[i]) != CLI_OK)
+			return CLI_USAGE;
+	for (size_t i = 0; i < fa->len; i++) {
+		const struct draft_app *source = fa->draft.apps[i];
+
+		fa->items[i].is_broken = has_error(&fa->draft, source);
+		if (is_selected(fa, fa->items[i].name) || is_selected(fa, draft_app_spelling(source)))
+			fa->items[kept++] = fa->items[i];
+	}
+	fa->len = kept;
+	fa->is_incomplete = fa->only.len == 0 && has_error(&fa->draft, NULL);
+	return CLI_OK;
+}
+
+int
+fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret)
+{
+	struct importfile *in = &ret->file;
+	int code;
+
+	*ret = (struct fileapps){.file = {.cli = cli, .file = file, .is_direct = true}};
+	in->format = program_foreign_kind(file) == FILE_IS_PM2 ? FORMAT_PM2 : FORMAT_SUPERVISORD;
+	code = importfile_read(in);
+	if (code == CLI_OK)
+		code = importfile_translate(in, cli->environment, &ret->draft);
+	if (code != CLI_OK)
+		return code;
+	(void)snprintf(ret->digest, sizeof(ret->digest), "%016" PRIx64,
+	    fnv_add(FNV_BEGIN, str_text(&in->text), in->text.len));
+	if (cli->verb->file != FILE_RUNS)
+		ret->roster = roster_load(cli);
+	code = name_apps(ret);
+	return code == CLI_OK ? select_apps(ret) : code;
+}
+
+void
+fileapps_done(struct fileapps *fa)
+{
+	free(fa->items);
+	words_free(&fa->only);
+	json_decref(fa->roster);
+	draft_done(&fa->draft);
+	importfile_done(&fa->file);
+}
+
+/* --- notes ---------------------------------------------------------------------------------- */
+
+/* Returns "" if the memo has no such member. */
+static const char *
+remembered(const struct fileapp *app, const char *member)
+{
+	return text_of(json_object_get(app->known, "memo"), member);
+}
+
+static bool
+is_note_due(const struct fileapps *fa, const struct draft_note *n)
+{
+	bool is_general = !n->app || n->app == fa->draft.master;
+
+	if (is_general && n->weight == NOTE_ERROR)
+		return fa->is_incomplete;
+	if (!is_general && n->key && strcmp(n->key, "name") == 0)
+		return false; /* choose_name() has the last word */
+	for (const struct fileapp *app = fa->items; app < fa->items + fa->len; app++)
+		if ((is_general || n->app == fa->draft.apps[app->index]) &&
+		    (n->weight != NOTE_PLAIN || strcmp(remembered(app, "digest"), fa->digest) != 0))
+			return true;
+	return false;
+}
+
+void
+fileapps_print_notes(const struct fileapps *fa)
+{
+	struct draft_note *due = calloc(fa->draft.notes_len + 1, sizeof(*due));
+	size_t len = 0;
+
+	for (size_t i = 0; due && i < fa->draft.notes_len; i++)
+		if (is_note_due(fa, &fa->draft.notes[i]))
+			due[len++] = fa->draft.notes[i];
+	importfile_print_notes(&fa->file, due, len);
+	free(due);
+}
+
+/* --- configuration text --------------------------------------------------------------------- */
+
+/* Appends the memo that roster.h describes, and [master]. */
+static void
+add_head(const struct fileapps *fa, const struct fileapp *apps, size_t len, const char *environment,
+    struct str *out)
+{
+	json_t *memo = json_pack("{s:{}, s:{}, s:s*, s:s}", "spellings", "groups", "env",
+	    environment, "digest", fa->digest);
+	const struct cli *cli = fa->file.cli;
+	char *line;
+
+	for (const struct fileapp *app = apps; app < apps + len; app++) {
+		const char *group = draft_get_env(fa->draft.apps[app->index], "SUPERVISOR_GROUP_NAME");
+
+		(void)json_object_set_new(
+		    json_object_get(memo, "spellings"), app->name, json_string(app->spelling));
+		if (group)
+			(void)json_object_set_new(
+			    json_object_get(memo, "groups"), app->name, json_string(group));
+	}
+	line = json_dumps(memo, JSON_COMPACT | JSON_ENSURE_ASCII);
+	out->failed |= !line;
+	conf_text_add_memo(out, line ? line : "");
+	conf_text_add_section(out, "master", NULL);
+	draft_render_keys(fa->draft.master, out);
+	if (cli->places.is_given)
+		conf_text_add_key(out, "run_dir", cli->run_dir);
+	free(line);
+	json_decref(memo);
+}
+
+/* Appends head and the app's sections, with the edit and -e applied. Frees head. */
+static int
+add_app(const struct cli *cli, const struct fileapp *app, const struct draft_app *source,
+    struct str *head, struct conf_edit edit, struct str *out)
+{
+	struct err e = {0};
+	int r;
+
+	conf_text_add_section(head, "app", app->name);
+	draft_render_keys(source, head);
+	conf_text_add_given_section(head, app->name);
+	draft_render_variables(source, head);
+	out->failed |= str_failed(head);
+	edit.text = str_text(head);
+	edit.variables = cli->variables.items;
+	r = conf_text_edit(text_of(app->known, "text"), &edit, out, &e);
+	str_free(head);
+	return r < 0 ? cli_fail(cli, r == -ENOMEM ? CLI_SYSTEM : CLI_USAGE, "%s", e.text) : CLI_OK;
+}
+
+/* The text has the caller's variables, because a boot and a running master do not. */
+static int
+add_background(const struct fileapps *fa, const struct fileapp *app, const struct draft_app *source,
+    const char *environment, struct str *out)
+{
+	bool inherits = strcmp(draft_get_key(source, "inherit_env"), "yes") == 0;
+	struct conf_edit edit = {.directory = fa->file.cwd, .keeps_inherited = inherits};
+	const struct cli *cli = fa->file.cli;
+	struct words settings = {0}, shell = {0};
+	struct failure f = {0};
+	struct str head = {0};
+	int code;
+
+	add_head(fa, app, 1, environment, &head);
+	conf_text_add_key(&head, "name", app->name);
+	words_add(&settings, "inherit_env=no");
+	if (cli->watch && !draft_has_key(source, "watch"))
+		words_add(&settings, "watch=auto");
+	for (size_t i = 0; i < cli->set.len; i++)
+		words_add(&settings, cli->set.items[i]);
+	if (inherits)
+		foreign_add_passable(&shell, environ);
+	head.failed |= settings.failed || shell.failed;
+	edit.settings = (const char *const *)settings.items;
+	edit.environ = (const char *const *)shell.items;
+	code = add_app(cli, app, source, &head, edit, out);
+	if (code == CLI_OK && edit_check_settings(cli, str_text(out), true, &f) < 0)
+		code = cli_fail_done(cli, &f);
+	words_free(&settings);
+	words_free(&shell);
+	return code;
+}
+
+int
+fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, struct str *out)
+{
+	const struct cli *cli = fa->file.cli;
+	const char *last = remembered(app, "env");
+	struct draft again;
+	int code;
+
+	if (cli->environment || !*last)
+		return add_background(fa, app, fa->draft.apps[app->index], cli->environment, out);
+	cli_hint(cli, "(%s keeps --env %s)", app->name, last);
+	code = importfile_translate(&fa->file, last, &again);
+	if (code == CLI_OK)
+		code = add_background(fa, app, again.apps[app->index], last, out);
+	draft_done(&again);
+	return code;
+}
+
+int
+fileapps_add_foreground(const struct fileapps *fa, struct str *out)
+{
+	int code = CLI_OK;
+
+	add_head(fa, fa->items, fa->len, NULL, out);
+	for (size_t i = 0; i < fa->len && code == CLI_OK; i++)
+		code = add_app(fa->file.cli, &fa->items[i], fa->draft.apps[fa->items[i].index],
+		    &(struct str){0}, (struct conf_edit){0}, out);
+	return code;
+}

@@ -1,0 +1,41 @@
+/*
+ * fileapps: the apps of a PM2 or supervisord file that a command line selects, with their names in brood
+ * and their configuration text. Nothing here changes what runs.
+ */
+#ifndef BROOD_DIRECT_FILEAPPS_H
+#define BROOD_DIRECT_FILEAPPS_H
+
+#include "brood/import/importfile.h"
+#include "brood/start/naming.h"
+
+struct fileapp {
+	size_t index; /* in the draft */
+	char name[NAMING_SIZE];
+	const char *spelling; /* its name in the file; unique */
+	const json_t *known; /* the roster's entry for that name, or NULL */
+	bool is_broken; /* a note says why it cannot start */
+};
+
+struct fileapps {
+	struct importfile file;
+	struct draft draft;
+	json_t *roster; /* NULL for `brood run`, which depends on no earlier command */
+	struct words only;
+	struct fileapp *items;
+	size_t len;
+	bool is_incomplete; /* the importer skipped a selected app */
+	char digest[17];
+};
+
+/* Evaluates the file. Returns the exit code, after explaining an error, as do the functions below. Call
+ * fileapps_done() in either case. */
+int fileapps_load(const struct cli *cli, const char *file, struct fileapps *ret);
+void fileapps_done(struct fileapps *fa);
+/* Prints the errors and warnings, and the notes that the user has not seen for this version of the file. */
+void fileapps_print_notes(const struct fileapps *fa);
+/* Appends the text of a background instance for one app, including the caller's variables. */
+int fileapps_add_instance(const struct fileapps *fa, const struct fileapp *app, struct str *out);
+/* Appends the text of one foreground instance for all of them. */
+int fileapps_add_foreground(const struct fileapps *fa, struct str *out);
+
+#endif

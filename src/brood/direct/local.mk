@@ -1,0 +1,8 @@
+# Runs the files of PM2 and supervisord without a conversion.
+src_brood_libcli_a_SOURCES += \
+	src/brood/direct/direct.c \
+	src/brood/direct/direct.h \
+	src/brood/direct/fileapps.c \
+	src/brood/direct/fileapps.h \
+	src/brood/direct/roster.c \
+	src/brood/direct/roster.h

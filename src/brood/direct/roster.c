@@ -1,0 +1,115 @@
+/*
+ * roster: collects the texts of the saved and the running instances.
+ */
+#include "brood/direct/roster.h"
+
+#include <string.h>
+
+#include "brood/cli.h"
+#include "brood/start/saved.h"
+#include "brood/start/served.h"
+#include "lib/client/member.h"
+#include "lib/conf/conftext.h"
+#include "lib/proto/jsonparse.h"
+#include "lib/proto/printable.h"
+#include "lib/util/units.h"
+
+/* file is NULL for an instance that has a text. */
+static void
+add_entry(json_t *roster, const char *app, const char *instance, const char *text, const char *file)
+{
+	struct str line = {0};
+	const char *spelling;
+	json_t *memo;
+
+	conf_text_get_memo(text, &line);
+	memo = jsonparse(str_text(&line), line.len, 0, NULL);
+	spelling = text_of(json_object_get(memo, "spellings"), app);
+	(void)json_object_set_new(roster, app,
+	    json_pack("{s:o, s:o, s:O*, s:s, s:o*}", "instance", json_shown(instance), "text",
+	        json_string_nocheck(text), "memo", memo, "spelling", *spelling ? spelling : app,
+	        "file", file ? json_shown(file) : NULL));
+	json_decref(memo);
+	str_free(&line);
+}
+
+static void
+add_saved(const struct cli *cli, json_t *roster)
+{
+	struct failure ignored = {0};
+	struct saved_list l;
+
+	(void)saved_list_scan(cli, &l, &ignored);
+	for (size_t i = 0; i < l.len; i++) {
+		const struct saved *s = &l.items[i];
+		struct str text = {0};
+
+		(void)saved_get(s, &text, &ignored);
+		add_entry(roster, s->app ? s->app : s->name, s->name, str_text(&text),
+		    s->is_file ? s->command : NULL);
+		str_free(&text);
+	}
+	saved_list_done(&l);
+	failure_done(&ignored);
+}
+
+static void
+add_running(const struct instance *in, json_t *roster)
+{
+	const json_t *apps = json_object_get(in->status, "apps");
+	bool is_adhoc = json_is_true(json_object_get(in->status, "adhoc"));
+	struct str text = {0};
+
+	served_get_text(in, &text);
+	for (size_t i = 0; i < json_array_size(apps); i++)
+		add_entry(roster, text_of(json_array_get(apps, i), "name"), in->name, str_text(&text),
+		    is_adhoc ? NULL : text_of(in->status, "config"));
+	str_free(&text);
+}
+
+json_t *
+roster_load(const struct cli *cli)
+{
+	json_t *roster = json_object();
+	struct failure ignored = {0};
+	struct instance_list l;
+
+	add_saved(cli, roster);
+	(void)instance_list_scan(cli_scope(cli), cli->instance_name, true, &l, &ignored);
+	for (size_t i = 0; i < l.len; i++)
+		if (l.items[i].state == INSTANCE_RUNNING)
+			add_running(&l.items[i], roster);
+	instance_list_done(&l);
+	failure_done(&ignored);
+	return roster;
+}
+
+static bool
+is_spelled(const json_t *entry, const char *app, const char *word)
+{
+	const char *group = text_of(json_object_get(json_object_get(entry, "memo"), "groups"), app);
+	const char *spelling = text_of(entry, "spelling");
+	size_t len = strlen(group);
+
+	if (len > 0 && word_begins(word, group) && word[len] == ':')
+		return word_is(word + len + 1, (const char *const[]){"*", "", spelling, NULL});
+	return strcmp(word, spelling) == 0;
+}
+
+json_t *
+roster_match_spelling(const struct cli *cli, const char *word)
+{
+	json_t *roster = name_is_valid(word) ? NULL : roster_load(cli), *matches = NULL, *entry;
+	const char *app;
+
+	json_object_foreach(roster, app, entry)
+	{
+		if (!is_spelled(entry, app, word))
+			continue;
+		if (!matches)
+			matches = json_array();
+		(void)json_array_append_new(matches, json_pack("{s:s}", "name", app));
+	}
+	json_decref(roster);
+	return matches;
+}

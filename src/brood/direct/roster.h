@@ -1,0 +1,24 @@
+/*
+ * roster: the apps that exist, and what brood remembers of those that came from a PM2 or supervisord file.
+ * That is a JSON object in the memo of the instance's text (lib/conf/conftext.h):
+ *
+ *	spellings	app -> its name as the file spells it
+ *	groups		app -> its supervisord group
+ *	env		the last --env NAME
+ *	digest		a hash of the file whose notes the user has seen
+ */
+#ifndef BROOD_DIRECT_ROSTER_H
+#define BROOD_DIRECT_ROSTER_H
+
+#include <jansson.h>
+
+struct cli;
+
+/* Returns a new object that maps app names to {"instance", "text", "memo", "spelling", "file"}. An app has
+ * "file" if a configuration file defines it. A stopped project appears only under its instance's name. */
+json_t *roster_load(const struct cli *cli);
+/* Returns the apps that a name such as "My App", "GROUP:*" or "GROUP:PROGRAM" stands for, as
+ * target_list_names() does, or NULL if there are none. A valid app name always stands for itself. */
+json_t *roster_match_spelling(const struct cli *cli, const char *word);
+
+#endif

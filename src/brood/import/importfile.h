@@ -1,0 +1,48 @@
+/*
+ * importfile: reads another process manager's file, and translates it for this machine. `brood import`
+ * writes the result; `brood start FILE` and `brood run FILE` run it.
+ */
+#ifndef BROOD_IMPORT_IMPORTFILE_H
+#define BROOD_IMPORT_IMPORTFILE_H
+
+#include "brood/import/import.h"
+
+struct cli;
+
+enum import_format {
+	FORMAT_PM2,
+	FORMAT_PROCFILE,
+	FORMAT_SUPERVISORD,
+	FORMAT_SYSTEMD,
+	FORMAT_CRONTAB,
+	FORMAT_MAX,
+};
+
+extern const char *const importfile_formats[FORMAT_MAX];
+
+struct importfile {
+	/* The caller sets these. */
+	const struct cli *cli;
+	enum import_format format;
+	const char *file; /* as given, or "standard input" */
+	bool is_piped; /* the file was given as "-" */
+	bool is_direct; /* as in struct import */
+	size_t first; /* systemd: the first file in cli->args */
+
+	struct str names; /* systemd: all files, for the head of the result */
+	char *path, *directory, *cwd; /* absolute */
+	struct str text;
+	json_t *root, *loaded; /* pm2: the file's value, and `loaded` of struct import */
+};
+
+/* Reads the file, and evaluates it if it is code. Returns the exit code, after explaining an error. Call
+ * importfile_done() in either case. */
+int importfile_read(struct importfile *j);
+void importfile_done(struct importfile *j);
+/* Translates what was read, with PM2's --env or NULL. May be called repeatedly. Returns as
+ * importfile_read(). Call draft_done() in either case, before importfile_done(). */
+int importfile_translate(const struct importfile *j, const char *environment, struct draft *ret);
+/* Prints notes to standard error. A note that several apps share is printed once. */
+void importfile_print_notes(const struct importfile *j, const struct draft_note *notes, size_t len);
+
+#endif
