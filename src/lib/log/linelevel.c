@@ -11,6 +11,7 @@
 #include "lib/log/log.h"
 
 #define HEAD_BYTES 128 /* a level further back is a word of the text */
+#define MESSAGE_LINES_MAX 20
 
 static const struct {
 	const char *word;
@@ -129,64 +130,51 @@ linelevel_find(const char *text, size_t len)
 	return -1;
 }
 
-static bool
-begins(const char *text, size_t len, const char *with)
+/* Returns the level that a line sets for itself and the rest of its record, or -1. */
+static int
+level_of_heading(const struct linelevel_run *run, bool ends_python, const char *text, size_t len)
 {
-	return len >= strlen(with) && memcmp(text, with, strlen(with)) == 0;
-}
+	const char *blank = memchr(text, ' ', len);
+	int level = -1;
 
-/* Returns true for "java.lang.IllegalStateException: text", with which a traceback begins or ends. */
-static bool
-names_exception(const char *text, size_t len)
-{
-	static const char *const kinds[] = {"Error", "Exception"};
-	size_t n = 0;
-
-	while (n < len &&
-	       (is_letter(text[n]) || (text[n] >= '0' && text[n] <= '9') || strchr("._$", text[n])))
-		n++;
-	if (n < len && text[n] != ':')
-		return false;
-	for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++)
-		if (n >= strlen(kinds[i]) &&
-		    begins(text + n - strlen(kinds[i]), strlen(kinds[i]), kinds[i]))
-			return true;
-	return false;
-}
-
-/* Returns true for the lines between two tracebacks, of which one error has caused the other. */
-static bool
-links_tracebacks(const char *text, size_t len)
-{
-	return begins(text, len, "During handling of the above exception") ||
-	       begins(text, len, "The above exception was the direct cause") ||
-	       begins(text, len, "Caused by: ");
+	switch (run->trace.last) {
+	case BACKTRACE_TEXT:
+	case BACKTRACE_DETAIL:
+		return linelevel_find(text, len);
+	case BACKTRACE_EXCEPTION:
+		/* In "TypeError: DEBUG is not set", the word is part of the message. */
+		if (!blank || !memmem(text, (size_t)(blank - text), "Error", strlen("Error")))
+			level = linelevel_find(text, len);
+		return level >= 0 ? level : LOG_LEVEL_ERROR;
+	case BACKTRACE_CAUSE:
+		return run->is_open && !ends_python ? run->level : LOG_LEVEL_ERROR;
+	case BACKTRACE_FRAME:
+	case BACKTRACE_PYTHON:
+		break; /* code, which may name any level */
+	}
+	return -1;
 }
 
 int
 linelevel_next(struct linelevel_run *run, const char *text, size_t len)
 {
-	bool was_indented = run->is_indented, belongs;
-	int level;
+	bool was_python = run->trace.last == BACKTRACE_PYTHON;
+	enum backtrace_line kind = backtrace_next(&run->trace, text, len);
+	int level = level_of_heading(run, was_python, text, len);
 
-	run->is_indented = len > 0 && (text[0] == ' ' || text[0] == '\t');
-	if (run->is_open && run->in_traceback && run->is_indented)
-		return run->level; /* code, which may name any level */
-	if (begins(text, len, "Traceback (most recent call last):")) {
-		*run = (struct linelevel_run){
-		    .level = LOG_LEVEL_ERROR, .is_open = true, .in_traceback = true};
-		return run->level;
-	}
-	level = linelevel_find(text, len);
-	belongs = len == 0 || run->is_indented || was_indented || names_exception(text, len) ||
-	          links_tracebacks(text, len);
-	run->in_traceback = false;
+	run->is_heading = level >= 0;
+	if (kind == BACKTRACE_PYTHON && text[0] != ' ')
+		level = LOG_LEVEL_ERROR; /* "Traceback" */
 	if (level >= 0) {
 		run->level = level;
 		run->is_open = true;
-		run->is_indented = false;
-	} else if (!belongs) {
+		run->message_lines = kind == BACKTRACE_TEXT || was_python ? 0 : MESSAGE_LINES_MAX;
+	} else if (kind == BACKTRACE_FRAME) {
+		run->is_open = run->is_open || run->message_lines > 0;
+		run->message_lines = 0;
+	} else if (kind == BACKTRACE_TEXT) {
 		run->is_open = false;
+		run->message_lines -= run->message_lines > 0;
 	}
 	return run->is_open ? run->level : -1;
 }

@@ -7,6 +7,8 @@
 #include <stdbool.h>
 #include <stddef.h>
 
+#include "lib/log/backtrace.h"
+
 /* Returns the enum log_level that a line names, or -1 if it names none. The usual forms are known:
  *   <3>text                               as sd-daemon(3) has it
  *   2026-11-21 02:29:00 ERROR text        a word in capitals, at the beginning of the line
@@ -20,12 +22,13 @@ int linelevel_find(const char *text, size_t len);
 struct linelevel_run {
 	int level; /* of the last record; meaningful while is_open */
 	bool is_open; /* the next line may belong to the same record */
-	bool in_traceback;
-	bool is_indented; /* the last line was */
+	bool is_heading; /* the last line named a level or an exception */
+	unsigned message_lines; /* that may still come between an exception and its first frame */
+	struct backtrace trace;
 };
 
 /* Returns the level of the next line, or -1. A record of several lines, such as an error with its traceback,
- * names its level only in the first one, and has it in all. A traceback of Python's is an error. */
+ * names its level only in the first one, and has it in all. An exception that names no level is an error. */
 int linelevel_next(struct linelevel_run *run, const char *text, size_t len);
 
 #endif

@@ -1,0 +1,163 @@
+/*
+ * backtrace: classifies a line by its beginning. Only Python's and Go's frames need the lines before them.
+ */
+#include "lib/log/backtrace.h"
+
+#include <string.h>
+
+#include "lib/util/colour.h"
+#include "lib/util/words.h"
+
+#define HEAD_BYTES 320 /* of a line; enough for the path that Ruby puts first */
+#define DIGITS     "0123456789"
+#define NAME_CHARS "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz_$." DIGITS
+
+/* Copies the beginning of a line without its colors. */
+static void
+copy_head(char head[HEAD_BYTES], const char *text, size_t len)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < len && kept < HEAD_BYTES - 1;) {
+		size_t color = text[i] == '\033' ? colour_length(text + i, len - i) : 0;
+
+		if (color > 0)
+			i += color;
+		else
+			head[kept++] = text[i++];
+	}
+	head[kept] = '\0';
+}
+
+static bool
+begins_with_any(const char *line, const char *const *prefixes)
+{
+	while (*prefixes && !word_begins(line, *prefixes))
+		prefixes++;
+	return *prefixes != NULL;
+}
+
+/* "app.rb:12:in `total'". The first frame of an uncaught exception goes on with the message. */
+static bool
+has_ruby_location(const char *line)
+{
+	const char *blank = strchr(line, ' ');
+
+	return blank && blank - line > 3 && word_begins(blank - 3, ":in ") &&
+	       (blank[1] == '`' || blank[1] == '\'');
+}
+
+static bool
+is_frame_line(const char *line)
+{
+	static const char *const indented[] = {"at ", "from ", "... ", NULL};
+	const char *text = line + strspn(line, " \t");
+	size_t digits = strspn(text, DIGITS);
+
+	if (digits > 0 && word_begins(text + digits, ": 0x"))
+		return true; /* V8's native frames are numbered */
+	return (text > line && begins_with_any(text, indented)) ||
+	       word_begins(text, "--- End of ") || (has_ruby_location(text) && !strstr(text, "': "));
+}
+
+static bool
+starts_goroutine(const char *line)
+{
+	return (word_begins(line, "goroutine ") && word_ends(line, "]:")) ||
+	       strcmp(line, "runtime stack:") == 0;
+}
+
+/* Go prints a call, and then its file after a tab. An empty line separates two goroutines. */
+static bool
+continues_goroutine(const char *line)
+{
+	static const char *const prefixes[] = {"\t", "created by ", "...", NULL};
+
+	return !*line || begins_with_any(line, prefixes) ||
+	       (*line != '{' && line[strcspn(line, " (")] == '(');
+}
+
+/* Returns true if the line is a name, alone or before a colon. */
+static bool
+is_named_message(const char *line)
+{
+	size_t n = strspn(line, NAME_CHARS);
+
+	return n > 0 && (line[n] == '\0' || word_begins(line + n, ": "));
+}
+
+/* Returns the first class name such as "TypeError" that introduces a message, or NULL. A timestamp or the
+ * program's own words may come first. */
+static const char *
+find_exception_class(const char *line)
+{
+	static const char *const suffixes[] = {"Error", "Exception"};
+	static const char *const separators[] = {": ", " [", " (", NULL};
+
+	for (size_t i = 0; i < sizeof(suffixes) / sizeof(*suffixes); i++) {
+		for (const char *at = line; (at = strstr(at, suffixes[i])); at++) {
+			const char *name = at, *rest = at + strlen(suffixes[i]);
+
+			while (name > line && strchr(NAME_CHARS, name[-1]))
+				name--;
+			if (name > line && name[-1] == '/')
+				continue; /* a path in an access log */
+			if (begins_with_any(rest, separators) ||
+			    (name == line && (!*rest || *rest == ':')))
+				return name;
+		}
+	}
+	return NULL;
+}
+
+/* Returns true for a runtime's or server's own report of an exception, whose class may have any name. */
+static bool
+reports_exception(const char *line)
+{
+	static const char *const prefixes[] = {"Exception in thread ", "Unhandled exception",
+	    "panic: ", "fatal error: ", "FATAL ERROR: ", "! Unable to load application: ", NULL};
+
+	return begins_with_any(line, prefixes) || has_ruby_location(line) ||
+	       strstr(line, "http: panic serving ") || strstr(line, " Rack app (");
+}
+
+static enum backtrace_line
+classify_line(enum backtrace_line last, const char *line)
+{
+	static const char *const python[] = {"Traceback (most recent call last):", "  File \"", NULL};
+	static const char *const details[] = {"}", "]", "[signal SIG", "----- Native stack trace",
+	    "During handling of the above exception", "The above exception was the direct cause",
+	    NULL};
+	bool is_indented = *line == ' ' || *line == '\t';
+	const char *name;
+
+	if (begins_with_any(line, python) || (last == BACKTRACE_PYTHON && is_indented))
+		return BACKTRACE_PYTHON;
+	if ((last == BACKTRACE_PYTHON && is_named_message(line)) || word_begins(line, "Caused by: "))
+		return BACKTRACE_CAUSE;
+	if (is_frame_line(line))
+		return BACKTRACE_FRAME;
+	/* Some loggers start a record with one space. */
+	if (!*line || *line == '\t' || word_begins(line, "  ") || begins_with_any(line, details))
+		return BACKTRACE_DETAIL;
+	if (*line == '{')
+		return BACKTRACE_TEXT;
+	name = find_exception_class(line);
+	/* Java's loggers print the exception, with its package, below their message. */
+	if (name == line && last == BACKTRACE_TEXT && memchr(line, '.', strspn(line, NAME_CHARS)))
+		return BACKTRACE_CAUSE;
+	if (name || reports_exception(line))
+		return BACKTRACE_EXCEPTION;
+	return is_indented ? BACKTRACE_DETAIL : BACKTRACE_TEXT;
+}
+
+enum backtrace_line
+backtrace_next(struct backtrace *b, const char *text, size_t len)
+{
+	char line[HEAD_BYTES];
+
+	copy_head(line, text, len);
+	b->in_goroutine = starts_goroutine(line) || (b->in_goroutine && continues_goroutine(line));
+	b->last = b->in_goroutine ? BACKTRACE_FRAME : classify_line(b->last, line);
+	return b->last;
+}
