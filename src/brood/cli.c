@@ -614,6 +614,9 @@ json_error(const struct cli *cli, int code, const char *text, const struct failu
 	/* The parser, which ends with CLI_USAGE, has no code. */
 	e = json_error_document(code <= 0 ? CLI_USAGE : code, text, f ? f->rpc_code : 0,
 	    f ? str_text(&f->last_words) : NULL);
+	if (f && f->last_output.len)
+		(void)json_object_set_new(json_object_get(e, "error"), "last_output",
+		    json_shown(str_text(&f->last_output)));
 	if (f && f->apps)
 		(void)json_object_set(json_object_get(e, "error"), "apps", f->apps);
 	(void)cli_print_json(cli, e, false);
@@ -682,7 +685,8 @@ cli_fail_with(const struct cli *cli, const struct failure *f)
 		const struct term *t = &cli->term;
 		struct str words = {0};
 
-		lastwords_add(&words, str_text(&f->last_words), HINT_INDENT "| ", t->err_width,
+		lastwords_add_both(&words, str_text(&f->last_words), str_text(&f->last_output),
+		    HINT_INDENT "| ", t->err_width,
 		    t->err_height > FAILURE_ROWS ? t->err_height - FAILURE_ROWS : 0);
 		cli_hint(cli, "last words:");
 		(void)fputs(str_text(&words), stderr);

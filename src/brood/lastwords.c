@@ -1,6 +1,6 @@
 /*
  * lastwords: shortens a worker's last words for a terminal. Node.js and Java put the error above the
- * frames, and Python below them, so neither end can simply be cut. All of them indent the frames.
+ * frames, and Python below them, so neither end can simply be cut.
  */
 #include "brood/lastwords.h"
 
@@ -8,7 +8,9 @@
 #include <stdlib.h>
 #include <string.h>
 
+#include "lib/client/lasterror.h"
 #include "lib/client/term.h"
+#include "lib/log/backtrace.h"
 #include "lib/util/str.h"
 
 #define ROWS_MIN    6
@@ -17,7 +19,7 @@
 struct line {
 	struct str text; /* as it is printed */
 	size_t rows;
-	bool is_frame, is_dropped;
+	bool is_frame, is_error, is_dropped;
 };
 
 /* Returns the rows that the lines take. Each run of dropped lines takes one. */
@@ -48,9 +50,15 @@ is_inner_frame(const struct line *lines, size_t len, size_t at)
 static void
 shorten(struct line *lines, size_t len, size_t rows_max)
 {
+	size_t kept = 0; /* the error, or else the last line */
+
+	while (kept + 1 < len && !lines[kept].is_error)
+		kept++;
 	for (size_t i = len; i-- > 0 && count_rows(lines, len) > rows_max;)
-		lines[i].is_dropped = is_inner_frame(lines, len, i);
-	for (size_t i = 0; i + 1 < len && count_rows(lines, len) > rows_max; i++)
+		lines[i].is_dropped = i != kept && is_inner_frame(lines, len, i);
+	for (size_t i = 0; i < kept && count_rows(lines, len) > rows_max; i++)
+		lines[i].is_dropped = true;
+	for (size_t i = len; i-- > kept + 1 && count_rows(lines, len) > rows_max;)
 		lines[i].is_dropped = true;
 }
 
@@ -58,6 +66,8 @@ void
 lastwords_add(
     struct str *out, const char *words, const char *prefix, unsigned width, unsigned rows_max)
 {
+	const char *error = lasterror_find(words);
+	struct backtrace trace = {0};
 	size_t len = 1, n;
 	struct str raw = {0};
 	struct line *lines;
@@ -72,8 +82,9 @@ lastwords_add(
 		str_add(&raw, prefix);
 		str_add_escaped(&raw, words, n);
 		/* The master has escaped a leading tab already. */
-		lines[len].is_frame =
+		lines[len].is_frame = backtrace_next(&trace, words, n) == BACKTRACE_FRAME ||
 		    *words == ' ' || *words == '\t' || strncmp(words, "\\x09", 4) == 0;
+		lines[len].is_error = words == error;
 		lines[len].rows = term_add_wrapped(&lines[len].text, str_text(&raw), width, prefix);
 		len++;
 		str_reset(&raw);
@@ -89,4 +100,22 @@ lastwords_add(
 	}
 	str_free(&raw);
 	free(lines);
+}
+
+void
+lastwords_add_both(struct str *out, const char *words, const char *output, const char *prefix,
+    unsigned width, unsigned rows_max)
+{
+	size_t start = out->len;
+	unsigned rows = 1; /* the heading */
+
+	lastwords_add(out, words, prefix, width, *output ? (rows_max + 1) / 2 : rows_max);
+	if (!*output)
+		return;
+	for (size_t i = start; i < out->len; i++)
+		rows += out->data[i] == '\n';
+	if (rows_max > 0)
+		rows_max = rows_max > rows ? rows_max - rows : 1;
+	str_addf(out, "%.*sstandard output:\n", (int)strspn(prefix, " "), prefix);
+	lastwords_add(out, output, prefix, width, rows_max);
 }

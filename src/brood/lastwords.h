@@ -8,8 +8,12 @@ struct str;
 
 /* Appends the lines of words, escaped, each after prefix and wrapped to width columns (0: no limit).
  * If they take more than rows_max rows (0: no limit), lines are replaced with "...": first from the middle
- * of the stack traces, then the oldest. At least a few rows are kept, however small rows_max is. */
+ * of the stack traces, then the oldest, then the newest. The line that names the error and a few rows are
+ * kept, however small rows_max is. */
 void lastwords_add(
     struct str *out, const char *words, const char *prefix, unsigned width, unsigned rows_max);
+/* The same for the last words and the last output, which gets a heading unless it is empty. */
+void lastwords_add_both(struct str *out, const char *words, const char *output, const char *prefix,
+    unsigned width, unsigned rows_max);
 
 #endif

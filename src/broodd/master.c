@@ -59,6 +59,7 @@
 #include "broodd/worker/orphans.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/requests.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/cred.h"
 #include "lib/linux/proc.h"
@@ -143,6 +144,7 @@ fill_context(struct loop *l)
 	    .added = report_added,
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,
+	    .has_exited = requests_sender_has_exited,
 	    .history = history_to_json,
 	};
 }

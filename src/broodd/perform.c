@@ -156,7 +156,7 @@ bury(struct loop *l, const struct action *a)
 
 	snprintf(o.app, sizeof(o.app), "%s", a->app);
 	snprintf(o.reason, sizeof(o.reason), "%s", a->text);
-	o.last_words = procs_last_words(l, a->worker);
+	procs_last_words(l, a->worker, &o);
 	stacks_explain_exit(l, a->worker, &o);
 	add_sums(l, a);
 	metrics_worker_gone(l->metrics, a->app, a->worker);
@@ -164,7 +164,7 @@ bury(struct loop *l, const struct action *a)
 		binder_hint(l, o.app, o.last_words);
 	advice_on_pid_file(l, &o);
 	sandbox_explain_death(l, &o);
-	tell_obituary(l, &o, release_of(a)); /* the journal owns o.last_words afterwards */
+	tell_obituary(l, &o, release_of(a)); /* the journal takes over the words */
 	advice_on_input(l, &o);
 }
 

@@ -48,13 +48,10 @@ record_failure(const struct running_release *r, const char *what)
 	    .end = {.cause = CAUSE_EXIT, .code = -1},
 	    .is_release = true,
 	};
-	struct str words = {0};
 
 	(void)snprintf(o.app, sizeof(o.app), "%s", r->app);
 	(void)snprintf(o.reason, sizeof(o.reason), "%s", what);
-	app_command_last_words(r->command, JOURNAL_LAST_LINES, &words);
-	o.last_words = mem_strdup(str_text(&words));
-	str_free(&words);
+	app_command_quote_output(r->command, &o);
 	journal_add_obituary(r->loop->journal, &o);
 }
 

@@ -151,8 +151,8 @@ failure_to_json(int code, const char *message, const struct obituary *death)
 		    o, "cause", json_string(cause_to_string(death->end.cause)));
 	if (o && death)
 		(void)json_object_set_new(o, "exit_code", json_integer(death->end.code));
-	if (o && death && death->last_words)
-		(void)json_object_set_new(o, "last_words", json_shown(death->last_words));
+	if (o && death)
+		(void)json_object_update_new(o, obituary_words_to_json(death));
 	return o;
 }
 

@@ -106,6 +106,8 @@ OBITUARY = {
     "at_memory_limit?": BOOL, "expected": BOOL, "was_ready": BOOL, "uptime_ms": COUNT, "user_ms": COUNT,
     "system_ms": COUNT, "max_rss_bytes": COUNT, "reason": TEXT, "last_words": TEXT,
 }
+EXIT = {**OBITUARY, "last_output?": TEXT}
+REQUEST = {"request": TEXT, "at_ms_ago": COUNT, "slot": COUNT, "generation": COUNT}
 HISTORY = {
     "at_ms_ago": COUNT, "pid": COUNT, "generation": COUNT, "what": one_of("worker slot"),
     "from": Or(WORKER_STATE, SLOT_STATE), "to": Or(WORKER_STATE, SLOT_STATE), "cause": Or(CAUSE, one_of("none")),
@@ -155,8 +157,10 @@ SHAPES = {
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
             "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL,
+            "last_crash?": EXIT, "failed_request?": {**REQUEST, "status": COUNT},
+            "slowest_request?": {**REQUEST, "waited_ms": COUNT, "waiting": BOOL},
             "sandbox_problems?": List({"text": TEXT, "message?": TEXT}),
-            "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(OBITUARY),
+            "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(EXIT),
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},
     "stack": List({"app": TEXT, "slot?": COUNT, "pid": COUNT, "error?": TEXT, "processes": List(PROCESS)}),
     "ls": {"run_dir": TEXT, "instances": List(INSTANCE), "apps": List(LISTED)},
@@ -181,7 +185,7 @@ SHAPES = {
     "config": {"text": TEXT},
     "config_error": {"ok": BOOL, "exit": COUNT, "messages": List(TEXT),
                      "error": {"exit": COUNT, "message": TEXT, "code": NUMBER}},
-    "error": {"error": {"exit": COUNT, "message": TEXT, "code": NUMBER, "last_words?": TEXT}},
+    "error": {"error": {"exit": COUNT, "message": TEXT, "code": NUMBER, "last_words?": TEXT, "last_output?": TEXT}},
     "log": {"seq": COUNT, "time": TIME, "app": TEXT, "slot": COUNT, "pid": COUNT,
             "generation": COUNT, "stream": one_of("out err"), "line": TEXT, "partial": BOOL,
             "skipped?": COUNT,

@@ -18,6 +18,8 @@ short_system_tests = \
 	tests/system/062-step-output.bats \
 	tests/system/264-rollback-and-boot.bats \
 	tests/system/053-start-order-and-release-command.bats \
+	tests/system/315-requests.bats \
+	tests/system/316-real-error.bats \
 	tests/system/048-watch.bats \
 	tests/system/122-probe-exec.bats
 short_plain_system_tests = \
@@ -198,6 +200,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/server.py \
 	tests/system/programs/take.py \
 	tests/system/programs/talk.py \
+	tests/system/programs/troubled.cjs \
 	tests/system/programs/wsgi.py
 
 # What brood-bind.so promises to programs; it speaks TAP itself. Without sanitizers, as programs are.

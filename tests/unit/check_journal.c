@@ -8,6 +8,7 @@
 
 #include "lib/util/mem.h"
 #include "broodd/api/journal.h"
+#include "broodd/api/requestlog.h"
 
 static struct journal *j;
 
@@ -201,6 +202,81 @@ START_TEST(all_last_words_together_are_bounded)
 }
 END_TEST
 
+START_TEST(routine_exits_evict_neither_the_last_crash_nor_its_words)
+{
+	char words[4000] = "";
+
+	memset(words, 'x', sizeof(words) - 1);
+	add_obituary("web", 0, 1, false, "older");
+	add_obituary("web", 0, 2, false, "locked");
+	for (pid_t pid = 3; pid <= 9; pid++)
+		for (unsigned slot = 0; slot < 100; slot++)
+			add_obituary("web", slot, pid, true, words);
+	ck_assert_int_eq(journal_obituary(j, "web", 0, 2)->pid, 7);
+	ck_assert_str_eq(journal_last_crash(j, "web", 0)->last_words, "locked");
+	ck_assert_ptr_null(journal_last_crash(j, "web", 1));
+	add_obituary("web", 0, 10, false, NULL);
+	ck_assert_int_eq(journal_obituary(j, "web", 0, 3)->pid, 7);
+}
+END_TEST
+
+#define DEAD_SENDER 13
+
+static bool
+is_dead_sender(pid_t pid)
+{
+	return pid == DEAD_SENDER;
+}
+
+static void
+report_wait(uint64_t second, pid_t sender, const char *text)
+{
+	struct request_note note = {.worker = 1, .sender = sender, .at_us = second * 1000000};
+
+	(void)snprintf(note.text, sizeof(note.text), "%s", text);
+	requestlog_set_waiting(journal_open_requests(j, "web"), &note);
+}
+
+/* It asks a copy of the log, as the next master would have it. */
+static void
+expect_slowest(uint64_t second, const char *text, json_int_t waited_s, bool is_waiting)
+{
+	json_t *why = json_object(), *saved = requestlog_save(journal_requests(j, "web")), *o;
+	struct requestlog copy = {0};
+
+	requestlog_load(&copy, saved);
+	requestlog_put(why, &copy, second * 1000000, is_dead_sender);
+	o = json_object_get(why, "slowest_request");
+	ck_assert_pstr_eq(json_string_value(json_object_get(o, "request")), text);
+	ck_assert_int_eq(json_integer_value(json_object_get(o, "waited_ms")), waited_s * 1000);
+	ck_assert(json_is_true(json_object_get(o, "waiting")) == is_waiting);
+	requestlog_done(&copy);
+	json_decref(saved);
+	json_decref(why);
+}
+
+START_TEST(the_longest_wait_is_shown_for_five_minutes)
+{
+	report_wait(1, DEAD_SENDER, "GET /lost");
+	report_wait(10, 11, "GET /long");
+	report_wait(15, 12, "GET /short");
+	report_wait(20, 12, "");
+	expect_slowest(30, "GET /long", 20, true);
+	requestlog_forget_sender(journal_requests(j, "web"), 1, DEAD_SENDER);
+	report_wait(110, 11, "GET /next");
+	requestlog_end_worker(journal_requests(j, "web"), 1, UINT64_C(130000000));
+	expect_slowest(410, "GET /long", 100, false);
+	expect_slowest(411, "GET /next", 20, false);
+	expect_slowest(431, NULL, 0, false);
+	report_wait(440, 11, "GET /new");
+	report_wait(442, 11, "");
+	expect_slowest(443, "GET /new", 2, false);
+	for (pid_t pid = 0; pid <= REQUESTLOG_WAITING_MAX; pid++)
+		report_wait(450, pid, "GET /many");
+	ck_assert_uint_eq(journal_requests(j, "web")->waiting_len, REQUESTLOG_WAITING_MAX);
+}
+END_TEST
+
 START_TEST(an_app_that_goes_is_forgotten)
 {
 	add_obituary("web", 0, 1, false, "w");
@@ -291,6 +367,8 @@ main(void)
 	tcase_add_test(tc, the_last_death_is_the_newest_that_nobody_asked_for);
 	tcase_add_test(tc, last_words_are_cut_to_their_end);
 	tcase_add_test(tc, all_last_words_together_are_bounded);
+	tcase_add_test(tc, routine_exits_evict_neither_the_last_crash_nor_its_words);
+	tcase_add_test(tc, the_longest_wait_is_shown_for_five_minutes);
 	tcase_add_test(tc, an_app_that_goes_is_forgotten);
 	tcase_add_test(tc, f6_an_obituary_without_memory_leaks_nothing);
 	tcase_add_test(tc, an_end_is_told_in_a_few_words);

@@ -71,6 +71,33 @@ START_TEST(frames_are_told_apart)
 }
 END_TEST
 
+START_TEST(a_request_keeps_only_its_method_and_path)
+{
+	static const char *const rows[][2] = {
+	    {"/a?next=http://b/c", "GET /a"},
+	    {"/a#b", "GET /a"},
+	    {"http://user:secret@host/a?b", "GET /a"},
+	    {"http://user:secret@host?b=/c", "GET /"},
+	    {"/a\\nb", "GET /a\\x0Ab"},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct str s = {0};
+
+		str_addf(&s, "{\"brood\":\"request_failed\",\"method\":\"GET\",\"path\":\"%s\"}",
+		    rows[i][0]);
+		decode(s.data);
+		ck_assert_int_eq(m.kind, MSG_REQUEST_FAILED);
+		ck_assert_str_eq(m.text, rows[i][1]);
+		str_free(&s);
+	}
+	decode("{\"brood\":\"request_waiting\"}");
+	ck_assert(m.kind == MSG_REQUEST_WAITING && m.text[0] == '\0');
+	decode("{\"brood\":\"request_failed\",\"path\":7}");
+	ck_assert_int_eq(m.kind, MSG_UNKNOWN);
+}
+END_TEST
+
 START_TEST(a_beat_is_read)
 {
 	decode("{\"brood\":\"beat\",\"lag_us\":120,\"busy\":0.31,\"conns\":17,\"requests\":9120,"
@@ -403,6 +430,7 @@ main(void)
 	suite_add_tcase(s, tc);
 	tcase_add_checked_fixture(tc, NULL, forget);
 	tcase_add_test(tc, frames_are_told_apart);
+	tcase_add_test(tc, a_request_keeps_only_its_method_and_path);
 	tcase_add_test(tc, a_beat_is_read);
 	tcase_add_test(tc, w6_numbers_are_clamped);
 	tcase_add_test(tc, w6_what_is_no_number_is_a_fault);

@@ -23,6 +23,7 @@
 #include "lib/util/err.h"
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
+#include "broodd/output/lastlines.h"
 #include "broodd/output/output.h"
 #include "broodd/output/screenline.h"
 #include "broodd/output/source.h"
@@ -918,6 +919,49 @@ START_TEST(last_words_abridge_long_stack_traces)
 }
 END_TEST
 
+START_TEST(the_last_output_follows_the_last_words)
+{
+	/* Each line starts with its descriptor and the second in which it was read. */
+	static const struct {
+		const char *lines, *words, *output;
+	} rows[] = {
+	    {"10a\n", "a\n", ""},
+	    {"10a\n20b\n10c\n", "b\n", "c\n"},
+	    {"10ERROR old\n11a\n11FATAL b\n21warning\n", "warning\n", "FATAL b\n"},
+	    {"10ERROR a\n20TypeError: b\n", "TypeError: b\n", ""},
+	    {"20a\n10oom\n10 1: 0x\n10 2: 0x\n10 3: 0x\n10 4: 0x\n10 5: 0x\n10 6: 0x\n10 7: 0x\n"
+	     "10 8: 0x\n10 9: 0x\n1010: 0x\n",
+	        "a\n", "oom\n 1: 0x\n 2: 0x\n 3: 0x\n    ...\n"},
+	    {"20panic: a\n20goroutine 1 [running]:\n20f()\n20\tf.go\n20g()\n20\tg.go\n20h()\n"
+	     "20\th.go\n20\n20goroutine 2 [sleep]:\n20i()\n20\ti.go\n",
+	        "panic: a\ngoroutine 1 [running]:\nf()\n\tf.go\ng()\n\tg.go\nh()\n\th.go\n    ...\n",
+	        ""},
+	};
+
+	for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
+		struct line_ring *ring = line_ring_new(OUTPUT_RING_BYTES);
+		struct str words = {0}, after = {0};
+
+		for (const char *at = rows[i].lines; *at; at = strchr(at, '\n') + 1) {
+			const struct line_record rec = {.pid = 100,
+			    .is_stderr = at[0] == '2',
+			    .wall_ms = (uint64_t)at[1] * 1000,
+			    .text = at + 2,
+			    .len = (uint32_t)strcspn(at + 2, "\n")};
+
+			ck_assert_int_eq(line_ring_push(ring, &rec), 0);
+		}
+		lastlines_add_words(&words, ring, 100, 10);
+		lastlines_add_output(&after, ring, 100, 10);
+		ck_assert_str_eq(str_text(&words), rows[i].words);
+		ck_assert_str_eq(str_text(&after), rows[i].output);
+		str_free(&words);
+		str_free(&after);
+		line_ring_free(ring);
+	}
+}
+END_TEST
+
 START_TEST(P13_a_held_pipe_does_not_hold_us)
 {
 	int fds[2];
@@ -1113,6 +1157,7 @@ main(int argc, char **argv)
 	tcase_add_test(tc, last_words_are_those_of_the_dead_one);
 	tcase_add_test(tc, last_words_abridge_long_stack_traces);
 	tcase_add_test(tc, a_slow_reader_gets_the_last_lines_though_another_reads_nothing);
+	tcase_add_test(tc, the_last_output_follows_the_last_words);
 	tcase_add_test(tc, P13_a_held_pipe_does_not_hold_us);
 	tcase_add_test(tc, P13_a_held_pipe_does_not_delay_the_shutdown);
 	tcase_add_test(tc, a_watcher_sees_each_line);

@@ -406,7 +406,6 @@ explain_failed(struct launch *l)
 	struct failure f = {0};
 	int code = (int)json_integer_value(json_object_get(l->end, "failed"));
 	const char *message = json_string_value(json_object_get(l->end, "message"));
-	const char *words = json_string_value(json_object_get(l->end, "last_words"));
 	const char *name = json_string_value(json_object_get(l->end, "name"));
 	int status;
 
@@ -420,8 +419,7 @@ explain_failed(struct launch *l)
 	failure_set(&f, code > 0 && code < 256 ? code : CLI_FAILED, "%s: %s",
 	    l->start->is_partial ? "not everything has started" : "not started",
 	    message ? message : "the master gave no reason");
-	if (words)
-		str_add(&f.last_words, words);
+	failure_add_words(&f, l->end);
 	progress_drop_repeated(l->progress, &f.last_words);
 	code = cli_fail_with(l->cli, &f);
 	failure_done(&f);

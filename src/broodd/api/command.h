@@ -113,6 +113,8 @@ struct ctl_context {
 	json_t *(*sandbox)(void *arg, const struct app *app);
 	/* The same for what it denies to running workers. */
 	json_t *(*sandbox_problems)(void *arg, const struct app *app);
+	/* Returns true if a process is gone. The function itself may be NULL. */
+	bool (*has_exited)(pid_t pid);
 	/* Returns the entries of the history. The function itself may be NULL. */
 	json_t *(*history)(void *arg);
 };

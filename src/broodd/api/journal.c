@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/util/units.h"
 #include "broodd/api/json.h"
+#include "broodd/api/requestlog.h"
 
 #define WORDS_BYTES_EACH 4096 /* of one obituary: the end is what counts */
 #define WORDS_BYTES_ALL  (512 * 1024) /* of all: the oldest lose theirs first */
@@ -49,6 +50,7 @@ struct app_records {
 	struct slot_records *slots;
 	size_t slots_len;
 	struct obituary_record *release; /* or NULL */
+	struct requestlog *requests; /* or NULL */
 };
 
 struct journal {
@@ -177,6 +179,14 @@ journal_count_from(struct journal *j, uint64_t seq)
 		j->last_seq = seq;
 }
 
+void
+obituary_free_words(struct obituary *o)
+{
+	mem_free(o->last_words);
+	mem_free(o->last_output);
+	o->last_words = o->last_output = NULL;
+}
+
 /* Out of the order of words; the words go. */
 static void
 forget_words(struct journal *j, struct obituary_record *r)
@@ -194,15 +204,26 @@ forget_words(struct journal *j, struct obituary_record *r)
 	r->older = NULL;
 	r->newer = NULL;
 	j->words_bytes -= r->words_len;
-	mem_free(r->o.last_words);
-	r->o.last_words = NULL;
+	obituary_free_words(&r->o);
+}
+
+/* Returns the record that loses its words first: the oldest expected exit, or else the oldest of all. */
+static struct obituary_record *
+least_needed_words(const struct journal *j)
+{
+	for (struct obituary_record *r = j->words_oldest; r != j->words_newest; r = r->newer)
+		if (r->o.end.expected)
+			return r;
+	return j->words_oldest;
 }
 
 static void
 keep_words(struct journal *j, struct obituary_record *r)
 {
-	if (r->o.last_words == NULL)
+	if (r->o.last_words == NULL) {
+		obituary_free_words(&r->o);
 		return;
+	}
 	r->older = j->words_newest;
 	if (j->words_newest != NULL)
 		j->words_newest->newer = r;
@@ -210,9 +231,11 @@ keep_words(struct journal *j, struct obituary_record *r)
 		j->words_oldest = r;
 	j->words_newest = r;
 	r->words_len = strlen(r->o.last_words) + 1;
+	if (r->o.last_output != NULL)
+		r->words_len += strlen(r->o.last_output) + 1;
 	j->words_bytes += r->words_len;
 	while (j->words_bytes > WORDS_BYTES_ALL)
-		forget_words(j, j->words_oldest);
+		forget_words(j, least_needed_words(j));
 }
 
 static void
@@ -232,6 +255,9 @@ app_records_free(struct journal *j, struct app_records *a)
 			obituary_record_free(j, a->slots[i].items[k]);
 	}
 	obituary_record_free(j, a->release);
+	if (a->requests != NULL)
+		requestlog_done(a->requests);
+	mem_free(a->requests);
 	mem_free(a->slots);
 	mem_free(a);
 }
@@ -264,9 +290,9 @@ find_app(const struct journal *j, const char *app)
 	return a;
 }
 
-/* The records of a slot, made when they are missing. NULL without memory. */
-static struct slot_records *
-slot_records_for(struct journal *j, const char *app, unsigned slot)
+/* Returns the records of an app, which may be new, or NULL without memory. */
+static struct app_records *
+app_records_for(struct journal *j, const char *app)
 {
 	struct app_records *a = find_app(j, app);
 
@@ -281,6 +307,35 @@ slot_records_for(struct journal *j, const char *app, unsigned slot)
 			return NULL;
 		}
 	}
+	return a;
+}
+
+struct requestlog *
+journal_requests(const struct journal *j, const char *app)
+{
+	const struct app_records *a = find_app(j, app);
+
+	return a != NULL ? a->requests : NULL;
+}
+
+struct requestlog *
+journal_open_requests(struct journal *j, const char *app)
+{
+	struct app_records *a = app_records_for(j, app);
+
+	if (a != NULL && a->requests == NULL)
+		a->requests = mem_calloc(1, sizeof(*a->requests));
+	return a != NULL ? a->requests : NULL;
+}
+
+/* The records of a slot, made when they are missing. NULL without memory. */
+static struct slot_records *
+slot_records_for(struct journal *j, const char *app, unsigned slot)
+{
+	struct app_records *a = app_records_for(j, app);
+
+	if (a == NULL)
+		return NULL;
 	if (slot >= a->slots_len) {
 		size_t len = (size_t)slot + 1;
 
@@ -296,7 +351,7 @@ slot_records_for(struct journal *j, const char *app, unsigned slot)
 static char *
 shorten_words(char *words)
 {
-	size_t len = strlen(words);
+	size_t len = words != NULL ? strlen(words) : 0;
 	const char *from, *line;
 	char *kept;
 
@@ -311,6 +366,19 @@ shorten_words(char *words)
 	return kept;
 }
 
+/* Returns the index of the record that makes room for o: the oldest, unless that is the last crash. */
+static size_t
+index_to_evict(const struct slot_records *s, const struct obituary *o)
+{
+	size_t oldest = JOURNAL_OBITUARIES - 1, crash = 0;
+
+	if (s->items[oldest] == NULL || !o->end.expected)
+		return oldest;
+	while (crash <= oldest && s->items[crash]->o.end.expected)
+		crash++;
+	return crash == oldest ? oldest - 1 : oldest;
+}
+
 void
 journal_add_obituary(struct journal *j, struct obituary *o)
 {
@@ -318,21 +386,22 @@ journal_add_obituary(struct journal *j, struct obituary *o)
 	struct obituary_record *r = s != NULL ? mem_calloc(1, sizeof(*r)) : NULL;
 
 	if (r == NULL) {
-		mem_free(o->last_words);
-		o->last_words = NULL;
+		obituary_free_words(o);
 		return;
 	}
 	r->o = *o;
-	o->last_words = NULL;
-	if (r->o.last_words != NULL)
-		r->o.last_words = shorten_words(r->o.last_words);
+	o->last_words = o->last_output = NULL;
+	r->o.last_words = shorten_words(r->o.last_words);
+	r->o.last_output = shorten_words(r->o.last_output);
 	r->seq = ++j->obituaries;
 	if (o->is_release) {
 		journal_forget_failed_release(j, o->app);
 		find_app(j, o->app)->release = r;
 	} else {
-		obituary_record_free(j, s->items[JOURNAL_OBITUARIES - 1]);
-		memmove(s->items + 1, s->items, (JOURNAL_OBITUARIES - 1) * sizeof(s->items[0]));
+		size_t evicted = index_to_evict(s, o);
+
+		obituary_record_free(j, s->items[evicted]);
+		memmove(s->items + 1, s->items, evicted * sizeof(s->items[0]));
 		s->items[0] = r;
 	}
 	keep_words(j, r);
@@ -379,21 +448,42 @@ journal_obituary(const struct journal *j, const char *app, unsigned slot, unsign
 	return &a->slots[slot].items[index]->o;
 }
 
-const struct obituary *
-journal_last_death(const struct journal *j, const char *app)
+/* An upgrade adds the records again slot by slot, so their numbers only break ties. */
+static bool
+is_newer(const struct obituary_record *a, const struct obituary_record *b)
 {
-	const struct app_records *a = find_app(j, app);
-	const struct obituary_record *newest = a != NULL ? a->release : NULL;
+	return a->o.wall_ms != b->o.wall_ms ? a->o.wall_ms > b->o.wall_ms : a->seq > b->seq;
+}
 
+/* Returns the last crash in the slot (-1: any) if it came after newest, or else newest, which may be NULL. */
+static const struct obituary *
+find_newer_crash(const struct app_records *a, int slot, const struct obituary_record *newest)
+{
 	for (size_t i = 0; a != NULL && i < a->slots_len; i++) {
+		if (slot >= 0 && i != (size_t)slot)
+			continue;
 		for (size_t k = 0; k < JOURNAL_OBITUARIES; k++) {
 			const struct obituary_record *r = a->slots[i].items[k];
 
-			if (r != NULL && !r->o.end.expected && (newest == NULL || r->seq > newest->seq))
+			if (r != NULL && !r->o.end.expected && (newest == NULL || is_newer(r, newest)))
 				newest = r;
 		}
 	}
 	return newest != NULL ? &newest->o : NULL;
+}
+
+const struct obituary *
+journal_last_death(const struct journal *j, const char *app)
+{
+	const struct app_records *a = find_app(j, app);
+
+	return find_newer_crash(a, -1, a != NULL ? a->release : NULL);
+}
+
+const struct obituary *
+journal_last_crash(const struct journal *j, const char *app, int slot)
+{
+	return find_newer_crash(find_app(j, app), slot, NULL);
 }
 
 static const char *
@@ -452,6 +542,20 @@ obituary_to_json(const struct obituary *o)
 	json_put_count(v, "max_rss_bytes", o->end.max_rss_bytes);
 	json_put_text(v, "reason", o->reason);
 	json_put_text(v, "last_words", o->last_words != NULL ? o->last_words : "");
+	return v;
+}
+
+json_t *
+obituary_words_to_json(const struct obituary *o)
+{
+	json_t *v;
+
+	if (o->last_words == NULL || o->last_words[0] == '\0')
+		return NULL;
+	v = json_object();
+	json_put_text(v, "last_words", o->last_words);
+	if (o->last_output != NULL)
+		json_put_text(v, "last_output", o->last_output);
 	return v;
 }
 

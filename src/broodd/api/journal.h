@@ -17,8 +17,10 @@
 #define JOURNAL_EVENT_BYTES (256 * 1024)
 #define JOURNAL_OBITUARIES 4		/* per slot */
 #define JOURNAL_LAST_LINES 20
+#define JOURNAL_OUTPUT_LINES 10
 
 struct journal;
+struct requestlog;
 
 struct journal_event {
 	uint64_t seq;			/* 1, 2, 3, ...; filled by journal_add_event() */
@@ -44,13 +46,15 @@ struct obituary {
 	bool is_release;		/* of a failed release command, not of a worker */
 	char reason[ACTION_TEXT_MAX];
 	char *last_words;		/* up to JOURNAL_LAST_LINES lines of stderr, escaped; owned */
+	char *last_output;		/* what stdout said after them; owned; NULL if last_words is */
 };
 
 struct journal *journal_new(void);
 void journal_free(struct journal *j);
 /* Copies. Without memory the record is lost, counted. */
 void journal_add_event(struct journal *j, struct journal_event *e);
-/* Steals last_words. An app keeps only the latest record of its release command, apart from the slots. */
+/* Steals last_words and last_output. An expected exit never evicts the slot's last crash. An app keeps only
+ * the latest record of its release command, apart from the slots. */
 void journal_add_obituary(struct journal *j, struct obituary *o);
 /* Forgets an app that was removed. */
 void journal_forget_app(struct journal *j, const char *app);
@@ -67,9 +71,21 @@ const struct obituary *journal_failed_release(const struct journal *j, const cha
 void journal_forget_failed_release(struct journal *j, const char *app);
 /* Newest obituary of the app that was not expected, or NULL. It may be that of the release command. */
 const struct obituary *journal_last_death(const struct journal *j, const char *app);
+/* The same among the workers of one slot, or of all if slot is -1. */
+const struct obituary *journal_last_crash(const struct journal *j, const char *app, int slot);
+
+/* Returns the app's request log, or NULL if it has none. */
+struct requestlog *journal_requests(const struct journal *j, const char *app);
+/* The same, but creates it if memory allows. */
+struct requestlog *journal_open_requests(struct journal *j, const char *app);
 
 json_t *journal_event_to_json(const struct journal_event *e);
+/* Leaves out last_output, which may hold access logs. */
 json_t *obituary_to_json(const struct obituary *o);
+/* Returns an object with last_words and, if there is any, last_output; or NULL without last words. */
+json_t *obituary_words_to_json(const struct obituary *o);
+/* Frees and clears last_words and last_output. */
+void obituary_free_words(struct obituary *o);
 /* "exit 3", "SIGSEGV (core dumped)", "oom", "exec failed: No such file or directory", ... */
 void obituary_cause_text(const struct obituary *o, char *buf, size_t size);
 

@@ -23,6 +23,7 @@
 #include "broodd/core/settle.h"
 #include "broodd/api/command.h"
 #include "broodd/api/json.h"
+#include "broodd/api/requestlog.h"
 #include "lib/proto/msg.h"
 
 #define WHY_SLOTS_MAX   32 /* of `why APP`: more is too much for a person and a socket */
@@ -756,6 +757,15 @@ last_stall_json(const struct stall_stack *s, uint64_t now_us)
 }
 
 static json_t *
+exit_why_json(const struct obituary *dead)
+{
+	json_t *o = obituary_to_json(dead);
+
+	json_put_text(o, "last_output", dead->last_output != NULL ? dead->last_output : "");
+	return o;
+}
+
+static json_t *
 slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_us)
 {
 	json_t *o = slot_head_json(s, now_us), *list = json_array();
@@ -766,7 +776,7 @@ slot_why_json(const struct ctl_context *ctx, const struct slot *s, uint64_t now_
 	json_put(o, "history", history_json(s, now_us));
 	for (unsigned i = 0;
 	     (dead = journal_obituary(ctx->journal, s->app->name, s->index, i)) != NULL; i++)
-		(void)json_array_append_new(list, obituary_to_json(dead));
+		(void)json_array_append_new(list, exit_why_json(dead));
 	json_put(o, "obituaries", list);
 	return o;
 }
@@ -783,7 +793,22 @@ put_failed_release(json_t *why, const struct obituary *failure)
 	json_put_count(o, "generation", failure->generation);
 	json_put_text(o, "text", failure->reason);
 	json_put_text(o, "last_words", failure->last_words != NULL ? failure->last_words : "");
+	json_put_text(o, "last_output", failure->last_output != NULL ? failure->last_output : "");
 	json_put(why, "failed_release_command", o);
+}
+
+/* Adds the last crash of the app, or only of one slot, and the app's failing and waiting requests. */
+static void
+put_incidents(json_t *why, const struct ctl_context *ctx, const char *app, const struct slot *only)
+{
+	const struct obituary *crash =
+	    journal_last_crash(ctx->journal, app, only != NULL ? (int)only->index : -1);
+	const struct requestlog *requests = journal_requests(ctx->journal, app);
+
+	if (crash != NULL)
+		json_put(why, "last_crash", exit_why_json(crash));
+	if (requests != NULL)
+		requestlog_put(why, requests, now_us_for(ctx->core), ctx->has_exited);
 }
 
 /* 0: in trouble now; 1: somebody died or was blocked here; 2: nothing to tell. */
@@ -840,6 +865,7 @@ ctl_why_json(const struct ctl_context *ctx, const char *app, int slot)
 	if (app_is_migration(a))
 		json_put(o, "step", json_true());
 	put_failed_release(o, journal_failed_release(ctx->journal, a->name));
+	put_incidents(o, ctx, a->name, only);
 	json_put(o, "slots", slots);
 	json_put_count(o, "omitted", wanted - shown);
 	return o;

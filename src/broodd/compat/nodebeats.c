@@ -4,9 +4,7 @@
  */
 #include "broodd/compat/nodebeats.h"
 
-#include <errno.h>
 #include <fcntl.h>
-#include <signal.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -21,6 +19,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/worker/beat.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/requests.h"
 #include "broodd/worker/throttle.h"
 
 #define FIFO_BYTES  4096 /* the smallest size; pipe buffers count against a per-user limit */
@@ -87,8 +86,10 @@ sum_gauges(struct nodebeats *b, const struct source *sender)
 	struct msg sum = {.has_lag = true, .has_busy = true, .has_conns = true, .has_heap = true};
 
 	for (struct source *s = b->sources; s < b->sources + b->sources_len; s++) {
-		s->has_exited =
-		    s != sender && (s->has_exited || (kill(s->pid, 0) < 0 && errno == ESRCH));
+		if (s != sender && !s->has_exited && requests_sender_has_exited(s->pid)) {
+			s->has_exited = true;
+			requests_forget_sender(b->proc, s->pid);
+		}
 		if (s->has_exited)
 			continue;
 		sum.conns += s->conns;
@@ -141,6 +142,8 @@ on_line(void *arg, enum frame_kind kind, const char *data, size_t len)
 	msg_decode(data, len, &m);
 	if (m.kind == MSG_BEAT && m.pid > 0 && !b->is_overridden)
 		take_beat(b, &m);
+	else if (m.kind == MSG_REQUEST_FAILED || m.kind == MSG_REQUEST_WAITING)
+		requests_take(b->proc, &m, (pid_t)m.pid);
 	msg_done(&m);
 	return b->fd >= 0;
 }

@@ -3,8 +3,8 @@
  * next to the worker's NOTIFY_SOCKET.
  *
  * A FIFO also reaches a program behind a wrapper such as npm, which has no channel, and it stays
- * open after Node has disconnected from its cluster. Each line is a beat (brood-protocol(7)) with
- * the pid of its sender. The beats of all processes add up to the worker's report.
+ * open after Node has disconnected from its cluster. Each line is a beat or a report about a request
+ * (brood-protocol(7)), with the pid of its sender. The beats of all processes add up to the worker's report.
  */
 #ifndef BROOD_COMPAT_NODEBEATS_H
 #define BROOD_COMPAT_NODEBEATS_H

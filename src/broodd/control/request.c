@@ -168,17 +168,21 @@ waiter_new(struct client *c, const json_t *id, const char *app, size_t n)
 }
 
 /* Returns the last words of a worker that the app has just given up on and that is still stopping,
- * or NULL. The caller frees them. */
-static char *
+ * as obituary_words_to_json() does. */
+static json_t *
 words_of_failed(struct loop *l, const struct app *a)
 {
-	char *words = NULL;
+	struct obituary o = {0};
+	json_t *words;
 
 	for (unsigned i = 0; i < a->slots_len; i++)
-		for (const struct worker *x = a->slots[i]->leaving; x && !words; x = x->next_leaving)
+		for (const struct worker *x = a->slots[i]->leaving; x && !o.last_words;
+		     x = x->next_leaving)
 			if (x->cause == CAUSE_READY_TIMEOUT || x->cause == CAUSE_WATCHDOG ||
 			    x->cause == CAUSE_ROLLOUT_FAILED)
-				words = procs_last_words(l, x->id);
+				procs_last_words(l, x->id, &o);
+	words = obituary_words_to_json(&o);
+	obituary_free_words(&o);
 	return words;
 }
 
@@ -189,9 +193,7 @@ failure_data(struct loop *l, const struct waiter *w)
 {
 	const char *name = w->failed_app[0] != '\0' ? w->failed_app : w->app;
 	const struct obituary *newest = NULL;
-	char *living = NULL;
-	const char *words;
-	json_t *data = NULL;
+	json_t *living = NULL, *data;
 
 	for (const struct app *a = l->core->apps; a; a = a->next) {
 		const struct obituary *o;
@@ -206,12 +208,11 @@ failure_data(struct loop *l, const struct waiter *w)
 		if (o && (!newest || o->wall_ms > newest->wall_ms))
 			newest = o;
 	}
-	words = newest ? newest->last_words : living;
 	if (!core_find_app(l->core, name) && json_object_get(w->last_words, name))
-		words = json_string_value(json_object_get(w->last_words, name));
-	if (words && words[0] != '\0')
-		data = json_pack("{s:o}", "last_words", json_shown(words));
-	mem_free(living);
+		data = json_copy(json_object_get(w->last_words, name));
+	else
+		data = newest ? obituary_words_to_json(newest) : json_incref(living);
+	json_decref(living);
 	if (w->app[0] == '\0' && l->ctl.release)
 		data = outcome_add(l, w->changes, data);
 	return diskhint_add(l, w->hint, name, data);
@@ -335,7 +336,7 @@ waiter_keep_last_words(struct waiter *w, const char *app)
 		return;
 	if (!w->last_words)
 		w->last_words = json_object();
-	(void)json_object_set_new(w->last_words, app, json_shown(o->last_words));
+	(void)json_object_set_new(w->last_words, app, obituary_words_to_json(o));
 }
 
 void

@@ -22,7 +22,7 @@ void tell(struct loop *l, enum log_level level, const char *event, const struct 
  * event is about, or NULL. */
 void tell_transition(struct loop *l, const struct action *a, const char *release);
 void tell_note(struct loop *l, const struct action *a, const char *release);
-/* Reports o and adds it to the journal, which takes over o->last_words. */
+/* Reports o and adds it to the journal, which takes over its last words and last output. */
 void tell_obituary(struct loop *l, struct obituary *o, const char *release);
 
 #endif

@@ -3,6 +3,8 @@ noinst_LIBRARIES += src/broodd/output/liboutput.a
 src_broodd_output_liboutput_a_SOURCES = \
 	src/broodd/output/handles.c \
 	src/broodd/output/handles.h \
+	src/broodd/output/lastlines.c \
+	src/broodd/output/lastlines.h \
 	src/broodd/output/logproc.c \
 	src/broodd/output/logproc.h \
 	src/broodd/output/output.c \

@@ -125,6 +125,8 @@ void output_source_drain(struct output_source *s);
 /* Appends up to n last lines that this worker wrote to stderr, or to stdout if it wrote nothing to
  * stderr. They are escaped, and each ends with a newline. */
 void output_source_last_words(const struct output_source *s, size_t n, struct str *out);
+/* The same for what it wrote to stdout after those lines. */
+void output_source_last_output(const struct output_source *s, size_t n, struct str *out);
 /* Also passes each line of this worker to fn, escaped and without its newline. fn NULL ends that. */
 void output_source_tap(
     struct output_source *s, void (*fn)(void *arg, const char *line, size_t len), void *arg);

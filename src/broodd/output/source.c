@@ -20,6 +20,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
+#include "broodd/output/lastlines.h"
 #include "broodd/output/screenline.h"
 #include "broodd/output/source.h"
 
@@ -920,104 +921,16 @@ output_source_add_screen(const struct output_source *s, struct str *out)
 		str_add_n(out, prompt->buf, prompt->len);
 }
 
-/* A longer stack trace is abridged to this number of frames: most languages name the error above the frames. */
-#define FRAMES_SHOWN 3
-
-/* Finds the last lines of one process in a ring buffer that other workers of the app fill, too. */
-struct last_words {
-	pid_t pid;
-	bool is_stderr;
-	bool is_abridged;
-	size_t count[2]; /* lines of stdout and stderr, counted in the first walk */
-	size_t shown; /* lines of is_stderr that an abridged text has, counted in the second walk */
-	size_t frames; /* lines of the current stack trace so far */
-	size_t skip; /* lines to skip in the last walk */
-	struct str *out;
-};
-
-/* Returns true for a line of a stack trace as Java, .NET, Node and Ruby print it. */
-static bool
-is_frame(const char *text, size_t len)
-{
-	static const char *const words[] = {"at ", "from ", "--- End of ", "... "};
-	size_t i = 0;
-
-	while (i < len && (text[i] == ' ' || text[i] == '\t'))
-		i++;
-	for (size_t k = 0; k < sizeof(words) / sizeof(*words); k++)
-		if (len - i > strlen(words[k]) &&
-		    strncmp(text + i, words[k], strlen(words[k])) == 0)
-			return i > 0 || k == 2;
-	return false;
-}
-
-/* Returns true if the line is to be shown. *ret_dots: dots stand in its place. */
-static bool
-is_shown(struct last_words *w, const struct line_record *rec, bool *ret_dots)
-{
-	*ret_dots = false;
-	if (rec->pid != w->pid || rec->is_stderr != w->is_stderr)
-		return false;
-	w->frames = w->is_abridged && is_frame(rec->text, rec->len) ? w->frames + 1 : 0;
-	*ret_dots = w->frames == FRAMES_SHOWN + 1;
-	return w->frames <= FRAMES_SHOWN + 1;
-}
-
-static bool
-words_count(void *arg, const struct line_record *rec)
-{
-	/* A JVM prints this to stderr, which must not hide an error that it logs to stdout. */
-	static const char notice[] = "Picked up JAVA_TOOL_OPTIONS:";
-	struct last_words *w = arg;
-
-	if (rec->pid == w->pid &&
-	    !(rec->is_stderr && rec->len >= strlen(notice) && memcmp(rec->text, notice, strlen(notice)) == 0))
-		w->count[rec->is_stderr]++;
-	return true;
-}
-
-static bool
-words_count_shown(void *arg, const struct line_record *rec)
-{
-	struct last_words *w = arg;
-	bool dots;
-
-	w->shown += is_shown(w, rec, &dots);
-	return true;
-}
-
-static bool
-words_append(void *arg, const struct line_record *rec)
-{
-	struct last_words *w = arg;
-	bool dots;
-
-	if (!is_shown(w, rec, &dots))
-		return true;
-	if (w->skip > 0) {
-		w->skip--;
-		return true;
-	}
-	if (dots)
-		str_add(w->out, "    ...");
-	else
-		colour_add(w->out, rec->text, rec->len, false);
-	str_add_char(w->out, '\n');
-	return true;
-}
-
 void
 output_source_last_words(const struct output_source *s, size_t n, struct str *out)
 {
-	struct last_words w = {.pid = s->pid, .out = out};
+	lastlines_add_words(out, s->app->ring, s->pid, n);
+}
 
-	line_ring_walk(s->app->ring, 0, (int)s->slot, words_count, &w);
-	w.is_stderr = w.count[1] > 0;
-	w.is_abridged = w.count[w.is_stderr] > n;
-	line_ring_walk(s->app->ring, 0, (int)s->slot, words_count_shown, &w);
-	w.skip = w.shown > n ? w.shown - n : 0;
-	w.frames = 0;
-	line_ring_walk(s->app->ring, 0, (int)s->slot, words_append, &w);
+void
+output_source_last_output(const struct output_source *s, size_t n, struct str *out)
+{
+	lastlines_add_output(out, s->app->ring, s->pid, n);
 }
 
 /* --- another master ------------------------------------------------------------------------ */

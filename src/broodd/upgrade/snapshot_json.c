@@ -8,6 +8,7 @@
 
 #include "lib/util/mem.h"
 #include "lib/proto/fields.h"
+#include "broodd/api/requestlog.h"
 
 #define LEN(a)  (sizeof(a) / sizeof((a)[0]))
 #define NO_MOST UINT64_MAX
@@ -74,6 +75,8 @@ save_death(json_t *list, const struct obituary *o)
 	fields_save(death, death_fields, LEN(death_fields), o);
 	if (o->last_words)
 		(void)json_object_set_new(death, "last_words", fields_text(o->last_words));
+	if (o->last_output)
+		(void)json_object_set_new(death, "last_output", fields_text(o->last_output));
 	(void)json_array_append_new(list, death);
 }
 
@@ -91,12 +94,19 @@ json_t *
 snapshot_json_save_journal(const struct journal *j, const struct core *core)
 {
 	json_t *o = json_object(), *events = json_array(), *deaths = json_array();
+	json_t *requests = json_object();
 
 	journal_walk_events(j, 0, save_event, events);
-	for (const struct app *a = core->apps; a; a = a->next)
+	for (const struct app *a = core->apps; a; a = a->next) {
+		const struct requestlog *log = journal_requests(j, a->name);
+
 		save_deaths(deaths, j, a);
+		if (log)
+			(void)json_object_set_new(requests, a->name, requestlog_save(log));
+	}
 	(void)json_object_set_new(o, "events", events);
 	(void)json_object_set_new(o, "deaths", deaths);
+	(void)json_object_set_new(o, "requests", requests);
 	return o;
 }
 
@@ -118,17 +128,20 @@ static void
 load_death(const json_t *o, struct journal *j)
 {
 	const char *words = json_string_value(json_object_get(o, "last_words"));
+	const char *output = json_string_value(json_object_get(o, "last_output"));
 	struct obituary death = {0};
 
 	if (fields_load(o, death_fields, LEN(death_fields), &death))
 		return;
 	death.last_words = words ? mem_strdup(words) : NULL;
+	death.last_output = output ? mem_strdup(output) : NULL;
 	journal_add_obituary(j, &death);
 }
 
 void
 snapshot_json_load_journal(const json_t *saved, struct journal *j)
 {
+	const char *app;
 	const json_t *o;
 	size_t i;
 
@@ -139,6 +152,13 @@ snapshot_json_load_journal(const json_t *saved, struct journal *j)
 	json_array_foreach(json_object_get(saved, "deaths"), i, o)
 	{
 		load_death(o, j);
+	}
+	json_object_foreach(json_object_get(saved, "requests"), app, o)
+	{
+		struct requestlog *log = journal_open_requests(j, app);
+
+		if (log)
+			requestlog_load(log, o);
 	}
 }
 

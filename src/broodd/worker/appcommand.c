@@ -20,6 +20,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
 #include "broodd/worker/tracked.h"
+#include "broodd/worker/process.h"
 #include "lib/spawn/spawn.h"
 
 #define KILL_AFTER_MS 5000
@@ -56,6 +57,12 @@ app_command_last_words(const struct app_command *c, size_t n, struct str *out)
 {
 	if (c->output)
 		output_source_last_words(c->output, n, out);
+}
+
+void
+app_command_quote_output(const struct app_command *c, struct obituary *o)
+{
+	procs_quote_output(c->output, o);
 }
 
 static void

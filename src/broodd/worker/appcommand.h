@@ -15,6 +15,7 @@ struct loop;
 struct launch;
 struct launch_worker;
 struct app_command;
+struct obituary;
 struct str;
 
 /* Called once, and never by app_command_start(). ok: the command ended with status 0. what says how else
@@ -42,6 +43,8 @@ struct app_command *app_command_load(
     struct loop *l, const struct app_command_spec *spec, const json_t *o, bool is_child);
 /* Appends up to n of the command's last lines, as output_source_last_words() does. */
 void app_command_last_words(const struct app_command *c, size_t n, struct str *out);
+/* Sets the last words and the last output of o, as procs_quote_output() does. */
+void app_command_quote_output(const struct app_command *c, struct obituary *o);
 /* Sends TERM to the command and all processes of its session, and KILL after 5 seconds; with `now` KILL
  * at once. */
 void app_command_end(struct app_command *c, bool now);

@@ -44,6 +44,7 @@
 #include "broodd/compat/nodebeats.h"
 #include "broodd/worker/beat.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/requests.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/throttle.h"
 
@@ -428,6 +429,10 @@ take(struct channel *c, const struct msg *m)
 	case MSG_BEAT:
 		nodebeats_override(p);
 		beat_take(p, m);
+		break;
+	case MSG_REQUEST_FAILED:
+	case MSG_REQUEST_WAITING:
+		requests_take(p, m, 0);
 		break;
 	case MSG_STATUS:
 		snprintf(p->report.status, sizeof(p->report.status), "%s", m->text);

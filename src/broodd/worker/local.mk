@@ -45,6 +45,8 @@ src_broodd_worker_libworker_a_SOURCES = \
 	src/broodd/worker/protocol.h \
 	src/broodd/worker/ready.c \
 	src/broodd/worker/ready.h \
+	src/broodd/worker/requests.c \
+	src/broodd/worker/requests.h \
 	src/broodd/worker/setuidhint.c \
 	src/broodd/worker/setuidhint.h \
 	src/broodd/worker/shellchild.c \

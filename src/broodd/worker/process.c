@@ -52,6 +52,7 @@
 #include "broodd/worker/processes.h"
 #include "broodd/worker/protocol.h"
 #include "broodd/worker/ready.h"
+#include "broodd/worker/requests.h"
 #include "broodd/worker/shellchild.h"
 #include "broodd/worker/spawner.h"
 #include "broodd/worker/stacks.h"
@@ -554,6 +555,7 @@ note_end(struct proc *p)
 
 	if (p->output)
 		output_source_drain(p->output);
+	requests_end(p);
 	p->ended = true;
 	HASH_DELETE(by_pid, ps->by_pid, p);
 	ps->dead[ps->dead_len++] = p;
@@ -705,19 +707,27 @@ on_idle(uv_idle_t *h)
 
 /* --- what others want to know -------------------------------------------------------------- */
 
-char *
-procs_last_words(struct loop *l, worker_id worker)
+void
+procs_quote_output(const struct output_source *s, struct obituary *o)
+{
+	struct str words = {0}, output = {0};
+
+	if (s) {
+		output_source_last_words(s, JOURNAL_LAST_LINES, &words);
+		output_source_last_output(s, JOURNAL_OUTPUT_LINES, &output);
+	}
+	o->last_words = words.data;
+	o->last_output = output.data;
+	if (str_failed(&words) || str_failed(&output))
+		obituary_free_words(o);
+}
+
+void
+procs_last_words(struct loop *l, worker_id worker, struct obituary *o)
 {
 	const struct proc *p = procs_find(l, worker);
-	struct str words = {0};
 
-	if (!p || !p->output)
-		return NULL;
-	output_source_last_words(p->output, JOURNAL_LAST_LINES, &words);
-	if (!str_failed(&words))
-		return words.data;
-	str_free(&words);
-	return NULL;
+	procs_quote_output(p ? p->output : NULL, o);
 }
 
 const struct worker_report *

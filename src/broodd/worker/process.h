@@ -103,9 +103,10 @@ bool procs_is_worker(struct loop *l, pid_t pid);	/* a worker that is not reaped 
 bool procs_is_helper(struct loop *l, pid_t pid);
 struct proc *procs_find(struct loop *l, worker_id worker);
 struct proc *procs_find_pid(struct loop *l, pid_t pid); /* NULL once it is reaped */
-/* Returns the last lines that the worker wrote to stderr, or NULL. The caller releases them with
- * mem_free(). */
-char *procs_last_words(struct loop *l, worker_id worker);
+/* Sets the last words and the last output of o, each to NULL if there are none. s may be NULL. */
+void procs_quote_output(const struct output_source *s, struct obituary *o);
+/* The same for a worker. */
+void procs_last_words(struct loop *l, worker_id worker, struct obituary *o);
 /* Returns the report about a worker, or NULL if it has no process. For struct ctl_context. */
 const struct worker_report *procs_report(void *arg, worker_id worker);
 

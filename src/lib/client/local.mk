@@ -11,6 +11,8 @@ src_lib_client_libclient_a_SOURCES = \
 	src/lib/client/instance.h \
 	src/lib/client/interrupt.c \
 	src/lib/client/interrupt.h \
+	src/lib/client/lasterror.c \
+	src/lib/client/lasterror.h \
 	src/lib/client/member.h \
 	src/lib/client/overview.c \
 	src/lib/client/overview.h \

@@ -47,9 +47,22 @@ failure_done(struct failure *f)
 {
 	str_free(&f->text);
 	str_free(&f->last_words);
+	str_free(&f->last_output);
 	str_free(&f->hint);
 	json_decref(f->apps);
 	*f = (struct failure){0};
+}
+
+void
+failure_add_words(struct failure *f, const json_t *data)
+{
+	const char *words = json_string_value(json_object_get(data, "last_words"));
+	const char *output = json_string_value(json_object_get(data, "last_output"));
+
+	if (words)
+		str_add(&f->last_words, words);
+	if (output)
+		str_add(&f->last_output, output);
 }
 
 int
@@ -240,8 +253,6 @@ take_error(struct failure *f, const json_t *error, const char *method)
 {
 	int code = (int)json_integer_value(json_object_get(error, "code"));
 	const char *message = json_string_value(json_object_get(error, "message"));
-	const char *words =
-	    json_string_value(json_object_get(json_object_get(error, "data"), "last_words"));
 	const char *hint = json_string_value(json_object_get(json_object_get(error, "data"), "hint"));
 
 	if (code == RPC_METHOD_NOT_FOUND)
@@ -255,8 +266,7 @@ take_error(struct failure *f, const json_t *error, const char *method)
 	f->rpc_code = code;
 	f->apps = json_incref(json_object_get(json_object_get(error, "data"), "apps"));
 	cause_find_slot(error, f->slot);
-	if (words)
-		str_add(&f->last_words, words);
+	failure_add_words(f, json_object_get(error, "data"));
 	if (hint)
 		str_add(&f->hint, hint);
 }

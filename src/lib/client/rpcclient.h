@@ -33,13 +33,15 @@ struct failure {
 	int rpc_code; /* 0: not from the master */
 	bool lost; /* the connection ended in the middle */
 	struct str text;
-	struct str last_words;
+	struct str last_words, last_output;
 	struct str hint; /* the master's advice, if any */
 	json_t *apps; /* what each app runs after a failed deploy, a reference; or NULL */
 	char slot[CAUSE_SLOT_SIZE]; /* that failed, according to the master: "web.2"; or "" */
 };
 
 void failure_done(struct failure *f);
+/* Copies the members last_words and last_output of data, which may be NULL. */
+void failure_add_words(struct failure *f, const json_t *data);
 /* Replaces what is there. Returns -1. */
 int failure_set(struct failure *f, int exit_code, const char *fmt, ...)
     __attribute__((format(printf, 3, 4)));

@@ -19,6 +19,7 @@
 /* Largest integer that a double holds exactly: no counter of a worker goes beyond. */
 #define COUNT_MAX  (UINT64_C(1) << 53)
 #define LAG_MAX_US UINT64_C(1000000000)
+#define STATUS_MAX 999
 #define LABELS_MAX 32
 
 static const char *const kind_names[MSG_KIND_MAX] = {
@@ -34,6 +35,8 @@ static const char *const kind_names[MSG_KIND_MAX] = {
     [MSG_PONG] = "pong",
     [MSG_RING] = "ring",
     [MSG_TAKE] = "take",
+    [MSG_REQUEST_FAILED] = "request_failed",
+    [MSG_REQUEST_WAITING] = "request_waiting",
     [MSG_UNKNOWN] = "unknown",
     [MSG_FAULT] = "fault",
 };
@@ -326,11 +329,50 @@ read_ring(struct msg *m, const json_t *root)
 		m->neighbours = n > 0 ? (unsigned)n : 1;
 }
 
+/* Appends the path of a request target. Its query, and the authority of an absolute URL, can hold secrets. */
+static void
+add_request_path(struct str *out, const char *target)
+{
+	size_t len = strcspn(target, ":/?#");
+
+	if (strncmp(target + len, "://", 3) == 0)
+		target += len + 3 + strcspn(target + len + 3, "/?#");
+	len = strcspn(target, "?#");
+	if (len > 0)
+		str_add_n(out, target, len);
+	else
+		str_add_char(out, '/');
+}
+
+/* Older masters ignored these messages, so a malformed one is not a fault. */
+static void
+read_request(struct msg *m, const json_t *root)
+{
+	const char *method = json_string_value(json_object_get(root, "method"));
+	const json_t *path = json_object_get(root, "path");
+	struct str text = {0};
+
+	(void)get_if_number(m, root, "pid", INT32_MAX, &m->pid);
+	(void)get_if_number(m, root, "status", STATUS_MAX, &m->status);
+	(void)get_if_number(m, root, "waited_ms", UINT32_MAX, &m->waited_ms);
+	if (path == NULL && m->kind == MSG_REQUEST_WAITING)
+		return;
+	if (method == NULL || !json_is_string(path)) {
+		set_fault_of(m, MSG_UNKNOWN, "method and path", "must be strings");
+		return;
+	}
+	str_addf(&text, "%s ", method);
+	add_request_path(&text, json_string_value(path));
+	set_text(m->text, MSG_REQUEST_MAX + 1, str_text(&text), text.len);
+	str_free(&text);
+}
+
 static enum msg_kind
 kind_from_name(const char *name)
 {
 	static const enum msg_kind known[] = {MSG_READY, MSG_BEAT, MSG_STATUS, MSG_METRIC, MSG_SEND,
-	    MSG_REPLACE, MSG_STOPPING, MSG_PONG, MSG_RING, MSG_TAKE};
+	    MSG_REPLACE, MSG_STOPPING, MSG_PONG, MSG_RING, MSG_TAKE, MSG_REQUEST_FAILED,
+	    MSG_REQUEST_WAITING};
 
 	for (size_t i = 0; i < sizeof(known) / sizeof(known[0]); i++) {
 		if (strcmp(name, kind_names[known[i]]) == 0)
@@ -352,6 +394,10 @@ read_control(struct msg *m, json_t *root)
 	switch (m->kind) {
 	case MSG_BEAT:
 		read_beat(m, root);
+		break;
+	case MSG_REQUEST_FAILED:
+	case MSG_REQUEST_WAITING:
+		read_request(m, root);
 		break;
 	case MSG_STATUS:
 		read_text(m, root, "text", true);

@@ -18,6 +18,7 @@ struct str;
 
 #define MSG_DEPTH_MAX 16
 #define MSG_TEXT_MAX 256
+#define MSG_REQUEST_MAX 80
 #define MSG_NEIGHBOURS_MAX 4096
 
 enum msg_kind {
@@ -33,6 +34,8 @@ enum msg_kind {
 	MSG_PONG,
 	MSG_RING,			/* wants its wait set */
 	MSG_TAKE,			/* wants one connection (balance = dispatch) */
+	MSG_REQUEST_FAILED,
+	MSG_REQUEST_WAITING,
 	MSG_UNKNOWN,			/* "brood" with a name we do not know: ignored, counted */
 	MSG_FAULT,			/* malformed control message: text says why */
 	MSG_KIND_MAX,
@@ -46,6 +49,8 @@ struct msg {
 	uint64_t pid; /* of the sender, from the preload script for Node; 0 = not given */
 	double busy;
 	bool has_lag, has_busy, has_conns, has_requests, has_errors, has_heap, has_stolen;
+	/* request_failed, request_waiting; text is "GET /path" in MSG_REQUEST_MAX bytes, or "" for none */
+	uint64_t status, waited_ms;
 	/* send */
 	char to[64];			/* "web.2", "web.*", "web", "leader" */
 	json_t *data;			/* owned by the msg */

@@ -1,0 +1,139 @@
+/*
+ * lastlines: the ring can only be walked forward, so one walk counts the lines and another copies them.
+ */
+#include "broodd/output/lastlines.h"
+
+#include <string.h>
+
+#include "lib/util/colour.h"
+#include "lib/util/str.h"
+#include "lib/log/linelevel.h"
+#include "lib/log/log.h"
+#include "lib/proto/lines.h"
+
+#define FRAME_LINES     3 /* that an abridged stack trace keeps */
+#define GOROUTINE_LINES 7 /* the same for Go: a heading, and two lines for each frame */
+#define UNORDERED_MS    250
+
+/* Some lines of one stream. */
+struct excerpt {
+	pid_t pid;
+	bool is_stderr;
+	uint64_t from_seq;
+	bool is_abridged;
+	size_t skip;
+	struct str *out; /* NULL while counting */
+	/* The state of a walk. */
+	struct backtrace trace;
+	size_t frames, lines;
+};
+
+static bool
+excerpt_take_line(void *arg, const struct line_record *rec)
+{
+	struct excerpt *e = arg;
+	size_t frames_max;
+
+	if (rec->pid != e->pid || rec->is_stderr != e->is_stderr)
+		return true;
+	if (e->is_abridged && backtrace_next(&e->trace, rec->text, rec->len) == BACKTRACE_FRAME)
+		e->frames++;
+	else
+		e->frames = 0;
+	frames_max = e->trace.in_goroutine ? GOROUTINE_LINES : FRAME_LINES;
+	if (e->frames > frames_max + 1)
+		return true;
+	if (e->lines++ < e->skip || !e->out)
+		return true;
+	if (e->frames > frames_max)
+		str_add(e->out, "    ...");
+	else
+		colour_add(e->out, rec->text, rec->len, false);
+	str_add_char(e->out, '\n');
+	return true;
+}
+
+/* Returns the number of lines. Each walk has its own copy of e. */
+static size_t
+excerpt_walk(struct excerpt e, const struct line_ring *ring)
+{
+	line_ring_walk(ring, e.from_seq, -1, excerpt_take_line, &e);
+	return e.lines;
+}
+
+static void
+excerpt_add_tail(struct str *out, struct excerpt e, const struct line_ring *ring, size_t n)
+{
+	size_t lines;
+
+	e.is_abridged = excerpt_walk(e, ring) > n;
+	lines = excerpt_walk(e, ring);
+	e.skip = lines > n ? lines - n : 0;
+	e.out = out;
+	(void)excerpt_walk(e, ring);
+}
+
+/* A process's last line on standard error, and what came just before it. */
+struct stderr_end {
+	pid_t pid;
+	uint64_t seq, wall_ms; /* 0 = there is none */
+	struct linelevel_run runs[2];
+	uint64_t error_seq; /* of the first error on standard output; 0 = none */
+	bool has_exception; /* on standard error */
+};
+
+static bool
+find_stderr_end(void *arg, const struct line_record *rec)
+{
+	/* A JVM prints this to stderr, which must not hide an error that it logs to stdout. */
+	static const char notice[] = "Picked up JAVA_TOOL_OPTIONS:";
+	struct stderr_end *end = arg;
+
+	if (rec->pid == end->pid && rec->is_stderr &&
+	    (rec->len < strlen(notice) || memcmp(rec->text, notice, strlen(notice)) != 0)) {
+		end->seq = rec->seq;
+		end->wall_ms = rec->wall_ms;
+	}
+	return true;
+}
+
+static bool
+find_nearby_errors(void *arg, const struct line_record *rec)
+{
+	struct stderr_end *end = arg;
+	struct linelevel_run *run = &end->runs[rec->is_stderr];
+
+	if (rec->pid == end->pid && rec->wall_ms + UNORDERED_MS >= end->wall_ms &&
+	    linelevel_next(run, rec->text, rec->len) == LOG_LEVEL_ERROR) {
+		if (rec->is_stderr)
+			end->has_exception |= run->trace.last != BACKTRACE_TEXT;
+		else if (end->error_seq == 0)
+			end->error_seq = rec->seq;
+	}
+	return rec->seq < end->seq;
+}
+
+void
+lastlines_add_words(struct str *out, const struct line_ring *ring, pid_t pid, size_t n)
+{
+	struct stderr_end end = {.pid = pid};
+
+	line_ring_walk(ring, 0, -1, find_stderr_end, &end);
+	excerpt_add_tail(out, (struct excerpt){.pid = pid, .is_stderr = end.seq > 0}, ring, n);
+}
+
+/* Two pipes do not preserve the order of writes that are close together. So an error that was read just
+ * before the last words counts too, unless they have an exception of their own. */
+void
+lastlines_add_output(struct str *out, const struct line_ring *ring, pid_t pid, size_t n)
+{
+	struct stderr_end end = {.pid = pid};
+	struct excerpt e = {.pid = pid};
+
+	line_ring_walk(ring, 0, -1, find_stderr_end, &end);
+	if (end.seq == 0)
+		return;
+	line_ring_walk(ring, 0, -1, find_nearby_errors, &end);
+	e.from_seq = end.error_seq > 0 && !end.has_exception ? end.error_seq : end.seq;
+	excerpt_add_tail(out, e, ring, n);
+}

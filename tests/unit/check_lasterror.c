@@ -1,0 +1,179 @@
+/* lasterror: finds the error in what real runtimes print. The samples have shorter paths and fewer frames. */
+#include <check.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include "lib/util/lineiter.h"
+#include "lib/util/str.h"
+#include "lib/log/linelevel.h"
+#include "lib/log/log.h"
+#include "lib/client/lasterror.h"
+#include "brood/lastwords.h"
+#include "seed.h"
+
+#define LEN(a)     (sizeof(a) / sizeof(*(a)))
+#define ACCESS_LOG "GET /TypeError [200] 3 ms\n"
+#define WARNING    "(node:7) Warning: old\n(Use `node --trace-warnings ...` to show where)\n"
+#define NODE_CRASH "Error: real\n    at f (/app/a.js:1:2)\n\nNode.js v20.20.2\n"
+
+/* Each of these is one record at the error level. */
+static const struct {
+	const char *above, *error, *below;
+} reports[] = {
+    /* Node.js and Express */
+    {"", "TypeError: Cannot read properties of undefined (reading 'items')",
+        "    at /app/shop.js:1:62\n    at next (/app/node_modules/router/lib/route.js:163:13)\n"},
+    {"", "TypeError [ERR_INVALID_ARG_TYPE]: The DEBUG argument must be of type string",
+        "    at Object.openSync (node:fs:571:10) {\n  code: 'ERR_INVALID_ARG_TYPE'\n}\n"},
+    {"", "checkout failed: RangeError: Invalid time value", "    at pay (/app/shop.js:9:1)\n"},
+    {"", "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory",
+        "----- Native stack trace -----\n\n 9: 0x10fb205  [node]\n10: 0x128ed12  [node]\n"},
+    /* Django */
+    {"Internal Server Error: /cart\nTraceback (most recent call last):\n"
+     "  File \"base.py\", line 20, in complain\n    raise ImproperlyConfigured(\n",
+        "django.core.exceptions.ImproperlyConfigured: settings.DATABASES is improperly configured.",
+        ""},
+    /* Puma */
+    {"", "config.ru:1:in `initialize': Connection refused - connect(2) (Errno::ECONNREFUSED)",
+        "\tfrom config.ru:1:in `new'\n\tfrom /usr/bin/puma:25:in `<main>'\n"},
+    {"", "07:12:59 +0000 Rack app (\"GET /cart\" - (127.0.0.1)): #<Timeout: expired>",
+        "config.ru:1:in `block in <main>'\n"},
+    /* Go */
+    {"", "panic: runtime error: invalid memory address or nil pointer dereference",
+        "[signal SIGSEGV: segmentation violation code=0x1]\n\ngoroutine 1 [running]:\n"
+        "main.(*C).total(...)\n\t/app/g.go:4\nmain.main()\n\t/app/g.go:9 +0x107\n"},
+    {"", "2026/12/31 07:12:49 http: panic serving 127.0.0.1:36566: no stock",
+        "goroutine 18 [running]:\npanic({0x679300, 0x8b7090})\n\t/go/panic.go:890 +0x262\n"
+        "created by net/http.(*Server).Serve\n\t/go/server.go:3102 +0x4db\n"},
+    /* Java */
+    {"Exception in thread \"main\" java.lang.IllegalStateException: cannot start\n"
+     "\tat J.main(J.java:1)\n",
+        "Caused by: java.net.ConnectException: Connection refused",
+        "\tat java.base/sun.nio.ch.Net.connect0(Native Method)\n\t... 1 more\n"},
+};
+
+static void
+add_report(struct str *out, size_t i)
+{
+	str_addf(out, "%s%s\n%s", reports[i].above, reports[i].error, reports[i].below);
+}
+
+static struct str
+error_of(const char *words, const char *output, const char *signal)
+{
+	json_t *record = json_pack(
+	    "{s:s, s:s, s:s?}", "last_words", words, "last_output", output, "signal", signal);
+	struct str error = {0};
+	bool is_found = lasterror_of_exit(&error, record);
+
+	ck_assert(is_found == (error.len > 0));
+	json_decref(record);
+	return error;
+}
+
+static void
+expect_error(const char *words, const char *output, const char *signal, const char *wanted)
+{
+	struct str error = error_of(words, output, signal);
+
+	ck_assert_str_eq(str_text(&error), wanted);
+	str_free(&error);
+}
+
+START_TEST(a_report_is_an_error_and_the_next_line_is_not)
+{
+	struct linelevel_run run = {0};
+	struct str text = {0};
+
+	ck_assert_int_eq(linelevel_next(&run, "INFO up", 7), LOG_LEVEL_INFO);
+	add_report(&text, (size_t)_i);
+	str_add(&text, ACCESS_LOG);
+	for (struct line_iter l = line_iter_of_string(text.data); line_iter_next(&l);)
+		ck_assert_msg(
+		    linelevel_next(&run, l.text, l.len) == (l.rest_len > 0 ? LOG_LEVEL_ERROR : -1),
+		    "%s", l.text);
+	str_free(&text);
+}
+END_TEST
+
+START_TEST(the_last_report_wins_and_stays_on_a_small_screen)
+{
+	static const char *const noise[] = {ACCESS_LOG, WARNING, "\n", "npm ERR! code 1\n",
+	    "[7] [ERROR] Reason: Worker failed to boot.\n", "closing\n"};
+
+	for (uint64_t seed = 0; seed_next(&seed, 200);) {
+		struct str text = {0}, screen = {0}, error;
+		size_t last = 0;
+
+		for (unsigned n = 1 + seed_draw(3); n > 0; n--) {
+			last = seed_draw(LEN(reports));
+			add_report(&text, last);
+			for (unsigned k = seed_draw(12); k > 0; k--)
+				str_add(&text, noise[seed_draw(LEN(noise))]);
+		}
+		error = seed_draw(2) ? error_of(text.data, ACCESS_LOG, NULL)
+		                     : error_of(WARNING, text.data, NULL);
+		ck_assert_msg(strcmp(str_text(&error), reports[last].error) == 0, SEED_FMT "%s",
+		    seed_now, str_text(&error));
+		lastwords_add_both(&screen, WARNING, text.data, "| ", 0, 1 + seed_draw(20));
+		ck_assert_msg(strstr(screen.data, error.data), SEED_FMT "%s", seed_now, screen.data);
+		str_free(&text);
+		str_free(&screen);
+		str_free(&error);
+	}
+}
+END_TEST
+
+START_TEST(an_exit_is_explained_only_by_what_can_explain_it)
+{
+	expect_error(NODE_CRASH, "ERROR cannot flush\n", NULL, "Error: real");
+	expect_error("sh: 1: puma: not found\n", "bye\n", NULL, "sh: 1: puma: not found");
+	expect_error(WARNING, "no database\n", NULL, "no database");
+	expect_error("  File \"a.py\", line 1\n    f()\nshop.Closed: late\nbye\n", "", NULL,
+	    "shop.Closed: late");
+	expect_error(WARNING, "INFO up\n", "SEGV", "");
+	expect_error("Error: old\n", "", "KILL", "");
+	expect_error("Blocked in spin:\nError: old\n", "", "KILL", "Blocked in spin:");
+}
+END_TEST
+
+START_TEST(json_is_reduced_to_one_safe_line)
+{
+	struct str text = {0}, error;
+
+	expect_error(WARNING,
+	    "{\"level\":60,\"err\":{\"type\":\"TypeError\",\"message\":\"closed\"},\"msg\":\"no db\"}\n"
+	    "{\"level\":30,\"msg\":\"Error: up\"}\n",
+	    NULL, "no db: closed");
+	expect_error("{\"level\":50,\"err\":{\"message\":\"a\"},\"msg\":\"a\"}", "", NULL, "a");
+	expect_error("{\"level\":\"error\",\"message\":\"\\u001b[2J\\nb\"}", "", NULL, "\\x1B[2J");
+	expect_error("{\"level\":50,\"msg\":\"cut", "", NULL, "{\"level\":50,\"msg\":\"cut");
+	for (int i = 0; i < LASTERROR_BYTES_MAX; i++)
+		str_add(&text, "\xC3\xA9");
+	error = error_of(text.data, "", NULL);
+	ck_assert_uint_eq(error.len, LASTERROR_BYTES_MAX - 1);
+	ck_assert(utf8_is_valid(error.data, error.len));
+	str_free(&text);
+	str_free(&error);
+}
+END_TEST
+
+int
+main(void)
+{
+	Suite *s = suite_create("lasterror");
+	TCase *tc = tcase_create("lasterror");
+	SRunner *sr = srunner_create(s);
+	int failed;
+
+	tcase_set_timeout(tc, 60);
+	tcase_add_loop_test(tc, a_report_is_an_error_and_the_next_line_is_not, 0, LEN(reports));
+	tcase_add_test(tc, the_last_report_wins_and_stays_on_a_small_screen);
+	tcase_add_test(tc, an_exit_is_explained_only_by_what_can_explain_it);
+	tcase_add_test(tc, json_is_reduced_to_one_safe_line);
+	suite_add_tcase(s, tc);
+	srunner_run_all(sr, CK_ENV);
+	failed = srunner_ntests_failed(sr);
+	srunner_free(sr);
+	return failed == 0 ? EXIT_SUCCESS : EXIT_FAILURE;
+}
