@@ -1,7 +1,8 @@
 /*
  * node-metrics: reports the requests, 5xx responses, open connections, event-loop lag and heap size
  * of a Node process to the master, as beats on the FIFO of its worker (broodd/compat/nodebeats.h).
- * The preload script loads this file.
+ * It also names the last request that failed, and the one that has waited longest. The preload script
+ * loads this file.
  *
  * It patches nothing: the counts come from diagnostics channels. It sends at most one beat a second,
  * and none while the process is idle, so that the master can sleep.
@@ -16,6 +17,7 @@ const SAMPLE_MS = 25;		/* resolution of the lag while the process is active */
 const SEARCH_MS = 8000;		/* how long to watch for a server behind a wrapper */
 const BUSY = 0.2;		/* a loop that is busier than this is active even without clients */
 const HEAP_STEP = 16 << 20;	/* growth that is reported even if the process is idle */
+const TEXT_MAX = 120;		/* of a method or path; the master drops a line of over 512 bytes */
 
 /* The app may replace these later, for example with fake timers. */
 const {setTimeout} = global;
@@ -52,6 +54,70 @@ function subscribe(name, f) {
 	channel.subscribe(guarded(f));
 }
 
+/* If the FIFO is full, this throws, and the next period tries again. */
+function send(message) {
+	writeSync(fifo, JSON.stringify(message) + '\n');
+}
+
+/* -- Failing and waiting requests. Timing each request would cost 6%, so each beat looks for them. */
+
+const streams = new Map();		/* open HTTP/2 stream -> its request */
+const firstSeenMs = new WeakMap();	/* request -> the first beat that found it waiting */
+let responsesOf = null;			/* from the preload script */
+let failed = null;			/* {request, status}, until the master knows */
+let waiting = null;			/* the request that the master knows to be waiting */
+
+/* Percent-encodes all that would take more than a byte in JSON. Node reads a URL as Latin-1. */
+function shorten(text) {
+	const encode = (c) => '%' + c.charCodeAt(0).toString(16).toUpperCase().padStart(2, '0');
+
+	return String(text).slice(0, TEXT_MAX).replace(/[^ -~]|["\\]/g, encode).slice(0, TEXT_MAX);
+}
+
+/* Routers such as Express's cut their mount point from url. The master removes the query. */
+function describe(request) {
+	return {method: shorten(request.method), path: shorten(request.originalUrl ?? request.url)};
+}
+
+function reportFailed() {
+	if (failed)
+		send({brood: 'request_failed', pid, ...describe(failed.request), status: failed.status});
+	failed = null;
+}
+
+/* Yields the requests that have fully arrived, and have no response header yet. */
+function* unanswered() {
+	for (const server of servers)
+		for (const {req, headersSent} of responsesOf(server))
+			if (!headersSent && req?.complete && !isProbe(req.headers))
+				yield req;
+	for (const [stream, request] of streams)
+		if (!stream.headersSent && stream.state.remoteClose)
+			yield request;
+}
+
+function reportWaiting() {
+	const now = nowMs();
+	let oldest = null;
+	let oldestMs = now;
+
+	for (const request of unanswered()) {
+		const ms = firstSeenMs.get(request);
+
+		if (ms === undefined)
+			firstSeenMs.set(request, now);
+		else if (ms < oldestMs || request === waiting)
+			[oldest, oldestMs] = [request, ms];
+	}
+	if (oldest === waiting)
+		return;
+	send({
+		brood: 'request_waiting', pid,
+		...oldest && {...describe(oldest), waited_ms: Math.round(now - oldestMs)},
+	});
+	waiting = oldest;
+}
+
 /* -- Beats. */
 
 let sent = null;		/* the last beat that was delivered */
@@ -71,6 +137,16 @@ function takeBusy() {
 	return Math.min(1, Math.max(period.cpuMs - before.cpuMs, lagMs) / (period.ms - before.ms));
 }
 
+/* memoryUsage() opens a file in /proc, so it throws once the process is out of descriptors. The v8
+ * module needs none, but is too large to load into every worker. */
+function heapBytes() {
+	try {
+		return memoryUsage().heapUsed;
+	} catch {
+		return require('v8').getHeapStatistics().used_heap_size;
+	}
+}
+
 function measure() {
 	let conns = 0;
 
@@ -80,12 +156,11 @@ function measure() {
 		brood: 'beat', pid, requests, errors, conns,
 		lag_us: Math.round(lagMs * 1000),
 		busy: takeBusy(),
-		heap_bytes: memoryUsage().heapUsed,
+		heap_bytes: heapBytes(),
 	};
 }
 
-/* The first idle period is reported too, which brings the lag and the utilization back down. If the
- * FIFO is full, the write throws and the next period tries again. */
+/* The first idle period is reported too, which brings the lag and the utilization back down. */
 function report() {
 	const beat = measure();
 	const wasActive = isActive;
@@ -95,7 +170,8 @@ function report() {
 	lagMs = 0;
 	if (!isActive && !wasActive)
 		return;
-	writeSync(fifo, JSON.stringify(beat) + '\n');
+	guarded(reportFailed)();
+	send(beat);
 	sent = beat;
 }
 
@@ -132,6 +208,7 @@ function onBeat() {
 	else
 		beatTimer = setTimeout(guarded(onBeat), BEAT_MS).unref();
 	guarded(report)();
+	guarded(reportWaiting)();
 	if (isActive)
 		startSampling();
 	else
@@ -146,10 +223,12 @@ function isProbe(headers) {
 	return headers['user-agent'] === 'brood';
 }
 
-function count(status) {
+function count(request, status) {
 	requests++;
-	if (status >= 500 && status <= 599)
+	if (status >= 500 && status <= 599) {
 		errors++;
+		failed = {request, status: Number(status)};
+	}
 }
 
 /* Runs before the app's handler, so that a handler that blocks an idle loop is measured. */
@@ -174,15 +253,19 @@ function watchRequestStarts(wanted) {
 
 function onResponse({request, response}) {
 	if (!isProbe(request.headers))
-		count(response.statusCode);
+		count(request, response.statusCode);
 }
 
 /* HTTP/2 has no diagnostics channel before Node 22. */
-function onStream(stream) {
+function onStream(stream, headers) {
+	const request = {method: headers?.[':method'], url: headers?.[':path'] ?? ''};
+
 	onRequest();
+	streams.set(stream, request);
 	stream.once('close', guarded(() => {
+		streams.delete(stream);
 		if (stream.sentHeaders)
-			count(stream.sentHeaders[':status']);
+			count(request, stream.sentHeaders[':status']);
 	}));
 }
 
@@ -218,7 +301,8 @@ function beginIfServer(delayMs) {
 
 /* The FIFO is opened at once, because the app may drop its privileges later. Never stat it: in Node 20,
  * realpathSync() looks at the result of the last stat call, and stops following links if that was a FIFO. */
-exports.start = (path, isWrapped) => {
+exports.start = (path, isWrapped, listResponses) => {
+	responsesOf = listResponses;
 	fifo = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
 	subscribe('net.server.socket', onConnection);
 	subscribe('http.server.response.finish', onResponse);

@@ -135,6 +135,11 @@ function answering(socket) {
 	return socket._httpMessage;
 }
 
+/* Returns the HTTP/1 responses that a server has not finished. */
+function responsesOf(server) {
+	return connections(server)?.map(answering).filter(Boolean) ?? [];
+}
+
 let works;
 
 /* Tests whether answering() works. If it does not, sweep() would close connections while a request
@@ -554,7 +559,7 @@ function startMetrics(isWrapped) {
 		return;
 	if (!isWrapped)
 		delete process.env.BROOD_METRICS_FIFO;
-	require('./node-metrics.cjs').start(fifo, isWrapped);
+	require('./node-metrics.cjs').start(fifo, isWrapped, responsesOf);
 }
 
 /* Loads the addon that notices a blocked event loop and takes its stack (src/brood-node). In a build tree,
