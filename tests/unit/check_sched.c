@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -17,6 +18,7 @@
 #include "run_suite.h"
 #include "runtime/task.h"
 #include "seed.h"
+#include "skip.h"
 
 static struct brood_sched *sched;
 static atomic_int n_done;
@@ -519,24 +521,84 @@ START_TEST(a_sleeping_thread_is_replaced_before_its_first_tick)
 }
 END_TEST
 
-START_TEST(a_scheduler_without_a_free_thread_is_blocked)
+static void
+start_blockers(int tasks)
 {
-	const int threads = 2 + 128, tasks = threads + 20;
-
 	ck_assert_int_eq(sem_init(&released, 0, 0), 0);
-	open_sched(2);
 	for (int i = 0; i < tasks; i++)
 		go(block_until_released, NULL);
+}
+
+static void
+await_blockers(int tasks)
+{
+	while (n_done < tasks)
+		(void)usleep(1000);
+}
+
+static void
+await_blocked_with(int threads)
+{
 	while (n_done < threads || !sched_is_blocked(sched))
 		(void)usleep(1000);
 	ck_assert_int_eq(n_done, threads);
 	ck_assert_int_gt(sched_busiest_thread(sched), 0);
+}
+
+static void
+finish_blockers(int tasks)
+{
 	for (int i = 0; i < tasks; i++)
 		ck_assert_int_eq(sem_post(&released), 0);
 	while (sched_blocked_since_ns(sched) != 0 || sched_busiest_thread(sched) != 0)
 		(void)usleep(1000);
 	ck_assert_int_eq(brood_sched_join(sched), 0);
 	ck_assert_int_eq(n_done, tasks);
+}
+
+START_TEST(two_hundred_tasks_block_at_once)
+{
+	open_sched(2);
+	start_blockers(200);
+	await_blockers(200);
+	finish_blockers(200);
+}
+END_TEST
+
+START_TEST(a_scheduler_without_a_free_thread_is_blocked)
+{
+	sched = sched_new(2, 16);
+	ck_assert_ptr_nonnull(sched);
+	start_blockers(40);
+	await_blocked_with(2 + 16);
+	finish_blockers(40);
+}
+END_TEST
+
+/* libuv sizes a thread's stack by RLIMIT_STACK, so an absurd limit makes pthread_create() fail with EAGAIN.
+ * Unlike RLIMIT_NPROC, that also works for root. In the second run, the shortage ends while tasks wait. */
+START_TEST(tasks_wait_while_threads_cannot_be_created)
+{
+	struct rlimit usual;
+
+	ck_assert_int_eq(getrlimit(RLIMIT_STACK, &usual), 0);
+	if ((usual.rlim_max != RLIM_INFINITY || sizeof(size_t) < 8) &&
+	    skip("needs 64 bits and no hard limit on the stack size"))
+		return;
+	open_sched(2);
+	ck_assert_int_eq(setrlimit(RLIMIT_STACK, &(struct rlimit){SIZE_MAX / 8, RLIM_INFINITY}), 0);
+	ck_assert_ptr_null(brood_sched_new(2));
+	ck_assert_int_eq(errno, EAGAIN);
+	start_blockers(20);
+	await_blocked_with(2);
+	if (_i == 1) {
+		ck_assert_int_eq(setrlimit(RLIMIT_STACK, &usual), 0);
+		await_blockers(20);
+		while (sched_is_blocked(sched))
+			(void)usleep(1000);
+	}
+	finish_blockers(20);
+	ck_assert_int_eq(setrlimit(RLIMIT_STACK, &usual), 0);
 }
 END_TEST
 
@@ -597,6 +659,8 @@ add_tests(TCase *tc)
 	tcase_set_timeout(tc, 120);
 	tcase_add_test(tc, a_sleeping_thread_is_replaced_before_its_first_tick);
 	tcase_add_test(tc, a_scheduler_without_a_free_thread_is_blocked);
+	tcase_add_test(tc, two_hundred_tasks_block_at_once);
+	tcase_add_loop_test(tc, tasks_wait_while_threads_cannot_be_created, 0, 2);
 	tcase_add_test(tc, epoll_stops_reporting_the_socket_of_a_queued_task);
 	tcase_add_loop_test(tc, every_task_runs, 0, 4);
 	tcase_add_test(tc, without_tasks_it_ends_at_once);

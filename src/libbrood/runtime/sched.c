@@ -41,7 +41,7 @@
 #define CHECK_US    20 /* the shortest time between two checks for sleeping carriers */
 #define BLOCKED_NS  100000000
 #define THREADS_MAX 1024
-#define SPARES_MAX  128 /* carriers in addition to n_threads */
+#define SPARES_MAX  1024 /* carriers in addition to n_threads, for brood_sched_new() */
 #define POLL_EVERY  64 /* tasks that a carrier runs while there is no poller */
 #define JOB_EVERY   8 /* tasks, so that started tasks cannot starve queued jobs */
 #define RETRY_MS    10 /* after there was no memory for a stack */
@@ -88,6 +88,7 @@ struct brood_sched {
 	unsigned n_threads;
 	unsigned n_running; /* carriers that have a task and were not replaced */
 	atomic_uint n_carriers;
+	unsigned max_carriers;
 	uint64_t n_starts;
 	uint64_t
 	    backlog_end; /* n_starts by which the tasks that the last poll woke will have run */
@@ -117,7 +118,7 @@ struct brood_sched {
 	void *on_empty_arg;
 	bool is_ending;
 	int error; /* the first */
-	struct carrier carriers[]; /* room for n_threads + SPARES_MAX */
+	struct carrier carriers[]; /* room for max_carriers */
 };
 
 /* Functions that tasks call and that use these are noinline. Otherwise the compiler could keep the
@@ -367,7 +368,7 @@ recruit_poller(struct brood_sched *s)
 		return;
 	if (s->parked != NULL)
 		unpark_one(s);
-	else if (s->n_carriers < s->n_threads + SPARES_MAX && !s->is_ending)
+	else if (s->n_carriers < s->max_carriers && !s->is_ending)
 		(void)start_carrier(s); /* The monitor tries again. */
 }
 
@@ -576,6 +577,8 @@ run_carrier(void *arg)
 	(void)sched_swap_lock(s);
 	s->n_waking--;
 	loop_move_here(s->loop);
+	if (s->polling == NULL)
+		end_block(s); /* All others may have been stuck while no thread could be created. */
 	while (!s->is_ending) {
 		bool may_run = may_start_task(s);
 		struct brood_task *t = may_run ? next_task(c) : NULL;
@@ -795,16 +798,17 @@ start_threads(struct brood_sched *s)
 }
 
 static int
-sched_open(unsigned n_threads, struct brood_sched **ret)
+sched_open(unsigned n_threads, unsigned spares, struct brood_sched **ret)
 {
 	struct brood_loop *own_loop = loop_here();
 	struct brood_sched *s =
-	    mem_calloc(1, sizeof *s + (n_threads + SPARES_MAX) * sizeof s->carriers[0]);
+	    mem_calloc(1, sizeof *s + (n_threads + spares) * sizeof s->carriers[0]);
 	int r;
 
 	if (s == NULL)
 		return -ENOMEM;
 	s->n_threads = n_threads;
+	s->max_carriers = n_threads + spares;
 	s->check_us = CHECK_US;
 	s->loop = brood_loop_new();
 	loop_move_here(own_loop);
@@ -824,15 +828,21 @@ sched_open(unsigned n_threads, struct brood_sched **ret)
 }
 
 struct brood_sched *
-brood_sched_new(unsigned threads)
+sched_new(unsigned threads, unsigned spares)
 {
 	unsigned n = threads > 0 ? threads : cpus_usable();
 	struct brood_sched *s = NULL;
-	int r = n <= THREADS_MAX && context_is_supported() ? sched_open(n, &s) : -EINVAL;
+	int r = n <= THREADS_MAX && context_is_supported() ? sched_open(n, spares, &s) : -EINVAL;
 
 	if (r < 0)
 		errno = -r;
 	return s;
+}
+
+struct brood_sched *
+brood_sched_new(unsigned threads)
+{
+	return sched_new(threads, SPARES_MAX);
 }
 
 struct brood_loop *

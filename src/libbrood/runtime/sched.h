@@ -74,6 +74,8 @@ void sched_sleep(struct brood_sched *s, struct parker *p, int64_t us);
 
 /* The following take the lock. */
 
+/* Like brood_sched_new(), but adds at most `spares` threads for tasks that compute or block. */
+struct brood_sched *sched_new(unsigned threads, unsigned spares);
 /* Calls fn once, with the lock held, as soon as s has no tasks. That may be within this call. */
 void sched_when_empty(struct brood_sched *s, brood_fn *fn, void *arg);
 /* Cancels all tasks and waits up to ms milliseconds for them. Returns true if they have all ended. */

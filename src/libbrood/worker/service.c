@@ -18,6 +18,9 @@
 #include "runtime/task.h"
 
 #define CANCEL_GRACE_MS 1000
+/* A worker counts as hung once its threads are used up. Each stuck handler holds a connection, so with more
+ * threads than descriptors (often 1,024), a deadlocked worker would never get there and escape the watchdog. */
+#define SPARE_THREADS 128
 /* Both counts share a word, so that no heartbeat has an error without its request. */
 #define ONE_ERROR (UINT64_C(1) << 32)
 
@@ -258,7 +261,7 @@ brood_serve_threads(const struct brood_service *options, unsigned threads)
 		return tell_failure(options, -ENOMEM);
 	s->options = *options;
 	s->options.in_tasks = true;
-	s->sched = brood_sched_new(threads);
+	s->sched = sched_new(threads, SPARE_THREADS);
 	if (s->sched == NULL) {
 		code = tell_failure(options, -errno);
 		mem_free(s);
