@@ -14,6 +14,7 @@ SHORT_TESTS += tests/bench/load.tap
 EXTRA_DIST += tests/bench/README tests/bench/load.tap tests/bench/fleet.bash tests/bench/run tests/bench/stack tests/bench/stall tests/bench/runtime \
 	tests/bench/preload tests/bench/nodes tests/bench/node/app.cjs tests/bench/node/http.cjs tests/bench/node/primary.cjs \
 	tests/bench/defaults tests/bench/servers.py tests/bench/exercise.py tests/bench/idle.py tests/bench/meet tests/bench/meet.py tests/bench/sandbox.py tests/bench/peers tests/bench/answer.go tests/bench/ping.go tests/bench/ring.go tests/bench/sleepers.go tests/bench/threads.go tests/bench/turns.cjs \
+	tests/bench/logging tests/bench/node/logging.cjs \
 	tests/bench/apps.py tests/bench/sleep.py tests/soak/model.py tests/soak/run tests/soak/sleep.py tests/lib/cluster.bash \
 	tests/soak/project.py tests/soak/walk.py tests/soak/walk-server.cjs tests/soak/walk-server.py
 
@@ -79,5 +80,6 @@ bench-peers: all $(check_PROGRAMS)
 		$(abs_top_srcdir)/tests/bench/nodes $(BENCH_FLAGS)
 	-top_srcdir=$(abs_top_srcdir) top_builddir=$(abs_top_builddir) \
 		$(abs_top_srcdir)/tests/bench/run fleet
+	top_builddir=$(abs_top_builddir) $(abs_top_srcdir)/tests/bench/logging
 
 .PHONY: soak bench bench-nodes bench-peers bench-runtime bench-stall
