@@ -41,19 +41,21 @@ spec:
               containerPort: 8080
             - name: state
               containerPort: 9180
-          # Allows a minute for the first start.
+          # Waits up to a minute for every worker of every app, so a broken release replaces no pod.
           startupProbe:
             httpGet:
               path: /readyz
               port: state
             periodSeconds: 1
             failureThreshold: 60
-          # brood replaces a dead worker long before three probes have failed.
+          # Asks the app itself, so the pod stays in service while any worker answers. /readyz would fail
+          # for one blocked worker. Choose a cheap path that returns 200 and needs no database.
           readinessProbe:
             httpGet:
-              path: /readyz
-              port: state
+              path: /
+              port: http
             periodSeconds: 5
+            timeoutSeconds: 3
             failureThreshold: 3
           # Restart the pod only if the master hangs. Without [http] in brood.conf:
           # exec: {command: [brood, ping]}

@@ -114,3 +114,64 @@ is_reported() {
 	break_app 1 web
 	log_has 'hosts/web1 is DOWN'
 }
+
+# start_blockable_host: two workers. Each request for /block blocks one of them until $T/hold is removed.
+start_blockable_host() {
+	need curl node
+	touch hold
+	cat > web.js <<- END
+		require('http').createServer((request, response) => {
+			while (request.url === '/block' && require('fs').existsSync('$T/hold'))
+				Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 50);
+			response.end('ok');
+		}).listen($WEB);
+	END
+	write_conf host1 <<- END
+		[http]
+		listen = 127.0.0.11:$HTTP
+		[app:web]
+		command = node $T/web.js
+		workers = 2
+		listen = 127.0.0.11:$WEB
+	END
+	start_master
+}
+
+has_ready() {
+	curl -s "http://127.0.0.11:$HTTP/readyz" | grep -q "^web: degraded, $1 of 2 "
+}
+
+# block_worker READY: which leaves this many ready
+block_worker() {
+	spawn curl -s -o /dev/null "http://127.0.0.11:$WEB/block"
+	retry_until 30 has_ready "$1"
+}
+
+# kubernetes_probe NAME SECONDS: sends the request of that probe in kubernetes.yaml.
+kubernetes_probe() {
+	local -A ports=([http]=$WEB [state]=$HTTP)
+	local path port
+
+	read -r path port < <(awk -v name="$1:" '$1 == name {found = 1} $1 == "path:" {path = $2}
+		found && $1 == "port:" {print path, $2; exit}' "$top_srcdir/contrib/container/kubernetes.yaml")
+	curl -fs -m "$2" "http://127.0.0.11:${ports[$port]}$path"
+}
+
+@test "HAProxy and the Kubernetes probes keep a host until its last worker is blocked" {
+	start_blockable_host
+	retry_until 30 kubernetes_probe startupProbe 30
+	block_worker 1
+	start_haproxy
+	log_has 'hosts/web1 succeeded.* code: 503'
+	log_has 'hosts/web2 is DOWN'
+	[ "$(get /)" = ok ]
+	kubernetes_probe readinessProbe 30
+
+	block_worker 0
+	log_has 'hosts/web1 is DOWN'
+	run -28 kubernetes_probe readinessProbe 1
+	kubernetes_probe livenessProbe 30
+
+	rm hold
+	log_has 'hosts/web1 is UP'
+}
