@@ -79,19 +79,20 @@ fake_node() {
 	mkdir logs front
 	echo '{"scripts": {"start": "PORT=4000 node front.js --spa", "prestart": "make"}}' > front/package.json
 	import pm2 ecosystem.config.js --env production
-	[ "$(cat said)" = "$T/out.conf: 4 apps, 7 notes" ]
+	[ "$(cat said)" = "$T/out.conf: 4 apps, 5 notes" ]
 	is_read
 	has "[app:shop-api]" "directory = $T" "command = node --enable-source-maps --max-old-space-size=512 ./server.js" \
 		"workers = auto" "compat = pm2" "take = node" "ready = channel" "ready_timeout = 10s" "ready_assumed = yes" "stop_timeout = 5s" \
 		"max_memory = 600M" "log = file:$T/logs/api.out.log" "NODE_ENV = production" "PORT = 3000" "RELEASE = production" \
 		'DATABASE_URL = postgres://me:s3cr$t@db/shop?x=$${y}&z=100%'
-	has "[app:mail-queue]" 'command = python3 queue.py --queue "mail out" --verbose' "ready = delay:5s" \
-		"restart_limit = 10/2m" "restart_delay = 4s" "restart_delay_max = 4s" "PYTHONUNBUFFERED = 1"
+	has "[app:mail-queue]" 'command = python3 queue.py --queue "mail out" --verbose' "ready = uptime:5s" \
+		"restart_delay = 4s" "restart_delay_max = 4s" "PYTHONUNBUFFERED = 1"
 	has "[app:nightly]" "command = node --enable-source-maps ./nightly.js" "take = fds" "restart = never" "handover = after" "schedule = 0 3 * * *"
 	has "[app:front]" "directory = $T/front" "command = node front.js --spa" "PORT = 4000"
 	run ! grep -q "reading the ecosystem" "$T/out.conf"
-	noted "shop-api: error_file" \
-		"shop-api: log_date_format" "shop-api: env_staging" "mail queue: name" \
+	run ! grep -q "^restart_limit" "$T/out.conf"
+	has "log_err = file:$T/logs/api.err.log" "log_time = local"
+	noted "shop-api: env_staging" "mail queue: name" \
 		"nightly: cron_restart" "front: script" deploy
 }
 
@@ -204,7 +205,7 @@ END
 	has "[master]" "control_group = adm" "log = file:/var/log/supervisor/supervisord.log" "log_level = info"
 	has "[app:site]" \
 		"command = /usr/bin/env python3 -m http.server 800%(slot) --directory \"$T/public html\"" \
-		"workers = 4" "ready = delay:5s" "no_restart_codes = 0,2" "restart_limit = 11/5m" \
+		"workers = 4" "ready = uptime:5s" "no_restart_codes = 0,2" \
 		"stop_signal = INT" "stop_timeout = 60s" "limit_nofile = 4096+" "STAGE = production" \
 		'SECRET_KEY = a%b, c' 'PATH = /opt/bin:${PATH}' 'INSTANCE = %(slot)'
 	has "[app:tunnel-81]" "[app:tunnel-82]" "command = /usr/bin/ssh -N -L 8082:db:5432 bastion" \
@@ -212,7 +213,8 @@ END
 	has "[app:php]" "listen = unix:/run/php-php.sock?mode=0660" "take = stdin" "workers = 5"
 	has "[app:node]" "command = node $T/conf.d/../server.js --host=$(uname -n)" "take = node" \
 		'TOKEN = ${TOKEN_OF_NODE:-}'
-	grep -q "^note: supervisord.conf:46: site: priority: " notes
+	grep -q "^note: supervisord.conf:43: site: stdout_logfile: " notes
+	run ! grep -q "^restart_limit" out.conf
 	grep -q "^note: $T/conf.d/node.conf:3: node: environment: TOKEN_OF_NODE is not set" notes
 	[ "$(grep -c '^note: ' notes)" = "$(grep -c '^# ! ' out.conf)" ]
 }
@@ -622,11 +624,11 @@ END
 }
 
 @test "a note that holds for several apps is printed once" {
-	printf '[program:%s]\ncommand = sleep 9\nserverurl = AUTO\npriority = 5\n' a b c > s.conf
+	printf '[program:%s]\ncommand = sleep 9\nserverurl = AUTO\ncolor = 5\n' a b c > s.conf
 	brood import supervisord s.conf > out.conf 2> notes
-	grep -q ': a: priority: .*(also b, c)$' notes
-	[ "$(grep -c ': priority: ' notes)" = 1 ]
-	[ "$(brood import supervisord s.conf --json | jq '[.notes[] | select(.key == "priority")] | length')" = 3 ]
+	grep -q ': a: color: .*(also b, c)$' notes
+	[ "$(grep -c ': color: ' notes)" = 1 ]
+	[ "$(brood import supervisord s.conf --json | jq '[.notes[] | select(.key == "color")] | length')" = 3 ]
 }
 
 @test "a piped crontab: @reboot programs keep running, once, next to the jobs" {

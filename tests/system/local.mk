@@ -59,6 +59,7 @@ long_system_tests = \
 	tests/system/060-output.bats \
 	tests/system/187-logs.bats \
 	tests/system/325-log-streams.bats \
+	tests/system/326-translations.bats \
 	tests/system/121-probe.bats \
 	tests/system/076-faults-w.bats \
 	tests/system/020-notify.bats \

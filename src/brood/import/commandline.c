@@ -93,8 +93,16 @@ import_in_path(const struct import *im, const char *name)
 	return kind;
 }
 
+bool
+import_is_standard_stream(const char *path)
+{
+	return word_begins(path, "/dev/std") || word_begins(path, "/dev/fd/") ||
+	       word_begins(path, "/proc/self/fd/") || word_begins(path, "/proc/1/fd/");
+}
+
 void
-import_log(struct import *im, const struct about *at, const char *from, const char *path)
+import_log(
+    struct import *im, const struct about *at, const char *from, const char *key, const char *path)
 {
 	struct str value = {0}, directory = {0};
 	const char *slash = strrchr(path, '/');
@@ -103,7 +111,7 @@ import_log(struct import *im, const struct about *at, const char *from, const ch
 	str_add_n(&directory, path, slash && slash > path ? (size_t)(slash - path) : 1);
 	im->draft.failed |= str_failed(&value) || str_failed(&directory);
 	if (!im->draft.failed) {
-		draft_text(&im->draft, at, from, "log", value.data);
+		draft_text(&im->draft, at, from, key, value.data);
 		if (!draft_has_key(at->app, "log_mkdir") &&
 		    import_kind(im, directory.data) != PATH_DIRECTORY)
 			draft_note(&im->draft, at, "create it, or set log_mkdir = yes",

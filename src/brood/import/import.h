@@ -58,7 +58,8 @@ struct import {
 	 * result does not contain it. */
 	const char *source;
 	/* pm2: what that file did while it ran, or NULL. "files" lists the absolute paths that it
-	 * read, and "variables" maps the names that it set in its environment to their values. */
+	 * read, "variables" maps the names that it set in its environment to their values, and "unset"
+	 * lists the variables that it looked up and did not find. */
 	json_t *loaded;
 	/* pm2: the app at hand may have several instances, which must be able to share a port. */
 	bool has_instances;
@@ -105,8 +106,11 @@ char *import_find_in_path(const struct import *im, const char *name);
 enum path_kind import_in_path(const struct import *im, const char *name);
 /* Returns field n, from 0, of the line of /etc/passwd for a user name or uid; mem_alloc. NULL: none, or no memory. */
 char *import_passwd_field(const struct import *im, const char *user, int n);
-/* log = file:PATH. */
-void import_log(struct import *im, const struct about *at, const char *from, const char *path);
+/* Writes KEY = file:PATH, where key is "log" or "log_err". */
+void import_log(
+    struct import *im, const struct about *at, const char *from, const char *key, const char *path);
+/* Returns true for a path such as /dev/stdout, which means the supervisor's own output. */
+bool import_is_standard_stream(const char *path);
 
 /* Writes no_new_privs = no, since sudo, ping and sendmail worked under the other supervisor. With
  * is_restricted, a program that may bind a port of its own gets "yes": a master without rights can give it

@@ -22,7 +22,8 @@
 #define EXIT_NO_NODE  127
 
 /* The value is written to descriptor 3, so that what the file prints is not in it. With it goes what
- * the file loaded: dotenv and its relatives use readFileSync(), and Node.js has loadEnvFile(). */
+ * the file loaded: dotenv and its relatives use readFileSync(), and Node.js has loadEnvFile(). Unset
+ * variables count only if the project's own code reads them: Node.js and libraries look up many. */
 #define PUT                                                                                  \
 	"const fs = require('fs'), file = process.argv[1];"                                  \
 	"const inherited = { ...process.env }, files = new Set();"                           \
@@ -42,13 +43,24 @@
 	"record(fs, 'readFileSync');"                                                        \
 	"record(process, 'loadEnvFile', '.env');"                                            \
 	"require('module').syncBuiltinESMExports();"                                         \
+	"const unset = new Set();"                                                           \
+	"process.env = new Proxy(process.env, {"                                             \
+	"  get(env, name) {"                                                                 \
+	"    const caller = () => String(new Error().stack).split('\\n')[3];"                \
+	"    if (typeof name === 'string' && name !== 'toJSON' && !(name in env) &&"         \
+	"      !/[( ](node:|internal\\/)|\\/node_modules\\//.test(caller())) unset.add(name);"\
+	"    return env[name];"                                                              \
+	"  },"                                                                               \
+	"  set: (env, name, value) => Reflect.set(env, name, value),"                        \
+	"});"                                                                                \
 	"const put = (v) => {"                                                               \
 	"  if (v && v.default && !v.apps) v = v.default;"                                    \
 	"  const data = JSON.stringify(v, (k, x) => typeof x === 'bigint' ? String(x) : x);" \
 	"  if (data === undefined) throw new Error('it exports nothing that is data');"      \
 	"  const variables = Object.fromEntries("                                            \
 	"    Object.entries(process.env).filter(([k, x]) => inherited[k] !== x));"           \
-	"  const text = `[${data}, ${JSON.stringify({ files: [...files], variables })}]`;"   \
+	"  const loaded = { files: [...files], variables, unset: [...unset] };"              \
+	"  const text = `[${data}, ${JSON.stringify(loaded)}]`;"                             \
 	"  const b = Buffer.from(text);"                                                     \
 	"  for (let i = 0; i < b.length;) i += fs.writeSync(3, b, i);"                       \
 	"  process.exit(0);"                                                                 \

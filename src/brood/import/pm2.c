@@ -66,7 +66,8 @@ note_rest(struct pm2 *p)
 			NOTE(p, member, "check its value, or set the matching key of brood.conf(5)",
 			    "was skipped: its value is invalid, or it has no effect with the other "
 			    "keys");
-		else if (k->how == HOW_IRRELEVANT && !p->is_dump) /* a dump has all defaults */
+		else if (k->how == HOW_IRRELEVANT && !p->is_dump && /* a dump has all defaults */
+		         !is_accounted_for(p, k, member))
 			remark_irrelevant(p, k, member);
 	}
 }
@@ -255,6 +256,8 @@ import_apps(struct import *im, const json_t *root, bool is_dump, struct err *e)
 	pm2_free_outside(outside, shared.outside_len);
 	if (im->environment)
 		note_environment(im, apps);
+	if (!im->is_direct)
+		pm2_note_unset(im);
 	note_sections(im, root);
 	if (im->draft.failed)
 		return -ENOMEM;

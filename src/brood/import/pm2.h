@@ -105,6 +105,8 @@ const json_t *pm2_get_variable(const struct pm2 *p, const char *name);
 /* Returns the variables that the ecosystem file may have used, for pm2_free_outside(). */
 struct pm2_outside *pm2_find_outside(struct import *im, size_t *ret_len);
 void pm2_free_outside(struct pm2_outside *outside, size_t len);
+/* Names the unset variables that the file read: its fallbacks for them are now fixed values. */
+void pm2_note_unset(struct import *im);
 /* Returns true if a string, or one in an array, contains a secret. */
 bool pm2_has_secret(const struct pm2 *p, const json_t *v);
 /* Chooses p->dotenv and writes the key. Call it before the functions below. */

@@ -77,7 +77,7 @@ pm2_add_ready(struct pm2 *p)
 
 		if (p->min_uptime_ms > PM2_DAY_MS / 2)
 			p->min_uptime_ms = PM2_DAY_MS / 2;
-		KEY(p, source, "ready", "delay:%s",
+		KEY(p, source, "ready", "uptime:%s",
 		    import_duration((unsigned long long)p->min_uptime_ms, buf));
 		if (p->min_uptime_ms >= READY_MS)
 			pm2_add_duration(p, source, "ready_timeout", p->min_uptime_ms + READY_MS);
@@ -147,26 +147,15 @@ gives_up(const struct pm2 *p, long long n, long long pause, long long pause_max)
 	return at < end;
 }
 
+/* PM2 stops counting once the app has been up for a while, so it survives a later outage. So does brood's default
+ * limit, but a number would not. */
 static void
 add_restart_limit(struct pm2 *p, bool waits, long long delay, long long delay_max)
 {
 	long long n = RESTARTS;
 	bool given = pm2_get_number(p, "max_restarts", &n) && n > 0;
-	const char *source = pm2_from(p, "max_restarts", "min_uptime", NULL);
 
-	if (!given && !waits) {
-		if (p->cluster && pm2_is_true(pm2_get(p, "min_uptime")))
-			NOTE(p, "min_uptime", "see restart_limit in brood.conf(5)",
-			    "brood counts crashes before the app is ready, regardless of uptime");
-		return;
-	}
-	if (!given)
-		n = RESTARTS;
-	if (gives_up(p, n, waits ? delay : 0, waits ? delay_max : 0))
-		import_restart_limit(p->im, p->at.app, source, (unsigned)n,
-		    (unsigned long long)p->min_uptime_ms, (unsigned long long)delay,
-		    (unsigned long long)delay_max);
-	else
+	if (!gives_up(p, given ? n : RESTARTS, waits ? delay : 0, waits ? delay_max : 0))
 		KEY(p, "PM2 never gives up on this app", "restart_limit", "none");
 }
 
@@ -236,28 +225,40 @@ is_nowhere(const char *path)
 }
 
 static bool
-is_standard(const char *path)
+is_file(const char *path)
 {
-	return strncmp(path, "/dev/std", 8) == 0 || strncmp(path, "/dev/fd/", 8) == 0 ||
-	       strncmp(path, "/proc/self/fd/", 14) == 0;
+	return path && !is_nowhere(path) && !import_is_standard_stream(path);
 }
 
+/* Converts PM2's member `name`, whose value is path, to key. */
 static void
-log_to(struct pm2 *p, const char *name, const char *path)
+log_to(struct pm2 *p, const char *name, const char *key, const char *path)
 {
 	const char *home = import_variable(p->im, "HOME");
 	struct about at = pm2_about(p, name);
 	char *full;
 
-	if (is_standard(path))
-		return; /* inherit */
+	if (!is_file(path)) {
+		KEY(p, pm2_from(p, name, NULL, NULL), key, "%s",
+		    is_nowhere(path) ? "none" : "inherit");
+		return;
+	}
 	full = *path == '~' && home ? import_path(home, path + 1 + (path[1] == '/'))
 	                            : import_path(p->directory, path);
 	KEY(p, "PM2 creates the directory of a log file", "log_mkdir", "yes");
 	if (full)
-		import_log(p->im, &at, pm2_from(p, name, NULL, NULL), full);
+		import_log(p->im, &at, pm2_from(p, name, NULL, NULL), key, full);
 	p->im->draft.failed |= !full;
 	mem_free(full);
+}
+
+/* Notes that the member's file is not written, unless it is the one that is. */
+static void
+note_unwritten(struct pm2 *p, const char *name, const char *path, const char *written)
+{
+	if (is_file(path) && strcmp(path, written) != 0)
+		NOTE(p, name, "`brood logs` shows both streams, or one with --out or --err",
+		    "this file is not written: brood writes each line to one file only");
 }
 
 void
@@ -267,24 +268,22 @@ pm2_add_log(struct pm2 *p)
 	    json_is_string(pm2_get(p, "log_file")) ? pm2_get_text(p, "log_file") : NULL;
 	const char *out = pm2_get_text(p, "out_file"), *err = pm2_get_text(p, "error_file");
 
+	if (pm2_is_true(pm2_get(p, "log_date_format")) || pm2_is_true(pm2_get(p, "time")))
+		KEY(p, pm2_from(p, "log_date_format", "time", NULL), "log_time", "local");
 	if (pm2_is_true(pm2_get(p, "disable_logs"))) {
 		KEY(p, pm2_from(p, "disable_logs", NULL, NULL), "log", "none");
 		return;
 	}
-	if (is_nowhere(out) && is_nowhere(err) && !both) {
-		KEY(p, pm2_from(p, "out_file", "error_file", NULL), "log", "none");
+	if (both && !is_nowhere(both) && !(is_file(out) && is_file(err))) {
+		log_to(p, "log_file", "log", both);
+		note_unwritten(p, "out_file", out, both);
+		note_unwritten(p, "error_file", err, both);
 		return;
 	}
-	out = is_nowhere(out) ? NULL : out;
-	err = is_nowhere(err) ? NULL : err;
-	if (both && !is_nowhere(both))
-		log_to(p, "log_file", both);
-	else if (out)
-		log_to(p, "out_file", out);
-	else if (err)
-		log_to(p, "error_file", err);
-	if (err && out && strcmp(err, out) != 0)
-		NOTE(p, "error_file",
-		    "filter standard error by its label, or have the program write its own file",
-		    "brood writes stdout and stderr of all workers to one file, labeled by slot");
+	if (out) {
+		log_to(p, "out_file", "log", out);
+		note_unwritten(p, "log_file", both, out);
+	}
+	if (err ? !out || strcmp(err, out) != 0 : is_nowhere(out))
+		log_to(p, "error_file", "log_err", err);
 }

@@ -155,6 +155,31 @@ pm2_free_outside(struct pm2_outside *outside, size_t len)
 	mem_free(outside);
 }
 
+void
+pm2_note_unset(struct import *im)
+{
+	const json_t *unset = json_object_get(im->loaded, "unset");
+	struct about at = {.key = "process.env"};
+	struct str names = {0};
+
+	for (size_t i = 0; im->source && i < json_array_size(unset); i++) {
+		const char *name = json_string_value(json_array_get(unset, i));
+		const char *assigned = name ? get_assigned(im, name) : NULL;
+
+		/* A value that the file then loaded from elsewhere is not a fallback. */
+		if (name && is_variable_name(name) && (!assigned || has_word(im->source, assigned)))
+			str_addf(&names, "%s%s", names.len > 0 ? ", " : "", name);
+	}
+	if (names.len > 0)
+		draft_note(&im->draft, &at,
+		    "set them and import again, or write ${NAME} in place of each fallback",
+		    "the file read unset variables, so any fallbacks are now fixed and override the "
+		    "real values: %.1000s",
+		    str_text(&names));
+	im->draft.failed |= str_failed(&names);
+	str_free(&names);
+}
+
 /* Returns true if v, or an item of the array v, is a string that contains text. */
 static bool
 contains(const json_t *v, const char *text)

@@ -110,9 +110,14 @@ add_watch(struct pm2 *p)
 	if (!pm2_is_true(watch))
 		return;
 	add_patterns(p, &patterns, "", "watch");
+	if (patterns.len == 0) {
+		str_add(&patterns, "auto *.json");
+		draft_remark(&p->im->draft, p->at.app,
+		    "watch covers source and JSON files; add patterns for others, such as *.html.");
+	}
 	add_patterns(p, &patterns, "!", "ignore_watch");
 	draft_text(&p->im->draft, &p->at, pm2_from(p, "watch", "ignore_watch", NULL), "watch",
-	    patterns.len > 0 ? str_text(&patterns) : "auto");
+	    str_text(&patterns));
 	p->im->draft.failed |= str_failed(&patterns);
 	str_free(&patterns);
 }

@@ -60,12 +60,19 @@ take_master(struct sup *s)
 	    {"debug", "debug"}, {"debg", "debug"}, {"trace", "debug"}, {"trac", "debug"},
 	    {"blather", "debug"}, {"blat", "debug"}};
 	struct str text = {0};
+	bool is_foreground = s->im->is_direct || sup_get_bool(s, "nodaemon", false);
 	enum log_target to;
 
 	s->at.app = s->im->draft.master;
 	to = sup_log_target(s, "logfile", &text);
-	if (to == LOG_FILE)
-		sup_log_to(s, "logfile", text.data);
+	/* In the foreground, supervisord also logs to its output, and a container has no other log. */
+	if (is_foreground && to == LOG_FILE)
+		NOTE(s, "logfile", "to use the file instead, set log = file:PATH in [master]",
+		    "is not written: in the foreground, brood logs to its own output");
+	else if (is_foreground)
+		sup_remark_unused(s, s->at.app, "logfile", "brood logs to its own output");
+	else if (to == LOG_FILE)
+		sup_log_to(s, "logfile", text.data, NULL);
 	else if (to == LOG_NONE)
 		KEY(s, sup_from(s, "logfile", NULL, NULL), "log", "none");
 	else if (to == LOG_SYSLOG)
@@ -234,14 +241,10 @@ take_all(struct sup *s)
 		s->x = (struct expansions){.section = global, .program = "", .group = ""};
 		sup_read_environment(s, &s->names, &s->values);
 	}
-	for (size_t i = 0; i < s->ini.sections_len; i++) {
-		const struct ini_section *section = s->ini.sections[i];
-
-		if (begins(section->name, "program:") || begins(section->name, "fcgi-program:"))
-			sup_take_program(s, section, section->name[0] == 'f');
-		else
-			take_other(s, section);
-	}
+	for (size_t i = 0; i < s->ini.sections_len; i++)
+		if (!sup_is_program(s->ini.sections[i]))
+			take_other(s, s->ini.sections[i]);
+	sup_take_programs(s);
 }
 
 /* Refuses a file without programs. The programs may be in files of [include] that do not exist
@@ -275,6 +278,9 @@ import_supervisord(struct import *im, const char *text, size_t len, struct err *
 		r = -ENOMEM;
 	if (r == 0 && im->draft.apps_len == 0)
 		r = refuse_empty(im, &s, e);
+	for (size_t i = 0; i < s.logs_len; i++)
+		mem_free(s.logs[i].path);
+	mem_free(s.logs);
 	ini_free(&s.ini);
 	words_free(&s.names);
 	words_free(&s.values);

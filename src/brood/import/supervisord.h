@@ -5,6 +5,7 @@
 #define BROOD_IMPORT_SUPERVISORD_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
 #include "lib/util/str.h"
 #include "lib/util/words.h"
@@ -22,10 +23,21 @@ struct expansions {
 	struct words names, values; /* ENV_ of [supervisord] and of the section itself */
 };
 
+/* A log file, its rotation, and the keys that they come from. */
+struct sup_log {
+	char *path;
+	uint64_t bytes; /* 0: it is not rotated */
+	long keep;
+	const char *key;
+	char bytes_key[32], keep_key[32];
+};
+
 struct sup {
 	struct import *im;
 	struct ini ini;
 	struct words names, values; /* environment of [supervisord] */
+	struct sup_log *logs; /* the files that the draft already writes to */
+	size_t logs_len;
 	/* the program at hand */
 	const struct ini_section *section;
 	struct about at;
@@ -67,11 +79,14 @@ void sup_read_environment(struct sup *s, struct words *names, struct words *valu
 /* supervisord_output.c */
 enum log_target { LOG_AUTO, LOG_NONE, LOG_STANDARD, LOG_SYSLOG, LOG_FILE };
 enum log_target sup_log_target(struct sup *s, const char *key, struct str *path);
-void sup_log_to(struct sup *s, const char *key, const char *path);
+/* Writes log for the path in key, log_err for err_path, and their rotation. Either path may be NULL. */
+void sup_log_to(struct sup *s, const char *key, const char *path, const char *err_path);
 void sup_add_log(struct sup *s);
 void sup_add_socket(struct sup *s);
 
 /* supervisord_program.c */
-void sup_take_program(struct sup *s, const struct ini_section *section, bool fcgi);
+bool sup_is_program(const struct ini_section *section);
+/* Converts all programs in order of priority, because brood starts apps in the order of its file. */
+void sup_take_programs(struct sup *s);
 
 #endif

@@ -7,13 +7,15 @@
 #include <string.h>
 #include <strings.h>
 
+#include "lib/util/array.h"
 #include "lib/util/mem.h"
 #include "lib/log/rotation.h"
 #include "lib/util/units.h"
 #include "brood/import/supervisord.h"
 
-#define LOG_BYTES (UINT64_C(50) << 20) /* supervisord's default */
-#define LOG_MOST  (UINT64_C(1) << 40)
+#define LOG_BACKUPS 10 /* the default of both supervisord and brood */
+#define LOG_BYTES   (UINT64_C(50) << 20) /* supervisord's default */
+#define LOG_MOST    (UINT64_C(1) << 40)
 
 /* --- output -------------------------------------------------------------------------------- */
 
@@ -32,8 +34,7 @@ sup_log_target(struct sup *s, const char *key, struct str *path)
 	if (strcasecmp(path->data, "none") == 0 || strcasecmp(path->data, "off") == 0 ||
 	    strcmp(path->data, "/dev/null") == 0)
 		return LOG_NONE;
-	if (strncmp(path->data, "/dev/std", 8) == 0 || strncmp(path->data, "/dev/fd/", 8) == 0 ||
-	    strncmp(path->data, "/proc/self/fd/", 14) == 0)
+	if (import_is_standard_stream(path->data))
 		return LOG_STANDARD;
 	return strcasecmp(path->data, "syslog") == 0 ? LOG_SYSLOG : LOG_FILE;
 }
@@ -63,72 +64,120 @@ bytes_of(struct sup *s, const char *key, uint64_t fallback)
 	return bytes;
 }
 
-/* supervisord rotates each log file unless it is told not to. */
-static void
-add_rotation(struct sup *s, const char *key)
+/* Reads the rotation of the file that key names. supervisord rotates each file unless it is told not to. */
+static struct sup_log
+read_log(struct sup *s, const char *key, const char *path)
 {
-	char maxbytes[64], backups[64], size[32];
-	const char *source;
-	uint64_t bytes;
+	struct sup_log log = {.path = sup_full_path(s, key, path), .key = key, .keep = LOG_BACKUPS};
 
-	(void)snprintf(maxbytes, sizeof(maxbytes), "%s_maxbytes", key);
-	(void)snprintf(backups, sizeof(backups), "%s_backups", key);
-	bytes = bytes_of(s, maxbytes, LOG_BYTES);
-	if (bytes == 0)
-		return;
-	source = sup_from(s, maxbytes, NULL, NULL);
-	units_format_size(
-	    bytes > ROTATION_BYTES_MIN ? bytes : ROTATION_BYTES_MIN, size, sizeof(size));
-	KEY(s, *source ? source : "50MB is supervisord's default", "log_rotate", "%s", size);
-	if (sup_has(s, backups))
-		KEY(s, sup_from(s, backups, NULL, NULL), "log_keep", "%ld",
-		    sup_get_number(s, backups, 10, ROTATION_KEEP_MAX));
+	s->im->draft.failed |= !log.path;
+	(void)snprintf(log.bytes_key, sizeof(log.bytes_key), "%s_maxbytes", key);
+	(void)snprintf(log.keep_key, sizeof(log.keep_key), "%s_backups", key);
+	log.bytes = bytes_of(s, log.bytes_key, LOG_BYTES);
+	if (log.bytes > 0)
+		log.keep = sup_get_number(s, log.keep_key, LOG_BACKUPS, ROTATION_KEEP_MAX);
+	return log;
 }
 
-void
-sup_log_to(struct sup *s, const char *key, const char *path)
+static bool
+rotates_alike(const struct sup_log *a, const struct sup_log *b)
 {
-	struct about at = sup_about(s, key);
-	char *full = sup_full_path(s, key, path);
+	return a->bytes == b->bytes && a->keep == b->keep;
+}
 
-	s->im->draft.failed |= !full;
-	if (full)
-		import_log(s->im, &at, sup_from(s, key, NULL, NULL), full);
-	add_rotation(s, key);
+static const struct sup_log *
+find_log(const struct sup *s, const char *path)
+{
+	for (size_t i = 0; path && i < s->logs_len; i++)
+		if (strcmp(s->logs[i].path, path) == 0)
+			return &s->logs[i];
+	return NULL;
+}
+
+static void
+add_rotation(struct sup *s, const struct sup_log *log, bool is_shared)
+{
+	const char *shared = "as for the other section with this log file";
+	const char *source = is_shared ? shared : sup_from(s, log->bytes_key, NULL, NULL);
+	char size[32];
+
+	if (log->bytes == 0)
+		return;
+	units_format_size(
+	    log->bytes > ROTATION_BYTES_MIN ? log->bytes : ROTATION_BYTES_MIN, size, sizeof(size));
+	KEY(s, *source ? source : "50MB is supervisord's default", "log_rotate", "%s", size);
+	if (log->keep != LOG_BACKUPS || sup_has(s, log->keep_key))
+		KEY(s, is_shared ? shared : sup_from(s, log->keep_key, NULL, NULL), "log_keep",
+		    "%ld", log->keep);
+}
+
+/* Writes the key `ours`, and remembers that the file is rotated like `chosen`. */
+static void
+add_file(struct sup *s, const struct sup_log *log, const char *ours, struct sup_log chosen)
+{
+	const struct sup_log *known = find_log(s, log->path);
+	struct about at = sup_about(s, log->key);
+
+	if (known && !rotates_alike(known, &chosen)) {
+		NOTE(s, log->key, "give all programs that share log files the same rotation",
+		    "was skipped: another program rotates this file differently");
+		return;
+	}
+	import_log(s->im, &at, sup_from(s, log->key, NULL, NULL), ours, log->path);
+	if (!rotates_alike(log, &chosen))
+		NOTE(s, log->key, "check log_rotate and log_keep",
+		    "its rotation was changed: brood has one per app, and one per file");
 	if (s->x.slot && s->x.numprocs > 1 &&
-	    strstr(str_text(&sup_option(s, key)->value), "%(process_num)"))
-		NOTE(s, key, "lines are labeled by slot",
+	    strstr(str_text(&sup_option(s, log->key)->value), "%(process_num)"))
+		NOTE(s, log->key, "lines are labeled by slot",
 		    "becomes one file for all workers, named after the first");
-	mem_free(full);
+	if (ARRAY_RESIZE(s->logs, s->logs_len + 1) == 0 && (chosen.path = mem_strdup(log->path)))
+		s->logs[s->logs_len++] = chosen;
+	else
+		s->im->draft.failed = true;
+}
+
+/* A brood.conf is invalid unless all sections that write a file agree on its rotation, so the first one decides. */
+void
+sup_log_to(struct sup *s, const char *key, const char *path, const char *err_path)
+{
+	const struct sup_log none = {0}, out = path ? read_log(s, key, path) : none;
+	const struct sup_log err = err_path ? read_log(s, "stderr_logfile", err_path) : none;
+	const struct sup_log *known = find_log(s, find_log(s, out.path) ? out.path : err.path);
+	const struct sup_log own = path ? out : err;
+	bool is_shared = known && !rotates_alike(known, &own);
+	const struct sup_log chosen = is_shared ? *known : own;
+
+	if (out.path)
+		add_file(s, &out, "log", chosen);
+	if (err.path)
+		add_file(s, &err, "log_err", chosen);
+	add_rotation(s, &chosen, is_shared);
+	mem_free(out.path);
+	mem_free(err.path);
 }
 
 void
 sup_add_log(struct sup *s)
 {
+	static const char *const kinds[] = {[LOG_AUTO] = "inherit",
+	    [LOG_NONE] = "none",
+	    [LOG_STANDARD] = "inherit",
+	    [LOG_SYSLOG] = "syslog"};
 	bool joined = sup_get_bool(s, "redirect_stderr", false);
 	struct str out = {0}, err = {0};
 	enum log_target to = sup_log_target(s, "stdout_logfile", &out);
 	enum log_target err_to = joined ? to : sup_log_target(s, "stderr_logfile", &err);
 
-	if (to == LOG_FILE)
-		sup_log_to(s, "stdout_logfile", out.data);
-	else if (err_to == LOG_FILE)
-		sup_log_to(s, "stderr_logfile", err.data);
-	else if (to == LOG_NONE && err_to == LOG_NONE)
-		KEY(s, sup_from(s, "stdout_logfile", "stderr_logfile", "redirect_stderr"), "log",
-		    "none");
-	else if (to == LOG_SYSLOG || err_to == LOG_SYSLOG)
-		KEY(s, sup_from(s, "stdout_logfile", "stderr_logfile", NULL), "log", "syslog");
-	else if (to == LOG_STANDARD || err_to == LOG_STANDARD)
-		KEY(s, sup_from(s, "stdout_logfile", "stderr_logfile", NULL), "log", "inherit");
-	if (!joined && err_to == LOG_FILE && to == LOG_FILE && strcmp(out.data, err.data) != 0)
-		NOTE(s, "stderr_logfile",
-		    "filter standard error by its label, or have the program write its own file",
-		    "brood writes stdout and stderr to one file, with labels");
-	if ((to == LOG_FILE && err_to == LOG_SYSLOG) || (to == LOG_SYSLOG && err_to == LOG_FILE))
-		NOTE(s, to == LOG_SYSLOG ? "stdout_logfile" : "stderr_logfile",
-		    "choose one of them for log",
-		    "brood writes stdout and stderr to the same place");
+	/* Without a place of its own, standard error follows standard output, unless it would be lost there. */
+	joined = joined || (err_to == LOG_AUTO && to != LOG_NONE) ||
+	         (err_to == to && (to != LOG_FILE || strcmp(out.data, err.data) == 0));
+	if (to != LOG_FILE && to != LOG_AUTO)
+		KEY(s, sup_from(s, "stdout_logfile", NULL, NULL), "log", "%s", kinds[to]);
+	if (err_to != LOG_FILE && !joined)
+		KEY(s, sup_from(s, "stderr_logfile", NULL, NULL), "log_err", "%s", kinds[err_to]);
+	sup_log_to(s, "stdout_logfile", to == LOG_FILE ? out.data : NULL,
+	    err_to == LOG_FILE && !joined ? err.data : NULL);
 	str_free(&out);
 	str_free(&err);
 }

@@ -17,8 +17,7 @@
 #define WORKERS_MAX  4096
 #define DAY_S        86400
 #define READY_S      60 /* brood's ready_timeout */
-#define DELAY_MS     100
-#define DELAY_MAX_MS 60000
+#define PRIORITY     999 /* supervisord's default */
 
 /* --- the keys of a program ----------------------------------------------------------------- */
 
@@ -101,7 +100,7 @@ add_workers(struct sup *s, bool split)
 static void
 add_ready(struct sup *s)
 {
-	long secs = sup_get_number(s, "startsecs", 1, DAY_S / 2), retries;
+	long secs = sup_get_number(s, "startsecs", 1, DAY_S / 2);
 	const char *source = sup_from(s, "startsecs", NULL, NULL);
 	bool is_job = sup_has(s, "autorestart") && !sup_get_bool(s, "autorestart", true);
 
@@ -109,18 +108,14 @@ add_ready(struct sup *s)
 	 * servers notice that they can't load their application, and a reload would let them replace good ones. A job is
 	 * not done when it has run for some time: an app with `after` would not wait for its end. */
 	if (!is_job && sup_has(s, "startsecs"))
-		KEY(s, source, "ready", "delay:%lds", secs);
+		KEY(s, source, "ready", "uptime:%lds", secs);
 	if (secs >= READY_S)
 		KEY(s, source, "ready_timeout", "%lds", secs + READY_S);
-	if (!sup_has(s, "startretries"))
-		return;
-	retries = sup_get_number(s, "startretries", 3, INT_MAX);
-	if (retries >= IMPORT_RESTARTS_MAX) {
+	/* supervisord retries forever if each attempt outlasts startsecs, as one that waits for a database does. Under a
+	 * numeric restart_limit, such attempts would count. */
+	if (sup_has(s, "startretries") &&
+	    sup_get_number(s, "startretries", 3, INT_MAX) >= IMPORT_RESTARTS_MAX)
 		KEY(s, sup_from(s, "startretries", NULL, NULL), "restart_limit", "none");
-		return;
-	}
-	import_restart_limit(s->im, s->at.app, sup_from(s, "startretries", NULL, NULL),
-	    (unsigned)retries + 1, (unsigned long long)secs * 1000, DELAY_MS, DELAY_MAX_MS);
 }
 
 /* 0,2 as brood writes it, checked. false: something else is there. */
@@ -294,15 +289,17 @@ add_limit(struct sup *s)
 	s->section = own;
 }
 
-#define NOT_ROTATED "brood does not rotate a separate file for this output"
+#define NOT_ROTATED "an app's log files, if any, share one rotation"
 
 /* Keys that are converted only together with others, and why they have no effect otherwise. */
 static const struct {
 	const char *key, *reason;
 } dependent_keys[] = {
     {"numprocs_start", "the process numbers are filled in where they are used"},
+    {"priority", "the apps start in the order of this file, which is sorted by it"},
+    {"startretries", "brood keeps retrying an app that has served"},
     {"killasgroup", "brood always kills all processes of a worker"},
-    {"redirect_stderr", "brood writes both outputs to one log"},
+    {"redirect_stderr", "brood writes both outputs to one log unless log_err is set"},
     {"stdout_logfile_maxbytes", NOT_ROTATED},
     {"stdout_logfile_backups", NOT_ROTATED},
     {"stderr_logfile_maxbytes", NOT_ROTATED},
@@ -313,9 +310,9 @@ static void
 note_key(struct sup *s, const char *key)
 {
 	static const char *const read[] = {"command", "process_name", "numprocs", "directory",
-	    "umask", "autostart", "autorestart", "startsecs", "startretries", "exitcodes",
+	    "umask", "autostart", "autorestart", "startsecs", "exitcodes",
 	    "stopsignal", "stopwaitsecs", "stopasgroup", "user", "environment", "stdout_logfile",
-	    "stderr_logfile", "socket", "socket_backlog", "socket_owner", "socket_mode", "priority",
+	    "stderr_logfile", "socket", "socket_backlog", "socket_owner", "socket_mode",
 	    "serverurl", NULL};
 	static const char *const captures[] = {
 	    "stdout_capture_maxbytes", "stderr_capture_maxbytes", NULL};
@@ -348,9 +345,6 @@ note_key(struct sup *s, const char *key)
 static void
 note_rest(struct sup *s)
 {
-	if (sup_has(s, "priority") && strcmp(sup_option(s, "priority")->value.data, "999") != 0)
-		NOTE(s, "priority", "set after = NAME in an app that depends on another",
-		    "brood has no numeric start order");
 	if (sup_has(s, "serverurl"))
 		NOTE(s, "serverurl",
 		    "workers reach the master over the channel described in brood-protocol(7)",
@@ -361,8 +355,8 @@ note_rest(struct sup *s)
 
 /* --- programs ------------------------------------------------------------------------------ */
 
-static const char *
-group_of(const struct sup *s, const char *program)
+static const struct ini_section *
+find_group(const struct sup *s, const char *program)
 {
 	for (size_t i = 0; i < s->ini.sections_len; i++) {
 		const struct ini_section *g = s->ini.sections[i];
@@ -373,12 +367,12 @@ group_of(const struct sup *s, const char *program)
 			size_t len = strcspn(at, ", \t\n");
 
 			if (len == strlen(program) && strncmp(at, program, len) == 0)
-				return g->name + 6;
+				return g;
 			at += len;
 			at += strspn(at, ", \t\n");
 		}
 	}
-	return program;
+	return NULL;
 }
 
 static void
@@ -467,23 +461,25 @@ add_split(struct sup *s)
 	}
 }
 
-void
-sup_take_program(struct sup *s, const struct ini_section *section, bool fcgi)
+/* A program's section and its place in the start order. */
+struct ranked {
+	const struct ini_section *section;
+	const char *name, *group;
+	long rank[3]; /* its group's priority, its own, and its position in the file */
+};
+
+static void
+take_program(struct sup *s, const struct ranked *program)
 {
-	char *name = strchr(section->name, ':') + 1;
-	size_t len;
+	const struct ini_section *section = program->section;
+	const char *name = program->name;
 	bool one;
 
-	/* [program: blog ] is blog. */
-	name += strspn(name, " \t");
-	for (len = strlen(name); len > 0 && words_is_blank(name[len - 1]); len--)
-		name[len - 1] = '\0';
-
 	s->section = section;
-	s->fcgi = fcgi;
+	s->fcgi = section->name[0] == 'f';
 	s->is_node = false;
 	s->at = (struct about){.file = section->file, .line = section->line, .name = name};
-	s->x = (struct expansions){.section = section, .program = name, .group = group_of(s, name)};
+	s->x = (struct expansions){.section = section, .program = name, .group = program->group};
 	if (!sup_has(s, "command")) {
 		NOTE(s, "command", "add one", "skipped: it has no command");
 		return;
@@ -502,4 +498,76 @@ sup_take_program(struct sup *s, const struct ini_section *section, bool fcgi)
 		    "apps would be too many",
 		    s->x.numprocs);
 	add_app(s, name, false);
+}
+
+bool
+sup_is_program(const struct ini_section *section)
+{
+	return word_begins(section->name, "program:") || word_begins(section->name, "fcgi-program:");
+}
+
+/* Unlike supervisord's other numbers, a priority may be negative. */
+static long
+get_priority(struct sup *s, const struct ini_section *section)
+{
+	struct str text = {0};
+	long priority = PRIORITY;
+	char *end = NULL;
+
+	s->section = section;
+	s->at = (struct about){.file = section->file, .line = section->line, .name = section->name};
+	s->x = (struct expansions){.section = section, .program = "", .group = ""};
+	if (sup_get_literal(s, "priority", &text))
+		priority = strtol(str_text(&text), &end, 10);
+	if (end && (end == text.data || *end)) {
+		NOTE(s, "priority", "use a whole number", "was skipped: it is not a number");
+		priority = PRIORITY;
+	}
+	str_free(&text);
+	return priority;
+}
+
+static struct ranked
+rank_program(struct sup *s, size_t index)
+{
+	const struct ini_section *section = s->ini.sections[index], *group;
+	char *name = strchr(section->name, ':') + 1;
+	long own = get_priority(s, section);
+
+	/* [program: blog ] is blog. */
+	name += strspn(name, " \t");
+	for (size_t len = strlen(name); len > 0 && words_is_blank(name[len - 1]); len--)
+		name[len - 1] = '\0';
+	group = find_group(s, name);
+	return (struct ranked){section, name, group ? group->name + strlen("group:") : name,
+	    {group ? get_priority(s, group) : own, own, (long)index}};
+}
+
+static int
+compare_ranks(const void *a, const void *b)
+{
+	const struct ranked *x = a, *y = b;
+
+	for (size_t i = 0; i < sizeof(x->rank) / sizeof(x->rank[0]); i++)
+		if (x->rank[i] != y->rank[i])
+			return x->rank[i] < y->rank[i] ? -1 : 1;
+	return 0;
+}
+
+void
+sup_take_programs(struct sup *s)
+{
+	struct ranked *programs = mem_calloc(s->ini.sections_len + 1, sizeof(*programs));
+	size_t len = 0;
+
+	s->im->draft.failed |= !programs;
+	if (!programs)
+		return;
+	for (size_t i = 0; i < s->ini.sections_len; i++)
+		if (sup_is_program(s->ini.sections[i]))
+			programs[len++] = rank_program(s, i);
+	qsort(programs, len, sizeof(*programs), compare_ranks);
+	for (size_t i = 0; i < len; i++)
+		take_program(s, &programs[i]);
+	mem_free(programs);
 }

@@ -531,33 +531,40 @@ add_daemon(struct sd *s, const struct unit_line *out, const char *daemon)
 }
 
 static void
+add_log_file(struct sd *s, const struct unit_line *l, const char *key)
+{
+	struct about at = sd_about(s, &s->now->unit, l);
+	struct str path = {0};
+
+	sd_expand(s, &s->now->unit, l, file_of(l), &path);
+	import_log(s->im, &at, sd_from(s, l), key, str_text(&path));
+	str_free(&path);
+}
+
+static void
 add_output(struct sd *s)
 {
 	const struct unit_line *out = sd_get(s, "StandardOutput"),
 	                       *err = sd_get(s, "StandardError");
 	const char *to = out ? str_text(&out->value) : "", *file = file_of(out);
-	struct about at = sd_about(s, &s->now->unit, out);
-	struct str path = {0};
 
-	if (file) {
-		sd_expand(s, &s->now->unit, out, file, &path);
-		import_log(s->im, &at, sd_from(s, out), str_text(&path));
-		KEY(s, "the program's output without a prefix, as in systemd", "log_lines", "raw");
-	} else if (word_begins(to, "journal") || word_begins(to, "syslog"))
+	if (file)
+		add_log_file(s, out, "log");
+	else if (word_begins(to, "journal") || word_begins(to, "syslog"))
 		add_daemon(s, out, *to == 'j' ? "journal" : "syslog");
 	else if (strcmp(to, "null") == 0)
 		KEY(s, sd_from(s, out), "log", "none");
 	else if (*to && strcmp(to, "inherit") != 0)
 		NOTE(s, out, "see log in brood.conf(5) for the supported destinations",
 		    "brood does not support this destination");
+	if (file)
+		KEY(s, "the program's output without a prefix, as in systemd", "log_lines", "raw");
 	if (file_of(err) && file && strcmp(file_of(err), file) == 0)
 		sd_mark_converted(err);
 	if (err && strcmp(str_text(&err->value), to) == 0)
 		sd_mark_converted(err);
 	if (file_of(err) && (!file || strcmp(file_of(err), file) != 0))
-		NOTE(s, err, "set log = file:PATH and log_lines = text, which labels both streams",
-		    "brood writes stdout and stderr to the same place");
-	str_free(&path);
+		add_log_file(s, err, "log_err");
 }
 
 /* Writes whether a reload ends the old process before or after the new one starts, for a server without a socket

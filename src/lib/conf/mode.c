@@ -91,13 +91,15 @@ mode_add_implied(const struct conf_app *app, struct str *out)
 			str_addf(out, "#   implies %s = %s\n", row->key, row->value);
 }
 
-/* `brood start` writes handover = auto and workers = detect by itself, so these choose nothing. */
+/* `brood start` writes handover = auto and workers = detect by itself, so these choose nothing. Nor does
+ * handover = auto in a file that leaves the number of workers open, as an imported Procfile does. */
 void
 mode_note_choices(const struct load *l, struct conf_app *app)
 {
 	bool has_mode = app_has_key(app, "mode");
 	bool has_handover =
-	    app_has_key(app, "handover") && !(app->handover == HANDOVER_AUTO && l->conf->labelled);
+	    app_has_key(app, "handover") &&
+	    (app->handover != HANDOVER_AUTO || (!l->conf->labelled && app_has_key(app, "workers")));
 	bool has_several = app->workers_auto ? app_has_key(app, "workers") && !app->workers_detect
 	                                     : app->workers_n > 1 || app->workers_most > 0;
 

@@ -1,0 +1,75 @@
+# Imported settings keep the behavior that they had under PM2, supervisord and foreman.
+
+load ../lib/common
+
+# Imports the supervisord.conf on standard input, and starts it.
+start_imported() {
+	cat > supervisord.conf
+	NAME=brood CONF=$T/brood.conf
+	brood import supervisord.conf -o "$CONF"
+	start_master_unready
+}
+
+has_failed_starts() {
+	[ "$(wc -l < outage)" -ge "$1" ]
+}
+
+@test "clients wait for neither startsecs nor priority, also after more failures than startretries" {
+	need python3
+	cat > site.sh << END
+[ ! -e outage ] || { echo >> outage; exit 1; }
+echo \$\$ > pid
+exec python3 -S -m http.server -b 127.0.0.1 $PORT
+END
+	start_imported << END
+[supervisord]
+nodaemon=true
+logfile=/dev/null
+[program:site]
+command=sh site.sh
+startsecs=600
+startretries=1
+[program:cache]
+command=sleep 1000
+startsecs=600
+priority=1
+END
+	retry_until 30 answers
+	touch outage
+	kill -KILL "$(cat pid)"
+	log_has 'site.*KILL'
+	retry_until 30 has_failed_starts 3
+	rm outage
+	retry_until 30 answers
+}
+
+@test "priorities order the apps, and a group's comes first" {
+	printf '[program:%s]\ncommand=true\n%s\n' e '' f '' d priority=20 c priority=900 b priority=800 a priority=-1 > s.conf
+	printf '[group:g]\nprograms=b,c\npriority=5\n' >> s.conf
+	[ "$(brood import supervisord s.conf | sed -n 's/^\[app:\(.\)]/\1/p' | xargs)" = "a b c d e f" ]
+}
+
+@test "the import names the unset variables that an ecosystem file read" {
+	need node
+	mkdir -p node_modules/library
+	echo 'process.env.LIBRARY_DEBUG' > node_modules/library/index.js
+	echo 'const {SHOP_DB = "test"} = process.env; exports.db = SHOP_DB' > settings.js
+	cat > ecosystem.config.js << 'END'
+require('library');
+process.env.SHOP_MODE = process.env.SHOP_MODE || 'demo';
+process.env.SHOP_SET += '!';
+module.exports = {apps: [{script: 'server.js',
+  env: {KEY: process.env.SHOP_KEY || 'change-me', DB: require('./settings').db}}]};
+END
+	SHOP_SET=1 run -0 brood import --timeout 5m ecosystem.config.js -o brood.conf
+	[[ $output == *": SHOP_MODE, SHOP_KEY, SHOP_DB"[!,]* ]]
+}
+
+@test "a Procfile's web line with its own port gets the advice about copies" {
+	need python3
+	echo "web: python3 -S -m http.server $PORT -b 127.0.0.1" > Procfile
+	NAME=brood CONF=$T/brood.conf
+	brood import Procfile -o "$CONF"
+	start_master
+	log_has 'copies.*mode = single'
+}
