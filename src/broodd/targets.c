@@ -270,6 +270,17 @@ recall_release(struct loop *l, const struct kept_release *kept, const struct cor
 	return (struct core_target){0};
 }
 
+/* An app without a file is saved with the `workers` that `brood scale` has given it. */
+static bool
+boots_same_release(
+    const struct loop *l, const struct core_target *t, const struct kept_release *served)
+{
+	if (!l->options.adhoc)
+		return t->release.number == served->release->id.number;
+	return release_equals_but_workers(
+	    launch_get_release(t->launch), t->conf, served->release, served->conf->apps[0]);
+}
+
 static void
 recall_apps(struct loop *l, bool is_automatic, const struct targets *all)
 {
@@ -282,11 +293,14 @@ recall_apps(struct loop *l, bool is_automatic, const struct targets *all)
 		if (!saved)
 			continue;
 		*past = saved->past;
-		if (!is_automatic || t->release.number != saved->served.release->id.number)
+		if (!is_automatic || !boots_same_release(l, t, &saved->served))
 			past->served = recall_release(l, &saved->served, t);
 		past->is_served = is_automatic && !past->served.conf &&
 		                  t->release.code == saved->served.release->id.code;
-		past->previous = recall_release(l, &saved->previous, t);
+		/* Scaling may have undone the only difference from the previous release. */
+		if (saved->previous.release &&
+		    !(past->is_served && saved->previous.release->id.number == t->release.number))
+			past->previous = recall_release(l, &saved->previous, t);
 		t->past = past;
 	}
 }

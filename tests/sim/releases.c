@@ -128,7 +128,7 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	    l->intent == INTENT_START || seen->had_queue || s->releases.replies > 1)
 		return;
 	if (previous && previous->release.number == seen->previous &&
-	    previous->release.place == l->release.place)
+	    previous->release.code == l->release.code)
 		wrong(s,
 		    "a deploy with equal settings has kept a previous release in the same place");
 	s->releases.is_overwritten |= l == s->releases.newest && seen->previous != 0 && !previous &&

@@ -80,6 +80,48 @@ reboot() {
 	runs web 1
 }
 
+# deploy_script SCRIPT [OPTION...]: deploys an app without a file.
+deploy_script() {
+	brood deploy -a web -l none --set ready=fd:3 --set min_uptime=1ms "${@:2}" -- sh "$1"
+}
+
+@test "a restart keeps a previous release with another script, unless its variables differ" {
+	for n in 1 2; do
+		SCRIPT=app$n write_code . $n
+		SSH_CLIENT=$n deploy_script app$n -n 1
+	done
+	brood restart web
+	reboot
+	brood upgrade --all
+	brood restart web
+	brood rollback web
+	runs web 1
+	deploy_script app2 -n 1 --env TOKEN=valid
+	brood restart web
+	run -1 brood rollback web
+	runs web '2 valid'
+}
+
+@test "a saved scale is no new release at boot, but a deploy of other workers is one" {
+	for n in 1 2; do
+		release $n
+		(cd current && deploy_script app)
+	done
+	brood scale web 2
+	reboot
+	[ "$(brood pid web | wc -w)" = 2 ]
+	brood rollback web
+	runs web 1
+
+	(cd current && deploy_script app -n 1 && deploy_script app -n 3)
+	reboot
+	brood rollback web
+	runs web 2
+	brood scale web 3
+	reboot
+	run -1 brood rollback web
+}
+
 @test "a failed deploy prints a command that moves the link back" {
 	mkdir "it's \$here"
 	cd "it's \$here"

@@ -150,6 +150,7 @@ struct release_id {
 	/* A hash of the real directory and the release links' targets, without the script's name.
 	 * Releases with the same one are "in the same place": they overwrite each other. Never 0. */
 	uint64_t place;
+	uint64_t variables; /* a hash of the environment variables that count as settings */
 	/* If 0.3.0 saved the release: how it computed `code`, and the code that the links lead to. Else 0. */
 	struct code_change {
 		uint64_t former, now;

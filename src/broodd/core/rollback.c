@@ -147,6 +147,16 @@ is_in_same_place(const struct generation *a, const struct generation *b)
 	return a && b && a->release.place == b->release.place;
 }
 
+/* Returns true if new code in the place of g makes the app's previous release useless. One with a file of its own,
+ * such as shop-1.1.jar, is still a way back, unless it would restore old variables, which may be revoked secrets. */
+static bool
+loses_previous(const struct app *a, const struct generation *g)
+{
+	return is_in_same_place(a->previous, g) && is_in_same_place(a->served, g) &&
+	       (a->previous->release.code == a->served->release.code ||
+	           a->previous->release.variables != a->served->release.variables);
+}
+
 /* g has the settings that served, so it may have brought new code. A rollback in that place would keep this code,
  * and undo some older change of settings instead. */
 static void
@@ -157,10 +167,10 @@ note_overwrite(struct app *a, const struct generation *g)
 	if (a->previous && !is_in_same_place(a->previous, g))
 		return;
 	for (const struct app *b = c->apps; b; b = b->next)
-		if (is_in_same_place(b->previous, g) && is_in_same_place(b->served, g) &&
-		    g->brought.number > c->deploy.last_overwrite)
+		if (loses_previous(b, g) && g->brought.number > c->deploy.last_overwrite)
 			c->deploy.last_overwrite = g->brought.number;
-	generation_assign(c, &a->previous, NULL);
+	if (loses_previous(a, g))
+		generation_assign(c, &a->previous, NULL);
 }
 
 void

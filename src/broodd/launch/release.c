@@ -162,7 +162,7 @@ is_login_variable(const char *name)
 }
 
 static uint64_t
-hash_settings(struct release *r, const struct conf_app *app)
+hash_keys(const struct conf_app *app, bool *has_failed)
 {
 	struct conf_app without_env = *app;
 	struct str keys = {0};
@@ -171,8 +171,16 @@ hash_settings(struct release *r, const struct conf_app *app)
 	without_env.env_len = 0;
 	conf_print_app(&without_env, false, true, &keys);
 	hash = hash_text(FNV_BEGIN, str_text(&keys));
-	r->is_incomplete |= str_failed(&keys);
+	*has_failed |= str_failed(&keys);
 	str_free(&keys);
+	return hash;
+}
+
+static uint64_t
+hash_variables(const struct conf_app *app)
+{
+	uint64_t hash = FNV_BEGIN;
+
 	for (size_t i = 0; i < app->env_len; i++)
 		if (!is_login_variable(app->env[i].name))
 			hash = hash_text(hash_text(hash, app->env[i].name), app->env[i].value);
@@ -193,7 +201,9 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 	struct code_word word;
 
 	r->is_incomplete |= find_word(app, &word) < 0;
-	r->id.number = hash_settings(r, app);
+	r->id.variables = hash_variables(app);
+	r->id.number =
+	    fnv_add(hash_keys(app, &r->is_incomplete), &r->id.variables, sizeof(r->id.variables));
 	if (!r->is_incomplete && !is_service) {
 		r->paths = hash_paths(r, &word);
 		r->root = find_root(r);
@@ -211,6 +221,28 @@ identify(struct release *r, const struct conf_app *app, bool is_service)
 	}
 	release_unref(r);
 	return NULL;
+}
+
+static uint64_t
+hash_keys_but_workers(const struct conf_app *app, bool *has_failed)
+{
+	struct conf_app unscaled = *app;
+
+	unscaled.workers_auto = unscaled.workers_detect = false;
+	unscaled.workers_n = 1;
+	unscaled.workers_most = 0;
+	return hash_keys(&unscaled, has_failed);
+}
+
+bool
+release_equals_but_workers(const struct release *a, const struct conf_app *a_conf,
+    const struct release *b, const struct conf_app *b_conf)
+{
+	bool has_failed = false;
+	uint64_t keys = hash_keys_but_workers(a_conf, &has_failed);
+
+	return a->paths == b->paths && a->id.variables == b->id.variables &&
+	       keys == hash_keys_but_workers(b_conf, &has_failed) && !has_failed;
 }
 
 /* --- resolving ------------------------------------------------------------------------------ */

@@ -65,6 +65,9 @@ void release_unref(struct release *r); /* NULL is fine */
 int release_set_origin(struct release *r, const char *file, const char *base);
 /* Gives a service another working directory, which must be a real path. Returns 0 or -ENOMEM. */
 int release_move_service(struct release *r, const char *directory);
+/* Returns true if both have the same code and the same settings, apart from `workers`; false without memory. */
+bool release_equals_but_workers(const struct release *a, const struct conf_app *a_conf,
+    const struct release *b, const struct conf_app *b_conf);
 /* Returns true if the app's program is a known database. */
 bool release_is_database(const struct conf_app *app);
 
