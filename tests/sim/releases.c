@@ -124,6 +124,9 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	if (a->doomed != 0)
 		wrong(s, "an app that a failed deploy added counts as having served");
 	allow_code(s, a->name, l->release.code, l->intent == INTENT_DEPLOY_ALL || is_back);
+	for (const struct app *job = s->core->apps; job; job = job->next)
+		if (schedule_is_set(job->served) && !l->conf.schedule.text)
+			allow_code(s, job->name, l->release.code, false);
 	if (l->release.number != seen->served || l->release.code == 0 ||
 	    l->intent == INTENT_START || seen->had_queue || s->releases.replies > 1)
 		return;

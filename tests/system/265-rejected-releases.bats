@@ -202,6 +202,51 @@ deploy_script() {
 	brood apply
 }
 
+# Deploys release 1 of a scheduled job and a server.
+deploy_with_job() {
+	{
+		printf '%s\n' '[app:job]' "command = cp REVISION $T/job.runs" 'directory = current' \
+			'schedule = 0 3 1 1 *'
+		app web 'directory = current'
+	} > brood.conf
+	release 1
+	brood deploy
+}
+
+job_runs() {
+	brood run-now job
+	runs job "abcdef$1"
+}
+
+@test "neither a typo nor a failed deploy sends a scheduled job back from the release that serves" {
+	deploy_with_job
+	release 2 "[ ! -e $T/outage ] || exit 1"
+	brood deploy web
+	echo 'max_memroy = 1G' >> brood.conf
+	run -78 brood apply
+	[[ $output != *"ln -sfn"* ]]
+	job_runs 2
+	sed -i /memroy/d brood.conf
+	touch "$T/outage"
+	run -1 brood deploy
+	[[ $output != *"ln -sfn"* ]]
+	job_runs 2
+}
+
+@test "a server's restart ends a scheduled job's failed deploy, but not its rollback" {
+	deploy_with_job
+	release 2 'exit 1'
+	run -1 brood deploy
+	job_runs 1
+	release 2
+	brood restart web
+	job_runs 2
+	brood deploy
+	brood rollback job
+	brood restart web
+	job_runs 1
+}
+
 @test "a removed app leaves its rejections behind, but not its secrets" {
 	{ app web 'directory = current'; app api 'directory = current' '[env:api]' 'TOKEN = plum-kettle'; } > brood.conf
 	release 1

@@ -18,18 +18,29 @@
 
 #define COMMIT_SHOWN 12 /* digits */
 
-/* Returns the app whose code the hint is about, or NULL. A migration's release may be behind the others. */
+/* A migration's release may be behind the others, and so may that of a scheduled job that follows a link. */
+static bool
+is_up_to_date(const struct app *a)
+{
+	return a->served && !app_is_migration(a) &&
+	       !(schedule_is_set(a->served) && launch_get_release(a->served->launch)->links.len > 0);
+}
+
+/* Returns the app whose code the hint is about, or NULL. */
 static const struct app *
 choose_app(const struct core *c, const char *name)
 {
-	const struct app *a = core_find_app(c, name);
+	const struct app *a = core_find_app(c, name), *held_job = NULL;
 
-	if (a && a->served && !app_is_migration(a))
+	if (a && is_up_to_date(a))
 		return a->served->release.code != 0 ? a : NULL;
-	for (a = c->apps; a; a = a->next)
-		if (a->served && a->served->release.code != 0 && !app_is_migration(a))
-			break;
-	return a;
+	for (a = c->apps; a; a = a->next) {
+		if (is_up_to_date(a) && a->served->release.code != 0)
+			return a;
+		if (schedule_is_set(a->served) && a->rejected.code[0] != 0)
+			held_job = a;
+	}
+	return held_job;
 }
 
 static bool

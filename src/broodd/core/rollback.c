@@ -10,6 +10,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/generation.h"
+#include "broodd/core/migration.h"
 #include "broodd/core/releasecommand.h"
 
 #define NAMES_MAX 160 /* bytes of a note that list variables */
@@ -44,9 +45,27 @@ set_rejection(struct app *a, uint64_t code, enum rejection why)
 	rollback_touch(a);
 }
 
+static bool
+is_server(const struct app *a, const struct generation *g)
+{
+	return !schedule_is_set(g) && !migration_fits(a, g->conf);
+}
+
+static bool
+is_run_by_server(const struct core *c, uint64_t code)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (serves(a, code) && is_server(a, a->served))
+			return true;
+	return false;
+}
+
 static void
 reject_unless_served(struct app *a, uint64_t code, enum rejection why)
 {
+	if (why == REJECTION_FAILED && schedule_is_set(a->served) &&
+	    is_run_by_server(a->core, code))
+		return;
 	/* `served` is dropped while the app tries other addresses. */
 	if (a->has_served && !serves(a, code))
 		set_rejection(a, code, why);
@@ -67,6 +86,8 @@ rollback_reject(struct app *a, uint64_t code)
 void
 rollback_on_refused(struct app *a, const struct event *ev)
 {
+	if (schedule_is_set(a->served) && !ev->refused.has_run)
+		return;
 	if (rejections_find(&a->rejected, ev->refused.code) == REJECTION_NONE)
 		reject_unless_served(a, ev->refused.code,
 		    ev->refused.has_run ? REJECTION_ROLLED_BACK : REJECTION_FAILED);
@@ -97,6 +118,15 @@ rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code)
 	return rollback_find_rejection(c, a, code) != REJECTION_NONE;
 }
 
+static void
+clear_job_failures(struct core *c, uint64_t code)
+{
+	for (struct app *a = c->apps; a; a = a->next)
+		if (schedule_is_set(a->served) &&
+		    rejections_find(&a->rejected, code) == REJECTION_FAILED)
+			set_rejection(a, code, REJECTION_NONE);
+}
+
 /* g is about to count as served. A worker of it may become ready while a rollback is replacing it. */
 static void
 clear_rejections(struct app *a, const struct generation *g)
@@ -107,6 +137,8 @@ clear_rejections(struct app *a, const struct generation *g)
 		return;
 	if (!serves(a, g->release.code))
 		set_rejection(a, g->release.code, REJECTION_NONE);
+	if (is_server(a, g))
+		clear_job_failures(a->core, g->release.code);
 	if (g->intent != INTENT_DEPLOY_ALL)
 		return;
 	rejections_set(&a->core->rejected, g->release.code, REJECTION_NONE);

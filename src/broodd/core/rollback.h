@@ -9,6 +9,9 @@
  *              It stays if it has another script or program, and the same variables.
  *   rejected   code that a failed operation or a rollback has turned down (rejection.h). An app drops its
  *              entry when it serves that code, and a deploy of the whole project drops those of all apps.
+ *
+ * A scheduled job follows its link without a deploy, so its `served` may be much older than what it runs. It
+ * therefore gets no entry for a refused configuration, and keeps none for a failure of code that a server runs.
  */
 #ifndef BROOD_CORE_ROLLBACK_H
 #define BROOD_CORE_ROLLBACK_H
