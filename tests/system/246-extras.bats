@@ -140,6 +140,20 @@ has_filter() {
 	ask
 }
 
+@test "a side port does not make a job ready while it is still loading" {
+	local command old
+
+	for command in 'node app.js' 'node app.js; exit'; do
+		sed -i /setTimeout/d app.js
+		start_web -l none --set handover=beside --set min_uptime=1ms "$command"
+		old=$(slot_pid 0)
+		echo 'setTimeout(process.exit, 500, 3); (function load() { setImmediate(load); })();' >> app.js
+		run -1 ctl reload
+		[ "$(slot_pid 0)" = "$old" ]
+		brood delete web
+	done
+}
+
 @test "a side port neither makes a job run twice nor is required of its next release" {
 	start_web -l none -- flock -n lock python3 app.py
 	retry_until 20 ask

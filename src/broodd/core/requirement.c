@@ -62,6 +62,20 @@ requirement_is_for_rollout(const struct worker *w)
 	return r->state == ROLLOUT_FORWARD && r->to == w->generation;
 }
 
+bool
+requirement_needs_port(const struct conf_app *conf)
+{
+	return conf->ready == READY_LISTENING || conf->ready == READY_TCP ||
+	       conf->ready == READY_HTTP || conf->probe_path;
+}
+
+/* Only its port tells a server with restart = never from a migration. */
+bool
+requirement_ignores_ports(const struct conf_app *conf)
+{
+	return conf->listen_none && !requirement_needs_port(conf) && conf->restart != RESTART_NEVER;
+}
+
 unsigned
 requirement_signs(const struct worker *w)
 {

@@ -16,6 +16,7 @@
 
 #include <stdbool.h>
 
+struct conf_app;
 struct generation;
 struct slot;
 struct worker;
@@ -44,5 +45,10 @@ const char *requirement_new_address(const struct worker *w, const char *missing)
 /* Returns true if w is listening, but not yet everywhere that the previous worker did. Where its
  * addresses may change, it has to settle before the others are given up. */
 bool requirement_awaits_address(const struct worker *w);
+
+/* Returns true if `ready` or `probe` depends on a port. */
+bool requirement_needs_port(const struct conf_app *conf);
+/* Returns true if an open port is no evidence of readiness: a job may serve metrics while it is still loading. */
+bool requirement_ignores_ports(const struct conf_app *conf);
 
 #endif

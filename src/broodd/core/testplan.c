@@ -130,6 +130,16 @@ may_await_itself(const struct worker *w)
 	       (app_count_ready(w->app) == 0 || w->startup.wait == WAIT_SETTLE);
 }
 
+/* The master reports a job's port if it comes through Node's cluster protocol, or if the app was a server before. */
+static bool
+has_only_side_port(const struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	return conf->ready == READY_AUTO && requirement_ignores_ports(conf) &&
+	       !(w->shown.signs & SIGNS_REPORTS);
+}
+
 enum gap
 testplan_gap(const struct worker *w)
 {
@@ -147,7 +157,9 @@ testplan_gap(const struct worker *w)
 	if (unmet & EVIDENCE_SIGN)
 		return testplan_probe(w) != PROBE_NONE && !w->probing ? GAP_SETTLE : GAP_CHECK;
 	gap = gap_after_sign(w);
-	return gap == GAP_NONE && requirement_awaits_address(w) ? GAP_SETTLE : gap;
+	if (gap == GAP_NONE && (requirement_awaits_address(w) || has_only_side_port(w)))
+		return GAP_SETTLE;
+	return gap;
 }
 
 uint64_t
@@ -172,6 +184,8 @@ testplan_quiet_ms(const struct worker *w)
 	if (requirement_awaits_address(w))
 		return long_ms;
 	if (long_ms < CORE_ALIVE_READY_MS || w->startup.untestable || conf->ready != READY_AUTO)
+		return CORE_ALIVE_READY_MS;
+	if (has_only_side_port(w) && !(w->startup.owed & EVIDENCE_REPORT))
 		return CORE_ALIVE_READY_MS;
 	if (w->shown.signs != 0)
 		return w->shown.listens || w->shown.takes || w->startup.owed != 0

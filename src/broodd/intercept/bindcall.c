@@ -21,6 +21,7 @@
 #include "lib/bindmatch/sockopts.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/migration.h"
+#include "broodd/core/requirement.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/launch.h"
@@ -176,14 +177,13 @@ static bool
 stays_job(const struct worker *w)
 {
 	const struct conf_app *app = w->generation->conf;
-	bool needs_port = app->ready == READY_LISTENING || app->ready == READY_TCP ||
-	                  app->ready == READY_HTTP || app->probe_path;
 
-	if (!app->listen_none || needs_port || w->app->kind == KIND_BINDS)
+	if (!app->listen_none || requirement_needs_port(app) || w->app->kind == KIND_BINDS)
 		return false;
+	if (requirement_ignores_ports(app))
+		return true;
 	/* A job that is meant to finish, such as a migration, has neither copies nor a health check. */
-	if (app->restart != RESTART_ALWAYS && !app->workers_auto && app->workers_n == 1 &&
-	    !app->probe_argv)
+	if (!app->workers_auto && app->workers_n == 1 && !app->probe_argv)
 		return true;
 	return !conf_app_runs_once(app) && (app->handover != HANDOVER_BESIDE || w->ready_us != 0);
 }
