@@ -71,6 +71,27 @@ has_queued_client() {
 	done
 }
 
+@test "an added worker's test takes no clients, and does not make it ready" {
+	local command old
+
+	echo 127.0.0.1 0.0.0.0 > hosts
+	for command in "${ADAPTERS[@]}"; do
+		start_web "$command"
+		retry_until 30 app_is .ready 1
+		old=$(ask 127.0.0.2)
+		sleep 2 # until then, the first worker's own socket may be a test
+		touch hold
+		ctl scale --no-wait web 2
+		retry_until 30 test -e testing
+		[ "$(ask 127.0.0.1)" = "$old" ]
+		app_is .ready 1
+		rm hold
+		retry_until 30 app_is .ready 2
+		rm testing
+		stop_master
+	done
+}
+
 @test "a client that is waiting after a crash or in a restart outlasts the tests" {
 	local command client way
 

@@ -173,17 +173,23 @@ remove_address(struct addresses *at, const char *address)
 }
 
 const char *
-appkind_find_decoy(const struct worker *w, const char *address)
+addresses_find_port(const struct addresses *at, const char *address)
 {
 	const char *port = strrchr(address, ':');
 
-	for (unsigned i = 0; port && i < w->shown.decoys.len; i++) {
-		const char *decoy = w->shown.decoys.text[i], *other = strrchr(decoy, ':');
+	for (unsigned i = 0; port && i < at->len; i++) {
+		const char *other = strrchr(at->text[i], ':');
 
 		if (other && strcmp(other, port) == 0)
-			return decoy;
+			return at->text[i];
 	}
 	return NULL;
+}
+
+const char *
+appkind_find_decoy(const struct worker *w, const char *address)
+{
+	return addresses_find_port(&w->shown.decoys, address);
 }
 
 void
@@ -212,8 +218,8 @@ appkind_listens(struct worker *w, const char *address)
 	uint64_t timeout_us = w->generation->conf->ready_timeout_ms * 1000;
 
 	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
-	 * there, too, and could not do so in time. */
-	if (address && c->now_us <= w->start_us + timeout_us)
+	 * there, too, and could not do so in time. A worker with a decoy cannot get ready without one. */
+	if (address && (c->now_us <= w->start_us + timeout_us || appkind_find_decoy(w, address)))
 		add_address(&w->shown.at, address);
 	w->shown.listens = true;
 	if (worker_serves(w))

@@ -18,6 +18,8 @@ void appkind_lose_offer(struct app *a, struct generation *g, const struct worker
 void appkind_drop_offer(struct worker *w, const char *reason);
 /* Returns true if the list has the address, which is written as in EVENT_LISTENS. */
 bool addresses_contain(const struct addresses *at, const char *address);
+/* Returns an address of the list that has the same port as `address`, or NULL. */
+const char *addresses_find_port(const struct addresses *at, const char *address);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
 /* Records that the worker asked for a TCP address, and got a socket that no client can reach. */

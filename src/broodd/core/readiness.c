@@ -391,6 +391,7 @@ ready_on_decoy(struct worker *w, const char *address)
 		    "asked for %s; waiting for it to listen on %s (to change the address, run: "
 		    "brood restart %s)",
 		    without_scheme(address), without_scheme(missing), w->app->name);
+	ready_recall(w);
 }
 
 static void

@@ -121,6 +121,29 @@ requirement_unmet(const struct worker *w)
 	return required_evidence(w) & ~evidence_shown(w, requirement_signs(w));
 }
 
+/* Only listening at the app's address shows that a decoy was a test, and not the worker's server. */
+static const char *
+find_address_behind_decoy(const struct worker *w)
+{
+	const struct addresses *own = &w->slot->at;
+
+	for (unsigned i = 0; i < own->len; i++)
+		if (appkind_find_decoy(w, own->text[i]) &&
+		    !addresses_contain(&w->shown.at, own->text[i]))
+			return own->text[i];
+	/* A new slot has no addresses yet. */
+	for (unsigned i = 0; i < w->shown.decoys.len; i++) {
+		const char *decoy = w->shown.decoys.text[i], *served = NULL;
+
+		if (addresses_find_port(&w->shown.at, decoy))
+			continue;
+		for (unsigned k = 0; k < w->app->slots_len && !served; k++)
+			served = addresses_find_port(&w->app->slots[k]->at, decoy);
+		return served ? served : decoy;
+	}
+	return NULL;
+}
+
 const char *
 requirement_missing_address(const struct worker *w)
 {
@@ -129,14 +152,12 @@ requirement_missing_address(const struct worker *w)
 	bool may_move = (g->may_move && s->at_generation != g->number) ||
 	                s->at_number != w->number || w->app->rollout.state == ROLLOUT_BACK;
 	bool is_restart = s->current == w && s->at_generation == g->number;
+	const char *behind_decoy = find_address_behind_decoy(w);
 
+	if (behind_decoy)
+		return behind_decoy;
 	if (s->spare || s->at.len == 0 || s->at_generation == 0 || !g->plan.picks_addresses)
 		return NULL;
-	/* Only listening at the old address shows that a decoy was a test, and not its server. */
-	for (unsigned i = 0; i < s->at.len; i++)
-		if (appkind_find_decoy(w, s->at.text[i]) &&
-		    !addresses_contain(&w->shown.at, s->at.text[i]))
-			return s->at.text[i];
 	/* After a crash no old worker is at stake, so the addresses may delay a start, but not fail it. */
 	if (is_restart && w->app->core->now_us >= w->start_us + g->conf->ready_timeout_ms * 1000)
 		return NULL;

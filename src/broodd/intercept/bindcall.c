@@ -254,7 +254,8 @@ give_listener(const struct inquiry *q, struct listener *ls, bool named, struct b
 	struct binding *b;
 
 	q->p->port_taken = false;
-	if (!replace_socket(q, fd, !ls->inherited, ret))
+	/* Resetting the options of a listener on trial could unmute it. */
+	if (!replace_socket(q, fd, !ls->inherited && ls->trial_end_us == 0, ret))
 		return;
 	if (ls->kind != LISTEN_UNIX || q->word->call.kind == TRAP_LISTEN)
 		add_lease(q, ls, named, false);

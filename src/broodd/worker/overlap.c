@@ -121,16 +121,31 @@ overlap_has_decoy(const struct loop *l, const char *app, const struct node_query
 	return false;
 }
 
+/* A worker of another generation may have another address. And one that has only just become ready may have done so
+ * on a test socket, while w is asking for the real one. */
 static bool
-replaces_user_of_rival(struct loop *l, const struct worker *w, const struct bind_address *at)
+is_model_for(const struct worker *other, const struct worker *w)
 {
-	const struct worker *old = w->slot->current;
+	return other->slot == w->slot ||
+	       (other->generation == w->generation &&
+	           other->ready_us + PORT_GRACE_MS * UINT64_C(1000) <= w->spawned_us);
+}
 
-	if (w->state != WORKER_STARTING || !old || !worker_serves(old))
+/* Returns true if w is starting in order to replace or join a worker that serves on a rival. */
+static bool
+follows_user_of_rival(struct loop *l, const struct worker *w, const struct bind_address *at)
+{
+	if (w->state != WORKER_STARTING || w->slot->spare)
 		return false;
-	for (struct listener *ls = NULL; (ls = next_rival(l, w->app->name, at, ls));)
-		if (addresses_contain(&w->slot->at, ls->key))
-			return true;
+	for (struct listener *ls = NULL; (ls = next_rival(l, w->app->name, at, ls));) {
+		for (unsigned i = 0; i < w->app->slots_len; i++) {
+			const struct slot *s = w->app->slots[i];
+
+			if (s->current && worker_serves(s->current) &&
+			    is_model_for(s->current, w) && addresses_contain(&s->at, ls->key))
+				return true;
+		}
+	}
 	return false;
 }
 
@@ -150,7 +165,7 @@ overlap_open_decoy(const struct proc *p, const struct node_query *q)
 	    .listens = {.address = wanted.key, .is_decoy = true}};
 	int fd;
 
-	if (!replaces_user_of_rival(l, w, &wanted.at) || overlap_is_held(p, q) ||
+	if (!follows_user_of_rival(l, w, &wanted.at) || overlap_is_held(p, q) ||
 	    asked_check(l, w->generation->launch, q, NULL) != 0)
 		return -1;
 	overlap_allow(l, p->app, q);

@@ -5,8 +5,8 @@
  * The program may only be testing the port, or its address may have changed, and nothing tells the
  * two apart at listen(). A test must succeed without taking clients from the rival. So:
  *
- *   - A worker that is replacing one that serves on the rival gets a decoy, which no connection can
- *     reach. It is not ready until it listens on the rival, too.
+ *   - A worker that is replacing or joining one that serves on the rival gets a decoy, which no
+ *     connection can reach. It is not ready until it listens on the rival, too.
  *   - Any other worker gets a real listener beside the rival, on trial. It is muted, so that its
  *     clients retry. If the program keeps it open, it supersedes the rivals that nobody uses.
  *

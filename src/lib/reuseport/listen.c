@@ -11,6 +11,7 @@
 #include <limits.h>
 #include <linux/filter.h>
 #include <netinet/in.h>
+#include <netinet/ip.h>
 #include <netinet/tcp.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -133,9 +134,10 @@ set_option(int fd, int level, int option, int value)
 	return setsockopt(fd, level, option, &value, sizeof(value)) < 0 ? -errno : 0;
 }
 
-/* Only SYN is dropped, because a connection whose handshake is under way inherits the filter. */
-void
-listen_mute(int fd, bool is_muted)
+/* Only SYN is dropped, because a connection whose handshake is under way inherits the filter. Returns false if the
+ * kernel refuses, as recent ones do without CAP_NET_ADMIN. */
+static bool
+set_syn_filter(int fd, bool is_muted)
 {
 	enum { LENGTH = 4, FLAGS_OFFSET = 13 };
 	struct sock_filter drop_syn[LENGTH] = {
@@ -149,11 +151,32 @@ listen_mute(int fd, bool is_muted)
 	socklen_t len = LENGTH; /* in instructions */
 
 	if (getsockopt(fd, SOL_SOCKET, SO_GET_FILTER, attached, &len) != 0)
-		return;
+		return false;
 	if (is_muted && len == 0)
-		(void)setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program));
-	else if (!is_muted && memcmp(attached, drop_syn, sizeof(attached)) == 0)
-		(void)set_option(fd, SOL_SOCKET, SO_DETACH_FILTER, 0);
+		return setsockopt(fd, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof(program)) == 0;
+	if (!is_muted && memcmp(attached, drop_syn, sizeof(attached)) == 0)
+		return set_option(fd, SOL_SOCKET, SO_DETACH_FILTER, 0) == 0;
+	return true;
+}
+
+/* With MAXTTL, this drops every packet but those that a neighbor sends with that TTL; the usual one is 64. It needs
+ * no privilege, but connections inherit it, so it can only mute a socket that is not listening yet. */
+static void
+set_min_ttl(int fd, int ttl)
+{
+	(void)set_option(fd, IPPROTO_IP, IP_MINTTL, ttl);
+	(void)set_option(fd, IPPROTO_IPV6, IPV6_MINHOPCOUNT, ttl); /* fails for IPv4 */
+}
+
+void
+listen_mute(int fd, bool is_muted)
+{
+	int ttl = 0;
+	socklen_t len = sizeof(ttl);
+
+	(void)set_syn_filter(fd, is_muted);
+	if (!is_muted && getsockopt(fd, IPPROTO_IP, IP_MINTTL, &ttl, &len) == 0 && ttl == MAXTTL)
+		set_min_ttl(fd, 0);
 }
 
 /* SO_REUSEADDR lets a stream socket pass over TIME_WAIT (N2); on a datagram socket it would let
@@ -179,8 +202,8 @@ open_bound(const struct target *t, int *ret_fd)
 		error = set_option(fd, IPPROTO_IPV6, IPV6_V6ONLY, !t->dual);
 	if (error == 0 && !udp)
 		error = set_option(fd, IPPROTO_TCP, TCP_NODELAY, 1);
-	if (t->spec->overlap == LISTEN_MUTED)
-		listen_mute(fd, true);
+	if (t->spec->overlap == LISTEN_MUTED && !set_syn_filter(fd, true))
+		set_min_ttl(fd, MAXTTL);
 	/* No packet arrives on an interface that does not exist. */
 	if (error == 0 && t->spec->overlap == LISTEN_DECOY)
 		error = set_option(fd, SOL_SOCKET, SO_BINDTOIFINDEX, INT_MAX);

@@ -51,7 +51,8 @@ int listen_open(const struct listen_spec *spec, unsigned count, int *fds, uint16
 /* One more member for a group that is open, its last. Only the user who opened it can (R26). */
 int listen_append(const struct listen_spec *spec, uint16_t port, int *ret_fd, struct err *e);
 /* Makes a TCP listener drop connection attempts, so that clients retry, or take them again. Its queue
- * is not affected. Does nothing if the program has attached a socket filter of its own. */
+ * is not affected. Does nothing if the program has attached a socket filter of its own. Where the kernel
+ * refuses filters, only LISTEN_MUTED mutes a listener, and this unmutes it. */
 void listen_mute(int fd, bool is_muted);
 /* Returns true if a socket is bound to that TCP port now. host as in listen_spec; false if the host
  * can't be tested. */
