@@ -37,7 +37,7 @@ struct search {
 	unsigned lookups;
 	bool expects_npm_script; /* the next operand names one */
 	bool in_dotenvx; /* among its options */
-	bool ignores_overwrite; /* NAME=VALUE does not count */
+	bool in_npm_script; /* or in a shell script that one runs */
 	bool found;
 };
 
@@ -93,7 +93,8 @@ uses_variable(const struct search *s, const char *text)
 			size_t value_len = strcspn(rest, ";&|\n");
 
 			assignment_end = rest + value_len;
-			if (!s->ignores_overwrite && !memmem(rest, value_len, s->name, len))
+			/* In "NAME=VALUE build && serve", the server still needs our value. */
+			if (!s->in_npm_script && !memmem(rest, value_len, s->name, len))
 				return true;
 		} else if (assignment_end == text) { /* not the `export NAME` after an assignment */
 			return true;
@@ -115,19 +116,21 @@ locate(struct search *s, struct path_search *p, mode_t type)
 	return false;
 }
 
-static void
-search_env_file(struct search *s, const char *word, bool is_optional)
+/* Returns false if it cannot locate the file. */
+static bool
+search_env_file(struct search *s, const char *word)
 {
 	struct path_search p = {.name = word, .list = "", .base = s->directory};
 	struct str text = {0};
 
 	if (!locate(s, &p, S_IFREG))
-		s->found |= !is_optional || strchr(word, '$');
-	else if (files_of_system.read(NULL, p.path, FILE_BYTES_MAX, &text) < 0)
+		return false;
+	if (files_of_system.read(NULL, p.path, FILE_BYTES_MAX, &text) < 0)
 		s->found = true;
 	blank_comments(text.data);
 	s->found |= strstr(str_text(&text), s->name) != NULL;
 	str_free(&text);
+	return true;
 }
 
 /* dotenvx chooses among the .env* files by its options and by the keys in its environment. */
@@ -140,8 +143,20 @@ search_dotenv_files(struct search *s)
 		return;
 	for (const struct dirent *entry; (entry = readdir(dir));)
 		if (word_begins(entry->d_name, ".env") && !word_ends(entry->d_name, ".example"))
-			search_env_file(s, entry->d_name, true);
+			(void)search_env_file(s, entry->d_name);
 	(void)closedir(dir);
+}
+
+/* An npm script may create the file first, or run in a workspace, so a missing file proves nothing there. */
+static void
+follow_env_option(struct search *s, const char *word, bool is_optional)
+{
+	if (search_env_file(s, word))
+		return;
+	if (!s->in_npm_script)
+		s->found |= !is_optional || strchr(word, '$');
+	else if (strchr(word, '$') || word_ends(word, ".")) /* .env."$STAGE" ends at the quote */
+		search_dotenv_files(s);
 }
 
 static void
@@ -178,7 +193,7 @@ follow_node_tools(struct search *s, const char *word)
 	} else if (strcmp(word, "--") == 0 || classify_program(word) != PROGRAM_OTHER) {
 		s->in_dotenvx = false;
 	} else if (s->in_dotenvx && *word != '-' && !strchr(word, '$')) {
-		search_env_file(s, word, true);
+		(void)search_env_file(s, word);
 	}
 }
 
@@ -210,7 +225,7 @@ follow_word(struct search *s, const char *word)
 
 	follow_node_tools(s, word);
 	if (word_begins(s->previous, "--env-file"))
-		search_env_file(s, word, word_ends(s->previous, "-if-exists"));
+		follow_env_option(s, word, word_ends(s->previous, "-if-exists"));
 	else if (strcmp(s->previous, "cd") == 0 && locate(s, &p, S_IFDIR))
 		memcpy(s->directory, p.path, sizeof(s->directory));
 	else if (*word != '-')
@@ -270,8 +285,7 @@ mentions_variable(const struct mentions_command *command, const char *name)
 		search_text(&s, *word);
 	s.path_list = NULL;
 	search_line(&s, command->inner);
-	/* In "NAME=VALUE build && serve", the build gets its value anyway, and the server needs ours. */
-	s.ignores_overwrite = true;
+	s.in_npm_script = true;
 	for (size_t i = 0; i < s.npm_scripts.len && !s.found; i++)
 		search_line(&s, s.npm_scripts.items[i]);
 	s.found |= s.files.failed || s.npm_scripts.failed;
