@@ -600,6 +600,30 @@ START_TEST(worker_with_a_decoy_is_ready_only_at_the_old_address)
 }
 END_TEST
 
+/* _i: whether it goes on to listen at its neighbor's address */
+START_TEST(added_worker_with_a_decoy_is_not_ready)
+{
+	struct event scale = {.kind = EVENT_SCALE, .app = "web", .scale.workers = 2};
+	struct event decoy = {.kind = EVENT_LISTENS,
+	    .worker = 2,
+	    .listens = {.address = "tcp:127.0.0.1:3000", .is_decoy = true}};
+
+	server_is_up();
+	take(&scale);
+	spawned(2);
+	take(&decoy);
+	listens(2, "tcp:*:9100");
+	accepts(2);
+	later(CORE_SHOW_MS * MS);
+	ck_assert_int_eq(current(1)->state, WORKER_STARTING);
+	if (_i)
+		listens(2, "tcp:*:3000");
+	else
+		later(60 * SEC - CORE_SHOW_MS * MS);
+	ck_assert_uint_eq(app_count_ready(core->apps), _i ? 2 : 1);
+}
+END_TEST
+
 START_TEST(program_may_move_when_its_configuration_says_so)
 {
 	struct core_target t = {.workers = 1, .plan = plan_for(INTERCEPTED), .may_move = true};
@@ -809,6 +833,7 @@ add_tests(TCase *t)
 	tcase_add_test(t, new_worker_that_listens_and_never_accepts_fails_the_rollout);
 	tcase_add_test(t, closed_test_socket_does_not_excuse_a_worker_from_accepting);
 	tcase_add_test(t, program_that_moved_fails_the_rollout);
+	tcase_add_loop_test(t, added_worker_with_a_decoy_is_not_ready, 0, 2);
 	tcase_add_loop_test(t, worker_with_a_decoy_is_ready_only_at_the_old_address, 0, 2);
 	tcase_add_test(t, program_may_move_when_its_configuration_says_so);
 	tcase_add_test(t, stopped_and_started_program_may_move);

@@ -6,6 +6,7 @@
 #include <limits.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <signal.h>
 #include <sys/socket.h>
 #include <sys/syscall.h>
@@ -225,6 +226,32 @@ START_TEST(connections_begin_with_nodelay)
 	fd_close(&served);
 	fd_close(&client);
 	fd_close(&fd);
+}
+END_TEST
+
+/* _i: whether the client uses IPv6 */
+START_TEST(muted_listener_takes_no_client_without_privileges)
+{
+	struct listen_spec spec = tcp(_i ? "::1" : "127.0.0.1", 0);
+	struct pollfd listener = {.events = POLLIN};
+	struct sockaddr_storage at;
+	socklen_t len = sizeof(at);
+	int client;
+
+	spec.overlap = LISTEN_MUTED;
+	if (_i && !has_ipv6() && skip("no IPv6 here"))
+		return;
+	ck_assert(getuid() != 0 || seteuid(NOBODY) == 0);
+	(void)must_open(&spec, 1, &listener.fd);
+	ck_assert(getuid() != 0 || seteuid(0) == 0);
+	ck_assert_int_eq(getsockname(listener.fd, (struct sockaddr *)&at, &len), 0);
+	client = socket(at.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+	ck_assert(connect(client, (struct sockaddr *)&at, len) < 0 && errno == EINPROGRESS);
+	ck_assert_int_eq(poll(&listener, 1, 100), 0);
+	listen_mute(listener.fd, false);
+	ck_assert_int_eq(poll(&listener, 1, -1), 1); /* the client has retried */
+	fd_close(&client);
+	fd_close(&listener.fd);
 }
 END_TEST
 
@@ -767,6 +794,7 @@ main(void)
 	tcase_add_test(t, R26_joining_as_another_user_says_why_not);
 	tcase_add_test(t, nonblocking_is_set_when_asked);
 	tcase_add_test(t, connections_begin_with_nodelay);
+	tcase_add_loop_test(t, muted_listener_takes_no_client_without_privileges, 0, 2);
 	tcase_add_test(t, group_shares_one_port);
 	tcase_add_test(t, star_takes_both_families);
 	tcase_add_test(t, n3_star_and_ipv4_overlap_is_refused);
