@@ -11,8 +11,12 @@
 #include "broodd/core/rollback.h"
 #include "broodd/core/snapshot.h"
 #include "configs.h"
+#include "oldmaster.h"
+#include "step.h"
 
 #define BY_REMOVED_APPS (1U << APPS_MAX)
+#define OLD_SNAPSHOT_EVERY 3 /* replies; snapshots are slow */
+#define VARIABLE(n, v) {.name = (char *)(n), .value = (char *)(v)}
 
 void
 choose_code(struct sim *s)
@@ -21,15 +25,35 @@ choose_code(struct sim *s)
 		s->releases.code = 1 + rnd_aside(s, CODES_MAX);
 }
 
+/* In all sets, TOKEN differs and SAME does not. The names of the last one do not fit into a note. */
+static void
+set_variables(struct conf_app *conf, unsigned set)
+{
+	static char long_name[ACTION_TEXT_MAX];
+	static struct conf_env sets[][3] = {
+	    {VARIABLE("TOKEN", "secret0"), VARIABLE("SAME", "secret"), VARIABLE("A", "secret")},
+	    {VARIABLE("SAME", "secret"), VARIABLE("TOKEN", "secret1"), VARIABLE("B", "secret")},
+	    {VARIABLE(long_name, "secret"), VARIABLE("SAME", "secret"), VARIABLE("TOKEN", "")},
+	};
+
+	memset(long_name, 'X', sizeof(long_name) - 1);
+	conf->env = sets[set];
+	conf->env_len = sizeof(*sets) / sizeof(**sets);
+}
+
 struct release_id
-choose_release(struct sim *s, const struct conf_app *conf)
+choose_release(struct sim *s, struct conf_app *conf)
 {
 	uint64_t code = conf->is_service ? 0 : s->releases.code;
+	bool is_edited = rnd_aside(s, 4) == 0;
+	unsigned variables = is_edited ? (unsigned)code % 3 : 0;
 
+	set_variables(conf, variables);
 	/* Codes 1 and 2 are two scripts in one directory. */
-	return (struct release_id){.number = 10 * code + 1 + (rnd_aside(s, 4) == 0),
+	return (struct release_id){.number = 10 * code + 1 + is_edited,
 	    .code = code,
-	    .place = 100 + (code == 2 ? 1 : code)};
+	    .place = 100 + (code == 2 ? 1 : code),
+	    .variables = variables};
 }
 
 /* --- a saved instance ------------------------------------------------------------------------ */
@@ -113,6 +137,39 @@ allow_target(struct sim *s, const char *name, const struct core_target *t)
 	allow_code(s, name, t->release.code, t->intent == INTENT_DEPLOY_ALL);
 }
 
+static bool
+is_surely_server(const struct generation *g)
+{
+	return g && !g->conf->schedule.text && g->conf->restart != RESTART_NEVER;
+}
+
+/* The app has begun to serve that code. */
+static void
+check_jobs_follow(struct sim *s, const struct app *a, uint64_t code)
+{
+	for (const struct app *job = s->core->apps; job; job = job->next) {
+		const struct job_watch *was = &s->releases.jobs[app_index(s, job->name)];
+
+		if (!schedule_is_set(job->served) && !was->is_scheduled)
+			continue;
+		if (rejections_find(&was->rejected, code) != REJECTION_ROLLED_BACK || job->ops ||
+		    s->releases.replies > 1)
+			allow_code(s, job->name, code, false);
+		if (is_surely_server(a->served) && !a->ops && was->is_scheduled &&
+		    schedule_is_set(job->served) &&
+		    rejections_find(&job->rejected, code) == REJECTION_FAILED)
+			wrong(s, "a job's failed deploy keeps it from the code that a server runs");
+	}
+}
+
+/* Returns true if a restart of `now` has to drop `previous`. */
+static bool
+is_overwritten_by(const struct release_id *previous, const struct release_id *now)
+{
+	return previous->place == now->place &&
+	       (previous->code == now->code || previous->variables != now->variables);
+}
+
 /* Another generation has become the one that served. */
 static void
 check_served(struct sim *s, const struct app *a, const struct app_releases *seen)
@@ -124,18 +181,19 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	if (a->doomed != 0)
 		wrong(s, "an app that a failed deploy added counts as having served");
 	allow_code(s, a->name, l->release.code, l->intent == INTENT_DEPLOY_ALL || is_back);
-	for (const struct app *job = s->core->apps; job; job = job->next)
-		if (schedule_is_set(job->served) && !l->conf.schedule.text)
-			allow_code(s, job->name, l->release.code, false);
+	check_jobs_follow(s, a, l->release.code);
 	if (l->release.number != seen->served || l->release.code == 0 ||
 	    l->intent == INTENT_START || seen->had_queue || s->releases.replies > 1)
 		return;
 	if (previous && previous->release.number == seen->previous &&
-	    previous->release.code == l->release.code)
+	    is_overwritten_by(&previous->release, &seen->served_id))
 		wrong(s,
 		    "a deploy with equal settings has kept a previous release in the same place");
+	if (!previous && seen->previous != 0 && seen->ports == a->generation->ports &&
+	    !is_overwritten_by(&seen->previous_id, &seen->served_id))
+		wrong(s, "a restart has dropped a previous release that is intact");
 	s->releases.is_overwritten |= l == s->releases.newest && seen->previous != 0 && !previous &&
-	                              seen->previous_place == l->release.place;
+	                              seen->previous_id.place == l->release.place;
 }
 
 static void
@@ -164,7 +222,9 @@ check_previous(struct sim *s, const struct app *a, struct app_releases *seen, bo
 		check_served(s, a, seen);
 	*seen = (struct app_releases){.served = served,
 	    .previous = previous,
-	    .previous_place = a->previous ? a->previous->release.place : 0,
+	    .served_id = a->served ? a->served->release : (struct release_id){0},
+	    .previous_id = a->previous ? a->previous->release : (struct release_id){0},
+	    .ports = a->generation ? a->generation->ports : 0,
 	    .generation = a->served ? a->served->number : 0,
 	    .pending = a->ops ? number_of(a->ops->target ? a->ops->target : a->generation) : 0,
 	    .had_queue = a->ops && a->ops->next};
@@ -200,6 +260,68 @@ check_rejected(struct sim *s, const struct app *a)
 		    !(a->served ? a->served->release.code == code : is_served_anywhere(s, code)) &&
 		    !rollback_is_rejected(s->core, a, code))
 			wrong(s, "code that was turned down is not rejected for the whole project");
+}
+
+void
+refuse_configuration(struct sim *s)
+{
+	const char *name = s->names[rnd_aside(s, s->apps)];
+	const struct app *a = core_find_app(s->core, name);
+	uint64_t code = 1 + rnd_aside(s, CODES_MAX);
+	struct event ev = {.kind = EVENT_REFUSED, .app = name, .refused.code = code};
+	enum rejection expected;
+
+	if (!a || !a->served || !is_idle(s->core))
+		return;
+	expected = rejections_find(&a->rejected, code);
+	if (expected == REJECTION_NONE && !a->served->conf->schedule.text &&
+	    a->served->release.code != code)
+		expected = REJECTION_FAILED;
+	step(s, &ev);
+	if (!s->ended && rejections_find(&a->rejected, code) != expected)
+		wrong(s, "a refused configuration has left the wrong rejection");
+}
+
+/* --- what the master asks the core ----------------------------------------------------------- */
+
+static void
+check_other_release(struct sim *s, const struct app *a)
+{
+	const struct generation *other = rollback_find_other(a);
+	unsigned codes = 0;
+
+	for (const struct worker *w = s->core->workers; w && !a->ops; w = w->by_id.next)
+		if (w->app == a && w == w->slot->current && !w->slot->spare &&
+		    w->slot->index < a->target_len)
+			codes |= 1U << w->generation->release.code;
+	if (codes != 0)
+		codes &= ~(1U << a->generation->release.code);
+	if (other ? !(codes & 1U << other->release.code) : codes != 0)
+		wrong(s, "the status is wrong about workers that run another release");
+}
+
+/* The newest release decides which directory a boot starts from, and with pending ones, which file is read next. */
+static void
+check_newest(struct sim *s)
+{
+	const struct generation *saved = rollback_find_newest(s->core, false);
+	const struct generation *pending = rollback_find_newest(s->core, true);
+
+	if (is_idle(s->core) && pending != saved)
+		wrong(s, "a release is pending although no operation is");
+	for (const struct app *a = s->core->apps; a; a = a->next) {
+		if (!a->served || a->wanted == APP_GO)
+			continue;
+		if (!saved || !pending)
+			wrong(s, "a project that has served has no newest release");
+		else if (saved == a->generation && saved != a->served &&
+		         (a->ops || rollback_is_rejected(s->core, a, saved->release.code)))
+			wrong(s, "a boot would start from a release that is on trial or rejected");
+		for (const struct app *b = s->core->apps; b && saved == a->served; b = b->next)
+			if (b->served && b->served == b->generation && b->wanted != APP_GO &&
+			    b->deployed.number > a->deployed.number)
+				wrong(s, "a boot would start from an older release than the newest");
+	}
 }
 
 /* --- a tight limit --------------------------------------------------------------------------- */
@@ -247,6 +369,10 @@ releases_before_step(struct sim *s, const struct event *ev)
 	struct releases_watch *w = &s->releases;
 
 	w->replies = 0;
+	memset(w->jobs, 0, sizeof(w->jobs));
+	for (const struct app *a = s->core->apps; a; a = a->next)
+		w->jobs[app_index(s, a->name)] =
+		    (struct job_watch){schedule_is_set(a->served), a->rejected};
 	w->limited = worker && meets_limit(worker, ev) ? worker->app : NULL;
 	/* A worker that follows its link also changes a release, and rejects nothing. */
 	if (ev->request != 0 || ev->kind == EVENT_CONFIGURE || (worker && worker->app->linked))
@@ -268,6 +394,7 @@ releases_before_step(struct sim *s, const struct event *ev)
 		return;
 	w->rollback = ev->request;
 	w->has_rolled_back = false;
+	w->named_token = 0;
 	for (unsigned i = 0; i < s->apps; i++) {
 		const struct app *a = core_find_app(s->core, s->names[i]);
 
@@ -287,6 +414,9 @@ judge_rollback(struct sim *s)
 		    a->generation->release.number == s->releases.before[i].number)
 			continue;
 		has_changed = true;
+		if ((a->generation->release.variables != s->releases.before[i].variables) !=
+		    (s->releases.named_token >> i & 1))
+			wrong(s, "a rollback is wrong about the variables that go back");
 		expect_rejection(s, a, s->releases.before[i].code);
 	}
 	if (!has_changed)
@@ -306,6 +436,12 @@ releases_note_action(struct sim *s, const struct action *a)
 	w->replies += a->kind == ACTION_REPLY;
 	if (a->kind == ACTION_REPLY && a->reply.request == w->rollback)
 		w->has_rolled_back = a->reply.code == REPLY_DONE;
+	if (a->kind == ACTION_NOTE && a->note.kind == NOTE_ROLLBACK && app) {
+		if (strstr(a->text, "TOKEN"))
+			w->named_token |= 1U << app_index(s, app->name);
+		if (strstr(a->text, "SAME") || strstr(a->text, "secret"))
+			wrong(s, "a rollback shows a value, or a variable that does not change");
+	}
 	if (a->kind == ACTION_SPAWN && app)
 		judge_slowed_start(s, app, a);
 	if (app && app == w->limited &&
@@ -345,8 +481,14 @@ check_releases(struct sim *s, const struct event *ev)
 	}
 	if (w->rollback != 0 && w->has_rolled_back)
 		judge_rollback(s);
-	for (const struct app *a = s->core->apps; a; a = a->next)
+	for (const struct app *a = s->core->apps; a; a = a->next) {
 		check_rejected(s, a);
+		check_other_release(s, a);
+	}
+	check_newest(s);
+	if (s->rolls_back && w->replies > 0 && s->twin.steps % OLD_SNAPSHOT_EVERY == 0 &&
+	    !s->was_short && s->core->shutdown == SHUTDOWN_NONE)
+		check_old_snapshots(s);
 	if (ev->kind == EVENT_RELINKED && w->rejected[ev->target.release.code] &&
 	    !is_served_anywhere(s, ev->target.release.code) &&
 	    ((const struct launch *)ev->target.launch)->live)

@@ -9,13 +9,15 @@
 
 /* Points the project's link at one of a few directories, often the same as before. */
 void choose_code(struct sim *s);
-/* Returns the release that a new launch with these settings gets. */
-struct release_id choose_release(struct sim *s, const struct conf_app *conf);
+/* Returns the release that a new launch with these settings gets, and gives conf its variables. */
+struct release_id choose_release(struct sim *s, struct conf_app *conf);
 /* Makes the first start that of a saved instance. past has room for each target. */
 void recall_releases(
     struct sim *s, struct event *ev, struct core_target *targets, struct app_past *past);
 /* Records that a failed deploy or a rollback has turned down the code, unless it is what the app serves. */
 void expect_rejection(struct sim *s, const struct app *a, uint64_t code);
+/* Tells the core that a command has found an error in some release's configuration. */
+void refuse_configuration(struct sim *s);
 
 void releases_before_step(struct sim *s, const struct event *ev);
 void releases_note_action(struct sim *s, const struct action *a);

@@ -10,6 +10,7 @@
 #include "comeback.h"
 #include "liveness.h"
 #include "operator.h"
+#include "releases.h"
 #include "takeover.h"
 #include "timeline.h"
 #include "traffic.h"
@@ -109,6 +110,8 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 			succeed(s, seed + i, seed % 8 == 7);
 		if (!s->ended && !s->wrong)
 			operate(s);
+		if (!s->ended && !s->wrong && seed % 29 < 5)
+			refuse_configuration(s);
 		if (s->rare && rnd_aside(s, 5) == 0)
 			operate_in_a_hurry(s);
 	}

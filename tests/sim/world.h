@@ -209,7 +209,8 @@ struct deploy_watch {
 /* The numbers of an app's releases after the last step; 0 = none. */
 struct app_releases {
 	uint64_t served, previous;
-	uint64_t previous_place;
+	struct release_id served_id, previous_id;
+	unsigned ports; /* of the app's generation */
 	unsigned generation; /* of `served` */
 	uint64_t pending; /* that an operation is bringing */
 	bool had_queue; /* several operations may end in the next step */
@@ -219,6 +220,10 @@ struct app_releases {
 struct releases_watch {
 	uint64_t code; /* that the link points to */
 	struct app_releases apps[APPS_MAX];
+	struct job_watch {
+		bool is_scheduled;
+		struct rejections rejected;
+	} jobs[APPS_MAX]; /* before this step */
 	unsigned
 	    rejected[CODES_MAX + 1]; /* a bit for each app that did, and one for removed apps */
 	const struct launch *newest; /* if the last change was that of one app; only compared */
@@ -227,6 +232,7 @@ struct releases_watch {
 	const struct app *limited; /* whose rollout has to survive this step; only compared */
 	request_id rollback; /* that found the master idle; 0 = none is followed */
 	bool has_rolled_back;
+	unsigned named_token; /* a bit for each app that has said that TOKEN goes back */
 	struct release_id before[APPS_MAX]; /* when it was asked for */
 };
 
