@@ -51,3 +51,56 @@ END
 		[ "$(jq -r .error.last_output <<< "$output")" = "FATAL no database" ]
 	done
 }
+
+# Both print the text of the lines, without their labels.
+logs() {
+	ctl logs "$@" | sed 's/^[^|]*| //'
+}
+
+logs_on_terminal() {
+	NO_COLOR=1 script -qec "brood -i $NAME logs $* 2> /dev/null" /dev/null < /dev/null |
+		sed 's/^[^|]*| //; s/\r$//'
+}
+
+# printed SCRIPT: those lines of what the app printed
+printed() {
+	sed -n "$1" "$T/text"
+}
+
+finds_errors() {
+	[ "$(logs --level error)" = "$(printed '1,5p; 7p; 9,11p')" ]
+	run -0 --separate-stderr logs --grep cart -n 3
+	[[ $output == "$(printed '3,4p; 10p')" && -z $stderr ]]
+	run -0 --separate-stderr logs --grep cart -n 2
+	[[ $output == "$(printed '4p; 10p')" && $stderr == *"older matches are not shown"* ]]
+	[ "$(logs_on_terminal --grep cart)" = "$(printed '1,5p; 10,11p')" ]
+	[ "$(logs_on_terminal --grep cart -n 2)" = "$(printed '4,5p; 10,11p')" ]
+	[ "$(logs_on_terminal --grep cart --json | wc -l)" = 3 ]
+}
+
+@test "logs finds exceptions, in memory and in the file, and --grep adds their stacks on a terminal" {
+	need script
+	cat > "$T/text" << 'END'
+Traceback (most recent call last):
+  File "shop.py", line 3, in total
+KeyError: 'cart'
+TypeError: the cart is empty
+    at total (shop.js:3:9)
+GET / 200
+Error: Cannot find module 'pg'
+Require stack:
+    at load (shop.js:1:1)
+RangeError: the cart is full
+    at add (shop.js:7:9)
+END
+	echo "cat text" > "$T/app.sh"
+	configure "log = file:$T/web.log"
+	start_master
+	retry_until 20 grep -q "at add" "$T/web.log"
+	finds_errors
+	# These lines push the others out of the master's memory.
+	echo "seq -f %0100g 3000" > "$T/app.sh"
+	ctl restart web
+	retry_until 20 grep -q "03000$" "$T/web.log"
+	finds_errors
+}

@@ -1,6 +1,8 @@
 # brood logs, brood flush and brood events.
 src_brood_libcli_a_SOURCES += \
 	src/brood/logs/flushverb.c \
+	src/brood/logs/grepstack.c \
+	src/brood/logs/grepstack.h \
 	src/brood/logs/logfile.c \
 	src/brood/logs/logfile.h \
 	src/brood/logs/logline.c \

@@ -241,6 +241,12 @@ logfilter_passes(struct logfilter *f, const struct logline *line)
 		return false;
 	if (f->level >= 0 && (level < 0 || level > f->level))
 		return false;
+	return f->defers_pattern || logfilter_matches(f, line);
+}
+
+bool
+logfilter_matches(const struct logfilter *f, const struct logline *line)
+{
 	return !f->has_pattern ||
 	       (!line->is_lost && regexec(&f->pattern, line->text, 0, NULL, 0) == 0);
 }

@@ -54,12 +54,15 @@ struct logfilter {
 	bool hides_out, hides_err; /* the lines of standard output, and of standard error */
 	bool has_pattern;
 	regex_t pattern; /* with has_pattern */
+	bool defers_pattern; /* lines pass without a match; the caller asks logfilter_matches() */
 	struct logrun runs[LOGFILTER_RUNS]; /* with level: those that had a line lately */
 	unsigned runs_next; /* the one to forget first */
 };
 
 /* Takes the lines of each worker in their order. */
 bool logfilter_passes(struct logfilter *f, const struct logline *line);
+/* Returns true if the line matches the pattern, or there is none. */
+bool logfilter_matches(const struct logfilter *f, const struct logline *line);
 /* Returns true if some lines do not pass. */
 bool logfilter_is_on(const struct logfilter *f);
 

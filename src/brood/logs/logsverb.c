@@ -7,6 +7,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "lib/util/clock.h"
 #include "lib/util/colour.h"
@@ -15,6 +16,7 @@
 #include "brood/cli.h"
 #include "brood/resolve.h"
 #include "brood/commands.h"
+#include "brood/logs/grepstack.h"
 #include "brood/logs/logline.h"
 #include "brood/logs/logplace.h"
 #include "brood/logs/logstore.h"
@@ -25,9 +27,12 @@
 #include "lib/client/when.h"
 #include "lib/proto/printable.h"
 
+#define TRACE_MS 1000 /* a stack trace is written within this time */
+
 struct logs {
 	struct stream st;
 	struct logfilter filter;
+	struct grepstack stacks; /* with filter.defers_pattern */
 	struct logstore *files;
 	uint64_t asked_ms; /* when the masters were asked */
 	size_t most; /* lines to begin with; SIZE_MAX: all since filter.since */
@@ -43,8 +48,9 @@ logs_of(const struct stream *st)
 /* ---- one line */
 
 static void
-print_line(struct logs *l, const char *instance, const struct logline *line)
+print_line(void *arg, const char *instance, const struct logline *line)
 {
+	struct logs *l = arg;
 	const struct term *t = &l->st.cli->term;
 	char mark = line->is_partial ? '+' : '|'; /* the same marks as in the output of a master */
 	struct str who = {0}, text = {0};
@@ -72,12 +78,37 @@ print_line(struct logs *l, const char *instance, const struct logline *line)
 }
 
 static void
+show_line(struct logs *l, const char *instance, const struct logline *line)
+{
+	if (l->filter.defers_pattern)
+		grepstack_feed(&l->stacks, instance, line, logfilter_matches(&l->filter, line));
+	else
+		print_line(l, instance, line);
+}
+
+/* Returns true if a line that has passed the filter counts toward -n. The stack of a match does not. */
+static bool
+line_counts(const struct logs *l, const struct logline *line)
+{
+	return !l->filter.defers_pattern || logfilter_matches(&l->filter, line);
+}
+
+static bool
+record_counts(const struct logs *l, const struct record *r)
+{
+	struct logline line;
+
+	logline_from_record(r->json, &line);
+	return line_counts(l, &line);
+}
+
+static void
 print_record(struct stream *st, const json_t *record)
 {
 	struct logline line;
 
 	logline_from_record(record, &line);
-	print_line(logs_of(st), text_of(record, "instance"), &line);
+	show_line(logs_of(st), text_of(record, "instance"), &line);
 }
 
 static bool
@@ -95,7 +126,7 @@ print_file_line(struct logs *l, const char *instance, const struct logline *line
 	json_t *record;
 
 	if (!l->st.cli->json) {
-		print_line(l, instance, line);
+		show_line(l, instance, line);
 		return;
 	}
 	if (line->is_lost)
@@ -219,13 +250,16 @@ merge(struct logs *l, size_t skip)
 		if (line && (i == st->kept_len || strcmp(line->time, st->kept[i].time) <= 0)) {
 			if (skip == 0)
 				print_file_line(l, instance, line);
+			else
+				skip -= line_counts(l, line);
 			logstore_take(l->files);
 		} else {
 			if (skip == 0)
 				stream_print(st, st->kept[i].json);
+			else
+				skip -= record_counts(l, &st->kept[i]);
 			i++;
 		}
-		skip -= skip > 0;
 		st->failed = st->failed || ferror(stdout);
 	}
 }
@@ -246,24 +280,67 @@ has_gap(const struct stream *st)
 	return false;
 }
 
+/* Counts the lines that the masters had when they were asked. */
+static size_t
+count_remembered(const struct logs *l)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < l->st.kept_len; i++) {
+		const struct record *r = &l->st.kept[i];
+
+		n += r->number <= number_of(r->from->result, "lines") && record_counts(l, r);
+	}
+	return n;
+}
+
+/* Goes to the last `most` lines of the files that count, and returns their number. */
+static size_t
+rewind_files(struct logs *l, size_t most)
+{
+	bool adds_stacks = l->filter.defers_pattern;
+	char since[sizeof(l->filter.since)];
+	const struct logline *first;
+	const char *instance;
+	uint64_t ms;
+	size_t found;
+
+	l->filter.defers_pattern = false;
+	found = logstore_rewind(l->files, most);
+	l->filter.defers_pattern = adds_stacks;
+	first = logstore_peek(l->files, &instance);
+	if (!adds_stacks || found >= most || !first || when_parse(first->time, &ms) < 0)
+		return found;
+	/* The very first match is shown, and its stack may start above it. */
+	clock_format_wall(ms > TRACE_MS ? ms - TRACE_MS : 0, since);
+	if (strcmp(since, l->filter.since) > 0)
+		memcpy(l->filter.since, since, sizeof(since));
+	(void)logstore_rewind(l->files, SIZE_MAX);
+	return found;
+}
+
 static int
 print_history(struct stream *st)
 {
 	struct logs *l = logs_of(st);
-	size_t total, most = l->most;
+	/* One more match shows that some are left out. */
+	bool seeks_more = l->filter.has_pattern && l->most > 0 && l->most < SIZE_MAX;
+	size_t total, sought = l->most + seeks_more;
 	int code = CLI_OK;
 
-	if (st->kept_len - st->new_len < most || (most > 0 && has_gap(st)))
+	if (count_remembered(l) < sought || (sought > 0 && has_gap(st)))
 		code = add_files(l);
-	if (most == SIZE_MAX) {
-		(void)logstore_rewind(l->files, most);
+	if (sought == SIZE_MAX) {
+		(void)logstore_rewind(l->files, sought);
 		merge(l, 0);
 		return code;
 	}
-	total = st->kept_len - st->new_len;
-	if (total < most)
-		total += logstore_rewind(l->files, most - total);
-	merge(l, total > most ? total - most : 0);
+	total = count_remembered(l);
+	if (total < sought)
+		total += rewind_files(l, sought - total);
+	merge(l, total > l->most ? total - l->most : 0);
+	if (seeks_more && total > l->most && !st->failed)
+		cli_hint(st->cli, "(older matches are not shown; use -n with more than %zu)", l->most);
 	return code;
 }
 
@@ -442,6 +519,8 @@ cmd_logs(const struct cli *cli, struct target *t)
 		code = set_pattern(cli, &l.filter);
 	if (code != CLI_OK)
 		return code;
+	l.filter.defers_pattern = cli->pattern && !cli->json && isatty(STDOUT_FILENO);
+	l.stacks = (struct grepstack){.print = print_line, .arg = &l};
 	l.filter.hides_out = cli->err && !cli->out;
 	l.filter.hides_err = cli->out && !cli->err;
 	l.most = cli->since && !cli->has_lines ? SIZE_MAX : (size_t)cli->lines;
@@ -449,6 +528,7 @@ cmd_logs(const struct cli *cli, struct target *t)
 	l.files = logstore_new(&l.filter);
 	code = l.files ? stream_run(&l.st, t) : cli_fail(cli, CLI_SYSTEM, "out of memory");
 	logstore_free(l.files);
+	grepstack_done(&l.stacks);
 	if (l.filter.has_pattern)
 		regfree(&l.filter.pattern);
 	return code;
