@@ -504,6 +504,15 @@ has_overslept(const struct client *c)
 	       info.tcpi_last_data_sent >= SILENT_MS;
 }
 
+static bool
+is_established(const struct client *c)
+{
+	struct sockaddr_in peer;
+	socklen_t len = sizeof peer;
+
+	return getpeername(c->fd, (struct sockaddr *)&peer, &len) == 0;
+}
+
 static void
 on_connected(struct client *c)
 {
@@ -512,18 +521,19 @@ on_connected(struct client *c)
 	socklen_t len = sizeof error;
 
 	(void)getsockopt(c->fd, SOL_SOCKET, SO_ERROR, &error, &len);
+	if (error == 0 && has_overslept(c)) {
+		disconnect(c);
+		error = open_connection(c);
+		/* On loopback, ask at once: the loop's next pass may be just as late as this one. */
+		if (error == 0 && !is_established(c))
+			return;
+	}
 	if (error != 0) {
 		fail(c, reason_of_errno(error));
 		return;
 	}
 	(void)epoll_ctl(epoll_fd, EPOLL_CTL_MOD, c->fd, &e);
-	if (!has_overslept(c)) {
-		ask(c);
-		return;
-	}
-	disconnect(c);
-	if ((error = open_connection(c)) != 0)
-		fail(c, reason_of_errno(error));
+	ask(c);
 }
 
 /* The time to the next new connection. A generator of its own, so that a run can be repeated
