@@ -13,6 +13,7 @@
 #include <unistd.h>
 
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 
 #define PEER_GROUPS_MAX 65536
@@ -48,6 +49,24 @@ cred_add_lacking(struct str *ret, bool must)
 	for (size_t i = 0; i < sizeof(needed) / sizeof(needed[0]); i++)
 		if ((needed[i].must || !must) && !(data[0].effective >> needed[i].number & 1))
 			str_addf(ret, "%s%s", ret->len > 0 ? ", " : "", needed[i].name);
+}
+
+bool
+cred_has_capability(pid_t pid, int capability)
+{
+	uint64_t set;
+
+	return procfs_field(pid, "status", "CapEff:", 16, &set) == 0 && (set >> capability & 1);
+}
+
+bool
+cred_cannot_inspect(pid_t pid, uid_t uid, gid_t gid)
+{
+	uint64_t own_uid, own_gid;
+
+	return procfs_field(pid, "status", "Uid:", 10, &own_uid) == 0 &&
+	       procfs_field(pid, "status", "Gid:", 10, &own_gid) == 0 &&
+	       (uid != own_uid || gid != own_gid) && !cred_has_capability(pid, CAP_SYS_PTRACE);
 }
 
 int

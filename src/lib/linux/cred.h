@@ -30,6 +30,17 @@ void cred_user_free(struct cred_user *u);
  * without which there are no such children. */
 void cred_add_lacking(struct str *ret, bool must);
 
+/* Returns true if /proc shows the capability, such as CAP_KILL, in the process's effective set. pid
+ * may be PROCFS_SELF. */
+bool cred_has_capability(pid_t pid, int capability);
+
+/* Returns true if the process cannot read the descriptors of a child with these IDs. The kernel
+ * allows that only with the same user and group, or with CAP_SYS_PTRACE; see ptrace(2). */
+bool cred_cannot_inspect(pid_t pid, uid_t uid, gid_t gid);
+
+#define CRED_INSPECT_REMEDY \
+	"run brood itself as that user (USER in a Dockerfile), or use --cap-add SYS_PTRACE"
+
 struct cred_peer {
 	uid_t uid;
 	gid_t gid;

@@ -7,6 +7,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/audit.h>
+#include <linux/capability.h>
 #include <linux/filter.h>
 #include <linux/seccomp.h>
 #include <netinet/in.h>
@@ -26,6 +27,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/linux/borrow.h"
+#include "lib/linux/cred.h"
 #include "lib/linux/proc.h"
 #include "lib/util/procfs.h"
 #include "lib/util/ownmark.h"
@@ -49,10 +51,6 @@
 #else
 #define NR_UNLINK SYS_bind /* the architecture has only unlinkat() */
 #endif
-
-/* CAP_SYS_PTRACE, CAP_SYS_ADMIN */
-#define SYS_PTRACE_BIT 19
-#define SYS_ADMIN_BIT  21
 
 /* Sets of flags, the best one first. WAIT_KILLABLE_RECV: a signal does not interrupt a call that
  * was received. SPEC_ALLOW: kernels before 5.16 do not turn on a mitigation that slows the program
@@ -92,14 +90,6 @@ seccomp(unsigned operation, unsigned long flags, void *args)
 }
 
 /* Returns true if this process has the capability, as /proc says. */
-static bool
-has_capability(int bit)
-{
-	uint64_t set;
-
-	return procfs_field(PROCFS_SELF, "status", "CapEff:", 16, &set) == 0 && (set >> bit & 1);
-}
-
 int
 trap_install(unsigned with)
 {
@@ -372,8 +362,8 @@ trap_check(bool no_new_privs, bool other_user)
 	find_support();
 	if (support.error < 0)
 		return support.error;
-	if ((!no_new_privs && !has_capability(SYS_ADMIN_BIT)) ||
-	    (other_user && !has_capability(SYS_PTRACE_BIT)))
+	if ((!no_new_privs && !cred_has_capability(PROCFS_SELF, CAP_SYS_ADMIN)) ||
+	    (other_user && !cred_has_capability(PROCFS_SELF, CAP_SYS_PTRACE)))
 		return -EACCES;
 	return 0;
 }
