@@ -4,6 +4,7 @@
  */
 #include <errno.h>
 #include <limits.h>
+#include <linux/capability.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -13,6 +14,7 @@
 #include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
+#include "lib/util/procfs.h"
 #include "lib/util/str.h"
 #include "broodd/launch/dialect.h"
 #include "broodd/launch/extras.h"
@@ -658,13 +660,21 @@ launch_outlives_master(const struct loop *l, const struct conf_app *app)
 	       (!app->orphans_set && l->options.keep_orphans);
 }
 
+/* An ordinary user may name their own account, but setgroups() fails even if it changes nothing. */
+static bool
+keeps_own_ids(const struct launch *la)
+{
+	return geteuid() != 0 && la->user.uid == geteuid() && la->user.gid == getegid() &&
+	       !cred_has_capability(PROCFS_SELF, CAP_SETGID);
+}
+
 static void
 fill_limits(const struct loop *l, const struct launch *la, unsigned slot, struct spawn_spec *spec)
 {
 	const struct conf_app *app = la->app;
 
-	spec->change_user = la->change_user;
-	if (la->change_user) {
+	spec->change_user = la->change_user && !keeps_own_ids(la);
+	if (spec->change_user) {
 		spec->uid = la->user.uid;
 		spec->gid = la->user.gid;
 		spec->groups = la->user.groups;
