@@ -275,6 +275,22 @@ hint_at_sharing(
 	    l->options.adhoc ? "\" --set take=bind" : " and take = bind");
 }
 
+/* take = bind without `listen` would move the server to the offered address, which is on loopback. */
+static void
+hint_at_listen(struct loop *l, const struct launch *la, const struct log_who *who)
+{
+	static const char cause[] = "the program opens its own port, and bind() is not intercepted";
+
+	if (binder_check(la, NULL) == 0)
+		tell(l, LOG_LEVEL_WARN, "binds_itself", who,
+		    "%s; name the address that it binds, as in %s%s", cause,
+		    l->options.adhoc ? "-l \"*:PORT\"" : "listen = *:PORT",
+		    socket_plan_wants_interception(la->app) ? "" : ", and set take = bind");
+	else
+		tell(l, LOG_LEVEL_WARN, "binds_itself", who, "%s; run one copy, with %s", cause,
+		    l->options.adhoc ? "--single --no-offer" : "mode = single and offer = none");
+}
+
 void
 binder_hint(struct loop *l, const char *app, const char *last_words)
 {
@@ -290,6 +306,10 @@ binder_hint(struct loop *l, const char *app, const char *last_words)
 	    (!strstr(last_words, "ddress already in use") && !strstr(last_words, "EADDRINUSE")))
 		return;
 	la->told_bind = true;
+	if (la->app->listen_len == 0 && !la->app->listen_none) {
+		hint_at_listen(l, la, &who);
+		return;
+	}
 	tell(l, LOG_LEVEL_WARN, "binds_itself", &who, "%s",
 	    la->app->listen_none
 	        ? "the program opens a port, which workers cannot share without bind() "
