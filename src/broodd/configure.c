@@ -18,6 +18,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/migration.h"
 #include "broodd/api/changes.h"
+#include "broodd/launch/advice.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/launch/servicedir.h"
@@ -124,6 +125,7 @@ check_limits(struct loop *l, const struct conf_app *app, const struct launch *la
 		    "--ulimit core=-1 for a container)",
 		    (unsigned long long)fit);
 	sandbox_warn(l, launch);
+	advice_on_hidden_requests(l, launch);
 	if (app->max_cpu > 0 && !l->ctl.limits_cpu)
 		tell(l, LOG_LEVEL_WARN, "cpu_unlimited", &who,
 		    "max_cpu is not enforced, because the master has no delegated cgroup with the "

@@ -34,6 +34,7 @@
 #include "brood/start/saved.h"
 #include "brood/start/served.h"
 #include "brood/systemctl.h"
+#include "lib/linux/cred.h"
 #include "lib/rundir/rundir.h"
 #include "lib/util/procfs.h"
 
@@ -412,6 +413,35 @@ look_at_logs(struct doctor *d, const struct conf *conf)
 
 /* --- the configuration --------------------------------------------------------------------- */
 
+static void
+add_hidden_requests(struct doctor *d, enum part part, const char *app)
+{
+	advise(add(d, part, "other-user", VERDICT_LIMITED,
+	           "%s runs as another user or group, and %s lacks CAP_SYS_PTRACE", app,
+	           part == PART_MASTER ? "its master" : "this shell"),
+	    false,
+	    "a reload or stop cuts off in-flight requests, unless the server is a Node.js app or "
+	    "shuts down gracefully",
+	    CRED_INSPECT_REMEDY);
+}
+
+/* Only root can start workers as another user. */
+static void
+look_at_users(struct doctor *d, const struct conf *conf)
+{
+	for (size_t i = 0; geteuid() == 0 && i < conf->apps_len; i++) {
+		const struct conf_app *app = conf->apps[i];
+		struct cred_user user;
+
+		if (!app->user || app->listen_none || app->schedule.text ||
+		    app->drain == DRAIN_SELF || cred_lookup(app->user, app->group, &user) < 0)
+			continue;
+		if (cred_cannot_inspect(PROCFS_SELF, user.uid, user.gid))
+			add_hidden_requests(d, PART_CONFIGURATION, app->name);
+		cred_user_free(&user);
+	}
+}
+
 /* The first line of what broodd says is wrong. */
 static void
 add_bad_config(struct doctor *d, const char *path, const char *said)
@@ -445,6 +475,7 @@ look_at_config(struct doctor *d, struct needs *ret)
 		    "%s: %u app%s, up to %" PRIu64 " workers", path, ret->apps,
 		    ret->apps == 1 ? "" : "s", ret->workers);
 		look_at_logs(d, conf);
+		look_at_users(d, conf);
 	} else {
 		add_bad_config(d, path, str_text(&text));
 	}
@@ -727,6 +758,18 @@ look_at_worker(struct doctor *d, const json_t *app, pid_t pid)
 		    "raise the master's hard limit (ulimit -Hc, or LimitCORE= in its unit)");
 }
 
+static bool
+has_hidden_requests(const json_t *app, pid_t master, pid_t worker)
+{
+	uint64_t uid, gid;
+
+	return json_array_size(json_object_get(app, "listeners")) > 0 &&
+	       strcmp(text_of(json_object_get(app, "config"), "drain"), "self") != 0 &&
+	       procfs_field(worker, "status", "Uid:", 10, &uid) == 0 &&
+	       procfs_field(worker, "status", "Gid:", 10, &gid) == 0 &&
+	       cred_cannot_inspect(master, (uid_t)uid, (gid_t)gid);
+}
+
 /* Looks for keys of a running app that this host cannot honor. */
 static void
 look_at_settings(struct doctor *d, const struct instance *in, const char *name)
@@ -750,6 +793,8 @@ look_at_settings(struct doctor *d, const struct instance *in, const char *name)
 		    find_advice(FEATURE_LANDLOCK)->remedy);
 	if (pid > 0)
 		look_at_worker(d, app, pid);
+	if (pid > 0 && has_hidden_requests(app, (pid_t)number_of(in->status, "pid"), pid))
+		add_hidden_requests(d, PART_MASTER, name);
 	json_decref(app);
 	failure_done(&ignored);
 }

@@ -396,7 +396,7 @@ finish_quiet(struct watch *x, const struct worker *w)
 		quiet_done(&last);
 	}
 	if (busy <= 0)
-		finish(x, false);
+		finish(x, x->quiet.was_denied);
 	freeze_end(&frozen);
 	return busy <= 0;
 }

@@ -6,6 +6,7 @@
 #include <string.h>
 #include <unistd.h>
 
+#include "lib/util/procfs.h"
 #include "lib/util/units.h"
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
@@ -101,6 +102,24 @@ advice_add_offer(const struct loop *l, const char *app, struct str *out)
 		str_addf(out, "; brood offered %s, and %s withholds it",
 		    la->listeners_len > 1 ? la->app->offer->text : "this address",
 		    l->options.adhoc ? "--no-offer" : "offer = none");
+}
+
+void
+advice_on_hidden_requests(struct loop *l, const struct launch *la)
+{
+	const struct app *a = core_find_app(l->core, la->app->name);
+	const struct log_who who = {.app = la->app->name, .slot = -1};
+	bool is_server =
+	    launch_guesses_offer(la) ? a && a->kind == KIND_SHARES : la->listeners_len > 0;
+	bool drains_itself = la->app->drain == DRAIN_SELF ||
+	                     (la->app->drain == DRAIN_AUTO && la->plan.stops_accepting);
+
+	if (is_server && !drains_itself && la->change_user &&
+	    cred_cannot_inspect(PROCFS_SELF, la->user.uid, la->user.gid))
+		tell(l, LOG_LEVEL_WARN, "requests_hidden", &who,
+		    "a reload or stop cuts off in-flight requests unless the server shuts down "
+		    "gracefully, because the master needs CAP_SYS_PTRACE to see another user's "
+		    "connections; " CRED_INSPECT_REMEDY);
 }
 
 void

@@ -6,6 +6,7 @@
 #define BROOD_LAUNCH_ADVICE_H
 
 struct conf;
+struct launch;
 struct loop;
 struct obituary;
 struct str;
@@ -30,6 +31,10 @@ void advice_on_copies(struct loop *l, const char *app);
 /* Continues the sentence that names the app's addresses, if its program has taken the offered socket: it may
  * have ignored an address of its own for that. */
 void advice_add_offer(const struct loop *l, const char *app, struct str *out);
+
+/* Warns if the master will not be able to see these workers' requests when it drains them. A reload
+ * can finish before the old workers do, so call this when the command begins. */
+void advice_on_hidden_requests(struct loop *l, const struct launch *la);
 
 /* Tells the operator of process 1, which runs in a container, that its workers may take longer to stop
  * than Docker waits. Call this once, at the start. */

@@ -108,6 +108,7 @@ struct quiet {
 	 * the worker holds counts as a request. The caller may change them between looks. */
 	const int *unix_fds;
 	size_t unix_len;
+	bool was_denied; /* the descriptors of some process were unreadable, and are not counted */
 	struct cpuwait cpuwait; /* of the worker, sampled only when a connection is due to be closed */
 	uint64_t frozen_us; /* when the worker was last frozen (lib/linux/freeze.h); 0 = never */
 };

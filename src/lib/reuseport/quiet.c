@@ -483,7 +483,10 @@ look_at_fd(struct quiet_look *k, int fd)
 	ino_t inode;
 	int r = 1;
 
-	(void)procfs_fd_link(&k->fds, fd, link); /* it may have been closed meanwhile */
+	/* Without CAP_SYS_PTRACE, root can list another user's descriptors but not read them. The worker's
+	 * other processes still count. Any other error means that the descriptor has been closed. */
+	if (procfs_fd_link(&k->fds, fd, link) == -EACCES && !k->quiet->was_denied)
+		k->quiet->was_denied = !proc_has_ended(k->pids[k->pids_at]);
 	inode = procfs_socket_inode(link);
 	if (inode == 0 || inode > UINT32_MAX)
 		return 0;
