@@ -48,7 +48,9 @@
 #	fds_at_most PID N		no more than N of them (a client that left is let go a turn later,
 #					so ask with retry_until)
 #	need PROGRAM...			skips without PROGRAM; where CI=true it fails instead
-#	need_root			skips without uid 0; where CI=true it fails instead
+#	need_facility NAME...		skips if one of these is missing; tests/README lists the names
+#	has_facility NAME...		all of these are available
+#	need_root			skips without uid 0; for the long suite, which assumes full privileges
 #	open_to_all			for tests with a second user: where the checkout is in a directory that
 #					others cannot enter, it sets top_builddir and PATH to copies in $T
 #	plain_build_only		skips under sanitizers (strace, memory limits): not counted
@@ -377,19 +379,26 @@ need() {
 	done
 }
 
+need_facility() {
+	local reason
+
+	reason=$("$TOOLS_DIR/lacks" "$@") || return
+	[ -z "$reason" ] || skip "$reason"
+}
+
+has_facility() {
+	[ -z "$("$TOOLS_DIR/lacks" "$@")" ]
+}
+
 need_root() {
-	[ "$(id -u)" = 0 ] && return 0
-	if [ "${CI:-}" = true ]; then
-		echo "this test needs root, and CI skips nothing" >&2
-		return 1
-	fi
-	skip "needs root"
+	[ "$(id -u)" = 0 ] || skip "unavailable: root"
 }
 
 open_to_all() {
 	local from=$top_builddir to=$T/build
 
 	chmod 0755 "$T"
+	[ "$(id -u)" = 0 ] || return 0
 	setpriv --reuid 65534 --regid 65534 --clear-groups test -x "$from/broodd" && return 0
 	mkdir -p "$to/src/brood-bind/.libs" "$to/tests/lib"
 	cp "$from"/{brood,broodd,brood-hello} "$to/"

@@ -34,9 +34,8 @@ stage_brood() {
 install_for() {
 	local mount=(-t overlay overlay -o "lowerdir=$STAGE:/usr/local" /usr/local) as=() path
 
-	need_root
+	need_facility namespaces users
 	need unshare nsenter setpriv jq node
-	unshare -m true || skip "no mount namespaces"
 	NAME=web
 	OBSERVER="./observer seen $PORT 'two words' '' '\$HOME' '*'"
 	NODE_OBSERVER="node-observer seen $PORT 'two words'"

@@ -1,11 +1,12 @@
 # What the tests share. Helper programs are built by "make check".
 check_PROGRAMS += tests/lib/bed tests/lib/corral tests/lib/descendants tests/lib/freeport \
-	tests/lib/get tests/lib/pick
+	tests/lib/get tests/lib/lacks tests/lib/pick
 test_ports = tests/lib/ports.c tests/lib/ports.h
 test_processes = tests/lib/processes.c tests/lib/processes.h
 tests_lib_bed_SOURCES = tests/lib/bed.c $(test_ports) $(test_processes)
 tests_lib_descendants_SOURCES = tests/lib/descendants.c $(test_processes)
 tests_lib_freeport_SOURCES = tests/lib/freeport.c $(test_ports)
+tests_lib_lacks_SOURCES = tests/lib/lacks.c tests/lib/facility.h
 tests_lib_pick_LDADD = $(JANSSON_LIBS)
 # The most frequently used helpers are built without sanitizers, which slow down every start.
 plain_cflags = $(WARN_CFLAGS) $(WERROR_CFLAGS) $(HARDEN_CFLAGS)
@@ -13,6 +14,8 @@ tests_lib_bed_CFLAGS = $(plain_cflags)
 tests_lib_bed_LDFLAGS = $(HARDEN_LDFLAGS)
 tests_lib_get_CFLAGS = $(plain_cflags)
 tests_lib_get_LDFLAGS = $(HARDEN_LDFLAGS)
+tests_lib_lacks_CFLAGS = $(plain_cflags)
+tests_lib_lacks_LDFLAGS = $(HARDEN_LDFLAGS)
 tests_lib_pick_CFLAGS = $(plain_cflags)
 tests_lib_pick_LDFLAGS = $(HARDEN_LDFLAGS)
 EXTRA_DIST += \

@@ -381,7 +381,7 @@ END
 }
 
 @test "exec: root becomes the user of the app" {
-	need_root
+	need_facility users
 	write_conf << 'END'
 [app:shop]
 command = sleep 1000
@@ -555,7 +555,7 @@ END
 }
 
 @test "the control group: role operator may steer, but not kill, env or config" {
-	need_root
+	need_facility users
 	need setpriv
 	open_to_all
 	write_conf << END

@@ -12,7 +12,7 @@ setup() {
 }
 
 terminal() {
-	tmux -S "$T/tmux" -f /dev/null "$@"
+	SHELL=/bin/sh tmux -S "$T/tmux" -f /dev/null "$@"
 }
 
 # shows PATTERN: what is on the screen at present
@@ -50,7 +50,8 @@ has_ended() {
 		workers = 1
 	END
 	start_master
-	terminal new-session -d -x 110 -y 20 "PATH=/usr/bin:/bin '$top_builddir/brood' top; echo \$? > code"
+	# Ctrl-C also reaches the shell, and dash would exit without the trap.
+	terminal new-session -d -x 110 -y 20 "trap : INT; PATH=/usr/bin:/bin '$top_builddir/brood' top; echo \$? > code"
 	retry_until 20 shows "*brood top*2 apps*web*ready*2/2*"
 	type_keys "*by name*bot *web *" n
 	type_keys "*bot.0*web.0*web.1*" w

@@ -149,7 +149,7 @@ is_replaced() {
 }
 
 @test "a program that binds: every way of starting a worker passes the gate with the right release" {
-	need_root # to move the connections that wait
+	need_facility migration
 	serve 'python3 web.py'
 	walk
 	[ ! -e "$T/faults" ]

@@ -190,7 +190,7 @@ kill_at_message() {
 @test "kill -9 while an upgraded master sends its first snapshot: the next master takes over" {
 	plain_build_only
 	need strace
-	need_root # to attach to a process that is not a child
+	need_facility attach
 	web
 	before=$(ctl pid web)
 	for message in 1 2 3 8 15; do
@@ -205,7 +205,7 @@ kill_at_message() {
 @test "kill -9 while a snapshot with a new address is being sent: the address can be used again" {
 	plain_build_only
 	need strace
-	need_root # to attach to a process that is not a child
+	need_facility attach
 	web
 	old_port=$PORT
 	free_port

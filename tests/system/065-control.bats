@@ -68,7 +68,7 @@ ready_is() {
 }
 
 @test "K1 another user is refused before a byte is read" {
-	need_root
+	need_facility users
 	need setpriv /usr/bin/python3
 	web_conf
 	start_master
@@ -86,7 +86,7 @@ END
 }
 
 @test "K1 the control group operates, and no more" {
-	need_root
+	need_facility users
 	need setpriv
 	open_to_all
 	write_conf << END

@@ -263,7 +263,7 @@ END
 }
 
 @test "P5 each way not to be executed is one clear line, and is not repeated" {
-	need_root
+	need_facility users
 	bad=$T/bad
 	mkdir "$bad"
 	printf '\x7fELF garbage' > "$bad/noexec"

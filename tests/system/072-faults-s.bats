@@ -75,7 +75,7 @@ END
 @test "TERM does not interrupt a master that is cleaning up" {
 	plain_build_only
 	need strace
-	need_root # to attach to a process that is not a child
+	need_facility attach
 	web_conf
 	start_master
 	# Each change of a signal's action is followed by TERM.
@@ -363,7 +363,7 @@ first_waits() {
 # The kernel drops a signal to process 1 that is neither handled nor blocked. Here the master waits in its first
 # moments, since nobody reads the warning that it has about its configuration.
 @test "S10 process 1 ends by a stop signal that comes before it has started anything" {
-	need_root
+	need_facility namespaces
 	write_conf <<< $'[app:job]\ncommand = sleep 600\nrestart = never'
 	mkfifo "$T/pipe"
 	for signal in TERM QUIT; do
@@ -386,7 +386,7 @@ first_waits() {
 }
 
 @test "S11 a pid that somebody else has by now is not signalled" {
-	need_root
+	need_facility namespaces users
 	need python3 unshare
 	MORE="restart = never
 stop_timeout = 500ms

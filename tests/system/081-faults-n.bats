@@ -154,7 +154,7 @@ END
 }
 
 @test "N3 a low port is refused to an ordinary user, at start and at reload" {
-	need_root
+	need_facility namespaces users
 	open_to_all
 	install -d -o 65534 -g 65534 "$T/nobody"
 	write_conf << END
@@ -202,7 +202,7 @@ listen = 192.0.2.1:$PORT"
 }
 
 @test "N3 a star means both families, and what overlaps it is refused" {
-	need_root
+	need_facility namespaces
 	web_conf "listen = *:$PORT"
 	start_in_own_net
 	for address in 127.0.0.1 '[::1]'; do
@@ -228,7 +228,7 @@ listen = [::]:$PORT"
 no_v6="echo 1 > /proc/sys/net/ipv6/conf/all/disable_ipv6"
 
 @test "N3 where IPv6 is switched off a star is IPv4, and an IPv6 address is refused" {
-	need_root
+	need_facility namespaces
 	web_conf "listen = *:$PORT"
 	start_in_own_net "$no_v6"
 	in_net curl -s -o /dev/null "http://127.0.0.1:$PORT/"
@@ -523,7 +523,7 @@ unix_get() {
 }
 
 @test "N6 a UNIX listener has its mode and owner from the start and is gone at the end" {
-	need_root
+	need_facility users
 	install -d -m 0755 "$T/sockets"
 	web_conf "listen = unix:$T/sockets/a
 listen = unix:$T/sockets/b?mode=0660&owner=nobody&group=$(id -gn nobody)"
@@ -564,7 +564,7 @@ listen = unix:$T/sockets/b?mode=0660&owner=nobody&group=$(id -gn nobody)"
 }
 
 @test "N6 what is no socket of ours is neither replaced nor removed" {
-	need_root
+	need_facility users
 	web_conf "listen = unix:$T/socket"
 	echo precious > "$T/socket"
 	refused 73 "$T/socket: is a file, not a socket: remove it" broodd -c "$CONF"
@@ -593,7 +593,7 @@ listen = unix:$T/sockets/b?mode=0660&owner=nobody&group=$(id -gn nobody)"
 }
 
 @test "N6 another mode or owner at reload is refused, not passed over" {
-	need_root
+	need_facility users
 	web_conf "listen = unix:$T/socket?mode=0600"
 	start_master
 	before=$(pids)

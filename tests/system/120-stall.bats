@@ -20,9 +20,8 @@ END
 
 # A network of the master's own, in which queues can be moved or not.
 start_in_own_network() {
-	need_root
+	need_facility namespaces
 	need unshare nsenter ip
-	unshare -n true 2> /dev/null || skip "no network namespaces here"
 	MASTER_EXIT=
 	unshare -n sh -c 'ip link set lo up && echo "$1" > /proc/sys/net/ipv4/tcp_migrate_req &&
 		shift && exec broodd -c "$@"' sh "$1" "$CONF" >> "$LOG" 2>&1 < /dev/null 3>&- &

@@ -23,9 +23,10 @@ slot_is() {
 	[ "$(slot "$1" "$2")" = "$3" ]
 }
 
-# Connections that wait to be accepted at the port, at all of its sockets.
+# Connections that wait to be accepted at the port, at all of its sockets. Without eBPF there may also be a
+# hold-off socket, whose backlog is 0 and which the master fills with its own connection.
 waiting() {
-	ss -Hltn "sport = :$PORT" | awk '{ n += $2 } END { print n + 0 }'
+	ss -Hltn "sport = :$PORT" | awk '$3 > 0 { n += $2 } END { print n + 0 }'
 }
 
 waiting_is() {

@@ -217,7 +217,7 @@ probe = http:/healthz"
 }
 
 @test "nobody, without any capability: works, and doctor says what is not for him" {
-	need_root
+	need_facility users
 	need setpriv
 	open_to_all
 	local run="setpriv --reuid 65534 --regid 65534 --clear-groups --bounding-set=-all --inh-caps=-all"
@@ -258,7 +258,7 @@ probe = http:/healthz"
 }
 
 @test "a network of its own, where nothing is up" {
-	need_root
+	need_facility namespaces
 	need unshare
 	AS="unshare -n"
 	doctor
@@ -270,7 +270,7 @@ probe = http:/healthz"
 }
 
 @test "a read-only /proc/sys, as containers have it: works, and says what to ask for" {
-	need_root
+	need_facility namespaces
 	need unshare ip
 	cat > "$T/contain" << 'END'
 #!/bin/bash
@@ -319,9 +319,9 @@ END
 @test "a full disk for logs, saved instances or sockets is found, and a start that fails for it leaves no file" {
 	local left code=0
 
-	need_root
+	need_facility namespaces
 	mkdir "$T/small"
-	mount -t tmpfs -o size=64k,mode=0700 none "$T/small" 2> /dev/null || skip "cannot mount"
+	mount -t tmpfs -o size=64k,mode=0700 none "$T/small"
 	export BROOD_RUN_DIR=$T/small/run BROOD_STATE_DIR=$T/small/state
 	mkdir -m 700 "$BROOD_RUN_DIR" "$BROOD_STATE_DIR"
 	web_conf "log = file:$T/small/web.log"

@@ -306,7 +306,7 @@ site() {
 }
 
 @test "the search for a project skips the files of other users" {
-	need_root
+	need_facility users
 	site production
 	site staging
 	brood_in production deploy
@@ -389,7 +389,7 @@ END
 }
 
 @test "root lists the apps of all users" {
-	need_root
+	need_facility namespaces users
 	need setpriv unshare
 	open_to_all
 	# Empty directories in a mount namespace hide the machine's own masters.

@@ -41,6 +41,7 @@ END
 @test "several ports, IPv4 and IPv6: a reload waits until the new worker has all of them" {
 	local first=$PORT second
 
+	need_facility ipv6
 	free_port
 	second=$PORT
 	app_conf "python3 $BINDS loop 127.0.0.1:$first ::1:$first 0.0.0.0:$second"
@@ -87,7 +88,7 @@ END
 }
 
 @test "another user gets no port that it could not have opened, unless the configuration names it" {
-	need_root
+	need_facility users sys_ptrace
 	open_to_all
 	install -m 0644 "$BINDS" "$T/binds.py"
 	app_conf "/usr/bin/python3 $T/binds.py threads 127.0.0.1 80" "user = nobody"
@@ -113,7 +114,7 @@ END
 
 # as_nobody KEYS: a master without rights, and the program from the distribution's own python3
 as_nobody() {
-	need_root
+	need_facility users
 	need setpriv
 	open_to_all
 	mkdir "$T/nobody"

@@ -110,7 +110,7 @@ END
 }
 
 @test "brood start --set user= gives the worker that user's HOME, also after --update-env" {
-	need_root
+	need_facility users
 	open_to_all
 	NAME=bot
 	USER=root LOGNAME=root brood start -a bot -l none --set user=nobody --set ready=delay:50ms -- sleep 600

@@ -43,7 +43,7 @@ END
 }
 
 @test "as PID 1, the master stops when a worker sends it TERM" {
-	need_root
+	need_facility namespaces
 	need unshare
 	write_conf << 'END'
 [app:web]
@@ -80,7 +80,7 @@ END
 }
 
 @test "a worker can still notify the master after setuid()" {
-	need_root
+	need_facility users
 	need python3
 	chmod 755 "$T" "$RUN_DIR"
 	cat > "$T/drops.py" << 'END'
@@ -101,7 +101,7 @@ END
 }
 
 @test "programs whose privileges no_new_privs denies get the cause and the remedy" {
-	need_root
+	need_facility users
 	need python3
 	open_to_all
 	cp /bin/sleep "$T/capable"
@@ -237,7 +237,7 @@ END
 }
 
 @test "a worker of another user can open /dev/stdout" {
-	need_root
+	need_facility users
 	open_to_all
 	write_conf << END
 [app:web]

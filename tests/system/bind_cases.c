@@ -33,6 +33,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "facility.h"
 #include "ports.h"
 
 #define LISTENERS_MAX 2
@@ -1366,9 +1367,17 @@ run_test(const struct test *t)
 	return false;
 }
 
+static bool
+has_ipv6_client(void (*run)(void))
+{
+	return run == ipv4_client_of_ipv6 || run == ipv6_wildcard || run == ipv6_only ||
+	       run == two_families_one_listener;
+}
+
 static int
 run_tests(int argc, char **argv)
 {
+	const char *no_ipv6 = facility_check("ipv6");
 	int plan = 0, n = 0, bad = 0;
 	char file[128];
 
@@ -1386,6 +1395,10 @@ run_tests(int argc, char **argv)
 			wanted |= strcmp(argv[k], tests[i].name) == 0;
 		if (!wanted || !tests[i].listeners[0])
 			continue;
+		if (no_ipv6 && has_ipv6_client(tests[i].run)) {
+			printf("ok %d - %s # SKIP %s\n", ++n, tests[i].name, no_ipv6);
+			continue;
+		}
 		good = run_test(&tests[i]);
 		bad += !good;
 		printf("%s %d - %s\n", good ? "ok" : "not ok", ++n, tests[i].name);

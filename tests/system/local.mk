@@ -47,6 +47,8 @@ short_plain_system_tests = \
 	tests/system/263-project-root.bats \
 	tests/system/265-rejected-releases.bats \
 	tests/system/267-release-paths.bats \
+	tests/system/300-containers.bats \
+	tests/system/301-quickstart.bats \
 	tests/system/183-attach.bats
 long_system_tests = \
 	tests/system/100-listeners.bats \
@@ -145,8 +147,9 @@ long_plain_system_tests = \
 	tests/system/242-max-cpu.bats \
 	tests/system/271-low-memory.bats \
 	tests/system/049-node-primary.bats
-# The long tests that skip nothing under sanitizers.
-fully_sanitized_tests = $(shell cd $(srcdir) && grep -LE 'plain_build_only|BROOD_SANITIZED' $(long_system_tests))
+# The tests that skip nothing under sanitizers.
+fully_sanitized_tests = $(shell cd $(srcdir) && \
+	grep -LE 'plain_build_only|BROOD_SANITIZED' $(short_system_tests) $(long_system_tests))
 if HAVE_BATS
 SHORT_TESTS += $(short_system_tests)
 SHORT_PLAIN_TESTS += $(short_plain_system_tests)

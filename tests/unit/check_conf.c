@@ -649,7 +649,7 @@ START_TEST(x4_a_file_that_others_may_write_is_refused)
 	    errs.text[0], "b.conf: its directory is writable by others; run chmod go-w .");
 	conf_errors_free(&errs);
 	ck_assert_int_eq(chmod(".", 0700), 0);
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chown("b.conf", 12345, -1), 0);
 	ck_assert_int_eq(load(), -EPERM);
@@ -671,7 +671,7 @@ START_TEST(an_environment_file_may_belong_to_the_apps_user)
 	};
 	char text[128];
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	source.check_owner = true;
 	ck_assert_int_eq(mkdir("home", 0700), 0);

@@ -366,6 +366,8 @@ START_TEST(a_request_is_inside_from_its_first_byte_to_its_answer)
 	int kind = _i < (int)KINDS ? _i : 2 * (_i - (int)KINDS);
 	char text[8];
 
+	if (!can_try(&kinds[kind]))
+		return;
 	choose(_i >= (int)KINDS);
 	accept_one(kinds[kind].host, kinds[kind].client);
 	stays(0);
@@ -473,7 +475,7 @@ START_TEST(descendants_count)
 	pid_t worker, other;
 	int told[2], status;
 
-	if (_i >= 2 && geteuid() == 0) /* who can see less of what has ended */
+	if (_i >= 2) /* who can see less of what has ended */
 		become_nobody();
 	choose(_i % 2 == 1);
 	accept_one("127.0.0.1", "127.0.0.1");
@@ -511,7 +513,7 @@ START_TEST(what_may_not_be_seen_is_an_errno)
 	pid_t parent = getpid(), child;
 	int status;
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	accept_one("127.0.0.1", "127.0.0.1");
 	child = fork();
@@ -533,21 +535,22 @@ START_TEST(many_connections_are_looked_at_in_slices)
 	enum { MANY = 1500 };
 	static int clients[MANY], servers[MANY];
 	uint64_t cost = 0, before;
+	const int many = sysconf(_SC_OPEN_MAX) > 2 * MANY + 100 ? MANY : 450;
 	int fds_before, r;
 
 	choose(_i == 1);
 	port = open_group("127.0.0.1", 1, &listener);
-	for (int i = 0; i < MANY; i++) {
+	for (int i = 0; i < many; i++) {
 		clients[i] = connect_to(NULL, "127.0.0.1", port);
 		wait_until((servers[i] = accept(listener, NULL, NULL)) >= 0);
 	}
 	fds_before = fd_count_open();
 	ck_assert_int_eq(look(), 0);
-	pass_on(clients[700], servers[700], "GET");
+	pass_on(clients[many / 2], servers[many / 2], "GET");
 	stays(1);
 	pass_on(clients[3], servers[3], "GET");
 	ck_assert_int_eq(look(), 2);
-	pass_on(servers[700], clients[700], "200");
+	pass_on(servers[many / 2], clients[many / 2], "200");
 	wait_until(look() == 1);
 	pass_on(servers[3], clients[3], "200");
 	wait_until(look() == 0);
@@ -564,8 +567,8 @@ START_TEST(many_connections_are_looked_at_in_slices)
 		ck_assert_int_ge(r, 1);
 	quiet_done(&quiet);
 	ck_assert_int_eq(fd_count_open(), fds_before);
-	close_fds(clients, MANY);
-	close_fds(servers, MANY);
+	close_fds(clients, many);
+	close_fds(servers, many);
 	fd_close(&listener);
 }
 END_TEST
@@ -575,6 +578,8 @@ START_TEST(an_idle_connection_is_closed_in_a_calm_moment)
 {
 	char text[4];
 
+	if (skip_without("pidfd_getfd"))
+		return;
 	accept_one("127.0.0.1", "127.0.0.1");
 	pass_on(client, server, "GET");
 	pass_on(server, client, "200");
@@ -602,6 +607,8 @@ START_TEST(all_idle_connections_are_closed_if_the_signal_would_kill)
 	char text[4];
 	sigset_t set;
 
+	if (skip_without("pidfd_getfd"))
+		return;
 	accept_one("127.0.0.1", "127.0.0.1");
 	pass_on(client, server, "GET");
 	pass_on(server, client, "200");
@@ -626,6 +633,8 @@ START_TEST(a_connection_stays_open_until_the_worker_has_run)
 	struct procfs_stat st;
 	pid_t worker;
 
+	if (skip_without("pidfd_getfd"))
+		return;
 	accept_one("127.0.0.1", "127.0.0.1");
 	worker = fork();
 	while (worker == 0)
@@ -709,6 +718,8 @@ START_TEST(closing_a_connection_leaves_no_stale_epoll_event)
 {
 	int status;
 
+	if (skip_without("pidfd_getfd"))
+		return;
 	accept_one("127.0.0.1", "127.0.0.1");
 	pass_on(client, server, "GET");
 	pass_on(server, client, "200");

@@ -160,7 +160,7 @@ START_TEST(peer_has_its_supplementary_groups)
 	static gid_t groups[1000];
 	int pair[2], n = _i ? 1000 : 3;
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	for (int i = 0; i < n; i++)
 		groups[i] = (gid_t)(5000 + i);

@@ -54,8 +54,7 @@ END_TEST
 /* Without any privilege, too; and what a process is told about is said by nobody. */
 START_TEST(nobody_gets_answers)
 {
-	if (geteuid() == 0)
-		become_nobody();
+	become_nobody();
 	for (int id = 0; id < FEATURE_MAX; id++)
 		(void)look((enum feature_id)id);
 	ck_assert_int_eq(look(FEATURE_EPOLL_EXCLUSIVE), FEATURE_YES);
@@ -160,15 +159,6 @@ START_TEST(a_service_manager_is_noticed)
 	    look(FEATURE_SYSTEMD) == FEATURE_YES, access("/run/systemd/system", F_OK) == 0);
 }
 END_TEST
-
-/* Mounts that nobody else sees. */
-static bool
-own_mounts(void)
-{
-	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
-		return !skip("a mount namespace needs root");
-	return true;
-}
 
 static void
 cover(const char *path, const char *text)

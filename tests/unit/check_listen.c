@@ -112,18 +112,6 @@ option_of(int fd, int level, int option)
 	return value;
 }
 
-static bool
-has_ipv6(void)
-{
-	struct listen_spec spec = tcp("::1", 0);
-	int fd;
-
-	if (listen_open(&spec, 1, &fd, NULL, NULL) < 0)
-		return false;
-	fd_close(&fd);
-	return true;
-}
-
 START_TEST(port_zero_returns_the_port)
 {
 	struct listen_spec spec = tcp("127.0.0.1", 0);
@@ -191,7 +179,7 @@ START_TEST(R26_joining_as_another_user_says_why_not)
 	struct listen_spec spec = tcp("127.0.0.1", 0);
 	int fds[2], fd = -1, port = must_open(&spec, 2, fds);
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(seteuid(NOBODY), 0);
 	ck_assert_int_eq(listen_append(&spec, (uint16_t)port, &fd, &err), -EADDRINUSE);
@@ -281,7 +269,7 @@ START_TEST(star_takes_both_families)
 	client = connect_v4(port);
 	ck_assert_int_ge(client, 0);
 	fd_close(&client);
-	if (has_ipv6()) {
+	if (facility_check("ipv6") == NULL) {
 		client = connect_v6(port);
 		ck_assert_int_ge(client, 0);
 		fd_close(&client);
@@ -306,7 +294,7 @@ START_TEST(n3_ipv6_any_leaves_ipv4_alone)
 	struct listen_spec v6, v4;
 	int fd, other, port;
 
-	if (!has_ipv6() && skip("no IPv6 here"))
+	if (skip_without("ipv6"))
 		return;
 	port = port_claim();
 	v6 = tcp("[::]", (uint16_t)port);
@@ -521,7 +509,7 @@ START_TEST(n6_stale_socket_of_the_configured_owner_is_replaced)
 	struct stat st;
 	int fd;
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	spec.uid = spec.gid = NOBODY;
 	for (int i = 0; i < 2; i++) {
@@ -696,7 +684,7 @@ START_TEST(n5_inspect_gives_the_key_of_the_configuration)
 	assert_key(&v4, "tcp:127.0.0.1");
 	assert_key(&udp, "udp:127.0.0.1");
 	assert_key(&file, "unix:");
-	if (!has_ipv6() && skip("no IPv6 here"))
+	if (skip_without("ipv6"))
 		return;
 	assert_key(&v6, "tcp:[::1]");
 	assert_key(&any6, "tcp:[::]");

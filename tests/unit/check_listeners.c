@@ -627,7 +627,7 @@ START_TEST(R26_a_group_of_another_user_does_not_grow_and_says_so)
 {
 	struct listener *ls;
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ls = get_steered(2);
 	ck_assert_int_eq(seteuid(NOBODY), 0);

@@ -209,9 +209,9 @@ START_TEST(f7_full_disk_is_survived)
 	char path[256], *text;
 	int fd;
 
-	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-	    mount("tmpfs", test_dir, "tmpfs", 0, "size=64k,mode=700") < 0)
+	if (!own_mounts())
 		return;
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=64k,mode=700"), 0);
 	memset(filler, 'x', sizeof(filler));
 	(void)snprintf(path, sizeof(path), "%s/filler", test_dir);
 	start_writer(RLIM_INFINITY);
@@ -404,9 +404,9 @@ START_TEST(full_disk_keeps_the_latest_lines)
 	static const char block[4096];
 	int fd;
 
-	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-	    mount("tmpfs", test_dir, "tmpfs", 0, "size=256k,mode=700") < 0)
+	if (!own_mounts())
 		return;
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=256k,mode=700"), 0);
 	rotation = (struct rotation){.bytes = _i == 0 ? 50000000 : 100000, .keep = 9};
 	start_writer(RLIM_INFINITY);
 	say_lines(0);
@@ -429,9 +429,9 @@ START_TEST(old_files_make_room_on_a_full_disk)
 	char end[14] = "";
 	int fd;
 
-	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0 ||
-	    mount("tmpfs", test_dir, "tmpfs", 0, "size=1m,mode=700") < 0)
+	if (!own_mounts())
 		return;
+	ck_assert_int_eq(mount("tmpfs", test_dir, "tmpfs", 0, "size=1m,mode=700"), 0);
 	rotation =
 	    (struct rotation){.bytes = 100000, .keep = 1000, .compress = _i == 1};
 	start_writer(RLIM_INFINITY);
@@ -527,7 +527,7 @@ START_TEST(missing_directories_can_be_created)
 	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log"), &err), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("a/b/web.log"), &err), 0);
 	ck_assert_int_eq(logwriter_make_directory(in_dir("a/b/web.log/c/x"), &err), -ENOTDIR);
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chown(in_dir("a"), NOBODY, NOBODY), 0);
 	ck_assert_int_eq(symlink("b", in_dir("a/link")), 0);
@@ -538,7 +538,7 @@ END_TEST
 
 START_TEST(x1_root_writes_where_nobody_can_lead_it_elsewhere)
 {
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chmod(test_dir, 01777), 0);
 	ck_assert_int_eq(logwriter_check(in_dir("web.log"), &err), -EPERM);

@@ -155,7 +155,8 @@ START_TEST(R4_a_rescued_queue_is_no_acceptance)
 	fake_loop_done(&f);
 	fake_loop_own_network(true);
 	fake_loop_init(&f, "127.0.0.1");
-	if (!queue_can_migrate() && skip("needs root and tcp_migrate_req"))
+	if (!queue_can_migrate() &&
+	    (skip_without("namespaces") || skip(UNAVAILABLE "queue migration in this kernel")))
 		return;
 	f.workers[1].state = WORKER_STALLED;
 	fake_loop_steer(&f, 1, false);
@@ -461,9 +462,9 @@ static const char *const hosts[] = {"0.0.0.0", "*", "::1", "::"};
 /* Twice: where there is one port a worker, it must be free again. */
 START_TEST(every_address_has_a_way)
 {
+	if (strchr(hosts[_i], ':') && skip_without("ipv6"))
+		return;
 	fake_loop_done(&f);
-	if (access("/proc/net/if_inet6", F_OK) != 0 && strchr(hosts[_i], ':'))
-		exit(0); /* no IPv6 here */
 	fake_loop_init(&f, hosts[_i]);
 	for (int i = 0; i < 2; i++) {
 		served = 0;

@@ -29,12 +29,13 @@ fake_cgroups(const char *self)
 {
 	char path[64];
 
-	if (unshare(CLONE_NEWNS) < 0 || mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) < 0)
+	if (!own_mounts())
 		return false;
 	write_file(in_dir("self"), self, 0644);
 	(void)snprintf(path, sizeof(path), "/proc/%d/cgroup", (int)getpid());
-	return mount(in_dir("self"), path, NULL, MS_BIND, NULL) == 0 &&
-	       mount("tmpfs", "/sys/fs/cgroup", "tmpfs", 0, NULL) == 0;
+	ck_assert_int_eq(mount(in_dir("self"), path, NULL, MS_BIND, NULL), 0);
+	ck_assert_int_eq(mount("tmpfs", "/sys/fs/cgroup", "tmpfs", 0, NULL), 0);
+	return true;
 }
 
 static void
@@ -72,7 +73,7 @@ END_TEST
 
 START_TEST(quota_is_rounded_up_and_searched_upwards)
 {
-	if ((affinity() < 2 || !fake_cgroups("0::/a/b/c\n")) && skip("needs root and two CPUs"))
+	if ((affinity() < 2 && skip("needs two CPUs")) || !fake_cgroups("0::/a/b/c\n"))
 		return;
 	ck_assert_uint_eq(proc_usable_cpus(), affinity());
 	cgroup_file("/a/b/c", "cpu.max", "max 100000\n");
@@ -121,7 +122,7 @@ START_TEST(f9_oom_kills_are_read_where_there_are_any)
 	int error = oom_kills(&kills);
 
 	ck_assert(error == 0 || error == -ENOENT);
-	if (!fake_cgroups("4:memory:/m\n0::/a\n") && skip("needs root"))
+	if (!fake_cgroups("4:memory:/m\n0::/a\n"))
 		return;
 	ck_assert_int_eq(oom_kills(&kills), -ENOENT);
 	cgroup_file(
@@ -152,8 +153,7 @@ START_TEST(children_are_listed)
 	char path[64] = "";
 	int n = _i ? 2 : 300;
 
-	if (_i == 1 && geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
-	    mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0) {
+	if (_i == 1 && own_mounts()) {
 		/* Without the list, as on kernels that do not have it: scan. */
 		(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)getpid());
 		ck_assert_int_eq(mount("tmpfs", path, "tmpfs", 0, NULL), 0);
@@ -196,8 +196,7 @@ START_TEST(descendants_are_found_however_deep)
 	char path[64] = "";
 	int n = 0, told[2];
 
-	if (_i == 1 && geteuid() == 0 && unshare(CLONE_NEWNS) == 0 &&
-	    mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL) == 0) {
+	if (_i == 1 && own_mounts()) {
 		(void)snprintf(path, sizeof(path), "/proc/%d/task", (int)getpid());
 		ck_assert_int_eq(mount("tmpfs", path, "tmpfs", 0, NULL), 0);
 	}

@@ -386,11 +386,8 @@ START_TEST(r24_the_plug_holds_clients_off)
 
 	if (!can_try(&kinds[_i % (int)KINDS]))
 		return;
-	if (_i >= (int)KINDS) {
-		if (skip_unless_root())
-			return;
+	if (_i >= (int)KINDS)
 		become_nobody();
-	}
 	port = open_group(kinds[_i % (int)KINDS].host, 2, fds);
 	must_attach(fds[0], &serve);
 	ck_assert_int_eq(queue_plug(fds[0], &serve, plug), 0);

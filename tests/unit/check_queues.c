@@ -341,7 +341,8 @@ START_TEST(R4_a_rescued_queue_goes_to_workers_that_are_ready)
 		forbid_syscall(SYS_bpf, EPERM);
 	fake_loop_own_network(_i == 0);
 	fake_loop_init(&f, "127.0.0.1");
-	if (!queue_can_migrate() && !ebpf_can_migrate() && skip("needs root and Linux 5.14"))
+	if (!queue_can_migrate() && !ebpf_can_migrate() &&
+	    (skip_without("migration") || skip(UNAVAILABLE "queue migration in this kernel")))
 		return;
 	stall_with(clients, 8);
 	queues_redistribute(&f.l, &rescue_2);
@@ -375,7 +376,7 @@ START_TEST(R4_a_queue_that_cannot_be_given_away_stays)
 	forbid_syscall(SYS_bpf, EPERM);
 	fake_loop_own_network(false);
 	fake_loop_init(&f, "127.0.0.1");
-	if (queue_can_migrate() && skip("needs a network namespace without tcp_migrate_req"))
+	if (queue_can_migrate() && skip_without("namespaces"))
 		return;
 	stall_with(clients, 2);
 	queues_redistribute(&f.l, &rescue_2);

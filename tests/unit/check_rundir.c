@@ -183,7 +183,7 @@ START_TEST(x1_fallback_in_a_shared_directory_is_checked)
 	ck_assert_int_eq(chmod(in_dir("brood-7"), 0770), 0);
 	ck_assert_int_eq(rundir_make(in_dir("brood-7"), 0711, &err), -EPERM);
 	ck_assert_ptr_nonnull(strstr(err.text, "chmod go-w"));
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chown(in_dir("brood-7"), NOBODY, NOBODY), 0);
 	ck_assert_int_eq(rundir_make(in_dir("brood-7"), 0700, &err), -EPERM);
@@ -351,7 +351,7 @@ START_TEST(x1_lock_is_no_symlink_no_hard_link_no_foreign_file)
 	ck_assert_int_eq(rundir_lock(test_dir, "c", &err), -EPERM);
 	ck_assert_int_eq(rundir_lock(test_dir, "../d", &err), -EINVAL);
 	ck_assert_int_eq(rundir_lock(test_dir, "", &err), -EINVAL);
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	write_file(in_dir("e.lock"), "", 0666);
 	ck_assert_int_eq(chown(in_dir("e.lock"), NOBODY, NOBODY), 0);

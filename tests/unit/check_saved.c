@@ -321,7 +321,7 @@ START_TEST(a_file_that_others_may_have_written_is_not_used)
 	ck_assert_int_eq(saved_get(&list.items[0], &text, &failure), -1);
 	ck_assert_int_eq(failure.exit_code, CLI_PERMISSION);
 	ck_assert_uint_eq(text.len, 0);
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	ck_assert_int_eq(chmod(in_saved("web.conf"), 0600), 0);
 	ck_assert_int_eq(chown(in_saved("web.conf"), 65534, 65534), 0);

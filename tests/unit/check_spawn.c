@@ -595,7 +595,7 @@ START_TEST(x3_user_and_groups_are_changed_for_good)
 	static const gid_t groups[] = {NOBODY, 12345};
 	struct spawn_spec spec = spec_of("/bin/cat", cat_status);
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	spec.change_user = true;
 	spec.uid = spec.gid = NOBODY;
@@ -631,7 +631,7 @@ START_TEST(x3_setuid_failure_ends_child)
 	static const gid_t group = NOBODY;
 	struct spawn_spec spec = spec_of("/bin/cat", cat_status);
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	spec.change_user = true;
 	spec.uid = NOBODY;
@@ -649,7 +649,7 @@ START_TEST(x3_setuid_that_did_nothing_is_noticed)
 	static const gid_t group = NOBODY;
 	struct spawn_spec spec = spec_of("/bin/cat", cat_status);
 
-	if (skip_unless_root())
+	if (skip_without("users"))
 		return;
 	spec.change_user = true;
 	spec.uid = NOBODY;
@@ -730,12 +730,15 @@ END_TEST
  * gone, which leak checkers want to do at exit. */
 START_TEST(m3_parent_check_holds_as_pid_1)
 {
-	pid_t outer = fork();
+	pid_t outer;
 	int status;
 
+	if (skip_without("namespaces"))
+		return;
+	outer = fork();
 	if (outer == 0) {
 		if (unshare(CLONE_NEWPID) < 0)
-			_exit(0);
+			_exit(1);
 		outer = fork();
 		if (outer == 0)
 			_exit(getpid() == 1 && spawn_sleeper(SIGTERM) > 0 ? 0 : 1);

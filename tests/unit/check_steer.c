@@ -467,11 +467,8 @@ START_TEST(r3_names_reach_their_sockets_80_of_80)
 
 	if (!can_try(&kinds[kind]))
 		return;
-	if (_i >= (int)KINDS) {
-		if (skip_unless_root())
-			return;
+	if (_i >= (int)KINDS)
 		become_nobody();
-	}
 	spec.v6only = is_v6only(&kinds[kind]);
 	(void)open_group(kinds[kind].host, 2 * SLOTS, fds);
 	must_attach(fds[0], &spec);
@@ -603,7 +600,7 @@ START_TEST(only_the_reserved_addresses_are_names)
 	ck_assert_int_eq(hit("127.97.0.1", "127.0.0.1", port, fds, 3), 2);
 	ck_assert_int_eq(hit("127.99.0.1", "127.0.0.1", port, fds, 3), 2);
 	close_fds(fds, 3);
-	if ((!has_v6() && skip("no IPv6 here")) || !own_network())
+	if (skip_without("ipv6") || !own_network())
 		return;
 	add_address_v6("fd00::1");
 	port = open_group("[::]", 3, fds);
@@ -636,7 +633,7 @@ START_TEST(names_work_on_specific_addresses)
 		ck_assert_int_eq(hit_name(STEER_RAW + i, fds, 4), (int)i);
 	ck_assert_int_eq(hit_name(1, fds, 4), 3);
 	close_fds(fds, 4);
-	if (!has_v6() && skip("no IPv6 here"))
+	if (skip_without("ipv6"))
 		return;
 	add_address_v6("fd00::2");
 	(void)open_group("[fd00::2]", 4, fds);
@@ -661,7 +658,7 @@ START_TEST(sticky_sources_stay)
 	bool v6 = _i == 2;
 	uint16_t port;
 
-	if (v6 && ((!has_v6() && skip("no IPv6 here")) || !own_network()))
+	if (v6 && (skip_without("ipv6") || !own_network()))
 		return;
 	port = open_group(_i == 0 ? "127.0.0.1" : "*", 5, fds);
 	must_attach(fds[0], &spec);
@@ -736,7 +733,7 @@ START_TEST(r5_swaps_under_load_lose_nothing)
 	pthread_t swapper;
 
 	if (!steer_swap_is_safe(NULL)) {
-		(void)skip("programs may not be swapped on this kernel");
+		(void)skip(UNAVAILABLE "swapping steering programs");
 		return;
 	}
 	port = open_group("127.0.0.1", 5, fds);
@@ -814,7 +811,7 @@ START_TEST(r5_the_verdict_of_a_boot_is_kept)
 	struct stat st;
 
 	if (answer < 0) {
-		(void)skip("this kernel shows no symbols");
+		(void)skip(UNAVAILABLE "kernel symbols");
 		return;
 	}
 	boot_id(id);
@@ -841,7 +838,7 @@ START_TEST(r5_a_file_that_is_not_ours_decides_nothing)
 	int answer = answer_in_child(NULL, false);
 
 	if (answer < 0) {
-		(void)skip("this kernel shows no symbols");
+		(void)skip(UNAVAILABLE "kernel symbols");
 		return;
 	}
 	boot_id(id);
@@ -864,7 +861,7 @@ START_TEST(r5_a_file_that_is_not_ours_decides_nothing)
 		ck_assert_int_eq(chmod(name, 0602), 0);
 		break;
 	case 4:
-		if (skip_unless_root())
+		if (skip_without("users"))
 			return;
 		ck_assert_int_eq(chown(name, NOBODY, NOBODY), 0);
 		break;

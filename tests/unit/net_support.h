@@ -33,15 +33,16 @@ write_sysctl(const char *path, const char *text)
 
 #define MIGRATE_SYSCTL "/proc/sys/net/ipv4/tcp_migrate_req"
 
-/* False where only root may. */
+/* Returns false, and marks the test as skipped, if namespaces are unavailable. */
 static inline bool
 own_network(void)
 {
 	struct ifreq lo = {.ifr_name = "lo", .ifr_flags = IFF_UP | IFF_RUNNING | IFF_LOOPBACK};
 	int fd;
 
-	if (unshare(CLONE_NEWNET) < 0)
-		return !skip("a network namespace needs root");
+	if (skip_without("namespaces"))
+		return false;
+	ck_assert_int_eq(unshare(CLONE_NEWNET), 0);
 	fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC, 0);
 	ck_assert_int_eq(ioctl(fd, SIOCSIFFLAGS, &lo), 0);
 	(void)close(fd);
@@ -92,12 +93,6 @@ add_address_v4(const char *text)
 	(void)close(fd);
 }
 
-static inline bool
-has_v6(void)
-{
-	return can_bind_v6(&in6addr_loopback);
-}
-
 /* A host to listen on, as open_group() has it, and the address at which a client reaches it. */
 struct reach {
 	const char *host, *client;
@@ -112,15 +107,17 @@ is_v6only(const struct reach *r)
 static inline bool
 can_try(const struct reach *r)
 {
-	if (!has_v6() && (strchr(r->client, ':') || strcmp(r->host, "*") == 0))
-		return !skip("no IPv6 here");
+	if (strchr(r->client, ':') || strcmp(r->host, "*") == 0)
+		return !skip_without("ipv6");
 	return true;
 }
 
-/* Whatever is to work without any privilege. The test's directory can be removed all the same. */
+/* Drops root's privileges, if the test has them. Its directory can still be removed. */
 static inline void
 become_nobody(void)
 {
+	if (geteuid() != 0)
+		return;
 	ck_assert_int_eq(chown(test_dir, NOBODY, NOBODY), 0);
 	ck_assert_int_eq(setgroups(0, NULL), 0);
 	ck_assert_int_eq(setresgid(NOBODY, NOBODY, NOBODY), 0);

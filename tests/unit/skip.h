@@ -5,9 +5,12 @@
 #ifndef BROOD_TESTS_UNIT_SKIP_H
 #define BROOD_TESTS_UNIT_SKIP_H
 
+#include <check.h>
 #include <stdbool.h>
 #include <stdio.h>
 #include <unistd.h>
+
+#include "../lib/facility.h"
 
 /* Marks the running test as skipped, unless it fails later. Returns true. */
 static inline bool
@@ -17,11 +20,24 @@ skip(const char *why)
 	return true;
 }
 
-/* Returns true, and marks the test as skipped, if the tests are not running as root. */
+/* Returns true, and marks the test as skipped, if this facility of facility.h is missing. */
 static inline bool
-skip_unless_root(void)
+skip_without(const char *facility)
 {
-	return geteuid() != 0 && skip("needs root");
+	const char *reason = facility_check(facility);
+
+	return reason && skip(reason);
+}
+
+/* Gives the test a private mount namespace. Returns false if it is skipped for lack of one. */
+static inline bool
+own_mounts(void)
+{
+	if (skip_without("namespaces"))
+		return false;
+	ck_assert_int_eq(unshare(CLONE_NEWNS), 0);
+	ck_assert_int_eq(mount("none", "/", NULL, MS_REC | MS_PRIVATE, NULL), 0);
+	return true;
 }
 
 #endif
