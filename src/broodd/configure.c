@@ -16,6 +16,7 @@
 #include "lib/util/str.h"
 #include "lib/util/words.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/down.h"
 #include "broodd/core/migration.h"
 #include "broodd/api/changes.h"
 #include "broodd/launch/advice.h"
@@ -617,6 +618,55 @@ configure_apply(struct loop *l, const struct changes *changes, const struct roll
 	return r < 0 ? give_up(l, NULL, request, r, e) : 0;
 }
 
+/* Starts one app again with its files as they are now. If those are unusable, its retries continue as they were. */
+static void
+retry_app(struct loop *l, const char *app)
+{
+	static const struct rollout_wish wish = {.start = true, .is_automatic = true, .is_retry = true};
+	struct conf *conf;
+	struct err e = {0};
+
+	if (read_for(l, app, &wish, &conf, &e) < 0)
+		return;
+	if (configure_one(l, conf, app, &wish, 0, &e) == 0)
+		put_in_force(l, conf);
+	else
+		tell(l, LOG_LEVEL_WARN, "config_refused", NULL, "%s", e.text);
+	conf_unref(conf);
+}
+
+/* Appends the apps that a comes after and that are down, each after its own dependencies. */
+static void
+list_down_dependencies(const struct app *a, struct words *seen, struct words *out)
+{
+	words_add(seen, a->name);
+	for (char *const *name = a->generation->conf->after; name && *name && !seen->failed; name++) {
+		const struct app *first = core_find_app(a->core, *name);
+		enum down state = first ? down_state_of(first) : DOWN_NO;
+
+		if (state == DOWN_NO || (state == DOWN_FAILED && down_state_of(a) == DOWN_NO) ||
+		    word_is(*name, (const char *const *)seen->items))
+			continue;
+		list_down_dependencies(first, seen, out);
+		words_add(out, *name);
+	}
+}
+
+/* A start or a restart would otherwise wait out the back-off of the apps that come first. */
+static void
+retry_dependencies(struct loop *l, const char *app)
+{
+	const struct app *a = core_find_app(l->core, app);
+	struct words seen = {0}, names = {0};
+
+	if (a && a->generation)
+		list_down_dependencies(a, &seen, &names);
+	for (size_t i = 0; i < names.len; i++)
+		retry_app(l, names.items[i]);
+	words_free(&seen);
+	words_free(&names);
+}
+
 static int
 reload_one(struct loop *l, const char *app, const struct rollout_wish *wish, request_id request,
     struct err *e)
@@ -666,6 +716,8 @@ configure_again(struct loop *l, const char *app, const struct rollout_wish *wish
 	if (!wish)
 		wish = &plain_rollout;
 	manager_reloading(l, request);
+	if (app && (wish->start || wish->restart))
+		retry_dependencies(l, app);
 	r = is_about_one(app, wish) ? reload_one(l, app, wish, request, e)
 	                            : reload_all(l, app, *wish, request, e);
 	return r < 0 ? give_up(l, app, request, r, e) : 0;

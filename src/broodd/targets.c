@@ -10,6 +10,7 @@
 #include "broodd/api/changes.h"
 #include "broodd/balance/migrate.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
@@ -218,6 +219,10 @@ target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
 	if (running && (r = check_mode(running, app, wish, e)) < 0)
 		return r;
 	release = release_choose(l, conf, app, wish->is_automatic, &rests);
+	if (release && wish->is_retry && rollback_is_rejected(l->core, running, release->id.code)) {
+		release_unref(release);
+		return err_set(e, -ESTALE, "not retrying %s: its release was rejected", app->name);
+	}
 	part = release ? conf_part(conf, app) : NULL;
 	launch_repeat_offer_use(l, recall_offer_use(l, app));
 	r = part ? launch_prepare(l, part, app, release, count_sockets(l, app), &launch, e)
@@ -355,6 +360,7 @@ targets_make(struct loop *l, struct conf *conf, const struct changes *changes,
 		if (is_whole || (item->is_named && completes_deploy(l, changes, t)))
 			t->intent = INTENT_DEPLOY_ALL;
 		t->starts = item->starts;
+		t->is_retry = item->is_retry;
 		t->rests = (t->rests || item->kind == CHANGE_KEEP) && !item->starts;
 		t->retries = wish->is_automatic && o->recalled;
 		all.len++;

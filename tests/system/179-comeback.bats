@@ -148,16 +148,94 @@ start_offered() {
 	retry_until 60 serves web
 }
 
-@test "a reload that fails during an outage at boot does not end the master" {
-	deploy_web "release = test -e $T/database"
+# web_is_down STATE
+web_is_down() {
+	brood status web --json | json_holds ".apps[0].down == \"$1\""
+}
+
+boot_without_database() {
 	brood shutdown
 	rm database
 	boot
-	retry_until 60 why_says 'command runs again in'
-	run -1 brood reload web
+	retry_until 60 web_is_down retrying
+}
+
+survives_early_commands() {
+	local command
+
+	boot_without_database
+	for command in 'reload web' 'restart web' 'start web' start apply deploy rollback; do
+		# shellcheck disable=SC2086 # several words
+		run -1 brood $command
+		run -1 brood status
+	done
 	touch database
-	brood reload web
 	retry_until 60 serves web
+}
+
+@test "commands that fail during an outage at boot do not end the retries of a release command" {
+	deploy_web "release = test -e $T/database"
+	survives_early_commands
+}
+
+@test "commands that fail during an outage at boot do not end the retries of a migration" {
+	deploy_web 'after = migrate' '[app:migrate]' "command = test -e $T/database" 'restart = never' \
+		'restart_delay_max = 100ms'
+	survives_early_commands
+}
+
+@test "after a repair, a command retries the migration at once, with its new environment" {
+	local command
+
+	# shellcheck disable=SC2016 # for the script
+	echo 'test -e "$DATABASE"' > migrate.sh
+	echo "DATABASE=$T/database" > .env
+	deploy_web 'after = migrate' '[app:migrate]' 'command = sh migrate.sh' 'restart = never' \
+		'dotenv = .env' 'restart_delay = 1h' 'restart_delay_max = 1h'
+	for command in 'start web' 'restart web' start; do
+		echo "DATABASE=$T/gone" > .env
+		boot_without_database
+		touch database
+		echo "DATABASE=$T/database" > .env
+		# shellcheck disable=SC2086 # several words
+		brood $command
+		serves web
+	done
+}
+
+@test "start and apply wait for a starting worker, and each deploy replaces it" {
+	local first
+
+	deploy_web 'ready = http:/' 'ready_timeout = 1h'
+	rm health
+	kill -KILL "$(brood pid web)"
+	retry_until 20 web_is_down retrying
+	brood start web --no-wait
+	brood apply --no-wait
+	brood status --json | json_holds '.apps[0].slots[0] | .state == "starting" and .generation == 1'
+	spawn brood deploy
+	first=$SPAWNED
+	retry_until 60 eval "brood status --json | json_holds '.apps[0].rollout == \"forward\"'"
+	sed -i '/^ready = /d' brood.conf
+	brood deploy
+	wait "$first" && false
+	brood status
+}
+
+@test "a rollback ends the retries of a release command" {
+	local app
+
+	deploy_web
+	echo "release = test -e $T/schema" >> brood.conf
+	for app in web ''; do
+		touch schema
+		brood deploy
+		rm schema
+		boot_without_database
+		touch database
+		brood rollback $app
+		serves web
+	done
 }
 
 @test "a boot waits for a health check" {

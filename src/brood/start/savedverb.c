@@ -482,19 +482,6 @@ try_start(const struct cli *cli, const struct saved *s, uint64_t deadline_us, bo
 	return code;
 }
 
-static bool
-is_retried(const json_t *app)
-{
-	static const char *const states[] = {"backoff", "starting", NULL};
-	const json_t *slot = json_array_get(json_object_get(app, "slots"), 0);
-
-	/* A script that exits 0 and runs again after restart_delay is only pausing. */
-	if (strstr(text_of(slot, "reason"), ": exit 0"))
-		return false;
-	return number_of(app, "crashes") > 0 && !*text_of(app, "next_run") &&
-	       word_is(text_of(slot, "state"), states);
-}
-
 /* Returns true if no worker of t's instance is ready, and its master is retrying an unscheduled app. */
 static bool
 is_in_outage(const struct cli *cli, struct target *t)
@@ -511,7 +498,7 @@ is_in_outage(const struct cli *cli, struct target *t)
 		apps = json_object_get(in->status, "apps");
 	for (size_t i = 0; i < json_array_size(apps); i++) {
 		serves |= number_of(json_array_get(apps, i), "ready") > 0;
-		retries |= is_retried(json_array_get(apps, i));
+		retries |= strcmp(text_of(json_array_get(apps, i), "down"), "retrying") == 0;
 	}
 	failure_done(&ignored);
 	return retries && !serves;
@@ -527,7 +514,7 @@ start_one(const struct cli *cli, struct target *t)
 	int code;
 
 	if (saved_is_served(cli, s)) {
-		/* Only wait: a new start would end the boot's retries of a migration. */
+		/* The master is already retrying, so only wait. */
 		while (!cli->no_wait && is_in_outage(cli, t)) {
 			if (clock_now_us() + RETRY_MS * 1000 >= deadline || interrupt_pending())
 				return cli_fail(cli, CLI_FAILED,

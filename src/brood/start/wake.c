@@ -1,7 +1,9 @@
 /*
- * wake: starts the stopped apps of a running project.
+ * wake: starts the apps of a running project that are stopped or down.
  */
 #include "brood/start/wake.h"
+
+#include <string.h>
 
 #include "brood/cli.h"
 #include "brood/commands/apply.h"
@@ -20,6 +22,29 @@ is_stopped(const json_t *status, const struct conf_app *app)
 	const json_t *running = target_find_app(status, app->name, NULL);
 
 	return app->autostart && running && word_is(text_of(running, "state"), states);
+}
+
+static bool
+is_down(const json_t *status, const char *app)
+{
+	const json_t *running = target_find_app(status, app, NULL);
+
+	/* A program that has exited and is not to be restarted may be a job that must run only once. */
+	return *text_of(running, "down") && strcmp(text_of(running, "state"), "exited") != 0;
+}
+
+/* It may have come up while an earlier app was being started, and a migration must not run again then. */
+static bool
+has_recovered(struct instance *in, const char *app)
+{
+	struct failure ignored = {0};
+	bool has;
+
+	json_decref(in->status);
+	in->status = NULL;
+	has = instance_get_status(in, 0, &ignored) == 0 && !is_down(in->status, app);
+	failure_done(&ignored);
+	return has;
 }
 
 static bool
@@ -63,7 +88,8 @@ start_stopped(const struct cli *cli, struct target *t, const struct conf *conf)
 		json_t *inner;
 		int r;
 
-		if (!is_stopped(status, app))
+		if (is_down(status, app->name) ? code >= 0 && has_recovered(&t->instance, app->name)
+		                               : !is_stopped(status, app))
 			continue;
 		t->name = t->app = app->name;
 		inner = cli_hold_documents();

@@ -10,6 +10,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "broodd/core/cluster.h"
+#include "broodd/core/down.h"
 #include "broodd/core/giveup.h"
 #include "broodd/core/migration.h"
 #include "broodd/api/json.h"
@@ -44,7 +45,7 @@ has_failed(const struct app *a)
 
 /* Returns true if the app has no worker, and waits to be restarted. */
 static bool
-is_down(const struct app *a)
+has_no_worker(const struct app *a)
 {
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (a->slots[i]->state != SLOT_FAILED && a->slots[i]->state != SLOT_BACKOFF)
@@ -65,6 +66,7 @@ compare(const struct app *a, const struct conf_app *conf, struct app_change *ret
 	} else if (is_being_changed(a)) {
 		str_add(&ret->why, "another change is in progress");
 	} else if (has_failed(a)) {
+		ret->has_failed = true;
 		str_add(&ret->why, "it has failed");
 	} else {
 		ret->kind = CHANGE_KEEP;
@@ -160,12 +162,31 @@ is_database_tool(const struct app *a, const struct conf_app *conf)
 static bool
 is_kept_service(const struct app *a, const struct conf_app *conf)
 {
-	return conf->is_service && !is_down(a) && !is_database_tool(a, conf);
+	return conf->is_service && !has_no_worker(a) && !is_database_tool(a, conf);
+}
+
+/* An app that is down must not fail the change of another one, so it is retried only if there is none. */
+static void
+plan_retries(struct changes *c, const struct core *core)
+{
+	for (size_t i = 0; i < c->len; i++)
+		if (c->items[i].kind != CHANGE_KEEP && !c->items[i].has_failed)
+			return;
+	for (struct app_change *item = c->items; item < c->items + c->len; item++) {
+		if (item->kind != CHANGE_KEEP || !down_is_retried(core_find_app(core, item->app)))
+			continue;
+		item->kind = CHANGE_START;
+		item->is_retry = true;
+		str_reset(&item->why);
+		str_add(&item->why, "it is down");
+	}
 }
 
 void
 changes_widen(struct changes *c, const struct core *core, enum plan_kind kind, const char *named)
 {
+	if (kind == PLAN_APPLY)
+		plan_retries(c, core);
 	for (size_t i = 0; i < c->conf->apps_len && kind != PLAN_APPLY; i++) {
 		const struct conf_app *conf = c->conf->apps[i];
 		struct app_change *item = &c->items[i];
@@ -221,10 +242,11 @@ changes_name(struct changes *c, const char *app)
 static bool
 is_needed_first(const struct app *a, const struct conf_app *conf, bool has_moved)
 {
-	if (!is_running(a) || is_down(a))
+	if (!is_running(a) || has_no_worker(a))
 		return true;
 	if (!is_kept_service(a, conf))
-		return migration_fits(a, conf) || (conf->release && has_moved);
+		return migration_fits(a, conf) || (conf->release && has_moved) ||
+		       down_state_of(a) == DOWN_RETRYING;
 	/* A job with redeploy = no runs again only if it has failed. */
 	return migration_fits(a, conf) && app_has_ended(a) && app_count_done(a) < a->target_len;
 }

@@ -33,6 +33,8 @@ struct app_change {
 	const char *app; /* belongs to the core or to the configuration */
 	enum change_kind kind;
 	bool is_named; /* by changes_name() */
+	bool has_failed; /* CHANGE_RELOAD, for that reason alone */
+	bool is_retry; /* CHANGE_START of an unchanged app that is down */
 	bool starts; /* even if it is stopped */
 	struct str why; /* "command, env"; empty if there is nothing to say */
 };
@@ -49,7 +51,7 @@ struct changes {
  * Returns 0, or -ENOMEM. Call changes_done() after success. */
 int changes_make(const struct core *core, struct conf *conf, struct changes *ret);
 void changes_done(struct changes *c);
-/* Turns the plan of `apply` into one of that kind. named: an app that is never kept, or NULL. */
+/* Completes the plan for a command of that kind. named: an app that is never kept, or NULL. */
 void changes_widen(
     struct changes *c, const struct core *core, enum plan_kind kind, const char *named);
 /* Turns what concerns other apps than this one into CHANGE_KEEP. */

@@ -148,6 +148,7 @@ struct rollout_wish {
 	bool restart; /* no rollout: stop all workers first */
 	bool start; /* no rollout: start the app unless it is up */
 	bool is_automatic; /* it starts no rejected release (broodd/releasechoice.h) */
+	bool is_retry; /* of an app that another one waits for: it fails if only a rejected release is left */
 	enum plan_kind plan; /* CTL_APPLY */
 	const json_t *apps; /* CTL_APPLY: the names to deploy, inside the request; or NULL */
 	unsigned canary; /* so many slots go first; 0 = no such thing */

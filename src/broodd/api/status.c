@@ -18,6 +18,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
 #include "broodd/core/deployorder.h"
+#include "broodd/core/down.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/settle.h"
@@ -339,6 +340,13 @@ tally_slots(const struct app *a, uint64_t now_us)
 	return t;
 }
 
+static bool
+is_about_to_start(const struct app *a)
+{
+	return a->release.of != NULL || timer_is_armed(&a->release.timer) || app_waits_for(a) != NULL ||
+	       down_is_retried(a);
+}
+
 /* The app in one word. The order is that of what a person must know first. */
 static const char *
 app_state(const struct app *a, uint64_t now_us)
@@ -348,8 +356,7 @@ app_state(const struct app *a, uint64_t now_us)
 
 	if (a->core->shutdown != SHUTDOWN_NONE || a->wanted == APP_GO)
 		return "stopping";
-	if (a->wanted == APP_REST &&
-	    (a->release.of != NULL || timer_is_armed(&a->release.timer) || app_waits_for(a) != NULL))
+	if (a->wanted == APP_REST && is_about_to_start(a))
 		return "starting";
 	if (a->wanted == APP_REST || t.all == 0)
 		return app_count_alive(a) > 0 ? "stopping" : "resting";
@@ -375,7 +382,9 @@ app_state(const struct app *a, uint64_t now_us)
 		return "degraded";
 	if (trouble > 0)
 		return "failed";
-	return t.of[SLOT_EXITED] > 0 ? "exited" : "resting";
+	if (t.of[SLOT_EXITED] > 0)
+		return "exited";
+	return is_about_to_start(a) ? "starting" : "resting";
 }
 
 /* Returns true if workers of the app crashed several times in the last minutes, and are still started again. */
@@ -540,6 +549,17 @@ put_releases(json_t *o, const struct ctl_context *ctx, const struct app *a)
 	str_free(&rejected);
 }
 
+static void
+put_down(json_t *o, const struct app *a)
+{
+	static const char *const names[DOWN_MAX] = {
+	    [DOWN_BOOTING] = "booting", [DOWN_RETRYING] = "retrying", [DOWN_FAILED] = "failed"};
+	enum down state = down_state_of(a);
+
+	if (state != DOWN_NO)
+		json_put_text(o, "down", names[state]);
+}
+
 /* Adds all that is told of an app but its slots and spares. */
 static void
 put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t now_us)
@@ -557,6 +577,7 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 		json_put(o, "at_memory_limit", json_true());
 	if (a->generation != NULL && !a->generation->conf->autostart)
 		json_put(o, "no_autostart", json_true());
+	put_down(o, a);
 	if (app_is_migration(a))
 		json_put(o, "step", json_true());
 	if (ctx->is_brief)

@@ -20,6 +20,7 @@
 #include "broodd/core/recycle.h"
 #include "broodd/core/releasecommand.h"
 #include "broodd/core/oprequest.h"
+#include "broodd/core/retry.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/scaling.h"
@@ -92,6 +93,7 @@ app_free(struct app *a)
 	generation_unref(a->core, a->retired);
 	generation_unref(a->core, a->linked);
 	generation_unref(a->core, a->release.of);
+	generation_unref(a->core, a->retry.generation);
 	mem_free(a->steer.seats);
 	mem_free(a->slots);
 	mem_free(a->last_seats);
@@ -118,6 +120,21 @@ app_count_done(const struct app *a)
 	for (unsigned i = 0; i < a->target_len; i++)
 		n += slot_is_done(a->slots[i]);
 	return n;
+}
+
+bool
+app_has_starting_slot(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
+			return true;
+	return false;
+}
+
+bool
+app_is_meant_to_run(const struct app *a)
+{
+	return a->wanted == APP_RUN || a->retry.generation;
 }
 
 bool
@@ -342,6 +359,7 @@ app_remove(struct app *a, unsigned deploy)
 {
 	if (deploy != 0)
 		a->core->deploy.last_removal = deploy;
+	retry_forget(a);
 	app_rest(a, APP_GO, CAUSE_OPERATOR, "removed from the configuration", true);
 	opqueue_fail_all(a, "removed from the configuration");
 	releasecommand_end(a, false);

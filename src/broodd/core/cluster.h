@@ -400,7 +400,6 @@ struct deploy_step {
 	bool undoes; /* it belongs to a rollback, of the project or of this app alone */
 	bool adds; /* the deploy has added the app */
 	bool skips; /* a job that has ended goes back without running: that would undo nothing */
-	bool resumes_boot; /* it has replaced a waiting start, which resumes if the deploy fails */
 	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
 	bool was_running, had_served; /* when the deploy began */
 	struct generation *from; /* of the app at that time */
@@ -419,7 +418,7 @@ struct op {
 	bool asked; /* by an operator, and not only by the first start */
 	bool told; /* START, RESTART: the log says which app it waits for */
 	bool retried; /* START: it has started a failed migration again */
-	bool unordered; /* STOP: it waits for no other app, because `after` has a cycle */
+	bool unordered; /* it ignores `after`: a stop in a cycle, or a start that resumes retries */
 	unsigned deploy; /* the number of the change that it belongs to; 0 = it is no change */
 	struct deploy_step step;
 	struct request **requests; /* who waits for it */
@@ -484,6 +483,12 @@ struct outage {
 	bool is_reported;
 	char cause[ACTION_TEXT_MAX]; /* the last failure */
 	struct timer timer; /* due_us, while no worker is ready */
+};
+
+/* What an app that is down was retrying when a command came (retry.c). */
+struct retry {
+	struct generation *generation; /* NULL = no command has interrupted any retries */
+	bool had_started; /* its slots were restarting, so it no longer waits for other apps */
 };
 
 enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
@@ -580,6 +585,7 @@ struct app {
 	struct scaling scaling;
 	struct sleep sleep;
 	struct outage outage;
+	struct retry retry;
 	bool recycles; /* some worker has passed a limit, or some slot is being recycled */
 
 	/* Kind of the program, as its workers have shown (appkind.c) */
@@ -689,6 +695,10 @@ unsigned app_count_ready(const struct app *a); /* slots that serve */
 unsigned app_scaled_to(const struct app *a);
 unsigned app_count_alive(const struct app *a); /* processes of all generations */
 unsigned app_count_leaving(const struct app *a);
+/* Returns true if a wanted slot is starting a worker, or is waiting to. */
+bool app_has_starting_slot(const struct app *a);
+/* Returns true if the app runs, or rests only until its retries resume (retry.h). */
+bool app_is_meant_to_run(const struct app *a);
 /* Returns true if the app has stopped its workers until the next connection (idle_stop). */
 bool app_is_asleep(const struct app *a);
 /* Returns true if a start leaves the app on its release, because it serves, sleeps or is scheduled. */

@@ -14,6 +14,7 @@
 #include "broodd/core/operation.h"
 #include "broodd/core/opqueue.h"
 #include "broodd/core/releasecommand.h"
+#include "broodd/core/retry.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
 #include "broodd/core/slot.h"
@@ -70,9 +71,6 @@ undo_start(struct app *a, const char *reason)
 		generation_assign(a->core, &a->generation, step->from);
 		operation_take_target(a, step->from);
 	}
-	if (step->resumes_boot && !a->ops->next &&
-	    opqueue_add(a, OP_START, &(struct op_args){.slot = -1}, NULL) == 0)
-		return;
 	if (step->was_running || (!step->had_served && !is_left_stopped))
 		a->wanted = APP_RUN;
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
@@ -159,16 +157,16 @@ is_any_short(const struct core *c)
 /* Returns why the operations behind a step fail its deploy, or NULL if they wait. A shortage may last until one of
  * them makes room. */
 static const char *
-find_interruption(const struct core *c, const struct op *step)
+find_interruption(const struct app *a, const struct op *step)
 {
 	for (const struct op *op = step->next; op; op = op->next) {
 		if (op->kind == OP_STOP || op->kind == OP_ROLLBACK)
 			return op->kind == OP_STOP ? "stopped by an operator" : ROLLOUT_TAKEN_BACK;
-		if (!op->automatic && is_any_short(c))
+		if (!op->automatic && is_any_short(a->core))
 			return "interrupted by another operation while the system could not create "
 			       "more processes";
 	}
-	return NULL;
+	return step == a->ops && retry_find_replacement(a) ? RETRY_SUPERSEDED : NULL;
 }
 
 /* Fails one deploy that an operator has interrupted. Returns false if there is none. */
@@ -180,7 +178,7 @@ fail_interrupted(struct core *c)
 	for (struct app *a = c->apps; a; a = a->next) {
 		for (struct op *op = a->ops; op; op = op->next) {
 			const char *why =
-			    op->step.stage != STAGE_NONE ? find_interruption(c, op) : NULL;
+			    op->step.stage != STAGE_NONE ? find_interruption(a, op) : NULL;
 
 			if (!why || (op == step_of(a) && is_going_back(a)))
 				continue;

@@ -48,7 +48,7 @@ starts_workers(const struct app *a)
 	const struct op *op = a->ops;
 
 	return op->kind == OP_START || op->kind == OP_RESTART ||
-	       (op->kind == OP_RELOAD && a->wanted == APP_RUN && !op->step.skips);
+	       (op->kind == OP_RELOAD && app_is_meant_to_run(a) && !op->step.skips);
 }
 
 /* A program with `restart = never` may be meant to run forever. So a deploy waits for its end only if it
@@ -106,7 +106,8 @@ step_assign_roles(struct core *c)
 	FOREACH_PLANNED (c, a) {
 		struct deploy_step *step = &a->ops->step;
 
-		step->skips = step->undoes && a->ops->kind == OP_RELOAD && app_has_ended(a) &&
+		step->skips = step->undoes && a->ops->kind == OP_RELOAD &&
+		              (app_has_ended(a) || (a->retry.generation && app_is_migration(a))) &&
 		              target_of(a)->conf->restart != RESTART_ALWAYS &&
 		              !schedule_is_set(a->generation) && !schedule_is_set(target_of(a));
 		step->role = own_role(a);

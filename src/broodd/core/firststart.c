@@ -124,7 +124,8 @@ needs_master(const struct app *a)
 {
 	const struct first_start *f = &a->core->first_start;
 
-	if ((a->ops && (a->ops->next || !app_waits_for(a))) || app_is_asleep(a))
+	if (a->retry.generation || (a->ops && (a->ops->next || !app_waits_for(a))) ||
+	    app_is_asleep(a))
 		return true;
 	for (unsigned i = 0; i < a->slots_len; i++) {
 		enum slot_state state = a->slots[i]->state;

@@ -6,25 +6,24 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/death.h"
+#include "broodd/core/down.h"
 #include "broodd/core/firststart.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/outage.h"
 #include "broodd/core/restart.h"
+#include "broodd/core/retry.h"
 #include "broodd/core/slot.h"
 #include "lib/util/units.h"
 
-/* Returns true if the app has served, and nothing outside the master would restart it. An earlier
- * master's record does not count during a first start that someone has typed. */
+/* Returns true if the app has served, and nothing outside the master would restart it. */
 static bool
 is_exempt(const struct slot *s)
 {
 	const struct app *a = s->app;
 	const struct core *c = a->core;
-	bool has_served =
-	    a->is_from_boot || a->ever_ready || (a->has_served && firststart_is_over(c));
 
-	return has_served && c->exit_when == EXIT_WHEN_NEVER && !schedule_is_set(s->generation) &&
-	       !migration_is_of(a, s->generation);
+	return down_has_served(a) && c->exit_when == EXIT_WHEN_NEVER &&
+	       !schedule_is_set(s->generation) && !migration_is_of(a, s->generation);
 }
 
 bool
@@ -128,6 +127,7 @@ static void
 give_up(struct slot *s, const char *reason)
 {
 	slot_set_state(s, SLOT_FAILED, reason);
+	retry_on_gave_up(s);
 	if (schedule_is_set(s->generation))
 		note_slot(s, NOTE_SLOT_FAILED, true,
 		    "gave up: %s; run `brood run-now %s` to retry before the next scheduled run",

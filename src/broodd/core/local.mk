@@ -27,6 +27,10 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/event.h \
 	src/broodd/core/evidence.c \
 	src/broodd/core/evidence.h \
+	src/broodd/core/down.c \
+	src/broodd/core/down.h \
+	src/broodd/core/retry.c \
+	src/broodd/core/retry.h \
 	src/broodd/core/firststart.c \
 	src/broodd/core/firststart.h \
 	src/broodd/core/generation.c \

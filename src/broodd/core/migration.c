@@ -133,8 +133,9 @@ migration_judge(struct app *a, const struct generation *g, unsigned attempts, ui
     const char *reason)
 {
 	const struct conf_app *conf = g->conf;
-	bool has_limit =
-	    conf->restart_limit > 0 && !(conf->restart_limit_unset && has_code_served(a, g));
+	/* A command that has tried other addresses has dropped `served`. */
+	bool has_worked = has_code_served(a, g) || (a->has_served && !a->served);
+	bool has_limit = conf->restart_limit > 0 && !(conf->restart_limit_unset && has_worked);
 	bool retries = g->retries && !(has_limit && attempts >= conf->restart_limit);
 
 	if (!migration_is_behind(a, g))

@@ -10,6 +10,7 @@
 #include "broodd/core/appkind.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/down.h"
 #include "broodd/core/firststart.h"
 #include "broodd/core/generation.h"
 #include "broodd/core/giveup.h"
@@ -17,6 +18,7 @@
 #include "broodd/core/opqueue.h"
 #include "broodd/core/oprequest.h"
 #include "broodd/core/releasecommand.h"
+#include "broodd/core/retry.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/schedule.h"
@@ -76,7 +78,7 @@ app_keeps_release(const struct app *a)
 void
 operation_choose_release(struct app *a, struct op *op)
 {
-	if (!app_keeps_release(a)) {
+	if (!app_keeps_release(a) && !retry_joins_attempt(a, op)) {
 		for (unsigned i = 0; i < a->slots_len; i++)
 			slot_rest(a->slots[i], CAUSE_OPERATOR, "start", false);
 		operation_take_target(a, op->target);
@@ -206,19 +208,39 @@ reload_schedule(struct app *a, struct op *op)
 	app_start_slots(a, true, "reload");
 }
 
+/* A rollback runs no migration, so it also ends the retries of one. */
+static void
+excuse_migration(struct app *a)
+{
+	static const char reason[] = "skipped by a rollback";
+
+	a->wanted = APP_RUN;
+	(void)app_fail_resting(a, reason); /* the only way from resting to exited */
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->current || s->drained)
+			continue;
+		slot_set_state(s, SLOT_EXITED, reason);
+		s->excused = true;
+	}
+}
+
 static void
 begin_reload(struct app *a, struct op *op)
 {
 	if (op->step.undoes)
 		rollback_begin(a, op);
-	if (a->wanted != APP_RUN || op->step.skips) {
+	if (!app_is_meant_to_run(a) || op->step.skips) {
 		unsigned had = a->target_len;
 
 		operation_take_target(a, op->target);
 		/* A further slot would wait for a run that never comes. */
 		if (op->step.skips && a->target_len > had)
 			app_set_target(a, had, op->target);
-	} else if (releasecommand_is_missing(a->generation)) {
+		if (op->step.skips && a->retry.generation)
+			excuse_migration(a);
+	} else if (a->wanted != APP_RUN || releasecommand_is_missing(a->generation)) {
 		/* The app's first start has failed: there is no worker to replace, and no way back. */
 		operation_take_target(a, op->target);
 		begin_start(a, "reload");
@@ -281,15 +303,6 @@ operation_on_verified(struct app *a, const char *fault)
 	generation_assign(a->core, &op->target, rollback_target(a));
 }
 
-static bool
-has_starting_slot(const struct app *a)
-{
-	for (unsigned i = 0; i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF)
-			return true;
-	return false;
-}
-
 void
 operation_begin(struct app *a, struct op *op)
 {
@@ -297,6 +310,8 @@ operation_begin(struct app *a, struct op *op)
 	rollback_settle(a);
 	if (op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD)
 		forget_drained(a, NULL);
+	if (op->kind == OP_STOP)
+		retry_forget(a);
 	switch (op->kind) {
 	case OP_START:
 		begin_start(a, op->starting ? "restart" : "start");
@@ -318,14 +333,14 @@ operation_begin(struct app *a, struct op *op)
 		break;
 	case OP_SCALE:
 		begin_scale(a, op);
-		op->starting = has_starting_slot(a);
+		op->starting = app_has_starting_slot(a);
 		break;
 	case OP_DRAIN:
 		begin_drain(a, op);
 		break;
 	case OP_RESUME:
 		begin_resume(a, op);
-		op->starting = has_starting_slot(a);
+		op->starting = app_has_starting_slot(a);
 		break;
 	case OP_REMOVE:
 	case OP_KIND_MAX:
@@ -381,7 +396,7 @@ slots_settled(const struct app *a, struct op *op)
 	if (op->failure[0] == '\0' && !firststart_is_patient(a, op) &&
 	    operation_keeps_failing(a, op->failure))
 		return true;
-	return !has_starting_slot(a);
+	return !app_has_starting_slot(a);
 }
 
 /* Fills text with the state of the slots. Returns true if one has failed. */
@@ -489,6 +504,12 @@ operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_
 	}
 	if (op->step.skips)
 		return false;
+	if (op->kind == OP_ROLLBACK && a->retry.generation && !app_is_migration(a) &&
+	    down_is_retried(a)) {
+		text_format(
+		    text, "%s: rolled back, but no worker is ready; still retrying", a->name);
+		return true;
+	}
 	if (dead && !failed) {
 		text_format(
 		    text, "%s.%u: %s; no worker is ready", a->name, dead->index, dead->reason);

@@ -20,6 +20,7 @@
 #include "broodd/core/order.h"
 #include "broodd/core/releasecommand.h"
 #include "broodd/core/oprequest.h"
+#include "broodd/core/retry.h"
 #include "broodd/core/rollback.h"
 #include "broodd/core/rollout.h"
 #include "broodd/core/shortage.h"
@@ -91,6 +92,20 @@ opqueue_done(struct app *a)
 	}
 }
 
+/* Commands that are waiting for the app report this failure, instead of that of a later retry. */
+static void
+answer_followers(const struct app *a, const char *cause)
+{
+	char text[ACTION_TEXT_MAX];
+
+	for (struct app *b = a->core->apps; b; b = b->next) {
+		if (app_waits_for(b) != a || !b->ops->asked || b->ops->step.stage != STAGE_NONE)
+			continue;
+		text_format(text, "%s is waiting for %s", b->name, cause);
+		request_settle_all(a->core, &b->ops->requests, &b->ops->requests_len, true, text);
+	}
+}
+
 void
 opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 {
@@ -108,6 +123,8 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 		rollback_reject(a, code);
 	if (op->deploy != 0)
 		rollback_touch(a);
+	if (op == a->ops)
+		retry_on_end(a, op, failed);
 	while (*at != op)
 		at = &(*at)->next;
 	*at = op->next;
@@ -118,7 +135,11 @@ opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
 		if (op->requests[i]->app[0] == '\0')
 			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
 	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
+	if (failed && op->asked && a->retry.generation && !a->ops)
+		answer_followers(a, text);
 	op_free(a->core, op);
+	if (a->ops)
+		retry_note(a);
 }
 
 void
@@ -155,6 +176,9 @@ find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, 
 	*ret_len = len;
 	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK ||
 	    tail->step.stage != STAGE_NONE)
+		return NULL;
+	/* A start would inherit the back-off of the one that it joins. */
+	if (tail == a->ops && kind == OP_START && a->retry.generation)
 		return NULL;
 	if (tail->running && kind != OP_START && kind != OP_STOP)
 		return NULL;
@@ -210,6 +234,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		target->ports = a->generation->ports;
 	if (t && !t->may_move && kind != OP_RESTART && a->generation)
 		target->lineage = a->generation->lineage;
+	retry_note(a);
 	op = find_joinable(a, kind, args->slot, &tail, &len);
 	if (op && !(op->running && target) && !args->is_step) {
 		rc = join(a, op, target, args, r);
@@ -264,8 +289,10 @@ head_is_superseded(const struct app *a)
 	    (op->kind == OP_RELOAD && !op->starting) || op->kind == OP_DRAIN ||
 	    op->kind == OP_RESTART || op->step.stage != STAGE_NONE)
 		return false;
-	return is_ending(next) || next->kind == OP_RESTART || next->kind == OP_SCALE ||
-	       next->kind == OP_DRAIN || some_slot_waits(a);
+	if (retry_awaits_migration(a, next))
+		return false;
+	return retry_gives_way(a) || is_ending(next) || next->kind == OP_RESTART ||
+	       next->kind == OP_SCALE || next->kind == OP_DRAIN || some_slot_waits(a);
 }
 
 /* The requests that waited for the head wait for the next operation from now on. If that is a stop, they fail, since
@@ -303,7 +330,7 @@ generation_to_start(const struct app *a, const struct op *op)
 	case OP_RESTART:
 		return op->target;
 	case OP_RELOAD:
-		return a->wanted == APP_RUN && !op->step.skips ? op->target : NULL;
+		return app_is_meant_to_run(a) && !op->step.skips ? op->target : NULL;
 	case OP_RUN:
 		return a->wanted == APP_RUN ? a->generation : NULL;
 	case OP_STOP:
@@ -327,7 +354,7 @@ has_order(const struct app *a, const struct op *op)
 
 	for (unsigned i = 0; i < a->slots_len && !any; i++)
 		any = a->slots[i]->current != NULL;
-	return any ? op->kind == OP_RESTART : op->kind == OP_START;
+	return any ? op->kind == OP_RESTART : op->kind == OP_START && !op->unordered;
 }
 
 /* Returns true, with the cause in text, if the app waits for a dependency that keeps failing. */
@@ -341,7 +368,11 @@ has_failing_dependency(
 		return false;
 	/* Reloads of single apps can make a cycle of `after`. */
 	for (const struct app *n = a->core->apps; n && other; n = n->next) {
-		if (operation_keeps_failing(other, cause)) {
+		/* A later deploy waits for this operation. */
+		bool is_outdated = retry_is_imminent(other) &&
+		                   !(deploy_has_step(other->ops) && deploy_has_step(op));
+
+		if (!is_outdated && operation_keeps_failing(other, cause)) {
 			text_format(text, "%s is waiting for %s", a->name, cause);
 			return true;
 		}
@@ -379,6 +410,14 @@ await_release(struct app *a, struct op *op, struct generation *g)
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
 }
 
+/* An app that rests until its retries resume has no worker to replace, and still has to wait for other apps. */
+static bool
+is_really_start(const struct app *a, const struct op *op)
+{
+	return a->retry.generation && a->wanted == APP_REST &&
+	       (op->kind == OP_RESTART ? !app_lives(a) : op->kind == OP_RELOAD && !op->step.undoes);
+}
+
 /* The first workers of a generation wait for its release command, too. Fills text when it refuses the
  * operation. */
 static enum verdict
@@ -389,7 +428,10 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	const char *failure;
 	enum order order = ORDER_UP;
 
-	if (op->step.stage == STAGE_WAITS || op->step.stage == STAGE_HALTED)
+	if (is_really_start(a, op))
+		op->kind = OP_START;
+	if (op->step.stage == STAGE_WAITS || op->step.stage == STAGE_HALTED ||
+	    retry_awaits_migration(a, op))
 		return VERDICT_WAIT;
 	if (op->kind == OP_STOP && (a->ordered = order_delays_stop(a)))
 		return VERDICT_WAIT;
@@ -411,11 +453,17 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 		return VERDICT_REFUSE;
 	}
 	a->ordered = order == ORDER_WAITS;
+	op->retried |=
+	    a->ordered && other->ops && other->ops->asked && other->ops->kind == OP_START;
 	if (a->ordered && has_failing_dependency(a, op, other, text)) {
-		if (op->step.stage != STAGE_NONE)
+		op->unordered = op->kind == OP_START && a->retry.had_started;
+		if (op->step.stage != STAGE_NONE ||
+		    (op->unordered && g->release.code != a->retry.generation->release.code))
 			return VERDICT_REFUSE;
-		/* The operation stays, so the app starts once the dependency is up. */
+		/* The operation stays, so the app starts once the dependency is up, or at once if its
+		 * retries were not waiting for that. */
 		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
+		a->ordered = !op->unordered;
 	}
 	if (a->ordered)
 		return VERDICT_WAIT;
@@ -438,7 +486,7 @@ refuse_head(struct app *a, const char *text)
 	a->ordered = false;
 	if (a->ops->kind == OP_START)
 		a->wanted = APP_RUN;
-	if (a->ops->kind == OP_START && app_fail_resting(a, text) > 0)
+	if (a->ops->kind == OP_START && !a->retry.generation && app_fail_resting(a, text) > 0)
 		note_app(a, NOTE_SLOT_FAILED, true,
 		    "not started: %s; run `brood start %s` to retry", text, a->name);
 	opqueue_end_head(a, true, text);
@@ -497,6 +545,10 @@ yield_to_next(struct app *a)
 		take_release_back(a);
 		return true;
 	}
+	if (op->kind == OP_START && retry_gives_way(a)) {
+		supersede_head(a);
+		return true;
+	}
 	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
 	 * command has run. It stays a reload if a slot is about to restart on its own. */
 	if (next->kind == OP_STOP || (next->kind == OP_REMOVE && a->ordered))
@@ -505,7 +557,6 @@ yield_to_next(struct app *a)
 		return give_up_restart(a);
 	else if (op->kind == OP_START && next->kind == OP_RELOAD && !some_slot_waits(a))
 		next->kind = OP_START;
-	next->step.resumes_boot = op->kind == OP_START && !op->asked && a->is_from_boot;
 	supersede_head(a);
 	return true;
 }
@@ -541,11 +592,13 @@ may_end(const struct app *a, const struct op *op)
 void
 opqueue_advance(struct app *a)
 {
-	a->ordered = false;
 	for (;;) {
 		struct op *op = a->ops;
 
+		a->ordered = false;
 		app_settle_slots(a);
+		if (!op && retry_resume(a))
+			continue;
 		if (!op)
 			return;
 		if (!op->running) {
@@ -567,6 +620,11 @@ opqueue_advance(struct app *a)
 		if (op->next && is_ending(op->next) && op->step.stage == STAGE_NONE &&
 		    a->rollout.state == ROLLOUT_FORWARD && migration_is_running(a)) {
 			rollout_fail(a, "stopped by an operator");
+			continue;
+		}
+		if (op->step.stage == STAGE_NONE && a->rollout.state == ROLLOUT_FORWARD &&
+		    retry_find_replacement(a)) {
+			rollout_fail(a, RETRY_SUPERSEDED);
 			continue;
 		}
 		if (operation_is_over(a, op) && may_end(a, op))

@@ -10,6 +10,7 @@
 #include "broodd/core/app.h"
 #include "broodd/core/cluster.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/generation.h"
 #include "broodd/core/migration.h"
 
 static bool
@@ -32,6 +33,26 @@ is_coming(const struct app *a, const struct app *asker)
 	return false;
 }
 
+/* A command has left the app without a worker, and its retries resume when its queue is empty. But a deploy in
+ * that queue may be waiting for the operation that asks, unless that gives way (retry.h). */
+static enum order
+state_until_retry(const struct app *a, const struct app *asker)
+{
+	bool gives_way = asker->retry.generation && deploy_stage_of(asker) == STAGE_NONE;
+
+	return deploy_has_step(a->ops) && deploy_has_step(asker->ops) && !gives_way ? ORDER_FAILED
+	                                                                            : ORDER_WAITS;
+}
+
+/* Returns true if the migration has succeeded under this master, so that only a command has run it again. Its
+ * failure then belongs to that command, and not to the boot of the app that asks. */
+static bool
+has_only_failed_again(const struct app *a, const struct app *asker)
+{
+	return asker->ops && !asker->ops->asked && asker->has_served && app_is_migration(a) &&
+	       generation_has_served(a->served) && a->served->brought.number != 0;
+}
+
 /* A server is up when one of its workers serves, and a migration when it has done its work. It may have been
  * taken for a daemon before any app came after it. */
 static enum order
@@ -39,6 +60,8 @@ state_of(const struct app *a, const struct app *asker)
 {
 	unsigned ended = 0, done = 0;
 
+	if (a->wanted != APP_RUN && a->retry.generation)
+		return state_until_retry(a, asker);
 	if (a->wanted != APP_RUN)
 		return a->wanted == APP_REST && is_coming(a, asker) ? ORDER_WAITS : ORDER_UP;
 	if (schedule_is_set(a->generation) || app_is_asleep(a))
@@ -56,6 +79,10 @@ state_of(const struct app *a, const struct app *asker)
 		ended += is_done || s->state == SLOT_FAILED || s->state == SLOT_EXITED;
 	}
 	if (done == a->target_len)
+		return ORDER_UP;
+	if (ended == a->target_len && a->retry.generation)
+		return state_until_retry(a, asker);
+	if (ended == a->target_len && has_only_failed_again(a, asker))
 		return ORDER_UP;
 	return ended == a->target_len ? ORDER_FAILED : ORDER_WAITS;
 }
@@ -89,7 +116,7 @@ app_waits_for(const struct app *a)
 		return NULL;
 	if (op->kind == OP_RESTART && a->wanted == APP_RUN)
 		(void)order_find(a, op->target, &ret);
-	else if (op->kind == OP_START && a->wanted != APP_RUN)
+	else if (op->kind == OP_START && (a->wanted != APP_RUN || a->ordered))
 		(void)order_find(a, a->generation, &ret);
 	return ret;
 }
@@ -103,7 +130,7 @@ order_tell(struct app *a)
 		return;
 	a->ops->told = true;
 	note_app(a, NOTE_ORDER_WAITING, false, "%s once %s is up (see `after`)",
-	    a->wanted == APP_RUN ? "restarts" : "starts", other->name);
+	    a->ops->kind == OP_RESTART ? "restarts" : "starts", other->name);
 }
 
 bool
@@ -136,7 +163,7 @@ will_follow(const struct app *a, const struct generation *g, const struct app *f
 	for (const struct op *op = a->ops; op; op = op->next)
 		if (starts_app(op))
 			return true;
-	return g->conf->autostart || a->wanted == APP_RUN || has_run_to_end(first);
+	return g->conf->autostart || app_is_meant_to_run(a) || has_run_to_end(first);
 }
 
 bool

@@ -10,6 +10,7 @@
 #include "broodd/core/actionlist.h"
 #include "broodd/core/app.h"
 #include "broodd/core/deploy.h"
+#include "broodd/core/down.h"
 #include "broodd/core/firststart.h"
 #include "broodd/core/migration.h"
 #include "broodd/core/operation.h"
@@ -74,8 +75,10 @@ will_rest(const struct app *a)
 static bool
 is_deploy(const struct core *c, const struct event *ev)
 {
-	size_t changes = ev->configure.len;
+	size_t changes = 0;
 
+	for (size_t i = 0; i < ev->configure.len; i++)
+		changes += !ev->configure.targets[i].is_retry;
 	for (const struct app *a = c->apps; a; a = a->next)
 		changes += is_removed(ev, a);
 	if (changes == 1 && ev->configure.len == 1 && ev->configure.targets[0].starts) {
@@ -142,6 +145,9 @@ configure_app(struct core *c, const struct event *ev, struct op_args args, struc
 		request_settle_all(c, &a->going, &a->going_len, true, "configuration changed");
 		kind = t->rests ? OP_RELOAD : OP_RESTART;
 		a->wanted = APP_REST;
+	} else if (t->is_retry) {
+		kind = OP_START;
+		args.is_step = false;
 	}
 	if (a)
 		rc = opqueue_add(a, kind, &args, r);
@@ -281,6 +287,15 @@ find_moved_app(const struct core *c)
 	return NULL;
 }
 
+/* The start of an app that is down gives way to a rollback (retry.h). */
+static bool
+is_busy(const struct app *a)
+{
+	const struct op *op = a->ops;
+
+	return op && (op->next || op->kind != OP_START || !down_is_retried(a));
+}
+
 /* Returns true, with the reason in text, if the change cannot be undone as a whole. */
 static bool
 refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MAX])
@@ -290,12 +305,13 @@ refuses_rollback(const struct core *c, unsigned change, char text[ACTION_TEXT_MA
 
 	for (const struct app *a = c->apps; a; a = a->next) {
 		if (!is_undone(a, change) ||
-		    (!a->ops && (rollback_target(a) || is_on_first_release(a))))
+		    (!is_busy(a) && (rollback_target(a) || is_on_first_release(a))))
 			continue;
 		text_format(text, "cannot roll back: %s %s", a->name,
-		    a->ops ? "is busy with another operation; try again when that is over"
-		           : "has no previous release with the same addresses; deploy the earlier "
-		             "release instead");
+		    is_busy(a)
+		        ? "is busy with another operation; try again when that is over"
+		        : "has no previous release with the same addresses; deploy the earlier "
+		          "release instead");
 		return true;
 	}
 	if (is_overwritten && moved)
