@@ -293,6 +293,16 @@ goes_on(const struct app *a)
 	return false;
 }
 
+/* The restarts of an app that has crashed wait for no other app, and a failed command does not change that. */
+static bool
+resumes_retries(const struct sim *s, const struct app *a)
+{
+	for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++)
+		if (strcmp(p->app, a->name) == 0)
+			return a->ops && a->ops->unordered;
+	return false;
+}
+
 void
 judge_order(struct sim *s, const struct action *a, int app)
 {
@@ -301,7 +311,7 @@ judge_order(struct sim *s, const struct action *a, int app)
 	bool is_redone = (s->rare || s->short_of_memory) && has_answered(s);
 	bool starts = !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
 	              strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
-	              !is_redone;
+	              !is_redone && !resumes_retries(s, me);
 	/* A start by hand may have given way to a deploy in this step. */
 	bool is_deployed = me && deploy_has_step(me->ops) && me->ops->kind != OP_REMOVE &&
 	                   me->ops->step.stage != STAGE_WAITS && me->rollout.state == ROLLOUT_NONE;

@@ -376,7 +376,8 @@ on_run_command(struct sim *s, const struct action *a)
 	if (l->released)
 		wrong(s, "a release command has ended well, and runs again");
 	s->commands[app] = (struct command_watch){l, ++s->last_command};
-	plan_command_end(s, app, rnd(s, 4000) * MS, chance(s, 75));
+	plan_command_end(s, app, rnd(s, 4000) * MS,
+	    s->is_scripted ? s->faults[app] == TEMPER_GOOD : chance(s, 75));
 }
 
 static void

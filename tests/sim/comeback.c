@@ -14,36 +14,37 @@
 
 #define COMEBACK_S 300 /* for three apps in a row, each with several of the longest delays */
 
-/* Makes a working server with no setting that asks the core to give up or to stop it. */
-static void
-fill_server(struct sim *s, struct core_target *t, unsigned app)
+static bool
+is_migration(const struct sim *s, unsigned app)
 {
-	struct launch *l;
+	return s->has_migration && app == 0;
+}
 
-	if (!fill_target(s, t, s->names[app])) {
-		wrong(s, "the simulator has run out of launches");
-		return;
-	}
-	l = t->launch;
-	l->temper = TEMPER_GOOD;
-	l->manner = MANNER_TAKES;
-	l->conf.restart = RESTART_ALWAYS;
-	l->conf.restart_limit_unset = true;
-	l->conf.crash_limit = 0;
-	l->conf.restart_delay_max_ms += 3000;
-	l->conf.ready_timeout_ms += 5000;
-	l->conf.restart_at.text = NULL; /* it would revive a slot that has given up */
-	l->conf.release = NULL;
-	t->workers = 1 + t->workers % 2;
-	t->shared_workers = t->most_workers = 0;
+/* Every release of an app has the same fault, as when its database is down. */
+static void
+fill_app(struct sim *s, struct core_target *t, unsigned app, enum intent intent)
+{
+	static char *migrate[] = {(char *)"migrate", NULL}, *first[] = {(char *)"web", NULL};
+	struct launch *l = fill_server(s, t, app);
+
+	l->temper = s->faults[app];
+	l->conf.autostart = true;
+	t->intent = l->intent = intent;
+	if (is_migration(s, app))
+		make_migration(s, t);
+	else if (s->has_release[app])
+		l->conf.release = migrate;
+	if (s->has_migration && app == 1)
+		l->conf.after = first;
 }
 
 static void
-set_temper(struct sim *s, unsigned app, enum temper temper)
+set_fault(struct sim *s, unsigned app, enum temper fault)
 {
-	for (unsigned i = 0; i < s->launches_len; i++)
+	s->faults[app] = fault;
+	for (unsigned i = 0; i < s->launches_len && !is_migration(s, app); i++)
 		if (app_index(s, s->launches[i]->conf.name) == (int)app)
-			s->launches[i]->temper = temper;
+			s->launches[i]->temper = fault;
 }
 
 /* Takes away the database, the program or the health of most apps, and kills their workers. */
@@ -54,44 +55,121 @@ begin_outage(struct sim *s)
 	    TEMPER_CRASHES_AT_BOOT, TEMPER_NOT_FOUND, TEMPER_NEVER_READY, TEMPER_GOOD};
 
 	for (unsigned app = 0; app < s->apps; app++)
-		set_temper(s, app, faults[rnd(s, 4)]);
+		set_fault(s, app, faults[rnd(s, 4)]);
 	for (int i = 0; i < s->procs_len; i++)
 		if (s->procs[i].alive && s->procs[i].launch->temper != TEMPER_GOOD)
 			plan_exit(s, i, (5 + rnd(s, 1000)) * MS, 1, chance(s, 70) ? SIGSEGV : 0);
 }
 
 static void
-configure_servers(struct sim *s, bool in_outage)
+send_command(struct sim *s, struct event *ev)
 {
-	struct event ev = {.kind = EVENT_CONFIGURE, .request = next_request(s)};
-	struct core_target targets[APPS_MAX];
-
-	choose_code(s);
 	forgive_all(s);
-	for (unsigned app = 0; app < s->apps; app++) {
-		fill_server(s, &targets[app], app);
-		targets[app].starts = true;
+	for (unsigned app = 0; app < s->apps; app++)
 		disturb(s, (int)app);
-	}
-	if (in_outage)
-		begin_outage(s);
-	ev.configure.targets = targets;
-	ev.configure.len = s->apps;
-	if (!s->wrong)
-		step(s, &ev);
+	ev->request = next_request(s);
+	step(s, ev);
 }
 
-/* Runs until every app has had a live process that was ready, or the time is up. */
+/* At boot, each app has served with this release, and with another one before. */
+static void
+start_project(struct sim *s, bool is_boot)
+{
+	struct core_target targets[APPS_MAX];
+	struct app_past past[APPS_MAX];
+	struct event ev = {
+	    .kind = EVENT_CONFIGURE, .configure = {.targets = targets, .len = s->apps}};
+
+	for (unsigned app = 0; app < s->apps; app++) {
+		struct launch *l;
+
+		s->releases.code = 4;
+		fill_app(s, &targets[app], app, INTENT_START);
+		if (!is_boot)
+			continue;
+		l = targets[app].launch;
+		targets[app].retries = l->retries = true;
+		targets[app].past = &past[app];
+		past[app] = (struct app_past){.is_served = true, .deployed.number = 1};
+		s->releases.code = 3;
+		fill_app(s, &past[app].previous, app, INTENT_START);
+		l = past[app].previous.launch;
+		l->released = true;
+		l->ready_at = s->now;
+		ev.configure.last_change = 1;
+	}
+	s->releases.code = 4;
+	send_command(s, &ev);
+}
+
+/* A deploy, a reload or an apply, of most apps. */
+static void
+change_project(struct sim *s)
+{
+	enum intent intent = (enum intent)rnd(s, INTENT_DEPLOY_ALL + 1);
+	struct core_target targets[APPS_MAX];
+	const char *kept[APPS_MAX];
+	struct event ev = {
+	    .kind = EVENT_CONFIGURE, .configure = {.targets = targets, .kept = kept}};
+
+	for (unsigned app = 0; app < s->apps; app++) {
+		struct core_target *t = &targets[ev.configure.len];
+
+		if (chance(s, 20)) {
+			kept[ev.configure.kept_len++] = s->names[app];
+			continue;
+		}
+		fill_app(s, t, app, intent);
+		t->starts = intent == INTENT_DEPLOY_ALL;
+		t->is_retry = intent == INTENT_START && chance(s, 50);
+		ev.configure.len++;
+	}
+	send_command(s, &ev);
+}
+
+/* Anything that an operator may try, short of stopping an app. */
+static void
+type_command(struct sim *s)
+{
+	static const enum event_kind kinds[] = {EVENT_CONFIGURE, EVENT_CONFIGURE, EVENT_START,
+	    EVENT_START, EVENT_RESTART, EVENT_RELOAD, EVENT_ROLLBACK, EVENT_SCALE};
+	unsigned app = rnd(s, s->apps);
+	struct event ev = {.kind = kinds[rnd(s, 8)], .app = s->names[app]};
+
+	if (chance(s, 40))
+		choose_code(s);
+	if (ev.kind == EVENT_CONFIGURE) {
+		change_project(s);
+		return;
+	}
+	if (ev.kind == EVENT_SCALE)
+		ev.scale.workers = is_migration(s, app) ? 1 : 1 + rnd(s, 2);
+	else if (ev.kind != EVENT_ROLLBACK)
+		fill_app(s, &ev.target, app, ev.kind == EVENT_START ? INTENT_START : INTENT_DEPLOY);
+	else if (chance(s, 50))
+		ev.app = NULL;
+	send_command(s, &ev);
+}
+
+static bool
+is_all_answered(const struct sim *s, request_id first)
+{
+	while (first <= s->asked && s->answered[first])
+		first++;
+	return first > s->asked;
+}
+
+/* Runs until every command has been answered and every server has been seen serving since, or the time is up. */
 static void
 await_apps(struct sim *s, bool is_up[APPS_MAX])
 {
-	unsigned up = 0;
+	unsigned up = s->has_migration;
 
 	for (int second = 0; second < COMEBACK_S && up < s->apps; second++) {
 		run_until(s, s->now + SEC);
 		for (const struct proc *p = s->procs; p < s->procs + s->procs_len; p++) {
-			if (p->alive && !p->ended && p->ever_ready &&
-			    !is_up[app_index(s, p->app)]) {
+			if (p->alive && !p->ended && p->ever_ready && is_all_answered(s, 2) &&
+			    p->launch->temper == TEMPER_GOOD && !is_up[app_index(s, p->app)]) {
 				is_up[app_index(s, p->app)] = true;
 				up++;
 			}
@@ -99,18 +177,21 @@ await_apps(struct sim *s, bool is_up[APPS_MAX])
 	}
 }
 
-/* During the outage, the master may be replaced, and the operator may try a deploy. */
+/* During the outage, the master may be replaced, and the operator types commands, some in quick succession. */
 static void
 endure_outage(struct sim *s)
 {
-	run_until(s, s->now + (2 + rnd(s, 40)) * SEC);
-	if (!s->ended && !s->wrong && chance(s, 30))
-		succeed(s, s->rng, chance(s, 50));
-	if (!s->ended && !s->wrong && chance(s, 20))
-		configure_servers(s, true);
-	run_until(s, s->now + (2 + rnd(s, 40)) * SEC);
+	run_until(s, s->now + (2 + rnd(s, 20)) * SEC);
+	for (unsigned n = rnd(s, 5); n > 0 && !s->ended && !s->wrong; n--) {
+		if (chance(s, 20))
+			succeed(s, s->rng, chance(s, 50));
+		else
+			type_command(s);
+		run_until(s, s->now + rnd(s, chance(s, 40) ? 2000 : 20000) * MS);
+	}
 	for (unsigned app = 0; app < s->apps; app++)
-		set_temper(s, app, TEMPER_GOOD);
+		set_fault(s, app, TEMPER_GOOD);
+	say(s, "the cause is gone");
 }
 
 void
@@ -119,9 +200,14 @@ live_through_outages(struct sim *s, enum boot boot, bool served[APPS_MAX])
 	bool is_up[APPS_MAX] = {0};
 	bool may_exit = boot == BOOT_MANAGED; /* the service manager boots again */
 
-	s->calm = true;
+	s->calm = s->is_scripted = true;
+	s->has_migration = s->apps > 1 && chance(s, 40);
+	for (unsigned app = 0; app < s->apps; app++)
+		s->has_release[app] = chance(s, 40);
 	core_set_boot(s->core, boot);
-	configure_servers(s, boot != BOOT_NONE);
+	if (boot != BOOT_NONE)
+		begin_outage(s);
+	start_project(s, boot != BOOT_NONE);
 	if (boot == BOOT_NONE) {
 		await_apps(s, served);
 		/* A typed first start may still fail until all its workers are ready. */

@@ -74,6 +74,7 @@ random_conf(struct sim *s, struct conf_app *c, const char *name)
 		c->restart_delay_ms = c->restart_delay_max_ms = 1 + rnd(s, 100);
 		c->restart_window_ms = 600000;
 	}
+	c->restart_limit_unset = s->has_default_limit && c->restart_limit < 65;
 	c->crash_burst = rnd(s, 6);
 	c->crash_refill_ms = 500 + rnd(s, 3000);
 	c->min_uptime_ms = chance(s, 40) ? 100 + rnd(s, 5000) : 0;
@@ -278,4 +279,42 @@ fill_target(struct sim *s, struct core_target *t, const char *name)
 	if (s->singles && rnd_aside(s, 2) == 0)
 		make_single(l, t);
 	return true;
+}
+
+struct launch *
+fill_server(struct sim *s, struct core_target *t, unsigned app)
+{
+	struct launch *l;
+
+	if (!fill_target(s, t, s->names[app]))
+		abort(); /* these runs need only a few launches */
+	l = t->launch;
+	l->temper = TEMPER_GOOD;
+	l->manner = MANNER_TAKES;
+	l->conf.restart = RESTART_ALWAYS;
+	l->conf.restart_limit_unset = true;
+	l->conf.crash_limit = 0;
+	l->conf.restart_delay_max_ms += 3000;
+	l->conf.ready_timeout_ms += 5000;
+	l->conf.restart_at.text = NULL; /* it would revive a slot that has given up */
+	l->conf.release = NULL;
+	t->workers = 1 + t->workers % 2;
+	t->shared_workers = t->most_workers = 0;
+	return l;
+}
+
+void
+make_migration(struct sim *s, struct core_target *t)
+{
+	struct launch *l = t->launch;
+
+	random_task(s, l);
+	l->node = false;
+	l->conf.restart = RESTART_NEVER;
+	l->conf.ready_assumed = false;
+	l->conf.compat = COMPAT_NONE;
+	l->conf.spares = 0;
+	t->workers = 1;
+	t->offered = false;
+	t->plan = plan_of(l, false);
 }

@@ -57,6 +57,8 @@ plan_noise(struct sim *s, int i)
 	    EVENT_ALIVE, EVENT_EMPTIED, EVENT_QUIET, EVENT_INTERVAL, EVENT_TRIGGER};
 	struct event ev = event_of(kinds[rnd(s, 13)], s->procs[i].worker);
 
+	if (s->is_quiet)
+		return;
 	if (ev.kind == EVENT_EXTEND)
 		ev.extend.us = rnd(s, 3) * SEC;
 	else if (ev.kind == EVENT_INTERVAL)
@@ -165,7 +167,7 @@ plan_life(struct sim *s, int i)
 	uint64_t boot = (1 + rnd(s, 400)) * MS;
 
 	p->speaks = chance(s, 50);
-	if (chance(s, 25)) {
+	if (!s->is_quiet && chance(s, 25)) {
 		p->stalls_from = s->now + boot + rnd(s, 3000) * MS;
 		p->stalls_to = p->stalls_from + (1 + rnd(s, chance(s, 70) ? 300 : 8000)) * MS;
 		plan_blocked_reports(s, i);
@@ -177,6 +179,15 @@ plan_life(struct sim *s, int i)
 	}
 	if (p->launch->temper == TEMPER_LIMITED && is_over_limit(s, p)) {
 		plan_exit(s, i, boot / 2, 1, 0);
+		return;
+	}
+	if (p->launch->fails_late) {
+		plan_exit(s, i, p->slot > 0 ? boot : boot + rnd(s, 700) * MS, 1, 0);
+		if (p->slot > 0)
+			return;
+	}
+	if (s->is_scripted && p->launch->temper == TEMPER_WORKS) {
+		plan_exit(s, i, 10 * boot, s->faults[app_index(s, p->app)] != TEMPER_GOOD, 0);
 		return;
 	}
 	switch (p->launch->temper) {

@@ -8,6 +8,7 @@
 
 #include "clients.h"
 #include "comeback.h"
+#include "latefailure.h"
 #include "liveness.h"
 #include "operator.h"
 #include "releases.h"
@@ -76,6 +77,7 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->sleeps = seed % 11 == 0;
 	s->singles = seed % 13 == 5;
 	s->is_saved = seed % 5 == 2;
+	s->has_default_limit = seed % 29 >= 24;
 	s->rolls_back = seed % 19 < 6;
 	s->proves = seed % 7 < 3;
 	s->answers = seed % 17 == 12;
@@ -98,6 +100,8 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 		core_set_awaited(s->core, true);
 	if (s->rare && rnd_aside(s, 5) == 0)
 		core_set_exit_when(s->core, EXIT_WHEN_ANY_FAILED);
+	if (s->is_saved && seed % 31 >= 16)
+		core_set_boot(s->core, seed % 31 >= 26 ? BOOT_MANAGED : BOOT_UNMANAGED);
 	configure(s);
 	acts = rnd(s, 12);
 	for (unsigned i = 0; i < acts && !s->ended && !s->wrong; i++) {
@@ -137,6 +141,16 @@ live_with_outages(
 	return sim_finish(s);
 }
 
+static const char *
+live_with_late_failure(uint64_t seed, struct sim_coverage *cov, FILE *log)
+{
+	struct sim *s = sim_new(seed, cov, log);
+
+	say(s, "a run with a rollout that fails late begins");
+	live_through_late_failure(s);
+	return sim_finish(s);
+}
+
 const char *
 sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 {
@@ -144,7 +158,9 @@ sim_live(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	enum boot boot = seed % 3 == 0 ? BOOT_MANAGED : BOOT_UNMANAGED;
 	bool served[APPS_MAX] = {0};
 
-	if (what || seed % 20 != 1)
+	if (!what && seed % 20 == 2)
+		return live_with_late_failure(seed, cov, log);
+	if (what || seed % 10 != 1)
 		return what;
 	what = live_with_outages(seed, BOOT_NONE, served, cov, log);
 	return what ? what : live_with_outages(seed, boot, served, cov, log);

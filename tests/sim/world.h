@@ -47,6 +47,7 @@ struct launch {
 	unsigned index;
 	enum temper temper;
 	unsigned bad_slot; /* TEMPER_ONE_BAD_SLOT */
+	bool fails_late; /* only its first slot starts, and that worker dies soon (latefailure.c) */
 	bool intact;
 	bool node; /* its workers ask before they listen */
 	bool adhoc; /* as the command line writes it: no address, but an offer */
@@ -335,6 +336,11 @@ struct sim {
 	bool stood_still; /* this step comes after a standstill */
 	uint64_t stepped_at;
 	bool calm; /* no faults of memory or fork any more */
+	bool is_scripted; /* migrations fail only through `faults`, and do nothing else */
+	bool is_quiet; /* no program stalls, or sends stray messages */
+	enum temper faults[APPS_MAX]; /* of the current outage (comeback.c) */
+	bool has_migration, has_release[APPS_MAX]; /* in a run with outages */
+	bool has_default_limit; /* restart_limit is not set */
 	bool rare; /* a life in which rare things happen, too: its other draws are its own */
 	uint64_t famine_to; /* there is no memory at all until then */
 	unsigned room; /* processes that the system has room for; 0 = for all */
