@@ -1,6 +1,6 @@
 /*
  * addon: brood-node.so, which the preload script loads into Node.js workers. It runs loopwatch for
- * the main thread, and gets JavaScript stacks from V8 with an interrupt.
+ * the main thread, measures its lag, and gets JavaScript stacks from V8 with an interrupt.
  *
  * One binary serves all versions of Node.js, so it declares the few functions of V8 and Node-API
  * that it needs. A mangled name includes the parameter types, and the module is linked with -z now:
@@ -40,6 +40,10 @@ struct v8_location v8_frame_location(void *frame) __asm__("_ZNK2v810StackFrame11
 int napi_get_uv_event_loop(void *env, uv_loop_t **ret);
 int napi_add_env_cleanup_hook(void *env, void (*fn)(void *arg), void *arg);
 int napi_has_named_property(void *env, void *object, const char *name, bool *ret);
+int napi_set_named_property(void *env, void *object, const char *name, void *value);
+int napi_create_function(void *env, const char *name, size_t len, void *(*fn)(void *env, void *call),
+    void *arg, void **ret);
+int napi_create_double(void *env, double number, void **ret);
 int napi_open_handle_scope(void *env, void **ret);
 int napi_close_handle_scope(void *env, void *scope);
 int napi_get_value_string_utf8(void *env, void *value, char *buf, size_t size, size_t *ret_len);
@@ -49,6 +53,7 @@ static struct {
 	void *env, *isolate;
 	uv_loop_t *loop;
 	uv_prepare_t prepare;
+	int64_t turn_began_ns, longest_turn_ns; /* in busy time, since take_longest_turn() */
 	bool is_cluster_worker, is_ending;
 } node;
 
@@ -123,10 +128,31 @@ is_the_worker(void)
 }
 
 static void
+note_turn_end(int64_t busy_ns)
+{
+	if (busy_ns - node.turn_began_ns > node.longest_turn_ns)
+		node.longest_turn_ns = busy_ns - node.turn_began_ns;
+	node.turn_began_ns = busy_ns;
+}
+
+/* takeLongestTurnMs() returns the longest turn of the loop since its previous call. */
+static void *
+take_longest_turn(void *env, void *call)
+{
+	void *ms = NULL;
+
+	(void)call;
+	note_turn_end(loopwatch_busy_ns());
+	(void)napi_create_double(env, (double)node.longest_turn_ns / 1e6, &ms);
+	node.longest_turn_ns = 0;
+	return ms;
+}
+
+static void
 on_prepare(uv_prepare_t *prepare)
 {
 	(void)prepare;
-	loopwatch_turn();
+	note_turn_end(loopwatch_turn());
 }
 
 static void
@@ -153,6 +179,7 @@ napi_register_module_v1(void *env, void *exports)
 	    .idle_ns = loop_idle_ns,
 	    .capture = request_stack,
 	    .may_report = is_the_worker};
+	void *function;
 
 	if (node.env || napi_get_uv_event_loop(env, &node.loop) != 0)
 		return exports;
@@ -166,5 +193,8 @@ napi_register_module_v1(void *env, void *exports)
 	uv_unref((uv_handle_t *)&node.prepare);
 	v8_before_each_call(node.isolate, on_call);
 	(void)napi_add_env_cleanup_hook(env, on_cleanup, NULL);
+	node.turn_began_ns = loopwatch_busy_ns();
+	if (napi_create_function(env, NULL, 0, take_longest_turn, NULL, &function) == 0)
+		(void)napi_set_named_property(env, exports, "takeLongestTurnMs", function);
 	return exports;
 }

@@ -80,6 +80,12 @@ is_silent() {
 	retry_until 60 is_silent
 }
 
+@test "lag is also measured without the addon" {
+	COMMAND="node --no-addons plain.cjs" web
+	run -1 grep brood-node.so "/proc/$(ctl pid web.0)/maps"
+	retry_until 30 has_lag
+}
+
 @test "behind a wrapper, the server reports and the wrapper does not" {
 	echo 'require("child_process").spawn(process.execPath, ["plain.cjs"], {stdio: "inherit"})' \
 		> "$T/wrapper.cjs"

@@ -13,7 +13,7 @@ const diagnostics = require('diagnostics_channel');
 const {constants, openSync, writeSync} = require('fs');
 
 const BEAT_MS = 1000;
-const SAMPLE_MS = 25;		/* resolution of the lag while the process is active */
+const SAMPLE_MS = 25;		/* resolution of the lag without the addon */
 const SEARCH_MS = 8000;		/* how long to watch for a server behind a wrapper */
 const BUSY = 0.2;		/* a loop that is busier than this is active even without clients */
 const HEAP_STEP = 16 << 20;	/* growth that is reported even if the process is idle */
@@ -51,7 +51,7 @@ function subscribe(name, f) {
 	const channel = diagnostics.channel(name);
 
 	channels.push(channel);
-	channel.subscribe(guarded(f));
+	channel.subscribe(f);
 }
 
 /* If the FIFO is full, this throws, and the next period tries again. */
@@ -175,8 +175,10 @@ function report() {
 	sent = beat;
 }
 
-/* -- Event-loop lag: how late a timer fires. */
+/* -- Event-loop lag. The addon times each turn of the loop anyway. Without it, a timer samples the lag
+ * while the process is active, which costs more than everything else in this file. */
 
+let takeLongestTurnMs;
 let beatTimer = null;
 let beatDueMs = 0;
 let sampleTimer = null;
@@ -200,6 +202,10 @@ function onSample() {
 }
 
 function onBeat() {
+	const turnMs = takeLongestTurnMs?.() ?? 0;
+
+	if (beatTimer)
+		lagMs = Math.max(lagMs, turnMs);
 	noteDelay(beatDueMs);
 	noteDelay(sampleDueMs);
 	beatDueMs = nowMs() + BEAT_MS;
@@ -209,6 +215,8 @@ function onBeat() {
 		beatTimer = setTimeout(guarded(onBeat), BEAT_MS).unref();
 	guarded(report)();
 	guarded(reportWaiting)();
+	if (takeLongestTurnMs)
+		return;
 	if (isActive)
 		startSampling();
 	else
@@ -233,7 +241,7 @@ function count(request, status) {
 
 /* Runs before the app's handler, so that a handler that blocks an idle loop is measured. */
 function onRequest() {
-	if (sampleDueMs === 0 && beatTimer)
+	if (sampleDueMs === 0 && beatTimer && !takeLongestTurnMs)
 		startSampling();
 }
 
@@ -251,9 +259,15 @@ function watchRequestStarts(wanted) {
 	isWatchingStarts = wanted;
 }
 
-function onResponse({request, response}) {
-	if (!isProbe(request.headers))
-		count(request, response.statusCode);
+/* This runs for every request, so it avoids guarded(), whose call V8 cannot inline. Reading the
+ * headers is free: Node has already built them for its own checks. */
+function onResponse(message) {
+	try {
+		if (!isProbe(message.request.headers))
+			count(message.request, message.response.statusCode);
+	} catch {
+		/* The request is not counted. */
+	}
 }
 
 /* HTTP/2 has no diagnostics channel before Node 22. */
@@ -301,10 +315,11 @@ function beginIfServer(delayMs) {
 
 /* The FIFO is opened at once, because the app may drop its privileges later. Never stat it: in Node 20,
  * realpathSync() looks at the result of the last stat call, and stops following links if that was a FIFO. */
-exports.start = (path, isWrapped, listResponses) => {
+exports.start = (path, isWrapped, listResponses, addon) => {
+	takeLongestTurnMs = addon?.takeLongestTurnMs;
 	responsesOf = listResponses;
 	fifo = openSync(path, constants.O_WRONLY | constants.O_NONBLOCK);
-	subscribe('net.server.socket', onConnection);
+	subscribe('net.server.socket', guarded(onConnection));
 	subscribe('http.server.response.finish', onResponse);
 	if (isWrapped)
 		setTimeout(guarded(beginIfServer), 0, SEARCH_MS / 64).unref();

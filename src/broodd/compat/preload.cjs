@@ -552,33 +552,34 @@ function watchAllSessions() {
 }
 
 /* Behind a wrapper the variable stays, because this process may be the wrapper. */
-function startMetrics(isWrapped) {
+function startMetrics(isWrapped, addon) {
 	const fifo = process.env.BROOD_METRICS_FIFO;
 
 	if (!fifo || !require('worker_threads').isMainThread)
 		return;
 	if (!isWrapped)
 		delete process.env.BROOD_METRICS_FIFO;
-	require('./node-metrics.cjs').start(fifo, isWrapped, responsesOf);
+	require('./node-metrics.cjs').start(fifo, isWrapped, responsesOf, addon);
 }
 
 /* Loads the addon that notices a blocked event loop and takes its stack (src/brood-node). In a build tree,
- * libtool keeps it in .libs. */
+ * libtool keeps it in .libs. Returns its exports. */
 function loadAddon() {
 	const file = ['brood-node.so', '.libs/brood-node.so'].map((name) => `${__dirname}/${name}`)
 	    .find((path) => require('fs').existsSync(path));
 	const isOwnWorker = !process.env.BROOD_NODE_WRAPPED && isClusterWorker();
+	const addon = isOwnWorker ? {clusterWorker: true} : {};
 
 	if (file && require('worker_threads').isMainThread)
-		process.dlopen({exports: isOwnWorker ? {clusterWorker: true} : {}}, file);
+		process.dlopen({exports: addon}, file);
+	return addon;
 }
 
 function main() {
 	/* turbo passes NODE_OPTIONS on to its tasks, but filters out brood's own variables. */
 	if (process.env.TURBO_HASH && !process.env.BROOD_APP)
 		process.env.BROOD_NODE_WRAPPED = '1';
-	attempt(loadAddon);
-	attempt(startMetrics, Boolean(process.env.BROOD_NODE_WRAPPED));
+	attempt(startMetrics, Boolean(process.env.BROOD_NODE_WRAPPED), attempt(loadAddon));
 	/* This process may be the wrapper, so the app still needs NODE_OPTIONS. */
 	if (process.env.BROOD_NODE_WRAPPED) {
 		if (!require('worker_threads').isMainThread)

@@ -69,8 +69,8 @@ monotonic_ns(void)
 }
 
 /* Reads the clock first, so that being preempted in between can only make the result too small. */
-static int64_t
-busy_ns(void)
+int64_t
+loopwatch_busy_ns(void)
 {
 	int64_t now_ns = monotonic_ns();
 
@@ -98,11 +98,14 @@ end_turn(int64_t next_turn_ns)
 		wake_thread();
 }
 
-void
+int64_t
 loopwatch_turn(void)
 {
-	end_turn(busy_ns());
+	int64_t busy_ns = loopwatch_busy_ns();
+
+	end_turn(busy_ns);
 	loopwatch_enter();
+	return busy_ns;
 }
 
 void
@@ -122,7 +125,7 @@ is_loop_idle(void)
 static struct turn
 current_turn(void)
 {
-	int64_t now_ns = monotonic_ns(), now_busy_ns = busy_ns(), since_ns = 0;
+	int64_t now_ns = monotonic_ns(), now_busy_ns = loopwatch_busy_ns(), since_ns = 0;
 	struct turn t = {.id = atomic_load(&watch.turn_ns), .thread = watch.loop_tid};
 	pid_t thread = 0;
 

@@ -68,10 +68,13 @@ int loopwatch_start(const struct loopwatch_host *host);
 void loopwatch_stop(void);
 
 /* The loop's thread calls these: turn at least once in each turn, enter before it runs the
- * program's code, and sleep before a wait that idle_ns() does not count, with turn after it. */
-void loopwatch_turn(void);
+ * program's code, and sleep before a wait that idle_ns() does not count, with turn after it.
+ * loopwatch_turn() returns loopwatch_busy_ns(). */
+int64_t loopwatch_turn(void);
 void loopwatch_enter(void);
 void loopwatch_sleep(void);
+/* Returns the time on a clock that stops while idle_ns() advances. */
+int64_t loopwatch_busy_ns(void);
 
 /* Appends a line to s, unless it does not fit. */
 void loopwatch_add(struct loopwatch_stack *s, const char *fmt, ...)
