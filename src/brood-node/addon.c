@@ -41,8 +41,8 @@ int napi_get_uv_event_loop(void *env, uv_loop_t **ret);
 int napi_add_env_cleanup_hook(void *env, void (*fn)(void *arg), void *arg);
 int napi_has_named_property(void *env, void *object, const char *name, bool *ret);
 int napi_set_named_property(void *env, void *object, const char *name, void *value);
-int napi_create_function(void *env, const char *name, size_t len, void *(*fn)(void *env, void *call),
-    void *arg, void **ret);
+int napi_create_function(void *env, const char *name, size_t len,
+    void *(*fn)(void *env, void *call), void *arg, void **ret);
 int napi_create_double(void *env, double number, void **ret);
 int napi_open_handle_scope(void *env, void **ret);
 int napi_close_handle_scope(void *env, void *scope);

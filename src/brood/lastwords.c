@@ -83,7 +83,8 @@ lastwords_add(
 		str_add_escaped(&raw, words, n);
 		/* The master has escaped a leading tab already. */
 		lines[len].is_frame = backtrace_next(&trace, words, n) == BACKTRACE_FRAME ||
-		    *words == ' ' || *words == '\t' || strncmp(words, "\\x09", 4) == 0;
+		                      *words == ' ' || *words == '\t' ||
+		                      strncmp(words, "\\x09", 4) == 0;
 		lines[len].is_error = words == error;
 		lines[len].rows = term_add_wrapped(&lines[len].text, str_text(&raw), width, prefix);
 		len++;

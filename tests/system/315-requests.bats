@@ -79,7 +79,7 @@ hold() {
 	retry_until 20 slowest_is "GET /api/hang/2 false"
 }
 
-@test "beats go on when a worker is out of descriptors" {
+@test "beats continue when a worker is out of descriptors" {
 	web "node troubled.cjs" "limit_nofile = 100"
 	hold "GET /api/leak"
 	printf 'GET /api/fail HTTP/1.1\r\nHost: web\r\n\r\n' >&"$held"

@@ -116,7 +116,8 @@ START_TEST(the_last_report_wins_and_stays_on_a_small_screen)
 		ck_assert_msg(strcmp(str_text(&error), reports[last].error) == 0, SEED_FMT "%s",
 		    seed_now, str_text(&error));
 		lastwords_add_both(&screen, WARNING, text.data, "| ", 0, 1 + seed_draw(20));
-		ck_assert_msg(strstr(screen.data, error.data), SEED_FMT "%s", seed_now, screen.data);
+		ck_assert_msg(
+		    strstr(screen.data, error.data), SEED_FMT "%s", seed_now, screen.data);
 		str_free(&text);
 		str_free(&screen);
 		str_free(&error);

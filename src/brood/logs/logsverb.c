@@ -340,7 +340,8 @@ print_history(struct stream *st)
 		total += rewind_files(l, sought - total);
 	merge(l, total > l->most ? total - l->most : 0);
 	if (seeks_more && total > l->most && !st->failed)
-		cli_hint(st->cli, "(older matches are not shown; use -n with more than %zu)", l->most);
+		cli_hint(
+		    st->cli, "(older matches are not shown; use -n with more than %zu)", l->most);
 	return code;
 }
 

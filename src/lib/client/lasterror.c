@@ -149,7 +149,8 @@ on_log_record(void *arg, const char *method, const json_t *record)
 
 	if (strcmp(method, "log") == 0 &&
 	    states_error(&s->runs[slot][is_stderr], line, strlen(line)) &&
-	    when_parse(text_of(record, "time"), &ms) == 0 && ms + s->max_age_ms >= clock_wall_ms()) {
+	    when_parse(text_of(record, "time"), &ms) == 0 &&
+	    ms + s->max_age_ms >= clock_wall_ms()) {
 		str_reset(&s->found);
 		str_add(&s->found, line);
 	}

@@ -37,14 +37,14 @@ begins_with_any(const char *line, const char *const *prefixes)
 	return *prefixes != NULL;
 }
 
-/* "app.rb:12:in `total'". The first frame of an uncaught exception goes on with the message. */
+/* "app.rb:12:in `total'". The first frame of an uncaught exception also has the message. */
 static bool
 has_ruby_location(const char *line)
 {
-	const char *blank = strchr(line, ' ');
+	const char *space = strchr(line, ' ');
 
-	return blank && blank - line > 3 && word_begins(blank - 3, ":in ") &&
-	       (blank[1] == '`' || blank[1] == '\'');
+	return space && space - line > 3 && word_begins(space - 3, ":in ") &&
+	       (space[1] == '`' || space[1] == '\'');
 }
 
 static bool
@@ -57,7 +57,8 @@ is_frame_line(const char *line)
 	if (digits > 0 && word_begins(text + digits, ": 0x"))
 		return true; /* V8's native frames are numbered */
 	return (text > line && begins_with_any(text, indented)) ||
-	       word_begins(text, "--- End of ") || (has_ruby_location(text) && !strstr(text, "': "));
+	       word_begins(text, "--- End of ") ||
+	       (has_ruby_location(text) && !strstr(text, "': "));
 }
 
 static bool
@@ -124,7 +125,8 @@ reports_exception(const char *line)
 static enum backtrace_line
 classify_line(enum backtrace_line last, const char *line)
 {
-	static const char *const python[] = {"Traceback (most recent call last):", "  File \"", NULL};
+	static const char *const python[] = {
+	    "Traceback (most recent call last):", "  File \"", NULL};
 	static const char *const details[] = {"}", "]", "[signal SIG", "----- Native stack trace",
 	    "During handling of the above exception", "The above exception was the direct cause",
 	    NULL};
@@ -133,7 +135,8 @@ classify_line(enum backtrace_line last, const char *line)
 
 	if (begins_with_any(line, python) || (last == BACKTRACE_PYTHON && is_indented))
 		return BACKTRACE_PYTHON;
-	if ((last == BACKTRACE_PYTHON && is_named_message(line)) || word_begins(line, "Caused by: "))
+	if ((last == BACKTRACE_PYTHON && is_named_message(line)) ||
+	    word_begins(line, "Caused by: "))
 		return BACKTRACE_CAUSE;
 	if (is_frame_line(line))
 		return BACKTRACE_FRAME;

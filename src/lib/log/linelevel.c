@@ -10,7 +10,7 @@
 #include "lib/util/colour.h"
 #include "lib/log/log.h"
 
-#define HEAD_BYTES 128 /* a level further back is a word of the text */
+#define HEAD_BYTES        128 /* a level further back is a word of the text */
 #define MESSAGE_LINES_MAX 20
 
 static const struct {
@@ -134,7 +134,7 @@ linelevel_find(const char *text, size_t len)
 static int
 level_of_heading(const struct linelevel_run *run, bool ends_python, const char *text, size_t len)
 {
-	const char *blank = memchr(text, ' ', len);
+	const char *space = memchr(text, ' ', len);
 	int level = -1;
 
 	switch (run->trace.last) {
@@ -143,7 +143,7 @@ level_of_heading(const struct linelevel_run *run, bool ends_python, const char *
 		return linelevel_find(text, len);
 	case BACKTRACE_EXCEPTION:
 		/* In "TypeError: DEBUG is not set", the word is part of the message. */
-		if (!blank || !memmem(text, (size_t)(blank - text), "Error", strlen("Error")))
+		if (!space || !memmem(text, (size_t)(space - text), "Error", strlen("Error")))
 			level = linelevel_find(text, len);
 		return level >= 0 ? level : LOG_LEVEL_ERROR;
 	case BACKTRACE_CAUSE:
