@@ -14,23 +14,45 @@
 #include "lib/proto/printable.h"
 #include "lib/util/units.h"
 
-/* file is NULL for an instance that has a text. */
-static void
-add_entry(json_t *roster, const char *app, const char *instance, const char *text, const char *file)
+static json_t *
+parse_memo(const char *text)
 {
 	struct str line = {0};
-	const char *spelling;
 	json_t *memo;
 
 	conf_text_get_memo(text, &line);
 	memo = jsonparse(str_text(&line), line.len, 0, NULL);
-	spelling = text_of(json_object_get(memo, "spellings"), app);
+	str_free(&line);
+	return memo;
+}
+
+bool
+roster_shares_master(const struct instance *in)
+{
+	struct str text = {0};
+	json_t *memo;
+	size_t apps;
+
+	served_get_text(in, &text);
+	memo = parse_memo(str_text(&text));
+	apps = json_object_size(json_object_get(memo, "spellings"));
+	json_decref(memo);
+	str_free(&text);
+	return apps > 1;
+}
+
+/* file is NULL for an instance that has a text. */
+static void
+add_entry(json_t *roster, const char *app, const char *instance, const char *text, const char *file)
+{
+	json_t *memo = parse_memo(text);
+	const char *spelling = text_of(json_object_get(memo, "spellings"), app);
+
 	(void)json_object_set_new(roster, app,
 	    json_pack("{s:o, s:o, s:O*, s:s, s:o*}", "instance", json_shown(instance), "text",
 	        json_string_nocheck(text), "memo", memo, "spelling", *spelling ? spelling : app,
 	        "file", file ? json_shown(file) : NULL));
 	json_decref(memo);
-	str_free(&line);
 }
 
 static void

@@ -11,8 +11,10 @@
 #define BROOD_DIRECT_ROSTER_H
 
 #include <jansson.h>
+#include <stdbool.h>
 
 struct cli;
+struct instance;
 
 /* Returns a new object that maps app names to {"instance", "text", "memo", "spelling", "file"}. An app has
  * "file" if a configuration file defines it. A stopped project appears only under its instance's name. */
@@ -20,5 +22,7 @@ json_t *roster_load(const struct cli *cli);
 /* Returns the apps that a name such as "My App", "GROUP:*" or "GROUP:PROGRAM" stands for, as
  * target_list_names() does, or NULL if there are none. A valid app name always stands for itself. */
 json_t *roster_match_spelling(const struct cli *cli, const char *word);
+/* Returns true if the master runs several apps of such a file, as under `brood run`. */
+bool roster_shares_master(const struct instance *in);
 
 #endif

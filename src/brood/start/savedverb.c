@@ -20,6 +20,7 @@
 #include "brood/cli.h"
 #include "brood/commands.h"
 #include "brood/commands/apply.h"
+#include "brood/direct/roster.h"
 #include "brood/fanout.h"
 #include "lib/client/interrupt.h"
 #include "brood/logs/logplace.h"
@@ -755,6 +756,10 @@ delete_resolved(const struct cli *cli, struct target *t)
 		           : cli_fail(
 		                 cli, CLI_FAILED, "several instances have %s; add -i NAME", name);
 	}
+	if (in->client && t->name && roster_shares_master(in))
+		return cli_fail(cli, CLI_FAILED,
+		    "%s shares its master with other apps; use `brood stop %s` or `brood shutdown`",
+		    name, name);
 	if (!in->client || is_adhoc(in) || (!t->name && s))
 		return delete_instance(cli, t, s ? s->name : in->name, s);
 	if (instance_get_status(in, 0, &f) < 0)
