@@ -20,6 +20,7 @@ elsewhere_answer(const char *word)
 	} rows[] = {
 	    /* PM2 */
 	    {"dash", "`brood top` shows all apps, live"},
+	    {"del", delete},
 	    {"install", modules},
 	    {"uninstall", modules},
 	    {"set", modules},
@@ -121,6 +122,7 @@ elsewhere_option(const char *option)
 	    {"v", "`brood --version` prints the version"},
 	    {"only", "name the app itself: `brood reload APP`"},
 	    {"tail", "-n sets the number of lines: brood logs -n 3"},
+	    {"c", "-c goes after a command that reads a file; the others find the master without it"},
 	    {"no-daemon", background},
 	    {"u", boot},
 	    {"hp", boot},

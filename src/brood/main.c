@@ -86,6 +86,8 @@ run_command(const struct cli *cli)
 		code = cli_fail_done(cli, &f);
 	if (names)
 		code = run_for_apps(cli, names);
+	if (!file && code != CLI_OK)
+		direct_explain_no_file(cli);
 	json_decref(names);
 	return code;
 }

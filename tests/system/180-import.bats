@@ -400,6 +400,16 @@ END
 	has "command = node --enable-source-maps y.js"
 }
 
+@test "an ecosystem file that runs directly keeps the prestart script" {
+	need node npm
+	echo '{"scripts": {"prestart": "touch built", "start": "node web.js"}}' > package.json
+	echo 'setInterval(() => {}, 1000)' > web.js
+	echo '{name: "web", script: "npm", args: "start", min_uptime: 50}' > ecosystem.json
+	npm_config_update_notifier=false brood start ecosystem.json
+	retry_until 60 test -e built
+	brood delete web
+}
+
 @test "files of others are recognised, with the command that works" {
 	echo 'setInterval(() => {}, 1000)' > app.js
 	echo 'module.exports = {apps: [{script: "app.js"}]};' > ecosystem.config.js

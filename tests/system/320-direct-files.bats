@@ -75,6 +75,8 @@ has_worker() {
 	run -64 brood deploy ecosystem.json production
 	run -64 brood start ecosystem.json -i max
 	run -64 brood stop web --only web
+	run -78 brood restart web --env production
+	[[ $output == *"--env NAME needs the file"* ]]
 	run -64 brood start ecosystem.config.js --env production
 	[[ $output == *"cannot read ecosystem.config.js"* ]]
 	echo '{apps: [' > ecosystem.json
@@ -167,7 +169,7 @@ END
 
 @test "run takes pm2-runtime's command line" {
 	apps 'name: "My App", env_live: {STAGE: "live"}' 'name: "queue"'
-	spawn brood run start ecosystem.json --env live --only 'My App' > "$T/output" 2>&1
+	spawn brood run start ecosystem.json --env live --only 'My App'
 	retry_until 30 has_worker 'My App'
 	[ "$(variable My-App STAGE)" = live ]
 	run ! has_worker queue
@@ -191,7 +193,7 @@ END
 	chmod +x etc/supervisord.conf
 	run -78 brood restart etc/supervisord.conf
 	[[ $output == *"brood run etc/supervisord.conf"*"brood import"* ]]
-	spawn brood run -c etc/supervisord.conf > "$T/output" 2>&1
+	spawn brood run -c etc/supervisord.conf
 	retry_until 30 brood status
 	has_worker jobs:mail
 	brood stop 'jobs:*'
@@ -199,7 +201,7 @@ END
 	run ! has_worker index
 	run -1 brood delete mail
 	brood signal web KILL
-	retry_until 20 grep -q 'web.*KILL' "$T/output"
+	log_has 'web.*killed by SIGKILL'
 	kill "$SPAWNED"
 	wait "$SPAWNED"
 }

@@ -3,6 +3,7 @@
  */
 #include "brood/direct/direct.h"
 
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
@@ -47,19 +48,27 @@ direct_find_file(const struct cli *cli)
 int
 direct_check_no_file(const struct cli *cli, struct failure *f)
 {
-	const char *word = find_operand(cli);
-	bool selects = cli->only.len > 0 || (cli->environment && cli->verb->file != FILE_REFUSED);
-
-	/* The errors about these options would hide that the user is in the wrong directory. */
-	if ((selects || cli_changes_app(cli)) && word && filekind_guess(word, "", 0) == FILE_IS_PM2 &&
-	    access(word, R_OK) < 0 && !strchr(word, ' ') && cli->verb->file != FILE_RUNS &&
-	    target_kind_of(cli, word) == RESOLVED_NOTHING)
-		return failure_set(f, CLI_USAGE, "cannot read %s: check the path", word);
-	if (selects)
+	if (cli->only.len > 0 || (cli->environment && cli->verb->file != FILE_REFUSED))
 		return failure_set(f, CLI_USAGE,
 		    "%s needs an ecosystem file, as in `brood %s ecosystem.config.js`",
 		    cli->only.len > 0 ? "--only" : "--env", cli->verb->name);
 	return 0;
+}
+
+void
+direct_explain_no_file(const struct cli *cli)
+{
+	const char *word = find_operand(cli);
+	bool has_name = false;
+
+	for (size_t i = 0; i < cli->variables.len; i++)
+		has_name |= !strchr(cli->variables.items[i], '=');
+	if (word && filekind_guess(word, "", 0) == FILE_IS_PM2 && access(word, R_OK) < 0)
+		cli_hint(cli, "cannot read %s: %s", word, strerror(errno));
+	else if (has_name)
+		cli_hint(cli,
+		    "PM2's --env NAME needs the file: brood %s ecosystem.config.js --env NAME",
+		    cli->verb->name);
 }
 
 static int
@@ -76,7 +85,8 @@ refuse_supervisord(const struct cli *cli, const char *file)
 static int
 check_command_line(const struct cli *cli, const char *file)
 {
-	bool is_pm2 = program_foreign_kind(file) == FILE_IS_PM2, runs = cli->verb->file == FILE_RUNS;
+	bool is_pm2 = program_foreign_kind(file) == FILE_IS_PM2,
+	     runs = cli->verb->file == FILE_RUNS;
 	size_t operands = cli->config ? 0 : 1;
 
 	if (!is_pm2 && !runs)
@@ -91,8 +101,10 @@ check_command_line(const struct cli *cli, const char *file)
 		    cli->args[operands], file);
 	if (cli->dry_run)
 		return cli_fail(cli, CLI_USAGE,
-		    "--dry-run needs a brood.conf; `brood import pm2 %s` shows what would run", file);
-	if (cli_describes_program(cli) || cli->all || (runs ? cli->set.len > 0 : !!cli->instance_name))
+		    "--dry-run needs a brood.conf; `brood import pm2 %s` shows what would run",
+		    file);
+	if (cli_describes_program(cli) || cli->all ||
+	    (runs ? cli->set.len > 0 : !!cli->instance_name))
 		return cli_fail(cli, CLI_USAGE,
 		    "%s describes its apps, so options such as --name, -n and %s do not apply; edit "
 		    "the file, or select apps with --only",
@@ -110,7 +122,8 @@ split_env_options(struct cli *cli, struct words *variables)
 		else
 			cli->environment = cli->variables.items[i];
 	}
-	cli->variables = (struct string_list){(const char **)(void *)variables->items, variables->len};
+	cli->variables =
+	    (struct string_list){(const char **)(void *)variables->items, variables->len};
 }
 
 /* --- a master for each app ------------------------------------------------------------------ */
@@ -123,8 +136,8 @@ add_conflict(const struct fileapp *app, struct str *out)
 		str_addf(out, "%s belongs to %s; use that file, or rename the app", app->name,
 		    text_of(app->known, "file"));
 	else if (app->known && strcmp(text_of(app->known, "spelling"), app->spelling) != 0)
-		str_addf(out, "%s is brood's name for the app \"%s\"; rename one of them", app->name,
-		    text_of(app->known, "spelling"));
+		str_addf(out, "%s is brood's name for the app \"%s\"; rename one of them",
+		    app->name, text_of(app->known, "spelling"));
 	else
 		return false;
 	return true;

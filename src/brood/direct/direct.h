@@ -14,6 +14,8 @@ struct failure;
 const char *direct_find_file(const struct cli *cli);
 /* For any other command line: refuses the options that need such a file. Returns 0, or -1 with f. */
 int direct_check_no_file(const struct cli *cli, struct failure *f);
+/* After such a command line has failed: adds a hint if it was meant to have an ecosystem file. */
+void direct_explain_no_file(const struct cli *cli);
 /* Does what enum verb_file says, and returns the exit code. If the verb's own handler still has to run,
  * sets *ret_names to a new array like that of target_list_names(). */
 int direct_run(const struct cli *parsed, const char *file, json_t **ret_names);

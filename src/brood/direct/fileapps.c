@@ -28,7 +28,8 @@ static bool
 is_name_taken(const struct fileapps *fa, const char *name)
 {
 	for (size_t i = 0; i < fa->len; i++)
-		if (strcmp(fa->items[i].name, name) == 0 || strcmp(fa->items[i].spelling, name) == 0)
+		if (strcmp(fa->items[i].name, name) == 0 ||
+		    strcmp(fa->items[i].spelling, name) == 0)
 			return true;
 	return json_object_get(fa->roster, name) != NULL;
 }
@@ -105,7 +106,8 @@ require_app(const struct fileapps *fa, const char *name)
 	struct str all = {0};
 
 	for (size_t i = 0; i < fa->len; i++)
-		if (strcmp(fa->items[i].name, name) == 0 || strcmp(fa->items[i].spelling, name) == 0)
+		if (strcmp(fa->items[i].name, name) == 0 ||
+		    strcmp(fa->items[i].spelling, name) == 0)
 			return CLI_OK;
 	for (size_t i = 0; i < fa->len; i++)
 		str_addf(&all, "%s%s", i > 0 ? ", " : "", fa->items[i].spelling);
@@ -142,7 +144,8 @@ select_apps(struct fileapps *fa)
 		const struct draft_app *source = fa->draft.apps[i];
 
 		fa->items[i].is_broken = has_error(&fa->draft, source);
-		if (is_selected(fa, fa->items[i].name) || is_selected(fa, draft_app_spelling(source)))
+		if (is_selected(fa, fa->items[i].name) ||
+		    is_selected(fa, draft_app_spelling(source)))
 			fa->items[kept++] = fa->items[i];
 	}
 	fa->len = kept;
@@ -232,7 +235,8 @@ add_head(const struct fileapps *fa, const struct fileapp *apps, size_t len, cons
 	char *line;
 
 	for (const struct fileapp *app = apps; app < apps + len; app++) {
-		const char *group = draft_get_env(fa->draft.apps[app->index], "SUPERVISOR_GROUP_NAME");
+		const char *group =
+		    draft_get_env(fa->draft.apps[app->index], "SUPERVISOR_GROUP_NAME");
 
 		(void)json_object_set_new(
 		    json_object_get(memo, "spellings"), app->name, json_string(app->spelling));

@@ -84,8 +84,8 @@ add_running(const struct instance *in, json_t *roster)
 
 	served_get_text(in, &text);
 	for (size_t i = 0; i < json_array_size(apps); i++)
-		add_entry(roster, text_of(json_array_get(apps, i), "name"), in->name, str_text(&text),
-		    is_adhoc ? NULL : text_of(in->status, "config"));
+		add_entry(roster, text_of(json_array_get(apps, i), "name"), in->name,
+		    str_text(&text), is_adhoc ? NULL : text_of(in->status, "config"));
 	str_free(&text);
 }
 

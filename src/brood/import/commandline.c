@@ -284,10 +284,11 @@ note_lost(struct import *im, const struct about *at, const struct trail *t)
 		    "The command starts the program as a child; brood shares the port that it opens.");
 		return;
 	}
-	draft_note(&im->draft, at, "set command to the program that it starts, and remove take",
-	    "%.40s runs the program as a child, so workers cannot share a port, and the program "
-	    "could not be determined: %s",
-	    t->words.len > 0 ? path_base(t->words.items[0]) : "it", t->why);
+	if (!im->is_direct)
+		draft_note(&im->draft, at, "set command to the program that it starts, and remove take",
+		    "%.40s runs the program as a child, so workers cannot share a port, and the program "
+		    "could not be determined: %s",
+		    t->words.len > 0 ? path_base(t->words.items[0]) : "it", t->why);
 	draft_key(&im->draft, at->app,
 	    "it runs Node.js as a child, so it cannot be a cluster worker", "take", "fds");
 }
@@ -341,6 +342,9 @@ follow_wrappers(struct import *im, const struct about *at, const char *directory
 	struct about mine = *at;
 
 	mine.key = "command";
+	/* Nobody would add the build or migration in a "prestart" script by hand, so npm has to run it. */
+	if (im->is_direct && t.before.len + t.beside.len > 0)
+		t.lost = true;
 	if (trail_failed(&t))
 		im->draft.failed = true;
 	else if (kind == FOLLOW_WRAPPER && t.lost)

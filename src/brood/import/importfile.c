@@ -220,7 +220,8 @@ evaluate_pm2(struct importfile *j)
 	struct err e = {0};
 	int r;
 
-	if (yaml || ends_in(j->file, ".js") || ends_in(j->file, ".cjs") || ends_in(j->file, ".mjs")) {
+	if (yaml || ends_in(j->file, ".js") || ends_in(j->file, ".cjs") ||
+	    ends_in(j->file, ".mjs")) {
 		r = import_ask_node(
 		    j->path, yaml, cli_deadline_us(j->cli, NODE_MS), &j->root, &j->loaded, &f);
 		return r < 0 ? cli_fail_done(j->cli, &f) : CLI_OK;
@@ -310,7 +311,8 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	int code;
 
 	(void)gethostname(host, sizeof(host) - 1);
-	draft_init(&im.draft, importfile_formats[j->format], is_units ? str_text(&j->names) : j->file);
+	draft_init(
+	    &im.draft, importfile_formats[j->format], is_units ? str_text(&j->names) : j->file);
 	code = is_units ? translate_units(j, &im) : translate_file(j, &im);
 	*ret = im.draft;
 	return code;

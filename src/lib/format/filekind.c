@@ -62,7 +62,8 @@ filekind_guess(const char *path, const char *text, size_t len)
 	static const char *const javascript[] = {".js", ".cjs", ".mjs", NULL};
 	const char *name = path_base(path);
 
-	if (ends_in_one_of(name, javascript) && !strstr(name, "ecosystem") && !strstr(name, ".config."))
+	if (ends_in_one_of(name, javascript) && !strstr(name, "ecosystem") &&
+	    !strstr(name, ".config.") && !has_line(text, len, "[app:"))
 		return FILE_IS_PROGRAM;
 	if (strcmp(name, "package.json") == 0)
 		return FILE_IS_PACKAGE;
@@ -70,6 +71,9 @@ filekind_guess(const char *path, const char *text, size_t len)
 		text += strlen(BOM);
 		len -= strlen(BOM);
 	}
+	/* In a script, "include" may begin the name of a property or a variable. */
+	if (ends_in_one_of(name, javascript) && strstr(name, "ecosystem"))
+		return FILE_IS_PM2;
 	if (is_brood_conf(text, len))
 		return FILE_IS_UNKNOWN;
 	if (has_line(text, len, "[program:") || has_line(text, len, "[supervisord]"))
