@@ -23,9 +23,10 @@
 #define LOW_HALF           (__BYTE_ORDER__ == __ORDER_BIG_ENDIAN__ ? 4 : 0)
 
 /* Two instructions that make a system call fail if the condition holds. */
-#define REFUSE_IF(condition, call, error) \
+#define REFUSE_IF(condition, call, error)                \
 	BPF_JUMP(BPF_JMP | BPF_JEQ | BPF_K, call, 0, 1), \
-	    BPF_STMT(BPF_RET | BPF_K, (condition) ? SECCOMP_RET_ERRNO | (error) : SECCOMP_RET_ALLOW)
+	    BPF_STMT(                                    \
+	        BPF_RET | BPF_K, (condition) ? SECCOMP_RET_ERRNO | (error) : SECCOMP_RET_ALLOW)
 
 int
 main(int argc, char **argv)

@@ -1,7 +1,7 @@
 /*
  * facility: probes for what a test may need and an ordinary user or a container may lack. A user ID
- * says little about that, so each probe tries the operation itself. The probes use none of brood's
- * code, or a bug there could turn a failure into a skip.
+ * says little about that, so each probe tries the operation itself. The probes share no code with
+ * brood, or a bug there could turn a failure into a skip.
  */
 #ifndef BROOD_TESTS_LIB_FACILITY_H
 #define BROOD_TESTS_LIB_FACILITY_H
@@ -65,9 +65,11 @@ static inline bool
 facility_try_attach(void)
 {
 	char path[32];
+	int fd;
 
 	(void)snprintf(path, sizeof(path), "/proc/%d/mem", (int)getppid());
-	return open(path, O_RDONLY) >= 0;
+	fd = open(path, O_RDONLY);
+	return fd >= 0 && close(fd) == 0;
 }
 
 /* A different group makes the parent as foreign as a different user would, and costs no capability. */
@@ -140,7 +142,8 @@ facility_check(const char *name)
 
 	for (size_t i = 0; i < sizeof(facilities) / sizeof(*facilities); i++)
 		if (strcmp(name, facilities[i].name) == 0)
-			return facility_run_probe(facilities[i].probe) ? NULL : facilities[i].reason;
+			return facility_run_probe(facilities[i].probe) ? NULL
+			                                               : facilities[i].reason;
 	abort();
 }
 

@@ -115,7 +115,9 @@ END
 	NAME=bot
 	USER=root LOGNAME=root brood start -a bot -l none --set user=nobody --set ready=delay:50ms -- sleep 600
 	for _ in 1 2; do
-		environment=$(tr '\0' '\n' < "/proc/$(pids bot)/environ")
+		# Root would need CAP_SYS_PTRACE to read this.
+		environment=$(setpriv --reuid nobody --regid "$(id -g nobody)" --clear-groups \
+			cat "/proc/$(pids bot)/environ" | tr '\0' '\n')
 		grep -qx "HOME=$(getent passwd nobody | cut -d: -f6)" <<< "$environment"
 		grep -qx USER=nobody <<< "$environment"
 		grep -qx LOGNAME=nobody <<< "$environment"

@@ -594,6 +594,20 @@ START_TEST(an_idle_connection_is_closed_in_a_calm_moment)
 }
 END_TEST
 
+START_TEST(without_pidfd_getfd_an_idle_connection_stays_open_and_delays_no_drain)
+{
+	choose(true);
+	accept_one("127.0.0.1", "127.0.0.1");
+	pass_on(client, server, "GET");
+	pass_on(server, client, "200");
+	quiet.closes = CLOSING_ALL;
+	wait_until(look() == 0 && quiet.seen_len == 1 && !quiet.seen[0].spared);
+	pass_on(client, server, "GET");
+	pass_on(server, client, "200");
+	end_looks();
+}
+END_TEST
+
 static void
 on_signal(int number)
 {
@@ -807,6 +821,7 @@ main(void)
 	tcase_add_test(t, what_may_not_be_seen_is_an_errno);
 	tcase_add_loop_test(t, many_connections_are_looked_at_in_slices, 0, 2);
 	tcase_add_test(t, an_idle_connection_is_closed_in_a_calm_moment);
+	tcase_add_test(t, without_pidfd_getfd_an_idle_connection_stays_open_and_delays_no_drain);
 	tcase_add_loop_test(t, all_idle_connections_are_closed_if_the_signal_would_kill, 0, SIGNAL_WAYS);
 	tcase_add_loop_test(t, a_connection_stays_open_until_the_worker_has_run, 0, WORKER_WAYS);
 	tcase_add_test(t, a_wait_for_the_cpu_lasts_until_the_thread_has_run);

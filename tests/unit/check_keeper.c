@@ -15,6 +15,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include "facility.h"
 #include "ports.h"
 #include "run_suite.h"
 
@@ -209,6 +210,7 @@ END_TEST
 
 START_TEST(program_gets_the_masters_socket)
 {
+	const bool may_copy = facility_check("pidfd_getfd") == NULL;
 	uint16_t ports[2] = {0, 0};
 	struct keeper_word q;
 	struct progsock s;
@@ -218,7 +220,7 @@ START_TEST(program_gets_the_masters_socket)
 	ck_assert_int_eq(listen(ours, 16), 0);
 	start_program(ports, true);
 	q = next_question();
-	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, true, &s), 0);
+	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, may_copy, &s), 0);
 	ck_assert(s.domain == AF_INET && s.type == SOCK_STREAM && !s.listens && !s.cloexec);
 	/* Another socket listens on the port. Only a bind() without SO_REUSEPORT finds that out. */
 	ck_assert_int_eq(
@@ -232,7 +234,7 @@ START_TEST(program_gets_the_masters_socket)
 	(void)close(reserved);
 	q = next_question();
 	ck_assert_int_eq(q.call.kind, TRAP_LISTEN);
-	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, true, &s), 0);
+	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, may_copy, &s), 0);
 	ck_assert_uint_eq(((struct sockaddr_in *)(void *)&s.address)->sin_port, htons(ports[0]));
 	progsock_done(&s);
 	answer(&q, 0, ours);

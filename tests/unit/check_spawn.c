@@ -442,14 +442,14 @@ END_TEST
 
 START_TEST(worker_gets_the_soft_limit_of_before)
 {
-	struct rlimit limit = {.rlim_cur = 512, .rlim_max = 4096};
+	struct rlimit limit = {.rlim_cur = 512, .rlim_max = 1024};
 
 	ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
 	spawn_raise_nofile();
 	ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &limit), 0);
-	ck_assert_uint_eq(limit.rlim_cur, 4096);
-	leak_descriptors(1000);
-	ck_assert_str_eq(run_sh("ulimit -Sn; ulimit -Hn")->out, "512\n4096\n");
+	ck_assert_uint_eq(limit.rlim_cur, 1024);
+	leak_descriptors(800);
+	ck_assert_str_eq(run_sh("ulimit -Sn; ulimit -Hn")->out, "512\n1024\n");
 }
 END_TEST
 
@@ -469,16 +469,16 @@ END_TEST
 START_TEST(a_least_limit_only_raises)
 {
 	char *argv[] = {"sh", "-c", "ulimit -Sn; ulimit -Hn", NULL};
-	struct rlimit limit = {.rlim_cur = 512, .rlim_max = 4096};
+	struct rlimit limit = {.rlim_cur = 512, .rlim_max = 1024};
 	struct spawn_spec spec = spec_of("/bin/sh", argv);
 
 	ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
 	spawn_raise_nofile();
 	spec.nofile_is_least = true;
 	spec.limit_nofile = 100;
-	ck_assert_str_eq(run(spec)->out, "512\n4096\n");
+	ck_assert_str_eq(run(spec)->out, "512\n1024\n");
 	spec.limit_nofile = 1000;
-	ck_assert_str_eq(run(spec)->out, "1000\n4096\n");
+	ck_assert_str_eq(run(spec)->out, "1000\n1024\n");
 }
 END_TEST
 
@@ -753,14 +753,14 @@ START_TEST(f2_no_descriptor_for_the_pipe_leaves_nothing_behind)
 {
 	char *argv[] = {"true", NULL};
 	struct spawn_spec spec = spec_of("/bin/true", argv);
-	struct rlimit limit = {.rlim_cur = 0, .rlim_max = 4096};
+	struct rlimit limit = {.rlim_cur = 0, .rlim_max = 1024};
 	struct spawn_result r;
 	int before = fd_count_open();
 
 	ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
 	ck_assert_int_eq(spawn_process(&spec, &r), -EMFILE);
 	ck_assert(spawn_errno_is_transient(EMFILE));
-	limit.rlim_cur = 4096;
+	limit.rlim_cur = 1024;
 	ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &limit), 0);
 	ck_assert_int_eq(fd_count_open(), before);
 }

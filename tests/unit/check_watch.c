@@ -11,6 +11,7 @@
 #include <unistd.h>
 
 #include "lib/util/clock.h"
+#include "facility.h"
 #include "fakeloop.h"
 #include "broodd/balance/draining.h"
 #include "run_suite.h"
@@ -169,6 +170,8 @@ END_TEST
  * gets its stop signal. */
 START_TEST(an_idle_connection_is_closed)
 {
+	/* Without a copy of the descriptor it stays open, and the worker is still found quiet. */
+	const int received = facility_check("pidfd_getfd") == NULL ? 0 : -1;
 	int client = fake_loop_connect(&f, 1, 0), taken = fake_loop_accept(&f, 1, 0);
 	char buf[16];
 
@@ -180,8 +183,8 @@ START_TEST(an_idle_connection_is_closed)
 	watch_worker(1, WATCH_QUIET);
 	comes_out(1, EVENT_QUIET);
 	ck_assert(!f.last.quiet.unknown);
-	ck_assert_int_eq(recv(client, buf, sizeof(buf), MSG_DONTWAIT), 0);
-	ck_assert_int_eq(recv(taken, buf, sizeof(buf), MSG_DONTWAIT), 0);
+	ck_assert_int_eq(recv(client, buf, sizeof(buf), MSG_DONTWAIT), received);
+	ck_assert_int_eq(recv(taken, buf, sizeof(buf), MSG_DONTWAIT), received);
 	ck_assert_int_eq(close(client), 0);
 	ck_assert_int_eq(close(taken), 0);
 }
