@@ -14,9 +14,12 @@
 #include "oldmaster.h"
 #include "step.h"
 
-#define BY_REMOVED_APPS (1U << APPS_MAX)
+#define BY_REMOVED_APPS    (1U << APPS_MAX)
 #define OLD_SNAPSHOT_EVERY 3 /* replies; snapshots are slow */
-#define VARIABLE(n, v) {.name = (char *)(n), .value = (char *)(v)}
+#define VARIABLE(n, v)                                    \
+	{                                                 \
+		.name = (char *)(n), .value = (char *)(v) \
+	}
 
 void
 choose_code(struct sim *s)
@@ -189,7 +192,7 @@ check_served(struct sim *s, const struct app *a, const struct app_releases *seen
 	    is_overwritten_by(&previous->release, &seen->served_id))
 		wrong(s,
 		    "a deploy with equal settings has kept a previous release in the same place");
-	if (!previous && seen->previous != 0 && seen->ports == a->generation->ports &&
+	if (!previous && seen->previous != 0 && seen->ports == a->served->ports &&
 	    !is_overwritten_by(&seen->previous_id, &seen->served_id))
 		wrong(s, "a restart has dropped a previous release that is intact");
 	s->releases.is_overwritten |= l == s->releases.newest && seen->previous != 0 && !previous &&
@@ -320,7 +323,8 @@ check_newest(struct sim *s)
 		for (const struct app *b = s->core->apps; b && saved == a->served; b = b->next)
 			if (b->served && b->served == b->generation && b->wanted != APP_GO &&
 			    b->deployed.number > a->deployed.number)
-				wrong(s, "a boot would start from an older release than the newest");
+				wrong(
+				    s, "a boot would start from an older release than the newest");
 	}
 }
 

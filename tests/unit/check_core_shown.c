@@ -600,7 +600,7 @@ START_TEST(worker_with_a_decoy_is_ready_only_at_the_old_address)
 }
 END_TEST
 
-/* _i: whether it goes on to listen at its neighbor's address */
+/* _i: whether it then listens at its neighbor's address */
 START_TEST(added_worker_with_a_decoy_is_not_ready)
 {
 	struct event scale = {.kind = EVENT_SCALE, .app = "web", .scale.workers = 2};

@@ -23,7 +23,8 @@ static bool
 is_up_to_date(const struct app *a)
 {
 	return a->served && !app_is_migration(a) &&
-	       !(schedule_is_set(a->served) && launch_get_release(a->served->launch)->links.len > 0);
+	       !(schedule_is_set(a->served) &&
+	           launch_get_release(a->served->launch)->links.len > 0);
 }
 
 /* Returns the app whose code the hint is about, or NULL. */

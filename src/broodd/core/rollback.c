@@ -180,7 +180,7 @@ is_in_same_place(const struct generation *a, const struct generation *b)
 }
 
 /* Returns true if new code in the place of g makes the app's previous release useless. One with a file of its own,
- * such as shop-1.1.jar, is still a way back, unless it would restore old variables, which may be revoked secrets. */
+ * such as shop-1.1.jar, can still be restored, unless its variables differ: they may be revoked secrets. */
 static bool
 loses_previous(const struct app *a, const struct generation *g)
 {
