@@ -60,6 +60,7 @@
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/requests.h"
+#include "broodd/worker/symptoms.h"
 #include "broodd/worker/processes.h"
 #include "lib/linux/cred.h"
 #include "lib/linux/proc.h"
@@ -115,6 +116,14 @@ report_release(const struct generation *g)
 	return launch_release(g->launch);
 }
 
+static int
+report_log_failure(void *arg, const char *app, const char **ret_log)
+{
+	const struct loop *l = arg;
+
+	return output_app_error(l->output, app, ret_log);
+}
+
 static void
 fill_context(struct loop *l)
 {
@@ -145,6 +154,8 @@ fill_context(struct loop *l)
 	    .sandbox = report_sandbox,
 	    .sandbox_problems = report_sandbox_problems,
 	    .has_exited = requests_sender_has_exited,
+	    .responses = symptoms_get_responses,
+	    .log_failure = report_log_failure,
 	    .history = history_to_json,
 	};
 }

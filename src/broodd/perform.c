@@ -46,6 +46,7 @@
 #include "broodd/worker/load.h"
 #include "broodd/worker/memory.h"
 #include "broodd/worker/launcherhint.h"
+#include "broodd/worker/symptoms.h"
 #include "broodd/worker/oomscore.h"
 #include "broodd/worker/ports.h"
 #include "broodd/worker/process.h"
@@ -349,6 +350,7 @@ perform(struct loop *l, const struct action *a)
 	struct action failed;
 
 	history_on_action(l, rollbackcheck_review(l, a, &failed));
+	symptoms_on_action(l, a);
 	rescue_before_action(l, a);
 	do_action(l, a);
 	rescue_after_action(l, a);

@@ -182,7 +182,11 @@ START_TEST(a_missing_daemon_is_told_once_and_found_again)
 		;
 	end_writer();
 	text = read_file(in_dir("complaints"));
-	ck_assert_ptr_eq(strchr(text, '\n'), text + strlen(text) - 1);
+	ck_assert_ptr_null(strstr(strchr(text, '\n'), "log writer:"));
+	/* The master hears of the loss, and then of the recovery. */
+	text = strstr(text, "\nloss -");
+	ck_assert_ptr_nonnull(text);
+	ck_assert_ptr_nonnull(strstr(text, "\nloss 0 "));
 }
 END_TEST
 

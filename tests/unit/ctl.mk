@@ -3,7 +3,7 @@ fakecluster = tests/lib/fakecluster.c tests/lib/fakecluster.h
 
 if HAVE_CHECK
 ctl_checks = tests/unit/check_changes tests/unit/check_command tests/unit/check_snapshot_json tests/unit/check_pieces tests/unit/check_journal tests/unit/check_metrics \
-	tests/unit/check_status
+	tests/unit/check_responses tests/unit/check_status
 check_PROGRAMS += $(ctl_checks)
 UNIT_TESTS += $(ctl_checks)
 tests_unit_check_changes_SOURCES = tests/unit/check_changes.c $(fakecluster)
@@ -19,6 +19,7 @@ tests_unit_check_pieces_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_pieces_LDADD = $(MASTER_LIBS) $(CHECK_LIBS)
 tests_unit_check_journal_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_metrics_LDADD = $(API_LIBS) $(CHECK_LIBS)
+tests_unit_check_responses_LDADD = $(API_LIBS) $(CHECK_LIBS)
 tests_unit_check_status_SOURCES = tests/unit/check_status.c $(fakecluster)
 tests_unit_check_status_CPPFLAGS = $(AM_CPPFLAGS) -I$(top_srcdir)/tests/lib
 tests_unit_check_status_LDADD = $(API_LIBS) $(CHECK_LIBS)

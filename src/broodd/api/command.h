@@ -51,11 +51,13 @@ struct worker_report {
 	uint64_t lag_us, conns, requests;
 	bool has_requests, has_errors;
 	uint64_t errors; /* requests that were answered with a 5xx status */
+	bool is_restored; /* these counts are from a dead master's snapshot, and may be old */
 	uint64_t heap_bytes; /* 0 = not reported */
 	uint64_t stolen;		/* connections of its siblings that it took over */
 	double busy;
 	uint64_t messages_in, messages_out, messages_skipped, messages_dropped, faults;
 	uint64_t log_lines, log_bytes, log_dropped;
+	uint64_t skipped_runs; /* scheduled runs that were skipped because this one is not over */
 	uint64_t blocked_since_us;	/* by its latest BROOD_BLOCKED; 0 = it sent none */
 	struct stall_stack stall;
 	uint64_t throttled_ms;		/* by max_cpu */
@@ -115,6 +117,10 @@ struct ctl_context {
 	json_t *(*sandbox_problems)(void *arg, const struct app *app);
 	/* Returns true if a process is gone. The function itself may be NULL. */
 	bool (*has_exited)(pid_t pid);
+	/* Returns the recent responses of the generation's workers. The function itself may be NULL. */
+	const struct response_window *(*responses)(const struct generation *g);
+	/* As output_app_error(). The function itself may be NULL. */
+	int (*log_failure)(void *arg, const char *app, const char **ret_log);
 	/* Returns the entries of the history. The function itself may be NULL. */
 	json_t *(*history)(void *arg);
 };

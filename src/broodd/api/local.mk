@@ -15,6 +15,8 @@ src_broodd_api_libapi_a_SOURCES = \
 	src/broodd/api/params.h \
 	src/broodd/api/requestlog.c \
 	src/broodd/api/requestlog.h \
+	src/broodd/api/responses.c \
+	src/broodd/api/responses.h \
 	src/broodd/api/status.c \
 	src/broodd/api/stepfeed.c \
 	src/broodd/api/stepfeed.h

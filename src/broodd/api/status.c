@@ -25,6 +25,7 @@
 #include "broodd/api/command.h"
 #include "broodd/api/json.h"
 #include "broodd/api/requestlog.h"
+#include "broodd/api/responses.h"
 #include "lib/proto/msg.h"
 
 #define WHY_SLOTS_MAX   32 /* of `why APP`: more is too much for a person and a socket */
@@ -144,7 +145,11 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	o = json_object();
 	json_put_count(o, "pid", w->pid > 0 ? (uint64_t)w->pid : 0);
 	json_put_count(o, "uptime_ms", w->spawned_us > 0 ? age_ms(now_us, w->spawned_us) : 0);
-	if (ctx->is_brief)
+	if (r->skipped_runs > 0) {
+		json_put_count(o, "skipped_runs", r->skipped_runs);
+		json_put_count(o, "timeout_ms", w->generation->conf->timeout_ms);
+	}
+	if (ctx->is_brief && !is_stuck(w, now_us))
 		return o;
 	json_put_count(o, "number", w->number);
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
@@ -538,7 +543,8 @@ put_releases(json_t *o, const struct ctl_context *ctx, const struct app *a)
 	const struct generation *other = rollback_find_other(a);
 	struct str rejected = {0};
 
-	json_put_text(o, "release", ctx->release(a->generation));
+	if (!ctx->is_brief || other)
+		json_put_text(o, "release", ctx->release(a->generation));
 	if (other)
 		json_put_text(o, "other_release", ctx->release(other));
 	/* Most apps have no rejection, and their status needs no disk access. */
@@ -558,6 +564,52 @@ put_down(json_t *o, const struct app *a)
 
 	if (state != DOWN_NO)
 		json_put_text(o, "down", names[state]);
+}
+
+static bool
+has_current_worker(const struct app *a, const struct generation *g)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (a->slots[i]->current && a->slots[i]->current->generation == g)
+			return true;
+	return false;
+}
+
+/* Appends to recent_errors if g, which may be NULL, is serving and has sent 5xx responses. */
+static void
+put_recent_errors(json_t *app, const struct ctl_context *ctx, const struct app *a,
+    const struct generation *g, uint64_t now_us)
+{
+	const struct response_window *w =
+	    g && ctx->responses && has_current_worker(a, g) ? ctx->responses(g) : NULL;
+	json_t *o = w ? response_window_to_json(w, now_us) : NULL;
+
+	if (!o)
+		return;
+	json_put_count(o, "generation", g->number);
+	if (w->deployed_us > 0 && !g->brought.is_rollback)
+		json_put_count(o, "deployed_ms_ago", age_ms(now_us, w->deployed_us));
+	json_put(o, "can_roll_back",
+	    json_boolean(a->previous && a->deployed.number == g->brought.number));
+	if (!json_object_get(app, "recent_errors"))
+		json_put(app, "recent_errors", json_array());
+	(void)json_array_append_new(json_object_get(app, "recent_errors"), o);
+}
+
+static void
+put_log_error(json_t *app, const struct ctl_context *ctx, const struct app *a)
+{
+	const char *log = NULL;
+	int r = ctx->log_failure ? ctx->log_failure(ctx->arg, a->name, &log) : 0;
+	json_t *o;
+
+	if (r == 0)
+		return;
+	o = json_object();
+	json_put_text(o, "log", log);
+	json_put_count(o, "errno", (uint64_t)-r);
+	json_put_text(o, "text", strerror(-r));
+	json_put(app, "log_error", o);
 }
 
 /* Adds all that is told of an app but its slots and spares. */
@@ -580,17 +632,21 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 	put_down(o, a);
 	if (app_is_migration(a))
 		json_put(o, "step", json_true());
+	if (ctx->release && a->generation)
+		put_releases(o, ctx, a);
+	if (!ctx->is_brief || schedule_is_set(a->generation))
+		put_waits(o, a);
+	put_recent_errors(o, ctx, a, a->rollout.to != a->generation ? a->rollout.to : NULL, now_us);
+	put_recent_errors(o, ctx, a, a->generation, now_us);
+	put_log_error(o, ctx, a);
 	if (ctx->is_brief)
 		return;
 	if (is_transient(a))
 		json_put(o, "transient", json_true());
 	json_put_text(o, "program", program_of(a));
 	json_put_count(o, "generation", a->generation != NULL ? a->generation->number : 0);
-	if (ctx->release && a->generation)
-		put_releases(o, ctx, a);
 	json_put_count(o, "most_workers", a->generation != NULL ? a->generation->most_workers : 0);
 	json_put_count(o, "done", app_count_done(a));
-	put_waits(o, a);
 	json_put_count(o, "leaving", app_count_leaving(a));
 	json_put_count(o, "starts", a->starts);
 	json_put_count(o, "deaths", a->deaths);

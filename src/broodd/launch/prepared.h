@@ -15,6 +15,7 @@
 #include "lib/conf/socketplan.h"
 #include "lib/util/str.h"
 #include "lib/conf/conf.h"
+#include "broodd/api/responses.h"
 #include "broodd/launch/dialect.h"
 #include "broodd/launch/environment.h"
 #include "broodd/listener/listener.h"
@@ -70,6 +71,7 @@ struct launch {
 	 * a program that reads it has to find the same port again. */
 	uint16_t port;
 	struct json_t *sandbox; /* see sandbox_state() */
+	struct response_window responses; /* of its workers */
 	struct launch *prev, *next, *next_of_app;
 };
 

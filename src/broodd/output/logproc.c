@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <poll.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <sys/wait.h>
@@ -24,7 +25,9 @@
 #include "broodd/output/logproc.h"
 #include "broodd/output/output.h"
 #include "broodd/output/sink.h"
+#include "helpers/logwriter/logfeed.h"
 #include "helpers/logwriter/logwriter.h"
+#include "lib/proto/frame.h"
 #include "lib/spawn/spawn.h"
 
 /* The first worker starts meanwhile. On a small machine it would share a CPU with the writer. */
@@ -32,6 +35,7 @@
 /* A writer younger than this may not have its handler for SIGUSR1 yet, and the signal would kill it. */
 #define REOPEN_AGE_MS 1000
 #define TRIM_MS 100
+#define COMPLAINT_MAX 1024
 
 struct logproc {
 	struct sink *sink; /* NULL after logproc_close() */
@@ -48,11 +52,12 @@ struct logproc {
 	int complaints[2]; /* a pipe; its write end is descriptor 2 of each writer */
 	uv_poll_t poll; /* of the read end */
 	bool has_poll;
+	struct frame_reader reader;
 };
 
 static void on_timer(uv_timer_t *timer);
 
-static const char *
+const char *
 logproc_name(const struct logproc *p)
 {
 	if (p->sink->path)
@@ -118,22 +123,38 @@ on_exit_of_writer(void *arg, pid_t pid, int wait_status)
 	(void)uv_timer_start(&p->timer, on_timer, pause_ms, 0);
 }
 
-/* The writer sends each complaint with one write(), so a read never ends inside a line. */
+/* Handles a line of logfeed_report_loss() or logfeed_complain(). */
+static bool
+on_writer_line(void *arg, enum frame_kind kind, const char *data, size_t len)
+{
+	struct logproc *p = arg;
+	struct sink_set *set = p->set;
+	char line[COMPLAINT_MAX];
+	unsigned lines;
+	int error, pid;
+
+	(void)kind;
+	(void)snprintf(line, sizeof(line), "%.*s", (int)len, data);
+	if (sscanf(line, LOGFEED_LOSS "%d %d %u", &error, &pid, &lines) == 3) {
+		p->sink->error = error;
+		set->had_error = true;
+		set->on_lost(set->arg, pid, lines);
+	} else if (len > 0) {
+		set->host->complain(set->host->arg, line);
+	}
+	return p->sink != NULL;
+}
+
 static void
 on_complaint(uv_poll_t *poll, int status, int events)
 {
 	struct logproc *p = poll->data;
-	const struct output_host *host = p->set->host;
-	char text[1024], *rest = text, *line;
-	ssize_t got = status < 0 ? 0 : read(p->complaints[0], text, sizeof(text) - 1);
+	char text[4096];
+	ssize_t got = status < 0 ? 0 : read(p->complaints[0], text, sizeof(text));
 
 	(void)events;
-	if (got <= 0)
-		return;
-	text[got] = '\0';
-	while ((line = strsep(&rest, "\n")))
-		if (line[0] != '\0')
-			host->complain(host->arg, line);
+	if (got > 0)
+		(void)frame_reader_feed(&p->reader, text, (size_t)got, on_writer_line, p);
 }
 
 /* Starts the writer, which will read from input. Returns 0, or a negative errno with e. */
@@ -176,6 +197,7 @@ logproc_fork(struct logproc *p, int input, struct err *e)
 	p->pid = result.pid;
 	p->status_fd = result.status_fd;
 	p->started_us = clock_now_us();
+	p->sink->error = 0; /* the new writer reports its own */
 	return 0;
 }
 
@@ -253,6 +275,7 @@ logproc_free(struct logproc *p)
 	fd_close(&p->input);
 	fd_close(&p->complaints[0]);
 	fd_close(&p->complaints[1]);
+	frame_reader_done(&p->reader);
 	mem_free(p);
 }
 
@@ -298,6 +321,7 @@ logproc_start(struct sink *s, struct logproc **ret, struct err *e)
 		return err_set(e, -ENOMEM, "out of memory");
 	p->sink = s;
 	p->set = s->set;
+	frame_reader_init(&p->reader, COMPLAINT_MAX);
 	p->status_fd = p->input = -1;
 	p->complaints[0] = p->complaints[1] = -1;
 	if (pipe2(p->complaints, O_CLOEXEC) < 0 || fd_set_nonblocking(p->complaints[0], true) < 0)

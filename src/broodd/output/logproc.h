@@ -25,6 +25,8 @@ void logproc_reopen(struct logproc *p);
 void logproc_await_reading(struct logproc *p, bool awaits);
 /* Starts another writer in place of the running one, since s->rotation has changed. */
 void logproc_replace(struct logproc *p);
+/* Returns the path of its file, or another name for its destination. */
+const char *logproc_name(const struct logproc *p);
 /* Returns true if a writer runs, or will read what s has written. */
 bool logproc_is_running(const struct logproc *p);
 /* Call this when the master ends: starts the writer if it has not started yet. A master that can't start its

@@ -15,6 +15,7 @@
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
+#include "broodd/output/logproc.h"
 #include "broodd/output/output.h"
 #include "broodd/output/source.h"
 #include "helpers/logwriter/logwriter.h"
@@ -204,6 +205,7 @@ output_new(
 	o->set = (struct sink_set){
 	    .host = &o->host,
 	    .on_room = on_room,
+	    .on_lost = sources_on_lost,
 	    .on_closed = on_all_closed,
 	    .arg = o,
 	};
@@ -275,6 +277,21 @@ find_app(const struct output *o, const char *name)
 	while (a && strcmp(a->name, name) != 0)
 		a = a->next;
 	return a;
+}
+
+int
+output_app_error(const struct output *o, const char *app, const char **ret_log)
+{
+	/* The status asks about every app, and the search is linear. */
+	const struct output_app *a = o->set.had_error ? find_app(o, app) : NULL;
+
+	for (int i = 0; a && i < 2; i++) {
+		if (a->sinks[i] && a->sinks[i]->error < 0) {
+			*ret_log = logproc_name(a->sinks[i]->proc);
+			return a->sinks[i]->error;
+		}
+	}
+	return 0;
 }
 
 static struct output_app *

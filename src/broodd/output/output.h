@@ -72,7 +72,7 @@ struct output_host {
 
 struct output_counters {
 	uint64_t lines, bytes;		/* read from one worker */
-	uint64_t dropped;		/* lines that its sinks refused */
+	uint64_t dropped;		/* lines that its sinks refused, or could not write */
 };
 
 /* Opens the master's own log as conf says, and directs log_write() to it. host is copied. Returns
@@ -109,6 +109,9 @@ void output_use_prepared(struct output *o);
 /* Call this when a configuration is refused: closes what was prepared. */
 void output_drop_prepared(struct output *o);
 void output_app_gone(struct output *o, const char *app);
+/* Returns 0, or a negative errno while a log writer of the app is losing lines. *ret_log then names the file or
+ * the service, until the loop runs again. */
+int output_app_error(const struct output *o, const char *app, const char **ret_log);
 
 /* Reads the output of a new worker. Takes over the read ends of its pipes (-1 = none), also if it
  * returns NULL because memory is short. */

@@ -55,6 +55,7 @@ struct sink {
 					 * non-blocking. -1 = none */
 	bool is_socket, is_terminal;
 	bool full;
+	int error;			/* negative errno while the log writer is losing lines */
 	bool is_wide;			/* the pipe to the log writer has SINK_PIPE_BYTES, if it may */
 	struct str queue;
 	size_t head;			/* written bytes at the beginning of queue */
@@ -71,6 +72,8 @@ struct sink_set {
 	struct sink *sinks;
 	unsigned handles;
 	bool done;
+	bool had_error;			/* some sink has ever had one */
+	void (*on_lost)(void *arg, pid_t worker, unsigned lines);	/* by a log writer */
 	void (*on_room)(void *arg, struct sink *s);	/* s was full or closed, and takes lines again */
 	void (*on_closed)(void *arg);	/* after sink_set_done(), when no handle is left */
 	void *arg;

@@ -876,6 +876,17 @@ output_source_tap(
 }
 
 void
+sources_on_lost(void *output, pid_t worker, unsigned lines)
+{
+	const struct output *o = output;
+	struct output_source *s;
+
+	DL_SEARCH_SCALAR(o->sources, s, pid, worker);
+	if (s)
+		s->dropped += lines;
+}
+
+void
 output_source_counters(const struct output_source *s, struct output_counters *ret)
 {
 	*ret = (struct output_counters){

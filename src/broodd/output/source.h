@@ -78,6 +78,8 @@ struct output {
 void sources_resume(struct output *o, const struct sink *s);
 /* Reads the streams again that rest in a storm; the callback of output.rest. */
 void sources_on_rest_over(uv_timer_t *timer);
+/* Counts lines that a log writer could not write; the callback of sink_set.on_lost. */
+void sources_on_lost(void *output, pid_t worker, unsigned lines);
 /* Closes all sources, even if data is left in their pipes. */
 void sources_close_all(struct output *o);
 /* Counts a source of the app as freed, and frees an app that was removed with its last source. */

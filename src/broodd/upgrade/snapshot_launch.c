@@ -83,6 +83,7 @@ launch_save(const struct launch *la)
 	(void)json_object_set_new(o, "closes_on_stop", json_boolean(la->closes_on_stop));
 	(void)json_object_set_new(o, "intercepted", json_boolean(la->plan.intercepted));
 	(void)json_object_set_new(o, "extras", json_integer(la->extras));
+	(void)json_object_set_new(o, "response_window", response_window_save(&la->responses));
 	if (la->is_closed)
 		(void)json_object_set_new(
 		    o, "closed", json_pack("{s:b}", "steered", la->context.can_steer));
@@ -172,6 +173,7 @@ launch_load(struct loop *l, struct conf *conf, const struct conf_app *app, unsig
 		return r;
 	(*ret)->closes_on_stop = json_is_true(json_object_get(o, "closes_on_stop"));
 	(*ret)->sandbox = json_incref(json_object_get(o, "sandbox"));
+	response_window_load(&(*ret)->responses, json_object_get(o, "response_window"));
 	if ((*ret)->port == 0)
 		(*ret)->port = (uint16_t)json_integer_value(json_object_get(o, "port"));
 	json_array_foreach(json_object_get(o, "asked"), i, text)

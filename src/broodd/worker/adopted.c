@@ -47,6 +47,7 @@ static const struct field proc_fields[] = {
     REPORT("errors", errors),
     REPORT("heap_bytes", heap_bytes),
     REPORT("stolen", stolen),
+    REPORT("skipped_runs", skipped_runs),
     REPORT("messages_in", messages_in),
     REPORT("messages_out", messages_out),
     REPORT("messages_skipped", messages_skipped),
@@ -131,6 +132,7 @@ adopted_load(
 	/* The record has no details of a worker that has only leftover processes. */
 	(void)snprintf(p->app, sizeof(p->app), "%s", launch_conf(la)->name);
 	(void)fields_load(o, proc_fields, PROC_FIELDS, p);
+	p->report.is_restored = !is_child;
 	p->channel_number = (int)json_integer_value(json_object_get(o, "channel_number"));
 	p->notify_path = path ? strdup(path) : NULL;
 	p->report.stall.text = stack ? mem_strdup(stack) : NULL;

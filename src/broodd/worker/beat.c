@@ -8,6 +8,7 @@
 #include "broodd/core/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
+#include "broodd/worker/symptoms.h"
 
 static void
 update_report(struct worker_report *r, const struct msg *m)
@@ -44,6 +45,8 @@ beat_take(struct proc *p, const struct msg *m)
 	    .requests = {.n = m->requests, .errors = m->errors, .has_errors = m->has_errors},
 	};
 
+	if (w)
+		symptoms_on_beat(p, w->generation, m);
 	update_report(&p->report, m);
 	if (w && (m->has_errors ||
 	             (w->serving.max_requests > 0 && m->requests >= w->serving.max_requests)))

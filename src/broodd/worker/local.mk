@@ -59,6 +59,8 @@ src_broodd_worker_libworker_a_SOURCES = \
 	src/broodd/worker/stopcommand.h \
 	src/broodd/worker/strays.c \
 	src/broodd/worker/strays.h \
+	src/broodd/worker/symptoms.c \
+	src/broodd/worker/symptoms.h \
 	src/broodd/worker/tcpfds.c \
 	src/broodd/worker/tcpfds.h \
 	src/broodd/worker/throttle.c \

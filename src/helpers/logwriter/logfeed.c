@@ -159,3 +159,12 @@ logfeed_complain(const struct err *e)
 	if (len > 0)
 		(void)fd_write_all(STDERR_FILENO, line, (size_t)len);
 }
+
+void
+logfeed_report_loss(int error, int32_t pid, unsigned lines)
+{
+	char line[64];
+	int len = snprintf(line, sizeof(line), LOGFEED_LOSS "%d %d %u\n", error, (int)pid, lines);
+
+	(void)fd_write_all(STDERR_FILENO, line, (size_t)len);
+}

@@ -43,6 +43,7 @@ struct service {
 	bool is_stream; /* the socket is SOCK_STREAM */
 	uint64_t retry_us; /* no attempt to connect before */
 	uint64_t lost; /* lines that the daemon has not been told of */
+	int error; /* why the daemon could not be reached, as a negative errno; 0 = it can */
 	bool is_down; /* the last line was lost */
 	uint64_t complained_us; /* 0: never */
 	struct str message, datagram;
@@ -238,12 +239,14 @@ send_line(struct service *s, const struct logrecord *r, int priority, const char
 	}
 	if (error == 0) {
 		s->is_down = false;
+		s->error = 0;
 		return;
 	}
 	/* One message that the socket refuses says nothing of the next. */
 	if (error != -EMSGSIZE && error != -ENOMEM && error != -ENOTCONN) {
 		fd_close(&s->fd);
 		s->retry_us = clock_now_us() + RETRY_US;
+		s->error = error;
 	}
 	count_lost(s, error);
 }
@@ -274,6 +277,8 @@ send_record(struct service *s, const struct logfeed_item *item)
 {
 	const char *at = item->bytes, *line;
 	size_t left = item->len, len;
+	int old_error = s->error;
+	unsigned lost = 0;
 
 	s->lost += item->record.lost;
 	while (logrecord_take_line(&at, &left, &line, &len)) {
@@ -282,7 +287,10 @@ send_record(struct service *s, const struct logfeed_item *item)
 		str_reset(&s->message);
 		colour_add(&s->message, line, len, false);
 		send_line(s, &item->record, priority, str_text(&s->message), s->message.len);
+		lost += s->is_down;
 	}
+	if (lost > 0 || s->error != old_error)
+		logfeed_report_loss(s->error, item->record.pid, lost);
 }
 
 int

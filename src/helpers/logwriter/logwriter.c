@@ -35,6 +35,7 @@
 #define COMPLAINT_US   (60 * UINT64_C(1000000))
 #define TURN_PAUSE_US  (60 * UINT64_C(1000000)) /* after a file that could not be put aside */
 #define MOVED_GRACE_US UINT64_C(1000000)
+#define AUTHORS_MAX    256
 
 struct writer {
 	const char *path;
@@ -56,6 +57,13 @@ struct writer {
 	enum logrecord_form form; /* of the last record */
 	bool has_local_time; /* likewise */
 	struct str out; /* lines in their form that were not written yet */
+	struct author {
+		size_t end; /* the lines in out up to here are from this worker */
+		int32_t pid;
+		unsigned lost;
+	} authors[AUTHORS_MAX];
+	size_t authors_len;
+	int reported_error; /* the last one that logfeed_report_loss() has sent */
 };
 
 static volatile sig_atomic_t reopen_noted, child_noted;
@@ -460,16 +468,43 @@ count_lost(struct writer *w, int error)
 	logfeed_complain(&e);
 }
 
+/* Charges the line at that offset of w->out to its worker. Plain text has no authors. */
+static void
+charge_author(struct writer *w, size_t offset)
+{
+	size_t i = 0;
+
+	while (i < w->authors_len && w->authors[i].end <= offset)
+		i++;
+	if (i < w->authors_len)
+		w->authors[i].lost++;
+}
+
+/* Tells the master whose lines were lost, and if the outcome of writing has changed. */
+static void
+report_losses(struct writer *w, int error)
+{
+	for (size_t i = 0; i < w->authors_len; i++)
+		if (w->authors[i].lost > 0)
+			logfeed_report_loss(error, w->authors[i].pid, w->authors[i].lost);
+	if (error != w->reported_error)
+		logfeed_report_loss(error, 0, 0);
+	w->reported_error = error;
+}
+
 /* All at once while the disk is well; line by line after it has refused something, so that each
  * line is a new attempt and each that fails is counted. */
 static void
 write_lines(struct writer *w, const char *bytes, size_t len)
 {
-	if (len > 0)
-		writer_follow_path(w);
+	const char *start = bytes;
+	int error = 0;
+
+	if (len == 0)
+		return;
+	writer_follow_path(w);
 	while (len > 0) {
 		size_t n = w->lost > 0 || w->torn ? line_length(bytes, len) : len, done = 0;
-		int error;
 
 		writer_turn_if_due(w, n);
 		error = say_lost(w);
@@ -486,10 +521,12 @@ write_lines(struct writer *w, const char *bytes, size_t len)
 			w->torn = (w->torn || done > line) && w->size > 0;
 			n = line + line_length(bytes + line, n - line);
 			count_lost(w, error);
+			charge_author(w, (size_t)(bytes - start) + line);
 		}
 		bytes += n;
 		len -= n;
 	}
+	report_losses(w, error);
 }
 
 /* Writes the lines that have got their form. */
@@ -498,6 +535,7 @@ writer_flush(struct writer *w)
 {
 	write_lines(w, str_text(&w->out), w->out.len);
 	str_reset(&w->out);
+	w->authors_len = 0;
 }
 
 /* Gives the lines of a record their form. A new file can begin between two parts of OUT_BYTES. */
@@ -513,7 +551,9 @@ writer_add(struct writer *w, const struct logfeed_item *item)
 		logrecord_add_lost(&w->out, &item->record);
 	while (left > 0) {
 		logrecord_add_lines(&w->out, &item->record, &at, &left, OUT_BYTES);
-		if (w->out.len >= OUT_BYTES)
+		w->authors[w->authors_len++] =
+		    (struct author){.end = w->out.len, .pid = item->record.pid};
+		if (w->out.len >= OUT_BYTES || w->authors_len == AUTHORS_MAX)
 			writer_flush(w);
 	}
 }
@@ -590,8 +630,10 @@ logwriter_main(const char *path, const struct rotation *rotation)
 		w.rotation = *rotation;
 	w.files.keep = w.rotation.keep;
 	fd = writer_open(&w, &e);
-	if (fd < 0)
+	if (fd < 0) {
 		logfeed_complain(&e);
+		report_losses(&w, fd);
+	}
 	if (fd < 0 && !may_heal(fd))
 		return EXIT_CANTCREAT;
 	if (fd >= 0)

@@ -1,0 +1,105 @@
+/*
+ * responses: a ring of one-minute buckets. The counts come from workers, so they saturate.
+ */
+#include "broodd/api/responses.h"
+
+#include "broodd/api/json.h"
+#include "lib/proto/fields.h"
+
+#define LEN(a) (sizeof(a) / sizeof((a)[0]))
+
+static const struct field window_fields[] = {
+    FIELD_OF(struct response_window, "last_error_us", last_error_us, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct response_window, "deployed_us", deployed_us, FIELD_UINT, UINT64_MAX),
+};
+
+static const struct field bucket_fields[] = {
+    FIELD_OF(struct response_bucket, "minute", minute, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct response_bucket, "first_error_us", first_error_us, FIELD_UINT, UINT64_MAX),
+    FIELD_OF(struct response_bucket, "responses", responses, FIELD_UINT, UINT32_MAX),
+    FIELD_OF(struct response_bucket, "errors", errors, FIELD_UINT, UINT32_MAX),
+};
+
+static uint32_t
+saturating_add(uint32_t count, uint64_t more)
+{
+	return more > UINT32_MAX - count ? UINT32_MAX : count + (uint32_t)more;
+}
+
+void
+response_window_add(struct response_window *w, uint64_t responses, uint64_t errors, uint64_t now_us)
+{
+	uint64_t minute = now_us / RESPONSE_BUCKET_US;
+	struct response_bucket *b = &w->buckets[minute % RESPONSE_BUCKETS];
+
+	if (b->minute != minute)
+		*b = (struct response_bucket){.minute = minute};
+	b->responses = saturating_add(b->responses, responses);
+	if (errors == 0)
+		return;
+	if (b->errors == 0)
+		b->first_error_us = now_us;
+	b->errors = saturating_add(b->errors, errors);
+	w->last_error_us = now_us;
+}
+
+json_t *
+response_window_to_json(const struct response_window *w, uint64_t now_us)
+{
+	uint64_t responses = 0, errors = 0, first_us = now_us;
+	json_t *o;
+
+	for (const struct response_bucket *b = w->buckets; b < w->buckets + RESPONSE_BUCKETS; b++) {
+		if (now_us / RESPONSE_BUCKET_US - b->minute >= RESPONSE_BUCKETS)
+			continue;
+		responses += b->responses;
+		errors += b->errors;
+		if (b->errors > 0 && b->first_error_us < first_us)
+			first_us = b->first_error_us;
+	}
+	if (errors == 0)
+		return NULL;
+	o = json_object();
+	/* A worker may count a request when it arrives, and so before the window. */
+	json_put_count(o, "responses", responses > errors ? responses : errors);
+	json_put_count(o, "errors", errors);
+	json_put_count(o, "first_ms_ago", (now_us - first_us) / 1000);
+	json_put_count(o, "last_ms_ago", (now_us - w->last_error_us) / 1000);
+	return o;
+}
+
+json_t *
+response_window_save(const struct response_window *w)
+{
+	json_t *saved = json_object(), *buckets = json_array();
+
+	fields_save(saved, window_fields, LEN(window_fields), w);
+	for (const struct response_bucket *b = w->buckets; b < w->buckets + RESPONSE_BUCKETS; b++) {
+		json_t *o;
+
+		if (b->responses == 0 && b->errors == 0)
+			continue;
+		o = json_object();
+		fields_save(o, bucket_fields, LEN(bucket_fields), b);
+		(void)json_array_append_new(buckets, o);
+	}
+	json_put(saved, "buckets", buckets);
+	return saved;
+}
+
+void
+response_window_load(struct response_window *w, const json_t *saved)
+{
+	const json_t *o;
+	size_t i;
+
+	if (!saved || fields_load(saved, window_fields, LEN(window_fields), w))
+		return;
+	json_array_foreach(json_object_get(saved, "buckets"), i, o)
+	{
+		struct response_bucket b = {0};
+
+		if (!fields_load(o, bucket_fields, LEN(bucket_fields), &b))
+			w->buckets[b.minute % RESPONSE_BUCKETS] = b;
+	}
+}
