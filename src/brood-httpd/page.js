@@ -9,7 +9,7 @@
 const PERIOD_MS = 2000, HIDDEN_MS = 60000, ANSWER_MS = 8000;
 const STEPS = 360, STEPS_MIN = 12; /* in a plot */
 const WORKERS_MAX = 100; /* in a table */
-const CAUSES_MAX = 3;
+const LEADING_MAX = 3; /* findings below the headline; the others are with their apps */
 const RECENT_MS = 600000;
 
 /* How a state looks, and how early it comes: what is wrong is first. */
@@ -19,9 +19,21 @@ const LOOKS = {
 	ready: ["good", 3], done: ["good", 3], scheduled: ["good", 3], resting: ["rest", 3],
 	drained: ["rest", 3], sleeping: ["good", 3],
 };
-/* An app that crashes often is well for a moment now and then. A migration says nothing about health. */
-const looksOf = (app) => app.step ? [LOOKS[app.state]?.[0] ?? "busy", 3]
-	: (!app.crashes_often && LOOKS[app.state]) || ["warn", 1];
+const hasFindings = (app) => app.findings.length > 0;
+
+/* An app with findings may be ready. A running migration does not count as a change. */
+function looksOf(app) {
+	const [className, rank] = LOOKS[app.state] ?? ["busy", 3];
+
+	return hasFindings(app) && rank > 1 ? ["warn", 1] : [className, rank];
+}
+
+/* Labels for the kinds of findings that an app's state does not show. */
+const FINDING_LABELS = {
+	crashes_often: "crashes often", http_errors: "5xx responses", few_descriptors: "low on descriptors",
+	skipped_runs: "skipping runs", log_loss: "losing log lines", two_releases: "two releases",
+	rejected_release: "link to a rejected release",
+};
 
 const labelOf = (state) => state === "resting" ? "stopped" : state;
 
@@ -301,30 +313,8 @@ function rowsOf(app, slot) {
 	return rows;
 }
 
-/* What is wrong with an app's slots right now. Slots with the same cause share a sentence. */
-function causesOf(app) {
-	const names = new Map();
-
-	for (const slot of app.slots) {
-		const state = stateOf(app, slot), cause = state + ": " + noteOf(slot, state);
-
-		if (["stalled", "failed", "backoff", "exited"].includes(state))
-			names.set(cause, [...names.get(cause) || [], app.name + "." + slot.slot]);
-	}
-	return [...names].map(([cause, [first, ...others]]) =>
-		first + (others.length > 0 ? " and " + others.length + " more " : " ") + cause);
-}
-
 /* A directory in releases/ is known by its name alone. */
 const releaseName = (path) => path.replace(/^.*\/releases\//, "");
-
-/* The sentences of release_add_warnings() in lib/client. */
-function releaseWarningsOf(app) {
-	return [app.rejected_release && "The link points to release " + releaseName(app.rejected_release) +
-		", which was rejected. Point it at a good release before the next deploy, reload or restart.",
-	app.other_release && "Some workers are running release " + releaseName(app.other_release) + " instead of " +
-		releaseName(app.release) + ". Deploy a good release to replace them all."].filter(Boolean);
-}
 
 function makeRow() {
 	const row = make("tr", "", ...COLUMNS.map(([, className]) => make("td", className)));
@@ -351,6 +341,25 @@ function drawRow(row, {slot, worker, state, note, restarts}) {
 	put(9, beat.requests, count);
 	put(10, beat.errors, count);
 	put(11, beat.lag_us, (us) => count(us / 1000) + " ms");
+}
+
+/* --- findings, which lib/client/findings.c decides --- */
+
+/* The first finding of every app comes before the second of any. */
+function leadingFindingsOf(page) {
+	return page.apps.flatMap((app) => app.findings.map((finding, index) => ({app, finding, index})))
+		.sort((a, b) => a.index - b.index || looksOf(a.app)[1] - looksOf(b.app)[1]).slice(0, LEADING_MAX);
+}
+
+function drawFindings(list, items) {
+	list.hidden = items.length === 0;
+	each(list, items, () => make("li", "", make("b"), make("small")), (item, {app, finding}) => {
+		const [text, advice] = item.children;
+
+		setText(text, app.name + ": " + finding.text);
+		/* Every second part was between backticks. */
+		each(advice, finding.advice.split("`"), () => make(advice.children.length % 2 ? "code" : "span"), setText);
+	});
 }
 
 /* --- an app --- */
@@ -384,7 +393,7 @@ class App {
 
 			return {value, cell, title: cell.lastChild};
 		});
-		this.causes = make("ul", "causes");
+		this.findings = make("ul", "findings");
 		this.rollout = make("p");
 		this.progress = make("progress");
 		this.facts = make("p", "facts");
@@ -400,7 +409,7 @@ class App {
 			make("summary", "", this.mark,
 				make("span", "", make("h2", "", name), " ", this.state, " ", this.place),
 				...this.numbers.map(({cell}) => cell)),
-			make("div", "body", this.causes, this.rollout, this.progress, this.runs, this.deaths,
+			make("div", "body", this.findings, this.rollout, this.progress, this.runs, this.deaths,
 				this.plotBox, this.legend,
 				make("table", "", make("thead", "", make("tr", "",
 					...COLUMNS.map(([title, className]) => make("th", className, title)))), this.rows),
@@ -414,13 +423,15 @@ class App {
 		this.wasWell = true;
 	}
 
-	draw(app, page, moved) {
+	draw(app, page, moved, leading) {
 		const [className, rank] = looksOf(app);
 
 		this.rank = rank;
 		setClass(this.mark, "mark " + className);
-		setText(this.state, (app.hold && app.state === "reloading" ? app.hold.kind : labelOf(app.state)) + (app.crashes_often ? ", crashes often" : "") +
-			(app.other_release ? ", two releases" : app.rejected_release ? ", link to a rejected release" : ""));
+		setText(this.state, [app.hold && app.state === "reloading" ? app.hold.kind : labelOf(app.state),
+			...app.findings.map(({kind}) => FINDING_LABELS[kind])].filter(Boolean).join(", "));
+		drawFindings(this.findings, app.findings.filter((one) => !leading.some(({finding}) => finding === one))
+			.map((finding) => ({app, finding})));
 		setClass(this.state, className);
 		setText(this.place, app.listeners.map(addressOf).join(" "));
 		/* An app in trouble opens once, except on a phone, where it would push the others off the screen. */
@@ -437,7 +448,6 @@ class App {
 	drawBody() {
 		if (!this.root.open || !this.app)
 			return;
-		this.drawCauses(this.app);
 		this.drawRollout(this.app);
 		this.drawRuns(this.app);
 		this.drawDeaths(this.app);
@@ -459,13 +469,6 @@ class App {
 			{hour: "2-digit", minute: "2-digit", hourCycle: "h23"}) : app.ready + app.done + "/" + app.workers);
 		setText(this.numbers[0].title, isDue ? "next run" : app.step || (app.done > 0 && app.ready === 0) ? "done" : "ready");
 		[0, 1, 2].forEach((i) => setText(this.numbers[i + 1].value, now(i)));
-	}
-
-	drawCauses(app) {
-		const causes = releaseWarningsOf(app).concat(causesOf(app));
-
-		this.causes.hidden = causes.length === 0;
-		each(this.causes, causes.slice(0, CAUSES_MAX), () => make("li"), setText);
 	}
 
 	drawRollout(app) {
@@ -572,43 +575,30 @@ let step = 0, newsAt = 0, host = "";
 
 const namesOf = (list) => list.map(({name}) => name).join(", ");
 
-/* Sentences about what the page shows in red, although it takes no app out of service. */
-function warningsOf(page) {
-	return [
-		["Migration failed", (app) => app.step && app.state === "failed"],
-		["Running two releases", (app) => app.other_release],
-		["Linked to a rejected release", (app) => app.rejected_release && !app.step],
-	].filter(([, test]) => page.apps.some(test))
-		.map(([title, test]) => title + ": " + namesOf(page.apps.filter(test)) + ".");
+function aboutFindings(page) {
+	const wrong = page.apps.filter(hasFindings);
+
+	if (wrong.length > 1)
+		return wrong.length + " of " + page.apps.length + " apps need attention.";
+	return wrong.length > 0 ? wrong[0].name + " needs attention." : "";
 }
 
-function verdictOf(page) {
-	const judged = page.apps.filter((app) => !app.step);
-	const wrong = judged.filter((app) => looksOf(app)[1] < 2);
-	const moving = judged.filter((app) => looksOf(app)[1] === 2);
-	const warnings = warningsOf(page);
-	const blocked = wrong[0]?.slots.find(({worker}) => worker?.blocked_in);
+function aboutChanges(services) {
+	const moving = services.filter((app) => LOOKS[app.state]?.[1] === 2);
+
+	if (moving.length !== 1)
+		return moving.length > 0 ? namesOf(moving) + " are changing." : "";
+	return moving[0].rollout !== "none" ? aboutRollout(moving[0]).text : moving[0].name + " is " + moving[0].state + ".";
+}
+
+function headlineOf(page) {
+	const services = page.apps.filter((app) => !app.step);
 
 	if (page.state === "stopping")
 		return "The master is stopping.";
-	if (wrong.length === 1 && blocked)
-		return wrong[0].name + " is blocked in " + blocked.worker.blocked_in + ": " + wrong[0].ready + " of " +
-			plural(wrong[0].workers, "worker") + " ready.";
-	if (wrong.length === 1 && wrong[0].next_run && ["failed", "exited"].includes(wrong[0].state))
-		return "The last run of " + wrong[0].name + " failed.";
-	if (wrong.length === 1)
-		return wrong[0].name + (wrong[0].crashes_often ? " crashes often" :
-			(wrong[0].state === "degraded" ? " is " : " has ") + wrong[0].state) + ": " +
-			wrong[0].ready + " of " + plural(wrong[0].workers, "worker") + " ready.";
-	if (wrong.length > 1)
-		return wrong.length + " of " + judged.length + " apps need attention: " + namesOf(wrong) + ".";
-	if (moving.length === 1 && moving[0].rollout !== "none")
-		return aboutRollout(moving[0]).text;
-	if (moving.length > 0)
-		return namesOf(moving) + (moving.length === 1 ? " is " + moving[0].state : " are changing") + ".";
-	if (judged.length === 1)
-		return [judged[0].name + " is " + labelOf(judged[0].state) + ".", ...warnings].join(" ");
-	return warnings.join(" ") || "All " + judged.length + " apps are healthy.";
+	return (aboutFindings(page) + " " + aboutChanges(services)).trim() ||
+		(services.length === 1 ? services[0].name + " is " + labelOf(services[0].state) + "."
+			: "All " + services.length + " apps are healthy.");
 }
 
 /* The tab shows the state, too. */
@@ -626,14 +616,15 @@ function drawTab(worst, name) {
 }
 
 function drawTabOf(page) {
-	drawTab(page.apps.filter((app) => !app.step).map(looksOf).sort((a, b) => a[1] - b[1])[0] || ["good", 3],
+	drawTab(page.apps.filter((app) => !app.step || hasFindings(app)).map(looksOf).sort((a, b) => a[1] - b[1])[0] || ["good", 3],
 		page.name + (host ? " on " + host : ""));
 }
 
 function drawApps(page, moved) {
 	const main = $("apps"), names = new Set(page.apps.map(({name}) => name));
-	const focused = document.activeElement;
+	const focused = document.activeElement, leading = leadingFindingsOf(page);
 
+	drawFindings($("findings"), leading);
 	for (const [name, app] of apps)
 		if (!names.has(name)) {
 			app.root.remove();
@@ -642,7 +633,7 @@ function drawApps(page, moved) {
 	for (const app of page.apps) {
 		if (!apps.has(app.name))
 			apps.set(app.name, new App(app.name, page.apps.length <= 3 && !isCrowded(page)));
-		apps.get(app.name).draw(app, page, moved);
+		apps.get(app.name).draw(app, page, moved, leading);
 	}
 	stepsShown = Math.max(STEPS_MIN, ...[...apps.values()].flatMap(({plots}) => plots.map((plot) => plot.age())));
 	for (const app of apps.values())
@@ -664,7 +655,7 @@ function draw(page) {
 	newsAt = Date.now();
 	host = page.host;
 	setText($("name"), page.name + (page.host ? " on " + page.host : ""));
-	setText($("verdict"), verdictOf(page));
+	setText($("verdict"), headlineOf(page));
 	setText($("master"), "brood " + page.version + ", master " + page.pid + ", up " + duration(page.uptime_ms) +
 		", " + page.config);
 	drawApps(page, moved);

@@ -15,7 +15,7 @@
 #include "lib/client/interrupt.h"
 #include "lib/client/sibling.h"
 #include "lib/client/term.h"
-#include "lib/client/usage.h"
+#include "lib/client/findings.h"
 #include "lib/rundir/rundir.h"
 #include "brood-top/model.h"
 #include "brood-top/screen.h"
@@ -36,7 +36,7 @@ look(struct instance_scope scope, struct top_model *m, struct instance_list *l, 
 	instance_list_done(l);
 	if (instance_list_scan(scope, scope.instance_name, true, l, f) < 0)
 		return -1;
-	usage_add(l->items, l->len);
+	findings_add(l->items, l->len);
 	connections_add(l->items, l->len, &m->meter);
 	if (top_model_take(m, l, clock_now_us()) < 0)
 		return failure_set(f, CLI_SYSTEM, "out of memory");

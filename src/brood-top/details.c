@@ -5,10 +5,9 @@
 
 #include <string.h>
 
+#include "lib/client/diagnosis.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
-#include "lib/client/releasewarn.h"
-#include "lib/client/when.h"
 #include "lib/format/releasename.h"
 #include "lib/util/clock.h"
 #include "lib/util/lineiter.h"
@@ -41,16 +40,12 @@ on_log_line(void *arg, const char *method, const json_t *params)
 	return true;
 }
 
-/* Quotes the first few lines of a stack, or the last few of a worker's output. */
+/* Quotes the first few lines of a stack. */
 static void
-add_quoted(struct str *out, const char *text, bool wants_last)
+add_stack(struct str *out, const char *text)
 {
-	unsigned skip = 0;
-
-	for (struct line_iter l = line_iter_of_string(text); wants_last && line_iter_next(&l);)
-		skip += l.number > QUOTED_MAX;
 	for (struct line_iter l = line_iter_of_string(text); line_iter_next(&l);)
-		if (l.number > skip && l.number <= skip + QUOTED_MAX)
+		if (l.number <= QUOTED_MAX)
 			str_addf(out, "  | %.*s\n", (int)l.len, l.text);
 }
 
@@ -61,7 +56,6 @@ add_release(struct str *out, const json_t *app)
 
 	if (release_name(release) != release)
 		str_addf(out, "Release %s\n", release_name(release));
-	release_add_warnings(out, app);
 }
 
 static void
@@ -97,36 +91,25 @@ add_cause(struct str *out, const struct top_row *row, const json_t *why)
 	const json_t *slot = json_array_get(json_object_get(why, "slots"), 0), *each;
 	const json_t *worker = json_object_get(slot, "worker");
 	const char *state = overview_slot_label(row->status, slot);
-	bool is_stalled = strcmp(state, "stalled") == 0;
-	const char *reason = text_of(is_stalled ? worker : slot, "reason");
+	const char *reason = text_of(overview_is_stalled(worker) ? worker : slot, "reason");
+	const struct diagnosis d = {.app = row->status,
+	    .why = why,
+	    .client = row->client,
+	    .deadline_us = clock_now_us() + ANSWER_US,
+	    .shows_slots = true};
 	size_t i;
 
+	diagnosis_add_findings(out, &d);
 	if (slot && strcmp(state, "ready") != 0)
 		str_addf(out, "%s.%lld %s%s%s\n", row->app, (long long)number_of(slot, "slot"),
 		    state, *reason ? ": " : "", reason);
+	if (*text_of(worker, "blocked_in"))
+		add_stack(out, text_of(json_object_get(slot, "last_stall"), "stack"));
 	json_array_foreach(json_object_get(why, "sandbox_problems"), i, each)
 	{
 		str_addf(out, "sandbox: %s\n", text_of(each, "text"));
 	}
-	if (is_stalled) {
-		if (*text_of(worker, "blocked_in"))
-			add_quoted(
-			    out, text_of(json_object_get(slot, "last_stall"), "stack"), false);
-		return;
-	}
-	json_array_foreach(json_object_get(slot, "obituaries"), i, each)
-	{
-		char ago[48];
-
-		if (json_is_true(json_object_get(each, "expected")))
-			continue;
-		when_format_ago(text_of(each, "time"), ago, sizeof(ago));
-		str_addf(out, "%s.%lld crashed %s: %s\n", row->app,
-		    (long long)number_of(slot, "slot"), ago,
-		    text_of(each, *text_of(each, "reason") ? "reason" : "text"));
-		add_quoted(out, text_of(each, "last_words"), true);
-		return;
-	}
+	diagnosis_add_failures(out, why);
 }
 
 void
@@ -138,11 +121,11 @@ top_details_take(struct top_details *d, const struct top_row *row)
 	str_reset(&d->log);
 	if (!row)
 		return;
-	add_release(&d->cause, row->status);
-	add_rollout(&d->cause, row->status);
 	why = ask_about(row, "why", NULL);
 	add_cause(&d->cause, row, why);
 	json_decref(why);
+	add_release(&d->cause, row->status);
+	add_rollout(&d->cause, row->status);
 	client_on_notification(row->client, on_log_line, &d->log);
 	json_decref(ask_about(row, "logs", json_integer(LOG_LINES)));
 	client_on_notification(row->client, NULL, NULL);

@@ -84,17 +84,6 @@ add_worker(const struct top_model *m, struct top_row *row, const json_t *worker,
 	next[(*next_len)++] = now;
 }
 
-static bool
-is_in_trouble(const char *state)
-{
-	static const char *const states[] = {"failed", "degraded", "exited", "backoff"};
-
-	for (size_t i = 0; i < sizeof(states) / sizeof(states[0]); i++)
-		if (strcmp(state, states[i]) == 0)
-			return true;
-	return false;
-}
-
 static int
 compare(const void *a, const void *b, void *arg)
 {
@@ -163,14 +152,14 @@ static void
 add_app(struct top_model *m, const struct instance *in, const json_t *app, uint64_t now_us,
     struct top_seen *next, size_t *next_len)
 {
+	const json_t *finding = json_array_get(json_object_get(app, "findings"), 0);
 	struct top_row row = {.instance = in->name,
 	    .run_dir = in->run_dir,
 	    .app = text_of(app, "name"),
 	    .state = term_state_label(text_of(app, "state")),
 	    .status = app,
 	    .client = in->client,
-	    .is_in_trouble = (is_in_trouble(text_of(app, "state")) && !overview_app_is_step(app)) ||
-	                     overview_app_crashes_often(app),
+	    .is_in_trouble = finding != NULL,
 	    .slot = -1,
 	    .idle = overview_app_is_idle(app),
 	    .ready = number_of(app, "ready"),
@@ -184,8 +173,12 @@ add_app(struct top_model *m, const struct instance *in, const json_t *app, uint6
 	if (m->filter[0] && !strcasestr(row.app, m->filter) && !strcasestr(row.instance, m->filter))
 		return;
 	m->apps++;
-	if (row.is_in_trouble)
+	if (finding) {
 		str_addf(&m->troubled, "%s%s", m->in_trouble++ > 0 ? ", " : "", row.app);
+		str_addf(&m->findings, "%s: ", row.app);
+		term_add(&m->findings, false, TINT_NONE, text_of(finding, "text"));
+		str_add_char(&m->findings, '\n');
+	}
 	json_array_foreach(json_object_get(app, "slots"), i, slot)
 	{
 		struct top_row one = row;
@@ -244,6 +237,7 @@ top_model_take(struct top_model *m, const struct instance_list *l, uint64_t now_
 	m->apps = m->in_trouble = 0;
 	str_reset(&m->note);
 	str_reset(&m->troubled);
+	str_reset(&m->findings);
 	if (!m->rows || !next) {
 		mem_free(next);
 		return -ENOMEM;
@@ -274,6 +268,7 @@ top_model_done(struct top_model *m)
 	mem_free(m->seen);
 	str_free(&m->note);
 	str_free(&m->troubled);
+	str_free(&m->findings);
 	connection_meter_done(&m->meter);
 	*m = (struct top_model){0};
 }

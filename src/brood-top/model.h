@@ -56,13 +56,14 @@ struct top_model {
 	uint64_t memory_bytes;
 	unsigned apps, in_trouble;
 	struct str troubled; /* the names of those in trouble */
+	struct str findings; /* a line for each of them, with its first finding */
 	struct top_seen *seen; /* counters of the last look */
 	size_t seen_len;
 	uint64_t seen_us;
 	struct connection_meter meter; /* for connections_add() */
 };
 
-/* Makes the rows anew. The statuses have usage_add() and connections_add() done. Returns 0 or -ENOMEM. */
+/* Makes the rows anew. The statuses have findings_add() and connections_add() done. Returns 0 or -ENOMEM. */
 int top_model_take(struct top_model *m, const struct instance_list *l, uint64_t now_us);
 void top_model_done(struct top_model *m);
 const char *top_order_to_string(enum top_order order);

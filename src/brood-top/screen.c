@@ -18,7 +18,8 @@
 #include "lib/client/usage.h"
 #include "brood-top/columns.h"
 
-#define HEAD_LINES 3
+#define HEAD_LINES 3 /* without the findings */
+#define FINDINGS_SHARE 8 /* they take at most one line in so many */
 #define FOOT_LINES 1
 #define KEY_ESCAPE 27
 #define DETAIL_MIN 10 /* lines that the details keep, if that leaves the table half as many */
@@ -110,9 +111,37 @@ put_row(const struct columns *c, const struct top_row *r)
 	}
 }
 
+/* Draws lines from row y up to row end, leaving out the first `skip`. Returns the next free row. */
+static int
+draw_lines(const char *text, unsigned skip, int y, int end)
+{
+	for (struct line_iter l = line_iter_of_string(text); y < end && line_iter_next(&l);) {
+		struct str line = {0}, cut = {0};
+
+		if (l.number <= skip)
+			continue;
+		for (size_t i = 0; i < l.len; i++)
+			str_add_n(&line, l.text[i] == '\t' ? " " : l.text + i, 1);
+		term_add_cut(&cut, str_text(&line), (size_t)(COLS - 1));
+		(void)mvaddstr(y++, 0, str_text(&cut));
+		str_free(&line);
+		str_free(&cut);
+	}
+	return y;
+}
+
+static int
+count_finding_lines(const struct top_model *m)
+{
+	int most = LINES / FINDINGS_SHARE;
+
+	return (int)m->in_trouble < most ? (int)m->in_trouble : most;
+}
+
 static void
 draw_head(const struct top_model *m, const struct columns *c)
 {
+	int y = 1 + count_finding_lines(m);
 	char memory[32];
 
 	(void)attron(A_BOLD);
@@ -127,14 +156,17 @@ draw_head(const struct top_model *m, const struct columns *c)
 		put_cell(COLS, true, str_text(&m->troubled));
 		(void)attroff(COLOR_PAIR(TINT_BAD) | A_BOLD);
 	}
-	(void)move(1, 0);
+	(void)attron(COLOR_PAIR(TINT_BAD));
+	(void)draw_lines(str_text(&m->findings), 0, 1, y);
+	(void)attroff(COLOR_PAIR(TINT_BAD));
+	(void)move(y, 0);
 	put("by %s", top_order_to_string(m->order));
 	if (m->filter[0])
 		put(", names with \"%s\"", m->filter);
 	if (m->note.len > 0)
 		put("  %s", str_text(&m->note));
 	(void)attron(A_REVERSE);
-	(void)move(2, 0);
+	(void)move(y + 1, 0);
 	for (int i = 0; i < COLUMN_MAX; i++)
 		if (c->width[i] > 0)
 			put_cell(c->width[i], i <= COLUMN_STATE,
@@ -172,25 +204,6 @@ screen_select(struct screen *s, const struct top_model *m)
 	return m->len > 0 ? &m->rows[s->selected] : NULL;
 }
 
-/* Draws lines from row y up to row end, leaving out the first `skip`. Returns the next free row. */
-static int
-draw_lines(const char *text, unsigned skip, int y, int end)
-{
-	for (struct line_iter l = line_iter_of_string(text); y < end && line_iter_next(&l);) {
-		struct str line = {0}, cut = {0};
-
-		if (l.number <= skip)
-			continue;
-		for (size_t i = 0; i < l.len; i++)
-			str_add_n(&line, l.text[i] == '\t' ? " " : l.text + i, 1);
-		term_add_cut(&cut, str_text(&line), (size_t)(COLS - 1));
-		(void)mvaddstr(y++, 0, str_text(&cut));
-		str_free(&line);
-		str_free(&cut);
-	}
-	return y;
-}
-
 static void
 draw_details(const struct top_row *r, const struct top_details *d, int y)
 {
@@ -215,7 +228,7 @@ draw_details(const struct top_row *r, const struct top_details *d, int y)
 void
 screen_draw(struct screen *s, const struct top_model *m, const struct top_details *d)
 {
-	int left = LINES - HEAD_LINES - FOOT_LINES;
+	int head = HEAD_LINES + count_finding_lines(m), left = LINES - head - FOOT_LINES;
 	size_t room = (size_t)(left >= DETAIL_MIN * 3 / 2 ? left - DETAIL_MIN
 	                       : left > 0                 ? left
 	                                                  : 1);
@@ -232,7 +245,7 @@ screen_draw(struct screen *s, const struct top_model *m, const struct top_detail
 	columns_choose(&c, m, COLS);
 	draw_head(m, &c);
 	for (size_t i = s->first; i < m->len && i < s->first + room; i++) {
-		(void)move(HEAD_LINES + (int)(i - s->first), 0);
+		(void)move(head + (int)(i - s->first), 0);
 		if (i == s->selected)
 			(void)attron(A_REVERSE);
 		put_row(&c, &m->rows[i]);
@@ -240,10 +253,10 @@ screen_draw(struct screen *s, const struct top_model *m, const struct top_detail
 			(void)attroff(A_REVERSE);
 	}
 	if (m->len == 0) {
-		(void)move(HEAD_LINES, 0);
+		(void)move(head, 0);
 		put("%s", m->filter[0] ? "no app matches the filter" : "no apps are running");
 	} else {
-		draw_details(&m->rows[s->selected], d, HEAD_LINES + (int)room);
+		draw_details(&m->rows[s->selected], d, head + (int)room);
 	}
 	(void)move(LINES - 1, 0);
 	if (s->asked != WISH_NONE)

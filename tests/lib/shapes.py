@@ -54,9 +54,10 @@ WORKER = {
     "messages_in": COUNT, "messages_out": COUNT, "messages_skipped": COUNT,
     "messages_dropped": COUNT, "log_lines": COUNT, "log_bytes": COUNT, "log_dropped": COUNT,
     "throttled_ms?": COUNT, "blocked_in?": TEXT, "brief_stall?": BOOL,
+    "skipped_runs?": COUNT, "timeout_ms?": COUNT,
     # of brood status; the protocol has neither
     "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT, "reaped?": BOOL,
-    "connections?": COUNT,
+    "connections?": COUNT, "open_fds?": COUNT, "max_fds?": COUNT,
 }
 SLOT_HEAD = {
     "slot": COUNT, "state": SLOT_STATE, "reason": TEXT, "since_ms": COUNT, "restarts": COUNT,
@@ -70,6 +71,11 @@ SLOT = {**SLOT_HEAD, "ended?": ENDED, "tier": maybe(one_of("T0 T1 T2")), "seat":
         "queue": maybe(QUEUE),
         "taken_over": COUNT, "next": maybe(WORKER), "leaving": List(WORKER)}
 SPARE = {**SLOT_HEAD, "state": Or(SLOT_STATE, WORKER_STATE), "leaving": List(WORKER)}
+FINDINGS = List({
+    "kind": one_of("not_ready failed_run failed_migration few_descriptors stalled crashes_often http_errors "
+                   "skipped_runs log_loss two_releases rejected_release"),
+    "text": TEXT, "advice": TEXT, "slot?": COUNT,
+})
 APP = {
     "name": TEXT, "program": TEXT, "no_port": BOOL,
     "state": one_of("ready starting done degraded failed exited resting drained stopping reloading "
@@ -89,6 +95,10 @@ APP = {
     "listeners": List({"address": TEXT, "name": TEXT, "sockets": COUNT, "port": COUNT,
                        "shape": one_of("shared kernel steered own"), "asked": BOOL,
                        "offered?": BOOL, "unused_as?": COUNT}),
+    "recent_errors?": List({"generation": COUNT, "responses": COUNT, "errors": COUNT, "first_ms_ago": COUNT,
+                            "last_ms_ago": COUNT, "deployed_ms_ago?": COUNT, "can_roll_back": BOOL}),
+    "log_error?": {"log": TEXT, "errno": COUNT, "text": TEXT},
+    "findings?": FINDINGS,
     "slots": List(SLOT), "spares": List(SPARE),
 }
 STATUS = {
@@ -130,7 +140,7 @@ INSTANCE = Or(
 LISTED = {
     "name": TEXT, "instance": TEXT, "state": Or(APP["state"], one_of("stopped")), "ready": COUNT, "workers": COUNT,
     "addresses": List(TEXT), "no_port": BOOL, "restarts": COUNT, "uptime_ms": maybe(COUNT),
-    "boot": BOOL,
+    "boot": BOOL, "findings": FINDINGS,
     "cpu_percent?": NUMBER, "cpu_ms?": COUNT, "rss_bytes?": COUNT, "memory_bytes?": COUNT,
 }
 
@@ -156,9 +166,9 @@ SHAPES = {
                             "paths?": List({"link": TEXT, "target": TEXT})},
                  "last_deaths": List(OBITUARY), "last_runs?": List(OBITUARY)},
     "why": {"app": TEXT, "omitted": COUNT, "next_run": maybe(TIME), "next_restart": maybe(TIME),
-            "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL,
             "last_crash?": EXIT, "failed_request?": {**REQUEST, "status": COUNT},
             "slowest_request?": {**REQUEST, "waited_ms": COUNT, "waiting": BOOL},
+            "waits_for": maybe(TEXT), "releasing": BOOL, "step?": BOOL, "findings?": FINDINGS,
             "sandbox_problems?": List({"text": TEXT, "message?": TEXT}),
             "slots": List({**SLOT_HEAD, "history": List(HISTORY), "obituaries": List(EXIT),
                            "last_stall?": maybe({"at_ms_ago": COUNT, "blocked_in": TEXT, "stack": TEXT})})},

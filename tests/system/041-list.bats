@@ -131,9 +131,8 @@ END
 	retry_until 20 bot_died
 	retry_until 20 all_apps_ready
 	run -0 brood why
-	[[ ${lines[0]} == "bot.0 is "* ]]
-	[[ ${lines[1]} == "  last crash "*"killed by SIGKILL" ]]
-	[ "${lines[2]}" = "no problems: web, queue" ]
+	[[ ${lines[0]} == "bot: last crash "*"killed by SIGKILL" ]]
+	[ "${lines[1]}" = "no problems: web, queue" ]
 	run -0 brood why -i main
 	[ "${lines[0]}" = "no problems: web, queue" ]
 	run -64 brood why --json
@@ -161,8 +160,8 @@ END
 	retry_until 20 has_ready_worker
 	[ "$(json_of '.apps[0].crashes_often' status)" = true ]
 	run -0 brood
-	[[ $(line shaky) == "shaky ready 1/1 "*"crashes often: see brood why" ]]
-	[[ $(brood status shaky) == *"shaky: 1/1 ready, crashes often"* ]]
+	[[ $(line shaky) == "shaky ready 1/1 "*"crashes often" ]]
+	[[ $(brood status shaky) == *"shaky: 1/1 ready"*"crashes often; see "* ]]
 	# A new program deserves another look.
 	run -0 ctl reload
 	[ "$(json_of '.apps[0].crashes_often' status)" = false ]

@@ -95,7 +95,7 @@ has_ended() {
 	terminal new-session -d -x 80 -y 24 "brood top; echo \$? > code"
 	retry_until 20 shows "*mail *stopped*"
 	run_failing ctl start mail
-	type_keys "*by name*mail.0 crashed*exit*3*| no such mailbox*L reload  R restart" n
+	type_keys "*mail: mail.0 is down*by name*mail: last crash*exit*3*| no such mailbox*L reload  R restart" n
 	type_keys "*cron.0 *scheduled*" w
 	type_keys "*bot.1 | polling*" w Home
 	ctl reload --no-wait --canary 1 --hold 1h bot

@@ -101,7 +101,7 @@ END
 	retry_until 60 nothing_left
 	[ "$(seen '[.views[] | select(.fits and (.axes | unique | length == 1))] | length')" = 2 ]
 	for view in 0 1; do
-		[[ $(seen ".views[$view].text") == *"web is blocked in spin"*"web.0 stalled: blocked in spin"*Slot*"Recent crashes"* ]]
+		[[ $(seen ".views[$view].text") == *"web needs attention."*"web.0 stalled: blocked in spin"*Slot*"Recent crashes"* ]]
 	done
 }
 
@@ -127,7 +127,7 @@ is_given_up() {
 	[ "$(json_of '.apps[1].state' status)" = failed ] && [ "$(json_of '.apps[1].slots[0].state' status)" = failed ]
 }
 
-@test "the page lists a failed migration, but judges only what serves" {
+@test "the page reports a failed migration, and does not blame the app that serves" {
 	need chromium node
 	write_conf << END
 [app:migrate]
@@ -149,8 +149,8 @@ END
 		"$T/profile" > "$T/seen"
 	stop_master
 	retry_until 60 nothing_left
-	[ "$(seen '.views[0].title')" = "brood on $(uname -n) – brood" ]
-	[[ $(seen '.views[0].text') == *"web is ready. Migration failed: migrate."* ]]
+	[ "$(seen '.views[0].title')" = "(!) brood on $(uname -n) – brood" ]
+	[[ $(seen '.views[0].text') == *"migrate needs attention."*"migrate: the migration failed"* ]]
 	[[ $(seen '.views[0].summaries[]') == *"migrate failed"* ]]
 }
 
@@ -185,7 +185,7 @@ END
 	run -1 ctl deploy web
 	retry_until 20 page_has '.apps[0] | .state == "ready" and .rejected_release'
 	look_once rejected
-	[[ $(seen '.views[0].text') == *"Linked to a rejected release: web."* ]]
+	[[ $(seen '.views[0].text') == *"web: the link points to release 2, which was rejected"* ]]
 	[[ $(seen '.views[0].text') != *healthy* ]]
 
 	ctl run-now backup || true
@@ -193,6 +193,46 @@ END
 	look_once job
 	stop_master
 	retry_until 60 nothing_left
-	[[ $(seen '.views[0].text') == *"The last run of backup failed."* ]]
-	[[ $(seen '.views[0].summaries[0]') == backup*"next run"* ]]
+	[[ $(seen '.views[0].text') == *"2 of 2 apps need attention."*"backup: the last run failed"* ]]
+	[[ $(seen '.views[0].summaries[] | select(startswith("backup"))') == *"next run"* ]]
+}
+
+@test "the page leads with the findings, as text, and gets no request's path" {
+	need chromium node
+	write_conf << END
+[app:shop]
+command = node $TESTS_DIR/system/programs/failing.cjs
+workers = 1
+listen = 127.0.0.1:$WEB
+stall_after = 10s
+[app:backup]
+command = false
+schedule = 0 3 1 1 *
+[app:mail]
+command = sh -c 'while sleep 0.2; do echo polling; done'
+workers = 1
+listen = none
+log = file:$T/<img src=x>.log
+[http]
+listen = 127.0.0.1:$HTTP
+END
+	start_master
+	ctl run-now backup || true
+	retry_until 20 test -s '<img src=x>.log'
+	prlimit --fsize=0: --pid "$(pgrep -P "$MASTER" -f 'img src')"
+	while curl -s "http://127.0.0.1:$WEB/private-[1-10]" && sleep 1; do :; done 3>&- &
+	PIDS+=("$!")
+	retry_until 30 page_has '[.apps[].findings[].kind] == ["http_errors", "failed_run", "log_loss"]'
+	[ "$(get /readyz "$HTTP")" = ok ]
+	for path in /page.json /status.json /metrics; do
+		run -0 get $path "$HTTP"
+		[[ $output == *shop* && $output != *private-* ]]
+	done
+	mkdir -p "$PICTURES-findings"
+	SIZES=phone,desktop TMPDIR=$T node "$TESTS_DIR/system/programs/look.cjs" chromium \
+		"http://127.0.0.1:$HTTP/" "$PICTURES-findings" "$T/profile" > "$T/seen"
+	stop_master
+	retry_until 60 nothing_left
+	[ "$(seen '[.views[] | select(.fits and .foreign == 0)] | length')" = 2 ]
+	[[ $(seen '.views[0].text') == *"3 of 3 apps need attention."*"were 5xx"*"<img src=x>.log"*Slot* ]]
 }

@@ -56,6 +56,7 @@ long_system_tests = \
 	tests/system/140-dispatch.bats \
 	tests/system/213-transparent.bats \
 	tests/system/188-boot.bats \
+	tests/system/310-findings.bats \
 	tests/system/268-migrations.bats \
 	tests/system/180-import.bats \
 	tests/system/074-faults-x.bats \
@@ -184,6 +185,7 @@ EXTRA_DIST += tests/lib/state.bash \
 	tests/system/programs/early.py \
 	tests/system/programs/echo.py \
 	tests/system/programs/einhorn.rb \
+	tests/system/programs/failing.cjs \
 	tests/system/programs/hang/Hang.java \
 	tests/system/programs/hang/app.js \
 	tests/system/programs/hang/app.py \

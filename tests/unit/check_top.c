@@ -8,6 +8,7 @@
 #include "run_suite.h"
 #include "brood-top/columns.h"
 #include "brood-top/model.h"
+#include "lib/client/findings.h"
 
 #define SEC 1000000ull
 
@@ -50,6 +51,7 @@ look(uint64_t now_us, int web_ms, int requests)
 	json_decref(instance.status);
 	instance.status = json_loads(text, 0, NULL);
 	ck_assert_ptr_nonnull(instance.status);
+	findings_add(&instance, 1);
 	ck_assert_int_eq(top_model_take(&model, &list, now_us), 0);
 }
 
@@ -73,6 +75,7 @@ START_TEST(rates_are_those_since_the_last_look)
 	ck_assert_uint_eq(model.memory_bytes, 6000);
 	ck_assert_uint_eq(model.in_trouble, 1);
 	ck_assert_str_eq(str_text(&model.troubled), "bot");
+	ck_assert_str_eq(str_text(&model.findings), "bot: 0 of 1 workers are ready\n");
 }
 END_TEST
 

@@ -1,7 +1,7 @@
 # Unit tests of src/brood: a program a module; its source is tests/unit/check_MODULE.c.
 if HAVE_CHECK
 cli_checks = tests/unit/check_cli_usage tests/unit/check_cli_list tests/unit/check_cli_needs \
-	tests/unit/check_cli_recipe tests/unit/check_cli_verb \
+	tests/unit/check_cli_recipe tests/unit/check_cli_verb tests/unit/check_findings \
 	tests/unit/check_import tests/unit/check_import_systemd tests/unit/check_import_text \
 	tests/unit/check_lasterror tests/unit/check_logfile tests/unit/check_naming \
 	tests/unit/check_promtext tests/unit/check_saved tests/unit/check_table tests/unit/check_top
@@ -11,6 +11,7 @@ tests_unit_check_cli_recipe_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_usage_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_list_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_cli_verb_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
+tests_unit_check_findings_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_import_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_import_systemd_LDADD = $(CLI_LIBS) $(CHECK_LIBS)
 tests_unit_check_import_text_SOURCES = tests/unit/check_import_text.c tests/unit/seed.h

@@ -11,7 +11,9 @@
 #include "lib/util/words.h"
 #include "brood/cli.h"
 #include "brood/resolve.h"
-#include "lib/client/cause.h"
+#include "lib/client/diagnosis.h"
+#include "lib/client/findings.h"
+#include "lib/util/lineiter.h"
 #include "brood/commands.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -122,15 +124,6 @@ is_intended(const json_t *o)
 	       !word_is(text_of(o, "signal"), forced);
 }
 
-/* Returns true for a crash, and for a replacement at max_memory. Replacements at max_requests and
- * max_lifetime are routine. */
-static bool
-is_trouble(const json_t *o)
-{
-	return !json_is_true(json_object_get(o, "expected")) ||
-	       (strcmp(text_of(o, "cause"), "limit") == 0 && cause_is_memory(o));
-}
-
 /* Keeps the latest "listen_failed" or "sandbox_denied" event in arg, by the worker's process id. */
 static bool
 on_event(void *arg, const char *method, const json_t *params)
@@ -225,7 +218,8 @@ print_obituary(const struct cli *cli, const json_t *refusals, const json_t *app,
 		    text_of(refusal, "text"));
 	if (!*text_of(o, "last_words") && !expected)
 		printf("  it wrote nothing to its standard error\n");
-	lastwords_add(&line, text_of(o, "last_words"), DEATH_PREFIX, t->live ? t->width : 0,
+	lastwords_add_both(&line, text_of(o, "last_words"), text_of(o, "last_output"), DEATH_PREFIX,
+	    t->live ? t->width : 0,
 	    !shortens               ? 0
 	    : t->height > rows_used ? t->height - (unsigned)rows_used
 	                            : 1);
@@ -435,7 +429,7 @@ has_death(const json_t *slot)
 
 	json_array_foreach(json_object_get(slot, "obituaries"), i, o)
 	{
-		if (is_trouble(o))
+		if (diagnosis_is_trouble(o))
 			return true;
 	}
 	return false;
@@ -466,11 +460,12 @@ print_why_in_full(const struct cli *cli, const json_t *refusals, const json_t *w
 /* Returns the exit that the user most likely wants explained, or NULL: the latest one that was not
  * routine, or else the one that left the first slot empty. */
 static const json_t *
-find_main_exit(const json_t *slots)
+find_main_exit(const json_t *why)
 {
 	static const char *const routine[] = {
 	    "exit", "reload", "rollout_failed", "schedule", "scale", "operator", "shutdown", NULL};
-	const json_t *slot, *o, *found = NULL;
+	const json_t *slots = json_object_get(why, "slots"), *slot, *o;
+	const json_t *found = json_object_get(why, "last_crash");
 	size_t i, k;
 
 	json_array_foreach(slots, i, slot)
@@ -568,8 +563,8 @@ print_failed_release(const struct cli *cli, const json_t *why)
 	(void)putchar('\n');
 	rows = 1 + term_printf(t, "  ", "%s's release command failed %s (%s): %s",
 	               text_of(why, "app"), ago, clock, text_of(o, "text"));
-	lastwords_add(&words, text_of(o, "last_words"), DEATH_PREFIX, t->live ? t->width : 0,
-	    t->live && !cli->verbose ? t->height / 2 : 0);
+	lastwords_add_both(&words, text_of(o, "last_words"), text_of(o, "last_output"), DEATH_PREFIX,
+	    t->live ? t->width : 0, t->live && !cli->verbose ? t->height / 2 : 0);
 	for (const char *p = str_text(&words); (p = strchr(p, '\n')); p++)
 		rows++;
 	(void)fputs(str_text(&words), stdout);
@@ -579,12 +574,12 @@ print_failed_release(const struct cli *cli, const json_t *why)
 
 /* Prints one screen: the state, the latest crash with its last words, and what happens next. */
 static void
-print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *why)
+print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *why, size_t rows_used)
 {
 	const struct term *t = &cli->term;
-	const json_t *slots = json_object_get(why, "slots"), *o = find_main_exit(slots);
+	const json_t *slots = json_object_get(why, "slots"), *o = find_main_exit(why);
 	/* Two more rows are for the command line and the next prompt. */
-	size_t rows = print_states(cli, why) + 2;
+	size_t rows = rows_used + print_states(cli, why) + 2;
 	struct str outlook = {0}, end = {0};
 
 	rows += print_sandbox_problems(cli, why);
@@ -615,62 +610,68 @@ print_why_briefly(const struct cli *cli, const json_t *refusals, const json_t *w
 	str_free(&end);
 }
 
+/* Prints the lines of lib/client/diagnosis.h, and frees them. Returns the number of rows. */
+static size_t
+print_diagnosis(const struct cli *cli, struct str *text)
+{
+	size_t rows = 0;
+
+	for (struct line_iter l = line_iter_of_string(str_text(text)); line_iter_next(&l);) {
+		bool is_quote = strncmp(l.text, DEATH_PREFIX, strlen(DEATH_PREFIX)) == 0;
+
+		rows += term_printf(
+		    &cli->term, is_quote ? DEATH_PREFIX : "    ", "%.*s", (int)l.len, l.text);
+	}
+	str_free(text);
+	return rows;
+}
+
+/* app: its status, or NULL. */
 static void
-print_why(const struct cli *cli, struct target *t, const json_t *why)
+print_why(const struct cli *cli, struct target *t, const json_t *app, const json_t *why)
 {
 	json_t *refusals = find_refusals(cli, t, text_of(why, "app"));
+	const struct diagnosis d = {.app = app,
+	    .why = why,
+	    .client = t->instance.client,
+	    .deadline_us = cli_deadline_us(cli, QUERY_MS),
+	    .shows_slots = true};
+	struct str text = {0};
+	size_t rows;
 
+	diagnosis_add_findings(&text, &d);
+	rows = print_diagnosis(cli, &text);
+	if (rows > 0) {
+		(void)putchar('\n');
+		rows++;
+	}
 	if (cli->verbose) {
 		print_why_in_full(cli, refusals, why);
 		(void)print_sandbox_problems(cli, why);
 		(void)print_failed_release(cli, why);
 	} else {
-		print_why_briefly(cli, refusals, why);
+		print_why_briefly(cli, refusals, why, rows);
 	}
 	json_decref(refusals);
 }
 
-/* Prints when and how a worker of the slot last ended without being told to. */
-static void
-print_last_death(const struct term *t, const json_t *slot)
-{
-	const json_t *o;
-	char ago[48], clock[32];
-	size_t i;
-
-	json_array_foreach(json_object_get(slot, "obituaries"), i, o)
-	{
-		if (!is_trouble(o))
-			continue;
-		when_format_ago(text_of(o, "time"), ago, sizeof(ago));
-		when_format(text_of(o, "time"), clock, sizeof(clock));
-		(void)term_printf(t, "    ", "  last %s %s (%s): %s",
-		    json_is_true(json_object_get(o, "expected")) ? "replaced" : "crash", ago, clock,
-		    text_of(o, *text_of(o, "reason") ? "reason" : "text"));
-		return;
-	}
-}
-
-/* Prints the slots that have something to explain. Returns false if there is none. */
+/* Prints an app's findings and details. Returns false if it has none. */
 static bool
-sum_up(const struct cli *cli, const json_t *why, bool is_well)
+sum_up(const struct cli *cli, struct client *client, const json_t *app, const json_t *why)
 {
-	const json_t *release = json_object_get(why, "failed_release_command"), *slot;
-	bool any = release != NULL;
-	size_t i;
+	const json_t *slot = json_array_get(json_object_get(why, "slots"), 0);
+	const struct diagnosis d = {
+	    .app = app, .why = why, .client = client, .deadline_us = cli_deadline_us(cli, QUERY_MS)};
+	struct str text = {0};
+	size_t rows = 0;
 
-	if (release)
-		(void)term_printf(&cli->term, "  ", "%s's release command failed: %s",
-		    text_of(why, "app"), text_of(release, "text"));
-	json_array_foreach(json_object_get(why, "slots"), i, slot)
-	{
-		if (!has_death(slot) && (is_well || strcmp(state_of(slot), "serving") == 0))
-			continue;
-		(void)print_state(cli, text_of(why, "app"), slot, !is_serving(slot));
-		print_last_death(&cli->term, slot);
-		any = true;
-	}
-	return print_sandbox_problems(cli, why) > 0 || any;
+	/* Starting and stopping are not findings, but they do explain an app that is not serving. */
+	if (slot && !overview_app_is_well(app) && !json_array_get(json_object_get(app, "findings"), 0))
+		rows = print_state(cli, text_of(why, "app"), slot, !is_serving(slot));
+	diagnosis_add_findings(&text, &d);
+	diagnosis_add_failures(&text, why);
+	rows += print_diagnosis(cli, &text);
+	return rows + print_sandbox_problems(cli, why) > 0;
 }
 
 /* Sums up the apps of one master, and adds those that have nothing to explain to quiet. Returns an exit code. */
@@ -694,7 +695,7 @@ sum_up_master(const struct cli *cli, struct instance *in, struct str *quiet)
 			failure_done(&f);
 			return code;
 		}
-		if (!sum_up(cli, why, overview_app_is_well(app))) {
+		if (!sum_up(cli, in->client, app, why)) {
 			str_add(quiet, quiet->len > 0 ? ", " : "");
 			str_add(quiet, name);
 		}
@@ -721,6 +722,8 @@ explain_all(const struct cli *cli, const struct target *t, int *ret_code)
 	for (size_t i = 0; i < l.len; i++)
 		apps += json_array_size(json_object_get(l.items[i].status, "apps"));
 	*ret_code = CLI_OK;
+	if (apps > 1)
+		findings_add(l.items, l.len);
 	for (size_t i = 0; apps > 1 && i < l.len; i++) {
 		if (l.items[i].state != INSTANCE_RUNNING)
 			continue;
@@ -783,11 +786,34 @@ ask(const struct cli *cli, struct target *t, const char *method, int *ret_code)
 	return result;
 }
 
+/* Sends a request whose failure only leaves a gap in the description. Returns the result or NULL. */
+static json_t *
+ask_optional(const struct cli *cli, struct target *t, const char *method, json_t *params)
+{
+	struct failure ignored = {0};
+	json_t *result = client_call(
+	    t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &ignored);
+
+	failure_done(&ignored);
+	return result;
+}
+
+/* Returns the status of an app with its findings, or NULL. It belongs to t->instance. */
+static const json_t *
+ask_findings(const struct cli *cli, struct target *t, const char *app)
+{
+	json_decref(t->instance.status);
+	t->instance.status = ask_optional(cli, t, "status", json_pack("{s:s}", "app", app));
+	findings_add(&t->instance, 1);
+	return json_array_get(json_object_get(t->instance.status, "apps"), 0);
+}
+
 int
 cmd_why(const struct cli *cli, struct target *t)
 {
 	struct failure f = {0};
 	int code = CLI_SYSTEM;
+	const json_t *app;
 	json_t *why;
 
 	if (!t->name && !cli->json && !target_is_down(t) && explain_all(cli, t, &code))
@@ -797,10 +823,12 @@ cmd_why(const struct cli *cli, struct target *t)
 	why = ask(cli, t, "why", &code);
 	if (!why)
 		return code;
+	app = ask_findings(cli, t, text_of(why, "app"));
+	(void)json_object_set(why, "findings", json_object_get(app, "findings"));
 	if (cli->json)
 		(void)cli_print_json(cli, why, false);
 	else
-		print_why(cli, t, why);
+		print_why(cli, t, app, why);
 	json_decref(why);
 	return CLI_OK;
 }
@@ -933,18 +961,6 @@ print_metrics(const struct cli *cli, const json_t *metrics)
 		}
 		printf(" %.17g\n", json_number_value(json_object_get(m, "value")));
 	}
-}
-
-/* Sends a request whose failure only leaves a gap in the description. Returns the result or NULL. */
-static json_t *
-ask_optional(const struct cli *cli, struct target *t, const char *method, json_t *params)
-{
-	struct failure ignored = {0};
-	json_t *result = client_call(
-	    t->instance.client, method, params, cli_deadline_us(cli, QUERY_MS), &ignored);
-
-	failure_done(&ignored);
-	return result;
 }
 
 static void

@@ -13,6 +13,7 @@
 
 #include "brood/cli.h"
 #include "brood/commands.h"
+#include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
@@ -109,19 +110,18 @@ find_trouble(const json_t *slots)
 	return reason;
 }
 
-/* Returns what the list notes of an app, or "". */
+/* Returns the app's first finding, or else a detail that is worth a note, or "". */
 static const char *
 note_of(const json_t *app)
 {
+	const json_t *finding = json_array_get(json_object_get(app, "findings"), 0);
 	const char *trouble;
 
-	if (overview_app_is_idle(app) && strcmp(text_of(app, "state"), "failed") != 0)
-		return "";
+	if (finding || overview_app_is_idle(app))
+		return text_of(finding, "text");
 	trouble = find_trouble(json_object_get(app, "slots"));
 	if (!*trouble)
 		trouble = find_trouble(json_object_get(app, "spares"));
-	if (!*trouble && overview_app_crashes_often(app))
-		return "crashes often: see brood why";
 	return !*trouble && json_is_true(json_object_get(app, "at_memory_limit"))
 	           ? "hit its memory limit: see brood why"
 	           : trouble;
@@ -384,6 +384,7 @@ app_to_json(const struct instance *in, enum saved_boot boot, const json_t *app)
 	(void)json_object_set(o, "state", json_object_get(app, "state"));
 	(void)json_object_set(o, "ready", json_object_get(app, "ready"));
 	(void)json_object_set(o, "workers", json_object_get(app, "workers"));
+	(void)json_object_set(o, "findings", json_object_get(app, "findings"));
 	(void)json_object_set_new(o, "addresses", addresses);
 	(void)json_object_set_new(
 	    o, "no_port", json_boolean(json_is_true(json_object_get(app, "no_port"))));
@@ -404,10 +405,10 @@ app_to_json(const struct instance *in, enum saved_boot boot, const json_t *app)
 static json_t *
 stopped_to_json(const struct cli *cli, const struct instance *in)
 {
-	return json_pack("{s:o, s:o, s:s, s:i, s:i, s:[], s:b, s:i, s:n, s:b}", "name",
+	return json_pack("{s:o, s:o, s:s, s:i, s:i, s:[], s:b, s:i, s:n, s:b, s:[]}", "name",
 	    json_shown(name_of(in)), "instance", json_shown(in->name), "state",
 	    instance_state_to_string(in->state), "ready", 0, "workers", 0, "addresses", "no_port",
-	    0, "restarts", 0, "uptime_ms", "boot", boot_of(cli, in) == SAVED_ENABLED);
+	    0, "restarts", 0, "uptime_ms", "boot", boot_of(cli, in) == SAVED_ENABLED, "findings");
 }
 
 static json_t *
@@ -546,7 +547,7 @@ cmd_ls(const struct cli *cli, struct target *t)
 		(void)glob("/dev/shm/brood-[1-9]*", GLOB_APPEND, NULL, &dirs);
 		add_other_users(&l, &dirs);
 	}
-	usage_add(l.items, l.len);
+	findings_add(l.items, l.len);
 	if (cli->bare && instance_list_count(&l, NULL) == 0 && !stopped_any(&l)) {
 		code = cli_say_what_to_do(cli);
 		if (l.closed)

@@ -11,7 +11,7 @@ struct cli;
 struct instance_list;
 struct str;
 
-/* Prints the table. The statuses of the masters that run must be there, with usage_add() done. */
+/* Prints the table. The statuses of the masters that run must be there, with findings_add() done. */
 void list_print(const struct cli *cli, const struct instance_list *l);
 
 /* Where an app of a status serves, for people: "8080", "8080,8443", "unix:/run/web.sock", "no port", or

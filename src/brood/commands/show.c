@@ -17,9 +17,8 @@
 #include "lib/client/connections.h"
 #include "lib/client/member.h"
 #include "lib/client/overview.h"
-#include "lib/client/releasewarn.h"
+#include "lib/client/findings.h"
 #include "lib/format/releasename.h"
-#include "lib/util/lineiter.h"
 #include "brood/start/stopped.h"
 #include "brood/table.h"
 #include "lib/client/target.h"
@@ -293,14 +292,22 @@ add_release(struct str *line, const char *path, const char *implied)
 }
 
 static void
-print_release_warnings(const struct term *t, const json_t *app)
+print_findings(const struct term *t, const json_t *app)
 {
-	struct str text = {0};
+	json_t *findings = findings_list(app), *finding;
+	size_t i;
 
-	release_add_warnings(&text, app);
-	for (struct line_iter l = line_iter_of_string(str_text(&text)); line_iter_next(&l);)
-		(void)term_printf(t, "  ", "  %.*s", (int)l.len, l.text);
-	str_free(&text);
+	json_array_foreach(findings, i, finding)
+	{
+		struct str line = {0};
+
+		str_add(&line, "  ");
+		term_add(&line, t->color, TINT_WARN, text_of(finding, "text"));
+		str_add(&line, "; ");
+		term_add(&line, false, TINT_NONE, text_of(finding, "advice"));
+		(void)term_print_line(t, &line, "    ");
+	}
+	json_decref(findings);
 }
 
 void
@@ -327,8 +334,6 @@ cli_print_app_state(const struct cli *cli, const json_t *app, const char *implie
 	add_activity(&text, app);
 	term_add(&line, false, TINT_NONE, str_text(&text));
 	str_free(&text);
-	if (overview_app_crashes_often(app))
-		term_add(&line, t->color, TINT_WARN, ", crashes often");
 	json_array_foreach(json_object_get(app, "listeners"), i, l)
 	{
 		str_add(&line, i ? " " : ", on ");
@@ -340,7 +345,7 @@ cli_print_app_state(const struct cli *cli, const json_t *app, const char *implie
 		term_add(&line, t->color, TINT_WARN, ", new clients are held off");
 	add_release(&line, text_of(app, "release"), implied);
 	(void)term_print_line(t, &line, "  ");
-	print_release_warnings(t, app);
+	print_findings(t, app);
 }
 
 static void
@@ -434,7 +439,7 @@ show_all(const struct cli *cli, const struct instance_list *l)
 	bool runs = instance_list_count(l, NULL) > 0;
 	int code = runs ? CLI_OK : CLI_NOT_RUNNING;
 
-	usage_add(l->items, l->len);
+	findings_add(l->items, l->len);
 	if (cli->json)
 		connections_add(l->items, l->len, NULL);
 	for (size_t i = 0; i < l->len; i++) {
@@ -533,7 +538,7 @@ status_of_one(const struct cli *cli, struct target *t, const struct instance_lis
 
 	if (get_status(cli, t, &f) < 0)
 		return cli_fail_done(cli, &f);
-	usage_add(&t->instance, 1);
+	findings_add(&t->instance, 1);
 	connections_add(&t->instance, 1, NULL);
 	if (cli->json) {
 		if (l)

@@ -7,6 +7,10 @@ src_lib_client_libclient_a_SOURCES = \
 	src/lib/client/cause.h \
 	src/lib/client/connections.c \
 	src/lib/client/connections.h \
+	src/lib/client/diagnosis.c \
+	src/lib/client/diagnosis.h \
+	src/lib/client/findings.c \
+	src/lib/client/findings.h \
 	src/lib/client/instance.c \
 	src/lib/client/instance.h \
 	src/lib/client/interrupt.c \
@@ -20,8 +24,6 @@ src_lib_client_libclient_a_SOURCES = \
 	src/lib/client/ownports.h \
 	src/lib/client/promtext.c \
 	src/lib/client/promtext.h \
-	src/lib/client/releasewarn.c \
-	src/lib/client/releasewarn.h \
 	src/lib/client/rpcclient.c \
 	src/lib/client/rpcclient.h \
 	src/lib/client/sibling.c \

@@ -6,10 +6,10 @@
 #include <string.h>
 
 #include "lib/util/str.h"
+#include "lib/client/findings.h"
 #include "lib/client/instance.h"
 #include "lib/client/member.h"
 #include "lib/client/term.h"
-#include "lib/client/usage.h"
 
 /* Adds what only the answer to `describe` has. An app that the master does not know any more was
  * removed since it answered `status`. */
@@ -45,7 +45,7 @@ overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struc
 		if (with_reports && add_reports(in->client, app, deadline_us, f) < 0)
 			return -1;
 	}
-	usage_add(in, 1);
+	findings_add(in, 1);
 	return 0;
 }
 

@@ -12,7 +12,7 @@ struct failure;
 struct instance;
 struct str;
 
-/* Replaces in->status by a new answer to `status`, with the members of usage_add(). with_reports: each
+/* Replaces in->status by a new answer to `status`, with the members of findings_add(). with_reports: each
  * app also gets the members metrics and last_deaths of the answer to `describe`. Returns 0, or -1 with f.
  */
 int overview_ask(struct instance *in, bool with_reports, uint64_t deadline_us, struct failure *f);

@@ -67,6 +67,26 @@ usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *ret)
 	return (size_t)n;
 }
 
+/* Adds the descriptors of the process that is closest to its limit. */
+static void
+add_descriptors(json_t *worker, const pid_t *pids, size_t len)
+{
+	uint64_t worst_count = 0, worst_limit = 1, count, limit;
+
+	for (size_t i = 0; i < len; i++) {
+		/* A sandbox such as OpenSSH's forbids new descriptors with a limit of 0 or 1. */
+		if (proc_count_fds(pids[i], &count, &limit) == 0 && limit > STDERR_FILENO &&
+		    count * worst_limit > worst_count * limit) {
+			worst_count = count;
+			worst_limit = limit;
+		}
+	}
+	if (worst_count == 0)
+		return;
+	(void)json_object_set_new(worker, "open_fds", json_integer((json_int_t)worst_count));
+	(void)json_object_set_new(worker, "max_fds", json_integer((json_int_t)worst_limit));
+}
+
 /* Adds the usage to a worker's object, and remembers the worker and its processes, unless memory runs out. */
 static void
 add_worker(struct workers *all, json_t *worker)
@@ -81,6 +101,7 @@ add_worker(struct workers *all, json_t *worker)
 	found = usage_of_tree(pid, all->processes + all->processes_len, &u);
 	if (found == 0)
 		return;
+	add_descriptors(worker, all->processes + all->processes_len, found);
 	all->processes_len += found;
 	(void)json_object_set_new(worker, "cpu_ms", json_integer(u.cpu_ms));
 	(void)json_object_set_new(worker, "rss_bytes", json_integer(u.rss_bytes));

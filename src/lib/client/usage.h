@@ -25,7 +25,8 @@ size_t usage_of_tree(pid_t root, pid_t pids[USAGE_TREE_MAX], struct tree_usage *
  * pages divided among their users) to each worker object in the status of items[0..len). They count the
  * worker with its living descendants. The memory includes its orphans; cpu_ms also has those that ended and were
  * waited for. Adds nothing where the pids of the master are not pids of this process: in another pid namespace
- * they would be those of other processes. Also does what ownports_add() does. */
+ * they would be those of other processes. Also adds open_fds and max_fds, of the process that is closest to its
+ * descriptor limit, and does what ownports_add() does. */
 void usage_add(const struct instance *items, size_t len);
 
 /* Makes these functions call fn in place of proc_pss_bytes(). */

@@ -16,6 +16,8 @@
 #include <string.h>
 #include <sys/auxv.h>
 #include <sys/prctl.h>
+#include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -398,6 +400,43 @@ proc_tag(pid_t pid)
 	uint64_t tag;
 
 	return procfs_field(pid, "limits", "Max realtime timeout", 10, &tag) == 0 ? tag : 0;
+}
+
+/* Since Linux 6.2, the size of the directory is the number of its entries. Before, it is 0. */
+static int
+count_open_fds(pid_t pid)
+{
+	struct procfs fds;
+	struct stat st;
+	char path[32];
+	int r, count = 0;
+
+	(void)snprintf(path, sizeof(path), "/proc/%d/fd", (int)pid);
+	if (stat(path, &st) == 0 && st.st_size > 0)
+		return (int)st.st_size;
+	r = procfs_open(&fds, pid, "fd");
+	while (procfs_next_entry(&fds) >= 0)
+		count++;
+	procfs_close(&fds);
+	return r < 0 ? r : count;
+}
+
+int
+proc_count_fds(pid_t pid, uint64_t *ret_open, uint64_t *ret_limit)
+{
+	int count = count_open_fds(pid), r = 0;
+	struct rlimit limit;
+
+	if (count < 0)
+		return count;
+	/* prlimit(2) is much cheaper than the file, but only the file is open to other users. */
+	if (prlimit(pid, RLIMIT_NOFILE, NULL, &limit) == 0)
+		*ret_limit = limit.rlim_cur;
+	else
+		r = procfs_field(pid, "limits", "Max open files", 10, ret_limit);
+	if (r == 0)
+		*ret_open = (uint64_t)count;
+	return r;
 }
 
 uint64_t

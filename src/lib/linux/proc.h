@@ -59,6 +59,9 @@ uint64_t proc_rss_bytes(pid_t pid);
 /* The same with each shared page divided by the number of processes that have it, or 0 where the kernel
  * does not tell. Takes a tenth of a second for a process of 10 GB, so don't call it in the event loop. */
 uint64_t proc_pss_bytes(pid_t pid);
+/* Counts the open descriptors of process pid, and gets their soft limit. Returns 0 or a negative errno. Before
+ * Linux 6.2, this fails for another user's process. */
+int proc_count_fds(pid_t pid, uint64_t *ret_open, uint64_t *ret_limit);
 /* Returns the tag that process pid inherited from a worker (struct spawn_spec in spawn.h), or 0. A program that
  * changes its environment or its session keeps it. */
 uint64_t proc_tag(pid_t pid);

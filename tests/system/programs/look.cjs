@@ -32,7 +32,7 @@ const SEEN = `(() => {
 		title: document.title,
 		width: document.documentElement.scrollWidth,
 		height: document.documentElement.scrollHeight,
-		foreign: document.querySelectorAll("main script, main img").length,
+		foreign: document.querySelectorAll("body script, body img").length,
 		plots,
 		axes: [...document.querySelectorAll(".range :first-child")].map((one) => one.textContent),
 		listFits: window.listFits,
@@ -51,7 +51,7 @@ const KEEPS_FOCUS = `(async () => {
 		const page = await (await ask(...request)).json();
 
 		for (const app of page.apps)
-			app.state = app.state === "failed" ? "ready" : "failed";
+			Object.assign(app, {state: app.state === "failed" ? "ready" : "failed", findings: []});
 		return new Response(JSON.stringify(page));
 	};
 	while (last.nextElementSibling === null)

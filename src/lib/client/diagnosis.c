@@ -1,0 +1,146 @@
+/*
+ * diagnosis: formats findings and details. Details are not findings: an old crash is over, and a slow
+ * request may be a long poll.
+ */
+#include "lib/client/diagnosis.h"
+
+#include <stdarg.h>
+#include <string.h>
+
+#include "lib/client/cause.h"
+#include "lib/client/lasterror.h"
+#include "lib/client/member.h"
+#include "lib/client/when.h"
+#include "lib/util/str.h"
+
+#define LOG_AGE_MS 300000
+#define MINUTE_MS  60000
+
+static void add_line(struct str *out, const char *fmt, ...) __attribute__((format(printf, 2, 3)));
+
+static void
+add_line(struct str *out, const char *fmt, ...)
+{
+	struct str line = {0};
+	va_list ap;
+
+	va_start(ap, fmt);
+	str_vaddf(&line, fmt, ap);
+	va_end(ap);
+	str_add_escaped(out, str_text(&line), line.len);
+	str_add_char(out, '\n');
+	str_free(&line);
+}
+
+static void
+add_http_details(struct str *out, const struct diagnosis *d)
+{
+	const json_t *failed = json_object_get(d->why, "failed_request");
+	struct str error = {0};
+
+	if (number_of(failed, "status") > 0)
+		add_line(out, "  last: %s (%lld)", text_of(failed, "request"),
+		    (long long)number_of(failed, "status"));
+	else if (failed)
+		add_line(out, "  last: %s", text_of(failed, "request"));
+	if (lasterror_in_log(&error, d->client, text_of(d->app, "name"), LOG_AGE_MS, d->deadline_us))
+		add_line(out, "  | %s", str_text(&error));
+	str_free(&error);
+}
+
+static void
+add_slowest_request(struct str *out, const json_t *why)
+{
+	const json_t *slow = json_object_get(why, "slowest_request");
+	json_int_t ms = number_of(slow, "waited_ms");
+	struct str waited = {0};
+	char age[32];
+
+	if (!slow)
+		return;
+	/* Workers check once a second, so a fraction would claim too much. */
+	if (ms < MINUTE_MS)
+		str_addf(&waited, "%llds", (long long)(ms + 500) / 1000);
+	else
+		str_add(&waited, age_text(ms, age));
+	if (json_is_true(json_object_get(slow, "waiting")))
+		add_line(out, "%s: %s has been waiting for %s", text_of(why, "app"),
+		    text_of(slow, "request"), str_text(&waited));
+	else
+		add_line(out, "%s: %s waited for %s, until %s ago", text_of(why, "app"),
+		    text_of(slow, "request"), str_text(&waited),
+		    age_text(number_of(slow, "at_ms_ago"), age));
+	str_free(&waited);
+}
+
+void
+diagnosis_add_findings(struct str *out, const struct diagnosis *d)
+{
+	const json_t *finding;
+	size_t i;
+
+	json_array_foreach(json_object_get(d->app, "findings"), i, finding)
+	{
+		if (d->shows_slots && json_object_get(finding, "slot"))
+			continue;
+		add_line(out, "%s: %s", text_of(d->app, "name"), text_of(finding, "text"));
+		if (strcmp(text_of(finding, "kind"), "http_errors") == 0)
+			add_http_details(out, d);
+		add_line(out, "  %s", text_of(finding, "advice"));
+	}
+	add_slowest_request(out, d->why);
+}
+
+bool
+diagnosis_is_trouble(const json_t *record)
+{
+	return !json_is_true(json_object_get(record, "expected")) ||
+	       (strcmp(text_of(record, "cause"), "limit") == 0 && cause_is_memory(record));
+}
+
+/* last_crash also covers the slots that are not listed, but an older master does not send it. */
+static const json_t *
+find_last_trouble(const json_t *why)
+{
+	const json_t *last = json_object_get(why, "last_crash"), *slot, *record;
+	size_t i, k;
+
+	json_array_foreach(json_object_get(why, "slots"), i, slot)
+	{
+		json_array_foreach(json_object_get(slot, "obituaries"), k, record)
+		{
+			if (diagnosis_is_trouble(record) &&
+			    strcmp(text_of(record, "time"), text_of(last, "time")) > 0)
+				last = record;
+		}
+	}
+	return last;
+}
+
+static void
+add_exit(struct str *out, const char *app, const char *what, const json_t *record)
+{
+	struct str error = {0};
+	char ago[48], clock[32];
+
+	when_format_ago(text_of(record, "time"), ago, sizeof(ago));
+	when_format(text_of(record, "time"), clock, sizeof(clock));
+	add_line(out, "%s: %s %s (%s): %s", app, what, ago, clock,
+	    text_of(record, *text_of(record, "reason") ? "reason" : "text"));
+	if (!json_is_true(json_object_get(record, "expected")) && lasterror_of_exit(&error, record))
+		add_line(out, "  | %s", str_text(&error));
+	str_free(&error);
+}
+
+void
+diagnosis_add_failures(struct str *out, const json_t *why)
+{
+	const json_t *release = json_object_get(why, "failed_release_command");
+	const json_t *last = find_last_trouble(why);
+	bool was_replaced = json_is_true(json_object_get(last, "expected"));
+
+	if (release)
+		add_exit(out, text_of(why, "app"), "the release command failed", release);
+	if (last)
+		add_exit(out, text_of(why, "app"), was_replaced ? "last replaced" : "last crash", last);
+}

@@ -1,0 +1,359 @@
+/*
+ * findings: one check per kind, each a pure function of the app's status.
+ */
+#include "lib/client/findings.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/client/instance.h"
+#include "lib/client/member.h"
+#include "lib/client/overview.h"
+#include "lib/client/usage.h"
+#include "lib/format/releasename.h"
+#include "lib/proto/printable.h"
+#include "lib/util/str.h"
+#include "lib/util/words.h"
+
+#define ERRORS_MIN         10
+#define ERRORS_MIN_PERCENT 5
+#define ERRORS_FRESH_MS    60000 /* the age of the last one */
+#define DEPLOY_BEFORE_MS   600000 /* from a deploy to the first 5xx response */
+#define FDS_MIN_PERCENT    90
+
+/* A check leaves the text empty if it finds nothing. */
+struct finding {
+	struct str text, advice;
+	const json_t *slot;
+};
+
+static bool
+has_state(const json_t *o, const char *state)
+{
+	return strcmp(text_of(o, "state"), state) == 0;
+}
+
+static bool
+reaches_percent(json_int_t part, json_int_t whole, int percent)
+{
+	return whole > 0 && 100 * (double)part >= percent * (double)whole;
+}
+
+/* Returns the slot with the highest positive score, or NULL. Counts the others with one in *ret_more. */
+static const json_t *
+find_worst_slot(const json_t *app, json_int_t (*score)(const json_t *slot), size_t *ret_more)
+{
+	const json_t *slot, *worst = NULL;
+	size_t i, count = 0;
+
+	json_array_foreach(json_object_get(app, "slots"), i, slot)
+	{
+		if (score(slot) <= 0)
+			continue;
+		if (count++ == 0 || score(slot) > score(worst))
+			worst = slot;
+	}
+	if (ret_more)
+		*ret_more = count > 0 ? count - 1 : 0;
+	return worst;
+}
+
+/* Appends "web.0", or "web.0 and 2 more". */
+static void
+add_slot_names(struct str *out, const json_t *app, const json_t *slot, size_t more)
+{
+	str_addf(out, "%s.%lld", text_of(app, "name"), (long long)number_of(slot, "slot"));
+	if (more > 0)
+		str_addf(out, " and %zu more", more);
+}
+
+/* --- workers that are down or stalled --- */
+
+static json_int_t
+score_failure(const json_t *slot)
+{
+	if (has_state(slot, "failed") || has_state(slot, "backoff"))
+		return 2;
+	return has_state(slot, "exited");
+}
+
+static json_int_t
+score_stall(const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker");
+
+	if (!overview_is_stalled(worker))
+		return 0;
+	return *text_of(worker, "blocked_in") ? 2 : 1;
+}
+
+/* Completes a finding with the reason of the slot that has failed. */
+static void
+add_failure(struct finding *f, const json_t *app)
+{
+	static const char delay[] = "next start in ";
+	const char *reason, *colon;
+
+	f->slot = find_worst_slot(app, score_failure, NULL);
+	reason = text_of(f->slot, "reason");
+	/* That delay was counted from the start of the back-off, so it is no longer true. */
+	if (strncmp(reason, delay, strlen(delay)) == 0 && (colon = strstr(reason, ": ")))
+		reason = colon + strlen(": ");
+	if (*reason)
+		str_addf(&f->text, ": %s", reason);
+	str_addf(&f->advice, "see `brood why %s`", text_of(app, "name"));
+}
+
+static bool
+is_unwell(const json_t *app)
+{
+	static const char *const states[] = {"failed", "degraded", "exited", NULL};
+
+	return word_is(text_of(app, "state"), states) && !overview_app_is_step(app);
+}
+
+static bool
+has_failed_run(const json_t *app)
+{
+	return is_unwell(app) && *text_of(app, "next_run") && !has_state(app, "degraded");
+}
+
+static void
+check_not_ready(struct finding *f, const json_t *app)
+{
+	const json_t *slot;
+	size_t more;
+
+	if (!is_unwell(app) || has_failed_run(app))
+		return;
+	slot = find_worst_slot(app, score_failure, &more);
+	if (slot) {
+		add_slot_names(&f->text, app, slot, more);
+		str_add(&f->text, more > 0 ? " are down" : " is down");
+	} else if (find_worst_slot(app, score_stall, NULL)) {
+		return;
+	} else {
+		str_addf(&f->text, "%lld of %lld workers are ready",
+		    (long long)number_of(app, "ready"), (long long)number_of(app, "workers"));
+	}
+	add_failure(f, app);
+}
+
+static void
+check_failed_run(struct finding *f, const json_t *app)
+{
+	if (!has_failed_run(app))
+		return;
+	str_add(&f->text, "the last run failed");
+	add_failure(f, app);
+}
+
+static void
+check_failed_migration(struct finding *f, const json_t *app)
+{
+	if (!overview_app_is_step(app) || !has_state(app, "failed"))
+		return;
+	str_add(&f->text, "the migration failed");
+	add_failure(f, app);
+}
+
+static void
+check_stalled(struct finding *f, const json_t *app)
+{
+	size_t more;
+
+	f->slot = find_worst_slot(app, score_stall, &more);
+	if (!f->slot)
+		return;
+	add_slot_names(&f->text, app, f->slot, more);
+	str_addf(&f->text, " stalled: %s", text_of(json_object_get(f->slot, "worker"), "reason"));
+	str_addf(&f->advice, "see `brood stack %s.%lld`", text_of(app, "name"),
+	    (long long)number_of(f->slot, "slot"));
+}
+
+static void
+check_crashes_often(struct finding *f, const json_t *app)
+{
+	if (!overview_app_crashes_often(app))
+		return;
+	str_add(&f->text, "crashes often");
+	str_addf(&f->advice, "see `brood why --verbose %s`", text_of(app, "name"));
+}
+
+/* --- workers that look ready --- */
+
+static void
+describe_errors(struct finding *f, const char *name, const json_t *recent)
+{
+	json_int_t deployed_ms = number_of(recent, "deployed_ms_ago");
+	char age[32];
+
+	str_addf(&f->text, "%lld of %lld recent responses were 5xx",
+	    (long long)number_of(recent, "errors"), (long long)number_of(recent, "responses"));
+	str_addf(&f->advice, "see `brood logs %s --level error`", name);
+	if (deployed_ms <= 0 || deployed_ms - DEPLOY_BEFORE_MS > number_of(recent, "first_ms_ago"))
+		return;
+	str_addf(&f->text, ", after a deploy %s ago", age_text(deployed_ms, age));
+	if (json_is_true(json_object_get(recent, "can_roll_back")))
+		str_addf(&f->advice, ", or go back with `brood rollback %s`", name);
+}
+
+/* During a rollout, two generations are serving, and the master lists the new one first. */
+static void
+check_http_errors(struct finding *f, const json_t *app)
+{
+	const json_t *recent;
+	size_t i;
+
+	json_array_foreach(json_object_get(app, "recent_errors"), i, recent)
+	{
+		json_int_t errors = number_of(recent, "errors");
+
+		if (errors >= ERRORS_MIN && number_of(recent, "last_ms_ago") <= ERRORS_FRESH_MS &&
+		    reaches_percent(errors, number_of(recent, "responses"), ERRORS_MIN_PERCENT)) {
+			describe_errors(f, text_of(app, "name"), recent);
+			return;
+		}
+	}
+}
+
+static json_int_t
+score_descriptors(const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker");
+	json_int_t count = number_of(worker, "open_fds");
+
+	return reaches_percent(count, number_of(worker, "max_fds"), FDS_MIN_PERCENT) ? count : 0;
+}
+
+static void
+check_few_descriptors(struct finding *f, const json_t *app)
+{
+	const json_t *slot = find_worst_slot(app, score_descriptors, NULL);
+	const json_t *worker = json_object_get(slot, "worker");
+
+	if (!slot)
+		return;
+	add_slot_names(&f->text, app, slot, 0);
+	str_addf(&f->text, " is using %lld of its %lld file descriptors",
+	    (long long)number_of(worker, "open_fds"), (long long)number_of(worker, "max_fds"));
+	str_addf(&f->advice, "raise `limit_nofile`, or if they leak, run `brood reload %s`",
+	    text_of(app, "name"));
+}
+
+static json_int_t
+score_skips(const json_t *slot)
+{
+	const json_t *worker = json_object_get(slot, "worker");
+
+	return number_of(worker, "timeout_ms") == 0 ? number_of(worker, "skipped_runs") : 0;
+}
+
+static void
+check_skipped_runs(struct finding *f, const json_t *app)
+{
+	const json_t *slot = find_worst_slot(app, score_skips, NULL);
+	long long skipped = score_skips(slot);
+	char age[32];
+
+	if (!slot)
+		return;
+	str_addf(&f->text, "running for %s, so %lld %s skipped",
+	    age_text(number_of(json_object_get(slot, "worker"), "uptime_ms"), age), skipped,
+	    skipped == 1 ? "run was" : "runs were");
+	str_addf(&f->advice, "see `brood stack %s`, and set `timeout`", text_of(app, "name"));
+}
+
+static void
+check_log_loss(struct finding *f, const json_t *app)
+{
+	const json_t *error = json_object_get(app, "log_error");
+	json_int_t code = number_of(error, "errno");
+
+	/* A stopped app has no lines to lose, and none that could prove a recovery. */
+	if (!error || has_state(app, "resting"))
+		return;
+	str_addf(&f->text, "log lines are being lost: %s: %s", text_of(error, "log"),
+	    text_of(error, "text"));
+	str_addf(&f->advice, "%s, or change `log`",
+	    code == ENOSPC || code == EDQUOT ? "free up disk space" : "fix the destination");
+}
+
+/* --- releases --- */
+
+static void
+check_two_releases(struct finding *f, const json_t *app)
+{
+	if (!*text_of(app, "other_release"))
+		return;
+	str_addf(&f->text, "some workers are running release %s instead of %s",
+	    release_name(text_of(app, "other_release")), release_name(text_of(app, "release")));
+	str_add(&f->advice, "deploy a good release to replace them all");
+}
+
+static void
+check_rejected_release(struct finding *f, const json_t *app)
+{
+	if (!*text_of(app, "rejected_release") || overview_app_is_step(app))
+		return;
+	str_addf(&f->text, "the link points to release %s, which was rejected",
+	    release_name(text_of(app, "rejected_release")));
+	str_add(&f->advice, "point it at a good release before the next deploy, reload or restart");
+}
+
+static const struct {
+	const char *kind;
+	void (*run)(struct finding *f, const json_t *app);
+} checks[] = {
+    {"not_ready", check_not_ready},
+    {"failed_run", check_failed_run},
+    {"failed_migration", check_failed_migration},
+    {"few_descriptors", check_few_descriptors}, /* it may be the cause of the next three */
+    {"stalled", check_stalled},
+    {"crashes_often", check_crashes_often},
+    {"http_errors", check_http_errors},
+    {"skipped_runs", check_skipped_runs},
+    {"log_loss", check_log_loss},
+    {"two_releases", check_two_releases},
+    {"rejected_release", check_rejected_release},
+};
+
+static json_t *
+finding_to_json(const char *kind, const struct finding *f)
+{
+	return json_pack("{s:s, s:o, s:o, s:O*}", "kind", kind, "text",
+	    json_shown(str_text(&f->text)), "advice", json_shown(str_text(&f->advice)), "slot",
+	    json_object_get(f->slot, "slot"));
+}
+
+json_t *
+findings_list(const json_t *app)
+{
+	json_t *list = json_array();
+
+	for (size_t i = 0; i < sizeof(checks) / sizeof(*checks); i++) {
+		struct finding f = {0};
+
+		checks[i].run(&f, app);
+		if (f.text.len > 0)
+			(void)json_array_append_new(list, finding_to_json(checks[i].kind, &f));
+		str_free(&f.text);
+		str_free(&f.advice);
+	}
+	return list;
+}
+
+void
+findings_add(const struct instance *items, size_t len)
+{
+	json_t *app;
+	size_t k;
+
+	usage_add(items, len);
+	for (size_t i = 0; i < len; i++) {
+		json_array_foreach(json_object_get(items[i].status, "apps"), k, app)
+		{
+			(void)json_object_set_new(app, "findings", findings_list(app));
+		}
+	}
+}

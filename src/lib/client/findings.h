@@ -1,0 +1,28 @@
+/*
+ * findings: what is wrong with an app right now. This is the only place that decides it; `brood why`,
+ * `status`, `ls`, `top` and the status page just display the result. A finding disappears with its cause,
+ * and a healthy app has none. No exit code and no answer of /readyz depends on one.
+ *
+ * A finding is a JSON object, described under FINDINGS in brood(1):
+ *
+ *   {"kind": "stalled", "text": "web.0 stalled: ...", "advice": "see `brood stack web.0`", "slot": 0}
+ *
+ * It has "slot" if it only sums up the state of that slot. The texts are not escaped. They reach the status
+ * page, so they must never contain a request's path or a log line.
+ */
+#ifndef BROOD_CLIENT_FINDINGS_H
+#define BROOD_CLIENT_FINDINGS_H
+
+#include <jansson.h>
+#include <stddef.h>
+
+struct instance;
+
+/* Returns a new array with the findings of one app in a status, the most serious first. A fact that the
+ * status lacks gives no finding. */
+json_t *findings_list(const json_t *app);
+
+/* Calls usage_add(), and then sets the member "findings" of each app in the statuses of items[0..len). */
+void findings_add(const struct instance *items, size_t len);
+
+#endif

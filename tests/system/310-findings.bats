@@ -1,0 +1,180 @@
+# Findings: each one appears with its cause, in every command, and disappears with it.
+
+load ../lib/common
+
+# start_app SETTINGS: starts the app "shop" beside a healthy one, so that a bare "brood why" sums them up.
+start_app() {
+	write_conf << END
+[app:shop]
+workers = 1
+$1
+[app:other]
+command = true
+schedule = 0 3 1 1 *
+orphans = keep
+END
+	start_master
+}
+
+start_server() {
+	need node
+	start_app "command = node $TESTS_DIR/system/programs/failing.cjs
+listen = 127.0.0.1:$PORT
+stall_after = 10s
+stop_timeout = 1s
+${1:-}"
+}
+
+shop_has() {
+	without_leak_check ctl status --json shop | json_holds ".apps[0] | $1" > /dev/null
+}
+
+# await_findings [KIND]: waits until that is the only finding, or until there is none.
+await_findings() {
+	retry_until 90 shop_has "[.findings[].kind] | join(\" \") == \"${1:-}\""
+}
+
+why_has() {
+	without_leak_check ctl why | grep -E -- "$1"
+}
+
+shown_everywhere() {
+	why_has "^shop: .*$1"
+	why_has '^no problems: other$'
+	ctl why shop | grep -E -- "$1"
+	ctl ls | grep -E -- "$1"
+	run -0 ctl status
+	[[ $output =~ $1 ]]
+	for command in status ls; do
+		ctl $command --json | python3 "$TESTS_DIR/lib/shapes.py" $command
+	done
+}
+
+send_requests() {
+	curl -s -X POST "http://127.0.0.1:$PORT/cart?token=[1-$1]"
+}
+
+master_is_not() {
+	local pid
+
+	pid=$(ctl pid 2> /dev/null) && [ "$pid" != "$1" ]
+}
+
+@test "5xx responses are counted across an upgrade, until they are rare" {
+	start_server
+	send_requests 12
+	retry_until 30 why_has '12 of 12'
+	shown_everywhere '12 of 12 recent responses were 5xx'
+	retry_until 30 why_has '^  last: POST /cart \(500\)$'
+	why_has '^  \| Error: the database is unreachable'
+	run -1 why_has deploy
+	ctl upgrade
+	send_requests 1
+	retry_until 30 why_has '13 of 13'
+	touch fixed
+	send_requests 250
+	await_findings
+	stop_master
+}
+
+@test "5xx responses after a deploy suggest a rollback, which ends the finding" {
+	mkdir -p releases/{1,2}
+	touch releases/1/fixed
+	ln -s releases/1 current
+	start_server "directory = current"
+	send_requests 5
+	ln -sfn releases/2 current
+	ctl deploy shop
+	send_requests 10
+	await_findings http_errors
+	why_has '10 of 10 .*after a deploy'
+	why_has 'brood rollback shop'
+	ctl rollback shop
+	await_findings rejected_release
+	shown_everywhere 'release 2, which was rejected'
+	ln -sfn releases/1 current
+	await_findings
+	stop_master
+}
+
+@test "a waiting request and an old crash are details, not findings" {
+	start_server
+	curl -s "http://127.0.0.1:$PORT/hang" 3>&- &
+	PIDS+=("$!")
+	retry_until 30 why_has '^shop: GET /hang has been waiting for [0-9]+s$'
+	await_findings
+	get /crash || true
+	retry_until 30 why_has '^  \| TypeError: the basket is empty'
+	await_findings
+	why_has '^no problems: other$'
+	stop_master
+}
+
+@test "a job that skips runs is reported, also by the next master, until its run ends" {
+	start_app "command = sh -c 'until [ -e finish ]; do sleep 1; done'
+schedule = * * * * *
+orphans = keep"
+	# The clock may have started a run already.
+	ctl run-now --no-wait shop || true
+	await_findings skipped_runs
+	shown_everywhere 'running for .* skipped'
+	kill -KILL "$MASTER"
+	expect_in_log 'was killed'
+	retry_until 30 master_is_not "$MASTER"
+	await_findings skipped_runs
+	touch finish
+	retry_until 30 shop_has 'all(.findings[]; .kind != "skipped_runs")'
+	ctl shutdown
+	wait_master
+}
+
+@test "lost log lines are counted and reported until a write succeeds" {
+	mkfifo lines
+	start_app "command = sh -c 'exec cat <> lines'
+listen = none
+log = file:$T/shop.log"
+	echo first > lines
+	retry_until 20 grep -q first shop.log
+	writer=$(pgrep -P "$MASTER" -f shop.log)
+	# The second round is within the minute in which the writer does not complain again.
+	for lost in 3 6; do
+		prlimit --pid "$writer" --fsize=0:
+		seq 3 > lines
+		retry_until 20 shop_has ".slots[0].worker.log_dropped == $lost"
+		shown_everywhere 'being lost: .*shop.log: File too large'
+		prlimit --pid "$writer" --fsize=unlimited:
+		echo again > lines
+		await_findings
+	done
+	stop_master
+}
+
+@test "a worker's child that is short of descriptors is reported until it closes them" {
+	cat > leak.py << 'END'
+import os, time
+while os.dup(0) < 94:
+    pass
+while not os.path.exists("close"):
+    time.sleep(0.1)
+os.closerange(50, 95)
+time.sleep(1000)
+END
+	start_app "command = sh -c 'ulimit -Sn 100; python3 leak.py; true'
+listen = none"
+	await_findings few_descriptors
+	shown_everywhere 'shop.0 is using 9[0-9] of its 100 file descriptors'
+	touch close
+	await_findings
+	stop_master
+}
+
+@test "a stalled worker is reported, also in the list, until it runs again" {
+	start_server
+	curl -s "http://127.0.0.1:$PORT/block" > /dev/null 3>&- &
+	PIDS+=("$!")
+	await_findings stalled
+	ctl ls | grep 'shop.0 stalled: '
+	touch fixed
+	await_findings
+	stop_master
+}
