@@ -223,7 +223,7 @@ END
 	while curl -s "http://127.0.0.1:$WEB/private-[1-10]" && sleep 1; do :; done 3>&- &
 	PIDS+=("$!")
 	retry_until 30 page_has '[.apps[].findings[].kind] == ["http_errors", "failed_run", "log_loss"]'
-	[ "$(get /readyz "$HTTP")" = ok ]
+	retry_until 20 curl -fs "http://127.0.0.1:$HTTP/readyz"
 	for path in /page.json /status.json /metrics; do
 		run -0 get $path "$HTTP"
 		[[ $output == *shop* && $output != *private-* ]]

@@ -19,6 +19,8 @@ static const struct {
 } cases[] = {
     {"'state': 'ready'", NULL},
     {"'state': 'starting'", NULL},
+    {"'state': 'starting', 'down': 'booting'", NULL},
+    {"'state': 'starting', 'down': 'retrying', 'waits_for': 'db'", "are ready: waiting for db;"},
     {"'state': 'resting'", NULL},
     {"'state': 'failed', 'slots': [{'slot': 0, 'state': 'backoff', "
      "'reason': 'next start in 2s: exit 3'}, {'slot': 1, 'state': 'failed'}]",

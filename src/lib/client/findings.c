@@ -101,6 +101,10 @@ add_failure(struct finding *f, const json_t *app)
 		reason = colon + strlen(": ");
 	if (*reason)
 		str_addf(&f->text, ": %s", reason);
+	else if (*text_of(app, "waits_for"))
+		str_addf(&f->text, ": waiting for %s", text_of(app, "waits_for"));
+	if (!f->slot)
+		f->slot = json_array_get(json_object_get(app, "slots"), 0);
 	str_addf(&f->advice, "see `brood why %s`", text_of(app, "name"));
 }
 
@@ -108,14 +112,17 @@ static bool
 is_unwell(const json_t *app)
 {
 	static const char *const states[] = {"failed", "degraded", "exited", NULL};
+	/* During each retry, the state is "starting". */
+	static const char *const outages[] = {"retrying", "failed", NULL};
 
-	return word_is(text_of(app, "state"), states) && !overview_app_is_step(app);
+	return !overview_app_is_step(app) &&
+	       (word_is(text_of(app, "state"), states) || word_is(text_of(app, "down"), outages));
 }
 
 static bool
 has_failed_run(const json_t *app)
 {
-	return is_unwell(app) && *text_of(app, "next_run") && !has_state(app, "degraded");
+	return *text_of(app, "next_run") && (has_state(app, "failed") || has_state(app, "exited"));
 }
 
 static void
