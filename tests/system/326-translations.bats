@@ -58,11 +58,20 @@ END
 require('library');
 process.env.SHOP_MODE = process.env.SHOP_MODE || 'demo';
 process.env.SHOP_SET += '!';
+globalThis.structuredClone?.(process.env);
 module.exports = {apps: [{script: 'server.js',
   env: {KEY: process.env.SHOP_KEY || 'change-me', DB: require('./settings').db}}]};
 END
 	SHOP_SET=1 run -0 brood import --timeout 5m ecosystem.config.js -o brood.conf
 	[[ $output == *": SHOP_MODE, SHOP_KEY, SHOP_DB"[!,]* ]]
+}
+
+@test "brood run prints what a PM2 app sends to /dev/null, as pm2-runtime does" {
+	echo 'echo hello; exec sleep 1000' > job.sh
+	echo '{"apps": [{"script": "job.sh", "out_file": "/dev/null", "error_file": "err"}]}' > ecosystem.json
+	spawn sh -c 'exec brood run ecosystem.json > said 2>&1'
+	retry_until 30 grep -sq 'job.0 | hello' said
+	grep -q 'error_file: these lines go only to the file' said
 }
 
 @test "a Procfile's web line with its own port gets the advice about copies" {

@@ -404,7 +404,8 @@ static const struct {
     /* output */
     {"ExecStart=/bin/x\nStandardOutput=append:/var/log/shop.log\nStandardError=inherit",
         "log = file:/var/log/shop.log\nlog_lines = raw"},
-    {"ExecStart=/bin/x\nStandardError=append:/var/log/shop.log", "log_err = file:/var/log/shop.log"},
+    {"ExecStart=/bin/x\nStandardError=append:/var/log/shop.log",
+        "log_err = file:/var/log/shop.log"},
     {"ExecStart=/bin/x\nStandardOutput=journal\nSyslogIdentifier=shop",
         "log = journal\n!note SyslogIdentifier"},
     {"ExecStart=/bin/x\nStandardOutput=syslog\nSyslogIdentifier=it",

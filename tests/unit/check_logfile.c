@@ -14,6 +14,7 @@
 #include <unistd.h>
 
 #include "run_suite.h"
+#include "seed.h"
 
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
@@ -340,6 +341,26 @@ START_TEST(local_times_merge_across_a_repeated_hour)
 }
 END_TEST
 
+START_TEST(any_local_time_reads_back_as_utc)
+{
+	for (uint64_t seed = 0; seed_next(&seed, 500);) {
+		uint64_t ms = (uint64_t)seed_draw(2000000000) * 1000 + seed_draw(1000);
+		char zone[48], stamp[CLOCK_STAMP_SIZE], utc[25], parsed[25];
+
+		(void)snprintf(zone, sizeof(zone), "AAA%d:%02uBBB,M3.5.0,M10.5.0",
+		    (int)seed_draw(27) - 14, seed_draw(60));
+		ck_assert_int_eq(setenv("TZ", zone, 1), 0);
+		tzset();
+		clock_format_stamp(ms, true, stamp);
+		clock_format_wall(ms, utc);
+		ck_assert_msg(
+		    logline_get_time(stamp, strlen(stamp), parsed) && strcmp(parsed, utc) == 0,
+		    SEED_FMT "%s is not %s", seed_now, stamp, utc);
+		ck_assert(!logline_get_time(stamp, strlen(stamp) - 1, parsed));
+	}
+}
+END_TEST
+
 START_TEST(a_user_can_type_times)
 {
 	static const struct {
@@ -428,6 +449,7 @@ add_tests(TCase *tc)
 	tcase_add_test(tc, level_and_pattern_choose_lines);
 	tcase_add_test(tc, several_files_become_one_stream);
 	tcase_add_test(tc, local_times_merge_across_a_repeated_hour);
+	tcase_add_test(tc, any_local_time_reads_back_as_utc);
 	tcase_add_test(tc, a_user_can_type_times);
 	tcase_add_test(tc, a_period_ends_after_its_beginning);
 	tcase_set_timeout(tc, 300);

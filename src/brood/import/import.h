@@ -52,6 +52,7 @@ struct import {
 	/* The result runs right away, in the caller's environment, and nobody reads or edits it. So it may
 	 * contain secrets, and needs no notes about the conversion itself. */
 	bool is_direct;
+	bool is_foreground; /* it runs under `brood run`, whose output may be a container's only log */
 	const char *environment; /* pm2: --env, or NULL */
 	/* pm2: the text of a file that node evaluated, or NULL. If a value is the same as in the
 	 * environment and is not in this text, the file took it from the environment, and the

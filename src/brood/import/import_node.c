@@ -22,8 +22,9 @@
 #define EXIT_NO_NODE  127
 
 /* The value is written to descriptor 3, so that what the file prints is not in it. With it goes what
- * the file loaded: dotenv and its relatives use readFileSync(), and Node.js has loadEnvFile(). Unset
- * variables count only if the project's own code reads them: Node.js and libraries look up many. */
+ * the file loaded: dotenv and its relatives use readFileSync(), and Node.js has loadEnvFile(). The lookup
+ * of an unset variable reaches the prototype of process.env. It counts only in the project's own code,
+ * because Node.js and libraries look up many. */
 #define PUT                                                                                  \
 	"const fs = require('fs'), file = process.argv[1];"                                  \
 	"const inherited = { ...process.env }, files = new Set();"                           \
@@ -44,15 +45,14 @@
 	"record(process, 'loadEnvFile', '.env');"                                            \
 	"require('module').syncBuiltinESMExports();"                                         \
 	"const unset = new Set();"                                                           \
-	"process.env = new Proxy(process.env, {"                                             \
-	"  get(env, name) {"                                                                 \
-	"    const caller = () => String(new Error().stack).split('\\n')[3];"                \
-	"    if (typeof name === 'string' && name !== 'toJSON' && !(name in env) &&"         \
-	"      !/[( ](node:|internal\\/)|\\/node_modules\\//.test(caller())) unset.add(name);"\
-	"    return env[name];"                                                              \
+	"Object.setPrototypeOf(process.env, new Proxy({}, {"                                 \
+	"  get(base, name) {"                                                                \
+	"    const caller = String(new Error().stack).split('\\n')[2];"                      \
+	"    if (typeof name === 'string' && name !== 'toJSON' && !(name in base) &&"        \
+	"      !/[( ](node:|internal\\/)|\\/node_modules\\//.test(caller)) unset.add(name);" \
+	"    return base[name];"                                                             \
 	"  },"                                                                               \
-	"  set: (env, name, value) => Reflect.set(env, name, value),"                        \
-	"});"                                                                                \
+	"}));"                                                                               \
 	"const put = (v) => {"                                                               \
 	"  if (v && v.default && !v.apps) v = v.default;"                                    \
 	"  const data = JSON.stringify(v, (k, x) => typeof x === 'bigint' ? String(x) : x);" \

@@ -304,6 +304,7 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	    .directory = j->is_direct ? j->cwd : j->directory,
 	    .file_directory = j->directory,
 	    .is_direct = j->is_direct,
+	    .is_foreground = j->is_direct && j->cli->verb->file == FILE_RUNS,
 	    .environment = environment,
 	    .source = j->loaded ? str_text(&j->text) : NULL,
 	    .loaded = j->loaded};

@@ -238,11 +238,14 @@ log_to(struct pm2 *p, const char *name, const char *key, const char *path)
 	struct about at = pm2_about(p, name);
 	char *full;
 
+	/* pm2-runtime prints every line, wherever else it goes. */
 	if (!is_file(path)) {
 		KEY(p, pm2_from(p, name, NULL, NULL), key, "%s",
-		    is_nowhere(path) ? "none" : "inherit");
+		    is_nowhere(path) && !p->im->is_foreground ? "none" : "inherit");
 		return;
 	}
+	if (p->im->is_foreground)
+		NOTE(p, name, NULL, "these lines go only to the file; remove this key to see them here");
 	full = *path == '~' && home ? import_path(home, path + 1 + (path[1] == '/'))
 	                            : import_path(p->directory, path);
 	KEY(p, "PM2 creates the directory of a log file", "log_mkdir", "yes");

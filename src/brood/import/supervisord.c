@@ -60,7 +60,7 @@ take_master(struct sup *s)
 	    {"debug", "debug"}, {"debg", "debug"}, {"trace", "debug"}, {"trac", "debug"},
 	    {"blather", "debug"}, {"blat", "debug"}};
 	struct str text = {0};
-	bool is_foreground = s->im->is_direct || sup_get_bool(s, "nodaemon", false);
+	bool is_foreground = s->im->is_foreground || sup_get_bool(s, "nodaemon", false);
 	enum log_target to;
 
 	s->at.app = s->im->draft.master;
