@@ -227,7 +227,7 @@ START_TEST(muted_listener_takes_no_client_without_privileges)
 	int client;
 
 	spec.overlap = LISTEN_MUTED;
-	if (_i && !has_ipv6() && skip("no IPv6 here"))
+	if (_i && skip_without("ipv6"))
 		return;
 	ck_assert(getuid() != 0 || seteuid(NOBODY) == 0);
 	(void)must_open(&spec, 1, &listener.fd);
