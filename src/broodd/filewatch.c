@@ -21,7 +21,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "lib/util/respawn.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"

@@ -10,9 +10,9 @@
 
 #include "broodd/api/json.h"
 #include "broodd/commitid.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/migration.h"
-#include "broodd/core/snapshot.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/snapshot/snapshot.h"
 #include "broodd/historyfile.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"

@@ -16,7 +16,7 @@
 #include "lib/log/log.h"
 #include "lib/util/str.h"
 #include "broodd/control/control.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/core/core.h"
 #include "lib/proto/printable.h"
 #include "broodd/launch/advice.h"

@@ -7,8 +7,8 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "broodd/core/cluster.h"
-#include "broodd/core/rollback.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"

@@ -19,7 +19,7 @@
 #include "lib/util/str.h"
 #include "broodd/control/control.h"
 #include "broodd/control/rollbackcheck.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/advice.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/launch.h"

@@ -10,9 +10,9 @@
 #include <unistd.h>
 
 #include "broodd/api/changes.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/relink.h"
-#include "broodd/core/rollback.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/slots/relink.h"
+#include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/release.h"

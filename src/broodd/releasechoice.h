@@ -7,7 +7,7 @@
 
 #include <stdbool.h>
 
-#include "broodd/core/rejection.h"
+#include "broodd/core/model/rejection.h"
 
 struct app;
 struct changes;

@@ -9,8 +9,8 @@
 #include <limits.h>
 #include <string.h>
 
-#include "broodd/core/cluster.h"
-#include "broodd/core/rollback.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/pathscan.h"
 #include "broodd/launch/release.h"

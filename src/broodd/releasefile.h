@@ -1,5 +1,5 @@
 /*
- * releasefile: the releases that the apps of a saved instance remember (core/rollback.h), as the file
+ * releasefile: the releases that the apps of a saved instance remember (core/deploy/rollback.h), as the file
  * NAME.releases. It lets a rollback work after a reboot, and keeps a boot from starting a rejected release.
  * The file holds each release's settings, and so its secrets. The instance works without it.
  */

@@ -19,7 +19,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/control/control.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/sandboxreport.h"
 #include "broodd/output/handles.h"

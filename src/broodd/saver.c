@@ -9,7 +9,7 @@
 #include <string.h>
 #include <unistd.h>
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/history.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"

@@ -14,7 +14,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/units.h"
 #include "broodd/control/control.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"

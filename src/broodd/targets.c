@@ -9,8 +9,8 @@
 
 #include "broodd/api/changes.h"
 #include "broodd/balance/migrate.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/rollback.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"

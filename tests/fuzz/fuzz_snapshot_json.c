@@ -6,7 +6,7 @@
 #include <stdint.h>
 
 #include "lib/util/err.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/upgrade/snapshot_core.h"
 #include "fakecluster.h"
 

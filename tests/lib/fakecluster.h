@@ -5,7 +5,7 @@
 #ifndef BROOD_TESTS_FAKECLUSTER_H
 #define BROOD_TESTS_FAKECLUSTER_H
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/api/command.h"
 
 #define FAKE_APPS_MAX 4

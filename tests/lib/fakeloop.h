@@ -7,7 +7,7 @@
 #define BROOD_TESTS_FAKELOOP_H
 
 #include "broodd/balance/balance.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"

@@ -11,7 +11,7 @@
 #include <string.h>
 
 #include "broodd/core/action.h"
-#include "broodd/core/state.h"
+#include "broodd/core/model/state.h"
 #include "sim.h"
 
 /* Lives in which an invariant did not hold once, through a fault of the core or of the simulator. In the last one, a

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "broodd/core/appkind.h"
+#include "broodd/core/slots/appkind.h"
 #include "step.h"
 #include "traffic.h"
 

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "broodd/core/deploy.h"
+#include "broodd/core/deploy/deploy.h"
 #include "releases.h"
 
 static bool

@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#include "broodd/core/ownport.h"
-#include "broodd/core/relink.h"
+#include "broodd/core/life/ownport.h"
+#include "broodd/core/slots/relink.h"
 #include "releases.h"
 #include "step.h"
 

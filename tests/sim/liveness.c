@@ -5,8 +5,8 @@
 
 #include <string.h>
 
-#include "broodd/core/deploy.h"
-#include "broodd/core/deployorder.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/deploy/deployorder.h"
 #include "configs.h"
 #include "migrations.h"
 #include "step.h"

@@ -6,10 +6,10 @@
 
 #include <string.h>
 
-#include "broodd/core/deploy.h"
-#include "broodd/core/deployorder.h"
-#include "broodd/core/evidence.h"
-#include "broodd/core/snapshot.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/deploy/deployorder.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/snapshot/snapshot.h"
 
 static bool
 comes_after(const struct generation *g, const char *first)

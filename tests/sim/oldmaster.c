@@ -3,7 +3,7 @@
  */
 #include "oldmaster.h"
 
-#include "broodd/core/rollback.h"
+#include "broodd/core/deploy/rollback.h"
 #include "saved.h"
 
 /* Codes that no simulated release has. */

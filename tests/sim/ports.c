@@ -11,8 +11,8 @@
 
 #include <string.h>
 
-#include "broodd/core/cluster.h"
-#include "broodd/core/portpolicy.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/portpolicy.h"
 
 static bool
 is_up(const struct slot *slot)

@@ -1,6 +1,6 @@
 /*
  * ports: follows the ports that programs open themselves, closes them as the master would by
- * core/portpolicy.h, and checks that this happens neither too early nor too late.
+ * core/sockets/portpolicy.h, and checks that this happens neither too early nor too late.
  */
 #ifndef SIM_PORTS_H
 #define SIM_PORTS_H

@@ -5,11 +5,11 @@
 
 #include <string.h>
 
-#include "broodd/core/app.h"
-#include "broodd/core/deploy.h"
-#include "broodd/core/pair.h"
-#include "broodd/core/rollback.h"
-#include "broodd/core/snapshot.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/sockets/pair.h"
+#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/snapshot/snapshot.h"
 #include "configs.h"
 #include "oldmaster.h"
 #include "step.h"

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-#include "broodd/core/errorrate.h"
+#include "broodd/core/deploy/errorrate.h"
 #include "step.h"
 
 #define REPORTS_MAX 40 /* per process, so that every run comes to an end */

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/core/members.h"
+#include "broodd/core/snapshot/members.h"
 #include "broodd/upgrade/snapshot_core.h"
 #include "lib/proto/fields.h"
 #include "lib/util/err.h"
@@ -95,8 +95,8 @@ check_struct(struct sim *s, const struct member_table *t, const void *object)
 	for (size_t i = t->size; i-- > 0;)
 		if (rest[i] != 0)
 			(void)snprintf(text, sizeof(text),
-			    "the member at offset %zu of %s has no row in core/members.c", i,
-			    t->type);
+			    "the member at offset %zu of %s has no row in core/snapshot/members.c",
+			    i, t->type);
 	wrong(s, text);
 }
 

@@ -6,7 +6,7 @@
 
 #include <jansson.h>
 
-#include "broodd/core/snapshot.h"
+#include "broodd/core/snapshot/snapshot.h"
 #include "world.h"
 
 /* Returns the snapshot of c as a new reference. Unless ret is NULL, also loads it into ret, which is then
@@ -16,7 +16,7 @@ json_t *save_core(struct sim *s, const struct core *c, struct inherited_core *re
 /* Call this after each step. Fails the simulation if an app has changed, but its revision has not. */
 void check_revisions(struct sim *s);
 
-/* Fails the simulation if a struct of the core has a member that broodd/core/members.c does not list. */
+/* Fails the simulation if a struct of the core has a member that broodd/core/snapshot/members.c does not list. */
 void check_members(struct sim *s);
 
 #endif

@@ -93,7 +93,7 @@ live_at_random(uint64_t seed, struct sim_coverage *cov, FILE *log)
 	s->rare = seed % 25 == 6;
 	for (unsigned i = 0; i < APPS_MAX; i++)
 		s->tasks[i] |= s->rare && rnd_aside(s, 2) == 0;
-	/* Without memory for a long list, the core may lose actions, as broodd/core/actionlist.c says. */
+	/* Without memory for a long list, the core may lose actions, as broodd/core/model/actionlist.c says. */
 	if (s->rare && action_list_reserve(&s->actions, 4096) != 0)
 		wrong(s, "the simulator has no memory");
 	if (s->rare && rnd_aside(s, 3) == 0)

@@ -5,7 +5,7 @@
 #ifndef BROOD_TESTS_SIM_WORLD_H
 #define BROOD_TESTS_SIM_WORLD_H
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "sim.h"
 
 #define APPS_MAX     3

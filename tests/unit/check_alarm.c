@@ -9,7 +9,7 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/loop/alarm.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"

@@ -4,7 +4,7 @@
 #include <check.h>
 #include <stdlib.h>
 
-#include "broodd/core/backoff.h"
+#include "broodd/core/model/backoff.h"
 #include "broodd/core/core.h"
 
 #define SEC 1000000ull

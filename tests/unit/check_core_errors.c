@@ -1,9 +1,9 @@
 /*
- * check_core_errors: canaries and probations are judged by their 5xx rate (broodd/core/errorrate.h).
+ * check_core_errors: canaries and probations are judged by their 5xx rate (broodd/core/deploy/errorrate.h).
  */
 #include "core_support.h"
 
-#include "broodd/core/errorrate.h"
+#include "broodd/core/deploy/errorrate.h"
 
 static struct responses totals[16]; /* by worker */
 static uint64_t hold_ms;

@@ -1,7 +1,7 @@
 /*
  * check_core_order: the keys `after` and `release`: what an app waits for before it starts.
  */
-#include "broodd/core/releasecommand.h"
+#include "broodd/core/ops/releasecommand.h"
 #include "core_support.h"
 
 static struct conf_app db, web; /* web comes after db */

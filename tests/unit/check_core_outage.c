@@ -1,5 +1,5 @@
 /*
- * Tests of core/giveup.c and core/outage.c: who is retried, when commands fail, and when an outage is reported.
+ * Tests of core/slots/giveup.c and core/slots/outage.c: who is retried, when commands fail, and when an outage is reported.
  */
 #include "core_support.h"
 

@@ -1,6 +1,6 @@
 /*
- * check_core_proof: a release has to prove itself (broodd/core/proof.h), and restart delays must not cause
- * an outage (broodd/core/backoff.h).
+ * check_core_proof: a release has to prove itself (broodd/core/deploy/proof.h), and restart delays must not cause
+ * an outage (broodd/core/model/backoff.h).
  */
 #include "core_support.h"
 

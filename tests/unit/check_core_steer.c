@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/core/steeringset.h"
+#include "broodd/core/sockets/steeringset.h"
 #include "core_support.h"
 
 static void

@@ -17,7 +17,7 @@
 #include "broodd/balance/steering.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/listener/listener.h"
 #include "broodd/listener/monitor.h"

@@ -8,7 +8,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "run_suite.h"

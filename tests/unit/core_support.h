@@ -11,7 +11,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "run_suite.h"
 
 #define MS  1000ull

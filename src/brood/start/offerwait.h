@@ -1,6 +1,6 @@
 /*
  * offerwait: a program without a port is ready a few seconds before its master gives up the offered address
- * (broodd/core/settle.h). The next program may need that address.
+ * (broodd/core/life/settle.h). The next program may need that address.
  */
 #ifndef BROOD_START_OFFERWAIT_H
 #define BROOD_START_OFFERWAIT_H

@@ -9,10 +9,10 @@
 
 #include "lib/util/mem.h"
 #include "lib/conf/conf.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/down.h"
-#include "broodd/core/giveup.h"
-#include "broodd/core/migration.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/slots/down.h"
+#include "broodd/core/slots/giveup.h"
+#include "broodd/core/ops/migration.h"
 #include "broodd/api/json.h"
 
 static const char *const kinds[CHANGE_KIND_MAX] = {

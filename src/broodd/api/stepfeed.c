@@ -6,8 +6,8 @@
 
 #include "broodd/api/journal.h"
 #include "broodd/api/json.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/migration.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/migration.h"
 #include "lib/proto/lines.h"
 #include "lib/util/colour.h"
 #include "lib/util/str.h"

@@ -14,7 +14,7 @@
 
 #include "broodd/balance/balance.h"
 #include "broodd/balance/queues.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/release.h"

@@ -1,5 +1,5 @@
 /*
- * activity: tells the core whether an app with idle_stop has clients (core/sleep.h). A client is a
+ * activity: tells the core whether an app with idle_stop has clients (core/slots/sleep.h). A client is a
  * connection that is open, or that has come and gone since the last sample. The master's own health
  * checks are not clients.
  */

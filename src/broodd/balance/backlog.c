@@ -22,7 +22,7 @@
 #include "lib/util/array.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "lib/reuseport/queue.h"
 

@@ -26,7 +26,7 @@
 #include "lib/util/clock.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
@@ -350,7 +350,7 @@ is_drained(struct watch *x, int busy)
 
 /* Returns true if the program should get its signal soon, even if it is never without a connection. A
  * handler is no evidence that it finishes its requests: those of Go, uWSGI and Unicorn do not. A server
- * of which only one may run needs the time to save its data; see step_quiet() in core/leave.c. */
+ * of which only one may run needs the time to save its data; see step_quiet() in core/life/leave.c. */
 static bool
 is_signaled_early(const struct watch *x, const struct launch *la)
 {

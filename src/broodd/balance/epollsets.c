@@ -11,7 +11,7 @@
 #include "broodd/balance/epollset.h"
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"

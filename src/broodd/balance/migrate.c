@@ -5,7 +5,7 @@
 #include "broodd/balance/migrate.h"
 
 #include "broodd/balance/balance.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/listener/listener.h"
 #include "broodd/listener/monitor.h"
 #include "broodd/loop/loop.h"

@@ -14,7 +14,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/einhornline.h"
 #include "broodd/output/handles.h"

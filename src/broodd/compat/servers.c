@@ -21,7 +21,7 @@
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"

@@ -6,8 +6,8 @@
 #include <string.h>
 
 #include "broodd/api/json.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/migration.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/migration.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/launch/releaselink.h"

@@ -16,7 +16,7 @@
 #include "broodd/api/json.h"
 #include "broodd/control/client.h"
 #include "broodd/control/control.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/api/journal.h"
 #include "lib/proto/lines.h"
 #include "lib/proto/msg.h"

@@ -7,9 +7,9 @@
 #include <string.h>
 
 #include "broodd/api/json.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/project.h"
-#include "broodd/core/rollback.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/project.h"
+#include "broodd/core/deploy/rollback.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"

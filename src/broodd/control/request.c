@@ -20,7 +20,7 @@
 #include "lib/conf/conf.h"
 #include "broodd/control/client.h"
 #include "broodd/control/control.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/api/changes.h"
 #include "broodd/control/outcome.h"
 #include "broodd/control/rollbackcheck.h"

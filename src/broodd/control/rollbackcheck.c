@@ -11,7 +11,7 @@
 #include <utlist.h>
 
 #include "broodd/control/client.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/pathscan.h"
 #include "broodd/launch/release.h"

@@ -10,9 +10,9 @@
 #include <stdint.h>
 #include <sys/types.h>
 
-#include "broodd/core/ending.h"
+#include "broodd/core/model/ending.h"
 #include "broodd/core/event.h"
-#include "broodd/core/state.h"
+#include "broodd/core/model/state.h"
 
 enum action_kind {
 	ACTION_SPAWN, /* fork worker; -> SPAWNED or SPAWN_FAILED */

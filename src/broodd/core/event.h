@@ -15,8 +15,8 @@
 
 #include "lib/conf/socketplan.h"
 #include "lib/format/cron.h"
-#include "broodd/core/ending.h"
-#include "broodd/core/rejection.h"
+#include "broodd/core/model/ending.h"
+#include "broodd/core/model/rejection.h"
 
 struct app_past;
 struct conf_app;
@@ -121,7 +121,7 @@ enum probe_kind {
 	PROBE_KIND_MAX,
 };
 
-/* The accept queue of one seat (broodd/core/cluster.h). */
+/* The accept queue of one seat (broodd/core/model/cluster.h). */
 struct queue_sample {
 	unsigned slot, seat;
 	unsigned len, limit;

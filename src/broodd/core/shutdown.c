@@ -4,16 +4,16 @@
 #include "broodd/core/shutdown.h"
 
 #include "lib/util/mem.h"
-#include "broodd/core/actionlist.h"
-#include "broodd/core/app.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/leave.h"
-#include "broodd/core/migration.h"
-#include "broodd/core/opqueue.h"
-#include "broodd/core/order.h"
-#include "broodd/core/releasecommand.h"
-#include "broodd/core/oprequest.h"
-#include "broodd/core/rollout.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/opqueue.h"
+#include "broodd/core/ops/order.h"
+#include "broodd/core/ops/releasecommand.h"
+#include "broodd/core/ops/oprequest.h"
+#include "broodd/core/deploy/rollout.h"
 
 static const int exit_system_error = 71; /* sysexits(3) EX_OSERR: a worker could not be ended */
 

@@ -7,7 +7,7 @@
 #include <sys/socket.h>
 
 #include "lib/util/fd.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/listener/listener.h"
 #include "broodd/compat/node.h"
 #include "broodd/worker/process.h"

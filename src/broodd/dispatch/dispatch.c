@@ -23,7 +23,7 @@
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"

@@ -14,7 +14,7 @@
 #include "lib/util/fd.h"
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"
 #include "broodd/output/handles.h"

@@ -8,7 +8,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/intercept/unixserver.h"
 #include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"

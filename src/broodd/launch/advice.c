@@ -8,8 +8,8 @@
 
 #include "lib/util/procfs.h"
 #include "lib/util/units.h"
-#include "broodd/core/appkind.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/api/journal.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"

@@ -16,8 +16,8 @@
 #include "lib/util/mem.h"
 #include "lib/util/procfs.h"
 #include "lib/util/str.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/portpolicy.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/portpolicy.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 

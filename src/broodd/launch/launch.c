@@ -22,7 +22,7 @@
 #include "lib/util/quote.h"
 #include "lib/util/str.h"
 #include "lib/util/words.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/binder.h"
 #include "broodd/launch/extras.h"
 #include "broodd/launch/libexec.h"

@@ -1,7 +1,7 @@
 /*
  * release: the code and the settings that an app runs, as one value. It is resolved once per launch, and
  * is kept in the snapshot and with the saved instance. (The key `release` is unrelated: it names a
- * command, see broodd/core/releasecommand.h.)
+ * command, see broodd/core/ops/releasecommand.h.)
  *
  * A release link is a link on the way to the app's directory, program or script, to the operand of a `cd` or
  * of an option such as --chdir, or to another app's directory. So is a "current" that leads into "releases",

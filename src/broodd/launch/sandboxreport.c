@@ -13,7 +13,7 @@
 
 #include "broodd/api/json.h"
 #include "broodd/core/action.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"
 #include "broodd/launch/sandboxfiles.h"

@@ -11,7 +11,7 @@
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
 #include "lib/util/words.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/launch/sandbox.h"

@@ -7,8 +7,8 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "broodd/core/cluster.h"
-#include "broodd/core/migration.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/migration.h"
 #include "lib/format/releasename.h"
 #include "lib/util/clock.h"
 #include "lib/util/secret.h"

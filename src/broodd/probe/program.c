@@ -15,7 +15,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "lib/linux/memfile.h"

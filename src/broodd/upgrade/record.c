@@ -25,7 +25,7 @@
 #include "lib/conf/conf.h"
 #include "lib/conf/confparts.h"
 #include "broodd/control/control.h"
-#include "broodd/core/snapshot.h"
+#include "broodd/core/snapshot/snapshot.h"
 #include "broodd/upgrade/pieces.h"
 #include "broodd/upgrade/snapshot_core.h"
 #include "broodd/upgrade/snapshot_json.h"

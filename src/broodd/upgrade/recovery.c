@@ -23,7 +23,7 @@
 #include "lib/log/log.h"
 #include "lib/util/heap.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
 #include "helpers/keeper/keeper.h"
 #include "broodd/launch/launch.h"

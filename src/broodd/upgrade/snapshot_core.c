@@ -1,5 +1,5 @@
 /*
- * snapshot_core: converts the core's structs to JSON and back, by the tables of broodd/core/members.c. A
+ * snapshot_core: converts the core's structs to JSON and back, by the tables of broodd/core/snapshot/members.c. A
  * member that is zero is left out, which keeps the snapshot small.
  */
 #include "broodd/upgrade/snapshot_core.h"
@@ -13,8 +13,8 @@
 #include "lib/proto/fields.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"
-#include "broodd/core/firststart.h"
-#include "broodd/core/members.h"
+#include "broodd/core/ops/firststart.h"
+#include "broodd/core/snapshot/members.h"
 #include "broodd/upgrade/snapshot_old.h"
 
 #define LEN(a)          (sizeof(a) / sizeof((a)[0]))

@@ -1,13 +1,13 @@
 /*
  * snapshot_core: the state of the core as JSON. It is the members "core" and "apps" of the record
- * (record.h). broodd/core/members.c names nearly all of their members.
+ * (record.h). broodd/core/snapshot/members.c names nearly all of their members.
  */
 #ifndef BROOD_UPGRADE_SNAPSHOT_CORE_H
 #define BROOD_UPGRADE_SNAPSHOT_CORE_H
 
 #include <jansson.h>
 
-#include "broodd/core/snapshot.h"
+#include "broodd/core/snapshot/snapshot.h"
 
 struct err;
 

@@ -8,7 +8,7 @@
 
 #include <jansson.h>
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/api/journal.h"
 #include "broodd/api/metrics.h"
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-#include "broodd/core/snapshot.h"
+#include "broodd/core/snapshot/snapshot.h"
 #include "lib/proto/fields.h"
 
 #define LEN(a)        (sizeof(a) / sizeof((a)[0]))

@@ -5,7 +5,7 @@
 
 #include "lib/util/clock.h"
 #include "lib/proto/msg.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"
 #include "broodd/worker/symptoms.h"

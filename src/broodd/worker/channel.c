@@ -29,7 +29,7 @@
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
 #include "lib/util/units.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "lib/proto/fields.h"
 #include "lib/proto/frame.h"
 #include "lib/proto/msg.h"

@@ -10,7 +10,7 @@
 
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"

@@ -13,7 +13,7 @@
 #include <unistd.h>
 
 #include "lib/log/log.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"

@@ -4,7 +4,7 @@
  */
 #include "broodd/worker/launcherhint.h"
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"

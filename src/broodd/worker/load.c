@@ -8,8 +8,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "broodd/core/cluster.h"
-#include "broodd/core/ownport.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/ownport.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/prefork.h"
 #include "broodd/worker/process.h"

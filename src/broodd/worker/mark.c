@@ -13,7 +13,7 @@
 #include "lib/util/units.h"
 #include "lib/util/words.h"
 #include "lib/conf/conf.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/groups.h"
 #include "lib/linux/confine.h"

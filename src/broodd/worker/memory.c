@@ -19,7 +19,7 @@
 #include "lib/util/array.h"
 #include "lib/util/clock.h"
 #include "lib/util/mem.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/mark.h"

@@ -1,5 +1,5 @@
 /*
- * oomscore: makes a starting worker the OOM killer's first choice, and undoes that (core/headroom.h).
+ * oomscore: makes a starting worker the OOM killer's first choice, and undoes that (core/deploy/headroom.h).
  */
 #ifndef BROOD_PROCESS_OOMSCORE_H
 #define BROOD_PROCESS_OOMSCORE_H

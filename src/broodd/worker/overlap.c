@@ -8,10 +8,10 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "broodd/core/appkind.h"
-#include "broodd/core/cluster.h"
-#include "broodd/core/portpolicy.h"
-#include "broodd/core/worker.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/portpolicy.h"
+#include "broodd/core/life/worker.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"

@@ -11,9 +11,9 @@
 #include <string.h>
 #include <utlist.h>
 
-#include "broodd/core/cluster.h"
-#include "broodd/core/portpolicy.h"
-#include "broodd/core/worker.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/portpolicy.h"
+#include "broodd/core/life/worker.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"

@@ -3,7 +3,7 @@
  *
  * Two adapters fill it: compat/servers.h for Node's cluster protocol, and intercept/leases.h for
  * programs that call bind(). Both open an address with ports_open(), and record a lease for it. A
- * lease ends with its worker, or when the program closes the socket. core/portpolicy.h decides what
+ * lease ends with its worker, or when the program closes the socket. core/sockets/portpolicy.h decides what
  * becomes of a port that has no lease.
  */
 #ifndef BROOD_WORKER_PORTS_H

@@ -10,7 +10,7 @@
 #include <limits.h>
 #include <string.h>
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/intercept/bindings.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/worker/process.h"

@@ -32,7 +32,7 @@
 #include "broodd/output/handles.h"
 #include "lib/util/mem.h"
 #include "lib/util/str.h"
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/loop/loop.h"

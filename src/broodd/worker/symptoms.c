@@ -3,7 +3,7 @@
  */
 #include "broodd/worker/symptoms.h"
 
-#include "broodd/core/cluster.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/loop.h"
 #include "broodd/worker/process.h"

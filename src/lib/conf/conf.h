@@ -42,7 +42,7 @@ enum conf_balance {
 	BALANCE_DISPATCH,
 	BALANCE_MAX,
 };
-/* pairs: two neighbouring workers accept from one socket (broodd/core/pair.c). */
+/* pairs: two neighbouring workers accept from one socket (broodd/core/sockets/pair.c). */
 enum conf_sockets { SOCKETS_AUTO, SOCKETS_OWN, SOCKETS_PAIRS, SOCKETS_MAX };
 /* auto: node for a program of Node's, else fds; told apart when a generation is prepared. */
 enum conf_take { TAKE_AUTO, TAKE_FDS, TAKE_STDIN, TAKE_NODE, TAKE_BIND, TAKE_MAX };

@@ -1,0 +1,447 @@
+/*
+ * deploy: like an operation, a deploy waits for conditions and not for events. It only sets the stage of its
+ * steps; opqueue.c and rollout.c do the work.
+ */
+#include "broodd/core/deploy/deploy.h"
+
+#include <string.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/deploy/deployorder.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/operation.h"
+#include "broodd/core/ops/opqueue.h"
+#include "broodd/core/ops/releasecommand.h"
+#include "broodd/core/ops/retry.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/slots/shortage.h"
+#include "broodd/core/slots/slot.h"
+
+bool
+deploy_has_step(const struct op *op)
+{
+	while (op && op->step.stage == STAGE_NONE)
+		op = op->next;
+	return op != NULL;
+}
+
+bool
+deploy_is_pending(const struct core *c)
+{
+	const struct app *a = c->apps;
+
+	while (a && !deploy_has_step(a->ops))
+		a = a->next;
+	return a != NULL;
+}
+
+enum deploy_stage
+deploy_stage_of(const struct app *a)
+{
+	return a->ops ? a->ops->step.stage : STAGE_NONE;
+}
+
+static void
+set_stage(struct app *a, enum deploy_stage stage)
+{
+	a->ops->step.stage = stage;
+	app_touch(a);
+}
+
+/* --- the way back --------------------------------------------------------------------------- */
+
+static bool
+is_start(const struct op *op)
+{
+	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
+}
+
+/* Stops an app that the deploy has started. An app that has never run counts as failed in two cases: if nothing
+ * served before, so that `apply` tries it again, and if it is a migration, so that no app starts without it. */
+static void
+undo_start(struct app *a, const char *reason)
+{
+	const struct deploy_step *step = &a->ops->step;
+	bool is_left_stopped = a->core->deploy.had_service && (step->adds || !app_is_migration(a));
+
+	app_rest(a, APP_REST, CAUSE_ROLLOUT_FAILED, "the deploy failed", false);
+	if (step->from) {
+		generation_assign(a->core, &a->generation, step->from);
+		operation_take_target(a, step->from);
+	}
+	if (step->was_running || (!step->had_served && !is_left_stopped))
+		a->wanted = APP_RUN;
+	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
+		if (!(step->was_running && schedule_is_set(a->generation)) && !a->slots[i]->drained)
+			slot_set_state(a->slots[i], SLOT_FAILED, reason);
+}
+
+/* The removal may have canceled a start that was waiting for another app. */
+static void
+undo_removal(struct app *a, const char *reason)
+{
+	if (!schedule_is_set(a->generation))
+		(void)app_fail_resting(a, reason);
+}
+
+/* If nothing served before, an app that cannot start keeps trying, as at the master's start. */
+void
+deploy_on_failure(struct app *a, const char *reason)
+{
+	struct deploy *d = &a->core->deploy;
+	const struct op *op = a->ops;
+	bool is_current = step_of(a) != NULL;
+
+	if (a->core->shutdown != SHUTDOWN_NONE)
+		return;
+	if (is_current && d->culprit[0] == '\0') {
+		memcpy(d->culprit, a->name, sizeof(d->culprit));
+		note_app(a, NOTE_DEPLOY_FAILED, true, "the deploy has failed%s",
+		    d->had_service ? "; rolling back the other apps" : "");
+	}
+	if (is_current && op->step.adds && d->had_service)
+		a->doomed = d->current;
+	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
+	    (d->had_service || !op->running || op->step.had_served))
+		undo_start(a, reason);
+	else if (op->kind == OP_REMOVE && a->wanted == APP_RUN)
+		undo_removal(a, reason);
+}
+
+void
+deploy_cancel(struct core *c, unsigned number, const char *reason)
+{
+	for (struct app *a = c->apps; a; a = a->next)
+		for (struct op *op = a->ops, *next; op; op = next) {
+			next = op->next;
+			if (op->deploy == number)
+				opqueue_end(a, op, true, reason);
+		}
+}
+
+static bool
+is_going_back(const struct app *a)
+{
+	return a->rollout.state == ROLLOUT_VERIFYING || a->rollout.state == ROLLOUT_BACK;
+}
+
+/* Such an app may need as long as its stop_timeout to go back, and holds up no other meanwhile. */
+static bool
+waits_for_own_worker(const struct app *a)
+{
+	return a->ops->step.role == ROLE_LAST && is_going_back(a);
+}
+
+static void
+fail_step(struct app *a, const char *reason)
+{
+	app_touch(a);
+	if (a->rollout.state == ROLLOUT_NONE)
+		opqueue_end_head(a, true, reason);
+	else
+		rollout_take_back(a, reason);
+}
+
+static bool
+is_any_short(const struct core *c)
+{
+	const struct app *a = c->apps;
+
+	while (a && !app_is_short(a))
+		a = a->next;
+	return a != NULL;
+}
+
+/* Returns why the operations behind a step fail its deploy, or NULL if they wait. A shortage may last until one of
+ * them makes room. */
+static const char *
+find_interruption(const struct app *a, const struct op *step)
+{
+	for (const struct op *op = step->next; op; op = op->next) {
+		if (op->kind == OP_STOP || op->kind == OP_ROLLBACK)
+			return op->kind == OP_STOP ? "stopped by an operator" : ROLLOUT_TAKEN_BACK;
+		if (!op->automatic && is_any_short(a->core))
+			return "interrupted by another operation while the system could not create "
+			       "more processes";
+	}
+	return step == a->ops && retry_find_replacement(a) ? RETRY_SUPERSEDED : NULL;
+}
+
+/* Fails one deploy that an operator has interrupted. Returns false if there is none. */
+static bool
+fail_interrupted(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		for (struct op *op = a->ops; op; op = op->next) {
+			const char *why =
+			    op->step.stage != STAGE_NONE ? find_interruption(a, op) : NULL;
+
+			if (!why || (op == step_of(a) && is_going_back(a)))
+				continue;
+			text_format(text, "%s: %s", a->name, why);
+			if (op == step_of(a)) {
+				releasecommand_end(a, false);
+				fail_step(a, text);
+			} else {
+				deploy_cancel(c, op->deploy, text);
+			}
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Apps that a failed deploy has added stay until it is over, so that its reply can quote their last words. An
+ * app is kept if an operator has asked for it since. Returns true if there were any. */
+static bool
+remove_added(struct core *c)
+{
+	bool any = false;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		if (a->doomed == 0)
+			continue;
+		a->doomed = 0;
+		app_touch(a);
+		if (!a->ops && a->wanted == APP_REST)
+			app_remove(a, 0);
+		any = true;
+	}
+	return any;
+}
+
+/* Rolls back the steps that began last, and ends those that have not begun. A release command or a job may finish
+ * first, because a migration that is cut short does more harm than one that is complete. */
+static bool
+advance_back(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+	unsigned last = 0;
+	bool any = false;
+
+	text_format(text, "the deploy of %s failed", c->deploy.culprit);
+	FOREACH_PLANNED (c, a)
+		if (a->ops->step.round > last && !waits_for_own_worker(a))
+			last = a->ops->step.round;
+	FOREACH_PLANNED (c, a) {
+		const struct op *op = a->ops;
+
+		if (op->running && !c->deploy.had_service && !is_going_back(a))
+			set_stage(a, STAGE_NONE);
+		else if (a->release.of || is_going_back(a) || step_is_working(a) ||
+		         (op->running && op->step.round < last))
+			continue;
+		else
+			fail_step(a, text);
+		any = true;
+	}
+	return any;
+}
+
+/* Returns true if a step was still allowed to continue. */
+static bool
+halt(struct core *c)
+{
+	bool any = false;
+
+	FOREACH_PLANNED (c, a) {
+		any |= a->ops->step.stage != STAGE_HALTED;
+		set_stage(a, STAGE_HALTED);
+	}
+	return any;
+}
+
+/* --- the way forward ------------------------------------------------------------------------ */
+
+/* A rollout does not mind a job that ends with an error after it has counted as ready. A deploy does. */
+static bool
+fail_unhealthy(struct core *c)
+{
+	char text[ACTION_TEXT_MAX];
+
+	FOREACH_PLANNED (c, a) {
+		if (a->rollout.state == ROLLOUT_FORWARD && step_is_complete(a) &&
+		    operation_has_failed(a, a->ops, text)) {
+			fail_step(a, text);
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Takes the steps with that role to `stage` if they are not waiting for others. Returns true if there were any. */
+static bool
+begin_steps(struct core *c, enum deploy_role role, enum deploy_stage stage)
+{
+	bool any = false;
+
+	FOREACH_PLANNED (c, a) {
+		struct deploy_step *step = &a->ops->step;
+
+		if (step->role != role || step->stage >= stage || !step_may_begin(a) ||
+		    (stage == STAGE_RELEASE && !step_needs_release(a)))
+			continue;
+		c->deploy.round += !any;
+		if (step->stage < STAGE_FIRST)
+			step->round = c->deploy.round;
+		set_stage(a, stage);
+		any = true;
+	}
+	return any;
+}
+
+static bool
+all_steps(struct core *c, enum deploy_role role, bool (*holds)(struct app *a))
+{
+	FOREACH_PLANNED (c, a)
+		if (a->ops->step.role == role && !holds(a))
+			return false;
+	return true;
+}
+
+static bool
+is_idle(struct app *a)
+{
+	return a->ops->step.stage == STAGE_WAITS || step_is_complete(a);
+}
+
+static bool
+is_released(struct app *a)
+{
+	return !step_needs_release(a);
+}
+
+/* A service that comes after a job begins later than the others. */
+static bool
+begin_early_steps(struct core *c)
+{
+	bool any = begin_steps(c, ROLE_SERVICE, STAGE_ALL);
+
+	if (any || !all_steps(c, ROLE_SERVICE, is_idle))
+		return any;
+	any = begin_steps(c, ROLE_JOB, STAGE_ALL);
+	for (enum deploy_role role = ROLE_APP; role <= ROLE_DEFERRED; role++)
+		any |= begin_steps(c, role, STAGE_RELEASE);
+	return any;
+}
+
+static bool
+early_steps_are_complete(struct core *c)
+{
+	for (enum deploy_role role = ROLE_SERVICE; role <= ROLE_DEFERRED; role++)
+		if (!all_steps(c, role, role <= ROLE_JOB ? step_is_complete : is_released))
+			return false;
+	return true;
+}
+
+bool
+deploy_lets_job_run(const struct app *job)
+{
+	const struct op *op = step_of(job);
+
+	if (!op || op->kind != OP_RELOAD || op->running || op->step.role != ROLE_DEFERRED)
+		return false;
+	/* The release command of an earlier, canceled deploy may still be stopping. */
+	FOREACH_PLANNED (job->core, a)
+		if (a->release.of || step_is_working(a))
+			return false;
+	return op->step.stage == STAGE_HALTED || early_steps_are_complete(job->core);
+}
+
+/* The steps become ordinary operations, which have nothing left to do that can fail. */
+static void
+commit(struct core *c)
+{
+	FOREACH_PLANNED (c, a)
+		set_stage(a, STAGE_NONE);
+}
+
+static bool
+advance_forward(struct core *c)
+{
+	if (fail_unhealthy(c) || begin_early_steps(c))
+		return true;
+	if (!early_steps_are_complete(c))
+		return false;
+	if (!all_steps(c, ROLE_APP, step_has_proved_first))
+		return begin_steps(c, ROLE_APP, STAGE_FIRST);
+	if (!all_steps(c, ROLE_APP, step_is_complete))
+		return begin_steps(c, ROLE_APP, STAGE_ALL);
+	if (!all_steps(c, ROLE_LAST, step_is_complete))
+		return begin_steps(c, ROLE_LAST, STAGE_ALL);
+	commit(c);
+	return true;
+}
+
+/* --- one deploy after the other ------------------------------------------------------------- */
+
+/* Returns the number of the oldest deploy if all its steps are at the heads of their queues, or else 0. */
+static unsigned
+find_next(const struct core *c)
+{
+	unsigned number = 0;
+	bool is_queued = false;
+
+	for (const struct app *a = c->apps; a; a = a->next) {
+		for (const struct op *op = a->ops; op; op = op->next) {
+			if (op->step.stage == STAGE_NONE || (number != 0 && op->deploy > number))
+				continue;
+			is_queued = (is_queued && op->deploy == number) || op != a->ops;
+			number = op->deploy;
+		}
+	}
+	return is_queued ? 0 : number;
+}
+
+static void
+begin(struct core *c, unsigned number)
+{
+	struct deploy *d = &c->deploy;
+
+	d->current = number;
+	d->round = 0;
+	d->culprit[0] = '\0';
+	d->had_service = false;
+	for (const struct app *a = c->apps; a; a = a->next)
+		d->had_service |= app_count_ready(a) > 0 || app_is_asleep(a);
+	FOREACH_PLANNED (c, a) {
+		struct op *op = a->ops;
+
+		if (op->kind == OP_RELOAD && op->step.starts && a->wanted != APP_RUN)
+			op->kind = OP_START;
+		op->step.was_running = a->wanted == APP_RUN;
+		op->step.had_served = generation_has_served(a->generation);
+		generation_assign(c, &op->step.from, a->generation);
+		app_touch(a);
+	}
+	step_assign_roles(c);
+}
+
+bool
+deploy_advance(struct core *c)
+{
+	bool runs = false, is_failing = c->deploy.culprit[0] != '\0';
+	unsigned next;
+
+	if (fail_interrupted(c))
+		return true;
+	FOREACH_PLANNED (c, a) {
+		runs = true;
+		is_failing |= is_going_back(a);
+	}
+	/* The step that has failed ends first, so that its reason is the one in the reply. */
+	if (runs && is_failing)
+		return halt(c) || (c->deploy.culprit[0] != '\0' && advance_back(c));
+	if (runs)
+		return advance_forward(c);
+	if (remove_added(c))
+		return true;
+	next = find_next(c);
+	if (next != 0)
+		begin(c, next);
+	return next != 0;
+}

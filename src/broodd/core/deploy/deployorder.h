@@ -1,0 +1,34 @@
+/*
+ * deployorder: the role of each app in a deploy, and which steps wait for which.
+ */
+#ifndef BROOD_CORE_DEPLOYORDER_H
+#define BROOD_CORE_DEPLOYORDER_H
+
+#include <stdbool.h>
+
+#include "broodd/core/model/cluster.h"
+
+/* Returns the app's step in the deploy that is running, or NULL if it has none. */
+struct op *step_of(const struct app *a);
+
+/* Loops over the apps `a` that have such a step. */
+/* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a new variable */
+#define FOREACH_PLANNED(c, a)                           \
+	for (struct app *a = (c)->apps; a; a = a->next) \
+		if (step_of(a))
+/* NOLINTEND(bugprone-macro-parentheses) */
+
+/* Gives each step of the running deploy its role. Call this once, before any step begins. */
+void step_assign_roles(struct core *c);
+/* Returns true if the step has a release command that has not succeeded yet. */
+bool step_needs_release(const struct app *a);
+/* Returns true if the step is a job that the deploy waits for, and that is still running. */
+bool step_is_working(const struct app *a);
+/* Returns true if only the commit is left to do. A crash can make this false again. */
+bool step_is_complete(struct app *a);
+/* Returns true if the step's first worker has proved itself. */
+bool step_has_proved_first(struct app *a);
+/* Returns true if the steps that come before this one (key `after`) are far enough for it to begin. */
+bool step_may_begin(const struct app *a);
+
+#endif

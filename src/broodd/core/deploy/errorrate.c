@@ -1,0 +1,144 @@
+/*
+ * errorrate: sums the responses of each generation, and compares them during a rollout.
+ *
+ * The new version has to be worse than the old one in two samples. The old version's recent past is
+ * there even when no old worker is left. Its responses during the rollout show an outage that hits
+ * both versions, which is not the new one's fault.
+ */
+#include "broodd/core/deploy/errorrate.h"
+
+#include <inttypes.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/proof.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/life/worker.h"
+
+static void
+add_responses(struct responses *sum, const struct responses *more)
+{
+	sum->all += more->all;
+	sum->errors += more->errors;
+}
+
+static double
+rate_of(const struct responses *r)
+{
+	return r->all > 0 ? (double)r->errors / (double)r->all : 0;
+}
+
+bool
+errorrate_is_worse(const struct responses *now, const struct responses *before)
+{
+	struct responses both = *before;
+	double gap = rate_of(now) - rate_of(before), variance;
+
+	if (before->all == 0 || gap < rate_of(before) || gap < 0.01)
+		return false;
+	add_responses(&both, now);
+	variance = rate_of(&both) * (1 - rate_of(&both)) *
+	           (1 / (double)now->all + 1 / (double)before->all);
+	return gap * gap >= ERRORRATE_SIGMAS * ERRORRATE_SIGMAS * variance;
+}
+
+static void
+add_recent(struct recent_responses *r, const struct responses *more, uint64_t now_us)
+{
+	if (r->current.all == 0)
+		r->since_us = now_us;
+	add_responses(&r->current, more);
+	if (r->current.all < ERRORRATE_PERIOD_LEN ||
+	    now_us < r->since_us + ERRORRATE_PERIOD_MS * 1000ull)
+		return;
+	r->previous = r->current;
+	r->current = (struct responses){0};
+}
+
+static bool
+is_on_trial(const struct rollout *r)
+{
+	return r->state == ROLLOUT_FORWARD && (r->to->canary > 0 || r->to->conf->probation_ms > 0);
+}
+
+/* Returns true if the new version is worse at this moment. *ret_old: the sample it was compared with. */
+static bool
+is_suspect(const struct rollout *r, struct responses *ret_old)
+{
+	const struct error_trial *t = &r->trial;
+
+	*ret_old = r->from->recent.previous;
+	add_responses(ret_old, &r->from->recent.current);
+	if (t->of_new.errors < ERRORRATE_MIN_ERRORS || ret_old->all < ERRORRATE_MIN_OLD ||
+	    !errorrate_is_worse(&t->of_new, ret_old))
+		return false;
+	if (rate_of(&t->of_old) > rate_of(ret_old))
+		*ret_old = t->of_old;
+	return errorrate_is_worse(&t->of_new, ret_old);
+}
+
+uint64_t
+errorrate_settle(struct app *a)
+{
+	struct error_trial *t = &a->rollout.trial;
+	char text[ACTION_TEXT_MAX];
+	struct responses old;
+
+	if (!is_on_trial(&a->rollout) || !is_suspect(&a->rollout, &old)) {
+		t->confirm_us = 0;
+		return 0;
+	}
+	if (t->confirm_us == 0)
+		t->confirm_us = a->core->now_us + ERRORRATE_CONFIRM_MS * 1000ull;
+	if (a->core->now_us < t->confirm_us)
+		return t->confirm_us;
+	text_format(text,
+	    "the 5xx rate rose from %.1f%% (%" PRIu64 " of %" PRIu64 ") to %.1f%% (%" PRIu64
+	    " of %" PRIu64 ")",
+	    100 * rate_of(&old), old.errors, old.all, 100 * rate_of(&t->of_new), t->of_new.errors,
+	    t->of_new.all);
+	rollout_fail(a, text);
+	return 0;
+}
+
+/* Counters that fall or contradict each other say nothing about the time since the last report. */
+static struct responses
+increase(const struct responses *before, const struct responses *now)
+{
+	struct responses more = {now->all - before->all, now->errors - before->errors};
+
+	if (now->all < before->all || now->errors < before->errors || more.errors > more.all)
+		return (struct responses){0};
+	return more;
+}
+
+/* A program may answer 503 while it starts and while it drains. The requests of a readiness command
+ * look like any others, and are reported after the worker has become ready. */
+static bool
+is_real_traffic(const struct worker *w)
+{
+	if (w->generation->conf->ready == READY_EXEC &&
+	    w->app->core->now_us < w->ready_us + ERRORRATE_CONFIRM_MS * 1000ull)
+		return false;
+	return worker_serves(w) || proof_stands_by(w);
+}
+
+void
+errorrate_on_responses(struct worker *w, const struct responses *total)
+{
+	const struct responses more = increase(&w->responses, total);
+	struct rollout *r = &w->app->rollout;
+
+	w->responses = *total;
+	w->counts_responses = true;
+	if (!is_real_traffic(w))
+		return;
+	add_recent(&w->generation->recent, &more, w->app->core->now_us);
+	if (!is_on_trial(r))
+		return;
+	if (w->generation == r->to)
+		add_responses(&r->trial.of_new, &more);
+	else if (w->generation == r->from)
+		add_responses(&r->trial.of_old, &more);
+	(void)errorrate_settle(w->app);
+}

@@ -1,0 +1,80 @@
+/*
+ * rollback: the releases that an app remembers, and the way back to them. The core sees a release only
+ * as numbers (struct release_id); launch/release.h says what they stand for.
+ *
+ *   served     the newest generation that has served. It differs from the app's generation only while
+ *              that one is starting, has failed to start, or belongs to a deploy that is not over.
+ *   previous   the last generation of the release before that. Only another release moves it. If it is in
+ *              the same place, a deploy with equal settings drops it, because that may have brought new code.
+ *              It stays if it has another script or program, and the same variables.
+ *   rejected   code that a failed operation or a rollback has turned down (rejection.h). An app drops its
+ *              entry when it serves that code, and a deploy of the whole project drops those of all apps.
+ *
+ * A scheduled job follows its link without a deploy, so its `served` may be much older than what it runs. It
+ * therefore gets no entry for a refused configuration, and keeps none for a failure of code that a server runs.
+ */
+#ifndef BROOD_CORE_ROLLBACK_H
+#define BROOD_CORE_ROLLBACK_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "broodd/core/action.h"
+#include "broodd/core/model/rejection.h"
+
+struct app;
+struct app_past;
+struct core;
+struct event;
+struct generation;
+struct op;
+
+/* Ends the message of a rollback that has no release to return to. */
+#define ROLLBACK_IN_PLACE "check out the old code or move its link back, and run `brood deploy`"
+
+/* Counts a change of what this header describes, or of an operation that brings a release. */
+void rollback_touch(struct app *a);
+/* Makes g the generation of the app. */
+void rollback_make_current(struct app *a, struct generation *g);
+/* Counts the app's generation as served if it has, and no deploy can take it back any more. */
+void rollback_settle(struct app *a);
+/* Returns the generation that a rollback of the app returns to, or NULL. */
+struct generation *rollback_target(const struct app *a);
+/* Returns true if that generation has the same code, so that only settings go back. */
+bool rollback_keeps_code(const struct app *a);
+/* Returns the number of the change that gave the app its release, or 0. */
+unsigned rollback_change_of(const struct app *a);
+/* Returns a generation of other code that workers still run although no operation is under way, or NULL. */
+const struct generation *rollback_find_other(const struct app *a);
+/* Returns the generation with the project's newest release, or NULL. with_pending includes those that
+ * operations are still bringing. */
+const struct generation *rollback_find_newest(const struct core *c, bool with_pending);
+
+/* Asks the master whether the files of the target still exist (ACTION_VERIFY). */
+void rollback_verify(struct app *a);
+/* op, a reload of the target, is about to begin. Rejects the app's code, and says what goes back. */
+void rollback_begin(struct app *a, const struct op *op);
+/* A rollback has stopped an app that its deploy had added. It is left with no release that has served. */
+void rollback_forget(struct app *a);
+
+/* Rejects `code`, unless the app serves it or has nothing else to run. */
+void rollback_reject(struct app *a, uint64_t code);
+/* EVENT_REFUSED. An earlier rejection of that code keeps its reason. */
+void rollback_on_refused(struct app *a, const struct event *ev);
+/* The app is about to be freed. The project keeps its rejections, and is saved without its settings. */
+void rollback_on_removed(struct app *a);
+/* Returns why nothing automatic may start that code in the app. a may be NULL for a new app. */
+enum rejection rollback_find_rejection(const struct core *c, const struct app *a, uint64_t code);
+bool rollback_is_rejected(const struct core *c, const struct app *a, uint64_t code);
+
+/* Returns how many generation numbers rollback_recall() needs, counted from 1. past may be NULL. */
+unsigned rollback_count_recalled(const struct app_past *past);
+/* Gives a new app, whose first operation is queued, the releases that an earlier master saved. Takes
+ * over their launches, and gives them back if a is NULL. past may be NULL. */
+void rollback_recall(struct core *c, struct app *a, const struct app_past *past);
+/* Updates what an older master recorded about r under its former code. */
+void rollback_renumber(const struct release_id *r, uint64_t *migrated, struct rejections *rejected);
+/* Completes an app from the snapshot of a master that knew only generations. */
+void rollback_convert(struct app *a);
+
+#endif

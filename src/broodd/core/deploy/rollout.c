@@ -1,0 +1,843 @@
+/*
+ * rollout: replacing each worker of an app by one of a new generation, and the way back.
+ *
+ *   none -> [waiting] -> forward -> none                          all slots switched
+ *                           |
+ *                           +-> verifying -> back -> none         first failure: go back
+ *
+ * Slot by slot, at most max_surge replacements on their way beside their old workers, plus at most
+ * max_unavailable slots whose old worker may go before its replacement is ready. Draining workers
+ * hold nobody up unless memory is low (headroom.h). A slot that was switched must serve before the next one is begun.
+ *
+ * With rollout = together, the first slot goes alone. When its worker has proved itself, the others follow at once, as
+ * far as memory allows. In a deploy, a rollout goes only as far as its stage allows (deploy.h).
+ *
+ * With rollout = auto, a later worker that fails to start may only have met a limit, such as the connections that a
+ * database allows. The rollout then continues one worker at a time, each after the last one's predecessor has exited.
+ *
+ * Any other failure stops everything that is on its way; an old worker that still serves never
+ * notices. Slots already switched go back one by one to what they ran before, if its files are
+ * still what they were; each new worker serves until its replacement is ready.
+ *
+ * A rollout may have to hold: after its first slots (canary), and when all slots have moved (proof_ms, then
+ * probation). Any sign of ill health in a new worker is a failure then (proof.c).
+ *
+ * slot->before is set exactly while a rollout may have to take that slot back.
+ */
+#include "broodd/core/deploy/rollout.h"
+
+#include <stdio.h>
+
+#include "lib/util/units.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/deploy/errorrate.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/deploy/headroom.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/opqueue.h"
+#include "broodd/core/sockets/pair.h"
+#include "broodd/core/deploy/proof.h"
+#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/slots/shortage.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/slots/spare.h"
+#include "broodd/core/sockets/steeringset.h"
+#include "broodd/core/life/worker.h"
+
+bool
+rollout_is_active(const struct app *a)
+{
+	return a->rollout.state == ROLLOUT_FORWARD || a->rollout.state == ROLLOUT_VERIFYING ||
+	       a->rollout.state == ROLLOUT_BACK;
+}
+
+bool
+rollout_is_held(const struct app *a)
+{
+	return a->rollout.state == ROLLOUT_FORWARD && a->rollout.hold == HOLD_RUNS;
+}
+
+static void
+set_state(struct app *a, enum rollout_state to)
+{
+	a->rollout.hold = HOLD_NONE;
+	a->rollout.is_slowed = false;
+	a->rollout.headroom = (struct headroom){0};
+	timer_drop(&a->core->timers, &a->rollout.timer);
+	if (rollout_state_is_legal(a->rollout.state, to))
+		a->rollout.state = to;
+	else
+		note_app(a, NOTE_IGNORED, true, "refused rollout %s -> %s",
+		    rollout_state_to_string(a->rollout.state), rollout_state_to_string(to));
+}
+
+/* In development, clients such as a browser's event stream keep old workers alive, and each save has to be served
+ * all the same. */
+static unsigned
+max_generations(const struct generation *g)
+{
+	return g->conf->watch ? CONF_GENERATIONS_MAX : g->conf->max_generations;
+}
+
+/* --- counting ------------------------------------------------------------------------------ */
+
+/* Unless the user has set a limit, no rollout waits for a worker that is finishing a job, and a rollback waits for
+ * no worker at all. */
+static bool
+counts_toward_limit(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	return !w->drain.written_off && w->generation != a->generation &&
+	       (!a->rollout.to->conf->max_generations_unset ||
+	           !(worker_has_job(w) || a->ops->step.undoes));
+}
+
+/* Returns how many generations beside that of the app the leaving workers have, up to CONF_GENERATIONS_MAX. */
+static unsigned
+count_generations_of_leaving(const struct app *a)
+{
+	const struct generation *seen[CONF_GENERATIONS_MAX];
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving) {
+			bool known = !counts_toward_limit(w);
+
+			for (unsigned k = 0; k < n && !known; k++)
+				known = seen[k] == w->generation;
+			if (!known && n < CONF_GENERATIONS_MAX)
+				seen[n++] = w->generation;
+		}
+	}
+	return n;
+}
+
+/* Slots of the rollout that have not settled: a replacement or a fresh worker on its way. */
+static unsigned
+count_in_flight(const struct app *a)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+		bool moved = a->rollout.state == ROLLOUT_FORWARD ? s->generation == a->rollout.to
+		                                                 : s->before == NULL;
+
+		/* The way back does not wait for a process that the system refuses. */
+		if (a->rollout.state == ROLLOUT_BACK && !s->next && slot_is_short(s))
+			continue;
+		n += s->next || (moved && (s->state == SLOT_STARTING || s->state == SLOT_BACKOFF));
+	}
+	return n;
+}
+
+/* Returns how many slots the rollout moves at this time: the first ones alone, or all that the app keeps. */
+static unsigned
+count_to_move(const struct app *a)
+{
+	const struct rollout *r = &a->rollout;
+	unsigned n = a->target_len;
+
+	if (r->state == ROLLOUT_FORWARD)
+		n = r->to->canary > 0 ? r->to->canary : r->first_alone ? 1 : r->new_len;
+	return n < a->target_len ? n : a->target_len;
+}
+
+/* A worker that has done its work is not missed: its slot would hold up the others for ever. So would one without a
+ * worker that the rollout does not move. */
+static unsigned
+count_not_serving(const struct app *a)
+{
+	unsigned len = count_to_move(a), n = 0;
+
+	for (unsigned i = 0; i < len; i++)
+		n += a->slots[i]->state != SLOT_SERVING && a->slots[i]->state != SLOT_EXITED;
+	return n;
+}
+
+static unsigned
+count_replacing(const struct app *a)
+{
+	unsigned n = 0;
+
+	for (unsigned i = 0; i < a->target_len; i++)
+		n += a->slots[i]->next != NULL;
+	return n;
+}
+
+static unsigned
+most_replacing(const struct app *a, const struct conf_app *limits)
+{
+	const struct rollout *r = &a->rollout;
+
+	return r->state == ROLLOUT_FORWARD && r->surge > limits->max_surge ? r->surge
+	                                                                   : limits->max_surge;
+}
+
+/* Returns true if a slowed rollout has to wait for a worker to start, or to exit. */
+static bool
+must_pause(const struct app *a, unsigned in_flight)
+{
+	const struct rollout *r = &a->rollout;
+
+	for (unsigned i = 0; r->is_slowed && i < a->slots_len; i++)
+		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
+			if (!w->drain.written_off && !pair_is_waiting(w) &&
+			    w->since_us >= r->started_us &&
+			    (w->generation == r->from || w->generation == r->to))
+				return true;
+	return r->is_slowed && in_flight > 0;
+}
+
+/* --- moving one slot ----------------------------------------------------------------------- */
+
+/* Without memory nothing else may ever happen: the slot's timer, which a serving slot does not
+ * need, brings the rollout back here. */
+static bool
+replace_or_retry(struct slot *s, struct generation *g)
+{
+	struct core *c = s->app->core;
+
+	if (slot_replace(s, g))
+		return true;
+	if (!timer_is_armed(&s->timer)) {
+		note_slot(s, NOTE_SPAWN_WAITING, true, "out of memory; retrying in %d ms",
+		    CORE_SPAWN_RETRY_MS);
+		timer_arm(&c->timers, &s->timer, c->now_us + CORE_SPAWN_RETRY_MS * 1000);
+	}
+	return false;
+}
+
+/* Begins to move a slot to g. False: not now (a limit, or no memory). */
+static bool
+move_slot(struct slot *s, struct generation *g, const struct conf_app *limits, const char *reason)
+{
+	struct app *a = s->app;
+
+	if ((s->state != SLOT_SERVING && !slot_is_taken_over(s)) ||
+	    appkind_runs_alone(s->generation)) {
+		slot_start_over(s, g, CAUSE_RELOAD, reason);
+		return true;
+	}
+	if (!appkind_needs_vacancy(a, g) && count_replacing(a) < most_replacing(a, limits))
+		return replace_or_retry(s, g);
+	if (count_not_serving(a) < limits->max_unavailable ||
+	    (appkind_needs_vacancy(a, g) && count_not_serving(a) == 0)) {
+		slot_start_over(s, g, CAUSE_RELOAD, reason);
+		return true;
+	}
+	return false;
+}
+
+/* --- the end ------------------------------------------------------------------------------- */
+
+static void
+forget_before(struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		generation_assign(a->core, &a->slots[i]->before, NULL);
+		a->slots[i]->retried = false;
+	}
+}
+
+static void
+finish(struct app *a, struct generation *runs)
+{
+	struct core *c = a->core;
+
+	generation_assign(c, &a->generation, runs);
+	if (runs->conf->one_worker && a->target_len > 1)
+		app_set_target(a, 1, runs);
+	steer_touch(a); /* it may balance in another way */
+	forget_before(a);
+	proof_dismiss(a);
+	generation_assign(c, &a->rollout.to, NULL);
+	generation_assign(c, &a->rollout.from, NULL);
+	set_state(a, ROLLOUT_NONE);
+}
+
+static void
+finish_done(struct app *a)
+{
+	char age[32];
+
+	units_format_age_ms((a->core->now_us - a->rollout.started_us) / 1000, age, sizeof(age));
+	rollback_make_current(a, a->rollout.to);
+	note_app(a, NOTE_ROLLOUT_DONE, false, "generation %u %s in all %u slots after %s",
+	    a->rollout.to->number,
+	    a->target_len > 0 && app_count_done(a) == a->target_len ? "finished its work"
+	                                                            : "serves",
+	    a->target_len, age);
+	a->alarm.restart_us = 0; /* all workers are new */
+	finish(a, a->rollout.to);
+}
+
+/* ending: what runs now, or "" if there is nothing to add to the reason. */
+static void
+finish_failed(struct app *a, const char *ending)
+{
+	char text[ACTION_TEXT_MAX];
+
+	text_format(text, "%s%s%s", a->rollout.reason, *ending ? "; " : "", ending);
+	note_app(a, NOTE_ROLLOUT_FAILED, true, "%s", text);
+	opqueue_fail_head(a, text);
+	finish(a, a->rollout.from);
+}
+
+void
+rollout_cancel(struct app *a, const char *reason)
+{
+	if (a->rollout.state == ROLLOUT_NONE)
+		return;
+	opqueue_fail_head(a, reason);
+	/* A state that knows only one way on is left by it. */
+	if (a->rollout.state == ROLLOUT_WAITING)
+		finish(a, a->generation);
+	else
+		finish(a, a->rollout.to);
+}
+
+/* --- forward ------------------------------------------------------------------------------- */
+
+/* Slots that have moved already did so under another master, which had begun this rollout. */
+static void
+remember_moved(struct app *a)
+{
+	const struct rollout *r = &a->rollout;
+
+	for (unsigned i = 0; i < a->target_len && r->from != r->to; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->generation != r->to)
+			continue;
+		generation_assign(a->core, &s->before, r->from);
+		if (worker_serves(s->current))
+			proof_on_ready(s->current);
+	}
+}
+
+/* Stopping all old workers at once would leave the first new one alone with the load. */
+static bool
+goes_together(const struct app *a)
+{
+	return a->rollout.to->conf->rollout != ROLLOUT_GRADUAL &&
+	       !appkind_needs_vacancy(a, a->rollout.to);
+}
+
+static void
+begin_forward(struct app *a)
+{
+	a->rollout.proved = PROVED_NONE;
+	a->rollout.first_alone = goes_together(a) || deploy_stage_of(a) == STAGE_FIRST;
+	a->rollout.surge = 0;
+	a->rollout.surge_bytes = 0;
+	a->rollout.ready_us = 0;
+	a->rollout.trial = (struct error_trial){0};
+	set_state(a, ROLLOUT_FORWARD);
+	remember_moved(a);
+	a->rollout.started_us = a->core->now_us;
+	note_app(a, NOTE_ROLLOUT_STARTED, false, "generation %u -> %u, %u worker%s",
+	    a->rollout.from->number, a->rollout.to->number, a->rollout.new_len,
+	    a->rollout.new_len == 1 ? "" : "s");
+}
+
+void
+rollout_begin(struct app *a, struct generation *to, unsigned workers)
+{
+	generation_assign(a->core, &a->rollout.to, to);
+	generation_assign(a->core, &a->rollout.from, a->generation);
+	generation_assign(a->core, &a->linked, NULL);
+	a->rollout.old_len = a->target_len;
+	a->rollout.reason[0] = '\0';
+	a->rollout.new_len = workers;
+	if (count_generations_of_leaving(a) + 2 > max_generations(to)) {
+		set_state(a, ROLLOUT_WAITING);
+		note_app(a, NOTE_ROLLOUT_WAITING, false,
+		    "waiting for older workers to finish draining (max_generations)");
+		return;
+	}
+	begin_forward(a);
+}
+
+/* New slots are born with the new generation and wait for their turn like all others. */
+static void
+grow(struct app *a)
+{
+	struct rollout *r = &a->rollout;
+
+	if (r->new_len <= a->target_len)
+		return;
+	app_set_target(a, r->new_len, r->to);
+	if (r->new_len > a->target_len)
+		rollout_fail(a, "out of memory while adding slots");
+}
+
+/* The slots beyond new_len stop at the end of a rollout. Where the system refuses processes, they stop
+ * before that, the last one first, since the replacements need the room. The app keeps as many workers
+ * as the new configuration asks for. A program that runs alone needs them all gone, and the spares too. */
+static void
+make_room(struct app *a)
+{
+	if (appkind_runs_alone(a->rollout.to)) {
+		app_set_target(a, a->rollout.new_len, a->rollout.to);
+		spare_rest_all(a, CAUSE_RELOAD, "only one copy of the program can run");
+	}
+	while (a->target_len > a->rollout.new_len && app_is_short(a) &&
+	       (a->slots[a->target_len - 1]->state != SLOT_SERVING ||
+	           app_count_ready(a) > a->rollout.new_len))
+		app_set_target(a, a->target_len - 1, a->rollout.to);
+}
+
+/* Begins to move the first len slots as far as the limits allow. */
+static void
+start_moves(struct app *a, unsigned len)
+{
+	struct generation *to = a->rollout.to;
+	unsigned limit = most_replacing(a, to->conf) + to->conf->max_unavailable;
+	unsigned in_flight = count_in_flight(a);
+	bool has_started = false;
+	char reason[64];
+
+	(void)snprintf(reason, sizeof(reason), "rollout to generation %u", to->number);
+	for (unsigned i = 0; i < len && in_flight < limit && !must_pause(a, in_flight); i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->next || (s->generation == to && s->state != SLOT_RESTING))
+			continue;
+		if (!headroom_admits(a))
+			return;
+		if (s->generation == to)
+			slot_start(s, reason);
+		else if (!move_slot(s, to, to->conf, reason)) {
+			if (timer_is_armed(&s->timer))
+				break; /* no memory */
+			continue; /* another slot may have to move first */
+		}
+		headroom_charge(s->next ? s->next : s->current);
+		has_started = true;
+		in_flight++;
+	}
+	if (has_started)
+		headroom_expire(a);
+}
+
+/* Returns the first of len slots that has moved and given up since, or NULL. */
+static const struct slot *
+find_failed(const struct app *a, unsigned len)
+{
+	for (unsigned i = 0; i < len; i++)
+		if (a->slots[i]->generation == a->rollout.to && a->slots[i]->state == SLOT_FAILED)
+			return a->slots[i];
+	return NULL;
+}
+
+/* Moves the first len slots. Returns true when all of them serve; a failure ends the rollout. */
+static bool
+move_first(struct app *a, unsigned len)
+{
+	/* Slots that have not moved yet may wait for this one for ever. */
+	const struct slot *failed = find_failed(a, len);
+	char text[ACTION_TEXT_MAX];
+
+	if (failed) {
+		text_format(text, "%s.%u: %s", a->name, failed->index, failed->reason);
+		rollout_fail(a, text);
+		return false;
+	}
+	start_moves(a, len);
+	for (unsigned i = 0; i < len; i++) {
+		const struct slot *s = a->slots[i];
+
+		if (s->generation != a->rollout.to ||
+		    (s->state != SLOT_SERVING && s->state != SLOT_EXITED))
+			return false;
+	}
+	return true;
+}
+
+/* Returns true while the new workers have to prove themselves; begins that at the first call. */
+static bool
+must_hold(struct app *a, uint64_t time_us, const char *what)
+{
+	struct rollout *r = &a->rollout;
+	char text[32];
+
+	if (time_us == 0 || r->hold == HOLD_OVER)
+		return false;
+	if (r->hold == HOLD_RUNS)
+		return true;
+	r->hold = HOLD_RUNS;
+	timer_arm(&a->core->timers, &r->timer, a->core->now_us + time_us);
+	units_format_duration_ms(time_us / 1000, text, sizeof(text));
+	note_app(a, NOTE_ROLLOUT_HELD, false, "the new version %s for %s", what, text);
+	return true;
+}
+
+/* The first workers go alone, if an operator said so, and the others follow. */
+static bool
+has_proved_canary(struct app *a)
+{
+	struct generation *to = a->rollout.to;
+
+	if (to->canary > a->rollout.new_len)
+		to->canary = a->rollout.new_len;
+	if (to->canary == 0)
+		return true;
+	if (!move_first(a, to->canary) || must_hold(a, to->hold_us, "is running as a canary"))
+		return false;
+	to->canary = 0;
+	a->rollout.hold = HOLD_NONE;
+	return true;
+}
+
+/* Returns true once the first new worker has been ready for proof_ms. */
+static bool
+has_proved_release(struct app *a)
+{
+	struct rollout *r = &a->rollout;
+	uint64_t due_us = proof_due_us(a);
+
+	if (r->hold == HOLD_RUNS || r->hold == HOLD_OVER)
+		return true; /* the probation has begun */
+	if (a->core->now_us >= due_us) {
+		r->hold = HOLD_NONE;
+		return true;
+	}
+	r->hold = HOLD_PROOF;
+	timer_arm(&a->core->timers, &r->timer, due_us);
+	return false;
+}
+
+/* Returns true if the slots after the first one may move. */
+static bool
+has_proved_first(struct app *a)
+{
+	struct rollout *r = &a->rollout;
+
+	if (r->first_alone && (!move_first(a, r->new_len > 0) || !has_proved_release(a)))
+		return false;
+	r->proved = PROVED_FIRST;
+	if (!r->first_alone || deploy_stage_of(a) == STAGE_FIRST)
+		return !r->first_alone;
+	r->first_alone = false;
+	return true;
+}
+
+/* All rollouts share half of the available memory. */
+void
+rollout_on_weighed(struct app *a, const struct event *ev)
+{
+	struct rollout *r = &a->rollout;
+	uint64_t room = ev->weighed.available_bytes / 2, bytes = ev->weighed.rss_bytes;
+
+	if (!headroom_on_weighed(a, ev) || !goes_together(a) || r->first_alone || r->new_len <= 2 ||
+	    r->surge > 0 || bytes == 0)
+		return;
+	for (const struct app *x = a->core->apps; x; x = x->next)
+		if (x->rollout.state == ROLLOUT_FORWARD)
+			room -= x->rollout.surge_bytes < room ? x->rollout.surge_bytes : room;
+	r->surge = room / bytes < r->new_len ? (unsigned)(room / bytes) : r->new_len - 1;
+	r->surge_bytes = r->surge * bytes;
+}
+
+static void
+advance_forward(struct app *a)
+{
+	struct generation *to = a->rollout.to;
+
+	a->rollout.proved = PROVED_NONE;
+	if (deploy_stage_of(a) == STAGE_HALTED)
+		return;
+	grow(a);
+	if (a->rollout.state != ROLLOUT_FORWARD)
+		return;
+	make_room(a);
+	if (!has_proved_canary(a) || !has_proved_first(a) || !move_first(a, a->rollout.new_len) ||
+	    !has_proved_release(a))
+		return;
+	app_set_target(a, a->rollout.new_len, to);
+	if (must_hold(a, to->conf->probation_ms * 1000, "is on probation"))
+		return;
+	a->rollout.proved = PROVED_ALL;
+	if (deploy_stage_of(a) == STAGE_NONE)
+		finish_done(a);
+}
+
+void
+rollout_on_timer(struct app *a)
+{
+	uint64_t until_us = a->rollout.hold == HOLD_RUNS ? errorrate_settle(a) : 0;
+
+	if (until_us > 0)
+		timer_arm(&a->core->timers, &a->rollout.timer, until_us);
+	else if (a->rollout.hold == HOLD_RUNS)
+		a->rollout.hold = HOLD_OVER;
+}
+
+void
+rollout_end_hold(struct app *a)
+{
+	timer_drop(&a->core->timers, &a->rollout.timer);
+	a->rollout.hold = HOLD_OVER;
+	if (a->rollout.to->canary > 0)
+		rollout_fail(
+		    a, "interrupted by another operation before the new workers had proved stable");
+}
+
+/* --- failure and the way back -------------------------------------------------------------- */
+
+bool
+rollout_slow_down(struct slot *failed, const char *reason)
+{
+	static const char together[] = "it was started together with a worker that failed";
+	struct app *a = failed->app;
+	struct rollout *r = &a->rollout;
+	bool is_back = r->state == ROLLOUT_BACK;
+	const struct generation *g = is_back ? r->from : r->to;
+
+	if (r->is_slowed || g->conf->rollout != ROLLOUT_AUTO ||
+	    (!is_back && (r->first_alone || r->hold != HOLD_NONE || g->canary > 0 ||
+	                     r->ready_us == 0 || !goes_together(a))))
+		return false;
+	r->is_slowed = true;
+	note_app(a, NOTE_ROLLOUT_WAITING, true,
+	    "%s.%u did not start (%s); continuing one worker at a time, in case it met a limit",
+	    a->name, failed->index, reason);
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->next && s->next->generation == g)
+			worker_leave(s->next, CAUSE_ROLLOUT_FAILED, together, false);
+		else if (!is_back && s->current && s->current->generation == g &&
+		         s->state == SLOT_STARTING && !slot_is_taken_over(s))
+			slot_rest(s, CAUSE_ROLLOUT_FAILED, together, false);
+	}
+	proof_dismiss(a); /* workers on standby take up room, too */
+	return true;
+}
+
+/* Leaves the slot without a worker, as it was before the rollout: a migration runs once for each
+ * reload, however that ends. */
+static void
+end_again(struct slot *s)
+{
+	char reason[ACTION_TEXT_MAX];
+
+	text_set(reason,
+	    s->state == SLOT_FAILED || s->state == SLOT_EXITED ? s->reason : "the rollout failed");
+	if (s->current)
+		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);
+	slot_set_generation(s, s->before);
+	generation_assign(s->app->core, &s->before, NULL);
+	/* In a slowed rollout, it was waiting for another attempt. */
+	if (s->state == SLOT_RESTING)
+		slot_set_state(s, SLOT_FAILED, reason);
+	slot_set_state(s, SLOT_EXITED, reason);
+	s->ended_as_job = true; /* also if the rollout showed that the program is a server */
+	/* The failure belongs to the deploy that the migration ran for. */
+	if (s->before_done && migration_is_of(s->app, s->generation)) {
+		if (s->last_code != 0)
+			text_format(s->reason, "done for this release; the last deploy failed (%s)",
+			    reason);
+		s->last_code = s->last_signal = 0;
+	}
+}
+
+/* Takes back what is on its way in one slot. True when the slot stays switched and serves. */
+static bool
+withdraw(struct slot *s, struct generation *to)
+{
+	if (s->next)
+		worker_leave(s->next, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);
+	if (s->generation != to)
+		return false;
+	if (!s->before)
+		return false; /* a slot that the rollout added: it goes with the target */
+	if (s->before_ended) {
+		end_again(s);
+		return false;
+	}
+	if (proof_reinstate(s))
+		return false;
+	/* A worker that runs alone cannot wait for its turn while the old slots come back. */
+	if (s->state == SLOT_SERVING &&
+	    (!appkind_runs_alone(to) || appkind_runs_alone(s->app->rollout.from)))
+		return true;
+	if (s->current)
+		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);
+	slot_set_generation(s, s->before);
+	generation_assign(s->app->core, &s->before, NULL);
+	slot_start(s, "rolling back to the previous version");
+	return false;
+}
+
+/* Starts the slots that make_room() stopped, and those that had been drained until the rollout began. */
+static void
+start_resting(struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_RESTING && !a->slots[i]->drained)
+			slot_start(a->slots[i], "rolling back to the previous version");
+}
+
+/* Says what is left of the previous version once all new workers are withdrawn. */
+static const char *
+describe_previous(const struct app *a)
+{
+	bool serves = app_count_ready(a) > 0, restarts = false;
+
+	for (unsigned i = 0; i < a->target_len; i++)
+		restarts |=
+		    a->slots[i]->state == SLOT_STARTING || a->slots[i]->state == SLOT_BACKOFF;
+	if (restarts && (!serves || appkind_needs_vacancy(a, a->rollout.to)))
+		return "restarting the previous version's command with the files now on disk";
+	if (serves)
+		return "the previous version is still running";
+	return app_has_ended(a) ? "" : "no worker is ready";
+}
+
+static void
+fail_forward(struct app *a, const char *reason)
+{
+	unsigned switched = 0;
+
+	text_set(a->rollout.reason, reason);
+	/* The state changes first: what is stopped here must not be taken for another failure. */
+	set_state(a, ROLLOUT_VERIFYING);
+	if (a->target_len > a->rollout.old_len)
+		app_set_target(a, a->rollout.old_len, a->rollout.from);
+	for (unsigned i = 0; i < a->target_len; i++)
+		switched += withdraw(a->slots[i], a->rollout.to);
+	if (a->target_len < a->rollout.old_len)
+		app_set_target(a, a->rollout.old_len, a->rollout.from);
+	start_resting(a);
+	if (switched == 0) {
+		finish_failed(a, describe_previous(a));
+		return;
+	}
+	action_push_app(a, ACTION_VERIFY)->launch = a->rollout.from->launch;
+}
+
+void
+rollout_fail(struct app *a, const char *reason)
+{
+	if (a->rollout.state == ROLLOUT_FORWARD) {
+		fail_forward(a, reason);
+	} else if (a->rollout.state == ROLLOUT_BACK) {
+		char text[ACTION_TEXT_MAX];
+
+		text_format(text, "the rollback also failed (%s)", reason);
+		for (unsigned i = 0; i < a->target_len; i++)
+			if (a->slots[i]->next)
+				worker_leave(a->slots[i]->next, CAUSE_ROLLOUT_FAILED, text, false);
+		finish_failed(a, text);
+	}
+}
+
+void
+rollout_take_back(struct app *a, const char *reason)
+{
+	if (a->rollout.state == ROLLOUT_FORWARD) {
+		fail_forward(a, reason);
+	} else if (a->rollout.state == ROLLOUT_WAITING) {
+		rollout_cancel(a, reason);
+		start_resting(a);
+	}
+}
+
+/* Ends the way back where a slot that gets no process, or has given up, leaves no other slot a chance to move. */
+static void
+give_up_back(struct app *a)
+{
+	uint64_t limit_us = a->rollout.from->conf->ready_timeout_ms * 1000;
+	const struct slot *failed = NULL;
+	char text[ACTION_TEXT_MAX];
+
+	if (app_is_short(a) && a->core->now_us - a->rollout.started_us > limit_us) {
+		rollout_fail(a, "the system cannot create more processes");
+		return;
+	}
+	for (unsigned i = 0; i < a->target_len; i++) {
+		if (timer_is_armed(&a->slots[i]->timer))
+			return; /* it waits for memory */
+		if (a->slots[i]->state == SLOT_FAILED)
+			failed = a->slots[i];
+	}
+	if (!failed)
+		return;
+	text_format(text, "%s.%u: %s", a->name, failed->index, failed->reason);
+	rollout_fail(a, text);
+}
+
+static void
+advance_back(struct app *a)
+{
+	const struct conf_app *limits = a->rollout.from->conf;
+	unsigned limit = limits->max_surge + limits->max_unavailable;
+	unsigned in_flight = count_in_flight(a);
+	bool any = false;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (!s->before)
+			continue;
+		any = true;
+		if (s->next)
+			continue;
+		if (in_flight >= limit || must_pause(a, in_flight))
+			return;
+		in_flight +=
+		    move_slot(s, s->before, limits, "rolling back to the previous version");
+	}
+	if (!any && in_flight == 0)
+		finish_failed(a, "rolled back to the previous version");
+	else if (in_flight == 0)
+		give_up_back(a);
+}
+
+void
+rollout_on_verified(struct app *a, const char *fault)
+{
+	char text[ACTION_TEXT_MAX];
+
+	if (a->rollout.state != ROLLOUT_VERIFYING)
+		return;
+	if (fault) {
+		text_format(text, "%s; updated workers keep running the new version", fault);
+		finish_failed(a, text);
+		return;
+	}
+	set_state(a, ROLLOUT_BACK);
+	a->rollout.started_us = a->core->now_us;
+	note_app(a, NOTE_ROLLOUT_BACK, true, "rolling back: %s", a->rollout.reason);
+}
+
+void
+rollout_advance(struct app *a)
+{
+	switch (a->rollout.state) {
+	case ROLLOUT_WAITING:
+		if (count_generations_of_leaving(a) + 2 > max_generations(a->rollout.to))
+			return;
+		begin_forward(a);
+		advance_forward(a);
+		break;
+	case ROLLOUT_FORWARD:
+		advance_forward(a);
+		break;
+	case ROLLOUT_BACK:
+		advance_back(a);
+		break;
+	case ROLLOUT_NONE:
+	case ROLLOUT_VERIFYING:
+	case ROLLOUT_STATE_MAX:
+		break;
+	}
+}

@@ -1,0 +1,631 @@
+/*
+ * The rules for draining and stopping. A worker goes down this table and skips the steps that do not
+ * apply to it. Only a worker on standby can go back (proof.c).
+ *
+ *   step       applies if                  the master      ends when          or after
+ *   ---------  --------------------------  --------------  -----------------  -------------------
+ *   delay      it was serving              lets it accept  no peer needs it   (1)
+ *   cut        it is steered, and no other steers clients  its accept queue   stop_timeout / 2
+ *              worker takes its queue      away from it    is empty
+ *   quiet      it was cut or has a UNIX    watches its     no request is in   stop_timeout / 2 (3)
+ *              socket, and (2)             connections     flight
+ *   asked      it uses its channel, or     asks it to      it acknowledges    CORE_DRAIN_ACK_MS
+ *              stops_accepting (4)         drain
+ *   agreed     it acknowledged, or drains  waits           it exits           stop_timeout
+ *              on its own
+ *              stops_accepting             waits           its requests are   stop_timeout / 2 (5)
+ *                                                          done
+ *   signalled  it is still alive           stop_signal     it exits           stop_timeout (6)
+ *   aborted    abort_timeout > 0 (4)       abort_signal    it exits           abort_timeout
+ *   killed     it is still alive           SIGKILL         it exits           CORE_KILL_WAIT_MS
+ *
+ *   (1) It first waits out drain_delay or its standby, then for the peers on its socket (pair.c).
+ *   (2) drain = quiet; or drain = auto, and it neither uses its channel nor stops_accepting.
+ *   (3) Or CORE_LAST_REQUESTS_MS; see step_quiet().
+ *   (4) Not in a quick shutdown.
+ *   (5) Or CORE_CHANNEL_END_MS after it has closed its channel.
+ *   (6) At least abort_timeout if it drained first; at most CORE_QUICK_STOP_MS in a quick shutdown.
+ *
+ * stop_timeout counts from the end of `delay`. A missed deadline in the steps from `cut` to `agreed`
+ * leads straight to `signalled`, where a worker that is still starting begins. The watchdog begins at
+ * `aborted`, and a frozen worker of an idle app at `signalled` (sleep.c). All workers drain in
+ * parallel, so one worker's deadlines bound the whole stop.
+ *
+ * Only the worker's process gets the stop signal: a server that has processes of its own ends them
+ * when their work is done. But a shell that waits for its child dies of the signal at once and
+ * leaves the child behind. So processes that are left when the worker's process has ended get the
+ * stop signal next, with the same deadlines. The worker counts as stopping until all of them have
+ * ended.
+ */
+#include "broodd/core/life/leave.h"
+
+#include "lib/util/units.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/death.h"
+#include "broodd/core/sockets/pair.h"
+#include "broodd/core/deploy/proof.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/sockets/steeringset.h"
+#include "broodd/core/life/worker.h"
+
+void
+leave_detach(struct worker *w)
+{
+	struct slot *s = w->slot;
+
+	if (s->current == w) {
+		s->current = NULL;
+	} else if (s->next == w) {
+		s->next = NULL;
+		/* The current worker is still to be replaced. */
+		if (worker_serves(s->current) && s->current->replace_cause != CAUSE_NONE)
+			worker_arm_ms(s->current, CORE_SPAWN_RETRY_MS);
+	}
+	if (w->app->leader == w) {
+		w->app->leader = NULL;
+		worker_tell_leader(w, false);
+	}
+}
+
+void
+leave_unlink(struct worker *w)
+{
+	for (struct worker **at = &w->slot->leaving; *at; at = &(*at)->next_leaving) {
+		if (*at == w) {
+			*at = w->next_leaving;
+			return;
+		}
+	}
+}
+
+static void
+link_leaving(struct worker *w)
+{
+	w->next_leaving = w->slot->leaving;
+	w->slot->leaving = w;
+}
+
+/* Takes the worker from its place in the slot and puts it among the leaving ones. */
+static void
+begin(struct worker *w, enum cause cause)
+{
+	leave_detach(w);
+	w->cause = cause;
+	link_leaving(w);
+}
+
+static struct action *
+send_signal(struct worker *w, int sig, bool group)
+{
+	struct action *act = action_push_worker(w, ACTION_SIGNAL);
+
+	act->signal.signal = sig;
+	act->signal.group = group;
+	return act;
+}
+
+void
+leave_kill(struct worker *w)
+{
+	w->step = LEAVE_KILLED;
+	send_signal(w, 9, true);
+	worker_arm_ms(w, CORE_KILL_WAIT_MS);
+}
+
+/* Returns true if the master watches the worker's socket or its connections (ACTION_WATCH). */
+static bool
+is_watched(const struct worker *w)
+{
+	return w->step == LEAVE_CUT || w->step == LEAVE_QUIET;
+}
+
+static void
+watch(struct worker *w, enum watch_kind kind)
+{
+	action_push_worker(w, ACTION_WATCH)->watch.kind = kind;
+}
+
+/* Returns when the worker gets its stop signal at the latest. stop_timeout began when it was cut off
+ * or asked to drain, and half of it is reserved for the signal handler. A worker that has agreed to
+ * drain by the channel needs no signal, and gets all of the time. */
+static uint64_t
+signal_due_us(const struct worker *w)
+{
+	uint64_t timeout_us = w->generation->conf->stop_timeout_ms * 1000;
+	bool has_agreed = w->step == LEAVE_AGREED && !w->generation->plan.stops_accepting;
+
+	return w->drain.started_us + (has_agreed ? timeout_us : timeout_us / 2);
+}
+
+static void
+arm_rest(struct worker *w)
+{
+	timer_arm(&w->app->core->timers, &w->timer, signal_due_us(w));
+}
+
+static void
+agree(struct worker *w)
+{
+	if (w->step < LEAVE_CUT)
+		w->drain.started_us = w->app->core->now_us;
+	if (is_watched(w))
+		watch(w, WATCH_NONE);
+	w->step = LEAVE_AGREED;
+	steer_touch(w->app);
+	arm_rest(w);
+}
+
+/* The stop signal. A worker that was asked to drain before has used up part of its time. */
+static void
+step_signal(struct worker *w, const char *reason)
+{
+	struct core *c = w->app->core;
+	const struct conf_app *conf = w->generation->conf;
+	bool watched = !w->drain.leftovers_only && is_watched(w);
+	bool released = w->mute || w->drain.leftovers_only ||
+	                w->step == LEAVE_AGREED; /* needs no ACTION_RELEASE */
+	uint64_t due_us, least_us = c->now_us + conf->abort_timeout_ms * 1000;
+	struct action *act;
+
+	if (!worker_set_state(w, WORKER_STOPPING, reason))
+		return;
+	if (w->step < LEAVE_CUT)
+		w->drain.started_us = c->now_us;
+	if (watched)
+		watch(w, WATCH_NONE);
+	w->step = LEAVE_SIGNALLED;
+	due_us = w->drain.started_us + conf->stop_timeout_ms * 1000;
+	if (w->drain.started_us != c->now_us && due_us < least_us)
+		due_us = least_us;
+	if (c->shutdown >= SHUTDOWN_QUICK && due_us > c->now_us + CORE_QUICK_STOP_MS * 1000)
+		due_us = c->now_us + CORE_QUICK_STOP_MS * 1000;
+	act = send_signal(w, conf->stop_signal, conf->stop_group);
+	/* As in systemd, the command is only for a program that has started. The signal gets the other half
+	 * of the time. */
+	if (conf->stop_command && w->ready_us != 0 && !w->drain.leftovers_only &&
+	    due_us > c->now_us)
+		act->signal.command_ms = (due_us - c->now_us) / 2000;
+	if (w->generation->plan.stops_accepting && !released)
+		action_push_worker(w, ACTION_RELEASE);
+	timer_arm(&c->timers, &w->timer, due_us);
+}
+
+/* Asks a worker that understands brood; all others know no other word than the stop signal. */
+static void
+step_ask(struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+	bool quickly = w->app->core->shutdown >= SHUTDOWN_QUICK;
+
+	/* A quick stop skips the request to drain if that makes the worker close its servers: a
+	 * program that closes them again on its stop signal would fail. */
+	if (w->mute || (w->generation->plan.stops_accepting ? quickly : !w->speaks)) {
+		step_signal(w, w->reason);
+		return;
+	}
+	if (w->step < LEAVE_CUT)
+		w->drain.started_us = w->app->core->now_us;
+	w->step = LEAVE_ASKED;
+	action_push_worker(w, ACTION_DRAIN)->drain.deadline_ms = conf->stop_timeout_ms;
+	if (w->generation->plan.stops_accepting) {
+		agree(w); /* it has no word for that, and no choice */
+		return;
+	}
+	worker_arm_ms(w,
+	    conf->stop_timeout_ms < CORE_DRAIN_ACK_MS ? conf->stop_timeout_ms : CORE_DRAIN_ACK_MS);
+}
+
+static bool
+is_last(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (worker_serves(a->slots[i]->current))
+			return false;
+	return !w->slot->drained;
+}
+
+bool
+leave_keeps_clients_waiting(const struct worker *w)
+{
+	const struct app *a = w->app;
+	bool has_successor = a->wanted == APP_RUN || (a->ops && a->ops->kind == OP_RESTART);
+
+	return w->generation->conf->handover == HANDOVER_AFTER && has_successor && is_last(w);
+}
+
+/* Waits until no request is inside, for a program that may die at once of the stop signal. The worker
+ * was steered when it was cut off; its address may have been withdrawn since then.
+ *
+ * Some clients of databases and queues have a request inside all the time: they wait for the next job or message.
+ * So a server of which only one may run (handover = after), and which opened its port itself and handles its stop
+ * signal, soon gets that signal. Otherwise it would have no time left to save its data. */
+static void
+step_quiet(struct worker *w, bool has_handler)
+{
+	const struct conf_app *conf = w->generation->conf;
+	uint64_t last_us = w->app->core->now_us + CORE_LAST_REQUESTS_MS * 1000ull;
+
+	if (conf->drain == DRAIN_SELF ||
+	    (conf->drain == DRAIN_AUTO && (w->speaks || w->generation->plan.stops_accepting))) {
+		step_ask(w);
+		return;
+	}
+	w->step = LEAVE_QUIET;
+	watch(w, WATCH_QUIET);
+	w->drain.short_wait = conf->drain == DRAIN_AUTO && conf->handover == HANDOVER_AFTER &&
+	                      has_handler && w->shown.listens && is_last(w) &&
+	                      last_us < signal_due_us(w);
+	if (w->drain.short_wait)
+		worker_arm_ms(w, CORE_LAST_REQUESTS_MS);
+	else
+		arm_rest(w);
+}
+
+/* New connections go to other workers from this step on. Neighbours that accept from the same socket, or from
+ * all sockets with their epoll sets, take what waits there. Without any, the worker takes it, and is told to go
+ * when its queue is empty. */
+static void
+step_cut(struct worker *w)
+{
+	bool has_heirs = w->has_epollset ? epollset_has_other(w) : pair_has_successor(w);
+
+	steer_touch(w->app);
+	if (w->has_epollset && (has_heirs || !worker_is_steered(w)))
+		action_push_worker(w, ACTION_EPOLLSET_CUT);
+	if (has_heirs || !(worker_is_steered(w) || w->generation->plan.has_unix_socket)) {
+		step_ask(w);
+		return;
+	}
+	w->step = LEAVE_CUT;
+	w->drain.started_us = w->app->core->now_us;
+	if (!worker_is_steered(w)) {
+		step_quiet(w, false);
+		return;
+	}
+	watch(w, WATCH_EMPTY);
+	arm_rest(w);
+}
+
+/* How long a worker waits at most for the others that use its socket. */
+static void
+arm_wait(struct worker *w)
+{
+	worker_arm_ms(w, 2 * w->generation->conf->ready_timeout_ms + CORE_SPAWN_RETRY_MS);
+}
+
+void
+leave_delay_over(struct worker *w)
+{
+	w->drain.delay = pair_must_wait(w) ? DELAY_FOR_PEERS : DELAY_CONFIGURED;
+	if (w->drain.delay == DELAY_FOR_PEERS)
+		arm_wait(w);
+	else
+		step_cut(w);
+}
+
+void
+leave_on_emptied(struct worker *w, bool has_handler)
+{
+	if (w->step != LEAVE_CUT)
+		return;
+	if (w->has_epollset)
+		action_push_worker(w, ACTION_EPOLLSET_CUT);
+	step_quiet(w, has_handler);
+}
+
+void
+leave_on_quiet(struct worker *w, bool unknown)
+{
+	if (w->step == LEAVE_AGREED && w->generation->plan.stops_accepting)
+		step_signal(w, "its HTTP requests are done");
+	if (w->step != LEAVE_QUIET)
+		return;
+	if (unknown)
+		note_worker(w, NOTE_STRANDED, false,
+		    "cannot detect in-flight requests on this system; sending the stop signal");
+	step_ask(w);
+}
+
+void
+leave_on_stopping(struct worker *w)
+{
+	struct death d;
+
+	if (w->state == WORKER_DRAINING && w->step < LEAVE_AGREED) {
+		agree(w);
+		return;
+	}
+	if (w->state == WORKER_STOPPING)
+		return; /* the answer of many programs to the stop signal */
+	if (!worker_serves(w) || w->slot->current != w) {
+		note_worker(w, NOTE_IGNORED, false,
+		    "reported that it was stopping while %s: ignored",
+		    worker_state_to_string(w->state));
+		return;
+	}
+	/* A job ends because its work is done, and its exit status says whether it is. */
+	if (w->generation->conf->restart != RESTART_ALWAYS && appkind_is_job(w->app, w->generation))
+		return;
+	d = death_of(w, CAUSE_REQUEST, "draining on its own");
+	begin(w, CAUSE_REQUEST);
+	worker_set_state(w, WORKER_DRAINING, d.reason);
+	if (w->has_epollset)
+		action_push_worker(w, ACTION_EPOLLSET_CUT);
+	agree(w);
+	death_report(&d);
+}
+
+void
+leave_left_behind(struct worker *w, unsigned left, const char *reason)
+{
+	w->drain.leftovers_only = true;
+	w->speaks = w->has_epollset = w->probing = false;
+	link_leaving(w);
+	/* A stop_command that is still running counts as one of them. */
+	if (w->step < LEAVE_KILLED &&
+	    !(left == 1 && w->step == LEAVE_SIGNALLED && w->generation->conf->stop_command))
+		note_worker(w, NOTE_LEFT_BEHIND, false,
+		    "exited and left %u process%s running; stopping %s", left,
+		    left == 1 ? "" : "es", left == 1 ? "it" : "them");
+	if (w->step < LEAVE_SIGNALLED)
+		step_signal(w, reason);
+	else
+		send_signal(
+		    w, w->step == LEAVE_KILLED ? 9 : w->generation->conf->stop_signal, false);
+}
+
+/* Returns true if a worker is leaving one of the slots, and either it or a worker of g has to run alone. */
+static bool
+has_rival(struct slot *const *slots, unsigned len, const struct generation *g)
+{
+	for (unsigned i = 0; i < len; i++)
+		for (const struct worker *w = slots[i]->leaving; w; w = w->next_leaving)
+			if (!w->drain.written_off &&
+			    (appkind_runs_alone(g) || appkind_runs_alone(w->generation)))
+				return true;
+	return false;
+}
+
+/* Two workers can accept on the master's sockets at a time. Two programs can't use the same port or
+ * file of their own. */
+bool
+leave_blocks(const struct slot *s)
+{
+	const struct app *a = s->app;
+
+	/* A worker that runs alone is always in the first slot. */
+	if (has_rival(a->slots, s->index == 0 ? a->slots_len : 1, s->generation) ||
+	    has_rival(a->spares, a->spares_len, s->generation))
+		return true;
+	for (const struct worker *w = s->leaving; w; w = w->next_leaving) {
+		const struct generation *g = w->generation;
+
+		if (w->drain.written_off)
+			continue;
+		if (!s->spare && appkind_needs_vacancy(s->app, s->generation))
+			return true;
+		if (worker_has_lost_offer(w))
+			return true; /* it may hold its port or a lock */
+		if (w->drain.leftovers_only && g->conf->listen_len == 0 &&
+		    !g->plan.asks_to_listen && !w->shown.listens && !w->shown.takes)
+			return true;
+	}
+	return false;
+}
+
+static void
+step_abort(struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+	char limit[32];
+
+	if (conf->abort_timeout_ms == 0 || w->app->core->shutdown >= SHUTDOWN_QUICK) {
+		note_worker(w, NOTE_STOP_ESCALATED, true, "still running; sending SIGKILL");
+		leave_kill(w);
+		return;
+	}
+	units_format_duration_ms(conf->stop_timeout_ms, limit, sizeof(limit));
+	note_worker(w, NOTE_STOP_ESCALATED, true,
+	    "still running after stop_timeout = %s; aborting it", limit);
+	w->step = LEAVE_ABORTED;
+	send_signal(w, conf->abort_signal, false);
+	worker_arm_ms(w, conf->abort_timeout_ms);
+}
+
+void
+leave_abort(struct worker *w, const char *reason, bool with_core)
+{
+	const struct conf_app *conf = w->generation->conf;
+	bool watched = is_watched(w);
+
+	if (w->probing)
+		worker_probe(w, PROBE_NONE);
+	worker_set_state(w, WORKER_STOPPING, reason);
+	if (watched)
+		watch(w, WATCH_NONE);
+	if (w->has_epollset)
+		action_push_worker(w, ACTION_EPOLLSET_CUT);
+	w->drain.started_us = w->app->core->now_us;
+	if (conf->abort_timeout_ms == 0 || !with_core) {
+		leave_kill(w);
+	} else {
+		w->step = LEAVE_ABORTED;
+		send_signal(w, conf->abort_signal, false);
+		worker_arm_ms(w, conf->abort_timeout_ms);
+	}
+}
+
+void
+worker_abort(struct worker *w, enum cause cause, const char *reason, bool with_core)
+{
+	struct death d = death_of(w, cause, reason);
+
+	begin(w, cause);
+	text_set(w->replace_reason, reason);
+	leave_abort(w, reason, with_core);
+	death_report(&d);
+}
+
+/* A worker that has no process yet: nobody to talk to. */
+void
+leave_idle(struct worker *w)
+{
+	struct core *c = w->app->core;
+
+	timer_drop(&c->timers, &w->timer);
+	if (w->spawn.pending)
+		return; /* SPAWNED or SPAWN_FAILED will find the cause set */
+	if (worker_set_state(w, WORKER_DEAD, w->reason)) {
+		leave_unlink(w);
+		worker_free(w);
+	}
+}
+
+void
+worker_leave(struct worker *w, enum cause cause, const char *reason, bool with_delay)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	begin(w, cause);
+	switch (w->state) {
+	case WORKER_IDLE:
+		text_set(w->reason, reason);
+		leave_idle(w);
+		break;
+	case WORKER_STARTING:
+	case WORKER_PARKED:
+		step_signal(w, reason);
+		break;
+	case WORKER_READY:
+	case WORKER_STALLED:
+		worker_set_state(w, WORKER_DRAINING, reason);
+		w->step = LEAVE_DELAY;
+		if (with_delay && conf->drain_delay_ms > 0)
+			worker_arm_ms(w, conf->drain_delay_ms);
+		else
+			leave_delay_over(w);
+		break;
+	case WORKER_DRAINING:
+	case WORKER_STOPPING:
+	case WORKER_DEAD:
+	case WORKER_STATE_MAX:
+		break;
+	}
+}
+
+void
+leave_at_once(struct worker *w, enum cause cause, const char *reason)
+{
+	begin(w, cause);
+	step_signal(w, reason);
+}
+
+void
+leave_stand_by(struct worker *w, const char *reason, uint64_t until_us)
+{
+	begin(w, CAUSE_RELOAD);
+	worker_set_state(w, WORKER_DRAINING, reason);
+	w->step = LEAVE_DELAY;
+	w->drain.delay = DELAY_STANDBY;
+	timer_arm(&w->app->core->timers, &w->timer, until_us);
+}
+
+void
+worker_hurry(struct worker *w, enum shutdown_mode mode)
+{
+	if (w->state == WORKER_IDLE || w->drain.written_off)
+		return;
+	if (mode == SHUTDOWN_NOW) {
+		if (w->state == WORKER_DRAINING)
+			worker_set_state(w, WORKER_STOPPING, "killed: immediate stop requested");
+		if (w->step < LEAVE_KILLED)
+			leave_kill(w);
+	} else if (mode == SHUTDOWN_QUICK) {
+		if (w->state == WORKER_DRAINING)
+			step_signal(w, "quick stop requested");
+		else if (w->step == LEAVE_SIGNALLED || w->step == LEAVE_ABORTED) {
+			uint64_t due_us = w->app->core->now_us + CORE_QUICK_STOP_MS * 1000;
+
+			if (w->timer.due_us > due_us)
+				timer_arm(&w->app->core->timers, &w->timer, due_us);
+		}
+	} else if (mode == SHUTDOWN_NO_DELAY && w->step == LEAVE_DELAY) {
+		step_cut(w);
+	}
+}
+
+/* Returns true if the next worker of the slot can't start before w has ended. */
+static bool
+holds_up_slot(const struct worker *w)
+{
+	const struct slot *s = w->slot;
+
+	return (s->state == SLOT_BACKOFF || (s->current && s->current->pid == 0)) &&
+	       leave_blocks(s);
+}
+
+void
+leave_on_deadline(struct worker *w)
+{
+	switch (w->step) {
+	case LEAVE_DELAY:
+		/* The deploy cannot proceed while the slot is waiting for this worker to exit. */
+		if (w->drain.delay == DELAY_STANDBY && proof_awaits_deploy(w->app) &&
+		    !holds_up_slot(w))
+			worker_arm_ms(w, CORE_STANDBY_MS);
+		else if (w->drain.delay != DELAY_FOR_PEERS)
+			leave_delay_over(w);
+		else if (rollout_is_active(w->app) && !holds_up_slot(w))
+			arm_wait(w); /* the rollout replaces the others */
+		else
+			step_cut(w);
+		break;
+	case LEAVE_CUT:
+	case LEAVE_QUIET:
+		note_worker(w, NOTE_STRANDED, !w->drain.short_wait, "%s%s",
+		    w->step == LEAVE_CUT ? "connections are still queued"
+		                         : "requests are still in flight",
+		    w->drain.short_wait
+		        ? "; sending the stop signal so that the program can finish them"
+		        : " after half of stop_timeout");
+		if (w->has_epollset)
+			action_push_worker(w, ACTION_EPOLLSET_CUT);
+		step_signal(w, w->drain.short_wait ? w->reason : "drain timed out");
+		break;
+	case LEAVE_ASKED:
+		step_signal(w, "did not answer the drain request");
+		break;
+	case LEAVE_AGREED:
+		if (w->mute && w->generation->plan.stops_accepting) {
+			step_signal(w, "drained but is still running");
+			break;
+		}
+		note_worker(w, NOTE_STOP_ESCALATED, true, "has not finished draining %s",
+		    w->generation->plan.stops_accepting ? "after half of stop_timeout" : "in time");
+		step_signal(w, "drain timed out");
+		break;
+	case LEAVE_SIGNALLED:
+		step_abort(w);
+		break;
+	case LEAVE_ABORTED:
+		note_worker(w, NOTE_STOP_ESCALATED, true, "still running; sending SIGKILL");
+		leave_kill(w);
+		break;
+	case LEAVE_KILLED:
+		w->drain.written_off = true;
+		w->app->core->written_off++;
+		note_worker(w, NOTE_UNKILLABLE, true,
+		    "still running after SIGKILL (uninterruptible sleep?); no longer waiting for "
+		    "it");
+		slot_on_left_gone(w->slot);
+		break;
+	case LEAVE_NONE:
+	case LEAVE_STEP_MAX:
+		break;
+	}
+}

@@ -1,0 +1,545 @@
+/*
+ * The gate that every worker passes, whatever it was started for. This file records what a starting
+ * worker shows, starts the probes that testplan.c chooses, and keeps the deadline.
+ *
+ * No deadline is judged by the clock alone. The master first samples the worker's processes: time
+ * spent waiting for a CPU counts toward no deadline, and time spent loading is not idle time.
+ */
+#include "broodd/core/life/readiness.h"
+
+#include <string.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/life/badstart.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/death.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/sockets/pair.h"
+#include "broodd/core/life/recycle.h"
+#include "broodd/core/slots/relink.h"
+#include "broodd/core/life/requirement.h"
+#include "broodd/core/life/settle.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/life/stall.h"
+#include "broodd/core/sockets/steeringset.h"
+#include "broodd/core/life/testplan.h"
+#include "broodd/core/life/worker.h"
+#include "lib/util/units.h"
+
+#define STARVED_MIN_US  100000 /* a deadline is not postponed by less */
+#define SAMPLE_RETRY_MS 1000
+#define STRETCH_MAX     20 /* times ready_timeout */
+
+static bool
+is_probed_by_connection(const struct worker *w)
+{
+	return testplan_probe(w) == PROBE_ACCEPT || testplan_probe(w) == PROBE_HTTP;
+}
+
+/* Returns true if the master knows whether the worker uses the offered socket, or need not know. */
+static bool
+is_offer_settled(const struct worker *w)
+{
+	return !(requirement_unmet(w) & EVIDENCE_OFFER);
+}
+
+static enum ready_wait
+wait_for(enum gap gap)
+{
+	return gap == GAP_SETTLE ? WAIT_SETTLE : gap == GAP_OFFER ? WAIT_OFFER : WAIT_TIMEOUT;
+}
+
+bool
+worker_is_ready_by_age(const struct worker *w)
+{
+	return w && w->state == WORKER_STARTING &&
+	       (w->startup.wait == WAIT_SETTLE || w->startup.wait == WAIT_DELAY) &&
+	       !w->startup.awaits_port && !migration_is_worker(w);
+}
+
+bool
+ready_relies_on_neighbor(const struct worker *w)
+{
+	return !w->startup.sampling && testplan_gap(w) == GAP_NEIGHBOR;
+}
+
+/* --- passing the gate ------------------------------------------------------------------------ */
+
+static void
+become_ready(struct worker *w)
+{
+	struct core *c = w->app->core;
+	unsigned signs = w->shown.signs & requirement_signs(w);
+	enum ready_by by = signs != 0 ? (enum ready_by)__builtin_ctz(signs) : READY_BY_TIME;
+	char age[32], text[ACTION_TEXT_MAX];
+	size_t at = c->out->len;
+
+	units_format_age_ms((c->now_us - w->since_us) / 1000, age, sizeof(age));
+	text_format(text, "ready after %s (%s)", age, ready_by_to_string(by));
+	if (!worker_set_state(w, WORKER_READY, text))
+		return;
+	if (at < c->out->len) {
+		c->out->items[at].transition.ready_by = by;
+		c->out->items[at].transition.is_first = !w->app->ever_ready;
+		/* A scheduled job is not expected to get ready, but to end. */
+		c->out->items[at].transition.is_silent =
+		    by == READY_BY_TIME && schedule_is_set(w->generation);
+	}
+	w->ready_us = w->alive_us = c->now_us;
+	if (by == READY_BY_ACCEPT && c->now_us - w->start_us > w->generation->boot_us)
+		w->generation->boot_us = c->now_us - w->start_us;
+	w->app->ever_ready = true;
+	w->shown.announced = (signs & SIGNS_REPORTS) != 0;
+	w->shown.listens |= (signs & SIGN(READY_BY_LISTENING)) != 0;
+	w->shown.takes |= by == READY_BY_CHANNEL ||
+	                  ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->shown.listens);
+	timer_drop(&c->timers, &w->check);
+	if (w->probing && !settle_is_lingering(w))
+		worker_probe(w, PROBE_NONE);
+	/* Join the shared epoll set before the old worker leaves it, so that somebody always
+	 * accepts. */
+	if (w->has_epollset)
+		action_push_worker(w, ACTION_EPOLLSET_JOIN);
+	stall_begin(w);
+	recycle_begin(w);
+	slot_on_ready(w->slot, w);
+	evidence_record(w);
+	relink_on_served(w->app, w->generation);
+	appkind_settle(w);
+}
+
+static void
+begin_wait(struct worker *w, enum ready_wait wait)
+{
+	const struct conf_app *conf = w->generation->conf;
+	struct core *c = w->app->core;
+	/* A promoted spare was started long ago, and gets the whole timeout again. */
+	uint64_t due_us = (w->promoted ? w->since_us : w->start_us) + conf->ready_timeout_ms * 1000;
+
+	if (wait == WAIT_DELAY)
+		due_us = w->start_us + conf->ready_delay_ms * 1000;
+	else if (wait == WAIT_OFFER)
+		due_us = c->now_us + CORE_TAKE_MS * 1000;
+	w->startup.wait = wait;
+	w->startup.sampling = false;
+	w->startup.idle_us = 0;
+	if (wait == WAIT_SETTLE)
+		settle_arm(w);
+	else
+		timer_arm(&c->timers, &w->timer, due_us > c->now_us ? due_us : c->now_us);
+}
+
+/* Makes the worker ready if it lacks nothing, or waits for what it lacks. Returns false if the
+ * worker is still in the same wait as before. */
+static bool
+advance(struct worker *w)
+{
+	struct core *c = w->app->core;
+	enum gap gap = testplan_gap(w);
+	enum ready_wait wait = wait_for(gap);
+
+	if (gap == GAP_NONE) {
+		become_ready(w);
+		return true;
+	}
+	if ((gap == GAP_ACCEPT || gap == GAP_SETTLE) && !w->probing && testplan_confirms_sign(w))
+		timer_arm(&c->timers, &w->check, c->now_us);
+	if (conf_app_has_ready_delay(w->generation->conf) &&
+	    !(w->shown.signs & SIGN(READY_BY_TIME)))
+		wait = WAIT_DELAY;
+	if (wait == w->startup.wait)
+		return false;
+	begin_wait(w, wait);
+	return true;
+}
+
+void
+ready_recall(struct worker *w)
+{
+	if (w->state == WORKER_STARTING && !w->slot->spare)
+		(void)advance(w);
+}
+
+static void
+on_sign(struct worker *w, enum ready_by by)
+{
+	w->shown.signs |= SIGN(by);
+	ready_recall(w);
+}
+
+void
+ready_await(struct worker *w)
+{
+	struct core *c = w->app->core;
+	/* A program that speaks up by itself gets time for that before the master tests it. */
+	bool speaks_up =
+	    (w->startup.owed & (EVIDENCE_REPORT | EVIDENCE_LISTEN)) && is_offer_settled(w);
+
+	if (w->slot->spare) {
+		begin_wait(w, WAIT_TIMEOUT);
+		return;
+	}
+	w->startup.covered = pair_covers(w);
+	badstart_watch(w);
+	if (testplan_probe(w) != PROBE_NONE)
+		worker_probe(w, testplan_probe(w));
+	else if (testplan_tests_at_start(w))
+		timer_arm(&c->timers, &w->check,
+		    c->now_us + (speaks_up ? CORE_ALIVE_READY_MS : CORE_TEST_AFTER_MS) * 1000);
+	w->startup.wait = WAIT_NONE;
+	ready_recall(w);
+}
+
+/* Older snapshots have no deadline for a starting worker. */
+void
+ready_resume(struct worker *w)
+{
+	if (!timer_is_armed(&w->timer))
+		ready_await(w);
+}
+
+/* Restarts a probe by connection, because the socket to connect to has changed. */
+static void
+restart_probe(struct worker *w)
+{
+	if (w->probing && is_probed_by_connection(w))
+		worker_probe(w, testplan_probe(w));
+	else if (w->probing && w->generation->conf->ready == READY_AUTO)
+		worker_probe(w, PROBE_ACCEPT);
+}
+
+void
+ready_end_test(struct worker *w)
+{
+	if (w->state != WORKER_STARTING || w->slot->spare)
+		return;
+	if (w->generation->conf->ready != READY_AUTO) {
+		restart_probe(w);
+		return;
+	}
+	timer_drop(&w->app->core->timers, &w->check);
+	if (w->probing)
+		worker_probe(w, PROBE_NONE);
+	if (w->shown.signs != 0) {
+		w->startup.wait = WAIT_NONE;
+		worker_arm_ms(w, 0);
+	}
+}
+
+/* --- what the worker shows ------------------------------------------------------------------- */
+
+static void
+ignore_report(struct worker *w, enum ready_by by)
+{
+	/* Every server calls listen(); that says nothing about a mismatch with the ready key. */
+	if (by == READY_BY_LISTENING)
+		return;
+	if (worker_has_lost_offer(w))
+		return;
+	if (w->state == WORKER_STARTING && !w->slot->spare)
+		note_worker(w, NOTE_IGNORED, false,
+		    "reported ready (%s): ignored because ready = %s", ready_by_to_string(by),
+		    conf_ready_to_string(w->generation->conf->ready));
+	else
+		note_worker(w, NOTE_IGNORED, false, "reported ready (%s) while %s: ignored",
+		    ready_by_to_string(by), worker_state_to_string(w->state));
+}
+
+void
+ready_on_report(struct worker *w, enum ready_by by)
+{
+	if (worker_serves(w)) {
+		/* Too late for this worker, but its successors will have to do the same. */
+		w->shown.announced |= (SIGN(by) & SIGNS_REPORTS) != 0;
+		w->shown.signs |= SIGN(by);
+		evidence_record(w);
+	} else if (w->slot->spare && w->cause == CAUSE_NONE && (SIGN(by) & SIGNS_REPORTS)) {
+		w->shown.signs |= SIGN(by); /* counts when it has a slot */
+	} else if (w->state == WORKER_STARTING && !w->slot->spare &&
+	           (requirement_signs(w) & SIGN(by))) {
+		on_sign(w, by);
+	} else {
+		ignore_report(w, by);
+	}
+}
+
+void
+ready_on_tested(struct worker *w, const struct event *ev)
+{
+	enum ready_by by = ev->probed.kind == PROBE_HTTP ? READY_BY_HTTP : READY_BY_ACCEPT;
+
+	if (ev->probed.unknown) {
+		note_worker(w, NOTE_READY_ASSUMED, false, "cannot be probed (%s)",
+		    ev->probed.what ? ev->probed.what : "?");
+		w->shown.judged = w->startup.untestable = is_offer_settled(w);
+		if (testplan_gap(w) == GAP_NONE || testplan_gap(w) == GAP_SETTLE)
+			begin_wait(w, WAIT_SETTLE);
+	} else if (ev->probed.ok && ev->probed.kind == PROBE_READY) {
+		on_sign(w, READY_BY_EXEC);
+	} else if (ev->probed.ok) {
+		w->shown.accepted = true;
+		w->shown.takes |= (w->generation->offered && !appkind_ignores_offer(w)) ||
+		                  w->generation->conf->listen_len > 0;
+		w->shown.signs |= requirement_signs(w) & SIGN(by);
+		ready_recall(w);
+	}
+}
+
+void
+ready_on_inherited(struct worker *w)
+{
+	w->shown.takes = true;
+	ready_recall(w);
+}
+
+void
+ready_on_listens(struct worker *w, const char *address, bool no_offer)
+{
+	/* Sockets that it has closed again were tests, and say nothing about this one. */
+	bool follows_tests = w->shown.listens && w->shown.at.len == 0 && address && !w->shown.takes;
+	bool is_first = !w->shown.listens || follows_tests;
+
+	if (no_offer && w->generation->offered) {
+		/* The program's own socket would accept the test connections now. A probe that `ready`
+		 * asks for begins again, with that socket. */
+		appkind_lose_offer(w->app, w->generation, w);
+		timer_drop(&w->app->core->timers, &w->check);
+		if (w->probing)
+			worker_probe(
+			    w, w->state == WORKER_STARTING ? testplan_probe(w) : PROBE_NONE);
+	}
+	appkind_listens(w, address);
+	if (worker_serves(w))
+		evidence_record(w);
+	if (w->state != WORKER_STARTING || w->slot->spare)
+		return;
+	if (follows_tests)
+		w->startup.untestable = w->shown.accepted = false;
+	/* Where listen() does not count, it still starts the deadline for the offer. */
+	if ((requirement_signs(w) & SIGN(READY_BY_LISTENING)) ||
+	    (is_probed_by_connection(w) && !is_offer_settled(w)))
+		w->shown.signs |= SIGN(READY_BY_LISTENING);
+	ready_recall(w);
+	if (is_first && w->state == WORKER_STARTING && w->generation->conf->listen_len == 0 &&
+	    !w->generation->offered)
+		restart_probe(w);
+}
+
+void
+ready_on_extend(struct worker *w, uint64_t us)
+{
+	struct core *c = w->app->core;
+	const uint64_t most_us = 3600ull * 1000000;
+	uint64_t due_us = c->now_us + (us < most_us ? us : most_us);
+
+	if (w->state != WORKER_STARTING || conf_app_has_ready_delay(w->generation->conf) ||
+	    !timer_is_armed(&w->timer) || (w->timer.due_us >= due_us && !w->startup.sampling))
+		return;
+	w->startup.sampling = false;
+	timer_arm(&c->timers, &w->timer, due_us);
+}
+
+/* --- the deadline ---------------------------------------------------------------------------- */
+
+void
+ready_fail(struct worker *w, enum cause cause, const char *reason)
+{
+	struct death d = death_of(w, cause, reason);
+
+	/* A program that may never listen is no use as a spare. */
+	d.permanent = w->slot->spare && cause == CAUSE_READY_TIMEOUT && !testplan_expects_listen(w);
+	if (w->probing)
+		worker_probe(w, PROBE_NONE);
+	text_set(w->replace_reason, reason);
+	worker_leave(w, cause, reason, false);
+	death_report(&d);
+}
+
+static const char *
+explain_gap(const struct worker *w, enum gap gap)
+{
+	if (gap == GAP_CHECK)
+		return "";
+	if (gap == GAP_REPORT && (w->startup.owed & EVIDENCE_REPORT))
+		return ": the old workers reported readiness, but this one did not";
+	if (gap == GAP_LISTEN)
+		return ": it did not listen";
+	if (w->shown.listens || w->shown.takes)
+		return ": it is listening but has not accepted a connection";
+	return ": it neither reported ready nor accepted a connection";
+}
+
+static const char *
+without_scheme(const char *address)
+{
+	return strncmp(address, "tcp:", 4) == 0 ? address + 4 : address;
+}
+
+void
+ready_on_decoy(struct worker *w, const char *address)
+{
+	bool is_first = w->shown.decoys.len == 0;
+	const char *missing;
+
+	appkind_add_decoy(w, address);
+	missing = requirement_missing_address(w);
+	if (is_first && missing)
+		note_worker(w, NOTE_ROLLOUT_WAITING, false,
+		    "asked for %s; waiting for it to listen on %s (to change the address, run: "
+		    "brood restart %s)",
+		    without_scheme(address), without_scheme(missing), w->app->name);
+	ready_recall(w);
+}
+
+static void
+fail_late(struct worker *w, enum gap gap)
+{
+	const struct conf_app *conf = w->generation->conf;
+	const char *missing = requirement_missing_address(w);
+	const char *instead = missing ? requirement_new_address(w, missing) : NULL;
+	char limit[32], text[ACTION_TEXT_MAX];
+
+	units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
+	if (w->slot->spare)
+		text_format(text, "spare did not listen within %s", limit);
+	else if (instead)
+		text_format(text,
+		    "not ready within %s: it is not listening on %s, but asked for %s; to change "
+		    "the address, run: brood restart %s",
+		    limit, without_scheme(missing), without_scheme(instead), w->app->name);
+	else if (missing)
+		text_format(text,
+		    "not ready within %s: it is not listening on %s, as the previous worker did",
+		    limit, without_scheme(missing));
+	else
+		text_format(text, "not ready within %s (ready = %s%s)%s%s", limit,
+		    conf_ready_to_string(conf->ready), explain_gap(w, gap),
+		    w->startup.probe_error[0] != '\0' ? ": " : "", w->startup.probe_error);
+	ready_fail(w, CAUSE_READY_TIMEOUT, text);
+}
+
+/* ready_timeout is over. */
+static void
+time_out(struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+	enum gap gap = testplan_gap(w);
+	char limit[32];
+
+	if (migration_is_worker(w)) {
+		worker_arm_ms(w, conf->ready_timeout_ms); /* only its exit says how it went */
+	} else if (gap == GAP_NEIGHBOR && pair_is_served(w)) {
+		become_ready(w);
+	} else if (gap != GAP_ADDRESS && gap != GAP_CHECK && requirement_is_borrowed(w) &&
+	           !requirement_is_for_rollout(w)) {
+		/* A program may do something in one slot only. */
+		w->startup.owed = 0;
+		steer_touch(w->app);
+		ready_recall(w);
+		if (w->state == WORKER_STARTING && !timer_is_armed(&w->timer))
+			fail_late(w, gap);
+	} else if (gap != GAP_ADDRESS && conf->ready_assumed) {
+		units_format_duration_ms(conf->ready_timeout_ms, limit, sizeof(limit));
+		note_worker(w, NOTE_READY_ASSUMED, false,
+		    "did not report ready within %s but is still running; assuming it is ready",
+		    limit);
+		become_ready(w);
+	} else {
+		fail_late(w, gap);
+	}
+}
+
+static void
+on_settled(struct worker *w)
+{
+	const struct generation *g = w->generation;
+	char age[32];
+
+	/* Only its exit says how it went. It may still turn out to be a daemon. */
+	if (migration_is_worker(w)) {
+		w->startup.wait = WAIT_SETTLE;
+		worker_arm_ms(w, g->conf->ready_timeout_ms);
+		return;
+	}
+	units_format_age_ms((w->app->core->now_us - w->spawned_us) / 1000, age, sizeof(age));
+	if (w->shown.signs == 0 && g->conf->ready == READY_AUTO && !schedule_is_set(g))
+		note_worker(w, NOTE_READY_ASSUMED, false,
+		    "still running after %s with no readiness signal; assuming it is ready", age);
+	become_ready(w);
+	if (settle_is_lingering(w))
+		settle_arm(w);
+}
+
+/* Returns by how much a counter has grown. It falls when a thread or a process ends. */
+static uint64_t
+growth(uint64_t *last, uint64_t now)
+{
+	uint64_t before = *last;
+
+	*last = now;
+	return now > before ? now - before : 0;
+}
+
+/* Returns true if waiting for a CPU postpones the worker's deadlines. It does not if the user has asked for a low
+ * priority, or for a `timeout` by the clock, and never without bounds. */
+static bool
+is_starving_excused(const struct worker *w)
+{
+	const struct conf_app *conf = w->generation->conf;
+
+	return conf->nice <= 0 && conf->timeout_ms == 0 &&
+	       w->app->core->now_us < w->spawned_us + STRETCH_MAX * conf->ready_timeout_ms * 1000;
+}
+
+void
+ready_on_sampled(struct worker *w, const struct event *ev)
+{
+	struct core *c = w->app->core;
+	struct worker_startup *up = &w->startup;
+	uint64_t window_us, run_us, wait_us, busy_us, starved_us;
+
+	if ((w->state != WORKER_STARTING && !settle_is_lingering(w)) || !up->sampling)
+		return;
+	up->sampling = false;
+	timer_drop(&c->timers, &w->timer);
+	window_us = growth(&up->sampled_age_us, c->now_us - w->start_us);
+	run_us = growth(&up->run_us, ev->sampled.run_us);
+	wait_us = growth(&up->wait_us, ev->sampled.wait_us);
+	/* Threads run and wait side by side, so their sum can exceed the window. */
+	busy_us = run_us + wait_us < window_us ? run_us + wait_us : window_us;
+	starved_us = busy_us / 1000 * (wait_us * 1000 / (run_us + wait_us + 1));
+	if (!is_starving_excused(w))
+		starved_us = 0;
+	w->start_us += starved_us;
+	up->sampled_age_us -= starved_us;
+	if (up->wait == WAIT_SETTLE || up->wait == WAIT_LINGER) {
+		if (settle_on_sample(w, ev, window_us, busy_us))
+			on_settled(w);
+	} else if (starved_us >= STARVED_MIN_US) {
+		timer_arm(&c->timers, &w->timer, c->now_us + starved_us);
+	} else if (w->slot->spare) {
+		fail_late(w, GAP_LISTEN);
+	} else if (up->wait == WAIT_OFFER) {
+		w->shown.judged = true;
+		restart_probe(w);
+		ready_recall(w);
+	} else if (!advance(w)) {
+		time_out(w);
+	}
+}
+
+void
+ready_on_deadline(struct worker *w)
+{
+	if (w->startup.wait == WAIT_DELAY)
+		w->shown.signs |= SIGN(READY_BY_TIME);
+	/* New evidence from other workers may have changed the gap. */
+	if (w->state == WORKER_STARTING && !w->slot->spare && advance(w))
+		return;
+	w->startup.sampling = true;
+	action_push_worker(w, ACTION_SAMPLE);
+	worker_arm_ms(w, SAMPLE_RETRY_MS); /* an upgrade may lose the answer */
+}

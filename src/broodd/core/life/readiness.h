@@ -1,0 +1,56 @@
+/*
+ * readiness: decides when a worker that starts counts as ready, or that its start has failed.
+ *
+ * The decision comes from three questions, each answered by a module that changes no worker:
+ *
+ *   requirement.h   What must this worker show?
+ *   evidence.h      What has it shown?
+ *   testplan.h      How can the rest be tested?
+ *
+ * A worker is ready when it has shown all that it must, as far as that can be tested.
+ */
+#ifndef BROOD_CORE_READINESS_H
+#define BROOD_CORE_READINESS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+#include "broodd/core/event.h"
+#include "broodd/core/model/state.h"
+
+struct worker;
+
+/* Returns true if the starting worker only waits for a neighbor to serve on their socket. */
+bool ready_relies_on_neighbor(const struct worker *w);
+/* Sets the deadline of a worker that starts, and begins to test whether it is ready. */
+void ready_await(struct worker *w);
+/* Asks a new master to keep watching a starting worker that was restored from a snapshot. */
+void ready_resume(struct worker *w);
+/* Ends the test of a worker that starts, after its offered socket was shut down. If the worker has reported readiness
+ * already, its timer fires at once and takes the report. */
+void ready_end_test(struct worker *w);
+/* Reconsiders a starting worker after something that it showed. Ignores other workers. */
+void ready_recall(struct worker *w);
+/* Ends a start that has failed while the process lives on: the process is stopped, and the slot goes on without it. */
+void ready_fail(struct worker *w, enum cause cause, const char *reason);
+
+/* EVENT_READY: the worker reports that it is ready. */
+void ready_on_report(struct worker *w, enum ready_by by);
+/* EVENT_PROBED, for a worker that starts. */
+void ready_on_tested(struct worker *w, const struct event *ev);
+/* EVENT_EXTEND: the worker asks for more time, in microseconds. */
+void ready_on_extend(struct worker *w, uint64_t us);
+/* EVENT_LISTENS: the program listens on a socket that it got from the master, so it will accept there. */
+void ready_on_inherited(struct worker *w);
+/* EVENT_LISTENS: the program got a decoy for the address. If that is no port test, it will not get ready, so
+ * the user is told now rather than at ready_timeout. */
+void ready_on_decoy(struct worker *w, const char *address);
+/* EVENT_LISTENS: the program listens on a socket that it bound itself, which is a sign of readiness. no_offer: it has
+ * taken the address of the offered socket, or its port. */
+void ready_on_listens(struct worker *w, const char *address, bool no_offer);
+/* The timer of a starting or lingering worker has fired. */
+void ready_on_deadline(struct worker *w);
+/* EVENT_SAMPLED: decides what the deadline means, given how the worker has spent its time. */
+void ready_on_sampled(struct worker *w, const struct event *ev);
+
+#endif

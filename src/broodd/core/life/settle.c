@@ -1,0 +1,140 @@
+/*
+ * Adds up a worker's idle time from samples of its processes.
+ */
+#include "broodd/core/life/settle.h"
+
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/life/ownport.h"
+#include "broodd/core/life/stall.h"
+#include "broodd/core/life/testplan.h"
+#include "broodd/core/life/worker.h"
+
+#define QUIET_PART    10 /* a worker that is busy for less than 1/10 of the time is idle */
+#define SAMPLE_MIN_US 500000 /* a shorter sample could fall into a pause of a loading program */
+#define AWAITING_US   (CORE_ALIVE_READY_MS * UINT64_C(1000))
+
+static uint64_t
+required_us(const struct worker *w)
+{
+	return (w->startup.wait == WAIT_LINGER ? testplan_long_ms(w) : testplan_quiet_ms(w)) * 1000;
+}
+
+/* Returns true if nothing suggests that the program is a server. */
+static bool
+may_be_consumer(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return w->app->kind == KIND_UNKNOWN && w->shown.signs == 0 && g->conf->listen_len == 0 &&
+	       !g->plan.asks_to_listen;
+}
+
+static uint64_t
+left_us(const struct worker *w)
+{
+	uint64_t all_us = required_us(w), idle_us = w->startup.idle_us;
+
+	return all_us > idle_us + SAMPLE_MIN_US ? all_us - idle_us : SAMPLE_MIN_US;
+}
+
+static uint64_t
+interval_us(const struct worker *w)
+{
+	return required_us(w) > AWAITING_US && may_be_consumer(w) ? SAMPLE_MIN_US : left_us(w);
+}
+
+void
+settle_arm(struct worker *w)
+{
+	struct core *c = w->app->core;
+
+	timer_arm(&c->timers, &w->timer, c->now_us + interval_us(w));
+}
+
+uint64_t
+settle_extra_us(const struct worker *w)
+{
+	return w->startup.wait == WAIT_SETTLE ? left_us(w) - interval_us(w) : 0;
+}
+
+static bool
+has_reached_cap(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+	bool is_job = w->startup.wait != WAIT_LINGER && appkind_is_known_job(w->app, g);
+	uint64_t most_ms = is_job ? CORE_JOB_LOADING_MS : CORE_LOADING_MAX_MS;
+
+	if (g->conf->ready_timeout_ms < most_ms)
+		most_ms = g->conf->ready_timeout_ms;
+	return w->app->core->now_us >= w->start_us + most_ms * 1000;
+}
+
+/* A program that never goes idle is ready after a cap, and the later workers of its generation do not wait
+ * for that again. */
+static bool
+has_settled(const struct worker *w, bool is_quiet, uint64_t idle_us)
+{
+	return has_reached_cap(w) || w->generation->never_idles || schedule_is_set(w->generation) ||
+	       (is_quiet && w->startup.idle_us >= idle_us);
+}
+
+bool
+settle_is_lingering(const struct worker *w)
+{
+	return worker_serves(w) && w->startup.wait == WAIT_LINGER;
+}
+
+static void
+stop_lingering(struct worker *w)
+{
+	w->startup.wait = WAIT_NONE;
+	w->startup.sampling = false;
+	timer_drop(&w->app->core->timers, &w->timer);
+	if (w->probing && w->probe_kind == PROBE_ACCEPT && w->state == WORKER_READY)
+		worker_probe(w, PROBE_NONE);
+	appkind_settle(w);
+}
+
+void
+settle_on_accepted(struct worker *w)
+{
+	/* A socket that was shut down has an empty queue, too. */
+	if (!w->generation->offered)
+		return;
+	w->shown.accepted = w->shown.takes = true;
+	evidence_record(w);
+	stall_resume(w);
+	stop_lingering(w);
+}
+
+bool
+settle_on_sample(struct worker *w, const struct event *ev, uint64_t window_us, uint64_t busy_us)
+{
+	struct worker_startup *up = &w->startup;
+	struct generation *g = w->generation;
+	bool is_quiet = !ev->sampled.is_active && busy_us * QUIET_PART <= window_us;
+	bool is_awaiting = is_quiet && up->is_connected && ev->sampled.is_connected;
+	bool is_over;
+
+	up->idle_us += is_quiet ? window_us : window_us - busy_us;
+	up->awaiting_us = is_awaiting ? up->awaiting_us + window_us : 0;
+	up->is_connected = ev->sampled.is_connected;
+	g->never_idles |= ev->sampled.is_active && has_reached_cap(w);
+	is_over = has_settled(w, is_quiet, required_us(w));
+	if (up->wait == WAIT_LINGER && (is_over || !g->offered)) {
+		stop_lingering(w);
+		return false;
+	}
+	is_over |= may_be_consumer(w) && up->awaiting_us >= AWAITING_US;
+	if (!is_over ||
+	    (!ev->sampled.is_listening && !ev->sampled.may_listen && ownport_holds_back(w))) {
+		settle_arm(w);
+		return false;
+	}
+	if (g->offered && w->probing && w->shown.signs == 0 && w->app->kind != KIND_SHARES &&
+	    !has_settled(w, is_quiet, testplan_long_ms(w) * 1000))
+		up->wait = WAIT_LINGER;
+	return true;
+}

@@ -1,0 +1,175 @@
+/*
+ * spawn: see the header. The outcome may come when the worker is not wanted any more, so the events look at its
+ * cause first.
+ */
+#include "broodd/core/life/spawn.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/death.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/life/readiness.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/slots/shortage.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/life/worker.h"
+
+void
+spawn_request(struct worker *w)
+{
+	struct action *act = action_push_worker(w, ACTION_SPAWN);
+
+	if (action_is_lost(act)) {
+		worker_arm_ms(w, CORE_SPAWN_RETRY_MS); /* spawn_on_timer() */
+		return;
+	}
+	w->spawn.pending = true;
+	w->app->core->pending_spawns++;
+	act->launch = w->generation->launch;
+	act->spawn.number = w->number;
+	act->spawn.alone = w->generation->plan.addressable && !w->slot->spare &&
+	                   (!w->generation->epollsets || w->generation->conf->ready == READY_TCP ||
+	                       w->generation->conf->ready == READY_HTTP);
+}
+
+/* Since the last attempt the program may have turned out to be a job, so that the old worker has to end first. Or an
+ * old worker may have ended and left processes behind. */
+void
+spawn_on_timer(struct worker *w)
+{
+	struct slot *s = w->slot;
+	struct generation *g = w->generation;
+
+	if (s->next == w && appkind_needs_vacancy(w->app, g) && g != s->generation &&
+	    rollout_is_active(w->app)) {
+		/* The rollout moves the slot when its limits allow that the old worker ends first. */
+		worker_leave(w, CAUSE_RELOAD, "only one copy of the program can run", false);
+	} else if (s->next == w && appkind_needs_vacancy(w->app, g)) {
+		generation_ref(g); /* w is gone before the next worker starts */
+		slot_start_over(s, g, CAUSE_RELOAD, "only one copy of the program can run");
+		generation_unref(s->app->core, g);
+	} else if (s->current == w && leave_blocks(s)) {
+		worker_arm_ms(w, CORE_SPAWN_RETRY_MS);
+	} else {
+		spawn_request(w);
+	}
+}
+
+static void
+spawn_answered(struct worker *w)
+{
+	w->spawn.pending = false;
+	w->app->core->pending_spawns--;
+}
+
+void
+spawn_on_done(struct worker *w, pid_t pid)
+{
+	struct core *c = w->app->core;
+
+	if (!w->spawn.pending)
+		return;
+	spawn_answered(w);
+	w->pid = pid;
+	if (slot_is_short(w->slot))
+		text_set(w->slot->reason, "started after a resource shortage");
+	w->spawn.failures = 0;
+	w->spawned_us = w->start_us = c->now_us;
+	c->alive++;
+	w->app->alive++;
+	if (w->cause != CAUSE_NONE) {
+		/* The worker is not wanted any more. It has served nobody, so the master kills it. */
+		worker_set_state(w, WORKER_STARTING, w->reason);
+		worker_set_state(w, WORKER_STOPPING, "no longer needed");
+		w->drain.started_us = c->now_us;
+		leave_kill(w);
+		return;
+	}
+	worker_set_state(w, WORKER_STARTING, "started");
+	ready_await(w);
+}
+
+/* Gives up a worker that gets no process. is_permanent: the slot gives up, too. */
+static void
+never_was(struct worker *w, const char *reason, bool is_permanent)
+{
+	struct death d = death_of(w, CAUSE_SPAWN, reason);
+
+	d.permanent = is_permanent;
+	w->cause = CAUSE_SPAWN;
+	leave_detach(w);
+	worker_set_state(w, WORKER_DEAD, reason);
+	worker_free(w);
+	death_report(&d);
+}
+
+/* Returns true if a rollout has waited for the worker's process for ready_timeout, so that it must fail:
+ * a rollout always ends. A slot outside of a rollout waits for as long as the shortage lasts. The
+ * attempts tell the time, since there are none while the master itself stands still. */
+static bool
+holds_up_rollout(const struct worker *w)
+{
+	const struct app *a = w->app;
+	uint64_t waited_ms = (uint64_t)w->spawn.failures * CORE_SPAWN_RETRY_MS;
+
+	if (waited_ms < w->generation->conf->ready_timeout_ms)
+		return false;
+	return w == w->slot->next ||
+	       (a->rollout.state == ROLLOUT_FORWARD && w->generation == a->rollout.to);
+}
+
+void
+spawn_on_failed(struct worker *w, const struct event *ev)
+{
+	char text[ACTION_TEXT_MAX];
+	bool is_lasting;
+
+	if (!w->spawn.pending)
+		return;
+	spawn_answered(w);
+	if (w->cause != CAUSE_NONE) {
+		leave_idle(w);
+		return;
+	}
+	text_format(text, "could not be started: %s: %s",
+	    ev->spawn_failed.what ? ev->spawn_failed.what : "fork",
+	    strerror(ev->spawn_failed.error));
+	is_lasting = ev->spawn_failed.transient && shortage_is_lasting(w, ev->spawn_failed.error);
+	if (is_lasting)
+		text_set(text, w->reason); /* with the remedy */
+	if (!ev->spawn_failed.transient || is_lasting || holds_up_rollout(w))
+		never_was(w, text, is_lasting);
+	else
+		shortage_on_refusal(w, text, ev->spawn_failed.error);
+}
+
+/* Returns what to do about an error of exec(), or "". The master has found the file before. */
+static const char *
+exec_remedy(const char *stage, int error)
+{
+	if (strcmp(stage, "exec") != 0)
+		return "";
+	return error == ENOEXEC ? "; a script must start with a line such as #!/bin/sh"
+	       : error == ENOENT
+	           ? "; the script's interpreter is missing, or the file is gone or has "
+	             "Windows line endings"
+	           : "";
+}
+
+void
+spawn_on_exec_failed(struct worker *w, const struct event *ev)
+{
+	char text[ACTION_TEXT_MAX];
+
+	w->spawn.exec_error = ev->exec_failed.error;
+	w->spawn.exec_transient = ev->exec_failed.transient;
+	text_format(text, "could not %s: %s%s", ev->exec_failed.stage,
+	    strerror(ev->exec_failed.error),
+	    exec_remedy(ev->exec_failed.stage, ev->exec_failed.error));
+	text_set(w->reason, text);
+}

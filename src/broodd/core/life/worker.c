@@ -1,0 +1,516 @@
+/*
+ * worker: see the header. This file has what all states share, and hands each event to the file that it concerns.
+ */
+#include "broodd/core/life/worker.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/life/badstart.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/death.h"
+#include "broodd/core/deploy/errorrate.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/deploy/headroom.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/life/oom.h"
+#include "broodd/core/sockets/pair.h"
+#include "broodd/core/deploy/proof.h"
+#include "broodd/core/life/readiness.h"
+#include "broodd/core/life/recycle.h"
+#include "broodd/core/life/requirement.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/life/settle.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/slots/spare.h"
+#include "broodd/core/life/spawn.h"
+#include "broodd/core/life/stall.h"
+#include "broodd/core/sockets/steeringset.h"
+
+void
+worker_arm_ms(struct worker *w, uint64_t ms)
+{
+	struct core *c = w->app->core;
+
+	timer_arm(&c->timers, &w->timer, c->now_us + ms * 1000);
+}
+
+bool
+worker_set_state(struct worker *w, enum worker_state to, const char *reason)
+{
+	struct core *c = w->app->core;
+	bool served = worker_serves(w), serves = to == WORKER_READY || to == WORKER_STALLED;
+	struct action *act;
+
+	if (!worker_state_is_legal(w->state, to)) {
+		note_worker(w, NOTE_IGNORED, true, "refused %s -> %s (%s)",
+		    worker_state_to_string(w->state), worker_state_to_string(to), reason);
+		return false;
+	}
+	/* Some workers stall all the time. The history keeps only the stalls that the log tells of. */
+	if (w->serving.stall_logged || !served || !serves)
+		slot_remember(w->slot, true, (int)w->state, (int)to, w, w->cause, reason);
+	act = action_push_worker(w, ACTION_TRANSITION);
+	act->transition.of_worker = true;
+	act->transition.from = (int)w->state;
+	act->transition.to = (int)to;
+	text_set(act->text, reason);
+	if (w->state == WORKER_STARTING)
+		timer_drop(&c->timers, &w->life);
+	if (settle_is_lingering(w) && !serves)
+		w->startup.wait = WAIT_NONE;
+	w->state = to;
+	w->since_us = c->now_us;
+	text_set(w->reason, reason);
+	/* A replacement that is due stays due, whether the worker stalls or not. */
+	if (!served || !serves)
+		timer_drop(&c->timers, &w->timer);
+	if (to == WORKER_DEAD)
+		w->probing = false; /* the probe ends with the process */
+	if (!serves)
+		timer_drop(&c->timers, &w->check);
+	if (served && !serves) {
+		stall_end(w);
+		recycle_end(w);
+	}
+	headroom_on_transition(w);
+	steer_touch(w->app);
+	return true;
+}
+
+bool
+worker_serves(const struct worker *w)
+{
+	return w && (w->state == WORKER_READY || w->state == WORKER_STALLED);
+}
+
+/* A program that binds its own sockets gets no connections steered to it before it listens. */
+bool
+worker_is_steered(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return g->plan.addressable &&
+	       (!g->plan.intercepted || g->conf->listen_len > 0 || g->offered || w->shown.listens);
+}
+
+bool
+worker_runs_once(const struct worker *w)
+{
+	return w->generation->conf->restart == RESTART_NEVER &&
+	       appkind_is_job(w->app, w->generation);
+}
+
+bool
+worker_has_job(const struct worker *w)
+{
+	return !w->shown.listens && !w->shown.takes && appkind_is_job(w->app, w->generation);
+}
+
+void
+worker_probe(struct worker *w, enum probe_kind kind)
+{
+	w->probing = kind != PROBE_NONE;
+	w->probe_kind = kind;
+	action_push_worker(w, ACTION_PROBE)->probe.kind = kind;
+}
+
+struct worker *
+worker_alloc(struct slot *s, worker_id id)
+{
+	struct core *c = s->app->core;
+	struct worker *w;
+
+	if (slot_reserve_timers(c) != 0)
+		return NULL;
+	w = mem_calloc(1, sizeof(*w));
+	if (!w)
+		return NULL;
+	w->id = id;
+	HASH_ADD(by_id, c->workers, id, sizeof(w->id), w);
+	if (!w->by_id.tbl) {
+		mem_free(w);
+		return NULL;
+	}
+	w->app = s->app;
+	w->slot = s;
+	timer_init(&w->timer, TIMER_WORKER, w);
+	timer_init(&w->check, TIMER_CHECK, w);
+	timer_init(&w->probe, TIMER_PROBE, w);
+	timer_init(&w->life, TIMER_LIFE, w);
+	return w;
+}
+
+struct worker *
+worker_new(struct slot *s, struct generation *g, unsigned back, unsigned seat)
+{
+	struct core *c = s->app->core;
+	struct worker *w = worker_alloc(s, c->last_worker + 1);
+
+	if (!w)
+		return NULL;
+	c->last_worker++;
+	w->generation = generation_ref(g);
+	w->since_us = w->spawned_us = w->start_us = c->now_us;
+	w->interval_us = g->conf->watchdog_ms * 1000;
+	w->seat = seat;
+	w->back = back;
+	w->startup.owed = requirement_inherit(s, g);
+	s->app->shares |= back > 0;
+	w->number = spare_number(s, g);
+	if (s->app->starts++ == 0)
+		s->app->first_us = c->now_us;
+	steer_touch(s->app); /* clients may have to be kept from its seat */
+	spawn_request(w);
+	return w;
+}
+
+void
+worker_free(struct worker *w)
+{
+	struct core *c = w->app->core;
+
+	timer_drop(&c->timers, &w->timer);
+	timer_drop(&c->timers, &w->check);
+	timer_drop(&c->timers, &w->probe);
+	timer_drop(&c->timers, &w->life);
+	HASH_DELETE(by_id, c->workers, w);
+	generation_unref(c, w->generation);
+	mem_free(w);
+}
+
+/* --- events and deadlines ------------------------------------------------------------------ */
+
+void
+worker_want_replacement(struct worker *w, enum cause cause, const char *reason, uint64_t after_us)
+{
+	struct core *c = w->app->core;
+
+	app_touch(w->app);
+	if (settle_is_lingering(w))
+		w->startup.wait = WAIT_NONE; /* the timer has another use now */
+	w->replace_cause = cause;
+	text_set(w->replace_reason, reason);
+	timer_arm(&c->timers, &w->timer, c->now_us + after_us);
+}
+
+/* The worker asks for its replacement, or the master has a reason to replace it. */
+static void
+on_replace(struct worker *w, enum cause cause, const char *reason, uint64_t after_us)
+{
+	if (worker_serves(w) && cause != CAUSE_REQUEST && worker_runs_once(w)) {
+		note_worker(w, NOTE_IGNORED, false, "%s: leaving the one-off job running", reason);
+	} else if (worker_serves(w) && w->slot->current == w) {
+		if (cause != CAUSE_PROTOCOL || !proof_refute(w, reason))
+			worker_want_replacement(w, cause, reason, after_us);
+	} else if ((w->state == WORKER_STARTING || w->state == WORKER_PARKED) &&
+	           cause == CAUSE_PROTOCOL) {
+		ready_fail(w, cause, reason);
+	} else {
+		note_worker(w, NOTE_IGNORED, false, "%s, while %s: ignored", reason,
+		    worker_state_to_string(w->state));
+	}
+}
+
+static void
+on_replace_due(struct worker *w)
+{
+	struct slot *s = w->slot;
+	/* A rollout replaces the worker, unless it fails. */
+	bool has_to_wait = s->next || rollout_is_active(w->app);
+	char reason[ACTION_TEXT_MAX];
+
+	if (s->current != w)
+		return;
+	text_set(reason, w->replace_reason);
+	if (!has_to_wait && appkind_needs_vacancy(w->app, s->generation)) {
+		worker_leave(w, w->replace_cause, reason, false);
+		slot_start(s, reason);
+	} else if (has_to_wait || !slot_replace(s, s->generation)) {
+		worker_want_replacement(w, w->replace_cause, reason, CORE_SPAWN_RETRY_MS * 1000);
+	}
+}
+
+static void
+on_probed(struct worker *w, const struct event *ev)
+{
+	if (ev->probed.again) {
+		(void)snprintf(
+		    w->startup.probe_error, sizeof(w->startup.probe_error), "%s", ev->probed.what);
+		badstart_on_attempt(w, ev->probed.status);
+		return;
+	}
+	w->probing = false;
+	if (w->state == WORKER_STARTING)
+		ready_on_tested(w, ev);
+	else if (settle_is_lingering(w) && ev->probed.kind == PROBE_ACCEPT && ev->probed.ok)
+		settle_on_accepted(w);
+	else
+		stall_on_probed(w, ev);
+}
+
+/* The worker knows itself that it is broken. If it is stopping already, nothing has to be done. */
+static void
+on_trigger(struct worker *w)
+{
+	static const char reason[] = "asked to be aborted (WATCHDOG=trigger)";
+
+	if (worker_serves(w))
+		stall_on_trigger(w, reason);
+	else if (w->state == WORKER_STARTING || w->state == WORKER_PARKED)
+		worker_abort(w, CAUSE_WATCHDOG, reason, true);
+	else if (w->state == WORKER_DRAINING)
+		leave_abort(w, reason, true);
+	else
+		note_worker(w, NOTE_IGNORED, false, "%s while %s: ignored", reason,
+		    worker_state_to_string(w->state));
+}
+
+static void
+on_spoke(struct worker *w)
+{
+	w->speaks = true;
+	if (w->leads)
+		worker_tell_leader(w, true);
+	if (w->state == WORKER_READY)
+		stall_begin(w);
+}
+
+/* The worker asks for its epoll set. A leaving worker gets none. */
+static void
+on_epollset(struct worker *w, unsigned neighbours)
+{
+	if (w->has_epollset || w->cause != CAUSE_NONE || w->pid == 0 || w->slot->spare) {
+		note_worker(w, NOTE_IGNORED, false, "asked for its epoll set %s: ignored",
+		    w->has_epollset  ? "again"
+		    : w->slot->spare ? "as a spare"
+		                     : "while draining");
+		return;
+	}
+	w->has_epollset = w->generation->epollsets = true;
+	pair_part(w);
+	w->neighbours = neighbours;
+	action_push_worker(w, ACTION_EPOLLSET_GIVE)->epollset.neighbours = neighbours;
+	if (worker_serves(w))
+		action_push_worker(w, ACTION_EPOLLSET_JOIN);
+	steer_touch(w->app); /* its clients need not be held off any more */
+	ready_recall(w);
+}
+
+void
+worker_answer(struct worker *w)
+{
+	if (w->listen_call == CALL_ANSWERED)
+		return;
+	w->listen_call = CALL_ANSWERED;
+	action_push_worker(w, ACTION_ANSWER);
+}
+
+/* The worker has asked to listen, so its report of readiness will follow: it gets the whole
+ * ready_timeout. */
+static void
+on_asked(struct worker *w)
+{
+	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
+		return;
+	if (w->slot->spare) {
+		w->listen_call = CALL_WAITING;
+		spare_park(w);
+		return;
+	}
+	worker_answer(w);
+	ready_recall(w);
+}
+
+/* A worker that stops accepting on request closes its channel last. No connection keeps the process alive after
+ * that, so it gets only CORE_CHANNEL_END_MS to end. */
+static void
+on_channel_closed(struct worker *w)
+{
+	w->mute = true;
+	if (w->slot->spare && (w->state == WORKER_STARTING || w->state == WORKER_PARKED))
+		ready_fail(w, CAUSE_CHANNEL, "closed its channel, so it cannot be told to listen");
+	else if (worker_serves(w))
+		on_replace(w, CAUSE_CHANNEL, "closed its channel but is still running",
+		    CORE_CHANNEL_GRACE_MS * 1000ull);
+	else if (w->generation->plan.stops_accepting && w->state == WORKER_DRAINING &&
+	         w->step == LEAVE_AGREED)
+		worker_arm_ms(w, CORE_CHANNEL_END_MS);
+}
+
+void
+worker_tell_leader(struct worker *w, bool leads)
+{
+	w->leads = leads;
+	if (w->speaks && w->pid != 0)
+		action_push_worker(w, ACTION_LEADER)->leader.leads = leads;
+}
+
+static void
+on_requests(struct worker *w, const struct event *ev)
+{
+	recycle_on_requests(w, ev->requests.n);
+	if (ev->requests.has_errors)
+		errorrate_on_responses(w, &(struct responses){ev->requests.n, ev->requests.errors});
+}
+
+void
+worker_on_event(struct worker *w, const struct event *ev)
+{
+	switch (ev->kind) {
+	case EVENT_SPAWNED:
+		spawn_on_done(w, ev->spawned.pid);
+		break;
+	case EVENT_SPAWN_FAILED:
+		spawn_on_failed(w, ev);
+		break;
+	case EVENT_EXEC_FAILED:
+		spawn_on_exec_failed(w, ev);
+		break;
+	case EVENT_EXITED:
+		death_on_exited(w, ev);
+		break;
+	case EVENT_GONE:
+		death_on_gone(w);
+		break;
+	case EVENT_READY:
+		ready_on_report(w, ev->ready.by);
+		break;
+	case EVENT_SPOKE:
+		on_spoke(w);
+		break;
+	case EVENT_STOPPING:
+		leave_on_stopping(w);
+		break;
+	case EVENT_REPLACE:
+		if (ev->text.drops_offer)
+			appkind_drop_offer(w, ev->text.reason);
+		else
+			on_replace(w, CAUSE_REQUEST,
+			    ev->text.reason && ev->text.reason[0] ? ev->text.reason
+			                                          : "requested by the worker",
+			    0);
+		break;
+	case EVENT_PROTOCOL_FAULT:
+		on_replace(w, CAUSE_PROTOCOL, ev->text.reason, 0);
+		break;
+	case EVENT_CHANNEL_CLOSED:
+		on_channel_closed(w);
+		break;
+	case EVENT_EXTEND:
+		ready_on_extend(w, ev->extend.us);
+		break;
+	case EVENT_EPOLLSET:
+		on_epollset(w, ev->epollset.neighbours);
+		break;
+	case EVENT_ALIVE:
+		stall_on_alive(w, ev->alive.unasked);
+		break;
+	case EVENT_INTERVAL:
+		stall_on_interval(w, ev->interval.us);
+		break;
+	case EVENT_TRIGGER:
+		on_trigger(w);
+		break;
+	case EVENT_ATTACHED:
+		stall_on_attached(w, ev->attached.is_attached);
+		break;
+	case EVENT_BLOCKED:
+		stall_on_blocked(w, ev->blocked.is_blocked);
+		break;
+	case EVENT_ASKED:
+		on_asked(w);
+		break;
+	case EVENT_LISTENS:
+		if (ev->listens.forget)
+			appkind_forget(w, ev->listens.address);
+		else if (ev->listens.is_decoy)
+			ready_on_decoy(w, ev->listens.address);
+		else if (ev->listens.inherited)
+			ready_on_inherited(w);
+		else
+			ready_on_listens(w, ev->listens.address, ev->listens.no_offer);
+		break;
+	case EVENT_EMPTIED:
+		leave_on_emptied(w, ev->emptied.has_handler);
+		break;
+	case EVENT_QUIET:
+		leave_on_quiet(w, ev->quiet.unknown);
+		break;
+	case EVENT_PROBED:
+		on_probed(w, ev);
+		break;
+	case EVENT_BUSY:
+		stall_on_busy(w);
+		break;
+	case EVENT_SAMPLED:
+		w->slot->had_port |= ev->sampled.is_listening;
+		badstart_on_sampled(w, ev);
+		ready_on_sampled(w, ev);
+		break;
+	case EVENT_OOM_KILLS:
+		oom_on_kills(w, ev->oom_kills.n);
+		break;
+	case EVENT_REQUESTS:
+		on_requests(w, ev);
+		break;
+	case EVENT_TIME:
+	case EVENT_CLOCK:
+	case EVENT_CONFIGURE:
+	case EVENT_RELOAD:
+	case EVENT_RESTART:
+	case EVENT_START:
+	case EVENT_STOP:
+	case EVENT_RUN:
+	case EVENT_ROLLBACK:
+	case EVENT_LOAD:
+	case EVENT_COMMAND_ENDED:
+	case EVENT_RELINKED:
+	case EVENT_REFUSED:
+	case EVENT_SCALE:
+	case EVENT_KILL:
+	case EVENT_SIGNAL:
+	case EVENT_DRAIN:
+	case EVENT_RESUME:
+	case EVENT_SHUTDOWN:
+	case EVENT_VERIFIED:
+	case EVENT_QUEUES:
+	case EVENT_ACTIVITY:
+	case EVENT_MEMORY:
+	case EVENT_WEIGHED:
+	case EVENT_KEEPER_LOST:
+	case EVENT_KIND_MAX:
+		break;
+	}
+}
+
+void
+worker_on_timer(struct worker *w)
+{
+	switch (w->state) {
+	case WORKER_IDLE:
+		spawn_on_timer(w);
+		break;
+	case WORKER_STARTING:
+		ready_on_deadline(w);
+		break;
+	case WORKER_READY:
+	case WORKER_STALLED:
+		if (settle_is_lingering(w))
+			ready_on_deadline(w);
+		else
+			on_replace_due(w);
+		break;
+	case WORKER_DRAINING:
+	case WORKER_STOPPING:
+		leave_on_deadline(w);
+		break;
+	case WORKER_PARKED:
+	case WORKER_DEAD:
+	case WORKER_STATE_MAX:
+		break;
+	}
+}

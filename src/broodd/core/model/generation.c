@@ -1,0 +1,70 @@
+/*
+ * generation: program, configuration and limits that workers share, by count of who uses them. It
+ * never looks into the launch cookie; with the last reference the cookie goes back to the loop.
+ */
+#include "broodd/core/model/generation.h"
+
+#include "lib/util/mem.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+
+struct generation *
+generation_new(const struct core_target *t, unsigned number)
+{
+	struct generation *g = mem_calloc(1, sizeof(*g));
+
+	if (!g)
+		return NULL;
+	g->number = number;
+	g->conf = t->conf;
+	g->launch = t->launch;
+	g->release = t->release;
+	g->intent = t->intent;
+	g->retries = t->retries;
+	g->workers = t->workers;
+	g->plan = t->plan;
+	g->offered = t->offered;
+	g->ends_scale = t->ends_scale;
+	g->may_move = t->may_move;
+	g->shared_workers = t->shared_workers;
+	g->most_workers = t->most_workers;
+	g->moves_queues = t->moves_queues;
+	g->ports = g->lineage = number;
+	g->unproven = true;
+	g->canary = t->canary;
+	g->hold_us = t->hold_ms * 1000;
+	g->refs = 1;
+	return g;
+}
+
+struct generation *
+generation_ref(struct generation *g)
+{
+	g->refs++;
+	return g;
+}
+
+void
+generation_unref(struct core *c, struct generation *g)
+{
+	if (!g || --g->refs > 0)
+		return;
+	if (g->launch && c->out)
+		action_push(c, ACTION_FORGET)->launch = g->launch;
+	mem_free(g);
+}
+
+void
+generation_assign(struct core *c, struct generation **at, struct generation *g)
+{
+	struct generation *old = *at;
+
+	*at = g ? generation_ref(g) : NULL;
+	generation_unref(c, old);
+}
+
+bool
+generation_has_served(const struct generation *g)
+{
+	return g && (!g->unproven || schedule_is_set(g));
+}

@@ -1,0 +1,150 @@
+/*
+ * Decides what a migration is, and what its failure means.
+ */
+#include "broodd/core/ops/migration.h"
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/evidence.h"
+#include "broodd/core/ops/order.h"
+#include "broodd/core/deploy/rollback.h"
+
+static bool
+has_shown_service(const struct app *a)
+{
+	return a->kind == KIND_SHARES || a->kind == KIND_BINDS ||
+	       (a->slots_len > 0 && (a->slots[0]->evidence & EVIDENCE_REPORT));
+}
+
+bool
+migration_fits(const struct app *a, const struct conf_app *conf)
+{
+	return conf_app_runs_once(conf) && !(a && has_shown_service(a));
+}
+
+bool
+migration_is_of(const struct app *a, const struct generation *g)
+{
+	return g && migration_fits(a, g->conf) && order_has_follower(a);
+}
+
+bool
+app_is_migration(const struct app *a)
+{
+	return migration_is_of(a, a->generation);
+}
+
+bool
+migration_is_worker(const struct worker *w)
+{
+	return w && w->state == WORKER_STARTING && w->shown.signs == 0 && !w->shown.listens &&
+	       !w->shown.takes && migration_is_of(w->app, w->generation);
+}
+
+bool
+migration_is_running(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (migration_is_worker(a->slots[i]->current) ||
+		    migration_is_worker(a->slots[i]->next))
+			return true;
+	return false;
+}
+
+/* --- failures ------------------------------------------------------------------------------- */
+
+static bool
+has_succeeded_before(const struct app *a, const struct generation *g)
+{
+	return g && a->served && a->served->release.code == g->release.code;
+}
+
+/* A restart can move the apps to code that their migration app has never had. A release command moves with
+ * its app. */
+static bool
+follower_serves(const struct app *a, const struct generation *g)
+{
+	for (const struct app *b = a->core->apps; b && migration_fits(a, g->conf); b = b->next)
+		if (order_names(b->served, a) && b->served->release.code == g->release.code)
+			return true;
+	return false;
+}
+
+/* A boot brings back whatever has served. A deploy must not skip a migration that has never succeeded. */
+static bool
+has_code_served(const struct app *a, const struct generation *g)
+{
+	return has_succeeded_before(a, g) || (g && g->retries && follower_serves(a, g));
+}
+
+void
+migration_note_run(struct app *a, const struct generation *g, bool has_succeeded)
+{
+	bool has_served = has_succeeded_before(a, g) || follower_serves(a, g) ||
+	                  (a->previous && a->previous->release.code == g->release.code);
+
+	/* Old code that refuses the schema does not change it, and will refuse it at the next boot too. */
+	if (has_served && !has_succeeded)
+		return;
+	a->migrated = g->release.code;
+	a->migrated_place = g->release.place;
+	rollback_touch(a);
+}
+
+static bool
+was_migrated_elsewhere(const struct app *a, const struct release_id *r)
+{
+	if (a->migrated == 0 || a->migrated == r->code)
+		return false;
+	if (a->migrated_place != 0)
+		return a->migrated_place != r->place;
+	/* Without release directories, another code may be just another script in the same place. */
+	return r->has_root || (a->previous && a->previous->release.place != r->place);
+}
+
+bool
+migration_is_behind(const struct app *a, const struct generation *g)
+{
+	if (!has_code_served(a, g))
+		return false;
+	/* With only a `venv` link to tell releases apart, a deploy may have overwritten the code. */
+	if (g->release.has_runtime_link && !g->release.has_root && !g->retries)
+		return false;
+	return was_migrated_elsewhere(a, &g->release);
+}
+
+/* Deploy tools roll back by deploying the previous release. But its directory may also hold new code, so
+ * only the user can decide to skip the migration. */
+const char *
+migration_advise(const struct app *a, const struct generation *g)
+{
+	const struct generation *back = rollback_target(a);
+
+	if (!back || back->release.place != g->release.place ||
+	    a->generation->release.place == g->release.place || a->deployed.is_rollback)
+		return "";
+	return "; to go back to this release without migrating, run `brood rollback`";
+}
+
+/* As for a worker, the default restart_limit does not apply to what has worked before. An excuse comes in
+ * time for whoever waits for the start: the next delay would be as long as all the earlier ones. */
+enum migration_verdict
+migration_judge(struct app *a, const struct generation *g, unsigned attempts, uint64_t trying_us,
+    const char *reason)
+{
+	const struct conf_app *conf = g->conf;
+	/* A command that has tried other addresses has dropped `served`. */
+	bool has_worked = has_code_served(a, g) || (a->has_served && !a->served);
+	bool has_limit = conf->restart_limit > 0 && !(conf->restart_limit_unset && has_worked);
+	bool retries = g->retries && !(has_limit && attempts >= conf->restart_limit);
+
+	if (!migration_is_behind(a, g))
+		return retries ? MIGRATION_RETRIES : MIGRATION_FAILS;
+	if (retries && a->core->now_us < trying_us + CORE_PATIENCE_MS * UINT64_C(1000) / 2)
+		return MIGRATION_RETRIES;
+	note_app(a, NOTE_STEP_EXCUSED, true,
+	    "continuing although the migration has failed, because this code has served before and "
+	    "the database was last migrated by another release: %s",
+	    reason);
+	return MIGRATION_EXCUSED;
+}

@@ -1,0 +1,556 @@
+/*
+ * operation: see the header.
+ */
+#include "broodd/core/ops/operation.h"
+
+#include <string.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/slots/down.h"
+#include "broodd/core/ops/firststart.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/slots/giveup.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/opqueue.h"
+#include "broodd/core/ops/oprequest.h"
+#include "broodd/core/ops/releasecommand.h"
+#include "broodd/core/ops/retry.h"
+#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/slots/schedule.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/slots/spare.h"
+#include "broodd/core/sockets/steeringset.h"
+
+/* Returns true if the slot gave up, or a job that runs once ended with an error. */
+static bool
+has_failed(const struct slot *s)
+{
+	return s->state == SLOT_FAILED || (s->state == SLOT_EXITED && !slot_is_done(s) &&
+	                                      appkind_is_job(s->app, s->generation));
+}
+
+void
+operation_retry_failed(struct app *a)
+{
+	if (schedule_is_set(a->generation))
+		return;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->drained || !has_failed(s))
+			continue;
+		boot_budget_clear(&a->boot);
+		s->at.len = 0;
+		slot_start(s, "start");
+	}
+}
+
+/* Returns how many slots the app is to have with generation g. The number that an operator scaled to stays, unless
+ * the configuration says something new. */
+static unsigned
+workers_of(struct app *a, const struct generation *g)
+{
+	if (g->conf->one_worker && a->target_len > 1)
+		a->scaled = false;
+	if (a->scaled && a->generation && g->workers == a->generation->workers &&
+	    (!g->ends_scale || g->number <= a->generation->number))
+		return a->target_len;
+	if (a->target_len > g->workers && a->target_len <= g->most_workers)
+		return a->target_len; /* as the load asked for */
+	a->scaled = false;
+	return appkind_workers(a, g);
+}
+
+bool
+app_keeps_release(const struct app *a)
+{
+	return a->wanted == APP_RUN &&
+	       (app_count_ready(a) > 0 || app_is_asleep(a) ||
+	           (schedule_is_set(a->generation) && !releasecommand_is_missing(a->generation)));
+}
+
+/* A start leaves an app that is up on its release, and only fills the slots that have no worker. */
+void
+operation_choose_release(struct app *a, struct op *op)
+{
+	if (!app_keeps_release(a) && !retry_joins_attempt(a, op)) {
+		for (unsigned i = 0; i < a->slots_len; i++)
+			slot_rest(a->slots[i], CAUSE_OPERATOR, "start", false);
+		operation_take_target(a, op->target);
+	}
+	generation_assign(a->core, &op->target, NULL);
+}
+
+void
+operation_take_target(struct app *a, struct generation *g)
+{
+	unsigned n = workers_of(a, g);
+
+	rollback_make_current(a, g);
+	app_set_target(a, n, g);
+	for (unsigned i = 0; i < a->target_len; i++)
+		slot_set_generation(a->slots[i], g);
+}
+
+static void
+begin_start(struct app *a, const char *reason)
+{
+	a->wanted = APP_RUN;
+	for (unsigned i = 0; i < a->target_len && schedule_is_set(a->generation); i++)
+		if (a->slots[i]->state == SLOT_FAILED)
+			slot_set_state(a->slots[i], SLOT_RESTING, reason);
+	boot_budget_clear(&a->boot);
+	spare_retry(a);
+	app_start_slots(a, true, reason);
+}
+
+static void
+begin_scale(struct app *a, const struct op *op)
+{
+	bool splits_data =
+	    op->workers > 1 && op->workers > a->target_len && a->generation->conf->splits_data;
+
+	if (op->workers > 1 && a->generation->conf->one_worker) {
+		opqueue_fail_head(a,
+		    "cannot run more than one worker with mode = single or plain; change "
+		    "the mode, or set workers in the configuration");
+		return;
+	}
+	note_app(a, NOTE_SCALED, false, "%u -> %u workers%s%s%s", a->target_len, op->workers,
+	    op->automatic ? ": " : "", op->reason,
+	    splits_data ? ", each with its own data, so clients will see different data" : "");
+	a->scaled = !op->automatic;
+	app_set_target(a, op->workers, a->generation);
+	if (a->wanted == APP_RUN)
+		app_start_slots(a, false, "scaled up");
+}
+
+static bool
+op_concerns(const struct op *op, unsigned slot)
+{
+	return op->slot < 0 || (unsigned)op->slot == slot;
+}
+
+/* The sockets stay open, and new connections wait there. */
+static void
+begin_drain(struct app *a, const struct op *op)
+{
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+		bool is_unread =
+		    s->state == SLOT_SLEEPING || (s->current && s->current->seat != s->seat);
+
+		if (s->drained || !op_concerns(op, i))
+			continue;
+		s->drained = true;
+		note_slot(s, NOTE_DRAINED, false,
+		    "drained by an operator; run `brood resume %s` to undo", a->name);
+		slot_rest(s, CAUSE_OPERATOR, "drained by an operator", true);
+		/* New connections wait at the twin socket, so that the queue of the old one comes to an end. */
+		if (!is_unread)
+			s->seat = slot_other_seat(s, s->generation);
+	}
+	steer_touch(a);
+}
+
+/* Slots that are started or rolled out anew are not drained any more. op: only the slots that it concerns. */
+static void
+forget_drained(struct app *a, const struct op *op)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (!s->drained || (op && !op_concerns(op, i)))
+			continue;
+		s->drained = false;
+		note_slot(s, NOTE_RESUMED, false, "no longer drained");
+	}
+}
+
+static void
+begin_resume(struct app *a, const struct op *op)
+{
+	forget_drained(a, op);
+	if (a->wanted == APP_RUN)
+		app_start_slots(a, false, "resumed");
+}
+
+static bool
+drained_slots_are_over(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (a->slots[i]->drained && slot_lives(a->slots[i]))
+			return false;
+	return true;
+}
+
+/* Takes over a configuration that has a schedule, or follows one that had. A run that goes on under
+ * the schedule before keeps its own until it ends. */
+static void
+reload_schedule(struct app *a, struct op *op)
+{
+	bool keeps = schedule_is_set(a->generation) && schedule_is_set(op->target);
+	unsigned n = workers_of(a, op->target);
+
+	for (unsigned i = 0; i < a->slots_len && !keeps; i++)
+		slot_rest(a->slots[i], CAUSE_RELOAD, "reload", true);
+	rollback_make_current(a, op->target);
+	app_set_target(a, n, op->target);
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (!a->slots[i]->current)
+			slot_set_generation(a->slots[i], op->target);
+	op->starting = !schedule_is_set(op->target);
+	app_start_slots(a, true, "reload");
+}
+
+/* A rollback runs no migration, so it also ends the retries of one. */
+static void
+excuse_migration(struct app *a)
+{
+	static const char reason[] = "skipped by a rollback";
+
+	a->wanted = APP_RUN;
+	(void)app_fail_resting(a, reason); /* the only way from resting to exited */
+	for (unsigned i = 0; i < a->target_len; i++) {
+		struct slot *s = a->slots[i];
+
+		if (s->current || s->drained)
+			continue;
+		slot_set_state(s, SLOT_EXITED, reason);
+		s->excused = true;
+	}
+}
+
+static void
+begin_reload(struct app *a, struct op *op)
+{
+	if (op->step.undoes)
+		rollback_begin(a, op);
+	if (!app_is_meant_to_run(a) || op->step.skips) {
+		unsigned had = a->target_len;
+
+		operation_take_target(a, op->target);
+		/* A further slot would wait for a run that never comes. */
+		if (op->step.skips && a->target_len > had)
+			app_set_target(a, had, op->target);
+		if (op->step.skips && a->retry.generation)
+			excuse_migration(a);
+	} else if (a->wanted != APP_RUN || releasecommand_is_missing(a->generation)) {
+		/* The app's first start has failed: there is no worker to replace, and no way back. */
+		operation_take_target(a, op->target);
+		begin_start(a, "reload");
+		op->starting = true;
+	} else if (schedule_is_set(a->generation) || schedule_is_set(op->target)) {
+		reload_schedule(a, op);
+	} else {
+		rollout_begin(a, op->target, workers_of(a, op->target));
+	}
+}
+
+static void
+begin_run(struct app *a)
+{
+	char text[ACTION_TEXT_MAX];
+
+	if (a->wanted != APP_RUN)
+		text_format(text, "%s is stopped; run `brood start %s` first", a->name, a->name);
+	else if (schedule_runs(a))
+		text_format(text, "%s is already running", a->name);
+	else {
+		schedule_run(a, "run-now");
+		return;
+	}
+	opqueue_fail_head(a, text);
+}
+
+/* Asks whether the files of the generation before are still what they were. */
+static void
+begin_rollback(struct app *a, const struct op *op)
+{
+	if (op->starting)
+		return;
+	if (!rollback_target(a)) {
+		opqueue_fail_head(a,
+		    "nothing to roll back to: there is no previous release with the same "
+		    "addresses; " ROLLBACK_IN_PLACE);
+		return;
+	}
+	app_note_asked(a, rollback_target(a)->workers);
+	rollback_verify(a);
+}
+
+void
+operation_on_verified(struct app *a, const char *fault)
+{
+	struct op *op = a->ops;
+
+	if (!op || op->kind != OP_ROLLBACK || !op->running || op->starting)
+		return;
+	if (fault || !rollback_target(a)) {
+		opqueue_fail_head(
+		    a, fault ? fault : "the previous version can no longer be started");
+		return;
+	}
+	/* From here on it is a reload, of what ran before. */
+	op->kind = OP_RELOAD;
+	op->running = false;
+	op->step.undoes = true;
+	generation_assign(a->core, &op->target, rollback_target(a));
+}
+
+void
+operation_begin(struct app *a, struct op *op)
+{
+	op->running = true;
+	rollback_settle(a);
+	if (op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD)
+		forget_drained(a, NULL);
+	if (op->kind == OP_STOP)
+		retry_forget(a);
+	switch (op->kind) {
+	case OP_START:
+		begin_start(a, op->starting ? "restart" : "start");
+		break;
+	case OP_STOP:
+	case OP_RESTART:
+		app_rest(a, APP_REST, CAUSE_OPERATOR,
+		    op->kind == OP_STOP ? "app stopped by an operator" : "restarted by an operator",
+		    true);
+		break;
+	case OP_RELOAD:
+		begin_reload(a, op);
+		break;
+	case OP_RUN:
+		begin_run(a);
+		break;
+	case OP_ROLLBACK:
+		begin_rollback(a, op);
+		break;
+	case OP_SCALE:
+		begin_scale(a, op);
+		op->starting = app_has_starting_slot(a);
+		break;
+	case OP_DRAIN:
+		begin_drain(a, op);
+		break;
+	case OP_RESUME:
+		begin_resume(a, op);
+		op->starting = app_has_starting_slot(a);
+		break;
+	case OP_REMOVE:
+	case OP_KIND_MAX:
+		break;
+	}
+}
+
+/* Returns true if some worker is starting in a slot that has not failed yet. */
+static bool
+has_first_attempt(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_STARTING && !slot_is_failing(a->slots[i]))
+			return true;
+	return false;
+}
+
+bool
+operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
+{
+	const struct core *c = a->core;
+
+	/* The migration's failure will be excused, so keep waiting. */
+	if (migration_is_behind(a, a->generation) &&
+	    (a->release.attempts > 0 || app_is_migration(a)))
+		return false;
+	if (timer_is_armed(&a->release.timer) &&
+	    a->release.timer.due_us > a->release.trying_us + CORE_PATIENCE_MS * 1000ull) {
+		text_format(text, "%s; still retrying", a->release.failure);
+		return true;
+	}
+	for (unsigned i = 0; i < a->target_len && !schedule_is_set(a->generation); i++) {
+		const struct slot *s = a->slots[i];
+
+		if (s->state != SLOT_BACKOFF || s->blocked || s->backoff.boot_run == 0 ||
+		    (s->timer.due_us <= s->trying_us + CORE_PATIENCE_MS * 1000ull &&
+		        (!giveup_is_waived(s) || has_first_attempt(a))))
+			continue;
+		text_format(text, "%s.%u: %u failed start%s within %us, last: %s", a->name,
+		    s->index, s->backoff.boot_run, s->backoff.boot_run == 1 ? "" : "s",
+		    (unsigned)((c->now_us - s->trying_us + 999999) / 1000000),
+		    s->reason + s->cause_at);
+		return true;
+	}
+	return false;
+}
+
+/* Returns true if no wanted slot is about to start: each serves, has given up, or has ended. An operation also stops
+ * waiting for slots that keep failing; they carry on by the app's restart policy. */
+static bool
+slots_settled(const struct app *a, struct op *op)
+{
+	if (op->failure[0] == '\0' && !firststart_is_patient(a, op) &&
+	    operation_keeps_failing(a, op->failure))
+		return true;
+	return !app_has_starting_slot(a);
+}
+
+/* Fills text with the state of the slots. Returns true if one has failed. */
+static bool
+describe_slots(const struct app *a, char text[ACTION_TEXT_MAX])
+{
+	unsigned failed = 0, drained = 0, done = app_count_done(a);
+	const struct slot *first = NULL;
+
+	for (unsigned i = 0; i < a->target_len; i++) {
+		drained += a->slots[i]->drained;
+		if (!has_failed(a->slots[i]))
+			continue;
+		failed++;
+		first = first ? first : a->slots[i];
+	}
+	if (failed > 0)
+		text_format(text, "%s: %u of %u slots failed: %s", a->name, failed, a->target_len,
+		    first->reason);
+	else if (a->wanted != APP_RUN)
+		text_format(text, "%s: stopped", a->name);
+	else if (app_is_asleep(a))
+		text_format(text, "%s: sleeping", a->name);
+	else if (drained > 0)
+		text_format(text, "%s: %u/%u ready, %u drained", a->name, app_count_ready(a),
+		    a->target_len, drained);
+	else if (done > 0)
+		text_format(text, "%s: %u/%u done", a->name, done, a->target_len);
+	else
+		text_format(text, "%s: %u/%u ready", a->name, app_count_ready(a), a->target_len);
+	return failed > 0;
+}
+
+/* Returns true if a slot that is not wanted any more still has a worker. */
+static bool
+surplus_lives(const struct app *a)
+{
+	for (unsigned i = a->target_len; i < a->slots_len; i++)
+		if (slot_lives(a->slots[i]) && !slot_is_wanted(a->slots[i]))
+			return true;
+	return false;
+}
+
+bool
+operation_is_over(struct app *a, struct op *op)
+{
+	switch (op->kind) {
+	case OP_START:
+	case OP_RUN:
+		return slots_settled(a, op);
+	case OP_ROLLBACK:
+		return (op->starting && !a->release.of) || op->failure[0] != '\0';
+	case OP_SCALE:
+		return !surplus_lives(a) && slots_settled(a, op);
+	case OP_STOP:
+		return !app_lives(a);
+	case OP_RESTART:
+		return false; /* becomes a start when the app is empty */
+	case OP_RELOAD:
+		return a->rollout.state == ROLLOUT_NONE && (!op->starting || slots_settled(a, op));
+	case OP_DRAIN:
+		return drained_slots_are_over(a);
+	case OP_RESUME:
+		return slots_settled(a, op);
+	case OP_REMOVE:
+	case OP_KIND_MAX:
+		break;
+	}
+	return true;
+}
+
+/* Returns a slot whose server has exited for good, if the operation started workers and none is ready. A
+ * program that has served and then exited with 0 was not meant to keep running. */
+static const struct slot *
+find_dead_server(const struct app *a, const struct op *op)
+{
+	bool has_started = op->kind == OP_START || (op->starting && op->kind != OP_ROLLBACK);
+
+	if (!has_started || app_count_ready(a) > 0)
+		return NULL;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+
+		if (s->state == SLOT_EXITED && !slot_is_done(s) &&
+		    (s->last_code != 0 || !generation_has_served(s->generation)))
+			return s;
+	}
+	return NULL;
+}
+
+bool
+operation_has_failed(const struct app *a, const struct op *op, char text[ACTION_TEXT_MAX])
+{
+	const struct slot *dead = find_dead_server(a, op);
+	bool failed = describe_slots(a, text);
+
+	if (op->failure[0] != '\0') {
+		text_set(text, op->failure);
+		return true;
+	}
+	if (op->kind != OP_RUN && a->wanted == APP_RUN && schedule_is_set(a->generation)) {
+		/* How the last run went is no outcome of this operation. */
+		text_format(text, "%s: scheduled", a->name);
+		return false;
+	}
+	if (op->step.skips)
+		return false;
+	if (op->kind == OP_ROLLBACK && a->retry.generation && !app_is_migration(a) &&
+	    down_is_retried(a)) {
+		text_format(
+		    text, "%s: rolled back, but no worker is ready; still retrying", a->name);
+		return true;
+	}
+	if (dead && !failed) {
+		text_format(
+		    text, "%s.%u: %s; no worker is ready", a->name, dead->index, dead->reason);
+		return true;
+	}
+	if (op->kind == OP_RELOAD && a->wanted == APP_RUN)
+		return failed || app_count_ready(a) + app_count_done(a) < a->target_len;
+	return failed && op->kind != OP_STOP && op->kind != OP_REMOVE;
+}
+
+/* The requests wait until the app is gone. If a later deploy plans the app, that one decides what becomes of it. */
+static void
+end_removal(struct app *a, struct op *op)
+{
+	bool removes = !deploy_has_step(op->next);
+	unsigned deploy = op->deploy;
+
+	for (size_t i = 0; removes && i < op->requests_len; i++)
+		(void)request_add(&a->going, &a->going_len, op->requests[i]);
+	opqueue_end_head(a, false, "");
+	if (removes)
+		app_remove(a, deploy);
+}
+
+void
+operation_end(struct app *a, struct op *op)
+{
+	char text[ACTION_TEXT_MAX];
+	bool failed = operation_has_failed(a, op, text);
+
+	if (op->kind == OP_REMOVE) {
+		end_removal(a, op);
+		return;
+	}
+	if (op->kind == OP_STOP && !failed)
+		note_app(a, NOTE_APP_STOPPED, false,
+		    "all workers have stopped%s; run `brood start %s` to start them again",
+		    app_is_empty(a) ? "" : ", except those that survived SIGKILL", a->name);
+	if (op->kind == OP_STOP && op->step.undoes && !failed)
+		rollback_forget(a);
+	if (op->step.stage == STAGE_NONE)
+		rollback_settle(a);
+	opqueue_end_head(a, failed, text);
+}

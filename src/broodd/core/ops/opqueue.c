@@ -1,0 +1,637 @@
+/*
+ * opqueue: see the header. An operation that only waits for slots to come up (start, scale) makes room for the
+ * next one when that is needed. A rollout never does, since it ends by itself within its timeouts.
+ */
+#include "broodd/core/ops/opqueue.h"
+
+#include <errno.h>
+#include <string.h>
+
+#include "lib/util/array.h"
+#include "lib/util/mem.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/ops/firststart.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/operation.h"
+#include "broodd/core/ops/order.h"
+#include "broodd/core/ops/releasecommand.h"
+#include "broodd/core/ops/oprequest.h"
+#include "broodd/core/ops/retry.h"
+#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/slots/shortage.h"
+#include "broodd/core/slots/sleep.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/slots/spare.h"
+
+#define OPS_MAX 16
+
+static const char *const op_names[OP_KIND_MAX] = {
+    [OP_START] = "start",
+    [OP_STOP] = "stop",
+    [OP_RESTART] = "restart",
+    [OP_RELOAD] = "reload",
+    [OP_RUN] = "run-now",
+    [OP_ROLLBACK] = "rollback",
+    [OP_SCALE] = "scale",
+    [OP_DRAIN] = "drain",
+    [OP_RESUME] = "resume",
+    [OP_REMOVE] = "deploy",
+};
+
+static void
+op_free(struct core *c, struct op *op)
+{
+	generation_unref(c, op->target);
+	generation_unref(c, op->step.from);
+	request_forget_all(&op->requests, &op->requests_len);
+	mem_free(op);
+}
+
+static struct op *
+op_new(enum op_kind kind, struct generation *target, const struct op_args *args, struct request *r)
+{
+	struct op *op = mem_calloc(1, sizeof(*op));
+
+	if (!op)
+		return NULL;
+	if (r && request_add(&op->requests, &op->requests_len, r) != 0) {
+		mem_free(op);
+		return NULL;
+	}
+	op->kind = kind;
+	op->target = target;
+	op->workers = args->workers;
+	op->slot = args->slot;
+	op->automatic = args->reason != NULL;
+	op->starting = args->under_way;
+	op->deploy = args->deploy;
+	op->step.stage = args->is_step ? STAGE_WAITS : STAGE_NONE;
+	op->step.starts = args->target && args->target->starts;
+	op->step.undoes = args->undoes;
+	op->step.adds = args->adds;
+	if (args->generation)
+		op->target = generation_ref(args->generation);
+	if (args->reason)
+		text_set(op->reason, args->reason);
+	return op;
+}
+
+void
+opqueue_done(struct app *a)
+{
+	while (a->ops) {
+		struct op *op = a->ops;
+
+		a->ops = op->next;
+		op_free(a->core, op);
+	}
+}
+
+/* Commands that are waiting for the app report this failure, instead of that of a later retry. */
+static void
+answer_followers(const struct app *a, const char *cause)
+{
+	char text[ACTION_TEXT_MAX];
+
+	for (struct app *b = a->core->apps; b; b = b->next) {
+		if (app_waits_for(b) != a || !b->ops->asked || b->ops->step.stage != STAGE_NONE)
+			continue;
+		text_format(text, "%s is waiting for %s", b->name, cause);
+		request_settle_all(a->core, &b->ops->requests, &b->ops->requests_len, true, text);
+	}
+}
+
+void
+opqueue_end(struct app *a, struct op *op, bool failed, const char *text)
+{
+	/* A start gives its target to the app before it begins. */
+	const struct generation *g =
+	    op->kind == OP_START && !op->target ? a->generation : op->target;
+	uint64_t code = g ? g->release.code : 0;
+	struct op **at = &a->ops;
+
+	if (op == a->ops)
+		timer_drop(&a->core->timers, &a->release.timer);
+	if (failed && op == a->ops && op->step.stage != STAGE_NONE)
+		deploy_on_failure(a, text);
+	if (failed && op->deploy != 0 && !op->step.undoes)
+		rollback_reject(a, code);
+	if (op->deploy != 0)
+		rollback_touch(a);
+	if (op == a->ops)
+		retry_on_end(a, op, failed);
+	while (*at != op)
+		at = &(*at)->next;
+	*at = op->next;
+	app_touch(a);
+	if (failed)
+		firststart_on_failed_op(a->core, op);
+	for (size_t i = 0; failed && i < op->requests_len; i++)
+		if (op->requests[i]->app[0] == '\0')
+			memcpy(op->requests[i]->app, a->name, sizeof(a->name));
+	request_settle_all(a->core, &op->requests, &op->requests_len, failed, text);
+	if (failed && op->asked && a->retry.generation && !a->ops)
+		answer_followers(a, text);
+	op_free(a->core, op);
+	if (a->ops)
+		retry_note(a);
+}
+
+void
+opqueue_end_head(struct app *a, bool failed, const char *text)
+{
+	opqueue_end(a, a->ops, failed, text);
+}
+
+void
+opqueue_fail_head(struct app *a, const char *reason)
+{
+	if (a->ops && a->ops->running)
+		text_set(a->ops->failure, reason);
+}
+
+void
+opqueue_fail_all(struct app *a, const char *reason)
+{
+	while (a->ops)
+		opqueue_end_head(a, true, reason);
+}
+
+/* Returns the operation that a new one of this kind may join, or NULL. This is the last one in the queue, unless it
+ * runs and may already have passed what the new one wants. */
+static struct op *
+find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, unsigned *ret_len)
+{
+	struct op *tail = a->ops;
+	unsigned len = tail != NULL;
+
+	for (; tail && tail->next; tail = tail->next)
+		len++;
+	*ret_tail = tail;
+	*ret_len = len;
+	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK ||
+	    tail->step.stage != STAGE_NONE)
+		return NULL;
+	/* A start would inherit the back-off of the one that it joins. */
+	if (tail == a->ops && kind == OP_START && a->retry.generation)
+		return NULL;
+	if (tail->running && kind != OP_START && kind != OP_STOP)
+		return NULL;
+	return tail;
+}
+
+static int
+join(struct app *a, struct op *op, struct generation *target, const struct op_args *args,
+    struct request *r)
+{
+	if (r && request_add(&op->requests, &op->requests_len, r) != 0)
+		return -ENOMEM;
+	if (target) {
+		generation_unref(a->core, op->target);
+		op->target = target;
+		op->deploy = args->deploy;
+	}
+	if (op->running && op->kind == OP_START)
+		operation_retry_failed(a);
+	/* The number that an operator asked for stands, whatever the load says. */
+	if (args->reason && !op->automatic)
+		return 0;
+	op->workers = args->workers;
+	op->automatic = args->reason != NULL;
+	text_set(op->reason, args->reason ? args->reason : "");
+	return 0;
+}
+
+int
+opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct request *r)
+{
+	const struct core_target *t = args->target;
+	struct generation *target = NULL;
+	struct op *tail, *op;
+	unsigned len;
+	int rc = 0;
+
+	app_note_asked(a, args->workers);
+	if (t) {
+		app_note_asked(a, t->workers);
+		app_note_asked(a, t->shared_workers);
+		a->output_number = 0; /* the output goes where t says, which may be refused here */
+	}
+	if ((t ? app_reserve_for(a, t) : app_reserve(a, args->workers)) != 0)
+		return -ENOMEM;
+	if (t && !(target = generation_new(t, a->last_number + 1)))
+		return -ENOMEM;
+	if (t)
+		target->brought.number = args->deploy;
+	if (args->deploy != 0)
+		rollback_touch(a);
+	if (t && t->same_ports && a->generation)
+		target->ports = a->generation->ports;
+	if (t && !t->may_move && kind != OP_RESTART && a->generation)
+		target->lineage = a->generation->lineage;
+	retry_note(a);
+	op = find_joinable(a, kind, args->slot, &tail, &len);
+	if (op && !(op->running && target) && !args->is_step) {
+		rc = join(a, op, target, args, r);
+	} else if (len >= OPS_MAX) {
+		rc = -EBUSY;
+	} else if (!(op = op_new(kind, target, args, r))) {
+		rc = -ENOMEM;
+	} else {
+		if (tail)
+			tail->next = op;
+		else
+			a->ops = op;
+	}
+	if (rc != 0) {
+		mem_free(target); /* the launch stays the caller's */
+		return rc;
+	}
+	op->asked |= r && !firststart_owns(a->core, r);
+	if (target)
+		a->output_number = a->last_number = target->number;
+	return 0;
+}
+
+/* --- giving way to the next operation ------------------------------------------------------- */
+
+/* Returns true if some slot waits for its next try, or for the system to give it a process. The head may take long to
+ * end then. */
+static bool
+some_slot_waits(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_BACKOFF || slot_is_short(a->slots[i]))
+			return true;
+	return false;
+}
+
+static bool
+is_ending(const struct op *op)
+{
+	return op->kind == OP_STOP || op->kind == OP_REMOVE;
+}
+
+/* Returns true if the head, which runs, makes room for the next operation. It does so if it only waits for slots to
+ * come up, and the next one wants other slots. If the next one wants other workers in the same slots, the head makes
+ * room only if some slot has trouble to come up (S5). */
+static bool
+head_is_superseded(const struct app *a)
+{
+	const struct op *op = a->ops, *next = op->next;
+
+	if (!next || op->kind == OP_STOP || op->kind == OP_ROLLBACK ||
+	    (op->kind == OP_RELOAD && !op->starting) || op->kind == OP_DRAIN ||
+	    op->kind == OP_RESTART || op->step.stage != STAGE_NONE)
+		return false;
+	if (retry_awaits_migration(a, next))
+		return false;
+	return retry_gives_way(a) || is_ending(next) || next->kind == OP_RESTART ||
+	       next->kind == OP_SCALE || next->kind == OP_DRAIN || some_slot_waits(a);
+}
+
+/* The requests that waited for the head wait for the next operation from now on. If that is a stop, they fail, since
+ * the slots won't come up. */
+static void
+supersede_head(struct app *a)
+{
+	struct op *op = a->ops, *next = op->next;
+	size_t n = op->requests_len + next->requests_len;
+	char text[ACTION_TEXT_MAX];
+
+	if (!is_ending(next) && ARRAY_RESIZE(next->requests, n) == 0) {
+		/* An operation that began under another master has no requests. */
+		if (op->requests_len > 0)
+			memcpy(next->requests + next->requests_len, op->requests,
+			    op->requests_len * sizeof(struct request *));
+		next->requests_len = n;
+		op->requests_len = 0;
+	}
+	text_format(text, "superseded by %s", op_names[next->kind]);
+	opqueue_end_head(a, true, text);
+}
+
+/* --- before the head begins ----------------------------------------------------------------- */
+
+enum verdict { VERDICT_BEGIN, VERDICT_WAIT, VERDICT_REFUSE };
+
+/* Returns the generation whose workers the operation starts, or NULL if it starts none. */
+static struct generation *
+generation_to_start(const struct app *a, const struct op *op)
+{
+	switch (op->kind) {
+	case OP_START:
+		return a->generation;
+	case OP_RESTART:
+		return op->target;
+	case OP_RELOAD:
+		return app_is_meant_to_run(a) && !op->step.skips ? op->target : NULL;
+	case OP_RUN:
+		return a->wanted == APP_RUN ? a->generation : NULL;
+	case OP_STOP:
+	case OP_ROLLBACK:
+	case OP_SCALE:
+	case OP_DRAIN:
+	case OP_RESUME:
+	case OP_REMOVE:
+	case OP_KIND_MAX:
+		break;
+	}
+	return NULL;
+}
+
+/* A start waits for the apps that come first, unless some worker runs already. So does a restart, while the
+ * workers serve that it will stop: else the app would be down for as long as another one is. */
+static bool
+has_order(const struct app *a, const struct op *op)
+{
+	bool any = app_is_asleep(a);
+
+	for (unsigned i = 0; i < a->slots_len && !any; i++)
+		any = a->slots[i]->current != NULL;
+	return any ? op->kind == OP_RESTART : op->kind == OP_START && !op->unordered;
+}
+
+/* Returns true, with the cause in text, if the app waits for a dependency that keeps failing. */
+static bool
+has_failing_dependency(
+    const struct app *a, const struct op *op, const struct app *other, char text[ACTION_TEXT_MAX])
+{
+	char cause[ACTION_TEXT_MAX];
+
+	if (firststart_is_patient(a, op))
+		return false;
+	/* Reloads of single apps can make a cycle of `after`. */
+	for (const struct app *n = a->core->apps; n && other; n = n->next) {
+		/* A later deploy waits for this operation. */
+		bool is_outdated = retry_is_imminent(other) &&
+		                   !(deploy_has_step(other->ops) && deploy_has_step(op));
+
+		if (!is_outdated && operation_keeps_failing(other, cause)) {
+			text_format(text, "%s is waiting for %s", a->name, cause);
+			return true;
+		}
+		other = app_waits_for(other);
+	}
+	return false;
+}
+
+/* An operator's start gives the failed migration that it waits for another attempt. Returns true if it did. */
+static bool
+retry_migration(struct op *op, const struct app *failed)
+{
+	struct app *other = core_find_app(failed->core, failed->name);
+
+	if (op->kind != OP_START || !op->asked || op->retried || op->step.from || other->ops ||
+	    !app_is_migration(other) || releasecommand_is_missing(other->generation) ||
+	    order_find(other, other->generation, &failed) != ORDER_UP)
+		return false;
+	op->retried = true;
+	operation_retry_failed(other);
+	return true;
+}
+
+/* Runs the release command of g, unless it is running or waiting for its next attempt. */
+static void
+await_release(struct app *a, struct op *op, struct generation *g)
+{
+	char text[ACTION_TEXT_MAX];
+
+	if (a->release.of)
+		return;
+	if (!timer_is_armed(&a->release.timer))
+		releasecommand_begin(a, g);
+	else if (!firststart_is_patient(a, op) && operation_keeps_failing(a, text))
+		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
+}
+
+/* An app that rests until its retries resume has no worker to replace, and still has to wait for other apps. */
+static bool
+is_really_start(const struct app *a, const struct op *op)
+{
+	return a->retry.generation && a->wanted == APP_REST &&
+	       (op->kind == OP_RESTART ? !app_lives(a) : op->kind == OP_RELOAD && !op->step.undoes);
+}
+
+/* The first workers of a generation wait for its release command, too. Fills text when it refuses the
+ * operation. */
+static enum verdict
+judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
+{
+	struct generation *g;
+	const struct app *other;
+	const char *failure;
+	enum order order = ORDER_UP;
+
+	if (is_really_start(a, op))
+		op->kind = OP_START;
+	if (op->step.stage == STAGE_WAITS || op->step.stage == STAGE_HALTED ||
+	    retry_awaits_migration(a, op))
+		return VERDICT_WAIT;
+	if (op->kind == OP_STOP && (a->ordered = order_delays_stop(a)))
+		return VERDICT_WAIT;
+	if (op->kind == OP_START && op->target)
+		operation_choose_release(a, op);
+	g = generation_to_start(a, op);
+	if (has_order(a, op))
+		order = order_find(a, g, &other);
+	/* The apps that it was waiting for may have given way to the same deploy. */
+	if (op->told && op->kind == OP_START && g->conf->after && op->step.stage == STAGE_NONE &&
+	    op->next && op->next->step.stage != STAGE_NONE && op->next->kind == OP_RELOAD &&
+	    !a->release.of)
+		return VERDICT_WAIT;
+	if (order == ORDER_FAILED && retry_migration(op, other))
+		order = order_find(a, g, &other);
+	if (order == ORDER_FAILED) {
+		text_format(text, "%s depends on %s, which failed%s", a->name, other->name,
+		    op->kind == OP_RESTART ? "; its current workers keep running" : "");
+		return VERDICT_REFUSE;
+	}
+	a->ordered = order == ORDER_WAITS;
+	op->retried |=
+	    a->ordered && other->ops && other->ops->asked && other->ops->kind == OP_START;
+	if (a->ordered && has_failing_dependency(a, op, other, text)) {
+		op->unordered = op->kind == OP_START && a->retry.had_started;
+		if (op->step.stage != STAGE_NONE ||
+		    (op->unordered && g->release.code != a->retry.generation->release.code))
+			return VERDICT_REFUSE;
+		/* The operation stays, so the app starts once the dependency is up, or at once if its
+		 * retries were not waiting for that. */
+		request_settle_all(a->core, &op->requests, &op->requests_len, true, text);
+		a->ordered = !op->unordered;
+	}
+	if (a->ordered)
+		return VERDICT_WAIT;
+	if (!releasecommand_is_missing(g))
+		return op->step.stage == STAGE_RELEASE || sleep_wake_for(a, op) ? VERDICT_WAIT
+		                                                                : VERDICT_BEGIN;
+	failure = releasecommand_take_failure(a, g);
+	if (failure) {
+		text_set(text, failure);
+		return VERDICT_REFUSE;
+	}
+	await_release(a, op, g);
+	return VERDICT_WAIT;
+}
+
+/* Ends the head, which can't begin. If that was a start, the slots of the app count as failed, not as resting. */
+static void
+refuse_head(struct app *a, const char *text)
+{
+	a->ordered = false;
+	if (a->ops->kind == OP_START)
+		a->wanted = APP_RUN;
+	if (a->ops->kind == OP_START && !a->retry.generation && app_fail_resting(a, text) > 0)
+		note_app(a, NOTE_SLOT_FAILED, true,
+		    "not started: %s; run `brood start %s` to retry", text, a->name);
+	opqueue_end_head(a, true, text);
+}
+
+/* A rollback takes back a reload or restart that waits for its release command, and ends the command. No worker of
+ * the new generation has started yet. */
+static void
+take_release_back(struct app *a)
+{
+	releasecommand_end(a, false);
+	a->ops->next->starting = true;
+	opqueue_end_head(a, true, ROLLOUT_TAKEN_BACK);
+}
+
+/* Returns true if the next operation brings another configuration of what the waiting head would start. */
+static bool
+head_is_outdated(const struct app *a)
+{
+	const struct op *op = a->ops, *next = op->next;
+
+	if (a->release.of || (next->kind != OP_RESTART && next->kind != OP_RELOAD))
+		return false;
+	/* A reload replaces all workers, too, so nobody needs the restart. */
+	return op->kind == OP_START || (op->kind == OP_RESTART && a->ordered);
+}
+
+/* A restart that waits for another app, perhaps for long, holds up no other operation, since the workers serve
+ * meanwhile. Returns false if the head is no such restart. */
+static bool
+give_up_restart(struct app *a)
+{
+	const struct op *op = a->ops;
+	const struct app *other = app_waits_for(a);
+	char text[ACTION_TEXT_MAX];
+
+	if (op->kind != OP_RESTART || !a->ordered || !other)
+		return false;
+	text_format(text,
+	    "%s was not restarted: it was still waiting for %s when `%s` was requested", a->name,
+	    other->name, op_names[op->next->kind]);
+	opqueue_end_head(a, true, text);
+	return true;
+}
+
+/* The head waits to begin. Returns true if it has made room for the next operation. */
+static bool
+yield_to_next(struct app *a)
+{
+	const struct op *op = a->ops;
+	struct op *next = op->next;
+
+	if (!next || op->step.stage != STAGE_NONE || op->kind == OP_STOP)
+		return false;
+	if (next->kind == OP_ROLLBACK && (op->kind == OP_RELOAD || op->kind == OP_RESTART)) {
+		take_release_back(a);
+		return true;
+	}
+	if (op->kind == OP_START && retry_gives_way(a)) {
+		supersede_head(a);
+		return true;
+	}
+	/* A reload that replaces a start becomes a start, which gives the slots its generation before the release
+	 * command has run. It stays a reload if a slot is about to restart on its own. */
+	if (next->kind == OP_STOP || (next->kind == OP_REMOVE && a->ordered))
+		releasecommand_end(a, false);
+	else if (!head_is_outdated(a))
+		return give_up_restart(a);
+	else if (op->kind == OP_START && next->kind == OP_RELOAD && !some_slot_waits(a))
+		next->kind = OP_START;
+	supersede_head(a);
+	return true;
+}
+
+/* Begins the head, or ends it. Returns false if it waits. */
+static bool
+settle_head(struct app *a)
+{
+	char text[ACTION_TEXT_MAX];
+
+	switch (judge_head(a, a->ops, text)) {
+	case VERDICT_BEGIN:
+		operation_begin(a, a->ops);
+		return true;
+	case VERDICT_REFUSE:
+		refuse_head(a, text);
+		return true;
+	case VERDICT_WAIT:
+		break;
+	}
+	return yield_to_next(a);
+}
+
+/* A step of a deploy that has succeeded waits for the others. */
+static bool
+may_end(const struct app *a, const struct op *op)
+{
+	char text[ACTION_TEXT_MAX];
+
+	return op->step.stage == STAGE_NONE || operation_has_failed(a, op, text);
+}
+
+void
+opqueue_advance(struct app *a)
+{
+	for (;;) {
+		struct op *op = a->ops;
+
+		a->ordered = false;
+		app_settle_slots(a);
+		if (!op && retry_resume(a))
+			continue;
+		if (!op)
+			return;
+		if (!op->running) {
+			if (settle_head(a))
+				continue;
+			return;
+		}
+		if (op->kind == OP_RESTART && !app_lives(a)) {
+			op->kind = OP_START;
+			op->starting = true;
+			op->running = false;
+			continue;
+		}
+		if (op->next && rollout_is_held(a)) {
+			rollout_end_hold(a);
+			continue;
+		}
+		/* No timeout ends a migration, so nothing else would let the stop through. */
+		if (op->next && is_ending(op->next) && op->step.stage == STAGE_NONE &&
+		    a->rollout.state == ROLLOUT_FORWARD && migration_is_running(a)) {
+			rollout_fail(a, "stopped by an operator");
+			continue;
+		}
+		if (op->step.stage == STAGE_NONE && a->rollout.state == ROLLOUT_FORWARD &&
+		    retry_find_replacement(a)) {
+			rollout_fail(a, RETRY_SUPERSEDED);
+			continue;
+		}
+		if (operation_is_over(a, op) && may_end(a, op))
+			operation_end(a, op);
+		else if (head_is_superseded(a))
+			supersede_head(a);
+		else
+			return;
+	}
+}

@@ -1,0 +1,229 @@
+/*
+ * order: the key `after`. An app starts when the apps that it names are up, and stops before them. An
+ * app that nobody wants to run is not waited for. A restart waits before it stops the old workers.
+ */
+#include "broodd/core/ops/order.h"
+
+#include <string.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/ops/migration.h"
+
+static bool
+starts_app(const struct op *op)
+{
+	return op->kind == OP_START || op->kind == OP_RESTART || op->step.starts;
+}
+
+/* Returns true if an operation that waits will start the app. A deploy counts only for a migration, and not if it
+ * may be waiting for the app that asks. */
+static bool
+is_coming(const struct app *a, const struct app *asker)
+{
+	bool counts_deploy = !deploy_has_step(asker->ops) && app_is_migration(a);
+
+	for (const struct op *op = a->ops; op && (counts_deploy || op->step.stage == STAGE_NONE);
+	     op = op->next)
+		if (starts_app(op))
+			return true;
+	return false;
+}
+
+/* A command has left the app without a worker, and its retries resume when its queue is empty. But a deploy in
+ * that queue may be waiting for the operation that asks, unless that gives way (retry.h). */
+static enum order
+state_until_retry(const struct app *a, const struct app *asker)
+{
+	bool gives_way = asker->retry.generation && deploy_stage_of(asker) == STAGE_NONE;
+
+	return deploy_has_step(a->ops) && deploy_has_step(asker->ops) && !gives_way ? ORDER_FAILED
+	                                                                            : ORDER_WAITS;
+}
+
+/* Returns true if the migration has succeeded under this master, so that only a command has run it again. Its
+ * failure then belongs to that command, and not to the boot of the app that asks. */
+static bool
+has_only_failed_again(const struct app *a, const struct app *asker)
+{
+	return asker->ops && !asker->ops->asked && asker->has_served && app_is_migration(a) &&
+	       generation_has_served(a->served) && a->served->brought.number != 0;
+}
+
+/* A server is up when one of its workers serves, and a migration when it has done its work. It may have been
+ * taken for a daemon before any app came after it. */
+static enum order
+state_of(const struct app *a, const struct app *asker)
+{
+	unsigned ended = 0, done = 0;
+
+	if (a->wanted != APP_RUN && a->retry.generation)
+		return state_until_retry(a, asker);
+	if (a->wanted != APP_RUN)
+		return a->wanted == APP_REST && is_coming(a, asker) ? ORDER_WAITS : ORDER_UP;
+	if (schedule_is_set(a->generation) || app_is_asleep(a))
+		return ORDER_UP;
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+		/* A deploy starts the other slots only after the apps that come after this one. */
+		bool is_held =
+		    i > 0 && s->state == SLOT_RESTING && deploy_stage_of(a) == STAGE_FIRST;
+		bool is_done = s->drained || slot_is_done(s) || is_held;
+
+		if (s->state == SLOT_SERVING && !migration_fits(a, s->generation->conf))
+			return ORDER_UP;
+		done += is_done;
+		ended += is_done || s->state == SLOT_FAILED || s->state == SLOT_EXITED;
+	}
+	if (done == a->target_len)
+		return ORDER_UP;
+	if (ended == a->target_len && a->retry.generation)
+		return state_until_retry(a, asker);
+	if (ended == a->target_len && has_only_failed_again(a, asker))
+		return ORDER_UP;
+	return ended == a->target_len ? ORDER_FAILED : ORDER_WAITS;
+}
+
+enum order
+order_find(const struct app *a, const struct generation *g, const struct app **ret)
+{
+	char *const *names = g ? g->conf->after : NULL;
+	enum order worst = ORDER_UP;
+
+	*ret = NULL;
+	for (; names && *names; names++) {
+		const struct app *b = core_find_app(a->core, *names);
+		enum order state = b && b != a ? state_of(b, a) : ORDER_UP;
+
+		if (state <= worst)
+			continue;
+		worst = state;
+		*ret = b;
+	}
+	return worst;
+}
+
+const struct app *
+app_waits_for(const struct app *a)
+{
+	const struct op *op = a->ops;
+	const struct app *ret = NULL;
+
+	if (!op || op->running)
+		return NULL;
+	if (op->kind == OP_RESTART && a->wanted == APP_RUN)
+		(void)order_find(a, op->target, &ret);
+	else if (op->kind == OP_START && (a->wanted != APP_RUN || a->ordered))
+		(void)order_find(a, a->generation, &ret);
+	return ret;
+}
+
+void
+order_tell(struct app *a)
+{
+	const struct app *other = a->ordered ? app_waits_for(a) : NULL;
+
+	if (!other || a->ops->told)
+		return;
+	a->ops->told = true;
+	note_app(a, NOTE_ORDER_WAITING, false, "%s once %s is up (see `after`)",
+	    a->ops->kind == OP_RESTART ? "restarts" : "starts", other->name);
+}
+
+bool
+order_names(const struct generation *g, const struct app *first)
+{
+	char *const *names = g ? g->conf->after : NULL;
+
+	for (; names && *names; names++)
+		if (strcmp(*names, first->name) == 0)
+			return true;
+	return false;
+}
+
+/* Returns true if an earlier run has shown that the app is no daemon. */
+static bool
+has_run_to_end(const struct app *a)
+{
+	const struct slot *s = a->target_len > 0 ? a->slots[0] : NULL;
+
+	return (s && (slot_is_done(s) || (s->before && s->before_done))) ||
+	       (a->migrated_place != 0 && a->generation && !a->generation->conf->release);
+}
+
+/* An app with autostart = no must not make a start wait for the exit of what may be a daemon. */
+static bool
+will_follow(const struct app *a, const struct generation *g, const struct app *first)
+{
+	if (!order_names(g, first))
+		return false;
+	for (const struct op *op = a->ops; op; op = op->next)
+		if (starts_app(op))
+			return true;
+	return g->conf->autostart || app_is_meant_to_run(a) || has_run_to_end(first);
+}
+
+bool
+order_has_follower(const struct app *first)
+{
+	for (const struct app *a = first->core->apps; a; a = a->next) {
+		const struct op *op = a->ops;
+
+		while (op && !will_follow(a, op->target, first))
+			op = op->next;
+		if (a != first && (op || will_follow(a, a->generation, first)))
+			return true;
+	}
+	return false;
+}
+
+bool
+order_is_needed(const struct app *a)
+{
+	for (const struct app *b = a->core->apps; b; b = b->next)
+		if (b != a && order_names(b->generation, a) &&
+		    (b->wanted == APP_RUN || app_lives(b)))
+			return true;
+	return false;
+}
+
+/* Returns the first stop in the app's queue, or NULL. Stops within a deploy are skipped: they may never run. */
+static struct op *
+find_stop(const struct app *a)
+{
+	struct op *op = a->ops;
+
+	while (op && (op->kind != OP_STOP || op->step.stage != STAGE_NONE))
+		op = op->next;
+	return op;
+}
+
+bool
+order_delays_stop(const struct app *a)
+{
+	for (const struct app *b = a->core->apps; b && !a->ops->unordered; b = b->next)
+		if (b != a && order_names(b->generation, a) && find_stop(b))
+			return true;
+	return false;
+}
+
+/* After reloads of single apps, each may come after the other. */
+bool
+order_break_cycle(struct core *c)
+{
+	struct app *waits = NULL;
+
+	for (struct app *a = c->apps; a; a = a->next) {
+		const struct op *op = find_stop(a);
+
+		if (op && (op != a->ops || !a->ordered))
+			return false;
+		waits = op ? a : waits;
+	}
+	if (waits)
+		waits->ops->unordered = true;
+	return waits != NULL;
+}

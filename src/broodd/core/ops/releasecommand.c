@@ -1,0 +1,121 @@
+/*
+ * releasecommand: the command of the key `release`, for instance the migration of a database. It runs once for
+ * each generation, before the first worker of that generation starts. The operation that wants such a
+ * worker waits at the head of the queue meanwhile, and the workers of the old generation go on.
+ */
+#include "broodd/core/ops/releasecommand.h"
+
+#include "lib/util/units.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/model/random.h"
+
+bool
+releasecommand_is_missing(const struct generation *g)
+{
+	return g && g->conf->release && !g->released;
+}
+
+bool
+releasecommand_any_runs(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->release.of)
+			return true;
+	return false;
+}
+
+void
+releasecommand_begin(struct app *a, struct generation *g)
+{
+	struct action *act = action_push_app(a, ACTION_RUN_COMMAND);
+
+	act->launch = g->launch;
+	act->generation = g->number;
+	a->release.of = generation_ref(g);
+	a->release.since_us = a->core->now_us;
+	a->release.given_up = false;
+	if (!g->retries || a->release.attempts == 0) {
+		a->release.attempts = 0;
+		a->release.trying_us = a->core->now_us;
+	}
+	note_app(a, NOTE_RELEASE_STARTED, false, "running %s before starting workers",
+	    g->conf->release[0]);
+}
+
+void
+releasecommand_end(struct app *a, bool now)
+{
+	if (!a->release.of || (a->release.given_up && !now))
+		return;
+	a->release.given_up = true;
+	action_push_app(a, ACTION_END_COMMAND)->end_command.now = now;
+}
+
+static void
+on_failure(struct app *a, struct generation *g, const char *what)
+{
+	struct release_command *r = &a->release;
+	struct core *c = a->core;
+	const char *advice = migration_advise(a, g);
+	uint64_t delay_us;
+	char delay[32];
+
+	/* An operator who started several apps gets this text, too, so it names the app. */
+	text_format(r->failure, "%s: release = %s: %.*s%s", a->name, g->conf->release[0],
+	    *advice ? ACTION_TEXT_MAX / 3 : ACTION_TEXT_MAX, what, advice);
+	switch (migration_judge(a, g, ++r->attempts, r->trying_us, what)) {
+	case MIGRATION_EXCUSED:
+		g->released = true;
+		break;
+	case MIGRATION_RETRIES:
+		delay_us = backoff_delay_us(g->conf, r->attempts - 1, core_random(c));
+		timer_arm(&c->timers, &r->timer, c->now_us + delay_us);
+		units_format_age_ms(delay_us / 1000, delay, sizeof(delay));
+		note_app(a, NOTE_RELEASE_FAILED, true, "release = %s: %s; next attempt in %s",
+		    g->conf->release[0], what, delay);
+		break;
+	case MIGRATION_FAILS:
+		r->failed = g->number;
+		note_app(a, NOTE_RELEASE_FAILED, true,
+		    "release = %s: %s; the new version was not started", g->conf->release[0], what);
+		break;
+	}
+}
+
+void
+releasecommand_on_ended(struct app *a, bool ok, const char *what)
+{
+	struct generation *g = a->release.of;
+	char age[32];
+
+	if (!g)
+		return;
+	units_format_age_ms((a->core->now_us - a->release.since_us) / 1000, age, sizeof(age));
+	g->released = ok;
+	migration_note_run(a, g, ok);
+	if (!ok && a->release.given_up) {
+		note_app(a, NOTE_RELEASE_FAILED, true, "%s was stopped after %s",
+		    g->conf->release[0], age);
+	} else if (ok) {
+		note_app(
+		    a, NOTE_RELEASE_DONE, false, "%s finished after %s", g->conf->release[0], age);
+	} else {
+		on_failure(a, g, what);
+	}
+	if (!timer_is_armed(&a->release.timer))
+		a->release.attempts = 0;
+	a->release.of = NULL;
+	generation_unref(a->core, g);
+}
+
+const char *
+releasecommand_take_failure(struct app *a, const struct generation *g)
+{
+	if (a->release.failed != g->number || a->release.of)
+		return NULL;
+	a->release.failed = 0;
+	return a->release.failure;
+}

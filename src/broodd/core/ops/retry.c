@@ -1,0 +1,199 @@
+/*
+ * Carries an app's retries across the commands that are typed during its outage.
+ */
+#include "broodd/core/ops/retry.h"
+
+#include "broodd/core/slots/app.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/deploy/deploy.h"
+#include "broodd/core/slots/down.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/operation.h"
+#include "broodd/core/ops/opqueue.h"
+#include "broodd/core/deploy/rollback.h"
+
+static bool
+has_starting_worker(const struct app *a)
+{
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (a->slots[i]->state == SLOT_STARTING)
+			return app_count_ready(a) == 0;
+	return false;
+}
+
+/* A process that has been asked for may be running already. */
+static bool
+is_migrating(const struct app *a)
+{
+	const struct worker *w = a->target_len > 0 ? a->slots[0]->current : NULL;
+
+	return migration_is_running(a) ||
+	       (w && w->state == WORKER_IDLE && migration_is_of(a, w->generation));
+}
+
+void
+retry_note(struct app *a)
+{
+	/* A deploy may still take back the generation that it has started. */
+	if (a->retry.generation || deploy_stage_of(a) > STAGE_WAITS || !down_is_retried(a))
+		return;
+	a->retry.generation = generation_ref(a->generation);
+	a->retry.had_started = app_has_starting_slot(a);
+}
+
+void
+retry_forget(struct app *a)
+{
+	generation_assign(a->core, &a->retry.generation, NULL);
+	a->retry.had_started = false;
+}
+
+void
+retry_on_gave_up(const struct slot *s)
+{
+	const struct generation *noted = s->app->retry.generation;
+
+	if (noted && noted->release.number == s->generation->release.number &&
+	    !migration_is_of(s->app, s->generation))
+		retry_forget(s->app);
+}
+
+/* --- after a command ------------------------------------------------------------------------ */
+
+/* Returns true if no slot is up, has had the run that it was meant to have, or will be tried again. */
+static bool
+is_abandoned(const struct app *a)
+{
+	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+		bool is_stuck =
+		    s->state == SLOT_FAILED || (s->state == SLOT_RESTING && !s->drained) ||
+		    (s->state == SLOT_EXITED && !slot_is_done(s) && app_is_migration(a));
+
+		if (!is_stuck)
+			return false;
+	}
+	return true;
+}
+
+static bool
+is_rejected(const struct app *a, const struct generation *g)
+{
+	return rollback_is_rejected(a->core, a, g->release.code);
+}
+
+/* The slots keep retrying what a start or a restart has given them, such as a new password. Exceptions are a
+ * migration, which gets one attempt, and code that has been turned down. */
+static bool
+must_go_back(const struct app *a, const struct op *op)
+{
+	if (a->generation == a->retry.generation || app_count_ready(a) + app_count_done(a) > 0)
+		return false;
+	if (app_is_migration(a))
+		return !has_starting_worker(a);
+	return op->failure[0] != '\0' && is_rejected(a, a->generation) &&
+	       !is_rejected(a, a->retry.generation);
+}
+
+void
+retry_on_end(struct app *a, const struct op *op, bool failed)
+{
+	if (!a->retry.generation || a->core->shutdown != SHUTDOWN_NONE)
+		return;
+	/* Without a rollout, a rollback takes effect even if its workers fail. */
+	if (op->step.undoes && op->target == a->served && op->target == a->generation)
+		generation_assign(a->core, &a->retry.generation, a->generation);
+	if (!failed && a->wanted == APP_RUN) {
+		retry_forget(a);
+	} else if (failed && (is_abandoned(a) || must_go_back(a, op))) {
+		app_rest(a, APP_REST, CAUSE_ROLLOUT_FAILED, "about to be retried", false);
+		operation_take_target(a, a->retry.generation);
+	}
+}
+
+bool
+retry_resume(struct app *a)
+{
+	struct core *c = a->core;
+	bool starts = a->retry.generation && a->wanted == APP_REST && c->shutdown == SHUTDOWN_NONE;
+
+	if (starts && opqueue_add(a, OP_START, &(struct op_args){.slot = -1}, NULL) != 0) {
+		/* Out of memory: the timer brings the app back here. */
+		timer_arm(&c->timers, &a->release.timer, c->now_us + CORE_SPAWN_RETRY_MS * 1000);
+		return false;
+	}
+	if (starts)
+		a->ops->unordered = a->retry.had_started;
+	retry_forget(a);
+	return starts;
+}
+
+/* --- a command's own attempt ---------------------------------------------------------------- */
+
+static bool
+makes_attempt(const struct op *op)
+{
+	return op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD ||
+	       op->kind == OP_ROLLBACK;
+}
+
+/* Tools repeat `start` and `apply`, so those must not keep interrupting a slow start. */
+static bool
+is_repetition(const struct app *a, const struct op *op)
+{
+	const struct generation *tried = a->rollout.to ? a->rollout.to : a->generation;
+
+	if (op->kind == OP_RESTART || op->kind == OP_ROLLBACK || op->step.undoes || op->starting)
+		return false;
+	return !op->target || (op->target->intent == INTENT_START &&
+	                          op->target->release.number == tried->release.number);
+}
+
+bool
+retry_joins_attempt(const struct app *a, const struct op *op)
+{
+	return a->retry.generation && op->kind == OP_START && op->step.stage == STAGE_NONE &&
+	       is_repetition(a, op) && has_starting_worker(a);
+}
+
+bool
+retry_awaits_migration(const struct app *a, const struct op *op)
+{
+	return a->retry.generation && makes_attempt(op) && is_migrating(a) &&
+	       !retry_joins_attempt(a, op);
+}
+
+const struct op *
+retry_find_replacement(const struct app *a)
+{
+	if (!a->retry.generation || !a->ops->running || !has_starting_worker(a) || is_migrating(a))
+		return NULL;
+	for (const struct op *op = a->ops->next; op; op = op->next)
+		if (makes_attempt(op) && !is_repetition(a, op))
+			return op;
+	return NULL;
+}
+
+bool
+retry_gives_way(const struct app *a)
+{
+	if (!a->retry.generation || a->release.of)
+		return false;
+	if (a->ops->running && has_starting_worker(a))
+		return retry_find_replacement(a) || retry_joins_attempt(a, a->ops->next);
+	for (const struct op *op = a->ops->next; op; op = op->next)
+		if (makes_attempt(op) || op->kind == OP_STOP || op->kind == OP_REMOVE)
+			return app_count_ready(a) == 0;
+	return false;
+}
+
+bool
+retry_is_imminent(const struct app *a)
+{
+	for (const struct op *op = a->ops; op && a->retry.generation; op = op->next)
+		if (makes_attempt(op) && !op->running &&
+		    (op != a->ops || !timer_is_armed(&a->release.timer)))
+			return true;
+	return false;
+}

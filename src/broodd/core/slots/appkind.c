@@ -1,0 +1,296 @@
+/*
+ * appkind: decides from a worker's behaviour what kind of program the app runs, and remembers where
+ * each slot's worker listened, since the next worker has to listen there again.
+ *
+ *   accepts a connection of the master's, speaks on the channel, asks the master to listen   shares
+ *   listens only at addresses that it bound itself                                           binds
+ *   does none of that and stays alive                                                        a job
+ *
+ * The last worker that became ready decides the kind of its app. Only programs that share use the
+ * socket of the key `offer`; for all others the master shuts that socket down. A program that does its work
+ * and ends before it is ready is a job, too.
+ */
+#include "broodd/core/slots/appkind.h"
+
+#include <stdio.h>
+#include <string.h>
+
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/life/readiness.h"
+#include "broodd/core/deploy/rollback.h"
+#include "broodd/core/life/settle.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/life/worker.h"
+
+/* Returns the index of the address, or at->len. */
+static unsigned
+find_address(const struct addresses *at, const char *address)
+{
+	unsigned i = 0;
+
+	while (i < at->len && strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
+		i++;
+	return i;
+}
+
+bool
+addresses_contain(const struct addresses *at, const char *address)
+{
+	return find_address(at, address) < at->len;
+}
+
+static void
+add_address(struct addresses *at, const char *address)
+{
+	if (at->len < ADDRESSES_MAX && !addresses_contain(at, address))
+		(void)snprintf(at->text[at->len++], sizeof(at->text[0]), "%s", address);
+}
+
+static enum app_kind
+kind_of(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	if (w->shown.takes || g->epollsets)
+		return KIND_SHARES;
+	/* Earlier workers accepted on the offered socket, so this one was not tested; or workers
+	 * share one socket, and a test can't tell which of them accepts. */
+	if (g->offered &&
+	    (w->app->kind == KIND_SHARES || (!g->plan.addressable && !w->shown.listens)))
+		return KIND_SHARES;
+	if (g->plan.asks_to_listen)
+		return w->shown.listens ? KIND_SHARES : KIND_JOB;
+	if (w->speaks && (!w->shown.listens || g->offered || g->conf->listen_len > 0))
+		return KIND_SHARES;
+	if (w->shown.listens)
+		return KIND_BINDS;
+	return g->conf->listen_len > 0 ? KIND_SHARES : KIND_JOB;
+}
+
+void
+appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w)
+{
+	g->offered = false;
+	rollback_touch(a); /* the saved instance remembers how the offer was used */
+	for (struct worker *other = a->core->workers; other; other = other->by_id.next)
+		if (other != w && other->generation == g)
+			ready_end_test(other);
+}
+
+/* Shuts the offered socket down, since no worker accepts there. */
+static void
+withdraw_offer(struct app *a, struct generation *g, const struct worker *w)
+{
+	action_push_app(a, ACTION_WITHDRAW)->launch = g->launch;
+	appkind_lose_offer(a, g, w);
+}
+
+void
+appkind_drop_offer(struct worker *w, const char *reason)
+{
+	struct generation *g = w->generation;
+	struct slot *s = w->slot;
+	bool is_current = s->current == w;
+
+	if (w->cause != CAUSE_NONE || s->spare)
+		return;
+	for (const struct worker *other = w->app->core->workers; other; other = other->by_id.next)
+		if (other->generation == g && worker_serves(other) && other->shown.takes)
+			return;
+	if (g->offered)
+		withdraw_offer(w->app, g, w);
+	if (worker_serves(w)) {
+		worker_want_replacement(w, CAUSE_REQUEST, reason, 0);
+		return;
+	}
+	if (w->probing)
+		worker_probe(w, PROBE_NONE);
+	/* If w was a replacement, whatever asked for it asks again. */
+	worker_leave(w, CAUSE_REQUEST, reason, false);
+	if (is_current)
+		slot_start(s, reason);
+}
+
+bool
+worker_has_lost_offer(const struct worker *w)
+{
+	return w->cause == CAUSE_REQUEST && w->ready_us == 0;
+}
+
+static bool
+has_lingering_worker(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len && a->kind == KIND_JOB; i++)
+		if (settle_is_lingering(a->slots[i]->current))
+			return true;
+	return false;
+}
+
+/* A job that has crashed while it lingered keeps the offer for its next worker. */
+void
+appkind_advance(struct app *a)
+{
+	struct generation *g = a->generation;
+
+	if (!g || !g->offered || a->kind == KIND_SHARES)
+		return;
+	if (a->target_len > 0 && app_count_done(a) >= a->target_len && app_is_empty(a))
+		a->kind = KIND_JOB;
+	else if (a->kind != KIND_JOB || has_lingering_worker(a) ||
+	         (a->wanted == APP_RUN && app_count_ready(a) == 0))
+		return;
+	withdraw_offer(a, g, NULL);
+}
+
+/* During a rollout, the first ready worker of the new program already decides the kind of the
+ * app. */
+void
+appkind_settle(struct worker *w)
+{
+	struct generation *g = w->generation;
+	struct slot *s = w->slot;
+
+	w->app->kind = kind_of(w);
+	if (g->offered && w->app->kind != KIND_SHARES && !has_lingering_worker(w->app))
+		withdraw_offer(w->app, g, w);
+	if (s->current != w)
+		return;
+	s->at = w->shown.at;
+	s->at_generation = g->number;
+	s->at_number = w->number;
+}
+
+static void
+remove_address(struct addresses *at, const char *address)
+{
+	unsigned i = find_address(at, address);
+
+	if (i < at->len)
+		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
+}
+
+const char *
+addresses_find_port(const struct addresses *at, const char *address)
+{
+	const char *port = strrchr(address, ':');
+
+	for (unsigned i = 0; port && i < at->len; i++) {
+		const char *other = strrchr(at->text[i], ':');
+
+		if (other && strcmp(other, port) == 0)
+			return at->text[i];
+	}
+	return NULL;
+}
+
+const char *
+appkind_find_decoy(const struct worker *w, const char *address)
+{
+	return addresses_find_port(&w->shown.decoys, address);
+}
+
+void
+appkind_add_decoy(struct worker *w, const char *address)
+{
+	const char *earlier = appkind_find_decoy(w, address);
+
+	if (earlier)
+		remove_address(&w->shown.decoys, earlier);
+	add_address(&w->shown.decoys, address);
+}
+
+/* A worker that is starting has not replaced the addresses of its slot yet. */
+void
+appkind_forget(struct worker *w, const char *address)
+{
+	remove_address(&w->shown.at, address);
+	if (worker_serves(w) && w->slot->current == w)
+		remove_address(&w->slot->at, address);
+}
+
+void
+appkind_listens(struct worker *w, const char *address)
+{
+	const struct core *c = w->app->core;
+	uint64_t timeout_us = w->generation->conf->ready_timeout_ms * 1000;
+
+	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
+	 * there, too, and could not do so in time. A worker with a decoy cannot get ready without one. */
+	if (address && (c->now_us <= w->start_us + timeout_us || appkind_find_decoy(w, address)))
+		add_address(&w->shown.at, address);
+	w->shown.listens = true;
+	if (worker_serves(w))
+		appkind_settle(w);
+}
+
+bool
+appkind_remembers(const struct app *a, const char *address)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (a->slots[i]->at_generation != 0 && addresses_contain(&a->slots[i]->at, address))
+			return true;
+	return false;
+}
+
+bool
+appkind_ignores_offer(const struct worker *w)
+{
+	return w->shown.listens && w->shown.judged && !w->shown.takes;
+}
+
+bool
+appkind_needs_vacancy(const struct app *a, const struct generation *g)
+{
+	if (schedule_is_set(g))
+		return true; /* a job never runs twice at a time */
+	if (appkind_remembers(a, ADDRESS_UNSHARED))
+		return true;
+	switch (g->conf->handover) {
+	case HANDOVER_AFTER:
+		return true;
+	case HANDOVER_AUTO:
+		return a->kind == KIND_JOB;
+	case HANDOVER_BESIDE:
+	case HANDOVER_MAX:
+		break;
+	}
+	return false;
+}
+
+bool
+appkind_runs_alone(const struct generation *g)
+{
+	return g->conf->one_worker && g->conf->handover == HANDOVER_AFTER && !schedule_is_set(g);
+}
+
+bool
+appkind_is_job(const struct app *a, const struct generation *g)
+{
+	return schedule_is_set(g) ||
+	       (a->kind != KIND_SHARES && a->kind != KIND_BINDS && g->conf->listen_len == 0);
+}
+
+bool
+appkind_is_known_job(const struct app *a, const struct generation *g)
+{
+	return schedule_is_set(g) || g->conf->listen_none || a->kind == KIND_JOB;
+}
+
+unsigned
+appkind_shared_workers(const struct app *a, const struct generation *g)
+{
+	/* `workers = detect` leaves a program that binds its own port at one worker. */
+	bool is_server = a->kind == KIND_BINDS && g->conf->server_workers > 0 &&
+	                 !appkind_remembers(a, ADDRESS_UNSHARED);
+
+	return a->kind == KIND_SHARES || is_server ? g->shared_workers : 0;
+}
+
+unsigned
+appkind_workers(const struct app *a, const struct generation *g)
+{
+	return appkind_shared_workers(a, g) > 0 ? g->shared_workers : g->workers;
+}

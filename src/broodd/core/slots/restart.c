@@ -1,0 +1,422 @@
+/*
+ * restart: see the header.
+ */
+#include "broodd/core/slots/restart.h"
+
+#include <signal.h>
+
+#include "lib/util/units.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/life/death.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/slots/giveup.h"
+#include "broodd/core/life/leave.h"
+#include "broodd/core/ops/migration.h"
+#include "broodd/core/slots/outage.h"
+#include "broodd/core/deploy/proof.h"
+#include "broodd/core/model/random.h"
+#include "broodd/core/slots/relink.h"
+#include "broodd/core/deploy/rollout.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/slots/spare.h"
+#include "broodd/core/life/worker.h"
+
+/* --- whether another worker is wanted -------------------------------------------------------- */
+
+bool
+restart_is_wanted(const struct conf_app *conf, const struct death *d)
+{
+	switch (conf->restart) {
+	case RESTART_ALWAYS:
+		return true;
+	case RESTART_ON_FAILURE:
+		return d->end.code != 0 || d->end.cause == CAUSE_REQUEST;
+	case RESTART_NEVER:
+		return d->end.cause == CAUSE_REQUEST || d->end.cause == CAUSE_SPAWN;
+	case RESTART_MAX:
+		break;
+	}
+	return true;
+}
+
+/* A server that ends is missed, whatever its exit status says. */
+bool
+restart_is_over(const struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = d->generation->conf;
+
+	return d->end.cause == CAUSE_EXIT && d->end.code == 0 && !d->end.daemonised && !s->spare &&
+	       appkind_is_job(s->app, d->generation) &&
+	       (conf->no_restart_codes[0] || !restart_is_wanted(conf, d));
+}
+
+/* --- how long the slot waits ----------------------------------------------------------------- */
+
+/* Returns true if the death says something about the program. It does not if an operator killed the worker, with
+ * `brood kill` or `kill -9`, or if the worker asked to be replaced. */
+static bool
+is_own_fault(const struct death *d)
+{
+	return d->end.cause != CAUSE_OPERATOR && d->end.cause != CAUSE_REQUEST &&
+	       !(d->end.cause == CAUSE_SIGNAL && d->end.signal == SIGKILL);
+}
+
+/* Returns true if the worker died within min_uptime after it was ready. */
+static bool
+died_early(const struct slot *s, const struct death *d)
+{
+	return d->end.was_ready && d->ready_for_us < s->generation->conf->min_uptime_ms * 1000 &&
+	       is_own_fault(d);
+}
+
+/* Returns true if clients were being accepted while the worker was ready. The master sees only a sample of the
+ * connections, so those of all slots count. */
+static bool
+was_serving(const struct slot *s, const struct death *d)
+{
+	uint64_t accepted_us = s->app->accepted_us;
+
+	return accepted_us != 0 && accepted_us + d->ready_for_us >= s->app->core->now_us;
+}
+
+/* The pause before the next start after the death of a worker that was ready. */
+static uint64_t
+delay_after_crash(struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = s->generation->conf;
+	struct core *c = s->app->core;
+
+	if (was_serving(s, d))
+		return backoff_after_serving(&s->backoff, conf, c->now_us);
+	if (died_early(s, d))
+		return backoff_after_early_death(&s->backoff, conf, c->now_us, core_random(c));
+	return backoff_after_crash(&s->backoff, conf, c->now_us, d->ready_for_us);
+}
+
+/* A spare that is started for this slot already counts as its last start, and so does a worker that was
+ * started early, at the time at which it was due: neither makes a crash loop faster. */
+static uint64_t
+line_up(const struct slot *s, uint64_t delay_us)
+{
+	uint64_t now_us = s->app->core->now_us;
+	uint64_t from_us = s->owed_us > s->early_us ? s->owed_us : s->early_us;
+
+	return delay_us > 0 && from_us > now_us ? from_us - now_us + delay_us : delay_us;
+}
+
+/* --- rollouts -------------------------------------------------------------------------------- */
+
+static void
+fail_rollout(struct slot *s, const struct death *d)
+{
+	const char *advice = "";
+	char text[ACTION_TEXT_MAX];
+
+	if (migration_is_of(s->app, d->generation))
+		advice = migration_advise(s->app, d->generation);
+	else if (s->app->rollout.is_slowed && !d->end.was_ready)
+		advice = "; if there is no room for an extra worker, set max_surge = 0 and "
+		         "max_unavailable = 1";
+	text_format(text, "%s.%u: %s%s", s->app->name, s->index, d->reason, advice);
+	rollout_fail(s->app, text);
+}
+
+/* A start without a keeper says nothing about the release. Each slot gets only one more try, so that the rollout
+ * ends even if every keeper dies. */
+static bool
+takes_second_try(struct slot *s, const struct death *d)
+{
+	if (!d->lacked_keeper || d->end.done || s->retried || !rollout_is_active(s->app))
+		return false;
+	s->retried = true;
+	return true;
+}
+
+/* Says after which time a worker died, if that was too early. */
+static void
+describe_crash(const struct slot *s, const struct death *d, char text[ACTION_TEXT_MAX])
+{
+	char age[32];
+
+	units_format_age_ms(d->ready_for_us / 1000, age, sizeof(age));
+	if (died_early(s, d))
+		text_format(text, "%s, %s after it was ready (min_uptime)", d->reason, age);
+	else
+		text_set(text, d->reason);
+}
+
+/* The current worker of the slot ran the release of a rollout, which fails now. */
+static void
+fail_release(struct slot *s, const struct death *d)
+{
+	char text[ACTION_TEXT_MAX];
+	struct death why = *d;
+
+	describe_crash(s, d, text);
+	why.reason = text;
+	slot_set_state(s, SLOT_FAILED, text);
+	fail_rollout(s, &why);
+}
+
+/* Returns true if a worker of a rollout's release has died while any death counts, or too soon. */
+static bool
+refutes_release(const struct slot *s, const struct death *d)
+{
+	const struct app *a = s->app;
+
+	if (a->rollout.state != ROLLOUT_FORWARD || d->generation != a->rollout.to || d->end.done ||
+	    s->next || d->end.cause == CAUSE_OPERATOR)
+		return false;
+	return proof_is_pending(a, d->generation) ||
+	       (is_own_fault(d) && d->ready_for_us < d->generation->conf->proof_ms * 1000);
+}
+
+/* The program of a rollout has crashed so soon or so often that there is a pause before its next start. With such
+ * pauses in several slots the rollout might never end. Returns true if the rollout has taken the slot back. */
+static bool
+fail_crashing_rollout(struct slot *s, const struct death *d)
+{
+	struct app *a = s->app;
+	char text[ACTION_TEXT_MAX];
+	struct death why = *d;
+
+	if (!d->end.was_ready || d->end.cause == CAUSE_OPERATOR || d->end.cause == CAUSE_REQUEST)
+		return false;
+	describe_crash(s, d, text);
+	why.reason = text;
+	if (a->rollout.state == ROLLOUT_FORWARD && d->generation == a->rollout.to) {
+		fail_release(s, d);
+		return true;
+	}
+	if (a->rollout.state == ROLLOUT_BACK && d->generation == s->generation && !s->before)
+		fail_rollout(s, &why);
+	return false;
+}
+
+/* --- what comes next ------------------------------------------------------------------------- */
+
+/* A spare takes the place of a worker that served, at once and on the same socket; what the slot
+ * would have to wait for, the next spare waits for. */
+static bool
+take_over(struct slot *s, const struct death *d)
+{
+	const struct conf_app *conf = s->generation->conf;
+	struct core *c = s->app->core;
+	struct slot *place;
+	uint64_t delay_us;
+
+	if (!d->end.was_ready || d->permanent || !restart_is_wanted(conf, d))
+		return false;
+	if (backoff_is_over(&s->backoff, conf, c->now_us))
+		return false;
+	slot_pick_seat(s);
+	place = spare_take(s, d->reason);
+	if (!place)
+		return false;
+	s->restarts++;
+	delay_us = line_up(s, delay_after_crash(s, d));
+	s->owed_us = c->now_us + delay_us;
+	if (delay_us > 0)
+		slot_back_off(place, delay_us, d->reason);
+	return true;
+}
+
+/* The pause after a failed start, or a failed run of a scheduled job. */
+static uint64_t
+delay_after_failure(struct slot *s, const struct death *d)
+{
+	struct core *c = s->app->core;
+	bool unused;
+
+	if (s->backoff.boot_run == 0)
+		s->trying_us = d->start_us;
+	return backoff_after_boot_death(
+	    &s->backoff, s->generation->conf, c->now_us, core_random(c), &unused);
+}
+
+static void
+restart_by_policy(struct slot *s, const struct death *d)
+{
+	bool is_run = schedule_is_set(s->generation);
+	uint64_t delay_us =
+	    d->end.was_ready && !is_run ? delay_after_crash(s, d) : delay_after_failure(s, d);
+	char text[ACTION_TEXT_MAX];
+
+	s->restarts++;
+	if (delay_us == 0) {
+		slot_start(s, d->reason);
+	} else if (is_run) {
+		slot_back_off(s, delay_us, d->reason);
+	} else if (!fail_crashing_rollout(s, d)) {
+		describe_crash(s, d, text);
+		slot_back_off(s, was_serving(s, d) ? delay_us : line_up(s, delay_us), text);
+	}
+}
+
+/* The worker of a migration has failed. Returns true if it is tried again, or excused. */
+static bool
+spares_migration(struct slot *s, const struct death *d)
+{
+	struct generation *g = d->generation;
+	struct app *a = s->app;
+	bool unused;
+
+	if (s->backoff.boot_run == 0)
+		s->trying_us = d->start_us;
+	g->retries &= !d->permanent && d->end.cause != CAUSE_OPERATOR && !rollout_is_active(a);
+	switch (migration_judge(a, g, s->backoff.boot_run + 1, s->trying_us, d->reason)) {
+	case MIGRATION_FAILS:
+		g->retries = false;
+		return false;
+	case MIGRATION_RETRIES:
+		s->restarts++;
+		slot_back_off(s,
+		    backoff_after_boot_death(
+		        &s->backoff, g->conf, a->core->now_us, core_random(a->core), &unused),
+		    d->reason);
+		break;
+	case MIGRATION_EXCUSED:
+		backoff_on_ready(&s->backoff);
+		relink_on_served(a, g);
+		slot_set_state(s, SLOT_EXITED, d->reason);
+		s->excused = true;
+		break;
+	}
+	return true;
+}
+
+/* The current worker has ended while its replacement starts. */
+static void
+go_on_with_next(struct slot *s, const struct death *d)
+{
+	struct app *a = s->app;
+	bool is_aside = s->next->back == s->back && slot_starts_aside(s, s->next->generation);
+
+	if (d->end.done && s->next->generation == s->generation) {
+		/* No rollout asked for another run, and nothing is left to do. */
+		worker_leave(s->next, CAUSE_SCALE, "finished its work", false);
+		slot_set_state(s, SLOT_EXITED, d->reason);
+		return;
+	}
+	s->restarts++;
+	if (!is_aside && (s->next->seat != s->seat || s->next->back != s->back) &&
+	    !app_find_reader(a, slot_home(s), s->seat) && !s->next->generation->epollsets &&
+	    d->end.was_ready && !appkind_is_job(a, s->next->generation)) {
+		/* The replacement accepts from the other socket, so clients that wait at this one need a worker, too. */
+		struct generation *g = generation_ref(s->next->generation);
+
+		worker_leave(s->next, CAUSE_RELOAD, "restarting in place of the old worker", false);
+		slot_adopt(s, g);
+		generation_unref(a->core, g);
+		slot_start(s, d->reason);
+		return;
+	}
+	/* The replacement becomes the slot's worker, although it has the other socket: no better one can be started. A
+	 * spare that took over and did not get ready leaves the same choice. */
+	s->seat = is_aside ? s->next->seat ^ 1 : s->next->seat;
+	s->back = s->next->back;
+	s->current = s->next;
+	s->next = NULL;
+	slot_adopt(s, s->current->generation);
+	slot_set_state(s, SLOT_STARTING, d->reason);
+}
+
+void
+restart_on_current_gone(struct slot *s, const struct death *d)
+{
+	struct app *a = s->app;
+
+	s->last_code = d->end.code;
+	s->last_signal = d->end.signal;
+	if (s->spare) {
+		spare_on_gone(s, d);
+		return;
+	}
+	app_elect(a);
+	if (!slot_is_wanted(s)) {
+		slot_set_state(s, SLOT_RESTING, d->reason);
+		return;
+	}
+	outage_on_death(a, d);
+	if (!s->next && takes_second_try(s, d)) {
+		slot_start(s, d->reason);
+		return;
+	}
+	if (!s->next && !d->end.was_ready && migration_is_of(a, d->generation)) {
+		migration_note_run(a, d->generation, d->end.done);
+		if (d->end.done)
+			backoff_on_ready(&s->backoff);
+		else if (!restart_is_wanted(d->generation->conf, d) && spares_migration(s, d))
+			return;
+	}
+	if (refutes_release(s, d)) {
+		fail_release(s, d);
+		return;
+	}
+	if (d->end.done)
+		relink_on_served(a, d->generation);
+	else if (!s->next)
+		relink_on_death(s, d);
+	if (take_over(s, d))
+		return;
+	if (s->next) {
+		go_on_with_next(s, d);
+		return;
+	}
+	if (d->end.done) {
+		slot_set_state(s, SLOT_EXITED, d->reason);
+		return;
+	}
+	if (!d->end.was_ready && a->rollout.state == ROLLOUT_FORWARD &&
+	    d->generation == a->rollout.to) {
+		if (rollout_slow_down(s, d->reason)) {
+			slot_set_state(s, SLOT_RESTING, d->reason);
+			return;
+		}
+		slot_set_state(s, SLOT_FAILED, d->reason);
+		fail_rollout(s, d);
+		return;
+	}
+	if (!d->end.was_ready && a->rollout.state == ROLLOUT_BACK &&
+	    d->generation == s->generation && !s->before)
+		fail_rollout(s, d);
+	if (giveup_judge(s, d))
+		return;
+	if (!restart_is_wanted(s->generation->conf, d))
+		slot_set_state(s, SLOT_EXITED, d->reason);
+	else
+		restart_by_policy(s, d);
+}
+
+/* The replacement did its work before the old worker was told to go: nothing is left to run. */
+static void
+end_with_next(struct slot *s, const struct death *d)
+{
+	s->last_code = d->end.code;
+	s->last_signal = d->end.signal;
+	if (s->current)
+		worker_leave(s->current, CAUSE_RELOAD, "its replacement finished its work", false);
+	slot_adopt(s, d->generation);
+	slot_set_state(s, SLOT_EXITED, d->reason);
+}
+
+void
+restart_on_next_gone(struct slot *s, const struct death *d)
+{
+	const struct rollout *r = &s->app->rollout;
+
+	if ((r->state == ROLLOUT_FORWARD && d->generation == r->to) ||
+	    (r->state == ROLLOUT_BACK && d->generation == s->before)) {
+		if (d->end.done)
+			end_with_next(s, d);
+		else if (!takes_second_try(s, d) && !rollout_slow_down(s, d->reason))
+			fail_rollout(s, d);
+	} else if (s->current && s->current->replace_cause != CAUSE_NONE) {
+		/* The old one goes on; it is tried again when the worst delay has passed. */
+		worker_want_replacement(s->current, s->current->replace_cause,
+		    s->current->replace_reason, s->generation->conf->restart_delay_max_ms * 1000);
+	}
+}

@@ -1,0 +1,297 @@
+/*
+ * steeringset: which seats get new connections. The table follows from the states of workers and slots
+ * and is settled once, at the end of a step; what follows from it is the loop's.
+ *
+ *   some worker is ready          the seats of the ready ones; not those that started early, only for
+ *                                 what waited at their sockets (slot_on_waiting())
+ *   all that serve are stalled    all of them: no worker is better than another (R7)
+ *   nobody serves                 the seats of the slots that will serve again: connections wait
+ *                                 there, also while the old worker of a restart is ending; or nobody,
+ *                                 when the app is stopped or keeps failing (held off)
+ *
+ * No client reaches a worker before it is ready. Such a worker starts on the other seat if the master can move the
+ * waiting clients to it later (slot_starting_seat()). Otherwise its seat is `held`. The exceptions are
+ * in requirement_needs_gate().
+ *
+ * A sticky app keeps its clients with their slots, whatever becomes of the workers.
+ */
+#include "broodd/core/sockets/steeringset.h"
+
+#include <string.h>
+
+#include "lib/util/mem.h"
+#include "broodd/core/model/actionlist.h"
+#include "broodd/core/slots/app.h"
+#include "broodd/core/slots/appkind.h"
+#include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
+#include "broodd/core/life/requirement.h"
+#include "broodd/core/slots/slot.h"
+#include "broodd/core/life/worker.h"
+
+void
+steer_touch(struct app *a)
+{
+	app_touch(a);
+	a->steer_stale = true;
+}
+
+/* A program may finish its startup with such a request just after it has become ready. The rule does not hold
+ * forever, because a server that handles one request at a time needs another worker to answer. */
+bool
+steer_keeps_own(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	if (w->has_epollset)
+		return false; /* it accepts nothing until it is ready */
+	if (!worker_serves(w) || !requirement_is_for_rollout(w))
+		return w->state == WORKER_STARTING;
+	for (unsigned i = a->slots_len; i-- > 0;) {
+		const struct worker *other = a->slots[i]->current;
+
+		if (worker_serves(other) && other->generation != w->generation)
+			return true;
+	}
+	return false;
+}
+
+bool
+epollset_has_other(const struct worker *w)
+{
+	const struct app *a = w->app;
+
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *other = a->slots[i]->current;
+
+		if (other != w && worker_serves(other) && other->has_epollset)
+			return true;
+	}
+	return false;
+}
+
+/* Returns a worker that leaves later and takes connections until then, or NULL. */
+static const struct worker *
+find_delayed(const struct slot *s)
+{
+	for (const struct worker *w = s->leaving; w; w = w->next_leaving)
+		if (w->step == LEAVE_DELAY)
+			return w;
+	return NULL;
+}
+
+static bool
+somebody_serves(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (worker_serves(a->slots[i]->current) || find_delayed(a->slots[i]))
+			return true;
+	return false;
+}
+
+static bool
+can_queue_for_restart(const struct app *a)
+{
+	const struct generation *g = a->ops->target ? a->ops->target : a->generation;
+
+	/* Clients would be stranded at the slots that do not come back. */
+	if (!g->moves_queues && !a->scaled && appkind_workers(a, g) < a->target_len)
+		return false;
+	for (unsigned i = 0; i < a->target_len; i++)
+		if (!slot_can_queue(a->slots[i], g))
+			return false;
+	return true;
+}
+
+/* Returns true if no worker will serve for a while. Call this if none serves now. */
+static bool
+service_is_far(const struct app *a)
+{
+	if (app_is_asleep(a))
+		return false;
+	if (a->core->shutdown != SHUTDOWN_NONE || a->target_len == 0)
+		return true;
+	if (a->wanted != APP_RUN)
+		return !app_is_restarting(a) || !can_queue_for_restart(a);
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+
+		if (s->drained || s->state == SLOT_STARTING || s->state == SLOT_RESTING)
+			return false;
+		if (s->state == SLOT_BACKOFF && s->blocked && slot_can_queue(s, s->generation))
+			return false;
+		if (s->state == SLOT_BACKOFF &&
+		    s->timer.due_us <= a->core->now_us + CORE_HOLD_OFF_MS * 1000)
+			return false;
+	}
+	return true;
+}
+
+/* Returns true if the app may have an address that clients connect to. A job has none. */
+static bool
+may_have_clients(const struct app *a)
+{
+	const struct generation *g = a->generation;
+
+	return g->conf->listen_len > 0 || g->offered || a->kind == KIND_SHARES ||
+	       a->kind == KIND_BINDS;
+}
+
+bool
+steer_admits_early(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct worker *w = a->slots[i]->current;
+
+		if (w && w->state == WORKER_STARTING &&
+		    (w->generation->conf->ready == READY_EXEC ||
+		        w->generation->conf->ready == READY_UPTIME))
+			return true;
+	}
+	return false;
+}
+
+static void
+settle_held_off(struct app *a)
+{
+	bool before = a->held_off;
+
+	if (somebody_serves(a) || steer_admits_early(a))
+		a->held_off = false;
+	else if (service_is_far(a))
+		a->held_off = true;
+	if (a->held_off && !before && a->wanted == APP_RUN && a->kind != KIND_JOB &&
+	    may_have_clients(a) && a->core->shutdown == SHUTDOWN_NONE)
+		note_app(a, NOTE_HELD_OFF, true,
+		    "no worker is ready; holding off new clients so that they retry");
+}
+
+static void
+add(struct steer_table *t, unsigned home, unsigned seat, bool held)
+{
+	t->seats[t->len++] = (struct steer_seat){(uint16_t)home, (uint8_t)seat, held};
+}
+
+/* Adds the seats of workers in this state. early_too: also of workers that were started early, only for what waited at
+ * their sockets. */
+static void
+add_serving(struct steer_table *t, const struct app *a, enum worker_state state, bool early_too)
+{
+	for (unsigned i = 0; i < a->slots_len; i++) {
+		const struct slot *s = a->slots[i];
+		const struct worker *w = s->current;
+
+		if (!w || w->state != state || (s->early && !early_too))
+			w = state == WORKER_READY ? find_delayed(s) : NULL;
+		if (w)
+			add(t, worker_home(w), w->seat, false);
+	}
+}
+
+/* Returns true if a worker could accept from the slot's seat before it is ready. That may be a neighbor's. */
+static bool
+is_unsafe(const struct slot *s)
+{
+	const struct worker *reader = app_find_reader(s->app, slot_home(s), s->seat);
+	const struct worker *const workers[] = {
+	    s->current, s->next, reader && reader->cause == CAUSE_NONE ? reader : NULL};
+
+	for (size_t i = 0; i < 3; i++) {
+		const struct worker *w = workers[i];
+
+		if (w && !worker_serves(w) && w->seat == s->seat &&
+		    worker_home(w) == slot_home(s) &&
+		    requirement_needs_gate(w->generation, w->startup.owed))
+			return true;
+	}
+	return false;
+}
+
+/* Adds the seats where connections may wait: those of slots whose worker comes back. also_hopeless: those of drained
+ * slots and of slots that gave up, too. If there are no others, one of these will be the first to come back. */
+static void
+add_waiting(struct steer_table *t, const struct app *a, bool also_hopeless)
+{
+	for (unsigned i = 0; i < a->target_len; i++) {
+		const struct slot *s = a->slots[i];
+
+		if (also_hopeless || s->state == SLOT_STARTING || s->state == SLOT_SERVING ||
+		    s->state == SLOT_BACKOFF || s->state == SLOT_SLEEPING)
+			add(t, slot_home(s), s->seat, is_unsafe(s));
+	}
+}
+
+static bool
+somebody_takes_new(const struct app *a)
+{
+	for (unsigned i = 0; i < a->slots_len; i++)
+		if (slot_takes_new(a->slots[i]))
+			return true;
+	return false;
+}
+
+static void
+fill(struct steer_table *t, const struct app *a)
+{
+	t->len = 0;
+	t->affinity = a->generation->plan.affinity;
+	t->mode = a->held_off ? STEER_HOLD : STEER_SERVE;
+	if (a->held_off)
+		return;
+	if (a->generation->plan.affinity == AFFINITY_CLIENT)
+		add_waiting(t, a, false);
+	if (t->len == 0)
+		add_serving(t, a, WORKER_READY, !somebody_takes_new(a));
+	if (t->len == 0)
+		add_serving(t, a, WORKER_STALLED, true);
+	if (t->len == 0)
+		add_waiting(t, a, false);
+	if (t->len == 0)
+		add_waiting(t, a, true);
+}
+
+static bool
+is_same(const struct steer_table *x, const struct steer_table *y)
+{
+	return x->mode == y->mode && x->affinity == y->affinity && x->len == y->len &&
+	       (x->len == 0 || memcmp(x->seats, y->seats, x->len * sizeof(*x->seats)) == 0);
+}
+
+static void
+publish_table(struct app *a)
+{
+	struct steer_table t = {0};
+
+	t.cap = a->slots_len ? a->slots_len : 1;
+	t.seats = mem_calloc(t.cap, sizeof(*t.seats));
+	if (!t.seats)
+		return; /* stays stale: the next step tries again */
+	app_touch(a);
+	a->steer_stale = false;
+	fill(&t, a);
+	if (is_same(&t, &a->steer)) {
+		mem_free(t.seats);
+		return;
+	}
+	mem_free(a->steer.seats);
+	a->steer = t;
+	action_push_app(a, ACTION_STEER);
+}
+
+void
+steer_settle(struct app *a)
+{
+	if (!a->steer_stale || !a->generation || !a->generation->plan.addressable)
+		return;
+	settle_held_off(a);
+	publish_table(a);
+}
+
+void
+steer_resume(struct app *a)
+{
+	if (a->steer_stale || !a->generation->plan.addressable)
+		return;
+	steer_touch(a);
+	publish_table(a);
+}
