@@ -1,16 +1,10 @@
 # broodd(8), the master. All but broodd.c is a library, so that the tests can link it.
 noinst_LIBRARIES += src/broodd/libmaster.a
 src_broodd_libmaster_a_SOURCES = \
-	src/broodd/commitid.c \
-	src/broodd/commitid.h \
 	src/broodd/configure.c \
 	src/broodd/configure.h \
 	src/broodd/filewatch.c \
 	src/broodd/filewatch.h \
-	src/broodd/history.c \
-	src/broodd/history.h \
-	src/broodd/historyfile.c \
-	src/broodd/historyfile.h \
 	src/broodd/hooks.c \
 	src/broodd/hooks.h \
 	src/broodd/httpd.c \
@@ -19,30 +13,14 @@ src_broodd_libmaster_a_SOURCES = \
 	src/broodd/manager.h \
 	src/broodd/master.c \
 	src/broodd/master.h \
-	src/broodd/origin.c \
-	src/broodd/origin.h \
-	src/broodd/ownconf.c \
-	src/broodd/ownconf.h \
 	src/broodd/perform.c \
 	src/broodd/perform.h \
-	src/broodd/releasechoice.c \
-	src/broodd/releasechoice.h \
-	src/broodd/releasefile.c \
-	src/broodd/releasefile.h \
-	src/broodd/releaserun.c \
-	src/broodd/releaserun.h \
 	src/broodd/restore.c \
 	src/broodd/restore.h \
-	src/broodd/savejob.c \
-	src/broodd/savejob.h \
-	src/broodd/saver.c \
-	src/broodd/saver.h \
 	src/broodd/signals.c \
 	src/broodd/signals.h \
 	src/broodd/starter.c \
 	src/broodd/starter.h \
-	src/broodd/targets.c \
-	src/broodd/targets.h \
 	src/broodd/watchloop.c \
 	src/broodd/watchloop.h
 
@@ -59,6 +37,7 @@ include src/broodd/balance/local.mk
 include src/broodd/dispatch/local.mk
 include src/broodd/probe/local.mk
 include src/broodd/control/local.mk
+include src/broodd/releases/local.mk
 include src/broodd/upgrade/local.mk
 
 sbin_PROGRAMS += broodd

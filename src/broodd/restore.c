@@ -27,7 +27,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
 #include "broodd/master.h"
-#include "broodd/ownconf.h"
+#include "broodd/releases/ownconf.h"
 
 #define PAUSE_MS      1000
 #define PAUSES_MAX    7

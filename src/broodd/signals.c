@@ -20,7 +20,7 @@
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
 #include "broodd/configure.h"
-#include "broodd/history.h"
+#include "broodd/releases/history.h"
 #include "broodd/master.h"
 #include "broodd/restore.h"
 #include "broodd/upgrade/upgrade.h"

@@ -21,7 +21,7 @@
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"
-#include "broodd/saver.h"
+#include "broodd/releases/saver.h"
 
 #define STARTER_QUEUE_BYTES (2 * STEPFEED_BACKLOG_BYTES)
 

@@ -7,7 +7,7 @@
 #include <stdlib.h>
 
 #include "broodd/launch/release.h"
-#include "broodd/releasefile.h"
+#include "broodd/releases/releasefile.h"
 #include "lib/conf/conf.h"
 #include "lib/proto/fields.h"
 #include "lib/util/err.h"

@@ -15,7 +15,7 @@
 #include "broodd/launch/input.h"
 #include "broodd/launch/release.h"
 #include "broodd/launch/releaselink.h"
-#include "broodd/releasefile.h"
+#include "broodd/releases/releasefile.h"
 #include "lib/conf/conf.h"
 #include "lib/util/err.h"
 #include "lib/util/projectdir.h"

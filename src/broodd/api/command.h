@@ -153,7 +153,7 @@ enum ctl_outcome {
 struct rollout_wish {
 	bool restart; /* no rollout: stop all workers first */
 	bool start; /* no rollout: start the app unless it is up */
-	bool is_automatic; /* it starts no rejected release (broodd/releasechoice.h) */
+	bool is_automatic; /* it starts no rejected release (broodd/releases/releasechoice.h) */
 	bool is_retry; /* of an app that another one waits for: it fails if only a rejected release is left */
 	enum plan_kind plan; /* CTL_APPLY */
 	const json_t *apps; /* CTL_APPLY: the names to deploy, inside the request; or NULL */

@@ -37,7 +37,7 @@ struct control_host {
 	int (*move)(struct loop *l, const char *file, const char *directory, struct err *e);
 	void (*end_move)(struct loop *l);
 	int (*add_source)(const struct loop *l, struct str *out, struct err *e);
-	/* Called around each request, for the history: see broodd/history.h. Both may be NULL. */
+	/* Called around each request, for the history: see broodd/releases/history.h. Both may be NULL. */
 	bool (*begin_request)(struct loop *l, const json_t *request, int client_fd);
 	void (*end_request)(struct loop *l, const char *refusal);
 	/* Called before queued output is written to the clients. May be NULL. */

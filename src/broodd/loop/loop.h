@@ -44,7 +44,7 @@ struct loop_options {
 	const char *run_dir;		/* the run directory in use; see restore.h */
 	const char *run_dir_fault;	/* why the first place is not used; NULL = it is */
 	const char *directory;		/* start directory as the user names it; NULL = unknown */
-	struct recalled *recalled;	/* until the first start: broodd/releasefile.h; NULL = not saved */
+	struct recalled *recalled;	/* until the first start: broodd/releases/releasefile.h; NULL = not saved */
 	const char *recall_fault;	/* why that could not be read, or NULL */
 	bool is_deploy;			/* the first start takes what is on disk, even a rejected release */
 	const char *only;		/* the app that the first start is for; NULL = all */

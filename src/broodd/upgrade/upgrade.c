@@ -29,7 +29,7 @@
 #include "broodd/loop/tell.h"
 #include "broodd/httpd.h"
 #include "broodd/master.h"
-#include "broodd/saver.h"
+#include "broodd/releases/saver.h"
 #include "broodd/upgrade/record.h"
 #include "broodd/upgrade/recovery.h"
 #include "broodd/output/output.h"

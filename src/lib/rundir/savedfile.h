@@ -2,7 +2,7 @@
  * savedfile: the files of saved instances. STATE_DIR/saved has for each instance:
  *
  *   NAME.conf      its text (lib/conf/instancefile.h), which includes secrets
- *   NAME.releases  what served, came before and was rejected (broodd/releasefile.h), with secrets too
+ *   NAME.releases  what served, came before and was rejected (broodd/releases/releasefile.h), with secrets too
  *   NAME.enabled   an empty file that exists if the instance starts at boot
  *   NAME.history   its last deploys, rollbacks and starts (lib/proto/historytext.h)
  *

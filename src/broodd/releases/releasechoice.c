@@ -2,7 +2,7 @@
  * The core knows the served and rejected releases. At the first start, they come from the saved instance
  * instead (options.recalled).
  */
-#include "broodd/releasechoice.h"
+#include "broodd/releases/releasechoice.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -20,7 +20,7 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/step.h"
 #include "broodd/loop/tell.h"
-#include "broodd/releasefile.h"
+#include "broodd/releases/releasefile.h"
 #include "lib/util/err.h"
 #include "lib/util/projectdir.h"
 

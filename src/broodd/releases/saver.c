@@ -1,7 +1,7 @@
 /*
  * saver: decides when the instance is saved, and runs the process that writes it.
  */
-#include "broodd/saver.h"
+#include "broodd/releases/saver.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -10,18 +10,18 @@
 #include <unistd.h>
 
 #include "broodd/core/model/cluster.h"
-#include "broodd/history.h"
+#include "broodd/releases/history.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "broodd/loop/replies.h"
 #include "broodd/loop/tell.h"
 #include "broodd/master.h"
-#include "broodd/origin.h"
+#include "broodd/releases/origin.h"
 #include "broodd/output/handles.h"
-#include "broodd/ownconf.h"
-#include "broodd/releasefile.h"
-#include "broodd/savejob.h"
+#include "broodd/releases/ownconf.h"
+#include "broodd/releases/releasefile.h"
+#include "broodd/releases/savejob.h"
 #include "lib/conf/instancefile.h"
 #include "lib/linux/notify.h"
 #include "lib/rundir/savedfile.h"

@@ -1,7 +1,7 @@
 /*
  * historyfile: each write replaces the whole file, through `broodd --save PATH`.
  */
-#include "broodd/historyfile.h"
+#include "broodd/releases/historyfile.h"
 
 #include <errno.h>
 #include <string.h>
@@ -10,8 +10,8 @@
 #include "broodd/loop/loop.h"
 #include "broodd/loop/tell.h"
 #include "broodd/output/handles.h"
-#include "broodd/savejob.h"
-#include "broodd/saver.h"
+#include "broodd/releases/savejob.h"
+#include "broodd/releases/saver.h"
 #include "lib/proto/historytext.h"
 #include "lib/rundir/savedfile.h"
 #include "lib/util/err.h"

@@ -2,18 +2,18 @@
  * history: an entry is stored as its line of the file, which takes a tenth of the memory of a JSON tree.
  * It is parsed for each of its few changes.
  */
-#include "broodd/history.h"
+#include "broodd/releases/history.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "broodd/api/json.h"
-#include "broodd/commitid.h"
+#include "broodd/releases/commitid.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/snapshot/snapshot.h"
-#include "broodd/historyfile.h"
+#include "broodd/releases/historyfile.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"
 #include "broodd/master.h"

@@ -1,7 +1,7 @@
 /*
  * Derives the paths in the master's options from the releases of its apps.
  */
-#include "broodd/origin.h"
+#include "broodd/releases/origin.h"
 
 #include <errno.h>
 #include <string.h>

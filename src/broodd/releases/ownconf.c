@@ -1,7 +1,7 @@
 /*
  * ownconf: chooses, edits and copies the text of an app that has no file.
  */
-#include "broodd/ownconf.h"
+#include "broodd/releases/ownconf.h"
 
 #include <errno.h>
 #include <limits.h>

@@ -2,7 +2,7 @@
  * Turns the section of an app into a target: chooses its release, prepares its launch, and compares it
  * with what is running.
  */
-#include "broodd/targets.h"
+#include "broodd/releases/targets.h"
 
 #include <errno.h>
 #include <string.h>
@@ -15,8 +15,8 @@
 #include "broodd/launch/release.h"
 #include "broodd/loop/loop.h"
 #include "broodd/output/output.h"
-#include "broodd/releasechoice.h"
-#include "broodd/releasefile.h"
+#include "broodd/releases/releasechoice.h"
+#include "broodd/releases/releasefile.h"
 #include "lib/conf/conftext.h"
 #include "lib/util/err.h"
 #include "lib/util/mem.h"

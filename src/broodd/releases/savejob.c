@@ -1,7 +1,7 @@
 /*
  * savejob: the text goes to the child in a memory file, and its error message comes back in another.
  */
-#include "broodd/savejob.h"
+#include "broodd/releases/savejob.h"
 
 #include <sys/wait.h>
 

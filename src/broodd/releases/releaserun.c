@@ -1,7 +1,7 @@
 /*
  * Starts the command, watches it, and tells the core how it ended.
  */
-#include "broodd/releaserun.h"
+#include "broodd/releases/releaserun.h"
 
 #include <stdio.h>
 #include <string.h>

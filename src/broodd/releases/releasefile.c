@@ -2,7 +2,7 @@
  * The file is one JSON object: {"version": 1, "last_removal": N, ..., "apps": [...]}. A reader ignores
  * the members that it does not know, and takes a missing one as zero or empty.
  */
-#include "broodd/releasefile.h"
+#include "broodd/releases/releasefile.h"
 
 #include <errno.h>
 #include <jansson.h>
