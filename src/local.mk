@@ -40,7 +40,7 @@ CLI_LIBS = src/brood/libcli.a src/brood/import/libimport.a src/lib/client/libcli
 
 HELPERS_LIBS = src/helpers/libhelpers.a $(SYS_LIBS)
 CONF_LIBS = src/lib/conf/libconf.a $(CMDLINE_LIBS) $(INIH_LIBS)
-CORE_LIBS = src/broodd/core/libcore.a $(CONF_LIBS)
+CORE_LIBS = src/broodd/core/libcore.a src/broodd/core/model/libmodel.a $(CONF_LIBS)
 API_LIBS = src/broodd/api/libapi.a $(CORE_LIBS)
 OUTPUT_LIBS = src/broodd/output/liboutput.a $(HELPERS_LIBS) $(PROTO_LIBS) $(UV_LIBS)
 MASTER_LIBS = src/broodd/libmaster.a src/broodd/control/libcontrol.a \

@@ -6,8 +6,6 @@
 #include <signal.h>
 #include <string.h>
 
-#include "broodd/core/deploy/deploy.h"
-
 void
 judge_oom_note(struct sim *s, worker_id w)
 {

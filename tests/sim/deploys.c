@@ -6,7 +6,6 @@
 
 #include <string.h>
 
-#include "broodd/core/deploy/deploy.h"
 #include "releases.h"
 
 static bool

@@ -7,6 +7,7 @@
 
 #include "broodd/core/life/ownport.h"
 #include "broodd/core/slots/relink.h"
+#include "broodd/core/sockets/pair.h"
 #include "releases.h"
 #include "step.h"
 

@@ -5,7 +5,6 @@
 
 #include <string.h>
 
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/deploy/deployorder.h"
 #include "configs.h"
 #include "migrations.h"

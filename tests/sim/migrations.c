@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#include "broodd/core/deploy/deploy.h"
-#include "broodd/core/deploy/deployorder.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/snapshot/snapshot.h"
 

@@ -5,9 +5,6 @@
 
 #include <string.h>
 
-#include "broodd/core/slots/app.h"
-#include "broodd/core/deploy/deploy.h"
-#include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/core/snapshot/snapshot.h"
 #include "configs.h"
@@ -357,7 +354,7 @@ judge_slowed_start(struct sim *s, const struct app *a, const struct action *spaw
 	for (unsigned i = 0; i < a->slots_len; i++)
 		for (const struct worker *old = a->slots[i]->leaving; old; old = old->next_leaving)
 			if (old->generation == a->rollout.from && old->cause == CAUSE_RELOAD &&
-			    !old->drain.written_off && !pair_is_waiting(old) &&
+			    !old->drain.written_off && !worker_awaits_peers(old) &&
 			    old->since_us < s->now && old->since_us >= a->rollout.started_us)
 				wrong(s,
 				    "a slowed rollout starts a worker before the last old one has exited");

@@ -1,6 +1,7 @@
 /*
  * check_core_order: the keys `after` and `release`: what an app waits for before it starts.
  */
+#include "broodd/core/ops/order.h"
 #include "broodd/core/ops/releasecommand.h"
 #include "core_support.h"
 

@@ -11,7 +11,6 @@
 #include "lib/conf/conf.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/down.h"
-#include "broodd/core/slots/giveup.h"
 #include "broodd/core/ops/migration.h"
 #include "broodd/api/json.h"
 
@@ -38,7 +37,7 @@ static bool
 has_failed(const struct app *a)
 {
 	for (unsigned i = 0; a->wanted == APP_RUN && i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_FAILED || giveup_is_waived(a->slots[i]))
+		if (a->slots[i]->state == SLOT_FAILED || slot_is_waived(a->slots[i]))
 			return true;
 	return false;
 }

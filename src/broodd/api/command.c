@@ -19,6 +19,7 @@
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/api/json.h"
 #include "broodd/api/params.h"
+#include "broodd/core/ops/operation.h"
 #include "lib/proto/msg.h"
 
 #define LARGE_REQUEST_MAX (4 * 1024 * 1024) /* a request may carry a whole environment */

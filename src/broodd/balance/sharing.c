@@ -13,6 +13,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"

@@ -8,6 +8,7 @@
 
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
 #include "broodd/launch/launch.h"

@@ -87,34 +87,6 @@ core_set_exit_when(struct core *c, enum conf_exit_when when)
 	c->exit_when = when;
 }
 
-struct app *
-core_find_app(const struct core *c, const char *name)
-{
-	for (struct app *a = c->apps; a; a = a->next)
-		if (strcmp(a->name, name) == 0)
-			return a;
-	return NULL;
-}
-
-bool
-core_serves(const struct core *c)
-{
-	const struct app *a = c->apps;
-
-	while (a && app_count_ready(a) == 0)
-		a = a->next;
-	return a != NULL;
-}
-
-struct worker *
-core_find_worker(const struct core *c, worker_id id)
-{
-	struct worker *w;
-
-	HASH_FIND(by_id, c->workers, &id, sizeof(id), w);
-	return w;
-}
-
 uint64_t
 core_next_deadline(const struct core *c)
 {

@@ -49,22 +49,6 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/life/testplan.h \
 	src/broodd/core/life/worker.c \
 	src/broodd/core/life/worker.h \
-	src/broodd/core/model/actionlist.c \
-	src/broodd/core/model/actionlist.h \
-	src/broodd/core/model/backoff.c \
-	src/broodd/core/model/backoff.h \
-	src/broodd/core/model/cluster.h \
-	src/broodd/core/model/ending.h \
-	src/broodd/core/model/generation.c \
-	src/broodd/core/model/generation.h \
-	src/broodd/core/model/names.c \
-	src/broodd/core/model/random.c \
-	src/broodd/core/model/random.h \
-	src/broodd/core/model/rejection.c \
-	src/broodd/core/model/rejection.h \
-	src/broodd/core/model/state.h \
-	src/broodd/core/model/timer.c \
-	src/broodd/core/model/timer.h \
 	src/broodd/core/ops/firststart.c \
 	src/broodd/core/ops/firststart.h \
 	src/broodd/core/ops/migration.c \
@@ -124,3 +108,34 @@ src_broodd_core_libcore_a_SOURCES = \
 	src/broodd/core/sockets/portpolicy.h \
 	src/broodd/core/sockets/steeringset.c \
 	src/broodd/core/sockets/steeringset.h
+
+# The model is a separate library, so that the linker can prove that it calls no rule.
+noinst_LIBRARIES += src/broodd/core/model/libmodel.a
+src_broodd_core_model_libmodel_a_SOURCES = \
+	src/broodd/core/model/actionlist.c \
+	src/broodd/core/model/actionlist.h \
+	src/broodd/core/model/addresses.c \
+	src/broodd/core/model/addresses.h \
+	src/broodd/core/model/appstate.c \
+	src/broodd/core/model/appstate.h \
+	src/broodd/core/model/backoff.c \
+	src/broodd/core/model/backoff.h \
+	src/broodd/core/model/cluster.c \
+	src/broodd/core/model/cluster.h \
+	src/broodd/core/model/ending.h \
+	src/broodd/core/model/generation.c \
+	src/broodd/core/model/generation.h \
+	src/broodd/core/model/names.c \
+	src/broodd/core/model/opstate.c \
+	src/broodd/core/model/opstate.h \
+	src/broodd/core/model/random.c \
+	src/broodd/core/model/random.h \
+	src/broodd/core/model/rejection.c \
+	src/broodd/core/model/rejection.h \
+	src/broodd/core/model/slotstate.c \
+	src/broodd/core/model/slotstate.h \
+	src/broodd/core/model/state.h \
+	src/broodd/core/model/timer.c \
+	src/broodd/core/model/timer.h \
+	src/broodd/core/model/workerstate.c \
+	src/broodd/core/model/workerstate.h

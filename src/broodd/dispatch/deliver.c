@@ -8,6 +8,7 @@
 
 #include "lib/util/fd.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/listener/listener.h"
 #include "broodd/compat/node.h"
 #include "broodd/worker/process.h"

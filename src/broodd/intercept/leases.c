@@ -12,7 +12,6 @@
 #include "lib/util/clock.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/portpolicy.h"
-#include "broodd/core/life/worker.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/loop/balancer.h"

@@ -25,7 +25,6 @@
 #include "lib/util/str.h"
 #include "lib/cmdline/classify.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/life/worker.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"

@@ -81,7 +81,7 @@ advice_on_copies(struct loop *l, const char *app)
 	if (!g || g->conf->copies_chosen)
 		return;
 	copies = appkind_workers(a, g);
-	if (copies > 1 && appkind_is_job(a, g))
+	if (copies > 1 && app_is_job(a, g))
 		tell(l, LOG_LEVEL_WARN, "runs_in_copies", &who,
 		    "runs %u copies, one per CPU; if only one may run, use %s", copies, cure);
 	else if (copies > 1)

@@ -32,6 +32,7 @@
 #include "lib/util/hash.h"
 #include "lib/util/mem.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/listener/listener.h"
 #include "broodd/loop/balancer.h"
 #include "broodd/output/handles.h"

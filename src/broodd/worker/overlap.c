@@ -11,7 +11,6 @@
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/portpolicy.h"
-#include "broodd/core/life/worker.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"
@@ -116,7 +115,7 @@ overlap_has_decoy(const struct loop *l, const char *app, const struct node_query
 
 	for (const struct worker *w = l->core->workers; w && wanted.at.port != 0; w = w->by_id.next)
 		if (w->state == WORKER_STARTING && strcmp(w->app->name, app) == 0 &&
-		    appkind_find_decoy(w, wanted.key))
+		    worker_find_decoy(w, wanted.key))
 			return true;
 	return false;
 }

@@ -13,7 +13,6 @@
 
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/portpolicy.h"
-#include "broodd/core/life/worker.h"
 #include "broodd/launch/asked.h"
 #include "broodd/launch/launch.h"
 #include "broodd/launch/prepared.h"

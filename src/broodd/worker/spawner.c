@@ -18,6 +18,7 @@
 #include "lib/util/fd.h"
 #include "lib/util/str.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/launch/extras.h"
 #include "broodd/launch/launch.h"
 #include "broodd/loop/loop.h"

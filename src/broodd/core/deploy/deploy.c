@@ -7,6 +7,7 @@
 #include <string.h>
 
 #include "broodd/core/model/actionlist.h"
+#include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/app.h"
 #include "broodd/core/deploy/deployorder.h"
 #include "broodd/core/model/generation.h"
@@ -16,32 +17,7 @@
 #include "broodd/core/ops/releasecommand.h"
 #include "broodd/core/ops/retry.h"
 #include "broodd/core/deploy/rollout.h"
-#include "broodd/core/slots/shortage.h"
 #include "broodd/core/slots/slot.h"
-
-bool
-deploy_has_step(const struct op *op)
-{
-	while (op && op->step.stage == STAGE_NONE)
-		op = op->next;
-	return op != NULL;
-}
-
-bool
-deploy_is_pending(const struct core *c)
-{
-	const struct app *a = c->apps;
-
-	while (a && !deploy_has_step(a->ops))
-		a = a->next;
-	return a != NULL;
-}
-
-enum deploy_stage
-deploy_stage_of(const struct app *a)
-{
-	return a->ops ? a->ops->step.stage : STAGE_NONE;
-}
 
 static void
 set_stage(struct app *a, enum deploy_stage stage)

@@ -20,12 +20,6 @@
 
 #include "broodd/core/model/cluster.h"
 
-/* Returns true if a deploy is running or waiting. */
-bool deploy_is_pending(const struct core *c);
-/* Returns true if op, or an operation queued after it, is a step of a deploy. op may be NULL. */
-bool deploy_has_step(const struct op *op);
-/* Returns how far the app's current operation may go. */
-enum deploy_stage deploy_stage_of(const struct app *a);
 /* Returns true if the scheduled job only waits for a deploy whose migrations are over. */
 bool deploy_lets_job_run(const struct app *job);
 

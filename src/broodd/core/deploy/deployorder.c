@@ -4,20 +4,11 @@
  */
 #include "broodd/core/deploy/deployorder.h"
 
+#include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/ops/operation.h"
 #include "broodd/core/ops/order.h"
-#include "broodd/core/ops/releasecommand.h"
-
-struct op *
-step_of(const struct app *a)
-{
-	struct op *op = a->ops;
-
-	return op && op->step.stage != STAGE_NONE && op->deploy == a->core->deploy.current ? op
-	                                                                                   : NULL;
-}
 
 /* A start gives its target to the app before it begins. */
 static const struct generation *
@@ -36,8 +27,9 @@ follows(const struct app *a, const struct app *first)
 	if (a == first || op->kind == OP_REMOVE)
 		return false;
 	if (op->step.undoes)
-		return first->ops->step.role != ROLE_LAST && order_names(first->ops->step.from, a);
-	return order_names(target_of(a), first);
+		return first->ops->step.role != ROLE_LAST &&
+		       generation_comes_after(first->ops->step.from, a);
+	return generation_comes_after(target_of(a), first);
 }
 
 /* --- roles ---------------------------------------------------------------------------------- */
@@ -68,7 +60,7 @@ own_role(const struct app *a)
 	if (!starts_workers(a) || schedule_is_set(g))
 		return ROLE_DEFERRED;
 	if (!a->ops->step.undoes) {
-		if (appkind_is_job(a, g) &&
+		if (app_is_job(a, g) &&
 		    (must_end(a, g) || (g->conf->restart == RESTART_NEVER && !serves)))
 			return ROLE_JOB;
 		if (g->conf->is_service)
@@ -137,7 +129,7 @@ step_is_working(const struct app *a)
 		const struct worker *w =
 		    a->slots[i]->next ? a->slots[i]->next : a->slots[i]->current;
 
-		if (w && w->generation == g && !w->shown.announced && appkind_is_job(a, g))
+		if (w && w->generation == g && !w->shown.announced && app_is_job(a, g))
 			return true;
 	}
 	return false;

@@ -8,9 +8,6 @@
 
 #include "broodd/core/model/cluster.h"
 
-/* Returns the app's step in the deploy that is running, or NULL if it has none. */
-struct op *step_of(const struct app *a);
-
 /* Loops over the apps `a` that have such a step. */
 /* NOLINTBEGIN(bugprone-macro-parentheses): `a` is the name of a new variable */
 #define FOREACH_PLANNED(c, a)                           \

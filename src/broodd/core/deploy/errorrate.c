@@ -11,9 +11,7 @@
 
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/proof.h"
 #include "broodd/core/deploy/rollout.h"
-#include "broodd/core/life/worker.h"
 
 static void
 add_responses(struct responses *sum, const struct responses *more)
@@ -120,7 +118,7 @@ is_real_traffic(const struct worker *w)
 	if (w->generation->conf->ready == READY_EXEC &&
 	    w->app->core->now_us < w->ready_us + ERRORRATE_CONFIRM_MS * 1000ull)
 		return false;
-	return worker_serves(w) || proof_stands_by(w);
+	return worker_serves(w) || worker_stands_by(w);
 }
 
 void

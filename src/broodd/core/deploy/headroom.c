@@ -10,9 +10,7 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
-#include "broodd/core/life/worker.h"
 
 static bool
 is_growing(const struct worker *w)
@@ -25,10 +23,10 @@ is_growing(const struct worker *w)
 static bool
 will_exit(const struct worker *w)
 {
-	if (proof_stands_by(w))
+	if (worker_stands_by(w))
 		return !proof_awaits_deploy(w->app) && w->app->rollout.hold != HOLD_RUNS;
 	return (w->state == WORKER_DRAINING || w->state == WORKER_STOPPING) &&
-	       !w->drain.written_off && !pair_is_waiting(w) && !worker_has_job(w) &&
+	       !w->drain.written_off && !worker_awaits_peers(w) && !worker_has_job(w) &&
 	       !w->generation->conf->listen_none;
 }
 

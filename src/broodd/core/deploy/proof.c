@@ -6,7 +6,6 @@
 
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
@@ -106,18 +105,12 @@ proof_refute(struct worker *w, const char *reason)
 
 /* --- standby --------------------------------------------------------------------------------- */
 
-bool
-proof_stands_by(const struct worker *w)
-{
-	return w->drain.delay == DELAY_STANDBY && w->step == LEAVE_DELAY;
-}
-
 static struct worker *
 find_standby(const struct slot *s)
 {
 	struct worker *w = s->leaving;
 
-	while (w && !proof_stands_by(w))
+	while (w && !worker_stands_by(w))
 		w = w->next_leaving;
 	return w;
 }

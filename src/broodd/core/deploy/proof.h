@@ -36,8 +36,6 @@ bool proof_is_pending(const struct app *a, const struct generation *g);
  * is pending, and returns true then: w may be leaving, and the caller does nothing more with it. */
 bool proof_refute(struct worker *w, const char *reason);
 
-/* Returns true if w is on standby. */
-bool proof_stands_by(const struct worker *w);
 /* The rollout has failed. Gives the slot back to its worker on standby, and stops the new one.
  * Returns false, and changes nothing, if no worker stands by. */
 bool proof_reinstate(struct slot *s);

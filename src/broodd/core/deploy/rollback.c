@@ -7,11 +7,9 @@
 #include <string.h>
 
 #include "broodd/core/model/actionlist.h"
-#include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/ops/migration.h"
-#include "broodd/core/ops/releasecommand.h"
 
 #define NAMES_MAX 160 /* bytes of a note that list variables */
 

@@ -33,34 +33,17 @@
 #include "broodd/core/slots/app.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/deploy/errorrate.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/deploy/headroom.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/ops/opqueue.h"
-#include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/deploy/rollback.h"
-#include "broodd/core/slots/shortage.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/slots/spare.h"
 #include "broodd/core/sockets/steeringset.h"
-#include "broodd/core/life/worker.h"
-
-bool
-rollout_is_active(const struct app *a)
-{
-	return a->rollout.state == ROLLOUT_FORWARD || a->rollout.state == ROLLOUT_VERIFYING ||
-	       a->rollout.state == ROLLOUT_BACK;
-}
-
-bool
-rollout_is_held(const struct app *a)
-{
-	return a->rollout.state == ROLLOUT_FORWARD && a->rollout.hold == HOLD_RUNS;
-}
 
 static void
 set_state(struct app *a, enum rollout_state to)
@@ -188,7 +171,7 @@ must_pause(const struct app *a, unsigned in_flight)
 
 	for (unsigned i = 0; r->is_slowed && i < a->slots_len; i++)
 		for (const struct worker *w = a->slots[i]->leaving; w; w = w->next_leaving)
-			if (!w->drain.written_off && !pair_is_waiting(w) &&
+			if (!w->drain.written_off && !worker_awaits_peers(w) &&
 			    w->since_us >= r->started_us &&
 			    (w->generation == r->from || w->generation == r->to))
 				return true;
@@ -221,7 +204,7 @@ move_slot(struct slot *s, struct generation *g, const struct conf_app *limits, c
 	struct app *a = s->app;
 
 	if ((s->state != SLOT_SERVING && !slot_is_taken_over(s)) ||
-	    appkind_runs_alone(s->generation)) {
+	    generation_runs_alone(s->generation)) {
 		slot_start_over(s, g, CAUSE_RELOAD, reason);
 		return true;
 	}
@@ -384,7 +367,7 @@ grow(struct app *a)
 static void
 make_room(struct app *a)
 {
-	if (appkind_runs_alone(a->rollout.to)) {
+	if (generation_runs_alone(a->rollout.to)) {
 		app_set_target(a, a->rollout.new_len, a->rollout.to);
 		spare_rest_all(a, CAUSE_RELOAD, "only one copy of the program can run");
 	}
@@ -667,7 +650,7 @@ withdraw(struct slot *s, struct generation *to)
 		return false;
 	/* A worker that runs alone cannot wait for its turn while the old slots come back. */
 	if (s->state == SLOT_SERVING &&
-	    (!appkind_runs_alone(to) || appkind_runs_alone(s->app->rollout.from)))
+	    (!generation_runs_alone(to) || generation_runs_alone(s->app->rollout.from)))
 		return true;
 	if (s->current)
 		worker_leave(s->current, CAUSE_ROLLOUT_FAILED, "the rollout failed", false);

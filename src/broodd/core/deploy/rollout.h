@@ -31,10 +31,6 @@ void rollout_cancel(struct app *a, const char *reason);
 void rollout_take_back(struct app *a, const char *reason);
 /* EVENT_WEIGHED: decides how many workers start at once. */
 void rollout_on_weighed(struct app *a, const struct event *ev);
-/* Returns true if slots are moving, forward or back. */
-bool rollout_is_active(const struct app *a);
-/* Returns true during the hold of a canary, and during a probation. */
-bool rollout_is_held(const struct app *a);
 /* Another operation waits: the rollout goes on without a further proof, or is taken back if only its
  * first workers are there. */
 void rollout_end_hold(struct app *a);

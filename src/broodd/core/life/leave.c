@@ -46,7 +46,6 @@
 #include "broodd/core/life/death.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
-#include "broodd/core/deploy/rollout.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
@@ -349,7 +348,7 @@ leave_on_stopping(struct worker *w)
 		return;
 	}
 	/* A job ends because its work is done, and its exit status says whether it is. */
-	if (w->generation->conf->restart != RESTART_ALWAYS && appkind_is_job(w->app, w->generation))
+	if (w->generation->conf->restart != RESTART_ALWAYS && app_is_job(w->app, w->generation))
 		return;
 	d = death_of(w, CAUSE_REQUEST, "draining on its own");
 	begin(w, CAUSE_REQUEST);
@@ -386,7 +385,7 @@ has_rival(struct slot *const *slots, unsigned len, const struct generation *g)
 	for (unsigned i = 0; i < len; i++)
 		for (const struct worker *w = slots[i]->leaving; w; w = w->next_leaving)
 			if (!w->drain.written_off &&
-			    (appkind_runs_alone(g) || appkind_runs_alone(w->generation)))
+			    (generation_runs_alone(g) || generation_runs_alone(w->generation)))
 				return true;
 	return false;
 }

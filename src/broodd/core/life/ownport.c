@@ -7,7 +7,6 @@
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/requirement.h"
-#include "broodd/core/life/worker.h"
 
 bool
 ownport_is_possible(const struct worker *w)

@@ -97,7 +97,7 @@ become_ready(struct worker *w)
 	w->shown.takes |= by == READY_BY_CHANNEL ||
 	                  ((by == READY_BY_ACCEPT || by == READY_BY_HTTP) && !w->shown.listens);
 	timer_drop(&c->timers, &w->check);
-	if (w->probing && !settle_is_lingering(w))
+	if (w->probing && !worker_is_lingering(w))
 		worker_probe(w, PROBE_NONE);
 	/* Join the shared epoll set before the old worker leaves it, so that somebody always
 	 * accepts. */
@@ -469,7 +469,7 @@ on_settled(struct worker *w)
 		note_worker(w, NOTE_READY_ASSUMED, false,
 		    "still running after %s with no readiness signal; assuming it is ready", age);
 	become_ready(w);
-	if (settle_is_lingering(w))
+	if (worker_is_lingering(w))
 		settle_arm(w);
 }
 
@@ -501,7 +501,7 @@ ready_on_sampled(struct worker *w, const struct event *ev)
 	struct worker_startup *up = &w->startup;
 	uint64_t window_us, run_us, wait_us, busy_us, starved_us;
 
-	if ((w->state != WORKER_STARTING && !settle_is_lingering(w)) || !up->sampling)
+	if ((w->state != WORKER_STARTING && !worker_is_lingering(w)) || !up->sampling)
 		return;
 	up->sampling = false;
 	timer_drop(&c->timers, &w->timer);

@@ -22,12 +22,9 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/slots/giveup.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/model/random.h"
-#include "broodd/core/deploy/rollout.h"
-#include "broodd/core/slots/slot.h"
 #include "broodd/core/life/worker.h"
 
 static bool
@@ -107,7 +104,7 @@ recycle_is_cut_off(const struct worker *w)
 {
 	const struct generation *g = w->generation;
 	bool finishes = g->conf->restart == RESTART_NEVER || g->conf->schedule.text ||
-	                (g->conf->restart != RESTART_ALWAYS && appkind_is_job(w->app, g));
+	                (g->conf->restart != RESTART_ALWAYS && app_is_job(w->app, g));
 
 	return w->lost_keeper && !finishes;
 }
@@ -240,7 +237,7 @@ recycle_on_measure_due(struct core *c)
 static bool
 has_turn(const struct slot *s)
 {
-	if (giveup_is_waived(s))
+	if (slot_is_waived(s))
 		return false;
 	return s->recycled && (s->next || s->state == SLOT_STARTING || s->state == SLOT_BACKOFF ||
 	                          (s->current && s->current->replace_cause == CAUSE_LIMIT));
@@ -257,7 +254,7 @@ other_comes_up(const struct slot *s)
 		enum slot_state state = a->slots[i]->state;
 
 		if (a->slots[i] != s && slot_is_wanted(a->slots[i]) && state != SLOT_SERVING &&
-		    state != SLOT_FAILED && state != SLOT_EXITED && !giveup_is_waived(a->slots[i]))
+		    state != SLOT_FAILED && state != SLOT_EXITED && !slot_is_waived(a->slots[i]))
 			return true;
 	}
 	return false;

@@ -3,7 +3,6 @@
  */
 #include "broodd/core/life/requirement.h"
 
-#include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/evidence.h"
 
@@ -128,7 +127,7 @@ find_address_behind_decoy(const struct worker *w)
 	const struct addresses *own = &w->slot->at;
 
 	for (unsigned i = 0; i < own->len; i++)
-		if (appkind_find_decoy(w, own->text[i]) &&
+		if (worker_find_decoy(w, own->text[i]) &&
 		    !addresses_contain(&w->shown.at, own->text[i]))
 			return own->text[i];
 	/* A new slot has no addresses yet. */
@@ -172,7 +171,7 @@ requirement_missing_address(const struct worker *w)
 const char *
 requirement_new_address(const struct worker *w, const char *missing)
 {
-	const char *found = appkind_find_decoy(w, missing);
+	const char *found = worker_find_decoy(w, missing);
 
 	for (unsigned i = 0; !found && i < w->shown.at.len; i++)
 		if (!addresses_contain(&w->slot->at, w->shown.at.text[i]))

@@ -63,7 +63,7 @@ static bool
 has_reached_cap(const struct worker *w)
 {
 	const struct generation *g = w->generation;
-	bool is_job = w->startup.wait != WAIT_LINGER && appkind_is_known_job(w->app, g);
+	bool is_job = w->startup.wait != WAIT_LINGER && app_is_known_job(w->app, g);
 	uint64_t most_ms = is_job ? CORE_JOB_LOADING_MS : CORE_LOADING_MAX_MS;
 
 	if (g->conf->ready_timeout_ms < most_ms)
@@ -78,12 +78,6 @@ has_settled(const struct worker *w, bool is_quiet, uint64_t idle_us)
 {
 	return has_reached_cap(w) || w->generation->never_idles || schedule_is_set(w->generation) ||
 	       (is_quiet && w->startup.idle_us >= idle_us);
-}
-
-bool
-settle_is_lingering(const struct worker *w)
-{
-	return worker_serves(w) && w->startup.wait == WAIT_LINGER;
 }
 
 static void

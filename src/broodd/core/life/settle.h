@@ -23,8 +23,6 @@ uint64_t settle_extra_us(const struct worker *w);
  * starting worker has settled and must now be made ready. */
 bool settle_on_sample(
     struct worker *w, const struct event *ev, uint64_t window_us, uint64_t busy_us);
-/* Returns true if the worker is ready, and may yet turn out to use the offered socket. */
-bool settle_is_lingering(const struct worker *w);
 /* A lingering worker has accepted the test connection, so it is a server. */
 void settle_on_accepted(struct worker *w);
 

@@ -14,7 +14,6 @@
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/readiness.h"
-#include "broodd/core/deploy/rollout.h"
 #include "broodd/core/slots/shortage.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/worker.h"

@@ -3,7 +3,6 @@
  */
 #include "broodd/core/life/testplan.h"
 
-#include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/evidence.h"
 #include "broodd/core/life/requirement.h"
@@ -191,7 +190,7 @@ testplan_quiet_ms(const struct worker *w)
 		return w->shown.listens || w->shown.takes || w->startup.owed != 0
 		           ? long_ms
 		           : CORE_ALIVE_READY_MS;
-	if (must_be_seen(w) || (may_listen && !appkind_is_known_job(w->app, g)))
+	if (must_be_seen(w) || (may_listen && !app_is_known_job(w->app, g)))
 		return long_ms;
 	return CORE_ALIVE_READY_MS;
 }

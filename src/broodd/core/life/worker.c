@@ -22,21 +22,12 @@
 #include "broodd/core/life/readiness.h"
 #include "broodd/core/life/recycle.h"
 #include "broodd/core/life/requirement.h"
-#include "broodd/core/deploy/rollout.h"
 #include "broodd/core/life/settle.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/slots/spare.h"
 #include "broodd/core/life/spawn.h"
 #include "broodd/core/life/stall.h"
 #include "broodd/core/sockets/steeringset.h"
-
-void
-worker_arm_ms(struct worker *w, uint64_t ms)
-{
-	struct core *c = w->app->core;
-
-	timer_arm(&c->timers, &w->timer, c->now_us + ms * 1000);
-}
 
 bool
 worker_set_state(struct worker *w, enum worker_state to, const char *reason)
@@ -60,7 +51,7 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 	text_set(act->text, reason);
 	if (w->state == WORKER_STARTING)
 		timer_drop(&c->timers, &w->life);
-	if (settle_is_lingering(w) && !serves)
+	if (worker_is_lingering(w) && !serves)
 		w->startup.wait = WAIT_NONE;
 	w->state = to;
 	w->since_us = c->now_us;
@@ -79,35 +70,6 @@ worker_set_state(struct worker *w, enum worker_state to, const char *reason)
 	headroom_on_transition(w);
 	steer_touch(w->app);
 	return true;
-}
-
-bool
-worker_serves(const struct worker *w)
-{
-	return w && (w->state == WORKER_READY || w->state == WORKER_STALLED);
-}
-
-/* A program that binds its own sockets gets no connections steered to it before it listens. */
-bool
-worker_is_steered(const struct worker *w)
-{
-	const struct generation *g = w->generation;
-
-	return g->plan.addressable &&
-	       (!g->plan.intercepted || g->conf->listen_len > 0 || g->offered || w->shown.listens);
-}
-
-bool
-worker_runs_once(const struct worker *w)
-{
-	return w->generation->conf->restart == RESTART_NEVER &&
-	       appkind_is_job(w->app, w->generation);
-}
-
-bool
-worker_has_job(const struct worker *w)
-{
-	return !w->shown.listens && !w->shown.takes && appkind_is_job(w->app, w->generation);
 }
 
 void
@@ -190,7 +152,7 @@ worker_want_replacement(struct worker *w, enum cause cause, const char *reason, 
 	struct core *c = w->app->core;
 
 	app_touch(w->app);
-	if (settle_is_lingering(w))
+	if (worker_is_lingering(w))
 		w->startup.wait = WAIT_NONE; /* the timer has another use now */
 	w->replace_cause = cause;
 	text_set(w->replace_reason, reason);
@@ -246,7 +208,7 @@ on_probed(struct worker *w, const struct event *ev)
 	w->probing = false;
 	if (w->state == WORKER_STARTING)
 		ready_on_tested(w, ev);
-	else if (settle_is_lingering(w) && ev->probed.kind == PROBE_ACCEPT && ev->probed.ok)
+	else if (worker_is_lingering(w) && ev->probed.kind == PROBE_ACCEPT && ev->probed.ok)
 		settle_on_accepted(w);
 	else
 		stall_on_probed(w, ev);
@@ -314,7 +276,7 @@ worker_answer(struct worker *w)
 static void
 on_asked(struct worker *w)
 {
-	if ((w->cause != CAUSE_NONE && !proof_stands_by(w)) || w->pid == 0)
+	if ((w->cause != CAUSE_NONE && !worker_stands_by(w)) || w->pid == 0)
 		return;
 	if (w->slot->spare) {
 		w->listen_call = CALL_WAITING;
@@ -499,7 +461,7 @@ worker_on_timer(struct worker *w)
 		break;
 	case WORKER_READY:
 	case WORKER_STALLED:
-		if (settle_is_lingering(w))
+		if (worker_is_lingering(w))
 			ready_on_deadline(w);
 		else
 			on_replace_due(w);

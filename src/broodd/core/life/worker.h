@@ -37,20 +37,9 @@ struct worker *worker_new(struct slot *s, struct generation *g, unsigned back, u
 /* Frees a worker that no slot knows any more. */
 void worker_free(struct worker *w);
 
-/* Returns true if the worker is ready or stalled. w may be NULL. */
-bool worker_serves(const struct worker *w);
-/* Returns true if the master steers connections to a listening socket that only this worker has. */
-bool worker_is_steered(const struct worker *w);
-/* Returns true if the worker runs a job that must not be begun anew, such as a migration. */
-bool worker_runs_once(const struct worker *w);
-/* Returns true if the worker serves no port, so that it may be finishing a long job when it is stopped. */
-bool worker_has_job(const struct worker *w);
-
 /* The only function that writes the state. Returns false, and changes nothing, if names.c does not allow the step.
  * Each state has a deadline of its own, so the deadline of the state before is dropped. */
 bool worker_set_state(struct worker *w, enum worker_state to, const char *reason);
-/* Sets the deadline of the present state, which worker_on_timer() handles. */
-void worker_arm_ms(struct worker *w, uint64_t ms);
 /* Asks for the replacement of a ready worker, `after_us` from now. */
 void worker_want_replacement(
     struct worker *w, enum cause cause, const char *reason, uint64_t after_us);

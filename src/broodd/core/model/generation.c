@@ -4,6 +4,8 @@
  */
 #include "broodd/core/model/generation.h"
 
+#include <string.h>
+
 #include "lib/util/mem.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
@@ -67,4 +69,33 @@ bool
 generation_has_served(const struct generation *g)
 {
 	return g && (!g->unproven || schedule_is_set(g));
+}
+
+bool
+schedule_is_set(const struct generation *g)
+{
+	return g && g->conf->schedule.text;
+}
+
+bool
+releasecommand_is_missing(const struct generation *g)
+{
+	return g && g->conf->release && !g->released;
+}
+
+bool
+generation_runs_alone(const struct generation *g)
+{
+	return g->conf->one_worker && g->conf->handover == HANDOVER_AFTER && !schedule_is_set(g);
+}
+
+bool
+generation_comes_after(const struct generation *g, const struct app *first)
+{
+	char *const *names = g ? g->conf->after : NULL;
+
+	for (; names && *names; names++)
+		if (strcmp(*names, first->name) == 0)
+			return true;
+	return false;
 }

@@ -5,10 +5,54 @@
 #define BROOD_CORE_GENERATION_H
 
 #include <stdbool.h>
+#include <stdint.h>
 
+#include "broodd/core/event.h"
+#include "lib/conf/conf.h"
+
+struct app;
 struct core;
-struct core_target;
-struct generation;
+
+/* A count of HTTP responses, and of those with a 5xx status (errorrate.c). */
+struct responses {
+	uint64_t all, errors;
+};
+
+/* The responses of a generation in its last complete period, and since then. */
+struct recent_responses {
+	struct responses previous, current;
+	uint64_t since_us; /* the first response in `current` */
+};
+
+/* Program, configuration and limits that workers of one number share. */
+struct generation {
+	unsigned number;
+	const struct conf_app *conf;
+	void *launch;
+	struct release_id release;
+	struct deployed brought; /* the change that last asked for it */
+	enum intent intent; /* of that change */
+	bool retries; /* as in core_target, until its migration has succeeded */
+	unsigned workers; /* slots that its configuration asks for */
+	unsigned shared_workers; /* as in core_target */
+	struct socket_plan plan;
+	bool may_move, moves_queues, ends_scale; /* as in core_target */
+	bool offered; /* the socket of `offer` is open */
+	/* The longest time that a worker took until it accepted a test connection. */
+	uint64_t boot_us;
+	bool epollsets; /* shared ones: a worker asked for its set, and all will */
+	bool released; /* its command of the key `release` has ended well */
+	unsigned ports; /* generations with the same one listen at the same addresses */
+	unsigned lineage; /* generations with the same one share their evidence (evidence.h) */
+	bool unproven; /* no worker of it has served yet */
+	bool never_idles; /* a worker was still busy after CORE_LOADING_MAX_MS */
+	unsigned most_workers; /* as in core_target */
+	unsigned canary; /* as in core_target; 0 when the others may follow */
+	uint64_t hold_us;
+	struct recent_responses recent;
+	bool told_uncounted; /* the log says that max_requests has no effect */
+	unsigned refs; /* slots, workers, app, rollout, queued operations */
+};
 
 /* Returns a generation with one reference, which belongs to the caller; NULL if out of memory. */
 struct generation *generation_new(const struct core_target *t, unsigned number);
@@ -20,5 +64,14 @@ void generation_unref(struct core *c, struct generation *g);
 void generation_assign(struct core *c, struct generation **at, struct generation *g);
 /* Returns true if a worker of g has served, or if g is scheduled and needs none. g may be NULL. */
 bool generation_has_served(const struct generation *g);
+/* Returns true if the app runs at the times of the key `schedule` only; g may be NULL. */
+bool schedule_is_set(const struct generation *g);
+/* Returns true if the generation has a command for its release that has not ended well yet. g may be
+ * NULL. */
+bool releasecommand_is_missing(const struct generation *g);
+/* Returns true if a worker of g must be the only process of its app, in any slot and of any generation. */
+bool generation_runs_alone(const struct generation *g);
+/* Returns true if the key `after` of g names the app. g may be NULL. */
+bool generation_comes_after(const struct generation *g, const struct app *first);
 
 #endif

@@ -5,6 +5,7 @@
 #include "broodd/core/ops/firststart.h"
 
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/ops/order.h"
 
 void
 core_set_boot(struct core *c, enum boot boot)

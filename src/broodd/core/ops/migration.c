@@ -65,7 +65,8 @@ static bool
 follower_serves(const struct app *a, const struct generation *g)
 {
 	for (const struct app *b = a->core->apps; b && migration_fits(a, g->conf); b = b->next)
-		if (order_names(b->served, a) && b->served->release.code == g->release.code)
+		if (generation_comes_after(b->served, a) &&
+		    b->served->release.code == g->release.code)
 			return true;
 	return false;
 }

@@ -9,15 +9,12 @@
 #include "broodd/core/slots/app.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/slots/down.h"
 #include "broodd/core/ops/firststart.h"
 #include "broodd/core/model/generation.h"
-#include "broodd/core/slots/giveup.h"
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/ops/opqueue.h"
 #include "broodd/core/ops/oprequest.h"
-#include "broodd/core/ops/releasecommand.h"
 #include "broodd/core/ops/retry.h"
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/core/deploy/rollout.h"
@@ -30,8 +27,8 @@
 static bool
 has_failed(const struct slot *s)
 {
-	return s->state == SLOT_FAILED || (s->state == SLOT_EXITED && !slot_is_done(s) &&
-	                                      appkind_is_job(s->app, s->generation));
+	return s->state == SLOT_FAILED ||
+	       (s->state == SLOT_EXITED && !slot_is_done(s) && app_is_job(s->app, s->generation));
 }
 
 void
@@ -377,7 +374,7 @@ operation_keeps_failing(const struct app *a, char text[ACTION_TEXT_MAX])
 
 		if (s->state != SLOT_BACKOFF || s->blocked || s->backoff.boot_run == 0 ||
 		    (s->timer.due_us <= s->trying_us + CORE_PATIENCE_MS * 1000ull &&
-		        (!giveup_is_waived(s) || has_first_attempt(a))))
+		        (!slot_is_waived(s) || has_first_attempt(a))))
 			continue;
 		text_format(text, "%s.%u: %u failed start%s within %us, last: %s", a->name,
 		    s->index, s->backoff.boot_run, s->backoff.boot_run == 1 ? "" : "s",

@@ -30,5 +30,7 @@ void operation_take_target(struct app *a, struct generation *g);
 void operation_retry_failed(struct app *a);
 /* EVENT_VERIFIED for a rollback, not for a rollout. fault: why the files are of no use, or NULL. */
 void operation_on_verified(struct app *a, const char *fault);
+/* Returns true if a start leaves the app on its release, because it serves, sleeps or is scheduled. */
+bool app_keeps_release(const struct app *a);
 
 #endif

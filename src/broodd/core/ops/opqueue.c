@@ -23,10 +23,7 @@
 #include "broodd/core/ops/retry.h"
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/core/deploy/rollout.h"
-#include "broodd/core/slots/shortage.h"
 #include "broodd/core/slots/sleep.h"
-#include "broodd/core/slots/slot.h"
-#include "broodd/core/slots/spare.h"
 
 #define OPS_MAX 16
 

@@ -7,9 +7,7 @@
 #include <string.h>
 
 #include "broodd/core/model/actionlist.h"
-#include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/ops/migration.h"
 
@@ -133,17 +131,6 @@ order_tell(struct app *a)
 	    a->ops->kind == OP_RESTART ? "restarts" : "starts", other->name);
 }
 
-bool
-order_names(const struct generation *g, const struct app *first)
-{
-	char *const *names = g ? g->conf->after : NULL;
-
-	for (; names && *names; names++)
-		if (strcmp(*names, first->name) == 0)
-			return true;
-	return false;
-}
-
 /* Returns true if an earlier run has shown that the app is no daemon. */
 static bool
 has_run_to_end(const struct app *a)
@@ -158,7 +145,7 @@ has_run_to_end(const struct app *a)
 static bool
 will_follow(const struct app *a, const struct generation *g, const struct app *first)
 {
-	if (!order_names(g, first))
+	if (!generation_comes_after(g, first))
 		return false;
 	for (const struct op *op = a->ops; op; op = op->next)
 		if (starts_app(op))
@@ -184,7 +171,7 @@ bool
 order_is_needed(const struct app *a)
 {
 	for (const struct app *b = a->core->apps; b; b = b->next)
-		if (b != a && order_names(b->generation, a) &&
+		if (b != a && generation_comes_after(b->generation, a) &&
 		    (b->wanted == APP_RUN || app_lives(b)))
 			return true;
 	return false;
@@ -205,7 +192,7 @@ bool
 order_delays_stop(const struct app *a)
 {
 	for (const struct app *b = a->core->apps; b && !a->ops->unordered; b = b->next)
-		if (b != a && order_names(b->generation, a) && find_stop(b))
+		if (b != a && generation_comes_after(b->generation, a) && find_stop(b))
 			return true;
 	return false;
 }

@@ -21,8 +21,6 @@ enum order order_find(const struct app *a, const struct generation *g, const str
 /* Says once which app the first operation of a waits for, if it waits for one. Call this when no app can advance any
  * more. */
 void order_tell(struct app *a);
-/* Returns true if the key `after` of g names the app. g may be NULL. */
-bool order_names(const struct generation *g, const struct app *first);
 /* Returns true if another app comes after this one, now or once its operations are over. A stopped app with
  * autostart = no counts only if this one has run to its end before. */
 bool order_has_follower(const struct app *first);
@@ -32,5 +30,7 @@ bool order_delays_stop(const struct app *a);
 bool order_break_cycle(struct core *c);
 /* Returns true if an app that comes after this one has a process. */
 bool order_is_needed(const struct app *a);
+/* Returns the app that a has to wait for before it starts or restarts (key `after`), or NULL. */
+const struct app *app_waits_for(const struct app *a);
 
 #endif

@@ -12,21 +12,6 @@
 #include "broodd/core/ops/migration.h"
 #include "broodd/core/model/random.h"
 
-bool
-releasecommand_is_missing(const struct generation *g)
-{
-	return g && g->conf->release && !g->released;
-}
-
-bool
-releasecommand_any_runs(const struct core *c)
-{
-	for (const struct app *a = c->apps; a; a = a->next)
-		if (a->release.of)
-			return true;
-	return false;
-}
-
 void
 releasecommand_begin(struct app *a, struct generation *g)
 {

@@ -10,11 +10,6 @@ struct app;
 struct core;
 struct generation;
 
-/* Returns true if the generation has a command for its release that has not ended well yet. g may be
- * NULL. */
-bool releasecommand_is_missing(const struct generation *g);
-/* Returns true if the command of any app runs. */
-bool releasecommand_any_runs(const struct core *c);
 /* Runs that command. Another one of the app must not run. */
 void releasecommand_begin(struct app *a, struct generation *g);
 /* Tells the command that runs, if any, to end; with `now` by force. */

@@ -5,7 +5,6 @@
 
 #include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/slots/down.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/ops/migration.h"

@@ -12,19 +12,8 @@
 struct app *app_new(struct core *c, const struct core_target *t);
 /* Frees the app with its slots and operations. Its workers are gone. */
 void app_free(struct app *a);
-/* Reserves memory for `slots` slots and their timers. Returns 0 or -ENOMEM. */
-int app_reserve(struct app *a, unsigned slots);
-/* Does that for all the slots and spares that t can need. Returns 0 or -ENOMEM. */
-int app_reserve_for(struct app *a, const struct core_target *t);
 /* An operation needs sockets for so many slots. The master keeps them until the queue of operations is empty. */
 void app_note_asked(struct app *a, unsigned slots);
-
-/* Returns true if the app has no worker of any kind, and no command runs for it. */
-bool app_is_empty(const struct app *a);
-/* Returns true if the app has a process that can end: one that survived KILL does not count. */
-bool app_lives(const struct app *a);
-/* Returns true while a restart is waiting for the old workers to end. */
-bool app_is_restarting(const struct app *a);
 
 /* Adds resting slots that run g until there are len, without changing the target. Returns false if
  * app_reserve() has left no room for them, or if out of memory. */

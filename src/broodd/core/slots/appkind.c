@@ -16,38 +16,12 @@
 #include <string.h>
 
 #include "broodd/core/model/actionlist.h"
-#include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/readiness.h"
 #include "broodd/core/deploy/rollback.h"
-#include "broodd/core/life/settle.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/worker.h"
-
-/* Returns the index of the address, or at->len. */
-static unsigned
-find_address(const struct addresses *at, const char *address)
-{
-	unsigned i = 0;
-
-	while (i < at->len && strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
-		i++;
-	return i;
-}
-
-bool
-addresses_contain(const struct addresses *at, const char *address)
-{
-	return find_address(at, address) < at->len;
-}
-
-static void
-add_address(struct addresses *at, const char *address)
-{
-	if (at->len < ADDRESSES_MAX && !addresses_contain(at, address))
-		(void)snprintf(at->text[at->len++], sizeof(at->text[0]), "%s", address);
-}
 
 static enum app_kind
 kind_of(const struct worker *w)
@@ -114,17 +88,11 @@ appkind_drop_offer(struct worker *w, const char *reason)
 		slot_start(s, reason);
 }
 
-bool
-worker_has_lost_offer(const struct worker *w)
-{
-	return w->cause == CAUSE_REQUEST && w->ready_us == 0;
-}
-
 static bool
 has_lingering_worker(const struct app *a)
 {
 	for (unsigned i = 0; i < a->slots_len && a->kind == KIND_JOB; i++)
-		if (settle_is_lingering(a->slots[i]->current))
+		if (worker_is_lingering(a->slots[i]->current))
 			return true;
 	return false;
 }
@@ -163,52 +131,23 @@ appkind_settle(struct worker *w)
 	s->at_number = w->number;
 }
 
-static void
-remove_address(struct addresses *at, const char *address)
-{
-	unsigned i = find_address(at, address);
-
-	if (i < at->len)
-		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
-}
-
-const char *
-addresses_find_port(const struct addresses *at, const char *address)
-{
-	const char *port = strrchr(address, ':');
-
-	for (unsigned i = 0; port && i < at->len; i++) {
-		const char *other = strrchr(at->text[i], ':');
-
-		if (other && strcmp(other, port) == 0)
-			return at->text[i];
-	}
-	return NULL;
-}
-
-const char *
-appkind_find_decoy(const struct worker *w, const char *address)
-{
-	return addresses_find_port(&w->shown.decoys, address);
-}
-
 void
 appkind_add_decoy(struct worker *w, const char *address)
 {
-	const char *earlier = appkind_find_decoy(w, address);
+	const char *earlier = worker_find_decoy(w, address);
 
 	if (earlier)
-		remove_address(&w->shown.decoys, earlier);
-	add_address(&w->shown.decoys, address);
+		addresses_remove(&w->shown.decoys, earlier);
+	addresses_add(&w->shown.decoys, address);
 }
 
 /* A worker that is starting has not replaced the addresses of its slot yet. */
 void
 appkind_forget(struct worker *w, const char *address)
 {
-	remove_address(&w->shown.at, address);
+	addresses_remove(&w->shown.at, address);
 	if (worker_serves(w) && w->slot->current == w)
-		remove_address(&w->slot->at, address);
+		addresses_remove(&w->slot->at, address);
 }
 
 void
@@ -219,8 +158,8 @@ appkind_listens(struct worker *w, const char *address)
 
 	/* Ignore addresses that come after ready_timeout: the next worker would have to listen
 	 * there, too, and could not do so in time. A worker with a decoy cannot get ready without one. */
-	if (address && (c->now_us <= w->start_us + timeout_us || appkind_find_decoy(w, address)))
-		add_address(&w->shown.at, address);
+	if (address && (c->now_us <= w->start_us + timeout_us || worker_find_decoy(w, address)))
+		addresses_add(&w->shown.at, address);
 	w->shown.listens = true;
 	if (worker_serves(w))
 		appkind_settle(w);
@@ -258,25 +197,6 @@ appkind_needs_vacancy(const struct app *a, const struct generation *g)
 		break;
 	}
 	return false;
-}
-
-bool
-appkind_runs_alone(const struct generation *g)
-{
-	return g->conf->one_worker && g->conf->handover == HANDOVER_AFTER && !schedule_is_set(g);
-}
-
-bool
-appkind_is_job(const struct app *a, const struct generation *g)
-{
-	return schedule_is_set(g) ||
-	       (a->kind != KIND_SHARES && a->kind != KIND_BINDS && g->conf->listen_len == 0);
-}
-
-bool
-appkind_is_known_job(const struct app *a, const struct generation *g)
-{
-	return schedule_is_set(g) || g->conf->listen_none || a->kind == KIND_JOB;
 }
 
 unsigned

@@ -16,16 +16,10 @@ struct worker;
 void appkind_lose_offer(struct app *a, struct generation *g, const struct worker *w);
 /* Starts the worker again without the offered socket, unless other workers are serving there. */
 void appkind_drop_offer(struct worker *w, const char *reason);
-/* Returns true if the list has the address, which is written as in EVENT_LISTENS. */
-bool addresses_contain(const struct addresses *at, const char *address);
-/* Returns an address of the list that has the same port as `address`, or NULL. */
-const char *addresses_find_port(const struct addresses *at, const char *address);
 /* Records that the worker listens at `address`, or at an unknown address if that is NULL. */
 void appkind_listens(struct worker *w, const char *address);
 /* Records that the worker asked for a TCP address, and got a socket that no client can reach. */
 void appkind_add_decoy(struct worker *w, const char *address);
-/* Returns the address of the worker's last decoy on the same port as `address`, or NULL. */
-const char *appkind_find_decoy(const struct worker *w, const char *address);
 /* Records that the next worker of the slot need not listen at `address`. */
 void appkind_forget(struct worker *w, const char *address);
 /* Returns true if the next worker of some slot is expected to listen at `address`. */
@@ -41,12 +35,6 @@ void appkind_advance(struct app *a);
 bool appkind_ignores_offer(const struct worker *w);
 /* Returns true if the old process of a slot has to end before one of generation g starts there. */
 bool appkind_needs_vacancy(const struct app *a, const struct generation *g);
-/* Returns true if a worker of g must be the only process of its app, in any slot and of any generation. */
-bool appkind_runs_alone(const struct generation *g);
-/* Returns true if nothing has shown that the program of generation g serves a port. */
-bool appkind_is_job(const struct app *a, const struct generation *g);
-/* Returns true if the configuration says, or a worker has shown, that it serves none. */
-bool appkind_is_known_job(const struct app *a, const struct generation *g);
 /* Returns how many workers g asks for, given the kind of the app. */
 unsigned appkind_workers(const struct app *a, const struct generation *g);
 /* Returns the number of workers to which the app grows because of what its program has shown, or 0. */

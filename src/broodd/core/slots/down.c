@@ -6,6 +6,7 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/ops/firststart.h"
 #include "broodd/core/ops/migration.h"
+#include "broodd/core/ops/order.h"
 
 bool
 down_has_served(const struct app *a)

@@ -26,12 +26,6 @@ is_exempt(const struct slot *s)
 	       !schedule_is_set(s->generation) && !migration_is_of(a, s->generation);
 }
 
-bool
-giveup_is_waived(const struct slot *s)
-{
-	return s->state == SLOT_BACKOFF && !s->blocked && s->backoff.is_waived;
-}
-
 /* Returns true if this death alone is a reason to give up. A taken port is one only while someone is waiting
  * for the first start, and can resolve the conflict. */
 static bool

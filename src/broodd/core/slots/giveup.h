@@ -17,7 +17,5 @@ struct slot;
 /* Judges the death of the slot's current worker, before the back-off counts it. Returns true if the slot has
  * given up, and is now SLOT_FAILED. */
 bool giveup_judge(struct slot *s, const struct death *d);
-/* Returns true if the slot is waiting for a start that it gets only because it is exempt. */
-bool giveup_is_waived(const struct slot *s);
 
 #endif

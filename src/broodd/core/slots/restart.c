@@ -8,7 +8,6 @@
 #include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/app.h"
-#include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/death.h"
 #include "broodd/core/model/generation.h"
@@ -23,6 +22,7 @@
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/slots/spare.h"
 #include "broodd/core/life/worker.h"
+#include "broodd/core/sockets/pair.h"
 
 /* --- whether another worker is wanted -------------------------------------------------------- */
 
@@ -49,7 +49,7 @@ restart_is_over(const struct slot *s, const struct death *d)
 	const struct conf_app *conf = d->generation->conf;
 
 	return d->end.cause == CAUSE_EXIT && d->end.code == 0 && !d->end.daemonised && !s->spare &&
-	       appkind_is_job(s->app, d->generation) &&
+	       app_is_job(s->app, d->generation) &&
 	       (conf->no_restart_codes[0] || !restart_is_wanted(conf, d));
 }
 
@@ -304,7 +304,7 @@ go_on_with_next(struct slot *s, const struct death *d)
 	s->restarts++;
 	if (!is_aside && (s->next->seat != s->seat || s->next->back != s->back) &&
 	    !app_find_reader(a, slot_home(s), s->seat) && !s->next->generation->epollsets &&
-	    d->end.was_ready && !appkind_is_job(a, s->next->generation)) {
+	    d->end.was_ready && !app_is_job(a, s->next->generation)) {
 		/* The replacement accepts from the other socket, so clients that wait at this one need a worker, too. */
 		struct generation *g = generation_ref(s->next->generation);
 

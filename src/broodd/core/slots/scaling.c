@@ -10,7 +10,6 @@
 
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/sockets/pair.h"
 
 #define BUSY_PERCENT 80
 #define CALM_PERCENT 50
@@ -35,7 +34,7 @@ scaling_on_queues(struct app *a, const struct queue_sample *items, size_t len)
 	if (!is_wanted(a))
 		return;
 	for (size_t i = 0; i < len; i++)
-		full += items[i].len > 0 ? pair_count_slots(a, items[i].slot, items[i].seat) : 0;
+		full += items[i].len > 0 ? app_count_slots_at(a, items[i].slot, items[i].seat) : 0;
 	a->scaling.looks++;
 	a->scaling.full += serving > 0 && full >= serving;
 }

@@ -19,7 +19,6 @@
 #include "broodd/core/deploy/deploy.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/model/random.h"
-#include "broodd/core/ops/releasecommand.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/worker.h"
 
@@ -57,12 +56,6 @@ static bool
 is_known(const struct app *a, const struct cron *cron)
 {
 	return a->alarm.due_s != 0 && cron_is_equal(&a->alarm.cron, cron);
-}
-
-bool
-schedule_is_set(const struct generation *g)
-{
-	return g && g->conf->schedule.text;
 }
 
 int64_t

@@ -14,7 +14,6 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/ops/firststart.h"
-#include "broodd/core/life/worker.h"
 
 static const char *
 remedy_for(int error)
@@ -48,22 +47,6 @@ shortage_is_lasting(const struct worker *w, int error)
 
 	return error == EMFILE && firststart_is_awaited(c) &&
 	       w->spawn.failures >= CORE_SHORTAGE_TRIES && !may_free_descriptors(c);
-}
-
-bool
-slot_is_short(const struct slot *s)
-{
-	return s->current && s->current->spawn.failures > 0;
-}
-
-bool
-app_is_short(const struct app *a)
-{
-	for (unsigned i = 0; i < a->slots_len; i++)
-		if (slot_is_short(a->slots[i]) ||
-		    (a->slots[i]->next && a->slots[i]->next->spawn.failures > 0))
-			return true;
-	return false;
 }
 
 void

@@ -15,9 +15,5 @@ struct worker;
 void shortage_on_refusal(struct worker *w, const char *text, int error);
 /* Returns true if w has been refused a process for that error again and again, and would be for ever. */
 bool shortage_is_lasting(const struct worker *w, int error);
-/* Returns true if the slot's worker waits for the system to give it a process. */
-bool slot_is_short(const struct slot *s);
-/* Returns true if any worker of the app waits for that, replacements included. */
-bool app_is_short(const struct app *a);
 
 #endif

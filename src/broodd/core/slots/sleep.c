@@ -15,23 +15,14 @@
 #include "broodd/core/slots/sleep.h"
 
 #include "broodd/core/model/actionlist.h"
-#include "broodd/core/slots/app.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/slots/slot.h"
+#include "broodd/core/sockets/pair.h"
 #include "lib/util/units.h"
 
 #define SAMPLES 10
-
-bool
-app_is_asleep(const struct app *a)
-{
-	for (unsigned i = 0; i < a->target_len; i++)
-		if (a->slots[i]->state == SLOT_SLEEPING)
-			return true;
-	return false;
-}
 
 /* --- falling asleep -------------------------------------------------------------------------- */
 
@@ -58,7 +49,7 @@ find_obstacle(const struct app *a)
 {
 	if (appkind_remembers(a, ADDRESS_UNSHARED))
 		return "the program listens on a port that brood cannot hold for it";
-	if (appkind_is_job(a, a->generation) || !uses_our_sockets(a))
+	if (app_is_job(a, a->generation) || !uses_our_sockets(a))
 		return SLEEP_NO_SOCKET;
 	return NULL;
 }

@@ -10,7 +10,6 @@
 #include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/app.h"
-#include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/life/leave.h"
@@ -18,105 +17,9 @@
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/deploy/proof.h"
 #include "broodd/core/life/requirement.h"
-#include "broodd/core/slots/shortage.h"
 #include "broodd/core/slots/spare.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
-
-#define TIMERS_OF_APP 6
-
-int
-slot_reserve_timers(struct core *c)
-{
-	/* Two more are core->measure and core->oom. */
-	size_t n = ((size_t)HASH_CNT(by_id, c->workers) + 1) * 4 + TIMERS_OF_APP + 2;
-
-	for (const struct app *a = c->apps; a; a = a->next)
-		n += a->slots_len + a->spares_len + TIMERS_OF_APP;
-	return timer_heap_reserve(&c->timers, n);
-}
-
-struct slot *
-slot_new(struct app *a, unsigned index, struct generation *g)
-{
-	struct slot *s;
-
-	if (slot_reserve_timers(a->core) != 0)
-		return NULL;
-	s = mem_calloc(1, sizeof(*s));
-	if (!s)
-		return NULL;
-	s->app = a;
-	s->index = index;
-	s->generation = g ? generation_ref(g) : NULL;
-	s->since_us = a->core->now_us;
-	s->last_code = -1;
-	timer_init(&s->timer, TIMER_SLOT, s);
-	return s;
-}
-
-void
-slot_free(struct slot *s)
-{
-	struct core *c = s->app->core;
-
-	timer_drop(&c->timers, &s->timer);
-	generation_unref(c, s->generation);
-	generation_unref(c, s->before);
-	backoff_clear(&s->backoff);
-	mem_free(s);
-}
-
-bool
-slot_is_wanted(const struct slot *s)
-{
-	/* Beyond the target, only a run that overlaps another is at work (schedule.c). */
-	bool has_run = schedule_is_set(s->generation) && s->state != SLOT_RESTING;
-
-	return s->app->wanted == APP_RUN && (s->index < s->app->target_len || has_run) &&
-	       !s->drained;
-}
-
-bool
-slot_is_empty(const struct slot *s)
-{
-	return !s->current && !s->next && !s->leaving;
-}
-
-bool
-slot_lives(const struct slot *s)
-{
-	if (s->current || s->next)
-		return true;
-	for (const struct worker *w = s->leaving; w; w = w->next_leaving)
-		if (!w->drain.written_off)
-			return true;
-	return false;
-}
-
-bool
-slot_is_done(const struct slot *s)
-{
-	return s->state == SLOT_EXITED && (s->last_code == 0 || s->excused) &&
-	       appkind_is_job(s->app, s->generation);
-}
-
-bool
-slot_is_failing(const struct slot *s)
-{
-	return s->state == SLOT_BACKOFF || s->state == SLOT_FAILED || s->backoff.boot_run > 0 ||
-	       slot_is_short(s);
-}
-
-uint64_t
-slot_next_deadline(const struct slot *s)
-{
-	if (timer_is_armed(&s->timer))
-		return s->timer.due_us;
-	if (s->current && timer_is_armed(&s->current->timer))
-		return s->current->timer.due_us;
-	return 0;
-}
 
 void
 slot_remember(struct slot *s, bool of_worker, int from, int to, const struct worker *w,
@@ -159,7 +62,7 @@ slot_set_state(struct slot *s, enum slot_state to, const char *reason)
 	timer_drop(&c->timers, &s->timer);
 	s->state = to;
 	s->excused = false;
-	s->ended_as_job = to == SLOT_EXITED && appkind_is_job(s->app, s->generation);
+	s->ended_as_job = to == SLOT_EXITED && app_is_job(s->app, s->generation);
 	s->since_us = c->now_us;
 	text_set(s->reason, reason);
 	steer_touch(s->app);
@@ -190,14 +93,6 @@ slot_adopt(struct slot *s, struct generation *g)
 	generation_assign(c, &s->before, g == s->before ? NULL : s->generation);
 	slot_set_generation(s, g);
 	generation_unref(c, keep);
-}
-
-unsigned
-slot_other_seat(const struct slot *s, const struct generation *g)
-{
-	unsigned seat = s->current ? s->current->seat : s->seat;
-
-	return g->plan.addressable ? seat ^ 1 : seat;
 }
 
 /* Returns true if the slot uses the socket of a neighbour, or shall. */
@@ -411,23 +306,11 @@ slot_on_ready(struct slot *s, struct worker *w)
 
 /* --- other news of the slot ------------------------------------------------------------------ */
 
-bool
-slot_is_taken_over(const struct slot *s)
-{
-	return s->state == SLOT_STARTING && s->current->promoted;
-}
-
 void
 slot_on_left_gone(struct slot *s)
 {
 	if (s->state == SLOT_BACKOFF && s->blocked && !leave_blocks(s))
 		slot_start(s, "the previous worker has exited");
-}
-
-bool
-slot_takes_new(const struct slot *s)
-{
-	return s->current && s->current->state == WORKER_READY && !s->early;
 }
 
 /* Only a crash is followed by an early start. After a failed start the next one would fail, too. */

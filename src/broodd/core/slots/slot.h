@@ -27,28 +27,6 @@ struct generation;
 struct slot;
 struct worker;
 
-/* Returns a slot that rests; NULL if out of memory. g may be NULL. */
-struct slot *slot_new(struct app *a, unsigned index, struct generation *g);
-/* Frees a slot, which has no worker. */
-void slot_free(struct slot *s);
-/* Reserves memory for the timers of all apps, slots and workers and of one more each, so that arming a
- * timer can't fail. */
-int slot_reserve_timers(struct core *c);
-
-/* Returns true if the slot is to have a worker. */
-bool slot_is_wanted(const struct slot *s);
-/* Returns true if the slot has no worker of any kind. */
-bool slot_is_empty(const struct slot *s);
-/* Returns true if the slot has a process that can end: one that survived KILL does not count. */
-bool slot_lives(const struct slot *s);
-/* Returns true if the slot's worker is ready, and new connections may go to it. */
-bool slot_takes_new(const struct slot *s);
-/* Returns true if the slot's worker is a spare that has just taken over; such a slot counts as
- * serving. */
-bool slot_is_taken_over(const struct slot *s);
-/* Returns which of the slot's twin sockets a replacement of generation g gets. */
-unsigned slot_other_seat(const struct slot *s, const struct generation *g);
-
 /* The only function that writes the state. It refuses steps that names.c does not allow. */
 void slot_set_state(struct slot *s, enum slot_state to, const char *reason);
 /* Sets what the next worker runs, and forgets earlier deaths. */

@@ -25,7 +25,6 @@
 #include "lib/util/units.h"
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deploy.h"
 #include "broodd/core/life/death.h"
 #include "broodd/core/model/generation.h"
 #include "broodd/core/model/random.h"
@@ -34,25 +33,6 @@
 #include "broodd/core/slots/restart.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/worker.h"
-
-int
-spare_reserve(struct app *a, unsigned n)
-{
-	struct slot *place;
-
-	if (n <= a->spares_len)
-		return 0;
-	if (ARRAY_RESIZE(a->spares, n) < 0)
-		return -ENOMEM;
-	while (a->spares_len < n) {
-		place = slot_new(a, 0, NULL);
-		if (!place)
-			return -ENOMEM;
-		place->spare = true;
-		a->spares[a->spares_len++] = place;
-	}
-	return 0;
-}
 
 /* --- numbers ------------------------------------------------------------------------------- */
 

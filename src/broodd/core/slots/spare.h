@@ -14,8 +14,6 @@ struct generation;
 struct slot;
 struct worker;
 
-/* Reserves places for n spares, all of them resting. Returns 0 or -ENOMEM. */
-int spare_reserve(struct app *a, unsigned n);
 /* Returns the number that a new worker of s is told as its own. */
 unsigned spare_number(const struct slot *s, const struct generation *g);
 /* Gives a parked spare to s, whose worker has ended. Returns the place that the spare left, or NULL

@@ -3,11 +3,8 @@
  * each event, by debug builds of the master, and on demand. It reads and never repairs.
  */
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/ops/releasecommand.h"
-#include "broodd/core/deploy/rollout.h"
-#include "broodd/core/slots/slot.h"
 #include "broodd/core/slots/spare.h"
-#include "broodd/core/life/worker.h"
+#include "broodd/core/sockets/pair.h"
 
 static const char *
 check_leaving(const struct slot *s)

@@ -18,7 +18,6 @@
 #include "broodd/core/life/readiness.h"
 #include "broodd/core/life/recycle.h"
 #include "broodd/core/deploy/rollback.h"
-#include "broodd/core/life/settle.h"
 #include "broodd/core/life/spawn.h"
 #include "broodd/core/life/stall.h"
 #include "broodd/core/sockets/steeringset.h"
@@ -71,7 +70,7 @@ restart_watchdog(struct worker *w)
 	w->alive_us = w->app->core->now_us;
 	stall_begin(w);
 	recycle_begin(w);
-	if (settle_is_lingering(w))
+	if (worker_is_lingering(w))
 		worker_probe(w, PROBE_ACCEPT);
 }
 

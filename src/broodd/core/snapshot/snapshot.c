@@ -19,8 +19,6 @@
 #include "broodd/core/ops/oprequest.h"
 #include "broodd/core/snapshot/resume.h"
 #include "broodd/core/deploy/rollout.h"
-#include "broodd/core/slots/slot.h"
-#include "broodd/core/slots/spare.h"
 #include "broodd/core/life/worker.h"
 
 /* Returns the worker that keeps the app busy, or NULL. */
@@ -343,7 +341,7 @@ reserve_for(struct app *a, const struct core_target *t)
 	unsigned spares = t->plan.asks_to_listen ? t->conf->spares : 0;
 
 	return app_reserve(a, t->workers) != 0 || app_reserve(a, t->shared_workers) != 0 ||
-	               app_reserve(a, t->most_workers) != 0 || spare_reserve(a, spares) != 0
+	               app_reserve(a, t->most_workers) != 0 || app_reserve_spares(a, spares) != 0
 	           ? -ENOMEM
 	           : 0;
 }
@@ -354,7 +352,7 @@ restore_slots(struct restorer *r, struct app *a)
 	const struct inherited_app *x = r->from;
 
 	if (app_reserve(a, x->it.slots_len) != 0 || app_reserve(a, x->it.slots_cap) != 0 ||
-	    spare_reserve(a, x->it.spares_len) != 0)
+	    app_reserve_spares(a, x->it.spares_len) != 0)
 		return -ENOMEM;
 	for (unsigned i = 0; i < x->it.slots_cap; i++)
 		a->last_seats[i] = x->last_seats[i];

@@ -8,11 +8,9 @@
 #include "broodd/core/model/actionlist.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
-#include "broodd/core/life/settle.h"
 #include "broodd/core/slots/slot.h"
 #include "broodd/core/life/stall.h"
 #include "broodd/core/sockets/steeringset.h"
-#include "broodd/core/life/worker.h"
 
 #define REDISTRIBUTE_LOOKS \
 	16 /* looks at a queue that nobody reads, between two attempts to give it away */
@@ -187,11 +185,11 @@ somebody_takes(const struct app *a)
 static void
 look_at_workers(struct app *a, const struct queue_sample *q)
 {
-	for (unsigned i = q->slot; i < pair_end(a, q->slot); i++) {
+	for (unsigned i = q->slot; i < app_pair_end(a, q->slot); i++) {
 		struct worker *w = a->slots[i]->current;
 
 		if (worker_serves(w) && worker_home(w) == q->slot && w->seat == q->seat &&
-		    !w->has_epollset && !settle_is_lingering(w))
+		    !w->has_epollset && !worker_is_lingering(w))
 			look_at_own(w, q->len);
 	}
 }
@@ -200,7 +198,7 @@ look_at_workers(struct app *a, const struct queue_sample *q)
 static void
 tell_waiting(struct app *a, const struct queue_sample *q)
 {
-	for (unsigned i = q->slot; i < pair_end(a, q->slot); i++)
+	for (unsigned i = q->slot; i < app_pair_end(a, q->slot); i++)
 		if (slot_home(a->slots[i]) == q->slot)
 			slot_on_waiting(a->slots[i], q->seat);
 }

@@ -21,11 +21,9 @@
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/life/leave.h"
 #include "broodd/core/life/readiness.h"
-#include "broodd/core/deploy/rollout.h"
 #include "broodd/core/sockets/steeringset.h"
 #include "broodd/core/life/worker.h"
 
-#define REACH     8 /* a worker's slot is fewer than this many slots after its home */
 #define USERS_MAX 4 /* per socket; adding slots one at a time can exceed a pair */
 
 bool
@@ -40,14 +38,6 @@ static bool
 has_socket(const struct worker *w, unsigned home, unsigned seat)
 {
 	return w && worker_home(w) == home && w->seat == seat;
-}
-
-unsigned
-pair_end(const struct app *a, unsigned home)
-{
-	unsigned end = home + (a->shares ? REACH : 1);
-
-	return end < a->slots_len ? end : a->slots_len;
 }
 
 /* Returns true if w can be asked to stop accepting without exiting. */
@@ -72,7 +62,7 @@ count_users(const struct app *a, unsigned home, unsigned seat, const struct work
 {
 	unsigned n = 0;
 
-	for (unsigned i = home; i < pair_end(a, home); i++) {
+	for (unsigned i = home; i < app_pair_end(a, home); i++) {
 		const struct slot *s = a->slots[i];
 
 		n += s->current != w && has_socket(s->current, home, seat);
@@ -114,7 +104,7 @@ app_find_reader_that(const struct app *a, unsigned home, unsigned seat,
 {
 	const struct worker *best = NULL, *w;
 
-	for (unsigned i = home; i < pair_end(a, home); i++) {
+	for (unsigned i = home; i < app_pair_end(a, home); i++) {
 		w = a->slots[i]->current;
 		if (has_socket(w, home, seat) && (!best || rank(w) > rank(best)) && fits(arg, w))
 			best = w;
@@ -145,7 +135,7 @@ worker_has_company(const struct worker *w)
 {
 	const struct app *a = w->app;
 
-	for (unsigned i = worker_home(w); i < pair_end(a, worker_home(w)); i++) {
+	for (unsigned i = worker_home(w); i < app_pair_end(a, worker_home(w)); i++) {
 		const struct slot *s = a->slots[i];
 
 		if ((s->current != w && has_socket(s->current, worker_home(w), w->seat) &&
@@ -157,16 +147,6 @@ worker_has_company(const struct worker *w)
 				return true;
 	}
 	return false;
-}
-
-unsigned
-pair_count_slots(const struct app *a, unsigned home, unsigned seat)
-{
-	unsigned n = 0;
-
-	for (unsigned i = home; i < pair_end(a, home); i++)
-		n += slot_home(a->slots[i]) == home && a->slots[i]->seat == seat;
-	return n;
 }
 
 /* --- choosing a socket ---------------------------------------------------------------------- */
@@ -190,7 +170,7 @@ may_join(const struct slot *s, const struct generation *g, const struct worker *
 	unsigned users;
 
 	if (!w || w->generation != g || worker_home(w) > s->index ||
-	    s->index - worker_home(w) >= REACH ||
+	    s->index - worker_home(w) >= PAIR_REACH ||
 	    (old && has_socket(old, worker_home(w), w->seat) && !closes_servers(old)))
 		return false;
 	users = count_users(a, worker_home(w), w->seat, NULL, false);
@@ -270,7 +250,7 @@ pair_covers(const struct worker *w)
 
 	if (w->generation->plan.asks_to_listen || !pair_is_wanted(w->generation))
 		return false;
-	for (unsigned i = worker_home(w); i < pair_end(a, worker_home(w)); i++) {
+	for (unsigned i = worker_home(w); i < app_pair_end(a, worker_home(w)); i++) {
 		const struct worker *const others[] = {a->slots[i]->current, a->slots[i]->next};
 
 		for (unsigned k = 0; k < 2; k++) {
@@ -338,7 +318,7 @@ replace_others(const struct worker *w)
 
 	if (a->wanted != APP_RUN || a->core->shutdown != SHUTDOWN_NONE || rollout_is_active(a))
 		return;
-	for (unsigned i = worker_home(w); i < pair_end(a, worker_home(w)); i++) {
+	for (unsigned i = worker_home(w); i < app_pair_end(a, worker_home(w)); i++) {
 		struct worker *x = a->slots[i]->current;
 
 		if (!has_socket(x, worker_home(w), w->seat))
@@ -352,12 +332,6 @@ replace_others(const struct worker *w)
 		    first, CAUSE_REQUEST, "a worker that shares its socket is draining", 0);
 }
 
-bool
-pair_is_waiting(const struct worker *w)
-{
-	return w->drain.delay == DELAY_FOR_PEERS && w->step == LEAVE_DELAY;
-}
-
 void
 pair_advance(struct app *a)
 {
@@ -369,7 +343,7 @@ pair_advance(struct app *a)
 		if (s->next)
 			advance_start(s->next);
 		for (struct worker *w = s->leaving; w; w = w->next_leaving) {
-			if (!pair_is_waiting(w))
+			if (!worker_awaits_peers(w))
 				continue;
 			if (pair_must_wait(w))
 				replace_others(w);

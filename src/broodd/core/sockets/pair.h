@@ -25,13 +25,16 @@ bool pair_is_served(const struct worker *w);
 bool pair_has_successor(const struct worker *w);
 /* Returns true if the draining worker w must keep serving, because others still use its socket. */
 bool pair_must_wait(const struct worker *w);
-/* Returns true if w is draining, but will not exit until the others on its socket have been replaced. */
-bool pair_is_waiting(const struct worker *w);
 /* Advances starting workers that cannot be tested, and draining ones that are waiting for peers. */
 void pair_advance(struct app *a);
-/* Only slots from `home` up to the one before pair_end() may use the sockets of slot `home`. */
-unsigned pair_end(const struct app *a, unsigned home);
-/* Returns how many slots use that socket, or used it last. */
-unsigned pair_count_slots(const struct app *a, unsigned home, unsigned seat);
+/* Returns a worker that accepts from that seat of slot `home`, or will when it has started; if there are
+ * several, the one that does it best: a ready one before one that leaves or is stalled. NULL if there is
+ * none. */
+const struct worker *app_find_reader(const struct app *a, unsigned home, unsigned seat);
+/* The same, of those for which fits() returns true. */
+const struct worker *app_find_reader_that(const struct app *a, unsigned home, unsigned seat,
+    bool (*fits)(void *arg, const struct worker *w), void *arg);
+/* Returns true if another process has the socket of w, too. */
+bool worker_has_company(const struct worker *w);
 
 #endif

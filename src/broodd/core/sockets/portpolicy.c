@@ -11,7 +11,6 @@
 
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
-#include "broodd/core/deploy/deployorder.h"
 
 /* Returns when the last worker became ready, or 0 if none is ready or another one is on its way. */
 static uint64_t
@@ -40,7 +39,7 @@ binds_by_itself(const struct app *a)
 {
 	const struct generation *g = a->target_len > 0 ? a->slots[0]->generation : NULL;
 
-	return g && appkind_runs_alone(g) && !g->plan.picks_addresses;
+	return g && generation_runs_alone(g) && !g->plan.picks_addresses;
 }
 
 uint64_t

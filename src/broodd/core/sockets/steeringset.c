@@ -21,13 +21,11 @@
 
 #include "lib/util/mem.h"
 #include "broodd/core/model/actionlist.h"
-#include "broodd/core/slots/app.h"
 #include "broodd/core/slots/appkind.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/sockets/pair.h"
 #include "broodd/core/life/requirement.h"
 #include "broodd/core/slots/slot.h"
-#include "broodd/core/life/worker.h"
 
 void
 steer_touch(struct app *a)

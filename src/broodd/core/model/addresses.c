@@ -1,0 +1,54 @@
+/*
+ * Searches and edits lists of addresses.
+ */
+#include "broodd/core/model/addresses.h"
+
+#include <stdio.h>
+#include <string.h>
+
+/* Returns the index of the address, or at->len. */
+static unsigned
+find_address(const struct addresses *at, const char *address)
+{
+	unsigned i = 0;
+
+	while (i < at->len && strncmp(at->text[i], address, sizeof(at->text[i]) - 1) != 0)
+		i++;
+	return i;
+}
+
+bool
+addresses_contain(const struct addresses *at, const char *address)
+{
+	return find_address(at, address) < at->len;
+}
+
+const char *
+addresses_find_port(const struct addresses *at, const char *address)
+{
+	const char *port = strrchr(address, ':');
+
+	for (unsigned i = 0; port && i < at->len; i++) {
+		const char *other = strrchr(at->text[i], ':');
+
+		if (other && strcmp(other, port) == 0)
+			return at->text[i];
+	}
+	return NULL;
+}
+
+void
+addresses_add(struct addresses *at, const char *address)
+{
+	if (at->len < ADDRESSES_MAX && !addresses_contain(at, address))
+		(void)snprintf(at->text[at->len++], sizeof(at->text[0]), "%s", address);
+}
+
+void
+addresses_remove(struct addresses *at, const char *address)
+{
+	unsigned i = find_address(at, address);
+
+	if (i < at->len)
+		memmove(at->text[i], at->text[--at->len], sizeof(at->text[i]));
+}

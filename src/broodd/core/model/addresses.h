@@ -1,0 +1,25 @@
+/*
+ * addresses: a short list of the addresses where a worker listens.
+ */
+#ifndef BROOD_CORE_ADDRESSES_H
+#define BROOD_CORE_ADDRESSES_H
+
+#include <stdbool.h>
+
+#define ADDRESSES_MAX 4 /* more are not remembered */
+
+/* Where a worker listens: addresses as in EVENT_LISTENS, cut. */
+struct addresses {
+	unsigned len;
+	char text[ADDRESSES_MAX][64];
+};
+
+/* Returns true if the list has the address, which is written as in EVENT_LISTENS. */
+bool addresses_contain(const struct addresses *at, const char *address);
+/* Returns an address of the list that has the same port as `address`, or NULL. */
+const char *addresses_find_port(const struct addresses *at, const char *address);
+/* Adds the address, unless the list has it or is full. */
+void addresses_add(struct addresses *at, const char *address);
+void addresses_remove(struct addresses *at, const char *address);
+
+#endif

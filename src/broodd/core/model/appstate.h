@@ -1,0 +1,297 @@
+/*
+ * appstate: the state of an app, and simple queries about it. The rules are in slots/, ops/ and deploy/.
+ */
+#ifndef BROOD_CORE_APPSTATE_H
+#define BROOD_CORE_APPSTATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include "broodd/core/action.h"
+#include "broodd/core/model/backoff.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/model/opstate.h"
+#include "broodd/core/model/state.h"
+#include "broodd/core/model/timer.h"
+#include "lib/format/cron.h"
+
+struct slot;
+struct worker;
+
+/*
+ * Where new connections go. A slot of a steered app has two seats, twin sockets of one group: a
+ * worker holds one of them, its replacement the other, so that a rollout can test the new one for
+ * real, switch at one instant, and cut the old one off with no help from it.
+ */
+enum steer_mode {
+	STEER_NONE, /* nothing was steered yet */
+	STEER_SERVE, /* to the seats of the table */
+	STEER_HOLD, /* held off: clients shall try again (the parked member) */
+};
+
+struct steer_seat {
+	uint16_t slot; /* worker_home() */
+	uint8_t seat;
+	bool held; /* its worker is starting, so its share of the clients is held off */
+};
+
+struct steer_table {
+	enum steer_mode mode;
+	enum socket_affinity affinity; /* how a seat is chosen */
+	struct steer_seat *seats; /* in order of slots */
+	unsigned len, cap;
+};
+
+/* The kind of program that an app runs, as its workers have shown (appkind.c). */
+enum app_kind {
+	KIND_UNKNOWN,
+	KIND_JOB, /* neither took a connection nor listened, and stays alive */
+	KIND_BINDS, /* listens at addresses that it bound itself */
+	KIND_SHARES, /* serves by the master's sockets: inherited, or asked for on the channel */
+	KIND_MAX,
+};
+
+/* When an app with one of the keys `schedule` and `restart_at` has its next time. */
+struct alarm {
+	struct cron cron; /* by which due_s was found */
+	int64_t due_s; /* in seconds since 1970; 0 = not known yet */
+	bool run_waits; /* a run is due, and begins when the last one is over */
+	uint64_t restart_us; /* `restart_at`: older workers are replaced; 0 = none */
+	struct timer timer; /* `timeout` of the run that ends first */
+};
+
+/* The command of the key `release` (releasecommand.c). */
+struct release_command {
+	struct generation *of; /* for which it runs; NULL = none does */
+	bool given_up; /* it was told to end */
+	uint64_t since_us;
+	unsigned failed; /* the generation whose command failed, until that is told; 0 = none */
+	char failure[ACTION_TEXT_MAX];
+	struct timer timer; /* the next attempt, if the generation retries */
+	unsigned attempts; /* that have failed in a row */
+	uint64_t trying_us; /* when the first of them began */
+};
+
+/* The load of an app whose number of workers follows the load (scaling.c). */
+struct scaling {
+	struct timer timer; /* the next look */
+	uint64_t since_us; /* the last one */
+	unsigned looks,
+	    full; /* at the queues since then; those that found connections at each worker */
+	unsigned busy, calm; /* periods in a row */
+	unsigned workers; /* in these periods; 0 = there was none */
+};
+
+/* The idle time of an app with idle_stop (sleep.c). */
+struct sleep {
+	struct timer timer; /* the next sample; armed while the app is serving */
+	uint64_t idle_us; /* time of the first sample since the last client; 0 = none yet */
+	unsigned warned; /* the generation for which the log says why it stays awake */
+};
+
+/* The failures of an app since a worker was last ready for CORE_STEADY_MS (outage.c). */
+struct outage {
+	uint64_t due_us; /* when it is to be reported; 0 = there is none */
+	uint64_t steady_us; /* when it ends if the oldest ready worker stays; 0 = none is ready */
+	bool is_reported;
+	char cause[ACTION_TEXT_MAX]; /* the last failure */
+	struct timer timer; /* due_us, while no worker is ready */
+};
+
+/* What an app that is down was retrying when a command came (retry.c). */
+struct retry {
+	struct generation *generation; /* NULL = no command has interrupted any retries */
+	bool had_started; /* its slots were restarting, so it no longer waits for other apps */
+};
+
+#define PAIR_REACH 8 /* a worker's slot is fewer than this many slots after its home */
+
+enum app_wanted { APP_RUN, APP_REST, APP_GO }; /* GO: removed from the configuration */
+
+/* FORWARD: the new workers have to serve for a while before the rollout goes on, or is over. */
+enum hold {
+	HOLD_NONE,
+	HOLD_PROOF, /* for proof_ms (proof.c) */
+	HOLD_RUNS, /* canary or probation */
+	HOLD_OVER,
+};
+
+/* FORWARD: which new workers are serving and have proved themselves right now. */
+enum proved { PROVED_NONE, PROVED_FIRST, PROVED_ALL };
+
+/* These values are saved in snapshots. */
+enum headroom_state {
+	HEADROOM_UNKNOWN = 0,
+	HEADROOM_WEIGHING = 1, /* ACTION_WEIGH is out and not answered */
+	HEADROOM_KNOWN = 2,
+	HEADROOM_WAITING = 3, /* until `awaited` changes */
+};
+
+/* FORWARD: whether the next worker fits in memory (headroom.c). */
+struct headroom {
+	enum headroom_state state;
+	unsigned awaited; /* starts and exits of workers */
+	uint64_t worker_bytes, free_bytes;
+	bool has_waited, has_warned; /* each is logged once per rollout */
+};
+
+/* The responses of both versions since a rollout began. */
+struct error_trial {
+	struct responses of_old, of_new;
+	uint64_t
+	    confirm_us; /* it fails if the new version is still worse then; 0 = it is not worse */
+};
+
+struct rollout {
+	enum rollout_state state;
+	enum proved proved;
+	bool first_alone; /* FORWARD: the other slots wait for the first one */
+	bool is_slowed; /* a later worker has failed to start, so they go one at a time */
+	unsigned surge; /* rollout = together: how many new workers fit in memory; 0 = unknown */
+	uint64_t surge_bytes; /* the memory that they will need */
+	struct headroom headroom;
+	enum hold hold;
+	struct timer timer; /* the end of the hold */
+	struct generation *to; /* FORWARD: new; BACK: kept to tell who must go back */
+	struct generation *from; /* what the app ran before */
+	unsigned old_len, new_len; /* slots before it, and when it is done */
+	char reason[ACTION_TEXT_MAX]; /* why it failed */
+	uint64_t started_us; /* when the way forward or back began */
+	uint64_t ready_us; /* when the first new worker became ready; 0 = none has */
+	struct error_trial trial;
+};
+
+struct app {
+	struct core *core;
+	struct app *next;
+	char name[49];
+	enum app_wanted wanted;
+	uint64_t revision; /* changes in every step that may change the app; unique in the core */
+
+	/* Generations */
+	struct generation *generation; /* what it runs, or was last told to run */
+	struct generation *served, *previous; /* rollback.h; either may be NULL */
+	/* The generation that `served` replaced with the same release. It keeps ports open that the new
+	 * workers have yet to ask for. */
+	struct generation *retired;
+	bool has_served; /* some release has, even if `served` was dropped for its addresses */
+	struct deployed deployed; /* the change that brought the release of `served` */
+	struct rejections rejected;
+	uint64_t migrated; /* the newest code whose migration has run (migration.h) */
+	uint64_t migrated_place; /* its release_id.place; 0 = an older master did not record it */
+	struct generation
+	    *linked; /* for workers that exit with 0, until it has served (relink.h) */
+	unsigned last_number; /* of the newest generation ever */
+	unsigned output_number; /* of the generation whose configuration says where the output goes;
+				 * 0 = the master has to be told */
+
+	/* Slots, and places for spares */
+	struct slot **slots; /* slots_len in use; those >= target_len are leaving */
+	unsigned slots_len, slots_cap;
+	uint8_t *last_seats; /* of slots that are gone, where clients may wait; slots_cap of them */
+	unsigned target_len; /* slots wanted */
+	unsigned asked_len; /* the most slots that operations asked for since the last SLOT_GONE */
+	bool scaled; /* by an operator: kept over reloads that do not change `workers` */
+	struct slot **spares; /* places for spares; those not wanted rest */
+	unsigned spares_len;
+
+	/* Operations and rollouts (opqueue.c, rollout.c, schedule.c, releasecommand.c, scaling.c) */
+	struct op *ops;
+	bool ordered; /* the head of its operations waits for other apps */
+	struct request **going; /* requests that wait for the app to be gone */
+	size_t going_len;
+	unsigned doomed; /* the failed deploy that added it, and removes it when it is over; or 0 */
+	struct rollout rollout;
+	struct alarm alarm;
+	struct release_command release;
+	struct scaling scaling;
+	struct sleep sleep;
+	struct outage outage;
+	struct retry retry;
+	bool recycles; /* some worker has passed a limit, or some slot is being recycled */
+
+	/* Kind of the program, as its workers have shown (appkind.c) */
+	enum app_kind kind; /* decided by the last worker that became ready */
+	bool ever_ready; /* any worker of it, ever */
+	bool is_from_boot; /* a boot has started it, so it counts as having served (giveup.h) */
+	uint64_t first_us; /* its first worker was started */
+	struct boot_budget boot; /* deaths before the app was ever ready */
+	struct worker *leader;
+
+	/* Sockets (steering.c, stall.c, pair.c) */
+	struct steer_table steer; /* as it was last given out */
+	bool steer_stale; /* something changed that it depends on */
+	uint64_t accepted_us; /* when a queue was last seen to get shorter; 0 = never */
+	bool held_off; /* until a worker is ready again */
+	bool shares; /* some worker has, or had, the socket of a neighbour (pair.c) */
+	/* All workers looked stalled at once: a queue may stand still for so long, if that is longer than stall_after. The
+	 * limit is halved when it is due. */
+	uint64_t still_limit_us;
+	uint64_t still_limit_due_us;
+
+	/* Counters, and what the log has told */
+	unsigned alive; /* workers with a process, all generations */
+	uint64_t starts, deaths; /* counters since the master's start */
+	/* Deaths of workers that were not told to end, and had not done their work. */
+	uint64_t crashes;
+	struct crash_log crash_log; /* of the programs that the slots run now */
+	uint64_t short_told_us; /* last line of the log about a shortage; 0 = none */
+};
+
+/* Reserves memory for `slots` slots and their timers. Returns 0 or -ENOMEM. */
+int app_reserve(struct app *a, unsigned slots);
+/* Reserves places for n spares, all of them resting. Returns 0 or -ENOMEM. */
+int app_reserve_spares(struct app *a, unsigned n);
+/* Reserves memory for all the slots and spares that t can need. Returns 0 or -ENOMEM. */
+int app_reserve_for(struct app *a, const struct core_target *t);
+
+unsigned app_count_ready(const struct app *a); /* slots that serve */
+unsigned app_count_done(const struct app *a); /* wanted slots that are done */
+unsigned app_count_alive(const struct app *a); /* processes of all generations */
+unsigned app_count_leaving(const struct app *a);
+/* How many workers the operators want: what the last `scale` says, even if it still waits for another operation. */
+unsigned app_scaled_to(const struct app *a);
+/* Returns true if the app runs, or rests only until its retries resume (retry.h). */
+bool app_is_meant_to_run(const struct app *a);
+/* Returns true if a wanted slot is starting a worker, or is waiting to. */
+bool app_has_starting_slot(const struct app *a);
+/* Returns true if the app is a job whose workers have all ended, with or without success. */
+bool app_has_ended(const struct app *a);
+/* Returns true if restart delays of the app are growing, so that it matters whether it has clients. */
+bool app_is_backing_off(const struct app *a);
+/* Returns true if any worker of the app waits for the system to give it a process, replacements included. */
+bool app_is_short(const struct app *a);
+/* Returns true if the app has stopped its workers until the next connection (idle_stop). */
+bool app_is_asleep(const struct app *a);
+/* Returns true while a restart is waiting for the old workers to end. */
+bool app_is_restarting(const struct app *a);
+/* Returns true if the app has a process that can end: one that survived KILL does not count. */
+bool app_lives(const struct app *a);
+/* Returns true if the app has no worker of any kind, and no command runs for it. */
+bool app_is_empty(const struct app *a);
+/* Returns what operators mean by APP.N, or NULL: slot N, or if there are fewer slots, the slot or the spare's place of
+ * the worker that knows itself by N. */
+const struct slot *app_find_place(const struct app *a, unsigned n);
+/* Returns the worker that other workers mean by n, or NULL: the one that knows itself by n, else that of slot n. */
+const struct worker *app_find_number(const struct app *a, unsigned n);
+
+/* Returns true if slots are moving, forward or back. */
+bool rollout_is_active(const struct app *a);
+/* Returns true during the hold of a canary, and during a probation. */
+bool rollout_is_held(const struct app *a);
+/* Returns how far the app's current operation may go. */
+enum deploy_stage deploy_stage_of(const struct app *a);
+/* Returns the app's step in the deploy that is running, or NULL if it has none. */
+struct op *step_of(const struct app *a);
+
+/* Returns true if nothing has shown that the program of generation g serves a port. */
+bool app_is_job(const struct app *a, const struct generation *g);
+/* Returns true if the configuration says, or a worker has shown, that it serves none. */
+bool app_is_known_job(const struct app *a, const struct generation *g);
+/* Only slots from `home` up to the one before app_pair_end() may use the sockets of slot `home`. */
+unsigned app_pair_end(const struct app *a, unsigned home);
+/* Returns how many slots use that socket, or used it last. */
+unsigned app_count_slots_at(const struct app *a, unsigned home, unsigned seat);
+
+#endif

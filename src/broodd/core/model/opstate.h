@@ -1,0 +1,98 @@
+/*
+ * opstate: the state of an operation, and of the requests that wait for it. The rules are in ops/ and deploy/.
+ */
+#ifndef BROOD_CORE_OPSTATE_H
+#define BROOD_CORE_OPSTATE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+
+#include "broodd/core/action.h"
+
+struct app;
+struct generation;
+
+enum op_kind {
+	OP_START,
+	OP_STOP,
+	OP_RESTART,
+	OP_RELOAD,
+	OP_RUN,
+	OP_ROLLBACK,
+	OP_SCALE,
+	OP_DRAIN,
+	OP_RESUME,
+	OP_REMOVE,
+	OP_KIND_MAX,
+};
+
+/* How far a step of a deploy may go (deploy.h). */
+enum deploy_stage {
+	STAGE_NONE, /* it is no step, or no longer one: to its end */
+	STAGE_WAITS,
+	STAGE_RELEASE, /* its release command may run */
+	STAGE_FIRST, /* one worker may be replaced, and its predecessor stands by */
+	STAGE_ALL, /* all workers may be replaced, but the rollout stays open */
+	STAGE_HALTED, /* the deploy has failed */
+};
+
+/* The phase of a deploy in which a step runs. */
+enum deploy_role {
+	ROLE_SERVICE,
+	ROLE_JOB,
+	ROLE_APP,
+	ROLE_LAST, /* its old workers have to stop first */
+	ROLE_DEFERRED, /* it starts no worker, so it waits for the commit */
+};
+
+/* An operation's part in a deploy. */
+struct deploy_step {
+	enum deploy_stage stage;
+	enum deploy_role role;
+	unsigned round; /* steps with a higher one began later */
+	bool starts; /* as in core_target */
+	bool undoes; /* it belongs to a rollback, of the project or of this app alone */
+	bool adds; /* the deploy has added the app */
+	bool skips; /* a job that has ended goes back without running: that would undo nothing */
+	bool must_end; /* ROLE_JOB: the deploy waits until the job has ended */
+	bool was_running, had_served; /* when the deploy began */
+	struct generation *from; /* of the app at that time */
+};
+
+/* One operation on one app; the head of app->ops runs, the others wait. */
+struct op {
+	enum op_kind kind;
+	struct generation *target; /* RELOAD, RESTART, or NULL */
+	unsigned workers; /* SCALE */
+	int slot; /* DRAIN, RESUME: -1 = all */
+	bool running;
+	bool starting; /* START: of a restart; RELOAD: without a rollout; ROLLBACK: the rollout that
+			* it took back was under way; SCALE, RESUME: it waits for new workers */
+	bool automatic; /* SCALE: by the load */
+	bool asked; /* by an operator, and not only by the first start */
+	bool told; /* START, RESTART: the log says which app it waits for */
+	bool retried; /* START: it has started a failed migration again */
+	bool unordered; /* it ignores `after`: a stop in a cycle, or a start that resumes retries */
+	unsigned deploy; /* the number of the change that it belongs to; 0 = it is no change */
+	struct deploy_step step;
+	struct request **requests; /* who waits for it */
+	size_t requests_len;
+	char reason[ACTION_TEXT_MAX]; /* SCALE by the load */
+	char failure[ACTION_TEXT_MAX]; /* "" while nothing failed */
+	struct op *next;
+};
+
+/* One operator's request: answered when all operations made for it are over. */
+struct request {
+	request_id id;
+	unsigned pending;
+	bool failed;
+	char app[49]; /* whose failure it was, "" = none */
+	char text[ACTION_TEXT_MAX];
+	struct request *next; /* in core->unanswered */
+};
+
+/* Returns true if op, or an operation queued after it, is a step of a deploy. op may be NULL. */
+bool deploy_has_step(const struct op *op);
+
+#endif

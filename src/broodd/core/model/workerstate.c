@@ -1,0 +1,72 @@
+/*
+ * Answers questions about one worker.
+ */
+#include "broodd/core/model/workerstate.h"
+
+#include "broodd/core/model/cluster.h"
+
+bool
+worker_serves(const struct worker *w)
+{
+	return w && (w->state == WORKER_READY || w->state == WORKER_STALLED);
+}
+
+/* A program that binds its own sockets gets no connections steered to it before it listens. */
+bool
+worker_is_steered(const struct worker *w)
+{
+	const struct generation *g = w->generation;
+
+	return g->plan.addressable &&
+	       (!g->plan.intercepted || g->conf->listen_len > 0 || g->offered || w->shown.listens);
+}
+
+bool
+worker_runs_once(const struct worker *w)
+{
+	return w->generation->conf->restart == RESTART_NEVER && app_is_job(w->app, w->generation);
+}
+
+bool
+worker_has_job(const struct worker *w)
+{
+	return !w->shown.listens && !w->shown.takes && app_is_job(w->app, w->generation);
+}
+
+bool
+worker_has_lost_offer(const struct worker *w)
+{
+	return w->cause == CAUSE_REQUEST && w->ready_us == 0;
+}
+
+bool
+worker_is_lingering(const struct worker *w)
+{
+	return worker_serves(w) && w->startup.wait == WAIT_LINGER;
+}
+
+bool
+worker_stands_by(const struct worker *w)
+{
+	return w->drain.delay == DELAY_STANDBY && w->step == LEAVE_DELAY;
+}
+
+bool
+worker_awaits_peers(const struct worker *w)
+{
+	return w->drain.delay == DELAY_FOR_PEERS && w->step == LEAVE_DELAY;
+}
+
+const char *
+worker_find_decoy(const struct worker *w, const char *address)
+{
+	return addresses_find_port(&w->shown.decoys, address);
+}
+
+void
+worker_arm_ms(struct worker *w, uint64_t ms)
+{
+	struct core *c = w->app->core;
+
+	timer_arm(&c->timers, &w->timer, c->now_us + ms * 1000);
+}

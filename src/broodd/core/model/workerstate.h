@@ -1,0 +1,223 @@
+/*
+ * workerstate: the state of a worker, and simple queries about it. The rules are in life/.
+ */
+#ifndef BROOD_CORE_WORKERSTATE_H
+#define BROOD_CORE_WORKERSTATE_H
+
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+#include "broodd/core/action.h"
+#include "broodd/core/model/addresses.h"
+#include "broodd/core/model/generation.h"
+#include "broodd/core/model/slotstate.h"
+#include "broodd/core/model/state.h"
+#include "broodd/core/model/timer.h"
+#include "lib/util/hash.h"
+
+#define WORKER_UNREADY_MAX 120
+
+/* The limits that a worker can pass, so that another takes its place (recycle.c). */
+enum limit {
+	LIMIT_NONE,
+	LIMIT_LIFETIME,
+	LIMIT_REQUESTS,
+	LIMIT_MEMORY,
+	LIMIT_KEEPER, /* it has outlived its keeper */
+};
+
+/*
+ * The state of a worker that matters in only one phase of its life. Each struct is zero until its
+ * phase begins. They do not form a union: the exit record reads them after the phase is over, and a
+ * worker on standby can go back to serving.
+ */
+
+/* IDLE, until the program has been executed (spawn.c, shortage.c). */
+struct worker_spawn {
+	bool pending; /* ACTION_SPAWN is out and not answered */
+	unsigned failures; /* how often the system has refused to create the process */
+	int exec_error; /* errno of EVENT_EXEC_FAILED, or 0 */
+	bool exec_transient; /* the next start may succeed despite exec_error */
+	bool is_expendable; /* it may not fit in memory, and is not ready yet (headroom.h) */
+	uint64_t reserved_bytes; /* the memory that its rollout expects it to need, or 0 */
+};
+
+/* The purpose of a starting worker's timer. These values are saved in snapshots. */
+enum ready_wait {
+	WAIT_NONE = 0,
+	WAIT_TIMEOUT = 1,
+	WAIT_OFFER = 2,
+	WAIT_SETTLE = 3,
+	WAIT_DELAY = 4,
+	WAIT_LINGER = 5, /* it is ready already (settle.h) */
+};
+
+/* STARTING and PARKED (readiness.c). */
+struct worker_startup {
+	unsigned owed; /* bits of enum evidence: what it has to show */
+	enum ready_wait wait;
+	bool sampling; /* ACTION_SAMPLE is out and not answered */
+	uint64_t sampled_age_us, run_us, wait_us; /* the last sample, and its time after start_us */
+	uint64_t idle_us; /* WAIT_SETTLE and WAIT_LINGER: so far */
+	bool is_connected; /* to another server, in the last sample */
+	uint64_t awaiting_us; /* how long it has been both idle and connected, without a break */
+	bool awaits_port; /* it is idle, and only a port is missing (ownport.h) */
+	bool covered; /* another worker on its socket would accept the test connection */
+	bool has_clients; /* its queue may hold connections other than its own (acceptqueue.c) */
+	bool untestable; /* it cannot be tested, so it does not have to accept a connection */
+	char probe_error[WORKER_UNREADY_MAX]; /* why the last readiness probe failed, or "" */
+	uint64_t erring_us; /* since when that probe has been getting status 500; 0 = it is not */
+	pid_t eldest_child; /* the last one that EVENT_SAMPLED has named */
+	unsigned turnovers; /* how often that has changed */
+	uint64_t reaped; /* as in the last EVENT_SAMPLED */
+	uint64_t missed_us; /* when a sample last showed that a child had lived unseen, or 0 */
+};
+
+/* READY and STALLED (stall.c, queues.c, recycle.c). */
+struct worker_serving {
+	unsigned probe_failures; /* consecutive failed health checks */
+	bool is_attached; /* it may be at a breakpoint, so silence is no evidence */
+	unsigned queue_len; /* of its accept queue, in the last sample */
+	uint64_t queue_since_us; /* since when the queue has not become shorter; 0 = it is empty */
+	bool ping_pending; /* READY: it has not answered the last ping yet */
+	bool cpu_probe_pending; /* READY: it is being tested because of its CPU usage */
+	uint64_t stalled_us; /* STALLED: since when; otherwise 0 */
+	bool missed_ping; /* STALLED: the evidence is an unanswered ping, not its queue */
+	uint64_t blocked_us; /* STALLED: when it last reported a blocked event loop, or 0 */
+	bool stall_logged; /* STALLED: the stall was logged, so its end will be too */
+	uint64_t max_requests, expires_us; /* max_requests and max_lifetime with jitter, or 0 */
+	enum limit exceeded; /* it keeps serving until it is its slot's turn to replace it */
+};
+
+/* Why a draining worker is still in the step LEAVE_DELAY. */
+enum drain_delay {
+	DELAY_CONFIGURED,
+	DELAY_STANDBY, /* it takes its slot back if the rollout fails (proof.c) */
+	DELAY_FOR_PEERS, /* until the others on its socket drain too (pair.c) */
+};
+
+/* DRAINING and STOPPING (leave.c). */
+struct worker_drain {
+	uint64_t started_us; /* when stop_timeout began */
+	enum drain_delay delay; /* LEAVE_DELAY */
+	bool short_wait; /* LEAVE_QUIET: the step lasts only CORE_LAST_REQUESTS_MS */
+	bool
+	    leftovers_only; /* its process was reaped, and its leftover processes are being stopped */
+	bool written_off; /* it has survived SIGKILL for CORE_KILL_WAIT_MS */
+};
+
+/* What the program has shown (evidence.h). No phase resets it, and only `at` can shrink. */
+struct worker_shown {
+	unsigned signs; /* bits of enum ready_by: the signs of readiness that it has given */
+	bool announced; /* it reported itself ready, by NOTIFY_SOCKET, channel or descriptor */
+	bool listens; /* EVENT_LISTENS came */
+	bool accepted; /* it has accepted a test connection */
+	bool takes; /* it accepted at a socket of the master's, or called listen() for it */
+	bool judged; /* it can't be tested, or accepted no test connection in CORE_TAKE_MS */
+	struct addresses at; /* addresses where it began to listen within ready_timeout */
+	struct addresses decoys; /* for each port, the last address for which it got a decoy */
+};
+
+/* A listen() that waits for the master's answer (plan.asks_to_listen). Only a spare has to wait for long. */
+enum listen_call {
+	CALL_NONE,
+	CALL_WAITING,
+	CALL_ANSWERED,
+};
+
+struct worker {
+	worker_id id;
+	UT_hash_handle by_id;
+	struct app *app;
+	struct slot *slot;
+	unsigned number; /* by which it knows itself: its slot's, or one that it got as a spare */
+	bool promoted; /* it was a spare, and is a slot's worker */
+	bool leads;
+	struct generation *generation;
+	enum worker_state state;
+	enum leave_step step; /* within DRAINING and STOPPING; otherwise LEAVE_NONE */
+	enum cause cause; /* why it leaves; CAUSE_NONE while it does not */
+	char reason[ACTION_TEXT_MAX]; /* of the last transition */
+	uint64_t since_us; /* last transition */
+	struct worker *next_leaving; /* in slot->leaving */
+
+	/* Phases */
+	struct worker_spawn spawn;
+	struct worker_startup startup;
+	struct worker_serving serving;
+	struct worker_drain drain;
+
+	/* Deadlines */
+	struct timer timer; /* what it means depends on state and step */
+	struct timer check; /* STARTING: time for a test; READY: next ping; STALLED: the watchdog's
+			     * patience ends; both: it should have said that it is alive */
+	struct timer probe; /* READY: next health probe */
+	struct timer life; /* STARTING: next sample of its children; READY: expires_us, or the time
+			    * to see whether it counts requests */
+	bool probing; /* ACTION_PROBE is out and not answered */
+	enum probe_kind probe_kind; /* of the last ACTION_PROBE */
+
+	/* Process (spawn.c, death.c, oom.c) */
+	pid_t pid; /* 0 before SPAWNED */
+	uint64_t spawned_us;
+	uint64_t start_us; /* the same, plus the master's standstills and its own waits for a CPU */
+	uint64_t ready_us; /* 0 = never was */
+	bool lost_keeper; /* nobody answers its intercepted calls (recycle.c) */
+	int operator_signal; /* last signal sent on an operator's word */
+	uint64_t oom_seen, oom_kills; /* as EVENT_OOM_KILLS said; those that were told of */
+
+	/* Socket (pair.c, steering.c) */
+	unsigned seat; /* 0 or 1, of worker_home() */
+	unsigned back; /* so many slots before its own is the one whose sockets it has (pair.c) */
+	bool has_epollset; /* one that the master filled; it may hold sockets of other slots */
+	unsigned neighbours; /* as it asked: 0 = all (T2) */
+
+	struct worker_shown shown;
+
+	/* What the program tells the master (worker.c, errorrate.c, stall.c) */
+	bool speaks; /* sent a control message */
+	bool mute; /* closed its channel */
+	enum listen_call listen_call;
+	bool counts_responses; /* it reports its requests and 5xx responses */
+	struct responses responses; /* in its last report */
+	bool keeps_time; /* it says by itself that it is alive (WATCHDOG=1), and is not pinged */
+	uint64_t alive_us; /* when it last said so, or began to serve */
+	uint64_t interval_us; /* in which it says so; 0 = nobody waits for it */
+
+	/* Why it is replaced or ended, for the exit record (worker.c, recycle.c) */
+	enum cause replace_cause; /* READY: shall be replaced for this when the timer fires */
+	char replace_reason[ACTION_TEXT_MAX]; /* or why it was ended, for a fault */
+	bool at_memory_limit; /* it has outgrown max_memory or max_memory_hard */
+	bool overran; /* the master ended it for max_memory_hard, or for `timeout` of a job */
+};
+
+/* Like slot_home(), for one worker. */
+static inline unsigned
+worker_home(const struct worker *w)
+{
+	return w->slot->index - w->back;
+}
+
+/* Returns true if the worker is ready or stalled. w may be NULL. */
+bool worker_serves(const struct worker *w);
+/* Returns true if the master steers connections to a listening socket that only this worker has. */
+bool worker_is_steered(const struct worker *w);
+/* Returns true if the worker runs a job that must not be begun anew, such as a migration. */
+bool worker_runs_once(const struct worker *w);
+/* Returns true if the worker serves no port, so that it may be finishing a long job when it is stopped. */
+bool worker_has_job(const struct worker *w);
+/* Returns true if the worker was stopped while starting, to start again without the offered socket. */
+bool worker_has_lost_offer(const struct worker *w);
+/* Returns true if the worker is ready, and may yet turn out to use the offered socket. */
+bool worker_is_lingering(const struct worker *w);
+/* Returns true if w is on standby. */
+bool worker_stands_by(const struct worker *w);
+/* Returns true if w is draining, but will not exit until the others on its socket have been replaced. */
+bool worker_awaits_peers(const struct worker *w);
+/* Returns the address of the worker's last decoy on the same port as `address`, or NULL. */
+const char *worker_find_decoy(const struct worker *w, const char *address);
+/* Sets the deadline of the present state, which worker_on_timer() handles. */
+void worker_arm_ms(struct worker *w, uint64_t ms);
+
+#endif
