@@ -159,7 +159,7 @@ wait_for_operations(struct sim *s)
 		    (deploy_has_step(a->ops) && deploy_may_last(s)))
 			continue;
 		say(s, "%s: operation %d, %s, rollout %s", a->name, (int)a->ops->kind,
-		    a->ops->running ? "running" : "waiting",
+		    op_is_running(a->ops) ? "running" : "waiting",
 		    rollout_state_to_string(a->rollout.state));
 		for (unsigned i = 0; i < a->slots_len; i++)
 			say(s, "    %s.%u: %s: %s", a->name, i,

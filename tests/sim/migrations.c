@@ -164,7 +164,7 @@ judge_excuse(struct sim *s, const struct migration_watch *m)
 static void
 judge_job(struct sim *s, const struct app *job)
 {
-	if (!step_of(job) || job->ops->running || !schedule_is_set(job->generation))
+	if (!step_of(job) || op_is_running(job->ops) || !schedule_is_set(job->generation))
 		return;
 	for (unsigned i = 0; i < s->apps; i++) {
 		const struct app *a = core_find_app(s->core, s->names[i]);

@@ -52,7 +52,7 @@ is_started_by_operator(const struct sim *s, const struct action *a)
 	const struct app *app = core_find_app(s->core, a->app);
 	const struct op *op = app ? app->ops : NULL;
 
-	return op && op->running && (op->kind == OP_START || op->kind == OP_RUN);
+	return op && op_is_running(op) && (op->kind == OP_START || op->kind == OP_RUN);
 }
 
 void

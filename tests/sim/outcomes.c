@@ -36,7 +36,7 @@ outcomes_before_step(struct sim *s, const struct event *ev)
 	const struct op *op = w ? w->app->ops : NULL;
 
 	if (ev->kind == EVENT_EXITED && ev->exited.end.code > 0 && op && op->kind == OP_START &&
-	    op->running && op->requests_len > 0 && is_last_chance(w))
+	    op_is_running(op) && op->requests_len > 0 && is_last_chance(w))
 		s->failed_start = op->requests[0]->id;
 }
 

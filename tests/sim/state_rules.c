@@ -206,7 +206,7 @@ check_canary(struct sim *s, const struct app *a)
 static void
 forgive_start(struct sim *s, const struct app *a, int app)
 {
-	bool starts = a->ops && a->ops->running && a->ops->kind == OP_START;
+	bool starts = a->ops && op_is_running(a->ops) && a->ops->kind == OP_START;
 
 	if (starts && !s->starts_before[app]) {
 		memset(s->watch[app], 0, sizeof(s->watch[app]));

@@ -47,6 +47,10 @@ PINNED(enum deploy_role,
     ROLE_SERVICE == 0 && ROLE_JOB == 1 && ROLE_APP == 2 && ROLE_LAST == 3 && ROLE_DEFERRED == 4);
 PINNED(enum proved, PROVED_NONE == 0 && PROVED_FIRST == 1 && PROVED_ALL == 2);
 PINNED(enum hold, HOLD_NONE == 0 && HOLD_PROOF == 1 && HOLD_RUNS == 2 && HOLD_OVER == 3);
+PINNED(enum headroom_state, HEADROOM_UNKNOWN == 0 && HEADROOM_WEIGHING == 1 &&
+                                HEADROOM_KNOWN == 2 && HEADROOM_WAITING == 3);
+PINNED(enum intent, INTENT_START == 0 && INTENT_DEPLOY == 1 && INTENT_DEPLOY_ALL == 2);
+PINNED(enum boot, BOOT_NONE == 0 && BOOT_MANAGED == 1 && BOOT_UNMANAGED == 2);
 PINNED(enum app_wanted, APP_RUN == 0 && APP_REST == 1 && APP_GO == 2);
 PINNED(enum app_kind,
     KIND_UNKNOWN == 0 && KIND_JOB == 1 && KIND_BINDS == 2 && KIND_SHARES == 3 && KIND_MAX == 4);

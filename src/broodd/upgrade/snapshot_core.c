@@ -439,6 +439,9 @@ load_ops(const json_t *list, struct inherited_app *x)
 		struct inherited_op *op = &x->ops[x->ops_len];
 
 		bad = load_members(x, o, &op_members, &op->it);
+		op->it.phase =
+		    op_phase_from_flags(op->it.kind, json_is_true(json_object_get(o, "running")),
+		        json_is_true(json_object_get(o, "starting")));
 		op->is_first_start = json_is_true(json_object_get(o, "first_start"));
 		op->first_start_failed = json_is_true(json_object_get(o, "first_start_failed"));
 	}

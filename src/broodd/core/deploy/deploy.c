@@ -31,7 +31,7 @@ set_stage(struct app *a, enum deploy_stage stage)
 static bool
 is_start(const struct op *op)
 {
-	return op->kind == OP_START || op->kind == OP_RESTART || op->starting;
+	return op->kind == OP_START || op->kind == OP_RESTART || op->phase == PHASE_STARTING;
 }
 
 /* Stops an app that the deploy has started. An app that has never run counts as failed in two cases: if nothing
@@ -80,7 +80,7 @@ deploy_on_failure(struct app *a, const char *reason)
 	if (is_current && op->step.adds && d->had_service)
 		a->doomed = d->current;
 	if (is_start(op) && (is_current || a->wanted != APP_RUN) &&
-	    (d->had_service || !op->running || op->step.had_served))
+	    (d->had_service || !op_is_running(op) || op->step.had_served))
 		undo_start(a, reason);
 	else if (op->kind == OP_REMOVE && a->wanted == APP_RUN)
 		undo_removal(a, reason);
@@ -206,10 +206,10 @@ advance_back(struct core *c)
 	FOREACH_PLANNED (c, a) {
 		const struct op *op = a->ops;
 
-		if (op->running && !c->deploy.had_service && !is_going_back(a))
+		if (op_is_running(op) && !c->deploy.had_service && !is_going_back(a))
 			set_stage(a, STAGE_NONE);
 		else if (a->release.of || is_going_back(a) || step_is_working(a) ||
-		         (op->running && op->step.round < last))
+		         (op_is_running(op) && op->step.round < last))
 			continue;
 		else
 			fail_step(a, text);
@@ -319,7 +319,7 @@ deploy_lets_job_run(const struct app *job)
 {
 	const struct op *op = step_of(job);
 
-	if (!op || op->kind != OP_RELOAD || op->running || op->step.role != ROLE_DEFERRED)
+	if (!op || op->kind != OP_RELOAD || op_is_running(op) || op->step.role != ROLE_DEFERRED)
 		return false;
 	/* The release command of an earlier, canceled deploy may still be stopping. */
 	FOREACH_PLANNED (job->core, a)
@@ -388,7 +388,7 @@ begin(struct core *c, unsigned number)
 		struct op *op = a->ops;
 
 		if (op->kind == OP_RELOAD && op->step.starts && a->wanted != APP_RUN)
-			op->kind = OP_START;
+			op_set_phase(a, op, OP_START, PHASE_QUEUED);
 		op->step.was_running = a->wanted == APP_RUN;
 		op->step.had_served = generation_has_served(a->generation);
 		generation_assign(c, &op->step.from, a->generation);

@@ -142,7 +142,7 @@ step_is_complete(struct app *a)
 
 	if (op->step.role == ROLE_DEFERRED)
 		return !step_needs_release(a);
-	if (!op->running || step_is_working(a))
+	if (!op_is_running(op) || step_is_working(a))
 		return false;
 	if (a->rollout.state == ROLLOUT_NONE)
 		return operation_is_over(a, op);

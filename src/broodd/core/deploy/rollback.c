@@ -131,7 +131,7 @@ clear_rejections(struct app *a, const struct generation *g)
 {
 	const struct op *op = a->ops;
 
-	if (op && op->running && op->step.undoes && op->deploy != g->brought.number)
+	if (op && op_is_running(op) && op->step.undoes && op->deploy != g->brought.number)
 		return;
 	if (!serves(a, g->release.code))
 		set_rejection(a, g->release.code, REJECTION_NONE);
@@ -150,7 +150,7 @@ clear_rejections(struct app *a, const struct generation *g)
 static bool
 is_scheduled(const struct app *a, const struct generation *g)
 {
-	bool is_brought = a->ops && a->ops->running && a->ops->deploy == g->brought.number;
+	bool is_brought = a->ops && op_is_running(a->ops) && a->ops->deploy == g->brought.number;
 
 	return schedule_is_set(g) && (a->wanted == APP_RUN || a->served) &&
 	       (is_brought || !rollback_is_rejected(a->core, a, g->release.code));

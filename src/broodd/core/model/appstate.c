@@ -152,7 +152,8 @@ app_is_asleep(const struct app *a)
 bool
 app_is_restarting(const struct app *a)
 {
-	return a->wanted == APP_REST && a->ops && a->ops->kind == OP_RESTART && a->ops->running;
+	return a->wanted == APP_REST && a->ops && a->ops->kind == OP_RESTART &&
+	       op_is_running(a->ops);
 }
 
 bool

@@ -26,6 +26,21 @@ enum op_kind {
 	OP_KIND_MAX,
 };
 
+/* Where an operation is. The table in opstate.c has the legal transitions. */
+enum op_phase {
+	/* It has not begun. */
+	PHASE_QUEUED,
+	PHASE_STOPPED, /* START: it was a restart, whose old workers have exited */
+	PHASE_CANCELING, /* ROLLBACK: it cancels the change before it, which has yet to end */
+	/* It has begun. */
+	PHASE_RUNNING,
+	PHASE_STARTING, /* RELOAD, SCALE, RESUME: it waits for workers that it started without a rollout */
+	PHASE_RESTARTING, /* START: the second half of a restart */
+	PHASE_VERIFYING, /* ROLLBACK: it waits for EVENT_VERIFIED, and then becomes a reload */
+	PHASE_CANCELED, /* ROLLBACK: the change has ended, except perhaps its release command */
+	PHASE_MAX,
+};
+
 /* How far a step of a deploy may go (deploy.h). */
 enum deploy_stage {
 	STAGE_NONE, /* it is no step, or no longer one: to its end */
@@ -62,12 +77,10 @@ struct deploy_step {
 /* One operation on one app; the head of app->ops runs, the others wait. */
 struct op {
 	enum op_kind kind;
+	enum op_phase phase;
 	struct generation *target; /* RELOAD, RESTART, or NULL */
 	unsigned workers; /* SCALE */
 	int slot; /* DRAIN, RESUME: -1 = all */
-	bool running;
-	bool starting; /* START: of a restart; RELOAD: without a rollout; ROLLBACK: the rollout that
-			* it took back was under way; SCALE, RESUME: it waits for new workers */
 	bool automatic; /* SCALE: by the load */
 	bool asked; /* by an operator, and not only by the first start */
 	bool told; /* START, RESTART: the log says which app it waits for */
@@ -94,5 +107,14 @@ struct request {
 
 /* Returns true if op, or an operation queued after it, is a step of a deploy. op may be NULL. */
 bool deploy_has_step(const struct op *op);
+/* Returns true if the operation has begun. */
+bool op_is_running(const struct op *op);
+/* Returns the phase in which a waiting operation begins. */
+enum op_phase op_first_running_phase(const struct op *op);
+/* The only function that changes the phase or the kind of an operation of a. It refuses and logs an illegal
+ * transition. */
+void op_set_phase(struct app *a, struct op *op, enum op_kind kind, enum op_phase phase);
+/* Returns the phase that a snapshot stores as the two flags "running" and "starting". */
+enum op_phase op_phase_from_flags(enum op_kind kind, bool running, bool starting);
 
 #endif

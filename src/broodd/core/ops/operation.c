@@ -201,7 +201,8 @@ reload_schedule(struct app *a, struct op *op)
 	for (unsigned i = 0; i < a->target_len; i++)
 		if (!a->slots[i]->current)
 			slot_set_generation(a->slots[i], op->target);
-	op->starting = !schedule_is_set(op->target);
+	if (!schedule_is_set(op->target))
+		op_set_phase(a, op, OP_RELOAD, PHASE_STARTING);
 	app_start_slots(a, true, "reload");
 }
 
@@ -241,7 +242,7 @@ begin_reload(struct app *a, struct op *op)
 		/* The app's first start has failed: there is no worker to replace, and no way back. */
 		operation_take_target(a, op->target);
 		begin_start(a, "reload");
-		op->starting = true;
+		op_set_phase(a, op, OP_RELOAD, PHASE_STARTING);
 	} else if (schedule_is_set(a->generation) || schedule_is_set(op->target)) {
 		reload_schedule(a, op);
 	} else {
@@ -269,7 +270,7 @@ begin_run(struct app *a)
 static void
 begin_rollback(struct app *a, const struct op *op)
 {
-	if (op->starting)
+	if (op->phase == PHASE_CANCELED)
 		return;
 	if (!rollback_target(a)) {
 		opqueue_fail_head(a,
@@ -286,7 +287,7 @@ operation_on_verified(struct app *a, const char *fault)
 {
 	struct op *op = a->ops;
 
-	if (!op || op->kind != OP_ROLLBACK || !op->running || op->starting)
+	if (!op || op->phase != PHASE_VERIFYING)
 		return;
 	if (fault || !rollback_target(a)) {
 		opqueue_fail_head(
@@ -294,8 +295,7 @@ operation_on_verified(struct app *a, const char *fault)
 		return;
 	}
 	/* From here on it is a reload, of what ran before. */
-	op->kind = OP_RELOAD;
-	op->running = false;
+	op_set_phase(a, op, OP_RELOAD, PHASE_QUEUED);
 	op->step.undoes = true;
 	generation_assign(a->core, &op->target, rollback_target(a));
 }
@@ -303,7 +303,7 @@ operation_on_verified(struct app *a, const char *fault)
 void
 operation_begin(struct app *a, struct op *op)
 {
-	op->running = true;
+	op_set_phase(a, op, op->kind, op_first_running_phase(op));
 	rollback_settle(a);
 	if (op->kind == OP_START || op->kind == OP_RESTART || op->kind == OP_RELOAD)
 		forget_drained(a, NULL);
@@ -311,7 +311,7 @@ operation_begin(struct app *a, struct op *op)
 		retry_forget(a);
 	switch (op->kind) {
 	case OP_START:
-		begin_start(a, op->starting ? "restart" : "start");
+		begin_start(a, op->phase == PHASE_RESTARTING ? "restart" : "start");
 		break;
 	case OP_STOP:
 	case OP_RESTART:
@@ -330,19 +330,19 @@ operation_begin(struct app *a, struct op *op)
 		break;
 	case OP_SCALE:
 		begin_scale(a, op);
-		op->starting = app_has_starting_slot(a);
 		break;
 	case OP_DRAIN:
 		begin_drain(a, op);
 		break;
 	case OP_RESUME:
 		begin_resume(a, op);
-		op->starting = app_has_starting_slot(a);
 		break;
 	case OP_REMOVE:
 	case OP_KIND_MAX:
 		break;
 	}
+	if ((op->kind == OP_SCALE || op->kind == OP_RESUME) && app_has_starting_slot(a))
+		op_set_phase(a, op, op->kind, PHASE_STARTING);
 }
 
 /* Returns true if some worker is starting in a slot that has not failed yet. */
@@ -445,7 +445,7 @@ operation_is_over(struct app *a, struct op *op)
 	case OP_RUN:
 		return slots_settled(a, op);
 	case OP_ROLLBACK:
-		return (op->starting && !a->release.of) || op->failure[0] != '\0';
+		return (op->phase == PHASE_CANCELED && !a->release.of) || op->failure[0] != '\0';
 	case OP_SCALE:
 		return !surplus_lives(a) && slots_settled(a, op);
 	case OP_STOP:
@@ -453,7 +453,8 @@ operation_is_over(struct app *a, struct op *op)
 	case OP_RESTART:
 		return false; /* becomes a start when the app is empty */
 	case OP_RELOAD:
-		return a->rollout.state == ROLLOUT_NONE && (!op->starting || slots_settled(a, op));
+		return a->rollout.state == ROLLOUT_NONE &&
+		       (op->phase != PHASE_STARTING || slots_settled(a, op));
 	case OP_DRAIN:
 		return drained_slots_are_over(a);
 	case OP_RESUME:
@@ -470,7 +471,7 @@ operation_is_over(struct app *a, struct op *op)
 static const struct slot *
 find_dead_server(const struct app *a, const struct op *op)
 {
-	bool has_started = op->kind == OP_START || (op->starting && op->kind != OP_ROLLBACK);
+	bool has_started = op->kind == OP_START || op->phase == PHASE_STARTING;
 
 	if (!has_started || app_count_ready(a) > 0)
 		return NULL;

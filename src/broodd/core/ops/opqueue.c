@@ -65,7 +65,7 @@ op_new(enum op_kind kind, struct generation *target, const struct op_args *args,
 	op->workers = args->workers;
 	op->slot = args->slot;
 	op->automatic = args->reason != NULL;
-	op->starting = args->under_way;
+	op->phase = args->under_way ? PHASE_CANCELING : PHASE_QUEUED;
 	op->deploy = args->deploy;
 	op->step.stage = args->is_step ? STAGE_WAITS : STAGE_NONE;
 	op->step.starts = args->target && args->target->starts;
@@ -148,7 +148,7 @@ opqueue_end_head(struct app *a, bool failed, const char *text)
 void
 opqueue_fail_head(struct app *a, const char *reason)
 {
-	if (a->ops && a->ops->running)
+	if (a->ops && op_is_running(a->ops))
 		text_set(a->ops->failure, reason);
 }
 
@@ -177,7 +177,7 @@ find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, 
 	/* A start would inherit the back-off of the one that it joins. */
 	if (tail == a->ops && kind == OP_START && a->retry.generation)
 		return NULL;
-	if (tail->running && kind != OP_START && kind != OP_STOP)
+	if (op_is_running(tail) && kind != OP_START && kind != OP_STOP)
 		return NULL;
 	return tail;
 }
@@ -193,7 +193,7 @@ join(struct app *a, struct op *op, struct generation *target, const struct op_ar
 		op->target = target;
 		op->deploy = args->deploy;
 	}
-	if (op->running && op->kind == OP_START)
+	if (op_is_running(op) && op->kind == OP_START)
 		operation_retry_failed(a);
 	/* The number that an operator asked for stands, whatever the load says. */
 	if (args->reason && !op->automatic)
@@ -233,7 +233,7 @@ opqueue_add(struct app *a, enum op_kind kind, const struct op_args *args, struct
 		target->lineage = a->generation->lineage;
 	retry_note(a);
 	op = find_joinable(a, kind, args->slot, &tail, &len);
-	if (op && !(op->running && target) && !args->is_step) {
+	if (op && !(op_is_running(op) && target) && !args->is_step) {
 		rc = join(a, op, target, args, r);
 	} else if (len >= OPS_MAX) {
 		rc = -EBUSY;
@@ -283,7 +283,7 @@ head_is_superseded(const struct app *a)
 	const struct op *op = a->ops, *next = op->next;
 
 	if (!next || op->kind == OP_STOP || op->kind == OP_ROLLBACK ||
-	    (op->kind == OP_RELOAD && !op->starting) || op->kind == OP_DRAIN ||
+	    (op->kind == OP_RELOAD && op->phase != PHASE_STARTING) || op->kind == OP_DRAIN ||
 	    op->kind == OP_RESTART || op->step.stage != STAGE_NONE)
 		return false;
 	if (retry_awaits_migration(a, next))
@@ -426,7 +426,7 @@ judge_head(struct app *a, struct op *op, char text[ACTION_TEXT_MAX])
 	enum order order = ORDER_UP;
 
 	if (is_really_start(a, op))
-		op->kind = OP_START;
+		op_set_phase(a, op, OP_START, PHASE_QUEUED);
 	if (op->step.stage == STAGE_WAITS || op->step.stage == STAGE_HALTED ||
 	    retry_awaits_migration(a, op))
 		return VERDICT_WAIT;
@@ -495,7 +495,7 @@ static void
 take_release_back(struct app *a)
 {
 	releasecommand_end(a, false);
-	a->ops->next->starting = true;
+	op_set_phase(a, a->ops->next, OP_ROLLBACK, PHASE_CANCELING);
 	opqueue_end_head(a, true, ROLLOUT_TAKEN_BACK);
 }
 
@@ -553,7 +553,7 @@ yield_to_next(struct app *a)
 	else if (!head_is_outdated(a))
 		return give_up_restart(a);
 	else if (op->kind == OP_START && next->kind == OP_RELOAD && !some_slot_waits(a))
-		next->kind = OP_START;
+		op_set_phase(a, next, OP_START, PHASE_QUEUED);
 	supersede_head(a);
 	return true;
 }
@@ -598,15 +598,13 @@ opqueue_advance(struct app *a)
 			continue;
 		if (!op)
 			return;
-		if (!op->running) {
+		if (!op_is_running(op)) {
 			if (settle_head(a))
 				continue;
 			return;
 		}
 		if (op->kind == OP_RESTART && !app_lives(a)) {
-			op->kind = OP_START;
-			op->starting = true;
-			op->running = false;
+			op_set_phase(a, op, OP_START, PHASE_STOPPED);
 			continue;
 		}
 		if (op->next && rollout_is_held(a)) {

@@ -110,7 +110,7 @@ app_waits_for(const struct app *a)
 	const struct op *op = a->ops;
 	const struct app *ret = NULL;
 
-	if (!op || op->running)
+	if (!op || op_is_running(op))
 		return NULL;
 	if (op->kind == OP_RESTART && a->wanted == APP_RUN)
 		(void)order_find(a, op->target, &ret);

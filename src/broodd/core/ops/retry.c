@@ -143,7 +143,8 @@ is_repetition(const struct app *a, const struct op *op)
 {
 	const struct generation *tried = a->rollout.to ? a->rollout.to : a->generation;
 
-	if (op->kind == OP_RESTART || op->kind == OP_ROLLBACK || op->step.undoes || op->starting)
+	if (op->kind == OP_RESTART || op->kind == OP_ROLLBACK || op->step.undoes ||
+	    op->phase == PHASE_STOPPED)
 		return false;
 	return !op->target || (op->target->intent == INTENT_START &&
 	                          op->target->release.number == tried->release.number);
@@ -166,7 +167,8 @@ retry_awaits_migration(const struct app *a, const struct op *op)
 const struct op *
 retry_find_replacement(const struct app *a)
 {
-	if (!a->retry.generation || !a->ops->running || !has_starting_worker(a) || is_migrating(a))
+	if (!a->retry.generation || !op_is_running(a->ops) || !has_starting_worker(a) ||
+	    is_migrating(a))
 		return NULL;
 	for (const struct op *op = a->ops->next; op; op = op->next)
 		if (makes_attempt(op) && !is_repetition(a, op))
@@ -179,7 +181,7 @@ retry_gives_way(const struct app *a)
 {
 	if (!a->retry.generation || a->release.of)
 		return false;
-	if (a->ops->running && has_starting_worker(a))
+	if (op_is_running(a->ops) && has_starting_worker(a))
 		return retry_find_replacement(a) || retry_joins_attempt(a, a->ops->next);
 	for (const struct op *op = a->ops->next; op; op = op->next)
 		if (makes_attempt(op) || op->kind == OP_STOP || op->kind == OP_REMOVE)
@@ -191,7 +193,7 @@ bool
 retry_is_imminent(const struct app *a)
 {
 	for (const struct op *op = a->ops; op && a->retry.generation; op = op->next)
-		if (makes_attempt(op) && !op->running &&
+		if (makes_attempt(op) && !op_is_running(op) &&
 		    (op != a->ops || !timer_is_armed(&a->release.timer)))
 			return true;
 	return false;

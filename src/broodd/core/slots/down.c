@@ -27,7 +27,7 @@ has_waiting_start(const struct app *a)
 {
 	const struct op *op = a->ops;
 
-	return op && op->kind == OP_START && !op->running && op->step.stage == STAGE_NONE &&
+	return op && op->kind == OP_START && !op_is_running(op) && op->step.stage == STAGE_NONE &&
 	       (a->ordered || a->release.of || timer_is_armed(&a->release.timer));
 }
 

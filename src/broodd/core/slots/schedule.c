@@ -33,7 +33,9 @@ is_restarted(const struct app *a)
 {
 	const struct op *op = a->wanted == APP_REST ? a->ops : NULL;
 
-	return op && (op->kind == OP_RESTART ? op->running : op->kind == OP_START && op->starting);
+	return op && (op->kind == OP_RESTART
+	                     ? op_is_running(op)
+	                     : op->phase == PHASE_STOPPED || op->phase == PHASE_RESTARTING);
 }
 
 /* Returns the times that the app waits for, or NULL. */

@@ -1,5 +1,5 @@
 /*
- * members: lists what a snapshot contains of each struct, in the order of cluster.h.
+ * members: lists what a snapshot contains of each struct, in the order of its header.
  */
 #include "broodd/core/snapshot/members.h"
 
@@ -254,8 +254,11 @@ static const struct member op_rows[] = {
     SAVED("generation", target),
     BOUNDED("workers", workers, CONF_WORKERS_MAX),
     SAVED("slot", slot),
-    SAVED("running", running),
-    SAVED("starting", starting),
+    /* op_phase_from_flags() loads these two. */
+    STATE("running", phase, (1 << PHASE_MAX) - (1 << PHASE_RUNNING)),
+    STATE("starting", phase,
+        1 << PHASE_STOPPED | 1 << PHASE_CANCELING | 1 << PHASE_STARTING | 1 << PHASE_RESTARTING |
+            1 << PHASE_CANCELED),
     SAVED("automatic", automatic),
     SAVED("asked", asked),
     SAVED("told", told),

@@ -1,5 +1,5 @@
 /*
- * members: one table for each struct of cluster.h, with a row for every member. The tables are all that
+ * members: one table for each struct of model/, with a row for every member. The tables are all that
  * a snapshot knows about the structs: saving, loading and restoring each loop over them.
  *
  * The names are part of the snapshot format. Rows may be added, but a name never changes its meaning. A

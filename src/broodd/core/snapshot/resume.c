@@ -152,7 +152,7 @@ resume_verify(struct app *a)
 
 	if (a->rollout.state == ROLLOUT_VERIFYING) {
 		action_push_app(a, ACTION_VERIFY)->launch = a->rollout.from->launch;
-	} else if (op && op->kind == OP_ROLLBACK && op->running && !op->starting) {
+	} else if (op && op->phase == PHASE_VERIFYING) {
 		if (rollback_target(a))
 			rollback_verify(a);
 		else

@@ -206,7 +206,7 @@ check_operations(const struct inherited_app *x)
 	const struct op *head = x->ops_len > 0 ? &x->ops[0].it : NULL;
 
 	if (r->state != ROLLOUT_NONE &&
-	    (!r->to || !r->from || !head || head->kind != OP_RELOAD || !head->running))
+	    (!r->to || !r->from || !head || head->kind != OP_RELOAD || !op_is_running(head)))
 		return "a rollout is incomplete";
 	for (size_t i = 0; i < x->ops_len; i++)
 		if (x->ops[i].it.kind == OP_RELOAD && !x->ops[i].it.target)
