@@ -18,12 +18,12 @@
 #include "lib/client/usage.h"
 #include "brood-top/columns.h"
 
-#define HEAD_LINES 3 /* without the findings */
-#define FINDINGS_SHARE 8 /* they take at most one line in so many */
-#define FOOT_LINES 1
-#define KEY_ESCAPE 27
-#define DETAIL_MIN 10 /* lines that the details keep, if that leaves the table half as many */
-#define LOG_MIN    3
+#define HEAD_LINES     3 /* without the findings */
+#define FINDINGS_SHARE 8 /* they take at most one line in this many */
+#define FOOT_LINES     1
+#define KEY_ESCAPE     27
+#define DETAIL_MIN     10 /* lines that the details keep, if that leaves the table half as many */
+#define LOG_MIN        3
 
 static const short colours[TINT_MAX] = {
     [TINT_GOOD] = COLOR_GREEN, [TINT_WARN] = COLOR_YELLOW, [TINT_BAD] = COLOR_RED};

@@ -82,7 +82,8 @@ END_TEST
 static void
 add_tests(TCase *t)
 {
-	tcase_add_loop_test(t, a_status_gives_its_finding, 0, (int)(sizeof(cases) / sizeof(*cases)));
+	tcase_add_loop_test(
+	    t, a_status_gives_its_finding, 0, (int)(sizeof(cases) / sizeof(*cases)));
 }
 
 int

@@ -6,7 +6,7 @@
 
 #define SEC UINT64_C(1000000)
 
-/* Returns a member of the window's JSON, or -1 if there is no JSON. */
+/* Returns a member of the window's JSON, or -1 if the window has no errors. */
 static json_int_t
 member_at(const struct response_window *w, uint64_t now_s, const char *name)
 {

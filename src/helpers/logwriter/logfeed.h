@@ -48,7 +48,7 @@ void logfeed_done(struct logfeed *f);
 void logfeed_ignore_signals(void);
 /* Sends a line to the master, which tells the operator. */
 void logfeed_complain(const struct err *e);
-/* Tells the master that writing fails with a negative errno, and has cost so many more lines of the worker
+/* Tells the master that writing fails with a negative errno, and has cost this many more lines of the worker
  * with that pid (0 = of no worker). An error of 0 means that writing works again. The line is
  * LOGFEED_LOSS, followed by the three numbers. */
 #define LOGFEED_LOSS "loss "

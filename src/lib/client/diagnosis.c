@@ -43,7 +43,8 @@ add_http_details(struct str *out, const struct diagnosis *d)
 		    (long long)number_of(failed, "status"));
 	else if (failed)
 		add_line(out, "  last: %s", text_of(failed, "request"));
-	if (lasterror_in_log(&error, d->client, text_of(d->app, "name"), LOG_AGE_MS, d->deadline_us))
+	if (lasterror_in_log(
+	        &error, d->client, text_of(d->app, "name"), LOG_AGE_MS, d->deadline_us))
 		add_line(out, "  | %s", str_text(&error));
 	str_free(&error);
 }
@@ -142,5 +143,6 @@ diagnosis_add_failures(struct str *out, const json_t *why)
 	if (release)
 		add_exit(out, text_of(why, "app"), "the release command failed", release);
 	if (last)
-		add_exit(out, text_of(why, "app"), was_replaced ? "last replaced" : "last crash", last);
+		add_exit(
+		    out, text_of(why, "app"), was_replaced ? "last replaced" : "last crash", last);
 }
