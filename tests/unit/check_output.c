@@ -933,8 +933,9 @@ START_TEST(the_last_output_follows_the_last_words)
 	     "10 8: 0x\n10 9: 0x\n1010: 0x\n",
 	        "a\n", "oom\n 1: 0x\n 2: 0x\n 3: 0x\n    ...\n"},
 	    {"20panic: a\n20goroutine 1 [running]:\n20f()\n20\tf.go\n20g()\n20\tg.go\n20h()\n"
-	     "20\th.go\n20\n20goroutine 2 [sleep]:\n20i()\n20\ti.go\n",
-	        "panic: a\ngoroutine 1 [running]:\nf()\n\tf.go\ng()\n\tg.go\nh()\n\th.go\n    ...\n",
+	     "20\th.go\n20i()\n20\ti.go\n20j()\n20\tj.go\n20\n20goroutine 2 [sleep]:\n20k()\n",
+	        "panic: a\ngoroutine 1 [running]:\nf()\n\tf.go\ng()\n\tg.go\nh()\n\th.go\n"
+	        "i()\n\ti.go\nj()\n\tj.go\n    ...\n",
 	        ""},
 	};
 
@@ -951,7 +952,7 @@ START_TEST(the_last_output_follows_the_last_words)
 
 			ck_assert_int_eq(line_ring_push(ring, &rec), 0);
 		}
-		lastlines_add_words(&words, ring, 100, 10);
+		lastlines_add_words(&words, ring, 100, 13);
 		lastlines_add_output(&after, ring, 100, 10);
 		ck_assert_str_eq(str_text(&words), rows[i].words);
 		ck_assert_str_eq(str_text(&after), rows[i].output);

@@ -11,9 +11,10 @@
 #include "lib/log/log.h"
 #include "lib/proto/lines.h"
 
-#define FRAME_LINES     3 /* that an abridged stack trace keeps */
-#define GOROUTINE_LINES 7 /* the same for Go: a heading, and two lines for each frame */
-#define UNORDERED_MS    250
+#define FRAME_LINES 3 /* that an abridged stack trace keeps */
+#define GOROUTINE_LINES \
+	11 /* a heading and five frames, because the first are often the runtime's */
+#define UNORDERED_MS 250
 
 /* Some lines of one stream. */
 struct excerpt {
