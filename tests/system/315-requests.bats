@@ -20,8 +20,6 @@ $(printf '%s\n' "${@:2}")
 [env:web]
 PORT = $PORT
 H2_PORT = $H2_PORT
-npm_config_update_notifier = false
-npm_config_cache = $T/npm
 END
 	start_master
 	retry_until 60 get /api/pid
@@ -63,10 +61,8 @@ hold() {
 	exec {stream}>&- {upload}>&- {held}>&-
 }
 
-@test "behind npm, HTTP/2 requests and long paths are reported, and a wait ends with its worker" {
-	need npm
-	echo '{"scripts": {"start": "node troubled.cjs"}}' > "$T/package.json"
-	web "npm start"
+@test "behind a wrapper, HTTP/2 requests and long paths are reported, and a wait ends with its worker" {
+	web "sh -c 'node troubled.cjs || exit'"
 	curl -s "http://127.0.0.1:$PORT/api/fail/$(printf '"%.0s' {1..600})"
 	retry_until 20 why_is '.failed_request.request | "\(.[:20]) \(length)"' "GET /api/fail/%22%22 80"
 	curl -s --http2-prior-knowledge "http://127.0.0.1:$H2_PORT/api/fail/2"
