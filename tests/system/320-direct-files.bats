@@ -87,6 +87,9 @@ has_worker() {
 	has_worker queue
 	apps 'name: "files", script: "serve"' 'name: "queue"'
 	run -1 brood start ecosystem.json
+	apps 'name: "web", script: "serve"'
+	run -78 brood start ecosystem.json
+	[[ $output == *"PM2's built-in file server"* ]]
 	[ "$(brood pid web)" = "$web" ]
 }
 

@@ -214,7 +214,7 @@ deploy_apps(const struct cli *cli, const struct fileapps *fa)
 	return code == CLI_OK && fa->is_incomplete ? CLI_FAILED : code;
 }
 
-/* --- the other verbs ------------------------------------------------------------------------ */
+/* --- the other commands --------------------------------------------------------------------- */
 
 static int
 run_in_foreground(const struct cli *cli, const struct fileapps *fa)

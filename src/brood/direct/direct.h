@@ -16,7 +16,7 @@ const char *direct_find_file(const struct cli *cli);
 int direct_check_no_file(const struct cli *cli, struct failure *f);
 /* After such a command line has failed: adds a hint if it was meant to have an ecosystem file. */
 void direct_explain_no_file(const struct cli *cli);
-/* Does what enum verb_file says, and returns the exit code. If the verb's own handler still has to run,
+/* Does what enum verb_file says, and returns the exit code. If the command's own handler still has to run,
  * sets *ret_names to a new array like that of target_list_names(). */
 int direct_run(const struct cli *parsed, const char *file, json_t **ret_names);
 

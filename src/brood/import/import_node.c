@@ -114,7 +114,7 @@ static const char read_yaml[] =
         "for (const at of [file, pm2, ...inPath, ...known])"
         "  try { yaml = yaml || from(at)('js-yaml'); } catch (e) {}"
         "if (!yaml) process.exit(3);"
-        "try { put(yaml.load(fs.readFileSync(file, 'utf8'))); } catch (e) { fail(e); }";
+        "try { put(yaml.load(fs.readFileSync(file, 'utf8'))); } catch (e) { fail(String(e)); }";
 
 static int
 exec_node(const void *argv)

@@ -285,6 +285,9 @@ translate_file(const struct importfile *j, struct import *im)
 		r = import_crontab(im, str_text(&j->text), j->text.len, &e);
 	else
 		r = import_supervisord(im, str_text(&j->text), j->text.len, &e);
+	/* If no app is left, the notes say why each one was skipped. */
+	if (r == -EINVAL && j->is_direct && !im->draft.failed)
+		importfile_print_notes(j, im->draft.notes, im->draft.notes_len);
 	return r < 0 ? refuse(j, r, &e) : CLI_OK;
 }
 
