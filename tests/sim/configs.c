@@ -316,5 +316,6 @@ make_migration(struct sim *s, struct core_target *t)
 	l->conf.spares = 0;
 	t->workers = 1;
 	t->offered = false;
+	t->same_ports = true; /* it has none */
 	t->plan = plan_of(l, false);
 }
