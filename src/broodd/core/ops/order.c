@@ -67,8 +67,8 @@ state_of(const struct app *a, const struct app *asker)
 	for (unsigned i = 0; i < a->target_len; i++) {
 		const struct slot *s = a->slots[i];
 		/* A deploy starts the other slots only after the apps that come after this one. */
-		bool is_held =
-		    i > 0 && s->state == SLOT_RESTING && deploy_stage_of(a) == STAGE_FIRST;
+		bool is_held = (i > 0 || (a->rollout.to && a->rollout.new_len == 0)) &&
+		               s->state == SLOT_RESTING && deploy_stage_of(a) == STAGE_FIRST;
 		bool is_done = s->drained || slot_is_done(s) || is_held;
 
 		if (s->state == SLOT_SERVING && !migration_fits(a, s->generation->conf))
