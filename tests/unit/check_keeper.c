@@ -235,7 +235,9 @@ START_TEST(program_gets_the_masters_socket)
 	q = next_question();
 	ck_assert_int_eq(q.call.kind, TRAP_LISTEN);
 	ck_assert_int_eq(progsock_open(q.call.thread, q.call.fd, may_copy, &s), 0);
-	ck_assert_uint_eq(((struct sockaddr_in *)(void *)&s.address)->sin_port, htons(ports[0]));
+	/* A stand-in for the socket is not bound. */
+	ck_assert_uint_eq(
+	    ((struct sockaddr_in *)(void *)&s.address)->sin_port, may_copy ? htons(ports[0]) : 0);
 	progsock_done(&s);
 	answer(&q, 0, ours);
 	ck_assert_int_eq(outcome_of_call().listens, 1);

@@ -32,6 +32,28 @@ count_open(const struct port_address *at)
 	return n;
 }
 
+/* listen_open() picks a port with an extra socket. The kernel may announce the end of that one so late
+ * that the counter sees it. Returns the port. */
+static uint16_t
+open_listener(const char *host, int *ret_fd)
+{
+	struct sockaddr_in v4 = {.sin_family = AF_INET, .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+	struct sockaddr_in6 v6 = {
+	    .sin6_family = AF_INET6, .sin6_addr = *host == '*' ? in6addr_any : in6addr_loopback};
+	const bool is_v4 = strchr(host, '.') != NULL;
+	struct sockaddr *at = is_v4 ? (struct sockaddr *)&v4 : (struct sockaddr *)&v6;
+	socklen_t len = is_v4 ? sizeof(v4) : sizeof(v6);
+	const int off = 0;
+	int fd = socket(at->sa_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+
+	ck_assert(is_v4 || setsockopt(fd, IPPROTO_IPV6, IPV6_V6ONLY, &off, sizeof(off)) == 0);
+	ck_assert_int_eq(bind(fd, at, len), 0);
+	ck_assert_int_eq(listen(fd, SOMAXCONN), 0);
+	ck_assert_int_eq(getsockname(fd, at, &len), 0);
+	*ret_fd = fd;
+	return ntohs(is_v4 ? v4.sin_port : v6.sin6_port);
+}
+
 static int
 accept_one(int listener)
 {
@@ -52,7 +74,7 @@ START_TEST(connections_are_listed_and_counted_by_address)
 	if (!can_try(reach))
 		return;
 	become_nobody();
-	port = open_group(reach->host, 1, &listener);
+	port = open_listener(reach->host, &listener);
 	ck_assert(portstats_parse(listeners[_i].address, port, &at));
 	ck_assert(portstats_parse("tcp:127.0.0.2:0", port, &elsewhere));
 	counter = portstats_open_counter(&at);
