@@ -7,6 +7,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "broodd/api/reason.h"
 #include "broodd/balance/activity.h"
 #include "broodd/balance/draining.h"
 #include "broodd/probe/probe.h"
@@ -347,9 +348,11 @@ do_action(struct loop *l, const struct action *a)
 void
 perform(struct loop *l, const struct action *a)
 {
-	struct action failed;
+	struct action failed, shown = *a;
 
 	history_on_action(l, rollbackcheck_review(l, a, &failed));
+	reason_join(shown.text);
+	a = &shown;
 	symptoms_on_action(l, a);
 	rescue_before_action(l, a);
 	do_action(l, a);

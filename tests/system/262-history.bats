@@ -218,6 +218,65 @@ GATE='touch ../../waiting; until [ -e ../../go ]; do sleep 0.05; done'
 	run -1 grep -e opensesame -e "$TOKEN" "$(history_file)"
 }
 
+# check SHELL: gives the current release a check that prints a secret and then runs SHELL
+check() {
+	printf '#!/bin/sh\necho "db: opensesame"\n%s\n' "$1" > current/check
+	chmod +x current/check
+}
+
+@test "a check's output is shown but stays out of the history, however the check ends" {
+	local ending seconds
+
+	KEYS=$'ready = exec:./check\nprobe_timeout = 500ms' project web
+	release amber
+	check true
+	brood deploy
+	for ending in 'exit 4:exit 4' 'killed by SIGKILL:kill -9 $$' 'timed out after 500ms:sleep 1000'; do
+		release "${ending%% *}"
+		check "${ending#*:}"
+		# On a busy machine, ready_timeout may expire before the first check has ended.
+		for seconds in 1 2 4 8 16; do
+			sed -i "s/^ready_timeout.*/ready_timeout = ${seconds}s/" brood.conf
+			run -1 brood deploy
+			[[ $output != *"${ending%:*}: db: opensesame"* ]] || break
+		done
+		[[ $output == *"${ending%:*}: db: opensesame"* ]]
+		[[ $(last .cause) == *"web.0: not ready within"*": ${ending%:*}" ]]
+	done
+	brood events --json > seen
+	brood why web --json >> seen
+	grep -q 'not ready yet: exit 4: db: opensesame' seen
+	run -1 grep -iF -e '\u001f' -e '\x1f' seen
+	brood shutdown
+	run -1 grep opensesame "$(history_file)"
+}
+
+@test "a check's output stays out of the history if the master is killed while it rolls back" {
+	local master
+
+	KEYS='handover = after' project api web
+	printf '%s\n' 'after = api' 'ready = exec:./check' 'probe_timeout = 1h' >> brood.conf
+	release amber "$GATE"
+	check true
+	touch go
+	brood deploy
+	rm go waiting
+	sed -i '/app:web/,$s/^ready_timeout.*/ready_timeout = 2s/' brood.conf
+	release birch
+	check 'kill -9 $$'
+	brood deploy --no-wait
+	retry_until 30 test -e waiting
+	last_is "deploy birch running"
+	brood events --json > seen
+	master=$(brood pid)
+	kill -KILL "$master"
+	retry_until 30 ended "$master"
+	touch go
+	retry_until 60 last_is "deploy birch failed"
+	grep -q opensesame seen || skip "ready_timeout expired before the first check ended"
+	[[ $(last .cause) == *": killed by SIGKILL" ]]
+}
+
 @test "the commit comes from REVISION or git's HEAD, and is a hexadecimal id or nothing" {
 	local id=89abcdef0123456789abcdef0123456789abcdef
 

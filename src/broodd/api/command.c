@@ -19,6 +19,7 @@
 #include "broodd/core/deploy/rollback.h"
 #include "broodd/api/json.h"
 #include "broodd/api/params.h"
+#include "broodd/api/reason.h"
 #include "broodd/core/ops/operation.h"
 #include "lib/proto/msg.h"
 
@@ -48,9 +49,12 @@ slot_has_process(const struct slot *s)
 static bool
 refuse_slot(struct call *call, const struct slot *s)
 {
+	char reason[sizeof(s->reason)];
+
+	memcpy(reason, s->reason, sizeof(reason));
 	return call_refuse(call, RPC_FAILED, "%s.%d has no process: it is in state %s%s%s",
 	    call->app->name, call->plan->slot, slot_state_to_string(s->state),
-	    s->reason[0] != '\0' ? ": " : "", s->reason);
+	    s->reason[0] != '\0' ? ": " : "", reason_join(reason));
 }
 
 static void

@@ -13,6 +13,8 @@ src_broodd_api_libapi_a_SOURCES = \
 	src/broodd/api/metrics.h \
 	src/broodd/api/params.c \
 	src/broodd/api/params.h \
+	src/broodd/api/reason.c \
+	src/broodd/api/reason.h \
 	src/broodd/api/requestlog.c \
 	src/broodd/api/requestlog.h \
 	src/broodd/api/responses.c \

@@ -26,6 +26,7 @@
 #include "broodd/core/life/settle.h"
 #include "broodd/api/command.h"
 #include "broodd/api/json.h"
+#include "broodd/api/reason.h"
 #include "broodd/api/requestlog.h"
 #include "broodd/api/responses.h"
 #include "lib/proto/msg.h"
@@ -126,6 +127,15 @@ is_stuck(const struct worker *w, uint64_t now_us)
 
 #define REASON_MAX (ACTION_TEXT_MAX + 160)
 
+static void
+put_reason(json_t *o, const char *reason)
+{
+	char text[REASON_MAX];
+
+	(void)snprintf(text, sizeof(text), "%s", reason);
+	json_put_text(o, "reason", reason_join(text));
+}
+
 static const char *
 reason_of(const struct worker *w, const struct worker_report *r, char buf[REASON_MAX])
 {
@@ -157,7 +167,7 @@ worker_json(const struct ctl_context *ctx, const struct worker *w, uint64_t now_
 	json_put_count(o, "generation", w->generation != NULL ? w->generation->number : 0);
 	json_put_text(o, "state", worker_state_to_string(w->state));
 	json_put_text(o, "step", leave_step_to_string(w->step));
-	json_put_text(o, "reason", reason_of(w, r, reason));
+	put_reason(o, reason_of(w, r, reason));
 	if (blocked_in(w, r) != NULL)
 		json_put_text(o, "blocked_in", r->stall.place);
 	if (w->state == WORKER_STALLED && !is_stuck(w, now_us))
@@ -196,7 +206,7 @@ slot_head_json(const struct slot *s, uint64_t now_us)
 
 	json_put_count(o, "slot", s->index);
 	json_put_text(o, "state", state_of(s));
-	json_put_text(o, "reason", s->reason);
+	put_reason(o, s->reason);
 	json_put_count(o, "since_ms", age_ms(now_us, s->since_us));
 	json_put_count(o, "restarts", s->restarts);
 	json_put_count(o, "stalls", s->stalls);
@@ -814,7 +824,7 @@ history_json(const struct slot *s, uint64_t now_us)
 		json_put_text(o, "to",
 		    h->of_worker ? worker_state_to_string(h->to) : slot_state_to_string(h->to));
 		json_put_text(o, "cause", cause_to_string(h->cause));
-		json_put_text(o, "reason", h->reason);
+		put_reason(o, h->reason);
 		(void)json_array_append_new(list, o);
 	}
 	return list;

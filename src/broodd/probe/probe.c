@@ -30,6 +30,7 @@
 #include <string.h>
 #include <sys/stat.h>
 
+#include "broodd/api/reason.h"
 #include "broodd/balance/activity.h"
 #include "broodd/balance/balance.h"
 #include "broodd/dispatch/deliver.h"
@@ -254,11 +255,15 @@ say(struct probe *p, const char *what)
 	    .pid = w ? w->pid : 0,
 	    .generation = w ? w->generation->number : 0,
 	};
+	struct str shown = {0};
 
 	if (strncmp(p->said, what, sizeof(p->said) - 1) == 0)
 		return false;
 	snprintf(p->said, sizeof(p->said), "%s", what);
-	tell(p->l, LOG_LEVEL_INFO, "probe_again", &who, "not ready yet: %s", what);
+	str_add(&shown, what);
+	tell(p->l, LOG_LEVEL_INFO, "probe_again", &who, "not ready yet: %s",
+	    shown.data ? reason_join(shown.data) : "");
+	str_free(&shown);
 	return true;
 }
 

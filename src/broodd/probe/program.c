@@ -10,6 +10,7 @@
 #include <string.h>
 #include <sys/wait.h>
 
+#include "broodd/api/reason.h"
 #include "broodd/worker/tracked.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -53,7 +54,7 @@ describe_end(const struct program *p, int wait_status, struct str *out)
 	}
 	memfile_add_last_line(p->said_fd, &said);
 	if (said.len > 0)
-		str_addf(out, ": %s", said.data);
+		str_addf(out, ":" REASON_OUTPUT "%s", said.data);
 	out->failed |= str_failed(&said);
 	str_free(&said);
 }

@@ -14,7 +14,7 @@ struct loop;
 struct program;
 
 /* ok: the exit status was 0. Otherwise `what` says how the program ended, with the last line that it
- * wrote: "exit 69: no nodes replied". */
+ * wrote as the second field (api/reason.h): "exit 69: no nodes replied". */
 typedef void (*program_fn)(void *arg, bool ok, const char *what);
 
 /* Starts the command argv for the worker, which must have a process. After timeout_ms the program and its

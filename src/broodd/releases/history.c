@@ -9,6 +9,7 @@
 #include <unistd.h>
 
 #include "broodd/api/json.h"
+#include "broodd/api/reason.h"
 #include "broodd/releases/commitid.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/ops/migration.h"
@@ -319,23 +320,8 @@ follow_rollout(struct loop *l, const char *app)
 
 /* --- outcomes ------------------------------------------------------------------------------- */
 
-/* Cuts off the output that follows how a command ended, as in "exit 1: cannot reach postgres://...". */
-static void
-cut_output(char *text)
-{
-	static const char *const endings[] = {"exit ", "signal ", "stopped after "};
-
-	for (size_t i = 0; i < sizeof(endings) / sizeof(*endings); i++) {
-		for (char *at = text; (at = strstr(at, endings[i]));) {
-			at += strlen(endings[i]);
-			at += strcspn(at, " :");
-			if (*at == ':')
-				*at = '\0';
-		}
-	}
-}
-
-/* An error in the configuration may quote a setting, as in "key = value: reason". */
+/* An error in the configuration may quote a setting, as in "key = value: reason". Matching the
+ * INI syntax covers every such message, so none can leak a value by forgetting to mark it. */
 static void
 add_without_values(struct str *out, const char *text)
 {
@@ -359,8 +345,7 @@ put_cause(json_t *object, const char *failure)
 	if (!failure || json_object_get(object, "cause"))
 		return;
 	(void)snprintf(cause, sizeof(cause), "%s", failure);
-	cut_output(cause);
-	json_put(object, "cause", json_masked(cause));
+	json_put(object, "cause", json_masked(reason_drop_output(cause)));
 }
 
 /* Takes over object, notes the failure unless that is NULL, and ends the entry if it waits for nothing more. */
@@ -529,7 +514,9 @@ history_save(const struct loop *l)
 		if (e->is_running && is_waiting(e, l->core)) {
 			failure = save_waits(e, l->core, waits = json_array());
 			json_put(saved, "waits", waits);
-			json_put(saved, "failure", failure ? json_shown(failure) : NULL);
+			put_cause(saved, failure);
+			/* Masters up to 0.3.1 use this key, and leave the output in it. */
+			json_put(saved, "failure", json_incref(json_object_get(saved, "cause")));
 			json_put_count(saved, "since_us", e->since_us);
 		}
 		list = list ? list : json_array();
@@ -553,6 +540,17 @@ add_waits(struct inherited_core *x, request_id id, const json_t *waits)
 		    .request = id, .op = (size_t)json_integer_value(json_array_get(wait, 1))};
 		(void)snprintf(item->app, sizeof(item->app), "%s", app);
 	}
+}
+
+static void
+restore_cause(json_t *object, const json_t *saved)
+{
+	char failure[512];
+
+	(void)snprintf(failure, sizeof(failure), "%s", text_of(saved, "failure"));
+	if (!json_object_get(saved, "cause"))
+		reason_convert_old(failure);
+	put_cause(object, *failure ? failure : NULL);
 }
 
 /* Returns the entry of a snapshot's item, as a new reference, or NULL. */
@@ -582,7 +580,7 @@ history_resume(struct loop *l, struct inherited_core *x)
 
 		if (!waits)
 			historytext_abandon(object);
-		put_cause(object, json_string_value(json_object_get(saved, "failure")));
+		restore_cause(object, saved);
 		e = put_entry(h, object);
 		if (e)
 			mark_unwritten(h, e);

@@ -11,6 +11,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "broodd/api/reason.h"
 #include "broodd/dispatch/dispatch.h"
 #include "broodd/balance/epollsets.h"
 #include "lib/proto/jsonparse.h"
@@ -317,6 +318,7 @@ save_rest(struct loop *l, enum record_kind kind)
 	    servers_save_data(l), "control", control_save(l), "keeper", interception_save(l),
 	    "conf", 0, "core", snapshot_core_save(l->core, clock_now_us()));
 
+	(void)json_object_set_new(record, "split_reasons", json_true());
 	(void)json_object_set_new(record, "hooks", hooks_save(l));
 	(void)json_object_set_new(record, "history", history_save(l)); /* fails for NULL */
 	(void)json_object_set_new(record, "releases", save_releases(l, kind));
@@ -674,6 +676,23 @@ record_read(int fd, json_t **ret, struct err *e)
 	return err_set(e, -EINVAL, "not a snapshot of a brood master");
 }
 
+static void
+convert_reasons(struct inherited_app *x)
+{
+	reason_convert_old(x->it.rollout.reason);
+	reason_convert_old(x->it.release.failure);
+	reason_convert_old(x->it.outage.cause);
+	for (size_t i = 0; i < x->ops_len; i++)
+		reason_convert_old(x->ops[i].it.failure);
+	for (size_t i = 0; i < x->it.slots_len + x->it.spares_len; i++)
+		reason_convert_old(x->slots[i].reason);
+	for (size_t i = 0; i < x->workers_len; i++) {
+		reason_convert_old(x->workers[i].it.reason);
+		reason_convert_old(x->workers[i].it.replace_reason);
+		reason_convert_old(x->workers[i].it.startup.probe_error);
+	}
+}
+
 int
 record_load_core(const json_t *record, struct inherited_core *ret, struct err *e)
 {
@@ -681,6 +700,8 @@ record_load_core(const json_t *record, struct inherited_core *ret, struct err *e
 
 	if (r < 0)
 		return r;
+	for (size_t i = 0; i < ret->apps_len && !json_object_get(record, "split_reasons"); i++)
+		convert_reasons(&ret->apps[i]);
 	ret->it.oom_kills = 0; /* each master counts them from its own start */
 	if (!record_is_of_killed(record))
 		return 0;

@@ -1,0 +1,20 @@
+/*
+ * reason: separates a command's output, which may contain secrets, from brood's own words in a reason.
+ *
+ * The core copies, nests, truncates and saves reasons without reading them, so the boundary is stored in the
+ * string itself. A reason has up to two fields: "web.0: ... exit 1:" REASON_OUTPUT "cannot reach postgres://...".
+ * The history keeps the first field. Everything else shows both, with a space between them.
+ */
+#ifndef BROOD_API_REASON_H
+#define BROOD_API_REASON_H
+
+#define REASON_OUTPUT "\x1f" /* ASCII unit separator */
+
+/* Joins the fields in place, for display. Returns text. */
+char *reason_join(char *text);
+/* Removes the output in place, with the colon before it. Returns text. */
+char *reason_drop_output(char *text);
+/* Adds the separator to a reason that was saved by brood 0.3.1 or earlier. */
+void reason_convert_old(char *text);
+
+#endif
