@@ -635,6 +635,16 @@ retry_app(struct loop *l, const char *app)
 	conf_unref(conf);
 }
 
+/* A database that is starting may be recovering, and is left alone. */
+static bool
+needs_retry(const struct app *first, const struct app *follower)
+{
+	if (down_state_of(first) == DOWN_FAILED)
+		return down_state_of(follower) != DOWN_NO;
+	return down_state_of(first) == DOWN_RETRYING &&
+	       !(first->generation->conf->is_service && app_count_alive(first) > 0);
+}
+
 /* Appends the apps that a comes after and that are down, each after its own dependencies. */
 static void
 list_down_dependencies(const struct app *a, struct words *seen, struct words *out)
@@ -642,10 +652,8 @@ list_down_dependencies(const struct app *a, struct words *seen, struct words *ou
 	words_add(seen, a->name);
 	for (char *const *name = a->generation->conf->after; name && *name && !seen->failed; name++) {
 		const struct app *first = core_find_app(a->core, *name);
-		enum down state = first ? down_state_of(first) : DOWN_NO;
 
-		if (state == DOWN_NO || (state == DOWN_FAILED && down_state_of(a) == DOWN_NO) ||
-		    word_is(*name, (const char *const *)seen->items))
+		if (!first || !needs_retry(first, a) || word_is(*name, (const char *const *)seen->items))
 			continue;
 		list_down_dependencies(first, seen, out);
 		words_add(out, *name);

@@ -87,7 +87,7 @@ APP = {
     "ended": ENDED,
     "connections?": COUNT, "connections_total?": COUNT,
     "hold?": {"kind": one_of("canary probation"), "left_ms": COUNT},
-    "at_memory_limit?": BOOL, "no_autostart?": BOOL, "down?": one_of("booting retrying failed"),
+    "at_memory_limit?": BOOL, "no_autostart?": BOOL, "down?": maybe(one_of("booting retrying failed")),
     "crashes_often": BOOL, "last_success": maybe(TIME),
     "rollout": one_of("none waiting forward verifying back"),
     "balance": one_of("shared kernel even sticky cpu dispatch"),

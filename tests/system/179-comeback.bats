@@ -212,7 +212,7 @@ survives_early_commands() {
 	retry_until 20 web_is_down retrying
 	brood start web --no-wait
 	brood apply --no-wait
-	brood status --json | json_holds '.apps[0].slots[0] | .state == "starting" and .generation == 1'
+	brood status --json | json_holds '.apps[0] | .state == "starting" and .generation == 1'
 	spawn brood deploy
 	first=$SPAWNED
 	retry_until 60 eval "brood status --json | json_holds '.apps[0].rollout == \"forward\"'"
@@ -220,6 +220,50 @@ survives_early_commands() {
 	brood deploy
 	wait "$first" && false
 	brood status
+}
+
+@test "a failed start leaves the settings of a dependency as they were" {
+	deploy_web '[app:front]' 'command = badworker --no-listen' 'workers = 1' 'after = web'
+	boot_without_database
+	sed -i "s|^command = $T/volume/web|command = false|" brood.conf
+	run -1 brood start front
+	touch database
+	retry_until 60 serves web
+}
+
+@test "an unchanged apply during an outage does not repeat the release command" {
+	deploy_web "release = sh -c 'echo run >> $T/runs'"
+	sed -i '/^restart_delay/s/= .*/= 1h/' brood.conf
+	brood deploy
+	rm database runs
+	kill -KILL "$(brood pid web)"
+	retry_until 20 has_failed 2
+	run -1 brood apply
+	[ ! -e runs ]
+}
+
+@test "a start during a healthy boot leaves a starting database alone" {
+	deploy_web 'ready = http:/' 'ready_timeout = 1h' 'redeploy = no' \
+		'[app:front]' 'command = badworker --no-listen' 'workers = 1' 'after = web'
+	brood shutdown
+	rm health
+	boot
+	retry_until 60 eval "brood status web --json | json_holds '.apps[0].starts == 1'"
+	printf '[env:web]\nEDITED = yes\n' >> brood.conf
+	run -73 brood start
+	brood start front --no-wait
+	touch health
+	wait "$BOOT"
+	brood status web --json | json_holds '.apps[0].starts == 1'
+}
+
+@test "a bare start does not run a failed app with autostart = no" {
+	deploy_web 'autostart = no' 'restart_limit = 1/1h'
+	brood start web
+	rm database
+	kill -KILL "$(brood pid web)"
+	retry_until 20 web_is_down failed
+	run -73 brood start
 }
 
 @test "a rollback ends the retries of a release command" {

@@ -12,6 +12,7 @@
 #include "brood/start/project.h"
 #include "lib/client/interrupt.h"
 #include "lib/client/member.h"
+#include "lib/client/overview.h"
 #include "lib/client/target.h"
 #include "lib/conf/conf.h"
 
@@ -24,13 +25,15 @@ is_stopped(const json_t *status, const struct conf_app *app)
 	return app->autostart && running && word_is(text_of(running, "state"), states);
 }
 
+/* While nothing has failed, a boot keeps its migrations and its order. Only a worker may be hanging. */
 static bool
-is_down(const json_t *status, const char *app)
+is_down(const json_t *status, const char *name)
 {
-	const json_t *running = target_find_app(status, app, NULL);
+	const json_t *app = target_find_app(status, name, NULL);
 
-	/* A program that has exited and is not to be restarted may be a job that must run only once. */
-	return *text_of(running, "down") && strcmp(text_of(running, "state"), "exited") != 0;
+	if (strcmp(text_of(app, "down"), "booting") == 0)
+		return number_of(app, "starts") > 0 && !overview_app_is_step(app);
+	return strcmp(text_of(app, "down"), "retrying") == 0;
 }
 
 /* It may have come up while an earlier app was being started, and a migration must not run again then. */
@@ -42,7 +45,8 @@ has_recovered(struct instance *in, const char *app)
 
 	json_decref(in->status);
 	in->status = NULL;
-	has = instance_get_status(in, 0, &ignored) == 0 && !is_down(in->status, app);
+	has = instance_get_status(in, 0, &ignored) == 0 &&
+	      !*text_of(target_find_app(in->status, app, NULL), "down");
 	failure_done(&ignored);
 	return has;
 }

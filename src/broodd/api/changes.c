@@ -177,7 +177,7 @@ plan_retries(struct changes *c, const struct core *core)
 		item->kind = CHANGE_START;
 		item->is_retry = true;
 		str_reset(&item->why);
-		str_add(&item->why, "it is down");
+		str_add(&item->why, "no worker is ready");
 	}
 }
 

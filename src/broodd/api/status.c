@@ -568,7 +568,7 @@ put_releases(json_t *o, const struct ctl_context *ctx, const struct app *a)
 }
 
 static void
-put_down(json_t *o, const struct app *a)
+put_down(json_t *o, const struct app *a, bool is_brief)
 {
 	static const char *const names[DOWN_MAX] = {
 	    [DOWN_BOOTING] = "booting", [DOWN_RETRYING] = "retrying", [DOWN_FAILED] = "failed"};
@@ -576,6 +576,8 @@ put_down(json_t *o, const struct app *a)
 
 	if (state != DOWN_NO)
 		json_put_text(o, "down", names[state]);
+	else if (!is_brief)
+		json_put(o, "down", json_null());
 }
 
 static bool
@@ -641,7 +643,7 @@ put_app(json_t *o, const struct ctl_context *ctx, const struct app *a, uint64_t 
 		json_put(o, "at_memory_limit", json_true());
 	if (a->generation != NULL && !a->generation->conf->autostart)
 		json_put(o, "no_autostart", json_true());
-	put_down(o, a);
+	put_down(o, a, ctx->is_brief);
 	if (app_is_migration(a))
 		json_put(o, "step", json_true());
 	if (ctx->release && a->generation)

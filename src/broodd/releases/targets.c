@@ -236,6 +236,7 @@ target_make(struct loop *l, struct conf *conf, const struct conf_app *app,
 	ret->rests |= rests;
 	ret->intent = wish->is_automatic || wish->start ? INTENT_START : INTENT_DEPLOY;
 	ret->ends_scale = sets_workers(wish->edit);
+	ret->is_retry = wish->is_retry;
 	ret->canary = wish->canary;
 	ret->hold_ms = wish->hold_ms;
 	return 0;

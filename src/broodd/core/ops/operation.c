@@ -75,7 +75,7 @@ app_keeps_release(const struct app *a)
 void
 operation_choose_release(struct app *a, struct op *op)
 {
-	if (!app_keeps_release(a) && !retry_joins_attempt(a, op)) {
+	if (!app_keeps_release(a) && !retry_keeps_generation(a, op)) {
 		for (unsigned i = 0; i < a->slots_len; i++)
 			slot_rest(a->slots[i], CAUSE_OPERATOR, "start", false);
 		operation_take_target(a, op->target);

@@ -3,6 +3,7 @@
  */
 #include "broodd/core/ops/retry.h"
 
+#include "broodd/core/model/actionlist.h"
 #include "broodd/core/slots/app.h"
 #include "broodd/core/model/cluster.h"
 #include "broodd/core/slots/down.h"
@@ -83,7 +84,7 @@ is_rejected(const struct app *a, const struct generation *g)
 }
 
 /* The slots keep retrying what a start or a restart has given them, such as a new password. Exceptions are a
- * migration, which gets one attempt, and code that has been turned down. */
+ * migration, which gets one attempt, code that has been turned down, and an app that nobody named. */
 static bool
 must_go_back(const struct app *a, const struct op *op)
 {
@@ -91,7 +92,7 @@ must_go_back(const struct app *a, const struct op *op)
 		return false;
 	if (app_is_migration(a))
 		return !has_starting_worker(a);
-	return op->failure[0] != '\0' && is_rejected(a, a->generation) &&
+	return op->failure[0] != '\0' && (op->is_retry || is_rejected(a, a->generation)) &&
 	       !is_rejected(a, a->retry.generation);
 }
 
@@ -150,18 +151,41 @@ is_repetition(const struct app *a, const struct op *op)
 	                          op->target->release.number == tried->release.number);
 }
 
-bool
-retry_joins_attempt(const struct app *a, const struct op *op)
+static bool
+joins_attempt(const struct app *a, const struct op *op)
 {
 	return a->retry.generation && op->kind == OP_START && op->step.stage == STAGE_NONE &&
 	       is_repetition(a, op) && has_starting_worker(a);
 }
 
+/* A new generation would repeat a release command that has succeeded. */
+bool
+retry_keeps_generation(const struct app *a, const struct op *op)
+{
+	return joins_attempt(a, op) || (a->retry.generation && op->is_retry &&
+	                                   a->generation->released && is_repetition(a, op));
+}
+
+void
+retry_explain_wait(struct app *a, const struct op *op)
+{
+	if (!a->retry.generation || !op->asked || !makes_attempt(op))
+		return;
+	if (is_migrating(a))
+		note_app(a, NOTE_ORDER_WAITING, false,
+		    "waiting for the running migration; `brood kill %s.0` interrupts it", a->name);
+	else if (a->release.of)
+		note_app(a, NOTE_ORDER_WAITING, false, "waiting for the running release command");
+	else if (joins_attempt(a, op))
+		note_app(a, NOTE_ORDER_WAITING, false,
+		    "waiting for the worker that is starting; `brood restart %s` replaces it",
+		    a->name);
+}
+
 bool
 retry_awaits_migration(const struct app *a, const struct op *op)
 {
-	return a->retry.generation && makes_attempt(op) && is_migrating(a) &&
-	       !retry_joins_attempt(a, op);
+	return a->retry.generation && makes_attempt(op) && is_migrating(a) && !joins_attempt(a, op);
 }
 
 const struct op *
@@ -182,7 +206,7 @@ retry_gives_way(const struct app *a)
 	if (!a->retry.generation || a->release.of)
 		return false;
 	if (op_is_running(a->ops) && has_starting_worker(a))
-		return retry_find_replacement(a) || retry_joins_attempt(a, a->ops->next);
+		return retry_find_replacement(a) || joins_attempt(a, a->ops->next);
 	for (const struct op *op = a->ops->next; op; op = op->next)
 		if (makes_attempt(op) || op->kind == OP_STOP || op->kind == OP_REMOVE)
 			return app_count_ready(a) == 0;

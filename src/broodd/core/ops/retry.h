@@ -25,6 +25,8 @@ void retry_forget(struct app *a);
 void retry_on_gave_up(const struct slot *s);
 /* op, the head of the queue, is about to end. */
 void retry_on_end(struct app *a, const struct op *op, bool failed);
+/* Tells the operator if op, which has just been queued, has to wait for an attempt that is under way. */
+void retry_explain_wait(struct app *a, const struct op *op);
 /* The queue is empty. Returns true if this has queued a start. */
 bool retry_resume(struct app *a);
 
@@ -34,8 +36,8 @@ bool retry_resume(struct app *a);
 bool retry_gives_way(const struct app *a);
 /* Returns a queued command that does not wait for the workers that the head is starting, or NULL. */
 const struct op *retry_find_replacement(const struct app *a);
-/* Returns true if op is a start that waits for the attempt that is under way, instead of making its own. */
-bool retry_joins_attempt(const struct app *a, const struct op *op);
+/* Returns true if op is a start that retries the same generation, and waits for a worker that is starting. */
+bool retry_keeps_generation(const struct app *a, const struct op *op);
 /* Returns true if op has to wait until the app's running migration has ended. */
 bool retry_awaits_migration(const struct app *a, const struct op *op);
 /* Returns true if a command has yet to make its attempt, so that the app's last failure is out of date. */

@@ -69,6 +69,9 @@ down_state_of(const struct app *a)
 	const struct op *op = a->ops;
 	bool is_booting = op && op->kind == OP_START && !op->asked && !app_is_backing_off(a);
 
+	/* A database may be recovering, which must not be interrupted. */
+	if (is_booting && op_is_running(op) && a->generation->conf->is_service)
+		is_booting = false;
 	if (!a->generation || !is_owed_retries(a) || app_count_ready(a) > 0 ||
 	    app_count_done(a) == a->target_len || a->core->shutdown != SHUTDOWN_NONE)
 		return DOWN_NO;

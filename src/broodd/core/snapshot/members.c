@@ -261,6 +261,7 @@ static const struct member op_rows[] = {
             1 << PHASE_CANCELED),
     SAVED("automatic", automatic),
     SAVED("asked", asked),
+    SAVED("retry", is_retry),
     SAVED("told", told),
     SAVED("retried", retried),
     SAVED("unordered", unordered),
