@@ -161,6 +161,21 @@ has_queued_client() {
 	expect_in_log 'not ready within'
 }
 
+@test "a crashed worker comes back beside a sibling although the files now name another host" {
+	local old
+
+	echo 127.0.0.1 > hosts
+	printf '%s\n' "[app:web]" "command = node app.js" "directory = $T" "workers = 2" "ready_timeout = 8s" |
+		write_conf
+	start_master
+	retry_until 60 eval "ctl status --json | json_holds '.apps[0].slots[1].worker.uptime_ms > 5000'"
+	echo 0.0.0.0 > hosts
+	old=$(worker 0)
+	kill -KILL "$old"
+	retry_until 90 serves_anew 0 "$old"
+	expect_in_log 'not ready within'
+}
+
 # Vite locks its project, so it cannot run beside an old worker in a reload.
 @test "Vite behind npm answers only on localhost, also after a crash and a restart" {
 	local way old

@@ -121,12 +121,12 @@ overlap_has_decoy(const struct loop *l, const char *app, const struct node_query
 }
 
 /* A worker of another generation may have another address. And one that has only just become ready may have done so
- * on a test socket, while w is asking for the real one. */
+ * on a test socket, while w is asking for the real one. After a failed start, the files may have changed. */
 static bool
 is_model_for(const struct worker *other, const struct worker *w)
 {
 	return other->slot == w->slot ||
-	       (other->generation == w->generation &&
+	       (other->generation == w->generation && w->slot->backoff.boot_run == 0 &&
 	           other->ready_us + PORT_GRACE_MS * UINT64_C(1000) <= w->spawned_us);
 }
 
