@@ -5,6 +5,7 @@
 
 #include <string.h>
 
+#include "broodd/core/deploy/rollback.h"
 #include "saved.h"
 
 /* Returns true for actions that only tell a new master what the old one was doing. */
@@ -136,6 +137,16 @@ is_due(struct sim *s)
 	return (t->rng >> 33) % ++t->steps == 0;
 }
 
+/* Its release is gone, so a restored core has nothing to verify, and fails it one event earlier. */
+static bool
+has_doomed_rollback(const struct core *c)
+{
+	for (const struct app *a = c->apps; a; a = a->next)
+		if (a->ops && a->ops->phase == PHASE_VERIFYING && !rollback_target(a))
+			return true;
+	return false;
+}
+
 void
 twin_follow(struct sim *s, const struct event *ev, bool was_short)
 {
@@ -152,6 +163,6 @@ twin_follow(struct sim *s, const struct event *ev, bool was_short)
 		compare_states(s);
 		twin_drop(s);
 	}
-	if (is_replaced && s->core->apps && !s->core->exited)
+	if (is_replaced && s->core->apps && !s->core->exited && !has_doomed_rollback(s->core))
 		make_twin(s);
 }
