@@ -273,8 +273,9 @@ check() {
 	retry_until 30 ended "$master"
 	touch go
 	retry_until 60 last_is "deploy birch failed"
-	grep -q opensesame seen || skip "ready_timeout expired before the first check ended"
-	[[ $(last .cause) == *": killed by SIGKILL" ]]
+	[[ $(last .cause) == *"not ready within"* && $(last .cause) != *opensesame* ]]
+	# On a busy machine, ready_timeout may expire before the first check has ended.
+	[[ $(< seen) != *opensesame* || $(last .cause) == *": killed by SIGKILL" ]]
 }
 
 @test "the commit comes from REVISION or git's HEAD, and is a hexadecimal id or nothing" {
