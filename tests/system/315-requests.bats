@@ -100,3 +100,40 @@ END
 	why_is '.slowest_request.waited_ms >= 60000' true
 	why_is .failed_request.request 'PUT /a\x1B[2J'
 }
+
+# with_beats < SCRIPT: runs it next to metrics.cjs, which reports to $T/sent whenever it calls beat()
+with_beats() {
+	need node
+	touch "$T/sent"
+	node --expose-gc -e "
+		const server = Object.assign(new events(), {updateSettings: true}), responses = [];
+		let beat, scans = 0;
+
+		global.setTimeout = (f) => (beat = f, {unref: () => ({refresh() {}})});
+		require(process.argv[1]).start(process.argv[2], false, () => (scans++, responses));
+		diagnostics_channel.channel('net.server.socket').publish({socket: {server}});
+		$(cat)" "$TESTS_DIR/../src/broodd/compat/metrics.cjs" "$T/sent"
+}
+
+@test "thousands of connections are scanned less often, but a wait still ends with the next beat" {
+	with_beats << 'END'
+responses.push({req: {complete: true, method: 'GET', url: '/a', headers: {}}}, ...Array(4000));
+for (let i = 0; i < 8; i++)
+	beat();
+responses[0].headersSent = true;
+beat();
+assert.equal(scans, 2);
+END
+	[ "$(jq -sc 'map(select(.brood == "request_waiting").path)' "$T/sent")" = '["/a",null]' ]
+}
+
+@test "a closed HTTP/2 stream is freed even if the app has removed its listeners" {
+	with_beats << 'END'
+const ref = new WeakRef(new events());
+
+server.emit('stream', ref.deref(), {});
+Object.assign(ref.deref().removeAllListeners(), {headersSent: true, destroyed: true});
+beat();
+setImmediate(() => (gc(), assert(!ref.deref())));
+END
+}

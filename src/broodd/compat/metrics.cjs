@@ -17,6 +17,7 @@ const SAMPLE_MS = 25;		/* resolution of the lag without the addon */
 const SEARCH_MS = 8000;		/* how long to watch for a server behind a wrapper */
 const BUSY = 0.2;		/* a loop that is busier than this is active even without clients */
 const HEAP_STEP = 16 << 20;	/* growth that is reported even if the process is idle */
+const SCAN_PER_BEAT = 1000;	/* connections checked for waiting requests, on average */
 const TEXT_MAX = 120;		/* of a method or path; the master drops a line of over 512 bytes */
 
 /* The app may replace these later, for example with fake timers. */
@@ -62,10 +63,11 @@ function send(message) {
 /* -- Failing and waiting requests. Timing each request would cost 6%, so each beat looks for them. */
 
 const streams = new Map();		/* open HTTP/2 stream -> its request */
-const firstSeenMs = new WeakMap();	/* request -> the first beat that found it waiting */
+const firstSeenMs = new WeakMap();	/* response or stream -> the first beat that found it waiting */
 let responsesOf = null;			/* from the preload script */
 let failed = null;			/* {request, status}, until the master knows */
-let waiting = null;			/* the request that the master knows to be waiting */
+let waiting = null;			/* the response or stream whose wait the master knows about */
+let beatsUntilScan = 0;
 
 /* Percent-encodes all that would take more than a byte in JSON. Node reads a URL as Latin-1. */
 function shorten(text) {
@@ -85,15 +87,27 @@ function reportFailed() {
 	failed = null;
 }
 
-/* Yields the requests that have fully arrived, and have no response header yet. */
-function* unanswered() {
-	for (const server of servers)
-		for (const {req, headersSent} of responsesOf(server))
-			if (!headersSent && req?.complete && !isProbe(req.headers))
-				yield req;
-	for (const [stream, request] of streams)
-		if (!stream.headersSent && stream.state.remoteClose)
-			yield request;
+/* Returns true if the request has fully arrived, and has no response header yet. */
+function isUnanswered(response) {
+	if (!response || response.headersSent || response.destroyed)
+		return false;
+	return streams.has(response) ? response.state.remoteClose :
+		response.req?.complete && !isProbe(response.req.headers);
+}
+
+/* Returns the responses that this beat checks. Scanning 10,000 connections blocks the loop for several
+ * milliseconds, so a long scan is followed by beats that check only the known wait. */
+function responsesToCheck() {
+	if (beatsUntilScan-- > 0)
+		return [waiting];
+	/* The app may have removed the 'close' listener of onStream(). */
+	for (const stream of streams.keys())
+		if (stream.destroyed)
+			streams.delete(stream);
+	const all = [...streams.keys()].concat(...[...servers].map(responsesOf));
+
+	beatsUntilScan = Math.floor(all.length / SCAN_PER_BEAT);
+	return all;
 }
 
 function reportWaiting() {
@@ -101,19 +115,19 @@ function reportWaiting() {
 	let oldest = null;
 	let oldestMs = now;
 
-	for (const request of unanswered()) {
-		const ms = firstSeenMs.get(request);
+	for (const response of responsesToCheck().filter(isUnanswered)) {
+		const ms = firstSeenMs.get(response);
 
 		if (ms === undefined)
-			firstSeenMs.set(request, now);
-		else if (ms < oldestMs || request === waiting)
-			[oldest, oldestMs] = [request, ms];
+			firstSeenMs.set(response, now);
+		else if (ms < oldestMs || response === waiting)
+			[oldest, oldestMs] = [response, ms];
 	}
 	if (oldest === waiting)
 		return;
 	send({
 		brood: 'request_waiting', pid,
-		...oldest && {...describe(oldest), waited_ms: Math.round(now - oldestMs)},
+		...oldest && {...describe(streams.get(oldest) ?? oldest.req), waited_ms: Math.round(now - oldestMs)},
 	});
 	waiting = oldest;
 }

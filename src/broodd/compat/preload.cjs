@@ -135,9 +135,9 @@ function answering(socket) {
 	return socket._httpMessage;
 }
 
-/* Returns the HTTP/1 responses that a server has not finished. */
+/* Returns the unfinished response, if any, of each of a server's HTTP/1 connections. */
 function responsesOf(server) {
-	return connections(server)?.map(answering).filter(Boolean) ?? [];
+	return connections(server)?.map(answering) ?? [];
 }
 
 let works;
