@@ -91,6 +91,21 @@ START_TEST(a_traceback_has_the_level_of_its_record)
 	    {LOG_LEVEL_WARN, "\t... 12 more"},
 	    {LOG_LEVEL_INFO, "      INFO   Started server process [31694]"},
 	    {NONE, "tick 1"},
+	    {LOG_LEVEL_WARN, "WARNING:root:ConnectionError: retrying"},
+	    {LOG_LEVEL_DEBUG, "12:00\tDEBUG\tdb.go:12\tlastError: nil"},
+	    {LOG_LEVEL_ERROR, "Traceback (most recent call last):"},
+	    {LOG_LEVEL_ERROR, "  File \"bot.py\", line 3, in f"},
+	    {LOG_LEVEL_ERROR, "f.<locals>.Closed: late"},
+	    {LOG_LEVEL_ERROR, "12:00 [main] ERROR c.example.Shop - checkout failed"},
+	    {LOG_LEVEL_ERROR, ""},
+	    {LOG_LEVEL_ERROR, "java.lang.IllegalStateException: no stock"},
+	    {LOG_LEVEL_ERROR, "\tat c.example.Shop.pay(Shop.java:7)"},
+	    {LOG_LEVEL_ERROR, "Original Stack Trace:"},
+	    {LOG_LEVEL_ERROR, "\t\tat c.example.Shop.main(Shop.java:12)"},
+	    {LOG_LEVEL_ERROR, "ERROR query failed: insert into t ("},
+	    {LOG_LEVEL_ERROR, "  a, b"},
+	    {LOG_LEVEL_ERROR, ") values (1, 2)"},
+	    {NONE, "tick 2"},
 	};
 	struct linelevel_run run = {0};
 

@@ -82,7 +82,7 @@ continues_goroutine(const char *line)
 static bool
 is_named_message(const char *line)
 {
-	size_t n = strspn(line, NAME_CHARS);
+	size_t n = strspn(line, NAME_CHARS "<>"); /* as in Python's "f.<locals>.Closed" */
 
 	return n > 0 && (line[n] == '\0' || word_begins(line + n, ": "));
 }
@@ -146,8 +146,10 @@ classify_line(enum backtrace_line last, const char *line)
 	if (*line == '{')
 		return BACKTRACE_TEXT;
 	name = find_exception_class(line);
-	/* Java's loggers print the exception, with its package, below their message. */
-	if (name == line && last == BACKTRACE_TEXT && memchr(line, '.', strspn(line, NAME_CHARS)))
+	/* Java's loggers print the exception, with its package, below their message. Spring Boot adds an
+	 * empty line. */
+	if (name == line && (last == BACKTRACE_TEXT || last == BACKTRACE_DETAIL) &&
+	    memchr(line, '.', strspn(line, NAME_CHARS)))
 		return BACKTRACE_CAUSE;
 	if (name || reports_exception(line))
 		return BACKTRACE_EXCEPTION;

@@ -134,8 +134,8 @@ linelevel_find(const char *text, size_t len)
 static int
 level_of_heading(const struct linelevel_run *run, bool ends_python, const char *text, size_t len)
 {
-	const char *space = memchr(text, ' ', len);
-	int level = -1;
+	const char *class_end;
+	int level;
 
 	switch (run->trace.last) {
 	case BACKTRACE_TEXT:
@@ -143,8 +143,10 @@ level_of_heading(const struct linelevel_run *run, bool ends_python, const char *
 		return linelevel_find(text, len);
 	case BACKTRACE_EXCEPTION:
 		/* In "TypeError: DEBUG is not set", the word is part of the message. */
-		if (!space || !memmem(text, (size_t)(space - text), "Error", strlen("Error")))
-			level = linelevel_find(text, len);
+		class_end = memmem(text, len, "Error", strlen("Error"));
+		if (class_end && !memchr(text, ' ', (size_t)(class_end - text)))
+			len = (size_t)(class_end - text);
+		level = linelevel_find(text, len);
 		return level >= 0 ? level : LOG_LEVEL_ERROR;
 	case BACKTRACE_CAUSE:
 		return run->is_open && !ends_python ? run->level : LOG_LEVEL_ERROR;
@@ -161,18 +163,23 @@ linelevel_next(struct linelevel_run *run, const char *text, size_t len)
 	bool was_python = run->trace.last == BACKTRACE_PYTHON;
 	enum backtrace_line kind = backtrace_next(&run->trace, text, len);
 	int level = level_of_heading(run, was_python, text, len);
+	/* A logger labels its next record, so a line such as "Wrapped by: ..." is still part of this one. */
+	bool continues = run->is_open && run->is_logged && run->is_indented;
 
 	run->is_heading = level >= 0;
+	run->is_indented = level < 0 && len > 0 && (text[0] == ' ' || text[0] == '\t');
 	if (kind == BACKTRACE_PYTHON && text[0] != ' ')
 		level = LOG_LEVEL_ERROR; /* "Traceback" */
 	if (level >= 0) {
+		if (kind != BACKTRACE_CAUSE || !run->is_open)
+			run->is_logged = kind == BACKTRACE_TEXT;
 		run->level = level;
 		run->is_open = true;
 		run->message_lines = kind == BACKTRACE_TEXT || was_python ? 0 : MESSAGE_LINES_MAX;
 	} else if (kind == BACKTRACE_FRAME) {
 		run->is_open = run->is_open || run->message_lines > 0;
 		run->message_lines = 0;
-	} else if (kind == BACKTRACE_TEXT) {
+	} else if (kind == BACKTRACE_TEXT && !continues) {
 		run->is_open = false;
 		run->message_lines -= run->message_lines > 0;
 	}

@@ -23,6 +23,8 @@ struct linelevel_run {
 	int level; /* of the last record; meaningful while is_open */
 	bool is_open; /* the next line may belong to the same record */
 	bool is_heading; /* the last line named a level or an exception */
+	bool is_logged; /* the record began with a level, not with an exception */
+	bool is_indented; /* the last line was, and continued a record */
 	unsigned message_lines; /* that may still come between an exception and its first frame */
 	struct backtrace trace;
 };
