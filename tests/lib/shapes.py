@@ -62,7 +62,7 @@ WORKER = {
 SLOT_HEAD = {
     "slot": COUNT, "state": SLOT_STATE, "reason": TEXT, "since_ms": COUNT, "restarts": COUNT,
     "stalls": COUNT, "drained": BOOL, "next_ms": maybe(COUNT), "worker": maybe(WORKER),
-    "ready_then?": BOOL,
+    "ready_then?": BOOL, "done?": BOOL,
 }
 ENDED = {name: COUNT for name in
          "requests errors cpu_ms log_lines log_bytes log_dropped messages_in messages_out".split()}

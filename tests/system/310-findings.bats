@@ -178,3 +178,21 @@ listen = none"
 	await_findings
 	stop_master
 }
+
+@test "a failed run is blamed on the worker that failed, not on one that finished" {
+	# shellcheck disable=SC2016
+	echo 'exit "$BROOD_SLOT"' > "$T/job.sh"
+	write_conf << END
+[app:report]
+command = sh $T/job.sh
+workers = 2
+schedule = 0 3 1 1 *
+END
+	start_master
+	run_failing ctl run-now report
+	retry_until 20 blames_exit_1
+}
+
+blames_exit_1() {
+	[[ $(ctl ls) == *"the last run failed: exit 1"* ]]
+}

@@ -211,6 +211,8 @@ slot_head_json(const struct slot *s, uint64_t now_us)
 	json_put_count(o, "restarts", s->restarts);
 	json_put_count(o, "stalls", s->stalls);
 	json_put(o, "drained", json_boolean(s->drained));
+	if (slot_is_done(s))
+		json_put(o, "done", json_true());
 	if (next_us > 0 && worker_is_ready_by_age(s->current)) {
 		json_put(o, "ready_then", json_true());
 		next_us += settle_extra_us(s->current);

@@ -74,7 +74,7 @@ score_failure(const json_t *slot)
 {
 	if (has_state(slot, "failed") || has_state(slot, "backoff"))
 		return 2;
-	return has_state(slot, "exited");
+	return has_state(slot, "exited") && !json_is_true(json_object_get(slot, "done"));
 }
 
 static json_int_t
