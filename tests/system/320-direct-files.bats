@@ -218,3 +218,9 @@ END
 	brood start ./entrypoint -l none --set ready=delay:50ms
 	retry_until 20 test -s made
 }
+
+@test "a command in PATH wins over a file of the same name" {
+	printf '[program:web]\ncommand=false\n' > sleep
+	brood start -l none --set ready=delay:50ms sleep 1000
+	has_worker sleep
+}

@@ -66,6 +66,17 @@ program_look_at_file(const char *path, enum file_is *ret)
 	return n >= 0;
 }
 
+/* `brood run celery worker` means the program, even next to a supervisord.conf that is named after it. */
+static bool
+is_command_name(const char *word)
+{
+	char *found = strpbrk(word, "/.") ? NULL : program_find(word);
+	bool is_found = found != NULL;
+
+	free(found);
+	return is_found;
+}
+
 enum file_is
 program_foreign_kind(const char *path)
 {
@@ -76,7 +87,7 @@ program_foreign_kind(const char *path)
 
 	/* Reading would drain a pipe. A container's entry point may embed a supervisord.conf. */
 	if (stat(path, &st) < 0 || !S_ISREG(st.st_mode) || !program_look_at_file(path, &kind) ||
-	    (access(path, X_OK) == 0 && script_read(path, &script) == 1))
+	    (access(path, X_OK) == 0 && script_read(path, &script) == 1) || is_command_name(path))
 		return FILE_IS_UNKNOWN;
 	/* The first section may follow pages of comments. */
 	if (kind == FILE_IS_UNKNOWN) {
