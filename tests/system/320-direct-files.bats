@@ -224,3 +224,11 @@ END
 	brood start -l none --set ready=delay:50ms sleep 1000
 	has_worker sleep
 }
+
+@test "a path is never looked up as an app's name" {
+	apps 'name: "./a.conf"'
+	brood start ecosystem.json
+	printf '[app:web]\ncommand = sleep 1000\nworkers = 1\nready = delay:50ms\n' > a.conf
+	brood deploy ./a.conf
+	has_worker web
+}

@@ -121,7 +121,10 @@ is_spelled(const json_t *entry, const char *app, const char *word)
 json_t *
 roster_match_spelling(const struct cli *cli, const char *word)
 {
-	json_t *roster = name_is_valid(word) ? NULL : roster_load(cli), *matches = NULL, *entry;
+	/* The roster waits for every master, including one that hangs. */
+	bool is_literal = name_is_valid(word) || *word == '/' || word_begins(word, "./") ||
+	                  word_begins(word, "../");
+	json_t *roster = is_literal ? NULL : roster_load(cli), *matches = NULL, *entry;
 	const char *app;
 
 	json_object_foreach(roster, app, entry)

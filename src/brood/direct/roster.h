@@ -20,7 +20,8 @@ struct instance;
  * "file" if a configuration file defines it. A stopped project appears only under its instance's name. */
 json_t *roster_load(const struct cli *cli);
 /* Returns the apps that a name such as "My App", "GROUP:*" or "GROUP:PROGRAM" stands for, as
- * target_list_names() does, or NULL if there are none. A valid app name always stands for itself. */
+ * target_list_names() does, or NULL if there are none. A valid app name always stands for itself, and so
+ * does a path that begins with "/", "./" or "../". */
 json_t *roster_match_spelling(const struct cli *cli, const char *word);
 /* Returns true if the master runs several apps of such a file, as under `brood run`. */
 bool roster_shares_master(const struct instance *in);
