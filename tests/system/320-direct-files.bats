@@ -232,3 +232,12 @@ END
 	brood deploy ./a.conf
 	has_worker web
 }
+
+@test "filter_env removes only the variables that it names" {
+	apps 'name: "list", filter_env: ["SECRET"], env: {OWN: "file"}' \
+		'name: "one", filter_env: "SECRET"' 'name: "none", filter_env: true'
+	DB='a $b' OWN=shell SECRET=1 MY_SECRET=2 brood start ecosystem.json
+	[ "$(variable list DB) $(variable list OWN) $(variable list MY_SECRET)" = 'a $b file unset' ]
+	[ "$(variable one SECRET) $(variable one MY_SECRET)" = "unset 2" ]
+	[ "$(variable none DB)" = unset ]
+}

@@ -39,6 +39,7 @@ struct world {
 	/* The sorted names that a pattern matches, appended. */
 	void (*glob)(void *arg, const char *pattern, struct words *ret);
 	const char *host;
+	char *const *inheritable; /* the caller's NAME=VALUE entries that an app may get */
 	/* The user who imports lacks the right to intercept system calls of a program without no_new_privs. */
 	bool is_restricted;
 	bool has_landlock; /* the kernel can enforce sandbox = yes */

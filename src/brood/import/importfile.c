@@ -19,6 +19,7 @@
 
 #include "lib/util/cwd.h"
 #include "lib/format/dotenv.h"
+#include "lib/proto/foreign.h"
 #include "lib/util/err.h"
 #include "lib/util/fd.h"
 #include "lib/util/mem.h"
@@ -295,7 +296,8 @@ int
 importfile_translate(const struct importfile *j, const char *environment, struct draft *ret)
 {
 	char host[HOST_NAME_MAX + 1] = "";
-	const struct world world = {.read = world_read,
+	struct words inheritable = {0};
+	struct world world = {.read = world_read,
 	    .kind = world_kind,
 	    .real = world_real,
 	    .variable = world_variable,
@@ -317,7 +319,11 @@ importfile_translate(const struct importfile *j, const char *environment, struct
 	(void)gethostname(host, sizeof(host) - 1);
 	draft_init(
 	    &im.draft, importfile_formats[j->format], is_units ? str_text(&j->names) : j->file);
+	foreign_add_passable(&inheritable, environ);
+	world.inheritable = inheritable.items;
+	im.draft.failed |= inheritable.failed;
 	code = is_units ? translate_units(j, &im) : translate_file(j, &im);
+	words_free(&inheritable);
 	*ret = im.draft;
 	return code;
 }

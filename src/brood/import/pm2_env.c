@@ -185,26 +185,62 @@ add_inheritance(struct pm2 *p)
 		return;
 	}
 	KEY(p, pm2_from(p, "filter_env", NULL, NULL), "inherit_env", "no");
-	if (!json_is_true(filter))
+	if (!json_is_true(filter) && !p->im->is_direct)
 		NOTE(p, "filter_env", "add missing variables to [env] as NAME = ${NAME}",
 		    "individual variables cannot be filtered out; only basics such as PATH, HOME "
 		    "and LANG are passed");
 }
 
-/* Under PM2, an app inherits what the file has put into process.env, as dotenv does. */
+/* In PM2, a string names one variable, and a list holds parts of names. */
+static bool
+is_filtered_out(const json_t *filter, const char *name)
+{
+	if (json_is_string(filter))
+		return strcmp(name, json_string_value(filter)) == 0;
+	for (size_t i = 0; i < json_array_size(filter); i++) {
+		const char *part = json_string_value(json_array_get(filter, i));
+
+		if (!part || strstr(name, part))
+			return true;
+	}
+	return !json_is_array(filter) && pm2_is_true(filter);
+}
+
 static void
-add_assigned_variables(struct pm2 *p)
+inherit_variable(struct pm2 *p, const char *name, const char *value)
 {
 	struct about at = pm2_about(p, "env");
-	const char *name;
+
+	if (!is_filtered_out(pm2_get(p, "filter_env"), name) && !draft_get_env(p->at.app, name) &&
+	    draft_is_value(value, strlen(value)))
+		draft_env(&p->im->draft, &at, name, value);
+}
+
+/* Adds what inherit_env cannot: the variables that the file has put into process.env, as dotenv does, and
+ * those of the shell that pass filter_env. */
+static void
+add_inherited_variables(struct pm2 *p)
+{
+	char *const *entry = pm2_is_true(pm2_get(p, "filter_env")) ? p->im->world->inheritable : NULL;
+	struct str name = {0};
+	const char *assigned;
 	json_t *v;
 
-	json_object_foreach(json_object_get(p->im->loaded, "variables"), name, v)
+	json_object_foreach(json_object_get(p->im->loaded, "variables"), assigned, v)
 	{
-		if (json_is_string(v) && !draft_get_env(p->at.app, name) &&
-		    draft_is_value(json_string_value(v), json_string_length(v)))
-			draft_env(&p->im->draft, &at, name, json_string_value(v));
+		if (json_is_string(v))
+			inherit_variable(p, assigned, json_string_value(v));
 	}
+	for (; entry && *entry; entry++) {
+		size_t len = strcspn(*entry, "=%"); /* Bash exports functions as NAME%% */
+
+		str_reset(&name);
+		str_add_n(&name, *entry, len);
+		p->im->draft.failed |= str_failed(&name);
+		if ((*entry)[len] == '=')
+			inherit_variable(p, str_text(&name), *entry + len + 1);
+	}
+	str_free(&name);
 }
 
 void
@@ -246,8 +282,8 @@ pm2_add_environment(struct pm2 *p)
 			NOTE(p, member, "to use them, import again with --env and its name",
 			    "these variables were not imported");
 	}
-	if (p->im->is_direct && !pm2_is_true(pm2_get(p, "filter_env")))
-		add_assigned_variables(p);
+	if (p->im->is_direct)
+		add_inherited_variables(p);
 	add_instance_var(p);
 	add_increment(p);
 	pm2_refer_in_command(p);
