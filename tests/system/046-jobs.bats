@@ -38,7 +38,7 @@ why_has() {
 @test "a program that serves no port is a job: ready, once, and nothing answers at the offer" {
 	brood start -a queue --set offer="127.0.0.1:$PORT" -- sleep 1000 > out &
 	NAME=queue
-	retry_until 20 why_has "counts as ready once it listens, or in"
+	retry_until 20 why_has "If it keeps running, the worker will be ready within"
 	wait $!
 	grep -q 'starts faster with `-l none`' out
 	grep -q "queue: 1/1 ready" out

@@ -283,9 +283,7 @@ add_start_outlook(struct str *out, const json_t *slot)
 	else if (number_of(json_object_get(slot, "worker"), "pid") == 0)
 		str_addf(out, "brood will try to start the worker again in %s.", left);
 	else if (json_is_true(json_object_get(slot, "ready_then")))
-		str_addf(out,
-		    "The worker counts as ready once it listens, or in %s if it is still running.",
-		    left);
+		str_addf(out, "If it keeps running, the worker will be ready within %s.", left);
 	else
 		str_addf(out, "The worker has %s left to become ready.", left);
 }
