@@ -52,6 +52,13 @@ doctor_warns_in() {
 	run ! logged in-flight
 }
 
+@test "doctor does not ask for CAP_SYS_PTRACE with take = node" {
+	nobody_conf
+	[ "$(doctor_warns_in "${without_ptrace[@]}")" = '["configuration"]' ]
+	nobody_conf 'take = node'
+	[ "$(doctor_warns_in "${without_ptrace[@]}")" = '[]' ]
+}
+
 @test "with CAP_SYS_PTRACE, the master sees another user's requests" {
 	need_facility sys_ptrace
 	nobody_conf

@@ -431,10 +431,12 @@ look_at_users(struct doctor *d, const struct conf *conf)
 {
 	for (size_t i = 0; geteuid() == 0 && i < conf->apps_len; i++) {
 		const struct conf_app *app = conf->apps[i];
+		bool drains_itself =
+		    app->drain == DRAIN_SELF || (app->drain == DRAIN_AUTO && app->take == TAKE_NODE);
 		struct cred_user user;
 
-		if (!app->user || app->listen_none || app->schedule.text ||
-		    app->drain == DRAIN_SELF || cred_lookup(app->user, app->group, &user) < 0)
+		if (!app->user || app->listen_none || app->schedule.text || drains_itself ||
+		    cred_lookup(app->user, app->group, &user) < 0)
 			continue;
 		if (cred_cannot_inspect(PROCFS_SELF, user.uid, user.gid))
 			add_hidden_requests(d, PART_CONFIGURATION, app->name);
@@ -761,10 +763,13 @@ look_at_worker(struct doctor *d, const json_t *app, pid_t pid)
 static bool
 has_hidden_requests(const json_t *app, pid_t master, pid_t worker)
 {
+	const json_t *config = json_object_get(app, "config");
+	const char *drain = text_of(config, "drain");
+	bool drains_itself = strcmp(drain, "self") == 0 ||
+	                     (strcmp(drain, "quiet") != 0 && strcmp(text_of(config, "take"), "node") == 0);
 	uint64_t uid, gid;
 
-	return json_array_size(json_object_get(app, "listeners")) > 0 &&
-	       strcmp(text_of(json_object_get(app, "config"), "drain"), "self") != 0 &&
+	return json_array_size(json_object_get(app, "listeners")) > 0 && !drains_itself &&
 	       procfs_field(worker, "status", "Uid:", 10, &uid) == 0 &&
 	       procfs_field(worker, "status", "Gid:", 10, &gid) == 0 &&
 	       cred_cannot_inspect(master, (uid_t)uid, (gid_t)gid);
