@@ -199,7 +199,7 @@ END
 	python3 "$TESTS_DIR/lib/fake_master.py" "$RUN_DIR/web.sock" 3>&- &
 	retry_until 20 test -S "$RUN_DIR/web.sock"
 	run -1 brood reload web --canary 1
-	[[ $output == *'too old for "canary"'* ]]
+	[[ $output == *'too old for "canary"; run `brood upgrade`'* ]]
 	brood reload web
 	brood shutdown
 	wait "$!"

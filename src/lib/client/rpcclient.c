@@ -393,7 +393,7 @@ check_params(
 	json_decref(help);
 	if (!ignored)
 		return 0;
-	failure_set(f, CLI_FAILED, "the running master is too old for \"%s\"; restart it first",
+	failure_set(f, CLI_FAILED, "the running master is too old for \"%s\"; run `brood upgrade` first",
 	    ignored);
 	f->rpc_code = RPC_INVALID_PARAMS;
 	return -1;
