@@ -220,7 +220,7 @@ END
 }
 
 @test "a command in PATH wins over a file of the same name" {
-	printf '[program:web]\ncommand=false\n' > sleep
+	printf '[program:web]\ncommand=false\n' > ./sleep
 	brood start -l none --set ready=delay:50ms sleep 1000
 	has_worker sleep
 }

@@ -221,7 +221,8 @@ inherit_variable(struct pm2 *p, const char *name, const char *value)
 static void
 add_inherited_variables(struct pm2 *p)
 {
-	char *const *entry = pm2_is_true(pm2_get(p, "filter_env")) ? p->im->world->inheritable : NULL;
+	char *const *entry =
+	    pm2_is_true(pm2_get(p, "filter_env")) ? p->im->world->inheritable : NULL;
 	struct str name = {0};
 	const char *assigned;
 	json_t *v;
