@@ -10,6 +10,7 @@
 #include <stdatomic.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/param.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -556,12 +557,19 @@ finish_blockers(int tasks)
 	ck_assert_int_eq(n_done, tasks);
 }
 
-START_TEST(two_hundred_tasks_block_at_once)
+START_TEST(the_descriptor_limit_bounds_the_added_threads)
 {
+	static const rlim_t descriptors[] = {256, 1024, 1600};
+	struct rlimit usual, files;
+
+	ck_assert_int_eq(getrlimit(RLIMIT_NOFILE, &usual), 0);
+	files = (struct rlimit){MIN(descriptors[_i], usual.rlim_max), usual.rlim_max};
+	ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &files), 0);
 	open_sched(2);
-	start_blockers(200);
-	await_blockers(200);
-	finish_blockers(200);
+	ck_assert_int_eq(setrlimit(RLIMIT_NOFILE, &usual), 0);
+	start_blockers(220);
+	await_blocked_with(2 + MAX(128, (int)files.rlim_cur / 8));
+	finish_blockers(220);
 }
 END_TEST
 
@@ -659,7 +667,7 @@ add_tests(TCase *tc)
 	tcase_set_timeout(tc, 120);
 	tcase_add_test(tc, a_sleeping_thread_is_replaced_before_its_first_tick);
 	tcase_add_test(tc, a_scheduler_without_a_free_thread_is_blocked);
-	tcase_add_test(tc, two_hundred_tasks_block_at_once);
+	tcase_add_loop_test(tc, the_descriptor_limit_bounds_the_added_threads, 0, 3);
 	tcase_add_loop_test(tc, tasks_wait_while_threads_cannot_be_created, 0, 2);
 	tcase_add_test(tc, epoll_stops_reporting_the_socket_of_a_queued_task);
 	tcase_add_loop_test(tc, every_task_runs, 0, 4);

@@ -21,6 +21,7 @@
 #include <poll.h>
 #include <stdio.h>
 #include <sys/param.h>
+#include <sys/resource.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 #include <utlist.h>
@@ -41,7 +42,9 @@
 #define CHECK_US    20 /* the shortest time between two checks for sleeping carriers */
 #define BLOCKED_NS  100000000
 #define THREADS_MAX 1024
-#define SPARES_MAX  1024 /* carriers in addition to n_threads, for brood_sched_new() */
+#define SPARES_MIN  128 /* carriers in addition to n_threads, for brood_sched_new() */
+#define SPARES_MAX  1024
+#define SPARE_FDS   8 /* descriptors to allow for each of them */
 #define POLL_EVERY  64 /* tasks that a carrier runs while there is no poller */
 #define JOB_EVERY   8 /* tasks, so that started tasks cannot starve queued jobs */
 #define RETRY_MS    10 /* after there was no memory for a stack */
@@ -842,7 +845,12 @@ sched_new(unsigned threads, unsigned spares)
 struct brood_sched *
 brood_sched_new(unsigned threads)
 {
-	return sched_new(threads, SPARES_MAX);
+	struct rlimit files = {0};
+
+	/* A blocked task often holds descriptors, so too many at once would fail with EMFILE. */
+	(void)getrlimit(RLIMIT_NOFILE, &files);
+	return sched_new(
+	    threads, (unsigned)MAX(SPARES_MIN, MIN(files.rlim_cur / SPARE_FDS, SPARES_MAX)));
 }
 
 struct brood_loop *
