@@ -203,7 +203,8 @@ check_migrations(struct sim *s)
 		const struct migration_watch *m = &s->migrations[i];
 		bool is_retried = a && m->failed && timer_is_armed(&a->release.timer);
 
-		if (is_retried && !m->failed->retries)
+		/* Without memory, the same timer delays the return to the retries of a boot. */
+		if (is_retried && !m->failed->retries && !s->was_short)
 			wrong(s, "a migration gets a second attempt in a deploy");
 		if (a && m->failed && m->must_retry && !is_retried && !m->failed->released &&
 		    s->core->shutdown == SHUTDOWN_NONE)
