@@ -27,6 +27,7 @@
 #include "lib/log/log.h"
 #include "lib/util/mem.h"
 #include "broodd/core/model/cluster.h"
+#include "broodd/core/sockets/pair.h"
 #include "broodd/launch/prepared.h"
 #include "broodd/output/handles.h"
 #include "broodd/loop/loop.h"
@@ -374,25 +375,29 @@ select_unix_listeners(struct watch *x, const struct launch *la)
 			x->unix_fds[x->quiet.unix_len++] = la->listeners[i]->fds[0];
 }
 
-/* Ends the watch unless the worker has accepted a UNIX connection since the last check. A program with
+/* Ends the watch unless the worker has accepted a connection since the last check. A program with
  * a handler is not frozen; see is_resuming(). Returns false if the watch continues. */
 static bool
-finish_quiet(struct watch *x, const struct worker *w)
+finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, size_t ports_len)
 {
 	struct quiet last = {.unix_fds = x->unix_fds, .unix_len = x->quiet.unix_len};
 	struct freeze frozen = {0};
 	uint64_t cost_us;
 	int busy = 0;
 
-	if (last.unix_len > 0 && !x->has_handler) {
+	/* TCP clients reach it again only if a later operation has put its socket back into service. */
+	if (!pair_is_served(w))
+		ports_len = 0;
+	if (last.unix_len + ports_len > 0 && !x->has_handler) {
 		/* A worker that has not stopped yet may still complete an accept(2) that it is in. */
 		if (freeze_add(&frozen, w->pid) == -EAGAIN) {
 			freeze_end(&frozen);
 			return false;
 		}
 		do
-			busy = quiet_look(&last, w->pid, NULL, 0, &cost_us);
+			busy = quiet_look(&last, w->pid, ports, ports_len, &cost_us);
 		while (last.look);
+		busy += busy == 0 && has_fresh(&last);
 		quiet_done(&last);
 	}
 	if (busy <= 0)
@@ -424,7 +429,8 @@ look_whether_quiet(struct watch *x, const struct worker *w)
 		return;
 	}
 	/* A look may take several calls, and only the last one has a result. */
-	if (!x->quiet.look && is_drained(x, busy) && !is_resuming(x, w) && finish_quiet(x, w))
+	if (!x->quiet.look && is_drained(x, busy) && !is_resuming(x, w) &&
+	    finish_quiet(x, w, ports, len))
 		return;
 	pause_ms = cost_us * COST_FACTOR / 1000 + 1;
 	look_again(x, pause_ms > QUIET_LOOK_MS ? pause_ms : QUIET_LOOK_MS);
