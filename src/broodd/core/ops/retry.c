@@ -35,7 +35,7 @@ is_migrating(const struct app *a)
 void
 retry_note(struct app *a)
 {
-	/* A deploy may still take back the generation that it has started. */
+	/* A deploy may still roll back the generation that it has started. */
 	if (a->retry.generation || deploy_stage_of(a) > STAGE_WAITS || !down_is_retried(a))
 		return;
 	a->retry.generation = generation_ref(a->generation);
@@ -102,6 +102,8 @@ retry_on_end(struct app *a, const struct op *op, bool failed)
 	if (!a->retry.generation || a->core->shutdown != SHUTDOWN_NONE)
 		return;
 	/* Without a rollout, a rollback takes effect even if its workers fail. */
+	if (op->step.undoes)
+		rollback_settle(a);
 	if (op->step.undoes && op->target == a->served && op->target == a->generation)
 		generation_assign(a->core, &a->retry.generation, a->generation);
 	if (!failed && a->wanted == APP_RUN) {
