@@ -241,8 +241,8 @@ judge_address(struct sim *s, const struct action *a, int app)
 		*at = NULL;
 		return;
 	}
-	/* Only a new generation has to listen where the old one did, not a restart. */
-	may_move = l->may_move || w->generation->number <= *before ||
+	/* Only a new generation has to listen where the old one did, not a restart or a scheduled job. */
+	may_move = l->may_move || l->conf.schedule.text || w->generation->number <= *before ||
 	           s->rollout_before[app] == ROLLOUT_BACK;
 	*before = w->generation->number;
 	if (*at && !p->listens && !may_move)
