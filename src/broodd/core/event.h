@@ -121,7 +121,7 @@ enum probe_kind {
 	PROBE_KIND_MAX,
 };
 
-/* The accept queue of one seat (broodd/core/model/cluster.h). */
+/* The accept queue of one seat (broodd/core/model/appstate.h). */
 struct queue_sample {
 	unsigned slot, seat;
 	unsigned len, limit;

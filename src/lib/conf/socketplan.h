@@ -6,7 +6,7 @@
  * can do, and does not test those keys. All functions are pure, and none can fail.
  *
  * One capability is learned later: a worker that uses libbrood asks for a shared epoll set while it
- * starts (generation.epollsets in core/model/cluster.h).
+ * starts (generation.epollsets in core/model/generation.h).
  */
 #ifndef BROOD_CONF_SOCKETPLAN_H
 #define BROOD_CONF_SOCKETPLAN_H

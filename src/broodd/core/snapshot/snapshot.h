@@ -3,7 +3,7 @@
  * where the old one stopped, with the same operations, rollouts, deadlines and counters.
  *
  * The new master describes the old core with the structs below, and passes them with its first
- * EVENT_CONFIGURE. They embed the structs of cluster.h, of which only the members that members.c saves
+ * EVENT_CONFIGURE. They embed the structs of model/, of which only the members that members.c saves
  * count. A pointer to a generation points into inherited_app.generations. A timer is armed if its index
  * is not 0, and the indexes order timers that are due at the same time.
  */
