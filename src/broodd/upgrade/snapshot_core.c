@@ -227,6 +227,9 @@ save_op(struct saver *s, json_t *app, const struct core *c, const struct op *op)
 {
 	json_t *o = save_item(s, app, "queue", &op_members, op);
 
+	put_flag(o, "running", op_is_running(op));
+	put_flag(
+	    o, "starting", op->phase != op_phase_from_flags(op->kind, op_is_running(op), false));
 	for (size_t i = 0; i < op->requests_len; i++) {
 		const struct request *r = op->requests[i];
 

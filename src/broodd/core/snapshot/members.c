@@ -254,11 +254,7 @@ static const struct member op_rows[] = {
     SAVED("generation", target),
     BOUNDED("workers", workers, CONF_WORKERS_MAX),
     SAVED("slot", slot),
-    /* op_phase_from_flags() loads these two. */
-    STATE("running", phase, (1 << PHASE_MAX) - (1 << PHASE_RUNNING)),
-    STATE("starting", phase,
-        1 << PHASE_STOPPED | 1 << PHASE_CANCELING | 1 << PHASE_STARTING | 1 << PHASE_RESTARTING |
-            1 << PHASE_CANCELED),
+    REBUILT(phase), /* from two flags; see op_phase_from_flags() */
     SAVED("automatic", automatic),
     SAVED("asked", asked),
     SAVED("retry", is_retry),
