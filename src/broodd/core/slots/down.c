@@ -63,15 +63,21 @@ is_behind_failure(const struct app *a)
 	return false;
 }
 
+/* A boot's first attempt may outlast its operation, if a command has replaced that and failed. A database is left
+ * alone once it has started, because it may be recovering. */
+static bool
+is_booting(const struct app *a)
+{
+	const struct op *op = a->ops;
+
+	if (app_is_backing_off(a) || (a->generation->conf->is_service && app_has_starting_slot(a)))
+		return false;
+	return op ? op->kind == OP_START && !op->asked : !a->ever_ready;
+}
+
 enum down
 down_state_of(const struct app *a)
 {
-	const struct op *op = a->ops;
-	bool is_booting = op && op->kind == OP_START && !op->asked && !app_is_backing_off(a);
-
-	/* A database may be recovering, which must not be interrupted. */
-	if (is_booting && op_is_running(op) && a->generation->conf->is_service)
-		is_booting = false;
 	if (!a->generation || !is_owed_retries(a) || app_count_ready(a) > 0 ||
 	    app_count_done(a) == a->target_len || a->core->shutdown != SHUTDOWN_NONE)
 		return DOWN_NO;
@@ -79,7 +85,7 @@ down_state_of(const struct app *a)
 		return has_given_up(a) ? DOWN_FAILED : DOWN_NO;
 	if (is_behind_failure(a))
 		return DOWN_RETRYING;
-	return is_booting || a->retry.generation ? DOWN_BOOTING : DOWN_NO;
+	return is_booting(a) || a->retry.generation ? DOWN_BOOTING : DOWN_NO;
 }
 
 bool
