@@ -415,6 +415,7 @@ restore_operations(struct restorer *r, struct app *a)
 		if (!op || copy_members(r, &op_members, op, &from->it) != 0 ||
 		    app_reserve(a, op->workers) != 0)
 			return -ENOMEM;
+		op->phase = from->it.phase;
 		if (from->is_first_start &&
 		    request_add(&op->requests, &op->requests_len, r->first_start) != 0)
 			return -ENOMEM;
