@@ -298,6 +298,7 @@ check_world(struct sim *s)
 		s->rollout_before[i] = a->rollout.state;
 		if (s->failed_now[i] && !a->ops && s->core->shutdown == SHUTDOWN_NONE &&
 		    s->releases.replies <= 1 && /* a start may have followed at once */
+		    !s->releases.apps[i].had_queue && /* even one whose client is gone */
 		    a->wanted == APP_RUN && a->target_len > a->rollout.old_len && !a->scaled &&
 		    a->generation->shared_workers == 0 && !schedule_is_set(a->generation))
 			wrong(s, "a failed rollout keeps slots that it added");
