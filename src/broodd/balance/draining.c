@@ -375,6 +375,22 @@ select_unix_listeners(struct watch *x, const struct launch *la)
 			x->unix_fds[x->quiet.unix_len++] = la->listeners[i]->fds[0];
 }
 
+/* Takes a whole sample at once, and closes nothing. Returns as quiet_look() does. */
+static int
+count_busy(struct quiet *q, pid_t pid, const uint16_t *ports, size_t ports_len)
+{
+	enum quiet_closing closes = q->closes;
+	uint64_t cost_us;
+	int busy;
+
+	q->closes = CLOSING_NONE;
+	do
+		busy = quiet_look(q, pid, ports, ports_len, &cost_us);
+	while (q->look);
+	q->closes = closes;
+	return busy != 0 ? busy : has_fresh(q);
+}
+
 /* Ends the watch unless the worker has accepted a connection since the last check. A program with
  * a handler is not frozen; see is_resuming(). Returns false if the watch continues. */
 static bool
@@ -382,7 +398,6 @@ finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, siz
 {
 	struct quiet last = {.unix_fds = x->unix_fds, .unix_len = x->quiet.unix_len};
 	struct freeze frozen = {0};
-	uint64_t cost_us;
 	int busy = 0;
 
 	/* TCP clients reach it again only if a later operation has put its socket back into service. */
@@ -394,10 +409,8 @@ finish_quiet(struct watch *x, const struct worker *w, const uint16_t *ports, siz
 			freeze_end(&frozen);
 			return false;
 		}
-		do
-			busy = quiet_look(&last, w->pid, ports, ports_len, &cost_us);
-		while (last.look);
-		busy += busy == 0 && has_fresh(&last);
+		/* A TCP connection can be judged only against its previous sample. */
+		busy = count_busy(ports_len > 0 ? &x->quiet : &last, w->pid, ports, ports_len);
 		quiet_done(&last);
 	}
 	if (busy <= 0)
