@@ -266,6 +266,23 @@ survives_early_commands() {
 	run -73 brood start
 }
 
+@test "a start does not cancel a rollback during an outage" {
+	local rollback
+
+	deploy_web 'ready = http:/' 'ready_timeout = 1h'
+	printf '[env:web]\nEDITED = yes\n' >> brood.conf
+	brood deploy
+	rm health
+	kill -KILL "$(brood pid web)"
+	retry_until 20 web_is_down retrying
+	spawn brood rollback
+	rollback=$SPAWNED
+	retry_until 60 eval "brood status --json | json_holds '.apps[0].rollout == \"forward\"'"
+	brood start web --no-wait
+	touch health
+	wait "$rollback"
+}
+
 @test "a rollback ends the retries of a release command" {
 	local app
 

@@ -140,17 +140,23 @@ makes_attempt(const struct op *op)
 	       op->kind == OP_ROLLBACK;
 }
 
-/* Tools repeat `start` and `apply`, so those must not keep interrupting a slow start. */
+/* Tools repeat `start` and `apply`, so those must not cancel a rollback, or keep interrupting a slow start. */
+static bool
+is_routine(const struct op *op)
+{
+	if (op->kind == OP_RESTART || op->kind == OP_ROLLBACK || op->step.undoes ||
+	    op->phase == PHASE_STOPPED)
+		return false;
+	return !op->target || op->target->intent == INTENT_START;
+}
+
 static bool
 is_repetition(const struct app *a, const struct op *op)
 {
 	const struct generation *tried = a->rollout.to ? a->rollout.to : a->generation;
 
-	if (op->kind == OP_RESTART || op->kind == OP_ROLLBACK || op->step.undoes ||
-	    op->phase == PHASE_STOPPED)
-		return false;
-	return !op->target || (op->target->intent == INTENT_START &&
-	                          op->target->release.number == tried->release.number);
+	return is_routine(op) &&
+	       (!op->target || op->target->release.number == tried->release.number);
 }
 
 static bool
@@ -197,7 +203,8 @@ retry_find_replacement(const struct app *a)
 	    is_migrating(a))
 		return NULL;
 	for (const struct op *op = a->ops->next; op; op = op->next)
-		if (makes_attempt(op) && !is_repetition(a, op))
+		if (makes_attempt(op) && !is_repetition(a, op) &&
+		    !(a->ops->step.undoes && is_routine(op)))
 			return op;
 	return NULL;
 }
