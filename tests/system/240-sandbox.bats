@@ -268,8 +268,10 @@ why_has() {
 	retry_until 20 test -S data/run/sockets/web
 	[ "$(stat -c %U data/run/sockets/web)" = nobody ]
 	ln -s "$T/other" data/link
+	kill -STOP "$MASTER" # or it may recreate the directory in between
 	mv data/run data/old
 	mv data/link data/run
+	kill -CONT "$MASTER"
 	ctl restart web || :
 	log_has 'bind (EACCES|ENOENT)'
 	[ ! -e other/sockets ]
