@@ -172,7 +172,7 @@ find_joinable(struct app *a, enum op_kind kind, int slot, struct op **ret_tail, 
 	*ret_tail = tail;
 	*ret_len = len;
 	if (!tail || tail->kind != kind || tail->slot != slot || kind == OP_ROLLBACK ||
-	    tail->step.stage != STAGE_NONE)
+	    tail->step.stage != STAGE_NONE || (kind == OP_RELOAD && tail->step.undoes))
 		return NULL;
 	/* A start would inherit the back-off of the one that it joins. */
 	if (tail == a->ops && kind == OP_START && a->retry.generation)
