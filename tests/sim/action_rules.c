@@ -309,7 +309,8 @@ judge_order(struct sim *s, const struct action *a, int app)
 	bool is_redone = (s->rare || s->is_scripted || s->short_of_memory) && has_answered(s);
 	bool starts = !a->transition.of_worker && a->transition.to == SLOT_STARTING &&
 	              strcmp(a->text, "start") == 0 && s->empty_before[app] && me && !goes_on(me) &&
-	              !is_redone && !resumes_retries(s, me);
+	              a->generation == me->generation->number && !is_redone &&
+	              !resumes_retries(s, me);
 	/* A start by hand may have given way to a deploy in this step. */
 	bool is_deployed = me && deploy_has_step(me->ops) && me->ops->kind != OP_REMOVE &&
 	                   me->ops->step.stage != STAGE_WAITS && me->rollout.state == ROLLOUT_NONE;
@@ -325,7 +326,8 @@ judge_order(struct sim *s, const struct action *a, int app)
 		if (!names || !*names || b == me)
 			continue;
 		/* A start by hand does not wait for an app that a deploy has yet to start. */
-		if (starts && is_coming_up(b) && (is_deployed || !deploy_has_step(b->ops)))
+		if (starts && is_coming_up(b) && !s->planned_before[app_index(s, b->name)] &&
+		    (is_deployed || !deploy_has_step(b->ops)))
 			wrong(s, "an app starts before one that comes first is up");
 		for (int i = 0; stops && i < s->procs_len; i++)
 			if (s->procs[i].alive && !s->procs[i].unkillable &&
