@@ -16,8 +16,9 @@ note_jobs(struct sim *s, const struct event *ev)
 		int app = app_index(s, a->name);
 
 		if (app >= 0) {
-			s->planned_before[app] =
-			    a && !app_is_meant_to_run(a) && deploy_has_step(a->ops);
+			s->planned_before[app] = deploy_has_step(a->ops) &&
+			                         (!app_is_meant_to_run(a) || a->target_len == 0 ||
+			                             schedule_is_set(a->generation));
 			s->empty_before[app] = a->alive == 0;
 			s->job_before[app] = a->kind == KIND_JOB;
 		}

@@ -287,7 +287,7 @@ struct sim {
 	const struct launch *output[APPS_MAX]; /* whose configuration says where the output goes */
 	worker_id last_command;
 	bool empty_before[APPS_MAX]; /* the app had no worker before this step */
-	bool planned_before[APPS_MAX]; /* it was stopped before this step, and part of a deploy */
+	bool planned_before[APPS_MAX]; /* it was in a deploy, and had no slot to wait for */
 	bool job_before[APPS_MAX]; /* it was known for a job before this step */
 	int64_t ahead_us; /* the wall clock is ahead of `now` */
 	uint64_t slept_us; /* the machine was suspended for so long */
